@@ -127,12 +127,37 @@ static void session_look_up(const struct fetch_session *s, struct uuid *id, stru
 		*id = topic ? topic->id : (struct uuid){0};
 }
 
-/* Followers are nodes of the cluster, or nothing. A topic that is not known has its own error. */
-static bool fetch_is_refused(const struct fetch *f, struct str topic)
+/* Why the partitions of a topic must not be read, or NONE. A follower needs CLUSTER_ACTION.
+ * A consumer cannot be authorized without the topic's name, although the partition's shard may have
+ * newer metadata and know the id. */
+static enum kafka_error fetch_refusal(const struct fetch *f, struct str topic)
 {
 	if (f->replica_id >= 0)
-		return !request_may_on_cluster(f->request, ACL_CLUSTER_ACTION);
-	return topic.len > 0 && !request_may(f->request, ACL_READ, ACL_TOPIC, topic);
+		return request_may_on_cluster(f->request, ACL_CLUSTER_ACTION)
+			       ? KERR_NONE
+			       : KERR_TOPIC_AUTHORIZATION_FAILED;
+	if (topic.len == 0)
+		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
+	return request_check(f->request, ACL_READ, ACL_TOPIC, topic);
+}
+
+/* Looks up and authorizes the session's partitions again: all of them, or those whose topic is not
+ * the one that was authorized. */
+static void fetch_review_session(struct fetch *f, struct fetch_session *s, bool reviews_all)
+{
+	struct fetch_partition *p;
+
+	s->has_unknown_topics = false;
+	LIST_FOREACH (&s->all, p, struct fetch_partition, link) {
+		bool was_unknown = p->refusal == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+		struct uuid id = p->topic_id;
+		struct str name = p->topic;
+
+		session_look_up(s, &id, &name);
+		s->has_unknown_topics |= name.len == 0;
+		if (reviews_all || !uuid_eq(id, p->topic_id) || (was_unknown && name.len > 0))
+			fetch_session_ask(s, id, name, &p->asked)->refusal = fetch_refusal(f, name);
+	}
 }
 
 /* Takes over what the request changes. */
@@ -149,19 +174,18 @@ static void fetch_update_session(struct fetch *f, struct fetch_session *s)
 	};
 	bool is_other_reader = memcmp(&reader, &s->reader, sizeof(reader)) != 0;
 	bool is_new = list_empty(&s->all);
-	struct fetch_partition *p;
 
 	for (int32_t i = 0; i < body->topics_count; i++) {
 		const struct fetch_request_topic *topic = &body->topics[i];
 		struct uuid id = topic->topic_id;
 		struct str name = topic->topic;
-		bool is_refused;
+		enum kafka_error refusal;
 
 		session_look_up(s, &id, &name);
-		is_refused = fetch_is_refused(f, name);
+		s->has_unknown_topics |= name.len == 0;
+		refusal = fetch_refusal(f, name);
 		for (int32_t j = 0; j < topic->partitions_count; j++)
-			fetch_session_ask(s, id, name, &topic->partitions[j])->is_refused =
-				is_refused;
+			fetch_session_ask(s, id, name, &topic->partitions[j])->refusal = refusal;
 	}
 	for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
 		const struct fetch_request_forgotten_topic *topic = &body->forgotten_topics_data[i];
@@ -171,18 +195,9 @@ static void fetch_update_session(struct fetch *f, struct fetch_session *s)
 					     topic->partitions[j]);
 	}
 	s->reader = reader;
-	if (is_new || (s->uses_topic_ids && !is_other_reader))
-		return;
-	/* All is read anew; or topics that are known by name may be others by now. */
-	LIST_FOREACH (&s->all, p, struct fetch_partition, link) {
-		struct uuid id = p->topic_id;
-		struct str name = p->topic;
-
-		session_look_up(s, &id, &name);
-		if (is_other_reader || !uuid_eq(id, p->topic_id))
-			fetch_session_ask(s, id, name, &p->asked)->is_refused =
-				fetch_is_refused(f, name);
-	}
+	/* A name may belong to another topic by now, and an unknown id may have a name. */
+	if (!is_new && (is_other_reader || !s->uses_topic_ids || s->has_unknown_topics))
+		fetch_review_session(f, s, is_other_reader);
 }
 
 /* Answers without a session: there is none, or it ends as it has no partitions, or too many. */

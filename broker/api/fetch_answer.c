@@ -60,15 +60,16 @@ static size_t read_limit(const struct fetch *f, struct fetch_read *read, size_t 
 
 /* ---- Sessions ------------------------------------------------------------------------------ */
 
-/* The owner does not find a topic by that id. A session knows what its topics were called. */
+/* There is no topic of that id. A session knows what its topics were called. */
 static void read_explain_unknown_topic(struct fetch *f, struct fetch_read *read)
 {
 	const struct image *image = f->request->shard->image;
 	const struct fetch_partition *p = read->partition;
 
-	if (read->result.error != KERR_UNKNOWN_TOPIC_OR_PARTITION || !f->session->uses_topic_ids ||
-	    image_topic_by_id(image, p->topic_id))
+	if (read->result.error != KERR_UNKNOWN_TOPIC_OR_PARTITION || !f->session->uses_topic_ids)
 		return;
+	if (p->refusal == KERR_NONE && image_topic_by_id(image, p->topic_id))
+		return; /* only the partition is unknown */
 	if (str_is_null(p->topic))
 		read->result.error = KERR_UNKNOWN_TOPIC_ID;
 	else if (image_partition(image_topic_by_name(image, p->topic), p->asked.partition))

@@ -246,10 +246,10 @@ static void read_partition(struct fetch_part *part, struct fetch_read *read, siz
 			   bool whole_first_batch)
 {
 	struct fetch_partition *fp = read->partition;
-	enum kafka_error error = KERR_TOPIC_AUTHORIZATION_FAILED;
+	enum kafka_error error = fp->refusal;
 	struct partition *p = NULL;
 
-	if (!fp->is_refused)
+	if (error == KERR_NONE)
 		p = partition_find(part->on, fp->topic_id, fp->asked.partition, &error);
 	fetch_read_drop_records(read);
 	read->result = (struct read_result){.error = error, .diverging_epoch = -1};

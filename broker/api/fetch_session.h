@@ -50,7 +50,7 @@ struct fetch_partition {
 	struct uuid topic_id;                 /* zero: there is no topic of that name */
 	struct str topic;                     /* null: not known */
 	struct fetch_request_partition asked; /* as the client asked last */
-	bool is_refused;                      /* the client may not read it */
+	enum kafka_error refusal;             /* NONE: the client may read it */
 	uint64_t turn;                        /* the order of fetching */
 
 	/* the owner */
@@ -111,7 +111,8 @@ struct fetch_session {
 	int32_t epoch;      /* that the next request must have */
 	bool is_privileged; /* a follower's */
 	bool uses_topic_ids;
-	bool is_removed; /* it ends with its Fetch */
+	bool has_unknown_topics; /* each request looks them up again */
+	bool is_removed;         /* it ends with its Fetch */
 	int64_t created_ms, last_used_ms;
 	struct fetch_reader reader;
 	struct map partitions;
