@@ -6,8 +6,9 @@
  * returns. The first part that returns ends the wait of the others. When all are back,
  * fetch_answer() makes the response of what they have read.
  *
- * If the session is not known (any more), or belongs to another shard, the client is told so and
- * opens a new one. A second request of a session waits until the first is answered.
+ * A request whose session belongs to another shard is forwarded there. If the session is not known
+ * (any more), the client is told so and opens a new one. A second request of a session waits until
+ * the first is answered.
  *
  * Source: FetchManager, DelayedFetch, ReplicaManager.fetchMessages. */
 #include "api/authorize.h"
@@ -37,6 +38,17 @@ static size_t fetch_limit(const struct request *r)
 	return limit;
 }
 
+/* The shard that handles the request: that of the session which it continues. */
+static struct shard *fetch_home(const struct request *r)
+{
+	const struct fetch_request *body = r->body;
+	const struct broker *broker = r->shard->broker;
+
+	if (fetch_is_full(body) || body->session_id <= FETCH_SESSION_NONE)
+		return r->shard;
+	return broker->shards[fetch_session_shard(body->session_id, broker->shard_count)];
+}
+
 void handle_fetch(struct request *r)
 {
 	static const struct topic_list list = {
@@ -46,8 +58,13 @@ void handle_fetch(struct request *r)
 		.is_ordered = true,
 	};
 	struct fetch_request *body = r->body;
+	struct shard *home = fetch_home(r);
 	struct fetch *f;
 
+	if (home != r->shard) {
+		request_forward(r, home, handle_fetch);
+		return;
+	}
 	if (!topic_list_take(r, &list, body->topics, &body->topics_count))
 		return;
 	f = arena_zalloc(&r->arena, sizeof(*f));
@@ -233,7 +250,7 @@ static void fetch_begin(struct fetch *f)
 	enum kafka_error error = KERR_NONE;
 	struct fetch_session *s;
 
-	if (fetch_is_full(f)) {
+	if (fetch_is_full(body)) {
 		fetch_close_old_session(f);
 		s = fetch_session_new(r->shard, f->replica_id >= 0, r->version >= 13);
 		fetch_update_session(f, s);
@@ -257,6 +274,7 @@ static void fetch_begin(struct fetch *f)
 			fetch_refuse(f, error);
 			return;
 		}
+		r->home = s->shard;
 		fetch_update_session(f, s);
 		if (s->partitions.count > FETCH_SESSION_PARTITIONS_MAX)
 			error = KERR_FETCH_SESSION_ID_NOT_FOUND;

@@ -240,11 +240,13 @@ void fetch_answer(struct fetch *f)
 			request_keep_file(r, read->result.records.file);
 		if (read->copy.buf)
 			request_keep_buf(r, read->copy.buf);
-		if (!session_has_news(s, read) && !fetch_is_full(f))
+		if (!session_has_news(s, read) && !fetch_is_full(f->body))
 			continue;
 		if (!previous || !is_same_topic(s, previous, read->partition)) {
 			topic = &response->responses[response->responses_count++];
-			topic->topic = read->partition->topic;
+			/* The session may be gone when the response is encoded. */
+			if (!s->uses_topic_ids)
+				topic->topic = str_dup(&r->arena, read->partition->topic);
 			topic->topic_id = read->partition->topic_id;
 			topic->partitions = out;
 		}

@@ -31,10 +31,10 @@ struct fetch {
 };
 
 /* The request names all that it wants, instead of what changes in a session. */
-static inline bool fetch_is_full(const struct fetch *f)
+static inline bool fetch_is_full(const struct fetch_request *body)
 {
-	return f->body->session_epoch == FETCH_EPOCH_INITIAL ||
-	       f->body->session_epoch == FETCH_EPOCH_FINAL;
+	return body->session_epoch == FETCH_EPOCH_INITIAL ||
+	       body->session_epoch == FETCH_EPOCH_FINAL;
 }
 
 /* What was read of a partition. Made by the owner, then the connection's shard has it. */

@@ -1,10 +1,10 @@
 /* Fetch sessions (KIP-227): what a client fetches is remembered between its requests, which then
  * name only what changes, and are answered only with what is new.
  *
- * A session lives on the shard of the connection that opened it. A client that comes back on a
- * connection of another shard gets FETCH_SESSION_ID_NOT_FOUND and opens a new one. Each shard may
- * have its share of max.incremental.fetch.session.cache.slots, as the shards of Apache Kafka's
- * cache do. A Fetch without a session has one that ends with it, and whose id is 0.
+ * A session lives on the shard of the connection that opened it, and its id names that shard:
+ * requests from connections of other shards are forwarded. Each shard may have its share of
+ * max.incremental.fetch.session.cache.slots, as the shards of Apache Kafka's cache do. A Fetch
+ * without a session has one that ends with it, and whose id is 0.
  *
  * The partitions of a session belong to other shards. For each of those shards the session has a
  * `struct fetch_part`. It is called with each Fetch (fetch_read.c), and keeps a waiter at each of

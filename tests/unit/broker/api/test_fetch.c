@@ -382,7 +382,7 @@ static void test_session_tells_only_what_is_new(void **state)
 }
 
 /* A client that comes back by another connection opens a new session, and its old one is gone. */
-static void test_session_stays_on_its_shard(void **state)
+static void test_session_works_from_any_shard(void **state)
 {
 	struct node *n = *state;
 	struct fetch_call f;
@@ -396,10 +396,18 @@ static void test_session_stays_on_its_shard(void **state)
 	id = f.body.session_id = response(c)->session_id;
 	call_free(c);
 	f.body.session_epoch = 1;
-	c = call_now(n, 2, API_FETCH, 13, &f.body);
-	assert_int_equal(response(c)->error_code, KERR_FETCH_SESSION_ID_NOT_FOUND);
+	f.body.max_wait_ms = 500;
+	c = call_start(n, 2, API_FETCH, 13, &f.body);
+	assert_false(c->is_done);
+	append(n, 0, 1, 10);
+	assert_int_equal(response(c)->session_id, id);
+	assert_int_equal(count_records(answer(c, 0), 0), 1);
+	assert_ptr_equal(c->request.home, &n->shards[1].shard);
 	call_free(c);
-	assert_non_null(fetch_sessions_find(n->shards[1].shard.fetch_sessions, id));
+	c = call_now(n, 0, API_FETCH, 13, &f.body);
+	assert_int_equal(response(c)->error_code, KERR_INVALID_FETCH_SESSION_EPOCH);
+	assert_null(c->request.home);
+	call_free(c);
 	f.body.session_epoch = 0;
 	c = call_now(n, 2, API_FETCH, 13, &f.body);
 	assert_int_equal(response(c)->error_code, KERR_NONE);
@@ -407,6 +415,30 @@ static void test_session_stays_on_its_shard(void **state)
 	assert_int_not_equal(response(c)->session_id, id);
 	call_free(c);
 	assert_null(fetch_sessions_find(n->shards[1].shard.fetch_sessions, id));
+}
+
+/* The response of a forwarded request outlives the session's copy of the topic's name. */
+static void test_forwarded_fetch_outlives_its_session(void **state)
+{
+	struct node *n = *state;
+	struct fetch_call f;
+	struct call *c;
+
+	fetch_init(&f, 0, 1);
+	f.body.session_epoch = 0;
+	fetch_add(&f, 0, 0);
+	c = call_now(n, 1, API_FETCH, 12, &f.body);
+	f.body.session_id = response(c)->session_id;
+	call_free(c);
+	f.body.session_epoch = 1;
+	f.body.max_wait_ms = 500;
+	c = call_start(n, 2, API_FETCH, 12, &f.body);
+	f.body.session_epoch = -1;
+	f.body.max_wait_ms = 0;
+	call_free(call_now(n, 0, API_FETCH, 12, &f.body));
+	append(n, 0, 1, 10);
+	assert_true(str_is(response(c)->responses[0].topic, "orders"));
+	call_free(c);
 }
 
 /* Its client knows names only: the new topic is another one, on another shard. */
@@ -790,7 +822,8 @@ int main(void)
 		ONE(test_a_waiting_fetch_is_told_of_losses),
 		ONE(test_waiting_at_the_end),
 		ONE(test_session_tells_only_what_is_new),
-		ONE(test_session_stays_on_its_shard),
+		ONE(test_session_works_from_any_shard),
+		ONE(test_forwarded_fetch_outlives_its_session),
 		ONE(test_session_by_name_follows_the_name),
 		ONE(test_session_forgets),
 		ONE(test_session_without_topics),
