@@ -2,6 +2,9 @@
 
 #include "metrics/metrics.h"
 
+/* Freeing a smaller frame early is not worth a message between shards. */
+#define RELEASE_BYTES_MIN 4096
+
 struct fanout *fanout_new(struct request *r, unsigned item_max, fanout_visit visit,
 			  fanout_done done)
 {
@@ -25,6 +28,7 @@ void fanout_set_timeout(struct fanout *f, int64_t timeout_ms, fanout_visit late)
 
 static void fanout_there(struct shard_call *call, struct shard *on);
 static void fanout_back(struct shard_call *call);
+static void fanout_left_frame(struct task *task, struct shard *on);
 
 void fanout_add(struct fanout *f, struct uuid topic_id, int32_t index, const void *in, void *out)
 {
@@ -41,6 +45,7 @@ void fanout_add(struct fanout *f, struct uuid topic_id, int32_t index, const voi
 		part->fanout = f;
 		part->on = owner;
 		f->part_count++;
+		f->frame_part_count++;
 	}
 	*item = (struct fanout_item){
 		.topic_id = topic_id, .index = index, .in = in, .out = out, .part = part};
@@ -76,6 +81,27 @@ static int64_t *fanout_waiting(const struct fanout_part *part)
 	return &part->on->metrics->waiting[part->fanout->request->api->key];
 }
 
+/* A part that goes on waiting tells the connection's shard when it is done with the frame. The task
+ * arrives before the part is back. */
+static void fanout_drop_frame_user(struct fanout_part *part)
+{
+	if (--part->frame_users > 0 || part->waiting_count == 0 ||
+	    part->fanout->request->frame.len < RELEASE_BYTES_MIN)
+		return;
+	assert(!part->has_left_frame);
+	part->has_left_frame = true;
+	part->left_frame.run = fanout_left_frame;
+	shard_post(part->call.from, &part->left_frame);
+}
+
+void fanout_leave_frame(struct fanout_item *item)
+{
+	if (!item->needs_frame)
+		return;
+	item->needs_frame = false;
+	fanout_drop_frame_user(item->part);
+}
+
 static void fanout_timed_out(struct timer *timer)
 {
 	struct fanout_part *part = CONTAINER_OF(timer, struct fanout_part, timer);
@@ -92,8 +118,10 @@ static void fanout_there(struct shard_call *call, struct shard *on)
 	struct fanout_part *part = CONTAINER_OF(call, struct fanout_part, call);
 	const struct fanout *f = part->fanout;
 
+	part->frame_users = 1;
 	for (struct fanout_item *item = part->first; item; item = item->next)
 		f->visit(item);
+	fanout_drop_frame_user(part);
 	if (f->late && part->waiting_count > 0) {
 		part->timer.fire = fanout_timed_out;
 		shard_timer_start(on, &part->timer, f->timeout_ms);
@@ -105,7 +133,8 @@ void fanout_wait(struct fanout_item *item)
 	struct fanout_part *part = item->part;
 
 	assert(!item->waits);
-	item->waits = true;
+	item->waits = item->needs_frame = true;
+	part->frame_users++;
 	if (part->waiting_count++ == 0)
 		++*fanout_waiting(part);
 	shard_hold(&part->call);
@@ -121,17 +150,33 @@ void fanout_waited(struct fanout_item *item)
 		--*fanout_waiting(part);
 		shard_timer_stop(part->on, &part->timer);
 	}
+	fanout_leave_frame(item);
 	shard_release(&part->call);
 }
 
 /* ---- Back ------------------------------------------------------------------------------------ */
 
+static void fanout_drop_frame_part(struct fanout *f)
+{
+	if (--f->frame_part_count == 0 && f->part_count > 0)
+		request_release_frame(f->request);
+}
+
+static void fanout_left_frame(struct task *task, struct shard *on UNUSED)
+{
+	fanout_drop_frame_part(CONTAINER_OF(task, struct fanout_part, left_frame)->fanout);
+}
+
 static void fanout_back(struct shard_call *call)
 {
-	struct fanout *f = CONTAINER_OF(call, struct fanout_part, call)->fanout;
+	struct fanout_part *part = CONTAINER_OF(call, struct fanout_part, call);
+	struct fanout *f = part->fanout;
 
 	assert(f->part_count > 0);
-	if (--f->part_count == 0 && f->done)
+	f->part_count--;
+	if (!part->has_left_frame)
+		fanout_drop_frame_part(f);
+	if (f->part_count == 0 && f->done)
 		f->done(f);
 	request_done(f->request);
 }

@@ -31,6 +31,7 @@ struct fanout_item {
 	struct fanout_part *part;
 	struct fanout_item *next; /* of the same part */
 	bool waits;
+	bool needs_frame; /* it waits, and may still read the request's bytes */
 };
 
 struct fanout_part {
@@ -39,6 +40,9 @@ struct fanout_part {
 	struct shard *on; /* the owner of the items */
 	struct fanout_item *first, *last;
 	unsigned waiting_count; /* items that wait */
+	unsigned frame_users;   /* items that need the frame, and the visit itself */
+	bool has_left_frame;    /* `left_frame` was posted */
+	struct task left_frame;
 	struct timer timer;
 };
 
@@ -52,6 +56,7 @@ struct fanout {
 	unsigned item_count, item_max;
 	struct fanout_part **parts; /* by shard index; NULL: none of its items */
 	unsigned part_count;        /* that are not back */
+	unsigned frame_part_count;  /* those of them that may still read the request's bytes */
 	void *state;                /* the handler's */
 };
 
@@ -67,5 +72,8 @@ void fanout_set_timeout(struct fanout *f, int64_t timeout_ms, fanout_visit late)
 /* For the part's shard. The part goes back when all are visited and nothing waits. */
 void fanout_wait(struct fanout_item *item);
 void fanout_waited(struct fanout_item *item);
+/* A waiting item has no more use for the request's bytes. Once that holds for all, they are freed
+ * (see request_release_frame() for what that requires). */
+void fanout_leave_frame(struct fanout_item *item);
 
 #endif

@@ -138,10 +138,10 @@ void handle_produce(struct request *r)
 			r->version >= 13 ? image_topic_by_id(r->shard->image, in->topic_id)
 					 : image_topic_by_name(r->shard->image, in->name);
 		enum kafka_error refused = request_check_topic(r, ACL_WRITE, topic, in->name);
-		/* The image may be gone when the partitions are visited. */
-		struct str name = topic ? str_dup(&r->arena, topic->name) : STR_NULL;
+		/* It outlives the image and the frame. */
+		struct str name = str_dup(&r->arena, topic ? topic->name : in->name);
 
-		out->name = in->name;
+		out->name = name;
 		out->topic_id = in->topic_id;
 		out->partition_responses =
 			WIRE_ARRAY(&r->arena, produce_response_partition_produce_response,
@@ -351,6 +351,7 @@ static void produce_append(struct fanout_item *at)
 	if (result.error == KERR_NONE && pr->body->acks == -1) {
 		if (!at->waits)
 			fanout_wait(at);
+		fanout_leave_frame(at);
 		item->waiter.done = produce_committed;
 		partition_wait_committed(p, &item->waiter, result.last_offset + 1);
 	} else if (at->waits) {

@@ -77,6 +77,7 @@ static void forwarded_back(struct shard_call *call)
 	assert(!r->keeps);
 	arena_absorb(&r->arena, &stand_in->arena);
 	r->keeps = stand_in->keeps;
+	r->kept_bytes = stand_in->kept_bytes;
 	r->no_response = stand_in->no_response;
 	r->close_after = stand_in->close_after;
 	r->throttle_ms = stand_in->throttle_ms;
@@ -131,6 +132,17 @@ void request_keep_file(struct request *r, struct file_ref *file)
 void request_keep_buf(struct request *r, struct buf *buf)
 {
 	request_keep(r)->buf = buf;
+	r->kept_bytes += buf->size;
+}
+
+void request_release_frame(struct request *r)
+{
+	r->client_id = str_dup(&r->arena, r->client_id);
+	buf_unref(r->frame.buf);
+	r->frame.buf = NULL;
+	r->frame.data = NULL;
+	if (r->frame_released)
+		r->frame_released(r);
 }
 
 void request_release_kept(struct request *r)

@@ -67,6 +67,9 @@ struct request {
 	bool may_move; /* server's: the connection can go there when it has its answer... */
 	bool moves;    /* the handler's: ... and it is to do so at once */
 	struct request_keep *keeps;	/* released when the response has left */
+	size_t kept_bytes;              /* of the buffers among them */
+	/* server's, NULL: not of interest. request_release_frame() was called. */
+	void (*frame_released)(struct request *r);
 	void (*finished)(struct request *r);	/* server's: nothing is owed any more */
 	/* The handler's, NULL: not of interest. The connection is gone and nobody waits for the
 	 * answer; what is owed is owed all the same. */
@@ -123,6 +126,10 @@ bool request_is_too_long(struct request *r, size_t name_count);
 void request_keep_file(struct request *r, struct file_ref *file);
 /* Keeps a buffer (takes one reference) until the response has left. */
 void request_keep_buf(struct request *r, struct buf *buf);
+
+/* Frees the received bytes before the response is ready. No shard may read strings or records of
+ * the body afterwards, and the response must not point to any. frame.len and client_id remain. */
+void request_release_frame(struct request *r);
 
 /* Drops what was kept. server's. */
 void request_release_kept(struct request *r);
