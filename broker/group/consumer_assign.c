@@ -9,9 +9,6 @@
 
 #define SAY_PLACE "broker/group"
 
-/* Members of a group from which on assignments are as far apart as configured. */
-#define LARGE_GROUP 1000
-
 static enum group_config_key share_key(enum group_config_key key)
 {
 	switch ((int)key) {
@@ -106,15 +103,6 @@ static void consumer_targets(const struct group *g, struct consumer_member **mem
 				       0);
 }
 
-/* Between two targets: the time that is configured, for a large group. In a small one an assignment
- * costs next to nothing, and its members need not wait for it. */
-static int64_t assignment_interval_ms(const struct group *g)
-{
-	int64_t large_ms = consumer_config_ms(g, GROUP_CONFIG_CONSUMER_ASSIGNMENT_INTERVAL_MS);
-
-	return large_ms * (int64_t)MIN(g->consumer->members.count, LARGE_GROUP) / LARGE_GROUP;
-}
-
 enum kafka_error consumer_group_assign(struct group *g)
 {
 	struct consumer_group *c = g->consumer;
@@ -126,8 +114,9 @@ enum kafka_error consumer_group_assign(struct group *g)
 	struct arena arena;
 
 	if (c->epoch <= c->target_epoch ||
-	    (c->target_timestamp_ms > 0 &&
-	     now_ms < c->target_timestamp_ms + assignment_interval_ms(g)))
+	    !target_is_due(c->target_timestamp_ms,
+			   consumer_config_ms(g, GROUP_CONFIG_CONSUMER_ASSIGNMENT_INTERVAL_MS),
+			   now_ms))
 		return KERR_NONE;
 	arena_init(&arena);
 	members = consumer_members(g, &arena);

@@ -286,20 +286,23 @@ static void give_member(struct group *g, const struct consumer_member *from)
 	arena_fini(&arena);
 }
 
-/* Has it members, all of them but perhaps `leaving` of the classic protocol? */
-static bool may_give_back(const struct group *g, const struct consumer_member *leaving)
+/* `except` may be NULL. */
+static bool all_are_classic(const struct group *g, const struct consumer_member *except)
 {
 	const struct consumer_member *m;
-	size_t staying = 0;
 
-	MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id) {
-		if (m == leaving)
-			continue;
-		if (!consumer_is_classic(m))
+	MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id)
+		if (m != except && !consumer_is_classic(m))
 			return false;
-		staying++;
-	}
+	return true;
+}
+
+static bool may_give_back(const struct group *g, const struct consumer_member *leaving)
+{
+	size_t staying = g->consumer->members.count - (leaving != NULL);
+
 	return staying > 0 && staying <= (size_t)g->gp->gc->settings.group_size_max &&
+	       all_are_classic(g, leaving) &&
 	       (policy_is(g, "bidirectional") || policy_is(g, "downgrade"));
 }
 
@@ -510,8 +513,7 @@ static bool target_is_free(const struct consumer_member *m)
 	return true;
 }
 
-enum kafka_error consumer_classic_heartbeat(const struct group *g,
-					    const struct heartbeat_request *r)
+enum kafka_error consumer_classic_heartbeat(struct group *g, const struct heartbeat_request *r)
 {
 	struct consumer_member *m;
 	enum kafka_error error = find_classic(g, r->member_id, r->group_instance_id, &m);
@@ -521,7 +523,11 @@ enum kafka_error consumer_classic_heartbeat(const struct group *g,
 	if (r->generation_id != m->progress.epoch)
 		return KERR_ILLEGAL_GENERATION;
 	consumer_session_restart(m);
-	if (m->progress.epoch >= g->consumer->epoch && m->progress.state != PROGRESS_UNREVOKED &&
+	/* No ConsumerGroupHeartbeat will compute the target. After a failure the next one tries. */
+	if (g->consumer->epoch > g->consumer->target_epoch && all_are_classic(g, NULL))
+		(void)consumer_group_assign(g);
+	if (m->progress.epoch >= g->consumer->target_epoch &&
+	    m->progress.state != PROGRESS_UNREVOKED &&
 	    (m->progress.state != PROGRESS_UNRELEASED || !target_is_free(m)))
 		return KERR_NONE;
 	consumer_step_await(m);
@@ -547,7 +553,8 @@ void consumer_classic_sync(const struct group *g, struct sync_call *s)
 		group_answer_sync(s, KERR_INCONSISTENT_GROUP_PROTOCOL, NULL);
 		return;
 	}
-	if (g->consumer->epoch > m->progress.epoch && m->progress.state != PROGRESS_UNREVOKED) {
+	if (g->consumer->target_epoch > m->progress.epoch &&
+	    m->progress.state != PROGRESS_UNREVOKED) {
 		consumer_step_await(m);
 		group_answer_sync(s, KERR_REBALANCE_IN_PROGRESS, NULL);
 		return;

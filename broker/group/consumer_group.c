@@ -131,7 +131,6 @@ struct consumer_member *consumer_member_new(struct group *g, struct str id)
 	arena_init(&m->metadata_arena);
 	consumer_metadata_init(&m->metadata);
 	map_put(&g->consumer->members, &m->by_id, m->id.data, m->id.len);
-	g->gp->gc->consumer_count++;
 	return m;
 }
 
@@ -168,7 +167,6 @@ void consumer_member_free(struct consumer_member *m)
 	assignment_fini(&m->target);
 	member_unlink_instance(m);
 	map_remove(&m->group->consumer->members, &m->by_id);
-	m->group->gp->gc->consumer_count--;
 	arena_fini(&m->metadata_arena);
 	free((char *)(uintptr_t)m->id.data);
 	free(m);

@@ -186,6 +186,12 @@ void consumer_write_group_end(struct coordinator_write *w, const struct group *g
 
 /* The group's own config, or else the broker's. A share group has those of its kind. */
 int64_t consumer_config_ms(const struct group *g, enum group_config_key key);
+/* Has the assignment interval passed since the last target (0: there is none)? An interval of 0
+ * holds even if the wall clock has jumped back. */
+static inline bool target_is_due(int64_t last_ms, int64_t interval_ms, int64_t now_ms)
+{
+	return last_ms == 0 || interval_ms == 0 || now_ms >= last_ms + interval_ms;
+}
 /* Makes a new target if the group needs one and it is time. */
 enum kafka_error consumer_group_assign(struct group *g);
 /* The next step of a member towards its target. `owned`: what it says that it has; NULL: it did not
@@ -244,8 +250,7 @@ bool consumer_give_back(struct group *g, const struct consumer_member *leaving,
 /* Requests of classic members to a consumer group. */
 void consumer_classic_join(struct group *g, struct join_call *j);
 void consumer_classic_sync(const struct group *g, struct sync_call *s);
-enum kafka_error consumer_classic_heartbeat(const struct group *g,
-					    const struct heartbeat_request *r);
+enum kafka_error consumer_classic_heartbeat(struct group *g, const struct heartbeat_request *r);
 /* LeaveGroup, which removes members of either protocol. */
 enum kafka_error consumer_leave(const struct group *g, struct str member_id,
 				struct str instance_id);

@@ -9,15 +9,6 @@
 
 #define SAY_PLACE "broker/group"
 
-/* How many heartbeats all members on a shard may send together, and how close those of one member
- * may be. One takes the shard some 20 us. */
-struct heartbeat_pace {
-	int64_t per_s, ms_min;
-};
-static const struct heartbeat_pace usual_pace = {200, 50}, waiting_pace = {2000, 25};
-/* The configs' default. Who sets another interval gets it. */
-#define HEARTBEAT_MS_DEFAULT 5000
-
 /* ---- Refusals -------------------------------------------------------------------------------- */
 
 static enum kafka_error check_assignor(struct consumer_heartbeat_call *h,
@@ -290,31 +281,6 @@ metadata_after_request(const struct consumer_heartbeat_call *h, const struct con
 	return v;
 }
 
-/* When the member is to be heard of again. It learns of a change by its next heartbeat only, and a
- * rebalance takes as long as that of the last member. So they come as often as a shard can easily
- * take from all its members, unless somebody has set an interval.
- *
- * Who waits (for the next target, or for partitions that others give up as soon as they know the
- * target) asks more often, for as long as the others may take to hear of the target. */
-static int32_t heartbeat_interval_ms(const struct consumer_member *m)
-{
-	const struct group_coordinator *gc = m->group->gp->gc;
-	const struct consumer_group *c = m->group->consumer;
-	int64_t usual_ms =
-		consumer_config_ms(m->group, GROUP_CONFIG_CONSUMER_HEARTBEAT_INTERVAL_MS);
-	bool waits = c->epoch > c->target_epoch || m->progress.state == PROGRESS_UNRELEASED;
-	bool is_short = group_wall_ms(gc) < c->target_timestamp_ms + 2 * usual_ms;
-	const struct heartbeat_pace *pace = waits && is_short ? &waiting_pace : &usual_pace;
-	int64_t ms = usual_ms, count = (int64_t)gc->consumer_count;
-
-	if (pace == &usual_pace && usual_ms != HEARTBEAT_MS_DEFAULT)
-		return (int32_t)usual_ms;
-	/* In steps, as some clients log each new interval. */
-	while (ms / 2 >= pace->ms_min && count * 1000 <= pace->per_s * (ms / 2))
-		ms /= 2;
-	return (int32_t)ms;
-}
-
 /* What a member has now, and how it is to go on. */
 static void answer_member(struct consumer_heartbeat_call *h, const struct consumer_member *m,
 			  bool with_assignment)
@@ -325,7 +291,8 @@ static void answer_member(struct consumer_heartbeat_call *h, const struct consum
 
 	out->member_id = str_dup(h->call.arena, m->id);
 	out->member_epoch = m->progress.epoch;
-	out->heartbeat_interval_ms = heartbeat_interval_ms(m);
+	out->heartbeat_interval_ms =
+		(int32_t)consumer_config_ms(m->group, GROUP_CONFIG_CONSUMER_HEARTBEAT_INTERVAL_MS);
 	if (!with_assignment)
 		return;
 	assignment = WIRE_NEW(h->call.arena, consumer_group_heartbeat_response_assignment);

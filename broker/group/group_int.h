@@ -38,7 +38,6 @@ struct group_coordinator {
 	struct coordinator base;
 	struct group_settings settings;
 	uint64_t topics_version; /* grows when a topic comes, goes or changes, and with ACLs */
-	size_t consumer_count;   /* struct consumer_member, of all groups */
 };
 
 struct group_partition {

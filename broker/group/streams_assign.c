@@ -325,9 +325,9 @@ enum kafka_error streams_group_assign(struct group *g, const char **delayed)
 		return KERR_NONE;
 	if (now_ms < s->assign_from_ms)
 		*delayed = "Assignment delayed due to the configured initial rebalance delay.";
-	else if (s->target_timestamp_ms > 0 &&
-		 now_ms < s->target_timestamp_ms +
-				  streams_config(g, GROUP_CONFIG_STREAMS_ASSIGNMENT_INTERVAL_MS))
+	else if (!target_is_due(s->target_timestamp_ms,
+				streams_config(g, GROUP_CONFIG_STREAMS_ASSIGNMENT_INTERVAL_MS),
+				now_ms))
 		*delayed = "Assignment delayed due to the configured assignment interval.";
 	if (*delayed)
 		return KERR_NONE;

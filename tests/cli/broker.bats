@@ -130,7 +130,9 @@ has_dead_letter()
 
 @test "broker: a record that a share group rejects lies in the dead letter queue, also after a stop" {
 	start_broker --listen "$BROKER" --data "$PWD/data" \
-		--override errors.deadletterqueue.auto.create.topics.enable=true
+		--override errors.deadletterqueue.auto.create.topics.enable=true \
+		--override group.share.min.heartbeat.interval.ms=300 \
+		--override group.share.heartbeat.interval.ms=300
 	put "$T" <<<bad
 	"$KAVKA_BIN" configs --bootstrap-server "$BROKER" --alter --entity-type groups \
 		--entity-name "$T" --add-config "share.auto.offset.reset=earliest,\

@@ -5,7 +5,7 @@ load common
 
 setup_file()
 {
-	suite_start
+	suite_start group.share.{min.,}heartbeat.interval.ms=100 group.share.assignment.interval.ms=0
 }
 
 teardown_file()

@@ -6,7 +6,7 @@ load common
 
 setup_file()
 {
-	suite_start
+	suite_start group.share.assignment.interval.ms=0
 }
 
 teardown_file()

@@ -6,7 +6,7 @@ load common
 
 setup_file()
 {
-	suite_start
+	suite_start group.share.{min.,}heartbeat.interval.ms=300
 }
 
 teardown_file()

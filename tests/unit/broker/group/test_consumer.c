@@ -363,36 +363,47 @@ static int32_t told_interval_ms(struct world *w, struct client *c)
 	return a->consumer.response->heartbeat_interval_ms;
 }
 
-/* Else a change would take as long as the heartbeats are apart: for a large group, seconds. */
-static void few_members_are_heard_of_often(void **state)
+/* A quicker pace than the configured one sets off races in clients. */
+static void intervals_follow_their_configs(void **state)
 {
 	struct world *w = consumer_world((int32_t[TOPICS]){4});
 	struct client a = {.id = "a", .topics = {"t0"}}, b = {.id = "b", .topics = {"t0"}};
-	struct client many[1000];
-	char ids[1000][16];
 
 	(void)state;
-	assert_in_range(told_interval_ms(w, &a), 50, 100);
-	/* A group of two need not wait for its next target as long as a large one. */
-	fake_shard_pass(2);
-	/* It waits for partitions that the other one has. */
-	assert_in_range(told_interval_ms(w, &b), 1, 50);
+	assert_int_equal(told_interval_ms(w, &a), 5000);
+	fake_shard_pass(999);
+	assert_int_equal(told_interval_ms(w, &b), 5000);
+	assert_int_equal(b.epoch, 2);
+	fake_shard_pass(1);
+	assert_int_equal(told_interval_ms(w, &b), 5000);
 	assert_int_equal(b.epoch, 3);
-	/* It should have been heard of by now: this may take long. */
-	fake_shard_pass(10000);
-	assert_in_range(told_interval_ms(w, &b), 50, 100);
+	world_free(w);
+}
+
+static void a_classic_member_rejoins_once_there_is_a_target(void **state)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){4});
+	struct client a = {.id = "a", .topics = {"t0"}};
+	struct client b = {.id = "b", .topics = {"t0"}, .is_classic = true};
+
+	(void)state;
 	client_beat(w, &a);
-	client_beat(w, &a);
-	client_beat(w, &b);
-	assert_int_equal(b.has.count, 2);
-	for (int i = 0; i < 1000; i++) {
-		snprintf(ids[i], sizeof(ids[i]), "m%d", i);
-		many[i] = (struct client){.id = ids[i], .topics = {"t0"}};
-		client_beat(w, &many[i]);
-	}
+	classic_join(w, &b);
+	classic_joined(w, &b);
+	assert_int_equal(b.sync->sync.response->error_code, KERR_NONE);
+	assert_int_equal(world_beat(w, "b", b.epoch), KERR_NONE);
 	fake_shard_pass(1000);
 	client_beat(w, &a);
-	assert_int_equal(told_interval_ms(w, &a), 5000);
+	assert_int_equal(world_beat(w, "b", b.epoch), KERR_REBALANCE_IN_PROGRESS);
+	client_beat(w, &a);
+	classic_join(w, &b);
+	classic_joined(w, &b);
+	/* The group is too large to be downgraded: classic heartbeats alone have to move it on. */
+	w->gc->settings.group_size_max = 0;
+	client_ask(w, &a, EPOCH_LEFT, false);
+	assert_int_equal(world_beat(w, "b", b.epoch), KERR_NONE);
+	fake_shard_pass(1000);
+	assert_int_equal(world_beat(w, "b", b.epoch), KERR_REBALANCE_IN_PROGRESS);
 	world_free(w);
 }
 
@@ -619,7 +630,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(partitions_move_when_they_are_given_up),
-		cmocka_unit_test(few_members_are_heard_of_often),
+		cmocka_unit_test(intervals_follow_their_configs),
+		cmocka_unit_test(a_classic_member_rejoins_once_there_is_a_target),
 		cmocka_unit_test(a_static_member_comes_back_to_its_partitions),
 		cmocka_unit_test(a_removal_is_tried_again),
 		cmocka_unit_test(nobody_shares_a_partition),
