@@ -156,10 +156,12 @@ int64_t consumer_metadata_hash(const struct group *g, const struct consumer_chan
 /* The assignor that most members ask for, or else the first that the broker has. */
 struct str consumer_assignor_name(const struct group *g, const struct consumer_change *change);
 
-/* The names of existing topics that match, sorted, in `arena`. NULL with `why` (static) if it is no
- * pattern as RE2 has them. */
+/* Why a pattern is invalid, a static text; NULL: it is valid. That never depends on the topics. */
+const char *topic_pattern_error(struct str pattern);
+/* The names of existing topics that match, sorted, in `arena`. None for an invalid pattern, which
+ * another broker may have accepted. */
 struct str *topic_pattern_resolve(const struct image *image, struct str pattern,
-				  struct arena *arena, int32_t *count, const char **why);
+				  struct arena *arena, int32_t *count);
 
 /* ---- Records: consumer_records.c ---- */
 
@@ -213,7 +215,6 @@ struct member_report {
 	struct arena *arena;
 	/* result */
 	bool has_new_partitions;
-	const char *why; /* with INVALID_REGULAR_EXPRESSION */
 };
 
 /* Writes what changes by it, and the member's next step. `old` may be freed. */

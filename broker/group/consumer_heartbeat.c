@@ -234,6 +234,22 @@ static enum kafka_error find_member(struct consumer_heartbeat_call *h, const str
 	return KERR_NONE;
 }
 
+/* A pattern that the group already has was accepted before. */
+static enum kafka_error check_pattern(struct consumer_heartbeat_call *h, const struct group *g)
+{
+	struct str pattern = h->request->subscribed_topic_regex;
+	const char *why;
+
+	if (pattern.len == 0 || (is_of_kind(h, g) && consumer_pattern(g->consumer, pattern)))
+		return KERR_NONE;
+	why = topic_pattern_error(pattern);
+	if (!why)
+		return KERR_NONE;
+	return REFUSE(h, KERR_INVALID_REGULAR_EXPRESSION,
+		      "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.",
+		      STR(pattern), why);
+}
+
 static int name_order(const void *a, const void *b)
 {
 	return str_cmp(*(const struct str *)a, *(const struct str *)b);
@@ -380,6 +396,8 @@ static enum kafka_error join_or_go_on(struct group_partition *gp, struct consume
 		error = REFUSE(h, KERR_GROUP_MAX_SIZE_REACHED,
 			       "The %s group has reached its maximum capacity of %zu members.",
 			       kind_of(h), g->consumer->members.count);
+	if (error == KERR_NONE)
+		error = check_pattern(h, g);
 	if (error == KERR_NONE && !is_of_kind(h, g))
 		error = begin_group(h, gp, &g);
 	if (error == KERR_NONE) {
@@ -387,10 +405,6 @@ static enum kafka_error join_or_go_on(struct group_partition *gp, struct consume
 		report.metadata = &metadata;
 		error = consumer_update(g, &report, &m);
 	}
-	if (error == KERR_INVALID_REGULAR_EXPRESSION)
-		REFUSE(h, error,
-		       "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.",
-		       STR(r->subscribed_topic_regex), report.why);
 	if (error == KERR_NONE)
 		answer_member(h, m, r->member_epoch == 0 || is_full || report.has_new_partitions);
 	/* What was refused leaves no empty group behind. */

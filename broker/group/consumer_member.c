@@ -164,12 +164,10 @@ static enum kafka_error write_matches(const struct group *g, struct str pattern,
 	const struct topic_pattern *known = consumer_pattern(g->consumer, pattern);
 	const struct shard *on = g->gp->gc->base.shard;
 	int32_t count;
-	struct str *topics = topic_pattern_resolve(on->image, pattern, r->arena, &count, &r->why);
+	struct str *topics = topic_pattern_resolve(on->image, pattern, r->arena, &count);
 	struct coordinator_write w;
 	bool is_same;
 
-	if (!topics)
-		return KERR_INVALID_REGULAR_EXPRESSION;
 	count = keep_visible(r, on, topics, count);
 	is_same = known && known->topics_count == count;
 	for (int32_t i = 0; is_same && i < count; i++)

@@ -614,15 +614,30 @@ static void patterns_are_those_of_re2(void **state)
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		const char *why;
+		const char *why = topic_pattern_error(str_of(cases[i].pattern));
 		int32_t count;
-		struct str *topics = topic_pattern_resolve(
-			fake_shard.shard.image, str_of(cases[i].pattern), &w->arena, &count, &why);
 
+		topic_pattern_resolve(fake_shard.shard.image, str_of(cases[i].pattern), &w->arena,
+				      &count);
 		assert_string_equal(why ? why : "", cases[i].why ? cases[i].why : "");
-		assert_true(!topics == !!why);
-		assert_int_equal(why ? 0 : count, cases[i].count);
+		assert_int_equal(count, cases[i].count);
 	}
+	world_free(w);
+}
+
+static void a_pattern_stays_valid_whatever_topics_come(void **state)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){0});
+	struct client a = {.id = "a", .regex = "([a-z]+\\.?)+\\.events"};
+	struct topic_spec topics[] = {{"warehouse.inventory.changes", {{1}}, 1},
+				      {"warehouse.inventory.events", {{2}}, 2}};
+
+	(void)state;
+	assert_int_equal(client_beat(w, &a), KERR_NONE);
+	world_publish(w, topics, 2);
+	fake_shard_pass(1000);
+	assert_int_equal(client_beat(w, &a), KERR_NONE);
+	assert_int_equal(a.has.count, 2);
 	world_free(w);
 }
 
@@ -638,6 +653,7 @@ int main(void)
 		cmocka_unit_test(a_group_ends_in_order),
 		cmocka_unit_test(the_hash_is_kafkas),
 		cmocka_unit_test(patterns_are_those_of_re2),
+		cmocka_unit_test(a_pattern_stays_valid_whatever_topics_come),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,21 @@
+/* Regular expressions in RE2's syntax, matched against ASCII text such as topic names.
+ *
+ * Matching never backtracks: it takes at most one step for each instruction of the pattern and
+ * each character of the text, and cannot fail. Any pattern may name non-ASCII characters; they
+ * match nothing. One thread at a time for each compiled pattern.
+ * Source: https://github.com/google/re2/wiki/Syntax, as RE2/J implements it */
+#ifndef KAVKA_BASE_RE2_REGEX_H
+#define KAVKA_BASE_RE2_REGEX_H
+
+#include "base/buf.h"
+
+struct re2_regex;
+
+/* Gives the compiled pattern. NULL with `why` (static, in RE2's words) if it is invalid, nested
+ * too deeply, or too large once its counted repetitions are expanded. */
+struct re2_regex *re2_regex_new(struct str pattern, const char **why);
+void re2_regex_free(struct re2_regex *re); /* NULL is fine */
+/* Does it match the whole text? */
+bool re2_regex_matches(struct re2_regex *re, struct str text);
+
+#endif
