@@ -17,7 +17,7 @@ struct jwks {
 
 static int jwks_fetch(struct jwks *j, struct err *err)
 {
-	const struct web_request request = {.url = j->config.url, .ca = j->config.ca};
+	const struct web_request request = {.url = j->config.url, .jaas = j->config.jaas};
 	struct jwk_set *keys = NULL, *old;
 	struct out text;
 	int rc;
@@ -62,7 +62,6 @@ int jwks_new(struct jwks **out, const struct jwks_config *config, struct err *er
 	arena_init(&j->arena);
 	j->config = *config;
 	j->config.url = arena_strdup(&j->arena, config->url);
-	j->config.ca = config->ca ? arena_strdup(&j->arena, config->ca) : NULL;
 	j->backoff_ms = config->retry_backoff_ms;
 	rc = jwks_fetch(j, err);
 	if (rc == 0)

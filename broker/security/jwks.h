@@ -4,11 +4,12 @@
 #ifndef KAVKA_BROKER_SECURITY_JWKS_H
 #define KAVKA_BROKER_SECURITY_JWKS_H
 
+#include "net/jaas.h"
 #include "net/jwk.h"
 
 struct jwks_config {
-	const char *url; /* https, http or file */
-	const char *ca;  /* as web_request.ca */
+	const char *url;         /* https, http or file */
+	const struct jaas *jaas; /* as web_request.jaas; borrowed until jwks_free() */
 	int64_t refresh_ms;
 	int64_t retry_backoff_ms, retry_backoff_max_ms;
 };

@@ -128,7 +128,7 @@ static int oauth_read(const struct oauth_source *from, struct oauth_rules *rules
 	const char *name = handler && strrchr(handler, '.') ? strrchr(handler, '.') + 1 : handler;
 	struct jwks_config keys = {
 		.url = oauth_text(from, "sasl.oauthbearer.jwks.endpoint.url"),
-		.ca = jaas_option(jaas, STR_LIT("ssl.truststore.location")),
+		.jaas = jaas,
 		.refresh_ms = oauth_number(from, "sasl.oauthbearer.jwks.endpoint.refresh.ms"),
 		.retry_backoff_ms =
 			oauth_number(from, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),

@@ -15,6 +15,7 @@
 #include <openssl/hmac.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
+#include <openssl/provider.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
@@ -32,7 +33,7 @@
 	X(OPENSSL_sk_pop_free) \
 	X(OPENSSL_sk_value) X(OPENSSL_thread_stop) \
 	X(PEM_read_bio_PrivateKey) X(PEM_read_bio_X509) X(PKCS12_free) \
-	X(PKCS12_parse) X(PKCS5_PBKDF2_HMAC) X(X509_NAME_ENTRY_get_data) \
+	X(PKCS5_PBKDF2_HMAC) X(X509_NAME_ENTRY_get_data) \
 	X(X509_NAME_ENTRY_get_object) X(X509_NAME_ENTRY_set) X(X509_NAME_entry_count) \
 	X(X509_NAME_get_entry) X(X509_NAME_print_ex) X(X509_STORE_CTX_free) \
 	X(X509_STORE_CTX_get_error) X(X509_STORE_CTX_init) X(X509_STORE_CTX_new) \
@@ -50,20 +51,31 @@
 	X(PEM_write_bio_X509) X(X509V3_EXT_conf_nid) X(X509_EXTENSION_free) \
 	X(X509_NAME_add_entry_by_txt) X(X509_add_ext) X(X509_get_serialNumber) \
 	X(X509_getm_notAfter) X(X509_getm_notBefore) X(X509_gmtime_adj) X(X509_new) \
-	X(X509_set_issuer_name) X(X509_set_pubkey) X(X509_set_version) X(X509_sign)
+	X(X509_set_issuer_name) X(X509_set_pubkey) X(X509_set_version) X(X509_sign) \
+	X(BIO_new_bio_pair) X(BIO_new_mem_buf) X(EVP_PKCS82PKEY) X(GENERAL_NAME_cmp) \
+	X(OSSL_PROVIDER_try_load) X(PKCS12_SAFEBAG_free) X(PKCS12_SAFEBAG_get0_attr) \
+	X(PKCS12_SAFEBAG_get0_attrs) X(PKCS12_SAFEBAG_get0_p8inf) X(PKCS12_SAFEBAG_get1_cert) \
+	X(PKCS12_SAFEBAG_get_nid) X(PKCS12_decrypt_skey) X(PKCS12_mac_present) \
+	X(PKCS12_unpack_authsafes) X(PKCS12_unpack_p7data) X(PKCS12_unpack_p7encdata) \
+	X(PKCS12_verify_mac) X(PKCS7_free) X(PKCS8_PRIV_KEY_INFO_free) \
+	X(X509_ATTRIBUTE_get0_object) X(X509_NAME_cmp) X(X509_check_issued) \
+	X(X509_check_private_key) X(X509_up_ref) X(i2d_X509_NAME)
 #define SSL_FUNCTIONS(X) \
-	X(OPENSSL_cipher_name) X(SSL_CIPHER_get_name) X(SSL_CTX_check_private_key) \
+	X(OPENSSL_cipher_name) X(SSL_CIPHER_get_name) \
 	X(SSL_CTX_ctrl) X(SSL_CTX_free) X(SSL_CTX_get_cert_store) X(SSL_CTX_new) \
 	X(SSL_CTX_set_cipher_list) X(SSL_CTX_set_ciphersuites) \
 	X(SSL_CTX_set_default_verify_paths) X(SSL_CTX_set_options) \
-	X(SSL_CTX_set_session_id_context) X(SSL_CTX_set_verify) X(SSL_CTX_use_PrivateKey) \
-	X(SSL_CTX_use_cert_and_key) X(SSL_CTX_use_certificate) X(SSL_ctrl) \
+	X(SSL_CTX_set_session_id_context) X(SSL_CTX_set_verify) \
+	X(SSL_CTX_use_cert_and_key) X(SSL_ctrl) \
 	X(SSL_do_handshake) X(SSL_free) X(SSL_get0_param) X(SSL_get1_peer_certificate) \
 	X(SSL_get_SSL_CTX) X(SSL_get_current_cipher) X(SSL_get_error) \
 	X(SSL_get_peer_cert_chain) X(SSL_get_verify_result) X(SSL_get_version) \
 	X(SSL_has_pending) X(SSL_new) X(SSL_read_ex) X(SSL_set1_host) \
 	X(SSL_set_accept_state) X(SSL_set_bio) X(SSL_set_connect_state) X(SSL_set_verify) \
-	X(SSL_shutdown) X(SSL_write_ex) X(TLS_client_method) X(TLS_server_method)
+	X(SSL_shutdown) X(SSL_write_ex) X(TLS_client_method) X(TLS_server_method) \
+	X(SSL_CTX_add_client_CA) X(SSL_CTX_get0_certificate) \
+	X(SSL_CTX_get_security_callback) X(SSL_CTX_set0_security_ex_data) \
+	X(SSL_CTX_set_security_callback)
 
 struct openssl {
 	CRYPTO_FUNCTIONS(LAZY_FIELD)
@@ -122,7 +134,6 @@ const struct openssl *openssl_get(void);
 #define PEM_read_bio_PrivateKey (openssl_get()->PEM_read_bio_PrivateKey)
 #define PEM_read_bio_X509 (openssl_get()->PEM_read_bio_X509)
 #define PKCS12_free (openssl_get()->PKCS12_free)
-#define PKCS12_parse (openssl_get()->PKCS12_parse)
 #define PKCS5_PBKDF2_HMAC (openssl_get()->PKCS5_PBKDF2_HMAC)
 #define X509_NAME_ENTRY_get_data (openssl_get()->X509_NAME_ENTRY_get_data)
 #define X509_NAME_ENTRY_get_object (openssl_get()->X509_NAME_ENTRY_get_object)
@@ -186,7 +197,6 @@ const struct openssl *openssl_get(void);
 #define X509_sign (openssl_get()->X509_sign)
 #define OPENSSL_cipher_name (openssl_get()->OPENSSL_cipher_name)
 #define SSL_CIPHER_get_name (openssl_get()->SSL_CIPHER_get_name)
-#define SSL_CTX_check_private_key (openssl_get()->SSL_CTX_check_private_key)
 #define SSL_CTX_ctrl (openssl_get()->SSL_CTX_ctrl)
 #define SSL_CTX_free (openssl_get()->SSL_CTX_free)
 #define SSL_CTX_get_cert_store (openssl_get()->SSL_CTX_get_cert_store)
@@ -197,9 +207,7 @@ const struct openssl *openssl_get(void);
 #define SSL_CTX_set_options (openssl_get()->SSL_CTX_set_options)
 #define SSL_CTX_set_session_id_context (openssl_get()->SSL_CTX_set_session_id_context)
 #define SSL_CTX_set_verify (openssl_get()->SSL_CTX_set_verify)
-#define SSL_CTX_use_PrivateKey (openssl_get()->SSL_CTX_use_PrivateKey)
 #define SSL_CTX_use_cert_and_key (openssl_get()->SSL_CTX_use_cert_and_key)
-#define SSL_CTX_use_certificate (openssl_get()->SSL_CTX_use_certificate)
 #define SSL_ctrl (openssl_get()->SSL_ctrl)
 #define SSL_do_handshake (openssl_get()->SSL_do_handshake)
 #define SSL_free (openssl_get()->SSL_free)
@@ -223,6 +231,36 @@ const struct openssl *openssl_get(void);
 #define SSL_write_ex (openssl_get()->SSL_write_ex)
 #define TLS_client_method (openssl_get()->TLS_client_method)
 #define TLS_server_method (openssl_get()->TLS_server_method)
+#define BIO_new_bio_pair (openssl_get()->BIO_new_bio_pair)
+#define BIO_new_mem_buf (openssl_get()->BIO_new_mem_buf)
+#define EVP_PKCS82PKEY (openssl_get()->EVP_PKCS82PKEY)
+#define GENERAL_NAME_cmp (openssl_get()->GENERAL_NAME_cmp)
+#define OSSL_PROVIDER_try_load (openssl_get()->OSSL_PROVIDER_try_load)
+#define PKCS12_SAFEBAG_free (openssl_get()->PKCS12_SAFEBAG_free)
+#define PKCS12_SAFEBAG_get0_attr (openssl_get()->PKCS12_SAFEBAG_get0_attr)
+#define PKCS12_SAFEBAG_get0_attrs (openssl_get()->PKCS12_SAFEBAG_get0_attrs)
+#define PKCS12_SAFEBAG_get0_p8inf (openssl_get()->PKCS12_SAFEBAG_get0_p8inf)
+#define PKCS12_SAFEBAG_get1_cert (openssl_get()->PKCS12_SAFEBAG_get1_cert)
+#define PKCS12_SAFEBAG_get_nid (openssl_get()->PKCS12_SAFEBAG_get_nid)
+#define PKCS12_decrypt_skey (openssl_get()->PKCS12_decrypt_skey)
+#define PKCS12_mac_present (openssl_get()->PKCS12_mac_present)
+#define PKCS12_unpack_authsafes (openssl_get()->PKCS12_unpack_authsafes)
+#define PKCS12_unpack_p7data (openssl_get()->PKCS12_unpack_p7data)
+#define PKCS12_unpack_p7encdata (openssl_get()->PKCS12_unpack_p7encdata)
+#define PKCS12_verify_mac (openssl_get()->PKCS12_verify_mac)
+#define PKCS7_free (openssl_get()->PKCS7_free)
+#define PKCS8_PRIV_KEY_INFO_free (openssl_get()->PKCS8_PRIV_KEY_INFO_free)
+#define X509_ATTRIBUTE_get0_object (openssl_get()->X509_ATTRIBUTE_get0_object)
+#define X509_NAME_cmp (openssl_get()->X509_NAME_cmp)
+#define X509_check_issued (openssl_get()->X509_check_issued)
+#define X509_check_private_key (openssl_get()->X509_check_private_key)
+#define X509_up_ref (openssl_get()->X509_up_ref)
+#define i2d_X509_NAME (openssl_get()->i2d_X509_NAME)
+#define SSL_CTX_add_client_CA (openssl_get()->SSL_CTX_add_client_CA)
+#define SSL_CTX_get0_certificate (openssl_get()->SSL_CTX_get0_certificate)
+#define SSL_CTX_get_security_callback (openssl_get()->SSL_CTX_get_security_callback)
+#define SSL_CTX_set0_security_ex_data (openssl_get()->SSL_CTX_set0_security_ex_data)
+#define SSL_CTX_set_security_callback (openssl_get()->SSL_CTX_set_security_callback)
 #endif
 
 #endif

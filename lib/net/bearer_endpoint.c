@@ -14,7 +14,7 @@ struct endpoint {
 	struct bearer b;
 	struct arena *arena;
 	struct bearer_endpoint config;
-	const char *ca;     /* as web_request.ca */
+	struct jaas jaas;
 	const char *token;  /* NULL: there is none */
 	int64_t expires_ms; /* 0: nobody knows */
 };
@@ -59,7 +59,7 @@ static int endpoint_take(struct endpoint *e, struct str answer, struct err *err)
 static int endpoint_ask(struct endpoint *e, struct err *err)
 {
 	const struct bearer_endpoint *c = &e->config;
-	struct web_request request = {.url = c->url, .ca = e->ca};
+	struct web_request request = {.url = c->url, .jaas = &e->jaas};
 	struct out user, form, answer;
 	int rc;
 
@@ -126,7 +126,7 @@ int bearer_of_endpoint(struct bearer **out, const struct bearer_endpoint *endpoi
 			       "sasl.oauthbearer.client.credentials.client.id and .client.secret");
 	e->b = (struct bearer){.get = endpoint_get, .blocks = true};
 	e->arena = arena;
-	e->ca = jaas_option(&jaas, STR_LIT("ssl.truststore.location"));
+	e->jaas = jaas;
 	if (is_file)
 		e->config.client_id = NULL;
 	*out = &e->b;

@@ -2,7 +2,8 @@
  * shared by connections (any thread, after it was made); a session is one connection's.
  *
  * Nothing of OpenSSL is initialised before the first context is made. Configs are Kafka's ssl.*
- * keys: PEM files, PEM inside the config, PKCS12 and JKS stores. */
+ * keys: PEM files, PEM inside the config, PKCS12 and JKS stores. Where OpenSSL's defaults differ from
+ * Java's, Java's hold, except that a peer's chain must meet OpenSSL's security level (no SHA-1). */
 #ifndef KAVKA_NET_TLS_H
 #define KAVKA_NET_TLS_H
 
@@ -20,9 +21,10 @@ enum tls_client_auth { TLS_CLIENT_AUTH_NONE, TLS_CLIENT_AUTH_REQUESTED, TLS_CLIE
 /* Values as in Kafka's keys of the same names; NULL: not set. All are borrowed. */
 struct tls_options {
 	bool is_server;
-	const char *keystore_type; /* "PEM"; other stores tell what they are */
+	const char *keystore_type; /* "PEM"; others: JKS or PKCS12; NULL: any of the three */
 	const char *keystore_location, *keystore_password;
 	const char *keystore_key, *keystore_certificate_chain;	/* PEM text */
+	const char *key_location;	/* PEM file, if keystore_location has only certificates */
 	const char *key_password;
 	const char *truststore_type;
 	const char *truststore_location, *truststore_password;
@@ -34,7 +36,8 @@ struct tls_options {
 	enum tls_client_auth client_auth;	/* server */
 };
 
-/* 0, E_INVALID (a combination Kafka refuses), -errno, E_AUTH (wrong password), E_MALFORMED. */
+/* 0, E_INVALID (a combination Kafka refuses), -errno, E_AUTH (wrong password), E_MALFORMED,
+ * E_UNSUPPORTED (the cipher of a store). */
 MUST_USE int tls_context_new(struct tls_context **out, const struct tls_options *options,
 			     struct err *err);
 struct tls_context *tls_context_ref(struct tls_context *ctx);
@@ -57,6 +60,35 @@ bool tls_wants_write(struct tls_session *s);	/* the last -EAGAIN waits for writi
 /* The distinguished name in the peer's certificate, as Java writes it (RFC 2253): the name for
  * principals. malloc'ed; NULL: the peer has shown none. */
 char *tls_peer_subject(struct tls_session *s);
+
+/* ---- Replacing a context --------------------------------------------------------------------- */
+
+/* For contexts with a key: E_INVALID if the certificate of `next` has another subject than that of
+ * `old`, or lacks one of its alternative names. */
+MUST_USE int tls_check_same_subject(const struct tls_context *old, const struct tls_context *next,
+				    struct err *err);
+MUST_USE int tls_check_keeps_alt_names(const struct tls_context *old,
+				       const struct tls_context *next, struct err *err);
+/* Runs a handshake in memory, without a check of the host name. E_AUTH if it fails. */
+MUST_USE int tls_check_handshake(const struct tls_context *client, const struct tls_context *server,
+				 struct err *err);
+
+/* ---- Stores for other libraries -------------------------------------------------------------- */
+
+/* The value of an ssl.* key, or NULL. */
+typedef const char *(*tls_setting)(const void *ctx, const char *name);
+/* The options that name the two stores and their passwords; types are left to detection. */
+struct tls_options tls_options_of_stores(tls_setting setting, const void *ctx);
+
+/* NULL: the options name no such store. */
+struct tls_pem {
+	const char *trusted;
+	const char *chain, *key; /* the key is not encrypted */
+};
+
+/* Reads the stores and gives them as PEM text in `arena`. Errors of tls_context_new(). */
+MUST_USE int tls_export_pem(const struct tls_options *options, struct arena *arena,
+			    struct tls_pem *out, struct err *err);
 
 /* ---- Looking at a peer, whatever it is ------------------------------------------------------- */
 

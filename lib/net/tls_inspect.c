@@ -11,7 +11,7 @@ void tls_session_accept_any(struct tls_session *s)
 	SSL_set_verify(tls_session_ssl(s), SSL_VERIFY_NONE, NULL);
 }
 
-static const char *bio_text(struct arena *arena, BIO *bio)
+const char *tls_bio_text(struct arena *arena, BIO *bio)
 {
 	char *data;
 	long len = BIO_get_mem_data(bio, &data);
@@ -21,12 +21,12 @@ static const char *bio_text(struct arena *arena, BIO *bio)
 	return text;
 }
 
-static const char *name_text(struct arena *arena, const X509_NAME *name)
+const char *tls_name_text(struct arena *arena, const X509_NAME *name)
 {
 	BIO *bio = BIO_new(BIO_s_mem());
 
 	X509_NAME_print_ex(bio, name, 0, XN_FLAG_RFC2253);
-	return bio_text(arena, bio);
+	return tls_bio_text(arena, bio);
 }
 
 static int64_t time_s(const ASN1_TIME *time)
@@ -36,7 +36,7 @@ static int64_t time_s(const ASN1_TIME *time)
 	return ASN1_TIME_to_tm(time, &tm) == 1 ? (int64_t)timegm(&tm) : 0;
 }
 
-static const char *alternative_names(struct arena *arena, const X509 *cert)
+const char *tls_alt_names_text(struct arena *arena, const X509 *cert)
 {
 	GENERAL_NAMES *names = X509_get_ext_d2i(cert, NID_subject_alt_name, NULL, NULL);
 	BIO *bio = BIO_new(BIO_s_mem());
@@ -60,7 +60,7 @@ static const char *alternative_names(struct arena *arena, const X509 *cert)
 		}
 	}
 	GENERAL_NAMES_free(names);
-	return bio_text(arena, bio);
+	return tls_bio_text(arena, bio);
 }
 
 /* Trust alone: dates and names are told apart from it. */
@@ -103,9 +103,9 @@ void tls_peer_inspect(struct tls_session *s, const char *name, struct arena *are
 		const X509 *cert = sk_X509_value(chain, (int)i);
 
 		out->certs[i] = (struct tls_cert){
-			.subject = name_text(arena, X509_get_subject_name(cert)),
-			.issuer = name_text(arena, X509_get_issuer_name(cert)),
-			.names = alternative_names(arena, cert),
+			.subject = tls_name_text(arena, X509_get_subject_name(cert)),
+			.issuer = tls_name_text(arena, X509_get_issuer_name(cert)),
+			.names = tls_alt_names_text(arena, cert),
 			.not_before_s = time_s(X509_get0_notBefore(cert)),
 			.not_after_s = time_s(X509_get0_notAfter(cert)),
 		};

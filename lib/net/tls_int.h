@@ -1,5 +1,5 @@
-/* Inside of TLS: contexts (tls.c), PEM in properties (tls_pem.c), JKS (tls_jks.c) and sessions
- * (tls_session.c). */
+/* Inside of TLS: contexts (tls.c), sessions (tls_session.c), stores (tls_store.c) and their formats
+ * (tls_pem.c, tls_jks.c, tls_pkcs12.c). */
 #ifndef KAVKA_NET_TLS_INT_H
 #define KAVKA_NET_TLS_INT_H
 
@@ -14,6 +14,9 @@ struct tls_context {
 	atomic_uint ref_count;	/* any thread, atomic */
 	SSL_CTX *ssl_ctx;	/* fixed after tls_context_new */
 	BIO_METHOD *socket_method;
+	/* OpenSSL's own security callback */
+	int (*openssl_allows)(const SSL *ssl, const SSL_CTX *ssl_ctx, int operation, int bits,
+			      int nid, void *other, void *data);
 	bool is_server;
 	bool verify_host;
 };
@@ -29,19 +32,41 @@ SSL *tls_session_ssl(struct tls_session *s);
  *	-----BEGIN CERTIFICATE----- MIIB...-----END CERTIFICATE----- */
 BIO *tls_pem_bio(const char *text);
 
-/* What a keystore or a truststore has. */
+/* The contents of a keystore or a truststore. */
 struct tls_store {
-	EVP_PKEY *key;          /* NULL: none */
-	X509 *cert;             /* of the key */
-	STACK_OF(X509) * chain; /* the others */
+	EVP_PKEY *key;          /* of the first key entry; NULL: none */
+	X509 *cert;             /* of that key */
+	STACK_OF(X509) * chain; /* its issuers */
+	/* Trusted certificate entries, and the certificate of each key entry without its issuers */
+	STACK_OF(X509) * trusted;
 };
 
-/* Java's own format: tls_jks.c. */
+/* Both leave `out` empty if the options name no such store. The caller calls tls_store_fini(),
+ * also after an error. Errors: those of tls_context_new(). */
+MUST_USE int tls_keystore_read(const struct tls_options *o, struct tls_store *out, struct err *err);
+MUST_USE int tls_truststore_read(const struct tls_options *o, struct tls_store *out,
+				 struct err *err);
+void tls_store_fini(struct tls_store *s);
+/* Appends a new reference. */
+void tls_certs_add(STACK_OF(X509) * certs, X509 *cert);
+
+struct tls_passwords {
+	const char *store; /* NULL: integrity is not checked */
+	const char *key;   /* NULL: keys are skipped */
+};
+
+/* Both add to an empty store. E_AUTH, E_MALFORMED; E_UNSUPPORTED: an unavailable cipher. */
 bool tls_is_jks(const void *data, size_t len);
-/* password NULL: certificates only; key_password NULL: the same. E_AUTH or E_MALFORMED; frees
- * nothing of `out`. */
-MUST_USE int tls_read_jks(const void *data, size_t len, const char *password,
-			  const char *key_password, struct tls_store *out);
+MUST_USE int tls_read_jks(const void *data, size_t len, const struct tls_passwords *passwords,
+			  struct tls_store *out);
+MUST_USE int tls_read_pkcs12(const void *data, size_t len, const struct tls_passwords *passwords,
+			     struct tls_store *out);
+
+/* Texts in `arena`: what was written to a memory BIO, which is freed; a name as in RFC 2253; the
+ * DNS names and addresses of a certificate. */
+const char *tls_bio_text(struct arena *arena, BIO *bio);
+const char *tls_name_text(struct arena *arena, const X509_NAME *name);
+const char *tls_alt_names_text(struct arena *arena, const X509 *cert);
 
 /* Sets "WHAT: OpenSSL's reason" and empties OpenSSL's queue; returns `code`. */
 int tls_error(struct err *err, int code, const char *what);

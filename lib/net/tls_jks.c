@@ -128,7 +128,7 @@ static int read_key(struct jks *j, const char *key_password, struct tls_store *o
 {
 	size_t len = be32(take(j, 4));
 	const uint8_t *sealed = take(j, len);
-	bool is_wanted = !out->key;
+	bool is_wanted = key_password && !out->key;
 	uint32_t count;
 
 	if (is_wanted && sealed && !j->is_short) {
@@ -144,6 +144,8 @@ static int read_key(struct jks *j, const char *key_password, struct tls_store *o
 
 		if (!cert)
 			return E_MALFORMED;
+		if (i == 0)
+			tls_certs_add(out->trusted, cert);
 		if (is_wanted && i == 0)
 			out->cert = cert;
 		else if (!is_wanted || sk_X509_push(out->chain, cert) <= 0)
@@ -157,7 +159,7 @@ bool tls_is_jks(const void *data, size_t len)
 	return len >= 4 && be32(data) == 0xfeedfeed;
 }
 
-int tls_read_jks(const void *data, size_t len, const char *password, const char *key_password,
+int tls_read_jks(const void *data, size_t len, const struct tls_passwords *passwords,
 		 struct tls_store *out)
 {
 	static const char words[] = "Mighty Aphrodite";
@@ -170,14 +172,13 @@ int tls_read_jks(const void *data, size_t len, const char *password, const char 
 		return E_MALFORMED;
 	j.end -= DIGEST_LEN;
 	/* Without a password certificates can be read, and are not checked: as Java has it. */
-	if (password) {
-		if (!set_password(&j, password))
+	if (passwords->store) {
+		if (!set_password(&j, passwords->store))
 			return E_AUTH;
 		digest(&j, words, sizeof(words) - 1, data, len - DIGEST_LEN, check);
 		if (CRYPTO_memcmp(check, j.end, DIGEST_LEN) != 0)
 			return E_AUTH;
 	}
-	out->chain = sk_X509_new_null();
 	j.version = be32(take(&j, 4));
 	count = be32(take(&j, 4));
 	for (uint32_t i = 0; i < count && rc == 0 && !j.is_short; i++) {
@@ -186,16 +187,15 @@ int tls_read_jks(const void *data, size_t len, const char *password, const char 
 		skip_text(&j);     /* the alias */
 		(void)take(&j, 8); /* when it was made */
 		if (tag == 1) {
-			rc = read_key(&j,
-				      key_password ? key_password
-				      : password   ? password
-						   : "",
-				      out);
+			rc = read_key(&j, passwords->key, out);
 		} else {
 			X509 *cert = tag == 2 ? read_certificate(&j) : NULL;
 
-			if (!cert || sk_X509_push(out->chain, cert) <= 0)
+			if (cert)
+				tls_certs_add(out->trusted, cert);
+			else
 				rc = E_MALFORMED;
+			X509_free(cert);
 		}
 	}
 	OPENSSL_cleanse(j.password, sizeof(j.password));

@@ -42,6 +42,51 @@ static int web_explain(const struct web_request *r, CURLcode rc, long status, co
 	return err_set(err, E_INVALID, "%s: HTTP %ld", r->url, status);
 }
 
+static void web_set_blob(const struct curl_library *lib, CURL *curl, CURLoption option,
+			 const char *text)
+{
+	struct curl_blob blob = {(void *)(uintptr_t)text, strlen(text), CURL_BLOB_COPY};
+
+	lib->curl_easy_setopt(curl, option, &blob);
+}
+
+void web_set_stores(const struct curl_library *lib, void *curl, const struct tls_pem *stores)
+{
+	if (stores->trusted) {
+		lib->curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
+		lib->curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+		web_set_blob(lib, curl, CURLOPT_CAINFO_BLOB, stores->trusted);
+	}
+	if (stores->key) {
+		web_set_blob(lib, curl, CURLOPT_SSLCERT_BLOB, stores->chain);
+		web_set_blob(lib, curl, CURLOPT_SSLKEY_BLOB, stores->key);
+	}
+}
+
+static const char *web_jaas_option(const void *jaas, const char *name)
+{
+	return jaas_option(jaas, str_of(name));
+}
+
+static int web_secure(const struct curl_library *lib, CURL *curl, const struct web_request *r,
+		      struct err *err)
+{
+	struct tls_options options;
+	struct tls_pem stores;
+	struct arena arena;
+	int rc;
+
+	if (!r->jaas || strncasecmp(r->url, "https:", 6) != 0)
+		return 0;
+	options = tls_options_of_stores(web_jaas_option, r->jaas);
+	arena_init(&arena);
+	rc = tls_export_pem(&options, &arena, &stores, err);
+	if (rc == 0)
+		web_set_stores(lib, curl, &stores);
+	arena_fini(&arena);
+	return rc;
+}
+
 int web_ask(const struct web_request *r, struct out *out, struct err *err)
 {
 	const struct curl_library *lib;
@@ -50,6 +95,7 @@ int web_ask(const struct web_request *r, struct out *out, struct err *err)
 	long status = 0;
 	CURLcode rc;
 	CURL *curl;
+	int secured;
 
 	if (strncasecmp(r->url, "file://", 7) == 0)
 		return web_file(r->url + 7, out, err);
@@ -61,6 +107,11 @@ int web_ask(const struct web_request *r, struct out *out, struct err *err)
 	curl = lib->curl_easy_init();
 	if (!curl)
 		return err_set(err, E_UNSUPPORTED, "libcurl does not start");
+	secured = web_secure(lib, curl, r, err);
+	if (secured < 0) {
+		lib->curl_easy_cleanup(curl);
+		return secured;
+	}
 	headers = lib->curl_slist_append(NULL, "Accept: application/json");
 	lib->curl_easy_setopt(curl, CURLOPT_URL, r->url);
 	lib->curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
@@ -72,8 +123,6 @@ int web_ask(const struct web_request *r, struct out *out, struct err *err)
 	lib->curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
 	lib->curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, web_received);
 	lib->curl_easy_setopt(curl, CURLOPT_WRITEDATA, out);
-	if (r->ca)
-		lib->curl_easy_setopt(curl, CURLOPT_CAINFO, r->ca);
 	if (r->user) {
 		lib->curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BASIC);
 		lib->curl_easy_setopt(curl, CURLOPT_USERPWD, r->user);

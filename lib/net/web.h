@@ -5,6 +5,8 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "net/jaas.h"
+#include "net/tls.h"
 
 #define WEB_TIMEOUT_MS 30000
 #define WEB_CONNECT_MS 10000
@@ -13,11 +15,18 @@ struct web_request {
 	const char *url;
 	const char *user; /* NAME:PASSWORD, or NULL */
 	const char *form; /* to be posted, or NULL */
-	const char *ca;   /* a PEM file; NULL: the system's */
+	/* For https: its ssl.truststore.* and ssl.keystore.* options name the stores. NULL: none */
+	const struct jaas *jaas;
 };
 
 /* Appends the answer to `out`, up to its maximum. E_UNREACHABLE, E_AUTH (401, 403), E_INVALID (an
- * answer other than 200), E_TOO_LARGE, E_NOT_FOUND; the message names the address. */
+ * answer other than 200), E_TOO_LARGE, E_NOT_FOUND; the message names the address. Also the errors
+ * of tls_export_pem(). */
 MUST_USE int web_ask(const struct web_request *r, struct out *out, struct err *err);
+
+struct curl_library;
+
+/* Gives a libcurl handle its key and CAs. Those of a truststore replace the system's. */
+void web_set_stores(const struct curl_library *lib, void *curl, const struct tls_pem *stores);
 
 #endif

@@ -2,14 +2,18 @@
  * trust. Keys and certificates are made here, as PEM and as PKCS12. */
 #include "net/conn.h"
 #include "net/tls.h"
+#include "net/web.h"
 
+#include "base/curl.h"
 #include "base/mem.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <openssl/pem.h>
 #include <openssl/pkcs12.h>
+#include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -21,6 +25,7 @@
 static char dir[] = "/tmp/kavka-tls-XXXXXX";
 static char ca_pem[64], server_pem[64], client_pem[64], other_pem[64];
 static char server_p12[64], trust_p12[64], server_jks[64], trust_jks[64];
+static char rc2_p12[64], sha1_pem[64];
 static char *server_key_text, *server_chain_text, *ca_text;
 
 /* ---- Certificates ---------------------------------------------------------------------------- */
@@ -82,7 +87,24 @@ static const char trust_jks_text[] =
 	"u4l2QUoDyGu0SwywmyLlfXOh06VM0QIgJlq3wEwirvrPtrU4FWZp/GAfSlkNH1X4r871FgocsFa1MyqvdV9e5Iom"
 	"lUzYJabjcGZP+g==";
 
-static void write_jks(char path[64], const char *name, const char *base64)
+/* By `openssl pkcs12 -export -legacy`: the certificate is encrypted with RC2. */
+static const char rc2_p12_text[] =
+	"MIIDcgIBAzCCAzgGCSqGSIb3DQEHAaCCAykEggMlMIIDITCCAhcGCSqGSIb3DQEHBqCCAggwggIEAgEAMIIB/QYJ"
+	"KoZIhvcNAQcBMBwGCiqGSIb3DQEMAQYwDgQISEs4z2K0QBUCAggAgIIB0PiQdcGVDTb7MBjK1w9ep1Vmwm6Lo+5B"
+	"8S34bIa22Z32CPp9x4hG4aZiVNopVw4KyIjFe5OzYXgU+q/Ezlj5eIek0LdYRhS3mWPMaOSwnHxe211ptLcxaRUP"
+	"X03FihHVl7Rzi8x2JKlvdIyGJ8kTtG73zaM/eJc9jIgvl3KRoZd8CtY9tqzG3u9qx7q3/n8vW35dJgtBS4MVY7LY"
+	"AGJas3rkcCHI4mvd/G0qo8m5Uc4DfSm6OaH+GluVhQBLp9n871X5L9Xyl/8quYwhlNC9hTpY85OP7MKb5scPAwHo"
+	"lc0R0R87D+tXEBilK5HmaJtd1pU+2iAEC/TCjUVO7sx6hySvqwyHLJM1+yT3gLG3bMBZjyB42skd0laEMMxZtEQp"
+	"2StEdw2gRLX28Ikgs6nka+ioGndyIt1kZNc+9cD6UgKD1ZgqgRCy9/J8nk8N/5i5PoODT5NQd9W86s9u2naD78m6"
+	"szc1nJOTMLiaOvSezG5DKmSmrsvb4VAhtCGrHITblA+yHT8LvgaBAwMZ5WVG0qWvZH3B9wk0cuIuP9tTbozL1aAr"
+	"HuE+j/EaUBJZqgZYBC11ZYm0atlsCT1FAOlUZ3VNOv931fSF0KhAMBqauiLUMIIBAgYJKoZIhvcNAQcBoIH0BIHx"
+	"MIHuMIHrBgsqhkiG9w0BDAoBAqCBtDCBsTAcBgoqhkiG9w0BDAEDMA4ECEeExurgSirTAgIIAASBkG6bJ7XJCS9R"
+	"+4eUgLDhNKyQBDItzd9SoJ4oBytGl/GPXF8B+YJEhp2OCS1PkZH1NCAI5QC3fkGV/E+aWHSYsZ44WzoQfUd0uZH0"
+	"JIeBrhB/zzR23hlub4o+oK6OJdWZ0vt5WioGHFVUtOICfGws/9N/eBizBDj2RvSodMuVYvzRO+ICgd8fFMjSk/gt"
+	"YaXuJDElMCMGCSqGSIb3DQEJFTEWBBQ5GL/g+GJE+aRN9JxfEdD9jFiJezAxMCEwCQYFKw4DAhoFAAQUYhDoNf0v"
+	"CaFjTSxNrnDB+W+mQw0ECJHKdqHSvZIfAgIIAA==";
+
+static void write_base64(char path[64], const char *name, const char *base64)
 {
 	uint8_t data[1024];
 	int len = EVP_DecodeBlock(data, (const uint8_t *)base64, (int)strlen(base64));
@@ -157,8 +179,11 @@ static int make_all(void **state)
 	write_pem(other_pem, "other.pem", NULL, other);
 	write_p12(server_p12, "server.p12", key, server, ca);
 	write_p12(trust_p12, "trust.p12", NULL, NULL, ca);
-	write_jks(server_jks, "server.jks", server_jks_text);
-	write_jks(trust_jks, "trust.jks", trust_jks_text);
+	write_base64(server_jks, "server.jks", server_jks_text);
+	write_base64(trust_jks, "trust.jks", trust_jks_text);
+	write_base64(rc2_p12, "rc2.p12", rc2_p12_text);
+	X509_sign(client, ca_key, EVP_sha1());
+	write_pem(sha1_pem, "sha1.pem", key, client);
 	bio = BIO_new(BIO_s_mem());
 	PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL);
 	server_key_text = bio_text(bio);
@@ -181,7 +206,8 @@ static int make_all(void **state)
 static int remove_all(void **state)
 {
 	const char *paths[] = {ca_pem,     server_pem, client_pem, other_pem,
-			       server_p12, trust_p12,  server_jks, trust_jks};
+			       server_p12, trust_p12,  server_jks, trust_jks,
+			       rc2_p12,    sha1_pem};
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(paths); i++)
@@ -619,6 +645,7 @@ static void a_damaged_store_is_refused(void **state)
 		if (tls_context_new(&ctx, &o, &err) == 0)
 			fail_msg("damage at %zu is not seen", i);
 	}
+	write_base64(server_jks, "server.jks", server_jks_text);
 }
 
 /* A handshake of two sessions without a loop; the client takes whatever comes. */
@@ -720,6 +747,264 @@ static void half_a_hello_is_left_to_the_kernel(void **state)
 	tls_context_unref(contexts[1]);
 }
 
+/* ---- Where Java and OpenSSL differ ----------------------------------------------------------- */
+
+static bool connects(const struct tls_options *client, const struct tls_options *server)
+{
+	struct tls_context *contexts[2] = {context(client), context(server)};
+	int rc = tls_check_handshake(contexts[0], contexts[1], NULL);
+
+	tls_context_unref(contexts[0]);
+	tls_context_unref(contexts[1]);
+	return rc == 0;
+}
+
+static void cipher_suites_exclude_the_version_that_they_omit(void **state)
+{
+	struct tls_options client = pem_client(), server = pem_server();
+	struct tls_context *ctx;
+
+	(void)state;
+	server.cipher_suites = "TLS_AES_256_GCM_SHA384";
+	assert_true(connects(&client, &server));
+	client.protocol = "TLSv1.2";
+	assert_false(connects(&client, &server));
+	server.enabled_protocols = "TLSv1.2";
+	assert_int_equal(tls_context_new(&ctx, &server, NULL), E_INVALID);
+
+	client = pem_client();
+	server = pem_server();
+	server.cipher_suites = "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256";
+	assert_true(connects(&client, &server));
+	client.enabled_protocols = "TLSv1.3";
+	assert_false(connects(&client, &server));
+}
+
+static void a_key_entry_trusts_its_certificate_and_not_its_ca(void **state)
+{
+	struct tls_options client = pem_client(), server = pem_server();
+
+	(void)state;
+	server.client_auth = TLS_CLIENT_AUTH_REQUIRED;
+	server.truststore_type = "PKCS12";
+	server.truststore_location = server_p12;
+	server.truststore_password = "secret";
+	client.keystore_location = server_pem;
+	assert_true(connects(&client, &server));
+	client.keystore_location = client_pem;
+	assert_false(connects(&client, &server));
+}
+
+static void a_truststore_needs_no_key_password(void **state)
+{
+	struct tls_options client = {.truststore_location = server_jks};
+	struct tls_options server = {.is_server = true,
+				     .keystore_location = server_jks,
+				     .keystore_password = "secret",
+				     .key_password = "other1"};
+
+	(void)state;
+	assert_true(connects(&client, &server));
+}
+
+static void a_store_encrypted_with_rc2_opens(void **state)
+{
+	struct tls_options client = {.truststore_location = rc2_p12,
+				     .truststore_password = "secret"};
+	struct tls_options server = {
+		.is_server = true, .keystore_location = rc2_p12, .keystore_password = "secret"};
+	struct tls_context *ctx;
+
+	(void)state;
+	assert_true(connects(&client, &server));
+	server.keystore_password = "wrong";
+	assert_int_equal(tls_context_new(&ctx, &server, NULL), E_AUTH);
+}
+
+/* Completes a handshake of OpenSSL's own client, which verifies nothing, and gives it. */
+static SSL *plain_openssl_client(const struct tls_options *server_options)
+{
+	struct tls_context *server_ctx = context(server_options);
+	SSL_CTX *client_ctx = SSL_CTX_new(TLS_client_method());
+	SSL *client = SSL_new(client_ctx);
+	struct tls_session *server;
+	int fds[2], rc = -EAGAIN;
+
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+	assert_int_equal(tls_session_new(&server, server_ctx, fds[1], NULL, NULL), 0);
+	SSL_set_fd(client, fds[0]);
+	for (int turn = 0; turn < 20 && rc == -EAGAIN; turn++) {
+		SSL_connect(client);
+		rc = tls_handshake(server, NULL);
+	}
+	assert_int_equal(rc, 0);
+	tls_session_free(server);
+	tls_context_unref(server_ctx);
+	SSL_CTX_free(client_ctx);
+	close(fds[0]);
+	close(fds[1]);
+	return client;
+}
+
+static void our_own_certificate_may_be_signed_with_sha1(void **state)
+{
+	struct tls_options server = pem_server();
+
+	(void)state;
+	server.keystore_location = sha1_pem;
+	SSL_free(plain_openssl_client(&server));
+}
+
+static void a_certificate_request_names_the_trusted_cas(void **state)
+{
+	struct tls_options server = pem_server();
+	STACK_OF(X509_NAME) * names;
+	char name[64];
+	SSL *client;
+
+	(void)state;
+	server.client_auth = TLS_CLIENT_AUTH_REQUESTED;
+	client = plain_openssl_client(&server);
+	names = SSL_get_client_CA_list(client);
+	assert_int_equal(sk_X509_NAME_num(names), 1);
+	assert_string_equal(X509_NAME_oneline(sk_X509_NAME_value(names, 0), name, sizeof(name)),
+			    "/CN=kavka test ca");
+	SSL_free(client);
+}
+
+static void a_keystore_sends_its_chain(void **state)
+{
+	struct tls_options server = {
+		.is_server = true, .keystore_location = server_p12, .keystore_password = "secret"};
+	SSL *client = plain_openssl_client(&server);
+
+	(void)state;
+	assert_int_equal(sk_X509_num(SSL_get_peer_cert_chain(client)), 2);
+	SSL_free(client);
+}
+
+static void a_new_certificate_is_compared_with_the_old_one(void **state)
+{
+	struct tls_options options = pem_server();
+	struct tls_context *server = context(&options), *alice;
+	struct err err = {0};
+
+	(void)state;
+	options.keystore_location = client_pem;
+	alice = context(&options);
+	assert_int_equal(tls_check_same_subject(server, server, NULL), 0);
+	assert_int_equal(tls_check_same_subject(server, alice, &err), E_INVALID);
+	assert_non_null(strstr(err.text, "existing={CN=server}, new={CN=alice}"));
+	assert_int_equal(tls_check_keeps_alt_names(server, server, NULL), 0);
+	assert_int_equal(tls_check_keeps_alt_names(alice, server, NULL), 0);
+	assert_int_equal(tls_check_keeps_alt_names(server, alice, NULL), E_INVALID);
+	tls_context_unref(server);
+	tls_context_unref(alice);
+}
+
+/* ---- HTTPS ----------------------------------------------------------------------------------- */
+
+struct https_server {
+	struct tls_context *ctx;
+	int fd;
+};
+
+/* Serves one request, and waits for the client to close. */
+static void *https_serve(void *arg)
+{
+	static const char response[] = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
+	const struct https_server *server = arg;
+	int fd = accept(server->fd, NULL, NULL);
+	struct tls_session *s;
+	char request[4096];
+	int rc = -EAGAIN;
+
+	if (fd < 0)
+		return NULL;
+	if (tls_session_new(&s, server->ctx, fd, NULL, NULL) < 0)
+		abort();
+	while (rc == -EAGAIN)
+		rc = tls_handshake(s, NULL);
+	while (rc == 0 && tls_read(s, request, sizeof(request), NULL) > 0)
+		rc = tls_write(s, response, strlen(response), NULL) > 0 ? 0 : -EPIPE;
+	tls_session_free(s);
+	close(fd);
+	return NULL;
+}
+
+/* Asks a server that requires a client certificate. */
+static int https_ask(struct jaas_option *options, size_t count)
+{
+	struct sockaddr_in in = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	const struct jaas jaas = {.options = options, .option_count = count};
+	struct tls_options server_options = pem_server();
+	struct https_server server;
+	socklen_t len = sizeof(in);
+	struct out body;
+	pthread_t thread;
+	char url[64];
+	int rc;
+
+	server_options.client_auth = TLS_CLIENT_AUTH_REQUIRED;
+	server = (struct https_server){context(&server_options), socket(AF_INET, SOCK_STREAM, 0)};
+	assert_int_equal(bind(server.fd, (struct sockaddr *)&in, sizeof(in)), 0);
+	assert_int_equal(listen(server.fd, 1), 0);
+	assert_int_equal(getsockname(server.fd, (struct sockaddr *)&in, &len), 0);
+	snprintf(url, sizeof(url), "https://127.0.0.1:%d/", ntohs(in.sin_port));
+	assert_int_equal(pthread_create(&thread, NULL, https_serve, &server), 0);
+	out_init(&body, 16);
+	rc = web_ask(&(struct web_request){.url = url, .jaas = &jaas}, &body, NULL);
+	out_fini(&body);
+	shutdown(server.fd, SHUT_RDWR);
+	pthread_join(thread, NULL);
+	close(server.fd);
+	tls_context_unref(server.ctx);
+	return rc;
+}
+
+static void https_takes_every_kind_of_store(void **state)
+{
+	struct jaas_option options[] = {
+		{"ssl.truststore.location", trust_p12},
+		{"ssl.truststore.password", "secret"},
+		{"ssl.keystore.location", server_p12},
+		{"ssl.keystore.password", "secret"},
+	};
+
+	(void)state;
+	setenv("no_proxy", "*", 1);
+	assert_int_equal(https_ask(options, ARRAY_LEN(options)), 0);
+	options[0].value = ca_pem;
+	options[2].value = client_pem;
+	assert_int_equal(https_ask(options, ARRAY_LEN(options)), 0);
+	options[0].value = trust_jks; /* of another CA */
+	assert_int_equal(https_ask(options, ARRAY_LEN(options)), E_UNREACHABLE);
+}
+
+/* The handle is the count of the system's sources of CAs that were switched off. */
+static CURLcode count_cleared_defaults(CURL *cleared, CURLoption option, ...)
+{
+	va_list args;
+
+	va_start(args, option);
+	if ((option == CURLOPT_CAPATH || option == CURLOPT_CAINFO) && !va_arg(args, const char *))
+		++*(int *)cleared;
+	va_end(args);
+	return CURLE_OK;
+}
+
+static void a_truststore_replaces_the_cas_of_the_system(void **state)
+{
+	const struct curl_library lib = {.curl_easy_setopt = count_cleared_defaults};
+	int cleared = 0;
+
+	(void)state;
+	web_set_stores(&lib, &cleared, &(struct tls_pem){0});
+	assert_int_equal(cleared, 0);
+	web_set_stores(&lib, &cleared, &(struct tls_pem){.trusted = ca_text});
+	assert_int_equal(cleared, 2);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -733,6 +1018,16 @@ int main(void)
 		cmocka_unit_test(combinations_that_kafka_refuses_are_refused),
 		cmocka_unit_test(what_a_peer_shows_is_told_part_by_part),
 		cmocka_unit_test(half_a_hello_is_left_to_the_kernel),
+		cmocka_unit_test(cipher_suites_exclude_the_version_that_they_omit),
+		cmocka_unit_test(a_key_entry_trusts_its_certificate_and_not_its_ca),
+		cmocka_unit_test(a_truststore_needs_no_key_password),
+		cmocka_unit_test(a_store_encrypted_with_rc2_opens),
+		cmocka_unit_test(our_own_certificate_may_be_signed_with_sha1),
+		cmocka_unit_test(a_certificate_request_names_the_trusted_cas),
+		cmocka_unit_test(a_keystore_sends_its_chain),
+		cmocka_unit_test(a_new_certificate_is_compared_with_the_old_one),
+		cmocka_unit_test(https_takes_every_kind_of_store),
+		cmocka_unit_test(a_truststore_replaces_the_cas_of_the_system),
 	};
 
 	return cmocka_run_group_tests(tests, make_all, remove_all);

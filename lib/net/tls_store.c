@@ -1,0 +1,313 @@
+/* Keystores and truststores: from the ssl.* options to keys and certificates, in any format.
+ * Source: clients/.../security/ssl/DefaultSslEngineFactory.java */
+#include "net/tls_int.h"
+
+#include "base/buf.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <strings.h>
+
+/* Far above real stores: a bundle of all public roots is 220 KB. */
+#define STORE_BYTES_MAX (16 * 1024 * 1024)
+#define READ_BYTES 65536
+#define DER_SEQUENCE 0x30
+
+#define KEYSTORE "ssl.keystore.location"
+#define TRUSTSTORE "ssl.truststore.location"
+
+static void store_init(struct tls_store *s)
+{
+	*s = (struct tls_store){.chain = sk_X509_new_null(), .trusted = sk_X509_new_null()};
+}
+
+void tls_store_fini(struct tls_store *s)
+{
+	EVP_PKEY_free(s->key);
+	X509_free(s->cert);
+	sk_X509_pop_free(s->chain, X509_free);
+	sk_X509_pop_free(s->trusted, X509_free);
+}
+
+void tls_certs_add(STACK_OF(X509) * certs, X509 *cert)
+{
+	if (sk_X509_push(certs, cert) > 0)
+		X509_up_ref(cert);
+}
+
+/* ---- Files ----------------------------------------------------------------------------------- */
+
+/* Appends the file to `bytes`; `option` names it in errors. */
+static int file_read(const char *option, const char *path, struct out *bytes, struct err *err)
+{
+	FILE *f = fopen(path, "rbe");
+	int rc = 0;
+
+	if (!f)
+		return err_sys(err, -errno, "%s: %s", option, path);
+	while (rc == 0 && !feof(f)) {
+		uint8_t *room = out_reserve(bytes, READ_BYTES);
+
+		if (!room) {
+			rc = err_set(err, E_TOO_LARGE, "%s: %s is too large", option, path);
+			break;
+		}
+		bytes->len += fread(room, 1, READ_BYTES, f);
+		if (ferror(f))
+			rc = err_sys(err, -errno, "%s: %s", option, path);
+	}
+	fclose(f);
+	return rc;
+}
+
+static void file_fini(struct out *bytes)
+{
+	if (bytes->data)
+		explicit_bzero(bytes->data, bytes->len);
+	out_fini(bytes);
+}
+
+static BIO *file_bio(const struct out *bytes)
+{
+	return BIO_new_mem_buf(bytes->data, (int)bytes->len);
+}
+
+static bool type_is_pem(const char *type)
+{
+	return type && strcasecmp(type, "PEM") == 0;
+}
+
+static bool file_is_pem(const struct out *bytes, const char *type)
+{
+	if (type)
+		return type_is_pem(type);
+	return !tls_is_jks(bytes->data, bytes->len) &&
+	       !(bytes->len > 0 && bytes->data[0] == DER_SEQUENCE);
+}
+
+/* JKS or PKCS12, whatever the type says: keytool writes either under any name. */
+static int read_binary(const char *option, const char *path, const struct out *bytes,
+		       const struct tls_passwords *passwords, struct tls_store *out,
+		       struct err *err)
+{
+	int rc = tls_is_jks(bytes->data, bytes->len)
+			 ? tls_read_jks(bytes->data, bytes->len, passwords, out)
+			 : tls_read_pkcs12(bytes->data, bytes->len, passwords, out);
+
+	ERR_clear_error();
+	if (rc == E_AUTH)
+		return err_set(err, rc, "%s: %s cannot be opened (wrong password?)", option, path);
+	if (rc == E_UNSUPPORTED)
+		return err_set(err, rc,
+			       "%s: %s is encrypted with a cipher that OpenSSL does not provide "
+			       "(is its legacy provider installed?)",
+			       option, path);
+	return rc < 0 ? err_set(err, rc, "%s: %s is no PKCS12 or JKS file", option, path) : 0;
+}
+
+/* ---- PEM ------------------------------------------------------------------------------------- */
+
+static int pem_password(char *buf, int size, int rwflag UNUSED, void *password)
+{
+	size_t len = password ? strlen(password) : 0;
+
+	if (len > (size_t)size)
+		return -1;
+	memcpy(buf, password ? password : "", len);
+	return (int)len;
+}
+
+/* Takes `bio`. With `first`, the first certificate goes there instead of to `certs`. */
+static void pem_read_certs(BIO *bio, X509 **first, STACK_OF(X509) * certs)
+{
+	for (;;) {
+		X509 *cert = PEM_read_bio_X509(bio, NULL, pem_password, NULL);
+
+		if (!cert)
+			break;
+		if (first && !*first)
+			*first = cert;
+		else if (sk_X509_push(certs, cert) <= 0)
+			X509_free(cert);
+	}
+	ERR_clear_error();
+	BIO_free(bio);
+}
+
+/* Takes both. They may read the same text: the key can precede or follow the certificates. */
+static int pem_read_keys(BIO *key, BIO *chain, const char *password, struct tls_store *out,
+			 struct err *err)
+{
+	pem_read_certs(chain, &out->cert, out->chain);
+	out->key = PEM_read_bio_PrivateKey(key, NULL, pem_password, (void *)(uintptr_t)password);
+	BIO_free(key);
+	if (!out->key)
+		return tls_error(err, E_AUTH,
+				 "ssl.keystore: no private key can be read "
+				 "(PKCS#8 PEM; ssl.key.password if it is encrypted)");
+	return out->cert ? 0 : err_set(err, E_INVALID, "ssl.keystore: no certificate in it");
+}
+
+/* ---- Keystores ------------------------------------------------------------------------------- */
+
+static int keystore_read_binary(const struct tls_options *o, const struct out *bytes,
+				struct tls_store *out, struct err *err)
+{
+	const struct tls_passwords passwords = {
+		.store = o->keystore_password,
+		.key = o->key_password ? o->key_password : o->keystore_password,
+	};
+	int rc;
+
+	if (!o->keystore_password)
+		return err_set(err, E_INVALID, "ssl.keystore.password is not set");
+	rc = read_binary(KEYSTORE, o->keystore_location, bytes, &passwords, out, err);
+	if (rc == 0 && (!out->key || !out->cert))
+		rc = err_set(err, E_INVALID, KEYSTORE ": %s has no key", o->keystore_location);
+	return rc;
+}
+
+static int keystore_read_file(const struct tls_options *o, struct tls_store *out, struct err *err)
+{
+	bool has_key_file = o->key_location && strcmp(o->key_location, o->keystore_location) != 0;
+	struct out bytes, key;
+	int rc;
+
+	out_init(&bytes, STORE_BYTES_MAX);
+	out_init(&key, STORE_BYTES_MAX);
+	rc = file_read(KEYSTORE, o->keystore_location, &bytes, err);
+	if (rc == 0 && has_key_file)
+		rc = file_read("private key", o->key_location, &key, err);
+	if (rc == 0 && file_is_pem(&bytes, o->keystore_type))
+		rc = pem_read_keys(file_bio(has_key_file ? &key : &bytes), file_bio(&bytes),
+				   o->key_password, out, err);
+	else if (rc == 0)
+		rc = keystore_read_binary(o, &bytes, out, err);
+	file_fini(&bytes);
+	file_fini(&key);
+	return rc;
+}
+
+int tls_keystore_read(const struct tls_options *o, struct tls_store *out, struct err *err)
+{
+	bool may_be_pem = !o->keystore_type || type_is_pem(o->keystore_type);
+
+	store_init(out);
+	if (!o->keystore_key != !o->keystore_certificate_chain)
+		return err_set(err, E_INVALID,
+			       "ssl.keystore.key and ssl.keystore.certificate.chain go together");
+	if (o->keystore_key && (!may_be_pem || o->keystore_location || o->keystore_password))
+		return err_set(err, E_INVALID,
+			       "ssl.keystore.key needs ssl.keystore.type=PEM and "
+			       "no location or password");
+	if (type_is_pem(o->keystore_type) && o->keystore_password)
+		return err_set(err, E_INVALID,
+			       "ssl.keystore.password is not for PEM "
+			       "(ssl.key.password is the key's)");
+	if (o->keystore_key)
+		return pem_read_keys(tls_pem_bio(o->keystore_key),
+				     tls_pem_bio(o->keystore_certificate_chain), o->key_password,
+				     out, err);
+	return o->keystore_location ? keystore_read_file(o, out, err) : 0;
+}
+
+/* ---- Truststores ----------------------------------------------------------------------------- */
+
+static int truststore_read_file(const struct tls_options *o, struct tls_store *out, struct err *err)
+{
+	const struct tls_passwords passwords = {.store = o->truststore_password};
+	struct out bytes;
+	int rc;
+
+	out_init(&bytes, STORE_BYTES_MAX);
+	rc = file_read(TRUSTSTORE, o->truststore_location, &bytes, err);
+	if (rc == 0 && file_is_pem(&bytes, o->truststore_type))
+		pem_read_certs(file_bio(&bytes), NULL, out->trusted);
+	else if (rc == 0)
+		rc = read_binary(TRUSTSTORE, o->truststore_location, &bytes, &passwords, out, err);
+	file_fini(&bytes);
+	if (rc == 0 && sk_X509_num(out->trusted) <= 0)
+		rc = err_set(err, E_INVALID, TRUSTSTORE ": %s has no certificate",
+			     o->truststore_location);
+	return rc;
+}
+
+int tls_truststore_read(const struct tls_options *o, struct tls_store *out, struct err *err)
+{
+	bool may_be_pem = !o->truststore_type || type_is_pem(o->truststore_type);
+
+	store_init(out);
+	if (o->truststore_certificates && (!may_be_pem || o->truststore_location))
+		return err_set(err, E_INVALID,
+			       "ssl.truststore.certificates needs "
+			       "ssl.truststore.type=PEM and no location");
+	if (type_is_pem(o->truststore_type) && o->truststore_password)
+		return err_set(err, E_INVALID, "ssl.truststore.password is not for PEM");
+	if (!o->truststore_certificates)
+		return o->truststore_location ? truststore_read_file(o, out, err) : 0;
+	pem_read_certs(tls_pem_bio(o->truststore_certificates), NULL, out->trusted);
+	if (sk_X509_num(out->trusted) <= 0)
+		return err_set(err, E_INVALID, "ssl.truststore: no certificate in it");
+	return 0;
+}
+
+/* ---- For other libraries --------------------------------------------------------------------- */
+
+struct tls_options tls_options_of_stores(tls_setting setting, const void *ctx)
+{
+	return (struct tls_options){
+		.keystore_location = setting(ctx, KEYSTORE),
+		.keystore_password = setting(ctx, "ssl.keystore.password"),
+		.keystore_key = setting(ctx, "ssl.keystore.key"),
+		.keystore_certificate_chain = setting(ctx, "ssl.keystore.certificate.chain"),
+		.key_password = setting(ctx, "ssl.key.password"),
+		.truststore_location = setting(ctx, TRUSTSTORE),
+		.truststore_password = setting(ctx, "ssl.truststore.password"),
+		.truststore_certificates = setting(ctx, "ssl.truststore.certificates"),
+	};
+}
+
+/* NULL if there is nothing to write. */
+static const char *pem_write(struct arena *arena, EVP_PKEY *key, X509 *first,
+			     STACK_OF(X509) * certs)
+{
+	BIO *bio = BIO_new(BIO_s_mem());
+	const char *text;
+
+	if (key)
+		PEM_write_bio_PKCS8PrivateKey(bio, key, NULL, NULL, 0, NULL, NULL);
+	if (first)
+		PEM_write_bio_X509(bio, first);
+	for (int i = 0; i < sk_X509_num(certs); i++)
+		PEM_write_bio_X509(bio, sk_X509_value(certs, i));
+	text = tls_bio_text(arena, bio);
+	return *text ? text : NULL;
+}
+
+int tls_export_pem(const struct tls_options *o, struct arena *arena, struct tls_pem *out,
+		   struct err *err)
+{
+	struct tls_store store;
+	int rc;
+
+	*out = (struct tls_pem){0};
+	if (!o->truststore_location && !o->truststore_certificates && !o->keystore_location &&
+	    !o->keystore_key && !o->keystore_certificate_chain)
+		return 0;
+	rc = openssl_load(err);
+	if (rc < 0)
+		return rc;
+	rc = tls_truststore_read(o, &store, err);
+	if (rc == 0)
+		out->trusted = pem_write(arena, NULL, NULL, store.trusted);
+	tls_store_fini(&store);
+	if (rc < 0)
+		return rc;
+	rc = tls_keystore_read(o, &store, err);
+	if (rc == 0) {
+		out->key = pem_write(arena, store.key, NULL, NULL);
+		out->chain = pem_write(arena, NULL, store.cert, store.chain);
+	}
+	tls_store_fini(&store);
+	return rc;
+}
