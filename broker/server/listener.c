@@ -54,10 +54,29 @@ void listener_set_init(struct listener_set *set, struct server_shard *shard,
 
 /* ---- Binding -------------------------------------------------------------------------------- */
 
-static int listener_bind(struct listener_set *set, const struct addrinfo *address, int port,
-			 int backlog, int receive_buffer_bytes)
+static void listener_allow_reuse(int fd)
 {
-	int one = 1, fd, rc;
+	int one = 1;
+
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
+}
+
+/* Two sockets with SO_REUSEADDR may bind one port as long as neither listens. So the option is set
+ * only if the port cannot be had without it: connections of an earlier process are in TIME_WAIT. */
+static int listener_claim(int fd, const struct sockaddr *addr, socklen_t len)
+{
+	if (bind(fd, addr, len) == 0)
+		return 0;
+	if (errno != EADDRINUSE)
+		return -errno;
+	listener_allow_reuse(fd);
+	return bind(fd, addr, len) == 0 ? 0 : -errno;
+}
+
+static int listener_bind(struct listener_set *set, const struct addrinfo *address, int port,
+			 int receive_buffer_bytes)
+{
+	int fd, rc;
 	union {
 		struct sockaddr any;
 		struct sockaddr_in in;
@@ -72,7 +91,6 @@ static int listener_bind(struct listener_set *set, const struct addrinfo *addres
 	fd = socket(addr.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return -errno;
-	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
 	if (receive_buffer_bytes > 0)
 		setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &receive_buffer_bytes,
 			   sizeof(receive_buffer_bytes));
@@ -82,8 +100,8 @@ static int listener_bind(struct listener_set *set, const struct addrinfo *addres
 
 		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof(only));
 	}
-	if (bind(fd, &addr.any, address->ai_addrlen) < 0 || listen(fd, backlog) < 0) {
-		rc = -errno;
+	rc = listener_claim(fd, &addr.any, address->ai_addrlen);
+	if (rc < 0) {
 		close(fd);
 		return rc;
 	}
@@ -164,13 +182,14 @@ int listener_add(struct listener_set *set, const char *name, const char *host, i
 	     a = a->ai_next) {
 		struct listener_socket *socket = &set->sockets[set->socket_count];
 
-		rc = listener_bind(set, a, *port_out, backlog, receive_buffer_bytes);
+		rc = listener_bind(set, a, *port_out, receive_buffer_bytes);
 		if (rc == -EADDRNOTAVAIL || rc == -EAFNOSUPPORT)
 			continue; /* e.g. ::1 on a machine without IPv6 */
 		if (rc < 0)
 			break;
 		socket->quota = conn_quotas_listener(&set->quotas, name);
 		socket->set = set;
+		socket->backlog = backlog;
 		socket->port = listener_port(socket->fd);
 		*port_out = socket->port;
 		bound++;
@@ -330,8 +349,17 @@ void listener_set_configure(struct listener_set *set, const struct config *confi
 void listener_set_start(struct listener_set *set)
 {
 	for (unsigned i = 0; i < set->socket_count; i++) {
-		int rc = uv_poll_init(&set->shard->loop, &set->sockets[i].poll, set->sockets[i].fd);
+		struct listener_socket *s = &set->sockets[i];
+		int rc;
 
+		/* Accepted sockets inherit it, which lets the next process bind the port. */
+		listener_allow_reuse(s->fd);
+		if (listen(s->fd, s->backlog) < 0) {
+			say_error("listener %s cannot listen on port %d, the broker ends: %s",
+				  s->quota->name, s->port, err_text(-errno));
+			_exit(1);
+		}
+		rc = uv_poll_init(&set->shard->loop, &s->poll, s->fd);
 		assert(rc == 0);
 	}
 	set->started = true;

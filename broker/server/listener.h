@@ -20,6 +20,7 @@ struct listener_socket {
 	uv_poll_t poll;
 	int fd;
 	int port; /* as bound */
+	int backlog;
 };
 
 /* Called on shard 0 for each accepted connection. Takes `fd` and `admission`. */
@@ -42,9 +43,9 @@ struct listener_set {
 void listener_set_init(struct listener_set *set, struct server_shard *shard,
 		       listener_accepted accepted, void *ctx);
 
-/* Binds and listens; nothing is accepted before listener_set_start(). `name` must stay. Port 0: the
- * kernel chooses; `port_out` gets the port bound. Errors name the address and what to do. Any
- * thread before the shard runs. */
+/* Binds; connections are refused until listener_set_start(), so that clients try another broker.
+ * `name` must stay. Port 0: the kernel chooses; `port_out` gets the port bound. Errors name the
+ * address and what to do. Any thread before the shard runs. */
 MUST_USE int listener_add(struct listener_set *set, const char *name, const char *host, int port,
 			  int backlog, int receive_buffer_bytes, int *port_out, struct err *err);
 
@@ -54,7 +55,8 @@ bool listener_is_exposed(const struct listener_set *set, const char *name);
 /* Takes the limits of connections. Shard 0, once it runs. */
 void listener_set_configure(struct listener_set *set, const struct config *config);
 
-void listener_set_start(struct listener_set *set); /* shard 0 */
+/* Shard 0. Ends the process if another one has taken a port meanwhile. */
+void listener_set_start(struct listener_set *set);
 void listener_set_stop(struct listener_set *set);  /* shard 0; closes the sockets */
 void listener_set_fini(struct listener_set *set);  /* after shard 0 has ended */
 

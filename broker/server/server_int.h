@@ -93,7 +93,7 @@ void server_dir_failed(struct server_shard *s, unsigned dir, const char *why);
 /* ---- listeners.c -------------------------------------------------------------------------------
  */
 
-/* Binds every listener and learns the ports; nothing is accepted yet. */
+/* Binds every listener and learns the ports; connections are still refused. */
 MUST_USE int listeners_bind(struct server *server, struct err *err);
 /* The broker's configs may have changed, or the files that they name. Shard 0. */
 void listeners_configured(struct server *server);
