@@ -21,16 +21,30 @@ static const char *setting(const struct sources *s, const char *key)
 	return s->cluster ? connect_setting(s->cluster, key, s->arena) : NULL;
 }
 
-/* Java's key stores are not read: only PEM, of which the type can be told. */
-static int setting_pem(const struct sources *s, const char *key, const char **out, struct err *err)
+static const char *ssl_setting(const void *ctx, const char *name)
 {
-	const char *path = setting(s, key);
-	size_t len = path ? strlen(path) : 0;
+	const struct sources *s = ctx;
 
-	*out = path;
-	if (len > 4 && (strcmp(path + len - 4, ".jks") == 0 || strcmp(path + len - 4, ".p12") == 0))
-		return err_set(err, E_USAGE, "%s: %s is a key store of Java's; give a PEM file",
-			       key, path);
+	return setting(s, arena_printf(s->arena, "schema.registry.%s", name));
+}
+
+/* A file on the command line replaces the store that the configs name. */
+static int stores_read(const struct sources *s, const struct registry_args *args,
+		       struct tls_pem *out, struct err *err)
+{
+	struct tls_options options = tls_options_of_stores(ssl_setting, s);
+
+	if (args->ca) {
+		options.truststore_location = args->ca;
+		options.truststore_certificates = NULL;
+	}
+	if (args->cert) {
+		options.keystore_location = args->cert;
+		options.key_location = args->key;
+		options.keystore_key = options.keystore_certificate_chain = NULL;
+	}
+	if (tls_export_pem(&options, s->arena, out, err) < 0)
+		return err_add(err, E_USAGE, "schema registry");
 	return 0;
 }
 
@@ -39,14 +53,10 @@ int config_read(struct http_config *out, const struct registry_args *args,
 		struct err *err)
 {
 	const struct sources s = {cluster, props, arena};
-	const char *variable = getenv(REGISTRY_VARIABLE), *store = NULL;
-	int rc = 0;
+	const char *variable = getenv(REGISTRY_VARIABLE);
 
 	*out = (struct http_config){.urls = args->url,
 				    .user = args->user,
-				    .ca = args->ca,
-				    .cert = args->cert,
-				    .key = args->key ? args->key : args->cert,
 				    .timeout_ms = args->timeout_ms ? args->timeout_ms
 								   : REGISTRY_TIMEOUT_MS};
 	/* Credentials of a file or profile are for the registry that it names, not for another. */
@@ -65,14 +75,7 @@ int config_read(struct http_config *out, const struct registry_args *args,
 		return err_set(err, E_USAGE,
 			       "no schema registry is named: give --registry URL or "
 			       "set $" REGISTRY_VARIABLE);
-	if (!out->ca)
-		rc = setting_pem(&s, "schema.registry.ssl.truststore.location", &out->ca, err);
-	if (rc == 0 && !out->cert)
-		rc = setting_pem(&s, "schema.registry.ssl.keystore.location", &store, err);
-	if (store)
-		out->cert = out->key = store;
-	out->key_password = setting(&s, "schema.registry.ssl.key.password");
-	return rc;
+	return stores_read(&s, args, &out->stores, err);
 }
 
 const char *config_read_file(struct arena *arena, const char *path, struct err *err)

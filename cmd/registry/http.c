@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/curl.h"
 #include "base/mem.h"
+#include "net/web.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -86,10 +87,9 @@ int http_new(struct http **out, const struct http_config *config, struct err *er
 	arena_init(&h->arena);
 	h->config = (struct http_config){.user = copy(h, config->user),
 					 .token = copy(h, config->token),
-					 .ca = copy(h, config->ca),
-					 .cert = copy(h, config->cert),
-					 .key = copy(h, config->key),
-					 .key_password = copy(h, config->key_password),
+					 .stores = {.trusted = copy(h, config->stores.trusted),
+						    .chain = copy(h, config->stores.chain),
+						    .key = copy(h, config->stores.key)},
 					 .timeout_ms = config->timeout_ms};
 	for (const char *p = at; *p; p++)
 		cap += *p == ',';
@@ -167,11 +167,9 @@ static int http_explain(const struct http *h, CURLcode rc, const char *why, cons
 			       HTTP_BODY_BYTES_MAX);
 	case CURLE_PEER_FAILED_VERIFICATION:
 		return err_set(err, E_AUTH, "%s: its certificate is not trusted: %s%s", url, why,
-			       h->config.ca ? ""
-					    : " (--registry-ca FILE names who vouches for it)");
-	case CURLE_SSL_CACERT_BADFILE:
-		return err_set(err, E_USAGE, "%s: --registry-ca %s: %s", url,
-			       h->config.ca ? h->config.ca : "", why);
+			       h->config.stores.trusted
+				       ? ""
+				       : " (--registry-ca FILE names who vouches for it)");
 	case CURLE_SSL_CERTPROBLEM:
 		return err_set(err, E_USAGE, "%s: --registry-cert, --registry-key: %s", url, why);
 	case CURLE_SSL_CONNECT_ERROR:
@@ -286,14 +284,7 @@ static void http_secure(struct http *h)
 {
 	const struct http_config *c = &h->config;
 
-	if (c->ca)
-		h->lib->curl_easy_setopt(h->curl, CURLOPT_CAINFO, c->ca);
-	if (c->cert)
-		h->lib->curl_easy_setopt(h->curl, CURLOPT_SSLCERT, c->cert);
-	if (c->key)
-		h->lib->curl_easy_setopt(h->curl, CURLOPT_SSLKEY, c->key);
-	if (c->key_password)
-		h->lib->curl_easy_setopt(h->curl, CURLOPT_KEYPASSWD, c->key_password);
+	web_set_stores(h->lib, h->curl, &c->stores);
 	if (c->user) {
 		h->lib->curl_easy_setopt(h->curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BASIC);
 		h->lib->curl_easy_setopt(h->curl, CURLOPT_USERPWD, c->user);

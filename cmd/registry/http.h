@@ -8,6 +8,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "net/tls.h"
 
 #include <jansson.h>
 
@@ -21,8 +22,7 @@ struct http_config {
 	const char *urls;            /* commas between; "http://" may be left out */
 	const char *user;            /* NAME:PASSWORD; NULL: as the URL has it */
 	const char *token;           /* bearer; NULL: none */
-	const char *ca, *cert, *key; /* PEM files; NULL: the system's, none */
-	const char *key_password;
+	struct tls_pem stores;       /* for https */
 	int64_t timeout_ms; /* of one answer */
 };
 
