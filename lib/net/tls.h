@@ -2,8 +2,8 @@
  * shared by connections (any thread, after it was made); a session is one connection's.
  *
  * Nothing of OpenSSL is initialised before the first context is made. Configs are Kafka's ssl.*
- * keys: PEM files, PEM inside the config, PKCS12 and JKS stores. Where OpenSSL's defaults differ from
- * Java's, Java's hold, except that a peer's chain must meet OpenSSL's security level (no SHA-1). */
+ * keys: PEM files, PEM inside the config, PKCS12 and JKS stores. Where OpenSSL's defaults differ
+ * from Java's, Java's apply, but a peer's chain must meet OpenSSL's security level (no SHA-1). */
 #ifndef KAVKA_NET_TLS_H
 #define KAVKA_NET_TLS_H
 
