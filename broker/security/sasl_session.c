@@ -194,7 +194,7 @@ int sasl_session_admit(struct sasl_session *s, const struct api *api, struct sas
 			s->login_began_ms = now.mono_ms;
 			return 0;
 		}
-		if (s->expires_ms && now.mono_ms > s->expires_ms)
+		if (s->expires_ms && now.mono_ms >= s->expires_ms)
 			return err_set(err, E_CLOSED, "its session has ended");
 		return 0;
 	}
@@ -241,10 +241,13 @@ static int session_log_in(struct sasl_session *s, struct sasl_time now, int64_t 
 {
 	const struct sasl_identity *identity = sasl_server_identity(s->server);
 	int64_t reauth_ms = s->mechanism->connections_max_reauth_ms;
-	char *principal = xasprintf("User:%s", identity->user);
-	bool is_same = !s->principal || strcmp(s->principal, principal) == 0;
+	char *principal;
 
-	if (!is_same) {
+	/* An expired token stays in the metadata until the controller's next sweep. */
+	if (identity->is_token && identity->expires_ms <= now.wall_ms)
+		return err_set(err, E_INVALID, "the delegation token has expired");
+	principal = xasprintf("User:%s", identity->user);
+	if (s->principal && strcmp(s->principal, principal) != 0) {
 		(void)err_set(err, E_AUTH,
 			      "Cannot change principals during re-authentication from User.%s: "
 			      "User.%s",
