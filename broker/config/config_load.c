@@ -1,5 +1,6 @@
 /* From a properties file and overrides to the first snapshot. */
 #include "config_int.h"
+#include "config_support.h"
 
 #include "base/mem.h"
 #include "base/near.h"
@@ -144,7 +145,7 @@ static int config_load_prop(struct config_loader *l, const char *file, const str
 
 	arena_init(&arena);
 	place = file ? arena_printf(&arena, "%s:%u", file, prop->line) : "--override";
-	rc = providers_resolve(&arena, prop->value, config_load_setting, l, &value, err);
+	rc = providers_resolve_trusted(&arena, prop->value, config_load_setting, l, &value, err);
 	if (rc < 0) {
 		rc = err_add(err, rc, "%s", prop->key);
 	} else if (!def || (def->flags & CONFIG_DYNAMIC_ONLY)) {
@@ -196,7 +197,6 @@ static bool config_no_file_complete(const struct config_layer *l)
 	return found || strcmp(name, "CONTROLLER") != 0 || !strstr(roles, "controller");
 }
 
-/* Fills what the overrides left open. */
 /* This node's own controller listener is the quorum. */
 static const char *config_no_file_quorum(struct arena *arena, const struct config_layer *l)
 {
@@ -209,6 +209,47 @@ static const char *config_no_file_quorum(struct arena *arena, const struct confi
 			    at);
 }
 
+/* The listener is plaintext unless the protocol map says otherwise. */
+static void config_no_file_add_controller(struct config *c)
+{
+	struct config_layer *l = &c->layers[CONFIG_LAYER_STATIC];
+	const char *map = config_str(c, CONFIG_LISTENER_SECURITY_PROTOCOL_MAP);
+	enum security_protocol protocol;
+
+	if (config_no_file_complete(l))
+		return;
+	l->texts[CONFIG_LISTENERS] =
+		arena_printf(&c->arena, "%s," NO_FILE_CONTROLLER, l->texts[CONFIG_LISTENERS]);
+	if (!config_listener_protocol(c, "CONTROLLER", &protocol))
+		l->texts[CONFIG_LISTENER_SECURITY_PROTOCOL_MAP] =
+			arena_printf(&c->arena, "%s,CONTROLLER:PLAINTEXT", map);
+}
+
+/* Without a listener named PLAINTEXT, which is Kafka's default, brokers use the first one. */
+static void config_no_file_inter_broker(struct config *c)
+{
+	struct config_layer *l = &c->layers[CONFIG_LAYER_STATIC];
+	const char *first = NULL;
+	const char *const *listeners;
+	size_t count;
+
+	if (l->texts[CONFIG_INTER_BROKER_LISTENER_NAME] ||
+	    l->texts[CONFIG_SECURITY_INTER_BROKER_PROTOCOL])
+		return;
+	listeners = config_list(c, CONFIG_LISTENERS, &count);
+	for (size_t i = 0; i < count; i++) {
+		const char *name =
+			arena_strndup(&c->arena, listeners[i], strcspn(listeners[i], ":"));
+
+		if (strcasecmp(name, "PLAINTEXT") == 0)
+			return;
+		if (!first && !config_list_has(c, CONFIG_CONTROLLER_LISTENER_NAMES, name))
+			first = name;
+	}
+	l->texts[CONFIG_INTER_BROKER_LISTENER_NAME] = first;
+}
+
+/* Fills what the overrides left open. */
 static void config_no_file(struct config *c)
 {
 	struct config_layer *l = &c->layers[CONFIG_LAYER_STATIC];
@@ -226,10 +267,6 @@ static void config_no_file(struct config *c)
 			config_layer_set(c, CONFIG_LAYER_STATIC, name,
 					 str_of(no_file_defaults[i][1]));
 	}
-	if (!config_no_file_complete(l))
-		l->texts[CONFIG_LISTENERS] = arena_printf(&c->arena, "%s,%s",
-							  l->texts[CONFIG_LISTENERS],
-							  NO_FILE_CONTROLLER);
 	if (!l->texts[CONFIG_LOG_DIRS] && !l->texts[CONFIG_LOG_DIR])
 		l->texts[CONFIG_LOG_DIRS] = config_no_file_dir(&c->arena);
 	if (!l->texts[CONFIG_CONTROLLER_QUORUM_VOTERS] &&
@@ -332,10 +369,17 @@ static int config_load_all(struct config_loader *l, struct err *err)
 	else
 		config_no_file(c);
 	rc = config_check_required(c, err);
+	if (rc == 0 && !c->has_file) {
+		config_resolve(c);
+		config_no_file_add_controller(c);
+		config_no_file_inter_broker(c);
+	}
 	if (rc == 0) {
 		config_resolve(c);
-		rc = config_derive_listeners(c, err);
+		rc = config_check_support(c, err);
 	}
+	if (rc == 0)
+		rc = config_derive_listeners(c, err);
 	if (rc == 0)
 		rc = config_check_rules(c, &between, err);
 	if (rc < 0 && options->path)

@@ -12,7 +12,8 @@
 
 #define SAY_PLACE "broker/sasl"
 
-#define PLAIN_MODULE "org.apache.kafka.common.security.plain.PlainLoginModule"
+#define KAFKA_MODULES "org.apache.kafka.common.security."
+#define PLAIN_MODULE KAFKA_MODULES "plain.PlainLoginModule"
 
 /* listener.name.LISTENER.MECHANISM.NAME, in `arena` for its key. */
 static const char *mechanism_text(const struct config *config, const char *listener,
@@ -125,7 +126,7 @@ static int oauth_read(const struct oauth_source *from, struct oauth_rules *rules
 		      const struct jaas *jaas, struct err *err)
 {
 	const char *handler = oauth_text(from, "sasl.server.callback.handler.class");
-	const char *name = handler && strrchr(handler, '.') ? strrchr(handler, '.') + 1 : handler;
+	bool needs_keys = handler && strstr(handler, ".OAuthBearerValidatorCallbackHandler");
 	struct jwks_config keys = {
 		.url = oauth_text(from, "sasl.oauthbearer.jwks.endpoint.url"),
 		.jaas = jaas,
@@ -137,11 +138,7 @@ static int oauth_read(const struct oauth_source *from, struct oauth_rules *rules
 	};
 	int rc;
 
-	if (name && strcmp(name, "OAuthBearerValidatorCallbackHandler") != 0)
-		return err_set(err, E_UNSUPPORTED,
-			       "OAUTHBEARER: sasl.server.callback.handler.class: there is no %s",
-			       handler);
-	if (!name && !keys.url) {
+	if (!needs_keys && !keys.url) {
 		say_warn("listener %s believes any OAUTHBEARER token, as nobody signs them: for "
 			 "development only",
 			 from->listener);
@@ -215,6 +212,18 @@ static int kerberos_configure(struct kerberos_login *l, const struct config *con
 
 /* ---- Listeners ------------------------------------------------------------------------------- */
 
+/* Another login module may install a SASL server of its own. A JAAS section need not have a line
+ * for each mechanism, so the module of another mechanism is fine. */
+static int mechanism_check_module(const struct sasl_mechanism *m, struct err *err)
+{
+	if (strncmp(m->jaas.module, KAFKA_MODULES, strlen(KAFKA_MODULES)) == 0 ||
+	    strcmp(m->jaas.module, KERBEROS_MODULE) == 0)
+		return 0;
+	return err_set(err, E_UNSUPPORTED,
+		       "%s: login module %s is not supported: kavka cannot run Java plugins",
+		       m->name, m->jaas.module);
+}
+
 static int mechanism_read(struct sasl_listener *l, struct sasl_mechanism *m,
 			  const struct config *config, const char *listener, struct err *err)
 {
@@ -247,6 +256,8 @@ static int mechanism_read(struct sasl_listener *l, struct sasl_mechanism *m,
 	rc = jaas ? jaas_parse(jaas, &l->arena, &m->jaas, err) : 0;
 	if (rc == 0 && strcmp(m->name, "PLAIN") == 0 && strcmp(m->jaas.module, PLAIN_MODULE) != 0)
 		rc = err_set(err, E_INVALID, "plain.sasl.jaas.config: expected " PLAIN_MODULE);
+	if (rc == 0 && jaas && strcmp(m->name, "GSSAPI") != 0)
+		rc = mechanism_check_module(m, err);
 	if (rc == 0 && strcmp(m->name, "GSSAPI") == 0)
 		rc = kerberos_read(m, config, listener, &l->arena, err);
 	if (rc == 0 && strcmp(m->name, "OAUTHBEARER") == 0)

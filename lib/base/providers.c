@@ -1,5 +1,6 @@
 #include "providers.h"
 
+#include "java_property.h"
 #include "limits.h"
 #include "mem.h"
 #include "props.h"
@@ -8,6 +9,8 @@
 #include <regex.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define ALLOWED_CLASSES "org.apache.kafka.automatic.config.providers"
 
 /* ${name:path:key}, or without a path. */
 struct variable {
@@ -18,6 +21,7 @@ struct provider {
 	struct arena *arena;
 	providers_setting setting;
 	const void *ctx;
+	const char *allowed_classes; /* with commas; NULL: all */
 	const struct variable *v;
 };
 
@@ -167,10 +171,8 @@ static int from_environment(const struct provider *p, const char **out, struct e
 
 /* ---- Resolving ------------------------------------------------------------------------------- */
 
-static bool is_named(const struct provider *p)
+static bool list_has(const char *names, struct str wanted)
 {
-	const char *names = p->setting(p->ctx, "config.providers");
-
 	while (names && *names) {
 		size_t len = strcspn(names, ",");
 		const char *name = names + strspn(names, " \t");
@@ -178,7 +180,7 @@ static bool is_named(const struct provider *p)
 
 		while (name_len > 0 && strchr(" \t", name[name_len - 1]))
 			name_len--;
-		if (str_eq(p->v->name, (struct str){name, name_len}))
+		if (str_eq(wanted, (struct str){name, name_len}))
 			return true;
 		names += len + (names[len] == ',');
 	}
@@ -195,13 +197,18 @@ static int look_up(const struct provider *p, const char **out, struct err *err)
 		{"org.apache.kafka.common.config.provider.DirectoryConfigProvider", from_directory},
 		{"org.apache.kafka.common.config.provider.EnvVarConfigProvider", from_environment},
 	};
-	const char *class_name = is_named(p) ? param(p, "class") : NULL;
+	bool is_named = list_has(p->setting(p->ctx, "config.providers"), p->v->name);
+	const char *class_name = is_named ? param(p, "class") : NULL;
 
 	if (!class_name)
 		return err_set(err, E_INVALID,
 			       "%.*s: there is no provider of that name (config.providers, "
 			       "config.providers.%.*s.class)",
 			       STR(p->v->text), STR(p->v->name));
+	if (p->allowed_classes && !list_has(p->allowed_classes, str_of(class_name)))
+		return err_set(err, E_INVALID,
+			       "%.*s: %s is not allowed (see -D" ALLOWED_CLASSES " in KAFKA_OPTS)",
+			       STR(p->v->text), class_name);
 	for (size_t i = 0; i < ARRAY_LEN(classes); i++)
 		if (strcmp(classes[i].class_name, class_name) == 0)
 			return classes[i].get(p, out, err);
@@ -209,8 +216,7 @@ static int look_up(const struct provider *p, const char **out, struct err *err)
 		       class_name);
 }
 
-int providers_resolve(struct arena *arena, const char *value, providers_setting setting,
-		      const void *ctx, const char **out, struct err *err)
+static int resolve(struct provider p, const char *value, const char **out, struct err *err)
 {
 	const char *at = value, *end = value + strlen(value), *text;
 	const char *done = "";
@@ -218,16 +224,34 @@ int providers_resolve(struct arena *arena, const char *value, providers_setting 
 	int rc = 0;
 
 	*out = value;
+	p.v = &v;
 	while (rc == 0 && variable_next(at, end, &v)) {
-		const struct provider p = {arena, setting, ctx, &v};
-
 		rc = look_up(&p, &text, err);
 		if (rc == 0)
-			done = arena_printf(arena, "%s%.*s%s", done, (int)(v.text.data - at), at,
+			done = arena_printf(p.arena, "%s%.*s%s", done, (int)(v.text.data - at), at,
 					    text);
 		at = v.text.data + v.text.len;
 	}
 	if (rc == 0 && at != value)
-		*out = arena_printf(arena, "%s%s", done, at);
+		*out = arena_printf(p.arena, "%s%s", done, at);
 	return rc;
+}
+
+int providers_resolve(struct arena *arena, const char *value, providers_setting setting,
+		      const void *ctx, const char **out, struct err *err)
+{
+	const struct provider p = {.arena = arena,
+				   .setting = setting,
+				   .ctx = ctx,
+				   .allowed_classes = java_property(ALLOWED_CLASSES, arena)};
+
+	return resolve(p, value, out, err);
+}
+
+int providers_resolve_trusted(struct arena *arena, const char *value, providers_setting setting,
+			      const void *ctx, const char **out, struct err *err)
+{
+	const struct provider p = {.arena = arena, .setting = setting, .ctx = ctx};
+
+	return resolve(p, value, out, err);
 }

@@ -10,6 +10,10 @@
  * file of a directory), EnvVarConfigProvider. Their parameters are config.providers.NAME.param.*:
  * allowed.paths for the first two, allowlist.pattern for the third.
  *
+ * Whoever can set a value can read the process's files and environment through a provider. The Java
+ * property org.apache.kafka.automatic.config.providers (java_property.h) lists the classes that are
+ * allowed; "none" allows none, and without it all are.
+ *
  * Apache Kafka leaves a text that it cannot resolve as it is, and goes on with it as a password.
  * Here it is an error.
  * Source: AbstractConfig.java, ConfigTransformer.java, provider/ */
@@ -30,5 +34,9 @@ bool providers_has_variable(struct str value);
  * provider is not looked into. E_INVALID with the variable and why, never a secret. */
 MUST_USE int providers_resolve(struct arena *arena, const char *value, providers_setting setting,
 			       const void *ctx, const char **out, struct err *err);
+/* The same with all classes allowed, for the file that the process's owner starts it with. */
+MUST_USE int providers_resolve_trusted(struct arena *arena, const char *value,
+				       providers_setting setting, const void *ctx, const char **out,
+				       struct err *err);
 
 #endif

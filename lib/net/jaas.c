@@ -1,5 +1,6 @@
 #include "net/jaas.h"
 
+#include "base/java_property.h"
 #include "base/text_file.h"
 
 #include <ctype.h>
@@ -125,7 +126,6 @@ const char *jaas_option(const struct jaas *jaas, struct str name)
 /* ---- Files ----------------------------------------------------------------------------------- */
 
 #define FILE_BYTES_MAX (1 << 20)
-#define FILE_OPTION "-Djava.security.auth.login.config="
 
 /* Behind the line's semicolon; NULL: it has no end. */
 static const char *jaas_line_end(const char *at, struct arena *arena, const char **module)
@@ -201,17 +201,14 @@ bad:
 /* A path, or a file: URL; NULL: the option is not there. Of several the last one counts. */
 static const char *kafka_opts_file(struct arena *arena)
 {
-	const char *options = getenv("KAFKA_OPTS"), *path = NULL;
+	const char *path = java_property("java.security.auth.login.config", arena);
 
-	while (options && (options = strstr(options, FILE_OPTION)) != NULL) {
-		options += strlen(FILE_OPTION);
-		path = options + (*options == '=');
-	}
 	if (!path)
 		return NULL;
+	path += *path == '=';
 	if (strncmp(path, "file:", 5) == 0)
 		path += strncmp(path + 5, "//", 2) == 0 ? 7 : 5;
-	return arena_strndup(arena, path, strcspn(path, " \t\r\n"));
+	return path;
 }
 
 int jaas_of_kafka_opts(const char *section, const char *mechanism, struct arena *arena,

@@ -3,6 +3,9 @@
 #include "security/sasl_session.h"
 
 #include "base/mem.h"
+#include "metadata/delta.h"
+#include "metadata/token_hmac.h"
+#include "wire/base64.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -41,6 +44,7 @@ static int setup(void **state)
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256",
 		"listener.name.sasl_plaintext.plain.sasl.jaas.config=" USERS,
 		"listener.name.sasl_plaintext.plain.connections.max.reauth.ms=5000",
+		"delegation.token.secret.key=key",
 	};
 
 	(void)state;
@@ -163,11 +167,11 @@ static void a_session_ends_unless_it_is_renewed(void **state)
 
 	(void)state;
 	assert_int_equal(log_in(s, ALICE, 0), 0);
-	assert_int_equal(admit(s, API_METADATA, 5000), 0);
-	assert_int_equal(admit(s, API_METADATA, 5001), E_CLOSED);
+	assert_int_equal(admit(s, API_METADATA, 4999), 0);
+	assert_int_equal(admit(s, API_METADATA, 5000), E_CLOSED);
 	/* Late, but the client itself comes. */
 	assert_int_equal(log_in(s, ALICE, 6000), 0);
-	assert_int_equal(admit(s, API_METADATA, 11000), 0);
+	assert_int_equal(admit(s, API_METADATA, 10999), 0);
 	/* Not more often than once a second. */
 	assert_int_equal(admit(s, API_SASL_HANDSHAKE, 6999), 0);
 	assert_int_equal(sasl_session_handshake(s, STR_LIT("PLAIN"), 1), KERR_ILLEGAL_SASL_STATE);
@@ -194,6 +198,77 @@ static void a_session_keeps_its_mechanism(void **state)
 	sasl_session_free(s);
 }
 
+static const struct image *image_with_token(int64_t expires_ms)
+{
+	const struct image *empty = image_empty(), *image;
+	struct delegation_token_record record;
+	struct image_delta delta;
+
+	WIRE_INIT(delegation_token_record, &record);
+	record.token_id = STR_LIT("id");
+	record.owner = record.requester = STR_LIT("User:alice");
+	record.expiration_timestamp = record.max_timestamp = at(expires_ms).wall_ms;
+	delta_init(&delta, empty);
+	assert_int_equal(delta_replay(&delta, DELEGATION_TOKEN_RECORD, &record, 0, &err), 0);
+	image = delta_publish(&delta, 0, 1, 0);
+	delta_fini(&delta);
+	image_unref(empty);
+	return image;
+}
+
+static int log_in_by_token(struct sasl_session *s, const struct image *image, int64_t ms)
+{
+	struct sasl_login login = {.mechanism = "SCRAM-SHA-256", .user = "id", .is_token = true};
+	struct out request, response;
+	struct sasl_client *client;
+	struct arena arena;
+	struct slice hmac;
+	int64_t lifetime_ms;
+	int rc = 0;
+
+	arena_init(&arena);
+	hmac = token_hmac("key", STR_LIT("id"), &arena);
+	login.password = base64_encode(&arena, hmac.data, hmac.len, NULL);
+	assert_int_equal(sasl_client_new(&client, &login, "localhost", &err), 0);
+	assert_int_equal(sasl_session_handshake(s, str_of(login.mechanism), 1), KERR_NONE);
+	out_init(&request, 4096);
+	out_init(&response, 4096);
+	while (rc == 0 && sasl_session_wants_token(s)) {
+		out_reset(&request);
+		assert_int_equal(sasl_client_step(client,
+						  (struct slice){NULL, response.data, response.len},
+						  &request, &err),
+				 0);
+		out_reset(&response);
+		rc = sasl_session_token(s, (struct slice){NULL, request.data, request.len}, image,
+					at(ms), &response, &lifetime_ms, &err);
+	}
+	out_fini(&request);
+	out_fini(&response);
+	sasl_client_free(client);
+	arena_fini(&arena);
+	return rc;
+}
+
+static void an_expired_delegation_token_gets_no_request_served(void **state)
+{
+	const struct image *image = image_with_token(3000);
+	struct sasl_session *s = sasl_session_new(listener);
+
+	(void)state;
+	assert_int_equal(log_in_by_token(s, image, 1000), 0);
+	assert_int_equal(admit(s, API_METADATA, 2999), 0);
+	assert_int_equal(admit(s, API_METADATA, 3000), E_CLOSED);
+	sasl_session_free(s);
+
+	s = sasl_session_new(listener);
+	assert_int_equal(log_in_by_token(s, image, 4000), E_AUTH);
+	assert_null(sasl_session_principal(s));
+	assert_int_equal(admit(s, API_METADATA, 4000), E_CLOSED);
+	sasl_session_free(s);
+	image_unref(image);
+}
+
 static void bad_configs_say_what_to_set(void **state)
 {
 	static const struct {
@@ -217,6 +292,10 @@ static void bad_configs_say_what_to_set(void **state)
 		{{"sasl.enabled.mechanisms=PLAIN",
 		  "listener.name.sasl_plaintext.plain.sasl.jaas.config=" MODULE},
 		 "expected MODULE required"},
+		{{"sasl.enabled.mechanisms=OAUTHBEARER",
+		  "listener.name.sasl_plaintext.oauthbearer.sasl.jaas.config=com.example.Strict "
+		  "required;"},
+		 "login module com.example.Strict is not supported"},
 	};
 
 	(void)state;
@@ -236,6 +315,7 @@ int main(void)
 		WITH_LISTENER(old_clients_send_bare_tokens),
 		WITH_LISTENER(a_session_ends_unless_it_is_renewed),
 		WITH_LISTENER(a_session_keeps_its_mechanism),
+		WITH_LISTENER(an_expired_delegation_token_gets_no_request_served),
 		cmocka_unit_test(bad_configs_say_what_to_set),
 	};
 

@@ -1,0 +1,155 @@
+/* Broken here: a broker starts although it ignores a setting that restricts access, or does not
+ * start with settings that it can honor. */
+#include "config/config.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#define SECURITY "org.apache.kafka.common.security."
+#define HANDLER ".sasl.server.callback.handler.class="
+#define ENV_PROVIDER "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+#define ALLOWED_PROVIDERS "-Dorg.apache.kafka.automatic.config.providers="
+
+static struct err err;
+static unsigned warning_count;
+
+static void warn(void *ctx UNUSED, const char *text UNUSED)
+{
+	warning_count++;
+}
+
+/* NULL: refused, see `err`. */
+static struct config *load(const char *const *overrides, size_t count)
+{
+	const struct config_load_options options = {
+		.overrides = overrides, .override_count = count, .warn = warn};
+	struct config *c;
+
+	err = (struct err){0};
+	warning_count = 0;
+	return config_load(&c, &options, &err) == 0 ? c : NULL;
+}
+
+static void unsupported_values_refuse_the_start(void **state UNUSED)
+{
+	static const char *const lines[] = {
+		"alter.config.policy.class.name=com.example.Strict",
+		"client.quota.callback.class=com.example.Strict",
+		"create.topic.policy.class.name=com.example.Strict",
+		"principal.builder.class=com.example.Strict",
+		"ssl.engine.factory.class=com.example.Strict",
+		"ssl.trustmanager.algorithm=Spiffe",
+		"listener.name.a.principal.builder.class=com.example.Strict",
+		"listener.name.a.plain" HANDLER "com.example.Strict",
+		"listener.name.a.scram-sha-256" HANDLER "com.example.Strict",
+		"listener.name.a.oauthbearer" HANDLER
+		"com.example.OAuthBearerValidatorCallbackHandler",
+		("listener.name.a.plain" HANDLER SECURITY
+		 "oauthbearer.OAuthBearerValidatorCallbackHandler"),
+		"listener.name.a.oauthbearer.sasl.oauthbearer.jwt.validator.class=com.example.A",
+		"remote.log.storage.system.enable=true",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(lines); i++) {
+		assert_null(load(&lines[i], 1));
+		assert_memory_equal(err.text, lines[i], strcspn(lines[i], "="));
+		assert_non_null(strstr(err.text, " is not supported: "));
+	}
+}
+
+static void supported_values_cause_no_warning(void **state UNUSED)
+{
+	static const char *const lines[] = {
+		"create.topic.policy.class.name=",
+		"principal.builder.class=" SECURITY "authenticator.DefaultKafkaPrincipalBuilder",
+		"ssl.engine.factory.class=" SECURITY "ssl.DefaultSslEngineFactory",
+		"listener.name.a.scram-sha-512" HANDLER SECURITY
+		"scram.internals.ScramServerCallbackHandler",
+		"listener.name.a.oauthbearer" HANDLER SECURITY
+		"oauthbearer.OAuthBearerValidatorCallbackHandler",
+		"remote.log.storage.system.enable=false",
+		"ssl.principal.mapping.rules=DEFAULT",
+		"initial.broker.registration.timeout.ms=1000",
+	};
+	struct config *c = load(lines, ARRAY_LEN(lines));
+
+	assert_non_null(c);
+	assert_int_equal(warning_count, 0);
+	config_unref(c);
+}
+
+static void an_unsupported_class_is_refused_at_run_time_too(void **state UNUSED)
+{
+	const struct config_entry entry = {STR_LIT("listener.name.a.principal.builder.class"),
+					   STR_LIT("com.example.Strict")};
+	struct config *c = load(NULL, 0);
+
+	assert_int_equal(config_check_change(c, &entry, 1, false, NULL, &err), E_INVALID);
+	config_unref(c);
+}
+
+static void a_secure_listener_needs_no_settings_for_the_controller(void **state UNUSED)
+{
+	static const char *const lines[] = {"listeners=SASL_PLAINTEXT://localhost:9092"};
+	struct config *c = load(lines, ARRAY_LEN(lines));
+
+	assert_non_null(c);
+	assert_int_equal(config_listener(c, "CONTROLLER")->protocol, SECURITY_PLAINTEXT);
+	assert_string_equal(config_listener(c, "CONTROLLER")->host, "localhost");
+	assert_string_equal(config_inter_broker_listener(c), "SASL_PLAINTEXT");
+	config_unref(c);
+}
+
+static void the_protocol_of_the_added_controller_listener_can_be_set(void **state UNUSED)
+{
+	static const char *const lines[] = {
+		"listeners=SSL://localhost:9092",
+		"listener.security.protocol.map=SSL:SSL,CONTROLLER:SSL",
+	};
+	struct config *c = load(lines, ARRAY_LEN(lines));
+
+	assert_int_equal(config_listener(c, "CONTROLLER")->protocol, SECURITY_SSL);
+	config_unref(c);
+}
+
+static void providers_can_be_forbidden_in_dynamic_configs(void **state UNUSED)
+{
+	static const char *const lines[] = {"config.providers=env",
+					    "config.providers.env.class=" ENV_PROVIDER,
+					    "fetch.max.bytes=${env:KAVKA_TEST_BYTES}"};
+	const struct config_entry entry = {STR_LIT("message.max.bytes"),
+					   STR_LIT("${env:KAVKA_TEST_BYTES}")};
+	struct config *c, *next;
+
+	setenv("KAVKA_TEST_BYTES", "70000", 1);
+	setenv("KAFKA_OPTS", "-Xmx1g " ALLOWED_PROVIDERS ENV_PROVIDER " " ALLOWED_PROVIDERS "none",
+	       1);
+	c = load(lines, ARRAY_LEN(lines));
+	assert_int_equal(config_i64(c, CONFIG_FETCH_MAX_BYTES), 70000);
+	assert_int_equal(config_check_change(c, &entry, 1, false, NULL, &err), E_INVALID);
+	assert_non_null(strstr(err.text, ENV_PROVIDER " is not allowed"));
+	next = config_with_dynamic(c, &entry, 1, NULL, 0);
+	assert_int_not_equal(config_i64(next, CONFIG_MESSAGE_MAX_BYTES), 70000);
+	config_unref(next);
+	setenv("KAFKA_OPTS", ALLOWED_PROVIDERS "other," ENV_PROVIDER, 1);
+	assert_int_equal(config_check_change(c, &entry, 1, false, NULL, &err), 0);
+	unsetenv("KAFKA_OPTS");
+	config_unref(c);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(unsupported_values_refuse_the_start),
+		cmocka_unit_test(supported_values_cause_no_warning),
+		cmocka_unit_test(an_unsupported_class_is_refused_at_run_time_too),
+		cmocka_unit_test(a_secure_listener_needs_no_settings_for_the_controller),
+		cmocka_unit_test(the_protocol_of_the_added_controller_listener_can_be_set),
+		cmocka_unit_test(providers_can_be_forbidden_in_dynamic_configs),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
