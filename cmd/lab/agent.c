@@ -1,6 +1,6 @@
 /* The agent's life: it goes to the background, listens at its socket, and does what it is asked. */
 #include "cmd/lab/agent_int.h"
-#include "cmd/lab/whose.h"
+#include "cmd/whose.h"
 
 #include "base/env.h"
 #include "base/mem.h"

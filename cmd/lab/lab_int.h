@@ -18,7 +18,6 @@
  *	agent.c		the agent: it starts the nodes and stands between them
  *	agent_node.c	the nodes as processes
  *	cuts.h		who is cut off from whom
- *	whose.h		which process a connection comes from
  *
  * A lab is a directory:
  *

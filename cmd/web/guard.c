@@ -53,3 +53,15 @@ bool guard_origin(const char *origin, const char *host)
 	/* Behind a proxy that speaks TLS. */
 	return strncmp(origin, "https://", 8) == 0 && strcasecmp(origin + 8, host) == 0;
 }
+
+bool guard_token(const char *given, const char *token)
+{
+	size_t len = strlen(token);
+	volatile unsigned difference = 0;
+
+	if (!given || strlen(given) != len)
+		return false;
+	for (size_t i = 0; i < len; i++)
+		difference |= (unsigned char)given[i] ^ (unsigned char)token[i];
+	return difference == 0;
+}

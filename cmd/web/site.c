@@ -5,16 +5,20 @@
 
 #include "base/embedded.h"
 #include "base/mem.h"
+#include "base/rng.h"
 #include "base/text_file.h"
 #include "cmd/json_out.h"
 #include "cmd/lab/found.h"
 #include "cmd/print.h"
 #include "cmd/version.h"
+#include "cmd/whose.h"
 
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #define BODY_BYTES_MAX (4 * 1024 * 1024)
 #define CHILDREN_MAX 8
@@ -235,6 +239,13 @@ static void request_ran(struct child *c)
 	request_wake(r->web);
 }
 
+static int request_socket(const struct request *r)
+{
+	return r->web->port.lib
+		.MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
+		->connect_fd;
+}
+
 static enum MHD_Result request_run(struct request *r)
 {
 	struct order_place place = request_place(r);
@@ -259,11 +270,7 @@ static enum MHD_Result request_run(struct request *r)
 	list_push_back(&w->requests, &r->link);
 	w->port.lib.MHD_suspend_connection(r->connection);
 	r->child = (struct child){.client = w->client, .done = request_ran, .owner = r};
-	child_start(
-		&r->child, r->order.argv, r->order.input,
-		w->port.lib
-			.MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
-			->connect_fd);
+	child_start(&r->child, r->order.argv, r->order.input, request_socket(r));
 	return MHD_YES;
 }
 
@@ -272,6 +279,17 @@ static enum MHD_Result request_run(struct request *r)
 static const char *request_header(const struct request *r, const char *name)
 {
 	return r->web->port.lib.MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
+}
+
+/* The API acts with the credentials and files of the user who started the server. The token is not
+ * a cookie, which browsers would also send to other users' ports of the same host. */
+static bool request_is_authorized(const struct request *r)
+{
+	const char *token = r->web->port.lib.MHD_lookup_connection_value(
+		r->connection, MHD_GET_ARGUMENT_KIND, "token");
+
+	return guard_token(token, r->web->token) ||
+	       whose_peer_is_user(request_socket(r), geteuid());
 }
 
 static enum MHD_Result request_answer(struct request *r, const char *url, const char *method)
@@ -286,6 +304,10 @@ static enum MHD_Result request_answer(struct request *r, const char *url, const 
 				    "NAME:PORT tells it");
 	if (!guard_origin(request_header(r, "Origin"), host))
 		return answer_error(r, MHD_HTTP_FORBIDDEN, "the request comes from another site");
+	if (strncmp(url, "/api/", 5) == 0 && !request_is_authorized(r))
+		return answer_error(r, MHD_HTTP_FORBIDDEN,
+				    "other users and machines need the token: open the address "
+				    "with ?token= that kavka web printed");
 	if (strcmp(url, "/api/run") == 0) {
 		if (strcmp(method, "POST") != 0)
 			return answer_error(r, MHD_HTTP_METHOD_NOT_ALLOWED, "POST only");
@@ -366,6 +388,14 @@ static void site_polled(uv_poll_t *handle, int status UNUSED, int events UNUSED)
 	site_turn(handle->data);
 }
 
+static const char *site_token(struct arena *a)
+{
+	uint64_t bits[2];
+
+	rng_system(bits, sizeof(bits));
+	return arena_printf(a, "%016" PRIx64 "%016" PRIx64, bits[0], bits[1]);
+}
+
 int site_start(struct web *w, struct err *err)
 {
 	struct MHD_OptionItem options[] = {
@@ -382,6 +412,7 @@ int site_start(struct web *w, struct err *err)
 			       w->args->listen);
 	if (rc < 0)
 		return err_add(err, rc, "--listen %s", w->args->listen);
+	w->token = site_token(w->arena);
 	list_init(&w->requests);
 	w->child_max = CHILDREN_MAX;
 	w->live = (struct live){

@@ -38,13 +38,16 @@ static void web_tell(const struct run *run, const struct web *w)
 {
 	const char *listen = w->args->listen, *colon = strrchr(listen, ':');
 	int host_len = colon ? (int)(colon - listen) : 0;
+	const char *url = arena_printf(w->arena, "http://%.*s:%u/", host_len ? host_len : INT_MAX,
+				       host_len ? listen : "localhost", w->port.number);
 
-	print_text("http://%.*s:%u/ shows the cluster at %s (Ctrl-C ends it)\n",
-		   host_len ? host_len : INT_MAX, host_len ? listen : "localhost", w->port.number,
-		   w->servers);
+	print_text("%s shows the cluster at %s (Ctrl-C ends it)\n", url, w->servers);
+	print_text("Other users and machines need %s?token=%s\n", url, w->token);
 	print_flush();
 	if (w->port.is_open)
-		output_note(run, "whoever reaches this address can read what you can read%s",
+		output_note(run,
+			    "the token travels unencrypted; whoever has it can read what you can "
+			    "read%s",
 			    w->args->allow_changes ? ", and change it" : "");
 }
 

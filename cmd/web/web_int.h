@@ -36,6 +36,7 @@ struct web {
 
 	/* site.c */
 	struct http_port port;
+	const char *token; /* admits other users and machines */
 	uv_poll_t poll;
 	struct timer turn;
 	struct list_node requests; /* that wait for their children */

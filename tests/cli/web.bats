@@ -34,7 +34,7 @@ serves()
 	"$KAVKA_BIN" web --listen 0 "$@" >web 3>&- &
 	pid=$!
 	wait_for 30 test -s web
-	url=$(cut -d/ -f1-3 web)
+	url=$(head -1 web | cut -d/ -f1-3)
 }
 
 # answers STATUS curl's arguments, without the server's address in the first one.
@@ -104,6 +104,29 @@ looks()
 	runs @large 413
 	run topics --list
 	[[ "$output" != *"$T"* ]]
+}
+
+@test "web: another user needs the token for all but the page itself" {
+	local order="{\"command\":\"topics create\",\"options\":{\"topic\":\"$T\"}}" token
+	local -a nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
+
+	"${nobody[@]}" true || skip "needs the privilege to run curl as another user"
+	serves -b "$BROKER" --allow-changes
+	token=$(sed -n 's/.*?token=//p' web)
+	curl()
+	{
+		"${nobody[@]}" curl -q "$@"
+	}
+	answers 200 /
+	answers 403 /api/about
+	answers 403 /api/live
+	answers 403 "/api/about?token="
+	answers 403 "/api/about?token=${token%?}x"
+	runs '{"command":"topics list"}' 403
+	runs "$order" 403
+	has '.error | test("token")'
+	answers 200 "/api/run?token=$token" -H 'Content-Type: application/json' -d "$order"
+	has '.exit == 0'
 }
 
 @test "web: commands run with their options and input, and their ends are told" {

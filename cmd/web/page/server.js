@@ -13,6 +13,21 @@ let happenedCount = 0;
 
 const silent = "kavka web does not answer: is it still running?";
 
+/* Other users and machines open the page with ?token=. It is kept for this origin, and taken out of
+ * the address bar, which others may see. */
+const given = new URLSearchParams(location.search).get("token");
+
+if (given) {
+	localStorage.setItem("token", given);
+	history.replaceState(null, "", location.pathname + location.hash);
+}
+
+function api(name) {
+	const token = localStorage.getItem("token");
+
+	return token ? `api/${name}?${new URLSearchParams({ token })}` : `api/${name}`;
+}
+
 async function answer(request) {
 	let response;
 
@@ -31,7 +46,7 @@ async function answer(request) {
  * or throws what the command said when it failed. */
 export async function run(order) {
 	const said = await answer(
-		fetch("api/run", {
+		fetch(api("run"), {
 			method: "POST",
 			headers: { "Content-Type": "application/json" },
 			body: JSON.stringify(order),
@@ -49,8 +64,8 @@ export async function lineOf(order) {
 
 /* Calls `tell` after each look at the cluster; what happened was told before. */
 export async function listen(tell) {
-	about = await answer(fetch("api/about"));
-	const live = new EventSource("api/live");
+	about = await answer(fetch(api("about")));
+	const live = new EventSource(api("live"));
 
 	live.addEventListener("open", () => {
 		happened = [];

@@ -60,12 +60,24 @@ static void test_pages_of_the_server(void **state)
 	assert_false(guard_origin("", "localhost:8080"));
 }
 
+static void test_only_the_whole_token_admits(void **state)
+{
+	(void)state;
+	assert_true(guard_token("0123abcd", "0123abcd"));
+	assert_false(guard_token("0123abce", "0123abcd"));
+	assert_false(guard_token("0123abc", "0123abcd"));
+	assert_false(guard_token("0123abcde", "0123abcd"));
+	assert_false(guard_token("", "0123abcd"));
+	assert_false(guard_token(NULL, "0123abcd"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_names_of_the_server),
 		cmocka_unit_test(test_name_that_was_told),
 		cmocka_unit_test(test_pages_of_the_server),
+		cmocka_unit_test(test_only_the_whole_token_admits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,19 @@
+/* Which process or user has the other end of a TCP connection on this machine, according to /proc.
+ * Needs no privileges, but sees only the processes of the same user. */
+#ifndef KAVKA_CMD_WHOSE_H
+#define KAVKA_CMD_WHOSE_H
+
+#include <netinet/in.h>
+#include <stdbool.h>
+#include <sys/types.h>
+
+/* The index of the process that has the socket with the address `own`, connected to `other`; -1:
+ * none of them has it. Pids of 0 are passed over. */
+int whose_socket(const struct sockaddr_in *own, const struct sockaddr_in *other, const pid_t *pids,
+		 unsigned count);
+
+/* Whether the peer of the connected socket `fd` is an open socket of this machine that `uid`
+ * created. False if that cannot be established. */
+bool whose_peer_is_user(int fd, uid_t uid);
+
+#endif
