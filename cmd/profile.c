@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define HIDDEN "[hidden]"
+
 struct profile_args {
 	struct output_args output;
 	const char *bootstrap_server, *from;
@@ -339,7 +341,29 @@ static int profile_list(struct run *run, void *data)
 	return EXIT_OK;
 }
 
-static void show_print(const char *name, const struct props *props, bool secrets,
+/* A URL, or a list of them, without the credentials in front of each host. A user name is kept if a
+ * password follows it; alone it may be a token. */
+static const char *urls_redact(struct arena *a, const char *urls)
+{
+	char *rest = arena_strdup(a, urls);
+	const char *shown = "";
+
+	while (rest) {
+		const char *url = strsep(&rest, ","), *scheme_end = strstr(url, "://");
+		const char *user = scheme_end ? scheme_end + 3 : url, *at = strrchr(user, '@');
+
+		if (at && *user != '/') {
+			const char *colon = memchr(user, ':', (size_t)(at - user));
+
+			url = arena_printf(a, "%.*s" HIDDEN "%s",
+					   (int)((colon ? colon + 1 : user) - url), url, at);
+		}
+		shown = arena_printf(a, "%s%s%s", shown, url, rest ? "," : "");
+	}
+	return shown;
+}
+
+static void show_print(struct arena *a, const char *name, const struct props *props, bool secrets,
 		       enum output_format format)
 {
 	struct json_out j = {0};
@@ -353,7 +377,9 @@ static void show_print(const char *name, const struct props *props, bool secrets
 		const char *key = props->items[i].key, *value = props->items[i].value;
 
 		if (!secrets && key_is_secret(key))
-			value = "[hidden]";
+			value = HIDDEN;
+		else if (!secrets && (strstr(key, "url") || strstr(value, "://")))
+			value = urls_redact(a, value);
 		if (format == OUTPUT_JSON)
 			json_out_text(&j, key, value);
 		else
@@ -385,7 +411,7 @@ static int profile_show(struct run *run, void *data)
 		rc = name ? profiles_read(p, name, &props, &err)
 			  : err_set(&err, E_NOT_FOUND, "no profile is current: say which");
 		if (rc == 0)
-			show_print(name, &props, args->secrets, format);
+			show_print(&run->arena, name, &props, args->secrets, format);
 	}
 	profiles_free(p);
 	props_fini(&props);

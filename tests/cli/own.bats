@@ -170,6 +170,12 @@ asks()
 	out_has "ssl.truststore.password=[hidden]"
 	run -0 "$KAVKA_BIN" profile show prod --secrets --json
 	out '{"name":"prod","configs":{"bootstrap.servers":"k1:9093","security.protocol":"SASL_SSL","ssl.truststore.password":"pss"}}'
+	"$KAVKA_BIN" profile add urls -b k1:9093 'schema.registry.url=https://ann:p@ss@r1:8081/x,bob:pw@r2,http://key@r3,http://r4:8081'
+	run -0 "$KAVKA_BIN" profile show urls
+	out_has 'schema.registry.url=https://ann:[hidden]@r1:8081/x,bob:[hidden]@r2,http://[hidden]@r3,http://r4:8081'
+	run -0 "$KAVKA_BIN" profile show urls --secrets
+	out_has 'https://ann:p@ss@r1'
+	"$KAVKA_BIN" profile remove urls
 	"$KAVKA_BIN" profile use lab
 	"$KAVKA_BIN" topics --create --topic "$T"
 	run -0 kafka-topics --list --topic "$T"
