@@ -34,6 +34,8 @@ is_ready()
 # trace_start OPTIONS...: sets PROXY.
 trace_start()
 {
+	# An earlier run's line must not pass for this one's.
+	: >trace.err
 	"$KAVKA_BIN" trace --bootstrap-server "$BROKER" --listen 127.0.0.1:0 "$@" >trace.out 2>trace.err 3>&- &
 	tracer=$!
 	wait_for 30 is_ready || { cat trace.err >&2; return 1; }
