@@ -13,7 +13,7 @@ int argparse_refuse(const struct run *run, const struct err *err)
 
 	out_init(&text, 1 << 20);
 	help_write_as(&text, run->name, run->command, 80);
-	print_error("%.*s%.*s: error: %s\n", (int)strcspn((const char *)text.data, "\n") + 1,
+	print_error("%.*s\n%.*s: error: %s\n", (int)strcspn((const char *)text.data, "\n"),
 		    (const char *)text.data, (int)strcspn(run->name, " "), run->name,
 		    err_message(err));
 	out_fini(&text);

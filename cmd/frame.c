@@ -148,8 +148,10 @@ static int frame_help(const struct run *run)
 	}
 	out_init(&text, 1 << 20);
 	help_write_as(&text, run->name, run->command, 80);
-	if (intro)
-		print_error("%s\n", intro);
+	if (intro) {
+		print_error_lines(str_of(intro));
+		print_error("\n");
+	}
 	print_error_bytes(text.data, text.len);
 	out_fini(&text);
 	return EXIT_FAILED;

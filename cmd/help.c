@@ -19,7 +19,11 @@ int help_usage(const struct run *run, const struct err *err)
 	struct out text;
 
 	if (!run->is_apache) {
-		print_error("%s: %s (see kavka help %s)\n", run->name, err_message(err),
+		struct str message = str_of(err_message(err));
+
+		/* Some of Apache's messages end in a newline. */
+		message.len -= message.data[message.len - 1] == '\n';
+		print_error("%s: %.*s (see kavka help %s)\n", run->name, STR(message),
 			    run->name + strlen("kavka "));
 		return EXIT_USAGE;
 	}
@@ -28,7 +32,8 @@ int help_usage(const struct run *run, const struct err *err)
 			    (int)strcspn(err->text, "\n"), err->text, BOOTSTRAP_VARIABLE);
 		return EXIT_FAILED;
 	}
-	print_error("%s\n", err_message(err));
+	print_error_lines(str_of(err_message(err)));
+	print_error("\n");
 	if (run->is_advised)
 		return EXIT_FAILED;	/* the help would bury the advice */
 	out_init(&text, 1 << 20);

@@ -1,4 +1,5 @@
 #include "cmd/json_out.h"
+#include "cmd/escape.h"
 #include "cmd/number_text.h"
 #include "cmd/print.h"
 #include "cmd/utf8.h"
@@ -8,7 +9,7 @@
 #include <string.h>
 
 /* How many bytes from `p` on stand for themselves inside a string. Eight are looked at at once: a
- * high bit is set in `special` if any is an escape, or not of ASCII. */
+ * high bit is set in `special` if any is an escape, DEL, or not of ASCII. */
 static size_t json_plain_len(const uint8_t *p, size_t len)
 {
 	const uint64_t each = 0x0101010101010101, high = 0x80 * each;
@@ -18,12 +19,12 @@ static size_t json_plain_len(const uint8_t *p, size_t len)
 		uint64_t special;
 
 		memcpy(&eight, p + i, sizeof(eight));
-		special = eight | (eight - 0x20 * each) | ((eight ^ '"' * each) - each) |
-			  ((eight ^ '\\' * each) - each);
+		special = eight | (eight + each) | (eight - 0x20 * each) |
+			  ((eight ^ '"' * each) - each) | ((eight ^ '\\' * each) - each);
 		if (special & high)
 			break;
 	}
-	while (i < len && p[i] >= 0x20 && p[i] < 0x80 && p[i] != '"' && p[i] != '\\')
+	while (i < len && p[i] >= 0x20 && p[i] < 0x7f && p[i] != '"' && p[i] != '\\')
 		i++;
 	return i;
 }
@@ -47,21 +48,22 @@ static void json_out_quoted(struct str s)
 	const uint8_t *p = (const uint8_t *)s.data;
 
 	print_byte('"');
-	for (size_t i = 0; i < s.len; i++) {
-		size_t from = i, len = 1;
+	for (size_t i = 0, len; i < s.len; i += MAX(len, (size_t)1)) {
+		size_t from = i;
 
-		while (len > 0) {
+		for (;; i += len) {
 			i += json_plain_len(p + i, s.len - i);
-			len = i < s.len && p[i] >= 0x80 ? utf8_char_len(p + i, s.len - i, NULL) : 0;
-			i += len;
+			len = i < s.len && p[i] >= 0x7f ? utf8_char_len(p + i, s.len - i, NULL) : 0;
+			if (len == 0 || escape_unsafe_code(p + i, len) >= 0)
+				break;
 		}
 		print_bytes(p + from, i - from);
 		if (i == s.len)
 			break;
-		if (p[i] < 0x80)
+		if (p[i] < 0x7f)
 			json_out_escaped(p[i]);
 		else
-			print_bytes("\\ufffd", 6);
+			print_json_text((struct str){s.data + i, MAX(len, (size_t)1)});
 	}
 	print_byte('"');
 }
@@ -148,7 +150,7 @@ void json_out_bool(struct json_out *j, const char *key, bool value)
 void json_out_raw(struct json_out *j, const char *key, struct str json)
 {
 	json_out_key(j, key);
-	print_str(json);
+	print_json_text(json);
 }
 
 void json_out_null(struct json_out *j, const char *key)

@@ -1,5 +1,7 @@
 #include "cmd/output.h"
+#include "cmd/escape.h"
 #include "cmd/print.h"
+#include "cmd/print_format.h"
 #include "cmd/utf8.h"
 
 #include <inttypes.h>
@@ -54,17 +56,13 @@ bool output_is_quiet(void)
 
 void output_say(const char *fmt, ...)
 {
-	char text[2048];
 	va_list args;
-	int len;
 
 	if (output_now.is_quiet)
 		return;
 	va_start(args, fmt);
-	len = vsnprintf(text, sizeof(text), fmt, args);
+	print_vtext(fmt, args);
 	va_end(args);
-	if (len > 0)
-		print_bytes(text, MIN((size_t)len, sizeof(text) - 1));
 }
 
 void output_note(const struct run *run, const char *fmt, ...)
@@ -103,25 +101,18 @@ bool output_has_color(void)
 
 const char *tone_on(enum tone tone)
 {
-	static const char *const codes[TONE_COUNT] = {
-		[TONE_PLAIN] = "",
-		[TONE_BOLD] = "\033[1m",
-		[TONE_DIM] = "\033[2m",
-		[TONE_RED] = "\033[31m",
-		[TONE_GREEN] = "\033[32m",
-		[TONE_YELLOW] = "\033[33m",
-		[TONE_BLUE] = "\033[34m",
-		[TONE_MAGENTA] = "\033[35m",
-		[TONE_CYAN] = "\033[36m",
+	static const unsigned parameters[TONE_COUNT] = {
+		[TONE_BOLD] = 1,    [TONE_DIM] = 2,   [TONE_RED] = 31,     [TONE_GREEN] = 32,
+		[TONE_YELLOW] = 33, [TONE_BLUE] = 34, [TONE_MAGENTA] = 35, [TONE_CYAN] = 36,
 	};
 
 	assert(tone < TONE_COUNT);
-	return output_has_color() ? codes[tone] : "";
+	return tone != TONE_PLAIN && output_has_color() ? print_format_sgr(parameters[tone]) : "";
 }
 
 const char *tone_off(void)
 {
-	return output_has_color() ? "\033[0m" : "";
+	return output_has_color() ? print_format_sgr(0) : "";
 }
 
 /* ---- Tables ------------------------------------------------------------------------------- */
@@ -150,7 +141,7 @@ void grid_row(struct grid *g, const char *const *cells)
 		g->cell_cap = cap;
 	}
 	for (unsigned i = 0; i < g->column_count; i++) {
-		g->cells[at + i] = cells[i] ? cells[i] : "-";
+		g->cells[at + i] = cells[i] ? escape_terminal_text(g->arena, cells[i]) : "-";
 		g->tones[at + i] = TONE_PLAIN;
 	}
 	g->row_count++;

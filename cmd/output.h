@@ -53,7 +53,7 @@ void output_for_reader(const struct run *run, const struct output_args *args,
 /* Set by the frame when a row "quiet" was given. */
 void output_set_quiet(bool is_quiet);
 bool output_is_quiet(void);
-/* "Created topic a.": to stdout. The text brings its newline. */
+/* "Created topic a.": to stdout. As print_text(); the format brings the newline. */
 void output_say(const char *fmt, ...) PRINTF_LIKE(1, 2);
 /* "NAME: TEXT\n": to stderr. */
 void output_note(const struct run *run, const char *fmt, ...) PRINTF_LIKE(2, 3);
@@ -75,7 +75,8 @@ enum tone {
 
 /* Are colours used on stdout? Asked once. */
 bool output_has_color(void);
-/* What begins a tone, and ends any; "" without colours. */
+/* What begins a tone, and ends any; "" without colours. Pass them to print_text() as arguments of
+ * their own: a copy inside another string is escaped. */
 const char *tone_on(enum tone tone);
 const char *tone_off(void);
 

@@ -1,4 +1,6 @@
 #include "cmd/print.h"
+#include "cmd/escape.h"
+#include "cmd/print_format.h"
 
 #include "base/mem.h"
 
@@ -6,7 +8,6 @@
 #include <limits.h>
 #include <poll.h>
 #include <stdarg.h>
-#include <stdio.h>
 #include <unistd.h>
 
 static struct {
@@ -20,7 +21,8 @@ static struct {
 	int terminal; /* 0: not asked, 1: yes, -1: no */
 	const volatile sig_atomic_t *stop;
 	struct out *to_stdout, *to_stderr;
-} print_now;
+	struct out escaped; /* scratch space of one call */
+} print_now = {.escaped.max = SIZE_MAX / 2};
 
 /* How long a reader that takes nothing is waited for when the run shall end. */
 #define PRINT_STOP_MS 200
@@ -274,26 +276,56 @@ void print_hex(const void *data, size_t len)
 	}
 }
 
+static struct out *print_scratch(void)
+{
+	out_reset(&print_now.escaped);
+	return &print_now.escaped;
+}
+
+static void print_escaped(const struct out *text)
+{
+	print_str((struct str){(const char *)text->data, text->len});
+}
+
+void print_vtext(const char *fmt, va_list args)
+{
+	struct out *text = print_scratch();
+
+	print_format(text, fmt, args);
+	print_escaped(text);
+}
+
 void print_text(const char *fmt, ...)
 {
-	char text[512];
 	va_list args;
-	int len;
 
 	va_start(args, fmt);
-	len = vsnprintf(text, sizeof(text), fmt, args);
+	print_vtext(fmt, args);
 	va_end(args);
-	if (len >= (int)sizeof(text)) {
-		char *longer = xmalloc((size_t)len + 1);
+}
 
-		va_start(args, fmt);
-		vsnprintf(longer, (size_t)len + 1, fmt, args);
-		va_end(args);
-		print_bytes(longer, (size_t)len);
-		free(longer);
-	} else if (len > 0) {
-		print_bytes(text, (size_t)len);
-	}
+void print_lines(struct str lines)
+{
+	struct out *text = print_scratch();
+
+	escape_terminal(text, lines, ESCAPE_KEEP_LINES);
+	print_escaped(text);
+}
+
+void print_json_text(struct str json)
+{
+	struct out *text = print_scratch();
+
+	escape_json(text, json);
+	print_escaped(text);
+}
+
+void print_data(struct str data)
+{
+	if (!print_now.to_stdout && print_to_terminal())
+		print_lines(data);
+	else
+		print_str(data);
 }
 
 void print_error_bytes(const void *data, size_t len)
@@ -307,15 +339,23 @@ void print_error_bytes(const void *data, size_t len)
 
 void print_error(const char *fmt, ...)
 {
-	char text[4096];
+	struct out *text = print_scratch();
 	va_list args;
-	int len;
 
 	va_start(args, fmt);
-	len = vsnprintf(text, sizeof(text), fmt, args);
+	print_format(text, fmt, args);
 	va_end(args);
-	if (len > 0)
-		print_error_bytes(text, MIN((size_t)len, sizeof(text) - 1));
+	if (text->len > 0)
+		print_error_bytes(text->data, text->len);
+}
+
+void print_error_lines(struct str lines)
+{
+	struct out *text = print_scratch();
+
+	escape_terminal(text, lines, ESCAPE_KEEP_LINES);
+	if (text->len > 0)
+		print_error_bytes(text->data, text->len);
 }
 
 void print_capture(struct out *to_stdout, struct out *to_stderr)

@@ -6,6 +6,15 @@
  * A run that must not stand still while the reader of stdout does (it has heartbeats to send) makes
  * it asynchronous: then the buffer keeps what the reader does not take yet, and grows.
  *
+ * Text chosen by others must not control the terminal or forge a line (escape.h), so the function
+ * is chosen by what is printed:
+ *
+ *	print_text()		names and messages: every string argument is escaped, on one line
+ *	print_lines()		a document of several lines
+ *	print_json_text()	serialized JSON
+ *	print_data()		records, and other bytes that a pipe or file must receive unchanged
+ *	print_bytes()		kavka's own or already escaped text; also print_str(), print_byte()
+ *
  * A failed write is remembered: later output is dropped, print_failed() gives the reason. stdio is
  * not used. One thread. */
 #ifndef KAVKA_CMD_PRINT_H
@@ -15,11 +24,18 @@
 #include "base/check.h"
 
 #include <signal.h>
+#include <stdarg.h>
 #include <stdbool.h>
 
 #define PRINT_BUFFER_BYTES (128 * 1024)
 
+/* Newlines and TABs belong in the format: in arguments they are escaped. See print_format.h. */
 void print_text(const char *fmt, ...) PRINTF_LIKE(1, 2);
+void print_vtext(const char *fmt, va_list args) PRINTF_LIKE(1, 0);
+void print_lines(struct str lines);
+void print_json_text(struct str json);
+/* As print_lines() on a terminal, else byte for byte. */
+void print_data(struct str data);
 void print_bytes(const void *data, size_t len);
 void print_str(struct str s);
 void print_byte(char c);
@@ -53,8 +69,10 @@ void print_forget(void);
 /* Is stdout a terminal? Asked once. */
 bool print_to_terminal(void);
 
-/* To stderr, at once, as one write. The text brings its own newline. */
+/* To stderr, at once, as one write. The text brings its own newline. Escaped as by print_text(),
+ * print_lines() and print_bytes() respectively. */
 void print_error(const char *fmt, ...) PRINTF_LIKE(1, 2);
+void print_error_lines(struct str lines);
 void print_error_bytes(const void *data, size_t len);
 
 /* Tests: collects stdout here instead of writing it (NULL: back to the descriptor); the same for

@@ -101,7 +101,8 @@ const struct command cmd_storage = {
 static void storage_print_line(void *ctx, const char *line)
 {
 	(void)ctx;
-	print_text("%s\n", line);
+	print_lines(str_of(line));
+	print_byte('\n');
 }
 
 static int storage_failure(const struct run *run, const struct err *err)

@@ -1,4 +1,5 @@
 #include "cmd/table.h"
+#include "cmd/escape.h"
 #include "cmd/print.h"
 
 #include <string.h>
@@ -23,7 +24,7 @@ void table_row(struct table *t, const char *const *cells)
 		t->cell_cap = cap;
 	}
 	for (unsigned i = 0; i < t->column_count; i++)
-		t->cells[at + i] = cells[i] ? cells[i] : "-";
+		t->cells[at + i] = cells[i] ? escape_terminal_text(t->arena, cells[i]) : "-";
 	t->row_count++;
 }
 

@@ -267,9 +267,11 @@ static int tokens_renew(struct tokens *c, struct err *err)
 	if (r->error_code)
 		return kafka_error_set(err, r->error_code, STR_NULL);
 	output_say("Calling renew token operation with hmac :%s , renew-time-period :%lld\n"
-		   "Completed renew operation. New expiry date : %s%s",
+		   "Completed renew operation. New expiry date : %s",
 		   c->args->hmac, (long long)c->args->renew_ms,
-		   date_of(c->arena, r->expiry_timestamp_ms), c->run->is_apache ? "" : "\n");
+		   date_of(c->arena, r->expiry_timestamp_ms));
+	if (!c->run->is_apache)
+		output_say("\n");
 	return 0;
 }
 
@@ -289,9 +291,11 @@ static int tokens_expire(struct tokens *c, struct err *err)
 	if (r->error_code)
 		return kafka_error_set(err, r->error_code, STR_NULL);
 	output_say("Calling expire token operation with hmac :%s , expire-time-period :%lld\n"
-		   "Completed expire operation. New expiry date : %s%s",
+		   "Completed expire operation. New expiry date : %s",
 		   c->args->hmac, (long long)c->args->expiry_ms,
-		   date_of(c->arena, r->expiry_timestamp_ms), c->run->is_apache ? "" : "\n");
+		   date_of(c->arena, r->expiry_timestamp_ms));
+	if (!c->run->is_apache)
+		output_say("\n");
 	return 0;
 }
 

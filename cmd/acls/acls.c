@@ -238,10 +238,13 @@ static void print_all(struct acls *c, const struct acl *all, size_t count, struc
 		} else if (c->format == OUTPUT_TABLE) {
 			print_table_row(c, &all[i]);
 		} else {
-			if (last == count || !same_resource(&all[last], &all[i]))
-				print_text("%sCurrent ACLs for resource "
+			if (last == count || !same_resource(&all[last], &all[i])) {
+				if (last < count)
+					print_byte('\n');
+				print_text("Current ACLs for resource "
 					   "`ResourcePattern" RESOURCE_FORMAT "`:\n",
-					   last < count ? "\n" : "", RESOURCE_ARGS(&all[i]));
+					   RESOURCE_ARGS(&all[i]));
+			}
 			print_text("\t" ENTRY_FORMAT "\n", ENTRY_ARGS(&all[i]));
 		}
 		last = i;

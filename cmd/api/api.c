@@ -441,7 +441,8 @@ void api_print_json(json_t *json, enum output_format format)
 	char *text = json_dumps(json, (format == OUTPUT_JSON ? JSON_COMPACT : JSON_INDENT(2)) |
 					      JSON_ENCODE_ANY);
 
-	print_text("%s\n", text);
+	print_json_text(str_of(text));
+	print_byte('\n');
 	free(text);
 	json_decref(json);
 }

@@ -266,15 +266,15 @@ static int format_default(struct formatter *f, const struct record_view *v, stru
 		column_end(f, --left > 0);
 	}
 	if (f->print_headers) {
-		print_str(headers);
+		print_data(headers);
 		column_end(f, --left > 0);
 	}
 	if (f->print_key) {
-		print_str(key);
+		print_data(key);
 		column_end(f, --left > 0);
 	}
 	if (f->print_value) {
-		print_str(value);
+		print_data(value);
 		column_end(f, false);
 	}
 	return 0;

@@ -96,7 +96,9 @@ static int internal_print(const struct internal_type *t, bool ends_line, const s
 	}
 	whole = json_pack("{s:o,s:o}", "key", key, "value", value);
 	text = json_dumps(whole, JSON_COMPACT);
-	print_text(ends_line ? "%s\n" : "%s", text);
+	print_json_text(str_of(text));
+	if (ends_line)
+		print_byte('\n');
 	free(text);
 	json_decref(whole);
 	return 0;

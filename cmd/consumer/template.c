@@ -116,10 +116,10 @@ static void template_headers(const struct record *r)
 		if (!first)
 			print_byte(',');
 		first = false;
-		print_str(header.key);
+		print_data(header.key);
 		print_byte('=');
 		if (header.value.data)
-			print_bytes(header.value.data, header.value.len);
+			print_data((struct str){(const char *)header.value.data, header.value.len});
 		else
 			print_bytes("NULL", 4);
 	}
@@ -136,7 +136,7 @@ static void template_binary_len(struct slice s)
 	uint8_t bytes[4] = {(uint8_t)(len >> 24), (uint8_t)(len >> 16), (uint8_t)(len >> 8),
 			    (uint8_t)len};
 
-	print_bytes(bytes, sizeof(bytes));
+	print_data((struct str){(const char *)bytes, sizeof(bytes)});
 }
 
 void template_print(const struct template *t, const struct record_view *v, struct str key,
@@ -150,13 +150,13 @@ void template_print(const struct template *t, const struct record_view *v, struc
 		if (p->len > 0)
 			print_bytes(t->bytes.data + p->at, p->len);
 		switch (p->hole) {
-		case 's': print_str(value); break;
+		case 's': print_data(value); break;
 		case 'S': print_int(template_len(r->value)); break;
 		case 'R': template_binary_len(r->value); break;
-		case 'k': print_str(key); break;
+		case 'k': print_data(key); break;
 		case 'K': print_int(template_len(r->key)); break;
 		case 'T': print_int(r->timestamp); break;
-		case 't': print_str(v->topic); break;
+		case 't': print_data(v->topic); break;
 		case 'p': print_int(v->partition); break;
 		case 'o': print_int(r->offset); break;
 		case 'h': template_headers(r); break;

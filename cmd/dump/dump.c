@@ -161,8 +161,7 @@ static void findings_fini(struct dump *d)
 	for (unsigned kind = 0; kind < FINDING_COUNT; kind++) {
 		struct findings *f = &d->findings[kind];
 
-		if (f->text.len > 0)
-			print_error_bytes(f->text.data, f->text.len);
+		print_error_lines((struct str){(const char *)f->text.data, f->text.len});
 		out_fini(&f->text);
 		free(f->items);
 	}

@@ -170,7 +170,7 @@ static void record_print_metadata(const struct log_dump *l, const struct record 
 		if (!first)
 			put(",");
 		first = false;
-		print_str(header.key);
+		print_data(header.key);
 	}
 	put("]");
 }
@@ -205,13 +205,13 @@ static int record_print(struct log_dump *l, const struct record *r, const struct
 		if (text.key.data) {
 			put(prefix);
 			put("key: ");
-			print_str(text.key);
+			print_data(text.key);
 			prefix = " ";
 		}
 		if (text.value.data) {
 			put(prefix);
 			put("payload: ");
-			print_str(text.value);
+			print_data(text.value);
 		}
 	}
 	put("\n");

@@ -8,7 +8,7 @@
 	"WARN: No action will be performed as the --execute option is missing. In version 5.0, " \
 	"this command will require either --dry-run or --execute to be specified. You should " \
 	"add the --dry-run option explicitly if you are scripting this command and want to keep " \
-	"the current default behavior without prompting.\n"
+	"the current default behavior without prompting."
 
 bool groups_given(const struct run *run, const char *name)
 {
@@ -99,10 +99,9 @@ static int check_reset(const struct groups *g, struct err *err)
 			return err_set(err, E_USAGE,
 				       "Option [reset-offsets] takes the option: [execute] or "
 				       "[dry-run]");
-		print_error("%s",
-			    is_apache
-				    ? DRY_RUN_WARNING
-				    : "kavka groups: a dry run, nothing changes; add --execute\n");
+		print_error("%s\n",
+			    is_apache ? DRY_RUN_WARNING
+				      : "kavka groups: a dry run, nothing changes; add --execute");
 	}
 	if (is_apache && g->types == GROUPS_SHARE)
 		rc = check_reset_share(g->run, args, err);

@@ -10,36 +10,47 @@
 #define RESET_FILE_BYTES_MAX (64 * 1024 * 1024)
 #define RESET_FILE_COLUMNS 4
 
-/* Splits one line at its commas, quotes taken off; returns how many columns. */
-static unsigned csv_split(char *line, char *columns[RESET_FILE_COLUMNS + 1])
+/* Takes the next field from *text (RFC 4180): unquotes and terminates it in place, and counts its
+ * newlines in *line. Returns whether the row has another field. */
+static bool csv_field(char **text, unsigned *line)
+{
+	char *from = *text, *to = *text, end;
+
+	if (*from == '"') {
+		for (from++; *from && (*from != '"' || from[1] == '"'); from++) {
+			from += *from == '"';
+			*line += *from == '\n';
+			*to++ = *from;
+		}
+		from += *from == '"';
+	}
+	for (; *from && *from != ',' && *from != '\n'; from++)
+		if (*from != '\r' || (from[1] && from[1] != '\n'))
+			*to++ = *from;
+	end = *from;
+	*to = '\0';
+	*line += end == '\n';
+	*text = from + (end != '\0');
+	return end == ',';
+}
+
+/* Takes the next row from *text; returns how many columns it has. Surplus ones are not stored. */
+static unsigned csv_split(char **text, unsigned *line, char *columns[RESET_FILE_COLUMNS])
 {
 	unsigned count = 0;
 
-	for (char *p = line; p && count <= RESET_FILE_COLUMNS;) {
-		char *next;
-
-		if (*p == '"') {
-			next = strchr(++p, '"');
-			if (next)
-				*next++ = '\0';
-			if (next)
-				next = *next == ',' ? next + 1 : NULL;
-		} else {
-			next = strchr(p, ',');
-			if (next)
-				*next++ = '\0';
-		}
-		columns[count++] = p;
-		p = next;
-	}
+	do {
+		if (count < RESET_FILE_COLUMNS)
+			columns[count] = *text;
+		count++;
+	} while (csv_field(text, line));
 	return count;
 }
 
-static int csv_row(char *line, unsigned number, const char *path, bool one_group,
-		   struct reset_row *out, struct err *err)
+static int csv_row(char *const *columns, unsigned count, unsigned number, const char *path,
+		   bool one_group, struct reset_row *out, struct err *err)
 {
-	char *columns[RESET_FILE_COLUMNS + 1], *end, *partition_end;
-	unsigned count = csv_split(line, columns);
+	char *end, *partition_end;
 	unsigned at = count - 3;
 	long partition;
 
@@ -67,7 +78,7 @@ int reset_file_read(struct groups *g, bool one_group, struct reset_row **out, si
 	struct reset_row *rows = NULL;
 	struct arena *a = g->arena;
 	size_t len, cap = 0;
-	unsigned number = 0;
+	unsigned line = 1;
 	char *data, *text;
 	int rc;
 
@@ -79,21 +90,15 @@ int reset_file_read(struct groups *g, bool one_group, struct reset_row **out, si
 		return err_sys(err, rc, "%s", path);
 	text = arena_strndup(a, data, len);
 	free(data);
-	for (char *line = text, *next; rc == 0 && line; line = next) {
-		size_t end;
+	while (rc == 0 && *text) {
+		char *columns[RESET_FILE_COLUMNS];
+		unsigned number = line, column_count = csv_split(&text, &line, columns);
 
-		next = strchr(line, '\n');
-		if (next)
-			*next++ = '\0';
-		number++;
-		end = strlen(line);
-		if (end > 0 && line[end - 1] == '\r')
-			line[end - 1] = '\0';
-		if (*line == '\0')
+		if (column_count == 1 && *columns[0] == '\0')
 			continue;
 		if (*count == cap)
 			rows = grow_array(rows, *count, &cap, sizeof(*rows));
-		rc = csv_row(line, number, path, one_group, &rows[*count], err);
+		rc = csv_row(columns, column_count, number, path, one_group, &rows[*count], err);
 		*count += rc == 0;
 	}
 	*out = arena_memdup(a, rows, *count * sizeof(*rows));

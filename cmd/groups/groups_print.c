@@ -1,4 +1,5 @@
 #include "cmd/groups/groups_print.h"
+#include "cmd/escape.h"
 #include "cmd/print.h"
 #include "cmd/table.h"
 
@@ -318,13 +319,20 @@ void streams_print_reset(struct arena *a, const struct reset_row *rows, unsigned
 
 void groups_print_csv(const struct reset_row *rows, unsigned count, bool with_group)
 {
+	struct out csv;
+
+	out_init(&csv, SIZE_MAX / 2);
 	for (unsigned i = 0; i < count; i++) {
 		const struct reset_row *r = &rows[i];
-		bool quoted = r->group.len && memchr(r->group.data, ',', r->group.len);
 
-		if (with_group)
-			print_text(quoted ? "\"%.*s\"," : "%.*s,", STR(r->group));
-		print_text("%.*s,%d,%" PRId64 "\n", STR(r->topic), r->partition, r->offset);
+		if (with_group) {
+			escape_csv(&csv, r->group);
+			out_byte(&csv, ',');
+		}
+		escape_csv(&csv, r->topic);
+		out_printf(&csv, ",%d,%" PRId64 "\n", r->partition, r->offset);
 	}
-	print_byte('\n');
+	out_byte(&csv, '\n');
+	print_data((struct str){(const char *)csv.data, csv.len});
+	out_fini(&csv);
 }

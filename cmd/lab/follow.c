@@ -93,7 +93,7 @@ static void talk_print(struct talk *t)
 	for (size_t i = 0; i < t->count; i++) {
 		if (!t->is_alone)
 			print_text("%s%d%s | ", tone_on(TONE_CYAN), t->lines[i].id, tone_off());
-		print_str(t->lines[i].text);
+		print_data(t->lines[i].text);
 		print_byte('\n');
 	}
 	t->count = 0;

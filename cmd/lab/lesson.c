@@ -239,7 +239,8 @@ static int run_check(struct run *run, const struct lab *lab, const struct lesson
 		json_out_close(&j, '}');
 		print_byte('\n');
 	} else {
-		print_text("%s\n", v.found);
+		print_lines(str_of(v.found));
+		print_byte('\n');
 	}
 	return v.is_ok ? EXIT_OK : EXIT_FAILED;
 }

@@ -84,7 +84,7 @@ static void say_text(const char *text, enum tone tone)
 		text += len + (text[len] != '\0');
 	}
 	print_text("%s", tone_on(tone));
-	print_bytes(out.data, out.len);
+	print_lines((struct str){(const char *)out.data, out.len});
 	print_text("%s", tone_off());
 	out_fini(&out);
 }
@@ -129,7 +129,7 @@ static void buffer_alloc(uv_handle_t *handle, size_t size, uv_buf_t *buffer)
 static void beside_line(struct beside *b, const char *text, size_t len)
 {
 	print_text("%s[%d]%s ", tone_on(TONE_DIM), (int)(b - b->talk->beside) + 1, tone_off());
-	print_bytes(text, len);
+	print_lines((struct str){text, len});
 	print_byte('\n');
 }
 

@@ -105,7 +105,7 @@ static void list_matches(struct shell *s, const struct match *found, size_t coun
 		if (!node_is_directory(n) || node_open(&s->tree, n)->count == 0)
 			continue;
 		if (count > 1)
-			print_text("%s%s:\n", is_first ? "" : "\n", path_last(found[i].path));
+			print_text(is_first ? "%s:\n" : "\n%s:\n", path_last(found[i].path));
 		is_first = false;
 		names = arena_array(&s->scratch, n->count, sizeof(*names));
 		for (size_t c = 0; c < n->count; c++)
@@ -145,7 +145,7 @@ static void print_file(const struct node *n, unsigned depth)
 	out_init(&text, SIZE_MAX / 2);
 	n->text(&text, n->item);
 	print_text("%*s", (int)depth * 2, "");
-	print_bytes(text.data, text.len);
+	print_lines((struct str){(const char *)text.data, text.len});
 	print_byte('\n');
 	out_fini(&text);
 }
@@ -199,8 +199,7 @@ static void print_paths(struct shell *s, struct node *n, struct out *path)
 {
 	size_t len = path->len;
 
-	print_bytes(path->data, len);
-	print_byte('\n');
+	print_text("%.*s\n", (int)len, (const char *)path->data);
 	node_open(&s->tree, n);
 	for (size_t i = 0; i < n->count; i++) {
 		out_printf(path, "%s%s", len == 1 && path->data[0] == '/' ? "" : "/",

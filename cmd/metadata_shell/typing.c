@@ -1,5 +1,6 @@
 /* Lines of commands: from a terminal with editing, history and completion, or from a pipe. */
 #include "cmd/line_reader.h"
+#include "cmd/escape.h"
 #include "cmd/metadata_shell/shell_int.h"
 #include "cmd/print.h"
 #include "cmd/prompt.h"
@@ -89,7 +90,8 @@ static void offer_paths(struct shell *s, struct str begun, struct prompt_words *
 	for (size_t i = 0; i < found->node->count; i++) {
 		const struct node *child = &found->node->children[i];
 
-		if (strncmp(child->name, last, strlen(last)) == 0)
+		if (strncmp(child->name, last, strlen(last)) == 0 &&
+		    !escape_is_needed(str_of(child->name)))
 			prompt_offer(words,
 				     str_of(arena_printf(&s->scratch, "%s%s%s", parent, child->name,
 							 node_is_directory(child) ? "/" : " ")));

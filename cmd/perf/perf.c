@@ -71,7 +71,7 @@ int perf_refuse(const struct run *run, const struct err *err)
 
 	out_init(&text, 1 << 20);
 	help_write(&text, run->command, true, 80);
-	print_error("%.*s%s: error: %s\n", (int)strcspn((const char *)text.data, "\n") + 1,
+	print_error("%.*s\n%s: error: %s\n", (int)strcspn((const char *)text.data, "\n"),
 		    (const char *)text.data, run->name, err_message(err));
 	out_fini(&text);
 	return EXIT_FAILED;

@@ -1,4 +1,5 @@
 #include "cmd/producer/completer.h"
+#include "cmd/escape.h"
 
 #include "base/mem.h"
 
@@ -15,7 +16,8 @@ static void words_add(struct map *m, struct str text)
 {
 	struct word *w;
 
-	if (text.len == 0 || m->count >= COMPLETER_WORDS_MAX || map_get(m, text.data, text.len))
+	if (text.len == 0 || m->count >= COMPLETER_WORDS_MAX || escape_is_needed(text) ||
+	    map_get(m, text.data, text.len))
 		return;
 	w = xmalloc(sizeof(*w) + text.len);
 	w->len = text.len;

@@ -175,7 +175,7 @@ int failure_print(const struct run *run, enum failure_stage stage, const struct 
 	else
 		out_exception(&out, stage, err);
 	out_byte(&out, '\n');
-	print_error_bytes(out.data, out.len);
+	print_error_lines((struct str){(const char *)out.data, out.len});
 	out_fini(&out);
 	return EXIT_FAILED;
 }

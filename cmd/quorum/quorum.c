@@ -333,8 +333,8 @@ static void replication_text(const struct replication *t)
 		widths[i % REPLICATION_COLUMNS] =
 			MAX(widths[i % REPLICATION_COLUMNS], (int)strlen(t->cells[i]));
 	for (size_t i = 0; i < t->row_count * REPLICATION_COLUMNS; i++)
-		print_text("%-*s\t%s", widths[i % REPLICATION_COLUMNS], t->cells[i],
-			   (i + 1) % REPLICATION_COLUMNS ? "" : "\n");
+		print_text((i + 1) % REPLICATION_COLUMNS ? "%-*s\t" : "%-*s\t\n",
+			   widths[i % REPLICATION_COLUMNS], t->cells[i]);
 }
 
 static void replication_print(const struct quorum *q)

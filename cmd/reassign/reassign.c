@@ -235,12 +235,12 @@ static int reassign_failure(const struct reassign *r, const struct err *err)
 
 	if (!r->run->is_apache)
 		return help_failure(r->run, err);
-	if (r->is_terse)
-		print_text("%s\n", err_message(err));
-	else if (exception && err->code != E_INVALID)
-		print_text("Error: %s: %s\n", exception, err_message(err));
-	else
-		print_text("Error: %s\n", err_message(err));
+	if (!r->is_terse && exception && err->code != E_INVALID)
+		print_text("Error: %s: ", exception);
+	else if (!r->is_terse)
+		print_text("Error: ");
+	print_lines(str_of(err_message(err)));
+	print_byte('\n');
 	return EXIT_FAILED;
 }
 

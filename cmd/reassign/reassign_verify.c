@@ -309,8 +309,9 @@ static int cancel_dirs(struct reassign *r, struct err *err)
 	if (count)
 		return moves_start(r, back, count, err);
 	if (r->format == OUTPUT_TEXT)
-		output_say("None of the specified partition moves are active.%s",
-			   r->run->is_apache ? "" : "\n");
+		output_say(r->run->is_apache
+				   ? "None of the specified partition moves are active."
+				   : "None of the specified partition moves are active.\n");
 	return 0;
 }
 

@@ -307,7 +307,11 @@ static void show_text(const struct schema *schema)
 		? NULL : json_loads(schema->text, JSON_DECODE_ANY, NULL);
 	char *text = json ? json_dumps(json, JSON_INDENT(2) | JSON_ENCODE_ANY) : NULL;
 
-	print_text("%s\n", text ? text : schema->text);
+	if (text)
+		print_json_text(str_of(text));
+	else
+		print_data(str_of(schema->text));
+	print_byte('\n');
 	free(text);
 	json_decref(json);
 }

@@ -172,7 +172,7 @@ void topics_done(struct topics *t, struct str name, const char *says)
 	if (t->format == OUTPUT_JSON)
 		outcome_json(name, NULL);
 	else if (says && !(t->run->is_apache && t->args->delete))
-		output_say("%s", says);
+		output_say("%s\n", says);
 }
 
 void topics_failed(struct topics *t, struct str name, const struct err *why)

@@ -159,7 +159,7 @@ static void create_warn(const struct topics *t)
 	static const char text[] =
 		"WARNING: Due to limitations in metric names, topics with a period ('.') or "
 		"underscore ('_') could collide. To avoid issues it is best to use either, but not "
-		"both.\n";
+		"both.";
 	bool has_period = false, has_underscore = false;
 
 	for (unsigned i = 0; i < t->args->topics.count; i++) {
@@ -167,9 +167,9 @@ static void create_warn(const struct topics *t)
 		has_underscore |= strchr(t->args->topics.items[i], '_') != NULL;
 	}
 	if (t->run->is_apache && (has_period || has_underscore))
-		print_text("%s", text);
+		print_text("%s\n", text);
 	else if (has_period && has_underscore)
-		print_error("%s", text);
+		print_error("%s\n", text);
 }
 
 /* Writes with acks=all would be refused from the first one on. */
@@ -235,7 +235,7 @@ static void create_take(struct topics *t, const struct create_topics_request *re
 		if (!t->run->is_apache)
 			create_warn_min_isr(t, topic);
 		topics_done(t, topic->name,
-			    arena_printf(t->arena, "%s topic %.*s.\n", verb, STR(topic->name)));
+			    arena_printf(t->arena, "%s topic %.*s.", verb, STR(topic->name)));
 	}
 }
 

@@ -71,7 +71,7 @@ static void delete_take(struct topics *t, const struct delete_topics_response *r
 		if (topic->error_code == KERR_NONE) {
 			topics_done(
 				t, topic->name,
-				arena_printf(t->arena, "Deleted topic %.*s.\n", STR(topic->name)));
+				arena_printf(t->arena, "Deleted topic %.*s.", STR(topic->name)));
 			continue;
 		}
 		kafka_error_set(&why, topic->error_code, topic->error_message);
@@ -89,7 +89,7 @@ int topics_delete(struct topics *t, struct err *err)
 		return rc;
 	for (size_t i = 0; t->args->dry_run && i < d.names.count; i++)
 		topics_done(t, d.names.items[i],
-			    arena_printf(t->arena, "Would delete topic %.*s.\n",
+			    arena_printf(t->arena, "Would delete topic %.*s.",
 					 STR(d.names.items[i])));
 	if (t->args->dry_run)
 		return 0;

@@ -70,7 +70,7 @@ MUST_USE int topics_alter(struct topics *t, struct err *err);
 MUST_USE int topics_delete(struct topics *t, struct err *err);
 
 /* What happened to one topic of an action: counts it, and tells it under kavka's name. `says` is
- * printed where it went well ("Created topic a.\n", NULL: nothing). */
+ * printed where it went well ("Created topic a.", NULL: nothing). */
 void topics_done(struct topics *t, struct str name, const char *says);
 void topics_failed(struct topics *t, struct str name, const struct err *why);
 /* At the end of an action under Apache's name, or on one topic: the first failure is the whole's.

@@ -277,7 +277,8 @@ static void show_one(struct pair *p, struct passage *m, struct slice frame)
 		text_line(p, m);
 		if (t->args->full && frame.data && (json = body_json(m, frame))) {
 			text = json_dumps(json, JSON_INDENT(2));
-			print_text("%s\n", text);
+			print_json_text(str_of(text));
+			print_byte('\n');
 			free(text);
 			json_decref(json);
 		} else if (t->args->full && !frame.data) {

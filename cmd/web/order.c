@@ -1,12 +1,10 @@
 #include "cmd/web/order.h"
 
 #include "cmd/command.h"
+#include "cmd/escape.h"
 #include "cmd/lab/found.h"
 
-#include "base/mem.h"
-
 #include <jansson.h>
-#include <stdlib.h>
 
 #define ORDER_WORDS_MAX 256
 
@@ -25,25 +23,6 @@ struct making {
 	unsigned count;
 };
 
-/* As a shell takes it for one word. */
-static void line_word(struct out *line, const char *word)
-{
-	bool is_plain = *word && word[strspn(word, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRS"
-						   "TUVWXYZ0123456789-_./:,=+@%")] == '\0';
-
-	if (is_plain) {
-		out_text(line, word);
-		return;
-	}
-	out_byte(line, '\'');
-	for (; *word; word++) {
-		if (*word == '\'')
-			out_text(line, "'\\'");
-		out_byte(line, (uint8_t)*word);
-	}
-	out_byte(line, '\'');
-}
-
 /* What is typed for the standard input. */
 static void line_input(struct out *line, struct str input)
 {
@@ -54,11 +33,9 @@ static void line_input(struct out *line, struct str input)
 	out_text(line, "printf '%s\\n'");
 	while (at < end) {
 		size_t len = strcspn(at, "\n");
-		char *text = xstrndup(at, len);
 
 		out_byte(line, ' ');
-		line_word(line, text);
-		free(text);
+		escape_shell(line, (struct str){at, len});
 		at += len + 1;
 	}
 	out_text(line, " | ");
@@ -93,7 +70,7 @@ static int order_option(struct making *m, const char *name, const json_t *value,
 	if (!text)
 		return order_add(m, arena_printf(m->arena, "--%s", name), err);
 	out_byte(&m->line, ' ');
-	line_word(&m->line, text);
+	escape_shell(&m->line, str_of(text));
 	/* Behind '=' a value stays one, also if it begins with '-'. */
 	return order_add(m, arena_printf(m->arena, "--%s=%s", name, text), err);
 }
@@ -140,7 +117,7 @@ static int order_arguments(struct making *m, json_t *arguments, struct err *err)
 		if (!text || *text == '-')
 			return err_set(err, E_INVALID, "arguments: want words");
 		out_byte(&m->line, ' ');
-		line_word(&m->line, text);
+		escape_shell(&m->line, str_of(text));
 		rc = order_add(m, text, err);
 		if (rc < 0)
 			return rc;
@@ -181,7 +158,7 @@ static int order_where(struct making *m, struct err *err)
 		if (place->is_current)
 			continue;
 		out_byte(&m->line, ' ');
-		line_word(&m->line, *word);
+		escape_shell(&m->line, str_of(*word));
 	}
 	return rc;
 }

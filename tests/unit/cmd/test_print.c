@@ -340,7 +340,7 @@ static void test_json_escapes(void **state)
 	static const struct {
 		const char *text, *json;
 	} special[] = {{"\"", "\\\""},      {"\\", "\\\\"},   {"\n", "\\n"},
-		       {"\x1f", "\\u001f"}, {"\x7f", "\x7f"}, {"\xc3\xa9", "\xc3\xa9"},
+		       {"\x1f", "\\u001f"}, {"\x7f", "\\u007f"}, {"\xc3\xa9", "\xc3\xa9"},
 		       {"\xff", "\\ufffd"}};
 
 	(void)state;

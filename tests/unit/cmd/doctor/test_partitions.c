@@ -81,7 +81,7 @@ static void test_texts_are_plain(void **state)
 	(void)state;
 	capture_start();
 	finding(&d, LEVEL_WARN, "dns", "a\033[2Jb", "do", "c\r\nd");
-	assert_printed("WARN  dns         a?[2Jb: c??d\n                  -> do\n");
+	assert_printed("WARN  dns         a\\x1b[2Jb: c\\r\\nd\n                  -> do\n");
 	assert_int_equal(d.counts[LEVEL_WARN], 1);
 	capture_stop();
 }

@@ -1,0 +1,155 @@
+#include "cmd/escape.h"
+
+#include "base/utf8.h"
+
+#include <string.h>
+
+#define REPLACEMENT_CHARACTER 0xfffd
+
+int32_t escape_unsafe_code(const uint8_t *bytes, size_t len)
+{
+	int32_t code;
+
+	if (len == 1)
+		return bytes[0] < 0x20 || bytes[0] == 0x7f ? bytes[0] : -1;
+	if (len == 2)
+		return bytes[0] == 0xc2 && bytes[1] < 0xa0 ? bytes[1] : -1;
+	if (bytes[0] != 0xe2)
+		return -1;
+	code = 0x2000 | (bytes[1] & 0x3f) << 6 | (bytes[2] & 0x3f);
+	/* Line and paragraph separators, embeddings and overrides; isolates. */
+	return (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069) ? code : -1;
+}
+
+/* The length of the prefix that contains no unsafe character. */
+static size_t escape_safe_len(struct str text)
+{
+	const uint8_t *p = (const uint8_t *)text.data;
+	size_t i = 0;
+
+	while (i < text.len) {
+		size_t len = 1;
+
+		if (p[i] < 0x20 || p[i] >= 0x7f) {
+			len = utf8_char_len(p + i, text.len - i, NULL);
+			if (len == 0 || escape_unsafe_code(p + i, len) >= 0)
+				break;
+		}
+		i += len;
+	}
+	return i;
+}
+
+bool escape_is_needed(struct str text)
+{
+	return escape_safe_len(text) < text.len;
+}
+
+/* Moves the safe prefix of `text` to `out`. Returns whether an unsafe character follows. */
+static bool escape_copy_safe(struct out *out, struct str *text)
+{
+	size_t len = escape_safe_len(*text);
+
+	if (len > 0) {
+		out_bytes(out, text->data, len);
+		*text = (struct str){text->data + len, text->len - len};
+	}
+	return text->len > 0;
+}
+
+void escape_terminal(struct out *out, struct str text, enum escape_layout layout)
+{
+	/* One byte at a time: the rest of an unsafe character is not UTF-8, so it is unsafe too. */
+	for (; escape_copy_safe(out, &text); text.data++, text.len--) {
+		uint8_t c = (uint8_t)text.data[0];
+		bool is_crlf = c == '\r' && text.len > 1 && text.data[1] == '\n';
+
+		if (layout == ESCAPE_KEEP_LINES && (c == '\n' || c == '\t' || is_crlf))
+			out_byte(out, c);
+		else if (c == '\n')
+			out_text(out, "\\n");
+		else if (c == '\r')
+			out_text(out, "\\r");
+		else if (c == '\t')
+			out_text(out, "\\t");
+		else
+			out_printf(out, "\\x%02x", c);
+	}
+}
+
+const char *escape_terminal_text(struct arena *arena, const char *text)
+{
+	struct out out;
+
+	if (!escape_is_needed(str_of(text)))
+		return text;
+	out_init(&out, SIZE_MAX / 2);
+	escape_terminal(&out, str_of(text), ESCAPE_ONE_LINE);
+	text = arena_strndup(arena, (const char *)out.data, out.len);
+	out_fini(&out);
+	return text;
+}
+
+void escape_json(struct out *out, struct str json)
+{
+	while (escape_copy_safe(out, &json)) {
+		const uint8_t *p = (const uint8_t *)json.data;
+		size_t len = utf8_char_len(p, json.len, NULL);
+		int32_t code = len > 0 ? escape_unsafe_code(p, len) : REPLACEMENT_CHARACTER;
+
+		/* In valid JSON these three occur only between tokens. */
+		if (code == '\n' || code == '\t')
+			out_byte(out, *p);
+		else if (code == '\r')
+			out_byte(out, ' ');
+		else
+			out_printf(out, "\\u%04x", (unsigned)code);
+		len = MAX(len, (size_t)1);
+		json = (struct str){json.data + len, json.len - len};
+	}
+}
+
+void escape_shell(struct out *out, struct str word)
+{
+	static const char plain[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				    "0123456789-_./:,=+@%";
+	/* The command line is displayed and pasted, so it must be safe for a terminal too. */
+	bool has_escapes = escape_is_needed(word);
+	size_t len = 0;
+
+	while (len < word.len && memchr(plain, word.data[len], sizeof(plain) - 1))
+		len++;
+	if (len > 0 && len == word.len) {
+		out_bytes(out, word.data, len);
+		return;
+	}
+	out_text(out, has_escapes ? "$'" : "'");
+	for (size_t i = 0; i < word.len; i += len) {
+		len = MAX(utf8_char_len((const uint8_t *)word.data + i, word.len - i, NULL),
+			  (size_t)1);
+		if (word.data[i] == '\'')
+			out_text(out, has_escapes ? "\\x27" : "'\\''");
+		else if (word.data[i] == '\\' && has_escapes)
+			out_text(out, "\\\\");
+		else
+			escape_terminal(out, (struct str){word.data + i, len}, ESCAPE_ONE_LINE);
+	}
+	out_byte(out, '\'');
+}
+
+void escape_csv(struct out *out, struct str field)
+{
+	bool is_quoted = false;
+
+	for (size_t i = 0; i < field.len; i++)
+		is_quoted |= field.data[i] && strchr(",\"\r\n", field.data[i]);
+	if (is_quoted)
+		out_byte(out, '"');
+	for (size_t i = 0; i < field.len; i++) {
+		if (field.data[i] == '"')
+			out_byte(out, '"');
+		out_byte(out, (uint8_t)field.data[i]);
+	}
+	if (is_quoted)
+		out_byte(out, '"');
+}

@@ -1,0 +1,42 @@
+/* Escaping of untrusted text, one function for each destination. Group ids, client ids, principals,
+ * config values, error messages and records are chosen by others and may contain any byte.
+ *
+ * A character is unsafe if a terminal would act on it instead of displaying it: C0 and C1 controls,
+ * DEL, Unicode line separators and bidirectional overrides, and bytes that are not UTF-8. Text
+ * without such characters is never changed for a terminal, so a backslash stays a backslash and
+ * escaping twice equals escaping once. Commands rarely call these directly: print.h does. Pure. */
+#ifndef KAVKA_CMD_ESCAPE_H
+#define KAVKA_CMD_ESCAPE_H
+
+#include "base/arena.h"
+#include "base/buf.h"
+
+#include <stdbool.h>
+
+enum escape_layout {
+	ESCAPE_ONE_LINE,   /* a name: it can forge neither a row nor a column */
+	ESCAPE_KEEP_LINES, /* a document: LF, CR LF and TAB are kept */
+};
+
+/* Whether `text` contains an unsafe character. */
+bool escape_is_needed(struct str text);
+
+/* Appends `text` with unsafe characters as \n, \r, \t, or \xHH for each byte: the notation of the
+ * shell's $'...'. */
+void escape_terminal(struct out *out, struct str text, enum escape_layout layout);
+/* The same on one line, for callers that measure the text. Returns `text` or a copy in `arena`. */
+const char *escape_terminal_text(struct arena *arena, const char *text);
+
+/* Appends a JSON document with unsafe characters as \uXXXX, which leaves its value unchanged. Bytes
+ * that are not UTF-8 become U+FFFD. */
+void escape_json(struct out *out, struct str json);
+/* The code point of the `len` bytes of one UTF-8 character if it is unsafe, else -1. */
+int32_t escape_unsafe_code(const uint8_t *bytes, size_t len);
+
+/* Appends `word` so that a POSIX shell reads it as one literal word. */
+void escape_shell(struct out *out, struct str word);
+
+/* Appends one field of a CSV row (RFC 4180), quoted only if necessary. */
+void escape_csv(struct out *out, struct str field);
+
+#endif

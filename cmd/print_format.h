@@ -1,0 +1,19 @@
+/* printf for text that people read. The format is trusted; the arguments are not. */
+#ifndef KAVKA_CMD_PRINT_FORMAT_H
+#define KAVKA_CMD_PRINT_FORMAT_H
+
+#include "base/buf.h"
+
+#include <stdarg.h>
+
+/* Appends what vprintf() would print, with the arguments of %s and %c escaped by escape_terminal()
+ * on one line. A field width applies to the escaped text. Numbered arguments, %n, %m, %p and the
+ * length modifiers h, t and L are not supported. */
+void print_format(struct out *out, const char *fmt, va_list args) PRINTF_LIKE(2, 0);
+
+/* The control sequence that selects a graphic rendition (ECMA-48 SGR): 0 resets, 1 is bold, 2 dim,
+ * 31 to 36 are colours. These strings are recognized by their address, and are the only arguments
+ * that print_format() does not escape. */
+const char *print_format_sgr(unsigned parameter);
+
+#endif
