@@ -3,9 +3,11 @@
  * unfinished (perhaps empty). The answer is one candidate a line, a TAB and a description behind it
  * where there is one; behind one that ends in '=' comes no blank. ":files" alone asks the shell for
  * file names. Topics and groups come from the
- * cluster, with a short limit of time and without any complaint. */
+ * cluster, with a short limit of time and without any complaint. Words and candidates are unquoted:
+ * quoting is the shell's part. */
 #include "cmd/command.h"
 #include "cmd/connect.h"
+#include "cmd/escape.h"
 #include "cmd/lab/offered.h"
 #include "cmd/print.h"
 
@@ -36,6 +38,9 @@ static void complete_offer(void *ctx, const char *word, const char *text)
 	struct completion *c = ctx;
 
 	if (strncmp(word, c->prefix, strlen(c->prefix)) != 0)
+		return;
+	/* A name that this protocol cannot carry, or that the shell would list unescaped. */
+	if (escape_is_needed(str_of(word)) || strcmp(word, ":files") == 0)
 		return;
 	if (text && *text)
 		print_text("%s%s\t%s\n", c->glued, word, text);

@@ -21,6 +21,9 @@ setup_file()
 	kavka topics --create --topic lecture.two
 	seq 3 | kavka producer --topic lecture.one
 	kavka consumer --topic lecture.one --group students --from-beginning --max-messages 3
+	export HOSTILE='bill:$(>ran) `>ran`;\'\''"*!@x'
+	kavka groups reset "$HOSTILE" --topic lecture.one --to-earliest --execute
+	kavka groups reset $'bill\nforged\e[2J' --topic lecture.one --to-earliest --execute
 }
 
 teardown_file()
@@ -43,7 +46,7 @@ in_bash()
 		[[ $1 != *" " ]] || COMP_WORDS+=("")
 		COMP_CWORD=$((${#COMP_WORDS[@]} - 1)) COMP_LINE=$1 COMP_POINT=${#1} COMP_WORDBREAKS=$'"' \t\n\"\\'><=;|&(:'"'
 		compopt() { echo "compopt $*"; }
-		_kavka
+		_kavka "${COMP_WORDS[0]}" "${1##*[ =:]}"
 		printf "%s\n" "${COMPREPLY[@]}"' bash "$1" | sort
 }
 
@@ -135,6 +138,56 @@ in_zsh()
 	wait_for 40 offers "<kavka groups --group students >" in_zsh "kavka groups --group stu" || { show; false; }
 	run -0 in_zsh "kavka topics --create --config min.ins"
 	out "<kavka topics --create --config min.insync.replicas=>"
+}
+
+# typed SHELL TEXT: types `kavka groups --group TEXT`, TAB and Enter in an interactive shell, where
+# kavka is a function that prints the group. The completion itself runs the real command.
+typed()
+{
+	python3 - "$@" <<-'END'
+		import os, pty, sys
+		shell, text = sys.argv[1:]
+		argv, setup = {
+		    "bash": (["--norc"], 'source $HERE/bash.completion; kavka() { printf "%s\\n" "${@:3}" >got; exit; }'),
+		    "zsh": (["-f"], 'fpath=($HERE/zsh $fpath); autoload -U compinit; compinit -u -D; '
+		            'kavka() { print -rl -- "${@:3}" >got; exit; }'),
+		    "fish": (["--no-config"], 'source $HERE/fish.completion; '
+		             'function kavka; printf "%s\\n" $argv[3..] >got; exec true; end'),
+		}[shell]
+		pid, fd = pty.fork()
+		if pid == 0:
+		    os.execvpe(shell, [shell, *argv], {**os.environ, "TERM": "dumb"})
+		os.write(fd, f"{setup}; printf 'is%s' ready\n".encode())
+		shown = b""
+		while b"isready" not in shown:
+		    shown += os.read(fd, 4096)
+		os.write(fd, f"kavka groups --group {text}\t\n".encode())
+		try:
+		    while os.read(fd, 4096):
+		        pass
+		except OSError:
+		    os.waitpid(pid, 0)
+		print(open("got").read())
+	END
+}
+
+@test "completion: a name is inserted as one literal word, whatever it contains" {
+	local shell
+
+	for shell in bash zsh fish; do
+		offers_hostile()
+		{
+			run typed "$shell" "$1"
+			[ "$output" = "$HOSTILE" ]
+		}
+		wait_for 40 offers_hostile bil || { show; false; }
+		wait_for 40 offers_hostile 'bill:\$\(' || { show; false; }
+	done
+	[ ! -e ran ]
+	run -0 in_bash 'kavka groups --group "bil'
+	out ""
+	run -0 in_bash "kavka groups --group 'bil"
+	out ""
 }
 
 @test "completion: every command that takes an option offers it" {
