@@ -218,12 +218,13 @@ static int copy_from(struct cleaner *c, size_t first)
 	return group_begin(c);
 }
 
+/* Includes segments below the log start. After a crash the start may be lower again, and aborted
+ * records in them must not have outlived their marker. */
 static int copy_begin(struct cleaner *c)
 {
-	size_t first = (size_t)MAX(log_segment_index(c->view, c->view->start_offset), 0);
-	int rc = txns_begin(c, first);
+	int rc = txns_begin(c, 0);
 
-	return rc < 0 ? rc : copy_from(c, first);
+	return rc < 0 ? rc : copy_from(c, 0);
 }
 
 static int write_pending(struct cleaner *c)

@@ -1,5 +1,6 @@
 #include "clean_txns.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 
 struct open_txn {
@@ -66,17 +67,23 @@ static struct open_txn *open_get(struct clean_txns *t, int64_t producer_id, bool
 	return open;
 }
 
-/* The aborted transactions that have begun by `offset`. */
-static void begin_until(struct clean_txns *t, int64_t offset)
+/* Opens the aborted transactions that span `b`. Those that ended before it are ignored: their
+ * markers were skipped, or are no longer in the log. */
+static void begin_until(struct clean_txns *t, const struct batch *b)
 {
-	for (; t->next < t->count && t->aborted[t->next].first_offset <= offset; t->next++) {
-		struct open_txn *open = open_get(t, t->aborted[t->next].producer_id, true);
+	for (; t->next < t->count && t->aborted[t->next].first_offset <= batch_last_offset(b);
+	     t->next++) {
+		const struct aborted_txn *txn = &t->aborted[t->next];
+		struct open_txn *open;
 
+		if (txn->last_offset < b->base_offset && !FAULT(abort_outlives_marker))
+			continue;
+		open = open_get(t, txn->producer_id, true);
 		if (open->is_aborted)	/* the same one, listed twice */
 			continue;
 		open->is_aborted = true;
 		open->has_data = false;
-		open->txn = t->aborted[t->next];
+		open->txn = *txn;
 	}
 }
 
@@ -84,7 +91,7 @@ bool clean_txns_data(struct clean_txns *t, const struct batch *b)
 {
 	struct open_txn *open;
 
-	begin_until(t, batch_last_offset(b));
+	begin_until(t, b);
 	if (!batch_is_transactional(b))
 		return false;
 	open = open_get(t, b->producer_id, true);
@@ -103,7 +110,7 @@ bool clean_txns_control(struct clean_txns *t, const struct batch *b, struct abor
 	bool is_over;
 
 	kept->first_offset = -1;
-	begin_until(t, batch_last_offset(b));
+	begin_until(t, b);
 	if (batch_codec(b) != COMPRESSION_NONE || record_iter_init(&it, b, NULL, 0) < 0)
 		return false;
 	if (record_next(&it, &r) != 1)

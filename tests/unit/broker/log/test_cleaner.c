@@ -405,6 +405,93 @@ static void test_aborted_by_a_later_segment(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static void put_one(struct fixture *f, struct model *m, int key, int64_t producer_id,
+		    int32_t sequence)
+{
+	int32_t value = 100 + key;
+
+	put(f, m, &key, &value, 1, COMPRESSION_NONE, producer_id, sequence);
+}
+
+/* The log starts behind an abort marker, and that producer's next transaction commits. */
+static void test_abort_below_the_log_start(void **state UNUSED)
+{
+	struct fixture f;
+	struct model m = {0};
+	struct cleaner *c;
+
+	fixture_compacted(&f);
+	c = cleaner_new(&f.env, NULL);
+	put_one(&f, NULL, 0, 5, 0);
+	end_txn(&f, 5, 0, false);
+	put_one(&f, &m, 1, 5, 1);
+	end_txn(&f, 5, 0, true);
+	all_committed(&f);
+	assert_int_equal(log_move_start(f.log, 2, NULL), 0);
+	clean(&f, c, 1 << 20);
+	check_model(&f, &m, false);
+	fixture_close_log(&f);
+	cleaner_free(c);
+	fixture_fini(&f);
+}
+
+/* Ends the transaction whose records are in `open`. */
+static void end_modelled(struct fixture *f, struct model *m, struct model *open,
+			 int64_t producer_id, bool commit)
+{
+	end_txn(f, producer_id, 0, commit);
+	for (int key = 0; commit && key < KEYS; key++) {
+		if (!open->value[key] || open->offset[key] < m->offset[key])
+			continue;
+		m->value[key] = open->value[key];
+		m->offset[key] = open->offset[key];
+	}
+	*open = (struct model){0};
+}
+
+/* Random transactions of three producers between plain records, while the log start moves. */
+static void test_transactions_and_a_moving_start(void **state UNUSED)
+{
+	for (uint64_t seed = 1; seed <= 8; seed++) {
+		struct model m = {0}, open[3] = {0};
+		int32_t sequence[3] = {0};
+		struct fixture f;
+		struct cleaner *c;
+		struct rng rng;
+
+		rng_init(&rng, seed);
+		fixture_compacted(&f);
+		c = cleaner_new(&f.env, NULL);
+		for (int step = 1; step <= 160; step++) {
+			int who = (int)rng_below(&rng, 4), key = (int)rng_below(&rng, KEYS);
+			int64_t start;
+
+			if (who == 3)
+				put_one(&f, &m, key, 0, 0);
+			else if (rng_below(&rng, 2))
+				put_one(&f, &open[who], key, 5 + who, sequence[who]++);
+			else
+				end_modelled(&f, &m, &open[who], 5 + who, rng_below(&rng, 2));
+			if (step % 40)
+				continue;
+			for (who = 0; who < 3; who++)
+				end_modelled(&f, &m, &open[who], 5 + who, rng_below(&rng, 2));
+			all_committed(&f);
+			start = log_start_offset(f.log) + (int64_t)rng_below(&rng, 30);
+			assert_int_equal(log_move_start(f.log, start, NULL), 0);
+			for (key = 0; key < KEYS; key++)
+				if (m.offset[key] < start)
+					m.offset[key] = m.value[key] = 0;
+			clean(&f, c, 1 << 20);
+			check_model(&f, &m, false);
+			f.now_ms += 600;
+		}
+		fixture_close_log(&f);
+		cleaner_free(c);
+		fixture_fini(&f);
+	}
+}
+
 static void put_many(struct fixture *f, struct model *m, int count)
 {
 	for (int i = 0; i < count; i++) {
@@ -738,6 +825,8 @@ int main(void)
 		cmocka_unit_test(test_tombstones_live_for_their_time),
 		cmocka_unit_test(test_transactions),
 		cmocka_unit_test(test_aborted_by_a_later_segment),
+		cmocka_unit_test(test_abort_below_the_log_start),
+		cmocka_unit_test(test_transactions_and_a_moving_start),
 		cmocka_unit_test(test_rounds_that_are_given_up),
 		cmocka_unit_test(test_the_log_changes_during_a_step),
 		cmocka_unit_test(test_another_log_in_its_place),
