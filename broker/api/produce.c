@@ -230,6 +230,7 @@ static bool produce_has_to_ask(struct produce_item *item, struct partition *p)
 		.producer_id = b.producer_id,
 		.producer_epoch = b.producer_epoch,
 		.partition = item->at->index,
+		.guard = item->txn.guard,
 		.adds = has_own_epochs,
 		.done = produce_checked,
 	};

@@ -2,6 +2,7 @@
 #include "api/authorize.h"
 #include "api/coordinator_request.h"
 #include "api/handlers.h"
+#include "base/fault.h"
 #include "metadata/image.h"
 #include "txn/txn.h"
 #include "wire/codec.h"
@@ -15,12 +16,12 @@ static int16_t fenced_as(int16_t error_code, bool is_old)
 
 /* ---- AddPartitionsToTxn ---------------------------------------------------------------------- */
 
-/* An answer for each partition of a transaction, and an item for each that exists. `all_refused`:
- * the transactional id is another's. */
+/* An answer and an item for each partition of a transaction. `all_refused`: the transactional id is
+ * another's. */
 static struct add_partitions_to_txn_response_topic_result *
 add_topics(struct request *r, struct add_partitions_call *a,
 	   const struct add_partitions_to_txn_request_topic *in, int32_t count,
-	   enum kafka_error all_refused, bool *has_failed)
+	   enum kafka_error all_refused)
 {
 	struct add_partitions_to_txn_response_topic_result *out =
 		WIRE_ARRAY(&r->arena, add_partitions_to_txn_response_topic_result, count);
@@ -49,9 +50,9 @@ add_topics(struct request *r, struct add_partitions_call *a,
 			p->partition_index = in[i].partitions[j];
 			if (refused)
 				p->partition_error_code = (int16_t)refused;
-			else if (r->version < 4 && !image_partition(topic, p->partition_index))
+			else if (!image_partition(topic, p->partition_index) &&
+				 !FAULT(unknown_partition_added))
 				p->partition_error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
-			*has_failed |= p->partition_error_code != KERR_NONE;
 			a->items[a->item_count++] = (struct txn_partition_item){
 				.topic = in[i].name,
 				.partition = p->partition_index,
@@ -70,7 +71,22 @@ static void add_finish(struct request *r, struct coordinator_call *call)
 		*a->items[i].error_code = fenced_as(*a->items[i].error_code, r->version < 2);
 }
 
-/* Producers name the partitions of their transaction themselves; all of them are added, or none. */
+/* All partitions are added, or none. */
+static void add_submit(struct request *r, struct add_partitions_call *a)
+{
+	bool has_failed = false;
+
+	for (size_t i = 0; i < a->item_count; i++)
+		has_failed |= *a->items[i].error_code != KERR_NONE;
+	for (size_t i = 0; has_failed && i < a->item_count; i++)
+		if (*a->items[i].error_code == KERR_NONE)
+			*a->items[i].error_code = KERR_OPERATION_NOT_ATTEMPTED;
+	if (!has_failed)
+		coordinator_request(r, COORDINATOR_TRANSACTION, a->transactional_id,
+				    txn_add_partitions, &a->call, add_finish);
+}
+
+/* Producers name the partitions of their transaction themselves. */
 static void add_for_producer(struct request *r)
 {
 	const struct add_partitions_to_txn_request *in = r->body;
@@ -78,20 +94,14 @@ static void add_for_producer(struct request *r)
 	struct add_partitions_call *a = arena_zalloc(&r->arena, sizeof(*a));
 	enum kafka_error refused = request_check(r, ACL_WRITE, ACL_TRANSACTIONAL_ID,
 						 in->v3_and_below_transactional_id);
-	bool has_failed = false;
 
 	a->transactional_id = in->v3_and_below_transactional_id;
 	a->producer_id = in->v3_and_below_producer_id;
 	a->producer_epoch = in->v3_and_below_producer_epoch;
 	out->results_by_topic_v3_and_below_count = in->v3_and_below_topics_count;
-	out->results_by_topic_v3_and_below = add_topics(
-		r, a, in->v3_and_below_topics, in->v3_and_below_topics_count, refused, &has_failed);
-	for (size_t i = 0; has_failed && i < a->item_count; i++)
-		if (*a->items[i].error_code == KERR_NONE)
-			*a->items[i].error_code = KERR_OPERATION_NOT_ATTEMPTED;
-	if (!has_failed)
-		coordinator_request(r, COORDINATOR_TRANSACTION, a->transactional_id,
-				    txn_add_partitions, &a->call, add_finish);
+	out->results_by_topic_v3_and_below =
+		add_topics(r, a, in->v3_and_below_topics, in->v3_and_below_topics_count, refused);
+	add_submit(r, a);
 }
 
 /* Leaders of partitions ask for producers (txn/verify.h), of several transactions at once. */
@@ -106,7 +116,6 @@ static void add_for_brokers(struct request *r)
 	for (int32_t i = 0; i < in->transactions_count; i++) {
 		const struct add_partitions_to_txn_request_transaction *txn = &in->transactions[i];
 		struct add_partitions_call *a = arena_zalloc(&r->arena, sizeof(*a));
-		bool has_failed = false;
 
 		a->transactional_id = txn->transactional_id;
 		a->producer_id = txn->producer_id;
@@ -116,9 +125,8 @@ static void add_for_brokers(struct request *r)
 		out->results_by_transaction[i].transactional_id = txn->transactional_id;
 		out->results_by_transaction[i].topic_results_count = txn->topics_count;
 		out->results_by_transaction[i].topic_results =
-			add_topics(r, a, txn->topics, txn->topics_count, KERR_NONE, &has_failed);
-		coordinator_request(r, COORDINATOR_TRANSACTION, a->transactional_id,
-				    txn_add_partitions, &a->call, NULL);
+			add_topics(r, a, txn->topics, txn->topics_count, KERR_NONE);
+		add_submit(r, a);
 	}
 }
 
@@ -154,7 +162,7 @@ static void add_offsets_finish(struct request *r, struct coordinator_call *call 
 }
 
 /* The partition that the group's offsets lie in becomes part of the transaction. */
-void handle_add_offsets_to_txn(struct request *r)
+static void add_offsets(struct request *r)
 {
 	const struct add_offsets_to_txn_request *in = r->body;
 	struct add_offsets_to_txn_response *out = r->response;
@@ -162,9 +170,6 @@ void handle_add_offsets_to_txn(struct request *r)
 		image_topic_by_name(r->shard->image, STR_LIT(OFFSETS_TOPIC));
 	struct add_partitions_call *a = arena_zalloc(&r->arena, sizeof(*a));
 
-	if (request_is_refused(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, in->transactional_id) ||
-	    request_is_refused(r, ACL_READ, ACL_GROUP, in->group_id))
-		return;
 	if (!topic || topic->partition_count == 0) {
 		out->error_code = KERR_COORDINATOR_NOT_AVAILABLE;
 		request_done(r);
@@ -183,6 +188,42 @@ void handle_add_offsets_to_txn(struct request *r)
 	coordinator_request(r, COORDINATOR_TRANSACTION, in->transactional_id, txn_add_partitions,
 			    &a->call, add_offsets_finish);
 	request_done(r);
+}
+
+struct offsets_creation {
+	struct topics_wait wait;
+	struct request *request;
+	struct str topic;
+};
+
+static void add_offsets_created(struct shard_call *call)
+{
+	add_offsets(CONTAINER_OF(call, struct offsets_creation, wait.call)->request);
+}
+
+/* Producers send FindCoordinator for the group, which would create the offsets topic, only after
+ * this request has succeeded. */
+void handle_add_offsets_to_txn(struct request *r)
+{
+	const struct add_offsets_to_txn_request *in = r->body;
+	struct offsets_creation *c;
+
+	if (request_is_refused(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, in->transactional_id) ||
+	    request_is_refused(r, ACL_READ, ACL_GROUP, in->group_id))
+		return;
+	if (image_topic_by_name(r->shard->image, STR_LIT(OFFSETS_TOPIC))) {
+		add_offsets(r);
+		return;
+	}
+	c = arena_zalloc(&r->arena, sizeof(*c));
+	c->request = r;
+	c->topic = STR_LIT(OFFSETS_TOPIC);
+	c->wait = (struct topics_wait){
+		.call = {.back = add_offsets_created, .keeper = &r->arena},
+		.names = &c->topic,
+		.name_count = 1,
+	};
+	control_await_topics(r->shard, &c->wait);
 }
 
 /* ---- EndTxn ---------------------------------------------------------------------------------- */

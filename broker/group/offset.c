@@ -199,10 +199,8 @@ static void commit_checked(struct txn_check *check, enum kafka_error error)
 	/* Before version 4 this meant the same to producers. */
 	if (error == KERR_TRANSACTION_ABORTABLE && c->call.version < 4)
 		error = KERR_INVALID_TXN_STATE;
-	if (error == KERR_NETWORK_EXCEPTION)
-		error = KERR_COORDINATOR_LOAD_IN_PROGRESS;
 	if (error != KERR_NONE)
-		commit_fail(c, error);
+		commit_fail(c, coordinator_error(error));
 	else
 		group_offset_commit(c->txn.coordinator, &c->call);
 }
@@ -231,6 +229,7 @@ static bool commit_has_to_ask(struct group_partition *gp, struct offset_commit_c
 		.producer_id = txn->producer_id,
 		.producer_epoch = txn->producer_epoch,
 		.partition = gp->base.index,
+		.guard = txn->append.guard,
 		.adds = txn->has_own_epochs,
 		.done = commit_checked,
 	};

@@ -236,13 +236,21 @@ static void txn_settled(struct coordinator_wait *wait, enum kafka_error error)
 		t->is_pending = false;
 }
 
+/* Version 0 is for older brokers of the cluster, and has no previous and next producer id. A
+ * producer of transaction version 2 depends on these, and keeps its protocol after the feature is
+ * downgraded. */
+static int16_t value_version(const struct txn_coordinator *tc, const struct txn_values *v)
+{
+	return txn_version(tc) > 0 ||
+	       (v->transaction_version >= 2 && !FAULT(next_producer_id_unwritten));
+}
+
 enum kafka_error txn_write(struct txn_partition *tp, struct str id, struct txn *t,
 			   const struct txn_values *next, bool keeps,
 			   const struct txn_partition_item *items, size_t item_count)
 {
 	struct transaction_log_key key = {.transactional_id = id};
-	int16_t last_producer_epoch = next->last_producer_epoch;
-	int16_t version = txn_version(tp->tc) > 0;
+	int16_t version = value_version(tp->tc, next);
 	struct transaction_log_value value;
 	struct coordinator_write w;
 	enum kafka_error error;
@@ -256,7 +264,7 @@ enum kafka_error txn_write(struct txn_partition *tp, struct str id, struct txn *
 	value.transaction_status = (int8_t)next->state;
 	value.transaction_last_update_timestamp_ms = next->updated_ms;
 	value.transaction_start_timestamp_ms = next->started_ms;
-	if (version > 0) { /* older brokers of the cluster read the log, too */
+	if (version > 0) {
 		value.previous_producer_id = next->previous_producer_id;
 		value.next_producer_id = next->next_producer_id;
 		value.client_transaction_version = next->transaction_version;
@@ -272,7 +280,9 @@ enum kafka_error txn_write(struct txn_partition *tp, struct str id, struct txn *
 		return error;
 	t = txn_find(tp, id);
 	assert(t);
-	t->now.last_producer_epoch = last_producer_epoch;
+	/* For retries; the record may not have them. */
+	t->now.last_producer_epoch = next->last_producer_epoch;
+	t->now.previous_producer_id = next->previous_producer_id;
 	t->is_pending = true;
 	coordinator_wait_cancel(&t->wait);
 	coordinator_wait(&tp->base, &t->wait, txn_settled);

@@ -5,8 +5,12 @@
  * again and again: what was decided has to happen. When all partitions have theirs, the transaction
  * is complete.
  *
- * If somebody newer coordinates the transaction already, the leaders refuse our markers, and we
- * stop: the metadata will say soon that this broker leads it no more. */
+ * A marker that is refused as fenced waits for the metadata: either this broker stops being the
+ * coordinator, or it has a new coordinator epoch, in which the marker is sent again.
+ *
+ * A partition that is missing from the metadata was deleted, and needs no marker. It cannot be too
+ * new: a coordinator adds only partitions that it knows, and its successor is appointed by later
+ * metadata. */
 #include "txn/txn_int.h"
 
 #include "base/fault.h"
@@ -21,17 +25,15 @@
 /* Before a partition without a leader, or an answer, is looked at again. */
 #define MARKER_RETRY_MS 50
 #define COMPLETE_RETRY_MS 500
-/* A partition that is not in the metadata for so long was deleted; before, it may be too new for
- * this broker to know. */
-#define MARKER_MISSING_MS 1000
 
 struct txn_marker {
 	struct node_item item; /* or in tc->parked */
 	struct list_node of_txn;
 	struct txn *txn; /* NULL: somebody else ends it: marker_is_dropped() */
 	int64_t producer_id;
-	int64_t missing_since_ms; /* 0: it is not missing */
-	struct map_node node;     /* while an answer is read */
+	int32_t coordinator_epoch; /* in which it was last sent */
+	bool is_fenced;            /* in that epoch */
+	struct map_node node;      /* while an answer is read */
 	int32_t partition;
 	struct str topic; /* behind it */
 	size_t key_len;
@@ -95,12 +97,8 @@ static void txn_complete(struct txn *t)
 	assert(txn_is_decided(t) && list_empty(&t->markers));
 	next.state = t->now.state == TXN_PREPARE_COMMIT ? TXN_COMPLETE_COMMIT : TXN_COMPLETE_ABORT;
 	next.updated_ms = txn_now_ms(t->tp->tc);
-	if (next.next_producer_id >= 0) {
-		next.previous_producer_id = next.producer_id;
-		next.producer_id = next.next_producer_id;
-		next.producer_epoch = 0;
-		next.next_producer_id = -1;
-	}
+	if (next.next_producer_id >= 0)
+		txn_values_rotate(&next, next.next_producer_id);
 	error = txn_write(t->tp, t->id, t, &next, false, NULL, 0);
 	if (error == KERR_NONE || t->tp->base.state != COORDINATOR_ACTIVE)
 		return;
@@ -122,8 +120,10 @@ static void marker_done(struct txn_marker *m)
 
 static void marker_park(struct txn_coordinator *tc, struct txn_marker *m)
 {
+	if (list_empty(&tc->parked))
+		coordinator_timer_start(&tc->base, &tc->parked_timer, MARKER_RETRY_MS,
+					markers_parked);
 	list_push_back(&tc->parked, &m->item.link);
-	coordinator_timer_start(&tc->base, &tc->parked_timer, MARKER_RETRY_MS, markers_parked);
 }
 
 static void marker_send(struct txn_coordinator *tc, struct txn_marker *m)
@@ -133,16 +133,14 @@ static void marker_send(struct txn_coordinator *tc, struct txn_marker *m)
 
 	if (marker_is_dropped(m))
 		return;
-	if (p && p->leader >= 0) {
-		node_queue_add(&tc->markers, p->leader, &m->item);
-		return;
-	}
-	if (p || m->missing_since_ms == 0)
-		m->missing_since_ms = p ? 0 : txn_now_ms(tc);
-	if (!p && txn_now_ms(tc) - m->missing_since_ms > MARKER_MISSING_MS)
+	if (m->coordinator_epoch != m->txn->tp->base.leader_epoch)
+		m->is_fenced = false;
+	if (!p)
 		marker_done(m);
-	else
+	else if (p->leader < 0 || m->is_fenced)
 		marker_park(tc, m);
+	else
+		node_queue_add(&tc->markers, p->leader, &m->item);
 }
 
 /* Their partitions may have a leader by now. */
@@ -246,13 +244,14 @@ static const void *markers_build(struct node_queues *queues UNUSED, struct list_
 			continue;
 		}
 		list_push_back(sent, node);
+		m->coordinator_epoch = m->txn->tp->base.leader_epoch;
 		if (m->txn != last) {
 			last = m->txn;
 			marker = &r->markers[r->markers_count++];
 			marker->producer_id = m->producer_id;
 			marker->producer_epoch = last->now.producer_epoch;
 			marker->transaction_result = last->now.state == TXN_PREPARE_COMMIT;
-			marker->coordinator_epoch = last->tp->base.leader_epoch;
+			marker->coordinator_epoch = m->coordinator_epoch;
 			marker->transaction_version = (int8_t)last->now.transaction_version;
 			count = 1 + run_length(waiting, waiting->next, last);
 			marker->topics = arena_array(arena, count, sizeof(*marker->topics));
@@ -278,8 +277,8 @@ static void marker_answered(struct txn_coordinator *tc, struct txn_marker *m,
 	case KERR_TRANSACTION_COORDINATOR_FENCED:
 		say_info("transaction %.*s: %.*s-%d has a newer coordinator: %s", STR(m->txn->id),
 			 STR(m->topic), m->partition, kafka_error_name(error));
-		txn_markers_drop(m->txn);
-		marker_free(m);
+		m->is_fenced = true;
+		marker_park(tc, m);
 		return;
 	default:
 		if (FAULT(markers_sent_once))

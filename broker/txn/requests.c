@@ -2,6 +2,7 @@
 #include "txn/txn_int.h"
 
 #include "base/fault.h"
+#include "metadata/image.h"
 
 /* ---- Fresh producer ids ---------------------------------------------------------------------- */
 
@@ -63,18 +64,16 @@ static enum kafka_error init_next(const struct txn *t, const struct init_produce
 	const struct init_producer_id_request *r = i->request;
 	bool is_expected = r->producer_id != -1;
 	int16_t epoch = t->now.producer_epoch;
+	bool is_current = !is_expected || r->producer_epoch == epoch;
 
-	if (epoch >= TXN_EPOCH_EXHAUSTED && (!is_expected || r->producer_epoch == epoch)) {
-		*needs_id = !i->fresh.is_there;
-		next->previous_producer_id = t->now.producer_id;
-		next->producer_id = i->fresh.id.producer_id;
-		next->producer_epoch = 0;
-		next->last_producer_epoch = is_expected ? epoch : -1;
-	} else if (!is_expected || r->producer_epoch == epoch) {
-		next->producer_epoch = (int16_t)(epoch + !FAULT(transactional_epoch_kept));
-		next->last_producer_epoch = is_expected ? epoch : -1;
-	} else if (r->producer_epoch != t->now.last_producer_epoch) {
+	if (!is_current && r->producer_epoch != t->now.last_producer_epoch)
 		return KERR_PRODUCER_FENCED;
+	next->last_producer_epoch = r->producer_epoch;
+	if (epoch >= (is_current ? TXN_EPOCH_EXHAUSTED : TXN_EPOCH_FENCING)) {
+		*needs_id = !i->fresh.is_there;
+		txn_values_rotate(next, i->fresh.id.producer_id);
+	} else if (is_current) {
+		next->producer_epoch = (int16_t)(epoch + !FAULT(transactional_epoch_kept));
 	}
 	/* else it asks once more, as it got no answer: it has this epoch already */
 	return KERR_NONE;
@@ -152,6 +151,18 @@ static void add_committed(struct coordinator_wait *wait, enum kafka_error error)
 	add_answer(CONTAINER_OF(wait, struct add_partitions_call, call.wait), error);
 }
 
+/* The caller has checked this, but on another shard, whose image may be newer. */
+static bool add_partitions_are_known(const struct txn *t, const struct add_partitions_call *a)
+{
+	const struct image *image = t->tp->tc->base.shard->image;
+
+	for (size_t i = 0; i < a->item_count && !FAULT(unknown_partition_added); i++)
+		if (!image_partition(image_topic_by_name(image, a->items[i].topic),
+				     a->items[i].partition))
+			return false;
+	return true;
+}
+
 static enum kafka_error add_check(const struct txn *t, const struct add_partitions_call *a)
 {
 	if (!t)
@@ -160,9 +171,11 @@ static enum kafka_error add_check(const struct txn *t, const struct add_partitio
 		return KERR_CONCURRENT_TRANSACTIONS;
 	if (t->now.producer_id != a->producer_id)
 		return KERR_INVALID_PRODUCER_ID_MAPPING;
-	if (t->now.producer_epoch != a->producer_epoch)
+	if (t->now.producer_epoch != a->producer_epoch || a->producer_epoch == TXN_EPOCH_FENCING)
 		return KERR_PRODUCER_FENCED;
-	return txn_is_decided(t) ? KERR_CONCURRENT_TRANSACTIONS : KERR_NONE;
+	if (txn_is_decided(t))
+		return KERR_CONCURRENT_TRANSACTIONS;
+	return add_partitions_are_known(t, a) ? KERR_NONE : KERR_COORDINATOR_NOT_AVAILABLE;
 }
 
 static void add_verify(const struct txn *t, struct add_partitions_call *a)
@@ -224,7 +237,7 @@ enum kafka_error txn_fence(struct txn *t)
 	next.state = TXN_PREPARE_ABORT;
 	next.updated_ms = txn_now_ms(t->tp->tc);
 	next.transaction_version = txn_version(t->tp->tc);
-	if (next.producer_epoch < INT16_MAX)
+	if (next.producer_epoch < TXN_EPOCH_FENCING)
 		next.producer_epoch++;
 	next.last_producer_epoch = next.transaction_version >= 2 ? t->now.producer_epoch : -1;
 	return txn_write(t->tp, t->id, t, &next, true, NULL, 0);
@@ -321,7 +334,7 @@ static enum kafka_error end_write(struct txn *t, struct end_txn_call *e, bool is
 	next.transaction_version = is_v2 ? 2 : 0;
 	if (!is_ongoing)
 		next.started_ms = next.updated_ms;
-	if (is_v2 && t->now.producer_epoch < INT16_MAX) {
+	if (is_v2 && t->now.producer_epoch < TXN_EPOCH_FENCING) {
 		next.last_producer_epoch = t->now.producer_epoch;
 		next.producer_epoch++;
 	}
@@ -335,6 +348,27 @@ static enum kafka_error end_write(struct txn *t, struct end_txn_call *e, bool is
 		next.next_producer_id >= 0 ? next.next_producer_id : next.producer_id;
 	e->response->producer_epoch = next.next_producer_id >= 0 ? 0 : next.producer_epoch;
 	return txn_write(t->tp, t->id, t, &next, is_ongoing, NULL, 0);
+}
+
+/* The transaction has already ended: gives the id and epoch for the next one. */
+static enum kafka_error end_repeat(struct txn *t, struct end_txn_call *e, bool is_v2,
+				   bool *needs_id)
+{
+	bool rotates = is_v2 && t->now.producer_epoch == TXN_EPOCH_FENCING &&
+		       !FAULT(fencing_epoch_granted);
+	struct txn_values next = t->now;
+
+	*needs_id = rotates && !e->fresh.is_there;
+	if (*needs_id)
+		return KERR_NONE;
+	if (rotates) {
+		txn_values_rotate(&next, e->fresh.id.producer_id);
+		next.transaction_version = 2;
+		next.updated_ms = txn_now_ms(t->tp->tc);
+	}
+	e->response->producer_id = next.producer_id;
+	e->response->producer_epoch = next.producer_epoch;
+	return rotates ? txn_write(t->tp, t->id, t, &next, false, NULL, 0) : KERR_NONE;
 }
 
 void txn_end(struct coordinator *c, struct coordinator_call *call)
@@ -355,12 +389,10 @@ void txn_end(struct coordinator *c, struct coordinator_call *call)
 		error = KERR_CONCURRENT_TRANSACTIONS;
 	else if (tp)
 		error = is_v2 ? end_check_v2(t, r, &step) : end_check_v0(t, r, &step);
-	if (error == KERR_NONE && step == END_WRITE) {
+	if (error == KERR_NONE && step == END_WRITE)
 		error = end_write(t, e, is_v2, &needs_id);
-	} else if (error == KERR_NONE) {
-		e->response->producer_id = t->now.producer_id;
-		e->response->producer_epoch = t->now.producer_epoch;
-	}
+	else if (error == KERR_NONE)
+		error = end_repeat(t, e, is_v2, &needs_id);
 	if (error != KERR_NONE)
 		end_answer(e, error);
 	else if (needs_id)

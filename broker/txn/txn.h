@@ -72,6 +72,7 @@ struct add_partitions_call {
 	struct txn_partition_item *items;
 	size_t item_count;
 };
+/* COORDINATOR_NOT_AVAILABLE if a partition is not in this shard's metadata. */
 void txn_add_partitions(struct coordinator *c, struct coordinator_call *call);
 
 struct end_txn_call {

@@ -26,6 +26,8 @@ enum txn_state {
 
 /* With this epoch a producer has to take another id. */
 #define TXN_EPOCH_EXHAUSTED (INT16_MAX - 1)
+/* Only for markers. No producer is given this epoch, because no higher one could fence it. */
+#define TXN_EPOCH_FENCING INT16_MAX
 
 struct txn_settings {
 	int64_t abort_check_ms, expiry_check_ms, expiration_ms;
@@ -35,7 +37,7 @@ struct txn_coordinator {
 	struct coordinator base;
 	struct txn_settings settings;
 	struct node_queues markers;
-	struct list_node parked; /* struct txn_marker: their partitions have no leader now */
+	struct list_node parked; /* struct txn_marker: waiting to be sent again */
 	struct timer parked_timer;
 };
 
@@ -57,6 +59,15 @@ struct txn_values {
 	int64_t started_ms; /* -1: not */
 	int64_t updated_ms;
 };
+
+/* Continues under a new producer id. */
+static inline void txn_values_rotate(struct txn_values *v, int64_t producer_id)
+{
+	v->previous_producer_id = v->producer_id;
+	v->producer_id = producer_id;
+	v->producer_epoch = 0;
+	v->next_producer_id = -1;
+}
 
 struct txn {
 	struct map_node by_id;
@@ -107,7 +118,8 @@ MUST_USE enum kafka_error txn_write(struct txn_partition *tp, struct str id, str
 				    const struct txn_values *next, bool keeps,
 				    const struct txn_partition_item *items, size_t item_count);
 
-/* Aborts it, and nobody with its present epoch can go on. */
+/* Aborts it, and nobody with its present epoch can go on. That may leave TXN_EPOCH_FENCING: the
+ * next InitProducerId or EndTxn then changes the producer id. */
 enum kafka_error txn_fence(struct txn *t);
 
 /* ---- markers.c ------------------------------------------------------------------------------- */

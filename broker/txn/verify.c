@@ -1,5 +1,6 @@
 #include "txn/verify.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 #include "config/config.h"
 #include "coordinator/coordinator.h"
@@ -170,7 +171,7 @@ static enum kafka_error check_result(const struct txn_check *check,
 	return KERR_UNKNOWN_SERVER_ERROR;
 }
 
-/* The partition is in the transaction: for all that ask it, the first of them first. */
+/* The partition is in the transaction: for all checks with this guard, oldest first. */
 static void check_passed(const struct txn_check *check)
 {
 	struct txn_checks *checks = check->checks;
@@ -181,6 +182,8 @@ static void check_passed(const struct txn_check *check)
 	LIST_FOREACH (&checks->under_way, other, struct txn_check, order) {
 		if (other->partition != check->partition || !is_same_txn(other, check) ||
 		    !str_eq(other->topic, check->topic))
+			continue;
+		if (other->guard != check->guard && !FAULT(verification_reused))
 			continue;
 		shard_timer_stop(checks->queues.shard, &other->timer);
 		list_remove(&other->item.link);
@@ -199,6 +202,8 @@ static void check_answered(struct txn_check *check, enum kafka_error error)
 		error = KERR_INVALID_PRODUCER_EPOCH;
 	else if (error == KERR_CLUSTER_AUTHORIZATION_FAILED)
 		error = KERR_INVALID_TXN_STATE;
+	else if (error == KERR_OPERATION_NOT_ATTEMPTED)
+		error = KERR_COORDINATOR_NOT_AVAILABLE; /* another partition is unknown there */
 	/* The transaction before is about to be complete, mostly within a millisecond or two. */
 	if (error == KERR_CONCURRENT_TRANSACTIONS && check->adds &&
 	    env_mono_us(shard->env) / 1000 < check->until_ms) {

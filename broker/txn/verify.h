@@ -7,7 +7,8 @@
  *	  check->done ...			NONE: append with that guard
  *
  * A producer has many requests under way, and its records must be appended in their order: the
- *answer for one is the answer for all of its records that wait for the same partition.
+ * answer for one is the answer for all of its records that wait for the same partition with the
+ * same guard. A marker invalidates the guard, so records that arrive after it get their own answer.
  *
  * Producers of transaction version 2 do not name their partitions: there the question adds the
  * partition to the transaction. */
@@ -26,7 +27,8 @@ struct txn_check {
 	int64_t producer_id;
 	int16_t producer_epoch;
 	int32_t partition;
-	bool adds; /* the partition is added, if it is not there */
+	uint64_t guard; /* partition_verify_start()'s */
+	bool adds;      /* the partition is added, if it is not there */
 	/* Once, in a later turn. The errors are those that a partition's leader tells:
 	 * INVALID_PRODUCER_EPOCH, INVALID_PRODUCER_ID_MAPPING, TRANSACTION_ABORTABLE,
 	 * CONCURRENT_TRANSACTIONS, and what stands for "try again". */

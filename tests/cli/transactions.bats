@@ -73,6 +73,14 @@ has_arrived()
 	[ "$(got "$T" -X isolation.level=read_uncommitted)" = "$1" ]
 }
 
+# add_offsets PRODUCER_ID EPOCH: to the transaction of $T.
+add_offsets()
+{
+	"$KAVKA_BIN" api --bootstrap-server "$BROKER" AddOffsetsToTxn --version 3 \
+		'{"transactionalId":"'"$T"'","producerId":'"$1"',"producerEpoch":'"$2"',"groupId":"g"}' |
+		grep -q '"errorCode": 0'
+}
+
 # One that no coordinator knows, of the producer 4711, with a record of 2020.
 hang()
 {
@@ -81,6 +89,16 @@ hang()
 	"$KAVKA_BIN" api --bootstrap-server "$BROKER" --leader "$T:0" Produce --version 11 \
 		'{"transactionalId":"gone","acks":-1,"timeoutMs":5000,"topicData":[{"name":"'"$T"'","partitionData":[{"index":0,"records":['"$batch"']}]}]}' |
 		grep -q '"errorCode": 0'
+}
+
+# No test of this file uses a group, so the cluster has no __consumer_offsets yet.
+@test "transactions: offsets can be added before the cluster's first group" {
+	local id epoch
+
+	open_transaction
+	read -r id epoch < <(transactions describe --transactional-id "$T" | awk 'NR == 2 { print $3, $4 }')
+	wait_for 30 add_offsets "$id" "$epoch"
+	transactions describe --transactional-id "$T" | grep -q __consumer_offsets-
 }
 
 @test "transactions: the input of a producer becomes visible as a whole" {

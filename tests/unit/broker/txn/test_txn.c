@@ -415,6 +415,43 @@ static void a_newer_coordinator_is_left_alone(void **state UNUSED)
 	assert_int_equal(state_of("t"), TXN_PREPARE_COMMIT);
 }
 
+static void fenced_markers_are_sent_in_the_next_epoch(void **state UNUSED)
+{
+	struct who who = init();
+
+	add(who, 0, false);
+	add(who, 1, false);
+	end(who, true);
+	answer(KERR_TRANSACTION_COORDINATOR_FENCED);
+	coordinator_load(&w.tc->base, 0, 3);
+	pass(50);
+	assert_int_equal(marker()->coordinator_epoch, 3);
+	assert_int_equal(marker()->topics[0].partition_indexes_count, 2);
+	answer(KERR_NONE);
+	assert_int_equal(state_of("t"), TXN_COMPLETE_COMMIT);
+}
+
+/* Its marker would be dropped like that of a deleted partition. */
+static void an_unknown_partition_is_not_added(void **state UNUSED)
+{
+	struct who who = init();
+
+	assert_int_equal(add(who, 2, false), KERR_COORDINATOR_NOT_AVAILABLE);
+	assert_int_equal(state_of("t"), TXN_EMPTY);
+}
+
+static void a_deleted_partition_needs_no_marker(void **state UNUSED)
+{
+	const struct image *before = w.image;
+	struct who who = init();
+
+	add(who, 0, false);
+	w.image = fake_shard.shard.image = image_empty();
+	image_unref(before);
+	assert_int_equal(end(who, true).error, KERR_NONE);
+	assert_int_equal(state_of("t"), TXN_COMPLETE_COMMIT);
+}
+
 /* Another broker coordinates it by now, and its topic is gone. */
 static void markers_that_nobody_waits_for(void **state UNUSED)
 {
@@ -489,17 +526,79 @@ static void a_silent_producer_is_fenced(void **state UNUSED)
 	assert_int_equal(add(who, 0, false), KERR_PRODUCER_FENCED);
 }
 
-/* Epochs are 15 bits: behind the last one comes another producer id. */
-static void epochs_run_out(void **state UNUSED)
+/* A producer with an open transaction in its last epoch. */
+static struct who begin_last_epoch(void)
 {
 	enum kafka_error error;
-	struct who who = init(), next;
+	struct who who = init();
 
 	txn_find(txn_partition_of(&w.tc->base, 0, &error), STR_LIT("t"))->now.producer_epoch =
 		TXN_EPOCH_EXHAUSTED;
 	who.epoch = TXN_EPOCH_EXHAUSTED;
-	add(who, 0, false);
+	assert_int_equal(add(who, 0, false), KERR_NONE);
+	return who;
+}
+
+static struct who time_out_in_last_epoch(void)
+{
+	struct who who = begin_last_epoch();
+
+	pass(70001);
+	assert_int_equal(marker()->producer_epoch, TXN_EPOCH_FENCING);
+	answer(KERR_NONE);
+	return who;
+}
+
+static void abort_after_a_timeout_in_the_last_epoch(void **state UNUSED)
+{
+	struct who who = time_out_in_last_epoch(), next;
+
+	assert_int_equal(end(who, true).error, KERR_INVALID_TXN_STATE);
+	assert_int_equal(add((struct who){who.id, TXN_EPOCH_FENCING, 0}, 0, false),
+			 KERR_PRODUCER_FENCED);
+	for (int i = 0; i < 2; i++) {
+		next = end(who, false);
+		assert_int_equal(next.error, KERR_NONE);
+		assert_int_equal(next.id, 101);
+		assert_int_equal(next.epoch, 0);
+		crash();
+	}
+	assert_int_equal(add(next, 0, false), KERR_NONE);
+}
+
+static void init_after_a_timeout_in_the_last_epoch(void **state UNUSED)
+{
+	struct who who = time_out_in_last_epoch();
+
+	for (int i = 0; i < 2; i++) {
+		struct who next = init_as("t", who);
+
+		assert_int_equal(next.error, KERR_NONE);
+		assert_int_equal(next.id, 101);
+		assert_int_equal(next.epoch, 0);
+	}
+}
+
+static void the_next_id_survives_a_downgrade(void **state UNUSED)
+{
+	struct who who = begin_last_epoch(), next;
+
+	image_unref(w.image);
+	make_image(0);
 	next = end(who, true);
+	assert_int_equal(next.id, 101);
+	crash();
+	answer(KERR_NONE);
+	crash();
+	assert_int_equal(end(who, true).id, 101);
+	assert_int_equal(add(next, 0, false), KERR_NONE);
+}
+
+/* Epochs are 15 bits: behind the last one comes another producer id. */
+static void epochs_run_out(void **state UNUSED)
+{
+	struct who who = begin_last_epoch(), next = end(who, true);
+
 	assert_int_equal(next.error, KERR_NONE);
 	assert_int_equal(next.id, 101);
 	assert_int_equal(next.epoch, 0);
@@ -574,6 +673,21 @@ static void unused_ids_are_forgotten(void **state UNUSED)
 
 /* ---- Partitions, which ask whether they are in a transaction --------------------------------- */
 
+static void confirm_partition_0(struct add_partitions_to_txn_response *r)
+{
+	struct add_partitions_to_txn_response_topic_result *topic =
+		WIRE_NEW(&w.arena, add_partitions_to_txn_response_topic_result);
+
+	topic->name = STR_LIT("orders");
+	topic->results_by_partition =
+		WIRE_NEW(&w.arena, add_partitions_to_txn_response_partition_result);
+	topic->results_by_partition_count = 1;
+	r->results_by_transaction = WIRE_NEW(&w.arena, add_partitions_to_txn_response_result);
+	r->results_by_transaction_count = 1;
+	r->results_by_transaction->topic_results = topic;
+	r->results_by_transaction->topic_results_count = 1;
+}
+
 static void answer_check(enum kafka_error error)
 {
 	struct add_partitions_to_txn_response *r =
@@ -581,6 +695,8 @@ static void answer_check(enum kafka_error error)
 	struct channel_request *rq = w.channel->rq;
 
 	assert_non_null(rq);
+	if (error == KERR_NONE)
+		confirm_partition_0(r);
 	r->error_code = (int16_t)error;
 	w.channel->rq = NULL;
 	rq->channel = NULL;
@@ -616,6 +732,33 @@ static void the_next_transaction_begins_soon(void **state UNUSED)
 	fake_shard.shard.txn_checks = NULL;
 }
 
+/* The last check begins after a marker, while the response to the first is still on its way. */
+static void a_verification_serves_one_guard(void **state UNUSED)
+{
+	struct txn_check checks[3];
+
+	for (int i = 0; i < 3; i++) {
+		checks[i] = (struct txn_check){
+			.transactional_id = STR_LIT("t"),
+			.topic = STR_LIT("orders"),
+			.guard = i < 2 ? 1 : 2,
+			.done = checked,
+		};
+		txn_check_start(&fake_shard.shard, &checks[i]);
+		pass(0);
+	}
+	answer_check(KERR_NONE);
+	assert_false(checks[0].is_under_way);
+	assert_false(checks[1].is_under_way);
+	assert_int_equal(checks[1].error, KERR_NONE);
+	assert_true(checks[2].is_under_way);
+	pass(0);
+	answer_check(KERR_TRANSACTION_ABORTABLE);
+	assert_int_equal(checks[2].error, KERR_TRANSACTION_ABORTABLE);
+	txn_checks_free(fake_shard.shard.txn_checks);
+	fake_shard.shard.txn_checks = NULL;
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -628,7 +771,14 @@ int main(void)
 		TEST(a_new_producer_fences_the_old_one),
 		TEST(a_silent_producer_is_fenced),
 		TEST(the_next_transaction_begins_soon),
+		TEST(a_verification_serves_one_guard),
+		TEST(fenced_markers_are_sent_in_the_next_epoch),
+		TEST(an_unknown_partition_is_not_added),
+		TEST(a_deleted_partition_needs_no_marker),
 		TEST(epochs_run_out),
+		TEST(abort_after_a_timeout_in_the_last_epoch),
+		TEST(init_after_a_timeout_in_the_last_epoch),
+		TEST(the_next_id_survives_a_downgrade),
 		TEST(older_producers),
 		TEST(answers_rest_on_what_is_committed),
 		TEST(unused_ids_are_forgotten),

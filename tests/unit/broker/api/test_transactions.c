@@ -1,0 +1,61 @@
+/* Broken if these fail: a transaction takes in a partition that will get no marker. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "unit/broker/api/node.h"
+
+static int setup(void **state)
+{
+	struct node *n = xcalloc(1, sizeof(*n));
+
+	node_init(n, 1, 1, NULL, 0);
+	world_topic(&n->world, "orders", world_id(1));
+	world_partition(&n->world, world_id(1), 0, WORLD_NODE, 1);
+	node_apply(n);
+	*state = n;
+	return 0;
+}
+
+static int teardown(void **state)
+{
+	node_fini(*state);
+	free(*state);
+	return 0;
+}
+
+static void test_brokers_cannot_add_unknown_partitions(void **state)
+{
+	int32_t partitions[] = {0, 1};
+	struct add_partitions_to_txn_request_topic topic = {
+		.name = STR_LIT("orders"), .partitions = partitions, .partitions_count = 2};
+	struct add_partitions_to_txn_request_transaction txn = {
+		.transactional_id = STR_LIT("t"), .topics = &topic, .topics_count = 1};
+	struct add_partitions_to_txn_request body;
+	const struct add_partitions_to_txn_response_partition_result *results;
+	const struct add_partitions_to_txn_response *response;
+	struct call *c;
+
+	WIRE_INIT(add_partitions_to_txn_request, &body);
+	body.transactions = &txn;
+	body.transactions_count = 1;
+	c = call_now(*state, 0, API_ADD_PARTITIONS_TO_TXN, 5, &body);
+	response = c->response;
+	results = response->results_by_transaction[0].topic_results[0].results_by_partition;
+	assert_int_equal(results[0].partition_error_code, KERR_OPERATION_NOT_ATTEMPTED);
+	assert_int_equal(results[1].partition_error_code, KERR_UNKNOWN_TOPIC_OR_PARTITION);
+	call_free(c);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(test_brokers_cannot_add_unknown_partitions, setup,
+						teardown),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
