@@ -48,19 +48,11 @@ void conn_count_login(const struct server_conn *sc, const struct request *r)
 
 /* ---- Requests ------------------------------------------------------------------------------- */
 
-static bool is_by_follower(const struct request *r)
-{
-	const struct fetch_request *body = r->body;
-
-	return body && r->api->key == API_FETCH &&
-	       (r->version >= 15 ? body->replica_state.replica_id : body->replica_id) >= 0;
-}
-
 static struct request_metrics *metrics_of(const struct request *r)
 {
 	assert(r->api->key < METRICS_FETCH_FOLLOWER);
 	return metrics_request(r->shard->metrics,
-			       is_by_follower(r) ? METRICS_FETCH_FOLLOWER : r->api->key);
+			       request_is_follower_fetch(r) ? METRICS_FETCH_FOLLOWER : r->api->key);
 }
 
 bool request_is_sampled(const struct request *r)

@@ -24,6 +24,7 @@ void conn_quotas_init(struct conn_quotas *q, struct server_shard *shard,
 	*q = (struct conn_quotas){
 		.shard = shard,
 		.conn_max = INT64_MAX,
+		.files_max = INT64_MAX,
 		.rate_max = INT32_MAX,
 		.per_ip_max = INT64_MAX,
 		.per_ip.config = "max.connections.per.ip.overrides",
@@ -189,6 +190,7 @@ void conn_quotas_apply(struct conn_quotas *q, const struct image *before, const 
 
 struct shed {
 	struct task task;
+	enum conn_shortage shortage;
 	unsigned left; /* shards to be asked after this one */
 };
 
@@ -197,7 +199,7 @@ static void shed_run(struct task *task, struct shard *on)
 	struct shed *shed = CONTAINER_OF(task, struct shed, task);
 	unsigned count = on->broker->shard_count;
 
-	if (server_conn_close_unused(shard_impl(on)) || shed->left == 0) {
+	if (server_conn_close_unused(shard_impl(on), shed->shortage) || shed->left == 0) {
 		free(shed);
 		return;
 	}
@@ -205,14 +207,19 @@ static void shed_run(struct task *task, struct shard *on)
 	shard_post(on->broker->shards[on->index % (count - 1) + 1], task);
 }
 
-/* Closes a connection that is not of the inter-broker listener, if there is one. */
-static void conn_quotas_shed(struct conn_quotas *q)
+/* Closes a connection that may give way, if there is one. */
+static void conn_quotas_shed(struct conn_quotas *q, enum conn_shortage shortage)
 {
 	const struct broker *broker = q->shard->shard.broker;
 	unsigned count = broker->shard_count - 1;
 	struct shed *shed = xcalloc(1, sizeof(*shed));
 
 	shed->task.run = shed_run;
+	shed->shortage = shortage;
+	if (q->is_controllers) {
+		shard_post(&q->shard->shard, &shed->task);
+		return;
+	}
 	shed->left = count - 1;
 	q->next_shed = q->next_shed % count + 1;
 	shard_post(broker->shards[q->next_shed], &shed->task);
@@ -249,7 +256,7 @@ int conn_quotas_configure(struct conn_quotas *q, const struct config *config, bo
 		l->rate_max = listener_number(config, l->name, "max.connection.creation.rate");
 	}
 	for (int64_t more = excess(q) - excess_before; more > 0; more--)
-		conn_quotas_shed(q);
+		conn_quotas_shed(q, SHORTAGE_MAX_CONNECTIONS);
 	return per_ip_configure(q, config_str(config, CONFIG_MAX_CONNECTIONS_PER_IP_OVERRIDES),
 				may_wait, err);
 }
@@ -261,7 +268,8 @@ static bool is_protected(const struct conn_quotas *q, const struct listener_quot
 
 bool conn_quotas_has_room(const struct conn_quotas *q, const struct listener_quota *l)
 {
-	return l->conn_count < l->conn_max && (is_protected(q, l) || q->conn_count < q->conn_max);
+	return conn_quotas_files_left(q) > 0 && l->conn_count < l->conn_max &&
+	       (is_protected(q, l) || q->conn_count < q->conn_max);
 }
 
 /* ---- Rates ----------------------------------------------------------------------------------- */
@@ -343,13 +351,44 @@ struct admission *conn_quotas_admit(struct conn_quotas *q, struct listener_quota
 	ip->conn_count++;
 	l->conn_count++;
 	q->conn_count++;
+	/* The last eighth of the descriptors is for accepting while others are being closed. */
 	if (excess(q) > 0)
-		conn_quotas_shed(q);
+		conn_quotas_shed(q, SHORTAGE_MAX_CONNECTIONS);
+	else if (conn_quotas_files_left(q) <= q->files_max / 8)
+		conn_quotas_shed(q, SHORTAGE_FILES);
 	admission = xcalloc(1, sizeof(*admission));
 	admission->quotas = q;
 	admission->listener = l;
 	admission->ip = ip;
 	return admission;
+}
+
+struct node_note {
+	struct task task;
+	struct admission *admission;
+};
+
+static void node_noted(struct task *task, struct shard *on UNUSED)
+{
+	struct node_note *note = CONTAINER_OF(task, struct node_note, task);
+	struct conn_quotas *q = note->admission->quotas;
+
+	note->admission->is_of_node = true;
+	q->node_count++;
+	free(note);
+	q->released(q->ctx);
+}
+
+void admission_note_node(struct admission *admission)
+{
+	struct node_note *note;
+
+	if (!admission)
+		return;
+	note = xcalloc(1, sizeof(*note));
+	note->task.run = node_noted;
+	note->admission = admission;
+	shard_post(&admission->quotas->shard->shard, &note->task);
 }
 
 static void admission_back(struct task *task, struct shard *on UNUSED)
@@ -358,6 +397,7 @@ static void admission_back(struct task *task, struct shard *on UNUSED)
 	struct conn_quotas *q = admission->quotas;
 
 	q->conn_count--;
+	q->node_count -= admission->is_of_node;
 	admission->listener->conn_count--;
 	admission->ip->conn_count--;
 	conn_ip_leave(q, admission->ip);

@@ -8,6 +8,9 @@
  *	max.connections.per.ip	of one address; the overrides name hosts
  *	max.connection.creation.rate	a second; likewise
  *	connection_creation_rate	the quotas of addresses: who comes too fast is closed
+ *	file descriptors	near `files_max`, each new connection closes the client's
+ *				that was not used for longest. Accepting goes on, because only a
+ *				request tells a follower from a client
  *
  * Each accepted connection holds one admission, which its shard gives back when the connection has
  * ended.
@@ -23,6 +26,8 @@
 #define LISTENERS_MAX 16
 
 struct image;
+
+enum conn_shortage { SHORTAGE_MAX_CONNECTIONS, SHORTAGE_FILES };
 
 struct listener_quota {
 	const char *name;
@@ -43,6 +48,9 @@ struct conn_quotas {
 	struct listener_quota listeners[LISTENERS_MAX];
 	unsigned listener_count;
 	int64_t conn_count, conn_max;
+	int64_t node_count;  /* of conn_count: other brokers and controllers */
+	int64_t files_max;   /* descriptors for the other connections */
+	bool is_controllers; /* its connections are on shard 0 */
 	int64_t rate_max;
 	int64_t per_ip_max;
 	char *per_ip_text; /* that the overrides were made of */
@@ -59,6 +67,7 @@ struct admission {
 	struct conn_quotas *quotas;
 	struct listener_quota *listener;
 	struct conn_ip *ip;
+	bool is_of_node; /* shard 0 only */
 };
 
 /* Without limits until conn_quotas_configure(). */
@@ -80,10 +89,17 @@ void conn_quotas_apply(struct conn_quotas *q, const struct image *before,
 /* Whether that listener may accept one more. */
 bool conn_quotas_has_room(const struct conn_quotas *q, const struct listener_quota *l);
 
+static inline int64_t conn_quotas_files_left(const struct conn_quotas *q)
+{
+	return q->files_max - (q->conn_count - q->node_count);
+}
+
 /* A connection was accepted. NULL: it must be closed, in `wait_ms`. Else the listener accepts no
  * other one for `wait_ms`. */
 struct admission *conn_quotas_admit(struct conn_quotas *q, struct listener_quota *l,
 				    const struct sockaddr *peer, int64_t *wait_ms);
+/* Any thread, once. The peer is another node: `files_max` does not apply. NULL is fine. */
+void admission_note_node(struct admission *admission);
 /* Any thread. Takes `admission`; NULL is fine. */
 void admission_release(struct admission *admission);
 

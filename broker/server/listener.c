@@ -223,7 +223,7 @@ static void listener_set_look(struct listener_set *set)
 			uv_poll_start(&s->poll, UV_READABLE, listener_readable);
 		else
 			uv_poll_stop(&s->poll);
-		if (!has_room)
+		if (!has_room && conn_quotas_files_left(&set->quotas) > 0)
 			say_warn(
 				"max.connections reached: listener %s waits before it accepts more",
 				s->quota->name);
@@ -262,7 +262,7 @@ static void listener_refuse(struct listener_set *set, int fd, int64_t wait_ms)
 {
 	struct refused *refused;
 
-	if (wait_ms <= 0 || set->refused_count >= REFUSED_MAX) {
+	if (wait_ms <= 0 || set->refused_count >= MIN(REFUSED_MAX, set->quotas.files_max / 16)) {
 		close(fd);
 		return;
 	}
@@ -314,12 +314,6 @@ static void listener_readable(uv_poll_t *poll, int status UNUSED, int events UNU
 			break;
 		fd = accept4(socket->fd, (struct sockaddr *)&peer, &len,
 			     SOCK_NONBLOCK | SOCK_CLOEXEC);
-		/* It is the lowest number that is free. */
-		if (fd >= 0 && (unsigned)fd >= listener_file_limit() / 8 * 7) {
-			close(fd);
-			fd = -1;
-			errno = EMFILE;
-		}
 		if (fd < 0) {
 			listener_accept_failed(socket, -errno);
 			break;

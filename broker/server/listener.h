@@ -60,8 +60,7 @@ void listener_set_start(struct listener_set *set);
 void listener_set_stop(struct listener_set *set);  /* shard 0; closes the sockets */
 void listener_set_fini(struct listener_set *set);  /* after shard 0 has ended */
 
-/* How many files the process may have open (ulimit -n). Connections leave the last eighth to logs
- * and checkpoints. */
+/* How many files the process may have open (ulimit -n). */
 unsigned listener_file_limit(void);
 
 #endif

@@ -162,6 +162,19 @@ static void listeners_tell_controllers(struct server *server, const struct liste
 	}
 }
 
+/* Half of the file descriptors are for the logs. Of the other half, an eighth is left for
+ * connections between nodes and for the event loops. Clients of the controllers' listeners get
+ * another eighth, or all the rest if the node is no broker. */
+static void listeners_share_files(struct server *server)
+{
+	int64_t eighth = listener_file_limit() / 2 / 8;
+
+	server->listener_set.quotas.files_max = 6 * eighth;
+	server->controller_set.quotas.files_max =
+		config_is_broker(server->config) ? eighth : 7 * eighth;
+	server->controller_set.quotas.is_controllers = true;
+}
+
 int listeners_bind(struct server *server, struct err *err)
 {
 	size_t count, advertised_count;
@@ -173,6 +186,7 @@ int listeners_bind(struct server *server, struct err *err)
 	server->broker.check_listeners = listeners_check;
 	listener_set_init(&server->listener_set, &server->shards[0], listeners_accepted, server);
 	listener_set_init(&server->controller_set, &server->shards[0], listeners_accepted, server);
+	listeners_share_files(server);
 	if (count > SERVER_LISTENERS_MAX)
 		return err_set(err, E_INVALID, "listeners: %zu, %d at most", count,
 			       SERVER_LISTENERS_MAX);

@@ -10,6 +10,7 @@
 #include "share/coordinator.h"
 #include "security/authorizer.h"
 #include "security/login_tokens.h"
+#include "server/request_memory.h"
 #include "txn/txn.h"
 #include "metadata/storage_format.h"
 #include "replica/replica.h"
@@ -23,61 +24,15 @@
 
 #define SAY_PLACE "broker/server"
 
-/* How often a shard looks for connections that were idle too long. */
+/* A shard looks for idle connections four times in connections.max.idle.ms, within these bounds. */
+#define IDLE_CHECK_MS_MIN 100
 #define IDLE_CHECK_MS_MAX 10000
-
-/* Request memory when queued.max.request.bytes says nothing: a part of what the machine has. */
-#define MEMORY_SHARE 4
 
 /* Free on the disk of the metadata log, at a start. */
 #define START_BYTES ((int64_t)1024 * 1024)
 
 /* libuv's own limit. */
 #define POOL_THREADS_MAX 1024
-
-/* ---- Request memory ------------------------------------------------------------------------- */
-
-static void memory_freed(struct task *task, struct shard *on)
-{
-	free(task);
-	server_conn_memory_freed(shard_impl(on));
-}
-
-void server_memory_take(struct server_shard *s, size_t bytes)
-{
-	atomic_fetch_add_explicit(&s->server->memory_bytes, (int64_t)bytes, memory_order_relaxed);
-}
-
-void server_memory_give_back(struct server_shard *s, size_t bytes)
-{
-	struct server *server = s->server;
-	int64_t before;
-
-	if (!bytes)
-		return;
-	before = atomic_fetch_sub_explicit(&server->memory_bytes, (int64_t)bytes,
-					   memory_order_relaxed);
-	if (before < server->memory_max || before - (int64_t)bytes >= server->memory_max)
-		return;
-	/* It was short and is no more: connections of every shard may read on. */
-	for (unsigned i = 0; i < server->broker.shard_count; i++) {
-		struct task *task = xcalloc(1, sizeof(*task));
-
-		task->run = memory_freed;
-		shard_post(server->broker.shards[i], task);
-	}
-}
-
-bool server_memory_is_short(struct server_shard *s)
-{
-	return atomic_load_explicit(&s->server->memory_bytes, memory_order_relaxed) >=
-	       s->server->memory_max;
-}
-
-size_t server_frame_bytes_max(struct server_shard *s)
-{
-	return (size_t)config_i64(s->shard.config, CONFIG_SOCKET_REQUEST_MAX_BYTES);
-}
 
 /* ---- Log directories ------------------------------------------------------------------------ */
 
@@ -276,11 +231,12 @@ static void shard_idle(struct timer *timer)
 {
 	struct server_shard *s = CONTAINER_OF(timer, struct server_shard, idle_timer);
 	int64_t idle_ms = config_i64(s->shard.config, CONFIG_CONNECTIONS_MAX_IDLE_MS);
-	int64_t next_ms = IDLE_CHECK_MS_MAX;
 
-	if (idle_ms >= 0)
-		next_ms = server_conn_close_idle(s, idle_ms);
-	shard_timer_start(&s->shard, timer, MIN(MAX(next_ms, 10), IDLE_CHECK_MS_MAX));
+	if (idle_ms < 0)
+		idle_ms = INT64_MAX;
+	server_conn_close_idle(s, clock_mono_ms(), idle_ms);
+	shard_timer_start(&s->shard, timer,
+			  MIN(MAX(idle_ms / 4, IDLE_CHECK_MS_MIN), IDLE_CHECK_MS_MAX));
 }
 
 /* Half of what the process may have open is for the files of partitions, which are opened when they
@@ -334,7 +290,7 @@ static void shard_begin(struct server_shard *s, void *arg UNUSED)
 	s->tick_timer.fire = shard_tick;
 	s->idle_timer.fire = shard_idle;
 	shard_timer_start(&s->shard, &s->tick_timer, 1000);
-	shard_timer_start(&s->shard, &s->idle_timer, IDLE_CHECK_MS_MAX);
+	shard_idle(&s->idle_timer);
 }
 
 static int server_init_shards(struct server *server, struct err *err)
@@ -452,13 +408,6 @@ static void server_raise_file_limit(void)
 	}
 }
 
-static int64_t server_memory_max(const struct config *config)
-{
-	int64_t bytes = config_i64(config, CONFIG_QUEUED_MAX_REQUEST_BYTES);
-
-	return bytes > 0 ? bytes : (int64_t)(uv_get_total_memory() / MEMORY_SHARE);
-}
-
 static void server_ready_line(const struct server *server)
 {
 	bool is_broker = config_is_broker(server->config);
@@ -567,7 +516,7 @@ int server_run(const struct server_options *options, struct err *err)
 	atomic_store(&server.state, SERVER_STARTING);
 	server.broker.node_id = config_node_id(server.config);
 	server.broker.started_ms = clock_wall_ms();
-	server.memory_max = server_memory_max(server.config);
+	server.memory_max = request_memory_budget(server.config);
 	rc = server_start(&server, options, err);
 	if (rc == 0 && !stop_is_asked())
 		server_ready_line(&server);

@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "server/conn_count.h"
+#include "server/request_memory.h"
 #include "server/server_int.h"
 #include "wire/header.h"
 
@@ -23,6 +24,13 @@
 /* Answers that are ready within this time leave together: to send costs some microseconds. A client
  * that waits for the first of them goes on while the others are made. */
 #define ANSWERS_US 50
+
+/* Request memory that is reserved beside each frame. Most requests and their responses fit, and
+ * need no second access to the shared counter. */
+#define REQUEST_OVERHEAD_BYTES 8192
+
+/* Until it is known to be a node, a peer's frames above this wait for memory as a client's do. */
+#define UNIDENTIFIED_FRAME_BYTES_MAX ((size_t)512 * 1024)
 
 struct server_request {
 	struct request r;
@@ -48,13 +56,32 @@ static struct server_request *request_impl(struct request *r)
 
 /* ---- Requests ------------------------------------------------------------------------------- */
 
+/* Takes more request memory if the request has outgrown what it has. */
+static void request_charge(struct server_request *sr)
+{
+	const struct request *r = &sr->r;
+	size_t bytes = sizeof(*sr) + (r->frame.buf ? r->frame.len : 0) + r->arena.total_bytes +
+		       r->kept_bytes + sr->out.cap;
+
+	if (bytes <= sr->memory_bytes)
+		return;
+	request_memory_take(shard_impl(r->shard)->server, bytes - sr->memory_bytes);
+	sr->memory_bytes = bytes;
+}
+
+static void request_frame_released(struct request *r)
+{
+	request_impl(r)->memory_bytes -= r->frame.len;
+	request_memory_give_back(shard_impl(r->shard)->server, r->frame.len);
+}
+
 static void request_free(struct server_request *sr)
 {
 	struct server_conn *sc = sr->conn;
 
 	list_remove(&sr->link);
 	atomic_fetch_sub(&shard_impl(sr->r.shard)->server->requests_live, 1);
-	server_memory_give_back(shard_impl(sr->r.shard), sr->memory_bytes);
+	request_memory_give_back(shard_impl(sr->r.shard)->server, sr->memory_bytes);
 	request_release_kept(&sr->r);
 	out_fini(&sr->out);
 	slice_unref(&sr->r.frame);
@@ -161,20 +188,13 @@ static double request_quota_bytes(const struct server_request *sr, enum quota_ki
 	return (double)bytes;
 }
 
-static bool request_is_of_replica(const struct request *r)
-{
-	const struct fetch_request *body = r->body;
-
-	return (r->version >= 15 ? body->replica_state.replica_id : body->replica_id) >= 0;
-}
-
 /* Counts what the request cost, and has its answer say how long the client is to be quiet. */
 static void request_note_quotas(struct server_request *sr)
 {
 	struct request *r = &sr->r;
 	struct quotas *quotas = r->shard->broker->quotas;
 	struct str user = quota_user(r->principal);
-	bool is_fetch = r->api->key == API_FETCH && !request_is_of_replica(r);
+	bool is_fetch = r->api->key == API_FETCH && !request_is_follower_fetch(r);
 	struct quota quota;
 	int32_t *told_ms;
 	int64_t now_ms;
@@ -300,6 +320,7 @@ static void request_finished(struct request *r)
 		server_conn_note_software(sr->conn, r);
 	if (!r->no_response)
 		request_encode_response(sr);
+	request_charge(sr);
 	if (r->delay_ms > 0)
 		sr->conn->holds_answers = true;
 	if (MAX(sr->throttle_ms, r->delay_ms) > 0)
@@ -411,6 +432,13 @@ static void server_conn_login_late(struct timer *timer)
 	server_conn_close(sc);
 }
 
+/* A frame that is larger than the whole budget is never accepted. */
+static size_t server_frame_bytes_max(const struct server_shard *s)
+{
+	return (size_t)MIN(config_i64(s->shard.config, CONFIG_SOCKET_REQUEST_MAX_BYTES),
+			   s->server->memory_max);
+}
+
 /* The first login is through: from here on it is a connection as any other. */
 static void server_conn_logged_in(struct server_conn *sc)
 {
@@ -444,22 +472,25 @@ static struct server_request *request_new(struct server_conn *sc, struct slice f
 	sr->r.received_us = clock_mono_us();
 	sr->conn = sc;
 	sr->r.finished = request_finished;
-	sr->memory_bytes = frame.len;
+	sr->r.frame_released = request_frame_released;
+	sr->memory_bytes = sc->reserved_bytes;
+	sc->reserved_bytes = 0;
 	atomic_fetch_add(&sc->shard->server->requests_live, 1);
-	if (sc->reserved_bytes)
-		sc->reserved_bytes = 0; /* this frame's: now the request holds it */
-	else
-		server_memory_take(sc->shard, frame.len);
 	list_push_back(&sc->requests, &sr->link);
 	sc->request_count++;
 	list_remove(&sc->link);
 	list_push_back(&sc->shard->conns, &sc->link);
-	if (sc->request_count >= CONN_REQUESTS_MAX || sc->conn.out_bytes > CONN_OUT_BYTES_MAX ||
-	    server_memory_is_short(sc->shard)) {
+	if (sc->request_count >= CONN_REQUESTS_MAX || sc->conn.out_bytes > CONN_OUT_BYTES_MAX) {
 		sc->is_paused = true;
 		conn_pause(&sc->conn);
 	}
 	return sr;
+}
+
+static void server_conn_unreserve(struct server_conn *sc)
+{
+	request_memory_give_back(sc->shard->server, sc->reserved_bytes);
+	sc->reserved_bytes = 0;
 }
 
 static void server_conn_frame(struct conn *c, struct slice frame)
@@ -472,7 +503,16 @@ static void server_conn_frame(struct conn *c, struct slice frame)
 
 	if (sc->holds_answers) {
 		slice_unref(&frame); /* behind a login that has failed */
+		server_conn_unreserve(sc);
 		return;
+	}
+	/* A request that waits must not pin a much larger buffer. A Produce releases its frame. */
+	if (frame.len >= CONN_COPY_BYTES && frame.len < frame.buf->size / 2 &&
+	    be16(frame.data) != API_PRODUCE) {
+		struct slice copy = slice_copy(frame.data, frame.len);
+
+		slice_unref(&frame);
+		frame = copy;
 	}
 	sr = request_new(sc, frame);
 	rc = request_admit(sr, &header_bytes, &err);
@@ -484,6 +524,12 @@ static void server_conn_frame(struct conn *c, struct slice frame)
 		request_free(sr);
 		server_conn_close(sc);
 		return;
+	}
+	request_charge(sr);
+	if (sc->peer == CONN_PEER_UNKNOWN && sr->r.body) {
+		sc->peer = conn_peer_of(&sr->r);
+		if (sc->peer == CONN_PEER_NODE)
+			admission_note_node(sc->admission);
 	}
 	if (sc->sasl && !sc->principal)
 		server_conn_logged_in(sc);
@@ -507,7 +553,7 @@ void server_conn_resume(struct server_conn *sc)
 	    sc->move.to)
 		return;
 	if (sc->request_count > CONN_REQUESTS_MAX / 2 ||
-	    sc->conn.out_bytes > CONN_OUT_BYTES_MAX / 2 || server_memory_is_short(sc->shard))
+	    sc->conn.out_bytes > CONN_OUT_BYTES_MAX / 2)
 		return;
 	sc->is_paused = false;
 	conn_resume(&sc->conn);
@@ -515,10 +561,9 @@ void server_conn_resume(struct server_conn *sc)
 
 void server_conn_memory_freed(struct server_shard *s)
 {
-	struct server_conn *sc;
-
-	LIST_FOREACH (&s->conns, sc, struct server_conn, link)
-		server_conn_resume(sc);
+	/* libuv runs them in reverse order: the one that has waited longest is first. */
+	for (struct list_node *at = s->conns.prev; at != &s->conns; at = at->prev)
+		server_conn_resume(CONTAINER_OF(at, struct server_conn, link));
 }
 
 void server_conn_free(struct server_conn *sc)
@@ -632,23 +677,42 @@ void server_conn_close(struct server_conn *sc)
 
 		w->closed(w);
 	}
-	server_memory_give_back(sc->shard, sc->reserved_bytes);
-	sc->reserved_bytes = 0;
+	server_conn_unreserve(sc);
 	list_remove(&sc->link);
 	sc->shard->shard.conn_count--;
 	conn_count_closed(sc);
+}
+
+static bool server_conn_is_short_of_memory(struct conn *c)
+{
+	const struct server_conn *sc = c->owner;
+
+	return request_memory_is_short(sc->shard->server) && sc->peer != CONN_PEER_NODE &&
+	       !sc->listener->is_controller;
+}
+
+/* A new connection may be a follower's: it gets one request at a time until that is known, from a
+ * quarter of the budget on top. */
+static bool server_conn_may_overdraw(const struct server_conn *sc, size_t frame_bytes)
+{
+	const struct server *server = sc->shard->server;
+
+	return sc->peer == CONN_PEER_UNKNOWN && sc->request_count == 0 &&
+	       frame_bytes <= UNIDENTIFIED_FRAME_BYTES_MAX &&
+	       request_memory_used(server) - server->memory_max < server->memory_max / 4;
 }
 
 static bool server_conn_reserve(struct conn *c, size_t frame_bytes)
 {
 	struct server_conn *sc = c->owner;
 
-	if (server_memory_is_short(sc->shard)) {
+	assert(sc->reserved_bytes == 0);
+	if (server_conn_is_short_of_memory(c) && !server_conn_may_overdraw(sc, frame_bytes)) {
 		sc->is_paused = true;
 		return false;
 	}
-	sc->reserved_bytes = frame_bytes;
-	server_memory_take(sc->shard, frame_bytes);
+	sc->reserved_bytes = frame_bytes + REQUEST_OVERHEAD_BYTES;
+	request_memory_take(sc->shard->server, sc->reserved_bytes);
 	return true;
 }
 
@@ -656,6 +720,7 @@ static const struct conn_ops server_conn_ops = {
 	.connected = server_conn_connected,
 	.frame = server_conn_frame,
 	.reserve = server_conn_reserve,
+	.is_short_of_memory = server_conn_is_short_of_memory,
 	.drained = server_conn_drained,
 	.closed = server_conn_closed,
 	.freed = server_conn_freed,
@@ -707,36 +772,58 @@ void server_conn_accept(struct server_shard *s, const struct listener_ctx *liste
 		handshake_begin(sc);
 }
 
-bool server_conn_close_unused(struct server_shard *s)
+bool server_conn_close_unused(struct server_shard *s, enum conn_shortage shortage)
 {
 	struct server_conn *sc;
 
 	LIST_FOREACH (&s->conns, sc, struct server_conn, link) {
-		if (!sc->admission || sc->admission->listener->is_inter_broker)
+		if (!sc->admission)
 			continue;
-		say_info("max.connections is exceeded: closing the connection of %s",
-			 sc->client_host);
+		if (shortage == SHORTAGE_MAX_CONNECTIONS &&
+		    !sc->admission->listener->is_inter_broker)
+			say_info("max.connections is exceeded: closing the connection of %s",
+				 sc->client_host);
+		else if (shortage == SHORTAGE_FILES && sc->peer != CONN_PEER_NODE)
+			say_warn("too many connections for %u open files (raise ulimit -n): "
+				 "closing the least recently used one, of %s",
+				 listener_file_limit(), sc->client_host);
+		else
+			continue;
 		server_conn_close(sc);
 		return true;
 	}
 	return false;
 }
 
-int64_t server_conn_close_idle(struct server_shard *s, int64_t idle_ms)
+/* For how long the connection has held memory or files without progress; -1: it holds none. A
+ * response may also be stuck behind one that is not ready. */
+static int64_t server_conn_stalled_ms(const struct server_conn *sc, int64_t now_ms)
 {
-	int64_t now = clock_mono_ms();
+	const struct server_request *sr;
+
+	LIST_FOREACH (&sc->requests, sr, struct server_request, link)
+		if (sr->is_finished)
+			return now_ms - MAX(sr->ready_us / 1000, sc->conn.last_sent_ms);
+	if (sc->reserved_bytes > 0 && !sc->is_paused)
+		return now_ms - sc->conn.last_active_ms;
+	return -1;
+}
+
+void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle_ms)
+{
+	int64_t stall_ms =
+		request_memory_is_short(s->server) ? MIN(idle_ms, CONN_STALL_MS) : idle_ms;
 	struct server_conn *sc;
 
 	LIST_FOREACH (&s->conns, sc, struct server_conn, link) {
-		int64_t left = sc->conn.last_active_ms + idle_ms - now;
-
 		/* A long poll is activity too: the peer waits for us. */
-		if (sc->request_count > 0)
+		if (sc->request_count == 0 && now_ms - sc->conn.last_active_ms >= idle_ms)
+			say_debug("closing the idle connection of %s", sc->client_host);
+		else if (server_conn_stalled_ms(sc, now_ms) >= stall_ms)
+			say_info("closing the stalled connection of %s to %s", sc->client_host,
+				 sc->listener->name);
+		else
 			continue;
-		if (left > 0)
-			return left;
-		say_debug("closing the idle connection of %s", sc->client_host);
 		server_conn_close(sc);
 	}
-	return idle_ms;
 }

@@ -16,6 +16,19 @@
 /* Response bytes queued for a peer that does not read; no further request is read above. */
 #define CONN_OUT_BYTES_MAX (64 * 1024 * 1024)
 
+/* While request memory is short, a peer that holds some and makes no progress is closed after this
+ * time instead of connections.max.idle.ms. */
+#define CONN_STALL_MS 10000
+
+/* Who is at the other end, judging by the first request after ApiVersions and SASL. */
+enum conn_peer {
+	CONN_PEER_UNKNOWN,
+	CONN_PEER_CLIENT,
+	/* A broker or controller. Clients wait for its requests, so it is never paused for memory
+	 * or closed for file descriptors. */
+	CONN_PEER_NODE,
+};
+
 struct conn_move {
 	struct shard *home; /* that the last `count` requests were for */
 	unsigned count;
@@ -40,7 +53,8 @@ struct server_conn {
 	struct list_node answering; /* in the shard's list while answers may be sent */
 	struct list_node watchers; /* struct conn_watcher: told when it closes */
 	unsigned request_count;
-	size_t reserved_bytes; /* request memory held for a large frame on its way */
+	enum conn_peer peer;
+	size_t reserved_bytes; /* request memory held for the frame that is being received */
 	bool is_paused;
 	bool is_throttled;           /* by a quota: nothing is read until the timer fires */
 	struct timer throttle_timer;
@@ -82,13 +96,26 @@ void server_conn_close(struct server_conn *sc);
 /* When its socket and handles are gone. */
 void server_conn_free(struct server_conn *sc);
 
-/* Closes connections without activity for `idle_ms`. Returns the milliseconds until the next one
- * can be due. */
-int64_t server_conn_close_idle(struct server_shard *s, int64_t idle_ms);
+/* Closes the connections that have had no request for `idle_ms`, or whose peer has not taken a byte
+ * of a response for as long. */
+void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle_ms);
 
-/* Closes the connection that was not used for longest, the inter-broker listener's aside. False:
- * there is none. */
-bool server_conn_close_unused(struct server_shard *s);
+/* Closes the least recently used connection that may give way for that shortage. False: there is
+ * none. */
+bool server_conn_close_unused(struct server_shard *s, enum conn_shortage shortage);
+
+/* ---- conn_peer.c ----------------------------------------------------------------------------- */
+
+/* What a decoded request says about its sender. */
+enum conn_peer conn_peer_of(const struct request *r);
+
+static inline bool request_is_follower_fetch(const struct request *r)
+{
+	const struct fetch_request *body = r->body;
+
+	return body && r->api->key == API_FETCH &&
+	       (r->version >= 15 ? body->replica_state.replica_id : body->replica_id) >= 0;
+}
 
 /* ---- conn_move.c: to the shard that the requests are for ------------------------------------- */
 

@@ -45,7 +45,7 @@ struct server {
 	unsigned controller_endpoint_count;
 	struct arena arena; /* what the fixed part points to */
 	int64_t started_ms;
-	int64_t memory_max; /* bytes of requests, all shards together */
+	int64_t memory_max; /* request_memory.h */
 	struct http *http;  /* NULL: no HTTP port */
 
 	/* any thread, atomic */
@@ -79,13 +79,6 @@ struct server {
 
 	uv_sem_t control_stopped; /* the main thread waits on it */
 };
-
-/* Request memory: what frames and requests hold, counted broker-wide. */
-void server_memory_take(struct server_shard *s, size_t bytes);
-void server_memory_give_back(struct server_shard *s, size_t bytes);
-bool server_memory_is_short(struct server_shard *s);
-
-size_t server_frame_bytes_max(struct server_shard *s);
 
 /* Takes a log directory offline on every shard, once; the last one ends the process. Any shard. */
 void server_dir_failed(struct server_shard *s, unsigned dir, const char *why);

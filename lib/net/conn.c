@@ -24,6 +24,7 @@ static int conn_init_handles(struct conn_impl *ci, uv_loop_t *loop, struct err *
 	if (rc < 0) {
 		tls_session_free(ci->tls);
 		buf_unref(ci->frame);
+		slice_unref(&ci->backlog);
 		close(ci->fd);
 		free(ci);
 		return err_sys(err, rc, "watching a socket");
@@ -203,6 +204,7 @@ void conn_leave(struct conn *c)
 	/* What stays has no socket, and nobody to tell about its end. */
 	left->conn = NULL;
 	left->frame = NULL;
+	left->backlog = SLICE_NULL;
 	left->state = CONN_CLOSING;
 	conn_in_stop(left);
 	uv_close((uv_handle_t *)&left->poll, conn_handle_closed);

@@ -10,7 +10,8 @@
  * Reading is bounded: no frame larger than `frame_bytes_max` is accepted, and the buffer of a large
  * frame grows as its bytes arrive, so that a peer that announces much and sends little costs
  * little. conn_pause() stops reading (back-pressure), conn_resume() goes on; frames that one read
- * brought together (CONN_READ_BYTES at most) still come after conn_pause().
+ * brought together (CONN_READ_BYTES at most) still come after conn_pause(), unless conn_ops.reserve
+ * refuses them.
  *
  * Frames sent from inside a callback of the same connection leave together when it returns.
  * After `closed` the connection is over: `freed` follows by itself, and conn_close() does
@@ -31,8 +32,6 @@
 #define CONN_READ_BYTES (128 * 1024)
 /* A frame below this is given in a buffer of its own, not as a slice of the read buffer. */
 #define CONN_COPY_BYTES 4096
-/* A frame above this asks conn_ops.reserve first. */
-#define CONN_RESERVE_BYTES (256 * 1024)
 
 struct conn;
 struct tls_context;
@@ -43,10 +42,12 @@ struct conn_ops {
 	/* A whole frame, without its size. Takes `frame` (one reference, written by nobody else:
 	 * its bytes may be changed in place). */
 	void (*frame)(struct conn *c, struct slice frame);
-	/* A frame above CONN_RESERVE_BYTES has begun: may its memory be used? Called before its
-	 * bytes are read; false: not now. Then the connection is paused, and asks again when it is
-	 * resumed. NULL: always. */
+	/* The size of the next frame is known: may it be received? False pauses the connection,
+	 * which asks again when it is resumed. NULL: always. */
 	bool (*reserve)(struct conn *c, size_t frame_bytes);
+	/* True: reads are small, because what is read beyond a refused frame must be kept. NULL:
+	 * never. */
+	bool (*is_short_of_memory)(struct conn *c);
 	/* All queued frames have been handed to the kernel. NULL: not wanted. */
 	void (*drained)(struct conn *c);
 	/* The connection ended: 0 if the peer closed it cleanly between frames, else the reason
@@ -81,7 +82,8 @@ struct conn {
 	size_t frame_bytes_max;
 	struct sockaddr_storage local, peer;	/* fixed once connected */
 	uint64_t bytes_in, bytes_out;
-	int64_t last_active_ms;			/* monotonic clock */
+	int64_t last_active_ms;			/* monotonic clock: bytes came or left */
+	int64_t last_sent_ms;			/* bytes left; 0: none yet */
 	size_t out_bytes;			/* queued and not yet sent */
 	struct conn_impl *impl;
 };

@@ -1,7 +1,10 @@
 /* Reading: bytes go straight into the frame that is under way and, behind it, into a buffer that
  * all connections of a thread share. Whole frames are sliced off there; what is left of the last
  * one is copied to a buffer of its own, which grows with the bytes that arrive. So a connection
- * that waits for the rest of a frame holds no more than about what it has sent. */
+ * that waits for the rest of a frame holds no more than about what it has sent.
+ *
+ * When the owner refuses a frame, the bytes from there on become the backlog, which is sliced
+ * before anything else is read. */
 #include "net/conn_int.h"
 
 #include "base/clock.h"
@@ -15,6 +18,8 @@
 #define SHARED_MIN_BYTES (32 * 1024)
 /* The buffer of a frame starts with this much room and doubles. */
 #define FRAME_START_BYTES (16 * 1024)
+/* A frame above this is large: it is received into a spare buffer, if there is one. */
+#define FRAME_LARGE_BYTES (256 * 1024)
 /* Buffers of large frames that a thread keeps, and how large they may be: a producer's requests
  * have up to 1 MiB. */
 #define SPARE_COUNT 4
@@ -82,6 +87,7 @@ void conn_in_stop(struct conn_impl *ci)
 {
 	buf_unref(ci->frame);
 	ci->frame = NULL;
+	slice_unref(&ci->backlog);
 	if (--shared.conn_count > 0)
 		return;
 	buf_unref(shared.buf);
@@ -157,11 +163,10 @@ static void conn_in_finish(struct conn_impl *ci)
 	struct buf *frame = ci->frame;
 
 	assert(ci->frame_len == ci->frame_size);
-	if (frame->size > CONN_RESERVE_BYTES && frame->size <= SPARE_BYTES_MAX)
+	if (frame->size > FRAME_LARGE_BYTES && frame->size <= SPARE_BYTES_MAX)
 		frame->release = spare_put;
 	ci->frame = NULL;
 	ci->head_len = 0;
-	ci->is_reserved = false;
 	conn_in_give(ci, slice_of(frame, 0, ci->frame_size));
 }
 
@@ -173,7 +178,7 @@ static struct iovec conn_in_room(struct conn_impl *ci)
 	if (ci->frame_len == ci->frame->size) {
 		size_t size = MIN(ci->frame_size, MAX(FRAME_START_BYTES, 2 * ci->frame->size));
 		struct buf *spare =
-			ci->frame_size > CONN_RESERVE_BYTES ? spare_take(ci->frame_size) : NULL;
+			ci->frame_size > FRAME_LARGE_BYTES ? spare_take(ci->frame_size) : NULL;
 
 		if (spare) {
 			memcpy(spare->data, ci->frame->data, ci->frame_len);
@@ -187,13 +192,6 @@ static struct iovec conn_in_room(struct conn_impl *ci)
 			      MIN(ci->frame->size, ci->frame_size) - ci->frame_len};
 }
 
-/* Size of the first buffer of a frame of which `len` bytes are there. A large frame gets no more
- * before it may have it (conn_ops.reserve). */
-static size_t conn_in_first_room(const struct conn_impl *ci, size_t len)
-{
-	return ci->frame_size > CONN_RESERVE_BYTES ? len : MIN(ci->frame_size, 2 * len);
-}
-
 /* Keeps the start of a frame: its size and the bytes that are there. */
 static void conn_in_keep(struct conn_impl *ci, const uint8_t *data, size_t len)
 {
@@ -204,33 +202,46 @@ static void conn_in_keep(struct conn_impl *ci, const uint8_t *data, size_t len)
 	if (head_len < 4)
 		return;
 	ci->frame_len = len - 4;
-	ci->frame = buf_new(conn_in_first_room(ci, ci->frame_len));
+	/* A large frame gets no room here, so that conn_in_room() looks for a spare buffer. */
+	ci->frame = buf_new(ci->frame_size > FRAME_LARGE_BYTES
+				    ? ci->frame_len
+				    : MIN(ci->frame_size, 2 * ci->frame_len));
 	memcpy(ci->frame->data, data + 4, ci->frame_len);
 }
 
-/* Slices whole frames off the shared buffer at `used`, where `len` bytes have arrived. */
-static int conn_in_slice(struct conn_impl *ci, size_t len, struct err *err)
+/* Slices whole frames off `bytes`, which it takes: a part of the shared buffer, or the backlog. */
+static int conn_in_slice(struct conn_impl *ci, struct slice bytes, struct err *err)
 {
-	struct buf *buf = buf_ref(shared.buf);	/* a callback may end the last connection */
-	const uint8_t *data = buf->data + shared.used;
+	const struct conn_ops *ops = ci->conn->ops;
+	struct buf *buf = bytes.buf;
+	const uint8_t *data = bytes.data;
+	size_t len = bytes.len;
+	bool is_shared = buf == shared.buf;
 	int rc = 0;
 
 	while (len >= 4) {
-		size_t size;
+		size_t pos = (size_t)(data - buf->data), size;
 
 		rc = conn_in_size(ci, data, err);
 		if (rc < 0)
 			break;
 		size = ci->frame_size;
+		if (ops->reserve && !ops->reserve(ci->conn, size)) {
+			ci->backlog = is_shared ? slice_copy(data, len)
+						: slice_of(buf_ref(buf), pos, len);
+			conn_pause(ci->conn);
+			len = 0;
+			break;
+		}
 		if (len - 4 < size)
 			break;
 		if (size < CONN_COPY_BYTES) {
 			conn_in_give(ci, slice_copy(data + 4, size));
 		} else {
 			/* Bytes behind it may be read over later, these not. */
-			shared.used = (size_t)(data - buf->data) + 4 + size;
-			conn_in_give(ci, slice_of(buf_ref(buf), (size_t)(data - buf->data) + 4,
-						  size));
+			if (is_shared)
+				shared.used = pos + 4 + size;
+			conn_in_give(ci, slice_of(buf_ref(buf), pos + 4, size));
 		}
 		data += 4 + size;
 		len -= 4 + size;
@@ -243,106 +254,80 @@ static int conn_in_slice(struct conn_impl *ci, size_t len, struct err *err)
 	return rc;
 }
 
-/* `len` bytes arrived at the start of the shared room while a size was incomplete. */
-static int conn_in_head(struct conn_impl *ci, const uint8_t **data, size_t *len, struct err *err)
-{
-	size_t part = MIN(*len, 4 - ci->head_len);
-	int rc;
-
-	memcpy(ci->head + ci->head_len, *data, part);
-	ci->head_len += (unsigned)part;
-	*data += part;
-	*len -= part;
-	if (ci->head_len < 4)
-		return 0;
-	rc = conn_in_size(ci, ci->head, err);
-	if (rc < 0)
-		return rc;
-	part = MIN(*len, ci->frame_size);
-	ci->frame = buf_new(conn_in_first_room(ci, part));
-	memcpy(ci->frame->data, *data, part);
-	ci->frame_len = part;
-	*data += part;
-	*len -= part;
-	if (ci->frame_len == ci->frame_size)
-		conn_in_finish(ci);
-	return 0;
-}
-
 /* What one read brought: `n` bytes, first into `room`, the rest into the shared buffer. */
 static int conn_in_take(struct conn_impl *ci, size_t n, size_t room, struct err *err)
 {
 	size_t into_frame = MIN(n, room);
-	const uint8_t *start = shared.buf->data + shared.used;
-	const uint8_t *data = start;
-	size_t len = n - into_frame;
-	int rc;
+	size_t pos = shared.used, len = n - into_frame;
 
 	ci->conn->bytes_in += n;
 	if (room) {
+		/* If the room was less than the frame, what follows is the frame's, too. */
+		size_t part = MIN(len, ci->frame_size - ci->frame_len - into_frame);
+
 		ci->frame_len += into_frame;
-		if (ci->frame_len < ci->frame_size) {
-			/* The room was less than the frame, so the rest is the frame's, too. */
-			size_t part = MIN(len, ci->frame_size - ci->frame_len);
+		if (part) {
+			size_t need = ci->frame_len + part;
 
-			if (part) {
-				size_t need = ci->frame_len + part;
-
-				ci->frame = buf_resize(ci->frame, MIN(ci->frame_size, 2 * need));
-				memcpy(ci->frame->data + ci->frame_len, data, part);
-				ci->frame_len = need;
-				data += part;
-				len -= part;
-			}
+			ci->frame = buf_resize(ci->frame, MIN(ci->frame_size, 2 * need));
+			memcpy(ci->frame->data + ci->frame_len, shared.buf->data + pos, part);
+			ci->frame_len = need;
+			pos += part;
+			len -= part;
 		}
 		if (ci->frame_len == ci->frame_size)
 			conn_in_finish(ci);
 	} else if (ci->head_len > 0) {
-		rc = conn_in_head(ci, &data, &len, err);
-		if (rc < 0)
-			return rc;
+		/* The read has left room for the first bytes of the size. */
+		memcpy(shared.buf->data + pos, ci->head, ci->head_len);
+		len += ci->head_len;
+		ci->head_len = 0;
 	}
 	if (ci->state == CONN_CLOSING || len == 0)
 		return 0;
-	/* A callback may have closed the last connection of the thread, but not this one: the
-	 * buffer is still there, and `used` has not moved since the read. */
-	shared.used += (size_t)(data - start);
-	return conn_in_slice(ci, len, err);
+	/* A callback may have closed other connections, but not this one: the buffer is still
+	 * there. The reference is for one that ends the thread's last connection. */
+	return conn_in_slice(ci, slice_of(buf_ref(shared.buf), pos, len), err);
 }
 
-/* Whether the frame under way may take the memory it needs; pauses the connection if not. */
-static bool conn_in_reserve(struct conn_impl *ci)
+/* Where a read puts what does not go into the `frame_room` bytes of the frame under way. */
+static struct iovec conn_in_shared_room(struct conn_impl *ci, size_t frame_room)
 {
 	const struct conn_ops *ops = ci->conn->ops;
+	size_t pos, len;
 
-	if (!ops->reserve || ci->is_reserved || ci->head_len < 4 ||
-	    ci->frame_size <= CONN_RESERVE_BYTES)
-		return true;
-	ci->is_reserved = ops->reserve(ci->conn, ci->frame_size);
-	if (!ci->is_reserved)
-		conn_pause(ci->conn);
-	return ci->is_reserved;
+	shared_prepare();
+	pos = shared.used + (frame_room ? 0 : ci->head_len);
+	len = shared.buf->size - pos;
+	/* What follows a large frame is the start of another, which would be copied. */
+	if (frame_room && ci->frame_size > FRAME_LARGE_BYTES)
+		len = FRAME_START_BYTES;
+	if (ops->is_short_of_memory && ops->is_short_of_memory(ci->conn))
+		len = CONN_COPY_BYTES;
+	return (struct iovec){shared.buf->data + pos, len};
 }
 
 int conn_in_read(struct conn_impl *ci, struct err *err)
 {
 	size_t turn = 0;
 
-	while (turn < CONN_TURN_BYTES) {
+	if (ci->backlog.buf) {
+		struct slice backlog = ci->backlog;
+		int rc;
+
+		ci->backlog = SLICE_NULL;
+		rc = conn_in_slice(ci, backlog, err);
+		if (rc < 0 || ci->state == CONN_CLOSING)
+			return rc;
+	}
+	while (turn < CONN_TURN_BYTES && !ci->is_paused) {
 		struct iovec iov[2];
 		ssize_t n;
 		size_t asked;
 		int rc;
 
-		if (!conn_in_reserve(ci))
-			break;
 		iov[0] = conn_in_room(ci);
-		shared_prepare();
-		iov[1] = (struct iovec){shared.buf->data + shared.used,
-					shared.buf->size - shared.used};
-		/* What follows a large frame is the start of another, which would be copied. */
-		if (iov[0].iov_len && ci->frame_size > CONN_RESERVE_BYTES)
-			iov[1].iov_len = FRAME_START_BYTES;
+		iov[1] = conn_in_shared_room(ci, iov[0].iov_len);
 		asked = iov[0].iov_len + (ci->tls && iov[0].iov_len ? 0 : iov[1].iov_len);
 		n = conn_in_bytes(ci, iov, err);
 		if (n == -EAGAIN)
@@ -358,10 +343,8 @@ int conn_in_read(struct conn_impl *ci, struct err *err)
 		rc = conn_in_take(ci, (size_t)n, iov[0].iov_len, err);
 		if (rc < 0 || ci->state == CONN_CLOSING)
 			return rc;
-		if (ci->is_paused)
-			break;
 		/* The kernel had less than asked: no need to ask again (TLS gives one record). */
-		if (!ci->tls && (size_t)n < asked)
+		if (!ci->is_paused && !ci->tls && (size_t)n < asked)
 			return 0;
 	}
 	ci->want_read = true;

@@ -178,10 +178,10 @@ int conn_out_write(struct conn_impl *ci, struct err *err)
 			out_advance(ci, (size_t)n);
 	}
 	out_cork(ci, false);
-	if (n >= 0) {
-		ci->conn->last_active_ms = clock_mono_ms();
+	if (turn > 0)
+		ci->conn->last_active_ms = ci->conn->last_sent_ms = clock_mono_ms();
+	if (n >= 0)
 		return list_empty(&ci->out) ? 0 : 1;
-	}
 	if (n == -EAGAIN || n == -EWOULDBLOCK)
 		return 1;
 	if (!err->text[0])

@@ -1,0 +1,120 @@
+#include "server/request_memory.h"
+
+#include "base/mem.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+
+/* The default budget is this fraction of the memory limit. The rest is for what exceeds the budget,
+ * for the broker's own state, and for the page cache. */
+#define MEMORY_SHARE 4
+
+/* INT64_MAX if the file is missing or says "max". */
+static int64_t limit_read(const char *path)
+{
+	FILE *file = fopen(path, "re");
+	char text[32];
+	int64_t bytes = 0;
+
+	if (!file)
+		return INT64_MAX;
+	if (fgets(text, sizeof(text), file))
+		bytes = strtoll(text, NULL, 10);
+	(void)fclose(file);
+	return bytes > 0 ? bytes : INT64_MAX;
+}
+
+/* Shortens `group` on its way up. A container may see only the top of the hierarchy. */
+static int64_t limit_of_hierarchy(const char *root, const char *mount, char *group,
+				  const char *name)
+{
+	int64_t bytes = INT64_MAX;
+
+	for (;;) {
+		char *path = xasprintf("%s%s%s/%s", root, mount, group, name);
+		int64_t limit = limit_read(path);
+		char *slash = strrchr(group, '/');
+
+		free(path);
+		bytes = MIN(bytes, limit);
+		if (!slash)
+			return bytes;
+		*slash = '\0';
+	}
+}
+
+int64_t request_memory_cgroup_limit(const char *root)
+{
+	char *path = xasprintf("%s/proc/self/cgroup", root);
+	FILE *file = fopen(path, "re");
+	int64_t bytes = INT64_MAX;
+	char line[PATH_MAX];
+
+	free(path);
+	if (!file)
+		return bytes;
+	/* ID:CONTROLLERS:GROUP; cgroup v2 names no controllers. */
+	while (fgets(line, sizeof(line), file)) {
+		char *controllers = strchr(line, ':');
+		char *group = controllers ? strchr(++controllers, ':') : NULL;
+		int64_t limit = INT64_MAX;
+
+		if (!group)
+			continue;
+		*group++ = '\0';
+		group[strcspn(group, "\n")] = '\0';
+		if (!controllers[0])
+			limit = limit_of_hierarchy(root, "/sys/fs/cgroup", group, "memory.max");
+		else if (strstr(controllers, "memory"))
+			limit = limit_of_hierarchy(root, "/sys/fs/cgroup/memory", group,
+						   "memory.limit_in_bytes");
+		bytes = MIN(bytes, limit);
+	}
+	(void)fclose(file);
+	return bytes;
+}
+
+int64_t request_memory_budget(const struct config *config)
+{
+	int64_t configured = config_i64(config, CONFIG_QUEUED_MAX_REQUEST_BYTES);
+	uint64_t bytes, total;
+	struct rlimit limit;
+
+	if (configured > 0)
+		return configured;
+	bytes = (uint64_t)request_memory_cgroup_limit("");
+	total = uv_get_total_memory();
+	if (total > 0)
+		bytes = MIN(bytes, total);
+	if (getrlimit(RLIMIT_AS, &limit) == 0)
+		bytes = MIN(bytes, limit.rlim_cur);
+	if (getrlimit(RLIMIT_DATA, &limit) == 0)
+		bytes = MIN(bytes, limit.rlim_cur);
+	return (int64_t)(bytes / MEMORY_SHARE);
+}
+
+static void memory_freed(struct task *task, struct shard *on)
+{
+	free(task);
+	server_conn_memory_freed(shard_impl(on));
+}
+
+void request_memory_give_back(struct server *server, size_t bytes)
+{
+	int64_t before;
+
+	if (!bytes)
+		return;
+	before = atomic_fetch_sub_explicit(&server->memory_bytes, (int64_t)bytes,
+					   memory_order_relaxed);
+	if (before < server->memory_max || before - (int64_t)bytes >= server->memory_max)
+		return;
+	for (unsigned i = 0; i < server->broker.shard_count; i++) {
+		struct task *task = xcalloc(1, sizeof(*task));
+
+		task->run = memory_freed;
+		shard_post(server->broker.shards[i], task);
+	}
+}

@@ -1,0 +1,36 @@
+/* The budget for what clients make the broker hold: frames, decoded requests and unsent responses.
+ *
+ * All shards share one counter. Memory is taken whatever the counter says, and connections ask
+ * before they receive another frame (server_conn.c), so the budget is exceeded by what is under
+ * way. When the counter falls below the budget again, the connections of every shard are resumed.
+ */
+#ifndef KAVKA_BROKER_SERVER_REQUEST_MEMORY_H
+#define KAVKA_BROKER_SERVER_REQUEST_MEMORY_H
+
+#include "server/server_int.h"
+
+/* queued.max.request.bytes; by default a quarter of the memory that the process may use. */
+int64_t request_memory_budget(const struct config *config);
+
+/* The lowest memory limit in bytes of this process's cgroup (v1 or v2) and its ancestors; INT64_MAX
+ * if there is none. /proc and /sys are looked for below `root`. */
+int64_t request_memory_cgroup_limit(const char *root);
+
+static inline int64_t request_memory_used(const struct server *server)
+{
+	return atomic_load_explicit(&server->memory_bytes, memory_order_relaxed);
+}
+
+static inline bool request_memory_is_short(const struct server *server)
+{
+	return request_memory_used(server) >= server->memory_max;
+}
+
+static inline void request_memory_take(struct server *server, size_t bytes)
+{
+	atomic_fetch_add_explicit(&server->memory_bytes, (int64_t)bytes, memory_order_relaxed);
+}
+
+void request_memory_give_back(struct server *server, size_t bytes);
+
+#endif

@@ -1,0 +1,239 @@
+/* Broken here: clients make the broker hold more memory than its budget, or the shortage locks out
+ * the followers that would end it. */
+#include "unit/support.h"
+
+#include "api/fetch_session.h"
+#include "base/clock.h"
+#include "base/mem.h"
+#include "metadata/image.h"
+#include "server/request_memory.h"
+#include "wire/codec.h"
+#include "wire/header.h"
+
+#include <errno.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#define BUDGET_BYTES (1 << 20)
+#define DEADLINE_MS 120000
+#define IDLE_MS 600000
+
+/* One shard, driven by the test. */
+static struct server server;
+static struct server_shard shard;
+static struct shard *shard_list[1] = {&shard.shard};
+
+#define UNTIL(condition) \
+	for (int64_t end_ms = clock_mono_ms() + DEADLINE_MS; !(condition); \
+	     uv_run(&shard.loop, UV_RUN_NOWAIT)) \
+	assert_true(clock_mono_ms() < end_ms)
+
+static int setup(void **state UNUSED)
+{
+	struct config_load_options load = {0};
+
+	server = (struct server){.memory_max = BUDGET_BYTES};
+	server.broker.shards = shard_list;
+	server.broker.shard_count = 1;
+	server.shards = &shard;
+	server.listeners[0].name = "PLAINTEXT";
+	if (config_load(&server.config, &load, NULL) < 0 ||
+	    shard_init(&shard, &server, &server.broker, 0, NULL) < 0)
+		return -1;
+	shard.shard.config = server.config;
+	shard.shard.metrics = metrics_new();
+	shard.shard.image = image_empty();
+	return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+	struct server_conn *sc;
+
+	LIST_FOREACH (&shard.conns, sc, struct server_conn, link)
+		server_conn_close(sc);
+	assert_int_equal(request_memory_used(&server), 0);
+	shard_stop(&shard);
+	shard_join(&shard);
+	fetch_sessions_free(shard.shard.fetch_sessions);
+	metrics_free(shard.shard.metrics);
+	image_unref(shard.shard.image);
+	shard_fini(&shard);
+	config_unref(server.config);
+	return 0;
+}
+
+struct client {
+	int fd;
+	struct server_conn *conn;
+	uint8_t bytes[4096]; /* of the next response */
+	size_t len;
+};
+
+static struct client client_connect(void)
+{
+	int fds[2], send_bytes = 4096;
+
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+	setsockopt(fds[0], SOL_SOCKET, SO_SNDBUF, &send_bytes, sizeof(send_bytes));
+	server_conn_accept(&shard, &server.listeners[0], NULL, fds[0], NULL);
+	return (struct client){.fd = fds[1],
+			       .conn = CONTAINER_OF(shard.conns.prev, struct server_conn, link)};
+}
+
+static void client_send(struct client *c, int key, int16_t version, const void *body, int count)
+{
+	struct out out;
+
+	out_init(&out, 1 << 20);
+	for (int i = 0; i < count; i++)
+		assert_int_equal(request_encode(api_by_key(key), version, i, STR_LIT("test"), body,
+						&out, NULL, NULL),
+				 0);
+	assert_int_equal(write(c->fd, out.data, out.len), out.len);
+	out_fini(&out);
+}
+
+static void send_api_versions(struct client *c, int count)
+{
+	struct api_versions_request body;
+
+	WIRE_INIT(api_versions_request, &body);
+	client_send(c, API_API_VERSIONS, 2, &body, count);
+}
+
+static void send_fetch(struct client *c, int32_t replica_id)
+{
+	struct fetch_request body;
+
+	WIRE_INIT(fetch_request, &body);
+	body.replica_id = replica_id;
+	client_send(c, API_FETCH, 12, &body, 1);
+}
+
+static bool client_has_response(struct client *c)
+{
+	size_t wanted = c->len < 4 ? 4 : 4 + be32(c->bytes);
+	ssize_t n = read(c->fd, c->bytes + c->len, MIN(wanted, sizeof(c->bytes)) - c->len);
+
+	assert_true(n > 0 || errno == EAGAIN);
+	c->len += n > 0 ? (size_t)n : 0;
+	return wanted > 4 && c->len == wanted;
+}
+
+/* Waits for the next response; gives its correlation id. */
+static int32_t client_receive(struct client *c)
+{
+	UNTIL(client_has_response(c));
+	c->len = 0;
+	return (int32_t)be32(c->bytes + 4);
+}
+
+static void test_followers_are_served_while_clients_wait(void **state UNUSED)
+{
+	struct client consumer = client_connect(), follower = client_connect();
+
+	request_memory_take(&server, BUDGET_BYTES);
+	send_api_versions(&follower, 1);
+	client_receive(&follower);
+	send_fetch(&follower, 2);
+	client_receive(&follower);
+	send_fetch(&consumer, -1);
+	client_receive(&consumer);
+
+	send_fetch(&consumer, -1);
+	UNTIL(consumer.conn->is_paused);
+	request_memory_take(&server, BUDGET_BYTES);
+	send_fetch(&follower, 2);
+	client_receive(&follower);
+	assert_false(client_has_response(&consumer));
+	request_memory_give_back(&server, (size_t)2 * BUDGET_BYTES);
+	client_receive(&consumer);
+	close(consumer.fd);
+	close(follower.fd);
+}
+
+/* They all arrive in one read, and each response is much larger than its request. */
+static void test_pipelined_requests_stay_within_the_budget(void **state UNUSED)
+{
+	struct client c = client_connect();
+
+	send_api_versions(&c, 2000);
+	UNTIL(c.conn->is_paused);
+	for (int32_t i = 0; i < 2000; i++) {
+		assert_in_range(request_memory_used(&server), 0, BUDGET_BYTES + 65536);
+		assert_int_equal(client_receive(&c), i);
+	}
+	close(c.fd);
+}
+
+static void test_a_client_that_stops_reading_is_closed(void **state UNUSED)
+{
+	struct client c = client_connect();
+
+	send_api_versions(&c, 50);
+	UNTIL(c.conn->conn.out_bytes > 0);
+	server_conn_close_idle(&shard, clock_mono_ms() + CONN_STALL_MS, IDLE_MS);
+	assert_int_equal(shard.shard.conn_count, 1);
+	server_conn_close_idle(&shard, clock_mono_ms() + IDLE_MS, IDLE_MS);
+	assert_int_equal(shard.shard.conn_count, 0);
+	close(c.fd);
+}
+
+static void test_an_unfinished_frame_gives_way_in_a_shortage(void **state UNUSED)
+{
+	struct client idle = client_connect(), c = client_connect();
+	uint8_t size[4];
+
+	put_be32(size, BUDGET_BYTES);
+	assert_int_equal(write(c.fd, size, sizeof(size)), sizeof(size));
+	UNTIL(request_memory_is_short(&server));
+	server_conn_close_idle(&shard, clock_mono_ms() + CONN_STALL_MS, IDLE_MS);
+	assert_int_equal(shard.shard.conn_count, 1);
+	assert_int_equal(request_memory_used(&server), 0);
+	close(idle.fd);
+	close(c.fd);
+}
+
+/* ---- The default budget ---------------------------------------------------------------------- */
+
+static void test_the_budget_respects_resource_limits(void **state UNUSED)
+{
+	struct rlimit before, limit;
+	int64_t budget = request_memory_budget(server.config), limited;
+
+#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
+	skip(); /* their shadow memory exceeds any limit */
+#endif
+	assert_int_equal(getrlimit(RLIMIT_AS, &before), 0);
+	limit = (struct rlimit){(rlim_t)budget * 2, before.rlim_max};
+	assert_int_equal(setrlimit(RLIMIT_AS, &limit), 0);
+	limited = request_memory_budget(server.config);
+	assert_int_equal(setrlimit(RLIMIT_AS, &before), 0);
+	assert_int_equal(limited, budget / 2);
+}
+
+static void test_the_lowest_cgroup_limit_counts(void **state UNUSED)
+{
+	assert_int_equal(request_memory_cgroup_limit(TESTS_DIR "/unit/broker/server/cgroup/v2"),
+			 256 << 20);
+	assert_int_equal(request_memory_cgroup_limit(TESTS_DIR "/unit/broker/server/cgroup/v1"),
+			 128 << 20);
+	assert_int_equal(request_memory_cgroup_limit(TESTS_DIR "/unit/broker/server/cgroup"),
+			 INT64_MAX);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+	const struct CMUnitTest tests[] = {
+		TEST(test_followers_are_served_while_clients_wait),
+		TEST(test_pipelined_requests_stay_within_the_budget),
+		TEST(test_a_client_that_stops_reading_is_closed),
+		TEST(test_an_unfinished_frame_gives_way_in_a_shortage),
+		TEST(test_the_budget_respects_resource_limits),
+		cmocka_unit_test(test_the_lowest_cgroup_limit_counts),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
