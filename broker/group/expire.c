@@ -181,6 +181,7 @@ void group_topic_deleted(struct group_partition *gp, struct str name, struct uui
 		MAP_FOREACH(&g->offsets, o, struct group_offset, node)
 			if (offset_is_of(o, name, id))
 				group_write_offset_tombstone(&w, g->id, o->topic, o->partition);
+		group_txn_write_topic_tombstones(&w, g, name, id);
 		/* If it fails, the offsets stay until they expire. */
 		(void)!coordinator_write_end(&w);
 	}

@@ -146,13 +146,10 @@ struct group_offset {
 	struct map_node node;
 	struct str topic;
 	int32_t partition;
-	/* `latest` is what was appended last; `stable` what was there before, shown while the high
-	 * watermark has not passed `latest`. */
-	struct group_offset_value latest, stable;
+	struct group_offset_value latest; /* appended last; perhaps not committed yet */
 	int64_t record_offset;		/* of the record of `latest` */
-	int64_t valid_offset;		/* `latest` counts when this is committed */
-	bool has_stable;
-	char *latest_metadata, *stable_metadata;
+	/* offset.c's, oldest first: the newest committed value and all that follow it. */
+	struct list_node versions;
 	uint8_t key[];			/* partition, topic */
 };
 
@@ -289,6 +286,9 @@ void group_txn_forget(struct group_partition *gp, struct str group_id, struct st
 		      int32_t partition);
 /* Tombstones for what is pending for the group and nowhere else. */
 void group_txn_write_tombstones(struct coordinator_write *w, const struct group *g);
+/* Tombstones for the group's pending offsets of a deleted topic. */
+void group_txn_write_topic_tombstones(struct coordinator_write *w, const struct group *g,
+				      struct str name, struct uuid id);
 void group_txns_free(struct group_partition *gp);
 
 /* A topic is gone: its offsets go too. `id` may be zero. */

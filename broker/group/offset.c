@@ -26,26 +26,56 @@ struct group_offset *group_offset(const struct group *g, struct str topic, int32
 	return n ? CONTAINER_OF(n, struct group_offset, node) : NULL;
 }
 
-static bool group_offset_is_committed(const struct group *g, const struct group_offset *o)
+/* One value of an offset. Commits overlap, and the high watermark may lie between any two. */
+struct offset_version {
+	struct list_node link;
+	struct group_offset_value value;
+	int64_t valid_offset; /* visible once the record at this offset is committed */
+	bool is_transactional;
+	char metadata[];
+};
+
+static bool version_is_committed(const struct group *g, const struct list_node *node)
 {
-	return o->valid_offset < coordinator_high_watermark(&g->gp->base);
+	return LIST_ENTRY(node, struct offset_version, link)->valid_offset <
+	       coordinator_high_watermark(&g->gp->base);
 }
 
-/* What may be shown: committed, or what was before. NULL: nothing yet. */
+static void version_free(struct list_node *node)
+{
+	list_remove(node);
+	free(LIST_ENTRY(node, struct offset_version, link));
+}
+
+/* The newest committed value. NULL: none yet. */
 static const struct group_offset_value *group_offset_shown(const struct group *g,
 							   const struct group_offset *o)
 {
 	if (!o)
 		return NULL;
-	if (group_offset_is_committed(g, o))
-		return &o->latest;
-	return o->has_stable ? &o->stable : NULL;
+	for (struct list_node *node = o->versions.prev; node != &o->versions; node = node->prev)
+		if (version_is_committed(g, node))
+			return &LIST_ENTRY(node, struct offset_version, link)->value;
+	return NULL;
+}
+
+/* Frees the versions that a committed one has replaced. */
+static void group_offset_prune(const struct group *g, struct group_offset *o)
+{
+	struct offset_version *v;
+
+	LIST_FOREACH(&o->versions, v, struct offset_version, link) {
+		if (v->link.next == &o->versions || !version_is_committed(g, v->link.next))
+			break;
+		version_free(&v->link);
+	}
 }
 
 void group_offset_put(struct group *g, struct str topic, int32_t partition,
 		      const struct group_offset_value *value, int64_t record_offset,
 		      int64_t valid_offset)
 {
+	struct offset_version *v = xcalloc(1, sizeof(*v) + value->metadata.len + 1);
 	struct group_offset *o = group_offset(g, topic, partition);
 
 	if (!o) {
@@ -55,28 +85,31 @@ void group_offset_put(struct group *g, struct str topic, int32_t partition,
 		len = offset_key(o->key, topic, partition);
 		o->topic = (struct str){(const char *)o->key + 4, topic.len};
 		o->partition = partition;
+		list_init(&o->versions);
 		map_put(&g->offsets, &o->node, o->key, len);
-	} else if (group_offset_is_committed(g, o)) {
-		free(o->stable_metadata);
-		o->stable = o->latest;
-		o->stable_metadata = o->latest_metadata;
-		o->has_stable = true;
-	} else {
-		free(o->latest_metadata);
+	} else if (FAULT(overlapped_commit_hidden) && !version_is_committed(g, o->versions.prev)) {
+		version_free(o->versions.prev);
 	}
-	o->latest = *value;
-	o->latest_metadata = xstrndup(value->metadata.data ? value->metadata.data : "",
-				      value->metadata.len);
-	o->latest.metadata.data = o->latest_metadata;
+	if (value->metadata.len)
+		memcpy(v->metadata, value->metadata.data, value->metadata.len);
+	v->value = *value;
+	v->value.metadata.data = v->metadata;
+	v->is_transactional = valid_offset != record_offset;
+	/* The previous leader may have acknowledged records above this one's high watermark. */
+	v->valid_offset = g->gp->base.state == COORDINATOR_LOADING ? -1 : valid_offset;
+	list_push_back(&o->versions, &v->link);
+	o->latest = v->value;
 	o->record_offset = record_offset;
-	o->valid_offset = valid_offset;
+	group_offset_prune(g, o);
 }
 
 void group_offset_remove(struct group *g, struct group_offset *o)
 {
+	struct offset_version *v;
+
 	map_remove(&g->offsets, &o->node);
-	free(o->latest_metadata);
-	free(o->stable_metadata);
+	LIST_FOREACH(&o->versions, v, struct offset_version, link)
+		version_free(&v->link);
 	free(o);
 }
 
@@ -278,10 +311,14 @@ static void fetch_fill(struct arena *arena, const struct group_offset_value *val
  * is committed, what is shown is from before it. */
 static bool offset_is_unstable(const struct group *g, struct str topic, int32_t partition)
 {
-	const struct group_offset *o = group_offset(g, topic, partition);
+	struct group_offset *o = group_offset(g, topic, partition);
+	struct offset_version *v;
 
-	return group_txn_is_pending(g->gp, g->id, topic, partition) ||
-	       (o && !group_offset_is_committed(g, o));
+	if (o)
+		LIST_FOREACH(&o->versions, v, struct offset_version, link)
+			if (v->is_transactional && !version_is_committed(g, &v->link))
+				return true;
+	return group_txn_is_pending(g->gp, g->id, topic, partition);
 }
 
 static void fetch_unstable(struct offset_fetch_response_partitions *out)
@@ -380,7 +417,7 @@ static void fetch_committed(struct coordinator_wait *wait, enum kafka_error erro
 {
 	const struct offset_fetch_call *f = CONTAINER_OF(wait, struct offset_fetch_call, call.wait);
 
-	/* It takes too long, so they get what is committed. */
+	/* It takes too long, so they get what was loaded. */
 	if (error == KERR_COORDINATOR_NOT_AVAILABLE && !f->require_stable)
 		error = KERR_NONE;
 	fetch_answer(CONTAINER_OF(wait->partition->coordinator, struct group_coordinator, base),

@@ -1,6 +1,7 @@
 /* Offsets in open transactions. */
 #include "group_int.h"
 
+#include "base/fault.h"
 #include "base/mem.h"
 
 struct txn_offset {
@@ -126,9 +127,10 @@ void group_txn_put(struct group_partition *gp, int64_t producer_id, struct str g
 		list_init(&txn->offsets);
 		map_put(&gp->txns, &txn->by_producer, &txn->producer_id, sizeof(producer_id));
 	}
-	LIST_FOREACH(&txn->offsets, old, struct txn_offset, link)
-		if (txn_offset_is_of(old, group_id, topic, partition))
-			txn_offset_free(gp, old);
+	if (group_txn_is_pending(gp, group_id, topic, partition))
+		LIST_FOREACH(&txn->offsets, old, struct txn_offset, link)
+			if (txn_offset_is_of(old, group_id, topic, partition))
+				txn_offset_free(gp, old);
 	o = xcalloc(1, sizeof(*o) + len + 1);
 	o->partition = partition;
 	o->value = *value;
@@ -214,6 +216,22 @@ void group_txn_write_tombstones(struct coordinator_write *w, const struct group 
 			if (txn_offset_is_of(o, g->id, STR_NULL, 0) &&
 			    !group_offset(g, o->topic, o->partition))
 				group_write_offset_tombstone(w, g->id, o->topic, o->partition);
+}
+
+void group_txn_write_topic_tombstones(struct coordinator_write *w, const struct group *g,
+				      struct str name, struct uuid id)
+{
+	struct group_txn *txn;
+	struct txn_offset *o;
+
+	if (!group_txn_is_pending(g->gp, g->id, STR_NULL, 0) ||
+	    FAULT(pending_offset_outlives_topic))
+		return;
+	MAP_FOREACH(&g->gp->txns, txn, struct group_txn, by_producer)
+		LIST_FOREACH(&txn->offsets, o, struct txn_offset, link)
+			if (str_eq(o->group_id, g->id) && str_eq(o->topic, name) &&
+			    (uuid_is_zero(o->value.topic_id) || uuid_eq(o->value.topic_id, id)))
+				group_write_offset_tombstone(w, g->id, name, o->partition);
 }
 
 void group_txns_free(struct group_partition *gp)

@@ -112,6 +112,50 @@ static void not_yet_committed(void **state)
 	world_free(w);
 }
 
+static void overlapping_commits(void **state UNUSED)
+{
+	struct world *w = world_new();
+	struct answer *commits[5];
+
+	replica.holds_back = true;
+	for (int i = 0; i < 5; i++)
+		commits[i] = world_commit_offset(w, (struct commit){.offset = i});
+	assert_int_equal(world_fetch(w, "g", "t", 0), -1);
+	for (int i = 0; i < 5; i++) {
+		replica.high_watermark++;
+		replica_tell();
+		assert_int_equal(commit_error(commits[i]), KERR_NONE);
+		world_commit_offset(w, (struct commit){.offset = 5 + i});
+		assert_int_equal(world_fetch(w, "g", "t", 0), i);
+	}
+	replica_commit();
+	assert_int_equal(world_fetch(w, "g", "t", 0), 9);
+	world_free(w);
+}
+
+/* UNSTABLE_OFFSET_COMMIT is for transactions only. */
+static void stable_fetch_between_commits(void **state UNUSED)
+{
+	struct world *w = world_new();
+	struct answer *f = world_call(w, 9);
+
+	replica.holds_back = true;
+	world_commit_offset(w, (struct commit){.offset = 1});
+	f->fetch.group_id = STR_LIT("g");
+	f->fetch.require_stable = f->fetch.wants_all = true;
+	f->fetch.response = WIRE_NEW(&w->arena, offset_fetch_response_group);
+	group_offset_fetch(&w->gc->base, &f->fetch.call);
+	world_commit_offset(w, (struct commit){.offset = 2});
+	replica.high_watermark++;
+	replica_tell();
+	assert_true(f->done);
+	assert_int_equal(f->fetch.response->topics_count, 1);
+	assert_int_equal(f->fetch.response->topics[0].partitions[0].error_code, KERR_NONE);
+	assert_int_equal(f->fetch.response->topics[0].partitions[0].committed_offset, 1);
+	replica_commit();
+	world_free(w);
+}
+
 static void all_offsets_in_order(void **state)
 {
 	struct world *w = world_new();
@@ -159,6 +203,32 @@ static void recreated_topic(void **state)
 	assert_int_equal(world_fetch(w, "g", "t", 0), -1);
 	world_crash(w);
 	assert_int_equal(world_fetch(w, "g", "t", 0), -1);
+	world_free(w);
+}
+
+static void pending_offset_of_deleted_topic(void **state UNUSED)
+{
+	const struct txn_marker_info marker = {.producer_id = 7, .is_commit = true};
+	const struct group_offset_value value = {
+		.offset = 5, .metadata = STR_LIT(""), .expire_timestamp_ms = -1, .topic_id = ID_A};
+	struct world *w = world_new();
+	struct coordinator_write write;
+
+	coordinator_write_begin(&write, &world_partition(w)->base);
+	write.builder.options.producer_id = marker.producer_id;
+	write.builder.options.producer_epoch = 0;
+	write.builder.options.is_transactional = true;
+	group_write_offset(&write, STR_LIT("g"), STR_LIT("t"), 0, &value);
+	group_write_offset(&write, STR_LIT("g"), STR_LIT("u"), 0, &value);
+	assert_int_equal(coordinator_write_end(&write), KERR_NONE);
+	group_topic_deleted(world_partition(w), STR_LIT("t"), ID_A);
+	group_topic_deleted(world_partition(w), STR_LIT("u"), ID_B);
+	assert_int_equal(coordinator_write_marker(&world_partition(w)->base, &marker), KERR_NONE);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(world_fetch(w, "g", "t", 0), -1);
+		assert_int_equal(world_fetch(w, "g", "u", 0), 5);
+		world_crash(w);
+	}
 	world_free(w);
 }
 
@@ -264,6 +334,9 @@ int main(void)
 		cmocka_unit_test(all_offsets_in_order), cmocka_unit_test(recreated_topic),
 		cmocka_unit_test(delete_offsets),	cmocka_unit_test(retention),
 		cmocka_unit_test(members_keep_their_offsets),
+		cmocka_unit_test(overlapping_commits),
+		cmocka_unit_test(stable_fetch_between_commits),
+		cmocka_unit_test(pending_offset_of_deleted_topic),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
