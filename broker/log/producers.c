@@ -416,7 +416,7 @@ uint64_t log_txn_verify_start(struct log *log, int64_t producer_id, int16_t prod
 		map_put(&p->verifications, &v->node, &v->producer_id, sizeof(v->producer_id));
 	} else if (v->producer_epoch == producer_epoch) {
 		v->lowest_sequence = MIN(v->lowest_sequence, base_sequence);
-	} else {
+	} else if (v->producer_epoch < producer_epoch) {
 		v->producer_epoch = producer_epoch;
 		v->lowest_sequence = base_sequence;
 		v->supports_epoch_bump = supports_epoch_bump;

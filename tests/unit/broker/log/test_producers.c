@@ -223,6 +223,9 @@ static void test_verification_before_marker(void **state UNUSED)
 	assert_int_equal(send_verified_of(&f, 0, 0, guard), KERR_NONE);
 	guard = log_txn_verify_start(f.log, 4, 1, 0, true);
 	end_txn(&f, 4, 1, true);
+	/* A late batch of the previous transaction leaves the guard valid. */
+	log_txn_verify_start(f.log, 4, 0, 1, true);
+	end_txn(&f, 4, 1, true);
 	assert_int_equal(send_verified_of(&f, 1, 0, guard), KERR_NONE);
 	end_txn(&f, 4, 2, true);
 	guard = log_txn_verify_start(f.log, 4, 2, 0, true);
