@@ -140,8 +140,9 @@ static int classic_metadata(const struct group_protocol *protocols, int32_t coun
 	out->subscribed_topic_regex = STR_LIT("");
 	if (!str_is_null(subscription->rack_id))
 		out->rack_id = subscription->rack_id;
-	qsort(subscription->topics, (size_t)subscription->topics_count, sizeof(struct str),
-	      name_order);
+	if (subscription->topics_count > 0)
+		qsort(subscription->topics, (size_t)subscription->topics_count, sizeof(struct str),
+		      name_order);
 	out->subscribed_topic_names = subscription->topics;
 	out->subscribed_topic_names_count = subscription->topics_count;
 	return 0;
@@ -190,6 +191,7 @@ static void send_members_back(struct group *g)
 			continue;
 		group_park_join(m, NULL);
 		group_answer_join(j, KERR_REBALANCE_IN_PROGRESS, m->id);
+		group_session_restart(m);
 	}
 	group_answer_all_syncs(g, KERR_REBALANCE_IN_PROGRESS);
 }
@@ -220,35 +222,59 @@ static enum kafka_error write_taken(struct group *g, const struct taken_member *
 	return coordinator_write_end(&w);
 }
 
-enum kafka_error consumer_take_over(struct group_partition *gp, struct str group_id)
+/* Why the group cannot be converted, to follow "because"; NULL: it can, and `members` is filled. */
+static const char *take_members(const struct group *g, int32_t max, struct arena *arena,
+				struct taken_member *members)
 {
-	struct group *g = group_find(gp, group_id);
-	int32_t max = config_i32(gp->gc->base.shard->config, CONFIG_GROUP_CONSUMER_MAX_SIZE);
-	enum kafka_error error = KERR_GROUP_ID_NOT_FOUND;
-	struct taken_member *members;
-	struct group_member *m;
-	struct arena arena;
-	size_t count = 0;
-	int rc = 0;
+	const struct group_member *m;
 
-	if (!(policy_is(g, "bidirectional") || policy_is(g, "upgrade")) || g->member_count > max ||
-	    !g->protocol_type || !str_eq(PROTOCOL_TYPE, str_of(g->protocol_type)))
-		return error;
-	arena_init(&arena);
-	members = arena_array(&arena, (size_t)g->member_count + 1, sizeof(*members));
-	LIST_FOREACH (&g->members, m, struct group_member, link)
-		if (rc == 0)
-			rc = take_member(m, &arena, &members[count++]);
-	if (rc == 0) {
-		say_info("group %.*s: becomes one of the consumer protocol, with %zu members",
-			 STR(group_id), count);
-		send_members_back(g);
-		error = write_taken(g, members, count);
+	if (!policy_is(g, "bidirectional") && !policy_is(g, "upgrade"))
+		return "online upgrade is disabled.";
+	if (!g->protocol_type || !str_eq(PROTOCOL_TYPE, str_of(g->protocol_type)))
+		return "the group does not use the consumer embedded protocol.";
+	if (g->member_count > max)
+		return "the group size exceeds the consumer group maximum size.";
+	LIST_FOREACH (&g->members, m, struct group_member, link) {
+		int rc = take_member(m, arena, members++);
+
+		if (rc == E_UNSUPPORTED)
+			return "an unsupported custom assignor is in use. Please refer to the "
+			       "documentation or switch to a default assignor before re-attempting "
+			       "the upgrade.";
+		if (rc < 0)
+			return "the embedded consumer protocol is malformed.";
 	}
-	arena_fini(&arena);
-	g = group_find(gp, group_id);
+	return NULL;
+}
+
+enum kafka_error consumer_take_over(struct group *g, struct consumer_heartbeat_call *h)
+{
+	const struct consumer_group_heartbeat_request *r = h->request;
+	struct group_partition *gp = g->gp;
+	int32_t max = config_i32(gp->gc->base.shard->config, CONFIG_GROUP_CONSUMER_MAX_SIZE);
+	size_t count = (size_t)g->member_count;
+	struct taken_member *members = arena_array(h->call.arena, count + 1, sizeof(*members));
+	const char *why = take_members(g, max, h->call.arena, members);
+	enum kafka_error error;
+
+	if (why)
+		return REFUSE(h, KERR_GROUP_ID_NOT_FOUND,
+			      "Cannot upgrade classic group %.*s to consumer group because %s",
+			      STR(g->id), why);
+	if (g->member_count == max && !group_static_member(g, r->instance_id) &&
+	    !group_member(g, r->member_id))
+		return REFUSE(h, KERR_GROUP_MAX_SIZE_REACHED,
+			      "The consumer group has reached its maximum capacity of %d members.",
+			      max);
+	say_info("group %.*s: becomes one of the consumer protocol, with %zu members", STR(g->id),
+		 count);
+	send_members_back(g);
+	error = write_taken(g, members, count);
+	g = group_find(gp, r->group_id);
 	if (error == KERR_NONE)
 		consumer_group_resume(g);
+	else if (g) /* its members were sent back, and their assignments dropped */
+		group_rebalance_if_settled(g);
 	return error;
 }
 
@@ -261,8 +287,11 @@ static void give_member(struct group *g, const struct consumer_member *from)
 	const struct consumer_group_member_metadata_value_classic_member_metadata *classic =
 		from->metadata.classic_member_metadata;
 	int32_t count = classic->supported_protocols_count;
-	struct group_member *m = member_new(from->id, from->metadata.instance_id,
-					    from->metadata.client_id, from->metadata.client_host);
+	/* The log may name an instance id for two members: the later one has it. */
+	bool is_static = consumer_static_member(g, from->metadata.instance_id) == from;
+	struct group_member *m =
+		member_new(from->id, is_static ? from->metadata.instance_id : STR_NULL,
+			   from->metadata.client_id, from->metadata.client_host);
 	struct join_group_request_protocol *protocols;
 	struct assignment has;
 	struct slice assignment;
@@ -496,7 +525,11 @@ static enum kafka_error find_classic(const struct group *g, struct str id, struc
 {
 	enum kafka_error error = find_member(g, id, instance_id, m);
 
-	return error == KERR_NONE && !consumer_is_classic(*m) ? KERR_UNKNOWN_MEMBER_ID : error;
+	if (error != KERR_NONE)
+		return error;
+	if (!str_eq((*m)->id, id))
+		return KERR_FENCED_INSTANCE_ID;
+	return consumer_is_classic(*m) ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
 }
 
 /* Does a member that waits for partitions find them free now? */
@@ -572,7 +605,8 @@ void consumer_classic_sync(const struct group *g, struct sync_call *s)
 enum kafka_error consumer_leave(const struct group *g, struct str member_id, struct str instance_id)
 {
 	struct consumer_member *m;
-	enum kafka_error error = find_member(g, member_id, instance_id, &m);
+	enum kafka_error error = group_is_share(g) ? KERR_UNKNOWN_MEMBER_ID
+						   : find_member(g, member_id, instance_id, &m);
 
 	return error == KERR_NONE ? consumer_remove(m) : error;
 }

@@ -241,9 +241,10 @@ enum kafka_error consumer_fetch_error(const struct group *g, const struct offset
 
 /* ---- Between the protocols: consumer_classic.c ---- */
 
-/* Makes a consumer group of one that has members of the classic protocol; they stay in. What waits
- * for them is answered. GROUP_ID_NOT_FOUND: that cannot be done. */
-enum kafka_error consumer_take_over(struct group_partition *gp, struct str group_id);
+/* Makes a consumer group of one that has members of the classic protocol, for the member that joins
+ * with `h`; they stay in. What waits for them is answered. `g` may be freed. If the member is
+ * refused, with the reason in its response, the group stays as it is. */
+enum kafka_error consumer_take_over(struct group *g, struct consumer_heartbeat_call *h);
 /* The way back, if all members but `leaving` (may be NULL) are of the classic protocol. False: they
  * are not, or it may not be done. True, with NONE: the group and its members are classic ones. */
 bool consumer_give_back(struct group *g, const struct consumer_member *leaving,

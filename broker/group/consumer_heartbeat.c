@@ -205,12 +205,10 @@ static enum kafka_error find_member(struct consumer_heartbeat_call *h, const str
 	enum kafka_error error;
 
 	*m = NULL;
-	if (r->member_epoch == 0 && !is_of_kind(h, g))
-		return KERR_NONE;
-	if (g && g->streams)
+	if (g && !is_of_kind(h, g))
 		return REFUSE(h, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a %s group.",
 			      STR(r->group_id), kind_of(h));
-	if (!is_of_kind(h, g))
+	if (!g)
 		return REFUSE(h, KERR_GROUP_ID_NOT_FOUND, "%s group %.*s not found.",
 			      h->is_share ? "Share" : "Consumer", STR(r->group_id));
 	if (str_is_null(r->instance_id)) {
@@ -224,8 +222,12 @@ static enum kafka_error find_member(struct consumer_heartbeat_call *h, const str
 		return error == KERR_NONE ? check_epoch(h, *m, owned) : error;
 	}
 	*m = consumer_static_member(g, r->instance_id);
+	if (!*m) {
+		*m = consumer_member(g, r->member_id);
+		return KERR_NONE;
+	}
 	/* The same member may come twice, if it did not get its answer. */
-	if (*m && !str_eq((*m)->id, r->member_id) && (*m)->progress.epoch != EPOCH_AWAY &&
+	if (!str_eq((*m)->id, r->member_id) && (*m)->progress.epoch != EPOCH_AWAY &&
 	    !consumer_is_classic(*m))
 		return REFUSE(h, KERR_UNRELEASED_INSTANCE_ID,
 			      "Static member %.*s with instance id %.*s cannot join the group "
@@ -338,13 +340,11 @@ static enum kafka_error begin_group(struct consumer_heartbeat_call *h, struct gr
 		return REFUSE(h, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a %s group.", STR(id),
 			      kind_of(h));
 	if (*g && (*g)->state != GROUP_EMPTY) {
-		error = consumer_take_over(gp, id);
+		error = consumer_take_over(*g, h);
 		*g = group_find(gp, id);
-		return error == KERR_GROUP_ID_NOT_FOUND
-			       ? REFUSE(h, error, "Group %.*s is not a consumer group.", STR(id))
-			       : error;
+		return error;
 	}
-	if (*g && (*g)->is_recorded) {
+	if (*g) {
 		coordinator_write_begin(&w, &gp->base);
 		group_write_group_tombstone(&w, id);
 		error = coordinator_write_end(&w);
@@ -391,15 +391,16 @@ static enum kafka_error join_or_go_on(struct group_partition *gp, struct consume
 	enum kafka_error error;
 
 	report.owned = owned_partitions(h, &owned);
-	error = find_member(h, g, report.owned, &report.old);
-	if (error == KERR_NONE && !report.old && g && consumer_group_is_full(g))
+	error = check_pattern(h, g);
+	if (error == KERR_NONE && r->member_epoch == 0 && !is_of_kind(h, g))
+		error = begin_group(h, gp, &g);
+	/* Only now: the member may be one that the conversion has taken over. */
+	if (error == KERR_NONE)
+		error = find_member(h, g, report.owned, &report.old);
+	if (error == KERR_NONE && !report.old && consumer_group_is_full(g))
 		error = REFUSE(h, KERR_GROUP_MAX_SIZE_REACHED,
 			       "The %s group has reached its maximum capacity of %zu members.",
 			       kind_of(h), g->consumer->members.count);
-	if (error == KERR_NONE)
-		error = check_pattern(h, g);
-	if (error == KERR_NONE && !is_of_kind(h, g))
-		error = begin_group(h, gp, &g);
 	if (error == KERR_NONE) {
 		metadata = metadata_after_request(h, report.old);
 		report.metadata = &metadata;
@@ -407,7 +408,9 @@ static enum kafka_error join_or_go_on(struct group_partition *gp, struct consume
 	}
 	if (error == KERR_NONE)
 		answer_member(h, m, r->member_epoch == 0 || is_full || report.has_new_partitions);
-	/* What was refused leaves no empty group behind. */
+	/* What was refused leaves no empty group behind, and no type that the log does not have. */
+	if (g && g->consumer && consumer_group_is_gone(g->consumer))
+		consumer_group_free(g);
 	group_forget_if_gone(gp, r->group_id);
 	return error;
 }

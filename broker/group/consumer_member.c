@@ -77,7 +77,7 @@ bool consumer_group_is_full(const struct group *g)
 				 group_is_share(g) ? CONFIG_GROUP_SHARE_MAX_SIZE
 						   : CONFIG_GROUP_CONSUMER_MAX_SIZE);
 
-	return g->consumer && g->consumer->members.count >= (size_t)max;
+	return g->consumer->members.count >= (size_t)max;
 }
 
 void consumer_group_resume(struct group *g)
@@ -123,6 +123,17 @@ static void write_unused_patterns(struct coordinator_write *w, const struct grou
 	}
 }
 
+/* A group whose members subscribe to nothing has no record of its own yet. It gets one first, or
+ * the tombstones of its only member would free it while the caller holds it. */
+static void write_member_end(struct coordinator_write *w, const struct consumer_member *m)
+{
+	const struct consumer_group *c = m->group->consumer;
+
+	if (!c->is_recorded)
+		consumer_write_group(w, m->group, c->epoch, c->metadata_hash);
+	consumer_write_member_end(w, m);
+}
+
 enum kafka_error consumer_remove(struct consumer_member *m)
 {
 	struct group *g = m->group;
@@ -134,7 +145,7 @@ enum kafka_error consumer_remove(struct consumer_member *m)
 	if (consumer_give_back(g, m, &error))
 		return error;
 	coordinator_write_begin(&w, &g->gp->base);
-	consumer_write_member_end(&w, m);
+	write_member_end(&w, m);
 	write_unused_patterns(&w, g, &change);
 	consumer_write_group(&w, g, c->epoch + 1, consumer_metadata_hash(g, &change));
 	if (c->members.count == 1)
@@ -217,7 +228,7 @@ static enum kafka_error write_member(struct group *g, const struct member_report
 	c->topics_seen = topics_version;
 	coordinator_write_begin(&w, &g->gp->base);
 	if (takes_place)
-		consumer_write_member_end(&w, r->old);
+		write_member_end(&w, r->old);
 	if (!r->old || takes_place ||
 	    !wire_equal(&consumer_group_member_metadata_value_struct, -1, r->metadata,
 			&r->old->metadata))

@@ -185,7 +185,7 @@ struct group *group_find(const struct group_partition *gp, struct str id);
 struct group *group_new(struct group_partition *gp, struct str id);
 /* Nothing may be parked in it. Takes it out of its partition. */
 void group_free(struct group *g);
-/* Forgets members and generation of the classic protocol, keeps the offsets. */
+/* Forgets members, pending ids and generation of the classic protocol, keeps the offsets. */
 void group_reset(struct group *g);
 /* Frees the group if nothing of it is left, or ever was. */
 void group_forget_if_gone(struct group_partition *gp, struct str id);

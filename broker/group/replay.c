@@ -137,6 +137,7 @@ static void replay_member(struct group *g, const struct group_metadata_value *v,
 void group_reset(struct group *g)
 {
 	struct shard *shard = g->gp->gc->base.shard;
+	struct group_pending *p;
 	struct group_member *m;
 
 	coordinator_wait_cancel(&g->assignment_wait);
@@ -146,9 +147,11 @@ void group_reset(struct group *g)
 		group_take_member(g, m);
 		member_free(m);
 	}
+	MAP_FOREACH (&g->pending, p, struct group_pending, by_id)
+		group_pending_free(p);
 	group_set_text(&g->protocol_type, STR_NULL);
 	group_set_text(&g->protocol_name, STR_NULL);
-	g->generation = 0;
+	g->generation = g->assigned_generation = 0;
 	g->state = g->previous_state = GROUP_EMPTY;
 	g->is_recorded = false;
 }

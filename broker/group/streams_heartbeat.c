@@ -378,17 +378,22 @@ static struct streams_group_topology_value *topology_of(const struct streams_hea
 	return t;
 }
 
-/* The first member's topology is that of the group. */
+/* The first member's topology is that of the group, which is new, or was an empty classic one. */
 static enum kafka_error take_topology(struct group_partition *gp, struct group **g,
 				      struct streams_heartbeat_call *h)
 {
+	const struct streams_group_topology_value *known =
+		*g && (*g)->streams ? (*g)->streams->topology : NULL;
 	struct streams_group_topology_value *topology;
-	const struct streams_group_topology_value *known = *g ? (*g)->streams->topology : NULL;
+	struct str id = h->request->group_id;
 	struct coordinator_write w;
 	struct streams_plan plan;
 	enum kafka_error error;
 	struct err err = {0};
 
+	if (*g && ((*g)->consumer || (*g)->state != GROUP_EMPTY))
+		return REFUSE(h, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a streams group.",
+			      STR(id));
 	if (!h->request->topology)
 		return known ? KERR_NONE : KERR_UNKNOWN_SERVER_ERROR;
 	if (known && known->epoch > h->request->topology->epoch)
@@ -402,35 +407,12 @@ static enum kafka_error take_topology(struct group_partition *gp, struct group *
 	if (streams_plan_make(gp->gc->base.shard->image, topology, h->call.arena, &plan, &err) < 0)
 		return REFUSE(h, KERR_STREAMS_INVALID_TOPOLOGY, "%s", err.text);
 	coordinator_write_begin(&w, &gp->base);
-	streams_write_topology(&w, h->request->group_id, topology);
-	error = coordinator_write_end(&w);
-	*g = group_find(gp, h->request->group_id);
-	return error;
-}
-
-/* A group that is new, or was an empty one of the classic protocol. */
-static enum kafka_error begin_group(struct group_partition *gp, struct group **g,
-				    struct streams_heartbeat_call *h)
-{
-	struct str id = h->request->group_id;
-	struct coordinator_write w;
-	enum kafka_error error;
-
-	if (*g && ((*g)->consumer || (*g)->state != GROUP_EMPTY))
-		return REFUSE(h, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a streams group.",
-			      STR(id));
-	if (*g && (*g)->is_recorded) {
-		coordinator_write_begin(&w, &gp->base);
+	if (*g && group_is_classic(*g))
 		group_write_group_tombstone(&w, id);
-		error = coordinator_write_end(&w);
-		if (error != KERR_NONE)
-			return error;
-		*g = group_find(gp, id); /* it is gone if it had no offsets */
-	}
-	if (!*g)
-		*g = group_new(gp, id);
-	streams_group_of(*g);
-	return KERR_NONE;
+	streams_write_topology(&w, id, topology);
+	error = coordinator_write_end(&w);
+	*g = group_find(gp, id);
+	return error;
 }
 
 /* Configs that a target depends on, as the record of the group has them. */
@@ -767,16 +749,12 @@ static enum kafka_error join_or_go_on(struct group_partition *gp, struct streams
 		error = check_offsets(h, r->task_offsets, r->task_offsets_count);
 	if (error == KERR_NONE)
 		error = check_offsets(h, r->task_end_offsets, r->task_end_offsets_count);
-	if (error == KERR_NONE && (!g || !g->streams))
-		error = begin_group(gp, &g, h);
 	if (error == KERR_NONE)
 		error = take_topology(gp, &g, h);
 	if (error == KERR_NONE)
 		error = check_tasks(h, streams_plan(g), owned);
 	if (error == KERR_NONE)
 		error = update_member(g, h, old, owned);
-	/* What was refused leaves no empty group behind. */
-	group_forget_if_gone(gp, r->group_id);
 	return error;
 }
 

@@ -216,8 +216,6 @@ static enum kafka_error group_leave_one(struct group *g,
 	enum kafka_error error;
 	struct group_member *m;
 
-	if (group_has_consumers(g))
-		return consumer_leave(g, who->member_id, who->group_instance_id);
 	if (p && who->member_id.len) {
 		group_pending_free(p);
 		return KERR_NONE;
@@ -256,7 +254,7 @@ void group_leave(struct coordinator *base, struct coordinator_call *call)
 	enum kafka_error error = KERR_NONE;
 	struct group_partition *gp = group_partition_of(gc, l->call.partition, &error);
 	struct group *g = gp ? group_find(gp, r->group_id) : NULL;
-	bool any_left = false, is_consumer = g && group_has_consumers(g);
+	bool classic_left = false, was_consumer = g && group_has_consumers(g);
 
 	if (!gc->base.is_stopped && r->group_id.len == 0)
 		error = KERR_INVALID_GROUP_ID;
@@ -270,19 +268,23 @@ void group_leave(struct coordinator *base, struct coordinator_call *call)
 	for (int32_t i = 0; i < r->members_count; i++) {
 		const struct leave_group_request_member_identity *who = &r->members[i];
 
-		error = g ? group_leave_one(g, who) : KERR_UNKNOWN_MEMBER_ID;
-		any_left = any_left || error == KERR_NONE;
+		/* The removal of one member may downgrade the group for the next. */
+		if (g && group_has_consumers(g)) {
+			error = consumer_leave(g, who->member_id, who->group_instance_id);
+		} else {
+			error = g ? group_leave_one(g, who) : KERR_UNKNOWN_MEMBER_ID;
+			classic_left = classic_left || error == KERR_NONE;
+		}
 		out->members[out->members_count++] = (struct leave_group_response_member_response){
 			.member_id = who->member_id,
 			.group_instance_id = who->group_instance_id,
 			.error_code = (int16_t)error,
 		};
 	}
-	if (is_consumer) {
-		coordinator_wait(&gp->base, &l->call.wait, leave_written);
-		return;
-	}
-	if (any_left)
+	if (classic_left)
 		group_after_removal(g);
-	l->call.done(&l->call);
+	if (was_consumer)
+		coordinator_wait(&gp->base, &l->call.wait, leave_written);
+	else
+		l->call.done(&l->call);
 }
