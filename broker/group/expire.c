@@ -99,8 +99,6 @@ static bool offset_is_due(const struct group *g, const struct group_offset *o,
 
 	if (group_txn_is_pending(g->gp, g->id, o->topic, o->partition))
 		return false;
-	if (o->latest.expire_timestamp_ms >= 0)
-		return e->now_ms >= o->latest.expire_timestamp_ms;
 	if (!group_is_classic(g)) {
 		if (group_is_subscribed(e->topics, e->topic_count, o->topic))
 			return false;
@@ -112,6 +110,9 @@ static bool offset_is_due(const struct group *g, const struct group_offset *o,
 		    group_is_subscribed(e->topics, e->topic_count, o->topic))
 			return false;
 	}
+	/* A commit's own retention time replaces the broker's, not the conditions above. */
+	if (o->latest.expire_timestamp_ms >= 0)
+		return e->now_ms >= o->latest.expire_timestamp_ms;
 	return e->now_ms - base_ms >= e->retention_ms;
 }
 
