@@ -29,6 +29,13 @@ static bool has_had_all(const struct consumer_member *m, const struct offset_com
 	return true;
 }
 
+enum kafka_error commit_epoch_error(const struct offset_commit_call *c)
+{
+	return !str_is_null(c->txn.transactional_id) && c->call.version < 6
+		       ? KERR_ILLEGAL_GENERATION
+		       : KERR_STALE_MEMBER_EPOCH;
+}
+
 enum kafka_error consumer_commit_error(const struct group *g, const struct offset_commit_call *c)
 {
 	const struct offset_commit_request *r = c->request;
@@ -43,8 +50,7 @@ enum kafka_error consumer_commit_error(const struct group *g, const struct offse
 	    (r->generation_id_or_member_epoch < m->progress.epoch && has_had_all(m, c)) ||
 	    FAULT(lost_partition_commits))
 		return KERR_NONE;
-	return consumer_is_classic(m) || (is_txn && c->call.version < 6) ? KERR_ILLEGAL_GENERATION
-									 : KERR_STALE_MEMBER_EPOCH;
+	return consumer_is_classic(m) ? KERR_ILLEGAL_GENERATION : commit_epoch_error(c);
 }
 
 enum kafka_error consumer_fetch_error(const struct group *g, const struct offset_fetch_call *f)

@@ -235,6 +235,9 @@ void consumer_group_resume(struct group *g);
 
 /* ---- What others ask: consumer_describe.c ---- */
 
+/* The error for a commit with a wrong member epoch. TxnOffsetCommit has STALE_MEMBER_EPOCH from
+ * version 6 on: to older producers it is fatal. */
+enum kafka_error commit_epoch_error(const struct offset_commit_call *c);
 /* May it commit these offsets? */
 enum kafka_error consumer_commit_error(const struct group *g, const struct offset_commit_call *c);
 enum kafka_error consumer_fetch_error(const struct group *g, const struct offset_fetch_call *f);

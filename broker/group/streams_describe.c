@@ -43,7 +43,7 @@ enum kafka_error streams_commit_error(const struct group *g, const struct offset
 	return epoch == m->progress.epoch || (epoch < m->progress.epoch && has_had_all(m, c)) ||
 			       FAULT(lost_partition_commits)
 		       ? KERR_NONE
-		       : KERR_STALE_MEMBER_EPOCH;
+		       : commit_epoch_error(c);
 }
 
 enum kafka_error streams_fetch_error(const struct group *g, const struct offset_fetch_call *f)

@@ -407,6 +407,26 @@ static void nobody_shares_a_task(void **state)
 
 /* ---- The group ------------------------------------------------------------------------------- */
 
+/* Before version 6, producers know no other error for it. */
+static void an_old_producer_gets_illegal_generation(void **state)
+{
+	struct world *w = streams_world((int32_t[TOPICS]){1, 0, 1, 1});
+	struct offset_commit_request request = {.member_id = STR_LIT("a"),
+						.generation_id_or_member_epoch = 99};
+	struct offset_commit_call call = {.request = &request,
+					  .txn.transactional_id = STR_LIT("x")};
+
+	(void)state;
+	client_beat(w, &(struct client){.id = "a"});
+	call.call.version = 5;
+	assert_int_equal(streams_commit_error(world_group(w, GROUP), &call),
+			 KERR_ILLEGAL_GENERATION);
+	call.call.version = 6;
+	assert_int_equal(streams_commit_error(world_group(w, GROUP), &call),
+			 KERR_STALE_MEMBER_EPOCH);
+	world_free(w);
+}
+
 /* Who commits for a task that it has lost would set another one back. */
 static void lost_tasks_commit_nothing(void **state)
 {
@@ -487,6 +507,7 @@ int main(void)
 		cmocka_unit_test(joined_topics_have_the_same_number),
 		cmocka_unit_test(copies_are_on_other_processes),
 		cmocka_unit_test(nobody_shares_a_task),
+		cmocka_unit_test(an_old_producer_gets_illegal_generation),
 		cmocka_unit_test(lost_tasks_commit_nothing),
 		cmocka_unit_test(an_empty_group_changes_its_type),
 		cmocka_unit_test(a_group_ends_in_order),
