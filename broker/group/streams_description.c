@@ -40,6 +40,10 @@ static enum kafka_error description_keep(struct streams_description_call *d, str
 	const struct streams_group_topology_description_update_request *r = d->request;
 	struct streams_group *s = g ? g->streams : NULL;
 
+	if (text_is_blank(r->member_id))
+		return REFUSE(d, KERR_INVALID_REQUEST, "MemberId can't be empty.");
+	if (text_is_blank(r->group_id))
+		return REFUSE(d, KERR_INVALID_REQUEST, "GroupId can't be empty.");
 	if (!s)
 		return REFUSE(d, KERR_GROUP_ID_NOT_FOUND,
 			      g ? "Group %.*s is not a streams group." : "Group %.*s not found.",
