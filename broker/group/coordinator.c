@@ -148,6 +148,7 @@ struct group_coordinator *group_coordinator_new(struct shard *shard)
 	struct group_coordinator *gc = xcalloc(1, sizeof(*gc));
 
 	coordinator_init(&gc->base, &group_kind, shard);
+	gc->topics_version = 1; /* a group that is loaded has seen 0 */
 	group_coordinator_configure(gc, shard->config);
 	return gc;
 }

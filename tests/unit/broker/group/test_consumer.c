@@ -540,6 +540,22 @@ static void nobody_shares_a_partition(void **state)
 	}
 }
 
+/* The topic changes while the broker is down: its first image has no predecessor to differ from. */
+static void a_new_coordinator_looks_at_the_topics(void **state)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){1});
+	struct client a = {.id = "a", .topics = {"t0"}};
+
+	(void)state;
+	client_beat(w, &a);
+	publish_sizes(w, (int32_t[TOPICS]){3});
+	world_crash(w);
+	fake_shard_pass(1000);
+	client_beat(w, &a);
+	assert_int_equal(a.has.count, 3);
+	world_free(w);
+}
+
 /* Apache Kafka cannot load a partition in which a group ends before its parts. */
 static void a_group_ends_in_order(void **state)
 {
@@ -650,6 +666,7 @@ int main(void)
 		cmocka_unit_test(a_static_member_comes_back_to_its_partitions),
 		cmocka_unit_test(a_removal_is_tried_again),
 		cmocka_unit_test(nobody_shares_a_partition),
+		cmocka_unit_test(a_new_coordinator_looks_at_the_topics),
 		cmocka_unit_test(a_group_ends_in_order),
 		cmocka_unit_test(the_hash_is_kafkas),
 		cmocka_unit_test(patterns_are_those_of_re2),
