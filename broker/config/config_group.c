@@ -1,6 +1,8 @@
 /* Groups: the bounds that the broker's configs set, for its own defaults and for each group. */
 #include "config_int.h"
 
+#include "config/assignors.h"
+
 static const char *broker_name(enum config_key key)
 {
 	size_t count;
@@ -54,6 +56,47 @@ static const struct {
 	SESSION(STREAMS),
 };
 
+#define ASSIGNOR_CLASS(name) "org.apache.kafka.coordinator.group." name
+static const struct {
+	enum config_key key;
+	const char *name, *class_name;
+} assignors[] = {
+	{CONFIG_GROUP_CONSUMER_ASSIGNORS, "uniform", ASSIGNOR_CLASS("assignor.UniformAssignor")},
+	{CONFIG_GROUP_CONSUMER_ASSIGNORS, "range", ASSIGNOR_CLASS("assignor.RangeAssignor")},
+	{CONFIG_GROUP_SHARE_ASSIGNORS, "simple", ASSIGNOR_CLASS("assignor.SimpleAssignor")},
+	{CONFIG_GROUP_STREAMS_ASSIGNORS, "sticky",
+	 ASSIGNOR_CLASS("streams.assignor.StickyTaskAssignor")},
+};
+
+const char *config_assignor_name(enum config_key key, const char *entry)
+{
+	for (size_t i = 0; i < ARRAY_LEN(assignors); i++)
+		if (assignors[i].key == key && (strcmp(entry, assignors[i].name) == 0 ||
+						strcmp(entry, assignors[i].class_name) == 0))
+			return assignors[i].name;
+	return NULL;
+}
+
+static int check_assignors(const struct config *c, struct config_conflict *between, struct err *err)
+{
+	static const enum config_key keys[] = {CONFIG_GROUP_CONSUMER_ASSIGNORS,
+					       CONFIG_GROUP_SHARE_ASSIGNORS,
+					       CONFIG_GROUP_STREAMS_ASSIGNORS};
+
+	for (size_t k = 0; k < ARRAY_LEN(keys); k++) {
+		size_t count;
+		const char *const *entries = config_list(c, keys[k], &count);
+
+		for (size_t i = 0; i < count; i++)
+			if (!config_assignor_name(keys[k], entries[i]))
+				return config_conflict(between, keys[k], keys[k], err,
+						       "%s: '%s' is not a built-in assignor, and "
+						       "Java classes cannot be loaded",
+						       broker_name(keys[k]), entries[i]);
+	}
+	return 0;
+}
+
 int config_check_group_rules(const struct config *c, struct config_conflict *between,
 			     struct err *err)
 {
@@ -80,7 +123,7 @@ int config_check_group_rules(const struct config *c, struct config_conflict *bet
 				       CONFIG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS, err,
 				       "group.coordinator.rebalance.protocols must contain "
 				       "classic");
-	return 0;
+	return check_assignors(c, between, err);
 }
 
 /* ---- One group's own configs (GroupConfig.java) ---------------------------------------------- */

@@ -1,10 +1,10 @@
 /* ConsumerGroupHeartbeat: members of the consumer protocol join, go on, and leave. */
-#include "group/assignor.h"
 #include "group/share_group.h"
 
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "config/assignors.h"
 #include "wire/codec.h"
 
 #define SAY_PLACE "broker/group"
@@ -22,9 +22,11 @@ static enum kafka_error check_assignor(struct consumer_heartbeat_call *h,
 	if (str_is_null(wanted))
 		return KERR_NONE;
 	for (size_t i = 0; i < count; i++) {
-		if (str_is(wanted, names[i]) && assignor_by_name(wanted))
+		const char *name = config_assignor_name(CONFIG_GROUP_CONSUMER_ASSIGNORS, names[i]);
+
+		if (str_is(wanted, name))
 			return KERR_NONE;
-		known = arena_printf(h->call.arena, "%s%s%s", known, i ? ", " : "", names[i]);
+		known = arena_printf(h->call.arena, "%s%s%s", known, i ? ", " : "", name);
 	}
 	return REFUSE(h, KERR_UNSUPPORTED_ASSIGNOR,
 		      "ServerAssignor %.*s is not supported. Supported assignors: %s.", STR(wanted),

@@ -1,8 +1,7 @@
 /* What the members of a consumer group read: topics by name and by pattern, and their hash. */
 #include "group/consumer_group.h"
 
-#include "config/config.h"
-#include "group/assignor.h"
+#include "config/assignors.h"
 #include "metadata/image.h"
 
 #include <stdlib.h>
@@ -222,11 +221,10 @@ struct str consumer_assignor_name(const struct group *g, const struct consumer_c
 	arena_init(&arena);
 	members = metadata_after(g, change, &arena, &member_count);
 	for (size_t n = 0; n < name_count; n++) {
-		struct str name = str_of(names[n]);
+		struct str name =
+			str_of(config_assignor_name(CONFIG_GROUP_CONSUMER_ASSIGNORS, names[n]));
 		size_t votes = 0;
 
-		if (!assignor_by_name(name)) /* a Java class */
-			continue;
 		for (size_t i = 0; i < member_count; i++)
 			votes += str_eq(members[i]->server_assignor, name);
 		if (str_is_null(best) || votes > best_votes) {

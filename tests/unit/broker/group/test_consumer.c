@@ -540,6 +540,27 @@ static void nobody_shares_a_partition(void **state)
 	}
 }
 
+static void assignors_are_built_in_or_refused(void **state)
+{
+	const char *setting = "group.consumer.assignors=com.example.RackAssignor";
+	struct config_load_options load = {.overrides = &setting, .override_count = 1};
+	struct world *w = consumer_world((int32_t[TOPICS]){1});
+	struct client a = {.id = "a", .topics = {"t0"}, .assignor = "range"};
+	struct err err = {0};
+
+	(void)state;
+	config_unref(w->config);
+	assert_int_equal(config_load(&w->config, &load, &err), E_INVALID);
+	assert_non_null(strstr(err.text, "com.example.RackAssignor"));
+	setting = "group.consumer.assignors="
+		  "org.apache.kafka.coordinator.group.assignor.RangeAssignor";
+	assert_int_equal(config_load(&w->config, &load, &err), 0);
+	fake_shard.shard.config = w->config;
+	assert_int_equal(client_beat(w, &a), KERR_NONE);
+	assert_true(str_is(consumer_assignor_name(world_group(w, "g"), NULL), "range"));
+	world_free(w);
+}
+
 /* The topic changes while the broker is down: its first image has no predecessor to differ from. */
 static void a_new_coordinator_looks_at_the_topics(void **state)
 {
@@ -666,6 +687,7 @@ int main(void)
 		cmocka_unit_test(a_static_member_comes_back_to_its_partitions),
 		cmocka_unit_test(a_removal_is_tried_again),
 		cmocka_unit_test(nobody_shares_a_partition),
+		cmocka_unit_test(assignors_are_built_in_or_refused),
 		cmocka_unit_test(a_new_coordinator_looks_at_the_topics),
 		cmocka_unit_test(a_group_ends_in_order),
 		cmocka_unit_test(the_hash_is_kafkas),
