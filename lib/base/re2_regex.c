@@ -5,6 +5,7 @@
 
 #include "base/arena.h"
 #include "base/java_regex.h"
+#include "base/map.h"
 #include "base/mem.h"
 #include "base/utf8.h"
 
@@ -71,7 +72,8 @@ struct parser {
 	const char *at, *end;
 	unsigned flags;
 	size_t node_count;
-	const char *why; /* the first error */
+	struct map names; /* of groups; in `arena` */
+	const char *why;  /* the first error */
 };
 
 /* ---- Sets of characters ---------------------------------------------------------------------- */
@@ -419,12 +421,18 @@ static bool parse_repeat(struct parser *p, struct node *sequence)
 /* After "(?<" or "(?P<". */
 static void parse_capture_name(struct parser *p)
 {
-	const char *from = p->at;
+	const char *name = p->at;
+	size_t len;
 
 	while (p->at < p->end && (isalnum((unsigned char)*p->at) || *p->at == '_'))
 		p->at++;
-	if (p->at == from || !take(p, ">"))
+	len = (size_t)(p->at - name);
+	if (len == 0 || !take(p, ">"))
 		parse_fail(p, "invalid named capture");
+	else if (map_get(&p->names, name, len))
+		parse_fail(p, "duplicate capture group name");
+	else
+		map_put(&p->names, arena_zalloc(p->arena, sizeof(struct map_node)), name, len);
 }
 
 /* After "(?". True: a group follows, as in "(?i:x)". False: it was "(?i)", or an error. */
@@ -613,7 +621,9 @@ struct re2_regex *re2_regex_new(struct str pattern, const char **why)
 	p.end = p.at + pattern.len;
 	if (pattern.len > NODES_MAX)
 		parse_fail(&p, TOO_LARGE);
+	map_init(&p.names);
 	tree = parse_choice(&p, 0);
+	map_fini(&p.names);
 	if (p.at < p.end)
 		parse_fail(&p, "unexpected )");
 	if (!p.why)

@@ -59,6 +59,7 @@ static void syntax_is_re2s(void **state UNUSED)
 			fail_msg("%s", cases[i][0]);
 	assert_refused(STR_LIT("a)"), "unexpected )");
 	assert_refused(STR_LIT("(?P<>a)"), "invalid named capture");
+	assert_refused(STR_LIT("(?P<n>a)(?<n>b)"), "duplicate capture group name");
 	assert_refused(STR_LIT("(?i-)a"), "invalid or unsupported Perl syntax");
 	assert_refused(STR_LIT("\\x{110000}"), "invalid escape sequence");
 	assert_refused(STR_LIT("\\p{Nosuch}"), "invalid character class range");
