@@ -251,38 +251,3 @@ void handle_create_partitions(struct request *r)
 	in->topics_count = kept;
 	changes_send(r, c, 3, changes_done);
 }
-
-/* ---- The quorum ------------------------------------------------------------------------------ */
-
-static void replicas_without_ids(struct describe_quorum_response_replica_state *replicas,
-				 int32_t count)
-{
-	for (int32_t i = 0; i < count; i++)
-		replicas[i].replica_directory_id = (struct uuid){0};
-}
-
-/* Directory ids and endpoints came with version 2: an older answer has no place for them. */
-static void describe_quorum_done(struct controller_request *t)
-{
-	struct describe_quorum_response *response = t->op.response;
-
-	if (t->request->version >= 2)
-		return;
-	response->nodes_count = 0;
-	for (int32_t i = 0; i < response->topics_count; i++)
-		for (int32_t j = 0; j < response->topics[i].partitions_count; j++) {
-			struct describe_quorum_response_partition_data *p =
-				&response->topics[i].partitions[j];
-
-			replicas_without_ids(p->current_voters, p->current_voters_count);
-			replicas_without_ids(p->observers, p->observers_count);
-		}
-}
-
-void handle_describe_quorum(struct request *r)
-{
-	struct controller_request *t = controller_request_new(r, describe_quorum_done);
-
-	controller_request_send(t);
-	request_done(r);
-}

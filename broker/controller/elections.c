@@ -13,8 +13,7 @@ void elect_leaders_fail(struct controller_op *op, enum kafka_error error, struct
 	struct elect_leaders_response *response = op->response;
 	int32_t count = MAX(r->topic_partitions_count, 0);
 
-	if (op->version >= 1)
-		response->error_code = (int16_t)error;
+	response->error_code = (int16_t)error;
 	response->replica_election_results =
 		WIRE_ARRAY(op->arena, elect_leaders_response_replica_election_result, count);
 	response->replica_election_results_count = count;

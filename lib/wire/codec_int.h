@@ -1,4 +1,4 @@
-/* Shared by decode.c, encode.c and json.c only: where in a message we are, for error texts. */
+/* Private to this folder: where in a message we are, for error texts, and shared helpers. */
 #ifndef KAVKA_WIRE_CODEC_INT_H
 #define KAVKA_WIRE_CODEC_INT_H
 
@@ -27,6 +27,12 @@ static inline void wire_path_enter(struct wire_path *path, const struct wire_fie
 	path->steps[path->depth].index = -1;
 	path->depth++;
 }
+
+/* message_encode() that drops every field which the version lacks, and writes null as empty where
+ * the version has no null. `out` NULL: only counts. `size` may be NULL. */
+MUST_USE int message_encode_fitted(const struct message_desc *m, int16_t version, const void *msg,
+				   struct out *out, struct wire_parts *parts, size_t *size,
+				   struct err *err);
 
 /* Sets one field to its default. A nullable struct becomes NULL whatever its default is. */
 void wire_preset(const struct wire_field *f, void *ptr);

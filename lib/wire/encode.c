@@ -8,6 +8,7 @@ struct writer {
 	size_t count;			/* bytes so far, when counting */
 	int16_t version;
 	bool is_flexible;
+	bool fits_version;		/* see message_encode_fitted() */
 	struct wire_path path;
 	struct err *err;
 	uint8_t scratch[16];		/* where small writes go when there is no room */
@@ -75,8 +76,10 @@ static void write_part(struct writer *w, struct slice records)
 /* Null where the version has no null: what never can be null is written as empty. */
 static int check_null(struct writer *w, const struct wire_field *f, bool is_element, bool *as_empty)
 {
-	*as_empty = is_element || !wire_field_ever_null(f);
-	if (*as_empty || wire_field_nullable(f, w->version))
+	bool is_nullable = !is_element && wire_field_nullable(f, w->version);
+
+	*as_empty = !is_nullable;
+	if (is_nullable || is_element || w->fits_version || !wire_field_ever_null(f))
 		return 0;
 	return writer_fail(w, E_UNSUPPORTED, "cannot be null in this version");
 }
@@ -206,7 +209,7 @@ static int check_absent(struct writer *w, const struct wire_field *f, const void
 {
 	const void *child;
 
-	if (f->flags & WIRE_IGNORABLE || wire_field_is_default(f, ptr))
+	if (w->fits_version || f->flags & WIRE_IGNORABLE || wire_field_is_default(f, ptr))
 		return 0;
 	if (f->flags & WIRE_POINTER) {
 		memcpy(&child, wire_at(f, ptr), sizeof(child));
@@ -292,6 +295,9 @@ static int write_struct(struct writer *w, const struct wire_struct *s, const voi
 static int encode(struct writer *w, const struct message_desc *m, int16_t version, const void *msg,
 		  struct err *err)
 {
+	int rc;
+
+	assert(!w->parts || w->parts->arena);
 	w->version = version;
 	w->is_flexible = wire_flexible(m, version);
 	w->path.message = m;
@@ -300,22 +306,29 @@ static int encode(struct writer *w, const struct message_desc *m, int16_t versio
 	if (!message_has_version(m, version))
 		return err_set(err, E_UNSUPPORTED, "%s: version %d is not supported", m->name,
 			       version);
-	return write_struct(w, m->body, msg);
+	rc = write_struct(w, m->body, msg);
+	if (rc == 0 && w->out && w->out->failed)
+		return err_set(err, E_TOO_LARGE, "%s: larger than %zu bytes", m->name, w->out->max);
+	return rc;
 }
 
 int message_encode(const struct message_desc *m, int16_t version, const void *msg, struct out *out,
 		   struct wire_parts *parts, struct err *err)
 {
 	struct writer w = {.out = out, .parts = parts};
-	int rc;
 
-	assert(!parts || parts->arena);
-	rc = encode(&w, m, version, msg, err);
-	if (rc < 0)
-		return rc;
-	if (out->failed)
-		return err_set(err, E_TOO_LARGE, "%s: larger than %zu bytes", m->name, out->max);
-	return 0;
+	return encode(&w, m, version, msg, err);
+}
+
+int message_encode_fitted(const struct message_desc *m, int16_t version, const void *msg,
+			  struct out *out, struct wire_parts *parts, size_t *size, struct err *err)
+{
+	struct writer w = {.out = out, .parts = parts, .fits_version = true};
+	int rc = encode(&w, m, version, msg, err);
+
+	if (rc == 0 && size)
+		*size = w.count;
+	return rc;
 }
 
 int message_size(const struct message_desc *m, int16_t version, const void *msg, size_t *size,

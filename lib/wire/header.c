@@ -1,5 +1,7 @@
 #include "wire/header.h"
 
+#include "wire/codec_int.h"
+
 /* Where the frame begins, so that a failed one leaves nothing behind. */
 struct frame_start {
 	size_t len;
@@ -111,8 +113,14 @@ int response_encode(const struct api *api, int16_t version, int32_t correlation_
 	rc = message_encode(&response_header_desc, api_response_header_version(api, version),
 			    &header, out, NULL, err);
 	if (rc == 0)
-		rc = message_encode(api->response, version, body, out, parts, err);
+		rc = message_encode_fitted(api->response, version, body, out, parts, NULL, err);
 	return frame_end(&start, rc, out, parts, err);
+}
+
+int response_size(const struct api *api, int16_t version, const void *body, size_t *size,
+		  struct err *err)
+{
+	return message_encode_fitted(api->response, version, body, NULL, NULL, size, err);
 }
 
 int response_correlation_id(struct slice frame, int32_t *correlation_id)

@@ -31,10 +31,16 @@ MUST_USE int request_encode(const struct api *api, int16_t version, int32_t corr
 			    struct str client_id, const void *body, struct out *out,
 			    struct wire_parts *parts, struct err *err);
 
-/* The same for a response. */
+/* The same for a response. The client chose the version and is owed an answer in it, so a server
+ * fills in all that it knows: fields that the version lacks are dropped, and null is written as
+ * empty where the version has no null. */
 MUST_USE int response_encode(const struct api *api, int16_t version, int32_t correlation_id,
 			     const void *body, struct out *out, struct wire_parts *parts,
 			     struct err *err);
+
+/* Length of the body that response_encode() writes, records included. */
+MUST_USE int response_size(const struct api *api, int16_t version, const void *body, size_t *size,
+			   struct err *err);
 
 /* Reads the correlation id of a response: its first four bytes. Returns 0 or E_SHORT. */
 MUST_USE int response_correlation_id(struct slice frame, int32_t *correlation_id);

@@ -13,7 +13,7 @@
 #include "txn/txn.h"
 #include "txn/verify.h"
 #include "unit/broker/replica/world.h"
-#include "wire/codec.h"
+#include "wire/header.h"
 
 #define NODE_SHARDS_MAX 4
 
@@ -223,7 +223,6 @@ static uint8_t *call_bytes(struct call *c, const struct out *out, const struct w
 			memcpy(bytes + to, records.data, records.len);
 		to += records.len;
 	}
-	c->response_bytes = to;
 	return bytes;
 }
 
@@ -231,20 +230,20 @@ static void call_finished(struct request *r)
 {
 	struct call *c = CONTAINER_OF(r, struct call, request);
 	struct wire_parts parts = {.arena = &c->arena};
+	struct slice frame = {0};
 	struct err err = {0};
 	struct out out;
 
 	c->is_done = true;
 	if (!r->no_response) {
 		out_init(&out, 1 << 30);
-		if (message_encode(r->api->response, r->version, r->response, &out, &parts, &err) <
-		    0)
+		if (response_encode(r->api, r->version, 0, r->response, &out, &parts, &err) < 0)
 			fail_msg("%s", err.text);
-		c->response = message_new(r->api->response, &c->arena);
-		if (message_decode(r->api->response, r->version,
-				   (struct slice){.data = call_bytes(c, &out, &parts),
-						  .len = c->response_bytes},
-				   NULL, &c->arena, c->response, &err) < 0)
+		frame.data = call_bytes(c, &out, &parts) + FRAME_SIZE_BYTES;
+		frame.len = out.len + parts.bytes - FRAME_SIZE_BYTES;
+		if (response_decode(r->api, &r->version, frame, &c->arena, &r->correlation_id,
+				    &c->response, &err) < 0 ||
+		    response_size(r->api, r->version, r->response, &c->response_bytes, &err) < 0)
 			fail_msg("%s", err.text);
 		out_fini(&out);
 	}

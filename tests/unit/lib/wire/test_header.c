@@ -199,6 +199,64 @@ static void test_failed_frame_leaves_nothing(void **state)
 	assert_false(f->out.failed);
 }
 
+/* Gives every field a value other than its default: null where some version allows that. */
+static void fill_struct(const struct wire_struct *s, void *ptr, struct arena *arena, bool nulls)
+{
+	for (const struct wire_field *f = s->fields; f < s->fields + s->field_count; f++) {
+		void *at = (char *)ptr + f->at;
+		int32_t *count = (int32_t *)(void *)((char *)ptr + f->count_at);
+		bool is_null = nulls && wire_field_ever_null(f);
+
+		if (f->flags & WIRE_ARRAY) {
+			*count = is_null ? -1 : 1;
+			at = *(void **)at = arena_zalloc(arena, wire_value_size(f));
+		} else if (f->flags & WIRE_POINTER) {
+			at = *(void **)at = arena_zalloc(arena, f->child->size);
+		}
+		if (f->type == WIRE_STRUCT)
+			fill_struct(f->child, at, arena, nulls);
+		else if (f->type == WIRE_STRING)
+			*(struct str *)at = is_null ? STR_NULL : STR_LIT("x");
+		else if (f->type == WIRE_BYTES || f->type == WIRE_RECORDS)
+			*(struct slice *)at =
+				is_null ? SLICE_NULL
+					: (struct slice){NULL, (const uint8_t *)"x", 1};
+		else
+			memset(at, 1, wire_value_size(f));
+	}
+}
+
+static void assert_answerable(struct fixture *f, const struct api *api, const void *body)
+{
+	for (int16_t version = api->min_version; version <= api->max_version; version++) {
+		size_t header_bytes = 4 + (size_t)api_response_header_version(api, version), size;
+		int32_t correlation_id;
+		void *decoded;
+
+		out_reset(&f->out);
+		if (response_encode(api, version, 9, body, &f->out, NULL, &f->err) < 0 ||
+		    response_decode(api, &(int16_t){version}, frame_of(f), &f->arena,
+				    &correlation_id, &decoded, &f->err) < 0)
+			fail_msg("%s", f->err.text);
+		assert_int_equal(response_size(api, version, body, &size, NULL), 0);
+		assert_int_equal(size + header_bytes, frame_of(f).len);
+	}
+}
+
+/* Whatever a handler fills in, a client of any version gets a response. */
+static void test_every_response_fits_every_version(void **state)
+{
+	struct fixture *f = *state;
+
+	for (size_t i = 0; i < 2 * wire_api_count; i++) {
+		const struct api *api = &wire_apis[i / 2];
+		void *body = message_new(api->response, &f->arena);
+
+		fill_struct(api->response->body, body, &f->arena, i % 2);
+		assert_answerable(f, api, body);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -208,6 +266,7 @@ int main(void)
 		TEST(test_request_round_trip),
 		TEST(test_bad_headers),
 		TEST(test_response_round_trip),
+		TEST(test_every_response_fits_every_version),
 		TEST(test_old_api_versions_response),
 		TEST(test_parts_count_in_size),
 		TEST(test_failed_frame_leaves_nothing),
