@@ -647,7 +647,6 @@ static void answer_member(struct streams_heartbeat_call *h, const struct streams
 	struct streams_group_heartbeat_response *out = h->response;
 	const struct streams_plan *plan = streams_plan(m->group);
 	struct streams_group_current_member_assignment_value lists;
-	int64_t lag = streams_config(m->group, GROUP_CONFIG_STREAMS_ACCEPTABLE_RECOVERY_LAG);
 
 	if (with_tasks) {
 		WIRE_INIT(streams_group_current_member_assignment_value, &lists);
@@ -662,10 +661,9 @@ static void answer_member(struct streams_heartbeat_call *h, const struct streams
 		(int32_t)streams_config(m->group, GROUP_CONFIG_STREAMS_HEARTBEAT_INTERVAL_MS);
 	out->task_offset_interval_ms =
 		(int32_t)streams_config(m->group, GROUP_CONFIG_STREAMS_TASK_OFFSET_INTERVAL_MS);
-	if (h->call.version == 0) {
-		out->acceptable_recovery_lag_legacy = (int32_t)MIN(lag, INT32_MAX);
-	} else {
-		out->acceptable_recovery_lag = lag;
+	if (h->call.version >= 1) {
+		out->acceptable_recovery_lag =
+			streams_config(m->group, GROUP_CONFIG_STREAMS_ACCEPTABLE_RECOVERY_LAG);
 		out->topology_description_required = streams_asks_description(m->group);
 	}
 	add_endpoints(h, m->group);
