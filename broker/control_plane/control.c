@@ -65,6 +65,7 @@ static void control_schedule(struct control *c)
 	deadline = MIN(deadline, forward_deadline_us(c));
 	deadline = MIN(deadline, snapshots_deadline_us(c));
 	deadline = MIN(deadline, departures_deadline_us(c));
+	deadline = MIN(deadline, reachability_deadline_us(c));
 	deadline = MIN(deadline, auto_creates_deadline_us(c));
 	if (deadline == INT64_MAX || c->is_fatal)
 		return;
@@ -126,6 +127,7 @@ static void control_pump(struct control *c)
 		lifecycle_tick(c);
 		registration_tick(c);
 	} while (control_deliver(c));
+	reachability_tick(c);
 	departures_tick(c);
 	auto_creates_tick(c);
 	snapshots_tick(c);
@@ -285,6 +287,7 @@ int control_start(struct control **out, const struct control_options *options, s
 	list_init(&c->topics_waits);
 	list_init(&c->departures);
 	list_init(&c->departure_waits);
+	map_init(&c->reachabilities);
 	list_init(&c->voter_requests);
 	forward_init(c);
 	control_copy_options(c, options);
@@ -319,6 +322,7 @@ void control_close(struct control *c)
 		control_return(op);
 	forward_abandon(c, KERR_NOT_CONTROLLER);
 	departures_free(c);
+	reachability_fini(c);
 	auto_creates_free(c);
 	producer_ids_fini(c);
 	registration_fini(c);

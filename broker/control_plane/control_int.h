@@ -110,6 +110,7 @@ struct control {
 	struct list_node topics_waits;
 	struct list_node departures;     /* brokers that may be gone */
 	struct list_node departure_waits; /* control_wait */
+	struct map reachabilities;        /* by broker id */
 	struct list_node voter_requests; /* AddRaftVoter, RemoveRaftVoter */
 	struct snapshots *snapshots;     /* outlives control while its work runs */
 	struct slice *bootstrap;
@@ -179,6 +180,17 @@ void departure_suspect(struct control *c, int32_t node_id);
 void departures_tick(struct control *c);
 /* When somebody will have waited long enough. */
 int64_t departures_deadline_us(const struct control *c);
+
+/* reachability.c */
+void reachability_tick(struct control *c);
+int64_t reachability_deadline_us(const struct control *c);
+void reachability_fini(struct control *c);
+/* The endpoint at which this node has reached that registration; NULL: none. */
+const struct image_endpoint *reachability_endpoint(const struct control *c,
+						   const struct image_broker *b);
+/* The broker's endpoint for this node's inter.broker.listener.name; NULL: it has none. */
+const struct image_endpoint *control_inter_broker_endpoint(const struct control *c,
+							   const struct image_broker *b);
 
 /* auto_create.c */
 void auto_creates_tick(struct control *c);

@@ -5,7 +5,8 @@
  * asked by a new connection. If that is refused, the machine is there but the process is not: the
  * active controller fences the broker, and if that was the active controller itself the quorum
  * elects another one. Whoever accepts it, or is not reached, has the rest of its session: it may
- * have lost no more than a connection.
+ * have lost no more than a connection. So has a broker that this controller has never reached
+ * (reachability.c): a refusal says nothing about an address that never worked.
  *
  * Clients notice the same, and ask at once who leads now. An answer of before the election would
  * make them wait out a backoff, so answers wait for the new metadata, if it comes soon. */
@@ -35,6 +36,7 @@ struct departure {
 	int64_t ask_us; /* when to ask; INT64_MAX: done */
 	int64_t again_us;
 	bool is_decisive; /* this node was the active controller when it asked */
+	bool was_reached; /* at the address that it asked */
 	struct channel *channel;
 	struct channel_request request;
 };
@@ -105,7 +107,7 @@ static void departure_known(struct channel_request *rq, int rc, const struct err
 
 	if (rc == -ECONNREFUSED) {
 		raft_node_gone(c->raft, d->node_id);
-		if (d->is_decisive)
+		if (d->is_decisive && d->was_reached)
 			controller_broker_gone(c->controller, d->node_id, d->broker_epoch);
 	} else if (rc == E_CLOSED || rc == -ECONNRESET) {
 		d->again_us = MAX(d->again_us * 2, AGAIN_US);
@@ -116,22 +118,28 @@ static void departure_known(struct channel_request *rq, int rc, const struct err
 	control_pump_soon(c);
 }
 
-/* Where a process listens that has no broker. */
+/* Where raft reaches that node; NULL: it is no voter. */
 static const struct voters_record_endpoint *voter_endpoint(const struct control *c, int32_t node_id)
 {
 	const struct voters_record *voters = raft_voters(c->raft);
 
-	for (int32_t i = 0; i < voters->voters_count; i++)
-		if (voters->voters[i].voter_id == node_id && voters->voters[i].endpoints_count > 0)
-			return &voters->voters[i].endpoints[0];
+	for (int32_t i = 0; i < voters->voters_count; i++) {
+		if (voters->voters[i].voter_id != node_id)
+			continue;
+		for (int32_t j = 0; j < voters->voters[i].endpoints_count; j++)
+			if (str_eq(voters->voters[i].endpoints[j].name, control_listener_name(c)))
+				return &voters->voters[i].endpoints[j];
+	}
 	return NULL;
 }
 
-/* Whether somebody listens is all that is asked: no keys, no login. */
+/* Whether somebody listens is all that is asked: no keys, no login. Without an address that was
+ * reached, the answer only starts an election or lets clients wait for metadata. May free `d`. */
 static void departure_ask(struct departure *d, const struct image_broker *b)
 {
 	struct control *c = d->control;
 	const struct voters_record_endpoint *voter = voter_endpoint(c, d->node_id);
+	const struct image_endpoint *endpoint = b ? reachability_endpoint(c, b) : NULL;
 	struct api_versions_request body;
 	struct channel_options options = {
 		.shard = c->shard,
@@ -140,15 +148,19 @@ static void departure_ask(struct departure *d, const struct image_broker *b)
 	};
 
 	d->ask_us = INT64_MAX;
-	if (b && b->endpoint_count > 0) {
-		options.host = b->endpoints[0].host;
-		options.port = b->endpoints[0].port;
-		options.listener = b->endpoints[0].name;
+	d->was_reached = endpoint != NULL;
+	if (!endpoint && !voter && b)
+		endpoint = control_inter_broker_endpoint(c, b);
+	if (endpoint) {
+		options.host = endpoint->host;
+		options.port = endpoint->port;
+		options.listener = endpoint->name;
 	} else if (voter) {
 		options.host = voter->host;
 		options.port = voter->port;
 		options.listener = voter->name;
 	} else {
+		departure_free(d);
 		return;
 	}
 	WIRE_INIT(api_versions_request, &body);

@@ -12,6 +12,8 @@
 #include "server/shard_int.h"
 #include "wire/codec.h"
 
+#include <errno.h>
+
 #define SAY_PLACE "broker/channel"
 
 /* As Kafka's raft client has them. */
@@ -32,6 +34,8 @@ struct channel {
 	enum security_protocol security_protocol;
 	const struct config *config; /* that options.tls and login were made of; a reference */
 	struct arena login_arena;
+	bool only_connects;
+	bool was_accepted; /* by an address of the host, in the current attempt */
 };
 
 /* A request inside. */
@@ -44,10 +48,14 @@ struct channel_call {
 };
 
 static int channel_before_connect(struct peer *p, struct err *err);
+static void channel_connected(struct peer *p);
 static void channel_ready(struct peer *p);
 
-static const struct peer_ops channel_ops = {.before_connect = channel_before_connect,
-					    .ready = channel_ready};
+static const struct peer_ops channel_ops = {
+	.before_connect = channel_before_connect,
+	.connected = channel_connected,
+	.ready = channel_ready,
+};
 
 struct channel *channel_new(const struct channel_options *options)
 {
@@ -59,6 +67,7 @@ struct channel *channel_new(const struct channel_options *options)
 			       options->listener.len);
 	c->client_id = xstrdup(options->client_id ? options->client_id : "kavka");
 	c->security_protocol = (enum security_protocol)options->security_protocol;
+	c->only_connects = options->only_connects;
 	arena_init(&c->login_arena);
 	c->options = (struct peer_options){
 		.loop = &c->shard->loop,
@@ -131,6 +140,7 @@ static int channel_before_connect(struct peer *p, struct err *err)
 	const struct config *config = c->shard->shard.config;
 	int rc;
 
+	c->was_accepted = false;
 	c->options.socket_connection_setup_timeout_ms =
 		config_i64(config, CONFIG_SOCKET_CONNECTION_SETUP_TIMEOUT_MS);
 	c->options.socket_connection_setup_timeout_max_ms =
@@ -146,6 +156,18 @@ static int channel_before_connect(struct peer *p, struct err *err)
 	config_unref(c->config);
 	c->config = config_ref(config);
 	return 0;
+}
+
+static void channel_connected(struct peer *p)
+{
+	struct channel *c = CAST(channel, p->owner, CHANNEL_MAGIC);
+	struct err err = {0};
+
+	c->was_accepted = true;
+	if (!c->only_connects)
+		return;
+	err_set(&err, -EISCONN, "%s accepts connections", p->name);
+	peer_fail(p, &err);
 }
 
 static void channel_ready(struct peer *p)
@@ -177,6 +199,7 @@ static void call_free(struct channel_call *call)
 static void call_done(struct peer_request *request, int rc, const struct err *err)
 {
 	struct channel_call *call = CONTAINER_OF(request, struct channel_call, request);
+	bool was_accepted = call->rq->channel->was_accepted;
 	struct channel_request *rq = call_end(call);
 
 	if (request->was_sent)
@@ -188,6 +211,8 @@ static void call_done(struct peer_request *request, int rc, const struct err *er
 		rc = E_TIMEOUT;
 	else if (rc < 0 && request->was_sent && !request->is_final)
 		rc = E_CLOSED; /* nobody knows whether it was carried out */
+	else if (rc == -ECONNREFUSED && was_accepted)
+		rc = -ECONNRESET; /* the peer reports the last address only */
 	rq->done(rq, rc, err);
 	call_free(call);
 }

@@ -40,6 +40,9 @@ struct channel_options {
 	int16_t security_protocol;
 	/* In the header of each request, so that people can tell connections apart; copied. */
 	const char *client_id;
+	/* Only finds out whether the address accepts connections: if it does, nothing is sent and
+	 * requests end with -EISCONN. A simulation may answer them instead. */
+	bool only_connects;
 };
 
 struct channel *channel_new(const struct channel_options *options);
@@ -54,7 +57,8 @@ struct channel_request {
 	int64_t timeout_ms; /* from channel_send() to the answer; > 0 */
 	/* 0 and the answer; else why there is none: E_UNSUPPORTED (the other node has no such
 	 * version), E_TIMEOUT (the connection is given up too, as its answers come in order),
-	 * E_CLOSED, -errno, E_MALFORMED, E_AUTH. */
+	 * E_CLOSED, -ECONNREFUSED (no address of the host accepted), other -errno, E_MALFORMED,
+	 * E_AUTH. */
 	void (*done)(struct channel_request *rq, int rc, const struct err *err);
 	void *owner;
 

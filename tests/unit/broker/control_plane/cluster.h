@@ -33,6 +33,7 @@ struct node {
 	bool is_cut;    /* from all others */
 	bool is_paused; /* does nothing; what is for it waits */
 	bool is_full;   /* its disk */
+	bool is_behind_nat; /* connections to its broker's advertised address are refused */
 	int64_t ended_us; /* its process; for a moment it goes on accepting connections */
 	const char *roles;
 	struct env env;
@@ -110,6 +111,7 @@ static struct env_ops cluster_ops;
 
 struct channel {
 	struct node *from, *to;
+	bool is_to_broker;
 };
 
 /* A request, then its answer. */
@@ -142,6 +144,7 @@ struct channel *channel_new(const struct channel_options *options)
 	assert_true(id >= 1 && id <= the.count);
 	c->from = CONTAINER_OF(options->shard, struct node, shard);
 	c->to = &the.nodes[id];
+	c->is_to_broker = !str_is(options->listener, "CONTROLLER");
 	return c;
 }
 
@@ -201,6 +204,10 @@ void channel_send(struct channel *c, struct channel_request *rq)
 	p->body = message_copy(api->request, &p->arena, rq->body);
 	p->due_us = the.now_us + LATENCY_US;
 	p->timeout_us = the.now_us + rq->timeout_ms * 1000;
+	if (c->is_to_broker && c->to->is_behind_nat) {
+		p->is_sent = p->is_answered = true;
+		p->rc = -ECONNREFUSED;
+	}
 	list_push_back(&the.packets, &p->link);
 }
 

@@ -418,6 +418,32 @@ static void test_ended_process_is_fenced_at_once(void **state)
 	cluster_fini();
 }
 
+/* A refusal at an address that never worked is no evidence, whichever connection has closed. */
+static void test_unreachable_broker_keeps_its_session(void **state)
+{
+	struct node *n = &the.nodes[4];
+	int64_t end_us;
+
+	(void)state;
+	cluster_start(4, NULL);
+	node_stop(n);
+	n->is_behind_nat = true;
+	node_start(n);
+	UNTIL(2000, all_ready());
+	cluster_run_for(1000);
+	for (int i = 1; i <= 3; i++)
+		control_node_left(&the.nodes[i].broker, n->id);
+	end_us = the.now_us + 5000000;
+	UNTIL(20000, image_broker(leader()->image, n->id)->fenced || the.now_us > end_us);
+	assert_false(image_broker(leader()->image, n->id)->fenced);
+	/* The controller keeps trying, and trusts the address once it has worked. */
+	n->is_behind_nat = false;
+	cluster_run_for(20000);
+	node_kill(n);
+	UNTIL(100, image_broker(leader()->image, n->id)->fenced);
+	cluster_fini();
+}
+
 struct metadata_wait {
 	struct control_wait wait;
 	struct arena arena;
@@ -691,6 +717,7 @@ int main(void)
 		cmocka_unit_test(test_silent_broker_loses_its_leaderships),
 		cmocka_unit_test(test_dead_controller_is_fenced_by_the_next),
 		cmocka_unit_test(test_ended_process_is_fenced_at_once),
+		cmocka_unit_test(test_unreachable_broker_keeps_its_session),
 		cmocka_unit_test(test_metadata_waits_for_who_leads_now),
 		cmocka_unit_test(test_a_new_topic_is_known_where_it_was_asked_for),
 		cmocka_unit_test(test_controlled_shutdown),

@@ -311,6 +311,32 @@ static void test_refused_then_there(void **state)
 	node_join(&node);
 }
 
+static void script_hears_nothing(struct node *p)
+{
+	node_accept(p);
+	assert(!node_next(p));
+}
+
+/* A TLS listener would count any plaintext as a failed authentication. */
+static void test_only_connects(void **state)
+{
+	struct node node = {0};
+	struct ask a;
+	struct channel *c;
+
+	(void)state;
+	node_start(&node, script_hears_nothing);
+	c = channel_new(&(struct channel_options){.shard = &shard.shard,
+						  .host = STR_LIT("127.0.0.1"),
+						  .port = node.port,
+						  .only_connects = true});
+	ask(&a, c, "one", 60000);
+	a.free_this = c;
+	wait_for(&a);
+	assert_int_equal(a.rc, -EISCONN);
+	node_join(&node);
+}
+
 static void script_answer_both(struct node *p)
 {
 	node_accept(p);
@@ -379,6 +405,7 @@ int main(void)
 		cmocka_unit_test(test_timeout),
 		cmocka_unit_test(test_lost),
 		cmocka_unit_test(test_refused_then_there),
+		cmocka_unit_test(test_only_connects),
 		cmocka_unit_test(test_cancel),
 		cmocka_unit_test(test_freed_early),
 	};
