@@ -183,7 +183,7 @@ static double request_quota_bytes(const struct server_request *sr, enum quota_ki
 
 	if (kind == QUOTA_PRODUCE)
 		return (double)r->frame.len;
-	if (message_size(r->api->response, r->version, r->response, &bytes, NULL) < 0)
+	if (response_size(r->api, r->version, r->response, &bytes, NULL) < 0)
 		return 0;
 	return (double)bytes;
 }
