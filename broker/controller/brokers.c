@@ -55,11 +55,10 @@ void controller_broker_gone(struct controller *c, int32_t broker_id, int64_t bro
 		track_of(c, broker_id)->contact_us = -1;
 }
 
-bool broker_takes_replicas(const struct image_broker *b)
+bool broker_has_uncordoned_dir(const struct image_broker *b)
 {
-	return b && !b->in_controlled_shutdown &&
-	       (!b->cordoned_log_dirs || b->log_dir_count == 0 ||
-		b->cordoned_log_dir_count < b->log_dir_count);
+	return !b->cordoned_log_dirs || b->log_dir_count == 0 ||
+	       b->cordoned_log_dir_count < b->log_dir_count;
 }
 
 struct uuid broker_new_dir(const struct image *image, int32_t broker_id)
@@ -263,6 +262,11 @@ static enum broker_state broker_state_of(const struct image_broker *b)
 	if (b->fenced)
 		return BROKER_FENCED;
 	return b->in_controlled_shutdown ? BROKER_SHUTTING_DOWN : BROKER_UNFENCED;
+}
+
+bool broker_takes_replicas(const struct image_broker *b)
+{
+	return broker_state_of(b) != BROKER_SHUTTING_DOWN && broker_has_uncordoned_dir(b);
 }
 
 /* What every broker that may still get leaderships has applied. */

@@ -143,7 +143,9 @@ void brokers_fence_stale(struct change *ch);
 int64_t brokers_expiry_us(struct controller *c);
 /* This node heard nobody for so long, by its own fault. */
 void brokers_excuse(struct controller *c, int64_t silence_us);
-/* A broker that may get new replicas: registered, not shutting down, with a directory for them. */
+bool broker_has_uncordoned_dir(const struct image_broker *b);
+/* Whether placement may choose it: not during a controlled shutdown, but again once it has stopped,
+ * although its registration keeps the flag until it returns. */
 bool broker_takes_replicas(const struct image_broker *b);
 /* The directory that a new replica on that broker gets in its record. */
 struct uuid broker_new_dir(const struct image *image, int32_t broker_id);

@@ -222,7 +222,7 @@ struct refusal placement_check(struct change *ch, struct controller_op *op, cons
 				"The manual partition assignment includes broker %d, but no such "
 				"broker is registered.",
 				sorted[i]);
-		if (!b->in_controlled_shutdown && !broker_takes_replicas(b))
+		if (!broker_has_uncordoned_dir(b))
 			return REFUSED(
 				KERR_INVALID_REPLICA_ASSIGNMENT,
 				"The manual partition assignment includes broker %d, but all its "

@@ -130,6 +130,25 @@ static void test_controlled_shutdown_waits_for_the_others(void **state)
 	assert_true(image_broker(w.image, 2)->fenced);
 }
 
+/* Every rolling restart passes through this state. */
+static void test_stopped_broker_gets_replicas(void **state)
+{
+	(void)state;
+	three_brokers();
+	assert_int_equal(create_manual("t", (int32_t[]){2, 3}, 2), 0);
+	assert_false(heartbeat(2, false, true)->should_shut_down);
+	assert_int_equal(create_topic(&w, "new", 3, 3)->topics[0].error_code,
+			 KERR_INVALID_REPLICATION_FACTOR);
+	heartbeat(3, false, false);
+	world_run_for(&w, 3000);
+	assert_true(heartbeat(2, false, true)->should_shut_down);
+	assert_int_equal(create_topic(&w, "new", 3, 3)->topics[0].error_code, 0);
+	for (int32_t i = 0; i < 3; i++) {
+		assert_int_equal(partition("new", i)->isr.count, 2);
+		assert_int_not_equal(partition("new", i)->leader, 2);
+	}
+}
+
 /* ---- Topics ---------------------------------------------------------------------------------- */
 
 static void assert_refused(const char *name, int32_t partitions, int16_t factor, int error,
@@ -657,6 +676,7 @@ int main(void)
 		TEST(test_second_process_waits_for_the_session),
 		TEST(test_silent_broker_is_fenced),
 		TEST(test_controlled_shutdown_waits_for_the_others),
+		TEST(test_stopped_broker_gets_replicas),
 		TEST(test_create_topics_refusals),
 		TEST(test_quota_of_changes),
 		TEST(test_many_names),
