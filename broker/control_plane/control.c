@@ -262,8 +262,10 @@ static int control_open_controller(struct control *c, struct err *err)
 
 	if (rc < 0)
 		return rc;
-	rc = bootstrap_load(c, raft_latest_snapshot(c->raft), raft_dir(c->raft),
-			    &options.bootstrap_metadata_version, err);
+	rc = controller_check_features(image, err);
+	if (rc == 0)
+		rc = bootstrap_load(c, raft_latest_snapshot(c->raft), raft_dir(c->raft),
+				    &options.bootstrap_metadata_version, err);
 	if (rc == 0) {
 		options.bootstrap = c->bootstrap;
 		options.bootstrap_count = c->bootstrap_count;

@@ -489,6 +489,8 @@ static void bootstrap(struct change *ch)
 		change_add(ch, &begin_transaction_record_desc, 0, &begin);
 	for (size_t i = 0; i < o->bootstrap_count; i++)
 		change_add_bytes(ch, o->bootstrap[i]);
+	if (ch->rc == 0)
+		ch->rc = controller_check_features(uncommitted(ch), &ch->err);
 	if (elr_enabled(uncommitted(ch))) {
 		WIRE_INIT(config_record, &min_isr);
 		min_isr.resource_type = CONFIG_RESOURCE_BROKER;

@@ -85,6 +85,10 @@ struct controller_options {
 	int16_t bootstrap_metadata_version;
 };
 
+/* E_UNSUPPORTED if the image has a feature level that this release does not know: a node must not
+ * interpret or write such metadata. The controller checks all that it loads or bootstraps. */
+MUST_USE int controller_check_features(const struct image *image, struct err *err);
+
 struct controller *controller_new(const struct controller_options *options,
 				  const struct image *image);
 void controller_free(struct controller *c);

@@ -88,6 +88,28 @@ static int load_some(struct controller *c, struct arena *scratch, bool *more, st
 	return rc;
 }
 
+static int check_level(struct str name, int16_t level, struct err *err)
+{
+	const struct feature *f = feature_find(name);
+	int min = f ? f->min : 0, max = f ? f->max : 0;
+
+	if (level == 0 || (level >= min && level <= max))
+		return 0;
+	return err_set(err, E_UNSUPPORTED,
+		       "the cluster has %.*s %d, but this release supports only levels %d to %d",
+		       STR(name), level, min, max);
+}
+
+int controller_check_features(const struct image *image, struct err *err)
+{
+	int rc = check_level(STR_LIT(METADATA_VERSION_FEATURE), image_metadata_version(image), err);
+
+	for (const struct image_feature *f = image_feature_next(image, STR_NULL); f && rc == 0;
+	     f = image_feature_next(image, f->name))
+		rc = check_level(f->name, f->level, err);
+	return rc;
+}
+
 int controller_load(struct controller *c, struct err *err)
 {
 	struct arena scratch;
@@ -99,6 +121,8 @@ int controller_load(struct controller *c, struct err *err)
 	while (rc == 0 && more && c->uncommitted_end < raft_high_watermark(c->raft))
 		rc = load_some(c, &scratch, &more, err);
 	arena_fini(&scratch);
+	if (rc == 0)
+		rc = controller_check_features(delta_image(&c->uncommitted), err);
 	if (rc < 0 || c->uncommitted_end == loaded || delta_in_transaction(&c->uncommitted))
 		return rc;
 	delta_set_kraft_version(&c->uncommitted, raft_kraft_version(c->raft));

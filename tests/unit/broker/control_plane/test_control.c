@@ -1,4 +1,5 @@
 /* A control plane that forgets, double-answers or does not come back is a broker that is lost. */
+#include "metadata/snapshot.h"
 #include "world.h"
 
 static struct world w;
@@ -314,6 +315,64 @@ static void test_disk_dies_at_every_write(void **state)
 	}
 }
 
+/* Leaves a metadata log that is one snapshot, as a later release might have written it. */
+static void replace_log(struct snapshot_id id, const char *feature, int16_t level)
+{
+	struct feature_level_record records[] = {{STR_LIT("metadata.version"), 30},
+						 {str_of(feature), level}};
+	const char *dir = arena_printf(&w.arena, "%s/__cluster_metadata-0", w.dir);
+	struct snapshot_header header = {0};
+	struct snapshot_writer writer;
+	struct err err = {0};
+
+	assert_int_equal(system(arena_printf(&w.arena, "rm '%s'/0*", dir)), 0);
+	assert_int_equal(snapshot_writer_open(&writer, &w.env, dir, id, &header, &err), 0);
+	for (size_t i = 0; i < ARRAY_LEN(records); i++)
+		assert_int_equal(snapshot_writer_add(&writer, &feature_level_record_desc, 0,
+						     &records[i], &err),
+				 0);
+	assert_int_equal(snapshot_writer_finish(&writer, &err), 0);
+}
+
+static bool runs_at(struct snapshot_id id, const char *feature, int16_t level)
+{
+	const char *overrides[] = {"controller.quorum.voters=1@localhost:9093", NULL};
+	struct err err = {0};
+	char dir[64];
+	bool runs;
+
+	world_init(&w, NULL, overrides);
+	w.release = "4.3";
+	world_ready(&w);
+	world_stop(&w);
+	snprintf(dir, sizeof(dir), "%s", w.dir);
+	world_fini(&w);
+	world_init(&w, dir, overrides);
+	replace_log(id, feature, level);
+	if (world_start(&w, &err) == 0)
+		world_run_for(&w, 1000);
+	else
+		assert_int_equal(err.code, E_UNSUPPORTED);
+	runs = w.control && !w.fatal;
+	assert_int_equal(w.image && image_metadata_version(w.image) > 0, runs);
+	world_crash(&w);
+	world_remove(&w);
+	return runs;
+}
+
+static void test_unknown_feature_levels_are_refused(void **state)
+{
+	const struct snapshot_id ids[] = {SNAPSHOT_BOOTSTRAP, {.end_offset = 50, .epoch = 1}};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(ids); i++) {
+		assert_true(runs_at(ids[i], "group.version", 1));
+		assert_false(runs_at(ids[i], "metadata.version", 99));
+		assert_false(runs_at(ids[i], "group.version", 9));
+		assert_false(runs_at(ids[i], "future.version", 1));
+	}
+}
+
 static void test_not_controller_after_stop(void **state)
 {
 	(void)state;
@@ -343,6 +402,7 @@ int main(void)
 		cmocka_unit_test(test_snapshots),
 		{"test_disk_dies_at_every_write", test_disk_dies_at_every_write, NULL, NULL, &no},
 		{"test_disk_dies_amid_snapshots", test_disk_dies_at_every_write, NULL, NULL, &yes},
+		cmocka_unit_test(test_unknown_feature_levels_are_refused),
 		cmocka_unit_test(test_not_controller_after_stop),
 	};
 
