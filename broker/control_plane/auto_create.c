@@ -1,7 +1,10 @@
 /* Topics that come into being because somebody asked for them.
  *
  * Clients ask again for a topic that is not there yet, after a backoff that is many times longer
- * than it takes to make one. So who asks may wait until the metadata has the topic. */
+ * than it takes to make one. So who asks may wait until the metadata has the topic.
+ *
+ * A failed creation is remembered: further requests for the topic reach the controller only after a
+ * backoff that doubles with each failure, and the same error is logged once. */
 #include "base/mem.h"
 #include "base/say.h"
 #include "control_plane/control_int.h"
@@ -10,17 +13,30 @@
 
 /* How long somebody waits for a topic, and how long one that was made may be missing here. */
 #define CREATED_US (500 * 1000)
+#define BACKOFF_MIN_US (50 * 1000)
+#define BACKOFF_MAX_US (1000 * 1000)
+/* A failure is forgotten if nobody asks for the topic for this long after its backoff. */
+#define FAILURE_KEPT_US (30 * 1000 * 1000)
+/* Failures are not remembered while this many topics are: clients choose the names. */
+#define FAILURES_MAX 1000
+
+enum auto_create_state {
+	AUTO_CREATE_SENT,
+	AUTO_CREATE_CREATED, /* by the controller; this node may read of that some time later */
+	AUTO_CREATE_FAILED,
+};
 
 struct auto_create {
 	struct task task;
-	struct map_node node; /* of those under way */
+	struct map_node node; /* of control.auto_creates */
 	struct control *control;
 	struct controller_op op;
 	struct arena arena;
 	bool takes_dead_letters;
-	/* The controller has made it. This node may read of that some time later. */
-	bool is_created;
-	int64_t created_us;
+	enum auto_create_state state;
+	int64_t until_us;   /* end of the wait for the metadata, or of the backoff */
+	int64_t backoff_us; /* after the last failure */
+	int16_t error;      /* of the last failure */
 	char name[];
 };
 
@@ -37,6 +53,12 @@ static void add_config(struct create_topics_request_creatable_topic *t, const ch
 static const char *number(struct auto_create *a, const struct config *c, enum config_key key)
 {
 	return arena_printf(&a->arena, "%lld", (long long)config_i64(c, key));
+}
+
+/* The broker's value if it has one; -1 leaves it to the controller's. */
+static int32_t value_if_set(const struct config *c, enum config_key key)
+{
+	return config_source_of(c, key) == CONFIG_SOURCE_DEFAULT ? -1 : config_i32(c, key);
 }
 
 /* Topics that the brokers write to have counts and configs of their own. */
@@ -101,6 +123,19 @@ static void auto_create_ended(struct auto_create *a)
 	auto_create_free(a);
 }
 
+static void auto_create_failed(struct auto_create *a, int16_t error, struct str text)
+{
+	if (error != a->error)
+		say_warn("topic %s was asked for and could not be created: %s %.*s", a->name,
+			 kafka_error_name(error), STR(text));
+	a->state = AUTO_CREATE_FAILED;
+	a->error = error;
+	a->backoff_us = MIN(MAX(2 * a->backoff_us, BACKOFF_MIN_US), BACKOFF_MAX_US);
+	a->until_us = env_mono_us(a->control->env) + a->backoff_us;
+	if (a->control->auto_creates.count > FAILURES_MAX)
+		auto_create_ended(a);
+}
+
 static void auto_create_done(struct controller_op *op)
 {
 	struct auto_create *a = CONTAINER_OF(op, struct auto_create, op);
@@ -108,16 +143,14 @@ static void auto_create_done(struct controller_op *op)
 	const struct create_topics_response_creatable_topic_result *result = response->topics;
 
 	if (response->topics_count != 1) { /* another node's words */
-		say_warn("topic %s was asked for, but the controller says nothing of it", a->name);
+		auto_create_failed(a, KERR_UNKNOWN_SERVER_ERROR,
+				   STR_LIT("The controller's response does not name it."));
 	} else if (result->error_code && result->error_code != KERR_TOPIC_ALREADY_EXISTS) {
-		say_warn("topic %s was asked for and could not be created: %s %.*s", a->name,
-			 kafka_error_name(result->error_code), STR(result->error_message));
+		auto_create_failed(a, result->error_code, result->error_message);
 	} else {
-		a->is_created = true;
-		a->created_us = env_mono_us(a->control->env);
-		return;
+		a->state = AUTO_CREATE_CREATED;
+		a->until_us = env_mono_us(a->control->env) + CREATED_US;
 	}
-	auto_create_ended(a);
 }
 
 static bool is_there(const struct control *c, struct str name)
@@ -125,19 +158,36 @@ static bool is_there(const struct control *c, struct str name)
 	return c->latest && image_topic_by_name(c->latest, name);
 }
 
+static struct auto_create *auto_create_find(const struct control *c, struct str name)
+{
+	struct map_node *node = map_get(&c->auto_creates, name.data, name.len);
+
+	return node ? CONTAINER_OF(node, struct auto_create, node) : NULL;
+}
+
 static bool is_under_way(const struct control *c, struct str name)
 {
-	return map_get(&c->auto_creates, name.data, name.len) != NULL;
+	const struct auto_create *a = auto_create_find(c, name);
+
+	return a && a->state != AUTO_CREATE_FAILED;
 }
 
 static void auto_create_arrived(struct control *c, struct auto_create *a)
 {
+	const struct config *config = c->options.config;
 	struct str name = str_of(a->name);
+	struct auto_create *earlier = auto_create_find(c, name);
 	struct create_topics_request *request;
 
-	if (is_under_way(c, name) || c->life.state == LIFE_STOPPED || is_there(c, name)) {
+	if (is_under_way(c, name) || (earlier && env_mono_us(c->env) < earlier->until_us) ||
+	    c->life.state == LIFE_STOPPED || is_there(c, name)) {
 		auto_create_free(a);
 		return;
+	}
+	if (earlier) {
+		a->backoff_us = earlier->backoff_us;
+		a->error = earlier->error;
+		auto_create_ended(earlier);
 	}
 	map_put(&c->auto_creates, &a->node, a->name, name.len);
 	a->control = c;
@@ -145,9 +195,10 @@ static void auto_create_arrived(struct control *c, struct auto_create *a)
 	request->topics = WIRE_ARRAY(&a->arena, create_topics_request_creatable_topic, 1);
 	request->topics_count = 1;
 	request->topics[0].name = name;
-	request->topics[0].num_partitions = -1;
-	request->topics[0].replication_factor = -1;
-	fill_own(a, c->options.config, &request->topics[0]);
+	request->topics[0].num_partitions = value_if_set(config, CONFIG_NUM_PARTITIONS);
+	request->topics[0].replication_factor =
+		(int16_t)MIN(value_if_set(config, CONFIG_DEFAULT_REPLICATION_FACTOR), INT16_MAX);
+	fill_own(a, config, &request->topics[0]);
 	a->op = (struct controller_op){
 		.api = API_CREATE_TOPICS,
 		.version = 7,
@@ -225,10 +276,13 @@ void auto_creates_tick(struct control *c)
 	struct topics_wait *w;
 	struct auto_create *a;
 
-	MAP_FOREACH (&c->auto_creates, a, struct auto_create, node)
-		if (a->is_created &&
-		    (is_there(c, str_of(a->name)) || now_us - a->created_us >= CREATED_US))
+	MAP_FOREACH (&c->auto_creates, a, struct auto_create, node) {
+		int64_t kept_us = a->state == AUTO_CREATE_FAILED ? FAILURE_KEPT_US : 0;
+
+		if (a->state != AUTO_CREATE_SENT &&
+		    (is_there(c, str_of(a->name)) || now_us >= a->until_us + kept_us))
 			auto_create_ended(a);
+	}
 	LIST_FOREACH (&c->topics_waits, w, struct topics_wait, link) {
 		if (now_us < w->until_us && !topics_are_settled(c, w))
 			continue;

@@ -106,7 +106,7 @@ struct control {
 	struct registration registration;
 	struct forward forward;
 	struct producer_ids ids;
-	struct map auto_creates; /* under way */
+	struct map auto_creates; /* under way, or failed lately */
 	struct list_node topics_waits;
 	struct list_node departures;     /* brokers that may be gone */
 	struct list_node departure_waits; /* control_wait */

@@ -12,6 +12,7 @@ static int setup(void **state)
 {
 	const char *overrides[] = {
 		"broker.session.timeout.ms=9000", "unclean.leader.election.interval.ms=2000",
+		"offsets.topic.replication.factor=3",
 		*state ? "controller.quorum.voters=1@localhost:9093" : NULL, NULL};
 
 	world_init(&w, NULL, overrides);

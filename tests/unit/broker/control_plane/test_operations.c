@@ -431,6 +431,24 @@ static struct str topic_config_of(const char *key)
 				  str_of(key));
 }
 
+static bool offsets_topic_comes(int64_t within_ms)
+{
+	control_auto_create(&w.shard, STR_LIT("__consumer_offsets"));
+	world_run_for(&w, within_ms);
+	return image_topic_by_name(w.image, STR_LIT("__consumer_offsets")) != NULL;
+}
+
+static void test_failed_auto_creation_backs_off(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 8; i++)
+		assert_false(offsets_topic_comes(1100));
+	assert_false(offsets_topic_comes(10));
+	three_brokers();
+	assert_false(offsets_topic_comes(1100));
+	assert_true(offsets_topic_comes(100));
+}
+
 static void test_configs(void **state)
 {
 	(void)state;
@@ -685,6 +703,7 @@ int main(void)
 		TEST(test_placement_spreads),
 		TEST(test_delete_and_grow),
 		TEST(test_deadlines),
+		TEST(test_failed_auto_creation_backs_off),
 		TEST(test_configs),
 		TEST(test_features),
 		TEST_AT(test_features_are_raised_together, "3.4"),
