@@ -67,21 +67,17 @@ void register_controller_run(struct change *ch, struct controller_op *op)
 static enum kafka_error check_unregister(struct change *ch, struct controller_op *op, int32_t id,
 					 struct str *text)
 {
-	const struct voters_record *voters = raft_voters(ch->c->raft);
-
-	if (metadata_version(ch) < METADATA_4_4_IV2) {
-		*text = STR_LIT("The current MetadataVersion is too old to support the "
-				"unregistration of controllers.");
-		return KERR_UNSUPPORTED_VERSION;
-	}
-	for (int32_t i = 0; i < voters->voters_count; i++) {
-		if (voters->voters[i].voter_id != id)
-			continue;
-		*text = op_text(op, "Controller %d is a voter of the quorum", id);
+	if (id == ch->c->options.node_id) {
+		*text = STR_LIT("Controller cannot unregister itself while it is active.");
 		return KERR_INVALID_REQUEST;
 	}
+	if (metadata_version(ch) < METADATA_4_4_IV2) {
+		*text = STR_LIT("The current MetadataVersion is too old to support controller "
+				"unregistration.");
+		return KERR_UNSUPPORTED_VERSION;
+	}
 	if (!image_controller(uncommitted(ch), id)) {
-		*text = op_text(op, "Controller ID %d is not currently registered", id);
+		*text = op_text(op, "Controller ID %d is not currently registered.", id);
 		return KERR_CONTROLLER_ID_NOT_REGISTERED;
 	}
 	return KERR_NONE;

@@ -538,6 +538,59 @@ static void test_a_new_topic_is_known_where_it_was_asked_for(void **state)
 	cluster_fini();
 }
 
+static void test_auto_creation_uses_the_brokers_defaults(void **state)
+{
+	static const char *const controllers[] = {"num.partitions=3", NULL};
+	static const char *const broker[] = {"default.replication.factor=2", NULL};
+	static const char *const both[] = {"default.replication.factor=2", "num.partitions=1",
+					   NULL};
+
+	(void)state;
+	cluster_init(4, combined, controllers);
+	node_start(&the.nodes[1]);
+	node_start(&the.nodes[2]);
+	UNTIL(20000, all_ready());
+	the.overrides = both;
+	node_start(&the.nodes[3]);
+	the.overrides = broker;
+	node_start(&the.nodes[4]);
+	UNTIL(20000, all_ready());
+	control_auto_create(&the.nodes[3].shard, STR_LIT("both"));
+	control_auto_create(&the.nodes[4].shard, STR_LIT("factor"));
+	UNTIL(5000, all_have("both") && all_have("factor"));
+	assert_int_equal(image_topic_by_name(leader()->image, STR_LIT("both"))->partition_count, 1);
+	assert_non_null(partition_at(leader(), "factor", 2));
+	assert_int_equal(partition_at(leader(), "factor", 0)->replicas.count, 2);
+	cluster_fini();
+}
+
+static int16_t unregister_controller(struct node *n, int32_t id)
+{
+	struct unregister_controller_request request = {.controller_id = id};
+	struct unregister_controller_response *response =
+		WIRE_NEW(&n->arena, unregister_controller_response);
+	struct call call;
+
+	call_begin(n, &call, API_UNREGISTER_CONTROLLER, 0, &request, response);
+	UNTIL(10000, call.done);
+	return response->error_code;
+}
+
+static void test_stopped_voter_can_be_unregistered(void **state)
+{
+	struct node *stopped;
+
+	(void)state;
+	cluster_start(3, NULL);
+	stopped = follower(NULL);
+	UNTIL(20000, image_controller(leader()->image, stopped->id));
+	node_kill(stopped);
+	assert_int_equal(unregister_controller(leader(), leader()->id), KERR_INVALID_REQUEST);
+	assert_int_equal(unregister_controller(leader(), stopped->id), 0);
+	assert_null(image_controller(leader()->image, stopped->id));
+	cluster_fini();
+}
+
 static void test_controlled_shutdown(void **state)
 {
 	struct node *gone, *n;
@@ -720,6 +773,8 @@ int main(void)
 		cmocka_unit_test(test_unreachable_broker_keeps_its_session),
 		cmocka_unit_test(test_metadata_waits_for_who_leads_now),
 		cmocka_unit_test(test_a_new_topic_is_known_where_it_was_asked_for),
+		cmocka_unit_test(test_auto_creation_uses_the_brokers_defaults),
+		cmocka_unit_test(test_stopped_voter_can_be_unregistered),
 		cmocka_unit_test(test_controlled_shutdown),
 		cmocka_unit_test(test_unregistered_broker_comes_back),
 		cmocka_unit_test(test_snapshot_replaces_an_image),
