@@ -129,7 +129,7 @@ void create_acls_run(struct change *ch, struct controller_op *op)
 		*acl = wanted_acl(&r->creations[i]);
 		refusal = check_acl(ch, op, acl);
 		response->results[i].error_code = (int16_t)refusal.error;
-		response->results[i].error_message = refusal.text;
+		response->results[i].error_message = refusal.error ? refusal.text : STR_LIT("");
 		if (refusal.error)
 			continue;
 		text = str_dup(op->arena, acl_key(&key, acl));
@@ -194,6 +194,7 @@ static bool delete_matching(struct change *ch, struct controller_op *op, const s
 			continue;
 		all->ids[all->count++] = a->id;
 		to = &out->matching_acls[out->matching_acls_count++];
+		to->error_message = STR_NULL;
 		to->resource_type = a->acl.resource_type;
 		to->resource_name = str_dup(op->arena, a->acl.name);
 		to->pattern_type = a->acl.pattern_type;

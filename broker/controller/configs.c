@@ -24,39 +24,58 @@ static bool parse_id(struct str text, int32_t *id)
 	return *end == '\0' && value >= INT32_MIN && value <= INT32_MAX;
 }
 
-static bool check_broker_name(struct change *ch, const struct alteration *a, struct resource *r)
+static bool check_name(struct controller_op *op, const struct alteration *a, struct resource *r)
+{
+	struct refusal refusal = ACCEPTED;
+	int32_t id;
+
+	switch (r->type) {
+	case CONFIG_RESOURCE_TOPIC:
+		refusal = r->name.len ? topic_check_name(op, r->name)
+				      : REFUSED(KERR_INVALID_REQUEST,
+						"Default topic resources are not allowed.");
+		break;
+	case CONFIG_RESOURCE_BROKER:
+		if (r->name.len && !parse_id(r->name, &id))
+			refusal = REFUSED(KERR_INVALID_REQUEST,
+					  "Unable to parse broker name as a base 10 number.");
+		else if (r->name.len && id < 0)
+			refusal = REFUSED(KERR_INVALID_REQUEST, "Invalid negative broker ID.");
+		break;
+	case CONFIG_RESOURCE_GROUP:
+		if (!r->name.len)
+			refusal = REFUSED(KERR_INVALID_REQUEST,
+					  "Default group resources are not allowed.");
+		break;
+	case CONFIG_RESOURCE_CLIENT_METRICS:
+		if (!r->name.len)
+			refusal = REFUSED(KERR_INVALID_REQUEST, "Subscription name can't be empty");
+		break;
+	default: refusal = REFUSED(KERR_INVALID_REQUEST, "Unknown resource type %d", r->type);
+	}
+	return !refusal.error || REFUSE(a, r, refusal.error, "%.*s", STR(refusal.text));
+}
+
+static bool node_is_known(struct change *ch, int32_t id)
+{
+	const struct voters_record *voters = raft_voters(ch->c->raft);
+
+	for (int32_t i = 0; i < voters->voters_count; i++)
+		if (voters->voters[i].voter_id == id)
+			return true;
+	return image_broker(uncommitted(ch), id) || image_controller(uncommitted(ch), id);
+}
+
+static bool check_exists(struct change *ch, const struct alteration *a, struct resource *r)
 {
 	int32_t id;
 
-	if (r->name.len == 0)
-		return true;
-	if (!parse_id(r->name, &id))
-		return REFUSE(a, r, KERR_INVALID_REQUEST,
-			      "Node id must be an integer, but it is: %.*s", STR(r->name));
-	if (!image_broker(uncommitted(ch), id) && id != ch->c->options.node_id &&
-	    !image_controller(uncommitted(ch), id))
-		return REFUSE(a, r, KERR_BROKER_ID_NOT_REGISTERED,
-			      "Broker ID %d is not currently registered", id);
-	return true;
-}
-
-static bool check_resource_name(struct change *ch, const struct alteration *a, struct resource *r)
-{
-	switch (r->type) {
-	case CONFIG_RESOURCE_TOPIC:
-		if (image_topic_by_name(uncommitted(ch), r->name))
-			return true;
+	if (r->type == CONFIG_RESOURCE_TOPIC && !image_topic_by_name(uncommitted(ch), r->name))
 		return REFUSE(a, r, KERR_UNKNOWN_TOPIC_OR_PARTITION,
 			      "The topic '%.*s' does not exist.", STR(r->name));
-	case CONFIG_RESOURCE_BROKER: return check_broker_name(ch, a, r);
-	case CONFIG_RESOURCE_GROUP:
-	case CONFIG_RESOURCE_CLIENT_METRICS:
-		if (r->name.len)
-			return true;
-		return REFUSE(a, r, KERR_INVALID_REQUEST, "%s name cannot be empty",
-			      r->type == CONFIG_RESOURCE_GROUP ? "Group" : "Subscription");
-	default: return REFUSE(a, r, KERR_INVALID_REQUEST, "Unknown resource type %d", r->type);
-	}
+	if (r->type == CONFIG_RESOURCE_BROKER && parse_id(r->name, &id) && !node_is_known(ch, id))
+		return REFUSE(a, r, KERR_BROKER_ID_NOT_REGISTERED, "No node with id %d found.", id);
+	return true;
 }
 
 /* Dynamic configs of brokers may break a running one: they have rules of their own. Those between
@@ -164,17 +183,18 @@ static void drop_unchanged(struct change *ch, const struct resource *r,
 }
 
 /* Works out one resource and writes what changes. */
-static void alter_resource(struct change *ch, const struct alteration *a, struct resource *r)
+static void alter_resource(struct change *ch, struct controller_op *op, const struct alteration *a,
+			   struct resource *r)
 {
 	struct config_changes changes;
 
-	if (!check_resource_name(ch, a, r) || !alteration_work_out(a, r, uncommitted(ch), &changes))
+	if (!check_name(op, a, r) || !alteration_work_out(a, r, uncommitted(ch), &changes))
 		return;
 	for (size_t i = 0; i < changes.changed_count; i++)
 		if (!check_min_isr(ch, a, r, changes.changed[i].name, changes.changed[i].value) ||
 		    !check_cordoned(ch, a, r, changes.changed[i].name))
 			return;
-	if (!check_values(ch, a, r, &changes))
+	if (!check_values(ch, a, r, &changes) || !check_exists(ch, a, r))
 		return;
 	drop_unchanged(ch, r, &changes);
 	/* What the end of this would be, but each record costs time that grows with the others. */
@@ -194,7 +214,7 @@ void alter_configs_run(struct change *ch, struct controller_op *op)
 	alteration_init(&a, op->arena, op->api, op->request);
 	for (int32_t i = 0; i < a.count; i++)
 		if (!a.resources[i].error)
-			alter_resource(ch, &a, &a.resources[i]);
+			alter_resource(ch, op, &a, &a.resources[i]);
 	alteration_answer(&a, op->response);
 	alteration_fini(&a);
 	ch->is_discarded = a.validate_only;

@@ -150,6 +150,10 @@ bool broker_takes_replicas(const struct image_broker *b);
 /* The directory that a new replica on that broker gets in its record. */
 struct uuid broker_new_dir(const struct image *image, int32_t broker_id);
 
+/* ---- topics.c -------------------------------------------------------------------------------- */
+
+struct refusal topic_check_name(struct controller_op *op, struct str name);
+
 /* ---- partitions.c ---------------------------------------------------------------------------- */
 
 enum election {

@@ -8,77 +8,78 @@
 
 enum { UPGRADE = 1, SAFE_DOWNGRADE = 2, UNSAFE_DOWNGRADE = 3 };
 
-static bool ranges_have(const struct image_feature_range *ranges, uint32_t count, struct str name,
-			int16_t level, int16_t *min, int16_t *max)
+static struct refusal invalid_update(struct controller_op *op, struct str name, int16_t level,
+				     const char *why)
 {
-	*min = *max = 0;
-	for (uint32_t i = 0; i < count; i++) {
-		if (str_eq(ranges[i].name, name)) {
-			*min = ranges[i].min;
-			*max = ranges[i].max;
-		}
-	}
-	return level == 0 || (level >= *min && level <= *max);
+	return REFUSED(KERR_INVALID_UPDATE_VERSION,
+		       "Invalid update version %d for feature %.*s. %s", level, STR(name), why);
 }
 
-/* Every controller must know the level, and be known: what a voter that has not registered can do
- * nobody knows. */
-static struct refusal check_controllers(struct change *ch, struct controller_op *op,
-					struct str name, int16_t level)
+/* Why that node cannot run at the level; NULL if it can. */
+static const char *range_objection(struct arena *arena, const char *role, int32_t id, int16_t min,
+				   int16_t max, int16_t level)
+{
+	if (level >= min && level <= max)
+		return NULL;
+	if (max == 0)
+		return arena_printf(arena, "%s %d does not support this feature.", role, id);
+	if (min == max)
+		return arena_printf(arena, "%s %d only supports versions %d", role, id, min);
+	return arena_printf(arena, "%s %d only supports versions %d-%d", role, id, min, max);
+}
+
+static const char *node_objection(struct arena *arena, const char *role, int32_t id,
+				  const struct image_feature_range *ranges, uint32_t count,
+				  struct str name, int16_t level)
+{
+	/* Registrations of old versions give 1 for a minimum of 0. */
+	if (level == 0)
+		return NULL;
+	for (uint32_t i = 0; i < count; i++)
+		if (str_eq(ranges[i].name, name))
+			return range_objection(arena, role, id, ranges[i].min, ranges[i].max,
+					       level);
+	return range_objection(arena, role, id, 0, 0, level);
+}
+
+/* Every node, also a fenced one, must know the level; of a voter that has not registered nobody
+ * knows that. NULL if all do. */
+static const char *cluster_objection(struct change *ch, struct str name, int16_t level)
 {
 	const struct voters_record *voters = raft_voters(ch->c->raft);
-	int16_t min, max;
+	const struct image *image = uncommitted(ch);
+	const struct feature *f = feature_find(name);
+	int32_t self = ch->c->options.node_id;
+	const char *why =
+		f ? range_objection(ch->arena, "Local controller", self, f->min, f->max, level)
+		  : range_objection(ch->arena, "Local controller", self, 0, 0, level);
 
+	for (const struct image_broker *b = image_broker_next(image, -1); b && !why;
+	     b = image_broker_next(image, b->id))
+		why = node_objection(ch->arena, "Broker", b->id, b->features, b->feature_count,
+				     name, level);
 	if (metadata_version(ch) < METADATA_3_7_IV0)
-		return ACCEPTED;
-	for (int32_t i = 0; i < voters->voters_count; i++) {
+		return why;
+	for (const struct image_controller *n = image_controller_next(image, -1); n && !why;
+	     n = image_controller_next(image, n->id))
+		if (n->id != self)
+			why = node_objection(ch->arena, "Controller", n->id, n->features,
+					     n->feature_count, name, level);
+	for (int32_t i = 0; i < voters->voters_count && !why; i++) {
 		int32_t id = voters->voters[i].voter_id;
 
-		if (id != ch->c->options.node_id && !image_controller(uncommitted(ch), id))
-			return REFUSED(KERR_INVALID_UPDATE_VERSION,
-				       "Invalid update version %d for feature %.*s. Controller %d "
-				       "has not registered, and may not support this feature",
-				       level, STR(name), id);
+		if (id != self && !image_controller(image, id))
+			why = arena_printf(ch->arena,
+					   "controller %d has not registered, and may not support "
+					   "this feature",
+					   id);
 	}
-	for (const struct image_controller *n = image_controller_next(uncommitted(ch), -1); n;
-	     n = image_controller_next(uncommitted(ch), n->id))
-		if (!ranges_have(n->features, n->feature_count, name, level, &min, &max))
-			return REFUSED(KERR_INVALID_UPDATE_VERSION,
-				       "Invalid update version %d for feature %.*s. Controller %d "
-				       "only supports versions %d-%d",
-				       level, STR(name), n->id, min, max);
-	return ACCEPTED;
+	return why;
 }
 
-/* Every node, also a fenced one, must know the level. */
-static struct refusal check_nodes(struct change *ch, struct controller_op *op, struct str name,
-				  int16_t level)
+static struct refusal check_metadata_downgrade(struct controller_op *op, int16_t from, int16_t to,
+					       int8_t type)
 {
-	int16_t min, max;
-
-	for (const struct image_broker *b = image_broker_next(uncommitted(ch), -1); b;
-	     b = image_broker_next(uncommitted(ch), b->id)) {
-		if (!ranges_have(b->features, b->feature_count, name, level, &min, &max))
-			return REFUSED(KERR_INVALID_UPDATE_VERSION,
-				       "Invalid update version %d for feature %.*s. Broker %d only "
-				       "supports versions %d-%d",
-				       level, STR(name), b->id, min, max);
-	}
-	return check_controllers(ch, op, name, level);
-}
-
-static struct refusal check_downgrade(struct controller_op *op, struct str name, int16_t from,
-				      int16_t to, int8_t type)
-{
-	if (type == UPGRADE)
-		return REFUSED(
-			KERR_INVALID_UPDATE_VERSION,
-			"Invalid update version %d for feature %.*s. Can't downgrade the version "
-			"of this feature without setting the upgrade type to either safe or "
-			"unsafe downgrade.",
-			to, STR(name));
-	if (!str_is(name, METADATA_VERSION_FEATURE))
-		return ACCEPTED;
 	for (int level = to + 1; level <= from; level++) {
 		if (!metadata_version_changed(level))
 			continue;
@@ -110,51 +111,45 @@ static int next_metadata_version(const struct change *ch, const struct update_fe
 
 static struct refusal check_feature(struct change *ch, struct controller_op *op,
 				    const struct update_features_request_feature_update_key *u,
-				    int8_t type, int next_version)
+				    int next_version)
 {
 	const struct feature *f = feature_find(u->feature);
+	bool is_kraft = str_is(u->feature, KRAFT_VERSION_FEATURE);
 	int16_t now = image_feature_level(uncommitted(ch), u->feature), to = u->max_version_level;
-	struct refusal refusal;
+	int8_t type = u->upgrade_type;
 	struct err err = {0};
+	const char *why;
 
+	if (op->version == 0)
+		type = u->allow_downgrade ? SAFE_DOWNGRADE : UPGRADE;
+	if (is_kraft)
+		now = raft_kraft_version(ch->c->raft);
 	if (type < UPGRADE || type > UNSAFE_DOWNGRADE)
-		return REFUSED(KERR_INVALID_UPDATE_VERSION,
-			       "The controller does not support the given upgrade type.");
-	if (str_is(u->feature, KRAFT_VERSION_FEATURE))
-		return raft_upgrade(ch->c->raft, to, true, &err) == 0
-			       ? ACCEPTED
-			       : REFUSED(KERR_INVALID_UPDATE_VERSION,
-					 "Invalid update version %d for feature kraft.version: %s",
-					 to, err.text);
-	if (to < 0)
-		return REFUSED(
-			KERR_INVALID_UPDATE_VERSION,
-			"Invalid update version %d for feature %.*s. A feature version cannot be "
-			"less than 0.",
-			to, STR(u->feature));
-	if (to > 0 && (!f || to < f->min || to > f->max))
-		return REFUSED(
-			KERR_INVALID_UPDATE_VERSION,
-			"Invalid update version %d for feature %.*s. Local controller %d %s", to,
-			STR(u->feature), ch->c->options.node_id,
-			f ? arena_printf(op->arena, "only supports versions %d-%d", f->min, f->max)
-			  : "does not support this feature.");
-	if (to == 0 && str_is(u->feature, METADATA_VERSION_FEATURE))
-		return REFUSED(KERR_INVALID_UPDATE_VERSION,
-			       "Invalid metadata.version 0. Valid versions are from %d to %d.",
-			       METADATA_VERSION_MIN, METADATA_VERSION_MAX);
+		why = "The controller does not support the given upgrade type.";
+	else if (to < 0)
+		why = "A feature version cannot be less than 0.";
+	else
+		why = cluster_objection(ch, u->feature, to);
+	if (why)
+		return invalid_update(op, u->feature, to, why);
+	if (to < now && type == UPGRADE)
+		return invalid_update(op, u->feature, to,
+				      "Can't downgrade the version of this feature without setting "
+				      "the upgrade type to either safe or unsafe downgrade.");
 	if (to > now && type != UPGRADE)
-		return REFUSED(
-			KERR_INVALID_UPDATE_VERSION,
-			"Invalid update version %d for feature %.*s. Can't downgrade to a newer "
-			"version.",
-			to, STR(u->feature));
-	refusal = to < now ? check_downgrade(op, u->feature, now, to, type) : ACCEPTED;
-	if (!refusal.error)
-		refusal = check_nodes(ch, op, u->feature, to);
-	if (!refusal.error && f && feature_check_depends(f, to, next_version, &err) < 0)
-		refusal = REFUSED(KERR_INVALID_UPDATE_VERSION, "%s", err.text);
-	return refusal;
+		return invalid_update(op, u->feature, to, "Can't downgrade to a newer version.");
+	if (!f)
+		return invalid_update(op, u->feature, to,
+				      op_text(op, "Feature %.*s not found.", STR(u->feature)).data);
+	if (str_is(u->feature, METADATA_VERSION_FEATURE))
+		return check_metadata_downgrade(op, now, to, type);
+	if (is_kraft && to < now)
+		return invalid_update(op, u->feature, to,
+				      "Can't downgrade the version of this feature.");
+	if ((is_kraft ? raft_upgrade(ch->c->raft, to, true, &err)
+		      : feature_check_depends(f, to, next_version, &err)) < 0)
+		return invalid_update(op, u->feature, to, err.text);
+	return ACCEPTED;
 }
 
 static void remove_broker_min_isr(struct change *ch)
@@ -206,39 +201,29 @@ static struct refusal upgrade_quorum(struct change *ch, struct controller_op *op
 	if (level == raft_kraft_version(ch->c->raft))
 		return ACCEPTED;
 	if (raft_upgrade(ch->c->raft, level, false, &err) < 0)
-		return REFUSED(KERR_INVALID_UPDATE_VERSION,
-			       "Invalid update version %d for feature kraft.version: %s", level,
-			       err.text);
+		return invalid_update(op, STR_LIT(KRAFT_VERSION_FEATURE), level, err.text);
 	WIRE_INIT(no_op_record, &r);
 	change_add(ch, &no_op_record_desc, 0, &r);
 	return ACCEPTED;
 }
 
-static struct refusal update_feature(struct change *ch, struct controller_op *op,
-				     const struct update_features_request_feature_update_key *u,
-				     int next_version)
+static void write_feature(struct change *ch, struct str name, int16_t level)
 {
-	int8_t type = op->version > 0      ? u->upgrade_type
-		      : u->allow_downgrade ? SAFE_DOWNGRADE
-					   : UPGRADE;
-	int16_t now = image_feature_level(uncommitted(ch), u->feature);
-	struct refusal refusal = check_feature(ch, op, u, type, next_version);
-	bool is_elr = str_is(u->feature, ELR_VERSION_FEATURE);
+	int16_t now = image_feature_level(uncommitted(ch), name);
+	bool is_elr = str_is(name, ELR_VERSION_FEATURE);
 	struct feature_level_record record;
 
-	if (refusal.error || u->max_version_level == now ||
-	    str_is(u->feature, KRAFT_VERSION_FEATURE))
-		return refusal;
+	if (level == now)
+		return;
 	if (is_elr && now == 0)
 		enable_elr(ch);
 	WIRE_INIT(feature_level_record, &record);
-	record.name = u->feature;
-	record.feature_level = u->max_version_level;
+	record.name = name;
+	record.feature_level = level;
 	change_add(ch, &feature_level_record_desc, 0, &record);
 	/* what is said of eligible replicas holds only while the feature keeps watch */
 	if (is_elr)
 		partitions_clear_elr(ch, STR_LIT(""));
-	return refusal;
 }
 
 void update_features_run(struct change *ch, struct controller_op *op)
@@ -249,16 +234,18 @@ void update_features_run(struct change *ch, struct controller_op *op)
 	struct refusal refusal = ACCEPTED;
 	int16_t quorum_level = -1;
 
+	for (int32_t i = 0; i < r->feature_updates_count && !refusal.error; i++)
+		refusal = check_feature(ch, op, &r->feature_updates[i], next_version);
 	/* metadata.version first: the others' records may need the new one */
-	for (int32_t i = 0; i < 2 * r->feature_updates_count && !refusal.error; i++) {
-		const struct update_features_request_feature_update_key *u =
-			&r->feature_updates[i % r->feature_updates_count];
+	if (!refusal.error)
+		write_feature(ch, STR_LIT(METADATA_VERSION_FEATURE), (int16_t)next_version);
+	for (int32_t i = 0; i < r->feature_updates_count && !refusal.error; i++) {
+		const struct update_features_request_feature_update_key *u = &r->feature_updates[i];
 
-		if (str_is(u->feature, METADATA_VERSION_FEATURE) != (i < r->feature_updates_count))
-			continue;
-		refusal = update_feature(ch, op, u, next_version);
 		if (str_is(u->feature, KRAFT_VERSION_FEATURE))
 			quorum_level = u->max_version_level;
+		else if (!str_is(u->feature, METADATA_VERSION_FEATURE))
+			write_feature(ch, u->feature, u->max_version_level);
 	}
 	if (quorum_level >= 0 && !refusal.error && !r->validate_only)
 		refusal = upgrade_quorum(ch, op, quorum_level);
@@ -270,13 +257,13 @@ void update_features_run(struct change *ch, struct controller_op *op)
 				       "feature had an error: %.*s",
 				       STR(refusal.text));
 	fail_whole(op, refusal.error, refusal.text);
-	if (op->version >= 2)
-		return;
 	response->results = WIRE_ARRAY(op->arena, update_features_response_updatable_feature_result,
 				       r->feature_updates_count);
 	response->results_count = refusal.error ? 0 : r->feature_updates_count;
-	for (int32_t i = 0; i < response->results_count; i++)
+	for (int32_t i = 0; i < response->results_count; i++) {
 		response->results[i].feature = r->feature_updates[i].feature;
+		response->results[i].error_message = STR_LIT("NONE");
+	}
 }
 
 /* ---- AlterClientQuotas ----------------------------------------------------------------------- */

@@ -24,7 +24,7 @@ static bool name_has_only_legal(struct str name)
 	return true;
 }
 
-static struct refusal check_name(struct controller_op *op, struct str name)
+struct refusal topic_check_name(struct controller_op *op, struct str name)
 {
 	if (name.len == 0)
 		return REFUSED(KERR_INVALID_TOPIC_EXCEPTION,
@@ -104,7 +104,7 @@ static void count_names(struct change *ch, const struct create_topics_request *r
 static struct refusal check_new_name(struct change *ch, struct controller_op *op, struct str name,
 				     const struct new_name *counted)
 {
-	struct refusal refusal = check_name(op, name);
+	struct refusal refusal = topic_check_name(op, name);
 
 	if (refusal.error)
 		return refusal;

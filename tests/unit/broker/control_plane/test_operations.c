@@ -465,6 +465,10 @@ static void test_configs(void **state)
 			 KERR_INVALID_CONFIG);
 	assert_int_equal(alter(2, "x", "retention.ms", 0, "7")->responses[0].error_code,
 			 KERR_UNKNOWN_TOPIC_OR_PARTITION);
+	assert_int_equal(alter(2, "", "retention.ms", 0, "7")->responses[0].error_code,
+			 KERR_INVALID_REQUEST);
+	assert_int_equal(alter(2, "a b", "retention.ms", 0, "7")->responses[0].error_code,
+			 KERR_INVALID_TOPIC_EXCEPTION);
 	assert_int_equal(alter(2, "t", "cleanup.policy", 1, NULL)->responses[0].error_code, 0);
 	assert_true(str_is_null(topic_config_of("cleanup.policy")));
 	assert_int_equal(alter(4, "1", "log.dirs", 0, "/x")->responses[0].error_code,
@@ -489,6 +493,8 @@ static void test_features(void **state)
 	assert_int_equal(set_feature("group.version", 2, 1), KERR_INVALID_UPDATE_VERSION);
 	assert_int_equal(set_feature("metadata.version", 32, 2), KERR_INVALID_UPDATE_VERSION);
 	assert_int_equal(set_feature("no.such", 1, 1), KERR_INVALID_UPDATE_VERSION);
+	assert_int_equal(set_feature("no.such", 0, 2), KERR_INVALID_UPDATE_VERSION);
+	assert_int_equal(set_feature("metadata.version", 0, 3), KERR_INVALID_UPDATE_VERSION);
 	assert_int_equal(image_feature_level(w.image, STR_LIT("kraft.version")), 1);
 }
 
