@@ -178,6 +178,28 @@ static struct config_description describe_extra(struct arena *arena, const char 
 	return d;
 }
 
+/* A listener's own config overrides its values in lower layers, the general config's, and the
+ * default. */
+static void synonyms_of_extra(const struct config *c, struct arena *arena,
+			      struct config_description *d, int first_layer)
+{
+	const struct config_def *def = config_def_find(CONFIG_RESOURCE_BROKER, d->name);
+	const char *names[] = {d->name.data, def ? def->name : NULL};
+
+	synonyms_alloc(d, arena, ARRAY_LEN(names));
+	d->synonym_count = 0;
+	for (int layer = first_layer; layer < CONFIG_LAYERS; layer++) {
+		for (size_t i = 0; i < ARRAY_LEN(names) && names[i]; i++) {
+			const char *text = config_layer_text(&c->layers[layer], names[i]);
+
+			if (text)
+				synonym_add(d, names[i], text, config_layer_source(layer));
+		}
+	}
+	if (def && def->default_text)
+		synonym_add(d, def->name, def->default_text, CONFIG_SOURCE_DEFAULT);
+}
+
 static bool is_set(const struct config *c, int key)
 {
 	for (int layer = 0; layer < CONFIG_LAYERS; layer++)
@@ -201,11 +223,15 @@ static size_t describe_broker(const struct config *c, struct arena *arena,
 		if (!(defs[key].flags & (CONFIG_INTERNAL | CONFIG_DYNAMIC_ONLY)) ||
 		    is_set(c, (int)key))
 			all[n++] = describe_broker_row(c, arena, (int)key);
-	for (int layer = 0; layer < CONFIG_LAYERS; layer++)
-		MAP_FOREACH(&c->layers[layer].extras, extra, struct config_extra, node)
-			if (config_text(c, extra->name) == extra->text)
-				all[n++] = describe_extra(arena, extra->name, extra->text,
-							  config_layer_source(layer));
+	for (int layer = 0; layer < CONFIG_LAYERS; layer++) {
+		MAP_FOREACH (&c->layers[layer].extras, extra, struct config_extra, node) {
+			if (config_text(c, extra->name) != extra->text)
+				continue;
+			all[n] = describe_extra(arena, extra->name, extra->text,
+						config_layer_source(layer));
+			synonyms_of_extra(c, arena, &all[n++], layer);
+		}
+	}
 	*out = all;
 	return n;
 }
