@@ -45,6 +45,35 @@ static bool check_own(const struct request *r, const struct alteration *a, struc
 	return rc == 0 || REFUSE(a, to, KERR_INVALID_REQUEST, "%s", err_message(&err));
 }
 
+/* A controller does not know a broker's paths: without the broker, directories can only be
+ * uncordoned. */
+static bool check_only_uncordons(const struct request *r, const struct alteration *a,
+				 struct resource *to, const struct config_changes *changes)
+{
+	const struct str name = STR_LIT("cordoned.log.dirs");
+	struct str old = image_config_value(
+		image_config(r->shard->image, CONFIG_RESOURCE_BROKER, to->name), name);
+
+	for (size_t i = 0; i < changes->changed_count; i++) {
+		struct config_alteration subtract = {name, str_is_null(old) ? STR_LIT("") : old,
+						     CONFIG_SUBTRACT};
+		const struct config_entry *e = &changes->changed[i];
+		struct config_changes added;
+		struct err err = {0};
+
+		if (!str_eq(e->name, name) || str_is_null(e->value))
+			continue;
+		if (config_alter(a->arena, CONFIG_RESOURCE_BROKER, e, 1, &subtract, 1, false,
+				 &added, &err) < 0)
+			return REFUSE(a, to, KERR_INVALID_CONFIG, "%s", err_message(&err));
+		if (added.all_count > 0 && added.all[0].value.len > 0)
+			return REFUSE(a, to, KERR_INVALID_CONFIG,
+				      "When updating cordoned.log.dirs via controllers,  the new "
+				      "value must be a subset of the current configuration value.");
+	}
+	return true;
+}
+
 static void alter_loggers(const struct alteration *a, struct resource *to)
 {
 	struct err err = {0};
@@ -85,7 +114,9 @@ static bool judge(const struct request *r, const struct alteration *a, struct re
 	case CONFIG_RESOURCE_GROUP: return true;
 	case CONFIG_RESOURCE_BROKER:
 		/* a broker judges its own configs; the controller takes those of all */
-		return r->listener_type != LISTENER_BROKER || check_own(r, a, to, &changes);
+		if (r->listener_type == LISTENER_BROKER)
+			return check_own(r, a, to, &changes);
+		return request_is_forwarded(r) || check_only_uncordons(r, a, to, &changes);
 	case CONFIG_RESOURCE_BROKER_LOGGER:
 		if (a->api == API_ALTER_CONFIGS)
 			break;

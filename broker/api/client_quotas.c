@@ -1,8 +1,12 @@
-/* DescribeClientQuotas.
+/* DescribeClientQuotas, and the host name lookups of AlterClientQuotas.
  * Source: metadata/src/main/java/org/apache/kafka/image/ClientQuotasImage.java */
+#include "api/controller_request.h"
 #include "api/handlers.h"
 #include "metadata/image.h"
 #include "wire/codec.h"
+
+#include <netdb.h>
+#include <stdlib.h>
 
 /* ---- DescribeClientQuotas -------------------------------------------------------------------- */
 
@@ -110,6 +114,26 @@ static bool quota_matches(const struct image_quota *q,
 	return true;
 }
 
+/* The order in which Apache's broker lists an entity's usual values; clients' tests rely on it. */
+static size_t value_rank(struct str key)
+{
+	static const char *const order[] = {"consumer_byte_rate", "controller_mutation_rate",
+					    "request_percentage", "producer_byte_rate"};
+	size_t rank = 0;
+
+	while (rank < ARRAY_LEN(order) && !str_is(key, order[rank]))
+		rank++;
+	return rank;
+}
+
+static int value_compare(const void *a, const void *b)
+{
+	const struct describe_client_quotas_response_value_data *x = a, *y = b;
+	int order = (int)value_rank(x->key) - (int)value_rank(y->key);
+
+	return order ? order : str_cmp(x->key, y->key);
+}
+
 static void quota_add(struct request *r, const struct image_quota *q,
 		      struct describe_client_quotas_response_entry_data *to)
 {
@@ -127,6 +151,8 @@ static void quota_add(struct request *r, const struct image_quota *q,
 		to->values[i].key = q->values[i].key;
 		to->values[i].value = q->values[i].value;
 	}
+	if (q->value_count > 1)
+		qsort(to->values, q->value_count, sizeof(*to->values), value_compare);
 }
 
 void handle_describe_client_quotas(struct request *r)
@@ -154,4 +180,115 @@ void handle_describe_client_quotas(struct request *r)
 		if (quota_matches(q, r->body))
 			quota_add(r, q, &response->entries[response->entries_count++]);
 	request_done(r);
+}
+
+/* ---- AlterClientQuotas ----------------------------------------------------------------------- */
+
+struct checked_host {
+	const char *name; /* NULL: the entry sets no quota for a host */
+	bool is_unknown;
+	struct alter_client_quotas_request_entry_data entry;
+};
+
+/* The controller cannot wait for name lookups: entries for unknown hosts are refused here. */
+struct host_check {
+	struct env_work work;
+	struct request *request;
+	struct checked_host *hosts; /* one for each entry of the request */
+	int32_t count;
+};
+
+/* Removal needs no lookup, so that the quota of a host that is gone can be removed. */
+static struct str host_to_check(const struct alter_client_quotas_request_entry_data *e)
+{
+	if (e->entity_count == 1 && str_is(e->entity[0].entity_type, "ip"))
+		for (int32_t i = 0; i < e->ops_count; i++)
+			if (!e->ops[i].remove)
+				return e->entity[0].entity_name;
+	return STR_NULL;
+}
+
+/* Another thread. */
+static void hosts_look_up(struct env_work *work)
+{
+	struct host_check *h = CONTAINER_OF(work, struct host_check, work);
+
+	for (int32_t i = 0; i < h->count; i++) {
+		struct addrinfo *found;
+
+		if (!h->hosts[i].name)
+			continue;
+		h->hosts[i].is_unknown = getaddrinfo(h->hosts[i].name, NULL, NULL, &found) != 0;
+		if (!h->hosts[i].is_unknown)
+			freeaddrinfo(found);
+	}
+}
+
+/* Adds the refused entries to the controller's results. */
+static void hosts_answer(struct controller_request *c)
+{
+	const struct host_check *h = c->state;
+	struct request *r = c->request;
+	struct alter_client_quotas_response *response = r->response;
+	struct alter_client_quotas_response_entry_data *all =
+		WIRE_ARRAY(&r->arena, alter_client_quotas_response_entry_data,
+			   response->entries_count + h->count);
+
+	for (int32_t i = 0; i < response->entries_count; i++)
+		all[i] = response->entries[i];
+	response->entries = all;
+	for (int32_t i = 0; i < h->count; i++) {
+		struct alter_client_quotas_response_entry_data *to;
+
+		if (!h->hosts[i].is_unknown)
+			continue;
+		to = &all[response->entries_count++];
+		wire_convert(&alter_client_quotas_response_entry_data_struct, to,
+			     &alter_client_quotas_request_entry_data_struct, &h->hosts[i].entry,
+			     &r->arena);
+		to->error_code = KERR_INVALID_REQUEST;
+		to->error_message = str_of(arena_printf(
+			&r->arena, "%s is not a valid IP or resolvable host.", h->hosts[i].name));
+	}
+}
+
+static void hosts_looked_up(struct env_work *work)
+{
+	struct host_check *h = CONTAINER_OF(work, struct host_check, work);
+	struct alter_client_quotas_request *request = h->request->body;
+	struct controller_request *c = controller_request_new(h->request, hosts_answer);
+
+	request->entries_count = 0;
+	for (int32_t i = 0; i < h->count; i++)
+		if (!h->hosts[i].is_unknown)
+			request->entries[request->entries_count++] = h->hosts[i].entry;
+	c->state = h;
+	controller_request_send(c);
+	request_done(h->request);
+}
+
+void handle_alter_client_quotas(struct request *r)
+{
+	const struct alter_client_quotas_request *request = r->body;
+	struct host_check *h = arena_alloc(&r->arena, sizeof(*h));
+	bool has_hosts = false;
+
+	*h = (struct host_check){
+		.work = {.run = hosts_look_up, .done = hosts_looked_up},
+		.request = r,
+		.count = request->entries_count,
+		.hosts = arena_array(&r->arena, (size_t)request->entries_count, sizeof(*h->hosts)),
+	};
+	for (int32_t i = 0; i < h->count; i++) {
+		struct str host = host_to_check(&request->entries[i]);
+
+		h->hosts[i].entry = request->entries[i];
+		if (host.len)
+			h->hosts[i].name = arena_strndup(&r->arena, host.data, host.len);
+		has_hosts |= host.len > 0;
+	}
+	if (has_hosts)
+		r->shard->env->ops->work(r->shard->env, &h->work);
+	else
+		send_to_controller(r);
 }

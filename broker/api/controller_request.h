@@ -33,4 +33,7 @@ void controller_request_send(struct controller_request *c);
  * function `fail` in its row. */
 void request_fail(struct request *r, enum kafka_error error, struct str text);
 
+/* Whether another broker passed the request on in an Envelope. */
+bool request_is_forwarded(const struct request *r);
+
 #endif

@@ -4,6 +4,7 @@
  * An answer that says NOT_CONTROLLER anywhere is not given: the sender is told so instead, and asks
  * whoever is the controller now.
  * Source: server/.../EnvelopeUtils.java, network/Request.java */
+#include "api/controller_request.h"
 #include "api/handlers.h"
 #include "base/limits.h"
 #include "base/say.h"
@@ -66,6 +67,11 @@ static void letter_finished(struct request *inner)
 	request_release_kept(inner);
 	arena_absorb(&l->outer->arena, &inner->arena);
 	request_done(l->outer);
+}
+
+bool request_is_forwarded(const struct request *r)
+{
+	return r->finished == letter_finished;
 }
 
 /* ---- What is in the envelope ----------------------------------------------------------------- */

@@ -669,6 +669,29 @@ static void test_finds_quotas(void **state)
 	sum_quotas(n, "user", 3, NULL, false, KERR_INVALID_REQUEST);
 }
 
+static void test_lists_quota_values_in_apaches_order(void **state)
+{
+	static const char *const keys[] = {"consumer_byte_rate", "request_percentage",
+					   "producer_byte_rate"};
+	struct client_quota_record_entity_data entity = {STR_LIT("user"), STR_LIT("ann")};
+	struct client_quota_record record = {.entity = &entity, .entity_count = 1, .value = 1};
+	struct describe_client_quotas_request body = {0};
+	const struct describe_client_quotas_response *r;
+	struct node *n = *state;
+	struct call *c;
+
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+		record.key = str_of(keys[i]);
+		world_replay(&n->world, CLIENT_QUOTA_RECORD, &record);
+	}
+	node_apply(n);
+	c = call_now(n, 0, API_DESCRIBE_CLIENT_QUOTAS, 1, &body);
+	r = c->response;
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++)
+		assert_true(str_is(r->entries[0].values[i].key, keys[i]));
+	call_free(c);
+}
+
 static void test_describes_credentials(void **state)
 {
 	static uint8_t secret[] = "12345678";
@@ -778,6 +801,7 @@ int main(void)
 		TEST(test_brings_the_controllers_answer),
 		TEST(test_passes_on_in_every_version),
 		TEST(test_finds_quotas),
+		TEST(test_lists_quota_values_in_apaches_order),
 		TEST(test_describes_credentials),
 		TEST(test_has_no_acls),
 		TEST(test_knows_no_transactions),
