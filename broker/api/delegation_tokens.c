@@ -27,24 +27,52 @@ static void refuse(struct request *r, enum kafka_error error)
 
 void handle_change_token(struct request *r)
 {
-	if (may_ask(r))
+	if (may_ask(r)) {
 		send_to_controller(r);
-	else
-		refuse(r, KERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
+		return;
+	}
+	*(int64_t *)message_field(r->api->response, r->response, "ExpiryTimestampMs") = -1;
+	refuse(r, KERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
 }
 
-/* For somebody else it would be that person's password. */
+static enum kafka_error check_creation(const struct request *r, const char *owner)
+{
+	const struct create_delegation_token_request *request = r->body;
+
+	if (!may_ask(r))
+		return KERR_DELEGATION_TOKEN_REQUEST_NOT_ALLOWED;
+	/* For somebody else it would be that person's password. */
+	if (strcmp(owner, r->principal) != 0 &&
+	    !request_may(r, ACL_CREATE_TOKENS, ACL_USER, str_of(owner)))
+		return KERR_DELEGATION_TOKEN_AUTHORIZATION_FAILED;
+	for (int32_t i = 0; i < request->renewers_count; i++)
+		if (!str_is(request->renewers[i].principal_type, "User"))
+			return KERR_INVALID_PRINCIPAL_TYPE;
+	return KERR_NONE;
+}
+
 void handle_create_token(struct request *r)
 {
 	const struct create_delegation_token_request *request = r->body;
-	const char *owner = arena_printf(&r->arena, "%.*s:%.*s", STR(request->owner_principal_type),
-					 STR(request->owner_principal_name));
+	struct create_delegation_token_response *response = r->response;
+	const char *owner = r->principal;
+	enum kafka_error error;
 
-	if (may_ask(r) && request->owner_principal_name.len && strcmp(owner, r->principal) != 0 &&
-	    !request_may(r, ACL_CREATE_TOKENS, ACL_USER, str_of(owner)))
-		refuse(r, KERR_DELEGATION_TOKEN_AUTHORIZATION_FAILED);
-	else
-		handle_change_token(r);
+	if (request->owner_principal_name.len)
+		owner = arena_printf(&r->arena, "%.*s:%.*s", STR(request->owner_principal_type),
+				     STR(request->owner_principal_name));
+	error = check_creation(r, owner);
+	if (!error) {
+		send_to_controller(r);
+		return;
+	}
+	acl_principal_split(str_of(owner), &response->principal_type, &response->principal_name);
+	acl_principal_split(str_of(r->principal), &response->token_requester_principal_type,
+			    &response->token_requester_principal_name);
+	response->issue_timestamp_ms = -1;
+	response->expiry_timestamp_ms = -1;
+	response->max_timestamp_ms = -1;
+	refuse(r, error);
 }
 
 /* ---- DescribeDelegationToken ----------------------------------------------------------------- */

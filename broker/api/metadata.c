@@ -38,14 +38,35 @@ static void metadata_brokers(struct request *r, const struct control_wait *w,
 	}
 }
 
-static int16_t metadata_partition_error(const struct request *r, const struct partition_view *view)
+/* Leaves in the list the brokers that clients of this listener can reach. */
+static void keep_reachable(struct request *r, int32_t **ids, int32_t *count)
 {
-	/* Clients of version 0 cannot be told which replicas are down. */
-	if (!view->error && r->version == 0 && view->offline_count > 0)
-		return KERR_REPLICA_NOT_AVAILABLE;
+	int32_t *kept = arena_array(&r->arena, (size_t)*count, sizeof(*kept)), kept_count = 0;
+
+	for (int32_t i = 0; i < *count; i++) {
+		const struct image_broker *b = image_broker(r->shard->image, (*ids)[i]);
+
+		if (b && !b->fenced && image_broker_endpoint(b, str_of(r->listener)))
+			kept[kept_count++] = (*ids)[i];
+	}
+	*ids = kept;
+	*count = kept_count;
+}
+
+/* Clients of version 0 expect every replica among the brokers, and those below 6 do not know
+ * LISTENER_NOT_FOUND. */
+static void metadata_fit_view(struct request *r, struct partition_view *view)
+{
+	int32_t replica_count = view->replica_count;
+
+	if (r->version == 0) {
+		keep_reachable(r, &view->replicas, &view->replica_count);
+		keep_reachable(r, &view->isr, &view->isr_count);
+	}
+	if (!view->error && view->replica_count < replica_count)
+		view->error = KERR_REPLICA_NOT_AVAILABLE;
 	if (view->error == KERR_LISTENER_NOT_FOUND && r->version <= 5)
-		return KERR_LEADER_NOT_AVAILABLE;
-	return (int16_t)view->error;
+		view->error = KERR_LEADER_NOT_AVAILABLE;
 }
 
 static void metadata_topic(struct request *r, const struct image_topic *topic,
@@ -68,8 +89,9 @@ static void metadata_topic(struct request *r, const struct image_topic *topic,
 		if (!p)
 			continue;
 		partition_view(r, p, &view);
+		metadata_fit_view(r, &view);
 		to = &out->partitions[out->partitions_count++];
-		to->error_code = metadata_partition_error(r, &view);
+		to->error_code = (int16_t)view.error;
 		to->partition_index = i;
 		to->leader_id = view.leader_id;
 		to->leader_epoch = p->leader_epoch;
@@ -154,7 +176,7 @@ static void metadata_asked_topics(struct request *r, struct metadata_response *r
 			metadata_topic(r, topic, out);
 		} else if (by_id) {
 			out->topic_id = asked->topic_id;
-			out->name = r->version >= 12 ? STR_NULL : STR_LIT("");
+			out->name = STR_NULL;
 			out->error_code = KERR_UNKNOWN_TOPIC_ID;
 		} else {
 			metadata_missing(r, asked->name, out);
