@@ -189,12 +189,6 @@ static void read_records(struct fetch_part *part, struct fetch_read *read, struc
 		options.bytes_max = 0;
 		options.whole_first_batch = false;
 	}
-	/* Clients of these versions cannot read zstd. */
-	if (f->request->version < 10 && p->compression == CONFIG_COMPRESSION_ZSTD) {
-		result->error = KERR_UNSUPPORTED_COMPRESSION_TYPE;
-		read->is_current = true;
-		return;
-	}
 	partition_read(p, &options, &part->call.arena, result);
 	if (uncached.file) {
 		read_ahead(part, read, &uncached, 0);

@@ -121,7 +121,6 @@ void partition_take_configs(struct partition *p, const struct image *image, stru
 	config_topic(p->set->config, overrides ? overrides->entries : NULL,
 		     overrides ? overrides->entry_count : 0, &config);
 	log_config_of(&config, out);
-	p->compression = config.compression;
 	p->is_compacted = config.cleanup_compact;
 	p->is_retained = config.cleanup_delete;
 	p->min_insync_replicas = config.min_insync_replicas;

@@ -231,8 +231,7 @@ struct partition {
 	struct uuid assigned_dir;   /* as the metadata says */
 	int64_t epoch_start_offset; /* of this leader's epoch; leader only */
 	int32_t min_insync_replicas;
-	unsigned min_insync;        /* effective: min(min.insync.replicas, replicas) */
-	enum config_compression compression;
+	unsigned min_insync;            /* effective: min(min.insync.replicas, replicas) */
 	bool is_compacted, is_retained; /* cleanup.policy has `compact`, and has `delete` */
 	bool is_leader_throttled, is_follower_throttled; /* *.replication.throttled.replicas */
 	struct list_node commit_waiters, fetch_waiters;
