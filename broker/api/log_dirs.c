@@ -194,6 +194,18 @@ void handle_describe_log_dirs(struct request *r)
 
 #define FUTURE_SUFFIX_LEN (1 + 32 + 7) /* ".HEX-future" */
 
+struct move_partition {
+	int32_t index;
+	int dir;
+};
+
+/* The request by topic instead of by directory. */
+struct move_topic {
+	struct str name;
+	struct move_partition *partitions;
+	int32_t partitions_count;
+};
+
 struct move_item {
 	unsigned dir;
 	struct alter_replica_log_dirs_response_alter_replica_log_dir_partition_result *out;
@@ -237,9 +249,37 @@ static enum kafka_error move_check(struct request *r, struct str topic, int32_t 
 		       : KERR_REPLICA_NOT_AVAILABLE;
 }
 
+/* Each topic once; a partition goes to the last directory that names it. */
+static int32_t move_list_topics(struct request *r, struct move_topic *topics)
+{
+	static const struct topic_list list = {TOPIC_LIST(struct move_topic, name, partitions),
+					       .id = TOPIC_LIST_NONE,
+					       .partition_size = sizeof(struct move_partition)};
+	const struct alter_replica_log_dirs_request *body = r->body;
+	int32_t count = 0;
+
+	for (int32_t i = 0; i < body->dirs_count; i++) {
+		int dir = move_find_dir(r, body->dirs[i].path);
+
+		for (int32_t j = 0; j < body->dirs[i].topics_count; j++) {
+			const int32_t *indexes = body->dirs[i].topics[j].partitions;
+			struct move_topic *t = &topics[count++];
+
+			t->name = body->dirs[i].topics[j].name;
+			t->partitions_count = body->dirs[i].topics[j].partitions_count;
+			t->partitions = arena_array(&r->arena, (size_t)t->partitions_count,
+						    sizeof(*t->partitions));
+			for (int32_t k = 0; k < t->partitions_count; k++)
+				t->partitions[k] = (struct move_partition){indexes[k], dir};
+		}
+	}
+	topic_list_unite(&list, &r->arena, topics, &count);
+	return count;
+}
+
 static void
-move_split_topic(struct request *r, struct fanout *f, int dir, enum kafka_error refused,
-		 const struct alter_replica_log_dirs_request_alter_replica_log_dir_topic *in,
+move_split_topic(struct request *r, struct fanout *f, enum kafka_error refused,
+		 const struct move_topic *in,
 		 struct alter_replica_log_dirs_response_alter_replica_log_dir_topic_result *out)
 {
 	out->topic_name = in->name;
@@ -248,19 +288,19 @@ move_split_topic(struct request *r, struct fanout *f, int dir, enum kafka_error 
 		&r->arena, alter_replica_log_dirs_response_alter_replica_log_dir_partition_result,
 		in->partitions_count);
 	for (int32_t i = 0; i < in->partitions_count; i++) {
+		const struct move_partition *p = &in->partitions[i];
 		enum kafka_error error =
-			refused ? refused : move_check(r, in->name, in->partitions[i], dir);
+			refused ? refused : move_check(r, in->name, p->index, p->dir);
 		struct move_item *item;
 
-		out->partitions[i].partition_index = in->partitions[i];
+		out->partitions[i].partition_index = p->index;
 		out->partitions[i].error_code = (int16_t)error;
 		if (error != KERR_NONE)
 			continue;
 		item = arena_zalloc(&r->arena, sizeof(*item));
-		item->dir = (unsigned)dir;
+		item->dir = (unsigned)p->dir;
 		item->out = &out->partitions[i];
-		fanout_add(f, topic_id_of(r->shard->image, in->name), in->partitions[i], NULL,
-			   item);
+		fanout_add(f, topic_id_of(r->shard->image, in->name), p->index, NULL, item);
 	}
 }
 
@@ -270,6 +310,7 @@ void handle_alter_replica_log_dirs(struct request *r)
 	struct alter_replica_log_dirs_response *response = r->response;
 	enum kafka_error refused = request_check_cluster(r, ACL_ALTER);
 	unsigned partition_count = 0, topic_count = 0;
+	struct move_topic *topics;
 	struct fanout *f;
 
 	for (int32_t i = 0; i < body->dirs_count; i++) {
@@ -283,13 +324,10 @@ void handle_alter_replica_log_dirs(struct request *r)
 	response->results = WIRE_ARRAY(
 		&r->arena, alter_replica_log_dirs_response_alter_replica_log_dir_topic_result,
 		topic_count);
-	for (int32_t i = 0; i < body->dirs_count; i++) {
-		int dir = move_find_dir(r, body->dirs[i].path);
-
-		for (int32_t j = 0; j < body->dirs[i].topics_count; j++)
-			move_split_topic(r, f, dir, refused, &body->dirs[i].topics[j],
-					 &response->results[response->results_count++]);
-	}
+	topics = arena_array(&r->arena, topic_count, sizeof(*topics));
+	response->results_count = move_list_topics(r, topics);
+	for (int32_t i = 0; i < response->results_count; i++)
+		move_split_topic(r, f, refused, &topics[i], &response->results[i]);
 	fanout_start(f);
 	request_done(r);
 }
