@@ -41,6 +41,7 @@ struct share_job *share_job_new(struct group_partition *gp, struct str group_id,
 
 	arena_init(&job->arena);
 	job->gp = gp;
+	job->api = api;
 	job->group_id = str_dup(&job->arena, group_id);
 	job->items = arena_array(&job->arena, partitions->count + 1, sizeof(*job->items));
 	for (; job->count < partitions->count; job->count++) {
@@ -80,6 +81,37 @@ void share_job_start(struct share_job *job, void (*done)(struct share_job *job))
 	coordinator_wait(&job->gp->base, &job->wait, job_committed);
 }
 
+/* Instead of share_job_start(). */
+static void job_fail(struct share_job *job, enum kafka_error error,
+		     void (*done)(struct share_job *job))
+{
+	job->done = done;
+	job_committed(&job->wait, error);
+}
+
+enum kafka_error share_check_is_idle(const struct group *g)
+{
+	struct share_job *job;
+
+	LIST_FOREACH (&g->gp->share_jobs, job, struct share_job, link)
+		if (job->api != API_READ_SHARE_GROUP_STATE_SUMMARY && str_eq(job->group_id, g->id))
+			return KERR_COORDINATOR_LOAD_IN_PROGRESS;
+	return KERR_NONE;
+}
+
+/* The partitions for which the share coordinator answered with `error`. */
+static struct assignment job_partitions(struct share_job *job, enum kafka_error error)
+{
+	struct assignment a = {0};
+
+	for (size_t i = 0; i < job->count; i++)
+		if (job->items[i].error == error)
+			assignment_add(&a, &job->arena, job->items[i].question.topic_id,
+				       job->items[i].question.state.partition, 0);
+	assignment_sort(&a);
+	return a;
+}
+
 void share_jobs_cancel(struct group_partition *gp)
 {
 	struct list_node *node;
@@ -95,12 +127,20 @@ void share_jobs_cancel(struct group_partition *gp)
 
 /* ---- Which partitions have a state ----------------------------------------------------------- */
 
+const struct share_states *share_states_of(const struct group *g)
+{
+	static const struct share_states none;
+
+	return g->consumer->states ? g->consumer->states : &none;
+}
+
 void share_states_free(struct share_states *states)
 {
 	if (!states)
 		return;
 	assignment_fini(&states->initializing);
 	assignment_fini(&states->initialized);
+	assignment_fini(&states->deleting);
 	free(states);
 }
 
@@ -121,12 +161,28 @@ read_topics(const struct share_group_state_partition_metadata_value_topic_partit
 	return copy;
 }
 
+static struct assignment
+read_deleting(const struct share_group_state_partition_metadata_value *value)
+{
+	struct assignment a = {0}, copy;
+	struct arena arena;
+
+	arena_init(&arena);
+	for (int32_t i = 0; i < value->deleting_topics_count; i++)
+		assignment_add(&a, &arena, value->deleting_topics[i].topic_id, 0, 0);
+	assignment_sort(&a);
+	copy = assignment_copy(&a);
+	arena_fini(&arena);
+	return copy;
+}
+
 void share_replay_states(struct group *g,
 			 const struct share_group_state_partition_metadata_value *value)
 {
 	share_states_free(g->consumer->states);
 	g->consumer->states = NULL;
-	if (!value)
+	if (!value || (value->initializing_topics_count <= 0 &&
+		       value->initialized_topics_count <= 0 && value->deleting_topics_count <= 0))
 		return;
 	g->consumer->states = xcalloc(1, sizeof(*g->consumer->states));
 	*g->consumer->states = (struct share_states){
@@ -134,6 +190,7 @@ void share_replay_states(struct group *g,
 			read_topics(value->initializing_topics, value->initializing_topics_count),
 		.initialized =
 			read_topics(value->initialized_topics, value->initialized_topics_count),
+		.deleting = read_deleting(value),
 		.is_new = true,
 	};
 }
@@ -164,6 +221,21 @@ write_topics(const struct image *image, const struct assignment *a, struct arena
 	return topics;
 }
 
+static void write_deleting(const struct image *image, const struct assignment *a,
+			   struct arena *arena,
+			   struct share_group_state_partition_metadata_value *value)
+{
+	value->deleting_topics = arena_array(arena, a->count + 1, sizeof(*value->deleting_topics));
+	for (size_t i = 0; i < a->count; i++) {
+		const struct image_topic *topic = image_topic_by_id(image, a->items[i].topic_id);
+
+		if (topic)
+			value->deleting_topics[value->deleting_topics_count++] =
+				(struct share_group_state_partition_metadata_value_topic_info){
+					.topic_id = topic->id, .topic_name = topic->name};
+	}
+}
+
 void share_write_states(struct coordinator_write *w, const struct group *g,
 			const struct share_states *states)
 {
@@ -178,10 +250,20 @@ void share_write_states(struct coordinator_write *w, const struct group *g,
 							 &value.initializing_topics_count);
 		value.initialized_topics = write_topics(image, &states->initialized, &arena,
 							&value.initialized_topics_count);
+		write_deleting(image, &states->deleting, &arena, &value);
 	}
 	coordinator_write_record(w, &share_group_state_partition_metadata_key_desc, &key, 0,
 				 states ? &value : NULL);
 	arena_fini(&arena);
+}
+
+static enum kafka_error write_states_now(const struct group *g, const struct share_states *states)
+{
+	struct coordinator_write w;
+
+	coordinator_write_begin(&w, &g->gp->base);
+	share_write_states(&w, g, states);
+	return coordinator_write_end(&w);
 }
 
 static bool has(const struct assignment *a, struct uuid topic_id, int32_t partition)
@@ -189,8 +271,9 @@ static bool has(const struct assignment *a, struct uuid topic_id, int32_t partit
 	return assignment_find(a, topic_id, partition) != NULL;
 }
 
-struct assignment share_change_set(const struct assignment *a, const struct assignment *more,
-				   const struct assignment *less, struct arena *arena)
+/* The set in `arena`, with those of `more` and without those of `less`; NULL: none of them. */
+static struct assignment change_set(const struct assignment *a, const struct assignment *more,
+				    const struct assignment *less, struct arena *arena)
 {
 	const struct assignment *sets[] = {a, more};
 	struct assignment out = {0};
@@ -204,6 +287,32 @@ struct assignment share_change_set(const struct assignment *a, const struct assi
 		}
 	assignment_sort(&out);
 	return out;
+}
+
+/* Without any partition of the topics that `topics` has a partition of. */
+static struct assignment without_topics(const struct assignment *a, const struct assignment *topics,
+					struct arena *arena)
+{
+	struct assignment out = {0};
+
+	for (size_t i = 0; i < a->count; i++)
+		if (!assignment_first_of(topics, a->items[i].topic_id))
+			assignment_add(&out, arena, a->items[i].topic_id, a->items[i].partition, 0);
+	return out;
+}
+
+void share_write_initializing(struct coordinator_write *w, const struct group *g,
+			      const struct assignment *partitions, struct arena *arena)
+{
+	const struct share_states *known = share_states_of(g);
+	const struct share_states next = {
+		.initializing =
+			change_set(&known->initializing, partitions, &known->initialized, arena),
+		.initialized = known->initialized,
+		.deleting = without_topics(&known->deleting, partitions, arena),
+	};
+
+	share_write_states(w, g, &next);
 }
 
 /* Calls `visit` for each partition that members read, as long as it returns true. */
@@ -230,38 +339,32 @@ static void each_partition(const struct group *g,
 
 struct search {
 	const struct share_states *known;
-	struct share_states next;
+	struct assignment found;
 	struct arena arena;
-	size_t found;
 };
 
 static bool note_if_new(void *ctx, struct uuid topic_id, int32_t partition)
 {
 	struct search *s = ctx;
 
-	if (has(&s->known->initialized, topic_id, partition) ||
-	    has(&s->known->initializing, topic_id, partition))
-		return true;
-	assignment_add(&s->next.initializing, &s->arena, topic_id, partition, 0);
-	s->found++;
+	if (!has(&s->known->initialized, topic_id, partition) &&
+	    !has(&s->known->initializing, topic_id, partition))
+		assignment_add(&s->found, &s->arena, topic_id, partition, 0);
 	return true;
 }
 
 enum kafka_error share_find_new_partitions(struct group *g)
 {
-	static const struct share_states none;
-	struct search s = {.known = g->consumer->states ? g->consumer->states : &none};
+	struct search s = {.known = share_states_of(g)};
 	enum kafka_error error = KERR_NONE;
 	struct coordinator_write w;
 
 	arena_init(&s.arena);
 	each_partition(g, note_if_new, &s);
-	if (s.found > 0) {
-		s.next.initializing = share_change_set(&s.next.initializing, &s.known->initializing,
-						       NULL, &s.arena);
-		s.next.initialized = s.known->initialized;
+	if (s.found.count > 0) {
+		assignment_sort(&s.found);
 		coordinator_write_begin(&w, &g->gp->base);
-		share_write_states(&w, g, &s.next);
+		share_write_initializing(&w, g, &s.found, &s.arena);
 		error = coordinator_write_end(&w);
 	}
 	arena_fini(&s.arena);
@@ -270,123 +373,200 @@ enum kafka_error share_find_new_partitions(struct group *g)
 
 void share_topic_deleted(struct group *g, struct uuid topic_id)
 {
-	const struct share_states *known = g->consumer->states;
-	const struct assignment *sets[2];
-	struct assignment gone = {0};
-	struct coordinator_write w;
+	const struct share_states *known = share_states_of(g);
+	const struct assignment gone = {.items = &(struct assigned_partition){.topic_id = topic_id},
+					.count = 1};
 	struct share_states next;
 	struct arena arena;
 
-	if (!known)
+	if (!assignment_first_of(&known->initializing, topic_id) &&
+	    !assignment_first_of(&known->initialized, topic_id) &&
+	    !assignment_first_of(&known->deleting, topic_id))
 		return;
 	arena_init(&arena);
-	sets[0] = &known->initializing;
-	sets[1] = &known->initialized;
-	for (size_t s = 0; s < ARRAY_LEN(sets); s++)
-		for (size_t i = 0; i < sets[s]->count; i++)
-			if (uuid_eq(sets[s]->items[i].topic_id, topic_id))
-				assignment_add(&gone, &arena, topic_id, sets[s]->items[i].partition,
-					       0);
-	if (gone.count > 0) {
-		assignment_sort(&gone);
-		next = (struct share_states){
-			.initializing = share_change_set(sets[0], NULL, &gone, &arena),
-			.initialized = share_change_set(sets[1], NULL, &gone, &arena),
-		};
-		coordinator_write_begin(&w, &g->gp->base);
-		share_write_states(&w, g, &next);
-		/* If it fails, they are left out of the next record. */
-		(void)!coordinator_write_end(&w);
-	}
+	next = (struct share_states){
+		.initializing = without_topics(&known->initializing, &gone, &arena),
+		.initialized = without_topics(&known->initialized, &gone, &arena),
+		.deleting = without_topics(&known->deleting, &gone, &arena),
+	};
+	/* If it fails, the topic is left out of the next record. */
+	(void)write_states_now(g, &next);
 	arena_fini(&arena);
 }
 
 /* ---- Initializing ---------------------------------------------------------------------------- */
 
+struct group *share_job_group(const struct share_job *job)
+{
+	struct group *g = group_find(job->gp, job->group_id);
+
+	return job->gp->base.state == COORDINATOR_ACTIVE && g && group_is_share(g) ? g : NULL;
+}
+
+static void state_epochs_read(struct share_job *job)
+{
+	struct group *g = share_job_group(job);
+	struct coordinator_write w;
+	int32_t state_epoch = 0;
+
+	for (size_t i = 0; i < job->count; i++)
+		state_epoch = MAX(state_epoch, job->items[i].answer.state_epoch);
+	if (!g || state_epoch <= g->consumer->epoch || state_epoch > INT32_MAX / 2)
+		return;
+	coordinator_write_begin(&w, &g->gp->base);
+	consumer_write_group(&w, g, state_epoch + 1, g->consumer->metadata_hash);
+	/* If it fails, the next initialization is fenced as well, and leads here again. */
+	(void)!coordinator_write_end(&w);
+}
+
+/* A state that an earlier group of this name has left behind fences this one, until the group's
+ * epoch has passed the state's. */
+static void pass_state_epochs(struct group *g, const struct assignment *fenced)
+{
+	share_job_start(share_job_new(g->gp, g->id, API_READ_SHARE_GROUP_STATE_SUMMARY, fenced),
+			state_epochs_read);
+}
+
 enum kafka_error share_job_initialized(struct share_job *job, struct group *g)
 {
-	static const struct share_states none;
-	const struct share_states *known = g->consumer->states ? g->consumer->states : &none;
-	struct assignment asked = {0}, done = {0};
-	struct share_states next;
-	struct coordinator_write w;
-
-	for (size_t i = 0; i < job->count; i++) {
-		const struct share_question *q = &job->items[i].question;
-
-		assignment_add(&asked, &job->arena, q->topic_id, q->state.partition, 0);
-		if (job->items[i].error == KERR_NONE)
-			assignment_add(&done, &job->arena, q->topic_id, q->state.partition, 0);
-	}
-	assignment_sort(&asked);
-	next = (struct share_states){
-		.initializing = share_change_set(&known->initializing, NULL, &asked, &job->arena),
-		.initialized = share_change_set(&known->initialized, &done, NULL, &job->arena),
+	const struct share_states *known = share_states_of(g);
+	struct assignment done = job_partitions(job, KERR_NONE);
+	struct assignment fenced = job_partitions(job, KERR_FENCED_STATE_EPOCH);
+	const struct share_states next = {
+		.initializing = change_set(&known->initializing, NULL, &done, &job->arena),
+		.initialized = change_set(&known->initialized, &done, NULL, &job->arena),
+		.deleting = known->deleting,
 	};
-	coordinator_write_begin(&w, &g->gp->base);
-	share_write_states(&w, g, &next);
-	return coordinator_write_end(&w);
+
+	if (fenced.count > 0)
+		pass_state_epochs(g, &fenced);
+	return done.count > 0 ? write_states_now(g, &next) : KERR_NONE;
 }
 
 static void initialized(struct share_job *job)
 {
-	struct group *g = group_find(job->gp, job->group_id);
+	struct group *g = share_job_group(job);
 
-	if (!g || !group_is_share(g))
+	if (!g)
 		return;
-	g->consumer->is_initializing = false;
-	if (job->gp->base.state != COORDINATOR_ACTIVE)
-		return;
-	for (size_t i = 0; i < job->count; i++)
-		if (job->items[i].error != KERR_NONE)
-			say_warn("group %.*s: partition %d of a topic cannot be read yet: %s",
-				 STR(g->id), job->items[i].question.state.partition,
-				 kafka_error_name(job->items[i].error));
-	/* If it fails, they are still being initialized: the next heartbeat asks again. */
+	for (size_t i = 0; i < job->count; i++) {
+		if (job->items[i].error == KERR_NONE)
+			continue;
+		say_warn("group %.*s: cannot initialize the state of a share partition: %s",
+			 STR(g->id), kafka_error_name(job->items[i].error));
+		break;
+	}
+	/* What has failed is still being initialized: the next heartbeat asks again. */
 	(void)!share_job_initialized(job, g);
+}
+
+/* Apache Kafka records a partition in both sets while its offset is altered. */
+static bool note_if_pending(void *ctx, struct uuid topic_id, int32_t partition)
+{
+	struct search *s = ctx;
+
+	if (has(&s->known->initializing, topic_id, partition) &&
+	    !has(&s->known->initialized, topic_id, partition))
+		assignment_add(&s->found, &s->arena, topic_id, partition, 0);
+	return true;
 }
 
 void share_initialize(struct group *g)
 {
-	const struct share_states *states = g->consumer->states;
+	struct search s = {.known = share_states_of(g)};
 	struct share_job *job;
 
-	if (!states || states->initializing.count == 0 || g->consumer->is_initializing)
+	if (s.known->initializing.count == 0 || share_check_is_idle(g) != KERR_NONE)
 		return;
-	g->consumer->is_initializing = true;
-	job = share_job_new(g->gp, g->id, API_INITIALIZE_SHARE_GROUP_STATE, &states->initializing);
+	arena_init(&s.arena);
+	each_partition(g, note_if_pending, &s);
+	if (s.found.count == 0) {
+		arena_fini(&s.arena);
+		return;
+	}
+	assignment_sort(&s.found);
+	job = share_job_new(g->gp, g->id, API_INITIALIZE_SHARE_GROUP_STATE, &s.found);
+	arena_fini(&s.arena);
 	for (size_t i = 0; i < job->count; i++) {
 		struct share_question *q = &job->items[i].question;
 
 		q->state.state_epoch = g->consumer->epoch;
 		/* A partition that was added to a topic is read from its beginning. */
 		q->state.start_offset =
-			assignment_first_of(&states->initialized, q->topic_id) ? 0 : -1;
+			assignment_first_of(&s.known->initialized, q->topic_id) ? 0 : -1;
 	}
 	share_job_start(job, initialized);
 }
 
-/* First they are not known any more: if it ends here, they are initialized anew. */
-void share_delete_states(struct group *g, void (*then)(struct share_job *job), void *arg)
+/* ---- Deleting -------------------------------------------------------------------------------- */
+
+/* The topics that the group knows and `wanted` names (NULL: all), each as its partition 0. */
+static struct assignment known_topics(const struct share_states *known,
+				      const struct assignment *wanted, struct arena *arena)
 {
-	static const struct share_states none;
-	const struct share_states *known = g->consumer->states ? g->consumer->states : &none;
+	const struct assignment *sets[] = {&known->initializing, &known->initialized,
+					   &known->deleting};
+	struct assignment topics = {0};
+
+	for (size_t s = 0; s < ARRAY_LEN(sets); s++)
+		for (size_t i = 0; i < sets[s]->count; i = assignment_topic_end(sets[s], i))
+			if (!wanted || assignment_first_of(wanted, sets[s]->items[i].topic_id))
+				assignment_add(&topics, arena, sets[s]->items[i].topic_id, 0, 0);
+	assignment_sort(&topics);
+	return topics;
+}
+
+/* The topics are recorded as being deleted first. If the job fails, a later deletion finds them
+ * there, and a member that subscribes has them initialized again. */
+void share_delete_topics(struct group *g, const struct assignment *topics,
+			 void (*then)(struct share_job *job), void *arg)
+{
+	const struct image *image = g->gp->gc->base.shard->image;
+	const struct share_states *known = share_states_of(g);
+	enum kafka_error error = share_check_is_idle(g);
+	struct assignment doomed, partitions = {0};
 	struct share_job *job;
-	struct assignment all;
-	struct coordinator_write w;
 	struct arena arena;
 
 	arena_init(&arena);
-	all = share_change_set(&known->initializing, &known->initialized, NULL, &arena);
-	job = share_job_new(g->gp, g->id, API_DELETE_SHARE_GROUP_STATE, &all);
+	doomed = known_topics(known, topics, &arena);
+	for (size_t i = 0; i < doomed.count; i++) {
+		const struct image_topic *topic =
+			image_topic_by_id(image, doomed.items[i].topic_id);
+
+		for (int32_t p = 0; topic && p < topic->partition_count; p++)
+			assignment_add(&partitions, &arena, topic->id, p, 0);
+	}
+	job = share_job_new(g->gp, g->id, API_DELETE_SHARE_GROUP_STATE, &partitions);
 	job->arg = arg;
-	if (all.count > 0) {
-		coordinator_write_begin(&w, &g->gp->base);
-		share_write_states(&w, g, &none);
-		(void)!coordinator_write_end(&w);
+	if (error == KERR_NONE && job->count > 0) {
+		const struct share_states next = {
+			.initializing = without_topics(&known->initializing, &doomed, &arena),
+			.initialized = without_topics(&known->initialized, &doomed, &arena),
+			.deleting = change_set(&known->deleting, &doomed, NULL, &arena),
+		};
+
+		error = write_states_now(g, &next);
 	}
 	arena_fini(&arena);
-	share_job_start(job, then);
+	if (error == KERR_NONE)
+		share_job_start(job, then);
+	else
+		job_fail(job, error, then);
+}
+
+enum kafka_error share_job_deleted(struct share_job *job, struct group *g)
+{
+	struct assignment failed = {0}, done = job_partitions(job, KERR_NONE);
+	struct share_states next = *share_states_of(g);
+
+	for (size_t i = 0; i < job->count; i++)
+		if (job->items[i].error != KERR_NONE)
+			assignment_add(&failed, &job->arena, job->items[i].question.topic_id, 0, 0);
+	assignment_sort(&failed);
+	done = without_topics(&done, &failed, &job->arena);
+	next.deleting = without_topics(&next.deleting, &done, &job->arena);
+	return done.count > 0 ? write_states_now(g, &next) : KERR_NONE;
 }
 
 /* ---- Targets --------------------------------------------------------------------------------- */

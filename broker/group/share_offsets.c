@@ -21,11 +21,11 @@ static enum kafka_error refuse(struct share_offsets_call *o, enum kafka_error er
 	return error;
 }
 
-/* Offsets are changed only while the group has no members. */
-static enum kafka_error check_is_empty(struct share_offsets_call *o, const struct group *g)
+/* Offsets are changed only while the group has no members, and one change at a time. */
+static enum kafka_error check_may_change(struct share_offsets_call *o, const struct group *g)
 {
 	if (!group_has_consumers(g))
-		return KERR_NONE;
+		return share_check_is_idle(g);
 	o->why = STR_LIT("The group is not empty.");
 	return KERR_NON_EMPTY_GROUP;
 }
@@ -159,7 +159,7 @@ void share_offsets_describe(struct coordinator *base, struct coordinator_call *c
 
 /* ---- Alter ----------------------------------------------------------------------------------- */
 
-static void alteration_written(struct coordinator_wait *wait, enum kafka_error error)
+static void change_written(struct coordinator_wait *wait, enum kafka_error error)
 {
 	offsets_end(CONTAINER_OF(wait, struct share_offsets_call, call.wait), error);
 }
@@ -168,33 +168,28 @@ static void alteration_written(struct coordinator_wait *wait, enum kafka_error e
 static void altered(struct share_job *job)
 {
 	struct share_offsets_call *o = job->arg;
-	struct group *g = group_find(job->gp, job->group_id);
+	struct group *g = share_job_group(job);
 	enum kafka_error error = KERR_NOT_COORDINATOR;
 
 	take_errors(o, job, KERR_UNKNOWN_SERVER_ERROR);
-	if (job->gp->base.state == COORDINATOR_ACTIVE && g && group_is_share(g))
+	if (g)
 		error = share_job_initialized(job, g);
 	if (error == KERR_NONE && !FAULT(share_offsets_uncommitted))
-		coordinator_wait(&job->gp->base, &o->call.wait, alteration_written);
+		coordinator_wait(&job->gp->base, &o->call.wait, change_written);
 	else
 		offsets_end(o, error);
 }
 
-/* The group begins a new epoch, so that no leader writes what was before. */
+/* The group begins a new epoch, so that no leader writes what was before. A partition that is
+ * initialized stays so: if the alteration fails, it keeps its state. */
 static enum kafka_error write_alteration(struct group *g, const struct assignment *partitions,
 					 struct arena *arena)
 {
-	static const struct share_states none;
-	const struct share_states *known = g->consumer->states ? g->consumer->states : &none;
-	const struct share_states next = {
-		.initializing = share_change_set(&known->initializing, partitions, NULL, arena),
-		.initialized = share_change_set(&known->initialized, NULL, partitions, arena),
-	};
 	struct coordinator_write w;
 
 	coordinator_write_begin(&w, &g->gp->base);
 	consumer_write_group(&w, g, g->consumer->epoch + 1, g->consumer->metadata_hash);
-	share_write_states(&w, g, &next);
+	share_write_initializing(&w, g, partitions, arena);
 	return coordinator_write_end(&w);
 }
 
@@ -215,13 +210,16 @@ void share_offsets_alter(struct coordinator *base, struct coordinator_call *call
 	if (g && !group_is_share(g))
 		error = refuse(o, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a share group.");
 	else if (g)
-		error = check_is_empty(o, g);
+		error = check_may_change(o, g);
+	if (error != KERR_NONE || o->count == 0) {
+		offsets_end(o, error);
+		return;
+	}
 	if (!g) {
 		g = group_new(gp, o->group_id);
 		consumer_group_of(g, true);
 	}
-	if (error == KERR_NONE && o->count > 0)
-		error = write_alteration(g, &partitions, call->arena);
+	error = write_alteration(g, &partitions, call->arena);
 	if (error != KERR_NONE) {
 		group_forget_if_gone(gp, o->group_id);
 		offsets_end(o, error);
@@ -244,41 +242,27 @@ void share_offsets_alter(struct coordinator *base, struct coordinator_call *call
 static void deleted(struct share_job *job)
 {
 	struct share_offsets_call *o = job->arg;
+	struct group *g = share_job_group(job);
+	enum kafka_error error = g ? share_job_deleted(job, g) : KERR_NOT_COORDINATOR;
 
 	take_errors(o, job, KERR_UNKNOWN_TOPIC_OR_PARTITION);
-	offsets_end(o, KERR_NONE);
+	if (error == KERR_NONE)
+		coordinator_wait(&job->gp->base, &o->call.wait, change_written);
+	else
+		offsets_end(o, error);
 }
 
-/* First they are not known any more: if it ends here, they are initialized anew. */
 void share_offsets_delete(struct coordinator *base, struct coordinator_call *call)
 {
 	struct share_offsets_call *o = CONTAINER_OF(call, struct share_offsets_call, call);
 	enum kafka_error error = KERR_NONE;
 	struct group *g = find_share_group(base, o, &error);
-	struct assignment partitions = partitions_of(o, call->arena), known = {0};
-	struct coordinator_write w;
-	struct share_states next;
-	struct share_job *job;
+	struct assignment topics = partitions_of(o, call->arena);
 
 	if (g)
-		error = check_is_empty(o, g);
-	if (!g || error != KERR_NONE) {
+		error = check_may_change(o, g);
+	if (g && error == KERR_NONE)
+		share_delete_topics(g, &topics, deleted, o);
+	else
 		offsets_end(o, error);
-		return;
-	}
-	if (g->consumer->states) {
-		next = *g->consumer->states;
-		next.initialized =
-			share_change_set(&next.initialized, NULL, &partitions, call->arena);
-		known = share_change_set(&g->consumer->states->initialized, NULL, &next.initialized,
-					 call->arena);
-	}
-	job = share_job_new(g->gp, g->id, API_DELETE_SHARE_GROUP_STATE, &known);
-	job->arg = o;
-	if (known.count > 0) {
-		coordinator_write_begin(&w, &g->gp->base);
-		share_write_states(&w, g, &next);
-		(void)!coordinator_write_end(&w);
-	}
-	share_job_start(job, deleted);
 }
