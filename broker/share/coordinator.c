@@ -23,6 +23,8 @@ struct share_log {
 	struct coordinator_partition base;
 	struct map states; /* struct kept_state */
 	struct timer prune_timer;
+	struct coordinator_wait prune_wait; /* for the records that replace those to be deleted */
+	int64_t prune_offset;
 };
 
 struct kept_state {
@@ -93,9 +95,14 @@ static void replay_snapshot(struct kept_state *k, const struct coordinator_recor
 static void state_update(struct share_state *state, const struct share_state *change)
 {
 	state->leader_epoch = MAX(state->leader_epoch, change->leader_epoch);
-	state->start_offset = MAX(state->start_offset, change->start_offset);
-	if (change->delivery_complete_count >= 0)
+	/* The count is of records from the start offset on. */
+	if (change->start_offset > state->start_offset) {
+		state->start_offset = change->start_offset;
 		state->delivery_complete_count = change->delivery_complete_count;
+	} else if (change->start_offset == state->start_offset) {
+		state->delivery_complete_count =
+			MAX(state->delivery_complete_count, change->delivery_complete_count);
+	}
 	share_state_merge(state, change->state_batches, (size_t)change->state_batches_count);
 }
 
@@ -166,23 +173,27 @@ static enum kafka_error refuse(struct share_state_call *s, enum kafka_error erro
 	return error;
 }
 
+/* In the state's own epoch, a start offset rewinds it (partitions.c). A request without one is a
+ * duplicate, which must not make the group choose its start again. */
 static enum kafka_error state_initialize(struct share_state_call *s, const struct kept_state *k,
 					 struct coordinator_write *w)
 {
+	bool is_same_epoch = k && s->state.state_epoch == k->state.state_epoch;
 	const struct share_state next = {
 		.partition = s->state.partition,
 		.state_epoch = s->state.state_epoch,
+		.leader_epoch = is_same_epoch ? k->state.leader_epoch : 0,
 		.start_offset = s->state.start_offset,
 		.delivery_complete_count = s->state.start_offset < 0 ? -1 : 0,
 	};
 
 	if (k && next.state_epoch < k->state.state_epoch)
 		return KERR_FENCED_STATE_EPOCH;
+	if (is_same_epoch && next.start_offset < 0)
+		return KERR_NONE;
 	say_debug("group %.*s: partition %d begins at %lld in epoch %d", STR(s->group_id),
 		  next.partition, (long long)next.start_offset, next.state_epoch);
-	if (!k || next.state_epoch != k->state.state_epoch ||
-	    next.start_offset != k->state.start_offset)
-		write_snapshot(w, s->group_id, s->topic_id, k, &next, s->call.arena);
+	write_snapshot(w, s->group_id, s->topic_id, k, &next, s->call.arena);
 	return KERR_NONE;
 }
 
@@ -346,22 +357,33 @@ static void write_cold_states(struct share_log *log)
 	arena_fini(&arena);
 }
 
+static void prune_committed(struct coordinator_wait *wait, enum kafka_error error)
+{
+	struct share_log *log = CONTAINER_OF(wait, struct share_log, prune_wait);
+	struct partition *replica = error == KERR_NONE ? coordinator_replica(&log->base) : NULL;
+	int64_t low_watermark;
+
+	if (replica && log->prune_offset > partition_log_start_offset(replica))
+		(void)partition_delete_records(replica, log->prune_offset, &low_watermark);
+}
+
+/* A snapshot is redundant only when the snapshot or tombstone that replaces it is committed. */
 static void prune(struct timer *timer)
 {
 	struct share_log *log = CONTAINER_OF(timer, struct share_log, prune_timer);
 	struct share_coordinator *sc = share_coordinator_of(log->base.coordinator);
 	struct partition *replica = coordinator_replica(&log->base);
-	int64_t until = coordinator_high_watermark(&log->base), low_watermark;
 	struct kept_state *k;
 
 	coordinator_timer_start(&sc->base, timer, sc->prune_interval_ms, prune);
 	if (!replica || log->base.next_offset - partition_log_start_offset(replica) <
 				(int64_t)log->states.count + PRUNE_RECORDS_MIN)
 		return;
+	coordinator_wait_cancel(&log->prune_wait);
+	log->prune_offset = log->base.next_offset;
 	MAP_FOREACH (&log->states, k, struct kept_state, by_key)
-		until = MIN(until, k->snapshot_offset);
-	if (until > partition_log_start_offset(replica))
-		(void)partition_delete_records(replica, until, &low_watermark);
+		log->prune_offset = MIN(log->prune_offset, k->snapshot_offset);
+	coordinator_wait(&log->base, &log->prune_wait, prune_committed);
 	write_cold_states(log);
 }
 

@@ -3,7 +3,7 @@
  *
  * A record is the whole state (a snapshot) or a change to it (an update); after some updates comes
  * a snapshot again. What lies before the oldest snapshot that still counts is deleted from time to
- * time.
+ * time, once the records that replace it are committed.
  *
  * Order of calls: as the group coordinator's (group/group.h).
  * Source: ShareCoordinatorShard.java, ShareCoordinatorOffsetsManager.java; KIP-932 */
