@@ -105,6 +105,55 @@ void share_state_cancel(struct share_question *q)
 	q->persister = NULL;
 }
 
+/* ---- Results by partition -------------------------------------------------------------------- */
+
+/* A response may list its partitions in any order. */
+struct result {
+	struct str topic; /* its name, or the bytes of its id */
+	int32_t partition;
+	const void *body;
+};
+
+struct results {
+	struct result *items;
+	size_t count, cap;
+};
+
+static int result_order(const void *a, const void *b)
+{
+	const struct result *x = a, *y = b;
+	int order = str_cmp(x->topic, y->topic);
+
+	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+static void results_add(struct results *r, struct result result)
+{
+	r->items = grow_array(r->items, r->count, &r->cap, sizeof(*r->items));
+	r->items[r->count++] = result;
+}
+
+static void results_sort(struct results *r)
+{
+	if (r->count > 1)
+		qsort(r->items, r->count, sizeof(*r->items), result_order);
+}
+
+/* NULL: the response does not have the partition. */
+static const void *results_find(const struct results *r, struct str topic, int32_t partition)
+{
+	const struct result key = {.topic = topic, .partition = partition};
+	const struct result *found =
+		r->count ? bsearch(&key, r->items, r->count, sizeof(key), result_order) : NULL;
+
+	return found ? found->body : NULL;
+}
+
+static struct str id_bytes(const struct uuid *id)
+{
+	return (struct str){(const char *)id->bytes, sizeof(id->bytes)};
+}
+
 /* ---- The requests ---------------------------------------------------------------------------- */
 
 static struct share_question *question_of(struct list_node *node)
@@ -144,36 +193,10 @@ static const void *questions_build(struct node_queues *queues, struct list_node 
 	return request;
 }
 
-/* What the answer says of a question's partition; NULL: nothing. */
-static const void *find_result(const struct message_desc *m, const void *response,
-			       const struct share_question *q, const struct wire_struct **kind)
+/* `result` is a struct of `kind`; NULL: there is none. */
+static void question_answered(struct share_question *q, const struct wire_struct *kind,
+			      const void *result)
 {
-	const struct wire_field *topics = wire_field_named(m->body, "Results");
-	const struct wire_field *partitions = wire_field_named(topics->child, "Partitions");
-
-	*kind = partitions->child;
-	for (int32_t i = 0; i < wire_count(topics, response); i++) {
-		const void *topic = wire_list_at(topics, response, i);
-
-		if (!uuid_eq(*(struct uuid *)wire_named(topics->child, topic, "TopicId"),
-			     q->topic_id))
-			continue;
-		for (int32_t j = 0; j < wire_count(partitions, topic); j++) {
-			const void *p = wire_list_at(partitions, topic, j);
-
-			if (*(int32_t *)wire_named(partitions->child, p, "Partition") ==
-			    q->state.partition)
-				return p;
-		}
-	}
-	return NULL;
-}
-
-static void question_answered(struct share_question *q, const struct message_desc *m,
-			      const void *response)
-{
-	const struct wire_struct *kind;
-	const void *result = response ? find_result(m, response, q, &kind) : NULL;
 	enum kafka_error error = KERR_COORDINATOR_NOT_AVAILABLE;
 	struct share_state answer = {0};
 	struct arena arena;
@@ -197,11 +220,32 @@ static void question_answered(struct share_question *q, const struct message_des
 static void questions_answered(struct node_queues *queues, struct list_node *sent, int rc UNUSED,
 			       const void *response)
 {
+	const struct message_desc *m = api_by_key(queues->ops->api)->response;
+	const struct wire_field *topics = wire_field_named(m->body, "Results");
+	const struct wire_field *partitions = wire_field_named(topics->child, "Partitions");
+	struct results results = {0};
 	struct list_node *node;
 
-	while ((node = list_pop_front(sent)) != NULL)
-		question_answered(question_of(node), api_by_key(queues->ops->api)->response,
-				  response);
+	for (int32_t i = 0; response && i < wire_count(topics, response); i++) {
+		const void *topic = wire_list_at(topics, response, i);
+		struct str id = id_bytes(wire_named(topics->child, topic, "TopicId"));
+
+		for (int32_t j = 0; j < wire_count(partitions, topic); j++) {
+			const void *p = wire_list_at(partitions, topic, j);
+			const int32_t *index = wire_named(partitions->child, p, "Partition");
+
+			results_add(&results, (struct result){id, *index, p});
+		}
+	}
+	results_sort(&results);
+	while ((node = list_pop_front(sent)) != NULL) {
+		struct share_question *q = question_of(node);
+
+		question_answered(
+			q, partitions->child,
+			results_find(&results, id_bytes(&q->topic_id), q->state.partition));
+	}
+	free(results.items);
 }
 
 /* ---- Where partitions end -------------------------------------------------------------------- */
@@ -231,26 +275,27 @@ static const void *ends_build(struct node_queues *queues UNUSED, struct list_nod
 	return r;
 }
 
-static int64_t find_end(const struct list_offsets_response *r, const struct share_end *end)
-{
-	for (int32_t i = 0; r && i < r->topics_count; i++)
-		for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
-			if (r->topics[i].partitions[j].partition_index == end->partition &&
-			    str_eq(r->topics[i].name, end->topic))
-				return r->topics[i].partitions[j].offset;
-	return -1;
-}
-
 static void ends_answered(struct node_queues *queues UNUSED, struct list_node *sent, int rc UNUSED,
 			  const void *response)
 {
+	const struct list_offsets_response *r = response;
+	struct results results = {0};
 	struct list_node *node;
 
+	for (int32_t i = 0; r && i < r->topics_count; i++)
+		for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
+			results_add(&results,
+				    (struct result){r->topics[i].name,
+						    r->topics[i].partitions[j].partition_index,
+						    &r->topics[i].partitions[j].offset});
+	results_sort(&results);
 	while ((node = list_pop_front(sent)) != NULL) {
 		struct share_end *end = CONTAINER_OF(node, struct share_end, item.link);
+		const int64_t *offset = results_find(&results, end->topic, end->partition);
 
-		end->done(end, find_end(response, end));
+		end->done(end, offset ? *offset : -1);
 	}
+	free(results.items);
 }
 
 static const struct node_queue_ops end_ops = {
