@@ -208,7 +208,9 @@ static void taker_add(struct share_taker *t, const struct share_span *s)
 
 void in_flight_take(struct in_flight *f, int64_t first, int64_t last, struct share_taker *t)
 {
-	span_append(f, MIN(last, t->end_offset_max - 1), SHARE_AVAILABLE, 0);
+	bool is_whole = t->takes_whole_batches && first < t->end_offset_max;
+
+	span_append(f, is_whole ? last : MIN(last, t->end_offset_max - 1), SHARE_AVAILABLE, 0);
 	for (size_t i = span_from(f, first); i < f->count && !t->is_over; i++) {
 		struct share_span *s = &f->spans[i];
 		bool is_alone = needs_care(f, s);
@@ -234,7 +236,7 @@ void in_flight_take(struct in_flight *f, int64_t first, int64_t last, struct sha
 		t->record_count += length;
 		t->is_over = t->is_over || t->records_left == 0;
 	}
-	t->is_over = t->is_over || f->end_offset >= t->end_offset_max;
+	t->is_over = t->is_over || last + 1 >= MAX(f->end_offset, t->end_offset_max);
 }
 
 /* ---- What became of them --------------------------------------------------------------------- */
@@ -338,6 +340,14 @@ in_flight_acknowledge(struct in_flight *f, uint64_t owner,
 		}
 	}
 	return KERR_NONE;
+}
+
+bool in_flight_has_changes(const struct in_flight *f, uint64_t owner)
+{
+	for (size_t i = 0; i < f->count; i++)
+		if (f->spans[i].owner == owner && f->spans[i].change == SHARE_CHANGE_WAITS)
+			return true;
+	return false;
 }
 
 void in_flight_release(struct in_flight *f, uint64_t owner)

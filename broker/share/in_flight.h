@@ -65,9 +65,10 @@ void in_flight_begin_at(struct in_flight *f, int64_t log_start_offset);
 struct share_taker {
 	uint64_t owner;
 	int64_t lock_until_ms;
-	int64_t records_left;   /* that it may still have */
-	int64_t end_offset_max; /* new ones from there on have to wait */
-	int32_t range_length;   /* ranges that are long enough are not joined */
+	int64_t records_left;     /* that it may still have */
+	int64_t end_offset_max;   /* new ones from there on have to wait */
+	bool takes_whole_batches; /* a batch that begins below that limit may end above it */
+	int32_t range_length;     /* ranges that are long enough are not joined */
 	struct arena *arena;
 	/* result */
 	struct share_fetch_response_acquired_records *ranges;
@@ -76,7 +77,7 @@ struct share_taker {
 	bool is_over; /* no more of this partition now */
 };
 
-/* Hands out what is available of these offsets. */
+/* Hands out what is available of the batch with these offsets. */
 void in_flight_take(struct in_flight *f, int64_t first, int64_t last, struct share_taker *t);
 /* There are no records for members at these offsets: markers, what was compacted, aborted. */
 void in_flight_skip(struct in_flight *f, int64_t first, int64_t last);
@@ -87,6 +88,8 @@ enum kafka_error
 in_flight_acknowledge(struct in_flight *f, uint64_t owner,
 		      const struct share_acknowledge_request_acknowledgement_batch *batches,
 		      size_t count, int64_t renewed_until_ms);
+/* Has anything that the member acknowledged or lost still to be written? */
+bool in_flight_has_changes(const struct in_flight *f, uint64_t owner);
 void in_flight_release(struct in_flight *f, uint64_t owner);
 void in_flight_expire(struct in_flight *f, int64_t now_ms);
 /* When the next lock ends; INT64_MAX: there is none. */

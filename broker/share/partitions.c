@@ -2,10 +2,11 @@
  *
  * One question to the share coordinator is under way at a time. First the state is read. Then
  * whatever changes waits for the next write, and the acknowledgements that asked for it with it. If
- * a write fails, its records are with their members as before.
+ * a write fails, its records are with their members as before, and no lock expires for RETRY_MS.
  *
  * Somebody else may have the last word: another leader, or who has set the group's offsets anew.
- * Then the share partition is over, and the next fetch begins with a new one. */
+ * Or the state is gone, with its topic or its group. Then the share partition is over, and the next
+ * fetch begins with a new one. */
 #include "share/partitions.h"
 
 #include "base/fault.h"
@@ -24,6 +25,9 @@
 
 #define SAY_PLACE "broker/share"
 
+/* After the share coordinator has refused a read or a write. */
+#define RETRY_MS 1000
+
 struct share_partitions {
 	struct shard *shard;
 	struct map by_key;
@@ -36,6 +40,8 @@ struct share_partition {
 	struct share_place place; /* the group's id is its own */
 	int32_t leader_epoch, state_epoch;
 	bool is_loaded;
+	enum kafka_error load_error;
+	int64_t expire_from_ms; /* after a failed write */
 	struct in_flight flight;
 	uint64_t *sessions;
 	size_t session_count, session_cap;
@@ -187,6 +193,7 @@ static enum kafka_error error_for_member(enum kafka_error error)
 	switch ((int)error) {
 	case KERR_NOT_COORDINATOR:
 	case KERR_COORDINATOR_LOAD_IN_PROGRESS: return KERR_COORDINATOR_NOT_AVAILABLE;
+	case KERR_OFFSET_NOT_AVAILABLE: /* a new leader does not know its high watermark yet */
 	case KERR_FENCED_LEADER_EPOCH:
 	case KERR_FENCED_STATE_EPOCH: return KERR_NOT_LEADER_OR_FOLLOWER;
 	case KERR_COORDINATOR_NOT_AVAILABLE:
@@ -195,6 +202,14 @@ static enum kafka_error error_for_member(enum kafka_error error)
 	case KERR_NONE: return error;
 	default: return KERR_UNKNOWN_SERVER_ERROR;
 	}
+}
+
+/* No write of this share partition will ever be accepted. */
+static bool is_permanent(enum kafka_error error)
+{
+	return error == KERR_FENCED_LEADER_EPOCH || error == KERR_FENCED_STATE_EPOCH ||
+	       error == KERR_UNKNOWN_TOPIC_OR_PARTITION || error == KERR_GROUP_ID_NOT_FOUND ||
+	       error == KERR_INVALID_REQUEST; /* it has no state */
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -217,6 +232,7 @@ static void locks_watch(struct share_partition *sp)
 	shard_timer_stop(sp->set->shard, &sp->lock_timer);
 	if (end_ms == INT64_MAX || FAULT(share_lock_endless))
 		return;
+	end_ms = MAX(end_ms, sp->expire_from_ms);
 	sp->lock_timer.fire = locks_ended;
 	shard_timer_start(sp->set->shard, &sp->lock_timer, MAX(end_ms - now_ms(sp), 0));
 }
@@ -228,20 +244,23 @@ static void written(struct share_question *q, enum kafka_error error,
 	struct list_node acks, *node;
 
 	sp->is_asking = false;
-	error = error_for_member(error);
 	in_flight_write_end(&sp->flight, error == KERR_NONE);
-	if (error == KERR_NOT_LEADER_OR_FOLLOWER) {
-		partition_end(sp, error);
+	if (error != KERR_NONE && !image_topic_by_id(sp->set->shard->image, sp->place.topic_id))
+		error = KERR_UNKNOWN_TOPIC_OR_PARTITION;
+	if (is_permanent(error)) {
+		partition_end(sp, error_for_member(error));
 		return;
 	}
-	if (error != KERR_NONE)
-		say_warn("group %.*s: what became of records cannot be written: %s",
+	if (error != KERR_NONE) {
+		say_warn("group %.*s: cannot write the state of a share partition: %s",
 			 STR(sp->place.group_id), kafka_error_name(error));
+		sp->expire_from_ms = now_ms(sp) + RETRY_MS;
+	}
 	list_init(&acks);
 	while ((node = list_pop_front(&sp->written_acks)) != NULL)
 		list_push_back(&acks, node);
 	partition_write(sp);
-	acks_end(&acks, error);
+	acks_end(&acks, error_for_member(error));
 	wake_all(sp);
 }
 
@@ -297,6 +316,7 @@ static void partition_write(struct share_partition *sp)
 		.leader_epoch = sp->leader_epoch,
 	};
 	if (!in_flight_write_begin(&sp->flight, &sp->arena, &sp->question.state)) {
+		acks_end(&sp->acks, KERR_NONE); /* their records are below the log start by now */
 		if (sp->session_count == 0 && !sp->letters.sender)
 			partition_end(sp, KERR_NONE);
 		return;
@@ -343,6 +363,41 @@ static int64_t first_offset(const struct share_partition *sp, struct partition *
 	return result.offset;
 }
 
+static void load_retry(struct timer *timer)
+{
+	struct share_partition *sp = CONTAINER_OF(timer, struct share_partition, end_timer);
+
+	partition_end(sp, sp->load_error);
+}
+
+/* The share partition stays for a while, or each fetch would have the state read again at once. */
+static void load_failed(struct share_partition *sp, enum kafka_error error)
+{
+	say_info("group %.*s: cannot load the state of a share partition: %s",
+		 STR(sp->place.group_id), kafka_error_name(error));
+	sp->load_error = error_for_member(error);
+	sp->end_timer.fire = load_retry;
+	shard_timer_start(sp->set->shard, &sp->end_timer, RETRY_MS);
+	wake_all(sp);
+	partition_write(sp); /* it ends if its members have left meanwhile */
+}
+
+static void load_ask(struct share_partition *sp, enum api_key api, int64_t start_offset,
+		     void (*done)(struct share_question *q, enum kafka_error error,
+				  const struct share_state *answer))
+{
+	sp->question.api = api;
+	sp->question.state = (struct share_state){
+		.partition = sp->place.partition,
+		.state_epoch = sp->state_epoch,
+		.leader_epoch = sp->leader_epoch,
+		.start_offset = start_offset,
+	};
+	sp->question.done = done;
+	sp->is_asking = true;
+	share_state_ask(sp->set->shard, &sp->question);
+}
+
 /* Where the group begins is written at once: whoever leads next is not to choose another place. */
 static void first_written(struct share_question *q, enum kafka_error error,
 			  const struct share_state *answer UNUSED)
@@ -351,12 +406,37 @@ static void first_written(struct share_question *q, enum kafka_error error,
 
 	sp->is_asking = false;
 	if (error != KERR_NONE) {
-		partition_end(sp, error_for_member(error));
+		load_failed(sp, error);
 		return;
 	}
 	sp->is_loaded = true;
 	partition_write(sp);
 	wake_all(sp);
+}
+
+static void loaded(struct share_question *q, enum kafka_error error,
+		   const struct share_state *answer);
+
+static void rewound(struct share_question *q, enum kafka_error error,
+		    const struct share_state *answer UNUSED)
+{
+	struct share_partition *sp = CONTAINER_OF(q, struct share_partition, question);
+
+	sp->is_asking = false;
+	if (error == KERR_NONE)
+		load_ask(sp, API_READ_SHARE_GROUP_STATE, 0, loaded);
+	else
+		load_failed(sp, error);
+}
+
+/* Does the state speak of offsets that the log does not have? Their records were lost with a
+ * leader, or the group was reset to a place beyond the end. */
+static bool is_beyond(const struct share_state *state, int64_t log_end_offset)
+{
+	for (int32_t i = 0; i < state->state_batches_count; i++)
+		if (state->state_batches[i].last_offset >= log_end_offset)
+			return true;
+	return state->start_offset > log_end_offset;
 }
 
 static void loaded(struct share_question *q, enum kafka_error error,
@@ -367,25 +447,30 @@ static void loaded(struct share_question *q, enum kafka_error error,
 	struct share_state begin;
 
 	sp->is_asking = false;
-	if (error == KERR_NONE && (!p || !partition_is_leader(p)))
-		error = KERR_FENCED_LEADER_EPOCH;
+	if (!is_led(sp)) {
+		partition_end(sp, KERR_NOT_LEADER_OR_FOLLOWER);
+		return;
+	}
 	if (error != KERR_NONE) {
-		say_info("group %.*s: the state of a partition cannot be read: %s",
-			 STR(sp->place.group_id), kafka_error_name(error));
-		partition_end(sp, error_for_member(error));
+		load_failed(sp, error);
 		return;
 	}
 	sp->state_epoch = answer->state_epoch;
 	begin = *answer;
-	if (answer->start_offset < 0) {
+	if (is_beyond(answer, partition_log_end_offset(p))) {
+		/* New records will have those offsets. No write can take anything back from a
+		 * state: only an initialization does. */
+		say_warn("group %.*s: the state of %.*s-%d is ahead of the log, and is rewound",
+			 STR(sp->place.group_id), STR(p->topic), p->index);
+		load_ask(sp, API_INITIALIZE_SHARE_GROUP_STATE,
+			 MIN(MAX(answer->start_offset, 0), partition_log_end_offset(p)), rewound);
+		return;
+	}
+	if (answer->start_offset < 0)
 		begin.start_offset = first_offset(sp, p, &error);
-		if (error != KERR_NONE) {
-			partition_end(sp, error);
-			return;
-		}
-	} else if (answer->start_offset > partition_log_end_offset(p)) {
-		/* The last records were lost with their leader. */
-		begin = (struct share_state){.start_offset = partition_log_end_offset(p)};
+	if (error != KERR_NONE) {
+		load_failed(sp, error);
+		return;
 	}
 	if (FAULT(share_batches_not_loaded))
 		begin.state_batches_count = 0;
@@ -393,20 +478,15 @@ static void loaded(struct share_question *q, enum kafka_error error,
 	flight_configure(sp);
 	say_debug("group %.*s: %.*s-%d goes on from offset %lld", STR(sp->place.group_id),
 		  STR(p->topic), p->index, (long long)begin.start_offset);
-	if (answer->start_offset >= 0) {
+	if (answer->start_offset >= 0)
 		first_written(q, KERR_NONE, NULL);
-		return;
-	}
-	q->state = (struct share_state){
-		.partition = sp->place.partition,
-		.state_epoch = sp->state_epoch,
-		.leader_epoch = sp->leader_epoch,
-		.start_offset = begin.start_offset,
-	};
-	q->api = API_WRITE_SHARE_GROUP_STATE;
-	q->done = first_written;
-	sp->is_asking = true;
-	share_state_ask(sp->set->shard, q);
+	else
+		load_ask(sp, API_WRITE_SHARE_GROUP_STATE, begin.start_offset, first_written);
+}
+
+enum kafka_error share_partition_load_error(const struct share_partition *sp)
+{
+	return sp->load_error;
 }
 
 static size_t place_key(const struct share_place *place, char *key)
@@ -444,15 +524,9 @@ static struct share_partition *partition_new(struct share_partitions *set,
 	list_init(&sp->written_acks);
 	list_init(&sp->waiters);
 	map_put(&set->by_key, &sp->by_key, sp->key, len);
-	sp->question = (struct share_question){
-		.api = API_READ_SHARE_GROUP_STATE,
-		.group_id = sp->place.group_id,
-		.topic_id = place->topic_id,
-		.state = {.partition = place->partition, .leader_epoch = leader_epoch},
-		.done = loaded,
-	};
-	sp->is_asking = true;
-	share_state_ask(set->shard, &sp->question);
+	sp->question.group_id = sp->place.group_id;
+	sp->question.topic_id = place->topic_id;
+	load_ask(sp, API_READ_SHARE_GROUP_STATE, 0, loaded);
 	return sp;
 }
 
@@ -546,7 +620,8 @@ void share_partition_acknowledge(
 					 GROUP_CONFIG_SHARE_RENEW_ACKNOWLEDGE_ENABLE))
 		error = in_flight_acknowledge(&sp->flight, session, batches, count,
 					      renewed_until_ms);
-	if (error != KERR_NONE) {
+	/* Without changes: all of them were renewed, or done with before. */
+	if (error != KERR_NONE || !in_flight_has_changes(&sp->flight, session)) {
 		ack->done(ack, error);
 		return;
 	}
@@ -554,20 +629,30 @@ void share_partition_acknowledge(
 	if (FAULT(share_ack_unwritten))
 		acks_end(&sp->acks, KERR_NONE);
 	partition_write(sp);
-	/* All of them were renewed, or done with before. */
-	if (!sp->is_asking)
-		acks_end(&sp->acks, KERR_NONE);
 }
 
 /* ---- Taking ---------------------------------------------------------------------------------- */
+
+/* Records from there on wait until earlier ones are done with. */
+static int64_t end_offset_max(const struct share_partition *sp)
+{
+	return sp->flight.start_offset + group_i64(sp->set->shard, sp->place.group_id,
+						   GROUP_CONFIG_SHARE_PARTITION_MAX_RECORD_LOCKS);
+}
+
+bool share_partition_can_take(const struct share_partition *sp)
+{
+	return sp->is_loaded &&
+	       in_flight_next(&sp->flight) < MAX(sp->flight.end_offset, end_offset_max(sp));
+}
 
 size_t share_partition_bytes(struct share_partition *sp, size_t max)
 {
 	struct partition *p = replica_of(sp);
 	struct read_options options = {
-		.offset = in_flight_next(&sp->flight),
 		.bytes_max = max,
-		.isolation = READ_UNCOMMITTED,
+		.whole_first_batch = true,
+		.isolation = isolation_of(sp),
 		.leader_epoch = -1,
 		.leader_only = true,
 		.last_fetched_epoch = -1,
@@ -575,8 +660,9 @@ size_t share_partition_bytes(struct share_partition *sp, size_t max)
 	struct read_result result;
 	struct arena arena;
 
-	if (!p || !sp->is_loaded)
+	if (!p || !share_partition_can_take(sp))
 		return 0;
+	options.offset = MAX(in_flight_next(&sp->flight), partition_log_start_offset(p));
 	arena_init(&arena);
 	partition_read(p, &options, &arena, &result);
 	arena_fini(&arena);
@@ -587,14 +673,14 @@ size_t share_partition_bytes(struct share_partition *sp, size_t max)
 /* Reads so much of a partition at a time. */
 #define TAKE_BYTES_MAX ((size_t)1024 * 1024)
 
-/* Whether a batch belongs to a transaction that was aborted. Its marker ends that. */
-static bool is_aborted(const struct batch *b, const struct read_result *result)
+/* Whether a batch belongs to a transaction that was aborted. Its marker takes it off the list. */
+static bool is_aborted(const struct batch *b, struct read_result *result)
 {
 	for (unsigned i = 0; i < result->aborted_count; i++)
 		if (result->aborted[i].producer_id == b->producer_id &&
 		    result->aborted[i].first_offset <= b->base_offset) {
 			if (batch_is_control(b))
-				result->aborted[i].producer_id = NO_PRODUCER_ID;
+				result->aborted[i] = result->aborted[--result->aborted_count];
 			return true;
 		}
 	return false;
@@ -655,6 +741,7 @@ void share_partition_take(struct share_partition *sp, struct share_take *take)
 		.owner = take->session,
 		.lock_until_ms = now_ms(sp) + share_lock_ms(shard, sp->place.group_id),
 		.records_left = take->is_strict ? take->records_max : INT64_MAX,
+		.takes_whole_batches = !take->is_strict,
 		.range_length = take->range_length,
 		.arena = take->arena,
 	};
@@ -677,12 +764,10 @@ void share_partition_take(struct share_partition *sp, struct share_take *take)
 		return;
 	flight_configure(sp);
 	in_flight_begin_at(&sp->flight, partition_log_start_offset(p));
-	taker.end_offset_max =
-		sp->flight.start_offset +
-		group_i64(shard, sp->place.group_id, GROUP_CONFIG_SHARE_PARTITION_MAX_RECORD_LOCKS);
-	options.offset = in_flight_next(&sp->flight);
-	if (options.offset >= taker.end_offset_max)
+	if (!share_partition_can_take(sp))
 		return;
+	taker.end_offset_max = end_offset_max(sp);
+	options.offset = in_flight_next(&sp->flight);
 	partition_read(p, &options, take->arena, &result);
 	if (result.error == KERR_OFFSET_OUT_OF_RANGE) {
 		/* The log ends before: its last records were lost with their leader. */

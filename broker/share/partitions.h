@@ -32,10 +32,12 @@ struct share_place {
 };
 
 /* Gives the share partition; `session` (any number but 0) is one of its members from now on. NULL
- * with an error: UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER, or why its state could not be
- * read. */
+ * with an error: UNKNOWN_TOPIC_OR_PARTITION, NOT_LEADER_OR_FOLLOWER. */
 struct share_partition *share_partition_join(struct shard *on, const struct share_place *place,
 					     uint64_t session, enum kafka_error *error);
+/* Why its state could not be read; NONE: it is read, or being read. After a backoff the share
+ * partition is gone, and the next one tries again. */
+enum kafka_error share_partition_load_error(const struct share_partition *sp);
 /* What it has is available again. Fine if it is no member. */
 void share_partition_leave(struct shard *on, const struct share_place *place, uint64_t session);
 
@@ -63,7 +65,9 @@ struct share_take {
 };
 void share_partition_take(struct share_partition *sp, struct share_take *take);
 
-/* Bytes that one take would read, up to `max`. */
+/* False while its state is not read, or all the records that may be locked are. */
+bool share_partition_can_take(const struct share_partition *sp);
+/* Bytes that takes would read now: up to `max`, or the first batch if that is larger. */
 size_t share_partition_bytes(struct share_partition *sp, size_t max);
 
 /* Told once when there may be more to take, or when the share partition is gone: join it again. The
