@@ -8,7 +8,8 @@
  * when all acknowledgements are written.
  *
  * Each shard may hand out its part of the records that the member asks for: all together never have
- * more than that.
+ * more than that. If there are fewer records than shards, those without any only look. When one of
+ * them sees records and nothing was taken, another round begins, with that shard first.
  *
  * If records are not in the page cache, another thread reads them first.
  * Source: SharePartitionManager.java, DelayedShareFetch.java, KafkaApis.scala; KIP-932 */
@@ -49,15 +50,18 @@ struct share_part {
 	struct shard_call call, stop;
 	struct share_fetch *fetch;
 	struct shard *on;
+	bool is_fetching; /* some of its items are fetched */
 	struct share_item *first, **last;
 	int64_t records_max;
 	size_t bytes_max;
+	int64_t bytes_min;
 	bool is_back; /* the connection's shard */
 	/* the owner's shard */
 	unsigned ack_count; /* not written yet */
 	bool is_late;       /* max.wait.ms are over: now or never */
 	bool is_over;       /* nothing more is taken */
 	bool is_returned;
+	bool sees_records; /* which it may not take */
 	bool is_woken, is_reading;
 	struct timer timer;
 	struct task again;
@@ -67,18 +71,25 @@ struct share_part {
 struct share_fetch {
 	struct request *request;
 	struct str group_id;
-	uint64_t session;
-	int64_t max_wait_ms, bytes_min;
+	struct share_session_call session;
+	int64_t until_ms; /* monotonic: the end of max.wait.ms */
 	int32_t range_length;
 	bool is_strict, renews;
 	struct share_item **items; /* in their turn */
 	size_t item_count;
-	struct share_part **parts; /* by shard; NULL: none of the partitions */
+	struct share_part **parts; /* in their turn */
+	unsigned part_count;
 	unsigned calls_out;
 	const struct share_fetch_request *body;
-	struct str member_id;
-	bool is_fetch; /* false: it is a ShareAcknowledge */
+	bool is_fetch;    /* false: it is a ShareAcknowledge */
+	bool is_repeated; /* a later round: the acknowledgements are done */
+	bool is_abandoned;
 };
+
+static int64_t now_ms(const struct shard *on)
+{
+	return env_mono_us(on->env) / 1000;
+}
 
 /* ---- On the owner's shard -------------------------------------------------------------------- */
 
@@ -160,8 +171,8 @@ static void item_acknowledged(struct share_ack *ack, enum kafka_error error)
 static struct share_partition *item_join(struct share_item *item)
 {
 	struct shard *on = item->part->on;
-	struct share_partition *sp =
-		share_partition_join(on, &item->place, item->part->fetch->session, &item->error);
+	struct share_partition *sp = share_partition_join(
+		on, &item->place, item->part->fetch->session.number, &item->error);
 
 	if (item->error == KERR_NOT_LEADER_OR_FOLLOWER)
 		item->leader = leader_hint_of(on, item->place.topic_id, item->place.partition);
@@ -177,7 +188,7 @@ static void item_acknowledge(struct share_item *item)
 		return;
 	item->part->ack_count++;
 	item->ack.done = item_acknowledged;
-	share_partition_acknowledge(sp, item->part->fetch->session, item->acks,
+	share_partition_acknowledge(sp, item->part->fetch->session.number, item->acks,
 				    (size_t)item->ack_count, item->part->fetch->renews, &item->ack);
 }
 
@@ -204,7 +215,7 @@ static bool item_take(struct share_item *item, int64_t records_max, size_t bytes
 
 	if (!sp)
 		return true;
-	take->session = part->fetch->session;
+	take->session = part->fetch->session.number;
 	take->bytes_max = bytes_max;
 	take->records_max = records_max;
 	take->is_strict = part->fetch->is_strict;
@@ -225,22 +236,24 @@ static bool item_take(struct share_item *item, int64_t records_max, size_t bytes
 	}
 	if (take->record_count > 0)
 		return true;
+	/* The answer reports it, but does not leave earlier: the member would fetch again at once.
+	 */
+	item->error = share_partition_load_error(sp);
 	item_wait(item, sp);
-	return false;
+	return part->bytes_min <= 0 && share_partition_can_take(sp) && !take->uncached.file &&
+	       !take->is_unfinished;
 }
 
-/* Whether there is as much as the member wants to wait for. */
+/* Whether there is as much as the member wants to wait for, or an error. */
 static bool has_enough(const struct share_part *part)
 {
-	int64_t bytes = 0;
+	int64_t bytes = 0, bytes_min = MAX(part->bytes_min, 1);
 
-	if (part->is_late || part->fetch->bytes_min <= 1)
-		return true;
 	for (struct share_item *item = part->first; item; item = item->next) {
 		struct share_partition *sp = item->is_fetched ? item_join(item) : NULL;
 
-		bytes += sp ? share_partition_bytes(sp, part->bytes_max) : 0;
-		if (bytes >= part->fetch->bytes_min || item->error != KERR_NONE)
+		bytes += sp ? share_partition_bytes(sp, (size_t)bytes_min) : 0;
+		if (bytes >= bytes_min || (item->is_fetched && !sp))
 			return true;
 		if (sp)
 			item_wait(item, sp);
@@ -248,20 +261,34 @@ static bool has_enough(const struct share_part *part)
 	return false;
 }
 
-static void part_try(struct share_part *part)
+/* Whether there is something to answer with. */
+static bool part_take(struct share_part *part)
 {
 	int64_t records_left = part->records_max;
 	size_t bytes_left = part->bytes_max;
 	bool has_some = false;
 
-	for (struct share_item *item = has_enough(part) ? part->first : NULL;
-	     item && !part->is_over; item = item->next) {
-		if (!item->is_fetched || records_left <= 0 || bytes_left == 0)
+	if (part->records_max == 0) {
+		part->sees_records = has_enough(part);
+		return part->sees_records;
+	}
+	if (!part->is_late && part->bytes_min > 1 && !has_enough(part))
+		return false;
+	for (struct share_item *item = part->first; item && records_left > 0 && bytes_left > 0;
+	     item = item->next) {
+		if (!item->is_fetched)
 			continue;
 		has_some |= item_take(item, records_left, bytes_left);
 		records_left -= item->take.record_count;
 		bytes_left -= MIN(bytes_left, item->take.records.len);
 	}
+	return has_some;
+}
+
+static void part_try(struct share_part *part)
+{
+	bool has_some = !part->is_over && part_take(part);
+
 	part->is_reading = part->readahead.count > 0;
 	part->is_over |= has_some || (part->is_late && !part->is_reading);
 	if (part->is_reading)
@@ -273,20 +300,17 @@ static void part_try(struct share_part *part)
 static void share_there(struct shard_call *call, struct shard *on)
 {
 	struct share_part *part = CONTAINER_OF(call, struct share_part, call);
-	bool is_fetching = false;
+	int64_t wait_ms = part->fetch->until_ms - now_ms(on);
 
 	shard_hold(call);
-	part->on = on;
-	for (struct share_item *item = part->first; item; item = item->next) {
-		is_fetching |= item->is_fetched;
-		if (item->ack_count > 0)
+	for (struct share_item *item = part->first; item; item = item->next)
+		if (item->ack_count > 0 && !part->fetch->is_repeated)
 			item_acknowledge(item);
-	}
-	part->is_over |= !is_fetching;
-	part->is_late = part->fetch->max_wait_ms <= 0;
-	if (is_fetching && !part->is_late) {
+	part->is_over = !part->is_fetching;
+	part->is_late = wait_ms <= 0;
+	if (part->is_fetching && !part->is_late) {
 		part->timer.fire = part_timed_out;
-		shard_timer_start(on, &part->timer, part->fetch->max_wait_ms);
+		shard_timer_start(on, &part->timer, wait_ms);
 	}
 	part_try(part);
 }
@@ -353,19 +377,11 @@ static void fill_partition(const struct share_fetch *f, const struct share_item 
 	out->acquired_records_count = (int32_t)item->take.range_count;
 }
 
-/* Who was served has its turn after the others. */
 static void count_served(const struct share_fetch *f, const struct share_item *item)
 {
 	struct shard *here = f->request->shard;
 	const struct image_topic *topic = image_topic_by_id(here->image, item->place.topic_id);
-	struct share_session *s = share_session_find(here, f->group_id, f->member_id);
-	struct share_session_partition *p;
 
-	if (s && s->number == f->session) {
-		p = share_session_partition(s, item->place.topic_id, item->place.partition);
-		list_remove(&p->link);
-		list_push_back(&s->partitions, &p->link);
-	}
 	if (topic) {
 		metrics_topic(here->metrics, topic->name)->bytes_out += item->take.records.len;
 		here->metrics->all.bytes_out += item->take.records.len;
@@ -412,13 +428,47 @@ static void share_answer(struct share_fetch *f)
 
 /* ---- On the connection's shard --------------------------------------------------------------- */
 
+static void share_call_parts(struct share_fetch *f);
+
+static void share_finish(struct share_fetch *f)
+{
+	share_session_exit(&f->session);
+	share_answer(f);
+	request_done(f->request);
+}
+
+/* If nothing was taken, but a part has seen records: makes it the first for another round. */
+static bool share_prepare_round(struct share_fetch *f)
+{
+	unsigned first = 0;
+	struct share_part *part;
+
+	for (size_t i = 0; i < f->item_count; i++)
+		if (f->items[i]->take.record_count > 0 ||
+		    (f->items[i]->part && f->items[i]->is_fetched && f->items[i]->error))
+			return false;
+	while (first < f->part_count && !f->parts[first]->sees_records)
+		first++;
+	/* After max.wait.ms there is one more round at most. */
+	if (first == f->part_count || f->is_abandoned ||
+	    (f->is_repeated && now_ms(f->request->shard) >= f->until_ms))
+		return false;
+	part = f->parts[first];
+	f->parts[first] = f->parts[0];
+	f->parts[0] = part;
+	f->is_repeated = true;
+	return true;
+}
+
 static void share_one_back(struct share_fetch *f)
 {
 	assert(f->calls_out > 0);
 	if (--f->calls_out > 0)
 		return;
-	share_answer(f);
-	request_done(f->request);
+	if (share_prepare_round(f))
+		share_call_parts(f);
+	else
+		share_finish(f);
 }
 
 static void share_stop_back(struct shard_call *call)
@@ -429,17 +479,15 @@ static void share_stop_back(struct shard_call *call)
 /* Whoever still waits for records has waited long enough. */
 static void share_stop(struct share_fetch *f)
 {
-	const struct broker *broker = f->request->shard->broker;
-
-	for (unsigned i = 0; i < broker->shard_count; i++) {
+	for (unsigned i = 0; i < f->part_count; i++) {
 		struct share_part *part = f->parts[i];
 
-		if (!part || part->is_back || part->stop.there)
+		if (part->is_back || part->stop.there)
 			continue;
 		part->stop =
 			(struct shard_call){.there = share_stop_there, .back = share_stop_back};
 		f->calls_out++;
-		shard_call(f->request->shard, broker->shards[i], &part->stop);
+		shard_call(f->request->shard, part->on, &part->stop);
 	}
 }
 
@@ -447,15 +495,12 @@ static void share_back(struct shard_call *call)
 {
 	struct share_part *part = CONTAINER_OF(call, struct share_part, call);
 	struct share_fetch *f = part->fetch;
-	bool was_fetching = false;
 
 	part->is_back = true;
-	for (struct share_item *item = part->first; item; item = item->next) {
-		was_fetching |= item->is_fetched;
+	for (struct share_item *item = part->first; item; item = item->next)
 		if (item->take.records.buf)
 			request_keep_buf(f->request, item->take.records.buf);
-	}
-	if (was_fetching)
+	if (part->is_fetching)
 		share_stop(f);
 	share_one_back(f);
 }
@@ -463,144 +508,109 @@ static void share_back(struct shard_call *call)
 /* The client is gone: nothing is to be taken for it any more. */
 static void share_abandoned(struct request *r)
 {
-	share_stop(r->state);
+	struct share_fetch *f = r->state;
+
+	f->is_abandoned = true;
+	share_stop(f);
 }
 
-/* Each shard may hand out an equal part, and the first ones what is left over. */
+/* Each shard may hand out an equal part, and the first ones what is left over. One that has its
+ * part of min.bytes answers: it cannot know what the others have. */
 static void share_set_limits(struct share_fetch *f)
 {
-	const struct broker *broker = f->request->shard->broker;
-	int64_t records = MAX(f->body->max_records, 1), bytes = MAX(f->body->max_bytes, 1);
-	unsigned count = 0, i = 0;
+	int64_t bytes_max = MIN(f->body->max_bytes,
+				config_i64(f->request->shard->config, CONFIG_FETCH_MAX_BYTES));
+	int64_t bytes_min = MIN(f->body->min_bytes, bytes_max), records = f->body->max_records;
+	int64_t count = 0, turn = 0;
 
-	for (unsigned s = 0; s < broker->shard_count; s++)
-		count += f->parts[s] != NULL;
-	for (unsigned s = 0; s < broker->shard_count; s++) {
-		if (!f->parts[s])
+	for (unsigned i = 0; i < f->part_count; i++)
+		count += f->parts[i]->is_fetching;
+	for (unsigned i = 0; i < f->part_count && count > 0; i++) {
+		struct share_part *part = f->parts[i];
+
+		if (!part->is_fetching)
 			continue;
-		/* They take turns in being the first. */
-		f->parts[s]->records_max =
-			records / count +
-			((i++ + (unsigned)f->body->share_session_epoch) % count < records % count);
-		f->parts[s]->bytes_max = (size_t)(bytes / count) + 1;
+		part->records_max = records / count + (turn++ < records % count);
+		part->bytes_max = (size_t)MAX(bytes_max / count, 1);
+		part->bytes_min = (bytes_min + count - 1) / count;
 	}
 }
 
+/* One round. */
 static void share_call_parts(struct share_fetch *f)
 {
 	struct request *r = f->request;
 
 	share_set_limits(f);
-	r->state = f;
-	r->abandoned = share_abandoned;
-	f->calls_out = 1;
-	for (unsigned i = 0; i < r->shard->broker->shard_count; i++) {
+	f->calls_out = f->part_count;
+	for (unsigned i = 0; i < f->part_count; i++) {
 		struct share_part *part = f->parts[i];
 
-		if (!part)
-			continue;
+		part->is_back = part->is_returned = part->is_over = part->sees_records = false;
+		part->stop = (struct shard_call){0};
 		part->call = (struct shard_call){
 			.there = share_there, .back = share_back, .keeper = &r->arena};
-		f->calls_out++;
-		request_call(r, r->shard->broker->shards[i], &part->call);
+		request_call(r, part->on, &part->call);
 	}
-	share_one_back(f);
 }
 
 /* ---- The request ----------------------------------------------------------------------------- */
 
-static struct share_item *share_item(struct share_fetch *f, struct share_session_partition *p)
+/* `by_shard`: the parts so far. */
+static void share_add_item(struct share_fetch *f, const struct share_session_item *in,
+			   struct share_part **by_shard)
 {
 	struct request *r = f->request;
-	struct shard *owner = shard_owner(r->shard->broker, p->topic_id, p->partition);
-	struct share_part *part = f->parts[owner->index];
-	struct share_item *item = p->item;
-	const struct image_topic *topic;
+	struct shard *owner = shard_owner(r->shard->broker, in->topic_id, in->partition);
+	const struct image_topic *topic = image_topic_by_id(r->shard->image, in->topic_id);
+	struct share_item *item = arena_zalloc(&r->arena, sizeof(*item));
+	struct share_part *part = by_shard[owner->index];
 
-	if (item)
-		return item;
-	item = p->item = arena_zalloc(&r->arena, sizeof(*item));
-	item->place = (struct share_place){f->group_id, p->topic_id, p->partition};
 	f->items[f->item_count++] = item;
-	topic = image_topic_by_id(r->shard->image, p->topic_id);
+	item->place = (struct share_place){f->group_id, in->topic_id, in->partition};
+	/* A member that wants no records, or is gone, has its answer at once. */
+	item->is_fetched = in->is_fetched && f->body->max_records > 0 && f->body->max_bytes > 0 &&
+			   !f->is_abandoned;
+	item->ack_count = in->acks ? in->acks->acknowledgement_batches_count : 0;
 	item->error =
 		topic ? request_check(r, ACL_READ, ACL_TOPIC, topic->name) : KERR_UNKNOWN_TOPIC_ID;
 	if (item->error) {
 		item->ack_error = item->error;
-		return item;
+		return;
 	}
+	if (in->acks)
+		item->acks = arena_array(&r->arena, (size_t)item->ack_count, sizeof(*item->acks));
+	for (int32_t i = 0; in->acks && i < item->ack_count; i++)
+		wire_convert(&share_acknowledge_request_acknowledgement_batch_struct,
+			     &item->acks[i], &share_fetch_request_acknowledgement_batch_struct,
+			     &in->acks->acknowledgement_batches[i], &r->arena);
 	if (!part) {
-		part = f->parts[owner->index] = arena_zalloc(&r->arena, sizeof(*part));
+		part = by_shard[owner->index] = arena_zalloc(&r->arena, sizeof(*part));
 		part->fetch = f;
+		part->on = owner;
 		part->last = &part->first;
+		f->parts[f->part_count++] = part;
 	}
+	part->is_fetching |= item->is_fetched;
 	item->part = part;
 	*part->last = item;
 	part->last = &item->next;
-	return item;
 }
 
-/* What the request changes in the session, and what it acknowledges. */
-static void share_read_topics(struct share_fetch *f, struct share_session *s)
+static void share_fetch_run(struct share_fetch *f)
 {
-	const struct share_fetch_request *body = f->body;
+	struct arena *arena = &f->request->arena;
+	unsigned shard_count = f->request->shard->broker->shard_count;
+	struct share_part **by_shard = arena_array(arena, shard_count, sizeof(struct share_part *));
 
-	for (int32_t i = 0; i < body->topics_count; i++) {
-		const struct share_fetch_request_fetch_topic *topic = &body->topics[i];
-
-		for (int32_t j = 0; j < topic->partitions_count; j++) {
-			const struct share_fetch_request_fetch_partition *in =
-				&topic->partitions[j];
-			struct share_session_partition *p =
-				share_session_partition(s, topic->topic_id, in->partition_index);
-			struct share_item *item;
-
-			p->is_fetched |= f->is_fetch;
-			if (in->acknowledgement_batches_count <= 0)
-				continue;
-			item = share_item(f, p);
-			item->ack_count = in->acknowledgement_batches_count;
-			item->acks = arena_array(&f->request->arena, (size_t)item->ack_count,
-						 sizeof(*item->acks));
-			for (int32_t k = 0; k < item->ack_count; k++)
-				wire_convert(
-					&share_acknowledge_request_acknowledgement_batch_struct,
-					&item->acks[k],
-					&share_fetch_request_acknowledgement_batch_struct,
-					&in->acknowledgement_batches[k], &f->request->arena);
-		}
-	}
-	for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
-		const struct share_fetch_request_forgotten_topic *topic =
-			&body->forgotten_topics_data[i];
-
-		for (int32_t j = 0; j < topic->partitions_count; j++)
-			share_session_partition(s, topic->topic_id, topic->partitions[j])
-				->is_fetched = false;
-	}
-}
-
-static void share_fetch_run(struct share_fetch *f, struct share_session *s)
-{
-	const struct share_fetch_request *body = f->body;
-	bool is_final = body->share_session_epoch == SHARE_EPOCH_FINAL;
-	struct share_session_partition *p;
-	size_t named = 0;
-
-	for (int32_t i = 0; i < body->topics_count; i++)
-		named += (size_t)body->topics[i].partitions_count;
-	f->session = s->number;
-	f->items = arena_array(&f->request->arena, s->partitions_by_id.count + named + 1,
-			       sizeof(struct share_item *));
-	share_read_topics(f, s);
-	LIST_FOREACH (&s->partitions, p, struct share_session_partition, link) {
-		if (f->is_fetch && p->is_fetched && !is_final && !body->is_renew_ack)
-			share_item(f, p)->is_fetched = true;
-		p->item = NULL;
-	}
-	share_call_parts(f);
-	if (is_final)
-		share_session_end(s); /* behind what was acknowledged */
+	f->parts = arena_array(arena, shard_count, sizeof(struct share_part *));
+	f->items = arena_array(arena, f->session.item_count + 1, sizeof(struct share_item *));
+	for (size_t i = 0; i < f->session.item_count; i++)
+		share_add_item(f, &f->session.items[i], by_shard);
+	if (f->part_count > 0)
+		share_call_parts(f);
+	else
+		share_finish(f);
 }
 
 struct share_refusal {
@@ -638,7 +648,7 @@ static enum kafka_error check_request(const struct share_fetch *f)
 	const struct share_fetch_request *body = f->body;
 	bool is_initial = body->share_session_epoch == SHARE_EPOCH_INITIAL;
 
-	if (f->group_id.len == 0 || f->member_id.len == 0 || f->member_id.len > MEMBER_ID_MAX)
+	if (f->group_id.len == 0 || body->member_id.len == 0 || body->member_id.len > MEMBER_ID_MAX)
 		return KERR_INVALID_REQUEST;
 	if (is_initial && !f->is_fetch)
 		return KERR_INVALID_SHARE_SESSION_EPOCH;
@@ -650,50 +660,26 @@ static enum kafka_error check_request(const struct share_fetch *f)
 	return KERR_NONE;
 }
 
-static void share_begin(struct request *r, const struct share_fetch_request *body, bool is_fetch)
+static void share_refuse(struct request *r, enum kafka_error error, int64_t max_wait_ms)
 {
-	struct share_fetch *f = arena_zalloc(&r->arena, sizeof(*f));
-	int16_t *error_code = message_field(r->api->response, r->response, "ErrorCode");
-	struct share_session *s = NULL;
-	enum kafka_error error;
-
-	*f = (struct share_fetch){
-		.request = r,
-		.body = body,
-		.is_fetch = is_fetch,
-		.group_id = body->group_id,
-		.member_id = body->member_id,
-		.max_wait_ms = body->max_wait_ms,
-		.bytes_min = body->min_bytes,
-		.range_length = body->batch_size,
-		.is_strict = body->share_acquire_mode == 1,
-		.renews = body->is_renew_ack,
-		.parts = arena_array(&r->arena, r->shard->broker->shard_count,
-				     sizeof(struct share_part *)),
-	};
-	if (image_feature_level(r->shard->image, STR_LIT("share.version")) == 0)
-		error = KERR_UNSUPPORTED_VERSION;
-	else
-		error = request_check(r, ACL_READ, ACL_GROUP, f->group_id);
-	if (error == KERR_NONE)
-		error = check_request(f);
-	if (error == KERR_NONE && body->share_session_epoch == SHARE_EPOCH_INITIAL) {
-		s = share_session_begin(r, f->group_id, f->member_id);
-		error = s ? KERR_NONE : KERR_SHARE_SESSION_LIMIT_REACHED;
-	} else if (error == KERR_NONE) {
-		s = share_session_find(r->shard, f->group_id, f->member_id);
-		error = share_session_go_on(s, body->share_session_epoch);
-	}
-	*error_code = (int16_t)error;
-	if (error == KERR_NONE)
-		share_fetch_run(f, s);
-	else if (error == KERR_SHARE_SESSION_LIMIT_REACHED)
-		refuse_in_time(r, body->max_wait_ms);
+	*(int16_t *)message_field(r->api->response, r->response, "ErrorCode") = (int16_t)error;
+	if (error == KERR_SHARE_SESSION_LIMIT_REACHED)
+		refuse_in_time(r, max_wait_ms);
 	else
 		request_done(r);
 }
 
-void handle_share_fetch(struct request *r)
+static void share_entered(struct share_session_call *c)
+{
+	struct share_fetch *f = CONTAINER_OF(c, struct share_fetch, session);
+
+	if (c->error == KERR_NONE)
+		share_fetch_run(f);
+	else
+		share_refuse(f->request, c->error, f->body->max_wait_ms);
+}
+
+static void share_begin(struct request *r, struct share_fetch_request *body, bool is_fetch)
 {
 	static const struct topic_list list = {
 		.topic_size = sizeof(struct share_fetch_request_fetch_topic),
@@ -703,10 +689,40 @@ void handle_share_fetch(struct request *r)
 		.count = offsetof(struct share_fetch_request_fetch_topic, partitions_count),
 		.partition_size = sizeof(struct share_fetch_request_fetch_partition),
 	};
-	struct share_fetch_request *body = r->body;
+	struct share_fetch *f = arena_zalloc(&r->arena, sizeof(*f));
+	enum kafka_error error;
 
-	if (topic_list_take(r, &list, body->topics, &body->topics_count))
-		share_begin(r, body, true);
+	if (!topic_list_take(r, &list, body->topics, &body->topics_count))
+		return;
+	*f = (struct share_fetch){
+		.request = r,
+		.body = body,
+		.is_fetch = is_fetch,
+		.group_id = body->group_id,
+		.session = {.body = body, .is_fetch = is_fetch, .done = share_entered},
+		.until_ms = now_ms(r->shard) + body->max_wait_ms,
+		.range_length = body->batch_size,
+		.is_strict = body->share_acquire_mode == 1,
+		.renews = body->is_renew_ack,
+	};
+	if (image_feature_level(r->shard->image, STR_LIT("share.version")) == 0)
+		error = KERR_UNSUPPORTED_VERSION;
+	else
+		error = request_check(r, ACL_READ, ACL_GROUP, f->group_id);
+	if (error == KERR_NONE)
+		error = check_request(f);
+	if (error != KERR_NONE) {
+		share_refuse(r, error, 0);
+		return;
+	}
+	r->state = f;
+	r->abandoned = share_abandoned;
+	share_session_enter(r, &f->session);
+}
+
+void handle_share_fetch(struct request *r)
+{
+	share_begin(r, r->body, true);
 }
 
 /* It is a ShareFetch that fetches nothing. */

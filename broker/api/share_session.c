@@ -1,5 +1,6 @@
 #include "api/share_session.h"
 
+#include "base/map.h"
 #include "base/mem.h"
 #include "config/config.h"
 #include "share/partitions.h"
@@ -7,17 +8,55 @@
 #include <stdlib.h>
 
 struct share_sessions {
-	struct shard *shard;
-	struct map by_member;
-	uint64_t last_number;
+	struct map by_member;      /* on the shard that keeps the sessions */
+	uint64_t last_number;      /* of a session, on the same shard */
+	uint64_t last_conn_number; /* on each shard, for its connections */
 };
 
-/* ---- Giving up ------------------------------------------------------------------------------- */
+struct share_session_partition {
+	struct list_node link; /* of the session, in the order of their turn */
+	struct map_node by_id;
+	struct uuid topic_id;
+	int32_t partition;
+	bool is_fetched; /* false: the member wants no more of it, and may still have records */
+	/* of the request that is being read; else NULL */
+	const struct share_fetch_request_fetch_partition *acks;
+	uint8_t key[20];
+};
+
+struct share_session {
+	struct map_node by_member;
+	struct shard *shard;
+	uint64_t number, conn_number;
+	int32_t epoch;          /* that the next request is to have */
+	unsigned request_count; /* that have entered, and not exited */
+	bool is_ended;          /* no request finds it any more */
+	struct list_node partitions;
+	struct map partitions_by_id;
+	struct str group_id; /* its own */
+	char key[];
+};
+
+/* Any shard with partitions would do. */
+static struct shard *sessions_shard(struct broker *broker)
+{
+	return shard_owner(broker, (struct uuid){0}, 0);
+}
+
+static struct share_sessions *sessions_of(struct shard *on)
+{
+	if (!on->share_sessions) {
+		on->share_sessions = xcalloc(1, sizeof(*on->share_sessions));
+		map_init(&on->share_sessions->by_member);
+	}
+	return on->share_sessions;
+}
+
+/* ---- Ending ---------------------------------------------------------------------------------- */
 
 /* To one of the shards that own partitions of a session. */
 struct share_leave {
 	struct task task;
-	struct str group_id;
 	uint64_t session;
 	struct arena arena;
 	struct share_place *places;
@@ -55,122 +94,60 @@ static void leave_shard(const struct share_session *s, struct shard *owner)
 		leave_run(&l->task, owner);
 }
 
-void share_session_end(struct share_session *s)
+static void session_free(struct share_session *s)
 {
-	const struct broker *broker = s->sessions->shard->broker;
 	struct share_session_partition *p;
 
-	for (unsigned i = 0; i < broker->shard_count; i++)
-		leave_shard(s, broker->shards[i]);
 	LIST_FOREACH (&s->partitions, p, struct share_session_partition, link) {
 		map_remove(&s->partitions_by_id, &p->by_id);
 		list_remove(&p->link);
 		free(p);
 	}
 	map_fini(&s->partitions_by_id);
-	list_remove(&s->watcher.link);
-	map_remove(&s->sessions->by_member, &s->by_member);
 	free(s);
 }
 
-/* ---- Sessions -------------------------------------------------------------------------------- */
-
-static void conn_closed(struct conn_watcher *w)
+/* Not before its last request has exited, which may still acknowledge or take records. */
+static void session_release_if_over(struct share_session *s)
 {
-	share_session_end(CONTAINER_OF(w, struct share_session, watcher));
+	const struct broker *broker = s->shard->broker;
+
+	if (!s->is_ended || s->request_count > 0)
+		return;
+	for (unsigned i = 0; i < broker->shard_count; i++)
+		leave_shard(s, broker->shards[i]);
+	session_free(s);
 }
 
-static size_t member_key(struct str group_id, struct str member_id, char *key)
+static void session_end(struct share_session *s)
 {
-	put_be32(key, (uint32_t)group_id.len);
-	memcpy(key + 4, group_id.data, group_id.len);
-	memcpy(key + 4 + group_id.len, member_id.data, member_id.len);
-	return 4 + group_id.len + member_id.len;
+	map_remove(&s->shard->share_sessions->by_member, &s->by_member);
+	s->is_ended = true;
+	session_release_if_over(s);
 }
 
-struct share_session *share_session_find(struct shard *on, struct str group_id,
-					 struct str member_id)
-{
-	char *key = xmalloc(4 + group_id.len + member_id.len);
-	struct map_node *n = NULL;
+struct session_exit {
+	struct task task;
+	struct share_session *session;
+};
 
-	if (on->share_sessions)
-		n = map_get(&on->share_sessions->by_member, key,
-			    member_key(group_id, member_id, key));
-	free(key);
-	return n ? CONTAINER_OF(n, struct share_session, by_member) : NULL;
+static void exit_run(struct task *task, struct shard *on UNUSED)
+{
+	struct session_exit *e = CONTAINER_OF(task, struct session_exit, task);
+
+	assert(e->session->request_count > 0);
+	e->session->request_count--;
+	session_release_if_over(e->session);
+	free(e);
 }
 
-/* Shard 0 has no clients; of a few sessions each shard has one all the same. */
-static size_t sessions_max(const struct shard *on)
+void share_session_exit(const struct share_session_call *c)
 {
-	size_t shards = MAX(on->broker->shard_count - 1, 1);
+	struct session_exit *e = xcalloc(1, sizeof(*e));
 
-	return ((size_t)config_i64(on->config, CONFIG_GROUP_SHARE_MAX_SHARE_SESSIONS) + shards -
-		1) /
-	       shards;
-}
-
-struct share_session *share_session_begin(struct request *r, struct str group_id,
-					  struct str member_id)
-{
-	struct shard *on = r->shard;
-	struct share_session *s = share_session_find(on, group_id, member_id);
-
-	if (s)
-		share_session_end(s);
-	if (!on->share_sessions) {
-		on->share_sessions = xcalloc(1, sizeof(*on->share_sessions));
-		on->share_sessions->shard = on;
-		map_init(&on->share_sessions->by_member);
-	}
-	if (on->share_sessions->by_member.count >= sessions_max(on))
-		return NULL;
-	s = xcalloc(1, sizeof(*s) + 4 + group_id.len + member_id.len);
-	s->sessions = on->share_sessions;
-	s->number = (uint64_t)(on->index + 1) << 48 | ++on->share_sessions->last_number;
-	s->epoch = 1;
-	list_init(&s->partitions);
-	map_init(&s->partitions_by_id);
-	map_put(&on->share_sessions->by_member, &s->by_member, s->key,
-		member_key(group_id, member_id, s->key));
-	s->group_id = (struct str){s->key + 4, group_id.len};
-	s->watcher.closed = conn_closed;
-	list_push_back(r->conn_watchers, &s->watcher.link);
-	return s;
-}
-
-enum kafka_error share_session_go_on(struct share_session *s, int32_t epoch)
-{
-	if (!s)
-		return KERR_SHARE_SESSION_NOT_FOUND;
-	if (epoch == SHARE_EPOCH_FINAL)
-		return KERR_NONE;
-	if (epoch != s->epoch)
-		return KERR_INVALID_SHARE_SESSION_EPOCH;
-	s->epoch = epoch == INT32_MAX ? 1 : epoch + 1;
-	return KERR_NONE;
-}
-
-struct share_session_partition *share_session_partition(struct share_session *s,
-							struct uuid topic_id, int32_t partition)
-{
-	struct share_session_partition *p;
-	struct map_node *n;
-	uint8_t key[20];
-
-	memcpy(key, &topic_id, sizeof(topic_id));
-	put_be32(key + sizeof(topic_id), (uint32_t)partition);
-	n = map_get(&s->partitions_by_id, key, sizeof(key));
-	if (n)
-		return CONTAINER_OF(n, struct share_session_partition, by_id);
-	p = xcalloc(1, sizeof(*p));
-	p->topic_id = topic_id;
-	p->partition = partition;
-	memcpy(p->key, key, sizeof(key));
-	list_push_back(&s->partitions, &p->link);
-	map_put(&s->partitions_by_id, &p->by_id, p->key, sizeof(p->key));
-	return p;
+	e->task.run = exit_run;
+	e->session = c->session;
+	shard_post(c->call.to, &e->task);
 }
 
 void share_sessions_free(struct share_sessions *sessions)
@@ -180,4 +157,212 @@ void share_sessions_free(struct share_sessions *sessions)
 	assert(sessions->by_member.count == 0); /* they went with their connections */
 	map_fini(&sessions->by_member);
 	free(sessions);
+}
+
+/* ---- Connections ----------------------------------------------------------------------------- */
+
+/* A connection that has opened sessions. When it has closed, this goes to their shard. */
+struct share_conn {
+	struct conn_watcher watcher;
+	struct task task;
+	struct broker *broker;
+	uint64_t number;
+};
+
+static void conn_end_sessions(struct task *task, struct shard *on)
+{
+	struct share_conn *conn = CONTAINER_OF(task, struct share_conn, task);
+	struct share_session *s;
+
+	MAP_FOREACH (&sessions_of(on)->by_member, s, struct share_session, by_member)
+		if (s->conn_number == conn->number)
+			session_end(s);
+	free(conn);
+}
+
+static void conn_closed(struct conn_watcher *w)
+{
+	struct share_conn *conn = CONTAINER_OF(w, struct share_conn, watcher);
+
+	conn->task.run = conn_end_sessions;
+	shard_post(sessions_shard(conn->broker), &conn->task);
+}
+
+/* Gives the number of the request's connection, which is watched from now on. */
+static uint64_t conn_watch(struct request *r)
+{
+	struct share_conn *conn;
+	struct conn_watcher *w;
+
+	LIST_FOREACH (r->conn_watchers, w, struct conn_watcher, link)
+		if (w->closed == conn_closed)
+			return CONTAINER_OF(w, struct share_conn, watcher)->number;
+	conn = xcalloc(1, sizeof(*conn));
+	conn->broker = r->shard->broker;
+	conn->number = (uint64_t)r->shard->index << 48 | ++sessions_of(r->shard)->last_conn_number;
+	conn->watcher.closed = conn_closed;
+	list_push_back(r->conn_watchers, &conn->watcher.link);
+	return conn->number;
+}
+
+/* ---- Sessions -------------------------------------------------------------------------------- */
+
+static struct str member_key(const struct share_fetch_request *body, struct arena *arena)
+{
+	size_t len = 4 + body->group_id.len + body->member_id.len;
+	char *key = arena_alloc(arena, len);
+
+	put_be32(key, (uint32_t)body->group_id.len);
+	memcpy(key + 4, body->group_id.data, body->group_id.len);
+	memcpy(key + 4 + body->group_id.len, body->member_id.data, body->member_id.len);
+	return (struct str){key, len};
+}
+
+static struct share_session *session_new(struct shard *on, const struct share_session_call *c,
+					 struct str key)
+{
+	struct share_session *s = xcalloc(1, sizeof(*s) + key.len);
+
+	s->shard = on;
+	s->number = ++on->share_sessions->last_number;
+	s->conn_number = c->conn_number;
+	list_init(&s->partitions);
+	map_init(&s->partitions_by_id);
+	memcpy(s->key, key.data, key.len);
+	s->group_id = (struct str){s->key + 4, c->body->group_id.len};
+	map_put(&on->share_sessions->by_member, &s->by_member, s->key, key.len);
+	return s;
+}
+
+/* Sets c->session to the one that the request opens or goes on with. */
+static enum kafka_error session_find(struct shard *on, struct share_session_call *c)
+{
+	const struct map *sessions = &sessions_of(on)->by_member;
+	struct str key = member_key(c->body, &c->call.arena);
+	struct map_node *n = map_get(sessions, key.data, key.len);
+	struct share_session *s = n ? CONTAINER_OF(n, struct share_session, by_member) : NULL;
+	int32_t epoch = c->body->share_session_epoch;
+
+	if (epoch == SHARE_EPOCH_INITIAL) {
+		if (s)
+			session_end(s);
+		if ((int64_t)sessions->count >=
+		    config_i64(on->config, CONFIG_GROUP_SHARE_MAX_SHARE_SESSIONS))
+			return KERR_SHARE_SESSION_LIMIT_REACHED;
+		s = session_new(on, c, key);
+	}
+	if (!s)
+		return KERR_SHARE_SESSION_NOT_FOUND;
+	if (epoch != SHARE_EPOCH_FINAL && epoch != s->epoch)
+		return KERR_INVALID_SHARE_SESSION_EPOCH;
+	s->epoch = epoch == INT32_MAX ? 1 : epoch + 1;
+	c->session = s;
+	return KERR_NONE;
+}
+
+/* NULL if the session does not have it, and it is not to be added. */
+static struct share_session_partition *
+session_partition(struct share_session *s, struct uuid topic_id, int32_t partition, bool may_add)
+{
+	struct share_session_partition *p;
+	struct map_node *n;
+	uint8_t key[20];
+
+	memcpy(key, &topic_id, sizeof(topic_id));
+	put_be32(key + sizeof(topic_id), (uint32_t)partition);
+	n = map_get(&s->partitions_by_id, key, sizeof(key));
+	if (n || !may_add)
+		return n ? CONTAINER_OF(n, struct share_session_partition, by_id) : NULL;
+	p = xcalloc(1, sizeof(*p));
+	p->topic_id = topic_id;
+	p->partition = partition;
+	memcpy(p->key, key, sizeof(key));
+	list_push_back(&s->partitions, &p->link);
+	map_put(&s->partitions_by_id, &p->by_id, p->key, sizeof(p->key));
+	return p;
+}
+
+/* ---- Requests -------------------------------------------------------------------------------- */
+
+static void session_update(struct share_session *s, const struct share_session_call *c)
+{
+	const struct share_fetch_request *body = c->body;
+	struct share_session_partition *p;
+
+	for (int32_t i = 0; i < body->topics_count; i++) {
+		const struct share_fetch_request_fetch_topic *topic = &body->topics[i];
+
+		for (int32_t j = 0; j < topic->partitions_count; j++) {
+			p = session_partition(s, topic->topic_id,
+					      topic->partitions[j].partition_index, true);
+			p->is_fetched |= c->is_fetch;
+			if (topic->partitions[j].acknowledgement_batches_count > 0)
+				p->acks = &topic->partitions[j];
+		}
+	}
+	for (int32_t i = 0; i < body->forgotten_topics_data_count; i++) {
+		const struct share_fetch_request_forgotten_topic *topic =
+			&body->forgotten_topics_data[i];
+
+		for (int32_t j = 0; j < topic->partitions_count; j++) {
+			p = session_partition(s, topic->topic_id, topic->partitions[j], false);
+			if (p)
+				p->is_fetched = false;
+		}
+	}
+}
+
+/* The first partition of a fetch is the last of the next. */
+static void session_list(struct share_session *s, struct share_session_call *c)
+{
+	bool fetches = c->is_fetch && !c->body->is_renew_ack &&
+		       c->body->share_session_epoch != SHARE_EPOCH_FINAL;
+	struct share_session_partition *p, *first = NULL;
+
+	c->items = arena_array(&c->call.arena, s->partitions_by_id.count + 1, sizeof(*c->items));
+	LIST_FOREACH (&s->partitions, p, struct share_session_partition, link) {
+		bool is_fetched = fetches && p->is_fetched;
+
+		if (is_fetched || p->acks)
+			c->items[c->item_count++] = (struct share_session_item){
+				p->topic_id, p->partition, is_fetched, p->acks};
+		p->acks = NULL;
+		if (is_fetched && !first)
+			first = p;
+	}
+	if (first) {
+		list_remove(&first->link);
+		list_push_back(&s->partitions, &first->link);
+	}
+}
+
+static void enter_there(struct shard_call *call, struct shard *on)
+{
+	struct share_session_call *c = CONTAINER_OF(call, struct share_session_call, call);
+
+	c->error = session_find(on, c);
+	if (c->error != KERR_NONE)
+		return;
+	c->number = c->session->number;
+	c->session->request_count++;
+	session_update(c->session, c);
+	session_list(c->session, c);
+	if (c->body->share_session_epoch == SHARE_EPOCH_FINAL)
+		session_end(c->session);
+}
+
+static void enter_back(struct shard_call *call)
+{
+	struct share_session_call *c = CONTAINER_OF(call, struct share_session_call, call);
+
+	c->done(c);
+}
+
+void share_session_enter(struct request *r, struct share_session_call *c)
+{
+	if (c->body->share_session_epoch == SHARE_EPOCH_INITIAL)
+		c->conn_number = conn_watch(r);
+	c->call =
+		(struct shard_call){.there = enter_there, .back = enter_back, .keeper = &r->arena};
+	request_call(r, sessions_shard(r->shard->broker), &c->call);
 }
