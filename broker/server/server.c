@@ -235,6 +235,7 @@ static void shard_idle(struct timer *timer)
 	if (idle_ms < 0)
 		idle_ms = INT64_MAX;
 	server_conn_close_idle(s, clock_mono_ms(), idle_ms);
+	say_tick(clock_mono_ms());
 	shard_timer_start(&s->shard, timer,
 			  MIN(MAX(idle_ms / 4, IDLE_CHECK_MS_MIN), IDLE_CHECK_MS_MAX));
 }
@@ -528,6 +529,7 @@ int server_run(const struct server_options *options, struct err *err)
 	else
 		server_abandon(&server);
 	server_fini(&server);
+	say_tick(INT64_MAX);
 	if (rc == 0)
 		say_info("shut down cleanly");
 	return rc;

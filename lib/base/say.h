@@ -4,13 +4,25 @@
  *
  * With say_setup(.json = true): one JSON object a line. When stderr is the journal (JOURNAL_STREAM
  * set), lines start with "<N>" priorities and carry no time. Any thread may call; a line is one
- * write(). The place is a literal such as "broker/log". */
+ * write(). The place is a literal such as "broker/log".
+ *
+ * Texts may contain names that clients chose. Control characters and bytes that are not UTF-8 are
+ * escaped (\n, \x1b; in JSON \u001b), so a text can neither forge a line nor steer a terminal.
+ *
+ * Repeated messages are limited here, so callers need not count. Within SAY_WINDOW_MS the same text
+ * is printed SAY_REPEATS_MAX times, and one format yields SAY_SIMILAR_MAX warnings or errors. A
+ * line at the end of the window reports how many were suppressed. Debug lines and the plain output
+ * of commands are not limited. */
 #ifndef KAVKA_BASE_SAY_H
 #define KAVKA_BASE_SAY_H
 
 #include "check.h"
 
 #include <stdbool.h>
+
+#define SAY_WINDOW_MS 10000
+#define SAY_REPEATS_MAX 10
+#define SAY_SIMILAR_MAX 1000
 
 enum say_level { SAY_DEBUG, SAY_INFO, SAY_WARN, SAY_ERROR, SAY_NONE };
 
@@ -26,6 +38,9 @@ void say_set_level(enum say_level level);
 enum say_level say_level(void);
 bool say_enabled(enum say_level level);
 void say_line(enum say_level level, const char *place, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* Reports suppressed lines if their window is over at that time of the monotonic clock; otherwise
+ * the next line does. For a timer, and with INT64_MAX before the process exits. */
+void say_tick(int64_t now_ms);
 
 /* Each file that logs defines SAY_PLACE before its first use. */
 #define say_debug(...) \

@@ -86,3 +86,17 @@ bool utf8_is_shown(void)
 	}
 	return false;
 }
+
+bool utf8_is_control(const uint8_t *p, size_t len)
+{
+	int code;
+
+	if (len == 1)
+		return p[0] < 0x20 || p[0] == 0x7f;
+	if (len == 2)
+		return p[0] == 0xc2 && p[1] < 0xa0;
+	if (p[0] != 0xe2)
+		return false;
+	code = 0x2000 | (p[1] & 0x3f) << 6 | (p[2] & 0x3f);
+	return (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069);
+}

@@ -10,6 +10,10 @@
  * NULL) is how many bytes belong to what was begun there, at least 1. */
 size_t utf8_char_len(const uint8_t *p, size_t left, size_t *bad);
 
+/* Whether a terminal or a viewer would act on this character of `len` bytes instead of showing it:
+ * C0 and C1 controls, DEL, line and paragraph separators, bidirectional overrides and isolates. */
+bool utf8_is_control(const uint8_t *p, size_t len);
+
 /* How many bytes at the start are UTF-8. Fast for ASCII. */
 size_t utf8_valid_len(struct str s);
 static inline bool utf8_is_valid(struct str s)
