@@ -240,7 +240,7 @@ struct consumer_group *consumer_group_of(struct group *g, bool is_share)
 		return c;
 	c = xcalloc(1, sizeof(*c));
 	c->is_share = is_share;
-	c->epoch = c->target_epoch = is_share ? 0 : 1;
+	c->epoch = c->target_epoch = 1;
 	map_init(&c->members);
 	map_init(&c->members_by_instance);
 	map_init(&c->owners);

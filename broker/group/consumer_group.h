@@ -72,7 +72,7 @@ struct consumer_group {
 	int64_t metadata_hash;
 	int32_t target_epoch;        /* the group's epoch for which the target was made */
 	int64_t target_timestamp_ms; /* 0: the next may be made at once */
-	bool is_recorded;
+	bool is_recorded, is_target_recorded;
 	bool has_partition_metadata; /* a record that Kafka wrote before 4.1 */
 	struct map members, members_by_instance;
 	struct map owners;    /* who has, or has still to give up, each partition */
@@ -80,7 +80,6 @@ struct consumer_group {
 	uint64_t topics_seen; /* group_coordinator.topics_version that the hash was made with */
 	/* share groups only */
 	struct share_states *states;
-	bool is_initializing; /* the share coordinator is asked */
 };
 
 /* ---- State: consumer_group.c ---- */
@@ -88,10 +87,11 @@ struct consumer_group {
 /* Makes it if there is none, a share group perhaps. */
 struct consumer_group *consumer_group_of(struct group *g, bool is_share);
 void consumer_group_free(struct group *g); /* fine if there is none */
-/* No record says anything of it. */
+/* No record says anything of it. After compaction, any of its records may come first. */
 static inline bool consumer_group_is_gone(const struct consumer_group *c)
 {
-	return !c->is_recorded && c->members.count == 0 && c->patterns.count == 0;
+	return !c->is_recorded && !c->is_target_recorded && !c->has_partition_metadata &&
+	       !c->states && c->members.count == 0 && c->patterns.count == 0;
 }
 static inline bool group_has_consumers(const struct group *g)
 {

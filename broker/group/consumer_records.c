@@ -312,6 +312,7 @@ static void replay_of_group(struct consumer_group *c, const struct coordinator_r
 	} else if (r->type->key == &consumer_group_target_assignment_metadata_key_desc) {
 		const struct consumer_group_target_assignment_metadata_value *v = value;
 
+		c->is_target_recorded = value != NULL;
 		c->target_epoch = v ? v->assignment_epoch : 1;
 		c->target_timestamp_ms = v ? v->assignment_timestamp : 0;
 	} else if (r->type->key == &consumer_group_partition_metadata_key_desc) {
@@ -387,8 +388,11 @@ int consumer_replay(struct group_partition *gp, const struct coordinator_record 
 	/* Every key begins with it. */
 	group_id = *(const struct str *)r.key;
 	g = group_find(gp, group_id);
-	if (!value && (!g || !g->consumer))
+	if (!value && (!g || !g->consumer || g->consumer->is_share != is_share))
 		return 0;
+	/* An earlier group of this name and the other type, whose tombstones were compacted. */
+	if (g && g->consumer && g->consumer->is_share != is_share)
+		consumer_group_free(g);
 	if (!g)
 		g = group_new(gp, group_id);
 	if (!g->consumer)

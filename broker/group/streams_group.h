@@ -73,7 +73,7 @@ struct streams_member {
 struct streams_group {
 	struct arena arena; /* of `record` */
 	struct streams_group_metadata_value record;
-	bool is_recorded;
+	bool is_recorded, is_target_recorded;
 	int32_t target_epoch;
 	int64_t target_timestamp_ms; /* 0: the next target may be made at once */
 	struct arena topology_arena;
@@ -100,7 +100,7 @@ void streams_group_free(struct group *g); /* fine if there is none */
 /* No record says anything of it. */
 static inline bool streams_group_is_gone(const struct streams_group *s)
 {
-	return !s->is_recorded && !s->topology && s->members.count == 0;
+	return !s->is_recorded && !s->is_target_recorded && !s->topology && s->members.count == 0;
 }
 static inline bool group_has_streams(const struct group *g)
 {

@@ -211,6 +211,7 @@ static void replay_of_group(struct streams_group *s, const struct coordinator_re
 	} else {
 		const struct streams_group_target_assignment_metadata_value *v = value;
 
+		s->is_target_recorded = value != NULL;
 		s->target_epoch = v ? v->assignment_epoch : 1;
 		s->target_timestamp_ms = v ? v->assignment_timestamp : 0;
 	}
