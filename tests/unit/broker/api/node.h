@@ -7,7 +7,6 @@
 #include "api/handlers.h"
 #include "api/telemetry.h"
 #include "metrics/metrics.h"
-#include "unit/broker/no_channels.h"
 
 #include "group/group.h"
 #include "txn/txn.h"
@@ -29,6 +28,7 @@ struct node {
 	struct fake_shard shards[NODE_SHARDS_MAX];
 	struct shard *pointers[NODE_SHARDS_MAX];
 	bool asks_controller; /* requests come in on the controllers' listener */
+	struct list_node *conn_watchers; /* of the connection that the next requests come in on */
 };
 
 /* One request: made, handled, and answered when `is_done`. */
@@ -272,6 +272,7 @@ static inline struct call *call_begin(struct node *n, unsigned shard, int16_t ke
 	r->listener_type = n->asks_controller ? LISTENER_CONTROLLER : LISTENER_BROKER;
 	r->principal = "User:ANONYMOUS";
 	r->client_host = "/127.0.0.1";
+	r->conn_watchers = n->conn_watchers;
 	r->finished = call_finished;
 	out_init(&out, 1 << 30);
 	if (message_encode(r->api->request, version, body, &out, NULL, &err) < 0)

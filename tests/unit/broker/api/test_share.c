@@ -1,0 +1,737 @@
+/* Broken here: a share group skips records, a member's request is never answered, or the broker
+ * spins. One node, whose requests to the share coordinator come back to itself. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#define WORLD_HAS_CHANNELS
+#include "unit/broker/api/node.h"
+
+#include "api/share_session.h"
+#include "share/coordinator.h"
+#include "share/partitions.h"
+#include "share/persister.h"
+
+#define SHARDS 3
+#define JOBS world_id(3)
+#define GROUP STR_LIT("g")
+#define WAIT_MS 500
+#define LOCK_MS 30000
+
+enum { ACCEPT = 1, RENEW = 4 };
+
+static struct node node;
+static struct list_node conns[SHARDS]; /* the watchers of one connection on each shard */
+static struct call *calls[4096];       /* freed at the end */
+static size_t call_count;
+
+static struct call *begin(unsigned shard, int16_t key, int16_t version, const void *body)
+{
+	assert_true(call_count < ARRAY_LEN(calls));
+	node.conn_watchers = &conns[shard];
+	calls[call_count] = call_begin(&node, shard, key, version, body);
+	return calls[call_count++];
+}
+
+/* ---- The way to the share coordinator -------------------------------------------------------- */
+
+struct channel {
+	int unused;
+};
+
+static struct list_node under_way;
+static bool holds_answers;
+static unsigned sent_count;
+
+struct channel *channel_new(const struct channel_options *options UNUSED)
+{
+	return xcalloc(1, sizeof(struct channel));
+}
+
+void channel_free(struct channel *c)
+{
+	free(c);
+}
+
+void channel_send(struct channel *c, struct channel_request *rq)
+{
+	sent_count++;
+	rq->channel = c;
+	rq->impl = begin(0, (int16_t)rq->api, rq->api == API_WRITE_SHARE_GROUP_STATE, rq->body);
+	list_push_back(&under_way, &rq->link);
+}
+
+void channel_cancel(struct channel_request *rq)
+{
+	list_remove(&rq->link);
+	rq->channel = NULL;
+}
+
+bool channel_is_ready(const struct channel *c UNUSED)
+{
+	return true;
+}
+
+bool channel_versions(const struct channel *c UNUSED, enum api_key api UNUSED, int16_t *min UNUSED,
+		      int16_t *max UNUSED)
+{
+	return false;
+}
+
+static void pass(int64_t ms)
+{
+	for (int64_t i = 0; i < ms; i++) {
+		struct channel_request *rq;
+
+		node_wait(&node, 1);
+		rq = LIST_FIRST(&under_way, struct channel_request, link);
+		if (!rq || holds_answers || !((struct call *)rq->impl)->is_done)
+			continue;
+		channel_cancel(rq);
+		rq->response = ((struct call *)rq->impl)->response;
+		rq->done(rq, 0, NULL);
+	}
+}
+
+static const void *answer(const struct call *c)
+{
+	for (int ms = 0; ms <= 2 * WAIT_MS && !c->is_done; ms++)
+		pass(1);
+	assert_true(c->is_done);
+	return c->response;
+}
+
+/* ---- The node -------------------------------------------------------------------------------- */
+
+static void apply(void)
+{
+	const struct image *next = delta_publish(&node.world.delta, node.world.offset, 1, 0);
+
+	for (unsigned i = 0; i < SHARDS; i++) {
+		struct shard *s = &node.shards[i].shard;
+		const struct image *before = s->image;
+
+		s->image = image_ref(next);
+		replica_set_apply(s->replicas, before, next);
+		group_coordinator_apply(s->groups, before, next);
+		share_coordinator_apply(s->share_states, before, next);
+		image_unref(before);
+	}
+	image_unref(next);
+	pass(10);
+}
+
+static void configure_group(const char *name, const char *value)
+{
+	struct config_record r = {CONFIG_RESOURCE_GROUP, GROUP, str_of(name), str_of(value)};
+
+	world_replay(&node.world, CONFIG_RECORD, &r);
+	apply();
+}
+
+static void let_coordinator_write(bool may_write)
+{
+	world_topic_config(&node.world, SHARE_STATE_TOPIC, "max.message.bytes",
+			   may_write ? NULL : "1");
+	apply();
+}
+
+static void conn_close(unsigned shard)
+{
+	struct list_node *link;
+
+	while ((link = list_pop_front(&conns[shard])) != NULL) {
+		struct conn_watcher *w = CONTAINER_OF(link, struct conn_watcher, link);
+
+		w->closed(w);
+	}
+	pass(50);
+}
+
+static int setup(void **state UNUSED)
+{
+	static const char *const overrides[] = {
+		"group.share.assignment.interval.ms=0",
+		"group.share.max.share.sessions=3",
+		"group.share.max.size=2",
+		"group.share.partition.max.record.locks=100",
+	};
+	struct feature_level_record feature = {STR_LIT("share.version"), 1};
+
+	node_init(&node, SHARDS, 1, overrides, ARRAY_LEN(overrides));
+	list_init(&under_way);
+	holds_answers = false;
+	for (unsigned i = 0; i < SHARDS; i++) {
+		list_init(&conns[i]);
+		node.shards[i].shard.share_states = share_coordinator_new(&node.shards[i].shard);
+	}
+	world_replay(&node.world, FEATURE_LEVEL_RECORD, &feature);
+	world_topic(&node.world, OFFSETS_TOPIC, world_id(1));
+	world_partition(&node.world, world_id(1), 0, 1, 1);
+	world_topic(&node.world, SHARE_STATE_TOPIC, world_id(2));
+	world_partition(&node.world, world_id(2), 0, 1, 1);
+	world_topic(&node.world, "jobs", JOBS);
+	world_partition(&node.world, JOBS, 0, 1, 1);
+	world_partition(&node.world, JOBS, 1, 1, 1);
+	apply();
+	return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+	holds_answers = false;
+	for (unsigned i = 0; i < SHARDS; i++)
+		conn_close(i);
+	for (unsigned i = 0; i < SHARDS; i++) {
+		struct shard *s = &node.shards[i].shard;
+
+		group_coordinator_stop(s->groups);
+		share_coordinator_free(s->share_states);
+		share_partitions_free(s->share_partitions);
+		share_persister_free(s->share_persister);
+		share_sessions_free(s->share_sessions);
+	}
+	while (call_count > 0)
+		call_free(calls[--call_count]);
+	node_fini(&node);
+	return 0;
+}
+
+static void produce(int32_t partition, int count)
+{
+	struct partition *p = node_partition(&node, JOBS, partition);
+
+	assert_int_equal(world_append(&node.world, p, count, 1).error, KERR_NONE);
+}
+
+/* ---- The group ------------------------------------------------------------------------------- */
+
+static const struct share_group_heartbeat_response *heartbeat(const char *member, int32_t epoch)
+{
+	struct share_group_heartbeat_request r = {
+		.group_id = GROUP,
+		.member_id = str_of(member),
+		.member_epoch = epoch,
+		.subscribed_topic_names = &STR_LIT("jobs"),
+		.subscribed_topic_names_count = 1,
+	};
+
+	return answer(begin(0, API_SHARE_GROUP_HEARTBEAT, 1, &r));
+}
+
+/* A member joins, is assigned the topic, and leaves. */
+static void visit(void)
+{
+	for (int i = 0; heartbeat("m", 0)->assignment->topic_partitions_count == 0; i++) {
+		assert_true(i < 5);
+		pass(50);
+	}
+	assert_int_equal(heartbeat("m", -1)->error_code, KERR_NONE);
+}
+
+static int reset(int64_t start_offset)
+{
+	struct alter_share_group_offsets_request_partition partition = {0, start_offset};
+	struct alter_share_group_offsets_request_topic topic = {
+		.topic_name = STR_LIT("jobs"), .partitions = &partition, .partitions_count = 1};
+	struct alter_share_group_offsets_request r = {
+		.group_id = GROUP, .topics = &topic, .topics_count = 1};
+	const struct alter_share_group_offsets_response *out =
+		answer(begin(0, API_ALTER_SHARE_GROUP_OFFSETS, 0, &r));
+
+	return out->error_code ? out->error_code : out->responses->partitions->error_code;
+}
+
+static int delete_group(void)
+{
+	struct delete_groups_request r = {.groups_names = &GROUP, .groups_names_count = 1};
+	const struct delete_groups_response *out = answer(begin(0, API_DELETE_GROUPS, 2, &r));
+
+	return out->results->error_code;
+}
+
+static int delete_offsets(void)
+{
+	struct delete_share_group_offsets_request_topic topic = {STR_LIT("jobs")};
+	struct delete_share_group_offsets_request r = {
+		.group_id = GROUP, .topics = &topic, .topics_count = 1};
+	const struct delete_share_group_offsets_response *out =
+		answer(begin(0, API_DELETE_SHARE_GROUP_OFFSETS, 0, &r));
+
+	return out->error_code ? out->error_code : out->responses->error_code;
+}
+
+/* The next two go to the share coordinator directly, for partition 0. */
+static void initialize_state(int32_t state_epoch, int64_t start_offset)
+{
+	struct initialize_share_group_state_request_partition_data partition = {
+		.state_epoch = state_epoch, .start_offset = start_offset};
+	struct initialize_share_group_state_request_initialize_state_data topic = {
+		.topic_id = JOBS, .partitions = &partition, .partitions_count = 1};
+	struct initialize_share_group_state_request r = {
+		.group_id = GROUP, .topics = &topic, .topics_count = 1};
+
+	answer(begin(0, API_INITIALIZE_SHARE_GROUP_STATE, 0, &r));
+}
+
+static const struct read_share_group_state_summary_response_partition_result *summary(void)
+{
+	struct read_share_group_state_summary_request_partition_data partition = {0};
+	struct read_share_group_state_summary_request_read_state_summary_data topic = {
+		.topic_id = JOBS, .partitions = &partition, .partitions_count = 1};
+	struct read_share_group_state_summary_request r = {
+		.group_id = GROUP, .topics = &topic, .topics_count = 1};
+	const struct read_share_group_state_summary_response *out =
+		answer(begin(0, API_READ_SHARE_GROUP_STATE_SUMMARY, 0, &r));
+
+	return out->results->partitions;
+}
+
+/* ---- Sessions -------------------------------------------------------------------------------- */
+
+struct session {
+	unsigned shard;
+	struct share_fetch_request request;
+	struct share_fetch_request_fetch_topic topic;
+	struct share_fetch_request_fetch_partition partitions[2];
+	/* of the last fetch */
+	int error;
+	int64_t took_ms;
+};
+
+/* For partition 0. */
+static void session_init(struct session *s, const char *member)
+{
+	*s = (struct session){
+		.request = {.group_id = GROUP,
+			    .member_id = str_of(member),
+			    .max_wait_ms = WAIT_MS,
+			    .min_bytes = 1,
+			    .max_bytes = INT32_MAX,
+			    .max_records = 500,
+			    .batch_size = 500,
+			    .topics = &s->topic,
+			    .topics_count = 1},
+		.topic = {.topic_id = JOBS, .partitions = s->partitions, .partitions_count = 1},
+		.partitions[1].partition_index = 1,
+	};
+}
+
+/* What was acquired: "partition:first-last" for each range. */
+static const char *fetch(struct session *s)
+{
+	int64_t began_ms = world_now_ms;
+	const struct share_fetch_response *out =
+		answer(begin(s->shard, API_SHARE_FETCH, 2, &s->request));
+	const char *text = "";
+
+	s->request.share_session_epoch += out->error_code == KERR_NONE;
+	s->took_ms = world_now_ms - began_ms;
+	s->error = out->error_code;
+	for (int32_t i = 0; out->responses_count > 0 && i < out->responses->partitions_count; i++) {
+		const struct share_fetch_response_partition_data *p =
+			&out->responses->partitions[i];
+
+		s->error = p->error_code;
+		for (int32_t j = 0; j < p->acquired_records_count; j++)
+			text = arena_printf(&node.world.arena, "%s%s%d:%d-%d", text,
+					    *text ? " " : "", p->partition_index,
+					    (int)p->acquired_records[j].first_offset,
+					    (int)p->acquired_records[j].last_offset);
+	}
+	return text;
+}
+
+static struct call *acknowledge_begin(struct session *s, int64_t first, int64_t last, int8_t type)
+{
+	struct share_acknowledge_request_acknowledgement_batch batch = {.first_offset = first,
+									.last_offset = last,
+									.acknowledge_types = &type,
+									.acknowledge_types_count =
+										1};
+	struct share_acknowledge_request_acknowledge_partition partition = {
+		.acknowledgement_batches = &batch, .acknowledgement_batches_count = 1};
+	struct share_acknowledge_request_acknowledge_topic topic = {
+		.topic_id = JOBS, .partitions = &partition, .partitions_count = 1};
+	struct share_acknowledge_request r = {
+		.group_id = GROUP,
+		.member_id = s->request.member_id,
+		.share_session_epoch = s->request.share_session_epoch++,
+		.is_renew_ack = type == RENEW,
+		.topics = &topic,
+		.topics_count = 1,
+	};
+
+	return begin(s->shard, API_SHARE_ACKNOWLEDGE, 2, &r);
+}
+
+static int acknowledged(const struct call *c)
+{
+	const struct share_acknowledge_response *out = answer(c);
+
+	return out->error_code ? out->error_code : out->responses->partitions->error_code;
+}
+
+static int acknowledge(struct session *s, int64_t first, int64_t last)
+{
+	return acknowledged(acknowledge_begin(s, first, last, ACCEPT));
+}
+
+/* The member reconnects. */
+static void session_restart(struct session *s)
+{
+	conn_close(s->shard);
+	s->request.share_session_epoch = SHARE_EPOCH_INITIAL;
+}
+
+static void start_from_earliest(struct session *s)
+{
+	configure_group("share.auto.offset.reset", "earliest");
+	visit();
+	session_init(s, "m");
+}
+
+/* ---- No record is skipped -------------------------------------------------------------------- */
+
+static void append_in_transaction(bool is_abort_marker)
+{
+	static const uint8_t marker[6];
+	struct batch_options options = BATCH_OPTIONS_DEFAULT;
+	struct slice value = {.data = marker, .len = sizeof(marker)}, batch;
+	struct append_result result;
+	struct batch_builder bb;
+
+	options.producer_id = 7;
+	options.producer_epoch = 0;
+	options.is_transactional = true;
+	options.is_control = is_abort_marker;
+	batch_builder_init(&bb, &options);
+	assert_int_equal(is_abort_marker ? batch_builder_add_control(&bb, CONTROL_ABORT, 0, value)
+					 : batch_builder_add(&bb, 0, value, value, NULL, 0),
+			 0);
+	assert_int_equal(batch_builder_finish(&bb, NULL, &batch), 0);
+	partition_append(node_partition(&node, JOBS, 0), batch, APPEND_COORDINATOR, 1,
+			 &node.world.arena, &result);
+	assert_int_equal(result.error, KERR_NONE);
+	slice_unref(&batch);
+	batch_builder_fini(&bb);
+}
+
+static void plain_records_behind_an_abort_are_delivered(void **state UNUSED)
+{
+	struct session s;
+
+	configure_group("share.isolation.level", "read_committed");
+	start_from_earliest(&s);
+	append_in_transaction(false);
+	append_in_transaction(true);
+	produce(0, 3);
+	assert_string_equal(fetch(&s), "0:2-4");
+}
+
+static void failed_reset_keeps_the_position(void **state UNUSED)
+{
+	struct session s;
+
+	assert_int_equal(reset(0), KERR_NONE);
+	produce(0, 5);
+	let_coordinator_write(false);
+	assert_int_not_equal(reset(2), KERR_NONE);
+	let_coordinator_write(true);
+	visit();
+	pass(50);
+	session_init(&s, "m");
+	assert_string_equal(fetch(&s), "0:0-4");
+}
+
+static void duplicate_initialization_keeps_the_position(void **state UNUSED)
+{
+	struct session s;
+
+	visit();
+	session_init(&s, "m");
+	assert_string_equal(fetch(&s), "");
+	session_restart(&s);
+	produce(0, 5);
+	initialize_state(summary()->state_epoch, -1);
+	assert_string_equal(fetch(&s), "0:0-4");
+}
+
+static void start_beyond_the_end_is_rewound_for_good(void **state UNUSED)
+{
+	struct session s;
+
+	produce(0, 5);
+	assert_int_equal(reset(1000), KERR_NONE);
+	session_init(&s, "m");
+	assert_string_equal(fetch(&s), "");
+	session_restart(&s);
+	produce(0, 5);
+	assert_string_equal(fetch(&s), "0:5-9");
+}
+
+/* As after an unclean election: records 3 to 9 were acknowledged, and the log has lost 5 to 9. */
+static void acknowledgements_beyond_the_end_are_forgotten(void **state UNUSED)
+{
+	struct write_share_group_state_request_state_batch batch = {3, 9, SHARE_ACKNOWLEDGED, 1};
+	struct write_share_group_state_request_partition_data partition = {
+		.state_epoch = 1, .state_batches = &batch, .state_batches_count = 1};
+	struct write_share_group_state_request_write_state_data topic = {
+		.topic_id = JOBS, .partitions = &partition, .partitions_count = 1};
+	struct write_share_group_state_request r = {
+		.group_id = GROUP, .topics = &topic, .topics_count = 1};
+	struct session s;
+
+	produce(0, 5);
+	initialize_state(1, 0);
+	answer(begin(0, API_WRITE_SHARE_GROUP_STATE, 1, &r));
+	session_init(&s, "m");
+	assert_string_equal(fetch(&s), "0:0-4");
+	produce(0, 5);
+	assert_string_equal(fetch(&s), "0:5-9");
+}
+
+/* ---- Deletion -------------------------------------------------------------------------------- */
+
+static void failed_deletion_is_finished_by_the_next(void **state UNUSED)
+{
+	int (*const deletions[])(void) = {delete_offsets, delete_group};
+
+	for (size_t i = 0; i < ARRAY_LEN(deletions); i++) {
+		assert_int_equal(reset(0), KERR_NONE);
+		let_coordinator_write(false);
+		assert_int_not_equal(deletions[i](), KERR_NONE);
+		let_coordinator_write(true);
+		assert_int_equal(deletions[i](), KERR_NONE);
+		assert_int_equal(summary()->start_offset, -1);
+	}
+}
+
+static void state_of_an_earlier_group_does_not_block_its_name(void **state UNUSED)
+{
+	initialize_state(1000, 3);
+	visit();
+	assert_true(summary()->state_epoch > 1000);
+	assert_int_not_equal(summary()->start_offset, 3);
+}
+
+static void offsets_change_one_job_at_a_time(void **state UNUSED)
+{
+	holds_answers = true;
+	heartbeat("m", 0);
+	heartbeat("m", -1);
+	assert_int_equal(reset(0), KERR_COORDINATOR_LOAD_IN_PROGRESS);
+	assert_int_equal(delete_group(), KERR_COORDINATOR_LOAD_IN_PROGRESS);
+	holds_answers = false;
+	pass(50);
+	assert_int_equal(delete_group(), KERR_NONE);
+}
+
+/* ---- Failures are not retried at once -------------------------------------------------------- */
+
+static void deleted_topic_ends_its_share_partition(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 5);
+	assert_string_equal(fetch(&s), "0:0-4");
+	world_remove_topic(&node.world, JOBS);
+	apply();
+	sent_count = 0;
+	pass(LOCK_MS + 3000);
+	assert_in_range(sent_count, 0, 1);
+}
+
+static void refused_write_is_retried_with_backoff(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 5);
+	assert_string_equal(fetch(&s), "0:0-4");
+	let_coordinator_write(false);
+	sent_count = 0;
+	pass(LOCK_MS + 3000);
+	assert_in_range(sent_count, 2, 5);
+	let_coordinator_write(true);
+	pass(1000);
+	assert_string_equal(fetch(&s), "0:0-4");
+}
+
+static void refused_read_is_reported_and_retried_with_backoff(void **state UNUSED)
+{
+	struct session s;
+
+	session_init(&s, "m");
+	produce(0, 5);
+	sent_count = 0;
+	assert_string_equal(fetch(&s), "");
+	assert_int_equal(s.error, KERR_UNKNOWN_SERVER_ERROR);
+	assert_int_equal(sent_count, 1);
+	assert_int_equal(reset(0), KERR_NONE);
+	pass(1000);
+	assert_string_equal(fetch(&s), "0:0-4");
+}
+
+static void renewal_does_not_wait_for_another_write(void **state UNUSED)
+{
+	struct session slow, quick;
+	struct call *accept;
+
+	start_from_earliest(&slow);
+	session_init(&quick, "quick");
+	produce(0, 1);
+	assert_string_equal(fetch(&slow), "0:0-0");
+	produce(0, 1);
+	assert_string_equal(fetch(&quick), "0:1-1");
+	holds_answers = true;
+	accept = acknowledge_begin(&quick, 1, 1, ACCEPT);
+	pass(10);
+	assert_int_equal(acknowledged(acknowledge_begin(&slow, 0, 0, RENEW)), KERR_NONE);
+	assert_false(accept->is_done);
+	holds_answers = false;
+	assert_int_equal(acknowledged(accept), KERR_NONE);
+}
+
+/* ---- Sessions and limits --------------------------------------------------------------------- */
+
+static void session_goes_on_over_any_connection(void **state UNUSED)
+{
+	struct session s, other;
+
+	start_from_earliest(&s);
+	produce(0, 2);
+	assert_string_equal(fetch(&s), "0:0-1");
+	s.shard = 1;
+	assert_int_equal(acknowledge(&s, 0, 0), KERR_NONE);
+	conn_close(1);
+	s.shard = 2;
+	produce(0, 1);
+	assert_string_equal(fetch(&s), "0:2-2");
+	/* It ends with the connection that opened it. */
+	conn_close(0);
+	assert_string_equal(fetch(&s), "");
+	assert_int_equal(s.error, KERR_SHARE_SESSION_NOT_FOUND);
+	session_init(&other, "other");
+	assert_string_equal(fetch(&other), "0:1-2");
+}
+
+static void acknowledgement_counts_although_its_connection_closes(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 2);
+	assert_string_equal(fetch(&s), "0:0-1");
+	acknowledge_begin(&s, 0, 0, ACCEPT);
+	session_restart(&s);
+	assert_string_equal(fetch(&s), "0:1-1");
+}
+
+static void sessions_are_limited_for_the_whole_broker(void **state UNUSED)
+{
+	static const char *const members[] = {"a", "b", "c", "d"};
+	struct session s;
+
+	visit();
+	for (unsigned i = 0; i < ARRAY_LEN(members); i++) {
+		session_init(&s, members[i]);
+		s.shard = i % 2;
+		fetch(&s);
+		assert_int_equal(s.error, i < 3 ? KERR_NONE : KERR_SHARE_SESSION_LIMIT_REACHED);
+	}
+}
+
+static void members_are_limited_and_begin_at_epoch_2(void **state UNUSED)
+{
+	assert_int_equal(heartbeat("a", 0)->member_epoch, 2);
+	assert_int_equal(heartbeat("b", 0)->error_code, KERR_NONE);
+	assert_int_equal(heartbeat("c", 0)->error_code, KERR_GROUP_MAX_SIZE_REACHED);
+	assert_int_equal(heartbeat("b", 0)->error_code, KERR_NONE);
+}
+
+static void limits_of_zero_do_not_wait(void **state UNUSED)
+{
+	struct session s;
+	int32_t *const limits[] = {&s.request.min_bytes, &s.request.max_bytes,
+				   &s.request.max_records};
+
+	start_from_earliest(&s);
+	for (size_t i = 0; i < ARRAY_LEN(limits); i++) {
+		*limits[i] = 0;
+		assert_string_equal(fetch(&s), "");
+		assert_in_range(s.took_ms, 0, WAIT_MS / 2);
+		*limits[i] = 1;
+		produce(0, 1);
+	}
+	/* Nor does min.bytes above max.bytes. */
+	s.request.min_bytes = 1000000;
+	assert_string_equal(fetch(&s), "0:0-0");
+	assert_in_range(s.took_ms, 0, WAIT_MS / 2);
+}
+
+static void lock_limit_splits_a_batch_only_in_record_limit_mode(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 150);
+	produce(0, 150);
+	assert_string_equal(fetch(&s), "0:0-149");
+	assert_string_equal(fetch(&s), "");
+	assert_int_equal(acknowledge(&s, 0, 149), KERR_NONE);
+	s.request.share_acquire_mode = 1;
+	assert_string_equal(fetch(&s), "0:150-249");
+}
+
+/* The partitions are on two shards, and only one of them may hand out a record. */
+static void single_record_comes_at_once_from_any_shard(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	s.topic.partitions_count = 2;
+	s.request.max_records = 1;
+	s.request.share_acquire_mode = 1;
+	produce(1, 4);
+	for (int i = 0; i < 3; i++) {
+		assert_string_equal(fetch(&s), arena_printf(&node.world.arena, "1:%d-%d", i, i));
+		assert_in_range(s.took_ms, 0, WAIT_MS / 2);
+	}
+	/* When both have records, they take turns. */
+	produce(0, 4);
+	assert_int_not_equal(fetch(&s)[0], fetch(&s)[0]);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(plain_records_behind_an_abort_are_delivered),
+		TEST(failed_reset_keeps_the_position),
+		TEST(duplicate_initialization_keeps_the_position),
+		TEST(start_beyond_the_end_is_rewound_for_good),
+		TEST(acknowledgements_beyond_the_end_are_forgotten),
+		TEST(failed_deletion_is_finished_by_the_next),
+		TEST(state_of_an_earlier_group_does_not_block_its_name),
+		TEST(offsets_change_one_job_at_a_time),
+		TEST(deleted_topic_ends_its_share_partition),
+		TEST(refused_write_is_retried_with_backoff),
+		TEST(refused_read_is_reported_and_retried_with_backoff),
+		TEST(renewal_does_not_wait_for_another_write),
+		TEST(session_goes_on_over_any_connection),
+		TEST(acknowledgement_counts_although_its_connection_closes),
+		TEST(sessions_are_limited_for_the_whole_broker),
+		TEST(members_are_limited_and_begin_at_epoch_2),
+		TEST(limits_of_zero_do_not_wait),
+		TEST(lock_limit_splits_a_batch_only_in_record_limit_mode),
+		TEST(single_record_comes_at_once_from_any_shard),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
