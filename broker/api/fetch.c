@@ -24,8 +24,7 @@ static void fetch_begin(struct fetch *f);
 static void fetch_call_parts(struct fetch *f);
 static void fetch_one_back(struct fetch *f);
 
-/* What one answer to this consumer may have. */
-static size_t fetch_limit(const struct request *r)
+size_t fetch_limit(const struct request *r)
 {
 	struct shard *on = r->shard;
 	struct quotas *quotas = on->broker->quotas;

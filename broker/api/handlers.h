@@ -11,6 +11,8 @@
 #include "shard/apis.def"
 
 void handle_fetch(struct request *r);
+/* The most bytes in one answer to this consumer: by fetch.max.bytes, and by its quota. */
+size_t fetch_limit(const struct request *r);
 void handle_raft(struct request *r); /* api/raft_rpcs.c */
 
 #endif

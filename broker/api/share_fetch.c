@@ -518,8 +518,7 @@ static void share_abandoned(struct request *r)
  * part of min.bytes answers: it cannot know what the others have. */
 static void share_set_limits(struct share_fetch *f)
 {
-	int64_t bytes_max = MIN(f->body->max_bytes,
-				config_i64(f->request->shard->config, CONFIG_FETCH_MAX_BYTES));
+	int64_t bytes_max = MIN(f->body->max_bytes, (int64_t)fetch_limit(f->request));
 	int64_t bytes_min = MIN(f->body->min_bytes, bytes_max), records = f->body->max_records;
 	int64_t count = 0, turn = 0;
 

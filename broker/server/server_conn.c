@@ -194,7 +194,8 @@ static void request_note_quotas(struct server_request *sr)
 	struct request *r = &sr->r;
 	struct quotas *quotas = r->shard->broker->quotas;
 	struct str user = quota_user(r->principal);
-	bool is_fetch = r->api->key == API_FETCH && !request_is_follower_fetch(r);
+	bool is_fetch = r->api->key == API_SHARE_FETCH ||
+			(r->api->key == API_FETCH && !request_is_follower_fetch(r));
 	struct quota quota;
 	int32_t *told_ms;
 	int64_t now_ms;

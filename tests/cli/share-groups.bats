@@ -285,3 +285,17 @@ own()
 	expect 5
 	err "kavka groups: there is no group '${T}x'; did you mean $T?"
 }
+
+share_fetch_is_throttled()
+{
+	timeout 60 "$KAVKA_BIN" api -b "$BROKER" --command-config "$1" ShareFetch \
+		"{\"groupId\":\"$T\",\"memberId\":\"m\",\"shareSessionEpoch\":0}" |
+		jq -e '.throttleTimeMs > 0'
+}
+
+@test "share groups: consumer_byte_rate throttles ShareFetch" {
+	echo "client.id=$T" >"$BATS_TEST_TMPDIR/client.properties"
+	kafka-configs --bootstrap-server "$BROKER" --alter --entity-type clients --entity-name "$T" \
+		--add-config consumer_byte_rate=1
+	wait_for 20 share_fetch_is_throttled "$BATS_TEST_TMPDIR/client.properties"
+}
