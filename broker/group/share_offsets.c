@@ -180,15 +180,16 @@ static void altered(struct share_job *job)
 		offsets_end(o, error);
 }
 
-/* The group begins a new epoch, so that no leader writes what was before. A partition that is
- * initialized stays so: if the alteration fails, it keeps its state. */
+/* An existing group begins a new epoch, so that no leader writes what was before. A partition that
+ * is initialized stays so: if the alteration fails, it keeps its state. */
 static enum kafka_error write_alteration(struct group *g, const struct assignment *partitions,
 					 struct arena *arena)
 {
 	struct coordinator_write w;
 
 	coordinator_write_begin(&w, &g->gp->base);
-	consumer_write_group(&w, g, g->consumer->epoch + 1, g->consumer->metadata_hash);
+	consumer_write_group(&w, g, g->consumer->epoch + (g->consumer->is_recorded ? 1 : 0),
+			     g->consumer->metadata_hash);
 	share_write_initializing(&w, g, partitions, arena);
 	return coordinator_write_end(&w);
 }

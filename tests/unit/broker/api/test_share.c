@@ -399,6 +399,7 @@ static void start_from_earliest(struct session *s)
 static void append_in_transaction(bool is_abort_marker)
 {
 	static const uint8_t marker[6];
+	int64_t now_ms = env_wall_ms(&node.world.env); /* all in one segment */
 	struct batch_options options = BATCH_OPTIONS_DEFAULT;
 	struct slice value = {.data = marker, .len = sizeof(marker)}, batch;
 	struct append_result result;
@@ -409,8 +410,9 @@ static void append_in_transaction(bool is_abort_marker)
 	options.is_transactional = true;
 	options.is_control = is_abort_marker;
 	batch_builder_init(&bb, &options);
-	assert_int_equal(is_abort_marker ? batch_builder_add_control(&bb, CONTROL_ABORT, 0, value)
-					 : batch_builder_add(&bb, 0, value, value, NULL, 0),
+	assert_int_equal(is_abort_marker
+				 ? batch_builder_add_control(&bb, CONTROL_ABORT, now_ms, value)
+				 : batch_builder_add(&bb, now_ms, value, value, NULL, 0),
 			 0);
 	assert_int_equal(batch_builder_finish(&bb, NULL, &batch), 0);
 	partition_append(node_partition(&node, JOBS, 0), batch, APPEND_COORDINATOR, 1,
@@ -648,6 +650,11 @@ static void sessions_are_limited_for_the_whole_broker(void **state UNUSED)
 
 static void members_are_limited_and_begin_at_epoch_2(void **state UNUSED)
 {
+	assert_int_equal(heartbeat("a", 0)->member_epoch, 2);
+	heartbeat("a", -1);
+	pass(50);
+	assert_int_equal(delete_group(), KERR_NONE);
+	assert_int_equal(reset(0), KERR_NONE); /* creates the group, too */
 	assert_int_equal(heartbeat("a", 0)->member_epoch, 2);
 	assert_int_equal(heartbeat("b", 0)->error_code, KERR_NONE);
 	assert_int_equal(heartbeat("c", 0)->error_code, KERR_GROUP_MAX_SIZE_REACHED);
