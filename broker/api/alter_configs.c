@@ -40,7 +40,7 @@ static bool check_own(const struct request *r, const struct alteration *a, struc
 	rc = config_check_change(now, changes->changed, changes->changed_count, to->name.len == 0,
 				 &next, &err);
 	if (rc == 0 && r->shard->broker->check_listeners)
-		rc = r->shard->broker->check_listeners(now, next, changes, &err);
+		rc = r->shard->broker->check_listeners(r->shard->broker, now, next, changes, &err);
 	config_unref(next);
 	return rc == 0 || REFUSE(a, to, KERR_INVALID_REQUEST, "%s", err_message(&err));
 }

@@ -60,7 +60,8 @@ void handle_sasl_authenticate(struct request *r)
 		return;
 	}
 	out_init(&token, TOKEN_BYTES_MAX);
-	rc = sasl_session_token(r->sasl, request->auth_bytes, r->shard->image, now, &token,
+	rc = sasl_session_token(r->sasl, request->auth_bytes,
+				r->shard->is_image_stale ? NULL : r->shard->image, now, &token,
 				&response->session_lifetime_ms, &err);
 	if (rc == E_CLOSED) {
 		refuse_login(r, err_message(&err));

@@ -86,6 +86,18 @@ static bool control_may_forward(const struct control *c, const struct controller
 	return !op->stays_here && !c->is_fatal && c->life.state != LIFE_STOPPED;
 }
 
+static void control_check_current(struct control *c)
+{
+	int64_t committed_end = raft_quorum_high_watermark(c->raft);
+
+	if (c->is_current || !c->latest || committed_end < 0 ||
+	    image_offset(c->latest) + 1 < committed_end)
+		return;
+	c->is_current = true;
+	if (c->options.on_current)
+		c->options.on_current(c->options.ctx);
+}
+
 /* What is committed becomes visible: first the image, then the answers that speak of it. */
 static bool control_deliver(struct control *c)
 {
@@ -98,6 +110,7 @@ static bool control_deliver(struct control *c)
 		c->latest = image_ref(image);
 		c->options.on_image(c->options.ctx, image);
 	}
+	control_check_current(c);
 	while ((op = controller_take_done(c->controller)) != NULL) {
 		any = true;
 		/* whoever leads now may carry it out */

@@ -63,6 +63,9 @@ struct control_options {
 	void *ctx;
 	/* Gives one reference. Offsets of images only grow. */
 	void (*on_image)(void *ctx, const struct image *image);
+	/* Once, when the last image given first has all that the quorum has committed. Earlier ones
+	 * may be as old as the node's snapshot. May be NULL. */
+	void (*on_current)(void *ctx);
 	void (*on_caught_up)(void *ctx);
 	void (*on_ready)(void *ctx);
 	/* The metadata log cannot be written or read any more: the process must end. */

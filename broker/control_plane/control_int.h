@@ -99,6 +99,7 @@ struct control {
 	struct control_net *net;
 	struct controller *controller;
 	const struct image *latest; /* newest one given out; NULL: none yet */
+	bool is_current;            /* on_current was due */
 	struct timer timer;
 	struct task pump_task;
 	bool pump_posted, is_closed, is_fatal;
@@ -108,11 +109,11 @@ struct control {
 	struct producer_ids ids;
 	struct map auto_creates; /* under way, or failed lately */
 	struct list_node topics_waits;
-	struct list_node departures;     /* brokers that may be gone */
+	struct list_node departures;      /* brokers that may be gone */
 	struct list_node departure_waits; /* control_wait */
 	struct map reachabilities;        /* by broker id */
-	struct list_node voter_requests; /* AddRaftVoter, RemoveRaftVoter */
-	struct snapshots *snapshots;     /* outlives control while its work runs */
+	struct list_node voter_requests;  /* AddRaftVoter, RemoveRaftVoter */
+	struct snapshots *snapshots;      /* outlives control while its work runs */
 	struct slice *bootstrap;
 	size_t bootstrap_count;
 };

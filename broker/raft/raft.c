@@ -113,7 +113,7 @@ int raft_open(struct raft **out, const struct raft_options *options, struct err 
 	r->cluster_id = keep(r, options->cluster_id);
 	r->role = RAFT_UNATTACHED;
 	r->state = QUORUM_STATE_NONE;
-	r->high_watermark = -1;
+	r->high_watermark = r->leader_high_watermark = -1;
 	r->epoch_start = -1;
 	r->deadline_us = r->drain_us = INT64_MAX;
 	r->led_us = raft_now_us(r);
@@ -358,6 +358,11 @@ int32_t raft_leader_id(const struct raft *r)
 int64_t raft_epoch_start(const struct raft *r)
 {
 	return r->epoch_start;
+}
+
+int64_t raft_quorum_high_watermark(const struct raft *r)
+{
+	return r->role == RAFT_LEADER ? r->high_watermark : r->leader_high_watermark;
 }
 
 int64_t raft_high_watermark(const struct raft *r)

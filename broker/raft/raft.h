@@ -204,6 +204,8 @@ int64_t raft_leaderless_us(const struct raft *r);
 void raft_describe_leaderless(const struct raft *r, char *text, size_t size);
 int64_t raft_epoch_start(const struct raft *r);    /* leader only */
 int64_t raft_high_watermark(const struct raft *r); /* -1: not known yet */
+/* The leader's, which may be beyond this node's log. -1: not known since this node started. */
+int64_t raft_quorum_high_watermark(const struct raft *r);
 int64_t raft_log_start(const struct raft *r);
 int64_t raft_log_end(const struct raft *r); /* where the next record goes */
 int16_t raft_kraft_version(const struct raft *r);

@@ -156,6 +156,7 @@ static int follow_records(struct raft *r, const struct fetch_response_partition_
 		if (rc < 0)
 			return rc;
 	}
+	r->leader_high_watermark = MAX(r->leader_high_watermark, p->high_watermark);
 	raft_follow_high_watermark(r, p->high_watermark);
 	return 0;
 }

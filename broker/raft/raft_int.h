@@ -147,6 +147,7 @@ struct raft {
 	struct log *log;
 	int64_t epoch_start;    /* leader: first offset of its epoch */
 	int64_t high_watermark; /* -1: unknown */
+	int64_t leader_high_watermark; /* the highest that a leader has sent; -1: none */
 	int64_t durable_end;    /* below it everything is on this disk; <= log end */
 	int64_t drain_us;       /* leader: when what lingers goes out; INT64_MAX: nothing does */
 	int64_t drained_end;    /* what is below does not linger; unless there is nothing else */

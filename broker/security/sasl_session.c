@@ -285,6 +285,8 @@ int sasl_session_token(struct sasl_session *s, struct slice client, const struct
 			     "SASL mechanism '%s' requested by client is not supported for "
 			     "re-authentication of mechanism '%s'",
 			     s->wrong->name, s->mechanism->name);
+	else if (!image && strncmp(s->mechanism->name, "SCRAM-", strlen("SCRAM-")) == 0)
+		rc = err_set(err, E_AGAIN, "this node has not loaded the current credentials yet");
 	s->secrets.kerberos_keys = s->mechanism->kerberos_keys;
 	if (rc == 0 && !s->server)
 		rc = sasl_server_new(&s->server, s->mechanism->name, &s->secrets, err);

@@ -51,7 +51,8 @@ enum kafka_error sasl_session_handshake(struct sasl_session *s, struct str mecha
 					int16_t version);
 
 /* Takes the client's token, and appends the answer to `token`. *lifetime_ms: the client must log in
- * again within this time; 0: it need not, or is not through yet.
+ * again within this time; 0: it need not, or is not through yet. `image` has the credentials of
+ * SCRAM; NULL: they are not known yet.
  * E_AUTH: the login has failed, with a text for the client. E_CLOSED: it has, but may do next time:
  * the connection ends without an answer, which clients take for that. */
 MUST_USE int sasl_session_token(struct sasl_session *s, struct slice client,

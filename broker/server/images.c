@@ -18,7 +18,7 @@ struct image_delivery {
 	struct server *server;
 	const struct image *image; /* one reference for the shard */
 	const struct acls *acls;   /* as well */
-	bool is_first;
+	bool is_first, is_stale;
 };
 
 /* ---- On each shard -------------------------------------------------------------------------- */
@@ -50,7 +50,8 @@ static void shard_apply_configs(struct server_shard *s, const struct image *befo
 	share_coordinator_configure(s->shard.share_states, s->shard.config);
 	if (s->shard.control) {
 		control_set_config(s->shard.control, s->shard.config);
-		listeners_configured(s->server);
+		listener_set_configure(&s->server->listener_set, s->shard.config);
+		listener_keys_reload(s->server);
 	}
 	config_unref(old);
 }
@@ -98,10 +99,11 @@ static void shard_topic_changed(void *ctx, const struct image_topic *before,
 		metrics_forget_topic(s->metrics, before->name);
 }
 
-static void shard_take_acls(struct shard *on, const struct image_delivery *delivery)
+static void shard_take_access(struct shard *on, const struct image_delivery *delivery)
 {
 	acls_unref(on->acls);
 	on->acls = delivery->acls;
+	on->is_image_stale = delivery->is_stale;
 }
 
 static void image_apply(struct shard_call *call, struct shard *on)
@@ -114,6 +116,7 @@ static void image_apply(struct shard_call *call, struct shard *on)
 		image_unref(before);
 		before = image_empty();
 	}
+	shard_take_access(on, delivery);
 	shard_apply_configs(shard_impl(on), before, delivery->image);
 	if (on->control)
 		conn_quotas_apply(&delivery->server->listener_set.quotas, before, delivery->image);
@@ -124,7 +127,6 @@ static void image_apply(struct shard_call *call, struct shard *on)
 	txn_coordinator_apply(on->txns, before, delivery->image);
 	share_coordinator_apply(on->share_states, before, delivery->image);
 	on->image = delivery->image;
-	shard_take_acls(on, delivery);
 	image_diff_topics(before, on->image, shard_topic_changed, on);
 	image_unref(before);
 }
@@ -136,7 +138,7 @@ static void image_show(struct shard_call *call, struct shard *on)
 
 	image_unref(on->image);
 	on->image = delivery->image;
-	shard_take_acls(on, delivery);
+	shard_take_access(on, delivery);
 }
 
 /* ---- On shard 0 ----------------------------------------------------------------------------- */
@@ -166,11 +168,12 @@ void images_begin(struct server *server)
 }
 
 /* The doors open when every shard knows that this broker is unfenced: a client that asked earlier
- * would be told of a cluster without brokers, and some do not ask again for minutes. */
-static void images_open_doors(struct server *server)
+ * would be told of a cluster without brokers, and some do not ask again for minutes. The
+ * listeners must have the stores of the dynamic configs by then, not those of the file. */
+void images_open_doors(struct server *server)
 {
 	if (!server->is_unfenced || server->is_open || server->applying > 0 ||
-	    atomic_load(&server->state) != SERVER_RUNNING)
+	    atomic_load(&server->state) != SERVER_RUNNING || listener_keys_are_loading(server))
 		return;
 	server->is_open = true;
 	listener_set_start(&server->listener_set);
@@ -179,10 +182,11 @@ static void images_open_doors(struct server *server)
 	stop_tell_ready(server);
 }
 
-/* Makes a new index only for other ACLs. */
+/* Makes a new index only for other ACLs. There is none while the image may still have ACLs that
+ * were deleted: only super users are authorized then. */
 static void images_index_acls(struct server *server)
 {
-	if (!server->broker.authorizer)
+	if (!server->broker.authorizer || !server->is_current)
 		return;
 	if (!server->acls || !image_has_same_acls(server->acls_image, server->latest)) {
 		acls_unref(server->acls);
@@ -221,6 +225,7 @@ static void images_show(struct server *server)
 		delivery->server = server;
 		delivery->image = image_ref(server->latest);
 		delivery->acls = acls_ref(server->acls);
+		delivery->is_stale = !server->is_current;
 		server->showing++;
 		shard_call(&server->shards[0].shard, server->broker.shards[i], &delivery->call);
 	}
@@ -252,6 +257,7 @@ static void images_deliver(struct server *server)
 		delivery->server = server;
 		delivery->image = image_ref(server->latest);
 		delivery->acls = acls_ref(server->acls);
+		delivery->is_stale = !server->is_current;
 		delivery->is_first = is_first;
 		server->applying++;
 		shard_call(&server->shards[0].shard, server->broker.shards[i], &delivery->call);
@@ -274,6 +280,16 @@ void server_on_image(void *ctx, const struct image *image)
 		images_show(server);
 }
 
+/* The shards get the latest image once more, now with its ACLs. */
+void server_on_current(void *ctx)
+{
+	struct server *server = ctx;
+
+	server->is_current = true;
+	server->shown = NULL;
+	server_on_image(server, image_ref(server->latest));
+}
+
 void server_on_caught_up(void *ctx)
 {
 	struct server *server = ctx;
@@ -283,7 +299,7 @@ void server_on_caught_up(void *ctx)
 	assert(server->latest);
 	say_info("metadata is read up to offset %lld: opening the partitions",
 		 (long long)image_offset(server->latest));
-	server->is_caught_up = true;
+	server->is_current = server->is_caught_up = true;
 	images_deliver(server);
 }
 

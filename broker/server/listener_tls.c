@@ -4,6 +4,7 @@
 
 #include <string.h>
 #include <strings.h>
+#include <sys/stat.h>
 
 #define SSL(key) config_listener_text(config, listener, "ssl." key)
 
@@ -41,6 +42,7 @@ int listener_tls_new(struct listener_tls **out, const struct config *config, con
 		     struct err *err)
 {
 	const char *auth = listener_client_auth(config, listener);
+	const char *inter_broker = config_inter_broker_listener(config);
 	struct tls_options options = listener_tls_options(config, listener);
 	struct listener_tls *t = xcalloc(1, sizeof(*t));
 	int rc;
@@ -54,6 +56,8 @@ int listener_tls_new(struct listener_tls **out, const struct config *config, con
 	rc = principal_rules_new(&t->rules, SSL("principal.mapping.rules"), err);
 	if (rc == 0)
 		rc = tls_context_new(&t->context, &options, err);
+	if (rc == 0 && inter_broker && strcasecmp(inter_broker, listener) == 0)
+		rc = listener_tls_client(&t->client, config, listener, err);
 	if (rc < 0) {
 		listener_tls_unref(t);
 		return rc;
@@ -74,6 +78,7 @@ void listener_tls_unref(struct listener_tls *t)
 	if (!t || atomic_fetch_sub(&t->ref_count, 1) > 1)
 		return;
 	tls_context_unref(t->context);
+	tls_context_unref(t->client);
 	principal_rules_free(t->rules);
 	free(t);
 }
@@ -86,4 +91,58 @@ int listener_tls_client(struct tls_context **out, const struct config *config, c
 
 	options.verify_host = check && strcasecmp(check, "https") == 0;
 	return tls_context_new(out, &options, err);
+}
+
+/* ---- Dynamic updates ------------------------------------------------------------------------- */
+
+int listener_tls_check_files(const struct config *config, const char *listener, struct err *err)
+{
+	const char *const paths[] = {SSL("keystore.location"), SSL("truststore.location")};
+	struct stat st;
+
+	for (size_t i = 0; i < ARRAY_LEN(paths); i++)
+		if (paths[i] && stat(paths[i], &st) == 0 && !S_ISREG(st.st_mode))
+			return err_set(err, E_INVALID, "%s is not a regular file", paths[i]);
+	return 0;
+}
+
+int listener_tls_check_names(const struct listener_tls *old, const struct listener_tls *next,
+			     const struct config *config, const char *listener, struct err *err)
+{
+	if (strcmp(SSL("allow.dn.changes"), "true") != 0 &&
+	    tls_check_same_subject(old->context, next->context, err) < 0)
+		return err_add(err, E_INVALID, "ssl.allow.dn.changes is false");
+	if (strcmp(SSL("allow.san.changes"), "true") != 0 &&
+	    tls_check_keeps_alt_names(old->context, next->context, err) < 0)
+		return err_add(err, E_INVALID, "ssl.allow.san.changes is false");
+	return 0;
+}
+
+int listener_tls_check_peers(const struct listener_tls *old, const struct listener_tls *next,
+			     struct err *err)
+{
+	if (!old->client || !next->client ||
+	    tls_check_handshake(old->client, old->context, NULL) < 0)
+		return 0;
+	if (tls_check_handshake(old->client, next->context, err) < 0)
+		return err_add(err, E_INVALID, "other brokers could not connect to this one");
+	if (tls_check_handshake(next->client, old->context, err) < 0)
+		return err_add(err, E_INVALID, "this broker could not connect to others");
+	return 0;
+}
+
+bool listener_tls_has_same_trust(const struct config *a, const struct config *b,
+				 const char *listener)
+{
+	static const char *const names[] = {"ssl.truststore.location",
+					    "ssl.truststore.certificates", "ssl.client.auth"};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		const char *left = config_listener_text(a, listener, names[i]);
+		const char *right = config_listener_text(b, listener, names[i]);
+
+		if (strcmp(left ? left : "", right ? right : "") != 0)
+			return false;
+	}
+	return true;
 }

@@ -14,6 +14,7 @@
 struct listener_tls {
 	atomic_uint ref_count;
 	struct tls_context *context;
+	struct tls_context *client; /* the same stores, of the inter-broker listener only */
 	struct principal_rules *rules;
 };
 
@@ -25,5 +26,24 @@ void listener_tls_unref(struct listener_tls *t);               /* NULL is fine *
 
 MUST_USE int listener_tls_client(struct tls_context **out, const struct config *config,
 				 const char *listener, struct err *err);
+
+/* ---- Dynamic updates: each check gives E_INVALID with the reason ----------------------------- */
+
+/* The stores are regular files: reading anything else could block the caller. */
+MUST_USE int listener_tls_check_files(const struct config *config, const char *listener,
+				      struct err *err);
+/* The certificate keeps its subject and alternative names, unless ssl.allow.dn.changes or
+ * ssl.allow.san.changes says otherwise. */
+MUST_USE int listener_tls_check_names(const struct listener_tls *old,
+				      const struct listener_tls *next, const struct config *config,
+				      const char *listener, struct err *err);
+/* On the inter-broker listener, a broker with the new stores and one with the old ones can connect
+ * to each other. Old stores that cannot even connect to themselves may be replaced by any. */
+MUST_USE int listener_tls_check_peers(const struct listener_tls *old,
+				      const struct listener_tls *next, struct err *err);
+
+/* Whether both name the same truststore and demand the same of clients. */
+bool listener_tls_has_same_trust(const struct config *a, const struct config *b,
+				 const char *listener);
 
 #endif

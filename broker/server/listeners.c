@@ -1,9 +1,7 @@
-/* The listeners that the configs name: bound at start, their keys read again when a config of the
- * broker changes, their connections handed to the shards. */
+/* The listeners that the configs name: bound at start, their connections handed to the shards. */
 #include "server/server_int.h"
 
 #include "base/mem.h"
-#include "base/openssl.h"
 #include "base/say.h"
 #include "server/listener_tls.h"
 
@@ -207,71 +205,4 @@ int listeners_bind(struct server *server, struct err *err)
 	}
 	listeners_warn(server);
 	return 0;
-}
-
-/* ---- New keys -------------------------------------------------------------------------------- */
-
-struct renewal {
-	struct env_work work;
-	struct server *server;
-	struct listener_ctx *listener;
-	const struct config *config; /* a reference */
-	struct listener_tls *tls;
-	struct err err;
-};
-
-static void renewal_start(struct server *server, struct listener_ctx *listener);
-
-static void renewal_run(struct env_work *work)
-{
-	struct renewal *r = CONTAINER_OF(work, struct renewal, work);
-
-	work->rc = listener_tls_new(&r->tls, r->config, r->listener->name, &r->err);
-	/* What OpenSSL keeps for each thread: the pool's end after it is gone. */
-	OPENSSL_thread_stop();
-}
-
-/* Connections that are there keep what they began with. */
-static void renewal_done(struct env_work *work)
-{
-	struct renewal *r = CONTAINER_OF(work, struct renewal, work);
-	struct listener_ctx *listener = r->listener;
-
-	if (work->rc < 0) {
-		say_error("listener %s goes on with the keys it has: %s", listener->name,
-			  err_message(&r->err));
-	} else {
-		listener_tls_unref(listener->tls);
-		listener->tls = r->tls;
-	}
-	listener->is_renewing = false;
-	if (listener->renews_again)
-		renewal_start(r->server, listener);
-	config_unref(r->config);
-	free(r);
-}
-
-static void renewal_start(struct server *server, struct listener_ctx *listener)
-{
-	struct server_shard *s = &server->shards[0];
-	struct renewal *r;
-
-	listener->renews_again = listener->is_renewing;
-	if (listener->is_renewing)
-		return;
-	listener->is_renewing = true;
-	r = xcalloc(1, sizeof(*r));
-	r->work = (struct env_work){.run = renewal_run, .done = renewal_done};
-	r->server = server;
-	r->listener = listener;
-	r->config = config_ref(s->shard.config);
-	s->env.ops->work(&s->env, &r->work);
-}
-
-void listeners_configured(struct server *server)
-{
-	listener_set_configure(&server->listener_set, server->shards[0].shard.config);
-	for (unsigned i = 0; i < server->listener_count; i++)
-		if (server->listeners[i].tls)
-			renewal_start(server, &server->listeners[i]);
 }

@@ -59,38 +59,23 @@ static int check_limits(const struct config *now, const struct config *next, str
 	return 0;
 }
 
-static int check_keys(const struct config *next, const struct config_changes *changes,
-		      struct err *err)
+static bool changes_tls(const struct config_changes *changes)
 {
-	size_t count;
-	const struct listener *listeners = config_listeners(next, &count);
-	bool any = false;
-
 	for (size_t i = 0; i < changes->changed_count; i++)
-		any = any || memmem(changes->changed[i].name.data, changes->changed[i].name.len,
-				    "ssl.", 4);
-	for (size_t i = 0; any && i < count; i++) {
-		struct listener_tls *tls;
-		struct err why = {0};
-
-		if (!security_has_tls(listeners[i].protocol))
-			continue;
-		if (listener_tls_new(&tls, next, listeners[i].name, &why) < 0)
-			return err_set(err, E_INVALID,
-				       "Validation of dynamic config update of SSLFactory failed: "
-				       "listener %s: %s",
-				       listeners[i].name, err_message(&why));
-		listener_tls_unref(tls);
-	}
-	return 0;
+		if (memmem(changes->changed[i].name.data, changes->changed[i].name.len, "ssl.", 4))
+			return true;
+	return false;
 }
 
-int listeners_check(const struct config *now, const struct config *next,
-		    const struct config_changes *changes, struct err *err)
+int listeners_check(const struct broker *broker, const struct config *now,
+		    const struct config *next, const struct config_changes *changes,
+		    struct err *err)
 {
 	int rc = check_endpoints(now, next, err);
 
 	if (rc == 0)
 		rc = check_limits(now, next, err);
-	return rc < 0 ? rc : check_keys(next, changes, err);
+	if (rc == 0 && changes_tls(changes))
+		rc = listener_keys_check(CONTAINER_OF(broker, struct server, broker), next, err);
+	return rc;
 }

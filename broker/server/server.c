@@ -377,6 +377,7 @@ static void server_start_control(struct server_shard *s, void *arg)
 		.controller_endpoint_count = server->controller_endpoint_count,
 		.ctx = server,
 		.on_image = server_on_image,
+		.on_current = server_on_current,
 		.on_caught_up = server_on_caught_up,
 		.on_ready = server_on_ready,
 		.on_fatal = server_on_fatal,

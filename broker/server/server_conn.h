@@ -75,7 +75,7 @@ struct listener_ctx {
 	const char *name; /* fixed */
 	bool is_controller;
 	struct sasl_listener *sasl; /* fixed; NULL: no SASL */
-	/* shard 0 only */
+	/* shard 0 only, but see listener_keys.c */
 	struct listener_tls *tls; /* for the next connection; NULL: plaintext */
 	bool is_renewing, renews_again;
 };

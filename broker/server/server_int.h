@@ -65,6 +65,7 @@ struct server {
 	const struct image *latest; /* newest image given by control, before the shards */
 	const struct acls *acls;    /* of `acls_image`, the last one that was given out */
 	const struct image *acls_image;
+	bool is_current;            /* `latest` is not behind the quorum: its ACLs apply */
 	bool is_caught_up;          /* images go to the shards from here on */
 	bool is_unfenced, is_open;  /* as the control plane says; connections are accepted */
 	unsigned applying;          /* shards that have not applied `latest` yet */
@@ -88,13 +89,22 @@ void server_dir_failed(struct server_shard *s, unsigned dir, const char *why);
 
 /* Binds every listener and learns the ports; connections are still refused. */
 MUST_USE int listeners_bind(struct server *server, struct err *err);
-/* The broker's configs may have changed, or the files that they name. Shard 0. */
-void listeners_configured(struct server *server);
+
+/* ---- listener_keys.c ------------------------------------------------------------------------- */
+
+/* Can the TLS listeners go from the keys in use to those of `next`? Any shard. E_INVALID */
+MUST_USE int listener_keys_check(const struct server *server, const struct config *next,
+				 struct err *err);
+/* The broker's configs may have changed, or the files that they name: reads them in the background,
+ * then calls images_open_doors(). Shard 0. */
+void listener_keys_reload(struct server *server);
+bool listener_keys_are_loading(const struct server *server);
 
 /* ---- listeners_check.c: broker.check_listeners ----------------------------------------------- */
 
-MUST_USE int listeners_check(const struct config *now, const struct config *next,
-			     const struct config_changes *changes, struct err *err);
+MUST_USE int listeners_check(const struct broker *broker, const struct config *now,
+			     const struct config *next, const struct config_changes *changes,
+			     struct err *err);
 
 /* ---- signals.c ---------------------------------------------------------------------------------
  */
@@ -125,9 +135,12 @@ void server_abandon(struct server *server);
 /* Once the control plane is there: opens the doors of the controllers, which everything else may
  * need; a node that is no broker is ready then. */
 void images_begin(struct server *server);
+/* Starts to accept clients, unless something is still missing for that. */
+void images_open_doors(struct server *server);
 
 /* control's callbacks. */
 void server_on_image(void *ctx, const struct image *image);
+void server_on_current(void *ctx);
 void server_on_caught_up(void *ctx);
 void server_on_ready(void *ctx);
 

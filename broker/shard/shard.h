@@ -62,8 +62,9 @@ struct broker {
 	struct login_tokens *login_tokens; /* any thread: what this node logs in with at others */
 	/* Any shard: can the listeners go from one config to the next? E_INVALID: why not. NULL:
 	 * there are none. */
-	int (*check_listeners)(const struct config *now, const struct config *next,
-			       const struct config_changes *changes, struct err *err);
+	int (*check_listeners)(const struct broker *broker, const struct config *now,
+			       const struct config *next, const struct config_changes *changes,
+			       struct err *err);
 	/* any thread, atomic: what is finalized of kraft.version, which is not in the metadata */
 	_Atomic int16_t kraft_version;
 	/* any thread, atomic: what the active controller supports, see control_versions() */
@@ -78,6 +79,7 @@ struct shard {
 	struct env *env;
 	struct timers timers;		/* on the monotonic clock */
 	const struct image *image;	/* current metadata; same from begin to end of an event */
+	bool is_image_stale; /* a controller has not caught up yet: `image` grants no access */
 	const struct acls *acls;        /* those of the image; NULL: none yet, or no authorizer */
 	const struct config *config;	/* current broker configs */
 	struct metrics *metrics;	/* metrics/metrics.h: this shard's counters */

@@ -30,11 +30,11 @@
 struct node {
 	int32_t id;
 	bool is_up;
-	bool is_cut;    /* from all others */
-	bool is_paused; /* does nothing; what is for it waits */
-	bool is_full;   /* its disk */
+	bool is_cut;        /* from all others */
+	bool is_paused;     /* does nothing; what is for it waits */
+	bool is_full;       /* its disk */
 	bool is_behind_nat; /* connections to its broker's advertised address are refused */
-	int64_t ended_us; /* its process; for a moment it goes on accepting connections */
+	int64_t ended_us;   /* its process; for a moment it goes on accepting connections */
 	const char *roles;
 	struct env env;
 	struct shard shard, *shards[1];
@@ -47,6 +47,7 @@ struct node {
 	struct arena arena;
 	bool caught_up, ready, stopped, fatal;
 	unsigned image_count;
+	int64_t current_offset; /* of the image at on_current; -1: not yet */
 
 	struct task *first, **last;
 };
@@ -475,6 +476,13 @@ static void node_on_image(void *ctx, const struct image *image)
 	n->image = image;
 	n->image_count++;
 }
+static void node_on_current(void *ctx)
+{
+	struct node *n = ctx;
+
+	assert_int_equal(n->current_offset, -1);
+	n->current_offset = image_offset(n->image);
+}
 static void node_on_caught_up(void *ctx)
 {
 	struct node *n = ctx;
@@ -544,6 +552,7 @@ static void node_start(struct node *n)
 		.previous_broker_epoch = -1,
 		.ctx = n,
 		.on_image = node_on_image,
+		.on_current = node_on_current,
 		.on_caught_up = node_on_caught_up,
 		.on_ready = node_on_ready,
 		.on_fatal = node_on_fatal,
@@ -553,6 +562,7 @@ static void node_start(struct node *n)
 
 	node_config(n);
 	n->ready = n->caught_up = n->stopped = n->fatal = false;
+	n->current_offset = -1;
 	if (log_dir_open(&n->log_dir, &n->env, n->dir, &err) < 0 ||
 	    log_dir_load(n->log_dir, &err) < 0)
 		fail_msg("%s", err.text);
@@ -684,8 +694,8 @@ static void call_done(struct controller_op *op)
 }
 
 /* As a client of that node. */
-static void call_begin(struct node *n, struct call *call, enum api_key api, int16_t version,
-		       const void *request, void *response)
+static void UNUSED call_begin(struct node *n, struct call *call, enum api_key api, int16_t version,
+			      const void *request, void *response)
 {
 	*call = (struct call){.op = {.api = api,
 				     .version = version,

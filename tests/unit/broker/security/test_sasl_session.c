@@ -269,6 +269,15 @@ static void an_expired_delegation_token_gets_no_request_served(void **state)
 	image_unref(image);
 }
 
+static void scram_waits_for_current_credentials(void **state)
+{
+	struct sasl_session *s = sasl_session_new(listener);
+
+	(void)state;
+	assert_int_equal(log_in_by_token(s, NULL, 0), E_CLOSED);
+	sasl_session_free(s);
+}
+
 static void bad_configs_say_what_to_set(void **state)
 {
 	static const struct {
@@ -316,6 +325,7 @@ int main(void)
 		WITH_LISTENER(a_session_ends_unless_it_is_renewed),
 		WITH_LISTENER(a_session_keeps_its_mechanism),
 		WITH_LISTENER(an_expired_delegation_token_gets_no_request_served),
+		WITH_LISTENER(scram_waits_for_current_credentials),
 		cmocka_unit_test(bad_configs_say_what_to_set),
 	};
 

@@ -1,0 +1,156 @@
+/* The keystores and truststores of running listeners: a config change is validated against the
+ * keys in use, and once it is in the metadata the stores are read again. Files may have been
+ * replaced under the same names, so the keys in use cannot be derived from the configs.
+ * Source: clients/.../security/ssl/SslFactory.java */
+#include "server/server_int.h"
+
+#include "base/mem.h"
+#include "base/openssl.h"
+#include "base/say.h"
+
+#include <pthread.h>
+#include <unistd.h>
+
+#define SAY_PLACE "broker/listener"
+
+/* Held by shard 0 to replace listener_ctx.tls, and by other shards to take a reference. */
+static pthread_mutex_t keys_lock = PTHREAD_MUTEX_INITIALIZER;
+
+/* ---- Validation ------------------------------------------------------------------------------ */
+
+static int keys_check(const struct listener_ctx *listener, const struct config *config,
+		      struct err *err)
+{
+	struct listener_tls *old, *next = NULL;
+	int rc = listener_tls_check_files(config, listener->name, err);
+
+	pthread_mutex_lock(&keys_lock);
+	old = listener_tls_ref(listener->tls);
+	pthread_mutex_unlock(&keys_lock);
+	if (rc == 0)
+		rc = listener_tls_new(&next, config, listener->name, err);
+	if (rc == 0)
+		rc = listener_tls_check_names(old, next, config, listener->name, err);
+	if (rc == 0)
+		rc = listener_tls_check_peers(old, next, err);
+	listener_tls_unref(next);
+	listener_tls_unref(old);
+	return rc;
+}
+
+int listener_keys_check(const struct server *server, const struct config *next, struct err *err)
+{
+	for (unsigned i = 0; i < server->listener_count; i++) {
+		const struct listener_ctx *listener = &server->listeners[i];
+
+		if (security_has_tls(config_listener(server->config, listener->name)->protocol) &&
+		    keys_check(listener, next, err) < 0)
+			return err_add(err, E_INVALID,
+				       "Validation of dynamic config update of SSLFactory failed: "
+				       "listener %s",
+				       listener->name);
+	}
+	return 0;
+}
+
+/* ---- Reloading ------------------------------------------------------------------------------- */
+
+struct renewal {
+	struct env_work work;
+	struct server *server;
+	struct listener_ctx *listener;
+	const struct config *config; /* a reference */
+	/* The node is still starting: the keys in use are only those of its file. */
+	bool is_initial;
+	struct listener_tls *tls;
+	struct err err;
+};
+
+static void renewal_start(struct server *server, struct listener_ctx *listener);
+
+static void renewal_run(struct env_work *work)
+{
+	struct renewal *r = CONTAINER_OF(work, struct renewal, work);
+
+	work->rc = listener_tls_new(&r->tls, r->config, r->listener->name, &r->err);
+	/* What OpenSSL keeps for each thread: the pool's end after it is gone. */
+	OPENSSL_thread_stop();
+}
+
+/* A starting broker must not fall back to a truststore that a dynamic config has replaced. */
+static void renewal_failed(const struct renewal *r)
+{
+	const char *name = r->listener->name;
+
+	if (r->is_initial && !r->listener->is_controller &&
+	    !listener_tls_has_same_trust(r->server->config, r->config, name)) {
+		say_error(
+			"listener %s: its dynamic TLS configs cannot be applied, and those of the "
+			"file trust other clients; the broker ends: %s",
+			name, err_message(&r->err));
+		_exit(1);
+	}
+	say_error("listener %s goes on with the keys it has: %s", name, err_message(&r->err));
+}
+
+/* Established connections keep the keys that they began with. */
+static void renewal_done(struct env_work *work)
+{
+	struct renewal *r = CONTAINER_OF(work, struct renewal, work);
+	struct listener_ctx *listener = r->listener;
+	struct listener_tls *old = listener->tls;
+	int rc = work->rc;
+
+	/* A change that was sent to a controller has not been validated by this broker. */
+	if (rc == 0 && !r->is_initial)
+		rc = listener_tls_check_names(old, r->tls, r->config, listener->name, &r->err);
+	if (rc == 0) {
+		pthread_mutex_lock(&keys_lock);
+		listener->tls = listener_tls_ref(r->tls);
+		pthread_mutex_unlock(&keys_lock);
+		listener_tls_unref(old);
+	} else {
+		renewal_failed(r);
+	}
+	listener->is_renewing = false;
+	if (listener->renews_again)
+		renewal_start(r->server, listener);
+	images_open_doors(r->server);
+	listener_tls_unref(r->tls);
+	config_unref(r->config);
+	free(r);
+}
+
+static void renewal_start(struct server *server, struct listener_ctx *listener)
+{
+	struct server_shard *s = &server->shards[0];
+	struct renewal *r;
+
+	listener->renews_again = listener->is_renewing;
+	if (listener->is_renewing)
+		return;
+	listener->is_renewing = true;
+	r = xcalloc(1, sizeof(*r));
+	r->work = (struct env_work){.run = renewal_run, .done = renewal_done};
+	r->server = server;
+	r->listener = listener;
+	r->config = config_ref(s->shard.config);
+	r->is_initial =
+		config_is_broker(server->config) ? !server->is_open : s->shard.is_image_stale;
+	s->env.ops->work(&s->env, &r->work);
+}
+
+void listener_keys_reload(struct server *server)
+{
+	for (unsigned i = 0; i < server->listener_count; i++)
+		if (server->listeners[i].tls)
+			renewal_start(server, &server->listeners[i]);
+}
+
+bool listener_keys_are_loading(const struct server *server)
+{
+	for (unsigned i = 0; i < server->listener_count; i++)
+		if (server->listeners[i].is_renewing)
+			return true;
+	return false;
+}

@@ -1,0 +1,154 @@
+#!/usr/bin/env bats
+# Keystores and truststores that dynamic configs replace, and what a restart makes of them.
+
+load common
+
+setup_file()
+{
+	use_tools
+}
+
+setup()
+{
+	[ "$KAVKA_BROKER" = kavka ] || skip "of kavka's own broker"
+	fresh_name
+	read -r ADMIN_PORT TLS_PORT <<<"$(free_ports 2)"
+	PID=
+	certificate server /CN=server DNS:a
+}
+
+teardown()
+{
+	[ -z "$PID" ] || { kill -KILL "$PID" && wait "$PID"; } 2>/dev/null || true
+}
+
+# certificate NAME SUBJECT ALT_NAMES: self-signed; NAME.pem has it with its key, NAME.crt alone.
+certificate()
+{
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 2 -subj "$2" \
+		-addext "subjectAltName=$3" -keyout "$1.key" -out "$1.crt" 2>/dev/null
+	cat "$1.key" "$1.crt" >"$1.pem"
+}
+
+# launch ARGS...: a broker whose TLS listener requires a client certificate.
+launch()
+{
+	rm -f out err
+	"$KAVKA_BIN" broker --data "$PWD/data" --override kavka.shards=1 --listen \
+		"127.0.0.1:$ADMIN_PORT,SSL://127.0.0.1:$TLS_PORT,CONTROLLER://127.0.0.1:0" \
+		--override listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT \
+		--override ssl.client.auth=required \
+		--override ssl.keystore.type=PEM --override "ssl.keystore.location=$PWD/server.pem" \
+		--override ssl.truststore.type=PEM --override "ssl.truststore.location=$PWD/server.crt" \
+		"$@" >out 2>err 3>&- &
+	PID=$!
+}
+
+is_ready()
+{
+	grep -qs 'is ready on' out
+}
+
+start()
+{
+	launch "$@"
+	wait_for 60 is_ready
+}
+
+stop()
+{
+	kill "$PID"
+	wait "$PID"
+	PID=
+}
+
+# alter keystore|truststore FILE
+alter()
+{
+	run "$KAVKA_BIN" configs -b "127.0.0.1:$ADMIN_PORT" --alter --entity-type brokers \
+		--entity-name 1 --add-config "listener.name.ssl.ssl.$1.location=$PWD/$2"
+}
+
+# trusts SUBJECT: the listener names it as a CA.
+trusts()
+{
+	openssl s_client -connect "127.0.0.1:$TLS_PORT" </dev/null 2>&1 |
+		grep -A5 'client certificate CA names' | grep -q "CN *= *$1"
+}
+
+unfencings()
+{
+	"$KAVKA_BIN" dump --cluster-metadata-decoder --files data/__cluster_metadata-0/*.log |
+		grep -c '"fenced":-1'
+}
+
+@test "tls: a new certificate keeps its subject and its alternative names" {
+	certificate renamed /CN=other DNS:a
+	certificate fewer /CN=server DNS:b
+	certificate more /CN=server DNS:a,DNS:b
+	start
+	alter keystore renamed.pem
+	expect 1
+	out_has "DistinguishedName does not match"
+	alter keystore fewer.pem
+	expect 1
+	out_has "SubjectAltNames do not match"
+	cp renamed.pem server.pem
+	alter keystore server.pem
+	expect 1
+	mkfifo fifo
+	alter keystore fifo
+	expect 1
+	out_has "is not a regular file"
+	alter keystore more.pem
+	expect 0
+	stop
+	start --override ssl.allow.dn.changes=true --override ssl.allow.san.changes=true
+	alter keystore renamed.pem
+	expect 0
+}
+
+@test "tls: the inter-broker listener takes only stores that other brokers can connect to" {
+	certificate next /CN=server DNS:a
+	cat server.crt next.crt >both.crt
+	start --override inter.broker.listener.name=SSL
+	alter keystore next.pem
+	expect 1
+	out_has "Validation of dynamic config update of SSLFactory failed"
+	alter truststore next.crt
+	expect 1
+	alter truststore both.crt
+	expect 0
+	is_taken() { alter keystore next.pem && [ "$status" -eq 0 ]; }
+	wait_for 60 is_taken
+}
+
+@test "tls: a restarted broker never serves with a truststore that was replaced" {
+	certificate client /CN=client DNS:c
+	cp client.crt trust
+	start
+	alter truststore trust
+	expect 0
+	stop
+
+	# A FIFO holds the truststore back until the broker is otherwise ready.
+	rm trust
+	mkfifo trust
+	before=$(unfencings)
+	launch
+	is_unfenced() { [ "$(unfencings)" -gt "$before" ]; }
+	wait_for 60 is_unfenced
+	run ! is_ready
+	cat client.crt >trust
+	wait_for 60 is_ready
+	trusts client
+	run ! trusts server
+	stop
+
+	rm trust
+	launch
+	is_gone() { ! kill -0 "$PID" 2>/dev/null; }
+	wait_for 60 is_gone
+	run ! is_ready
+	grep -q 'dynamic TLS configs cannot be applied' err
+}
