@@ -54,24 +54,46 @@ static int roll_is_due(struct log *log, const struct incoming *in, bool *due)
 #define ROOM_BYTES_MAX ((int64_t)1024 * 1024)
 #define ROOM_SHARE 64
 
+/* What is free on the disk beyond `percent` of the part that is kept free. 1; 0: unknown. */
+static int disk_room(struct log *log, int percent, int64_t *free_bytes, int64_t *room_bytes)
+{
+	struct env *env = log_env(log);
+	int64_t spare = log->pool->options.spare_bytes, total_bytes;
+	int fd;
+
+	if (spare == 0 || !env->ops->space)
+		return 0;
+	fd = segment_fd(log_active(log));
+	if (fd < 0)
+		return fd;
+	if (env->ops->space(env, fd, free_bytes, &total_bytes) < 0)
+		return 0;
+	*room_bytes = *free_bytes - MIN(spare, total_bytes / 20) * percent / 100;
+	return 1;
+}
+
+bool log_has_room(struct log *log)
+{
+	int64_t free_bytes, room;
+	int rc = disk_room(log, 125, &free_bytes, &room);
+
+	return rc == 0 || (rc == 1 && room > 0);
+}
+
 /* -ENOSPC: an append would take what the disk keeps free. Half of that is for what is no client's:
  * offsets of consumers, and what leaders have taken already. */
 static int check_room(struct log *log, size_t len, enum log_origin origin, struct err *err)
 {
-	struct env *env = log_env(log);
-	int64_t spare = log->pool->options.spare_bytes, free_bytes, total_bytes, room;
-	int fd;
+	int64_t free_bytes, room;
+	int rc;
 
 	log->room_bytes -= (int64_t)len;
-	if (log->room_bytes >= 0 || spare == 0 || !env->ops->space)
+	if (log->room_bytes >= 0)
 		return 0;
-	fd = segment_fd(log_active(log));
-	if (fd < 0)
-		return log_fail(log, fd, err, "opening the active segment");
-	if (env->ops->space(env, fd, &free_bytes, &total_bytes) < 0)
-		return 0;
-	spare = MIN(spare, total_bytes / 20);
-	room = free_bytes - (origin == LOG_ORIGIN_CLIENT ? spare : spare / 2) - (int64_t)len;
+	rc = disk_room(log, origin == LOG_ORIGIN_CLIENT ? 100 : 50, &free_bytes, &room);
+	if (rc <= 0)
+		return rc < 0 ? log_error(log, rc, err, "opening the active segment") : 0;
+	room -= (int64_t)len;
 	if (room < 0)
 		return err_set(err, -ENOSPC,
 			       "%s: the disk is full: %" PRId64 " MiB are free, and kept for the "
@@ -90,15 +112,13 @@ static int roll_if_due(struct log *log, const struct incoming *in, struct log_ap
 	if (rc == 0)
 		rc = roll_is_due(log, in, &due);
 	if (rc < 0)
-		return log_fail(log, rc, err, "reading the active segment");
+		return log_error(log, rc, err, "reading the active segment");
 	if (!due)
 		return 0;
 	/* Offsets inside a segment have 31 bits: a wide gap in a leader's log is left out. */
 	rc = log_roll_to(log, in->last_offset - log->end_offset > INT32_MAX ? in->first_offset
 									     : log->end_offset,
 			 err);
-	if (rc == 0)
-		rc = segment_prepare(log_active(log));
 	info->has_rolled = rc == 0;
 	return rc;
 }
@@ -187,6 +207,21 @@ static struct incoming incoming_of(const uint8_t *data, size_t len)
 	return in;
 }
 
+/* The checkpoint file may call offsets flushed that were truncated and are now written again. */
+static int mark_if_rewritten(struct log *log)
+{
+	struct segment *s = log_active(log);
+	int rc;
+
+	if (log->recovery_point >= log->reported_point || s->is_marked)
+		return 0;
+	rc = segment_mark(s);
+	if (rc == 0)
+		rc = log_env(log)->ops->fsync_dir(log_env(log), log->path);
+	s->is_marked = rc == 0;
+	return rc;
+}
+
 /* Writes batches that were checked behind the active segment, and everything learns of them. What a
  * failed write left is cut off again. */
 static int write_batches(struct log *log, const uint8_t *data, size_t len, enum log_origin origin,
@@ -199,22 +234,25 @@ static int write_batches(struct log *log, const uint8_t *data, size_t len, enum 
 
 	if (rc < 0)
 		return rc;
-	note_epochs(log, data, len);
 	rc = roll_if_due(log, &in, info, err);
 	if (rc < 0)
 		return rc;
+	rc = mark_if_rewritten(log);
+	if (rc < 0)
+		return log_error(log, rc, err, "marking the active segment");
 	s = log_active(log);
 	segment_allocate(s, len);
 	fd = segment_fd(s);
 	if (fd < 0)
-		return log_fail(log, fd, err, "opening the active segment");
+		return log_error(log, fd, err, "opening the active segment");
 	rc = env_write(env, fd, data, len, s->size_bytes);
 	if (rc < 0) {
 		s->allocated_bytes = 0;
-		if (log_no_space(rc) && env->ops->truncate(env, fd, s->size_bytes) == 0)
+		if (log_is_shortage(rc) && env->ops->truncate(env, fd, s->size_bytes) == 0)
 			return err_sys(err, rc, "%s: writing %zu bytes", log->path, len);
 		return log_fail(log, rc, err, "writing %zu bytes", len);
 	}
+	note_epochs(log, data, len);
 	rc = note_written(log, data, len, info);
 	if (rc < 0)
 		return log_fail(log, rc, err, "writing an index");
@@ -223,7 +261,7 @@ static int write_batches(struct log *log, const uint8_t *data, size_t len, enum 
 		return 0;
 	rc = log_flush(log, err);
 	/* The records are there: no way back to "nothing was written". */
-	return log_no_space(rc) ? log_fail(log, rc, err, "flushing") : rc;
+	return log_is_shortage(rc) ? log_fail(log, rc, err, "flushing") : rc;
 }
 
 static void info_refuse(struct log_append_info *info)

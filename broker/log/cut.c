@@ -46,7 +46,6 @@ static void truncation_begins(struct log *log)
 
 int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
 {
-	struct segment *s;
 	int rc = log_usable(log, err);
 
 	if (rc < 0)
@@ -57,15 +56,10 @@ int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
 	if (rc < 0)
 		return rc;
 	rc = snapshot_remove(log, 0, INT64_MAX);
-	s = segment_new(log, offset);
 	if (rc == 0)
-		rc = segment_create(s);
-	if (rc < 0) {
-		segment_free(s);
+		rc = log_segment_create(log, offset);
+	if (rc < 0)
 		return log_fail(log, rc, err, "making a segment");
-	}
-	log->has_new_files = true;
-	log_segment_insert(log, s);
 	log->start_offset = offset;
 	log->recovery_point = offset;
 	log->cleaner_offset = -1;
@@ -74,13 +68,24 @@ int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
 	return rc < 0 ? rc : ended_at(log, offset, err);
 }
 
+/* First of all and durably: recovery takes a snapshot as evidence of what was flushed. */
+static int remove_snapshots_above(struct log *log, int64_t offset)
+{
+	size_t count = log->snapshots.count;
+	int rc = snapshot_remove(log, offset + 1, INT64_MAX);
+
+	if (rc == 0 && log->snapshots.count < count)
+		rc = log_env(log)->ops->fsync_dir(log_env(log), log->path);
+	return rc;
+}
+
 int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 {
 	struct segment *s;
 	struct batch b;
 	ssize_t index;
-	int64_t pos;
-	int rc = log_usable(log, err);
+	int64_t pos = 0;
+	int found, rc = log_usable(log, err);
 
 	if (rc < 0)
 		return rc;
@@ -89,24 +94,28 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 	index = log_segment_index(log, offset);
 	if (index < 0)
 		return log_truncate_fully(log, offset, err);
-	say_info("%s: truncating to offset %" PRId64, log->name, offset);
-	truncation_begins(log);
-	rc = log_segments_drop(log, (size_t)index + 1, log->segment_count - (size_t)index - 1,
-			       false, err);
-	if (rc < 0)
-		return rc;
 	s = log->segments[index];
-	log->size_bytes -= s->size_bytes;
-	rc = segment_find(s, offset, &pos, &b, NULL);
-	if (rc == 1) {
-		offset = MIN(offset, b.base_offset);
-		rc = segment_truncate(s, offset);
-		/* or a crash could put old batches behind the ones that are written next */
-		if (rc == 0)
-			rc = log_env(log)->ops->fsync(log_env(log), segment_fd(s));
-	}
+	found = offset == s->base_offset ? s->size_bytes > 0
+					 : segment_find(s, offset, &pos, &b, NULL);
+	s->is_damaged |= found == E_CORRUPT;
+	if (found < 0)
+		return log_error(log, found, err, "truncating");
+	say_info("%s: truncating to offset %" PRId64, log->name, offset);
+	if (found && offset > s->base_offset)
+		offset = MAX(MIN(offset, b.base_offset), s->base_offset);
+	truncation_begins(log);
+	rc = remove_snapshots_above(log, offset);
 	if (rc == 0)
-		rc = snapshot_remove(log, offset + 1, INT64_MAX);
+		rc = log_segments_drop(log, (size_t)index + 1,
+				       log->segment_count - (size_t)index - 1, false, err);
+	log->size_bytes -= s->size_bytes;
+	if (rc == 0 && found)
+		rc = segment_truncate(s, offset, pos);
+	/* or a crash could put old batches behind the ones that are written next */
+	if (rc == 0 && found)
+		rc = log_fsync(log_env(log), segment_fd(s));
+	if (rc == E_OFFLINE)
+		return rc;
 	if (rc < 0)
 		return log_fail(log, rc, err, "truncating to offset %" PRId64, offset);
 	log->size_bytes += s->size_bytes;
@@ -119,13 +128,24 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 
 int log_set_start(struct log *log, int64_t offset, struct err *err)
 {
+	int rc;
+
 	if (offset <= log->start_offset)
 		return 0;
 	assert(offset <= log->end_offset);
 	log->start_offset = offset;
 	log->high_watermark = MAX(log->high_watermark, offset);
 	producers_high_watermark(&log->producers, log->high_watermark);
-	return epochs_truncate_start(&log->epochs, offset) ? store_epochs(log, err) : 0;
+	if (!epochs_truncate_start(&log->epochs, offset))
+		return 0;
+	/* Deleting is how a full disk gets room again: then the file waits for the next flush. */
+	log->epochs.is_start_unwritten = true;
+	rc = epochs_store(log);
+	if (log_is_shortage(rc))
+		log->flush_wanted = log->end_offset;
+	else if (rc < 0)
+		return log_fail(log, rc, err, "writing leader epochs");
+	return 0;
 }
 
 int log_move_start(struct log *log, int64_t offset, struct err *err)
@@ -175,6 +195,8 @@ static int segment_has_expired(struct log *log, const struct retention *r, size_
 	if (!r->by_time)
 		return 0;
 	rc = segment_max_timestamp(s, NULL);
+	if (rc == 0 && s->max_timestamp < r->now_ms - log->config->retention_ms)
+		rc = segment_verify_max_timestamp(s);
 	if (rc < 0)
 		return rc;
 	newest_ms = s->max_timestamp >= 0 ? s->max_timestamp
@@ -218,14 +240,16 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 	log->retained_ms = env_wall_ms(log_env(log));
 	rc = count_expired(log, &count);
 	if (rc < 0)
-		return log_fail(log, rc, err, "checking retention");
+		return log_error(log, rc, err, "checking retention");
 	if (count == 0)
 		return 0;
 	if (log->cleaner)
 		cleaner_forget(log->cleaner, log);
 	if (count == log->segment_count) {
 		rc = log_roll_to(log, log->end_offset, err);
-		if (rc < 0)
+		if (log_is_shortage(rc) && count > 1) /* the others make room for that */
+			count--;
+		else if (rc < 0)
 			return rc;
 	}
 	before = log->segments[0]->base_offset;
@@ -236,7 +260,7 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 		return rc;
 	rc = snapshot_remove(log, 0, log->segments[0]->base_offset);
 	if (rc < 0)
-		return log_fail(log, rc, err, "removing producer snapshots");
+		return log_error(log, rc, err, "removing producer snapshots");
 	say_info("%s: deleted %zu segments from offset %" PRId64 ", now starting at %" PRId64,
 		 log->name, count, before, log->start_offset);
 	if (deleted_count)
@@ -279,7 +303,7 @@ static int64_t tick_doomed(struct log *log, int64_t now_ms)
 		list_remove(&file->link);
 		free(file);
 		if (rc < 0 && rc != -ENOENT) {
-			(void)log_fail(log, rc, NULL, "deleting a file");
+			(void)log_error(log, rc, NULL, "deleting a file");
 			break;
 		}
 	}
@@ -307,6 +331,8 @@ int64_t log_tick(struct log *log)
 	if (log->is_offline)
 		return TICK_MS_MAX;
 	wait_ms = tick_doomed(log, now_ms);
+	if (!log->is_offline && log->flush_wanted >= 0)
+		log_flush_later(log, log->flush_wanted);
 	if (!log->is_offline && log->config->flush_ms != INT64_MAX &&
 	    log->recovery_point < log->end_offset && !log->flushing) {
 		left = interval_left(&log->flushed_ms,
@@ -320,7 +346,7 @@ int64_t log_tick(struct log *log)
 		return TICK_MS_MAX;
 	left = interval_left(&log->retained_ms, o->retention_check_interval_ms, now_ms);
 	wait_ms = MIN(wait_ms, left ? left : o->retention_check_interval_ms);
-	if (left == 0 && log_retain(log, NULL, NULL) < 0)
+	if (left == 0 && log_retain(log, NULL, NULL) == E_OFFLINE)
 		return TICK_MS_MAX;
 	left = interval_left(&log->expired_ms, o->producer_check_interval_ms, now_ms);
 	wait_ms = MIN(wait_ms, left ? left : o->producer_check_interval_ms);

@@ -69,7 +69,7 @@ int epochs_store(struct log *log)
 			   e->entries[i].start_offset);
 	rc = env_write_file(log_env(log), path, out.data, out.len);
 	if (rc == 0)
-		log->epochs.is_unwritten = false;
+		log->epochs.is_unwritten = log->epochs.is_start_unwritten = false;
 	out_fini(&out);
 	free(path);
 	return rc;

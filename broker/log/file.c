@@ -1,4 +1,8 @@
-/* The pool: what the logs of a shard share, above all their open files. */
+/* The pool: what the logs of a shard share, above all their open files.
+ *
+ * The descriptor budget, with N = open_files_max: N files are in the LRU list. A file that leaves
+ * it stays open while it is referenced, so no more ranges are lent once N/2 are in that state; the
+ * N in the list may have been lent before. Background flushes hold another N/2. */
 #include "base/mem.h"
 #include "log/log_int.h"
 
@@ -8,13 +12,25 @@
 
 #define DEFAULT_OPEN_FILES 1024
 
+/* Counts its references: the pool's, and one for each file. A file may outlive the pool. */
+struct lent_files {
+	atomic_uint ref_count;
+};
+
 struct pool_file {
 	struct file_ref ref;
 	struct env *env;
 	/* shard only, until its owner drops it */
 	struct list_node lru;
 	struct log_file *owner;
+	struct lent_files *lent; /* once it is dropped */
 };
+
+static void lent_files_unref(struct lent_files *lent)
+{
+	if (lent && atomic_fetch_sub(&lent->ref_count, 1) == 1)
+		free(lent);
+}
 
 static void shared_config_unref(struct shared_config *shared)
 {
@@ -63,7 +79,20 @@ struct log_pool *log_pool_new(struct env *env, const struct log_pool_options *op
 	if (!o->transaction_timeout_max_ms)
 		o->transaction_timeout_max_ms = 900000;
 	list_init(&pool->open_files);
+	list_init(&pool->flush_queue);
+	pool->lent = xmalloc(sizeof(*pool->lent));
+	atomic_init(&pool->lent->ref_count, 1);
 	return pool;
+}
+
+const struct log_pool_options *log_pool_get_options(const struct log_pool *pool)
+{
+	return &pool->options;
+}
+
+bool log_pool_can_lend(const struct log_pool *pool)
+{
+	return atomic_load(&pool->lent->ref_count) - 1 <= pool->options.open_files_max / 2;
 }
 
 void log_pool_set_producer_id_expiration(struct log_pool *pool, int64_t ms)
@@ -76,6 +105,7 @@ void log_pool_free(struct log_pool *pool)
 	if (!pool)
 		return;
 	assert(list_empty(&pool->open_files));
+	lent_files_unref(pool->lent);
 	shared_config_unref(pool->config);
 	compressor_free(pool->codecs);
 	free(pool->scratch);
@@ -117,6 +147,7 @@ static void pool_file_release(struct file_ref *ref)
 	struct pool_file *file = CONTAINER_OF(ref, struct pool_file, ref);
 
 	file->env->ops->close(file->env, ref->fd);
+	lent_files_unref(file->lent);
 	free(file);
 }
 
@@ -156,10 +187,15 @@ static void file_used(struct log_pool *pool, struct log_file *file)
 
 void file_drop(struct log_pool *pool, struct log_file *file)
 {
+	struct pool_file *open;
+
 	if (!file->ref)
 		return;
-	list_remove(&CONTAINER_OF(file->ref, struct pool_file, ref)->lru);
+	open = CONTAINER_OF(file->ref, struct pool_file, ref);
+	list_remove(&open->lru);
 	pool->open_count--;
+	open->lent = pool->lent;
+	atomic_fetch_add(&pool->lent->ref_count, 1);
 	file_unref(file->ref);
 	file->ref = NULL;
 }
@@ -169,26 +205,15 @@ static void file_drop_oldest(struct log_pool *pool)
 	file_drop(pool, LIST_FIRST(&pool->open_files, struct pool_file, lru)->owner);
 }
 
-static void file_move(struct log_file *file, struct log_pool *from, struct log_pool *to)
+void log_pool_close_files(struct log_pool *pool)
 {
-	if (!file->ref)
-		return;
-	from->open_count--;
-	to->open_count++;
-	file_used(to, file);
+	while (pool->open_count > 0)
+		file_drop_oldest(pool);
 }
 
 void log_move_to_pool(struct log *log, struct log_pool *pool)
 {
-	for (size_t i = 0; i < log->segment_count; i++) {
-		struct segment *s = log->segments[i];
-
-		file_move(&s->file, log->pool, pool);
-		file_move(&s->offsets.file, log->pool, pool);
-		file_move(&s->times.file, log->pool, pool);
-	}
-	while (pool->open_count > pool->options.open_files_max)
-		file_drop_oldest(pool);
+	assert(log->pool->open_count == 0);
 	log->pool = pool;
 	log_take_config(log, log->config);
 }

@@ -101,7 +101,7 @@ static int find_failed(struct log *log, int rc, struct err *err)
 {
 	if (rc == E_CORRUPT || rc == E_UNSUPPORTED)
 		return err_set(err, E_CORRUPT, "%s: a segment is damaged", log->name);
-	return log_fail(log, rc, err, "looking up a timestamp");
+	return log_error(log, rc, err, "looking up a timestamp");
 }
 
 int log_find_timestamp(struct log *log, int64_t timestamp, int64_t bound_offset,

@@ -9,6 +9,8 @@
 #include <errno.h>
 
 #define SAY_PLACE "broker/log"
+/* A job holds the files of its segments open: a long range takes several jobs. */
+#define JOB_SEGMENTS_MAX 4
 
 /* A flush on another thread: it owns references to the files, and touches nothing else. */
 struct flush_job {
@@ -34,13 +36,13 @@ static void flush_run(struct env_work *work)
 	if (FAULT(flush_skipped))
 		return;
 	for (size_t i = 0; rc == 0 && i < job->file_count; i++)
-		rc = job->env->ops->fsync(job->env, job->files[i]->fd);
+		rc = log_fsync(job->env, job->files[i]->fd);
 	if (rc == 0 && job->dir)
 		rc = job->env->ops->fsync_dir(job->env, job->dir);
 	if (rc == 0 && job->parent)
 		rc = job->env->ops->fsync_dir(job->env, job->parent);
 	job->took_us = env_mono_us(job->env) - began_us;
-	work->rc = rc;
+	work->rc = log_no_space(rc) ? -EIO : rc; /* see log_fsync() */
 }
 
 static void flush_job_free(struct flush_job *job)
@@ -52,32 +54,50 @@ static void flush_job_free(struct flush_job *job)
 	free(job);
 }
 
+/* The directories of a job that failed are left to the next one. */
+static void flush_job_give_back(const struct flush_job *job)
+{
+	job->log->has_new_files |= job->dir != NULL;
+	job->log->is_new_name |= job->parent != NULL;
+}
+
+static bool pool_may_flush(const struct log_pool *pool)
+{
+	return pool->flushing_count <= pool->options.open_files_max / 2;
+}
+
 static void flush_done(struct env_work *work)
 {
 	struct flush_job *job = CONTAINER_OF(work, struct flush_job, work);
 	struct log *log = job->log;
-	int64_t wanted = log->flush_wanted;
+	struct log_pool *pool = log->pool;
+	bool is_renamed = work->rc == -ENOENT && job->dir && strcmp(job->dir, log->path) != 0;
+	bool is_short = log_is_shortage(work->rc);
+	struct list_node *node;
 
 	log->flushing = NULL;
-	log->flush_wanted = -1;
+	pool->flushing_count -= (unsigned)job->file_count;
+	histogram_add(&pool->flush_times, job->took_us);
 	if (log->is_closed) {
-		flush_job_free(job);
-		log_abandon(log);	/* frees it, now that nothing is under way */
-		return;
+		log_abandon(log); /* frees it, now that nothing is under way */
+	} else {
+		if (is_renamed || is_short) {
+			flush_job_give_back(job);
+			log->flush_wanted = MAX(log->flush_wanted, job->target_offset);
+		} else if (work->rc < 0) {
+			(void)log_fail(log, work->rc, NULL, "flushing");
+		} else if (!log->is_offline && job->truncations == log->truncations) {
+			log_synced(log, job->target_offset);
+		}
+		/* After a shortage log_tick() tries again. */
+		if (log->flush_wanted >= 0 && !is_short)
+			list_push_back(&pool->flush_queue, &log->flush_link);
 	}
-	histogram_add(&log->pool->flush_times, job->took_us);
-	if (work->rc == -ENOENT && job->dir && strcmp(job->dir, log->path) != 0) {
-		/* The directory was renamed meanwhile: again, under its new name. */
-		log->has_new_files = true;
-		wanted = MAX(wanted, job->target_offset);
-	} else if (work->rc < 0)
-		(void)log_fail(log, work->rc, NULL, "flushing");
-	else if (!log->is_offline && job->truncations == log->truncations)
-		log_synced(log, job->target_offset);
 	flush_job_free(job);
-	wanted = MIN(wanted, log->end_offset); /* the log may have been cut since */
-	if (!log->is_offline && wanted > log->recovery_point)
-		log_flush_later(log, wanted);
+	while (pool_may_flush(pool) && (node = list_pop_front(&pool->flush_queue)) != NULL) {
+		log = LIST_ENTRY(node, struct log, flush_link);
+		log_flush_later(log, log->flush_wanted);
+	}
 }
 
 /* Opens a file and takes a reference for the job. */
@@ -125,12 +145,12 @@ static int flush_take_metadata(struct flush_job *job, const char *path)
 	return fd == -ENOENT ? 0 : MIN(fd, 0);
 }
 
-/* Everything in [recovery point, offset) as a job. */
+/* The range [recovery point, offset) as a job, or its first part: see job->target_offset. */
 static int flush_job_new(struct flush_job **out, struct log *log, int64_t offset)
 {
 	size_t first = (size_t)MAX(log_segment_index(log, log->recovery_point), 0);
 	size_t limit = (size_t)MAX(log_segment_index(log, offset - 1), 0) + 1;
-	size_t count = limit > first ? limit - first : 0;
+	size_t count = limit > first ? MIN(limit - first, (size_t)JOB_SEGMENTS_MAX) : 0;
 	struct flush_job *job =
 		xcalloc(1, sizeof(*job) + (count * SEGMENT_FILES + 1) * sizeof(job->files[0]));
 	bool is_new = log->is_new_name || (log->flushing && log->flushing->parent);
@@ -138,10 +158,11 @@ static int flush_job_new(struct flush_job **out, struct log *log, int64_t offset
 
 	job->log = log;
 	job->env = log_env(log);
-	job->target_offset = offset;
+	job->target_offset =
+		first + count < limit ? log_segment_end(log, first + count - 1) : offset;
 	job->truncations = log->truncations;
 	/* What recovery will not read any more must be in the file. */
-	if (log->epochs.is_unwritten)
+	if (log->epochs.is_unwritten || log->epochs.is_start_unwritten)
 		rc = epochs_store(log);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = flush_take_segment(job, log->segments[first + i]);
@@ -163,26 +184,40 @@ static int flush_job_new(struct flush_job **out, struct log *log, int64_t offset
 	return 0;
 }
 
+static bool flush_is_needed(const struct log *log, int64_t offset)
+{
+	return !log->is_offline && (log->recovery_point < offset || log->has_new_files ||
+				    log->epochs.is_start_unwritten);
+}
+
 void log_flush_later(struct log *log, int64_t offset)
 {
 	struct flush_job *job;
 	int rc;
 
-	if (log->flushing) {
-		log->flush_wanted = MAX(log->flush_wanted, offset);
+	/* The log may have been truncated since a flush was wanted. */
+	offset = log->flush_wanted = MIN(MAX(log->flush_wanted, offset), log->end_offset);
+	if (log->flushing || list_linked(&log->flush_link))
+		return;
+	if (!flush_is_needed(log, offset)) {
+		log->flush_wanted = -1;
+		return;
+	}
+	if (!pool_may_flush(log->pool)) {
+		list_push_back(&log->pool->flush_queue, &log->flush_link);
 		return;
 	}
 	rc = flush_job_new(&job, log, offset);
-	if (log_no_space(rc)) {	/* the recovery point stays; a later flush covers this one */
-		say_warn("%s: cannot be flushed: %s", log->name, err_text(rc));
-		return;
-	}
 	if (rc < 0) {
-		(void)log_fail(log, rc, NULL, "flushing");
+		if (log_error(log, rc, NULL, "flushing") != E_OFFLINE) /* log_tick() tries again */
+			say_warn("%s: cannot be flushed now: %s", log->name, err_text(rc));
 		return;
 	}
+	if (job->target_offset == offset)
+		log->flush_wanted = -1;
 	log->flushed_ms = env_wall_ms(log_env(log));
 	log->flushing = job;
+	log->pool->flushing_count += (unsigned)job->file_count;
 	job->work.run = flush_run;
 	job->work.done = flush_done;
 	log_env(log)->ops->work(log_env(log), &job->work);
@@ -194,23 +229,25 @@ int log_flush(struct log *log, struct err *err)
 	int rc = log_usable(log, err);
 
 	/* A log that has had no records has nothing to lose; its first flush brings its names. */
-	if (rc < 0 || log->end_offset == 0 ||
-	    (log->recovery_point == log->end_offset && !log->has_new_files))
+	if (rc < 0 || log->end_offset == 0)
 		return rc;
-	rc = flush_job_new(&job, log, log->end_offset);
-	if (log_no_space(rc))
-		return err_sys(err, rc, "%s: flushing", log->path);
-	if (rc == 0) {
+	while (flush_is_needed(log, log->end_offset)) {
+		rc = flush_job_new(&job, log, log->end_offset);
+		if (rc < 0)
+			return log_error(log, rc, err, "flushing");
 		flush_run(&job->work);
 		rc = job->work.rc;
 		histogram_add(&log->pool->flush_times, job->took_us);
+		if (rc < 0)
+			flush_job_give_back(job);
+		else
+			log_synced(log, job->target_offset);
 		flush_job_free(job);
+		if (rc < 0)
+			return log_error(log, rc, err, "flushing");
+		log->flushed_ms = env_wall_ms(log_env(log));
 	}
-	if (rc < 0)
-		return log_fail(log, rc, err, "flushing");
-	log_synced(log, log->end_offset);
-	log->flushed_ms = env_wall_ms(log_env(log));
-	return 0;
+	return log_usable(log, err);
 }
 
 bool log_is_busy(const struct log *log)

@@ -149,7 +149,7 @@ int index_add(struct segment *s, struct index *x, int64_t key, int64_t value)
 	assert(x->count == 0 || key > x->last_key);
 	if (x->count - x->written_count == INDEX_WAITING_MAX) {
 		rc = index_write(s, x);
-		if (log_no_space(rc)) /* searches take a little longer without it */
+		if (log_is_shortage(rc)) /* searches take a little longer without it */
 			return 0;
 		if (rc < 0)
 			return rc;

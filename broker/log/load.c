@@ -291,6 +291,8 @@ static int recovery_need(struct log *log, int64_t *recover_from)
 
 		if (s->base_offset >= *recover_from)
 			return 0;
+		if (s->is_marked && s != log_active(log))
+			*recover_from = s->base_offset;
 		rc = txn_index_read(s, &txns, &count, NULL);
 		free(txns);
 		if (rc < 0 && rc != E_CORRUPT)

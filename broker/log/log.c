@@ -44,6 +44,23 @@ void log_config_default(struct log_config *config)
 
 /* ---- Failing --------------------------------------------------------------------------------- */
 
+bool log_no_space(int rc)
+{
+	return rc == -ENOSPC || rc == -EDQUOT;
+}
+
+bool log_is_shortage(int rc)
+{
+	return log_no_space(rc) || rc == -EMFILE || rc == -ENFILE || rc == -ENOMEM;
+}
+
+int log_fsync(struct env *env, int fd)
+{
+	int rc = env->ops->fsync(env, fd);
+
+	return log_is_shortage(rc) ? -EIO : rc;
+}
+
 int log_fail(struct log *log, int rc, struct err *err, const char *fmt, ...)
 {
 	char what[256];
@@ -58,19 +75,29 @@ int log_fail(struct log *log, int rc, struct err *err, const char *fmt, ...)
 	err_sys(&mine, rc, "%s: %s", log->path, what);
 	if (!log->is_open)
 		return err_set(err, rc, "%s", mine.text);
-	if (!log->is_offline) {
+	if (!log->is_offline || (log_dir_is_failure(rc) && !log->has_disk_failed)) {
 		log->is_offline = true;
+		log->has_disk_failed = log_dir_is_failure(rc);
 		if (log->failed)
 			log->failed(log->ctx, log, rc, mine.text);
 	}
 	return err_set(err, E_OFFLINE, "%s", mine.text);
 }
 
+int log_error(struct log *log, int rc, struct err *err, const char *what)
+{
+	if (rc == -EMFILE || rc == -ENFILE)
+		log_pool_close_files(log->pool);
+	if (log_is_shortage(rc) || rc == E_CORRUPT)
+		return err_sys(err, rc, "%s: %s", log->path, what);
+	return log_fail(log, rc, err, "%s", what);
+}
+
 int log_usable(const struct log *log, struct err *err)
 {
 	if (!log->is_offline)
 		return 0;
-	return err_set(err, E_OFFLINE, "%s: its log directory is offline", log->name);
+	return err_set(err, E_OFFLINE, "%s: the log is offline", log->name);
 }
 
 bool log_is_offline(const struct log *log)
@@ -141,22 +168,23 @@ int log_segments_drop(struct log *log, size_t first, size_t count, bool delayed,
 	return rc < 0 ? log_fail(log, rc, err, "deleting segments") : 0;
 }
 
-bool log_no_space(int rc)
+int log_segment_create(struct log *log, int64_t base_offset)
 {
-	return rc == -ENOSPC || rc == -EDQUOT;
-}
+	struct segment *s = segment_new(log, base_offset);
+	int rc = segment_create(s);
 
-/* A full disk leaves everything as it is; any other failure takes the log offline. */
-static int fail_unless_full(struct log *log, int rc, struct err *err, const char *what)
-{
-	if (log_no_space(rc))
-		return err_sys(err, rc, "%s: %s", log->path, what);
-	return log_fail(log, rc, err, "%s", what);
+	if (rc < 0) {
+		segment_free(s);
+		return rc;
+	}
+	log->has_new_files = true;
+	log_segment_insert(log, s);
+	return 0;
 }
 
 int log_roll_to(struct log *log, int64_t base_offset, struct err *err)
 {
-	struct segment *old = log_active(log), *s;
+	struct segment *old = log_active(log);
 	int64_t end_before = log->producers.end_offset;
 	int rc;
 
@@ -169,21 +197,17 @@ int log_roll_to(struct log *log, int64_t base_offset, struct err *err)
 	if (rc == 0 && log->recovery_point < log->end_offset)
 		rc = segment_mark(old);
 	if (rc < 0)
-		return fail_unless_full(log, rc, err, "beginning a segment");
+		return log_error(log, rc, err, "beginning a segment");
 	log->producers.end_offset = base_offset;
 	rc = snapshot_write(log, false);
-	s = segment_new(log, base_offset);
 	if (rc == 0)
-		rc = segment_create(s);
+		rc = log_segment_create(log, base_offset);
 	if (rc < 0) {
 		log->producers.end_offset = end_before;
-		segment_free(s);
-		return fail_unless_full(log, rc, err, "beginning a segment");
+		return log_error(log, rc, err, "beginning a segment");
 	}
 	old->mtime_ms = env_wall_ms(log_env(log));
 	log->end_offset = base_offset;
-	log->has_new_files = true;
-	log_segment_insert(log, s);
 	say_debug("%s: rolled to segment %" PRId64, log->name, base_offset);
 	log_flush_later(log, base_offset);
 	return log_usable(log, err);
@@ -204,11 +228,16 @@ void log_synced(struct log *log, int64_t offset)
 
 	assert(offset <= log->end_offset);
 	log->recovery_point = MAX(log->recovery_point, offset);
-	for (size_t i = 0; rc == 0 && i < log->segment_count; i++)
+	for (size_t i = 0; rc == 0 && i < log->segment_count; i++) {
+		struct segment *s = log->segments[i];
+
+		if (s == log_active(log) && log->recovery_point < log->reported_point)
+			break;
 		if (log_segment_end(log, i) <= log->recovery_point)
-			rc = segment_unmark(log->segments[i]);
+			rc = segment_unmark(s);
+	}
 	if (rc < 0)
-		(void)log_fail(log, rc, NULL, "after a flush");
+		(void)log_error(log, rc, NULL, "after a flush");
 }
 
 void log_place_note(struct log *log, const struct batch *b, int64_t pos)
@@ -301,16 +330,25 @@ static int open_topic_id(struct log *log, bool is_made, struct err *err)
 
 static int create_first(struct log *log, int64_t base_offset, struct err *err)
 {
-	struct segment *s = segment_new(log, base_offset);
-	int rc = segment_create(s);
+	int rc = log_segment_create(log, base_offset);
 
-	if (rc < 0) {
-		segment_free(s);
-		return log_fail(log, rc, err, "making a segment");
-	}
-	log->has_new_files = true;
-	log_segment_insert(log, s);
-	return 0;
+	return rc < 0 ? log_fail(log, rc, err, "making a segment") : 0;
+}
+
+/* With tiered storage Kafka deletes local segments without moving the log start, or the first
+ * leader epoch with it. Served from here, the log would seem to have lost those records. */
+static int refuse_remote(struct log *log, struct err *err)
+{
+	int64_t local_start = log->segments[0]->base_offset;
+
+	if (!log->options->is_tiered || log->options->log_start_offset >= local_start ||
+	    log->epochs.count == 0 || log->epochs.entries[0].start_offset >= local_start)
+		return 0;
+	return err_set(err, E_UNSUPPORTED,
+		       "%s: the records below offset %" PRId64 " are in remote storage, which is "
+		       "not supported (move the partition to an Apache Kafka broker, or give them "
+		       "up with remote.storage.enable=false)",
+		       log->path, local_start);
 }
 
 /* The log end of a directory that needs no recovery: behind the last batch. */
@@ -337,8 +375,8 @@ static int find_end(struct log *log, struct err *err)
 	return rc < 0 ? err_sys(err, rc, "%s: segment %" PRId64, log->path, s->base_offset) : 0;
 }
 
-/* The start that the checkpoint file tells of; 0 if it is that of an earlier log of this name,
- * whose line has outlived it. A start is written as the first epoch's before it stands in that
+/* The start that the checkpoint file tells of; 0 if the line is damaged, or has outlived an
+ * earlier log of this name. A start is written as the first epoch's before it stands in that
  * file. */
 static int64_t checkpointed_start(struct log *log)
 {
@@ -347,16 +385,16 @@ static int64_t checkpointed_start(struct log *log)
 	bool is_ours;
 	struct batch b;
 
-	if (log->options->was_clean || offset <= log->segments[0]->base_offset)
+	if (offset <= log->segments[0]->base_offset)
 		return offset;
 	if (log->epochs.count)
 		is_ours = log->epochs.entries[0].start_offset >= offset;
 	else /* not written yet, unless the records are too old to have epochs */
-		is_ours = header_walk_next(&first, &b) != 1 || b.partition_leader_epoch < 0;
+		is_ours = log->options->was_clean || header_walk_next(&first, &b) != 1 ||
+			  b.partition_leader_epoch < 0;
 	if (!is_ours)
 		say_warn("%s: was never deleted up to offset %" PRId64
-			 ", as log-start-offset-checkpoint says of an earlier log", log->name,
-			 offset);
+			 ", ignoring its line in log-start-offset-checkpoint", log->name, offset);
 	return is_ours ? offset : 0;
 }
 
@@ -401,8 +439,9 @@ static int open_state(struct log *log, struct err *err)
 	rc = log->options->was_clean ? 0 : epochs_restore_start(log, &changed);
 	if (rc < 0)
 		return log_fail(log, rc, err, "reading leader epochs");
+	log->epochs.is_start_unwritten = changed;
 	rc = changed ? epochs_store(log) : 0;
-	if (rc < 0)
+	if (rc < 0 && !log_no_space(rc))
 		return log_fail(log, rc, err, "writing leader epochs");
 	if (log->producers.end_offset != log->end_offset) {
 		rc = log_rebuild_producers(log, err);
@@ -418,7 +457,7 @@ static int open_state(struct log *log, struct err *err)
 	log->recovery_point = log->options->was_clean
 				      ? log->end_offset
 				      : MIN(log->options->recovery_point, log->end_offset);
-	log->reported_point = log->options->recovery_point;
+	log->reported_point = MAX(log->options->recovery_point, log->options->reported_point);
 	log->cleaner_offset = log->options->cleaner_offset;
 	log_set_high_watermark(log, log->options->high_watermark);
 	return 0;
@@ -458,6 +497,8 @@ int log_open(struct log **out, struct log_pool *pool, const char *path,
 	if (rc == 0 && log->segment_count == 0)
 		rc = create_first(log, MAX(options->log_start_offset, (int64_t)0), err);
 	if (rc == 0)
+		rc = refuse_remote(log, err);
+	if (rc == 0)
 		rc = open_offsets(log, recover_from, err);
 	if (rc == 0)
 		rc = open_state(log, err);
@@ -473,11 +514,26 @@ fail:
 	return rc;
 }
 
+struct log_options log_reopen_options(const struct log *log)
+{
+	return (struct log_options){
+		.topic_id = log->topic_id,
+		.recovery_point = log->recovery_point,
+		.reported_point = log->reported_point,
+		.log_start_offset = log->start_offset,
+		.high_watermark = log->high_watermark,
+		.cleaner_offset = log->cleaner_offset,
+		.failed = log->failed,
+		.ctx = log->ctx,
+	};
+}
+
 /* ---- Closing --------------------------------------------------------------------------------- */
 
 static void log_close_now(struct log *log)
 {
 	log->is_closed = true;
+	list_remove(&log->flush_link);
 	if (log->cleaner)
 		cleaner_forget(log->cleaner, log);
 	if (!log->flushing)	/* else its end frees the log */
@@ -491,7 +547,7 @@ int log_close(struct log *log, struct err *err)
 	if (!log->is_offline) {
 		rc = segment_seal(log_active(log));
 		if (rc < 0)
-			rc = fail_unless_full(log, rc, err, "closing a segment");
+			rc = log_error(log, rc, err, "closing a segment");
 	} else {
 		rc = log_usable(log, err);
 	}
@@ -500,7 +556,7 @@ int log_close(struct log *log, struct err *err)
 	if (rc == 0 && log->end_offset > 0) {
 		rc = snapshot_write(log, true);
 		if (rc < 0)
-			rc = fail_unless_full(log, rc, err, "writing the producers' state");
+			rc = log_error(log, rc, err, "writing the producers' state");
 	}
 	log_close_now(log);
 	return rc;
@@ -518,8 +574,6 @@ static int rename_directory(struct log *log, const char *new_name, struct err *e
 	char *path = xasprintf("%s%s", parent, new_name);
 	int rc = env->ops->rename(env, log->path, path);
 
-	if (rc == 0)
-		rc = env->ops->fsync_dir(env, *parent ? parent : ".");
 	if (rc == 0) {
 		struct doomed_file *file;
 
@@ -532,6 +586,7 @@ static int rename_directory(struct log *log, const char *new_name, struct err *e
 		log->path = path;
 		log->name = log->path + strlen(parent);
 		path = NULL;
+		rc = env->ops->fsync_dir(env, *parent ? parent : ".");
 	}
 	free(path);
 	free(parent);
@@ -601,6 +656,14 @@ struct uuid log_topic_id(const struct log *log)
 const struct log_recovery *log_get_recovery(const struct log *log)
 {
 	return &log->recovery;
+}
+
+int64_t log_damaged_offset(const struct log *log)
+{
+	for (size_t i = 0; i < log->segment_count; i++)
+		if (log->segments[i]->is_damaged && log_segment_end(log, i) > log->start_offset)
+			return log->segments[i]->base_offset;
+	return -1;
 }
 
 int64_t log_start_offset(const struct log *log)

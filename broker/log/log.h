@@ -19,12 +19,14 @@
  * reference to a file calls close() on any thread.
  *
  * Errors, for all functions that return int:
- *	E_OFFLINE	the disk failed, now or before; log_options.failed was called (once). The
- *			log takes no more calls but accessors, log_read of ranges given before, and
- *			log_close, which then only frees. fsync is never tried twice.
- *	-ENOSPC, -EDQUOT	(appends, log_roll, log_retain, log_flush) nothing was written, the
- *			log is as before and stays usable; whether the directory goes offline is
- *			the owner's choice.
+ *	a shortage	(log_is_shortage) the call failed and may be repeated. The log stays usable;
+ *			an append wrote nothing.
+ *	E_CORRUPT	the call met damaged bytes. The rest of the log stays usable; see
+ *			log_damaged_offset().
+ *	E_OFFLINE	the disk failed, or a shortage interrupted a change halfway, now or before;
+ *			log_options.failed was told which. The log takes no more calls but
+ *			accessors, log_read of ranges given before, and log_close, which then only
+ *			frees. A failed fsync is always a disk failure, and is never retried.
  *	E_OFFSET_RANGE	as said at the function
  *	E_UNCACHED	reads that may not wait for the disk, see `uncached`
  * Refusals of a producer's records are not errors: they are a kafka_error in the result.
@@ -51,10 +53,17 @@ struct histogram;
 struct log;
 struct log_pool;
 
+/* The disk is full, or the quota is used up. */
+bool log_no_space(int rc);
+/* Disk space, file descriptors or kernel memory ran out. */
+bool log_is_shortage(int rc);
+
 /* ---- What the logs of a shard share ---------------------------------------------------------- */
 
 struct log_pool_options {
-	unsigned open_files_max;	/* segment files kept open without a reader; 0: 1024 */
+	/* Files kept open without a reader; 0: 1024. With those that readers and flushes hold, the
+	 * pool needs up to LOG_POOL_FILES_FACTOR times as many descriptors. */
+	unsigned open_files_max;
 	/* Appends leave so much of a disk free, but no more than a twentieth of it: what they would
 	 * take last is for the metadata, the checkpoints and the next start. */
 	int64_t spare_bytes;
@@ -65,8 +74,15 @@ struct log_pool_options {
 	int64_t transaction_timeout_max_ms;		/* 0: 900000; for log_late_txn_count */
 };
 
+#define LOG_POOL_FILES_FACTOR 3
+
 /* Borrows env for its life. */
 struct log_pool *log_pool_new(struct env *env, const struct log_pool_options *options);
+const struct log_pool_options *log_pool_get_options(const struct log_pool *pool);
+/* Whether one more file range may be kept beyond the current call. If not, copy its bytes. */
+bool log_pool_can_lend(const struct log_pool *pool);
+/* Closes the files that nobody is reading; they are reopened on demand. */
+void log_pool_close_files(struct log_pool *pool);
 /* producer.id.expiration.ms; holds at the next look at idle producers. */
 void log_pool_set_producer_id_expiration(struct log_pool *pool, int64_t ms);
 /* All logs were closed before, no flush is under way (see log_is_busy); NULL is fine. */
@@ -118,6 +134,7 @@ void log_config_default(struct log_config *config);
 struct log_options {
 	struct uuid topic_id;		/* zero: as partition.metadata has it, if there */
 	int64_t recovery_point;		/* of the checkpoint file; 0 if it has no line */
+	int64_t reported_point;		/* what that file may say, if more than recovery_point */
 	int64_t log_start_offset;	/* of the checkpoint file; 0 if it has no line */
 	int64_t high_watermark;		/* of the checkpoint file; 0 if it has no line */
 	int64_t cleaner_offset;		/* of the checkpoint file; -1 if it has no line */
@@ -125,8 +142,11 @@ struct log_options {
 	/* Nothing was here before: a directory without an id is another topic's that is just being
 	 * made, and E_INVALID as well. */
 	bool is_new;
-	/* Called once in the life of the log, when its disk fails; inside any call or from a
-	 * background flush. May not free the log. */
+	bool is_tiered;			/* remote.storage.enable */
+	/* The log went offline; called inside any call or from a background flush. Unless
+	 * log_dir_is_failure(rc), the log can be abandoned and opened again (log_reopen_options);
+	 * then a second call follows if a flush under way finds that the disk has failed. May not
+	 * free the log. */
 	void (*failed)(void *ctx, struct log *log, int rc, const char *text);
 	void *ctx;
 };
@@ -135,14 +155,19 @@ struct log_options {
 #define LOG_OPTIONS_DEFAULT ((struct log_options){.cleaner_offset = -1})
 
 /* Opens the partition directory `path`, or makes it. Recovers what an unclean end left: temporary
- * files, torn tails, indexes, producer state (was_clean skips the scan). The name of the log in
- * messages is the last part of the path. Copies config, options and path.
+ * files, torn tails, indexes, producer state (was_clean skips the scan). Only the unflushed tail is
+ * ever truncated. The name of the log in messages is the last part of the path. Copies config,
+ * options and path.
  * 0; -errno (the disk; `failed` is not called), E_CORRUPT (not one of the states that a crash or
- * Kafka leave), E_INVALID (partition.metadata names another topic id). */
+ * Kafka leave), E_INVALID (partition.metadata names another topic id), E_UNSUPPORTED (is_tiered,
+ * and the oldest records are in remote storage only). */
 MUST_USE int log_open(struct log **out, struct log_pool *pool, const char *path,
 		      const struct log_config *config, const struct log_options *options,
 		      struct err *err);
-/* A log that another thread opened, with a pool of its own, is of this pool from now on. */
+/* The options with which log_open() recovers this log once it is abandoned and not busy. */
+struct log_options log_reopen_options(const struct log *log);
+/* A log that another thread opened is of this pool from now on. Its previous pool has closed its
+ * files. */
 void log_move_to_pool(struct log *log, struct log_pool *pool);
 /* Where the records in a partition directory end, as its files say. Changes nothing. -errno. */
 MUST_USE int log_find_end(struct env *env, const char *path, int64_t *end_offset, struct err *err);
@@ -175,6 +200,9 @@ struct log_recovery {
 	unsigned deleted_segment_count;
 };
 const struct log_recovery *log_get_recovery(const struct log *log);
+/* The base offset of the first segment in which recovery or a read found damage; -1: none.
+ * Truncating the log to it removes all known damage. */
+int64_t log_damaged_offset(const struct log *log);
 
 /* ---- Offsets --------------------------------------------------------------------------------- */
 
@@ -246,7 +274,7 @@ struct log_append_info {
 };
 
 /* Checks the batches as their origin wants it, gives them offsets from the log end and appends
- * them with one write. 0: see info->error. E_OFFLINE, -ENOSPC, -EDQUOT. */
+ * them with one write. 0: see info->error. E_OFFLINE, a shortage. */
 MUST_USE int log_append_leader(struct log *log, const struct log_append *request,
 			       struct log_append_info *info, struct err *err);
 
@@ -255,9 +283,12 @@ MUST_USE int log_append_leader(struct log *log, const struct log_append *request
  * log whose end lies inside the first batch starts again at that batch.
  * 0 (info->error NONE, possibly nothing appended: first_offset -1); E_OFFSET_RANGE: a batch below
  * the log end, or offsets that do not rise (nothing of it was written); E_CORRUPT: CRC or structure
- * (nothing was written); E_OFFLINE, -ENOSPC, -EDQUOT. The high watermark is not touched. */
+ * (nothing was written); E_OFFLINE, a shortage. The high watermark is not touched. */
 MUST_USE int log_append_follower(struct log *log, uint8_t *data, size_t len, int32_t leader_epoch,
 				 struct log_append_info *info, struct err *err);
+
+/* Whether the disk has room for clients' appends with a margin, as far as can be told. */
+bool log_has_room(struct log *log);
 
 /* Appends an end-of-transaction marker (leader, origin coordinator). */
 struct log_marker {
@@ -393,7 +424,8 @@ int64_t log_epoch_start(const struct log *log, int32_t leader_epoch);
 /* ---- Cutting --------------------------------------------------------------------------------- */
 
 /* Cuts off everything from `offset` on (at the batch that holds it; also when it is beyond the end:
- * then only later epochs go). Below the first segment: starts anew there. */
+ * then only later epochs go). Below the first segment: starts anew there.
+ * E_CORRUPT: damage hides that batch; nothing has changed. */
 MUST_USE int log_truncate_to(struct log *log, int64_t offset, struct err *err);
 /* Deletes all records; log start and end become `offset`. */
 MUST_USE int log_truncate_fully(struct log *log, int64_t offset, struct err *err);
@@ -406,8 +438,7 @@ MUST_USE int log_follow_start(struct log *log, int64_t offset, struct err *err);
 
 /* ---- Upkeep ---------------------------------------------------------------------------------- */
 
-/* Writes and fsyncs everything up to the log end, inside the call. -ENOSPC, -EDQUOT: the indexes
- * could not be written, nothing was flushed; the log stays usable. */
+/* Writes and fsyncs everything up to the log end, inside the call. */
 MUST_USE int log_flush(struct log *log, struct err *err);
 /* Begins a new segment at the log end (if the active one is not empty). */
 MUST_USE int log_roll(struct log *log, struct err *err);

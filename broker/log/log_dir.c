@@ -7,6 +7,7 @@
 #include "base/props.h"
 #include "base/say.h"
 #include "log/checkpoint.h"
+#include "log/log.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -161,8 +162,7 @@ struct log_dir *log_dir_new_offline(struct env *env, const char *path)
 
 bool log_dir_is_failure(int rc)
 {
-	return rc < 0 && rc > E_SHORT && rc != -ENOSPC && rc != -EDQUOT && rc != -EMFILE &&
-	       rc != -ENFILE && rc != -EAGAIN;
+	return rc < 0 && rc > E_SHORT && !log_is_shortage(rc) && rc != -EAGAIN;
 }
 
 int log_dir_open(struct log_dir **out, struct env *env, const char *path, struct err *err)

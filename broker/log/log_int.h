@@ -28,6 +28,7 @@ struct shared_config {
 };
 
 struct cleaner;
+struct lent_files;
 
 struct log_pool {
 	struct env *env;
@@ -36,6 +37,9 @@ struct log_pool {
 	struct list_node open_files;	/* least recently used first */
 	struct shared_config *config;	/* the last one that was new; NULL: none yet */
 	unsigned open_count;
+	struct lent_files *lent;	/* dropped from open_files, but still referenced */
+	unsigned flushing_count;	/* files that background flushes hold */
+	struct list_node flush_queue;	/* log.flush_link: waiting for those to end */
 	struct histogram flush_times;
 	uint8_t *scratch;		/* LOG_SCAN_BYTES or more, for one call */
 	size_t scratch_len;
@@ -104,6 +108,12 @@ MUST_USE int index_at(struct segment *s, struct index *x, uint32_t slot, struct 
 
 /* ---- Segments (segment.c) -------------------------------------------------------------------- */
 
+/* Bytes [pos, end_pos) of a segment are damaged; they held offsets [offset, end_offset). */
+struct damage {
+	int64_t pos, end_pos;
+	int64_t offset, end_offset;
+};
+
 struct segment {
 	struct log *log;
 	int64_t base_offset;
@@ -121,6 +131,9 @@ struct segment {
 	int64_t created_ms;
 	int64_t mtime_ms;		/* when closed; of the active one 0 */
 	uint32_t unindexed_bytes;
+	bool is_damaged;		/* found by recovery or by a read */
+	struct damage *damages;		/* the ranges that recovery found, ascending */
+	size_t damage_count;
 };
 
 /* The files of a segment, in the order in which they are flushed. */
@@ -147,6 +160,9 @@ MUST_USE int segment_prepare(struct segment *s);
 MUST_USE int segment_note(struct segment *s, const struct batch *b, int64_t pos);
 /* Loads max_timestamp and its offset. */
 MUST_USE int segment_max_timestamp(struct segment *s, struct file_range *uncached);
+/* Compares max_timestamp with the batch that should have it, as the time index has no checksum, and
+ * corrects it from the batch headers. */
+MUST_USE int segment_verify_max_timestamp(struct segment *s);
 MUST_USE int segment_first_timestamp(struct segment *s, int64_t *out);
 /* Allocates ahead of the next `len` bytes: appends to allocated blocks cost much less. */
 void segment_allocate(struct segment *s, size_t len);
@@ -157,7 +173,8 @@ MUST_USE int segment_seal(struct segment *s);
 bool segment_index_is_full(const struct segment *s);
 /* Reads the header of the batch at `pos`. 1; 0 at the end; E_CORRUPT, -errno. */
 MUST_USE int segment_header(struct segment *s, int64_t pos, struct batch *out);
-/* The first batch with last offset >= `offset`: 1 with position and header; 0 if there is none. */
+/* The first batch with last offset >= `offset`: 1 with position and header; 0 if there is none;
+ * E_CORRUPT with the position of the damage. */
 MUST_USE int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *out,
 			  struct file_range *uncached);
 /* Walks headers with few reads. Set the first three, then call until it is not 1. */
@@ -184,14 +201,21 @@ void batch_scan_end(struct batch_scan *scan);
 /* The next batch with its bytes (until the next call): 1; 0 at the end; E_SHORT: cut; E_CORRUPT,
  * -errno. */
 MUST_USE int batch_scan_next(struct batch_scan *scan, struct batch *out);
-/* Cuts the segment so that no batch holds `offset` or a later one. */
-MUST_USE int segment_truncate(struct segment *s, int64_t offset);
+/* The bytes at `pos` are damaged: moves the scan to the next intact batch within the offsets
+ * [offset, end_offset). 1 with its base offset; 0: there is none, and the scan is at its end. */
+MUST_USE int batch_scan_skip_damage(struct batch_scan *scan, int64_t pos, int64_t offset,
+				    int64_t end_offset, int64_t *base_offset);
+/* Truncates the segment at `pos`, where `offset` begins. */
+MUST_USE int segment_truncate(struct segment *s, int64_t offset, int64_t pos);
 /* Renames the files to *.deleted (they go later), or unlinks them now. */
 MUST_USE int segment_delete(struct segment *s, bool delayed);
 /* An empty file beside a full segment, from before the next one is made until this one is synced. A
  * loss of power can take the end of this one and leave the next: then the mark is there, too, as
  * file systems keep the order of names. Other gaps between segments are cleaners' work. By its name
- * Kafka removes it at start. */
+ * Kafka removes it at start.
+ * The active segment is marked while offsets below the checkpointed recovery point are rewritten
+ * after a truncation: recovery must not take them for flushed. A flushed segment is marked while
+ * its indexes are rebuilt. */
 #define SEGMENT_MARK_SUFFIX ".unsynced.deleted"
 MUST_USE int segment_mark(struct segment *s);
 MUST_USE int segment_unmark(struct segment *s);
@@ -221,6 +245,7 @@ struct epochs {
 	struct epoch_entry *entries;
 	size_t count, cap;
 	bool is_unwritten;	/* the file misses some, all of them behind the recovery point */
+	bool is_start_unwritten;	/* the file begins below the log start */
 };
 void epochs_fini(struct epochs *e);
 MUST_USE int epochs_load(struct log *log, struct err *err);
@@ -344,6 +369,7 @@ struct log {
 	void (*failed)(void *ctx, struct log *log, int rc, const char *text);
 	void *ctx;
 	bool is_open, is_offline, is_closed;
+	bool has_disk_failed;		/* that is why it is offline */
 	bool has_new_files;		/* the directory wants an fsync */
 	bool is_new_name;		/* and so does the one above it */
 	struct segment **segments;	/* by base offset; at least one when open */
@@ -359,7 +385,8 @@ struct log {
 	unsigned place_next, place_count;
 	struct list_node doomed;
 	struct flush_job *flushing;
-	int64_t flush_wanted;		/* flush to here when the running one is done; -1: no */
+	int64_t flush_wanted;		/* flush to here as soon as possible; -1: no */
+	struct list_node flush_link;	/* of the pool's flush_queue */
 	int64_t flushed_ms, retained_ms, expired_ms;	/* when that ran last */
 	int64_t roll_jitter_ms;
 	struct cleaner *cleaner;	/* while it works on this log */
@@ -379,9 +406,14 @@ static inline struct segment *log_active(const struct log *log)
 	assert(log->segment_count > 0);
 	return log->segments[log->segment_count - 1];
 }
-/* Marks the log offline and says why: returns E_OFFLINE; before log_open is done just the error.
- * E_UNCACHED is no failure and goes through. */
+/* For a change that failed halfway: marks the log offline and says why. Returns E_OFFLINE; before
+ * log_open is done just the error. E_UNCACHED is no failure and goes through. */
 int log_fail(struct log *log, int rc, struct err *err, const char *fmt, ...) PRINTF_LIKE(4, 5);
+/* For a failure that left the log consistent: a shortage or E_CORRUPT is returned, anything else is
+ * a disk failure and goes to log_fail(). */
+int log_error(struct log *log, int rc, struct err *err, const char *what);
+/* A failed fsync may have dropped the dirty pages: whatever its errno, it is a disk failure. */
+MUST_USE int log_fsync(struct env *env, int fd);
 /* E_OFFLINE with its words, or 0. */
 MUST_USE int log_usable(const struct log *log, struct err *err);
 /* The index of the segment that holds `offset`: the last with base <= offset, -1 if none. */
@@ -392,10 +424,11 @@ void log_segment_insert(struct log *log, struct segment *s);
 /* Takes the segments [first, first + count) out of the log and deletes their files. */
 MUST_USE int log_segments_drop(struct log *log, size_t first, size_t count, bool delayed,
 			       struct err *err);
-/* Begins a segment at `base_offset` >= log end, which becomes the log end. E_OFFLINE; -ENOSPC,
- * -EDQUOT: nothing has changed. */
+/* Creates an empty segment behind the last one. -errno. */
+MUST_USE int log_segment_create(struct log *log, int64_t base_offset);
+/* Begins a segment at `base_offset` >= log end, which becomes the log end. E_OFFLINE; a shortage:
+ * nothing has changed. */
 MUST_USE int log_roll_to(struct log *log, int64_t base_offset, struct err *err);
-bool log_no_space(int rc);
 void log_place_note(struct log *log, const struct batch *b, int64_t pos);
 /* Batches have gone, or are elsewhere now. */
 void log_places_clear(struct log *log);
@@ -404,8 +437,6 @@ void log_synced(struct log *log, int64_t offset);
 /* Begins a background flush up to `offset`. */
 void log_flush_later(struct log *log, int64_t offset);
 MUST_USE int log_rebuild_producers(struct log *log, struct err *err);
-/* Replays the batches [producers' end, end_offset) into the producers' state. */
-MUST_USE int log_replay(struct log *log, int64_t end_offset, struct err *err);
 MUST_USE int log_recover(struct log *log, int64_t from_offset, struct err *err);
 MUST_USE int log_load_segments(struct log *log, int64_t *recover_from, struct err *err);
 MUST_USE int log_set_start(struct log *log, int64_t offset, struct err *err);

@@ -26,21 +26,31 @@ static int read_find(struct log *log, struct segment *s, int64_t offset, int64_t
 	return segment_find(s, offset, pos, b, uncached);
 }
 
-/* Where reading of this segment has to end for the bound. */
-static int read_limit(struct log *log, size_t index, int64_t bound_offset, int64_t *limit,
-		      struct file_range *uncached)
+/* Where reading of this segment from `pos` has to end: at the bound, or at known damage. */
+static int read_limit(struct log *log, size_t index, int64_t pos, int64_t bound_offset,
+		      int64_t *limit, struct file_range *uncached)
 {
 	struct segment *s = log->segments[index];
 	struct batch b;
-	int rc;
+	int rc = 0;
 
-	*limit = s->size_bytes;
-	if (bound_offset >= log_segment_end(log, index))
-		return 0;
-	rc = read_find(log, s, bound_offset, limit, &b, uncached);
+	if (bound_offset < log_segment_end(log, index))
+		rc = read_find(log, s, bound_offset, limit, &b, uncached);
 	if (rc == 0)
 		*limit = s->size_bytes;
-	return rc < 0 ? rc : 0;
+	if (rc < 0 && (rc != E_CORRUPT || *limit <= pos))
+		return rc;
+	for (size_t i = 0; i < s->damage_count; i++)
+		if (s->damages[i].pos > pos)
+			*limit = MIN(*limit, s->damages[i].pos);
+	return 0;
+}
+
+static int read_damaged(struct segment *s, int64_t pos, struct err *err)
+{
+	s->is_damaged = true;
+	return err_set(err, E_CORRUPT, "%s: segment %" PRId64 " is damaged at byte %" PRId64,
+		       s->log->name, s->base_offset, pos);
 }
 
 int log_read(struct log *log, int64_t offset, size_t bytes_max, bool whole_first,
@@ -48,7 +58,7 @@ int log_read(struct log *log, int64_t offset, size_t bytes_max, bool whole_first
 	     struct err *err)
 {
 	struct segment *s = NULL;
-	int64_t pos, limit;
+	int64_t pos = 0, limit = 0;
 	struct batch b;
 	ssize_t index;
 	int rc = log_usable(log, err);
@@ -72,15 +82,17 @@ int log_read(struct log *log, int64_t offset, size_t bytes_max, bool whole_first
 	}
 	if (rc == 0)
 		return 0;
+	/* No checksum covers the base offset: a consumer would skip ahead to it. */
+	if (rc == 1 && batch_next_offset(&b) > log_segment_end(log, (size_t)index - 1))
+		rc = E_CORRUPT;
 	if (rc == 1)
-		rc = read_limit(log, (size_t)index - 1, bound_offset, &limit, uncached);
+		rc = read_limit(log, (size_t)index - 1, pos, bound_offset, &limit, uncached);
 	if (rc == 0)
 		rc = segment_fd(s);
 	if (rc == E_CORRUPT)
-		return err_set(err, E_CORRUPT, "%s: segment %" PRId64 " is damaged", log->name,
-			       s->base_offset);
+		return read_damaged(s, pos, err);
 	if (rc < 0)
-		return log_fail(log, rc, err, "reading at offset %" PRId64, offset);
+		return log_error(log, rc, err, "reading");
 	if (pos >= limit || (!whole_first && b.size_bytes > bytes_max))
 		return 0;
 	out->first_batch_bytes = b.size_bytes;
@@ -103,18 +115,31 @@ static size_t note_next(struct log *log, const struct file_range *range, const u
 	struct segment *s;
 	struct batch b;
 	ssize_t index;
-	int64_t pos;
+	int64_t pos, last_base = -1;
 
 	while (batch_next_any(&b, &next, &left) == 1)
-		;
+		last_base = b.base_offset;
 	pos = range->pos + (next - data);
-	if (batch_parse_header_any(&b, next, len - (size_t)(next - data)) < 0)
+	if (batch_parse_header_any(&b, next, len - (size_t)(next - data)) < 0 ||
+	    batch_check(&b) < 0 || b.base_offset <= last_base)
 		return (size_t)(next - data);
 	index = log_segment_index(log, b.base_offset);
 	s = index >= 0 ? log->segments[index] : NULL;
-	if (s && s->file.ref == range->file && pos + (int64_t)b.size_bytes <= s->size_bytes)
+	if (s && s->file.ref == range->file && !s->is_damaged &&
+	    pos + (int64_t)b.size_bytes <= s->size_bytes &&
+	    batch_next_offset(&b) <= log_segment_end(log, (size_t)index))
 		log_place_note(log, &b, pos);
 	return (size_t)(next - data);
+}
+
+/* A range begins with a whole batch, unless the bytes were damaged after its place was noted. */
+static int range_damaged(struct log *log, const struct file_range *range, struct err *err)
+{
+	log_places_clear(log);
+	for (size_t i = 0; i < log->segment_count; i++)
+		if (log->segments[i]->file.ref == range->file)
+			return read_damaged(log->segments[i], range->pos, err);
+	return err_set(err, E_CORRUPT, "%s: a segment is damaged", log->name);
 }
 
 int log_read_range(struct log *log, struct file_range *range, struct file_range *uncached,
@@ -123,6 +148,7 @@ int log_read_range(struct log *log, struct file_range *range, struct file_range 
 	size_t len = range->len + BATCH_HEADER_BYTES; /* the next batch's */
 	struct buf *buf;
 	ssize_t n;
+	int rc = 0;
 
 	*out = SLICE_NULL;
 	if (!range->file)
@@ -135,25 +161,25 @@ int log_read_range(struct log *log, struct file_range *range, struct file_range 
 	if (n >= 0) {
 		*out = slice_of(buf, 0, MIN((size_t)n, range->len));
 		range->len = note_next(log, range, buf->data, (size_t)n);
+	} else {
+		buf_unref(buf);
+		rc = log_error(log, (int)n, err, "reading");
 	}
-	if (n != E_UNCACHED) {
+	if (rc == 0 && range->len == 0) {
+		slice_unref(out);
+		rc = range_damaged(log, range, err);
+	}
+	if (rc != E_UNCACHED) {
 		file_unref(range->file);
 		range->file = NULL;
 	}
-	if (n < 0) {
-		buf_unref(buf);
-		return log_fail(log, (int)n, err, "reading");
-	}
-	return 0;
+	return rc;
 }
 
 int log_read_copy(struct log *log, int64_t offset, size_t bytes_max, int64_t bound_offset,
 		  struct file_range *uncached, struct slice *out, struct err *err)
 {
 	struct log_read_result result;
-	const uint8_t *at;
-	struct batch b;
-	size_t left;
 	int rc;
 
 	*out = SLICE_NULL;
@@ -163,18 +189,9 @@ int log_read_copy(struct log *log, int64_t offset, size_t bytes_max, int64_t bou
 	rc = log_read_range(log, &result.records, uncached, out, err);
 	if (rc == E_UNCACHED)
 		file_unref(result.records.file);
-	if (rc < 0 || !out->data)
-		return rc;
-	at = out->data;
-	left = out->len;
-	while ((rc = batch_next_any(&b, &at, &left)) == 1)
-		;
-	out->len -= left;
-	if (rc == 0 && out->len > 0)
-		return 0;
-	slice_unref(out);
-	return err_set(err, E_CORRUPT, "%s: the segment at offset %" PRId64 " is damaged",
-		       log->name, offset);
+	if (rc == 0 && out->data)
+		out->len = result.records.len;
+	return rc;
 }
 
 /* ---- Aborted transactions -------------------------------------------------------------------- */
@@ -246,5 +263,8 @@ int log_aborted_txns(struct log *log, int64_t offset, const struct log_read_resu
 		}
 		free(txns);
 	}
-	return rc < 0 ? log_fail(log, rc, err, "reading aborted transactions") : 0;
+	/* Opening the log again rebuilds a damaged index. */
+	if (rc == E_CORRUPT)
+		return log_fail(log, rc, err, "reading aborted transactions");
+	return rc < 0 ? log_error(log, rc, err, "reading aborted transactions") : 0;
 }

@@ -1,11 +1,16 @@
 /* Recovery: every batch from the recovery point on is read and checked; indexes, producers and
- * epochs are built again; the log ends before the first batch that is damaged or cut.
+ * epochs are built again.
+ *
+ * In the unflushed tail, the log ends before the first batch that is damaged or incomplete. Damage
+ * to what was flushed is no trace of the crash: it is reported and kept, reads of its offsets fail,
+ * and the scan resumes at the next intact batch.
  *
  * A gap between offsets is no damage: cleaners leave them anywhere, in our log or in the leader's.
  * One gap is: where the end of a segment was lost with the power although the next one was written,
  * as a roll does not wait for the disk. segment_mark() tells the two apart. */
 #include "base/err.h"
 #include "base/fault.h"
+#include "base/mem.h"
 #include "base/say.h"
 #include "log/log_int.h"
 #include "wire/old_batch.h"
@@ -14,6 +19,47 @@
 
 #define SAY_PLACE "broker/log"
 
+struct recovery {
+	struct log *log;
+	/* Everything below was written and flushed: the log does not end before it. */
+	int64_t recovery_point;
+	/* Whatever the log has below is flushed; at least recovery_point. */
+	int64_t flushed_offset;
+	bool epochs_changed;
+	bool is_cut;			/* the segments that follow have to go */
+	/* of the segment that is being scanned */
+	struct batch_scan scan;
+	int64_t limit_offset;		/* the next segment's base; INT64_MAX: none */
+	bool is_flushed;		/* it is closed, and below flushed_offset */
+	struct aborted_txn *old_txns;	/* what its transaction index said */
+	size_t old_txn_count;
+};
+
+static int recover_producers_to(struct log *log, int64_t offset, struct err *err);
+
+static void recovery_init(struct recovery *r, struct log *log)
+{
+	const struct segment *active = log_active(log);
+	const struct snapshots *snapshots = &log->snapshots;
+	int64_t snapshot = snapshots->count ? snapshots->offsets[snapshots->count - 1] : 0;
+
+	*r = (struct recovery){.log = log, .recovery_point = log->options->recovery_point};
+	if (log->options->was_clean) {
+		r->flushed_offset = INT64_MAX;
+		return;
+	}
+	/* The first flush writes the epochs: without them the line is an earlier log's. */
+	if (log->epochs.count == 0)
+		r->recovery_point = 0;
+	if (active->is_marked)
+		r->recovery_point = MIN(r->recovery_point, active->base_offset);
+	r->flushed_offset = r->recovery_point;
+	/* Only log_close() writes a snapshot inside the active segment, after its flush. The
+	 * metadata log has no other checkpoint. */
+	if (!active->is_marked && snapshot > active->base_offset)
+		r->flushed_offset = MAX(r->flushed_offset, snapshot);
+}
+
 /* A whole, sound batch that may stand here. */
 static bool batch_fits(const struct segment *s, const struct batch *b, int64_t next_offset)
 {
@@ -21,6 +67,20 @@ static bool batch_fits(const struct segment *s, const struct batch *b, int64_t n
 	       b->base_offset >= next_offset &&
 	       (b->base_offset == next_offset || !FAULT(gap_is_damage)) &&
 	       batch_last_offset(b) - s->base_offset <= INT32_MAX;
+}
+
+/* No checksum covers the base offset. Unlike a real gap before `b`, a damaged one is not followed
+ * by the next batch. */
+static bool gap_is_false(struct recovery *r, const struct batch *b)
+{
+	struct log *log = r->log;
+	uint8_t next[8];
+
+	if (b->base_offset == log->end_offset || log->end_offset >= r->flushed_offset)
+		return false;
+	return pool_read(log->pool, r->scan.file, next, sizeof(next), r->scan.pos, NULL) ==
+		       (ssize_t)sizeof(next) &&
+	       (int64_t)be64(next) == log->end_offset + b->last_offset_delta + 1;
 }
 
 static int recover_note(struct log *log, struct segment *s, const struct batch *b, int64_t pos,
@@ -61,135 +121,232 @@ static int recover_reset(struct segment *s)
 	return rc;
 }
 
-/* Recovers one segment; *is_cut if it ended early. */
-static int recover_segment(struct log *log, struct segment *s, int64_t limit_offset,
-			   bool *epochs_changed, bool *is_cut, struct err *err)
+/* Keeps the bytes up to the scan's position, which held the offsets up to `end_offset`. */
+static int recover_keep_damage(struct recovery *r, struct segment *s, int64_t end_offset)
 {
-	int64_t next_offset = s->base_offset, size_before = s->size_bytes;
-	struct batch_scan scan;
-	struct batch b;
-	int rc;
+	struct log *log = r->log;
+	struct damage d = {s->size_bytes, r->scan.pos, log->end_offset, end_offset};
+	int rc = 0;
 
-	rc = batch_scan_start(&scan, s, 0);
-	if (rc == 0)
-		rc = recover_reset(s);
-	while (rc == 0 && (rc = batch_scan_next(&scan, &b)) == 1) {
-		if (!batch_fits(s, &b, next_offset) || batch_next_offset(&b) > limit_offset) {
-			rc = E_CORRUPT;
-			break;
-		}
-		rc = recover_note(log, s, &b, s->size_bytes, epochs_changed);
-		next_offset = batch_next_offset(&b);
-	}
-	batch_scan_end(&scan);
-	log->recovery.scanned_bytes += s->size_bytes;
-	*is_cut = rc == E_CORRUPT || rc == E_SHORT;
-	if (*is_cut) {
-		say_warn("%s: segment %" PRId64 " is damaged at byte %" PRId64 ", cutting off %"
-			 PRId64 " bytes", log->name, s->base_offset, s->size_bytes,
-			 size_before - s->size_bytes);
-		log->recovery.truncated_bytes += size_before - s->size_bytes;
-		log->size_bytes -= size_before - s->size_bytes;
-		rc = segment_fd(s);
-		if (rc >= 0 && !FAULT(tail_kept))
-			rc = log_env(log)->ops->truncate(log_env(log), rc, s->size_bytes);
-		/* after another crash it must not stand behind what is written next */
-		if (rc == 0)
-			rc = log_env(log)->ops->fsync(log_env(log), segment_fd(s));
-	}
-	log->end_offset = next_offset;
-	return rc < 0 ? log_fail(log, rc, err, "recovering segment %" PRId64, s->base_offset) : 0;
+	say_error("%s: segment %" PRId64 " has %" PRId64 " damaged bytes at position %" PRId64
+		  ": offsets [%" PRId64 ", %" PRId64 ") cannot be read",
+		  log->name, s->base_offset, d.end_pos - d.pos, d.pos, d.offset, d.end_offset);
+	s->damages = xrealloc(s->damages, (s->damage_count + 1) * sizeof(d));
+	s->damages[s->damage_count++] = d;
+	s->is_damaged = true;
+	s->size_bytes = d.end_pos;
+	/* The next batch gets an index entry: no walk over headers reaches it. */
+	s->unindexed_bytes = (uint32_t)log->config->index_interval_bytes + 1;
+	log->end_offset = end_offset;
+	/* A transaction whose abort marker is damaged stays aborted. */
+	for (size_t i = 0; rc == 0 && i < r->old_txn_count; i++)
+		if (r->old_txns[i].last_offset >= d.offset &&
+		    r->old_txns[i].last_offset < end_offset)
+			rc = txn_index_add(s, &r->old_txns[i]);
+	return rc;
 }
 
-/* The producers as they were at `offset`. */
-static int recover_producers_to(struct log *log, int64_t offset, struct err *err)
+/* What follows the recovered part of `s` is no intact batch. Sets is_cut if the log ends there. */
+static int recover_damage(struct recovery *r, struct segment *s)
 {
-	int rc = snapshot_load(log, offset);
+	int64_t offset = r->log->end_offset, resume_offset;
+	int rc;
 
+	r->is_cut = !r->is_flushed && offset >= r->flushed_offset;
+	if (r->is_cut)
+		return 0;
+	rc = batch_scan_skip_damage(&r->scan, s->size_bytes, offset,
+				    MIN(r->limit_offset, s->base_offset + INT32_MAX),
+				    &resume_offset);
 	if (rc < 0)
-		return log_fail(log, rc, err, "loading the producers' state");
-	return log_replay(log, offset, err);
+		return rc;
+	if (rc == 1 && resume_offset <= r->flushed_offset)
+		return recover_keep_damage(r, s, resume_offset);
+	if (r->is_flushed)
+		return recover_keep_damage(r, s, r->limit_offset);
+	/* The damage reaches into the tail. Offsets that were flushed are not assigned again. */
+	r->is_cut = true;
+	return offset < r->recovery_point ? recover_keep_damage(r, s, r->recovery_point) : 0;
+}
+
+static int recover_batches(struct recovery *r, struct segment *s)
+{
+	struct log *log = r->log;
+	struct batch b;
+	int rc = 0;
+
+	while (rc == 0 && !r->is_cut && (rc = batch_scan_next(&r->scan, &b)) != 0) {
+		if (rc == 1 && batch_fits(s, &b, log->end_offset) &&
+		    batch_next_offset(&b) <= r->limit_offset && !gap_is_false(r, &b)) {
+			rc = recover_note(log, s, &b, s->size_bytes, &r->epochs_changed);
+			log->end_offset = batch_next_offset(&b);
+		} else if (rc == 1 || rc == E_CORRUPT || rc == E_SHORT) {
+			rc = recover_damage(r, s);
+		}
+	}
+	return rc;
+}
+
+static int recover_truncate(struct segment *s, int64_t cut_bytes)
+{
+	struct log *log = s->log;
+	struct env *env = log_env(log);
+	int fd = segment_fd(s), rc;
+
+	say_warn("%s: segment %" PRId64 " is damaged at byte %" PRId64 ", cutting off %" PRId64
+		 " bytes", log->name, s->base_offset, s->size_bytes, cut_bytes);
+	log->recovery.truncated_bytes += cut_bytes;
+	log->size_bytes -= cut_bytes;
+	if (fd < 0 || FAULT(tail_kept))
+		return MIN(fd, 0);
+	rc = env->ops->truncate(env, fd, s->size_bytes);
+	/* after another crash it must not stand behind what is written next */
+	return rc < 0 ? rc : log_fsync(env, fd);
+}
+
+/* Leaves the log end behind the last batch of the segment. */
+static int recover_segment(struct recovery *r, struct segment *s)
+{
+	struct log *log = r->log;
+	int64_t size_before = s->size_bytes;
+	int rc = txn_index_read(s, &r->old_txns, &r->old_txn_count, NULL);
+
+	if (rc < 0 && rc != E_CORRUPT)
+		return rc;
+	log->end_offset = s->base_offset;
+	rc = batch_scan_start(&r->scan, s, 0);
+	if (rc == 0)
+		rc = recover_reset(s);
+	if (rc == 0)
+		rc = recover_batches(r, s);
+	batch_scan_end(&r->scan);
+	free(r->old_txns);
+	log->recovery.scanned_bytes += s->size_bytes;
+	if (rc == 0 && s->size_bytes < size_before)
+		rc = recover_truncate(s, size_before - s->size_bytes);
+	if (s->is_marked && !r->is_flushed && log->end_offset < r->limit_offset &&
+	    !FAULT(hole_stays))
+		r->is_cut = true;
+	return rc;
+}
+
+/* The log goes on at `end_offset` in another segment. */
+static int recover_seal(struct log *log, struct segment *s, int64_t end_offset)
+{
+	int rc = segment_seal(s);
+
+	log->producers.end_offset = end_offset;
+	return rc < 0 ? rc : snapshot_write(log, false);
+}
+
+static int recover_index(struct recovery *r, size_t index, struct err *err)
+{
+	struct log *log = r->log;
+	struct segment *s = log->segments[index];
+	unsigned later_count = (unsigned)(log->segment_count - index - 1);
+	int64_t end_offset;
+	bool ends_damaged;
+	int rc;
+
+	r->limit_offset = later_count ? log->segments[index + 1]->base_offset : INT64_MAX;
+	r->is_flushed = later_count && r->limit_offset <= r->flushed_offset;
+	/* Should this be interrupted, the next start must not trust the half-built indexes. */
+	rc = r->is_flushed ? segment_mark(s) : 0;
+	if (rc == 0)
+		rc = recover_segment(r, s);
+	if (rc == 0 && r->is_cut && later_count) {
+		say_warn("%s: deleting the %u segments behind it", log->name, later_count);
+		log->recovery.deleted_segment_count = later_count;
+		rc = log_segments_drop(log, index + 1, later_count, false, err);
+	}
+	end_offset = log_segment_end(log, index);
+	/* A snapshot knows what producers did in the damaged batches. */
+	if (rc == 0 && s->is_damaged)
+		rc = recover_producers_to(log, end_offset, err);
+	ends_damaged = s->damage_count && s->damages[s->damage_count - 1].end_pos == s->size_bytes;
+	if (rc == 0 && s == log_active(log) && ends_damaged)
+		rc = log_segment_create(log, end_offset);
+	if (rc == 0 && s != log_active(log))
+		rc = recover_seal(log, s, end_offset);
+	if (rc == 0 && r->is_flushed)
+		rc = segment_unmark(s);
+	return rc < 0 ? log_fail(log, rc, err, "recovering segment %" PRId64, s->base_offset) : 0;
 }
 
 int log_recover(struct log *log, int64_t from_offset, struct err *err)
 {
 	size_t first = (size_t)MAX(log_segment_index(log, from_offset), 0);
-	bool epochs_changed = false, is_cut = false;
-	int rc;
+	struct recovery r;
+	int rc = 0;
 
+	recovery_init(&r, log);
 	log->recovery.was_scanned = true;
+	if (r.flushed_offset != INT64_MAX)
+		rc = snapshot_remove(log, r.flushed_offset + 1, INT64_MAX);
+	if (rc < 0)
+		return log_fail(log, rc, err, "removing producer snapshots");
 	rc = recover_producers_to(log, log->segments[first]->base_offset, err);
-	for (size_t i = first; rc == 0 && !is_cut && i < log->segment_count; i++) {
-		bool is_last = i + 1 == log->segment_count;
-		int64_t limit = is_last ? INT64_MAX : log->segments[i + 1]->base_offset;
-
-		rc = recover_segment(log, log->segments[i], limit, &epochs_changed, &is_cut, err);
-		if (rc == 0 && !is_last && log->segments[i]->is_marked && log->end_offset < limit &&
-		    !FAULT(hole_stays))
-			is_cut = true;
-		if (rc == 0 && is_cut && !is_last) {
-			unsigned count = (unsigned)(log->segment_count - i - 1);
-
-			say_warn("%s: deleting the %u segments behind it", log->name, count);
-			log->recovery.deleted_segment_count = count;
-			rc = log_segments_drop(log, i + 1, count, false, err);
-			is_last = true;
-		}
-		if (rc == 0 && !is_last) {
-			rc = segment_seal(log->segments[i]);
-			log->producers.end_offset = limit;
-			if (rc == 0)
-				rc = snapshot_write(log, false);
-			if (rc < 0)
-				rc = log_fail(log, rc, err, "closing a segment");
-		}
-	}
-	if (rc == 0)
-		log->producers.end_offset = log->end_offset;
-	if (rc == 0 && epochs_changed) {
+	for (size_t i = first; rc == 0 && !r.is_cut && i < log->segment_count; i++)
+		rc = recover_index(&r, i, err);
+	if (rc < 0)
+		return rc;
+	log->producers.end_offset = log->end_offset;
+	rc = snapshot_remove(log, log->end_offset + 1, INT64_MAX);
+	if (rc == 0 && r.epochs_changed)
 		rc = epochs_store(log);
-		if (rc < 0)
-			rc = log_fail(log, rc, err, "writing leader epochs");
-	}
-	return rc;
+	return rc < 0 ? log_fail(log, rc, err, "ending the recovery") : 0;
 }
 
-/* The part of one segment in [producers' end, end_offset). */
+/* ---- The producers' state -------------------------------------------------------------------- */
+
+/* The part of one segment in [producers' end, end_offset), without damaged batches. */
 static int replay_segment(struct producers *p, struct segment *s, int64_t end_offset)
 {
 	struct batch_scan scan;
 	struct batch b;
-	int64_t pos;
+	int64_t pos = 0, resume_offset;
 	int rc = segment_find(s, p->end_offset, &pos, &b, NULL);
 
-	if (rc <= 0)
+	if (rc <= 0 && rc != E_CORRUPT)
 		return rc;
 	rc = batch_scan_start(&scan, s, pos);
-	while (rc == 0 && (rc = batch_scan_next(&scan, &b)) == 1 && b.base_offset < end_offset) {
+	while (rc >= 0 && scan.pos < scan.end_pos) {
 		struct aborted_txn aborted;
 
-		if (batch_last_offset(&b) >= p->end_offset)
-			(void)!producers_note(p, &b, &aborted);
-		rc = 0;
+		pos = scan.pos;
+		rc = batch_scan_next(&scan, &b);
+		if (rc == 1 && batch_check(&b) == 0 && batch_any_crc_ok(&b)) {
+			if (batch_last_offset(&b) >= p->end_offset && b.base_offset < end_offset)
+				(void)!producers_note(p, &b, &aborted);
+		} else if (rc == 1 || rc == E_CORRUPT || rc == E_SHORT) {
+			s->is_damaged = true;
+			rc = batch_scan_skip_damage(&scan, pos, s->base_offset, INT64_MAX,
+						    &resume_offset);
+		}
 	}
 	batch_scan_end(&scan);
-	return rc == E_SHORT ? E_CORRUPT : MIN(rc, 0);
+	return MIN(rc, 0);
 }
 
-int log_replay(struct log *log, int64_t end_offset, struct err *err)
+/* The producers as they were at `offset`, the base of a segment or the log end. */
+static int recover_producers_to(struct log *log, int64_t offset, struct err *err)
 {
 	struct producers *p = &log->producers;
+	int rc = snapshot_load(log, offset);
 	size_t i = (size_t)MAX(log_segment_index(log, p->end_offset), 0);
-	int rc = 0;
 
-	for (; rc == 0 && i < log->segment_count; i++)
-		if (log->segments[i]->base_offset < end_offset)
-			rc = replay_segment(p, log->segments[i], end_offset);
-	p->end_offset = MAX(p->end_offset, end_offset);
-	return rc < 0 ? log_fail(log, rc, err, "reading what producers did") : 0;
+	for (; rc == 0 && p->end_offset < offset && i < log->segment_count; i++)
+		if (log->segments[i]->base_offset < offset)
+			rc = replay_segment(p, log->segments[i], offset);
+	p->end_offset = MAX(offset, log->start_offset);
+	return rc < 0 ? log_fail(log, rc, err, "loading the producers' state") : 0;
 }
 
 int log_rebuild_producers(struct log *log, struct err *err)
 {
+	int rc = snapshot_remove(log, log->end_offset + 1, INT64_MAX);
+
+	if (rc < 0)
+		return log_fail(log, rc, err, "removing producer snapshots");
 	return recover_producers_to(log, log->end_offset, err);
 }

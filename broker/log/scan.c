@@ -5,6 +5,7 @@
 #include "wire/old_batch.h"
 
 #define SCRATCH_KEPT_BYTES (4 * 1024 * 1024)
+#define MAGIC_POS (BATCH_PREFIX_BYTES - 1)
 
 int batch_scan_start(struct batch_scan *scan, struct segment *s, int64_t pos)
 {
@@ -68,4 +69,50 @@ int batch_scan_next(struct batch_scan *scan, struct batch *out)
 		if ((size_t)n < need)
 			return E_SHORT;
 	}
+}
+
+/* 1 if an intact batch within the offsets [offset, end_offset) is at `pos`. */
+static int scan_try_at(struct batch_scan *scan, int64_t pos, int64_t offset, int64_t end_offset,
+		       int64_t *base_offset)
+{
+	struct batch b;
+	int rc;
+
+	scan->pos = pos;
+	rc = pos < scan->end_pos ? batch_scan_next(scan, &b) : 0;
+	scan->pos = pos;
+	if (rc != 1)
+		return rc == E_CORRUPT || rc == E_SHORT ? 0 : rc;
+	*base_offset = b.base_offset;
+	return batch_check(&b) == 0 && b.base_offset >= offset &&
+	       batch_next_offset(&b) <= end_offset && batch_any_crc_ok(&b);
+}
+
+int batch_scan_skip_damage(struct batch_scan *scan, int64_t pos, int64_t offset, int64_t end_offset,
+			   int64_t *base_offset)
+{
+	struct log_pool *pool = scan->segment->log->pool;
+	uint8_t window[LOG_HEADERS_BYTES];
+	ssize_t n = pool_read(pool, scan->file, window, BATCH_HEADER_BYTES, pos, NULL);
+	struct batch b;
+	int rc = (int)MIN(n, 0);
+
+	/* If its length is intact, the next batch is found without a look into its records. */
+	if (rc == 0 && batch_parse_header_any(&b, window, (size_t)n) == 0)
+		rc = scan_try_at(scan, pos + (int64_t)b.size_bytes, offset, end_offset,
+				 base_offset);
+	for (pos++; rc == 0; pos += n - BATCH_HEADER_BYTES + 1) {
+		n = pool_read(pool, scan->file, window, sizeof(window), pos, NULL);
+		if (n < BATCH_HEADER_BYTES) {
+			scan->pos = scan->end_pos;
+			return (int)MIN(n, 0);
+		}
+		for (ssize_t i = 0; rc == 0 && i <= n - BATCH_HEADER_BYTES; i++)
+			if (window[i + MAGIC_POS] == BATCH_MAGIC &&
+			    batch_parse_header(&b, window + i, BATCH_HEADER_BYTES) == 0 &&
+			    batch_check(&b) == 0 && b.base_offset >= offset &&
+			    b.base_offset - scan->segment->base_offset <= INT32_MAX)
+				rc = scan_try_at(scan, pos + i, offset, end_offset, base_offset);
+	}
+	return rc;
 }

@@ -48,6 +48,7 @@ void segment_free(struct segment *s)
 	file_drop(s->log->pool, &s->file);
 	index_fini(s->log->pool, &s->offsets);
 	index_fini(s->log->pool, &s->times);
+	free(s->damages);
 	free(s);
 }
 
@@ -118,10 +119,8 @@ int header_walk_next(struct header_walk *w, struct batch *out)
 	}
 	rc = batch_parse_header_any(out, pool->headers + (w->pos - w->window_pos),
 				w->window_len - (size_t)(w->pos - w->window_pos));
-	if (rc == E_SHORT || (rc == 0 && (int64_t)out->size_bytes > left))
+	if (rc < 0 || (int64_t)out->size_bytes > left || batch_check(out) < 0)
 		return E_CORRUPT;
-	if (rc < 0)
-		return rc;
 	w->pos += (int64_t)out->size_bytes;
 	return 1;
 }
@@ -143,13 +142,38 @@ static int segment_find_at(struct segment *s, int64_t pos, int64_t offset, struc
 	return rc == 1 && (out->base_offset > offset || batch_last_offset(out) < offset) ? 0 : rc;
 }
 
+/* Damage ended the walk to `offset`, but the next index entry may point at its batch. */
+static int segment_find_past_damage(struct segment *s, int64_t offset, int64_t *pos,
+				    struct batch *out, struct file_range *uncached)
+{
+	struct index_entry entry;
+	int rc = index_floor(s, &s->offsets, false, offset, &entry, uncached);
+	uint32_t slot = rc == 1 ? entry.slot + 1 : 0;
+
+	if (rc >= 0)
+		rc = slot < s->offsets.count ? index_at(s, &s->offsets, slot, &entry, uncached)
+					     : E_CORRUPT;
+	if (rc == 0 && entry.value >= 0)
+		rc = segment_find_at(s, entry.value, offset, out, uncached);
+	if (rc == 1)
+		*pos = entry.value;
+	return rc == 0 ? E_CORRUPT : rc;
+}
+
 int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *out,
 		 struct file_range *uncached)
 {
 	struct header_walk w = {.segment = s, .uncached = uncached};
 	struct index_entry entry;
+	int64_t intact_pos = 0;
 	int rc;
 
+	for (size_t i = 0; i < s->damage_count && s->damages[i].offset <= offset; i++) {
+		*pos = s->damages[i].pos;
+		if (offset < s->damages[i].end_offset)
+			return E_CORRUPT;
+		intact_pos = s->damages[i].end_pos;
+	}
 	/* What lies before the first entry needs no index at all. */
 	rc = s->size_bytes > s->log->config->index_interval_bytes
 		     ? index_floor(s, &s->offsets, false, offset, &entry, uncached)
@@ -174,20 +198,51 @@ int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *
 		if (rc != 1 || batch_last_offset(out) != entry.key)
 			w.pos = 0;
 	}
+	w.pos = MAX(w.pos, intact_pos);
 	do {
 		*pos = w.pos;
 		rc = header_walk_next(&w, out);
 	} while (rc == 1 && batch_last_offset(out) < offset);
-	return rc;
+	return rc == E_CORRUPT ? segment_find_past_damage(s, offset, pos, out, uncached) : rc;
 }
 
 /* ---- What is known about it ----------------------------------------------------------------- */
 
-int segment_max_timestamp(struct segment *s, struct file_range *uncached)
+/* Raises max_timestamp to that of the batches from `pos` on. Behind damage the walk resumes at the
+ * next index entry. */
+static int segment_scan_timestamps(struct segment *s, int64_t pos, struct file_range *uncached)
 {
-	struct header_walk w = {.segment = s, .uncached = uncached};
+	struct header_walk w = {.segment = s, .pos = pos, .uncached = uncached};
 	struct index_entry entry;
 	struct batch b;
+	uint32_t slot;
+	int rc;
+
+	for (;;) {
+		while ((rc = header_walk_next(&w, &b)) == 1) {
+			if (b.max_timestamp <= s->max_timestamp ||
+			    b.base_offset < s->base_offset ||
+			    batch_last_offset(&b) - s->base_offset > INT32_MAX)
+				continue;
+			s->max_timestamp = b.max_timestamp;
+			s->max_timestamp_offset = batch_last_offset(&b);
+		}
+		if (rc != E_CORRUPT)
+			return rc;
+		rc = index_floor(s, &s->offsets, true, w.pos, &entry, uncached);
+		slot = rc == 1 ? entry.slot + 1 : 0;
+		if (rc < 0 || slot >= s->offsets.count)
+			return MIN(rc, 0);
+		rc = index_at(s, &s->offsets, slot, &entry, uncached);
+		if (rc < 0 || entry.value <= w.pos)
+			return rc;
+		w.pos = entry.value;
+	}
+}
+
+int segment_max_timestamp(struct segment *s, struct file_range *uncached)
+{
+	struct index_entry entry;
 	int rc;
 
 	if (s->has_max_timestamp)
@@ -212,19 +267,27 @@ int segment_max_timestamp(struct segment *s, struct file_range *uncached)
 		rc = index_floor(s, &s->offsets, false, s->max_timestamp_offset, &entry, uncached);
 		if (rc < 0)
 			return rc;
-		if (rc == 1 && entry.value >= 0 && entry.value <= s->size_bytes)
-			w.pos = entry.value;
-		while ((rc = header_walk_next(&w, &b)) == 1) {
-			if (b.max_timestamp <= s->max_timestamp)
-				continue;
-			s->max_timestamp = b.max_timestamp;
-			s->max_timestamp_offset = batch_last_offset(&b);
-		}
+		if (rc == 0 || entry.value < 0 || entry.value > s->size_bytes)
+			entry.value = 0;
+		rc = segment_scan_timestamps(s, entry.value, uncached);
 		if (rc < 0)
 			return rc;
 	}
 	s->has_max_timestamp = true;
 	return 0;
+}
+
+int segment_verify_max_timestamp(struct segment *s)
+{
+	struct batch b;
+	int64_t pos;
+	int rc = segment_find(s, s->max_timestamp_offset, &pos, &b, NULL);
+
+	if (rc < 0 && rc != E_CORRUPT)
+		return rc;
+	if (rc == 1 && b.max_timestamp == s->max_timestamp)
+		return 0;
+	return segment_scan_timestamps(s, 0, NULL);
 }
 
 int segment_first_timestamp(struct segment *s, int64_t *out)
@@ -234,7 +297,7 @@ int segment_first_timestamp(struct segment *s, int64_t *out)
 
 	if (s->first_timestamp == INT64_MIN) {
 		rc = segment_header(s, 0, &b);
-		if (rc < 0)
+		if (rc < 0 && rc != E_CORRUPT)
 			return rc;
 		s->first_timestamp = rc == 1 ? b.max_timestamp : NO_TIMESTAMP;
 	}
@@ -347,15 +410,10 @@ static int index_cut(struct segment *s, struct index *x, int64_t limit)
 	return index_truncate(s, x, rc == 1 ? entry.slot + 1 : 0);
 }
 
-int segment_truncate(struct segment *s, int64_t offset)
+int segment_truncate(struct segment *s, int64_t offset, int64_t pos)
 {
-	struct batch b;
-	int64_t pos;
-	int fd, rc = segment_find(s, offset, &pos, &b, NULL);
+	int fd, rc = index_cut(s, &s->offsets, pos);
 
-	if (rc <= 0)
-		return rc;
-	rc = index_cut(s, &s->offsets, pos);
 	if (rc == 0)
 		rc = index_cut(s, &s->times, offset);
 	if (rc == 0 && s->has_txn_index)
@@ -372,8 +430,12 @@ int segment_truncate(struct segment *s, int64_t offset)
 	s->has_max_timestamp = false;
 	s->max_timestamp = NO_TIMESTAMP;
 	s->max_timestamp_offset = s->base_offset;
-	if (pos == 0)
+	while (s->damage_count > 0 && s->damages[s->damage_count - 1].pos >= pos)
+		s->damage_count--;
+	if (pos == 0) {
 		s->first_timestamp = NO_TIMESTAMP;
+		s->is_damaged = false;
+	}
 	return 0;
 }
 

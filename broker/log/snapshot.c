@@ -241,18 +241,18 @@ static int snapshot_decode(struct log *log, const uint8_t *data, size_t len)
 
 int snapshot_load(struct log *log, int64_t end_offset)
 {
-	int rc = snapshot_remove(log, end_offset + 1, INT64_MAX);
+	int rc = snapshot_remove(log, 0, log->start_offset);
 
-	if (rc == 0)
-		rc = snapshot_remove(log, 0, log->start_offset);
 	producers_clear(&log->producers);
 	log->producers.end_offset = log->start_offset;
-	while (rc == 0 && log->snapshots.count > 0) {
-		size_t newest = log->snapshots.count - 1, len;
-		int64_t offset = log->snapshots.offsets[newest];
+	for (size_t i = log->snapshots.count; rc == 0 && i-- > 0;) {
+		int64_t offset = log->snapshots.offsets[i];
 		char path[LOG_PATH_MAX];
 		char *data;
+		size_t len;
 
+		if (offset > end_offset)
+			continue;
 		file_path(path, log->path, offset, ".snapshot");
 		rc = env_read_file(log_env(log), path, SNAPSHOT_BYTES_MAX, &data, &len);
 		if (rc == 0) {
@@ -264,7 +264,7 @@ int snapshot_load(struct log *log, int64_t end_offset)
 			return 0;
 		}
 		if (rc == E_CORRUPT || rc == E_TOO_LARGE || rc == -ENOENT)
-			rc = snapshot_drop(log, newest);
+			rc = snapshot_drop(log, i);
 	}
 	return rc;
 }

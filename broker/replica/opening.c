@@ -20,6 +20,8 @@
 #define OPENED_AT_ONCE 16
 #define NAME_WAIT_MS 30000
 #define NAME_LOOK_MS 10
+/* Enough for one segment: the other threads' files come on top of the shard's budget. */
+#define JOB_FILES_MAX 4
 
 /* A topic with partitions that wait. */
 struct opening {
@@ -49,6 +51,7 @@ struct opened {
 struct opening_job {
 	struct set_job job;
 	struct env *env;
+	struct log_pool_options pool_options;
 	unsigned count;
 	struct opened items[OPENED_AT_ONCE];
 };
@@ -222,8 +225,9 @@ static void job_run(struct env_work *work)
 
 		if (atomic_exchange(&o->is_taken, true))
 			continue;
-		o->pool = log_pool_new(job->env, NULL);
+		o->pool = log_pool_new(job->env, &job->pool_options);
 		opened_run(o, o->pool);
+		log_pool_close_files(o->pool);
 		atomic_store(&o->is_open, true);
 	}
 }
@@ -354,6 +358,8 @@ int64_t replica_set_open_more(struct replica_set *set)
 		return NAME_LOOK_MS;
 	job = xcalloc(1, sizeof(*job));
 	job->env = set->options.env;
+	job->pool_options = *log_pool_get_options(set->pool);
+	job->pool_options.open_files_max = JOB_FILES_MAX;
 	a = apply_begin(set, set->image);
 	limit = MIN(limit, OPENED_AT_ONCE);
 	LIST_FOREACH (&set->opening, o, struct opening, link) {

@@ -419,6 +419,62 @@ static void test_a_flush_wanted_before_a_truncation(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static int open_now, open_most;
+
+static int counted_open(struct env *env, const char *path, unsigned flags)
+{
+	int fd = env_posix_ops.open(env, path, flags);
+
+	open_now += fd >= 0;
+	open_most = MAX(open_most, open_now);
+	return fd;
+}
+
+static void counted_close(struct env *env, int fd)
+{
+	open_now--;
+	env_posix_ops.close(env, fd);
+}
+
+/* Many logs roll while the disk is slow, and a response holds what ranges it is lent. */
+static void test_descriptors_stay_within_the_budget(void **state UNUSED)
+{
+	struct log_read_result reads[40] = {0};
+	struct log *logs[40];
+	struct fixture f;
+
+	fixture_init(&f);
+	log_pool_free(f.pool);
+	f.pool = log_pool_new(&f.env, &(struct log_pool_options){.open_files_max = 8});
+	f.ops.open = counted_open;
+	f.ops.close = counted_close;
+	f.defer_work = true;
+	for (size_t i = 0; i < ARRAY_LEN(logs); i++) {
+		snprintf(f.path, sizeof(f.path), "%s/topic-%zu", f.root, i);
+		fixture_open_log(&f);
+		logs[i] = f.log;
+		append_ok(&f, (struct batch_spec){0});
+		assert_int_equal(log_roll(f.log, NULL), 0);
+	}
+	fixture_run_works(&f);
+	for (size_t i = 0; i < ARRAY_LEN(logs); i++) {
+		assert_int_equal(log_recovery_point(logs[i]), 1);
+		assert_int_equal(log_read(logs[i], 0, 100, true, 1, NULL, &reads[i], NULL), 0);
+		if (log_pool_can_lend(f.pool))
+			continue;
+		file_unref(reads[i].records.file);
+		reads[i].records.file = NULL;
+	}
+	assert_in_range(open_most, 8, 8 * LOG_POOL_FILES_FACTOR);
+	for (size_t i = 0; i < ARRAY_LEN(logs); i++) {
+		file_unref(reads[i].records.file);
+		log_abandon(logs[i]);
+	}
+	assert_true(log_pool_can_lend(f.pool));
+	f.log = NULL;
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -437,6 +493,7 @@ int main(void)
 		cmocka_unit_test(test_rename_while_flushing),
 		cmocka_unit_test(test_recovery_point_after_background_flush),
 		cmocka_unit_test(test_a_flush_wanted_before_a_truncation),
+		cmocka_unit_test(test_descriptors_stay_within_the_budget),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

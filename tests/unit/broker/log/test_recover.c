@@ -488,11 +488,15 @@ static void test_leftovers_of_the_cleaner(void **state UNUSED)
 static void test_log_start_beyond_the_end(void **state UNUSED)
 {
 	struct fixture f;
+	char epochs[256];
 
 	fixture_init(&f);
 	fixture_open_log(&f);
 	append_ok(&f, (struct batch_spec){.count = 10});
 	fixture_close_log(&f);
+	/* Nothing contradicts the checkpoint. */
+	snprintf(epochs, sizeof(epochs), "%s/leader-epoch-checkpoint", f.path);
+	assert_int_equal(unlink(epochs), 0);
 	f.options.was_clean = true;
 	f.options.log_start_offset = 4;
 	fixture_open_log(&f);

@@ -401,6 +401,41 @@ static void test_a_topic_may_go_before_it_is_open(void **state)
 	assert_false(world_has_dir(w, 0, "some-.*-stray$"));
 }
 
+static void test_other_threads_open_with_the_brokers_settings(void **state UNUSED)
+{
+	const char *week = "producer.id.expiration.ms=604800000";
+	struct batch_options options = BATCH_OPTIONS_DEFAULT;
+	struct append_result result;
+	struct batch_builder builder;
+	struct slice batch;
+	struct world w;
+
+	world_init(&w, 1, &week, 1);
+	many(&w, "some", 1, SOME);
+	world_apply(&w);
+	open_all(&w);
+	options.producer_id = 7;
+	options.producer_epoch = 0;
+	options.base_sequence = 0;
+	batch_builder_init(&builder, &options);
+	assert_int_equal(
+		batch_builder_add(&builder, env_wall_ms(&w.env), SLICE_NULL, SLICE_NULL, NULL, 0),
+		0);
+	assert_int_equal(batch_builder_finish(&builder, NULL, &batch), 0);
+	for (int start = 0; start < 2; start++) {
+		partition_append(replica_set_find(w.set, world_id(1), SOME - 1), batch,
+				 APPEND_CLIENT, 1, &w.arena, &result);
+		assert_int_equal(result.base_offset, 0);
+		world_stop(&w, true);
+		world_now_ms += 2 * 86400000;
+		world_start(&w);
+		open_all(&w);
+	}
+	slice_unref(&batch);
+	batch_builder_fini(&builder);
+	world_fini(&w);
+}
+
 #define ONE(test) cmocka_unit_test_setup_teardown(test, setup, world_teardown)
 
 int main(void)
@@ -419,6 +454,7 @@ int main(void)
 		ONE(test_a_short_life_forgets_nothing),
 		ONE(test_what_a_crash_left_is_opened_before_a_stop),
 		ONE(test_a_topic_may_go_before_it_is_open),
+		cmocka_unit_test(test_other_threads_open_with_the_brokers_settings),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
