@@ -31,6 +31,9 @@
  * next. */
 #define FETCH_AHEAD_BYTES_MAX ((size_t)2 * 1024 * 1024)
 
+/* So many ranges are read ahead at once: each keeps its file open. */
+#define FETCH_AHEAD_RANGES_MAX 32
+
 /* A follower that lacks nothing but a higher high watermark learns of it after so long at the
  * latest: until then records may come that bring it along. */
 #define FETCH_BEHIND_MS 10
@@ -109,7 +112,8 @@ static void read_ahead(struct fetch_part *part, struct fetch_read *read, struct 
 	log_readahead_add(&part->readahead, range, ahead_bytes);
 }
 
-/* Few records are copied, many go out from their file. False: they are not cached. */
+/* Few records are copied, many go out from their file, as long as the budget of open files allows.
+ * False: they are not cached. */
 static bool take_records(struct fetch_part *part, struct fetch_read *read, struct partition *p,
 			 bool may_block)
 {
@@ -117,7 +121,8 @@ static bool take_records(struct fetch_part *part, struct fetch_read *read, struc
 	struct file_range range = result->records, uncached = {0};
 	int rc;
 
-	if (range.len > FETCH_FILE_BYTES_MIN && part->bytes + range.len > FETCH_COPY_BYTES_MAX) {
+	if (range.len > FETCH_FILE_BYTES_MIN && part->bytes + range.len > FETCH_COPY_BYTES_MAX &&
+	    replica_set_can_lend_file(p->set)) {
 		if (may_block ||
 		    env_is_cached(part->on->env, range.file->fd, range.pos, (int64_t)range.len))
 			return true;
@@ -130,8 +135,6 @@ static bool take_records(struct fetch_part *part, struct fetch_read *read, struc
 		read_ahead(part, read, &uncached, uncached.len);
 	if (rc < 0)
 		fetch_read_drop_records(read);
-	if (rc < 0 && rc != E_UNCACHED)
-		result->error = KERR_KAFKA_STORAGE_ERROR;
 	return rc != E_UNCACHED;
 }
 
@@ -360,6 +363,13 @@ static void part_wait(struct fetch_part *part, bool is_behind)
 			part_wake(part);
 }
 
+/* Then the remaining partitions are read after the readahead. */
+static bool part_readahead_is_full(const struct fetch_part *part)
+{
+	return part->readahead.count >= FETCH_AHEAD_RANGES_MAX ||
+	       (part->readahead.count > 0 && !replica_set_can_lend_file(part->on->replicas));
+}
+
 static void part_read(struct fetch_part *part)
 {
 	struct fetch *f = part->session->fetch;
@@ -368,7 +378,7 @@ static void part_read(struct fetch_part *part)
 	size_t counted;
 	int64_t more;
 
-	for (unsigned i = 0; i < count; i++) {
+	for (unsigned i = 0; i < count && !part_readahead_is_full(part); i++) {
 		struct fetch_read *read = part->changed_reads[i];
 		size_t left, bytes_max = (size_t)MAX(read->partition->asked.partition_max_bytes, 0);
 

@@ -1,8 +1,10 @@
 /* From one metadata image to the next: which replicas are here, who leads them, their configs. */
 #include "base/mem.h"
 #include "base/say.h"
+#include "metadata/features.h"
 #include "replica/fetcher.h"
 #include "replica/found.h"
+#include "replica/withdrawal.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -33,6 +35,20 @@ void apply_end(struct apply *a)
 
 /* ---- Deleting -------------------------------------------------------------------------------- */
 
+/* A log that was never opened may have no directory, or find its name taken by another topic. */
+static bool closed_has_directory(const struct partition *p)
+{
+	struct env *env = p->set->options.env;
+	char *path = log_dir_partition_path(p->set->dirs[p->dir].log_dir, p->topic, p->index);
+	struct env_stat st;
+	struct uuid id;
+	bool has = env->ops->stat(env, path, &st) == 0 &&
+		   (partition_metadata_read(env, path, &id, NULL) < 0 || uuid_eq(id, p->topic_id));
+
+	free(path);
+	return has;
+}
+
 static void apply_delete(struct apply *a, struct partition *p, enum kafka_error error)
 {
 	struct replica_set *set = a->set;
@@ -54,6 +70,10 @@ static void apply_delete(struct apply *a, struct partition *p, enum kafka_error 
 		else if (log_delete(log, &err) < 0)
 			say_error("%.*s-%d: cannot delete: %s", STR(p->topic), p->index,
 				  err_message(&err));
+	} else if (partition_is_closed(p) && !set->dirs[p->dir].is_offline) {
+		set->dirs[p->dir].partition_count--;
+		if (closed_has_directory(p))
+			removal_add(&a->removal, p, NULL);
 	}
 	if (p->dead_log)
 		log_abandon(p->dead_log);
@@ -88,6 +108,8 @@ static void apply_partition(struct apply *a, const struct image_topic *topic,
 	struct partition *p = is_wanted ? replica_set_get(set, topic->id, to->index)
 					: replica_set_find(set, topic->id, to->index);
 
+	if (is_wanted && !set->options.owns(set->options.ctx, topic->id, to->index))
+		(void)found_take_preferred(set, topic->name, to->index);
 	if (p && is_wanted) {
 		partition_set_metadata(p, to);
 	} else if (p) {
@@ -172,6 +194,7 @@ void replica_set_apply(struct replica_set *set, const struct image *old_image,
 	if (set->is_closed)
 		return;
 	a = apply_begin(set, image);
+	set->has_directories = metadata_has_directories(image_metadata_version(image));
 	replica_set_enter(set);
 	if (!set->image)
 		found_scan(set, image);

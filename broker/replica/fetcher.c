@@ -186,7 +186,8 @@ void follow_update(struct partition *p, bool is_new_epoch)
 
 	if (!p->set->options.shard)
 		return;
-	if (p->role != PARTITION_FOLLOWER || p->leader_id < 0 || p->set->is_closed)
+	if (p->role != PARTITION_FOLLOWER || p->leader_id < 0 || p->set->is_closed ||
+	    p->leader_id == p->set->options.node_id)
 		follow_stop(p);
 	else if (is_new_epoch || !f || f->leader_id != p->leader_id)
 		follow_start(p);

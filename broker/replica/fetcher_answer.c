@@ -2,6 +2,7 @@
 #include "base/fault.h"
 #include "base/say.h"
 #include "replica/fetcher.h"
+#include "replica/withdrawal.h"
 #include "wire/codec.h"
 
 #include <inttypes.h>
@@ -111,6 +112,8 @@ static int follow_append(struct partition *p, struct slice records, int64_t *app
 				     p->leader_epoch, &info, &err);
 
 	*appended_bytes = rc == 0 ? (int64_t)info.written_bytes : 0;
+	if (log_no_space(rc))
+		withdrawal_note_full(p);
 	if (rc < 0) {
 		follow_log_failed(p, rc, &err);
 		return rc;
@@ -125,8 +128,9 @@ static void follow_took(struct partition *p, const struct fetch_response_partiti
 {
 	struct replica_set *set = p->set;
 	int64_t bytes = 0;
+	int rc = in->records.len > 0 ? follow_append(p, in->records, &bytes) : 0;
 
-	if (in->records.len > 0 && follow_append(p, in->records, &bytes) < 0)
+	if (rc < 0 && !log_no_space(rc)) /* the leader's log start may make room */
 		return;
 	if (in->records.len == 0 || bytes > 0)
 		p->follow->failure_count = 0;
@@ -151,6 +155,9 @@ static void follow_answered(struct partition *p, const struct fetch_response_par
 			follow_took(p, in);
 		return;
 	case KERR_OFFSET_OUT_OF_RANGE: p->follow->state = FOLLOW_ASKS_END; return;
+	case KERR_OFFSET_MOVED_TO_TIERED_STORAGE:
+		follow_fail(p, "its older records are in remote storage, which is not supported");
+		return;
 	case KERR_FENCED_LEADER_EPOCH:
 		say_info("%.*s-%d: broker %d has a newer leader epoch than %d", STR(p->topic),
 			 p->index, p->leader_id, p->leader_epoch);

@@ -6,6 +6,9 @@
 
 #include <stdio.h>
 
+/* Directories asked for replicas that never come must not add up. */
+#define PREFERRED_MAX 100000
+
 /* One directory of a partition. */
 struct copy {
 	char *future; /* its name, if it was to take the replica's place, amid a move; else NULL */
@@ -18,6 +21,12 @@ struct found {
 	struct map_node node;
 	struct partition_key key;
 	struct copy copy;
+};
+
+struct preferred {
+	struct map_node node;
+	unsigned dir;
+	char name[];
 };
 
 struct scan {
@@ -298,8 +307,14 @@ void found_scan(struct replica_set *set, const struct image *image)
 
 void found_free(struct replica_set *set)
 {
+	struct preferred *preferred;
 	struct found *found;
 
+	MAP_FOREACH (&set->preferred, preferred, struct preferred, node) {
+		map_remove(&set->preferred, &preferred->node);
+		free(preferred);
+	}
+	map_fini(&set->preferred);
 	MAP_FOREACH (&set->found, found, struct found, node)
 		found_drop(set, found);
 	map_fini(&set->found);
@@ -389,7 +404,67 @@ void found_report(const struct replica_set *set,
 	}
 }
 
+int64_t found_missing_end(const struct partition *p, const struct image_partition *from)
+{
+	const struct replica_set *set = p->set;
+	struct uuid assigned = partition_assigned_dir(set, from);
+	bool is_dir_known = uuid_eq(assigned, DIRECTORY_UNASSIGNED) ||
+			    uuid_eq(assigned, DIRECTORY_MIGRATING) ||
+			    uuid_eq(assigned, DIRECTORY_LOST);
+	char id[UUID_TEXT_LEN + 1];
+	int64_t end_offset = 0;
+
+	for (unsigned i = 0; i < set->dir_count; i++) {
+		const struct log_dir *dir = set->dirs[i].log_dir;
+
+		is_dir_known |= uuid_eq(assigned, dir->meta.directory_id);
+		if (dir->was_clean)
+			end_offset = MAX(end_offset, log_dir_offset(dir, LOG_DIR_HIGH_WATERMARK,
+								    p->topic, p->index, 0));
+	}
+	if (is_dir_known)
+		return end_offset;
+	say_warn("%.*s-%d: its log directory (id %s) is missing, the replica starts empty (if a "
+		 "disk "
+		 "is not mounted, stop the broker and mount it)",
+		 STR(p->topic), p->index, uuid_format(assigned, id));
+	return MAX(end_offset, 1);
+}
+
 /* ---- Where a replica goes -------------------------------------------------------------------- */
+
+int found_take_preferred(struct replica_set *set, struct str topic, int32_t index)
+{
+	char name[LOG_DIR_NAME_MAX + 16];
+	struct map_node *node;
+	int dir;
+
+	if (set->preferred.count == 0)
+		return -1;
+	snprintf(name, sizeof(name), "%.*s-%d", STR(topic), index);
+	node = map_get(&set->preferred, name, strlen(name));
+	if (!node)
+		return -1;
+	dir = (int)CONTAINER_OF(node, struct preferred, node)->dir;
+	map_remove(&set->preferred, node);
+	free(CONTAINER_OF(node, struct preferred, node));
+	return dir;
+}
+
+void replica_set_prefer_dir(struct replica_set *set, struct str topic, int32_t index, unsigned dir)
+{
+	size_t cap = topic.len + 16;
+	struct preferred *preferred;
+
+	assert(dir < set->dir_count);
+	(void)found_take_preferred(set, topic, index);
+	if (set->preferred.count >= PREFERRED_MAX)
+		return;
+	preferred = xcalloc(1, sizeof(*preferred) + cap);
+	preferred->dir = dir;
+	snprintf(preferred->name, cap, "%.*s-%d", STR(topic), index);
+	map_put(&set->preferred, &preferred->node, preferred->name, strlen(preferred->name));
+}
 
 /* An empty log is no loss for a replica that is new or out of sync. But what is in sync when the
  * node starts has records, wherever they are. */
@@ -398,7 +473,7 @@ static bool may_be_offline(const struct replica_set *set, const struct image_par
 {
 	if (!set_has_offline_dir(set))
 		return false;
-	if (!uuid_eq(assigned, DIRECTORY_UNASSIGNED) && !uuid_eq(assigned, DIRECTORY_LOST))
+	if (!uuid_eq(assigned, DIRECTORY_UNASSIGNED))
 		return true;
 	return !set->image && node_list_has(from->isr, set->options.node_id);
 }
@@ -406,8 +481,9 @@ static bool may_be_offline(const struct replica_set *set, const struct image_par
 int found_place(const struct image *image, const struct partition *p,
 		const struct image_partition *from, bool *is_there)
 {
-	const struct replica_set *set = p->set;
+	struct replica_set *set = p->set;
 	const struct found *found = found_find(set, p->key);
+	int preferred = found_take_preferred(set, p->topic, p->index);
 	struct uuid assigned = partition_assigned_dir(set, from);
 	bool best_is_cordoned = false;
 	int best = -1;
@@ -415,6 +491,8 @@ int found_place(const struct image *image, const struct partition *p,
 	*is_there = found != NULL;
 	if (found)
 		return set->dirs[found->copy.dir].is_offline ? -1 : (int)found->copy.dir;
+	if (preferred >= 0 && !set->dirs[preferred].is_offline)
+		return preferred;
 	for (unsigned i = 0; i < set->dir_count; i++) {
 		const struct replica_dir *dir = &set->dirs[i];
 		bool is_cordoned;

@@ -32,6 +32,12 @@ void found_options(const struct log_dir *dir, struct str topic, int32_t index,
 void found_report(const struct replica_set *set,
 		  void (*line)(void *ctx, const struct replica_report *report), void *ctx);
 
+/* Where the records of a replica ended that is in no directory at the start, as far as is known;
+ * 0: it had none. */
+int64_t found_missing_end(const struct partition *p, const struct image_partition *from);
+
+/* What replica_set_prefer_dir() was told, which is forgotten; -1: nothing. */
+int found_take_preferred(struct replica_set *set, struct str topic, int32_t index);
 /* The directory of the log of `p`: where it was found (*is_there), or else where a new one goes, if
  * possible none that is cordoned. -1: nowhere, as its log may be in a directory that is offline. */
 int found_place(const struct image *image, const struct partition *p,

@@ -11,8 +11,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "metadata/features.h"
-#include "replica/replica_int.h"
+#include "replica/withdrawal.h"
 
 #include <stdio.h>
 
@@ -88,16 +87,20 @@ void partition_leave_move(struct partition *p)
 
 struct uuid partition_wanted_dir(const struct partition *p)
 {
+	if (p->withdrawal && p->withdrawal->is_announced)
+		return DIRECTORY_LOST;
 	return replica_set_dir_id(p->set, p->is_move_asked ? p->future_dir : p->dir);
 }
 
-/* Whether the metadata names the new directory, or none at all, as before metadata.version 3.7. */
+/* Whether the metadata names the new directory, or none at all: before metadata.version 3.7, and
+ * for a replica that has withdrawn. */
 static bool move_is_granted(const struct partition *p)
 {
 	const struct replica_set *set = p->set;
 
-	return !set->options.dir_chosen || !set->image ||
-	       !metadata_has_directories(image_metadata_version(set->image)) ||
+	return !set->options.dir_chosen || !set->has_directories ||
+	       (p->withdrawal && p->withdrawal->is_announced &&
+		uuid_eq(p->assigned_dir, DIRECTORY_LOST)) ||
 	       uuid_eq(p->assigned_dir, replica_set_dir_id(set, p->future_dir));
 }
 
@@ -229,7 +232,7 @@ int64_t partition_move_step(struct partition *p)
 
 	if (!p->future)
 		return -1;
-	if (!p->log || set->dirs[p->future_dir].is_offline) {
+	if (!p->log || log_is_offline(p->future) || set->dirs[p->future_dir].is_offline) {
 		partition_cancel_move(p);
 		return -1;
 	}

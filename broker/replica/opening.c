@@ -8,13 +8,16 @@
  * So are the partitions that were here at the start, but whoever looks for one of them finds it.
  *
  * The name of a partition's directory may still be taken by an earlier topic, until the shard of
- * that renames it. Then it is tried again for a while; in the end it is an error. */
+ * that renames it. Then it is tried again for a while; in the end it is an error.
+ *
+ * A partition whose log cannot be opened is closed (withdrawal.h), unless its disk has failed. */
 #include "base/mem.h"
 #include "base/say.h"
 #include "replica/found.h"
-#include "replica/replica_int.h"
+#include "replica/withdrawal.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <sched.h>
 
 #define OPENED_AT_ONCE 16
@@ -39,7 +42,8 @@ struct opened {
 	char *path;          /* NULL: the log may be in a directory that is offline */
 	struct log_config config;
 	struct log_options options;
-	bool is_found; /* it was here at the start */
+	bool is_found;              /* it was here at the start */
+	int64_t missing_end_offset; /* it should have been, with records up to there; else 0 */
 	/* Of the thread that took it, until it is open. */
 	atomic_bool is_taken, is_open;
 	struct log_pool *pool; /* the log's own; NULL: the set's */
@@ -83,6 +87,9 @@ static void opened_init(struct opened *o, const struct apply *a, const struct im
 	/* Checkpoints tell of what was there at start; a partition made later is another one. */
 	if (o->is_found)
 		found_options(log_dir, p->topic, p->index, &o->options);
+	else if (!set->image)
+		o->missing_end_offset = found_missing_end(p, from);
+	o->options.is_tiered = p->is_tiered;
 }
 
 static void opened_run(struct opened *o, struct log_pool *pool)
@@ -97,6 +104,8 @@ static void opened_replace(struct opened *o)
 	struct log_options fresh = LOG_OPTIONS_DEFAULT;
 
 	found_set_aside(o->p);
+	if (o->options.was_clean) /* or else partition.metadata is damaged */
+		o->missing_end_offset = o->options.high_watermark;
 	fresh.topic_id = o->options.topic_id;
 	fresh.failed = o->options.failed;
 	fresh.ctx = o->options.ctx;
@@ -118,7 +127,58 @@ static bool name_is_taken(const struct opened *o)
 		env->ops->stat(env, set->dirs[o->p->dir].log_dir->path, &st) == 0);
 }
 
-static void opened_log(struct apply *a, struct opened *o)
+static void opened_failed(struct opened *o)
+{
+	struct partition *p = o->p;
+	struct replica_set *set = p->set;
+
+	if (!partition_is_closed(p) || p->withdrawal->last_rc != o->rc)
+		say_error("%.*s-%d: %s", STR(p->topic), p->index, err_message(&o->err));
+	if (log_dir_is_failure(o->rc))
+		replica_set_fail_dir(set, p->dir, o->rc, err_message(&o->err));
+	if (set->dirs[p->dir].is_offline)
+		return;
+	/* The attempt may have left a directory without an id, or half-built indexes. */
+	o->options.is_new = false;
+	o->options.was_clean &= o->rc == E_UNSUPPORTED;
+	withdrawal_note_closed(p, &o->options, o->rc);
+	p->withdrawal->is_found = o->is_found;
+}
+
+/* Where the log must end at least; 0: unknown. A loss of power may take committed records that were
+ * not flushed: the controller allows for that when the broker registers. */
+static int64_t opened_expected_end(const struct opened *o)
+{
+	const struct log_options *options = &o->options;
+
+	if (options->was_clean || uuid_eq(o->p->assigned_dir, DIRECTORY_LOST))
+		return MAX(options->high_watermark, o->missing_end_offset);
+	return MAX(MIN(options->high_watermark, options->recovery_point), o->missing_end_offset);
+}
+
+/* Only a replica that can be elected is a danger to the others. */
+static void opened_check_end(const struct opened *o, const struct image_partition *from)
+{
+	struct partition *p = o->p;
+	int32_t self = p->set->options.node_id;
+	int64_t expected = opened_expected_end(o);
+
+	if (MAX(partition_log_end_offset(p), 0) >= expected ||
+	    !(node_list_has(from->isr, self) || node_list_has(from->elr, self) ||
+	      node_list_has(from->last_known_elr, self) ||
+	      uuid_eq(p->assigned_dir, DIRECTORY_LOST)))
+		return;
+	if (p->log)
+		say_error("%.*s-%d: committed records from offset %" PRId64 " on are missing%s",
+			  STR(p->topic), p->index, log_end_offset(p->log),
+			  from->replicas.count == 1
+				  ? ""
+				  : ": this replica does not lead until it has caught up (if no "
+				    "other one is eligible, run an unclean leader election)");
+	withdrawal_note_incomplete(p, expected);
+}
+
+static void opened_log(struct apply *a, struct opened *o, const struct image_partition *from)
 {
 	struct partition *p = o->p;
 	struct replica_set *set = a->set;
@@ -130,19 +190,23 @@ static void opened_log(struct apply *a, struct opened *o)
 		return;
 	}
 	if (o->rc < 0) {
-		say_error("%.*s-%d: %s", STR(p->topic), p->index, err_message(&o->err));
-		set->dirs[p->dir].partition_count--;
-		if (log_dir_is_failure(o->rc))
-			replica_set_fail_dir(set, p->dir, o->rc, err_message(&o->err));
+		opened_failed(o);
+		if (o->missing_end_offset > 0)
+			opened_check_end(o, from);
 		return;
 	}
 	p->log = o->log;
-	if (set->options.dir_chosen && !uuid_eq(p->assigned_dir, replica_set_dir_id(set, p->dir)))
-		set->options.dir_chosen(set->options.ctx, p);
 	/* Not offline any more; the metadata says which of the two it is. */
 	p->role = PARTITION_FOLLOWER;
+	if (p->withdrawal)
+		p->withdrawal->is_closed = false;
+	opened_check_end(o, from);
+	withdrawal_note_damage(p);
+	withdrawal_review(p, from);
+	if (set->options.dir_chosen && !uuid_eq(p->assigned_dir, partition_wanted_dir(p)))
+		set->options.dir_chosen(set->options.ctx, p);
 	a->opened_count++;
-	recovery = log_get_recovery(p->log);
+	recovery = log_get_recovery(o->log);
 	a->scanned_count += recovery->was_scanned;
 	if (recovery->truncated_bytes > 0)
 		say_warn("%.*s-%d: recovery cut off %lld bytes that were not whole", STR(p->topic),
@@ -173,7 +237,7 @@ static void opened_take(struct apply *a, struct opened *o, const struct image_pa
 	}
 	p->assigned_dir = partition_assigned_dir(a->set, from);
 	replica_set_add(a->set, p);
-	opened_log(a, o);
+	opened_log(a, o, from);
 	partition_set_metadata(p, from);
 	o->p = NULL;
 	free(o->path);
@@ -187,6 +251,33 @@ void partition_open(struct apply *a, const struct image_topic *topic,
 	opened_init(&o, a, topic, from);
 	opened_run(&o, a->set->pool);
 	opened_take(a, &o, from);
+}
+
+void partition_reopen(struct partition *p, const struct image_partition *metadata)
+{
+	struct replica_set *set = p->set;
+	struct apply a = apply_begin(set, set->image);
+	struct opened o = {
+		.p = p,
+		.path = log_dir_partition_path(set->dirs[p->dir].log_dir, p->topic, p->index),
+		.options = p->withdrawal->options,
+		.is_found = p->withdrawal->is_found,
+	};
+
+	assert(!p->log && !p->dead_log);
+	partition_take_configs(p, set->image, &o.config);
+	o.options.is_tiered = p->is_tiered;
+	opened_run(&o, set->pool);
+	if (o.rc == E_INVALID && o.is_found)
+		opened_replace(&o);
+	opened_log(&a, &o, metadata);
+	free(o.path);
+	if (!p->log)
+		return;
+	say_info("%.*s-%d: its log is open again", STR(p->topic), p->index);
+	p->leader_epoch = p->partition_epoch = -1; /* all of the metadata is news */
+	partition_set_metadata(p, metadata);
+	apply_end(&a);
 }
 
 /* ---- By other threads ------------------------------------------------------------------------ */
@@ -244,9 +335,6 @@ static void job_take(struct apply *a, struct opened *o)
 		log_move_to_pool(o->log, set->pool);
 	log_pool_free(o->pool);
 	o->pool = NULL;
-	/* Only the shard can close other files. */
-	if (o->rc == -EMFILE || o->rc == -ENFILE)
-		opened_run(o, set->pool);
 	if (o->log && set->dirs[p->dir].is_offline) {
 		log_abandon(o->log);
 		o->log = NULL;

@@ -3,8 +3,8 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "replica/fetcher.h"
+#include "replica/withdrawal.h"
 
-#include <errno.h>
 #include <stdio.h>
 
 struct partition *partition_new(struct replica_set *set, struct uuid topic_id, struct str topic,
@@ -36,6 +36,7 @@ void partition_free(struct partition *p)
 	assert(!p->follow);
 	list_remove(&p->woken);
 	isr_fini(&p->isr);
+	free(p->withdrawal);
 	free(p->last_report);
 	free((void *)(uintptr_t)p->topic.data);
 	free(p);
@@ -123,6 +124,7 @@ void partition_take_configs(struct partition *p, const struct image *image, stru
 	log_config_of(&config, out);
 	p->is_compacted = config.cleanup_compact;
 	p->is_retained = config.cleanup_delete;
+	p->is_tiered = config.remote_storage_enable;
 	p->min_insync_replicas = config.min_insync_replicas;
 	p->is_leader_throttled = partition_is_throttled(
 		p, overrides, TOPIC_CONFIG_LEADER_REPLICATION_THROTTLED_REPLICAS);
@@ -191,26 +193,30 @@ static void partition_lead(struct partition *p, bool is_new_epoch)
 }
 
 /* Where the metadata now says that it is. Should an older answer of ours have come last, the
- * controller hears once more. */
-static void partition_set_assigned(struct partition *p, struct uuid dir)
+ * controller hears once more. So it does when a withdrawn replica returns to a partition without a
+ * leader: the election that goes with an assignment still judges by the previous directory. */
+static void partition_set_assigned(struct partition *p, const struct image_partition *to)
 {
 	const struct replica_options *options = &p->set->options;
+	struct uuid dir = partition_assigned_dir(p->set, to);
+	bool wants_election = uuid_eq(p->assigned_dir, DIRECTORY_LOST) && to->leader == NO_LEADER;
 
 	if (uuid_eq(dir, p->assigned_dir))
 		return;
 	p->assigned_dir = dir;
-	if (p->has_dir && options->dir_chosen && !uuid_eq(dir, partition_wanted_dir(p)) &&
+	if (p->has_dir && options->dir_chosen &&
+	    (wants_election || !uuid_eq(dir, partition_wanted_dir(p))) &&
 	    !uuid_eq(dir, DIRECTORY_UNASSIGNED) && !uuid_eq(dir, DIRECTORY_MIGRATING))
 		options->dir_chosen(options->ctx, p);
 }
 
 void partition_set_metadata(struct partition *p, const struct image_partition *to)
 {
-	bool leads = to->leader == p->set->options.node_id;
 	bool was_leader = p->role == PARTITION_LEADER;
 	bool is_new_epoch = to->leader_epoch > p->leader_epoch;
+	bool leads;
 
-	partition_set_assigned(p, partition_assigned_dir(p->set, to));
+	partition_set_assigned(p, to);
 	/* Nothing new: another partition of the topic has changed. A change of the ISR that is with
 	 * the controller still is. */
 	if (!is_new_epoch && to->partition_epoch <= p->partition_epoch)
@@ -221,6 +227,8 @@ void partition_set_metadata(struct partition *p, const struct image_partition *t
 		partition_set_offline(p);
 		return;
 	}
+	withdrawal_review(p, to);
+	leads = to->leader == p->set->options.node_id && !partition_is_incomplete(p);
 	p->leader_id = to->leader;
 	p->leader_epoch = to->leader_epoch;
 	p->partition_epoch = to->partition_epoch;
@@ -412,19 +420,10 @@ void partition_isr_answered(struct partition *p, enum kafka_error error, int32_t
 
 enum kafka_error partition_log_error(struct partition *p, int rc, const struct err *err)
 {
-	struct replica_set *set = p->set;
-	int64_t now_ms = replica_now_ms(set);
-
-	if (rc == -ENOSPC || rc == -EDQUOT) {
-		/* Nothing was written: the partition goes on once there is room again. */
-		if (now_ms - set->no_space_said_ms >= 1000) {
-			set->no_space_said_ms = now_ms;
-			say_error("%.*s-%d: %s", STR(p->topic), p->index, err_message(err));
-		}
-		return KERR_KAFKA_STORAGE_ERROR;
-	}
 	if (rc == E_OFFSET_RANGE)
 		return KERR_OFFSET_OUT_OF_RANGE;
+	if (rc == E_CORRUPT)
+		withdrawal_note_damage(p);
 	if (rc != E_OFFLINE)
 		say_error("%.*s-%d: %s", STR(p->topic), p->index, err_message(err));
 	return rc == E_CORRUPT ? KERR_CORRUPT_MESSAGE : KERR_KAFKA_STORAGE_ERROR;
@@ -477,8 +476,10 @@ void partition_append_txn(struct partition *p, struct slice records, enum append
 	rc = log_append_leader(p->log, &request, &info, &err);
 	if (rc < 0) {
 		out->error = partition_log_error(p, rc, &err);
-		if (rc == -ENOSPC || rc == -EDQUOT)
+		if (log_no_space(rc)) {
 			out->error_text = "The disk of the broker is full.";
+			withdrawal_note_full(p);
+		}
 	} else if (info.error != KERR_NONE) {
 		out->error = info.error;
 		out->error_text = info.error_text;
@@ -648,12 +649,31 @@ void partition_drop_waiters(struct partition *p, enum kafka_error error)
 
 /* ---- Checkpoints ----------------------------------------------------------------------------- */
 
+/* What its log will be opened with. */
+static struct replica_report closed_report(const struct partition *p)
+{
+	const struct log_options *options = &p->withdrawal->options;
+
+	return (struct replica_report){
+		.topic = p->topic,
+		.index = p->index,
+		.dir = p->dir,
+		.recovery_point = options->recovery_point,
+		.log_start_offset = options->log_start_offset,
+		.has_log_start = options->log_start_offset > 0,
+		.high_watermark = MAX(options->high_watermark, p->withdrawal->committed_end_offset),
+		.cleaner_offset = options->cleaner_offset,
+	};
+}
+
 bool partition_report(const struct partition *p, struct replica_report *out)
 {
 	if (!p->log) {
 		if (p->last_report)
 			*out = *p->last_report;
-		return p->last_report != NULL;
+		else if (partition_is_closed(p))
+			*out = closed_report(p);
+		return p->last_report || partition_is_closed(p);
 	}
 	*out = (struct replica_report){
 		.topic = p->topic,
@@ -665,5 +685,7 @@ bool partition_report(const struct partition *p, struct replica_report *out)
 		.high_watermark = log_high_watermark(p->log),
 		.cleaner_offset = log_cleaner_offset(p->log),
 	};
+	if (partition_is_incomplete(p))
+		out->high_watermark = MAX(out->high_watermark, p->withdrawal->committed_end_offset);
 	return true;
 }

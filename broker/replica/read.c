@@ -108,12 +108,13 @@ int partition_read_bytes(struct partition *p, struct read_result *result,
 	if (!p->log) {
 		file_unref(result->records.file);
 		result->records = (struct file_range){0};
+		result->error = KERR_KAFKA_STORAGE_ERROR;
 		return E_OFFLINE;
 	}
 	replica_set_enter(p->set);
 	rc = log_read_range(p->log, &result->records, uncached, out, &err);
 	if (rc < 0 && rc != E_UNCACHED)
-		(void)partition_log_error(p, rc, &err);
+		result->error = partition_log_error(p, rc, &err);
 	replica_set_leave(p->set);
 	return rc;
 }

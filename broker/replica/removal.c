@@ -51,8 +51,9 @@ void removal_add(struct removal **removal, struct partition *p, struct log *log)
 	l->key = p->key;
 	l->dir = p->dir;
 	l->log_dir = p->set->dirs[p->dir].log_dir;
-	l->name = xstrdup(log_name(log));
-	log_abandon(log);
+	l->name = xasprintf("%.*s-%d", STR(p->topic), p->index);
+	if (log)
+		log_abandon(log);
 	map_put(&p->set->leaving, &l->node, &l->key, sizeof(l->key));
 	r->items = grow_array(r->items, r->count, &r->cap, sizeof(struct leaving *));
 	r->items[r->count++] = l;

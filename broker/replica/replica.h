@@ -37,6 +37,7 @@
 struct image;
 struct partition;
 struct shard;
+struct withdrawal;
 
 /* ---- The set ------------------------------------------------------------------------------- */
 
@@ -50,7 +51,7 @@ struct replica_options {
 	const struct config *config; /* takes its own reference */
 	/* How many sets share what the configs give to the log cleaner; 0: it is this one's. */
 	unsigned set_count;
-	/* How many segment files it keeps open; 0: 1024. */
+	/* How many descriptors its logs may use; 0: there are plenty. */
 	unsigned open_files_max;
 	/* How many new partitions are opened together; 0: as many as seems right. */
 	unsigned opened_at_once;
@@ -72,8 +73,9 @@ struct replica_options {
 	/* The ISR of `p` should change: send p->isr.proposed to the controller; its answer goes to
 	 * partition_isr_answered(). NULL: never proposed (no other nodes). */
 	void (*propose_isr)(void *ctx, struct partition *p);
-	/* `p` lies in another directory than the metadata says, or is about to: tell the controller
-	 * (partition_wanted_dir()). A move is over only when an image says so. NULL: not wanted. */
+	/* `p` lies in another directory than the metadata says, is about to, or withdraws: tell the
+	 * controller (partition_wanted_dir()). A move is over only when an image says so. NULL: not
+	 * wanted. */
 	void (*dir_chosen)(void *ctx, struct partition *p);
 	/* The connection to a leader broke, or was refused. NULL: not wanted. */
 	void (*leader_lost)(void *ctx, int32_t leader_id);
@@ -91,7 +93,7 @@ void replica_set_free(struct replica_set *set);
  * or creates, becomes leader or follower, takes new topic configs. Topics with the same pointer in
  * both are skipped. `old_image` may be NULL or empty the first time; then directories in the log
  * dirs which belong to no partition of this node are set aside (renamed *-stray). Never fails as a
- * whole: a partition that cannot be opened is offline (KAFKA_STORAGE_ERROR).
+ * whole: a partition that cannot be opened is offline (KAFKA_STORAGE_ERROR) until a retry succeeds.
  * When many partitions are new, other threads open most of them after the next tick: until then
  * they are not found, as if the image had not come yet, unless replica_set_open_now() asks for one.
  * So they do with those that were here at the start, but these are found: who looks for one has it
@@ -128,6 +130,10 @@ bool replica_set_dir_is_offline(const struct replica_set *set, unsigned dir);
 /* Whether new replicas go elsewhere (cordoned.log.dirs), in a cluster of that image. */
 bool replica_set_dir_is_cordoned(const struct replica_set *set, const struct image *image,
 				 unsigned dir);
+/* The replica is not here yet: it will be created in dirs[dir]. For every shard that may own it. */
+void replica_set_prefer_dir(struct replica_set *set, struct str topic, int32_t index, unsigned dir);
+/* Whether one more file range may be kept open for a response; else its bytes must be copied. */
+bool replica_set_can_lend_file(const struct replica_set *set);
 unsigned replica_set_dir_count(const struct replica_set *set);
 const char *replica_set_dir_path(const struct replica_set *set, unsigned dir);
 struct uuid replica_set_dir_id(const struct replica_set *set, unsigned dir);
@@ -142,7 +148,7 @@ int replica_set_close(struct replica_set *set, bool *clean);
 /* One line per partition of this shard for the checkpoint files of a directory. The server asks
  * every shard when a file is due (recovery points and log starts each 60 s, high watermarks each
  * 5 s, cleaner offsets when a log was cleaned, all at shutdown) and writes the union. Partitions
- * that are offline are left out. */
+ * whose disk has failed are left out. */
 struct replica_report {
 	struct str topic; /* borrows; copy it before it crosses to another shard */
 	int32_t index;
@@ -223,6 +229,7 @@ struct partition {
 	enum partition_role role; /* PARTITION_OFFLINE: no usable log */
 	unsigned dir;             /* of the set's dirs */
 	struct log *log;          /* NULL when offline */
+	struct withdrawal *withdrawal; /* withdrawal.h; NULL: nothing is wrong */
 	struct log *future;       /* while it moves to another directory; else NULL */
 	unsigned future_dir;
 	struct log_reader *future_reader;
@@ -233,6 +240,7 @@ struct partition {
 	int32_t min_insync_replicas;
 	unsigned min_insync;            /* effective: min(min.insync.replicas, replicas) */
 	bool is_compacted, is_retained; /* cleanup.policy has `compact`, and has `delete` */
+	bool is_tiered;                 /* remote.storage.enable */
 	bool is_leader_throttled, is_follower_throttled; /* *.replication.throttled.replicas */
 	struct list_node commit_waiters, fetch_waiters;
 
@@ -240,7 +248,7 @@ struct partition {
 	struct follow *follow; /* NULL: follows nobody */
 	struct map_node by_id;
 	struct list_node link, woken;
-	struct log *dead_log; /* of a failed disk, freed at the next tick */
+	struct log *dead_log; /* has failed, freed at a later tick */
 	int64_t tick_at_ms;
 	struct replica_report *last_report; /* of a closed partition; else NULL */
 };
@@ -364,8 +372,8 @@ int64_t partition_read_bound(const struct partition *p, enum read_isolation isol
 
 /* Copies the records of a result into a new buffer (gives a reference; SLICE_NULL if there are
  * none) and drops their file; records.len becomes the length of the whole batches. `uncached` as in
- * read_options: then E_UNCACHED, and the result is as before. 0 or -errno (then also the log dir
- * failed). */
+ * read_options: then E_UNCACHED, and the result is as before. 0, or an error of log.h, which
+ * is in result->error as well. */
 MUST_USE int partition_read_bytes(struct partition *p, struct read_result *result,
 				  struct file_range *uncached, struct slice *out);
 
@@ -421,7 +429,7 @@ int64_t partition_low_watermark(const struct partition *p);
 /* Moves the replica to another directory of this node, in the background (ticks); to the one where
  * it is: ends a move. NONE or KAFKA_STORAGE_ERROR. */
 enum kafka_error partition_move(struct partition *p, unsigned dir);
-/* The directory that the metadata should name for it. */
+/* The directory that the metadata should name for it; DIRECTORY_LOST while it is withdrawn. */
 struct uuid partition_wanted_dir(const struct partition *p);
 
 /* Special timestamps of ListOffsets; >= 0: the first record that is not older. */

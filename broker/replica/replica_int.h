@@ -21,6 +21,7 @@ struct replica_set {
 	struct replica_options options;
 	const struct config *config; /* one reference */
 	const struct image *image;   /* the last applied, one reference; NULL: none */
+	bool has_directories;        /* its metadata.version assigns replicas to directories */
 	struct log_pool *pool;
 	struct replica_dir *dirs;
 	unsigned dir_count;
@@ -28,6 +29,7 @@ struct replica_set {
 	struct list_node list;    /* partition.link */
 	struct list_node woken;   /* partition.woken: waiters want to be called */
 	struct map found;         /* found.h: here since the start, and not open yet */
+	struct map preferred;     /* found.c: directories for replicas to come, by TOPIC-N */
 	unsigned recovered_count; /* of these, by recovery */
 	bool is_all_opened;       /* none is left, nobody asks for their offsets any more */
 	struct map openings;      /* topics with partitions that are still to be opened, by id */
@@ -48,7 +50,6 @@ struct replica_set {
 	int64_t walk_at_ms;     /* when a tick looks at all partitions again */
 	unsigned changed_count; /* partitions opened and deleted since the last trim */
 	bool isr_check_waited; /* the next one was put off */
-	int64_t no_space_said_ms;
 	struct list_node fetchers; /* fetcher.h */
 	struct replica_throttles *throttles, own_throttles;
 	/* for metrics */
@@ -133,6 +134,8 @@ bool partition_is_missing(struct replica_set *set, const struct image_topic *top
 			  const struct image_partition *to);
 void partition_open(struct apply *a, const struct image_topic *topic,
 		    const struct image_partition *from);
+/* Tries to open the log of a partition that is closed (withdrawal.h). */
+void partition_reopen(struct partition *p, const struct image_partition *metadata);
 struct opening;
 struct opening *partition_open_later(struct replica_set *set, struct uuid topic_id, int32_t index);
 /* Has some of those opened, unless that is under way. The milliseconds until the next look. */
@@ -146,7 +149,8 @@ void replica_set_stop_cleaning(struct replica_set *set);
 /* removal.c */
 struct removal;
 /* The directory of a partition that leaves gets another name, off the shard: gathers them in
- * *removal (NULL at first). Frees the log. Until then the partition cannot come back. */
+ * *removal (NULL at first). Frees the log, if it has one. Until then the partition cannot come
+ * back. */
 void removal_add(struct removal **removal, struct partition *p, struct log *log);
 bool removal_has(const struct replica_set *set, struct uuid topic_id, int32_t index);
 void removal_start(struct removal *removal, struct replica_set *set); /* NULL is fine */

@@ -4,6 +4,7 @@
 #include "metadata/features.h"
 #include "replica/fetcher.h"
 #include "replica/found.h"
+#include "replica/withdrawal.h"
 
 #define TICK_MS_MAX 1000
 /* Thousands of partitions that each wait a while wait together, as a tick looks at all of them: so
@@ -14,13 +15,19 @@
 #define TRIM_PARTITIONS 500
 #define STALL_MS 200                  /* a tick that comes so late was held up */
 #define SPARE_BYTES ((int64_t)64 * 1024 * 1024)
+/* Files that the logs keep open: one segment's at least. */
+#define OPEN_FILES_MIN 4u
+#define OPEN_FILES_MAX 1024u
 
 struct replica_set *replica_set_new(const struct replica_options *options)
 {
 	struct replica_set *set = xcalloc(1, sizeof(*set));
 	const struct config *c = options->config;
+	unsigned open_files = options->open_files_max
+				      ? options->open_files_max / LOG_POOL_FILES_FACTOR
+				      : OPEN_FILES_MAX;
 	struct log_pool_options pool = {
-		.open_files_max = options->open_files_max,
+		.open_files_max = MAX(MIN(open_files, OPEN_FILES_MAX), OPEN_FILES_MIN),
 		.spare_bytes = SPARE_BYTES,
 		.producer_id_expiration_ms = config_i64(c, CONFIG_PRODUCER_ID_EXPIRATION_MS),
 		.producer_check_interval_ms =
@@ -46,6 +53,7 @@ struct replica_set *replica_set_new(const struct replica_options *options)
 	}
 	map_init(&set->partitions);
 	map_init(&set->found);
+	map_init(&set->preferred);
 	map_init(&set->openings);
 	list_init(&set->list);
 	list_init(&set->woken);
@@ -223,13 +231,33 @@ void replica_set_fail_dir(struct replica_set *set, unsigned index, int rc, const
 			partition_set_offline(p);
 }
 
+/* It may be a future log, or one that the partition has already given up. */
+static unsigned dir_of_log(const struct partition *p, const struct log *log)
+{
+	struct str parent = {log_path(log), (size_t)(log_name(log) - log_path(log)) - 1};
+
+	for (unsigned i = 0; i < p->set->dir_count; i++)
+		if (str_is(parent, p->set->dirs[i].log_dir->path))
+			return i;
+	return p->dir;
+}
+
 void replica_set_log_failed(void *ctx, struct log *log, int rc, const char *text)
 {
 	struct partition *p = ctx;
 	struct replica_set *set = p->set;
 
 	replica_set_enter(set);
-	replica_set_fail_dir(set, log == p->future ? p->future_dir : p->dir, rc, text);
+	if (log_dir_is_failure(rc)) {
+		replica_set_fail_dir(set, dir_of_log(p, log), rc, text);
+	} else if (log == p->log) {
+		struct log_options options = log_reopen_options(log);
+
+		say_error("%.*s-%d: closed until it can be recovered: %s", STR(p->topic), p->index,
+			  text);
+		partition_set_offline(p);
+		withdrawal_note_closed(p, &options, rc);
+	}
 	/* Inside a call of ours the waiters come at its end; a background flush is a call alone. */
 	replica_set_leave(set);
 }
@@ -241,6 +269,11 @@ void replica_set_dir_failed(struct replica_set *set, unsigned dir)
 	set->dirs[dir].is_reported = true;
 	replica_set_fail_dir(set, dir, 0, "");
 	replica_set_leave(set);
+}
+
+bool replica_set_can_lend_file(const struct replica_set *set)
+{
+	return log_pool_can_lend(set->pool);
 }
 
 unsigned replica_set_dir_count(const struct replica_set *set)
@@ -334,15 +367,22 @@ static int64_t replica_set_walk(struct replica_set *set, int64_t now_ms, bool ch
 
 	set->walk_at_ms = INT64_MAX;
 	REPLICA_SET_FOREACH (set, p) {
-		int64_t move_ms;
+		int64_t move_ms, retry_ms;
 
-		replica_set_free_dead(p);
+		/* Its flush may yet find that the disk has failed. */
+		if (p->dead_log && !(partition_is_closed(p) && log_is_busy(p->dead_log)))
+			replica_set_free_dead(p);
 		if (p->log && now_ms >= p->tick_at_ms)
 			partition_tick_log(p, now_ms);
 		move_ms = partition_move_step(p);
 		if (move_ms >= 0) {
 			wait_ms = MIN(wait_ms, move_ms);
 			set->walk_at_ms = 0;
+		}
+		retry_ms = withdrawal_tick(p, now_ms);
+		if (retry_ms >= 0) {
+			wait_ms = MIN(wait_ms, retry_ms);
+			set->walk_at_ms = MIN(set->walk_at_ms, now_ms + retry_ms);
 		}
 		if (p->log) {
 			wait_ms = MIN(wait_ms, p->tick_at_ms - now_ms);
@@ -435,7 +475,7 @@ static int partition_close(struct partition *p)
 	replica_set_free_dead(p);
 	partition_leave_move(p);
 	if (!log)
-		return E_OFFLINE;
+		return partition_is_closed(p) && p->withdrawal->options.was_clean ? 0 : E_OFFLINE;
 	p->last_report = xcalloc(1, sizeof(*p->last_report));
 	(void)partition_report(p, p->last_report);
 	p->log = NULL;

@@ -183,6 +183,11 @@ is_moved()
 	topics --create --topic "$T" --partitions 200
 	seq 1 1000 | put "$T"
 	[ "$(got "$T" | sort -n)" = "$(seq 1 1000)" ]
+	# Ranges of this length are sent from their files, and one fetch names them all.
+	topics --create --topic "$T-long" --partitions 200
+	seq 1 600 | awk '{ printf "%d:%010000d\n", $1, 0 }' |
+		put "$T-long" -K :
+	[ "$(got "$T-long" | wc -l)" = 600 ]
 	(ulimit -n 128 && "$support_dir/broker" kill "$few" && "$support_dir/broker" restart "$few")
 	[ "$(got "$T" | sort -n)" = "$(seq 1 1000)" ]
 	"$support_dir/broker" stop "$few"

@@ -176,6 +176,22 @@ static void test_an_unfinished_copy_is_better_than_nothing(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
 
+static void test_a_directory_may_be_asked_for_in_advance(void **state)
+{
+	struct world *w = *state;
+
+	world_topic(w, "later", world_id(9));
+	for (int32_t i = 0; i < 4; i++) {
+		replica_set_prefer_dir(w->set, STR_LIT("later"), i, 1);
+		world_partition(w, world_id(9), i, 1, 1);
+	}
+	world_apply(w);
+	for (int32_t i = 0; i < 4; i++) {
+		replica_set_open_now(w->set, world_id(9), i);
+		assert_int_equal(replica_set_find(w->set, world_id(9), i)->dir, 1);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -183,6 +199,8 @@ int main(void)
 		TEST(test_a_directory_that_cannot_be_read_is_offline),
 		TEST(test_the_copy_with_more_records_is_kept),
 		TEST(test_an_unfinished_copy_is_better_than_nothing),
+		cmocka_unit_test_setup_teardown(test_a_directory_may_be_asked_for_in_advance, setup,
+						world_teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,61 @@
+/* Withdrawal: a replica that cannot do its job takes itself out of the ISR and out of elections
+ * until it can again.
+ *
+ * It does so by assigning itself to the directory LOST (KIP-858), which every controller, Apache
+ * Kafka's included, treats as an offline replica. It returns by assigning its real directory.
+ *
+ *	closed		A shortage kept its log from being opened, or interrupted a change. The log
+ *			is opened again, with backoff. The partition may be leaderless meanwhile.
+ *	full		An append found no space. It withdraws only in favour of another in-sync
+ *			replica, goes on fetching, and returns when there is room or no leader.
+ *	damaged		Its log has unreadable ranges. It withdraws only in favour of another
+ *			eligible replica. Once that leads, the log is truncated before the damage,
+ *			and the replica is incomplete.
+ *	incomplete	Its log ends before offsets that it had committed. As leader it would make
+ *			intact replicas truncate, so it refuses to lead until it has rejoined the
+ *			ISR, unless all other replicas have withdrawn too. The checkpointed high
+ *			watermark carries this state over a restart.
+ *
+ * Before metadata.version 3.7 the controller cannot be told: logs are still reopened and repaired,
+ * and an incomplete replica still refuses to lead. */
+#ifndef KAVKA_BROKER_REPLICA_WITHDRAWAL_H
+#define KAVKA_BROKER_REPLICA_WITHDRAWAL_H
+
+#include "replica/replica_int.h"
+
+/* partition.withdrawal; NULL while nothing is wrong. */
+struct withdrawal {
+	bool is_announced; /* the metadata should name DIRECTORY_LOST */
+	bool is_closed, is_full, is_damaged;
+	bool has_failed_append;       /* since the last review */
+	int64_t committed_end_offset; /* incomplete: what the log had reached; else 0 */
+	int64_t retry_at_ms;
+	unsigned failure_count;
+	/* closed */
+	struct log_options options; /* to open the log with */
+	int last_rc;                /* of the last attempt */
+	bool is_found;              /* its directory was here at the start */
+};
+
+/* These record a cause; the next review or tick acts on it. */
+void withdrawal_note_closed(struct partition *p, const struct log_options *options, int rc);
+void withdrawal_note_full(struct partition *p);
+void withdrawal_note_damage(struct partition *p); /* if the log has any */
+void withdrawal_note_incomplete(struct partition *p, int64_t committed_end_offset);
+
+/* Announces the withdrawal or the return, and repairs the log, as the metadata allows. */
+void withdrawal_review(struct partition *p, const struct image_partition *metadata);
+/* Retries what is due. The milliseconds until the next call; -1: none is needed. */
+int64_t withdrawal_tick(struct partition *p, int64_t now_ms);
+
+static inline bool partition_is_closed(const struct partition *p)
+{
+	return p->withdrawal && p->withdrawal->is_closed;
+}
+
+static inline bool partition_is_incomplete(const struct partition *p)
+{
+	return p->withdrawal && p->withdrawal->committed_end_offset > 0;
+}
+
+#endif

@@ -1,0 +1,272 @@
+/* If these fail, a replica that cannot do its job goes on leading, or never returns. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "unit/broker/replica/controlled.h"
+
+#include <fcntl.h>
+
+#define SEGMENT "t-0/00000000000000000000.log"
+
+static int setup(void **state)
+{
+	return world_setup(state, 1);
+}
+
+static const char *path_of(const struct world *w, const char *name)
+{
+	static char path[256];
+
+	snprintf(path, sizeof(path), "%s/%s", w->paths[0], name);
+	return path;
+}
+
+static void create(struct world *w, int replica_count)
+{
+	controlled_topic(w, replica_count);
+	world_apply(w);
+	pass_seconds(w, 1);
+}
+
+/* Three committed batches of one record. */
+static void create_filled(struct world *w, int replica_count)
+{
+	create(w, replica_count);
+	for (int i = 0; i < 3; i++)
+		world_append(w, replica(w), 1, 1);
+	log_set_high_watermark(replica(w)->log, 3);
+}
+
+/* As a follower: it fetches up to offset 3, and the leader takes it into the ISR. */
+static void catch_up(struct world *w)
+{
+	struct log *log = replica(w)->log;
+	int32_t all[] = {2, 3, 1};
+
+	while (log_end_offset(log) < 3) {
+		struct slice batch = world_batch(1, 10, 1700000000000);
+		uint8_t *data = arena_memdup(&w->arena, batch.data, batch.len);
+		struct log_append_info info;
+
+		batch_set_base_offset(data, log_end_offset(log));
+		assert_int_equal(log_append_follower(log, data, batch.len, 9, &info, NULL), 0);
+		slice_unref(&batch);
+	}
+	pass_seconds(w, 1);
+	assert_true(is_withdrawn(w));
+	world_isr(w, TOPIC_ID, 0, all, 3);
+	world_apply(w);
+	assert_false(is_withdrawn(w));
+}
+
+static void disk_fill(const struct world *w)
+{
+	world_broken = w->paths[0];
+	world_broken_errno = ENOSPC;
+}
+
+static void test_a_log_that_could_not_be_opened_is_retried(void **state)
+{
+	struct world *w = *state;
+
+	disk_fill(w);
+	create(w, 1);
+	pass_seconds(w, 20);
+	assert_int_equal(replica(w)->leader_id, NO_LEADER);
+	world_broken = NULL;
+	pass_seconds(w, 10);
+	assert_int_equal(world_append(w, replica(w), 1, -1).error, KERR_NONE);
+	assert_int_equal(w->dir_failed_count, 0);
+}
+
+static void test_a_closed_partition_is_deleted_with_its_topic(void **state)
+{
+	struct world *w = *state;
+
+	disk_fill(w);
+	create(w, 1);
+	assert_int_equal(access(path_of(w, "t-0"), F_OK), 0);
+	world_remove_topic(w, TOPIC_ID);
+	world_apply(w);
+	assert_int_equal(access(path_of(w, "t-0"), F_OK), -1);
+}
+
+static void test_a_full_leader_hands_over(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	disk_fill(w);
+	assert_int_equal(world_append(w, replica(w), 1, 1).error, KERR_KAFKA_STORAGE_ERROR);
+	pass_seconds(w, 1);
+	assert_int_equal(replica(w)->leader_id, 2);
+	world_broken = NULL;
+	pass_seconds(w, 3);
+	assert_false(is_withdrawn(w));
+}
+
+static void test_a_full_leader_without_a_successor_serves_and_deletes(void **state)
+{
+	struct world *w = *state;
+	int64_t low_watermark;
+
+	create_filled(w, 1);
+	assert_int_equal(log_roll(replica(w)->log, NULL), 0);
+	world_append(w, replica(w), 1, 1);
+	disk_fill(w);
+	assert_int_equal(world_append(w, replica(w), 1, 1).error, KERR_KAFKA_STORAGE_ERROR);
+	pass_seconds(w, 1);
+	assert_int_equal(partition_delete_records(replica(w), 1, &low_watermark), KERR_NONE);
+	world_topic_config(w, "t", "retention.bytes", "0");
+	world_apply(w);
+	world_now_ms += 300000;
+	pass_seconds(w, 1);
+	assert_true(partition_is_leader(replica(w)));
+	assert_int_equal(partition_log_start_offset(replica(w)), 3);
+	assert_int_equal(w->dir_failed_count, 0);
+}
+
+static void test_a_short_log_leads_only_after_catching_up(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 3);
+	world_stop(w, true);
+	assert_int_equal(truncate(path_of(w, SEGMENT), 0), 0);
+	for (int start = 0; start < 2; start++) {
+		if (w->set)
+			world_stop(w, true);
+		world_start(w);
+		assert_int_equal(partition_error(replica(w), -1, true),
+				 KERR_NOT_LEADER_OR_FOLLOWER);
+	}
+	pass_seconds(w, 1);
+	assert_int_equal(replica(w)->leader_id, 2);
+	catch_up(w);
+}
+
+static void test_a_replica_whose_directory_is_gone_does_not_lead(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 3);
+	world_stop(w, true);
+	assert_int_equal(rename(path_of(w, "t-0"), arena_printf(&w->arena, "%s/away", w->root)), 0);
+	world_start(w);
+	assert_false(partition_is_leader(replica(w)));
+	assert_true(is_withdrawn(w));
+}
+
+static void test_a_replica_whose_log_directory_is_gone_does_not_lead(void **state)
+{
+	struct world *w = *state;
+	struct uuid dirs[] = {world_id(99), DIRECTORY_UNASSIGNED, DIRECTORY_UNASSIGNED};
+	struct partition_change_record r;
+
+	world_stop(w, true);
+	controlled_topic(w, 3);
+	WIRE_INIT(partition_change_record, &r);
+	r.topic_id = TOPIC_ID;
+	r.partition_id = 0;
+	r.directories = dirs;
+	r.directories_count = 3;
+	world_replay(w, PARTITION_CHANGE_RECORD, &r);
+	world_start(w);
+	assert_false(partition_is_leader(replica(w)));
+	assert_true(is_withdrawn(w));
+}
+
+/* The length of the first batch. */
+static void damage_and_read(struct world *w)
+{
+	struct read_options options = {
+		.bytes_max = 1000, .leader_epoch = -1, .last_fetched_epoch = -1};
+	int fd = open(path_of(w, SEGMENT), O_WRONLY);
+	struct read_result result;
+	struct slice bytes;
+
+	assert_int_equal(pwrite(fd, "\1", 1, 8), 1);
+	close(fd);
+	partition_read(replica(w), &options, &w->arena, &result);
+	assert_int_equal(partition_read_bytes(replica(w), &result, NULL, &bytes), E_CORRUPT);
+	assert_int_equal(result.error, KERR_CORRUPT_MESSAGE);
+	pass_seconds(w, 1);
+}
+
+static void test_a_damaged_replica_is_repaired_from_the_next_leader(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 3);
+	damage_and_read(w);
+	assert_int_equal(replica(w)->leader_id, 2);
+	assert_int_equal(partition_log_end_offset(replica(w)), 0);
+	catch_up(w);
+}
+
+static void test_the_only_replica_keeps_its_damage(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 1);
+	damage_and_read(w);
+	assert_int_equal(world_append(w, replica(w), 1, -1).base_offset, 3);
+}
+
+static void test_remote_segments_are_refused(void **state)
+{
+	struct world *w = *state;
+	int64_t low_watermark;
+
+	create_filled(w, 1);
+	world_topic_config(w, "t", "remote.storage.enable", "true");
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(log_roll(replica(w)->log, NULL), 0);
+		world_append(w, replica(w), 1, 1);
+	}
+	/* What retention deletes is not remote. */
+	assert_int_equal(partition_delete_records(replica(w), 3, &low_watermark), KERR_NONE);
+	assert_int_equal(log_retain(replica(w)->log, NULL, NULL), 0);
+	world_stop(w, true);
+	world_start(w);
+	assert_true(partition_is_leader(replica(w)));
+	world_stop(w, true);
+	assert_int_equal(unlink(path_of(w, "t-0/00000000000000000003.log")), 0);
+	for (int start = 0; start < 2; start++) {
+		if (w->set)
+			world_stop(w, true);
+		world_start(w);
+		pass_seconds(w, 2);
+		assert_int_equal(partition_error(replica(w), -1, false), KERR_KAFKA_STORAGE_ERROR);
+		assert_int_equal(replica(w)->leader_id, NO_LEADER);
+	}
+	world_topic_config(w, "t", "remote.storage.enable", "false");
+	world_apply(w);
+	pass_seconds(w, 10);
+	assert_true(partition_is_leader(replica(w)));
+	assert_int_equal(partition_log_start_offset(replica(w)), 4);
+}
+
+#define ONE(test) cmocka_unit_test_setup_teardown(test, setup, world_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		ONE(test_a_log_that_could_not_be_opened_is_retried),
+		ONE(test_a_closed_partition_is_deleted_with_its_topic),
+		ONE(test_a_full_leader_hands_over),
+		ONE(test_a_full_leader_without_a_successor_serves_and_deletes),
+		ONE(test_a_short_log_leads_only_after_catching_up),
+		ONE(test_a_replica_whose_directory_is_gone_does_not_lead),
+		ONE(test_a_replica_whose_log_directory_is_gone_does_not_lead),
+		ONE(test_a_damaged_replica_is_repaired_from_the_next_leader),
+		ONE(test_the_only_replica_keeps_its_damage),
+		ONE(test_remote_segments_are_refused),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
