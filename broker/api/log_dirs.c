@@ -207,17 +207,58 @@ struct move_topic {
 };
 
 struct move_item {
+	struct str topic;
+	int32_t index;
 	unsigned dir;
 	struct alter_replica_log_dirs_response_alter_replica_log_dir_partition_result *out;
+	struct move_item *next; /* of those whose partition does not exist */
+};
+
+/* Which shard will own a partition depends on its topic id: all of them note the directory. */
+struct prefer_call {
+	struct shard_call call;
+	struct request *request;
+	const struct move_item *items;
 };
 
 static void move_visit(struct fanout_item *at)
 {
 	struct move_item *item = at->out;
-	struct partition *p = replica_set_find(at->part->on->replicas, at->topic_id, at->index);
+	struct replica_set *set = at->part->on->replicas;
+	struct partition *p = replica_set_find(set, at->topic_id, at->index);
 
+	if (!p)
+		replica_set_prefer_dir(set, item->topic, item->index, item->dir);
 	item->out->error_code =
-		p ? (int16_t)partition_move(p, item->dir) : KERR_REPLICA_NOT_AVAILABLE;
+		(int16_t)(p ? partition_move(p, item->dir) : KERR_REPLICA_NOT_AVAILABLE);
+}
+
+static void prefer_there(struct shard_call *call, struct shard *on)
+{
+	const struct move_item *item = CONTAINER_OF(call, struct prefer_call, call)->items;
+
+	for (; item; item = item->next)
+		replica_set_prefer_dir(on->replicas, item->topic, item->index, item->dir);
+}
+
+static void prefer_back(struct shard_call *call)
+{
+	request_done(CONTAINER_OF(call, struct prefer_call, call)->request);
+}
+
+static void prefer_on_all_shards(struct request *r, const struct move_item *items)
+{
+	struct broker *broker = r->shard->broker;
+
+	for (unsigned i = 0; items && i < broker->shard_count; i++) {
+		struct prefer_call *c = arena_zalloc(&r->arena, sizeof(*c));
+
+		c->call = (struct shard_call){.there = prefer_there, .back = prefer_back};
+		c->request = r;
+		c->items = items;
+		request_hold(r);
+		shard_call(r->shard, broker->shards[i], &c->call);
+	}
 }
 
 /* The number of the directory of that path; -1: not one of ours. */
@@ -246,7 +287,7 @@ static enum kafka_error move_check(struct request *r, struct str topic, int32_t 
 		return KERR_INVALID_REPLICA_ASSIGNMENT;
 	return image_partition(image_topic_by_name(r->shard->image, topic), index)
 		       ? KERR_NONE
-		       : KERR_REPLICA_NOT_AVAILABLE;
+		       : KERR_UNKNOWN_TOPIC_OR_PARTITION;
 }
 
 /* Each topic once; a partition goes to the last directory that names it. */
@@ -295,12 +336,16 @@ move_split_topic(struct request *r, struct fanout *f, enum kafka_error refused,
 
 		out->partitions[i].partition_index = p->index;
 		out->partitions[i].error_code = (int16_t)error;
-		if (error != KERR_NONE)
+		if (error != KERR_NONE && error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
 			continue;
-		item = arena_zalloc(&r->arena, sizeof(*item));
-		item->dir = (unsigned)p->dir;
-		item->out = &out->partitions[i];
-		fanout_add(f, topic_id_of(r->shard->image, in->name), p->index, NULL, item);
+		item = arena_alloc(&r->arena, sizeof(*item));
+		*item = (struct move_item){in->name, p->index, (unsigned)p->dir,
+					   &out->partitions[i], f->state};
+		if (error == KERR_NONE)
+			fanout_add(f, topic_id_of(r->shard->image, in->name), item->index, NULL,
+				   item);
+		else
+			f->state = item;
 	}
 }
 
@@ -328,6 +373,7 @@ void handle_alter_replica_log_dirs(struct request *r)
 	response->results_count = move_list_topics(r, topics);
 	for (int32_t i = 0; i < response->results_count; i++)
 		move_split_topic(r, f, refused, &topics[i], &response->results[i]);
+	prefer_on_all_shards(r, f->state);
 	fanout_start(f);
 	request_done(r);
 }

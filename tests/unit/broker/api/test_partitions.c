@@ -469,8 +469,8 @@ static void test_moves_replicas(void **state)
 
 	append(n, ORDERS, 1, 5, 1700000000000);
 	assert_int_equal(move(n, "/no/such/dir", "orders", 1), KERR_LOG_DIR_NOT_FOUND);
-	assert_int_equal(move(n, to, "orders", 17), KERR_REPLICA_NOT_AVAILABLE);
-	assert_int_equal(move(n, to, "nosuch", 0), KERR_REPLICA_NOT_AVAILABLE);
+	assert_int_equal(move(n, to, "orders", 17), KERR_UNKNOWN_TOPIC_OR_PARTITION);
+	assert_int_equal(move(n, to, "nosuch", 0), KERR_UNKNOWN_TOPIC_OR_PARTITION);
 	assert_int_equal(move(n, n->world.paths[p->dir], "orders", 1), KERR_NONE);
 	assert_null(p->future);
 	assert_int_equal(move(n, to, "orders", 1), KERR_NONE);
