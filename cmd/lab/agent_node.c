@@ -30,6 +30,7 @@ static void node_move(struct agent *a, int id, enum node_state to)
 struct node_program {
 	const char *path, *properties;
 	const char *apache_logs; /* NULL: kavka's own broker */
+	const char *kafka_opts;
 	int log_fd;
 	pid_t agent;
 };
@@ -37,6 +38,7 @@ struct node_program {
 /* Apache's scripts become the JVM in the end: the process stays the same. */
 static void node_exec(const struct node_program *p)
 {
+	setenv("KAFKA_OPTS", p->kafka_opts, 1);
 	if (p->apache_logs) {
 		setenv("KAFKA_HEAP_OPTS", "-Xms128M -Xmx256M", 0);
 		setenv("LOG_DIR", p->apache_logs, 1);
@@ -71,10 +73,17 @@ static void node_become(const struct node_program *p)
 
 static void node_program(struct agent *a, const struct lab_node *node, struct node_program *out)
 {
+	const char *user_opts = getenv("KAFKA_OPTS");
+
 	*out = (struct node_program){.path = "/proc/self/exe",
 				     .properties =
 					     lab_node_path(&a->lab, node->id, "server.properties"),
 				     .agent = getpid()};
+	/* Every local user can reach a lab and alter its configs, and a config provider would read
+	 * the owner's files for them. The owner's own options come last, so they override this. */
+	out->kafka_opts = arena_printf(&a->scratch,
+				       "-Dorg.apache.kafka.automatic.config.providers=none %s",
+				       user_opts ? user_opts : "");
 	if (node->apache) {
 		out->path = arena_printf(&a->scratch, "%s/" APACHE_START, node->apache);
 		out->apache_logs = lab_node_path(&a->lab, node->id, "logs");

@@ -187,6 +187,14 @@ looks()
 	serves
 	answers 200 /api/about
 	has '.profile == "lab" and .lab == "lab" and .changes'
+	# Its nodes do not read the owner's files for a client.
+	echo for-the-owner >private
+	runs "$(jq -n --arg dir "$PWD" '{command: "configs alter", options: {broker: 1, "add-config": ([
+		"config.providers=d",
+		"config.providers.d.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider",
+		"log.cleaner.threads=${d:\($dir):private}"
+	] | join(","))}}')"
+	has '.exit != 0 and (.error | test("is not allowed") and (test("for-the-owner") | not))'
 	looks
 	wait_for 60 grep -q '^event: cluster' live
 	runs '{"command":"lab kill","arguments":[2]}'
