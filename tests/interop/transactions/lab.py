@@ -20,7 +20,7 @@ import tempfile
 import threading
 import time
 
-from confluent_kafka import Consumer, KafkaError, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
 HERE = os.path.dirname(os.path.realpath(__file__))
@@ -214,6 +214,22 @@ def read(bootstrap, topic, isolation="read_committed"):
     return records
 
 
+def commit_start(bootstrap, group):
+    """Commits offset 0 of the source, for workers that never reset their offsets."""
+    consumer = Consumer({"bootstrap.servers": bootstrap, "group.id": group, "log_level": 0})
+    offsets = [TopicPartition(SOURCE, p, 0) for p in range(PARTITIONS)]
+
+    def commit():
+        try:
+            return not any(p.error for p in consumer.commit(offsets=offsets, asynchronous=False))
+        except KafkaException:  # the coordinator may not know the topic yet
+            return False
+
+    if not wait_for(60, commit):
+        raise TimeoutError(f"group {group}: offsets cannot be committed")
+    consumer.close()
+
+
 class Test:
     def __init__(self, options):
         self.options = options
@@ -277,6 +293,8 @@ class Test:
         admin = AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0})
         for done in admin.create_topics(topics).values():
             done.result(30)
+        if "librdkafka" in clients:
+            commit_start(self.bootstrap, "librdkafka")
         source = Source(self.bootstrap)
         workers = {
             c: [Worker(c, n, self.bootstrap, self.dir) for n in range(WORKERS)] for c in clients

@@ -4,13 +4,14 @@
 
 It copies where each record of IN stands to OUT, in transactions with the group's offsets. Every
 fifth is aborted, and its records say so. It ends at an error that it cannot recover from.
+The group, named OUT, must have committed offsets.
 """
 
 import os
 import sys
 import threading
 
-from confluent_kafka import Consumer, KafkaException, Producer, TopicPartition
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 
 
 TIMEOUT = 10
@@ -44,7 +45,9 @@ class Worker:
                 "bootstrap.servers": bootstrap,
                 "group.id": out,
                 "isolation.level": "read_committed",
-                "auto.offset.reset": "earliest",
+                # librdkafka 2.16 also resets when a retried OffsetFetch is answered with
+                # UNSTABLE_OFFSET_COMMIT, and would copy everything again.
+                "auto.offset.reset": "error",
                 "enable.auto.commit": False,
                 "session.timeout.ms": 3000,
                 "heartbeat.interval.ms": 500,
@@ -88,10 +91,18 @@ class Worker:
             if tp.partition in begins:
                 self.consumer.seek(TopicPartition(tp.topic, tp.partition, begins[tp.partition]))
 
+    def poll(self):
+        """Ends the process if a partition has no position: the next one fetches it again."""
+        messages = self.consumer.consume(1000, timeout=0.2)
+        for m in messages:
+            if m.error() and m.error().code() == KafkaError._AUTO_OFFSET_RESET:
+                raise KafkaException(m.error())
+        return [m for m in messages if not m.error()]
+
     def run(self):
         n = 0
         while True:
-            batch = [m for m in self.consumer.consume(1000, timeout=0.2) if not m.error()]
+            batch = self.poll()
             if not batch:
                 continue
             n += 1
