@@ -241,6 +241,7 @@ static bool conn_carries(struct sim_conn *conn, struct life *from, struct life *
 			 int64_t *last_us, int64_t *at_us)
 {
 	struct sim *s = from->node->sim;
+	int64_t delay_us;
 
 	if (conn->is_stuck || conn->is_dead)
 		return false;
@@ -249,7 +250,8 @@ static bool conn_carries(struct sim_conn *conn, struct life *from, struct life *
 		conn->is_stuck = true;
 		return false;
 	}
-	*at_us = *last_us = MAX(sim_now_us(s) + link_delay_us(s), *last_us + 1);
+	delay_us = link_delay_us(s);
+	*at_us = *last_us = MAX(sim_now_us(s) + delay_us, *last_us + 1);
 	return true;
 }
 
