@@ -1,5 +1,5 @@
 /* What must hold: after every step, and in the end. */
-#include "sim/clients.h"
+#include "sim/transfers.h"
 
 #include "group/group_int.h"
 #include "log/log.h"
@@ -332,7 +332,8 @@ int32_t checks_epoch(const struct sim *s, const char *topic, int32_t partition)
 	return 0;
 }
 
-int32_t checks_epoch_on(const struct sim *s, unsigned node, const char *topic, int32_t partition)
+const struct partition *checks_leader_on(const struct sim *s, unsigned node, const char *topic,
+					 int32_t partition)
 {
 	struct life *l = s->node[node].life;
 
@@ -340,10 +341,25 @@ int32_t checks_epoch_on(const struct sim *s, unsigned node, const char *topic, i
 		REPLICA_SET_FOREACH (l->shards[i].shard.replicas, p) {
 			if (p->role == PARTITION_LEADER && p->index == partition &&
 			    str_is(p->topic, topic))
-				return p->leader_epoch;
+				return p;
 		}
 	}
-	return -1;
+	return NULL;
+}
+
+int32_t checks_epoch_on(const struct sim *s, unsigned node, const char *topic, int32_t partition)
+{
+	const struct partition *p = checks_leader_on(s, node, topic, partition);
+
+	return p ? p->leader_epoch : -1;
+}
+
+bool checks_is_coordinator(const struct sim *s, int32_t node_id, const char *group)
+{
+	int32_t partition = coordinator_partition(str_of(group), SIM_OFFSETS_PARTITIONS);
+
+	return node_id > 0 && checks_epoch_on(s, (unsigned)node_id - 1, OFFSETS_TOPIC, partition) ==
+				      checks_epoch(s, OFFSETS_TOPIC, partition);
 }
 
 bool checks_serves_groups(const struct sim *s, unsigned node, int32_t partition)
@@ -540,7 +556,7 @@ bool checks_settled(struct sim *s, char *why, size_t why_len)
 	else if (t.ok)
 		t.ok = s->power == POWER_ANY || (members_are_settled(s, why, why_len) &&
 						 subscribers_are_settled(s, why, why_len) &&
-						 transactors_are_settled(s, why, why_len));
+						 transfers_are_settled(s, why, why_len));
 	return t.ok && t.has_topic;
 }
 
@@ -606,6 +622,8 @@ static void topic_ends(void *ctx, const struct image_topic *before UNUSED,
 			compare_logs(s, leader, p);
 			if (str_is(topic->name, KEYS_TOPIC) && s->power != POWER_ANY)
 				keys_check(s, id, p);
+			if (str_is(topic->name, TRANSFERS_TOPIC))
+				auditor_check(s, id, p);
 			if (str_is(topic->name, SIM_DEAD_LETTERS))
 				sharers_dead_letters(s, p);
 		}
@@ -628,7 +646,7 @@ void checks_end(struct sim *s)
 	if (s->sharers)
 		sharers_end(s);
 	else
-		transactors_end(s);
+		transfers_end(s);
 	for (int32_t i = 0; i < SIM_PARTITIONS; i++) {
 		const struct told_part *p = &s->checks->parts[i];
 

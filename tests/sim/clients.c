@@ -83,6 +83,17 @@ unsigned client_any_broker(struct client *c)
 	return i;
 }
 
+int32_t client_coordinator(const struct sim *s, const char *internal_topic, const char *key)
+{
+	const struct image *image = checks_newest_image(s);
+	const struct image_topic *topic =
+		image ? image_topic_by_name(image, str_of(internal_topic)) : NULL;
+
+	if (!topic)
+		return -1;
+	return topic->partitions[coordinator_partition(str_of(key), topic->partition_count)].leader;
+}
+
 void client_at(struct client *c, int64_t delay_ms, void (*run)(void *ctx), void *ctx)
 {
 	life_at(c->shard->life, sim_now_us(c->sim) + delay_ms * 1000, run, ctx);
@@ -259,7 +270,8 @@ void clients_start(struct sim *s)
 		sharers_start(s);
 		return;
 	}
-	transactors_start(s);
+	transfers_start(s);
+	committers_start(s);
 	members_start(s);
 	subscribers_start(s);
 }

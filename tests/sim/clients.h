@@ -81,10 +81,12 @@ void client_refresh(struct client *c);
 int64_t client_wait(struct client *c, int32_t partition);
 /* Some node that a client may ask. */
 unsigned client_any_broker(struct client *c);
+/* The id of the broker that coordinates `key` according to the newest metadata; -1: none. */
+int32_t client_coordinator(const struct sim *s, const char *internal_topic, const char *key);
 /* Changes a config, by any broker. */
-void client_configure(struct client *c, enum config_resource type, struct str name,
-		      struct str key, struct str value,
-		      void (*done)(void *owner, const void *response), void *owner);
+void client_configure(struct client *c, enum config_resource type, struct str name, struct str key,
+		      struct str value, void (*done)(void *owner, const void *response),
+		      void *owner);
 /* Runs later, on the clients' host. */
 void client_at(struct client *c, int64_t delay_ms, void (*run)(void *ctx), void *ctx);
 
@@ -152,11 +154,16 @@ void team_delivered(struct sim *s, int32_t partition, int64_t offset);
 int64_t team_delivered_end(const struct sim *s, int32_t partition);
 int64_t team_acked(const struct sim *s, int32_t partition); /* -1: nothing committed */
 
-/* transactors.c */
-void transactors_start(struct sim *s);
+/* transfers.h */
+void transfers_start(struct sim *s);
 /* In peace: no transaction is open, and all that is committed was read. */
-bool transactors_are_settled(const struct sim *s, char *why, size_t why_len);
-void transactors_end(const struct sim *s);
+bool transfers_are_settled(const struct sim *s, char *why, size_t why_len);
+void transfers_end(struct sim *s);
+/* A replica of "transfers" shows what was read of it, as far as both have come. */
+void auditor_check(struct sim *s, int32_t node, const struct partition *p);
+
+/* committers.c */
+void committers_start(struct sim *s);
 
 /* promises.c: what producers without sequences may count on */
 void promises_start(struct sim *s);
@@ -176,8 +183,14 @@ void checks_read(struct sim *s, int32_t partition, int64_t offset, unsigned prod
 		 int64_t number);
 /* The newest epoch that a partition was ever led in; 0: none. */
 int32_t checks_epoch(const struct sim *s, const char *topic, int32_t partition);
+/* A node's replica, if it leads the partition; else NULL. */
+const struct partition *checks_leader_on(const struct sim *s, unsigned node, const char *topic,
+					 int32_t partition);
 /* The epoch that a node leads it in; -1: it does not. */
 int32_t checks_epoch_on(const struct sim *s, unsigned node, const char *topic, int32_t partition);
+/* Whether that broker leads the group's partition in its newest epoch. A deposed coordinator that
+ * has not learnt of it yet answers from its old state, as Apache Kafka's does. */
+bool checks_is_coordinator(const struct sim *s, int32_t node_id, const char *group);
 /* Whether a node serves the groups of a partition. While it loads them it answers all heartbeats
  * well, also those of members that are long gone. */
 bool checks_serves_groups(const struct sim *s, unsigned node, int32_t partition);

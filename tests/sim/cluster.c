@@ -138,6 +138,8 @@ static void sim_act(struct sim *s)
 		w->faults.loss = (uint32_t)world_below(w, 3) * 100000;
 	} else if (dice < 47) {
 		n->clock_offset_us += (int64_t)world_below(w, 20000000) - 10000000;
+	} else if (dice < 57 && s->has_lag) {
+		sim_node_lag(n);
 	}
 	sim_start_some(s);
 }
@@ -159,6 +161,7 @@ static void sim_choose_faults(struct sim *s)
 	s->opens_slowly = world_below(w, 2);
 	s->dirs = 1 + (unsigned)world_below(w, SIM_DIRS_MAX);
 	s->has_litter = world_below(w, 2);
+	s->has_lag = !s->shares_records && world_below(w, 3) == 0;
 	s->disk_fault = world_below(w, 4) ? 0 : (uint32_t)world_below(w, 20);
 	s->fsync_fault = world_below(w, 4) ? 0 : (uint32_t)world_below(w, 200);
 	/* whoever dies of its disk is one more */
@@ -200,13 +203,13 @@ static void sim_init(struct sim *s, uint64_t seed)
 		sim_node_start(&s->node[i]);
 	clients_start(s);
 	if (run_is_verbose())
-		printf("%10.3f %u nodes, power: %d, ELR: %s, directories: %u%s%s\n",
+		printf("%10.3f %u nodes, power: %d, ELR: %s, directories: %u%s%s%s\n",
 		       (double)sim_now_us(s) / 1e6, s->nodes, s->power,
 		       s->has_elr        ? "on"
 		       : s->switches_elr ? "switched"
 					 : "off",
 		       s->dirs, s->has_litter ? ", with others in them" : "",
-		       s->is_old ? ", metadata of 3.6" : "");
+		       s->is_old ? ", metadata of 3.6" : "", s->has_lag ? ", with lag" : "");
 }
 
 /* A broker that is down, and that the quorum can do without; NULL: none. */

@@ -11,6 +11,7 @@
  *	admin.c		an operator, and one for the quorum; mover.c: one who moves partitions
  *	keys.c		what is left of records with keys
  *	members.c	a group of several; team.c: what they may count on
+ *	transfers.h	transactions on a compacted topic; committers.c: committed offsets
  *	promises.c	what producers without sequences may count on
  *	committed.c	what is committed: the same everywhere, for ever
  *	checks.c	what else must hold after every step, and in the end
@@ -101,6 +102,7 @@ struct life {
 	struct control *control;
 	const struct image *latest;
 	bool is_caught_up, is_unfenced, is_open, is_running;
+	bool is_lagging; /* new images are withheld from its shards */
 	bool is_stopping;
 	bool ends_badly; /* when it has stopped: a directory cannot be written, the power goes */
 	unsigned applying;
@@ -131,7 +133,9 @@ struct checks;
 struct promises;
 struct member;
 struct team;
+struct transfers;
 struct transactors;
+struct auditor;
 
 struct sim {
 	struct world world;
@@ -144,6 +148,7 @@ struct sim {
 	enum sim_power power;
 	bool has_small_segments; /* of the topic that is written */
 	bool opens_slowly;       /* new partitions, one at a time */
+	bool has_lag;            /* of single brokers' metadata, and of verifications */
 	bool has_litter;         /* in the log directories: what is no partition */
 	bool has_elr;            /* eligible leader replicas, all the time */
 	bool switches_elr;       /* an operator does */
@@ -163,7 +168,9 @@ struct sim {
 	struct member *members;
 	struct team *team;
 	struct subscribers *subscribers; /* NULL: with POWER_ANY there are none */
-	struct transactors *transactors; /* NULL: with POWER_ANY there are none */
+	struct transfers *transfers;     /* the same */
+	struct transactors *transactors; /* NULL until their topic exists */
+	struct auditor *auditor;         /* the same */
 	struct sharers *sharers;         /* sim_share only, which has no other groups */
 	uint64_t transactions;           /* committed */
 	uint64_t crashes, losses, stops, elections, produced, consumed, delivered, commits, changes,
@@ -198,6 +205,8 @@ void sim_node_stop(struct sim_node *n); /* in good order; takes a while */
 void sim_node_stop_badly(struct sim_node *n);
 /* The process dies; with `has_power` the disk keeps what it was given. */
 void sim_node_crash(struct sim_node *n, bool has_power, const char *why);
+/* Withholds new metadata from a running broker's shards for some seconds. */
+void sim_node_lag(struct sim_node *n);
 void life_doom(struct life *l, const char *why);
 
 /* dirs.c */

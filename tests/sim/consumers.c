@@ -216,7 +216,8 @@ static void offsets_fetched(void *owner, const void *response)
 	struct consumer *k = owner;
 
 	if (!m || m->groups_count != 1 || m->groups[0].error_code != KERR_NONE ||
-	    m->groups[0].topics_count != 1) {
+	    m->groups[0].topics_count != 1 ||
+	    !checks_is_coordinator(k->client.sim, k->coordinator, SIM_GROUP)) {
 		coordinator_lost(k);
 		return;
 	}

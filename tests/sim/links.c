@@ -12,6 +12,7 @@
 #define SAY_PLACE "sim"
 #define CONNECT_LIMIT_US (2 * 1000 * 1000)
 #define RECONNECT_US (50 * 1000)
+#define VERIFICATION_DELAY_MAX_US 1000000
 
 /* A request of a channel until `done`. */
 struct pending {
@@ -343,6 +344,17 @@ static void request_free(struct sim_request *sr)
 	free(sr);
 }
 
+/* Some verifications take so long that their transaction ends meanwhile. */
+static void conn_delay_verification(struct sim_conn *conn, const struct request *r)
+{
+	struct sim *s = conn->server->node->sim;
+
+	if (s->has_lag && !s->is_peaceful && r->api->key == API_ADD_PARTITIONS_TO_TXN &&
+	    r->version >= 4 && world_below(&s->world, 6) == 0)
+		conn->back_us = MAX(conn->back_us, sim_now_us(s)) +
+				(int64_t)world_below(&s->world, VERIFICATION_DELAY_MAX_US);
+}
+
 /* Answers leave in the order of the requests. */
 static void conn_flush(struct sim_conn *conn)
 {
@@ -354,6 +366,7 @@ static void conn_flush(struct sim_conn *conn)
 
 		if (!sr->is_finished)
 			return;
+		conn_delay_verification(conn, &sr->r);
 		if (sr->r.close_after) {
 			conn->is_stuck = true;
 			life_at(conn->client, sim_now_us(conn->server->node->sim) + 1000,

@@ -138,12 +138,9 @@ static void check_expelled(struct member *m)
 {
 	struct sim *s = m->client.sim;
 	int64_t silent_us = sim_now_us(s) - m->heard_us;
-	int32_t partition = coordinator_partition(STR_LIT(TEAM), SIM_OFFSETS_PARTITIONS);
 
-	/* who led long ago, and does not know better yet, may well not know it */
 	if (m->is_in && silent_us < SESSION_MS * 1000 &&
-	    checks_epoch_on(s, (unsigned)m->coordinator - 1, OFFSETS_TOPIC, partition) ==
-		    checks_epoch(s, OFFSETS_TOPIC, partition))
+	    checks_is_coordinator(s, m->coordinator, TEAM))
 		sim_fail(s,
 			 "node %d does not know member %s of generation %d, which it heard %d ms "
 			 "ago",
@@ -275,7 +272,8 @@ static void positions_found(struct member *m, struct turn *t, const void *respon
 	const struct offset_fetch_response_topics *topic;
 
 	if (!r || r->groups_count != 1 || r->groups[0].error_code != KERR_NONE ||
-	    r->groups[0].topics_count != 1) {
+	    r->groups[0].topics_count != 1 ||
+	    !checks_is_coordinator(m->client.sim, m->coordinator, TEAM)) {
 		/* it joins again, as one that cannot know how long this took */
 		member_out(m);
 		member_failed(m, r && r->groups_count == 1
@@ -512,7 +510,8 @@ static void send_heartbeat(struct member *m)
 	r.member_id = str_of(m->id);
 	r.group_instance_id = member_instance(m);
 	t->sent[0] = m->heard_us;
-	if (checks_serves_groups(m->client.sim, (unsigned)m->coordinator - 1,
+	if (checks_is_coordinator(m->client.sim, m->coordinator, TEAM) &&
+	    checks_serves_groups(m->client.sim, (unsigned)m->coordinator - 1,
 				 coordinator_partition(STR_LIT(TEAM), SIM_OFFSETS_PARTITIONS)))
 		t->sent[0] = sim_now_us(m->client.sim);
 	member_ask(m, t, API_HEARTBEAT, 4, &r, heartbeat_answered);

@@ -13,6 +13,8 @@
 #define SAY_PLACE "sim"
 #define CHECKPOINT_MS 5000
 #define STOP_MS 5000
+#define LAG_MIN_MS 1000
+#define LAG_MAX_MS 5000
 
 /* ---- Configs --------------------------------------------------------------------------------- */
 
@@ -229,8 +231,30 @@ static void life_on_image(void *ctx, const struct image *image)
 	checks_image(l->node->sim, l->latest, image);
 	image_unref(l->latest);
 	l->latest = image;
-	if (l->is_caught_up)
+	if (l->is_caught_up && !l->is_lagging)
 		images_deliver(l);
+}
+
+static void lag_ends(void *ctx)
+{
+	struct life *l = ctx;
+
+	l->is_lagging = false;
+	images_deliver(l);
+}
+
+void sim_node_lag(struct sim_node *n)
+{
+	struct life *l = n->life;
+	int64_t lag_ms = LAG_MIN_MS + (int64_t)world_below(&n->sim->world, LAG_MAX_MS - LAG_MIN_MS);
+
+	if (!l || !n->is_broker || !l->is_open || l->is_lagging)
+		return;
+	if (run_is_verbose())
+		printf("%10.3f node %u: its metadata lag for %" PRId64 " ms\n",
+		       (double)sim_now_us(n->sim) / 1e6, n->index + 1, lag_ms);
+	l->is_lagging = true;
+	life_at(l, sim_now_us(n->sim) + lag_ms * 1000, lag_ends, l);
 }
 
 static void life_on_caught_up(void *ctx)

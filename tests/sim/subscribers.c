@@ -137,11 +137,9 @@ static void check_expelled(struct subscriber *m)
 {
 	struct sim *s = m->client.sim;
 	int64_t silent_us = sim_now_us(s) - m->heard_us;
-	int32_t partition = coordinator_partition(STR_LIT(GROUP), SIM_OFFSETS_PARTITIONS);
 
 	if (m->epoch > 0 && silent_us < SESSION_MS * 1000 &&
-	    checks_epoch_on(s, (unsigned)m->coordinator - 1, OFFSETS_TOPIC, partition) ==
-		    checks_epoch(s, OFFSETS_TOPIC, partition))
+	    checks_is_coordinator(s, m->coordinator, GROUP))
 		sim_fail(s, "node %d does not know subscriber %s of epoch %d, heard %d ms ago",
 			 m->coordinator, m->id, m->epoch, (int)(silent_us / 1000));
 }
@@ -228,7 +226,8 @@ static void positions_found(struct subscriber *m, struct turn *t, const void *re
 	const struct offset_fetch_response_topics *topic;
 
 	if (!r || r->groups_count != 1 || r->groups[0].error_code != KERR_NONE ||
-	    r->groups[0].topics_count != 1) {
+	    r->groups[0].topics_count != 1 ||
+	    !checks_is_coordinator(m->client.sim, m->coordinator, GROUP)) {
 		subscriber_failed(m, r && r->groups_count == 1
 					     ? (enum kafka_error)r->groups[0].error_code
 					     : KERR_NONE);
@@ -392,7 +391,8 @@ static void member_heard(struct subscriber *m, const struct turn *t, const struc
 		subscriber_failed(m, h->error);
 		return;
 	}
-	m->heard_us = t->began_us;
+	if (checks_is_coordinator(m->client.sim, m->coordinator, GROUP))
+		m->heard_us = t->began_us;
 	m->epoch = h->epoch;
 	if (!h->has_assignment) {
 		subscriber_later(m, m->pending ? 1 : HEARTBEAT_MS);

@@ -1,33 +1,36 @@
-/* Transactional producers: each transaction writes one number to both partitions of a topic, and
+/* Transactional producers: each transaction writes one number to two partitions of "transfers", and
  * then commits or aborts. Now and then a producer dies in the midst of it, or is silent for longer
  * than its transaction may last; what it has sent may still be on its way when it begins again
- * under its old transactional id.
+ * under its old transactional id. Some are moved to the last epochs of their producer id.
  *
  * A reader of what is committed sees each number that was committed in both partitions, once and in
  * order, and none of a transaction that was not. Where nobody was told how a transaction ended,
  * both partitions have it or none. */
-#include "sim/clients.h"
+#include "sim/transfers.h"
 
 #include "base/say.h"
-#include "metadata/image.h"
+#include "txn/txn_int.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #define SAY_PLACE "sim"
 #define RETRY_MS 150
-#define TRANSACTORS 3
-#define PARTITIONS 2
+#define PARTITIONS 2 /* of a transaction */
 /* One of so many steps is the last one of its process. */
 #define DIES 60
 #define SILENT 200
+/* One of so many batches is not waited for, where verifications are slow. */
+#define IMPATIENT 4
+/* After one of so many InitProducerId requests the epochs are nearly used up. */
+#define SKIPS 4
 #define TIMEOUT_MS 5000
 /* A batch that no leader takes is given up, with its transaction. */
 #define ATTEMPTS_MAX 60
 
 enum outcome { OUTCOME_ABORTED, OUTCOME_COMMITTED, OUTCOME_UNKNOWN };
 
-enum step { STEP_FIND, STEP_INIT, STEP_BEGIN, STEP_ADD, STEP_PRODUCE, STEP_END };
+enum step { STEP_FIND, STEP_INIT, STEP_BEGIN, STEP_ADD, STEP_PRODUCE, STEP_END, STEP_STRAY };
 
 struct transactor {
 	struct client client;
@@ -39,34 +42,24 @@ struct transactor {
 	int64_t producer_id;
 	int16_t epoch;
 	bool has_own_epochs; /* transaction version 2 */
-	int32_t sequence[PARTITIONS];
-	int32_t partition; /* that is written to */
-	int64_t number;    /* of the transaction at hand */
+	int64_t skipped_id;  /* the producer id whose epochs were skipped last */
+	int32_t skipped_on;  /* that coordinator */
+	int32_t sequence[TRANSFERS_PARTITIONS_MAX];
+	int64_t last_read[TRANSFERS_PARTITIONS_MAX];
+	int64_t number; /* of the transaction at hand */
+	int32_t partitions[PARTITIONS];
+	unsigned written_count; /* of those */
 	bool commits;
 	bool is_idle;
 	unsigned attempts; /* of this step */
 	uint8_t *outcomes; /* by number */
-	uint8_t *seen;     /* by number: bits of partitions */
+	uint8_t *seen;     /* by number: in how many partitions */
 	int64_t cap;
-};
-
-/* Reads both partitions. */
-struct txn_reader {
-	struct client client;
-	struct txn_reader_part {
-		struct txn_reader *reader;
-		int32_t partition;
-		int64_t position;
-		int64_t end; /* high watermark, as it was told last */
-		int64_t asked_us;
-		int64_t last[TRANSACTORS];
-	} parts[PARTITIONS];
 };
 
 struct transactors {
 	struct transactor all[TRANSACTORS];
-	struct txn_reader reader;
-	int64_t idle_since_us;
+	struct client strays; /* sends the batches whose responses nobody waits for */
 };
 
 /* ---- Asking ---------------------------------------------------------------------------------- */
@@ -146,6 +139,26 @@ static void transactor_dies(struct transactor *t)
 	transactor_go(t, STEP_FIND);
 }
 
+static void transactor_abort(struct transactor *t)
+{
+	t->commits = false;
+	transactor_go(t, STEP_END);
+}
+
+static void transactor_take(struct transactor *t, int64_t producer_id, int16_t epoch)
+{
+	if (epoch > TXN_EPOCH_EXHAUSTED)
+		sim_fail(t->client.sim, "transactor %u is given epoch %d, which cannot be fenced",
+			 t->index, epoch);
+	if (t->producer_id >= 0 && producer_id != t->producer_id && t->producer_id != t->skipped_id)
+		sim_fail(t->client.sim,
+			 "transactor %u loses producer id %" PRId64 ", though it has epochs left",
+			 t->index, t->producer_id);
+	t->producer_id = producer_id;
+	t->epoch = epoch;
+	memset(t->sequence, 0, sizeof(t->sequence));
+}
+
 static bool is_retriable(int error)
 {
 	return kafka_error_is_retriable((enum kafka_error)error) ||
@@ -192,9 +205,38 @@ static void find(struct transactor *t)
 		       found);
 }
 
+/* On the coordinator's node: writes the record that some 32760 InitProducerId requests leave. */
+static void skip_epochs(void *ctx)
+{
+	struct transactor *t = ctx;
+	struct sim *s = t->client.sim;
+	struct life *l = s->node[t->skipped_on - 1].life;
+
+	for (unsigned i = 0; i < l->broker.shard_count; i++) {
+		struct coordinator *c = txn_coordinator_base(l->shards[i].shard.txns);
+
+		for (int32_t index = 0; index < c->partition_count; index++) {
+			enum kafka_error error;
+			struct txn_partition *tp = txn_partition_of(c, index, &error);
+			struct txn *txn = tp ? txn_find(tp, str_of(t->id)) : NULL;
+			struct txn_values next;
+
+			if (!txn || txn->is_pending || txn->now.state != TXN_EMPTY ||
+			    txn->now.producer_id != t->skipped_id)
+				continue;
+			next = txn->now;
+			next.producer_epoch =
+				(int16_t)(TXN_EPOCH_EXHAUSTED - 1 - (int)world_below(&s->world, 3));
+			(void)!txn_write(tp, txn->id, txn, &next, false, NULL, 0);
+		}
+	}
+}
+
 static void initialised(struct transactor *t, const void *response)
 {
 	const struct init_producer_id_response *m = response;
+	struct sim *s = t->client.sim;
+	struct life *coordinator = s->node[t->coordinator - 1].life;
 
 	transactor_log(t, "init", m ? m->error_code : KERR_NETWORK_EXCEPTION);
 	if (!m || is_retriable(m->error_code)) {
@@ -204,10 +246,15 @@ static void initialised(struct transactor *t, const void *response)
 	if (m->error_code != KERR_NONE)
 		sim_fail(t->client.sim, "transactor %u gets no epoch: %s", t->index,
 			 kafka_error_name((enum kafka_error)m->error_code));
-	t->producer_id = m->producer_id;
-	t->epoch = m->producer_epoch;
-	memset(t->sequence, 0, sizeof(t->sequence));
-	transactor_go(t, STEP_BEGIN);
+	transactor_take(t, m->producer_id, m->producer_epoch);
+	if (!coordinator || t->skipped_id == t->producer_id || world_below(&s->world, SKIPS) != 0) {
+		transactor_go(t, STEP_BEGIN);
+		return;
+	}
+	t->skipped_id = t->producer_id;
+	t->skipped_on = t->coordinator;
+	life_at(coordinator, sim_now_us(s) + 1, skip_epochs, t);
+	transactor_go(t, STEP_INIT);
 }
 
 static void init(struct transactor *t)
@@ -225,13 +272,11 @@ static void init(struct transactor *t)
 static void begin(struct transactor *t)
 {
 	struct sim *s = t->client.sim;
-	const struct image *image = checks_newest_image(s);
+	int32_t count = transfers_partition_count(s);
 
 	if (s->is_peaceful) {
 		t->is_idle = true;
-		s->transactors->idle_since_us = sim_now_us(s);
-		for (unsigned i = 0; i < PARTITIONS; i++)
-			s->transactors->reader.parts[i].end = -1;
+		auditor_refresh(s);
 		return;
 	}
 	if (++t->number >= t->cap) {
@@ -243,9 +288,9 @@ static void begin(struct transactor *t)
 		memset(t->seen + t->cap, 0, (size_t)(cap - t->cap));
 		t->cap = cap;
 	}
-	t->has_own_epochs =
-		image && image_feature_level(image, STR_LIT("transaction.version")) >= 2;
-	t->partition = 0;
+	t->partitions[0] = (int32_t)world_below(&s->world, (uint64_t)count - 1);
+	t->partitions[1] = count - 1;
+	t->written_count = 0;
 	t->commits = world_below(&s->world, 4) != 0;
 	transactor_go(t, t->has_own_epochs ? STEP_PRODUCE : STEP_ADD);
 }
@@ -262,7 +307,7 @@ static void added(struct transactor *t, const void *response)
 	transactor_log(t, "add", error);
 	if (error == KERR_NONE)
 		transactor_go(t, STEP_PRODUCE);
-	else if (is_retriable(error))
+	else if (is_retriable(error) || error == KERR_OPERATION_NOT_ATTEMPTED)
 		transactor_again(t);
 	else
 		transactor_dies(t);
@@ -270,9 +315,11 @@ static void added(struct transactor *t, const void *response)
 
 static void add(struct transactor *t)
 {
-	int32_t partitions[PARTITIONS] = {0, 1};
 	struct add_partitions_to_txn_request_topic topic = {
-		.name = t->client.topic, .partitions = partitions, .partitions_count = PARTITIONS};
+		.name = t->client.topic,
+		.partitions = t->partitions,
+		.partitions_count = PARTITIONS,
+	};
 	struct add_partitions_to_txn_request m;
 
 	WIRE_INIT(add_partitions_to_txn_request, &m);
@@ -292,8 +339,8 @@ static void produced(struct transactor *t, const void *response)
 
 	transactor_log(t, "produce", error);
 	if (error == KERR_NONE) {
-		t->sequence[t->partition]++;
-		if (++t->partition < PARTITIONS)
+		t->sequence[t->partitions[t->written_count]] += 2;
+		if (++t->written_count < PARTITIONS)
 			transactor_go(t, STEP_PRODUCE);
 		else
 			transactor_go(t, STEP_END);
@@ -301,43 +348,71 @@ static void produced(struct transactor *t, const void *response)
 		   (is_retriable(error) || error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER)) {
 		/* Out of order also where somebody has led long ago, and knows no better yet. */
 		transactor_again(t);
+	} else if (t->has_own_epochs && world_below(&t->client.sim->world, 4) != 0) {
+		transactor_abort(t);
 	} else {
 		transactor_dies(t); /* it took too long, for instance */
 	}
 }
 
-static void produce(struct transactor *t)
+static void produce_send(struct transactor *t, struct client *c,
+			 void (*done)(void *owner, const void *response), void *owner)
 {
 	struct batch_options options = BATCH_OPTIONS_DEFAULT;
-	struct client *c = &t->client;
 	struct client_produce send = {
-		.partition = t->partition,
+		.partition = t->partitions[t->written_count],
 		.acks = -1,
 		.version = t->has_own_epochs ? 12 : 11,
 		.transactional_id = str_of(t->id),
 	};
-	int64_t delay_ms = client_wait(c, t->partition);
-	struct batch_builder batch;
-	char text[64];
-	struct slice value = {.data = (const uint8_t *)text};
+
+	options.producer_id = t->producer_id;
+	options.producer_epoch = t->epoch;
+	options.base_sequence = t->sequence[send.partition];
+	options.is_transactional = true;
+	send.records = transfers_batch(c->sim, &options, t->index, t->number);
+	client_produce(c, &send, done, owner);
+	slice_unref(&send.records);
+}
+
+static void stray_done(void *owner UNUSED, const void *response UNUSED)
+{
+}
+
+static void stray_send(struct transactor *t)
+{
+	struct client *c = &t->client.sim->transactors->strays;
+
+	memcpy(c->leader, t->client.leader, sizeof(c->leader));
+	if (c->leader[t->partitions[t->written_count]] >= 0)
+		produce_send(t, c, stray_done, NULL);
+}
+
+static void produce(struct transactor *t)
+{
+	struct sim *s = t->client.sim;
+	int64_t delay_ms = transfers_wait(&t->client, t->partitions[t->written_count]);
 
 	if (delay_ms) {
 		transactor_later(t, delay_ms);
-		return;
+	} else if (t->epoch == TXN_EPOCH_EXHAUSTED && t->written_count > 0 && t->attempts == 0 &&
+		   !s->is_peaceful && world_below(&s->world, 3) == 0) {
+		t->attempts++;
+		transactor_later(t, TIMEOUT_MS + 1500);
+	} else if (s->has_lag && !t->has_own_epochs && world_below(&s->world, IMPATIENT) == 0) {
+		stray_send(t);
+		transactor_abort(t);
+	} else {
+		produce_send(t, &t->client, errand_done, errand_new(t, produced));
 	}
-	options.producer_id = t->producer_id;
-	options.producer_epoch = t->epoch;
-	options.base_sequence = t->sequence[t->partition];
-	options.is_transactional = true;
-	value.len = (size_t)snprintf(text, sizeof(text), "%u %" PRId64, t->index, t->number);
-	batch_builder_init(&batch, &options);
-	if (batch_builder_add(&batch, env_wall_ms(&c->sim->node[c->sim->nodes].env), SLICE_NULL,
-			      value, NULL, 0) < 0 ||
-	    batch_builder_finish(&batch, NULL, &send.records) < 0)
-		sim_fail(c->sim, "a batch cannot be made");
-	batch_builder_fini(&batch);
-	client_produce(c, &send, errand_done, errand_new(t, produced));
-	slice_unref(&send.records);
+}
+
+/* A retry of the batch that it did not wait for arrives after the abort. In the same epoch the
+ * batch could become part of the next transaction, so the producer takes a new one. */
+static void stray(struct transactor *t)
+{
+	stray_send(t);
+	transactor_go(t, STEP_INIT);
 }
 
 static void ended(struct transactor *t, const void *response)
@@ -347,25 +422,25 @@ static void ended(struct transactor *t, const void *response)
 	transactor_log(t, t->commits ? "commit" : "abort",
 		       m ? m->error_code : KERR_NETWORK_EXCEPTION);
 	if (!m || is_retriable(m->error_code)) {
+		t->attempts += !m || m->error_code != KERR_CONCURRENT_TRANSACTIONS;
 		transactor_again(t);
 		return;
 	}
 	if (m->error_code != KERR_NONE) {
-		/* It was silent for too long, so the transaction was aborted. */
-		transactor_over(t, OUTCOME_ABORTED);
+		/* It was silent for too long, so the transaction was aborted. But a deposed
+		 * coordinator also refuses the retry of a commit that has succeeded elsewhere. */
+		if (!t->commits || t->attempts == 0)
+			transactor_over(t, OUTCOME_ABORTED);
 		t->life++;
 		transactor_go(t, STEP_FIND);
 		return;
 	}
 	transactor_over(t, t->commits ? OUTCOME_COMMITTED : OUTCOME_ABORTED);
 	t->client.sim->transactions += t->commits;
-	if (t->has_own_epochs) {
-		if (m->producer_id != t->producer_id || m->producer_epoch != t->epoch)
-			memset(t->sequence, 0, sizeof(t->sequence));
-		t->producer_id = m->producer_id;
-		t->epoch = m->producer_epoch;
-	}
-	transactor_go(t, STEP_BEGIN);
+	if (t->has_own_epochs)
+		transactor_take(t, m->producer_id, m->producer_epoch);
+	transactor_go(t, t->has_own_epochs || t->written_count == PARTITIONS ? STEP_BEGIN
+									     : STEP_STRAY);
 }
 
 static void end(struct transactor *t)
@@ -383,8 +458,9 @@ static void end(struct transactor *t)
 static void transactor_step(void *ctx)
 {
 	static void (*const steps[])(struct transactor * t) = {
-		[STEP_FIND] = find, [STEP_INIT] = init,       [STEP_BEGIN] = begin,
-		[STEP_ADD] = add,   [STEP_PRODUCE] = produce, [STEP_END] = end,
+		[STEP_FIND] = find,   [STEP_INIT] = init,       [STEP_BEGIN] = begin,
+		[STEP_ADD] = add,     [STEP_PRODUCE] = produce, [STEP_END] = end,
+		[STEP_STRAY] = stray,
 	};
 	struct transactor *t = ctx;
 	struct sim *s = t->client.sim;
@@ -405,175 +481,48 @@ static void transactor_step(void *ctx)
 		steps[t->step](t);
 }
 
-/* ---- The reader ------------------------------------------------------------------------------ */
-
-static void reader_fetch(void *ctx);
-
-static void reader_record(struct txn_reader_part *p, const struct record *r)
-{
-	struct sim *s = p->reader->client.sim;
-	struct transactor *t;
-	unsigned index;
-	int64_t number;
-	char text[64];
-
-	snprintf(text, sizeof(text), "%.*s", (int)r->value.len, (const char *)r->value.data);
-	if (sscanf(text, "%u %" SCNd64, &index, &number) != 2 || index >= TRANSACTORS ||
-	    number > s->transactors->all[index].number)
-		sim_fail(s, "transfers-%d, offset %" PRId64 ": '%s' was never written",
-			 p->partition, r->offset, text);
-	t = &s->transactors->all[index];
-	if (t->outcomes[number] == OUTCOME_ABORTED)
-		sim_fail(s,
-			 "transfers-%d, offset %" PRId64 ": number %" PRId64
-			 " of transactor %u is read, but was aborted",
-			 p->partition, r->offset, number, index);
-	if (number <= p->last[index])
-		sim_fail(s,
-			 "transfers-%d, offset %" PRId64 ": number %" PRId64
-			 " of transactor %u comes behind %" PRId64,
-			 p->partition, r->offset, number, index, p->last[index]);
-	p->last[index] = number;
-	t->seen[number] |= (uint8_t)(1 << p->partition);
-}
-
-/* As clients do: aborted transactions are left out from their first offset to their marker. */
-static bool reader_skips(const struct fetch_response_partition_data *a, const struct batch *b,
-			 const bool *over)
-{
-	for (int32_t i = 0; i < a->aborted_transactions_count; i++)
-		if (a->aborted_transactions[i].producer_id == b->producer_id && !over[i] &&
-		    a->aborted_transactions[i].first_offset <= batch_last_offset(b))
-			return true;
-	return false;
-}
-
-static void reader_marker(const struct fetch_response_partition_data *a, const struct batch *b,
-			  bool *over)
-{
-	for (int32_t i = 0; i < a->aborted_transactions_count; i++)
-		if (a->aborted_transactions[i].producer_id == b->producer_id && !over[i] &&
-		    a->aborted_transactions[i].first_offset <= b->base_offset) {
-			over[i] = true;
-			return;
-		}
-}
-
-static void reader_records(struct txn_reader_part *p, const struct fetch_response_partition_data *a)
-{
-	bool *over = xcalloc((size_t)MAX(a->aborted_transactions_count, 0) + 1, sizeof(*over));
-	const uint8_t *data = a->records.data;
-	size_t len = a->records.len;
-	struct batch b;
-
-	while (batch_next(&b, &data, &len) > 0) {
-		struct record_iter it;
-		struct record r;
-
-		if (batch_is_control(&b)) {
-			reader_marker(a, &b, over);
-		} else if (!reader_skips(a, &b, over) &&
-			   record_iter_init(&it, &b, NULL, 1 << 20) == 0) {
-			while (record_next(&it, &r) > 0)
-				if (r.offset >= p->position)
-					reader_record(p, &r);
-		}
-		p->position = MAX(p->position, batch_next_offset(&b));
-	}
-	free(over);
-}
-
-static void reader_fetched(void *owner, const void *response)
-{
-	const struct fetch_response *m = response;
-	struct txn_reader_part *p = owner;
-	struct client *c = &p->reader->client;
-	const struct fetch_response_partition_data *a =
-		m && m->responses_count == 1 && m->responses[0].partitions_count == 1
-			? &m->responses[0].partitions[0]
-			: NULL;
-
-	if (!a || a->error_code != KERR_NONE) {
-		client_refresh(c);
-		client_at(c, RETRY_MS, reader_fetch, p);
-		return;
-	}
-	/* What was asked earlier may know nothing of the last transaction. */
-	p->end = p->asked_us > c->sim->transactors->idle_since_us ? a->high_watermark : -1;
-	reader_records(p, a);
-	client_at(c, 1 + (int64_t)world_below(&c->sim->world, 100), reader_fetch, p);
-}
-
-static void reader_fetch(void *ctx)
-{
-	struct txn_reader_part *p = ctx;
-	struct client *c = &p->reader->client;
-	int64_t delay_ms = client_wait(c, p->partition);
-
-	if (delay_ms) {
-		client_at(c, delay_ms, reader_fetch, p);
-		return;
-	}
-	p->asked_us = sim_now_us(c->sim);
-	client_fetch(c, &(struct client_fetch){p->partition, p->position, 1000, true},
-		     reader_fetched, p);
-}
-
 /* ---- All of them ----------------------------------------------------------------------------- */
-
-static void topic_create(void *ctx);
-
-static void topic_created(void *owner, const void *response)
-{
-	struct transactors *all = owner;
-
-	if (!client_has_created(response)) {
-		client_at(&all->reader.client, 300, topic_create, all);
-		return;
-	}
-	for (unsigned i = 0; i < TRANSACTORS; i++)
-		transactor_step(&all->all[i]);
-	for (unsigned i = 0; i < PARTITIONS; i++)
-		reader_fetch(&all->reader.parts[i]);
-}
-
-static void topic_create(void *ctx)
-{
-	struct create_topics_request_creatable_topic topic;
-	struct transactors *all = ctx;
-
-	WIRE_INIT(create_topics_request_creatable_topic, &topic);
-	topic.name = all->reader.client.topic;
-	topic.num_partitions = PARTITIONS;
-	topic.replication_factor = 3;
-	client_create_topic(&all->reader.client, &topic, topic_created, all);
-}
 
 void transactors_start(struct sim *s)
 {
 	struct transactors *all = xcalloc(1, sizeof(*all));
 
 	s->transactors = all;
-	client_init(&all->reader.client, s);
-	all->reader.client.topic = STR_LIT("transfers");
-	for (int32_t i = 0; i < PARTITIONS; i++) {
-		all->reader.parts[i].reader = &all->reader;
-		all->reader.parts[i].partition = i;
-		all->reader.parts[i].end = -1;
-	}
+	transfers_client_init(&all->strays, s);
 	for (unsigned i = 0; i < TRANSACTORS; i++) {
 		struct transactor *t = &all->all[i];
 
-		client_init(&t->client, s);
-		t->client.topic = all->reader.client.topic;
+		transfers_client_init(&t->client, s);
 		t->index = i;
 		t->coordinator = -1;
+		t->producer_id = t->skipped_id = -1;
+		/* Also where the feature is off, as after a downgrade. */
+		t->has_own_epochs = i > 0;
 		snprintf(t->id, sizeof(t->id), "transfer-%u", i);
+		transactor_step(t);
 	}
-	topic_create(all);
 }
 
-bool transactors_are_settled(const struct sim *s, char *why, size_t why_len)
+void transactors_read(struct sim *s, int32_t partition, const struct transfer *read)
+{
+	struct transactor *t = &s->transactors->all[read->writer];
+	const char *wrong = NULL;
+
+	if (read->number > t->number)
+		wrong = "was never written";
+	else if (t->outcomes[read->number] == OUTCOME_ABORTED)
+		wrong = "is read, but was aborted";
+	else if (read->number <= t->last_read[partition])
+		wrong = "is read twice, or out of order";
+	if (wrong)
+		sim_fail(s,
+			 "transfers-%d, offset %" PRId64 ": number %" PRId64 " of transactor %u %s",
+			 partition, read->offset, read->number, t->index, wrong);
+	t->last_read[partition] = read->number;
+	t->seen[read->number]++;
+}
+
+bool transactors_are_idle(const struct sim *s, char *why, size_t why_len)
 {
 	const struct transactors *all = s->transactors;
 
@@ -583,33 +532,22 @@ bool transactors_are_settled(const struct sim *s, char *why, size_t why_len)
 				 all->all[i].step, all->all[i].number);
 			return false;
 		}
-	for (unsigned i = 0; i < PARTITIONS; i++) {
-		const struct txn_reader_part *p = &all->reader.parts[i];
-
-		if (p->end < 0 || p->position < p->end) {
-			snprintf(why, why_len,
-				 "transfers-%u: read up to %" PRId64 " of %" PRId64
-				 ": is a transaction left open?",
-				 i, p->position, p->end);
-			return false;
-		}
-	}
 	return true;
 }
 
-void transactors_end(const struct sim *s)
+void transactors_end(struct sim *s)
 {
 	for (unsigned i = 0; i < TRANSACTORS; i++) {
 		const struct transactor *t = &s->transactors->all[i];
 
 		for (int64_t n = 1; n <= t->number; n++) {
-			bool is_whole = t->seen[n] == (1 << PARTITIONS) - 1;
+			bool is_whole = t->seen[n] == PARTITIONS;
 
 			if (!is_whole && (t->seen[n] || t->outcomes[n] == OUTCOME_COMMITTED))
-				sim_fail((struct sim *)(uintptr_t)s,
+				sim_fail(s,
 					 "transactor %u: number %" PRId64
 					 " is in %d of %d partitions, and was %s",
-					 i, n, __builtin_popcount(t->seen[n]), PARTITIONS,
+					 i, n, t->seen[n], PARTITIONS,
 					 t->outcomes[n] == OUTCOME_COMMITTED ? "committed"
 									     : "perhaps committed");
 		}
