@@ -241,12 +241,10 @@ static void shard_idle(struct timer *timer)
 }
 
 /* Half of what the process may have open is for the files of partitions, which are opened when they
- * are used; 0: as many as usual. */
+ * are used. The share of the control plane's shard, which has none, is the metadata log's. */
 static unsigned server_log_files_max(const struct server *server)
 {
-	unsigned share = listener_file_limit() / 2 / server->broker.shard_count;
-
-	return share < 1024 ? MAX(share, 8u) : 0;
+	return MAX(listener_file_limit() / 2 / server->broker.shard_count, 1u);
 }
 
 static void server_replica_leader_lost(void *ctx, int32_t leader_id)
