@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# What an older broker left on the disk, made by old-data/make: all of it is there for this one.
+# What an older broker left on the disk, made by old-data/make*: all of it is there for this one.
 
 load common
 
@@ -24,7 +24,7 @@ start_old()
 {
 	# The groups are older than what is kept for long.
 	BROKER=$("$support_dir/kavka-broker" start "$BATS_TEST_TMPDIR/broker" \
-		offsets.retention.minutes=2147483647)
+		offsets.retention.minutes=2147483647 "$@")
 }
 
 # The newest value of each key, as old-data/make wrote them.
@@ -75,6 +75,68 @@ all_is_there()
 	start_old
 	all_is_there
 	! grep "cutting off" broker/log
+}
+
+start_6ca9c02()
+{
+	start_old log.retention.ms=-1 transactional.id.expiration.ms=2147483647 \
+		offsets.topic.num.partitions=1 transaction.state.log.num.partitions=1 \
+		share.coordinator.state.topic.num.partitions=1 \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer \
+		super.users=User:ANONYMOUS
+}
+
+use_6ca9c02()
+{
+	rm -r broker/data
+	tar -C broker -xf "$BATS_TEST_DIRNAME/old-data/6ca9c02.tar.xz"
+}
+
+old()
+{
+	timeout 60 "$KAVKA_BIN" "$1" -b "$BROKER" "${@:2}"
+}
+
+offset_is()
+{
+	[ "$(groups --describe --group "$1" 2>/dev/null | awk '$2 == "jobs" { print $4 }')" = "$2" ]
+}
+
+payments_are()
+{
+	[ "$(got payments -X isolation.level="$1" | xargs)" = "$2" ]
+}
+
+all_of_6ca9c02_is_there()
+{
+	# The next producer of its id aborts the transaction that was left open.
+	echo later | old producer --topic payments --transactional-id bank
+	wait_for 30 payments_are read_committed "committed later"
+	payments_are read_uncommitted "committed aborted open later"
+	wait_for 30 offset_is ledger 1
+	offset_is modern 4
+	run -0 timeout 60 kafka-groups --bootstrap-server "$BROKER" --list
+	[ "$(awk 'NR > 1 { print $1, $2 }' <<<"$output" | sort | xargs)" = \
+		"app Streams ledger Classic modern Consumer queue Share" ]
+	[ "$(old share-consumer --topic jobs --group queue --max-messages 4 | xargs)" = "7 8 9 10" ]
+	run -0 old acls --list
+	out_has "principal=User:alice, host=*, operation=READ, permissionType=ALLOW"
+	out_has "name=pay, patternType=PREFIXED"
+	out_has "principal=User:bob, host=*, operation=WRITE, permissionType=DENY"
+	! grep "ERROR\|cutting off" broker/log
+}
+
+@test "old data: transactions, all group types and ACLs, after a clean stop" {
+	use_6ca9c02
+	start_6ca9c02
+	all_of_6ca9c02_is_there
+}
+
+@test "old data: transactions, all group types and ACLs, after a crash" {
+	use_6ca9c02
+	rm broker/data/{.kafka_cleanshutdown,*-checkpoint}
+	start_6ca9c02
+	all_of_6ca9c02_is_there
 }
 
 # Segments that are older than Kafka 0.11 are sent as they are.
