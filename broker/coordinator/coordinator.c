@@ -16,6 +16,8 @@
 #include "metadata/image.h"
 
 #define SAY_PLACE "broker/coordinator"
+/* After a read that failed for lack of descriptors or memory. */
+#define LOAD_RETRY_MS 500
 
 int32_t coordinator_partition(struct str id, int32_t count)
 {
@@ -82,7 +84,8 @@ struct coordinator_partition *coordinator_find(const struct coordinator *c, int3
 
 /* ---- Loading --------------------------------------------------------------------------------- */
 
-/* Reads and replays one piece. 1: there may be more; 0: that was all; or an error. */
+/* Reads and replays one piece. 1: there may be more; 0: that was all; E_AGAIN: a shortage; or an
+ * error. */
 static int load_piece(struct coordinator_partition *p, struct err *err)
 {
 	struct coordinator *c = p->coordinator;
@@ -110,10 +113,12 @@ static int load_piece(struct coordinator_partition *p, struct err *err)
 	arena_init(&arena);
 	partition_read(replica, &options, &arena, &result);
 	arena_fini(&arena);
+	if (result.error == KERR_NONE && (!options.uncached || !options.uncached->file))
+		rc = partition_read_bytes(replica, &result, options.uncached, &records);
+	if (result.error == KERR_KAFKA_STORAGE_ERROR && partition_is_leader(replica))
+		return E_AGAIN;
 	if (result.error != KERR_NONE)
 		return err_set(err, E_OFFLINE, "%s", kafka_error_name(result.error));
-	if (!options.uncached || !options.uncached->file)
-		rc = partition_read_bytes(replica, &result, options.uncached, &records);
 	if (log_reader_waits(c->load_reader, c->shard->env)) {
 		file_unref(result.records.file);
 		return 1;
@@ -153,11 +158,14 @@ static void load_committed(struct commit_waiter *waiter, enum kafka_error error)
 	p->coordinator->kind->loaded(p);
 }
 
-static void load_continue(struct coordinator_partition *p)
+/* The milliseconds until the next piece. */
+static int64_t load_continue(struct coordinator_partition *p)
 {
 	struct err err = {0};
 	int rc = load_piece(p, &err);
 
+	if (rc == E_AGAIN)
+		return LOAD_RETRY_MS;
 	p->load_waiter.done = load_committed;
 	if (rc < 0) {
 		load_fail(p, err.text);
@@ -165,6 +173,7 @@ static void load_continue(struct coordinator_partition *p)
 		p->state = COORDINATOR_READABLE;
 		partition_wait_committed(coordinator_replica(p), &p->load_waiter, p->next_offset);
 	}
+	return 0;
 }
 
 static bool load_has_more(const struct coordinator_partition *p)
@@ -179,13 +188,14 @@ static void load_turn(struct timer *timer)
 
 	for (int32_t i = 0; i < c->partition_count; i++) {
 		struct coordinator_partition *p = c->partitions[i];
+		int64_t wait_ms = 0;
 
 		if (!load_has_more(p))
 			continue;
 		if (!log_reader_is_waiting(c->load_reader))
-			load_continue(p);
+			wait_ms = load_continue(p);
 		if (!log_reader_is_waiting(c->load_reader))
-			shard_timer_start(c->shard, timer, 0);
+			shard_timer_start(c->shard, timer, wait_ms);
 		return;
 	}
 }
@@ -224,7 +234,7 @@ void coordinator_load(struct coordinator *c, int32_t index, int32_t leader_epoch
 	list_init(&p->waits);
 	c->partitions[index] = p;
 	if (!log_reader_is_waiting(c->load_reader))
-		load_continue(p);
+		(void)load_continue(p);
 	if (load_has_more(p) && !log_reader_is_waiting(c->load_reader))
 		shard_timer_start(c->shard, &c->load_timer, 0);
 }

@@ -26,6 +26,7 @@ struct fake_replica {
 	bool holds_back;               /* the high watermark stands until replica_commit() */
 	enum kafka_error append_error; /* of the next appends */
 	struct list_node waiters;
+	enum kafka_error read_error;
 };
 
 struct fake_shard {
@@ -199,7 +200,7 @@ void partition_read(struct partition *p UNUSED, const struct read_options *optio
 	size_t len = replica.log.len;
 	struct batch b;
 
-	*out = (struct read_result){0};
+	*out = (struct read_result){.error = replica.read_error};
 	while (batch_next_any(&b, &data, &len) == 1)
 		if (batch_next_offset(&b) > options->offset) {
 			out->records.pos = b.data - replica.log.data;

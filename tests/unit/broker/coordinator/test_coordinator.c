@@ -211,6 +211,19 @@ static void unreadable_log(void **state UNUSED)
 	assert_int_equal(found(), KERR_NONE);
 }
 
+static void a_load_outlasts_a_shortage(void **state UNUSED)
+{
+	assert_int_equal(write(1), KERR_NONE);
+	replica.read_error = KERR_KAFKA_STORAGE_ERROR;
+	reload();
+	fake_shard_pass(1000);
+	assert_int_equal(found(), KERR_COORDINATOR_LOAD_IN_PROGRESS);
+	replica.read_error = KERR_NONE;
+	fake_shard_pass(1000);
+	assert_int_equal(found(), KERR_NONE);
+	assert_int_equal(memory->last, 1);
+}
+
 static void markers_end_transactions(void **state UNUSED)
 {
 	assert_int_equal(coordinator_write_marker(
@@ -302,6 +315,7 @@ int main(void)
 		TEST(serves_what_is_committed),
 		TEST(what_was_not_written_never_happened),
 		TEST(unreadable_log),
+		TEST(a_load_outlasts_a_shortage),
 		TEST(markers_end_transactions),
 		TEST(waiters_are_told_once),
 		TEST(nobody_sees_half_a_write),
