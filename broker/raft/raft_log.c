@@ -240,6 +240,8 @@ int raft_append_batch(struct raft *r, struct batch_builder *batch, int64_t *last
 		/* A roll leaves the end of the old segment to somebody's flush: this one's. */
 		if (info.has_rolled && !FAULT(roll_unsynced))
 			rc = log_flush(r->log, err);
+		if (log_is_shortage(rc)) /* the caller would take the batch for unwritten */
+			rc = E_OFFLINE;
 		if (rc == 0 && info.has_rolled)
 			r->durable_end = log_end_offset(r->log);
 	}
