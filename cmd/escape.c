@@ -6,21 +6,6 @@
 
 #define REPLACEMENT_CHARACTER 0xfffd
 
-int32_t escape_unsafe_code(const uint8_t *bytes, size_t len)
-{
-	int32_t code;
-
-	if (len == 1)
-		return bytes[0] < 0x20 || bytes[0] == 0x7f ? bytes[0] : -1;
-	if (len == 2)
-		return bytes[0] == 0xc2 && bytes[1] < 0xa0 ? bytes[1] : -1;
-	if (bytes[0] != 0xe2)
-		return -1;
-	code = 0x2000 | (bytes[1] & 0x3f) << 6 | (bytes[2] & 0x3f);
-	/* Line and paragraph separators, embeddings and overrides; isolates. */
-	return (code >= 0x2028 && code <= 0x202e) || (code >= 0x2066 && code <= 0x2069) ? code : -1;
-}
-
 /* The length of the prefix that contains no unsafe character. */
 static size_t escape_safe_len(struct str text)
 {
@@ -32,7 +17,7 @@ static size_t escape_safe_len(struct str text)
 
 		if (p[i] < 0x20 || p[i] >= 0x7f) {
 			len = utf8_char_len(p + i, text.len - i, NULL);
-			if (len == 0 || escape_unsafe_code(p + i, len) >= 0)
+			if (len == 0 || utf8_is_control(p + i, len))
 				break;
 		}
 		i += len;
@@ -90,12 +75,21 @@ const char *escape_terminal_text(struct arena *arena, const char *text)
 	return text;
 }
 
+static unsigned escape_code_point(const uint8_t *p, size_t len)
+{
+	unsigned code = len == 1 ? p[0] : p[0] & 0x7fu >> len;
+
+	for (size_t i = 1; i < len; i++)
+		code = code << 6 | (p[i] & 0x3fu);
+	return code;
+}
+
 void escape_json(struct out *out, struct str json)
 {
 	while (escape_copy_safe(out, &json)) {
 		const uint8_t *p = (const uint8_t *)json.data;
 		size_t len = utf8_char_len(p, json.len, NULL);
-		int32_t code = len > 0 ? escape_unsafe_code(p, len) : REPLACEMENT_CHARACTER;
+		unsigned code = len > 0 ? escape_code_point(p, len) : REPLACEMENT_CHARACTER;
 
 		/* In valid JSON these three occur only between tokens. */
 		if (code == '\n' || code == '\t')
@@ -103,7 +97,7 @@ void escape_json(struct out *out, struct str json)
 		else if (code == '\r')
 			out_byte(out, ' ');
 		else
-			out_printf(out, "\\u%04x", (unsigned)code);
+			out_printf(out, "\\u%04x", code);
 		len = MAX(len, (size_t)1);
 		json = (struct str){json.data + len, json.len - len};
 	}

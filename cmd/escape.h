@@ -30,8 +30,6 @@ const char *escape_terminal_text(struct arena *arena, const char *text);
 /* Appends a JSON document with unsafe characters as \uXXXX, which leaves its value unchanged. Bytes
  * that are not UTF-8 become U+FFFD. */
 void escape_json(struct out *out, struct str json);
-/* The code point of the `len` bytes of one UTF-8 character if it is unsafe, else -1. */
-int32_t escape_unsafe_code(const uint8_t *bytes, size_t len);
 
 /* Appends `word` so that a POSIX shell reads it as one literal word. */
 void escape_shell(struct out *out, struct str word);

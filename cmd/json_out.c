@@ -1,5 +1,4 @@
 #include "cmd/json_out.h"
-#include "cmd/escape.h"
 #include "cmd/number_text.h"
 #include "cmd/print.h"
 #include "cmd/utf8.h"
@@ -54,7 +53,7 @@ static void json_out_quoted(struct str s)
 		for (;; i += len) {
 			i += json_plain_len(p + i, s.len - i);
 			len = i < s.len && p[i] >= 0x7f ? utf8_char_len(p + i, s.len - i, NULL) : 0;
-			if (len == 0 || escape_unsafe_code(p + i, len) >= 0)
+			if (len == 0 || utf8_is_control(p + i, len))
 				break;
 		}
 		print_bytes(p + from, i - from);

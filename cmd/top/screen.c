@@ -1,7 +1,6 @@
 #include "cmd/top/screen.h"
 
 #include "base/mem.h"
-#include "cmd/escape.h"
 #include "cmd/utf8.h"
 
 #include <string.h>
@@ -91,7 +90,7 @@ static size_t char_next(const char *text, size_t left, bool is_ascii, struct scr
 	const uint8_t *p = (const uint8_t *)text;
 	size_t bad = 1, len = utf8_char_len(p, left, &bad);
 	uint32_t code = len > 0 ? char_code(p, len) : 0;
-	bool is_control = len > 0 && escape_unsafe_code(p, len) >= 0;
+	bool is_control = len > 0 && utf8_is_control(p, len);
 
 	*width = len > 0 ? char_width(code) : 1;
 	if (len == 0 || is_control || (is_ascii && code >= 0x80)) {
