@@ -23,6 +23,7 @@
 static void fetch_begin(struct fetch *f);
 static void fetch_call_parts(struct fetch *f);
 static void fetch_one_back(struct fetch *f);
+static void fetch_abandoned(struct request *r);
 
 size_t fetch_limit(const struct request *r)
 {
@@ -69,6 +70,8 @@ void handle_fetch(struct request *r)
 	f = arena_zalloc(&r->arena, sizeof(*f));
 	f->request = r;
 	f->body = body;
+	r->state = f;
+	r->abandoned = fetch_abandoned;
 	f->replica_id = r->version >= 15 ? body->replica_state.replica_id : body->replica_id;
 	f->replica_epoch = r->version >= 15 ? body->replica_state.replica_epoch : -1;
 	f->leader_only = f->replica_id >= 0 || r->version < 11;
@@ -336,6 +339,17 @@ static void fetch_stop_others(struct fetch *f)
 		f->calls_out++;
 		shard_call(here, part->on, &part->stop);
 	}
+}
+
+/* The client is gone: its request must not hold memory and the session until max.wait.ms. */
+static void fetch_abandoned(struct request *r)
+{
+	struct fetch *f = r->state;
+
+	/* Parts that do not wait yet will find that there is enough. */
+	atomic_fetch_add(&f->bytes_found, f->bytes_min);
+	if (f->session)
+		fetch_stop_others(f);
 }
 
 static void fetch_part_back(struct shard_call *call)

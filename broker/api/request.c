@@ -50,7 +50,7 @@ bool request_is_too_long(struct request *r, size_t name_count)
 }
 
 struct forwarded {
-	struct shard_call call;
+	struct shard_call call, abandon;
 	struct request *original;
 	struct request stand_in; /* the other shard's until the call is back */
 	api_handler handler;
@@ -87,6 +87,29 @@ static void forwarded_back(struct shard_call *call)
 	request_done(r);
 }
 
+static void forwarded_abandon_there(struct shard_call *call, struct shard *on UNUSED)
+{
+	struct request *stand_in = &CONTAINER_OF(call, struct forwarded, abandon)->stand_in;
+
+	if (stand_in->pending_count > 0 && stand_in->abandoned)
+		stand_in->abandoned(stand_in);
+}
+
+static void forwarded_abandon_back(struct shard_call *call)
+{
+	request_done(CONTAINER_OF(call, struct forwarded, abandon)->original);
+}
+
+static void forwarded_abandoned(struct request *r)
+{
+	struct forwarded *f = r->state;
+
+	f->abandon = (struct shard_call){.there = forwarded_abandon_there,
+					 .back = forwarded_abandon_back};
+	request_hold(r);
+	shard_call(r->shard, f->call.to, &f->abandon);
+}
+
 void request_forward(struct request *r, struct shard *to, api_handler handler)
 {
 	struct forwarded *f = arena_alloc(&r->arena, sizeof(*f));
@@ -112,6 +135,8 @@ void request_forward(struct request *r, struct shard *to, api_handler handler)
 		.finished = forwarded_finished,
 	};
 	arena_init(&f->stand_in.arena);
+	r->state = f;
+	r->abandoned = forwarded_abandoned;
 	request_call(r, to, &f->call);
 }
 

@@ -98,9 +98,9 @@ static inline void request_call(struct request *r, struct shard *to, struct shar
 
 /* Lets `handler` answer the request on the shard that has its state (a session, say), instead of
  * the caller, whose request_done() this replaces. The handler gets a stand-in that belongs to `to`,
- * has the same body and response, and has no connection: conn_watchers and sasl are NULL, and
- * `abandoned` is not called. The response is encoded later, so it must not point into that state.
- * Requests of one connection arrive in their order. */
+ * has the same body and response, and has no connection: conn_watchers and sasl are NULL. The
+ * response is encoded later, so it must not point into that state. Requests of one connection
+ * arrive in their order. */
 void request_forward(struct request *r, struct shard *to, api_handler handler);
 
 /* Whether the connection should go to the shard that has what it asks for. Not if that one has many

@@ -398,6 +398,28 @@ static void test_a_queue_ends_with_its_session(void **state)
 	}
 }
 
+/* One waits for records, on a connection of another shard; one is queued behind it. */
+static void test_abandoned_requests_stop_waiting(void **state)
+{
+	struct node *n = *state;
+	struct fetch_call f;
+	struct call *calls[2];
+
+	begin(n, &f, -1);
+	f.body.max_wait_ms = INT32_MAX;
+	for (unsigned i = 0; i < 2; i++) {
+		f.body.session_epoch++;
+		calls[i] = call_start(n, 2 - i, API_FETCH, 17, &f.body);
+	}
+	for (int i = 0; i < 2; i++) {
+		assert_false(calls[i]->is_done);
+		calls[i]->request.abandoned(&calls[i]->request);
+	}
+	node_run(n);
+	for (int i = 0; i < 2; i++)
+		call_free(calls[i]);
+}
+
 /* A session that ends while a request of it waits. */
 static void test_a_session_goes_with_its_last_request(void **state)
 {
@@ -577,6 +599,7 @@ int main(void)
 		ONE(test_another_way_of_fetching_looks_again),
 		ONE(test_requests_queue_for_their_session),
 		ONE(test_a_queue_ends_with_its_session),
+		ONE(test_abandoned_requests_stop_waiting),
 		ONE(test_a_session_goes_with_its_last_request),
 		ONE(test_a_quiet_follower_stays_caught_up),
 		ONE(test_a_silent_follower_falls_behind),
