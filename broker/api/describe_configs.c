@@ -207,8 +207,11 @@ void handle_describe_configs(struct request *r)
 	response->results = WIRE_ARRAY(&r->arena, describe_configs_response_result,
 				       request->resources_count);
 	response->results_count = request->resources_count;
-	for (int32_t i = 0; i < request->resources_count; i++)
+	for (int32_t i = 0; i < request->resources_count; i++) {
 		describe_resource(r, &request->resources[i], &response->results[i]);
+		if (request_is_too_large(r, r->arena.total_bytes))
+			return;
+	}
 	request_done(r);
 }
 

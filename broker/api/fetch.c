@@ -243,6 +243,13 @@ static struct shard *session_home(const struct fetch_session *s)
 	return home;
 }
 
+/* The sessions of consumers on all shards together may take as much memory as a single request.
+ * Beyond that, consumers fetch without a session. */
+static size_t sessions_bytes_max(const struct request *r)
+{
+	return r->memory_max ? r->memory_max / r->shard->broker->shard_count : SIZE_MAX;
+}
+
 static void fetch_begin(struct fetch *f)
 {
 	struct request *r = f->request;
@@ -261,10 +268,13 @@ static void fetch_begin(struct fetch *f)
 		 * writers wait for it, begins the session there, with its next request. */
 		if (body->session_epoch == FETCH_EPOCH_INITIAL) {
 			r->moves = f->replica_id >= 0 && request_should_move(r);
-			if (!r->moves)
+			if (!r->moves &&
+			    fetch_sessions_fit(sessions, s, sessions_bytes_max(r), now_ms))
 				fetch_sessions_keep(sessions, s, now_ms);
 		}
 	} else {
+		size_t bytes_before;
+
 		s = fetch_sessions_find(sessions, body->session_id);
 		if (s && s->fetch) {
 			list_push_back(&s->queue, &f->queued);
@@ -277,8 +287,10 @@ static void fetch_begin(struct fetch *f)
 			return;
 		}
 		r->home = s->shard;
+		bytes_before = s->bytes;
 		fetch_update_session(f, s);
-		if (s->partitions.count > FETCH_SESSION_PARTITIONS_MAX)
+		if (s->bytes > bytes_before &&
+		    !fetch_sessions_fit(sessions, s, sessions_bytes_max(r), now_ms))
 			error = KERR_FETCH_SESSION_ID_NOT_FOUND;
 		if (s->partitions.count == 0 || error != KERR_NONE) {
 			fetch_sessions_remove(sessions, s);

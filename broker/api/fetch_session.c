@@ -70,6 +70,28 @@ static bool sessions_make_room(struct fetch_sessions *c, const struct fetch_sess
 	return true;
 }
 
+bool fetch_sessions_fit(struct fetch_sessions *c, const struct fetch_session *grown,
+			size_t bytes_max, int64_t now_ms)
+{
+	size_t bytes = grown->id == FETCH_SESSION_NONE ? grown->bytes : 0;
+	struct fetch_session *s;
+
+	if (grown->partitions.count > FETCH_SESSION_PARTITIONS_MAX)
+		return false;
+	if (grown->is_privileged)
+		return true;
+	LIST_FOREACH (&c->lru, s, struct fetch_session, link)
+		bytes += s->is_privileged ? 0 : s->bytes;
+	LIST_FOREACH (&c->lru, s, struct fetch_session, link) {
+		if (bytes <= bytes_max || now_ms - s->last_used_ms <= FETCH_SESSION_EVICTION_MS)
+			break;
+		bytes -= s->is_privileged ? 0 : s->bytes;
+		fetch_sessions_remove(c, s);
+		c->evicted_count++;
+	}
+	return bytes <= bytes_max;
+}
+
 /* A free id above 0. No two shards give the same one: its remainder is the shard. */
 static int32_t sessions_new_id(struct fetch_sessions *c, uint32_t random)
 {
@@ -105,7 +127,7 @@ void fetch_sessions_keep(struct fetch_sessions *c, struct fetch_session *s, int6
 	uint32_t random;
 
 	assert(s->id == FETCH_SESSION_NONE && !s->fetch);
-	if (s->partitions.count > FETCH_SESSION_PARTITIONS_MAX || !sessions_make_room(c, s, now_ms))
+	if (!sessions_make_room(c, s, now_ms))
 		return;
 	env->ops->random(env, &random, sizeof(random));
 	s->id = sessions_new_id(c, random);
@@ -178,6 +200,7 @@ static void session_forget(struct fetch_session *s, struct fetch_partition *p)
 	list_remove(&p->update);
 	list_push_back(&p->part->forgotten, &p->update);
 	p->part->partition_count--;
+	s->bytes -= p->bytes;
 }
 
 struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid topic_id,
@@ -196,7 +219,11 @@ struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid t
 		p = NULL;
 	}
 	if (!p) {
-		p = xcalloc(1, sizeof(*p) + key_len + topic.len);
+		size_t bytes = sizeof(*p) + key_len + topic.len;
+
+		p = xcalloc(1, bytes);
+		p->bytes = (uint32_t)bytes;
+		s->bytes += bytes;
 		memcpy(p->key, key, key_len);
 		p->topic_id = topic_id;
 		p->index = asked->partition;

@@ -43,6 +43,7 @@ struct fetch_partition {
 	struct list_node link; /* of the session */
 	struct fetch_part *part;
 	int32_t index; /* fixed, any thread */
+	uint32_t bytes; /* of this allocation */
 	int64_t sent_high_watermark, sent_log_start_offset; /* -1: none yet, or an error */
 
 	/* the session's shard; the owner reads them while the part is called */
@@ -117,6 +118,7 @@ struct fetch_session {
 	struct fetch_reader reader;
 	struct map partitions;
 	struct list_node all; /* the same partitions */
+	size_t bytes;         /* that they take */
 	uint64_t last_turn;
 	struct fetch_part **parts; /* by shard; NULL: it has none of the partitions */
 	struct fetch *fetch;       /* that has the session; NULL: none */
@@ -148,6 +150,10 @@ static inline unsigned fetch_session_shard(int32_t id, unsigned shard_count)
 /* A session that ends with its Fetch, unless it is kept. */
 struct fetch_session *fetch_session_new(struct shard *shard, bool is_privileged,
 					bool uses_topic_ids);
+/* Whether a new session, or one that has just grown, may stay: it has not too many partitions, and
+ * the sessions of consumers take at most `bytes_max` together. Evicts idle ones to make room. */
+bool fetch_sessions_fit(struct fetch_sessions *c, const struct fetch_session *grown,
+			size_t bytes_max, int64_t now_ms);
 /* Keeps it for later requests, the first with epoch 1, if there is a slot, or a session that has to
  * give way to this one with its partitions. Then it has an id. */
 void fetch_sessions_keep(struct fetch_sessions *c, struct fetch_session *s, int64_t now_ms);

@@ -49,7 +49,8 @@ int request_handle(struct request *r, size_t header_bytes, struct err *err)
 	int rc;
 
 	r->body = message_new(r->api->request, &r->arena);
-	rc = message_decode(r->api->request, r->version, body, &used, &r->arena, r->body, err);
+	rc = message_decode_within(r->api->request, r->version, body, &used, &r->arena,
+				   r->memory_max ? r->memory_max : SIZE_MAX, r->body, err);
 	if (rc < 0)
 		return rc;
 	r->response = message_new(r->api->response, &r->arena);

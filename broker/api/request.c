@@ -5,6 +5,9 @@
 
 #define SAY_PLACE "broker/api"
 
+/* About what a partition, topic or key takes in the state of a handler and in its response. */
+#define NAME_BYTES 256
+
 struct request_keep {
 	struct request_keep *next;
 	struct file_ref *file;
@@ -40,10 +43,22 @@ void request_done(struct request *r)
 bool request_is_too_long(struct request *r, size_t name_count)
 {
 	if (name_count <= REQUEST_NAMES_MAX)
-		return false;
+		return request_is_too_large(r, name_count * NAME_BYTES);
 	say_warn("closing the connection of %s (client id %.*s): a %s request names %zu partitions "
 		 "or the like; at most %d are taken",
 		 r->client_host, STR(r->client_id), r->api->name, name_count, REQUEST_NAMES_MAX);
+	r->no_response = r->close_after = true;
+	request_done(r);
+	return true;
+}
+
+bool request_is_too_large(struct request *r, size_t bytes)
+{
+	if (r->memory_max == 0 || bytes <= r->memory_max)
+		return false;
+	say_warn("closing the connection of %s (client id %.*s): a %s request needs more than %zu "
+		 "bytes of memory",
+		 r->client_host, STR(r->client_id), r->api->name, r->memory_max);
 	r->no_response = r->close_after = true;
 	request_done(r);
 	return true;
@@ -132,6 +147,7 @@ void request_forward(struct request *r, struct shard *to, api_handler handler)
 		.pending_count = 1,
 		.received_us = r->received_us,
 		.is_timed = r->is_timed,
+		.memory_max = r->memory_max,
 		.finished = forwarded_finished,
 	};
 	arena_init(&f->stand_in.arena);

@@ -3,13 +3,16 @@
 #include "base/mem.h"
 
 #include <limits.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 
 /* The default budget is this fraction of the memory limit. The rest is for what exceeds the budget,
  * for the broker's own state, and for the page cache. */
-#define MEMORY_SHARE 4
+#define BUDGET_SHARE 4
+/* A single request may take this fraction to be decoded and handled, and again to be encoded. */
+#define REQUEST_SHARE 8
 
 /* INT64_MAX if the file is missing or says "max". */
 static int64_t limit_read(const char *path)
@@ -76,23 +79,35 @@ int64_t request_memory_cgroup_limit(const char *root)
 	return bytes;
 }
 
-int64_t request_memory_budget(const struct config *config)
+/* glibc reserves address space for each thread's heap, which counts against RLIMIT_AS although it
+ * is not used. Those reservations get an eighth of the limit. */
+static void limit_heaps(rlim_t address_bytes UNUSED)
 {
-	int64_t configured = config_i64(config, CONFIG_QUEUED_MAX_REQUEST_BYTES);
-	uint64_t bytes, total;
+#ifdef M_ARENA_MAX
+	const rlim_t heap_bytes = (rlim_t)64 * 1024 * 1024;
+
+	if (address_bytes != RLIM_INFINITY)
+		(void)mallopt(M_ARENA_MAX, (int)MIN(address_bytes / 8 / heap_bytes + 1, INT_MAX));
+#endif
+}
+
+void request_memory_init(struct server *server)
+{
+	int64_t configured = config_i64(server->config, CONFIG_QUEUED_MAX_REQUEST_BYTES);
+	uint64_t bytes = (uint64_t)request_memory_cgroup_limit("");
+	uint64_t total = uv_get_total_memory();
 	struct rlimit limit;
 
-	if (configured > 0)
-		return configured;
-	bytes = (uint64_t)request_memory_cgroup_limit("");
-	total = uv_get_total_memory();
 	if (total > 0)
 		bytes = MIN(bytes, total);
-	if (getrlimit(RLIMIT_AS, &limit) == 0)
-		bytes = MIN(bytes, limit.rlim_cur);
 	if (getrlimit(RLIMIT_DATA, &limit) == 0)
 		bytes = MIN(bytes, limit.rlim_cur);
-	return (int64_t)(bytes / MEMORY_SHARE);
+	if (getrlimit(RLIMIT_AS, &limit) == 0) {
+		bytes = MIN(bytes, limit.rlim_cur);
+		limit_heaps(limit.rlim_cur);
+	}
+	server->memory_max = configured > 0 ? configured : (int64_t)(bytes / BUDGET_SHARE);
+	server->request_memory_max = (size_t)MIN(bytes / REQUEST_SHARE, SIZE_MAX);
 }
 
 static void memory_freed(struct task *task, struct shard *on)

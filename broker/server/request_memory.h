@@ -9,8 +9,9 @@
 
 #include "server/server_int.h"
 
-/* queued.max.request.bytes; by default a quarter of the memory that the process may use. */
-int64_t request_memory_budget(const struct config *config);
+/* Sets the budget and the limit for a single request, before threads start. The budget is
+ * queued.max.request.bytes; by default a quarter of the memory that the process may use. */
+void request_memory_init(struct server *server);
 
 /* The lowest memory limit in bytes of this process's cgroup (v1 or v2) and its ancestors; INT64_MAX
  * if there is none. /proc and /sys are looked for below `root`. */

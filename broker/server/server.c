@@ -516,7 +516,7 @@ int server_run(const struct server_options *options, struct err *err)
 	atomic_store(&server.state, SERVER_STARTING);
 	server.broker.node_id = config_node_id(server.config);
 	server.broker.started_ms = clock_wall_ms();
-	server.memory_max = request_memory_budget(server.config);
+	request_memory_init(&server);
 	rc = server_start(&server, options, err);
 	if (rc == 0 && !stop_is_asked())
 		server_ready_line(&server);

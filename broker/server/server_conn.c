@@ -454,9 +454,11 @@ static void server_conn_logged_in(struct server_conn *sc)
 static struct server_request *request_new(struct server_conn *sc, struct slice frame)
 {
 	struct server_request *sr = xcalloc(1, sizeof(*sr));
+	size_t memory_max = sc->shard->server->request_memory_max;
 
 	arena_init(&sr->r.arena);
-	out_init(&sr->out, MESSAGE_BYTES_MAX);
+	sr->r.memory_max = memory_max;
+	out_init(&sr->out, memory_max ? MIN(memory_max, MESSAGE_BYTES_MAX) : MESSAGE_BYTES_MAX);
 	sr->r.shard = &sc->shard->shard;
 	sr->r.conn_watchers = &sc->watchers;
 	sr->r.sasl = sc->sasl;

@@ -46,6 +46,7 @@ struct server {
 	struct arena arena; /* what the fixed part points to */
 	int64_t started_ms;
 	int64_t memory_max; /* request_memory.h */
+	size_t request_memory_max; /* of one request; 0: no limit */
 	struct http *http;  /* NULL: no HTTP port */
 
 	/* any thread, atomic */

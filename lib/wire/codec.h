@@ -71,6 +71,10 @@ static inline void *message_new(const struct message_desc *m, struct arena *aren
  * Returns 0, E_SHORT, E_MALFORMED, E_TOO_LARGE (DECODE_BYTES_MAX), or E_UNSUPPORTED (version). */
 MUST_USE int message_decode(const struct message_desc *m, int16_t version, struct slice bytes,
 			    size_t *used, struct arena *arena, void *msg, struct err *err);
+/* The same; E_TOO_LARGE also if the message takes more than `arena_bytes_max`. */
+MUST_USE int message_decode_within(const struct message_desc *m, int16_t version,
+				   struct slice bytes, size_t *used, struct arena *arena,
+				   size_t arena_bytes_max, void *msg, struct err *err);
 
 /* ---- Writing ---- */
 

@@ -386,12 +386,19 @@ static int read_struct(struct reader *r, const struct wire_struct *s, void *ptr)
 int message_decode(const struct message_desc *m, int16_t version, struct slice bytes, size_t *used,
 		   struct arena *arena, void *msg, struct err *err)
 {
+	return message_decode_within(m, version, bytes, used, arena, SIZE_MAX, msg, err);
+}
+
+int message_decode_within(const struct message_desc *m, int16_t version, struct slice bytes,
+			  size_t *used, struct arena *arena, size_t arena_bytes_max, void *msg,
+			  struct err *err)
+{
 	struct reader r = {
 		.data = bytes.data ? bytes.data : wire_empty,
 		.len = bytes.len,
 		.buf = bytes.buf,
 		.arena = arena,
-		.budget = DECODE_BYTES_MAX(bytes.len),
+		.budget = MIN(DECODE_BYTES_MAX(bytes.len), arena_bytes_max),
 		.version = version,
 		.is_flexible = wire_flexible(m, version),
 		.path = {.message = m, .version = version},

@@ -169,6 +169,25 @@ static void test_no_slots_no_sessions(void **state)
 	fetch_sessions_free(c);
 }
 
+static void test_consumers_are_limited_by_memory(void **state)
+{
+	struct fetch_sessions *c = sessions(10);
+	int32_t idle_id = add(c, false, 10, T0)->id;
+	struct fetch_session *follower = add(c, true, 100, T0 + 1);
+	struct fetch_session *s = add(c, false, 10, T0 + 1);
+	size_t bytes_max = 2 * s->bytes;
+
+	(void)state;
+	assert_true(fetch_sessions_fit(c, s, bytes_max, T0 + 1));
+	ask(s, STR_NULL, 10);
+	assert_false(fetch_sessions_fit(c, s, bytes_max, T0 + 1));
+	assert_true(fetch_sessions_fit(c, follower, bytes_max, T0 + 1));
+	assert_true(fetch_sessions_fit(c, s, bytes_max, T0 + FETCH_SESSION_EVICTION_MS + 1));
+	assert_null(fetch_sessions_find(c, idle_id));
+	node_run(&node);
+	fetch_sessions_free(c);
+}
+
 int main(void)
 {
 #define ONE(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
@@ -176,7 +195,7 @@ int main(void)
 		ONE(test_ids_name_their_shard),         ONE(test_epochs_must_follow),
 		ONE(test_partitions_are_there_once),    ONE(test_names_are_keys_too),
 		ONE(test_full_cache_gives_way_by_rank), ONE(test_old_but_busy_gives_way_to_larger),
-		ONE(test_no_slots_no_sessions),
+		ONE(test_no_slots_no_sessions),         ONE(test_consumers_are_limited_by_memory),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -35,6 +35,7 @@ static int setup(void **state UNUSED)
 	server = (struct server){.memory_max = BUDGET_BYTES};
 	server.broker.shards = shard_list;
 	server.broker.shard_count = 1;
+	server.broker.node_id = 1;
 	server.shards = &shard;
 	server.listeners[0].name = "PLAINTEXT";
 	if (config_load(&server.config, &load, NULL) < 0 ||
@@ -195,22 +196,51 @@ static void test_an_unfinished_frame_gives_way_in_a_shortage(void **state UNUSED
 	close(c.fd);
 }
 
+static void test_a_request_that_needs_too_much_is_refused(void **state UNUSED)
+{
+	static struct describe_configs_request_resource configs[300];
+	static struct metadata_request_topic topics[20000];
+	struct describe_configs_request large_response = {.resources = configs,
+							  .resources_count = ARRAY_LEN(configs)};
+	struct metadata_request large_body = {.topics = topics, .topics_count = ARRAY_LEN(topics)};
+	struct client a = client_connect(), b = client_connect();
+	uint8_t byte;
+
+	for (size_t i = 0; i < ARRAY_LEN(configs); i++)
+		configs[i] =
+			(struct describe_configs_request_resource){.resource_type = 4,
+								   .resource_name = STR_LIT("1"),
+								   .configuration_keys_count = -1};
+	for (size_t i = 0; i < ARRAY_LEN(topics); i++)
+		topics[i].name = STR_LIT("");
+	server.request_memory_max = 400000;
+	client_send(&a, API_DESCRIBE_CONFIGS, 4, &large_response, 1);
+	client_send(&b, API_METADATA, 4, &large_body, 1);
+	UNTIL(shard.shard.conn_count == 0);
+	assert_int_equal(read(a.fd, &byte, 1), 0);
+	assert_int_equal(read(b.fd, &byte, 1), 0);
+	close(a.fd);
+	close(b.fd);
+}
+
 /* ---- The default budget ---------------------------------------------------------------------- */
 
 static void test_the_budget_respects_resource_limits(void **state UNUSED)
 {
 	struct rlimit before, limit;
-	int64_t budget = request_memory_budget(server.config), limited;
+	int64_t budget;
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 	skip(); /* their shadow memory exceeds any limit */
 #endif
+	request_memory_init(&server);
+	budget = server.memory_max;
 	assert_int_equal(getrlimit(RLIMIT_AS, &before), 0);
 	limit = (struct rlimit){(rlim_t)budget * 2, before.rlim_max};
 	assert_int_equal(setrlimit(RLIMIT_AS, &limit), 0);
-	limited = request_memory_budget(server.config);
+	request_memory_init(&server);
 	assert_int_equal(setrlimit(RLIMIT_AS, &before), 0);
-	assert_int_equal(limited, budget / 2);
+	assert_int_equal(server.memory_max, budget / 2);
 }
 
 static void test_the_lowest_cgroup_limit_counts(void **state UNUSED)
@@ -231,6 +261,7 @@ int main(void)
 		TEST(test_pipelined_requests_stay_within_the_budget),
 		TEST(test_a_client_that_stops_reading_is_closed),
 		TEST(test_an_unfinished_frame_gives_way_in_a_shortage),
+		TEST(test_a_request_that_needs_too_much_is_refused),
 		TEST(test_the_budget_respects_resource_limits),
 		cmocka_unit_test(test_the_lowest_cgroup_limit_counts),
 	};
