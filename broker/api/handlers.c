@@ -53,6 +53,7 @@ int request_handle(struct request *r, size_t header_bytes, struct err *err)
 				   r->memory_max ? r->memory_max : SIZE_MAX, r->body, err);
 	if (rc < 0)
 		return rc;
+	r->body_bytes = r->arena.total_bytes;
 	r->response = message_new(r->api->response, &r->arena);
 	request_hold(r); /* it must not be gone before its time is known */
 	if (request_is_allowed(r))

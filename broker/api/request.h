@@ -52,6 +52,7 @@ struct request {
 					 * this listener knows no SASL */
 	const char *client_host;	/* "/127.0.0.1", as Kafka prints it */
 	void *body;			/* the decoded request struct */
+	size_t body_bytes;              /* that it takes in the arena */
 	void *response;			/* the response struct, in arena */
 	unsigned pending_count;		/* parts still owed; the response leaves at 0 */
 	bool no_response;		/* acks=0: nothing is sent */

@@ -56,12 +56,13 @@ static struct server_request *request_impl(struct request *r)
 
 /* ---- Requests ------------------------------------------------------------------------------- */
 
-/* Takes more request memory if the request has outgrown what it has. */
+/* Takes more request memory if the request has outgrown what it has. Until it is finished, only its
+ * body counts of the arena: the controller may be allocating there. */
 static void request_charge(struct server_request *sr)
 {
 	const struct request *r = &sr->r;
-	size_t bytes = sizeof(*sr) + (r->frame.buf ? r->frame.len : 0) + r->arena.total_bytes +
-		       r->kept_bytes + sr->out.cap;
+	size_t bytes = sizeof(*sr) + (r->frame.buf ? r->frame.len : 0) + r->kept_bytes +
+		       sr->out.cap + (sr->is_finished ? r->arena.total_bytes : r->body_bytes);
 
 	if (bytes <= sr->memory_bytes)
 		return;
