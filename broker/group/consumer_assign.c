@@ -53,11 +53,12 @@ static struct assignor_topic topic_readers(const struct group *g, const struct i
 		if (!consumer_reads(g->consumer, &members[m]->metadata, topic->name))
 			continue;
 		readers[count++] = m;
+		/* After an upgrade, the target has whatever numbers a classic leader assigned. */
 		had = assignment_first_of(target, topic->id);
 		for (; had && had < target->items + target->count &&
 		       uuid_eq(had->topic_id, topic->id);
 		     had++)
-			if (had->partition < topic->partition_count)
+			if (had->partition >= 0 && had->partition < topic->partition_count)
 				out.owners[had->partition] = m;
 	}
 	out.reader_count = count;

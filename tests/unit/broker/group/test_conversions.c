@@ -46,6 +46,7 @@ struct client {
 	const char *pattern;  /* consumer protocol only */
 	const char *protocol; /* classic protocol only; NULL: "range" */
 	bool is_revoking;     /* it does not report that it owns nothing */
+	int32_t first;        /* as leader, it assigns this partition in place of 0 */
 	struct answer *join;
 };
 
@@ -110,7 +111,7 @@ static void classic_joined(struct client *c)
 /* A leader assigns all partitions to itself. */
 static struct answer *classic_sync(struct world *w, const struct client *c)
 {
-	static int32_t all[PARTITIONS] = {0, 1, 2, 3};
+	int32_t all[PARTITIONS] = {c->first, 1, 2, 3};
 	struct consumer_protocol_assignment_topic_partition topic = {STR_LIT("t"), all, PARTITIONS};
 	struct consumer_protocol_assignment assignment = {.assigned_partitions = &topic,
 							  .assigned_partitions_count = 1};
@@ -427,6 +428,26 @@ static void leave_group_does_not_apply_to_share_groups(void **state UNUSED)
 	world_end(w);
 }
 
+/* The assignment of a classic leader is not validated. */
+static void an_upgrade_revokes_partitions_that_do_not_exist(void **state UNUSED)
+{
+	static const int32_t bad[] = {INT32_MIN, -1, PARTITIONS, INT32_MAX};
+
+	for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
+		struct world *w = world_with(NULL);
+		struct client old = {.topic = "t", .first = bad[i]};
+		struct client new = {.id = "new", .topic = "t"};
+		const struct consumer_member *m;
+
+		classic_start(w, &old);
+		assert_int_equal(consumer_beat(w, &new)->error_code, KERR_NONE);
+		m = consumer_member(world_group(w, "g"), str_of(old.id));
+		assert_int_equal(m->target.count, PARTITIONS / 2);
+		assert_null(assignment_find(&m->target, (struct uuid){{1}}, bad[i]));
+		world_end(w);
+	}
+}
+
 /* ---- Random sequences ------------------------------------------------------------------------ */
 
 #define SEEDS 1000
@@ -649,6 +670,7 @@ int main(void)
 		cmocka_unit_test(one_leave_group_spans_a_downgrade),
 		cmocka_unit_test(a_member_without_subscription_is_replaced),
 		cmocka_unit_test(leave_group_does_not_apply_to_share_groups),
+		cmocka_unit_test(an_upgrade_revokes_partitions_that_do_not_exist),
 		cmocka_unit_test(random_sequences_keep_the_group_consistent),
 	};
 
