@@ -136,6 +136,8 @@ static enum kafka_error member_goes_away(struct consumer_member *m)
 	consumer_write_progress(&w, m->group->id, m->id, &away);
 	error = coordinator_write_end(&w);
 	assignment_fini(&away.assigned);
+	if (error == KERR_NONE)
+		consumer_step_done(m);
 	return error;
 }
 

@@ -217,6 +217,7 @@ static enum kafka_error write_member(struct group *g, const struct member_report
 	struct consumer_group *c = g->consumer;
 	int64_t hash = c->metadata_hash;
 	struct coordinator_write w;
+	enum kafka_error error;
 	bool may_change_assignor =
 		!r->old || !str_eq(r->old->metadata.server_assignor, r->metadata->server_assignor);
 	bool needs_epoch = has_new_subscription || (c->is_share && share_needs_target(g)) ||
@@ -225,7 +226,6 @@ static enum kafka_error write_member(struct group *g, const struct member_report
 
 	if (needs_epoch || c->topics_seen != topics_version)
 		hash = consumer_metadata_hash(g, &change);
-	c->topics_seen = topics_version;
 	coordinator_write_begin(&w, &g->gp->base);
 	if (takes_place)
 		write_member_end(&w, r->old);
@@ -243,7 +243,10 @@ static enum kafka_error write_member(struct group *g, const struct member_report
 		write_unused_patterns(&w, g, &change);
 	if (needs_epoch || hash != c->metadata_hash)
 		consumer_write_group(&w, g, c->epoch + 1, hash);
-	return coordinator_write_end(&w);
+	error = coordinator_write_end(&w);
+	if (error == KERR_NONE)
+		c->topics_seen = topics_version;
+	return error;
 }
 
 enum kafka_error consumer_update(struct group *g, struct member_report *r,
@@ -271,6 +274,8 @@ enum kafka_error consumer_update(struct group *g, struct member_report *r,
 		coordinator_write_begin(&w, &g->gp->base);
 		consumer_write_progress(&w, g->id, m->id, &next);
 		error = coordinator_write_end(&w);
+		if (error == KERR_NONE)
+			consumer_step_done(m);
 	}
 	consumer_session_restart(m);
 	await_revocation(m);

@@ -125,6 +125,7 @@ int64_t streams_config(const struct group *g, enum group_config_key key);
 void streams_session_restart(struct streams_member *m);
 /* It has its rebalance timeout to give up tasks, if it is to. */
 void streams_step_await(struct streams_member *m);
+void streams_step_done(struct streams_member *m);
 /* Removes and frees a member; others get its tasks. */
 enum kafka_error streams_remove(struct streams_member *m);
 /* After a load. */

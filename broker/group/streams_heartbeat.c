@@ -174,7 +174,7 @@ static void set_shutdown(struct streams_group *s, const struct streams_heartbeat
 }
 
 /* It keeps its tasks, and has the rest of its session to come back. */
-static enum kafka_error member_goes_away(const struct streams_member *m)
+static enum kafka_error member_goes_away(struct streams_member *m)
 {
 	struct streams_progress away = m->progress;
 	struct coordinator_write w;
@@ -183,6 +183,7 @@ static enum kafka_error member_goes_away(const struct streams_member *m)
 
 	arena_init(&arena);
 	away.epoch = EPOCH_AWAY;
+	away.state = PROGRESS_STABLE;
 	away.revoking = away.assigned = (struct tasks){0};
 	for (size_t i = 0; i < m->progress.assigned.count; i++) {
 		struct streams_task t = m->progress.assigned.items[i];
@@ -194,6 +195,8 @@ static enum kafka_error member_goes_away(const struct streams_member *m)
 	streams_write_progress(&w, m->group->id, m->id, &away);
 	error = coordinator_write_end(&w);
 	arena_fini(&arena);
+	if (error == KERR_NONE)
+		streams_step_done(m);
 	return error;
 }
 
@@ -719,6 +722,8 @@ static enum kafka_error update_member(struct group *g, struct streams_heartbeat_
 		coordinator_write_begin(&w, &g->gp->base);
 		streams_write_progress(&w, g->id, m->id, &next);
 		error = coordinator_write_end(&w);
+		if (error == KERR_NONE)
+			streams_step_done(m);
 	}
 	streams_session_restart(m);
 	streams_step_await(m);

@@ -43,10 +43,15 @@ void streams_session_restart(struct streams_member *m)
 void streams_step_await(struct streams_member *m)
 {
 	if (m->progress.state != PROGRESS_UNREVOKED)
-		shard_timer_stop(m->group->gp->gc->base.shard, &m->step_timer);
+		streams_step_done(m);
 	else if (!timer_is_pending(&m->step_timer))
 		coordinator_timer_start(&m->group->gp->gc->base, &m->step_timer,
 					m->metadata.rebalance_timeout_ms, step_expired);
+}
+
+void streams_step_done(struct streams_member *m)
+{
+	shard_timer_stop(m->group->gp->gc->base.shard, &m->step_timer);
 }
 
 void streams_group_resume(struct group *g)

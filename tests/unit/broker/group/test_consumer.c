@@ -442,6 +442,48 @@ static void a_static_member_comes_back_to_its_partitions(void **state)
 	world_free(w);
 }
 
+/* The rebalance timeout is 10 s. */
+static void each_revocation_has_its_own_timeout(void **state)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){6});
+	struct client a = {.id = "a", .instance = "i", .topics = {"t0"}};
+	struct client b = {.id = "b", .topics = {"t0"}}, c = {.id = "c", .topics = {"t0"}};
+
+	(void)state;
+	client_beat(w, &a);
+	fake_shard_pass(1000);
+	client_beat(w, &b);
+	client_beat(w, &a);
+	fake_shard_pass(8000);
+	client_beat(w, &c);
+	client_beat(w, &a);
+	assert_int_equal(a.has.count, 2);
+	fake_shard_pass(8000);
+	assert_non_null(consumer_member(world_group(w, "g"), STR_LIT("a")));
+	/* A static member that is away has nothing to revoke. */
+	client_ask(w, &a, EPOCH_AWAY, false);
+	fake_shard_pass(20000);
+	assert_non_null(consumer_member(world_group(w, "g"), STR_LIT("a")));
+	world_free(w);
+}
+
+static void new_partitions_are_assigned_after_a_failed_write(void **state)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){1});
+	struct client a = {.id = "a", .topics = {"t0"}};
+
+	(void)state;
+	client_beat(w, &a);
+	publish_sizes(w, (int32_t[TOPICS]){3});
+	replica.append_error = KERR_NOT_ENOUGH_REPLICAS;
+	client_ask(w, &a, a.epoch, false);
+	replica.append_error = KERR_NONE;
+	fake_shard_pass(1000);
+	client_beat(w, &a);
+	assert_int_equal(a.has.count, 3);
+	world_free(w);
+}
+
 /* When the log takes nothing, who is to be removed is so later. */
 static void a_removal_is_tried_again(void **state)
 {
@@ -685,6 +727,8 @@ int main(void)
 		cmocka_unit_test(intervals_follow_their_configs),
 		cmocka_unit_test(a_classic_member_rejoins_once_there_is_a_target),
 		cmocka_unit_test(a_static_member_comes_back_to_its_partitions),
+		cmocka_unit_test(each_revocation_has_its_own_timeout),
+		cmocka_unit_test(new_partitions_are_assigned_after_a_failed_write),
 		cmocka_unit_test(a_removal_is_tried_again),
 		cmocka_unit_test(nobody_shares_a_partition),
 		cmocka_unit_test(assignors_are_built_in_or_refused),
