@@ -11,10 +11,16 @@
 #include "metadata/image.h"
 #include "wire/codec.h"
 
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* Shown before "and N additional topics". */
 #define NAMES_SHOWN 3
+/* Of a list of topics in a status; the rest is left out. */
+#define LIST_BYTES_MAX 16384
+/* Of all subtopologies together. The assignor allocates about 100 bytes for each. */
+#define TASKS_MAX 200000
 
 /* Short names for what the schema calls by long ones. */
 typedef struct streams_group_topology_value_subtopology subtopology;
@@ -79,12 +85,19 @@ static void list_internal_topics(struct planner *p)
 
 /* ---- What is wrong with the topics ----------------------------------------------------------- */
 
-static void found(struct planner *p, enum streams_status status, const char *detail)
+PRINTF_LIKE(3, 4)
+static void found(struct planner *p, enum streams_status status, const char *format, ...)
 {
+	char detail[LIST_BYTES_MAX + 128];
+	va_list args;
+
 	if (p->out->status != STREAMS_READY)
 		return; /* the first one is the reason of the others */
+	va_start(args, format);
+	vsnprintf(detail, sizeof(detail), format, args);
+	va_end(args);
 	p->out->status = status;
-	p->out->detail = str_of(detail);
+	p->out->detail = str_of(arena_strdup(p->arena, detail));
 }
 
 /* "a, b, c and 2 additional topics" */
@@ -119,9 +132,8 @@ static void find_missing_sources(struct planner *p)
 		if (distinct == 0 || !str_eq(names[distinct - 1], names[i]))
 			names[distinct++] = names[i];
 	if (distinct > 0)
-		found(p, STREAMS_MISSING_SOURCE_TOPICS,
-		      arena_printf(p->arena, "Source topics %s are missing.",
-				   name_some(p->arena, names, distinct)));
+		found(p, STREAMS_MISSING_SOURCE_TOPICS, "Source topics %s are missing.",
+		      name_some(p->arena, names, distinct));
 }
 
 /* ---- Numbers of partitions ------------------------------------------------------------------- */
@@ -197,10 +209,11 @@ static bool are_places(const int16_t *places, int32_t count, int32_t topic_count
  * own, must agree on it. 0: none of them says anything. */
 static int32_t common_count(struct planner *p, const subtopology *s, const copartition_group *g)
 {
-	const char *text = "";
 	bool differ = false;
 	int32_t common = 0;
+	struct out list;
 
+	out_init(&list, LIST_BYTES_MAX);
 	for (int32_t i = 0; i < g->source_topics_count + g->repartition_source_topics_count; i++) {
 		struct str name;
 		int32_t partitions;
@@ -219,17 +232,15 @@ static int32_t common_count(struct planner *p, const subtopology *s, const copar
 		}
 		if (partitions == 0)
 			continue;
-		text = arena_printf(p->arena, "%s%s%.*s=%d", text, common ? ", " : "", STR(name),
-				    partitions);
+		out_printf(&list, "%s%.*s=%d", common ? ", " : "", STR(name), partitions);
 		differ |= common > 0 && common != partitions;
 		common = partitions;
 	}
 	if (differ)
 		found(p, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
-		      arena_printf(p->arena,
-				   "Following topics do not have the same number of partitions: "
-				   "[{%s}]",
-				   text));
+		      "Following topics do not have the same number of partitions: [{%.*s}]",
+		      (int)list.len, list.len ? (const char *)list.data : "");
+	out_fini(&list);
 	return common;
 }
 
@@ -259,11 +270,9 @@ static int copartition(struct planner *p, const subtopology *s, const copartitio
 
 		if (info->partitions > 0 && info->partitions != common)
 			found(p, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
-			      arena_printf(p->arena,
-					   "Number of partitions [%d] of repartition topic [%.*s] "
-					   "doesn't match number of partitions [%d] of the source "
-					   "topic.",
-					   info->partitions, STR(info->name), common));
+			      "Number of partitions [%d] of repartition topic [%.*s] doesn't match "
+			      "number of partitions [%d] of the source topic.",
+			      info->partitions, STR(info->name), common);
 		planned_topic(p, info->name)->partitions = common;
 	}
 	return 0;
@@ -299,19 +308,17 @@ static void find_missing_topics(struct planner *p)
 
 		if (has > 0 && has != t->partitions) {
 			found(p, STREAMS_INCORRECTLY_PARTITIONED_TOPICS,
-			      arena_printf(p->arena,
-					   "Existing topic %.*s has different number of "
-					   "partitions: expected %d, found %d",
-					   STR(t->name), t->partitions, has));
+			      "Existing topic %.*s has different number of partitions: "
+			      "expected %d, found %d",
+			      STR(t->name), t->partitions, has);
 		} else if (has == 0) {
 			names[p->out->missing_count] = t->name;
 			create_topic(p, t);
 		}
 	}
 	if (p->out->missing_count > 0)
-		found(p, STREAMS_MISSING_INTERNAL_TOPICS,
-		      arena_printf(p->arena, "Internal topics are missing: %s",
-				   name_some(p->arena, names, (size_t)p->out->missing_count)));
+		found(p, STREAMS_MISSING_INTERNAL_TOPICS, "Internal topics are missing: %s",
+		      name_some(p->arena, names, (size_t)p->out->missing_count));
 }
 
 static int plan_order(const void *a, const void *b)
@@ -326,6 +333,7 @@ int streams_plan_make(const struct image *image,
 		      struct streams_plan *out, struct err *err)
 {
 	struct planner p = {.image = image, .topology = topology, .arena = arena, .out = out};
+	int64_t all_tasks = 0;
 	int rc;
 
 	*out = (struct streams_plan){.status = STREAMS_READY, .detail = STR_LIT("")};
@@ -349,6 +357,10 @@ int streams_plan_make(const struct image *image,
 			return err_set(err, E_INVALID,
 				       "No source topics found for subtopology %.*s",
 				       STR(s->subtopology_id));
+		all_tasks += tasks;
+		if (all_tasks > TASKS_MAX)
+			return err_set(err, E_INVALID, "The topology has more than %d tasks.",
+				       TASKS_MAX);
 		for (int32_t t = 0; t < s->state_changelog_topics_count; t++)
 			planned_topic(&p, s->state_changelog_topics[t].name)->partitions = tasks;
 		out->subtopologies[out->count++] = (struct planned_subtopology){

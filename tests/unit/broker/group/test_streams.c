@@ -499,6 +499,68 @@ static void a_group_ends_in_order(void **state)
 	world_free(w);
 }
 
+/* The rebalance timeout is 10 s. */
+static void each_revocation_has_its_own_timeout(void **state UNUSED)
+{
+	struct world *w = streams_world((int32_t[TOPICS]){3, 0, 3, 3});
+	struct client a = {.id = "a", .instance = "i"}, b = {.id = "b"}, c = {.id = "c"};
+
+	client_beat(w, &a);
+	fake_shard_pass(4000);
+	client_beat(w, &a);
+	fake_shard_pass(1000);
+	client_beat(w, &b);
+	client_beat(w, &a);
+	fake_shard_pass(8000);
+	client_beat(w, &c);
+	client_beat(w, &a);
+	assert_int_equal(a.has.count, 2);
+	fake_shard_pass(8000);
+	assert_non_null(streams_member(world_group(w, GROUP), STR_LIT("a")));
+	/* A static member that is away has nothing to revoke. */
+	client_ask(w, &a, EPOCH_AWAY);
+	fake_shard_pass(20000);
+	assert_non_null(streams_member(world_group(w, GROUP), STR_LIT("a")));
+	world_free(w);
+}
+
+/* A small topology must not make the coordinator allocate without limit. */
+static void a_plan_is_bounded(void **state UNUSED)
+{
+	static int16_t places[5000] = {1};
+	struct world *w = streams_world((int32_t[TOPICS]){3, 5, 3});
+	struct streams_group_topology_value *t = WIRE_NEW(&w->arena, streams_group_topology_value);
+	struct streams_group_topology_value_subtopology *s =
+		WIRE_ARRAY(&w->arena, streams_group_topology_value_subtopology, 2);
+	struct streams_group_topology_value_topic_info words = {.name = STR_LIT("g-words"),
+								.partitions = INT32_MAX};
+	struct streams_group_topology_value_copartition_group join = {
+		.source_topics = places, .source_topics_count = ARRAY_LEN(places)};
+	struct str sources[] = {STR_LIT("in"), STR_LIT("more")};
+	struct streams_plan plan;
+	struct err err;
+
+	/* As a changelog, the topic has the 3 partitions that exist. */
+	t->subtopologies = s;
+	t->subtopologies_count = 2;
+	s[0].subtopology_id = STR_LIT("0");
+	s[0].repartition_source_topics = s[1].state_changelog_topics = &words;
+	s[0].repartition_source_topics_count = s[1].state_changelog_topics_count = 1;
+	s[1].subtopology_id = STR_LIT("1");
+	s[1].source_topics = sources;
+	s[1].source_topics_count = 1;
+	assert_int_equal(streams_plan_make(fake_shard.shard.image, t, &w->arena, &plan, &err),
+			 E_INVALID);
+	words.partitions = 3;
+	s[1].source_topics_count = 2;
+	s[1].copartition_groups = &join;
+	s[1].copartition_groups_count = 1;
+	assert_int_equal(streams_plan_make(fake_shard.shard.image, t, &w->arena, &plan, &err), 0);
+	assert_int_equal(plan.status, STREAMS_INCORRECTLY_PARTITIONED_TOPICS);
+	assert_true(plan.detail.len < 20000);
+	world_free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -510,6 +572,8 @@ int main(void)
 		cmocka_unit_test(an_old_producer_gets_illegal_generation),
 		cmocka_unit_test(lost_tasks_commit_nothing),
 		cmocka_unit_test(an_empty_group_changes_its_type),
+		cmocka_unit_test(each_revocation_has_its_own_timeout),
+		cmocka_unit_test(a_plan_is_bounded),
 		cmocka_unit_test(a_group_ends_in_order),
 	};
 
