@@ -1,8 +1,12 @@
 # shellcheck shell=bash
-# suites.sh: runs test suites one after the other and adds up what they say. Source it after env.sh.
+# suites.sh: runs test suites and adds up their results. Source it after env.sh.
 #
-#   suite NAME SECONDS COMMAND...    runs it, at most so long; prints its figures in one line
-#   suites_end                       the total, alone on the last line; fails if anything did
+#   suite NAME SECONDS COMMAND...    runs a suite with a time limit and prints its result
+#   step NAME SECONDS COMMAND...     the same for a command that is not a test but must succeed
+#   lane COMMAND...                  runs suites and steps in the background
+#   lanes_wait                       waits for the lanes that this shell has started
+#   suites_end                       waits for the lanes and prints the time of each suite, then the
+#                                    total on the last line; fails if anything failed
 #
 # A suite's output goes to build/logs/NAME.log. When it fails, the lines that matter are shown.
 # A suite that crashes, hangs, or runs no test at all counts as failed.
@@ -15,10 +19,12 @@
 	java_cli_tests=(bats --jobs $(($(nproc) + 1)) --no-parallelize-within-files --tap)
 }
 
-suites_passed=0
-suites_failed=0
 suites_logs=${top_dir:?}/build/logs
+suites_lanes=()
+# One row for each suite: passed, failed, seconds, CPU seconds, name. Lanes append to it.
+suites_results=$suites_logs/results
 mkdir -p "$suites_logs"
+: >"$suites_results"
 
 # figures LOG: "passed failed", from the closing line of a run script, ctest or unittest, or TAP.
 figures()
@@ -59,45 +65,80 @@ show_failure()
 	fi | sed 's/^/    /'
 }
 
-suite()
+# run_logged NAME SECONDS COMMAND...: sets the caller's log, wall_s and cpu_s.
+run_logged()
 {
-	local name=$1 limit_s=$2 log=$suites_logs/${1// /-}.log start=$SECONDS rc passed failed
+	local name=$1 limit_s=$2 rc user_s system_s TIMEFORMAT='%0R %0U %0S'
 
+	log=$suites_logs/${name// /-}.log
 	shift 2
 	printf '==> %s ...\n' "$name"
-	timeout --kill-after=10 "$limit_s" "$@" >"$log" 2>&1 </dev/null
+	{ time timeout --kill-after=10 "$limit_s" "$@" >"$log" 2>&1 </dev/null; } 2>"$log.time"
+	rc=$?
+	read -r wall_s user_s system_s < <(tail -n 1 "$log.time")
+	rm "$log.time"
+	cpu_s=$((user_s + system_s))
+	[ "$rc" -ne 124 ] || printf 'ERROR: %s took longer than %d s\n' "$name" "$limit_s" >>"$log"
+	return "$rc"
+}
+
+# report NAME PASSED FAILED SUMMARY: in one write, so that the output of lanes does not interleave.
+report()
+{
+	local details=
+
+	[ "$3" -eq 0 ] || details=$(show_failure "$log")$'\n'
+	printf '%s==> %s: %s (%d s, %s)\n' "$details" "$1" "$4" "$wall_s" "${log#"$top_dir/"}"
+	printf '%d %d %d %d %s\n' "$2" "$3" "$wall_s" "$cpu_s" "$1" >>"$suites_results"
+}
+
+suite()
+{
+	local log wall_s cpu_s rc passed failed
+
+	run_logged "$@"
 	rc=$?
 	read -r passed failed <<<"$(figures "$log")"
 	if [ "$rc" -ne 0 ] && [ "$failed" -eq 0 ]; then
 		failed=1
-		printf 'suite %s: exit status %d\n' "$name" "$rc" >>"$log"
+		printf 'suite %s: exit status %d\n' "$1" "$rc" >>"$log"
 	elif [ "$passed" -eq 0 ] && [ "$failed" -eq 0 ]; then
 		failed=1
-		printf 'suite %s: it ran no test\n' "$name" >>"$log"
+		printf 'suite %s: it ran no test\n' "$1" >>"$log"
 	fi
-	[ "$failed" -eq 0 ] || show_failure "$log"
-	[ "$rc" -ne 124 ] || printf '    %s took longer than %d s\n' "$name" "$limit_s"
-	printf '==> %s: %d passed, %d failed (%d s, %s)\n' "$name" "$passed" "$failed" \
-		$((SECONDS - start)) "${log#"$top_dir/"}"
-	suites_passed=$((suites_passed + passed))
-	suites_failed=$((suites_failed + failed))
+	report "$1" "$passed" "$failed" "$passed passed, $failed failed"
 }
 
-# step NAME SECONDS COMMAND...: as suite, for what is no test, but must succeed.
 step()
 {
-	local name=$1 limit_s=$2 log=$suites_logs/${1// /-}.log start=$SECONDS
+	local log wall_s cpu_s
 
-	shift 2
-	printf '==> %s ...\n' "$name"
-	if timeout --kill-after=10 "$limit_s" "$@" >"$log" 2>&1 </dev/null; then
-		printf '==> %s: done (%d s)\n' "$name" $((SECONDS - start))
-		return 0
+	if ! run_logged "$@"; then
+		report "$1" 0 1 FAILED
+		return 1
 	fi
-	show_failure "$log"
-	printf '==> %s: FAILED (%s)\n' "$name" "${log#"$top_dir/"}"
-	suites_failed=$((suites_failed + 1))
-	return 1
+	report "$1" 0 0 "done"
+}
+
+# Its suites report their own failures, so its status is only that of a shell that died.
+lane()
+{
+	{
+		suites_lanes=()
+		"$@"
+		true
+	} &
+	suites_lanes+=($!)
+}
+
+lanes_wait()
+{
+	local pid
+
+	for pid in "${suites_lanes[@]}"; do
+		wait "$pid" || echo "0 1 0 0 a lane exited with status $?" >>"$suites_results"
+	done
+	suites_lanes=()
 }
 
 # build PRESET [OPTION...]: builds it as a step; if its directory is new, configures it first, with
@@ -111,6 +152,21 @@ build()
 
 suites_end()
 {
-	printf '%d passed, %d failed\n' "$suites_passed" "$suites_failed"
-	[ "$suites_failed" -eq 0 ]
+	lanes_wait
+	printf '\n%7s %7s %7s %7s\n' passed failed seconds CPU
+	awk -v seconds="$SECONDS" '
+		function row(passed, failed, wall, cpu, name) {
+			printf "%7d %7d %7d %7d  %s\n", passed, failed, wall, cpu, name
+		}
+		{
+			passed += $1; failed += $2; cpu += $4
+			name = $0
+			sub(/^[0-9]+ [0-9]+ [0-9]+ [0-9]+ /, "", name)
+			row($1, $2, $3, $4, name)
+		}
+		END {
+			row(passed, failed, seconds, cpu, "in all")
+			printf "%d passed, %d failed\n", passed, failed
+			exit failed > 0
+		}' "$suites_results"
 }

@@ -1,0 +1,175 @@
+# shellcheck shell=bash
+# plan.sh: the suites of .ci/run and tests/all, and which of them run side by side. Source it after
+# env.sh and suites.sh, in the top directory.
+#
+#   plan_prepare short|full    installs packages and peers; selects the length of the suites
+#   plan_start                 starts the lanes; suites_end waits for them
+#
+# Two lanes run the suites that mostly wait for brokers and clients. A third compiles and computes
+# at idle priority, in the processor time that the others leave.
+
+isolate=${support_dir:?}/isolate
+idle=(chrt --idle 0)
+
+is_full()
+{
+	[ "$plan_length" = full ]
+}
+
+# pick SHORT FULL: prints the one for the selected length.
+pick()
+{
+	if is_full; then printf '%s' "$2"; else printf '%s' "$1"; fi
+}
+
+# isolated NAME SECONDS COMMAND...: a suite that starts servers. SECONDS is for the short length.
+isolated()
+{
+	suite "$1" "$(pick "$2" $((12 * $2)))" "$isolate" "${@:3}"
+}
+
+plan_prepare()
+{
+	local python
+
+	plan_length=$1
+	step "packages" 900 tests/support/install-packages build run test ci peers || return
+	# A version manager's shim takes longer to start than most of the scripts take to run.
+	python=$(python3 -c 'import sys; print(sys.executable)')
+	PATH=${python%/*}:$PATH
+	# Objects are shared between checkouts.
+	export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DIR=$KAVKA_CACHE/ccache
+	export CCACHE_BASEDIR=${top_dir:?} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
+	export KAVKA_BUILD=$top_dir/build/debug KAVKA_BIN=$top_dir/build/debug/kavka
+	export ASAN_OPTIONS=detect_leaks=1:abort_on_error=0:exitcode=99
+	export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
+}
+
+# compile PRESET TARGET...: a step.
+compile()
+{
+	step "build $1" 3000 "${idle[@]}" sh -ec \
+		'cmake --preset "$0"; cmake --build --preset "$0" --target "$@"' "$@"
+}
+
+plan_start()
+{
+	local peers
+
+	step "peers" 1800 tests/support/peers &
+	peers=$!
+	# With the programs that suites would otherwise build in this directory at the same time.
+	# The unit tests run in the bare Debian and under the sanitizers.
+	compile debug kavka docs chaos config_table acl_cases || return
+	wait "$peers" || return
+	! is_full || step "more peers" 1800 tests/support/peers connect flink || return
+	lane clients_lane
+	lane apache_lane
+	lane idle_lane
+}
+
+# kavka's broker with the clients and tools of other projects.
+clients_lane()
+{
+	local short=() frameworks=(connect spring flink)
+
+	is_full || short=(--short) frameworks=(spring)
+	isolated "interop with all clients" 900 \
+		env COUNT="$(pick 5000 100000)" LIMIT_S="$(pick 300 1800)" tests/interop/run kavka
+	isolated "chaos" 400 tests/chaos/run --short
+	isolated "transactions" 600 tests/interop/transactions/run "${short[@]}"
+	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
+	isolated "SASL" 300 tests/interop/sasl/run kavka
+	isolated "schema registry" 300 tests/interop/registry/run
+	isolated "web page" 300 tests/web/run
+	isolated "clients through kavka trace" 300 \
+		env COUNT=1000 tests/interop/trace/run kavka kcat kafka-python
+	isolated "dashboards" 300 tests/interop/dashboards/run
+	isolated "ceilings" 300 tests/ceilings/run
+	isolated "container image" 300 tests/packaging/image
+	isolated "Debian package" 300 tests/packaging/deb
+	is_full || return
+	isolated "long chaos" 400 tests/chaos/run
+	isolated "long crash" 300 tests/interop/crash/run
+}
+
+# kavka compared and combined with Apache Kafka's broker and tools.
+apache_lane()
+{
+	local apache_tools apache_broker directories=() mixed=()
+
+	# Files where the broker determines the output; Java's clients are in the interop suite.
+	apache_tools=(tests/cli/{api-versions,cluster,delete-records,elect,log-dirs,offsets}.bats)
+	if is_full; then
+		apache_tools+=(tests/cli/{configs,features,golden,groups,quorum,quotas}.bats
+			tests/cli/{reassign,topics,transactions}.bats)
+		# Files that start a broker of either kind, except those about terminals, files on
+		# disk and kavka's own messages.
+		mapfile -t apache_broker < <(
+			grep -lE 'suite_start|support_dir/broker' tests/cli/*.bats |
+				grep -vE '/(completion|guesses|prompt|top|tutorials|watch)\.bats$' |
+				grep -vE '/(cat|directories|doctor|kavka|metadata-shell)\.bats$' |
+				grep -vE '/(own|trace)\.bats$'
+		)
+		mapfile -t mixed < <(tests/interop/mixed/run --list)
+	else
+		apache_broker=(tests/cli/{consumer,groups,producer,topics}.bats)
+		directories=(kavka-first groups)
+	fi
+	isolated "answers, kavka and Apache" 400 tests/interop/answers/run
+	isolated "mixed clusters, kavka and Apache" 900 tests/interop/mixed/run "${mixed[@]}"
+	isolated "data directory, kavka and Apache" 900 \
+		tests/interop/data-directory/run "${directories[@]}"
+	isolated "kavka tools, Apache broker" 900 \
+		env KAVKA_BROKER=apache "${java_cli_tests[@]:?}" "${apache_broker[@]}"
+	isolated "Apache tools, kavka broker" 900 \
+		env KAVKA_TOOLS=apache "${java_cli_tests[@]}" "${apache_tools[@]}"
+	isolated "older clusters" 600 tests/interop/older/run
+	isolated "configs, kavka and Apache" 300 tests/interop/configs/run
+	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
+}
+
+idle_lane()
+{
+	compile asan all && lane sanitized asan
+	suite "simulator" "$(pick 3000 30000)" "${idle[@]}" \
+		env FAULT_SEEDS_MAX="$(pick 1000 '')" tests/sim/run "$(pick 200 2000)"
+	suite "lint" 3000 "${idle[@]}" tests/lint/run
+	suite "fuzz" 3000 "${idle[@]}" tests/fuzz/run "$(pick 2 60)"
+	lanes_wait
+	is_full && compile tsan all && sanitized tsan
+}
+
+# sanitized PRESET: all unit tests, and the commands and the broker at work. The simulators and the
+# commands have one thread, so the thread sanitizer sees only commands that keep the broker busy.
+sanitized()
+{
+	local files unit=() reports=$top_dir/build/logs/$1-report
+	local -x KAVKA_BIN=$top_dir/build/$1/kavka
+	local -x ASAN_OPTIONS=$ASAN_OPTIONS:log_path=$reports
+	local -x UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports
+	local -x TSAN_OPTIONS=halt_on_error=0:exitcode=99:second_deadlock_stack=1:log_path=$reports
+
+	files=(tests/cli/{broker,topics,groups,producer,consumer,copy,perf,replication,voters}.bats)
+	if [ "$1" = tsan ]; then
+		unit=(--exclude-regex '^sim')
+	elif is_full; then
+		# Lessons run commands that have tests of their own.
+		mapfile -t files < <(find tests/cli -name '*.bats' ! -name lesson.bats)
+	else
+		files+=(tests/cli/{acls,sasl,share-consumer,transactions}.bats)
+	fi
+	rm -f "$reports".*
+	isolated "$1 unit and wire tests" 1200 ctest --preset "$1" -j "$(nproc)" "${unit[@]}"
+	isolated "$1 command tests" 1200 "${cli_tests[@]:?}" "${files[@]}"
+	isolated "$1 interop" 300 env COUNT=2000 tests/interop/run kavka kcat librdkafka
+	suite "$1 reports" 60 tests/support/no-reports "$reports"
+}
+
+# bare_debian RELEASE COMMAND: a suite. It downloads packages, so it has the machine's network,
+# which no other suite uses. Warnings are errors there, in the release build too.
+bare_debian()
+{
+	suite "start and check in Debian $1" 3600 tests/support/bare-debian "$1" \
+		"export CFLAGS=-Werror; $2"
+}
