@@ -11,10 +11,14 @@
 #include "metadata/image.h"
 #include "wire/codec.h"
 
+#include <stdio.h>
+
 /* As StreamsGroupHeartbeatResponse.java numbers it. */
 #define MISSING_INTERNAL_TOPICS 3
 /* Topics that could not be made are named with their errors, up to so many. */
 #define ERRORS_SHOWN 3
+/* Of a list of topics in a message; the rest is left out. */
+#define LIST_BYTES_MAX 16384
 /* A description of more bytes is refused: the coordinator keeps it in memory. */
 #define DESCRIPTION_BYTES_MAX (1024 * 1024)
 
@@ -23,6 +27,22 @@ static bool is_served(const struct request *r)
 	return image_feature_level(r->shard->image, STR_LIT("streams.version")) > 0 &&
 	       config_list_has(r->shard->config, CONFIG_GROUP_COORDINATOR_REBALANCE_PROTOCOLS,
 			       "streams");
+}
+
+/* Topics for a message. */
+struct listed_topics {
+	size_t count; /* also of those that did not fit */
+	size_t len;
+	char text[LIST_BYTES_MAX];
+};
+
+static void list_topic(struct listed_topics *list, const char *separator, struct str name)
+{
+	size_t room = sizeof(list->text) - list->len;
+	int len = snprintf(list->text + list->len, room, "%s%.*s", list->count++ ? separator : "",
+			   STR(name));
+
+	list->len += MIN((size_t)len, room - 1);
 }
 
 /* ---- StreamsGroupHeartbeat: the application's own topics ------------------------------------- */
@@ -67,16 +87,15 @@ static void topics_created(struct controller_request *c)
 /* Topics are made for who may create them. */
 static bool may_create(struct request *r, const struct streams_heartbeat_call *h)
 {
-	const char *denied = "";
+	struct listed_topics denied = {0};
 
 	for (int32_t i = 0; i < h->missing_count; i++)
 		if (!request_may_change_topic(r, ACL_CREATE, h->missing[i].name))
-			denied = arena_printf(&r->arena, "%s%s%.*s", denied, *denied ? ", " : "",
-					      STR(h->missing[i].name));
-	if (*denied)
-		explain_missing(
-			r, arena_printf(&r->arena, "Unauthorized to CREATE on topics %s.", denied));
-	return !*denied;
+			list_topic(&denied, ", ", h->missing[i].name);
+	if (denied.count > 0)
+		explain_missing(r, arena_printf(&r->arena, "Unauthorized to CREATE on topics %s.",
+						denied.text));
+	return denied.count == 0;
 }
 
 /* The members get tasks when the topics are there. */
@@ -106,20 +125,17 @@ static void heartbeat_finish(struct request *r, struct coordinator_call *call)
 
 struct bad_names {
 	const struct request *request;
-	struct arena *arena;
-	const char *internal, *invalid;
+	struct listed_topics internal, invalid;
 	bool has_denied;
 };
 
 static void check_name(struct bad_names *bad, struct str name)
 {
-	const char **list = topic_is_internal(name)      ? &bad->internal
-			    : !topic_name_is_valid(name) ? &bad->invalid
-							 : NULL;
-
 	bad->has_denied |= !request_may(bad->request, ACL_DESCRIBE, ACL_TOPIC, name);
-	if (list)
-		*list = arena_printf(bad->arena, "%s%s%.*s", *list, **list ? "," : "", STR(name));
+	if (topic_is_internal(name))
+		list_topic(&bad->internal, ",", name);
+	else if (!topic_name_is_valid(name))
+		list_topic(&bad->invalid, ",", name);
 }
 
 static void check_infos(struct bad_names *bad,
@@ -135,7 +151,7 @@ static bool topology_is_fine(struct request *r)
 {
 	const struct streams_group_heartbeat_request *in = r->body;
 	struct streams_group_heartbeat_response *out = r->response;
-	struct bad_names bad = {r, &r->arena, "", "", false};
+	struct bad_names bad = {.request = r};
 
 	for (int32_t i = 0; in->topology && i < in->topology->subtopologies_count; i++) {
 		const struct streams_group_heartbeat_request_subtopology *s =
@@ -148,18 +164,21 @@ static bool topology_is_fine(struct request *r)
 		check_infos(&bad, s->repartition_source_topics, s->repartition_source_topics_count);
 		check_infos(&bad, s->state_changelog_topics, s->state_changelog_topics_count);
 	}
-	if (!*bad.internal && !*bad.invalid && bad.has_denied)
-		out->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
-	if (!*bad.internal && !*bad.invalid)
+	if (bad.internal.count == 0 && bad.invalid.count == 0) {
+		if (bad.has_denied)
+			out->error_code = KERR_TOPIC_AUTHORIZATION_FAILED;
 		return !bad.has_denied;
+	}
 	out->error_code = KERR_STREAMS_INVALID_TOPOLOGY;
-	out->error_message = str_of(
-		*bad.internal ? arena_printf(&r->arena,
-					     "Use of Kafka internal topics %s in a Kafka Streams "
-					     "topology is prohibited.",
-					     bad.internal)
-			      : arena_printf(&r->arena, "Topic names %s are not valid topic names.",
-					     bad.invalid));
+	if (bad.internal.count > 0)
+		out->error_message = str_of(arena_printf(
+			&r->arena,
+			"Use of Kafka internal topics %s in a Kafka Streams topology is "
+			"prohibited.",
+			bad.internal.text));
+	else
+		out->error_message = str_of(arena_printf(
+			&r->arena, "Topic names %s are not valid topic names.", bad.invalid.text));
 	return false;
 }
 

@@ -53,6 +53,14 @@ stopped()
 	grep -q '^node.id=1$' data/meta.properties
 }
 
+@test "broker: a streams topology with very many invalid topic names gets a bounded error" {
+	start_broker --listen "$BROKER" --data "$PWD/data"
+	run timeout 60 "$KAVKA_BIN" api -b "$BROKER" StreamsGroupHeartbeat "$(jq -nc '{groupId: "g",
+		topology: {subtopologies: [{sourceTopics: [range(10000) | "?"]}]}}')"
+	[[ "$output" == *"Topic names ?,?,"* ]]
+	[ "${#output}" -lt 18000 ]
+}
+
 # start_exposed OPTION...: on all addresses, in a network of its own, which has none but loopback.
 start_exposed()
 {
