@@ -18,6 +18,7 @@
 /* Nodes of the tree, also with its repetitions expanded: bounds the time for one character. A list
  * of names as long as a string of the protocol fits. */
 #define NODES_MAX 65536
+#define NODE_WORK 8 /* to parse or compile one, in visits of a state */
 #define ASCII_COUNT 128
 #define UNBOUNDED (-1)
 
@@ -63,6 +64,7 @@ struct re2_regex {
 	uint32_t start;
 	uint32_t *waiting, *stack; /* of a match: room for `count` states each */
 	uint64_t step;
+	uint64_t work;
 };
 
 enum flag { FOLD_CASE = 1, MULTI_LINE = 2, DOT_ALL = 4, UNGREEDY = 8 };
@@ -72,8 +74,9 @@ struct parser {
 	const char *at, *end;
 	unsigned flags;
 	size_t node_count;
-	struct map names; /* of groups; in `arena` */
-	const char *why;  /* the first error */
+	bool lacks_posix_end; /* no ":]" follows */
+	struct map names;     /* of groups; in `arena` */
+	const char *why;      /* the first error */
 };
 
 /* ---- Sets of characters ---------------------------------------------------------------------- */
@@ -255,9 +258,10 @@ static bool parse_posix_class(struct parser *p, struct char_set *s)
 	};
 #undef CLASS
 	bool is_negated = take(p, "^");
-	struct str name = take_until(p, ":]");
+	struct str name = p->lacks_posix_end ? STR_NULL : take_until(p, ":]");
 
-	if (str_is_null(name))
+	p->lacks_posix_end = str_is_null(name);
+	if (p->lacks_posix_end)
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(classes); i++)
 		if (str_is(name, classes[i].name)) {
@@ -276,6 +280,10 @@ static void parse_unicode_class(struct parser *p, struct char_set *s, bool is_ne
 	pcre2_code *property = NULL;
 	char text[64];
 
+	/* Every character is looked up, which takes about as long as parsing a node. */
+	p->node_count += ASCII_COUNT;
+	if (p->node_count > NODES_MAX)
+		parse_fail(p, TOO_LARGE);
 	if (take(p, "{")) {
 		is_negated = is_negated != take(p, "^");
 		name = take_until(p, "}");
@@ -634,6 +642,7 @@ struct re2_regex *re2_regex_new(struct str pattern, const char **why)
 		re2_regex_free(re);
 		return NULL;
 	}
+	re->work = NODE_WORK * (p.node_count + re->node_count + pattern.len);
 	re->waiting = arena_array(&re->arena, re->count, sizeof(*re->waiting));
 	re->stack = arena_array(&re->arena, re->count, sizeof(*re->stack));
 	return re;
@@ -686,6 +695,7 @@ static size_t follow(struct re2_regex *re, size_t height, unsigned conditions)
 		uint32_t index = re->stack[--height];
 		const struct state *s = &re->states[index];
 
+		re->work++;
 		if (s->kind == STATE_CHAR) {
 			re->waiting[count++] = index;
 		} else if (s->kind == STATE_SPLIT) {
@@ -719,4 +729,9 @@ bool re2_regex_matches(struct re2_regex *re, struct str text)
 		}
 	}
 	return false;
+}
+
+uint64_t re2_regex_work(const struct re2_regex *re)
+{
+	return re->work;
 }

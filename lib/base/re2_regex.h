@@ -17,5 +17,7 @@ struct re2_regex *re2_regex_new(struct str pattern, const char **why);
 void re2_regex_free(struct re2_regex *re); /* NULL is fine */
 /* Does it match the whole text? */
 bool re2_regex_matches(struct re2_regex *re, struct str text);
+/* The cost of compiling it and of all its matches so far, in steps of a few nanoseconds. */
+uint64_t re2_regex_work(const struct re2_regex *re);
 
 #endif

@@ -90,6 +90,9 @@ static void size_and_depth_are_bounded(void **state UNUSED)
 		text[i] = "*(?i)"[(i - 1) % 5];
 	assert_refused(str_of(text), "expression too large");
 	for (size_t i = 0; i < INT16_MAX; i++)
+		text[i] = "\\pL"[i % 3];
+	assert_refused(str_of(text), "expression too large");
+	for (size_t i = 0; i < INT16_MAX; i++)
 		text[i] = "topic|"[i % 6];
 	assert_true(matches(text, "topic"));
 }
