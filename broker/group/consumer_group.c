@@ -208,6 +208,7 @@ struct topic_pattern *consumer_pattern(const struct consumer_group *c, struct st
 void consumer_pattern_free(struct consumer_group *c, struct topic_pattern *p)
 {
 	map_remove(&c->patterns, &p->by_text);
+	topic_scan_free(p->scan);
 	arena_fini(&p->arena);
 	free((char *)(uintptr_t)p->text.data);
 	free(p);

@@ -57,6 +57,19 @@ struct consumer_member {
 	struct timer step_timer;
 };
 
+/* A search for the topics that match a pattern. */
+struct topic_scan {
+	struct list_node link; /* of group_coordinator.scans, until it is done */
+	struct group_coordinator *gc;
+	uint64_t names_version; /* group_coordinator's when it began */
+	struct arena arena;     /* of all strings */
+	struct str pattern;
+	struct str last_name; /* that was tried; null: none */
+	struct str *topics;   /* sorted */
+	size_t count, cap;
+	bool is_done;
+};
+
 /* The topics that match a pattern. */
 struct topic_pattern {
 	struct map_node by_text;
@@ -64,6 +77,9 @@ struct topic_pattern {
 	struct arena arena;
 	struct str *topics; /* in `arena`, sorted */
 	int32_t topics_count;
+	/* not in the log */
+	uint64_t names_seen;     /* group_coordinator.names_version that `topics` are of */
+	struct topic_scan *scan; /* NULL: none is running, or waiting to be written */
 };
 
 struct consumer_group {
@@ -158,10 +174,13 @@ struct str consumer_assignor_name(const struct group *g, const struct consumer_c
 
 /* Why a pattern is invalid, a static text; NULL: it is valid. That never depends on the topics. */
 const char *topic_pattern_error(struct str pattern);
-/* The names of existing topics that match, sorted, in `arena`. None for an invalid pattern, which
- * another broker may have accepted. */
-struct str *topic_pattern_resolve(const struct image *image, struct str pattern,
-				  struct arena *arena, int32_t *count);
+/* The work that a heartbeat, or a turn of the loop, spends on scans: a few milliseconds. */
+#define TOPIC_SCAN_SLICE 1000000
+/* Gives a scan that has run for `*work_left`, which it reduces, and continues by itself until it is
+ * done. An invalid pattern, which another broker may have accepted, matches nothing. */
+struct topic_scan *topic_scan_new(struct group_coordinator *gc, struct str pattern,
+				  int64_t *work_left);
+void topic_scan_free(struct topic_scan *s); /* NULL is fine */
 
 /* ---- Records: consumer_records.c ---- */
 

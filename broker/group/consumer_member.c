@@ -155,55 +155,80 @@ enum kafka_error consumer_remove(struct consumer_member *m)
 
 /* ---- Coming and going on --------------------------------------------------------------------- */
 
-static int32_t keep_visible(const struct member_report *r, const struct shard *on,
-			    struct str *topics, int32_t count)
+/* Writes the topics that a scan has found and the member may see, unless they were written last. */
+static enum kafka_error write_matches(const struct group *g, const struct topic_scan *scan,
+				      const struct member_report *r)
 {
-	int32_t kept = 0;
-
-	if (!r->call->sees)
-		return count;
-	for (int32_t i = 0; i < count; i++)
-		if (r->call->sees(r->call, on, topics[i]))
-			topics[kept++] = topics[i];
-	return kept;
-}
-
-/* Writes which topics match a pattern now, if that is not what was written last. */
-static enum kafka_error write_matches(const struct group *g, struct str pattern,
-				      struct member_report *r)
-{
-	const struct topic_pattern *known = consumer_pattern(g->consumer, pattern);
+	const struct topic_pattern *known = consumer_pattern(g->consumer, scan->pattern);
+	struct str *topics = arena_array(r->arena, scan->count + 1, sizeof(*topics));
 	const struct shard *on = g->gp->gc->base.shard;
-	int32_t count;
-	struct str *topics = topic_pattern_resolve(on->image, pattern, r->arena, &count);
 	struct coordinator_write w;
+	int32_t count = 0;
 	bool is_same;
 
-	count = keep_visible(r, on, topics, count);
+	for (size_t i = 0; scan->is_done && i < scan->count; i++)
+		if (!r->call->sees || r->call->sees(r->call, on, scan->topics[i]))
+			topics[count++] = scan->topics[i];
 	is_same = known && known->topics_count == count;
 	for (int32_t i = 0; is_same && i < count; i++)
 		is_same = str_eq(known->topics[i], topics[i]);
 	if (is_same)
 		return KERR_NONE;
+	g->consumer->topics_seen = 0; /* the hash is of other topics */
 	coordinator_write_begin(&w, &g->gp->base);
-	consumer_write_pattern(&w, g->id, pattern, topics, count);
+	consumer_write_pattern(&w, g->id, scan->pattern, topics, count);
 	return coordinator_write_end(&w);
 }
 
-/* The member's pattern if it is new, and all of them if topics have come or gone. */
-static enum kafka_error resolve_patterns(const struct group *g, struct member_report *r)
+/* A new pattern matches nothing until its first scan is done. */
+static enum kafka_error add_pattern(const struct group *g, struct str pattern,
+				    const struct member_report *r, int64_t *work_left)
+{
+	struct topic_scan *scan = topic_scan_new(g->gp->gc, pattern, work_left);
+	enum kafka_error error = write_matches(g, scan, r);
+
+	if (error == KERR_NONE)
+		consumer_pattern(g->consumer, pattern)->scan = scan;
+	else
+		topic_scan_free(scan);
+	return error;
+}
+
+/* Starts a scan if topics have come or gone, and writes the result of one that is done. */
+static enum kafka_error refresh_pattern(const struct group *g, struct topic_pattern *p,
+					const struct member_report *r, int64_t *work_left)
+{
+	enum kafka_error error;
+
+	if (!p->scan && p->names_seen != g->gp->gc->names_version)
+		p->scan = topic_scan_new(g->gp->gc, p->text, work_left);
+	if (!p->scan || !p->scan->is_done)
+		return KERR_NONE;
+	error = write_matches(g, p->scan, r);
+	/* Too many names for a record. To clients that error is fatal, whatever they read. */
+	if (error == KERR_UNKNOWN_SERVER_ERROR)
+		say_warn("group %.*s: cannot write the %zu topics that match a pattern", STR(g->id),
+			 p->scan->count);
+	else if (error != KERR_NONE)
+		return error;
+	p->names_seen = p->scan->names_version;
+	topic_scan_free(p->scan);
+	p->scan = NULL;
+	return KERR_NONE;
+}
+
+static enum kafka_error resolve_patterns(const struct group *g, const struct member_report *r)
 {
 	struct str pattern = r->metadata->subscribed_topic_regex;
+	int64_t work_left = TOPIC_SCAN_SLICE;
 	enum kafka_error error = KERR_NONE;
 	struct topic_pattern *p;
 
 	if (pattern.len > 0 && !consumer_pattern(g->consumer, pattern))
-		error = write_matches(g, pattern, r);
-	if (g->consumer->topics_seen == g->gp->gc->topics_version)
-		return error;
+		error = add_pattern(g, pattern, r, &work_left);
 	MAP_FOREACH (&g->consumer->patterns, p, struct topic_pattern, by_text)
 		if (error == KERR_NONE)
-			error = write_matches(g, p->text, r);
+			error = refresh_pattern(g, p, r, &work_left);
 	return error;
 }
 

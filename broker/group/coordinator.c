@@ -148,7 +148,8 @@ struct group_coordinator *group_coordinator_new(struct shard *shard)
 	struct group_coordinator *gc = xcalloc(1, sizeof(*gc));
 
 	coordinator_init(&gc->base, &group_kind, shard);
-	gc->topics_version = 1; /* a group that is loaded has seen 0 */
+	gc->topics_version = gc->names_version = 1; /* a group that is loaded has seen 0 */
+	list_init(&gc->scans);
 	group_coordinator_configure(gc, shard->config);
 	return gc;
 }
@@ -177,6 +178,7 @@ static void topic_changed(void *ctx, const struct image_topic *before,
 	struct group_coordinator *gc = ctx;
 
 	gc->topics_version++;
+	gc->names_version += !before || !after;
 	for (int32_t i = 0; !after && i < gc->base.partition_count; i++) {
 		enum kafka_error error;
 		struct group_partition *gp = group_partition_of(gc, i, &error);
@@ -194,6 +196,8 @@ void group_coordinator_apply(struct group_coordinator *gc, const struct image *b
 		return;
 	image_diff_topics(before, after, topic_changed, gc);
 	/* Patterns may match others: those that members may see. */
-	if (!image_has_same_acls(before, after))
+	if (!image_has_same_acls(before, after)) {
 		gc->topics_version++;
+		gc->names_version++;
+	}
 }

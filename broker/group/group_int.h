@@ -38,6 +38,9 @@ struct group_coordinator {
 	struct coordinator base;
 	struct group_settings settings;
 	uint64_t topics_version; /* grows when a topic comes, goes or changes, and with ACLs */
+	uint64_t names_version;  /* the same, but not when a topic changes */
+	struct list_node scans;  /* struct topic_scan, in the order of their turns */
+	struct timer scan_timer; /* pending while there are any */
 };
 
 struct group_partition {

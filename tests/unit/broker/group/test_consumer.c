@@ -694,12 +694,12 @@ static void patterns_are_those_of_re2(void **state)
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		const char *why = topic_pattern_error(str_of(cases[i].pattern));
-		int32_t count;
+		struct topic_scan *scan = topic_scan_new(w->gc, str_of(cases[i].pattern),
+							 &(int64_t){TOPIC_SCAN_SLICE});
 
-		topic_pattern_resolve(fake_shard.shard.image, str_of(cases[i].pattern), &w->arena,
-				      &count);
 		assert_string_equal(why ? why : "", cases[i].why ? cases[i].why : "");
-		assert_int_equal(count, cases[i].count);
+		assert_int_equal(scan->count, cases[i].count);
+		topic_scan_free(scan);
 	}
 	world_free(w);
 }
@@ -715,6 +715,64 @@ static void a_pattern_stays_valid_whatever_topics_come(void **state)
 	assert_int_equal(client_beat(w, &a), KERR_NONE);
 	world_publish(w, topics, 2);
 	fake_shard_pass(1000);
+	assert_int_equal(client_beat(w, &a), KERR_NONE);
+	assert_int_equal(a.has.count, 2);
+	world_free(w);
+}
+
+/* Topics with long names, of one partition each. */
+static void publish_many(struct world *w, size_t count)
+{
+	struct topic_spec *specs = arena_array(&w->arena, count, sizeof(*specs));
+
+	for (size_t i = 0; i < count; i++)
+		specs[i] = (struct topic_spec){
+			arena_printf(&w->arena, "%0100zu", i), {{1, (uint8_t)i}}, 1};
+	world_publish(w, specs, count);
+}
+
+static void expensive_patterns_are_matched_between_heartbeats(void **state)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){0});
+	struct client a = {.id = "a", .regex = "(.*){1000}[02468]"};
+	struct client b = {.id = "b", .regex = "(.*){1000}[13579]"};
+
+	(void)state;
+	publish_many(w, 20);
+	assert_int_equal(client_beat(w, &a), KERR_NONE);
+	assert_int_equal(client_beat(w, &b), KERR_NONE);
+	assert_int_equal(a.has.count, 0);
+	/* A topic that is created during a scan is found too. */
+	fake_shard_pass(2);
+	publish_many(w, 21);
+	for (int i = 0; i < 3; i++) {
+		fake_shard_pass(1000);
+		client_beat(w, &a);
+		client_beat(w, &b);
+	}
+	assert_int_equal(a.has.count, 11);
+	assert_int_equal(b.has.count, 10);
+	/* Matches stay during a scan, which ends with its pattern or its coordinator. */
+	world_crash(w);
+	client_beat(w, &a);
+	assert_int_equal(a.has.count, 11);
+	client_ask(w, &b, EPOCH_LEFT, false);
+	assert_true(timer_is_pending(&w->gc->scan_timer));
+	coordinator_unload(&w->gc->base, 0);
+	assert_false(timer_is_pending(&w->gc->scan_timer));
+	world_free(w);
+}
+
+static void too_many_matches_fail_no_member(void **state)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){0});
+	struct client a = {.id = "a", .regex = ".*"};
+
+	(void)state;
+	w->gc->base.settings.batch_bytes_max = 1000;
+	publish_many(w, 2);
+	client_beat(w, &a);
+	publish_many(w, 20);
 	assert_int_equal(client_beat(w, &a), KERR_NONE);
 	assert_int_equal(a.has.count, 2);
 	world_free(w);
@@ -737,6 +795,8 @@ int main(void)
 		cmocka_unit_test(the_hash_is_kafkas),
 		cmocka_unit_test(patterns_are_those_of_re2),
 		cmocka_unit_test(a_pattern_stays_valid_whatever_topics_come),
+		cmocka_unit_test(expensive_patterns_are_matched_between_heartbeats),
+		cmocka_unit_test(too_many_matches_fail_no_member),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
