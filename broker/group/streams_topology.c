@@ -21,6 +21,8 @@
 #define LIST_BYTES_MAX 16384
 /* Of all subtopologies together. The assignor allocates about 100 bytes for each. */
 #define TASKS_MAX 200000
+/* Of topics, to size the repartition topics. A chain of n of them takes up to n * n. */
+#define LOOKUPS_MAX 2000000
 
 /* Short names for what the schema calls by long ones. */
 typedef struct streams_group_topology_value_subtopology subtopology;
@@ -162,18 +164,25 @@ static int32_t task_count(const struct planner *p, const subtopology *s)
 static int count_repartition_topics(struct planner *p, struct err *err)
 {
 	bool has_found = true, is_open = true;
+	int64_t lookups = 0;
 
 	while (has_found && is_open) {
 		has_found = is_open = false;
 		for (int32_t i = 0; i < p->topology->subtopologies_count; i++) {
 			const subtopology *s = &p->topology->subtopologies[i];
 
+			lookups++;
 			for (int32_t t = 0; t < s->repartition_sink_topics_count; t++) {
 				struct planned_topic *sink =
 					planned_topic(p, s->repartition_sink_topics[t]);
 
+				if (++lookups > LOOKUPS_MAX)
+					return err_set(err, E_INVALID,
+						       "The topology is too large.");
 				if (!sink || sink->partitions > 0)
 					continue;
+				lookups +=
+					s->source_topics_count + s->repartition_source_topics_count;
 				sink->partitions = task_count(p, s);
 				has_found |= sink->partitions > 0;
 				is_open |= sink->partitions == 0;

@@ -561,6 +561,38 @@ static void a_plan_is_bounded(void **state UNUSED)
 	world_free(w);
 }
 
+/* Each subtopology reads what the next one writes, so each round settles one topic. */
+static void planning_time_is_bounded(void **state UNUSED)
+{
+	struct world *w = streams_world((int32_t[TOPICS]){1});
+
+	for (int32_t count = 200; count <= 2000; count *= 10) {
+		struct streams_group_topology_value_subtopology *s =
+			WIRE_ARRAY(&w->arena, streams_group_topology_value_subtopology, count);
+		struct streams_group_topology_value t = {.subtopologies = s,
+							 .subtopologies_count = count};
+		struct streams_plan plan;
+		struct err err;
+
+		for (int32_t i = 0; i + 1 < count; i++) {
+			const char *name = arena_printf(&w->arena, "%d", i);
+
+			s[i].repartition_source_topics =
+				WIRE_NEW(&w->arena, streams_group_topology_value_topic_info);
+			s[i].repartition_source_topics->name = s[i].subtopology_id = str_of(name);
+			s[i].repartition_source_topics_count = 1;
+			s[i + 1].repartition_sink_topics = one_name(w, name);
+			s[i + 1].repartition_sink_topics_count = 1;
+		}
+		s[count - 1].source_topics = one_name(w, "in");
+		s[count - 1].source_topics_count = 1;
+		assert_int_equal(
+			streams_plan_make(fake_shard.shard.image, &t, &w->arena, &plan, &err),
+			count == 200 ? 0 : E_INVALID);
+	}
+	world_free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -574,6 +606,7 @@ int main(void)
 		cmocka_unit_test(an_empty_group_changes_its_type),
 		cmocka_unit_test(each_revocation_has_its_own_timeout),
 		cmocka_unit_test(a_plan_is_bounded),
+		cmocka_unit_test(planning_time_is_bounded),
 		cmocka_unit_test(a_group_ends_in_order),
 	};
 
