@@ -246,6 +246,17 @@ static int request_socket(const struct request *r)
 		->connect_fd;
 }
 
+/* Commands run with the credentials and files of the user who started the server. The token is not
+ * a cookie, which browsers would also send to other users' ports of the same host. */
+static bool request_is_authorized(const struct request *r)
+{
+	const char *token = r->web->port.lib.MHD_lookup_connection_value(
+		r->connection, MHD_GET_ARGUMENT_KIND, "token");
+
+	return guard_token(token, r->web->token) ||
+	       whose_peer_is_user(request_socket(r), geteuid());
+}
+
 static enum MHD_Result request_run(struct request *r)
 {
 	struct order_place place = request_place(r);
@@ -259,6 +270,10 @@ static enum MHD_Result request_run(struct request *r)
 		return answer_error(r, MHD_HTTP_BAD_REQUEST, err_message(&err));
 	if (r->order.is_dry)
 		return answer_line(r);
+	if (!request_is_authorized(r))
+		return answer_error(r, MHD_HTTP_FORBIDDEN,
+				    "other users and machines need the token to run commands: open "
+				    "the address with ?token= that kavka web printed");
 	if (r->order.row->kind == ORDER_CHANGES && !w->args->allow_changes && !place.lab)
 		return answer_error(r, MHD_HTTP_FORBIDDEN,
 				    "this changes the cluster: kavka web --allow-changes lets it");
@@ -281,17 +296,6 @@ static const char *request_header(const struct request *r, const char *name)
 	return r->web->port.lib.MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
 }
 
-/* The API acts with the credentials and files of the user who started the server. The token is not
- * a cookie, which browsers would also send to other users' ports of the same host. */
-static bool request_is_authorized(const struct request *r)
-{
-	const char *token = r->web->port.lib.MHD_lookup_connection_value(
-		r->connection, MHD_GET_ARGUMENT_KIND, "token");
-
-	return guard_token(token, r->web->token) ||
-	       whose_peer_is_user(request_socket(r), geteuid());
-}
-
 static enum MHD_Result request_answer(struct request *r, const char *url, const char *method)
 {
 	const char *host = request_header(r, "Host"), *type = request_header(r, "Content-Type");
@@ -304,10 +308,6 @@ static enum MHD_Result request_answer(struct request *r, const char *url, const 
 				    "NAME:PORT tells it");
 	if (!guard_origin(request_header(r, "Origin"), host))
 		return answer_error(r, MHD_HTTP_FORBIDDEN, "the request comes from another site");
-	if (strncmp(url, "/api/", 5) == 0 && !request_is_authorized(r))
-		return answer_error(r, MHD_HTTP_FORBIDDEN,
-				    "other users and machines need the token: open the address "
-				    "with ?token= that kavka web printed");
 	if (strcmp(url, "/api/run") == 0) {
 		if (strcmp(method, "POST") != 0)
 			return answer_error(r, MHD_HTTP_METHOD_NOT_ALLOWED, "POST only");

@@ -42,11 +42,12 @@ static void web_tell(const struct run *run, const struct web *w)
 				       host_len ? listen : "localhost", w->port.number);
 
 	print_text("%s shows the cluster at %s (Ctrl-C ends it)\n", url, w->servers);
-	print_text("Other users and machines need %s?token=%s\n", url, w->token);
+	print_text("To run commands, other users and machines need %s?token=%s\n", url, w->token);
 	print_flush();
 	if (w->port.is_open)
 		output_note(run,
-			    "the token travels unencrypted; whoever has it can read what you can "
+			    "whoever reaches this address sees brokers, topics and groups; with "
+			    "the token, which is sent unencrypted, they can read what you can "
 			    "read%s",
 			    w->args->allow_changes ? ", and change it" : "");
 }

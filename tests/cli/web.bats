@@ -106,8 +106,8 @@ looks()
 	[[ "$output" != *"$T"* ]]
 }
 
-@test "web: another user needs the token for all but the page itself" {
-	local order="{\"command\":\"topics create\",\"options\":{\"topic\":\"$T\"}}" token
+@test "web: another user may watch, and needs the token to run commands" {
+	local order="{\"command\":\"topics create\",\"options\":{\"topic\":\"$T\"}}" token wrong
 	local -a nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
 
 	"${nobody[@]}" true || skip "needs the privilege to run curl as another user"
@@ -118,10 +118,12 @@ looks()
 		"${nobody[@]}" curl -q "$@"
 	}
 	answers 200 /
-	answers 403 /api/about
-	answers 403 /api/live
-	answers 403 "/api/about?token="
-	answers 403 "/api/about?token=${token%?}x"
+	answers 200 /api/about
+	curl -sN -m 60 "$url/api/live" | grep -qm1 '^event: cluster'
+	runs '{"command":"topics list","run":false}'
+	for wrong in '' "${token%?}x"; do
+		answers 403 "/api/run?token=$wrong" -H 'Content-Type: application/json' -d "$order"
+	done
 	runs '{"command":"topics list"}' 403
 	runs "$order" 403
 	has '.error | test("token")'
