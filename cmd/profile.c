@@ -4,13 +4,12 @@
 #include "cmd/json_out.h"
 #include "cmd/output.h"
 #include "cmd/print.h"
+#include "cmd/redact.h"
 
 #include "base/near.h"
 
 #include <stdlib.h>
 #include <string.h>
-
-#define HIDDEN "[hidden]"
 
 struct profile_args {
 	struct output_args output;
@@ -341,28 +340,6 @@ static int profile_list(struct run *run, void *data)
 	return EXIT_OK;
 }
 
-/* A URL, or a list of them, without the credentials in front of each host. A user name is kept if a
- * password follows it; alone it may be a token. */
-static const char *urls_redact(struct arena *a, const char *urls)
-{
-	char *rest = arena_strdup(a, urls);
-	const char *shown = "";
-
-	while (rest) {
-		const char *url = strsep(&rest, ","), *scheme_end = strstr(url, "://");
-		const char *user = scheme_end ? scheme_end + 3 : url, *at = strrchr(user, '@');
-
-		if (at && *user != '/') {
-			const char *colon = memchr(user, ':', (size_t)(at - user));
-
-			url = arena_printf(a, "%.*s" HIDDEN "%s",
-					   (int)((colon ? colon + 1 : user) - url), url, at);
-		}
-		shown = arena_printf(a, "%s%s%s", shown, url, rest ? "," : "");
-	}
-	return shown;
-}
-
 static void show_print(struct arena *a, const char *name, const struct props *props, bool secrets,
 		       enum output_format format)
 {
@@ -377,9 +354,9 @@ static void show_print(struct arena *a, const char *name, const struct props *pr
 		const char *key = props->items[i].key, *value = props->items[i].value;
 
 		if (!secrets && key_is_secret(key))
-			value = HIDDEN;
+			value = REDACTED;
 		else if (!secrets && (strstr(key, "url") || strstr(value, "://")))
-			value = urls_redact(a, value);
+			value = redact_urls(a, value);
 		if (format == OUTPUT_JSON)
 			json_out_text(&j, key, value);
 		else

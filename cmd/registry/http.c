@@ -1,5 +1,6 @@
 #include "cmd/registry/http.h"
 
+#include "cmd/redact.h"
 #include "cmd/signals.h"
 
 #include "base/clock.h"
@@ -100,11 +101,14 @@ int http_new(struct http **out, const struct http_config *config, struct err *er
 		if (strspn(at, " \t") < len) {
 			h->urls[h->url_count] = url_clean(h, at, len);
 			if (!h->urls[h->url_count]) {
+				const char *given = arena_strndup(&h->arena, at, len);
+
+				err_set(err, E_USAGE,
+					"'%s' is no address of a schema registry "
+					"(http://host:8081)",
+					redact_urls(&h->arena, given));
 				http_free(h);
-				return err_set(err, E_USAGE,
-					       "'%.*s' is no address of a schema "
-					       "registry (http://host:8081)",
-					       (int)len, at);
+				return E_USAGE;
 			}
 			h->url_count++;
 		}
@@ -339,6 +343,9 @@ static int http_once(struct http *h, const char *url, struct request *r, struct 
 	free(address);
 	if (rc == CURLE_OK)
 		return 0;
+	/* A password with an unencoded '/', '?' or '#' is still in the URL. */
+	if (rc == CURLE_URL_MALFORMAT)
+		url = redact_urls(&h->arena, url);
 	return http_explain(h, rc, why[0] ? why : lib->curl_easy_strerror(rc), url, err);
 }
 

@@ -201,6 +201,7 @@ static void wrong_usage(void **state)
 		{{.value_format = "json-schema", .value_schema = "{"}, "is no JSON"},
 		{{.value_format = "avro", .strategy = "Name"}, "is none of TopicName"},
 		{{.value_format = "avro", .url = "ftp://a"}, "is no address"},
+		{{.value_format = "avro", .url = "htps://ann:pw@a"}, "'htps://ann:[hidden]@a' is"},
 		{{.value_format = "avro", .url = " , "}, "is empty"},
 	};
 	struct serde *s;
