@@ -300,11 +300,13 @@ static void complete_groups(struct client *c, struct arena *a,
 	for (size_t i = 0; i < count; i++) {
 		const struct list_groups_response *response = calls[i].response;
 
-		for (int32_t g = 0; calls[i].rc == 0 && g < response->groups_count; g++)
-			offer(ctx,
-			      arena_strndup(a, response->groups[g].group_id.data,
-					    response->groups[g].group_id.len),
-			      NULL);
+		for (int32_t g = 0; calls[i].rc == 0 && g < response->groups_count; g++) {
+			struct str id = response->groups[g].group_id;
+
+			/* No command line can name a group with a NUL. */
+			if (id.len > 0 && !memchr(id.data, '\0', id.len))
+				offer(ctx, arena_strndup(a, id.data, id.len), NULL);
+		}
 		call_fini(&calls[i]);
 	}
 }

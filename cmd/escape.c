@@ -62,17 +62,23 @@ void escape_terminal(struct out *out, struct str text, enum escape_layout layout
 	}
 }
 
-const char *escape_terminal_text(struct arena *arena, const char *text)
+const char *escape_terminal_str(struct arena *arena, struct str text)
 {
+	const char *copy;
 	struct out out;
 
-	if (!escape_is_needed(str_of(text)))
-		return text;
+	if (!escape_is_needed(text))
+		return text.len > 0 ? arena_strndup(arena, text.data, text.len) : "";
 	out_init(&out, SIZE_MAX / 2);
-	escape_terminal(&out, str_of(text), ESCAPE_ONE_LINE);
-	text = arena_strndup(arena, (const char *)out.data, out.len);
+	escape_terminal(&out, text, ESCAPE_ONE_LINE);
+	copy = arena_strndup(arena, (const char *)out.data, out.len);
 	out_fini(&out);
-	return text;
+	return copy;
+}
+
+const char *escape_terminal_text(struct arena *arena, const char *text)
+{
+	return escape_is_needed(str_of(text)) ? escape_terminal_str(arena, str_of(text)) : text;
 }
 
 static unsigned escape_code_point(const uint8_t *p, size_t len)

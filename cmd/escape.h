@@ -26,6 +26,8 @@ bool escape_is_needed(struct str text);
 void escape_terminal(struct out *out, struct str text, enum escape_layout layout);
 /* The same on one line, for callers that measure the text. Returns `text` or a copy in `arena`. */
 const char *escape_terminal_text(struct arena *arena, const char *text);
+/* The same for a name from the wire, which a plain copy would cut at its first NUL. */
+const char *escape_terminal_str(struct arena *arena, struct str text);
 
 /* Appends a JSON document with unsafe characters as \uXXXX, which leaves its value unchanged. Bytes
  * that are not UTF-8 become U+FFFD. */

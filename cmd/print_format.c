@@ -17,6 +17,7 @@ struct conversion {
 	struct str flags, length;
 	int width;     /* negative: left-justified */
 	int precision; /* negative: none */
+	bool has_precision_argument;
 	char type;
 };
 
@@ -64,6 +65,7 @@ static struct conversion format_take_conversion(const char **fmt, va_list *args)
 		c.width = -abs(c.width);
 	if (**fmt == '.') {
 		++*fmt;
+		c.has_precision_argument = **fmt == '*';
 		c.precision = format_take_count(fmt, args);
 	}
 	c.length = format_take_span(fmt, "lzj");
@@ -87,6 +89,18 @@ static void format_text(struct out *out, const struct conversion *c, struct str 
 		memmove(out->data + start + width - len, out->data + start, len);
 		memset(out->data + start, ' ', width - len);
 	}
+}
+
+static struct str format_take_text(const struct conversion *c, va_list *args)
+{
+	const char *text = va_arg(*args, const char *);
+	size_t len = (size_t)c->precision;
+
+	if (!text)
+		return len == 0 ? STR_LIT("") : STR_LIT("(null)");
+	if (c->precision < 0)
+		return str_of(text);
+	return (struct str){text, c->has_precision_argument ? len : strnlen(text, len)};
 }
 
 static intmax_t format_take_signed(const struct conversion *c, va_list *args)
@@ -145,14 +159,7 @@ static void format_conversion(struct out *out, const struct conversion *c, va_li
 
 		format_text(out, c, (struct str){&byte, 1});
 	} else if (c->type == 's') {
-		const char *text = va_arg(*args, const char *);
-
-		if (!text)
-			text = "(null)";
-		format_text(out, c,
-			    c->precision < 0
-				    ? str_of(text)
-				    : (struct str){text, strnlen(text, (size_t)c->precision)});
+		format_text(out, c, format_take_text(c, args));
 	} else {
 		format_number(out, c, args);
 	}

@@ -8,7 +8,10 @@
 
 /* Appends what vprintf() would print, with the arguments of %s and %c escaped by escape_terminal()
  * on one line. A field width applies to the escaped text. Numbered arguments, %n, %m, %p and the
- * length modifiers h, t and L are not supported. */
+ * length modifiers h, t and L are not supported.
+ *
+ * The precision of %.*s is the exact length, as STR() passes it, and not a maximum: a NUL is
+ * escaped instead of ending the text, so that one name cannot pass for another. */
 void print_format(struct out *out, const char *fmt, va_list args) PRINTF_LIKE(2, 0);
 
 /* The control sequence that selects a graphic rendition (ECMA-48 SGR): 0 resets, 1 is bold, 2 dim,

@@ -1,5 +1,6 @@
 /* acls: list, add and remove access control lists (kafka-acls). */
 #include "cmd/acls/acls_int.h"
+#include "cmd/escape.h"
 #include "cmd/json_out.h"
 #include "cmd/kafka_error.h"
 #include "cmd/print.h"
@@ -215,12 +216,12 @@ static void print_table_row(struct acls *c, const struct acl *acl)
 
 	grid_add(&c->grid,
 		 arena_strdup(a, acl_word(acl_resource_name(acl->resource_type), resource)),
-		 arena_printf(a, "%.*s%s", STR(acl->name),
+		 arena_printf(a, "%s%s", escape_terminal_str(a, acl->name),
 			      acl->pattern_type == ACL_PREFIXED ? "..." : ""),
-		 arena_printf(a, "%.*s", STR(acl->principal)),
+		 escape_terminal_str(a, acl->principal),
 		 acl->permission == ACL_DENY ? "deny" : "allow",
 		 arena_strdup(a, acl_word(acl_operation_name(acl->operation), operation)),
-		 arena_printf(a, "%.*s", STR(acl->host)));
+		 escape_terminal_str(a, acl->host));
 	if (acl->permission == ACL_DENY)
 		grid_tone(&c->grid, 3, TONE_RED);
 }

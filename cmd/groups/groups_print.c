@@ -18,7 +18,7 @@ const char *group_type_name(enum group_type type)
 
 const char *text_cell(struct arena *a, struct str s)
 {
-	return s.data ? arena_strndup(a, s.data, s.len) : "-";
+	return s.data ? escape_terminal_str(a, s) : "-";
 }
 
 const char *number_cell(struct arena *a, int64_t number)

@@ -1,5 +1,6 @@
 /* What `groups` prints as JSON, and as a table with --output table: one for all groups. */
 #include "cmd/groups/groups_print.h"
+#include "cmd/escape.h"
 #include "cmd/json_out.h"
 #include "cmd/output.h"
 #include "cmd/print.h"
@@ -145,7 +146,7 @@ void groups_print_reset_json(const struct reset_row *rows, unsigned count, bool 
 
 static const char *text_of(struct arena *a, struct str s)
 {
-	return s.len ? arena_strndup(a, s.data, s.len) : NULL;
+	return s.len ? escape_terminal_str(a, s) : NULL;
 }
 
 static const char *offset_text(struct grid *g, int64_t offset)

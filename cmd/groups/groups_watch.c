@@ -2,6 +2,7 @@
  * place, on its alternate screen; elsewhere each look is a block of lines. */
 #include "cmd/groups/groups_watch.h"
 #include "cmd/groups/groups_int.h"
+#include "cmd/escape.h"
 #include "cmd/json_out.h"
 #include "cmd/print.h"
 #include "cmd/signals.h"
@@ -107,14 +108,14 @@ static void show_row(struct watch *w, struct grid *t, const struct group_view *g
 	struct arena *a = &w->arena;
 	const char *trend = rate_text(a, rate.lag, true);
 
-	grid_add(t, arena_strndup(a, g->id.data, g->id.len),
-		 arena_strndup(a, p->topic.data, p->topic.len), grid_int(t, p->partition),
+	grid_add(t, escape_terminal_str(a, g->id),
+		 escape_terminal_str(a, p->topic), grid_int(t, p->partition),
 		 p->committed == OFFSET_UNKNOWN ? NULL : grid_int(t, p->committed),
 		 p->end == OFFSET_UNKNOWN ? NULL : grid_int(t, p->end),
 		 p->lag == OFFSET_UNKNOWN ? NULL : grid_int(t, p->lag), trend,
 		 rate_text(a, rate.read, false),
 		 lag_duration_text(a, lag_catch_up_s(p->lag, &rate)),
-		 p->owner ? arena_strndup(a, p->owner->id.data, p->owner->id.len) : NULL);
+		 p->owner ? escape_terminal_str(a, p->owner->id) : NULL);
 	if (p->lag > 0)
 		grid_tone(t, 5, TONE_YELLOW);
 	if (trend && *trend == '+')

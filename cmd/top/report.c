@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "cmd/escape.h"
 #include "cmd/json_out.h"
 #include "cmd/print.h"
 #include "cmd/top/figures.h"
@@ -44,7 +45,7 @@ static void text_table(struct top_model *m, enum top_scope scope, struct str of,
 
 			rows_cell(&rows, &rows.items[n], columns[i], &cell);
 			text = cell_text(&cell, table->columns[columns[i]].kind, room);
-			texts[i] = arena_strndup(a, text.data, text.len);
+			texts[i] = escape_terminal_str(a, text);
 			tones[i] = cell.tone;
 		}
 		grid_row(&grid, texts);

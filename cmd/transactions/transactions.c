@@ -1,6 +1,7 @@
 /* transactions: which there are, how they stand, and ending those that hang
  * (kafka-transactions). */
 #include "cmd/argparse.h"
+#include "cmd/escape.h"
 #include "cmd/json_out.h"
 #include "cmd/kafka_error.h"
 #include "cmd/print.h"
@@ -262,7 +263,7 @@ int transactions_ask_all(struct transactions *t, const struct list_transactions_
 
 static const char *text_of(const struct transactions *t, struct str s)
 {
-	return arena_strndup(t->arena, s.data, s.len);
+	return escape_terminal_str(t->arena, s);
 }
 
 static int list_all(struct transactions *t, struct err *err)

@@ -109,6 +109,28 @@ sweep()
 	END
 }
 
+@test "escaping: a NUL does not let one name pass for another" {
+	local line
+
+	# No argument can hold a NUL, so this is OffsetCommit v2 for t-0 as raw bytes.
+	exec 4<>"/dev/tcp/${BROKER/://}"
+	{
+		printf '\0\0\0\x3f\0\x08\0\x02\0\0\0\x01\0\0\0\x0cbilling\0evil'
+		printf '\xff\xff\xff\xff\0\0\xff\xff\xff\xff\xff\xff\xff\xff'
+		printf '\0\0\0\x01\0\x01t\0\0\0\x01\0\0\0\0\0\0\0\0\0\0\0\0\0\0'
+	} >&4
+	head -c 4 <&4 >/dev/null
+	exec 4>&-
+	for line in 'kavka groups list' 'kavka groups describe --all-groups' 'kavka top --once' \
+		'kafka-groups --list' 'kafka-consumer-groups --list' \
+		'kafka-consumer-groups --describe --all-groups'; do
+		run -0 sh -c "$line"
+		out_has 'billing\x00evil'
+	done
+	run -0 kavka complete -- kavka groups describe bill
+	out ''
+}
+
 @test "escaping: members of groups are described as text" {
 	has_members()
 	{
@@ -152,10 +174,20 @@ sweep()
 		kavka dump --print-data-log $DATA/t-0/00000000000000000000.log
 		kavka dump --cluster-metadata-decoder $DATA/__cluster_metadata-0/00000000000000000000.log
 	END
-	run -0 $read --format '%k %s %h'
+	run -0 sh -c "$read --format '%k %s %h'"
 	out "$RECORD [\"$RECORD $RECORD=$RECORD"
-	run -0 $read
+	run -0 sh -c "$read"
 	out "[\"$RECORD"
+}
+
+@test "escaping: errors about a registry's URL hide its password" {
+	local url
+
+	for url in htps://ann:secret@localhost http://ann:secret@ http://ann:secret/2@localhost; do
+		run ! kavka registry list --registry "$url"
+		out_has 'ann:[hidden]@'
+		[[ $output != *secret* ]]
+	done
 }
 
 @test "escaping: exported offsets are CSV that --from-file reads back" {

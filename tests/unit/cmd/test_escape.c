@@ -57,6 +57,8 @@ static void arguments_are_escaped_and_the_format_is_not(void **state)
 	assert_printed("\\xc2\\x9b \\x9b\\xe2\\x80 \\xe2\\x80\\xae\\xe2\\x80\\xac \\x08");
 	print_text("%4s|%-4s|", "\n", "\n");
 	assert_printed("  \\n|\\n  |");
+	print_text("%.*s|%.5s", STR(STR_LIT("a\0b")), "a\0b");
+	assert_printed("a\\x00b|a");
 	print_error("%s\n", "a\nb");
 	assert_said("a\\nb\n");
 	print_text("%s%s", print_format_sgr(31), "\033[31m");
