@@ -223,6 +223,28 @@ static const char *config_setting(const void *ctx, const char *name)
 	return config_text(ctx, name);
 }
 
+static bool config_is_of_provider(struct str name)
+{
+	const struct str prefix = STR_LIT("config.providers");
+
+	return name.len >= prefix.len && memcmp(name.data, prefix.data, prefix.len) == 0;
+}
+
+struct config_entry *config_providers_first(struct arena *arena, const struct config_entry *entries,
+					    size_t count)
+{
+	struct config_entry *ordered = arena_array(arena, count, sizeof(*ordered));
+	size_t at = 0;
+
+	for (size_t i = 0; i < count; i++)
+		if (config_is_of_provider(entries[i].name))
+			ordered[at++] = entries[i];
+	for (size_t i = 0; i < count; i++)
+		if (!config_is_of_provider(entries[i].name))
+			ordered[at++] = entries[i];
+	return ordered;
+}
+
 int config_resolve_dynamic(const struct config *c, struct arena *arena, struct config_entry *entry,
 			   struct err *err)
 {
@@ -242,6 +264,7 @@ int config_resolve_dynamic(const struct config *c, struct arena *arena, struct c
 static void config_set_dynamic(struct config *c, int layer, const struct config_entry *entries,
 			       size_t count)
 {
+	entries = config_providers_first(&c->arena, entries, count);
 	for (size_t i = 0; i < count; i++) {
 		struct config_entry entry = entries[i];
 		struct str name = entry.name;

@@ -68,6 +68,9 @@ void config_layer_set(struct config *c, int layer, struct str name, struct str t
 /* What the layer sets for any name; NULL if nothing. */
 const char *config_layer_text(const struct config_layer *l, const char *name);
 void config_layer_copy(struct config *c, int layer, const struct config_layer *from);
+/* A copy with the providers' own configs first: any other entry may need them to be resolved. */
+struct config_entry *config_providers_first(struct arena *arena, const struct config_entry *entries,
+					    size_t count);
 /* Replaces what config providers keep (base/providers.h), with those that `c` has. */
 MUST_USE int config_resolve_dynamic(const struct config *c, struct arena *arena,
 				    struct config_entry *entry, struct err *err);

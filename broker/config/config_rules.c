@@ -217,17 +217,19 @@ int config_check_change(const struct config *c, const struct config_entry *chang
 {
 	int layer = cluster_default ? CONFIG_LAYER_CLUSTER : CONFIG_LAYER_BROKER;
 	int rc = config_check_dynamic(changed, count, cluster_default, err);
+	const struct config_entry *ordered;
 	struct config_conflict between;
 	struct config *next;
 
 	if (rc < 0)
 		return rc;
 	next = config_new_copy(c);
+	ordered = config_providers_first(&next->arena, changed, count);
 	for (size_t i = 0; i < count && rc == 0; i++) {
-		struct config_entry entry = changed[i];
+		struct config_entry entry = ordered[i];
 
 		rc = config_resolve_dynamic(next, &next->arena, &entry, err);
-		if (rc == 0 && entry.value.data != changed[i].value.data)
+		if (rc == 0 && entry.value.data != ordered[i].value.data)
 			rc = config_check_dynamic(&entry, 1, cluster_default, err);
 		if (rc == 0)
 			config_layer_set(next, layer, entry.name, entry.value);

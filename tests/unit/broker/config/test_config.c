@@ -197,6 +197,7 @@ static void providers(void **state)
 		 STR_LIT("org.apache.kafka.common.config.provider.EnvVarConfigProvider")},
 		{STR_LIT("message.max.bytes"), STR_LIT("${later:KAVKA_TEST_D}")},
 	};
+	const struct config_entry reversed[] = {named[2], named[1], named[0]};
 	struct config *c, *next;
 	struct err err = {0};
 
@@ -210,6 +211,10 @@ static void providers(void **state)
 	assert_int_equal(config_check_change(c, &bad, 1, false, NULL, &err), E_INVALID);
 	next = config_with_dynamic(c, named, 2, NULL, 0);
 	assert_int_equal(config_check_change(next, named + 2, 1, false, NULL, &err), 0);
+	config_unref(next);
+	assert_int_equal(config_check_change(c, reversed, 3, false, NULL, &err), 0);
+	next = config_with_dynamic(c, reversed, 3, NULL, 0);
+	assert_int_equal(config_i64(next, CONFIG_MESSAGE_MAX_BYTES), 70000);
 	config_unref(next);
 	next = config_with_dynamic(c, changed, 2, &bad, 1);
 	assert_string_equal(config_text(next, "listener.name.x.ssl.key.password"), "70000");
