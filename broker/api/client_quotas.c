@@ -5,6 +5,7 @@
 #include "metadata/image.h"
 #include "wire/codec.h"
 
+#include <arpa/inet.h>
 #include <netdb.h>
 #include <stdlib.h>
 
@@ -185,7 +186,7 @@ void handle_describe_client_quotas(struct request *r)
 /* ---- AlterClientQuotas ----------------------------------------------------------------------- */
 
 struct checked_host {
-	const char *name; /* NULL: the entry sets no quota for a host */
+	const char *name; /* NULL: the entry sets no quota for a host name */
 	bool is_unknown;
 	struct alter_client_quotas_request_entry_data entry;
 };
@@ -198,27 +199,43 @@ struct host_check {
 	int32_t count;
 };
 
-/* Removal needs no lookup, so that the quota of a host that is gone can be removed. */
-static struct str host_to_check(const struct alter_client_quotas_request_entry_data *e)
+static bool is_address(const char *host)
 {
-	if (e->entity_count == 1 && str_is(e->entity[0].entity_type, "ip"))
-		for (int32_t i = 0; i < e->ops_count; i++)
-			if (!e->ops[i].remove)
-				return e->entity[0].entity_name;
-	return STR_NULL;
+	struct in6_addr address;
+
+	return inet_pton(AF_INET, host, &address) == 1 || inet_pton(AF_INET6, host, &address) == 1;
+}
+
+/* The name to look up, or NULL. Removal needs no lookup, so that the quota of a host that is gone
+ * can be removed. */
+static const char *host_to_check(const struct alter_client_quotas_request_entry_data *e,
+				 struct arena *arena)
+{
+	const char *host;
+
+	if (e->entity_count != 1 || !str_is(e->entity[0].entity_type, "ip") ||
+	    e->entity[0].entity_name.len == 0)
+		return NULL;
+	host = str_dup(arena, e->entity[0].entity_name).data;
+	for (int32_t i = 0; i < e->ops_count; i++)
+		if (!e->ops[i].remove)
+			return is_address(host) ? NULL : host;
+	return NULL;
 }
 
 /* Another thread. */
 static void hosts_look_up(struct env_work *work)
 {
 	struct host_check *h = CONTAINER_OF(work, struct host_check, work);
+	/* Without hints, glibc finds only addresses of the families that this machine has. */
+	const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
 
 	for (int32_t i = 0; i < h->count; i++) {
 		struct addrinfo *found;
 
 		if (!h->hosts[i].name)
 			continue;
-		h->hosts[i].is_unknown = getaddrinfo(h->hosts[i].name, NULL, NULL, &found) != 0;
+		h->hosts[i].is_unknown = getaddrinfo(h->hosts[i].name, NULL, &hints, &found) != 0;
 		if (!h->hosts[i].is_unknown)
 			freeaddrinfo(found);
 	}
@@ -280,12 +297,9 @@ void handle_alter_client_quotas(struct request *r)
 		.hosts = arena_array(&r->arena, (size_t)request->entries_count, sizeof(*h->hosts)),
 	};
 	for (int32_t i = 0; i < h->count; i++) {
-		struct str host = host_to_check(&request->entries[i]);
-
 		h->hosts[i].entry = request->entries[i];
-		if (host.len)
-			h->hosts[i].name = arena_strndup(&r->arena, host.data, host.len);
-		has_hosts |= host.len > 0;
+		h->hosts[i].name = host_to_check(&request->entries[i], &r->arena);
+		has_hosts |= h->hosts[i].name != NULL;
 	}
 	if (has_hosts)
 		r->shard->env->ops->work(r->shard->env, &h->work);

@@ -597,6 +597,31 @@ static void test_passes_on_in_every_version(void **state)
 	arena_fini(&arena);
 }
 
+static void never_looks_up(struct env *env UNUSED, struct env_work *work UNUSED)
+{
+	fail_msg("an address was looked up");
+}
+
+/* A resolver may refuse an address of a family that this machine does not have. */
+static void test_takes_quotas_of_addresses_without_a_lookup(void **state)
+{
+	static const char *const addresses[] = {"192.0.2.7", "2001:db8::1"};
+	struct alter_client_quotas_request_entity_data entity = {.entity_type = STR_LIT("ip")};
+	struct alter_client_quotas_request_op_data op = {.key = STR_LIT("connection_creation_rate"),
+							 .value = 5};
+	struct alter_client_quotas_request_entry_data entry = {
+		.entity = &entity, .entity_count = 1, .ops = &op, .ops_count = 1};
+	struct alter_client_quotas_request body = {.entries = &entry, .entries_count = 1};
+
+	world_ops.work = never_looks_up;
+	for (size_t i = 0; i < ARRAY_LEN(addresses); i++) {
+		entity.entity_name = str_of(addresses[i]);
+		call_free(call_now(*state, 1, API_ALTER_CLIENT_QUOTAS, 1, &body));
+		assert_int_equal(submitted.count, i + 1);
+	}
+	world_ops.work = env_posix_ops.work;
+}
+
 /* ---- What is read from the image ------------------------------------------------------------- */
 
 static void set_quota(struct node *n, const char *user, const char *client, double value)
@@ -800,6 +825,7 @@ int main(void)
 		TEST(test_refuses_producers_it_cannot_serve),
 		TEST(test_brings_the_controllers_answer),
 		TEST(test_passes_on_in_every_version),
+		TEST(test_takes_quotas_of_addresses_without_a_lookup),
 		TEST(test_finds_quotas),
 		TEST(test_lists_quota_values_in_apaches_order),
 		TEST(test_describes_credentials),
