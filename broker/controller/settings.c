@@ -389,20 +389,79 @@ static struct refusal alter_quota(struct change *ch, struct controller_op *op,
 	return ACCEPTED;
 }
 
+/* The most parts that a valid entity has: a user and a client id. */
+#define ENTITY_PARTS_MAX 2
+
+/* Equal for equal entities whose parts are sorted. */
+static struct str entity_key(struct arena *arena,
+			     const struct alter_client_quotas_response_entry_data *e)
+{
+	struct out out;
+	struct str key;
+
+	out_init(&out, SIZE_MAX);
+	out_printf(&out, "%d", e->entity_count);
+	for (int32_t i = 0; i < e->entity_count; i++) {
+		struct str type = e->entity[i].entity_type, name = e->entity[i].entity_name;
+
+		out_printf(&out, " %zu %zd ", type.len, str_is_null(name) ? -1 : (ssize_t)name.len);
+		out_bytes(&out, type.data, type.len);
+		out_bytes(&out, name.data, name.len);
+	}
+	key = str_dup(arena, (struct str){(const char *)out.data, out.len});
+	out_fini(&out);
+	return key;
+}
+
+static struct refusal duplicate_entity(struct controller_op *op,
+				       const struct alter_client_quotas_response_entry_data *e)
+{
+	const char *parts = "";
+
+	for (int32_t i = 0; i < MIN(e->entity_count, ENTITY_PARTS_MAX); i++) {
+		struct str name = e->entity[i].entity_name;
+
+		name = str_is_null(name) ? STR_LIT("null") : name;
+		parts = arena_printf(op->arena, "%s%s%.*s=%.*s", parts, i ? ", " : "",
+				     STR(e->entity[i].entity_type), STR(name));
+	}
+	return REFUSED(KERR_INVALID_REQUEST,
+		       "Ignoring duplicate entity ClientQuotaEntity(entries={%s})", parts);
+}
+
+/* As in Apache Kafka, the first entry of an entity is applied; a further one is not, and turns the
+ * entity's one result into an error. */
 void alter_client_quotas_run(struct change *ch, struct controller_op *op)
 {
 	const struct alter_client_quotas_request *r = op->request;
 	struct alter_client_quotas_response *response = op->response;
+	struct map entities;
 
 	fail_each(op, KERR_NONE, STR_NULL); /* makes the results */
+	response->entries_count = 0;
+	map_init(&entities);
 	for (int32_t i = 0; i < r->entries_count; i++) {
-		struct refusal refusal = alter_quota(ch, op, &r->entries[i]);
+		struct alter_client_quotas_response_entry_data *result = &response->entries[i];
+		struct refusal refusal;
+		struct named *entity;
+		struct str key;
 
-		response->entries[i].error_code = (int16_t)refusal.error;
-		response->entries[i].error_message = refusal.text;
-		if (r->entries[i].entity_count) /* client-id, then user, as descriptions have it */
-			qsort(response->entries[i].entity, (size_t)r->entries[i].entity_count,
-			      sizeof(*response->entries[i].entity), str_order);
+		if (result->entity_count) /* client-id, then user, as descriptions have it */
+			qsort(result->entity, (size_t)result->entity_count, sizeof(*result->entity),
+			      str_order);
+		key = entity_key(ch->arena, result);
+		entity = named_count(&entities, ch->arena, key.data, key.len);
+		if (entity->count == 1) {
+			response->entries[response->entries_count] = *result;
+			entity->state = &response->entries[response->entries_count++];
+			refusal = alter_quota(ch, op, &r->entries[i]);
+		} else {
+			refusal = duplicate_entity(op, result);
+		}
+		result = entity->state;
+		result->error_code = (int16_t)refusal.error;
+		result->error_message = refusal.text;
 	}
+	map_fini(&entities);
 	ch->is_discarded = r->validate_only;
 }

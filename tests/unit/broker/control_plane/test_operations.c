@@ -574,6 +574,42 @@ static void test_quotas(void **state)
 	assert_true(image_quota_next(w.image, NULL)->values[0].value == 1024);
 }
 
+static void test_duplicate_quota_entity(void **state)
+{
+	struct alter_client_quotas_request_entity_data user = {STR_LIT("user"), STR_LIT("a")};
+	struct alter_client_quotas_request_entity_data client = {STR_LIT("client-id"), STR_NULL};
+	struct alter_client_quotas_request_entity_data named = {STR_LIT("client-id"),
+								STR_LIT("null")};
+	struct alter_client_quotas_request_entity_data entities[3][2] = {
+		{user, client}, {client, user}, {user, named}};
+	struct alter_client_quotas_request_op_data ops[3];
+	struct alter_client_quotas_request_entry_data entries[3];
+	struct alter_client_quotas_request q = {.entries = entries, .entries_count = 3};
+	struct alter_client_quotas_response *quotas =
+		WIRE_NEW(&w.arena, alter_client_quotas_response);
+	const struct image_quota *first;
+	struct call call;
+
+	(void)state;
+	for (int i = 0; i < 3; i++) {
+		ops[i] = (struct alter_client_quotas_request_op_data){
+			.key = STR_LIT("producer_byte_rate"), .value = i == 1 ? 2048 : 1024};
+		entries[i] = (struct alter_client_quotas_request_entry_data){
+			.entity = entities[i], .entity_count = 2, .ops = &ops[i], .ops_count = 1};
+	}
+	call_run(&w, &call, API_ALTER_CLIENT_QUOTAS, 1, &q, quotas);
+	assert_int_equal(quotas->entries_count, 2);
+	assert_int_equal(quotas->entries[0].error_code, KERR_INVALID_REQUEST);
+	assert_true(str_is(quotas->entries[0].error_message,
+			   "Ignoring duplicate entity "
+			   "ClientQuotaEntity(entries={client-id=null, user=a})"));
+	assert_int_equal(quotas->entries[1].error_code, KERR_NONE);
+	assert_true(str_is(quotas->entries[1].entity[0].entity_name, "null"));
+	first = image_quota_next(w.image, NULL);
+	assert_true(first->values[0].value == 1024);
+	assert_true(image_quota_next(w.image, first)->values[0].value == 1024);
+}
+
 /* ---- Credentials ----------------------------------------------------------------------------- */
 
 static int16_t scram_error(const struct alter_user_scram_credentials_response *r, const char *user)
@@ -714,6 +750,7 @@ int main(void)
 		TEST(test_features),
 		TEST_AT(test_features_are_raised_together, "3.4"),
 		TEST(test_quotas),
+		TEST(test_duplicate_quota_entity),
 		TEST(test_credentials),
 		TEST_AT(test_old_cluster_has_no_credentials, "3.4"),
 		cmocka_unit_test(test_record_versions),
