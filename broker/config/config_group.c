@@ -152,6 +152,17 @@ static int check_bounds(const struct config *c, const struct config_def *def, in
 	return 0;
 }
 
+static bool has_assignor(const struct config *c, enum config_key key, const char *name)
+{
+	size_t count;
+	const char *const *entries = config_list(c, key, &count);
+
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(config_assignor_name(key, entries[i]), name) == 0)
+			return true;
+	return false;
+}
+
 static int check_one(const struct config *c, const struct config_def *def, struct str text,
 		     struct arena *arena, struct err *err)
 {
@@ -163,7 +174,7 @@ static int check_one(const struct config *c, const struct config_def *def, struc
 	if (def->type == CONFIG_TYPE_INT)
 		return check_bounds(c, def, value.i64, err);
 	if (strcmp(def->name, "streams.assignor.name") == 0 &&
-	    !config_list_has(c, CONFIG_GROUP_STREAMS_ASSIGNORS, value.text))
+	    !has_assignor(c, CONFIG_GROUP_STREAMS_ASSIGNORS, value.text))
 		return err_set(err, E_INVALID,
 			       "streams.assignor.name '%s' is not a registered task assignor. "
 			       "Registered assignors are: [%s].",

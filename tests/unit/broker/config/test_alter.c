@@ -7,6 +7,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 #undef assert
@@ -255,12 +256,61 @@ static void groups_and_client_metrics(void **state)
 	config_unref(c);
 }
 
+static void assignor_configured_by_class(void **state)
+{
+	const char *setting =
+		"group.streams.assignors="
+		"org.apache.kafka.coordinator.group.streams.assignor.StickyTaskAssignor";
+	const struct config_load_options options = {.overrides = &setting, .override_count = 1};
+	const struct config_entry sticky = E("streams.assignor.name", "sticky");
+	struct err err = {0};
+	struct config *c;
+
+	(void)state;
+	assert_int_equal(config_load(&c, &options, &err), 0);
+	assert_int_equal(config_check_overrides(c, CONFIG_RESOURCE_GROUP, &sticky, 1, &err), 0);
+	config_unref(c);
+}
+
+/* The metadata can hold what a broker refuses: controllers and earlier releases accept it. */
+static void stored_values_without_effect_are_reported(void **state)
+{
+	const struct config_entry stored[] = {
+		E("listener.name.x.plain.sasl.jaas.config", "Module required password=secret;"),
+		E("principal.builder.class", "com.example.Builder"), E("log.retention.ms", "5")};
+	struct config *c = load(NULL, NULL), *next;
+	int saved = dup(STDERR_FILENO);
+	FILE *log = tmpfile();
+	char text[1024] = "";
+
+	(void)state;
+	assert_non_null(log);
+	assert_true(dup2(fileno(log), STDERR_FILENO) >= 0);
+	next = config_with_dynamic(c, stored, ARRAY_LEN(stored), NULL, 0);
+	assert_true(dup2(saved, STDERR_FILENO) >= 0);
+	assert_true(pread(fileno(log), text, sizeof(text) - 1, 0) > 0);
+	assert_non_null(strstr(text, "listener.name.x.plain.sasl.jaas.config"));
+	assert_non_null(strstr(text, "principal.builder.class"));
+	assert_null(strstr(text, "secret"));
+	assert_null(strstr(text, "log.retention.ms"));
+	assert_int_equal(config_i64(next, CONFIG_LOG_RETENTION_MS), 5);
+	close(saved);
+	fclose(log);
+	config_unref(next);
+	config_unref(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(every_way_in), cmocka_unit_test(what_goes_together),
-		cmocka_unit_test(normal_form),  cmocka_unit_test(changes),
-		cmocka_unit_test(many_names),   cmocka_unit_test(groups_and_client_metrics),
+		cmocka_unit_test(every_way_in),
+		cmocka_unit_test(what_goes_together),
+		cmocka_unit_test(normal_form),
+		cmocka_unit_test(changes),
+		cmocka_unit_test(many_names),
+		cmocka_unit_test(groups_and_client_metrics),
+		cmocka_unit_test(assignor_configured_by_class),
+		cmocka_unit_test(stored_values_without_effect_are_reported),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
