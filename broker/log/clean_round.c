@@ -1,5 +1,6 @@
 /* What a thread of the pool does of a round of the cleaner: mapping keys, copying what stays. */
 #include "base/err.h"
+#include "base/fault.h"
 #include "base/mem.h"
 #include "log/cleaner_int.h"
 #include "wire/old_batch.h"
@@ -274,6 +275,13 @@ static bool horizon_passed(const struct cleaner *c, const struct batch *b)
 	return (b->attributes & BATCH_ATTR_DELETE_HORIZON) && b->base_timestamp <= c->now_ms;
 }
 
+/* Records below the log start are dropped. Markers and producers' last batches are kept there as
+ * anywhere else: a crash may lower the start again, and recovery rebuilds producers from them. */
+static bool is_deleted(const struct cleaner *c, const struct batch *b)
+{
+	return batch_last_offset(b) < c->view->start_offset;
+}
+
 /* What becomes of a batch. */
 struct verdict {
 	bool drops_records; /* all of them */
@@ -295,7 +303,7 @@ static struct verdict judge(struct cleaner *c, const struct batch *b, int *rc)
 		v.drops_records = is_over && batch_has_producer_id(b) && horizon_passed(c, b);
 		v.wants_horizon = is_over && batch_has_producer_id(b);
 	} else {
-		v.drops_records = clean_txns_data(&c->txns, b);
+		v.drops_records = clean_txns_data(&c->txns, b) || is_deleted(c, b);
 	}
 	v.keeps_empty =
 		is_last_of_producer(c->view, b) || batch_next_offset(b) == c->view->high_watermark;
@@ -495,7 +503,8 @@ static int step_copy(struct cleaner *c, size_t bytes_max)
 		rc = batch_scan_next(&c->scan, &b);
 		if (rc == 1) {
 			done += b.size_bytes;
-			rc = batch_last_offset(&b) < c->view->start_offset ? 0 : copy_any(c, &b);
+			rc = is_deleted(c, &b) && FAULT(abort_outlives_marker) ? 0
+									       : copy_any(c, &b);
 		} else if (rc == 0) {
 			struct segment *s = c->view->segments[c->index];
 

@@ -67,8 +67,8 @@ static struct open_txn *open_get(struct clean_txns *t, int64_t producer_id, bool
 	return open;
 }
 
-/* Opens the aborted transactions that span `b`. Those that ended before it are ignored: their
- * markers were skipped, or are no longer in the log. */
+/* Opens the aborted transactions that span `b`. Those that ended before it are ignored: earlier
+ * releases left index entries whose markers are no longer in the log. */
 static void begin_until(struct clean_txns *t, const struct batch *b)
 {
 	for (; t->next < t->count && t->aborted[t->next].first_offset <= batch_last_offset(b);

@@ -1,6 +1,5 @@
 /* What the cleaner knows of transactions while it walks a log from front to back: which batches
  * belong to aborted ones, and whether anything is left of the transaction that a marker ends.
- * The walk may begin at any batch, but must not skip one after that.
  * Source: CleanedTransactionMetadata.java. */
 #ifndef KAVKA_BROKER_LOG_CLEAN_TXNS_H
 #define KAVKA_BROKER_LOG_CLEAN_TXNS_H

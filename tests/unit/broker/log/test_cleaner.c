@@ -435,6 +435,35 @@ static void test_abort_below_the_log_start(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+/* Recovery starts from a snapshot in which the transaction is open, and needs its marker. */
+static void test_marker_below_a_start_that_a_crash_undoes(void **state UNUSED)
+{
+	struct fixture f;
+	struct cleaner *c;
+
+	fixture_compacted(&f);
+	c = cleaner_new(&f.env, NULL);
+	/* Segments that are too large to be merged keep their snapshots. */
+	for (int key = 0; key < 15; key++)
+		put_one(&f, NULL, key, 5, key);
+	assert_int_equal(log_roll(f.log, NULL), 0);
+	end_txn(&f, 5, 0, true);
+	for (int key = 0; key < 15; key++)
+		put_one(&f, NULL, key, 0, 0);
+	all_committed(&f);
+	assert_int_equal(log_move_start(f.log, 16, NULL), 0);
+	clean(&f, c, 1 << 20);
+	fixture_crash(&f);
+	f.options.was_clean = false;
+	f.options.recovery_point = 15;
+	fixture_open_log(&f);
+	log_set_high_watermark(f.log, log_end_offset(f.log));
+	assert_int_equal(log_last_stable_offset(f.log), log_end_offset(f.log));
+	fixture_close_log(&f);
+	cleaner_free(c);
+	fixture_fini(&f);
+}
+
 /* Ends the transaction whose records are in `open`. */
 static void end_modelled(struct fixture *f, struct model *m, struct model *open,
 			 int64_t producer_id, bool commit)
@@ -826,6 +855,7 @@ int main(void)
 		cmocka_unit_test(test_transactions),
 		cmocka_unit_test(test_aborted_by_a_later_segment),
 		cmocka_unit_test(test_abort_below_the_log_start),
+		cmocka_unit_test(test_marker_below_a_start_that_a_crash_undoes),
 		cmocka_unit_test(test_transactions_and_a_moving_start),
 		cmocka_unit_test(test_rounds_that_are_given_up),
 		cmocka_unit_test(test_the_log_changes_during_a_step),
