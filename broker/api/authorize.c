@@ -12,17 +12,31 @@
 
 #define HOST_TEXT_MAX 64
 
+bool request_forms_quorum(const struct request *r)
+{
+	switch (r->api->key) {
+	case API_VOTE:
+	case API_BEGIN_QUORUM_EPOCH:
+	case API_END_QUORUM_EPOCH:
+	case API_FETCH:
+	case API_FETCH_SNAPSHOT: return r->listener_type == LISTENER_CONTROLLER;
+	default: return false;
+	}
+}
+
 static struct acl_verdict judge(const struct request *r, const struct shard *on,
 				enum acl_operation operation, enum acl_resource type,
 				struct str name)
 {
 	const struct authorizer *authorizer = on->broker->authorizer;
 	const struct acl_client client = {str_of(r->principal), r->client_host};
+	const struct acls *acls =
+		on->is_image_stale && request_forms_quorum(r) ? on->quorum_acls : on->acls;
 	struct acl_verdict verdict;
 
 	if (!authorizer)
 		return (struct acl_verdict){.is_allowed = true};
-	verdict = authorizer_judge(authorizer, on->acls, &client, operation, type, name);
+	verdict = authorizer_judge(authorizer, acls, &client, operation, type, name);
 	if (verdict.is_allowed)
 		on->metrics->allowed++;
 	else

@@ -11,6 +11,9 @@
 #include "metadata/image.h"
 #include "wire/acl.h"
 
+/* One of the Raft requests that a controller must serve before its metadata is current. */
+bool request_forms_quorum(const struct request *r);
+
 /* What is denied is logged, as Kafka does it: the client asked for that by name. */
 bool request_may(const struct request *r, enum acl_operation operation, enum acl_resource type,
 		 struct str name);

@@ -1,6 +1,8 @@
 #include "api/handlers.h"
 
 #include "api/authorize.h"
+#include "api/controller_request.h"
+#include "security/sasl_session.h"
 #include "wire/codec.h"
 
 #define API_KEY_COUNT 128
@@ -36,8 +38,25 @@ static bool request_is_allowed(struct request *r)
 	if (needs == ACL_BY_NAME && rows[r->api->key].is_of_quorum &&
 	    r->listener_type == LISTENER_CONTROLLER)
 		needs = ACL_CLUSTER_ACTION;
+	/* The node cannot judge yet, and is not the active controller: the sender retries. */
+	if (needs == ACL_CLUSTER_ACTION && r->shard->is_image_stale &&
+	    r->shard->broker->authorizer && !request_forms_quorum(r)) {
+		request_fail(r, KERR_NOT_CONTROLLER, STR_NULL);
+		request_done(r);
+		return false;
+	}
 	return needs <= 0 || !request_is_refused(r, (enum acl_operation)needs, ACL_CLUSTER,
 						 STR_LIT(ACL_CLUSTER_NAME));
+}
+
+/* A login by credentials that may have been revoked is only good for forming the quorum. */
+static bool request_needs_new_login(const struct request *r)
+{
+	if (!r->sasl || !sasl_session_is_provisional(r->sasl))
+		return false;
+	return !r->shard->is_image_stale ||
+	       !(request_forms_quorum(r) || r->api->key == API_API_VERSIONS ||
+		 r->api->key == API_SASL_AUTHENTICATE);
 }
 
 int request_handle(struct request *r, size_t header_bytes, struct err *err)
@@ -48,6 +67,8 @@ int request_handle(struct request *r, size_t header_bytes, struct err *err)
 	size_t used;
 	int rc;
 
+	if (request_needs_new_login(r))
+		return err_set(err, E_CLOSED, "it logged in before the credentials were current");
 	r->body = message_new(r->api->request, &r->arena);
 	rc = message_decode_within(r->api->request, r->version, body, &used, &r->arena,
 				   r->memory_max ? r->memory_max : SIZE_MAX, r->body, err);

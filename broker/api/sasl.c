@@ -48,6 +48,7 @@ void handle_sasl_authenticate(struct request *r)
 	const struct sasl_authenticate_request *request = r->body;
 	struct sasl_authenticate_response *response = r->response;
 	struct sasl_time now = {clock_mono_ms(), clock_wall_ms()};
+	const struct image *image = r->shard->image;
 	struct err err = {0};
 	struct out token;
 	int rc;
@@ -60,8 +61,11 @@ void handle_sasl_authenticate(struct request *r)
 		return;
 	}
 	out_init(&token, TOKEN_BYTES_MAX);
-	rc = sasl_session_token(r->sasl, request->auth_bytes,
-				r->shard->is_image_stale ? NULL : r->shard->image, now, &token,
+	if (r->shard->is_image_stale) {
+		image = r->shard->quorum_credentials;
+		sasl_session_note_stale_image(r->sasl);
+	}
+	rc = sasl_session_token(r->sasl, request->auth_bytes, image, now, &token,
 				&response->session_lifetime_ms, &err);
 	if (rc == E_CLOSED) {
 		refuse_login(r, err_message(&err));

@@ -288,6 +288,11 @@ static int control_open_controller(struct control *c, struct err *err)
 	return rc;
 }
 
+int control_preview(struct control *c, const struct image **out, struct err *err)
+{
+	return controller_preview(c->controller, out, err);
+}
+
 int control_start(struct control **out, const struct control_options *options, struct err *err)
 {
 	struct control *c = xcalloc(1, sizeof(*c));

@@ -78,6 +78,8 @@ struct control_options {
  */
 MUST_USE int control_start(struct control **out, const struct control_options *options,
 			   struct err *err);
+/* Gives an image of the whole local log, committed or not. Only right after control_start(). */
+MUST_USE int control_preview(struct control *c, const struct image **out, struct err *err);
 void control_unfence(struct control *c);
 /* on_stopped comes at the latest after `timeout_ms`, also when the controlled shutdown failed. */
 void control_stop(struct control *c, int64_t timeout_ms);

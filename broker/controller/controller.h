@@ -120,6 +120,9 @@ struct uuid new_id(struct env *env);
 
 /* The newest committed image if it was not taken before (gives a reference), else NULL. */
 const struct image *controller_take_image(struct controller *c);
+/* Gives an image of the whole local log, committed or not, and changes nothing. Only before the
+ * first controller_settle(). Errors of raft_read() and delta_replay_bytes(). */
+MUST_USE int controller_preview(struct controller *c, const struct image **out, struct err *err);
 /* The next operation whose answer is due, or NULL. */
 struct controller_op *controller_take_done(struct controller *c);
 /* Bytes of records that were loaded and written so far: what a snapshot would make superfluous. */

@@ -8,7 +8,7 @@
 #define SAY_PLACE "broker/controller"
 #define LOAD_BYTES (1024 * 1024) /* of the log, read at once */
 
-static int load_batch(struct controller *c, const struct batch *b, struct arena *scratch,
+static int load_batch(struct image_delta *delta, const struct batch *b, struct arena *scratch,
 		      struct err *err)
 {
 	struct record_iter it;
@@ -22,7 +22,7 @@ static int load_batch(struct controller *c, const struct batch *b, struct arena 
 		rc = record_next(&it, &record);
 		if (rc <= 0)
 			break;
-		rc = delta_replay_bytes(&c->uncommitted, record.value, record.offset, scratch, err);
+		rc = delta_replay_bytes(delta, record.value, record.offset, scratch, err);
 		arena_reset(scratch);
 		if (rc < 0)
 			return rc;
@@ -78,7 +78,7 @@ static int load_some(struct controller *c, struct arena *scratch, bool *more, st
 	data = bytes.data;
 	len = bytes.len;
 	while (rc == 0 && batch_next(&b, &data, &len) > 0) {
-		rc = load_batch(c, &b, scratch, err);
+		rc = load_batch(&c->uncommitted, &b, scratch, err);
 		c->uncommitted_end = batch_next_offset(&b);
 		c->record_bytes += (int64_t)b.size_bytes;
 		c->loaded_epoch = b.partition_leader_epoch;
@@ -131,4 +131,39 @@ int controller_load(struct controller *c, struct err *err)
 				c->loaded_ms);
 	controller_commit_image(c, image_ref(c->last));
 	return 0;
+}
+
+int controller_preview(struct controller *c, const struct image **out, struct err *err)
+{
+	int64_t offset = c->uncommitted_end;
+	struct image_delta delta;
+	struct arena scratch;
+	int rc = 0;
+
+	arena_init(&scratch);
+	delta_init(&delta, c->last);
+	while (rc == 0) {
+		int64_t from = offset;
+		struct slice bytes, rest;
+		struct batch b;
+
+		rc = raft_read_uncommitted(c->raft, offset, LOAD_BYTES, &bytes, err);
+		if (rc < 0 || !bytes.data)
+			break;
+		rest = bytes;
+		while (rc == 0 && batch_next(&b, &rest.data, &rest.len) > 0) {
+			rc = load_batch(&delta, &b, &scratch, err);
+			offset = batch_next_offset(&b);
+		}
+		slice_unref(&bytes);
+		if (rc == 0 && offset <= from)
+			rc = err_sys(err, E_CORRUPT, "metadata batch at %" PRId64, from);
+	}
+	if (rc == 0)
+		*out = delta_in_transaction(&delta)
+			       ? image_ref(delta.rollback)
+			       : delta_publish(&delta, offset - 1, c->loaded_epoch, c->loaded_ms);
+	delta_fini(&delta);
+	arena_fini(&scratch);
+	return rc;
 }

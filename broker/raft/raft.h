@@ -221,6 +221,10 @@ const char *raft_dir(const struct raft *r);
 MUST_USE int raft_read(struct raft *r, int64_t offset, size_t bytes_max, struct slice *out,
 		       struct err *err);
 
+/* The same up to the end of the log: what is beyond the high watermark may yet be truncated. */
+MUST_USE int raft_read_uncommitted(struct raft *r, int64_t offset, size_t bytes_max,
+				   struct slice *out, struct err *err);
+
 /* ---- Snapshots ------------------------------------------------------------------------------- */
 
 /* The newest one, SNAPSHOT_NONE without; the (0,0) of `format` counts. */

@@ -604,3 +604,12 @@ int raft_read(struct raft *r, int64_t offset, size_t bytes_max, struct slice *ou
 		return 0;
 	return log_read_copy(r->log, offset, bytes_max, r->high_watermark, NULL, out, err);
 }
+
+int raft_read_uncommitted(struct raft *r, int64_t offset, size_t bytes_max, struct slice *out,
+			  struct err *err)
+{
+	*out = SLICE_NULL;
+	if (offset >= raft_log_end(r))
+		return 0;
+	return log_read_copy(r->log, offset, bytes_max, raft_log_end(r), NULL, out, err);
+}

@@ -32,7 +32,7 @@ struct sasl_session {
 	const struct image *image; /* while a token is looked at */
 	int64_t wall_ms;           /* the same */
 	char *principal;
-	bool is_by_token;
+	bool is_by_token, is_provisional;
 	struct token_credential token; /* that logs in */
 	int64_t login_began_ms;        /* again; 0: never */
 	int64_t expires_ms;            /* monotonic; 0: never */
@@ -148,6 +148,21 @@ const char *sasl_session_principal(const struct sasl_session *s)
 bool sasl_session_is_by_token(const struct sasl_session *s)
 {
 	return s->is_by_token;
+}
+
+static bool session_is_scram(const struct sasl_session *s)
+{
+	return strncmp(s->mechanism->name, "SCRAM-", strlen("SCRAM-")) == 0;
+}
+
+void sasl_session_note_stale_image(struct sasl_session *s)
+{
+	s->is_provisional = session_is_scram(s);
+}
+
+bool sasl_session_is_provisional(const struct sasl_session *s)
+{
+	return s->is_provisional;
 }
 
 bool sasl_session_wants_token(const struct sasl_session *s)
@@ -285,7 +300,7 @@ int sasl_session_token(struct sasl_session *s, struct slice client, const struct
 			     "SASL mechanism '%s' requested by client is not supported for "
 			     "re-authentication of mechanism '%s'",
 			     s->wrong->name, s->mechanism->name);
-	else if (!image && strncmp(s->mechanism->name, "SCRAM-", strlen("SCRAM-")) == 0)
+	else if (!image && session_is_scram(s))
 		rc = err_set(err, E_AGAIN, "this node has not loaded the current credentials yet");
 	s->secrets.kerberos_keys = s->mechanism->kerberos_keys;
 	if (rc == 0 && !s->server)
@@ -304,10 +319,10 @@ int sasl_session_token(struct sasl_session *s, struct slice client, const struct
 	if (rc == 0)
 		return 0;
 	s->state = SASL_FAILED;
-	if (rc == E_AUTH)
+	if (rc == E_AUTH && !s->is_provisional)
 		return rc;
 	say_info("%s: %s", s->mechanism->name, err_message(err));
-	if (rc == E_AGAIN)
+	if (rc == E_AGAIN || s->is_provisional)
 		return err_set(err, E_CLOSED, "the client may try again");
 	return err_set(err, E_AUTH,
 		       "Authentication failed during %s due to invalid credentials with SASL "

@@ -50,6 +50,12 @@ MUST_USE int sasl_session_admit(struct sasl_session *s, const struct api *api, s
 enum kafka_error sasl_session_handshake(struct sasl_session *s, struct str mechanism,
 					int16_t version);
 
+/* Call before a token is checked against an image that may be outdated. A SCRAM session is
+ * provisional from then on: its credentials may have been revoked, and a failed login may be
+ * retried. */
+void sasl_session_note_stale_image(struct sasl_session *s);
+bool sasl_session_is_provisional(const struct sasl_session *s);
+
 /* Takes the client's token, and appends the answer to `token`. *lifetime_ms: the client must log in
  * again within this time; 0: it need not, or is not through yet. `image` has the credentials of
  * SCRAM; NULL: they are not known yet.

@@ -99,11 +99,21 @@ static void shard_topic_changed(void *ctx, const struct image_topic *before,
 		metrics_forget_topic(s->metrics, before->name);
 }
 
+void images_drop_quorum_access(struct shard *on)
+{
+	acls_unref(on->quorum_acls);
+	image_unref(on->quorum_credentials);
+	on->quorum_acls = NULL;
+	on->quorum_credentials = NULL;
+}
+
 static void shard_take_access(struct shard *on, const struct image_delivery *delivery)
 {
 	acls_unref(on->acls);
 	on->acls = delivery->acls;
 	on->is_image_stale = delivery->is_stale;
+	if (!on->is_image_stale)
+		images_drop_quorum_access(on);
 }
 
 static void image_apply(struct shard_call *call, struct shard *on)
@@ -156,8 +166,42 @@ static void images_caught_up(struct server *server)
 	control_unfence(server->control);
 }
 
+static bool quorum_uses_scram(const struct config *config)
+{
+	size_t count;
+	const char *const *names = config_list(config, CONFIG_CONTROLLER_LISTENER_NAMES, &count);
+	const char *mechanism =
+		config_listener_text(config, names[0], "sasl.mechanism.controller.protocol");
+
+	return mechanism && strncmp(mechanism, "SCRAM-", strlen("SCRAM-")) == 0;
+}
+
+/* A quorum must form before any of its nodes knows what is committed. The snapshot would not do
+ * to admit them: the log may have revoked what it grants. */
+static void images_load_quorum_access(struct server *server)
+{
+	struct shard *on = &server->shards[0].shard;
+	bool uses_scram = quorum_uses_scram(server->config);
+	const struct image *image;
+	struct err err = {0};
+
+	on->is_image_stale = true;
+	if (!server->broker.authorizer && !uses_scram)
+		return;
+	if (control_preview(server->control, &image, &err) < 0) {
+		say_warn("no ACLs or SCRAM credentials apply until this node has caught up: %s",
+			 err_message(&err));
+		return;
+	}
+	on->quorum_acls = server->broker.authorizer ? acls_new(image) : NULL;
+	on->quorum_credentials = uses_scram ? image_ref(image) : NULL;
+	image_unref(image);
+}
+
 void images_begin(struct server *server)
 {
+	if (config_is_controller(server->config))
+		images_load_quorum_access(server);
 	listener_set_start(&server->controller_set);
 	if (config_is_broker(server->config))
 		return;
@@ -183,7 +227,7 @@ void images_open_doors(struct server *server)
 }
 
 /* Makes a new index only for other ACLs. There is none while the image may still have ACLs that
- * were deleted: only super users are authorized then. */
+ * were deleted: only super users are authorized then, except by shard.quorum_acls. */
 static void images_index_acls(struct server *server)
 {
 	if (!server->broker.authorizer || !server->is_current)

@@ -139,6 +139,9 @@ void images_begin(struct server *server);
 /* Starts to accept clients, unless something is still missing for that. */
 void images_open_doors(struct server *server);
 
+/* Releases shard.quorum_acls and shard.quorum_credentials. */
+void images_drop_quorum_access(struct shard *on);
+
 /* control's callbacks. */
 void server_on_image(void *ctx, const struct image *image);
 void server_on_current(void *ctx);

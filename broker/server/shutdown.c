@@ -146,6 +146,7 @@ static void free_shard(struct server_shard *s, void *arg UNUSED)
 	assign_dirs_free(s->shard.dir_batch);
 	image_unref(s->shard.image);
 	acls_unref(s->shard.acls);
+	images_drop_quorum_access(&s->shard);
 	s->shard.image = NULL;
 	s->shard.acls = NULL;
 	s->shard.groups = NULL;

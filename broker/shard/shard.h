@@ -81,6 +81,10 @@ struct shard {
 	const struct image *image;	/* current metadata; same from begin to end of an event */
 	bool is_image_stale; /* a controller has not caught up yet: `image` grants no access */
 	const struct acls *acls;        /* those of the image; NULL: none yet, or no authorizer */
+	/* While the image is stale, on shard 0: the ACLs and SCRAM credentials at the end of the
+	 * local log. They admit only the Raft requests that a quorum needs to form. May be NULL. */
+	const struct acls *quorum_acls;
+	const struct image *quorum_credentials;
 	const struct config *config;	/* current broker configs */
 	struct metrics *metrics;	/* metrics/metrics.h: this shard's counters */
 	struct replica_set *replicas;
