@@ -187,6 +187,7 @@ static int kerberos_read(struct sasl_mechanism *m, const struct config *config,
 	const char *remedy;
 	int rc = kerberos_login_read(&login, &m->jaas, arena, err);
 
+	m->kerberos_rules_text = arena_strdup(arena, rules ? rules : "");
 	if (rc == 0)
 		rc = kerberos_acquire_keys(login, &m->kerberos_keys, &remedy, err);
 	if (rc == 0)
@@ -348,4 +349,80 @@ int sasl_listener_login(struct sasl_login *out, const struct config *config, con
 	if (rc == 0 && out->kerberos)
 		rc = kerberos_configure(out->kerberos, config, listener, arena, err);
 	return rc < 0 ? err_add(err, rc, "listener %s", listener) : 0;
+}
+
+/* ---- Dynamic configs ------------------------------------------------------------------------- */
+
+/* listener.name.LISTENER.NAME in `next`, if that is a new dynamic value; else NULL. */
+static const char *changed_text(const char *listener, const char *name, const struct config *now,
+				const struct config *next, struct arena *arena)
+{
+	char *key = arena_printf(arena, "listener.name.%s.%s", listener, name);
+	const char *old, *text;
+
+	for (char *p = key; *p; p++)
+		*p = (char)tolower((unsigned char)*p);
+	old = config_text(now, key);
+	text = config_text(next, key);
+	return text && (!old || strcmp(old, text) != 0) ? text : NULL;
+}
+
+static bool drops_mechanism(const struct sasl_listener *l, const char *text, struct arena *arena)
+{
+	size_t count;
+	const char **names = words_split(text, arena, &count);
+
+	for (size_t i = 0; i < l->mechanism_count; i++) {
+		size_t k = 0;
+
+		while (k < count && strcmp(names[k], l->mechanisms[i].name) != 0)
+			k++;
+		if (k == count)
+			return true;
+	}
+	return false;
+}
+
+/* A user is gone, or has another password. */
+static bool drops_password(const struct jaas *old, const char *text, struct arena *arena)
+{
+	struct jaas next;
+
+	if (jaas_parse(text, arena, &next, NULL) < 0)
+		return true;
+	for (size_t i = 0; i < old->option_count; i++) {
+		struct str name = str_of(old->options[i].name);
+		const char *password = jaas_option(&next, name);
+
+		if (strncmp(name.data, "user_", strlen("user_")) == 0 &&
+		    (!password || strcmp(password, jaas_option(old, name)) != 0))
+			return true;
+	}
+	return false;
+}
+
+int sasl_listener_check_change(const struct sasl_listener *l, const char *listener,
+			       const struct config *now, const struct config *next, struct err *err)
+{
+	const struct sasl_mechanism *plain = sasl_listener_mechanism(l, STR_LIT("PLAIN"));
+	const struct sasl_mechanism *gssapi = sasl_listener_mechanism(l, STR_LIT("GSSAPI"));
+	const char *kept = NULL, *text;
+	struct arena arena;
+
+	arena_init(&arena);
+	text = changed_text(listener, "sasl.enabled.mechanisms", now, next, &arena);
+	if (text && drops_mechanism(l, text, &arena))
+		kept = "a mechanism that is removed";
+	text = changed_text(listener, "plain.sasl.jaas.config", now, next, &arena);
+	if (text && plain && drops_password(&plain->jaas, text, &arena))
+		kept = "a password that is removed or replaced";
+	text = changed_text(listener, "sasl.kerberos.principal.to.local.rules", now, next, &arena);
+	if (text && gssapi && strcmp(text, gssapi->kerberos_rules_text) != 0)
+		kept = "principals by the old Kerberos rules";
+	arena_fini(&arena);
+	if (!kept)
+		return 0;
+	return err_set(err, E_INVALID,
+		       "listener %s would still accept %s: change the broker's file and restart it",
+		       listener, kept);
 }

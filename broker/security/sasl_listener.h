@@ -21,6 +21,7 @@ struct sasl_mechanism {
 	struct oauth_rules oauth;    /* without `jwks`: tokens that nobody signs are believed */
 	gss_cred_id_t kerberos_keys; /* GSSAPI only, as the rules */
 	struct kerberos_rules *kerberos_rules; /* which user a principal is */
+	const char *kerberos_rules_text;       /* what they were made of */
 	int64_t connections_max_reauth_ms;     /* 0: sessions do not end */
 };
 
@@ -37,6 +38,12 @@ struct sasl_listener {
 MUST_USE int sasl_listener_new(struct sasl_listener **out, const struct config *config,
 			       const char *listener, struct err *err);
 void sasl_listener_free(struct sasl_listener *l); /* NULL is fine */
+
+/* Dynamic configs with the listener's prefix are stored but never reach it, as in Apache Kafka.
+ * E_INVALID if the change from `now` to `next` appears to revoke a login that keeps working. */
+MUST_USE int sasl_listener_check_change(const struct sasl_listener *l, const char *listener,
+					const struct config *now, const struct config *next,
+					struct err *err);
 
 /* NULL: not enabled. */
 const struct sasl_mechanism *sasl_listener_mechanism(const struct sasl_listener *l,

@@ -219,6 +219,8 @@ void images_open_doors(struct server *server)
 	if (!server->is_unfenced || server->is_open || server->applying > 0 ||
 	    atomic_load(&server->state) != SERVER_RUNNING || listener_keys_are_loading(server))
 		return;
+	if (!listener_sasl_load(server))
+		return;
 	server->is_open = true;
 	listener_set_start(&server->listener_set);
 	/* Kafka's words: who starts it in a container may wait for them. */

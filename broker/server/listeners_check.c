@@ -71,11 +71,16 @@ int listeners_check(const struct broker *broker, const struct config *now,
 		    const struct config *next, const struct config_changes *changes,
 		    struct err *err)
 {
+	const struct server *server = CONTAINER_OF(broker, struct server, broker);
 	int rc = check_endpoints(now, next, err);
 
 	if (rc == 0)
 		rc = check_limits(now, next, err);
 	if (rc == 0 && changes_tls(changes))
-		rc = listener_keys_check(CONTAINER_OF(broker, struct server, broker), next, err);
+		rc = listener_keys_check(server, next, err);
+	for (unsigned i = 0; i < server->listener_count && rc == 0; i++)
+		if (server->listeners[i].sasl)
+			rc = sasl_listener_check_change(server->listeners[i].sasl,
+							server->listeners[i].name, now, next, err);
 	return rc;
 }

@@ -74,7 +74,7 @@ unsigned server_conn_ready_count(const struct server_conn *sc);
 struct listener_ctx {
 	const char *name; /* fixed */
 	bool is_controller;
-	struct sasl_listener *sasl; /* fixed; NULL: no SASL */
+	struct sasl_listener *sasl; /* fixed once it accepts; NULL: no SASL */
 	/* shard 0 only, but see listener_keys.c */
 	struct listener_tls *tls; /* for the next connection; NULL: plaintext */
 	bool is_renewing, renews_again;

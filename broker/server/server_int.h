@@ -69,6 +69,7 @@ struct server {
 	bool is_current;            /* `latest` is not behind the quorum: its ACLs apply */
 	bool is_caught_up;          /* images go to the shards from here on */
 	bool is_unfenced, is_open;  /* as the control plane says; connections are accepted */
+	enum { SASL_LOAD_DUE, SASL_LOAD_RUNNING, SASL_LOAD_DONE } sasl_load; /* listener_sasl.c */
 	unsigned applying;          /* shards that have not applied `latest` yet */
 	bool has_delivered;         /* an image to be applied */
 	unsigned showing;           /* shards that do not have `shown` yet */
@@ -100,6 +101,12 @@ MUST_USE int listener_keys_check(const struct server *server, const struct confi
  * then calls images_open_doors(). Shard 0. */
 void listener_keys_reload(struct server *server);
 bool listener_keys_are_loading(const struct server *server);
+
+/* ---- listener_sasl.c ------------------------------------------------------------------------- */
+
+/* Applies the dynamic SASL configs once, before clients are accepted. False: that is under way, and
+ * images_open_doors() is called afterwards. Shard 0. */
+bool listener_sasl_load(struct server *server);
 
 /* ---- listeners_check.c: broker.check_listeners ----------------------------------------------- */
 

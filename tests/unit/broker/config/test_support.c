@@ -81,19 +81,13 @@ static void supported_values_cause_no_warning(void **state UNUSED)
 	config_unref(c);
 }
 
-static void restrictions_that_would_be_ignored_are_refused_at_run_time(void **state UNUSED)
+static void an_unsupported_class_is_refused_at_run_time_too(void **state UNUSED)
 {
-	const struct config_entry entries[] = {
-		{STR_LIT("listener.name.a.principal.builder.class"), STR_LIT("com.example.Strict")},
-		{STR_LIT("listener.name.a.plain.sasl.jaas.config"), STR_LIT("Module required;")},
-		{STR_LIT("listener.name.a.sasl.enabled.mechanisms"), STR_LIT("SCRAM-SHA-512")},
-		{STR_LIT("sasl.kerberos.principal.to.local.rules"), STR_LIT("DEFAULT")},
-	};
+	const struct config_entry entry = {STR_LIT("listener.name.a.principal.builder.class"),
+					   STR_LIT("com.example.Strict")};
 	struct config *c = load(NULL, 0);
 
-	for (size_t i = 0; i < ARRAY_LEN(entries); i++)
-		assert_int_equal(config_check_change(c, &entries[i], 1, false, NULL, &err),
-				 E_INVALID);
+	assert_int_equal(config_check_change(c, &entry, 1, false, NULL, &err), E_INVALID);
 	config_unref(c);
 }
 
@@ -151,7 +145,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(unsupported_values_refuse_the_start),
 		cmocka_unit_test(supported_values_cause_no_warning),
-		cmocka_unit_test(restrictions_that_would_be_ignored_are_refused_at_run_time),
+		cmocka_unit_test(an_unsupported_class_is_refused_at_run_time_too),
 		cmocka_unit_test(a_secure_listener_needs_no_settings_for_the_controller),
 		cmocka_unit_test(the_protocol_of_the_added_controller_listener_can_be_set),
 		cmocka_unit_test(providers_can_be_forbidden_in_dynamic_configs),
