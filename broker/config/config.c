@@ -261,6 +261,13 @@ int config_resolve_dynamic(const struct config *c, struct arena *arena, struct c
 	return 0;
 }
 
+/* The file's value must not stand in for these: it may trust what they no longer do. */
+static bool config_names_truststore(const struct config_def *def)
+{
+	return def && (strcmp(def->name, "ssl.truststore.location") == 0 ||
+		       strcmp(def->name, "ssl.truststore.certificates") == 0);
+}
+
 static void config_set_dynamic(struct config *c, int layer, const struct config_entry *entries,
 			       size_t count)
 {
@@ -270,13 +277,18 @@ static void config_set_dynamic(struct config *c, int layer, const struct config_
 		struct str name = entry.name;
 		const struct config_def *def = config_def_find(CONFIG_RESOURCE_BROKER, name);
 		struct err err;
+		int rc;
 
 		if (def && def->scope == CONFIG_READ_ONLY && str_is(name, def->name)) {
 			say_error("dynamic config ignored: %s changes at a start only", def->name);
 			continue;
 		}
-		if (config_resolve_dynamic(c, &c->arena, &entry, &err) < 0 ||
-		    (def && config_check(CONFIG_RESOURCE_BROKER, name, entry.value, &err) < 0)) {
+		rc = config_resolve_dynamic(c, &c->arena, &entry, &err);
+		if (rc < 0 && config_names_truststore(def)) {
+			/* The variable stays, so that loading the truststore fails. */
+			say_error("dynamic config cannot be resolved: %s", err.text);
+		} else if (rc < 0 || (def && config_check(CONFIG_RESOURCE_BROKER, name, entry.value,
+							  &err) < 0)) {
 			say_error("dynamic config ignored: %s", err.text);
 			continue;
 		}

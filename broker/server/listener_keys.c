@@ -93,7 +93,7 @@ static void renewal_failed(const struct renewal *r)
 	say_error("listener %s goes on with the keys it has: %s", name, err_message(&r->err));
 }
 
-/* Established connections keep the keys that they began with. */
+/* Established connections keep the keys that they began with; but see listener_keys_still_trust. */
 static void renewal_done(struct env_work *work)
 {
 	struct renewal *r = CONTAINER_OF(work, struct renewal, work);
@@ -105,6 +105,10 @@ static void renewal_done(struct env_work *work)
 	if (rc == 0 && !r->is_initial)
 		rc = listener_tls_check_names(old, r->tls, r->config, listener->name, &r->err);
 	if (rc == 0) {
+		r->tls->trust_generation =
+			old->trust_generation +
+			(r->is_initial &&
+			 !listener_tls_has_same_trust(old->config, r->config, listener->name));
 		pthread_mutex_lock(&keys_lock);
 		listener->tls = listener_tls_ref(r->tls);
 		pthread_mutex_unlock(&keys_lock);
@@ -126,6 +130,8 @@ static void renewal_start(struct server *server, struct listener_ctx *listener)
 	struct server_shard *s = &server->shards[0];
 	struct renewal *r;
 
+	listener->next_is_initial |=
+		config_is_broker(server->config) ? !server->is_open : s->shard.is_image_stale;
 	listener->renews_again = listener->is_renewing;
 	if (listener->is_renewing)
 		return;
@@ -135,8 +141,8 @@ static void renewal_start(struct server *server, struct listener_ctx *listener)
 	r->server = server;
 	r->listener = listener;
 	r->config = config_ref(s->shard.config);
-	r->is_initial =
-		config_is_broker(server->config) ? !server->is_open : s->shard.is_image_stale;
+	r->is_initial = listener->next_is_initial;
+	listener->next_is_initial = false;
 	s->env.ops->work(&s->env, &r->work);
 }
 
@@ -153,4 +159,11 @@ bool listener_keys_are_loading(const struct server *server)
 		if (server->listeners[i].is_renewing)
 			return true;
 	return false;
+}
+
+bool listener_keys_still_trust(const struct server_conn *sc)
+{
+	/* Other listeners open with current stores. A controller's connections are on shard 0. */
+	return !sc->tls || !sc->listener->is_controller ||
+	       sc->tls->trust_generation == sc->listener->tls->trust_generation;
 }

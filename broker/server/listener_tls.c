@@ -48,6 +48,7 @@ int listener_tls_new(struct listener_tls **out, const struct config *config, con
 	int rc;
 
 	atomic_init(&t->ref_count, 1);
+	t->config = config_ref(config);
 	options.is_server = true;
 	if (auth && strcmp(auth, "required") == 0)
 		options.client_auth = TLS_CLIENT_AUTH_REQUIRED;
@@ -80,6 +81,7 @@ void listener_tls_unref(struct listener_tls *t)
 	tls_context_unref(t->context);
 	tls_context_unref(t->client);
 	principal_rules_free(t->rules);
+	config_unref(t->config);
 	free(t);
 }
 

@@ -16,6 +16,8 @@ struct listener_tls {
 	struct tls_context *context;
 	struct tls_context *client; /* the same stores, of the inter-broker listener only */
 	struct principal_rules *rules;
+	const struct config *config; /* that it was made of; a reference */
+	unsigned trust_generation;   /* listener_keys.c sets it before the first use */
 };
 
 /* Both give one reference; errors of tls_context_new() and principal_rules_new(). */

@@ -399,6 +399,8 @@ static int request_admit(struct server_request *sr, size_t *header_bytes, struct
 	struct request *r = &sr->r;
 	int rc;
 
+	if (!listener_keys_still_trust(sr->conn))
+		return err_set(err, E_CLOSED, "it was admitted by an outdated truststore");
 	if (r->sasl && sasl_session_wants_bare_token(r->sasl))
 		return request_handle_token(sr, err);
 	rc = request_open(r, header_bytes, err);

@@ -77,7 +77,7 @@ struct listener_ctx {
 	struct sasl_listener *sasl; /* fixed once it accepts; NULL: no SASL */
 	/* shard 0 only, but see listener_keys.c */
 	struct listener_tls *tls; /* for the next connection; NULL: plaintext */
-	bool is_renewing, renews_again;
+	bool is_renewing, renews_again, next_is_initial;
 };
 
 /* On the shard. Takes `tls`, `fd` and `admission` (NULL: it was not admitted by a listener). */

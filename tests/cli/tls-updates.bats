@@ -152,3 +152,55 @@ unfencings()
 	run ! is_ready
 	grep -q 'dynamic TLS configs cannot be applied' err
 }
+
+@test "tls: a truststore whose config provider fails does not fall back to the file's" {
+	certificate client /CN=client DNS:c
+	echo "path=$PWD/client.crt" >paths
+	providers=(--override config.providers=file --override
+		config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider)
+	start "${providers[@]}"
+	echo "listener.name.ssl.ssl.truststore.location=\${file:$PWD/paths:path}" >change
+	"$KAVKA_BIN" configs -b "127.0.0.1:$ADMIN_PORT" --alter --entity-type brokers \
+		--entity-name 1 --add-config-file change
+	wait_for 60 trusts client
+
+	rm paths
+	"$KAVKA_BIN" configs -b "127.0.0.1:$ADMIN_PORT" --alter --entity-type brokers \
+		--entity-name 1 --add-config log.retention.ms=100000
+	wait_for 60 grep -q 'goes on with the keys it has' err
+	trusts client
+	stop
+
+	launch "${providers[@]}"
+	wait_for 60 grep -qs 'dynamic TLS configs cannot be applied' err
+	run ! is_ready
+}
+
+@test "tls: a restarted controller closes connections that its replaced truststore admitted" {
+	certificate client /CN=client DNS:c
+	cp client.crt trust
+	controller=(--override "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:SSL"
+		--override "listeners=PLAINTEXT://127.0.0.1:$ADMIN_PORT,CONTROLLER://127.0.0.1:$TLS_PORT")
+	start "${controller[@]}"
+	"$KAVKA_BIN" configs -b "127.0.0.1:$ADMIN_PORT" --alter --entity-type brokers \
+		--entity-name 1 --add-config "listener.name.controller.ssl.truststore.location=$PWD/trust"
+	stop
+
+	# A FIFO holds the new truststore back while a client of the old one connects.
+	rm trust
+	mkfifo trust requests
+	launch "${controller[@]}"
+	wait_for 60 trusts server
+	openssl s_client -quiet -connect "127.0.0.1:$TLS_PORT" -cert server.crt -key server.key \
+		<requests >responses 2>/dev/null 3>&- &
+	exec 7>requests
+	api_versions() { printf '\0\0\0\012\0\022\0\0\0\0\0\1\0\0' >&7; }
+	api_versions
+	wait_for 60 test -s responses
+	cat client.crt >trust
+	wait_for 60 is_ready
+	trusts client
+	api_versions
+	exec 7>&-
+	wait_for 60 grep -q 'admitted by an outdated truststore' err
+}
