@@ -45,10 +45,13 @@ plan_prepare()
 	export UBSAN_OPTIONS=print_stacktrace=1:halt_on_error=1
 }
 
-# compile PRESET TARGET...: a step.
+# compile PRESET TARGET...: a step. Other lanes wait only for the debug build.
 compile()
 {
-	step "build $1" 3000 "${idle[@]}" sh -ec \
+	local priority=()
+
+	[ "$1" = debug ] || priority=("${idle[@]}")
+	step "build $1" 3000 "${priority[@]}" sh -ec \
 		'cmake --preset "$0"; cmake --build --preset "$0" --target "$@"' "$@"
 }
 
