@@ -91,8 +91,8 @@ static void replay_snapshot(struct kept_state *k, const struct coordinator_recor
 	k->update_count = 0;
 }
 
-/* What a change makes of the state. */
-static void state_update(struct share_state *state, const struct share_state *change)
+/* What a change makes of the state, apart from its batches. */
+static void state_advance(struct share_state *state, const struct share_state *change)
 {
 	state->leader_epoch = MAX(state->leader_epoch, change->leader_epoch);
 	/* The count is of records from the start offset on. */
@@ -103,6 +103,11 @@ static void state_update(struct share_state *state, const struct share_state *ch
 		state->delivery_complete_count =
 			MAX(state->delivery_complete_count, change->delivery_complete_count);
 	}
+}
+
+static void state_update(struct share_state *state, const struct share_state *change)
+{
+	state_advance(state, change);
 	share_state_merge(state, change->state_batches, (size_t)change->state_batches_count);
 }
 
@@ -153,14 +158,19 @@ static void write_snapshot(struct coordinator_write *w, struct str group_id, str
 	coordinator_write_record(w, &share_snapshot_key_desc, &key, 0, &value);
 }
 
+/* With the resulting start offset and count: Apache Kafka replays them without comparing. */
 static void write_update(struct coordinator_write *w, const struct kept_state *k,
 			 const struct share_state *change, struct arena *arena)
 {
 	struct share_update_key key = {k->group_id, k->topic_id, k->state.partition};
 	struct share_update_value value;
+	struct share_state next = k->state;
 
+	state_advance(&next, change);
+	next.state_batches = change->state_batches;
+	next.state_batches_count = change->state_batches_count;
 	WIRE_INIT(share_update_value, &value);
-	wire_convert(&share_update_value_struct, &value, &share_state_struct, change, arena);
+	wire_convert(&share_update_value_struct, &value, &share_state_struct, &next, arena);
 	value.snapshot_epoch = k->snapshot_epoch;
 	coordinator_write_record(w, &share_update_key_desc, &key, 0, &value);
 }

@@ -3,6 +3,7 @@
 #include "unit/broker/one_node.h"
 
 #include "share/coordinator.h"
+#include "wire/record_frame.h"
 
 #define SEEDS 20
 #define STEPS 150
@@ -173,10 +174,56 @@ static void pruned_log_loads_as_the_committed_state(void **state UNUSED)
 	}
 }
 
+static const struct share_update_value *last_update(void)
+{
+	const uint8_t *data = replica.log.data;
+	size_t len = replica.log.len;
+	struct slice bytes = SLICE_NULL;
+	struct record_iter it;
+	struct record record;
+	struct batch b;
+	int16_t version;
+	void *value;
+
+	while (batch_next(&b, &data, &len) == 1) {
+		assert_int_equal(record_iter_init(&it, &b, NULL, 0), 0);
+		while (record_next(&it, &record) == 1)
+			bytes = record.value;
+	}
+	assert_int_equal(
+		versioned_decode(&share_update_value_desc, bytes, &arena, &version, &value, NULL),
+		0);
+	return value;
+}
+
+/* Apache Kafka replays the start offset and the count of an update without comparing them. */
+static void updates_record_the_resulting_position(void **state UNUSED)
+{
+	struct share_coordinator *sc;
+
+	arena_init(&arena);
+	one_node_init(SHARE_STATE_TOPIC, NULL, 0);
+	sc = load();
+	run(sc, API_INITIALIZE_SHARE_GROUP_STATE, (struct share_state){0});
+	run(sc, API_WRITE_SHARE_GROUP_STATE,
+	    (struct share_state){.start_offset = 7, .delivery_complete_count = 2});
+	run(sc, API_READ_SHARE_GROUP_STATE, (struct share_state){.leader_epoch = 1});
+	assert_int_equal(last_update()->leader_epoch, 1);
+	assert_int_equal(last_update()->delivery_complete_count, 2);
+	run(sc, API_WRITE_SHARE_GROUP_STATE,
+	    (struct share_state){.leader_epoch = 1, .start_offset = 3});
+	assert_int_equal(last_update()->start_offset, 7);
+	assert_int_equal(last_update()->delivery_complete_count, 2);
+	share_coordinator_free(sc);
+	one_node_fini();
+	arena_fini(&arena);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(pruned_log_loads_as_the_committed_state),
+		cmocka_unit_test(updates_record_the_resulting_position),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
