@@ -84,6 +84,7 @@ struct share_fetch {
 	bool is_fetch;    /* false: it is a ShareAcknowledge */
 	bool is_repeated; /* a later round: the acknowledgements are done */
 	bool is_abandoned;
+	struct timer refusal_timer;
 };
 
 static int64_t now_ms(const struct shard *on)
@@ -332,7 +333,10 @@ static int item_order(const void *a, const void *b)
 	const struct share_item *y = *(const struct share_item *const *)b;
 	int order = uuid_cmp(x->place.topic_id, y->place.topic_id);
 
-	return order ? order : x->place.partition - y->place.partition;
+	if (order)
+		return order;
+	return (x->place.partition > y->place.partition) -
+	       (x->place.partition < y->place.partition);
 }
 
 static bool has_news(const struct share_fetch *f, const struct share_item *item)
@@ -612,26 +616,6 @@ static void share_fetch_run(struct share_fetch *f)
 		share_finish(f);
 }
 
-struct share_refusal {
-	struct timer timer;
-	struct request *request;
-};
-
-static void refuse_late(struct timer *timer)
-{
-	request_done(CONTAINER_OF(timer, struct share_refusal, timer)->request);
-}
-
-/* A member that finds no place comes again at once. */
-static void refuse_in_time(struct request *r, int64_t delay_ms)
-{
-	struct share_refusal *refusal = arena_zalloc(&r->arena, sizeof(*refusal));
-
-	refusal->request = r;
-	refusal->timer.fire = refuse_late;
-	shard_timer_start(r->shard, &refusal->timer, MAX(delay_ms, 0));
-}
-
 static bool has_acks(const struct share_fetch_request *body)
 {
 	for (int32_t i = 0; i < body->topics_count; i++)
@@ -659,13 +643,32 @@ static enum kafka_error check_request(const struct share_fetch *f)
 	return KERR_NONE;
 }
 
-static void share_refuse(struct request *r, enum kafka_error error, int64_t max_wait_ms)
+static void refusal_due(struct timer *timer)
 {
+	request_done(CONTAINER_OF(timer, struct share_fetch, refusal_timer)->request);
+}
+
+static void refusal_abandoned(struct request *r)
+{
+	struct share_fetch *f = r->state;
+
+	shard_timer_stop(r->shard, &f->refusal_timer);
+	request_done(r);
+}
+
+static void share_refuse(struct share_fetch *f, enum kafka_error error)
+{
+	struct request *r = f->request;
+
 	*(int16_t *)message_field(r->api->response, r->response, "ErrorCode") = (int16_t)error;
-	if (error == KERR_SHARE_SESSION_LIMIT_REACHED)
-		refuse_in_time(r, max_wait_ms);
-	else
+	if (error != KERR_SHARE_SESSION_LIMIT_REACHED || f->is_abandoned) {
 		request_done(r);
+		return;
+	}
+	/* After max.wait.ms, because the member retries at once. */
+	r->abandoned = refusal_abandoned;
+	f->refusal_timer.fire = refusal_due;
+	shard_timer_start(r->shard, &f->refusal_timer, MAX(f->body->max_wait_ms, 0));
 }
 
 static void share_entered(struct share_session_call *c)
@@ -675,7 +678,7 @@ static void share_entered(struct share_session_call *c)
 	if (c->error == KERR_NONE)
 		share_fetch_run(f);
 	else
-		share_refuse(f->request, c->error, f->body->max_wait_ms);
+		share_refuse(f, c->error);
 }
 
 static void share_begin(struct request *r, struct share_fetch_request *body, bool is_fetch)
@@ -711,7 +714,7 @@ static void share_begin(struct request *r, struct share_fetch_request *body, boo
 	if (error == KERR_NONE)
 		error = check_request(f);
 	if (error != KERR_NONE) {
-		share_refuse(r, error, 0);
+		share_refuse(f, error);
 		return;
 	}
 	r->state = f;

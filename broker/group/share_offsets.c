@@ -58,9 +58,10 @@ static int offset_order(const void *a, const void *b)
 {
 	const struct share_offset *wanted = a;
 	const struct share_job_item *item = b;
+	int32_t partition = item->question.state.partition;
 	int order = uuid_cmp(wanted->topic_id, item->question.topic_id);
 
-	return order ? order : wanted->partition - item->question.state.partition;
+	return order ? order : (wanted->partition > partition) - (wanted->partition < partition);
 }
 
 /* A job has its partitions in order. NULL: it is none of them. */

@@ -265,10 +265,10 @@ static enum kafka_error check_batch(const struct in_flight *f, uint64_t owner,
 				    const struct share_acknowledge_request_acknowledgement_batch *b,
 				    bool may_renew)
 {
-	int64_t length = b->last_offset - b->first_offset + 1;
+	uint64_t length = (uint64_t)b->last_offset - (uint64_t)b->first_offset + 1;
 
-	if (length <= 0 || b->acknowledge_types_count < 1 ||
-	    (b->acknowledge_types_count > 1 && b->acknowledge_types_count != length))
+	if (b->last_offset < b->first_offset || b->acknowledge_types_count < 1 ||
+	    (b->acknowledge_types_count > 1 && (uint64_t)b->acknowledge_types_count != length))
 		return KERR_INVALID_REQUEST;
 	for (int32_t i = 0; i < b->acknowledge_types_count; i++)
 		if (b->acknowledge_types[i] < ACK_GAP ||
@@ -276,6 +276,9 @@ static enum kafka_error check_batch(const struct in_flight *f, uint64_t owner,
 			return KERR_INVALID_REQUEST;
 	if (b->last_offset < f->start_offset)
 		return KERR_NONE; /* done with: the log begins behind them */
+	/* Nothing is in flight, as after a change of leader. */
+	if (f->count == 0)
+		return KERR_INVALID_RECORD_STATE;
 	if (b->last_offset >= f->end_offset)
 		return KERR_INVALID_REQUEST;
 	for (size_t i = span_at(f, b->first_offset);

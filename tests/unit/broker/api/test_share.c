@@ -648,6 +648,48 @@ static void sessions_are_limited_for_the_whole_broker(void **state UNUSED)
 	}
 }
 
+static void delayed_refusal_ends_with_its_connection(void **state UNUSED)
+{
+	static const char *const members[] = {"a", "b", "c"};
+	struct session s;
+	struct call *c;
+
+	visit();
+	for (size_t i = 0; i < ARRAY_LEN(members); i++) {
+		session_init(&s, members[i]);
+		fetch(&s);
+	}
+	session_init(&s, "d");
+	s.request.max_wait_ms = INT32_MAX;
+	/* The connection closes before the session's shard has refused, or afterwards. */
+	for (int64_t open_ms = 0; open_ms <= 10; open_ms += 10) {
+		c = begin(1, API_SHARE_FETCH, 2, &s.request);
+		pass(open_ms);
+		assert_false(c->is_done);
+		c->request.abandoned(&c->request);
+		conn_close(1);
+		assert_true(c->is_done);
+	}
+}
+
+static void acknowledgement_after_a_reload_finds_an_invalid_state(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 2);
+	assert_string_equal(fetch(&s), "0:0-1");
+	assert_int_equal(acknowledge(&s, 0, 2), KERR_INVALID_REQUEST);
+	assert_int_equal(acknowledge(&s, 0, INT64_MAX), KERR_INVALID_REQUEST);
+	assert_int_equal(acknowledge(&s, 1, INT64_MIN), KERR_INVALID_REQUEST);
+	session_restart(&s);
+	s.request.max_records = 0;
+	assert_string_equal(fetch(&s), "");
+	assert_int_equal(acknowledge(&s, 0, 1), KERR_INVALID_RECORD_STATE);
+	s.request.max_records = 500;
+	assert_string_equal(fetch(&s), "0:0-1");
+}
+
 static void members_are_limited_and_begin_at_epoch_2(void **state UNUSED)
 {
 	assert_int_equal(heartbeat("a", 0)->member_epoch, 2);
@@ -734,6 +776,8 @@ int main(void)
 		TEST(session_goes_on_over_any_connection),
 		TEST(acknowledgement_counts_although_its_connection_closes),
 		TEST(sessions_are_limited_for_the_whole_broker),
+		TEST(delayed_refusal_ends_with_its_connection),
+		TEST(acknowledgement_after_a_reload_finds_an_invalid_state),
 		TEST(members_are_limited_and_begin_at_epoch_2),
 		TEST(limits_of_zero_do_not_wait),
 		TEST(lock_limit_splits_a_batch_only_in_record_limit_mode),
