@@ -1,14 +1,14 @@
 /* What share groups read on this shard: its partitions, each once for every group that reads it.
  *
- * A share partition lives on the leader of its partition, as long as a member of the group wants
- * records of it. It begins with what was written last, by this leader or another one; which records
- * are with whom is known here only (in_flight.h). Members are known by their sessions.
+ * A share partition lives on the leader of its partition, until the last session that has used it
+ * ends. It begins with what was written last, by this leader or another one; which records are with
+ * whom is known here only (in_flight.h). Members are known by their sessions.
  *
  *	share_partition_join	a session wants records; the first one has the state read
  *	share_partition_take	it gets some
  *	share_partition_acknowledge
  *	share_partition_wait	tells when there may be more to take
- *	share_partition_leave	the session is over, or wants no more of this partition
+ *	share_partition_leave	the session is over
  *
  * Shard only. */
 #ifndef KAVKA_BROKER_SHARE_PARTITIONS_H
