@@ -49,6 +49,21 @@ static struct shard *fetch_home(const struct request *r)
 	return broker->shards[fetch_session_shard(body->session_id, broker->shard_count)];
 }
 
+/* The memory that the request's partitions will take. Each has two copies of its topic's name,
+ * which a client may make far longer than a valid one. */
+static size_t fetch_expected_bytes(const struct fetch_request *body)
+{
+	const size_t partition_bytes = sizeof(struct fetch_partition) + sizeof(struct fetch_read) +
+				       sizeof(struct fetch_response_fetchable_topic_response) +
+				       sizeof(struct fetch_response_partition_data);
+	uint64_t bytes = 0;
+
+	for (int32_t i = 0; i < body->topics_count; i++)
+		bytes += (uint64_t)body->topics[i].partitions_count *
+			 (partition_bytes + 2 * body->topics[i].topic.len);
+	return (size_t)MIN(bytes, SIZE_MAX);
+}
+
 void handle_fetch(struct request *r)
 {
 	static const struct topic_list list = {
@@ -61,6 +76,8 @@ void handle_fetch(struct request *r)
 	struct shard *home = fetch_home(r);
 	struct fetch *f;
 
+	if (request_is_too_large(r, fetch_expected_bytes(body)))
+		return;
 	if (home != r->shard) {
 		request_forward(r, home, handle_fetch);
 		return;
@@ -260,8 +277,10 @@ static void fetch_begin(struct fetch *f)
 	struct fetch_session *s;
 
 	if (fetch_is_full(body)) {
+		bool is_privileged = f->replica_id >= 0 && fetch_refusal(f, STR_NULL) == KERR_NONE;
+
 		fetch_close_old_session(f);
-		s = fetch_session_new(r->shard, f->replica_id >= 0, r->version >= 13);
+		s = fetch_session_new(r->shard, is_privileged, r->version >= 13);
 		fetch_update_session(f, s);
 		r->home = session_home(s);
 		/* A session stays on its shard. A follower that had better be on another one, as

@@ -54,8 +54,10 @@ bool request_is_too_long(struct request *r, size_t name_count)
 
 bool request_is_too_large(struct request *r, size_t bytes)
 {
-	if (r->memory_max == 0 || bytes <= r->memory_max)
+	if (r->memory_max == 0 || bytes <= r->memory_max) {
+		r->expected_bytes = MAX(r->expected_bytes, bytes);
 		return false;
+	}
 	say_warn("closing the connection of %s (client id %.*s): a %s request needs more than %zu "
 		 "bytes of memory",
 		 r->client_host, STR(r->client_id), r->api->name, r->memory_max);

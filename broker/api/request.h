@@ -68,9 +68,10 @@ struct request {
 	bool may_move; /* server's: the connection can go there when it has its answer... */
 	bool moves;    /* the handler's: ... and it is to do so at once */
 	struct request_keep *keeps;	/* released when the response has left */
+	size_t kept_bytes;              /* of the buffers among them */
 	/* server's: what this request alone may make the broker allocate; 0: no limit */
 	size_t memory_max;
-	size_t kept_bytes;              /* of the buffers among them */
+	size_t expected_bytes; /* the handler's estimate of its state: request_is_too_large() */
 	/* server's, NULL: not of interest. request_release_frame() was called. */
 	void (*frame_released)(struct request *r);
 	void (*finished)(struct request *r);	/* server's: nothing is owed any more */
@@ -124,8 +125,9 @@ void request_done(struct request *r);
 /* Before anything is allocated for them: true if there are more. Then the request is over, without
  * an answer, and its connection closes. */
 bool request_is_too_long(struct request *r, size_t name_count);
-/* The same if it needs more than r->memory_max. A handler whose response can be much larger than
- * the request asks as it goes, with the size of the arena. */
+/* The same if it needs more than r->memory_max. Otherwise `bytes` count against the request memory
+ * while it is under way. A handler whose response can be much larger than the request asks as it
+ * goes, with the size of the arena. */
 bool request_is_too_large(struct request *r, size_t bytes);
 
 /* Keeps `file` (takes one reference) until the response has left: for file ranges in it. */

@@ -56,13 +56,14 @@ static struct server_request *request_impl(struct request *r)
 
 /* ---- Requests ------------------------------------------------------------------------------- */
 
-/* Takes more request memory if the request has outgrown what it has. Until it is finished, only its
- * body counts of the arena: the controller may be allocating there. */
+/* Takes more request memory if the request has outgrown what it has. Until it is finished, its body
+ * and the handler's estimate stand for the arena: the controller may be allocating there. */
 static void request_charge(struct server_request *sr)
 {
 	const struct request *r = &sr->r;
 	size_t bytes = sizeof(*sr) + (r->frame.buf ? r->frame.len : 0) + r->kept_bytes +
-		       sr->out.cap + (sr->is_finished ? r->arena.total_bytes : r->body_bytes);
+		       sr->out.cap +
+		       (sr->is_finished ? r->arena.total_bytes : r->body_bytes + r->expected_bytes);
 
 	if (bytes <= sr->memory_bytes)
 		return;

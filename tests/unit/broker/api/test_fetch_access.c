@@ -118,6 +118,19 @@ static void test_deleting_a_topic_does_not_lift_a_refusal(void **state)
 	expect_without_topic(*state, &f, KERR_UNKNOWN_TOPIC_OR_PARTITION);
 }
 
+/* A follower's session is exempt from the memory limit, and evicts those of consumers. */
+static void test_a_replica_id_alone_gives_no_privileged_session(void **state)
+{
+	struct node *n = *state;
+	struct fetch_sessions **sessions = &n->shards[CONN_SHARD].shard.fetch_sessions;
+	struct fetch_call f;
+
+	session_init(&f);
+	f.body.replica_state.replica_id = 2;
+	expect(n, CONN_SHARD, &f, KERR_TOPIC_AUTHORIZATION_FAILED);
+	assert_false(fetch_sessions_find(*sessions, f.body.session_id)->is_privileged);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup_authorizer, teardown_authorizer)
@@ -125,6 +138,7 @@ int main(void)
 		TEST(test_an_id_is_authorized_when_its_name_is_known),
 		TEST(test_an_authorized_consumer_reads_when_the_name_is_known),
 		TEST(test_deleting_a_topic_does_not_lift_a_refusal),
+		TEST(test_a_replica_id_alone_gives_no_privileged_session),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

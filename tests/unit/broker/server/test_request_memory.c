@@ -223,6 +223,38 @@ static void test_a_request_that_needs_too_much_is_refused(void **state UNUSED)
 	close(b.fd);
 }
 
+static void expect_refusal(int key, int16_t version, const void *body)
+{
+	struct client c;
+	uint8_t byte;
+
+	server.request_memory_max = 400000;
+	c = client_connect();
+	client_send(&c, key, version, body, 1);
+	UNTIL(shard.shard.conn_count == 0 || c.conn->conn.bytes_out > 0);
+	assert_int_equal(read(c.fd, &byte, 1), 0);
+	close(c.fd);
+}
+
+static void test_a_fetch_with_a_huge_topic_name_is_refused(void **state UNUSED)
+{
+	static const char name[30000];
+	struct fetch_request_partition partitions[20];
+	struct fetch_request_topic topic = {.topic = {name, sizeof(name)},
+					    .partitions = partitions,
+					    .partitions_count = ARRAY_LEN(partitions)};
+	struct fetch_request body;
+
+	for (int32_t i = 0; i < topic.partitions_count; i++) {
+		WIRE_INIT(fetch_request_partition, &partitions[i]);
+		partitions[i].partition = i;
+	}
+	WIRE_INIT(fetch_request, &body);
+	body.topics = &topic;
+	body.topics_count = 1;
+	expect_refusal(API_FETCH, 12, &body);
+}
+
 /* ---- The default budget ---------------------------------------------------------------------- */
 
 static void test_the_budget_respects_resource_limits(void **state UNUSED)
@@ -262,6 +294,7 @@ int main(void)
 		TEST(test_a_client_that_stops_reading_is_closed),
 		TEST(test_an_unfinished_frame_gives_way_in_a_shortage),
 		TEST(test_a_request_that_needs_too_much_is_refused),
+		TEST(test_a_fetch_with_a_huge_topic_name_is_refused),
 		TEST(test_the_budget_respects_resource_limits),
 		cmocka_unit_test(test_the_lowest_cgroup_limit_counts),
 	};
