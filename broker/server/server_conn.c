@@ -709,12 +709,26 @@ static bool server_conn_may_overdraw(const struct server_conn *sc, size_t frame_
 	       request_memory_used(server) - server->memory_max < server->memory_max / 4;
 }
 
+/* One read may bring thousands of requests, whose responses count as request memory only when they
+ * are built. Produce requests go on to the end of the read: their responses are small, and they are
+ * appended faster together. */
+static bool server_conn_is_full(const struct server_conn *sc)
+{
+	const struct server_request *last;
+
+	if (sc->request_count < CONN_REQUESTS_MAX)
+		return false;
+	last = CONTAINER_OF(sc->requests.prev, struct server_request, link);
+	return last->r.api->key != API_PRODUCE;
+}
+
 static bool server_conn_reserve(struct conn *c, size_t frame_bytes)
 {
 	struct server_conn *sc = c->owner;
 
 	assert(sc->reserved_bytes == 0);
-	if (server_conn_is_short_of_memory(c) && !server_conn_may_overdraw(sc, frame_bytes)) {
+	if (server_conn_is_full(sc) ||
+	    (server_conn_is_short_of_memory(c) && !server_conn_may_overdraw(sc, frame_bytes))) {
 		sc->is_paused = true;
 		return false;
 	}

@@ -168,6 +168,21 @@ static void test_pipelined_requests_stay_within_the_budget(void **state UNUSED)
 	close(c.fd);
 }
 
+/* Responses that other shards build are not counted yet when the next request is read. */
+static void test_one_read_does_not_exceed_the_request_limit(void **state UNUSED)
+{
+	struct client c = client_connect();
+
+	server.memory_max = INT64_MAX;
+	send_api_versions(&c, 500);
+	UNTIL(c.conn->is_paused);
+	for (int32_t i = 0; i < 500; i++) {
+		assert_in_range(c.conn->request_count, 0, CONN_REQUESTS_MAX);
+		assert_int_equal(client_receive(&c), i);
+	}
+	close(c.fd);
+}
+
 static void test_a_client_that_stops_reading_is_closed(void **state UNUSED)
 {
 	struct client c = client_connect();
@@ -291,6 +306,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_followers_are_served_while_clients_wait),
 		TEST(test_pipelined_requests_stay_within_the_budget),
+		TEST(test_one_read_does_not_exceed_the_request_limit),
 		TEST(test_a_client_that_stops_reading_is_closed),
 		TEST(test_an_unfinished_frame_gives_way_in_a_shortage),
 		TEST(test_a_request_that_needs_too_much_is_refused),
