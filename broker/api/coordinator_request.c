@@ -21,6 +21,15 @@ struct coordinator_trip {
 	void (*finish)(struct request *r, struct coordinator_call *call);
 };
 
+bool request_has_too_many_ids(struct request *r, size_t id_count, size_t name_count)
+{
+	/* The first block of a trip's arena, and about half as much for the trip and its call. */
+	const size_t id_bytes = ARENA_BLOCK_BYTES + ARENA_BLOCK_BYTES / 2;
+
+	return request_is_too_long(r, name_count) ||
+	       request_is_too_large(r, MIN(id_count, REQUEST_GROUPS_MAX) * id_bytes);
+}
+
 static void request_there(struct shard_call *call, struct shard *on)
 {
 	struct coordinator_trip *t = CONTAINER_OF(call, struct coordinator_trip, call);

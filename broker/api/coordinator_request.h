@@ -15,6 +15,10 @@ enum coordinator_type { COORDINATOR_GROUP = 0, COORDINATOR_TRANSACTION = 1, COOR
 /* Where each type keeps its records. */
 extern const char *const coordinator_topics[];
 
+/* request_is_too_long() for a request that names `id_count` groups or transactional ids, which are
+ * among its `name_count` names. */
+bool request_has_too_many_ids(struct request *r, size_t id_count, size_t name_count);
+
 /* `id` is the group's, the transactional id, or share_state_key(). `run` is an operation of that
  * coordinator, `call` is in its struct, in the request's arena. When it is done, `finish` (NULL:
  * nothing to do) runs on the connection's shard. The request is held until it has returned. */

@@ -54,8 +54,9 @@ void handle_describe_groups(struct request *r)
 {
 	struct describe_groups_request *in = r->body;
 	struct describe_groups_response *out = r->response;
+	size_t count = (size_t)MAX(in->groups_count, 0);
 
-	if (request_is_too_long(r, (size_t)MAX(in->groups_count, 0)))
+	if (request_has_too_many_ids(r, count, count))
 		return;
 	name_list_unite(&r->arena, in->groups, &in->groups_count);
 	out->groups = WIRE_ARRAY(&r->arena, describe_groups_response_described_group,
@@ -126,8 +127,9 @@ void handle_consumer_group_describe(struct request *r)
 	struct consumer_group_describe_request *in = r->body;
 	struct consumer_group_describe_response *out = r->response;
 	bool is_served = request_may_use_consumer_groups(r);
+	size_t count = (size_t)MAX(in->group_ids_count, 0);
 
-	if (request_is_too_long(r, (size_t)MAX(in->group_ids_count, 0)))
+	if (request_has_too_many_ids(r, count, count))
 		return;
 	name_list_unite(&r->arena, in->group_ids, &in->group_ids_count);
 	out->groups = WIRE_ARRAY(&r->arena, consumer_group_describe_response_described_group,
@@ -160,8 +162,9 @@ void handle_delete_groups(struct request *r)
 {
 	struct delete_groups_request *in = r->body;
 	struct delete_groups_response *out = r->response;
+	size_t count = (size_t)MAX(in->groups_names_count, 0);
 
-	if (request_is_too_long(r, (size_t)MAX(in->groups_names_count, 0)))
+	if (request_has_too_many_ids(r, count, count))
 		return;
 	name_list_unite(&r->arena, in->groups_names, &in->groups_names_count);
 	out->results = WIRE_ARRAY(&r->arena, delete_groups_response_deletable_group_result,

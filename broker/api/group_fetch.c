@@ -248,7 +248,7 @@ void handle_offset_fetch(struct request *r)
 	struct offset_fetch_request *in = r->body;
 	struct offset_fetch_response *out = r->response;
 
-	if (request_is_too_long(r, fetch_name_count(in)))
+	if (request_has_too_many_ids(r, (size_t)MAX(in->groups_count, 0), fetch_name_count(in)))
 		return;
 	if (r->version < 8) {
 		fetch_old(r);

@@ -91,8 +91,9 @@ void handle_share_group_describe(struct request *r)
 {
 	struct share_group_describe_request *in = r->body;
 	struct share_group_describe_response *out = r->response;
+	size_t count = (size_t)MAX(in->group_ids_count, 0);
 
-	if (request_is_too_long(r, (size_t)MAX(in->group_ids_count, 0)))
+	if (request_has_too_many_ids(r, count, count))
 		return;
 	name_list_unite(&r->arena, in->group_ids, &in->group_ids_count);
 	out->groups_count = MAX(in->group_ids_count, 0);
@@ -232,13 +233,32 @@ static void offsets_described(struct request *r, struct coordinator_call *call)
 	add_refused(r, d);
 }
 
+static size_t offsets_name_count(const struct describe_share_group_offsets_request *in)
+{
+	size_t count = (size_t)in->groups_count;
+
+	for (int32_t i = 0; i < in->groups_count; i++)
+		for (int32_t t = 0; t < in->groups[i].topics_count; t++)
+			count += 1 + (size_t)in->groups[i].topics[t].partitions_count;
+	return count;
+}
+
+/* A group may have any number of offsets: it is described once, however often it is named. */
 void handle_describe_share_group_offsets(struct request *r)
 {
-	const struct describe_share_group_offsets_request *in = r->body;
+	static const struct topic_list groups = {
+		.topic_size = sizeof(struct describe_share_group_offsets_request_group),
+		.name = offsetof(struct describe_share_group_offsets_request_group, group_id),
+		.id = TOPIC_LIST_NONE,
+		.partitions = TOPIC_LIST_NONE,
+		.count = TOPIC_LIST_NONE,
+	};
+	struct describe_share_group_offsets_request *in = r->body;
 	struct describe_share_group_offsets_response *out = r->response;
 
-	if (request_is_too_long(r, (size_t)in->groups_count))
+	if (request_has_too_many_ids(r, (size_t)in->groups_count, offsets_name_count(in)))
 		return;
+	topic_list_unite(&groups, &r->arena, in->groups, &in->groups_count);
 	out->groups_count = in->groups_count;
 	out->groups = WIRE_ARRAY(&r->arena, describe_share_group_offsets_response_group,
 				 in->groups_count);
@@ -250,7 +270,9 @@ void handle_describe_share_group_offsets(struct request *r)
 		d->out = &out->groups[i];
 		d->out->group_id = d->call.group_id = group->group_id;
 		d->out->error_code = KERR_UNSUPPORTED_VERSION;
-		if (is_served(r))
+		if (is_served(r) && i >= REQUEST_GROUPS_MAX)
+			d->out->error_code = KERR_INVALID_REQUEST;
+		else if (is_served(r))
 			d->out->error_code =
 				(int16_t)request_check(r, ACL_DESCRIBE, ACL_GROUP, group->group_id);
 		if (d->out->error_code)

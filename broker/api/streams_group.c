@@ -256,8 +256,9 @@ void handle_streams_group_describe(struct request *r)
 {
 	struct streams_group_describe_request *in = r->body;
 	struct streams_group_describe_response *out = r->response;
+	size_t count = (size_t)MAX(in->group_ids_count, 0);
 
-	if (request_is_too_long(r, (size_t)MAX(in->group_ids_count, 0)))
+	if (request_has_too_many_ids(r, count, count))
 		return;
 	name_list_unite(&r->arena, in->group_ids, &in->group_ids_count);
 	out->groups_count = MAX(in->group_ids_count, 0);

@@ -2,6 +2,7 @@
 #include "api/authorize.h"
 #include "api/coordinator_request.h"
 #include "api/handlers.h"
+#include "api/topic_list.h"
 #include "base/fault.h"
 #include "metadata/image.h"
 #include "txn/txn.h"
@@ -264,14 +265,17 @@ static void describe_finish(struct request *r, struct coordinator_call *call)
 	state->topics_count = kept;
 }
 
+/* A transaction may have any number of partitions: it is described once, however often it is named.
+ */
 void handle_describe_transactions(struct request *r)
 {
-	const struct describe_transactions_request *in = r->body;
+	struct describe_transactions_request *in = r->body;
 	struct describe_transactions_response *out = r->response;
 	int32_t count = in->transactional_ids_count;
 
-	if (request_is_too_long(r, (size_t)count))
+	if (request_has_too_many_ids(r, (size_t)count, (size_t)count))
 		return;
+	name_list_unite(&r->arena, in->transactional_ids, &count);
 	out->transaction_states =
 		WIRE_ARRAY(&r->arena, describe_transactions_response_transaction_state, count);
 	out->transaction_states_count = count;
@@ -283,7 +287,7 @@ void handle_describe_transactions(struct request *r)
 			r, ACL_DESCRIBE, ACL_TRANSACTIONAL_ID, in->transactional_ids[i]);
 		if (out->transaction_states[i].error_code)
 			continue;
-		if (in->transactional_ids[i].len == 0) {
+		if (in->transactional_ids[i].len == 0 || i >= REQUEST_GROUPS_MAX) {
 			out->transaction_states[i].error_code = KERR_INVALID_REQUEST;
 			continue;
 		}

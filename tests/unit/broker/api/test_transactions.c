@@ -50,11 +50,25 @@ static void test_brokers_cannot_add_unknown_partitions(void **state)
 	call_free(c);
 }
 
+static void test_a_repeated_transaction_is_described_once(void **state)
+{
+	struct str ids[] = {STR_LIT("a"), STR_LIT("b"), STR_LIT("a")};
+	struct describe_transactions_request body = {.transactional_ids = ids,
+						     .transactional_ids_count = ARRAY_LEN(ids)};
+	struct call *c = call_now(*state, 0, API_DESCRIBE_TRANSACTIONS, 0, &body);
+	const struct describe_transactions_response *response = c->response;
+
+	assert_int_equal(response->transaction_states_count, 2);
+	call_free(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_brokers_cannot_add_unknown_partitions, setup,
 						teardown),
+		cmocka_unit_test_setup_teardown(test_a_repeated_transaction_is_described_once,
+						setup, teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -270,6 +270,26 @@ static void test_a_fetch_with_a_huge_topic_name_is_refused(void **state UNUSED)
 	expect_refusal(API_FETCH, 12, &body);
 }
 
+static void test_too_many_groups_or_share_partitions_are_refused(void **state UNUSED)
+{
+	static struct str ids[500];
+	static int32_t partitions[5000];
+	struct describe_share_group_offsets_request_topic topic = {.topic_name = STR_LIT("t"),
+								   .partitions = partitions,
+								   .partitions_count =
+									   ARRAY_LEN(partitions)};
+	struct describe_share_group_offsets_request_group group = {
+		.group_id = STR_LIT("g"), .topics = &topic, .topics_count = 1};
+	struct describe_share_group_offsets_request offsets = {.groups = &group, .groups_count = 1};
+	struct consumer_group_describe_request groups = {.group_ids = ids,
+							 .group_ids_count = ARRAY_LEN(ids)};
+
+	for (size_t i = 0; i < ARRAY_LEN(ids); i++)
+		ids[i] = STR_LIT("g");
+	expect_refusal(API_DESCRIBE_SHARE_GROUP_OFFSETS, 0, &offsets);
+	expect_refusal(API_CONSUMER_GROUP_DESCRIBE, 0, &groups);
+}
+
 /* ---- The default budget ---------------------------------------------------------------------- */
 
 static void test_the_budget_respects_resource_limits(void **state UNUSED)
@@ -311,6 +331,7 @@ int main(void)
 		TEST(test_an_unfinished_frame_gives_way_in_a_shortage),
 		TEST(test_a_request_that_needs_too_much_is_refused),
 		TEST(test_a_fetch_with_a_huge_topic_name_is_refused),
+		TEST(test_too_many_groups_or_share_partitions_are_refused),
 		TEST(test_the_budget_respects_resource_limits),
 		cmocka_unit_test(test_the_lowest_cgroup_limit_counts),
 	};
