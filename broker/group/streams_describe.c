@@ -10,19 +10,16 @@
 /* An older epoch than the member's is fine for tasks that it has had since then. */
 static bool has_had_all(const struct streams_member *m, const struct offset_commit_call *c)
 {
-	const struct streams_group_topology_value *topology = m->group->streams->topology;
-
 	for (size_t i = 0; i < c->item_count; i++) {
-		const struct streams_group_topology_value_subtopology *s =
-			topology ? streams_reader(topology, c->items[i].topic) : NULL;
+		const struct topic_reader *s = streams_reader(m->group->streams, c->items[i].topic);
 		int32_t partition = c->items[i].in->partition_index;
 		const struct streams_task *t = NULL;
 
 		if (s)
-			t = tasks_find(&m->progress.assigned, TASK_ACTIVE, s->subtopology_id,
+			t = tasks_find(&m->progress.assigned, TASK_ACTIVE, s->subtopology,
 				       partition);
 		if (s && !t)
-			t = tasks_find(&m->progress.revoking, TASK_ACTIVE, s->subtopology_id,
+			t = tasks_find(&m->progress.revoking, TASK_ACTIVE, s->subtopology,
 				       partition);
 		if (!t || t->epoch > c->request->generation_id_or_member_epoch)
 			return false;

@@ -47,6 +47,11 @@ struct streams_plan {
 	int32_t missing_count;
 };
 
+/* A source or repartition topic, and the first subtopology that reads it. */
+struct topic_reader {
+	struct str topic, subtopology;
+};
+
 struct streams_progress {
 	int32_t epoch, previous_epoch; /* as those of struct member_progress */
 	enum progress_state state;
@@ -80,6 +85,9 @@ struct streams_group {
 	struct streams_group_topology_value *topology; /* NULL: nobody has brought one */
 	struct map members, members_by_instance;
 	/* not in the log */
+	struct topic_reader *readers;       /* by topic; in `topology_arena` */
+	struct topic_reader *readers_by_id; /* the same by subtopology and topic */
+	size_t reader_count;
 	struct arena plan_arena;
 	struct streams_plan *plan; /* NULL: not made since the topology is known */
 	uint64_t topics_seen;      /* group_coordinator.topics_version that it was made with */
@@ -141,9 +149,13 @@ MUST_USE int streams_plan_make(const struct image *image,
 const struct streams_plan *streams_plan(struct group *g);
 /* NULL: there is none of that name. */
 const struct planned_subtopology *streams_planned(const struct streams_plan *plan, struct str id);
-/* The subtopology that reads a topic. NULL: none does. */
-const struct streams_group_topology_value_subtopology *
-streams_reader(const struct streams_group_topology_value *topology, struct str topic);
+/* Builds `readers` and `readers_by_id`, whenever the topology is replaced. */
+void streams_index_readers(struct streams_group *s);
+/* NULL: no subtopology reads the topic. */
+const struct topic_reader *streams_reader(const struct streams_group *s, struct str topic);
+/* The topics that a subtopology reads, sorted. */
+const struct topic_reader *streams_topics_read(const struct streams_group *s, struct str id,
+					       size_t *count);
 /* All topics that it needs, sorted. */
 struct str *streams_topic_names(const struct streams_group_topology_value *topology,
 				struct arena *arena, size_t *count);

@@ -37,6 +37,26 @@ static enum kafka_error check_topology(struct streams_heartbeat_call *h)
 	return KERR_NONE;
 }
 
+static bool too_many_tasks(const struct streams_group_heartbeat_request_task_ids *ids,
+			   int32_t count)
+{
+	int64_t weight = 0;
+
+	for (int32_t i = 0; i < count; i++)
+		weight += ids[i].partitions_count * task_weight(ids[i].subtopology_id);
+	return weight > TASKS_MAX;
+}
+
+static bool too_many_offsets(const struct streams_group_heartbeat_request_task_offset *offsets,
+			     int32_t count)
+{
+	int64_t weight = 0;
+
+	for (int32_t i = 0; i < count; i++)
+		weight += task_weight(offsets[i].subtopology_id);
+	return weight > TASKS_MAX;
+}
+
 static enum kafka_error check_request(struct streams_heartbeat_call *h)
 {
 	const struct streams_group_heartbeat_request *r = h->request;
@@ -69,6 +89,12 @@ static enum kafka_error check_request(struct streams_heartbeat_call *h)
 		why = "If one task-type is non-null, all must be non-null.";
 	else if (r->member_epoch != 0 && r->topology)
 		why = "Topology can only be provided when (re-)joining.";
+	else if (too_many_tasks(r->active_tasks, r->active_tasks_count) ||
+		 too_many_tasks(r->standby_tasks, r->standby_tasks_count) ||
+		 too_many_tasks(r->warmup_tasks, r->warmup_tasks_count) ||
+		 too_many_offsets(r->task_offsets, r->task_offsets_count) ||
+		 too_many_offsets(r->task_end_offsets, r->task_end_offsets_count))
+		why = "The request names more tasks than a topology may have.";
 	if (why)
 		return REFUSE(h, KERR_INVALID_REQUEST, "%s", why);
 	if (r->member_epoch < EPOCH_AWAY)
@@ -583,34 +609,53 @@ static void add_statuses(struct streams_heartbeat_call *h, struct streams_member
 	add_missing_tags(h, m);
 }
 
-/* The partitions that the member's tasks read, by topic. */
+/* The partitions of a topic that the tasks from `from` to `to` read. */
+static void read_partitions(const struct image_topic *topic, const struct streams_task *from,
+			    const struct streams_task *to, struct arena *arena,
+			    struct streams_group_heartbeat_response_topic_partition *out)
+{
+	size_t max = MIN((size_t)(to - from), (size_t)topic->partition_count);
+
+	out->topic = str_dup(arena, topic->name);
+	out->partitions = arena_array(arena, max + 1, sizeof(int32_t));
+	out->partitions_count = 0;
+	for (; from < to && from->partition < topic->partition_count; from++)
+		if (from->partition >= 0)
+			out->partitions[out->partitions_count++] = from->partition;
+}
+
+/* The partitions that the member's tasks read, by subtopology and topic. */
 static void read_by(const struct streams_member *m, struct arena *arena, bool is_active,
 		    struct streams_group_heartbeat_response_topic_partition **out, int32_t *count)
 {
-	const struct streams_group_topology_value *topology = m->group->streams->topology;
 	const struct image *image = m->group->gp->gc->base.shard->image;
+	const struct streams_group *s = m->group->streams;
 	const struct tasks *has = &m->progress.assigned;
-	size_t name_count;
-	struct str *names = streams_topic_names(topology, arena, &name_count);
+	size_t max = 0, topic_count;
 
-	*out = WIRE_ARRAY(arena, streams_group_heartbeat_response_topic_partition, name_count);
+	for (size_t from = 0; from < has->count; from = tasks_run_end(has, from)) {
+		streams_topics_read(s, has->items[from].subtopology, &topic_count);
+		max += topic_count;
+	}
+	*out = WIRE_ARRAY(arena, streams_group_heartbeat_response_topic_partition, max);
 	*count = 0;
-	for (size_t n = 0; n < name_count; n++) {
-		const struct streams_group_topology_value_subtopology *s =
-			streams_reader(topology, names[n]);
-		const struct image_topic *topic = image_topic_by_name(image, names[n]);
-		struct streams_group_heartbeat_response_topic_partition *t = &(*out)[*count];
+	for (size_t from = 0, to; from < has->count; from = to) {
+		const struct topic_reader *reads =
+			streams_topics_read(s, has->items[from].subtopology, &topic_count);
 
-		if (!s || !topic)
+		to = tasks_run_end(has, from);
+		if ((has->items[from].role == TASK_ACTIVE) != is_active)
 			continue;
-		t->topic = str_dup(arena, names[n]);
-		t->partitions = arena_array(arena, has->count + 1, sizeof(int32_t));
-		for (size_t i = 0; i < has->count; i++)
-			if ((has->items[i].role == TASK_ACTIVE) == is_active &&
-			    has->items[i].partition < topic->partition_count &&
-			    str_eq(has->items[i].subtopology, s->subtopology_id))
-				t->partitions[t->partitions_count++] = has->items[i].partition;
-		*count += t->partitions_count > 0;
+		for (size_t i = 0; i < topic_count; i++) {
+			const struct image_topic *topic =
+				image_topic_by_name(image, reads[i].topic);
+
+			if (!topic)
+				continue;
+			read_partitions(topic, has->items + from, has->items + to, arena,
+					&(*out)[*count]);
+			*count += (*out)[*count].partitions_count > 0;
+		}
 	}
 }
 

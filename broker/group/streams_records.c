@@ -206,6 +206,7 @@ static void replay_of_group(struct streams_group *s, const struct coordinator_re
 		s->topology = value ? message_copy(&streams_group_topology_value_desc,
 						   &s->topology_arena, value)
 				    : NULL;
+		streams_index_readers(s);
 		s->plan = NULL;
 		s->description = NULL;
 	} else {

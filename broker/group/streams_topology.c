@@ -19,8 +19,6 @@
 #define NAMES_SHOWN 3
 /* Of a list of topics in a status; the rest is left out. */
 #define LIST_BYTES_MAX 16384
-/* Of all subtopologies together. The assignor allocates about 100 bytes for each. */
-#define TASKS_MAX 200000
 /* Of topics, to size the repartition topics. A chain of n of them takes up to n * n. */
 #define LOOKUPS_MAX 2000000
 
@@ -366,7 +364,7 @@ int streams_plan_make(const struct image *image,
 			return err_set(err, E_INVALID,
 				       "No source topics found for subtopology %.*s",
 				       STR(s->subtopology_id));
-		all_tasks += tasks;
+		all_tasks += tasks * task_weight(s->subtopology_id);
 		if (all_tasks > TASKS_MAX)
 			return err_set(err, E_INVALID, "The topology has more than %d tasks.",
 				       TASKS_MAX);
@@ -417,20 +415,78 @@ const struct planned_subtopology *streams_planned(const struct streams_plan *pla
 
 /* ---- Names ----------------------------------------------------------------------------------- */
 
-const struct streams_group_topology_value_subtopology *
-streams_reader(const struct streams_group_topology_value *topology, struct str topic)
+static int topic_first_order(const void *a, const void *b)
 {
-	for (int32_t i = 0; i < topology->subtopologies_count; i++) {
-		const subtopology *s = &topology->subtopologies[i];
+	const struct topic_reader *x = a, *y = b;
+	int order = str_cmp(x->topic, y->topic);
 
-		for (int32_t t = 0; t < s->source_topics_count; t++)
-			if (str_eq(s->source_topics[t], topic))
-				return s;
-		for (int32_t t = 0; t < s->repartition_source_topics_count; t++)
-			if (str_eq(s->repartition_source_topics[t].name, topic))
-				return s;
+	return order ? order : str_cmp(x->subtopology, y->subtopology);
+}
+
+static int subtopology_first_order(const void *a, const void *b)
+{
+	const struct topic_reader *x = a, *y = b;
+	int order = str_cmp(x->subtopology, y->subtopology);
+
+	return order ? order : str_cmp(x->topic, y->topic);
+}
+
+void streams_index_readers(struct streams_group *s)
+{
+	int32_t subtopology_count = s->topology ? s->topology->subtopologies_count : 0;
+	size_t max = 0, all = 0, count = 0;
+	struct topic_reader *readers;
+
+	for (int32_t i = 0; i < subtopology_count; i++)
+		max += (size_t)s->topology->subtopologies[i].source_topics_count +
+		       (size_t)s->topology->subtopologies[i].repartition_source_topics_count;
+	readers = arena_array(&s->topology_arena, max + 1, sizeof(*readers));
+	for (int32_t i = 0; i < subtopology_count; i++) {
+		const subtopology *sub = &s->topology->subtopologies[i];
+
+		for (int32_t t = 0; t < sub->source_topics_count; t++)
+			readers[all++] =
+				(struct topic_reader){sub->source_topics[t], sub->subtopology_id};
+		for (int32_t t = 0; t < sub->repartition_source_topics_count; t++)
+			readers[all++] = (struct topic_reader){
+				sub->repartition_source_topics[t].name, sub->subtopology_id};
 	}
-	return NULL;
+	qsort(readers, all, sizeof(*readers), topic_first_order);
+	for (size_t i = 0; i < all; i++)
+		if (count == 0 || !str_eq(readers[count - 1].topic, readers[i].topic))
+			readers[count++] = readers[i];
+	s->readers = readers;
+	s->reader_count = count;
+	s->readers_by_id =
+		arena_memdup(&s->topology_arena, readers, (count + 1) * sizeof(*readers));
+	qsort(s->readers_by_id, count, sizeof(*readers), subtopology_first_order);
+}
+
+/* The topic is the first member. */
+const struct topic_reader *streams_reader(const struct streams_group *s, struct str topic)
+{
+	return s->reader_count ? bsearch(&topic, s->readers, s->reader_count, sizeof(*s->readers),
+					 name_order)
+			       : NULL;
+}
+
+const struct topic_reader *streams_topics_read(const struct streams_group *s, struct str id,
+					       size_t *count)
+{
+	size_t from = 0, to = s->reader_count;
+
+	while (from < to) {
+		size_t middle = from + (to - from) / 2;
+
+		if (str_cmp(s->readers_by_id[middle].subtopology, id) < 0)
+			from = middle + 1;
+		else
+			to = middle;
+	}
+	while (to < s->reader_count && str_eq(s->readers_by_id[to].subtopology, id))
+		to++;
+	*count = to - from;
+	return s->readers_by_id + from;
 }
 
 struct str *streams_topic_names(const struct streams_group_topology_value *topology,

@@ -81,8 +81,7 @@ bool tasks_contain(const struct tasks *a, const struct tasks *part)
 
 /* ---- Messages -------------------------------------------------------------------------------- */
 
-/* The tasks from `from` on that have the same role and subtopology. */
-static size_t same_end(const struct tasks *t, size_t from)
+size_t tasks_run_end(const struct tasks *t, size_t from)
 {
 	size_t to = from;
 
@@ -115,7 +114,7 @@ void tasks_write(const struct tasks *t, struct arena *arena,
 		struct streams_group_current_member_assignment_value_task_ids *ids =
 			&(*lists[role])[(*counts[role])++];
 
-		to = same_end(t, from);
+		to = tasks_run_end(t, from);
 		ids->subtopology_id = t->items[from].subtopology;
 		ids->partitions = arena_array(arena, to - from, sizeof(int32_t));
 		ids->partitions_count = (int32_t)(to - from);

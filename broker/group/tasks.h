@@ -22,6 +22,15 @@ struct streams_task {
 	int32_t epoch; /* that of the member when it got an active task */
 };
 
+/* Of the weights of all tasks of a topology. The assignor allocates about 100 bytes for each. */
+#define TASKS_MAX 200000
+
+/* A task with a long subtopology id counts as several: sorting compares the ids. */
+static inline int64_t task_weight(struct str subtopology)
+{
+	return 1 + (int64_t)(subtopology.len / 128);
+}
+
 /* Zeroed: an empty one. */
 struct tasks {
 	struct streams_task *items;
@@ -40,6 +49,9 @@ bool tasks_equal(const struct tasks *a, const struct tasks *b);
 bool tasks_overlap(const struct tasks *a, const struct tasks *b);
 /* Has `a` all that `part` has? */
 bool tasks_contain(const struct tasks *a, const struct tasks *part);
+
+/* The end of the tasks from `from` on that have the same role and subtopology. */
+size_t tasks_run_end(const struct tasks *t, size_t from);
 
 /* Messages have three lists, one for each role, with the partitions of each subtopology: those of
  * the record are used here, and wire_convert() makes them of others, and others of them. */

@@ -74,9 +74,9 @@ struct client {
 };
 
 /* A request that says all that it can. */
-static struct answer *client_ask(struct world *w, const struct client *c, int32_t epoch)
+static struct streams_group_heartbeat_request *client_request(struct world *w,
+							      const struct client *c, int32_t epoch)
 {
-	struct answer *a = world_call(w, 1);
 	struct streams_group_heartbeat_request *r =
 		WIRE_NEW(&w->arena, streams_group_heartbeat_request);
 	struct streams_group_current_member_assignment_value lists;
@@ -93,6 +93,13 @@ static struct answer *client_ask(struct world *w, const struct client *c, int32_
 	r->member_epoch = epoch;
 	r->rebalance_timeout_ms = 10000;
 	r->topology = epoch == 0 ? word_count(w) : NULL;
+	return r;
+}
+
+static struct answer *send_heartbeat(struct world *w, struct streams_group_heartbeat_request *r)
+{
+	struct answer *a = world_call(w, 1);
+
 	a->streams.client_id = STR_LIT("client");
 	a->streams.client_host = STR_LIT("/127.0.0.1");
 	a->streams.request = r;
@@ -100,6 +107,11 @@ static struct answer *client_ask(struct world *w, const struct client *c, int32_
 	group_streams_heartbeat(&w->gc->base, &a->call);
 	assert_true(a->done);
 	return a;
+}
+
+static struct answer *client_ask(struct world *w, const struct client *c, int32_t epoch)
+{
+	return send_heartbeat(w, client_request(w, c, epoch));
 }
 
 /* It has what it is told to have: what it gives up, it has given up when it asks next. */
@@ -593,6 +605,105 @@ static void planning_time_is_bounded(void **state UNUSED)
 	world_free(w);
 }
 
+/* Sorting tasks compares their subtopology ids, which a request names only once. */
+static void reported_tasks_are_bounded(void **state UNUSED)
+{
+	static char long_id[INT16_MAX];
+	static int32_t partitions[2000];
+	struct world *w = streams_world((int32_t[TOPICS]){0});
+	struct streams_group_heartbeat_request_task_ids ids = {
+		{long_id, sizeof(long_id)}, partitions, ARRAY_LEN(partitions)};
+	struct streams_group_heartbeat_request *r;
+	struct client a = {.id = "a"};
+
+	assert_int_equal(client_beat(w, &a), KERR_NONE);
+	r = client_request(w, &a, a.epoch);
+	r->standby_tasks = &ids;
+	r->standby_tasks_count = 1;
+	assert_int_equal(send_heartbeat(w, r)->streams.response->error_code, KERR_INVALID_REQUEST);
+	ids.subtopology_id.len = 10;
+	assert_int_equal(send_heartbeat(w, r)->streams.response->error_code, KERR_NONE);
+	/* The coordinator keeps task offsets in memory. */
+	r->task_offsets_count = ARRAY_LEN(partitions);
+	r->task_offsets = WIRE_ARRAY(&w->arena, streams_group_heartbeat_request_task_offset,
+				     r->task_offsets_count);
+	for (int32_t i = 0; i < r->task_offsets_count; i++) {
+		r->task_offsets[i].subtopology_id = (struct str){long_id, sizeof(long_id)};
+		r->task_offsets[i].partition = i;
+	}
+	assert_int_equal(send_heartbeat(w, r)->streams.response->error_code, KERR_INVALID_REQUEST);
+	world_free(w);
+}
+
+/* The response of a member that has an endpoint, once it has its tasks. */
+static const struct streams_group_heartbeat_response_endpoint_to_partitions *
+endpoint_after_join(struct world *w, struct streams_group_heartbeat_request *r)
+{
+	const struct streams_group_heartbeat_response *out;
+
+	r->user_endpoint = WIRE_NEW(&w->arena, streams_group_heartbeat_request_endpoint);
+	r->endpoint_information_epoch = -1;
+	send_heartbeat(w, r);
+	fake_shard_pass(4000);
+	out = send_heartbeat(w, r)->streams.response;
+	assert_int_equal(out->error_code, KERR_NONE);
+	assert_int_equal(out->partitions_by_user_endpoint_count, 1);
+	return out->partitions_by_user_endpoint;
+}
+
+static void an_endpoint_lists_the_partitions_of_its_tasks(void **state UNUSED)
+{
+	static const struct {
+		const char *topic;
+		int32_t count;
+	} expected[] = {{"in", 3}, {"more", 5}, {"g-words", 5}};
+	struct world *w = streams_world((int32_t[TOPICS]){3, 5, 5, 5});
+	struct streams_group_heartbeat_request *r =
+		client_request(w, &(struct client){.id = "a"}, 0);
+	struct str sources[] = {STR_LIT("more"), STR_LIT("in"), STR_LIT("more")};
+	const struct streams_group_heartbeat_response_endpoint_to_partitions *e;
+
+	r->topology->subtopologies[0].source_topics = sources;
+	r->topology->subtopologies[0].source_topics_count = ARRAY_LEN(sources);
+	e = endpoint_after_join(w, r);
+	assert_int_equal(e->standby_partitions_count, 0);
+	assert_int_equal(e->active_partitions_count, ARRAY_LEN(expected));
+	for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
+		assert_true(str_is(e->active_partitions[i].topic, expected[i].topic));
+		assert_int_equal(e->active_partitions[i].partitions_count, expected[i].count);
+		for (int32_t p = 0; p < expected[i].count; p++)
+			assert_int_equal(e->active_partitions[i].partitions[p], p);
+	}
+	world_free(w);
+}
+
+/* Memory for each topic times each task would be 256 MB. */
+static void endpoints_take_memory_by_their_partitions(void **state UNUSED)
+{
+	enum { COUNT = 4000 };
+	struct world *w = streams_world((int32_t[TOPICS]){0});
+	struct streams_group_heartbeat_request *r =
+		client_request(w, &(struct client){.id = "a"}, 0);
+	struct streams_group_heartbeat_request_subtopology *s =
+		WIRE_ARRAY(&w->arena, streams_group_heartbeat_request_subtopology, COUNT);
+	struct topic_spec *specs = arena_array(&w->arena, COUNT, sizeof(*specs));
+
+	for (int i = 0; i < COUNT; i++) {
+		const char *name = arena_printf(&w->arena, "%d", i);
+
+		specs[i] = (struct topic_spec){name, {{1, (uint8_t)i, (uint8_t)(i >> 8)}}, 2};
+		s[i].subtopology_id = str_of(name);
+		s[i].source_topics = one_name(w, name);
+		s[i].source_topics_count = 1;
+	}
+	world_publish(w, specs, COUNT);
+	r->topology->subtopologies = s;
+	r->topology->subtopologies_count = COUNT;
+	assert_int_equal(endpoint_after_join(w, r)->active_partitions_count, COUNT);
+	assert_true(w->arena.total_bytes < (size_t)32 * 1024 * 1024);
+	world_free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -607,6 +718,9 @@ int main(void)
 		cmocka_unit_test(each_revocation_has_its_own_timeout),
 		cmocka_unit_test(a_plan_is_bounded),
 		cmocka_unit_test(planning_time_is_bounded),
+		cmocka_unit_test(reported_tasks_are_bounded),
+		cmocka_unit_test(an_endpoint_lists_the_partitions_of_its_tasks),
+		cmocka_unit_test(endpoints_take_memory_by_their_partitions),
 		cmocka_unit_test(a_group_ends_in_order),
 	};
 
