@@ -51,19 +51,32 @@ static const char *type_of(const struct group *g)
 	return group_is_share(g) ? "share" : "consumer";
 }
 
-/* The groups of a partition that pass the filters, behind those that are there. */
-static void list_partition(const struct group_partition *gp, const struct list_groups_request *r,
+/* Its index in group_kinds. */
+static size_t kind_of(const struct group *g)
+{
+	const char *type = type_of(g), *state = state_of(g);
+	size_t kind = 0;
+
+	while (kind < GROUP_KINDS && (strcmp(group_kinds[kind].type, type) != 0 ||
+				      strcmp(group_kinds[kind].state, state) != 0))
+		kind++;
+	assert(kind < GROUP_KINDS);
+	return kind;
+}
+
+/* The groups of a partition that are of a wanted kind, behind those that are there. */
+static void list_partition(const struct group_partition *gp, const bool is_wanted[GROUP_KINDS],
 			   struct arena *arena, struct list_groups_response_listed_group *groups,
 			   size_t *count)
 {
 	struct group *g;
 
 	MAP_FOREACH(&gp->groups, g, struct group, by_id) {
-		const char *state = state_of(g), *type = type_of(g);
+		size_t kind = kind_of(g);
+		const char *state = group_kinds[kind].state, *type = group_kinds[kind].type;
 		const char *protocol = group_is_classic(g) ? g->protocol_type : type;
 
-		if (!passes(r->states_filter, r->states_filter_count, state) ||
-		    !passes(r->types_filter, r->types_filter_count, type))
+		if (!is_wanted[kind])
 			continue;
 		groups[(*count)++] = (struct list_groups_response_listed_group){
 			.group_id = str_dup(arena, g->id),
@@ -78,6 +91,7 @@ enum kafka_error group_list(struct group_coordinator *gc, const struct list_grou
 			    struct arena *arena, struct list_groups_response_listed_group **groups,
 			    size_t *count)
 {
+	bool is_wanted[GROUP_KINDS];
 	size_t total = 0;
 
 	*groups = NULL;
@@ -93,13 +107,18 @@ enum kafka_error group_list(struct group_coordinator *gc, const struct list_grou
 		if (gp)
 			total += gp->groups.count;
 	}
+	for (size_t i = 0; i < GROUP_KINDS; i++)
+		is_wanted[i] = passes(request->states_filter, request->states_filter_count,
+				      group_kinds[i].state) &&
+			       passes(request->types_filter, request->types_filter_count,
+				      group_kinds[i].type);
 	*groups = arena_array(arena, total + 1, sizeof(**groups));
 	for (int32_t i = 0; i < gc->base.partition_count; i++) {
 		enum kafka_error error;
 		struct group_partition *gp = group_partition_to_read(gc, i, &error);
 
 		if (gp)
-			list_partition(gp, request, arena, *groups, count);
+			list_partition(gp, is_wanted, arena, *groups, count);
 	}
 	return KERR_NONE;
 }
@@ -273,14 +292,7 @@ void group_count(const struct group_coordinator *gc, struct group_counts *out)
 		if (!gp)
 			continue;
 		MAP_FOREACH (&gp->groups, g, struct group, by_id) {
-			const char *type = type_of(g), *state = state_of(g);
-			size_t kind = 0;
-
-			while (kind < GROUP_KINDS && (strcmp(group_kinds[kind].type, type) != 0 ||
-						      strcmp(group_kinds[kind].state, state) != 0))
-				kind++;
-			assert(kind < GROUP_KINDS);
-			out->by_kind[kind]++;
+			out->by_kind[kind_of(g)]++;
 			out->offsets += g->offsets.count;
 		}
 	}

@@ -358,6 +358,25 @@ static void described_and_listed(void **state)
 	world_free(w);
 }
 
+/* Comparing each group with each word of a filter takes minutes. */
+static void a_long_filter_is_evaluated_once(void **state UNUSED)
+{
+	enum { GROUPS = 5000, WORDS = 200000 };
+	struct world *w = world_new();
+	struct str *filter = arena_array(&w->arena, WORDS, sizeof(*filter));
+	struct list_groups_request request = {.states_filter = filter,
+					      .states_filter_count = WORDS};
+	struct list_groups_response_listed_group *groups;
+	size_t count;
+
+	for (int i = 0; i < GROUPS; i++)
+		group_new(world_partition(w), str_of(arena_printf(&w->arena, "%d", i)));
+	filter[WORDS - 1] = STR_LIT("empty");
+	assert_int_equal(group_list(w->gc, &request, &w->arena, &groups, &count), KERR_NONE);
+	assert_int_equal(count, GROUPS);
+	world_free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -365,6 +384,7 @@ int main(void)
 		cmocka_unit_test(read_only_while_nothing_is_committed),
 		cmocka_unit_test(static_member_survives),
 		cmocka_unit_test(rebalance_is_forgotten),
+		cmocka_unit_test(a_long_filter_is_evaluated_once),
 		cmocka_unit_test(deleted_group_stays_away),
 		cmocka_unit_test(records_are_kafkas),
 		cmocka_unit_test(broken_record_fails_the_load),
