@@ -31,6 +31,11 @@ static void list_finish(struct request *r, const struct coordinator_items *all)
 
 void handle_list_groups(struct request *r)
 {
+	const struct list_groups_request *in = r->body;
+
+	if (request_is_too_long(r, (size_t)MAX(in->states_filter_count, 0) +
+					   (size_t)MAX(in->types_filter_count, 0)))
+		return;
 	coordinator_list(r, sizeof(struct list_groups_response_listed_group), list_there,
 			 list_finish);
 	request_done(r);

@@ -13,6 +13,8 @@ void handle_join_group(struct request *r)
 	struct join_group_response *out = r->response;
 	struct join_call *j = arena_zalloc(&r->arena, sizeof(*j));
 
+	if (request_is_too_long(r, (size_t)MAX(in->protocols_count, 0)))
+		return;
 	out->error_code = (int16_t)request_check(r, ACL_READ, ACL_GROUP, in->group_id);
 	if (out->error_code) {
 		out->protocol_name = r->version >= 7 ? STR_NULL : STR_LIT("");
@@ -83,7 +85,8 @@ void handle_leave_group(struct request *r)
 	const struct leave_group_request *in = r->body;
 	struct leave_call *l = arena_zalloc(&r->arena, sizeof(*l));
 
-	if (request_is_refused(r, ACL_READ, ACL_GROUP, in->group_id))
+	if (request_is_too_long(r, (size_t)MAX(in->members_count, 0)) ||
+	    request_is_refused(r, ACL_READ, ACL_GROUP, in->group_id))
 		return;
 	l->request = in;
 	l->response = r->response;
@@ -107,8 +110,13 @@ void handle_consumer_group_heartbeat(struct request *r)
 {
 	const struct consumer_group_heartbeat_request *in = r->body;
 	struct consumer_group_heartbeat_response *out = r->response;
+	size_t count = (size_t)MAX(in->subscribed_topic_names_count, 0);
 	struct consumer_heartbeat_call *h;
 
+	for (int32_t i = 0; i < in->topic_partitions_count; i++)
+		count += (size_t)in->topic_partitions[i].partitions_count;
+	if (request_is_too_long(r, count))
+		return;
 	if (!request_may_use_consumer_groups(r)) {
 		out->error_code = KERR_UNSUPPORTED_VERSION;
 		request_done(r);

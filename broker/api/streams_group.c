@@ -182,12 +182,45 @@ static bool topology_is_fine(struct request *r)
 	return false;
 }
 
+static size_t task_count(const struct streams_group_heartbeat_request_task_ids *ids, int32_t count)
+{
+	size_t tasks = 0;
+
+	for (int32_t i = 0; i < count; i++)
+		tasks += (size_t)ids[i].partitions_count;
+	return tasks;
+}
+
+/* The tasks and topics that a heartbeat names. */
+static size_t name_count(const struct streams_group_heartbeat_request *in)
+{
+	size_t count = task_count(in->active_tasks, in->active_tasks_count) +
+		       task_count(in->standby_tasks, in->standby_tasks_count) +
+		       task_count(in->warmup_tasks, in->warmup_tasks_count);
+
+	for (int32_t i = 0; in->topology && i < in->topology->subtopologies_count; i++) {
+		const struct streams_group_heartbeat_request_subtopology *s =
+			&in->topology->subtopologies[i];
+
+		count += 1 + (size_t)s->source_topics_count +
+			 (size_t)s->repartition_sink_topics_count +
+			 (size_t)s->repartition_source_topics_count +
+			 (size_t)s->state_changelog_topics_count;
+		for (int32_t g = 0; g < s->copartition_groups_count; g++)
+			count += 1 + (size_t)s->copartition_groups[g].source_topics_count +
+				 (size_t)s->copartition_groups[g].repartition_source_topics_count;
+	}
+	return count;
+}
+
 void handle_streams_group_heartbeat(struct request *r)
 {
 	struct streams_group_heartbeat_response *out = r->response;
 	const struct streams_group_heartbeat_request *in = r->body;
 	struct streams_heartbeat_call *h;
 
+	if (request_is_too_long(r, name_count(in)))
+		return;
 	if (is_served(r) && request_is_refused(r, ACL_READ, ACL_GROUP, in->group_id))
 		return;
 	if (!is_served(r)) {

@@ -609,6 +609,36 @@ static void describes_each_once_and_not_too_many(void **state)
 	arena_fini(&arena);
 }
 
+static void assert_closes(struct node *n, int16_t key, int16_t version, const void *body)
+{
+	struct call *c = call_now(n, 0, key, version, body);
+
+	assert_true(c->is_done && c->request.close_after);
+	call_free(c);
+}
+
+/* Each of these takes many times its size in the coordinator. */
+static void refuses_overlong_lists(void **state)
+{
+	enum { COUNT = REQUEST_NAMES_MAX + 1 };
+	int32_t *partitions = xcalloc(COUNT, sizeof(*partitions));
+	struct consumer_group_heartbeat_request_topic_partitions owned = {
+		ORDERS, partitions, COUNT};
+	struct streams_group_heartbeat_request_task_ids tasks = {STR_LIT("0"), partitions, COUNT};
+	struct consumer_group_heartbeat_request consumer;
+	struct streams_group_heartbeat_request streams;
+
+	WIRE_INIT(consumer_group_heartbeat_request, &consumer);
+	consumer.topic_partitions = &owned;
+	consumer.topic_partitions_count = 1;
+	assert_closes(*state, API_CONSUMER_GROUP_HEARTBEAT, 1, &consumer);
+	WIRE_INIT(streams_group_heartbeat_request, &streams);
+	streams.warmup_tasks = &tasks;
+	streams.warmup_tasks_count = 1;
+	assert_closes(*state, API_STREAMS_GROUP_HEARTBEAT, 0, &streams);
+	free(partitions);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -620,6 +650,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(deletes_offsets, setup, teardown),
 		cmocka_unit_test_setup_teardown(lists_all_shards, setup, teardown),
 		cmocka_unit_test_setup_teardown(describes_and_deletes, setup, teardown),
+		cmocka_unit_test_setup_teardown(refuses_overlong_lists, setup, teardown),
 		cmocka_unit_test_setup_teardown(describes_each_once_and_not_too_many, setup,
 						teardown),
 		cmocka_unit_test_setup_teardown(groups_are_loaded_again, setup, teardown),
