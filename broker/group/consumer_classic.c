@@ -35,8 +35,8 @@ static int embedded_decode(const struct message_desc *desc, struct slice bytes, 
 		return E_MALFORMED;
 	bytes.data += 2;
 	bytes.len -= 2;
-	return message_decode(desc, MIN(version, EMBEDDED_VERSION_MAX), bytes, &used, arena, out,
-			      NULL);
+	return message_decode_within(desc, MIN(version, EMBEDDED_VERSION_MAX), bytes, &used, arena,
+				     EMBEDDED_MEMORY_MAX, out, NULL);
 }
 
 /* Topics that are gone are left out. */
@@ -370,31 +370,44 @@ bool consumer_give_back(struct group *g, const struct consumer_member *leaving,
 
 /* ---- JoinGroup ------------------------------------------------------------------------------- */
 
+struct offered_protocol {
+	struct str name;     /* first, for name_order() */
+	size_t member_count; /* so many of the first members support it */
+};
+
 /* Is there a protocol that all classic members know? */
-static bool supports_classic(const struct group *g, const struct join_group_request *r)
+static bool supports_classic(const struct group *g, const struct join_call *j)
 {
-	if (!str_eq(r->protocol_type, PROTOCOL_TYPE))
+	const struct join_group_request *r = j->request;
+	size_t count = (size_t)MAX(r->protocols_count, 0), seen = 0;
+	struct offered_protocol *offered;
+	const struct consumer_member *m;
+
+	if (!str_eq(r->protocol_type, PROTOCOL_TYPE) || count == 0)
 		return false;
-	for (int32_t i = 0; i < r->protocols_count; i++) {
-		const struct consumer_member *m;
-		bool all_know = true;
+	offered = arena_array(j->call.arena, count, sizeof(*offered));
+	for (size_t i = 0; i < count; i++)
+		offered[i].name = r->protocols[i].name;
+	qsort(offered, count, sizeof(*offered), name_order);
+	MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id) {
+		const struct consumer_group_member_metadata_value_classic_member_metadata *classic =
+			m->metadata.classic_member_metadata;
 
-		MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id) {
-			bool knows = !consumer_is_classic(m) || str_eq(m->id, r->member_id);
+		if (!consumer_is_classic(m) || str_eq(m->id, r->member_id))
+			continue;
+		for (int32_t i = 0; i < classic->supported_protocols_count; i++) {
+			struct offered_protocol *p =
+				bsearch(&classic->supported_protocols[i].name, offered, count,
+					sizeof(*p), name_order);
 
-			for (int32_t j = 0;
-			     !knows &&
-			     j < m->metadata.classic_member_metadata->supported_protocols_count;
-			     j++)
-				knows = str_eq(
-					m->metadata.classic_member_metadata->supported_protocols[j]
-						.name,
-					r->protocols[i].name);
-			all_know = all_know && knows;
+			if (p && p->member_count == seen)
+				p->member_count++;
 		}
-		if (all_know)
-			return true;
+		seen++;
 	}
+	for (size_t i = 0; i < count; i++)
+		if (offered[i].member_count == seen)
+			return true;
 	return false;
 }
 
@@ -481,7 +494,7 @@ void consumer_classic_join(struct group *g, struct join_call *j)
 
 	if (error == KERR_NONE && !old && consumer_group_is_full(g))
 		error = KERR_GROUP_MAX_SIZE_REACHED;
-	else if (error == KERR_NONE && (policy_is(g, "disabled") || !supports_classic(g, r)))
+	else if (error == KERR_NONE && (policy_is(g, "disabled") || !supports_classic(g, j)))
 		error = KERR_INCONSISTENT_GROUP_PROTOCOL;
 	else if (error == KERR_NONE && r->member_id.len == 0 && j->call.version >= 4 &&
 		 str_is_null(r->group_instance_id))

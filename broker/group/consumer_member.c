@@ -47,15 +47,17 @@ void consumer_session_restart(struct consumer_member *m)
 			? m->metadata.classic_member_metadata->session_timeout_ms
 			: consumer_config_ms(m->group, GROUP_CONFIG_CONSUMER_SESSION_TIMEOUT_MS);
 
-	coordinator_timer_start(&m->group->gp->gc->base, &m->session_timer, timeout_ms,
-				session_expired);
+	coordinator_timer_start(&m->group->gp->gc->base, &m->session_timer,
+				MAX(timeout_ms, REPEATED_TIMEOUT_MIN_MS), session_expired);
 }
 
 void consumer_step_await(struct consumer_member *m)
 {
 	if (!timer_is_pending(&m->step_timer))
-		coordinator_timer_start(&m->group->gp->gc->base, &m->step_timer,
-					m->metadata.rebalance_timeout_ms, step_expired);
+		coordinator_timer_start(
+			&m->group->gp->gc->base, &m->step_timer,
+			MAX(m->metadata.rebalance_timeout_ms, REPEATED_TIMEOUT_MIN_MS),
+			step_expired);
 }
 
 void consumer_step_done(struct consumer_member *m)

@@ -34,8 +34,8 @@ static int member_subscription(const struct group *g, const struct group_member 
 		return E_SHORT;
 	metadata.data += 2; /* the version */
 	metadata.len -= 2;
-	return message_decode(&consumer_protocol_subscription_desc, 0, metadata, &used, arena, out,
-			      NULL);
+	return message_decode_within(&consumer_protocol_subscription_desc, 0, metadata, &used,
+				     arena, EMBEDDED_MEMORY_MAX, out, NULL);
 }
 
 bool group_subscriptions(const struct group *g, struct arena *arena, struct str **topics,

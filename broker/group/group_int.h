@@ -21,6 +21,11 @@
 #include "base/list.h"
 #include "base/map.h"
 
+/* Of a timeout that a client chooses and that restarts when it expires: no busy loop. */
+#define REPEATED_TIMEOUT_MIN_MS 100
+/* Of the arrays of a decoded subscription or assignment of the classic protocol. */
+#define EMBEDDED_MEMORY_MAX ((size_t)4 * 1024 * 1024)
+
 struct group;
 struct group_member;
 

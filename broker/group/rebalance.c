@@ -299,8 +299,9 @@ static void group_complete_join(struct group *g)
 	group_drop_absent(g);
 	if (g->member_count > 0 && !group_elect_leader(g)) {
 		/* Only static members, all away: their sessions decide. */
-		coordinator_timer_start(&gc->base, &g->join_timer, group_rebalance_timeout_ms(g),
-				  group_join_expire);
+		coordinator_timer_start(&gc->base, &g->join_timer,
+					MAX(group_rebalance_timeout_ms(g), REPEATED_TIMEOUT_MIN_MS),
+					group_join_expire);
 		return;
 	}
 	if (FAULT(generation_kept))

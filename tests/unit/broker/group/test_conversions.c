@@ -448,6 +448,89 @@ static void an_upgrade_revokes_partitions_that_do_not_exist(void **state UNUSED)
 	}
 }
 
+/* A JoinGroup of a static member with protocols that are named by numbers from `first` on. */
+static int join_with_protocols(struct world *w, const char *instance, int32_t first, int32_t count,
+			       struct slice subscription)
+{
+	struct join_group_request *r = WIRE_NEW(&w->arena, join_group_request);
+	struct answer *a = world_call(w, 9);
+
+	r->group_id = STR_LIT("g");
+	r->group_instance_id = str_of(instance);
+	r->session_timeout_ms = 10000;
+	r->rebalance_timeout_ms = 0;
+	r->protocol_type = STR_LIT("consumer");
+	r->protocols = WIRE_ARRAY(&w->arena, join_group_request_protocol, count);
+	r->protocols_count = count;
+	for (int32_t i = 0; i < count; i++)
+		r->protocols[i].name = str_of(arena_printf(&w->arena, "%d", first + i));
+	r->protocols[0].metadata = subscription;
+	a->join.client_id = a->join.client_host = STR_LIT("client");
+	a->join.request = r;
+	a->join.response = WIRE_NEW(&w->arena, join_group_response);
+	group_join(&w->gc->base, &a->call);
+	assert_true(a->done);
+	return a->join.response->error_code;
+}
+
+/* Version 0, with `count` empty topic names. */
+static struct slice subscription_of(struct world *w, uint32_t count)
+{
+	size_t len = 2 + 4 + 2 * (size_t)count + 4;
+	uint8_t *bytes = arena_zalloc(&w->arena, len);
+
+	put_be32(bytes + 2, count);
+	return (struct slice){.data = bytes, .len = len};
+}
+
+/* Comparing each protocol with each other one takes minutes. */
+static void long_protocol_lists_are_intersected(void **state UNUSED)
+{
+	enum { COUNT = 50000 };
+	struct world *w = world_with(NULL);
+	struct slice s = subscription_of(w, 0);
+
+	consumer_beat(w, &(struct client){.id = "new", .topic = "t"});
+	assert_int_equal(join_with_protocols(w, "a", 0, COUNT, s), KERR_NONE);
+	assert_int_equal(join_with_protocols(w, "b", COUNT, COUNT, s),
+			 KERR_INCONSISTENT_GROUP_PROTOCOL);
+	assert_int_equal(join_with_protocols(w, "b", COUNT - 1, COUNT, s), KERR_NONE);
+	assert_int_equal(join_with_protocols(w, "c", 0, COUNT - 1, s),
+			 KERR_INCONSISTENT_GROUP_PROTOCOL);
+	assert_int_equal(join_with_protocols(w, "c", COUNT - 1, 1, s), KERR_NONE);
+	world_end(w);
+}
+
+/* The memory limit of a request does not cover what is embedded in it. */
+static void an_embedded_subscription_is_bounded(void **state UNUSED)
+{
+	struct world *w = world_with(NULL);
+
+	consumer_beat(w, &(struct client){.id = "new", .topic = "t"});
+	assert_int_equal(join_with_protocols(w, "a", 0, 1, subscription_of(w, 1000000)),
+			 KERR_INCONSISTENT_GROUP_PROTOCOL);
+	assert_true(w->arena.total_bytes < (size_t)8 * 1024 * 1024);
+	world_end(w);
+}
+
+/* The member's rebalance timeout is 0, and its removal cannot be written. */
+static void a_failed_removal_is_retried_after_a_pause(void **state UNUSED)
+{
+	struct world *w = world_with(NULL);
+	struct timers *timers = &fake_shard.shard.timers;
+
+	consumer_beat(w, &(struct client){.id = "new", .topic = "t"});
+	assert_int_equal(join_with_protocols(w, "a", 0, 1, subscription_of(w, 0)), KERR_NONE);
+	replica.append_error = KERR_NOT_ENOUGH_REPLICAS;
+	fake_shard.now_ms += 1000;
+	timers_run(timers);
+	assert_true(timers_next(timers) > fake_shard.now_ms);
+	replica.append_error = KERR_NONE;
+	fake_shard_pass(1000);
+	assert_null(consumer_static_member(world_group(w, "g"), STR_LIT("a")));
+	world_end(w);
+}
+
 /* ---- Random sequences ------------------------------------------------------------------------ */
 
 #define SEEDS 1000
@@ -671,6 +754,9 @@ int main(void)
 		cmocka_unit_test(a_member_without_subscription_is_replaced),
 		cmocka_unit_test(leave_group_does_not_apply_to_share_groups),
 		cmocka_unit_test(an_upgrade_revokes_partitions_that_do_not_exist),
+		cmocka_unit_test(long_protocol_lists_are_intersected),
+		cmocka_unit_test(an_embedded_subscription_is_bounded),
+		cmocka_unit_test(a_failed_removal_is_retried_after_a_pause),
 		cmocka_unit_test(random_sequences_keep_the_group_consistent),
 	};
 

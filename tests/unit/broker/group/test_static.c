@@ -141,6 +141,24 @@ static void changed_protocol_rebalances(void **state)
 	world_free(w);
 }
 
+static void no_rebalance_timeout_is_no_busy_loop(void **state UNUSED)
+{
+	struct world *w = world_new();
+	struct answer *a = world_join(w, (struct who){.instance = "i1", .rebalance_ms = -1});
+	struct timers *timers = &fake_shard.shard.timers;
+
+	world_join(w, (struct who){.instance = "i2"});
+	fake_shard_pass(3000);
+	assert_true(a->done);
+	assert_int_equal(world_leave(w, "", "i2"), KERR_NONE);
+	timers_run(timers);
+	assert_int_equal(world_group(w, "g")->state, GROUP_PREPARING_REBALANCE);
+	assert_true(timers_next(timers) > fake_shard.now_ms);
+	fake_shard_pass(11000);
+	assert_int_equal(world_group(w, "g")->state, GROUP_EMPTY);
+	world_free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -150,6 +168,7 @@ int main(void)
 		cmocka_unit_test(administrator_removes_by_instance),
 		cmocka_unit_test(twin_fences_the_parked_one),
 		cmocka_unit_test(changed_protocol_rebalances),
+		cmocka_unit_test(no_rebalance_timeout_is_no_busy_loop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
