@@ -93,6 +93,8 @@ static void follow_marks(struct partition *p, const struct fetch_response_partit
 	if (log_set_high_watermark(p->log, high_watermark))
 		partition_wake(p);
 	p->follow->lag = MAX(in->high_watermark - log_end_offset(p->log), 0);
+	if (partition_is_incomplete(p)) /* the checkpoint may not have known how much was lost */
+		withdrawal_note_incomplete(p, in->high_watermark);
 	if (in->log_start_offset > log_start_offset(p->log)) {
 		rc = log_follow_start(
 			p->log, FAULT(follower_deletes_all) ? high_watermark : in->log_start_offset,

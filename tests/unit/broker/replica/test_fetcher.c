@@ -757,6 +757,24 @@ static void test_only_what_changed_is_asked_anew(void **state)
 	assert_int_equal(request->topics[0].partitions_count, 3);
 }
 
+/* It may still be an eligible leader, and its own checkpoint may understate what it has lost. */
+static void test_a_partly_restored_log_does_not_lead_after_a_restart(void **state)
+{
+	struct world *w = *state;
+
+	orders(w, 1);
+	reply_records(channel_to(LEADER_2), batch_at(0, 0, 5), 5);
+	world_stop(w, true);
+	assert_int_equal(
+		truncate(arena_printf(&w->arena, "%s/orders-0/%020d.log", w->paths[0], 0), 0), 0);
+	world_start(w);
+	reply_records(channel_to(LEADER_2), batch_at(0, 0, 5), 100);
+	world_stop(w, true);
+	world_start(w);
+	lead(w, WORLD_NODE);
+	assert_false(partition_is_leader(replica_set_find(w->set, world_id(1), 0)));
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -783,6 +801,7 @@ int main(void)
 		T(test_a_failed_disk_ends_it),
 		T(test_a_throttled_follower_waits),
 		T(test_only_what_changed_is_asked_anew),
+		T(test_a_partly_restored_log_does_not_lead_after_a_restart),
 	};
 #undef T
 
