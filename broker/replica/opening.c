@@ -174,7 +174,8 @@ static void opened_check_end(const struct opened *o, const struct image_partitio
 			  from->replicas.count == 1
 				  ? ""
 				  : ": this replica does not lead until it has caught up (if no "
-				    "other one is eligible, run an unclean leader election)");
+				    "other one is eligible, accept the loss with the topic config "
+				    "unclean.leader.election.enable=true)");
 	withdrawal_note_incomplete(p, expected);
 }
 

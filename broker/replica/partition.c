@@ -125,6 +125,7 @@ void partition_take_configs(struct partition *p, const struct image *image, stru
 	p->is_compacted = config.cleanup_compact;
 	p->is_retained = config.cleanup_delete;
 	p->is_tiered = config.remote_storage_enable;
+	p->allows_unclean_election = config.unclean_leader_election_enable;
 	p->min_insync_replicas = config.min_insync_replicas;
 	p->is_leader_throttled = partition_is_throttled(
 		p, overrides, TOPIC_CONFIG_LEADER_REPLICATION_THROTTLED_REPLICAS);

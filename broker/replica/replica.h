@@ -241,6 +241,7 @@ struct partition {
 	unsigned min_insync;            /* effective: min(min.insync.replicas, replicas) */
 	bool is_compacted, is_retained; /* cleanup.policy has `compact`, and has `delete` */
 	bool is_tiered;                 /* remote.storage.enable */
+	bool allows_unclean_election;   /* unclean.leader.election.enable */
 	bool is_leader_throttled, is_follower_throttled; /* *.replication.throttled.replicas */
 	struct list_node commit_waiters, fetch_waiters;
 

@@ -4,19 +4,11 @@
 #include "base/say.h"
 #include "replica/fetcher.h"
 
-#include <inttypes.h>
-
 /* The wait before a log is reopened doubles with each failure. */
 #define RETRY_MS_MIN 250
 #define RETRY_MS_MAX 8000
 /* Longer than a follower's backoff: free space does not show that a quota is used up. */
 #define ROOM_CHECK_MS 2000
-
-/* What the metadata says of the other replicas, leaving out those that have withdrawn. */
-struct others {
-	bool exist, are_eligible, are_in_sync;
-	bool lead;
-};
 
 /* ---- Causes ---------------------------------------------------------------------------------- */
 
@@ -64,23 +56,17 @@ void withdrawal_note_incomplete(struct partition *p, int64_t committed_end_offse
 
 /* ---- Review ---------------------------------------------------------------------------------- */
 
-static struct others others_of(const struct partition *p, const struct image_partition *metadata)
+/* The partition has a leader, and another in-sync replica that has not withdrawn. */
+static bool has_successor(const struct partition *p, const struct image_partition *metadata)
 {
-	struct others others = {0};
-
-	for (uint32_t i = 0; i < metadata->replicas.count; i++) {
+	for (uint32_t i = 0; metadata->leader != NO_LEADER && i < metadata->replicas.count; i++) {
 		int32_t id = metadata->replicas.ids[i];
-		bool is_in_sync = node_list_has(metadata->isr, id);
 
-		if (id == p->set->options.node_id ||
-		    (metadata->directories && uuid_eq(metadata->directories[i], DIRECTORY_LOST)))
-			continue;
-		others.exist = true;
-		others.are_in_sync |= is_in_sync;
-		others.are_eligible |= is_in_sync || node_list_has(metadata->elr, id);
-		others.lead |= id == metadata->leader;
+		if (id != p->set->options.node_id && node_list_has(metadata->isr, id) &&
+		    !(metadata->directories && uuid_eq(metadata->directories[i], DIRECTORY_LOST)))
+			return true;
 	}
-	return others;
+	return false;
 }
 
 static bool can_announce(const struct replica_set *set)
@@ -94,33 +80,24 @@ static bool is_acknowledged(const struct partition *p)
 	return !can_announce(p->set) || uuid_eq(p->assigned_dir, DIRECTORY_LOST);
 }
 
-/* The records from the first damaged segment on are fetched again. */
-static void withdrawal_repair(struct partition *p, int32_t leader_id)
-{
-	int64_t offset = log_damaged_offset(p->log);
-	struct err err = {0};
-	int rc;
-
-	say_warn("%.*s-%d: replacing the damaged log from offset %" PRId64
-		 " on with that of broker %d",
-		 STR(p->topic), p->index, offset, leader_id);
-	withdrawal_note_incomplete(p, log_high_watermark(p->log));
-	partition_cancel_move(p);
-	if (p->follow)
-		p->follow->lag = -1;
-	follow_touch(p);
-	partition_wake(p);
-	rc = log_truncate_to(p->log, offset, &err);
-	p->withdrawal->is_damaged = rc < 0;
-	if (rc < 0)
-		(void)partition_log_error(p, rc, &err);
-}
-
 /* The leader's log may be shorter than ours was, after an unclean election. */
 static bool has_caught_up(const struct partition *p)
 {
 	return log_end_offset(p->log) >= p->withdrawal->committed_end_offset ||
 	       (p->follow && p->follow->lag == 0);
+}
+
+/* Whether an incomplete replica may lead. That the others have withdrawn too is no reason: they may
+ * be intact, and only short of space or descriptors. */
+static bool may_lead_again(const struct partition *p, const struct image_partition *metadata,
+			   bool is_in_sync)
+{
+	if (metadata->replicas.count == 1)
+		return true;
+	if (!is_acknowledged(p))
+		return false;
+	return (is_in_sync && has_caught_up(p)) ||
+	       (metadata->leader == NO_LEADER && p->allows_unclean_election);
 }
 
 static void withdrawal_announce(struct partition *p, bool withdraws, bool is_in_sync)
@@ -130,6 +107,9 @@ static void withdrawal_announce(struct partition *p, bool withdraws, bool is_in_
 	bool is_repeated = withdraws && is_in_sync && w->has_failed_append;
 
 	w->has_failed_append = false;
+	/* An image with both the withdrawal and the return would show no change of directory, and
+	 * partition_set_metadata() would not ask for an election. */
+	withdraws |= w->is_announced && !is_acknowledged(p);
 	if (!can_announce(p->set) || (withdraws == w->is_announced && !is_repeated))
 		return;
 	if (!withdraws)
@@ -148,28 +128,21 @@ static void withdrawal_announce(struct partition *p, bool withdraws, bool is_in_
 void withdrawal_review(struct partition *p, const struct image_partition *metadata)
 {
 	struct withdrawal *w = p->withdrawal;
-	struct others others;
 	bool is_in_sync;
 
 	if (!w)
 		return;
-	others = others_of(p, metadata);
 	is_in_sync = node_list_has(metadata->isr, p->set->options.node_id);
 	if (p->log && w->is_damaged)
 		w->is_damaged = log_damaged_offset(p->log) >= 0; /* retention may have taken it */
-	if (p->log && w->is_damaged && others.lead &&
-	    (can_announce(p->set) ? is_acknowledged(p) : !is_in_sync))
-		withdrawal_repair(p, metadata->leader);
-	else if (p->log &&
-		 (!others.exist || (is_in_sync && is_acknowledged(p) && has_caught_up(p))))
+	if (p->log && may_lead_again(p, metadata, is_in_sync))
 		w->committed_end_offset = 0;
-	withdrawal_announce(
-		p,
-		w->is_closed || partition_is_incomplete(p) ||
-			(w->is_damaged && others.are_eligible) ||
-			(w->is_full && others.are_in_sync && metadata->leader != NO_LEADER),
-		is_in_sync);
-	if (w->is_closed || w->is_full || w->is_damaged || partition_is_incomplete(p))
+	withdrawal_announce(p,
+			    w->is_closed || partition_is_incomplete(p) ||
+				    ((w->is_full || w->is_damaged) && has_successor(p, metadata)),
+			    is_in_sync);
+	if (w->is_announced || w->is_closed || w->is_full || w->is_damaged ||
+	    partition_is_incomplete(p))
 		return;
 	free(w);
 	p->withdrawal = NULL;

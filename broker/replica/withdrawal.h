@@ -8,16 +8,17 @@
  *			is opened again, with backoff. The partition may be leaderless meanwhile.
  *	full		An append found no space. It withdraws only in favour of another in-sync
  *			replica, goes on fetching, and returns when there is room or no leader.
- *	damaged		Its log has unreadable ranges. It withdraws only in favour of another
- *			eligible replica. Once that leads, the log is truncated before the damage,
- *			and the replica is incomplete.
+ *	damaged		Its log has unreadable ranges. It withdraws like a full one, and returns
+ *			when retention has removed them or there is no leader. The log is kept:
+ *			nothing shows that the successor's copy is intact.
  *	incomplete	Its log ends before offsets that it had committed. As leader it would make
  *			intact replicas truncate, so it refuses to lead until it has rejoined the
- *			ISR, unless all other replicas have withdrawn too. The checkpointed high
- *			watermark carries this state over a restart.
+ *			ISR, unless it is the only replica, or there is no leader and the topic
+ *			allows unclean elections. The checkpointed high watermark carries this state
+ *			over a restart.
  *
- * Before metadata.version 3.7 the controller cannot be told: logs are still reopened and repaired,
- * and an incomplete replica still refuses to lead. */
+ * Before metadata.version 3.7 the controller cannot be told: logs are still reopened, and an
+ * incomplete replica still refuses to lead. */
 #ifndef KAVKA_BROKER_REPLICA_WITHDRAWAL_H
 #define KAVKA_BROKER_REPLICA_WITHDRAWAL_H
 
@@ -28,7 +29,7 @@ struct withdrawal {
 	bool is_announced; /* the metadata should name DIRECTORY_LOST */
 	bool is_closed, is_full, is_damaged;
 	bool has_failed_append;       /* since the last review */
-	int64_t committed_end_offset; /* incomplete: what the log had reached; else 0 */
+	int64_t committed_end_offset; /* incomplete: what the log must reach; else 0 */
 	int64_t retry_at_ms;
 	unsigned failure_count;
 	/* closed */
@@ -43,7 +44,7 @@ void withdrawal_note_full(struct partition *p);
 void withdrawal_note_damage(struct partition *p); /* if the log has any */
 void withdrawal_note_incomplete(struct partition *p, int64_t committed_end_offset);
 
-/* Announces the withdrawal or the return, and repairs the log, as the metadata allows. */
+/* Announces the withdrawal or the return, as the metadata allows. */
 void withdrawal_review(struct partition *p, const struct image_partition *metadata);
 /* Retries what is due. The milliseconds until the next call; -1: none is needed. */
 int64_t withdrawal_tick(struct partition *p, int64_t now_ms);

@@ -63,6 +63,23 @@ static void catch_up(struct world *w)
 	assert_false(is_withdrawn(w));
 }
 
+/* Brokers 2 and 3 withdraw, which leaves this node alone in the ISR. */
+static void others_withdraw(struct world *w, int32_t leader)
+{
+	struct partition_change_record r;
+
+	WIRE_INIT(partition_change_record, &r);
+	r.topic_id = TOPIC_ID;
+	r.partition_id = 0;
+	r.leader = leader;
+	r.isr = (int32_t[]){WORLD_NODE};
+	r.isr_count = 1;
+	r.directories = (struct uuid[]){replica(w)->assigned_dir, DIRECTORY_LOST, DIRECTORY_LOST};
+	r.directories_count = 3;
+	world_replay(w, PARTITION_CHANGE_RECORD, &r);
+	world_apply(w);
+}
+
 static void disk_fill(const struct world *w)
 {
 	world_broken = w->paths[0];
@@ -109,6 +126,21 @@ static void test_a_full_leader_hands_over(void **state)
 	assert_false(is_withdrawn(w));
 }
 
+/* One image could hold both the withdrawal and the return: nobody would ask for the election. */
+static void test_a_replica_returns_only_after_it_has_seen_its_withdrawal(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	disk_fill(w);
+	assert_int_equal(world_append(w, replica(w), 1, 1).error, KERR_KAFKA_STORAGE_ERROR);
+	replica_set_tick(w->set);
+	others_withdraw(w, WORLD_NODE);
+	assert_true(is_withdrawn(w));
+	pass_seconds(w, 1);
+	assert_true(partition_is_leader(replica(w)));
+}
+
 static void test_a_full_leader_without_a_successor_serves_and_deletes(void **state)
 {
 	struct world *w = *state;
@@ -147,6 +179,36 @@ static void test_a_short_log_leads_only_after_catching_up(void **state)
 	pass_seconds(w, 1);
 	assert_int_equal(replica(w)->leader_id, 2);
 	catch_up(w);
+}
+
+/* They may be intact, and only short of space or descriptors. */
+static void test_a_short_log_does_not_lead_because_the_others_withdraw(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 3);
+	world_stop(w, true);
+	assert_int_equal(truncate(path_of(w, SEGMENT), 0), 0);
+	world_start(w);
+	pass_seconds(w, 1);
+	others_withdraw(w, NO_LEADER);
+	pass_seconds(w, 5);
+	assert_true(is_withdrawn(w));
+	world_topic_config(w, "t", "unclean.leader.election.enable", "true");
+	world_apply(w);
+	pass_seconds(w, 1);
+	assert_true(partition_is_leader(replica(w)));
+}
+
+static void test_the_only_replica_leads_with_a_short_log(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 1);
+	world_stop(w, true);
+	assert_int_equal(truncate(path_of(w, SEGMENT), 0), 0);
+	world_start(w);
+	assert_true(partition_is_leader(replica(w)));
 }
 
 static void test_a_replica_whose_directory_is_gone_does_not_lead(void **state)
@@ -197,15 +259,40 @@ static void damage_and_read(struct world *w)
 	pass_seconds(w, 1);
 }
 
-static void test_a_damaged_replica_is_repaired_from_the_next_leader(void **state)
+/* The successor may have damage of its own that nobody has read yet. */
+static void test_a_damaged_leader_hands_over_and_keeps_its_records(void **state)
 {
 	struct world *w = *state;
 
 	create_filled(w, 3);
 	damage_and_read(w);
+	pass_seconds(w, 5);
 	assert_int_equal(replica(w)->leader_id, 2);
-	assert_int_equal(partition_log_end_offset(replica(w)), 0);
-	catch_up(w);
+	assert_int_equal(partition_log_end_offset(replica(w)), 3);
+	assert_true(is_withdrawn(w));
+	world_isr(w, TOPIC_ID, 0, (int32_t[]){WORLD_NODE}, 1);
+	world_lead(w, TOPIC_ID, 0, NO_LEADER);
+	world_apply(w);
+	pass_seconds(w, 1);
+	assert_true(partition_is_leader(replica(w)));
+}
+
+static void test_a_damaged_leader_does_not_wait_for_stopped_replicas(void **state)
+{
+	struct world *w = *state;
+	struct partition_change_record r;
+
+	create_filled(w, 3);
+	WIRE_INIT(partition_change_record, &r);
+	r.topic_id = TOPIC_ID;
+	r.partition_id = 0;
+	r.isr = (int32_t[]){WORLD_NODE};
+	r.eligible_leader_replicas = (int32_t[]){2};
+	r.isr_count = r.eligible_leader_replicas_count = 1;
+	world_replay(w, PARTITION_CHANGE_RECORD, &r);
+	world_apply(w);
+	damage_and_read(w);
+	assert_true(partition_is_leader(replica(w)));
 }
 
 static void test_the_only_replica_keeps_its_damage(void **state)
@@ -259,11 +346,15 @@ int main(void)
 		ONE(test_a_log_that_could_not_be_opened_is_retried),
 		ONE(test_a_closed_partition_is_deleted_with_its_topic),
 		ONE(test_a_full_leader_hands_over),
+		ONE(test_a_replica_returns_only_after_it_has_seen_its_withdrawal),
 		ONE(test_a_full_leader_without_a_successor_serves_and_deletes),
 		ONE(test_a_short_log_leads_only_after_catching_up),
+		ONE(test_a_short_log_does_not_lead_because_the_others_withdraw),
+		ONE(test_the_only_replica_leads_with_a_short_log),
 		ONE(test_a_replica_whose_directory_is_gone_does_not_lead),
 		ONE(test_a_replica_whose_log_directory_is_gone_does_not_lead),
-		ONE(test_a_damaged_replica_is_repaired_from_the_next_leader),
+		ONE(test_a_damaged_leader_hands_over_and_keeps_its_records),
+		ONE(test_a_damaged_leader_does_not_wait_for_stopped_replicas),
 		ONE(test_the_only_replica_keeps_its_damage),
 		ONE(test_remote_segments_are_refused),
 	};
