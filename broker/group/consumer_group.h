@@ -174,12 +174,9 @@ struct str consumer_assignor_name(const struct group *g, const struct consumer_c
 
 /* Why a pattern is invalid, a static text; NULL: it is valid. That never depends on the topics. */
 const char *topic_pattern_error(struct str pattern);
-/* The work that a heartbeat, or a turn of the loop, spends on scans: a few milliseconds. */
-#define TOPIC_SCAN_SLICE 1000000
-/* Gives a scan that has run for `*work_left`, which it reduces, and continues by itself until it is
- * done. An invalid pattern, which another broker may have accepted, matches nothing. */
-struct topic_scan *topic_scan_new(struct group_coordinator *gc, struct str pattern,
-				  int64_t *work_left);
+/* Gives a scan that has run for one slice, and continues by itself until it is done. An invalid
+ * pattern, which another broker may have accepted, matches nothing. */
+struct topic_scan *topic_scan_new(struct group_coordinator *gc, struct str pattern);
 void topic_scan_free(struct topic_scan *s); /* NULL is fine */
 
 /* ---- Records: consumer_records.c ---- */

@@ -184,9 +184,9 @@ static enum kafka_error write_matches(const struct group *g, const struct topic_
 
 /* A new pattern matches nothing until its first scan is done. */
 static enum kafka_error add_pattern(const struct group *g, struct str pattern,
-				    const struct member_report *r, int64_t *work_left)
+				    const struct member_report *r)
 {
-	struct topic_scan *scan = topic_scan_new(g->gp->gc, pattern, work_left);
+	struct topic_scan *scan = topic_scan_new(g->gp->gc, pattern);
 	enum kafka_error error = write_matches(g, scan, r);
 
 	if (error == KERR_NONE)
@@ -198,12 +198,12 @@ static enum kafka_error add_pattern(const struct group *g, struct str pattern,
 
 /* Starts a scan if topics have come or gone, and writes the result of one that is done. */
 static enum kafka_error refresh_pattern(const struct group *g, struct topic_pattern *p,
-					const struct member_report *r, int64_t *work_left)
+					const struct member_report *r)
 {
 	enum kafka_error error;
 
 	if (!p->scan && p->names_seen != g->gp->gc->names_version)
-		p->scan = topic_scan_new(g->gp->gc, p->text, work_left);
+		p->scan = topic_scan_new(g->gp->gc, p->text);
 	if (!p->scan || !p->scan->is_done)
 		return KERR_NONE;
 	error = write_matches(g, p->scan, r);
@@ -219,18 +219,18 @@ static enum kafka_error refresh_pattern(const struct group *g, struct topic_patt
 	return KERR_NONE;
 }
 
-static enum kafka_error resolve_patterns(const struct group *g, const struct member_report *r)
+/* Only the member's own pattern: matches are filtered by the ACLs of a subscriber. */
+static enum kafka_error resolve_pattern(const struct group *g, const struct member_report *r)
 {
 	struct str pattern = r->metadata->subscribed_topic_regex;
-	int64_t work_left = TOPIC_SCAN_SLICE;
 	enum kafka_error error = KERR_NONE;
-	struct topic_pattern *p;
 
-	if (pattern.len > 0 && !consumer_pattern(g->consumer, pattern))
-		error = add_pattern(g, pattern, r, &work_left);
-	MAP_FOREACH (&g->consumer->patterns, p, struct topic_pattern, by_text)
-		if (error == KERR_NONE)
-			error = refresh_pattern(g, p, r, &work_left);
+	if (pattern.len == 0)
+		return KERR_NONE;
+	if (!consumer_pattern(g->consumer, pattern))
+		error = add_pattern(g, pattern, r);
+	if (error == KERR_NONE)
+		error = refresh_pattern(g, consumer_pattern(g->consumer, pattern), r);
 	return error;
 }
 
@@ -285,7 +285,7 @@ enum kafka_error consumer_update(struct group *g, struct member_report *r,
 	struct member_progress next;
 	struct consumer_member *m;
 	struct coordinator_write w;
-	enum kafka_error error = resolve_patterns(g, r);
+	enum kafka_error error = resolve_pattern(g, r);
 
 	if (error == KERR_NONE)
 		error = write_member(g, r, has_new_subscription);

@@ -11,7 +11,8 @@
 #include "base/re2_regex.h"
 #include "metadata/image.h"
 
-#define TOPIC_WORK 32 /* to find the next topic, in the unit of re2_regex_work() */
+#define TOPIC_WORK 32      /* to find the next topic, in the unit of re2_regex_work() */
+#define SLICE_WORK 1000000 /* a few milliseconds */
 #define SLICE_PAUSE_MS 1
 
 const char *topic_pattern_error(struct str pattern)
@@ -22,29 +23,26 @@ const char *topic_pattern_error(struct str pattern)
 	return why;
 }
 
-/* Matches at least one topic, so that every scan ends. Gives the work that it took. */
-static int64_t scan_slice(struct topic_scan *s, int64_t work_max)
+/* Matches at least one topic, so that every scan ends. */
+static void scan_slice(struct topic_scan *s)
 {
 	const struct image *image = s->gc->base.shard->image;
 	const struct image_topic *t = image_topic_next(image, s->last_name);
 	const char *why;
 	struct re2_regex *re = re2_regex_new(s->pattern, &why);
-	int64_t work = 0;
 
 	for (int64_t seen = 1; re && t; t = image_topic_next(image, t->name), seen++) {
 		if (re2_regex_matches(re, t->name)) {
 			s->topics = grow_array(s->topics, s->count, &s->cap, sizeof(*s->topics));
 			s->topics[s->count++] = str_dup(&s->arena, t->name);
 		}
-		work = (int64_t)re2_regex_work(re) + seen * TOPIC_WORK;
-		if (work >= work_max) {
+		if ((int64_t)re2_regex_work(re) + seen * TOPIC_WORK >= SLICE_WORK) {
 			s->last_name = str_dup(&s->arena, t->name);
 			break;
 		}
 	}
 	s->is_done = !re || !t;
 	re2_regex_free(re);
-	return work;
 }
 
 static void scan_turn(struct timer *timer);
@@ -63,12 +61,11 @@ static void scan_turn(struct timer *timer)
 	struct group_coordinator *gc = CONTAINER_OF(timer, struct group_coordinator, scan_timer);
 	struct topic_scan *s = CONTAINER_OF(list_pop_front(&gc->scans), struct topic_scan, link);
 
-	scan_slice(s, TOPIC_SCAN_SLICE);
+	scan_slice(s);
 	scan_enqueue(s);
 }
 
-struct topic_scan *topic_scan_new(struct group_coordinator *gc, struct str pattern,
-				  int64_t *work_left)
+struct topic_scan *topic_scan_new(struct group_coordinator *gc, struct str pattern)
 {
 	struct topic_scan *s = xcalloc(1, sizeof(*s));
 
@@ -76,8 +73,7 @@ struct topic_scan *topic_scan_new(struct group_coordinator *gc, struct str patte
 	s->names_version = gc->names_version;
 	arena_init(&s->arena);
 	s->pattern = str_dup(&s->arena, pattern);
-	if (*work_left > 0)
-		*work_left -= scan_slice(s, *work_left);
+	scan_slice(s);
 	scan_enqueue(s);
 	return s;
 }

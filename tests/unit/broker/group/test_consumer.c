@@ -46,11 +46,20 @@ struct client {
 	const char *topics[TOPICS + 1];
 	int32_t epoch; /* 0: has to join */
 	struct assignment has;
-	bool is_new; /* of topics or pattern: to be told once more */
+	bool is_new;        /* of topics or pattern: to be told once more */
+	const char *denied; /* a topic that it may not describe */
 	/* of the classic protocol: the answer that it waits for */
 	bool is_classic;
 	struct answer *join, *sync;
 };
+
+static bool client_sees(const struct coordinator_call *call, const struct shard *on UNUSED,
+			struct str topic)
+{
+	const struct client *c = call->arg;
+
+	return !c->denied || !str_is(topic, c->denied);
+}
 
 static struct answer *client_ask(struct world *w, struct client *c, int32_t epoch, bool says_all)
 {
@@ -88,6 +97,8 @@ static struct answer *client_ask(struct world *w, struct client *c, int32_t epoc
 			r->subscribed_topic_names_count++;
 		}
 	}
+	a->call.sees = client_sees;
+	a->call.arg = c;
 	a->consumer.client_id = STR_LIT("client");
 	a->consumer.client_host = STR_LIT("/127.0.0.1");
 	a->consumer.request = r;
@@ -694,8 +705,7 @@ static void patterns_are_those_of_re2(void **state)
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		const char *why = topic_pattern_error(str_of(cases[i].pattern));
-		struct topic_scan *scan = topic_scan_new(w->gc, str_of(cases[i].pattern),
-							 &(int64_t){TOPIC_SCAN_SLICE});
+		struct topic_scan *scan = topic_scan_new(w->gc, str_of(cases[i].pattern));
 
 		assert_string_equal(why ? why : "", cases[i].why ? cases[i].why : "");
 		assert_int_equal(scan->count, cases[i].count);
@@ -755,12 +765,39 @@ static void expensive_patterns_are_matched_between_heartbeats(void **state)
 	/* Matches stay during a scan, which ends with its pattern or its coordinator. */
 	world_crash(w);
 	client_beat(w, &a);
+	client_beat(w, &b);
 	assert_int_equal(a.has.count, 11);
 	client_ask(w, &b, EPOCH_LEFT, false);
 	assert_true(timer_is_pending(&w->gc->scan_timer));
 	coordinator_unload(&w->gc->base, 0);
 	assert_false(timer_is_pending(&w->gc->scan_timer));
 	world_free(w);
+}
+
+/* Whether the scan ends within a heartbeat or later, and whoever heartbeats first. */
+static void a_pattern_is_authorized_as_its_subscriber(void **state UNUSED)
+{
+	static const char *const patterns[] = {".*", "(.*){1000}"};
+
+	for (size_t i = 0; i < ARRAY_LEN(patterns); i++) {
+		struct world *w = consumer_world((int32_t[TOPICS]){0});
+		struct client a = {.id = "a",
+				   .regex = patterns[i],
+				   .denied = arena_printf(&w->arena, "%0100d", 7)};
+		struct client other = {.id = "other", .topics = {"t0"}};
+
+		for (size_t count = 10; count <= 11; count++) {
+			publish_many(w, count);
+			for (int round = 0; round < 4; round++) {
+				client_beat(w, &other);
+				client_beat(w, &a);
+				fake_shard_pass(1000);
+			}
+			assert_int_equal(a.has.count, count - 1);
+			assert_null(assignment_find(&a.has, (struct uuid){{1, 7}}, 0));
+		}
+		world_free(w);
+	}
 }
 
 static void too_many_matches_fail_no_member(void **state)
@@ -796,6 +833,7 @@ int main(void)
 		cmocka_unit_test(patterns_are_those_of_re2),
 		cmocka_unit_test(a_pattern_stays_valid_whatever_topics_come),
 		cmocka_unit_test(expensive_patterns_are_matched_between_heartbeats),
+		cmocka_unit_test(a_pattern_is_authorized_as_its_subscriber),
 		cmocka_unit_test(too_many_matches_fail_no_member),
 	};
 
