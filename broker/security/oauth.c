@@ -38,6 +38,13 @@ static const char *scope_missing(const json_t *scope, const char *required, stru
 	return misses ? arena_printf(arena, "[%s]", all) : NULL;
 }
 
+static int64_t expiry_ms(const json_t *claims)
+{
+	double ms = json_number_value(json_object_get(claims, "exp")) * 1000;
+
+	return ms < (double)INT64_MAX ? (int64_t)ms : INT64_MAX;
+}
+
 static int check_times(const json_t *claims, double now_s, double skew_s, struct err *err)
 {
 	const json_t *issued = json_object_get(claims, "iat");
@@ -83,9 +90,7 @@ int oauth_check_unsecured(const struct jaas *jaas, struct str token, int64_t now
 	if (rc == 0)
 		*out = (struct sasl_identity){
 			.user = arena_strdup(arena, user),
-			.expires_ms =
-				(int64_t)(json_number_value(json_object_get(jwt.claims, "exp")) *
-					  1000),
+			.expires_ms = expiry_ms(jwt.claims),
 		};
 	jwt_fini(&jwt);
 	return rc;
@@ -178,9 +183,7 @@ int oauth_check_signed(const struct oauth_rules *rules, struct str token, int64_
 		*out = (struct sasl_identity){
 			.user = trimmed(arena, json_string_value(json_object_get(
 						       jwt.claims, rules->sub_claim))),
-			.expires_ms =
-				(int64_t)(json_number_value(json_object_get(jwt.claims, "exp")) *
-					  1000),
+			.expires_ms = expiry_ms(jwt.claims),
 		};
 	jwt_fini(&jwt);
 	return rc;

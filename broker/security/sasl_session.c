@@ -282,6 +282,7 @@ static int session_log_in(struct sasl_session *s, struct sasl_time now, int64_t 
 
 		*lifetime_ms = reauth_ms > 0 ? MIN(left_ms, reauth_ms) : left_ms;
 	}
+	*lifetime_ms = MIN(*lifetime_ms, INT64_MAX - now.mono_ms);
 	s->expires_ms = identity->expires_ms || reauth_ms > 0 ? now.mono_ms + *lifetime_ms : 0;
 	s->state = SASL_DONE;
 	return 0;

@@ -78,6 +78,21 @@ static void unsecured_tokens_have_times_and_a_name(void **state)
 			    "bob");
 }
 
+static void a_distant_expiry_does_not_overflow(void **state)
+{
+	struct jaas jaas = options("");
+	json_t *json = json_loads("{\"sub\":\"alice\",\"exp\":9223372036854775807}", 0, NULL);
+	const char *token = jwt_unsigned(json, &arena), *missing = NULL;
+	struct sasl_identity who = {0};
+
+	(void)state;
+	json_decref(json);
+	assert_int_equal(
+		oauth_check_unsecured(&jaas, str_of(token), NOW_MS, &arena, &who, &missing, &err),
+		0);
+	assert_true(who.expires_ms == INT64_MAX);
+}
+
 static void unsecured_tokens_have_the_scope(void **state)
 {
 	static const char how[] = "unsecuredValidatorRequiredScope=\"a b\"";
@@ -368,6 +383,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(unsecured_tokens_have_times_and_a_name),
+		TEST(a_distant_expiry_does_not_overflow),
 		TEST(unsecured_tokens_have_the_scope),
 		TEST(tokens_that_are_signed_or_broken_are_nobodys),
 		TEST(a_client_makes_tokens_that_a_server_believes),

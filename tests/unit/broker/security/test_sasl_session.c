@@ -278,6 +278,26 @@ static void scram_waits_for_current_credentials(void **state)
 	sasl_session_free(s);
 }
 
+static void the_longest_session_does_not_end_at_once(void **state)
+{
+	static const char *const more[] = {
+		"sasl.enabled.mechanisms=PLAIN",
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config=" USERS,
+		"connections.max.reauth.ms=9223372036854775807",
+	};
+	struct sasl_session *s;
+	int64_t lifetime_ms;
+
+	(void)state;
+	assert_int_equal(listener_make(more, ARRAY_LEN(more)), 0);
+	s = sasl_session_new(listener);
+	assert_int_equal(sasl_session_handshake(s, STR_LIT("PLAIN"), 1), KERR_NONE);
+	assert_int_equal(token(s, ALICE, 1000, &lifetime_ms), 0);
+	assert_int_equal(admit(s, API_METADATA, 2000), 0);
+	sasl_session_free(s);
+	sasl_listener_free(listener);
+}
+
 static void bad_configs_say_what_to_set(void **state)
 {
 	static const struct {
@@ -326,6 +346,7 @@ int main(void)
 		WITH_LISTENER(a_session_keeps_its_mechanism),
 		WITH_LISTENER(an_expired_delegation_token_gets_no_request_served),
 		WITH_LISTENER(scram_waits_for_current_credentials),
+		cmocka_unit_test(the_longest_session_does_not_end_at_once),
 		cmocka_unit_test(bad_configs_say_what_to_set),
 	};
 
