@@ -129,7 +129,7 @@ static int oauth_read(const struct oauth_source *from, struct oauth_rules *rules
 	bool needs_keys = handler && strstr(handler, ".OAuthBearerValidatorCallbackHandler");
 	struct jwks_config keys = {
 		.url = oauth_text(from, "sasl.oauthbearer.jwks.endpoint.url"),
-		.jaas = jaas,
+		.jaas = arena_memdup(from->arena, jaas, sizeof(*jaas)), /* mechanisms may move */
 		.refresh_ms = oauth_number(from, "sasl.oauthbearer.jwks.endpoint.refresh.ms"),
 		.retry_backoff_ms =
 			oauth_number(from, "sasl.oauthbearer.jwks.endpoint.retry.backoff.ms"),
@@ -299,16 +299,20 @@ int sasl_listener_new(struct sasl_listener **out, const struct config *config, c
 	return 0;
 }
 
+static void mechanism_fini(struct sasl_mechanism *m)
+{
+	jwks_free(m->oauth.jwks);
+	kerberos_release(m->kerberos_keys);
+	kerberos_rules_free(m->kerberos_rules);
+}
+
 void sasl_listener_free(struct sasl_listener *l)
 {
 	if (!l)
 		return;
 	token_credentials_free(l->tokens);
-	for (size_t i = 0; i < l->mechanism_count; i++) {
-		jwks_free(l->mechanisms[i].oauth.jwks);
-		kerberos_release(l->mechanisms[i].kerberos_keys);
-		kerberos_rules_free(l->mechanisms[i].kerberos_rules);
-	}
+	for (size_t i = 0; i < l->mechanism_count; i++)
+		mechanism_fini(&l->mechanisms[i]);
 	arena_fini(&l->arena);
 	free(l);
 }
@@ -367,20 +371,35 @@ static const char *changed_text(const char *listener, const char *name, const st
 	return text && (!old || strcmp(old, text) != 0) ? text : NULL;
 }
 
-static bool drops_mechanism(const struct sasl_listener *l, const char *text, struct arena *arena)
+static bool words_have(const char *text, const char *word, struct arena *arena)
 {
 	size_t count;
-	const char **names = words_split(text, arena, &count);
+	const char **words = words_split(text, arena, &count);
 
-	for (size_t i = 0; i < l->mechanism_count; i++) {
-		size_t k = 0;
-
-		while (k < count && strcmp(names[k], l->mechanisms[i].name) != 0)
-			k++;
-		if (k == count)
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(words[i], word) == 0)
 			return true;
-	}
 	return false;
+}
+
+static bool drops_mechanism(const struct sasl_listener *l, const char *text, struct arena *arena)
+{
+	for (size_t i = 0; i < l->mechanism_count; i++)
+		if (!words_have(text, l->mechanisms[i].name, arena))
+			return true;
+	return false;
+}
+
+/* False if other brokers log in to the listener by a mechanism that it does not enable. */
+static bool admits_brokers(const struct config *config, const char *listener, struct arena *arena)
+{
+	const char *inter_broker = config_inter_broker_listener(config);
+
+	return !inter_broker || strcasecmp(inter_broker, listener) != 0 ||
+	       words_have(config_listener_text(config, listener, "sasl.enabled.mechanisms"),
+			  config_listener_text(config, listener,
+					       "sasl.mechanism.inter.broker.protocol"),
+			  arena);
 }
 
 /* A user is gone, or has another password. */
@@ -408,8 +427,12 @@ int sasl_listener_check_change(const struct sasl_listener *l, const char *listen
 	const struct sasl_mechanism *gssapi = sasl_listener_mechanism(l, STR_LIT("GSSAPI"));
 	const char *kept = NULL, *text;
 	struct arena arena;
+	bool locks_out;
 
 	arena_init(&arena);
+	/* A single broker may have been started without that mechanism. */
+	locks_out =
+		admits_brokers(now, listener, &arena) && !admits_brokers(next, listener, &arena);
 	text = changed_text(listener, "sasl.enabled.mechanisms", now, next, &arena);
 	if (text && drops_mechanism(l, text, &arena))
 		kept = "a mechanism that is removed";
@@ -420,9 +443,34 @@ int sasl_listener_check_change(const struct sasl_listener *l, const char *listen
 	if (text && gssapi && strcmp(text, gssapi->kerberos_rules_text) != 0)
 		kept = "principals by the old Kerberos rules";
 	arena_fini(&arena);
+	if (locks_out)
+		return err_set(err, E_INVALID,
+			       "sasl.mechanism.inter.broker.protocol must be included in "
+			       "sasl.enabled.mechanisms when SASL is used for inter-broker "
+			       "communication");
 	if (!kept)
 		return 0;
 	return err_set(err, E_INVALID,
 		       "listener %s would still accept %s: change the broker's file and restart it",
 		       listener, kept);
+}
+
+void sasl_listener_restrict(struct sasl_listener *l, const struct config *config,
+			    const char *listener)
+{
+	const char *enabled = config_listener_text(config, listener, "sasl.enabled.mechanisms");
+	const char *rules =
+		config_listener_text(config, listener, "sasl.kerberos.principal.to.local.rules");
+	size_t count = 0;
+
+	for (size_t i = 0; i < l->mechanism_count; i++) {
+		struct sasl_mechanism *m = &l->mechanisms[i];
+
+		if (words_have(enabled, m->name, &l->arena) &&
+		    (!m->kerberos_rules || strcmp(rules, m->kerberos_rules_text) == 0))
+			l->mechanisms[count++] = *m;
+		else
+			mechanism_fini(m);
+	}
+	l->mechanism_count = count;
 }

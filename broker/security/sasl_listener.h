@@ -40,10 +40,16 @@ MUST_USE int sasl_listener_new(struct sasl_listener **out, const struct config *
 void sasl_listener_free(struct sasl_listener *l); /* NULL is fine */
 
 /* Dynamic configs with the listener's prefix are stored but never reach it, as in Apache Kafka.
- * E_INVALID if the change from `now` to `next` appears to revoke a login that keeps working. */
+ * E_INVALID if the change from `now` to `next` appears to revoke a login that keeps working, or
+ * disables the mechanism by which other brokers log in. */
 MUST_USE int sasl_listener_check_change(const struct sasl_listener *l, const char *listener,
 					const struct config *now, const struct config *next,
 					struct err *err);
+
+/* Removes the mechanisms that `config` does not enable, and GSSAPI if it has other Kerberos rules.
+ * None may be left. Only before the listener has sessions. */
+void sasl_listener_restrict(struct sasl_listener *l, const struct config *config,
+			    const char *listener);
 
 /* NULL: not enabled. */
 const struct sasl_mechanism *sasl_listener_mechanism(const struct sasl_listener *l,

@@ -9,6 +9,8 @@
 
 #define SAY_PLACE "broker/listener"
 
+#define OAUTH_MODULE "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule"
+
 static const struct {
 	enum config_key key;
 	const char *name;
@@ -21,18 +23,25 @@ struct sasl_load {
 	struct env_work work;
 	struct server *server;
 	struct config *config;
-	struct sasl_listener *loaded[SERVER_LISTENERS_MAX]; /* NULL: the listener stays as it is */
+	struct sasl_listener *loaded[SERVER_LISTENERS_MAX]; /* NULL: failed, or not reloaded */
 };
 
-/* Without a JAAS line, OAUTHBEARER would accept any unsigned token; Apache Kafka requires one. */
+static bool is_reloaded(const struct listener_ctx *listener)
+{
+	return listener->sasl && !listener->is_controller;
+}
+
+/* Unconfigured, OAUTHBEARER accepts any unsigned token. Apache Kafka requires its login module; in
+ * a JAAS file, the line of another mechanism stands in for a missing one. */
 static int check_added(const struct sasl_listener *old, const struct sasl_listener *next,
 		       struct err *err)
 {
 	const struct sasl_mechanism *m = sasl_listener_mechanism(next, STR_LIT("OAUTHBEARER"));
 
-	if (m && !m->jaas.module && !sasl_listener_mechanism(old, str_of(m->name)))
-		return err_set(err, E_INVALID, "OAUTHBEARER has no JAAS line in the broker's file");
-	return 0;
+	if (!m || sasl_listener_mechanism(old, str_of(m->name)) ||
+	    (m->jaas.module && strcmp(m->jaas.module, OAUTH_MODULE) == 0))
+		return 0;
+	return err_set(err, E_INVALID, "OAUTHBEARER has no JAAS line with " OAUTH_MODULE);
 }
 
 static void load_run(struct env_work *work)
@@ -44,15 +53,15 @@ static void load_run(struct env_work *work)
 		struct sasl_listener *next = NULL;
 		struct err err = {0};
 
-		if (!listener->sasl || listener->is_controller)
+		if (!is_reloaded(listener))
 			continue;
 		if (sasl_listener_new(&next, load->config, listener->name, &err) == 0 &&
 		    check_added(listener->sasl, next, &err) == 0) {
 			load->loaded[i] = next;
 			continue;
 		}
-		say_error("listener %s ignores the dynamic SASL configs: %s", listener->name,
-			  err_message(&err));
+		say_error("listener %s applies only the removals of its dynamic SASL configs: %s",
+			  listener->name, err_message(&err));
 		sasl_listener_free(next);
 	}
 	if (openssl_load(NULL) == 0)
@@ -66,10 +75,14 @@ static void load_done(struct env_work *work)
 
 	assert(!server->is_open);
 	for (unsigned i = 0; i < server->listener_count; i++) {
-		if (!load->loaded[i])
-			continue;
-		sasl_listener_free(server->listeners[i].sasl);
-		server->listeners[i].sasl = load->loaded[i];
+		struct listener_ctx *listener = &server->listeners[i];
+
+		if (load->loaded[i]) {
+			sasl_listener_free(listener->sasl);
+			listener->sasl = load->loaded[i];
+		} else if (is_reloaded(listener)) {
+			sasl_listener_restrict(listener->sasl, load->config, listener->name);
+		}
 	}
 	config_unref(load->config);
 	free(load);

@@ -23,6 +23,7 @@ teardown()
 
 JAAS="listener.name.s.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required"
 
+# start ARGS...
 start()
 {
 	rm -f out
@@ -30,16 +31,17 @@ start()
 		"127.0.0.1:$ADMIN_PORT,S://127.0.0.1:$SASL_PORT,CONTROLLER://127.0.0.1:$CONTROLLER_PORT" \
 		--override listener.security.protocol.map=PLAINTEXT:PLAINTEXT,S:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT \
 		--override sasl.enabled.mechanisms=PLAIN --override "$JAAS user_a=\"a\";" \
-		>out 2>err 3>&- &
+		"$@" >out 2>err 3>&- &
 	PID=$!
 	wait_for 60 grep -qs 'is ready on' out
 }
 
+# restart ARGS...
 restart()
 {
 	kill "$PID"
 	wait "$PID"
-	start
+	start "$@"
 }
 
 # alter NAME=VALUE [OPTION ADDRESS]
@@ -97,5 +99,35 @@ offers()
 	expect 0
 	restart
 	offers PLAIN
-	grep -q 'ignores the dynamic SASL configs' err
+	grep -q 'dynamic SASL configs' err
+}
+
+@test "sasl: a mechanism that is removed stays off when another cannot be added" {
+	start --override sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256
+	alter sasl.enabled.mechanisms=SCRAM-SHA-256,GSSAPI
+	expect 0
+	restart --override sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256
+	offers SCRAM-SHA-256
+}
+
+@test "sasl: another mechanism's JAAS line does not enable unsigned tokens" {
+	echo 'KafkaServer { org.apache.kafka.common.security.scram.ScramLoginModule required; };' >jaas
+	export KAFKA_OPTS=-Djava.security.auth.login.config=$PWD/jaas
+	start
+	alter sasl.enabled.mechanisms=PLAIN,OAUTHBEARER
+	expect 0
+	restart
+	offers PLAIN
+}
+
+@test "sasl: the inter-broker mechanism cannot be removed" {
+	start --override inter.broker.listener.name=S --override sasl.mechanism.inter.broker.protocol=PLAIN
+	for change in sasl.enabled.mechanisms=SCRAM-SHA-256 \
+		sasl.mechanism.inter.broker.protocol=SCRAM-SHA-256; do
+		alter "$change"
+		expect 1
+		out_has "must be included in sasl.enabled.mechanisms"
+	done
+	alter sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256
+	expect 0
 }
