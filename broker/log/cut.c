@@ -44,30 +44,6 @@ static void truncation_begins(struct log *log)
 		cleaner_forget(log->cleaner, log);
 }
 
-int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
-{
-	int rc = log_usable(log, err);
-
-	if (rc < 0)
-		return rc;
-	say_info("%s: starting anew at offset %" PRId64, log->name, offset);
-	truncation_begins(log);
-	rc = log_segments_drop(log, 0, log->segment_count, false, err);
-	if (rc < 0)
-		return rc;
-	rc = snapshot_remove(log, 0, INT64_MAX);
-	if (rc == 0)
-		rc = log_segment_create(log, offset);
-	if (rc < 0)
-		return log_fail(log, rc, err, "making a segment");
-	log->start_offset = offset;
-	log->recovery_point = offset;
-	log->cleaner_offset = -1;
-	epochs_fini(&log->epochs);
-	rc = store_epochs(log, err);
-	return rc < 0 ? rc : ended_at(log, offset, err);
-}
-
 /* First of all and durably: recovery takes a snapshot as evidence of what was flushed. */
 static int remove_snapshots_above(struct log *log, int64_t offset)
 {
@@ -77,6 +53,31 @@ static int remove_snapshots_above(struct log *log, int64_t offset)
 	if (rc == 0 && log->snapshots.count < count)
 		rc = log_env(log)->ops->fsync_dir(log_env(log), log->path);
 	return rc;
+}
+
+int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
+{
+	int rc = log_usable(log, err);
+
+	if (rc < 0)
+		return rc;
+	say_info("%s: starting anew at offset %" PRId64, log->name, offset);
+	truncation_begins(log);
+	rc = remove_snapshots_above(log, -1);
+	if (rc < 0)
+		return log_fail(log, rc, err, "removing producer snapshots");
+	rc = log_segments_drop(log, 0, log->segment_count, false, err);
+	if (rc < 0)
+		return rc;
+	rc = log_segment_create(log, offset);
+	if (rc < 0)
+		return log_fail(log, rc, err, "making a segment");
+	log->start_offset = offset;
+	log->recovery_point = offset;
+	log->cleaner_offset = -1;
+	epochs_fini(&log->epochs);
+	rc = store_epochs(log, err);
+	return rc < 0 ? rc : ended_at(log, offset, err);
 }
 
 int log_truncate_to(struct log *log, int64_t offset, struct err *err)
@@ -97,6 +98,10 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 	s = log->segments[index];
 	found = offset == s->base_offset ? s->size_bytes > 0
 					 : segment_find(s, offset, &pos, &b, NULL);
+	/* No checksum covers the base offset: the batch may be one that has to stay. */
+	if (found == 1 && offset > s->base_offset &&
+	    batch_next_offset(&b) > log_segment_end(log, (size_t)index))
+		found = E_CORRUPT;
 	s->is_damaged |= found == E_CORRUPT;
 	if (found < 0)
 		return log_error(log, found, err, "truncating");

@@ -43,11 +43,10 @@ int epochs_load(struct log *log, struct err *err)
 	char *path = xasprintf("%s/" EPOCHS_FILE, log->path);
 	int rc = checkpoint_read(log_env(log), path, 2, epochs_line, &log->epochs);
 
-	if (rc == -ENOENT)
-		rc = 0;
-	/* A file that makes no sense counts as none: recovery and appends fill it again. */
-	if (rc == E_MALFORMED) {
+	/* log_open() finds the epochs in the batches again. */
+	if (rc == -ENOENT || rc == E_MALFORMED) {
 		epochs_fini(&log->epochs);
+		log->epochs.is_lost = true;
 		rc = 0;
 	}
 	if (rc < 0)

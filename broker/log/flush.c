@@ -250,6 +250,18 @@ int log_flush(struct log *log, struct err *err)
 	return log_usable(log, err);
 }
 
+int log_checkpoint(struct log *log, struct err *err)
+{
+	int rc = log_flush(log, err);
+
+	if (rc < 0 || log->end_offset == 0)
+		return rc;
+	rc = snapshot_write(log, true);
+	if (rc == 0)
+		rc = snapshot_remove(log, log_active(log)->base_offset + 1, log->end_offset);
+	return rc < 0 ? log_error(log, rc, err, "writing the producers' state") : 0;
+}
+
 bool log_is_busy(const struct log *log)
 {
 	return log->flushing != NULL;

@@ -431,12 +431,13 @@ static int open_offsets(struct log *log, int64_t recover_from, struct err *err)
 static int open_state(struct log *log, struct err *err)
 {
 	bool changed;
-	int rc;
+	int rc = 0;
 
-	/* The file may wait: they would go again at the next start. */
+	/* The file may wait: the next start drops them again, here or in recovery. */
 	log->epochs.is_unwritten |= epochs_truncate_end(&log->epochs, log->end_offset);
 	changed = epochs_truncate_start(&log->epochs, log->start_offset);
-	rc = log->options->was_clean ? 0 : epochs_restore_start(log, &changed);
+	if (!log->options->was_clean || log->epochs.is_lost)
+		rc = epochs_restore_start(log, &changed);
 	if (rc < 0)
 		return log_fail(log, rc, err, "reading leader epochs");
 	log->epochs.is_start_unwritten = changed;
@@ -552,12 +553,7 @@ int log_close(struct log *log, struct err *err)
 		rc = log_usable(log, err);
 	}
 	if (rc == 0)
-		rc = log_flush(log, err);
-	if (rc == 0 && log->end_offset > 0) {
-		rc = snapshot_write(log, true);
-		if (rc < 0)
-			rc = log_error(log, rc, err, "writing the producers' state");
-	}
+		rc = log_checkpoint(log, err);
 	log_close_now(log);
 	return rc;
 }

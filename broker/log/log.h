@@ -143,6 +143,8 @@ struct log_options {
 	 * made, and E_INVALID as well. */
 	bool is_new;
 	bool is_tiered;			/* remote.storage.enable */
+	/* The owner flushes after each roll: recovery takes the closed segments for flushed. */
+	bool is_flushed_on_roll;
 	/* The log went offline; called inside any call or from a background flush. Unless
 	 * log_dir_is_failure(rc), the log can be abandoned and opened again (log_reopen_options);
 	 * then a second call follows if a flush under way finds that the disk has failed. May not
@@ -440,6 +442,8 @@ MUST_USE int log_follow_start(struct log *log, int64_t offset, struct err *err);
 
 /* Writes and fsyncs everything up to the log end, inside the call. */
 MUST_USE int log_flush(struct log *log, struct err *err);
+/* Flushes, and records the recovery point in the log's own directory, as a producer snapshot. */
+MUST_USE int log_checkpoint(struct log *log, struct err *err);
 /* Begins a new segment at the log end (if the active one is not empty). */
 MUST_USE int log_roll(struct log *log, struct err *err);
 /* Deletes segments by start offset, size and time as cleanup.policy says; how many goes to

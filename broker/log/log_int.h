@@ -246,6 +246,7 @@ struct epochs {
 	size_t count, cap;
 	bool is_unwritten;	/* the file misses some, all of them behind the recovery point */
 	bool is_start_unwritten;	/* the file begins below the log start */
+	bool is_lost;			/* the file was missing or malformed */
 };
 void epochs_fini(struct epochs *e);
 MUST_USE int epochs_load(struct log *log, struct err *err);

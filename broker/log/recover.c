@@ -25,6 +25,8 @@ struct recovery {
 	int64_t recovery_point;
 	/* Whatever the log has below is flushed; at least recovery_point. */
 	int64_t flushed_offset;
+	/* The epochs of the batches below are in leader-epoch-checkpoint. */
+	int64_t known_epochs_offset;
 	bool epochs_changed;
 	bool is_cut;			/* the segments that follow have to go */
 	/* of the segment that is being scanned */
@@ -44,20 +46,24 @@ static void recovery_init(struct recovery *r, struct log *log)
 	int64_t snapshot = snapshots->count ? snapshots->offsets[snapshots->count - 1] : 0;
 
 	*r = (struct recovery){.log = log, .recovery_point = log->options->recovery_point};
-	if (log->options->was_clean) {
-		r->flushed_offset = INT64_MAX;
-		return;
+	if (!log->options->was_clean) {
+		/* The first flush writes the epochs: without them the line is an earlier log's. */
+		if (log->epochs.count == 0)
+			r->recovery_point = 0;
+		if (active->is_marked)
+			r->recovery_point = MIN(r->recovery_point, active->base_offset);
 	}
-	/* The first flush writes the epochs: without them the line is an earlier log's. */
-	if (log->epochs.count == 0)
-		r->recovery_point = 0;
-	if (active->is_marked)
-		r->recovery_point = MIN(r->recovery_point, active->base_offset);
-	r->flushed_offset = r->recovery_point;
-	/* Only log_close() writes a snapshot inside the active segment, after its flush. The
+	/* Only log_checkpoint() writes a snapshot inside the active segment, after its flush. The
 	 * metadata log has no other checkpoint. */
 	if (!active->is_marked && snapshot > active->base_offset)
-		r->flushed_offset = MAX(r->flushed_offset, snapshot);
+		r->recovery_point = MAX(r->recovery_point, snapshot);
+	for (size_t i = 0; log->options->is_flushed_on_roll && i < log->segment_count; i++) {
+		r->recovery_point = MAX(r->recovery_point, log->segments[i]->base_offset);
+		if (log->segments[i]->is_marked)
+			break;
+	}
+	r->flushed_offset = log->options->was_clean ? INT64_MAX : r->recovery_point;
+	r->known_epochs_offset = log->epochs.count ? r->flushed_offset : 0;
 }
 
 /* A whole, sound batch that may stand here. */
@@ -83,15 +89,28 @@ static bool gap_is_false(struct recovery *r, const struct batch *b)
 	       (int64_t)be64(next) == log->end_offset + b->last_offset_delta + 1;
 }
 
-static int recover_note(struct log *log, struct segment *s, const struct batch *b, int64_t pos,
-			bool *epochs_changed)
+/* No checksum covers a batch's leader epoch, so it counts only where the file may be outdated:
+ * that may lack epochs, or still have those of records that an earlier recovery cut off. */
+static void recover_epoch(struct recovery *r, const struct batch *b)
 {
-	struct aborted_txn aborted;
-	int rc = segment_note(s, b, pos);
+	struct log *log = r->log;
+	int32_t epoch = b->partition_leader_epoch;
 
-	if (b->partition_leader_epoch > log_latest_epoch(log))
-		*epochs_changed |= epochs_assign(&log->epochs, b->partition_leader_epoch,
-						 b->base_offset);
+	if (epoch < 0 || b->base_offset < r->known_epochs_offset)
+		return;
+	if (epoch < log_epoch_at(log, batch_last_offset(b)))
+		r->epochs_changed |= epochs_truncate_end(&log->epochs, b->base_offset);
+	if (epoch > log_latest_epoch(log))
+		r->epochs_changed |= epochs_assign(&log->epochs, epoch, b->base_offset);
+}
+
+static int recover_note(struct recovery *r, struct segment *s, const struct batch *b)
+{
+	struct log *log = r->log;
+	struct aborted_txn aborted;
+	int rc = segment_note(s, b, s->size_bytes);
+
+	recover_epoch(r, b);
 	if (rc == 0)
 		(void)!producers_note(&log->producers, b, &aborted);
 	if (rc == 0 && aborted.first_offset >= 0)
@@ -178,7 +197,7 @@ static int recover_batches(struct recovery *r, struct segment *s)
 	while (rc == 0 && !r->is_cut && (rc = batch_scan_next(&r->scan, &b)) != 0) {
 		if (rc == 1 && batch_fits(s, &b, log->end_offset) &&
 		    batch_next_offset(&b) <= r->limit_offset && !gap_is_false(r, &b)) {
-			rc = recover_note(log, s, &b, s->size_bytes, &r->epochs_changed);
+			rc = recover_note(r, s, &b);
 			log->end_offset = batch_next_offset(&b);
 		} else if (rc == 1 || rc == E_CORRUPT || rc == E_SHORT) {
 			rc = recover_damage(r, s);

@@ -414,6 +414,9 @@ int segment_truncate(struct segment *s, int64_t offset, int64_t pos)
 {
 	int fd, rc = index_cut(s, &s->offsets, pos);
 
+	/* Appends go on from the last entry: not from a damaged one. */
+	if (rc == 0 && s->offsets.count > 0 && s->offsets.last_key >= offset)
+		rc = index_truncate(s, &s->offsets, 0);
 	if (rc == 0)
 		rc = index_cut(s, &s->times, offset);
 	if (rc == 0 && s->has_txn_index)

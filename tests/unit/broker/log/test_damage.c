@@ -208,6 +208,93 @@ static void test_a_closed_log_is_flushed_without_checkpoints(void **state UNUSED
 	fixture_fini(&f);
 }
 
+static void test_a_closed_log_keeps_a_damaged_last_batch(void **state UNUSED)
+{
+	struct fixture f;
+	int64_t batch_bytes = fill(&f);
+
+	flip(&f, "00000000000000000008.log", 4 * batch_bytes - 2, 1);
+	f.options = LOG_OPTIONS_DEFAULT;
+	f.options.is_flushed_on_roll = true;
+	for (int start = 0; start < 3; start++) {
+		fixture_open_log(&f);
+		assert_only_damaged(&f, BATCHES - 1);
+		fixture_crash(&f);
+	}
+	fixture_fini(&f);
+}
+
+/* No checksum covers it. */
+static void test_a_damaged_leader_epoch_is_not_adopted(void **state UNUSED)
+{
+	struct fixture f;
+
+	fill(&f);
+	flip(&f, "00000000000000000004.log", BATCH_LOG_OVERHEAD + 1, 1);
+	f.options = LOG_OPTIONS_DEFAULT;
+	fixture_open_log(&f);
+	assert_int_equal(log_latest_epoch(f.log), 1);
+	fixture_fini(&f);
+}
+
+/* The file still has epoch 2, which never got a record. */
+static void test_a_stale_leader_epoch_is_dropped(void **state UNUSED)
+{
+	struct fixture f;
+
+	fill(&f);
+	fixture_open_log(&f);
+	append_ok(&f, (struct batch_spec){0});
+	assert_int_equal(log_assign_epoch(f.log, 2, BATCHES + 1, NULL), 0);
+	fixture_close_log(&f);
+	fixture_open_log(&f);
+	append_ok(&f, (struct batch_spec){0});
+	fixture_crash(&f);
+	f.options.was_clean = false;
+	fixture_open_log(&f);
+	assert_int_equal(log_latest_epoch(f.log), 1);
+	assert_int_equal(log_epoch_start(f.log, 1), 0);
+	fixture_fini(&f);
+}
+
+static void test_truncation_drops_a_damaged_index(void **state UNUSED)
+{
+	struct fixture f;
+
+	fill(&f);
+	flip(&f, "00000000000000000004.index", 1, 1);
+	fixture_open_log(&f);
+	assert_int_equal(log_truncate_to(f.log, 7, NULL), 0);
+	for (int64_t offset = 7; offset < BATCHES; offset++)
+		append_ok(&f, (struct batch_spec){.value_len = 4});
+	assert_int_equal(read_all(&f, 0), BATCHES);
+	fixture_fini(&f);
+}
+
+/* Taken for the batch behind a gap, it would go although it is below the new end. */
+static void test_truncation_notices_a_damaged_base_offset(void **state UNUSED)
+{
+	struct fixture f;
+
+	fill(&f);
+	flip(&f, "00000000000000000004.log", 5, 1);
+	fixture_open_log(&f);
+	assert_int_equal(log_truncate_to(f.log, 5, NULL), E_CORRUPT);
+	assert_int_equal(log_damaged_offset(f.log), 4);
+	fixture_fini(&f);
+}
+
+static void test_a_damaged_epoch_checkpoint_is_rebuilt(void **state UNUSED)
+{
+	struct fixture f;
+
+	fill(&f);
+	flip(&f, "leader-epoch-checkpoint", 0, 0x40);
+	fixture_open_log(&f);
+	assert_int_equal(log_epoch_start(f.log, 1), 0);
+	fixture_fini(&f);
+}
+
 static void test_a_damaged_abort_marker_still_aborts(void **state UNUSED)
 {
 	struct log_aborted_txn *aborted;
@@ -316,6 +403,12 @@ int main(void)
 		cmocka_unit_test(test_flushed_offsets_are_not_assigned_again),
 		cmocka_unit_test(test_a_torn_rewrite_is_not_taken_for_flushed),
 		cmocka_unit_test(test_a_closed_log_is_flushed_without_checkpoints),
+		cmocka_unit_test(test_a_closed_log_keeps_a_damaged_last_batch),
+		cmocka_unit_test(test_a_damaged_leader_epoch_is_not_adopted),
+		cmocka_unit_test(test_a_stale_leader_epoch_is_dropped),
+		cmocka_unit_test(test_truncation_notices_a_damaged_base_offset),
+		cmocka_unit_test(test_a_damaged_epoch_checkpoint_is_rebuilt),
+		cmocka_unit_test(test_truncation_drops_a_damaged_index),
 		cmocka_unit_test(test_a_damaged_abort_marker_still_aborts),
 		cmocka_unit_test(test_a_batch_of_length_zero_is_an_error),
 		cmocka_unit_test(test_a_damaged_log_start_deletes_nothing),

@@ -503,6 +503,7 @@ static void test_log_start_beyond_the_end(void **state UNUSED)
 	assert_int_equal(log_start_offset(f.log), 4);
 	assert_int_equal(log_end_offset(f.log), 10);
 	fixture_close_log(&f);
+	assert_int_equal(unlink(epochs), 0);
 	f.options.log_start_offset = 50;
 	fixture_open_log(&f);
 	assert_int_equal(log_start_offset(f.log), 50);
