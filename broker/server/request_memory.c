@@ -116,6 +116,14 @@ static void memory_freed(struct task *task, struct shard *on)
 	server_conn_memory_freed(shard_impl(on));
 }
 
+/* Whether connections that were refused at `before` may be served at `after`. */
+static bool lets_connections_resume(const struct server *server, int64_t before, int64_t after)
+{
+	return (before >= server->memory_max && after < server->memory_max) ||
+	       (!request_memory_may_overdraw(server, before) &&
+		request_memory_may_overdraw(server, after));
+}
+
 void request_memory_give_back(struct server *server, size_t bytes)
 {
 	int64_t before;
@@ -124,7 +132,7 @@ void request_memory_give_back(struct server *server, size_t bytes)
 		return;
 	before = atomic_fetch_sub_explicit(&server->memory_bytes, (int64_t)bytes,
 					   memory_order_relaxed);
-	if (before < server->memory_max || before - (int64_t)bytes >= server->memory_max)
+	if (!lets_connections_resume(server, before, before - (int64_t)bytes))
 		return;
 	for (unsigned i = 0; i < server->broker.shard_count; i++) {
 		struct task *task = xcalloc(1, sizeof(*task));
@@ -132,4 +140,23 @@ void request_memory_give_back(struct server *server, size_t bytes)
 		task->run = memory_freed;
 		shard_post(server->broker.shards[i], task);
 	}
+}
+
+bool request_memory_set_aside(struct server *server, size_t bytes)
+{
+	size_t before =
+		atomic_fetch_add_explicit(&server->set_aside_bytes, bytes, memory_order_relaxed);
+
+	if (server->request_memory_max > 0 && before + bytes > server->request_memory_max) {
+		atomic_fetch_sub_explicit(&server->set_aside_bytes, bytes, memory_order_relaxed);
+		return false;
+	}
+	request_memory_give_back(server, bytes);
+	return true;
+}
+
+void request_memory_put_back(struct server *server, size_t bytes)
+{
+	request_memory_take(server, bytes);
+	atomic_fetch_sub_explicit(&server->set_aside_bytes, bytes, memory_order_relaxed);
 }

@@ -3,7 +3,9 @@
  * All shards share one counter. Memory is taken whatever the counter says, and connections ask
  * before they receive another frame (server_conn.c), so the budget is exceeded by what is under
  * way. When the counter falls below the budget again, the connections of every shard are resumed.
- */
+ *
+ * A request may wait for those of other clients: a Fetch for a Produce, a JoinGroup for the other
+ * members. Its memory is set aside, in a second counter, so that it does not pause them. */
 #ifndef KAVKA_BROKER_SERVER_REQUEST_MEMORY_H
 #define KAVKA_BROKER_SERVER_REQUEST_MEMORY_H
 
@@ -27,11 +29,23 @@ static inline bool request_memory_is_short(const struct server *server)
 	return request_memory_used(server) >= server->memory_max;
 }
 
+/* Whether a connection that may be a follower's can exceed the budget: by a quarter at most. */
+static inline bool request_memory_may_overdraw(const struct server *server, int64_t used_bytes)
+{
+	return used_bytes - server->memory_max < server->memory_max / 4;
+}
+
 static inline void request_memory_take(struct server *server, size_t bytes)
 {
 	atomic_fetch_add_explicit(&server->memory_bytes, (int64_t)bytes, memory_order_relaxed);
 }
 
 void request_memory_give_back(struct server *server, size_t bytes);
+
+/* Moves bytes that were taken out of the budget. False: there is no room, since all that is set
+ * aside may be as much as the limit for a single request. */
+bool request_memory_set_aside(struct server *server, size_t bytes);
+/* Moves them back into the budget. */
+void request_memory_put_back(struct server *server, size_t bytes);
 
 #endif

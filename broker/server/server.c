@@ -26,7 +26,7 @@
 
 /* A shard looks for idle connections four times in connections.max.idle.ms, within these bounds. */
 #define IDLE_CHECK_MS_MIN 100
-#define IDLE_CHECK_MS_MAX 10000
+#define IDLE_CHECK_MS_MAX 1000
 
 /* Free on the disk of the metadata log, at a start. */
 #define START_BYTES ((int64_t)1024 * 1024)

@@ -43,6 +43,8 @@ struct server_request {
 	int64_t throttle_ms; /* what the answer says */
 	bool is_finished;    /* encoded (or there is nothing to send) */
 	bool is_sending;
+	bool is_set_aside;   /* memory_bytes are outside the budget until it is finished */
+	bool is_abandoned;   /* r.abandoned was called */
 	int64_t ready_us, left_us; /* when that began; the second one only if r.is_timed */
 };
 
@@ -69,6 +71,25 @@ static void request_charge(struct server_request *sr)
 		return;
 	request_memory_take(shard_impl(r->shard)->server, bytes - sr->memory_bytes);
 	sr->memory_bytes = bytes;
+}
+
+/* The handler has returned, and the request may now wait for other clients. A Produce waits only
+ * for nodes, which are never paused. Pipelined requests stay in the budget, which limits how many
+ * responses are built at once. */
+static void request_set_aside(struct server_request *sr)
+{
+	if (!sr->is_finished && sr->r.api->key != API_PRODUCE && sr->conn->request_count == 1)
+		sr->is_set_aside =
+			request_memory_set_aside(sr->conn->shard->server, sr->memory_bytes);
+}
+
+/* Ends the wait of a long poll. */
+static void request_abandon(struct server_request *sr)
+{
+	if (sr->is_finished || sr->is_abandoned || !sr->r.abandoned)
+		return;
+	sr->is_abandoned = true;
+	sr->r.abandoned(&sr->r);
 }
 
 static void request_frame_released(struct request *r)
@@ -310,6 +331,8 @@ static void request_finished(struct request *r)
 	struct server_request *sr = request_impl(r);
 
 	sr->is_finished = true;
+	if (sr->is_set_aside)
+		request_memory_put_back(shard_impl(r->shard)->server, sr->memory_bytes);
 	sr->ready_us = clock_mono_us();
 	request_count(r, sr->ready_us);
 	request_note_quotas(sr);
@@ -533,6 +556,7 @@ static void server_conn_frame(struct conn *c, struct slice frame)
 		return;
 	}
 	request_charge(sr);
+	request_set_aside(sr);
 	if (sc->peer == CONN_PEER_UNKNOWN && sr->r.body) {
 		sc->peer = conn_peer_of(&sr->r);
 		if (sc->peer == CONN_PEER_NODE)
@@ -676,8 +700,8 @@ void server_conn_close(struct server_conn *sc)
 		sr->conn = NULL;
 		if (sr->is_finished)
 			request_free(sr);
-		else if (sr->r.abandoned)
-			sr->r.abandoned(&sr->r);
+		else
+			request_abandon(sr);
 	}
 	while ((node = list_pop_front(&sc->watchers)) != NULL) {
 		struct conn_watcher *w = CONTAINER_OF(node, struct conn_watcher, link);
@@ -706,7 +730,7 @@ static bool server_conn_may_overdraw(const struct server_conn *sc, size_t frame_
 
 	return sc->peer == CONN_PEER_UNKNOWN && sc->request_count == 0 &&
 	       frame_bytes <= UNIDENTIFIED_FRAME_BYTES_MAX &&
-	       request_memory_used(server) - server->memory_max < server->memory_max / 4;
+	       request_memory_may_overdraw(server, request_memory_used(server));
 }
 
 /* One read may bring thousands of requests, whose responses count as request memory only when they
@@ -830,6 +854,19 @@ static int64_t server_conn_stalled_ms(const struct server_conn *sc, int64_t now_
 	return -1;
 }
 
+/* In a shortage, long polls that hold a part of the budget are answered with what there is: their
+ * clients choose how long they wait, and the producers that would wake them are paused. */
+static void server_conn_end_long_polls(struct server_conn *sc)
+{
+	struct server_request *sr;
+
+	if (!server_conn_is_short_of_memory(&sc->conn))
+		return;
+	LIST_FOREACH (&sc->requests, sr, struct server_request, link)
+		if (!sr->is_set_aside || sc->request_count > 1)
+			request_abandon(sr);
+}
+
 void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle_ms)
 {
 	int64_t stall_ms =
@@ -837,6 +874,7 @@ void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle
 	struct server_conn *sc;
 
 	LIST_FOREACH (&s->conns, sc, struct server_conn, link) {
+		server_conn_end_long_polls(sc);
 		/* A long poll is activity too: the peer waits for us. */
 		if (sc->request_count == 0 && now_ms - sc->conn.last_active_ms >= idle_ms)
 			say_debug("closing the idle connection of %s", sc->client_host);

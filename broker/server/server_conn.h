@@ -97,7 +97,7 @@ void server_conn_close(struct server_conn *sc);
 void server_conn_free(struct server_conn *sc);
 
 /* Closes the connections that have had no request for `idle_ms`, or whose peer has not taken a byte
- * of a response for as long. */
+ * of a response for as long. While request memory is short, it also ends long polls. */
 void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle_ms);
 
 /* Closes the least recently used connection that may give way for that shortage. False: there is

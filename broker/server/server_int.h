@@ -51,6 +51,7 @@ struct server {
 
 	/* any thread, atomic */
 	_Atomic int64_t memory_bytes;
+	_Atomic size_t set_aside_bytes;
 	_Atomic int state;             /* enum server_state; shard 0 changes it */
 	_Atomic bool is_ready;
 	_Atomic unsigned dirs_offline; /* a bit for each log directory */

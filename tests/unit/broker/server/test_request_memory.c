@@ -54,6 +54,7 @@ static int teardown(void **state UNUSED)
 	LIST_FOREACH (&shard.conns, sc, struct server_conn, link)
 		server_conn_close(sc);
 	assert_int_equal(request_memory_used(&server), 0);
+	assert_int_equal(server.set_aside_bytes, 0);
 	shard_stop(&shard);
 	shard_join(&shard);
 	fetch_sessions_free(shard.shard.fetch_sessions);
@@ -152,6 +153,30 @@ static void test_followers_are_served_while_clients_wait(void **state UNUSED)
 	client_receive(&consumer);
 	close(consumer.fd);
 	close(follower.fd);
+}
+
+static void test_a_new_follower_is_served_once_it_may_overdraw(void **state UNUSED)
+{
+	struct client follower = client_connect();
+
+	request_memory_take(&server, (size_t)2 * BUDGET_BYTES);
+	send_fetch(&follower, 2);
+	UNTIL(follower.conn->is_paused);
+	request_memory_give_back(&server, BUDGET_BYTES);
+	client_receive(&follower);
+	request_memory_give_back(&server, BUDGET_BYTES);
+	close(follower.fd);
+}
+
+static void test_memory_is_set_aside_up_to_a_limit(void **state UNUSED)
+{
+	server.request_memory_max = 1000;
+	request_memory_take(&server, 1200);
+	assert_true(request_memory_set_aside(&server, 600));
+	assert_false(request_memory_set_aside(&server, 600));
+	assert_int_equal(request_memory_used(&server), 600);
+	request_memory_put_back(&server, 600);
+	request_memory_give_back(&server, 1200);
 }
 
 /* They all arrive in one read, and each response is much larger than its request. */
@@ -325,6 +350,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_followers_are_served_while_clients_wait),
+		TEST(test_a_new_follower_is_served_once_it_may_overdraw),
+		TEST(test_memory_is_set_aside_up_to_a_limit),
 		TEST(test_pipelined_requests_stay_within_the_budget),
 		TEST(test_one_read_does_not_exceed_the_request_limit),
 		TEST(test_a_client_that_stops_reading_is_closed),
