@@ -7,9 +7,13 @@
 
 #include <stdlib.h>
 
+/* About what a partition takes in a session, and in the state of the session's request. */
+#define PARTITION_BYTES 512
+
 struct share_sessions {
 	struct map by_member;      /* on the shard that keeps the sessions */
 	uint64_t last_number;      /* of a session, on the same shard */
+	size_t partition_count;    /* of all sessions, on the same shard */
 	uint64_t last_conn_number; /* on each shard, for its connections */
 };
 
@@ -122,6 +126,7 @@ static void session_release_if_over(struct share_session *s)
 static void session_end(struct share_session *s)
 {
 	map_remove(&s->shard->share_sessions->by_member, &s->by_member);
+	s->shard->share_sessions->partition_count -= s->partitions_by_id.count;
 	s->is_ended = true;
 	session_release_if_over(s);
 }
@@ -279,6 +284,7 @@ session_partition(struct share_session *s, struct uuid topic_id, int32_t partiti
 	memcpy(p->key, key, sizeof(key));
 	list_push_back(&s->partitions, &p->link);
 	map_put(&s->partitions_by_id, &p->by_id, p->key, sizeof(p->key));
+	s->shard->share_sessions->partition_count++;
 	return p;
 }
 
@@ -343,9 +349,17 @@ static void enter_there(struct shard_call *call, struct shard *on)
 	c->error = session_find(on, c);
 	if (c->error != KERR_NONE)
 		return;
+	session_update(c->session, c);
+	if (on->share_sessions->partition_count > c->partitions_max &&
+	    c->body->share_session_epoch != SHARE_EPOCH_FINAL) {
+		session_end(c->session);
+		c->error = c->body->share_session_epoch == SHARE_EPOCH_INITIAL
+				   ? KERR_SHARE_SESSION_LIMIT_REACHED
+				   : KERR_SHARE_SESSION_NOT_FOUND;
+		return;
+	}
 	c->number = c->session->number;
 	c->session->request_count++;
-	session_update(c->session, c);
 	session_list(c->session, c);
 	if (c->body->share_session_epoch == SHARE_EPOCH_FINAL)
 		session_end(c->session);
@@ -362,6 +376,7 @@ void share_session_enter(struct request *r, struct share_session_call *c)
 {
 	if (c->body->share_session_epoch == SHARE_EPOCH_INITIAL)
 		c->conn_number = conn_watch(r);
+	c->partitions_max = r->memory_max ? r->memory_max / PARTITION_BYTES : SIZE_MAX;
 	c->call =
 		(struct shard_call){.there = enter_there, .back = enter_back, .keeper = &r->arena};
 	request_call(r, sessions_shard(r->shard->broker), &c->call);

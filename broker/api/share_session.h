@@ -8,6 +8,8 @@
  * A session ends with its final epoch, with the member's next session, or with the connection that
  * opened it. When its last request has exited, what the member has is available to others.
  *
+ * All sessions together may take as much memory as a single request. One that grows beyond ends.
+ *
  * One shard keeps all sessions of the broker, so that group.share.max.share.sessions is exact. The
  * functions here are called on the connection's shard.
  * Source: ShareSessionCache.java, ShareSession.java; KIP-932 */
@@ -48,6 +50,7 @@ struct share_session_call {
 	struct shard_call call;
 	struct share_session *session;
 	uint64_t conn_number;
+	size_t partitions_max; /* of all sessions together */
 };
 
 /* Only while the handler runs. `done` comes in a later turn. */

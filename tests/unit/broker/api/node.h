@@ -29,6 +29,7 @@ struct node {
 	struct shard *pointers[NODE_SHARDS_MAX];
 	bool asks_controller; /* requests come in on the controllers' listener */
 	struct list_node *conn_watchers; /* of the connection that the next requests come in on */
+	size_t request_memory_max; /* 0: no limit */
 };
 
 /* One request: made, handled, and answered when `is_done`. */
@@ -273,6 +274,7 @@ static inline struct call *call_begin(struct node *n, unsigned shard, int16_t ke
 	r->principal = "User:ANONYMOUS";
 	r->client_host = "/127.0.0.1";
 	r->conn_watchers = n->conn_watchers;
+	r->memory_max = n->request_memory_max;
 	r->finished = call_finished;
 	out_init(&out, 1 << 30);
 	if (message_encode(r->api->request, version, body, &out, NULL, &err) < 0)

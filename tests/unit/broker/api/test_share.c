@@ -648,6 +648,24 @@ static void sessions_are_limited_for_the_whole_broker(void **state UNUSED)
 	}
 }
 
+static void session_that_outgrows_the_memory_limit_ends(void **state UNUSED)
+{
+	struct session s;
+
+	visit();
+	node.request_memory_max = 16384;
+	session_init(&s, "a");
+	s.request.max_records = 0;
+	while (s.error != KERR_SHARE_SESSION_NOT_FOUND) {
+		assert_true(s.partitions[0].partition_index++ < 100);
+		fetch(&s);
+	}
+	session_init(&s, "a");
+	fetch(&s);
+	assert_int_equal(s.error, KERR_NONE);
+	node.request_memory_max = 0;
+}
+
 static void delayed_refusal_ends_with_its_connection(void **state UNUSED)
 {
 	static const char *const members[] = {"a", "b", "c"};
@@ -776,6 +794,7 @@ int main(void)
 		TEST(session_goes_on_over_any_connection),
 		TEST(acknowledgement_counts_although_its_connection_closes),
 		TEST(sessions_are_limited_for_the_whole_broker),
+		TEST(session_that_outgrows_the_memory_limit_ends),
 		TEST(delayed_refusal_ends_with_its_connection),
 		TEST(acknowledgement_after_a_reload_finds_an_invalid_state),
 		TEST(members_are_limited_and_begin_at_epoch_2),
