@@ -203,6 +203,7 @@ static enum kafka_error add_write(struct txn *t, const struct add_partitions_cal
 	if (t->now.state != TXN_ONGOING)
 		next.started_ms = next.updated_ms;
 	next.transaction_version = a->transaction_version;
+	next.previous_producer_id = -1; /* the new id is in use: the old one is no retry any more */
 	return txn_write(t->tp, t->id, t, &next, t->now.state == TXN_ONGOING, a->items,
 			 a->item_count);
 }

@@ -579,6 +579,22 @@ static void init_after_a_timeout_in_the_last_epoch(void **state UNUSED)
 	}
 }
 
+/* A successor with the older protocol stays in epoch 0 of the new id, where a request with the old
+ * id looks like a retry of the one that changed it. */
+static void the_previous_id_is_fenced_by_the_next_transaction(void **state UNUSED)
+{
+	struct who zombie = time_out_in_last_epoch(), successor = init();
+
+	assert_int_equal(add(successor, 0, false), KERR_NONE);
+	assert_int_equal(end_as(successor, true, 4).error, KERR_NONE);
+	answer(KERR_NONE);
+	assert_int_equal(end(zombie, true).error, KERR_INVALID_PRODUCER_ID_MAPPING);
+	assert_int_equal(add(successor, 0, false), KERR_NONE);
+	crash();
+	assert_int_equal(init_as("t", zombie).error, KERR_PRODUCER_FENCED);
+	assert_int_equal(state_of("t"), TXN_ONGOING);
+}
+
 static void the_next_id_survives_a_downgrade(void **state UNUSED)
 {
 	struct who who = begin_last_epoch(), next;
@@ -778,6 +794,7 @@ int main(void)
 		TEST(epochs_run_out),
 		TEST(abort_after_a_timeout_in_the_last_epoch),
 		TEST(init_after_a_timeout_in_the_last_epoch),
+		TEST(the_previous_id_is_fenced_by_the_next_transaction),
 		TEST(the_next_id_survives_a_downgrade),
 		TEST(older_producers),
 		TEST(answers_rest_on_what_is_committed),
