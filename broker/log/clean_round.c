@@ -22,9 +22,25 @@ static int scan_begin(struct cleaner *c, size_t index)
 	if (c->is_scanning)
 		batch_scan_end(&c->scan);
 	c->index = index;
+	c->next_offset = c->view->segments[index]->base_offset;
 	rc = batch_scan_start(&c->scan, c->view->segments[index], 0);
 	c->is_scanning = rc == 0;
 	return rc;
+}
+
+/* As batch_scan_next(), but E_CORRUPT for a damaged batch: its keys and offsets would supersede
+ * intact records, and rebuilding it would give it a valid checksum. */
+static int scan_next(struct cleaner *c, struct batch *b)
+{
+	int rc = batch_scan_next(&c->scan, b);
+
+	if (rc != 1)
+		return rc;
+	if (batch_check(b) < 0 || !batch_any_crc_ok(b) || b->base_offset < c->next_offset ||
+	    batch_next_offset(b) > log_segment_end(c->view, c->index))
+		return E_CORRUPT;
+	c->next_offset = batch_next_offset(b);
+	return 1;
 }
 
 static int txns_begin(struct cleaner *c, size_t first)
@@ -126,7 +142,7 @@ static int step_map(struct cleaner *c, size_t bytes_max)
 			rc = scan_begin(c, c->index);
 	}
 	while (rc == 0 && done < bytes_max && !c->is_given_up) {
-		rc = batch_scan_next(&c->scan, &b);
+		rc = scan_next(c, &b);
 		if (rc == 0) {
 			if (c->index + 1 >= c->view->segment_count ||
 			    c->view->segments[c->index + 1]->base_offset >= c->first_uncleanable)
@@ -500,7 +516,7 @@ static int step_copy(struct cleaner *c, size_t bytes_max)
 	int rc = 0;
 
 	while (rc == 0 && done < bytes_max && c->phase == CLEANER_COPYING && !c->is_given_up) {
-		rc = batch_scan_next(&c->scan, &b);
+		rc = scan_next(c, &b);
 		if (rc == 1) {
 			done += b.size_bytes;
 			rc = is_deleted(c, &b) && FAULT(abort_outlives_marker) ? 0

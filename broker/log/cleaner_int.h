@@ -51,7 +51,8 @@ struct cleaner {
 	/* walking */
 	struct batch_scan scan;
 	bool is_scanning;
-	size_t index; /* of the segment at hand */
+	size_t index;        /* of the segment at hand */
+	int64_t next_offset; /* after the batch that was scanned last */
 	/* copying */
 	size_t group_first, group_limit; /* the segments that become one */
 	struct segment *out;

@@ -6,6 +6,8 @@
 #include "log/cleaner.h"
 #include "unit/broker/cold_disk.h"
 
+#include <fcntl.h>
+
 #define KEYS 40
 
 /* The value that each key has at the end of the log, as a reader of committed records sees it. */
@@ -792,6 +794,64 @@ static void test_small_map_takes_more_rounds(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static void flip_in_first_segment(const struct fixture *f, int64_t pos, uint8_t bits)
+{
+	char path[sizeof(f->path) + 32];
+	uint8_t byte;
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/00000000000000000000.log", f->path);
+	fd = open(path, O_RDWR);
+	assert_int_equal(pread(fd, &byte, 1, pos), 1);
+	byte ^= bits;
+	assert_int_equal(pwrite(fd, &byte, 1, pos), 1);
+	close(fd);
+}
+
+/* A damaged key or offset would supersede an intact record, and a damaged batch that is rebuilt
+ * would get a valid checksum. The damage is in the third of five batches. */
+static void test_a_damaged_log_is_left_as_it_is(void **state UNUSED)
+{
+	static const int keys[] = {2, 1, 3, 3, 1};
+	static const struct {
+		int pos;
+		uint8_t bits;
+	} damages[] = {
+		{BATCH_HEADER_BYTES + 9, 1}, /* key-3 becomes key-2 */
+		{7, 6},                      /* offset 2 becomes 4 */
+		{7, 2},                      /* 0 */
+		{1, 1},                      /* far beyond the segment */
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(damages); i++) {
+		struct fixture f;
+		struct model m = {0};
+		struct cleaner *c;
+		struct log_read_result r;
+		int64_t size_bytes, pos;
+
+		fixture_compacted(&f);
+		c = cleaner_new(&f.env, NULL);
+		for (int32_t k = 0; k < 5; k++)
+			put(&f, &m, &keys[k], &(int32_t){k + 1}, 1, COMPRESSION_NONE, 0, 0);
+		all_committed(&f);
+		size_bytes = file_size(f.path, "00000000000000000000.log");
+		pos = size_bytes / 5 * 2 + damages[i].pos;
+		flip_in_first_segment(&f, pos, damages[i].bits);
+		clean(&f, c, 1 << 20);
+		assert_int_equal(log_read(f.log, 0, 1, true, 5, NULL, &r, NULL), 0);
+		file_unref(r.records.file);
+		assert_int_equal(r.first_offset, 0); /* the only record of key-2 */
+		assert_int_equal(file_size(f.path, "00000000000000000000.log"), size_bytes);
+		assert_int_equal(cleaner_get_stats(c)->uncleanable_logs, 1);
+		flip_in_first_segment(&f, pos, damages[i].bits);
+		check_model(&f, &m, false);
+		fixture_close_log(&f);
+		cleaner_free(c);
+		fixture_fini(&f);
+	}
+}
+
 /* Also after a start, when nothing of the log is in memory. */
 static void test_a_cold_log_does_not_stop_the_shard(void **state UNUSED)
 {
@@ -863,6 +923,7 @@ int main(void)
 		cmocka_unit_test(test_the_policy_changes_during_a_round),
 		cmocka_unit_test(test_a_full_disk),
 		cmocka_unit_test(test_every_fault),
+		cmocka_unit_test(test_a_damaged_log_is_left_as_it_is),
 		cmocka_unit_test(test_small_map_takes_more_rounds),
 		cmocka_unit_test(test_a_cold_log_does_not_stop_the_shard),
 	};
