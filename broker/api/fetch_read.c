@@ -112,17 +112,29 @@ static void read_ahead(struct fetch_part *part, struct fetch_read *read, struct 
 	log_readahead_add(&part->readahead, range, ahead_bytes);
 }
 
-/* Few records are copied, many go out from their file, as long as the budget of open files allows.
+/* The request memory counts a copy only once its response is built, when thousands of other
+ * requests may have been read. So copies have a limit of their own, the default budget's size. */
+static bool may_copy(const struct fetch_part *part)
+{
+	size_t memory_max = part->session->fetch->request->memory_max;
+
+	return memory_max == 0 || atomic_load(&part->on->broker->copied_bytes) / 2 < memory_max;
+}
+
+/* Few records are copied, many go out from their file, as long as the budgets of memory and of open
+ * files allow. If both are used up, a consumer gets no records this time.
  * False: they are not cached. */
 static bool take_records(struct fetch_part *part, struct fetch_read *read, struct partition *p,
 			 bool may_block)
 {
 	struct read_result *result = &read->result;
 	struct file_range range = result->records, uncached = {0};
+	bool is_large =
+		range.len > FETCH_FILE_BYTES_MIN && part->bytes + range.len > FETCH_COPY_BYTES_MAX;
+	bool has_memory = may_copy(part);
 	int rc;
 
-	if (range.len > FETCH_FILE_BYTES_MIN && part->bytes + range.len > FETCH_COPY_BYTES_MAX &&
-	    replica_set_can_lend_file(p->set)) {
+	if ((is_large || !has_memory) && replica_set_can_lend_file(p->set)) {
 		if (may_block ||
 		    env_is_cached(part->on->env, range.file->fd, range.pos, (int64_t)range.len))
 			return true;
@@ -130,7 +142,13 @@ static bool take_records(struct fetch_part *part, struct fetch_read *read, struc
 		read_ahead(part, read, &range, MIN(range.len, FETCH_AHEAD_BYTES_MAX));
 		return false;
 	}
+	if (!has_memory && part->replica_id < 0) {
+		fetch_read_drop_records(read);
+		return true;
+	}
 	rc = partition_read_bytes(p, result, may_block ? NULL : &uncached, &read->copy);
+	if (read->copy.buf)
+		atomic_fetch_add(&part->on->broker->copied_bytes, read->copy.buf->size);
 	if (uncached.file)
 		read_ahead(part, read, &uncached, uncached.len);
 	if (rc < 0)

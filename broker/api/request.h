@@ -76,7 +76,8 @@ struct request {
 	void (*frame_released)(struct request *r);
 	void (*finished)(struct request *r);	/* server's: nothing is owed any more */
 	/* The handler's, NULL: not of interest. The connection is gone and nobody waits for the
-	 * answer; what is owed is owed all the same. */
+	 * answer, or its memory is needed: it is not to wait any longer. What is owed is owed all
+	 * the same. Called at most once. */
 	void (*abandoned)(struct request *r);
 	void *state;			/* the handler's */
 };
@@ -132,7 +133,7 @@ bool request_is_too_large(struct request *r, size_t bytes);
 
 /* Keeps `file` (takes one reference) until the response has left: for file ranges in it. */
 void request_keep_file(struct request *r, struct file_ref *file);
-/* Keeps a buffer (takes one reference) until the response has left. */
+/* Keeps a buffer (takes one reference) until the response has left; it counts as copied_bytes. */
 void request_keep_buf(struct request *r, struct buf *buf);
 
 /* Frees the received bytes before the response is ready. No shard may read strings or records of

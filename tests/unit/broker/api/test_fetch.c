@@ -120,6 +120,28 @@ static void test_few_batches_are_whole(void **state)
 	call_free(c);
 }
 
+static void test_copies_of_waiting_fetches_are_limited(void **state)
+{
+	struct node *n = *state;
+	struct call *calls[20];
+	struct fetch_call f;
+
+	n->request_memory_max = 50000;
+	append(n, 0, 1, 30000);
+	fetch_init(&f, 500, 1 << 20);
+	f.body.session_epoch = -1;
+	fetch_add(&f, 0, 0);
+	for (unsigned i = 0; i < ARRAY_LEN(calls); i++)
+		calls[i] = call_start(n, i % 3, API_FETCH, 12, &f.body);
+	assert_in_range(n->broker.copied_bytes, 100000, 140000);
+	node_wait(n, 1000);
+	for (unsigned i = 0; i < ARRAY_LEN(calls); i++) {
+		assert_int_equal(count_records(answer(calls[i], 0), 0), 1);
+		call_free(calls[i]);
+	}
+	assert_int_equal(n->broker.copied_bytes, 0);
+}
+
 /* ---- Waiting ------------------------------------------------------------------------------- */
 
 static void test_waits_for_records_of_any_shard(void **state)
@@ -813,6 +835,7 @@ int main(void)
 		ONE(test_errors_come_at_once),
 		ONE(test_sizes),
 		ONE(test_few_batches_are_whole),
+		ONE(test_copies_of_waiting_fetches_are_limited),
 		ONE(test_waits_for_records_of_any_shard),
 		ONE(test_waits_no_longer_than_asked),
 		ONE(test_min_bytes_are_summed_over_shards),
