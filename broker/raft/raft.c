@@ -2,7 +2,11 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "base/say.h"
 #include "raft/raft_int.h"
+
+#define SAY_PLACE "broker/raft"
+#define SHORTAGE_RETRY_US ((int64_t)250 * 1000)
 
 static struct str keep(struct raft *r, struct str s)
 {
@@ -115,7 +119,7 @@ int raft_open(struct raft **out, const struct raft_options *options, struct err 
 	r->state = QUORUM_STATE_NONE;
 	r->high_watermark = r->leader_high_watermark = -1;
 	r->epoch_start = -1;
-	r->deadline_us = r->drain_us = INT64_MAX;
+	r->deadline_us = r->drain_us = r->retry_us = INT64_MAX;
 	r->led_us = raft_now_us(r);
 	r->leaderless_told_us = INT64_MIN / 2;
 	raft_static_voters(r);
@@ -189,6 +193,18 @@ int raft_fail(struct raft *r, int rc, struct err *err)
 	return rc;
 }
 
+int raft_error(struct raft *r, int rc, struct err *err)
+{
+	if (!log_is_shortage(rc) || r->failed < 0)
+		return raft_fail(r, rc, err);
+	if (r->retry_us == INT64_MAX) {
+		say_warn("metadata log: %s; retrying", err_message(err));
+		r->retry_us = raft_now_us(r) + SHORTAGE_RETRY_US;
+	}
+	r->leader.ready_us = MAX(r->leader.ready_us, r->retry_us);
+	return rc;
+}
+
 int raft_failed(const struct raft *r, struct err *err)
 {
 	if (r->failed < 0)
@@ -226,9 +242,16 @@ int raft_tick(struct raft *r, struct err *err)
 		return raft_failed(r, err);
 	if (raft_now_us(r) >= r->drain_us)
 		r->drain_us = INT64_MAX;
-	rc = raft_run_timers(r, err);
-	if (rc < 0)
-		return raft_fail(r, rc, err);
+	if (raft_now_us(r) >= r->retry_us)
+		r->retry_us = INT64_MAX;
+	raft_checkpoint(r);
+	rc = r->failed < 0 ? 0 : raft_run_timers(r, err);
+	if (rc < 0) {
+		raft_error(r, rc, err);
+		r->deadline_us = MIN(r->deadline_us, r->retry_us);
+	}
+	if (r->failed < 0)
+		return raft_failed(r, err);
 	raft_settle(r);
 	raft_watch(r);
 	log_tick(r->log);
@@ -240,6 +263,7 @@ int64_t raft_deadline_us(const struct raft *r)
 	int64_t deadline_us = MIN(r->deadline_us, raft_links_deadline_us(r));
 
 	deadline_us = MIN(deadline_us, MIN(r->drain_us, r->watch_us));
+	deadline_us = MIN(deadline_us, r->retry_us);
 	for (const struct list_node *n = r->parked.next; n != &r->parked; n = n->next)
 		deadline_us =
 			MIN(deadline_us, CONTAINER_OF(n, struct raft_inbound, node)->deadline_us);
@@ -271,7 +295,7 @@ void raft_receive(struct raft *r, struct raft_inbound *in)
 	}
 	if (rc < 0) {
 		/* what it would have said is not on the disk */
-		raft_fail(r, rc, &err);
+		raft_error(r, rc, &err);
 		raft_refuse(r, in, KERR_BROKER_NOT_AVAILABLE, true);
 	}
 	raft_settle(r);
@@ -332,7 +356,7 @@ void raft_responded(struct raft *r, uint64_t id, const void *response, int rc)
 			rc = link == &r->change.probe ? raft_on_probe(r, NULL, &err) : 0;
 	}
 	if (rc < 0)
-		raft_fail(r, rc, &err);
+		raft_error(r, rc, &err);
 	raft_settle(r);
 }
 

@@ -117,7 +117,7 @@ MUST_USE int raft_open(struct raft **out, const struct raft_options *options, st
 void raft_close(struct raft *r);
 
 /* Does what is due; call it once after raft_open(). 0, or the disk's error: then raft is of no more
- * use (raft_failed()). */
+ * use (raft_failed()). A step that meets a shortage is retried, unless it was a truncation. */
 MUST_USE int raft_tick(struct raft *r, struct err *err);
 /* When raft_tick() is wanted next, on env_mono_us(); INT64_MAX: never. */
 int64_t raft_deadline_us(const struct raft *r);
@@ -217,7 +217,8 @@ const struct voters_record *raft_voters_at(const struct raft *r, int64_t end_off
 const char *raft_dir(const struct raft *r);
 
 /* Reads whole batches from `offset` on, below the high watermark: about `bytes_max`, at least one.
- * SLICE_NULL: there is no more. E_OFFSET_RANGE below the log start, E_CORRUPT, E_OFFLINE. */
+ * SLICE_NULL: there is no more, or a shortage defers it to the next raft_tick(). E_OFFSET_RANGE
+ * below the log start, E_CORRUPT, E_OFFLINE. */
 MUST_USE int raft_read(struct raft *r, int64_t offset, size_t bytes_max, struct slice *out,
 		       struct err *err);
 

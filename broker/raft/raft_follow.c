@@ -314,5 +314,8 @@ int raft_on_fetch_snapshot_response(struct raft *r, struct raft_link *link,
 		return err_sys(err, rc, "%s", d->part_path);
 	d->position += (int64_t)p->unaligned_records.len;
 	d->size = p->size;
-	return d->position == d->size ? download_finish(r, err) : 0;
+	rc = d->position == d->size ? download_finish(r, err) : 0;
+	if (rc < 0) /* an fsync is never repeated */
+		raft_download_drop(r);
+	return rc;
 }

@@ -153,6 +153,8 @@ struct raft {
 	int64_t drained_end;    /* what is below does not linger; unless there is nothing else */
 	size_t linger_bytes;
 	struct raft_flush *flush;
+	int64_t checkpoint_us; /* the next log_checkpoint() is not before */
+	int64_t retry_us;      /* after a shortage; INT64_MAX: none */
 	int failed;
 	struct err failure;
 
@@ -173,6 +175,9 @@ struct raft {
 
 /* Remembers the first failure; gives `rc`. */
 int raft_fail(struct raft *r, int rc, struct err *err);
+/* For a failure that changed nothing: after a shortage the step is tried again, anything else goes
+ * to raft_fail(). Gives `rc`. */
+int raft_error(struct raft *r, int rc, struct err *err);
 
 /* ---- raft.c ---------------------------------------------------------------------------------- */
 
@@ -379,6 +384,8 @@ void raft_heard(struct raft *r, const struct raft_link *link);
  */
 
 MUST_USE int raft_log_open(struct raft *r, struct err *err);
+/* Now and then records how far the log is flushed, so that recovery never truncates that part. */
+void raft_checkpoint(struct raft *r);
 MUST_USE int raft_begin_epoch(struct raft *r, struct err *err);
 /* Where what may be flushed and fetched ends. */
 int64_t raft_drained_end(const struct raft *r);

@@ -10,6 +10,7 @@
 #define SAY_PLACE "broker/raft"
 #define SCAN_BYTES (1024 * 1024) /* read at once when the log is searched for control records */
 #define LINGER_BYTES_MAX (8 * 1024 * 1024) /* more does not linger: as Kafka's largest batch */
+#define CHECKPOINT_US ((int64_t)60 * 1000 * 1000)
 
 static void raft_log_failed(void *ctx, struct log *log UNUSED, int rc, const char *text)
 {
@@ -143,7 +144,7 @@ static int raft_read_quorum(struct raft *r, struct err *err)
 		rc = raft_read_snapshot(r, id, err);
 	if (rc == 0)
 		rc = raft_scan(r, MAX(log_start_offset(r->log), id.end_offset), err);
-	return rc;
+	return rc < 0 ? raft_fail(r, rc, err) : 0;
 }
 
 /* Of a cleaning that did not come to its end: segments may have come back whose epochs are
@@ -165,6 +166,37 @@ static int raft_log_drop_unknown(struct raft *r, struct err *err)
 	return rc;
 }
 
+/* A broker fetches damaged records again. A controller must not: with a shorter log it could elect
+ * a leader that lacks committed records. */
+static int raft_log_drop_damage(struct raft *r, struct err *err)
+{
+	int64_t offset = log_damaged_offset(r->log);
+
+	if (offset < 0 || r->options.endpoint_count > 0)
+		return 0;
+	say_warn("the metadata log is damaged: fetching it again from offset %" PRId64, offset);
+	return log_truncate_to(r->log, offset, err);
+}
+
+/* Reads the quorum's state. Damage before the newest snapshot is skipped: others get that. */
+static int raft_log_load(struct raft *r, struct err *err)
+{
+	int rc = raft_read_quorum(r, err);
+
+	if (log_damaged_offset(r->log) < 0)
+		return rc;
+	if (rc == E_CORRUPT)
+		return err_set(err, rc,
+			       "%s is damaged after its newest snapshot (if the other voters are a "
+			       "majority, replace this one; else restore the directory)",
+			       r->dir);
+	if (rc == 0)
+		rc = log_follow_start(r->log, raft_latest_snapshot(r).end_offset, err);
+	if (rc == 0)
+		raft_snapshots_drop_before(r, log_start_offset(r->log));
+	return rc;
+}
+
 int raft_log_open(struct raft *r, struct err *err)
 {
 	struct log_pool_options pool = {0};
@@ -176,6 +208,7 @@ int raft_log_open(struct raft *r, struct err *err)
 	r->pool = log_pool_new(r->options.env, &pool);
 	raft_log_config(r, &config);
 	options.topic_id = METADATA_TOPIC_ID;
+	options.is_flushed_on_roll = true;
 	options.failed = raft_log_failed;
 	options.ctx = r;
 	/* quorum-state goes there before anything of the log is synced */
@@ -183,6 +216,8 @@ int raft_log_open(struct raft *r, struct err *err)
 	if (rc < 0 && rc != -EEXIST)
 		return err_sys(err, rc, "%s", r->dir);
 	rc = log_open(&r->log, r->pool, r->dir, &config, &options, err);
+	if (rc == 0)
+		rc = raft_log_drop_damage(r, err);
 	if (rc < 0)
 		return rc;
 	if (id.end_offset > log_end_offset(r->log)) {
@@ -199,7 +234,7 @@ int raft_log_open(struct raft *r, struct err *err)
 			       r->dir, log_start_offset(r->log));
 	rc = raft_log_drop_unknown(r, err);
 	if (rc == 0)
-		rc = raft_read_quorum(r, err);
+		rc = raft_log_load(r, err);
 	/* what recovery left, and the names of the files, are durable from here on */
 	if (rc == 0)
 		rc = log_flush(r->log, err);
@@ -209,6 +244,17 @@ int raft_log_open(struct raft *r, struct err *err)
 }
 
 /* ---- Appending ------------------------------------------------------------------------------- */
+
+/* After a roll: raft_flush() syncs only the active segment, so the others are flushed here. */
+static int raft_flush_rolled(struct raft *r, struct err *err)
+{
+	int rc = FAULT(roll_unsynced) ? 0 : log_flush(r->log, err);
+
+	if (rc == 0)
+		r->durable_end = log_end_offset(r->log);
+	/* The records are written: raft_flush() tries again. */
+	return log_is_shortage(rc) ? 0 : rc;
+}
 
 int raft_append_batch(struct raft *r, struct batch_builder *batch, int64_t *last_offset,
 		      struct err *err)
@@ -237,13 +283,8 @@ int raft_append_batch(struct raft *r, struct batch_builder *batch, int64_t *last
 	if (rc == 0) {
 		*last_offset = info.last_offset;
 		r->appended_count += (uint64_t)(info.last_offset + 1 - batch->options.base_offset);
-		/* A roll leaves the end of the old segment to somebody's flush: this one's. */
-		if (info.has_rolled && !FAULT(roll_unsynced))
-			rc = log_flush(r->log, err);
-		if (log_is_shortage(rc)) /* the caller would take the batch for unwritten */
-			rc = E_OFFLINE;
-		if (rc == 0 && info.has_rolled)
-			r->durable_end = log_end_offset(r->log);
+		if (info.has_rolled)
+			rc = raft_flush_rolled(r, err);
 	}
 	arena_fini(&arena);
 	slice_unref(&bytes);
@@ -369,9 +410,6 @@ int raft_begin_epoch(struct raft *r, struct err *err)
 	r->high_watermark = -1;
 	r->timed_end = 0;
 	r->epoch_start = log_end_offset(r->log);
-	rc = log_assign_epoch(r->log, r->state.leader_epoch, r->epoch_start, err);
-	if (rc < 0)
-		return rc;
 	options.is_control = true;
 	batch_builder_init(&batch, &options);
 	arena_init(&arena);
@@ -388,6 +426,8 @@ int raft_begin_epoch(struct raft *r, struct err *err)
 	if (rc == 0)
 		say_info("node %d leads epoch %d from offset %" PRId64, r->options.node_id,
 			 r->state.leader_epoch, r->epoch_start);
+	else /* it can commit nothing without a record of its epoch */
+		(void)!raft_move(r, RAFT_RESIGNED, r->state, NULL);
 	return rc;
 }
 
@@ -408,11 +448,8 @@ int raft_append_fetched(struct raft *r, struct slice records, struct err *err)
 	r->fetched_count += (uint64_t)(log_end_offset(r->log) - end);
 	if (rc == 0 && info.first_offset >= 0)
 		rc = raft_scan_batches(r, records, &end, err);
-	if (rc == 0 && info.has_rolled) {
-		rc = FAULT(roll_unsynced) ? 0 : log_flush(r->log, err);
-		if (rc == 0)
-			r->durable_end = log_end_offset(r->log);
-	}
+	if (rc == 0 && info.has_rolled)
+		rc = raft_flush_rolled(r, err);
 	return rc;
 }
 
@@ -550,7 +587,7 @@ static void raft_flush_done(struct env_work *work)
 }
 
 /* The flush has its own handle of the active segment, as the log's belongs to the shard. */
-static int raft_flush_file(struct raft *r)
+static int raft_flush_file(struct raft *r, struct err *err)
 {
 	struct raft_flush *f = r->flush;
 	int64_t base = log_active_base_offset(r->log);
@@ -564,13 +601,13 @@ static int raft_flush_file(struct raft *r)
 	f->fd = f->env->ops->open(f->env, path, ENV_WRITE);
 	f->segment_base = base;
 	free(path);
-	return f->fd < 0 ? f->fd : 0;
+	return f->fd < 0 ? err_sys(err, f->fd, "cannot flush %s", r->dir) : 0;
 }
 
 void raft_flush(struct raft *r)
 {
 	struct err err;
-	int rc;
+	int rc = 0;
 
 	if (r->failed < 0 || raft_drained_end(r) <= r->durable_end)
 		return;
@@ -584,10 +621,12 @@ void raft_flush(struct raft *r)
 	}
 	if (r->flush->is_running)
 		return;
-	rc = raft_flush_file(r);
+	if (log_recovery_point(r->log) < log_active_base_offset(r->log) && !FAULT(roll_unsynced))
+		rc = log_flush(r->log, &err);
+	if (rc == 0)
+		rc = raft_flush_file(r, &err);
 	if (rc < 0) {
-		err_sys(&err, rc, "cannot flush %s", r->dir);
-		raft_fail(r, rc, &err);
+		raft_error(r, rc, &err);
 		return;
 	}
 	r->flush->is_running = true;
@@ -595,14 +634,35 @@ void raft_flush(struct raft *r)
 	r->options.env->ops->work(r->options.env, &r->flush->work);
 }
 
+void raft_checkpoint(struct raft *r)
+{
+	struct err err;
+	int rc;
+
+	/* Never beside another fsync: only one of two might report an error. */
+	if (raft_now_us(r) < r->checkpoint_us || r->durable_end < log_end_offset(r->log) ||
+	    (r->flush && r->flush->is_running))
+		return;
+	r->checkpoint_us = raft_now_us(r) + CHECKPOINT_US;
+	rc = log_checkpoint(r->log, &err);
+	if (rc < 0)
+		raft_error(r, rc, &err);
+}
+
 /* ---- Reading --------------------------------------------------------------------------------- */
 
 int raft_read(struct raft *r, int64_t offset, size_t bytes_max, struct slice *out, struct err *err)
 {
+	int rc;
+
 	*out = SLICE_NULL;
 	if (offset >= r->high_watermark)
 		return 0;
-	return log_read_copy(r->log, offset, bytes_max, r->high_watermark, NULL, out, err);
+	rc = log_read_copy(r->log, offset, bytes_max, r->high_watermark, NULL, out, err);
+	if (!log_is_shortage(rc))
+		return rc;
+	raft_error(r, rc, err);
+	return 0;
 }
 
 int raft_read_uncommitted(struct raft *r, int64_t offset, size_t bytes_max, struct slice *out,

@@ -247,7 +247,7 @@ static int append_upgrade(struct raft *r, const struct voters_record *voters, in
 		rc = raft_append_batch(r, &batch, &last_offset, err);
 	batch_builder_fini(&batch);
 	if (rc < 0)
-		return raft_fail(r, rc, err);
+		return raft_error(r, rc, err);
 	r->kraft_version = version;
 	r->kraft_version_offset = last_offset - 1;
 	raft_set_voters(r, voters, last_offset);

@@ -139,5 +139,5 @@ int raft_clean(struct raft *r, struct err *err)
 		if (rc == 0)
 			snapshot_list_drop_first(r);
 	}
-	return rc < 0 ? raft_fail(r, rc, err) : 0;
+	return rc < 0 ? raft_error(r, rc, err) : 0;
 }

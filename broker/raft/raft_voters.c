@@ -282,7 +282,7 @@ void raft_on_remove_voter(struct raft *r, struct raft_inbound *in)
 	rc = append_voters(r, voters_without(r, m->voter_id), &err);
 	if (rc < 0) {
 		change_end(r, KERR_UNKNOWN_SERVER_ERROR, NULL);
-		raft_fail(r, rc, &err);
+		raft_error(r, rc, &err);
 	}
 }
 

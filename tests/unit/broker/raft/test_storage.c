@@ -1,0 +1,346 @@
+/* If these fail, a shortage in the metadata log ends the broker, or a damaged byte there silently
+ * removes committed records. */
+#include "raft/raft.h"
+#include "wire/codec.h"
+
+#include "base/say.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define RECORDS 8
+#define SHORTAGE_CALLS 3
+
+/* Node 1 is the only voter; node 2 is a broker that fetches from it. */
+struct node {
+	struct env env;
+	int32_t id;
+	char dir[64];
+	struct raft *raft;
+	bool is_dead; /* nothing more is written */
+};
+
+static struct world {
+	struct env_ops ops;
+	int64_t now_us;
+	int32_t segment_bytes;
+	struct node voter, broker;
+	/* Calls are counted down; the last SHORTAGE_CALLS fail. */
+	int calls_left, shortage_rc;
+	struct arena arena;
+	struct raft_inbound request;
+	uint64_t request_id;
+	bool is_sent;
+	const void *response;
+} w;
+
+static bool is_short(void)
+{
+	return w.calls_left > 0 && w.calls_left-- <= SHORTAGE_CALLS;
+}
+
+static int world_open(struct env *env, const char *path, unsigned flags)
+{
+	if (((struct node *)env->impl)->is_dead)
+		return -EIO;
+	if ((w.shortage_rc == -EMFILE || (flags & ENV_CREATE)) && is_short())
+		return w.shortage_rc;
+	return env_posix_ops.open(env, path, flags);
+}
+
+static ssize_t world_pwrite(struct env *env, int fd, const void *data, size_t len, int64_t pos)
+{
+	if (w.shortage_rc == -ENOSPC && is_short())
+		return -ENOSPC;
+	return env_posix_ops.pwrite(env, fd, data, len, pos);
+}
+
+static int world_fsync(struct env *env UNUSED, int fd UNUSED)
+{
+	return 0;
+}
+
+static int world_fsync_dir(struct env *env UNUSED, const char *path UNUSED)
+{
+	return w.shortage_rc == -EMFILE && is_short() ? -EMFILE : 0;
+}
+
+static int64_t world_mono_us(struct env *env UNUSED)
+{
+	return w.now_us;
+}
+
+static void world_random(struct env *env UNUSED, void *data, size_t len)
+{
+	memset(data, 0x5a, len);
+}
+
+static void world_wake(void *ctx UNUSED)
+{
+}
+
+static void world_answer(struct raft_inbound *in, const void *response)
+{
+	w.response = message_copy(api_by_key((int)in->api)->response, &w.arena, response);
+}
+
+static void world_send(void *ctx UNUSED, const struct raft_request *request)
+{
+	if (w.request.body && !w.is_sent && !w.response)
+		raft_forget(w.voter.raft, &w.request);
+	w.request = (struct raft_inbound){
+		.api = request->api,
+		.body = message_copy(api_by_key((int)request->api)->request, &w.arena,
+				     request->body),
+		.listener = STR_LIT("CONTROLLER"),
+		.arena = &w.arena,
+		.answer = world_answer,
+	};
+	w.request_id = request->id;
+	w.is_sent = true;
+	w.response = NULL;
+}
+
+static int node_open(struct node *n)
+{
+	static const struct quorum_voter voter = {1, "localhost", 9093};
+	static const struct image_endpoint endpoint = {STR_LIT("CONTROLLER"), STR_LIT("localhost"),
+						       9093, 0};
+	struct raft_options options = {
+		.env = &n->env,
+		.metadata_dir = n->dir,
+		.node_id = n->id,
+		.voters = &voter,
+		.voter_count = 1,
+		.listener = STR_LIT("CONTROLLER"),
+		.endpoints = &endpoint,
+		.endpoint_count = n == &w.voter,
+		.election_timeout_ms = 1000,
+		.fetch_timeout_ms = 2000,
+		.request_timeout_ms = 2000,
+		.retry_backoff_ms = 20,
+		.fetch_max_bytes = 1 << 20,
+		.fetch_snapshot_max_bytes = 1 << 20,
+		.segment_bytes = w.segment_bytes,
+		.segment_ms = 1 << 30,
+		.retention_bytes = -1,
+		.retention_ms = -1,
+		.wake = world_wake,
+		.send = world_send,
+	};
+	struct err err = {0};
+
+	n->is_dead = false;
+	return raft_open(&n->raft, &options, &err);
+}
+
+static void node_init(struct node *n, int32_t id)
+{
+	*n = (struct node){.env = {&w.ops, n}, .id = id, .dir = "/tmp/kavka-test-XXXXXX"};
+	assert_non_null(mkdtemp(n->dir));
+	assert_int_equal(node_open(n), 0);
+}
+
+static void node_close(struct node *n)
+{
+	raft_close(n->raft);
+	n->raft = NULL;
+}
+
+static void node_flip(const struct node *n, off_t pos, int whence)
+{
+	char path[128];
+	uint8_t byte;
+	int fd;
+
+	snprintf(path, sizeof(path), "%s/" METADATA_TOPIC "-0/%020d.log", n->dir, 0);
+	fd = open(path, O_RDWR);
+	pos = lseek(fd, pos, whence);
+	assert_int_equal(pread(fd, &byte, 1, pos), 1);
+	byte ^= 1;
+	assert_int_equal(pwrite(fd, &byte, 1, pos), 1);
+	close(fd);
+}
+
+static void world_begin(int32_t segment_bytes)
+{
+	w = (struct world){.ops = env_posix_ops, .now_us = 1000000, .segment_bytes = segment_bytes};
+	w.ops.open = world_open;
+	w.ops.pwrite = world_pwrite;
+	w.ops.fsync = world_fsync;
+	w.ops.fsync_dir = world_fsync_dir;
+	w.ops.mono_us = world_mono_us;
+	w.ops.random = world_random;
+	arena_init(&w.arena);
+	node_init(&w.voter, 1);
+	node_init(&w.broker, 2);
+}
+
+static void world_stop(void)
+{
+	node_close(&w.voter);
+	node_close(&w.broker);
+	w.request.body = w.response = NULL;
+	w.is_sent = false;
+}
+
+static void world_end(void)
+{
+	char command[192];
+
+	world_stop();
+	arena_fini(&w.arena);
+	snprintf(command, sizeof(command), "rm -rf '%s' '%s'", w.voter.dir, w.broker.dir);
+	assert_int_equal(system(command), 0);
+}
+
+static void node_step(struct node *n)
+{
+	struct slice bytes;
+	struct err err = {0};
+
+	if (raft_tick(n->raft, &err) < 0 ||
+	    raft_read(n->raft, raft_log_start(n->raft), 100, &bytes, &err) < 0)
+		fail_msg("%s", err.text);
+	slice_unref(&bytes);
+	raft_flush(n->raft);
+}
+
+static void world_step(void)
+{
+	w.now_us += 100000;
+	node_step(&w.voter);
+	node_step(&w.broker);
+	if (w.is_sent) {
+		w.is_sent = false;
+		raft_receive(w.voter.raft, &w.request);
+	}
+	if (w.response) {
+		const void *response = w.response;
+
+		w.request.body = w.response = NULL;
+		raft_responded(w.broker.raft, w.request_id, response, 0);
+	}
+}
+
+static bool try_append(void)
+{
+	struct batch_options options = BATCH_OPTIONS_DEFAULT;
+	struct slice value = {.data = (const uint8_t *)"\1\24\0\0", .len = 4};
+	struct batch_builder batch;
+	struct err err = {0};
+	int64_t last_offset;
+
+	if (raft_role(w.voter.raft) != RAFT_LEADER)
+		return false;
+	batch_builder_init(&batch, &options);
+	assert_int_equal(batch_builder_add(&batch, 5, SLICE_NULL, value, NULL, 0), 0);
+	return raft_append(w.voter.raft, &batch, &last_offset, &err) == 0;
+}
+
+/* Appends records, until the broker has them as committed. Returns the log end. */
+static int64_t replicate(int count)
+{
+	for (int step = 0; step < 1000; step++) {
+		world_step();
+		if (count > 0)
+			count -= try_append();
+		else if (raft_high_watermark(w.broker.raft) == raft_log_end(w.voter.raft))
+			break;
+	}
+	assert_int_equal(count, 0);
+	assert_int_equal(raft_high_watermark(w.broker.raft), raft_log_end(w.voter.raft));
+	return raft_log_end(w.voter.raft);
+}
+
+/* From the election on, with rolls: a shortage begins at each call in turn. */
+static void test_a_shortage_passes(void **state UNUSED)
+{
+	static const int shortages[] = {-ENOSPC, -EMFILE};
+
+	for (size_t i = 0; i < ARRAY_LEN(shortages); i++) {
+		for (int n = 0, is_reached = true; is_reached; n++) {
+			world_begin(300);
+			w.shortage_rc = shortages[i];
+			w.calls_left = n + SHORTAGE_CALLS;
+			assert_int_equal(replicate(4), 1 + 4);
+			is_reached = w.calls_left < SHORTAGE_CALLS;
+			world_end();
+		}
+	}
+}
+
+static void test_a_broker_fetches_damaged_records_again(void **state UNUSED)
+{
+	world_begin(1 << 20);
+	replicate(RECORDS);
+	world_stop();
+	node_flip(&w.broker, -100, SEEK_END);
+	assert_int_equal(node_open(&w.voter), 0);
+	assert_int_equal(node_open(&w.broker), 0);
+	replicate(1);
+	world_end();
+}
+
+static void test_a_voter_never_drops_flushed_records(void **state UNUSED)
+{
+	for (int is_killed = 0; is_killed < 2; is_killed++) {
+		world_begin(1 << 20);
+		replicate(RECORDS);
+		if (is_killed) {
+			w.now_us += 60000000;
+			node_step(&w.voter);
+			w.voter.is_dead = true;
+		}
+		world_stop();
+		node_flip(&w.voter, -2, SEEK_END);
+		for (int start = 0; start < 2; start++)
+			assert_int_equal(node_open(&w.voter), E_CORRUPT);
+		world_end();
+	}
+}
+
+static void test_a_snapshot_replaces_damaged_records(void **state UNUSED)
+{
+	struct snapshot_header header = {.now_ms = 1};
+	const struct image *image = image_empty();
+	struct err err = {0};
+	int64_t end;
+
+	world_begin(1 << 20);
+	end = replicate(RECORDS);
+	assert_int_equal(snapshot_write_image(&w.voter.env, raft_dir(w.voter.raft),
+					      (struct snapshot_id){end - 1, 1}, &header, image,
+					      &err),
+			 0);
+	world_stop();
+	node_flip(&w.voter, 30, SEEK_SET);
+	node_flip(&w.broker, 30, SEEK_SET);
+	assert_int_equal(node_open(&w.voter), 0);
+	assert_int_equal(raft_log_end(w.voter.raft), end);
+	assert_int_equal(node_open(&w.broker), 0);
+	replicate(1);
+	image_unref(image);
+	world_end();
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_a_shortage_passes),
+		cmocka_unit_test(test_a_broker_fetches_damaged_records_again),
+		cmocka_unit_test(test_a_voter_never_drops_flushed_records),
+		cmocka_unit_test(test_a_snapshot_replaces_damaged_records),
+	};
+
+	say_set_level(SAY_NONE);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
