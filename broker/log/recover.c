@@ -258,6 +258,21 @@ static int recover_seal(struct log *log, struct segment *s, int64_t end_offset)
 	return rc < 0 ? rc : snapshot_write(log, false);
 }
 
+/* No flush covers a segment below the recovery point again, and without its rebuilt transaction
+ * index the aborted records would be read as committed. */
+static int recover_sync_txn_index(struct segment *s)
+{
+	struct log *log = s->log;
+	struct log_file file = {0};
+	int rc = file_use(log->pool, &file, log->path, s->base_offset,
+			  segment_suffix(s, SEGMENT_TXNINDEX), 0);
+
+	if (rc == 0)
+		rc = log_fsync(log_env(log), file.ref->fd);
+	file_drop(log->pool, &file);
+	return rc;
+}
+
 static int recover_index(struct recovery *r, size_t index, struct err *err)
 {
 	struct log *log = r->log;
@@ -287,6 +302,8 @@ static int recover_index(struct recovery *r, size_t index, struct err *err)
 		rc = log_segment_create(log, end_offset);
 	if (rc == 0 && s != log_active(log))
 		rc = recover_seal(log, s, end_offset);
+	if (rc == 0 && s->has_txn_index && end_offset <= r->flushed_offset)
+		rc = recover_sync_txn_index(s);
 	if (rc == 0 && r->is_flushed)
 		rc = segment_unmark(s);
 	return rc < 0 ? log_fail(log, rc, err, "recovering segment %" PRId64, s->base_offset) : 0;

@@ -216,6 +216,34 @@ static void test_what_is_flushed_stays(void **state UNUSED)
 	}
 }
 
+/* No later recovery reads the segment again. */
+static void test_a_rebuilt_transaction_index_stays(void **state UNUSED)
+{
+	struct fixture *f;
+	char index[256];
+	uint64_t hash;
+
+	power_init();
+	f = &power->f;
+	fixture_open_log(f);
+	append_ok(f, (struct batch_spec){0});
+	append_ok(f, (struct batch_spec){.producer_id = 1, .is_transactional = true});
+	end_txn(f, 1, 0, false);
+	assert_int_equal(log_roll(f->log, NULL), 0);
+	append_ok(f, (struct batch_spec){0});
+	hash = aborted_hash(f, 3);
+	fixture_close_log(f);
+	snprintf(index, sizeof(index), "%s/%020d.index", f->path, 0);
+	assert_int_equal(unlink(index), 0);
+	f->options.recovery_point = 4;
+	fixture_open_log(f);
+	assert_int_equal(log_flush(f->log, NULL), 0);
+	power_fails();
+	fixture_open_log(f);
+	assert_int_equal(aborted_hash(f, 3), hash);
+	power_fini();
+}
+
 static void keyed(struct fixture *f, int key)
 {
 	char text[16];
@@ -302,6 +330,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_what_is_flushed_stays),
+		cmocka_unit_test(test_a_rebuilt_transaction_index_stays),
 		cmocka_unit_test(test_cleaner),
 		cmocka_unit_test(test_epochs),
 	};
