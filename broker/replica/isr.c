@@ -84,7 +84,9 @@ void isr_set(struct isr *s, const int32_t *replicas, unsigned replica_count, con
 			continue;
 		f = &s->followers[s->follower_count++];
 		*f = isr_keep_follower(&old, replicas[i]);
-		if (new_epoch)
+		/* The controller also removes followers that were caught up, such as one whose disk
+		 * is full: they are not about to join, and must not hold the high watermark. */
+		if (new_epoch || (isr_is_member(&old, f->id) && !isr_is_member(s, f->id)))
 			isr_restart_follower(s, f, newly_leader, now_ms);
 	}
 	isr_fini(&old);

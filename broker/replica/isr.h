@@ -52,7 +52,8 @@ void isr_fini(struct isr *s);
 
 /* Takes assignment and ISR of the metadata. As leader, followers that stay keep what is known of
  * them; with `new_epoch` (a new leader epoch) their clocks start again: members count as caught up
- * at `now_ms`; with `newly_leader` also their offsets are forgotten. Ends a pending change. */
+ * at `now_ms`; with `newly_leader` also their offsets are forgotten. A follower that has left the
+ * ISR no longer counts as caught up. Ends a pending change. */
 void isr_set(struct isr *s, const int32_t *replicas, unsigned replica_count, const int32_t *members,
 	     unsigned member_count, bool new_epoch, bool newly_leader, int64_t now_ms);
 

@@ -546,9 +546,10 @@ static void test_a_fenced_follower_holds_nothing_up(void **state)
 	world_broker(w, 2, 10, 9093);
 	world_apply(w);
 	world_append(w, p, 4, -1);
-	assert_int_equal(partition_follower_fetched(p, 2, true, 4, 0, 4, 10), KERR_NONE);
 	world_isr(w, world_id(1), 0, alone, 1);
 	world_apply(w);
+	assert_int_equal(partition_follower_fetched(p, 2, true, 4, 0, 4, 10), KERR_NONE);
+	partition_isr_answered(p, KERR_OPERATION_NOT_ATTEMPTED, p->partition_epoch);
 	world_append(w, p, 1, -1);
 	assert_int_equal(partition_high_watermark(p), 4); /* it was caught up just now */
 	world_replay(w, FENCE_BROKER_RECORD, &fence);

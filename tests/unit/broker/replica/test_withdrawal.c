@@ -71,7 +71,8 @@ static void others_withdraw(struct world *w, int32_t leader)
 	WIRE_INIT(partition_change_record, &r);
 	r.topic_id = TOPIC_ID;
 	r.partition_id = 0;
-	r.leader = leader;
+	if (leader != replica(w)->leader_id) /* else the leader epoch stays */
+		r.leader = leader;
 	r.isr = (int32_t[]){WORLD_NODE};
 	r.isr_count = 1;
 	r.directories = (struct uuid[]){replica(w)->assigned_dir, DIRECTORY_LOST, DIRECTORY_LOST};
@@ -304,6 +305,34 @@ static void test_the_only_replica_keeps_its_damage(void **state)
 	assert_int_equal(world_append(w, replica(w), 1, -1).base_offset, 3);
 }
 
+/* Registers brokers 2 and 3, each in its own rack, and has them fetch from offset 3. */
+static void followers_catch_up(struct world *w)
+{
+	world_broker_in_rack(w, 2, 1, 9093, STR_LIT("east"));
+	world_broker_in_rack(w, 3, 1, 9094, STR_LIT("west"));
+	world_apply(w);
+	for (int32_t id = 2; id <= 3; id++)
+		assert_int_equal(partition_follower_fetched(replica(w), id, true, 3, 0, 3, 1),
+				 KERR_NONE);
+}
+
+static void test_writes_do_not_wait_for_a_follower_that_has_withdrawn(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 3);
+	followers_catch_up(w);
+	world_append(w, replica(w), 1, -1);
+	others_withdraw(w, WORLD_NODE);
+	assert_int_equal(partition_high_watermark(replica(w)), 4);
+	/* A full follower goes on fetching from the same offset. */
+	world_append(w, replica(w), 1, -1);
+	assert_int_equal(partition_follower_fetched(replica(w), 2, true, 3, 0, 5, 1), KERR_NONE);
+	assert_int_equal(world_append(w, replica(w), 1, -1).base_offset, 5);
+	assert_int_equal(partition_high_watermark(replica(w)), 6);
+	assert_int_equal(w->proposed_count, 0);
+}
+
 static void test_remote_segments_are_refused(void **state)
 {
 	struct world *w = *state;
@@ -356,6 +385,7 @@ int main(void)
 		ONE(test_a_damaged_leader_hands_over_and_keeps_its_records),
 		ONE(test_a_damaged_leader_does_not_wait_for_stopped_replicas),
 		ONE(test_the_only_replica_keeps_its_damage),
+		ONE(test_writes_do_not_wait_for_a_follower_that_has_withdrawn),
 		ONE(test_remote_segments_are_refused),
 	};
 
