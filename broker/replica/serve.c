@@ -1,5 +1,5 @@
 /* What a leader gives to whom: throttled followers, consumers that had better ask somebody else. */
-#include "replica/replica_int.h"
+#include "replica/withdrawal.h"
 
 /* ---- Throttles ------------------------------------------------------------------------------- */
 
@@ -51,16 +51,19 @@ bool replica_set_sends_on(const struct replica_set *set, struct str rack)
 int32_t partition_preferred_replica(const struct partition *p, struct str rack, int64_t offset)
 {
 	const struct replica_set *set = p->set;
+	const struct image_partition *metadata;
 	const struct follower *best = NULL;
 
 	if (!replica_set_sends_on(set, rack))
 		return -1;
+	metadata = image_partition(image_topic_by_id(set->image, p->topic_id), p->index);
 	for (unsigned i = 0; i < p->isr.follower_count; i++) {
 		const struct follower *f = &p->isr.followers[i];
 
 		if (isr_is_member(&p->isr, f->id) && f->log_end_offset >= offset &&
 		    f->log_start_offset >= 0 && f->log_start_offset <= offset &&
-		    broker_is_in_rack(set, f->id, rack) && follower_is_better(f, best))
+		    broker_is_in_rack(set, f->id, rack) &&
+		    !replica_has_withdrawn(metadata, f->id) && follower_is_better(f, best))
 			best = f;
 	}
 	return best ? best->id : -1;

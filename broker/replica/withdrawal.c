@@ -56,6 +56,14 @@ void withdrawal_note_incomplete(struct partition *p, int64_t committed_end_offse
 
 /* ---- Review ---------------------------------------------------------------------------------- */
 
+bool replica_has_withdrawn(const struct image_partition *metadata, int32_t id)
+{
+	for (uint32_t i = 0; metadata->directories && i < metadata->replicas.count; i++)
+		if (metadata->replicas.ids[i] == id)
+			return uuid_eq(metadata->directories[i], DIRECTORY_LOST);
+	return false;
+}
+
 /* The partition has a leader, and another in-sync replica that has not withdrawn. */
 static bool has_successor(const struct partition *p, const struct image_partition *metadata)
 {
@@ -63,7 +71,7 @@ static bool has_successor(const struct partition *p, const struct image_partitio
 		int32_t id = metadata->replicas.ids[i];
 
 		if (id != p->set->options.node_id && node_list_has(metadata->isr, id) &&
-		    !(metadata->directories && uuid_eq(metadata->directories[i], DIRECTORY_LOST)))
+		    !replica_has_withdrawn(metadata, id))
 			return true;
 	}
 	return false;

@@ -49,6 +49,9 @@ void withdrawal_review(struct partition *p, const struct image_partition *metada
 /* Retries what is due. The milliseconds until the next call; -1: none is needed. */
 int64_t withdrawal_tick(struct partition *p, int64_t now_ms);
 
+/* Whether the replica on broker `id` is withdrawn. It may have rejoined the ISR all the same. */
+bool replica_has_withdrawn(const struct image_partition *metadata, int32_t id);
+
 static inline bool partition_is_closed(const struct partition *p)
 {
 	return p->withdrawal && p->withdrawal->is_closed;

@@ -17,6 +17,16 @@ static int setup(void **state)
 	return world_setup(state, 1);
 }
 
+static int setup_with_racks(void **state)
+{
+	const char *selector =
+		"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector";
+
+	*state = xcalloc(1, sizeof(struct world));
+	world_init(*state, 1, &selector, 1);
+	return 0;
+}
+
 static const char *path_of(const struct world *w, const char *name)
 {
 	static char path[256];
@@ -333,6 +343,20 @@ static void test_writes_do_not_wait_for_a_follower_that_has_withdrawn(void **sta
 	assert_int_equal(w->proposed_count, 0);
 }
 
+/* The Java consumer skips an offline replica and asks the leader again, which sends no records. */
+static void test_consumers_are_not_sent_to_a_follower_that_has_withdrawn(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 3);
+	followers_catch_up(w);
+	assert_int_equal(partition_preferred_replica(replica(w), STR_LIT("west"), 0), 3);
+	others_withdraw(w, WORLD_NODE);
+	world_isr(w, TOPIC_ID, 0, (int32_t[]){WORLD_NODE, 2, 3}, 3);
+	world_apply(w);
+	assert_int_equal(partition_preferred_replica(replica(w), STR_LIT("west"), 0), -1);
+}
+
 static void test_remote_segments_are_refused(void **state)
 {
 	struct world *w = *state;
@@ -386,6 +410,9 @@ int main(void)
 		ONE(test_a_damaged_leader_does_not_wait_for_stopped_replicas),
 		ONE(test_the_only_replica_keeps_its_damage),
 		ONE(test_writes_do_not_wait_for_a_follower_that_has_withdrawn),
+		cmocka_unit_test_setup_teardown(
+			test_consumers_are_not_sent_to_a_follower_that_has_withdrawn,
+			setup_with_racks, world_teardown),
 		ONE(test_remote_segments_are_refused),
 	};
 
