@@ -131,8 +131,6 @@ static int round_write(struct checkpoint_round *round)
 
 			if (!(round->kinds & checkpoint_files[i].kind) || round->failed[dir])
 				continue;
-			if (which == LOG_DIR_CLEANER && list->count == 0)
-				continue;
 			rc = log_dir_write_checkpoint(server->dirs[dir], which, list->items,
 						      list->count, &err);
 			if (rc == 0)

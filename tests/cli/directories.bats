@@ -150,6 +150,20 @@ is_moved()
 	[ "$(got "$T")" = "$(seq 1 100)" ]
 }
 
+is_without()
+{
+	! grep -q "$1" "$2"
+}
+
+# A new topic of that name would count as compacted up to there.
+@test "directories: the cleaner checkpoint forgets the last compacted topic" {
+	[ "$KAVKA_BROKER" = kavka ] || skip "Apache's broker removes the line only with the log"
+	broker stop
+	printf '0\n1\n%s 0 900\n' "$T" >"$DIRS/two/cleaner-offset-checkpoint"
+	broker restart
+	wait_for 20 is_without "$T" "$DIRS/two/cleaner-offset-checkpoint"
+}
+
 # Only the first one, with the metadata log, has to be good.
 @test "directories: one that cannot be used at the start" {
 	created "$T-a" "$T-b" "$T-c" "$T-d"
