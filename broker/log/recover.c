@@ -216,8 +216,8 @@ static int recover_truncate(struct segment *s, int64_t cut_bytes)
 		 " bytes", log->name, s->base_offset, s->size_bytes, cut_bytes);
 	log->recovery.truncated_bytes += cut_bytes;
 	log->size_bytes -= cut_bytes;
-	if (fd < 0 || FAULT(tail_kept))
-		return MIN(fd, 0);
+	if (fd < 0)
+		return fd;
 	rc = env->ops->truncate(env, fd, s->size_bytes);
 	/* after another crash it must not stand behind what is written next */
 	return rc < 0 ? rc : log_fsync(env, fd);

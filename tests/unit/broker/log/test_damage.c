@@ -155,6 +155,7 @@ static void test_a_crash_truncates_only_the_unflushed_tail(void **state UNUSED)
 	fixture_open_log(&f);
 	assert_only_damaged(&f, 9);
 	assert_int_equal(log_get_recovery(f.log)->truncated_bytes, 2 * batch_bytes);
+	assert_int_equal(file_size(f.path, "00000000000000000008.log"), 4 * batch_bytes);
 	fixture_fini(&f);
 }
 
