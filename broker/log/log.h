@@ -200,6 +200,8 @@ struct log_recovery {
 	bool was_scanned;
 	int64_t scanned_bytes, truncated_bytes;
 	unsigned deleted_segment_count;
+	/* If scanned: the recovery point that applied. The checkpointed one may be outdated. */
+	int64_t recovery_point;
 };
 const struct log_recovery *log_get_recovery(const struct log *log);
 /* The base offset of the first segment in which recovery or a read found damage; -1: none.

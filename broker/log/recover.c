@@ -317,6 +317,7 @@ int log_recover(struct log *log, int64_t from_offset, struct err *err)
 
 	recovery_init(&r, log);
 	log->recovery.was_scanned = true;
+	log->recovery.recovery_point = r.recovery_point;
 	if (r.flushed_offset != INT64_MAX)
 		rc = snapshot_remove(log, r.flushed_offset + 1, INT64_MAX);
 	if (rc < 0)

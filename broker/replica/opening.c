@@ -150,10 +150,15 @@ static void opened_failed(struct opened *o)
 static int64_t opened_expected_end(const struct opened *o)
 {
 	const struct log_options *options = &o->options;
+	const struct log *log = o->p->log;
+	int64_t flushed_offset = options->recovery_point;
 
 	if (options->was_clean || uuid_eq(o->p->assigned_dir, DIRECTORY_LOST))
 		return MAX(options->high_watermark, o->missing_end_offset);
-	return MAX(MIN(options->high_watermark, options->recovery_point), o->missing_end_offset);
+	/* The checkpoints may predate a truncation, or be those of a deleted topic. */
+	if (log && log_get_recovery(log)->was_scanned)
+		flushed_offset = log_get_recovery(log)->recovery_point;
+	return MAX(MIN(options->high_watermark, flushed_offset), o->missing_end_offset);
 }
 
 /* Only a replica that can be elected is a danger to the others. */

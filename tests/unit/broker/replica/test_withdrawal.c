@@ -222,6 +222,53 @@ static void test_the_only_replica_leads_with_a_short_log(void **state)
 	assert_true(partition_is_leader(replica(w)));
 }
 
+/* Three replicas, with offset 3 in the checkpoint files. */
+static void create_checkpointed(struct world *w)
+{
+	create_filled(w, 3);
+	world_stop(w, true);
+	world_start(w);
+}
+
+static void test_a_log_that_lost_flushed_records_in_a_crash_does_not_lead(void **state)
+{
+	struct world *w = *state;
+
+	create_checkpointed(w);
+	world_stop(w, false);
+	assert_int_equal(truncate(path_of(w, SEGMENT), 0), 0);
+	world_start(w);
+	assert_false(partition_is_leader(replica(w)));
+}
+
+static void test_the_checkpoints_of_a_deleted_topic_are_no_evidence_of_loss(void **state)
+{
+	struct world *w = *state;
+
+	create_checkpointed(w);
+	world_remove_topic(w, TOPIC_ID);
+	world_apply(w);
+	world_topic(w, "t", world_id(2));
+	world_partition(w, world_id(2), 0, WORLD_NODE, 3);
+	world_apply(w);
+	world_append(w, replica_set_find(w->set, world_id(2), 0), 1, 1);
+	world_stop(w, false);
+	world_start(w);
+	assert_true(partition_is_leader(replica_set_find(w->set, world_id(2), 0)));
+}
+
+static void test_checkpoints_from_before_a_truncation_are_no_evidence_of_loss(void **state)
+{
+	struct world *w = *state;
+
+	create_checkpointed(w);
+	assert_int_equal(log_truncate_to(replica(w)->log, 1, NULL), 0);
+	world_append(w, replica(w), 1, 1);
+	world_stop(w, false);
+	world_start(w);
+	assert_true(partition_is_leader(replica(w)));
+}
+
 static void test_a_replica_whose_directory_is_gone_does_not_lead(void **state)
 {
 	struct world *w = *state;
@@ -404,6 +451,9 @@ int main(void)
 		ONE(test_a_short_log_leads_only_after_catching_up),
 		ONE(test_a_short_log_does_not_lead_because_the_others_withdraw),
 		ONE(test_the_only_replica_leads_with_a_short_log),
+		ONE(test_a_log_that_lost_flushed_records_in_a_crash_does_not_lead),
+		ONE(test_the_checkpoints_of_a_deleted_topic_are_no_evidence_of_loss),
+		ONE(test_checkpoints_from_before_a_truncation_are_no_evidence_of_loss),
 		ONE(test_a_replica_whose_directory_is_gone_does_not_lead),
 		ONE(test_a_replica_whose_log_directory_is_gone_does_not_lead),
 		ONE(test_a_damaged_leader_hands_over_and_keeps_its_records),
