@@ -289,7 +289,8 @@ static void stored_values_without_effect_are_reported(void **state)
 	next = config_with_dynamic(c, stored, ARRAY_LEN(stored), NULL, 0);
 	assert_true(dup2(saved, STDERR_FILENO) >= 0);
 	assert_true(pread(fileno(log), text, sizeof(text) - 1, 0) > 0);
-	assert_non_null(strstr(text, "listener.name.x.plain.sasl.jaas.config"));
+	/* The broker's own connections use a dynamic JAAS line. */
+	assert_null(strstr(text, "sasl.jaas.config"));
 	assert_non_null(strstr(text, "principal.builder.class"));
 	assert_null(strstr(text, "secret"));
 	assert_null(strstr(text, "log.retention.ms"));
