@@ -2,9 +2,12 @@
 
 #include "net/kerberos_int.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 gss_OID_desc kerberos_mechanism = {9, "\x2a\x86\x48\x86\xf7\x12\x01\x02\x02"};
 /* What a name such as "alice@REALM" is. */
@@ -193,9 +196,29 @@ int kerberos_acquire(const struct kerberos_login *login, gss_cred_id_t *out, con
 	return credential_acquire(login->principal, GSS_C_INITIATE, &store, out, remedy, err);
 }
 
+/* Without mutual authentication, which Java clients do not request, the server contributes no key
+ * to a login, so only a replay cache rejects a copy of one. The library's cache is a file: an
+ * anonymous one keeps logins independent of the disks. NULL: the library's default applies. */
+static const char *replay_cache;
+
+static void replay_cache_create(void)
+{
+	static char name[64];
+	int fd = memfd_create("kerberos-replay-cache", MFD_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	snprintf(name, sizeof(name), "file2:/proc/self/fd/%d", fd);
+	if (access(name + strlen("file2:"), R_OK | W_OK) == 0)
+		replay_cache = name;
+	else
+		close(fd);
+}
+
 int kerberos_acquire_keys(const struct kerberos_login *login, gss_cred_id_t *out,
 			  const char **remedy, struct err *err)
 {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	/* Java's word for any key of the keytab. */
 	bool is_any = !login->principal || strcmp(login->principal, "*") == 0;
 	struct store store = {.count = 0};
@@ -207,9 +230,8 @@ int kerberos_acquire_keys(const struct kerberos_login *login, gss_cred_id_t *out
 			       "a listener with GSSAPI needs useKeyTab=true and keyTab=\"FILE\" in "
 			       "its JAAS line");
 	store_add(&store, "keytab", login->keytab);
-	/* The library need not remember tickets so that nobody shows one again: he could not go on
-	 * without the key that is sealed in it. */
-	store_add(&store, "rcache", "none:");
+	pthread_once(&once, replay_cache_create);
+	store_add(&store, "rcache", replay_cache);
 	rc = credential_acquire(is_any ? NULL : login->principal, GSS_C_ACCEPT, &store, out, remedy,
 				err);
 	if (rc == E_AUTH && !*remedy)

@@ -87,6 +87,14 @@ refused()
 	grep -q 'GSSAPI: No rules apply to bob@KAVKA.TEST' "$BATS_FILE_TMPDIR/broker/log"
 }
 
+@test "kerberos: a login without mutual authentication cannot be replayed" {
+	kinit -k -t "$KDC/alice.keytab" alice
+	run "$BATS_TEST_DIRNAME/gssapi-login-twice" "${BROKER#*:}" kafka/localhost@KAVKA.TEST
+	expect 0
+	[ "${lines[*]}" = "accepted rejected" ]
+	grep -q 'GSSAPI: Kerberos: Request is a replay' "$BATS_FILE_TMPDIR/broker/log"
+}
+
 @test "kerberos: who does not come in learns why" {
 	login_file "useTicketCache=true"
 	refused "No Kerberos credentials available (default cache: FILE:$PWD/tickets); kinit gets"
