@@ -79,7 +79,7 @@ void handle_create_token(struct request *r)
 
 static bool token_concerns(const struct image_token *t, struct str principal)
 {
-	bool is_one = str_eq(t->owner, principal);
+	bool is_one = str_eq(t->owner, principal) || str_eq(t->requester, principal);
 
 	for (uint32_t i = 0; i < t->renewer_count; i++)
 		is_one = is_one || str_eq(t->renewers[i], principal);

@@ -314,6 +314,15 @@ tokens()
 	expect 1
 }
 
+@test "sasl: the requester of a token for another user can describe it" {
+	tokens create --owner-principal User:carol --json
+	expect 0
+	id=$(jq -r .tokenId <<<"$output")
+	tokens list --owner-principal User:alice
+	expect 0
+	out_has "$id"
+}
+
 @test "sasl: a token ends by itself, and is for who has logged in" {
 	tokens create --max-life-time-period 1 --json
 	expect 0
