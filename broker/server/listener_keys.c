@@ -116,7 +116,7 @@ static void renewal_done(struct env_work *work)
 	} else {
 		renewal_failed(r);
 	}
-	listener->is_renewing = false;
+	listener->is_renewing = listener->is_trust_outdated = false;
 	if (listener->renews_again)
 		renewal_start(r->server, listener);
 	images_open_doors(r->server);
@@ -132,6 +132,10 @@ static void renewal_start(struct server *server, struct listener_ctx *listener)
 
 	listener->next_is_initial |=
 		config_is_broker(server->config) ? !server->is_open : s->shard.is_image_stale;
+	listener->is_trust_outdated |=
+		listener->next_is_initial &&
+		!listener_tls_has_same_trust(listener->tls->config, s->shard.config,
+					     listener->name);
 	listener->renews_again = listener->is_renewing;
 	if (listener->is_renewing)
 		return;
@@ -164,6 +168,8 @@ bool listener_keys_are_loading(const struct server *server)
 bool listener_keys_still_trust(const struct server_conn *sc)
 {
 	/* Other listeners open with current stores. A controller's connections are on shard 0. */
-	return !sc->tls || !sc->listener->is_controller ||
+	if (!sc->tls || !sc->listener->is_controller)
+		return true;
+	return !sc->listener->is_trust_outdated &&
 	       sc->tls->trust_generation == sc->listener->tls->trust_generation;
 }

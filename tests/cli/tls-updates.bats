@@ -186,21 +186,28 @@ unfencings()
 		--entity-name 1 --add-config "listener.name.controller.ssl.truststore.location=$PWD/trust"
 	stop
 
-	# A FIFO holds the new truststore back while a client of the old one connects.
+	# A FIFO holds the new truststore back while clients of the old one connect.
 	rm trust
 	mkfifo trust requests
 	launch "${controller[@]}"
+	client=(openssl s_client -quiet -connect "127.0.0.1:$TLS_PORT" -cert server.crt -key server.key)
+	api_versions() { printf '\0\0\0\012\0\022\0\0\0\0\0\1\0\0'; }
+	has_closed() { [ "$(grep -c 'admitted by an outdated truststore' err)" -eq "$1" ]; }
 	wait_for 60 trusts server
-	openssl s_client -quiet -connect "127.0.0.1:$TLS_PORT" -cert server.crt -key server.key \
-		<requests >responses 2>/dev/null 3>&- &
+	"${client[@]}" <requests >responses 2>handshake 3>&- &
 	exec 7>requests
-	api_versions() { printf '\0\0\0\012\0\022\0\0\0\0\0\1\0\0' >&7; }
-	api_versions
-	wait_for 60 test -s responses
-	cat client.crt >trust
+	wait_for 60 grep -qs 'verify return' handshake
+
+	# The FIFO opens when the node begins to load it.
+	exec 8>trust
+	api_versions | "${client[@]}" >>responses 2>/dev/null 3>&- 7>&- 8>&- &
+	wait_for 60 has_closed 1
+	cat client.crt >&8
+	exec 8>&-
 	wait_for 60 is_ready
 	trusts client
-	api_versions
+	api_versions >&7
 	exec 7>&-
-	wait_for 60 grep -q 'admitted by an outdated truststore' err
+	wait_for 60 has_closed 2
+	[ ! -s responses ]
 }
