@@ -344,6 +344,7 @@ static void fetch_all(const struct group *g, struct offset_fetch_call *f)
 	struct arena *arena = f->call.arena;
 	struct group_offset **all =
 		arena_array(arena, g->offsets.count + 1, sizeof(struct group_offset *));
+	struct offset_fetch_response_partitions *partitions;
 	struct offset_fetch_response_topics *topic = NULL;
 	struct offset_fetch_response_group *r = f->response;
 	struct group_offset *o;
@@ -355,6 +356,7 @@ static void fetch_all(const struct group *g, struct offset_fetch_call *f)
 	if (count)
 		qsort(all, count, sizeof(struct group_offset *), fetch_order);
 	r->topics = arena_array(arena, count + 1, sizeof(*r->topics));
+	partitions = arena_array(arena, count + 1, sizeof(*partitions));
 	for (size_t i = 0; i < count; i++) {
 		const struct group_offset_value *value = group_offset_shown(g, all[i]);
 
@@ -362,8 +364,7 @@ static void fetch_all(const struct group *g, struct offset_fetch_call *f)
 			topic = &r->topics[r->topics_count++];
 			topic->name = str_dup(arena, all[i]->topic);
 			topic->topic_id = value->topic_id;
-			topic->partitions =
-				arena_array(arena, count - i, sizeof(*topic->partitions));
+			topic->partitions = &partitions[i]; /* room for all that follow */
 		}
 		topic->partitions[topic->partitions_count].partition_index = all[i]->partition;
 		fetch_fill(arena, value, &topic->partitions[topic->partitions_count]);

@@ -179,6 +179,28 @@ static void all_offsets_in_order(void **state)
 	world_free(w);
 }
 
+static void all_offsets_take_linear_memory(void **state UNUSED)
+{
+	enum { TOPICS = 1000 };
+	struct world *w = world_new();
+	struct answer *f = world_call(w, 10);
+	size_t before;
+
+	for (int i = 0; i < TOPICS; i++)
+		world_commit_offset(w, (struct commit){.topic = arena_printf(&w->arena, "%04d", i),
+						       .offset = i});
+	f->fetch.group_id = STR_LIT("g");
+	f->fetch.wants_all = true;
+	f->fetch.response = WIRE_NEW(&w->arena, offset_fetch_response_group);
+	before = w->arena.total_bytes;
+	group_offset_fetch(&w->gc->base, &f->fetch.call);
+	assert_in_range(w->arena.total_bytes - before, 0, TOPICS * 1024);
+	assert_int_equal(f->fetch.response->topics_count, TOPICS);
+	for (int i = 0; i < TOPICS; i++)
+		assert_int_equal(f->fetch.response->topics[i].partitions[0].committed_offset, i);
+	world_free(w);
+}
+
 static void recreated_topic(void **state)
 {
 	struct world *w = world_new();
@@ -334,6 +356,7 @@ int main(void)
 		cmocka_unit_test(all_offsets_in_order), cmocka_unit_test(recreated_topic),
 		cmocka_unit_test(delete_offsets),	cmocka_unit_test(retention),
 		cmocka_unit_test(members_keep_their_offsets),
+		cmocka_unit_test(all_offsets_take_linear_memory),
 		cmocka_unit_test(overlapping_commits),
 		cmocka_unit_test(stable_fetch_between_commits),
 		cmocka_unit_test(pending_offset_of_deleted_topic),
