@@ -1,8 +1,7 @@
 /* What administrators ask: DescribeTransactions, ListTransactions. */
 #include "txn/txn_int.h"
 
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
+#include "base/re2_regex.h"
 
 static const char *const state_names[] = {
 	[TXN_EMPTY] = "Empty",
@@ -71,8 +70,7 @@ void txn_describe(struct coordinator *c, struct coordinator_call *call)
 struct filter {
 	const struct list_transactions_request *request;
 	int64_t now_ms;
-	pcre2_code *pattern; /* NULL: all ids */
-	pcre2_match_data *match;
+	struct re2_regex *pattern; /* NULL: all ids */
 };
 
 static bool passes(const struct filter *f, const struct txn *t)
@@ -87,24 +85,17 @@ static bool passes(const struct filter *f, const struct txn *t)
 		is_producer |= r->producer_id_filters[i] == t->now.producer_id;
 	return is_state && is_producer &&
 	       (r->duration_filter < 0 || f->now_ms - t->now.started_ms > r->duration_filter) &&
-	       (!f->pattern || pcre2_match(f->pattern, (PCRE2_SPTR)t->id.data, t->id.len, 0, 0,
-					   f->match, NULL) >= 0);
+	       (!f->pattern || re2_regex_matches(f->pattern, t->id));
 }
 
 static enum kafka_error filter_init(struct filter *f, const struct list_transactions_request *r)
 {
-	PCRE2_SIZE at;
-	int error;
+	const char *why;
 
 	if (str_is_null(r->transactional_id_pattern) || r->transactional_id_pattern.len == 0)
 		return KERR_NONE;
-	f->pattern = pcre2_compile(
-		(PCRE2_SPTR)r->transactional_id_pattern.data, r->transactional_id_pattern.len,
-		PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_UTF, &error, &at, NULL);
-	if (!f->pattern)
-		return KERR_INVALID_REGULAR_EXPRESSION;
-	f->match = pcre2_match_data_create_from_pattern(f->pattern, NULL);
-	return KERR_NONE;
+	f->pattern = re2_regex_new(r->transactional_id_pattern, &why);
+	return f->pattern ? KERR_NONE : KERR_INVALID_REGULAR_EXPRESSION;
 }
 
 static enum kafka_error list_all(struct coordinator *c, const struct filter *f, struct arena *arena,
@@ -154,7 +145,6 @@ enum kafka_error txn_list(struct coordinator *c, const struct list_transactions_
 	*count = 0;
 	if (error == KERR_NONE)
 		error = list_all(c, &f, arena, out, count);
-	pcre2_match_data_free(f.match);
-	pcre2_code_free(f.pattern);
+	re2_regex_free(f.pattern);
 	return error;
 }

@@ -1,6 +1,9 @@
 /* A pattern is parsed into a tree, the tree is compiled into a nondeterministic automaton, and a
  * match advances the set of all states that the automaton can be in (Thompson's construction).
- * Only whether the whole text matches is of interest, so captures and greediness are ignored. */
+ * Only whether the whole text matches is of interest, so captures and greediness are ignored.
+ *
+ * A character class is a bit set for ASCII. Any other character is matched against the class by
+ * PCRE2, which has Unicode's tables. */
 #include "base/re2_regex.h"
 
 #include "base/arena.h"
@@ -18,7 +21,8 @@
 /* Nodes of the tree, also with its repetitions expanded: bounds the time for one character. A list
  * of names as long as a string of the protocol fits. */
 #define NODES_MAX 65536
-#define NODE_WORK 8 /* to parse or compile one, in visits of a state */
+#define NODE_WORK 8    /* to parse or compile one, in visits of a state */
+#define LOOKUP_WORK 32 /* to match a non-ASCII character */
 #define ASCII_COUNT 128
 #define UNBOUNDED (-1)
 
@@ -44,6 +48,9 @@ enum condition {
 struct node {
 	enum { NODE_CHAR, NODE_CONDITION, NODE_SEQUENCE, NODE_CHOICE, NODE_REPEAT } kind;
 	struct char_set set;
+	struct str source;     /* of the set, in the pattern; null once it is compiled */
+	pcre2_code *non_ascii; /* compiled at first use; NULL: no such character matches */
+	bool folds_case;
 	unsigned condition;
 	int min, max;
 	struct node *last_child, *previous; /* children are linked from last to first */
@@ -51,7 +58,7 @@ struct node {
 
 struct state {
 	enum { STATE_ACCEPT, STATE_CHAR, STATE_CONDITION, STATE_SPLIT } kind;
-	const struct node *node;
+	struct node *node;
 	uint32_t next, other;
 	uint64_t reached; /* the last step that did */
 };
@@ -485,9 +492,12 @@ static void parse_group(struct parser *p, struct node *sequence, int depth)
 static void parse_quoted(struct parser *p, struct node *sequence)
 {
 	while (p->at < p->end && !take(p, "\\E")) {
-		struct node literal = {.kind = NODE_CHAR};
+		struct node literal = {.kind = NODE_CHAR, .folds_case = p->flags & FOLD_CASE};
+		const char *from = p->at;
 		uint32_t c = take_code_point(p);
 
+		if (c >= ASCII_COUNT)
+			literal.source = (struct str){from, (size_t)(p->at - from)};
 		set_add_folded(&literal.set, c, c, p->flags);
 		node_append(sequence, node_new(p, literal));
 	}
@@ -511,6 +521,7 @@ static unsigned take_condition(struct parser *p)
 
 static struct node *parse_atom(struct parser *p)
 {
+	const char *from = p->at;
 	struct node atom = {.kind = NODE_CHAR, .condition = take_condition(p)};
 
 	if (atom.condition) {
@@ -524,6 +535,8 @@ static struct node *parse_atom(struct parser *p)
 
 		set_add_folded(&atom.set, c, c, p->flags);
 	}
+	atom.source = (struct str){from, (size_t)(p->at - from)};
+	atom.folds_case = p->flags & FOLD_CASE;
 	return node_new(p, atom);
 }
 
@@ -551,7 +564,7 @@ static struct node *parse_choice(struct parser *p, int depth)
 
 /* ---- Compiling ------------------------------------------------------------------------------- */
 
-static uint32_t compile(struct re2_regex *re, const struct node *n, uint32_t next, int depth);
+static uint32_t compile(struct re2_regex *re, struct node *n, uint32_t next, int depth);
 
 static uint32_t state_add(struct re2_regex *re, struct state state)
 {
@@ -591,7 +604,7 @@ static uint32_t compile_repeat(struct re2_regex *re, const struct node *n, uint3
 }
 
 /* Gives the state from which the automaton matches `n` and then continues at `next`. */
-static uint32_t compile(struct re2_regex *re, const struct node *n, uint32_t next, int depth)
+static uint32_t compile(struct re2_regex *re, struct node *n, uint32_t next, int depth)
 {
 	uint32_t start = next;
 
@@ -607,12 +620,12 @@ static uint32_t compile(struct re2_regex *re, const struct node *n, uint32_t nex
 				 (struct state){.kind = STATE_CONDITION, .node = n, .next = next});
 	case NODE_REPEAT: return compile_repeat(re, n, next, depth + 1);
 	case NODE_SEQUENCE:
-		for (const struct node *item = n->last_child; item; item = item->previous)
+		for (struct node *item = n->last_child; item; item = item->previous)
 			start = compile(re, item, start, depth);
 		break;
 	case NODE_CHOICE:
 		start = compile(re, n->last_child, next, depth);
-		for (const struct node *c = n->last_child->previous; c; c = c->previous)
+		for (struct node *c = n->last_child->previous; c; c = c->previous)
 			start = split_add(re, compile(re, c, next, depth), start);
 		break;
 	}
@@ -622,10 +635,11 @@ static uint32_t compile(struct re2_regex *re, const struct node *n, uint32_t nex
 struct re2_regex *re2_regex_new(struct str pattern, const char **why)
 {
 	struct re2_regex *re = xcalloc(1, sizeof(*re));
-	struct parser p = {.arena = &re->arena, .at = pattern.data ? pattern.data : ""};
-	const struct node *tree;
+	struct parser p = {.arena = &re->arena};
+	struct node *tree;
 
 	arena_init(&re->arena);
+	p.at = pattern.data ? str_dup(&re->arena, pattern).data : "";
 	p.end = p.at + pattern.len;
 	if (pattern.len > NODES_MAX)
 		parse_fail(&p, TOO_LARGE);
@@ -652,6 +666,14 @@ void re2_regex_free(struct re2_regex *re)
 {
 	if (!re)
 		return;
+	for (size_t i = 0; i < re->count; i++) {
+		struct node *n = re->states[i].node; /* repetitions share it */
+
+		if (n && n->non_ascii) {
+			pcre2_code_free(n->non_ascii);
+			n->non_ascii = NULL;
+		}
+	}
 	arena_fini(&re->arena);
 	free(re->states);
 	free(re);
@@ -708,23 +730,43 @@ static size_t follow(struct re2_regex *re, size_t height, unsigned conditions)
 	return count;
 }
 
+/* `c` is one valid character. */
+static bool node_accepts(struct re2_regex *re, struct node *n, struct str c)
+{
+	if (c.len == 1)
+		return set_has(&n->set, (uint8_t)c.data[0]);
+	if (!str_is_null(n->source)) {
+		const char *source = arena_printf(&re->arena, "(?s%s)%.*s",
+						  n->folds_case ? "i" : "", STR(n->source));
+
+		n->non_ascii = java_regex_new(str_of(source), NULL);
+		n->source = STR_NULL;
+	}
+	re->work += LOOKUP_WORK;
+	return n->non_ascii && java_regex_matches(n->non_ascii, c);
+}
+
 bool re2_regex_matches(struct re2_regex *re, struct str text)
 {
 	size_t height = 0;
 
 	re->step++;
 	reach(re, re->start, &height);
-	for (size_t pos = 0; height > 0; pos++) {
-		size_t count = follow(re, height, conditions_at(text, pos));
+	for (size_t pos = 0; height > 0;) {
+		size_t count = follow(re, height, conditions_at(text, pos)), len;
+		struct str c;
 
 		if (pos == text.len)
 			return re->states[0].reached == re->step;
+		len = utf8_char_len((const uint8_t *)text.data + pos, text.len - pos, NULL);
+		c = len ? (struct str){text.data + pos, len} : STR_LIT("\xef\xbf\xbd"); /* U+FFFD */
+		pos += MAX(len, 1);
 		re->step++;
 		height = 0;
 		for (size_t i = 0; i < count; i++) {
 			const struct state *s = &re->states[re->waiting[i]];
 
-			if (set_has(&s->node->set, (uint8_t)text.data[pos]))
+			if (node_accepts(re, s->node, c))
 				reach(re, s->next, &height);
 		}
 	}

@@ -1,8 +1,7 @@
-/* Regular expressions in RE2's syntax, matched against ASCII text such as topic names.
+/* Regular expressions in RE2's syntax, matched against UTF-8 text.
  *
  * Matching never backtracks: it takes at most one step for each instruction of the pattern and
- * each character of the text, and cannot fail. Any pattern may name non-ASCII characters; they
- * match nothing. One thread at a time for each compiled pattern.
+ * each character of the text, and cannot fail. One thread at a time for each compiled pattern.
  * Source: https://github.com/google/re2/wiki/Syntax, as RE2/J implements it */
 #ifndef KAVKA_BASE_RE2_REGEX_H
 #define KAVKA_BASE_RE2_REGEX_H

@@ -775,6 +775,30 @@ static void a_verification_serves_one_guard(void **state UNUSED)
 	fake_shard.shard.txn_checks = NULL;
 }
 
+/* How many ids match; or the error, negated. */
+static int listed(const char *pattern)
+{
+	struct list_transactions_request *request = WIRE_NEW(&w.arena, list_transactions_request);
+	struct list_transactions_response_transaction_state *states;
+	enum kafka_error error;
+	size_t count;
+
+	request->transactional_id_pattern = str_of(pattern);
+	error = txn_list(&w.tc->base, request, &w.arena, &states, &count);
+	return error == KERR_NONE ? (int)count : -(int)error;
+}
+
+static void listing_by_pattern_does_not_backtrack(void **state UNUSED)
+{
+	init_as("paymentsprocessorinstancenumberseven-7", (struct who){-1, -1, 0});
+	init_as("größe-1", (struct who){-1, -1, 0});
+	assert_int_equal(listed(""), 2);
+	assert_int_equal(listed("gr..e-\\d"), 1);
+	assert_int_equal(listed("payments"), 0);
+	assert_int_equal(listed("([a-z]+\\.?)+\\.eu|.*-7"), 1);
+	assert_int_equal(listed("(a)\\1"), -KERR_INVALID_REGULAR_EXPRESSION);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -799,6 +823,7 @@ int main(void)
 		TEST(older_producers),
 		TEST(answers_rest_on_what_is_committed),
 		TEST(unused_ids_are_forgotten),
+		TEST(listing_by_pattern_does_not_backtrack),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

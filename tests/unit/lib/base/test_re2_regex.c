@@ -52,6 +52,12 @@ static void syntax_is_re2s(void **state UNUSED)
 		{"a$\\n?", "a", "a\n"},
 		{"(?m)a$\\n^b", "a\nb", "ab"},
 		{"(?s).(?-s).", "\na", "a\n"},
+		{"a.b", "a€b", "a€€b"},
+		{"[^é]\\W[à-ü]{2}", "è€éü", "é€éü"},
+		{"(?i:é)é", "Éé", "ÉÉ"},
+		{"\\p{Greek}+", "αβ", "αж"},
+		{"\\Qé.\\E", "é.", "éé"},
+		{"\\x{fffd}", "\xff", "é"},
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
