@@ -130,6 +130,10 @@ static int load_piece(struct coordinator_partition *p, struct err *err)
 	slice_unref(&records);
 	if (rc < 0)
 		return rc;
+	/* No checksum covers a batch's base offset. */
+	if (p->next_offset > partition_log_end_offset(replica))
+		return err_set(err, E_CORRUPT, "offset %lld of a batch is beyond the log end",
+			       (long long)p->next_offset - 1);
 	return p->next_offset > options.offset &&
 	       p->next_offset < partition_log_end_offset(replica);
 }

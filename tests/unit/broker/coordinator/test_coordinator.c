@@ -211,6 +211,20 @@ static void unreadable_log(void **state UNUSED)
 	assert_int_equal(found(), KERR_NONE);
 }
 
+/* It would hide the batches that follow, and never be committed. */
+static void damaged_base_offset(void **state UNUSED)
+{
+	enum kafka_error error = KERR_NONE;
+
+	assert_int_equal(write(1), KERR_NONE);
+	assert_int_equal(write(2), KERR_NONE);
+	batch_set_base_offset(replica.log.data, 1024);
+	reload();
+	fake_shard_pass(0);
+	assert_null(coordinator_find_to_read(&coordinator, 0, &error));
+	assert_int_equal(error, KERR_NOT_COORDINATOR);
+}
+
 static void a_load_outlasts_a_shortage(void **state UNUSED)
 {
 	assert_int_equal(write(1), KERR_NONE);
@@ -315,6 +329,7 @@ int main(void)
 		TEST(unreadable_log),           TEST(a_load_outlasts_a_shortage),
 		TEST(markers_end_transactions), TEST(waiters_are_told_once),
 		TEST(nobody_sees_half_a_write), cmocka_unit_test(partition_of_an_id),
+		TEST(damaged_base_offset),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
