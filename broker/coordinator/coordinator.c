@@ -355,6 +355,15 @@ void coordinator_unload(struct coordinator *c, int32_t index)
 	c->kind->close(p, error);
 }
 
+void coordinator_reload(struct coordinator *c, const struct partition *replica)
+{
+	if (c->is_stopped || !uuid_eq(replica->topic_id, c->topic_id))
+		return;
+	coordinator_unload(c, replica->index);
+	if (partition_is_leader(replica))
+		coordinator_load(c, replica->index, replica->leader_epoch);
+}
+
 void coordinator_init(struct coordinator *c, const struct coordinator_kind *kind,
 		      struct shard *shard)
 {

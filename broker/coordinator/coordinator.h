@@ -138,6 +138,9 @@ void coordinator_apply(struct coordinator *c, const struct image *before,
  * is tried again. */
 void coordinator_load(struct coordinator *c, int32_t index, int32_t leader_epoch);
 void coordinator_unload(struct coordinator *c, int32_t index);
+/* For replica_options.reopened: discards the partition's state, and loads it if this broker leads
+ * it. Replicas of other topics are ignored. */
+void coordinator_reload(struct coordinator *c, const struct partition *replica);
 
 /* NULL with COORDINATOR_NOT_AVAILABLE, NOT_COORDINATOR or COORDINATOR_LOAD_IN_PROGRESS; *error is
  * untouched otherwise. */

@@ -284,6 +284,8 @@ void partition_reopen(struct partition *p, const struct image_partition *metadat
 	p->leader_epoch = p->partition_epoch = -1; /* all of the metadata is news */
 	partition_set_metadata(p, metadata);
 	apply_end(&a);
+	if (set->options.reopened)
+		set->options.reopened(set->options.ctx, p);
 }
 
 /* ---- By other threads ------------------------------------------------------------------------ */

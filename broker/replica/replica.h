@@ -77,6 +77,9 @@ struct replica_options {
 	 * controller (partition_wanted_dir()). A move is over only when an image says so. NULL: not
 	 * wanted. */
 	void (*dir_chosen)(void *ctx, struct partition *p);
+	/* The log of `p` is open again after a shortage, perhaps in the same leader epoch. It may
+	 * hold records whose append was reported as failed. NULL: not wanted. */
+	void (*reopened)(void *ctx, struct partition *p);
 	/* The connection to a leader broke, or was refused. NULL: not wanted. */
 	void (*leader_lost)(void *ctx, int32_t leader_id);
 	/* A log was cleaned: cleaner-offset-checkpoint should be written. NULL: not wanted. */

@@ -169,8 +169,8 @@ int64_t withdrawal_tick(struct partition *p, int64_t now_ms)
 	topic = image_topic_by_id(p->set->image, p->topic_id);
 	metadata = image_partition(topic, p->index);
 	if (now_ms >= w->retry_at_ms && w->is_closed) {
-		/* A write that was reported as failed may be in the log after recovery: only in a
-		 * new leader epoch do coordinators load their state again. */
+		/* A write that was reported as failed may be in the log after recovery: the replica
+		 * leads again only in a new leader epoch, if the controller can be told. */
 		if (!p->dead_log && is_acknowledged(p))
 			partition_reopen(p, metadata);
 	} else if (now_ms >= w->retry_at_ms && w->is_full && p->log) {

@@ -87,6 +87,15 @@ static void server_replica_dir_chosen(void *ctx, struct partition *p)
 	assign_dirs_note(&s->shard, p);
 }
 
+static void server_replica_reopened(void *ctx, struct partition *p)
+{
+	const struct shard *shard = &((struct server_shard *)ctx)->shard;
+
+	coordinator_reload(group_coordinator_base(shard->groups), p);
+	coordinator_reload(txn_coordinator_base(shard->txns), p);
+	coordinator_reload(share_coordinator_base(shard->share_states), p);
+}
+
 static void server_replica_propose_isr(void *ctx, struct partition *p)
 {
 	struct server_shard *s = ctx;
@@ -266,6 +275,7 @@ static void shard_open(struct server_shard *s, struct server *server)
 		.dir_failed = server_replica_dir_failed,
 		.propose_isr = server_replica_propose_isr,
 		.dir_chosen = server_replica_dir_chosen,
+		.reopened = server_replica_reopened,
 		.leader_lost = server_replica_leader_lost,
 		.shard = &s->shard,
 		.throttles = &server->throttles,

@@ -72,6 +72,14 @@ static bool node_owns(void *ctx, struct uuid id, int32_t partition)
 	return shard_owner(&s->node->broker, id, partition) == &s->shard;
 }
 
+static void node_reopened(void *ctx, struct partition *p)
+{
+	const struct fake_shard *s = ctx;
+
+	coordinator_reload(group_coordinator_base(s->shard.groups), p);
+	coordinator_reload(txn_coordinator_base(s->shard.txns), p);
+}
+
 /* ---- Turns ----------------------------------------------------------------------------------- */
 
 /* Runs tasks until there are none. */
@@ -149,6 +157,7 @@ static inline void node_init(struct node *n, unsigned shard_count, unsigned dir_
 			.config = n->world.config,
 			.ctx = s,
 			.owns = node_owns,
+			.reopened = node_reopened,
 		};
 
 		s->node = n;

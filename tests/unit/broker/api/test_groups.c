@@ -561,6 +561,58 @@ static void cold_groups_are_loaded(void **state)
 	groups_open(n);
 }
 
+static int fsync_dir_short(struct env *env UNUSED, const char *path UNUSED)
+{
+	return -EMFILE;
+}
+
+/* The commit is written but not flushed, which closes the log. */
+static void commit_in_a_shortage(struct node *n, int64_t offset)
+{
+	int32_t index = coordinator_partition(STR_LIT("g"), OFFSETS_PARTITIONS);
+
+	world_ops.fsync_dir = fsync_dir_short;
+	assert_int_equal(log_roll(node_partition(n, OFFSETS, index)->log, NULL), 0);
+	assert_int_equal(commit(n, 9, "g", "orders", ORDERS, 1, offset), KERR_NOT_COORDINATOR);
+	world_ops.fsync_dir = env_posix_ops.fsync_dir;
+}
+
+static void assert_recovers_offset(struct node *n, int64_t offset)
+{
+	const struct offset_fetch_response *out;
+	struct call *c;
+
+	for (int i = 0; i < 5; i++) {
+		node_wait(n, 500);
+		for (unsigned k = 0; k < n->broker.shard_count; k++)
+			replica_set_tick(n->shards[k].shard.replicas);
+	}
+	c = fetch(n, 7, false);
+	out = answer_of(c);
+	assert_int_equal(out->error_code, KERR_NONE);
+	assert_int_equal(out->topics[0].partitions[0].committed_offset, offset);
+	call_free(c);
+}
+
+/* Before metadata.version 3.7 no new leader epoch follows. */
+static void a_reopened_log_is_loaded_again(void **state)
+{
+	struct node *n = *state;
+
+	world_topic_config(&n->world, OFFSETS_TOPIC, "flush.messages", "1");
+	groups_apply(n);
+	assert_int_equal(commit(n, 9, "g", "orders", ORDERS, 1, 1), KERR_NONE);
+	commit_in_a_shortage(n, 2);
+	assert_recovers_offset(n, 2);
+
+	/* A change of the topic unloads the partition while its log is closed. */
+	commit_in_a_shortage(n, 3);
+	world_isr(&n->world, OFFSETS, 0, (int32_t[]){WORLD_NODE}, 1);
+	groups_apply(n);
+	assert_recovers_offset(n, 3);
+	assert_int_equal(commit(n, 9, "g", "orders", ORDERS, 1, 4), KERR_NONE);
+}
+
 static void stopping_answers_who_waits(void **state)
 {
 	struct node *n = *state;
@@ -655,6 +707,7 @@ int main(void)
 						teardown),
 		cmocka_unit_test_setup_teardown(groups_are_loaded_again, setup, teardown),
 		cmocka_unit_test_setup_teardown(cold_groups_are_loaded, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_reopened_log_is_loaded_again, setup, teardown),
 		cmocka_unit_test_setup_teardown(stopping_answers_who_waits, setup, teardown),
 	};
 
