@@ -252,6 +252,7 @@ static int write_batches(struct log *log, const uint8_t *data, size_t len, enum 
 			return err_sys(err, rc, "%s: writing %zu bytes", log->path, len);
 		return log_fail(log, rc, err, "writing %zu bytes", len);
 	}
+	s->mtime_ms = env_wall_ms(env);
 	note_epochs(log, data, len);
 	rc = note_written(log, data, len, info);
 	if (rc < 0)

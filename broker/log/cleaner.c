@@ -174,7 +174,7 @@ static int64_t first_uncleanable_of(struct log *log, int64_t first_dirty, int64_
 		struct segment *s = log->segments[i];
 
 		if (segment_max_timestamp(s, NULL) < 0 ||
-		    s->max_timestamp > now_ms - log->config->min_compaction_lag_ms)
+		    segment_newest_ms(s) > now_ms - log->config->min_compaction_lag_ms)
 			return MIN(limit, s->base_offset);
 	}
 	return limit;

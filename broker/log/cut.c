@@ -186,7 +186,7 @@ struct retention {
 static int segment_has_expired(struct log *log, const struct retention *r, size_t index)
 {
 	struct segment *s = log->segments[index];
-	int64_t end_offset = log_segment_end(log, index), newest_ms;
+	int64_t end_offset = log_segment_end(log, index);
 	int rc;
 
 	if (end_offset > log->high_watermark)
@@ -204,9 +204,7 @@ static int segment_has_expired(struct log *log, const struct retention *r, size_
 		rc = segment_verify_max_timestamp(s);
 	if (rc < 0)
 		return rc;
-	newest_ms = s->max_timestamp >= 0 ? s->max_timestamp
-		    : s->mtime_ms	  ? s->mtime_ms : s->created_ms;
-	return r->now_ms - newest_ms > log->config->retention_ms;
+	return r->now_ms - segment_newest_ms(s) > log->config->retention_ms;
 }
 
 /* How many segments go, oldest first. */

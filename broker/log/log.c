@@ -616,13 +616,14 @@ int log_delete(struct log *log, struct err *err)
 
 void log_configure(struct log *log, const struct log_config *config)
 {
+	int64_t jitter_ms = MIN(config->segment_jitter_ms, config->segment_ms);
 	uint64_t random = 0;
 
 	log_take_config(log, config);
 	log->roll_jitter_ms = 0;
-	if (config->segment_jitter_ms > 0) {
+	if (jitter_ms > 0) {
 		log_env(log)->ops->random(log_env(log), &random, sizeof(random));
-		log->roll_jitter_ms = (int64_t)(random % (uint64_t)config->segment_jitter_ms);
+		log->roll_jitter_ms = (int64_t)(random % (uint64_t)jitter_ms);
 	}
 	/* From now on all records are kept: also those that a round was about to drop. */
 	if (log->cleaner && !config->cleanup_compact)

@@ -129,7 +129,7 @@ struct segment {
 	int64_t max_timestamp_offset;	/* last offset of the batch that has it */
 	int64_t first_timestamp;	/* of the first batch; INT64_MIN: not read yet; -1: none */
 	int64_t created_ms;
-	int64_t mtime_ms;		/* when closed; of the active one 0 */
+	int64_t mtime_ms;		/* of the last append or the roll; 0: none yet */
 	uint32_t unindexed_bytes;
 	bool is_damaged;		/* found by recovery or by a read */
 	struct damage *damages;		/* the ranges that recovery found, ascending */
@@ -163,6 +163,8 @@ MUST_USE int segment_max_timestamp(struct segment *s, struct file_range *uncache
 /* Compares max_timestamp with the batch that should have it, as the time index has no checksum, and
  * corrects it from the batch headers. */
 MUST_USE int segment_verify_max_timestamp(struct segment *s);
+/* max_timestamp, which must be loaded; if no record has a timestamp, the last modification. */
+int64_t segment_newest_ms(const struct segment *s);
 MUST_USE int segment_first_timestamp(struct segment *s, int64_t *out);
 /* Allocates ahead of the next `len` bytes: appends to allocated blocks cost much less. */
 void segment_allocate(struct segment *s, size_t len);

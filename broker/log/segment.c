@@ -290,6 +290,13 @@ int segment_verify_max_timestamp(struct segment *s)
 	return segment_scan_timestamps(s, 0, NULL);
 }
 
+int64_t segment_newest_ms(const struct segment *s)
+{
+	if (s->max_timestamp >= 0)
+		return s->max_timestamp;
+	return s->mtime_ms ? s->mtime_ms : s->created_ms;
+}
+
 int segment_first_timestamp(struct segment *s, int64_t *out)
 {
 	struct batch b;

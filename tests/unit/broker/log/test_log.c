@@ -581,6 +581,41 @@ static void test_roll_by_time(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+/* The age of such a segment is that of its last append. */
+static void test_retention_without_timestamps(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	f.config.retention_ms = 1000;
+	fixture_open_log(&f);
+	for (int i = 1; i <= 3; i++) {
+		f.now_ms += 600;
+		append_ok(&f, (struct batch_spec){.timestamp = NO_TIMESTAMP});
+		log_set_high_watermark(f.log, i);
+		assert_int_equal(log_retain(f.log, NULL, NULL), 0);
+		assert_int_equal(log_start_offset(f.log), 0);
+	}
+	f.now_ms += 1001;
+	assert_int_equal(log_retain(f.log, NULL, NULL), 0);
+	assert_int_equal(log_start_offset(f.log), 3);
+	fixture_fini(&f);
+}
+
+static void test_jitter_is_less_than_segment_ms(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	f.config.segment_ms = 1000;
+	f.config.segment_jitter_ms = 3600000;
+	fixture_open_log(&f);
+	append_ok(&f, (struct batch_spec){0});
+	append_ok(&f, (struct batch_spec){0});
+	assert_int_equal(log_segment_count(f.log), 1);
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -597,8 +632,10 @@ int main(void)
 		cmocka_unit_test(test_truncate_and_epochs),
 		cmocka_unit_test(test_epoch_of_a_new_leader),
 		cmocka_unit_test(test_retention),
+		cmocka_unit_test(test_retention_without_timestamps),
 		cmocka_unit_test(test_read_survives_deletion),
 		cmocka_unit_test(test_roll_by_time),
+		cmocka_unit_test(test_jitter_is_less_than_segment_ms),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
