@@ -35,6 +35,7 @@ struct recovery {
 	bool is_flushed;		/* it is closed, and below flushed_offset */
 	struct aborted_txn *old_txns;	/* what its transaction index said */
 	size_t old_txn_count;
+	size_t old_txn_next;		/* those before it end below the scan */
 };
 
 static int recover_producers_to(struct log *log, int64_t offset, struct err *err);
@@ -104,6 +105,20 @@ static void recover_epoch(struct recovery *r, const struct batch *b)
 		r->epochs_changed |= epochs_assign(&log->epochs, epoch, b->base_offset);
 }
 
+/* Behind damage, the scan may have missed the commit marker of the producer's previous transaction.
+ * The old index knows where this one began. */
+static void recover_txn_start(struct recovery *r, struct aborted_txn *txn)
+{
+	for (; r->old_txn_next < r->old_txn_count; r->old_txn_next++) {
+		const struct aborted_txn *old = &r->old_txns[r->old_txn_next];
+
+		if (old->last_offset > txn->last_offset)
+			return;
+		if (old->last_offset == txn->last_offset && old->producer_id == txn->producer_id)
+			txn->first_offset = old->first_offset;
+	}
+}
+
 static int recover_note(struct recovery *r, struct segment *s, const struct batch *b)
 {
 	struct log *log = r->log;
@@ -113,9 +128,11 @@ static int recover_note(struct recovery *r, struct segment *s, const struct batc
 	recover_epoch(r, b);
 	if (rc == 0)
 		(void)!producers_note(&log->producers, b, &aborted);
-	if (rc == 0 && aborted.first_offset >= 0)
-		rc = txn_index_add(s, &aborted);
-	return rc;
+	if (rc < 0 || aborted.first_offset < 0)
+		return rc;
+	if (s->damage_count > 0 && b->base_offset < r->flushed_offset)
+		recover_txn_start(r, &aborted);
+	return txn_index_add(s, &aborted);
 }
 
 /* Forgets what the indexes said. */
@@ -232,6 +249,7 @@ static int recover_segment(struct recovery *r, struct segment *s)
 
 	if (rc < 0 && rc != E_CORRUPT)
 		return rc;
+	r->old_txn_next = 0;
 	log->end_offset = s->base_offset;
 	rc = batch_scan_start(&r->scan, s, 0);
 	if (rc == 0)

@@ -396,6 +396,38 @@ static void test_every_byte_of_every_file(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+/* Without the marker, the producer's two transactions look like one. */
+static void test_a_damaged_commit_marker_still_commits(void **state UNUSED)
+{
+	struct batch_spec spec = {.producer_id = PRODUCER, .is_transactional = true};
+	struct log_aborted_txn *aborted;
+	struct log_read_result read;
+	struct arena arena;
+	struct fixture f;
+	int64_t marker_end;
+	unsigned count;
+
+	fixture_init(&f);
+	fixture_open_log(&f);
+	append_ok(&f, spec);
+	end_txn(&f, PRODUCER, 0, true);
+	marker_end = log_size_bytes(f.log);
+	spec.base_sequence++;
+	append_ok(&f, spec);
+	end_txn(&f, PRODUCER, 0, false);
+	fixture_close_log(&f);
+	flip(&f, FIRST_SEGMENT ".log", marker_end - 2, 1);
+	fixture_open_log(&f);
+	arena_init(&arena);
+	assert_int_equal(log_read(f.log, 0, 1000, true, 4, NULL, &read, NULL), 0);
+	assert_int_equal(log_aborted_txns(f.log, 0, &read, NULL, &arena, &aborted, &count, NULL),
+			 0);
+	assert_int_equal(count, 0);
+	file_unref(read.records.file);
+	arena_fini(&arena);
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -411,6 +443,7 @@ int main(void)
 		cmocka_unit_test(test_a_damaged_epoch_checkpoint_is_rebuilt),
 		cmocka_unit_test(test_truncation_drops_a_damaged_index),
 		cmocka_unit_test(test_a_damaged_abort_marker_still_aborts),
+		cmocka_unit_test(test_a_damaged_commit_marker_still_commits),
 		cmocka_unit_test(test_a_batch_of_length_zero_is_an_error),
 		cmocka_unit_test(test_a_damaged_log_start_deletes_nothing),
 		cmocka_unit_test(test_every_byte_of_every_file),
