@@ -286,9 +286,16 @@ static bool is_last_of_producer(const struct log *log, const struct batch *b)
 	return batch_is_control(b) && p->producer_epoch == b->producer_epoch;
 }
 
+/* NO_TIMESTAMP: none. Earlier releases wrote a negative one if the sum overflowed. */
+static int64_t horizon_of(const struct batch *b)
+{
+	return b->attributes & BATCH_ATTR_DELETE_HORIZON ? MAX(b->base_timestamp, NO_TIMESTAMP)
+							 : NO_TIMESTAMP;
+}
+
 static bool horizon_passed(const struct cleaner *c, const struct batch *b)
 {
-	return (b->attributes & BATCH_ATTR_DELETE_HORIZON) && b->base_timestamp <= c->now_ms;
+	return horizon_of(b) != NO_TIMESTAMP && horizon_of(b) <= c->now_ms;
 }
 
 /* Records below the log start are dropped. Markers and producers' last batches are kept there as
@@ -430,8 +437,7 @@ static int choose_records(struct cleaner *c, const struct batch *b, struct kept 
 /* `original`: what stays as it is if all its records do. */
 static int copy_batch(struct cleaner *c, const struct batch *b, const struct batch *original)
 {
-	int64_t horizon =
-		b->attributes & BATCH_ATTR_DELETE_HORIZON ? b->base_timestamp : NO_TIMESTAMP;
+	int64_t horizon = horizon_of(b), retention_ms = c->view->config->delete_retention_ms;
 	struct kept kept = {0};
 	struct slice again;
 	struct verdict v;
@@ -448,8 +454,9 @@ static int copy_batch(struct cleaner *c, const struct batch *b, const struct bat
 	if (kept.count == 0 && !v.keeps_empty &&
 	    !(b->record_count == 0 && b->base_offset >= c->mapped_end))
 		return 0;
-	if ((kept.has_tombstone || v.wants_horizon) && horizon == NO_TIMESTAMP && kept.count > 0)
-		horizon = c->now_ms + c->view->config->delete_retention_ms;
+	if ((kept.has_tombstone || v.wants_horizon) && horizon == NO_TIMESTAMP && kept.count > 0 &&
+	    retention_ms <= INT64_MAX - c->now_ms)
+		horizon = c->now_ms + retention_ms;
 	else if (kept.count == b->record_count)
 		return keep_batch(c, original->data, original->size_bytes);
 	rc = rebuild(c, b, &v, horizon, &any, &again);

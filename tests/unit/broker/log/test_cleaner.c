@@ -905,6 +905,29 @@ static void test_a_cold_log_does_not_stop_the_shard(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static void test_tombstones_may_be_kept_for_ever(void **state UNUSED)
+{
+	struct fixture f;
+	struct model found;
+	struct cleaner *c;
+	int64_t tombstones;
+
+	fixture_compacted(&f);
+	c = cleaner_new(&f.env, NULL);
+	/* The limit applies from the fourth round on. */
+	for (int round = 0; round < 5; round++) {
+		f.config.delete_retention_ms = round < 3 ? INT64_MAX : 0;
+		log_configure(f.log, &f.config);
+		put(&f, NULL, &round, (int32_t[]){round ? 1 : -1}, 1, COMPRESSION_NONE, 0, 0);
+		all_committed(&f);
+		clean(&f, c, 1 << 20);
+		read_model(&f, &found, &tombstones);
+		assert_int_equal(tombstones, round < 4);
+	}
+	cleaner_free(c);
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -912,6 +935,7 @@ int main(void)
 		cmocka_unit_test(test_read_goes_on_behind_a_round),
 		cmocka_unit_test(test_newest_value_stays),
 		cmocka_unit_test(test_tombstones_live_for_their_time),
+		cmocka_unit_test(test_tombstones_may_be_kept_for_ever),
 		cmocka_unit_test(test_transactions),
 		cmocka_unit_test(test_aborted_by_a_later_segment),
 		cmocka_unit_test(test_abort_below_the_log_start),
