@@ -144,8 +144,11 @@ static int step_map(struct cleaner *c, size_t bytes_max)
 	while (rc == 0 && done < bytes_max && !c->is_given_up) {
 		rc = scan_next(c, &b);
 		if (rc == 0) {
-			if (c->index + 1 >= c->view->segment_count ||
-			    c->view->segments[c->index + 1]->base_offset >= c->first_uncleanable)
+			int64_t end_offset = log_segment_end(c->view, c->index);
+
+			/* The segment may end in a gap. */
+			c->mapped_end = MAX(c->mapped_end, MIN(end_offset, c->first_uncleanable));
+			if (end_offset >= c->first_uncleanable)
 				return copy_begin(c);
 			rc = scan_begin(c, c->index + 1);
 			continue;

@@ -459,7 +459,10 @@ static int open_state(struct log *log, struct err *err)
 				      ? log->end_offset
 				      : MIN(log->options->recovery_point, log->end_offset);
 	log->reported_point = MAX(log->options->recovery_point, log->options->reported_point);
-	log->cleaner_offset = log->options->cleaner_offset;
+	/* The line may predate a truncation, or be that of a deleted topic. */
+	log->cleaner_offset = log->options->cleaner_offset <= log_active(log)->base_offset
+				      ? log->options->cleaner_offset
+				      : -1;
 	log_set_high_watermark(log, log->options->high_watermark);
 	return 0;
 }
