@@ -5,6 +5,7 @@
  *	X.swap		the cleaner had finished: what it replaces goes, and it gets its name; but
  *			not those at or above the smallest .cleaned: their group was unfinished
  *	X.unsynced.deleted	segment X may have lost its end with the power: see segment_mark()
+ *	X.reindex.deleted	the indexes of segment X are half-built
  * Source: LogLoader.java. */
 #include "base/err.h"
 #include "base/mem.h"
@@ -26,12 +27,14 @@ enum file_kind {
 	FILE_TXNINDEX,
 	FILE_SNAPSHOT,
 	FILE_MARK,
+	FILE_REINDEX,
 	FILE_KINDS
 };
 enum file_state { FILE_PLAIN, FILE_DELETED, FILE_CLEANED, FILE_SWAP, FILE_STATES };
 
 static const char *const kind_suffixes[FILE_KINDS] = {
 	".log", ".index", ".timeindex", ".txnindex", ".snapshot", SEGMENT_MARK_SUFFIX,
+	SEGMENT_REINDEX_SUFFIX,
 };
 static const char *const state_suffixes[FILE_STATES] = {"", ".deleted", ".cleaned", ".swap"};
 
@@ -264,7 +267,7 @@ static int make_segments(struct log *log, struct found_list *list)
 		}
 		if (!s) {
 			found_path(log, f, path);
-			if (f->kind != FILE_MARK)
+			if (f->kind != FILE_MARK && f->kind != FILE_REINDEX)
 				say_warn("%s: removing an index without its log", path);
 			rc = found_remove(log, f);
 			if (rc < 0)
@@ -275,6 +278,7 @@ static int make_segments(struct log *log, struct found_list *list)
 		s->times.exists |= f->kind == FILE_TIMEINDEX;
 		s->has_txn_index |= f->kind == FILE_TXNINDEX;
 		s->is_marked |= f->kind == FILE_MARK;
+		s->is_reindexing |= f->kind == FILE_REINDEX;
 	}
 	return 0;
 }
@@ -297,7 +301,7 @@ static int recovery_need(struct log *log, int64_t *recover_from)
 		free(txns);
 		if (rc < 0 && rc != E_CORRUPT)
 			return rc;
-		if (!s->offsets.exists || !s->times.exists || rc == E_CORRUPT) {
+		if (!s->offsets.exists || !s->times.exists || s->is_reindexing || rc == E_CORRUPT) {
 			say_warn("%s: segment %" PRId64 " has no sound index, rebuilding it",
 				 log->name, s->base_offset);
 			*recover_from = s->base_offset;

@@ -124,6 +124,7 @@ struct segment {
 	bool has_txn_index;
 	bool is_cleaned;		/* the cleaner's: files end in .cleaned */
 	bool is_marked;			/* segment_mark() */
+	bool is_reindexing;		/* segment_reindex_begin() */
 	bool has_max_timestamp;		/* the three below are known */
 	int64_t max_timestamp;		/* -1: none */
 	int64_t max_timestamp_offset;	/* last offset of the batch that has it */
@@ -216,11 +217,15 @@ MUST_USE int segment_delete(struct segment *s, bool delayed);
  * file systems keep the order of names. Other gaps between segments are cleaners' work. By its name
  * Kafka removes it at start.
  * The active segment is marked while offsets below the checkpointed recovery point are rewritten
- * after a truncation: recovery must not take them for flushed. A flushed segment is marked while
- * its indexes are rebuilt. */
+ * after a truncation: recovery must not take them for flushed. */
 #define SEGMENT_MARK_SUFFIX ".unsynced.deleted"
 MUST_USE int segment_mark(struct segment *s);
 MUST_USE int segment_unmark(struct segment *s);
+/* A similar file beside a flushed segment while its indexes are rebuilt. Unlike the mark above, it
+ * casts no doubt on a gap at the segment's end. */
+#define SEGMENT_REINDEX_SUFFIX ".reindex.deleted"
+MUST_USE int segment_reindex_begin(struct segment *s);
+MUST_USE int segment_reindex_end(struct segment *s);
 
 /* ---- Aborted transactions (txn_index.c) ------------------------------------------------------ */
 
@@ -334,6 +339,7 @@ struct snapshots {
 	size_t count, cap;
 };
 void snapshots_add(struct snapshots *list, int64_t offset);	/* found in the directory */
+bool snapshots_have(const struct snapshots *list, int64_t offset);
 /* Writes END.snapshot, if the state has moved since the newest one. */
 MUST_USE int snapshot_write(struct log *log, bool sync);
 /* Loads the newest good snapshot with log start <= offset <= `end_offset`; bad ones are removed.

@@ -291,6 +291,14 @@ static int recover_sync_txn_index(struct segment *s)
 	return rc;
 }
 
+/* A snapshot knows what producers did in batches that the scan did not see: damaged ones, and the
+ * marker of a transaction that is open in the previous snapshot, if compaction has removed it. */
+static bool needs_snapshot(const struct recovery *r, const struct segment *s, int64_t end_offset)
+{
+	return s->is_damaged || (r->is_flushed && !list_empty(&r->log->producers.ongoing) &&
+				 snapshots_have(&r->log->snapshots, end_offset));
+}
+
 static int recover_index(struct recovery *r, size_t index, struct err *err)
 {
 	struct log *log = r->log;
@@ -303,7 +311,7 @@ static int recover_index(struct recovery *r, size_t index, struct err *err)
 	r->limit_offset = later_count ? log->segments[index + 1]->base_offset : INT64_MAX;
 	r->is_flushed = later_count && r->limit_offset <= r->flushed_offset;
 	/* Should this be interrupted, the next start must not trust the half-built indexes. */
-	rc = r->is_flushed ? segment_mark(s) : 0;
+	rc = r->is_flushed ? segment_reindex_begin(s) : 0;
 	if (rc == 0)
 		rc = recover_segment(r, s);
 	if (rc == 0 && r->is_cut && later_count) {
@@ -312,8 +320,7 @@ static int recover_index(struct recovery *r, size_t index, struct err *err)
 		rc = log_segments_drop(log, index + 1, later_count, false, err);
 	}
 	end_offset = log_segment_end(log, index);
-	/* A snapshot knows what producers did in the damaged batches. */
-	if (rc == 0 && s->is_damaged)
+	if (rc == 0 && needs_snapshot(r, s, end_offset))
 		rc = recover_producers_to(log, end_offset, err);
 	ends_damaged = s->damage_count && s->damages[s->damage_count - 1].end_pos == s->size_bytes;
 	if (rc == 0 && s == log_active(log) && ends_damaged)
@@ -322,6 +329,8 @@ static int recover_index(struct recovery *r, size_t index, struct err *err)
 		rc = recover_seal(log, s, end_offset);
 	if (rc == 0 && s->has_txn_index && end_offset <= r->flushed_offset)
 		rc = recover_sync_txn_index(s);
+	if (rc == 0)
+		rc = segment_reindex_end(s);
 	if (rc == 0 && r->is_flushed)
 		rc = segment_unmark(s);
 	return rc < 0 ? log_fail(log, rc, err, "recovering segment %" PRId64, s->base_offset) : 0;

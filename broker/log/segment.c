@@ -449,37 +449,52 @@ int segment_truncate(struct segment *s, int64_t offset, int64_t pos)
 	return 0;
 }
 
-static void mark_path(const struct segment *s, char path[LOG_PATH_MAX])
-{
-	file_path(path, s->log->path, s->base_offset, SEGMENT_MARK_SUFFIX);
-}
-
-int segment_mark(struct segment *s)
+static int flag_file_create(struct segment *s, const char *suffix, bool *exists)
 {
 	struct env *env = log_env(s->log);
 	char path[LOG_PATH_MAX];
 	int fd;
 
-	mark_path(s, path);
+	file_path(path, s->log->path, s->base_offset, suffix);
 	fd = env->ops->open(env, path, ENV_WRITE | ENV_CREATE);
 	if (fd < 0)
 		return fd;
 	env->ops->close(env, fd);
-	s->is_marked = true;
+	*exists = true;
 	return 0;
 }
 
-int segment_unmark(struct segment *s)
+static int flag_file_remove(struct segment *s, const char *suffix, bool *exists)
 {
 	char path[LOG_PATH_MAX];
 	int rc;
 
-	if (!s->is_marked)
+	if (!*exists)
 		return 0;
-	mark_path(s, path);
-	s->is_marked = false;
+	file_path(path, s->log->path, s->base_offset, suffix);
+	*exists = false;
 	rc = log_env(s->log)->ops->unlink(log_env(s->log), path);
 	return rc == -ENOENT ? 0 : rc;
+}
+
+int segment_mark(struct segment *s)
+{
+	return flag_file_create(s, SEGMENT_MARK_SUFFIX, &s->is_marked);
+}
+
+int segment_unmark(struct segment *s)
+{
+	return flag_file_remove(s, SEGMENT_MARK_SUFFIX, &s->is_marked);
+}
+
+int segment_reindex_begin(struct segment *s)
+{
+	return flag_file_create(s, SEGMENT_REINDEX_SUFFIX, &s->is_reindexing);
+}
+
+int segment_reindex_end(struct segment *s)
+{
+	return flag_file_remove(s, SEGMENT_REINDEX_SUFFIX, &s->is_reindexing);
 }
 
 int segment_delete(struct segment *s, bool delayed)

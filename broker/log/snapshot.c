@@ -36,6 +36,14 @@ void snapshots_add(struct snapshots *list, int64_t offset)
 	list->count++;
 }
 
+bool snapshots_have(const struct snapshots *list, int64_t offset)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (list->offsets[i] == offset)
+			return true;
+	return false;
+}
+
 static int snapshot_drop(struct log *log, size_t index)
 {
 	struct snapshots *list = &log->snapshots;

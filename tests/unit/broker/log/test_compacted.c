@@ -1,0 +1,184 @@
+/* If these fail, the gaps or the outdated snapshots that compaction leaves mislead recovery or the
+ * next round of the cleaner. */
+#include "log/cleaner.h"
+#include "log_fixture.h"
+
+#define PRODUCER 5
+#define DAY_MS (24 * 3600 * 1000)
+
+static void open_compacted(struct fixture *f)
+{
+	f->config.segment_bytes = 2048;
+	f->config.cleanup_compact = true;
+	f->config.cleanup_delete = false;
+	f->config.min_cleanable_dirty_ratio = 0;
+	fixture_open_log(f);
+}
+
+/* Segments with such a record are too large to be merged, and so keep their snapshots. */
+static void put_large(struct fixture *f, const char *key)
+{
+	append_ok(f, (struct batch_spec){.key = key, .value_len = 1100});
+}
+
+static void put_in_txn(struct fixture *f, int32_t sequence)
+{
+	append_ok(f, (struct batch_spec){.key = "txn",
+					 .producer_id = PRODUCER,
+					 .base_sequence = sequence,
+					 .is_transactional = true});
+}
+
+static void roll(struct fixture *f)
+{
+	assert_int_equal(log_roll(f->log, NULL), 0);
+}
+
+static void clean(struct fixture *f)
+{
+	struct cleaner *c = cleaner_new(&f->env, NULL);
+	int rc;
+
+	log_set_high_watermark(f->log, log_end_offset(f->log));
+	assert_true(cleaner_ratio(f->log) >= 0);
+	cleaner_start(c, f->log);
+	do {
+		rc = cleaner_step(c, 1 << 20);
+	} while (rc > 0);
+	assert_int_equal(rc, 0);
+	cleaner_free(c);
+}
+
+static void remove_index(const struct fixture *f, int base_offset)
+{
+	char path[256];
+
+	snprintf(path, sizeof(path), "%s/%020d.index", f->path, base_offset);
+	assert_int_equal(unlink(path), 0);
+}
+
+/* The snapshot at offset 2 has the transaction open, but its marker is gone. */
+static void test_an_index_rebuild_reopens_no_transaction(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	open_compacted(&f);
+	put_large(&f, "a");
+	put_in_txn(&f, 0);
+	roll(&f);
+	end_txn(&f, PRODUCER, 0, false);
+	put_large(&f, "b");
+	for (int round = 0; round < 3; round++) {
+		f.now_ms += DAY_MS;
+		log_tick(f.log);
+		append_ok(&f, (struct batch_spec){.key = "c"});
+		roll(&f);
+		clean(&f);
+	}
+	assert_int_equal(read_all(&f, 0), 3);
+	f.options.was_clean = true;
+	f.options.recovery_point = f.options.high_watermark = log_end_offset(f.log);
+	fixture_close_log(&f);
+	remove_index(&f, 2);
+	fixture_open_log(&f);
+	assert_int_equal(log_last_stable_offset(f.log), log_end_offset(f.log));
+	fixture_fini(&f);
+}
+
+/* The first segment ends in a gap, and the checkpoint file has no line for the log. */
+static void test_an_interrupted_index_rebuild_keeps_later_segments(void **state UNUSED)
+{
+	struct fixture f;
+	int rc = -EIO;
+
+	fixture_init(&f);
+	open_compacted(&f);
+	put_large(&f, "a");
+	append_ok(&f, (struct batch_spec){.key = "b"});
+	roll(&f);
+	put_large(&f, "b");
+	roll(&f);
+	clean(&f);
+	for (int n = 1; rc < 0; n++) {
+		fixture_close_log(&f);
+		remove_index(&f, 0);
+		f.options.was_clean = true;
+		f.fault = FAULT_ANY;
+		f.fail_at = n;
+		f.calls = 0;
+		rc = fixture_try_open_log(&f);
+		f.fault = FAULT_NONE;
+		f.options.was_clean = false;
+		if (rc < 0)
+			fixture_open_log(&f);
+		assert_int_equal(read_all(&f, 0), 2);
+		assert_int_equal(file_size(f.path, "00000000000000000000.reindex.deleted"), -1);
+	}
+	fixture_fini(&f);
+}
+
+/* Otherwise one round would follow the other without pause. */
+static void test_a_gap_at_the_end_of_a_segment_is_not_dirty(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	open_compacted(&f);
+	put_large(&f, "a");
+	put_in_txn(&f, 0);
+	roll(&f);
+	put_in_txn(&f, 1);
+	end_txn(&f, PRODUCER, 0, false);
+	clean(&f);
+	fixture_crash(&f);
+	fixture_open_log(&f);
+	clean(&f);
+	assert_true(cleaner_ratio(f.log) < 0);
+	fixture_fini(&f);
+}
+
+/* The checkpoint file still has the line of a deleted topic. */
+static void test_a_cleaner_offset_beyond_the_log_is_ignored(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	f.options.cleaner_offset = 2;
+	open_compacted(&f);
+	append_ok(&f, (struct batch_spec){.key = "a", .count = 2});
+	append_ok(&f, (struct batch_spec){.key = "b"});
+	roll(&f);
+	clean(&f);
+	assert_int_equal(read_all(&f, 0), 2);
+	fixture_fini(&f);
+}
+
+static void test_the_compaction_lag_holds_without_timestamps(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	f.config.min_compaction_lag_ms = 1000;
+	open_compacted(&f);
+	append_ok(&f, (struct batch_spec){.key = "a", .count = 2, .timestamp = NO_TIMESTAMP});
+	roll(&f);
+	log_set_high_watermark(f.log, 2);
+	assert_true(cleaner_ratio(f.log) < 0);
+	f.now_ms += 1000;
+	clean(&f);
+	fixture_fini(&f);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_an_index_rebuild_reopens_no_transaction),
+		cmocka_unit_test(test_an_interrupted_index_rebuild_keeps_later_segments),
+		cmocka_unit_test(test_a_gap_at_the_end_of_a_segment_is_not_dirty),
+		cmocka_unit_test(test_a_cleaner_offset_beyond_the_log_is_ignored),
+		cmocka_unit_test(test_the_compaction_lag_holds_without_timestamps),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
