@@ -10,7 +10,8 @@
  *	stopping	heartbeats ask to be let go
  *
  * A broker that the controller does not know any more (STALE_BROKER_EPOCH: it was unregistered)
- * registers anew and goes on as it was.
+ * registers anew and goes on as it was. One that cannot follow the metadata log withholds its
+ * heartbeats until it has caught up, so that its session expires and the controller fences it.
  * Source: server/.../BrokerLifecycleManager.java */
 #include "base/mem.h"
 #include "base/say.h"
@@ -317,6 +318,13 @@ void lifecycle_configured(struct control *c)
 	control_pump_soon(c);
 }
 
+/* A broker with stale metadata must not be given leaderships, but may still ask to shut down. */
+static bool life_withholds_heartbeats(const struct control *c)
+{
+	return c->life.broker_epoch >= 0 && c->life.state != LIFE_STOPPING &&
+	       raft_is_stalled(c->raft);
+}
+
 static void life_heartbeat(struct control *c)
 {
 	struct lifecycle *l = &c->life;
@@ -446,7 +454,7 @@ void lifecycle_tick(struct control *c)
 	life_look(c);
 	if (l->state == LIFE_STARTING && !c->is_fatal)
 		life_tick_starting(c);
-	if (l->is_busy || now_us < l->next_us || c->is_fatal)
+	if (l->is_busy || now_us < l->next_us || c->is_fatal || life_withholds_heartbeats(c))
 		return;
 	if (l->broker_epoch < 0)
 		life_register(c);
@@ -467,5 +475,7 @@ int64_t lifecycle_deadline_us(const struct control *c)
 		deadline_us = MIN(deadline_us, l->register_until_us);
 	if (l->state == LIFE_STOPPING)
 		deadline_us = MIN(deadline_us, l->last_answer_us + stop_silence_us(c));
-	return l->is_busy ? deadline_us : MIN(deadline_us, l->next_us);
+	if (l->is_busy || life_withholds_heartbeats(c))
+		return deadline_us;
+	return MIN(deadline_us, l->next_us);
 }

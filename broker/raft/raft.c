@@ -119,7 +119,7 @@ int raft_open(struct raft **out, const struct raft_options *options, struct err 
 	r->state = QUORUM_STATE_NONE;
 	r->high_watermark = r->leader_high_watermark = -1;
 	r->epoch_start = -1;
-	r->deadline_us = r->drain_us = r->retry_us = INT64_MAX;
+	r->deadline_us = r->drain_us = r->retry_us = r->stalled_us = INT64_MAX;
 	r->led_us = raft_now_us(r);
 	r->leaderless_told_us = INT64_MIN / 2;
 	raft_static_voters(r);
@@ -202,6 +202,8 @@ int raft_error(struct raft *r, int rc, struct err *err)
 		r->retry_us = raft_now_us(r) + SHORTAGE_RETRY_US;
 	}
 	r->leader.ready_us = MAX(r->leader.ready_us, r->retry_us);
+	if (r->role != RAFT_LEADER)
+		r->stalled_us = MIN(r->stalled_us, raft_now_us(r));
 	return rc;
 }
 
@@ -387,6 +389,11 @@ int64_t raft_epoch_start(const struct raft *r)
 int64_t raft_quorum_high_watermark(const struct raft *r)
 {
 	return r->role == RAFT_LEADER ? r->high_watermark : r->leader_high_watermark;
+}
+
+bool raft_is_stalled(const struct raft *r)
+{
+	return r->stalled_us <= raft_now_us(r) - r->options.fetch_timeout_ms * 1000;
 }
 
 int64_t raft_high_watermark(const struct raft *r)

@@ -206,6 +206,9 @@ int64_t raft_epoch_start(const struct raft *r);    /* leader only */
 int64_t raft_high_watermark(const struct raft *r); /* -1: not known yet */
 /* The leader's, which may be beyond this node's log. -1: not known since this node started. */
 int64_t raft_quorum_high_watermark(const struct raft *r);
+/* Whether a shortage has kept this node from following the leader for a fetch timeout or longer.
+ * It ends when the node has fetched all that is committed, or leads. */
+bool raft_is_stalled(const struct raft *r);
 int64_t raft_log_start(const struct raft *r);
 int64_t raft_log_end(const struct raft *r); /* where the next record goes */
 int16_t raft_kraft_version(const struct raft *r);

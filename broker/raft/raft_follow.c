@@ -158,6 +158,8 @@ static int follow_records(struct raft *r, const struct fetch_response_partition_
 	}
 	r->leader_high_watermark = MAX(r->leader_high_watermark, p->high_watermark);
 	raft_follow_high_watermark(r, p->high_watermark);
+	if (log_end_offset(r->log) >= p->high_watermark)
+		r->stalled_us = INT64_MAX;
 	return 0;
 }
 

@@ -155,6 +155,7 @@ struct raft {
 	struct raft_flush *flush;
 	int64_t checkpoint_us; /* the next log_checkpoint() is not before */
 	int64_t retry_us;      /* after a shortage; INT64_MAX: none */
+	int64_t stalled_us;    /* the first shortage since it last caught up; INT64_MAX: none */
 	int failed;
 	struct err failure;
 

@@ -409,6 +409,7 @@ int raft_begin_epoch(struct raft *r, struct err *err)
 
 	r->high_watermark = -1;
 	r->timed_end = 0;
+	r->stalled_us = INT64_MAX;
 	r->epoch_start = log_end_offset(r->log);
 	options.is_control = true;
 	batch_builder_init(&batch, &options);
