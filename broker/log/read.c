@@ -105,31 +105,53 @@ int log_read(struct log *log, int64_t offset, size_t bytes_max, bool whole_first
 	return 0;
 }
 
-/* Notes where a reader goes on who has `range`: behind its last whole batch. Its bytes are at
- * `data`, `len` with some that follow. Returns how many are whole batches. */
-static size_t note_next(struct log *log, const struct file_range *range, const uint8_t *data,
+/* Notes where a reader goes on who has `range`: behind its last whole batch. `bytes` holds the
+ * range, and its memory `len` bytes with some that follow. Returns how many are whole batches.
+ * Both end before a batch whose offsets are impossible, which the next read then reports. */
+static size_t note_next(struct log *log, const struct file_range *range, struct slice *bytes,
 			size_t len)
 {
-	const uint8_t *next = data;
-	size_t left = MIN(len, range->len);
-	struct segment *s;
+	const uint8_t *data = bytes->data, *next = data;
+	int64_t next_offset = -1, end_offset = log->end_offset;
+	size_t left = bytes->len, whole_len, trusted_len = 0;
+	struct segment *s = NULL;
 	struct batch b;
-	ssize_t index;
-	int64_t pos, last_base = -1;
 
-	while (batch_next_any(&b, &next, &left) == 1)
-		last_base = b.base_offset;
-	pos = range->pos + (next - data);
-	if (batch_parse_header_any(&b, next, len - (size_t)(next - data)) < 0 ||
-	    batch_check(&b) < 0 || b.base_offset <= last_base)
-		return (size_t)(next - data);
-	index = log_segment_index(log, b.base_offset);
-	s = index >= 0 ? log->segments[index] : NULL;
-	if (s && s->file.ref == range->file && !s->is_damaged &&
-	    pos + (int64_t)b.size_bytes <= s->size_bytes &&
-	    batch_next_offset(&b) <= log_segment_end(log, (size_t)index))
-		log_place_note(log, &b, pos);
-	return (size_t)(next - data);
+	for (;;) {
+		bool is_whole;
+
+		whole_len = (size_t)(next - data);
+		is_whole = batch_next_any(&b, &next, &left) == 1;
+		if (!is_whole &&
+		    (whole_len == 0 ||
+		     batch_parse_header_any(&b, data + whole_len, len - whole_len) < 0 ||
+		     batch_check(&b) < 0))
+			return whole_len;
+		if (whole_len == 0) {
+			ssize_t index = log_segment_index(log, b.base_offset);
+
+			if (index >= 0 && log->segments[index]->file.ref == range->file) {
+				s = log->segments[index];
+				end_offset = log_segment_end(log, (size_t)index);
+			}
+			next_offset = b.base_offset;
+		} else if (b.base_offset < next_offset) {
+			bytes->len = trusted_len;
+			return trusted_len;
+		} else if (b.base_offset >= end_offset || batch_next_offset(&b) > end_offset) {
+			bytes->len = whole_len;
+			return whole_len;
+		}
+		if (!is_whole)
+			break;
+		/* If the next batch overlaps one that follows a gap, the gap is the damage. */
+		trusted_len = b.base_offset > next_offset ? whole_len : (size_t)(next - data);
+		next_offset = batch_next_offset(&b);
+	}
+	if (s && !s->is_damaged &&
+	    range->pos + (int64_t)(whole_len + b.size_bytes) <= s->size_bytes)
+		log_place_note(log, &b, range->pos + (int64_t)whole_len);
+	return whole_len;
 }
 
 /* A range begins with a whole batch, unless the bytes were damaged after its place was noted. */
@@ -160,7 +182,7 @@ int log_read_range(struct log *log, struct file_range *range, struct file_range 
 	n = pool_read(log->pool, range->file, buf->data, len, range->pos, uncached);
 	if (n >= 0) {
 		*out = slice_of(buf, 0, MIN((size_t)n, range->len));
-		range->len = note_next(log, range, buf->data, (size_t)n);
+		range->len = note_next(log, range, out, (size_t)n);
 	} else {
 		buf_unref(buf);
 		rc = log_error(log, (int)n, err, "reading");

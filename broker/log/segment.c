@@ -155,9 +155,43 @@ static int segment_find_past_damage(struct segment *s, int64_t offset, int64_t *
 					     : E_CORRUPT;
 	if (rc == 0 && entry.value >= 0)
 		rc = segment_find_at(s, entry.value, offset, out, uncached);
+	if (rc == 1 && batch_last_offset(out) != entry.key)
+		rc = E_CORRUPT;
 	if (rc == 1)
 		*pos = entry.value;
 	return rc == 0 ? E_CORRUPT : rc;
+}
+
+/* As segment_find(), from a position where no offset is below `next_offset`. No checksum covers a
+ * base offset, and a damaged one looks like a gap left by compaction, except that the batch then
+ * overlaps one of its neighbors. */
+static int header_walk_find(struct header_walk *w, int64_t next_offset, int64_t offset,
+			    int64_t *pos, struct batch *out)
+{
+	int64_t overlap_pos = -1; /* of the previous batch, if it began too low */
+	struct batch following;
+	int rc;
+
+	for (;;) {
+		*pos = w->pos;
+		rc = header_walk_next(w, out);
+		if (rc != 1 || batch_last_offset(out) >= offset)
+			break;
+		overlap_pos = out->base_offset < next_offset ? *pos : -1;
+		next_offset = batch_next_offset(out);
+	}
+	if (overlap_pos >= 0 && (rc == 0 || (rc == 1 && out->base_offset > offset))) {
+		*pos = overlap_pos;
+		return E_CORRUPT;
+	}
+	if (rc != 1 || out->base_offset == next_offset)
+		return rc;
+	if (out->base_offset < next_offset)
+		return E_CORRUPT;
+	rc = header_walk_next(w, &following);
+	if (rc == 1 && following.base_offset <= batch_last_offset(out))
+		return E_CORRUPT;
+	return rc < 0 && rc != E_CORRUPT ? rc : 1;
 }
 
 int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *out,
@@ -165,7 +199,7 @@ int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *
 {
 	struct header_walk w = {.segment = s, .uncached = uncached};
 	struct index_entry entry;
-	int64_t intact_pos = 0;
+	int64_t intact_pos = 0, next_offset = s->base_offset;
 	int rc;
 
 	for (size_t i = 0; i < s->damage_count && s->damages[i].offset <= offset; i++) {
@@ -173,6 +207,7 @@ int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *
 		if (offset < s->damages[i].end_offset)
 			return E_CORRUPT;
 		intact_pos = s->damages[i].end_pos;
+		next_offset = s->damages[i].end_offset;
 	}
 	/* What lies before the first entry needs no index at all. */
 	rc = s->size_bytes > s->log->config->index_interval_bytes
@@ -197,12 +232,11 @@ int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *
 			return rc;
 		if (rc != 1 || batch_last_offset(out) != entry.key)
 			w.pos = 0;
+		else if (w.pos > intact_pos)
+			next_offset = entry.key + 1;
 	}
 	w.pos = MAX(w.pos, intact_pos);
-	do {
-		*pos = w.pos;
-		rc = header_walk_next(&w, out);
-	} while (rc == 1 && batch_last_offset(out) < offset);
+	rc = header_walk_find(&w, next_offset, offset, pos, out);
 	return rc == E_CORRUPT ? segment_find_past_damage(s, offset, pos, out, uncached) : rc;
 }
 

@@ -285,6 +285,61 @@ static void test_truncation_notices_a_damaged_base_offset(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+/* Reads from `offset` as a consumer does, up to the first error. Returns the offset reached. */
+static int64_t consume(struct fixture *f, int64_t offset, size_t bytes_max)
+{
+	struct slice bytes;
+
+	while (log_read_copy(f->log, offset, bytes_max, INT64_MAX, NULL, &bytes, NULL) == 0 &&
+	       bytes.data) {
+		const uint8_t *next = bytes.data;
+		size_t left = bytes.len;
+		struct batch b;
+
+		while (batch_next(&b, &next, &left) == 1) {
+			assert_int_equal(b.base_offset, offset);
+			offset = batch_next_offset(&b);
+		}
+		slice_unref(&bytes);
+	}
+	return offset;
+}
+
+/* Each batch of a flushed segment moves up and down, within the segment's range and out of it. */
+static void test_a_read_stops_at_a_damaged_base_offset(void **state UNUSED)
+{
+	const char *name = "00000000000000000012.log";
+	struct fixture f;
+	int64_t batch_bytes;
+
+	fixture_init(&f);
+	f.config.index_interval_bytes = 100;
+	fixture_open_log(&f);
+	for (int i = 0; i < BATCHES; i++) {
+		if (i % SEGMENT_BATCHES == 0)
+			assert_int_equal(log_roll(f.log, NULL), 0);
+		append_ok(&f, (struct batch_spec){.count = 3, .value_len = 4});
+	}
+	batch_bytes = log_size_bytes(f.log) / BATCHES;
+	fixture_close_log(&f);
+	f.options.was_clean = true;
+	f.options.recovery_point = f.options.high_watermark = 3 * BATCHES;
+	for (int i = 0; i < SEGMENT_BATCHES; i++) {
+		for (int bit = 0; bit < 8; bit++) {
+			flip(&f, name, i * batch_bytes + 7, (uint8_t)(1 << bit));
+			for (size_t bytes_max = 1; bytes_max <= 1000; bytes_max *= 1000) {
+				fixture_open_log(&f);
+				assert_int_equal(consume(&f, 0, bytes_max), 12 + 3 * i);
+				assert_int_equal(log_damaged_offset(f.log), 12);
+				assert_int_equal(consume(&f, 24, bytes_max), 3 * BATCHES);
+				fixture_close_log(&f);
+			}
+			flip(&f, name, i * batch_bytes + 7, (uint8_t)(1 << bit));
+		}
+	}
+	fixture_fini(&f);
+}
+
 static void test_a_damaged_epoch_checkpoint_is_rebuilt(void **state UNUSED)
 {
 	struct fixture f;
@@ -440,6 +495,7 @@ int main(void)
 		cmocka_unit_test(test_a_damaged_leader_epoch_is_not_adopted),
 		cmocka_unit_test(test_a_stale_leader_epoch_is_dropped),
 		cmocka_unit_test(test_truncation_notices_a_damaged_base_offset),
+		cmocka_unit_test(test_a_read_stops_at_a_damaged_base_offset),
 		cmocka_unit_test(test_a_damaged_epoch_checkpoint_is_rebuilt),
 		cmocka_unit_test(test_truncation_drops_a_damaged_index),
 		cmocka_unit_test(test_a_damaged_abort_marker_still_aborts),
