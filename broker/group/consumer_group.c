@@ -180,7 +180,8 @@ static int member_order(const void *a, const void *b)
 
 	if (str_is_null(xi) != str_is_null(yi))
 		return str_is_null(xi) ? 1 : -1;
-	return str_is_null(xi) ? str_cmp(x->id, y->id) : str_cmp(xi, yi);
+	/* All members of a share group have the empty instance id. */
+	return str_is_null(xi) || str_eq(xi, yi) ? str_cmp(x->id, y->id) : str_cmp(xi, yi);
 }
 
 struct consumer_member **consumer_members(const struct group *g, struct arena *arena)
