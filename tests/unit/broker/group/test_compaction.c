@@ -444,5 +444,6 @@ int main(void)
 		cmocka_unit_test(any_compacted_form_loads_as_the_live_state),
 	};
 
+	hash_set_seed(1);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

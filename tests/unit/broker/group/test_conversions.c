@@ -761,5 +761,6 @@ int main(void)
 	};
 
 	say_set_level(SAY_NONE);
+	hash_set_seed(1);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -226,5 +226,6 @@ int main(void)
 		cmocka_unit_test(updates_record_the_resulting_position),
 	};
 
+	hash_set_seed(1);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
