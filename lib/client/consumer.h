@@ -106,6 +106,9 @@ struct consumer_options {
 	/* Partitions are about to be given up: what is not done with is handed out again, here or
 	 * to their next owner. The caller drops it and calls consumer_seek() back to it. */
 	void (*settle)(void *ctx);
+	/* A rebalance is about to revoke partitions. True: it waits for consumer_allow_rebalance(),
+	 * so that the caller can commit outside of a callback. Not with enable.auto.commit. */
+	bool (*delays_rebalance)(void *ctx);
 	/* The group is a share group. */
 	bool is_share;
 	/* The broker answered to acknowledgements of one partition, in offset order. `error` (a
@@ -147,6 +150,8 @@ MUST_USE int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consum
 
 /* Makes the poll that waits, or the next one that would, return 0. From callbacks of the loop. */
 void consumer_wake(struct consumer *k);
+/* Continues the rebalance that options.delays_rebalance held up, if there is one. */
+void consumer_allow_rebalance(struct consumer *k);
 
 /* Partitions it has now: count, and up to `max` into `out` (offset: position of the next record
  * to be handed out, OFFSET_NONE if not known yet). Strings are borrowed until the next poll. */

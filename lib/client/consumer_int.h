@@ -176,6 +176,7 @@ struct member {
 	int32_t generation;
 	bool is_leader, skips_assignment, needs_rejoin;
 	bool commits_again; /* see member_commit() */
+	bool is_delayed;    /* by options.delays_rebalance */
 	enum assignor assignors[ASSIGNOR_COUNT];
 	size_t assignor_count;
 	enum assignor assignor;		/* chosen by the group */

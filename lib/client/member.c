@@ -241,9 +241,21 @@ static void member_rejoin(struct consumer *k)
 bool member_commit(struct consumer *k)
 {
 	member_settle(k);
+	k->member.is_delayed =
+		k->options.delays_rebalance && k->options.delays_rebalance(k->options.ctx);
+	if (k->member.is_delayed)
+		return true;
 	/* A commit that is under way may not have the last positions. */
 	k->member.commits_again = k->auto_commit && k->in_commit;
 	return k->auto_commit && (k->in_commit || commit_all(k));
+}
+
+void consumer_allow_rebalance(struct consumer *k)
+{
+	if (!k->member.is_delayed)
+		return;
+	k->member.is_delayed = false;
+	member_committed(k);
 }
 
 void member_committed(struct consumer *k)
