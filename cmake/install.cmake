@@ -6,38 +6,13 @@
 #	cmake --build BUILD -t tools		BUILD/bin-kafka/ with Apache's names, for tests
 include(GNUInstallDirs)
 
-# Apache's names of the commands, each also with ".sh".
-set(KAVKA_LINKS kafka-topics kafka-console-producer kafka-console-consumer kafka-consumer-groups
-	kafka-groups kafka-share-groups kafka-streams-groups
-	kafka-streams-application-reset kafka-acls kafka-configs kafka-client-metrics
-	kafka-get-offsets kafka-delete-records kafka-broker-api-versions
-	kafka-metadata-quorum kafka-metadata-shell kafka-features
-	kafka-cluster kafka-transactions
-	kafka-server-start kafka-server-stop kafka-storage kafka-dump-log
-	kafka-producer-perf-test kafka-e2e-latency kafka-consumer-perf-test
-	kafka-verifiable-producer kafka-verifiable-consumer
-	kafka-console-share-consumer kafka-share-consumer-perf-test kafka-verifiable-share-consumer
-	kafka-log-dirs kafka-leader-election kafka-reassign-partitions
-	kafka-replica-verification)
-
-# Names that only old scripts call: cmd/old_names.c.
-set(KAVKA_OLD_LINKS kafka-run-class zookeeper-server-start)
-
 # ---- Links -----------------------------------------------------------------------------------
 set(tools_dir ${CMAKE_BINARY_DIR}/bin-kafka)
-set(tools_commands)
-set(apache_names)
-foreach(name ${KAVKA_LINKS} ${KAVKA_OLD_LINKS})
-	foreach(link ${name} ${name}.sh)
-		list(APPEND tools_commands COMMAND ${CMAKE_COMMAND} -E create_symlink
-			$<TARGET_FILE:kavka> ${tools_dir}/${link})
-		list(APPEND apache_names ${link})
-	endforeach()
-endforeach()
 add_custom_target(tools
 	COMMAND ${CMAKE_COMMAND} -E make_directory ${tools_dir}
-	${tools_commands}
 	COMMAND ${CMAKE_COMMAND} -E create_symlink $<TARGET_FILE:kavka> ${tools_dir}/kavka
+	COMMAND ${CMAKE_COMMAND} -DKAVKA=$<TARGET_FILE:kavka> -DBIN_DIR=${tools_dir}
+		-P ${CMAKE_SOURCE_DIR}/cmake/links.cmake
 	DEPENDS kavka VERBATIM)
 
 # ---- Manual ----------------------------------------------------------------------------------
@@ -76,59 +51,26 @@ add_custom_target(docs ALL DEPENDS ${man_pages} ${completion_dir}/bash ${complet
 	${completion_dir}/fish)
 
 # ---- Installation ----------------------------------------------------------------------------
-# install_link(FOLDER TARGET LINK): makes a link to what is beside it.
-function(install_link folder target link)
-	install(CODE "file(CREATE_LINK ${target}
-		\"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/${folder}/${link}\" SYMBOLIC)")
-endfunction()
-
 install(TARGETS kavka RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR})
-foreach(link ${apache_names})
-	install_link(${CMAKE_INSTALL_BINDIR} kavka ${link})
-endforeach()
 foreach(page ${man_pages})
 	string(REGEX MATCH "[0-9]$" section ${page})
 	install(FILES ${page} DESTINATION ${CMAKE_INSTALL_MANDIR}/man${section})
 endforeach()
 
-# The manual under Apache's names.
-foreach(pair topics:topics console-producer:producer console-consumer:consumer
-		consumer-groups:groups groups:groups share-groups:groups
-		streams-groups:groups streams-application-reset:streams-reset acls:acls
-		configs:configs client-metrics:client-metrics
-		get-offsets:offsets
-		delete-records:delete-records broker-api-versions:api-versions
-		metadata-quorum:quorum metadata-shell:metadata-shell features:features
-		cluster:cluster
-		server-start:broker server-stop:stop storage:storage dump-log:dump
-		producer-perf-test:perf e2e-latency:perf
-		consumer-perf-test:perf verifiable-producer:verify
-		transactions:transactions
-		console-share-consumer:share-consumer share-consumer-perf-test:perf
-		verifiable-share-consumer:verify
-		verifiable-consumer:verify log-dirs:log-dirs leader-election:elect
-		reassign-partitions:reassign replica-verification:replica-verification)
-	string(REPLACE ":" ";" pair ${pair})
-	list(GET pair 0 apache)
-	list(GET pair 1 own)
-	foreach(link kafka-${apache}.1 kafka-${apache}.sh.1)
-		install_link(${CMAKE_INSTALL_MANDIR}/man1 kavka-${own}.1 ${link})
-	endforeach()
-endforeach()
-
-# bash looks for a file of each command's name, fish too.
 set(bash_dir ${CMAKE_INSTALL_DATADIR}/bash-completion/completions)
 set(fish_dir ${CMAKE_INSTALL_DATADIR}/fish/vendor_completions.d)
 install(FILES ${completion_dir}/bash DESTINATION ${bash_dir} RENAME kavka)
 install(FILES ${completion_dir}/fish DESTINATION ${fish_dir} RENAME kavka.fish)
 install(FILES ${completion_dir}/zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions
 	RENAME _kavka)
-foreach(name ${KAVKA_LINKS})
-	foreach(link ${name} ${name}.sh)
-		install_link(${bash_dir} kavka ${link})
-		install_link(${fish_dir} kavka.fish ${link}.fish)
-	endforeach()
-endforeach()
+install(CODE "
+	set(KAVKA \"$<TARGET_FILE:kavka>\")
+	set(root \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}\")
+	set(BIN_DIR \"\${root}/${CMAKE_INSTALL_BINDIR}\")
+	set(MAN_DIR \"\${root}/${CMAKE_INSTALL_MANDIR}/man1\")
+	set(BASH_DIR \"\${root}/${bash_dir}\")
+	set(FISH_DIR \"\${root}/${fish_dir}\")
+	include(\"${CMAKE_SOURCE_DIR}/cmake/links.cmake\")")
 
 # The unit names files by their full paths, so it is made when the prefix is known. Configuration
 # of /usr is in /etc.
@@ -153,7 +95,7 @@ install(FILES ${CMAKE_SOURCE_DIR}/LICENSE ${CMAKE_SOURCE_DIR}/README.md
 # ---- The container image ---------------------------------------------------------------------
 add_custom_target(image
 	COMMAND ${CMAKE_SOURCE_DIR}/cmake/image/make ${CMAKE_BINARY_DIR}/kavka-image.tar
-		${PROJECT_VERSION} $<TARGET_FILE:kavka> ${apache_names}
+		${PROJECT_VERSION} $<TARGET_FILE:kavka>
 	DEPENDS kavka VERBATIM)
 
 # ---- The Debian package ----------------------------------------------------------------------

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+const char *const old_name_links[] = {"kafka-run-class", "zookeeper-server-start", NULL};
+
 /* Classes that people start through kafka-run-class, by the last part of their names. */
 static const struct {
 	const char *class, *alias;

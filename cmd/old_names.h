@@ -11,6 +11,9 @@ enum old_name {
 	OLD_NAME_TOLD,		/* a line was printed: it failed */
 };
 
+/* Those that are installed as links; NULL-terminated. */
+extern const char *const old_name_links[];
+
 /* `first`: the first argument, or NULL. */
 enum old_name old_name_find(const char *name, const char *first, const struct command **command);
 

@@ -1,5 +1,6 @@
 /* kavka help: what commands there are, the options of one, and what is made from the tables. */
 #include "cmd/command.h"
+#include "cmd/old_names.h"
 #include "cmd/output.h"
 #include "cmd/print.h"
 
@@ -101,7 +102,7 @@ void help_write_overview(struct out *out)
 
 struct help_args {
 	const char *man, *completion, *template;
-	bool man_commands, man_configs, all;
+	bool man_commands, man_configs, links, all;
 };
 
 #define AT(field) offsetof(struct help_args, field)
@@ -116,6 +117,8 @@ static const struct opt help_opts[] = {
 	 .help = "Print the configs of brokers and topics as manual text."},
 	{"completion", OPT_STRING, AT(completion), .arg = "shell", .complete = COMPLETE_WORDS,
 	 .words = "bash zsh fish", .help = "Print the names that a shell's completion registers."},
+	{"links", OPT_FLAG, AT(links),
+	 .help = "Print the names to install as links to kavka, each with its command."},
 	{"template", OPT_STRING, AT(template), .arg = "file", .complete = COMPLETE_FILE,
 	 .help = "Print this file with the generated text put in its place."},
 	OPT_END,
@@ -219,6 +222,26 @@ static int help_show(struct run *run, struct out *text, bool is_all)
 	return EXIT_OK;
 }
 
+/* The rows of `command` and of its subcommands and aliases, all of which `owner` documents. */
+static void help_print_links_of(const struct command *command, const struct command *owner)
+{
+	if (command->alias)
+		print_text("%s %s\n%s.sh %s\n", command->alias, owner->name, command->alias,
+			   owner->name);
+	for (unsigned i = 0; command->subs && command->subs[i]; i++)
+		help_print_links_of(command->subs[i], owner);
+	for (unsigned i = 0; command->aliases && command->aliases[i]; i++)
+		help_print_links_of(command->aliases[i], owner);
+}
+
+static void help_print_links(void)
+{
+	for (unsigned i = 0; commands[i]; i++)
+		help_print_links_of(commands[i], commands[i]);
+	for (unsigned i = 0; old_name_links[i]; i++)
+		print_text("%s\n%s.sh\n", old_name_links[i], old_name_links[i]);
+}
+
 static int help_make(struct run *run, const struct help_args *args, struct out *text,
 		     struct out *pages)
 {
@@ -256,6 +279,10 @@ static int help_run(struct run *run, void *data)
 	struct out text, pages;
 	int code;
 
+	if (args->links) {
+		help_print_links();
+		return EXIT_OK;
+	}
 	out_init(&text, 1 << 20);
 	out_init(&pages, 1 << 20);
 	if (args->completion || args->man || args->man_commands || args->man_configs)
