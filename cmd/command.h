@@ -165,6 +165,11 @@ unsigned opt_given_count(const struct run *run, const char *names);
 
 /* The row of the verb, or NULL. */
 const struct verb *verb_find(const struct command *command, const char *word);
+/* The row of the action that was given, or of the command's only action; or NULL. */
+const struct verb *verb_given(const struct run *run);
+
+/* The row with this long name or old spelling (of `len` bytes), or NULL. */
+const struct opt *opt_find(const struct opt *rows, const char *name, size_t len);
 
 /* Is `name` (of `len` bytes) one of the words in `list`, which are separated by blanks? */
 bool word_in(const char *list, const char *name, size_t len);

@@ -31,6 +31,8 @@ struct completion {
 	const char *prefix;	/* the unfinished word */
 	const char *glued;	/* "--topic=" in front of it, or "" */
 	const char *option;	/* whose value it is, or "" */
+	unsigned first;		/* index of the command's first argument in run->words */
+	bool is_apache;		/* under Apache's name, which takes no verbs */
 };
 
 static void complete_offer(void *ctx, const char *word, const char *text)
@@ -213,6 +215,49 @@ static void complete_table(struct completion *c, const struct command *const *ta
 			complete_offer(c, table[i]->name, table[i]->summary);
 }
 
+/* One spelling of each verb: the first that fits. */
+static void complete_verbs(struct completion *c, const struct command *command)
+{
+	for (const struct verb *v = command->verbs; v->object; v++) {
+		const struct opt *action = opt_find(command->opts, v->action, strlen(v->action));
+		const char *word = v->words;
+
+		while (*word && strncmp(word, c->prefix, strlen(c->prefix)) != 0) {
+			word += strcspn(word, " ");
+			word += strspn(word, " ");
+		}
+		if (*word)
+			complete_offer(c, arena_strndup(&c->run->arena, word, strcspn(word, " ")),
+				       action->help);
+	}
+}
+
+/* `kavka topics describe orders`: a verb unless the line has an action, and then its object. */
+static void complete_verb_or_object(struct completion *c, const struct command *command)
+{
+	struct run before = {.command = command, .name = command->name};
+	int count = (int)(c->run->word_count - 1 - c->first);
+	const struct verb *verb;
+	const struct opt *object;
+	struct err ignored = {0};
+
+	arena_init(&before.arena);
+	/* An unfinished line may lack required options; what was parsed is enough. */
+	(void)!opt_parse(&before, count, (char **)c->run->words + c->first,
+			 arena_zalloc(&before.arena, command->args_size), &ignored);
+	/* Without arguments, the parser assumes `list`. */
+	verb = count == 0 && command->verbs->action ? NULL : verb_given(&before);
+	object = verb ? opt_find(command->opts, verb->object, strlen(verb->object)) : NULL;
+	if (!verb)
+		complete_verbs(c, command);
+	else if (object->complete != COMPLETE_NONE &&
+		 (object->type == OPT_LIST || !opt_given(&before, object->name)))
+		complete_value(c, object->complete, object->words);
+	else
+		complete_options(c, command->opts);
+	arena_fini(&before.arena);
+}
+
 /* A word that belongs to no option. */
 static void complete_word(struct completion *c, const struct command *command)
 {
@@ -230,6 +275,8 @@ static void complete_word(struct completion *c, const struct command *command)
 		complete_client_configs(c);
 	} else if (command->complete_words != COMPLETE_NONE) {
 		complete_value(c, command->complete_words, NULL);
+	} else if (command->verbs && !c->is_apache) {
+		complete_verb_or_object(c, command);
 	} else {
 		complete_options(c, command->opts);
 	}
@@ -271,27 +318,30 @@ static int complete_run(struct run *run, void *args)
 	struct completion c = {.run = run, .glued = "", .prefix = "", .option = ""};
 	const char *slash = run->word_count > 0 ? strrchr(run->words[0], '/') : NULL;
 	const struct command *command;
-	unsigned at = 1;
 
 	(void)args;
 	if (run->word_count == 0)
 		return EXIT_OK;
 	c.prefix = run->words[run->word_count - 1];
+	c.first = 1;
 	command = command_find_alias(slash ? slash + 1 : run->words[0]);
+	c.is_apache = true;
 	if (!command) {
 		if (run->word_count <= 2) {
 			complete_table(&c, commands);
 			return EXIT_OK;
 		}
 		command = command_find(run->words[1]);
+		c.is_apache = !command;
 		if (!command)
 			command = command_find_alias(run->words[1]);
-		at = 2;
+		c.first = 2;
 	}
-	if (command && command->subs && at + 1 < run->word_count) {
-		const struct command *sub = command_find_sub(command, run->words[at]);
+	if (command && command->subs && c.first + 1 < run->word_count) {
+		const struct command *sub = command_find_sub(command, run->words[c.first]);
 
 		command = sub ? sub : command;
+		c.first += sub != NULL;
 	}
 	if (command)
 		complete_line(&c, command);

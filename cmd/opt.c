@@ -49,7 +49,7 @@ bool word_in(const char *list, const char *name, size_t len)
 	return false;
 }
 
-static const struct opt *opt_find(const struct opt *rows, const char *name, size_t len)
+const struct opt *opt_find(const struct opt *rows, const char *name, size_t len)
 {
 	for (const struct opt *o = rows; o->name; o++) {
 		if (strlen(o->name) == len && memcmp(o->name, name, len) == 0)
@@ -358,11 +358,10 @@ const struct verb *verb_find(const struct command *command, const char *word)
 	return NULL;
 }
 
-/* The action that was given as an option, or the only one. */
-static const struct verb *verb_given(const struct parse *p)
+const struct verb *verb_given(const struct run *run)
 {
-	for (const struct verb *v = p->command->verbs; v && v->object; v++)
-		if (!v->action || opt_given(p->run, v->action))
+	for (const struct verb *v = run->command->verbs; v && v->object; v++)
+		if (!v->action || opt_given(run, v->action))
 			return v;
 	return NULL;
 }
@@ -373,7 +372,7 @@ static int parse_spoken(struct parse *p, const char *word, struct err *err)
 	const struct command *c = p->command;
 
 	if (!p->run->is_apache && !p->verb) {
-		p->verb = verb_given(p);
+		p->verb = verb_given(p->run);
 		if (!p->verb) {
 			p->verb = verb_find(c, word);
 			if (p->verb)

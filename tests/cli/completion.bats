@@ -110,6 +110,24 @@ in_zsh()
 	out $'a.properties\ncompopt -o filenames'
 }
 
+@test "completion: verbs, and topics and groups as words" {
+	run -0 in_bash "kavka topics "
+	out $'alter\ncreate\ndelete\ndescribe\nlist'
+	run -0 in_bash "kavka groups -b $BROKER res"
+	out reset
+	run -0 in_bash "kavka tokens l"
+	out list
+	for line in "topics describe" "topics --describe" "topics --quiet show" consumer \
+		"producer -K :" offsets "configs describe" "acls add" "transactions find-hanging"; do
+		wait_for 40 offers lecture.one in_bash "kavka $line lecture.o" || { show; false; }
+	done
+	wait_for 40 offers students in_bash "kavka groups describe s" || { show; false; }
+	run -0 in_bash "kavka consumer lecture.one "
+	out_has --from-beginning
+	run -0 in_bash "kafka-topics desc"
+	out ""
+}
+
 @test "completion: bash: nothing, and soon, when no broker answers" {
 	local began=$SECONDS
 
