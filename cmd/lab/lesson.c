@@ -189,7 +189,17 @@ static int print_list(struct run *run, const struct lab *lab, enum output_format
 	return rc;
 }
 
-static void print_step(const struct lesson *lesson, unsigned at)
+/* Whether the command cannot run without a terminal: it waits for typed input or never exits. */
+static bool needs_terminal(struct arena *a, const char *command)
+{
+	struct lesson_line line;
+	struct err err = {0};
+
+	return command && lesson_line_parse(&line, a, NULL, command, &err) == 0 &&
+	       (line.is_beside || line.reads_typed);
+}
+
+static void print_step(struct arena *a, const struct lesson *lesson, unsigned at)
 {
 	const struct lesson_step *step = &lesson->steps[at];
 	struct json_out j = {0};
@@ -201,6 +211,7 @@ static void print_step(const struct lesson *lesson, unsigned at)
 	json_out_int(&j, "steps", lesson->step_count);
 	json_out_text(&j, "text", step->text);
 	json_out_text(&j, "command", step->command);
+	json_out_bool(&j, "terminal", needs_terminal(a, step->command));
 	json_out_text(&j, "question", step->question);
 	if (step->choice_count > 0) {
 		json_out_open(&j, "choices", '[');
@@ -260,6 +271,10 @@ static int run_typed(struct run *run, const struct lab *lab, const char *typed,
 			     "this one goes on until you end it: type it in another terminal");
 	if (format != OUTPUT_JSON)
 		return rc < 0 ? lab_end(run, rc, &err) : lesson_run_here(&line);
+	if (rc == 0 && line.reads_typed)
+		rc = err_set(&err, E_USAGE,
+			     "this producer has no input: run it in a terminal, or put echo TEXT | "
+			     "before it");
 	if (rc == 0)
 		rc = lesson_run_collect(&line, &run->arena, &output, &err);
 	if (rc < 0)
@@ -381,7 +396,7 @@ int lab_lesson_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = step_find(run, args, &lab, &lesson, &at, &err);
 	if (rc == 0 && talks && format == OUTPUT_JSON) {
-		print_step(&lesson, at);
+		print_step(&run->arena, &lesson, at);
 		return EXIT_OK;
 	}
 	if (rc == 0)

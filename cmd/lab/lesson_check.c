@@ -163,9 +163,10 @@ static const struct lesson_choice *choice_find(const struct lesson_step *step, c
 	return &step->choices[number - 1];
 }
 
+/* A failure is reported alone: what earlier checks found would contradict it. */
 static void say(struct lesson_verdict *v, struct arena *a, const char *text)
 {
-	v->found = *v->found ? arena_printf(a, "%s %s", v->found, text) : text;
+	v->found = v->is_ok && *v->found ? arena_printf(a, "%s %s", v->found, text) : text;
 }
 
 static void judge_choice(const struct lesson_step *step, const char *answer, struct arena *a,

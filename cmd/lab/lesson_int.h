@@ -68,6 +68,7 @@ struct lesson_line {
 	const char **argv; /* with the cluster put in; NULL-terminated */
 	struct str input;  /* what stands before a '|'; null: none */
 	bool is_beside;    /* "&": it goes on beside others */
+	bool reads_typed;  /* a producer without `input`: it reads what the student types */
 };
 
 /* Takes a typed line apart: `kavka ...`, `printf '...' | kavka ...`, `kavka ... &`. Only commands

@@ -282,6 +282,8 @@ static int command_read(struct lesson_line *out, struct words *w, const struct l
 	run.name = arena_printf(w->a, "kavka %s", name);
 	arena_init(&run.arena);
 	rc = options_check(&run, name, (int)(w->count - used), w->items + used, err);
+	out->reads_typed = rc == 0 && strcmp(name, "producer") == 0 && str_is_null(out->input) &&
+			   opt_given_count(&run, "key tombstone") < 2;
 	arena_fini(&run.arena);
 	if (rc < 0)
 		return rc;

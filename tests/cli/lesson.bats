@@ -103,9 +103,12 @@ ends()
 @test "lesson topics" {
 	lesson=topics
 	act 1
-	act 2
-	not_done 3 7
-	look 3 "$(partition_of orders tea)"
+	not_done 2
+	# Step 2 accepts any three lines, so step 3 must not depend on their text.
+	printf 'Tea\nMilk\nBread\n' | kavka producer orders --partition 1
+	done_with 2
+	not_done 3 0
+	look 3 1
 	look 4 "In any order in which A comes before C"
 	ends
 }
@@ -205,6 +208,10 @@ ends()
 	look 1 Once
 	act 2
 	not_done 3 "All records, aborted ones too"
+	# The page offers no Run button for a producer that reads typed lines, and would refuse it.
+	[ "$(kavka lab lesson "$lesson" --step 3 --json | jq .terminal)" = true ]
+	[ "$(kavka lab lesson "$lesson" --step 2 --json | jq .terminal)" = false ]
+	[ "$(kavka lab lesson --run "kavka producer accounts" --json | jq .exit)" = 2 ]
 	mkfifo typed
 	"$KAVKA_BIN" producer accounts --transactional-id bank <typed 3>&- &
 	members+=($!)
@@ -213,6 +220,7 @@ ends()
 	is_written() { [ -n "$(partition_of accounts oops)" ]; }
 	wait_for 60 is_written
 	not_done 3 "All records, aborted ones too"
+	[ "$(jq -r .found <<<"$said")" = "The transaction is still open. Press Ctrl-C in the producer." ]
 	kill "${members[0]}"
 	wait "${members[0]}" || true
 	exec 9>&-

@@ -80,8 +80,9 @@ function tryForm({ lesson, command }) {
 				try {
 					const [ran] = (await run(order(lesson, { run: values(event.target).line })))
 						.output;
+					const outcome = ran.exit ? `It failed with status ${ran.exit}.` : "Done.";
 
-					setText(said, ran.output + ran.error || "It said nothing: all is well.");
+					setText(said, ran.output + ran.error || outcome);
 				} catch (problem) {
 					setText(said, problem.message);
 				}
@@ -107,7 +108,7 @@ function tryForm({ lesson, command }) {
 	);
 }
 
-/* Goes on beside others: the page runs only what ends. */
+/* The page runs only commands that exit by themselves and read no typed input. */
 function terminalLine({ command }) {
 	return el("div.same", el("span.label", "In a terminal of its own"), shellLine(command).node);
 }
@@ -185,9 +186,7 @@ function oneStep([lesson, number = "1"]) {
 			setText(place, `Step ${step.step} of ${step.steps}`);
 			body.append(...prose(step.text), checkForm(step));
 			if (step.command)
-				body.lastChild.before(
-					/&\s*$/.test(step.command) ? terminalLine(step) : tryForm(step),
-				);
+				body.lastChild.before(step.terminal ? terminalLine(step) : tryForm(step));
 		})
 		.catch((problem) => body.append(el("p.error", { role: "alert" }, problem.message)));
 	return {
