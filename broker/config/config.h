@@ -148,6 +148,8 @@ enum client_metrics_config_key {
 const struct config_def *config_defs(enum config_resource resource, size_t *count);
 /* The row of a name, or NULL. For brokers also "listener.name.L.NAME": the row of NAME. */
 const struct config_def *config_def_find(enum config_resource resource, struct str name);
+/* Whether a broker reads this name although no row defines it: super.users, listener.name.*. */
+bool config_has_known_prefix(const char *name);
 bool config_def_is_sensitive(const struct config_def *def);
 /* The valid values in words, as Kafka prints them: "[1048576,...]", "" if any. */
 const char *config_valid_text(const struct config_def *def, struct arena *arena);

@@ -50,6 +50,14 @@ static void config_warn(struct config_loader *l, const char *text)
 		say_warn("%s", text);
 }
 
+bool config_has_known_prefix(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_LEN(known_prefixes); i++)
+		if (strncmp(name, known_prefixes[i], strlen(known_prefixes[i])) == 0)
+			return true;
+	return false;
+}
+
 static void config_warn_unknown(struct config_loader *l, const char *place, const char *name)
 {
 	size_t count;
@@ -57,9 +65,8 @@ static void config_warn_unknown(struct config_loader *l, const char *place, cons
 	struct near near;
 	char *text;
 
-	for (size_t i = 0; i < ARRAY_LEN(known_prefixes); i++)
-		if (strncmp(name, known_prefixes[i], strlen(known_prefixes[i])) == 0)
-			return;
+	if (config_has_known_prefix(name))
+		return;
 	if (strncmp(name, "zookeeper.", 10) == 0) {
 		text = xasprintf("%s: %s has no effect: there is no ZooKeeper mode any more", place,
 				 name);

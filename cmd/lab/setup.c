@@ -358,7 +358,8 @@ static int configs_check(const struct lab_args *args, struct err *err)
 		if (word_in(own, text, len))
 			return err_set(err, E_USAGE, "--config %s: the lab sets %.*s itself", text,
 				       (int)len, text);
-		if (!config_def_find(CONFIG_RESOURCE_BROKER, (struct str){text, len}))
+		if (!config_def_find(CONFIG_RESOURCE_BROKER, (struct str){text, len}) &&
+		    !config_has_known_prefix(text))
 			return err_set(err, E_USAGE,
 				       "--config %s: there is no config %.*s of brokers", text,
 				       (int)len, text);
