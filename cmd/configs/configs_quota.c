@@ -7,6 +7,7 @@
 #include "cmd/print.h"
 
 #include "base/mem.h"
+#include "base/units.h"
 #include "client/admin.h"
 
 #include <ctype.h>
@@ -258,6 +259,9 @@ static int quota_op(struct configs *c, const struct change *change,
 		    struct alter_client_quotas_request_op_data *op, struct err *err)
 {
 	char *text = arena_strndup(c->arena, change->value.data, change->value.len), *end;
+	bool is_byte_rate = str_eq(change->name, STR_LIT("producer_byte_rate")) ||
+			    str_eq(change->name, STR_LIT("consumer_byte_rate"));
+	int64_t bytes;
 
 	op->key = change->name;
 	op->remove = change->is_delete;
@@ -266,7 +270,9 @@ static int quota_op(struct configs *c, const struct change *change,
 	op->value = strtod(text, &end);
 	while (isspace((unsigned char)*end))
 		end++;
-	if (end == text || *end)
+	if (*end && is_byte_rate && !c->run->is_apache && size_parse(text, &bytes, NULL) == 0)
+		op->value = (double)bytes;
+	else if (end == text || *end)
 		return err_set(err, E_INVALID,
 			       "Cannot parse quota configuration value for %.*s: %s",
 			       STR(change->name), text);
