@@ -84,6 +84,7 @@ clients_lane()
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
 	isolated "SASL" 300 tests/interop/sasl/run kavka
 	isolated "schema registry" 300 tests/interop/registry/run
+	isolated "examples in the help" 400 tests/examples/run
 	isolated "web page" 300 tests/web/run
 	isolated "clients through kavka trace" 300 \
 		env COUNT=1000 tests/interop/trace/run kavka kcat kafka-python
