@@ -5,6 +5,7 @@ project(kavka VERSION 0.1.0 LANGUAGES C
 	DESCRIPTION "Apache Kafka's tools and broker as one small binary")
 
 # ---- Options ---------------------------------------------------------------------------------
+option(KAVKA_COVERAGE "Count lines and branches with gcov" OFF)
 set(KAVKA_SANITIZE "" CACHE STRING "Sanitizer of the build: empty, address (with UBSan) or thread")
 option(KAVKA_FUZZ "Build the fuzz targets (clang with libFuzzer)" OFF)
 option(KAVKA_TESTS "Build the tests" ON)
@@ -47,6 +48,13 @@ elseif(KAVKA_SANITIZE STREQUAL "thread")
 	add_link_options(-fsanitize=thread)
 elseif(KAVKA_SANITIZE)
 	message(FATAL_ERROR "KAVKA_SANITIZE is '${KAVKA_SANITIZE}': say address, thread or nothing")
+endif()
+if(KAVKA_COVERAGE)
+	# Without optimization, so that lines and branches are those of the source.
+	add_compile_options(--coverage -fprofile-update=atomic -O0 -g0)
+	add_link_options(--coverage -Wl,--wrap=_exit)
+	add_library(coverage_exit STATIC tests/coverage/exit.c)
+	link_libraries(coverage_exit)
 endif()
 if(KAVKA_FUZZ)
 	add_compile_options(-fsanitize=fuzzer-no-link)

@@ -2,7 +2,7 @@
 # plan.sh: the suites of .ci/run and tests/all, and which of them run side by side. Source it after
 # env.sh and suites.sh, in the top directory.
 #
-#   plan_prepare short|full    installs packages and peers; selects the length of the suites
+#   plan_prepare short|full    installs packages; selects the length of the suites
 #   plan_start                 starts the lanes; suites_end waits for them
 #
 # Two lanes run the suites that mostly wait for brokers and clients. A third compiles and computes
@@ -66,9 +66,17 @@ plan_start()
 	compile debug kavka docs chaos config_table acl_cases || return
 	wait "$peers" || return
 	! is_full || step "more peers" 1800 tests/support/peers connect flink || return
-	lane clients_lane
+	lane kavka_lane
 	lane apache_lane
 	lane idle_lane
+}
+
+kavka_lane()
+{
+	clients_lane
+	isolated "ceilings" 300 tests/ceilings/run
+	isolated "container image" 300 tests/packaging/image
+	isolated "Debian package" 300 tests/packaging/deb
 }
 
 # kavka's broker with the clients and tools of other projects.
@@ -89,9 +97,6 @@ clients_lane()
 	isolated "clients through kavka trace" 300 \
 		env COUNT=1000 tests/interop/trace/run kavka kcat kafka-python
 	isolated "dashboards" 300 tests/interop/dashboards/run
-	isolated "ceilings" 300 tests/ceilings/run
-	isolated "container image" 300 tests/packaging/image
-	isolated "Debian package" 300 tests/packaging/deb
 	is_full || return
 	isolated "long chaos" 400 tests/chaos/run
 	isolated "long crash" 300 tests/interop/crash/run
