@@ -328,6 +328,9 @@ void handle_list_transactions(struct request *r)
 	const struct list_transactions_request *in = r->body;
 	struct list_transactions_response *out = r->response;
 
+	if (request_is_too_long(r, (size_t)in->state_filters_count +
+					   (size_t)in->producer_id_filters_count))
+		return;
 	out->unknown_state_filters = arena_array(&r->arena, (size_t)in->state_filters_count + 1,
 						 sizeof(*out->unknown_state_filters));
 	for (int32_t i = 0; i < in->state_filters_count; i++)

@@ -3,6 +3,8 @@
 
 #include "base/re2_regex.h"
 
+#include <stdlib.h>
+
 static const char *const state_names[] = {
 	[TXN_EMPTY] = "Empty",
 	[TXN_ONGOING] = "Ongoing",
@@ -67,38 +69,70 @@ void txn_describe(struct coordinator *c, struct coordinator_call *call)
 
 /* ---- ListTransactions ------------------------------------------------------------------------ */
 
+/* A pattern may cost this much, in the unit of re2_regex_work(): a fraction of a second, and more
+ * for each byte of an id than ordinary patterns need. The shard does nothing else meanwhile. */
+#define PATTERN_WORK_MAX 50000000
+#define PATTERN_BYTE_WORK_MAX 32
+
 struct filter {
 	const struct list_transactions_request *request;
 	int64_t now_ms;
+	bool states[ARRAY_LEN(state_names)];
+	int64_t *producer_ids;     /* the request's, sorted; NULL: all */
 	struct re2_regex *pattern; /* NULL: all ids */
+	uint64_t work_max;         /* of the pattern, for the ids so far */
 };
 
-static bool passes(const struct filter *f, const struct txn *t)
+static int producer_id_order(const void *a, const void *b)
 {
-	const struct list_transactions_request *r = f->request;
-	bool is_state = r->state_filters_count == 0,
-	     is_producer = r->producer_id_filters_count == 0;
+	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
 
-	for (int32_t i = 0; i < r->state_filters_count; i++)
-		is_state |= str_is(r->state_filters[i], state_names[t->now.state]);
-	for (int32_t i = 0; i < r->producer_id_filters_count; i++)
-		is_producer |= r->producer_id_filters[i] == t->now.producer_id;
-	return is_state && is_producer &&
-	       (r->duration_filter < 0 || f->now_ms - t->now.started_ms > r->duration_filter) &&
-	       (!f->pattern || re2_regex_matches(f->pattern, t->id));
+	return (x > y) - (x < y);
 }
 
-static enum kafka_error filter_init(struct filter *f, const struct list_transactions_request *r)
+static bool passes(struct filter *f, const struct txn *t)
 {
+	const struct list_transactions_request *r = f->request;
+
+	if (!f->states[t->now.state])
+		return false;
+	if (f->producer_ids &&
+	    !bsearch(&t->now.producer_id, f->producer_ids, (size_t)r->producer_id_filters_count,
+		     sizeof(*f->producer_ids), producer_id_order))
+		return false;
+	if (r->duration_filter >= 0 && f->now_ms - t->now.started_ms <= r->duration_filter)
+		return false;
+	if (!f->pattern)
+		return true;
+	f->work_max += PATTERN_BYTE_WORK_MAX * t->id.len;
+	return re2_regex_matches_within(f->pattern, t->id, f->work_max);
+}
+
+static enum kafka_error filter_init(struct filter *f, struct arena *arena)
+{
+	const struct list_transactions_request *r = f->request;
 	const char *why;
 
+	for (size_t state = 0; state < ARRAY_LEN(state_names); state++) {
+		f->states[state] = r->state_filters_count == 0;
+		for (int32_t i = 0; i < r->state_filters_count; i++)
+			f->states[state] |= str_is(r->state_filters[i], state_names[state]);
+	}
+	if (r->producer_id_filters_count > 0) {
+		size_t count = (size_t)r->producer_id_filters_count;
+
+		f->producer_ids =
+			arena_memdup(arena, r->producer_id_filters, count * sizeof(int64_t));
+		qsort(f->producer_ids, count, sizeof(int64_t), producer_id_order);
+	}
+	f->work_max = PATTERN_WORK_MAX;
 	if (str_is_null(r->transactional_id_pattern) || r->transactional_id_pattern.len == 0)
 		return KERR_NONE;
 	f->pattern = re2_regex_new(r->transactional_id_pattern, &why);
 	return f->pattern ? KERR_NONE : KERR_INVALID_REGULAR_EXPRESSION;
 }
 
-static enum kafka_error list_all(struct coordinator *c, const struct filter *f, struct arena *arena,
+static enum kafka_error list_all(struct coordinator *c, struct filter *f, struct arena *arena,
 				 struct list_transactions_response_transaction_state **out,
 				 size_t *count)
 {
@@ -120,7 +154,7 @@ static enum kafka_error list_all(struct coordinator *c, const struct filter *f, 
 
 		if (!tp)
 			continue;
-		MAP_FOREACH (&tp->txns, t, struct txn, by_id)
+		MAP_FOREACH (&tp->txns, t, struct txn, by_id) {
 			if (passes(f, t))
 				(*out)[(*count)++] =
 					(struct list_transactions_response_transaction_state){
@@ -129,6 +163,11 @@ static enum kafka_error list_all(struct coordinator *c, const struct filter *f, 
 						.transaction_state =
 							str_of(state_names[t->now.state]),
 					};
+			if (f->pattern && re2_regex_work(f->pattern) > f->work_max) {
+				*count = 0;
+				return KERR_INVALID_REGULAR_EXPRESSION;
+			}
+		}
 	}
 	return KERR_NONE;
 }
@@ -139,7 +178,7 @@ enum kafka_error txn_list(struct coordinator *c, const struct list_transactions_
 {
 	struct filter f = {.request = request, .now_ms = env_wall_ms(c->shard->env)};
 	enum kafka_error error =
-		c->is_stopped ? KERR_COORDINATOR_NOT_AVAILABLE : filter_init(&f, request);
+		c->is_stopped ? KERR_COORDINATOR_NOT_AVAILABLE : filter_init(&f, arena);
 
 	*out = NULL;
 	*count = 0;

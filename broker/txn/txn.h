@@ -91,7 +91,8 @@ struct describe_txn_call {
 void txn_describe(struct coordinator *c, struct coordinator_call *call);
 
 /* The transactions of this shard that pass the filters, in `arena`; at once. NONE,
- * COORDINATOR_LOAD_IN_PROGRESS while a partition is loading. */
+ * COORDINATOR_LOAD_IN_PROGRESS while a partition is loading, INVALID_REGULAR_EXPRESSION also for a
+ * pattern that is too expensive to match. */
 enum kafka_error txn_list(struct coordinator *c, const struct list_transactions_request *request,
 			  struct arena *arena,
 			  struct list_transactions_response_transaction_state **out, size_t *count);

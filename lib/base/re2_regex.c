@@ -748,11 +748,16 @@ static bool node_accepts(struct re2_regex *re, struct node *n, struct str c)
 
 bool re2_regex_matches(struct re2_regex *re, struct str text)
 {
+	return re2_regex_matches_within(re, text, UINT64_MAX);
+}
+
+bool re2_regex_matches_within(struct re2_regex *re, struct str text, uint64_t work_max)
+{
 	size_t height = 0;
 
 	re->step++;
 	reach(re, re->start, &height);
-	for (size_t pos = 0; height > 0;) {
+	for (size_t pos = 0; height > 0 && re->work <= work_max;) {
 		size_t count = follow(re, height, conditions_at(text, pos)), len;
 		struct str c;
 

@@ -16,6 +16,8 @@ struct re2_regex *re2_regex_new(struct str pattern, const char **why);
 void re2_regex_free(struct re2_regex *re); /* NULL is fine */
 /* Does it match the whole text? */
 bool re2_regex_matches(struct re2_regex *re, struct str text);
+/* The same, but false as soon as re2_regex_work() exceeds `work_max`. */
+bool re2_regex_matches_within(struct re2_regex *re, struct str text, uint64_t work_max);
 /* The cost of compiling it and of all its matches so far, in steps of a few nanoseconds. */
 uint64_t re2_regex_work(const struct re2_regex *re);
 

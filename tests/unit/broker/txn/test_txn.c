@@ -799,6 +799,40 @@ static void listing_by_pattern_does_not_backtrack(void **state UNUSED)
 	assert_int_equal(listed("(a)\\1"), -KERR_INVALID_REGULAR_EXPRESSION);
 }
 
+static void listing_refuses_a_pattern_that_would_stall_the_shard(void **state UNUSED)
+{
+	static char id[30000];
+
+	memset(id, 'a', sizeof(id) - 1);
+	init_as(id, (struct who){-1, -1, 0});
+	assert_int_equal(listed(".*a.*"), 1);
+	assert_int_equal(listed("(.*){1000}"), -KERR_INVALID_REGULAR_EXPRESSION);
+}
+
+static void listing_filters_by_state_and_producer_id(void **state UNUSED)
+{
+	struct list_transactions_request *request = WIRE_NEW(&w.arena, list_transactions_request);
+	struct str names[] = {STR_LIT("Ongoing"), STR_LIT("nonsense"), STR_LIT("Empty")};
+	struct list_transactions_response_transaction_state *states;
+	int64_t ids[] = {INT64_MAX, INT64_MAX - 1, INT64_MIN, -1};
+	size_t count;
+
+	init_as("a", (struct who){-1, -1, 0});
+	init_as("b", (struct who){-1, -1, 0});
+	request->state_filters = names;
+	for (int32_t i = 3; i >= 0; i--) {
+		request->state_filters_count = i;
+		assert_int_equal(txn_list(&w.tc->base, request, &w.arena, &states, &count), 0);
+		assert_int_equal(count, i == 0 || i == 3 ? 2 : 0);
+	}
+	ids[3] = states[1].producer_id;
+	request->producer_id_filters = ids;
+	request->producer_id_filters_count = ARRAY_LEN(ids);
+	assert_int_equal(txn_list(&w.tc->base, request, &w.arena, &states, &count), 0);
+	assert_int_equal(count, 1);
+	assert_int_equal(states[0].producer_id, ids[3]);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -824,6 +858,8 @@ int main(void)
 		TEST(answers_rest_on_what_is_committed),
 		TEST(unused_ids_are_forgotten),
 		TEST(listing_by_pattern_does_not_backtrack),
+		TEST(listing_refuses_a_pattern_that_would_stall_the_shard),
+		TEST(listing_filters_by_state_and_producer_id),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
