@@ -176,7 +176,7 @@ static size_t utf16_len(struct str s)
 static struct group_offset_value commit_value(const struct offset_commit_call *c,
 					      const struct offset_commit_item *item, int64_t now_ms)
 {
-	int64_t retention_ms = c->request->retention_time_ms;
+	int64_t retention_ms = MIN(c->request->retention_time_ms, INT64_MAX - now_ms);
 
 	return (struct group_offset_value){
 		.offset = item->in->committed_offset,
