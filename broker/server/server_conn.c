@@ -29,8 +29,8 @@
  * need no second access to the shared counter. */
 #define REQUEST_OVERHEAD_BYTES 8192
 
-/* Until it is known to be a node, a peer's frames above this wait for memory as a client's do. */
-#define UNIDENTIFIED_FRAME_BYTES_MAX ((size_t)512 * 1024)
+/* A frame up to this may be a follower's Fetch, for which clients wait. */
+#define SMALL_FRAME_BYTES_MAX ((size_t)512 * 1024)
 
 struct server_request {
 	struct request r;
@@ -74,7 +74,7 @@ static void request_charge(struct server_request *sr)
 }
 
 /* The handler has returned, and the request may now wait for other clients. A Produce waits only
- * for nodes, which are never paused. Pipelined requests stay in the budget, which limits how many
+ * for nodes, which are always served. Pipelined requests stay in the budget, which limits how many
  * responses are built at once. */
 static void request_set_aside(struct server_request *sr)
 {
@@ -587,6 +587,7 @@ void server_conn_resume(struct server_conn *sc)
 	    sc->conn.out_bytes > CONN_OUT_BYTES_MAX / 2)
 		return;
 	sc->is_paused = false;
+	sc->reserved_ms = clock_mono_ms();
 	conn_resume(&sc->conn);
 }
 
@@ -722,15 +723,20 @@ static bool server_conn_is_short_of_memory(struct conn *c)
 	       !sc->listener->is_controller;
 }
 
-/* A new connection may be a follower's: it gets one request at a time until that is known, from a
- * quarter of the budget on top. */
+/* Nodes may exceed the budget by a quarter, and beyond that have one small request at a time:
+ * without an authorizer, any client can pass for one. A new connection may be a follower's, and is
+ * served within both limits until that is known. */
 static bool server_conn_may_overdraw(const struct server_conn *sc, size_t frame_bytes)
 {
 	const struct server *server = sc->shard->server;
+	bool has_room = request_memory_may_overdraw(server, request_memory_used(server));
+	bool is_small = sc->request_count == 0 && frame_bytes <= SMALL_FRAME_BYTES_MAX;
 
-	return sc->peer == CONN_PEER_UNKNOWN && sc->request_count == 0 &&
-	       frame_bytes <= UNIDENTIFIED_FRAME_BYTES_MAX &&
-	       request_memory_may_overdraw(server, request_memory_used(server));
+	if (sc->listener->is_controller)
+		return true;
+	if (sc->peer == CONN_PEER_NODE)
+		return has_room || is_small;
+	return sc->peer == CONN_PEER_UNKNOWN && has_room && is_small;
 }
 
 /* One read may bring thousands of requests, whose responses count as request memory only when they
@@ -751,12 +757,13 @@ static bool server_conn_reserve(struct conn *c, size_t frame_bytes)
 	struct server_conn *sc = c->owner;
 
 	assert(sc->reserved_bytes == 0);
-	if (server_conn_is_full(sc) ||
-	    (server_conn_is_short_of_memory(c) && !server_conn_may_overdraw(sc, frame_bytes))) {
+	if (server_conn_is_full(sc) || (request_memory_is_short(sc->shard->server) &&
+					!server_conn_may_overdraw(sc, frame_bytes))) {
 		sc->is_paused = true;
 		return false;
 	}
 	sc->reserved_bytes = frame_bytes + REQUEST_OVERHEAD_BYTES;
+	sc->reserved_ms = c->last_active_ms;
 	request_memory_take(sc->shard->server, sc->reserved_bytes);
 	return true;
 }
@@ -854,6 +861,20 @@ static int64_t server_conn_stalled_ms(const struct server_conn *sc, int64_t now_
 	return -1;
 }
 
+/* Whether a large transfer takes too long for a shortage, although bytes may still trickle. */
+static bool server_conn_is_slow(const struct server_conn *sc, int64_t now_ms)
+{
+	const struct server_request *sr;
+	size_t unsent_bytes = 0;
+
+	LIST_FOREACH (&sc->requests, sr, struct server_request, link)
+		if (sr->is_sending && now_ms - sr->ready_us / 1000 >= CONN_STALL_MS)
+			unsent_bytes += sr->memory_bytes;
+	return unsent_bytes > CONN_SLOW_BYTES_MAX ||
+	       (sc->reserved_bytes > CONN_SLOW_BYTES_MAX && !sc->is_paused &&
+		now_ms - sc->reserved_ms >= CONN_STALL_MS);
+}
+
 /* In a shortage, long polls that hold a part of the budget are answered with what there is: their
  * clients choose how long they wait, and the producers that would wake them are paused. */
 static void server_conn_end_long_polls(struct server_conn *sc)
@@ -881,6 +902,10 @@ void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle
 		else if (server_conn_stalled_ms(sc, now_ms) >= stall_ms)
 			say_info("closing the stalled connection of %s to %s", sc->client_host,
 				 sc->listener->name);
+		else if (request_memory_is_short(s->server) && server_conn_is_slow(sc, now_ms))
+			say_info("request memory is exhausted: closing the slow connection of %s "
+				 "to %s",
+				 sc->client_host, sc->listener->name);
 		else
 			continue;
 		server_conn_close(sc);

@@ -19,13 +19,15 @@
 /* While request memory is short, a peer that holds some and makes no progress is closed after this
  * time instead of connections.max.idle.ms. */
 #define CONN_STALL_MS 10000
+/* A request or response that holds more than this must then be transferred whole in that time. */
+#define CONN_SLOW_BYTES_MAX ((size_t)256 * 1024)
 
 /* Who is at the other end, judging by the first request after ApiVersions and SASL. */
 enum conn_peer {
 	CONN_PEER_UNKNOWN,
 	CONN_PEER_CLIENT,
-	/* A broker or controller. Clients wait for its requests, so it is never paused for memory
-	 * or closed for file descriptors. */
+	/* A broker or controller. Clients wait for its requests, so it is never denied a small
+	 * request for lack of memory, or closed for file descriptors. */
 	CONN_PEER_NODE,
 };
 
@@ -55,6 +57,7 @@ struct server_conn {
 	unsigned request_count;
 	enum conn_peer peer;
 	size_t reserved_bytes; /* request memory held for the frame that is being received */
+	int64_t reserved_ms;   /* since when it has been received without a pause */
 	bool is_paused;
 	bool is_throttled;           /* by a quota: nothing is read until the timer fires */
 	struct timer throttle_timer;
@@ -98,7 +101,8 @@ void server_conn_close(struct server_conn *sc);
 void server_conn_free(struct server_conn *sc);
 
 /* Closes the connections that have had no request for `idle_ms`, or whose peer has not taken a byte
- * of a response for as long. While request memory is short, it also ends long polls. */
+ * of a response for as long. While request memory is short, it also ends long polls and slow
+ * transfers. */
 void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle_ms);
 
 /* Closes the least recently used connection that may give way for that shortage. False: there is

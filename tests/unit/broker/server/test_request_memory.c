@@ -236,6 +236,73 @@ static void test_an_unfinished_frame_gives_way_in_a_shortage(void **state UNUSED
 	close(c.fd);
 }
 
+/* The clock cannot be advanced, so the last byte is dated `later_ms` instead. */
+static void test_a_trickled_frame_gives_way_in_a_shortage(void **state UNUSED)
+{
+	struct client clients[2] = {client_connect(), client_connect()};
+	int64_t later_ms;
+	uint8_t size[4];
+
+	put_be32(size, BUDGET_BYTES / 2);
+	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
+		assert_int_equal(write(clients[i].fd, size, sizeof(size)), sizeof(size));
+	UNTIL(request_memory_is_short(&server));
+	later_ms = clock_mono_ms() + CONN_STALL_MS;
+	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
+		clients[i].conn->conn.last_active_ms = later_ms;
+	server_conn_close_idle(&shard, later_ms, IDLE_MS);
+	assert_int_equal(shard.shard.conn_count, 1);
+	assert_false(request_memory_is_short(&server));
+	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
+		close(clients[i].fd);
+}
+
+static void test_a_slowly_read_response_gives_way_in_a_shortage(void **state UNUSED)
+{
+	static struct describe_configs_request_resource configs[100];
+	struct describe_configs_request body = {.resources = configs,
+						.resources_count = ARRAY_LEN(configs)};
+	struct client c = client_connect();
+	int64_t later_ms;
+
+	for (size_t i = 0; i < ARRAY_LEN(configs); i++)
+		configs[i] =
+			(struct describe_configs_request_resource){.resource_type = 4,
+								   .resource_name = STR_LIT("1"),
+								   .configuration_keys_count = -1};
+	client_send(&c, API_DESCRIBE_CONFIGS, 4, &body, 1);
+	UNTIL(c.conn->conn.out_bytes > 0);
+	assert_true(request_memory_is_short(&server));
+	c.conn->conn.last_sent_ms = later_ms = clock_mono_ms() + CONN_STALL_MS;
+	server_conn_close_idle(&shard, later_ms, IDLE_MS);
+	assert_int_equal(shard.shard.conn_count, 0);
+	close(c.fd);
+}
+
+/* Without an authorizer, any client can pass for a follower. */
+static void test_a_follower_cannot_overdraw_without_limit(void **state UNUSED)
+{
+	struct client follower = client_connect();
+	uint8_t size[4];
+
+	send_fetch(&follower, 2);
+	client_receive(&follower);
+	request_memory_take(&server, (size_t)2 * BUDGET_BYTES);
+	send_api_versions(&follower, 100);
+	for (int32_t i = 0; i < 100; i++) {
+		assert_int_equal(client_receive(&follower), i);
+		assert_in_range(follower.conn->request_count, 0, 1);
+	}
+	put_be32(size, BUDGET_BYTES);
+	assert_int_equal(write(follower.fd, size, sizeof(size)), sizeof(size));
+	UNTIL(follower.conn->is_paused || follower.conn->reserved_bytes > 0);
+	assert_int_equal(follower.conn->reserved_bytes, 0);
+	request_memory_give_back(&server, BUDGET_BYTES);
+	UNTIL(follower.conn->reserved_bytes > 0);
+	request_memory_give_back(&server, BUDGET_BYTES);
+	close(follower.fd);
+}
+
 static void test_a_request_that_needs_too_much_is_refused(void **state UNUSED)
 {
 	static struct describe_configs_request_resource configs[300];
@@ -356,6 +423,9 @@ int main(void)
 		TEST(test_one_read_does_not_exceed_the_request_limit),
 		TEST(test_a_client_that_stops_reading_is_closed),
 		TEST(test_an_unfinished_frame_gives_way_in_a_shortage),
+		TEST(test_a_trickled_frame_gives_way_in_a_shortage),
+		TEST(test_a_slowly_read_response_gives_way_in_a_shortage),
+		TEST(test_a_follower_cannot_overdraw_without_limit),
 		TEST(test_a_request_that_needs_too_much_is_refused),
 		TEST(test_a_fetch_with_a_huge_topic_name_is_refused),
 		TEST(test_too_many_groups_or_share_partitions_are_refused),
