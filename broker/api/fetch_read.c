@@ -15,6 +15,7 @@
  * If the records are not in the page cache, other threads read them first, so that nobody else on
  * this shard waits for the disk. Then they are read again from here. */
 #include "api/fetch_int.h"
+#include "api/handlers.h"
 #include "metrics/metrics.h"
 
 #include <stdatomic.h>
@@ -114,11 +115,10 @@ static void read_ahead(struct fetch_part *part, struct fetch_read *read, struct 
 
 /* The request memory counts a copy only once its response is built, when thousands of other
  * requests may have been read. So copies have a limit of their own, the default budget's size. */
-static bool may_copy(const struct fetch_part *part)
+bool fetch_may_copy(const struct request *r)
 {
-	size_t memory_max = part->session->fetch->request->memory_max;
-
-	return memory_max == 0 || atomic_load(&part->on->broker->copied_bytes) / 2 < memory_max;
+	return r->memory_max == 0 ||
+	       atomic_load(&r->shard->broker->copied_bytes) / 2 < r->memory_max;
 }
 
 /* Few records are copied, many go out from their file, as long as the budgets of memory and of open
@@ -131,7 +131,7 @@ static bool take_records(struct fetch_part *part, struct fetch_read *read, struc
 	struct file_range range = result->records, uncached = {0};
 	bool is_large =
 		range.len > FETCH_FILE_BYTES_MIN && part->bytes + range.len > FETCH_COPY_BYTES_MAX;
-	bool has_memory = may_copy(part);
+	bool has_memory = fetch_may_copy(part->session->fetch->request);
 	int rc;
 
 	if ((is_large || !has_memory) && replica_set_can_lend_file(p->set)) {

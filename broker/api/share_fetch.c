@@ -11,7 +11,8 @@
  * more than that. If there are fewer records than shards, those without any only look. When one of
  * them sees records and nothing was taken, another round begins, with that shard first.
  *
- * If records are not in the page cache, another thread reads them first.
+ * If records are not in the page cache, another thread reads them first. While the memory for
+ * copies is exhausted, nothing is taken, and the shard tries again after max.wait.ms.
  * Source: SharePartitionManager.java, DelayedShareFetch.java, KafkaApis.scala; KIP-932 */
 #include "api/authorize.h"
 #include "api/handlers.h"
@@ -225,6 +226,8 @@ static bool item_take(struct share_item *item, int64_t records_max, size_t bytes
 	take->is_unfinished = false;
 	take->uncached = (struct file_range){0};
 	share_partition_take(sp, take);
+	if (take->records.buf)
+		atomic_fetch_add(&part->on->broker->copied_bytes, take->records.buf->size);
 	if (take->uncached.file) {
 		log_attempts_note(&take->attempts, &take->uncached);
 		log_readahead_add(&part->readahead, &take->uncached, 0);
@@ -269,6 +272,8 @@ static bool part_take(struct share_part *part)
 	size_t bytes_left = part->bytes_max;
 	bool has_some = false;
 
+	if (!fetch_may_copy(part->fetch->request))
+		return false;
 	if (part->records_max == 0) {
 		part->sees_records = has_enough(part);
 		return part->sees_records;
@@ -282,6 +287,8 @@ static bool part_take(struct share_part *part)
 		has_some |= item_take(item, records_left, bytes_left);
 		records_left -= item->take.record_count;
 		bytes_left -= MIN(bytes_left, item->take.records.len);
+		if (has_some && !fetch_may_copy(part->fetch->request))
+			break;
 	}
 	return has_some;
 }
@@ -501,9 +508,14 @@ static void share_back(struct shard_call *call)
 	struct share_fetch *f = part->fetch;
 
 	part->is_back = true;
-	for (struct share_item *item = part->first; item; item = item->next)
-		if (item->take.records.buf)
-			request_keep_buf(f->request, item->take.records.buf);
+	for (struct share_item *item = part->first; item; item = item->next) {
+		struct buf *copy = item->take.records.buf;
+
+		if (!copy)
+			continue;
+		request_keep_buf(f->request, copy); /* which counts it from here on */
+		atomic_fetch_sub(&part->on->broker->copied_bytes, copy->size);
+	}
 	if (part->is_fetching)
 		share_stop(f);
 	share_one_back(f);

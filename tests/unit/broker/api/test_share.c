@@ -196,6 +196,7 @@ static int teardown(void **state UNUSED)
 	}
 	while (call_count > 0)
 		call_free(calls[--call_count]);
+	assert_int_equal(node.broker.copied_bytes, 0);
 	node_fini(&node);
 	return 0;
 }
@@ -666,6 +667,21 @@ static void session_that_outgrows_the_memory_limit_ends(void **state UNUSED)
 	node.request_memory_max = 0;
 }
 
+static void no_records_are_acquired_while_copies_fill_the_memory(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 3);
+	node.request_memory_max = 1 << 20;
+	node.broker.copied_bytes = 2 << 20;
+	assert_string_equal(fetch(&s), "");
+	assert_int_equal(s.error, KERR_NONE);
+	node.broker.copied_bytes = 0;
+	assert_string_equal(fetch(&s), "0:0-2");
+	node.request_memory_max = 0;
+}
+
 static void delayed_refusal_ends_with_its_connection(void **state UNUSED)
 {
 	static const char *const members[] = {"a", "b", "c"};
@@ -795,6 +811,7 @@ int main(void)
 		TEST(acknowledgement_counts_although_its_connection_closes),
 		TEST(sessions_are_limited_for_the_whole_broker),
 		TEST(session_that_outgrows_the_memory_limit_ends),
+		TEST(no_records_are_acquired_while_copies_fill_the_memory),
 		TEST(delayed_refusal_ends_with_its_connection),
 		TEST(acknowledgement_after_a_reload_finds_an_invalid_state),
 		TEST(members_are_limited_and_begin_at_epoch_2),
