@@ -41,7 +41,6 @@ struct produce {
 	const struct produce_request *body;
 	struct produce_response *response;
 	struct fanout *fanout;
-	enum kafka_error error; /* of all partitions: the transactional id is another's */
 };
 
 static void produce_append(struct fanout_item *at);
@@ -76,8 +75,6 @@ static enum kafka_error produce_check_records(const struct produce *pr, struct s
 		return KERR_INVALID_RECORD;
 	if (version < 7 && batch_codec(&batch) == COMPRESSION_ZSTD)
 		return KERR_UNSUPPORTED_COMPRESSION_TYPE;
-	if (batch_is_transactional(&batch) && str_is_null(pr->body->transactional_id))
-		return KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
 	return KERR_NONE;
 }
 
@@ -87,8 +84,6 @@ static enum kafka_error produce_check(const struct produce *pr, const struct ima
 	const struct request *r = pr->request;
 	enum kafka_error error;
 
-	if (pr->error != KERR_NONE)
-		return pr->error;
 	if (!topic)
 		return r->version >= 13 ? KERR_UNKNOWN_TOPIC_ID : KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	if (!image_partition(topic, in->index))
@@ -103,6 +98,35 @@ static enum kafka_error produce_check(const struct produce *pr, const struct ima
 	return KERR_NONE;
 }
 
+static bool produce_has_transactional_records(const struct produce_request *body)
+{
+	for (int32_t i = 0; i < body->topic_data_count; i++) {
+		const struct produce_request_topic_produce_data *topic = &body->topic_data[i];
+
+		for (int32_t j = 0; j < topic->partition_data_count; j++) {
+			struct slice records = topic->partition_data[j].records;
+			struct batch batch;
+
+			if (records.data && batch_parse(&batch, records.data, records.len) >= 0 &&
+			    batch_is_transactional(&batch))
+				return true;
+		}
+	}
+	return false;
+}
+
+/* An error is that of all partitions, whatever else is wrong with them. */
+static enum kafka_error produce_check_transactional_id(const struct request *r)
+{
+	const struct produce_request *body = r->body;
+
+	if (!produce_has_transactional_records(body))
+		return KERR_NONE;
+	if (str_is_null(body->transactional_id))
+		return KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED;
+	return request_check(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, body->transactional_id);
+}
+
 void handle_produce(struct request *r)
 {
 	static const struct topic_list list = {
@@ -113,6 +137,7 @@ void handle_produce(struct request *r)
 	struct produce_request *body = r->body;
 	struct produce *pr = arena_zalloc(&r->arena, sizeof(*pr));
 	unsigned partition_count = 0;
+	enum kafka_error all_refused;
 
 	if (!topic_list_take(r, &list, body->topic_data, &body->topic_data_count))
 		return;
@@ -120,9 +145,7 @@ void handle_produce(struct request *r)
 	pr->body = body;
 	pr->response = r->response;
 	r->no_response = body->acks == 0;
-	if (!str_is_null(body->transactional_id))
-		pr->error =
-			request_check(r, ACL_WRITE, ACL_TRANSACTIONAL_ID, body->transactional_id);
+	all_refused = produce_check_transactional_id(r);
 	for (int32_t i = 0; i < body->topic_data_count; i++)
 		partition_count += (unsigned)body->topic_data[i].partition_data_count;
 	pr->fanout = fanout_new(r, partition_count, produce_append, produce_answer);
@@ -137,7 +160,9 @@ void handle_produce(struct request *r)
 		const struct image_topic *topic =
 			r->version >= 13 ? image_topic_by_id(r->shard->image, in->topic_id)
 					 : image_topic_by_name(r->shard->image, in->name);
-		enum kafka_error refused = request_check_topic(r, ACL_WRITE, topic, in->name);
+		enum kafka_error refused =
+			all_refused ? all_refused
+				    : request_check_topic(r, ACL_WRITE, topic, in->name);
 		/* It outlives the image and the frame. */
 		struct str name = str_dup(&r->arena, topic ? topic->name : in->name);
 

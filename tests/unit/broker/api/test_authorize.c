@@ -361,6 +361,47 @@ static void test_one_of_two_topics_is_refused(void **state)
 	call_free(c);
 }
 
+static int produce_error(struct node *n, struct str transactional_id, bool is_transactional)
+{
+	struct slice batch = world_batch(1, 10, 1700000000000);
+	struct produce_request_partition_produce_data partition = {.records = batch};
+	struct produce_request_topic_produce_data topic = {
+		.name = SECRET, .partition_data = &partition, .partition_data_count = 1};
+	struct produce_request body = {.transactional_id = transactional_id,
+				       .acks = 1,
+				       .timeout_ms = 1000,
+				       .topic_data = &topic,
+				       .topic_data_count = 1};
+	const struct produce_response *response;
+	struct call *c;
+	int error;
+
+	if (is_transactional)
+		((uint8_t *)(uintptr_t)batch.data)[22] |= 0x10; /* the attributes' low byte */
+	c = call_now(n, 1, API_PRODUCE, 9, &body);
+	response = c->response;
+	error = response->responses->partition_responses->error_code;
+	call_free(c);
+	slice_unref(&batch);
+	return error;
+}
+
+static void test_produce_checks_the_transactional_id_first(void **state)
+{
+	static const struct acl writes = ALICE(TOPIC, WRITE);
+
+	assert_int_equal(produce_error(*state, STR_LIT("id"), true),
+			 KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+	assert_int_equal(produce_error(*state, STR_NULL, true),
+			 KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+	assert_int_equal(produce_error(*state, STR_LIT("id"), false),
+			 KERR_TOPIC_AUTHORIZATION_FAILED);
+	set_acls(*state, &writes, 1);
+	assert_int_equal(produce_error(*state, STR_LIT("id"), true),
+			 KERR_TRANSACTIONAL_ID_AUTHORIZATION_FAILED);
+	assert_int_equal(produce_error(*state, STR_LIT("id"), false), KERR_NONE);
+}
+
 /* What is wrong with a request whoever sends it is told first. */
 static void test_mistakes_are_told_to_strangers(void **state)
 {
@@ -417,6 +458,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_one_of_two_topics_is_refused, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_mistakes_are_told_to_strangers, setup,
 						teardown),
+		cmocka_unit_test_setup_teardown(test_produce_checks_the_transactional_id_first,
+						setup, teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
