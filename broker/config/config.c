@@ -261,6 +261,17 @@ int config_resolve_dynamic(const struct config *c, struct arena *arena, struct c
 	return 0;
 }
 
+bool config_names_oauth_url(struct str name)
+{
+	static const char *const keys[] = {"sasl.oauthbearer.token.endpoint.url",
+					   "sasl.oauthbearer.jwks.endpoint.url"};
+
+	for (size_t i = 0; i < ARRAY_LEN(keys) && name.len > 0; i++)
+		if (memmem(name.data, name.len, keys[i], strlen(keys[i])))
+			return true;
+	return false;
+}
+
 /* The file's value must not stand in for these: it may trust what they no longer do. */
 static bool config_names_truststore(const struct config_def *def)
 {
@@ -279,8 +290,10 @@ static void config_set_dynamic(struct config *c, int layer, const struct config_
 		struct err err;
 		int rc;
 
-		if (def && def->scope == CONFIG_READ_ONLY && str_is(name, def->name)) {
-			say_error("dynamic config ignored: %s changes at a start only", def->name);
+		if ((def && def->scope == CONFIG_READ_ONLY && str_is(name, def->name)) ||
+		    config_names_oauth_url(name)) {
+			say_error("dynamic config ignored: %.*s changes at a start only",
+				  STR(name));
 			continue;
 		}
 		rc = config_resolve_dynamic(c, &c->arena, &entry, &err);

@@ -74,6 +74,9 @@ struct config_entry *config_providers_first(struct arena *arena, const struct co
 /* Replaces what config providers keep (base/providers.h), with those that `c` has. */
 MUST_USE int config_resolve_dynamic(const struct config *c, struct arena *arena,
 				    struct config_entry *entry, struct err *err);
+/* An OAuth endpoint with any prefix, also one that the table does not know. Only the file may set
+ * it: the broker reads that URL, or sends its client secret there. */
+bool config_names_oauth_url(struct str name);
 /* Fills `values` from the layers, whose texts were checked. */
 void config_resolve(struct config *c);
 

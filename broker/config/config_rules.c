@@ -145,14 +145,19 @@ static bool is_limit_of_listener(const struct config_def *def)
 	       strcmp(def->name, "num.network.threads") == 0;
 }
 
+static int refuse_read_only(struct str name, struct err *err)
+{
+	return err_set(err, E_INVALID, "Cannot update these configs dynamically: [%.*s]",
+		       STR(name));
+}
+
 static int check_scope(const struct config_def *def, struct str name, bool cluster_default,
 		       struct err *err)
 {
 	bool is_plain = str_is(name, def->name);
 
 	if (def->scope == CONFIG_READ_ONLY)
-		return err_set(err, E_INVALID, "Cannot update these configs dynamically: [%.*s]",
-			       STR(name));
+		return refuse_read_only(name, err);
 	if (is_plain && !cluster_default && strncmp(def->name, "ssl.", 4) == 0 &&
 	    (strstr(def->name, "keystore") || strstr(def->name, "truststore") ||
 	     strcmp(def->name, "ssl.key.password") == 0))
@@ -178,8 +183,12 @@ int config_check_dynamic(const struct config_entry *changed, size_t count, bool 
 		const struct config_def *def =
 			config_def_find(CONFIG_RESOURCE_BROKER, changed[i].name);
 
+		if (str_is_null(changed[i].value))
+			continue;
+		if (config_names_oauth_url(changed[i].name))
+			return refuse_read_only(changed[i].name, err);
 		/* What no row knows is kept as it is, for plugins. */
-		if (!def || str_is_null(changed[i].value))
+		if (!def)
 			continue;
 		rc = check_scope(def, changed[i].name, cluster_default, err);
 		/* What a provider keeps only the broker knows. */

@@ -4,6 +4,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include <cmocka.h>
@@ -140,6 +141,33 @@ static void providers_can_be_forbidden_in_dynamic_configs(void **state UNUSED)
 	config_unref(c);
 }
 
+static void only_the_file_sets_an_oauth_url(void **state UNUSED)
+{
+	static const char *const names[] = {
+		"oauthbearer.sasl.oauthbearer.token.endpoint.url",
+		"listener.name.a.sasl.oauthbearer.token.endpoint.url",
+		"listener.name.a.oauthbearer.sasl.oauthbearer.token.endpoint.url",
+		"listener.name.a.oauthbearer.sasl.oauthbearer.jwks.endpoint.url",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		struct config_entry entry = {str_of(names[i]), STR_LIT("file:/dynamic")};
+		struct config *c, *stored;
+		char line[128];
+
+		snprintf(line, sizeof(line), "%s=file:/own", names[i]);
+		c = load(&(const char *){line}, 1);
+		assert_non_null(c);
+		assert_int_equal(config_check_change(c, &entry, 1, false, NULL, &err), E_INVALID);
+		stored = config_with_dynamic(c, &entry, 1, NULL, 0);
+		assert_string_equal(config_text(stored, names[i]), "file:/own");
+		entry.value = STR_NULL;
+		assert_int_equal(config_check_change(stored, &entry, 1, false, NULL, &err), 0);
+		config_unref(stored);
+		config_unref(c);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -149,6 +177,7 @@ int main(void)
 		cmocka_unit_test(a_secure_listener_needs_no_settings_for_the_controller),
 		cmocka_unit_test(the_protocol_of_the_added_controller_listener_can_be_set),
 		cmocka_unit_test(providers_can_be_forbidden_in_dynamic_configs),
+		cmocka_unit_test(only_the_file_sets_an_oauth_url),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
