@@ -140,6 +140,7 @@ void handle_envelope(struct request *r)
 	l->inner.listener_type = r->listener_type;
 	l->inner.pending_count = 1;
 	l->inner.received_us = r->received_us;
+	l->inner.memory_max = r->memory_max;
 	l->inner.finished = letter_finished;
 	error = letter_open(l);
 	if (error == KERR_NONE)

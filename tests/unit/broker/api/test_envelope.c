@@ -288,6 +288,21 @@ static void test_serves_what_nodes_ask(void **state)
 	}
 }
 
+static void test_the_memory_limit_holds_inside(void **state)
+{
+	static struct create_topics_request_creatable_topic topics[5000];
+	struct create_topics_request r = {.topics = topics, .topics_count = ARRAY_LEN(topics)};
+	struct node *n = *state;
+	struct letter l;
+
+	for (size_t i = 0; i < ARRAY_LEN(topics); i++)
+		topics[i].name = STR_LIT("");
+	n->request_memory_max = 100000;
+	letter_init(&l, API_CREATE_TOPICS, 7, &r);
+	assert_int_not_equal(letter_error(n, &l), KERR_NONE);
+	assert_int_equal(submitted.count, 0);
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -297,6 +312,7 @@ int main(void)
 		TEST(test_refuses_what_it_cannot_open),
 		TEST(test_letters_cut_short),
 		TEST(test_serves_what_nodes_ask),
+		TEST(test_the_memory_limit_holds_inside),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
