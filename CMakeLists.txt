@@ -52,7 +52,7 @@ endif()
 if(KAVKA_COVERAGE)
 	# Without optimization, so that lines and branches are those of the source.
 	add_compile_options(--coverage -fprofile-update=atomic -O0 -g0)
-	add_link_options(--coverage -Wl,--wrap=_exit)
+	add_link_options(--coverage -Wl,--wrap=_exit,--undefined=__wrap__exit)
 	add_library(coverage_exit STATIC tests/coverage/exit.c)
 	link_libraries(coverage_exit)
 endif()
