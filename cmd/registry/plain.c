@@ -169,6 +169,9 @@ static int write_real(enum plain_format format, const char *text, struct out *by
 	narrow = strtof(text, NULL);
 	if (end == text || *end)
 		return plain_bad(format, text, err);
+	if ((format == PLAIN_FLOAT ? isinf(narrow) : isinf(v)) && strpbrk(text, "0123456789"))
+		return err_set(err, E_MALFORMED, "%.40s is too large for %s", text,
+			       formats[format].word);
 	if (format == PLAIN_FLOAT) {
 		memcpy(&bits32, &narrow, sizeof(bits32));
 		put_be32(raw, bits32);
@@ -208,6 +211,9 @@ static int write_scalar(enum plain_format format, struct str s, struct out *byte
 			       formats[format].word);
 	memcpy(text, s.data ? s.data : "", s.len);
 	text[s.len] = '\0';
+	if (strlen(text) != s.len)
+		return err_set(err, E_MALFORMED,
+			       "a number, boolean or UUID cannot contain a NUL byte");
 	switch (format) {
 	case PLAIN_FLOAT:
 	case PLAIN_DOUBLE: return write_real(format, text, bytes, err);

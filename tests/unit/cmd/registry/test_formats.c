@@ -51,7 +51,28 @@ static void json_keeps_what_was_written(void **state)
 	memset(deep, '[', JSON_TEXT_DEPTH_MAX + 1);
 	memset(deep + JSON_TEXT_DEPTH_MAX + 1, ']', JSON_TEXT_DEPTH_MAX + 1);
 	deep[sizeof(deep) - 1] = '\0';
-	assert_string_equal(compact(deep), "is nested deeper than 512");
+	assert_string_equal(compact(deep), "is nested deeper than 1024");
+}
+
+static void json_is_indented_without_other_changes(void **state)
+{
+	struct out out;
+
+	(void)state;
+	out_init(&out, 4096);
+	assert_string_equal(
+		taken(&out, json_text_indent(&out, STR_LIT("{\"a\":[0.1,{}],\"a\":[ ]}"), &err)),
+		"{\n  \"a\": [\n    0.1,\n    {}\n  ],\n  \"a\": []\n}");
+}
+
+static void a_number_does_not_end_at_nul(void **state)
+{
+	struct out out;
+
+	(void)state;
+	out_init(&out, 4096);
+	assert_string_equal(taken(&out, plain_write(PLAIN_INT, STR_LIT("1\0002"), &out, &err)),
+			    "a number, boolean or UUID cannot contain a NUL byte");
 }
 
 static const char *read_plain(const char *format, const void *bytes, size_t len)
@@ -104,6 +125,8 @@ static void text_that_does_not_fit(void **state)
 		   {"int", ""},
 		   {"long", "1.5"},
 		   {"long", "9223372036854775808"},
+		   {"float", "1e39"},
+		   {"double", "1e309"},
 		   {"boolean", "yes"},
 		   {"double", "1,5"},
 		   {"hex", "0"},
@@ -129,6 +152,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(json_keeps_what_was_written),
+		cmocka_unit_test(json_is_indented_without_other_changes),
+		cmocka_unit_test(a_number_does_not_end_at_nul),
 		cmocka_unit_test(numbers_as_kafka_writes_them),
 		cmocka_unit_test(text_that_does_not_fit),
 	};
