@@ -8,8 +8,14 @@
  *
  * JSON is Avro's JSON encoding, spelled as Java's JsonEncoder does: a value of a union is
  * {"BRANCH":value} or null, bytes and fixed are strings of U+0000..U+00FF, NaN and the infinities
- * are strings. The writer also takes plain JSON where one branch of a union fits alone, and puts
- * in the defaults of fields that are missing. Logical types are shown as the type below them.
+ * are strings. Logical types are shown as their underlying type. The writer also accepts a plain
+ * value where it identifies one branch of a union, a number for a decimal, and a field's alias,
+ * and it fills in the defaults of missing fields.
+ *
+ * Schemas and values that Java's Avro accepts are accepted, except where Java would lose data:
+ * unknown or repeated fields, unpaired surrogates, bytes above U+00FF, fractions for integers,
+ * overflow to infinity, and decimals given as text (avro_number.h). A float or double is the one
+ * nearest to the number given.
  *
  * Names may have any characters: which ones are allowed is the registry's to say when a schema is
  * registered, and older ones have let through dashes and leading digits.
@@ -18,19 +24,19 @@
  *
  * Binary comes from anywhere: every length and count is checked against what is left before
  * anything is allocated, and depth and number of values are bounded.
- * Source: Apache Avro 1.12 specification. */
+ * Source: Apache Avro 1.12 specification; Schema.java, ParseContext.java, io/JsonDecoder.java. */
 #ifndef KAVKA_CMD_REGISTRY_AVRO_H
 #define KAVKA_CMD_REGISTRY_AVRO_H
+
+#include "cmd/registry/json_text.h"
 
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/map.h"
 
-#include <jansson.h>
-
-#define AVRO_DEPTH_MAX 200             /* of types in a schema and of values in a value: stack */
-#define AVRO_VALUES_FREE (1024 * 1024) /* values that may take no byte at all, in one datum */
+#define AVRO_DEPTH_MAX JSON_TEXT_DEPTH_MAX /* of values in a value; a union counts as a level */
+#define AVRO_VALUES_FREE (1024 * 1024)     /* values that may take no byte at all, in one datum */
 
 enum avro_kind {
 	AVRO_NULL,
@@ -51,26 +57,33 @@ enum avro_kind {
 };
 
 struct avro_field {
-	const char *name;
+	struct str name; /* terminated */
 	struct avro_type *type;
-	const json_t *preset; /* the default, borrowed from the schema's text; NULL: none */
+	const struct json_node *default_value; /* NULL: none */
+	const struct json_node *aliases;       /* array; NULL: none */
 };
+
+/* A named type may be used before its definition. */
+enum avro_state { AVRO_DEFINED, AVRO_DEFINING, AVRO_UNDEFINED };
 
 struct avro_type {
 	enum avro_kind kind;
+	enum avro_state state;
 	const char *name;            /* in unions and messages: full name, or the kind's word */
 	struct map_node node;        /* named types: in the schema's `names` */
 	struct avro_field *fields;   /* record */
+	struct avro_field **by_name; /* record: the fields, sorted */
 	struct avro_type **branches; /* union; array and map have one: the items */
 	const char **symbols;        /* enum */
 	size_t count;                /* of fields, branches or symbols; bytes of a fixed */
+	bool is_decimal;             /* bytes, fixed: logical type decimal or big-decimal */
+	int32_t precision, scale;    /* is_decimal; precision 0: absent or invalid */
 };
 
 struct avro_schema {
 	struct arena arena;
 	struct map names;
 	struct avro_type *root; /* of the text that was added last */
-	json_t *texts;          /* array: what defaults are borrowed from */
 };
 
 struct avro_schema *avro_schema_new(void);
@@ -80,6 +93,10 @@ void avro_schema_free(struct avro_schema *s); /* NULL is fine */
  * what is wrong. */
 MUST_USE int avro_schema_add(struct avro_schema *s, struct str text, struct err *err);
 
+/* The same, but names may stay undefined: for a schema whose references are not at hand. The result
+ * is good for avro_schema_name() only. */
+MUST_USE int avro_schema_add_unresolved(struct avro_schema *s, struct str text, struct err *err);
+
 /* The name of a record, enum or fixed at the root; NULL for other types. */
 const char *avro_schema_name(const struct avro_schema *s);
 
@@ -88,8 +105,16 @@ const char *avro_schema_name(const struct avro_schema *s);
 MUST_USE int avro_read(const struct avro_schema *s, struct slice bytes, struct out *json,
 		       struct err *err);
 
-/* Appends the binary form of a JSON text. E_MALFORMED with the place and what it wants. */
+/* Appends the binary form of a JSON text. E_MALFORMED with the place and what it wants;
+ * E_TOO_LARGE. */
 MUST_USE int avro_write(const struct avro_schema *s, struct str json, struct out *bytes,
 			struct err *err);
+
+/* The field of a record with this name, else with this alias; NULL if there is none. */
+const struct avro_field *avro_field_find(const struct avro_type *record, struct str name);
+
+/* Prefixes an error with one step of the path to its value. The outer steps of a long path become
+ * "...", so that the message keeps its cause. Returns `code`. */
+int avro_err_step(struct err *err, int code, struct str step);
 
 #endif

@@ -1,6 +1,6 @@
 /* Avro binary into JSON, in one walk along the schema: nothing is built in between. */
 #include "cmd/registry/avro.h"
-#include "cmd/registry/json_text.h"
+#include "cmd/registry/avro_number.h"
 
 #include "cmd/number_text.h"
 
@@ -42,7 +42,9 @@ static int read_long(struct reader *r, const struct avro_type *t, int64_t *out)
 		if (r->pos == r->end)
 			return reader_short(r, t);
 		byte = *r->pos++;
-		v |= shift < 64 ? (uint64_t)(byte & 0x7f) << shift : 0;
+		if (shift == 63 && byte > 1)
+			break;
+		v |= (uint64_t)(byte & 0x7f) << shift;
 		if (!(byte & 0x80)) {
 			*out = (int64_t)(v >> 1) ^ -(int64_t)(v & 1);
 			return 0;
@@ -140,7 +142,17 @@ static int read_string(struct reader *r, const struct avro_type *t)
 	return 0;
 }
 
-/* Each byte is the character of that number. */
+/* Each byte is the character of that number. A decimal whose bytes spell a number gets an escape,
+ * so that the writer does not mistake it for text. */
+static void blob_print(struct out *json, const struct avro_type *t, struct str bytes)
+{
+	if (avro_decimal_is_text(t, bytes))
+		out_printf(json, "\"\\u%04X%.*s\"", (unsigned)bytes.data[0], (int)bytes.len - 1,
+			   bytes.data + 1);
+	else
+		json_text_latin1(json, bytes);
+}
+
 static int read_blob(struct reader *r, const struct avro_type *t)
 {
 	struct str s = STR_NULL;
@@ -151,7 +163,7 @@ static int read_blob(struct reader *r, const struct avro_type *t)
 		rc = read_bytes(r, t, len, &s);
 	if (rc < 0)
 		return rc;
-	json_text_latin1(r->json, s);
+	blob_print(r->json, t, s);
 	return 0;
 }
 
@@ -179,11 +191,11 @@ static int read_record(struct reader *r, const struct avro_type *t)
 
 		if (i > 0)
 			out_byte(r->json, ',');
-		json_text_string(r->json, str_of(t->fields[i].name));
+		json_text_string(r->json, t->fields[i].name);
 		out_byte(r->json, ':');
 		rc = read_value(r, t->fields[i].type);
 		if (rc < 0)
-			return err_add(r->err, rc, "%s", t->fields[i].name);
+			return avro_err_step(r->err, rc, t->fields[i].name);
 	}
 	out_byte(r->json, '}');
 	return 0;
@@ -303,7 +315,7 @@ int avro_read(const struct avro_schema *s, struct slice bytes, struct out *json,
 	int rc;
 
 	if (s->root->kind == AVRO_BYTES) {
-		json_text_latin1(json, (struct str){(const char *)bytes.data, bytes.len});
+		blob_print(json, s->root, (struct str){(const char *)bytes.data, bytes.len});
 		return 0;
 	}
 	rc = read_value(&r, s->root);

@@ -1,5 +1,6 @@
 /* Avro schemas: from their JSON into types that point at each other. */
 #include "cmd/registry/avro.h"
+#include "cmd/registry/avro_number.h"
 
 #include "base/mem.h"
 
@@ -13,14 +14,20 @@ static const char *const kind_words[AVRO_KIND_COUNT] = {
 	[AVRO_MAP] = "map",     [AVRO_UNION] = "union",
 };
 
-/* Where in the text the parser is. */
+/* Where in the text the parser is. Its recursion is bounded by the depth of the JSON tree. */
 struct place {
 	struct avro_schema *schema;
 	const char *space; /* the namespace that encloses it, "" for none */
-	unsigned depth;
 };
 
-static int type_parse(struct place at, const json_t *json, struct avro_type **out, struct err *err);
+static int type_parse(struct place at, const struct json_node *json, struct avro_type **out,
+		      struct err *err);
+
+/* Of pointers to fields, which begin with their name. */
+static int field_order(const void *a, const void *b)
+{
+	return str_order(*(const void *const *)a, *(const void *const *)b);
+}
 
 struct avro_schema *avro_schema_new(void)
 {
@@ -28,7 +35,6 @@ struct avro_schema *avro_schema_new(void)
 
 	arena_init(&s->arena);
 	map_init(&s->names);
-	s->texts = json_array();
 	return s;
 }
 
@@ -38,7 +44,6 @@ void avro_schema_free(struct avro_schema *s)
 		return;
 	map_fini(&s->names);
 	arena_fini(&s->arena);
-	json_decref(s->texts);
 	free(s);
 }
 
@@ -54,25 +59,75 @@ const char *avro_schema_name(const struct avro_schema *s)
 	}
 }
 
+int avro_schema_add_unresolved(struct avro_schema *s, struct str text, struct err *err)
+{
+	const struct json_node *json;
+	struct err why = {0};
+
+	/* Java trims what follows the schema, which covers control characters such as Ctrl-Z. */
+	while (text.len > 0 && (uint8_t)text.data[text.len - 1] <= ' ')
+		text.len--;
+	if (json_text_parse(&s->arena, text, JSON_SYNTAX_COMMENTS, &json, &why) < 0)
+		return err_set(err, E_INVALID, "%s", why.text);
+	return type_parse((struct place){s, ""}, json, &s->root, err);
+}
+
 int avro_schema_add(struct avro_schema *s, struct str text, struct err *err)
 {
-	json_error_t why;
-	json_t *json = json_loadb(text.data, text.len, JSON_DECODE_ANY, &why);
+	const char *undefined = NULL;
+	struct avro_type *t;
+	int rc = avro_schema_add_unresolved(s, text, err);
 
-	if (!json)
-		return err_set(err, E_INVALID, "is no JSON: line %d: %s", why.line, why.text);
-	json_array_append_new(s->texts, json);
-	return type_parse((struct place){s, "", 0}, json, &s->root, err);
+	if (rc < 0)
+		return rc;
+	MAP_FOREACH (&s->names, t, struct avro_type, node) {
+		if (t->state == AVRO_UNDEFINED && (!undefined || strcmp(t->name, undefined) < 0))
+			undefined = t->name;
+	}
+	if (undefined)
+		return err_set(err, E_INVALID, "no type '%s' is defined here or in a reference",
+			       undefined);
+	return 0;
+}
+
+const struct avro_field *avro_field_find(const struct avro_type *record, struct str name)
+{
+	const struct str *key = &name;
+	struct avro_field **found =
+		bsearch(&key, record->by_name, record->count, sizeof(*found), field_order);
+
+	if (found)
+		return *found;
+	for (size_t i = 0; i < record->count; i++) {
+		const struct json_node *aliases = record->fields[i].aliases;
+
+		for (const struct json_node *a = aliases ? aliases->first : NULL; a; a = a->next) {
+			if (a->type == JSON_STRING && str_eq(a->text, name))
+				return &record->fields[i];
+		}
+	}
+	return NULL;
+}
+
+int avro_err_step(struct err *err, int code, struct str step)
+{
+	if (!err)
+		return code;
+	if (strlen(err->text) < ERR_TEXT_MAX / 4)
+		return err_add(err, code, "%.*s", (int)MIN(step.len, ERR_TEXT_MAX / 4), step.data);
+	return strncmp(err->text, "...", 3) == 0 ? code : err_add(err, code, "...");
 }
 
 /* ---- Names -------------------------------------------------------------------------------- */
 
-/* A name with dots is a full name; another is in `space`. */
+/* A name with dots is a full name, and ".Name" has no namespace; another is in `space`. */
 static const char *name_full(struct avro_schema *s, const char *name, const char *space)
 {
-	if (strchr(name, '.') || !*space)
-		return name;
-	return arena_printf(&s->arena, "%s.%s", space, name);
+	const char *dot = strrchr(name, '.');
+
+	if (dot == name)
+		return name + 1;
+	return dot || !*space ? name : arena_printf(&s->arena, "%s.%s", space, name);
 }
 
 static struct avro_type *name_find(struct avro_schema *s, const char *full)
@@ -91,144 +146,220 @@ static struct avro_type *type_new(struct avro_schema *s, enum avro_kind kind)
 	return t;
 }
 
-/* Enters a named type; `at->space` becomes its namespace. */
-static int type_name(struct place *at, struct avro_type *t, const json_t *json, struct err *err)
+/* The type of this name; its definition may follow later. */
+static struct avro_type *name_declare(struct avro_schema *s, const char *full)
 {
-	struct avro_schema *s = at->schema;
-	const char *name = json_string_value(json_object_get(json, "name"));
-	const char *space = json_string_value(json_object_get(json, "namespace"));
-	const char *dot;
+	struct avro_type *t = name_find(s, full);
 
-	if (!name || !*name)
-		return err_set(err, E_INVALID, "%s has no \"name\"", t->name);
-	t->name = name_full(s, name, space ? space : at->space);
-	dot = strrchr(t->name, '.');
-	at->space = dot ? arena_strndup(&s->arena, t->name, (size_t)(dot - t->name)) : "";
-	if (name_find(s, t->name))
-		return err_set(err, E_INVALID, "%s is defined twice", t->name);
-	map_put(&s->names, &t->node, t->name, strlen(t->name));
-	return 0;
+	if (t)
+		return t;
+	t = type_new(s, AVRO_RECORD);
+	t->state = AVRO_UNDEFINED;
+	t->name = full;
+	map_put(&s->names, &t->node, full, strlen(full));
+	return t;
 }
 
 /* ---- Types -------------------------------------------------------------------------------- */
 
-/* A primitive, or a type that was defined before. */
-static int type_reference(struct place at, const char *word, struct avro_type **out,
-			  struct err *err)
+/* A primitive, or the name of a type: in the enclosing namespace, else a known one in none. */
+static struct avro_type *type_reference(struct place at, const char *word)
 {
-	const char *full;
+	const char *full = name_full(at.schema, word, at.space);
+	struct avro_type *t = name_find(at.schema, full);
+	struct avro_type *global = name_find(at.schema, word);
 
 	for (enum avro_kind kind = AVRO_NULL; kind <= AVRO_STRING; kind++) {
-		if (strcmp(word, kind_words[kind]) == 0) {
-			*out = type_new(at.schema, kind);
-			return 0;
-		}
+		if (strcmp(word, kind_words[kind]) == 0)
+			return type_new(at.schema, kind);
 	}
-	full = name_full(at.schema, word, at.space);
-	*out = name_find(at.schema, full);
-	if (!*out && full != word)
-		*out = name_find(at.schema, word);
-	return *out ? 0
-		    : err_set(err, E_INVALID, "no type '%s' is defined before it is used", full);
+	if ((!t || t->state == AVRO_UNDEFINED) && global && global->state != AVRO_UNDEFINED)
+		return global;
+	return name_declare(at.schema, full);
 }
 
-static int type_union(struct place at, const json_t *json, struct avro_type **out, struct err *err)
+static int type_union(struct place at, const struct json_node *json, struct avro_type **out,
+		      struct err *err)
 {
 	struct avro_type *t = type_new(at.schema, AVRO_UNION);
 
-	t->count = json_array_size(json);
-	t->branches = arena_array(&at.schema->arena, t->count + 1, sizeof(struct avro_type *));
-	for (size_t i = 0; i < t->count; i++) {
-		int rc = type_parse(at, json_array_get(json, i), &t->branches[i], err);
+	t->branches = arena_array(&at.schema->arena, json->count + 1, sizeof(struct avro_type *));
+	for (const struct json_node *item = json->first; item; item = item->next) {
+		struct avro_type *branch = NULL;
+		int rc = type_parse(at, item, &branch, err);
 
 		if (rc < 0)
 			return rc;
-		if (t->branches[i]->kind == AVRO_UNION)
+		if (branch->kind == AVRO_UNION)
 			return err_set(err, E_INVALID, "a union stands directly in a union");
-		for (size_t j = 0; j < i; j++) {
-			if (strcmp(t->branches[j]->name, t->branches[i]->name) == 0)
+		for (size_t i = 0; i < t->count; i++) {
+			if (strcmp(t->branches[i]->name, branch->name) == 0)
 				return err_set(err, E_INVALID, "a union has %s twice",
-					       t->branches[i]->name);
+					       branch->name);
 		}
+		t->branches[t->count++] = branch;
 	}
 	*out = t;
-	return t->count > 0 ? 0 : err_set(err, E_INVALID, "a union is empty");
+	return 0;
 }
 
-static int type_record(struct place at, const json_t *json, struct avro_type **out, struct err *err)
+static int type_record(struct place at, const struct json_node *json, struct avro_type *t,
+		       struct err *err)
 {
-	struct avro_type *t = type_new(at.schema, AVRO_RECORD);
-	const json_t *fields = json_object_get(json, "fields");
-	int rc = type_name(&at, t, json, err);
+	const struct json_node *fields = json_node_get(json, "fields");
+	struct arena *arena = &at.schema->arena;
 
-	if (rc < 0)
-		return rc;
-	if (!json_is_array(fields))
+	if (!json_node_is(fields, JSON_ARRAY))
 		return err_set(err, E_INVALID, "record %s has no \"fields\"", t->name);
-	t->count = json_array_size(fields);
-	t->fields = arena_array(&at.schema->arena, t->count + 1, sizeof(*t->fields));
-	*out = t;
-	for (size_t i = 0; i < t->count; i++) {
-		const json_t *field = json_array_get(fields, i);
-		const char *name = json_string_value(json_object_get(field, "name"));
+	t->fields = arena_array(arena, fields->count + 1, sizeof(*t->fields));
+	t->by_name = arena_array(arena, fields->count + 1, sizeof(struct avro_field *));
+	for (const struct json_node *item = fields->first; item; item = item->next) {
+		struct avro_field *field = &t->fields[t->count];
+		const struct json_node *aliases = json_node_get(item, "aliases");
+		int rc;
 
-		if (!name || !*name)
-			return err_set(err, E_INVALID, "record %s: field %zu has no \"name\"",
-				       t->name, i);
-		for (size_t j = 0; j < i; j++) {
-			if (strcmp(t->fields[j].name, name) == 0)
-				return err_set(err, E_INVALID, "record %s has field %s twice",
-					       t->name, name);
-		}
-		t->fields[i].name = name;
-		t->fields[i].preset = json_object_get(field, "default");
-		rc = type_parse(at, json_object_get(field, "type"), &t->fields[i].type, err);
+		field->name = str_of(json_node_name(json_node_get(item, "name")));
+		if (field->name.len == 0)
+			return err_set(err, E_INVALID, "record %s: field %zu has no valid \"name\"",
+				       t->name, t->count);
+		field->default_value = json_node_get(item, "default");
+		field->aliases = json_node_is(aliases, JSON_ARRAY) ? aliases : NULL;
+		rc = type_parse(at, json_node_get(item, "type"), &field->type, err);
 		if (rc < 0)
-			return err_add(err, rc, "%s.%s", t->name, name);
+			return avro_err_step(
+				err, rc,
+				str_of(arena_printf(arena, "%s.%s", t->name, field->name.data)));
+		t->by_name[t->count++] = field;
+	}
+	qsort(t->by_name, t->count, sizeof(struct avro_field *), field_order);
+	for (size_t i = 1; i < t->count; i++) {
+		if (str_eq(t->by_name[i - 1]->name, t->by_name[i]->name))
+			return err_set(err, E_INVALID, "record %s has field %s twice", t->name,
+				       t->by_name[i]->name.data);
 	}
 	return 0;
 }
 
-static int type_enum(struct place at, const json_t *json, struct avro_type **out, struct err *err)
+static int type_enum(struct place at, const struct json_node *json, struct avro_type *t,
+		     struct err *err)
 {
-	struct avro_type *t = type_new(at.schema, AVRO_ENUM);
-	const json_t *symbols = json_object_get(json, "symbols");
-	int rc = type_name(&at, t, json, err);
+	const struct json_node *symbols = json_node_get(json, "symbols");
 
-	if (rc < 0)
-		return rc;
-	if (!json_is_array(symbols))
+	if (!json_node_is(symbols, JSON_ARRAY))
 		return err_set(err, E_INVALID, "enum %s has no \"symbols\"", t->name);
-	t->count = json_array_size(symbols);
-	t->symbols = arena_array(&at.schema->arena, t->count + 1, sizeof(*t->symbols));
-	for (size_t i = 0; i < t->count; i++) {
-		t->symbols[i] = json_string_value(json_array_get(symbols, i));
-		if (!t->symbols[i])
+	t->symbols = arena_array(&at.schema->arena, symbols->count + 1, sizeof(*t->symbols));
+	for (const struct json_node *item = symbols->first; item; item = item->next) {
+		t->symbols[t->count] = json_node_name(item);
+		if (!t->symbols[t->count])
 			return err_set(err, E_INVALID, "enum %s: symbol %zu is no name", t->name,
-				       i);
+				       t->count);
+		t->count++;
 	}
-	*out = t;
 	return 0;
 }
 
-static int type_fixed(struct place at, const json_t *json, struct avro_type **out, struct err *err)
+/* An attribute that is an int of at least 0, else -1. */
+static int32_t attribute_int(const struct json_node *json, const char *key)
 {
-	struct avro_type *t = type_new(at.schema, AVRO_FIXED);
-	const json_t *size = json_object_get(json, "size");
-	int rc = type_name(&at, t, json, err);
+	const struct json_node *value = json_node_get(json, key);
+	int64_t v = 0;
 
+	if (!json_node_is(value, JSON_INTEGER) || avro_number_long(value->text, &v) < 0)
+		return -1;
+	return v >= 0 && v <= INT32_MAX ? (int32_t)v : -1;
+}
+
+/* Decimals are the only logical types that affect how a value is typed. */
+static void type_decimal(const struct json_node *json, struct avro_type *t)
+{
+	const char *logical = json_node_name(json_node_get(json, "logicalType"));
+	int32_t precision = attribute_int(json, "precision");
+	int32_t scale = json_node_get(json, "scale") ? attribute_int(json, "scale") : 0;
+	bool has_scale = logical && strcmp(logical, "decimal") == 0;
+
+	t->is_decimal = has_scale || (logical && strcmp(logical, "big-decimal") == 0);
+	if (has_scale && scale >= 0 && scale <= precision) {
+		t->precision = precision;
+		t->scale = scale;
+	}
+}
+
+static int type_fixed(const struct json_node *json, struct avro_type *t, struct err *err)
+{
+	int32_t size = attribute_int(json, "size");
+
+	if (size < 0)
+		return err_set(err, E_INVALID, "fixed %s has no good \"size\"", t->name);
+	t->count = (size_t)size;
+	type_decimal(json, t);
+	return 0;
+}
+
+/* Do both describe the same encoding? Named types within them are compared by identity. */
+static bool type_equals(const struct avro_type *a, const struct avro_type *b)
+{
+	size_t branch_count = a->kind == AVRO_UNION ? a->count : a->branches != NULL;
+
+	if (a == b)
+		return true;
+	if (a->kind != b->kind || a->count != b->count || strcmp(a->name, b->name) != 0 ||
+	    a->precision != b->precision || a->scale != b->scale)
+		return false;
+	for (size_t i = 0; a->fields && i < a->count; i++) {
+		if (!str_eq(a->fields[i].name, b->fields[i].name) ||
+		    !type_equals(a->fields[i].type, b->fields[i].type))
+			return false;
+	}
+	for (size_t i = 0; a->symbols && i < a->count; i++) {
+		if (strcmp(a->symbols[i], b->symbols[i]) != 0)
+			return false;
+	}
+	for (size_t i = 0; i < branch_count; i++) {
+		if (!type_equals(a->branches[i], b->branches[i]))
+			return false;
+	}
+	return true;
+}
+
+/* A record, enum or fixed. A definition may be repeated, typically by two references that both
+ * contain it. */
+static int type_named(struct place at, enum avro_kind kind, const struct json_node *json,
+		      struct avro_type **out, struct err *err)
+{
+	struct avro_schema *s = at.schema;
+	const char *name = json_node_name(json_node_get(json, "name"));
+	const struct json_node *space = json_node_get(json, "namespace");
+	struct avro_type *t;
+	const char *dot;
+	int rc;
+
+	if (json_node_is(space, JSON_STRING))
+		at.space = json_node_name(space);
+	if (!name || !*name || !at.space)
+		return err_set(err, E_INVALID, "%s has no valid \"name\"", kind_words[kind]);
+	name = name_full(s, name, at.space);
+	dot = strrchr(name, '.');
+	at.space = dot ? arena_strndup(&s->arena, name, (size_t)(dot - name)) : "";
+	*out = name_declare(s, name);
+	if ((*out)->state == AVRO_DEFINING)
+		return err_set(err, E_INVALID, "%s is defined within itself", name);
+	t = (*out)->state == AVRO_UNDEFINED ? *out : type_new(s, kind);
+	t->kind = kind;
+	t->name = name;
+	t->state = AVRO_DEFINING;
+	rc = kind == AVRO_RECORD ? type_record(at, json, t, err)
+	     : kind == AVRO_ENUM ? type_enum(at, json, t, err)
+				 : type_fixed(json, t, err);
 	if (rc < 0)
 		return rc;
-	if (!json_is_integer(size) || json_integer_value(size) < 0 ||
-	    json_integer_value(size) > INT32_MAX)
-		return err_set(err, E_INVALID, "fixed %s has no good \"size\"", t->name);
-	t->count = (size_t)json_integer_value(size);
-	*out = t;
-	return 0;
+	t->state = AVRO_DEFINED;
+	return type_equals(t, *out)
+		       ? 0
+		       : err_set(err, E_INVALID, "%s has two different definitions", name);
 }
 
 /* Arrays and maps. */
-static int type_many(struct place at, enum avro_kind kind, const json_t *items,
+static int type_many(struct place at, enum avro_kind kind, const struct json_node *items,
 		     struct avro_type **out, struct err *err)
 {
 	struct avro_type *t = type_new(at.schema, kind);
@@ -238,30 +369,34 @@ static int type_many(struct place at, enum avro_kind kind, const json_t *items,
 	return type_parse(at, items, &t->branches[0], err);
 }
 
-static int type_parse(struct place at, const json_t *json, struct avro_type **out, struct err *err)
+static int type_parse(struct place at, const struct json_node *json, struct avro_type **out,
+		      struct err *err)
 {
-	const json_t *type = json_object_get(json, "type");
-	const char *word = json_string_value(type);
+	const struct json_node *type = json_node_get(json, "type");
+	const char *word = json_node_name(type);
 
-	if (++at.depth > AVRO_DEPTH_MAX)
-		return err_set(err, E_INVALID, "types are nested deeper than %d", AVRO_DEPTH_MAX);
-	if (json_is_string(json))
-		return type_reference(at, json_string_value(json), out, err);
-	if (json_is_array(json))
+	if (json_node_name(json)) {
+		*out = type_reference(at, json->text.data);
+		return 0;
+	}
+	if (json_node_is(json, JSON_ARRAY))
 		return type_union(at, json, out, err);
 	if (!type)
 		return err_set(err, E_INVALID, "has no \"type\"");
 	if (!word)
 		return type_parse(at, type, out, err);
 	if (strcmp(word, "record") == 0 || strcmp(word, "error") == 0)
-		return type_record(at, json, out, err);
+		return type_named(at, AVRO_RECORD, json, out, err);
 	if (strcmp(word, "enum") == 0)
-		return type_enum(at, json, out, err);
+		return type_named(at, AVRO_ENUM, json, out, err);
 	if (strcmp(word, "fixed") == 0)
-		return type_fixed(at, json, out, err);
+		return type_named(at, AVRO_FIXED, json, out, err);
 	if (strcmp(word, "array") == 0)
-		return type_many(at, AVRO_ARRAY, json_object_get(json, "items"), out, err);
+		return type_many(at, AVRO_ARRAY, json_node_get(json, "items"), out, err);
 	if (strcmp(word, "map") == 0)
-		return type_many(at, AVRO_MAP, json_object_get(json, "values"), out, err);
-	return type_reference(at, word, out, err);
+		return type_many(at, AVRO_MAP, json_node_get(json, "values"), out, err);
+	*out = type_reference(at, word);
+	if ((*out)->kind == AVRO_BYTES)
+		type_decimal(json, *out);
+	return 0;
 }

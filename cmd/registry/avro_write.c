@@ -1,65 +1,123 @@
-/* JSON into Avro binary, along the schema. */
+/* JSON into Avro binary, along the schema.
+ *
+ * A union's branch is chosen before its value is written. Usually the JSON leaves only one
+ * candidate. Otherwise each is tried by a dry run of the same functions, and the choice is cached
+ * for that pair of value and union, so that nested unions do not multiply the work. */
 #include "cmd/registry/avro.h"
-#include "cmd/registry/json_text.h"
+#include "cmd/registry/avro_number.h"
 
-#include "cmd/utf8.h"
-
+#include "base/mem.h"
 #include "base/near.h"
+#include "base/utf8.h"
 
-#include <float.h>
-#include <inttypes.h>
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* Unions are tried branch by branch, those within them too: this ends what never would. */
-#define WRITE_TRIES_MAX 1000000
+#define NO_BRANCH SIZE_MAX
+/* Defaults that contain defaults can expand exponentially. They are limited to AVRO_VALUES_FREE
+ * values, plus this many for each byte of input. */
+#define DEFAULTS_PER_BYTE_MAX 1024
 
+/* E_MALFORMED means that a value does not fit a type, so another branch may be tried. E_TOO_LARGE
+ * means that a limit was reached, and ends the whole datum. */
 struct writer {
-	struct out *out;
-	bool is_preset; /* defaults name no branches */
-	unsigned depth, tries;
-	struct err *err;
+	struct out *out; /* NULL in a dry run */
+	struct err *err; /* NULL in a dry run */
+	struct err *limit_err;
+	struct arena arena;
+	struct map trials; /* struct trial */
+	uint64_t defaults_left;
+	unsigned depth;
+	bool is_default;   /* the value is from the schema, where unions name no branch */
+	bool is_converted; /* a value was 1.0 for an integer, a number for a decimal or an alias */
 };
 
-static int write_value(struct writer *w, const struct avro_type *t, const json_t *json);
+struct choice {
+	size_t branch; /* NO_BRANCH: none fits */
+	size_t rival;  /* a branch that fits equally well, or NO_BRANCH */
+	bool is_named; /* the value is {"BRANCH":value} */
+};
 
-/* ---- Messages ----------------------------------------------------------------------------- */
+/* The cached result of dry runs. */
+struct trial {
+	struct map_node node;
+	const void *key[2]; /* union, value */
+	struct choice choice;
+	bool fits, is_converted;
+};
 
-static int write_bad(struct writer *w, const struct avro_type *t, const json_t *json)
+static int write_value(struct writer *w, const struct avro_type *t, const struct json_node *json);
+
+static int write_bad(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
 	return err_set(w->err, E_MALFORMED, "wants %s%s, has %s",
 		       t->kind == AVRO_RECORD  ? "record "
 		       : t->kind == AVRO_ENUM  ? "enum "
 		       : t->kind == AVRO_FIXED ? "fixed "
 					       : "",
-		       t->name, json_text_word(json));
+		       t->name, json_node_word(json));
+}
+
+/* A key or symbol for a message: with JSON's escapes, as it may contain NUL. */
+static const char *write_printable(struct writer *w, struct str text)
+{
+	struct out quoted;
+	const char *copy;
+
+	out_init(&quoted, SIZE_MAX / 2);
+	json_text_string(&quoted, text);
+	copy = arena_strndup(&w->arena, (const char *)quoted.data + 1, quoted.len - 2);
+	out_fini(&quoted);
+	return copy;
+}
+
+static bool node_is_number(const struct json_node *json)
+{
+	return json->type == JSON_INTEGER || json->type == JSON_REAL;
+}
+
+static bool type_is_real(const struct avro_type *t)
+{
+	return t->kind == AVRO_FLOAT || t->kind == AVRO_DOUBLE;
 }
 
 /* ---- Scalars ------------------------------------------------------------------------------ */
+
+static void write_byte(struct writer *w, uint8_t byte)
+{
+	if (w->out)
+		out_byte(w->out, byte);
+}
 
 static void write_long(struct writer *w, int64_t v)
 {
 	uint64_t bits = ((uint64_t)v << 1) ^ (uint64_t)(v >> 63);
 
 	for (; bits >= 0x80; bits >>= 7)
-		out_byte(w->out, (uint8_t)(bits | 0x80));
-	out_byte(w->out, (uint8_t)bits);
+		write_byte(w, (uint8_t)(bits | 0x80));
+	write_byte(w, (uint8_t)bits);
 }
 
-static int write_integer(struct writer *w, const struct avro_type *t, const json_t *json)
+static int write_integer(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
-	int64_t v = json_integer_value(json);
+	int64_t v = 0;
+	int rc = node_is_number(json) ? avro_number_long(json->text, &v) : E_INVALID;
 
-	if (!json_is_integer(json))
+	if (rc == E_INVALID)
 		return write_bad(w, t, json);
-	if (t->kind == AVRO_INT && (v < INT32_MIN || v > INT32_MAX))
-		return err_set(w->err, E_MALFORMED, "%" PRId64 " is too large for int", v);
+	if (rc < 0 || (t->kind == AVRO_INT && (v < INT32_MIN || v > INT32_MAX)))
+		return err_set(w->err, E_MALFORMED, "%.40s is too large for %s", json->text.data,
+			       t->name);
+	w->is_converted |= json->type == JSON_REAL;
 	write_long(w, v);
 	return 0;
 }
 
-static bool real_of(const json_t *json, double *out)
+/* The strings that stand for a float or double. In a default, Java parses any string as a number,
+ * with an optional type suffix. */
+static bool real_of_string(struct str text, bool is_default, double *out)
 {
 	static const struct {
 		const char *text;
@@ -69,63 +127,102 @@ static bool real_of(const json_t *json, double *out)
 		     {"INF", INFINITY},
 		     {"-Infinity", -INFINITY},
 		     {"-INF", -INFINITY}};
+	char *end;
 
-	if (json_is_number(json)) {
-		*out = json_number_value(json);
-		return true;
-	}
-	for (unsigned i = 0; json_is_string(json) && i < ARRAY_LEN(words); i++) {
+	for (unsigned i = 0; i < ARRAY_LEN(words); i++) {
 		*out = words[i].value;
-		if (strcmp(json_string_value(json), words[i].text) == 0)
+		if (str_is(text, words[i].text))
 			return true;
 	}
-	return false;
+	if (!is_default)
+		return false;
+	*out = strtod(text.data, &end);
+	if (end == text.data)
+		return false;
+	end += *end && strchr("fFdD", *end);
+	return end + strspn(end, " ") == text.data + text.len;
 }
 
-static int write_real(struct writer *w, const struct avro_type *t, const json_t *json)
+static int write_real(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
 	bool is_float = t->kind == AVRO_FLOAT;
 	uint64_t bits = 0;
 	double v;
 
-	if (!real_of(json, &v))
+	if (node_is_number(json))
+		v = avro_number_real(json->text, t->kind);
+	else if (json->type != JSON_STRING || !real_of_string(json->text, w->is_default, &v))
 		return write_bad(w, t, json);
+	if ((is_float ? isinf((float)v) : isinf(v)) && strpbrk(json->text.data, "0123456789"))
+		return err_set(w->err, E_MALFORMED, "%.40s is too large for %s", json->text.data,
+			       t->name);
+	w->is_converted |= json->type == JSON_STRING && isfinite(v);
 	if (is_float) {
 		float narrow = (float)v;
 		uint32_t bits32;
 
-		if (isfinite(v) && !isfinite(narrow))
-			return err_set(w->err, E_MALFORMED, "%g is too large for float", v);
 		memcpy(&bits32, &narrow, sizeof(bits32));
 		bits = bits32;
 	} else {
 		memcpy(&bits, &v, sizeof(bits));
 	}
 	for (unsigned i = 0; i < (is_float ? 4 : 8); i++)
-		out_byte(w->out, (uint8_t)(bits >> (8 * i)));
+		write_byte(w, (uint8_t)(bits >> (8 * i)));
 	return 0;
 }
 
-static int write_string(struct writer *w, const struct avro_type *t, const json_t *json)
+/* A string, or the key of a map. */
+static int write_string(struct writer *w, struct str text)
 {
-	size_t len = json_string_length(json);
+	if (!utf8_is_valid(text))
+		return err_set(w->err, E_MALFORMED,
+			       "has an unpaired surrogate, which UTF-8 cannot encode");
+	write_long(w, (int64_t)text.len);
+	if (w->out)
+		out_bytes(w->out, text.data, text.len);
+	return 0;
+}
 
-	if (!json_is_string(json))
-		return write_bad(w, t, json);
-	write_long(w, (int64_t)len);
-	out_bytes(w->out, json_string_value(json), len);
+static void write_blob_length(struct writer *w, const struct avro_type *t, size_t len)
+{
+	bool is_datum = w->depth == 1;
+
+	if (t->kind == AVRO_BYTES && !is_datum)
+		write_long(w, (int64_t)len);
+}
+
+static int write_decimal(struct writer *w, const struct avro_type *t, const struct json_node *json)
+{
+	struct str bytes = STR_NULL;
+	int rc = avro_decimal_encode(t, json->text, &w->arena, &bytes, w->err);
+
+	if (rc < 0)
+		return rc;
+	w->is_converted = true;
+	write_blob_length(w, t, bytes.len);
+	for (size_t i = bytes.len; w->out && !w->out->failed && i < t->count; i++)
+		write_byte(w, bytes.data[0] & 0x80 ? 0xff : 0);
+	for (size_t i = 0; i < bytes.len; i++)
+		write_byte(w, (uint8_t)bytes.data[i]);
 	return 0;
 }
 
 /* A character is the byte of its number. */
-static int write_blob(struct writer *w, const struct avro_type *t, const json_t *json,
-		      bool has_length)
+static int write_blob(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
-	const uint8_t *p = (const uint8_t *)json_string_value(json);
-	size_t len = json_string_length(json), count = 0;
+	const uint8_t *p = (const uint8_t *)json->text.data;
+	size_t len = json->text.len, count = 0;
 
-	if (!p)
+	if (node_is_number(json) && t->precision > 0)
+		return write_decimal(w, t, json);
+	if (json->type != JSON_STRING)
 		return write_bad(w, t, json);
+	if (!w->is_default && !json->has_escapes && avro_decimal_is_text(t, json->text))
+		return err_set(w->err, E_MALFORMED,
+			       "the string \"%.40s\" would be stored as the bytes of a decimal: %s"
+			       "write its first character as \\u%04X if these bytes are intended",
+			       json->text.data,
+			       t->precision > 0 ? "give the number without quotes, or " : "", p[0]);
 	for (size_t i = 0; i < len; i++) {
 		if (p[i] > 0xc3)
 			return err_set(w->err, E_MALFORMED,
@@ -135,34 +232,37 @@ static int write_blob(struct writer *w, const struct avro_type *t, const json_t 
 	if (t->kind == AVRO_FIXED && count != t->count)
 		return err_set(w->err, E_MALFORMED, "wants the %zu bytes of %s, has %zu", t->count,
 			       t->name, count);
-	if (has_length)
-		write_long(w, (int64_t)count);
+	write_blob_length(w, t, count);
 	for (size_t i = 0; i < len; i++) {
 		if (p[i] < 0x80) {
-			out_byte(w->out, p[i]);
+			write_byte(w, p[i]);
 		} else {
-			out_byte(w->out, (uint8_t)(p[i] << 6 | (p[i + 1] & 0x3f)));
+			write_byte(w, (uint8_t)(p[i] << 6 | (p[i + 1] & 0x3f)));
 			i++;
 		}
 	}
 	return 0;
 }
 
-static int write_enum(struct writer *w, const struct avro_type *t, const json_t *json)
+static int write_enum(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
-	const char *symbol = json_string_value(json);
+	const char *symbol;
 	struct near near;
 
-	if (!symbol)
+	if (json->type != JSON_STRING)
 		return write_bad(w, t, json);
-	near_init(&near, symbol);
 	for (size_t i = 0; i < t->count; i++) {
-		if (strcmp(t->symbols[i], symbol) == 0) {
+		if (str_is(json->text, t->symbols[i])) {
 			write_long(w, (int64_t)i);
 			return 0;
 		}
-		near_offer(&near, t->symbols[i]);
 	}
+	if (!w->err)
+		return E_MALFORMED;
+	symbol = write_printable(w, json->text);
+	near_init(&near, symbol);
+	for (size_t i = 0; i < t->count; i++)
+		near_offer(&near, t->symbols[i]);
 	if (near.best)
 		return err_set(w->err, E_MALFORMED, "'%s' is no symbol of %s; did you mean %s?",
 			       symbol, t->name, near.best);
@@ -171,93 +271,106 @@ static int write_enum(struct writer *w, const struct avro_type *t, const json_t 
 
 /* ---- What holds others -------------------------------------------------------------------- */
 
-/* A key that is no field is a mistake, not something to drop in silence. */
-static int write_check_keys(struct writer *w, const struct avro_type *t, const json_t *json)
+static int write_unknown_field(struct writer *w, const struct avro_type *t, struct str name)
 {
+	struct near near;
 	const char *key;
-	json_t *value;
 
-	json_object_foreach((json_t *)json, key, value)
-	{
-		struct near near;
-		size_t i = 0;
+	if (!w->err)
+		return E_MALFORMED;
+	key = write_printable(w, name);
+	near_init(&near, key);
+	for (size_t i = 0; i < t->count; i++)
+		near_offer(&near, t->fields[i].name.data);
+	return err_set(w->err, E_MALFORMED, "%s has no field %s%s%s%s", t->name, key,
+		       near.best ? "; did you mean " : "", near.best ? near.best : "",
+		       near.best ? "?" : "");
+}
 
-		while (i < t->count && strcmp(t->fields[i].name, key) != 0)
-			i++;
-		if (i < t->count)
-			continue;
-		near_init(&near, key);
-		for (i = 0; i < t->count; i++)
-			near_offer(&near, t->fields[i].name);
-		return err_set(w->err, E_MALFORMED, "%s has no field %s%s%s%s", t->name, key,
-			       near.best ? "; did you mean " : "", near.best ? near.best : "",
-			       near.best ? "?" : "");
+/* Stores each member at the index of its field. An unknown or repeated key is an error, because
+ * its value would be dropped; in a schema the last of repeated keys counts. */
+static int write_match_fields(struct writer *w, const struct avro_type *t,
+			      const struct json_node *json, const struct json_node **values)
+{
+	for (const struct json_node *member = json->first; member; member = member->next) {
+		const struct avro_field *field = avro_field_find(t, member->key);
+
+		if (!field)
+			return write_unknown_field(w, t, member->key);
+		if (values[field - t->fields] && !w->is_default)
+			return err_set(w->err, E_MALFORMED, "%s: field %s is given twice", t->name,
+				       field->name.data);
+		w->is_converted |= !str_eq(field->name, member->key);
+		values[field - t->fields] = member;
 	}
 	return 0;
 }
 
-static int write_record(struct writer *w, const struct avro_type *t, const json_t *json)
+static int write_default(struct writer *w, const struct avro_field *field)
 {
+	bool was_default = w->is_default, was_converted = w->is_converted;
 	int rc;
 
-	if (!json_is_object(json))
-		return write_bad(w, t, json);
-	rc = write_check_keys(w, t, json);
-	for (size_t i = 0; rc == 0 && i < t->count; i++) {
+	w->is_default = true;
+	rc = write_value(w, field->type, field->default_value);
+	w->is_default = was_default;
+	w->is_converted = was_converted;
+	return rc < 0 && !was_default ? avro_err_step(w->err, rc, STR_LIT("its default")) : rc;
+}
+
+static int write_fields(struct writer *w, const struct avro_type *t,
+			const struct json_node *const *values)
+{
+	for (size_t i = 0; i < t->count; i++) {
 		const struct avro_field *field = &t->fields[i];
-		const json_t *value = json_object_get(json, field->name);
-		bool was_preset = w->is_preset;
-
-		if (!value && !field->preset)
-			return err_set(w->err, E_MALFORMED, "%s: field %s is missing", t->name,
-				       field->name);
-		w->is_preset |= !value;
-		rc = write_value(w, field->type, value ? value : field->preset);
-		w->is_preset = was_preset;
-		if (rc < 0)
-			err_add(w->err, rc, "%s", field->name);
-	}
-	return rc;
-}
-
-static int write_array(struct writer *w, const struct avro_type *t, const json_t *json)
-{
-	size_t count = json_array_size(json);
-	int rc = 0;
-
-	if (!json_is_array(json))
-		return write_bad(w, t, json);
-	if (count > 0)
-		write_long(w, (int64_t)count);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		rc = write_value(w, t->branches[0], json_array_get(json, i));
-		if (rc < 0)
-			err_add(w->err, rc, "[%zu]", i);
-	}
-	write_long(w, 0);
-	return rc;
-}
-
-static int write_map(struct writer *w, const struct avro_type *t, const json_t *json)
-{
-	size_t count = json_object_size(json);
-	const char *key;
-	json_t *value;
-
-	if (!json_is_object(json))
-		return write_bad(w, t, json);
-	if (count > 0)
-		write_long(w, (int64_t)count);
-	json_object_foreach((json_t *)json, key, value)
-	{
-		size_t len = strlen(key);
 		int rc;
 
-		write_long(w, (int64_t)len);
-		out_bytes(w->out, key, len);
-		rc = write_value(w, t->branches[0], value);
+		if (!values[i] && !field->default_value)
+			return err_set(w->err, E_MALFORMED, "%s: field %s is missing", t->name,
+				       field->name.data);
+		rc = values[i] ? write_value(w, field->type, values[i]) : write_default(w, field);
 		if (rc < 0)
-			return err_add(w->err, rc, "%s", key);
+			return avro_err_step(w->err, rc, field->name);
+	}
+	return 0;
+}
+
+static int write_record(struct writer *w, const struct avro_type *t, const struct json_node *json)
+{
+	const struct json_node **values;
+	int rc;
+
+	if (json->type != JSON_OBJECT)
+		return write_bad(w, t, json);
+	values = xcalloc(t->count + 1, sizeof(struct json_node *));
+	rc = write_match_fields(w, t, json, values);
+	if (rc == 0)
+		rc = write_fields(w, t, values);
+	free(values);
+	return rc;
+}
+
+/* An array or a map, as one block. A repeated key is written as given: readers keep the last. */
+static int write_many(struct writer *w, const struct avro_type *t, const struct json_node *json)
+{
+	bool is_map = t->kind == AVRO_MAP;
+	size_t index = 0;
+
+	if (json->type != (is_map ? JSON_OBJECT : JSON_ARRAY))
+		return write_bad(w, t, json);
+	if (json->count > 0)
+		write_long(w, (int64_t)json->count);
+	for (const struct json_node *item = json->first; item; item = item->next, index++) {
+		int rc = is_map ? write_string(w, item->key) : 0;
+		char step[32];
+
+		if (rc == 0)
+			rc = write_value(w, t->branches[0], item);
+		if (rc == 0)
+			continue;
+		snprintf(step, sizeof(step), "[%zu]", index);
+		return avro_err_step(w->err, rc,
+				     is_map && utf8_is_valid(item->key) ? item->key : str_of(step));
 	}
 	write_long(w, 0);
 	return 0;
@@ -265,155 +378,224 @@ static int write_map(struct writer *w, const struct avro_type *t, const json_t *
 
 /* ---- Unions ------------------------------------------------------------------------------- */
 
-static int write_branch(struct writer *w, const struct avro_type *t, size_t index,
-			const json_t *json)
-{
-	write_long(w, (int64_t)index);
-	return write_value(w, t->branches[index], json);
-}
+/* How well a plain value fits a branch, from worst to best. */
+enum fit { FIT_NONE, FIT_ROUNDED_FLOAT, FIT_ROUNDED_DOUBLE, FIT_CONVERTED, FIT_EXACT };
 
-/* {"BRANCH":value}: by the full name, or by the last part of it if no other has the same. */
-static int write_named(struct writer *w, const struct avro_type *t, const json_t *json,
-		       bool *is_named)
+/* The branch that {"BRANCH":value} names: by its full name, or by an unambiguous last part. */
+static size_t union_named(const struct avro_type *t, const struct json_node *json)
 {
-	const char *key, *dot;
-	size_t matches = 0, match = 0;
-	json_t *value;
+	size_t matches = 0, match = NO_BRANCH;
+	struct str key;
 
-	*is_named = false;
-	if (json_object_size(json) != 1)
-		return 0;
-	key = json_object_iter_key(json_object_iter((json_t *)json));
-	value = json_object_get(json, key);
+	if (json->type != JSON_OBJECT || json->count != 1)
+		return NO_BRANCH;
+	key = json->first->key;
 	for (size_t i = 0; i < t->count; i++) {
-		dot = strrchr(t->branches[i]->name, '.');
-		if (strcmp(t->branches[i]->name, key) == 0) {
-			match = i;
-			matches = 1;
-			break;
-		}
-		if (dot && strcmp(dot + 1, key) == 0) {
+		const char *name = t->branches[i]->name, *dot = strrchr(name, '.');
+
+		if (str_is(key, name) ||
+		    (key.data[0] == '.' && str_is((struct str){key.data + 1, key.len - 1}, name)))
+			return i;
+		if (dot && str_is(key, dot + 1)) {
 			match = i;
 			matches++;
 		}
 	}
-	if (matches != 1)
-		return 0;
-	*is_named = true;
-	return write_branch(w, t, match, value);
+	return matches == 1 ? match : NO_BRANCH;
 }
 
-/* Does the value fit this branch? What was written is taken back. */
-static bool write_fits(struct writer *w, const struct avro_type *t, size_t index,
-		       const json_t *json)
+/* Can the branch be chosen without dry runs? */
+static bool union_is_obvious(const struct avro_type *t, const struct json_node *json, size_t named,
+			     struct choice *out)
 {
-	struct err *err = w->err;
-	size_t len = w->out->len;
-	int rc;
+	size_t candidates = 0;
 
-	w->err = NULL;
-	rc = write_branch(w, t, index, json);
-	w->err = err;
-	w->out->len = len;
-	return rc == 0;
-}
-
-static bool type_is_number(const struct avro_type *t)
-{
-	return t->kind >= AVRO_INT && t->kind <= AVRO_DOUBLE;
-}
-
-/* Of several numbers the first that holds the value; else more than one fit is a question. */
-static int write_plain(struct writer *w, const struct avro_type *t, const json_t *json)
-{
-	size_t fits = SIZE_MAX, candidates = 0, candidate = 0;
-
+	*out = (struct choice){named, NO_BRANCH, named != NO_BRANCH};
 	for (size_t i = 0; i < t->count; i++) {
-		bool is_null = t->branches[i]->kind == AVRO_NULL;
+		const struct avro_type *branch = t->branches[i];
 
-		candidates += !is_null;
-		candidate = is_null ? candidate : i;
-		if (!write_fits(w, t, i, json))
-			continue;
-		if (w->is_preset)
-			return write_branch(w, t, i, json);
-		if (fits == SIZE_MAX)
-			fits = i;
-		else if (!type_is_number(t->branches[i]) || !type_is_number(t->branches[fits]))
-			return err_set(w->err, E_MALFORMED,
-				       "fits %s and %s: say which, {\"%s\":...}",
-				       t->branches[fits]->name, t->branches[i]->name,
-				       t->branches[fits]->name);
+		if (out->is_named) {
+			/* {"BRANCH":value} might also be a plain map or record. */
+			if (branch->kind == AVRO_MAP || (branch->kind == AVRO_RECORD &&
+							 avro_field_find(branch, json->first->key)))
+				return false;
+		} else if ((branch->kind == AVRO_NULL) == (json->type == JSON_NULL)) {
+			out->branch = i;
+			candidates++;
+		}
 	}
-	if (fits != SIZE_MAX)
-		return write_branch(w, t, fits, json);
-	if (candidates == 1)
-		return write_branch(w, t, candidate, json); /* tells what is wrong */
-	return err_set(w->err, E_MALFORMED, "has %s, which fits no branch of the union",
-		       json_text_word(json));
+	return out->is_named || candidates == 1;
 }
 
-static int write_union(struct writer *w, const struct avro_type *t, const json_t *json)
+/* A dry run. Returns an enum fit, or E_TOO_LARGE. */
+static int union_try(struct writer *w, const struct avro_type *branch, const struct json_node *json)
 {
-	size_t len = w->out->len;
-	bool is_named = false;
+	struct out *out = w->out;
+	struct err *err = w->err;
+	bool was_converted = w->is_converted;
 	int rc;
 
-	if (++w->tries > WRITE_TRIES_MAX)
-		return err_set(w->err, E_MALFORMED,
-			       "is too large to guess branches of unions: name them");
-	rc = w->is_preset ? 0 : write_named(w, t, json, &is_named);
-	if (is_named && rc == 0)
-		return 0;
-	if (is_named) {
-		/* A record may have a field of that name: then it is meant as it stands. */
-		struct err why = {0};
-		struct err *err = w->err;
-		int plain_rc;
+	w->out = NULL;
+	w->err = NULL;
+	w->is_converted = false;
+	rc = write_value(w, branch, json);
+	if (rc == 0)
+		rc = w->is_converted ? FIT_CONVERTED : FIT_EXACT;
+	w->out = out;
+	w->err = err;
+	w->is_converted = was_converted;
+	return rc == E_MALFORMED ? FIT_NONE : rc;
+}
 
-		w->out->len = len;
-		w->err = &why;
-		plain_rc = write_plain(w, t, json);
-		w->err = err;
-		return plain_rc == 0 ? 0 : rc;
+/* A default is in the first branch that accepts it, even if that rounds it. */
+static bool union_rounds(const struct writer *w, const struct avro_type *branch,
+			 const struct json_node *json)
+{
+	return !w->is_default && type_is_real(branch) && node_is_number(json) &&
+	       !avro_number_is_exact(json, branch->kind);
+}
+
+/* Finds the branch that a plain value fits best. Among equals, a number or a default takes the
+ * first; for other values they are ambiguous. Returns the enum fit, or E_TOO_LARGE. */
+static int union_try_plain(struct writer *w, const struct avro_type *t,
+			   const struct json_node *json, struct choice *out)
+{
+	int best = FIT_NONE;
+
+	*out = (struct choice){NO_BRANCH, NO_BRANCH, false};
+	for (size_t i = 0; i < t->count && !(w->is_default && best == FIT_EXACT); i++) {
+		const struct avro_type *branch = t->branches[i];
+		int fit = union_try(w, branch, json);
+
+		if (fit < 0)
+			return fit;
+		if (fit != FIT_NONE && union_rounds(w, branch, json))
+			fit = branch->kind == AVRO_FLOAT ? FIT_ROUNDED_FLOAT : FIT_ROUNDED_DOUBLE;
+		if (fit > best) {
+			best = fit;
+			*out = (struct choice){i, NO_BRANCH, false};
+		} else if (fit == best && fit != FIT_NONE && out->rival == NO_BRANCH &&
+			   !w->is_default && !node_is_number(json) &&
+			   !(type_is_real(branch) && type_is_real(t->branches[out->branch]))) {
+			out->rival = i;
+		}
 	}
-	return write_plain(w, t, json);
+	return best;
+}
+
+/* Decides by dry runs, once for each union and value. A named branch takes precedence; if nothing
+ * fits, it is still the choice, so that its error is reported. */
+static int union_trial(struct writer *w, const struct avro_type *t, const struct json_node *json,
+		       size_t named, struct trial *out)
+{
+	const void *key[2] = {t, json};
+	struct map_node *node = map_get(&w->trials, key, sizeof(key));
+	struct choice plain;
+	int fit = FIT_NONE;
+
+	if (node) {
+		*out = *CONTAINER_OF(node, struct trial, node);
+		return 0;
+	}
+	*out = (struct trial){.key = {t, json}, .choice = {named, NO_BRANCH, named != NO_BRANCH}};
+	if (named != NO_BRANCH)
+		fit = union_try(w, t->branches[named], json->first);
+	if (fit == FIT_NONE) {
+		fit = union_try_plain(w, t, json, &plain);
+		if (named == NO_BRANCH || (fit > FIT_NONE && plain.rival == NO_BRANCH))
+			out->choice = plain;
+		if (plain.rival != NO_BRANCH && fit > FIT_NONE)
+			fit = FIT_NONE;
+	}
+	if (fit < 0)
+		return fit;
+	out->fits = fit != FIT_NONE;
+	out->is_converted = fit == FIT_CONVERTED;
+	if (json->type == JSON_OBJECT || json->type == JSON_ARRAY) {
+		struct trial *kept = arena_memdup(&w->arena, out, sizeof(*out));
+
+		map_put(&w->trials, &kept->node, kept->key, sizeof(kept->key));
+	}
+	return 0;
+}
+
+static int write_choice(struct writer *w, const struct avro_type *t, const struct json_node *json,
+			struct choice choice)
+{
+	const struct avro_type *branch;
+
+	if (choice.branch == NO_BRANCH)
+		return err_set(w->err, E_MALFORMED, "has %s, which fits no branch of the union",
+			       json_node_word(json));
+	branch = t->branches[choice.branch];
+	if (choice.rival != NO_BRANCH)
+		return err_set(w->err, E_MALFORMED, "fits %s and %s: say which, {\"%s\":...}",
+			       branch->name, t->branches[choice.rival]->name, branch->name);
+	if (json->type == JSON_INTEGER && union_rounds(w, branch, json))
+		return err_set(w->err, E_MALFORMED,
+			       "%.40s would be rounded as a %s: write {\"%s\":...} to allow that",
+			       json->text.data, branch->name, branch->name);
+	write_long(w, (int64_t)choice.branch);
+	return write_value(w, branch, choice.is_named ? json->first : json);
+}
+
+static int write_union(struct writer *w, const struct avro_type *t, const struct json_node *json)
+{
+	size_t named = w->is_default ? NO_BRANCH : union_named(t, json);
+	struct trial trial;
+	int rc;
+
+	if (union_is_obvious(t, json, named, &trial.choice))
+		return write_choice(w, t, json, trial.choice);
+	rc = union_trial(w, t, json, named, &trial);
+	if (rc < 0)
+		return rc;
+	if (w->out || node_is_number(json))
+		return write_choice(w, t, json, trial.choice);
+	/* A dry run need not descend again. */
+	w->is_converted |= trial.is_converted;
+	return trial.fits ? 0 : E_MALFORMED;
 }
 
 /* ---- All ---------------------------------------------------------------------------------- */
 
-static int write_any(struct writer *w, const struct avro_type *t, const json_t *json)
+static int write_any(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
 	switch (t->kind) {
-	case AVRO_NULL: return json_is_null(json) ? 0 : write_bad(w, t, json);
+	case AVRO_NULL: return json->type == JSON_NULL ? 0 : write_bad(w, t, json);
 	case AVRO_BOOLEAN:
-		if (!json_is_boolean(json))
+		if (json->type != JSON_TRUE && json->type != JSON_FALSE)
 			return write_bad(w, t, json);
-		out_byte(w->out, json_is_true(json));
+		write_byte(w, json->type == JSON_TRUE);
 		return 0;
 	case AVRO_INT:
 	case AVRO_LONG: return write_integer(w, t, json);
 	case AVRO_FLOAT:
 	case AVRO_DOUBLE: return write_real(w, t, json);
-	case AVRO_STRING: return write_string(w, t, json);
-	case AVRO_BYTES: return write_blob(w, t, json, true);
-	case AVRO_FIXED: return write_blob(w, t, json, false);
+	case AVRO_STRING:
+		return json->type == JSON_STRING ? write_string(w, json->text)
+						 : write_bad(w, t, json);
+	case AVRO_BYTES:
+	case AVRO_FIXED: return write_blob(w, t, json);
 	case AVRO_ENUM: return write_enum(w, t, json);
 	case AVRO_RECORD: return write_record(w, t, json);
-	case AVRO_ARRAY: return write_array(w, t, json);
-	case AVRO_MAP: return write_map(w, t, json);
+	case AVRO_ARRAY:
+	case AVRO_MAP: return write_many(w, t, json);
 	case AVRO_UNION: return write_union(w, t, json);
 	case AVRO_KIND_COUNT: break;
 	}
 	return err_set(w->err, E_INVALID, "%s is no type", t->name);
 }
 
-static int write_value(struct writer *w, const struct avro_type *t, const json_t *json)
+static int write_value(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
 	int rc;
 
 	if (w->depth == AVRO_DEPTH_MAX)
-		return err_set(w->err, E_MALFORMED, "is nested deeper than %d", AVRO_DEPTH_MAX);
+		return err_set(w->limit_err, E_TOO_LARGE, "is nested deeper than %d",
+			       AVRO_DEPTH_MAX);
+	if (w->is_default && w->defaults_left-- == 0)
+		return err_set(w->limit_err, E_TOO_LARGE, "expands to too many values");
 	w->depth++;
 	rc = write_any(w, t, json);
 	w->depth--;
@@ -422,17 +604,18 @@ static int write_value(struct writer *w, const struct avro_type *t, const json_t
 
 int avro_write(const struct avro_schema *s, struct str text, struct out *bytes, struct err *err)
 {
-	json_error_t why;
-	struct writer w = {.out = bytes, .err = err};
-	json_t *json = json_loadb(text.data, text.len,
-				  JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &why);
+	struct writer w = {.out = bytes, .err = err, .limit_err = err};
+	const struct json_node *json;
 	int rc;
 
-	if (!json)
-		return err_set(err, E_MALFORMED, "is no JSON: column %d: %s", why.column, why.text);
-	rc = s->root->kind == AVRO_BYTES ? write_blob(&w, s->root, json, false)
-					 : write_value(&w, s->root, json);
-	json_decref(json);
+	w.defaults_left = (uint64_t)AVRO_VALUES_FREE + DEFAULTS_PER_BYTE_MAX * (uint64_t)text.len;
+	arena_init(&w.arena);
+	map_init(&w.trials);
+	rc = json_text_parse(&w.arena, text, JSON_SYNTAX_STRICT, &json, err);
+	if (rc == 0)
+		rc = write_value(&w, s->root, json);
+	map_fini(&w.trials);
+	arena_fini(&w.arena);
 	if (rc == 0 && bytes->failed)
 		return err_set(err, E_TOO_LARGE, "is too large");
 	return rc;

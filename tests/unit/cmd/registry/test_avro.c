@@ -106,8 +106,8 @@ static void numbers_that_do_not_fit(void **state)
 {
 	(void)state;
 	assert_string_equal(write_hex("\"int\"", "2147483648"), "2147483648 is too large for int");
-	assert_string_equal(write_hex("\"long\"", "1.0"), "wants long, has a fraction");
-	assert_string_equal(write_hex("\"float\"", "1e300"), "1e+300 is too large for float");
+	assert_string_equal(write_hex("\"long\"", "1.5"), "wants long, has a fraction");
+	assert_string_equal(write_hex("\"float\"", "1e300"), "1e300 is too large for float");
 	assert_string_equal(write_hex("\"int\"", "\"1\""), "wants int, has a string");
 	assert_string_equal(write_hex("\"double\"", "5"), "0000000000001440");
 	assert_string_equal(read_hex("\"int\"", "8080808010"),
@@ -233,7 +233,8 @@ static void bad_schemas(void **state)
 		"5",
 		"null",
 		"\"strin\"",
-		"[]",
+		"/* \"int\"",
+		"\"int\\u0000\"",
 		"[\"int\",\"int\"]",
 		"[[\"int\"]]",
 		"{\"type\":\"record\"}",
@@ -287,9 +288,199 @@ static void cut_and_giant(void **state)
 	assert_string_equal(read_hex("{\"type\":\"record\",\"name\":\"R\",\"fields\":["
 				     "{\"name\":\"r\",\"type\":\"R\"}]}",
 				     "") +
-				    strlen(err.text) - strlen("is nested deeper than 200"),
-			    "is nested deeper than 200");
+				    strlen(err.text) - strlen("is nested deeper than 1024"),
+			    "is nested deeper than 1024");
 	assert_string_equal(read_hex("\"null\"", "00"), "goes on for 1 bytes behind its end");
+}
+
+static void schemas_that_java_accepts(void **state)
+{
+	(void)state;
+	assert_string_equal(write_hex("/* a */ {\"type\": // b\n\"int\"} \n", "1"), "02");
+	assert_string_equal(write_hex("{\"type\":\"int\",\"doc\":\"\\ud800\",\"\\u0000\":[1e999,"
+				      "99999999999999999999]}",
+				      "1"),
+			    "02");
+	assert_string_equal(write_hex("{\"type\":\"string\",\"type\":\"int\"}", "1"), "02");
+	assert_both("{\"type\":\"array\",\"items\":[]}", "[]", "00");
+	/* A name before its definition, a repeated definition, a leading dot. */
+	assert_both(
+		"{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"a\",\"type\":\"F\"},{"
+		"\"name\":\"b\",\"type\":{\"type\":\"fixed\",\"name\":\"F\",\"size\":1}}]}",
+		"{\"a\":\"x\",\"b\":\"y\"}", "7879");
+	assert_both("{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"a\",\"type\":{"
+		    "\"type\":\"fixed\",\"name\":\"F\",\"size\":1}},{\"name\":\"b\",\"type\":{"
+		    "\"type\":\"fixed\",\"name\":\"F\",\"size\":1}}]}",
+		    "{\"a\":\"x\",\"b\":\"y\"}", "7879");
+	assert_both("[{\"type\":\"fixed\",\"name\":\".F\",\"namespace\":\"n\",\"size\":1}]",
+		    "{\"F\":\"x\"}", "0078");
+	assert_string_equal(write_hex("{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":"
+				      "\"a\",\"type\":\"float\",\"default\":\"1.5f\"}]}",
+				      "{}"),
+			    "0000c03f");
+	assert_string_equal(write_hex("{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":"
+				      "\"a\",\"type\":\"bytes\",\"default\":\"\\u0000\"}]}",
+				      "{}"),
+			    "0200");
+}
+
+static void values_that_java_accepts(void **state)
+{
+	const char *map = "{\"type\":\"map\",\"values\":\"int\"}";
+
+	(void)state;
+	assert_string_equal(write_hex("\"int\"", "1.0"), "02");
+	assert_string_equal(write_hex("\"int\"", "-0.12e2"), "17");
+	assert_string_equal(write_hex("\"int\"", "0e99999999999999999999"), "00");
+	assert_string_equal(write_hex("\"long\"", "9007199254740993.0"), "8280808080808020");
+	assert_string_equal(write_hex("\"double\"", "18446744073709551616"), "000000000000f043");
+	/* Rounding to double first would give 1.0. */
+	assert_string_equal(write_hex("\"float\"", "1.00000005960464477539062501"), "0100803f");
+	assert_both(map, "{\"a\\u0000b\":1}", "02066100620200");
+	assert_both(map, "{\"a\":1,\"a\":2}", "0402610202610400");
+	assert_string_equal(write_hex("{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":"
+				      "\"a\",\"type\":\"int\",\"aliases\":[\"old\"]}]}",
+				      "{\"old\":1}"),
+			    "02");
+}
+
+static void lossy_values_are_refused(void **state)
+{
+	const char *record = "{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"a\","
+			     "\"type\":\"string\"}]}";
+
+	(void)state;
+	assert_string_equal(write_hex(record, "{\"a\":\"x\",\"a\":\"y\"}"),
+			    "R: field a is given twice");
+	assert_string_equal(write_hex(record, "{\"a\":\"\\ud800x\"}"),
+			    "a: has an unpaired surrogate, which UTF-8 cannot encode");
+	assert_string_equal(write_hex(record, "{\"a\\u0000\":\"x\"}"), "R has no field a\\u0000");
+	assert_string_equal(
+		write_hex("{\"type\":\"enum\",\"name\":\"E\",\"symbols\":[\"A\"]}", "\"A\\u0000\""),
+		"'A\\u0000' is no symbol of E");
+	assert_string_equal(write_hex("\"double\"", "\"NaN\\u0000\""),
+			    "wants double, has a string");
+	assert_string_equal(write_hex("\"int\"", "1.00000000000000000001"),
+			    "wants int, has a fraction");
+	assert_string_equal(write_hex("\"long\"", "9223372036854775808"),
+			    "9223372036854775808 is too large for long");
+	assert_string_equal(write_hex("\"double\"", "1e309"), "1e309 is too large for double");
+	assert_string_equal(read_hex("\"long\"", "80808080808080808002"),
+			    "has a number of more than 64 bits at byte 0");
+}
+
+static void decimals(void **state)
+{
+	const char *bytes =
+		"{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":9,\"scale\":2}";
+	const char *fixed = "{\"type\":\"fixed\",\"name\":\"F\",\"size\":3,\"logicalType\":"
+			    "\"decimal\",\"precision\":9}";
+	const char *field = "{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"price\","
+			    "\"type\":[\"null\",{\"type\":\"bytes\",\"logicalType\":\"decimal\","
+			    "\"precision\":9,\"scale\":2}],\"default\":\"123\"}]}";
+
+	(void)state;
+	assert_string_equal(write_hex(bytes, "12.34"), "04d2");
+	assert_string_equal(write_hex(bytes, "-1.280"), "80");
+	assert_string_equal(write_hex(bytes, "1.28"), "0080");
+	assert_string_equal(write_hex(bytes, "-0.0"), "00");
+	assert_string_equal(write_hex(fixed, "-1e2"), "ffff9c");
+	assert_string_equal(write_hex(field, "{\"price\":12.34}"), "020404d2");
+	assert_string_equal(write_hex(bytes, "12.345"),
+			    "12.345 would be rounded: the decimal has scale 2");
+	assert_string_equal(write_hex(bytes, "1e7"),
+			    "1e7 is too large for a decimal of precision 9 and scale 2");
+	assert_string_equal(write_hex(fixed, "8388608"),
+			    "8388608 is too large for the 3 bytes of F");
+	assert_string_equal(write_hex(field, "{\"price\":\"12.34\"}"),
+			    "price: the string \"12.34\" would be stored as the bytes of a "
+			    "decimal: give the number without quotes, or write its first character "
+			    "as \\u0031 if these bytes are intended");
+	assert_non_null(strstr(write_hex(fixed, "\"100\""), "would be stored as the bytes"));
+	/* Bytes that happen to spell a number survive a round trip, and a default is bytes. */
+	assert_both(bytes, "\"\\u0031.5\"", "312e35");
+	assert_both(bytes, "\"5\"", "35");
+	assert_string_equal(write_hex(field, "{}"), "0206313233");
+}
+
+static void a_number_takes_the_branch_that_holds_it(void **state)
+{
+	const char *reals = "[\"float\",\"double\"]";
+
+	(void)state;
+	assert_string_equal(write_hex(reals, "1.5"), "000000c03f");
+	assert_string_equal(write_hex(reals, "16777217"), "020000001000007041");
+	assert_string_equal(write_hex(reals, "0.1"), "029a9999999999b93f");
+	assert_string_equal(write_hex("[\"double\",\"long\"]", "9007199254740993"),
+			    "028280808080808020");
+	assert_string_equal(write_hex("[\"double\",\"long\"]", "9007199254740993.0"),
+			    "028280808080808020");
+	assert_string_equal(write_hex("[\"int\",\"double\"]", "1.0"), "02000000000000f03f");
+	assert_string_equal(write_hex("[\"null\",\"float\"]", "0.1"), "02cdcccc3d");
+	assert_string_equal(
+		write_hex("[\"null\",\"float\"]", "16777217"),
+		"16777217 would be rounded as a float: write {\"float\":...} to allow that");
+	assert_string_equal(write_hex("[\"null\",\"float\"]", "{\"float\":16777217}"),
+			    "020000804b");
+	assert_string_equal(write_hex("[{\"type\":\"record\",\"name\":\"A\",\"fields\":[{\"name\":"
+				      "\"x\",\"type\":\"int\"}]},{\"type\":\"record\",\"name\":"
+				      "\"B\",\"fields\":[{\"name\":\"x\",\"type\":\"float\"}]}]",
+				      "{\"x\":1.0}"),
+			    "020000803f");
+}
+
+/* `inner`, wrapped `count` times. */
+static const char *nested(const char *before, const char *inner, const char *after, unsigned count)
+{
+	static char text[32768];
+	char *end = text;
+
+	for (unsigned i = 0; i < count; i++)
+		end = stpcpy(end, before);
+	end = stpcpy(end, inner);
+	for (unsigned i = 0; i < count; i++)
+		end = stpcpy(end, after);
+	return text;
+}
+
+/* Would not terminate if each level multiplied the work. */
+static void nested_unions_take_polynomial_time(void **state)
+{
+	const char *optional = "{\"type\":\"record\",\"name\":\"R\",\"fields\":[{\"name\":\"c\","
+			       "\"type\":[\"null\",\"R\"]}]}";
+	const char *rivals =
+		"[{\"type\":\"record\",\"name\":\"A\",\"fields\":[{\"name\":\"c\",\"type\":["
+		"\"null\",\"A\",\"B\"]},{\"name\":\"t\",\"type\":\"int\"}]},{\"type\":\"record\","
+		"\"name\":\"B\",\"fields\":[{\"name\":\"c\",\"type\":[\"null\",\"A\",\"B\"]},{"
+		"\"name\":\"t\",\"type\":\"boolean\"}]}]";
+
+	(void)state;
+	assert_int_equal(strspn(write_hex(optional, nested("{\"c\":", "null", "}", 500)), "02"),
+			 2 * 500);
+	assert_int_equal(
+		strspn(write_hex(rivals, nested("{\"c\":", "null", ",\"t\":true}", 300)), "0124"),
+		2 * 601);
+	assert_non_null(strstr(write_hex(rivals, nested("{\"c\":", "7", ",\"t\":true}", 300)),
+			       "fits no branch"));
+}
+
+static void nesting_as_deep_as_jackson_allows(void **state)
+{
+	struct avro_schema *s =
+		schema_of(nested("{\"type\":\"array\",\"items\":", "\"int\"", "}", 1000));
+	struct out bytes, json;
+	const char *text = nested("[", "1", "]", 1000);
+
+	(void)state;
+	out_init(&bytes, 4096);
+	out_init(&json, 4096);
+	assert_int_equal(avro_write(s, str_of(text), &bytes, &err), 0);
+	assert_int_equal(
+		avro_read(s, (struct slice){.data = bytes.data, .len = bytes.len}, &json, &err), 0);
+	assert_true(str_is((struct str){(const char *)json.data, json.len}, text));
+	out_fini(&bytes);
+	out_fini(&json);
+	avro_schema_free(s);
 }
 
 int main(void)
@@ -305,6 +496,13 @@ int main(void)
 		cmocka_unit_test(names_that_avro_does_not_allow),
 		cmocka_unit_test(bad_schemas),
 		cmocka_unit_test(cut_and_giant),
+		cmocka_unit_test(schemas_that_java_accepts),
+		cmocka_unit_test(values_that_java_accepts),
+		cmocka_unit_test(lossy_values_are_refused),
+		cmocka_unit_test(decimals),
+		cmocka_unit_test(a_number_takes_the_branch_that_holds_it),
+		cmocka_unit_test(nested_unions_take_polynomial_time),
+		cmocka_unit_test(nesting_as_deep_as_jackson_allows),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,168 @@
+#include "cmd/registry/avro_number.h"
+
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define LONG_DIGITS_MAX 19
+#define EXPONENT_MAX ((int64_t)1 << 40) /* beyond any literal's length and any scale */
+
+/* A number as its significant digits times 10^exponent. Zero has no digits. */
+struct digits {
+	bool is_negative;
+	const char *first, *end; /* within the literal, so there may be a point between them */
+	int64_t count, exponent;
+};
+
+static struct digits digits_of(struct str literal)
+{
+	struct digits d = {.is_negative = literal.data[0] == '-'};
+	const char *mark = literal.data + strcspn(literal.data, "eE");
+	const char *point = literal.data + strcspn(literal.data, ".eE");
+	int64_t exponent = *mark ? strtoll(mark + 1, NULL, 10) : 0;
+
+	d.first = literal.data + strspn(literal.data, "-0.");
+	d.end = mark;
+	if (d.first == d.end)
+		return d;
+	while (d.end[-1] == '0' || d.end[-1] == '.')
+		d.end--;
+	d.count = d.end - d.first - (d.first < point && point < d.end);
+	d.exponent = MAX(-EXPONENT_MAX, MIN(exponent, EXPONENT_MAX));
+	d.exponent += point - d.end + (point < d.end);
+	return d;
+}
+
+/* The digits from the left, then zeros. */
+static unsigned digits_next(struct digits *d)
+{
+	if (d->first < d->end && *d->first == '.')
+		d->first++;
+	return d->first < d->end ? (unsigned)(*d->first++ - '0') : 0;
+}
+
+int avro_number_long(struct str literal, int64_t *out)
+{
+	struct digits d = digits_of(literal);
+	uint64_t v = 0;
+
+	if (d.exponent < 0)
+		return E_INVALID;
+	if (d.count + d.exponent > LONG_DIGITS_MAX)
+		return E_TOO_LARGE;
+	for (int64_t i = 0; i < d.count + d.exponent; i++)
+		v = 10 * v + digits_next(&d);
+	if (v > (uint64_t)INT64_MAX + d.is_negative)
+		return E_TOO_LARGE;
+	*out = (int64_t)(d.is_negative ? -v : v);
+	return 0;
+}
+
+double avro_number_real(struct str literal, enum avro_kind kind)
+{
+	return kind == AVRO_FLOAT ? (double)strtof(literal.data, NULL) : strtod(literal.data, NULL);
+}
+
+bool avro_number_is_exact(const struct json_node *number, enum avro_kind kind)
+{
+	struct digits given = digits_of(number->text), held;
+	double v = avro_number_real(number->text, kind);
+	int64_t count = given.count + (number->type == JSON_INTEGER ? given.exponent : 0);
+	char text[AVRO_DECIMAL_DIGITS_MAX + sizeof("-.e-308")];
+
+	if (!isfinite(v) || v != avro_number_real(number->text, AVRO_DOUBLE) ||
+	    count > AVRO_DECIMAL_DIGITS_MAX)
+		return false;
+	snprintf(text, sizeof(text), "%.*e", (int)MAX(count - 1, 0), v);
+	held = digits_of(str_of(text));
+	if (held.count != given.count || held.exponent != given.exponent)
+		return false;
+	while (given.first < given.end) {
+		if (digits_next(&given) != digits_next(&held))
+			return false;
+	}
+	return true;
+}
+
+/* n = n * factor + addend, modulo 256^len. */
+static void big_endian_multiply_add(uint8_t *n, size_t len, unsigned factor, unsigned addend)
+{
+	while (len-- > 0) {
+		addend += n[len] * factor;
+		n[len] = (uint8_t)addend;
+		addend >>= 8;
+	}
+}
+
+int avro_decimal_encode(const struct avro_type *t, struct str literal, struct arena *arena,
+			struct str *out, struct err *err)
+{
+	struct digits d = digits_of(literal);
+	int64_t count = d.count > 0 ? d.count + d.exponent + t->scale : 0;
+	int32_t precision = MIN(t->precision, AVRO_DECIMAL_DIGITS_MAX);
+	uint8_t *n;
+	size_t len;
+
+	if (d.exponent + t->scale < 0)
+		return err_set(err, E_MALFORMED, "%.40s would be rounded: the decimal has scale %d",
+			       literal.data, t->scale);
+	if (count > precision)
+		return err_set(err, E_MALFORMED,
+			       "%.40s is too large for a decimal of precision %d and scale %d",
+			       literal.data, precision, t->scale);
+	len = (size_t)count / 2 + 2; /* two digits fit a byte; one more byte for the sign */
+	n = arena_zalloc(arena, len);
+	for (int64_t i = 0; i < count; i++)
+		big_endian_multiply_add(n, len, 10, digits_next(&d));
+	if (d.is_negative) {
+		for (size_t i = 0; i < len; i++)
+			n[i] = (uint8_t)~n[i];
+		big_endian_multiply_add(n, len, 1, 1);
+	}
+	for (; len > 1 && n[0] == (n[1] & 0x80 ? 0xff : 0); len--)
+		n++;
+	if (t->kind == AVRO_FIXED && len > t->count)
+		return err_set(err, E_MALFORMED, "%.40s is too large for the %zu bytes of %s",
+			       literal.data, t->count, t->name);
+	*out = (struct str){(const char *)n, len};
+	return 0;
+}
+
+/* Removes up to `max` leading characters that are in `set`; returns how many. */
+static size_t text_skip(struct str *text, const char *set, size_t max)
+{
+	size_t n = 0;
+
+	while (n < MIN(text->len, max) && text->data[n] && strchr(set, text->data[n]))
+		n++;
+	*text = (struct str){text->data + n, text->len - n};
+	return n;
+}
+
+/* As people and BigDecimal.toString() write numbers: 1234, -12.34, 12,34, .5, 1E+3. */
+static bool text_is_number(struct str text)
+{
+	static const char digits[] = "0123456789";
+	size_t count;
+
+	text_skip(&text, "+-", 1);
+	count = text_skip(&text, digits, SIZE_MAX);
+	if (text_skip(&text, ".,", 1) > 0)
+		count = text_skip(&text, digits, SIZE_MAX);
+	if (count > 0 && text_skip(&text, "eE", 1) > 0)
+		count = text_skip(&text, "+-", 1) > 0 ? text_skip(&text, digits, SIZE_MAX) : 0;
+	return count > 0 && text.len == 0;
+}
+
+bool avro_decimal_is_text(const struct avro_type *t, struct str bytes)
+{
+	int32_t digit_count; /* of the bytes read as an unscaled value */
+
+	if (!t->is_decimal || bytes.len == 0 || !text_is_number(bytes))
+		return false;
+	if (bytes.len > 2)
+		return true;
+	digit_count = bytes.len == 1 ? 2 : 5;
+	return digit_count > t->precision;
+}

@@ -1,0 +1,34 @@
+/* Exact conversion of JSON number literals to Avro's numeric types.
+ *
+ * A literal is the `text` of a struct json_node: valid and terminated. It is converted from its
+ * digits, never by way of a double. */
+#ifndef KAVKA_CMD_REGISTRY_AVRO_NUMBER_H
+#define KAVKA_CMD_REGISTRY_AVRO_NUMBER_H
+
+#include "cmd/registry/avro.h"
+
+/* Conversion to binary is quadratic in the digits. Jackson has the same limit for numbers. */
+#define AVRO_DECIMAL_DIGITS_MAX 1000
+
+/* An integer in any notation: 1000, 1000.0, 1e3. E_INVALID: it has a fraction; E_TOO_LARGE. */
+MUST_USE int avro_number_long(struct str literal, int64_t *out);
+
+/* The nearest value of `kind`, AVRO_FLOAT or AVRO_DOUBLE; infinite on overflow. */
+double avro_number_real(struct str literal, enum avro_kind kind);
+
+/* Does `kind`, AVRO_FLOAT or AVRO_DOUBLE, hold the number without loss? It must be correct to all
+ * digits given, also when read as a double: 0.1 fits a double but not a float. */
+bool avro_number_is_exact(const struct json_node *number, enum avro_kind kind);
+
+/* Gives the unscaled value of a decimal as big-endian two's complement, in as few bytes as
+ * possible, allocated in `arena`. `t` has a precision. E_MALFORMED: the number exceeds the scale,
+ * the precision or the size of a fixed. */
+MUST_USE int avro_decimal_encode(const struct avro_type *t, struct str literal, struct arena *arena,
+				 struct str *out, struct err *err);
+
+/* In Avro's JSON encoding the string "12.34" is five bytes, which is hardly what its author meant.
+ * True if `t` is a decimal and `bytes` spell a number. One or two bytes are excepted if they are
+ * within the precision, because real values often look like that: 0.53 at scale 2 is "5". */
+bool avro_decimal_is_text(const struct avro_type *t, struct str bytes);
+
+#endif
