@@ -3,6 +3,7 @@
 #include "cmd/connect.h"
 
 #include "base/text_file.h"
+#include "base/utf8.h"
 
 #include <string.h>
 
@@ -92,6 +93,9 @@ const char *config_read_file(struct arena *arena, const char *path, struct err *
 		return NULL;
 	if (memchr(text, '\0', len))
 		err_set(err, E_INVALID, "is no text");
+	else if (!utf8_is_valid((struct str){text, len}))
+		err_set(err, E_INVALID, "is not valid UTF-8 at byte %zu",
+			utf8_valid_len((struct str){text, len}));
 	else
 		copy = arena_strndup(arena, text, len);
 	free(text);

@@ -303,17 +303,16 @@ static void show_json(const struct schema *schema)
 /* As a person would write it into a file. */
 static void show_text(const struct schema *schema)
 {
-	json_t *json = schema->kind == SCHEMA_PROTOBUF
-		? NULL : json_loads(schema->text, JSON_DECODE_ANY, NULL);
-	char *text = json ? json_dumps(json, JSON_INDENT(2) | JSON_ENCODE_ANY) : NULL;
+	struct out text;
 
-	if (text)
-		print_json_text(str_of(text));
+	out_init(&text, SIZE_MAX / 2);
+	if (schema->kind != SCHEMA_PROTOBUF &&
+	    json_text_indent(&text, str_of(schema->text), NULL) == 0)
+		print_json_text((struct str){(const char *)text.data, text.len});
 	else
 		print_data(str_of(schema->text));
 	print_byte('\n');
-	free(text);
-	json_decref(json);
+	out_fini(&text);
 }
 
 int registry_show(struct run *run, void *args)
@@ -326,12 +325,14 @@ int registry_show(struct run *run, void *args)
 	if (rc == 0) {
 		const char *word = run->words[0];
 		const char *version = run->word_count > 1 ? run->words[1] : "latest";
+		int32_t id;
 
-		if (run->word_count == 1 && word[strspn(word, "0123456789")] == '\0')
-			rc = schemas_by_id(s.schemas, (int32_t)strtol(word, NULL, 10), &schema,
-					   &err);
-		else
+		if (run->word_count > 1 || word[strspn(word, "0123456789")] != '\0')
 			rc = schemas_by_subject(s.schemas, word, version, &schema, &err);
+		else if (schema_id_parse(word, &id))
+			rc = schemas_by_id(s.schemas, id, &schema, &err);
+		else
+			rc = err_set(&err, E_NOT_FOUND, "no schema has the id '%s'", word);
 	}
 	if (rc == 0 && s.format == OUTPUT_JSON)
 		show_json(schema);

@@ -43,6 +43,17 @@ enum schema_kind schema_kind_of(const char *word)
 	return kind;
 }
 
+bool schema_id_parse(const char *text, int32_t *id)
+{
+	char *end;
+	long long v = strtoll(text, &end, 10);
+
+	if (end == text || end[strspn(end, " \t")] || v < 0 || v > INT32_MAX)
+		return false;
+	*id = (int32_t)v;
+	return true;
+}
+
 int schemas_new(struct schemas **out, const struct http_config *config, struct err *err)
 {
 	struct schemas *r = xcalloc(1, sizeof(*r));

@@ -66,5 +66,7 @@ const char *schemas_subject_of(struct schemas *r, const struct schema *schema);
 const char *schema_kind_word(enum schema_kind kind);
 /* From these words, in any case, or "json-schema"; SCHEMA_KIND_COUNT: none of them. */
 enum schema_kind schema_kind_of(const char *word);
+/* Parses a decimal schema id; false if the text is anything else or out of range. */
+bool schema_id_parse(const char *text, int32_t *id);
 
 #endif

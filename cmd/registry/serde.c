@@ -88,7 +88,8 @@ static int part_format(struct part *p, const char *word, struct err *err)
 }
 
 /* Could it be a schema at all? What it refers to is the registry's to know. */
-static int schema_check(enum schema_kind kind, const char *text, struct err *err)
+static int schema_check(enum schema_kind kind, const char *text, bool has_references,
+			struct err *err)
 {
 	struct avro_schema *avro;
 	struct out json;
@@ -96,7 +97,8 @@ static int schema_check(enum schema_kind kind, const char *text, struct err *err
 
 	if (kind == SCHEMA_AVRO) {
 		avro = avro_schema_new();
-		rc = avro_schema_add(avro, str_of(text), err);
+		rc = has_references ? avro_schema_add_unresolved(avro, str_of(text), err)
+				    : avro_schema_add(avro, str_of(text), err);
 		avro_schema_free(avro);
 	} else if (kind == SCHEMA_JSON) {
 		out_init(&json, SERDE_BYTES_MAX);
@@ -115,9 +117,11 @@ static int part_schema(struct serde *s, struct part *p, const char *given, struc
 		return 0;
 	is_text = p->kind == SCHEMA_PROTOBUF
 			  ? strchr(given, '{') != NULL
-			  : strchr("{[\"", given[strspn(given, " \t\n")]) != NULL;
+			  : strchr("{[\"", given[strspn(given, " \t\r\n")]) != NULL;
+	is_text |= strncmp(given, "/*", 2) == 0 || strncmp(given, "// ", 3) == 0;
 	p->schema_text = is_text ? given : config_read_file(&s->arena, given, err);
-	if (!p->schema_text || schema_check(p->kind, p->schema_text, err) < 0)
+	if (!p->schema_text ||
+	    schema_check(p->kind, p->schema_text, json_array_size(p->references) > 0, err) < 0)
 		return err_add(err, E_USAGE, "--%s-schema%s%s", p->word, is_text ? "" : " ",
 			       is_text ? "" : given);
 	return 0;
@@ -159,8 +163,9 @@ static int part_init(struct serde *s, struct part *p, const char *format, int64_
 	if (rc < 0)
 		return rc;
 	p->schema_id = (int32_t)id;
-	if (id == 0 && property_id)
-		p->schema_id = (int32_t)strtol(property_id, NULL, 10);
+	if (id == 0 && property_id && !schema_id_parse(property_id, &p->schema_id))
+		return err_set(err, E_USAGE, "%s.schema.id: '%s' is not a schema id", p->word,
+			       property_id);
 	p->subject = subject;
 	if (!p->has_format && (id || schema || subject))
 		return err_set(err, E_USAGE, "a schema of the %s needs --%s-format", p->word,
@@ -274,17 +279,19 @@ static int schema_record_name(enum schema_kind kind, const char *text, struct ou
 	struct avro_schema *avro = NULL;
 	struct protobuf_schema *protobuf = NULL;
 	const struct protobuf_named *message;
-	json_t *json = NULL;
+	const struct json_node *json;
+	struct arena scratch;
 	const char *found = NULL;
 	int rc = 0;
 
+	arena_init(&scratch);
 	if (kind == SCHEMA_AVRO) {
 		avro = avro_schema_new();
-		rc = avro_schema_add(avro, str_of(text), err);
+		rc = avro_schema_add_unresolved(avro, str_of(text), err);
 		found = rc == 0 ? avro_schema_name(avro) : NULL;
 	} else if (kind == SCHEMA_JSON) {
-		json = json_loads(text, JSON_DECODE_ANY, NULL);
-		found = json_string_value(json_object_get(json, "title"));
+		rc = json_text_parse(&scratch, str_of(text), JSON_SYNTAX_STRICT, &json, err);
+		found = rc == 0 ? json_node_name(json_node_get(json, "title")) : NULL;
 	} else {
 		protobuf = protobuf_schema_new();
 		protobuf_schema_add(protobuf, text);
@@ -299,7 +306,7 @@ static int schema_record_name(enum schema_kind kind, const char *text, struct ou
 			     "TopicName, or the subject");
 	avro_schema_free(avro);
 	protobuf_schema_free(protobuf);
-	json_decref(json);
+	arena_fini(&scratch);
 	return rc;
 }
 

@@ -138,6 +138,44 @@ consume()
 	[ "$status" -ne 0 ]
 }
 
+@test "avro: a schema file may use the types of its references" {
+	echo '{"type":"record","name":"Team","fields":[{"name":"lead","type":"lab.User"}]}' >t.avsc
+	registry register "$T-user" user.avsc
+	run produce --value-format avro --value-schema t.avsc </dev/null
+	[[ "$output" == *"no type 'lab.User' is defined"* ]]
+	echo '{"lead":{"name":"Ann"}}' | produce --value-format avro --value-schema t.avsc \
+		--subject-strategy TopicRecordName --reader-property \
+		"value.refs=[{\"name\":\"lab.User\",\"subject\":\"$T-user\",\"version\":1}]"
+	[ "$(consume 1 --value-format avro)" = '{"lead":{"name":"Ann","age":null}}' ]
+	registry show "$T-Team"
+}
+
+@test "avro: a decimal whose bytes spell a number is copied by a pipe" {
+	schema='{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}'
+	echo 32230.93 | produce --value-format avro --value-schema "$schema"
+	consume 1 --value-format avro --output json >copy
+	produce --input json --value-format avro <copy
+	[ "$(consume 2 --value-format hex | cut -c 11- | xargs)" = "312e35 312e35" ]
+}
+
+@test "json-schema: the title is found and numbers are shown whatever the schema contains" {
+	printf '%s' '{"title":"P","const":"\u0000","maximum":18446744073709551615}' >p.json
+	echo 1 | produce --value-format json-schema --value-schema p.json \
+		--subject-strategy TopicRecordName
+	registry show "$T-P" | grep -Fx '  "maximum": 18446744073709551615'
+}
+
+@test "registry: a malformed schema id or a file in Latin-1 is refused" {
+	id=$(registry register "$T-value" user.avsc)
+	run registry show $((id + 2 ** 32))
+	[ "$status" -eq 5 ]
+	run produce --value-format avro --reader-property value.schema.id=x7 <<<'{"name":"a"}'
+	[[ "$output" == *"value.schema.id: 'x7' is not a schema id"* ]]
+	printf '{"type":"int","doc":"\351"}' >latin1.avsc
+	run registry register "$T" latin1.avsc
+	[[ "$output" == *"latin1.avsc: is not valid UTF-8 at byte 21"* ]]
+}
+
 @test "avro: bytes alone are sent as they are" {
 	echo '"a\u0000\u00ff"' | produce --value-format avro --value-schema '"bytes"'
 	[ "$(consume 1 --value-format hex | cut -c 11-)" = 6100ff ]
