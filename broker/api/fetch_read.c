@@ -122,7 +122,8 @@ bool fetch_may_copy(const struct request *r)
 }
 
 /* Few records are copied, many go out from their file, as long as the budgets of memory and of open
- * files allow. If both are used up, a consumer gets no records this time.
+ * files allow. If both are used up, a consumer gets no records this time. Records for a stuck
+ * follower are copied and verified: it has no way to report that they are damaged.
  * False: they are not cached. */
 static bool take_records(struct fetch_part *part, struct fetch_read *read, struct partition *p,
 			 bool may_block)
@@ -134,7 +135,9 @@ static bool take_records(struct fetch_part *part, struct fetch_read *read, struc
 	bool has_memory = fetch_may_copy(part->session->fetch->request);
 	int rc;
 
-	if ((is_large || !has_memory) && replica_set_can_lend_file(p->set)) {
+	result->verify_crc = partition_follower_is_stuck(p, part->replica_id,
+							 read->partition->asked.fetch_offset);
+	if ((is_large || !has_memory) && !result->verify_crc && replica_set_can_lend_file(p->set)) {
 		if (may_block ||
 		    env_is_cached(part->on->env, range.file->fd, range.pos, (int64_t)range.len))
 			return true;

@@ -327,7 +327,9 @@ static int check_fetched(const struct log *log, const uint8_t *data, size_t *len
 
 	while ((rc = batch_next_any(&b, &at, &left)) == 1) {
 		if (batch_check(&b) < 0 || !batch_any_crc_ok(&b))
-			return err_set(err, E_CORRUPT, "%s: a fetched batch is damaged", log->name);
+			return err_set(err, E_CORRUPT,
+				       "%s: the fetched batch at offset %" PRId64 " is damaged",
+				       log->name, next_offset);
 		if (b.partition_leader_epoch > leader_epoch)
 			break;
 		if (b.base_offset < next_offset)

@@ -102,7 +102,8 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 	if (found == 1 && offset > s->base_offset &&
 	    batch_next_offset(&b) > log_segment_end(log, (size_t)index))
 		found = E_CORRUPT;
-	s->is_damaged |= found == E_CORRUPT;
+	if (found == E_CORRUPT)
+		segment_note_damage(s, pos);
 	if (found < 0)
 		return log_error(log, found, err, "truncating");
 	say_info("%s: truncating to offset %" PRId64, log->name, offset);

@@ -336,7 +336,13 @@ MUST_USE int log_read(struct log *log, int64_t offset, size_t bytes_max, bool wh
 MUST_USE int log_read_range(struct log *log, struct file_range *range, struct file_range *uncached,
 			    struct slice *out, struct err *err);
 
-/* Both at once, cut to whole batches: for loading, raft, tools. SLICE_NULL: no records. */
+/* The same, but the bytes end before the first batch whose checksum is wrong. E_CORRUPT: they would
+ * begin with it. */
+MUST_USE int log_read_range_verified(struct log *log, struct file_range *range,
+				     struct file_range *uncached, struct slice *out,
+				     struct err *err);
+
+/* log_read() and log_read_range_verified(), cut to whole batches. SLICE_NULL: no records. */
 MUST_USE int log_read_copy(struct log *log, int64_t offset, size_t bytes_max, int64_t bound_offset,
 			   struct file_range *uncached, struct slice *out, struct err *err);
 

@@ -133,6 +133,7 @@ struct segment {
 	int64_t mtime_ms;		/* of the last append or the roll; 0: none yet */
 	uint32_t unindexed_bytes;
 	bool is_damaged;		/* found by recovery or by a read */
+	int64_t damaged_pos;		/* if is_damaged: the lowest such position */
 	struct damage *damages;		/* the ranges that recovery found, ascending */
 	size_t damage_count;
 };
@@ -159,6 +160,8 @@ MUST_USE int segment_create(struct segment *s);
 MUST_USE int segment_prepare(struct segment *s);
 /* Notes a batch that was written at `pos`: indexes, timestamps, size. */
 MUST_USE int segment_note(struct segment *s, const struct batch *b, int64_t pos);
+/* The batch at `pos` is damaged. */
+void segment_note_damage(struct segment *s, int64_t pos);
 /* Loads max_timestamp and its offset. */
 MUST_USE int segment_max_timestamp(struct segment *s, struct file_range *uncached);
 /* Compares max_timestamp with the batch that should have it, as the time index has no checksum, and

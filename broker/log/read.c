@@ -1,5 +1,6 @@
 /* Reading: from an offset to a range of a segment's file, without touching the records. */
 #include "base/err.h"
+#include "base/fault.h"
 #include "base/mem.h"
 #include "log/log_int.h"
 #include "wire/old_batch.h"
@@ -48,7 +49,7 @@ static int read_limit(struct log *log, size_t index, int64_t pos, int64_t bound_
 
 static int read_damaged(struct segment *s, int64_t pos, struct err *err)
 {
-	s->is_damaged = true;
+	segment_note_damage(s, pos);
 	return err_set(err, E_CORRUPT, "%s: segment %" PRId64 " is damaged at byte %" PRId64,
 		       s->log->name, s->base_offset, pos);
 }
@@ -107,9 +108,10 @@ int log_read(struct log *log, int64_t offset, size_t bytes_max, bool whole_first
 
 /* Notes where a reader goes on who has `range`: behind its last whole batch. `bytes` holds the
  * range, and its memory `len` bytes with some that follow. Returns how many are whole batches.
- * Both end before a batch whose offsets are impossible, which the next read then reports. */
+ * Both end before a batch whose offsets are impossible or, with `verify_crc`, whose checksum is
+ * wrong. The next read then reports it. */
 static size_t note_next(struct log *log, const struct file_range *range, struct slice *bytes,
-			size_t len)
+			size_t len, bool verify_crc)
 {
 	const uint8_t *data = bytes->data, *next = data;
 	int64_t next_offset = -1, end_offset = log->end_offset;
@@ -144,6 +146,10 @@ static size_t note_next(struct log *log, const struct file_range *range, struct 
 		}
 		if (!is_whole)
 			break;
+		if (verify_crc && !batch_any_crc_ok(&b) && !FAULT(crc_unchecked)) {
+			bytes->len = whole_len;
+			return whole_len;
+		}
 		/* If the next batch overlaps one that follows a gap, the gap is the damage. */
 		trusted_len = b.base_offset > next_offset ? whole_len : (size_t)(next - data);
 		next_offset = batch_next_offset(&b);
@@ -154,7 +160,7 @@ static size_t note_next(struct log *log, const struct file_range *range, struct 
 	return whole_len;
 }
 
-/* A range begins with a whole batch, unless the bytes were damaged after its place was noted. */
+/* The range does not begin with an intact batch. */
 static int range_damaged(struct log *log, const struct file_range *range, struct err *err)
 {
 	log_places_clear(log);
@@ -164,8 +170,8 @@ static int range_damaged(struct log *log, const struct file_range *range, struct
 	return err_set(err, E_CORRUPT, "%s: a segment is damaged", log->name);
 }
 
-int log_read_range(struct log *log, struct file_range *range, struct file_range *uncached,
-		   struct slice *out, struct err *err)
+static int read_range(struct log *log, struct file_range *range, bool verify_crc,
+		      struct file_range *uncached, struct slice *out, struct err *err)
 {
 	size_t len = range->len + BATCH_HEADER_BYTES; /* the next batch's */
 	struct buf *buf;
@@ -182,7 +188,7 @@ int log_read_range(struct log *log, struct file_range *range, struct file_range 
 	n = pool_read(log->pool, range->file, buf->data, len, range->pos, uncached);
 	if (n >= 0) {
 		*out = slice_of(buf, 0, MIN((size_t)n, range->len));
-		range->len = note_next(log, range, out, (size_t)n);
+		range->len = note_next(log, range, out, (size_t)n, verify_crc);
 	} else {
 		buf_unref(buf);
 		rc = log_error(log, (int)n, err, "reading");
@@ -198,6 +204,18 @@ int log_read_range(struct log *log, struct file_range *range, struct file_range 
 	return rc;
 }
 
+int log_read_range(struct log *log, struct file_range *range, struct file_range *uncached,
+		   struct slice *out, struct err *err)
+{
+	return read_range(log, range, false, uncached, out, err);
+}
+
+int log_read_range_verified(struct log *log, struct file_range *range, struct file_range *uncached,
+			    struct slice *out, struct err *err)
+{
+	return read_range(log, range, true, uncached, out, err);
+}
+
 int log_read_copy(struct log *log, int64_t offset, size_t bytes_max, int64_t bound_offset,
 		  struct file_range *uncached, struct slice *out, struct err *err)
 {
@@ -208,7 +226,7 @@ int log_read_copy(struct log *log, int64_t offset, size_t bytes_max, int64_t bou
 	rc = log_read(log, offset, bytes_max, true, bound_offset, uncached, &result, err);
 	if (rc < 0)
 		return rc;
-	rc = log_read_range(log, &result.records, uncached, out, err);
+	rc = log_read_range_verified(log, &result.records, uncached, out, err);
 	if (rc == E_UNCACHED)
 		file_unref(result.records.file);
 	if (rc == 0 && out->data)

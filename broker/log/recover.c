@@ -169,7 +169,7 @@ static int recover_keep_damage(struct recovery *r, struct segment *s, int64_t en
 		  log->name, s->base_offset, d.end_pos - d.pos, d.pos, d.offset, d.end_offset);
 	s->damages = xrealloc(s->damages, (s->damage_count + 1) * sizeof(d));
 	s->damages[s->damage_count++] = d;
-	s->is_damaged = true;
+	segment_note_damage(s, d.pos);
 	s->size_bytes = d.end_pos;
 	/* The next batch gets an index entry: no walk over headers reaches it. */
 	s->unindexed_bytes = (uint32_t)log->config->index_interval_bytes + 1;
@@ -383,7 +383,7 @@ static int replay_segment(struct producers *p, struct segment *s, int64_t end_of
 			if (batch_last_offset(&b) >= p->end_offset && b.base_offset < end_offset)
 				(void)!producers_note(p, &b, &aborted);
 		} else if (rc == 1 || rc == E_CORRUPT || rc == E_SHORT) {
-			s->is_damaged = true;
+			segment_note_damage(s, pos);
 			rc = batch_scan_skip_damage(&scan, pos, s->base_offset, INT64_MAX,
 						    &resume_offset);
 		}

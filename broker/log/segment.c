@@ -389,6 +389,12 @@ int segment_note(struct segment *s, const struct batch *b, int64_t pos)
 	return 0;
 }
 
+void segment_note_damage(struct segment *s, int64_t pos)
+{
+	s->damaged_pos = s->is_damaged ? MIN(s->damaged_pos, pos) : pos;
+	s->is_damaged = true;
+}
+
 bool segment_index_is_full(const struct segment *s)
 {
 	uint32_t bytes = (uint32_t)s->log->config->segment_index_bytes;
@@ -476,10 +482,9 @@ int segment_truncate(struct segment *s, int64_t offset, int64_t pos)
 	s->max_timestamp_offset = s->base_offset;
 	while (s->damage_count > 0 && s->damages[s->damage_count - 1].pos >= pos)
 		s->damage_count--;
-	if (pos == 0) {
+	s->is_damaged &= s->damaged_pos < pos;
+	if (pos == 0)
 		s->first_timestamp = NO_TIMESTAMP;
-		s->is_damaged = false;
-	}
 	return 0;
 }
 

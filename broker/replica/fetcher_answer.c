@@ -9,6 +9,8 @@
 
 /* A log end offset in DivergingEpoch that the leader does not know. */
 #define END_OFFSET_UNKNOWN (-1)
+/* Failures in a row that a change of leader explains: four seconds of backoff by default. */
+#define QUIET_FAILURES_MAX 10
 
 /* ---- Failures -------------------------------------------------------------------------------- */
 
@@ -17,6 +19,15 @@ static void follow_fail(struct partition *p, const char *why)
 	say_error("%.*s-%d: not fetched from broker %d until it has another leader epoch: %s",
 		  STR(p->topic), p->index, p->leader_id, why);
 	p->follow->state = FOLLOW_FAILED;
+}
+
+/* For failures that are normal while metadata propagates. */
+static void follow_retry(struct partition *p, const char *why)
+{
+	if (p->follow->failure_count >= QUIET_FAILURES_MAX)
+		say_warn("%.*s-%d: cannot fetch offset %" PRId64 " from broker %d: %s",
+			 STR(p->topic), p->index, log_end_offset(p->log), p->leader_id, why);
+	follow_delay(p);
 }
 
 /* A call of the log failed. */
@@ -122,7 +133,7 @@ static int follow_append(struct partition *p, struct slice records, int64_t *app
 	}
 	/* Records of a leader epoch that we have not heard of: the metadata comes first. */
 	if (info.first_offset < 0)
-		follow_delay(p);
+		follow_retry(p, "the batch is incomplete or has an unknown leader epoch");
 	return 0;
 }
 
@@ -167,10 +178,7 @@ static void follow_answered(struct partition *p, const struct fetch_response_par
 		return;
 	default: break;
 	}
-	if (p->follow->failure_count > 3)
-		say_debug("%.*s-%d: broker %d answers %s", STR(p->topic), p->index, p->leader_id,
-			  kafka_error_name(in->error_code));
-	follow_delay(p);
+	follow_retry(p, kafka_error_name(in->error_code));
 }
 
 /* The partition that an answer is about, if it is as it was when it was asked for. */

@@ -28,6 +28,8 @@ struct follower {
 	int64_t last_fetch_leader_end_offset;
 	int64_t last_caught_up_ms; /* 0: never */
 	int64_t broker_epoch;      /* -1: not told */
+	int64_t sent_offset;       /* where the records began that it was sent last */
+	int64_t sent_ms;           /* when those were first sent; 0: never */
 	/* Settled: it fetches on, with nothing new, and did so last at *session_fetch_ms
 	 * (borrowed); what is above of its times is older. Else NULL. */
 	const int64_t *session_fetch_ms;

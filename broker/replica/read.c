@@ -112,7 +112,10 @@ int partition_read_bytes(struct partition *p, struct read_result *result,
 		return E_OFFLINE;
 	}
 	replica_set_enter(p->set);
-	rc = log_read_range(p->log, &result->records, uncached, out, &err);
+	if (result->verify_crc)
+		rc = log_read_range_verified(p->log, &result->records, uncached, out, &err);
+	else
+		rc = log_read_range(p->log, &result->records, uncached, out, &err);
 	if (rc < 0 && rc != E_UNCACHED)
 		result->error = partition_log_error(p, rc, &err);
 	replica_set_leave(p->set);

@@ -366,6 +366,7 @@ struct read_result {
 	/* READ_COMMITTED: overlapping aborted transactions, in the arena */
 	struct log_aborted_txn *aborted;
 	unsigned aborted_count;
+	bool verify_crc; /* the caller's, for partition_read_bytes() */
 };
 
 void partition_read(struct partition *p, const struct read_options *options, struct arena *arena,
@@ -377,7 +378,8 @@ int64_t partition_read_bound(const struct partition *p, enum read_isolation isol
 /* Copies the records of a result into a new buffer (gives a reference; SLICE_NULL if there are
  * none) and drops their file; records.len becomes the length of the whole batches. `uncached` as in
  * read_options: then E_UNCACHED, and the result is as before. 0, or an error of log.h, which
- * is in result->error as well. */
+ * is in result->error as well. If the caller has set result->verify_crc, the records end before a
+ * batch whose checksum is wrong, and to begin with one is E_CORRUPT. */
 MUST_USE int partition_read_bytes(struct partition *p, struct read_result *result,
 				  struct file_range *uncached, struct slice *out);
 
@@ -409,6 +411,9 @@ void partition_follower_unsettle(struct partition *p, int32_t id, const int64_t 
 /* Whether replica `id`, not in sync and throttled here, has to wait for its share of
  * leader.replication.throttled.rate. */
 bool partition_holds_follower(const struct partition *p, int32_t id);
+/* Records from `offset` on are about to be sent to replica `id`. Returns whether it has been
+ * requesting them for seconds: then it may be rejecting them as damaged. */
+bool partition_follower_is_stuck(struct partition *p, int32_t id, int64_t offset);
 /* Bytes went to followers; `is_throttled`: of replicas throttled here. Any shard's set. */
 void replica_set_served(struct replica_set *set, size_t bytes, bool is_throttled);
 /* Whether consumers in that rack may be sent to followers at all. */

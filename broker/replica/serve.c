@@ -1,6 +1,25 @@
 /* What a leader gives to whom: throttled followers, consumers that had better ask somebody else. */
 #include "replica/withdrawal.h"
 
+/* Long enough not to catch partitions that were only left out of a full response. */
+#define STUCK_MS 3000
+
+/* ---- Stuck followers ------------------------------------------------------------------------- */
+
+bool partition_follower_is_stuck(struct partition *p, int32_t id, int64_t offset)
+{
+	struct follower *f = isr_follower(&p->isr, id);
+	int64_t now_ms = replica_now_ms(p->set);
+
+	if (!f)
+		return false;
+	if (f->sent_ms == 0 || f->sent_offset != offset) {
+		f->sent_offset = offset;
+		f->sent_ms = now_ms;
+	}
+	return now_ms - f->sent_ms >= STUCK_MS;
+}
+
 /* ---- Throttles ------------------------------------------------------------------------------- */
 
 bool partition_holds_follower(const struct partition *p, int32_t id)

@@ -340,6 +340,35 @@ static void test_a_read_stops_at_a_damaged_base_offset(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+/* No scan has seen it: the log was closed cleanly. */
+static void test_a_copy_stops_at_a_wrong_checksum(void **state UNUSED)
+{
+	struct fixture f;
+	int64_t batch_bytes = fill(&f);
+
+	flip(&f, "00000000000000000004.log", 3 * batch_bytes - 2, 1);
+	fixture_open_log(&f);
+	assert_int_equal(consume(&f, 0, 1000), 6);
+	assert_only_damaged(&f, 6);
+	fixture_fini(&f);
+}
+
+/* Otherwise the replica stays withdrawn although its log is intact. */
+static void test_damage_goes_with_its_batch(void **state UNUSED)
+{
+	struct fixture f;
+	int64_t batch_bytes = fill(&f);
+
+	flip(&f, "00000000000000000008.log", 3 * batch_bytes - 2, 1);
+	assert_int_equal(unlink(path_of(&f, FIRST_SEGMENT ".index")), 0);
+	fixture_open_log(&f);
+	assert_int_equal(log_truncate_to(f.log, 11, NULL), 0);
+	assert_int_equal(log_damaged_offset(f.log), 8);
+	assert_int_equal(log_truncate_to(f.log, 9, NULL), 0);
+	assert_int_equal(log_damaged_offset(f.log), -1);
+	fixture_fini(&f);
+}
+
 static void test_a_damaged_epoch_checkpoint_is_rebuilt(void **state UNUSED)
 {
 	struct fixture f;
@@ -496,6 +525,8 @@ int main(void)
 		cmocka_unit_test(test_a_stale_leader_epoch_is_dropped),
 		cmocka_unit_test(test_truncation_notices_a_damaged_base_offset),
 		cmocka_unit_test(test_a_read_stops_at_a_damaged_base_offset),
+		cmocka_unit_test(test_a_copy_stops_at_a_wrong_checksum),
+		cmocka_unit_test(test_damage_goes_with_its_batch),
 		cmocka_unit_test(test_a_damaged_epoch_checkpoint_is_rebuilt),
 		cmocka_unit_test(test_truncation_drops_a_damaged_index),
 		cmocka_unit_test(test_a_damaged_abort_marker_still_aborts),

@@ -372,6 +372,26 @@ static void test_damaged_records_come_again(void **state)
 	assert_int_equal(partition_log_end_offset(p), 5);
 }
 
+static void test_a_lasting_error_is_logged(void **state)
+{
+	struct world *w = *state;
+	FILE *file = tmpfile();
+	int stderr_fd = dup(STDERR_FILENO);
+	char text[4096] = "";
+
+	orders(w, 1);
+	dup2(fileno(file), STDERR_FILENO);
+	for (int i = 0; i < 12; i++) {
+		reply_error(channel_to(LEADER_2), KERR_CORRUPT_MESSAGE);
+		let_time_pass(w, 1000);
+	}
+	dup2(stderr_fd, STDERR_FILENO);
+	close(stderr_fd);
+	assert_true(pread(fileno(file), text, sizeof(text) - 1, 0) >= 0);
+	fclose(file);
+	assert_non_null(strstr(text, "cannot fetch offset 0 from broker 2: CORRUPT_MESSAGE"));
+}
+
 /* ---- Where two histories part ---------------------------------------------------------------- */
 
 /* Epochs 0 (0..4), 2 (5..9), 5 (10..14), as followed. */
@@ -785,6 +805,7 @@ int main(void)
 		T(test_waits_for_metadata_of_newer_records),
 		T(test_an_answer_to_another_question),
 		T(test_damaged_records_come_again),
+		T(test_a_lasting_error_is_logged),
 		T(test_cuts_where_histories_part),
 		T(test_forgets_an_epoch_without_records),
 		T(test_a_leader_with_less),
