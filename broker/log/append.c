@@ -211,15 +211,10 @@ static struct incoming incoming_of(const uint8_t *data, size_t len)
 static int mark_if_rewritten(struct log *log)
 {
 	struct segment *s = log_active(log);
-	int rc;
 
 	if (log->recovery_point >= log->reported_point || s->is_marked)
 		return 0;
-	rc = segment_mark(s);
-	if (rc == 0)
-		rc = log_env(log)->ops->fsync_dir(log_env(log), log->path);
-	s->is_marked = rc == 0;
-	return rc;
+	return segment_mark_durably(s);
 }
 
 /* Writes batches that were checked behind the active segment, and everything learns of them. What a

@@ -106,9 +106,12 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 		segment_note_damage(s, pos);
 	if (found < 0)
 		return log_error(log, found, err, "truncating");
-	say_info("%s: truncating to offset %" PRId64, log->name, offset);
 	if (found && offset > s->base_offset)
 		offset = MAX(MIN(offset, b.base_offset), s->base_offset);
+	rc = offset < log->reported_point ? segment_mark_durably(s) : 0;
+	if (rc < 0)
+		return log_error(log, rc, err, "truncating");
+	say_info("%s: truncating to offset %" PRId64, log->name, offset);
 	truncation_begins(log);
 	rc = remove_snapshots_above(log, offset);
 	if (rc == 0)

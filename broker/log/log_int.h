@@ -219,10 +219,13 @@ MUST_USE int segment_delete(struct segment *s, bool delayed);
  * loss of power can take the end of this one and leave the next: then the mark is there, too, as
  * file systems keep the order of names. Other gaps between segments are cleaners' work. By its name
  * Kafka removes it at start.
- * The active segment is marked while offsets below the checkpointed recovery point are rewritten
- * after a truncation: recovery must not take them for flushed. */
+ * The active segment is marked from a truncation below the checkpointed recovery point until the
+ * log has reached that point again: recovery must take those offsets neither for flushed nor for
+ * lost. */
 #define SEGMENT_MARK_SUFFIX ".unsynced.deleted"
 MUST_USE int segment_mark(struct segment *s);
+/* The same, durable when it returns. */
+MUST_USE int segment_mark_durably(struct segment *s);
 MUST_USE int segment_unmark(struct segment *s);
 /* A similar file beside a flushed segment while its indexes are rebuilt. Unlike the mark above, it
  * casts no doubt on a gap at the segment's end. */

@@ -521,6 +521,18 @@ int segment_mark(struct segment *s)
 	return flag_file_create(s, SEGMENT_MARK_SUFFIX, &s->is_marked);
 }
 
+int segment_mark_durably(struct segment *s)
+{
+	bool was_marked = s->is_marked;
+	int rc = segment_mark(s);
+
+	if (rc == 0)
+		rc = log_env(s->log)->ops->fsync_dir(log_env(s->log), s->log->path);
+	if (rc < 0 && !was_marked) /* so that the next attempt syncs again */
+		(void)!segment_unmark(s);
+	return rc;
+}
+
 int segment_unmark(struct segment *s)
 {
 	return flag_file_remove(s, SEGMENT_MARK_SUFFIX, &s->is_marked);

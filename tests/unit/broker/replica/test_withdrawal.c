@@ -263,6 +263,9 @@ static void test_checkpoints_from_before_a_truncation_are_no_evidence_of_loss(vo
 
 	create_checkpointed(w);
 	assert_int_equal(log_truncate_to(replica(w)->log, 1, NULL), 0);
+	world_stop(w, false);
+	world_start(w);
+	assert_true(partition_is_leader(replica(w)));
 	world_append(w, replica(w), 1, 1);
 	world_stop(w, false);
 	world_start(w);
