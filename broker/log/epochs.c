@@ -43,6 +43,7 @@ int epochs_load(struct log *log, struct err *err)
 	char *path = xasprintf("%s/" EPOCHS_FILE, log->path);
 	int rc = checkpoint_read(log_env(log), path, 2, epochs_line, &log->epochs);
 
+	log->epochs.is_stored_empty = rc == 0 && log->epochs.count == 0;
 	/* log_open() finds the epochs in the batches again. */
 	if (rc == -ENOENT || rc == E_MALFORMED) {
 		epochs_fini(&log->epochs);
@@ -67,8 +68,10 @@ int epochs_store(struct log *log)
 		out_printf(&out, "%" PRId32 " %" PRId64 "\n", e->entries[i].leader_epoch,
 			   e->entries[i].start_offset);
 	rc = env_write_file(log_env(log), path, out.data, out.len);
-	if (rc == 0)
+	if (rc == 0) {
 		log->epochs.is_unwritten = log->epochs.is_start_unwritten = false;
+		log->epochs.is_stored_empty = e->count == 0;
+	}
 	out_fini(&out);
 	free(path);
 	return rc;
@@ -122,7 +125,8 @@ int epochs_restore_start(struct log *log, bool *changed)
 
 	if (until <= log->start_offset)
 		return 0;
-	*e = (struct epochs){.is_unwritten = known.is_unwritten};
+	*e = (struct epochs){.is_unwritten = known.is_unwritten,
+			     .is_stored_empty = known.is_stored_empty};
 	for (size_t i = 0; rc == 0 && i < log->segment_count; i++) {
 		struct header_walk w = {.segment = log->segments[i]};
 		struct batch b;

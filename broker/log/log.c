@@ -389,6 +389,8 @@ static int64_t checkpointed_start(struct log *log)
 		return offset;
 	if (log->epochs.count)
 		is_ours = log->epochs.entries[0].start_offset >= offset;
+	else if (log->epochs.is_stored_empty) /* no record is above the log start */
+		is_ours = true;
 	else /* not written yet, unless the records are too old to have epochs */
 		is_ours = log->options->was_clean || header_walk_next(&first, &b) != 1 ||
 			  b.partition_leader_epoch < 0;

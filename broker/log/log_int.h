@@ -259,6 +259,7 @@ struct epochs {
 	size_t count, cap;
 	bool is_unwritten;	/* the file misses some, all of them behind the recovery point */
 	bool is_start_unwritten;	/* the file begins below the log start */
+	bool is_stored_empty;		/* the file exists and has no entry */
 	bool is_lost;			/* the file was missing or malformed */
 };
 void epochs_fini(struct epochs *e);

@@ -540,6 +540,31 @@ static void test_log_start_of_an_earlier_log(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+/* The truncation leaves no record above the log start, and so no leader epoch. */
+static void test_log_start_without_epochs(void **state UNUSED)
+{
+	struct fixture f;
+
+	fixture_init(&f);
+	fixture_open_log(&f);
+	for (int i = 0; i < 10; i++)
+		append_ok(&f, (struct batch_spec){.count = 1});
+	assert_int_equal(log_follow_start(f.log, 6, NULL), 0);
+	assert_int_equal(log_truncate_to(f.log, 6, NULL), 0);
+	fixture_crash(&f);
+	f.options.log_start_offset = 6;
+	fixture_open_log(&f);
+	assert_int_equal(log_start_offset(f.log), 6);
+	/* This one lowers the start: the checkpoint is outdated, and must not hide new records. */
+	assert_int_equal(log_truncate_to(f.log, 4, NULL), 0);
+	for (int i = 0; i < 4; i++)
+		append_ok(&f, (struct batch_spec){.count = 1});
+	fixture_crash(&f);
+	fixture_open_log(&f);
+	assert_int_equal(read_all(&f, 4), 4);
+	fixture_fini(&f);
+}
+
 /* Whatever is in the files: the log opens, or says why not, and never ends the process. */
 static void test_random_damage(void **state UNUSED)
 {
@@ -612,6 +637,7 @@ int main(void)
 		cmocka_unit_test(test_leftovers_of_the_cleaner),
 		cmocka_unit_test(test_log_start_beyond_the_end),
 		cmocka_unit_test(test_log_start_of_an_earlier_log),
+		cmocka_unit_test(test_log_start_without_epochs),
 		cmocka_unit_test(test_random_damage),
 	};
 
