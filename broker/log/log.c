@@ -435,9 +435,11 @@ static int open_state(struct log *log, struct err *err)
 	bool changed;
 	int rc = 0;
 
+	/* In this order an empty log keeps no epoch: an interrupted log_truncate_fully() leaves
+	 * those of the records that it has removed. */
+	changed = epochs_truncate_start(&log->epochs, log->start_offset);
 	/* The file may wait: the next start drops them again, here or in recovery. */
 	log->epochs.is_unwritten |= epochs_truncate_end(&log->epochs, log->end_offset);
-	changed = epochs_truncate_start(&log->epochs, log->start_offset);
 	if (!log->options->was_clean || log->epochs.is_lost)
 		rc = epochs_restore_start(log, &changed);
 	if (rc < 0)
