@@ -20,6 +20,10 @@ static int quorum_state_parse(const char *text, size_t len, struct quorum_state 
 
 	if (!json)
 		return err_set(err, E_MALFORMED, "line %d: %s", where.line, where.text);
+	if (!json_is_integer(json_object_get(json, "data_version"))) {
+		json_decref(json);
+		return err_set(err, E_MALFORMED, "data_version is missing");
+	}
 	version = json_integer_value(json_object_get(json, "data_version"));
 	if (version < 0 || version > 1) {
 		json_decref(json);

@@ -124,6 +124,7 @@ int raft_open(struct raft **out, const struct raft_options *options, struct err 
 	r->leaderless_told_us = INT64_MIN / 2;
 	raft_static_voters(r);
 	keep_bootstrap(r);
+	r->pool = log_pool_new(options->env, NULL);
 	rc = quorum_state_read(options->env, r->state_path, &r->state, err);
 	if (rc == 0)
 		rc = raft_snapshots_load(r, err);
@@ -186,17 +187,26 @@ void raft_close(struct raft *r)
 
 int raft_fail(struct raft *r, int rc, struct err *err)
 {
-	if (r->failed == 0) {
-		r->failed = rc;
-		err_set(&r->failure, rc, "%s", err_message(err));
-	}
+	/* E_OFFLINE only follows from the failure that the log has reported. */
+	if (r->failed < 0 && (!log_is_shortage(r->failed) || rc == E_OFFLINE))
+		return rc;
+	r->failed = rc;
+	err_set(&r->failure, rc, "%s", err_message(err));
+	if (log_is_shortage(rc))
+		raft_retry_later(r, err);
 	return rc;
 }
 
 int raft_error(struct raft *r, int rc, struct err *err)
 {
-	if (!log_is_shortage(rc) || r->failed < 0)
+	if (!log_is_shortage(rc))
 		return raft_fail(r, rc, err);
+	raft_retry_later(r, err);
+	return rc;
+}
+
+void raft_retry_later(struct raft *r, const struct err *err)
+{
 	if (r->retry_us == INT64_MAX) {
 		say_warn("metadata log: %s; retrying", err_message(err));
 		r->retry_us = raft_now_us(r) + SHORTAGE_RETRY_US;
@@ -204,7 +214,6 @@ int raft_error(struct raft *r, int rc, struct err *err)
 	r->leader.ready_us = MAX(r->leader.ready_us, r->retry_us);
 	if (r->role != RAFT_LEADER)
 		r->stalled_us = MIN(r->stalled_us, raft_now_us(r));
-	return rc;
 }
 
 int raft_failed(const struct raft *r, struct err *err)
@@ -219,10 +228,11 @@ int raft_failed(const struct raft *r, struct err *err)
 void raft_settle(struct raft *r)
 {
 	struct err err;
-	int rc = r->failed;
+	int rc;
 
-	if (rc == 0)
-		rc = raft_step_change(r, &err);
+	if (r->failed < 0)
+		return;
+	rc = raft_step_change(r, &err);
 	if (rc < 0) {
 		raft_fail(r, rc, &err);
 		return;
@@ -236,10 +246,35 @@ void raft_settle(struct raft *r)
 	arena_reset(&r->scratch);
 }
 
+/* Ends a suspension when its retry is due. A leader's log may hold other records afterwards than it
+ * believes, so its epoch ends. */
+static void raft_resume(struct raft *r)
+{
+	struct err err = {0};
+	int rc = raft_resign(r, &err);
+
+	if (rc < 0 || raft_now_us(r) < r->retry_us)
+		return;
+	r->retry_us = INT64_MAX;
+	/* A flush under way may yet find that the disk has failed. */
+	if (log_is_busy(r->log) || (r->flush && r->flush->is_running)) {
+		raft_retry_later(r, &r->failure);
+		return;
+	}
+	r->failed = 0;
+	rc = raft_log_open(r, &err);
+	if (rc < 0)
+		raft_fail(r, rc, &err);
+	else
+		say_info("the metadata log is open again");
+}
+
 int raft_tick(struct raft *r, struct err *err)
 {
 	int rc;
 
+	if (log_is_shortage(r->failed))
+		raft_resume(r);
 	if (r->failed < 0)
 		return raft_failed(r, err);
 	if (raft_now_us(r) >= r->drain_us)
@@ -264,6 +299,8 @@ int64_t raft_deadline_us(const struct raft *r)
 {
 	int64_t deadline_us = MIN(r->deadline_us, raft_links_deadline_us(r));
 
+	if (log_is_shortage(r->failed))
+		return r->retry_us;
 	deadline_us = MIN(deadline_us, MIN(r->drain_us, r->watch_us));
 	deadline_us = MIN(deadline_us, r->retry_us);
 	for (const struct list_node *n = r->parked.next; n != &r->parked; n = n->next)

@@ -116,9 +116,13 @@ MUST_USE int raft_open(struct raft **out, const struct raft_options *options, st
 /* Waits for nothing: a flush under way ends by itself. NULL is fine. */
 void raft_close(struct raft *r);
 
-/* Does what is due; call it once after raft_open(). 0, or the disk's error: then raft is of no more
- * use (raft_failed()). A step that meets a shortage is retried, unless it was a truncation. */
+/* Does what is due; call it once after raft_open(). Returns raft_failed(). After any error but a
+ * shortage (log_is_shortage()), raft is of no more use. A step that meets a shortage is retried. If
+ * the shortage interrupts a change, raft is suspended: it takes no part in the quorum, and its log
+ * and voters are not to be used, until a later tick has recovered them from the disk. */
 MUST_USE int raft_tick(struct raft *r, struct err *err);
+/* A shortage has stopped raft or its owner: logs it, and sets the deadline for another attempt. */
+void raft_retry_later(struct raft *r, const struct err *err);
 /* When raft_tick() is wanted next, on env_mono_us(); INT64_MAX: never. */
 int64_t raft_deadline_us(const struct raft *r);
 

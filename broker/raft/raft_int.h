@@ -153,6 +153,7 @@ struct raft {
 	int64_t drained_end;    /* what is below does not linger; unless there is nothing else */
 	size_t linger_bytes;
 	struct raft_flush *flush;
+	int64_t flushed_base;  /* the active segment at the last log_flush() */
 	int64_t checkpoint_us; /* the next log_checkpoint() is not before */
 	int64_t retry_us;      /* after a shortage; INT64_MAX: none */
 	int64_t stalled_us;    /* the first shortage since it last caught up; INT64_MAX: none */
@@ -174,7 +175,7 @@ struct raft {
 	} snapshots;
 };
 
-/* Remembers the first failure; gives `rc`. */
+/* Remembers the first failure; gives `rc`. A shortage only suspends raft: see raft_tick(). */
 int raft_fail(struct raft *r, int rc, struct err *err);
 /* For a failure that changed nothing: after a shortage the step is tried again, anything else goes
  * to raft_fail(). Gives `rc`. */
@@ -384,6 +385,7 @@ void raft_heard(struct raft *r, const struct raft_link *link);
 /* ---- raft_log.c -------------------------------------------------------------------------------
  */
 
+/* Also opens it anew after a shortage. The previous log stays until there is another. */
 MUST_USE int raft_log_open(struct raft *r, struct err *err);
 /* Now and then records how far the log is flushed, so that recovery never truncates that part. */
 void raft_checkpoint(struct raft *r);

@@ -12,6 +12,8 @@
 #define LINGER_BYTES_MAX (8 * 1024 * 1024) /* more does not linger: as Kafka's largest batch */
 #define CHECKPOINT_US ((int64_t)60 * 1000 * 1000)
 
+static void raft_flush_cut(struct raft *r);
+
 static void raft_log_failed(void *ctx, struct log *log UNUSED, int rc, const char *text)
 {
 	struct raft *r = ctx;
@@ -197,15 +199,56 @@ static int raft_log_load(struct raft *r, struct err *err)
 	return rc;
 }
 
-int raft_log_open(struct raft *r, struct err *err)
+/* Whether all of the log is of older epochs than the snapshot. No checksum covers a leader epoch,
+ * so leader-epoch-checkpoint and the last batch have to agree on it. 1 or 0. */
+static int raft_log_predates(struct raft *r, struct snapshot_id id, struct err *err)
 {
-	struct log_pool_options pool = {0};
-	struct log_options options = LOG_OPTIONS_DEFAULT;
-	struct log_config config;
-	struct snapshot_id id = raft_latest_snapshot(r);
+	int64_t end = log_end_offset(r->log);
+	struct slice bytes;
+	struct batch b;
 	int rc;
 
-	r->pool = log_pool_new(r->options.env, &pool);
+	if (id.epoch <= raft_last_epoch(r) || end == log_start_offset(r->log))
+		return 0;
+	rc = log_read_copy(r->log, end - 1, 1, end, NULL, &bytes, err);
+	if (rc == 0 && batch_parse(&b, bytes.data, bytes.len) == 0)
+		rc = b.partition_leader_epoch < id.epoch;
+	slice_unref(&bytes);
+	return rc == E_CORRUPT ? 0 : rc;
+}
+
+/* A crash may come between fetching a snapshot and discarding the log that it replaces. */
+static int raft_log_drop_replaced(struct raft *r, struct snapshot_id id, struct err *err)
+{
+	int rc = id.end_offset > log_end_offset(r->log) ? 1 : raft_log_predates(r, id, err);
+
+	if (rc <= 0)
+		return rc;
+	say_warn("the log ends at offset %" PRId64 " in epoch %d: going on from snapshot %" PRId64
+		 "-%d",
+		 log_end_offset(r->log), raft_last_epoch(r), id.end_offset, id.epoch);
+	return log_truncate_fully(r->log, id.end_offset, err);
+}
+
+static int raft_flush_all(struct raft *r, struct err *err)
+{
+	int rc = FAULT(roll_unsynced) ? 0 : log_flush(r->log, err);
+
+	if (rc < 0)
+		return rc;
+	r->durable_end = log_end_offset(r->log);
+	r->flushed_base = log_active_base_offset(r->log);
+	return 0;
+}
+
+int raft_log_open(struct raft *r, struct err *err)
+{
+	struct log_options options = r->log ? log_reopen_options(r->log) : LOG_OPTIONS_DEFAULT;
+	struct log_config config;
+	struct snapshot_id id = raft_latest_snapshot(r);
+	struct log *log;
+	int rc;
+
 	raft_log_config(r, &config);
 	options.topic_id = METADATA_TOPIC_ID;
 	options.is_flushed_on_roll = true;
@@ -215,19 +258,19 @@ int raft_log_open(struct raft *r, struct err *err)
 	rc = env_make_dir(r->options.env, r->dir);
 	if (rc < 0 && rc != -EEXIST)
 		return err_sys(err, rc, "%s", r->dir);
-	rc = log_open(&r->log, r->pool, r->dir, &config, &options, err);
+	rc = log_open(&log, r->pool, r->dir, &config, &options, err);
+	if (rc < 0)
+		return rc;
+	if (r->log)
+		log_abandon(r->log);
+	r->log = log;
+	rc = raft_log_drop_damage(r, err);
 	if (rc == 0)
-		rc = raft_log_drop_damage(r, err);
+		rc = raft_log_drop_replaced(r, id, err);
 	if (rc < 0)
 		return rc;
-	if (id.end_offset > log_end_offset(r->log)) {
-		say_warn("the log ends at %" PRId64 ", the newest snapshot at %" PRId64
-			 ": going on from the snapshot",
-			 log_end_offset(r->log), id.end_offset);
-		rc = log_truncate_fully(r->log, id.end_offset, err);
-	}
-	if (rc < 0)
-		return rc;
+	raft_flush_cut(r);
+	r->high_watermark = MIN(r->high_watermark, log_end_offset(r->log));
 	if (log_start_offset(r->log) > 0 && id.end_offset < log_start_offset(r->log))
 		return err_set(err, E_CORRUPT,
 			       "%s: the log starts at %" PRId64 ", but no snapshot reaches it",
@@ -236,11 +279,7 @@ int raft_log_open(struct raft *r, struct err *err)
 	if (rc == 0)
 		rc = raft_log_load(r, err);
 	/* what recovery left, and the names of the files, are durable from here on */
-	if (rc == 0)
-		rc = log_flush(r->log, err);
-	if (rc == 0)
-		r->durable_end = log_end_offset(r->log);
-	return rc;
+	return rc < 0 ? rc : raft_flush_all(r, err);
 }
 
 /* ---- Appending ------------------------------------------------------------------------------- */
@@ -248,10 +287,8 @@ int raft_log_open(struct raft *r, struct err *err)
 /* After a roll: raft_flush() syncs only the active segment, so the others are flushed here. */
 static int raft_flush_rolled(struct raft *r, struct err *err)
 {
-	int rc = FAULT(roll_unsynced) ? 0 : log_flush(r->log, err);
+	int rc = raft_flush_all(r, err);
 
-	if (rc == 0)
-		r->durable_end = log_end_offset(r->log);
 	/* The records are written: raft_flush() tries again. */
 	return log_is_shortage(rc) ? 0 : rc;
 }
@@ -334,6 +371,7 @@ int raft_append(struct raft *r, struct batch_builder *batch, int64_t *last_offse
 		raft_update_high_watermark(r);
 	} else if (rc == E_OFFLINE) {
 		raft_fail(r, rc, err);
+		rc = log_is_shortage(r->failed) ? r->failed : rc;
 	}
 	return rc;
 }
@@ -461,6 +499,7 @@ static void raft_flush_cut(struct raft *r)
 	struct raft_flush *f = r->flush;
 
 	r->durable_end = MIN(r->durable_end, log_end_offset(r->log));
+	r->flushed_base = MIN(r->flushed_base, log_active_base_offset(r->log));
 	if (!f)
 		return;
 	f->end_offset = MIN(f->end_offset, log_end_offset(r->log));
@@ -494,7 +533,7 @@ int raft_use_fetched_snapshot(struct raft *r, struct snapshot_id id, struct err 
 	if (rc < 0)
 		return rc;
 	raft_flush_cut(r);
-	r->durable_end = id.end_offset;
+	r->durable_end = r->flushed_base = id.end_offset;
 	r->high_watermark = id.end_offset;
 	log_set_high_watermark(r->log, id.end_offset);
 	raft_snapshots_drop_before(r, id.end_offset);
@@ -573,7 +612,8 @@ static void raft_flush_done(struct env_work *work)
 	}
 	if (work->rc < 0 && !FAULT(flush_error_ignored)) {
 		err_sys(&err, work->rc, "cannot flush %s", r->dir);
-		raft_fail(r, work->rc, &err);
+		/* A failed fsync is never retried, whatever its errno. */
+		raft_fail(r, log_is_shortage(work->rc) ? -EIO : work->rc, &err);
 	} else {
 		r->durable_end = MAX(r->durable_end, f->end_offset);
 		raft_update_high_watermark(r);
@@ -622,8 +662,11 @@ void raft_flush(struct raft *r)
 	}
 	if (r->flush->is_running)
 		return;
-	if (log_recovery_point(r->log) < log_active_base_offset(r->log) && !FAULT(roll_unsynced))
-		rc = log_flush(r->log, &err);
+	/* The flush after a roll was missed: the name of the new segment may not be durable. */
+	if (r->flushed_base < log_active_base_offset(r->log) && !FAULT(roll_unsynced)) {
+		rc = raft_flush_all(r, &err);
+		raft_update_high_watermark(r);
+	}
 	if (rc == 0)
 		rc = raft_flush_file(r, &err);
 	if (rc < 0) {
@@ -657,7 +700,7 @@ int raft_read(struct raft *r, int64_t offset, size_t bytes_max, struct slice *ou
 	int rc;
 
 	*out = SLICE_NULL;
-	if (offset >= r->high_watermark)
+	if (offset >= r->high_watermark || log_is_shortage(r->failed))
 		return 0;
 	rc = log_read_copy(r->log, offset, bytes_max, r->high_watermark, NULL, out, err);
 	if (!log_is_shortage(rc))

@@ -128,7 +128,7 @@ int raft_clean(struct raft *r, struct err *err)
 {
 	int rc = 0;
 
-	while (rc == 0 && snapshot_list_wants_drop(r)) {
+	while (rc == 0 && r->failed == 0 && snapshot_list_wants_drop(r)) {
 		int64_t start = r->snapshots.items[1].id.end_offset;
 
 		if (start > r->high_watermark)

@@ -3,6 +3,7 @@
 #include "raft/raft.h"
 #include "wire/codec.h"
 
+#include "base/mem.h"
 #include "base/say.h"
 
 #include <errno.h>
@@ -35,6 +36,7 @@ static struct world {
 	struct node voter, broker;
 	/* Calls are counted down; the last SHORTAGE_CALLS fail. */
 	int calls_left, shortage_rc;
+	bool is_dir_unopenable;
 	struct arena arena;
 	struct raft_inbound request;
 	uint64_t request_id;
@@ -70,7 +72,7 @@ static int world_fsync(struct env *env UNUSED, int fd UNUSED)
 
 static int world_fsync_dir(struct env *env UNUSED, const char *path UNUSED)
 {
-	return w.shortage_rc == -EMFILE && is_short() ? -EMFILE : 0;
+	return w.is_dir_unopenable || (w.shortage_rc == -EMFILE && is_short()) ? -EMFILE : 0;
 }
 
 static int64_t world_mono_us(struct env *env UNUSED)
@@ -155,19 +157,45 @@ static void node_close(struct node *n)
 	n->raft = NULL;
 }
 
-static void node_flip(const struct node *n, off_t pos, int whence)
+static void node_flip_file(const struct node *n, const char *name, off_t pos, int whence)
 {
-	char path[128];
+	char path[192];
 	uint8_t byte;
 	int fd;
 
-	snprintf(path, sizeof(path), "%s/" METADATA_TOPIC "-0/%020d.log", n->dir, 0);
+	snprintf(path, sizeof(path), "%s/" METADATA_TOPIC "-0/%s", n->dir, name);
 	fd = open(path, O_RDWR);
 	pos = lseek(fd, pos, whence);
 	assert_int_equal(pread(fd, &byte, 1, pos), 1);
 	byte ^= 1;
 	assert_int_equal(pwrite(fd, &byte, 1, pos), 1);
 	close(fd);
+}
+
+static void node_flip(const struct node *n, off_t pos, int whence)
+{
+	node_flip_file(n, "00000000000000000000.log", pos, whence);
+}
+
+static off_t node_file_size(const struct node *n, const char *name)
+{
+	char path[192];
+	struct stat st;
+
+	snprintf(path, sizeof(path), "%s/" METADATA_TOPIC "-0/%s", n->dir, name);
+	assert_int_equal(stat(path, &st), 0);
+	return st.st_size;
+}
+
+/* Raft learns of it at the next start. */
+static void node_write_snapshot(struct node *n, struct snapshot_id id)
+{
+	struct snapshot_header header = {.now_ms = 1};
+	const struct image *image = image_empty();
+
+	assert_int_equal(snapshot_write_image(&n->env, raft_dir(n->raft), id, &header, image, NULL),
+			 0);
+	image_unref(image);
 }
 
 static void world_begin(int32_t segment_bytes)
@@ -206,8 +234,9 @@ static void node_step(struct node *n)
 {
 	struct slice bytes;
 	struct err err = {0};
+	int rc = raft_tick(n->raft, &err);
 
-	if (raft_tick(n->raft, &err) < 0 ||
+	if ((rc < 0 && !log_is_shortage(rc)) ||
 	    raft_read(n->raft, raft_log_start(n->raft), 100, &bytes, &err) < 0)
 		fail_msg("%s", err.text);
 	slice_unref(&bytes);
@@ -278,6 +307,120 @@ static void test_a_shortage_passes(void **state UNUSED)
 	}
 }
 
+/* The voter starts again with an empty log, in a later epoch: the broker's log has diverged. With a
+ * snapshot, the voter's log is longer and does not reach back to where they agree. */
+static void diverge(bool has_snapshot)
+{
+	char command[192];
+
+	replicate(4);
+	if (has_snapshot)
+		node_write_snapshot(&w.voter, (struct snapshot_id){20, 2});
+	world_stop();
+	snprintf(command, sizeof(command), "cd '%s'/*-0 && rm *.log *index *.snapshot leader-*",
+		 w.voter.dir);
+	assert_int_equal(system(command), 0);
+	assert_int_equal(node_open(&w.voter), 0);
+	assert_int_equal(node_open(&w.broker), 0);
+}
+
+static void test_a_shortage_during_a_truncation_passes(void **state UNUSED)
+{
+	for (int i = 0; i < 4; i++) {
+		for (int n = 0, is_reached = true; is_reached; n++) {
+			int64_t end;
+
+			world_begin(300);
+			diverge(i / 2);
+			w.shortage_rc = i % 2 ? -ENOSPC : -EMFILE;
+			w.calls_left = n + SHORTAGE_CALLS;
+			end = replicate(1);
+			assert_int_equal(raft_log_end(w.broker.raft), end);
+			is_reached = w.calls_left < SHORTAGE_CALLS;
+			world_end();
+		}
+	}
+}
+
+/* The log is flushed to its end when it rolls, so only the new segment's name is at risk. */
+static void test_nothing_is_committed_in_a_segment_whose_name_is_not_durable(void **state UNUSED)
+{
+	int64_t end;
+
+	world_begin(1);
+	end = replicate(1);
+	w.is_dir_unopenable = true;
+	assert_true(try_append());
+	for (int step = 0; step < 5; step++)
+		world_step();
+	assert_int_equal(raft_high_watermark(w.voter.raft), end);
+	w.is_dir_unopenable = false;
+	assert_int_equal(replicate(0), end + 1);
+	world_end();
+}
+
+/* As after a crash between the download of a snapshot and the truncation. */
+static void test_a_snapshot_of_a_later_epoch_replaces_a_longer_log(void **state UNUSED)
+{
+	world_begin(1 << 20);
+	replicate(RECORDS);
+	node_write_snapshot(&w.broker, (struct snapshot_id){3, 2});
+	node_close(&w.broker);
+	assert_int_equal(node_open(&w.broker), 0);
+	assert_int_equal(raft_log_start(w.broker.raft), 3);
+	assert_int_equal(raft_log_end(w.broker.raft), 3);
+	world_end();
+}
+
+/* The voter refuses to start, or it has its whole log and an epoch that is not older. */
+static void test_every_byte_of_the_files_beside_the_log(void **state UNUSED)
+{
+	char snapshot[SNAPSHOT_NAME_MAX];
+	const char *names[] = {"quorum-state", "leader-epoch-checkpoint", snapshot};
+	struct snapshot_id id = {3, 1};
+	int64_t end;
+
+	world_begin(1 << 20);
+	end = replicate(RECORDS);
+	node_write_snapshot(&w.voter, id);
+	snapshot_name(id, snapshot);
+	world_stop();
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		for (off_t pos = 0; pos < node_file_size(&w.voter, names[i]); pos++) {
+			char *path = xasprintf("%s/" METADATA_TOPIC "-0/%s", w.voter.dir, names[i]);
+			char *intact;
+			size_t len;
+			int rc;
+
+			assert_int_equal(env_read_file(&w.voter.env, path, 4096, &intact, &len), 0);
+			node_flip_file(&w.voter, names[i], pos, SEEK_SET);
+			rc = node_open(&w.voter);
+			if (rc == 0) {
+				assert_int_equal(raft_log_end(w.voter.raft), end);
+				assert_true(raft_epoch(w.voter.raft) >= 1);
+				node_close(&w.voter);
+			} else if (rc != E_CORRUPT) {
+				assert_int_equal(rc, E_MALFORMED);
+			}
+			assert_int_equal(env_write_file(&w.voter.env, path, intact, len), 0);
+			free(intact);
+			free(path);
+		}
+	}
+	world_end();
+}
+
+/* Read as version 0, it would lose the directory id of the vote. */
+static void test_quorum_state_needs_its_version(void **state UNUSED)
+{
+	world_begin(1 << 20);
+	replicate(1);
+	world_stop();
+	node_flip_file(&w.voter, "quorum-state", -6, SEEK_END);
+	assert_int_equal(node_open(&w.voter), E_MALFORMED);
+	world_end();
+}
+
 static void test_a_broker_fetches_damaged_records_again(void **state UNUSED)
 {
 	world_begin(1 << 20);
@@ -310,17 +453,11 @@ static void test_a_voter_never_drops_flushed_records(void **state UNUSED)
 
 static void test_a_snapshot_replaces_damaged_records(void **state UNUSED)
 {
-	struct snapshot_header header = {.now_ms = 1};
-	const struct image *image = image_empty();
-	struct err err = {0};
 	int64_t end;
 
 	world_begin(1 << 20);
 	end = replicate(RECORDS);
-	assert_int_equal(snapshot_write_image(&w.voter.env, raft_dir(w.voter.raft),
-					      (struct snapshot_id){end - 1, 1}, &header, image,
-					      &err),
-			 0);
+	node_write_snapshot(&w.voter, (struct snapshot_id){end - 1, 1});
 	world_stop();
 	node_flip(&w.voter, 30, SEEK_SET);
 	node_flip(&w.broker, 30, SEEK_SET);
@@ -328,7 +465,6 @@ static void test_a_snapshot_replaces_damaged_records(void **state UNUSED)
 	assert_int_equal(raft_log_end(w.voter.raft), end);
 	assert_int_equal(node_open(&w.broker), 0);
 	replicate(1);
-	image_unref(image);
 	world_end();
 }
 
@@ -336,6 +472,11 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_a_shortage_passes),
+		cmocka_unit_test(test_a_shortage_during_a_truncation_passes),
+		cmocka_unit_test(test_nothing_is_committed_in_a_segment_whose_name_is_not_durable),
+		cmocka_unit_test(test_a_snapshot_of_a_later_epoch_replaces_a_longer_log),
+		cmocka_unit_test(test_every_byte_of_the_files_beside_the_log),
+		cmocka_unit_test(test_quorum_state_needs_its_version),
 		cmocka_unit_test(test_a_broker_fetches_damaged_records_again),
 		cmocka_unit_test(test_a_voter_never_drops_flushed_records),
 		cmocka_unit_test(test_a_snapshot_replaces_damaged_records),
