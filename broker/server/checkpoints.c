@@ -11,6 +11,7 @@
 /* What makes the files old comes in swarms: rounds of small logs, and topics that are deleted. */
 #define CLEANED_DELAY_MS 500
 #define LEFT_DELAY_MS 50
+#define SHORTAGE_RETRY_MS 1000
 /* With very many partitions the files are written less often: that takes a twentieth of the time at
  * most. */
 #define ROUND_SHARE 20
@@ -162,6 +163,16 @@ static void checkpoints_want(struct server *server, unsigned kinds)
 					  : LEFT_DELAY_MS);
 }
 
+static void round_retry(const struct checkpoint_round *round)
+{
+	struct server *server = round->server;
+
+	if (atomic_load(&server->state) != SERVER_RUNNING)
+		return;
+	server->checkpoints_wanted |= round->kinds;
+	shard_timer_start(&server->shards[0].shard, &server->soon_timer, SHORTAGE_RETRY_MS);
+}
+
 static void round_end(struct checkpoint_round *round)
 {
 	struct server *server = round->server;
@@ -172,8 +183,8 @@ static void round_end(struct checkpoint_round *round)
 	server->checkpoints_wanted = 0;
 	checkpoints_want(server, wanted);
 	for (unsigned dir = 0; dir < server->dir_count; dir++) {
-		if (round->failed[dir])
-			atomic_store(&server->has_moved, true); /* the next round tries again */
+		if (log_is_shortage(round->failed[dir]))
+			round_retry(round);
 		if (log_dir_is_failure(round->failed[dir]))
 			server_dir_failed(&server->shards[0], dir,
 					  "a checkpoint could not be written");
