@@ -134,7 +134,9 @@ static void control_pump(struct control *c)
 			rc = controller_settle(c->controller, &err);
 		if (rc == 0)
 			rc = raft_failed(c->raft, &err);
-		if (rc < 0)
+		if (log_is_shortage(rc))
+			raft_retry_later(c->raft, &err);
+		else if (rc < 0)
 			control_fatal(c, &err);
 		forward_tick(c);
 		lifecycle_tick(c);

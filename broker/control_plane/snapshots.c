@@ -93,7 +93,7 @@ static bool snapshots_is_due(const struct control *c, int64_t bytes_max)
 	const struct snapshots *s = c->snapshots;
 	int64_t bytes = controller_record_bytes(c->controller) - s->bytes_before;
 
-	if (s->is_running || !c->latest || c->is_fatal ||
+	if (s->is_running || !c->latest || c->is_fatal || raft_failed(c->raft, NULL) < 0 ||
 	    image_offset(c->latest) + 1 <= raft_latest_snapshot(c->raft).end_offset)
 		return false;
 	return bytes >= bytes_max ||

@@ -574,6 +574,8 @@ int controller_settle(struct controller *c, struct err *err)
 		    raft_failed(c->raft, NULL) == 0) {
 			controller_resign(c);
 			rc = 0;
+		} else if (leads && log_is_shortage(rc)) {
+			controller_resign(c); /* the next attempt starts from what is committed */
 		}
 	}
 	LIST_FOREACH (&c->pending, p, struct pending_image, link) {
