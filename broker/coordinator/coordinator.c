@@ -113,6 +113,7 @@ static int load_piece(struct coordinator_partition *p, struct err *err)
 	arena_init(&arena);
 	partition_read(replica, &options, &arena, &result);
 	arena_fini(&arena);
+	result.verify_crc = true;
 	if (result.error == KERR_NONE && (!options.uncached || !options.uncached->file))
 		rc = partition_read_bytes(replica, &result, options.uncached, &records);
 	if (result.error == KERR_KAFKA_STORAGE_ERROR && partition_is_leader(replica))

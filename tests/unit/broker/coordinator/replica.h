@@ -212,7 +212,15 @@ void partition_read(struct partition *p UNUSED, const struct read_options *optio
 int partition_read_bytes(struct partition *p UNUSED, struct read_result *result,
 			 struct file_range *uncached UNUSED, struct slice *out)
 {
-	*out = slice_copy(replica.log.data + result->records.pos, result->records.len);
+	const uint8_t *data = replica.log.data + result->records.pos;
+	struct batch b;
+
+	if (result->verify_crc && batch_parse_any(&b, data, result->records.len) == 0 &&
+	    !batch_any_crc_ok(&b)) {
+		result->error = KERR_CORRUPT_MESSAGE;
+		return E_CORRUPT;
+	}
+	*out = slice_copy(data, result->records.len);
 	return 0;
 }
 

@@ -225,6 +225,15 @@ static void damaged_base_offset(void **state UNUSED)
 	assert_int_equal(error, KERR_NOT_COORDINATOR);
 }
 
+static void wrong_checksum(void **state UNUSED)
+{
+	assert_int_equal(write(1), KERR_NONE);
+	replica.log.data[BATCH_PREFIX_BYTES] ^= 1;
+	reload();
+	fake_shard_pass(0);
+	assert_int_equal(found(), KERR_NOT_COORDINATOR);
+}
+
 static void a_load_outlasts_a_shortage(void **state UNUSED)
 {
 	assert_int_equal(write(1), KERR_NONE);
@@ -329,7 +338,7 @@ int main(void)
 		TEST(unreadable_log),           TEST(a_load_outlasts_a_shortage),
 		TEST(markers_end_transactions), TEST(waiters_are_told_once),
 		TEST(nobody_sees_half_a_write), cmocka_unit_test(partition_of_an_id),
-		TEST(damaged_base_offset),
+		TEST(damaged_base_offset),      TEST(wrong_checksum),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
