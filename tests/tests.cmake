@@ -102,6 +102,11 @@ add_executable(acl_cases EXCLUDE_FROM_ALL tests/interop/acls/cases.c)
 target_include_directories(acl_cases PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(acl_cases PRIVATE kavka_broker_security)
 
+# The Avro codec, for tests/interop/avro/run.
+add_executable(avro_codec EXCLUDE_FROM_ALL tests/interop/avro/codec.c)
+target_include_directories(avro_codec PRIVATE ${CMAKE_SOURCE_DIR})
+target_link_libraries(avro_codec PRIVATE kavka_cmd)
+
 # The simulator: cores of the broker on a model of the world, without libuv.
 add_executable(sim_quorum tests/sim/quorum.c tests/sim/nodes.c tests/sim/packets.c tests/sim/disk.c
 	tests/sim/world.c tests/sim/run.c)

@@ -63,7 +63,7 @@ plan_start()
 	peers=$!
 	# With the programs that suites would otherwise build in this directory at the same time.
 	# The unit tests run in the bare Debian and under the sanitizers.
-	compile debug kavka docs chaos config_table acl_cases || return
+	compile debug kavka docs chaos config_table acl_cases avro_codec || return
 	wait "$peers" || return
 	! is_full || step "more peers" 1800 tests/support/peers connect flink || return
 	lane kavka_lane
@@ -93,6 +93,7 @@ clients_lane()
 	isolated "SASL" 300 tests/interop/sasl/run kavka
 	isolated "schema registry" 300 tests/interop/registry/run
 	isolated "examples in the help" 400 tests/examples/run
+	isolated "Avro against Java" 300 tests/interop/avro/run
 	isolated "web page" 300 tests/web/run
 	isolated "clients through kavka trace" 300 \
 		env COUNT=1000 tests/interop/trace/run kavka kcat kafka-python
