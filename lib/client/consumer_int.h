@@ -159,6 +159,7 @@ struct modern {
 	int64_t interval_ms;		/* between heartbeats, as the coordinator wants it */
 	bool wants_full;		/* the next heartbeat says all of it */
 	bool owned_changed;		/* or what we have */
+	bool is_unanswered;		/* the last one has had no successful response */
 	bool again;			/* something changed while one was on its way */
 	bool has_target;		/* not reached yet */
 	struct modern_partition *target;	/* in arena */

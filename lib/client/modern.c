@@ -78,6 +78,17 @@ static struct str *modern_topics(struct consumer *k, struct arena *arena)
 	return topics;
 }
 
+/* Whether the heartbeat that is being built has all fields. After one that failed it must: the
+ * coordinator may have missed a change, and repeats a lost assignment only to a full request. */
+static bool modern_begin_attempt(struct member *m)
+{
+	bool is_full = m->generation <= 0 || m->modern.wants_full || m->modern.is_unanswered;
+
+	m->modern.wants_full = false;
+	m->modern.is_unanswered = true;
+	return is_full;
+}
+
 static void modern_prepare_share(struct call *call, int16_t version)
 {
 	struct consumer *k = call->owner;
@@ -91,12 +102,11 @@ static void modern_prepare_share(struct call *call, int16_t version)
 	req->member_id = str_of(m->id);
 	req->member_epoch = MAX(m->generation, 0);
 	req->subscribed_topic_names_count = -1;
-	if (m->generation <= 0 || m->modern.wants_full) {
+	if (modern_begin_attempt(m)) {
 		req->rack_id = str_of(k->rack);
 		req->subscribed_topic_names = modern_topics(k, &m->heartbeat_arena);
 		req->subscribed_topic_names_count = (int32_t)k->topic_count;
 	}
-	m->modern.wants_full = false;
 	call->request = req;
 }
 
@@ -105,7 +115,7 @@ static void modern_prepare(struct call *call, int16_t version)
 	struct consumer *k = call->owner;
 	struct member *m = &k->member;
 	struct consumer_group_heartbeat_request *req;
-	bool is_full = m->generation <= 0 || m->modern.wants_full;
+	bool is_full = modern_begin_attempt(m);
 
 	(void)version;
 	arena_reset(&m->heartbeat_arena);
@@ -126,7 +136,7 @@ static void modern_prepare(struct call *call, int16_t version)
 	}
 	if (is_full || m->modern.owned_changed)
 		modern_owned(k, req, &m->heartbeat_arena);
-	m->modern.wants_full = m->modern.owned_changed = false;
+	m->modern.owned_changed = false;
 	call->request = req;
 }
 
@@ -179,6 +189,10 @@ static void modern_rejoin(struct consumer *k)
 {
 	struct member *m = &k->member;
 
+	/* Its response would restore the old epoch without the assignment. */
+	if (m->in_heartbeat)
+		client_cancel(&m->heartbeat);
+	m->in_heartbeat = false;
 	member_lost(k);
 	m->generation = 0;
 	m->modern.has_target = false;
@@ -194,7 +208,6 @@ static void modern_error(struct consumer *k, int code, const struct err *err)
 		return;
 	}
 	if (kafka_error_is_retriable(code)) {
-		m->modern.wants_full = true;
 		client_timer_start(k->client, &m->timer,
 				   client_backoff_ms(k->client, ++m->fail_count));
 		return;
@@ -260,7 +273,6 @@ static void modern_done(struct call *call)
 		r = modern_of_share(&call->arena, call->response);
 	if (call->rc < 0) {
 		call_fini(call);
-		m->modern.wants_full = true;
 		if (err.code != E_UNREACHABLE && err.code != E_INTERRUPTED &&
 		    err.code != E_TIMEOUT) {
 			member_fatal(k, err.code, 0, &err);
@@ -288,6 +300,7 @@ static void modern_done(struct call *call)
 		return;
 	}
 	m->fail_count = 0;
+	m->modern.is_unanswered = false;
 	m->generation = r->member_epoch;
 	m->modern.interval_ms = r->heartbeat_interval_ms;
 	if (m->state != MEMBER_COMMITTING)
