@@ -512,7 +512,6 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 {
 	struct fetcher *f;
 	struct kpart *part;
-	bool is_missing = false;
 
 	MAP_FOREACH (&k->fetchers, f, struct fetcher, map_node) {
 		if (f->in_flight || f->ack_count == 0)
@@ -531,7 +530,7 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 		int32_t node_id = node_of_part(k, part, now);
 
 		if (node_id < 0) {
-			is_missing = true;
+			client_refresh(k->client);
 			continue;
 		}
 		f = fetcher_of(k, node_id);
@@ -549,8 +548,6 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 		list_push_back(&k->part_list, &part->link);
 		return;
 	}
-	if (is_missing)
-		client_refresh(k->client);
 }
 
 /* A fetch that still waits for records is waited for: what it would acquire behind the session's
