@@ -25,7 +25,8 @@ bool client_has_left(void)
 
 /* ---- Making ---------------------------------------------------------------------------------- */
 
-/* One "host:port" or "[v6]:port" into a bootstrap node; a "SCHEME://" in front is let pass. */
+/* One "host:port" or "[v6]:port" into a bootstrap node; a "SCHEME://" in front is let pass. An
+ * empty host is this machine, as in Java's InetAddress. */
 static int client_add_bootstrap(struct client *c, const char *text, struct err *err)
 {
 	const char *scheme = strstr(text, "://");
@@ -35,13 +36,16 @@ static int client_add_bootstrap(struct client *c, const char *text, struct err *
 	char *end;
 	long port;
 
-	if (!colon || colon == host)
+	if (!colon)
 		return err_set(err, E_INVALID, "bootstrap.servers: '%s': expected HOST:PORT", text);
 	port = strtol(colon + 1, &end, 10);
 	if (*end || end == colon + 1 || port < 1 || port > 65535)
 		return err_set(err, E_INVALID, "bootstrap.servers: '%s': no valid port", text);
 	host_len = (size_t)(colon - host);
-	if (host[0] == '[' && host_len > 2 && host[host_len - 1] == ']') {
+	if (host_len == 0) {
+		host = "localhost";
+		host_len = strlen(host);
+	} else if (host[0] == '[' && host_len > 2 && host[host_len - 1] == ']') {
 		host++;
 		host_len -= 2;
 	} else if (memchr(host, ':', host_len)) {
