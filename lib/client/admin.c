@@ -2,6 +2,7 @@
 #include "client/admin.h"
 #include "client/client_int.h"
 #include "client/offsets.h"
+#include "client/positions.h"
 
 #include "base/mem.h"
 
@@ -100,7 +101,7 @@ struct offsets_part {
 	struct position *positions;
 	const int64_t *wanted;		/* timestamps, as given */
 	size_t *indexes;
-	size_t count;
+	size_t count, cap;
 	bool read_committed;
 };
 
@@ -118,6 +119,7 @@ static struct list_offsets_request *offsets_request(struct offsets_part *part)
 struct offsets_run {
 	struct client *client;
 	struct position *positions;
+	struct position_index index;
 	const int64_t *wanted;
 	int64_t *timestamps;
 	bool *is_done;
@@ -137,31 +139,31 @@ static void offsets_set(struct offsets_run *run, size_t i, int code, int64_t off
 		run->timestamps[i] = timestamp;
 }
 
-static void offsets_answer(struct offsets_run *run, const struct offsets_part *part,
-			   const struct list_offsets_response *r)
+static void offsets_answer(struct offsets_run *run, struct str topic,
+			   const struct list_offsets_response_partition_response *p)
 {
-	for (size_t n = 0; n < part->count; n++) {
-		size_t i = part->indexes[n];
+	struct position **found;
+	size_t count = positions_find(&run->index, topic, p->partition_index, &found);
 
-		for (int32_t t = 0; t < r->topics_count; t++) {
-			if (!str_eq(r->topics[t].name, run->positions[i].topic))
-				continue;
-			for (int32_t j = 0; j < r->topics[t].partitions_count; j++) {
-				const struct list_offsets_response_partition_response *p =
-					&r->topics[t].partitions[j];
+	for (size_t n = 0; n < count; n++) {
+		size_t i = (size_t)(found[n] - run->positions);
 
-				if (p->partition_index != run->positions[i].partition)
-					continue;
-				if (p->error_code && kafka_error_is_retriable(p->error_code) &&
-				    p->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION) {
-					run->positions[i].error = p->error_code;
-					continue;
-				}
-				offsets_set(run, i, p->error_code, p->offset, p->leader_epoch,
-					    p->timestamp);
-			}
-		}
+		if (run->is_done[i])
+			continue;
+		if (p->error_code && kafka_error_is_retriable(p->error_code) &&
+		    p->error_code != KERR_UNKNOWN_TOPIC_OR_PARTITION)
+			run->positions[i].error = p->error_code;
+		else
+			offsets_set(run, i, p->error_code, p->offset, p->leader_epoch,
+				    p->timestamp);
 	}
+}
+
+static void offsets_answers(struct offsets_run *run, const struct list_offsets_response *r)
+{
+	for (int32_t i = 0; i < r->topics_count; i++)
+		for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
+			offsets_answer(run, r->topics[i].name, &r->topics[i].partitions[j]);
 }
 
 /* What metadata says about a partition: its leader, or -1 and the error. */
@@ -187,11 +189,13 @@ static int32_t offsets_leader(struct offsets_run *run, size_t i, int *code)
 /* One round: what is not done yet is asked of its leader. Returns how many are left, or < 0. */
 static int offsets_round(struct offsets_run *run, struct err *err)
 {
-	struct call *calls = arena_array(&run->arena, run->count + 1, sizeof(*calls));
-	struct offsets_part *parts = arena_array(&run->arena, run->count + 1, sizeof(*parts));
-	size_t call_count = 0;
+	struct call *calls = NULL;
+	struct offsets_part *parts = NULL;
+	size_t call_count = 0, call_cap = 0, part_cap = 0;
+	struct arena arena;
 	int left = 0, code, rc;
 
+	arena_init(&arena);
 	for (size_t i = 0; i < run->count; i++) {
 		int32_t leader = run->is_done[i] ? -1 : offsets_leader(run, i, &code);
 		size_t n = 0;
@@ -207,12 +211,13 @@ static int offsets_round(struct offsets_run *run, struct err *err)
 		while (n < call_count && calls[n].target.node_id != leader)
 			n++;
 		if (n == call_count) {
+			calls = grow_array(calls, n, &call_cap, sizeof(*calls));
+			parts = grow_array(parts, n, &part_cap, sizeof(*parts));
 			parts[n] = (struct offsets_part){
 				.client = run->client,
-				.arena = &run->arena,
+				.arena = &arena,
 				.positions = run->positions,
 				.wanted = run->wanted,
-				.indexes = arena_array(&run->arena, run->count, sizeof(size_t)),
 				.read_committed = run->read_committed,
 			};
 			calls[call_count++] = (struct call){
@@ -221,6 +226,8 @@ static int offsets_round(struct offsets_run *run, struct err *err)
 				.version_min = 1,
 			};
 		}
+		parts[n].indexes =
+			grow_array(parts[n].indexes, parts[n].count, &parts[n].cap, sizeof(size_t));
 		parts[n].indexes[parts[n].count++] = i;
 		/* -3, -4, -5 came with versions 7, 8, 9; -6 with 11. */
 		if (run->wanted[i] < OFFSET_BEGINNING)
@@ -233,14 +240,18 @@ static int offsets_round(struct offsets_run *run, struct err *err)
 	rc = client_call_all(run->client, calls, call_count, err);
 	for (size_t n = 0; n < call_count; n++) {
 		if (calls[n].rc == 0 && rc == 0)
-			offsets_answer(run, &parts[n], calls[n].response);
+			offsets_answers(run, calls[n].response);
 		else if (rc == 0) {
 			rc = calls[n].rc;
 			if (err)
 				*err = calls[n].err;
 		}
 		call_fini(&calls[n]);
+		free(parts[n].indexes);
 	}
+	free(calls);
+	free(parts);
+	arena_fini(&arena);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < run->count; i++)
@@ -278,6 +289,7 @@ int admin_offsets(struct client *c, struct position *positions, size_t count, bo
 		client_want_topic(c, positions[i].topic, false);
 	}
 	run.wanted = wanted;
+	run.index = positions_index(&run.arena, positions, count);
 	while (count > 0) {
 		if (attempt > 0 || !c->meta.is_known || timer_is_pending(&c->meta.timer) ||
 		    c->meta.is_asking)
@@ -410,6 +422,7 @@ int admin_group_commit(struct client *c, struct str group, struct position *posi
 {
 	struct group_commit g = {.group = group, .positions = positions, .count = count};
 	const struct offset_commit_response *r;
+	struct position_index index;
 	int rc;
 
 	arena_init(&g.arena);
@@ -423,14 +436,18 @@ int admin_group_commit(struct client *c, struct str group, struct position *posi
 	};
 	rc = admin_run(c, &g.call, err);
 	r = g.call.response;
+	index = positions_index(&g.arena, positions, count);
 	for (int32_t i = 0; rc == 0 && i < r->topics_count; i++)
-		for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
-			for (size_t n = 0; n < count; n++)
-				if (positions[n].partition ==
-					    r->topics[i].partitions[j].partition_index &&
-				    str_eq(positions[n].topic, r->topics[i].name))
-					positions[n].error =
-						r->topics[i].partitions[j].error_code;
+		for (int32_t j = 0; j < r->topics[i].partitions_count; j++) {
+			const struct offset_commit_response_partition *p =
+				&r->topics[i].partitions[j];
+			struct position **found;
+			size_t n = positions_find(&index, r->topics[i].name, p->partition_index,
+						  &found);
+
+			while (n-- > 0)
+				found[n]->error = p->error_code;
+		}
 	call_fini(&g.call);
 	arena_fini(&g.arena);
 	return rc;

@@ -164,6 +164,7 @@ void call_fail_all(struct client *c, int rc, const struct err *err)
 	struct list_node all, *node;
 	struct err copy = *err;
 
+	coord_release_all(c);
 	call_take_all(&c->waiting, &all);
 	while ((node = list_pop_front(&all)))
 		call_finish(LIST_ENTRY(node, struct call, link), rc, &copy);
@@ -172,28 +173,12 @@ void call_fail_all(struct client *c, int rc, const struct err *err)
 		call_finish(LIST_ENTRY(node, struct call, link), rc, &copy);
 }
 
-void call_fail_target(struct client *c, enum target_kind kind, struct str key, int rc,
-		      const struct err *err)
-{
-	struct list_node all, *node;
-	struct err copy = *err;
-
-	call_take_all(&c->waiting, &all);
-	while ((node = list_pop_front(&all))) {
-		struct call *call = LIST_ENTRY(node, struct call, link);
-
-		if (call->target.kind == kind && str_eq(call->target.key, key))
-			call_finish(call, rc, &copy);
-		else
-			list_push_back(&c->waiting, &call->link);
-	}
-}
-
 void call_fail_routed(struct client *c, int rc, const struct err *err)
 {
 	struct list_node all, *node;
 	struct err copy = *err;
 
+	coord_release_all(c);
 	call_take_all(&c->waiting, &all);
 	while ((node = list_pop_front(&all))) {
 		struct call *call = LIST_ENTRY(node, struct call, link);
@@ -348,7 +333,7 @@ static struct node *call_target_node(struct call *call, struct err *err, int *rc
 			return NULL;
 		return call_pick_any(c);
 	case TARGET_GROUP:
-	case TARGET_TXN: return coord_node(c, call->target.kind, call->target.key);
+	case TARGET_TXN: return coord_node(call);
 	case TARGET_LEADER: return call_leader(call, err, rc);
 	}
 	return NULL;

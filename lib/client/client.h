@@ -207,7 +207,6 @@ struct client_topic {
 	struct client_partition *partitions;
 	unsigned wanted_count;		/* who keeps it fresh */
 	int64_t updated_ms;		/* of the last answer, monotonic */
-	struct arena arena;		/* of the partitions */
 };
 
 struct client_broker {

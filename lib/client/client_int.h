@@ -45,6 +45,7 @@ struct coordinator {
 	size_t key_len;
 	int32_t node_id;		/* -1: not known */
 	bool is_asking;
+	struct list_node waiting;	/* struct call, while is_asking */
 	struct call call;
 	struct arena arena;
 	struct client *client;
@@ -123,8 +124,6 @@ void call_finish(struct call *call, int rc, const struct err *err);
 void call_retry(struct call *call, int rc, const struct err *err, bool was_sent);
 void call_route_all(struct client *c);	/* soon */
 void call_fail_all(struct client *c, int rc, const struct err *err);	/* those that wait */
-void call_fail_target(struct client *c, enum target_kind kind, struct str key, int rc,
-		      const struct err *err);
 /* Those that wait for a certain broker, not for any. */
 void call_fail_routed(struct client *c, int rc, const struct err *err);
 /* From the queue of a connection to those that wait. */
@@ -167,8 +166,10 @@ void meta_forget_nodes(struct client *c);	/* rebootstrap */
 void meta_lost(struct client *c, int32_t id);
 
 /* coord.c */
-/* The coordinator's node, or NULL: it is being looked up. */
-struct node *coord_node(struct client *c, enum target_kind kind, struct str key);
+/* The node of the call's coordinator, or NULL: the call waits with the lookup, and returns to the
+ * client's waiting calls when that ends. */
+struct node *coord_node(struct call *call);
+void coord_release_all(struct client *c);	/* returns all such calls now */
 void coord_fini(struct client *c);
 
 #endif

@@ -29,6 +29,7 @@ static struct coordinator *coord_make(struct client *c, enum target_kind kind, s
 
 	co->client = c;
 	co->node_id = -1;
+	list_init(&co->waiting);
 	co->key_len = name.len + 1;
 	co->key = xmalloc(co->key_len);
 	co->key[0] = kind == TARGET_GROUP ? 'g' : 't';
@@ -83,16 +84,51 @@ static void coord_prepare(struct call *call, int16_t version)
 	call->request = r;
 }
 
-struct node *coord_node(struct client *c, enum target_kind kind, struct str key)
+static void coord_release(struct coordinator *co)
 {
+	struct list_node *node;
+
+	while ((node = list_pop_front(&co->waiting)))
+		list_push_back(&co->client->waiting, node);
+}
+
+void coord_release_all(struct client *c)
+{
+	struct coordinator *co;
+
+	MAP_FOREACH (&c->coordinators, co, struct coordinator, map_node)
+		coord_release(co);
+}
+
+/* Fails the calls that wait now; their callbacks may add others. */
+static void coord_fail(struct coordinator *co, const struct err *err)
+{
+	struct list_node failed, *node;
+
+	list_init(&failed);
+	while ((node = list_pop_front(&co->waiting)))
+		list_push_back(&failed, node);
+	while ((node = list_pop_front(&failed)))
+		call_finish(LIST_ENTRY(node, struct call, link), err->code, err);
+}
+
+struct node *coord_node(struct call *call)
+{
+	struct client *c = call->client;
+	enum target_kind kind = call->target.kind;
+	struct str key = call->target.key;
 	struct coordinator *co = coord_find(c, kind, key);
 	struct node *n;
 
 	if (!co)
 		co = coord_make(c, kind, key);
 	n = co->node_id >= 0 ? meta_node(c, co->node_id) : NULL;
-	if (n || co->is_asking)
+	if (n)
 		return n;
+	list_remove(&call->link);
+	list_push_back(&co->waiting, &call->link);
+	if (co->is_asking)
+		return NULL;
 	if (co->node_id >= 0) {
 		/* Known, but metadata has no address of it (any more). */
 		co->node_id = -1;
@@ -161,7 +197,7 @@ static void coord_done(struct call *call)
 	if (call->rc < 0) {
 		err = call->err;
 		call_fini(call);
-		call_fail_target(c, coord_kind(co), coord_name(co), err.code, &err);
+		coord_fail(co, &err);
 		return;
 	}
 	code = coord_answer(call, &node_id, &host, &port, &message);
@@ -176,6 +212,7 @@ static void coord_done(struct call *call)
 			list_push_back(&c->node_list, &n->list_node);
 		}
 		call_fini(call);
+		coord_release(co);
 		call_route_all(c);
 		return;
 	}
@@ -187,7 +224,7 @@ static void coord_done(struct call *call)
 	err.kafka_error = code;
 	call_fini(call);
 	if (!kafka_error_is_retriable(code)) {
-		call_fail_target(c, coord_kind(co), coord_name(co), E_KAFKA, &err);
+		coord_fail(co, &err);
 		return;
 	}
 	if (co->attempt_count == 0)
@@ -207,6 +244,7 @@ static void coord_again(struct timer *t)
 	struct coordinator *co = CONTAINER_OF(t, struct coordinator, backoff);
 
 	co->is_asking = false;
+	coord_release(co);
 	call_route_all(co->client);
 }
 

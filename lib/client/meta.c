@@ -36,7 +36,7 @@ static void topic_free(struct client *c, struct client_topic *t)
 	map_remove(&c->meta.topics, &t->node);
 	if (!uuid_is_zero(t->id))
 		map_remove(&c->meta.topic_ids, &t->id_node);
-	arena_fini(&t->arena);
+	free(t->partitions);
 	free((char *)(uintptr_t)t->name.data);
 	free(t);
 }
@@ -69,7 +69,6 @@ static struct client_topic *topic_make(struct client *c, struct str name)
 	struct client_topic *t = xcalloc(1, sizeof(*t));
 
 	t->name = (struct str){xstrndup(name.data, name.len), name.len};
-	arena_init(&t->arena);
 	map_put(&c->meta.topics, &t->node, t->name.data, t->name.len);
 	return t;
 }
@@ -425,7 +424,17 @@ static bool partition_is_newer(const struct client_topic *t,
 	       p->leader_epoch >= t->partitions[p->partition_index].leader_epoch;
 }
 
-static void partition_fill(struct arena *arena, struct client_partition *p,
+/* Copies `count` broker ids to *to and advances it. */
+static int32_t *ids_copy(int32_t **to, const int32_t *ids, int32_t count)
+{
+	int32_t *copy = *to;
+
+	for (int32_t i = 0; i < count; i++)
+		*(*to)++ = ids[i];
+	return copy;
+}
+
+static void partition_fill(int32_t **ids, struct client_partition *p,
 			   const struct metadata_response_partition *r)
 {
 	p->error = r->error_code;
@@ -433,9 +442,8 @@ static void partition_fill(struct arena *arena, struct client_partition *p,
 	p->leader_epoch = r->leader_epoch;
 	p->replica_count = MAX(r->replica_nodes_count, 0);
 	p->isr_count = MAX(r->isr_nodes_count, 0);
-	p->replicas = arena_memdup(arena, r->replica_nodes,
-				   (size_t)p->replica_count * sizeof(int32_t));
-	p->isr = arena_memdup(arena, r->isr_nodes, (size_t)p->isr_count * sizeof(int32_t));
+	p->replicas = ids_copy(ids, r->replica_nodes, p->replica_count);
+	p->isr = ids_copy(ids, r->isr_nodes, p->isr_count);
 }
 
 /* A topic that the first record makes is not there yet in so many answers; then it is told. */
@@ -446,7 +454,8 @@ static bool topic_apply(struct client *c, struct client_topic *t,
 			const struct metadata_response_topic *r)
 {
 	struct client_partition *partitions;
-	struct arena arena;
+	size_t id_count = 0;
+	int32_t *ids;
 	bool is_missing = false, is_producer = client_config_role(c->cfg) == CLIENT_PRODUCER;
 	int32_t count = 0;
 
@@ -464,12 +473,17 @@ static bool topic_apply(struct client *c, struct client_topic *t,
 		}
 		return kafka_error_is_retriable(r->error_code);
 	}
-	for (int32_t i = 0; i < r->partitions_count; i++)
+	for (int32_t i = 0; i < r->partitions_count; i++) {
 		count = MAX(count, r->partitions[i].partition_index + 1);
+		id_count += (size_t)MAX(r->partitions[i].replica_nodes_count, 0) +
+			    (size_t)MAX(r->partitions[i].isr_nodes_count, 0);
+	}
 	if (count > r->partitions_count)
 		count = r->partitions_count;	/* indexes have no gaps */
-	arena_init(&arena);
-	partitions = arena_array(&arena, (size_t)count + 1, sizeof(*partitions));
+	/* One allocation: the partitions, then their replicas and ISRs. */
+	partitions =
+		xcalloc(1, ((size_t)count + 1) * sizeof(*partitions) + id_count * sizeof(*ids));
+	ids = (int32_t *)(void *)&partitions[count + 1];
 	for (int32_t i = 0; i < count; i++)
 		partitions[i].leader = partitions[i].leader_epoch = -1;
 	for (int32_t i = 0; i < r->partitions_count; i++) {
@@ -477,7 +491,7 @@ static bool topic_apply(struct client *c, struct client_topic *t,
 
 		if (p->partition_index < 0 || p->partition_index >= count)
 			continue;
-		partition_fill(&arena, &partitions[p->partition_index], p);
+		partition_fill(&ids, &partitions[p->partition_index], p);
 		if (!partition_is_newer(t, r, p)) {
 			partitions[p->partition_index].leader =
 				t->partitions[p->partition_index].leader;
@@ -496,8 +510,7 @@ static bool topic_apply(struct client *c, struct client_topic *t,
 		else
 			t->id = (struct uuid){0};
 	}
-	arena_fini(&t->arena);
-	t->arena = arena;
+	free(t->partitions);
 	t->partitions = partitions;
 	t->partition_count = count;
 	t->is_internal = r->is_internal;

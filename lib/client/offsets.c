@@ -1,6 +1,7 @@
 #include "client/offsets.h"
 
 #include "client/client_int.h"
+#include "client/positions.h"
 
 void *offsets_topic(void *topics, int32_t *count, size_t size, struct str name)
 {
@@ -19,21 +20,23 @@ struct list_offsets_request *offsets_list(const struct client *c, struct arena *
 					  bool read_committed)
 {
 	struct list_offsets_request *r = WIRE_NEW(arena, list_offsets_request);
+	struct topic_positions *topics;
 
 	r->replica_id = -1;
 	r->isolation_level = read_committed;
 	r->timeout_ms = (int32_t)client_config_int(c->cfg, CC_REQUEST_TIMEOUT_MS);
-	r->topics = WIRE_ARRAY(arena, list_offsets_request_topic, count);
-	for (size_t i = 0; i < count; i++) {
-		struct list_offsets_request_topic *t =
-			offsets_topic(r->topics, &r->topics_count, sizeof(*t), positions[i].topic);
-		struct list_offsets_request_partition *p;
+	r->topics_count = positions_by_topic(arena, positions, count, &topics);
+	r->topics = WIRE_ARRAY(arena, list_offsets_request_topic, r->topics_count);
+	for (int32_t i = 0; i < r->topics_count; i++) {
+		struct list_offsets_request_topic *t = &r->topics[i];
 
-		if (!t->partitions)
-			t->partitions = WIRE_ARRAY(arena, list_offsets_request_partition, count);
-		p = &t->partitions[t->partitions_count++];
-		p->partition_index = positions[i].partition;
-		p->timestamp = positions[i].offset;
+		t->name = topics[i].topic;
+		t->partitions_count = topics[i].count;
+		t->partitions = WIRE_ARRAY(arena, list_offsets_request_partition, topics[i].count);
+		for (int32_t j = 0; j < topics[i].count; j++) {
+			t->partitions[j].partition_index = topics[i].partitions[j];
+			t->partitions[j].timestamp = topics[i].positions[j].offset;
+		}
 	}
 	return r;
 }
@@ -44,18 +47,17 @@ struct offset_fetch_request *offsets_fetch(struct arena *arena, int16_t version,
 					   const struct position *positions, size_t count)
 {
 	struct offset_fetch_request *r = WIRE_NEW(arena, offset_fetch_request), *later;
+	struct topic_positions *topics;
+	int32_t topic_count = positions_by_topic(arena, positions, count, &topics);
 
 	assert(positions || count == 0);
 	r->group_id = group;
-	r->topics = WIRE_ARRAY(arena, offset_fetch_request_topic, count);
-	r->topics_count = positions ? 0 : -1;
-	for (size_t i = 0; i < count; i++) {
-		struct offset_fetch_request_topic *t =
-			offsets_topic(r->topics, &r->topics_count, sizeof(*t), positions[i].topic);
-
-		if (!t->partition_indexes)
-			t->partition_indexes = arena_array(arena, count, sizeof(int32_t));
-		t->partition_indexes[t->partition_indexes_count++] = positions[i].partition;
+	r->topics = WIRE_ARRAY(arena, offset_fetch_request_topic, topic_count);
+	r->topics_count = positions ? topic_count : -1;
+	for (int32_t i = 0; i < topic_count; i++) {
+		r->topics[i].name = topics[i].topic;
+		r->topics[i].partition_indexes = topics[i].partitions;
+		r->topics[i].partition_indexes_count = topics[i].count;
 	}
 	if (version < 8)
 		return r;
@@ -110,23 +112,28 @@ struct offset_commit_request *offsets_commit(struct arena *arena, int16_t versio
 					     const struct position *positions, size_t count)
 {
 	struct offset_commit_request *r = WIRE_NEW(arena, offset_commit_request);
+	struct topic_positions *topics;
 
 	r->group_id = group;
-	r->topics = WIRE_ARRAY(arena, offset_commit_request_topic, count);
-	for (size_t i = 0; i < count; i++) {
-		struct offset_commit_request_topic *t =
-			offsets_topic(r->topics, &r->topics_count, sizeof(*t), positions[i].topic);
-		struct offset_commit_request_partition *p;
+	r->topics_count = positions_by_topic(arena, positions, count, &topics);
+	r->topics = WIRE_ARRAY(arena, offset_commit_request_topic, r->topics_count);
+	for (int32_t i = 0; i < r->topics_count; i++) {
+		struct offset_commit_request_topic *t = &r->topics[i];
 
-		if (!t->partitions)
-			t->partitions = WIRE_ARRAY(arena, offset_commit_request_partition, count);
-		p = &t->partitions[t->partitions_count++];
-		p->partition_index = positions[i].partition;
-		p->committed_offset = positions[i].offset;
-		if (version >= 6)
-			p->committed_leader_epoch = positions[i].leader_epoch;
-		p->committed_metadata =
-			str_is_null(positions[i].metadata) ? STR_LIT("") : positions[i].metadata;
+		t->name = topics[i].topic;
+		t->partitions_count = topics[i].count;
+		t->partitions = WIRE_ARRAY(arena, offset_commit_request_partition, topics[i].count);
+		for (int32_t j = 0; j < topics[i].count; j++) {
+			const struct position *from = &topics[i].positions[j];
+			struct offset_commit_request_partition *p = &t->partitions[j];
+
+			p->partition_index = from->partition;
+			p->committed_offset = from->offset;
+			if (version >= 6)
+				p->committed_leader_epoch = from->leader_epoch;
+			p->committed_metadata =
+				str_is_null(from->metadata) ? STR_LIT("") : from->metadata;
+		}
 	}
 	return r;
 }
