@@ -22,6 +22,7 @@ struct assigning {
 	const struct assign_topic *topics;
 	size_t topic_count;
 	struct arena *arena;
+	size_t *order;			/* topic numbers, by name */
 	size_t *first;		/* number of partition 0 of each topic; [topic_count]: all */
 	size_t count;
 	int32_t *owner;			/* member index of each partition, -1: nobody yet */
@@ -82,6 +83,25 @@ static size_t *assigning_topic_order(struct assigning *g)
 	return order;
 }
 
+/* The number of the topic with this name, or -1. */
+static ssize_t topic_named(const struct assigning *g, struct str name)
+{
+	size_t low = 0, high = g->topic_count;
+
+	while (low < high) {
+		size_t middle = (low + high) / 2;
+		int order = str_cmp(g->topics[g->order[middle]].name, name);
+
+		if (order == 0)
+			return (ssize_t)g->order[middle];
+		if (order < 0)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return -1;
+}
+
 static bool is_subscribed(const struct assigning *g, size_t member, size_t topic)
 {
 	return g->subscribed[member * g->topic_count + topic];
@@ -119,6 +139,7 @@ static void take(struct assigning *g, size_t number)
 
 static void assigning_init(struct assigning *g)
 {
+	g->order = assigning_topic_order(g);
 	g->first = arena_array(g->arena, g->topic_count + 1, sizeof(*g->first));
 	for (size_t i = 0; i < g->topic_count; i++)
 		g->first[i + 1] = g->first[i] + (size_t)MAX(g->topics[i].partition_count, 0);
@@ -130,10 +151,12 @@ static void assigning_init(struct assigning *g)
 	for (size_t i = 0; i < g->count; i++)
 		g->owner[i] = g->claimed[i] = -1;
 	for (size_t m = 0; m < g->member_count; m++)
-		for (size_t i = 0; i < g->members[m].topic_count; i++)
-			for (size_t t = 0; t < g->topic_count; t++)
-				if (str_eq(g->members[m].topics[i], g->topics[t].name))
-					g->subscribed[m * g->topic_count + t] = true;
+		for (size_t i = 0; i < g->members[m].topic_count; i++) {
+			ssize_t t = topic_named(g, g->members[m].topics[i]);
+
+			if (t >= 0)
+				g->subscribed[m * g->topic_count + (size_t)t] = true;
+		}
 	g->is_equal = true;
 	for (size_t m = 1; m < g->member_count; m++)
 		if (memcmp(g->subscribed, g->subscribed + m * g->topic_count, g->topic_count) != 0)
@@ -164,11 +187,10 @@ static void assign_range(struct assigning *g)
 
 static void assign_roundrobin(struct assigning *g)
 {
-	size_t *order = assigning_topic_order(g);
 	size_t at = 0;
 
 	for (size_t i = 0; i < g->topic_count; i++) {
-		size_t t = order[i];
+		size_t t = g->order[i];
 		bool has_any = false;
 
 		for (size_t m = 0; m < g->member_count; m++)
@@ -186,16 +208,13 @@ static void assign_roundrobin(struct assigning *g)
 /* Number of an owned partition, or -1 when it does not exist or is not subscribed any more. */
 static ssize_t owned_number(const struct assigning *g, size_t m, size_t i)
 {
-	for (size_t t = 0; t < g->topic_count; t++) {
-		if (!str_eq(g->topics[t].name, g->members[m].owned[i].topic))
-			continue;
-		if (g->members[m].owned[i].partition < 0 ||
-		    g->members[m].owned[i].partition >= g->topics[t].partition_count ||
-		    !is_subscribed(g, m, t))
-			return -1;
-		return (ssize_t)(g->first[t] + (size_t)g->members[m].owned[i].partition);
-	}
-	return -1;
+	ssize_t t = topic_named(g, g->members[m].owned[i].topic);
+	int32_t partition = g->members[m].owned[i].partition;
+
+	if (t < 0 || partition < 0 || partition >= g->topics[t].partition_count ||
+	    !is_subscribed(g, m, (size_t)t))
+		return -1;
+	return (ssize_t)(g->first[t] + (size_t)partition);
 }
 
 /* Who has what: of two that claim the same, the one of the later generation; at the same one,

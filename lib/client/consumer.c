@@ -223,7 +223,9 @@ struct kpart *consumer_part_add(struct consumer *k, struct str topic, int32_t in
 	part->preferred_node = -1;
 	map_put(&k->parts, &part->map_node, part->key, part->key_len);
 	list_push_back(&k->part_list, &part->link);
+	list_init(&part->fetched);
 	client_want_topic(k->client, part->topic, k->allow_create);
+	part->metadata = client_topic(k->client, part->topic);
 	return part;
 }
 
@@ -238,6 +240,14 @@ void consumer_part_remove(struct consumer *k, struct kpart *part)
 	client_unwant_topic(k->client, part->topic);
 	free(part->key);
 	free(part);
+}
+
+int32_t consumer_parts_by_topic(const struct consumer *k, struct arena *arena,
+				struct topic_positions **out)
+{
+	struct position *all = arena_array(arena, k->parts.count, sizeof(*all));
+
+	return positions_by_topic(arena, all, consumer_assignment(k, all, k->parts.count), out);
 }
 
 void consumer_part_seek(struct consumer *k, struct kpart *part, int64_t offset)
@@ -418,6 +428,7 @@ static void consumer_pump_now(struct consumer *k)
 	int64_t now = client_now(k->client), wake_ms = INT64_MAX;
 
 	client_timer_stop(k->client, &k->pump_timer);
+	k->is_fetch_due = false;
 	if (k->is_closing)
 		return;
 	if (k->options.is_share) {
@@ -542,6 +553,14 @@ static void poll_metadata_error(struct consumer *k)
 	client_refresh(k->client);
 }
 
+/* The pump looks at every partition, which a poll that has records at hand cannot afford: unless a
+ * fetch can be sent, it is left to the loop. A share group's returns early while records wait. */
+static void poll_pump(struct consumer *k)
+{
+	if (k->is_fetch_due || k->options.is_share)
+		consumer_pump_now(k);
+}
+
 static bool poll_never(void *ctx)
 {
 	(void)ctx;
@@ -556,11 +575,11 @@ int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consumer_batch 
 
 	poll_release(k);
 	member_poll(k);
-	consumer_pump_now(k);
+	poll_pump(k);
 	/* Also while records are there without waiting, heartbeats and commits go out. */
 	if (client_now(k->client) - k->looped_ms >= LOOP_EVERY_MS) {
-		k->looped_ms = client_now(k->client);
 		rc = client_wait(k->client, poll_never, NULL, 0);
+		k->looped_ms = client_now(k->client);
 		if (rc == E_INTERRUPTED)
 			return err_set(err, rc, "%s", err_text(rc));
 	}
@@ -570,14 +589,14 @@ int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consumer_batch 
 			/* What was taken makes room: the next fetch goes out before the caller
 			 * works on this one. */
 			if (!k->in_batch)
-				consumer_pump_now(k);
+				poll_pump(k);
 			break;
 		}
 		/* Only what holds no records, such as the end of a transaction: it may be all that
 		 * the caller waits for. */
 		if (k->handed) {
 			poll_release(k);
-			consumer_pump_now(k);
+			poll_pump(k);
 			break;
 		}
 		poll_metadata_error(k);
@@ -678,6 +697,9 @@ int consumer_pause(struct consumer *k, struct str topic, int32_t partition, bool
 	if (!part)
 		return E_NOT_FOUND;
 	part->is_paused = is_paused;
+	if (is_paused)
+		return 0;
+	decode_resume(k, part);
 	consumer_pump(k);
 	return 0;
 }

@@ -8,6 +8,7 @@
 #include "client/assignor.h"
 #include "client/client_int.h"
 #include "client/consumer.h"
+#include "client/positions.h"
 
 /* Answers of one partition that may wait to be handed out: one more is fetched meanwhile. */
 #define PART_FETCHED_MAX 2
@@ -32,6 +33,7 @@ struct kpart {
 	size_t key_len;
 	struct str topic;		/* in key */
 	int32_t index;
+	const struct client_topic *metadata;	/* wanted for as long as the part exists */
 	enum part_state state;
 	bool is_paused, is_at_end, is_kept;
 	bool is_new;			/* not yet told as assigned */
@@ -44,7 +46,10 @@ struct kpart {
 	int32_t checked_epoch;		/* of the leader that has it all; -1 */
 	bool is_checking;
 	int64_t high_watermark, last_stable_offset, log_start_offset;
-	unsigned fetched_count;		/* answers that wait */
+	struct list_node fetched;	/* struct fetched, in order of arrival */
+	unsigned fetched_count;		/* their number */
+	const struct offset_call *asked_in;	/* NULL: in none that is under way */
+	size_t asked_index;		/* in its parts */
 	unsigned seek_count;		/* answers asked for before a seek are dropped */
 	unsigned asked_seek_count;
 	unsigned fail_count;
@@ -70,7 +75,8 @@ struct acquisition {
 
 /* Records of one partition as they came. */
 struct fetched {
-	struct list_node link;
+	struct list_node link;		/* of the consumer; unlinked while current or paused */
+	struct list_node part_link;
 	struct kpart *part;
 	unsigned seek_count;
 	struct slice frame;		/* the reference */
@@ -231,6 +237,7 @@ struct consumer {
 	struct timer pump_timer, commit_timer;
 	struct client_watcher watcher;
 	bool in_poll, is_closing, is_pumping, is_woken;
+	bool is_fetch_due;		/* a fetcher became idle, or an idle one has work */
 	int64_t looped_ms; /* when the loop ran last */
 
 	/* what is being handed out */
@@ -260,6 +267,9 @@ struct kpart *consumer_part(const struct consumer *k, struct str topic, int32_t 
 struct kpart *consumer_part_add(struct consumer *k, struct str topic, int32_t index);
 void consumer_part_remove(struct consumer *k, struct kpart *part);
 void consumer_part_seek(struct consumer *k, struct kpart *part, int64_t offset);
+/* The assigned partitions, in `arena`; returns the number of topics. */
+int32_t consumer_parts_by_topic(const struct consumer *k, struct arena *arena,
+				struct topic_positions **out);
 /* The position to commit: behind all that the caller is done with. */
 int64_t consumer_done_position(const struct consumer *k, const struct kpart *part);
 void consumer_error(struct consumer *k, int rc, const struct err *err);	/* for the next poll */
@@ -271,10 +281,14 @@ bool consumer_topics_known(struct consumer *k);
 int decode_next(struct consumer *k, struct consumer_batch *out, struct err *err);
 void decode_drop(struct consumer *k, struct kpart *part);	/* what was fetched of it */
 void decode_close(struct consumer *k); /* is done with the answer at hand */
+void decode_resume(struct consumer *k, struct kpart *part);	/* after a pause */
+void fetched_add(struct consumer *k, struct fetched *f);
 void fetched_free(struct consumer *k, struct fetched *f);
 
 /* fetch.c */
 void fetch_pump(struct consumer *k, int64_t now, int64_t *wake_ms);
+/* Whether fetch_pump() would send a request for the partition now. */
+bool fetch_is_due(struct consumer *k, struct kpart *part);
 void fetch_close(struct consumer *k);	/* ends the sessions; waits for at most half a second */
 void fetch_fini(struct consumer *k);
 void fetch_part_gone(struct consumer *k, struct kpart *part);
@@ -307,13 +321,20 @@ MUST_USE int share_close(struct consumer *k, struct err *err);
 void position_pump(struct consumer *k, int64_t now, int64_t *wake_ms);
 void position_fini(struct consumer *k);
 void position_reset(struct consumer *k, struct kpart *part);	/* by auto.offset.reset */
-struct offset_call *offset_call_new(struct consumer *k);
-void offset_call_add(struct offset_call *oc, const struct kpart *part);
+/* The call for this leader among the `unsent` ones, or a new one there. */
+struct offset_call *offset_call_for(struct consumer *k, struct list_node *unsent, int32_t leader);
+struct offset_part *offset_call_add(struct offset_call *oc, struct kpart *part);
+/* Sends each of `unsent` to its leader, as a copy of `model`. */
+void offset_calls_send(struct consumer *k, struct list_node *unsent, const struct call *model);
+/* The assigned partition, if it is in this call and has had no seek since; else NULL. */
+struct kpart *offset_call_find(const struct offset_call *oc, struct str topic, int32_t index);
+/* The parts as positions: `offset` is the timestamp, `leader_epoch` the epoch. */
+struct position *offset_call_positions(struct offset_call *oc);
 void offset_call_free(struct offset_call *oc);
 
 /* epoch.c */
 /* Must the leader be asked whether it has all that we read? Nothing is fetched before. */
-bool epoch_is_open(struct consumer *k, const struct kpart *part);
+bool epoch_is_open(const struct kpart *part);
 void epoch_pump(struct consumer *k, int64_t now, int64_t *wake_ms);
 
 /* commit.c */

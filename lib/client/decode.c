@@ -9,12 +9,27 @@
 #include "base/mem.h"
 #include "wire/old_batch.h"
 
+void fetched_add(struct consumer *k, struct fetched *f)
+{
+	k->fetched_bytes += f->bytes;
+	k->stats.fetch_bytes += f->bytes;
+	list_push_back(&k->fetched, &f->link);
+	if (!f->part)
+		return;
+	f->seek_count = f->part->seek_count;
+	f->part->fetched_count++;
+	list_push_back(&f->part->fetched, &f->part_link);
+}
+
 void fetched_free(struct consumer *k, struct fetched *f)
 {
 	list_remove(&f->link);
+	list_remove(&f->part_link);
 	k->fetched_bytes -= f->bytes;
-	if (f->part)
+	if (f->part) {
 		f->part->fetched_count--;
+		k->is_fetch_due |= fetch_is_due(k, f->part);
+	}
 	share_release(f);
 	slice_unref(&f->frame);
 	slice_unref(&f->upgraded);
@@ -37,9 +52,20 @@ void decode_drop(struct consumer *k, struct kpart *part)
 
 	if (k->current && k->current->part == part)
 		decode_close(k);
-	LIST_FOREACH(&k->fetched, f, struct fetched, link)
-		if (f->part == part)
-			fetched_free(k, f);
+	LIST_FOREACH (&part->fetched, f, struct fetched, part_link)
+		fetched_free(k, f);
+}
+
+void decode_resume(struct consumer *k, struct kpart *part)
+{
+	struct fetched *f;
+
+	LIST_FOREACH (&part->fetched, f, struct fetched, part_link) {
+		if (f == k->current)
+			continue;
+		list_remove(&f->link);
+		list_push_back(&k->fetched, &f->link);
+	}
 }
 
 /* ---- Aborted transactions -------------------------------------------------------------------- */
@@ -252,11 +278,12 @@ static struct fetched *decode_pick(struct consumer *k)
 		}
 		if (!f->part->is_paused)
 			return f;
+		list_remove(&f->link); /* until decode_resume() */
 	}
 	return NULL;
 }
 
-/* The partition was paused in the middle: the answer waits in front of the others. */
+/* The partition was paused in the middle: the answer waits for decode_resume(). */
 static void decode_put_back(struct consumer *k)
 {
 	struct fetched *f = k->current;
@@ -267,7 +294,6 @@ static void decode_put_back(struct consumer *k)
 	}
 	k->in_batch = false;
 	k->current = NULL;
-	list_push_front(&k->fetched, &f->link);
 }
 
 int decode_next(struct consumer *k, struct consumer_batch *out, struct err *err)

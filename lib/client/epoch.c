@@ -3,7 +3,6 @@
  * of our last record ended (KIP-320): before our position means that records were cut off. */
 #define SAY_PLACE "client/epoch"
 #include "client/consumer_int.h"
-#include "client/offsets.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -11,24 +10,24 @@
 /* Consumers may ask from this version on. */
 #define EPOCH_VERSION_MIN 3
 
-static int32_t leader_of(struct consumer *k, const struct kpart *part, int32_t *epoch)
+static int32_t leader_of(const struct kpart *part, int32_t *epoch)
 {
-	const struct client_topic *t = client_topic(k->client, part->topic);
+	const struct client_topic *t = part->metadata;
 
 	*epoch = -1;
-	if (!t || part->index < 0 || part->index >= t->partition_count)
+	if (part->index < 0 || part->index >= t->partition_count)
 		return -1;
 	*epoch = t->partitions[part->index].leader_epoch;
 	return t->partitions[part->index].leader;
 }
 
-bool epoch_is_open(struct consumer *k, const struct kpart *part)
+bool epoch_is_open(const struct kpart *part)
 {
 	int32_t epoch;
 
 	if (part->state != PART_READY || part->fetched_epoch < 0)
 		return false;
-	(void)leader_of(k, part, &epoch);
+	(void)leader_of(part, &epoch);
 	/* Within one epoch nothing is ever cut off. */
 	return epoch > part->fetched_epoch && epoch > part->checked_epoch;
 }
@@ -100,19 +99,20 @@ static void epoch_done(struct call *call)
 	struct consumer *k = oc->consumer;
 	const struct offset_for_leader_epoch_response *r = call->response;
 
-	for (size_t n = 0; n < oc->part_count; n++) {
-		struct kpart *part = consumer_part(k, oc->parts[n].topic, oc->parts[n].index);
+	for (int32_t i = 0; call->rc == 0 && i < r->topics_count; i++)
+		for (int32_t j = 0; j < r->topics[i].partitions_count; j++) {
+			struct kpart *part = offset_call_find(oc, r->topics[i].topic,
+							      r->topics[i].partitions[j].partition);
 
-		if (!part || !part->is_checking || part->seek_count != oc->parts[n].seek_count)
-			continue;
-		for (int32_t i = 0; call->rc == 0 && i < r->topics_count; i++)
-			for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
-				if (part->is_checking &&
-				    r->topics[i].partitions[j].partition == part->index &&
-				    str_eq(r->topics[i].topic, part->topic))
-					epoch_part_done(k, part, (int32_t)oc->parts[n].timestamp,
-							&r->topics[i].partitions[j]);
-		if (!part->is_checking)
+			if (part && part->is_checking)
+				epoch_part_done(k, part,
+						(int32_t)oc->parts[part->asked_index].timestamp,
+						&r->topics[i].partitions[j]);
+		}
+	for (size_t n = 0; n < oc->part_count; n++) {
+		struct kpart *part = offset_call_find(oc, oc->parts[n].topic, oc->parts[n].index);
+
+		if (!part || !part->is_checking)
 			continue;
 		/* Not answered: again, or never by a broker that cannot tell. */
 		part->is_checking = false;
@@ -132,70 +132,62 @@ static void epoch_prepare(struct call *call, int16_t version)
 	struct offset_call *oc = call->owner;
 	struct offset_for_leader_epoch_request *req =
 		WIRE_NEW(&oc->arena, offset_for_leader_epoch_request);
+	struct topic_positions *topics;
 
 	(void)version;
 	req->replica_id = -1;
+	req->topics_count =
+		positions_by_topic(&oc->arena, offset_call_positions(oc), oc->part_count, &topics);
 	req->topics =
 		WIRE_ARRAY(&oc->arena, offset_for_leader_epoch_request_offset_for_leader_topic,
-			   oc->part_count);
-	for (size_t i = 0; i < oc->part_count; i++) {
-		struct offset_for_leader_epoch_request_offset_for_leader_topic *topic =
-			offsets_topic(req->topics, &req->topics_count, sizeof(*topic),
-				      oc->parts[i].topic);
-		struct offset_for_leader_epoch_request_offset_for_leader_partition *p;
+			   req->topics_count);
+	for (int32_t i = 0; i < req->topics_count; i++) {
+		struct offset_for_leader_epoch_request_offset_for_leader_partition *p = WIRE_ARRAY(
+			&oc->arena, offset_for_leader_epoch_request_offset_for_leader_partition,
+			topics[i].count);
 
-		if (!topic->partitions)
-			topic->partitions = WIRE_ARRAY(
-				&oc->arena,
-				offset_for_leader_epoch_request_offset_for_leader_partition,
-				oc->part_count);
-		p = &topic->partitions[topic->partitions_count++];
-		p->partition = oc->parts[i].index;
-		p->current_leader_epoch = (int32_t)oc->parts[i].timestamp;
-		p->leader_epoch = oc->parts[i].epoch;
+		req->topics[i].topic = topics[i].topic;
+		req->topics[i].partitions = p;
+		req->topics[i].partitions_count = topics[i].count;
+		for (int32_t j = 0; j < topics[i].count; j++) {
+			p[j].partition = topics[i].partitions[j];
+			p[j].current_leader_epoch = (int32_t)topics[i].positions[j].offset;
+			p[j].leader_epoch = topics[i].positions[j].leader_epoch;
+		}
 	}
 	call->request = req;
 }
 
-static void epoch_send(struct consumer *k, struct kpart *part, int32_t leader, int32_t epoch)
-{
-	struct offset_call *oc = offset_call_new(k);
-
-	part->is_checking = true;
-	/* A seek meanwhile makes the answer worthless. */
-	offset_call_add(oc, part);
-	oc->parts[0].timestamp = epoch;
-	oc->parts[0].epoch = part->fetched_epoch;
-	oc->call = (struct call){
-		.target = TO_NODE(leader),
-		.api_key = API_OFFSET_FOR_LEADER_EPOCH,
-		.version_min = EPOCH_VERSION_MIN,
-		.timeout_ms = -1,
-		.no_retry = true,
-		.prepare = epoch_prepare,
-		.done = epoch_done,
-		.owner = oc,
-	};
-	client_request(k->client, &oc->call);
-}
-
 void epoch_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 {
+	struct list_node unsent;
 	struct kpart *part;
 
+	list_init(&unsent);
 	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
+		struct offset_part *asked;
 		int32_t leader, epoch;
 
-		if (part->is_checking || !epoch_is_open(k, part))
+		if (part->is_checking || !epoch_is_open(part))
 			continue;
 		if (part->not_before_ms > now) {
 			*wake_ms = MIN(*wake_ms, part->not_before_ms);
 			continue;
 		}
-		leader = leader_of(k, part, &epoch);
-		if (leader < 0)
+		leader = leader_of(part, &epoch);
+		if (leader < 0) {
 			client_refresh(k->client);
-		else
-			epoch_send(k, part, leader, epoch);
+			continue;
+		}
+		part->is_checking = true;
+		asked = offset_call_add(offset_call_for(k, &unsent, leader), part);
+		asked->timestamp = epoch;
+		asked->epoch = part->fetched_epoch;
 	}
+	if (!list_empty(&unsent))
+		offset_calls_send(k, &unsent,
+				  &(struct call){.api_key = API_OFFSET_FOR_LEADER_EPOCH,
+						 .version_min = EPOCH_VERSION_MIN,
+						 .prepare = epoch_prepare,
+						 .done = epoch_done});
 }

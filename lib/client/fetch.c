@@ -69,13 +69,13 @@ void fetch_part_gone(struct consumer *k, struct kpart *part)
 
 int32_t node_of_part(struct consumer *k, struct kpart *part, int64_t now)
 {
-	const struct client_topic *t = client_topic(k->client, part->topic);
+	const struct client_topic *t = part->metadata;
 
 	if (part->preferred_node >= 0 && now < part->preferred_until_ms &&
 	    client_broker(k->client, part->preferred_node))
 		return part->preferred_node;
 	part->preferred_node = -1;
-	if (!t || part->index < 0 || part->index >= t->partition_count)
+	if (part->index < 0 || part->index >= t->partition_count)
 		return -1;
 	return t->partitions[part->index].leader;
 }
@@ -84,7 +84,7 @@ static bool part_is_fetchable(struct consumer *k, const struct kpart *part, int6
 			      int64_t *wake_ms)
 {
 	if (part->state != PART_READY || part->is_paused || part->is_checking ||
-	    epoch_is_open(k, part) ||
+	    epoch_is_open(part) ||
 	    part->fetched_count >= PART_FETCHED_MAX ||
 	    (k->fetched_bytes >= (size_t)k->max_bytes && part->fetched_count > 0))
 		return false;
@@ -95,12 +95,16 @@ static bool part_is_fetchable(struct consumer *k, const struct kpart *part, int6
 	return true;
 }
 
-static const struct uuid *part_topic_id(struct consumer *k, const struct kpart *part)
+bool fetch_is_due(struct consumer *k, struct kpart *part)
 {
-	static const struct uuid none;
-	const struct client_topic *t = client_topic(k->client, part->topic);
+	int64_t now = client_now(k->client), wake_ms = INT64_MAX;
+	int32_t node_id = node_of_part(k, part, now);
+	const struct fetcher *f;
 
-	return t ? &t->id : &none;
+	if (node_id < 0 || !part_is_fetchable(k, part, now, &wake_ms))
+		return false;
+	f = fetcher_of(k, node_id);
+	return !f->in_flight && f->not_before_ms <= now;
 }
 
 static void fetcher_send(struct consumer *k, struct fetcher *f)
@@ -121,7 +125,7 @@ static void fetcher_send(struct consumer *k, struct fetcher *f)
 		.owner = f,
 	};
 	LIST_FOREACH(&k->part_list, part, struct kpart, link)
-		if (uuid_is_zero(*part_topic_id(k, part)))
+		if (uuid_is_zero(part->metadata->id))
 			f->call.version_max = 12;	/* topics by name */
 	f->in_flight = true;
 	k->stats.fetch_count++;
@@ -160,68 +164,69 @@ void fetch_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 
 /* ---- Requests -------------------------------------------------------------------------------- */
 
-static int32_t part_leader_epoch(struct consumer *k, const struct kpart *part)
+static int32_t part_leader_epoch(const struct kpart *part)
 {
-	const struct client_topic *t = client_topic(k->client, part->topic);
+	const struct client_topic *t = part->metadata;
 
-	return t && part->index < t->partition_count ? t->partitions[part->index].leader_epoch
-						      : -1;
+	return part->index < t->partition_count ? t->partitions[part->index].leader_epoch : -1;
 }
 
-static void request_add_part(struct consumer *k, struct fetcher *f, struct fetch_request *req,
-			     struct kpart *part, int16_t version, size_t count)
-{
-	struct fetch_request_topic *topic = NULL;
-	struct fetch_request_partition *p;
-	const struct uuid *id = part_topic_id(k, part);
+/* The unused rest of the arrays of partitions that the topics of a request share. Consecutive
+ * partitions of a topic get one entry, so a topic may have several, as in Java's FetchRequest. */
+struct request_room {
+	struct fetch_request_partition *added;
+	int32_t *forgotten;
+};
 
-	for (int32_t i = 0; i < req->topics_count && !topic; i++)
-		if (version >= 13 ? uuid_eq(req->topics[i].topic_id, *id)
-				  : str_eq(req->topics[i].topic, part->topic))
-			topic = &req->topics[i];
-	if (!topic) {
+static void request_add_part(struct fetcher *f, struct fetch_request *req, struct kpart *part,
+			     int16_t version, struct request_room *room)
+{
+	struct fetch_request_topic *topic = &req->topics[MAX(req->topics_count - 1, 0)];
+	struct fetch_request_partition *p = room->added++;
+	struct uuid id = part->metadata->id;
+
+	if (req->topics_count == 0 ||
+	    !(version >= 13 ? uuid_eq(topic->topic_id, id) : str_eq(topic->topic, part->topic))) {
 		topic = &req->topics[req->topics_count++];
+		WIRE_INIT(fetch_request_topic, topic);
 		if (version >= 13)
-			topic->topic_id = *id;
+			topic->topic_id = id;
 		else
 			topic->topic = part->topic;
-		topic->partitions = WIRE_ARRAY(&f->arena, fetch_request_partition, count);
+		topic->partitions = p;
 	}
-	p = &topic->partitions[topic->partitions_count++];
+	topic->partitions_count++;
+	WIRE_INIT(fetch_request_partition, p);
 	p->partition = part->index;
-	p->current_leader_epoch = part_leader_epoch(k, part);
+	p->current_leader_epoch = part_leader_epoch(part);
 	p->fetch_offset = part->fetch_offset;
 	p->last_fetched_epoch = -1;
-	p->partition_max_bytes = k->partition_bytes;
+	p->partition_max_bytes = f->consumer->partition_bytes;
 	part->session_offset = part->fetch_offset;
 	part->session_epoch = p->current_leader_epoch;
-	part->session_topic_id = *id;
+	part->session_topic_id = id;
 	part->session = f;
 }
 
-static void request_forget(struct consumer *k, struct fetcher *f, struct fetch_request *req,
-			   struct kpart *part, int16_t version, size_t count)
+static void request_forget(struct fetch_request *req, struct kpart *part, int16_t version,
+			   struct request_room *room)
 {
-	struct fetch_request_forgotten_topic *topic = NULL;
+	int32_t count = req->forgotten_topics_data_count;
+	struct fetch_request_forgotten_topic *topic =
+		&req->forgotten_topics_data[MAX(count - 1, 0)];
 
-	(void)k;
-	for (int32_t i = 0; i < req->forgotten_topics_data_count && !topic; i++)
-	{
-		struct fetch_request_forgotten_topic *at = &req->forgotten_topics_data[i];
-
-		if (version >= 13 ? uuid_eq(at->topic_id, part->session_topic_id)
-				  : str_eq(at->topic, part->topic))
-			topic = at;
-	}
-	if (!topic) {
+	if (count == 0 || !(version >= 13 ? uuid_eq(topic->topic_id, part->session_topic_id)
+					  : str_eq(topic->topic, part->topic))) {
 		topic = &req->forgotten_topics_data[req->forgotten_topics_data_count++];
+		WIRE_INIT(fetch_request_forgotten_topic, topic);
 		if (version >= 13)
 			topic->topic_id = part->session_topic_id;
 		else
 			topic->topic = part->topic;
-		topic->partitions = arena_array(&f->arena, count, sizeof(int32_t));
+		topic->partitions = room->forgotten;
 	}
-	topic->partitions[topic->partitions_count++] = part->index;
+	topic->partitions_count++;
+	*room->forgotten++ = part->index;
 	part->session = NULL;
 }
 
@@ -233,6 +238,7 @@ static void fetch_prepare(struct call *call, int16_t version)
 	struct kpart *part;
 	int64_t now = client_now(k->client), wake_ms = INT64_MAX;
 	size_t count = k->parts.count + 1;
+	struct request_room room;
 
 	arena_reset(&f->arena);
 	f->has_session_api = version >= 7;
@@ -245,8 +251,12 @@ static void fetch_prepare(struct call *call, int16_t version)
 	req->session_epoch = f->has_session_api ? f->session_epoch : -1;
 	if (version >= 11 && k->rack)
 		req->rack_id = str_of(k->rack);
-	req->topics = WIRE_ARRAY(&f->arena, fetch_request_topic, count);
-	req->forgotten_topics_data = WIRE_ARRAY(&f->arena, fetch_request_forgotten_topic, count);
+	/* Initialized as they are used: an incremental request needs few of them. */
+	req->topics = arena_alloc(&f->arena, count * sizeof(*req->topics));
+	req->forgotten_topics_data =
+		arena_alloc(&f->arena, count * sizeof(*req->forgotten_topics_data));
+	room.added = arena_alloc(&f->arena, count * sizeof(*room.added));
+	room.forgotten = arena_alloc(&f->arena, count * sizeof(*room.forgotten));
 	LIST_FOREACH(&k->part_list, part, struct kpart, link)
 	{
 		bool wanted = part_is_fetchable(k, part, now, &wake_ms) &&
@@ -255,7 +265,7 @@ static void fetch_prepare(struct call *call, int16_t version)
 		part->is_asked = part->is_asked && part->session != f;
 		if (!wanted) {
 			if (part->session == f && f->session_epoch > 0)
-				request_forget(k, f, req, part, version, count);
+				request_forget(req, part, version, &room);
 			continue;
 		}
 		part->is_asked = true;
@@ -263,10 +273,10 @@ static void fetch_prepare(struct call *call, int16_t version)
 		/* A session remembers what did not change. */
 		if (part->session == f && f->session_epoch > 0 &&
 		    part->session_offset == part->fetch_offset &&
-		    part->session_epoch == part_leader_epoch(k, part) &&
-		    (version < 13 || uuid_eq(part->session_topic_id, *part_topic_id(k, part))))
+		    part->session_epoch == part_leader_epoch(part) &&
+		    (version < 13 || uuid_eq(part->session_topic_id, part->metadata->id)))
 			continue;
-		request_add_part(k, f, req, part, version, count);
+		request_add_part(f, req, part, version, &room);
 	}
 	call->request = req;
 }
@@ -341,7 +351,6 @@ static void part_data(struct consumer *k, struct kpart *part, const struct call 
 	}
 	f = xcalloc(1, sizeof(*f));
 	f->part = part;
-	f->seek_count = part->seek_count;
 	f->frame = slice_ref(call->frame);
 	f->data = d->records.data;
 	f->len = f->bytes = d->records.len;
@@ -355,10 +364,7 @@ static void part_data(struct consumer *k, struct kpart *part, const struct call 
 		qsort(f->aborted, f->aborted_count, sizeof(*f->aborted), aborted_cmp);
 	}
 	part->is_at_end = false;
-	part->fetched_count++;
-	k->fetched_bytes += f->bytes;
-	k->stats.fetch_bytes += f->bytes;
-	list_push_back(&k->fetched, &f->link);
+	fetched_add(k, f);
 }
 
 void fetch_part_failed(struct consumer *k, struct kpart *part, int code, int32_t leader,
@@ -411,7 +417,7 @@ static void part_answered(struct consumer *k, struct kpart *part, const struct c
 		return;
 	part->is_asked = false;
 	/* The leader changed meanwhile: whose records these are is not certain. */
-	if (part->is_checking || epoch_is_open(k, part))
+	if (part->is_checking || epoch_is_open(part))
 		return;
 	if (d->error_code) {
 		part_error(k, part, d);
@@ -520,6 +526,7 @@ static void fetch_done(struct call *call)
 	const struct fetch_response *r = call->response;
 
 	f->in_flight = false;
+	k->is_fetch_due = true;
 	if (call->rc < 0) {
 		/* The session may be gone with the connection, or not. */
 		session_end(f, f->session_id);

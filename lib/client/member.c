@@ -485,28 +485,29 @@ static void join_done(struct call *call)
 static size_t assign_topics(struct consumer *k, struct assign_topic **out, bool *is_missing)
 {
 	struct member *m = &k->member;
-	size_t count = 0, cap = 1;
+	size_t count = 0, name_count = 0;
+	struct str *names;
 
 	for (size_t i = 0; i < m->member_count; i++)
-		cap += m->members[i].topic_count;
-	*out = arena_array(&m->assign_arena, cap, sizeof(**out));
+		name_count += m->members[i].topic_count;
+	names = xcalloc(name_count + 1, sizeof(*names));
+	for (size_t i = 0, n = 0; i < m->member_count; i++)
+		for (size_t j = 0; j < m->members[i].topic_count; j++)
+			names[n++] = m->members[i].topics[j];
+	qsort(names, name_count, sizeof(*names), str_order);
+	*out = arena_array(&m->assign_arena, name_count + 1, sizeof(**out));
 	*is_missing = false;
-	for (size_t i = 0; i < m->member_count; i++)
-		for (size_t j = 0; j < m->members[i].topic_count; j++) {
-			struct str name = m->members[i].topics[j];
-			const struct client_topic *t = client_topic(k->client, name);
-			size_t n = 0;
+	for (size_t i = 0; i < name_count; i++) {
+		const struct client_topic *t = client_topic(k->client, names[i]);
 
-			while (n < count && !str_eq((*out)[n].name, name))
-				n++;
-			if (n < count)
-				continue;
-			if (!t || !t->is_known) {
-				*is_missing |= !t || !t->error;
-				continue;
-			}
-			(*out)[count++] = (struct assign_topic){name, t->partition_count};
-		}
+		if (i > 0 && str_eq(names[i], names[i - 1]))
+			continue;
+		if (t && t->is_known)
+			(*out)[count++] = (struct assign_topic){names[i], t->partition_count};
+		else
+			*is_missing |= !t || !t->error;
+	}
+	free(names);
 	return count;
 }
 

@@ -43,27 +43,17 @@ void modern_fini(struct consumer *k)
 static void modern_owned(struct consumer *k, struct consumer_group_heartbeat_request *req,
 			 struct arena *arena)
 {
-	size_t count = k->parts.count;
-	struct kpart *part;
+	struct topic_positions *topics;
+	int32_t count = consumer_parts_by_topic(k, arena, &topics);
 
 	req->topic_partitions =
 		WIRE_ARRAY(arena, consumer_group_heartbeat_request_topic_partitions, count + 1);
-	req->topic_partitions_count = 0;
-	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
-		const struct client_topic *t = client_topic(k->client, part->topic);
-		struct consumer_group_heartbeat_request_topic_partitions *topic = NULL;
-
-		if (!t || uuid_is_zero(t->id))
-			continue;
-		for (int32_t i = 0; i < req->topic_partitions_count && !topic; i++)
-			if (uuid_eq(req->topic_partitions[i].topic_id, t->id))
-				topic = &req->topic_partitions[i];
-		if (!topic) {
-			topic = &req->topic_partitions[req->topic_partitions_count++];
-			topic->topic_id = t->id;
-			topic->partitions = arena_array(arena, count + 1, sizeof(int32_t));
-		}
-		topic->partitions[topic->partitions_count++] = part->index;
+	req->topic_partitions_count = count;
+	for (int32_t i = 0; i < count; i++) {
+		req->topic_partitions[i].topic_id =
+			consumer_part(k, topics[i].topic, topics[i].partitions[0])->metadata->id;
+		req->topic_partitions[i].partitions = topics[i].partitions;
+		req->topic_partitions[i].partitions_count = topics[i].count;
 	}
 }
 

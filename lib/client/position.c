@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 
-struct offset_call *offset_call_new(struct consumer *k)
+static struct offset_call *offset_call_new(struct consumer *k)
 {
 	struct offset_call *oc = xcalloc(1, sizeof(*oc));
 
@@ -20,6 +20,13 @@ struct offset_call *offset_call_new(struct consumer *k)
 
 void offset_call_free(struct offset_call *oc)
 {
+	for (size_t i = 0; i < oc->part_count; i++) {
+		struct kpart *part =
+			consumer_part(oc->consumer, oc->parts[i].topic, oc->parts[i].index);
+
+		if (part && part->asked_in == oc)
+			part->asked_in = NULL;
+	}
 	list_remove(&oc->link);
 	call_fini(&oc->call);
 	arena_fini(&oc->arena);
@@ -38,25 +45,65 @@ void position_fini(struct consumer *k)
 	}
 }
 
-void offset_call_add(struct offset_call *oc, const struct kpart *part)
+struct offset_call *offset_call_for(struct consumer *k, struct list_node *unsent, int32_t leader)
+{
+	struct offset_call *oc;
+
+	LIST_FOREACH (unsent, oc, struct offset_call, link)
+		if (oc->node_id == leader)
+			return oc;
+	oc = offset_call_new(k);
+	oc->node_id = leader;
+	list_remove(&oc->link);
+	list_push_back(unsent, &oc->link);
+	return oc;
+}
+
+struct offset_part *offset_call_add(struct offset_call *oc, struct kpart *part)
 {
 	oc->parts = grow_array(oc->parts, oc->part_count, &oc->part_cap, sizeof(*oc->parts));
-	oc->parts[oc->part_count++] = (struct offset_part){
+	part->asked_in = oc;
+	part->asked_index = oc->part_count++;
+	oc->parts[part->asked_index] = (struct offset_part){
 		.topic = str_dup(&oc->arena, part->topic),
 		.index = part->index,
 		.seek_count = part->seek_count,
 		.timestamp = part->reset_timestamp,
 	};
+	return &oc->parts[part->asked_index];
+}
+
+void offset_calls_send(struct consumer *k, struct list_node *unsent, const struct call *model)
+{
+	struct offset_call *oc;
+
+	LIST_FOREACH (unsent, oc, struct offset_call, link) {
+		list_remove(&oc->link);
+		list_push_back(&k->offset_calls, &oc->link);
+		oc->call = *model;
+		oc->call.target = TO_NODE(oc->node_id);
+		oc->call.timeout_ms = -1;
+		oc->call.no_retry = true;
+		oc->call.owner = oc;
+		client_request(k->client, &oc->call);
+	}
+}
+
+struct kpart *offset_call_find(const struct offset_call *oc, struct str topic, int32_t index)
+{
+	struct kpart *part = consumer_part(oc->consumer, topic, index);
+
+	if (!part || part->asked_in != oc)
+		return NULL;
+	return oc->parts[part->asked_index].seek_count == part->seek_count ? part : NULL;
 }
 
 /* The partition that was asked about, if it still waits for this answer. */
-static struct kpart *offset_call_part(struct offset_call *oc, size_t i)
+static struct kpart *offset_call_part(struct offset_call *oc, struct str topic, int32_t index)
 {
-	struct kpart *part = consumer_part(oc->consumer, oc->parts[i].topic, oc->parts[i].index);
+	struct kpart *part = offset_call_find(oc, topic, index);
 
-	return part && part->seek_count == oc->parts[i].seek_count && part->state == PART_ASKING
-		       ? part
-		       : NULL;
+	return part && part->state == PART_ASKING ? part : NULL;
 }
 
 static void part_retry(struct consumer *k, struct kpart *part, enum part_state state)
@@ -99,14 +146,15 @@ void position_reset(struct consumer *k, struct kpart *part)
 
 /* ---- ListOffsets ----------------------------------------------------------------------------- */
 
-static struct position *offset_call_positions(struct offset_call *oc)
+struct position *offset_call_positions(struct offset_call *oc)
 {
 	struct position *at = arena_array(&oc->arena, oc->part_count, sizeof(*at));
 
 	for (size_t i = 0; i < oc->part_count; i++)
 		at[i] = (struct position){.topic = oc->parts[i].topic,
 					  .partition = oc->parts[i].index,
-					  .offset = oc->parts[i].timestamp};
+					  .offset = oc->parts[i].timestamp,
+					  .leader_epoch = oc->parts[i].epoch};
 	return at;
 }
 
@@ -155,21 +203,16 @@ static void list_done(struct call *call)
 	struct err err = {0};
 
 	for (int32_t i = 0; call->rc == 0 && i < r->topics_count; i++)
-		for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
-			for (size_t n = 0; n < oc->part_count; n++) {
-				struct kpart *part;
+		for (int32_t j = 0; j < r->topics[i].partitions_count; j++) {
+			struct kpart *part = offset_call_part(
+				oc, r->topics[i].name, r->topics[i].partitions[j].partition_index);
 
-				if (oc->parts[n].index !=
-					    r->topics[i].partitions[j].partition_index ||
-				    !str_eq(oc->parts[n].topic, r->topics[i].name))
-					continue;
-				part = offset_call_part(oc, n);
-				if (part)
-					list_part_done(k, part, &r->topics[i].partitions[j]);
-			}
+			if (part)
+				list_part_done(k, part, &r->topics[i].partitions[j]);
+		}
 	/* What was not answered is asked once more. */
 	for (size_t n = 0; n < oc->part_count; n++) {
-		struct kpart *part = offset_call_part(oc, n);
+		struct kpart *part = offset_call_part(oc, oc->parts[n].topic, oc->parts[n].index);
 
 		if (part)
 			part_retry(k, part, PART_RESET);
@@ -187,15 +230,13 @@ static void list_done(struct call *call)
 static void list_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 {
 	struct kpart *part;
-	struct offset_call *oc;
-	struct list_node fresh;
+	struct list_node unsent;
 
-	list_init(&fresh);
+	list_init(&unsent);
 	LIST_FOREACH(&k->part_list, part, struct kpart, link)
 	{
-		const struct client_topic *t = client_topic(k->client, part->topic);
-		struct offset_call *at, *mine = NULL;
-		int32_t leader = t && part->index >= 0 && part->index < t->partition_count
+		const struct client_topic *t = part->metadata;
+		int32_t leader = part->index >= 0 && part->index < t->partition_count
 					 ? t->partitions[part->index].leader
 					 : -1;
 
@@ -209,34 +250,15 @@ static void list_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 			client_refresh(k->client);
 			continue;
 		}
-		LIST_FOREACH(&fresh, at, struct offset_call, link)
-			if (at->node_id == leader)
-				mine = at;
-		if (!mine) {
-			mine = offset_call_new(k);
-			mine->node_id = leader;
-			list_remove(&mine->link);
-			list_push_back(&fresh, &mine->link);
-		}
-		offset_call_add(mine, part);
+		(void)offset_call_add(offset_call_for(k, &unsent, leader), part);
 		part->state = PART_ASKING;
 	}
-	LIST_FOREACH(&fresh, oc, struct offset_call, link)
-	{
-		list_remove(&oc->link);
-		list_push_back(&k->offset_calls, &oc->link);
-		oc->call = (struct call){
-			.target = TO_NODE(oc->node_id),
-			.api_key = API_LIST_OFFSETS,
-			.version_min = 1,
-			.timeout_ms = -1,
-			.no_retry = true,
-			.prepare = list_prepare,
-			.done = list_done,
-			.owner = oc,
-		};
-		client_request(k->client, &oc->call);
-	}
+	if (!list_empty(&unsent))
+		offset_calls_send(k, &unsent,
+				  &(struct call){.api_key = API_LIST_OFFSETS,
+						 .version_min = 1,
+						 .prepare = list_prepare,
+						 .done = list_done});
 }
 
 /* ---- Committed offsets ----------------------------------------------------------------------- */
@@ -255,32 +277,25 @@ static void committed_prepare(struct call *call, int16_t version)
 static void committed_part(struct offset_call *oc, const struct position *p)
 {
 	struct consumer *k = oc->consumer;
+	struct kpart *part = offset_call_part(oc, p->topic, p->partition);
 	struct err err = {0};
 
-	for (size_t i = 0; i < oc->part_count; i++) {
-		struct kpart *part;
-
-		if (oc->parts[i].index != p->partition || !str_eq(oc->parts[i].topic, p->topic))
-			continue;
-		part = offset_call_part(oc, i);
-		if (!part)
-			return;
-		if (p->error == 0 && p->offset >= 0) {
-			part_begin(part, p->offset);
-			part->committed = p->offset;
-			part->position_epoch = part->fetched_epoch = p->leader_epoch;
-		} else if (p->error == 0) {
-			position_reset(k, part);
-		} else if (kafka_error_is_retriable(p->error)) {
-			part_retry(k, part, PART_NEW);
-		} else {
-			part->state = PART_STUCK;
-			err_set(&err, E_KAFKA, "%.*s-%d: %s", STR(p->topic), p->partition,
-				kafka_error_text(p->error));
-			err.kafka_error = p->error;
-			consumer_error(k, E_KAFKA, &err);
-		}
+	if (!part)
 		return;
+	if (p->error == 0 && p->offset >= 0) {
+		part_begin(part, p->offset);
+		part->committed = p->offset;
+		part->position_epoch = part->fetched_epoch = p->leader_epoch;
+	} else if (p->error == 0) {
+		position_reset(k, part);
+	} else if (kafka_error_is_retriable(p->error)) {
+		part_retry(k, part, PART_NEW);
+	} else {
+		part->state = PART_STUCK;
+		err_set(&err, E_KAFKA, "%.*s-%d: %s", STR(p->topic), p->partition,
+			kafka_error_text(p->error));
+		err.kafka_error = p->error;
+		consumer_error(k, E_KAFKA, &err);
 	}
 }
 
@@ -296,7 +311,7 @@ static void committed_done(struct call *call)
 	for (size_t i = 0; code == 0 && i < count; i++)
 		committed_part(oc, &found[i]);
 	for (size_t i = 0; i < oc->part_count; i++) {
-		struct kpart *part = offset_call_part(oc, i);
+		struct kpart *part = offset_call_part(oc, oc->parts[i].topic, oc->parts[i].index);
 
 		if (part)
 			part_retry(k, part, PART_NEW);
@@ -332,7 +347,7 @@ static void committed_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 		}
 		if (!oc)
 			oc = offset_call_new(k);
-		offset_call_add(oc, part);
+		(void)offset_call_add(oc, part);
 		part->state = PART_ASKING;
 	}
 	if (!oc)

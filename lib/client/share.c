@@ -254,40 +254,50 @@ static bool session_answered(struct fetcher *f, int code, struct str message)
 
 /* ---- ShareFetch ------------------------------------------------------------------------------ */
 
-static void fetch_add(struct fetcher *f, struct share_fetch_request *req, struct session_part part,
-		      size_t count)
+static int session_part_order(const void *left, const void *right)
 {
+	const struct session_part *a = left, *b = right;
+	int order = uuid_cmp(a->topic_id, b->topic_id);
+
+	return order ? order : (a->index > b->index) - (a->index < b->index);
+}
+
+static void fetch_add(struct fetcher *f, struct share_fetch_request *req,
+		      struct session_part *parts, size_t count)
+{
+	struct share_fetch_request_fetch_partition *p =
+		WIRE_ARRAY(&f->arena, share_fetch_request_fetch_partition, count);
 	struct share_fetch_request_fetch_topic *topic = NULL;
 
-	for (int32_t i = 0; i < req->topics_count && !topic; i++)
-		if (uuid_eq(req->topics[i].topic_id, part.topic_id))
-			topic = &req->topics[i];
-	if (!topic) {
-		topic = &req->topics[req->topics_count++];
-		topic->topic_id = part.topic_id;
-		topic->partitions =
-			WIRE_ARRAY(&f->arena, share_fetch_request_fetch_partition, count);
+	qsort(parts, count, sizeof(*parts), session_part_order);
+	req->topics = WIRE_ARRAY(&f->arena, share_fetch_request_fetch_topic, count);
+	for (size_t i = 0; i < count; i++) {
+		if (!topic || !uuid_eq(topic->topic_id, parts[i].topic_id)) {
+			topic = &req->topics[req->topics_count++];
+			topic->topic_id = parts[i].topic_id;
+			topic->partitions = &p[i];
+		}
+		topic->partitions[topic->partitions_count++].partition_index = parts[i].index;
 	}
-	topic->partitions[topic->partitions_count++].partition_index = part.index;
-	f->session_parts = grow_array(f->session_parts, f->session_part_count, &f->session_part_cap,
-				      sizeof(*f->session_parts));
-	f->session_parts[f->session_part_count++] = part;
 }
 
 static void fetch_forget(struct fetcher *f, struct share_fetch_request *req,
-			 struct session_part part)
+			 struct session_part *parts, size_t count)
 {
+	int32_t *indexes = arena_array(&f->arena, count, sizeof(*indexes));
 	struct share_fetch_request_forgotten_topic *topic = NULL;
 
-	for (int32_t i = 0; i < req->forgotten_topics_data_count && !topic; i++)
-		if (uuid_eq(req->forgotten_topics_data[i].topic_id, part.topic_id))
-			topic = &req->forgotten_topics_data[i];
-	if (!topic) {
-		topic = &req->forgotten_topics_data[req->forgotten_topics_data_count++];
-		topic->topic_id = part.topic_id;
-		topic->partitions = arena_array(&f->arena, f->session_part_count, sizeof(int32_t));
+	qsort(parts, count, sizeof(*parts), session_part_order);
+	req->forgotten_topics_data =
+		WIRE_ARRAY(&f->arena, share_fetch_request_forgotten_topic, count);
+	for (size_t i = 0; i < count; i++) {
+		if (!topic || !uuid_eq(topic->topic_id, parts[i].topic_id)) {
+			topic = &req->forgotten_topics_data[req->forgotten_topics_data_count++];
+			topic->topic_id = parts[i].topic_id;
+			topic->partitions = &indexes[i];
+		}
+		topic->partitions[topic->partitions_count++] = parts[i].index;
 	}
-	topic->partitions[topic->partitions_count++] = part.index;
 }
 
 /* The request names what came to the session's partitions, and what went. */
@@ -295,12 +305,10 @@ static void fetch_session(struct fetcher *f, struct share_fetch_request *req)
 {
 	struct consumer *k = f->consumer;
 	int64_t now = client_now(k->client);
-	size_t count = k->parts.count + 1, old_count = f->session_part_count;
+	size_t old_count = f->session_part_count, gone_count = 0, kept_count;
+	struct session_part *gone = arena_array(&f->arena, old_count, sizeof(*gone));
 	struct kpart *part;
 
-	req->topics = WIRE_ARRAY(&f->arena, share_fetch_request_fetch_topic, count);
-	req->forgotten_topics_data =
-		WIRE_ARRAY(&f->arena, share_fetch_request_forgotten_topic, old_count + 1);
 	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
 		part->is_wanted =
 			part->not_before_ms <= now && node_of_part(k, part, now) == f->node_id;
@@ -316,15 +324,22 @@ static void fetch_session(struct fetcher *f, struct share_fetch_request *req)
 			part->session = f;
 			f->session_parts[f->session_part_count++] = old;
 		} else {
-			fetch_forget(f, req, old);
+			gone[gone_count++] = old;
 		}
 	}
+	fetch_forget(f, req, gone, gone_count);
+	kept_count = f->session_part_count;
 	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
-		const struct client_topic *t = client_topic(k->client, part->topic);
-
-		if (part->is_wanted && part->session != f && !uuid_is_zero(t->id))
-			fetch_add(f, req, (struct session_part){t->id, part->index}, count);
+		if (!part->is_wanted || part->session == f || uuid_is_zero(part->metadata->id))
+			continue;
+		f->session_parts = grow_array(f->session_parts, f->session_part_count,
+					      &f->session_part_cap, sizeof(*f->session_parts));
+		f->session_parts[f->session_part_count++] =
+			(struct session_part){part->metadata->id, part->index};
 	}
+	if (f->session_part_count > kept_count)
+		fetch_add(f, req, &f->session_parts[kept_count],
+			  f->session_part_count - kept_count);
 }
 
 static void fetch_prepare(struct call *call, int16_t version)
@@ -382,16 +397,11 @@ static void fetch_take(struct fetcher *f, struct uuid topic_id,
 	};
 	in->acquired_count = (size_t)d->acquired_records_count;
 	in->acquired = xmemdup(d->acquired_records, in->acquired_count * sizeof(*in->acquired));
-	k->fetched_bytes += in->bytes;
-	k->stats.fetch_bytes += in->bytes;
-	list_push_back(&k->fetched, &in->link);
-	if (part) {
+	fetched_add(k, in);
+	if (part)
 		part->fail_count = 0;
-		part->fetched_count++;
-		in->seek_count = part->seek_count;
-	} else {
+	else
 		fetched_free(k, in); /* the group took the partition back meanwhile */
-	}
 }
 
 static void fetch_done(struct call *call)

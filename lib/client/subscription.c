@@ -40,26 +40,15 @@ static void out_be32(struct out *o, int32_t n)
 static int32_t owned_topics(struct consumer *k, struct arena *arena,
 			    struct consumer_protocol_subscription_topic_partition **out)
 {
-	struct consumer_protocol_subscription_topic_partition *topics =
-		WIRE_ARRAY(arena, consumer_protocol_subscription_topic_partition,
-			   k->parts.count + 1);
-	struct kpart *part;
-	int32_t count = 0;
+	struct topic_positions *topics;
+	int32_t count = consumer_parts_by_topic(k, arena, &topics);
 
-	LIST_FOREACH(&k->part_list, part, struct kpart, link)
-	{
-		int32_t i = 0;
-
-		while (i < count && !str_eq(topics[i].topic, part->topic))
-			i++;
-		if (i == count) {
-			topics[count++].topic = part->topic;
-			topics[i].partitions =
-				arena_array(arena, k->parts.count, sizeof(int32_t));
-		}
-		topics[i].partitions[topics[i].partitions_count++] = part->index;
+	*out = WIRE_ARRAY(arena, consumer_protocol_subscription_topic_partition, count + 1);
+	for (int32_t i = 0; i < count; i++) {
+		(*out)[i].topic = topics[i].topic;
+		(*out)[i].partitions = topics[i].partitions;
+		(*out)[i].partitions_count = topics[i].count;
 	}
-	*out = topics;
 	return count;
 }
 
@@ -189,6 +178,7 @@ struct slice assignment_encode(const struct assign_member *m, const struct assig
 			       struct arena *arena)
 {
 	struct consumer_protocol_assignment a;
+	int32_t *partitions = arena_array(arena, m->assigned_count, sizeof(*partitions));
 	struct out o;
 	int32_t n = -1;
 
@@ -202,7 +192,7 @@ struct slice assignment_encode(const struct assign_member *m, const struct assig
 		if (i == 0 || m->assigned[i].topic != m->assigned[i - 1].topic) {
 			t = &a.assigned_partitions[++n];
 			t->topic = topics[m->assigned[i].topic].name;
-			t->partitions = arena_array(arena, m->assigned_count, sizeof(int32_t));
+			t->partitions = &partitions[i];
 		}
 		t = &a.assigned_partitions[n];
 		t->partitions[t->partitions_count++] = m->assigned[i].partition;
