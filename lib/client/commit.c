@@ -9,14 +9,42 @@
 static void commit_prepare(struct call *call, int16_t version);
 static void commit_done(struct call *call);
 
+/* From this version on topics are named by id, so that a position in a deleted topic cannot become
+ * the offset of a new one with the same name. */
+#define COMMIT_VERSION_IDS 10
+
+/* Gives the ids of the positions' topics in the order of offsets_commit(); NULL if one is not
+ * known, and names must be used. */
+static struct uuid *commit_topic_ids(const struct consumer *k, struct arena *arena,
+				     const struct position *positions, size_t count)
+{
+	struct topic_positions *topics;
+	int32_t topic_count = positions_by_topic(arena, positions, count, &topics);
+	struct uuid *ids = arena_array(arena, (size_t)topic_count, sizeof(*ids));
+
+	for (int32_t i = 0; i < topic_count; i++) {
+		const struct kpart *part =
+			consumer_part(k, topics[i].topic, topics[i].partitions[0]);
+
+		if (!part || uuid_is_zero(part->topic_id))
+			return NULL;
+		ids[i] = part->topic_id;
+	}
+	return ids;
+}
+
 static struct offset_commit_request *commit_request(const struct consumer *k, struct arena *arena,
-						    int16_t version,
+						    int16_t version, const struct uuid *topic_ids,
 						    const struct position *positions, size_t count)
 {
 	const struct member *m = &k->member;
 	struct offset_commit_request *r =
 		offsets_commit(arena, version, m->group, positions, count);
 
+	for (int32_t i = 0; version >= COMMIT_VERSION_IDS && i < r->topics_count; i++) {
+		r->topics[i].name = STR_LIT("");
+		r->topics[i].topic_id = topic_ids[i];
+	}
 	if (k->mode == CONSUME_TOPICS || k->mode == CONSUME_PATTERN) {
 		r->generation_id_or_member_epoch = m->generation;
 		r->member_id = str_of(m->id);
@@ -69,11 +97,12 @@ bool commit_all(struct consumer *k)
 	k->commit_count = count;
 	if (count == 0)
 		return false;
+	k->commit_topic_ids = commit_topic_ids(k, &k->commit_arena, k->commit_positions, count);
 	k->commit_call = (struct call){
 		.target = TO_GROUP(k->member.group),
 		.api_key = API_OFFSET_COMMIT,
 		.version_min = 2,
-		.version_max = 9,	/* topics by name */
+		.version_max = k->commit_topic_ids ? COMMIT_VERSION_IDS : COMMIT_VERSION_IDS - 1,
 		.prepare = commit_prepare,
 		.done = commit_done,
 		.owner = k,
@@ -87,8 +116,8 @@ static void commit_prepare(struct call *call, int16_t version)
 {
 	struct consumer *k = call->owner;
 
-	call->request = commit_request(k, &k->commit_arena, version, k->commit_positions,
-				       k->commit_count);
+	call->request = commit_request(k, &k->commit_arena, version, k->commit_topic_ids,
+				       k->commit_positions, k->commit_count);
 }
 
 static void commit_done(struct call *call)
@@ -136,6 +165,7 @@ struct commit_wait {
 	struct consumer *consumer;
 	struct arena arena;
 	const struct position *positions;
+	const struct uuid *topic_ids;
 	size_t count;
 	bool is_done;
 };
@@ -144,8 +174,8 @@ static void wait_prepare(struct call *call, int16_t version)
 {
 	struct commit_wait *w = call->owner;
 
-	call->request =
-		commit_request(w->consumer, &w->arena, version, w->positions, w->count);
+	call->request = commit_request(w->consumer, &w->arena, version, w->topic_ids, w->positions,
+				       w->count);
 }
 
 static void wait_done(struct call *call)
@@ -158,6 +188,18 @@ static bool wait_is_done(void *ctx)
 	return ((struct commit_wait *)ctx)->is_done;
 }
 
+static struct str wait_topic_name(struct commit_wait *w,
+				  const struct offset_commit_response_topic *t)
+{
+	struct topic_positions *topics;
+	int32_t count = positions_by_topic(&w->arena, w->positions, w->count, &topics);
+
+	for (int32_t i = 0; w->call.version >= COMMIT_VERSION_IDS && i < count; i++)
+		if (uuid_eq(w->topic_ids[i], t->topic_id))
+			return topics[i].topic;
+	return t->name;
+}
+
 static int wait_result(struct consumer *k, struct commit_wait *w, struct err *err)
 {
 	const struct offset_commit_response *r = w->call.response;
@@ -165,12 +207,14 @@ static int wait_result(struct consumer *k, struct commit_wait *w, struct err *er
 	for (int32_t i = 0; i < r->topics_count; i++)
 		for (int32_t j = 0; j < r->topics[i].partitions_count; j++) {
 			int code = r->topics[i].partitions[j].error_code;
+			struct str name;
 
 			if (!code)
 				continue;
+			name = wait_topic_name(w, &r->topics[i]);
 			member_error(k, code);
 			err_set(err, E_KAFKA, "committing %.*s-%d of group %.*s: %s",
-				STR(r->topics[i].name), r->topics[i].partitions[j].partition_index,
+				STR(name), r->topics[i].partitions[j].partition_index,
 				STR(k->member.group), kafka_error_text(code));
 			if (err)
 				err->kafka_error = code;
@@ -206,11 +250,12 @@ int consumer_commit_positions(struct consumer *k, const struct position *positio
 		copy[i].metadata = str_dup(&w.arena, positions[i].metadata);
 	}
 	w.positions = copy;
+	w.topic_ids = commit_topic_ids(k, &w.arena, copy, count);
 	w.call = (struct call){
 		.target = TO_GROUP(k->member.group),
 		.api_key = API_OFFSET_COMMIT,
 		.version_min = 2,
-		.version_max = 9,
+		.version_max = w.topic_ids ? COMMIT_VERSION_IDS : COMMIT_VERSION_IDS - 1,
 		.prepare = wait_prepare,
 		.done = wait_done,
 		.owner = &w,

@@ -226,6 +226,7 @@ struct kpart *consumer_part_add(struct consumer *k, struct str topic, int32_t in
 	list_init(&part->fetched);
 	client_want_topic(k->client, part->topic, k->allow_create);
 	part->metadata = client_topic(k->client, part->topic);
+	part->topic_id = part->metadata->id;
 	return part;
 }
 
@@ -467,6 +468,7 @@ static void consumer_metadata(struct client_watcher *w)
 {
 	struct consumer *k = CONTAINER_OF(w, struct consumer, watcher);
 
+	position_check_topics(k);
 	if (k->mode == CONSUME_TOPICS)
 		consumer_refused(k);
 	if (k->mode == CONSUME_PATTERN)

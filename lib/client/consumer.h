@@ -17,6 +17,9 @@
  * so the loop must run: consumer_poll() within max.poll.interval.ms, or the member leaves. A caller
  * that waits for something else meanwhile waits with client_wait().
  *
+ * A position belongs to a topic id. If the topic is deleted and created again, the partition is
+ * read from its beginning; with group.protocol=consumer it is revoked, and assigned as any new one.
+ *
  * In a share group (KIP-932, options.is_share) members share records, not partitions, and there are
  * no offsets to commit: each record is acquired for one member, until the member says what became
  * of it, or the acquisition lock ends. So a batch has deliveries beside its records:

@@ -34,6 +34,7 @@ struct kpart {
 	struct str topic;		/* in key */
 	int32_t index;
 	const struct client_topic *metadata;	/* wanted for as long as the part exists */
+	struct uuid topic_id;		/* that the position belongs to; zero: not known */
 	enum part_state state;
 	bool is_paused, is_at_end, is_kept;
 	bool is_new;			/* not yet told as assigned */
@@ -259,6 +260,7 @@ struct consumer {
 	struct arena commit_arena;
 	bool in_commit;
 	struct position *commit_positions;
+	struct uuid *commit_topic_ids;
 	size_t commit_count;
 };
 
@@ -321,6 +323,8 @@ MUST_USE int share_close(struct consumer *k, struct err *err);
 void position_pump(struct consumer *k, int64_t now, int64_t *wake_ms);
 void position_fini(struct consumer *k);
 void position_reset(struct consumer *k, struct kpart *part);	/* by auto.offset.reset */
+/* After new metadata: gives up positions in topics that were deleted and created again. */
+void position_check_topics(struct consumer *k);
 /* The call for this leader among the `unsent` ones, or a new one there. */
 struct offset_call *offset_call_for(struct consumer *k, struct list_node *unsent, int32_t leader);
 struct offset_part *offset_call_add(struct offset_call *oc, struct kpart *part);

@@ -51,7 +51,7 @@ static void modern_owned(struct consumer *k, struct consumer_group_heartbeat_req
 	req->topic_partitions_count = count;
 	for (int32_t i = 0; i < count; i++) {
 		req->topic_partitions[i].topic_id =
-			consumer_part(k, topics[i].topic, topics[i].partitions[0])->metadata->id;
+			consumer_part(k, topics[i].topic, topics[i].partitions[0])->topic_id;
 		req->topic_partitions[i].partitions = topics[i].partitions;
 		req->topic_partitions[i].partitions_count = topics[i].count;
 	}
@@ -326,7 +326,7 @@ static bool modern_mark(struct consumer *k)
 		const struct client_topic *t = client_topic_by_id(k->client, n->target[i].topic_id);
 
 		part = t ? consumer_part(k, t->name, n->target[i].index) : NULL;
-		if (part)
+		if (part && uuid_eq(part->topic_id, t->id))
 			part->is_kept = true;
 		is_whole &= t != NULL;
 	}

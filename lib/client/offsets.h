@@ -17,7 +17,7 @@ struct offset_fetch_request *offsets_fetch(struct arena *arena, int16_t version,
 int offsets_fetched(const struct call *call, struct arena *arena, struct position **out,
 		    size_t *count);
 
-/* OffsetCommit of versions 2 to 9, without a member. */
+/* OffsetCommit of versions 2 to 9, without a member; topics as positions_by_topic() orders them. */
 struct offset_commit_request *offsets_commit(struct arena *arena, int16_t version, struct str group,
 					     const struct position *positions, size_t count);
 

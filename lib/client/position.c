@@ -144,6 +144,42 @@ void position_reset(struct consumer *k, struct kpart *part)
 					: k->reset_timestamp;
 }
 
+/* Every record of the new topic was written after the consumer began, so none is skipped. */
+static void position_restart(struct consumer *k, struct kpart *part)
+{
+	say_warn("%.*s-%d: the topic was deleted and created again", STR(part->topic), part->index);
+	part->committed = part->high_watermark = part->last_stable_offset = -1;
+	part->log_start_offset = part->preferred_node = -1;
+	fetch_part_gone(k, part);
+	consumer_part_seek(k, part, OFFSET_BEGINNING);
+	if (k->reset_is_none)
+		position_reset(k, part);
+}
+
+void position_check_topics(struct consumer *k)
+{
+	bool is_assigned_by_id = k->member.is_modern && k->mode != CONSUME_ASSIGNED;
+	struct kpart *part;
+
+	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
+		struct uuid id = part->metadata->id;
+
+		if (uuid_is_zero(id) || uuid_eq(id, part->topic_id))
+			continue;
+		if (is_assigned_by_id) {
+			/* The new topic's partition may be another member's: this one is neither
+			 * fetched nor committed until modern.c revokes it. */
+			part->state = PART_STUCK;
+			part->seek_count++;
+			k->member.modern.has_target = true;
+			continue;
+		}
+		if (!uuid_is_zero(part->topic_id) && part->position != OFFSET_NONE)
+			position_restart(k, part);
+		part->topic_id = id;
+	}
+}
+
 /* ---- ListOffsets ----------------------------------------------------------------------------- */
 
 struct position *offset_call_positions(struct offset_call *oc)
