@@ -139,6 +139,8 @@ struct node *node_new(struct client *c, int32_t id, struct str host, int32_t por
 void node_free(struct node *n);
 void node_retire(struct client *c, struct node *n);
 void node_fail(struct node *n, const struct err *err);	/* closes its connections */
+/* Why the last connection failed; NULL if one is ready, or none has failed. */
+const struct err *node_failure(const struct node *n);
 struct peer *node_peer(struct node *n, enum lane lane);
 
 /* reach.c */

@@ -329,7 +329,8 @@ int consumer_subscribe(struct consumer *k, const struct str *topics, size_t coun
 }
 
 struct pattern_match {
-	struct consumer *consumer;
+	const pcre2_code *pattern;
+	bool exclude_internal;
 	struct str *topics;
 	size_t count, cap;
 	pcre2_match_data *data;
@@ -339,45 +340,87 @@ static bool pattern_topic(void *ctx, const struct client_topic *t)
 {
 	struct pattern_match *pm = ctx;
 
-	if (t->is_internal && pm->consumer->exclude_internal)
+	if (t->is_internal && pm->exclude_internal)
 		return true;
-	if (pcre2_match(pm->consumer->pattern, (PCRE2_SPTR)t->name.data, t->name.len, 0, 0,
-			pm->data, NULL) < 0)
+	if (pcre2_match(pm->pattern, (PCRE2_SPTR)t->name.data, t->name.len, 0, 0, pm->data, NULL) <
+	    0)
 		return true;
 	pm->topics = grow_array(pm->topics, pm->count, &pm->cap, sizeof(*pm->topics));
 	pm->topics[pm->count++] = t->name;
 	return true;
 }
 
+/* Gives the known topics that match in *out (free()), and returns their number. */
+static size_t pattern_topics(const struct consumer *k, const pcre2_code *pattern, struct str **out)
+{
+	struct pattern_match pm = {.pattern = pattern, .exclude_internal = k->exclude_internal};
+
+	pm.data = pcre2_match_data_create_from_pattern(pattern, NULL);
+	client_each_topic(k->client, pattern_topic, &pm);
+	pcre2_match_data_free(pm.data);
+	*out = pm.topics;
+	return pm.count;
+}
+
 /* Looks which topics match now. */
 static void consumer_match(struct consumer *k)
 {
-	struct pattern_match pm = {.consumer = k};
+	struct str *topics;
+	size_t count;
 
 	if (!k->client->meta.is_known)
 		return;
-	pm.data = pcre2_match_data_create_from_pattern(k->pattern, NULL);
-	client_each_topic(k->client, pattern_topic, &pm);
-	pcre2_match_data_free(pm.data);
-	if (consumer_set_topics(k, pm.topics, pm.count) || k->member.state == MEMBER_NONE)
+	count = pattern_topics(k, k->pattern, &topics);
+	if (consumer_set_topics(k, topics, count) || k->member.state == MEMBER_NONE)
 		member_subscribe(k);
-	free(pm.topics);
+	free(topics);
+}
+
+/* NULL with E_INVALID in `err`. */
+static pcre2_code *pattern_compile(const char *pattern, struct err *err)
+{
+	PCRE2_UCHAR text[256];
+	PCRE2_SIZE at;
+	int error;
+	pcre2_code *code =
+		pcre2_compile((PCRE2_SPTR)pattern, PCRE2_ZERO_TERMINATED,
+			      PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_UTF, &error, &at, NULL);
+
+	if (!code) {
+		pcre2_get_error_message(error, text, sizeof(text));
+		err_set(err, E_INVALID, "pattern '%s': %s at character %zu", pattern, (char *)text,
+			(size_t)at + 1);
+	}
+	return code;
+}
+
+int consumer_find_topics(struct consumer *k, const char *pattern, struct str **topics,
+			 size_t *count, struct err *err)
+{
+	pcre2_code *code = pattern_compile(pattern, err);
+	int rc;
+
+	*topics = NULL;
+	*count = 0;
+	if (!code)
+		return E_INVALID;
+	client_want_all(k->client);
+	rc = client_refresh_wait(k->client, err);
+	if (rc == 0)
+		*count = pattern_topics(k, code, topics);
+	if (*count > 0)
+		qsort(*topics, *count, sizeof(**topics), str_order);
+	pcre2_code_free(code);
+	return rc;
 }
 
 int consumer_subscribe_pattern(struct consumer *k, const char *pattern, struct err *err)
 {
-	PCRE2_UCHAR text[256];
-	PCRE2_SIZE at;
-	pcre2_code *code;
-	int error, rc;
+	pcre2_code *code = pattern_compile(pattern, err);
+	int rc;
 
-	code = pcre2_compile((PCRE2_SPTR)pattern, PCRE2_ZERO_TERMINATED,
-			     PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_UTF, &error, &at, NULL);
-	if (!code) {
-		pcre2_get_error_message(error, text, sizeof(text));
-		return err_set(err, E_INVALID, "pattern '%s': %s at character %zu", pattern,
-			       (char *)text, (size_t)at + 1);
-	}
+	if (!code)
+		return E_INVALID;
 	rc = consumer_begin(k, CONSUME_PATTERN, err);
 	if (rc < 0) {
 		pcre2_code_free(code);
@@ -715,6 +758,29 @@ int64_t consumer_lag(const struct consumer *k, struct str topic, int32_t partiti
 		return -1;
 	end = k->is_committed_only ? part->last_stable_offset : part->high_watermark;
 	return end < 0 ? -1 : MAX(end - part->position, (int64_t)0);
+}
+
+int consumer_check_reachable(struct consumer *k, struct err *err)
+{
+	struct client *c = k->client;
+	int64_t now = client_now(c);
+	struct kpart *part;
+
+	if (client_api_version(c, -1, API_METADATA) < 0)
+		return client_unreachable(c, err);
+	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
+		int32_t node_id = node_of_part(k, part, now);
+		const struct node *n = node_id < 0 ? NULL : meta_node(c, node_id);
+		const struct err *why = n ? node_failure(n) : NULL;
+
+		if (why)
+			return err_set(err, E_UNREACHABLE, "%.*s-%d: broker %d: %s",
+				       STR(part->topic), part->index, node_id, why->text);
+		if (node_id < 0 && part->index < part->metadata->partition_count)
+			return err_set(err, E_UNREACHABLE, "%.*s-%d has no leader",
+				       STR(part->topic), part->index);
+	}
+	return 0;
 }
 
 const struct consumer_stats *consumer_stats(struct consumer *k)

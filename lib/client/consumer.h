@@ -138,6 +138,10 @@ MUST_USE int consumer_subscribe(struct consumer *k, const struct str *topics, si
 /* PCRE2, must match the whole name; internal topics are left out (exclude.internal.topics).
  * E_INVALID with the place of the mistake. */
 MUST_USE int consumer_subscribe_pattern(struct consumer *k, const char *pattern, struct err *err);
+/* The topics that such a pattern matches now, sorted; waits for metadata. Gives the array (free());
+ * the names are borrowed until the loop runs. */
+MUST_USE int consumer_find_topics(struct consumer *k, const char *pattern, struct str **topics,
+				  size_t *count, struct err *err);
 /* By hand; start where `offset` says. */
 MUST_USE int consumer_assign(struct consumer *k, const struct position *positions, size_t count,
 			     struct err *err);
@@ -168,6 +172,10 @@ MUST_USE int consumer_pause(struct consumer *k, struct str topic, int32_t partit
 			    bool is_paused);
 /* Records between position and end, as far as known from fetches; -1 if not. */
 int64_t consumer_lag(const struct consumer *k, struct str topic, int32_t partition);
+
+/* Whether a lack of records means that there are none: 0, or E_UNREACHABLE if no broker is
+ * connected, or an assigned partition has no leader or one that cannot be reached. */
+MUST_USE int consumer_check_reachable(struct consumer *k, struct err *err);
 
 /* Commits the positions (what was handed out by polls before), or the given ones; waits. */
 MUST_USE int consumer_commit(struct consumer *k, struct err *err);

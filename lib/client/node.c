@@ -68,6 +68,19 @@ struct peer *node_peer(struct node *n, enum lane lane)
 	return n->peers[lane];
 }
 
+const struct err *node_failure(const struct node *n)
+{
+	const struct err *why = NULL;
+
+	for (int i = 0; i < LANE_COUNT; i++) {
+		if (n->peers[i] && n->peers[i]->state == PEER_READY)
+			return NULL;
+		if (n->peers[i] && n->peers[i]->fail_count > 0)
+			why = &n->peers[i]->err;
+	}
+	return why;
+}
+
 /* ---- Connections ----------------------------------------------------------------------------- */
 
 static void node_connected(struct peer *p)
