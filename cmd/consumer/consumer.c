@@ -27,7 +27,7 @@ static const struct opt consumer_opts[] = {
 	 .complete = COMPLETE_WORDS, .words = "end",
 	 .help = "Stop before this place, in the forms of --offset; end is what is there now."},
 	{"exit", OPT_FLAG, AT(exit_at_end), .brief = 'e', .flags = OPT_OWN,
-	 .help = "Stop at the end of what is there now: short for --until end."},
+	 .help = "Stop at the end of what is there now, even before --until."},
 	{"tail", OPT_INT, AT(tail), .arg = "count", .min = 0, .max = 1000000, .flags = OPT_OWN,
 	 .help = "Print the newest records of all partitions in order of time, this many of "
 		 "them, and stop."},

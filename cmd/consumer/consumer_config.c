@@ -13,6 +13,8 @@
 #include <strings.h>
 
 #define RANDOM_GROUPS 100000
+/* --tail wants no new records, and each of its windows waits for the fetch before it. */
+#define TAIL_FETCH_WAIT_MS "20"
 
 /* ---- Where to begin and to end ------------------------------------------------------------ */
 
@@ -50,8 +52,8 @@ static int check_until(const struct run *run, struct consumer_args *args, struct
 {
 	struct err why = {0};
 
-	if (opt_given_count(run, "until exit tail") > 1)
-		return err_set(err, E_USAGE, "one end is enough: --until, --exit or --tail");
+	if (opt_given(run, "tail") && opt_given_count(run, "until exit") > 0)
+		return err_set(err, E_USAGE, "--tail goes without --until and --exit");
 	if (args->exit_at_end || opt_given(run, "tail"))
 		args->end = (struct place){.kind = PLACE_END};
 	if (!args->until)
@@ -297,8 +299,10 @@ static int config_group(const struct run *run, struct consumer_args *args,
 		return rc;
 	args->has_group = group != NULL;
 	/* Without a group there is nothing to share: under our own name the partitions are taken
-	 * at once, while Apache's tool makes up a group and waits for its rebalance. */
-	args->assigns = args->partition || (!run->is_apache && !group && args->topic);
+	 * at once, while Apache's tool makes up a group and waits for its rebalance. A
+	 * pattern needs a group only to find topics that are created later. */
+	args->assigns = args->partition ||
+			(!run->is_apache && !group && (args->topic || consumer_is_snapshot(args)));
 	if (args->from.kind == PLACE_STORED && !group)
 		return err_set(err, E_USAGE, "--offset stored needs a --group");
 	if (args->group)
@@ -357,6 +361,9 @@ static int config_consumer(const struct run *run, struct consumer_args *args,
 	if (!reset)
 		rc = client_config_set(config, "auto.offset.reset",
 				       args->from_beginning ? "earliest" : "latest", err);
+	if (rc == 0 && opt_given(run, "tail") &&
+	    !client_config_is_set(config, CC_FETCH_MAX_WAIT_MS))
+		rc = client_config_set(config, "fetch.max.wait.ms", TAIL_FETCH_WAIT_MS, err);
 	if (rc == 0 && (opt_given(run, "isolation-level") ||
 			!client_config_is_set(config, CC_ISOLATION_LEVEL)))
 		rc = client_config_set(config, "isolation.level", args->isolation_level, err);

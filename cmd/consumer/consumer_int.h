@@ -48,6 +48,12 @@ struct consumer_args {
 	bool is_share;          /* share-consumer */
 };
 
+/* The run ends with the records that exist at its start, at the latest. */
+static inline bool consumer_is_snapshot(const struct consumer_args *args)
+{
+	return args->exit_at_end || args->end.kind == PLACE_END;
+}
+
 /* Rows that both commands have, for tables whose AT() knows the fields above. */
 #define CONSUMER_OPTS_OUTPUT \
 	{"output", OPT_STRING, AT(output.format), .arg = "form", .flags = OPT_OWN, \
@@ -130,6 +136,7 @@ struct consuming {
 	uint64_t count, count_max;
 	int64_t last_ms; /* when the last record came, or the start */
 	bool has_begun, is_done, is_ending;
+	bool is_idle;     /* ended by --timeout-ms, not by the timeout of a request */
 	bool was_there;   /* a broker gave us something */
 	bool is_away;     /* no broker answers; told */
 	uv_poll_t output; /* stdout: has its reader room, or did it go away? */

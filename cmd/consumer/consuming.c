@@ -146,14 +146,14 @@ static int64_t consuming_undone(void *ctx, struct str topic, int32_t partition)
 static void consuming_dropped(void *ctx, const struct printed_part *where, bool is_counted)
 {
 	struct consuming *k = ctx;
-	struct range_part *part = range_part(&k->range, str_of(where->topic), where->partition);
+	struct str topic = str_of(where->key.topic);
+	struct range_part *part = range_part(&k->range, topic, where->key.partition);
 
 	k->count -= is_counted;
 	k->is_done = false;
 	if (!part)
 		return;
-	if (part->is_paused &&
-	    consumer_pause(k->consumer, str_of(where->topic), where->partition, false) < 0)
+	if (part->is_paused && consumer_pause(k->consumer, topic, where->key.partition, false) < 0)
 		return;
 	part->is_done = part->is_paused = false;
 }
@@ -221,12 +221,14 @@ static int consuming_print(struct consuming *k, const struct record_view *v, str
 	return formatter_print(&k->formatter, v, err) < 0 ? consuming_bad(k, v, err) : 0;
 }
 
-static int consuming_record(struct consuming *k, const struct record_view *v, struct err *err)
+static int consuming_record(struct consuming *k, struct range_part *part,
+			    const struct record_view *v, struct err *err)
 {
 	if (!consuming_wants(k, v->record))
 		return 0;
 	if (k->tail) {
 		tail_add(k->tail, v);
+		part->found_count++;
 		return 0;
 	}
 	return consuming_print(k, v, err);
@@ -265,7 +267,7 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 			break;
 		}
 		count = k->count;
-		rc = consuming_record(k, &view, err);
+		rc = consuming_record(k, part, &view, err);
 		/* A record that ends the run was not printed: the next one begins with it. */
 		if (rc < 0)
 			break;
@@ -290,6 +292,7 @@ static void consuming_hint(struct consuming *k)
 	struct position now[HINT_PARTITIONS_MAX], first[HINT_PARTITIONS_MAX];
 	size_t count = consumer_assignment(k->consumer, now, HINT_PARTITIONS_MAX);
 	int64_t before = 0;
+	int rc;
 
 	k->hinted = true;
 	if (count == 0 || count > HINT_PARTITIONS_MAX)
@@ -299,7 +302,10 @@ static void consuming_hint(struct consuming *k)
 		first[i].offset = OFFSET_BEGINNING;
 		first[i].error = 0;
 	}
-	if (admin_offsets(k->connection.client, first, count, false, NULL, NULL) < 0)
+	rc = admin_offsets(k->connection.client, first, count, false, NULL, NULL);
+	if (rc == E_INTERRUPTED)
+		client_interrupt(k->connection.client); /* the signal is for the next poll */
+	if (rc < 0)
 		return;
 	for (size_t i = 0; i < count; i++) {
 		if (first[i].error == 0 && now[i].offset > first[i].offset && first[i].offset >= 0)
@@ -321,8 +327,8 @@ static int64_t consuming_hint_ms(const struct consuming *k)
 	return MAX(k->last_ms + HINT_MS - clock_mono_ms(), 0);
 }
 
-/* How long the next poll may wait; -1: no end. E_TIMEOUT: --timeout-ms is over. */
-static int consuming_wait_ms(struct consuming *k, int64_t *wait_ms, struct err *err)
+/* How long the next poll may wait; -1: no end. False: --timeout-ms is over. */
+static bool consuming_wait_ms(struct consuming *k, int64_t *wait_ms)
 {
 	int64_t left, hint_ms = consuming_hint_ms(k);
 
@@ -330,8 +336,7 @@ static int consuming_wait_ms(struct consuming *k, int64_t *wait_ms, struct err *
 	if (opt_given(k->run, "timeout-ms") && k->args->timeout_ms >= 0) {
 		left = k->last_ms + k->args->timeout_ms - clock_mono_ms();
 		if (left <= 0)
-			return err_set(err, E_TIMEOUT, "no record came for %" PRId64 " ms",
-				       k->args->timeout_ms);
+			return false;
 		*wait_ms = left;
 	}
 	if (hint_ms == 0)
@@ -344,7 +349,7 @@ static int consuming_wait_ms(struct consuming *k, int64_t *wait_ms, struct err *
 		if (left > 0 && (*wait_ms < 0 || left < *wait_ms))
 			*wait_ms = left;
 	}
-	return 0;
+	return true;
 }
 
 /* No broker answers. At the start that is the end; later they may come back. */
@@ -373,11 +378,14 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 		return rc;
 	if (k->is_done)
 		return 0;
-	rc = consuming_wait_ms(k, &wait_ms, err);
-	if (rc == 0)
+	if (consuming_wait_ms(k, &wait_ms)) {
 		rc = consumer_poll(k->consumer, wait_ms, batch, err);
-	else if (consumer_poll(k->consumer, 0, batch, NULL) > 0)
-		rc = 1; /* it came while the one before was printed */
+	} else {
+		/* One may have come while the last was printed. */
+		rc = consumer_poll(k->consumer, 0, batch, err);
+		if (rc == 0 || rc == E_UNREACHABLE)
+			return taking_idle(k, err);
+	}
 	if (rc <= 0)
 		return rc;
 	if (k->is_away && !k->run->is_apache)
@@ -434,9 +442,25 @@ static int consuming_print_tail(struct consuming *k, struct err *err)
 	int rc = 0;
 
 	tail_sort(k->tail);
-	while (rc == 0 && print_failed() == 0 && (v = tail_next(k->tail)))
+	while (rc >= 0 && k->count < k->count_max && print_failed() == 0 &&
+	       (v = tail_next(k->tail)))
 		rc = consuming_print(k, v, err);
-	return rc;
+	return MIN(rc, 0);
+}
+
+/* --timeout-ms is a success only if there was nothing to read. Else an error. */
+static int consuming_check_idle(struct consuming *k, struct err *err)
+{
+	bool is_surplus = consumer_generation(k->consumer) > 0 && k->range.parts.count == 0;
+	int rc = consumer_check_reachable(k->consumer, err);
+
+	if (rc < 0)
+		return err_add(err, rc, "no record came for %" PRId64 " ms", k->args->timeout_ms);
+	if (consumer_is_snapshot(k->args) && !is_surplus)
+		return err_set(err, E_TIMEOUT,
+			       "no record came for %" PRId64 " ms, and the end was not reached",
+			       k->args->timeout_ms);
+	return 0;
 }
 
 /* What ended the loop, told as the name that was called tells it. Returns the exit code. */
@@ -448,7 +472,7 @@ static int consuming_tell(struct consuming *k, int rc, const struct err *err)
 	if (rc >= 0 || rc == E_INTERRUPTED)
 		return EXIT_OK;
 	if (!k->run->is_apache)
-		return rc == E_TIMEOUT ? EXIT_OK : help_failure(k->run, err);
+		return k->is_idle ? EXIT_OK : help_failure(k->run, err);
 	if (rc == E_AUTH) {
 		notice_log("ERROR", consuming_class(k),
 			   "Authentication failed: terminating consumer process");
@@ -485,7 +509,7 @@ static bool consuming_never(void *ctx)
 /* Writes out what is held. What cannot be written, nobody has seen: the group gets it back. */
 static int consuming_flush(struct consuming *k)
 {
-	const struct printed_part *part = &k->printed.parts[k->printed.part];
+	const struct printed_part *part = k->printed.part;
 	int rc;
 
 	if (!k->args->is_share)
@@ -493,7 +517,7 @@ static int consuming_flush(struct consuming *k)
 	rc = print_flush();
 	for (size_t i = 0; rc < 0 && k->batch.deliveries && i < k->batch.count; i++)
 		if (k->batch.records[i].offset >=
-		    printed_undone(&k->printed, str_of(part->topic), part->partition))
+		    printed_undone(&k->printed, str_of(part->key.topic), part->key.partition))
 			k->batch.deliveries[i].acknowledge = ACKNOWLEDGE_RELEASE;
 	return rc;
 }
@@ -573,6 +597,10 @@ int consuming_run(struct consuming *k)
 	k->has_begun = rc == 0;
 	if (rc == 0)
 		rc = consuming_loop(k, &err);
+	if (k->is_idle && !k->run->is_apache && consuming_check_idle(k, &err) < 0) {
+		k->is_idle = false;
+		rc = err.code;
+	}
 	if (rc == 0 && k->tail)
 		rc = consuming_print_tail(k, &err);
 	if (rc == 0)

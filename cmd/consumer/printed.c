@@ -10,38 +10,53 @@
 
 void printed_fini(struct printed *p)
 {
-	for (size_t i = 0; i < p->part_count; i++)
-		free(p->parts[i].topic);
-	free(p->parts);
+	struct printed_part *part;
+
+	MAP_FOREACH (&p->parts, part, struct printed_part, key.node) {
+		partition_key_remove(&p->parts, &part->key);
+		free(part);
+	}
+	map_fini(&p->parts);
 	free(p->records);
 	*p = (struct printed){0};
 }
 
-void printed_begin(struct printed *p, struct str topic, int32_t partition)
+static struct printed_part *printed_part(const struct printed *p, struct str topic,
+					 int32_t partition)
 {
-	for (size_t n = 0; n < p->part_count; n++) {
-		size_t i = (p->part + n) % p->part_count;
+	struct partition_key *key = partition_key_get(&p->parts, topic, partition);
 
-		if (p->parts[i].partition == partition && str_is(topic, p->parts[i].topic)) {
-			p->part = (uint32_t)i;
-			return;
-		}
-	}
-	p->parts = grow_array(p->parts, p->part_count, &p->part_cap, sizeof(*p->parts));
-	p->part = (uint32_t)p->part_count;
-	p->parts[p->part_count++] = (struct printed_part){.topic = xstrndup(topic.data, topic.len),
-							  .partition = partition};
+	return key ? CONTAINER_OF(key, struct printed_part, key) : NULL;
 }
 
+void printed_begin(struct printed *p, struct str topic, int32_t partition)
+{
+	p->part = printed_part(p, topic, partition);
+	if (p->part)
+		return;
+	p->part = xcalloc(1, sizeof(*p->part));
+	partition_key_put(&p->parts, &p->part->key, topic, partition);
+}
+
+/* Forgets the records that have left, and notes the first of the others in each partition. */
 static void printed_forget(struct printed *p)
 {
 	uint64_t written = print_written();
 	size_t kept = 0;
 
-	for (size_t i = 0; i < p->count; i++)
-		if (p->records[i].end > written)
-			p->records[kept++] = p->records[i];
-	p->count = kept;
+	p->scan_number++;
+	for (size_t i = 0; i < p->count; i++) {
+		struct printed_part *part = p->records[i].part;
+
+		if (p->records[i].end <= written)
+			continue;
+		if (part->scan_number != p->scan_number)
+			part->undone_offset = p->records[i].offset;
+		part->scan_number = p->scan_number;
+		p->records[kept++] = p->records[i];
+	}
+	p->count = p->scan_count = kept;
+	p->scan_written = written;
 }
 
 void printed_add(struct printed *p, int64_t offset, bool is_counted)
@@ -64,27 +79,24 @@ void printed_add(struct printed *p, int64_t offset, bool is_counted)
 
 int64_t printed_undone(struct printed *p, struct str topic, int32_t partition)
 {
-	printed_forget(p);
-	for (size_t i = 0; i < p->count; i++) {
-		const struct printed_part *part = &p->parts[p->records[i].part];
+	const struct printed_part *part = printed_part(p, topic, partition);
 
-		if (part->partition == partition && str_is(topic, part->topic))
-			return p->records[i].offset;
-	}
-	return INT64_MAX;
+	if (p->scan_number == 0 || p->count != p->scan_count || print_written() != p->scan_written)
+		printed_forget(p);
+	return part && part->scan_number == p->scan_number ? part->undone_offset : INT64_MAX;
 }
 
 /* From the last to the first, so that each partition goes back to its first record. */
 static void printed_send_back(struct printed *p, size_t first, struct consumer *k)
 {
 	for (size_t i = p->count; i-- > first;) {
-		const struct printed_part *part = &p->parts[p->records[i].part];
+		const struct partition_key *key = &p->records[i].part->key;
 
-		if (consumer_seek(k, str_of(part->topic), part->partition, p->records[i].offset) <
-		    0)
+		if (consumer_seek(k, str_of(key->topic), key->partition, p->records[i].offset) < 0)
 			continue; /* not ours any more: its new owner begins where we committed */
 	}
 	p->count = 0;
+	printed_forget(p);
 }
 
 void printed_settle(struct printed *p, struct consumer *k,
@@ -101,7 +113,7 @@ void printed_settle(struct printed *p, struct consumer *k,
 		return;
 	print_cut(end);
 	for (size_t i = first; i < p->count; i++)
-		dropped(ctx, &p->parts[p->records[i].part], p->records[i].is_counted);
+		dropped(ctx, p->records[i].part, p->records[i].is_counted);
 	printed_send_back(p, first, k);
 	p->begin = end;
 }

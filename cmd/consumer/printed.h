@@ -5,27 +5,32 @@
 #ifndef KAVKA_CMD_CONSUMER_PRINTED_H
 #define KAVKA_CMD_CONSUMER_PRINTED_H
 
+#include "cmd/consumer/partition_key.h"
+
 #include "client/consumer.h"
+
+struct printed_part {
+	struct partition_key key;
+	uint64_t scan_number;  /* of the last pass that found a record that has not left, */
+	int64_t undone_offset; /* and the first such record */
+};
 
 struct printed_record {
 	uint64_t begin, end; /* its bytes of the output */
 	int64_t offset;
-	uint32_t part;
+	struct printed_part *part;
 	bool is_counted; /* it was printed, not passed over */
-};
-
-struct printed_part {
-	char *topic;
-	int32_t partition;
 };
 
 struct printed {
 	struct printed_record *records; /* in the order of the output; some may have left */
 	size_t count, cap;
-	struct printed_part *parts;
-	size_t part_count, part_cap;
-	uint32_t part;	/* of the batch at hand */
-	uint64_t begin; /* where the next record begins */
+	struct map parts;          /* struct printed_part */
+	struct printed_part *part; /* of the batch at hand */
+	uint64_t begin;            /* where the next record begins */
+	uint64_t scan_number;      /* counts the passes over `records` */
+	uint64_t scan_written;     /* print_written() at the last one, */
+	size_t scan_count;         /* and the records that it left */
 };
 
 void printed_fini(struct printed *p);

@@ -7,11 +7,16 @@
 
 #include <stdlib.h>
 
+/* Each further window of --tail is so many times as large as the last. */
+#define TAIL_GROWTH 4
+
 void range_init(struct range *r, struct place from, struct place until, int64_t stop_ms,
 		bool read_committed)
 {
 	*r = (struct range){
 		.from = from, .until = until, .read_committed = read_committed, .end_ms = stop_ms};
+	map_init(&r->parts);
+	list_init(&r->open);
 	if (until.kind == PLACE_TIME)
 		r->end_ms = until.value;
 }
@@ -23,50 +28,56 @@ static void fresh_drop(struct position *parts, size_t count)
 	free(parts);
 }
 
+static void range_part_free(struct range *r, struct range_part *part)
+{
+	list_remove(&part->link);
+	partition_key_remove(&r->parts, &part->key);
+	free(part);
+}
+
 void range_fini(struct range *r)
 {
-	for (size_t i = 0; i < r->count; i++)
-		free(r->parts[i].topic);
-	free(r->parts);
+	struct range_part *part;
+
+	MAP_FOREACH (&r->parts, part, struct range_part, key.node)
+		range_part_free(r, part);
+	map_fini(&r->parts);
 	fresh_drop(r->fresh, r->fresh_count);
 	*r = (struct range){0};
 }
 
 struct range_part *range_part(struct range *r, struct str topic, int32_t partition)
 {
-	/* Batches of one partition come in rows. */
-	for (size_t n = 0; n < r->count; n++) {
-		size_t i = (r->last + n) % r->count;
+	struct partition_key *key = partition_key_get(&r->parts, topic, partition);
+	struct range_part *part = key ? CONTAINER_OF(key, struct range_part, key) : NULL;
 
-		if (r->parts[i].partition == partition && str_is(topic, r->parts[i].topic)) {
-			r->last = i;
-			return &r->parts[i];
-		}
+	if (part) {
+		list_remove(&part->link);
+		list_push_front(&r->open, &part->link);
 	}
-	return NULL;
+	return part;
 }
 
 void range_forget(struct range *r, struct str topic, int32_t partition)
 {
 	struct range_part *part = range_part(r, topic, partition);
 
-	if (!part)
-		return;
-	free(part->topic);
-	*part = r->parts[--r->count];
-	r->last = 0;
+	if (part)
+		range_part_free(r, part);
 }
 
-static void range_remember(struct range *r, const struct position *p, int64_t end_offset)
+static void range_remember(struct range *r, const struct position *p, int64_t first_offset,
+			   int64_t end_offset)
 {
 	struct range_part *part = range_part(r, p->topic, p->partition);
 
 	if (!part) {
-		r->parts = grow_array(r->parts, r->count, &r->cap, sizeof(*r->parts));
-		part = &r->parts[r->count++];
-		*part = (struct range_part){.topic = xstrndup(p->topic.data, p->topic.len),
-					    .partition = p->partition};
+		part = xcalloc(1, sizeof(*part));
+		partition_key_put(&r->parts, &part->key, p->topic, p->partition);
+		list_push_back(&r->open, &part->link);
 	}
+	part->first_offset = first_offset;
+	part->begin_offset = p->offset;
 	part->end_offset = end_offset;
 	part->is_done = part->is_paused = false;
 }
@@ -112,13 +123,16 @@ static int range_ask_all(const struct range *r, struct client *client, const str
 {
 	bool is_past = r->end_ms >= 0 && r->end_ms <= now_ms;
 	bool is_checked = r->missing && r->from.kind == PLACE_OFFSET;
+	bool is_absolute = r->until.kind == PLACE_OFFSET || r->until.kind == PLACE_AFTER_BEGINNING;
+	bool is_compared = r->stops_at_end || (r->too_short && is_absolute);
 	int rc = 0;
 
 	if (is_checked || place_needs_first(r->from.kind) || place_needs_first(r->until.kind))
 		rc = range_ask(r, client, parts, count, OFFSET_BEGINNING, &b->first, err);
 	if (rc == 0 &&
-	    (is_checked || r->from.kind == PLACE_BEFORE_END || r->from.kind == PLACE_TIME ||
-	     r->until.kind == PLACE_BEFORE_END || r->until.kind == PLACE_END || is_past))
+	    (is_checked || is_compared || is_past || r->from.kind == PLACE_BEFORE_END ||
+	     r->from.kind == PLACE_TIME || r->until.kind == PLACE_BEFORE_END ||
+	     r->until.kind == PLACE_END))
 		rc = range_ask(r, client, parts, count, OFFSET_END, &b->end, err);
 	if (rc == 0 && r->from.kind == PLACE_TIME)
 		rc = range_ask(r, client, parts, count, r->from.value, &b->at_time, err);
@@ -154,6 +168,7 @@ int range_resolve(struct range *r, struct client *client, struct position *parts
 {
 	struct range_bounds b = {0};
 	int rc = range_ask_all(r, client, parts, count, now_ms, &b, err);
+	size_t short_count = 0, first_short = 0;
 
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		int64_t end = -1;
@@ -166,9 +181,15 @@ int range_resolve(struct range *r, struct client *client, struct position *parts
 			end = b.end && r->end_ms >= 0 && r->end_ms <= now_ms ? b.end[i].offset : -1;
 		else
 			end = range_offset(&r->until, &b, i);
+		if (b.end && r->stops_at_end && (end < 0 || end > b.end[i].offset))
+			end = b.end[i].offset;
+		if (b.end && end > b.end[i].offset && short_count++ == 0)
+			first_short = i;
 		if (range_has_end(r))
-			range_remember(r, &parts[i], end);
+			range_remember(r, &parts[i], b.first ? b.first[i].offset : -1, end);
 	}
+	if (short_count > 0 && r->too_short)
+		r->too_short(r->ctx, &b.end[first_short], short_count);
 	free(b.first);
 	free(b.end);
 	free(b.at_time);
@@ -234,35 +255,57 @@ static int range_begin(struct range *r, struct client *client, struct consumer *
 static bool part_ends(const struct range *r, struct consumer *k, struct range_part *part,
 		      int64_t now_ms)
 {
-	struct str topic = str_of(part->topic);
-	int64_t position = consumer_position(k, topic, part->partition);
+	struct str topic = str_of(part->key.topic);
+	int64_t position = consumer_position(k, topic, part->key.partition);
 
 	if (part->is_done)
 		return true;
 	if (part->end_offset >= 0)
 		part->is_done = position >= part->end_offset;
 	else if (r->end_ms >= 0 && r->end_ms <= now_ms)
-		part->is_done = consumer_lag(k, topic, part->partition) == 0;
+		part->is_done = consumer_lag(k, topic, part->key.partition) == 0;
 	return part->is_done;
+}
+
+/* Transaction markers, aborted records and compaction leave fewer records than offsets: a partition
+ * that has yielded too few is read on in the window before its last one. */
+static void range_widen(struct range *r, struct consumer *k)
+{
+	struct range_part *part;
+
+	MAP_FOREACH (&r->parts, part, struct range_part, key.node) {
+		int64_t left = part->begin_offset - part->first_offset;
+		int64_t last_len = part->end_offset - part->begin_offset;
+
+		if (part->found_count >= r->from.value || left <= 0)
+			continue;
+		part->end_offset = part->begin_offset;
+		part->begin_offset -= last_len > left / TAIL_GROWTH ? left : last_len * TAIL_GROWTH;
+		/* If it fails, the partition is not ours any more. */
+		(void)!range_seek(r, k, str_of(part->key.topic), part->key.partition,
+				  part->begin_offset);
+	}
 }
 
 int range_step(struct range *r, struct client *client, struct consumer *k, struct err *err)
 {
 	int rc = range_begin(r, client, k, err);
 	int64_t now_ms = clock_wall_ms();
-	size_t left = 0;
+	struct range_part *part;
 
-	for (size_t i = 0; rc == 0 && range_has_end(r) && i < r->count; i++) {
-		struct range_part *part = &r->parts[i];
-
-		if (!part_ends(r, k, part, now_ms)) {
-			left++;
-		} else if (!part->is_paused) {
-			part->is_paused = true;
-			/* If it fails, the partition is not ours any more. */
-			(void)!consumer_pause(k, str_of(part->topic), part->partition, true);
-		}
+	if (rc < 0)
+		return rc;
+	/* One that has not ended decides the result, so the rest need not be looked at. */
+	LIST_FOREACH (&r->open, part, struct range_part, link) {
+		if (!part_ends(r, k, part, now_ms))
+			return 0;
+		list_remove(&part->link);
+		part->is_paused = true;
+		/* If it fails, the partition is not ours any more. */
+		(void)!consumer_pause(k, str_of(part->key.topic), part->key.partition, true);
 	}
+	if (r->is_tail)
+		range_widen(r, k);
 	/* A member without partitions waits: others may leave theirs to it. */
-	return rc < 0 ? rc : r->count > 0 && left == 0;
+	return r->parts.count > 0 && list_empty(&r->open);
 }

@@ -3,28 +3,40 @@
 #ifndef KAVKA_CMD_CONSUMER_RANGE_H
 #define KAVKA_CMD_CONSUMER_RANGE_H
 
+#include "cmd/consumer/partition_key.h"
 #include "cmd/consumer/place.h"
 
 #include "client/consumer.h"
 
 struct range_part {
-	char *topic; /* owned */
-	int32_t partition;
+	struct partition_key key;
+	struct list_node link; /* in `open` */
 	int64_t end_offset; /* records from here on are not shown; -1: no such bound */
 	bool is_done;       /* that end is reached */
 	bool is_paused;     /* and it is not fetched any more */
+	/* --tail */
+	int64_t first_offset; /* of the partition */
+	int64_t begin_offset; /* of the window that is being read */
+	int64_t found_count;  /* records in all windows so far; counted by the caller */
 };
 
 struct range {
 	struct place from, until; /* PLACE_NONE: not said */
 	bool read_committed;
+	bool stops_at_end; /* also where `until` is beyond a partition's current end */
+	/* from.value counts records, not offsets: earlier windows of a partition are read until it
+	 * has yielded so many. */
+	bool is_tail;
 	int64_t end_ms; /* records of this time and later are not shown; -1 */
 	/* Told of an offset in `from` that is not there, which is then moved to where records are;
 	 * NULL: left as it is. */
 	void (*missing)(void *ctx, const struct position *at, int64_t first, int64_t end);
+	/* Told that `count` partitions end before `until`, and of the first with its end. NULL:
+	 * not wanted. */
+	void (*too_short)(void *ctx, const struct position *first, size_t count);
 	void *ctx;
-	struct range_part *parts;
-	size_t count, cap, last;
+	struct map parts;      /* struct range_part */
+	struct list_node open; /* those not known to have ended, the most recently used first */
 	struct position *fresh; /* assigned by a group, and not asked for yet; topics are owned */
 	size_t fresh_count, fresh_cap;
 };
@@ -50,7 +62,8 @@ static inline bool range_has_end(const struct range *r)
 MUST_USE int range_resolve(struct range *r, struct client *client, struct position *parts,
 			   size_t count, int64_t now_ms, struct err *err);
 
-/* NULL: it has no end, or is not known. Borrowed until the next change. */
+/* NULL: it has no end, or is not known. Borrowed until the next change. The next range_step()
+ * looks whether it has ended. */
 struct range_part *range_part(struct range *r, struct str topic, int32_t partition);
 /* A group gave these partitions: they are paused until range_step() knows where to begin. For the
  * callback that tells of them, in which brokers cannot be asked. */

@@ -8,7 +8,6 @@
 struct tail_record {
 	struct record_view view;
 	struct record record;
-	uint64_t number; /* in order of arrival: decides between equal times */
 	uint8_t bytes[]; /* topic, key, value, headers */
 };
 
@@ -16,7 +15,6 @@ struct tail_record {
 struct tail {
 	struct tail_record **records;
 	size_t records_max, count, cap, at;
-	uint64_t added;
 };
 
 struct tail *tail_new(size_t records_max)
@@ -53,10 +51,15 @@ static int tail_order(const void *a, const void *b)
 {
 	const struct tail_record *x = *(struct tail_record *const *)a;
 	const struct tail_record *y = *(struct tail_record *const *)b;
+	int order;
 
 	if (x->record.timestamp != y->record.timestamp)
 		return x->record.timestamp < y->record.timestamp ? -1 : 1;
-	return x->number < y->number ? -1 : 1;
+	/* Not by arrival: earlier offsets of a partition may be read later. */
+	if (x->record.offset != y->record.offset)
+		return x->record.offset < y->record.offset ? -1 : 1;
+	order = str_cmp(x->view.topic, y->view.topic);
+	return order ? order : x->view.partition - y->view.partition;
 }
 
 void tail_sort(struct tail *t)
@@ -83,7 +86,6 @@ void tail_add(struct tail *t, const struct record_view *v)
 
 	copy->view = *v;
 	copy->record = *r;
-	copy->number = t->added++;
 	copy->view.record = &copy->record;
 	copy->view.topic.data = (const char *)tail_copy(&to, v->topic.data, v->topic.len);
 	copy->record.key.data = tail_copy(&to, r->key.data, r->key.len);

@@ -13,6 +13,7 @@
 #include <string.h>
 
 #define TOPIC_WAIT_MS 500 /* between two looks for a topic that is not there yet */
+#define PATTERN_HINT "a regular expression for whole names: .* matches any text"
 
 /* "partitions 0-2 of orders, 0 of web": for somebody who looks at a terminal. */
 static void taking_tell(const struct consuming *k, const char *what, const struct position *parts,
@@ -38,6 +39,13 @@ static void taking_tell(const struct consuming *k, const char *what, const struc
 	output_note(k->run, "%s partition%s %.*s", what, count > 1 ? "s" : "", (int)text.len,
 		    (const char *)text.data);
 	out_fini(&text);
+}
+
+int taking_idle(struct consuming *k, struct err *err)
+{
+	k->is_idle = true;
+	return err_set(err, E_TIMEOUT, "no record came for %lld ms",
+		       (long long)k->args->timeout_ms);
 }
 
 /* ---- By hand ------------------------------------------------------------------------------ */
@@ -70,8 +78,7 @@ static int topic_wait_once(struct consuming *k, int64_t began_ms, struct err *er
 	int rc;
 
 	if (left <= 0)
-		return err_set(err, E_TIMEOUT, "no record came for %lld ms",
-			       (long long)k->args->timeout_ms);
+		return taking_idle(k, err);
 	rc = client_wait(k->connection.client, topic_is_known, k,
 			 MIN(left, (int64_t)TOPIC_WAIT_MS));
 	if (rc == E_TIMEOUT)
@@ -79,8 +86,9 @@ static int topic_wait_once(struct consuming *k, int64_t began_ms, struct err *er
 	return rc < 0 ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }
 
-/* Is the topic there? It is not made, and nothing is said about it. */
-static int topic_look(struct consuming *k, bool *is_there, struct err *err)
+/* A topic that does not exist is an error for a run that is to end by itself. Otherwise it is
+ * reported here, since the broker may create it, and nothing would show a typo. */
+static int topic_check(struct consuming *k, struct err *err)
 {
 	struct str name = str_of(k->args->topic);
 	struct metadata_response *r;
@@ -90,28 +98,31 @@ static int topic_look(struct consuming *k, bool *is_there, struct err *err)
 
 	arena_init(&arena);
 	rc = admin_metadata(k->connection.client, &name, 1, &arena, &r, err);
-	if (rc == 0 && r->topics_count > 0)
-		error = r->topics[0].error_code;
-	*is_there = rc == 0 && r->topics_count > 0 && error == 0;
-	if (error && !kafka_error_is_retriable(error))
-		rc = topic_refused(k, error, err);
+	if (rc == 0)
+		error = r->topics_count > 0 ? r->topics[0].error_code
+					    : KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	arena_fini(&arena);
-	return rc;
+	if (error && !kafka_error_is_retriable(error))
+		return topic_refused(k, error, err);
+	if (error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
+		return rc;
+	if (range_has_end(&k->range))
+		return err_set(err, E_NOT_FOUND, "topic '%s' does not exist", k->args->topic);
+	if (client_config_bool(k->connection.config, CC_ALLOW_AUTO_CREATE_TOPICS))
+		output_note(k->run,
+			    "topic '%s' does not exist; asking the broker to create it "
+			    "(--command-property allow.auto.create.topics=false prevents that)",
+			    k->args->topic);
+	return 0;
 }
 
-/* The topic's metadata; where it does not exist, its partitions are waited for (the client warns of
- * it), unless the run is to end by itself. */
+/* Waits for the topic's metadata; the client warns while the topic does not exist. */
 static int topic_wait(struct consuming *k, struct err *err)
 {
 	struct client *c = k->connection.client;
 	int64_t began_ms = clock_mono_ms();
-	bool is_there;
-	int rc = topic_look(k, &is_there, err);
+	int rc;
 
-	if (rc < 0)
-		return rc;
-	if (!is_there && range_has_end(&k->range))
-		return err_set(err, E_NOT_FOUND, "topic '%s' does not exist", k->args->topic);
 	client_want_topic(c, str_of(k->args->topic),
 			  client_config_bool(k->connection.config, CC_ALLOW_AUTO_CREATE_TOPICS));
 	for (;;) {
@@ -158,12 +169,18 @@ static int taking_list(struct consuming *k, int32_t first, struct position **out
 	return 0;
 }
 
-static int taking_resolve(struct consuming *k, struct position *parts, size_t count,
-			  struct err *err)
+static int taking_assign(struct consuming *k, struct position *parts, size_t count, struct err *err)
 {
-	if (!range_is_asking(&k->range))
-		return 0;
-	return range_resolve(&k->range, k->connection.client, parts, count, clock_wall_ms(), err);
+	int rc = 0;
+
+	if (range_is_asking(&k->range))
+		rc = range_resolve(&k->range, k->connection.client, parts, count, clock_wall_ms(),
+				   err);
+	if (rc == 0)
+		rc = consumer_assign(k->consumer, parts, count, err);
+	if (rc == 0)
+		taking_tell(k, "reading", parts, count);
+	return rc;
 }
 
 static void taking_changed(struct client_watcher *w)
@@ -194,19 +211,58 @@ static int taking_by_hand(struct consuming *k, struct err *err)
 	rc = taking_list(k, 0, &parts, &count, err);
 	if (rc < 0)
 		return rc;
-	rc = taking_resolve(k, parts, count, err);
-	if (rc == 0)
-		rc = consumer_assign(k->consumer, parts, count, err);
-	if (rc == 0)
-		taking_tell(k, "reading", parts, count);
+	rc = taking_assign(k, parts, count, err);
 	free(parts);
+	return rc;
+}
+
+/* All partitions of these topics. */
+static int taking_topics(struct consuming *k, const struct str *topics, size_t topic_count,
+			 struct err *err)
+{
+	struct position *parts = NULL;
+	size_t count = 0, cap = 0;
+	int rc;
+
+	for (size_t i = 0; i < topic_count; i++) {
+		struct str name = str_dup(&k->run->arena, topics[i]);
+		const struct client_topic *t = client_topic(k->connection.client, name);
+
+		for (int32_t index = 0; index < t->partition_count; index++) {
+			parts = grow_array(parts, count, &cap, sizeof(*parts));
+			parts[count++] = (struct position){.topic = name, .partition = index};
+		}
+	}
+	rc = taking_assign(k, parts, count, err);
+	free(parts);
+	return rc;
+}
+
+static int taking_pattern(struct consuming *k, struct err *err)
+{
+	const char *pattern = k->args->include;
+	struct str *topics;
+	size_t count;
+	int rc;
+
+	if (k->run->is_apache)
+		return consumer_subscribe_pattern(k->consumer, pattern, err);
+	rc = consumer_find_topics(k->consumer, pattern, &topics, &count, err);
+	if (rc == 0 && count == 0 && range_has_end(&k->range))
+		rc = err_set(err, E_NOT_FOUND, "no topic matches '%s' (" PATTERN_HINT ")", pattern);
+	else if (rc == 0 && count == 0)
+		output_note(k->run, "no topic matches '%s' (" PATTERN_HINT "); waiting", pattern);
+	if (rc == 0)
+		rc = k->args->assigns ? taking_topics(k, topics, count, err)
+				      : consumer_subscribe_pattern(k->consumer, pattern, err);
+	free(topics);
 	return rc;
 }
 
 /* The topic has more partitions than we took: theirs are new, and read from their beginning. */
 static int taking_grow(struct consuming *k, struct err *err)
 {
-	const struct client_topic *t = taking_topic(k);
+	const struct client_topic *t = k->is_watching ? taking_topic(k) : NULL;
 	size_t old_count = (size_t)k->part_count, count;
 	struct position *parts;
 	int rc;
@@ -243,15 +299,34 @@ static void taking_missing(void *ctx, const struct position *at, int64_t first, 
 		    (long long)end, at->offset < first ? "oldest" : "next one");
 }
 
+static void taking_too_short(void *ctx, const struct position *first, size_t count)
+{
+	struct consuming *k = ctx;
+	char others[64] = "";
+
+	if (count > 1)
+		snprintf(others, sizeof(others), " (and %zu more partition%s)", count - 1,
+			 count > 2 ? "s" : "");
+	output_note(k->run,
+		    "%.*s-%d ends at offset %lld, before --until %s%s: waiting for more records; "
+		    "add --exit to stop at the current end",
+		    STR(first->topic), first->partition, (long long)first->offset, k->args->until,
+		    others);
+}
+
 int taking_begin(struct consuming *k, struct err *err)
 {
 	const struct consumer_args *args = k->args;
+	int rc;
 
 	range_init(&k->range, args->from, args->end, args->stop_ms,
 		   strcmp(client_config_str(k->connection.config, CC_ISOLATION_LEVEL),
 			  "read_committed") == 0);
+	k->range.stops_at_end = args->exit_at_end;
+	k->range.is_tail = k->tail != NULL;
 	if (!k->run->is_apache) {
 		k->range.missing = taking_missing;
+		k->range.too_short = taking_too_short;
 		k->range.ctx = k;
 	}
 	if (args->topic && !*args->topic)
@@ -261,10 +336,13 @@ int taking_begin(struct consuming *k, struct err *err)
 				? "Topic collection to subscribe to cannot contain null or empty "
 				  "topic"
 				: "--topic is empty");
+	if (args->include)
+		return taking_pattern(k, err);
+	rc = k->run->is_apache ? 0 : topic_check(k, err);
+	if (rc < 0)
+		return rc;
 	if (args->assigns)
 		return taking_by_hand(k, err);
-	if (args->include)
-		return consumer_subscribe_pattern(k->consumer, args->include, err);
 	return consumer_subscribe(k->consumer, &(struct str){args->topic, strlen(args->topic)}, 1,
 				  err);
 }

@@ -10,6 +10,8 @@
 MUST_USE int taking_begin(struct consuming *k, struct err *err);
 /* Between polls: gives new partitions their range; sets k->is_done when all have ended. */
 MUST_USE int taking_step(struct consuming *k, struct err *err);
+/* --timeout-ms is over: notes that, and returns E_TIMEOUT. */
+MUST_USE int taking_idle(struct consuming *k, struct err *err);
 void taking_fini(struct consuming *k);
 
 /* struct consumer_options, ctx is the struct consuming */

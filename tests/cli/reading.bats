@@ -94,6 +94,70 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	err_has "topic '$T' has no partition 7: it has 0 to 3"
 }
 
+@test "reading: --tail counts records, not offsets, and stops at --max-messages" {
+	new_topic 2
+	seq 10 | "$KAVKA_BIN" producer -b "$BROKER" -t "$T" --partition 0 --quiet \
+		--transactional-id "$T" --transaction-records 1
+	is "8 9 10" --tail 3
+	is "$(seq -s' ' 10)" --tail 11
+	is "1 2" --tail 2 --grep '^[12]$'
+	is "8" --tail 3 -c 1
+	is "" --tail 0
+}
+
+@test "reading: --until beyond a partition's end is reported; --exit stops there" {
+	new_topic 3
+	seq 5 | put "$T" -p 0
+	is "1 2" -o 0 --until 2 --exit
+	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" -o 0 --until 2 -c 1
+	expect 0
+	err_has "$T-1 ends at offset 0, before --until 2 (and 1 more partition): waiting"
+}
+
+@test "reading: a run with an end fails if no topic matches, with a group too" {
+	local options
+
+	new_topic 2
+	seq 3 | put "$T" -p 1
+	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" --include "$T.*" --tail 2 -q
+	out $'2\n3'
+	for options in --exit "--tail 3" "--exit --group $T"; do
+		# shellcheck disable=SC2086
+		run --separate-stderr timeout 60 "$KAVKA_BIN" consumer -b "$BROKER" --include "$T-x*" $options
+		expect 5
+		err_has "no topic matches '$T-x*'"
+	done
+	run --separate-stderr timeout 60 "$KAVKA_BIN" consumer -b "$BROKER" -t "$T-x" -G "$T" --exit
+	expect 5
+}
+
+@test "reading: a topic is not created without a note" {
+	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" --timeout-ms 100
+	err_has "topic '$T' does not exist; asking the broker to create it"
+}
+
+@test "reading: --timeout-ms does not hide an unreachable cluster" {
+	local port group share status=0
+
+	port=$(free_ports 1)
+	"$KAVKA_BIN" consumer -b "127.0.0.1:$port" -t t -G g --timeout-ms 100 3>&- &
+	group=$!
+	"$KAVKA_BIN" share-consumer -b "127.0.0.1:$port" -t t --timeout-ms 100 3>&- &
+	share=$!
+	wait "$group" || status=$?
+	[ "$status" -eq 3 ]
+	status=0
+	wait "$share" || status=$?
+	[ "$status" -eq 3 ]
+}
+
+@test "reading: a bootstrap server without a host is this machine" {
+	[[ $BROKER == 127.0.0.1:* || $BROKER == localhost:* ]] || skip "the broker is elsewhere"
+	new_topic 1
+	echo one | put "$T"
+	BROKER=:${BROKER##*:} is one -o beginning -e
+}
+
 @test "reading: --grep and --grep-key count what they let through" {
 	new_topic 1
 	ten
