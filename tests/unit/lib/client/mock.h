@@ -483,17 +483,22 @@ static void *mock_modern(struct mock *m, struct arena *a,
 		m->left_count++;
 		return r;
 	}
-	if (q->member_epoch != 0 && q->member_epoch != m->generation)
+	/* The epoch before is that of a member whose last response was lost. */
+	if (q->member_epoch != 0 && q->member_epoch != m->generation &&
+	    q->member_epoch != m->generation - 1)
 		r->error_code = KERR_FENCED_MEMBER_EPOCH;
 	if (q->server_assignor.data)
 		snprintf(m->assignor, sizeof(m->assignor), "%.*s", STR(q->server_assignor));
 	if (q->topic_partitions_count >= 0)
 		m->reported_count = q->topic_partitions_count == 0
 			? 0 : q->topic_partitions[0].partitions_count;
-	if (q->member_epoch != 0 && !m->target_changed)
+	if (q->member_epoch == 0 || m->target_changed)
+		m->generation++;
+	r->member_epoch = m->generation;
+	if (!m->target_changed &&
+	    (q->subscribed_topic_names_count < 0 || q->rebalance_timeout_ms < 0))
 		return r;
 	m->target_changed = false;
-	r->member_epoch = ++m->generation;
 	r->assignment = WIRE_NEW(a, consumer_group_heartbeat_response_assignment);
 	r->assignment->topic_partitions = WIRE_ARRAY(
 		a, consumer_group_heartbeat_response_topic_partitions, 1);
@@ -512,7 +517,8 @@ static void *mock_commit(struct mock *m, struct arena *a, const struct offset_co
 
 	r->topics = WIRE_ARRAY(a, offset_commit_response_topic, 1);
 	r->topics_count = 1;
-	r->topics[0].name = STR_LIT("t");
+	r->topics[0].name = q->topics[0].name;
+	r->topics[0].topic_id = q->topics[0].topic_id;
 	r->topics[0].partitions =
 		WIRE_ARRAY(a, offset_commit_response_partition, q->topics[0].partitions_count);
 	r->topics[0].partitions_count = q->topics[0].partitions_count;
@@ -522,6 +528,8 @@ static void *mock_commit(struct mock *m, struct arena *a, const struct offset_co
 		r->topics[0].partitions[i].partition_index = p->partition_index;
 		if (q->generation_id_or_member_epoch != m->generation)
 			r->topics[0].partitions[i].error_code = KERR_ILLEGAL_GENERATION;
+		else if (!q->topics[0].name.len && !uuid_eq(q->topics[0].topic_id, mock_topic_id))
+			r->topics[0].partitions[i].error_code = KERR_UNKNOWN_TOPIC_ID;
 		else
 			m->committed[p->partition_index] = p->committed_offset;
 	}

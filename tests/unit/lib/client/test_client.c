@@ -266,7 +266,7 @@ static void a_wait_ends_when_its_time_is_over(void **state)
 static void bad_addresses_are_refused(void **state)
 {
 	static const char *const bad[] = {"localhost", "localhost:", "localhost:0",
-					  "localhost:65536", ":9092", "::1:9092", "a:b"};
+					  "localhost:65536", ":", "::1:9092", "a:b"};
 	struct client *c;
 	struct err err;
 

@@ -682,6 +682,100 @@ static void a_member_of_the_new_protocol_moves_to_what_it_is_given(void **state)
 	teardown(&f);
 }
 
+static void an_assignment_survives_a_lost_heartbeat_response(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 2, "group.id=g group.protocol=consumer");
+	f.m.target_count = 1;
+	subscribe(&f);
+	assert_true(has_reported(&f, 1));
+	f.m.target_count = 2;
+	f.m.target_changed = true;
+	f.m.scripts[API_CONSUMER_GROUP_HEARTBEAT] =
+		(struct mock_script){.wrong = MOCK_CLOSE_AFTER, .count = 1};
+	assert_true(has_reported(&f, 2));
+	assert_int_equal(f.lost, 0);
+	teardown(&f);
+}
+
+static void a_recreated_topic_is_read_from_its_beginning(void **state)
+{
+	static const char *const configs[] = {
+		"auto.offset.reset=latest",
+		"group.id=g auto.offset.reset=earliest enable.auto.commit=false",
+		"group.id=g auto.offset.reset=earliest group.protocol=consumer",
+	};
+	struct fixture f;
+	struct err err = {0};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(configs); i++) {
+		setup(&f, 1, configs[i]);
+		f.m.target_count = 1;
+		put(&f, 0, 5, COMPRESSION_NONE, -1, false);
+		if (i == 0)
+			assign(&f, 0, 0);
+		else
+			subscribe(&f);
+		assert_int_equal(read_some(&f, 0, 5, false), 5);
+		mock_topic_id.bytes[15]++;
+		f.m.target_changed = true;
+		f.m.committed[0] = -1;
+		out_reset(&f.m.parts[0].log);
+		f.m.parts[0].end_offset = 0;
+		/* The old position must not become the new topic's offset. */
+		if (i == 1) {
+			assert_int_equal(consumer_commit(f.k, &err), E_KAFKA);
+			assert_non_null(strstr(err.text, "committing t-0"));
+		}
+		put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+		assert_int_equal(client_refresh_wait(f.c, NULL), 0);
+		assert_int_equal(f.m.committed[0], -1);
+		assert_int_equal(read_some(&f, 0, 10, false), 10);
+		teardown(&f);
+	}
+}
+
+static void leader_epochs_are_checked_with_one_request(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, MOCK_PARTITIONS_MAX, "group.id=g");
+	f.m.committed_epoch = 0;
+	for (int32_t i = 0; i < MOCK_PARTITIONS_MAX; i++) {
+		put(&f, i, 3, COMPRESSION_NONE, -1, false);
+		batch_set_leader_epoch(f.m.parts[i].log.data, 0);
+		f.m.committed[i] = 2;
+		f.m.parts[i].leader_epoch = 1;
+	}
+	subscribe(&f);
+	read_count(&f, MOCK_PARTITIONS_MAX);
+	assert_int_equal(f.m.asked[API_OFFSET_FOR_LEADER_EPOCH], 1);
+	teardown(&f);
+}
+
+static void a_partition_without_a_leader_is_unreachable(void **state)
+{
+	struct fixture f;
+	struct err err = {0};
+
+	(void)state;
+	setup(&f, 1, "");
+	assert_int_equal(consumer_check_reachable(f.k, &err), E_UNREACHABLE);
+	put(&f, 0, 1, COMPRESSION_NONE, -1, false);
+	assign(&f, 0, 0);
+	read_count(&f, 1);
+	assert_int_equal(consumer_check_reachable(f.k, &err), 0);
+	f.m.parts[0].leader = -1;
+	assert_int_equal(client_refresh_wait(f.c, NULL), 0);
+	assert_int_equal(consumer_check_reachable(f.k, &err), E_UNREACHABLE);
+	assert_string_equal(err.text, "t-0 has no leader");
+	teardown(&f);
+}
+
 static void a_refused_member_of_the_new_protocol_is_told(void **state)
 {
 	struct fixture f;
@@ -788,6 +882,10 @@ int main(void)
 		cmocka_unit_test(a_rebalance_gives_up_joins_again_and_repeats_nothing),
 		cmocka_unit_test(a_leader_assigns_again_when_a_topic_of_others_grows),
 		cmocka_unit_test(a_member_of_the_new_protocol_moves_to_what_it_is_given),
+		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
+		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
+		cmocka_unit_test(leader_epochs_are_checked_with_one_request),
+		cmocka_unit_test(a_partition_without_a_leader_is_unreachable),
 		cmocka_unit_test(a_refused_member_of_the_new_protocol_is_told),
 		cmocka_unit_test(a_member_that_was_thrown_out_comes_back),
 		cmocka_unit_test(a_group_that_refuses_the_member_is_told),

@@ -23,6 +23,7 @@ struct share_mock {
 	bool has[MOCK_NODES_MAX + 1][MOCK_PARTITIONS_MAX];
 	int32_t lock_ms;
 	int32_t target_count;
+	int32_t sent_count; /* partitions in the last assignment */
 	int16_t ack_error;
 	int ack_error_count;
 	int left_count, closed_count;
@@ -50,6 +51,9 @@ static void *answer_heartbeat(struct share_mock *s, struct arena *a,
 	if (error || q->member_epoch < 0)
 		return r;
 	assert_true(q->member_epoch > 0 || q->subscribed_topic_names_count == 1);
+	if (q->subscribed_topic_names_count < 0 && s->sent_count == s->target_count)
+		return r;
+	s->sent_count = s->target_count;
 	r->assignment = WIRE_NEW(a, share_group_heartbeat_response_assignment);
 	r->assignment->topic_partitions =
 		WIRE_ARRAY(a, share_group_heartbeat_response_topic_partitions, 1);
@@ -515,6 +519,37 @@ static void records_of_partitions_that_go_are_given_back(void **state)
 	teardown(&f);
 }
 
+static void an_assignment_survives_a_lost_heartbeat_response(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 2, "");
+	f.s.target_count = 1;
+	assert_int_equal(client_wait(f.c, has_one_part, f.k, 30000), 0);
+	f.s.target_count = 2;
+	f.m.scripts[API_SHARE_GROUP_HEARTBEAT] =
+		(struct mock_script){.wrong = MOCK_CLOSE_AFTER, .count = 1};
+	put(&f, 1, 1);
+	expect(&f, 1, "0");
+	teardown(&f);
+}
+
+static void an_added_partition_is_fetched_under_a_record_limit(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 2, "share.acquire.mode=record_limit");
+	f.m.part_count = f.s.target_count = 1;
+	put(&f, 0, 1);
+	expect(&f, 0, "0");
+	f.m.part_count = f.s.target_count = 2;
+	put(&f, 1, 1);
+	expect(&f, 1, "0");
+	teardown(&f);
+}
+
 static void who_has_no_share_groups_is_named(void **state)
 {
 	struct consumer_options options = {.is_share = true};
@@ -551,6 +586,8 @@ int main(void)
 		cmocka_unit_test(an_acknowledgement_is_repeated_while_that_makes_sense),
 		cmocka_unit_test(a_broken_batch_is_told_and_rejected),
 		cmocka_unit_test(records_of_partitions_that_go_are_given_back),
+		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
+		cmocka_unit_test(an_added_partition_is_fetched_under_a_record_limit),
 		cmocka_unit_test(who_has_no_share_groups_is_named),
 	};
 
