@@ -163,6 +163,9 @@ int client_unreachable(struct client *c, struct err *err);
 void meta_init(struct client *c);
 void meta_fini(struct client *c);
 struct node *meta_node(struct client *c, int32_t id);
+/* client_refresh() for a caller that looks again after every response: with a backoff, since what
+ * it lacks may never come. */
+void meta_refresh_missing(struct client *c);
 void meta_forget_nodes(struct client *c);	/* rebootstrap */
 /* The connection to the broker broke: it may have moved, and others lead what it led. */
 void meta_lost(struct client *c, int32_t id);

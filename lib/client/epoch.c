@@ -176,7 +176,7 @@ void epoch_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 		}
 		leader = leader_of(part, &epoch);
 		if (leader < 0) {
-			client_refresh(k->client);
+			meta_refresh_missing(k->client);
 			continue;
 		}
 		part->is_checking = true;

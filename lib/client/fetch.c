@@ -159,7 +159,7 @@ void fetch_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 		fetcher_send(k, f);
 	}
 	if (is_missing)
-		client_refresh(k->client);
+		meta_refresh_missing(k->client);
 }
 
 /* ---- Requests -------------------------------------------------------------------------------- */

@@ -258,6 +258,16 @@ void client_refresh(struct client *c)
 	client_timer_start(c, &m->timer, MAX(m->not_before_ms - now, 0));
 }
 
+void meta_refresh_missing(struct client *c)
+{
+	struct meta *m = &c->meta;
+
+	if (m->is_asking || timer_is_pending(&m->timer))
+		return;
+	m->not_before_ms = MAX(m->not_before_ms, m->updated_ms + client_backoff_ms(c, 1));
+	client_refresh(c);
+}
+
 static void meta_fire(struct timer *t)
 {
 	struct client *c = CONTAINER_OF(t, struct client, meta.timer);

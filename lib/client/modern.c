@@ -223,6 +223,9 @@ static void modern_keep_target(struct consumer *k,
 				(struct modern_partition){a->topic_partitions[i].topic_id,
 							  a->topic_partitions[i].partitions[j]};
 	n->has_target = true;
+	/* Acknowledged even if it changes nothing here: the coordinator may wait for the revocation
+	 * of a partition that is gone already. */
+	n->owned_changed = true;
 }
 
 /* A share group's answer in the words of the other. */
@@ -376,19 +379,16 @@ static void modern_finish(struct consumer *k)
 	changed |= modern_take(k);
 	m->modern.has_target = !is_whole;
 	if (!is_whole)
-		client_refresh(k->client);
-	if (!changed)
-		return;
-	if (m->join_began_ms) {
+		meta_refresh_missing(k->client);
+	if (changed && m->join_began_ms) {
 		k->stats.rebalance_count++;
 		k->stats.join_ms += client_now(k->client) - m->join_began_ms;
 		m->join_began_ms = 0;
 	}
 	consumer_pump(k);
-	if (k->options.is_share)
-		return;
-	m->modern.owned_changed = true;
-	modern_say(k);
+	m->modern.owned_changed |= changed;
+	if (m->modern.owned_changed && !k->options.is_share)
+		modern_say(k);
 }
 
 static void modern_reconcile(struct consumer *k)

@@ -283,7 +283,7 @@ static void list_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 			continue;
 		}
 		if (leader < 0) {
-			client_refresh(k->client);
+			meta_refresh_missing(k->client);
 			continue;
 		}
 		(void)offset_call_add(offset_call_for(k, &unsent, leader), part);

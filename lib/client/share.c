@@ -540,7 +540,7 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 		int32_t node_id = node_of_part(k, part, now);
 
 		if (node_id < 0) {
-			client_refresh(k->client);
+			meta_refresh_missing(k->client);
 			continue;
 		}
 		f = fetcher_of(k, node_id);

@@ -738,6 +738,39 @@ static void a_recreated_topic_is_read_from_its_beginning(void **state)
 	}
 }
 
+static void an_assignment_that_changes_nothing_is_acknowledged(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "group.id=g group.protocol=consumer");
+	f.m.target_count = 1;
+	subscribe(&f);
+	assert_true(has_reported(&f, 1));
+	f.m.reported_count = -1;
+	f.m.target_changed = true;
+	assert_true(has_reported(&f, 1));
+	teardown(&f);
+}
+
+static bool has_five_lookups(void *ctx)
+{
+	return ((struct mock *)ctx)->asked[API_METADATA] >= 5;
+}
+
+static void a_missing_partition_is_looked_up_with_a_backoff(void **state)
+{
+	struct fixture f;
+	int64_t began_ms = clock_mono_ms();
+
+	(void)state;
+	setup(&f, 1, "retry.backoff.ms=50");
+	assign(&f, 1, OFFSET_BEGINNING);
+	assert_int_equal(client_wait(f.c, has_five_lookups, &f.m, WAIT_MS), 0);
+	assert_true(clock_mono_ms() - began_ms >= 100);
+	teardown(&f);
+}
+
 static void leader_epochs_are_checked_with_one_request(void **state)
 {
 	struct fixture f;
@@ -884,6 +917,8 @@ int main(void)
 		cmocka_unit_test(a_member_of_the_new_protocol_moves_to_what_it_is_given),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
+		cmocka_unit_test(an_assignment_that_changes_nothing_is_acknowledged),
+		cmocka_unit_test(a_missing_partition_is_looked_up_with_a_backoff),
 		cmocka_unit_test(leader_epochs_are_checked_with_one_request),
 		cmocka_unit_test(a_partition_without_a_leader_is_unreachable),
 		cmocka_unit_test(a_refused_member_of_the_new_protocol_is_told),
