@@ -437,7 +437,8 @@ static bool pair_look_up(struct pair *p)
 			p->host++;
 			p->host[strcspn(p->host, "]")] = '\0';
 		}
-		rc = uv_getaddrinfo(p->proxy->loop, &p->lookup, pair_found, p->host, port, &hints);
+		rc = uv_getaddrinfo(p->proxy->loop, &p->lookup, pair_found,
+				    *p->host ? p->host : "localhost", port, &hints);
 		if (rc == 0) {
 			p->handle_count++;
 			return true;

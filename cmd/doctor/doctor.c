@@ -69,7 +69,7 @@ static const char *server_parse(struct doctor *d, const char *text, int *port)
 	char *end;
 	long number = colon ? strtol(colon + 1, &end, 10) : 0;
 
-	if (len == 0 || end == colon + 1 || *end || number < 1 || number > 65535) {
+	if (!colon || end == colon + 1 || *end || number < 1 || number > 65535) {
 		finding(d, LEVEL_FAIL, "bootstrap", text,
 			"write it as host:port, for instance "
 			"localhost:9092",
@@ -79,7 +79,7 @@ static const char *server_parse(struct doctor *d, const char *text, int *port)
 	if (host[0] == '[' && len > 2 && host[len - 1] == ']')
 		host++, len -= 2;
 	*port = (int)number;
-	return arena_strndup(&d->run->arena, host, len);
+	return len > 0 ? arena_strndup(&d->run->arena, host, len) : "localhost";
 }
 
 /* Looks at each bootstrap server; gives how many of them will do. */
