@@ -3,10 +3,12 @@
 #include "net/tls_int.h"
 
 #include "base/buf.h"
+#include "base/java_property.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <strings.h>
+#include <unistd.h>
 
 /* Far above real stores: a bundle of all public roots is 220 KB. */
 #define STORE_BYTES_MAX (16 * 1024 * 1024)
@@ -232,6 +234,32 @@ static int truststore_read_file(const struct tls_options *o, struct tls_store *o
 	return rc;
 }
 
+/* The file that replaces Java's default truststore; NULL: none. Java ignores a name that is no
+ * readable file, such as NONE. */
+static const char *truststore_default(struct arena *arena)
+{
+	const char *path = java_property("javax.net.ssl.trustStore", arena);
+
+	return path && access(path, R_OK) == 0 ? path : NULL;
+}
+
+static int truststore_read_default(struct tls_store *out, struct err *err)
+{
+	struct tls_options o = {0};
+	struct arena arena;
+	int rc = 0;
+
+	arena_init(&arena);
+	o.truststore_location = truststore_default(&arena);
+	o.truststore_password = java_property("javax.net.ssl.trustStorePassword", &arena);
+	if (o.truststore_password && !*o.truststore_password)
+		o.truststore_password = NULL;
+	if (o.truststore_location)
+		rc = truststore_read_file(&o, out, err);
+	arena_fini(&arena);
+	return rc < 0 ? err_add(err, rc, "KAFKA_OPTS: javax.net.ssl.trustStore") : 0;
+}
+
 int tls_truststore_read(const struct tls_options *o, struct tls_store *out, struct err *err)
 {
 	bool may_be_pem = !o->truststore_type || type_is_pem(o->truststore_type);
@@ -244,7 +272,8 @@ int tls_truststore_read(const struct tls_options *o, struct tls_store *out, stru
 	if (type_is_pem(o->truststore_type) && o->truststore_password)
 		return err_set(err, E_INVALID, "ssl.truststore.password is not for PEM");
 	if (!o->truststore_certificates)
-		return o->truststore_location ? truststore_read_file(o, out, err) : 0;
+		return o->truststore_location ? truststore_read_file(o, out, err)
+					      : truststore_read_default(out, err);
 	pem_read_certs(tls_pem_bio(o->truststore_certificates), NULL, out->trusted);
 	if (sk_X509_num(out->trusted) <= 0)
 		return err_set(err, E_INVALID, "ssl.truststore: no certificate in it");
@@ -292,7 +321,7 @@ int tls_export_pem(const struct tls_options *o, struct arena *arena, struct tls_
 
 	*out = (struct tls_pem){0};
 	if (!o->truststore_location && !o->truststore_certificates && !o->keystore_location &&
-	    !o->keystore_key && !o->keystore_certificate_chain)
+	    !o->keystore_key && !o->keystore_certificate_chain && !truststore_default(arena))
 		return 0;
 	rc = openssl_load(err);
 	if (rc < 0)

@@ -795,6 +795,23 @@ static void a_key_entry_trusts_its_certificate_and_not_its_ca(void **state)
 	assert_false(connects(&client, &server));
 }
 
+static void kafka_opts_name_the_default_truststore(void **state)
+{
+	struct tls_options client = {0}, server = pem_server();
+	char options[256];
+
+	(void)state;
+	assert_false(connects(&client, &server));
+	snprintf(options, sizeof(options),
+		 "-Djavax.net.ssl.trustStore=%s -Djavax.net.ssl.trustStorePassword=secret",
+		 trust_p12);
+	setenv("KAFKA_OPTS", options, 1);
+	assert_true(connects(&client, &server));
+	client.truststore_location = other_pem;
+	assert_false(connects(&client, &server));
+	unsetenv("KAFKA_OPTS");
+}
+
 static void a_truststore_needs_no_key_password(void **state)
 {
 	struct tls_options client = {.truststore_location = server_jks};
@@ -1020,6 +1037,7 @@ int main(void)
 		cmocka_unit_test(half_a_hello_is_left_to_the_kernel),
 		cmocka_unit_test(cipher_suites_exclude_the_version_that_they_omit),
 		cmocka_unit_test(a_key_entry_trusts_its_certificate_and_not_its_ca),
+		cmocka_unit_test(kafka_opts_name_the_default_truststore),
 		cmocka_unit_test(a_truststore_needs_no_key_password),
 		cmocka_unit_test(a_store_encrypted_with_rc2_opens),
 		cmocka_unit_test(our_own_certificate_may_be_signed_with_sha1),
