@@ -105,9 +105,11 @@ static void say_undelivered(struct delivery *d, const struct producer_report *r)
 	for (uint32_t at = 0; at < r->record_count;) {
 		out_reset(&lines);
 		lines_text(d, r->tags, r->record_count, &at, &lines);
-		print_error("%s: %.*s not delivered to %.*s-%d: %s\n", d->run->name, (int)lines.len,
-			    (const char *)lines.data, STR(r->topic), r->partition,
-			    err_message(r->err));
+		print_error("%s: %.*s %s to %.*s-%d: %s\n", d->run->name, (int)lines.len,
+			    (const char *)lines.data,
+			    r->may_be_written && !d->in_txn ? "may or may not have been delivered"
+							    : "not delivered",
+			    STR(r->topic), r->partition, err_message(r->err));
 	}
 	if (r->err->kafka_error == KERR_MESSAGE_TOO_LARGE && !d->is_advised) {
 		d->is_advised = true;
@@ -146,6 +148,8 @@ static void print_record_json(const struct delivery *d, const struct producer_re
 		json_out_int(&j, "logAppendTime", r->log_append_time);
 	if (r->rc < 0)
 		json_out_text(&j, "error", err_message(r->err));
+	if (r->may_be_written && !d->in_txn)
+		json_out_bool(&j, "mayBeWritten", true);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -197,7 +201,7 @@ void delivery_refused(struct delivery *d, const struct line_record *r, int64_t l
 {
 	d->failed_count++;
 	prompt_hide(d->prompt);
-	if (d->run->is_apache)
+	if (d->run->is_apache && r)
 		say_lost(d, r->topic, delivery_tag(d, r, line), err);
 	else if (d->files)
 		print_error("%s: %s: %s\n", d->run->name, d->files->items[line - 1],

@@ -31,7 +31,7 @@ uint64_t delivery_tag(const struct delivery *d, const struct line_record *r, int
 
 /* For producer_options: `ctx` is the struct delivery. */
 void delivery_reported(void *ctx, const struct producer_report *report);
-/* A record that could not be sent at all. */
+/* A record that could not be sent at all; NULL: it was not read to its end. */
 void delivery_refused(struct delivery *d, const struct line_record *r, int64_t line,
 		      const struct err *err);
 /* Nothing was acknowledged for a while: why, once. */

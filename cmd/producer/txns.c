@@ -35,7 +35,6 @@ int txns_commit(struct producing *p, struct err *err)
 	if (!t->is_open)
 		return 0;
 	rc = producer_commit(p->producer, err);
-	t->may_be_committed = rc < 0 && rc != E_KAFKA;
 	if (rc < 0)
 		return rc;
 	t->is_open = false;
@@ -46,19 +45,16 @@ int txns_commit(struct producing *p, struct err *err)
 /* Returns false if the transaction turns out to be committed. */
 static bool txns_abort(struct producing *p, struct err *err)
 {
-	struct txns *t = &p->txns;
 	struct err why = {0};
 	int rc = signals_abort(&p->signals, p->producer, &why);
 
 	if (rc == E_EXISTS)
 		return false;
-	if (rc == 0) {
-		t->may_be_committed = false;
-	} else if (rc == E_KAFKA || t->may_be_committed) {
+	if (rc == E_KAFKA || producer_is_in_doubt(p->producer)) {
 		/* Such as: another producer has taken over. That is why the rest failed too. */
 		*err = why;
 		p->is_told = false;
-	} else {
+	} else if (rc < 0) {
 		output_note(p->run, "no broker could be told: the transaction stays open until "
 				    "transaction.timeout.ms is over");
 	}
@@ -70,7 +66,8 @@ static void txns_explain(const struct producing *p, struct err *err)
 {
 	const struct txns *t = &p->txns;
 	const struct opt_list *files = p->delivery.files;
-	const char *verb = t->may_be_committed ? "it is not known whether anything" : "nothing";
+	const char *verb =
+		producer_is_in_doubt(p->producer) ? "it is not known whether anything" : "nothing";
 	struct err why = *err;
 	char from[256] = "";
 
@@ -88,18 +85,23 @@ static void txns_explain(const struct producing *p, struct err *err)
 int txns_end(struct producing *p, int rc, const struct err *run_err)
 {
 	struct txns *t = &p->txns;
+	const struct opt_list *files = p->delivery.files;
+	bool is_all_read = rc == 0;
 	struct err err = *run_err;
 	int code;
 
-	if (rc == 0)
+	if (is_all_read)
 		rc = txns_commit(p, &err);
 	err.code = rc;
 	p->is_told = p->delivery.failed_count > 0;
 	if (rc == 0 || (rc == E_INTERRUPTED && !t->is_open))
 		return signals_exit_code(&p->signals, EXIT_OK);
 	if (t->is_open && !txns_abort(p, &err)) {
-		output_note(p->run, "what was read is written");
-		return signals_exit_code(&p->signals, EXIT_OK);
+		t->committed_line = p->maker.line_number;
+		if (is_all_read || (files && t->committed_line == files->count)) {
+			output_note(p->run, "what was read is written");
+			return signals_exit_code(&p->signals, EXIT_OK);
+		}
 	}
 	txns_explain(p, &err);
 	code = failure_print(p->run, FAILURE_RUN, &err);

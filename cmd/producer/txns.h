@@ -14,7 +14,6 @@ struct producing;
 
 struct txns {
 	bool is_used, is_open;
-	bool may_be_committed;  /* the commit got no answer */
 	int64_t record_count;   /* in the open one */
 	int64_t committed_line; /* the last one that is, 0: none */
 };

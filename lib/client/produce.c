@@ -142,8 +142,16 @@ static void request_free(struct prequest *r)
 	free(r);
 }
 
+static int batch_order(const void *a, const void *b)
+{
+	const struct pbatch *x = *(struct pbatch *const *)a, *y = *(struct pbatch *const *)b;
+
+	return ppart_order(&x->part, &y->part);
+}
+
 static void request_send(struct producer *p, struct prequest *r, int32_t node_id)
 {
+	qsort(r->batches, r->batch_count, sizeof(struct pbatch *), batch_order);
 	r->call.target = TO_NODE(node_id);
 	r->call.api_key = API_PRODUCE;
 	r->call.version_min = p->codec == COMPRESSION_ZSTD ? 7 : 3;
@@ -279,6 +287,21 @@ void produce_pump(struct producer *p)
 		produce_wake(p, MAX(wake_ms - now, 1));
 }
 
+/* A pump looks at every partition that has batches, which is too much for each record. */
+void produce_appended(struct producer *p, struct ppart *part)
+{
+	int64_t now = client_now(p->client), wake_ms = INT64_MAX;
+	int32_t leader = part_leader(p, part);
+
+	if (leader >= 0 && produce_node(p, leader)->in_flight_count < p->in_flight_max &&
+	    part_ready(p, part, now, &wake_ms) && idempotence_is_ready(p))
+		produce_pump(p);
+	else if (leader < 0 || !txn_has(p, part))
+		produce_wake(p, 0);
+	else if (wake_ms != INT64_MAX)
+		produce_wake(p, MAX(wake_ms - now, 1));
+}
+
 void produce_metadata(struct client_watcher *w)
 {
 	struct producer *p = CONTAINER_OF(w, struct producer, watcher);
@@ -299,6 +322,7 @@ static void produce_prepare(struct call *call, int16_t version)
 	struct producer *p = r->producer;
 	struct produce_request *req;
 	struct produce_request_topic_produce_data *topic = NULL;
+	struct produce_request_partition_produce_data *partitions;
 
 	arena_reset(&r->arena);
 	req = WIRE_NEW(&r->arena, produce_request);
@@ -307,26 +331,24 @@ static void produce_prepare(struct call *call, int16_t version)
 	req->timeout_ms = (int32_t)client_config_int(p->client->cfg, CC_REQUEST_TIMEOUT_MS);
 	req->topic_data =
 		WIRE_ARRAY(&r->arena, produce_request_topic_produce_data, r->batch_count);
+	partitions = WIRE_ARRAY(&r->arena, produce_request_partition_produce_data, r->batch_count);
+	/* The batches are ordered by topic. */
 	for (size_t i = 0; i < r->batch_count; i++) {
-		struct pbatch *b = r->batches[i];
-		const struct client_topic *t = client_topic(p->client, b->part->topic->name);
+		const struct ppart *part = r->batches[i]->part;
 
-		topic = NULL;
-		for (int32_t j = 0; j < req->topic_data_count && !topic; j++)
-			if (version >= 13 ? t && uuid_eq(req->topic_data[j].topic_id, t->id)
-					  : str_eq(req->topic_data[j].name, b->part->topic->name))
-				topic = &req->topic_data[j];
-		if (!topic) {
+		if (i == 0 || part->topic != r->batches[i - 1]->part->topic) {
+			const struct client_topic *t = client_topic(p->client, part->topic->name);
+
 			topic = &req->topic_data[req->topic_data_count++];
 			if (version >= 13)
 				topic->topic_id = t ? t->id : (struct uuid){0};
 			else
-				topic->name = b->part->topic->name;
-			topic->partition_data = WIRE_ARRAY(
-				&r->arena, produce_request_partition_produce_data, r->batch_count);
+				topic->name = part->topic->name;
+			topic->partition_data = &partitions[i];
 		}
-		topic->partition_data[topic->partition_data_count].index = b->part->index;
-		topic->partition_data[topic->partition_data_count++].records = b->data;
+		partitions[i].index = part->index;
+		partitions[i].records = r->batches[i]->data;
+		topic->partition_data_count++;
 	}
 	call->request = req;
 }
@@ -356,6 +378,7 @@ void produce_report(struct pbatch *b, int rc, const struct err *err, int64_t bas
 		.tags = b->tags,
 		.rc = rc,
 		.kafka_error = err ? err->kafka_error : 0,
+		.may_be_written = rc < 0 && b->may_be_written,
 		.err = err,
 		.latency_ms = client_now(p->client) - b->begun_ms,
 	};
@@ -364,6 +387,10 @@ void produce_report(struct pbatch *b, int rc, const struct err *err, int64_t bas
 	if (rc < 0) {
 		idempotence_gave_up(p, b);
 		txn_batch_failed(p, err);
+		if (p->options.stops_at_failure && !txn_is_used(p) && !p->fatal.code) {
+			p->fatal = *err;
+			p->fatal.code = rc;
+		}
 		p->stats.failed_count += b->record_count;
 		if (!p->failed.code) {
 			p->failed = *err;
@@ -376,6 +403,7 @@ void produce_report(struct pbatch *b, int rc, const struct err *err, int64_t bas
 	p->pending_count -= b->record_count;
 	p->stats.buffered_bytes -= b->raw_bytes;
 	part->batch_count--;
+	p->pending_batch_count--;
 	list_remove(&b->link);
 	if (list_empty(&part->batches)) {
 		list_remove(&part->active);
@@ -437,7 +465,29 @@ static int produce_split(struct producer *p, struct pbatch *b)
 	list_insert(&halves[0]->link, &b->link);
 	list_insert(&halves[1]->link, &halves[0]->link);
 	b->part->batch_count++;
+	p->pending_batch_count++;
 	batch_free(b);
+	return 0;
+}
+
+/* The broker finds a single record too large: it may fit when it is compressed. */
+static int produce_compress(struct producer *p, struct pbatch *b)
+{
+	struct slice compressed;
+	struct batch batch;
+	int rc = batch_parse(&batch, b->data.data, b->data.len);
+
+	if (!p->compressor)
+		p->compressor = compressor_new();
+	if (rc == 0)
+		rc = batch_recompress(&batch, COMPRESSION_ZSTD, COMPRESSION_LEVEL_DEFAULT,
+				      p->compressor, 2 * b->data.len, &compressed);
+	if (rc < 0)
+		return rc;
+	slice_unref(&b->data);
+	b->data = compressed;
+	b->builder.options.codec = COMPRESSION_ZSTD;
+	b->part->is_retrying = true;
 	return 0;
 }
 
@@ -502,6 +552,9 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 		client_refresh(p->client);
 	if (code == KERR_MESSAGE_TOO_LARGE && b->record_count > 1 && produce_split(p, b) == 0)
 		return;
+	if (code == KERR_MESSAGE_TOO_LARGE && b->record_count == 1 && p->options.takes_any_size &&
+	    b->builder.options.codec == COMPRESSION_NONE && produce_compress(p, b) == 0)
+		return;
 	if (p->is_idempotent && produce_may_retry(p, b)) {
 		/* One before it is missing: that comes first. Else who answers led long ago and
 		 * does not know better yet, or the broker knows the producer no more. */
@@ -540,23 +593,27 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 	produce_report(b, E_KAFKA, &err, -1, -1);
 }
 
-static const struct produce_response_partition_produce_response *
-produce_find(struct producer *p, const struct call *call, const struct pbatch *b)
+/* Points each partition that the response names to its entry. */
+static void produce_match(struct producer *p, const struct call *call)
 {
 	const struct produce_response *r = call->response;
-	const struct client_topic *t = client_topic(p->client, b->part->topic->name);
 
 	for (int32_t i = 0; i < r->responses_count; i++) {
 		const struct produce_response_topic_produce_response *rt = &r->responses[i];
+		const struct client_topic *known =
+			call->version >= 13 ? client_topic_by_id(p->client, rt->topic_id)
+					    : client_topic(p->client, rt->name);
+		struct map_node *node =
+			known ? map_get(&p->topics, known->name.data, known->name.len) : NULL;
+		const struct ptopic *t = node ? CONTAINER_OF(node, struct ptopic, node) : NULL;
 
-		if (call->version >= 13 ? !t || !uuid_eq(rt->topic_id, t->id)
-					: !str_eq(rt->name, b->part->topic->name))
-			continue;
-		for (int32_t j = 0; j < rt->partition_responses_count; j++)
-			if (rt->partition_responses[j].index == b->part->index)
-				return &rt->partition_responses[j];
+		for (int32_t j = 0; t && j < rt->partition_responses_count; j++) {
+			int32_t index = rt->partition_responses[j].index;
+
+			if (index >= 0 && index < t->slot_count)
+				t->parts[index]->response = &rt->partition_responses[j];
+		}
 	}
-	return NULL;
 }
 
 static void produce_answered(struct producer *p, struct pbatch *b, const struct call *call)
@@ -573,9 +630,7 @@ static void produce_answered(struct producer *p, struct pbatch *b, const struct 
 		produce_report(b, 0, NULL, -1, -1);
 		return;
 	}
-	r = produce_find(p, call, b);
-	if (!r)
-		r = &missing;
+	r = b->part->response ? b->part->response : &missing;
 	if (r->error_code && r->error_code != KERR_DUPLICATE_SEQUENCE_NUMBER) {
 		produce_refused(p, b, r);
 		return;
@@ -601,7 +656,10 @@ static void produce_done(struct call *call)
 	for (size_t i = 0; i < r->batch_count; i++) {
 		r->batches[i]->in_flight = false;
 		r->batches[i]->part->in_flight_count--;
+		r->batches[i]->part->response = NULL;
 	}
+	if (call->rc == 0 && p->acks != 0)
+		produce_match(p, call);
 	for (size_t i = 0; i < r->batch_count; i++)
 		produce_answered(p, r->batches[i], call);
 	request_free(r);

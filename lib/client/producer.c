@@ -116,8 +116,10 @@ void producer_free(struct producer *p)
 	LIST_FOREACH(&p->requests, r, struct prequest, link)
 	{
 		client_cancel(&r->call);
-		for (size_t i = 0; i < r->batch_count; i++)
+		for (size_t i = 0; i < r->batch_count; i++) {
 			r->batches[i]->in_flight = false;
+			r->batches[i]->may_be_written = true;
+		}
 		arena_fini(&r->arena);
 		free(r->batches);
 		free(r);
@@ -165,7 +167,7 @@ static struct ptopic *producer_topic(struct producer *p, struct str name)
 	t->sticky = -1;
 	t->asked_ms = client_now(p->client);
 	map_put(&p->topics, &t->node, t->name.data, t->name.len);
-	client_want_topic(p->client, t->name, true);
+	client_want_topic(p->client, t->name, !p->options.no_auto_create);
 	(void)idempotence_is_ready(p);
 	p->last_topic = t;
 	return t;
@@ -188,6 +190,15 @@ static void topic_resize(struct ptopic *t, int32_t count)
 		t->parts[i] = part;
 	}
 	t->slot_count = count;
+}
+
+int ppart_order(const void *a, const void *b)
+{
+	const struct ppart *x = *(struct ppart *const *)a, *y = *(struct ppart *const *)b;
+
+	if (x->topic != y->topic)
+		return str_order(&x->topic->name, &y->topic->name);
+	return (x->index > y->index) - (x->index < y->index);
 }
 
 void producer_resize(struct producer *p)
@@ -256,6 +267,8 @@ static struct pbatch *producer_batch(struct producer *p, struct ppart *part, siz
 	options.codec = p->codec;
 	options.level = p->level;
 	options.max_bytes = MAX(p->grow_bytes, size) + BATCH_HEADER_BYTES;
+	/* Spare room does not count against buffer.memory: the more batches, the less of it. */
+	usual = MIN(usual, p->memory_bytes / (p->pending_batch_count + 1) / 4);
 	options.size_hint =
 		MIN(MAX(usual, size), (size_t)PRODUCER_BATCH_GROW_BYTES) + BATCH_HEADER_BYTES;
 	batch_builder_init(&b->builder, &options);
@@ -263,6 +276,7 @@ static struct pbatch *producer_batch(struct producer *p, struct ppart *part, siz
 	b->begun_ms = client_now(p->client);
 	list_push_back(&part->batches, &b->link);
 	part->batch_count++;
+	p->pending_batch_count++;
 	if (!list_linked(&part->active))
 		list_push_back(&p->active, &part->active);
 	produce_start_expire(p);
@@ -323,7 +337,7 @@ static int producer_append(struct producer *p, struct ppart *part, const struct 
 	p->pending_count++;
 	if (is_next || p->linger_ms == 0 || p->is_flushing ||
 	    (after >= p->batch_bytes && before < p->batch_bytes))
-		produce_pump(p);
+		produce_appended(p, part);
 	return 0;
 }
 
@@ -345,8 +359,9 @@ int producer_send(struct producer *p, const struct producer_record *r, struct er
 	}
 	t = producer_topic(p, r->topic);
 	/* Size as Kafka counts it: the record with the batch around it. */
-	if (r->key.len + r->value.len + BATCH_HEADER_BYTES > p->request_bytes ||
-	    size > p->memory_bytes)
+	if (!p->options.takes_any_size &&
+	    (r->key.len + r->value.len + BATCH_HEADER_BYTES > p->request_bytes ||
+	     size > p->memory_bytes))
 		return err_set(err, E_TOO_LARGE,
 			       "a record of %zu bytes is above %s=%zu", size,
 			       size > p->memory_bytes ? "buffer.memory" : "max.request.size",
@@ -356,7 +371,7 @@ int producer_send(struct producer *p, const struct producer_record *r, struct er
 		if (rc < 0)
 			return rc;
 	}
-	if (p->stats.buffered_bytes + size > p->memory_bytes) {
+	if (p->pending_count > 0 && p->stats.buffered_bytes + size > p->memory_bytes) {
 		produce_pump(p);
 		return err_set(err, E_AGAIN, "no room in buffer.memory");
 	}
@@ -389,14 +404,16 @@ int producer_send_wait(struct producer *p, const struct producer_record *r, stru
 			*err = why;
 		if (rc != E_AGAIN)
 			return rc;
+		if (client_now(p->client) >= until)
+			return err_set(err, E_TIMEOUT, "%s after %lld ms", why.text,
+				       (long long)p->block_ms);
+		if (!p->client->is_interrupted)
+			producer_poll(p, MIN(until - client_now(p->client), (int64_t)1000));
+		/* Before `r` is read again: the interrupt may mean that its bytes are gone. */
 		if (p->client->is_interrupted) {
 			p->client->is_interrupted = false;
 			return err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 		}
-		if (client_now(p->client) >= until)
-			return err_set(err, E_TIMEOUT, "%s after %lld ms", why.text,
-				       (long long)p->block_ms);
-		producer_poll(p, MIN(until - client_now(p->client), (int64_t)1000));
 	}
 }
 

@@ -55,6 +55,7 @@ struct producer_report {
 	const uint64_t *tags;		/* one for each record, in order; NULL without want_tags */
 	int rc;				/* 0, E_KAFKA, E_TIMEOUT, ... */
 	int kafka_error;		/* with E_KAFKA */
+	bool may_be_written;		/* in spite of the error: an attempt had no clear outcome */
 	const struct err *err;
 	int64_t latency_ms;		/* since the batch was begun */
 };
@@ -63,6 +64,14 @@ struct producer_options {
 	void (*delivered)(void *ctx, const struct producer_report *report);	/* may be NULL */
 	void *ctx;
 	bool want_tags;
+	/* Brokers are not asked to create a topic that does not exist. */
+	bool no_auto_create;
+	/* A batch that fails takes all later records with it, so that no partition has a gap. A
+	 * transaction does that anyway. */
+	bool stops_at_failure;
+	/* Only the topic limits the size of a record: one above max.request.size or buffer.memory
+	 * is sent by itself, and one that the broker finds too large is sent again compressed. */
+	bool takes_any_size;
 };
 
 struct producer_stats {
@@ -110,9 +119,12 @@ struct producer_group {
 MUST_USE int producer_send_offsets(struct producer *p, const struct producer_group *group,
 				   const struct position *positions, size_t count, struct err *err);
 
-/* Flushes, and makes all of it visible. After E_TIMEOUT, E_INTERRUPTED or E_UNREACHABLE it is not
- * known whether that was done: committing again tells, and so does aborting. */
+/* Flushes, and makes all of it visible. After an error see producer_is_in_doubt(). */
 MUST_USE int producer_commit(struct producer *p, struct err *err);
+/* Whether the transaction may be committed although producer_commit() failed: an attempt got no
+ * response, or one that leaves the outcome open. A commit or an abort that succeeds, or E_EXISTS
+ * from the abort, resolves that; an error such as PRODUCER_FENCED does not. */
+bool producer_is_in_doubt(const struct producer *p);
 /* Waits until readers see what was committed last: markers are written behind the commit. */
 MUST_USE int producer_settle(struct producer *p, struct err *err);
 /* Drops what was not delivered; nothing becomes visible. E_EXISTS: the commit before has been done.

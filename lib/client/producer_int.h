@@ -54,6 +54,8 @@ struct ppart {
 	int32_t next_sequence;
 	uint64_t txn_number;            /* of the last transaction that it was added to */
 	struct list_node active;	/* of the producer, while it has batches */
+	/* Its entry in the response at hand; NULL: none. */
+	const struct produce_response_partition_produce_response *response;
 };
 
 struct ptopic {
@@ -96,7 +98,7 @@ struct txn {
 	uint64_t number;    /* of the newest transaction, from 1 */
 	bool is_open;       /* from producer_begin() to its end */
 	bool is_told;       /* brokers may know of it: they must be told its end */
-	bool is_committing; /* they were told to commit it, and have not answered */
+	bool is_in_doubt;   /* a request to commit it may have been carried out */
 	bool wants_epoch;   /* before the next one */
 	struct err failed;  /* code != 0: it can only be aborted */
 	/* AddPartitionsToTxn: one at a time. */
@@ -130,6 +132,7 @@ struct producer {
 	struct list_node requests;	/* struct prequest */
 	unsigned request_count;
 	uint64_t pending_count;		/* records */
+	size_t pending_batch_count;
 	uint64_t turn_ms;		/* of the loop, when `wall_ms` was read */
 	int64_t wall_ms;
 	bool is_flushing, is_pumping;
@@ -154,11 +157,16 @@ int32_t partition_choose(struct producer *p, struct ptopic *t, const struct prod
 /* A record of so many bytes went to the sticky partition. */
 void partition_used(struct producer *p, struct ptopic *t, int32_t partition, size_t bytes);
 
+/* Orders pointers to partitions by topic and index, for qsort(). */
+int ppart_order(const void *a, const void *b);
+
 /* producer.c: takes over the numbers of partitions from metadata. */
 void producer_resize(struct producer *p);
 
 /* produce.c */
 void produce_pump(struct producer *p);		/* sends what is ready */
+/* The same after a record was appended to this partition, if that can have any effect. */
+void produce_appended(struct producer *p, struct ppart *part);
 void produce_metadata(struct client_watcher *w);
 void produce_linger(struct timer *t);
 void produce_expire(struct timer *t);

@@ -10,7 +10,6 @@
  * begins with another epoch. After some errors, being fenced above all, the producer is of no use
  * any more (`fatal`). */
 #define SAY_PLACE "client/txn"
-#include "client/offsets.h"
 #include "client/producer_int.h"
 
 #include "base/mem.h"
@@ -171,17 +170,24 @@ static void txn_added(struct call *call)
 	produce_pump(p);
 }
 
-static void txn_request_partition(struct add_partitions_to_txn_request *request,
-				  const struct ppart *part, struct arena *arena)
+/* Fills in the topics of the request from t->parts. */
+static void txn_request_partitions(struct txn *t, struct add_partitions_to_txn_request *request)
 {
-	struct add_partitions_to_txn_request_topic *topic =
-		offsets_topic(request->v3_and_below_topics, &request->v3_and_below_topics_count,
-			      sizeof(*topic), part->topic->name);
+	struct add_partitions_to_txn_request_topic *topic = NULL;
+	int32_t *indexes = arena_array(&t->arena, t->part_count, sizeof(*indexes));
 
-	if (!topic->partitions)
-		topic->partitions =
-			arena_array(arena, (size_t)part->topic->slot_count, sizeof(int32_t));
-	topic->partitions[topic->partitions_count++] = part->index;
+	qsort(t->parts, t->part_count, sizeof(struct ppart *), ppart_order);
+	request->v3_and_below_topics =
+		WIRE_ARRAY(&t->arena, add_partitions_to_txn_request_topic, t->part_count);
+	for (size_t i = 0; i < t->part_count; i++) {
+		if (i == 0 || t->parts[i]->topic != t->parts[i - 1]->topic) {
+			topic = &request->v3_and_below_topics[request->v3_and_below_topics_count++];
+			topic->name = t->parts[i]->topic->name;
+			topic->partitions = &indexes[i];
+		}
+		indexes[i] = t->parts[i]->index;
+		topic->partitions_count++;
+	}
 }
 
 void txn_enlist(struct producer *p)
@@ -204,14 +210,10 @@ void txn_enlist(struct producer *p)
 	request->v3_and_below_transactional_id = t->id;
 	request->v3_and_below_producer_id = p->producer_id;
 	request->v3_and_below_producer_epoch = p->producer_epoch;
-	request->v3_and_below_topics =
-		WIRE_ARRAY(&t->arena, add_partitions_to_txn_request_topic, count);
-	LIST_FOREACH (&p->active, part, struct ppart, active) {
-		if (txn_has(p, part))
-			continue;
-		t->parts[t->part_count++] = part;
-		txn_request_partition(request, part, &t->arena);
-	}
+	LIST_FOREACH (&p->active, part, struct ppart, active)
+		if (!txn_has(p, part))
+			t->parts[t->part_count++] = part;
+	txn_request_partitions(t, request);
 	t->call = (struct call){
 		.target = TO_TXN(t->id),
 		.api_key = API_ADD_PARTITIONS_TO_TXN,
@@ -250,21 +252,37 @@ static int txn_add_group(struct producer *p, struct str group, struct err *err)
 	return rc;
 }
 
-static void txn_request_offset(struct txn_offset_commit_request *request,
-			       const struct position *position, size_t count, struct arena *arena)
+static int txn_position_order(const void *a, const void *b)
 {
-	struct txn_offset_commit_request_topic *topic = offsets_topic(
-		request->topics, &request->topics_count, sizeof(*topic), position->topic);
+	return str_order(&((const struct position *)a)->topic,
+			 &((const struct position *)b)->topic);
+}
 
-	if (!topic->partitions)
-		topic->partitions = WIRE_ARRAY(arena, txn_offset_commit_request_partition, count);
-	topic->partitions[topic->partitions_count++] = (struct txn_offset_commit_request_partition){
-		.partition_index = position->partition,
-		.committed_offset = position->offset,
-		.committed_leader_epoch = position->leader_epoch,
-		.committed_metadata =
-			str_is_null(position->metadata) ? STR_LIT("") : position->metadata,
-	};
+static void txn_request_offsets(struct txn_offset_commit_request *request,
+				const struct position *positions, size_t count, struct arena *arena)
+{
+	struct position *at = arena_memdup(arena, positions, count * sizeof(*at));
+	struct txn_offset_commit_request_partition *partitions =
+		WIRE_ARRAY(arena, txn_offset_commit_request_partition, count);
+	struct txn_offset_commit_request_topic *topic = NULL;
+
+	qsort(at, count, sizeof(*at), txn_position_order);
+	request->topics = WIRE_ARRAY(arena, txn_offset_commit_request_topic, count);
+	for (size_t i = 0; i < count; i++) {
+		if (i == 0 || !str_eq(at[i].topic, at[i - 1].topic)) {
+			topic = &request->topics[request->topics_count++];
+			topic->name = at[i].topic;
+			topic->partitions = &partitions[i];
+		}
+		partitions[i] = (struct txn_offset_commit_request_partition){
+			.partition_index = at[i].partition,
+			.committed_offset = at[i].offset,
+			.committed_leader_epoch = at[i].leader_epoch,
+			.committed_metadata =
+				str_is_null(at[i].metadata) ? STR_LIT("") : at[i].metadata,
+		};
+		topic->partitions_count++;
+	}
 }
 
 static int txn_offset_error(const struct txn_offset_commit_response *r)
@@ -299,11 +317,11 @@ static int txn_commit_offsets(struct producer *p, const struct producer_group *g
 	request->producer_id = p->producer_id;
 	request->producer_epoch = p->producer_epoch;
 	request->generation_id_or_member_epoch = group->member_id.len ? group->generation : -1;
-	request->member_id = str_is_null(group->member_id) ? STR_LIT("") : group->member_id;
+	/* The consumer may get another id while the request waits to be sent again. */
+	request->member_id =
+		str_is_null(group->member_id) ? STR_LIT("") : str_dup(&arena, group->member_id);
 	request->group_instance_id = group->instance_id;
-	request->topics = WIRE_ARRAY(&arena, txn_offset_commit_request_topic, count);
-	for (size_t i = 0; i < count; i++)
-		txn_request_offset(request, &positions[i], count, &arena);
+	txn_request_offsets(request, positions, count, &arena);
 	call.request = request;
 	rc = txn_call(p, &call, err);
 	code = rc == 0 ? txn_offset_error(call.response) : 0;
@@ -340,7 +358,7 @@ int producer_begin(struct producer *p, struct err *err)
 	if (rc < 0)
 		return rc;
 	t->is_open = true;
-	t->is_told = t->is_committing = false;
+	t->is_told = t->is_in_doubt = false;
 	t->number++;
 	return 0;
 }
@@ -364,21 +382,30 @@ static int txn_end_refused(struct producer *p, int code, bool commits, struct er
 	struct txn *t = &p->txn;
 	struct err why;
 
-	if (commits) {
-		t->is_committing = false;
+	if (commits)
 		return txn_refused(p, code, "committing the transaction of", err);
-	}
 	if (code != KERR_INVALID_TXN_STATE) {
 		(void)txn_refused(p, code, "aborting the transaction of", &why);
 		txn_fail(p, &why, true); /* there is nothing else to be tried */
 		return txn_check(p, err);
 	}
 	t->wants_epoch = true;
-	if (!t->is_committing)
+	if (!t->is_in_doubt)
 		return 0; /* nothing of it had reached the coordinator */
-	t->is_open = false;
+	t->is_open = t->is_in_doubt = false;
 	return err_set(err, E_EXISTS, "the transaction of transactional id %.*s is committed",
 		       STR(t->id));
+}
+
+/* Whether a commit that was not confirmed may have been written. A refusal speaks only for its own
+ * attempt, and the retriable errors are also those of a write that was not replicated in time. */
+static bool txn_commit_is_open(const struct call *call)
+{
+	const struct end_txn_response *r = call->response;
+
+	return call->rc < 0 || call->was_sent || call->attempt_count > 0 ||
+	       r->error_code == KERR_UNKNOWN_SERVER_ERROR ||
+	       kafka_error_is_retriable(r->error_code);
 }
 
 /* Tells the coordinator, if there is anything to tell. */
@@ -403,9 +430,12 @@ static int txn_end(struct producer *p, bool commits, struct err *err)
 	request.producer_id = p->producer_id;
 	request.producer_epoch = p->producer_epoch;
 	request.committed = commits;
-	t->is_committing |= commits;
 	rc = txn_call(p, &call, err);
 	r = call.response;
+	if (rc == 0 && !r->error_code)
+		t->is_in_doubt = false;
+	else if (commits)
+		t->is_in_doubt |= txn_commit_is_open(&call);
 	if (rc == 0 && r->error_code)
 		rc = txn_end_refused(p, r->error_code, commits, err);
 	else if (rc == 0 && r->producer_id >= 0)
@@ -428,6 +458,11 @@ int producer_commit(struct producer *p, struct err *err)
 	if (rc == 0)
 		p->txn.is_open = false;
 	return rc;
+}
+
+bool producer_is_in_doubt(const struct producer *p)
+{
+	return p->txn.is_in_doubt;
 }
 
 int producer_settle(struct producer *p, struct err *err)

@@ -17,6 +17,7 @@ struct fixture {
 	struct producer *p;
 	uint64_t acked, failed, tag_sum, reports;
 	int failed_rc, failed_error;
+	bool may_be_written;
 	uint64_t sent;
 };
 
@@ -28,6 +29,7 @@ static void delivered(void *ctx, const struct producer_report *r)
 	if (r->rc < 0) {
 		f->failed += r->record_count;
 		f->failed_rc = r->rc;
+		f->may_be_written = r->may_be_written;
 		f->failed_error = r->kafka_error;
 		assert_true(r->err->text[0]);
 	} else {
@@ -465,6 +467,42 @@ static void acks_0_is_done_when_sent(void **state)
 	teardown(&f);
 }
 
+static void a_failed_batch_tells_whether_it_may_be_written(void **state)
+{
+	(void)state;
+	for (int is_lost = 0; is_lost <= 1; is_lost++) {
+		struct fixture f;
+
+		setup(&f, 1, 1, "retries=0");
+		f.m.scripts[API_PRODUCE] =
+			(struct mock_script){.wrong = is_lost ? MOCK_CLOSE_AFTER : MOCK_ERROR,
+					     .code = KERR_INVALID_RECORD,
+					     .count = 1};
+		send_some(&f, 1, 0);
+		assert_true(producer_flush(f.p, -1, NULL) < 0);
+		assert_int_equal(f.may_be_written, is_lost);
+		teardown(&f);
+	}
+}
+
+static void nothing_follows_a_failed_batch_if_the_producer_is_to_stop(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, 1, "batch.size=1");
+	producer_free(f.p);
+	assert_int_equal(
+		producer_new(&f.p, f.c, &(struct producer_options){.stops_at_failure = true}, NULL),
+		0);
+	f.m.scripts[API_PRODUCE] =
+		(struct mock_script){.wrong = MOCK_ERROR, .code = KERR_INVALID_RECORD, .count = 1};
+	send_some(&f, 3, 0);
+	assert_int_equal(producer_flush(f.p, -1, NULL), E_KAFKA);
+	check_log(&f, 0, 0);
+	teardown(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -484,6 +522,8 @@ int main(void)
 		cmocka_unit_test(the_newest_number_of_partitions_counts),
 		cmocka_unit_test(a_topic_that_does_not_come_is_named),
 		cmocka_unit_test(acks_0_is_done_when_sent),
+		cmocka_unit_test(a_failed_batch_tells_whether_it_may_be_written),
+		cmocka_unit_test(nothing_follows_a_failed_batch_if_the_producer_is_to_stop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

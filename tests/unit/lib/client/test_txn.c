@@ -294,6 +294,48 @@ static void an_abort_tells_if_the_commit_was_done(void **state)
 	teardown(&f);
 }
 
+struct fence {
+	struct timer timer;
+	struct fixture *f;
+};
+
+/* Once an EndTxn has arrived, the next one is refused. */
+static void fence_fire(struct timer *t)
+{
+	struct fixture *f = CONTAINER_OF(t, struct fence, timer)->f;
+
+	if (f->m.asked[API_END_TXN] > 0)
+		fail_once(f, API_END_TXN, KERR_PRODUCER_FENCED);
+	else
+		client_timer_start(f->c, t, 1);
+}
+
+/* The refusal of a second attempt says nothing about the first. */
+static void a_commit_that_is_fenced_after_a_lost_response_is_in_doubt(void **state)
+{
+	(void)state;
+	for (int is_lost = 0; is_lost <= 1; is_lost++) {
+		struct fixture f;
+		struct fence fence;
+
+		setup(&f, 2, "");
+		begin(&f);
+		assert_int_equal(send_to(&f, 0), 0);
+		if (is_lost) {
+			fence = (struct fence){.timer.fire = fence_fire, .f = &f};
+			f.m.scripts[API_END_TXN] =
+				(struct mock_script){.wrong = MOCK_CLOSE_AFTER, .count = 1000};
+			client_timer_start(f.c, &fence.timer, 1);
+		} else {
+			fail_once(&f, API_END_TXN, KERR_PRODUCER_FENCED);
+		}
+		assert_int_equal(producer_commit(f.p, &f.err), E_KAFKA);
+		assert_int_equal(producer_abort(f.p, &f.err), E_KAFKA);
+		assert_int_equal(producer_is_in_doubt(f.p), is_lost);
+		teardown(&f);
+	}
+}
+
 static void offsets_are_part_of_the_transaction(void **state)
 {
 	const struct producer_group group = {.id = STR_LIT("g")};
@@ -332,6 +374,7 @@ int main(void)
 		cmocka_unit_test(errors_are_fatal_or_end_with_an_abort),
 		cmocka_unit_test(a_commit_without_an_answer_is_sent_again),
 		cmocka_unit_test(an_abort_tells_if_the_commit_was_done),
+		cmocka_unit_test(a_commit_that_is_fenced_after_a_lost_response_is_in_doubt),
 		cmocka_unit_test(offsets_are_part_of_the_transaction),
 	};
 
