@@ -7,7 +7,7 @@
 
 void line_reader_init(struct line_reader *r, int fd)
 {
-	*r = (struct line_reader){.fd = fd};
+	*r = (struct line_reader){.fd = fd, .line_bytes_max = LINE_BYTES_MAX};
 }
 
 void line_reader_fini(struct line_reader *r)
@@ -28,11 +28,11 @@ static int line_give(struct line_reader *r, struct str *line, size_t end, size_t
 {
 	*line = (struct str){r->data + r->start, end - r->start};
 	r->start = r->scanned = end + end_len;
-	r->line_number++;
 	return 1;
 }
 
-int line_reader_next(struct line_reader *r, struct str *line, struct err *err)
+/* As line_reader_next(), without regard to the length. */
+static int line_find(struct line_reader *r, struct str *line)
 {
 	const char *newline = NULL;
 
@@ -54,14 +54,30 @@ int line_reader_next(struct line_reader *r, struct str *line, struct err *err)
 				 !r->skip_newline && r->data[end + 1] == '\n' ? 2 : 1);
 	}
 	r->scanned = r->end;
-	if (!r->at_end && r->end - r->start > LINE_BYTES_MAX)
-		return err_set(err, E_TOO_LARGE, "line %lld is longer than %d bytes",
-			       (long long)r->line_number + 1, LINE_BYTES_MAX);
 	if (!r->at_end)
 		return E_AGAIN;
 	if (r->start == r->end)
 		return 0;
 	return line_give(r, line, r->end, 0);
+}
+
+int line_reader_next(struct line_reader *r, struct str *line, struct err *err)
+{
+	int rc = line_find(r, line);
+
+	if (rc == 1 && r->skip_line) {
+		r->skip_line = false;
+		rc = line_find(r, line);
+	}
+	r->line_number += rc == 1;
+	if (rc != E_AGAIN || (!r->skip_line && r->end - r->start <= r->line_bytes_max))
+		return rc;
+	r->start = r->end;
+	if (r->skip_line)
+		return E_AGAIN;
+	r->skip_line = true;
+	return err_set(err, E_TOO_LARGE, "line %lld is longer than %zu bytes",
+		       (long long)++r->line_number, r->line_bytes_max);
 }
 
 int line_reader_fill(struct line_reader *r, struct err *err)
@@ -89,4 +105,12 @@ int line_reader_fill(struct line_reader *r, struct err *err)
 	if (r->carriage == r->end - (size_t)n)
 		r->carriage = line_carriage(r, r->carriage);
 	return 0;
+}
+
+bool line_is_blank(struct str line)
+{
+	for (size_t i = 0; i < line.len; i++)
+		if (line.data[i] != ' ' && line.data[i] != '\t' && line.data[i] != '\r')
+			return false;
+	return true;
 }

@@ -10,17 +10,19 @@
 #include <stdbool.h>
 
 #define LINE_BLOCK_BYTES (256 * 1024)
-/* A line longer than this is an error: no broker would take the record. */
+/* The default and the upper bound of `line_bytes_max`: no broker would take such a record. */
 #define LINE_BYTES_MAX (1024 * 1024 * 1024)
 
 struct line_reader {
 	int fd;
 	char *data;
 	size_t cap;
+	size_t line_bytes_max;	/* of an incomplete line that is kept; the caller may lower it */
 	size_t start, end;	/* bytes not given out yet */
 	size_t scanned;		/* start..scanned holds no line end */
 	size_t carriage;	/* where the next "\r" behind `scanned` is; `end`: nowhere */
 	bool skip_newline;	/* the last line ended with "\r" at the end of what was read */
+	bool skip_line;		/* the rest of a line that was too long is still to come */
 	bool at_end;
 	int64_t line_number;	/* of the line given last, from 1 */
 };
@@ -29,10 +31,13 @@ void line_reader_init(struct line_reader *r, int fd);
 void line_reader_fini(struct line_reader *r);
 
 /* The next line. 1; 0 at the end of the input; E_AGAIN when line_reader_fill() is needed first;
- * E_TOO_LARGE. Never blocks. */
+ * E_TOO_LARGE, as soon as that is known: the next call continues behind that line. Never blocks. */
 MUST_USE int line_reader_next(struct line_reader *r, struct str *line, struct err *err);
 
 /* Reads once; blocks if the descriptor does. 0, or -errno (-EINTR, -EAGAIN as they come). */
 MUST_USE int line_reader_fill(struct line_reader *r, struct err *err);
+
+/* Whether it has nothing but spaces, tabs and carriage returns. */
+bool line_is_blank(struct str line);
 
 #endif

@@ -19,8 +19,8 @@
 
 #include <stdbool.h>
 
-/* How deep values may lie in each other. */
-#define JSON_DEPTH_MAX 512
+/* How deep values may lie in each other: not less than a schema format accepts. */
+#define JSON_DEPTH_MAX 1025
 
 struct json_scan {
 	const char *start, *pos, *end;

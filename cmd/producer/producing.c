@@ -18,6 +18,8 @@ static bool producing_signalled(void *ctx, int number)
 {
 	struct producing *p = ctx;
 
+	if (number == SIGTERM)
+		grace_start(&p->grace, p->connection.client, NULL);
 	return number == SIGINT && !p->run->is_apache && p->prompt && prompt_discard(p->prompt);
 }
 
@@ -79,13 +81,20 @@ int producing_run(struct producing *p)
 	p->delivery.verbose = p->args->verbose || p->delivery.json;
 	typing_start(p);
 	p->prompts &= reads_input;
+	/* Files may be FIFOs, and stdout a full pipe. At a prompt Ctrl-C may come many times. */
+	if (!p->prompts)
+		signals_stop_writes();
 	rc = producing_start(p, &err);
 	if (rc > 0)
 		rc = producing_loop(p, &err);
 	/* The terminal is given back before the last records are waited for. */
 	typing_stop(p);
+	/* A signal that ended a system call has not reached the loop yet. */
+	if (signals_came())
+		uv_run(client_loop(p->connection.client), UV_RUN_NOWAIT);
 	code = producing_end(p, rc, &err);
 	client_timer_stop(p->connection.client, &p->watch);
+	grace_stop(&p->grace);
 	signals_stop(&p->signals);
 	producer_free(p->producer);
 	return code;
@@ -145,6 +154,26 @@ static int producing_refused(struct producing *p, const struct line_record *r, i
 	return 0;
 }
 
+/* A line or file that was not read to its end. As with any record that is too large, the run goes
+ * on unless it is a transaction or must stop at the first failure. */
+static int producing_too_large(struct producing *p, struct err *err)
+{
+	int64_t number = ++p->maker.line_number;
+
+	err_set(err, E_TOO_LARGE,
+		"more than %zu bytes of input make a record above max.request.size=%lld; "
+		"--command-property max.request.size=BYTES allows more",
+		p->lines.line_bytes_max,
+		(long long)client_config_int(p->connection.config, CC_MAX_REQUEST_SIZE));
+	if (!p->txns.is_used && !(p->run->is_apache && p->args->sync)) {
+		delivery_refused(&p->delivery, NULL, number, err);
+		return 0;
+	}
+	return p->delivery.files
+		       ? err_add(err, E_TOO_LARGE, "%s", p->delivery.files->items[number - 1])
+		       : err_add(err, E_TOO_LARGE, "line %lld", (long long)number);
+}
+
 static int producing_send(struct producing *p, const struct line_record *r, struct err *err)
 {
 	struct producer_record record = {
@@ -202,6 +231,8 @@ static int producing_lines(struct producing *p, struct err *err)
 		struct str line;
 		int rc = typing_line(p, &line, err);
 
+		if (rc == E_TOO_LARGE && producing_too_large(p, err) == 0)
+			continue;
 		if (rc <= 0)
 			return rc;
 		if (p->prompts && p->txns.is_used && str_is(line, TXN_END_LINE)) {
@@ -211,6 +242,8 @@ static int producing_lines(struct producing *p, struct err *err)
 			continue;
 		}
 		rc = record_maker_line(&p->maker, line, &record, err);
+		if (rc == E_MALFORMED && record_maker_skips(&p->maker, line))
+			continue;
 		if (rc == 0 && p->prompts)
 			completer_learn(&p->completer, line);
 		if (rc == 0)
@@ -233,6 +266,8 @@ static int producing_whole(struct producing *p, int fd, const char *name, struct
 	struct str bytes;
 	int rc = typing_whole(p, fd, name, &bytes, err);
 
+	if (rc == E_TOO_LARGE)
+		return producing_too_large(p, err);
 	if (rc == 0)
 		rc = record_maker_whole(&p->maker, bytes, &record, err);
 	return rc < 0 ? rc : producing_send(p, &record, err);
@@ -246,7 +281,7 @@ static int producing_file(struct producing *p, const char *path, struct err *err
 		return producing_whole(p, STDIN_FILENO, "stdin", err);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	if (fd < 0)
-		return err_sys(err, -errno, "%s", path);
+		return signals_came() ? E_INTERRUPTED : err_sys(err, -errno, "%s", path);
 	rc = producing_whole(p, fd, path, err);
 	close(fd);
 	return rc;
@@ -260,7 +295,7 @@ static int producing_loop(struct producing *p, struct err *err)
 
 	if (args->files.count > 0) {
 		for (unsigned i = 0; rc == 0 && i < args->files.count; i++) {
-			if (p->signals.caught)
+			if (p->signals.caught || signals_came())
 				return E_INTERRUPTED;
 			rc = producing_file(p, args->files.items[i], err);
 		}

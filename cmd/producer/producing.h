@@ -2,6 +2,7 @@
 #ifndef KAVKA_CMD_PRODUCING_H
 #define KAVKA_CMD_PRODUCING_H
 
+#include "cmd/grace.h"
 #include "cmd/line_reader.h"
 #include "cmd/producer/completer.h"
 #include "cmd/producer/delivery.h"
@@ -21,6 +22,7 @@ struct producing {
 	struct delivery delivery;
 	struct txns txns;
 	struct signals signals;
+	struct grace grace; /* after SIGTERM */
 	/* Standard input */
 	struct line_reader lines;
 	uv_poll_t input; /* a pipe or terminal, waited for together with the network */
@@ -49,7 +51,7 @@ void typing_stop(struct producing *p);
 /* The next line, waiting for it while the network goes on. 1, 0 at the end, E_INTERRUPTED, or an
  * error. */
 MUST_USE int typing_line(struct producing *p, struct str *line, struct err *err);
-/* All of a descriptor. */
+/* All of a descriptor. E_TOO_LARGE, without a message, if it cannot be a record. */
 MUST_USE int typing_whole(struct producing *p, int fd, const char *name, struct str *bytes,
 			  struct err *err);
 /* Asks for the topic: the answer lives in the run's arena. 1, 0: none was given, or an error. */

@@ -1,4 +1,5 @@
 #include "cmd/producer/record_maker.h"
+#include "cmd/line_reader.h"
 #include "cmd/producer/producer_int.h"
 #include "cmd/registry/serde.h"
 #include "cmd/utf8.h"
@@ -184,6 +185,10 @@ int record_maker_line(struct record_maker *m, struct str line, struct line_recor
 	int rc;
 
 	m->line_number++;
+	/* Editors and PowerShell put a byte order mark in front of JSON. */
+	if (m->line_number == 1 && m->format == INPUT_JSON && line.len >= 3 &&
+	    memcmp(line.data, "\xef\xbb\xbf", 3) == 0)
+		line = (struct str){line.data + 3, line.len - 3};
 	if (m->format == INPUT_JSON)
 		rc = json_reader_parse(&m->json, line, out, err);
 	else if (m->format == INPUT_TEXT)
@@ -197,6 +202,11 @@ int record_maker_line(struct record_maker *m, struct str line, struct line_recor
 	if (m->is_tombstone && !out->key.data)
 		out->key = out->value;
 	return maker_complete(m, out, err);
+}
+
+bool record_maker_skips(const struct record_maker *m, struct str line)
+{
+	return (m->format == INPUT_JSON || m->serde) && line_is_blank(line);
 }
 
 int record_maker_whole(struct record_maker *m, struct str bytes, struct line_record *out,

@@ -49,6 +49,8 @@ void record_maker_fini(struct record_maker *m);
  * or what a schema registry gives. */
 MUST_USE int record_maker_line(struct record_maker *m, struct str line, struct line_record *out,
 			       struct err *err);
+/* Whether a line that made no record is to be passed over: a blank one in JSON or with a format. */
+bool record_maker_skips(const struct record_maker *m, struct str line);
 MUST_USE int record_maker_whole(struct record_maker *m, struct str bytes, struct line_record *out,
 				struct err *err);
 

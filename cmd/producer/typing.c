@@ -12,10 +12,28 @@
 #include <unistd.h>
 
 #define STDIN_PIPE_BYTES (1024 * 1024)
+/* How many times longer than its record a text can be: with separators; with escapes, digits or the
+ * field names of a schema. */
+#define TEXT_RATIO_MAX 2
+#define ENCODED_RATIO_MAX 32
 #define RECORD_PROMPT ">"
 #define TOPIC_PROMPT "topic: "
 
 static void typing_prompt(struct producing *p, const struct prompt_options *options);
+
+/* Input for one record that is longer than this cannot be sent, and is not read on. */
+static size_t typing_bytes_max(const struct producing *p)
+{
+	int64_t bytes = client_config_int(p->connection.config, CC_MAX_REQUEST_SIZE);
+	bool is_whole = p->args->files.count > 0 || p->maker.format == INPUT_FILE;
+
+	/* Apache's message has the exact size, for which the record must be read. */
+	if (p->maker.serde || p->run->is_apache || (!is_whole && p->maker.format != INPUT_TEXT))
+		bytes *= ENCODED_RATIO_MAX;
+	else if (!is_whole)
+		bytes *= TEXT_RATIO_MAX;
+	return (size_t)MIN(bytes, (int64_t)LINE_BYTES_MAX);
+}
 
 /* A terminal or pipe is waited for on the loop, so that batches leave meanwhile; a file is always
  * ready (and epoll would refuse it). */
@@ -25,6 +43,7 @@ void typing_start(struct producing *p)
 	int flags;
 
 	line_reader_init(&p->lines, STDIN_FILENO);
+	p->lines.line_bytes_max = typing_bytes_max(p);
 	completer_init(&p->completer, &p->maker);
 	/* Without editing a terminal cuts lines at 4,095 bytes, whatever else is redirected. */
 	p->prompts = isatty(STDIN_FILENO) && (isatty(STDOUT_FILENO) || !p->run->is_apache) &&
@@ -97,18 +116,21 @@ static int input_fill(struct producing *p, struct err *err)
 int typing_whole(struct producing *p, int fd, const char *name, struct str *bytes, struct err *err)
 {
 	struct line_reader *r = &p->lines;
+	struct stat st;
 
-	*r = (struct line_reader){.fd = fd, .data = r->data, .cap = r->cap};
+	*r = (struct line_reader){
+		.fd = fd, .data = r->data, .cap = r->cap, .line_bytes_max = r->line_bytes_max};
+	if (fd != STDIN_FILENO && fstat(fd, &st) == 0 && (size_t)st.st_size > r->line_bytes_max)
+		return E_TOO_LARGE;
 	while (!r->at_end) {
 		int rc = fd == STDIN_FILENO ? input_fill(p, err) : line_reader_fill(r, err);
 
-		if (rc == E_INTERRUPTED)
-			return rc;
+		if (rc == E_INTERRUPTED || signals_came())
+			return E_INTERRUPTED;
 		if (rc < 0 && rc != -EINTR)
 			return err_set(err, rc, "%s: %s", name, err_text(rc));
-		if (r->end > LINE_BYTES_MAX)
-			return err_set(err, E_TOO_LARGE, "%s: larger than %d bytes", name,
-				       LINE_BYTES_MAX);
+		if (r->end > r->line_bytes_max)
+			return E_TOO_LARGE;
 	}
 	*bytes = (struct str){r->data, r->end};
 	return 0;

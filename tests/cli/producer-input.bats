@@ -1,0 +1,55 @@
+#!/usr/bin/env bats
+# kavka producer: input that is no record neither ends the run early nor keeps it from ending.
+
+load common
+
+setup_file()
+{
+	suite_start
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+}
+
+@test "producer: blank lines are passed over in JSON and with a format" {
+	printf '\xef\xbb\xbf{"value":"a"}\r\n\r\n \n{"value":"b"}\n\n' |
+		"$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --input json
+	printf '\n99\n\n' | "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --value-format short
+	[ "$(got "$T" -e -f '%S ')" = "1 1 2 " ]
+}
+
+@test "producer: a line or file far above the size limit is refused unread, and the rest is sent" {
+	truncate -s 900M huge
+	echo -n a >small
+	run --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" -f huge -f /dev/zero -f small
+	expect 7
+	err_has "huge: more than 1048576 bytes"
+	err_has "/dev/zero: more than 1048576 bytes"
+	{ echo b; head -c 9000000 /dev/zero; printf '\nc\n'; } >lines
+	run --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" <lines
+	expect 7
+	err_has "line 2: more than 2097152 bytes"
+	[ "$(got "$T" -e | paste -sd' ')" = "a b c" ]
+}
+
+@test "producer: SIGTERM ends it while it waits for a FIFO" {
+	local ours
+
+	mkfifo fifo
+	"$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --file fifo 3>&- &
+	ours=$!
+	exec 5>fifo
+	kill "$ours"
+	status=0
+	wait "$ours" || status=$?
+	exec 5>&-
+	[ "$status" -eq 143 ]
+}
