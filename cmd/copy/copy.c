@@ -1,12 +1,37 @@
 /* copy: records of topics into another topic, of this cluster or of another one. */
+#include "cmd/connect.h"
 #include "cmd/consumer/template.h"
-#include "cmd/copy/copy_int.h"
+#include "cmd/copy/copying.h"
+#include "cmd/json_out.h"
+#include "cmd/output.h"
 #include "cmd/print.h"
+#include "cmd/progress.h"
+#include "cmd/signals.h"
 
 #include "base/clock.h"
 
+#include <inttypes.h>
 #include <string.h>
-#include <unistd.h>
+
+struct copy_args {
+	struct cluster_args cluster, to;
+	struct output_args output;
+	const char *group, *offset, *until, *grep, *grep_key, *pipe, *format;
+	int64_t max_messages, transaction_records;
+	bool follow, json;
+};
+
+struct copy {
+	struct run *run;
+	const struct copy_args *args;
+	enum output_format format;
+	struct copy_options options;
+	struct formatter formatter;
+	struct template *template;
+	struct copying *copying;
+	struct signals signals;
+	struct progress progress;
+};
 
 static int copy_run(struct run *run, void *data);
 
@@ -43,10 +68,14 @@ static const struct opt copy_opts[] = {
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .complete = COMPLETE_GROUP,
-	 .help = "The group that knows how far the copy is; without it kavka-copy.FROM.TO."},
+	 .help = "The group that knows how far the copy is; without it kavka-copy.FROM.TO, and for "
+		 "another cluster its id behind that."},
 	{"transaction-records", OPT_INT, AT(transaction_records), .arg = "count", .value = "10000",
 	 .min = 1, .max = INT32_MAX, .help = "So many records become visible at a time, at most."},
-	{"quiet", OPT_FLAG, AT(quiet), .brief = 'q', .help = "Print errors only."},
+	{"output", OPT_STRING, AT(output.format), .arg = "format", .complete = COMPLETE_WORDS,
+	 .words = "text json table",
+	 .help = "At the end print the total as text, or each topic's count as JSON or a table."},
+	{"quiet", OPT_FLAG, AT(output.quiet), .brief = 'q', .help = "Print errors only."},
 	OPT_END,
 };
 
@@ -63,157 +92,208 @@ const struct command cmd_copy = {
 
 /* ---- Options --------------------------------------------------------------------------------- */
 
-/* "kavka-copy.FROM.TO", of what a group's name may have anywhere. */
-static struct str default_group(struct run *run, const char *from, const char *to)
+static int copy_places(const struct copy_args *args, struct copy_options *o, struct err *err)
 {
-	char *name = arena_printf(&run->arena, "kavka-copy.%s.%s", from, to);
-
-	for (char *c = name; *c; c++)
-		if (!strchr("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-",
-			    *c))
-			*c = '_';
-	return str_of(name);
-}
-
-static int copy_places(struct copying *c, struct err *err)
-{
-	const struct copy_args *args = c->args;
-	struct place from = {0}, until = {.kind = args->follow ? PLACE_NONE : PLACE_END};
-	int rc = 0;
-
-	if (args->offset)
-		rc = place_parse(args->offset, clock_wall_ms(), &from, err);
-	if (rc == 0 && args->until)
-		rc = place_parse(args->until, clock_wall_ms(), &until, err);
-	if (rc < 0)
-		return err_add(err, E_USAGE, args->offset ? "--offset" : "--until");
-	if (from.kind == PLACE_STORED)
-		from.kind = PLACE_NONE;
-	range_init(&c->range, from, until, -1, true);
+	if (args->offset && place_parse(args->offset, clock_wall_ms(), &o->offset, err) < 0)
+		return err_add(err, E_USAGE, "--offset");
+	if (args->until && place_parse(args->until, clock_wall_ms(), &o->until, err) < 0)
+		return err_add(err, E_USAGE, "--until");
+	if (o->offset.kind == PLACE_STOP_TIME && !args->until)
+		o->until = o->offset;
+	if (o->offset.kind == PLACE_STOP_TIME || o->offset.kind == PLACE_STORED)
+		o->offset.kind = PLACE_NONE;
+	if (o->until.kind == PLACE_STORED)
+		return err_set(err, E_USAGE, "--until: the stored offset is where the copy begins");
+	if (o->until.kind == PLACE_STOP_TIME)
+		o->until.kind = PLACE_TIME;
+	if (o->until.kind == PLACE_NONE && !args->follow)
+		o->until.kind = PLACE_END;
 	return 0;
 }
 
-static int copy_check(struct copying *c, struct err *err)
+static int copy_formatter(struct copy *c, struct props *props, struct err *err)
+{
+	int rc = formatter_init(&c->formatter, c->args->json ? "json" : NULL, props, err);
+
+	if (rc < 0 || !c->args->format)
+		return rc;
+	c->template = template_new(c->args->format, err);
+	c->formatter.kind = FORMAT_TEMPLATE;
+	c->formatter.template = c->template;
+	return c->template ? 0 : err->code;
+}
+
+static void copy_note(void *ctx, const char *text)
+{
+	struct copy *c = ctx;
+
+	progress_hide(&c->progress);
+	output_note(c->run, "%s", text);
+}
+
+static void copy_progress(void *ctx, int64_t copied_count)
+{
+	struct copy *c = ctx;
+
+	progress_at(&c->progress, copied_count);
+}
+
+static int copy_options(struct copy *c, struct err *err)
 {
 	const struct copy_args *args = c->args;
+	struct copy_options *o = &c->options;
 	struct run *run = c->run;
 
 	if (run->word_count != 2)
 		return err_set(err, E_USAGE, "from which topic to which? kavka copy FROM TO");
-	c->from = run->words[0];
-	c->to = run->words[1];
-	if (strcmp(c->from, c->to) == 0 && c->is_one_cluster)
-		return err_set(err, E_USAGE, "'%s' cannot be copied to itself", c->from);
-	if (args->pipe && strstr(c->to, "%t"))
+	*o = (struct copy_options){
+		.from = run->words[0],
+		.to = run->words[1],
+		.group = args->group,
+		.is_one_cluster =
+			opt_given_count(run, "to-bootstrap-server to-config to-profile") == 0,
+		.follows = args->follow,
+		.records_max = args->max_messages,
+		.transaction_records = args->transaction_records,
+		.pipe = args->pipe,
+		.formatter = &c->formatter,
+		.is_pipe_json = args->json,
+		.note = copy_note,
+		.progress = copy_progress,
+		.ctx = c,
+	};
+	if (o->is_one_cluster && (strcmp(o->from, o->to) == 0 || strcmp(o->to, "%t") == 0))
+		return err_set(err, E_USAGE, "'%s' cannot be copied to itself", o->from);
+	if (args->pipe && strstr(o->to, "%t"))
 		return err_set(err, E_USAGE,
 			       "--pipe: all that the command prints goes to one topic");
 	if (args->json && args->format)
 		return err_set(err, E_USAGE, "--format is for a command that reads no JSON");
-	c->group = args->group ? str_of(args->group) : default_group(run, c->from, c->to);
 	if (args->grep) {
-		c->grep = grep_new(args->grep, "grep", err);
-		if (!c->grep)
+		o->grep = grep_new(args->grep, "grep", err);
+		if (!o->grep)
 			return err->code;
 	}
 	if (args->grep_key) {
-		c->grep_key = grep_new(args->grep_key, "grep-key", err);
-		if (!c->grep_key)
+		o->grep_key = grep_new(args->grep_key, "grep-key", err);
+		if (!o->grep_key)
 			return err->code;
 	}
-	return copy_places(c, err);
+	if (output_format(&args->output, &c->format, err) < 0)
+		return err->code;
+	return copy_places(args, o, err);
 }
 
-/* ---- Connections ----------------------------------------------------------------------------- */
+/* ---- The result ------------------------------------------------------------------------------ */
 
-static int config_set_all(struct client_config *config, const char *const (*pairs)[2],
-			  struct err *err)
+static void copy_print_json(void *ctx UNUSED, const struct copy_result *r)
 {
-	int rc = 0;
+	struct json_out j = {0};
 
-	for (; rc == 0 && (*pairs)[0]; pairs++)
-		rc = client_config_set(config, (*pairs)[0], (*pairs)[1], err);
-	return rc;
+	json_out_open(&j, NULL, '{');
+	json_out_str(&j, "from", r->from);
+	json_out_str(&j, "to", r->to);
+	json_out_int(&j, "records", r->copied_count);
+	json_out_bool(&j, "created", r->is_created);
+	json_out_str(&j, "group", r->group);
+	json_out_close(&j, '}');
+	print_byte('\n');
 }
 
-static int connect_source(struct copying *c, struct err *err)
+static void copy_add_row(void *ctx, const struct copy_result *r)
 {
-	const char *const pairs[][2] = {
-		{"group.id", arena_strndup(&c->run->arena, c->group.data, c->group.len)},
-		{"enable.auto.commit", "false"},
-		{"auto.offset.reset", "earliest"},
-		{"isolation.level", "read_committed"},
-		{NULL, NULL},
-	};
-	struct client_config *config = connect_config(&c->args->cluster, CLIENT_CONSUMER, err);
-	int rc = config ? config_set_all(config, pairs, err) : err->code;
+	struct grid *g = ctx;
 
-	if (rc == 0)
-		return connect_open(&c->source, config, "kavka-copy", err);
-	client_config_free(config);
-	return rc;
+	grid_add(g, r->from.data, r->to.data, grid_int(g, r->copied_count),
+		 r->is_created ? "yes" : "no", r->group.data);
 }
 
-static int connect_target(struct copying *c, struct err *err)
+static void copy_print(const struct copy *c)
 {
-	/* One id for each run: it is the group that lets nobody else copy the same records. */
-	const char *id = arena_printf(&c->run->arena, "%.*s-%d-%lld", STR(c->group), (int)getpid(),
-				      (long long)clock_wall_ms());
-	const char *const in_transactions[][2] = {{"transactional.id", id}, {NULL, NULL}};
-	const char *const pairs[][2] = {{"acks", "all"}, {"linger.ms", "20"}, {NULL, NULL}};
-	struct client_config *config = connect_config(
-		c->is_one_cluster ? &c->args->cluster : &c->args->to, CLIENT_PRODUCER, err);
-	int rc = config ? config_set_all(config, pairs, err) : err->code;
+	static const char *const titles[] = {"FROM", "TO", ">RECORDS", "CREATED", "GROUP"};
+	int64_t count = copying_count(c->copying);
+	struct grid grid;
 
-	if (rc == 0 && c->is_one_cluster)
-		rc = config_set_all(config, in_transactions, err);
-	if (rc == 0)
-		return connect_open(&c->target, config, "kavka-copy", err);
-	client_config_free(config);
-	return rc;
+	if (c->format == OUTPUT_JSON) {
+		copying_each_topic(c->copying, copy_print_json, NULL);
+	} else if (c->format == OUTPUT_TABLE) {
+		grid_init(&grid, &c->run->arena, titles, ARRAY_LEN(titles));
+		copying_each_topic(c->copying, copy_add_row, &grid);
+		grid_print(&grid);
+	} else if (!c->args->output.quiet) {
+		print_error("Copied %" PRId64 " record%s\n", count, count == 1 ? "" : "s");
+	}
+}
+
+/* ---- The run --------------------------------------------------------------------------------- */
+
+static int copy_open(struct copy *c, struct err *err)
+{
+	const struct copy_args *args = c->args;
+	struct client_config *source = connect_config(&args->cluster, CLIENT_CONSUMER, err),
+			     *target;
+
+	if (!source)
+		return err->code;
+	target = connect_config(c->options.is_one_cluster ? &args->cluster : &args->to,
+				CLIENT_PRODUCER, err);
+	if (target)
+		return copying_new(&c->copying, &c->options, source, target, err);
+	client_config_free(source);
+	return err->code;
+}
+
+/* The first signal must not interrupt a commit; the second one ends the process. */
+static bool copy_signalled(void *ctx, int number)
+{
+	struct copy *c = ctx;
+
+	if (c->signals.caught)
+		return false;
+	c->signals.caught = number;
+	copying_stop(c->copying);
+	return true;
+}
+
+static int copy_until_done(struct copy *c)
+{
+	struct err err = {0};
+	int rc, code = EXIT_OK;
+
+	signals_start(&c->signals, copying_client(c->copying));
+	c->signals.taken = copy_signalled;
+	c->signals.ctx = c;
+	progress_start(&c->progress, "copied", "records", 0);
+	rc = copying_run(c->copying, &err);
+	progress_end(&c->progress);
+	signals_stop(&c->signals);
+	if (rc < 0)
+		code = help_failure(c->run, &err);
+	if (rc < 0 && copying_count(c->copying) > 0)
+		code = EXIT_PARTIAL;
+	copy_print(c);
+	return signals_exit_code(&c->signals, code);
 }
 
 static int copy_run(struct run *run, void *data)
 {
-	const struct copy_args *args = data;
-	struct copying c = {
-		.run = run,
-		.args = args,
-		.is_one_cluster =
-			opt_given_count(run, "to-bootstrap-server to-config to-profile") == 0,
-	};
-	struct template *template = NULL;
+	struct copy c = {.run = run, .args = data};
 	struct err err = {0};
 	struct props props;
 	int code;
 
 	props_init(&props);
 	arena_init(&c.formatter.scratch);
-	json_reader_init(&c.json);
-	out_init(&c.input, SIZE_MAX / 2);
-	if (copy_check(&c, &err) == 0 &&
-	    formatter_init(&c.formatter, args->json ? "json" : NULL, &props, &err) == 0 &&
-	    args->format) {
-		template = template_new(args->format, &err);
-		c.formatter.kind = FORMAT_TEMPLATE;
-		c.formatter.template = template;
-	}
-	if (err.code)
+	if (copy_options(&c, &err) < 0 || copy_formatter(&c, &props, &err) < 0 ||
+	    copy_open(&c, &err) < 0)
 		code = err.code == E_USAGE ? help_usage(run, &err) : help_failure(run, &err);
-	else if (connect_source(&c, &err) < 0 || connect_target(&c, &err) < 0)
-		code = help_failure(run, &err);
 	else
-		code = copying_run(&c);
-	if (c.target.client)
-		connect_close(&c.target);
-	if (c.source.client)
-		connect_close(&c.source);
-	range_fini(&c.range);
-	grep_free(c.grep);
-	grep_free(c.grep_key);
-	template_free(template);
+		code = copy_until_done(&c);
+	copying_free(c.copying);
+	grep_free(c.options.grep);
+	grep_free(c.options.grep_key);
+	template_free(c.template);
 	formatter_fini(&c.formatter);
-	json_reader_fini(&c.json);
-	out_fini(&c.input);
 	props_fini(&props);
 	return code;
 }

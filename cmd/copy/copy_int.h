@@ -1,78 +1,153 @@
-/* Inside cmd/copy.
+/* Inside the engine of `copy`.
  *
- *	copy.c		options, connections
- *	copying.c	reads, writes, and says how far it is: as one
- *	piping.c	--pipe: records go through a command */
+ *	copying.c	sessions: joining the group, moving records, recovering from failures
+ *	plan.c		which topics are copied to which, from where to where
+ *	targets.c	creating target topics with the configs of their sources
+ *	checkpoint.c	the committed offsets: reading, validating and writing them
+ *	piping.c	passing records through a command */
 #ifndef KAVKA_CMD_COPY_INT_H
 #define KAVKA_CMD_COPY_INT_H
 
 #include "cmd/connect.h"
-#include "cmd/consumer/formatter.h"
-#include "cmd/consumer/grep.h"
-#include "cmd/consumer/range.h"
-#include "cmd/output.h"
+#include "cmd/copy/copying.h"
+#include "cmd/grace.h"
 #include "cmd/producer/json_record.h"
-#include "cmd/progress.h"
-#include "cmd/signals.h"
 
 #include "client/producer.h"
 
-struct copy_args {
-	struct cluster_args cluster, to;
-	const char *group, *offset, *until, *grep, *grep_key, *pipe, *format;
-	int64_t max_messages, transaction_records;
-	bool follow, json, quiet;
+#define COPY_NO_END INT64_MAX
+
+struct copy_target {
+	struct map_node node;
+	struct str name;
+	struct uuid id;          /* zero before Kafka 2.8 */
+	int32_t partition_count; /* 0: not known to exist */
+	bool is_created;         /* by this run */
+	bool is_inspected;       /* `had_records` is known */
+	bool had_records;        /* when this run first saw the topic of this id */
 };
 
-/* A topic that is read, and the one that its records go to. */
-struct copy_topic {
-	char *from, *to;
-	bool keeps_partitions; /* both have as many */
-};
-
-/* How far a partition was read in the transaction at hand. */
 struct copy_part {
-	const struct copy_topic *topic;
-	int32_t partition;
-	int64_t begin, end; /* offsets */
+	struct copy_topic *topic;
+	int32_t index;
+	int64_t first_offset; /* the log start offset, when it was planned */
+	int64_t start_offset; /* where to begin if the group has no progress for it */
+	int64_t end_offset;   /* COPY_NO_END: none, or not known yet */
+	bool must_seek; /* options.offset overrides the group's progress, and is not committed */
+	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */
+	int64_t doubt_offset, doubt_count;
+
+	/* of the session */
+	bool is_assigned;
+	bool is_positioned; /* at the committed offset or later; until then it is paused */
+	bool is_done;       /* `end_offset` is reached */
+	bool is_dirty;      /* `next_offset` is not committed */
+	int64_t next_offset;
+	int64_t taken_count; /* records sent since the last commit */
+};
+
+struct copy_topic {
+	struct map_node node;
+	struct str name;
+	struct uuid id;
+	struct copy_target *target;
+	struct str stamp; /* the metadata of its offsets: see checkpoint.c */
+	struct copy_part *parts;
+	int32_t part_count;
+	bool is_planned; /* in this session */
+	bool is_restart_noted, is_adoption_noted, is_gap_noted;
+	int64_t copied_count;
 };
 
 struct copying {
-	struct run *run;
-	const struct copy_args *args;
-	const char *from, *to; /* as they were typed */
-	struct str group;
-	bool is_one_cluster;
+	struct copy_options options;
+	struct arena arena;
 	struct connection source, target;
+	struct grep *pattern; /* NULL: options.from is a plain name */
+	struct str name;      /* that name */
+	struct str group;
+	struct str old_group; /* where release 6ca9c02 kept this copy's progress, if elsewhere */
+	bool is_same_cluster; /* by the cluster ids */
+	struct map topics, targets;
+	struct copy_topic **known; /* all of `topics`, in the order of their discovery */
+	size_t known_count, known_cap;
+	bool has_planned;     /* at least once */
+	bool is_until_future; /* options.until is a time that had not come when it was planned */
+	bool is_stopping;
+	bool must_fence; /* an earlier session may have left a transaction open */
+	struct grace grace;
+	unsigned failure_count; /* sessions in a row that failed */
+	int64_t copied_count;
+
+	/* of the session */
+	struct arena session_arena;
+	struct copy_topic **plan; /* sorted by name */
+	size_t plan_count;
+	size_t left_count; /* partitions that are not done */
 	struct consumer *consumer;
 	struct producer *producer;
-	struct range range;
-	struct grep *grep, *grep_key; /* NULL: all */
-	struct signals signals;
-	struct progress progress;
-	struct copy_topic **topics;
-	size_t topic_count, topic_cap;
-	struct copy_part *parts;
-	size_t part_count, part_cap;
-	int64_t record_count; /* read since the last commit */
-	int64_t begun_ms;     /* when the first of them was; monotonic */
+	struct client_watcher source_watcher, target_watcher;
+	struct err failure;  /* seen by a callback */
+	bool is_outdated;    /* the plan: there are new topics or partitions */
+	bool is_busy;        /* with a batch or with offsets: partitions must not be revoked */
+	bool is_rebalancing; /* the group waits for our commit */
+	uint64_t assignment_number; /* of the newest, from 1 */
+	size_t assigned_count;
+	struct copy_part **ended; /* the consumer has reached their end since the last step */
+	size_t ended_count, ended_cap;
+	int64_t load_ms; /* when to read committed offsets next; monotonic */
+
+	/* since the last commit */
+	struct copy_part **dirty;
+	size_t dirty_count, dirty_cap;
+	int64_t commit_ms;    /* when the next one is due; monotonic */
+	int64_t record_count; /* read */
 	int64_t taken_count;  /* of those, sent on */
-	int64_t copied_count; /* written for good */
-	bool is_open;         /* the producer's transaction */
-	bool is_committing;
-	struct err failure;         /* in a callback of the group */
-	struct formatter formatter; /* of what the command reads */
-	struct out input;
+	bool in_transaction;
+	struct out input; /* of the command */
 	struct json_reader json;
 };
 
-/* Runs to the end and returns the exit code. */
-int copying_run(struct copying *c);
-
-/* Where records of a topic go; makes the topic if there is none. NULL with `err` set. */
-struct copy_topic *copying_topic(struct copying *c, struct str name, struct err *err);
+/* copying.c */
+void copying_note(const struct copying *c, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Ends the session from a callback: the wait under way returns E_INTERRUPTED. */
+void copying_fail(struct copying *c, int code, const char *fmt, ...) PRINTF_LIKE(3, 4);
+/* Lets the loop run. 0 or E_INTERRUPTED. */
+MUST_USE int copying_sleep(struct client *client, int64_t duration_ms);
 MUST_USE int copying_send(struct copying *c, const struct producer_record *record, struct err *err);
 
+/* plan.c */
+MUST_USE int plan_init(struct copying *c, struct err *err);
+void plan_fini(struct copying *c);
+/* Fills c->plan from the clusters' present state, and creates the targets that are missing. */
+MUST_USE int plan_make(struct copying *c, struct err *err);
+/* Between these two, a change of the metadata fails the session or sets c->is_outdated. */
+void plan_watch(struct copying *c);
+void plan_unwatch(struct copying *c);
+/* NULL: not in the plan. */
+struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t index);
+
+/* targets.c: creates the target of each of these topics; no two have the same. */
+MUST_USE int targets_create(struct copying *c, struct copy_topic *const *topics, size_t count,
+			    struct err *err);
+
+/* checkpoint.c */
+/* Names the group, once the target cluster is known (null: not yet). */
+void checkpoint_name_group(struct copying *c, struct str target_cluster_id);
+void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id,
+		      struct str target_cluster_id);
+/* Positions the partitions that were assigned, and finds out which ones other runs have finished.
+ * What it leaves dirty must be committed before the next record is sent. */
+MUST_USE int checkpoint_load(struct copying *c, struct err *err);
+/* Everything below `offset` is sent or filtered out. */
+void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset);
+/* Commits the dirty partitions: as part of the transaction, if one is open. */
+MUST_USE int checkpoint_write(struct copying *c, struct err *err);
+enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
+/* Nothing is dirty afterwards. */
+void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
+
+/* piping.c */
 /* Keeps a record for the command. */
 MUST_USE int piping_add(struct copying *c, const struct record_view *v, struct err *err);
 /* Runs the command on what is kept, and sends what it prints. */

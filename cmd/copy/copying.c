@@ -1,290 +1,378 @@
-/* One run: records are read in a group and written by a producer. In one cluster each transaction
- * has the records and how far they were read, so that every record is copied once, however the run
- * ends. Between clusters the records are written first: after a failure some may come twice. */
+/* A run is a series of sessions. A session makes a plan, joins the group with a new consumer and a
+ * new producer, and positions each partition that it is assigned at the committed offset.
+ *
+ * A rebalance waits until what was read is committed. Anything else that goes wrong, losing
+ * partitions with uncommitted records included, ends the session: its transaction is aborted and
+ * its positions are dropped with the consumer. So there is one way to resume, and it is the same
+ * after a failure in this process as after a crash.
+ *
+ * Callbacks never wait for brokers. They record what happened, and wake or interrupt the loop. */
 #include "cmd/copy/copy_int.h"
-#include "cmd/filter.h"
-#include "cmd/print.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "client/admin.h"
 
-#include <inttypes.h>
+#include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
+#include <unistd.h>
 
-/* What was read is committed after this time at the latest. */
-#define COMMIT_MS 1000
-/* A transaction that fails is read once more; so often in a row. */
-#define ATTEMPTS_MAX 5
+/* How often committed offsets are read while they are undecided, or other members'. */
+#define LOAD_MS 500
+/* Without options.follows, the run ends when so many sessions in a row have failed. */
+#define FAILURES_MAX 5
 
-/* ---- Topics ---------------------------------------------------------------------------------- */
+enum step { STEP_AGAIN, STEP_DONE, STEP_REPLAN };
 
-/* TO, with the name of the topic that is read for each %t in it. */
-static char *target_name(struct arena *arena, const char *to, struct str from)
+static int session_run(struct copying *c, struct err *err);
+
+/* ---- The run --------------------------------------------------------------------------------- */
+
+static int config_set_all(struct client_config *config, const char *const (*pairs)[2],
+			  struct err *err)
 {
-	struct out name;
-	char *text;
+	int rc = 0;
 
-	out_init(&name, SIZE_MAX / 2);
-	for (; *to; to++) {
-		if (to[0] == '%' && to[1] == 't') {
-			out_bytes(&name, from.data, from.len);
-			to++;
-		} else {
-			out_byte(&name, (uint8_t)*to);
-		}
-	}
-	text = arena_strndup(arena, (const char *)name.data, name.len);
-	out_fini(&name);
-	return text;
+	for (; rc == 0 && (*pairs)[0]; pairs++)
+		rc = client_config_set(config, (*pairs)[0], (*pairs)[1], err);
+	return rc;
 }
 
-static int topic_create(struct copying *c, const char *name, int32_t partitions, struct err *err)
+static int copying_configure(struct copying *c, struct client_config *source,
+			     struct client_config *target, struct err *err)
 {
-	struct create_topics_request *r = WIRE_NEW(&c->run->arena, create_topics_request);
-	struct create_topics_response *response;
-	int error, rc;
+	const char *const reads[][2] = {
+		{"group.id", c->group.data},           {"enable.auto.commit", "false"},
+		{"auto.offset.reset", "earliest"},     {"isolation.level", "read_committed"},
+		{"allow.auto.create.topics", "false"}, {NULL, NULL},
+	};
+	const char *const writes[][2] = {{"acks", "all"}, {"linger.ms", "20"}, {NULL, NULL}};
+	/* One id for each run: runs are fenced by the group, and may share its partitions. */
+	const char *id = arena_printf(&c->arena, "%.*s-%d-%lld", STR(c->group), (int)getpid(),
+				      (long long)clock_wall_ms());
+	int rc = config_set_all(source, reads, err);
 
-	r->topics = WIRE_ARRAY(&c->run->arena, create_topics_request_creatable_topic, 1);
-	r->topics_count = 1;
-	r->topics[0].name = str_of(name);
-	r->topics[0].num_partitions = partitions;
-	r->topics[0].replication_factor = -1;
-	rc = client_call(c->target.client, TO_CONTROLLER, API_CREATE_TOPICS, r, &c->run->arena,
-			 (void **)&response, NULL, err);
-	if (rc < 0)
+	if (rc == 0)
+		rc = config_set_all(target, writes, err);
+	if (rc == 0 && c->options.is_one_cluster)
+		rc = client_config_set(target, "transactional.id", id, err);
+	return rc;
+}
+
+int copying_new(struct copying **out, const struct copy_options *options,
+		struct client_config *source, struct client_config *target, struct err *err)
+{
+	struct copying *c = xcalloc(1, sizeof(*c));
+	struct client_options shared = {.name = "kavka-copy"};
+	int rc;
+
+	c->options = *options;
+	c->source.config = source;
+	c->target.config = target;
+	arena_init(&c->arena);
+	arena_init(&c->session_arena);
+	map_init(&c->topics);
+	map_init(&c->targets);
+	out_init(&c->input, SIZE_MAX / 2);
+	json_reader_init(&c->json);
+	checkpoint_name_group(c, STR_NULL);
+	rc = plan_init(c, err);
+	if (rc == 0)
+		rc = copying_configure(c, source, target, err);
+	if (rc == 0)
+		rc = connect_open(&c->source, source, shared.name, err);
+	if (rc == 0) {
+		/* One loop: heartbeats and signals are served while the target is waited for. */
+		shared.loop = client_loop(c->source.client);
+		rc = client_new(&c->target.client, target, &shared, err);
+	}
+	if (rc < 0) {
+		copying_free(c);
 		return rc;
-	error = response->topics_count == 1 ? response->topics[0].error_code
-					    : KERR_UNKNOWN_SERVER_ERROR;
-	if (error == KERR_TOPIC_ALREADY_EXISTS)
-		return 0;
-	if (error != KERR_NONE)
-		return admin_error(err, error, response->topics[0].error_message,
-				   "topic '%s' cannot be made", name);
-	if (!c->args->quiet)
-		output_note(c->run, "made topic %s with %d partition%s", name, partitions,
-			    partitions == 1 ? "" : "s");
+	}
+	*out = c;
 	return 0;
 }
 
-/* -1: there is no such topic. */
-static int partition_count(struct client *client, struct arena *arena, struct str name,
-			   int32_t *count, struct err *err)
+void copying_free(struct copying *c)
 {
-	struct metadata_response *m;
-	int rc = admin_metadata(client, &name, 1, arena, &m, err);
-
-	*count = -1;
-	if (rc == 0 && m->topics_count == 1 && m->topics[0].error_code == KERR_NONE)
-		*count = m->topics[0].partitions_count;
-	return rc;
+	if (!c)
+		return;
+	grace_stop(&c->grace);
+	connect_close(&c->target);
+	connect_close(&c->source);
+	plan_fini(c);
+	json_reader_fini(&c->json);
+	out_fini(&c->input);
+	arena_fini(&c->session_arena);
+	arena_fini(&c->arena);
+	free(c->dirty);
+	free(c->ended);
+	free(c);
 }
 
-struct copy_topic *copying_topic(struct copying *c, struct str name, struct err *err)
+/* Whether another session may succeed where one failed so. */
+static bool copying_is_transient(const struct copying *c, const struct err *err)
 {
-	int32_t from_count, to_count;
-	struct copy_topic *t;
-
-	for (size_t i = 0; i < c->topic_count; i++)
-		if (str_is(name, c->topics[i]->from))
-			return c->topics[i];
-	t = arena_zalloc(&c->run->arena, sizeof(*t));
-	t->from = arena_strndup(&c->run->arena, name.data, name.len);
-	t->to = target_name(&c->run->arena, c->to, name);
-	if (partition_count(c->source.client, &c->run->arena, name, &from_count, err) < 0 ||
-	    partition_count(c->target.client, &c->run->arena, str_of(t->to), &to_count, err) < 0 ||
-	    (to_count < 0 && topic_create(c, t->to, from_count, err) < 0))
-		return NULL;
-	t->keeps_partitions = to_count < 0 || to_count == from_count;
-	c->topics =
-		grow_array(c->topics, c->topic_count, &c->topic_cap, sizeof(struct copy_topic *));
-	c->topics[c->topic_count++] = t;
-	return t;
-}
-
-/* ---- Transactions ---------------------------------------------------------------------------- */
-
-static int commit_offsets(struct copying *c, struct err *err)
-{
-	struct position *at = xcalloc(c->part_count + 1, sizeof(*at));
-	struct producer_group group = {
-		.id = c->group,
-		.member_id = str_of(consumer_member_id(c->consumer)),
-		.generation = consumer_generation(c->consumer),
-	};
-	int rc;
-
-	for (size_t i = 0; i < c->part_count; i++)
-		at[i] = (struct position){
-			.topic = str_of(c->parts[i].topic->from),
-			.partition = c->parts[i].partition,
-			.offset = c->parts[i].end,
-			.leader_epoch = -1,
-		};
-	rc = c->is_one_cluster ? producer_send_offsets(c->producer, &group, at, c->part_count, err)
-			       : consumer_commit_positions(c->consumer, at, c->part_count, err);
-	free(at);
-	return rc;
-}
-
-static void commit_done(struct copying *c)
-{
-	c->copied_count += c->taken_count;
-	c->record_count = c->taken_count = 0;
-	c->part_count = 0;
-	progress_at(&c->progress, c->copied_count);
-}
-
-/* Nothing since the last commit counts: it is read again, by whoever has the partitions then. */
-static void rewind_parts(struct copying *c)
-{
-	for (size_t i = 0; i < c->part_count; i++)
-		/* If it fails, the partition is another member's now. */
-		(void)!range_seek(&c->range, c->consumer, str_of(c->parts[i].topic->from),
-				  c->parts[i].partition, c->parts[i].begin);
-	c->record_count = c->taken_count = 0;
-	c->part_count = 0;
-	out_reset(&c->input);
-}
-
-/* What went wrong in a callback, once. */
-static int copying_failure(struct copying *c, struct err *err)
-{
-	int rc = c->failure.code;
-
-	if (rc < 0)
-		*err = c->failure;
-	c->failure = (struct err){0};
-	return rc;
-}
-
-static int copying_commit(struct copying *c, struct err *err)
-{
-	int rc;
-
-	if (c->part_count == 0)
-		return 0;
-	c->is_committing = true;
-	rc = c->args->pipe ? piping_run(c, err) : 0;
-	if (rc == 0 && !c->is_one_cluster)
-		rc = producer_flush(c->producer, -1, err);
-	/* The group's loop ran: others may have our partitions now. */
-	if (rc == 0)
-		rc = copying_failure(c, err);
-	if (rc == 0)
-		rc = commit_offsets(c, err);
-	if (rc == 0 && c->is_open)
-		rc = producer_commit(c->producer, err);
-	if (rc == 0) {
-		c->is_open = false;
-		commit_done(c);
+	switch (err->code) {
+	case E_UNREACHABLE:
+	case E_NOT_FOUND:
+	case E_TIMEOUT: return c->has_planned;
+	case E_AGAIN:
+	case E_CLOSED: return true;
+	case E_KAFKA: break;
+	default: return false;
 	}
-	c->is_committing = false;
-	return rc;
+	switch (err->kafka_error) {
+	case KERR_FENCED_MEMBER_EPOCH:
+	case KERR_ILLEGAL_GENERATION:
+	case KERR_REBALANCE_IN_PROGRESS:
+	case KERR_STALE_MEMBER_EPOCH:
+	case KERR_UNKNOWN_MEMBER_ID:
+	/* Nobody else has our transactional id: the transaction has timed out. */
+	case KERR_INVALID_PRODUCER_EPOCH:
+	case KERR_INVALID_PRODUCER_ID_MAPPING:
+	case KERR_INVALID_TXN_STATE:
+	case KERR_OUT_OF_ORDER_SEQUENCE_NUMBER:
+	case KERR_PRODUCER_FENCED:
+	case KERR_TRANSACTION_ABORTABLE:
+	case KERR_UNKNOWN_PRODUCER_ID:
+	case KERR_UNKNOWN_SERVER_ERROR: return true;
+	default: return kafka_error_is_retriable(err->kafka_error);
+	}
 }
 
-static int copying_producer(struct copying *c, struct err *err)
+int copying_run(struct copying *c, struct err *err)
 {
-	producer_free(c->producer);
-	c->producer = NULL;
-	return producer_new(&c->producer, c->target.client, &(struct producer_options){0}, err);
+	while (!c->is_stopping) {
+		int rc = session_run(c, err);
+
+		if (rc == STEP_DONE)
+			break;
+		if (rc == STEP_REPLAN)
+			continue;
+		if (c->is_stopping || !copying_is_transient(c, err) ||
+		    (++c->failure_count == FAILURES_MAX && !c->options.follows))
+			return rc;
+		copying_note(c, "%s; resuming from the committed offsets", err_message(err));
+		/* Only copying_stop() interrupts this. */
+		(void)!copying_sleep(c->source.client,
+				     client_backoff_ms(c->source.client, c->failure_count));
+	}
+	return 0;
 }
 
-/* Nothing of what was read since the last commit counts. False: there is no producer that could go
- * on. */
-static bool copying_undo(struct copying *c)
+void copying_stop(struct copying *c)
 {
-	struct err why = {0};
-	int rc = c->is_open ? signals_abort(&c->signals, c->producer, &why) : 0;
-
-	c->is_open = false;
-	if (rc == E_EXISTS) /* the commit had come through */
-		commit_done(c);
+	c->is_stopping = true;
+	grace_start(&c->grace, c->source.client, c->target.client);
+	if (c->dirty_count > 0)
+		consumer_wake(c->consumer);
 	else
-		rewind_parts(c);
-	/* Nobody else has our transactional id. If it is fenced, the transaction was open for too
-	 * long and has been aborted: this machine has slept, say. */
-	if (rc == E_KAFKA)
-		rc = copying_producer(c, &why);
-	return rc == 0 || rc == E_EXISTS;
+		copying_fail(c, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
+}
+
+struct client *copying_client(struct copying *c)
+{
+	return c->source.client;
+}
+
+int64_t copying_count(const struct copying *c)
+{
+	return c->copied_count;
+}
+
+void copying_each_topic(const struct copying *c,
+			void (*each)(void *ctx, const struct copy_result *), void *ctx)
+{
+	for (size_t i = 0; i < c->known_count; i++)
+		each(ctx, &(struct copy_result){
+				  .from = c->known[i]->name,
+				  .to = c->known[i]->target->name,
+				  .group = c->group,
+				  .is_created = c->known[i]->target->is_created,
+				  .copied_count = c->known[i]->copied_count,
+			  });
+}
+
+void copying_note(const struct copying *c, const char *fmt, ...)
+{
+	char text[2 * ERR_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	c->options.note(c->options.ctx, text);
+}
+
+void copying_fail(struct copying *c, int code, const char *fmt, ...)
+{
+	va_list args;
+
+	if (c->failure.code)
+		return;
+	c->failure.code = code;
+	va_start(args, fmt);
+	vsnprintf(c->failure.text, sizeof(c->failure.text), fmt, args);
+	va_end(args);
+	client_interrupt(c->source.client);
+	client_interrupt(c->target.client);
+}
+
+static bool is_never(void *ctx UNUSED)
+{
+	return false;
+}
+
+int copying_sleep(struct client *client, int64_t duration_ms)
+{
+	return client_wait(client, is_never, NULL, duration_ms) == E_INTERRUPTED ? E_INTERRUPTED
+										 : 0;
 }
 
 /* ---- The group ------------------------------------------------------------------------------- */
 
-static void copying_assigned(void *ctx, const struct position *parts, size_t count)
+static void group_assigned(void *ctx, const struct position *parts, size_t count)
 {
 	struct copying *c = ctx;
 
-	range_assigned(&c->range, c->consumer, parts, count);
-}
+	for (size_t i = 0; i < count; i++) {
+		struct copy_part *part = plan_part(c, parts[i].topic, parts[i].partition);
 
-static void copying_lost(void *ctx, const struct position *parts, size_t count)
-{
-	struct copying *c = ctx;
-
-	for (size_t i = 0; i < count; i++)
-		range_forget(&c->range, parts[i].topic, parts[i].partition);
-	if (c->part_count > 0 && c->failure.code == 0)
-		(void)err_set(&c->failure, E_KAFKA, "the group took the partitions away");
-}
-
-/* The next owner goes on where we commit; or where we began, if a commit is under way. */
-static void copying_revoked(void *ctx, const struct position *parts, size_t count)
-{
-	struct copying *c = ctx;
-
-	if (!c->is_committing && c->failure.code == 0)
-		(void)!copying_commit(c, &c->failure);
-	copying_lost(ctx, parts, count);
-}
-
-static void copying_at_end(void *ctx, struct str topic UNUSED, int32_t partition UNUSED,
-			   int64_t offset UNUSED)
-{
-	struct copying *c = ctx;
-
+		(void)!consumer_pause(c->consumer, parts[i].topic, parts[i].partition, true);
+		if (part)
+			part->is_assigned = true;
+		else
+			c->is_outdated |= c->options.follows;
+	}
+	c->assigned_count += count;
+	c->assignment_number++;
+	c->load_ms = 0;
 	consumer_wake(c->consumer);
+}
+
+static void group_revoked(void *ctx, const struct position *parts, size_t count)
+{
+	struct copying *c = ctx;
+
+	for (size_t i = 0; i < count; i++) {
+		struct copy_part *part = plan_part(c, parts[i].topic, parts[i].partition);
+
+		if (part)
+			part->is_assigned = part->is_positioned = false;
+	}
+	c->assigned_count -= count;
+	if (c->is_busy || c->dirty_count > 0)
+		copying_fail(c, E_AGAIN, "the group has revoked the partitions");
+}
+
+static bool group_delays_rebalance(void *ctx)
+{
+	struct copying *c = ctx;
+
+	c->is_rebalancing = true;
+	consumer_wake(c->consumer);
+	return true;
+}
+
+static void group_at_end(void *ctx, struct str topic, int32_t partition, int64_t offset UNUSED)
+{
+	struct copying *c = ctx;
+	struct copy_part *part = plan_part(c, topic, partition);
+
+	if (!part)
+		return;
+	c->ended = grow_array(c->ended, c->ended_count, &c->ended_cap, sizeof(struct copy_part *));
+	c->ended[c->ended_count++] = part;
+	consumer_wake(c->consumer);
+}
+
+static int group_join(struct copying *c, struct err *err)
+{
+	const struct consumer_options options = {
+		.assigned = group_assigned,
+		.revoked = group_revoked,
+		.delays_rebalance = group_delays_rebalance,
+		.at_end = group_at_end,
+		.ctx = c,
+	};
+	struct str *names = arena_array(&c->session_arena, c->plan_count, sizeof(*names));
+	int rc = client_config_set(c->source.config, "group.id", c->group.data, err);
+
+	for (size_t i = 0; i < c->plan_count; i++)
+		names[i] = c->plan[i]->name;
+	if (rc == 0)
+		rc = consumer_new(&c->consumer, c->source.client, &options, err);
+	return rc < 0 ? rc : consumer_subscribe(c->consumer, names, c->plan_count, err);
 }
 
 /* ---- Records --------------------------------------------------------------------------------- */
 
 int copying_send(struct copying *c, const struct producer_record *record, struct err *err)
 {
-	return producer_send_wait(c->producer, record, err);
+	if (c->options.is_one_cluster && !c->in_transaction) {
+		int rc = producer_begin(c->producer, err);
+
+		if (rc < 0)
+			return rc;
+		c->in_transaction = true;
+	}
+	/* A revoked partition takes the bytes of its records with it. */
+	return c->failure.code ? E_INTERRUPTED : producer_send_wait(c->producer, record, err);
 }
 
-static struct str as_text(struct slice s)
+static int copying_commit(struct copying *c, struct err *err)
 {
-	return (struct str){(const char *)s.data, s.len};
+	int rc = c->options.pipe ? piping_run(c, err) : 0;
+
+	if (rc == 0)
+		rc = producer_flush(c->producer, -1, err);
+	if (rc == 0)
+		rc = checkpoint_write(c, err);
+	if (rc == 0 && c->in_transaction)
+		rc = producer_commit(c->producer, err);
+	if (rc < 0)
+		return rc;
+	c->in_transaction = false;
+	if (c->record_count > 0)
+		c->failure_count = 0;
+	checkpoint_finish(c, COMMIT_DONE);
+	return 0;
 }
 
-static int copy_record(struct copying *c, const struct copy_topic *topic,
-		       const struct consumer_batch *b, const struct record *r, struct err *err)
+static bool copying_is_full(const struct copying *c)
 {
-	struct record_view view = {.topic = b->topic,
-				   .partition = b->partition,
-				   .is_log_append_time = b->is_log_append_time,
-				   .record = r};
+	return c->options.records_max >= 0 &&
+	       c->copied_count + c->taken_count >= c->options.records_max;
+}
+
+static bool is_found(struct grep *grep, struct slice bytes)
+{
+	return !grep || grep_finds(grep, (struct str){(const char *)bytes.data, bytes.len});
+}
+
+static int copy_record(struct copying *c, struct copy_part *part, const struct record_view *view,
+		       struct err *err)
+{
+	const struct copy_target *target = part->topic->target;
+	const struct record *r = view->record;
 	struct record_header header, *headers = NULL;
 	const uint8_t *pos = NULL;
 	size_t count = 0, cap = 0;
 	int rc;
 
-	if ((c->grep && !grep_finds(c->grep, as_text(r->value))) ||
-	    (c->grep_key && !grep_finds(c->grep_key, as_text(r->key))))
-		return 0;
-	c->taken_count++;
-	if (c->args->pipe)
-		return piping_add(c, &view, err);
+	if (c->options.pipe)
+		return piping_add(c, view, err);
 	while (record_header_next(r, &pos, &header)) {
 		headers = grow_array(headers, count, &cap, sizeof(*headers));
 		headers[count++] = header;
 	}
 	rc = copying_send(c,
 			  &(struct producer_record){
-				  .topic = str_of(topic->to),
-				  .partition = topic->keeps_partitions ? b->partition : -1,
+				  .topic = target->name,
+				  .partition = target->partition_count == part->topic->part_count
+						       ? part->index
+						       : -1,
 				  .timestamp = r->timestamp,
 				  .key = r->key,
 				  .value = r->value,
@@ -296,180 +384,205 @@ static int copy_record(struct copying *c, const struct copy_topic *topic,
 	return rc;
 }
 
-static struct copy_part *part_of(struct copying *c, const struct copy_topic *topic,
-				 int32_t partition, int64_t begin)
-{
-	for (size_t i = 0; i < c->part_count; i++)
-		if (c->parts[i].topic == topic && c->parts[i].partition == partition)
-			return &c->parts[i];
-	c->parts = grow_array(c->parts, c->part_count, &c->part_cap, sizeof(*c->parts));
-	c->parts[c->part_count] = (struct copy_part){topic, partition, begin, begin};
-	return &c->parts[c->part_count++];
-}
-
-static bool is_full(const struct copying *c)
-{
-	return c->args->max_messages >= 0 &&
-	       c->copied_count + c->taken_count >= c->args->max_messages;
-}
-
+/* Unless it fails or the run is to end, the whole batch is taken: the consumer is past it. */
 static int copy_batch(struct copying *c, const struct consumer_batch *b, struct err *err)
 {
-	const struct copy_topic *topic = copying_topic(c, b->topic, err);
-	const struct range_part *range = range_part(&c->range, b->topic, b->partition);
-	int64_t end = range && range->end_offset >= 0 ? range->end_offset : INT64_MAX;
-	int rc = topic ? 0 : err->code;
+	struct copy_part *part = plan_part(c, b->topic, b->partition);
+	int rc = 0;
 
-	for (size_t i = 0; rc == 0 && i < b->count && b->records[i].offset < end && !is_full(c);
-	     i++) {
+	assert(part && part->is_positioned);
+	for (size_t i = 0; rc == 0 && i < b->count && !part->is_done; i++) {
 		const struct record *r = &b->records[i];
+		const struct record_view view = {.topic = part->topic->name,
+						 .partition = part->index,
+						 .is_log_append_time = b->is_log_append_time,
+						 .record = r};
+		int64_t next_offset;
 
-		if (c->part_count == 0) {
-			c->begun_ms = clock_mono_ms();
-			rc = c->is_one_cluster ? producer_begin(c->producer, err) : 0;
-			c->is_open = c->is_one_cluster && rc == 0;
+		if (c->failure.code || c->is_stopping || copying_is_full(c))
+			break;
+		next_offset = i + 1 < b->count ? r->offset + 1 : b->next_offset;
+		if (c->is_until_future && r->timestamp >= c->options.until.value)
+			part->end_offset = r->offset;
+		if (r->offset < part->end_offset && is_found(c->options.grep, r->value) &&
+		    is_found(c->options.grep_key, r->key)) {
+			rc = copy_record(c, part, &view, err);
+			if (rc < 0)
+				break;
+			part->taken_count++;
+			c->taken_count++;
 		}
-		if (rc == 0)
-			rc = copy_record(c, topic, b, r, err);
-		if (rc == 0)
-			part_of(c, topic, b->partition, r->offset)->end =
-				i + 1 < b->count ? r->offset + 1 : MIN(b->next_offset, end);
-		if (rc == 0 && ++c->record_count >= c->args->transaction_records)
+		checkpoint_advance(c, part, MIN(next_offset, part->end_offset));
+		if (++c->record_count >= c->options.transaction_records)
 			rc = copying_commit(c, err);
 	}
 	return rc;
 }
 
-/* ---- The run --------------------------------------------------------------------------------- */
+/* ---- Sessions -------------------------------------------------------------------------------- */
 
-/* One poll and what it brings. 1: all is done. */
-static int copying_step(struct copying *c, struct err *err)
+static enum step session_next(const struct copying *c)
 {
-	int64_t left_ms = c->begun_ms + COMMIT_MS - clock_mono_ms();
-	struct consumer_batch batch;
-	int rc = range_step(&c->range, c->source.client, c->consumer, err);
-	bool is_done = rc == 1 || is_full(c);
+	if (c->is_stopping || copying_is_full(c) || (c->plan_count > 0 && c->left_count == 0))
+		return STEP_DONE;
+	if (c->is_outdated || (c->is_until_future && clock_wall_ms() >= c->options.until.value))
+		return STEP_REPLAN;
+	return STEP_AGAIN;
+}
 
+/* The last offsets of a partition may be transaction markers or aborted records. */
+static void session_pass_gaps(struct copying *c)
+{
+	/* Otherwise the consumer may be past records that were not taken. */
+	for (size_t i = 0; i < c->ended_count && !c->is_stopping && !copying_is_full(c); i++) {
+		struct copy_part *part = c->ended[i];
+		int64_t offset = consumer_position(c->consumer, part->topic->name, part->index);
+
+		if (part->is_positioned && !part->is_done && offset > part->next_offset)
+			checkpoint_advance(c, part, MIN(offset, part->end_offset));
+	}
+	c->ended_count = 0;
+}
+
+/* Commits if that is due, and then reads offsets if that is due. */
+static int session_checkpoint(struct copying *c, struct err *err)
+{
+	int64_t now_ms = clock_mono_ms();
+	bool is_due = session_next(c) != STEP_AGAIN || c->is_rebalancing || now_ms >= c->commit_ms;
+	int rc = c->dirty_count > 0 && is_due ? copying_commit(c, err) : 0;
+
+	if (rc < 0 || c->dirty_count > 0 || now_ms < c->load_ms || session_next(c) != STEP_AGAIN)
+		return rc;
+	c->load_ms = now_ms + LOAD_MS;
+	rc = checkpoint_load(c, err);
+	return rc == 0 && c->dirty_count > 0 ? copying_commit(c, err) : rc;
+}
+
+/* An enum step, or an error. */
+static int session_step(struct copying *c, struct err *err)
+{
+	struct consumer_batch batch;
+	int64_t wake_ms;
+	int rc;
+
+	session_pass_gaps(c);
+	c->is_busy = true;
+	rc = session_checkpoint(c, err);
+	c->is_busy = false;
 	if (rc < 0)
 		return rc;
-	if (is_done || (c->part_count > 0 && left_ms <= 0)) {
-		rc = copying_commit(c, err);
-		return rc < 0 ? rc : is_done;
+	/* While it waited, more may have become due. */
+	if (session_next(c) != STEP_AGAIN || c->failure.code)
+		return c->dirty_count > 0 || c->failure.code ? STEP_AGAIN : (int)session_next(c);
+	if (c->is_rebalancing && c->dirty_count == 0) {
+		c->is_rebalancing = false;
+		consumer_allow_rebalance(c->consumer);
 	}
-	rc = consumer_poll(c->consumer, c->part_count > 0 ? left_ms : -1, &batch, err);
-	if (rc == 1)
-		rc = copy_batch(c, &batch, err);
-	return rc < 0 ? rc : copying_failure(c, err);
-}
-
-static int copying_loop(struct copying *c, struct err *err)
-{
-	int attempts = 0;
-
-	for (;;) {
-		int64_t copied = c->copied_count;
-		struct err why = {0};
-		int rc = copying_step(c, err);
-
-		if (rc == 1)
-			return 0;
-		if (c->copied_count > copied)
-			attempts = 0;
-		if (rc == 0)
-			continue;
-		/* A signal ends the run with what was read. */
-		if (rc == E_INTERRUPTED && copying_commit(c, &why) == 0)
-			return 0;
-		/* Such as: the group has begun to share the partitions anew. */
-		if (!copying_undo(c) || rc != E_KAFKA || ++attempts == ATTEMPTS_MAX)
-			return rc;
-	}
-}
-
-static int copying_subscribe(struct copying *c, struct err *err)
-{
-	struct filter *filter = filter_new(c->from, err);
-	const char *name = filter ? filter_literal(filter) : NULL;
-	int rc = 0;
-
-	if (!filter)
-		return err->code;
-	if (name && !c->args->follow) {
-		int32_t count;
-
-		rc = partition_count(c->source.client, &c->run->arena, str_of(name), &count, err);
-		if (rc == 0 && count < 0)
-			rc = err_set(err, E_NOT_FOUND, "there is no topic '%s'", name);
-	}
-	if (rc < 0)
-		; /* told below */
-	else if (name)
-		rc = consumer_subscribe(c->consumer, &(struct str){name, strlen(name)}, 1, err);
-	else
-		rc = consumer_subscribe_pattern(c->consumer, c->from, err);
-	filter_free(filter);
+	wake_ms = c->dirty_count > 0 ? c->commit_ms : c->load_ms;
+	rc = consumer_poll(c->consumer, MAX(wake_ms - clock_mono_ms(), 0), &batch, err);
+	if (rc <= 0)
+		return rc;
+	c->is_busy = true;
+	rc = copy_batch(c, &batch, err);
+	c->is_busy = false;
 	return rc;
 }
 
-/* One time in the group, until what it gives us is copied. */
-static int copying_share(struct copying *c, struct err *err)
+static int session_copy(struct copying *c, struct err *err)
 {
-	const struct consumer_options reads = {
-		.assigned = copying_assigned,
-		.revoked = copying_revoked,
-		.lost = copying_lost,
-		.at_end = copying_at_end,
-		.ctx = c,
+	const struct producer_options options = {
+		.no_auto_create = true,
+		.stops_at_failure = true,
+		.takes_any_size = !client_config_is_set(c->target.config, CC_MAX_REQUEST_SIZE),
 	};
-	int rc = consumer_new(&c->consumer, c->source.client, &reads, err);
+	int rc;
 
+	while (c->plan_count == 0 && session_next(c) == STEP_AGAIN)
+		if (copying_sleep(c->source.client, LOAD_MS) < 0)
+			return E_INTERRUPTED;
+	if (c->plan_count == 0)
+		return c->is_outdated ? STEP_REPLAN : STEP_DONE;
+	rc = producer_new(&c->producer, c->target.client, &options, err);
+	/* A new epoch ends the old transaction, whose offsets are undecided until then. */
+	if (rc == 0 && c->must_fence) {
+		rc = producer_begin(c->producer, err);
+		if (rc == 0)
+			rc = producer_abort(c->producer, err);
+		c->must_fence = rc < 0;
+	}
 	if (rc == 0)
-		rc = copying_subscribe(c, err);
-	return rc < 0 ? rc : copying_loop(c, err);
+		rc = group_join(c, err);
+	while (rc == STEP_AGAIN && !c->failure.code)
+		rc = session_step(c, err);
+	return rc;
 }
 
-/* Another run may have been killed and still have partitions, until its session ends. Whoever joins
- * anew waits for that, and gets them too. With --offset they would all be copied once more. */
-static int copying_shares(struct copying *c, struct err *err)
+/* Gives up what is not committed. */
+static void session_abort(struct copying *c)
 {
-	int rc = copying_share(c, err);
+	enum commit_outcome outcome = COMMIT_UNKNOWN;
 
-	if (rc < 0 || c->signals.caught || is_full(c) || c->range.from.kind != PLACE_NONE ||
-	    consumer_has_all(c->consumer))
-		return rc;
-	rc = consumer_close(c->consumer, err);
-	consumer_free(c->consumer);
-	c->consumer = NULL;
-	return rc < 0 ? rc : copying_share(c, err);
+	if (c->in_transaction) {
+		int rc = producer_abort(c->producer, NULL);
+
+		c->must_fence = rc < 0 && rc != E_EXISTS;
+		if (!producer_is_in_doubt(c->producer))
+			outcome = rc == E_EXISTS ? COMMIT_DONE : COMMIT_FAILED;
+	}
+	c->in_transaction = false;
+	checkpoint_finish(c, outcome);
 }
 
-int copying_run(struct copying *c)
+/* Consumes the interrupts of copying_fail() that no wait has seen. */
+static void session_clear_interrupts(struct copying *c)
 {
-	struct err err = {0}, close_err = {0};
-	int rc = copying_producer(c, &err), code = EXIT_OK;
+	(void)!copying_sleep(c->source.client, 0);
+	(void)!copying_sleep(c->target.client, 0);
+}
 
-	signals_start(&c->signals, c->source.client);
-	progress_start(&c->progress, "copied", "records", 0);
-	if (rc == 0)
-		rc = copying_shares(c, &err);
-	/* Whoever reads the copy now finds all of it; if that cannot be waited for, a bit later. */
-	if (rc == 0)
+static void session_end(struct copying *c, bool is_done)
+{
+	/* From here on copying_fail() interrupts nothing. */
+	c->failure.code = E_CLOSED;
+	session_clear_interrupts(c);
+	if (c->dirty_count > 0 || c->in_transaction)
+		session_abort(c);
+	else if (is_done && c->producer)
+		/* So that readers find all of the copy at once; if it fails, a moment later. */
 		(void)!producer_settle(c->producer, NULL);
-	progress_end(&c->progress);
-	if (rc < 0)
-		code = help_failure(c->run, &err);
-	if (rc < 0 && c->copied_count > 0)
-		code = EXIT_PARTIAL;
-	if (c->consumer && consumer_close(c->consumer, &close_err) < 0 && rc >= 0)
-		code = help_failure(c->run, &close_err);
-	if (!c->args->quiet)
-		print_error("Copied %" PRId64 " record%s\n", c->copied_count,
-			    c->copied_count == 1 ? "" : "s");
-	code = signals_exit_code(&c->signals, code);
-	signals_stop(&c->signals);
-	producer_free(c->producer);
+	/* If it fails, the member's session expires. */
+	if (c->consumer)
+		(void)!consumer_close(c->consumer, NULL);
 	consumer_free(c->consumer);
-	free(c->topics);
-	free(c->parts);
-	return code;
+	producer_free(c->producer);
+	c->consumer = NULL;
+	c->producer = NULL;
+	c->plan_count = c->left_count = c->assigned_count = c->ended_count = 0;
+	c->is_outdated = c->is_rebalancing = false;
+	c->assignment_number = 0;
+	c->load_ms = 0;
+	c->failure = (struct err){0};
+	arena_reset(&c->session_arena);
+}
+
+/* STEP_DONE, STEP_REPLAN, or an error. */
+static int session_run(struct copying *c, struct err *err)
+{
+	int rc = plan_make(c, err);
+
+	if (rc == 0) {
+		plan_watch(c);
+		rc = session_copy(c, err);
+		plan_unwatch(c);
+	}
+	if (c->is_stopping && c->dirty_count == 0)
+		rc = STEP_DONE;
+	else if (c->failure.code)
+		rc = err_set(err, c->failure.code, "%s", c->failure.text);
+	else if (rc == E_INTERRUPTED)
+		rc = err_set(err, rc, "stopped before the last records could be committed");
+	else if (rc < 0)
+		err->code = rc;
+	session_end(c, rc == STEP_DONE);
+	return rc;
 }

@@ -2,6 +2,7 @@
  * So it is known which of its lines belong to them, also if it holds lines back until its input
  * ends. Meanwhile the loop runs: the group hears of us however long the command takes. */
 #include "cmd/copy/copy_int.h"
+#include "cmd/line_reader.h"
 #include "cmd/memory_file.h"
 #include "cmd/print.h"
 
@@ -27,7 +28,7 @@ int piping_add(struct copying *c, const struct record_view *v, struct err *err)
 	int rc;
 
 	print_capture(&c->input, NULL);
-	rc = formatter_print(&c->formatter, v, err);
+	rc = formatter_print(c->options.formatter, v, err);
 	print_capture(NULL, NULL);
 	return rc;
 }
@@ -74,11 +75,21 @@ static bool pipe_is_done(void *ctx)
 	return p->open_count == 0;
 }
 
+/* Does not wait for the command's children: they end when they write to the closed pipe. */
+static void command_abandon(struct pipe_run *p)
+{
+	if (!uv_is_closing((uv_handle_t *)&p->process))
+		uv_process_kill(&p->process, SIGKILL);
+	if (!uv_is_closing((uv_handle_t *)&p->from))
+		uv_close((uv_handle_t *)&p->from, handle_closed);
+}
+
 static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 {
-	char *argv[] = {(char *)"sh", (char *)"-c", (char *)(uintptr_t)c->args->pipe, NULL};
+	char *argv[] = {(char *)"sh", (char *)"-c", (char *)(uintptr_t)c->options.pipe, NULL};
 	uv_loop_t *loop = client_loop(c->source.client);
 	int input = memory_file(c->input.data, c->input.len), rc;
+	bool is_abandoned = false;
 	uv_stdio_container_t stdio[] = {
 		{.flags = UV_INHERIT_FD, .data.fd = input},
 		{.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE,
@@ -106,9 +117,14 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 	} else {
 		uv_read_start((uv_stream_t *)&p->from, output_room, output_read);
 	}
-	while (!pipe_is_done(p))
-		/* The signal that interrupts us reaches the command too. */
-		(void)!client_wait(c->source.client, pipe_is_done, p, -1);
+	while (!pipe_is_done(p)) {
+		if (client_wait(c->source.client, pipe_is_done, p, -1) == E_INTERRUPTED) {
+			command_abandon(p);
+			is_abandoned = true;
+		}
+	}
+	if (is_abandoned)
+		return E_INTERRUPTED;
 	return rc < 0 ? err_set(err, rc, "--pipe: %s", uv_strerror(rc)) : 0;
 }
 
@@ -119,10 +135,12 @@ static int send_line(struct copying *c, struct str to, struct str line, struct e
 	struct line_record record = {.partition = -1, .timestamp = -1};
 	int rc = 0;
 
-	if (c->args->json)
+	if (c->options.is_pipe_json)
 		rc = json_reader_parse(&c->json, line, &record, err);
 	else
 		record.value = (struct slice){.data = (const uint8_t *)line.data, .len = line.len};
+	if (rc < 0 && line_is_blank(line))
+		return 0;
 	if (rc < 0)
 		return err_add(err, rc, "--pipe: a line that it printed");
 	return copying_send(c,
@@ -141,7 +159,7 @@ static int send_line(struct copying *c, struct str to, struct str line, struct e
 static int send_lines(struct copying *c, const struct out *output, struct err *err)
 {
 	const char *at = (const char *)output->data, *end = at + output->len;
-	struct str to = str_of(c->parts[0].topic->to);
+	struct str to = c->dirty[0]->topic->target->name;
 	int rc = 0;
 
 	while (rc == 0 && at < end) {

@@ -1,0 +1,353 @@
+/* The progress of a copy: committed offsets whose metadata, the stamp, names source and target by
+ * cluster id and topic id.
+ *
+ * A partition resumes from an offset that has the stamp of this copy. An offset with another stamp
+ * was reached for another target, or for a topic that is gone: the partition starts over. An offset
+ * without a stamp was set by release 6ca9c02 or by a reset of the group. It counts if the target
+ * has ever had records, since an empty one cannot hold what lies before that offset.
+ *
+ * Wherever a partition begins, that is committed with the stamp before its first record is sent. So
+ * the decision is made once, while the target is still as it was found. */
+#include "cmd/copy/copy_int.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/admin.h"
+#include "client/offsets.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+#define STAMP_PREFIX "kavka-copy "
+/* What was read is committed after this time at the latest. */
+#define COMMIT_MS 1000
+/* Offsets in one request: the coordinator writes them as one batch, of 1 MB at most by default. */
+#define COMMIT_OFFSETS_MAX 1000
+
+/* ---- Names ----------------------------------------------------------------------------------- */
+
+static struct str group_name(char *text)
+{
+	for (char *c = text; *c; c++)
+		if (!strchr("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-",
+			    *c))
+			*c = '_';
+	return str_of(text);
+}
+
+void checkpoint_name_group(struct copying *c, struct str target_cluster_id)
+{
+	if (c->options.group) {
+		c->group = str_of(c->options.group);
+		return;
+	}
+	c->group = group_name(
+		arena_printf(&c->arena, "kavka-copy.%s.%s", c->options.from, c->options.to));
+	if (c->options.is_one_cluster || str_is_null(target_cluster_id))
+		return;
+	/* Copies into different clusters must not share partitions or offsets. */
+	c->old_group = c->group;
+	c->group = group_name(
+		arena_printf(&c->arena, "%.*s.%.*s", STR(c->old_group), STR(target_cluster_id)));
+}
+
+/* Brokers before Kafka 2.8 have no topic ids: there the name must do. */
+static const char *stamp_topic(struct arena *arena, struct str cluster_id, struct str name,
+			       struct uuid id)
+{
+	char text[UUID_TEXT_LEN + 1];
+
+	if (!uuid_is_zero(id))
+		name = str_of(uuid_format(id, text));
+	return arena_printf(arena, "%.*s/%.*s", (int)cluster_id.len,
+			    cluster_id.data ? cluster_id.data : "", STR(name));
+}
+
+void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id,
+		      struct str target_cluster_id)
+{
+	struct arena *arena = &c->session_arena;
+
+	t->stamp = str_of(arena_printf(
+		arena, STAMP_PREFIX "%s %s", stamp_topic(arena, source_cluster_id, t->name, t->id),
+		stamp_topic(arena, target_cluster_id, t->target->name, t->target->id)));
+}
+
+static bool is_stamp(struct str metadata)
+{
+	return metadata.len >= strlen(STAMP_PREFIX) &&
+	       memcmp(metadata.data, STAMP_PREFIX, strlen(STAMP_PREFIX)) == 0;
+}
+
+/* ---- Advancing ------------------------------------------------------------------------------- */
+
+static void part_count_copied(struct copying *c, struct copy_part *part, int64_t count)
+{
+	part->topic->copied_count += count;
+	c->copied_count += count;
+}
+
+static void part_check_done(struct copying *c, struct copy_part *part, int64_t offset)
+{
+	if (part->is_done || offset < part->end_offset)
+		return;
+	part->is_done = true;
+	c->left_count--;
+	/* It fails for the partitions of other members. */
+	(void)!consumer_pause(c->consumer, part->topic->name, part->index, true);
+}
+
+void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset)
+{
+	if (c->dirty_count == 0)
+		c->commit_ms = clock_mono_ms() + COMMIT_MS;
+	if (!part->is_dirty) {
+		c->dirty = grow_array(c->dirty, c->dirty_count, &c->dirty_cap,
+				      sizeof(struct copy_part *));
+		c->dirty[c->dirty_count++] = part;
+	}
+	part->is_dirty = true;
+	part->next_offset = offset;
+	part_check_done(c, part, offset);
+}
+
+/* ---- Reading --------------------------------------------------------------------------------- */
+
+struct fetch {
+	struct call call;
+	struct arena *arena;
+	const struct position *wanted;
+	size_t count;
+};
+
+static void fetch_prepare(struct call *call, int16_t version)
+{
+	struct fetch *f = CONTAINER_OF(call, struct fetch, call);
+	struct offset_fetch_request *request =
+		offsets_fetch(f->arena, version, call->target.key, f->wanted, f->count);
+
+	/* The previous owner's last transaction may still be undecided. */
+	request->require_stable = version >= 7;
+	call->request = request;
+}
+
+/* Gives the group's offsets in *out, in any order; `error` where one is not known yet. */
+static int checkpoint_fetch(struct copying *c, struct str group, const struct position *wanted,
+			    size_t *count, struct arena *arena, struct position **out,
+			    struct err *err)
+{
+	struct fetch f = {.call = {.target = TO_GROUP(group),
+				   .api_key = API_OFFSET_FETCH,
+				   .version_min = 2,
+				   .version_max = 9, /* topics by name */
+				   .prepare = fetch_prepare},
+			  .arena = arena,
+			  .wanted = wanted,
+			  .count = *count};
+	uint64_t assignment_number = c->assignment_number;
+	int rc = client_call_all(c->source.client, &f.call, 1, err), code = 0;
+
+	if (rc == 0 && f.call.rc < 0)
+		rc = err_set(err, f.call.rc, "%s", err_message(&f.call.err));
+	if (rc == 0)
+		code = offsets_fetched(&f.call, arena, out, count);
+	call_fini(&f.call);
+	/* They may have been read before the previous owner's last commit. */
+	if (c->assignment_number != assignment_number)
+		*count = 0;
+	for (size_t i = 0; rc == 0 && !code && i < *count; i++)
+		if ((*out)[i].error != KERR_UNSTABLE_OFFSET_COMMIT)
+			code = (*out)[i].error;
+	if (code)
+		return admin_error(err, code, STR_NULL, "offsets of group %.*s", STR(group));
+	return rc;
+}
+
+/* Where an assigned partition begins, given the group's offset. */
+static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
+				  const struct position *at)
+{
+	struct copy_topic *t = part->topic;
+
+	if (part->must_seek || at->offset < 0)
+		return part->start_offset;
+	if (str_eq(at->metadata, t->stamp))
+		return at->offset;
+	if (!is_stamp(at->metadata) && t->target->had_records) {
+		if (!t->is_adoption_noted)
+			copying_note(
+				c,
+				"the committed offsets of %.*s name no target: taking them for "
+				"those of %.*s",
+				STR(t->name), STR(t->target->name));
+		t->is_adoption_noted = true;
+		return at->offset;
+	}
+	if (!t->is_restart_noted)
+		copying_note(c,
+			     "the committed offsets of %.*s are not for this %.*s: starting over",
+			     STR(t->name), STR(t->target->name));
+	t->is_restart_noted = true;
+	return part->start_offset;
+}
+
+static void part_position(struct copying *c, struct copy_part *part, const struct position *at)
+{
+	struct copy_topic *t = part->topic;
+	int64_t offset = part_resume_offset(c, part, at);
+
+	if (offset < part->first_offset && !t->is_gap_noted) {
+		t->is_gap_noted = true;
+		copying_note(c,
+			     "%.*s-%d: offsets %" PRId64 " to %" PRId64
+			     " were deleted before they were copied",
+			     STR(t->name), part->index, offset, part->first_offset - 1);
+	}
+	offset = MAX(offset, part->first_offset);
+	part->is_positioned = true;
+	part->next_offset = offset;
+	/* Neither fails: the partition is assigned. */
+	(void)!consumer_seek(c->consumer, t->name, part->index, offset);
+	(void)!consumer_pause(c->consumer, t->name, part->index, false);
+	if (part->must_seek || offset != at->offset || !str_eq(at->metadata, t->stamp))
+		checkpoint_advance(c, part, offset);
+	part_check_done(c, part, offset);
+}
+
+static bool part_is_wanted(const struct copy_part *part)
+{
+	if (part->is_done)
+		return false;
+	return part->is_assigned ? !part->is_positioned : part->end_offset != COPY_NO_END;
+}
+
+/* Returns false if the old group is to be asked. */
+static bool part_load(struct copying *c, struct copy_part *part, const struct position *at)
+{
+	bool is_ours = str_eq(at->metadata, part->topic->stamp);
+
+	if (is_ours && at->offset >= part->doubt_offset)
+		part_count_copied(c, part, part->doubt_count);
+	part->doubt_count = 0;
+	if (!part->is_assigned) {
+		if (is_ours && !part->must_seek)
+			part_check_done(c, part, at->offset);
+		return true;
+	}
+	if (at->offset < 0 && !str_is_null(c->old_group) && part->topic->target->had_records)
+		return false;
+	part_position(c, part, at);
+	return true;
+}
+
+static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err *err)
+{
+	/* Between two assignments it is not known which partitions are other members'. */
+	bool knows_share = c->assigned_count > 0 || c->assignment_number == 0;
+	struct position *wanted = arena_array(arena, c->left_count + 1, sizeof(*wanted)), *at;
+	size_t count = 0, old_count = 0;
+	int rc;
+
+	for (size_t i = 0; i < c->plan_count; i++) {
+		for (int32_t j = 0; j < c->plan[i]->part_count; j++) {
+			struct copy_part *part = &c->plan[i]->parts[j];
+
+			/* options.offset is for the first assignment only. */
+			if (knows_share && !part->is_assigned)
+				part->must_seek = false;
+			if (part_is_wanted(part))
+				wanted[count++] = (struct position){.topic = c->plan[i]->name,
+								    .partition = j};
+		}
+	}
+	if (count == 0)
+		return 0;
+	rc = checkpoint_fetch(c, c->group, wanted, &count, arena, &at, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
+
+		if (part && part_is_wanted(part) && !at[i].error && !part_load(c, part, &at[i]))
+			at[old_count++] = at[i];
+	}
+	if (old_count > 0)
+		rc = checkpoint_fetch(c, c->old_group, at, &old_count, arena, &at, err);
+	for (size_t i = 0; rc == 0 && i < old_count; i++) {
+		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
+
+		/* A stamp there is of a copy within the source cluster. */
+		if (is_stamp(at[i].metadata))
+			at[i].offset = OFFSET_NONE;
+		if (part && part->is_assigned && part_is_wanted(part) && !at[i].error)
+			part_position(c, part, &at[i]);
+	}
+	return rc;
+}
+
+int checkpoint_load(struct copying *c, struct err *err)
+{
+	struct arena arena;
+	int rc;
+
+	if (consumer_stats(c->consumer)->rebalance_count == 0 && c->assignment_number == 0)
+		return 0;
+	arena_init(&arena);
+	rc = checkpoint_load_in(c, &arena, err);
+	arena_fini(&arena);
+	return rc;
+}
+
+/* ---- Writing --------------------------------------------------------------------------------- */
+
+int checkpoint_write(struct copying *c, struct err *err)
+{
+	struct position *at = xcalloc(c->dirty_count + 1, sizeof(*at));
+	int rc = 0;
+
+	for (size_t i = 0; i < c->dirty_count; i++)
+		at[i] = (struct position){
+			.topic = c->dirty[i]->topic->name,
+			.partition = c->dirty[i]->index,
+			.offset = c->dirty[i]->next_offset,
+			.leader_epoch = -1,
+			.metadata = c->dirty[i]->topic->stamp,
+		};
+	for (size_t i = 0; rc == 0 && i < c->dirty_count; i += COMMIT_OFFSETS_MAX) {
+		size_t count = MIN(c->dirty_count - i, (size_t)COMMIT_OFFSETS_MAX);
+		const struct producer_group group = {
+			.id = c->group,
+			.member_id = str_of(consumer_member_id(c->consumer)),
+			.generation = consumer_generation(c->consumer),
+		};
+
+		/* Once the partitions are lost, the member's id and generation fence nothing. */
+		if (c->failure.code)
+			rc = E_INTERRUPTED;
+		else if (c->in_transaction)
+			rc = producer_send_offsets(c->producer, &group, at + i, count, err);
+		else
+			rc = consumer_commit_positions(c->consumer, at + i, count, err);
+	}
+	free(at);
+	return rc;
+}
+
+void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
+{
+	for (size_t i = 0; i < c->dirty_count; i++) {
+		struct copy_part *part = c->dirty[i];
+
+		if (outcome == COMMIT_DONE) {
+			part_count_copied(c, part, part->taken_count);
+			part->must_seek = false;
+		} else if (outcome == COMMIT_UNKNOWN) {
+			part->doubt_offset = part->next_offset;
+			part->doubt_count = part->taken_count;
+		}
+		part->is_dirty = false;
+		part->taken_count = 0;
+	}
+	c->dirty_count = 0;
+	c->record_count = c->taken_count = 0;
+	out_reset(&c->input);
+	c->options.progress(c->options.ctx, c->copied_count);
+}

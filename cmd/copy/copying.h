@@ -1,0 +1,75 @@
+/* The engine of `copy`: the records of some topics into other topics, of the same cluster or of
+ * another. It knows nothing of the command line and prints nothing.
+ *
+ *	rc = copying_new(&c, &options, source_config, target_config, &err);
+ *	rc = copying_run(c, &err);
+ *	copying_each_topic(c, print, ctx);
+ *	copying_free(c);
+ *
+ * Progress is kept in the offsets of a consumer group of the source cluster, and nowhere else:
+ * after any failure or rebalance the copy resumes from what is committed there. Within a cluster,
+ * records and offsets are committed in one transaction, so each record arrives exactly once.
+ * Between clusters the offsets follow the records, so each arrives at least once. One thread. */
+#ifndef KAVKA_CMD_COPY_COPYING_H
+#define KAVKA_CMD_COPY_COPYING_H
+
+#include "cmd/consumer/formatter.h"
+#include "cmd/consumer/grep.h"
+#include "cmd/consumer/place.h"
+
+#include "client/client.h"
+
+struct copying;
+
+/* Everything is borrowed until copying_free(). */
+struct copy_options {
+	const char *from;    /* a topic, or a regular expression for whole names */
+	const char *to;      /* %t stands for the name of the source topic */
+	const char *group;   /* NULL: named after source and target */
+	bool is_one_cluster; /* both configs are for the same one */
+	bool follows;        /* topics and partitions that appear later are copied too */
+	/* Where the run begins (PLACE_NONE: at the committed offsets) and ends (PLACE_NONE: never).
+	 * Neither is PLACE_STORED or PLACE_STOP_TIME. */
+	struct place offset, until;
+	struct grep *grep, *grep_key; /* NULL: all records */
+	int64_t records_max;          /* -1: no limit */
+	int64_t transaction_records;
+	const char *pipe;            /* a shell command that transforms the records; NULL: none */
+	struct formatter *formatter; /* of its input */
+	bool is_pipe_json;           /* its output is records as JSON, not values */
+
+	/* One line about something that the user should know. */
+	void (*note)(void *ctx, const char *text);
+	/* After each commit: the records copied so far. */
+	void (*progress)(void *ctx, int64_t copied_count);
+	void *ctx;
+};
+
+struct copy_result {
+	struct str from, to, group;
+	bool is_created; /* the target, by this run */
+	int64_t copied_count;
+};
+
+/* Takes both configs, of the roles CLIENT_CONSUMER and CLIENT_PRODUCER, also when it fails. Nothing
+ * is sent yet. */
+MUST_USE int copying_new(struct copying **out, const struct copy_options *options,
+			 struct client_config *source, struct client_config *target,
+			 struct err *err);
+void copying_free(struct copying *c); /* NULL is fine */
+
+/* 0: everything up to options.until is copied, by this run or others of its group; or
+ * options.records_max is reached; or it was stopped. Failures that may pass are retried: with
+ * options.follows forever, else a few times. E_NOT_FOUND: no topic matches. */
+MUST_USE int copying_run(struct copying *c, struct err *err);
+/* From a callback of the loop: commits what was read and ends the run, within seconds. */
+void copying_stop(struct copying *c);
+
+/* The source's; the target's runs on the same loop. */
+struct client *copying_client(struct copying *c);
+/* Records whose commit is confirmed. With options.pipe: those that the command has read. */
+int64_t copying_count(const struct copying *c);
+void copying_each_topic(const struct copying *c,
+			void (*each)(void *ctx, const struct copy_result *), void *ctx);
+
+#endif

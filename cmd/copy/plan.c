@@ -1,0 +1,475 @@
+/* The plan of a session: the source topics, their targets, and the range of each partition.
+ *
+ * It is made before the group is joined. Ranges are resolved once in a run, so that "the end" is
+ * the same offset after a failure or a rebalance. Topics are known by id: one that was deleted and
+ * created again is another topic. */
+#include "cmd/consumer/range.h"
+#include "cmd/copy/copy_int.h"
+#include "cmd/filter.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "client/admin.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+/* So many Metadata responses may lack a topic that was just created. */
+#define PLAN_LOOKUPS_MAX 10
+
+static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err);
+static int plan_targets(struct copying *c, struct err *err);
+static int plan_inspect_targets(struct copying *c, struct err *err);
+static int plan_ranges(struct copying *c, struct err *err);
+static int plan_target_cluster(struct copying *c, struct str *cluster_id, struct err *err);
+
+int plan_init(struct copying *c, struct err *err)
+{
+	struct filter *filter = filter_new(c->options.from, err);
+
+	if (!filter)
+		return err->code;
+	c->name = str_dup(&c->arena, str_of(filter_literal(filter)));
+	filter_free(filter);
+	if (!str_is_null(c->name))
+		return 0;
+	c->pattern =
+		grep_new(arena_printf(&c->arena, "\\A(?:%s)\\z", c->options.from), "from", err);
+	return c->pattern ? 0 : err->code;
+}
+
+void plan_fini(struct copying *c)
+{
+	for (size_t i = 0; i < c->known_count; i++)
+		free(c->known[i]->parts);
+	free(c->known);
+	map_fini(&c->topics);
+	map_fini(&c->targets);
+	grep_free(c->pattern);
+}
+
+int plan_make(struct copying *c, struct err *err)
+{
+	struct str source_id, target_id;
+	int rc = plan_target_cluster(c, &target_id, err);
+
+	if (rc == 0) {
+		source_id = target_id;
+		rc = plan_sources(c, &source_id, err);
+	}
+	if (rc == 0)
+		rc = plan_targets(c, err);
+	if (rc == 0)
+		rc = plan_inspect_targets(c, err);
+	if (rc == 0)
+		rc = plan_ranges(c, err);
+	if (rc < 0)
+		return rc;
+	checkpoint_name_group(c, target_id);
+	for (size_t i = 0; i < c->plan_count; i++)
+		checkpoint_stamp(c, c->plan[i], source_id, target_id);
+	c->has_planned = true;
+	return 0;
+}
+
+static struct copy_topic *plan_topic(const struct copying *c, struct str name)
+{
+	struct map_node *node = map_get(&c->topics, name.data, name.len);
+
+	return node ? CONTAINER_OF(node, struct copy_topic, node) : NULL;
+}
+
+struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t index)
+{
+	struct copy_topic *t = plan_topic(c, topic);
+
+	return t && t->is_planned && index >= 0 && index < t->part_count ? &t->parts[index] : NULL;
+}
+
+/* ---- Sources --------------------------------------------------------------------------------- */
+
+static bool plan_matches(const struct copying *c, struct str name, bool is_internal)
+{
+	return c->pattern ? !is_internal && grep_finds(c->pattern, name) : str_eq(name, c->name);
+}
+
+/* A pattern may match the copy's own targets, which would be copied on and on. */
+static bool plan_is_target(const struct copying *c, struct str name)
+{
+	return c->is_same_cluster && map_get(&c->targets, name.data, name.len);
+}
+
+static struct str plan_target_name(struct copying *c, struct str from)
+{
+	struct out name;
+	struct str text;
+
+	out_init(&name, SIZE_MAX / 2);
+	for (const char *to = c->options.to; *to; to++) {
+		if (to[0] == '%' && to[1] == 't') {
+			out_bytes(&name, from.data, from.len);
+			to++;
+		} else {
+			out_byte(&name, (uint8_t)*to);
+		}
+	}
+	text = str_dup(&c->session_arena, (struct str){(const char *)name.data, name.len});
+	out_fini(&name);
+	return text;
+}
+
+static struct copy_target *plan_target(struct copying *c, struct str name)
+{
+	struct map_node *node = map_get(&c->targets, name.data, name.len);
+	struct copy_target *target;
+
+	if (node)
+		return CONTAINER_OF(node, struct copy_target, node);
+	target = arena_zalloc(&c->arena, sizeof(*target));
+	target->name = str_dup(&c->arena, name);
+	map_put(&c->targets, &target->node, target->name.data, target->name.len);
+	return target;
+}
+
+static void plan_add(struct copying *c, const struct metadata_response_topic *m)
+{
+	struct copy_topic *t = plan_topic(c, m->name);
+
+	if (!t) {
+		t = arena_zalloc(&c->arena, sizeof(*t));
+		t->name = str_dup(&c->arena, m->name);
+		t->target = plan_target(c, plan_target_name(c, m->name));
+		map_put(&c->topics, &t->node, t->name.data, t->name.len);
+		c->known = grow_array(c->known, c->known_count, &c->known_cap,
+				      sizeof(struct copy_topic *));
+		c->known[c->known_count++] = t;
+	}
+	if (!uuid_eq(t->id, m->topic_id))
+		t->part_count = 0;
+	t->id = m->topic_id;
+	if (m->partitions_count > t->part_count)
+		t->parts = xreallocarray(t->parts, (size_t)m->partitions_count, sizeof(*t->parts));
+	for (; t->part_count < m->partitions_count; t->part_count++)
+		t->parts[t->part_count] = (struct copy_part){.topic = t,
+							     .index = t->part_count,
+							     .start_offset = OFFSET_NONE,
+							     .end_offset = COPY_NO_END};
+	t->is_planned = true;
+	c->plan[c->plan_count++] = t;
+}
+
+static int plan_name_order(const void *a, const void *b)
+{
+	return str_cmp(((const struct metadata_response_topic *)a)->name,
+		       ((const struct metadata_response_topic *)b)->name);
+}
+
+/* `cluster_id`: on entry the target's, on return the source's. */
+static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err)
+{
+	struct metadata_response *m;
+	size_t count = 0;
+	int rc = admin_metadata(c->source.client, c->pattern ? NULL : &c->name, !c->pattern,
+				&c->session_arena, &m, err);
+
+	if (rc < 0)
+		return rc;
+	c->is_same_cluster = c->options.is_one_cluster || str_eq(m->cluster_id, *cluster_id);
+	*cluster_id = m->cluster_id;
+	for (int32_t i = 0; i < m->topics_count; i++) {
+		const struct metadata_response_topic *t = &m->topics[i];
+		struct str to;
+
+		if (!plan_matches(c, t->name, t->is_internal) ||
+		    t->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+			continue;
+		if (t->error_code)
+			return admin_error(err, t->error_code, STR_NULL, "topic '%.*s'",
+					   STR(t->name));
+		to = plan_target_name(c, t->name);
+		if (!str_eq(to, t->name))
+			(void)plan_target(c, to);
+		m->topics[count++] = *t;
+	}
+	if (count > 0)
+		qsort(m->topics, count, sizeof(*m->topics), plan_name_order);
+	for (size_t i = 0; i < c->known_count; i++)
+		c->known[i]->is_planned = false;
+	c->plan = arena_array(&c->session_arena, count + 1, sizeof(struct copy_topic *));
+	for (size_t i = 0; i < count; i++)
+		if (plan_topic(c, m->topics[i].name) || !plan_is_target(c, m->topics[i].name))
+			plan_add(c, &m->topics[i]);
+	if (c->plan_count == 0 && !c->options.follows)
+		return err_set(err, E_NOT_FOUND, "there is no topic '%s'", c->options.from);
+	return 0;
+}
+
+/* ---- Targets --------------------------------------------------------------------------------- */
+
+static int plan_target_cluster(struct copying *c, struct str *cluster_id, struct err *err)
+{
+	struct metadata_response *m;
+	int rc = admin_metadata(c->target.client, &c->name, 0, &c->session_arena, &m, err);
+
+	if (rc == 0)
+		*cluster_id = m->cluster_id;
+	return rc;
+}
+
+/* The first topic of the plan for each target that is not known to exist. */
+static size_t plan_missing(struct copying *c, struct copy_topic **topics)
+{
+	size_t count = 0;
+
+	/* Without %t all have the same target, with it no two. */
+	for (size_t i = 0; i < c->plan_count; i++)
+		if (c->plan[i]->target->partition_count == 0 &&
+		    (i == 0 || c->plan[i]->target != c->plan[0]->target))
+			topics[count++] = c->plan[i];
+	return count;
+}
+
+static int plan_look_up(struct copying *c, struct copy_topic *const *topics, size_t count,
+			struct err *err)
+{
+	struct str *names = arena_array(&c->session_arena, count, sizeof(*names));
+	struct metadata_response *m;
+	int rc;
+
+	for (size_t i = 0; i < count; i++)
+		names[i] = topics[i]->target->name;
+	rc = admin_metadata(c->target.client, names, count, &c->session_arena, &m, err);
+	for (int32_t i = 0; rc == 0 && i < m->topics_count; i++) {
+		const struct metadata_response_topic *t = &m->topics[i];
+		struct copy_target *target = plan_target(c, t->name);
+
+		if (t->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+			continue;
+		if (t->error_code)
+			return admin_error(err, t->error_code, STR_NULL, "topic '%.*s'",
+					   STR(t->name));
+		if (!uuid_eq(target->id, t->topic_id))
+			target->is_inspected = false;
+		target->id = t->topic_id;
+		target->partition_count = t->partitions_count;
+	}
+	return rc;
+}
+
+static int plan_targets(struct copying *c, struct err *err)
+{
+	struct copy_topic **missing =
+		arena_array(&c->session_arena, c->plan_count + 1, sizeof(struct copy_topic *));
+	size_t count;
+	int rc = 0;
+
+	for (size_t i = 0; i < c->plan_count; i++)
+		c->plan[i]->target->partition_count = 0;
+	count = plan_missing(c, missing);
+	for (unsigned lookups = 0; rc == 0 && count > 0; lookups++) {
+		if (lookups == PLAN_LOOKUPS_MAX)
+			return err_set(err, E_TIMEOUT, "topic '%.*s' was created, but is not there",
+				       STR(missing[0]->target->name));
+		if (lookups == 1)
+			rc = targets_create(c, missing, count, err);
+		else if (lookups > 1)
+			rc = copying_sleep(c->target.client,
+					   client_backoff_ms(c->target.client, lookups - 1));
+		if (rc == 0)
+			rc = plan_look_up(c, missing, count, err);
+		count = plan_missing(c, missing);
+	}
+	for (size_t i = 0; rc == 0 && i < c->plan_count; i++) {
+		const struct copy_topic *t = c->plan[i];
+
+		if (c->is_same_cluster && str_eq(t->name, t->target->name) &&
+		    uuid_eq(t->id, t->target->id))
+			rc = err_set(err, E_USAGE, "'%.*s' cannot be copied to itself",
+				     STR(t->name));
+	}
+	return rc;
+}
+
+/* Resolves a place to an offset in each of the partitions. */
+static int plan_offsets(struct client *client, struct place place, bool read_committed,
+			struct position *at, size_t count, struct err *err)
+{
+	struct range range;
+	int rc;
+
+	if (place.kind != PLACE_BEGINNING && place.kind != PLACE_END) {
+		range_init(&range, place, (struct place){0}, -1, read_committed);
+		rc = range_resolve(&range, client, at, count, clock_wall_ms(), err);
+		range_fini(&range);
+		return rc;
+	}
+	for (size_t i = 0; i < count; i++)
+		at[i].offset = place.kind == PLACE_END ? OFFSET_END : OFFSET_BEGINNING;
+	rc = admin_offsets(client, at, count, read_committed, NULL, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (at[i].error)
+			rc = admin_error(err, at[i].error, STR_NULL, "%.*s-%d", STR(at[i].topic),
+					 at[i].partition);
+	return rc;
+}
+
+/* Finds out which targets have ever had records. */
+static int plan_inspect_targets(struct copying *c, struct err *err)
+{
+	struct position *at = NULL;
+	size_t count = 0, cap = 0;
+	int rc;
+
+	for (size_t i = 0; i < c->plan_count; i++) {
+		struct copy_target *target = c->plan[i]->target;
+
+		if (target->is_inspected || (i > 0 && target == c->plan[0]->target))
+			continue;
+		target->had_records = false;
+		for (int32_t j = 0; j < target->partition_count; j++) {
+			at = grow_array(at, count, &cap, sizeof(*at));
+			at[count++] = (struct position){.topic = target->name, .partition = j};
+		}
+	}
+	rc = plan_offsets(c->target.client, (struct place){.kind = PLACE_END}, false, at, count,
+			  err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct copy_target *target = plan_target(c, at[i].topic);
+
+		target->is_inspected = true;
+		target->had_records |= at[i].offset > 0;
+	}
+	free(at);
+	return rc;
+}
+
+/* ---- Ranges ---------------------------------------------------------------------------------- */
+
+/* The source partitions in the order of the plan, at this place; NULL with `err` set. */
+static struct position *plan_place(struct copying *c, struct place place, struct err *err)
+{
+	struct position *at = arena_array(&c->session_arena, c->left_count + 1, sizeof(*at));
+	size_t count = 0;
+
+	for (size_t i = 0; i < c->plan_count; i++)
+		for (int32_t j = 0; j < c->plan[i]->part_count; j++)
+			at[count++] = (struct position){.topic = c->plan[i]->name, .partition = j};
+	return plan_offsets(c->source.client, place, true, at, count, err) < 0 ? NULL : at;
+}
+
+static int plan_ranges(struct copying *c, struct err *err)
+{
+	const struct place offset = c->options.offset, until = c->options.until;
+	/* Partitions that appear later are copied from their beginning. */
+	bool seeks = offset.kind != PLACE_NONE && !c->has_planned;
+	bool is_future = until.kind == PLACE_TIME && until.value > clock_wall_ms();
+	bool has_end = until.kind != PLACE_NONE && !is_future;
+	struct position *first, *start, *end = NULL, *last = NULL;
+	bool is_wait_noted = c->has_planned;
+
+	for (size_t i = 0; i < c->plan_count; i++)
+		c->left_count += (size_t)c->plan[i]->part_count;
+	first = plan_place(c, (struct place){.kind = PLACE_BEGINNING}, err);
+	start = first && seeks ? plan_place(c, offset, err) : first;
+	if (start)
+		last = plan_place(c, (struct place){.kind = PLACE_END}, err);
+	if (last)
+		end = has_end && until.kind != PLACE_END ? plan_place(c, until, err) : last;
+	if (!end)
+		return err->code;
+	c->is_until_future = is_future;
+	for (size_t i = 0; i < c->left_count; i++) {
+		struct copy_part *part = plan_part(c, first[i].topic, first[i].partition);
+
+		if (part->start_offset == OFFSET_NONE) {
+			/* Beyond the end, the consumer would reset to the beginning. */
+			part->start_offset =
+				MAX(MIN(start[i].offset, last[i].offset), first[i].offset);
+			part->must_seek = seeks;
+		}
+		if (has_end && part->end_offset == COPY_NO_END)
+			part->end_offset = end[i].offset;
+		part->first_offset = first[i].offset;
+		part->is_assigned = part->is_positioned = part->is_done = false;
+		if (end[i].offset > last[i].offset && until.kind != PLACE_TIME && !is_wait_noted) {
+			is_wait_noted = true;
+			copying_note(c, "%.*s-%d ends at offset %" PRId64 ": waiting for %" PRId64,
+				     STR(first[i].topic), part->index, last[i].offset,
+				     end[i].offset);
+		}
+	}
+	return 0;
+}
+
+/* ---- Changes --------------------------------------------------------------------------------- */
+
+static bool plan_is_gone(const struct client_topic *now, struct uuid id)
+{
+	if (!now)
+		return false;
+	if (now->is_known)
+		return !uuid_eq(now->id, id);
+	return now->was_known || (now->error == KERR_UNKNOWN_TOPIC_OR_PARTITION &&
+				  now->error_count >= PLAN_LOOKUPS_MAX);
+}
+
+static bool plan_check_news(void *ctx, const struct client_topic *now)
+{
+	struct copying *c = ctx;
+	const struct copy_topic *t = plan_topic(c, now->name);
+
+	if (t)
+		c->is_outdated |= !t->is_planned || now->partition_count > t->part_count;
+	else
+		c->is_outdated |= plan_matches(c, now->name, now->is_internal) &&
+				  !plan_is_target(c, now->name);
+	return !c->is_outdated;
+}
+
+static void plan_source_changed(struct client_watcher *w)
+{
+	struct copying *c = CONTAINER_OF(w, struct copying, source_watcher);
+
+	for (size_t i = 0; i < c->plan_count; i++)
+		if (plan_is_gone(client_topic(c->source.client, c->plan[i]->name), c->plan[i]->id))
+			copying_fail(c, E_AGAIN, "topic '%.*s' was deleted", STR(c->plan[i]->name));
+	if (c->options.follows)
+		client_each_topic(c->source.client, plan_check_news, c);
+}
+
+static void plan_target_changed(struct client_watcher *w)
+{
+	struct copying *c = CONTAINER_OF(w, struct copying, target_watcher);
+
+	for (size_t i = 0; i < c->plan_count; i++) {
+		const struct copy_target *target = c->plan[i]->target;
+
+		if (plan_is_gone(client_topic(c->target.client, target->name), target->id))
+			copying_fail(c, E_AGAIN, "topic '%.*s' was deleted", STR(target->name));
+	}
+}
+
+void plan_watch(struct copying *c)
+{
+	c->source_watcher.metadata_changed = plan_source_changed;
+	c->target_watcher.metadata_changed = plan_target_changed;
+	client_watch(c->source.client, &c->source_watcher);
+	client_watch(c->target.client, &c->target_watcher);
+	if (!c->pattern)
+		client_want_topic(c->source.client, c->name, false);
+	else if (c->options.follows)
+		client_want_all(c->source.client);
+	/* All at once: the producer would ask again for each further topic. */
+	for (size_t i = 0; i < c->plan_count; i++)
+		client_want_topic(c->target.client, c->plan[i]->target->name, false);
+}
+
+void plan_unwatch(struct copying *c)
+{
+	client_unwatch(&c->source_watcher);
+	client_unwatch(&c->target_watcher);
+	if (!c->pattern)
+		client_unwant_topic(c->source.client, c->name);
+	for (size_t i = 0; i < c->plan_count; i++)
+		client_unwant_topic(c->target.client, c->plan[i]->target->name);
+}

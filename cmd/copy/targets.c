@@ -1,0 +1,244 @@
+/* A target is created with the partition count and the configs of its source: those that are set on
+ * the topic, and inherited ones where the target cluster's default would lose or refuse records.
+ * The replication factor is the target cluster's default. */
+#include "cmd/copy/copy_int.h"
+
+#include "client/admin.h"
+
+#include <string.h>
+
+#define RESOURCE_TOPIC 2
+#define SOURCE_TOPIC_CONFIG 1
+#define SOURCE_DEFAULT 5
+/* Of one CreateTopics request. Apache Kafka's controller takes 10,000 records at a time, one for
+ * each topic, partition and config. */
+#define CHUNK_TOPICS_MAX 200
+#define CHUNK_PARTITIONS_MAX 2000
+/* At most so many configs are set that the source does not have. */
+#define OWN_CONFIGS_MAX 3
+
+/* Prefixes of the configs that are not carried over: they depend on the source cluster's brokers or
+ * storage, or would refuse or overwrite the timestamps of old records. */
+static const char *const local_configs[] = {
+	"confluent.",
+	"follower.replication.throttled.replicas",
+	"leader.replication.throttled.replicas",
+	"local.retention.",
+	"message.timestamp.",
+	"min.insync.replicas",
+	"redpanda.",
+	"remote.",
+	"unclean.leader.election.enable",
+	NULL,
+};
+
+/* These decide which records a topic accepts and keeps. */
+static const char *const vital_configs[] = {
+	"cleanup.policy",
+	"delete.retention.ms",
+	"max.message.bytes",
+	"min.compaction.lag.ms",
+	"retention.bytes",
+	"retention.ms",
+	NULL,
+};
+
+static bool config_is_among(struct str name, const char *const *prefixes)
+{
+	for (; *prefixes; prefixes++)
+		if (name.len >= strlen(*prefixes) &&
+		    memcmp(name.data, *prefixes, strlen(*prefixes)) == 0)
+			return true;
+	return false;
+}
+
+/* Null if the target cluster has no such config, or does not tell. */
+static struct str config_default(const struct create_topics_response_creatable_topic_result *blank,
+				 struct str name)
+{
+	for (int32_t i = 0; i < blank->configs_count; i++)
+		if (str_eq(blank->configs[i].name, name))
+			return blank->configs[i].value;
+	return STR_NULL;
+}
+
+static void config_set(struct create_topics_request_creatable_topic *topic, struct str name,
+		       struct str value)
+{
+	int32_t i = 0;
+
+	while (i < topic->configs_count && !str_eq(topic->configs[i].name, name))
+		i++;
+	topic->configs[i].name = name;
+	topic->configs[i].value = value;
+	topic->configs_count = MAX(topic->configs_count, i + 1);
+}
+
+static bool config_is_carried(const struct describe_configs_response_resource_result *config,
+			      const struct create_topics_response_creatable_topic_result *blank)
+{
+	struct str preset = config_default(blank, config->name);
+
+	if (str_is_null(config->value) || config_is_among(config->name, local_configs) ||
+	    (blank->configs_count > 0 && str_is_null(preset)))
+		return false;
+	if (config->config_source == SOURCE_TOPIC_CONFIG)
+		return true;
+	if (!config_is_among(config->name, vital_configs))
+		return false;
+	return str_is_null(preset) ? config->config_source != SOURCE_DEFAULT
+				   : !str_eq(preset, config->value);
+}
+
+/* `blank`: what the target cluster gives a topic without configs. */
+static int target_configure(struct copying *c, struct create_topics_request_creatable_topic *topic,
+			    const struct describe_configs_response_result *source,
+			    const struct create_topics_response_creatable_topic_result *blank,
+			    struct arena *arena, struct err *err)
+{
+	bool keeps_all = source->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
+
+	if (keeps_all)
+		copying_note(c,
+			     "not authorized to describe the configs of %.*s: %.*s gets unlimited "
+			     "retention instead",
+			     STR(source->resource_name), STR(topic->name));
+	else if (source->error_code)
+		return admin_error(err, source->error_code, source->error_message,
+				   "configs of topic '%.*s'", STR(source->resource_name));
+	topic->configs = WIRE_ARRAY(arena, create_topics_request_creatable_topic_config,
+				    MAX(source->configs_count, 0) + OWN_CONFIGS_MAX);
+	for (int32_t i = 0; i < source->configs_count; i++) {
+		const struct describe_configs_response_resource_result *config =
+			&source->configs[i];
+
+		/* A compacted topic would refuse what a command prints without a key. */
+		if (c->options.pipe && str_is(config->name, "cleanup.policy"))
+			keeps_all = str_is(config->value, "compact");
+		else if (config_is_carried(config, blank))
+			config_set(topic, config->name, config->value);
+	}
+	if (keeps_all) {
+		config_set(topic, STR_LIT("retention.ms"), STR_LIT("-1"));
+		config_set(topic, STR_LIT("retention.bytes"), STR_LIT("-1"));
+	}
+	if (str_is(config_default(blank, STR_LIT("message.timestamp.type")), "LogAppendTime"))
+		config_set(topic, STR_LIT("message.timestamp.type"), STR_LIT("CreateTime"));
+	return 0;
+}
+
+static int targets_describe_sources(struct copying *c, struct copy_topic *const *topics,
+				    size_t count, struct arena *arena,
+				    struct describe_configs_response **out, struct err *err)
+{
+	struct describe_configs_request *r = WIRE_NEW(arena, describe_configs_request);
+
+	r->resources = WIRE_ARRAY(arena, describe_configs_request_resource, count);
+	r->resources_count = (int32_t)count;
+	for (size_t i = 0; i < count; i++) {
+		r->resources[i].resource_type = RESOURCE_TOPIC;
+		r->resources[i].resource_name = topics[i]->name;
+		r->resources[i].configuration_keys_count = -1;
+	}
+	return client_call(c->source.client, TO_ANY, API_DESCRIBE_CONFIGS, r, arena, (void **)out,
+			   NULL, err);
+}
+
+/* Has the target cluster validate a topic without configs, which reveals its defaults. */
+static int targets_describe_blank(struct copying *c, struct str name, struct arena *arena,
+				  struct create_topics_response_creatable_topic_result *blank,
+				  struct err *err)
+{
+	struct create_topics_request *r = WIRE_NEW(arena, create_topics_request);
+	struct create_topics_response *response;
+	int rc;
+
+	r->validate_only = true;
+	r->topics = WIRE_ARRAY(arena, create_topics_request_creatable_topic, 1);
+	r->topics_count = 1;
+	r->topics[0].name = name;
+	r->topics[0].num_partitions = 1;
+	r->topics[0].replication_factor = -1;
+	rc = client_call(c->target.client, TO_CONTROLLER, API_CREATE_TOPICS, r, arena,
+			 (void **)&response, NULL, err);
+	/* An error comes again when the topic is created. */
+	if (rc == 0 && response->topics_count == 1)
+		*blank = response->topics[0];
+	return rc;
+}
+
+static int targets_created(struct copying *c, struct copy_topic *const *topics, size_t count,
+			   const struct create_topics_response *response, struct err *err)
+{
+	int rc = 0;
+
+	for (int32_t i = 0; i < response->topics_count; i++) {
+		const struct create_topics_response_creatable_topic_result *result =
+			&response->topics[i];
+
+		if (result->error_code && result->error_code != KERR_TOPIC_ALREADY_EXISTS)
+			rc = admin_error(err, result->error_code, result->error_message,
+					 "topic '%.*s' cannot be created", STR(result->name));
+		for (size_t j = 0; j < count && !result->error_code; j++) {
+			if (!str_eq(topics[j]->target->name, result->name))
+				continue;
+			topics[j]->target->is_created = true;
+			copying_note(c, "made topic %.*s with %d partition%s", STR(result->name),
+				     topics[j]->part_count, topics[j]->part_count == 1 ? "" : "s");
+		}
+	}
+	return rc;
+}
+
+static int targets_create_chunk(struct copying *c, struct copy_topic *const *topics, size_t count,
+				struct arena *arena, struct err *err)
+{
+	struct create_topics_request *r = WIRE_NEW(arena, create_topics_request);
+	struct create_topics_response_creatable_topic_result blank = {0};
+	struct describe_configs_response *sources;
+	struct create_topics_response *response;
+	int rc = targets_describe_sources(c, topics, count, arena, &sources, err);
+
+	if (rc == 0)
+		rc = targets_describe_blank(c, topics[0]->target->name, arena, &blank, err);
+	r->topics = WIRE_ARRAY(arena, create_topics_request_creatable_topic, count);
+	r->topics_count = (int32_t)count;
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		int32_t j = 0;
+
+		while (j < sources->results_count &&
+		       !str_eq(sources->results[j].resource_name, topics[i]->name))
+			j++;
+		if (j == sources->results_count)
+			return err_set(err, E_MALFORMED, "the response lacks the configs of '%.*s'",
+				       STR(topics[i]->name));
+		r->topics[i].name = topics[i]->target->name;
+		r->topics[i].num_partitions = topics[i]->part_count;
+		r->topics[i].replication_factor = -1;
+		rc = target_configure(c, &r->topics[i], &sources->results[j], &blank, arena, err);
+	}
+	if (rc == 0)
+		rc = client_call(c->target.client, TO_CONTROLLER, API_CREATE_TOPICS, r, arena,
+				 (void **)&response, NULL, err);
+	return rc == 0 ? targets_created(c, topics, count, response, err) : rc;
+}
+
+int targets_create(struct copying *c, struct copy_topic *const *topics, size_t count,
+		   struct err *err)
+{
+	struct arena arena;
+	int rc = 0;
+
+	arena_init(&arena);
+	for (size_t first = 0, end = 0; rc == 0 && first < count; first = end) {
+		int64_t partition_count = topics[end++]->part_count;
+
+		while (end < count && end - first < CHUNK_TOPICS_MAX &&
+		       partition_count + topics[end]->part_count <= CHUNK_PARTITIONS_MAX)
+			partition_count += topics[end++]->part_count;
+		rc = targets_create_chunk(c, topics + first, end - first, &arena, err);
+		arena_reset(&arena);
+	}
+	arena_fini(&arena);
+	return rc;
+}

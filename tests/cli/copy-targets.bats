@@ -1,0 +1,228 @@
+#!/usr/bin/env bats
+# kavka copy: a target gets its source's configs and all of its records, and the progress of one
+# copy is never taken for that of another.
+
+# shellcheck disable=SC2154  # support_dir is of env.sh
+load common
+
+setup_file()
+{
+	suite_start group.min.session.timeout.ms=500
+	[ "$TOOLS" = kavka ] || return 0
+	OTHER=$("$support_dir/broker" start "$BATS_FILE_TMPDIR/other" log.retention.ms=60000 \
+		log.message.timestamp.type=LogAppendTime)
+	export OTHER
+}
+
+teardown_file()
+{
+	[ -z "${OTHER:-}" ] || "$support_dir/broker" stop "$BATS_FILE_TMPDIR/other"
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	pid=
+}
+
+teardown()
+{
+	[ -z "$pid" ] || kill -KILL "$pid" 2>/dev/null || true
+}
+
+# k COMMAND ARGS...: at $AT, else at the suite's broker.
+k()
+{
+	timeout 120 "$KAVKA_BIN" "$1" --bootstrap-server "${AT:-$BROKER}" "${@:2}"
+}
+
+put()
+{
+	k producer --topic "$@"
+}
+
+values()
+{
+	k consumer --topic "$1" --from-beginning -e -q --isolation-level read_committed \
+		--command-property allow.auto.create.topics=false --timeout-ms 20000 | sort -n | paste -sd' '
+}
+
+has()
+{
+	k topics --list | grep -qxF "$1" && [ "$(values "$1")" = "$2" ]
+}
+
+configs()
+{
+	k configs --describe --topic "$1" | awk '/sensitive=/ { print $1 }' | sort | paste -sd' '
+}
+
+is_gone()
+{
+	! k topics --list | grep -qxF "$1"
+}
+
+delete()
+{
+	k topics --delete --topic "$1"
+	wait_for 30 is_gone "$1"
+}
+
+follow()
+{
+	"$KAVKA_BIN" copy -b "$BROKER" --follow "$@" 2>errors 3>&- &
+	pid=$!
+}
+
+terminate()
+{
+	kill -TERM "$pid"
+	status=0
+	wait "$pid" || status=$?
+	pid=
+	[ "$status" -eq 143 ]
+}
+
+@test "copy: an empty topic is copied, with its configs" {
+	k topics create "$T" -p 2 --config cleanup.policy=compact --config segment.ms=7200000 \
+		--config min.insync.replicas=1 --config message.timestamp.type=LogAppendTime
+	run -0 --separate-stderr k copy "$T" "$T-to" --output json
+	[ "$(jq -c '[.from, .to, .records, .created]' <<<"$output")" = "[\"$T\",\"$T-to\",0,true]" ]
+	[ "$(configs "$T-to")" = "cleanup.policy=compact segment.ms=7200000" ]
+	# What a command prints has no keys.
+	run -0 --separate-stderr k copy "$T" "$T-piped" --pipe cat --output table
+	[[ "${lines[0]}" == FROM*RECORDS* ]]
+	[ "$(configs "$T-piped")" = "retention.bytes=-1 retention.ms=-1 segment.ms=7200000" ]
+}
+
+@test "copy: another cluster's defaults neither shorten retention nor replace timestamps" {
+	k topics create "$T" -p 1
+	k copy "$T" "$T" --to "$OTHER"
+	[[ "$(AT=$OTHER configs "$T")" == *"message.timestamp.type=CreateTime retention.ms=604800000" ]]
+}
+
+@test "copy: records of any size that the source takes, also only when compressed" {
+	k topics create "$T.large" -p 1 --config max.message.bytes=4000000
+	k topics create "$T.packed" -p 1
+	head -c 3000000 /dev/zero | tr '\0' 7 >record
+	put "$T.large" --file record --command-property max.request.size=4000000
+	put "$T.packed" --file record --command-property max.request.size=4000000 --compression-codec gzip
+	echo buffer.memory=1000000 >small
+	k copy "$T\\..*" 'to-%t' --command-config small
+	[ "$(values "to-$T.large" | wc -c)" -eq 3000001 ]
+	[ "$(values "to-$T.packed" | wc -c)" -eq 3000001 ]
+}
+
+@test "copy: a target that cannot be created, or refuses a record, is a failure that skips nothing" {
+	seq 3 | put "$T"
+	run ! k copy "$T" 'no name'
+	k topics create "$T-to" -p 1 --config max.message.bytes=1
+	run ! k copy "$T" "$T-to"
+	k configs alter "$T-to" --add-config max.message.bytes=1000
+	wait_for 30 k copy "$T" "$T-to"
+	has "$T-to" "1 2 3"
+}
+
+@test "copy: each cluster, and a target that was deleted, gets all records" {
+	seq 3 | put "$T"
+	k copy "$T" "$T-to"
+	k copy "$T" "$T-to" --to "$OTHER"
+	AT=$OTHER has "$T-to" "1 2 3"
+	echo 4 | put "$T"
+	k copy "$T" "$T-to"
+	has "$T-to" "1 2 3 4"
+	delete "$T-to"
+	echo 0 | put "$T-to"
+	run -0 --separate-stderr k copy "$T" "$T-to"
+	err_has "starting over"
+	has "$T-to" "0 1 2 3 4"
+	k copy "$T" "$T-to" --to "$OTHER"
+	AT=$OTHER has "$T-to" "1 2 3 4"
+}
+
+# Release 6ca9c02 left offsets without metadata in kavka-copy.FROM.TO, whatever the target cluster.
+@test "copy: offsets that name no target count for one that has records, and for no other" {
+	seq 5 | put "$T"
+	for to in here there new; do
+		k groups --reset-offsets --group "kavka-copy.$T.$T-$to" --topic "$T" --to-offset 3 --execute
+	done
+	seq 3 | put "$T-here"
+	seq 3 | AT=$OTHER put "$T-there"
+	for _ in 1 2; do
+		k copy "$T" "$T-here"
+		k copy "$T" "$T-there" --to "$OTHER"
+		k copy "$T" "$T-there" --to "$OTHER" --output json | jq -e '.records == 0'
+		k copy "$T" "$T-new" --to "$OTHER"
+		k copy "$T" "$T-new"
+	done
+	has "$T-here" "1 2 3 4 5"
+	has "$T-new" "1 2 3 4 5"
+	AT=$OTHER has "$T-there" "1 2 3 4 5"
+	AT=$OTHER has "$T-new" "1 2 3 4 5"
+}
+
+@test "copy: no topic is copied to itself, and a pattern leaves out the copy's own targets" {
+	seq 3 | put "$T"
+	run --separate-stderr k copy "$T" "$T" --to "$BROKER"
+	expect 2
+	k copy "$T.*" '%t-to'
+	k copy "$T.*" '%t-to'
+	[ "$(k topics --list | grep -c "^$T")" -eq 2 ]
+	run --separate-stderr k copy "$T-none.*" '%t-to'
+	expect 5
+}
+
+@test "copy: it ends behind a transaction marker, and at a time" {
+	seq 2 | put "$T" --timestamp -2h --transactional-id "$T"
+	wait_for 30 has "$T" "1 2"
+	echo 3 | put "$T" --transactional-id "$T"
+	wait_for 30 has "$T" "1 2 3"
+	k copy "$T" "$T-to" --until @-1h
+	has "$T-to" "1 2"
+	k copy "$T" "$T-to"
+	has "$T-to" "1 2 3"
+}
+
+is_empty_group()
+{
+	k groups --describe --group "$1" --state | grep -qw Empty
+}
+
+@test "copy: after its session has expired it resumes at the committed offset, not at --offset" {
+	seq 2 | put "$T"
+	printf '%s\n' session.timeout.ms=1000 heartbeat.interval.ms=200 >short
+	follow "$T" "$T-to" --offset 1 --pipe cat --group "$T" --command-config short
+	wait_for 60 has "$T-to" "2"
+	kill -STOP "$pid"
+	wait_for 60 is_empty_group "$T"
+	echo 3 | put "$T"
+	k copy "$T" "$T-to" --pipe cat --group "$T"
+	kill -CONT "$pid"
+	echo 4 | put "$T"
+	wait_for 60 has "$T-to" "2 3 4"
+	terminate
+	has "$T-to" "2 3 4"
+}
+
+@test "copy: a target that is deleted under --follow is created and filled again" {
+	k topics create "$T" -p 1 --config segment.ms=7200000
+	echo 1 | put "$T"
+	follow "$T" "$T-to"
+	wait_for 60 has "$T-to" "1"
+	k topics --delete --topic "$T-to"
+	echo 2 | put "$T"
+	wait_for 60 has "$T-to" "1 2"
+	[ "$(configs "$T-to")" = segment.ms=7200000 ]
+	terminate
+}
+
+@test "copy: SIGTERM ends it though its command hangs" {
+	echo 1 | put "$T"
+	follow "$T" "$T-to" --pipe ': >started; exec sleep 600'
+	wait_for 60 test -e started
+	terminate
+	k copy "$T" "$T-to" --pipe cat
+	has "$T-to" "1"
+}
