@@ -38,14 +38,14 @@ KINDS = {
 }
 
 
-def plan(seed, seconds, kinds, every, overlap=0.15):
+def plan(seed, seconds, kinds, every, overlap=0.15, table=KINDS):
     """[{at, kind, whom, seconds, pick}], in order; most begin when the one before is over."""
     rng = random.Random(seed)
-    names = [k for k in KINDS if k in kinds]
+    names = [k for k in table if k in kinds]
     faults, at = [], min(5.0, seconds / 6)
     while names:
-        kind = rng.choices(names, [KINDS[k][0] for k in names])[0]
-        _, shortest, longest, whom = KINDS[kind]
+        kind = rng.choices(names, [table[k][0] for k in names])[0]
+        _, shortest, longest, whom = table[kind]
         fault = {"at": round(at, 2), "kind": kind, "whom": rng.choice(whom),
                  "seconds": round(rng.uniform(shortest, longest), 2), "pick": rng.random()}
         peace = rng.uniform(0.5, 1.5) * every - (longest + shortest) / 2
