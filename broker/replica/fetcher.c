@@ -151,7 +151,7 @@ static void follow_check_epochs(struct partition *p)
 	    log_end_offset(p->log) > log_high_watermark(p->log)) {
 		say_warn("%.*s-%d: without leader epochs, truncating to the high watermark",
 			 STR(p->topic), p->index);
-		rc = log_truncate_to(p->log, log_high_watermark(p->log), &err);
+		rc = follow_truncate(p, log_high_watermark(p->log), &err);
 	}
 	if (rc < 0)
 		(void)partition_log_error(p, rc, &err);

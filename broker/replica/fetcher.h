@@ -104,6 +104,8 @@ void fetcher_end_session(struct fetcher *f, bool is_lost);
 
 /* ---- fetcher_answer.c: what comes back ------------------------------------------------------- */
 
+/* Truncates the log, and what a move to another directory has copied of it. */
+MUST_USE int follow_truncate(struct partition *p, int64_t offset, struct err *err);
 /* Whether the answer was good; else the fetcher should wait before it asks again. */
 bool fetcher_take_fetch(struct fetcher *f, const struct fetch_response *response);
 void fetcher_take_list_offsets(struct fetcher *f, const struct list_offsets_response *response);

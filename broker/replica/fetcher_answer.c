@@ -45,8 +45,7 @@ static void follow_log_failed(struct partition *p, int rc, const struct err *err
 
 /* ---- Cutting --------------------------------------------------------------------------------- */
 
-/* Cuts the log, and what a move to another directory has copied of it. */
-static int follow_truncate(struct partition *p, int64_t offset, struct err *err)
+int follow_truncate(struct partition *p, int64_t offset, struct err *err)
 {
 	int rc;
 
@@ -55,8 +54,11 @@ static int follow_truncate(struct partition *p, int64_t offset, struct err *err)
 			 ", below the high watermark %" PRId64,
 			 STR(p->topic), p->index, offset, log_high_watermark(p->log));
 	rc = log_truncate_to(p->log, offset, err);
-	if (rc == 0 && p->future && log_end_offset(p->future) > log_end_offset(p->log))
-		rc = log_truncate_to(p->future, log_end_offset(p->log), err);
+	if (rc < 0 || !p->future || log_end_offset(p->future) <= log_end_offset(p->log))
+		return rc;
+	rc = log_truncate_to(p->future, log_end_offset(p->log), err);
+	if (rc < 0) /* the leader will not report this divergence again */
+		partition_cancel_move(p);
 	return rc;
 }
 

@@ -795,6 +795,30 @@ static void test_a_partly_restored_log_does_not_lead_after_a_restart(void **stat
 	assert_false(partition_is_leader(replica_set_find(w->set, world_id(1), 0)));
 }
 
+static int open_but_future(struct env *env, const char *path, unsigned flags)
+{
+	return strstr(path, "-future") ? -EMFILE : world_open(env, path, flags);
+}
+
+/* It would take the log's place with records that the leader does not have. */
+static void test_a_future_log_keeps_no_diverged_records(void **state)
+{
+	struct world *w = *state;
+	struct channel *c;
+	struct partition *p = with_history(w, &c);
+
+	w->set->has_directories = true; /* the move waits for the controller */
+	assert_int_equal(partition_move(p, 1 - p->dir), KERR_NONE);
+	for (int i = 0; i < 1000 && log_end_offset(p->future) < 15; i++)
+		(void)partition_move_step(p);
+	assert_int_equal(log_end_offset(p->future), 15);
+	log_pool_close_files(w->set->pool);
+	world_ops.open = open_but_future;
+	reply_diverged(c, 2, 10);
+	assert_int_equal(partition_log_end_offset(p), 10);
+	assert_null(p->future);
+}
+
 int main(void)
 {
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -806,6 +830,7 @@ int main(void)
 		T(test_an_answer_to_another_question),
 		T(test_damaged_records_come_again),
 		T(test_a_lasting_error_is_logged),
+		T(test_a_future_log_keeps_no_diverged_records),
 		T(test_cuts_where_histories_part),
 		T(test_forgets_an_epoch_without_records),
 		T(test_a_leader_with_less),
