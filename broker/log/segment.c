@@ -227,6 +227,11 @@ int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *
 	if (rc == 1) {
 		*pos = w.pos = entry.value;
 		rc = w.pos >= 0 && w.pos < s->size_bytes ? header_walk_next(&w, out) : 0;
+		/* Kafka 3 has one entry for all batches of an append: it points at the first. */
+		while (rc == 1 && batch_last_offset(out) < entry.key) {
+			*pos = w.pos;
+			rc = header_walk_next(&w, out);
+		}
 		if (rc == E_UNCACHED ||
 		    (rc == 1 && batch_last_offset(out) == entry.key && entry.key >= offset))
 			return rc;

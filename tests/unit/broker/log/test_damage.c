@@ -340,6 +340,25 @@ static void test_a_read_stops_at_a_damaged_base_offset(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+/* It is no damage: Kafka 3 indexes a follower's append by its last offset and first position. If
+ * the entry were ignored, every lookup would walk the segment from its start. */
+static void test_an_index_entry_may_span_batches(void **state UNUSED)
+{
+	const char *index = "00000000000000000004.index";
+	struct fixture f;
+	int64_t batch_bytes = fill(&f);
+	uint8_t entry[8];
+
+	put_be32(entry, 2);
+	put_be32(entry + 4, (uint32_t)batch_bytes);
+	assert_int_equal(env_write_file(&f.env, path_of(&f, index), entry, sizeof(entry)), 0);
+	flip(&f, "00000000000000000004.log", 8, 1); /* stops a walk from the start */
+	fixture_open_log(&f);
+	assert_int_equal(read_one(&f, 7), 1);
+	assert_int_equal(read_one(&f, 6), 1);
+	fixture_fini(&f);
+}
+
 /* No scan has seen it: the log was closed cleanly. */
 static void test_a_copy_stops_at_a_wrong_checksum(void **state UNUSED)
 {
@@ -525,6 +544,7 @@ int main(void)
 		cmocka_unit_test(test_a_stale_leader_epoch_is_dropped),
 		cmocka_unit_test(test_truncation_notices_a_damaged_base_offset),
 		cmocka_unit_test(test_a_read_stops_at_a_damaged_base_offset),
+		cmocka_unit_test(test_an_index_entry_may_span_batches),
 		cmocka_unit_test(test_a_copy_stops_at_a_wrong_checksum),
 		cmocka_unit_test(test_damage_goes_with_its_batch),
 		cmocka_unit_test(test_a_damaged_epoch_checkpoint_is_rebuilt),
