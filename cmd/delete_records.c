@@ -3,6 +3,7 @@
 #include "cmd/json_out.h"
 #include "cmd/kafka_error.h"
 #include "cmd/output.h"
+#include "cmd/partition_index.h"
 #include "cmd/print.h"
 
 #include "base/clock.h"
@@ -188,7 +189,8 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 	struct str *names = arena_array(a, args->topics.count, sizeof(*names));
 	long *wanted = arena_array(a, args->topics.count, sizeof(*wanted));
 	struct metadata_response *metadata;
-	size_t max = 0;
+	struct metadata_index index;
+	size_t max = 0, found = 0;
 	int rc;
 
 	for (unsigned i = 0; i < args->topics.count; i++) {
@@ -206,30 +208,37 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 		if (metadata->topics[t].error_code != KERR_NONE)
 			return err_set(err, E_NOT_FOUND, "%.*s: %s", STR(metadata->topics[t].name),
 				       kafka_error_text(metadata->topics[t].error_code));
-		max += (size_t)metadata->topics[t].partitions_count;
 	}
 	if (rc < 0)
 		return rc;
-	*out = arena_array(a, max * args->topics.count + 1, sizeof(**out));
-	*count = 0;
+	index = metadata_index_of(a, metadata);
 	for (unsigned i = 0; i < args->topics.count; i++) {
-		for (int32_t t = 0; t < metadata->topics_count; t++) {
-			const struct metadata_response_topic *topic = &metadata->topics[t];
+		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
 
-			for (int32_t p = 0;
-			     str_eq(topic->name, names[i]) && p < topic->partitions_count; p++) {
-				int32_t index = topic->partitions[p].partition_index;
-
-				if (wanted[i] < 0 || index == wanted[i])
-					(*out)[(*count)++] = (struct position){.topic = topic->name,
-									       .partition = index,
-									       .leader_epoch = -1};
-			}
-		}
+		if (!t || wanted[i] > INT32_MAX ||
+		    (wanted[i] >= 0 &&
+		     !metadata_index_partition(&index, names[i], (int32_t)wanted[i])))
+			return err_set(err, E_NOT_FOUND, "there is no such partition: %s",
+				       args->topics.items[i]);
+		max += wanted[i] < 0 ? (size_t)t->partitions_count : 1;
 	}
-	if (*count == 0)
-		return err_set(err, E_NOT_FOUND, "there is no such partition");
-	qsort(*out, *count, sizeof(**out), position_cmp);
+	*out = arena_array(a, max + 1, sizeof(**out));
+	for (unsigned i = 0; i < args->topics.count; i++) {
+		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
+
+		for (int32_t p = 0; p < (wanted[i] < 0 ? t->partitions_count : 1); p++)
+			(*out)[found++] = (struct position){
+				.topic = t->name,
+				.partition = wanted[i] < 0 ? t->partitions[p].partition_index
+							   : (int32_t)wanted[i],
+				.leader_epoch = -1};
+	}
+	qsort(*out, found, sizeof(**out), position_cmp);
+	/* ListOffsets refuses a partition that is named twice. */
+	*count = 0;
+	for (size_t i = 0; i < found; i++)
+		if (*count == 0 || position_cmp(&(*out)[*count - 1], &(*out)[i]) != 0)
+			(*out)[(*count)++] = (*out)[i];
 	return topics_before(c, args->before, *out, *count, err);
 }
 

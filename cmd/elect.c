@@ -4,6 +4,7 @@
 #include "cmd/kafka_error.h"
 #include "cmd/output.h"
 #include "cmd/print.h"
+#include "cmd/text_list.h"
 
 #include "base/text_file.h"
 #include "client/client.h"
@@ -184,6 +185,7 @@ static int elect_ask(struct election *e, struct client *c, struct elect_leaders_
 	struct arena *a = &e->run->arena;
 	struct elect_leaders_request *request = WIRE_NEW(a, elect_leaders_request);
 	struct elect_leaders_request_topic_partitions *to = NULL;
+	int32_t *partitions = arena_array(a, e->count, sizeof(*partitions));
 	int rc;
 
 	request->election_type = e->is_unclean;
@@ -194,7 +196,7 @@ static int elect_ask(struct election *e, struct client *c, struct elect_leaders_
 		if (!to || !str_eq(to->topic, e->items[i].topic)) {
 			to = &request->topic_partitions[request->topic_partitions_count++];
 			to->topic = e->items[i].topic;
-			to->partitions = arena_array(a, e->count - i, sizeof(int32_t));
+			to->partitions = &partitions[i];
 		}
 		to->partitions[to->partitions_count++] = e->items[i].partition;
 	}
@@ -259,7 +261,7 @@ static void outcome_print(struct election *e, struct str topic,
 static void text_of_all(const struct election *e, const struct elect_leaders_response *r,
 			int16_t error)
 {
-	const char *text = NULL;
+	struct text_list names = text_list_of(&e->run->arena, ", ");
 
 	for (int32_t t = 0; t < r->replica_election_results_count; t++) {
 		for (int32_t i = 0; i < r->replica_election_results[t].partition_result_count;
@@ -268,17 +270,16 @@ static void text_of_all(const struct election *e, const struct elect_leaders_res
 				&r->replica_election_results[t].partition_result[i];
 
 			if (p->error_code == error)
-				text = arena_printf(&e->run->arena, "%s%s%.*s-%d", text ? text : "",
-						    text ? ", " : "",
-						    STR(r->replica_election_results[t].topic),
-						    p->partition_id);
+				text_list_add(&names, "%.*s-%d",
+					      STR(r->replica_election_results[t].topic),
+					      p->partition_id);
 		}
 	}
-	if (text && error == KERR_NONE)
+	if (names.count > 0 && error == KERR_NONE)
 		output_say("Successfully completed leader election (%s) for partitions %s\n",
-			   e->is_unclean ? "UNCLEAN" : "PREFERRED", text);
-	else if (text)
-		output_say("Valid replica already elected for partitions %s\n", text);
+			   e->is_unclean ? "UNCLEAN" : "PREFERRED", names.text);
+	else if (names.count > 0)
+		output_say("Valid replica already elected for partitions %s\n", names.text);
 }
 
 /* Returns the exit code. */

@@ -238,14 +238,18 @@ static int parse_store(struct parse *p, const struct opt *o, const char *value, 
 	}
 	case OPT_LIST: {
 		struct opt_list list;
-		const char **items;
 
 		memcpy(&list, field, sizeof(list));
-		items = arena_array(&p->run->arena, list.count + 1, sizeof(*items));
-		if (list.count > 0)
-			memcpy(items, list.items, list.count * sizeof(*items));
-		items[list.count] = value;
-		list = (struct opt_list){items, list.count + 1};
+		/* The capacity is the next power of two. */
+		if ((list.count & (list.count - 1)) == 0) {
+			const char **items = arena_array(&p->run->arena, MAX(list.count * 2, 1u),
+							 sizeof(*items));
+
+			if (list.count > 0)
+				memcpy(items, list.items, list.count * sizeof(*items));
+			list.items = items;
+		}
+		list.items[list.count++] = value;
 		memcpy(field, &list, sizeof(list));
 		return 0;
 	}

@@ -58,11 +58,12 @@ static int delete_check(struct groups *g, const struct str *names, struct err *e
 	size_t all_count;
 	int rc = groups_list(g, g->types, &all, &all_count, err);
 
+	if (rc == 0)
+		qsort(all, all_count, sizeof(*all), str_order);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
-		const struct group_view *found = NULL;
+		const struct group_view *found =
+			bsearch(&names[i], all, all_count, sizeof(*all), str_order);
 
-		for (size_t n = 0; n < all_count && !found; n++)
-			found = str_eq(all[n].id, names[i]) ? &all[n] : NULL;
 		if (!found && !g->run->is_apache)
 			err_set(&errors[i], E_NOT_FOUND, "there is none of type %s", g->args->type);
 		else if (!found)
@@ -204,6 +205,8 @@ static void delete_fill(struct groups *g, struct offset_delete_request *request,
 {
 	struct offset_delete_request_topic *topics =
 		WIRE_ARRAY(g->arena, offset_delete_request_topic, count);
+	struct offset_delete_request_partition *partitions =
+		WIRE_ARRAY(g->arena, offset_delete_request_partition, count);
 	struct offset_delete_request_topic *at = NULL;
 
 	request->topics = topics;
@@ -213,8 +216,7 @@ static void delete_fill(struct groups *g, struct offset_delete_request *request,
 		if (!at || !str_eq(at->name, items[i].topic)) {
 			at = &topics[request->topics_count++];
 			at->name = items[i].topic;
-			at->partitions =
-				WIRE_ARRAY(g->arena, offset_delete_request_partition, count);
+			at->partitions = &partitions[i];
 		}
 		at->partitions[at->partitions_count++].partition_index = items[i].partition;
 	}

@@ -368,18 +368,14 @@ int groups_read(struct groups *g, struct str id, struct group_view *out, struct 
 /* ---- Offsets ------------------------------------------------------------------------------ */
 
 /* Most partitions first; equal ones stay in order. */
-static void order_members(const struct group_view *view, const struct group_member **order)
+static int member_cmp(const void *a, const void *b)
 {
-	for (unsigned i = 0; i < view->member_count; i++) {
-		const struct group_member *m = &view->members[i];
-		unsigned at = i;
+	const struct group_member *x = *(const struct group_member *const *)a;
+	const struct group_member *y = *(const struct group_member *const *)b;
 
-		while (at > 0 && order[at - 1]->assignment_count < m->assignment_count) {
-			order[at] = order[at - 1];
-			at--;
-		}
-		order[at] = m;
-	}
+	if (x->assignment_count != y->assignment_count)
+		return x->assignment_count > y->assignment_count ? -1 : 1;
+	return (x > y) - (x < y);
 }
 
 static struct position *position_find(struct position *items, size_t count, struct str topic,
@@ -484,7 +480,9 @@ static int read_committed(struct groups *g, const struct group_view *view,
 		max += view->members[i].assignment_count;
 	rows = *out = arena_array(g->arena, max + 1, sizeof(*rows));
 	order = arena_array(g->arena, view->member_count + 1, sizeof(*order));
-	order_members(view, order);
+	for (unsigned i = 0; i < view->member_count; i++)
+		order[i] = &view->members[i];
+	qsort(order, view->member_count, sizeof(*order), member_cmp);
 	for (unsigned i = 0; i < view->member_count; i++) {
 		for (unsigned n = 0; n < order[i]->assignment_count; n++) {
 			const struct group_assignment *a = &order[i]->assignment[n];

@@ -2,6 +2,7 @@
 #include "cmd/groups/groups_int.h"
 #include "cmd/kafka_error.h"
 #include "cmd/notice.h"
+#include "cmd/partition_index.h"
 #include "cmd/print.h"
 
 #include "base/clock.h"
@@ -46,16 +47,6 @@ static int topic_arg_parse(struct groups *g, const char *text, struct str *topic
 	}
 }
 
-static const struct metadata_response_topic *topic_of(const struct metadata_response *m,
-						      struct str name)
-{
-	for (int32_t i = 0; i < m->topics_count; i++) {
-		if (str_eq(m->topics[i].name, name))
-			return &m->topics[i];
-	}
-	return NULL;
-}
-
 int groups_topic_args(struct groups *g, struct position **out, size_t *count, struct err *err)
 {
 	const struct opt_list *given = &g->args->topics;
@@ -63,6 +54,7 @@ int groups_topic_args(struct groups *g, struct position **out, size_t *count, st
 	int32_t **parts = arena_array(g->arena, given->count + 1, sizeof(*parts));
 	size_t *part_counts = arena_array(g->arena, given->count + 1, sizeof(*part_counts));
 	struct metadata_response *metadata;
+	struct metadata_index index;
 	struct position *items;
 	size_t max = 0;
 	int rc = 0;
@@ -76,15 +68,16 @@ int groups_topic_args(struct groups *g, struct position **out, size_t *count, st
 	rc = admin_metadata(g->client, names, given->count, g->arena, &metadata, err);
 	if (rc < 0)
 		return rc;
+	index = metadata_index_of(g->arena, metadata);
 	for (unsigned i = 0; i < given->count; i++) {
-		const struct metadata_response_topic *t = topic_of(metadata, names[i]);
+		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
 
 		max += part_counts[i] + (t ? (size_t)t->partitions_count : 0) + 1;
 	}
 	items = *out = arena_array(g->arena, max + 1, sizeof(*items));
 	*count = 0;
 	for (unsigned i = 0; i < given->count; i++) {
-		const struct metadata_response_topic *t = topic_of(metadata, names[i]);
+		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
 		bool is_known = t && t->error_code == KERR_NONE;
 		size_t n = parts[i] ? part_counts[i] : is_known ? (size_t)t->partitions_count : 1;
 
@@ -134,6 +127,7 @@ static int reset_check_partitions(struct groups *g, const struct position *items
 {
 	struct str *names = arena_array(g->arena, count + 1, sizeof(*names));
 	struct metadata_response *metadata;
+	struct metadata_index index;
 	struct out missing, leaderless;
 	size_t name_count = 0;
 	int rc;
@@ -147,17 +141,14 @@ static int reset_check_partitions(struct groups *g, const struct position *items
 	rc = admin_metadata(g->client, names, name_count, g->arena, &metadata, err);
 	if (rc < 0)
 		return rc;
+	index = metadata_index_of(g->arena, metadata);
 	out_init(&missing, ERR_TEXT_MAX / 2);
 	out_init(&leaderless, ERR_TEXT_MAX / 2);
 	for (size_t i = 0; i < count; i++) {
-		const struct metadata_response_topic *t = topic_of(metadata, items[i].topic);
-		const struct metadata_response_partition *found = NULL;
+		const struct metadata_response_partition *found =
+			metadata_index_partition(&index, items[i].topic, items[i].partition);
 		struct out *to = NULL;
 
-		for (int32_t p = 0; t && p < t->partitions_count; p++) {
-			if (t->partitions[p].partition_index == items[i].partition)
-				found = &t->partitions[p];
-		}
 		if (!found)
 			to = &missing;
 		else if (found->leader_id < 0)

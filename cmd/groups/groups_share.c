@@ -106,6 +106,8 @@ int share_alter_offsets(struct groups *g, struct str group, struct position *ite
 		WIRE_NEW(g->arena, alter_share_group_offsets_request);
 	struct alter_share_group_offsets_response *response;
 	struct alter_share_group_offsets_request_topic *topic = NULL;
+	struct alter_share_group_offsets_request_partition *partitions =
+		WIRE_ARRAY(g->arena, alter_share_group_offsets_request_partition, count);
 	int rc;
 
 	request->group_id = group;
@@ -114,8 +116,7 @@ int share_alter_offsets(struct groups *g, struct str group, struct position *ite
 		if (!topic || !str_eq(topic->topic_name, items[i].topic)) {
 			topic = &request->topics[request->topics_count++];
 			topic->topic_name = items[i].topic;
-			topic->partitions = WIRE_ARRAY(
-				g->arena, alter_share_group_offsets_request_partition, count - i);
+			topic->partitions = &partitions[i];
 		}
 		topic->partitions[topic->partitions_count++] =
 			(struct alter_share_group_offsets_request_partition){items[i].partition,

@@ -6,7 +6,9 @@
 #include "cmd/json_out.h"
 #include "cmd/kafka_error.h"
 #include "cmd/notice.h"
+#include "cmd/partition_index.h"
 #include "cmd/print.h"
+#include "cmd/text_list.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
@@ -112,37 +114,40 @@ static void topics_split(struct arena *a, struct opt_list *list)
 	*list = all;
 }
 
-static bool topics_have(const struct opt_list *list, struct str topic)
+/* The names, for topics_have(). */
+static struct partition_index topics_set(struct arena *a, const struct opt_list *list)
 {
+	struct partition_index set = {.arena = a};
+
 	for (unsigned i = 0; i < list->count; i++)
-		if (str_is(topic, list->items[i]))
-			return true;
-	return false;
+		partition_index_add(&set, str_of(list->items[i]), 0, list->items[i]);
+	partition_index_sort(&set);
+	return set;
+}
+
+static bool topics_have(const struct partition_index *set, struct str topic)
+{
+	return partition_index_find(set, topic, 0) != NULL;
 }
 
 /* "[a, b]" */
 static const char *topics_text(struct arena *a, const struct opt_list *list)
 {
-	const char *text = "[";
+	struct text_list names = text_list_of(a, ", ");
 
 	for (unsigned i = 0; i < list->count; i++)
-		text = arena_printf(a, "%s%s%s", text, i ? ", " : "", list->items[i]);
-	return arena_printf(a, "%s]", text);
+		text_list_add(&names, "%s", list->items[i]);
+	return arena_printf(a, "[%s]", names.text);
 }
 
 /* Those of the list that are not there; true if there are any. */
 static bool topics_tell_missing(const struct run *run, const struct opt_list *list,
-				const struct metadata_response *m, const char *kind,
-				const char *label)
+				const struct metadata_index *m, const char *kind, const char *label)
 {
 	bool is_told = false;
 
 	for (unsigned i = 0; i < list->count; i++) {
-		bool is_there = false;
-
-		for (int32_t t = 0; t < m->topics_count && !is_there; t++)
-			is_there = str_is(m->topics[t].name, list->items[i]);
-		if (is_there)
+		if (metadata_index_topic(m, str_of(list->items[i])))
 			continue;
 		if (!run->is_apache) {
 			print_error("%s: topic %s does not exist\n", run->name, list->items[i]);
@@ -166,18 +171,20 @@ static int topics_internal(struct groups *g, const struct metadata_response *m,
 	struct str application = str_of(g->args->application);
 	struct opt_list all = {
 		.items = arena_array(g->arena, (size_t)m->topics_count + 1, sizeof(*all.items))};
+	struct partition_index inputs = topics_set(g->arena, &g->args->topics), internal;
+	struct partition_index intermediate = topics_set(g->arena, &g->args->intermediate_topics);
 
 	for (int32_t t = 0; t < m->topics_count; t++) {
 		struct str name = m->topics[t].name;
 
 		if (streams_made_topic(g->arena, application, name) &&
-		    !topics_have(&g->args->topics, name) &&
-		    !topics_have(&g->args->intermediate_topics, name))
+		    !topics_have(&inputs, name) && !topics_have(&intermediate, name))
 			all.items[all.count++] = arena_strndup(g->arena, name.data, name.len);
 	}
 	*out = wanted->count > 0 ? *wanted : all;
+	internal = topics_set(g->arena, &all);
 	for (unsigned i = 0; i < wanted->count; i++) {
-		if (topics_have(&all, str_of(wanted->items[i])))
+		if (topics_have(&internal, str_of(wanted->items[i])))
 			continue;
 		if (!g->run->is_apache)
 			return err_set(err, E_INVALID, "%s is no internal topic of application %s",
@@ -220,27 +227,25 @@ static int members_remove(struct groups *g, const struct group_view *group, stru
 
 static int members_are_there(struct groups *g, const struct group_view *group, struct err *err)
 {
-	const char *members = "";
+	struct text_list members = text_list_of(g->arena, ", ");
 
 	if (!g->run->is_apache)
 		return reset_is_held(g, group, err);
 	for (unsigned i = 0; i < group->member_count; i++) {
 		const struct group_member *m = &group->members[i];
 
-		members = arena_printf(
-			g->arena,
-			"%s%s(memberId=%.*s, groupInstanceId=%.*s, clientId=%.*s, "
-			"host=%.*s)",
-			members, i ? ", " : "", STR(m->id),
-			STR(str_is_null(m->instance_id) ? STR_LIT("null") : m->instance_id),
-			STR(m->client_id), STR(m->host));
+		text_list_add(&members,
+			      "(memberId=%.*s, groupInstanceId=%.*s, clientId=%.*s, host=%.*s)",
+			      STR(m->id),
+			      STR(str_is_null(m->instance_id) ? STR_LIT("null") : m->instance_id),
+			      STR(m->client_id), STR(m->host));
 	}
 	return err_set(err, E_INVALID,
 		       "java.lang.IllegalStateException: Consumer group '%.*s' is still active and "
 		       "has following members: [%s]. Make sure to stop all running application "
 		       "instances before running the reset tool. You can use option '--force' to "
 		       "remove active members from the group.",
-		       STR(group->id), members);
+		       STR(group->id), members.text);
 }
 
 /* Reads the group, which must have no members, or none any more. There need not be one. */
@@ -282,6 +287,8 @@ static struct position *offsets_partitions(struct groups *g, const struct metada
 					   const struct opt_list *topics,
 					   const struct opt_list *without, size_t *count)
 {
+	struct partition_index wanted = topics_set(g->arena, topics);
+	struct partition_index excluded = topics_set(g->arena, without);
 	struct position *items;
 	size_t max = 0;
 
@@ -292,7 +299,7 @@ static struct position *offsets_partitions(struct groups *g, const struct metada
 	for (int32_t t = 0; t < m->topics_count; t++) {
 		const struct metadata_response_topic *topic = &m->topics[t];
 
-		if (!topics_have(topics, topic->name) || topics_have(without, topic->name))
+		if (!topics_have(&wanted, topic->name) || topics_have(&excluded, topic->name))
 			continue;
 		for (int32_t p = 0; p < topic->partitions_count; p++)
 			items[(*count)++] =
@@ -378,6 +385,7 @@ static int offsets_reset(struct groups *g, const struct group_view *group,
 {
 	static const struct opt_list none = {0};
 	const struct groups_args *args = g->args;
+	struct metadata_index index = metadata_index_of(g->arena, m);
 	struct position *inputs, *others;
 	size_t input_count, other_count;
 	bool lacks_some;
@@ -397,9 +405,9 @@ static int offsets_reset(struct groups *g, const struct group_view *group,
 	if (args->intermediate_topics.count > 0)
 		output_say("Seek-to-end for intermediate topics %s\n",
 			   topics_text(g->arena, &args->intermediate_topics));
-	lacks_some = topics_tell_missing(g->run, &args->topics, m, "input", "Topic: ");
-	lacks_some |= topics_tell_missing(g->run, &args->intermediate_topics, m, "intermediate",
-					  "Topic:");
+	lacks_some = topics_tell_missing(g->run, &args->topics, &index, "input", "Topic: ");
+	lacks_some |= topics_tell_missing(g->run, &args->intermediate_topics, &index,
+					  "intermediate", "Topic:");
 	if (lacks_some)
 		*code = g->run->is_apache ? EXIT_FAILED : EXIT_PARTIAL;
 	inputs = offsets_partitions(g, m, &args->topics, &none, &input_count);

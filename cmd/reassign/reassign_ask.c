@@ -9,24 +9,26 @@
 /* ---- Brokers, topics ---------------------------------------------------------------------- */
 
 int ask_metadata(struct reassign *r, const struct str *names, size_t count,
-		 struct metadata_response **out, struct err *err)
+		 struct metadata_index *out, struct err *err)
 {
 	static const struct str none[1];
-	int rc = admin_metadata(r->client, count ? names : none, count, r->arena, out, err);
+	struct metadata_response *m;
+	int rc = admin_metadata(r->client, count ? names : none, count, r->arena, &m, err);
 
 	if (rc < 0)
 		return rc;
-	r->live = (struct ids){
-		arena_array(r->arena, (size_t)(*out)->brokers_count + 1, sizeof(int32_t)), 0};
-	for (int32_t i = 0; i < (*out)->brokers_count; i++)
-		ids_add(&r->live, (*out)->brokers[i].node_id);
+	*out = metadata_index_of(r->arena, m);
+	r->live = (struct ids){arena_array(r->arena, (size_t)m->brokers_count + 1, sizeof(int32_t)),
+			       0};
+	for (int32_t i = 0; i < m->brokers_count; i++)
+		ids_add(&r->live, m->brokers[i].node_id);
 	return 0;
 }
 
 int ask_nodes(struct reassign *r, struct ids *out, struct err *err)
 {
 	struct describe_cluster_response *nodes;
-	struct metadata_response *metadata;
+	struct metadata_index metadata;
 	int rc;
 
 	*out = (struct ids){0};
@@ -44,60 +46,37 @@ int ask_nodes(struct reassign *r, struct ids *out, struct err *err)
 	return 0;
 }
 
-static const struct metadata_response_topic *metadata_topic(const struct metadata_response *m,
-							    struct str topic)
-{
-	for (int32_t t = 0; t < m->topics_count; t++)
-		if (str_eq(m->topics[t].name, topic) && m->topics[t].error_code == KERR_NONE)
-			return &m->topics[t];
-	return NULL;
-}
-
-bool metadata_has_topic(const struct metadata_response *m, struct str topic)
-{
-	return metadata_topic(m, topic) != NULL;
-}
-
-const struct metadata_response_partition *metadata_partition(const struct metadata_response *m,
-							     struct str topic, int32_t partition)
-{
-	const struct metadata_response_topic *t = metadata_topic(m, topic);
-
-	for (int32_t i = 0; t && i < t->partitions_count; i++)
-		if (t->partitions[i].partition_index == partition)
-			return &t->partitions[i];
-	return NULL;
-}
-
 /* ---- Reassignments ------------------------------------------------------------------------ */
 
-int ask_current(struct reassign *r, struct list_partition_reassignments_response **out,
-		struct err *err)
+int ask_current(struct reassign *r, struct ongoing *out, struct err *err)
 {
 	struct list_partition_reassignments_request *request =
 		WIRE_NEW(r->arena, list_partition_reassignments_request);
+	struct list_partition_reassignments_response *response;
 	int rc;
 
 	request->topics_count = -1;
+	*out = (struct ongoing){.partitions.arena = r->arena};
 	rc = client_call(r->client, TO_CONTROLLER, API_LIST_PARTITION_REASSIGNMENTS, request,
-			 r->arena, (void **)out, NULL, err);
-	if (rc == 0 && (*out)->error_code != KERR_NONE)
-		rc = kafka_error_set(err, (*out)->error_code, (*out)->error_message);
-	return rc;
+			 r->arena, (void **)&response, NULL, err);
+	if (rc < 0)
+		return rc;
+	out->response = response;
+	if (response->error_code != KERR_NONE)
+		return kafka_error_set(err, response->error_code, response->error_message);
+	for (int32_t t = 0; t < response->topics_count; t++)
+		for (int32_t i = 0; i < response->topics[t].partitions_count; i++)
+			partition_index_add(&out->partitions, response->topics[t].name,
+					    response->topics[t].partitions[i].partition_index,
+					    &response->topics[t].partitions[i]);
+	partition_index_sort(&out->partitions);
+	return 0;
 }
 
 const struct list_partition_reassignments_response_ongoing_partition_reassignment *
-current_partition(const struct list_partition_reassignments_response *current, struct str topic,
-		  int32_t partition)
+current_partition(const struct ongoing *current, struct str topic, int32_t partition)
 {
-	for (int32_t t = 0; t < current->topics_count; t++) {
-		if (!str_eq(current->topics[t].name, topic))
-			continue;
-		for (int32_t i = 0; i < current->topics[t].partitions_count; i++)
-			if (current->topics[t].partitions[i].partition_index == partition)
-				return &current->topics[t].partitions[i];
-	}
-	return NULL;
+	return partition_index_find(&current->partitions, topic, partition);
 }
 
 static struct alter_partition_reassignments_request *
@@ -106,6 +85,8 @@ alter_request(struct reassign *r, const struct part *parts, size_t count, bool i
 	struct alter_partition_reassignments_request *request =
 		WIRE_NEW(r->arena, alter_partition_reassignments_request);
 	struct alter_partition_reassignments_request_reassignable_topic *topic = NULL;
+	struct alter_partition_reassignments_request_reassignable_partition *all = WIRE_ARRAY(
+		r->arena, alter_partition_reassignments_request_reassignable_partition, count);
 
 	request->allow_replication_factor_change = !r->args->keep_factor;
 	request->topics = WIRE_ARRAY(
@@ -116,10 +97,7 @@ alter_request(struct reassign *r, const struct part *parts, size_t count, bool i
 		if (!topic || !str_eq(topic->name, parts[i].topic)) {
 			topic = &request->topics[request->topics_count++];
 			topic->name = parts[i].topic;
-			topic->partitions = WIRE_ARRAY(
-				r->arena,
-				alter_partition_reassignments_request_reassignable_partition,
-				count - i);
+			topic->partitions = &all[i];
 		}
 		to = &topic->partitions[topic->partitions_count++];
 		to->partition_index = parts[i].partition;
@@ -131,29 +109,19 @@ alter_request(struct reassign *r, const struct part *parts, size_t count, bool i
 	return request;
 }
 
-static const char *alter_error(struct reassign *r,
-			       const struct alter_partition_reassignments_response *response,
+static const char *alter_error(struct reassign *r, const struct partition_index *results,
 			       const struct part *p)
 {
+	const struct alter_partition_reassignments_response_reassignable_partition_response *one =
+		partition_index_find(results, p->topic, p->partition);
 	struct err why = {0};
 
-	for (int32_t t = 0; t < response->responses_count; t++) {
-		if (!str_eq(response->responses[t].name, p->topic))
-			continue;
-		for (int32_t i = 0; i < response->responses[t].partitions_count; i++) {
-			const struct
-				alter_partition_reassignments_response_reassignable_partition_response
-					*one = &response->responses[t].partitions[i];
-
-			if (one->partition_index != p->partition)
-				continue;
-			if (one->error_code == KERR_NONE)
-				return NULL;
-			(void)!kafka_error_set(&why, one->error_code, one->error_message);
-			return arena_strdup(r->arena, err_message(&why));
-		}
-	}
-	return "the controller did not answer for it";
+	if (!one)
+		return "the controller did not answer for it";
+	if (one->error_code == KERR_NONE)
+		return NULL;
+	(void)!kafka_error_set(&why, one->error_code, one->error_message);
+	return arena_strdup(r->arena, err_message(&why));
 }
 
 int ask_alter(struct reassign *r, const struct part *parts, size_t count, bool is_cancel,
@@ -162,6 +130,7 @@ int ask_alter(struct reassign *r, const struct part *parts, size_t count, bool i
 	struct alter_partition_reassignments_request *request =
 		alter_request(r, parts, count, is_cancel);
 	struct alter_partition_reassignments_response *response;
+	struct partition_index results = {.arena = r->arena};
 	int rc = client_call(r->client, TO_CONTROLLER, API_ALTER_PARTITION_REASSIGNMENTS, request,
 			     r->arena, (void **)&response, NULL, err);
 
@@ -169,13 +138,40 @@ int ask_alter(struct reassign *r, const struct part *parts, size_t count, bool i
 		rc = kafka_error_set(err, response->error_code, response->error_message);
 	if (rc < 0)
 		return rc;
+	for (int32_t t = 0; t < response->responses_count; t++)
+		for (int32_t i = 0; i < response->responses[t].partitions_count; i++)
+			partition_index_add(&results, response->responses[t].name,
+					    response->responses[t].partitions[i].partition_index,
+					    &response->responses[t].partitions[i]);
+	partition_index_sort(&results);
 	*out = arena_array(r->arena, count + 1, sizeof(**out));
 	for (size_t i = 0; i < count; i++)
-		(*out)[i] = alter_error(r, response, &parts[i]);
+		(*out)[i] = alter_error(r, &results, &parts[i]);
 	return 0;
 }
 
 /* ---- Directories -------------------------------------------------------------------------- */
+
+static void dirs_index(struct reassign *r, const struct describe_log_dirs_response *response,
+		       struct partition_index *current, struct partition_index *future)
+{
+	*current = *future = (struct partition_index){.arena = r->arena};
+	for (int32_t d = 0; d < response->results_count; d++) {
+		const struct describe_log_dirs_response_result *dir = &response->results[d];
+		const char *path = str_dup(r->arena, dir->log_dir).data;
+
+		for (int32_t t = 0; t < dir->topics_count; t++) {
+			const struct describe_log_dirs_response_topic *topic = &dir->topics[t];
+
+			for (int32_t i = 0; i < topic->partitions_count; i++)
+				partition_index_add(
+					topic->partitions[i].is_future_key ? future : current,
+					topic->name, topic->partitions[i].partition_index, path);
+		}
+	}
+	partition_index_sort(current);
+	partition_index_sort(future);
+}
 
 int ask_dirs(struct reassign *r, struct ids brokers, struct dirs *out, struct err *err)
 {
@@ -199,9 +195,16 @@ int ask_dirs(struct reassign *r, struct ids brokers, struct dirs *out, struct er
 		*err = out->calls[i].err;
 		rc = E_AUTH;
 	}
-	if (rc < 0)
+	if (rc < 0) {
 		dirs_fini(out);
-	return rc;
+		return rc;
+	}
+	out->current = arena_array(r->arena, out->count + 1, sizeof(*out->current));
+	out->future = arena_array(r->arena, out->count + 1, sizeof(*out->future));
+	for (size_t i = 0; i < out->count; i++)
+		if (out->calls[i].rc == 0)
+			dirs_index(r, out->calls[i].response, &out->current[i], &out->future[i]);
+	return 0;
 }
 
 void dirs_fini(struct dirs *dirs)
@@ -211,34 +214,13 @@ void dirs_fini(struct dirs *dirs)
 	*dirs = (struct dirs){0};
 }
 
-static const char *dir_find(struct reassign *r, const struct describe_log_dirs_response *response,
-			    struct str topic, int32_t partition, bool is_future)
-{
-	for (int32_t d = 0; d < response->results_count; d++) {
-		const struct describe_log_dirs_response_result *dir = &response->results[d];
-
-		for (int32_t t = 0; t < dir->topics_count; t++) {
-			if (!str_eq(dir->topics[t].name, topic))
-				continue;
-			for (int32_t i = 0; i < dir->topics[t].partitions_count; i++) {
-				const struct describe_log_dirs_response_partition *p =
-					&dir->topics[t].partitions[i];
-
-				if (p->partition_index == partition &&
-				    p->is_future_key == is_future)
-					return str_dup(r->arena, dir->log_dir).data;
-			}
-		}
-	}
-	return NULL;
-}
-
-const char *dirs_find(struct reassign *r, const struct dirs *dirs, struct str topic,
-		      int32_t partition, int32_t broker, bool is_future)
+const char *dirs_find(const struct dirs *dirs, struct str topic, int32_t partition, int32_t broker,
+		      bool is_future)
 {
 	for (size_t i = 0; i < dirs->count; i++)
-		if (dirs->calls[i].target.node_id == broker && dirs->calls[i].rc == 0)
-			return dir_find(r, dirs->calls[i].response, topic, partition, is_future);
+		if (dirs->calls[i].target.node_id == broker)
+			return partition_index_find(
+				is_future ? &dirs->future[i] : &dirs->current[i], topic, partition);
 	return NULL;
 }
 
@@ -261,8 +243,8 @@ int ask_part_dirs(struct reassign *r, struct plan *plan, struct err *err)
 
 		p->dirs = arena_array(r->arena, (size_t)p->replicas.count + 1, sizeof(*p->dirs));
 		for (int32_t n = 0; n < p->replicas.count; n++)
-			p->dirs[n] = dirs_find(r, &dirs, p->topic, p->partition,
-					       p->replicas.items[n], false);
+			p->dirs[n] = dirs_find(&dirs, p->topic, p->partition, p->replicas.items[n],
+					       false);
 	}
 	dirs_fini(&dirs);
 	return rc;

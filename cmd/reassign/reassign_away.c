@@ -17,7 +17,7 @@ struct room {
 struct away {
 	struct reassign *r;
 	const struct metadata_response *metadata;
-	const struct list_partition_reassignments_response *current;
+	struct ongoing current;
 	struct ids named; /* by --drain or --to */
 	struct room *rooms;
 	size_t room_count;
@@ -101,19 +101,14 @@ static struct ids part_replicas(const struct away *w, struct str topic,
 				const struct metadata_response_partition *p)
 {
 	struct ids all = {p->replica_nodes, p->replica_nodes_count};
+	const struct list_partition_reassignments_response_ongoing_partition_reassignment *moving =
+		current_partition(&w->current, topic, p->partition_index);
 
-	for (int32_t t = 0; t < w->current->topics_count; t++) {
-		const struct list_partition_reassignments_response_ongoing_topic_reassignment *o =
-			&w->current->topics[t];
-
-		for (int32_t i = 0; str_eq(o->name, topic) && i < o->partitions_count; i++)
-			if (o->partitions[i].partition_index == p->partition_index)
-				return ids_without(
-					w->r->arena, all,
-					(struct ids){o->partitions[i].removing_replicas,
-						     o->partitions[i].removing_replicas_count});
-	}
-	return all;
+	if (!moving)
+		return all;
+	return ids_without(
+		w->r->arena, all,
+		(struct ids){moving->removing_replicas, moving->removing_replicas_count});
 }
 
 /* Puts the partition into the plan if it has to move. */
@@ -193,22 +188,21 @@ static int patterns_make(struct reassign *r, struct filter ***out, struct err *e
 
 static int plan_make(struct reassign *r, struct filter *const *patterns, struct err *err)
 {
-	struct list_partition_reassignments_response *current;
+	struct metadata_index brokers;
 	struct metadata_response *metadata;
 	struct away w = {.r = r};
 	size_t count = 0;
 	int rc = ids_parse(r->arena, r->args->drain ? r->args->drain : r->args->to, &w.named, err);
 
 	if (rc == 0)
-		rc = ask_metadata(r, NULL, 0, &metadata, err); /* which brokers live */
+		rc = ask_metadata(r, NULL, 0, &brokers, err); /* which brokers live */
 	if (rc == 0)
-		rc = ask_current(r, &current, err);
+		rc = ask_current(r, &w.current, err);
 	if (rc == 0)
 		rc = admin_metadata(r->client, NULL, 0, r->arena, &metadata, err);
 	if (rc != 0)
 		return rc;
 	w.metadata = metadata;
-	w.current = current;
 	rc = rooms_make(&w, err);
 	for (int32_t t = 0; t < metadata->topics_count; t++)
 		count += (size_t)metadata->topics[t].partitions_count;

@@ -21,15 +21,18 @@ static int unknown(struct err *err, const char *text)
 	return rc;
 }
 
-static int topics_check(struct reassign *r, const struct metadata_response *metadata,
+static int topics_check(struct reassign *r, const struct metadata_index *metadata,
 			const struct str *names, size_t count, struct err *err)
 {
-	for (size_t i = 0; i < count; i++)
-		if (!metadata_has_topic(metadata, names[i]))
+	for (size_t i = 0; i < count; i++) {
+		const struct metadata_response_topic *t = metadata_index_topic(metadata, names[i]);
+
+		if (!t || t->error_code != KERR_NONE)
 			return unknown(err,
 				       arena_printf(r->arena, "%sopic %.*s not found%s",
 						    r->run->is_apache ? "T" : "t", STR(names[i]),
 						    r->run->is_apache ? "." : ""));
+	}
 	return 0;
 }
 
@@ -133,7 +136,8 @@ static void generate_print(struct reassign *r, const struct plan *current,
 
 int reassign_generate(struct reassign *r, struct err *err)
 {
-	struct metadata_response *metadata;
+	const struct metadata_response *metadata;
+	struct metadata_index index;
 	struct plan current = {0}, proposed = {0};
 	struct place_broker *brokers;
 	struct ids wanted;
@@ -147,11 +151,13 @@ int reassign_generate(struct reassign *r, struct err *err)
 
 	names = plan_names(r->arena, &r->plan, &name_count);
 	if (rc == 0)
-		rc = ask_metadata(r, names, name_count, &metadata, err);
+		rc = ask_metadata(r, names, name_count, &index, err);
 	if (rc == 0)
-		rc = topics_check(r, metadata, names, name_count, err);
-	if (rc == 0)
-		rc = brokers_read(r, metadata, wanted, &brokers, &broker_count, err);
+		rc = topics_check(r, &index, names, name_count, err);
+	if (rc != 0)
+		return rc;
+	metadata = index.response;
+	rc = brokers_read(r, metadata, wanted, &brokers, &broker_count, err);
 	if (rc < 0)
 		return rc;
 	rng_system(&seed, sizeof(seed));
@@ -175,21 +181,21 @@ int reassign_generate(struct reassign *r, struct err *err)
 /* ---- Execution ---------------------------------------------------------------------------- */
 
 /* A broker that is down may keep its replicas, but under Apache's name. */
-static bool broker_is_fine(const struct reassign *r, const struct metadata_response *metadata,
+static bool broker_is_fine(const struct reassign *r, const struct metadata_index *metadata,
 			   const struct part *part, int32_t id)
 {
 	const struct metadata_response_partition *now =
-		r->run->is_apache ? NULL
-				  : metadata_partition(metadata, part->topic, part->partition);
+		r->run->is_apache
+			? NULL
+			: metadata_index_partition(metadata, part->topic, part->partition);
 
 	return ids_have(r->live, id) ||
 	       (now && ids_have((struct ids){now->replica_nodes, now->replica_nodes_count}, id));
 }
 
-static int execute_check(struct reassign *r, const struct metadata_response *metadata,
-			 struct err *err)
+static int execute_check(struct reassign *r, const struct metadata_index *metadata, struct err *err)
 {
-	const char *lacking = NULL;
+	struct text_list lacking = text_list_of(r->arena, ", ");
 	size_t count;
 	const struct str *names = plan_names(r->arena, &r->plan, &count);
 	int rc;
@@ -209,17 +215,17 @@ static int execute_check(struct reassign *r, const struct metadata_response *met
 	for (size_t i = 0; i < r->plan.part_count; i++) {
 		const struct part *p = &r->plan.parts[i];
 
-		if (!metadata_partition(metadata, p->topic, p->partition))
-			lacking = arena_printf(r->arena, "%s%s%.*s-%d", lacking ? lacking : "",
-					       lacking ? ", " : "", STR(p->topic), p->partition);
+		if (!metadata_index_partition(metadata, p->topic, p->partition))
+			text_list_add(&lacking, "%.*s-%d", STR(p->topic), p->partition);
 	}
-	return !lacking ? 0
-			: unknown(err, arena_printf(r->arena, "%snable to find partition: %s",
-						    r->run->is_apache ? "U" : "u", lacking));
+	if (lacking.count == 0)
+		return 0;
+	return unknown(err, arena_printf(r->arena, "%snable to find partition: %s",
+					 r->run->is_apache ? "U" : "u", lacking.text));
 }
 
 /* What is there now, which takes everything back if it is executed. */
-static int execute_rollback(struct reassign *r, const struct metadata_response *metadata,
+static int execute_rollback(struct reassign *r, const struct metadata_index *metadata,
 			    struct plan *out, struct err *err)
 {
 	int rc;
@@ -229,7 +235,7 @@ static int execute_rollback(struct reassign *r, const struct metadata_response *
 	for (size_t i = 0; i < r->plan.part_count; i++) {
 		const struct part *p = &r->plan.parts[i];
 		const struct metadata_response_partition *now =
-			metadata_partition(metadata, p->topic, p->partition);
+			metadata_index_partition(metadata, p->topic, p->partition);
 
 		out->parts[i] = (struct part){.topic = p->topic, .partition = p->partition};
 		out->parts[i].replicas = (struct ids){now->replica_nodes, now->replica_nodes_count};
@@ -245,7 +251,8 @@ static int execute_rollback(struct reassign *r, const struct metadata_response *
 
 static int execute_start(struct reassign *r, const struct plan *before, struct err *err)
 {
-	const char *done = NULL, *failed = "", **errors;
+	struct text_list done = text_list_of(r->arena, ","), failed = text_list_of(r->arena, "");
+	const char **errors;
 	int rc = ask_alter(r, r->plan.parts, r->plan.part_count, false, &errors, err);
 
 	for (size_t i = 0; rc == 0 && i < r->plan.part_count; i++) {
@@ -260,31 +267,29 @@ static int execute_start(struct reassign *r, const struct plan *before, struct e
 					   .error = errors[i]});
 		if (!errors[i]) {
 			r->done_count++;
-			done = arena_printf(r->arena, "%s%s%.*s-%d", done ? done : "",
-					    done ? "," : "", STR(p->topic), p->partition);
+			text_list_add(&done, "%.*s-%d", STR(p->topic), p->partition);
 			continue;
 		}
 		r->failed_count++;
-		failed = arena_printf(r->arena, "%s\n%.*s-%d: %s", failed, STR(p->topic),
-				      p->partition, errors[i]);
+		text_list_add(&failed, "\n%.*s-%d: %s", STR(p->topic), p->partition, errors[i]);
 		if (!r->run->is_apache)
 			print_error("%s: %.*s-%d: %s\n", r->run->name, STR(p->topic), p->partition,
 				    errors[i]);
 	}
 	if (rc == 0 && r->failed_count && r->run->is_apache) {
 		r->is_terse = true;
-		return err_set(err, E_INVALID, "Error reassigning partition(s):%s", failed);
+		return err_set(err, E_INVALID, "Error reassigning partition(s):%s", failed.text);
 	}
-	if (rc == 0 && done && r->format == OUTPUT_TEXT)
+	if (rc == 0 && done.count > 0 && r->format == OUTPUT_TEXT)
 		output_say("Successfully started partition reassignment%s for %s\n",
-			   r->done_count == 1 ? "" : "s", done);
+			   r->done_count == 1 ? "" : "s", done.text);
 	return rc;
 }
 
 int reassign_execute(struct reassign *r, struct err *err)
 {
-	struct list_partition_reassignments_response *current;
-	struct metadata_response *metadata;
+	struct ongoing current;
+	struct metadata_index metadata;
 	struct plan before;
 	size_t count;
 	struct str *names = plan_names(r->arena, &r->plan, &count);
@@ -292,7 +297,7 @@ int reassign_execute(struct reassign *r, struct err *err)
 
 	if (rc == 0)
 		rc = ask_current(r, &current, err);
-	if (rc == 0 && current->topics_count && !r->args->additional) {
+	if (rc == 0 && current.response->topics_count && !r->args->additional) {
 		r->is_terse = true;
 		rc = err_set(err, E_INVALID, "%s",
 			     r->run->is_apache ? IS_UNDER_WAY
@@ -302,11 +307,11 @@ int reassign_execute(struct reassign *r, struct err *err)
 	if (rc == 0)
 		rc = ask_metadata(r, names, count, &metadata, err);
 	if (rc == 0)
-		rc = execute_check(r, metadata, err);
+		rc = execute_check(r, &metadata, err);
 	if (rc == 0)
-		rc = execute_rollback(r, metadata, &before, err);
+		rc = execute_rollback(r, &metadata, &before, err);
 	if (rc == 0)
-		rc = throttle_set(r, metadata, current, err);
+		rc = throttle_set(r, &metadata, &current, err);
 	if (rc == 0)
 		rc = execute_start(r, &before, err);
 	if (rc == 0 && r->failed_count == 0 && r->plan.move_count)

@@ -51,11 +51,11 @@ struct ids ids_without(struct arena *arena, struct ids a, struct ids b)
 
 const char *ids_text(struct arena *arena, struct ids ids)
 {
-	const char *text = "";
+	struct text_list list = text_list_of(arena, ",");
 
 	for (int32_t i = 0; i < ids.count; i++)
-		text = arena_printf(arena, "%s%s%d", text, i ? "," : "", ids.items[i]);
-	return text;
+		text_list_add(&list, "%d", ids.items[i]);
+	return list.text;
 }
 
 int32_t ids_twice(struct ids ids)

@@ -8,6 +8,8 @@
 #include "cmd/argparse.h"
 #include "cmd/json_out.h"
 #include "cmd/output.h"
+#include "cmd/partition_index.h"
+#include "cmd/text_list.h"
 
 #include "base/rng.h"
 #include "client/client.h"
@@ -119,21 +121,19 @@ MUST_USE int place_replicas(struct arena *arena, const struct place_broker *brok
 
 /* The brokers of the cluster and the given topics. */
 MUST_USE int ask_metadata(struct reassign *r, const struct str *names, size_t count,
-			  struct metadata_response **out, struct err *err);
+			  struct metadata_index *out, struct err *err);
 /* The nodes of the cluster: of whom was named, brokers or controllers. */
 MUST_USE int ask_nodes(struct reassign *r, struct ids *out, struct err *err);
-/* NULL: there is no such partition. */
-const struct metadata_response_partition *metadata_partition(const struct metadata_response *m,
-							     struct str topic, int32_t partition);
-bool metadata_has_topic(const struct metadata_response *m, struct str topic);
 
-/* What is under way in the whole cluster. */
-MUST_USE int ask_current(struct reassign *r, struct list_partition_reassignments_response **out,
-			 struct err *err);
+/* The reassignments in progress in the whole cluster. */
+struct ongoing {
+	struct list_partition_reassignments_response *response;
+	struct partition_index partitions;
+};
+MUST_USE int ask_current(struct reassign *r, struct ongoing *out, struct err *err);
 /* NULL: nothing of this partition. */
 const struct list_partition_reassignments_response_ongoing_partition_reassignment *
-current_partition(const struct list_partition_reassignments_response *current, struct str topic,
-		  int32_t partition);
+current_partition(const struct ongoing *current, struct str topic, int32_t partition);
 
 /* Starts the reassignment of `parts`, or cancels it. `out`: for each why not, or NULL. */
 MUST_USE int ask_alter(struct reassign *r, const struct part *parts, size_t count, bool is_cancel,
@@ -142,13 +142,14 @@ MUST_USE int ask_alter(struct reassign *r, const struct part *parts, size_t coun
 /* Where replicas lie. Brokers that do not answer have none. */
 struct dirs {
 	struct call *calls;
+	struct partition_index *current, *future; /* for each call: the directories' names */
 	size_t count;
 };
 MUST_USE int ask_dirs(struct reassign *r, struct ids brokers, struct dirs *out, struct err *err);
 void dirs_fini(struct dirs *dirs);
 /* The directory of a replica, or of the one that takes its place (is_future); NULL: none. */
-const char *dirs_find(struct reassign *r, const struct dirs *dirs, struct str topic,
-		      int32_t partition, int32_t broker, bool is_future);
+const char *dirs_find(const struct dirs *dirs, struct str topic, int32_t partition, int32_t broker,
+		      bool is_future);
 /* Fills in where the replicas of `parts` are now. */
 MUST_USE int ask_part_dirs(struct reassign *r, struct plan *plan, struct err *err);
 
@@ -169,9 +170,8 @@ MUST_USE int ask_configs(struct reassign *r, const struct config_change *changes
 /* ---- reassign_throttle.c ------------------------------------------------------------------ */
 
 /* Limits what moves: what is under way, and the plan. */
-MUST_USE int throttle_set(struct reassign *r, const struct metadata_response *metadata,
-			  const struct list_partition_reassignments_response *current,
-			  struct err *err);
+MUST_USE int throttle_set(struct reassign *r, const struct metadata_index *metadata,
+			  const struct ongoing *current, struct err *err);
 /* Takes the limits away, from all brokers and the topics of the plan. */
 MUST_USE int throttle_clear(struct reassign *r, struct err *err);
 

@@ -15,11 +15,12 @@ struct moving {
 	size_t count;
 	bool *is_done;
 	size_t left_count;
+	struct arena round; /* of one attempt */
 };
 
 static struct alter_replica_log_dirs_request *moves_request(struct moving *m, int32_t broker)
 {
-	struct arena *a = m->r->arena;
+	struct arena *a = &m->round;
 	struct alter_replica_log_dirs_request *request =
 		WIRE_NEW(a, alter_replica_log_dirs_request);
 
@@ -44,17 +45,25 @@ static struct alter_replica_log_dirs_request *moves_request(struct moving *m, in
 	return request;
 }
 
-static int16_t moves_error(const struct alter_replica_log_dirs_response *response,
-			   const struct replica_move *move)
+static struct partition_index moves_results(struct arena *a, const struct call *call)
 {
-	for (int32_t t = 0; t < response->results_count; t++) {
-		if (!str_eq(response->results[t].topic_name, move->topic))
-			continue;
+	const struct alter_replica_log_dirs_response *response = call->response;
+	struct partition_index codes = {.arena = a};
+
+	for (int32_t t = 0; call->rc == 0 && t < response->results_count; t++)
 		for (int32_t i = 0; i < response->results[t].partitions_count; i++)
-			if (response->results[t].partitions[i].partition_index == move->partition)
-				return response->results[t].partitions[i].error_code;
-	}
-	return KERR_UNKNOWN_SERVER_ERROR;
+			partition_index_add(&codes, response->results[t].topic_name,
+					    response->results[t].partitions[i].partition_index,
+					    &response->results[t].partitions[i].error_code);
+	partition_index_sort(&codes);
+	return codes;
+}
+
+static int16_t moves_error(const struct partition_index *codes, const struct replica_move *move)
+{
+	const int16_t *code = partition_index_find(codes, move->topic, move->partition);
+
+	return code ? *code : KERR_UNKNOWN_SERVER_ERROR;
 }
 
 static int move_refuse(struct moving *m, const struct replica_move *move, int rc,
@@ -93,6 +102,8 @@ static void move_say(struct moving *m, size_t at)
 /* What a broker answered, for each of its replicas. One that it does not have yet is left. */
 static int moves_answer(struct moving *m, const struct call *call, struct err *err)
 {
+	struct partition_index codes = moves_results(&m->round, call);
+
 	for (size_t i = 0; i < m->count; i++) {
 		struct err why = call->err;
 		int rc = call->rc;
@@ -100,7 +111,7 @@ static int moves_answer(struct moving *m, const struct call *call, struct err *e
 
 		if (m->is_done[i] || m->moves[i].broker != call->target.node_id)
 			continue;
-		code = rc < 0 ? KERR_NONE : moves_error(call->response, &m->moves[i]);
+		code = rc < 0 ? KERR_NONE : moves_error(&codes, &m->moves[i]);
 		if (code == KERR_REPLICA_NOT_AVAILABLE)
 			continue;
 		if (code != KERR_NONE)
@@ -115,7 +126,7 @@ static int moves_answer(struct moving *m, const struct call *call, struct err *e
 static int moves_try(struct moving *m, struct ids brokers, struct err *err)
 {
 	size_t count = (size_t)brokers.count;
-	struct call *calls = arena_array(m->r->arena, count + 1, sizeof(*calls));
+	struct call *calls = arena_array(&m->round, count + 1, sizeof(*calls));
 	int rc;
 
 	for (size_t i = 0; i < count; i++)
@@ -128,22 +139,22 @@ static int moves_try(struct moving *m, struct ids brokers, struct err *err)
 			rc = moves_answer(m, &calls[i], err);
 		call_fini(&calls[i]);
 	}
+	arena_fini(&m->round);
 	return rc;
 }
 
 static int moves_late(struct moving *m, struct err *err)
 {
-	const char *text = NULL;
+	struct text_list late = text_list_of(m->r->arena, ",");
 
 	for (size_t i = 0; i < m->count; i++)
 		if (!m->is_done[i])
-			text = arena_printf(m->r->arena, "%s%s%.*s-%d-%d", text ? text : "",
-					    text ? "," : "", STR(m->moves[i].topic),
-					    m->moves[i].partition, m->moves[i].broker);
+			text_list_add(&late, "%.*s-%d-%d", STR(m->moves[i].topic),
+				      m->moves[i].partition, m->moves[i].broker);
 	m->r->is_terse = true;
 	return err_set(err, m->r->run->is_apache ? E_INVALID : E_TIMEOUT,
 		       "%simed out before log directory move%s could be started for: %s",
-		       m->r->run->is_apache ? "T" : "t", m->left_count == 1 ? "" : "s", text);
+		       m->r->run->is_apache ? "T" : "t", m->left_count == 1 ? "" : "s", late.text);
 }
 
 static bool moves_never(void *ctx)
@@ -159,7 +170,7 @@ int moves_start(struct reassign *r, struct replica_move *moves, size_t count, st
 
 	m.is_done = arena_array(r->arena, count + 1, sizeof(*m.is_done));
 	for (;;) {
-		struct ids brokers = {arena_array(r->arena, count + 1, sizeof(int32_t)), 0};
+		struct ids brokers = {arena_array(&m.round, count + 1, sizeof(int32_t)), 0};
 		int rc;
 
 		for (size_t i = 0; i < count; i++)

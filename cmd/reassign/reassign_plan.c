@@ -119,12 +119,11 @@ static int part_replicas(struct run *run, const json_t *json, struct ids *out, s
 
 static const char *dirs_text(struct arena *a, const json_t *list)
 {
-	const char *text = "";
+	struct text_list dirs = text_list_of(a, ", ");
 
 	for (size_t i = 0; i < json_array_size(list); i++)
-		text = arena_printf(a, "%s%s%s", text, i ? ", " : "",
-				    json_string_value(json_array_get(list, i)));
-	return text;
+		text_list_add(&dirs, "%s", json_string_value(json_array_get(list, i)));
+	return dirs.text;
 }
 
 static int part_dirs(struct run *run, const json_t *list, struct part *p, struct err *err)
@@ -251,7 +250,7 @@ int plan_parse(struct run *run, const char *path, const char *data, size_t len, 
 
 static int plan_check_replicas(struct run *run, const struct plan *plan, struct err *err)
 {
-	const char *text = NULL;
+	struct text_list faults = text_list_of(&run->arena, ". ");
 
 	for (size_t i = 0; i < plan->part_count; i++) {
 		const struct part *p = &plan->parts[i];
@@ -260,20 +259,19 @@ static int plan_check_replicas(struct run *run, const struct plan *plan, struct 
 		if (p->replicas.count == 0)
 			return err_set(err, E_INVALID, "Partition replica list cannot be empty");
 		if (twice >= 0)
-			text = arena_printf(&run->arena,
-					    "%s%s%.*s-%d contains multiple entries for %d",
-					    text ? text : "", text ? ". " : "", STR(p->topic),
-					    p->partition, twice);
+			text_list_add(&faults, "%.*s-%d contains multiple entries for %d",
+				      STR(p->topic), p->partition, twice);
 	}
-	return !text ? 0
-		     : err_set(err, E_INVALID,
-			       "Partition replica lists may not contain duplicate entries: %s",
-			       text);
+	if (faults.count == 0)
+		return 0;
+	return err_set(err, E_INVALID,
+		       "Partition replica lists may not contain duplicate entries: %s",
+		       faults.text);
 }
 
 int plan_check(struct run *run, const struct plan *plan, struct err *err)
 {
-	const char *text = NULL;
+	struct text_list twice = text_list_of(&run->arena, ",");
 
 	if (plan->part_count == 0)
 		return err_set(err, E_INVALID, "Partition reassignment list cannot be empty");
@@ -281,13 +279,12 @@ int plan_check(struct run *run, const struct plan *plan, struct err *err)
 		const struct part *p = &plan->parts[i];
 
 		if (part_cmp_place(p - 1, p) == 0)
-			text = arena_printf(&run->arena, "%s%s%.*s-%d", text ? text : "",
-					    text ? "," : "", STR(p->topic), p->partition);
+			text_list_add(&twice, "%.*s-%d", STR(p->topic), p->partition);
 	}
-	if (text)
+	if (twice.count > 0)
 		return err_set(err, E_INVALID,
 			       "Partition reassignment contains duplicate topic partitions: %s",
-			       text);
+			       twice.text);
 	return plan_check_replicas(run, plan, err);
 }
 
@@ -343,13 +340,22 @@ static int topic_add(struct run *run, const json_t *json, struct str *names, siz
 		rc = text_of(run, topic, &name, err);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < *count; i++)
-		if (str_eq(names[i], str_of(name)))
+	names[(*count)++] = str_of(name);
+	return 0;
+}
+
+static int topics_check_unique(struct arena *a, const struct str *names, size_t count,
+			       struct err *err)
+{
+	struct str *sorted = arena_memdup(a, names, count * sizeof(*names));
+
+	qsort(sorted, count, sizeof(*sorted), str_order);
+	for (size_t i = 1; i < count; i++)
+		if (str_eq(sorted[i - 1], sorted[i]))
 			return err_set(err, E_INVALID,
 				       "List of topics to reassign contains duplicate entries: "
-				       "[%s]",
-				       name);
-	names[(*count)++] = str_of(name);
+				       "[%.*s]",
+				       STR(sorted[i]));
 	return 0;
 }
 
@@ -371,6 +377,8 @@ int plan_topics(struct run *run, const char *path, const char *data, size_t len,
 	for (size_t i = 0; rc == 0 && i < json_array_size(list); i++)
 		rc = topic_add(run, json_array_get(list, i), *out, count, err);
 	json_decref(json);
+	if (rc == 0)
+		rc = topics_check_unique(&run->arena, *out, *count, err);
 	if (rc < 0 && !run->is_apache)
 		err_add(err, rc, "%s", path);
 	return rc;

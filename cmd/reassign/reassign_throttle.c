@@ -48,21 +48,24 @@ static void flows_current(struct reassign *r, struct flows *flows,
 	}
 }
 
-static void flows_plan(struct reassign *r, struct flows *flows, size_t current_count,
-		       const struct metadata_response *metadata)
+static void flows_plan(struct reassign *r, struct flows *flows,
+		       const struct metadata_index *metadata)
 {
+	struct partition_index ongoing = {.arena = r->arena};
+
+	for (size_t i = 0; i < flows->count; i++)
+		partition_index_add(&ongoing, flows->items[i].topic, flows->items[i].partition,
+				    &flows->items[i]);
+	partition_index_sort(&ongoing);
 	for (size_t i = 0; i < r->plan.part_count; i++) {
 		const struct part *p = &r->plan.parts[i];
 		const struct metadata_response_partition *now =
-			metadata_partition(metadata, p->topic, p->partition);
-		struct flow *flow = NULL;
+			metadata_index_partition(metadata, p->topic, p->partition);
+		const struct flow *known = partition_index_find(&ongoing, p->topic, p->partition);
+		struct flow *flow =
+			&flows->items[known ? (size_t)(known - flows->items) : flows->count++];
 
-		for (size_t n = 0; n < current_count && !flow; n++)
-			if (flows->items[n].partition == p->partition &&
-			    str_eq(flows->items[n].topic, p->topic))
-				flow = &flows->items[n];
-		if (!flow) {
-			flow = &flows->items[flows->count++];
+		if (!known) {
 			*flow = (struct flow){.topic = p->topic, .partition = p->partition};
 			if (now)
 				flow->from =
@@ -72,7 +75,7 @@ static void flows_plan(struct reassign *r, struct flows *flows, size_t current_c
 	}
 }
 
-static struct flows flows_of(struct reassign *r, const struct metadata_response *metadata,
+static struct flows flows_of(struct reassign *r, const struct metadata_index *metadata,
 			     const struct list_partition_reassignments_response *current)
 {
 	size_t count = r->plan.part_count;
@@ -82,7 +85,7 @@ static struct flows flows_of(struct reassign *r, const struct metadata_response 
 		count += (size_t)current->topics[t].partitions_count;
 	flows.items = arena_array(r->arena, count + 1, sizeof(*flows.items));
 	flows_current(r, &flows, current);
-	flows_plan(r, &flows, flows.count, metadata);
+	flows_plan(r, &flows, metadata);
 	if (flows.count)
 		qsort(flows.items, flows.count, sizeof(*flows.items), str_order);
 	return flows;
@@ -99,7 +102,8 @@ static int text_cmp(const void *a, const void *b)
 static const char *replicas_text(struct reassign *r, const struct flow *flows, size_t count,
 				 bool is_from)
 {
-	const char **pairs, *text = "";
+	struct text_list list = text_list_of(r->arena, ",");
+	const char **pairs;
 	size_t pair_count = 0, room = 1;
 
 	for (size_t i = 0; i < count; i++)
@@ -115,8 +119,8 @@ static const char *replicas_text(struct reassign *r, const struct flow *flows, s
 	if (pair_count)
 		qsort(pairs, pair_count, sizeof(*pairs), text_cmp);
 	for (size_t i = 0; i < pair_count; i++)
-		text = arena_printf(r->arena, "%s%s%s", text, i ? "," : "", pairs[i]);
-	return text;
+		text_list_add(&list, "%s", pairs[i]);
+	return list.text;
 }
 
 static int topics_set(struct reassign *r, const struct flows *flows, struct err *err)
@@ -220,8 +224,8 @@ static int throttle_dirs(struct reassign *r, struct err *err)
 	return rc;
 }
 
-int throttle_set(struct reassign *r, const struct metadata_response *metadata,
-		 const struct list_partition_reassignments_response *current, struct err *err)
+int throttle_set(struct reassign *r, const struct metadata_index *metadata,
+		 const struct ongoing *current, struct err *err)
 {
 	struct flows flows;
 	int rc = 0;
@@ -231,7 +235,7 @@ int throttle_set(struct reassign *r, const struct metadata_response *metadata,
 	if (r->format == OUTPUT_TEXT)
 		output_say(WARNING);
 	if (r->args->throttle >= 0) {
-		flows = flows_of(r, metadata, current);
+		flows = flows_of(r, metadata, current->response);
 		rc = throttle_replication(r, &flows, err);
 	}
 	if (rc == 0 && r->args->dir_throttle >= 0)
@@ -246,10 +250,10 @@ static int topics_clear(struct reassign *r, struct err *err)
 	size_t count;
 	struct str *names = plan_names(r->arena, &r->plan, &count);
 	struct config_change *changes = arena_array(r->arena, count + 1, sizeof(*changes));
-	const char *text = "";
+	struct text_list list = text_list_of(r->arena, ",");
 
 	for (size_t i = 0; i < count; i++) {
-		text = arena_printf(r->arena, "%s%s%.*s", text, i ? "," : "", STR(names[i]));
+		text_list_add(&list, "%.*s", STR(names[i]));
 		changes[i].type = CONFIG_RESOURCE_TOPIC;
 		changes[i].resource = names[i];
 		changes[i].count = 2;
@@ -258,7 +262,7 @@ static int topics_clear(struct reassign *r, struct err *err)
 	}
 	if (r->format == OUTPUT_TEXT)
 		output_say("Clearing topic-level throttles on topic%s %s\n", count == 1 ? "" : "s",
-			   text);
+			   list.text);
 	return ask_configs(r, changes, count, err);
 }
 

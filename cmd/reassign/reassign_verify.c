@@ -34,11 +34,9 @@ static void part_say(struct reassign *r, const struct row *row, bool is_active)
 			   ids_text(r->arena, row->wanted));
 }
 
-static int verify_parts(struct reassign *r,
-			const struct list_partition_reassignments_response *current,
-			struct err *err)
+static int verify_parts(struct reassign *r, const struct ongoing *current, struct err *err)
 {
-	struct metadata_response *metadata;
+	struct metadata_index metadata;
 	size_t count;
 	struct str *names = plan_names(r->arena, &r->plan, &count);
 	int rc = ask_metadata(r, names, count, &metadata, err);
@@ -52,7 +50,7 @@ static int verify_parts(struct reassign *r,
 		const struct list_partition_reassignments_response_ongoing_partition_reassignment
 			*active = current_partition(current, p->topic, p->partition);
 		const struct metadata_response_partition *now =
-			metadata_partition(metadata, p->topic, p->partition);
+			metadata_index_partition(&metadata, p->topic, p->partition);
 		struct row row = {.topic = p->topic,
 				  .partition = p->partition,
 				  .broker = -1,
@@ -85,12 +83,12 @@ static const char *const dir_words[] = {
 	[DIR_STOPPED] = "different",   [DIR_MISSING] = "missing",    [DIR_UNKNOWN] = "unknown",
 };
 
-static enum dir_state dir_state(struct reassign *r, const struct dirs *dirs,
+static enum dir_state dir_state(const struct reassign *r, const struct dirs *dirs,
 				const struct replica_move *move, const char **now,
 				const char **future)
 {
-	*now = dirs_find(r, dirs, move->topic, move->partition, move->broker, false);
-	*future = dirs_find(r, dirs, move->topic, move->partition, move->broker, true);
+	*now = dirs_find(dirs, move->topic, move->partition, move->broker, false);
+	*future = dirs_find(dirs, move->topic, move->partition, move->broker, true);
 	if (!*now)
 		return ids_have(r->live, move->broker) ? DIR_MISSING : DIR_UNKNOWN;
 	if (*future)
@@ -189,15 +187,15 @@ static int verify_dirs(struct reassign *r, bool *is_active, struct err *err)
 
 int reassign_verify(struct reassign *r, struct err *err)
 {
-	struct list_partition_reassignments_response *current;
+	struct ongoing current;
 	bool is_active;
 	int rc = ask_current(r, &current, err);
 
 	if (rc == 0)
-		rc = verify_parts(r, current, err);
+		rc = verify_parts(r, &current, err);
 	if (rc < 0)
 		return rc;
-	is_active = current->topics_count > 0;
+	is_active = current.response->topics_count > 0;
 	rc = verify_dirs(r, &is_active, err);
 	if (rc == 0 && !is_active && !r->args->preserve_throttles)
 		rc = throttle_clear(r, err);
@@ -207,9 +205,7 @@ int reassign_verify(struct reassign *r, struct err *err)
 /* ---- Cancelling --------------------------------------------------------------------------- */
 
 /* Those of the plan that move. */
-static size_t cancel_active(struct reassign *r,
-			    const struct list_partition_reassignments_response *current,
-			    struct part *out)
+static size_t cancel_active(struct reassign *r, const struct ongoing *current, struct part *out)
 {
 	size_t count = 0;
 
@@ -255,7 +251,7 @@ static void cancel_rows(struct reassign *r, const struct part *parts, size_t cou
 
 static int cancel_parts(struct reassign *r, const struct part *parts, size_t count, struct err *err)
 {
-	const char *done = "", *failed = "";
+	struct text_list done = text_list_of(r->arena, ","), failed = text_list_of(r->arena, "");
 	size_t failed_count = 0;
 	const char **errors;
 	int rc = ask_alter(r, parts, count, true, &errors, err);
@@ -263,13 +259,11 @@ static int cancel_parts(struct reassign *r, const struct part *parts, size_t cou
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		const struct part *p = &parts[i];
 
-		done = arena_printf(r->arena, "%s%s%.*s-%d", done, i ? "," : "", STR(p->topic),
-				    p->partition);
+		text_list_add(&done, "%.*s-%d", STR(p->topic), p->partition);
 		if (!errors[i])
 			continue;
 		failed_count++;
-		failed = arena_printf(r->arena, "%s\n%.*s-%d: %s", failed, STR(p->topic),
-				      p->partition, errors[i]);
+		text_list_add(&failed, "\n%.*s-%d: %s", STR(p->topic), p->partition, errors[i]);
 		if (!r->run->is_apache)
 			print_error("%s: %.*s-%d: %s\n", r->run->name, STR(p->topic), p->partition,
 				    errors[i]);
@@ -279,10 +273,10 @@ static int cancel_parts(struct reassign *r, const struct part *parts, size_t cou
 	r->failed_count += failed_count;
 	r->done_count += rc < 0 ? 0 : count - failed_count;
 	if (rc == 0 && failed_count && r->run->is_apache)
-		return cancel_fail(r, failed, failed_count, err);
+		return cancel_fail(r, failed.text, failed_count, err);
 	if (rc == 0 && failed_count == 0 && r->format == OUTPUT_TEXT)
 		output_say("Successfully cancelled partition reassignment%s for: %s\n",
-			   count == 1 ? "" : "s", done);
+			   count == 1 ? "" : "s", done.text);
 	return rc;
 }
 
@@ -317,15 +311,15 @@ static int cancel_dirs(struct reassign *r, struct err *err)
 
 int reassign_cancel(struct reassign *r, struct err *err)
 {
-	struct list_partition_reassignments_response *current;
+	struct ongoing current;
 	struct part *active = arena_array(r->arena, r->plan.part_count + 1, sizeof(*active));
-	struct metadata_response *metadata;
+	struct metadata_index metadata;
 	size_t count;
 	int rc = ask_current(r, &current, err);
 
 	if (rc < 0)
 		return rc;
-	count = cancel_active(r, current, active);
+	count = cancel_active(r, &current, active);
 	if (count)
 		rc = cancel_parts(r, active, count, err);
 	else
@@ -416,10 +410,12 @@ int reassign_list(struct reassign *r, struct err *err)
 	static const char *const titles[] = {"TOPIC", ">PARTITION", "REPLICAS", "ADDING",
 					     "REMOVING"};
 	struct list_partition_reassignments_response *current;
-	int rc = ask_current(r, &current, err);
+	struct ongoing ongoing;
+	int rc = ask_current(r, &ongoing, err);
 
 	if (rc < 0)
 		return rc;
+	current = ongoing.response;
 	grid_init(&r->grid, r->arena, titles, ARRAY_LEN(titles));
 	if (r->format == OUTPUT_TEXT)
 		print_text(current->topics_count ? "Current partition reassignments:\n"

@@ -133,6 +133,7 @@ static void describe_take_page(struct description *d,
 static int describe_pages(struct description *d, int32_t limit, struct err *err)
 {
 	struct describe_topic_partitions_request *request;
+	struct describe_topic_partitions_request_topic_request *topics;
 	struct describe_topic_partitions_response *response;
 	struct arena *a = &d->run->arena;
 	size_t first = 0;
@@ -140,34 +141,37 @@ static int describe_pages(struct description *d, int32_t limit, struct err *err)
 	if (client_api_version(d->client, -1, API_DESCRIBE_TOPIC_PARTITIONS) < 0)
 		return 0;
 	request = WIRE_NEW(a, describe_topic_partitions_request);
-	request->topics = WIRE_ARRAY(a, describe_topic_partitions_request_topic_request, d->count);
+	topics = WIRE_ARRAY(a, describe_topic_partitions_request_topic_request, d->count);
 	for (size_t i = 0; i < d->count; i++)
-		request->topics[i].name = d->topics[i].name;
-	request->topics_count = (int32_t)d->count;
+		topics[i].name = d->topics[i].name;
 	request->response_partition_limit = limit;
-	for (;;) {
+	while (first < d->count) {
 		const struct describe_topic_partitions_response_cursor *next;
-		int rc = client_call(d->client, TO_ANY, API_DESCRIBE_TOPIC_PARTITIONS, request, a,
-				     (void **)&response, NULL, err);
+		/* A page has at most `limit` topics: naming all others again would be quadratic. */
+		size_t end = first + MIN(d->count - first, (size_t)MAX(limit, 1));
+		int rc;
 
+		request->topics = &topics[first];
+		request->topics_count = (int32_t)(end - first);
+		rc = client_call(d->client, TO_ANY, API_DESCRIBE_TOPIC_PARTITIONS, request, a,
+				 (void **)&response, NULL, err);
 		if (rc == E_UNSUPPORTED)
 			return 0;
 		if (rc < 0)
 			return rc;
 		describe_take_page(d, response);
 		next = response->next_cursor;
+		request->cursor = NULL;
+		/* Topics before the cursor are done. */
+		while (first < end && (!next || str_cmp(topics[first].name, next->topic_name) < 0))
+			first++;
 		if (!next)
-			return 0;
+			continue;
 		request->cursor = WIRE_NEW(a, describe_topic_partitions_request_cursor);
 		request->cursor->topic_name = next->topic_name;
 		request->cursor->partition_index = next->partition_index;
-		/* Topics before the cursor are done. */
-		while (first < d->count && str_cmp(d->topics[first].name, next->topic_name) < 0) {
-			first++;
-			request->topics++;
-			request->topics_count--;
-		}
 	}
+	return 0;
 }
 
 /* ---- Configs, reassignments --------------------------------------------------------------- */

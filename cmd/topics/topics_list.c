@@ -1,6 +1,7 @@
 /* topics --list. */
 #include "cmd/filter.h"
 #include "cmd/json_out.h"
+#include "cmd/partition_index.h"
 #include "cmd/print.h"
 #include "cmd/topics/topics_int.h"
 
@@ -10,23 +11,6 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
-
-static const struct metadata_response_topic *list_find(const struct metadata_response *m,
-						       struct str name)
-{
-	for (int32_t i = 0; i < m->topics_count; i++) {
-		if (str_eq(m->topics[i].name, name))
-			return &m->topics[i];
-	}
-	return NULL;
-}
-
-static int topic_cmp(const void *a, const void *b)
-{
-	const struct metadata_response_topic *x = a, *y = b;
-
-	return str_cmp(x->name, y->name);
-}
 
 static void list_json(const struct metadata_response_topic *topic, const struct topic_sizes *sizes)
 {
@@ -73,6 +57,7 @@ static int list_details(struct topics *t, const struct topic_names *names, struc
 	static const char *const titles[] = {"TOPIC", ">PARTITIONS", ">REPLICAS", "STATE", ">SIZE"};
 	struct topic_sizes *sizes = NULL;
 	struct metadata_response *m;
+	struct metadata_index index = {0};
 	struct grid grid;
 	int rc = 0;
 
@@ -83,10 +68,11 @@ static int list_details(struct topics *t, const struct topic_names *names, struc
 	if (rc < 0 || (names->count == 0 && t->format == OUTPUT_JSON))
 		return rc;
 	if (names->count > 0)
-		qsort(m->topics, (size_t)m->topics_count, sizeof(*m->topics), topic_cmp);
+		index = metadata_index_of(t->arena, m);
 	grid_init(&grid, t->arena, titles, ARRAY_LEN(titles) - !sizes);
 	for (size_t i = 0; i < names->count; i++) {
-		const struct metadata_response_topic *topic = list_find(m, names->items[i]);
+		const struct metadata_response_topic *topic =
+			metadata_index_topic(&index, names->items[i]);
 
 		if (!topic)
 			continue;

@@ -1,6 +1,7 @@
 /* Which topics --topic means, and waiting for them. */
 #include "cmd/filter.h"
 #include "cmd/kafka_error.h"
+#include "cmd/partition_index.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/clock.h"
@@ -58,38 +59,46 @@ static int match_exists(struct topics *t, struct str name, struct err *err)
 	return 0;
 }
 
-/* Adds what one --topic means among all topics; NULL: everything. */
+/* Sets is_chosen[i] for each topic of `all` that one --topic means; NULL: everything. */
 static int match_one(struct topics *t, const char *wanted, bool is_error,
-		     const struct metadata_response *all, struct topic_names *out, bool *by_pattern,
+		     const struct metadata_index *all, bool *is_chosen, bool *by_pattern,
 		     struct err *err)
 {
+	const struct metadata_response_topic *topics = all->response->topics, *named = NULL;
 	struct filter *filter = wanted ? filter_new(wanted, err) : NULL;
-	size_t before = out->count;
-	bool is_exact = false;
+	int32_t begin = 0, end = all->response->topics_count;
+	bool is_exact, is_found = false;
 
 	if (wanted && !filter)
 		return E_INVALID;
 	/* "a.b" is a pattern, but under our own name a topic called so comes first: deleting it
 	 * does not delete "axb". */
-	for (int32_t i = 0; !t->run->is_apache && wanted && i < all->topics_count; i++)
-		is_exact |= str_is(all->topics[i].name, wanted);
-	for (int32_t i = 0; i < all->topics_count; i++) {
-		const struct metadata_response_topic *topic = &all->topics[i];
-		bool is_internal = topic->is_internal || filter_is_internal(topic->name);
+	if (wanted && !t->run->is_apache)
+		named = metadata_index_topic(all, str_of(wanted));
+	is_exact = named != NULL;
+	if (!named && filter && filter_literal(filter)) {
+		named = metadata_index_topic(all, str_of(filter_literal(filter)));
+		end = 0;
+	}
+	if (named) {
+		begin = (int32_t)(named - topics);
+		end = begin + 1;
+	}
+	for (int32_t i = begin; i < end; i++) {
+		bool is_internal = topics[i].is_internal || filter_is_internal(topics[i].name);
 
 		if (t->args->exclude_internal && is_internal)
 			continue;
-		if (is_exact ? !str_is(topic->name, wanted)
-			     : filter && !filter_matches(filter, topic->name))
+		if (!is_exact && filter && !filter_matches(filter, topics[i].name))
 			continue;
 		/* Nobody means these by a pattern. */
 		if (!t->run->is_apache && t->args->delete &&is_internal && !is_exact)
 			continue;
-		out->items[out->count++] = topic->name;
+		is_chosen[i] = is_found = true;
 	}
 	*by_pattern |= !is_exact && wanted && !filter_literal(filter);
 	filter_free(filter);
-	return out->count == before ? match_none(t, wanted, is_error, err) : 0;
+	return is_found ? 0 : match_none(t, wanted, is_error, err);
 }
 
 /* One name, which needs no list of all topics. 1: done; 0: it is a pattern. */
@@ -124,7 +133,8 @@ static int match_all(struct topics *t, bool is_error, struct topic_names *out, b
 {
 	const struct opt_list *wanted = &t->args->topics;
 	struct metadata_response *all;
-	size_t kept = 0;
+	struct metadata_index index;
+	bool *is_chosen;
 	int rc;
 
 	*out = (struct topic_names){0};
@@ -136,18 +146,17 @@ static int match_all(struct topics *t, bool is_error, struct topic_names *out, b
 	rc = admin_metadata(t->client, NULL, 0, t->arena, &all, err);
 	if (rc < 0)
 		return rc;
-	out->items = arena_array(t->arena, (size_t)all->topics_count * MAX(wanted->count, 1u) + 1,
-				 sizeof(*out->items));
+	index = metadata_index_of(t->arena, all);
+	is_chosen = arena_array(t->arena, (size_t)all->topics_count + 1, sizeof(*is_chosen));
 	if (wanted->count == 0)
-		rc = match_one(t, NULL, is_error, all, out, by_pattern, err);
+		rc = match_one(t, NULL, is_error, &index, is_chosen, by_pattern, err);
 	for (unsigned i = 0; rc == 0 && i < wanted->count; i++)
-		rc = match_one(t, wanted->items[i], is_error, all, out, by_pattern, err);
+		rc = match_one(t, wanted->items[i], is_error, &index, is_chosen, by_pattern, err);
+	out->items = arena_array(t->arena, (size_t)all->topics_count + 1, sizeof(*out->items));
+	for (int32_t i = 0; i < all->topics_count; i++)
+		if (is_chosen[i])
+			out->items[out->count++] = all->topics[i].name;
 	qsort(out->items, out->count, sizeof(*out->items), str_order);
-	for (size_t i = 0; i < out->count; i++) {
-		if (kept == 0 || !str_eq(out->items[kept - 1], out->items[i]))
-			out->items[kept++] = out->items[i];
-	}
-	out->count = kept;
 	return rc;
 }
 
@@ -212,14 +221,17 @@ int topics_wait(struct topics *t, const struct topic_names *names, bool gone, in
 
 	for (;;) {
 		struct metadata_response *response;
+		struct arena round;
 		int32_t open = 0;
-		int rc = admin_metadata(t->client, names->items, names->count, t->arena, &response,
-					err);
+		int rc;
 
+		arena_init(&round);
+		rc = admin_metadata(t->client, names->items, names->count, &round, &response, err);
+		for (int32_t i = 0; rc == 0 && i < response->topics_count; i++)
+			open += !wait_is_over(t, &response->topics[i], gone);
+		arena_fini(&round);
 		if (rc < 0)
 			return rc;
-		for (int32_t i = 0; i < response->topics_count; i++)
-			open += !wait_is_over(t, &response->topics[i], gone);
 		if (open == 0)
 			return 0;
 		if (clock_mono_ms() >= until)

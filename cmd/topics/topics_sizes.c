@@ -101,22 +101,22 @@ int topics_sizes_read(struct topics *t, struct topic_sizes **out, struct err *er
 
 int64_t topics_sizes_of(const struct topic_sizes *s, struct str topic, int32_t partition)
 {
+	const struct topic_size first = {topic, partition, 0};
+	size_t low = 0, high = s->count;
 	int64_t sum = -1;
 
-	for (size_t low = 0, high = s->count; low < high;) {
+	while (low < high) {
 		size_t middle = (low + high) / 2;
 
-		if (str_cmp(s->items[middle].topic, topic) < 0)
+		if (size_cmp(&s->items[middle], &first) < 0)
 			low = middle + 1;
 		else
 			high = middle;
-		if (low < high)
-			continue;
-		for (; low < s->count && str_eq(s->items[low].topic, topic); low++) {
-			if (partition < 0 || s->items[low].partition == partition)
-				sum = MAX(sum, 0) + s->items[low].bytes;
-		}
-		return sum;
+	}
+	for (; low < s->count && str_eq(s->items[low].topic, topic); low++) {
+		if (partition >= 0 && s->items[low].partition != partition)
+			break;
+		sum = MAX(sum, 0) + s->items[low].bytes;
 	}
 	return sum;
 }

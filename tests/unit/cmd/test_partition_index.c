@@ -1,0 +1,57 @@
+/* If these fail, commands match a partition with another's result, or need quadratic memory for
+ * long lists. */
+#include "unit/support.h"
+
+#include "cmd/partition_index.h"
+#include "cmd/text_list.h"
+
+#define COUNT 20000
+
+static void test_every_item_is_found(void **state)
+{
+	static const char *const topics[] = {"b", "a", "ab"};
+	static char items[COUNT];
+	struct arena a;
+	struct partition_index x = {.arena = &a};
+
+	(void)state;
+	arena_init(&a);
+	assert_null(partition_index_find(&x, STR_LIT("a"), 0));
+	for (int32_t i = COUNT; i-- > 0;)
+		partition_index_add(&x, str_of(topics[i % 3]), i / 3, &items[i]);
+	partition_index_sort(&x);
+	for (int32_t i = 0; i < COUNT; i++)
+		assert_ptr_equal(partition_index_find(&x, str_of(topics[i % 3]), i / 3), &items[i]);
+	assert_null(partition_index_find(&x, STR_LIT("a"), -1));
+	assert_null(partition_index_find(&x, STR_LIT("c"), 0));
+	arena_fini(&a);
+}
+
+static void test_joined_text_needs_linear_memory(void **state)
+{
+	struct text_list list;
+	struct arena a;
+
+	(void)state;
+	arena_init(&a);
+	list = text_list_of(&a, ", ");
+	assert_string_equal(list.text, "");
+	text_list_add(&list, "%s", "");
+	text_list_add(&list, "t-%d", 1);
+	assert_string_equal(list.text, ", t-1");
+	while (list.count < COUNT)
+		text_list_add(&list, "t-%d", 2);
+	assert_int_equal(strlen(list.text), (COUNT - 1) * strlen(", t-2"));
+	assert_true(a.total_bytes < 8 * list.len);
+	arena_fini(&a);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_every_item_is_found),
+		cmocka_unit_test(test_joined_text_needs_linear_memory),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
