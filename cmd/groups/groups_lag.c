@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "cmd/utf8.h"
 
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -26,14 +27,25 @@ void lag_sample_fini(struct lag_sample *s)
 	arena_fini(&s->arena);
 }
 
+static const struct commit_rate *lag_sample_find(const struct lag_sample *s, struct str group,
+						 const struct group_partition *p)
+{
+	const struct lag_point wanted = {
+		.group = group, .topic = p->topic, .partition = p->partition};
+	const struct lag_point *found =
+		s->count > 0 ? bsearch(&wanted, s->points, s->count, sizeof(wanted), point_cmp)
+			     : NULL;
+
+	return found ? &found->rate : NULL;
+}
+
 void lag_sample_take(struct lag_sample *s, const struct group_view *groups, unsigned count,
 		     int64_t at_ms)
 {
+	struct lag_sample before = *s;
 	size_t max = 0;
 
-	arena_reset(&s->arena);
-	s->at_ms = at_ms;
-	s->count = 0;
+	lag_sample_init(s);
 	for (unsigned i = 0; i < count; i++)
 		max += groups[i].partition_count;
 	s->points = arena_array(&s->arena, max + 1, sizeof(*s->points));
@@ -42,33 +54,26 @@ void lag_sample_take(struct lag_sample *s, const struct group_view *groups, unsi
 
 		for (unsigned n = 0; n < groups[i].partition_count; n++) {
 			const struct group_partition *p = &groups[i].partitions[n];
+			struct commit_rate rate = commit_rate_next(
+				lag_sample_find(&before, group, p),
+				(struct commit_sample){at_ms, p->committed, p->lag},
+				groups[i].member_count > 0);
 
-			s->points[s->count++] =
-				(struct lag_point){group, str_dup(&s->arena, p->topic),
-						   p->partition, p->committed, p->lag};
+			s->points[s->count++] = (struct lag_point){
+				group, str_dup(&s->arena, p->topic), p->partition, rate};
 		}
 	}
 	qsort(s->points, s->count, sizeof(*s->points), point_cmp);
+	lag_sample_fini(&before);
 }
 
-struct lag_rate lag_rate_of(const struct lag_sample *before, struct str group,
-			    const struct group_partition *now, int64_t at_ms)
+struct lag_rate lag_rate_of(const struct lag_sample *s, struct str group,
+			    const struct group_partition *p)
 {
-	struct lag_point wanted = {group, now->topic, now->partition, 0, 0};
-	const struct lag_point *was = before->count == 0
-					      ? NULL
-					      : bsearch(&wanted, before->points, before->count,
-							sizeof(wanted), point_cmp);
-	struct lag_rate rate = {RATE_UNKNOWN, RATE_UNKNOWN};
-	double seconds = (double)(at_ms - before->at_ms) / 1000;
+	const struct commit_rate *rate = lag_sample_find(s, group, p);
 
-	if (!was || seconds <= 0 || now->committed == OFFSET_UNKNOWN ||
-	    was->committed == OFFSET_UNKNOWN)
-		return rate;
-	rate.read = (double)(now->committed - was->committed) / seconds;
-	if (now->lag != OFFSET_UNKNOWN && was->lag != OFFSET_UNKNOWN)
-		rate.lag = (double)(now->lag - was->lag) / seconds;
-	return rate;
+	return (struct lag_rate){rate && !isnan(rate->read) ? rate->read : RATE_UNKNOWN,
+				 rate && !isnan(rate->lag) ? rate->lag : RATE_UNKNOWN};
 }
 
 int64_t lag_catch_up_s(int64_t lag, const struct lag_rate *rate)

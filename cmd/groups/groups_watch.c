@@ -33,7 +33,7 @@ struct watch {
 	struct groups *g;
 	int64_t period_ms;
 	bool on_screen;
-	struct lag_sample before, now;
+	struct lag_sample sample;
 	struct signals signals;
 	uv_signal_t resized;
 	/* the last look at which something was there, and room for the next one */
@@ -78,16 +78,13 @@ static int watch_read(struct watch *w, struct group_view **out, unsigned *out_co
 /* Takes over what was read as what is shown. */
 static void watch_take(struct watch *w, struct group_view *views, unsigned count)
 {
-	struct lag_sample sample = w->before;
 	struct arena arena = w->arena;
 
 	w->arena = w->next;
 	w->next = arena;
 	w->views = views;
 	w->count = count;
-	w->before = w->now;
-	w->now = sample;
-	lag_sample_take(&w->now, views, count, clock_mono_ms());
+	lag_sample_take(&w->sample, views, count, clock_mono_ms());
 }
 
 /* ---- Showing ------------------------------------------------------------------------------ */
@@ -104,7 +101,7 @@ static const char *rate_text(struct arena *a, double rate, bool has_sign)
 static void show_row(struct watch *w, struct grid *t, const struct group_view *g,
 		     const struct group_partition *p)
 {
-	struct lag_rate rate = lag_rate_of(&w->before, g->id, p, w->now.at_ms);
+	struct lag_rate rate = lag_rate_of(&w->sample, g->id, p);
 	struct arena *a = &w->arena;
 	const char *trend = rate_text(a, rate.lag, true);
 
@@ -183,7 +180,7 @@ static void show_json(struct watch *w)
 		json_out_open(&j, "offsets", '[');
 		for (unsigned n = 0; n < g->partition_count; n++) {
 			const struct group_partition *p = &g->partitions[n];
-			struct lag_rate rate = lag_rate_of(&w->before, g->id, p, w->now.at_ms);
+			struct lag_rate rate = lag_rate_of(&w->sample, g->id, p);
 
 			json_out_open(&j, NULL, '{');
 			json_out_str(&j, "topic", p->topic);
@@ -346,8 +343,7 @@ int groups_run_watch(struct groups *g, struct err *err)
 	arena_init(&w->arena);
 	arena_init(&w->next);
 	out_init(&w->text, FRAME_BYTES_MAX);
-	lag_sample_init(&w->before);
-	lag_sample_init(&w->now);
+	lag_sample_init(&w->sample);
 	watch_begin(w);
 	for (bool is_first = true;; is_first = false) {
 		if (watch_look(w, is_first, &rc, err))
@@ -357,8 +353,7 @@ int groups_run_watch(struct groups *g, struct err *err)
 			break;
 	}
 	watch_end(w);
-	lag_sample_fini(&w->before);
-	lag_sample_fini(&w->now);
+	lag_sample_fini(&w->sample);
 	out_fini(&w->text);
 	arena_fini(&w->arena);
 	arena_fini(&w->next);

@@ -3,9 +3,10 @@
 #ifndef KAVKA_CMD_GROUPS_WATCH_H
 #define KAVKA_CMD_GROUPS_WATCH_H
 
+#include "cmd/commit_rate.h"
 #include "cmd/groups/groups_print.h"
 
-/* Per second, between two samples; RATE_UNKNOWN if one of them lacks it. */
+/* Per second, as commit_rate.h measures them, or RATE_UNKNOWN. */
 struct lag_rate {
 	double read; /* records that the group moved on */
 	double lag;  /* by how much the lag grows; below 0 it catches up */
@@ -17,24 +18,22 @@ struct lag_rate {
 struct lag_point {
 	struct str group, topic; /* in the sample's arena */
 	int32_t partition;
-	int64_t committed, lag; /* as in struct group_partition */
+	struct commit_rate rate;
 };
 
 struct lag_sample {
 	struct arena arena;
-	int64_t at_ms;            /* monotonic */
 	struct lag_point *points; /* sorted by group, topic, partition */
 	unsigned count;
 };
 
 void lag_sample_init(struct lag_sample *s);
 void lag_sample_fini(struct lag_sample *s);
-/* Replaces what is in it by these groups as they are at `at_ms`. */
+/* Replaces what is in it by these groups as they are at `at_ms` (monotonic), with their rates. */
 void lag_sample_take(struct lag_sample *s, const struct group_view *groups, unsigned count,
 		     int64_t at_ms);
-/* How the partition changed since `before` was taken. */
-struct lag_rate lag_rate_of(const struct lag_sample *before, struct str group,
-			    const struct group_partition *now, int64_t at_ms);
+struct lag_rate lag_rate_of(const struct lag_sample *s, struct str group,
+			    const struct group_partition *p);
 /* Seconds until the lag is gone at that rate; -1: never, or not known. */
 int64_t lag_catch_up_s(int64_t lag, const struct lag_rate *rate);
 /* "12s", "3m40s", "2h05m", "9d" */

@@ -425,10 +425,10 @@ static void read_cell(const struct top_group *g, const struct top_group_partitio
 		out->tone = p->lag > 0 ? TONE_YELLOW : TONE_PLAIN;
 		break;
 	case READ_TREND:
-		out->number = p->lag_rate;
-		out->tone = trend_tone(p->lag_rate);
+		out->number = p->rate.lag;
+		out->tone = trend_tone(p->rate.lag);
 		break;
-	case READ_RATE: out->number = p->read_rate; break;
+	case READ_RATE: out->number = p->rate.read; break;
 	}
 }
 

@@ -314,8 +314,9 @@ static void groups_carry(struct snapshot *now, const struct snapshot *before)
 	sort_items(groups, count, sizeof(*groups), str_order);
 }
 
-static void group_partition_settle(struct snapshot *now, struct top_group_partition *p,
-				   const struct top_group_partition *was, double seconds)
+static void group_partition_settle(struct snapshot *now, const struct top_group *g,
+				   struct top_group_partition *p,
+				   const struct top_group_partition *was)
 {
 	const struct top_topic *t = snapshot_topic(now, p->topic);
 	const struct top_partition *at = t ? topic_partition(t, p->partition) : NULL;
@@ -323,31 +324,24 @@ static void group_partition_settle(struct snapshot *now, struct top_group_partit
 	p->end = at ? at->end : NOT_KNOWN;
 	p->lag = p->end == NOT_KNOWN || p->committed == NOT_KNOWN ? NOT_KNOWN
 								  : MAX(p->end - p->committed, 0);
-	p->read_rate = p->lag_rate = NAN;
-	if (!was || !(seconds > 0))
-		return;
-	if (was->committed != NOT_KNOWN && p->committed != NOT_KNOWN)
-		p->read_rate = (double)(p->committed - was->committed) / seconds;
-	if (was->lag != NOT_KNOWN && p->lag != NOT_KNOWN)
-		p->lag_rate = (double)(p->lag - was->lag) / seconds;
+	p->rate = commit_rate_next(was ? &was->rate : NULL,
+				   (struct commit_sample){g->at_us / 1000, p->committed, p->lag},
+				   g->member_count > 0);
 }
 
 static void group_settle(struct snapshot *now, struct top_group *g, const struct top_group *was)
 {
-	double seconds =
-		was && was->at_us && g->at_us ? (double)(g->at_us - was->at_us) / 1e6 : NAN;
-
 	g->lag = NOT_KNOWN;
 	g->read_rate = g->lag_rate = NAN;
 	sort_items(g->partitions, g->partition_count, sizeof(*g->partitions), group_partition_cmp);
 	for (int32_t i = 0; i < g->partition_count; i++) {
 		struct top_group_partition *p = &g->partitions[i];
 
-		group_partition_settle(
-			now, p, was ? group_partition(was, p->topic, p->partition) : NULL, seconds);
+		group_partition_settle(now, g, p,
+				       was ? group_partition(was, p->topic, p->partition) : NULL);
 		g->lag = sum_known(g->lag, p->lag);
-		g->read_rate = sum_rate(g->read_rate, p->read_rate);
-		g->lag_rate = sum_rate(g->lag_rate, p->lag_rate);
+		g->read_rate = sum_rate(g->read_rate, p->rate.read);
+		g->lag_rate = sum_rate(g->lag_rate, p->rate.lag);
 	}
 }
 

@@ -12,6 +12,7 @@
 #ifndef KAVKA_CMD_TOP_SNAPSHOT_H
 #define KAVKA_CMD_TOP_SNAPSHOT_H
 
+#include "cmd/commit_rate.h"
 #include "cmd/top/history.h"
 
 #include "base/arena.h"
@@ -88,7 +89,7 @@ struct top_group_partition {
 	int32_t member; /* index of the member that reads it, -1: none */
 	/* settled */
 	int64_t end, lag;
-	double read_rate, lag_rate;
+	struct commit_rate rate;
 };
 
 struct top_group {

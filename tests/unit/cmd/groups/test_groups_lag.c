@@ -20,36 +20,37 @@ static void test_rates_between_two_looks(void **state)
 	struct group_partition was[] = {partition(1, 50, 50), partition(0, 100, 200),
 					partition(2, OFFSET_UNKNOWN, 10)};
 	struct group_view view = {.id = STR_LIT("g"), .partitions = was, .partition_count = 3};
-	struct group_partition now;
+	struct group_partition now[] = {partition(0, 160, 220), partition(1, 50, 130),
+					partition(2, 5, 10)};
 	struct lag_sample sample;
 	struct lag_rate rate;
 
 	(void)state;
 	lag_sample_init(&sample);
 	lag_sample_take(&sample, &view, 1, 1000);
+	view.partitions = now;
+	lag_sample_take(&sample, &view, 1, 3000);
 	/* 60 read in 2 s, 20 came: the lag of 100 is 60 now, and goes in 3 s. */
-	now = partition(0, 160, 220);
-	rate = lag_rate_of(&sample, STR_LIT("g"), &now, 3000);
+	rate = lag_rate_of(&sample, STR_LIT("g"), &now[0]);
 	assert_true(rate.read == 30);
 	assert_true(rate.lag == -20);
 	assert_int_equal(lag_catch_up_s(60, &rate), 3);
 	/* It grows: never. */
-	now = partition(1, 50, 90);
-	rate = lag_rate_of(&sample, STR_LIT("g"), &now, 2000);
+	rate = lag_rate_of(&sample, STR_LIT("g"), &now[1]);
 	assert_true(rate.read == 0 && rate.lag == 40);
 	assert_int_equal(lag_catch_up_s(40, &rate), -1);
 	assert_int_equal(lag_catch_up_s(0, &rate), 0);
-	/* Not known: another group, a partition without a commit, no time in between. */
-	rate = lag_rate_of(&sample, STR_LIT("other"), &now, 2000);
+	/* Not known: another group, a partition that had no commit. */
+	rate = lag_rate_of(&sample, STR_LIT("other"), &now[0]);
 	assert_true(rate.read == RATE_UNKNOWN && rate.lag == RATE_UNKNOWN);
-	now = partition(2, 5, 10);
-	rate = lag_rate_of(&sample, STR_LIT("g"), &now, 2000);
-	assert_true(rate.read == RATE_UNKNOWN);
-	now = partition(0, 160, OFFSET_UNKNOWN);
-	rate = lag_rate_of(&sample, STR_LIT("g"), &now, 2000);
+	assert_true(lag_rate_of(&sample, STR_LIT("g"), &now[2]).read == RATE_UNKNOWN);
+	/* The rate holds until the next commit. */
+	lag_sample_take(&sample, &view, 1, 4000);
+	assert_true(lag_rate_of(&sample, STR_LIT("g"), &now[0]).read == 30);
+	now[0] = partition(0, 280, OFFSET_UNKNOWN);
+	lag_sample_take(&sample, &view, 1, 5000);
+	rate = lag_rate_of(&sample, STR_LIT("g"), &now[0]);
 	assert_true(rate.read == 60 && rate.lag == RATE_UNKNOWN);
-	rate = lag_rate_of(&sample, STR_LIT("g"), &now, 1000);
-	assert_true(rate.read == RATE_UNKNOWN);
 	lag_sample_fini(&sample);
 }
 
