@@ -284,9 +284,9 @@ static void topic_cell(const struct rows *r, const struct top_topic *t, unsigned
 	switch (column) {
 	case TOPIC_NAME:
 		out->text = t->name;
-		out->tone = t->offline_count > 0            ? TONE_RED
-			    : t->under_replicated_count > 0 ? TONE_YELLOW
-							    : TONE_PLAIN;
+		out->tone = t->offline_count > 0 || t->under_min_isr_count > 0 ? TONE_RED
+			    : t->under_replicated_count > 0                    ? TONE_YELLOW
+									       : TONE_PLAIN;
 		break;
 	case TOPIC_PARTITIONS: out->number = t->partition_count; break;
 	case TOPIC_FACTOR: out->number = t->replication_factor; break;
@@ -365,10 +365,14 @@ static void group_cell(const struct rows *r, const struct top_group *g, unsigned
 	}
 }
 
-static void partition_state(const struct top_partition *p, struct cell *out)
+static void partition_state(const struct top_topic *t, const struct top_partition *p,
+			    struct cell *out)
 {
 	if (partition_is_offline(p)) {
 		out->text = STR_LIT("offline");
+		out->tone = TONE_RED;
+	} else if (partition_is_under_min_isr(t, p)) {
+		out->text = STR_LIT("under-min");
 		out->tone = TONE_RED;
 	} else if (partition_is_under_replicated(p)) {
 		out->text = STR_LIT("under-repl");
@@ -384,7 +388,7 @@ static void partition_cell(const struct top_topic *t, const struct top_partition
 {
 	switch (column) {
 	case PART_NAME: cell_name(out, t->name, p->index); break;
-	case PART_STATE: partition_state(p, out); break;
+	case PART_STATE: partition_state(t, p, out); break;
 	case PART_LEADER:
 		out->number = known(p->leader);
 		out->tone = p->leader < 0 ? TONE_RED : TONE_PLAIN;

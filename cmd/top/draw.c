@@ -78,6 +78,9 @@ static void draw_summary(struct screen *s, const struct view *v, int64_t now_ms)
 	figure_count(count, now->under_replicated_count);
 	put_text(s, &x, 0, alarm_style(now->under_replicated_count, TONE_YELLOW),
 		 "  %s under-repl%s", count, is_wide ? "icated" : "");
+	figure_count(count, now->under_min_isr_count);
+	if (now->under_min_isr_count > 0)
+		put_text(s, &x, 0, alarm_style(1, TONE_RED), "  %s under min ISR", count);
 	figure_count(count, now->offline_count);
 	put_text(s, &x, 0, alarm_style(now->offline_count, TONE_RED), "  %s offline", count);
 	figure_count(count, now->partition_count);

@@ -73,6 +73,9 @@ static void text_head(struct top_model *m)
 	print_text("%s%" PRId64 " under-replicated%s, ",
 		   now->under_replicated_count ? tone_on(TONE_YELLOW) : "",
 		   now->under_replicated_count, now->under_replicated_count ? tone_off() : "");
+	if (now->under_min_isr_count > 0)
+		print_text("%s%" PRId64 " under min ISR%s, ", tone_on(TONE_RED),
+			   now->under_min_isr_count, tone_off());
 	print_text("%s%" PRId64 " offline%s, ", now->offline_count ? tone_on(TONE_RED) : "",
 		   now->offline_count, now->offline_count ? tone_off() : "");
 	print_text("%s messages/s, lag %s\n", rate, lag);
@@ -221,6 +224,7 @@ static void json_topics(struct json_out *j, const struct snapshot *now,
 		json_out_int(j, "partitionCount", t->partition_count);
 		json_out_int(j, "replicationFactor", t->replication_factor);
 		json_out_int(j, "underReplicated", t->under_replicated_count);
+		json_known(j, "underMinIsr", t->under_min_isr_count);
 		json_out_int(j, "offline", t->offline_count);
 		json_known(j, "records", t->record_count);
 		json_known(j, "bytes", t->bytes);
@@ -314,6 +318,7 @@ void report_json(struct top_model *m, const struct report_options *options)
 		json_rate(&j, "messagesPerSecond", now->rate);
 		json_known(&j, "totalLag", now->lag);
 		json_out_int(&j, "underReplicated", now->under_replicated_count);
+		json_known(&j, "underMinIsr", now->under_min_isr_count);
 		json_out_int(&j, "offline", now->offline_count);
 		json_out_int(&j, "requests", now->request_count);
 		json_rate(&j, "milliseconds", (double)now->took_us / 1000);

@@ -376,6 +376,8 @@ static void metadata_answer(struct sampler *s, struct ask *ask)
 		if (s->is_slow && !s->lacks_log_dirs)
 			sampler_ask_log_dirs(s, id);
 	}
+	sampler_ask_min_isr(s,
+			    snapshot_broker(s->into, ask->call.node_id) ? ask->call.node_id : -1);
 	if (s->detail.data && !s->lacks_detail)
 		sampler_ask_detail(s);
 }

@@ -9,7 +9,8 @@
  * ListOffsets for what it leads, ListGroups, and, no more often than SAMPLER_SLOW_MS,
  * DescribeLogDirs and the first offsets; (3) to each coordinator OffsetFetch for all its groups
  * together, and a request that describes those of each type. That is some ten requests per broker,
- * however many topics, partitions and groups there are.
+ * however many topics, partitions and groups there are. While topics are under-replicated, the
+ * second round also has one DescribeConfigs for their min.insync.replicas.
  *
  * Only Metadata must be answered. A broker that answers nothing within SAMPLER_NODE_MS is
  * BROKER_SILENT in the snapshot, and what it would have told is missing. What a cluster does not

@@ -36,6 +36,7 @@ void sampler_send(struct sampler *s, struct ask *ask);
 void sampler_ask_offsets(struct sampler *s, int32_t node_id, bool is_first);
 void sampler_ask_log_dirs(struct sampler *s, int32_t node_id);
 void sampler_ask_detail(struct sampler *s);
+void sampler_ask_min_isr(struct sampler *s, int32_t node_id);
 
 /* sampler_groups.c */
 void sampler_ask_groups(struct sampler *s, int32_t node_id);

@@ -1,9 +1,13 @@
-/* What brokers tell of partitions: first and end offsets, sizes, eligible leaders. */
+/* What brokers tell of partitions: first and end offsets, sizes, eligible leaders,
+ * min.insync.replicas. */
 #include "cmd/top/sampler_int.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/consumer.h"
+#include "config/config.h"
+
+#include <stdlib.h>
 
 /* ---- Offsets ------------------------------------------------------------------------------ */
 
@@ -136,6 +140,57 @@ void sampler_ask_log_dirs(struct sampler *s, int32_t node_id)
 
 	request->topics_count = -1;
 	sampler_send(s, sampler_ask(s, node_id, API_DESCRIBE_LOG_DIRS, request, log_dirs_answer));
+}
+
+/* ---- min.insync.replicas ------------------------------------------------------------------ */
+
+#define MIN_ISR_CONFIG "min.insync.replicas"
+
+static void min_isr_answer(struct sampler *s, struct ask *ask)
+{
+	const struct describe_configs_response *r = ask->call.response;
+
+	for (int32_t i = 0; ask->call.rc == 0 && i < r->results_count; i++) {
+		const struct describe_configs_response_result *from = &r->results[i];
+		struct top_topic *t = snapshot_topic(s->into, from->resource_name);
+
+		for (int32_t n = 0; t && n < from->configs_count; n++) {
+			const struct describe_configs_response_resource_result *c =
+				&from->configs[n];
+
+			if (str_is(c->name, MIN_ISR_CONFIG) && !str_is_null(c->value))
+				t->min_isr = (int32_t)strtol(str_dup(&s->arena, c->value).data,
+							     NULL, 10);
+		}
+	}
+}
+
+static bool topic_is_under_replicated(const struct top_topic *t)
+{
+	for (int32_t i = 0; i < t->partition_count; i++)
+		if (partition_is_under_replicated(&t->partitions[i]))
+			return true;
+	return false;
+}
+
+void sampler_ask_min_isr(struct sampler *s, int32_t node_id)
+{
+	struct describe_configs_request *request = WIRE_NEW(&s->arena, describe_configs_request);
+	struct str *key = arena_memdup(&s->arena, &STR_LIT(MIN_ISR_CONFIG), sizeof(*key));
+
+	request->resources = WIRE_ARRAY(&s->arena, describe_configs_request_resource,
+					(size_t)s->into->topic_count);
+	for (int32_t i = 0; i < s->into->topic_count; i++)
+		if (topic_is_under_replicated(&s->into->topics[i]))
+			request->resources[request->resources_count++] =
+				(struct describe_configs_request_resource){
+					.resource_type = CONFIG_RESOURCE_TOPIC,
+					.resource_name = s->into->topics[i].name,
+					.configuration_keys = key,
+					.configuration_keys_count = 1};
+	if (request->resources_count > 0)
+		sampler_send(
+			s, sampler_ask(s, node_id, API_DESCRIBE_CONFIGS, request, min_isr_answer));
 }
 
 /* ---- Eligible leaders of one topic -------------------------------------------------------- */

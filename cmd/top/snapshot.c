@@ -217,6 +217,7 @@ static void partition_count(struct snapshot *s, struct top_topic *t, const struc
 	t->replication_factor = MAX(t->replication_factor, p->replica_count);
 	t->under_replicated_count += is_under;
 	t->offline_count += is_offline;
+	t->under_min_isr_count += partition_is_under_min_isr(t, p);
 	t->bytes = sum_known(t->bytes, p->bytes);
 	t->all_bytes = sum_known(t->all_bytes, p->all_bytes);
 	t->rate = sum_rate(t->rate, p->rate);
@@ -237,6 +238,7 @@ static void topics_settle(struct snapshot *now, const struct snapshot *before)
 {
 	/* A partition that was not there before had nothing in it then. */
 	struct top_partition began = {.bytes = NOT_KNOWN, .all_bytes = NOT_KNOWN};
+	bool lacks_min_isr = false;
 
 	for (int32_t i = 0; i < now->topic_count; i++) {
 		struct top_topic *t = &now->topics[i];
@@ -244,6 +246,8 @@ static void topics_settle(struct snapshot *now, const struct snapshot *before)
 
 		if (was && !uuid_eq(was->id, t->id))
 			was = NULL; /* another one of the same name */
+		if (was && t->min_isr == 0)
+			t->min_isr = was->min_isr;
 		began.end_at_us = before->at_us;
 		t->rate = NAN;
 		t->record_count = t->bytes = t->all_bytes = NOT_KNOWN;
@@ -258,8 +262,15 @@ static void topics_settle(struct snapshot *now, const struct snapshot *before)
 		now->partition_count += t->partition_count;
 		now->under_replicated_count += t->under_replicated_count;
 		now->offline_count += t->offline_count;
+		now->under_min_isr_count += t->under_min_isr_count;
 		now->rate = sum_rate(now->rate, t->rate);
+		if (t->under_replicated_count > 0 && t->min_isr == 0) {
+			t->under_min_isr_count = NOT_KNOWN;
+			lacks_min_isr = true;
+		}
 	}
+	if (lacks_min_isr && now->under_min_isr_count == 0)
+		now->under_min_isr_count = NOT_KNOWN;
 }
 
 /* ---- Groups ------------------------------------------------------------------------------- */

@@ -63,8 +63,10 @@ struct top_topic {
 	bool is_internal;
 	struct top_partition *partitions; /* by index */
 	int32_t partition_count;
+	int32_t min_isr; /* min.insync.replicas, while it is under-replicated; 0: not known */
 	/* settled */
 	int32_t replication_factor, under_replicated_count, offline_count;
+	int32_t under_min_isr_count; /* NOT_KNOWN: under-replicated, and min_isr is not known */
 	int64_t record_count, bytes, all_bytes;
 	double rate;
 	struct history *history;
@@ -136,6 +138,7 @@ struct snapshot {
 	/* settled */
 	int32_t up_count, gone_count;
 	int64_t partition_count, under_replicated_count, offline_count;
+	int64_t under_min_isr_count; /* NOT_KNOWN: none is known to be, but some may be */
 	int64_t lag;
 	double rate;
 };
@@ -172,6 +175,14 @@ static inline bool partition_is_offline(const struct top_partition *p)
 static inline bool partition_is_under_replicated(const struct top_partition *p)
 {
 	return p->isr_count < p->replica_count;
+}
+/* It has a leader, which refuses writes with acks=all. Brokers cap min.insync.replicas at the
+ * replication factor. */
+static inline bool partition_is_under_min_isr(const struct top_topic *t,
+					      const struct top_partition *p)
+{
+	return !partition_is_offline(p) && partition_is_under_replicated(p) &&
+	       p->isr_count < t->min_isr;
 }
 
 #endif

@@ -167,12 +167,13 @@ is_given_back()
 	[ "$KAVKA_BROKER" = kavka ] || skip "a lab of kavka's brokers"
 	lab up 3 --port 0 --no-profile
 	address=$(lab ps --json | jq -r 'select(.node == 1).address')
-	"$KAVKA_BIN" topics -b "$address" --create --topic "$T" --partitions 3 --replication-factor 3
+	"$KAVKA_BIN" topics -b "$address" --create --topic "$T" --partitions 3 --replication-factor 3 \
+		--config min.insync.replicas=3
 	# It was begun at the broker that dies.
 	opens "'$KAVKA_BIN' top -b $address -i 0.2"
 	sees "*3/3 brokers up  0 under-replicated  0 offline*"
 	lab kill 1
-	sees "*2/3 brokers up  3 under-replicated  0 offline*$address * gone*"
+	sees "*2/3 brokers up  3 under-replicated  3 under min ISR  0 offline*$address * gone*"
 	keys 4
 	sees "*broker 1 gone*$T-?: leader 1 -> *$T-0: isr *"
 	lab start 1

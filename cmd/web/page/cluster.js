@@ -8,6 +8,13 @@ import { clock, count, list, rate, some } from "./words.js";
 /* A controller that is further behind does not follow: several records are written each second. */
 const CONTROLLER_LAG_MAX = 10;
 
+/* Partitions without a leader, or whose leader is down and not replaced yet. */
+function unavailable(dead) {
+	return cluster.topics
+		.flatMap((topic) => topic.partitions)
+		.filter(({ leader }) => leader === null || dead.includes(leader)).length;
+}
+
 /* In one sentence: [how bad, text]. The worst comes first. */
 function health() {
 	const dead = cluster.brokers.filter((broker) => broker.state !== "up").map(({ id }) => id);
@@ -18,15 +25,23 @@ function health() {
 	if (cluster.brokers.length === 0) return ["", "Nothing is known yet."];
 	if (cluster.quorumLeader === null)
 		return ["bad", `${missing}The controllers have no leader: nothing can change.`];
-	if (cluster.offline > 0)
-		return [
-			"bad",
-			`${missing}${some(cluster.offline, "partition")} cannot be read or written.`,
-		];
+
+	const offline = unavailable(dead);
+	const faults = [
+		offline > 0 && `${some(offline, "partition")} cannot be read or written.`,
+		cluster.underMinIsr > 0 &&
+			`${some(cluster.underMinIsr, "partition")} cannot be written with acks=all: ` +
+				"fewer replicas are in sync than min.insync.replicas.",
+	].filter(Boolean);
+
+	if (faults.length > 0) return ["bad", missing + faults.join(" ")];
 	if (missing || cluster.underReplicated > 0)
 		return [
 			"warn",
-			`${missing || "Some replicas are behind. "}All partitions can be read and written.`,
+			(missing || "Some replicas are behind. ") +
+				(cluster.underMinIsr === null
+					? "All partitions can be read; min.insync.replicas is not known."
+					: "All partitions can be read and written."),
 		];
 	return ["good", "All brokers answer, all replicas are in sync."];
 }

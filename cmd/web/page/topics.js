@@ -8,8 +8,9 @@ import { topicView } from "./topic.js";
 import { bytes, count, rate } from "./words.js";
 
 /* How its replicas are, in words. */
-function topicState({ offline, underReplicated }) {
+function topicState({ offline, underMinIsr, underReplicated }) {
 	if (offline > 0) return `${count(offline)} without a leader`;
+	if (underMinIsr > 0) return `${count(underMinIsr)} under min ISR`;
 	return underReplicated > 0 ? `${count(underReplicated)} behind` : "in sync";
 }
 

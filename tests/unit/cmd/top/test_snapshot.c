@@ -180,6 +180,33 @@ static void test_groups_lag(void **state)
 	model_fini(&m);
 }
 
+static const struct snapshot *take_with_min_isr(struct top_model *m, int32_t min_isr)
+{
+	struct snapshot *s = made_moment(m, 1);
+
+	made_broker(s, 1, BROKER_UP);
+	/* Two in sync of three, one of three, one of one, and no leader. */
+	made_topic(s, "t", "1:1,2,3:1,2:0 1:1,2,3:1:0 1:1:1:0 -:2,3::")->min_isr = min_isr;
+	made_topic(s, "whole", "1:1:1:0");
+	model_take(m);
+	return model_now(m);
+}
+
+static void test_partitions_under_min_isr(void **state)
+{
+	struct top_model m;
+
+	(void)state;
+	model_init(&m);
+	assert_int_equal(take_with_min_isr(&m, 0)->under_min_isr_count, NOT_KNOWN);
+	assert_int_equal(take_with_min_isr(&m, 1)->under_min_isr_count, 0);
+	assert_int_equal(take_with_min_isr(&m, 2)->under_min_isr_count, 1);
+	assert_int_equal(take_with_min_isr(&m, 3)->under_min_isr_count, 2);
+	/* A sample without the config keeps the last value. */
+	assert_int_equal(take_with_min_isr(&m, 0)->under_min_isr_count, 2);
+	model_fini(&m);
+}
+
 static void test_histories(void **state)
 {
 	struct history_set set;
@@ -213,6 +240,7 @@ int main(void)
 		cmocka_unit_test(test_a_leader_that_did_not_answer_leaves_its_offsets),
 		cmocka_unit_test(test_brokers_that_are_gone_stay),
 		cmocka_unit_test(test_groups_lag),
+		cmocka_unit_test(test_partitions_under_min_isr),
 		cmocka_unit_test(test_histories),
 	};
 
