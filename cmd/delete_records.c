@@ -350,9 +350,15 @@ static size_t delete_all(struct deletion *d, struct client *c, const struct posi
 	for (size_t i = 0; i < count; i++) {
 		int64_t low_watermark = -1;
 		struct err err = {0};
-		int rc = d->is_dry ? delete_dry(c, &items[i], &low_watermark, &err)
-				   : delete_one(d->run, c, &items[i], &low_watermark, &err);
+		int rc;
 
+		/* The client tracks one topic at a time: a refresh requests all that it tracks. */
+		if (i == 0 || !str_eq(items[i - 1].topic, items[i].topic))
+			client_want_topic(c, items[i].topic, false);
+		rc = d->is_dry ? delete_dry(c, &items[i], &low_watermark, &err)
+			       : delete_one(d->run, c, &items[i], &low_watermark, &err);
+		if (i + 1 == count || !str_eq(items[i + 1].topic, items[i].topic))
+			client_unwant_topic(c, items[i].topic);
 		failed += rc < 0;
 		delete_print(d, &items[i], low_watermark, rc < 0 ? &err : NULL);
 	}

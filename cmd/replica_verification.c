@@ -241,7 +241,9 @@ static int choose_partitions(struct verification *v, struct err *err)
 static int choose_offsets(struct verification *v, struct err *err)
 {
 	struct position *positions = arena_array(&v->run->arena, v->count, sizeof(*positions));
+	struct position *ends = arena_array(&v->run->arena, v->count, sizeof(*ends));
 	int64_t from = v->args->time;
+	size_t end_count = 0;
 	int rc;
 
 	if (v->args->once && !opt_given(v->run, "time"))
@@ -253,13 +255,19 @@ static int choose_offsets(struct verification *v, struct err *err)
 						 .leader_epoch = -1};
 	rc = admin_offsets(v->client, positions, v->count, false, NULL, err);
 	for (size_t i = 0; rc == 0 && i < v->count; i++) {
-		struct position *p = &positions[i];
+		if (positions[i].error != KERR_NONE || positions[i].offset >= 0)
+			continue;
+		ends[end_count] = positions[i];
+		ends[end_count++].offset = OFFSET_END;
+	}
+	if (rc == 0)
+		rc = admin_offsets(v->client, ends, end_count, false, NULL, err);
+	for (size_t i = 0; rc == 0 && i < v->count; i++) {
+		const struct position *p = &positions[i];
 
-		if (p->error == KERR_NONE && p->offset < 0) {
-			p->offset = OFFSET_END;
-			rc = admin_offsets(v->client, p, 1, false, NULL, err);
-		}
-		if (rc == 0 && p->error != KERR_NONE)
+		if (p->error == KERR_NONE && p->offset < 0)
+			p = ends++;
+		if (p->error != KERR_NONE)
 			rc = admin_error(err, p->error, STR_NULL, "%.*s-%" PRId32, STR(p->topic),
 					 p->partition);
 		v->partitions[i].offset = p->offset;

@@ -65,9 +65,20 @@ static int resource_refused(const struct entity_type *type, int code, struct str
 
 /* ---- Which there are ---------------------------------------------------------------------- */
 
+struct names {
+	struct str *items;
+	size_t count, cap;
+};
+
+static void names_add(struct names *names, struct str name)
+{
+	names->items = grow_array(names->items, names->count, &names->cap, sizeof(name));
+	names->items[names->count++] = name;
+}
+
 /* Names of groups and subscriptions that have configs, added to `out`. */
-static int list_configured(struct configs *c, const struct entity_type *type, struct str *out,
-			   size_t max, size_t *count, struct err *err)
+static int list_configured(struct configs *c, const struct entity_type *type, struct names *out,
+			   struct err *err)
 {
 	struct list_config_resources_request *request =
 		WIRE_NEW(c->arena, list_config_resources_request);
@@ -92,15 +103,14 @@ static int list_configured(struct configs *c, const struct entity_type *type, st
 		return rc;
 	if (response->error_code != KERR_NONE)
 		return kafka_error_set(err, response->error_code, STR_NULL);
-	for (int32_t i = 0; i < response->config_resources_count && *count < max; i++) {
+	for (int32_t i = 0; i < response->config_resources_count; i++) {
 		if (response->config_resources[i].resource_type == *resource)
-			out[(*count)++] = response->config_resources[i].resource_name;
+			names_add(out, response->config_resources[i].resource_name);
 	}
 	return 0;
 }
 
-static int list_groups(struct configs *c, struct str *out, size_t max, size_t *count,
-		       struct err *err)
+static int list_groups(struct configs *c, struct names *out, struct err *err)
 {
 	struct list_groups_request *request = WIRE_NEW(c->arena, list_groups_request);
 	struct call *calls;
@@ -113,36 +123,32 @@ static int list_groups(struct configs *c, struct str *out, size_t max, size_t *c
 	for (size_t i = 0; i < call_count; i++) {
 		const struct list_groups_response *response = calls[i].response;
 
-		for (int32_t n = 0; calls[i].rc == 0 && n < response->groups_count; n++) {
-			if (*count < max)
-				out[(*count)++] = str_dup(c->arena, response->groups[n].group_id);
-		}
+		for (int32_t n = 0; calls[i].rc == 0 && n < response->groups_count; n++)
+			names_add(out, str_dup(c->arena, response->groups[n].group_id));
 		call_fini(&calls[i]);
 	}
 	return 0;
 }
 
-#define NAMES_MAX 65536 /* groups that one run describes */
-
 static int list_named(struct configs *c, const struct entity_type *type, struct str **out,
 		      size_t *count, struct err *err)
 {
-	size_t kept = 0;
+	struct names all = {0};
 	int rc = 0;
 
-	*out = arena_array(c->arena, NAMES_MAX, sizeof(**out));
 	if (type->resource == CONFIG_RESOURCE_GROUP)
-		rc = list_groups(c, *out, NAMES_MAX, count, err);
+		rc = list_groups(c, &all, err);
 	if (rc == 0)
-		rc = list_configured(c, type, *out, NAMES_MAX, count, err);
+		rc = list_configured(c, type, &all, err);
+	*out = arena_memdup(c->arena, all.items, all.count * sizeof(**out));
+	free(all.items);
 	if (rc < 0)
 		return rc;
-	qsort(*out, *count, sizeof(**out), str_order);
-	for (size_t i = 0; i < *count; i++) {
-		if (kept == 0 || !str_eq((*out)[kept - 1], (*out)[i]))
-			(*out)[kept++] = (*out)[i];
+	qsort(*out, all.count, sizeof(**out), str_order);
+	for (size_t i = 0; i < all.count; i++) {
+		if (*count == 0 || !str_eq((*out)[*count - 1], (*out)[i]))
+			(*out)[(*count)++] = (*out)[i];
 	}
-	*count = kept;
 	return 0;
 }
 

@@ -121,6 +121,9 @@ int groups_run_describe(struct groups *g, int *code, struct err *err)
 		print_error("%s: %s\n", g->run->name, err_message(&why));
 		*code = help_exit_code(g->run, &why);
 	}
+	rc = groups_read_lags(g, views, kept, err);
+	if (rc < 0)
+		return rc;
 	describe_print(g, views, kept, code);
 	if (*code != EXIT_OK && kept > 0 && kept < count)
 		*code = EXIT_PARTIAL;

@@ -77,8 +77,11 @@ MUST_USE int groups_types_parse(const struct run *run, const char *list, unsigne
 /* One group with its members, without offsets, of whichever of the run's types it is. E_KAFKA with
  * GROUP_ID_NOT_FOUND if there is none; brokers before 4.0 say it with the state Dead. */
 MUST_USE int groups_read(struct groups *g, struct str id, struct group_view *out, struct err *err);
-/* Adds the partitions with committed and end offsets; with --lag-only those that lag. */
+/* Adds the partitions with their committed offsets. */
 MUST_USE int groups_read_offsets(struct groups *g, struct group_view *view, struct err *err);
+/* Then adds end offsets and lags, for all groups at once; --lag-only keeps those that lag. */
+MUST_USE int groups_read_lags(struct groups *g, struct group_view *views, size_t count,
+			      struct err *err);
 
 /* All that the group has committed, sorted; of a streams group in its source topics only, as the
  * others are its own business. */
@@ -132,8 +135,8 @@ MUST_USE int streams_delete_topics(struct groups *g, const struct str *names, si
 /* --describe --topology */
 MUST_USE int streams_describe_topologies(struct groups *g, int *code, struct err *err);
 
-/* The partitions that --topic names ("t", "t:0,1"), sorted. A topic that cannot be looked up has
- * partition -1 and `error`. E_USAGE for a bad argument. */
+/* The partitions that --topic names ("t", "t:0,1"), sorted, each once. A topic that cannot be
+ * looked up has partition -1 and `error`. E_USAGE for a bad argument. */
 MUST_USE int groups_topic_args(struct groups *g, struct position **out, size_t *count,
 			       struct err *err);
 
@@ -147,6 +150,8 @@ MUST_USE int groups_delete(struct groups *g, int *code, struct err *err);
 MUST_USE int groups_delete_offsets(struct groups *g, int *code, struct err *err);
 
 int position_cmp(const void *a, const void *b); /* by topic, partition */
+/* Sorts them and drops repeated partitions; returns how many are left. */
+size_t positions_sort_unique(struct position *items, size_t count);
 
 /* Where --to-earliest, --shift-by and the like send the group in these partitions. */
 MUST_USE int reset_scenario(struct groups *g, const struct group_view *group,

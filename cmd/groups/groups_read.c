@@ -149,6 +149,17 @@ int position_cmp(const void *a, const void *b)
 	return order ? order : x->partition < y->partition ? -1 : x->partition > y->partition;
 }
 
+size_t positions_sort_unique(struct position *items, size_t count)
+{
+	size_t kept = 0;
+
+	qsort(items, count, sizeof(*items), position_cmp);
+	for (size_t i = 0; i < count; i++)
+		if (kept == 0 || position_cmp(&items[kept - 1], &items[i]) != 0)
+			items[kept++] = items[i];
+	return kept;
+}
+
 static void read_coordinator(struct groups *g, struct group_view *view)
 {
 	int32_t id = client_coordinator(g->client, TARGET_GROUP, view->id);
@@ -386,61 +397,74 @@ static struct position *position_find(struct position *items, size_t count, stru
 	return bsearch(&wanted, items, count, sizeof(*items), position_cmp);
 }
 
-/* Where the partitions begin or end: `offset` is OFFSET_BEGINNING or OFFSET_END. */
-static int read_bounds(struct groups *g, const struct group_partition *rows, unsigned count,
-		       int64_t offset, struct position **out, struct err *err)
-{
-	struct position *items = *out = arena_array(g->arena, count + 1, sizeof(*items));
-	int rc;
+/* Where partitions begin or end, sorted. */
+struct bounds {
+	struct position *items;
+	size_t count;
+};
 
-	for (unsigned i = 0; i < count; i++)
-		items[i] = (struct position){.topic = rows[i].topic,
-					     .partition = rows[i].partition,
-					     .offset = offset,
-					     .leader_epoch = -1};
-	rc = admin_offsets(g->client, items, count, false, NULL, err);
-	for (unsigned i = 0; rc == 0 && i < count; i++) {
-		if (items[i].error != 0 || items[i].offset < 0)
-			items[i].offset = OFFSET_UNKNOWN;
-	}
-	return rc;
+/* Of the partitions of the groups of these types: `offset` is OFFSET_BEGINNING or OFFSET_END. */
+static int bounds_read(struct groups *g, const struct group_view *views, size_t count,
+		       unsigned types, int64_t offset, struct bounds *out, struct err *err)
+{
+	size_t max = 0;
+
+	for (size_t i = 0; i < count; i++)
+		max += types & 1u << views[i].type ? views[i].partition_count : 0;
+	*out = (struct bounds){arena_array(g->arena, max + 1, sizeof(*out->items)), 0};
+	for (size_t i = 0; i < count; i++)
+		for (unsigned n = 0; types & 1u << views[i].type && n < views[i].partition_count;
+		     n++)
+			out->items[out->count++] =
+				(struct position){.topic = views[i].partitions[n].topic,
+						  .partition = views[i].partitions[n].partition,
+						  .offset = offset,
+						  .leader_epoch = -1};
+	out->count = positions_sort_unique(out->items, out->count);
+	return admin_offsets(g->client, out->items, out->count, false, NULL, err);
+}
+
+static int64_t bounds_find(const struct bounds *b, const struct group_partition *p)
+{
+	const struct position *found = position_find(b->items, b->count, p->topic, p->partition);
+
+	return found->error != 0 || found->offset < 0 ? OFFSET_UNKNOWN : found->offset;
 }
 
 /* How much is left to read. Streams groups read from the beginning what has no offset yet. How much
  * a share group has left, its broker told. */
-static int read_lag(struct groups *g, enum group_type type, struct group_partition *rows,
-		    unsigned count, struct err *err)
+static void view_add_lags(const struct groups *g, struct group_view *view,
+			  const struct bounds *begins, const struct bounds *ends)
 {
-	struct position *begins = NULL, *ends;
-	int rc = read_bounds(g, rows, count, OFFSET_END, &ends, err);
+	struct group_partition *rows = (struct group_partition *)view->partitions;
+	unsigned kept = 0;
 
-	if (rc == 0 && type == GROUP_STREAMS)
-		rc = read_bounds(g, rows, count, OFFSET_BEGINNING, &begins, err);
-	for (unsigned i = 0; rc == 0 && i < count; i++) {
+	for (unsigned i = 0; i < view->partition_count; i++) {
 		struct group_partition *p = &rows[i];
 		int64_t from = p->committed;
 
-		p->end = ends[i].offset;
-		if (type == GROUP_SHARE)
-			continue;
-		if (from == OFFSET_UNKNOWN && begins)
-			from = begins[i].offset;
-		p->lag = from == OFFSET_UNKNOWN || p->end == OFFSET_UNKNOWN ? OFFSET_UNKNOWN
-									    : p->end - from;
+		p->end = bounds_find(ends, p);
+		if (from == OFFSET_UNKNOWN && view->type == GROUP_STREAMS)
+			from = bounds_find(begins, p);
+		if (view->type != GROUP_SHARE)
+			p->lag = from == OFFSET_UNKNOWN || p->end == OFFSET_UNKNOWN ? OFFSET_UNKNOWN
+										    : p->end - from;
+		if (!g->args->lag_only || p->lag != 0)
+			rows[kept++] = *p;
 	}
-	return rc;
+	view->partition_count = kept;
 }
 
-/* --lag-only: partitions whose lag is 0 are dropped. */
-static unsigned keep_lagging(struct group_partition *rows, unsigned count)
+int groups_read_lags(struct groups *g, struct group_view *views, size_t count, struct err *err)
 {
-	unsigned kept = 0;
+	struct bounds begins, ends;
+	int rc = bounds_read(g, views, count, GROUPS_ALL, OFFSET_END, &ends, err);
 
-	for (unsigned i = 0; i < count; i++) {
-		if (rows[i].lag != 0)
-			rows[kept++] = rows[i];
-	}
-	return kept;
+	if (rc == 0)
+		rc = bounds_read(g, views, count, GROUPS_STREAMS, OFFSET_BEGINNING, &begins, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		view_add_lags(g, &views[i], &begins, &ends);
+	return rc;
 }
 
 int groups_committed(struct groups *g, const struct group_view *group, struct position **out,
@@ -525,11 +549,9 @@ int groups_read_offsets(struct groups *g, struct group_view *view, struct err *e
 		rc = share_read_offsets(g, view->id, &rows, &count, err);
 	else
 		rc = read_committed(g, view, &rows, &count, err);
-	if (rc == 0)
-		rc = read_lag(g, view->type, rows, count, err);
 	if (rc < 0)
 		return rc;
 	view->partitions = rows;
-	view->partition_count = g->args->lag_only ? keep_lagging(rows, count) : count;
+	view->partition_count = count;
 	return 0;
 }

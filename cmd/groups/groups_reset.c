@@ -93,7 +93,7 @@ int groups_topic_args(struct groups *g, struct position **out, size_t *count, st
 						  : (int16_t)(t ? t->error_code
 								: KERR_UNKNOWN_TOPIC_OR_PARTITION)};
 	}
-	qsort(items, *count, sizeof(*items), position_cmp);
+	*count = positions_sort_unique(items, *count);
 	return 0;
 }
 
@@ -475,19 +475,70 @@ static int reset_partitions(struct groups *g, const struct group_view *group, st
 	return rc < 0 ? rc : reset_check_partitions(g, *out, *count, err);
 }
 
-/* The lines of the file that are this group's. */
-static int reset_from_file(struct groups *g, struct str group, const struct reset_row *file,
-			   size_t file_count, struct position **out, size_t *count, struct err *err)
-{
-	struct position *items = *out = arena_array(g->arena, file_count + 1, sizeof(*items));
+struct reset_plan {
+	struct reset_row *rows;
+	size_t count, cap;
+	/* The lines of --from-file for the groups that are still to come, by file_row_cmp(). */
+	const struct reset_row **file;
+	size_t file_count;
+};
 
+/* By group, topic, partition and line. */
+static int file_row_cmp(const void *a, const void *b)
+{
+	const struct reset_row *x = *(const struct reset_row *const *)a;
+	const struct reset_row *y = *(const struct reset_row *const *)b;
+	int order = str_cmp(x->group, y->group);
+
+	if (order == 0)
+		order = str_cmp(x->topic, y->topic);
+	if (order == 0)
+		order = (x->partition > y->partition) - (x->partition < y->partition);
+	return order ? order : (x > y) - (x < y);
+}
+
+static int reset_load_file(struct groups *g, const struct str *names, size_t count,
+			   struct reset_plan *plan, struct err *err)
+{
+	struct reset_row *rows;
+	int rc = reset_file_read(g, count == 1 && !g->args->all_groups, &rows, &plan->file_count,
+				 err);
+
+	if (rc < 0)
+		return rc;
+	plan->file = arena_array(g->arena, plan->file_count + 1, sizeof(const struct reset_row *));
+	for (size_t i = 0; i < plan->file_count; i++) {
+		if (str_is_null(rows[i].group))
+			rows[i].group = names[0];
+		plan->file[i] = &rows[i];
+	}
+	qsort(plan->file, plan->file_count, sizeof(const struct reset_row *), file_row_cmp);
+	return 0;
+}
+
+/* The lines of the file that are this group's; groups come in sorted order. The last line of a
+ * partition wins, as in Apache's tool. */
+static int reset_from_file(struct groups *g, struct str group, struct reset_plan *plan,
+			   struct position **out, size_t *count, struct err *err)
+{
+	struct position *items;
+	size_t row_count = 0;
+
+	for (; plan->file_count > 0 && str_cmp(plan->file[0]->group, group) < 0; plan->file++)
+		plan->file_count--;
+	while (row_count < plan->file_count && str_eq(plan->file[row_count]->group, group))
+		row_count++;
+	items = *out = arena_array(g->arena, row_count + 1, sizeof(*items));
 	*count = 0;
-	for (size_t i = 0; i < file_count; i++) {
-		if (str_is_null(file[i].group) || str_eq(file[i].group, group))
-			items[(*count)++] = (struct position){.topic = file[i].topic,
-							      .partition = file[i].partition,
-							      .offset = file[i].offset,
-							      .leader_epoch = -1};
+	for (size_t i = 0; i < row_count; i++) {
+		struct position p = {.topic = plan->file[i]->topic,
+				     .partition = plan->file[i]->partition,
+				     .offset = plan->file[i]->offset,
+				     .leader_epoch = -1};
+
+		if (*count == 0 || position_cmp(&items[*count - 1], &p) != 0)
+			++*count;
+		items[*count - 1] = p;
 	}
 	if (*count == 0) {
 		if (!g->run->is_apache)
@@ -496,16 +547,8 @@ static int reset_from_file(struct groups *g, struct str group, const struct rese
 		print_text("\nError: No reset plan for group %.*s found\n", STR(group));
 		return 0;
 	}
-	qsort(items, *count, sizeof(*items), position_cmp);
 	return reset_clamp(g, items, *count, err);
 }
-
-struct reset_plan {
-	struct reset_row *rows;
-	size_t count, cap;
-	const struct reset_row *file;
-	size_t file_count;
-};
 
 static int reset_one(struct groups *g, struct str id, bool is_only, struct reset_plan *plan,
 		     int *code, struct err *err)
@@ -526,7 +569,7 @@ static int reset_one(struct groups *g, struct str id, bool is_only, struct reset
 		return rc;
 	}
 	if (g->args->from_file) {
-		rc = reset_from_file(g, id, plan->file, plan->file_count, &items, &count, err);
+		rc = reset_from_file(g, id, plan, &items, &count, err);
 	} else {
 		rc = reset_partitions(g, &group, &items, &count, err);
 		if (rc == 0)
@@ -571,16 +614,12 @@ static void reset_print(struct groups *g, const struct reset_plan *plan, bool wi
 int groups_reset(struct groups *g, int *code, struct err *err)
 {
 	struct reset_plan plan = {0};
-	struct reset_row *file;
 	struct str *names;
 	size_t count;
 	int rc = groups_names(g, &names, &count, err);
 
-	if (rc == 0 && g->args->from_file) {
-		rc = reset_file_read(g, count == 1 && !g->args->all_groups, &file, &plan.file_count,
-				     err);
-		plan.file = file;
-	}
+	if (rc == 0 && g->args->from_file)
+		rc = reset_load_file(g, names, count, &plan, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = reset_one(g, names[i], count == 1, &plan, code, err);
 	if (rc == 0)

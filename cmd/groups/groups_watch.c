@@ -51,6 +51,7 @@ struct watch {
 static int watch_read(struct watch *w, struct group_view **out, unsigned *out_count,
 		      struct err *err)
 {
+	struct err lag_err = {0};
 	struct str *names;
 	size_t count;
 	int rc;
@@ -71,6 +72,11 @@ static int watch_read(struct watch *w, struct group_view **out, unsigned *out_co
 		if (rc < 0 && rc != E_KAFKA)
 			return rc;
 		*out_count += rc == 0;
+	}
+	rc = groups_read_lags(w->g, *out, *out_count, &lag_err);
+	if (rc < 0) {
+		*out_count = 0;
+		*err = lag_err;
 	}
 	return err->code;
 }

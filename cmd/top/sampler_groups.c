@@ -1,5 +1,6 @@
 /* What coordinators tell of their groups. ListGroups of a broker names those that it coordinates,
  * so that nobody has to be asked for the coordinator, and all of them fit in one request each. */
+#include "cmd/partition_index.h"
 #include "cmd/top/sampler_int.h"
 
 #include "base/clock.h"
@@ -16,15 +17,20 @@ static bool type_is(struct str type, const char *text)
 	return type.len == strlen(text) && strncasecmp(type.data, text, type.len) == 0;
 }
 
-/* The group of that name among those of the request: mostly the `guess`-th. NULL: none. */
-static struct top_group *ask_group(struct sampler *s, const struct ask *ask, struct str id,
-				   size_t guess)
+/* The group of that name among those of the request, which are sorted by id. NULL: none. */
+static struct top_group *ask_group(struct sampler *s, const struct ask *ask, struct str id)
 {
-	for (size_t i = 0; i < ask->group_count; i++) {
-		size_t at = ask->groups[(guess + i) % ask->group_count];
+	for (size_t low = 0, high = ask->group_count; low < high;) {
+		size_t middle = (low + high) / 2;
+		struct top_group *g = &s->groups[ask->groups[middle]];
+		int order = str_cmp(g->id, id);
 
-		if (str_eq(s->groups[at].id, id))
-			return &s->groups[at];
+		if (order == 0)
+			return g;
+		if (order < 0)
+			low = middle + 1;
+		else
+			high = middle;
 	}
 	return NULL;
 }
@@ -93,7 +99,7 @@ static void classic_answer(struct sampler *s, struct ask *ask)
 
 	for (int32_t i = 0; ask->call.rc == 0 && i < r->groups_count; i++) {
 		const struct describe_groups_response_described_group *from = &r->groups[i];
-		struct top_group *g = ask_group(s, ask, from->group_id, (size_t)i);
+		struct top_group *g = ask_group(s, ask, from->group_id);
 
 		if (!g || from->error_code)
 			continue;
@@ -121,7 +127,7 @@ static void modern_groups(struct sampler *s, struct ask *ask,
 {
 	for (int32_t i = 0; ask->call.rc == 0 && i < r->groups_count; i++) {
 		const struct consumer_group_describe_response_described_group *from = &r->groups[i];
-		struct top_group *g = ask_group(s, ask, from->group_id, (size_t)i);
+		struct top_group *g = ask_group(s, ask, from->group_id);
 
 		if (!g || from->error_code)
 			continue;
@@ -201,7 +207,7 @@ static void streams_answer(struct sampler *s, struct ask *ask)
 
 	for (int32_t i = 0; ask->call.rc == 0 && i < r->groups_count; i++) {
 		const struct streams_group_describe_response_described_group *from = &r->groups[i];
-		struct top_group *g = ask_group(s, ask, from->group_id, (size_t)i);
+		struct top_group *g = ask_group(s, ask, from->group_id);
 
 		if (!g || from->error_code)
 			continue;
@@ -248,7 +254,7 @@ static void offsets_answer(struct sampler *s, struct ask *ask)
 	}
 	for (int32_t i = 0; i < r->groups_count; i++) {
 		const struct offset_fetch_response_group *from = &r->groups[i];
-		struct top_group *g = ask_group(s, ask, from->group_id, (size_t)i);
+		struct top_group *g = ask_group(s, ask, from->group_id);
 
 		if (!g || from->error_code)
 			continue;
@@ -303,7 +309,7 @@ static void share_offsets_answer(struct sampler *s, struct ask *ask)
 
 	for (int32_t i = 0; ask->call.rc == 0 && i < r->groups_count; i++) {
 		const struct describe_share_group_offsets_response_group *from = &r->groups[i];
-		struct top_group *g = ask_group(s, ask, from->group_id, (size_t)i);
+		struct top_group *g = ask_group(s, ask, from->group_id);
 
 		if (!g || from->error_code)
 			continue;
@@ -440,15 +446,6 @@ static void groups_ask_offsets(struct sampler *s, int32_t node_id, size_t first)
 		ask_offsets(s, node_id, &picked[i], 1);
 }
 
-/* While a coordinator moves, two brokers may name the same group. */
-static bool groups_have(const struct sampler *s, size_t count, struct str id)
-{
-	for (size_t i = 0; i < count; i++)
-		if (str_eq(s->groups[i].id, id))
-			return true;
-	return false;
-}
-
 static bool group_is_listed(const struct list_groups_response_listed_group *g)
 {
 	/* Those of Connect and others have no partitions. */
@@ -460,16 +457,23 @@ static void groups_answer(struct sampler *s, struct ask *ask)
 {
 	const struct list_groups_response *r = ask->call.response;
 	struct arena *a = &s->into->arena;
+	struct arena scratch;
+	struct partition_index known = {.arena = &scratch};
 	size_t first = s->group_count;
 
 	if (ask->call.rc < 0 || r->error_code)
 		s->into->has_all_groups = false;
 	if (ask->call.rc < 0)
 		return;
+	/* While a coordinator moves, two brokers may name the same group. */
+	arena_init(&scratch);
+	for (size_t i = 0; i < first; i++)
+		partition_index_add(&known, s->groups[i].id, 0, s->groups[i].id.data);
+	partition_index_sort(&known);
 	for (int32_t i = 0; i < r->groups_count; i++) {
 		const struct list_groups_response_listed_group *from = &r->groups[i];
 
-		if (!group_is_listed(from) || groups_have(s, first, from->group_id))
+		if (!group_is_listed(from) || partition_index_find(&known, from->group_id, 0))
 			continue;
 		s->groups =
 			grow_array(s->groups, s->group_count, &s->group_cap, sizeof(*s->groups));
@@ -480,8 +484,10 @@ static void groups_answer(struct sampler *s, struct ask *ask)
 					   .coordinator = ask->node_id,
 					   .member_count = -1};
 	}
+	arena_fini(&scratch);
 	if (s->group_count == first)
 		return;
+	qsort(&s->groups[first], s->group_count - first, sizeof(*s->groups), str_order);
 	for (size_t i = 0; i < ARRAY_LEN(groups_asks); i++)
 		groups_ask(s, ask->node_id, first, i);
 	groups_ask_offsets(s, ask->node_id, first);
