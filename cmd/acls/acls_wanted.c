@@ -50,21 +50,37 @@ static int pattern_of(const struct acls_args *args, int8_t *out, struct err *err
 		       args->pattern);
 }
 
+/* 0 if there is none of that name. */
+static int operation_of(const char *name)
+{
+	for (int operation = ACL_ALL; operation < ACL_OPERATION_COUNT; operation++)
+		if (is_name(acl_operation_name(operation), trimmed(name)))
+			return operation;
+	return 0;
+}
+
 /* Bits 1 << enum acl_operation; bit 0: one that there is none of. */
 static uint32_t operations_of(const struct acls_args *args)
 {
 	uint32_t all = 0;
 
-	for (unsigned i = 0; i < args->operations.count; i++) {
-		struct str text = trimmed(args->operations.items[i]);
-		int operation = ACL_ALL;
-
-		while (operation < ACL_OPERATION_COUNT &&
-		       !is_name(acl_operation_name(operation), text))
-			operation++;
-		all |= operation < ACL_OPERATION_COUNT ? 1u << operation : 1;
-	}
+	for (unsigned i = 0; i < args->operations.count; i++)
+		all |= 1u << operation_of(args->operations.items[i]);
 	return args->operations.count > 0 ? all : 1u << ACL_ALL;
+}
+
+/* Apache's tool reports an unknown operation as one that the resource does not support. */
+static int check_operation_names(const struct run *run, const struct acls_args *args,
+				 struct err *err)
+{
+	for (unsigned i = 0; !run->is_apache && !args->list && i < args->operations.count; i++) {
+		const char *name = args->operations.items[i];
+
+		if (operation_of(name) == 0)
+			return err_set(err, E_USAGE, "--operation: unknown operation '%s'%s", name,
+				       strchr(name, ',') ? "; repeat the option for each one" : "");
+	}
+	return 0;
 }
 
 /* What a resource of that type is wanted for; 0: it is not meant. */
@@ -162,7 +178,10 @@ static int add_resource(struct run *run, const struct acls_args *args, struct wa
 	if (rc == 0)
 		rc = add_entries(run, w, operations, ACL_DENY, &args->deny_principals,
 				 &args->deny_hosts, err);
-	return rc < 0 || w->entry_count == 0 ? rc : check_operations(run, type, operations, err);
+	/* An unknown operation yields no entry, and --remove without entries removes all ACLs. */
+	if (rc == 0 && args->allow_principals.count + args->deny_principals.count > 0)
+		rc = check_operations(run, type, operations, err);
+	return rc;
 }
 
 int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_list *out,
@@ -182,6 +201,8 @@ int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_lis
 	size_t max = 1;
 	int rc = pattern_of(args, &resource.pattern_type, err);
 
+	if (rc == 0)
+		rc = check_operation_names(run, args, err);
 	for (size_t i = 0; i < ARRAY_LEN(given); i++)
 		max += given[i].names->count;
 	*out = (struct wanted_list){.items = arena_array(&run->arena, max, sizeof(*out->items))};
