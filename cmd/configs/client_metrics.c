@@ -1,6 +1,8 @@
 /* client-metrics: which metrics clients send to the brokers (kafka-client-metrics, KIP-714). A
  * subscription is a resource with three configs. */
 #include "cmd/configs/configs_int.h"
+#include "cmd/escape.h"
+#include "cmd/json_out.h"
 #include "cmd/kafka_error.h"
 #include "cmd/print.h"
 
@@ -13,6 +15,7 @@ static int client_metrics_refuse(const struct run *run, const struct err *err);
 
 struct client_metrics_args {
 	struct cluster_args cluster;
+	struct output_args output;
 	bool alter, delete, describe, list, generate_name;
 	const char *name, *interval, *match, *metrics;
 };
@@ -21,6 +24,7 @@ struct client_metrics_args {
 
 static const struct opt client_metrics_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_OUTPUT,
 	{"alter", OPT_FLAG, AT(alter), .help = "Make or change a subscription."},
 	{"delete", OPT_FLAG, AT(delete), .help = "Delete a subscription."},
 	{"describe", OPT_FLAG, AT(describe), .help = "Show subscriptions and their configs."},
@@ -93,6 +97,19 @@ static int client_metrics_check(const struct run *run, const struct client_metri
 
 /* ---- The actions ----------------------------------------------------------------------------- */
 
+/* `result`: what was done to it; NULL: it is listed. */
+static void subscription_json(struct str name, const char *result)
+{
+	struct json_out j = {0};
+
+	json_out_open(&j, NULL, '{');
+	json_out_str(&j, "name", name);
+	if (result)
+		json_out_text(&j, "result", result);
+	json_out_close(&j, '}');
+	print_byte('\n');
+}
+
 static void change_add(struct changes *changes, const char *name, const char *value)
 {
 	if (value)
@@ -110,8 +127,10 @@ static int subscription_alter(struct configs *c, const struct client_metrics_arg
 	change_add(&changes, "match", args->match);
 	change_add(&changes, "metrics", args->metrics);
 	rc = resource_alter(c, &changes, err);
-	if (rc == 0)
-		print_text("Altered client metrics config for %.*s.\n", STR(c->entities.names[0]));
+	if (rc == 0 && c->format == OUTPUT_JSON)
+		subscription_json(c->entities.names[0], "altered");
+	else if (rc == 0)
+		output_say("Altered client metrics config for %.*s.\n", STR(c->entities.names[0]));
 	return rc;
 }
 
@@ -124,9 +143,41 @@ static int subscription_delete(struct configs *c, struct err *err)
 	struct changes changes = {items, ARRAY_LEN(items)};
 	int rc = resource_alter(c, &changes, err);
 
-	if (rc == 0)
-		print_text("Deleted client metrics config for %.*s.\n", STR(c->entities.names[0]));
+	if (rc == 0 && c->format == OUTPUT_JSON)
+		subscription_json(c->entities.names[0], "deleted");
+	else if (rc == 0)
+		output_say("Deleted client metrics config for %.*s.\n", STR(c->entities.names[0]));
 	return rc;
+}
+
+static void subscription_print(struct configs *c, struct str name,
+			       const struct describe_configs_response_result *r)
+{
+	const struct describe_configs_response_resource_result *configs = r->configs;
+	struct json_out j = {0};
+
+	if (c->format == OUTPUT_JSON) {
+		json_out_open(&j, NULL, '{');
+		json_out_str(&j, "name", name);
+		json_out_open(&j, "configs", '{');
+		for (int32_t i = 0; i < r->configs_count; i++)
+			json_out_str(&j, escape_terminal_str(c->arena, configs[i].name),
+				     configs[i].value);
+		json_out_close(&j, '}');
+		json_out_close(&j, '}');
+		print_byte('\n');
+	} else if (c->format == OUTPUT_TABLE) {
+		for (int32_t i = 0; i < r->configs_count; i++)
+			grid_add(&c->grid, escape_terminal_str(c->arena, name),
+				 escape_terminal_str(c->arena, configs[i].name),
+				 configs[i].value.len > 0
+					 ? escape_terminal_str(c->arena, configs[i].value)
+					 : NULL);
+	} else {
+		print_text("Client metrics configs for %.*s are:\n", STR(name));
+		for (int32_t i = 0; i < r->configs_count; i++)
+			print_text("  %.*s=%.*s\n", STR(configs[i].name), STR(configs[i].value));
+	}
 }
 
 static int subscription_describe(struct configs *c, struct str name, struct err *err)
@@ -151,32 +202,38 @@ static int subscription_describe(struct configs *c, struct str name, struct err 
 	if (response->results[0].error_code != KERR_NONE)
 		return kafka_error_set(err, response->results[0].error_code,
 				       response->results[0].error_message);
-	print_text("Client metrics configs for %.*s are:\n", STR(name));
 	configs = response->results[0].configs;
 	qsort(configs, (size_t)response->results[0].configs_count, sizeof(*configs), str_order);
-	for (int32_t i = 0; i < response->results[0].configs_count; i++)
-		print_text("  %.*s=%.*s\n", STR(configs[i].name), STR(configs[i].value));
+	subscription_print(c, name, &response->results[0]);
 	return 0;
 }
 
 static int subscriptions_show(struct configs *c, const struct client_metrics_args *args,
 			      struct err *err)
 {
+	static const char *const titles[] = {"NAME", "CONFIG", "VALUE"};
 	struct str *names;
 	size_t count;
 	bool is_there = !args->name;
 	int rc = resource_list(c, c->entities.types[0], &names, &count, err);
 
+	grid_init(&c->grid, c->arena, titles, args->describe ? ARRAY_LEN(titles) : 1);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		if (args->name && !str_is(names[i], args->name))
 			continue;
 		is_there = true;
 		if (args->describe)
 			rc = subscription_describe(c, names[i], err);
+		else if (c->format == OUTPUT_JSON)
+			subscription_json(names[i], NULL);
+		else if (c->format == OUTPUT_TABLE)
+			grid_add(&c->grid, escape_terminal_str(c->arena, names[i]));
 		else
 			print_text("%.*s\n", STR(names[i]));
 	}
-	if (rc == 0 && args->list && count == 0 && c->run->is_apache)
+	if (rc == 0 && is_there && c->format == OUTPUT_TABLE)
+		grid_print(&c->grid);
+	if (rc == 0 && args->list && count == 0 && c->run->is_apache && c->format == OUTPUT_TEXT)
 		print_byte('\n');
 	if (rc < 0 || is_there)
 		return rc;
@@ -213,8 +270,12 @@ static int client_metrics_run(struct run *run, void *data)
 	struct err err = {0};
 	int rc = client_metrics_check(run, args, &err);
 
+	if (rc == 0)
+		rc = output_format(&args->output, &c.format, &err);
 	if (rc < 0)
 		return run->is_apache ? client_metrics_refuse(run, &err) : help_usage(run, &err);
+	if (args->list || args->describe)
+		output_for_reader(run, &args->output, &c.format);
 	if (args->generate_name) {
 		uuid_format(uuid_random(), generated);
 		args->name = generated;
