@@ -2,6 +2,7 @@
 #include "cmd/print.h"
 
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
 #include <unistd.h>
 
@@ -9,6 +10,11 @@
 #define PATIENCE_MS 800
 /* The same for the end of a transaction, which keeps readers waiting while it is open. */
 #define ABORT_PATIENCE_MS 5000
+/* How long records are still sent after SIGTERM; leaves time to report those that were not. */
+#define TERM_FLUSH_MS 12000
+
+_Static_assert(2 * PATIENCE_MS + TERM_FLUSH_MS + ABORT_PATIENCE_MS < SIGNALS_GRACE_S * 1000,
+	       "a producer ends by itself within the grace period");
 
 static void signals_caught(uv_signal_t *handle, int number)
 {
@@ -25,33 +31,60 @@ static void signals_caught(uv_signal_t *handle, int number)
 }
 
 static const int signals_numbers[SIGNALS_COUNT] = {SIGINT, SIGTERM, SIGHUP};
-static volatile sig_atomic_t signals_seen;
-static void (*signals_next)(int number); /* libuv's */
+static volatile sig_atomic_t signals_seen, signals_is_terminating, signals_second_exits;
+static void (*signals_next)(int number); /* libuv's, or the command's own */
 
-/* The loop does not run during a write: the second signal must end the process from here. */
+static void signals_overdue(int number)
+{
+	static const char text[] = "kavka: shutdown after SIGTERM timed out\n";
+	struct pollfd p = {.fd = STDERR_FILENO, .events = POLLOUT};
+
+	(void)number;
+	if (poll(&p, 1, 0) == 1)
+		(void)!write(STDERR_FILENO, text, sizeof(text) - 1);
+	_exit(128 + SIGTERM);
+}
+
+/* The loop does not run during a write or a computation: what must not wait happens here. */
 static void signals_note(int number)
 {
-	if (signals_seen && number != SIGHUP)
+	if (signals_second_exits && signals_seen && number != SIGHUP)
 		_exit(128 + number);
+	if (number == SIGTERM && !signals_is_terminating) {
+		signals_is_terminating = 1;
+		signal(SIGALRM, signals_overdue);
+		alarm(SIGNALS_GRACE_S);
+	}
 	signals_seen = 1;
 	signals_next(number);
 }
 
+/* Puts signals_note() before the signal's handler, and lets the signal interrupt system calls. */
+static void signals_wrap(int number)
+{
+	struct sigaction action;
+
+	sigaction(number, NULL, &action);
+	if (action.sa_flags & SA_SIGINFO || action.sa_handler == SIG_DFL ||
+	    action.sa_handler == SIG_IGN || action.sa_handler == signals_note)
+		return;
+	signals_next = action.sa_handler;
+	action.sa_handler = signals_note;
+	action.sa_flags &= ~SA_RESTART;
+	sigaction(number, &action, NULL);
+	print_stop_on(&signals_seen);
+}
+
+void signals_enforce_term(void)
+{
+	signals_wrap(SIGTERM);
+}
+
 void signals_stop_writes(void)
 {
-	for (unsigned i = 0; i < SIGNALS_COUNT; i++) {
-		struct sigaction action;
-
-		sigaction(signals_numbers[i], NULL, &action);
-		if (action.sa_flags & SA_SIGINFO || action.sa_handler == SIG_DFL ||
-		    action.sa_handler == SIG_IGN || action.sa_handler == signals_note)
-			continue;
-		signals_next = action.sa_handler;
-		action.sa_handler = signals_note;
-		action.sa_flags &= ~SA_RESTART;
-		sigaction(signals_numbers[i], &action, NULL);
-	}
-	print_stop_on(&signals_seen);
+	signals_second_exits = 1;
+	for (unsigned i = 0; i < SIGNALS_COUNT; i++)
+		signals_wrap(signals_numbers[i]);
 }
 
 bool signals_came(void)
@@ -73,6 +106,7 @@ void signals_start(struct signals *s, struct client *client)
 			uv_signal_start(&s->handles[i], signals_caught, signals_numbers[i]);
 		uv_unref((uv_handle_t *)&s->handles[i]);
 	}
+	signals_enforce_term();
 }
 
 void signals_stop(struct signals *s)
@@ -97,7 +131,11 @@ int signals_flush(const struct signals *s, struct producer *p, struct err *err)
 			       producer_pending(p), err_message(why));
 	print_error("kavka: still sending %" PRIu64 "; another signal ends it at once\n",
 		    producer_pending(p));
-	return producer_flush(p, -1, err);
+	rc = producer_flush(p, s->caught == SIGTERM ? TERM_FLUSH_MS : -1, err);
+	if (rc == E_TIMEOUT && producer_pending(p) > 0)
+		return err_set(err, rc, "given up, %" PRIu64 " not acknowledged after SIGTERM",
+			       producer_pending(p));
+	return rc;
 }
 
 struct patience {

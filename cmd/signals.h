@@ -8,6 +8,8 @@
 #include "client/producer.h"
 
 #define SIGNALS_COUNT 3
+/* The process exits this long after SIGTERM at the latest: before Kubernetes would kill it. */
+#define SIGNALS_GRACE_S 20
 
 struct signals {
 	struct client *client;
@@ -22,14 +24,19 @@ struct signals {
 void signals_start(struct signals *s, struct client *client);
 /* Before client_free(). */
 void signals_stop(struct signals *s);
-/* Lets the signals end a write to stdout whose reader takes nothing (print_stop_on()); one at a
- * time in a process. After signals_start(). */
+/* Makes SIGTERM end the process wherever it is stuck: writes to a stdout whose reader takes nothing
+ * fail (print_stop_on()), and after SIGNALS_GRACE_S it exits with 143. signals_start() does this; a
+ * command with a handler of its own calls it after installing that. */
+void signals_enforce_term(void);
+/* Lets the other signals end such a write too, and a second signal end the process even while the
+ * loop does not run. After signals_start(). */
 void signals_stop_writes(void);
-/* Has one come, perhaps while the loop does not run? After signals_stop_writes(). */
+/* Has SIGTERM come, or after signals_stop_writes() any of them, while the loop may not run? */
 bool signals_came(void);
 /* Waits until each record that was taken is reported, as producer_flush() does. The signal that
  * ended the taking does not end this, unless nothing can be delivered: then it gives up within a
- * second, with E_TIMEOUT and why. Else it says how many records are still being sent. */
+ * second, with E_TIMEOUT and why. Else it says how many records are still being sent; after SIGTERM
+ * it gives up on them before the grace period ends. */
 MUST_USE int signals_flush(const struct signals *s, struct producer *p, struct err *err);
 /* producer_abort(). The signal that ended the sending does not end this, unless no broker answers:
  * then it gives up within seconds, with E_INTERRUPTED. */

@@ -1,6 +1,7 @@
 /* log: what nodes said, in the order of time. */
 #include "cmd/lab/lab_int.h"
 #include "cmd/print.h"
+#include "cmd/signals.h"
 
 #include "base/mem.h"
 
@@ -200,6 +201,7 @@ int lab_log_run(struct run *run, void *data)
 	if (rc == 0) {
 		sigaction(SIGINT, &action, NULL);
 		sigaction(SIGTERM, &action, NULL);
+		signals_enforce_term();
 		rc = follow(all, count, args->follow, &err);
 	}
 	for (unsigned i = 0; i < count; i++) {

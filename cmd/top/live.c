@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "cmd/print.h"
+#include "cmd/signals.h"
 #include "cmd/utf8.h"
 
 #include <errno.h>
@@ -239,6 +240,7 @@ static void live_watch(struct live *l)
 		l->signals[i].data = l;
 		uv_signal_start(&l->signals[i], live_signalled, live_signals[i]);
 	}
+	signals_enforce_term();
 	uv_poll_init(loop, &l->input, l->keys_fd);
 	l->input.data = l;
 	uv_poll_start(&l->input, UV_READABLE, live_polled);

@@ -1,6 +1,7 @@
 /* trace: a proxy between any client and any cluster that tells each request and response. */
 #include "cmd/trace/trace_int.h"
 #include "cmd/print.h"
+#include "cmd/signals.h"
 
 #include "base/mem.h"
 #include "base/near.h"
@@ -186,6 +187,7 @@ static void trace_loop(struct trace *t)
 		t->signals[i].data = t;
 		uv_signal_start_oneshot(&t->signals[i], trace_signal, numbers[i]);
 	}
+	signals_enforce_term();
 	uv_prepare_init(&t->loop, &t->flush);
 	t->flush.data = t;
 	uv_prepare_start(&t->flush, trace_flush);
