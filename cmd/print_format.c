@@ -186,3 +186,26 @@ void print_format(struct out *out, const char *fmt, va_list args)
 	}
 	va_end(rest);
 }
+
+void print_format_out(struct out *out, const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	print_format(out, fmt, args);
+	va_end(args);
+}
+
+void print_format_text(char *text, size_t size, const char *fmt, va_list args)
+{
+	struct out out;
+	size_t len;
+
+	out_init(&out, SIZE_MAX / 2);
+	print_format(&out, fmt, args);
+	len = MIN(out.len, size - 1);
+	if (len > 0)
+		memcpy(text, out.data, len);
+	text[len] = '\0';
+	out_fini(&out);
+}

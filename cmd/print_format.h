@@ -13,6 +13,10 @@
  * The precision of %.*s is the exact length, as STR() passes it, and not a maximum: a NUL is
  * escaped instead of ending the text, so that one name cannot pass for another. */
 void print_format(struct out *out, const char *fmt, va_list args) PRINTF_LIKE(2, 0);
+/* The same with the arguments in place. */
+void print_format_out(struct out *out, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* The same into `size` bytes, terminated and truncated as by vsnprintf(). */
+void print_format_text(char *text, size_t size, const char *fmt, va_list args) PRINTF_LIKE(3, 0);
 
 /* The control sequence that selects a graphic rendition (ECMA-48 SGR): 0 resets, 1 is bold, 2 dim,
  * 31 to 36 are colours. These strings are recognized by their address, and are the only arguments

@@ -1,5 +1,6 @@
 /* What the files of the tree say: the words of toString() in Apache Kafka. */
 #include "cmd/metadata_shell/shell_int.h"
+#include "cmd/print_format.h"
 
 #include "base/mem.h"
 
@@ -70,12 +71,13 @@ static void list_endpoints(struct out *out, const struct image_endpoint *endpoin
 	}
 	out_text(out, ", listeners=[");
 	for (uint32_t i = 0; i < count; i++)
-		out_printf(out,
-			   "%sEndpoint(listenerName='%.*s', securityProtocol=%s, host='%.*s', "
-			   "port=%u)",
-			   i > 0 ? ", " : "", STR(sorted[i].name),
-			   CODE_NAME(protocols, sorted[i].security_protocol), STR(sorted[i].host),
-			   sorted[i].port);
+		print_format_out(
+			out,
+			"%sEndpoint(listenerName='%.*s', securityProtocol=%s, host='%.*s', "
+			"port=%u)",
+			i > 0 ? ", " : "", STR(sorted[i].name),
+			CODE_NAME(protocols, sorted[i].security_protocol), STR(sorted[i].host),
+			sorted[i].port);
 	out_byte(out, ']');
 	free(sorted);
 }
@@ -92,7 +94,7 @@ static void list_features(struct out *out, const struct image_feature_range *ran
 	for (uint32_t i = 0; i < count; i++) {
 		const struct image_feature_range *r = &sorted[i];
 
-		out_printf(out, "%s%.*s: %d", i > 0 ? ", " : "", STR(r->name), r->min);
+		print_format_out(out, "%s%.*s: %d", i > 0 ? ", " : "", STR(r->name), r->min);
 		if (r->max != r->min && r->max == INT16_MAX)
 			out_byte(out, '+');
 		else if (r->max != r->min)
@@ -121,7 +123,7 @@ void text_broker(struct out *out, const void *item)
 	if (str_is_null(b->rack))
 		out_text(out, ", rack=Optional.empty");
 	else
-		out_printf(out, ", rack=Optional[%.*s]", STR(b->rack));
+		print_format_out(out, ", rack=Optional[%.*s]", STR(b->rack));
 	out_printf(out, ", fenced=%s, inControlledShutdown=%s, isMigratingZkBroker=%s",
 		   yes(b->fenced), yes(b->in_controlled_shutdown), yes(b->is_migrating_zk_broker));
 	list_uuids(out, ", directories", b->log_dirs, b->log_dir_count);
@@ -171,12 +173,12 @@ void text_acl(struct out *out, const void *item)
 {
 	const struct acl *acl = &((const struct image_acl *)item)->acl;
 
-	out_printf(out,
-		   "StandardAcl[resourceType=%s, resourceName=%.*s, patternType=%s, "
-		   "principal=%.*s, host=%.*s, operation=%s, permissionType=%s]",
-		   acl_resource_name(acl->resource_type), STR(acl->name),
-		   acl_pattern_name(acl->pattern_type), STR(acl->principal), STR(acl->host),
-		   acl_operation_name(acl->operation), acl_permission_name(acl->permission));
+	print_format_out(out,
+			 "StandardAcl[resourceType=%s, resourceName=%.*s, patternType=%s, "
+			 "principal=%.*s, host=%.*s, operation=%s, permissionType=%s]",
+			 acl_resource_name(acl->resource_type), STR(acl->name),
+			 acl_pattern_name(acl->pattern_type), STR(acl->principal), STR(acl->host),
+			 acl_operation_name(acl->operation), acl_permission_name(acl->permission));
 }
 
 static void hex(struct out *out, const char *name, struct slice bytes)
@@ -201,10 +203,11 @@ void text_token(struct out *out, const void *item)
 {
 	const struct image_token *t = item;
 
-	out_printf(out, "DelegationTokenDatatokenId=%.*s(owner=%.*s(tokenRequester=%.*s(renewers=",
-		   STR(t->token_id), STR(t->owner), STR(t->requester));
+	print_format_out(out,
+			 "DelegationTokenDatatokenId=%.*s(owner=%.*s(tokenRequester=%.*s(renewers=",
+			 STR(t->token_id), STR(t->owner), STR(t->requester));
 	for (uint32_t i = 0; i < t->renewer_count; i++)
-		out_printf(out, "%s%.*s", i > 0 ? " " : "", STR(t->renewers[i]));
+		print_format_out(out, "%s%.*s", i > 0 ? " " : "", STR(t->renewers[i]));
 	out_printf(out,
 		   ", issueTimestamp=%" PRId64 ", maxTimestamp=%" PRId64
 		   "), expiryTimestamp=%" PRId64,

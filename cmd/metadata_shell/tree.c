@@ -1,3 +1,4 @@
+#include "cmd/escape.h"
 #include "cmd/metadata_shell/shell_int.h"
 #include "cmd/number_text.h"
 #include "cmd/version.h"
@@ -29,8 +30,11 @@ static void add_file(struct node *directory, const char *name, const void *item,
 	node_add(directory, &(struct node){.name = name, .item = item, .text = text});
 }
 
+/* Names and contents are terminated strings: text with a NUL is kept as it is displayed. */
 static const char *keep_str(struct tree *t, struct str s)
 {
+	if (s.len > 0 && memchr(s.data, '\0', s.len))
+		return escape_terminal_str(&t->arena, s);
 	return arena_strndup(&t->arena, s.data ? s.data : "", s.len);
 }
 
@@ -153,7 +157,7 @@ static void fill_features(struct tree *t, struct node *directory)
 		 version ? arena_printf(&t->arena, "Optional[%s]", version) : "Optional.empty",
 		 text_string);
 	for (; f; f = image_feature_next(t->image, f->name))
-		add_file(directory, arena_printf(&t->arena, "finalized_%.*s", STR(f->name)),
+		add_file(directory, arena_printf(&t->arena, "finalized_%s", keep_str(t, f->name)),
 			 keep_int(t, f->level), text_string);
 }
 
@@ -178,8 +182,8 @@ static void fill_configs(struct tree *t, struct node *directory)
 
 	for (; c; c = image_config_next(t->image, c))
 		add_directory(directory,
-			      arena_printf(&t->arena, "%s%s%.*s", types[c->type],
-					   c->name.len > 0 ? ":" : "", STR(c->name)),
+			      arena_printf(&t->arena, "%s%s%s", types[c->type],
+					   c->name.len > 0 ? ":" : "", keep_str(t, c->name)),
 			      c, fill_config);
 }
 
@@ -208,16 +212,16 @@ static const char *quota_name(struct tree *t, const struct image_quota *quota)
 	for (uint32_t i = 0; i < quota->part_count; i++) {
 		const struct image_quota_part *part = &quota->parts[i];
 
-		out_printf(&name, "%s%.*s(", i > 0 ? "_" : "",
-			   STR(str_is(part->type, "client-id") ? STR_LIT("clientId") : part->type));
+		out_printf(&name, "%s%s(", i > 0 ? "_" : "",
+			   str_is(part->type, "client-id") ? "clientId" : keep_str(t, part->type));
 		for (size_t c = 0; c < part->name.len; c++) {
-			if (strchr("\\()", part->name.data[c]))
+			if (part->name.data[c] && strchr("\\()", part->name.data[c]))
 				out_byte(&name, '\\');
 			out_byte(&name, (uint8_t)part->name.data[c]);
 		}
 		out_text(&name, str_is_null(part->name) ? "<default>)" : ")");
 	}
-	kept = arena_strndup(&t->arena, (const char *)name.data, name.len);
+	kept = keep_str(t, (struct str){(const char *)name.data, name.len});
 	out_fini(&name);
 	return kept;
 }

@@ -186,16 +186,17 @@ static double known(int64_t value)
 
 static void cell_name(struct cell *cell, struct str topic, int32_t partition)
 {
-	int len = snprintf(cell->room, sizeof(cell->room), "-%d", partition);
-	size_t max = sizeof(cell->room) - (size_t)len - 1;
+	char suffix[16];
+	size_t suffix_len = (size_t)snprintf(suffix, sizeof(suffix), "-%d", partition);
+	size_t len = MIN(topic.len, sizeof(cell->room) - suffix_len - 1);
 
+	if (len > 0)
+		memcpy(cell->room, topic.data, len);
 	/* The number is what tells the rows apart: a long name gives way. */
-	if (topic.len > max)
-		len = snprintf(cell->room, sizeof(cell->room), "%.*s~-%d", (int)max - 1, topic.data,
-			       partition);
-	else
-		len = snprintf(cell->room, sizeof(cell->room), "%.*s-%d", STR(topic), partition);
-	cell->text = (struct str){cell->room, (size_t)len};
+	if (len < topic.len)
+		cell->room[len - 1] = '~';
+	memcpy(cell->room + len, suffix, suffix_len + 1);
+	cell->text = (struct str){cell->room, len + suffix_len};
 }
 
 static void cell_ids(struct cell *cell, const int32_t *ids, int32_t count)

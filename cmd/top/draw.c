@@ -1,3 +1,4 @@
+#include "cmd/print_format.h"
 #include "cmd/top/draw.h"
 
 #include "base/mem.h"
@@ -31,7 +32,7 @@ static void put_text(struct screen *s, unsigned *x, unsigned y, struct style sty
 	va_list args;
 
 	va_start(args, fmt);
-	vsnprintf(text, sizeof(text), fmt, args);
+	print_format_text(text, sizeof(text), fmt, args);
 	va_end(args);
 	*x += screen_put(s, *x, y, s->width, str_of(text), style);
 }
@@ -148,8 +149,9 @@ static void draw_tabs(struct screen *s, struct view *v, unsigned y)
 		put_text(s, &x, y, STYLE(TONE_PLAIN), " ");
 	}
 	for (unsigned i = 0; i < v->depth; i++)
-		put_text(s, &x, y, (struct style){.is_bold = true}, "> %s%s ",
-			 v->below[i].scope == SCOPE_BROKER ? "broker " : "", v->below[i].of);
+		put_text(s, &x, y, (struct style){.is_bold = true}, "> %s%.*s ",
+			 v->below[i].scope == SCOPE_BROKER ? "broker " : "",
+			 STR(place_of(&v->below[i])));
 	if (p->filter[0])
 		put_text(s, &x, y, STYLE(TONE_CYAN), "  /%s  %zu", p->filter, v->rows.count);
 }

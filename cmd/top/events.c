@@ -1,3 +1,4 @@
+#include "cmd/print_format.h"
 #include "cmd/top/events.h"
 
 #include "base/mem.h"
@@ -52,7 +53,7 @@ void events_add(struct top_events *e, int64_t wall_ms, enum tone tone, const cha
 	event->wall_ms = wall_ms;
 	event->tone = tone;
 	va_start(args, fmt);
-	vsnprintf(event->text, sizeof(event->text), fmt, args);
+	print_format_text(event->text, sizeof(event->text), fmt, args);
 	va_end(args);
 }
 

@@ -1,3 +1,4 @@
+#include "cmd/print_format.h"
 #include "cmd/top/model.h"
 
 #include "base/mem.h"
@@ -6,8 +7,6 @@
 #include <math.h>
 #include <stdio.h>
 #include <string.h>
-
-#define NAME_MAX_BYTES 300
 
 void model_init(struct top_model *m)
 {
@@ -35,11 +34,14 @@ struct snapshot *model_next(struct top_model *m)
 static struct history *model_history(struct top_model *m, const char *kind, struct str name,
 				     int32_t number, double value)
 {
-	char key[NAME_MAX_BYTES];
 	struct history *h;
+	struct out key;
 
-	snprintf(key, sizeof(key), "%s:%.*s:%d", kind, STR(name), number);
-	h = history_get(&m->histories, key);
+	out_init(&key, SIZE_MAX / 2);
+	print_format_out(&key, "%s:%.*s:%d", kind, STR(name), number);
+	out_byte(&key, '\0');
+	h = history_get(&m->histories, (const char *)key.data);
+	out_fini(&key);
 	history_push(h, value);
 	return h;
 }

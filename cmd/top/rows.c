@@ -1,3 +1,4 @@
+#include "cmd/print_format.h"
 #include "cmd/top/rows.h"
 
 #include "base/mem.h"
@@ -41,8 +42,7 @@ static void rows_add(struct rows *r, const void *item, const void *owner, const 
 	r->items = grow_array(r->items, r->count, &r->cap, sizeof(*r->items));
 	row = &r->items[r->count];
 	*row = (struct row){.item = item, .owner = owner};
-	rows_key(r, row, key);
-	if (*filter && !text_has(key, strlen(key), filter))
+	if (*filter && !text_has(key, strlen(rows_key(r, row, key)), filter))
 		return;
 	r->count++;
 }
@@ -185,6 +185,16 @@ void rows_sort(struct rows *r, unsigned column, bool is_reversed)
 
 /* ---- Cells -------------------------------------------------------------------------------- */
 
+/* Escaped, so that names which differ behind a NUL have different keys. */
+static PRINTF_LIKE(2, 3) void key_print(char text[ROW_KEY_MAX], const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	print_format_text(text, ROW_KEY_MAX, fmt, args);
+	va_end(args);
+}
+
 const char *rows_key(const struct rows *r, const struct row *row, char text[ROW_KEY_MAX])
 {
 	const struct top_broker *b = row->item;
@@ -195,17 +205,13 @@ const char *rows_key(const struct rows *r, const struct row *row, char text[ROW_
 	const struct top_event *e = row->item;
 
 	switch (r->scope) {
-	case SCOPE_BROKERS:
-		snprintf(text, ROW_KEY_MAX, "%d %.*s:%d", b->id, STR(b->host), b->port);
-		break;
-	case SCOPE_TOPICS: snprintf(text, ROW_KEY_MAX, "%.*s", STR(t->name)); break;
-	case SCOPE_GROUPS: snprintf(text, ROW_KEY_MAX, "%.*s", STR(g->id)); break;
-	case SCOPE_EVENTS: snprintf(text, ROW_KEY_MAX, "%s", e->text); break;
+	case SCOPE_BROKERS: key_print(text, "%d %.*s:%d", b->id, STR(b->host), b->port); break;
+	case SCOPE_TOPICS: key_print(text, "%.*s", STR(t->name)); break;
+	case SCOPE_GROUPS: key_print(text, "%.*s", STR(g->id)); break;
+	case SCOPE_EVENTS: key_print(text, "%s", e->text); break;
 	case SCOPE_TOPIC:
-	case SCOPE_BROKER: snprintf(text, ROW_KEY_MAX, "%.*s-%d", STR(t->name), p->index); break;
-	case SCOPE_GROUP:
-		snprintf(text, ROW_KEY_MAX, "%.*s-%d", STR(gp->topic), gp->partition);
-		break;
+	case SCOPE_BROKER: key_print(text, "%.*s-%d", STR(t->name), p->index); break;
+	case SCOPE_GROUP: key_print(text, "%.*s-%d", STR(gp->topic), gp->partition); break;
 	case SCOPE_COUNT: text[0] = '\0'; break;
 	}
 	return text;

@@ -25,7 +25,9 @@ const struct view_help view_helps[] = {
 static void place_init(struct place *p, enum top_scope scope, struct str of)
 {
 	*p = (struct place){.scope = scope, .sort_column = rows_table(scope)->sort_column};
-	snprintf(p->of, sizeof(p->of), "%.*s", STR(of));
+	p->of_len = MIN(of.len, sizeof(p->of) - 1);
+	if (p->of_len > 0)
+		memcpy(p->of, of.data, p->of_len);
 }
 
 void view_init(struct view *v, struct top_model *m, int64_t interval_ms)
@@ -50,7 +52,7 @@ struct str view_topic(struct view *v)
 {
 	for (unsigned i = v->depth; i-- > 0;)
 		if (v->below[i].scope == SCOPE_TOPIC)
-			return str_of(v->below[i].of);
+			return place_of(&v->below[i]);
 	return STR_NULL;
 }
 
@@ -90,7 +92,7 @@ void view_update(struct view *v)
 {
 	struct place *p = view_place(v);
 
-	rows_list(&v->rows, v->model, p->scope, str_of(p->of), p->filter, v->shows_internal);
+	rows_list(&v->rows, v->model, p->scope, place_of(p), p->filter, v->shows_internal);
 	rows_sort(&v->rows, p->sort_column, p->is_reversed);
 	view_find_selected(v);
 	if (p->selected < p->first)

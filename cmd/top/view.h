@@ -14,13 +14,19 @@
 
 struct place {
 	enum top_scope scope;
-	char of[ROW_KEY_MAX];   /* the topic, broker or group */
+	char of[ROW_KEY_MAX]; /* the topic, broker or group: any bytes */
+	size_t of_len;
 	char key[ROW_KEY_MAX];  /* of the row that is selected; "": the first one */
 	size_t selected, first; /* row numbers: that one, and the uppermost that is shown */
 	unsigned sort_column;
 	bool is_reversed;
 	char filter[VIEW_FILTER_MAX];
 };
+
+static inline struct str place_of(const struct place *p)
+{
+	return (struct str){p->of, p->of_len};
+}
 
 struct view {
 	struct place tabs[VIEW_TAB_COUNT], below[VIEW_DEPTH_MAX];

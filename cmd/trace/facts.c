@@ -23,13 +23,13 @@ static bool name_is(const struct wire_field *f, const char *name)
 	return strcmp(f->name, name) == 0;
 }
 
-static void facts_topic(struct facts *f, struct trace *t, const char *name)
+static void facts_topic(struct facts *f, struct trace *t, struct str name)
 {
-	if (t->topic_filter && filter_matches(t->topic_filter, str_of(name)))
+	if (t->topic_filter && filter_matches(t->topic_filter, name))
 		f->topic_wanted = true;
 	f->partition = -1;
 	for (unsigned i = 0; i < MIN(f->topic_count, (unsigned)FACTS_TOPICS_MAX); i++) {
-		if (strcmp(f->topics[i], name) == 0)
+		if (str_eq(f->topics[i], name))
 			return;
 	}
 	if (f->topic_count < FACTS_TOPICS_MAX)
@@ -54,38 +54,42 @@ static void facts_text(struct facts *f, struct trace *t, const struct wire_scan 
 		       const struct scan_item *item)
 {
 	const struct wire_field *field = item->field;
-	const char *text;
+	struct str text;
 
 	if (item->is_null || item->text.len == 0)
 		return;
-	text = arena_strndup(&f->arena, item->text.data, item->text.len);
+	text = str_dup(&f->arena, item->text);
 	if (name_is(field, "TopicName") || name_is(field, "TopicNames") ||
 	    name_is(field, "SubscribedTopicNames") ||
 	    ((name_is(field, "Name") || name_is(field, "Topic")) && is_in_topics(s)))
 		facts_topic(f, t, text);
 	else if (name_is(field, "GroupId") || name_is(field, "GroupIds") ||
 		 name_is(field, "Groups") || name_is(field, "GroupsNames"))
-		f->group = f->group ? f->group : text;
+		f->group = f->group.data ? f->group : text;
 	else if (name_is(field, "TransactionalId") || name_is(field, "TransactionalIds"))
-		f->txn = f->txn ? f->txn : text;
+		f->txn = f->txn.data ? f->txn : text;
 	else if (name_is(field, "Key") || name_is(field, "CoordinatorKeys") ||
 		 name_is(field, "Mechanism"))
-		f->key = f->key ? f->key : text;
+		f->key = f->key.data ? f->key : text;
 	else if (name_is(field, "ResourceName"))
-		f->resource = f->resource ? f->resource : text;
+		f->resource = f->resource.data ? f->resource : text;
 }
 
 static void facts_error(struct facts *f, int16_t code)
 {
+	struct str topic, suffix;
+	char *where;
+
 	if (f->error_count++)
 		return;
 	f->error = code;
 	if (f->topic_count == 0 || f->topic_count > FACTS_TOPICS_MAX)
 		return;
-	f->error_where = f->partition < 0
-				 ? f->topics[f->topic_count - 1]
-				 : arena_printf(&f->arena, "%s-%d", f->topics[f->topic_count - 1],
-						f->partition);
+	topic = f->topics[f->topic_count - 1];
+	suffix = str_of(f->partition < 0 ? "" : arena_printf(&f->arena, "-%d", f->partition));
+	where = arena_alloc(&f->arena, topic.len + suffix.len);
+	memcpy(mempcpy(where, topic.data, topic.len), suffix.data, suffix.len);
+	f->error_where = (struct str){where, topic.len + suffix.len};
 }
 
 static void facts_number(struct facts *f, const struct scan_item *item)
@@ -138,7 +142,7 @@ void facts_item(struct facts *f, struct trace *t, const struct api *api, const s
 		/* With a name beside it, the name says it. */
 		if (!uuid_is_zero(id) &&
 		    (name_is(item->field, "TopicId") || name_is(item->field, "TopicIds")))
-			facts_topic(f, t, topic_id_name(t, id, &f->arena));
+			facts_topic(f, t, str_of(topic_id_name(t, id, &f->arena)));
 	} else {
 		facts_number(f, item);
 	}

@@ -57,7 +57,7 @@ static struct passage *request_begin(struct pair *p, const uint8_t *head, size_t
 	m->version = version;
 	m->correlation_id = (int32_t)be32(head + 8);
 	m->is_understood = api && api_has_version(api, version);
-	snprintf(m->client, sizeof(m->client), "%s", p->client_id);
+	m->client = p->client_id;
 	return m;
 }
 
@@ -94,7 +94,7 @@ static struct passage *response_begin(struct pair *p, const uint8_t *head, size_
 	m->correlation_id = correlation_id;
 	m->is_understood = request->is_understood;
 	m->latency_us = (int64_t)((m->at_ns - request->at_ns) / 1000);
-	snprintf(m->client, sizeof(m->client), "%s", request->client);
+	m->client = request->client;
 	return m;
 }
 
@@ -105,12 +105,20 @@ struct passage *pair_begin(struct pair *p, bool is_response, const uint8_t *head
 	return is_response ? response_begin(p, head, frame_len) : request_begin(p, head, frame_len);
 }
 
+static struct client_name client_name_of(struct str id)
+{
+	struct client_name name = {.len = (uint8_t)MIN(id.len, sizeof(name.data))};
+
+	if (name.len > 0)
+		memcpy(name.data, id.data, name.len);
+	return name;
+}
+
 void pair_header(struct pair *p, struct passage *m, const struct scan_item *item)
 {
 	if (m->is_response || !item->field || strcmp(item->field->name, "ClientId") != 0)
 		return;
-	snprintf(m->client, sizeof(m->client), "%.*s", STR(item->text));
-	memcpy(p->client_id, m->client, sizeof(p->client_id));
+	m->client = p->client_id = client_name_of(item->text);
 }
 
 /* ---- Whole frames ------------------------------------------------------------------------- */
@@ -160,7 +168,7 @@ static void request_sent(struct pair *p, struct passage *m, struct slice frame)
 /* After the handshake of old, tokens come without a header: as many as the mechanism has. */
 static void pair_tokens(struct pair *p, const struct passage *handshake)
 {
-	const char *mechanism = handshake->facts.key ? handshake->facts.key : "";
+	const char *mechanism = handshake->facts.key.data ? handshake->facts.key.data : "";
 
 	p->had_tokens = true;
 	p->tokens_left = strncmp(mechanism, "SCRAM", 5) == 0 ? 2
@@ -238,7 +246,7 @@ static void *pair_new(void *ctx, void *owner, const struct sockaddr *peer,
 	p->port = owner;
 	p->number = ++p->trace->pair_count;
 	conn_addr_format(peer, p->peer);
-	memcpy(p->client_id, p->peer, sizeof(p->client_id));
+	p->client_id = client_name_of(str_of(p->peer));
 	list_init(&p->pending);
 	flow_init(&p->requests, p, false);
 	flow_init(&p->responses, p, true);

@@ -141,7 +141,7 @@ static void text_topics(const struct facts *f)
 		return;
 	print_text(" topics=");
 	for (unsigned i = 0; i < shown; i++)
-		print_text("%s%s", i ? "," : "", f->topics[i]);
+		print_text("%s%.*s", i ? "," : "", STR(f->topics[i]));
 	if (f->topic_count > shown)
 		print_text(",+%u", f->topic_count - shown);
 }
@@ -153,14 +153,15 @@ static void text_facts(const struct passage *m)
 	text_topics(f);
 	if (f->partition_count > 1)
 		print_text(" partitions=%u", f->partition_count);
-	if (f->group)
-		print_text(" group=%s", f->group);
-	if (f->txn)
-		print_text(" transactional.id=%s", f->txn);
-	if (f->key)
-		print_text(" %s=%s", m->key == API_SASL_HANDSHAKE ? "mechanism" : "key", f->key);
-	if (f->resource)
-		print_text(" resource=%s", f->resource);
+	if (f->group.data)
+		print_text(" group=%.*s", STR(f->group));
+	if (f->txn.data)
+		print_text(" transactional.id=%.*s", STR(f->txn));
+	if (f->key.data)
+		print_text(" %s=%.*s", m->key == API_SASL_HANDSHAKE ? "mechanism" : "key",
+			   STR(f->key));
+	if (f->resource.data)
+		print_text(" resource=%.*s", STR(f->resource));
 	if (f->acks != INT_MIN)
 		print_text(" acks=%d", f->acks);
 	if (f->record_bytes > 0 && f->record_count >= 0)
@@ -169,8 +170,8 @@ static void text_facts(const struct passage *m)
 	else if (f->record_bytes > 0)
 		print_text(" records=(%" PRId64 " B)", f->record_bytes);
 	if (f->error_count) {
-		print_text(" %serror=%s%s%s", tone_on(TONE_RED), kafka_error_name(f->error),
-			   f->error_where ? " at " : "", f->error_where ? f->error_where : "");
+		print_text(" %serror=%s%s%.*s", tone_on(TONE_RED), kafka_error_name(f->error),
+			   f->error_where.data ? " at " : "", STR(f->error_where));
 		if (f->error_count > 1)
 			print_text(" and %u more", f->error_count - 1);
 		print_text("%s", tone_off());
@@ -185,11 +186,11 @@ static void text_line(const struct pair *p, const struct passage *m)
 {
 	char time[TIME_TEXT_MAX], port[32], api[32];
 
-	print_text("%s%s%s #%u %s %s %s  %s%s%s v%d #%d  %zu B", tone_on(TONE_DIM),
-		   time_text(m->wall_ms, time), tone_off(), p->number, m->client,
-		   m->is_response ? "<-" : "->", port_name(p->port, port),
-		   tone_on(m->is_response ? TONE_GREEN : TONE_CYAN), api_text(m, api), tone_off(),
-		   m->version, m->correlation_id, m->bytes);
+	print_text("%s%s%s #%u %.*s %s %s  %s%s%s v%d #%d  %zu B", tone_on(TONE_DIM),
+		   time_text(m->wall_ms, time), tone_off(), p->number,
+		   STR(client_name_str(&m->client)), m->is_response ? "<-" : "->",
+		   port_name(p->port, port), tone_on(m->is_response ? TONE_GREEN : TONE_CYAN),
+		   api_text(m, api), tone_off(), m->version, m->correlation_id, m->bytes);
 	if (m->latency_us >= 0)
 		print_text(" in %.1f ms", (double)m->latency_us / 1000);
 	text_facts(m);
@@ -203,19 +204,19 @@ static void json_facts(struct json_out *j, const struct passage *m)
 	if (f->topic_count) {
 		json_out_open(j, "topics", '[');
 		for (unsigned i = 0; i < MIN(f->topic_count, (unsigned)FACTS_TOPICS_MAX); i++)
-			json_out_text(j, NULL, f->topics[i]);
+			json_out_str(j, NULL, f->topics[i]);
 		json_out_close(j, ']');
 	}
 	if (f->partition_count)
 		json_out_int(j, "partitions", f->partition_count);
-	if (f->group)
-		json_out_text(j, "group", f->group);
-	if (f->txn)
-		json_out_text(j, "transactionalId", f->txn);
-	if (f->key)
-		json_out_text(j, m->key == API_SASL_HANDSHAKE ? "mechanism" : "key", f->key);
-	if (f->resource)
-		json_out_text(j, "resource", f->resource);
+	if (f->group.data)
+		json_out_str(j, "group", f->group);
+	if (f->txn.data)
+		json_out_str(j, "transactionalId", f->txn);
+	if (f->key.data)
+		json_out_str(j, m->key == API_SASL_HANDSHAKE ? "mechanism" : "key", f->key);
+	if (f->resource.data)
+		json_out_str(j, "resource", f->resource);
 	if (f->acks != INT_MIN)
 		json_out_int(j, "acks", f->acks);
 	if (f->record_bytes > 0 && f->record_count >= 0)
@@ -224,7 +225,7 @@ static void json_facts(struct json_out *j, const struct passage *m)
 		json_out_int(j, "recordBytes", f->record_bytes);
 	if (f->error_count) {
 		json_out_text(j, "error", kafka_error_name(f->error));
-		json_out_text(j, "errorAt", f->error_where);
+		json_out_str(j, "errorAt", f->error_where);
 		json_out_int(j, "errors", f->error_count);
 	}
 }
@@ -241,7 +242,7 @@ static void json_line(const struct pair *p, const struct passage *m, struct slic
 	json_out_text(&j, "direction", m->is_response ? "response" : "request");
 	json_out_int(&j, "connection", p->number);
 	json_out_text(&j, "peer", p->peer);
-	json_out_text(&j, "client", m->client);
+	json_out_str(&j, "client", client_name_str(&m->client));
 	if (p->port->host)
 		json_out_int(&j, "broker", p->port->node_id);
 	else
@@ -296,7 +297,7 @@ static bool is_wanted(const struct trace *t, const struct passage *m)
 	if (t->args->apis &&
 	    (m->key < 0 || (size_t)m->key >= ARRAY_LEN(t->api_wanted) || !t->api_wanted[m->key]))
 		return false;
-	return !t->client_filter || filter_matches(t->client_filter, str_of(m->client));
+	return !t->client_filter || filter_matches(t->client_filter, client_name_str(&m->client));
 }
 
 /* Whether that depends on the answer, too. */
@@ -345,7 +346,8 @@ void show_note(struct trace *t, const struct pair *p, const char *fmt, ...)
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
 	if (p)
-		output_note(t->run, "#%u %s: %s", p->number, p->client_id, text);
+		output_note(t->run, "#%u %.*s: %s", p->number, STR(client_name_str(&p->client_id)),
+			    text);
 	else
 		output_note(t->run, "%s", text);
 }

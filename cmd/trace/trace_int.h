@@ -48,18 +48,29 @@ struct trace_args {
 
 struct facts {
 	struct arena arena;
-	const char *topics[FACTS_TOPICS_MAX];
-	unsigned topic_count; /* may be above the maximum */
-	const char *group, *txn, *key, *resource;
+	struct str topics[FACTS_TOPICS_MAX];
+	unsigned topic_count;                 /* may be above the maximum */
+	struct str group, txn, key, resource; /* null: none */
 	unsigned partition_count;
 	int64_t record_bytes, record_count; /* count -1: not known */
 	int acks;                           /* of Produce; INT_MIN: none */
 	unsigned error_count;
-	int16_t error;           /* the first */
-	const char *error_where; /* "orders-3", NULL */
-	int32_t partition;       /* the last seen */
-	bool topic_wanted;       /* some topic matches the filter */
+	int16_t error;          /* the first */
+	struct str error_where; /* "orders-3", or null */
+	int32_t partition;      /* the last seen */
+	bool topic_wanted;      /* some topic matches the filter */
 };
+
+/* The beginning of a client id, which may contain any byte. */
+struct client_name {
+	char data[63];
+	uint8_t len;
+};
+
+static inline struct str client_name_str(const struct client_name *name)
+{
+	return (struct str){name->data, name->len};
+}
 
 struct trace;
 void facts_init(struct facts *f);
@@ -153,7 +164,7 @@ struct passage {
 	int32_t correlation_id;
 	bool is_response, is_understood;
 	bool is_shown; /* its line is out */
-	char client[64];
+	struct client_name client;
 	size_t bytes;
 	int64_t wall_ms;
 	uint64_t at_ns;
@@ -170,7 +181,8 @@ struct pair {
 	struct flow requests, responses;
 	struct list_node pending; /* struct passage, waiting for answers */
 	unsigned pending_count;
-	char client_id[64], peer[64];
+	struct client_name client_id;
+	char peer[64];
 	bool had_tokens; /* SASL as of old: frames without a header */
 	unsigned tokens_left;
 };

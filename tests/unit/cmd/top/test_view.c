@@ -255,6 +255,27 @@ static void test_any_size(void **state)
 	}
 }
 
+static void test_a_nul_does_not_end_a_name(void **state)
+{
+	struct snapshot *s = made_moment(&m, 1);
+	const struct snapshot *now;
+
+	(void)state;
+	made_broker(s, 1, BROKER_UP);
+	made_topic(s, "t", "1:1:1:100");
+	made_group(s, "g", "Stable", 1, 10);
+	made_group(s, "", "Stable", 1, 3)->id = STR_LIT("g\0x");
+	model_take(&m);
+	now = model_now(&m);
+	assert_string_equal(events_at(&m.events, 0)->text, "group g\\x00x is new");
+	assert_ptr_not_equal(now->groups[0].history, now->groups[1].history);
+	view_key(&v, KEY_CHAR, STR_LIT("3"));
+	/* It has the highest lag, so it comes first. */
+	key(KEY_ENTER);
+	assert_ptr_equal(v.rows.items[0].owner, &now->groups[1]);
+	assert_non_null(strstr(drawn(0, 16), "> g\\x00x"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -264,6 +285,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_the_selection_follows_its_row, begin, end),
 		cmocka_unit_test_setup_teardown(test_pause_interval_help_and_end, begin, end),
 		cmocka_unit_test_setup_teardown(test_any_size, begin, end),
+		cmocka_unit_test_setup_teardown(test_a_nul_does_not_end_a_name, begin, end),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
