@@ -32,6 +32,10 @@ const char *config_meant(enum config_resource resource, struct str name)
 
 	if (resource == CONFIG_RESOURCE_TOPIC)
 		meant = topic_name(config_def_find(CONFIG_RESOURCE_BROKER, name));
+	/* "retention.hours": a broker's name without its prefix. */
+	snprintf(text, sizeof(text), "log.%.*s", STR(name));
+	if (!meant && resource == CONFIG_RESOURCE_TOPIC)
+		meant = topic_name(config_def_find(CONFIG_RESOURCE_BROKER, str_of(text)));
 	if (meant)
 		return meant;
 	snprintf(text, sizeof(text), "%.*s", STR(name));
