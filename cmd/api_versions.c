@@ -19,7 +19,7 @@ struct api_versions_args {
 
 #define AT(field) offsetof(struct api_versions_args, field)
 
-static const struct opt api_versions_opts[] = {OPTS_CLUSTER, OPTS_OUTPUT, OPT_END};
+static const struct opt api_versions_opts[] = {OPTS_CLUSTER, OPTS_ADMIN, OPTS_OUTPUT, OPT_END};
 
 const struct command cmd_api_versions = {
 	.name = "api-versions",

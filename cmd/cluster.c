@@ -21,7 +21,7 @@ struct cluster_tool_args {
 #define AT(field) offsetof(struct cluster_tool_args, field)
 
 #define OPTS_TOOL \
-	OPTS_CLUSTER_EITHER('C', 'c'), OPTS_OUTPUT, \
+	OPTS_CLUSTER_EITHER('C', 'c'), OPTS_ADMIN, OPTS_OUTPUT, \
 	{ \
 		"config", OPT_STRING, AT(old_config), .arg = "config file", .flags = OPT_OLD, \
 						      .complete = COMPLETE_FILE, \

@@ -5,7 +5,9 @@
 #include "base/near.h"
 #include "client/admin.h"
 
+#include <inttypes.h>
 #include <malloc.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -44,16 +46,30 @@ static int connect_profile(const struct cluster_args *args, const struct props *
 	return rc;
 }
 
+/* The config file, and over it what the options say. */
+static int connect_read_file(const struct cluster_args *args, struct props *file, struct err *err)
+{
+	int rc = args->command_config ? props_read(file, args->command_config, err) : 0;
+	char ms[24];
+
+	for (unsigned i = 0; rc == 0 && i < args->properties.count; i++)
+		rc = props_set_pair(file, args->properties.items[i], err);
+	if (args->timeout_ms > 0) {
+		snprintf(ms, sizeof(ms), "%" PRId64, args->timeout_ms);
+		props_set(file, "default.api.timeout.ms", ms);
+		props_set(file, "request.timeout.ms", ms);
+	}
+	return rc;
+}
+
 /* The config file and the profile in effect. */
 static int connect_read(const struct cluster_args *args, struct props *file, struct props *profile,
 			struct err *err)
 {
 	struct profiles *profiles = NULL;
 	const char *name = NULL;
-	int rc = 0;
+	int rc = connect_read_file(args, file, err);
 
-	if (args->command_config)
-		rc = props_read(file, args->command_config, err);
 	if (rc == 0)
 		rc = connect_profile(args, file, &profiles, &name, err);
 	if (rc == 0 && name)
@@ -153,9 +169,9 @@ struct client_config *connect_config(const struct cluster_args *args, enum clien
 	rc = connect_read(args, &file, &profile, err);
 	if (rc == 0)
 		rc = client_config_load(config, &profile, err);
-	if (rc == 0 && args->command_config) {
+	if (rc == 0) {
 		rc = connect_load_file(config, args, &file, err);
-		if (rc < 0)
+		if (rc < 0 && args->command_config && args->properties.count == 0)
 			err_add(err, rc, "%s", args->command_config);
 	}
 	if (rc == 0)
@@ -190,11 +206,10 @@ const char *connect_profile_name(const struct cluster_args *args, struct arena *
 	struct profiles *profiles = NULL;
 	const char *name = NULL;
 	struct props file;
-	int rc = 0;
+	int rc;
 
 	props_init(&file);
-	if (args->command_config)
-		rc = props_read(&file, args->command_config, NULL);
+	rc = connect_read_file(args, &file, NULL);
 	if (rc == 0)
 		rc = connect_profile(args, &file, &profiles, &name, NULL);
 	name = rc == 0 && name ? arena_strdup(a, name) : NULL;

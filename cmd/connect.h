@@ -6,7 +6,7 @@
  *
  * The other keys of a profile go with its servers: the credentials of one cluster are not sent to
  * another. Only a profile named by --profile counts also when the servers are named elsewhere. The
- * config file wins over the profile, key by key. */
+ * config file wins over the profile, key by key, and --command-property over both. */
 #ifndef KAVKA_CMD_CONNECT_H
 #define KAVKA_CMD_CONNECT_H
 
@@ -27,6 +27,8 @@ struct cluster_args {
 	/* command_config is a node's own file: keys that are not for clients are its. */
 	bool is_node_config;
 	const char *profile;
+	struct opt_list properties; /* "key=value" */
+	int64_t timeout_ms;         /* 0: as configured */
 };
 
 /* The shared rows of a table whose AT() knows a field `cluster`. */
@@ -49,6 +51,16 @@ struct cluster_args {
 	{"profile", OPT_STRING, AT(cluster.profile), .arg = "name", .flags = OPT_OWN, \
 	 .complete = COMPLETE_PROFILE, \
 	 .help = "The cluster of this profile (see kavka help profile)."}
+
+/* For commands whose counterparts in Apache Kafka lack these options. */
+#define OPTS_PROPERTY \
+	{"command-property", OPT_LIST, AT(cluster.properties), .arg = "name=value", \
+	 .flags = OPT_OWN, .complete = COMPLETE_CLIENT_CONFIG, \
+	 .help = "A client config, which overrides --command-config; may be repeated."}
+#define OPTS_ADMIN \
+	OPTS_PROPERTY, \
+	{"timeout", OPT_INT, AT(cluster.timeout_ms), .arg = "ms", .min = 1, .max = INT32_MAX, \
+	 .flags = OPT_OWN, .help = "How long each request may take, including its retries."}
 
 /* The option that every course of the last decade begins with. */
 #define OPTS_ZOOKEEPER                                                                            \

@@ -34,6 +34,7 @@ struct delete_records_args {
 
 static const struct opt delete_records_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"offset-json-file", OPT_STRING, AT(file), .arg = "offset json file path",
 	 .complete = COMPLETE_FILE,

@@ -32,6 +32,7 @@ struct elect_args {
 
 static const struct opt elect_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"admin.config", OPT_STRING, AT(admin_config), .arg = "config file", .flags = OPT_OLD,
 	 .complete = COMPLETE_FILE, .help = "The old name of --command-config."},

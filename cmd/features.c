@@ -22,7 +22,7 @@ struct features_args {
 };
 
 #define AT(field) offsetof(struct features_args, field)
-#define OPTS_FEATURES OPTS_CLUSTER_EITHER(0, 0), OPTS_OUTPUT
+#define OPTS_FEATURES OPTS_CLUSTER_EITHER(0, 0), OPTS_ADMIN, OPTS_OUTPUT
 
 #define OPT_FEATURE(what) \
 	{ \

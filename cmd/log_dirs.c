@@ -24,6 +24,7 @@ struct log_dirs_args {
 
 static const struct opt log_dirs_opts[] = {
 	OPTS_CLUSTER_IDS,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"describe", OPT_FLAG, AT(describe),
 	 .help = "Describe the directories; there is nothing else that can be asked for."},

@@ -31,6 +31,7 @@ struct offsets_args {
 
 static const struct opt offsets_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .help = "The topics, as patterns separated by commas; all of them without it."},

@@ -69,19 +69,24 @@ static const struct opt *opt_find_brief(const struct opt *rows, char letter)
 	return NULL;
 }
 
-/* argparse: a prefix that fits exactly one long name. */
+/* argparse: a prefix that fits exactly one long name. kavka's own options do not make ambiguous
+ * what Apache's tool accepts. */
 static const struct opt *opt_find_prefix(const struct opt *rows, const char *name, size_t len)
 {
-	const struct opt *found = NULL;
+	const struct opt *found[2] = {NULL, NULL}; /* Apache's, kavka's own */
+	unsigned counts[2] = {0, 0};
 
 	for (const struct opt *o = rows; o->name; o++) {
+		bool is_own = o->flags & OPT_OWN;
+
 		if (strncmp(o->name, name, len) != 0)
 			continue;
-		if (found)
-			return NULL;
-		found = o;
+		found[is_own] = o;
+		counts[is_own]++;
 	}
-	return found;
+	if (counts[0] > 0)
+		return counts[0] == 1 ? found[0] : NULL;
+	return counts[1] == 1 ? found[1] : NULL;
 }
 
 static const struct opt *parse_find(const struct parse *p, const char *name, size_t len)

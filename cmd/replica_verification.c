@@ -37,6 +37,7 @@ struct verification_args {
 
 static const struct opt verification_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	{"topics-include", OPT_STRING, AT(topics), .arg = "Java regex (String)", .value = ".*",
 	 .complete = COMPLETE_TOPIC, .help = "The topics, as patterns separated by commas."},
 	{"time", OPT_INT, AT(time), .arg = "timestamp/-1(latest)/-2(earliest)", .value = "-1",

@@ -27,6 +27,7 @@ struct tokens_args {
 #define AT(field) offsetof(struct tokens_args, field)
 static const struct opt tokens_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"create", OPT_FLAG, AT(create), .help = "Make a token for the user who asks."},
 	{"renew", OPT_FLAG, AT(renew), .help = "Let a token live on."},

@@ -17,6 +17,7 @@ static int acls_run(struct run *run, void *args);
 
 static const struct opt acls_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"bootstrap-controller", OPT_STRING, AT(cluster.bootstrap_controller),
 	 .arg = "controller to connect to",

@@ -28,6 +28,7 @@ static int api_run(struct run *run, void *args);
 
 static const struct opt api_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	{"version", OPT_INT, AT(version), .arg = "version", .min = 0, .max = INT16_MAX,
 	 .help = "The version of the request; without it the highest that both sides have."},
 	{"broker", OPT_STRING, AT(broker), .arg = "id or host:port",

@@ -24,6 +24,7 @@ struct client_metrics_args {
 
 static const struct opt client_metrics_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"alter", OPT_FLAG, AT(alter), .help = "Make or change a subscription."},
 	{"delete", OPT_FLAG, AT(delete), .help = "Delete a subscription."},

@@ -20,6 +20,7 @@ static int configs_refuse(const struct run *run, const struct err *err);
 
 static const struct opt configs_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_ZOOKEEPER,
 	OPTS_OUTPUT,
 	{"bootstrap-controller", OPT_STRING, AT(cluster.bootstrap_controller),

@@ -16,6 +16,7 @@ static int doctor_run(struct run *run, void *args);
 
 static const struct opt doctor_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_PROPERTY,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .help = "Check whether this topic can be written and read."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'g', .complete = COMPLETE_GROUP,

@@ -194,6 +194,9 @@ static int groups_open(const struct run *run, const struct groups_args *args, st
 
 	if (!config)
 		return err->code;
+	/* The option's default yields to a configured timeout. */
+	if (!opt_given(run, "timeout") && client_config_is_set(config, CC_DEFAULT_API_TIMEOUT_MS))
+		return connect_open(c, config, NULL, err);
 	snprintf(timeout, sizeof(timeout), "%lld",
 		 is_short ? WATCH_TIMEOUT_MS : (long long)args->timeout_ms);
 	rc = client_config_set(config, "default.api.timeout.ms", timeout, err);

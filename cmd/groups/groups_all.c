@@ -19,6 +19,7 @@ struct all_args {
 
 static const struct opt all_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"list", OPT_FLAG, AT(list), .help = "List the groups."},
 	{"group-type", OPT_STRING, AT(group_type), .arg = "type", .complete = COMPLETE_WORDS,

@@ -28,6 +28,7 @@ static int streams_reset_refuse(const struct run *run, const struct err *err);
 
 static const struct opt streams_reset_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"application-id", OPT_STRING, AT(application), .arg = "id", .complete = COMPLETE_GROUP,
 	 .help = "The application: its application.id."},

@@ -34,6 +34,7 @@ struct latency_args {
 
 static const struct opt latency_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_PROPERTY,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .help = "The topic, which is made if it does not exist."},
 	{"num-records", OPT_INT, AT(num_records), .arg = "count", .value = "10000", .min = 1,

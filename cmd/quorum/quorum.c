@@ -13,7 +13,7 @@
 static int quorum_describe_run(struct run *run, void *args);
 
 #define AT(field) offsetof(struct quorum_args, field)
-#define OPTS_QUORUM OPTS_CLUSTER_EITHER(0, 0), OPTS_OUTPUT
+#define OPTS_QUORUM OPTS_CLUSTER_EITHER(0, 0), OPTS_ADMIN, OPTS_OUTPUT
 
 static const struct opt quorum_opts[] = {OPTS_QUORUM, OPT_END};
 static const struct opt describe_opts[] = {

@@ -19,6 +19,7 @@ static int reassign_refuse(const struct run *run, const struct err *err);
 
 static const struct opt reassign_opts[] = {
 	OPTS_CLUSTER_EITHER(0, 0),
+	OPTS_PROPERTY,
 	OPTS_OUTPUT,
 	{"verify", OPT_FLAG, AT(verify),
 	 .help = "Show whether the reassignment of --reassignment-json-file has completed; if "

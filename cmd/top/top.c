@@ -12,6 +12,7 @@ static int top_run(struct run *run, void *data);
 
 static const struct opt top_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"once", OPT_FLAG, AT(once),
 	 .help = "Print the cluster as it is, as text or JSON, and end; with --interval after a "

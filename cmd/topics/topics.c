@@ -18,6 +18,7 @@ static int topics_refuse(const struct run *run, const struct err *err);
 
 static const struct opt topics_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_ADMIN,
 	OPTS_ZOOKEEPER,
 	OPTS_OUTPUT,
 	{"list", OPT_FLAG, AT(list), .help = "List all topics."},

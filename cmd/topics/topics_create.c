@@ -260,7 +260,7 @@ int topics_create(struct topics *t, struct err *err)
 	request->topics =
 		WIRE_ARRAY(t->arena, create_topics_request_creatable_topic, args->topics.count);
 	request->topics_count = (int32_t)args->topics.count;
-	request->timeout_ms = 60000;
+	request->timeout_ms = topics_timeout_ms(t->args);
 	request->validate_only = args->dry_run;
 	for (unsigned i = 0; rc == 0 && i < args->topics.count; i++)
 		rc = create_fill(t, args->topics.items[i], &request->topics[i], err);
@@ -319,7 +319,7 @@ int topics_alter(struct topics *t, struct err *err)
 		return rc;
 	request->topics = WIRE_ARRAY(t->arena, create_partitions_request_topic, names.count);
 	request->topics_count = (int32_t)names.count;
-	request->timeout_ms = 60000;
+	request->timeout_ms = topics_timeout_ms(t->args);
 	request->validate_only = t->args->dry_run;
 	for (size_t i = 0; i < names.count; i++) {
 		request->topics[i].name = names.items[i];

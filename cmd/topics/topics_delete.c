@@ -16,6 +16,7 @@ struct delete_call {
 	struct delete_topics_request request;
 	struct topic_names names;
 	struct arena *arena;
+	int32_t timeout_ms;
 };
 
 /* Names moved into structs with version 6. */
@@ -25,7 +26,7 @@ static void delete_prepare(struct call *call, int16_t version)
 	struct delete_topics_request *r = &d->request;
 
 	WIRE_INIT(delete_topics_request, r);
-	r->timeout_ms = 60000;
+	r->timeout_ms = d->timeout_ms;
 	if (version < 6) {
 		r->topic_names = d->names.items;
 		r->topic_names_count = (int32_t)d->names.count;
@@ -81,7 +82,7 @@ static void delete_take(struct topics *t, const struct delete_topics_response *r
 
 int topics_delete(struct topics *t, struct err *err)
 {
-	struct delete_call d = {.arena = t->arena};
+	struct delete_call d = {.arena = t->arena, .timeout_ms = topics_timeout_ms(t->args)};
 	bool by_pattern = false;
 	int rc = topics_match(t, &d.names, &by_pattern, err);
 

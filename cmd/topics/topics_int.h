@@ -58,8 +58,14 @@ MUST_USE int topics_wait(struct topics *t, const struct topic_names *names, bool
  * for a moment, so that the next command of a script finds them so. */
 MUST_USE int topics_settle(struct topics *t, const struct topic_names *names, bool gone,
 			   struct err *err);
-#define TOPICS_WAIT_MS 60000
 #define TOPICS_SETTLE_MS 3000
+#define TOPICS_TIMEOUT_MS 60000
+
+/* How long the controller may take, and --wait. */
+static inline int32_t topics_timeout_ms(const struct topics_args *args)
+{
+	return args->cluster.timeout_ms > 0 ? (int32_t)args->cluster.timeout_ms : TOPICS_TIMEOUT_MS;
+}
 
 /* ---- The actions -------------------------------------------------------------------------- */
 

@@ -208,7 +208,7 @@ int topics_settle(struct topics *t, const struct topic_names *names, bool gone, 
 	if (names->count == 0 || t->args->dry_run)
 		return 0;
 	if (t->args->wait)
-		return topics_wait(t, names, gone, TOPICS_WAIT_MS, err);
+		return topics_wait(t, names, gone, topics_timeout_ms(t->args), err);
 	/* Brokers hear of it a moment after the controller has answered. */
 	(void)(topics_wait(t, names, gone, TOPICS_SETTLE_MS, &ignored) < 0);
 	return 0;

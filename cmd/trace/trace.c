@@ -18,6 +18,7 @@ static int trace_run(struct run *run, void *args);
 
 static const struct opt trace_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_PROPERTY,
 	{"listen", OPT_STRING, AT(listen), .arg = "host:port", .value = "127.0.0.1:19092",
 	 .help = "Where clients connect; brokers get the ports behind it. Port 0: any free ones."},
 	{"advertise", OPT_STRING, AT(advertise), .arg = "host",

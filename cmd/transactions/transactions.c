@@ -16,7 +16,7 @@
 #include <string.h>
 
 #define AT(field) offsetof(struct transactions_args, field)
-#define OPTS_ALL OPTS_CLUSTER, OPTS_OUTPUT
+#define OPTS_ALL OPTS_CLUSTER, OPTS_ADMIN, OPTS_OUTPUT
 #define OPT_ID \
 	{ \
 		"transactional-id", OPT_STRING, AT(id), .arg = "id", .old = "transactionalId", \

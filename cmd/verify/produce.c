@@ -31,6 +31,7 @@ struct produce_args {
 
 static const struct opt produce_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_PROPERTY,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't',
 	 .flags = OPT_REQUIRED | OPT_OWN_BRIEF, .complete = COMPLETE_TOPIC,
 	 .help = "Produce records to this topic."},

@@ -28,6 +28,7 @@ struct share_args {
 
 static const struct opt share_opts[] = {
 	OPTS_CLUSTER,
+	OPTS_PROPERTY,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't',
 	 .flags = OPT_REQUIRED | OPT_OWN_BRIEF, .complete = COMPLETE_TOPIC,
 	 .help = "Consume records of this topic."},

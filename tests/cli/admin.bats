@@ -97,6 +97,48 @@ plan()
 	out "partition: $T-0"$'\tlow_watermark: 9'
 }
 
+@test "admin: every command takes --command-property, which overrides --command-config" {
+	echo retries=many >bad.properties
+	while read -ra words; do
+		run kavka "${words[@]}" --command-property retries=many
+		[[ "$status" -ne 0 && "$output" == *retries*many* ]] || { echo "${words[*]}"; show; false; }
+	done <<-END
+		topics list
+		groups list
+		configs describe --entity-type topics
+		acls list
+		client-metrics list
+		offsets
+		log-dirs
+		elect --all-topic-partitions
+		reassign --list
+		delete-records --topic t --before 0
+		features describe
+		cluster cluster-id
+		quorum describe --status
+		transactions list
+		api-versions
+		api Metadata {}
+		top --once
+		doctor
+	END
+	run -0 kavka topics list --command-config bad.properties --command-property retries=1
+	# Apache's abbreviation of --command-config stays unambiguous.
+	: >empty.properties
+	run -0 kafka-features --bootstrap-server "$BROKER" --command empty.properties describe
+}
+
+@test "admin: --timeout ends the wait for a server that does not respond" {
+	run -0 python3 - "$KAVKA_BIN" <<-'END'
+		import socket, subprocess, sys
+		silent = socket.create_server(("127.0.0.1", 0))
+		for words in "topics list", "offsets", "features describe":
+		    address = "127.0.0.1:%d" % silent.getsockname()[1]
+		    line = [sys.argv[1], *words.split(), "-b", address, "--timeout", "100ms"]
+		    assert subprocess.call(line, timeout=25) in (3, 6)
+	END
+}
+
 @test "admin: client-metrics prints JSON and tables" {
 	run -0 kavka client-metrics alter "$T" --interval 2000 --json
 	out "{\"name\":\"$T\",\"result\":\"altered\"}"
