@@ -254,22 +254,42 @@ int config_resolve_dynamic(const struct config *c, struct arena *arena, struct c
 	if (!providers_has_variable(entry->value))
 		return 0;
 	value = str_dup(arena, entry->value).data;
-	rc = providers_resolve(arena, value, config_setting, c, &value, err);
+	rc = providers_resolve_dynamic(arena, value, config_setting, c, &value, err);
 	if (rc < 0)
 		return err_add(err, rc, "%.*s", STR(entry->name));
 	entry->value = str_of(value);
 	return 0;
 }
 
-bool config_names_oauth_url(struct str name)
+bool config_is_file_only(struct str name)
 {
-	static const char *const keys[] = {"sasl.oauthbearer.token.endpoint.url",
-					   "sasl.oauthbearer.jwks.endpoint.url"};
+	static const char *const keys[] = {
+		"gssapi.sasl.jaas.config",      /* a keytab, a ticket cache */
+		"oauthbearer.sasl.jaas.config", /* the stores for a token endpoint */
+		"sasl.kerberos.kinit.cmd",
+		"sasl.oauthbearer.jwks.endpoint.url",
+		"sasl.oauthbearer.token.endpoint.url",
+	};
 
 	for (size_t i = 0; i < ARRAY_LEN(keys) && name.len > 0; i++)
 		if (memmem(name.data, name.len, keys[i], strlen(keys[i])))
 			return true;
 	return false;
+}
+
+int config_check_provider(const struct config *c, struct str name, struct err *err)
+{
+	const struct config_extra *extra;
+
+	if (!config_is_of_provider(name))
+		return 0;
+	MAP_FOREACH (&c->layers[CONFIG_LAYER_STATIC].extras, extra, struct config_extra, node)
+		if (config_is_of_provider(str_of(extra->name)) && providers_is_limit(extra->name))
+			return err_set(err, E_INVALID,
+				       "%.*s cannot be set dynamically: the broker's file limits "
+				       "the config providers (%s)",
+				       STR(name), extra->name);
+	return 0;
 }
 
 /* The file's value must not stand in for these: it may trust what they no longer do. */
@@ -291,12 +311,14 @@ static void config_set_dynamic(struct config *c, int layer, const struct config_
 		int rc;
 
 		if ((def && def->scope == CONFIG_READ_ONLY && str_is(name, def->name)) ||
-		    config_names_oauth_url(name)) {
+		    config_is_file_only(name)) {
 			say_error("dynamic config ignored: %.*s changes at a start only",
 				  STR(name));
 			continue;
 		}
-		rc = config_resolve_dynamic(c, &c->arena, &entry, &err);
+		rc = config_check_provider(c, name, &err);
+		if (rc == 0)
+			rc = config_resolve_dynamic(c, &c->arena, &entry, &err);
 		if (rc < 0 && config_names_truststore(def)) {
 			/* The variable stays, so that loading the truststore fails. */
 			say_error("dynamic config cannot be resolved: %s", err.text);

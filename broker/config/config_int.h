@@ -74,9 +74,12 @@ struct config_entry *config_providers_first(struct arena *arena, const struct co
 /* Replaces what config providers keep (base/providers.h), with those that `c` has. */
 MUST_USE int config_resolve_dynamic(const struct config *c, struct arena *arena,
 				    struct config_entry *entry, struct err *err);
-/* An OAuth endpoint with any prefix, also one that the table does not know. Only the file may set
- * it: the broker reads that URL, or sends its client secret there. */
-bool config_names_oauth_url(struct str name);
+/* Whether only the file may set this name, because it chooses a program, file or URL for a login.
+ * It may have any prefix, also one that the table does not know. */
+bool config_is_file_only(struct str name);
+/* For a dynamic config. E_INVALID: it defines or changes a provider although the file limits what
+ * providers may read. */
+MUST_USE int config_check_provider(const struct config *c, struct str name, struct err *err);
 /* Fills `values` from the layers, whose texts were checked. */
 void config_resolve(struct config *c);
 

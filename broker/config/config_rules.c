@@ -185,7 +185,7 @@ int config_check_dynamic(const struct config_entry *changed, size_t count, bool 
 
 		if (str_is_null(changed[i].value))
 			continue;
-		if (config_names_oauth_url(changed[i].name))
+		if (config_is_file_only(changed[i].name))
 			return refuse_read_only(changed[i].name, err);
 		/* What no row knows is kept as it is, for plugins. */
 		if (!def)
@@ -237,7 +237,10 @@ int config_check_change(const struct config *c, const struct config_entry *chang
 	for (size_t i = 0; i < count && rc == 0; i++) {
 		struct config_entry entry = ordered[i];
 
-		rc = config_resolve_dynamic(next, &next->arena, &entry, err);
+		if (!str_is_null(entry.value))
+			rc = config_check_provider(c, entry.name, err);
+		if (rc == 0)
+			rc = config_resolve_dynamic(next, &next->arena, &entry, err);
 		if (rc == 0 && entry.value.data != ordered[i].value.data)
 			rc = config_check_dynamic(&entry, 1, cluster_default, err);
 		if (rc == 0)

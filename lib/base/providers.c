@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #define ALLOWED_CLASSES "org.apache.kafka.automatic.config.providers"
+#define ALLOWED_PATHS "param.allowed.paths"
+#define ALLOWED_NAMES "param.allowlist.pattern"
 
 /* ${name:path:key}, or without a path. */
 struct variable {
@@ -22,6 +24,7 @@ struct provider {
 	providers_setting setting;
 	const void *ctx;
 	const char *allowed_classes; /* with commas; NULL: all */
+	bool only_regular_files;
 	const struct variable *v;
 };
 
@@ -59,6 +62,11 @@ bool providers_has_variable(struct str value)
 	return value.len > 0 && variable_next(value.data, value.data + value.len, &v);
 }
 
+bool providers_is_limit(const char *name)
+{
+	return strstr(name, "." ALLOWED_PATHS) || strstr(name, "." ALLOWED_NAMES);
+}
+
 static int refuse(const struct provider *p, struct err *err, const char *why)
 {
 	return err_set(err, E_INVALID, "%.*s: %s", STR(p->v->text), why);
@@ -75,7 +83,7 @@ static const char *param(const struct provider *p, const char *name)
 /* Is the path, without links in it, in one of allowed.paths? */
 static bool path_is_allowed(const struct provider *p, const char *path)
 {
-	const char *allowed = param(p, "param.allowed.paths");
+	const char *allowed = param(p, ALLOWED_PATHS);
 	char *real = allowed && *allowed ? realpath(path, NULL) : NULL;
 	bool found = !allowed || !*allowed;
 
@@ -99,10 +107,13 @@ static int from_file(const struct provider *p, const char **out, struct err *err
 	const char *path = arena_strndup(p->arena, p->v->path.data, p->v->path.len);
 	const char *key = arena_strndup(p->arena, p->v->key.data, p->v->key.len), *value;
 	struct props props;
+	struct stat st;
 	int rc;
 
 	if (!path_is_allowed(p, path))
 		return refuse(p, err, "the path is not in allowed.paths");
+	if (p->only_regular_files && stat(path, &st) == 0 && !S_ISREG(st.st_mode))
+		return refuse(p, err, "the path is not a regular file");
 	props_init(&props);
 	rc = props_read(&props, path, err);
 	value = rc == 0 ? props_get(&props, key) : NULL;
@@ -149,7 +160,7 @@ static int from_directory(const struct provider *p, const char **out, struct err
 
 static int from_environment(const struct provider *p, const char **out, struct err *err)
 {
-	const char *allowed = param(p, "param.allowlist.pattern");
+	const char *allowed = param(p, ALLOWED_NAMES);
 	const char *name = arena_strndup(p->arena, p->v->key.data, p->v->key.len);
 	regex_t pattern;
 	int rc = 0;
@@ -244,6 +255,18 @@ int providers_resolve(struct arena *arena, const char *value, providers_setting 
 				   .setting = setting,
 				   .ctx = ctx,
 				   .allowed_classes = java_property(ALLOWED_CLASSES, arena)};
+
+	return resolve(p, value, out, err);
+}
+
+int providers_resolve_dynamic(struct arena *arena, const char *value, providers_setting setting,
+			      const void *ctx, const char **out, struct err *err)
+{
+	const struct provider p = {.arena = arena,
+				   .setting = setting,
+				   .ctx = ctx,
+				   .allowed_classes = java_property(ALLOWED_CLASSES, arena),
+				   .only_regular_files = true};
 
 	return resolve(p, value, out, err);
 }

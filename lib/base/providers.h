@@ -29,11 +29,18 @@ typedef const char *(*providers_setting)(const void *ctx, const char *name);
 
 /* Whether there is a ${name:key} or ${name:path:key} in it. */
 bool providers_has_variable(struct str value);
+/* Whether a provider's config of this name limits what it may read. */
+bool providers_is_limit(const char *name);
 
 /* Replaces each of them: *out is in `arena`, or `value` if there is none. What comes from a
  * provider is not looked into. E_INVALID with the variable and why, never a secret. */
 MUST_USE int providers_resolve(struct arena *arena, const char *value, providers_setting setting,
 			       const void *ctx, const char **out, struct err *err);
+/* The same for a value that came over the network. It may name only regular files: reading a pipe
+ * or a device could block the caller. */
+MUST_USE int providers_resolve_dynamic(struct arena *arena, const char *value,
+				       providers_setting setting, const void *ctx, const char **out,
+				       struct err *err);
 /* The same with all classes allowed, for the file that the process's owner starts it with. */
 MUST_USE int providers_resolve_trusted(struct arena *arena, const char *value,
 				       providers_setting setting, const void *ctx, const char **out,

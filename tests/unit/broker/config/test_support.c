@@ -6,12 +6,14 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 #define SECURITY "org.apache.kafka.common.security."
 #define HANDLER ".sasl.server.callback.handler.class="
 #define ENV_PROVIDER "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
+#define FILE_PROVIDER "org.apache.kafka.common.config.provider.FileConfigProvider"
 #define ALLOWED_PROVIDERS "-Dorg.apache.kafka.automatic.config.providers="
 
 static struct err err;
@@ -141,13 +143,17 @@ static void providers_can_be_forbidden_in_dynamic_configs(void **state UNUSED)
 	config_unref(c);
 }
 
-static void only_the_file_sets_an_oauth_url(void **state UNUSED)
+static void only_the_file_sets_what_a_login_runs_or_reads(void **state UNUSED)
 {
 	static const char *const names[] = {
 		"oauthbearer.sasl.oauthbearer.token.endpoint.url",
 		"listener.name.a.sasl.oauthbearer.token.endpoint.url",
 		"listener.name.a.oauthbearer.sasl.oauthbearer.token.endpoint.url",
 		"listener.name.a.oauthbearer.sasl.oauthbearer.jwks.endpoint.url",
+		"sasl.kerberos.kinit.cmd",
+		"gssapi.sasl.jaas.config",
+		"listener.name.a.gssapi.sasl.jaas.config",
+		"listener.name.a.oauthbearer.sasl.jaas.config",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
@@ -168,6 +174,58 @@ static void only_the_file_sets_an_oauth_url(void **state UNUSED)
 	}
 }
 
+static void dynamic_configs_cannot_lift_the_limits_of_providers(void **state UNUSED)
+{
+	static const char *const lines[] = {"config.providers=env",
+					    "config.providers.env.class=" ENV_PROVIDER,
+					    "config.providers.env.param.allowlist.pattern=OPEN_.*"};
+	const struct config_entry allowed = {STR_LIT("message.max.bytes"),
+					     STR_LIT("${env:OPEN_BYTES}")};
+	const struct config_entry changes[][3] = {
+		{{STR_LIT("config.providers.env.param.allowlist.pattern"), STR_LIT(".*")},
+		 {STR_LIT("config.providers"), STR_LIT("env")},
+		 {STR_LIT("message.max.bytes"), STR_LIT("${env:KAVKA_TEST_BYTES}")}},
+		{{STR_LIT("config.providers"), STR_LIT("other")},
+		 {STR_LIT("config.providers.other.class"), STR_LIT(ENV_PROVIDER)},
+		 {STR_LIT("message.max.bytes"), STR_LIT("${other:KAVKA_TEST_BYTES}")}},
+	};
+	struct config *c = load(lines, ARRAY_LEN(lines));
+
+	setenv("KAVKA_TEST_BYTES", "70000", 1);
+	setenv("OPEN_BYTES", "80000", 1);
+	for (size_t i = 0; i < ARRAY_LEN(changes); i++) {
+		struct config *stored = config_with_dynamic(c, changes[i], 3, NULL, 0);
+
+		assert_int_not_equal(config_i64(stored, CONFIG_MESSAGE_MAX_BYTES), 70000);
+		assert_int_equal(config_check_change(c, changes[i], 3, false, NULL, &err),
+				 E_INVALID);
+		config_unref(stored);
+	}
+	assert_int_equal(config_check_change(c, &allowed, 1, false, NULL, &err), 0);
+	config_unref(c);
+}
+
+/* The pipe has no writer left, so a broker that reads it does not block. */
+static void a_dynamic_config_reads_only_regular_files(void **state UNUSED)
+{
+	static const char *const lines[] = {"config.providers=file",
+					    "config.providers.file.class=" FILE_PROVIDER};
+	struct config_entry entry = {.name = STR_LIT("message.max.bytes")};
+	struct config *c = load(lines, ARRAY_LEN(lines));
+	char value[64];
+	int fds[2];
+
+	assert_int_equal(pipe(fds), 0);
+	assert_int_equal(write(fds[1], "a=70000\n", 8), 8);
+	close(fds[1]);
+	snprintf(value, sizeof(value), "${file:/proc/self/fd/%d:a}", fds[0]);
+	entry.value = str_of(value);
+	assert_int_equal(config_check_change(c, &entry, 1, false, NULL, &err), E_INVALID);
+	assert_non_null(strstr(err.text, "not a regular file"));
+	close(fds[0]);
+	config_unref(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -177,7 +235,9 @@ int main(void)
 		cmocka_unit_test(a_secure_listener_needs_no_settings_for_the_controller),
 		cmocka_unit_test(the_protocol_of_the_added_controller_listener_can_be_set),
 		cmocka_unit_test(providers_can_be_forbidden_in_dynamic_configs),
-		cmocka_unit_test(only_the_file_sets_an_oauth_url),
+		cmocka_unit_test(only_the_file_sets_what_a_login_runs_or_reads),
+		cmocka_unit_test(dynamic_configs_cannot_lift_the_limits_of_providers),
+		cmocka_unit_test(a_dynamic_config_reads_only_regular_files),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
