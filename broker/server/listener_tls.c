@@ -90,9 +90,10 @@ int listener_tls_client(struct tls_context **out, const struct config *config, c
 {
 	const char *check = SSL("endpoint.identification.algorithm");
 	struct tls_options options = listener_tls_options(config, listener);
+	int rc = listener_tls_check_files(config, listener, err);
 
 	options.verify_host = check && strcasecmp(check, "https") == 0;
-	return tls_context_new(out, &options, err);
+	return rc < 0 ? rc : tls_context_new(out, &options, err);
 }
 
 /* ---- Dynamic updates ------------------------------------------------------------------------- */

@@ -26,6 +26,7 @@ MUST_USE int listener_tls_new(struct listener_tls **out, const struct config *co
 struct listener_tls *listener_tls_ref(struct listener_tls *t); /* NULL is fine */
 void listener_tls_unref(struct listener_tls *t);               /* NULL is fine */
 
+/* Shards call it, so the stores must be regular files. */
 MUST_USE int listener_tls_client(struct tls_context **out, const struct config *config,
 				 const char *listener, struct err *err);
 
