@@ -11,6 +11,7 @@
 #include "net/tls_int.h"
 
 #include "base/buf.h"
+#include "base/utf8.h"
 
 #define DIGEST_LEN 20
 /* Java's passwords in stores are counted in UTF-16 units, two bytes each. */
@@ -42,16 +43,32 @@ static void skip_text(struct jks *j)
 	(void)take(j, be16(take(j, 2)));
 }
 
-/* Java takes the two bytes of each UTF-16 unit. Other characters than those of ASCII are rare in
- * passwords of stores: keytool has them as the terminal's bytes. */
-static bool set_password(struct jks *j, const char *password)
+static void password_add(struct jks *j, uint32_t unit)
 {
+	j->password[j->password_len++] = (uint8_t)(unit >> 8);
+	j->password[j->password_len++] = (uint8_t)unit;
+}
+
+/* Java takes the password as UTF-16. It reads properties files as Latin-1, so a password that works
+ * there may also have one character for each of its bytes. */
+static bool set_password(struct jks *j, const char *password, bool is_latin1)
+{
+	const uint8_t *at = (const uint8_t *)password, *end = at + strlen(password);
+
 	j->password_len = 0;
-	for (const char *c = password; *c; c++) {
-		if (j->password_len + 2 > sizeof(j->password))
-			return false;
-		j->password[j->password_len++] = 0;
-		j->password[j->password_len++] = (uint8_t)*c;
+	if (2 * (size_t)(end - at) > sizeof(j->password))
+		return false;
+	while (at < end) {
+		size_t len = is_latin1 ? 1 : MAX(utf8_char_len(at, (size_t)(end - at), NULL), 1);
+		uint32_t code = len == 1 ? *at : *at & (0x7fu >> len);
+
+		for (at++; --len > 0; at++)
+			code = code << 6 | (*at & 0x3fu);
+		if (code > 0xffff) {
+			password_add(j, 0xd800 + ((code - 0x10000) >> 10));
+			code = 0xdc00 + (code & 0x3ff);
+		}
+		password_add(j, code);
 	}
 	return true;
 }
@@ -132,9 +149,10 @@ static int read_key(struct jks *j, const char *key_password, struct tls_store *o
 	uint32_t count;
 
 	if (is_wanted && sealed && !j->is_short) {
-		if (!set_password(j, key_password))
-			return E_AUTH;
-		out->key = decrypt_key(j, sealed, len);
+		if (set_password(j, key_password, false))
+			out->key = decrypt_key(j, sealed, len);
+		if (!out->key && set_password(j, key_password, true))
+			out->key = decrypt_key(j, sealed, len);
 		if (!out->key)
 			return E_AUTH;
 	}
@@ -154,6 +172,16 @@ static int read_key(struct jks *j, const char *key_password, struct tls_store *o
 	return 0;
 }
 
+/* `data` is the start of the file; its digest is at j->end. */
+static bool digest_matches(const struct jks *j, const uint8_t *data)
+{
+	static const char words[] = "Mighty Aphrodite";
+	uint8_t check[DIGEST_LEN];
+
+	digest(j, words, sizeof(words) - 1, data, (size_t)(j->end - data), check);
+	return CRYPTO_memcmp(check, j->end, DIGEST_LEN) == 0;
+}
+
 bool tls_is_jks(const void *data, size_t len)
 {
 	return len >= 4 && be32(data) == 0xfeedfeed;
@@ -162,9 +190,7 @@ bool tls_is_jks(const void *data, size_t len)
 int tls_read_jks(const void *data, size_t len, const struct tls_passwords *passwords,
 		 struct tls_store *out)
 {
-	static const char words[] = "Mighty Aphrodite";
 	struct jks j = {.pos = (const uint8_t *)data + 4, .end = (const uint8_t *)data + len};
-	uint8_t check[DIGEST_LEN];
 	uint32_t count;
 	int rc = 0;
 
@@ -172,13 +198,10 @@ int tls_read_jks(const void *data, size_t len, const struct tls_passwords *passw
 		return E_MALFORMED;
 	j.end -= DIGEST_LEN;
 	/* Without a password certificates can be read, and are not checked: as Java has it. */
-	if (passwords->store) {
-		if (!set_password(&j, passwords->store))
-			return E_AUTH;
-		digest(&j, words, sizeof(words) - 1, data, len - DIGEST_LEN, check);
-		if (CRYPTO_memcmp(check, j.end, DIGEST_LEN) != 0)
-			return E_AUTH;
-	}
+	if (passwords->store &&
+	    !(set_password(&j, passwords->store, false) && digest_matches(&j, data)) &&
+	    !(set_password(&j, passwords->store, true) && digest_matches(&j, data)))
+		return E_AUTH;
 	j.version = be32(take(&j, 4));
 	count = be32(take(&j, 4));
 	for (uint32_t i = 0; i < count && rc == 0 && !j.is_short; i++) {

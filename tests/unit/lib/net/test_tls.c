@@ -615,6 +615,36 @@ static void combinations_that_kafka_refuses_are_refused(void **state)
 }
 
 /* A store that ends too early, or that somebody changed, is refused whatever the place. */
+/* Made by keytool in a UTF-8 locale, with the passwords of the next test. */
+static const char unicode_jks_text[] =
+	"/u3+7QAAAAIAAAABAAAAAQABawAAAaKvgSNeAAAAfzB9MA4GCisGAQQBKgIRAQEFAARroh+CyFpvtJRuCFO98r3p"
+	"GBT8ZD1ECfWcp91n0QlsK7onfKFi2rJ60kGL5paqfNPbu9vx3THsTEkSOkqoG1ACTR70irZbTsdSG6xVMH8dSJo0"
+	"fmvr+iXHbdr5urnG0kQ+56RdRiNPOBqNL14AAAABAAVYLjUwOQAAATQwggEwMIHXoAMCAQICCHaqyHBIz0YVMAoG"
+	"CCqGSM49BAMCMAwxCjAIBgNVBAMTAWswIBcNMjYxMjI1MjMyMDA1WhgPMjEyNjEyMDEyMzIwMDVaMAwxCjAIBgNV"
+	"BAMTAWswWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAATh81rzkr55O01BUwsPWl7D+ZxmSMDJudYIUBPMqqXYEnwm"
+	"ZebAR9uJggHaFi5p+NkwEG+sawEABvWOEPRGS8I5oyEwHzAdBgNVHQ4EFgQU7k53Sv34/MQ8VkfPWzQKPFZx5Nkw"
+	"CgYIKoZIzj0EAwIDSAAwRQIhAMi4OzKE8P0KQIA9/mnQc7XwBJskTdgDbiiqbepZ9IBmAiBZNp6pD8HXJVuUnrlP"
+	"gUczBJd2NNVFM2jx/QgcaNA9ghJlxkrb358dKSg2r7UG5tmzOpPH";
+
+static void a_jks_password_may_have_any_characters(void **state)
+{
+	char path[64];
+	struct tls_options o = {.is_server = true,
+				.keystore_location = path,
+				.keystore_password = "p\u00e4ssw\u20acrd",
+				.key_password = "schl\u00fcssel\U0001f600"};
+	struct tls_context *ctx;
+	struct err err;
+	int rc;
+
+	(void)state;
+	write_base64(path, "unicode.jks", unicode_jks_text);
+	rc = tls_context_new(&ctx, &o, &err);
+	unlink(path);
+	assert_int_equal(rc, 0);
+	tls_context_unref(ctx);
+}
+
 static void a_damaged_store_is_refused(void **state)
 {
 	struct tls_options o = {.is_server = true,
@@ -1027,6 +1057,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(frames_and_files_pass),
 		cmocka_unit_test(every_kind_of_store_works),
+		cmocka_unit_test(a_jks_password_may_have_any_characters),
 		cmocka_unit_test(a_damaged_store_is_refused),
 		cmocka_unit_test(peers_without_reason_to_be_trusted_are_refused),
 		cmocka_unit_test(servers_can_ask_for_the_clients_certificate),
