@@ -17,13 +17,17 @@
  * that cannot tell 0 from none is shown also if it is not in the record. A message that is not the
  * first of its schema begins with {"@type":"lab.Outer.Point", as one in a google.protobuf.Any does.
  *
- * In both, a field that the schema does not know stands under its number: the wire format does not
- * tell strings, bytes and messages apart, so text is a string, else what reads as a message is one,
- * else {"base64":"..."}.
+ * In both, an extension is named "[full.name]", and a field that occurs more than once is read as
+ * Google's parsers do: messages are merged; of scalars, members of a oneof and map entries with one
+ * key the last counts. A map that has a NUL in a key is an array of its entries.
+ *
+ * A field that the schema does not know stands under its number: the wire format does not tell
+ * strings, bytes and messages apart, so text is a string, else what reads as a message is one, else
+ * {"base64":"..."}.
  *
  * The writer takes the mapping, and in it names as they are in the .proto file too, enums by
- * number, and numbers with or without quotes. With PROTOBUF_DETAILS an object that has "data" is
- * written from that instead.
+ * number, and numbers with or without quotes. With PROTOBUF_DETAILS an object with a string "data"
+ * is written from those bytes instead, unless its members are fields of the message.
  *
  * Source: protobuf.dev encoding, JSON mapping; framing of Confluent's serializers (message
  * indexes). */
@@ -34,8 +38,6 @@
 
 #include "base/buf.h"
 #include "base/err.h"
-
-#define PROTOBUF_DEPTH_MAX 64 /* of messages in messages: stack */
 
 enum protobuf_style {
 	PROTOBUF_DETAILS,

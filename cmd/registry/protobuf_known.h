@@ -1,7 +1,6 @@
 /* What Protobuf knows by itself: the types of google/protobuf and google/type, which nobody
  * registers, those of confluent/meta.proto and confluent/type, which Confluent's registry treats
- * the same way, and how JSON spells some of them. Left out is descriptor.proto: it is imported for
- * options, which no value has.
+ * the same way, and how JSON spells some of them.
  * Source: protobuf.dev JSON mapping; ProtobufSchema.java of Confluent's registry. */
 #ifndef KAVKA_CMD_REGISTRY_PROTOBUF_KNOWN_H
 #define KAVKA_CMD_REGISTRY_PROTOBUF_KNOWN_H
@@ -10,7 +9,12 @@
 
 #define PROTOBUF_NULL_VALUE "google.protobuf.NullValue" /* an enum: null in JSON */
 
-extern const char protobuf_known_types[]; /* a .proto text with several packages */
+/* The types of several files as one .proto text. An import from the directory imports them all. */
+struct protobuf_known_file {
+	const char *directory;
+	const char *text; /* NULL ends the table */
+};
+extern const struct protobuf_known_file protobuf_known_files[];
 
 /* By the full name of a message. */
 enum protobuf_form protobuf_known_form(const char *name);

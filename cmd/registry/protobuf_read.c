@@ -21,8 +21,8 @@ struct printer {
 	struct out *json;
 };
 
-static void message_write(struct printer *p, const struct protobuf_named *type, struct slice bytes,
-			  unsigned depth);
+static void message_write(struct printer *p, const struct protobuf_named *type,
+			  const struct wire_field *parts, size_t count, unsigned depth);
 
 static struct str slice_str(struct slice s)
 {
@@ -32,8 +32,123 @@ static struct str slice_str(struct slice s)
 /* Between members: behind the first one. */
 static void comma_write(struct out *json)
 {
-	if (!strchr("{[", json->data[json->len - 1]))
+	if (!json->failed && !strchr("{[", json->data[json->len - 1]))
 		out_byte(json, ',');
+}
+
+/* ---- The fields of a message -------------------------------------------------------------- */
+
+/* The fields of a message by number, those of one number in their order. */
+struct content {
+	struct wire_field *fields;
+	size_t count;
+};
+
+static int field_compare(const void *a, const void *b)
+{
+	const struct wire_field *x = a, *y = b;
+
+	if (x->number != y->number)
+		return x->number < y->number ? -1 : 1;
+	return x->order < y->order ? -1 : x->order > y->order;
+}
+
+/* Turns an item of a MessageSet into the field that it stands for. */
+static void message_set_item_unwrap(struct wire_field *item)
+{
+	const uint8_t *pos = item->bytes.data, *end = pos + item->bytes.len;
+	struct wire_field id, message;
+
+	if (item->number != MESSAGE_SET_ITEM || item->type != WIRE_GROUP ||
+	    !wire_field(&pos, end, &id) || !wire_field(&pos, end, &message) || pos != end)
+		return;
+	if (id.number == MESSAGE_SET_MESSAGE) {
+		struct wire_field first = id;
+
+		id = message;
+		message = first;
+	}
+	if (id.number != MESSAGE_SET_TYPE_ID || id.value == 0 || id.value > INT32_MAX ||
+	    message.number != MESSAGE_SET_MESSAGE || message.type != WIRE_LEN)
+		return;
+	*item = message;
+	item->number = (uint32_t)id.value;
+}
+
+/* Setting a member of a oneof clears the others: keeps only the last run of one member. */
+static void content_resolve_oneofs(struct content *c, const struct protobuf_named *type)
+{
+	struct {
+		uint32_t number; /* of the member that is set */
+		bool is_cleared; /* what comes earlier */
+	} *oneofs = xcalloc(type->oneof_count, sizeof(*oneofs));
+	size_t kept = c->count;
+
+	for (size_t i = c->count; i-- > 0;) {
+		const struct wire_field *f = &c->fields[i];
+		const struct protobuf_field *field = protobuf_field_find(type, f->number);
+
+		if (field && field->oneof && f->type == protobuf_wire_of(field->type)) {
+			uint32_t index = field->oneof - 1;
+
+			if (!oneofs[index].number)
+				oneofs[index].number = f->number;
+			oneofs[index].is_cleared |= oneofs[index].number != f->number;
+			if (oneofs[index].is_cleared)
+				continue;
+		}
+		c->fields[--kept] = *f;
+	}
+	c->count -= kept;
+	memmove(c->fields, c->fields + kept, c->count * sizeof(*c->fields));
+	free(oneofs);
+}
+
+/* Several occurrences of a message are merged, which is to read one after the other. The caller
+ * frees `fields`. */
+static struct content content_read(const struct protobuf_named *type,
+				   const struct wire_field *parts, size_t count)
+{
+	struct content c = {0};
+	size_t cap = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const uint8_t *pos = parts[i].bytes.data, *end = pos + parts[i].bytes.len;
+		struct wire_field f;
+
+		while (pos < end && wire_field(&pos, end, &f)) {
+			if (type && type->is_message_set)
+				message_set_item_unwrap(&f);
+			f.order = c.count;
+			c.fields = grow_array(c.fields, c.count, &cap, sizeof(*c.fields));
+			c.fields[c.count++] = f;
+		}
+	}
+	if (c.count > 1 && type && type->oneof_count > 0)
+		content_resolve_oneofs(&c, type);
+	if (c.count > 1)
+		qsort(c.fields, c.count, sizeof(*c.fields), field_compare);
+	return c;
+}
+
+/* Behind the fields with this number, from `first` on. */
+static size_t content_skip(const struct content *c, size_t first, uint32_t number)
+{
+	while (first < c->count && c->fields[first].number == number)
+		first++;
+	return first;
+}
+
+/* The values of the field with this number; NULL, 0: it is not there. */
+static const struct wire_field *content_find(const struct content *c, uint32_t number,
+					     size_t *count)
+{
+	size_t first = 0;
+
+	while (first < c->count && c->fields[first].number < number)
+		first++;
+	*count = content_skip(c, first, number) - first;
+	return *count > 0 ? &c->fields[first] : NULL;
 }
 
 /* ---- Values whose type is not known ------------------------------------------------------- */
@@ -66,12 +181,12 @@ static bool bytes_are_text(struct slice s)
 
 static void unknown_write(struct printer *p, const struct wire_field *f, unsigned depth)
 {
-	if (f->type != WIRE_LEN) {
+	if (f->type != WIRE_LEN && f->type != WIRE_GROUP) {
 		out_printf(p->json, "%" PRId64, (int64_t)f->value);
-	} else if (bytes_are_text(f->bytes)) {
+	} else if (f->type == WIRE_LEN && bytes_are_text(f->bytes)) {
 		json_text_string(p->json, slice_str(f->bytes));
 	} else if (message_is_good(f->bytes, depth + 1)) {
-		message_write(p, NULL, f->bytes, depth + 1);
+		message_write(p, NULL, f, 1, depth + 1);
 	} else {
 		out_text(p->json, "{\"base64\":\"");
 		plain_base64(p->json, f->bytes);
@@ -119,7 +234,7 @@ static void number_write(struct printer *p, const struct protobuf_field *field, 
 	case PROTOBUF_ENUM: enum_write(p, field->named, (int32_t)v); break;
 	case PROTOBUF_UINT32:
 	case PROTOBUF_FIXED32: out_printf(json, "%u", (uint32_t)v); break;
-	case PROTOBUF_SINT32: out_printf(json, "%" PRId64, wire_unzigzag(v)); break;
+	case PROTOBUF_SINT32: out_printf(json, "%" PRId64, wire_unzigzag((uint32_t)v)); break;
 	case PROTOBUF_UINT64:
 	case PROTOBUF_FIXED64:
 		quote = v > INT64_MAX ? "\"" : quote;
@@ -139,8 +254,7 @@ static void number_write(struct printer *p, const struct protobuf_field *field, 
 /* A scalar field that is repeated may be packed: its values stand one after the other. */
 static bool field_is_packed(const struct protobuf_field *field, const struct wire_field *f)
 {
-	return field->is_repeated && f->type == WIRE_LEN &&
-	       protobuf_wire_of(field->type) != WIRE_LEN;
+	return field->is_repeated && f->type == WIRE_LEN && protobuf_is_packable(field->type);
 }
 
 /* The next value, and behind it. False: it is not whole. */
@@ -187,12 +301,13 @@ static void packed_write(struct printer *p, const struct protobuf_field *field, 
 static bool field_fits(const struct printer *p, const struct protobuf_field *field,
 		       const struct wire_field *f, unsigned depth)
 {
-	if (!field || field->type == PROTOBUF_UNKNOWN || field->type == PROTOBUF_GROUP)
+	if (!field || field->type == PROTOBUF_UNKNOWN)
 		return false;
 	if (p->style == PROTOBUF_DETAILS && field->named && field->named->is_built_in)
 		return false;
-	if (field->type == PROTOBUF_MESSAGE)
-		return f->type == WIRE_LEN && message_is_good(f->bytes, depth + 1);
+	if (protobuf_field_is_message(field))
+		return f->type == protobuf_wire_of(field->type) &&
+		       message_is_good(f->bytes, depth + 1);
 	if (field_is_packed(field, f))
 		return packed_is_good(field, f->bytes);
 	return f->type == protobuf_wire_of(field->type);
@@ -207,116 +322,13 @@ static void known_write(struct printer *p, const struct protobuf_field *field,
 		out_byte(p->json, '"');
 		plain_base64(p->json, f->bytes);
 		out_byte(p->json, '"');
-	} else if (field->type == PROTOBUF_MESSAGE) {
-		message_write(p, field->named, f->bytes, depth + 1);
+	} else if (protobuf_field_is_message(field)) {
+		message_write(p, field->named, f, 1, depth + 1);
 	} else if (field_is_packed(field, f)) {
 		packed_write(p, field, f->bytes);
 	} else {
 		number_write(p, field, f->value);
 	}
-}
-
-/* What a field is that is not there: 0, "" or an empty message. */
-static void default_write(struct printer *p, const struct protobuf_field *field, unsigned depth)
-{
-	known_write(p, field, &(struct wire_field){.bytes = {.data = (const uint8_t *)""}}, depth);
-}
-
-/* ---- Fields ------------------------------------------------------------------------------- */
-
-/* Key and value of an entry of a map; number 0 where one is missing. */
-static void entry_read(struct slice bytes, struct wire_field *key, struct wire_field *value)
-{
-	const uint8_t *pos = bytes.data, *end = pos + bytes.len;
-	struct wire_field f;
-
-	*key = *value = (struct wire_field){0};
-	while (pos < end && wire_field(&pos, end, &f)) {
-		if (f.number == 1)
-			*key = f;
-		else if (f.number == 2)
-			*value = f;
-	}
-}
-
-/* Many readers of JSON take no NUL in a name: a map with such a key is shown as its entries. */
-static bool entries_have_names(const struct wire_field *f, size_t count)
-{
-	struct wire_field key, value;
-
-	for (size_t i = 0; i < count; i++) {
-		entry_read(f[i].bytes, &key, &value);
-		if (key.type == WIRE_LEN && key.bytes.len > 0 &&
-		    memchr(key.bytes.data, '\0', key.bytes.len))
-			return false;
-	}
-	return true;
-}
-
-/* Key or value of an entry of a map. What is missing is its default in the mapping. */
-static void entry_part_write(struct printer *p, const struct protobuf_field *field,
-			     const struct wire_field *f, const char *missing, unsigned depth)
-{
-	if (f->number && field_fits(p, field, f, depth))
-		known_write(p, field, f, depth);
-	else if (f->number)
-		unknown_write(p, f, depth);
-	else if (p->style == PROTOBUF_MAPPING)
-		default_write(p, field, depth);
-	else
-		out_text(p->json, missing);
-}
-
-/* "KEY":VALUE. A key that does not fit is as if it were missing. */
-static void entry_write(struct printer *p, const struct protobuf_named *entry, struct slice bytes,
-			unsigned depth)
-{
-	const struct protobuf_field *key_field = protobuf_field_find(entry, 1);
-	struct wire_field key, value;
-	struct printer name = *p;
-	struct out text;
-
-	entry_read(bytes, &key, &value);
-	out_init(&text, SIZE_MAX / 2);
-	name.json = &text;
-	if (!field_fits(p, key_field, &key, depth))
-		key.number = 0;
-	entry_part_write(&name, key_field, &key, "\"\"", depth);
-	if (text.data[0] == '"')
-		out_bytes(p->json, text.data, text.len);
-	else
-		json_text_string(p->json, (struct str){(const char *)text.data, text.len});
-	out_fini(&text);
-	out_byte(p->json, ':');
-	entry_part_write(p, protobuf_field_find(entry, 2), &value, "null", depth);
-}
-
-/* All values of a field, which they fit; 0 of them: its default. */
-static void values_write(struct printer *p, const struct protobuf_field *field,
-			 const struct wire_field *f, size_t count, unsigned depth)
-{
-	bool is_map = field->type == PROTOBUF_MESSAGE && field->named->is_map_entry &&
-		      entries_have_names(f, count);
-
-	if (!field->is_repeated) {
-		/* The last value counts. */
-		if (count > 0)
-			known_write(p, field, &f[count - 1], depth);
-		else
-			default_write(p, field, depth);
-		return;
-	}
-	out_byte(p->json, is_map ? '{' : '[');
-	for (size_t i = 0; i < count; i++) {
-		if (field_is_packed(field, &f[i]) && f[i].bytes.len == 0)
-			continue;
-		comma_write(p->json);
-		if (is_map)
-			entry_write(p, field->named, f[i].bytes, depth + 1);
-		else
-			known_write(p, field, &f[i], depth);
-	}
-	out_byte(p->json, is_map ? '}' : ']');
 }
 
 static bool values_fit(const struct printer *p, const struct protobuf_field *field,
@@ -329,14 +341,149 @@ static bool values_fit(const struct printer *p, const struct protobuf_field *fie
 	return true;
 }
 
+/* The value of a field that is not repeated: messages are merged, of others the last counts. None
+ * is its default: 0, "" or an empty message. */
+static void single_write(struct printer *p, const struct protobuf_field *field,
+			 const struct wire_field *f, size_t count, unsigned depth)
+{
+	static const struct wire_field zero = {.bytes = {.data = (const uint8_t *)""}};
+
+	if (protobuf_field_is_message(field))
+		message_write(p, field->named, f, count, depth + 1);
+	else
+		known_write(p, field, count > 0 ? &f[count - 1] : &zero, depth);
+}
+
+/* ---- Maps --------------------------------------------------------------------------------- */
+
+enum { ENTRY_KEY, ENTRY_VALUE }; /* among the fields of an entry's type */
+
+struct entry {
+	struct map_node node;
+	struct str name; /* a JSON string */
+	struct str key;  /* a string as it is in the record, else `name` */
+	struct content content;
+};
+
+/* Key or value of an entry. What is missing is its default in the mapping. */
+static void entry_part_write(struct printer *p, const struct protobuf_field *field,
+			     const struct content *c, const char *missing, unsigned depth)
+{
+	size_t count;
+	const struct wire_field *f = content_find(c, field->number, &count);
+
+	if (count == 0 && (p->style == PROTOBUF_DETAILS || field->type == PROTOBUF_UNKNOWN))
+		out_text(p->json, missing);
+	else if (count == 0 || values_fit(p, field, f, count, depth))
+		single_write(p, field, f, count, depth);
+	else
+		unknown_write(p, &f[count - 1], depth);
+}
+
+/* False: the key cannot be the name of a member. Many JSON parsers refuse NUL there. */
+static bool entry_read_key(const struct printer *p, struct arena *arena,
+			   const struct protobuf_field *field, struct entry *e)
+{
+	size_t count;
+	const struct wire_field *f = content_find(&e->content, field->number, &count);
+	struct printer name = *p;
+	struct out text;
+
+	if (!values_fit(p, field, f, count, 0))
+		return false;
+	out_init(&text, SIZE_MAX / 2);
+	name.json = &text;
+	entry_part_write(&name, field, &e->content, "\"\"", 0);
+	e->name = str_of(arena_printf(arena, text.data[0] == '"' ? "%.*s" : "\"%.*s\"",
+				      (int)text.len, (const char *)text.data));
+	out_fini(&text);
+	e->key = e->name;
+	if (field->type == PROTOBUF_STRING)
+		e->key = count > 0 ? slice_str(f[count - 1].bytes) : str_of("");
+	return !memchr(e->key.data, '\0', e->key.len);
+}
+
+/* In the mapping, a value of another type must not look like one of the map's. */
+static bool entry_value_fits(const struct printer *p, const struct protobuf_field *field,
+			     const struct entry *e, unsigned depth)
+{
+	size_t count;
+	const struct wire_field *f = content_find(&e->content, field->number, &count);
+
+	return p->style == PROTOBUF_DETAILS || field->type == PROTOBUF_UNKNOWN ||
+	       values_fit(p, field, f, count, depth);
+}
+
+/* An object in which the last entry with a key counts. False: an entry cannot be a member, and
+ * nothing was written. */
+static bool map_write(struct printer *p, const struct protobuf_named *type,
+		      const struct wire_field *f, size_t count, unsigned depth)
+{
+	bool is_object = true;
+	struct entry *entries;
+	struct arena arena;
+	struct map last;
+
+	arena_init(&arena);
+	map_init(&last);
+	entries = arena_array(&arena, count, sizeof(*entries));
+	for (size_t i = count; is_object && i-- > 0;) {
+		struct entry *e = &entries[i];
+
+		e->content = content_read(type, &f[i], 1);
+		is_object = entry_read_key(p, &arena, &type->fields[ENTRY_KEY], e) &&
+			    entry_value_fits(p, &type->fields[ENTRY_VALUE], e, depth);
+		if (is_object && !map_get(&last, e->key.data, e->key.len))
+			map_put(&last, &e->node, e->key.data, e->key.len);
+	}
+	if (is_object) {
+		out_byte(p->json, '{');
+		for (const struct entry *e = entries; e < entries + count; e++) {
+			if (map_get(&last, e->key.data, e->key.len) != &e->node)
+				continue;
+			comma_write(p->json);
+			out_bytes(p->json, e->name.data, e->name.len);
+			out_byte(p->json, ':');
+			entry_part_write(p, &type->fields[ENTRY_VALUE], &e->content, "null", depth);
+		}
+		out_byte(p->json, '}');
+	}
+	for (size_t i = 0; i < count; i++)
+		free(entries[i].content.fields);
+	map_fini(&last);
+	arena_fini(&arena);
+	return is_object;
+}
+
+/* ---- Fields ------------------------------------------------------------------------------- */
+
+/* All values of a field, which they fit; 0 of them: its default. */
+static void values_write(struct printer *p, const struct protobuf_field *field,
+			 const struct wire_field *f, size_t count, unsigned depth)
+{
+	if (!field->is_repeated) {
+		single_write(p, field, f, count, depth);
+		return;
+	}
+	if (protobuf_field_is_map(field) && map_write(p, field->named, f, count, depth + 1))
+		return;
+	out_byte(p->json, '[');
+	for (size_t i = 0; i < count; i++) {
+		if (field_is_packed(field, &f[i]) && f[i].bytes.len == 0)
+			continue;
+		comma_write(p->json);
+		known_write(p, field, &f[i], depth);
+	}
+	out_byte(p->json, ']');
+}
+
 /* "NAME":VALUE, or by number if the schema does not know it, or knows it otherwise. */
-static void field_write(struct printer *p, const struct protobuf_field *field,
+static void field_write(struct printer *p, const struct protobuf_field *field, const char *name,
 			const struct wire_field *f, size_t count, unsigned depth)
 {
 	comma_write(p->json);
 	if (field && values_fit(p, field, f, count, depth)) {
-		json_text_string(p->json, str_of(p->style == PROTOBUF_MAPPING ? field->json_name
-									      : field->name));
+		json_text_string(p->json, str_of(name));
 		out_byte(p->json, ':');
 		values_write(p, field, f, count, depth);
 		return;
@@ -353,59 +500,6 @@ static void field_write(struct printer *p, const struct protobuf_field *field,
 
 /* ---- Messages ----------------------------------------------------------------------------- */
 
-/* The fields of a message by number, those of one number in their order. */
-struct content {
-	struct wire_field *fields;
-	size_t count;
-};
-
-static int field_compare(const void *a, const void *b)
-{
-	const struct wire_field *x = a, *y = b;
-
-	if (x->number != y->number)
-		return x->number < y->number ? -1 : 1;
-	return x->order < y->order ? -1 : x->order > y->order;
-}
-
-static struct content content_read(struct slice bytes)
-{
-	const uint8_t *pos = bytes.data, *end = pos + bytes.len;
-	struct content c = {0};
-	size_t cap = 0;
-
-	while (pos < end) {
-		c.fields = grow_array(c.fields, c.count, &cap, sizeof(*c.fields));
-		if (!wire_field(&pos, end, &c.fields[c.count]))
-			break;
-		c.fields[c.count].order = c.count;
-		c.count++;
-	}
-	if (c.count > 1)
-		qsort(c.fields, c.count, sizeof(*c.fields), field_compare);
-	return c;
-}
-
-/* Behind the fields with this number, from `first` on. */
-static size_t content_skip(const struct content *c, size_t first, uint32_t number)
-{
-	while (first < c->count && c->fields[first].number == number)
-		first++;
-	return first;
-}
-
-/* The values of the field with this number; NULL, 0: it is not there. */
-static const struct wire_field *content_find(const struct content *c, uint32_t number,
-					     size_t *count)
-{
-	size_t first = 0;
-
-	while (first < c->count && c->fields[first].number < number)
-		first++;
-	*count = content_skip(c, first, number) - first;
-	return *count > 0 ? &c->fields[first] : NULL;
-}
-
 /* Fields below `end`, of which the schema has none; gives the place behind them. */
 static size_t strangers_write(struct printer *p, const struct content *c, size_t first,
 			      uint32_t end, unsigned depth)
@@ -413,29 +507,33 @@ static size_t strangers_write(struct printer *p, const struct content *c, size_t
 	while (first < c->count && c->fields[first].number < end) {
 		size_t next = content_skip(c, first, c->fields[first].number);
 
-		field_write(p, NULL, &c->fields[first], next - first, depth);
+		field_write(p, NULL, NULL, &c->fields[first], next - first, depth);
 		first = next;
 	}
 	return first;
 }
 
-/* All members of an object. The fields of the schema are in the same order. */
+/* All members of an object. The fields of the schema are in the same order. `is_typed`: the object
+ * has "@type" already, which may also be the json_name of a field. */
 static void fields_write(struct printer *p, const struct protobuf_named *type,
-			 const struct content *c, unsigned depth)
+			 const struct content *c, bool is_typed, unsigned depth)
 {
 	size_t first = 0;
 
 	for (size_t i = 0; type && i < type->count; i++) {
 		const struct protobuf_field *field = &type->fields[i];
+		const char *name = field->json_name;
 		size_t next;
 
+		if (p->style == PROTOBUF_DETAILS || (is_typed && strcmp(name, "@type") == 0))
+			name = field->name;
 		first = strangers_write(p, c, first, field->number, depth);
 		next = content_skip(c, first, field->number);
 		if (next > first)
-			field_write(p, field, &c->fields[first], next - first, depth);
+			field_write(p, field, name, &c->fields[first], next - first, depth);
 		else if (p->style == PROTOBUF_MAPPING && !field->has_presence &&
-			 field->type != PROTOBUF_UNKNOWN)
-			field_write(p, field, NULL, 0, depth);
+			 !field->is_extension && field->type != PROTOBUF_UNKNOWN)
+			field_write(p, field, name, NULL, 0, depth);
 		first = next;
 	}
 	strangers_write(p, c, first, UINT32_MAX, depth);
@@ -446,6 +544,7 @@ static void fields_write(struct printer *p, const struct protobuf_named *type,
 static void typed_write(struct printer *p, struct str name, const struct protobuf_named *type,
 			struct slice bytes, unsigned depth)
 {
+	struct wire_field whole = {.bytes = bytes};
 	struct content c;
 
 	out_text(p->json, "{\"@type\":");
@@ -455,12 +554,12 @@ static void typed_write(struct printer *p, struct str name, const struct protobu
 		plain_base64(p->json, bytes);
 		out_byte(p->json, '"');
 	} else if (type->form == PROTOBUF_FIELDS) {
-		c = content_read(bytes);
-		fields_write(p, type, &c, depth);
+		c = content_read(type, &whole, 1);
+		fields_write(p, type, &c, true, depth);
 		free(c.fields);
 	} else {
 		out_text(p->json, ",\"value\":");
-		message_write(p, type, bytes, depth);
+		message_write(p, type, &whole, 1, depth);
 	}
 	out_byte(p->json, '}');
 }
@@ -476,6 +575,10 @@ static bool any_write(struct printer *p, const struct content *c, unsigned depth
 	const struct wire_field *value;
 	struct str name;
 
+	if (c->count == 0) {
+		out_text(p->json, "{}");
+		return true;
+	}
 	if (!url || url[count - 1].type != WIRE_LEN)
 		return false;
 	name = slice_str(url[count - 1].bytes);
@@ -571,14 +674,14 @@ static bool form_write(struct printer *p, const struct protobuf_named *type,
 }
 
 /* `type` is NULL if it is not known. */
-static void message_write(struct printer *p, const struct protobuf_named *type, struct slice bytes,
-			  unsigned depth)
+static void message_write(struct printer *p, const struct protobuf_named *type,
+			  const struct wire_field *parts, size_t count, unsigned depth)
 {
-	struct content c = content_read(bytes);
+	struct content c = content_read(type, parts, count);
 
 	if (!type || p->style == PROTOBUF_DETAILS || !form_write(p, type, &c, depth)) {
 		out_byte(p->json, '{');
-		fields_write(p, type, &c, depth);
+		fields_write(p, type, &c, false, depth);
 		out_byte(p->json, '}');
 	}
 	free(c.fields);
@@ -617,7 +720,7 @@ static void details_write(struct printer *p, const struct protobuf_named *type, 
 	}
 	if (message_is_good(bytes, 0)) {
 		out_text(p->json, ",\"fields\":");
-		message_write(p, type, bytes, 0);
+		message_write(p, type, &(struct wire_field){.bytes = bytes}, 1, 0);
 	}
 	out_text(p->json, ",\"indexes\":[");
 	for (size_t i = 0; i < indexes->count; i++)
@@ -645,6 +748,6 @@ int protobuf_read(const struct protobuf_schema *schema, enum protobuf_style styl
 	if (type && type != protobuf_schema_find(schema, (const int32_t[]){0}, 1))
 		typed_write(&p, str_of(type->name), type, bytes, 0);
 	else
-		message_write(&p, type, bytes, 0);
+		message_write(&p, type, &(struct wire_field){.bytes = bytes}, 1, 0);
 	return 0;
 }

@@ -1,6 +1,7 @@
-#include "cmd/registry/protobuf_schema.h"
+/* The types of a schema: declaration, validation, linking and lookup. */
 #include "cmd/registry/plain.h"
 #include "cmd/registry/protobuf_known.h"
+#include "cmd/registry/protobuf_schema_int.h"
 #include "cmd/registry/protobuf_wire.h"
 
 #include "base/mem.h"
@@ -11,10 +12,8 @@
 
 struct protobuf_schema {
 	struct arena arena;
-	struct map names;
-	struct protobuf_named *all; /* in no order */
-	struct protobuf_named file; /* of the text added last: its messages are `nested` */
-	enum { PROTO2, PROTO3, EDITION } syntax; /* of that text */
+	struct map names;           /* of each full name the type that was added last */
+	struct protobuf_file *file; /* added last */
 };
 
 struct protobuf_schema *protobuf_schema_new(void)
@@ -23,9 +22,13 @@ struct protobuf_schema *protobuf_schema_new(void)
 
 	arena_init(&s->arena);
 	map_init(&s->names);
-	protobuf_schema_add(s, protobuf_known_types);
-	for (struct protobuf_named *n = s->all; n; n = n->next)
-		n->is_built_in = true;
+	for (const struct protobuf_known_file *k = protobuf_known_files; k->text; k++) {
+		int rc = protobuf_schema_add(s, k->directory, k->text, NULL);
+
+		assert(rc == 0);
+		for (struct protobuf_named *n = &s->file->root; n; n = n->next)
+			n->is_built_in = true;
+	}
 	return s;
 }
 
@@ -33,18 +36,21 @@ void protobuf_schema_free(struct protobuf_schema *s)
 {
 	if (!s)
 		return;
-	for (struct protobuf_named *n = s->all; n; n = n->next) {
-		free(n->fields);
-		free(n->values);
-		free(n->nested);
+	for (struct protobuf_file *file = s->file; file; file = file->previous) {
+		for (struct protobuf_named *n = &file->root; n; n = n->next) {
+			free(n->fields);
+			free(n->values);
+			free(n->nested);
+		}
+		free(file->imports);
+		free(file->extensions);
 	}
-	free(s->file.nested);
 	map_fini(&s->names);
 	arena_fini(&s->arena);
 	free(s);
 }
 
-/* ---- Types -------------------------------------------------------------------------------- */
+/* ---- Names -------------------------------------------------------------------------------- */
 
 static const char *const type_words[] = {
 	[PROTOBUF_DOUBLE] = "double",     [PROTOBUF_FLOAT] = "float",
@@ -61,31 +67,59 @@ const char *protobuf_type_word(enum protobuf_type type)
 	return type < ARRAY_LEN(type_words) && type_words[type] ? type_words[type] : "message";
 }
 
-/* ---- Building ----------------------------------------------------------------------------- */
-
-/* A new type within `outer`; its full name is OUTER.NAME. */
-static struct protobuf_named *named_new(struct protobuf_schema *s, struct protobuf_named *outer,
-					const char *name, size_t len, bool is_enum)
+enum protobuf_type protobuf_type_of(struct str word)
 {
-	struct protobuf_named *n = arena_zalloc(&s->arena, sizeof(*n));
-	struct map_node *earlier;
-
-	n->name = arena_printf(&s->arena, "%s%s%.*s", outer->name, *outer->name ? "." : "",
-			       (int)len, name);
-	n->is_enum = is_enum;
-	n->outer = outer;
-	n->index = (int32_t)outer->nested_count;
-	n->next = s->all;
-	s->all = n;
-	/* Someone may have registered what is known anyway. */
-	earlier = map_get(&s->names, n->name, strlen(n->name));
-	if (earlier && CONTAINER_OF(earlier, struct protobuf_named, node)->is_built_in) {
-		map_remove(&s->names, earlier);
-		earlier = NULL;
+	for (unsigned i = 0; i < ARRAY_LEN(type_words); i++) {
+		if (type_words[i] && str_is(word, type_words[i]))
+			return i;
 	}
-	if (!earlier)
-		map_put(&s->names, &n->node, n->name, strlen(n->name));
-	if (!is_enum) {
+	return PROTOBUF_UNKNOWN;
+}
+
+const char *protobuf_camel_case(struct arena *arena, const char *name, bool is_capitalized)
+{
+	char *camel = arena_strdup(arena, name), *to = camel;
+	bool is_upper = is_capitalized;
+
+	for (const char *from = name; *from; from++) {
+		if (*from != '_')
+			*to++ = is_upper ? (char)toupper((unsigned char)*from) : *from;
+		is_upper = *from == '_';
+	}
+	*to = '\0';
+	return camel;
+}
+
+static const char *name_qualify(const struct protobuf_named *scope, const char *name)
+{
+	return *scope->name ? arena_printf(scope->file->arena, "%s.%s", scope->name, name) : name;
+}
+
+static struct protobuf_named *name_get(const struct protobuf_schema *s, const void *name,
+				       size_t len)
+{
+	struct map_node *node = map_get(&s->names, name, len);
+
+	return node ? CONTAINER_OF(node, struct protobuf_named, node) : NULL;
+}
+
+/* ---- Declarations ------------------------------------------------------------------------- */
+
+struct protobuf_named *protobuf_declare_type(struct protobuf_named *outer, const char *name,
+					     enum protobuf_declaration kind)
+{
+	struct protobuf_file *file = outer->file;
+	struct protobuf_named *n = arena_alloc(file->arena, sizeof(*n));
+
+	*n = (struct protobuf_named){.name = name,
+				     .is_enum = kind == DECLARE_ENUM,
+				     .file = file,
+				     .outer = outer,
+				     .index = -1};
+	file->last->next = n;
+	file->last = n;
+	if (kind == DECLARE_MESSAGE) {
+		n->index = (int32_t)outer->nested_count;
 		outer->nested = grow_array(outer->nested, outer->nested_count, &outer->nested_cap,
 					   sizeof(struct protobuf_named *));
 		outer->nested[outer->nested_count++] = n;
@@ -93,562 +127,342 @@ static struct protobuf_named *named_new(struct protobuf_schema *s, struct protob
 	return n;
 }
 
-static struct protobuf_field *field_new(struct protobuf_named *n)
+void protobuf_declare_field(struct protobuf_named *scope, const char *extendee,
+			    const struct protobuf_field *field)
 {
-	n->fields = grow_array(n->fields, n->count, &n->cap, sizeof(*n->fields));
-	n->fields[n->count] = (struct protobuf_field){.name = "", .json_name = ""};
-	return &n->fields[n->count++];
-}
+	struct protobuf_file *file = scope->file;
+	struct protobuf_field f = *field;
 
-/* What a field is by the rules of the file's syntax, where it does not say otherwise itself. */
-static void field_defaults(struct protobuf_schema *s, struct protobuf_field *f)
-{
-	char *to = arena_strndup(&s->arena, f->name, strlen(f->name));
-	bool is_upper = false;
-
-	f->is_packed = s->syntax != PROTO2;
-	f->has_presence = !f->is_repeated && (f->oneof || s->syntax != PROTO3);
-	/* foo_bar becomes fooBar. */
-	f->json_name = to;
-	for (const char *from = f->name; *from; from++) {
-		if (*from != '_')
-			*to++ = is_upper ? (char)toupper((unsigned char)*from) : *from;
-		is_upper = *from == '_';
-	}
-	*to = '\0';
-}
-
-static struct protobuf_value *value_new(struct protobuf_named *n)
-{
-	n->values = grow_array(n->values, n->count, &n->cap, sizeof(*n->values));
-	n->values[n->count] = (struct protobuf_value){.name = ""};
-	return &n->values[n->count++];
-}
-
-/* ---- From text ---------------------------------------------------------------------------- */
-
-/* A word, a string with its quotes, or a single character; comments are left out. */
-struct token {
-	const char *text;
-	size_t len; /* 0: the end */
-};
-
-struct scanner {
-	struct protobuf_schema *schema;
-	const char *at;
-	unsigned depth;
-	uint32_t oneof, oneof_count;
-};
-
-static const char *skip_comment(const char *p)
-{
-	const char *end;
-
-	if (p[1] == '/')
-		return p + strcspn(p, "\n");
-	end = strstr(p + 2, "*/");
-	return end ? end + 2 : p + strlen(p);
-}
-
-static const char *skip_quoted(const char *p)
-{
-	char quote = *p++;
-
-	while (*p && *p != quote)
-		p += *p == '\\' && p[1] ? 2 : 1;
-	return *p ? p + 1 : p;
-}
-
-static struct token token_next(struct scanner *sc)
-{
-	const char *p = sc->at;
-	struct token t = {0};
-
-	for (;;) {
-		if (isspace((unsigned char)*p))
-			p++;
-		else if (*p == '/' && (p[1] == '/' || p[1] == '*'))
-			p = skip_comment(p);
-		else
-			break;
-	}
-	t.text = p;
-	if (*p == '"' || *p == '\'') {
-		p = skip_quoted(p);
-	} else {
-		while (isalnum((unsigned char)*p) || *p == '_' || *p == '.')
-			p++;
-		p += p == t.text && *p;
-	}
-	t.len = (size_t)(p - t.text);
-	sc->at = p;
-	return t;
-}
-
-static bool token_is(struct token t, const char *text)
-{
-	return t.len == strlen(text) && memcmp(t.text, text, t.len) == 0;
-}
-
-static const char *token_copy(struct protobuf_schema *s, struct token t)
-{
-	return arena_strndup(&s->arena, t.text, t.len);
-}
-
-/* What is between the quotes of a string; escapes are left as they stand. */
-static const char *token_unquoted(struct protobuf_schema *s, struct token t)
-{
-	return t.len < 2 ? "" : arena_strndup(&s->arena, t.text + 1, t.len - 2);
-}
-
-/* Up to and with the end of a statement: ';', or the '}' of its block. False at the file's end. */
-static bool skip_statement(struct scanner *sc, struct token t)
-{
-	unsigned depth = 0;
-
-	for (;; t = token_next(sc)) {
-		if (t.len == 0)
-			return false;
-		if (token_is(t, ";") && depth == 0)
-			return true;
-		if (token_is(t, "{"))
-			depth++;
-		/* `option (x) = {...};`: the ';' is an empty statement. */
-		if (token_is(t, "}") && (depth == 0 || --depth == 0))
-			return true;
-	}
-}
-
-static enum protobuf_type type_of_word(struct token t)
-{
-	for (unsigned i = 0; i < ARRAY_LEN(type_words); i++) {
-		if (type_words[i] && token_is(t, type_words[i]))
-			return i;
-	}
-	return PROTOBUF_UNKNOWN;
-}
-
-static void field_type(struct protobuf_schema *s, struct protobuf_field *f, struct token t)
-{
-	f->type = type_of_word(t);
-	if (f->type == PROTOBUF_UNKNOWN)
-		f->type_name = token_copy(s, t);
-}
-
-/* map<K, V> is a repeated message of key and value. `t`: behind "map". */
-static bool scan_map(struct scanner *sc, struct protobuf_named *message, struct protobuf_field *f)
-{
-	struct token key = token_next(sc), comma = token_next(sc), value = token_next(sc);
-	struct protobuf_named *entry;
-	struct protobuf_field *part;
-
-	if (!token_is(comma, ",") || !token_is(token_next(sc), ">"))
-		return false;
-	entry = arena_zalloc(&sc->schema->arena, sizeof(*entry));
-	entry->name = message->name;
-	entry->is_map_entry = true;
-	entry->next = sc->schema->all;
-	sc->schema->all = entry;
-	part = field_new(entry);
-	part->name = part->json_name = "key";
-	part->number = 1;
-	field_type(sc->schema, part, key);
-	part = field_new(entry);
-	part->name = part->json_name = "value";
-	part->number = 2;
-	field_type(sc->schema, part, value);
-	f->type = PROTOBUF_MESSAGE;
-	f->named = entry;
-	f->is_repeated = true;
-	return true;
-}
-
-/* [json_name = "fooBar", packed = true, ...]; */
-static bool scan_options(struct scanner *sc, struct protobuf_field *f)
-{
-	struct scanner ahead = *sc;
-	struct token t = token_next(&ahead);
-
-	for (; t.len > 0 && !token_is(t, ";"); t = token_next(&ahead)) {
-		bool is_packed = token_is(t, "packed");
-
-		if ((!is_packed && !token_is(t, "json_name")) || !token_is(token_next(&ahead), "="))
-			continue;
-		t = token_next(&ahead);
-		if (is_packed)
-			f->is_packed = token_is(t, "true");
-		else
-			f->json_name = token_unquoted(sc->schema, t);
-	}
-	return skip_statement(sc, token_next(sc));
-}
-
-/* [repeated] TYPE NAME = NUMBER ...; */
-static bool scan_field(struct scanner *sc, struct protobuf_named *message, struct token t)
-{
-	struct protobuf_field f = {.oneof = sc->oneof};
-	bool is_optional = token_is(t, "optional");
-	struct scanner ahead;
-	struct token name;
-
-	f.is_repeated = token_is(t, "repeated");
-	f.is_required = token_is(t, "required");
-	if (f.is_repeated || is_optional || f.is_required)
-		t = token_next(sc);
-	ahead = *sc;
-	if (token_is(t, "map") && token_is(token_next(&ahead), "<")) {
-		*sc = ahead;
-		if (!scan_map(sc, message, &f))
-			return skip_statement(sc, token_next(sc));
-	} else {
-		field_type(sc->schema, &f, t);
-	}
-	name = token_next(sc);
-	if (token_is(name, ";") || !token_is(token_next(sc), "="))
-		return skip_statement(sc, token_next(sc));
-	f.name = token_copy(sc->schema, name);
-	f.number = (uint32_t)strtoul(token_next(sc).text, NULL, 0);
-	field_defaults(sc->schema, &f);
-	f.has_presence |= is_optional;
-	if (!scan_options(sc, &f))
-		return false;
-	*field_new(message) = f;
-	return true;
-}
-
-static bool scan_enum(struct scanner *sc, struct protobuf_named *outer)
-{
-	struct token name = token_next(sc), t;
-	struct protobuf_named *n = named_new(sc->schema, outer, name.text, name.len, true);
-
-	if (!token_is(token_next(sc), "{"))
-		return false;
-	for (;;) {
-		struct protobuf_value *v;
-		bool is_negative;
-
-		name = token_next(sc);
-		if (name.len == 0 || token_is(name, "}"))
-			return name.len > 0;
-		t = token_next(sc);
-		if (!token_is(t, "=")) {
-			if (!skip_statement(sc, t))
-				return false;
-			continue;
-		}
-		t = token_next(sc);
-		is_negative = token_is(t, "-");
-		if (is_negative)
-			t = token_next(sc);
-		v = value_new(n);
-		v->name = token_copy(sc->schema, name);
-		v->number = (int32_t)strtol(t.text, NULL, 0) * (is_negative ? -1 : 1);
-		if (!skip_statement(sc, token_next(sc)))
-			return false;
-	}
-}
-
-static bool scan_message(struct scanner *sc, struct protobuf_named *outer);
-static bool scan_body(struct scanner *sc, struct protobuf_named *message);
-
-static bool scan_oneof(struct scanner *sc, struct protobuf_named *message)
-{
-	bool is_good;
-
-	if (token_next(sc).len == 0 || !token_is(token_next(sc), "{") ||
-	    sc->depth == PROTOBUF_NESTED_MAX)
-		return false;
-	sc->depth++;
-	sc->oneof = ++sc->oneof_count;
-	is_good = scan_body(sc, message);
-	sc->oneof = 0;
-	sc->depth--;
-	return is_good;
-}
-
-/* What is between the braces of a message, or of a oneof in it. */
-static bool scan_body(struct scanner *sc, struct protobuf_named *message)
-{
-	for (;;) {
-		struct token t = token_next(sc);
-		bool is_good;
-
-		if (t.len == 0 || token_is(t, "}"))
-			return t.len > 0;
-		if (token_is(t, ";"))
-			continue;
-		if (token_is(t, "message"))
-			is_good = scan_message(sc, message);
-		else if (token_is(t, "enum"))
-			is_good = scan_enum(sc, message);
-		else if (token_is(t, "oneof"))
-			is_good = scan_oneof(sc, message);
-		else if (token_is(t, "option") || token_is(t, "reserved") ||
-			 token_is(t, "extensions") || token_is(t, "extend"))
-			is_good = skip_statement(sc, t);
-		else
-			is_good = scan_field(sc, message, t);
-		if (!is_good)
-			return false;
-	}
-}
-
-static bool scan_message(struct scanner *sc, struct protobuf_named *outer)
-{
-	struct token name = token_next(sc);
-	bool is_good;
-
-	if (!token_is(token_next(sc), "{") || sc->depth == PROTOBUF_NESTED_MAX)
-		return false;
-	sc->depth++;
-	is_good = scan_body(sc, named_new(sc->schema, outer, name.text, name.len, false));
-	sc->depth--;
-	return is_good;
-}
-
-static void scan_file(struct protobuf_schema *s, const char *text)
-{
-	struct scanner sc = {.schema = s, .at = text};
-	bool is_good = true;
-
-	while (is_good) {
-		struct token t = token_next(&sc);
-		const char *name;
-
-		if (t.len == 0)
-			return;
-		if (token_is(t, "message")) {
-			is_good = scan_message(&sc, &s->file);
-		} else if (token_is(t, "enum")) {
-			is_good = scan_enum(&sc, &s->file);
-		} else if (token_is(t, "package")) {
-			s->file.name = token_copy(s, token_next(&sc));
-		} else if ((token_is(t, "syntax") || token_is(t, "edition")) &&
-			   token_is(token_next(&sc), "=")) {
-			name = token_unquoted(s, token_next(&sc));
-			s->syntax = token_is(t, "edition")        ? EDITION
-				    : strcmp(name, "proto3") == 0 ? PROTO3
-								  : PROTO2;
-		} else if (!token_is(t, ";") && !token_is(t, "}")) {
-			is_good = skip_statement(&sc, t);
-		}
-	}
-}
-
-/* ---- From a descriptor -------------------------------------------------------------------- */
-
-static const char *copy_bytes(struct protobuf_schema *s, struct slice bytes)
-{
-	return arena_strndup(&s->arena, (const char *)bytes.data, bytes.len);
-}
-
-/* The last text field `number`; "" if there is none. */
-static const char *text_of(struct protobuf_schema *s, struct slice message, uint32_t number)
-{
-	const uint8_t *pos = message.data, *end = pos + message.len;
-	struct wire_field f;
-	const char *text = "";
-
-	while (pos < end && wire_field(&pos, end, &f)) {
-		if (f.number == number && f.type == WIRE_LEN)
-			text = copy_bytes(s, f.bytes);
-	}
-	return text;
-}
-
-/* The last number of a field; -1 if there is none. */
-static int64_t number_of(struct slice message, uint32_t number)
-{
-	const uint8_t *pos = message.data, *end = pos + message.len;
-	struct wire_field f;
-	int64_t found = -1;
-
-	while (pos < end && wire_field(&pos, end, &f)) {
-		if (f.number == number && f.type == WIRE_VARINT)
-			found = (int64_t)f.value;
-	}
-	return found;
-}
-
-/* FieldDescriptorProto: name = 1, number = 3, label = 4 (2: required, 3: repeated), type = 5,
- * type_name = 6, options = 8 (FieldOptions: packed = 2), oneof_index = 9, json_name = 10,
- * proto3_optional = 17. */
-static void describe_field(struct protobuf_schema *s, struct slice bytes,
-			   struct protobuf_field *out)
-{
-	const uint8_t *pos = bytes.data, *end = pos + bytes.len;
-	int64_t type = number_of(bytes, 5);
-	const char *json_name = text_of(s, bytes, 10);
-	struct wire_field f;
-
-	out->name = text_of(s, bytes, 1);
-	out->number = (uint32_t)number_of(bytes, 3);
-	out->is_required = number_of(bytes, 4) == 2;
-	out->is_repeated = number_of(bytes, 4) == 3;
-	out->oneof = (uint32_t)(number_of(bytes, 9) + 1);
-	out->type =
-		type > 0 && type <= PROTOBUF_SINT64 ? (enum protobuf_type)type : PROTOBUF_UNKNOWN;
-	field_defaults(s, out);
-	if (*json_name)
-		out->json_name = json_name;
-	while (pos < end && wire_field(&pos, end, &f)) {
-		if (f.number == 6 && f.type == WIRE_LEN)
-			out->type_name = copy_bytes(s, f.bytes);
-		else if (f.number == 8 && f.type == WIRE_LEN && number_of(f.bytes, 2) >= 0)
-			out->is_packed = number_of(f.bytes, 2) == 1;
-	}
-	if (out->type == PROTOBUF_MESSAGE || out->type == PROTOBUF_ENUM)
-		out->type = PROTOBUF_UNKNOWN; /* until it is linked */
-}
-
-/* EnumDescriptorProto: name = 1, value = 2 (EnumValueDescriptorProto: name = 1, number = 2). */
-static void describe_enum(struct protobuf_schema *s, struct protobuf_named *outer,
-			  struct slice bytes)
-{
-	const uint8_t *pos = bytes.data, *end = pos + bytes.len;
-	const char *name = text_of(s, bytes, 1);
-	struct protobuf_named *n = named_new(s, outer, name, strlen(name), true);
-	struct wire_field f, part;
-
-	while (pos < end && wire_field(&pos, end, &f)) {
-		const uint8_t *p = f.bytes.data;
-		struct protobuf_value *v;
-
-		if (f.number != 2 || f.type != WIRE_LEN)
-			continue;
-		v = value_new(n);
-		v->name = text_of(s, f.bytes, 1);
-		while (p < f.bytes.data + f.bytes.len &&
-		       wire_field(&p, f.bytes.data + f.bytes.len, &part)) {
-			if (part.number == 2)
-				v->number = (int32_t)part.value;
-		}
-	}
-}
-
-/* DescriptorProto: name = 1, field = 2, nested_type = 3, enum_type = 4, options = 7
- * (MessageOptions: map_entry = 7). */
-static void describe_message(struct protobuf_schema *s, struct protobuf_named *outer,
-			     struct slice bytes, unsigned depth)
-{
-	const uint8_t *pos = bytes.data, *end = pos + bytes.len;
-	const char *name = text_of(s, bytes, 1);
-	struct protobuf_named *n;
-	struct wire_field f, part;
-
-	if (depth == PROTOBUF_NESTED_MAX)
+	if (extendee) {
+		f.is_extension = true;
+		f.oneof = 0;
+		file->extensions = grow_array(file->extensions, file->extension_count,
+					      &file->extension_cap, sizeof(*file->extensions));
+		file->extensions[file->extension_count++] =
+			(struct protobuf_extension){extendee, scope, f};
 		return;
-	n = named_new(s, outer, name, strlen(name), false);
-	while (pos < end && wire_field(&pos, end, &f)) {
-		const uint8_t *p = f.bytes.data;
-
-		if (f.type != WIRE_LEN)
-			continue;
-		if (f.number == 2)
-			describe_field(s, f.bytes, field_new(n));
-		else if (f.number == 3)
-			describe_message(s, n, f.bytes, depth + 1);
-		else if (f.number == 4)
-			describe_enum(s, n, f.bytes);
-		while (f.number == 7 && p < f.bytes.data + f.bytes.len &&
-		       wire_field(&p, f.bytes.data + f.bytes.len, &part))
-			n->is_map_entry |= part.number == 7 && part.value == 1;
 	}
+	if (!f.json_name)
+		f.json_name = protobuf_camel_case(file->arena, f.name, false);
+	scope->fields = grow_array(scope->fields, scope->count, &scope->cap, sizeof(f));
+	scope->fields[scope->count++] = f;
 }
 
-/* FileDescriptorProto: package = 2, message_type = 4, enum_type = 5, syntax = 12. */
-static void describe_file(struct protobuf_schema *s, struct slice bytes)
+void protobuf_declare_value(struct protobuf_named *type, const char *name, int32_t number)
 {
-	const uint8_t *pos = bytes.data, *end = pos + bytes.len;
-	const char *syntax = text_of(s, bytes, 12);
-	struct wire_field f;
-
-	s->file.name = text_of(s, bytes, 2);
-	s->syntax = strcmp(syntax, "proto3") == 0     ? PROTO3
-		    : strcmp(syntax, "editions") == 0 ? EDITION
-						      : PROTO2;
-	while (pos < end && wire_field(&pos, end, &f)) {
-		if (f.type == WIRE_LEN && f.number == 4)
-			describe_message(s, &s->file, f.bytes, 0);
-		else if (f.type == WIRE_LEN && f.number == 5)
-			describe_enum(s, &s->file, f.bytes);
-	}
+	type->values = grow_array(type->values, type->count, &type->cap, sizeof(*type->values));
+	type->values[type->count++] = (struct protobuf_value){number, name};
 }
 
-void protobuf_schema_add(struct protobuf_schema *s, const char *text)
+void protobuf_declare_import(struct protobuf_file *file, const char *path, bool is_public)
 {
-	struct out bytes;
-
-	free(s->file.nested);
-	s->file = (struct protobuf_named){.name = ""};
-	s->syntax = PROTO2;
-	out_init(&bytes, SIZE_MAX / 2);
-	if (plain_unbase64(str_of(text), &bytes, NULL) == 0 && bytes.len > 0)
-		describe_file(s, (struct slice){.data = bytes.data, .len = bytes.len});
-	else
-		scan_file(s, text);
-	out_fini(&bytes);
+	file->imports = grow_array(file->imports, file->import_count, &file->import_cap,
+				   sizeof(*file->imports));
+	file->imports[file->import_count++] = (struct protobuf_import){path, is_public};
 }
 
-/* ---- Links -------------------------------------------------------------------------------- */
+/* ---- Validation --------------------------------------------------------------------------- */
 
-/* From the innermost scope outwards; a name that begins with '.' is full. */
-static struct protobuf_named *name_resolve(struct protobuf_schema *s, const char *scope,
-					   const char *name)
-{
-	size_t len = strlen(scope);
+typedef int field_order(const void *a, const void *b);
 
-	for (;;) {
-		const char *full =
-			*name == '.' ? name + 1
-			: len == 0   ? name
-				     : arena_printf(&s->arena, "%.*s.%s", (int)len, scope, name);
-		struct map_node *node = map_get(&s->names, full, strlen(full));
-
-		if (node)
-			return CONTAINER_OF(node, struct protobuf_named, node);
-		if (len == 0 || *name == '.')
-			return NULL;
-		while (len > 0 && scope[len - 1] != '.')
-			len--;
-		len -= len > 0;
-	}
-}
-
-static void field_link(struct protobuf_schema *s, const char *scope, struct protobuf_field *f)
-{
-	if (f->type_name && !f->named)
-		f->named = name_resolve(s, scope, f->type_name);
-	if (f->named)
-		f->type = f->named->is_enum ? PROTOBUF_ENUM : PROTOBUF_MESSAGE;
-	if (!f->is_repeated && f->type != PROTOBUF_ENUM && f->type_name)
-		f->has_presence = true;
-}
-
-static int field_compare(const void *a, const void *b)
+static int field_order_by_number(const void *a, const void *b)
 {
 	const struct protobuf_field *x = a, *y = b;
 
 	return x->number < y->number ? -1 : x->number > y->number;
 }
 
-void protobuf_schema_link(struct protobuf_schema *s)
+static int field_order_by_name(const void *a, const void *b)
 {
-	for (struct protobuf_named *n = s->all; n; n = n->next) {
-		if (n->is_enum)
-			continue;
-		for (size_t i = 0; i < n->count; i++)
-			field_link(s, n->name, &n->fields[i]);
-		if (n->count > 1)
-			qsort(n->fields, n->count, sizeof(*n->fields), field_compare);
-		n->form = n->is_map_entry ? PROTOBUF_FIELDS : protobuf_known_form(n->name);
+	const struct protobuf_field *x = a, *y = b;
+
+	return strcmp(x->name, y->name);
+}
+
+static int field_order_by_json_name(const void *a, const void *b)
+{
+	const struct protobuf_field *x = a, *y = b;
+
+	return strcmp(x->json_name, y->json_name);
+}
+
+/* Sorts the fields, and returns the first that equals its successor, or NULL. */
+static struct protobuf_field *fields_sort(struct protobuf_named *message, field_order *order)
+{
+	if (message->count > 1)
+		qsort(message->fields, message->count, sizeof(*message->fields), order);
+	for (size_t i = 1; i < message->count; i++) {
+		if (order(&message->fields[i - 1], &message->fields[i]) == 0)
+			return &message->fields[i - 1];
+	}
+	return NULL;
+}
+
+/* proto2 allows foo_bar beside fooBar. Such fields go by their declared names, which are unique;
+ * those may in turn collide with another JSON name. */
+static void message_separate_json_names(struct protobuf_named *message)
+{
+	while (fields_sort(message, field_order_by_json_name)) {
+		const char *previous = message->fields[0].json_name;
+
+		for (size_t i = 1; i < message->count; i++) {
+			struct protobuf_field *f = &message->fields[i];
+
+			if (strcmp(f->json_name, previous) != 0) {
+				previous = f->json_name;
+				continue;
+			}
+			f[-1].json_name = f[-1].name;
+			f->json_name = f->name;
+		}
 	}
 }
+
+static bool map_entry_is_valid(const struct protobuf_named *entry)
+{
+	const struct protobuf_field *f = entry->fields;
+
+	return entry->count == 2 && f[0].number == 1 && f[1].number == 2 && !f[0].is_repeated &&
+	       !f[1].is_repeated && !f[0].type_name && f[0].type != PROTOBUF_BYTES &&
+	       f[0].type != PROTOBUF_FLOAT && f[0].type != PROTOBUF_DOUBLE;
+}
+
+/* Leaves the fields sorted by number. */
+static int message_validate(struct protobuf_named *message, struct err *err)
+{
+	const struct protobuf_field *f = fields_sort(message, field_order_by_name);
+
+	if (f)
+		return err_set(err, E_INVALID, "%s has two fields named %s", message->name,
+			       f->name);
+	message_separate_json_names(message);
+	f = fields_sort(message, field_order_by_number);
+	if (f)
+		return err_set(err, E_INVALID, "%s has two fields with number %u", message->name,
+			       f->number);
+	if (message->count > 0 && message->fields[message->count - 1].number > PROTOBUF_NUMBER_MAX)
+		return err_set(err, E_INVALID, "%s has a field number above %d", message->name,
+			       PROTOBUF_NUMBER_MAX);
+	if (message->is_map_entry && !map_entry_is_valid(message))
+		return err_set(err, E_INVALID,
+			       "%s: a map needs a value and an integer, bool or string key",
+			       message->name);
+	return 0;
+}
+
+/* Qualifies the name only now, because the package statement may follow the types. */
+static int type_register(struct protobuf_schema *s, struct protobuf_named *n, struct err *err)
+{
+	n->name = name_qualify(n->outer, n->name);
+	n->shadowed = name_get(s, n->name, strlen(n->name));
+	if (n->shadowed && n->shadowed->file == n->file)
+		return err_set(err, E_INVALID, "%s is defined twice", n->name);
+	if (n->shadowed)
+		map_remove(&s->names, &n->shadowed->node);
+	map_put(&s->names, &n->node, n->name, strlen(n->name));
+	return n->is_enum ? 0 : message_validate(n, err);
+}
+
+int protobuf_schema_add(struct protobuf_schema *s, const char *path, const char *text,
+			struct err *err)
+{
+	struct protobuf_file *file = arena_alloc(&s->arena, sizeof(*file));
+	struct out bytes;
+	int rc;
+
+	*file = (struct protobuf_file){.arena = &s->arena,
+				       .path = path ? arena_strdup(&s->arena, path) : NULL,
+				       .edition = EDITION_PROTO2,
+				       .root = {.name = "", .file = file},
+				       .last = &file->root,
+				       .previous = s->file};
+	s->file = file;
+	out_init(&bytes, SIZE_MAX / 2);
+	if (plain_unbase64(str_of(text), &bytes, NULL) == 0 && bytes.len > 0)
+		rc = protobuf_descriptor_read(
+			file, (struct slice){.data = bytes.data, .len = bytes.len}, err);
+	else
+		rc = protobuf_parse(file, text, err);
+	out_fini(&bytes);
+	for (struct protobuf_named *n = file->root.next; rc == 0 && n; n = n->next)
+		rc = type_register(s, n, err);
+	return rc;
+}
+
+/* ---- Linking ------------------------------------------------------------------------------ */
+
+static bool file_has_path(const struct protobuf_file *file, const char *path)
+{
+	if (file->root.is_built_in)
+		return strncmp(path, file->path, strlen(file->path)) == 0;
+	return file->path && strcmp(path, file->path) == 0;
+}
+
+/* A file sees itself, its imports, and what those import publicly. */
+static void file_mark_visible(struct protobuf_schema *s, struct protobuf_file *file,
+			      bool is_imported)
+{
+	file->is_visible = true;
+	for (size_t i = 0; i < file->import_count; i++) {
+		if (is_imported && !file->imports[i].is_public)
+			continue;
+		for (struct protobuf_file *other = s->file; other; other = other->previous) {
+			if (!other->is_visible && file_has_path(other, file->imports[i].path))
+				file_mark_visible(s, other, true);
+		}
+	}
+}
+
+/* From the innermost scope outwards; a name that begins with '.' is fully qualified. */
+static struct protobuf_named *name_search(const struct protobuf_schema *s, const char *scope,
+					  const char *name, bool must_be_visible)
+{
+	size_t len = *name == '.' ? 0 : strlen(scope);
+	struct protobuf_named *found;
+	struct out full;
+
+	out_init(&full, SIZE_MAX / 2);
+	for (;;) {
+		out_reset(&full);
+		out_printf(&full, "%.*s%s%s", (int)len, scope, len ? "." : "",
+			   name + (*name == '.'));
+		found = name_get(s, full.data, full.len);
+		while (found && must_be_visible && !found->file->is_visible)
+			found = found->shadowed;
+		if (found || len == 0)
+			break;
+		while (len > 0 && scope[len - 1] != '.')
+			len--;
+		len -= len > 0;
+	}
+	out_fini(&full);
+	return found;
+}
+
+/* Not every registry checks imports, or that references are named after them: a type that protoc
+ * would not find is looked for in all files. */
+static struct protobuf_named *name_resolve(const struct protobuf_schema *s, const char *scope,
+					   const char *name)
+{
+	struct protobuf_named *found = name_search(s, scope, name, true);
+
+	return found ? found : name_search(s, scope, name, false);
+}
+
+static void features_inherit(struct protobuf_features *f, struct protobuf_features parent)
+{
+	if (!f->field_presence)
+		f->field_presence = parent.field_presence;
+	if (!f->repeated_field_encoding)
+		f->repeated_field_encoding = parent.repeated_field_encoding;
+	if (!f->message_encoding)
+		f->message_encoding = parent.message_encoding;
+}
+
+static struct protobuf_features features_of_edition(enum protobuf_edition edition)
+{
+	return (struct protobuf_features){
+		edition == EDITION_PROTO3 ? PRESENCE_IMPLICIT : PRESENCE_EXPLICIT,
+		edition == EDITION_PROTO2 ? REPEATED_EXPANDED : REPEATED_PACKED,
+		MESSAGE_LENGTH_PREFIXED};
+}
+
+static void field_link(const struct protobuf_schema *s, const struct protobuf_named *scope,
+		       struct protobuf_field *f)
+{
+	struct protobuf_features features = f->features;
+
+	features_inherit(&features, scope->file->features);
+	features_inherit(&features, features_of_edition(scope->file->edition));
+	if (f->type_name)
+		f->named = name_resolve(s, scope->name, f->type_name);
+	if (f->named)
+		f->type = f->named->is_enum ? PROTOBUF_ENUM : PROTOBUF_MESSAGE;
+	/* Maps and their values are always length-prefixed. */
+	if (f->named && !f->named->is_enum && features.message_encoding == MESSAGE_DELIMITED &&
+	    !f->named->is_map_entry && !scope->is_map_entry)
+		f->type = PROTOBUF_GROUP;
+	f->is_required = !f->is_repeated && features.field_presence == PRESENCE_REQUIRED;
+	f->is_packed = f->is_repeated && features.repeated_field_encoding == REPEATED_PACKED &&
+		       protobuf_is_packable(f->type);
+	f->has_presence =
+		!f->is_repeated && (features.field_presence != PRESENCE_IMPLICIT || f->oneof ||
+				    f->is_extension || (f->type_name && f->type != PROTOBUF_ENUM));
+}
+
+/* Makes an extension a field of the message that it extends, unless that has the number already. */
+static void extension_link(struct protobuf_schema *s, struct protobuf_extension *e)
+{
+	struct protobuf_named *message = name_resolve(s, e->scope->name, e->extendee);
+	struct protobuf_field *f = &e->field;
+	size_t at;
+
+	f->name = arena_printf(&s->arena, "[%s]", name_qualify(e->scope, f->name));
+	f->json_name = f->name;
+	field_link(s, e->scope, f);
+	if (!message || message->is_enum || message->is_map_entry ||
+	    protobuf_field_find(message, f->number))
+		return;
+	if (message->is_message_set && f->type == PROTOBUF_GROUP)
+		f->type = PROTOBUF_MESSAGE;
+	if (!message->is_message_set && f->number > PROTOBUF_NUMBER_MAX)
+		return;
+	message->fields = grow_array(message->fields, message->count, &message->cap, sizeof(*f));
+	for (at = message->count++; at > 0 && message->fields[at - 1].number > f->number; at--)
+		message->fields[at] = message->fields[at - 1];
+	message->fields[at] = *f;
+}
+
+/* A registered copy of a well-known type has its JSON form only if it has its fields. */
+static enum protobuf_form message_form(const struct protobuf_named *message)
+{
+	const struct protobuf_named *known = message;
+
+	while (known->shadowed)
+		known = known->shadowed;
+	if (!known->is_built_in || known->is_enum || known->count != message->count)
+		return PROTOBUF_FIELDS;
+	for (size_t i = 0; i < known->count; i++) {
+		const struct protobuf_field *a = &known->fields[i], *b = &message->fields[i];
+
+		if (a->number != b->number || a->type != b->type ||
+		    a->is_repeated != b->is_repeated)
+			return PROTOBUF_FIELDS;
+	}
+	return protobuf_known_form(message->name);
+}
+
+static void file_link(struct protobuf_schema *s, struct protobuf_file *file)
+{
+	for (struct protobuf_file *other = s->file; other; other = other->previous)
+		other->is_visible = false;
+	file_mark_visible(s, file, false);
+	for (struct protobuf_named *n = file->root.next; n; n = n->next) {
+		for (size_t i = 0; !n->is_enum && i < n->count; i++) {
+			if (!n->fields[i].is_extension)
+				field_link(s, n, &n->fields[i]);
+		}
+	}
+	for (size_t i = 0; i < file->extension_count; i++)
+		extension_link(s, &file->extensions[i]);
+}
+
+void protobuf_schema_link(struct protobuf_schema *s)
+{
+	for (struct protobuf_file *file = s->file; file; file = file->previous)
+		file_link(s, file);
+	for (struct protobuf_file *file = s->file; file; file = file->previous) {
+		for (struct protobuf_named *n = file->root.next; n; n = n->next)
+			n->form = n->is_enum ? PROTOBUF_FIELDS : message_form(n);
+	}
+}
+
+/* ---- Lookup ------------------------------------------------------------------------------- */
 
 const struct protobuf_named *protobuf_schema_find(const struct protobuf_schema *s,
 						  const int32_t *indexes, size_t count)
 {
-	const struct protobuf_named *at = &s->file;
+	const struct protobuf_named *at = &s->file->root;
 
 	for (size_t i = 0; i < count; i++) {
 		if (indexes[i] < 0 || (size_t)indexes[i] >= at->nested_count)
@@ -661,33 +475,29 @@ const struct protobuf_named *protobuf_schema_find(const struct protobuf_schema *
 const struct protobuf_field *protobuf_field_find(const struct protobuf_named *message,
 						 uint32_t number)
 {
-	for (size_t i = 0; i < message->count; i++) {
-		if (message->fields[i].number == number)
-			return &message->fields[i];
-	}
-	return NULL;
+	struct protobuf_field key = {.number = number};
+
+	if (message->count == 0)
+		return NULL;
+	return bsearch(&key, message->fields, message->count, sizeof(key), field_order_by_number);
 }
 
 const struct protobuf_named *protobuf_schema_any(const struct protobuf_schema *s, struct str url)
 {
 	const char *slash = memrchr(url.data ? url.data : "", '/', url.len);
 	const char *name = slash ? slash + 1 : url.data;
-	struct map_node *node = map_get(&s->names, name, url.len - (size_t)(name - url.data));
-	const struct protobuf_named *n =
-		node ? CONTAINER_OF(node, const struct protobuf_named, node) : NULL;
+	const struct protobuf_named *n = name_get(s, name, url.len - (size_t)(name - url.data));
 
 	return n && !n->is_enum ? n : NULL;
 }
 
 const struct protobuf_named *protobuf_schema_own(const struct protobuf_schema *s, struct str url)
 {
-	const struct protobuf_named *found = protobuf_schema_any(s, url), *outermost = found;
+	const struct protobuf_named *found = protobuf_schema_any(s, url);
 
-	while (outermost && outermost->outer != &s->file)
-		outermost = outermost->outer;
-	/* The messages of earlier texts were in the same place. */
-	return outermost && (size_t)outermost->index < s->file.nested_count &&
-			       s->file.nested[outermost->index] == outermost
-		       ? found
-		       : NULL;
+	for (const struct protobuf_named *n = found; n; n = n->outer) {
+		if (n->file != s->file || n->index < 0)
+			return NULL;
+	}
+	return found;
 }

@@ -1,20 +1,23 @@
-/* Protobuf's messages, as a .proto text or a FileDescriptorProto in base64 describes them (Python's
- * serializer registers the latter). What cannot be understood is left out: its values are then
- * shown by number.
+/* Protobuf message types, from .proto text or from a FileDescriptorProto in base64 (which Python's
+ * serializer registers): proto2, proto3, and editions 2023 and 2024.
  *
  *	struct protobuf_schema *s = protobuf_schema_new();
- *	protobuf_schema_add(s, imported_text);		// what the schema refers to, first
- *	protobuf_schema_add(s, text);			// the schema itself, last
+ *	rc = protobuf_schema_add(s, "a/b.proto", imported_text, &err);	// references first
+ *	rc = protobuf_schema_add(s, NULL, text, &err);			// the schema itself last
  *	protobuf_schema_link(s);
  *	message = protobuf_schema_find(s, indexes, count);
  *
- * Every schema knows google.protobuf.Timestamp and the other types of protobuf_known.h.
- * Source: protobuf.dev language guides; google/protobuf/descriptor.proto. */
+ * A file is parsed completely or refused. What determines the binary and JSON encodings is kept;
+ * services, reserved ranges, default values and other options are checked for syntax only. A field
+ * whose type is in none of the files stays PROTOBUF_UNKNOWN: it is shown by number and cannot be
+ * written. Every schema contains the built-in types of protobuf_known.h.
+ * Source: protobuf.dev language specifications; google/protobuf/descriptor.proto. */
 #ifndef KAVKA_CMD_REGISTRY_PROTOBUF_SCHEMA_H
 #define KAVKA_CMD_REGISTRY_PROTOBUF_SCHEMA_H
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/err.h"
 #include "base/map.h"
 
 #define PROTOBUF_NESTED_MAX 32 /* how deep messages are defined in messages: stack */
@@ -53,15 +56,26 @@ enum protobuf_form {
 	PROTOBUF_ANY,       /* {"@type":"URL",...} */
 };
 
+/* The features of editions that affect the encoding, with the numbers of FeatureSet. proto2 and
+ * proto3 are expressed in them too. 0: inherited from the file. */
+struct protobuf_features {
+	enum { PRESENCE_EXPLICIT = 1, PRESENCE_IMPLICIT, PRESENCE_REQUIRED } field_presence;
+	enum { REPEATED_PACKED = 1, REPEATED_EXPANDED } repeated_field_encoding;
+	enum { MESSAGE_LENGTH_PREFIXED = 1, MESSAGE_DELIMITED } message_encoding;
+};
+
 struct protobuf_field {
 	uint32_t number;
-	const char *name;
-	const char *json_name;
-	enum protobuf_type type;      /* PROTOBUF_UNKNOWN: of a name that is not linked */
-	const char *type_name;        /* of messages and enums, as it is written */
-	struct protobuf_named *named; /* linked; NULL: not known */
-	uint32_t oneof;               /* fields of one oneof have the same number; 0: none */
-	bool is_repeated, is_required;
+	const char *name;      /* of an extension: "[full.name]" */
+	const char *json_name; /* unique in its message */
+	enum protobuf_type type;
+	const char *type_name; /* of messages and enums, as it is written */
+	uint32_t oneof;        /* which oneof of its message, from 1; 0: none */
+	bool is_repeated, is_extension;
+	struct protobuf_features features; /* as declared */
+	/* once linked */
+	struct protobuf_named *named; /* what type_name refers to; NULL: not known */
+	bool is_required;
 	bool is_packed;    /* repeated numbers are written one after the other */
 	bool has_presence; /* 0 is not the same as none, which is not shown then */
 };
@@ -80,24 +94,31 @@ struct protobuf_named {
 	const char *name; /* full */
 	bool is_enum;
 	bool is_map_entry;
-	bool is_built_in; /* of protobuf_known.h, and not registered */
+	bool is_message_set; /* option message_set_wire_format */
+	bool is_built_in;    /* of protobuf_known.h, and not registered */
 	enum protobuf_form form;
-	struct protobuf_named *outer;   /* the message or file that it is defined in */
-	int32_t index;                  /* messages: which one there */
-	struct protobuf_field *fields;  /* by number, once linked */
+	struct protobuf_file *file;
+	struct protobuf_named *outer;    /* the message or file that it is defined in */
+	struct protobuf_named *shadowed; /* the type of this name in an earlier file */
+	int32_t index;                   /* its message index in `outer`; -1: it has none */
+	uint32_t oneof_count;
+	struct protobuf_field *fields;  /* by number; once linked, with extensions */
 	struct protobuf_value *values;  /* of enums */
 	size_t count, cap;              /* of fields or values */
-	struct protobuf_named **nested; /* messages within, in the order of the file */
+	struct protobuf_named **nested; /* by message index */
 	size_t nested_count, nested_cap;
-	struct protobuf_named *next; /* all of the schema */
+	struct protobuf_named *next; /* of the same file, outer types first */
 };
 
 struct protobuf_schema;
 
 struct protobuf_schema *protobuf_schema_new(void);
 void protobuf_schema_free(struct protobuf_schema *s); /* NULL is fine */
-void protobuf_schema_add(struct protobuf_schema *s, const char *text);
-/* Types find each other; once, after the last was added. */
+/* `path` is the name that other files import it by, or NULL. E_INVALID with the reason, and for
+ * syntax errors the line and column; the schema can then only be freed. */
+MUST_USE int protobuf_schema_add(struct protobuf_schema *s, const char *path, const char *text,
+				 struct err *err);
+/* Resolves type names, features and extensions; once, after the last file was added. */
 void protobuf_schema_link(struct protobuf_schema *s);
 
 /* The message with these indexes in the text that was added last; NULL: there is none. */
@@ -105,10 +126,20 @@ const struct protobuf_named *protobuf_schema_find(const struct protobuf_schema *
 						  const int32_t *indexes, size_t count);
 /* Any message that is known, by its full name, which may stand behind a '/'; NULL. */
 const struct protobuf_named *protobuf_schema_any(const struct protobuf_schema *s, struct str url);
-/* The same, of the text that was added last. */
+/* The same, if it has message indexes in the text that was added last. */
 const struct protobuf_named *protobuf_schema_own(const struct protobuf_schema *s, struct str url);
 /* By field number; NULL. */
 const struct protobuf_field *protobuf_field_find(const struct protobuf_named *message,
 						 uint32_t number);
+
+static inline bool protobuf_field_is_message(const struct protobuf_field *field)
+{
+	return field->type == PROTOBUF_MESSAGE || field->type == PROTOBUF_GROUP;
+}
+
+static inline bool protobuf_field_is_map(const struct protobuf_field *field)
+{
+	return field->is_repeated && field->type == PROTOBUF_MESSAGE && field->named->is_map_entry;
+}
 
 #endif

@@ -12,8 +12,16 @@ enum wire_type protobuf_wire_of(enum protobuf_type type)
 	case PROTOBUF_STRING:
 	case PROTOBUF_BYTES:
 	case PROTOBUF_MESSAGE: return WIRE_LEN;
+	case PROTOBUF_GROUP: return WIRE_GROUP;
 	default: return WIRE_VARINT;
 	}
+}
+
+bool protobuf_is_packable(enum protobuf_type type)
+{
+	enum wire_type wire = protobuf_wire_of(type);
+
+	return type != PROTOBUF_UNKNOWN && wire != WIRE_LEN && wire != WIRE_GROUP;
 }
 
 bool wire_varint(const uint8_t **pos, const uint8_t *end, uint64_t *out)
@@ -41,7 +49,8 @@ uint64_t wire_fixed(const uint8_t *p, size_t size)
 	return v;
 }
 
-bool wire_field(const uint8_t **pos, const uint8_t *end, struct wire_field *f)
+/* A tag and its value. The start and the end of a group have none. */
+static bool wire_element(const uint8_t **pos, const uint8_t *end, struct wire_field *f)
 {
 	uint64_t tag, len;
 	size_t size;
@@ -65,6 +74,36 @@ bool wire_field(const uint8_t **pos, const uint8_t *end, struct wire_field *f)
 		f->bytes = (struct slice){.data = *pos, .len = (size_t)len};
 		*pos += len;
 		return true;
+	case WIRE_GROUP:
+	case WIRE_GROUP_END: return true;
 	default: return false;
 	}
+}
+
+bool wire_field(const uint8_t **pos, const uint8_t *end, struct wire_field *f)
+{
+	uint32_t open[PROTOBUF_DEPTH_MAX]; /* numbers of the groups that have not ended */
+	size_t depth = 0;
+
+	if (!wire_element(pos, end, f) || f->type == WIRE_GROUP_END)
+		return false;
+	if (f->type != WIRE_GROUP)
+		return true;
+	f->bytes.data = *pos;
+	open[depth++] = f->number;
+	while (depth > 0) {
+		struct wire_field inner;
+
+		f->bytes.len = (size_t)(*pos - f->bytes.data);
+		if (!wire_element(pos, end, &inner))
+			return false;
+		if (inner.type == WIRE_GROUP_END && open[--depth] != inner.number)
+			return false;
+		if (inner.type != WIRE_GROUP)
+			continue;
+		if (depth == ARRAY_LEN(open))
+			return false;
+		open[depth++] = inner.number;
+	}
+	return true;
 }

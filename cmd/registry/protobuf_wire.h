@@ -7,6 +7,10 @@
 #include "base/buf.h"
 
 #define PROTOBUF_NUMBER_MAX 536870911 /* 2^29 - 1 */
+#define PROTOBUF_DEPTH_MAX 100        /* of messages in messages, as in Google's libraries: stack */
+
+/* A MessageSet encodes each extension as a group of its number and its message. */
+enum { MESSAGE_SET_ITEM = 1, MESSAGE_SET_TYPE_ID = 2, MESSAGE_SET_MESSAGE = 3 };
 
 enum wire_type { WIRE_VARINT, WIRE_64, WIRE_LEN, WIRE_GROUP, WIRE_GROUP_END, WIRE_32 };
 
@@ -14,15 +18,16 @@ struct wire_field {
 	uint32_t number;
 	enum wire_type type;
 	uint64_t value;     /* varint, 64, 32 */
-	struct slice bytes; /* len */
+	struct slice bytes; /* len; group: what is between its start and end tags */
 	size_t order;       /* for the caller */
 };
 
 /* How values of a type are written. */
 enum wire_type protobuf_wire_of(enum protobuf_type type);
+/* Whether repeated values of a type can be packed. */
+bool protobuf_is_packable(enum protobuf_type type);
 
-/* Read at *pos and go behind it. False: what stands there is none. Groups, gone since proto2, are
- * not read. */
+/* Read at *pos and go behind it. False: what stands there is none. */
 bool wire_varint(const uint8_t **pos, const uint8_t *end, uint64_t *out);
 bool wire_field(const uint8_t **pos, const uint8_t *end, struct wire_field *out);
 /* Little-endian, `size` bytes. */

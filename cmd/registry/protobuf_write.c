@@ -7,25 +7,27 @@
 
 #include "base/mem.h"
 #include "base/near.h"
+#include "base/utf8.h"
 
-#include <errno.h>
-#include <inttypes.h>
-#include <jansson.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define DIGITS "0123456789"
 #define TYPE_KEY "@type"
 #define DATA_KEY "data"
+#define INDEXES_KEY "indexes"
 
 struct writer {
 	const struct protobuf_schema *schema;
 	struct out *out;
+	struct arena arena; /* of the record */
 	unsigned depth;
 	struct err *err;
 };
 
-static int write_message(struct writer *w, const struct protobuf_named *type, const json_t *json);
+static int write_message(struct writer *w, const struct protobuf_named *type,
+			 const struct json_node *json);
 
 /* null is a value for these; elsewhere it is as if the field were not there. */
 static bool takes_null(const struct protobuf_field *field)
@@ -79,58 +81,98 @@ static void write_length(struct out *out, size_t start)
 
 /* ---- Scalars ------------------------------------------------------------------------------ */
 
-static int write_bad(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_bad(struct writer *w, const struct protobuf_field *field,
+		     const struct json_node *json)
 {
 	return err_set(w->err, E_MALFORMED, "wants %s, has %s",
 		       field->named ? field->named->name : protobuf_type_word(field->type),
-		       json_text_word(json));
+		       json_node_word(json));
 }
 
-/* A whole number, with or without quotes: "-5" is 5, negative. */
-static bool whole_of(const json_t *json, uint64_t *amount, bool *is_negative)
+/* Null unless it is a string in UTF-8. */
+static struct str string_of(const struct json_node *json)
 {
-	const char *text = json_string_value(json);
-	double real = json_real_value(json);
-	char *end;
-
-	if (json_is_integer(json)) {
-		*is_negative = json_integer_value(json) < 0;
-		*amount = (uint64_t)json_integer_value(json);
-		*amount = *is_negative ? -*amount : *amount;
-		return true;
-	}
-	if (json_is_real(json)) {
-		*is_negative = real < 0;
-		if (real != trunc(real) || fabs(real) >= 0x1p63)
-			return false;
-		*amount = (uint64_t)fabs(real);
-		return true;
-	}
-	if (!text)
-		return false;
-	*is_negative = *text == '-';
-	text += *is_negative;
-	errno = 0;
-	*amount = strtoull(text, &end, 10);
-	return *text >= '0' && *text <= '9' && !*end && !errno;
+	return json_node_is(json, JSON_STRING) && utf8_is_valid(json->text) ? json->text
+									    : (struct str){0};
 }
 
-static int write_whole(struct writer *w, const struct protobuf_field *field, const json_t *json)
+/* The literal of a number, with or without quotes; NULL for other types. */
+static const char *number_text(const struct json_node *json)
+{
+	return json->type == JSON_INTEGER || json->type == JSON_REAL ? json->text.data
+								     : json_node_name(json);
+}
+
+struct whole {
+	uint64_t amount;
+	bool is_negative;
+	bool is_too_large; /* for `amount` */
+};
+
+static void whole_append(struct whole *n, unsigned digit)
+{
+	n->is_too_large |= n->amount > (UINT64_MAX - digit) / 10;
+	n->amount = n->amount * 10 + digit;
+}
+
+/* A whole number in any notation, such as 1.5e3, exactly: a double has only 53 bits. */
+static bool whole_of(const struct json_node *json, struct whole *n)
+{
+	const char *digits = number_text(json), *digits_end;
+	char *end = NULL;
+	long places; /* digits before the decimal point, after applying the exponent */
+
+	if (!digits)
+		return false;
+	*n = (struct whole){.is_negative = *digits == '-'};
+	digits += n->is_negative;
+	places = (long)strspn(digits, DIGITS);
+	if (places == 0)
+		return false;
+	digits_end = digits + places;
+	if (*digits_end == '.')
+		digits_end += 1 + strspn(digits_end + 1, DIGITS);
+	if ((*digits_end == 'e' || *digits_end == 'E') && digits_end[1] > ' ') {
+		long exponent = strtol(digits_end + 1, &end, 10);
+
+		places += MAX(MIN(exponent, INT32_MAX), INT32_MIN);
+	}
+	if (end ? *end : *digits_end)
+		return false;
+	for (const char *p = digits; p < digits_end; p++) {
+		if (*p != '.' && places-- > 0)
+			whole_append(n, (unsigned)(*p - '0'));
+		else if (*p != '.' && *p != '0')
+			return false;
+	}
+	for (; places > 0 && n->amount > 0 && !n->is_too_large; places--)
+		whole_append(n, 0);
+	return true;
+}
+
+static int write_out_of_range(struct writer *w, enum protobuf_type type, const char *text)
+{
+	return err_set(w->err, E_MALFORMED, "%s does not fit %s", text, protobuf_type_word(type));
+}
+
+static int write_whole(struct writer *w, const struct protobuf_field *field,
+		       const struct json_node *json)
 {
 	enum protobuf_type type = field->type;
 	bool is_64 = type == PROTOBUF_INT64 || type == PROTOBUF_SINT64 || type == PROTOBUF_UINT64 ||
 		     type == PROTOBUF_FIXED64 || type == PROTOBUF_SFIXED64;
 	bool is_unsigned = type == PROTOBUF_UINT32 || type == PROTOBUF_UINT64 ||
 			   type == PROTOBUF_FIXED32 || type == PROTOBUF_FIXED64;
-	uint64_t max = (is_64 ? UINT64_MAX : UINT32_MAX) >> !is_unsigned, amount, v;
-	bool is_negative;
+	uint64_t max = (is_64 ? UINT64_MAX : UINT32_MAX) >> !is_unsigned, v;
+	struct whole n;
 
-	if (!whole_of(json, &amount, &is_negative))
+	if (!whole_of(json, &n))
 		return write_bad(w, field, json);
-	if (is_negative ? amount > (is_unsigned ? 0 : max + 1) : amount > max)
-		return err_set(w->err, E_MALFORMED, "%s%" PRIu64 " does not fit %s",
-			       is_negative ? "-" : "", amount, protobuf_type_word(type));
-	v = is_negative ? -amount : amount;
+	if (n.is_negative)
+		max = is_unsigned ? 0 : max + 1;
+	if (n.is_too_large || n.amount > max)
+		return write_out_of_range(w, type, json->text.data);
+	v = n.is_negative ? -n.amount : n.amount;
 	if (protobuf_wire_of(type) != WIRE_VARINT)
 		write_fixed(w->out, v, is_64 ? 8 : 4);
 	else if (type == PROTOBUF_SINT32 || type == PROTOBUF_SINT64)
@@ -140,55 +182,63 @@ static int write_whole(struct writer *w, const struct protobuf_field *field, con
 	return 0;
 }
 
-static int write_real(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_real(struct writer *w, const struct protobuf_field *field,
+		      const struct json_node *json)
 {
-	const char *text = json_string_value(json);
-	char *end = NULL;
-	double v = text ? strtod(text, &end) : json_number_value(json);
-	float narrow = (float)v;
-	uint32_t bits32;
+	const char *text = number_text(json);
+	bool is_float = field->type == PROTOBUF_FLOAT;
 	uint64_t bits;
+	char *end;
+	double v;
 
-	if (text ? end == text || *end : !json_is_number(json))
+	if (!text)
 		return write_bad(w, field, json);
-	if (field->type == PROTOBUF_DOUBLE) {
+	/* A float that is rounded to a double first can end up as its neighbor. */
+	v = is_float ? strtof(text, &end) : strtod(text, &end);
+	if (end == text || *end)
+		return write_bad(w, field, json);
+	if (isinf(v) && strpbrk(text, DIGITS))
+		return write_out_of_range(w, field->type, text);
+	if (is_float) {
+		float narrow = (float)v;
+		uint32_t bits32;
+
+		memcpy(&bits32, &narrow, sizeof(bits32));
+		bits = bits32;
+	} else {
 		memcpy(&bits, &v, sizeof(bits));
-		write_fixed(w->out, bits, 8);
-		return 0;
 	}
-	if (isfinite(v) && !isfinite(narrow))
-		return err_set(w->err, E_MALFORMED, "%g does not fit float", v);
-	memcpy(&bits32, &narrow, sizeof(bits32));
-	write_fixed(w->out, bits32, 4);
+	write_fixed(w->out, bits, is_float ? 4 : 8);
 	return 0;
 }
 
-static int write_bool(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_bool(struct writer *w, const struct protobuf_field *field,
+		      const struct json_node *json)
 {
-	const char *text = json_string_value(json);
-	bool is_true = json_is_true(json) || (text && strcmp(text, "true") == 0);
+	const char *text = json_node_name(json);
+	bool is_true = json_node_is(json, JSON_TRUE) || (text && strcmp(text, "true") == 0);
 
-	if (!is_true && !json_is_false(json) && (!text || strcmp(text, "false") != 0))
+	if (!is_true && !json_node_is(json, JSON_FALSE) && (!text || strcmp(text, "false") != 0))
 		return write_bad(w, field, json);
 	out_byte(w->out, is_true);
 	return 0;
 }
 
 /* By name or by number. */
-static int write_enum(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_enum(struct writer *w, const struct protobuf_field *field,
+		      const struct json_node *json)
 {
 	const struct protobuf_named *type = field->named;
-	const char *name = json_string_value(json);
+	const char *name = json_node_name(json);
 	struct protobuf_field number = {.type = PROTOBUF_INT32};
 	struct near near;
-	uint64_t amount;
-	bool is_negative;
+	struct whole n;
 
-	if (json_is_null(json) && strcmp(type->name, PROTOBUF_NULL_VALUE) == 0) {
+	if (json_node_is(json, JSON_NULL) && strcmp(type->name, PROTOBUF_NULL_VALUE) == 0) {
 		write_varint(w->out, 0);
 		return 0;
 	}
-	if (whole_of(json, &amount, &is_negative))
+	if (whole_of(json, &n))
 		return write_whole(w, &number, json);
 	if (!name)
 		return write_bad(w, field, json);
@@ -206,14 +256,14 @@ static int write_enum(struct writer *w, const struct protobuf_field *field, cons
 }
 
 /* Base64 of either alphabet. */
-static int write_blob(struct writer *w, const json_t *json)
+static int write_blob(struct writer *w, const struct json_node *json)
 {
 	char *text;
 	int rc;
 
-	if (!json_is_string(json))
-		return err_set(w->err, E_MALFORMED, "wants base64, has %s", json_text_word(json));
-	text = xstrndup(json_string_value(json), json_string_length(json));
+	if (!json_node_name(json))
+		return err_set(w->err, E_MALFORMED, "wants base64, has %s", json_node_word(json));
+	text = xstrdup(json->text.data);
 	for (char *p = text; *p; p++)
 		*p = *p == '-' ? '+' : *p == '_' ? '/' : *p;
 	rc = plain_unbase64(str_of(text), w->out, w->err);
@@ -223,8 +273,29 @@ static int write_blob(struct writer *w, const json_t *json)
 
 /* ---- Fields ------------------------------------------------------------------------------- */
 
+/* Of two members with one key a reader would keep only one. */
+static int write_check_keys(struct writer *w, const struct json_node *object)
+{
+	struct str *keys;
+	size_t count = 0;
+
+	if (object->type != JSON_OBJECT || object->count < 2)
+		return 0;
+	keys = arena_array(&w->arena, object->count, sizeof(*keys));
+	for (const struct json_node *m = object->first; m; m = m->next)
+		keys[count++] = m->key;
+	qsort(keys, count, sizeof(*keys), str_order);
+	for (size_t i = 1; i < count; i++) {
+		if (str_eq(keys[i - 1], keys[i]))
+			return err_set(w->err, E_MALFORMED, "has the key \"%s\" twice",
+				       keys[i].data);
+	}
+	return 0;
+}
+
 /* One value, without its tag. */
-static int write_value(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_value(struct writer *w, const struct protobuf_field *field,
+		       const struct json_node *json)
 {
 	size_t start = w->out->len;
 	int rc;
@@ -239,15 +310,20 @@ static int write_value(struct writer *w, const struct protobuf_field *field, con
 		write_length(w->out, start);
 		return rc;
 	case PROTOBUF_STRING:
-		if (!json_is_string(json))
+		if (!json_node_is(json, JSON_STRING))
 			return write_bad(w, field, json);
-		write_bytes(w->out, json_string_value(json), json_string_length(json));
+		if (!utf8_is_valid(json->text))
+			return err_set(w->err, E_MALFORMED, "has an unpaired surrogate");
+		write_bytes(w->out, json->text.data, json->text.len);
 		return 0;
 	case PROTOBUF_MESSAGE:
 		rc = write_message(w, field->named, json);
 		write_length(w->out, start);
 		return rc;
-	case PROTOBUF_GROUP: return err_set(w->err, E_MALFORMED, "groups cannot be written");
+	case PROTOBUF_GROUP:
+		rc = write_message(w, field->named, json);
+		write_tag(w->out, field->number, WIRE_GROUP_END);
+		return rc;
 	case PROTOBUF_UNKNOWN:
 		return err_set(w->err, E_MALFORMED,
 			       "its type %s is in no schema that is referred to",
@@ -256,63 +332,59 @@ static int write_value(struct writer *w, const struct protobuf_field *field, con
 	}
 }
 
-static int write_entry(struct writer *w, const struct protobuf_named *entry, const char *key,
-		       const json_t *value)
+static int write_entry(struct writer *w, const struct protobuf_named *entry,
+		       const struct json_node *member)
 {
 	const struct protobuf_field *key_field = protobuf_field_find(entry, 1);
 	const struct protobuf_field *value_field = protobuf_field_find(entry, 2);
+	struct json_node key = {.type = JSON_STRING, .text = member->key};
 	size_t start = w->out->len;
-	json_t *text = json_string(key);
 	int rc;
 
 	write_tag(w->out, 1, protobuf_wire_of(key_field->type));
-	rc = write_value(w, key_field, text);
-	json_decref(text);
+	rc = write_value(w, key_field, &key);
 	write_tag(w->out, 2, protobuf_wire_of(value_field->type));
 	if (rc == 0)
-		rc = write_value(w, value_field, value);
+		rc = write_value(w, value_field, member);
 	write_length(w->out, start);
-	return rc < 0 ? err_add(w->err, rc, "%s", key) : 0;
+	return rc < 0 ? err_add(w->err, rc, "%s", member->key.data) : 0;
 }
 
-static int write_map(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_map(struct writer *w, const struct protobuf_field *field,
+		     const struct json_node *json)
 {
-	const char *key;
-	json_t *value;
+	int rc;
 
-	if (!json_is_object(json))
+	if (json->type != JSON_OBJECT)
 		return err_set(w->err, E_MALFORMED, "wants an object, has %s",
-			       json_text_word(json));
-	json_object_foreach((json_t *)json, key, value)
-	{
-		int rc;
-
+			       json_node_word(json));
+	rc = write_check_keys(w, json);
+	for (const struct json_node *m = json->first; rc == 0 && m; m = m->next) {
 		write_tag(w->out, field->number, WIRE_LEN);
-		rc = write_entry(w, field->named, key, value);
-		if (rc < 0)
-			return rc;
+		rc = write_entry(w, field->named, m);
 	}
-	return 0;
+	return rc;
 }
 
-static int write_repeated(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_repeated(struct writer *w, const struct protobuf_field *field,
+			  const struct json_node *json)
 {
 	enum wire_type type = protobuf_wire_of(field->type);
-	bool is_packed = field->is_packed && type != WIRE_LEN;
-	size_t start;
+	bool is_packed = field->is_packed;
+	size_t start, i = 0;
 	int rc = 0;
 
-	if (!json_is_array(json))
-		return err_set(w->err, E_MALFORMED, "wants an array, has %s", json_text_word(json));
-	if (json_array_size(json) == 0)
+	if (!json_node_is(json, JSON_ARRAY))
+		return err_set(w->err, E_MALFORMED, "wants an array, has %s", json_node_word(json));
+	if (json->count == 0)
 		return 0;
 	if (is_packed)
 		write_tag(w->out, field->number, WIRE_LEN);
 	start = w->out->len;
-	for (size_t i = 0; rc == 0 && i < json_array_size(json); i++) {
+	for (const struct json_node *e = json->first; rc == 0 && e; e = e->next, i++) {
 		if (!is_packed)
 			write_tag(w->out, field->number, type);
-		rc = write_value(w, field, json_array_get(json, i));
+		rc = write_value(w, field, e);
 		if (rc < 0)
 			err_add(w->err, rc, "[%zu]", i);
 	}
@@ -321,7 +393,8 @@ static int write_repeated(struct writer *w, const struct protobuf_field *field, 
 	return rc;
 }
 
-static int write_single(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_single(struct writer *w, const struct protobuf_field *field,
+			const struct json_node *json)
 {
 	size_t start = w->out->len, i;
 	int rc;
@@ -339,126 +412,156 @@ static int write_single(struct writer *w, const struct protobuf_field *field, co
 	return 0;
 }
 
-static int write_field(struct writer *w, const struct protobuf_field *field, const json_t *json)
+static int write_field(struct writer *w, const struct protobuf_field *field,
+		       const struct json_node *json)
 {
-	if (field->type == PROTOBUF_MESSAGE && field->named->is_map_entry)
+	if (protobuf_field_is_map(field) && !json_node_is(json, JSON_ARRAY))
 		return write_map(w, field, json);
 	return field->is_repeated ? write_repeated(w, field, json) : write_single(w, field, json);
 }
 
+static int write_message_set_item(struct writer *w, const struct protobuf_field *field,
+				  const struct json_node *json)
+{
+	int rc;
+
+	write_tag(w->out, MESSAGE_SET_ITEM, WIRE_GROUP);
+	write_tag(w->out, MESSAGE_SET_TYPE_ID, WIRE_VARINT);
+	write_varint(w->out, field->number);
+	write_tag(w->out, MESSAGE_SET_MESSAGE, protobuf_wire_of(field->type));
+	rc = write_value(w, field, json);
+	write_tag(w->out, MESSAGE_SET_ITEM, WIRE_GROUP_END);
+	return rc;
+}
+
 /* ---- Messages ----------------------------------------------------------------------------- */
 
-/* The value of a field in an object, under either of its names; NULL: it is not set. */
-static const json_t *field_of(const struct protobuf_field *field, const json_t *json)
+/* A JSON name takes precedence over another field's declared name. */
+static const struct protobuf_field *field_named(const struct protobuf_named *type, struct str name)
 {
-	const json_t *value = json_object_get(json, field->json_name);
+	const struct protobuf_field *found = NULL;
 
-	if (!value)
-		value = json_object_get(json, field->name);
-	return json_is_null(value) && !takes_null(field) ? NULL : value;
-}
-
-static const struct protobuf_field *field_named(const struct protobuf_named *type, const char *name)
-{
 	for (size_t i = 0; i < type->count; i++) {
-		if (strcmp(name, type->fields[i].json_name) == 0 ||
-		    strcmp(name, type->fields[i].name) == 0)
+		if (str_is(name, type->fields[i].json_name))
 			return &type->fields[i];
+		if (str_is(name, type->fields[i].name))
+			found = &type->fields[i];
 	}
-	return NULL;
+	return found;
 }
 
-/* A key that is no field is a mistake, not something to drop in silence. */
-static int write_check_keys(struct writer *w, const struct protobuf_named *type, const json_t *json,
-			    bool is_typed)
+static int write_unknown_key(struct writer *w, const struct protobuf_named *type, const char *key)
 {
-	const char *key;
-	json_t *value;
+	struct near near;
 
-	json_object_foreach((json_t *)json, key, value)
-	{
-		const struct protobuf_field *field = field_named(type, key);
-		struct near near;
+	near_init(&near, key);
+	for (size_t i = 0; i < type->count; i++)
+		near_offer(&near, type->fields[i].json_name);
+	return err_set(w->err, E_MALFORMED, "%s has no field %s%s%s%s", type->name, key,
+		       near.best ? "; did you mean " : "", near.best ? near.best : "",
+		       near.best ? "?" : "");
+}
 
-		if (field && strcmp(key, field->json_name) != 0 &&
-		    json_object_get(json, field->json_name))
-			return err_set(w->err, E_MALFORMED, "%s has %s and %s, which are one field",
-				       type->name, key, field->json_name);
-		if (field || (is_typed && strcmp(key, TYPE_KEY) == 0))
+/* Puts each member of an object at the index of its field in `values`. A key that is no field is a
+ * mistake, not something to drop in silence. */
+static int values_assign(struct writer *w, const struct protobuf_named *type,
+			 const struct json_node *json, bool is_typed,
+			 const struct json_node **values)
+{
+	for (const struct json_node *m = json->first; m; m = m->next) {
+		const struct protobuf_field *field = field_named(type, m->key);
+
+		if (is_typed && str_is(m->key, TYPE_KEY))
 			continue;
-		near_init(&near, key);
-		for (size_t i = 0; i < type->count; i++)
-			near_offer(&near, type->fields[i].json_name);
-		return err_set(w->err, E_MALFORMED, "%s has no field %s%s%s%s", type->name, key,
-			       near.best ? "; did you mean " : "", near.best ? near.best : "",
-			       near.best ? "?" : "");
+		if (!field)
+			return write_unknown_key(w, type, m->key.data);
+		if (values[field - type->fields])
+			return err_set(w->err, E_MALFORMED, "%s has %s and %s, which are one field",
+				       type->name, field->name, field->json_name);
+		values[field - type->fields] = m;
+	}
+	for (size_t i = 0; i < type->count; i++) {
+		if (json_node_is(values[i], JSON_NULL) && !takes_null(&type->fields[i]))
+			values[i] = NULL;
 	}
 	return 0;
 }
 
 /* Of a oneof only one field may be set. */
 static int write_check_oneof(struct writer *w, const struct protobuf_named *type, size_t index,
-			     const json_t *json)
+			     const struct json_node **values)
 {
 	const struct protobuf_field *field = &type->fields[index];
 
 	for (size_t i = 0; field->oneof && i < index; i++) {
-		if (type->fields[i].oneof == field->oneof && field_of(&type->fields[i], json))
+		if (type->fields[i].oneof == field->oneof && values[i])
 			return err_set(w->err, E_MALFORMED, "%s has %s and %s, but may have one",
 				       type->name, type->fields[i].json_name, field->json_name);
 	}
 	return 0;
 }
 
-/* `is_typed`: "@type" is there as well. */
-static int write_fields(struct writer *w, const struct protobuf_named *type, const json_t *json,
-			bool is_typed)
+static int write_member(struct writer *w, const struct protobuf_named *type, size_t index,
+			const struct json_node **values)
 {
+	const struct protobuf_field *field = &type->fields[index];
 	int rc;
 
-	if (!json_is_object(json))
-		return err_set(w->err, E_MALFORMED, "wants %s, has %s", type->name,
-			       json_text_word(json));
-	rc = write_check_keys(w, type, json, is_typed);
-	for (size_t i = 0; rc == 0 && i < type->count; i++) {
-		const struct protobuf_field *field = &type->fields[i];
-		const json_t *value = field_of(field, json);
+	if (!values[index] && field->is_required)
+		return err_set(w->err, E_MALFORMED, "%s: field %s is missing", type->name,
+			       field->json_name);
+	if (!values[index])
+		return 0;
+	rc = write_check_oneof(w, type, index, values);
+	if (rc < 0)
+		return rc;
+	rc = type->is_message_set ? write_message_set_item(w, field, values[index])
+				  : write_field(w, field, values[index]);
+	return rc < 0 ? err_add(w->err, rc, "%s", field->json_name) : 0;
+}
 
-		if (!value && field->is_required)
-			return err_set(w->err, E_MALFORMED, "%s: field %s is missing", type->name,
-				       field->json_name);
-		if (!value)
-			continue;
-		rc = write_check_oneof(w, type, i, json);
-		if (rc < 0)
-			return rc;
-		rc = write_field(w, field, value);
-		if (rc < 0)
-			err_add(w->err, rc, "%s", field->json_name);
-	}
+/* `is_typed`: "@type" is there as well. */
+static int write_fields(struct writer *w, const struct protobuf_named *type,
+			const struct json_node *json, bool is_typed)
+{
+	const struct json_node **values;
+	int rc;
+
+	if (!json_node_is(json, JSON_OBJECT))
+		return err_set(w->err, E_MALFORMED, "wants %s, has %s", type->name,
+			       json_node_word(json));
+	values = xcalloc(type->count + 1, sizeof(const struct json_node *));
+	rc = write_check_keys(w, json);
+	if (rc == 0)
+		rc = values_assign(w, type, json, is_typed, values);
+	for (size_t i = 0; rc == 0 && i < type->count; i++)
+		rc = write_member(w, type, i, values);
+	free(values);
 	return rc;
 }
 
 /* ---- What JSON spells otherwise than by fields --------------------------------------------- */
 
 /* What stands behind "@type": fields, or a "value" of another form. */
-static int write_typed(struct writer *w, const struct protobuf_named *type, const json_t *json)
+static int write_typed(struct writer *w, const struct protobuf_named *type,
+		       const struct json_node *json)
 {
-	return type->form == PROTOBUF_FIELDS
-		       ? write_fields(w, type, json, true)
-		       : write_message(w, type, json_object_get(json, "value"));
+	if (type->form == PROTOBUF_FIELDS)
+		return write_fields(w, type, json, true);
+	if (json->count > 2)
+		return err_set(w->err, E_MALFORMED, "%s takes only a \"value\"", type->name);
+	return write_message(w, type, json_node_get(json, "value"));
 }
 
-static int write_any(struct writer *w, const json_t *json)
+static int write_any(struct writer *w, const struct json_node *json)
 {
-	const json_t *key = json_object_get(json, TYPE_KEY),
-		     *blob = json_object_get(json, "base64");
-	struct str url = {json_string_value(key), json_string_length(key)};
+	const struct json_node *blob = json_node_get(json, "base64");
+	struct str url = string_of(json_node_get(json, TYPE_KEY));
 	const struct protobuf_named *type;
 	size_t tag, start;
 	int rc;
 
-	if (json_is_object(json) && json_object_size(json) == 0)
+	if (json_node_is(json, JSON_OBJECT) && json->count == 0)
 		return 0;
 	if (!url.data)
 		return err_set(w->err, E_MALFORMED,
@@ -470,11 +573,14 @@ static int write_any(struct writer *w, const json_t *json)
 		return err_set(w->err, E_MALFORMED,
 			       "no message %s is known to the schema: give its \"base64\"",
 			       url.data);
+	if (type && field_named(type, str_of("base64")))
+		blob = NULL;
+	if (blob && json->count > 2)
+		return err_set(w->err, E_MALFORMED, "has both \"base64\" and fields");
 	tag = w->out->len;
 	write_tag(w->out, 2, WIRE_LEN);
 	start = w->out->len;
-	rc = blob && (!type || !field_named(type, "base64")) ? write_blob(w, blob)
-							     : write_typed(w, type, json);
+	rc = blob ? write_blob(w, blob) : write_typed(w, type, json);
 	if (w->out->len == start)
 		w->out->len = tag;
 	else
@@ -482,9 +588,10 @@ static int write_any(struct writer *w, const json_t *json)
 	return rc;
 }
 
-static int write_time(struct writer *w, const struct protobuf_named *type, const json_t *json)
+static int write_time(struct writer *w, const struct protobuf_named *type,
+		      const struct json_node *json)
 {
-	const char *text = json_string_value(json);
+	const char *text = json_node_name(json);
 	bool is_stamp = type->form == PROTOBUF_TIMESTAMP;
 	struct protobuf_time t;
 
@@ -492,7 +599,7 @@ static int write_time(struct writer *w, const struct protobuf_named *type, const
 		return err_set(w->err, E_MALFORMED, "wants %s like \"%s\", has %s",
 			       is_stamp ? "a time" : "a duration",
 			       is_stamp ? "2026-08-01T00:00:00Z" : "1.5s",
-			       text ? text : json_text_word(json));
+			       text ? text : json_node_word(json));
 	if (t.seconds != 0) {
 		write_tag(w->out, 1, WIRE_VARINT);
 		write_varint(w->out, (uint64_t)t.seconds);
@@ -504,14 +611,14 @@ static int write_time(struct writer *w, const struct protobuf_named *type, const
 	return 0;
 }
 
-static int write_mask(struct writer *w, const json_t *json)
+static int write_mask(struct writer *w, const struct json_node *json)
 {
-	struct str left = {json_string_value(json), json_string_length(json)};
+	struct str left = string_of(json);
 	bool has_more = left.len > 0;
 
 	if (!left.data)
 		return err_set(w->err, E_MALFORMED, "wants \"path,path\", has %s",
-			       json_text_word(json));
+			       json_node_word(json));
 	while (has_more) {
 		const char *comma = memchr(left.data, ',', left.len);
 		size_t len = comma ? (size_t)(comma - left.data) : left.len, start;
@@ -527,16 +634,18 @@ static int write_mask(struct writer *w, const json_t *json)
 }
 
 /* google.protobuf.Value has a field for each type of JSON. */
-static int write_any_json(struct writer *w, const struct protobuf_named *type, const json_t *json)
+static int write_any_json(struct writer *w, const struct protobuf_named *type,
+			  const struct json_node *json)
 {
 	static const uint32_t numbers[] = {
 		[JSON_NULL] = 1, [JSON_INTEGER] = 2, [JSON_REAL] = 2,   [JSON_STRING] = 3,
 		[JSON_TRUE] = 4, [JSON_FALSE] = 4,   [JSON_OBJECT] = 5, [JSON_ARRAY] = 6};
 
-	return write_field(w, protobuf_field_find(type, numbers[json_typeof(json)]), json);
+	return write_field(w, protobuf_field_find(type, numbers[json->type]), json);
 }
 
-static int write_form(struct writer *w, const struct protobuf_named *type, const json_t *json)
+static int write_form(struct writer *w, const struct protobuf_named *type,
+		      const struct json_node *json)
 {
 	switch (type->form) {
 	case PROTOBUF_ONLY: return write_field(w, &type->fields[0], json);
@@ -550,7 +659,8 @@ static int write_form(struct writer *w, const struct protobuf_named *type, const
 	return write_fields(w, type, json, false);
 }
 
-static int write_message(struct writer *w, const struct protobuf_named *type, const json_t *json)
+static int write_message(struct writer *w, const struct protobuf_named *type,
+			 const struct json_node *json)
 {
 	int rc;
 
@@ -592,44 +702,78 @@ static struct protobuf_indexes indexes_of(const struct protobuf_named *type)
 }
 
 /* "indexes":[1,0] */
-static int indexes_given(const json_t *json, struct protobuf_indexes *out, struct err *err)
+static int indexes_given(const struct json_node *json, struct protobuf_indexes *out,
+			 struct err *err)
 {
-	out->count = json_array_size(json);
-	if (out->count > ARRAY_LEN(out->at))
+	if (!json || json->type == JSON_NULL)
+		return 0;
+	if (json->type != JSON_ARRAY)
+		return err_set(err, E_MALFORMED, "\"indexes\" are not an array");
+	if (json->count > ARRAY_LEN(out->at))
 		return err_set(err, E_MALFORMED, "has more than %zu \"indexes\"",
 			       ARRAY_LEN(out->at));
-	for (size_t i = 0; i < out->count; i++) {
-		const json_t *index = json_array_get(json, i);
-		json_int_t v = json_is_integer(index) ? json_integer_value(index) : -1;
+	for (const struct json_node *e = json->first; e; e = e->next) {
+		long long v = e->type == JSON_INTEGER ? strtoll(e->text.data, NULL, 10) : -1;
 
 		if (v < 0 || v > INT32_MAX)
 			return err_set(err, E_MALFORMED, "\"indexes\" are not whole numbers");
-		out->at[i] = (int32_t)v;
+		out->at[out->count++] = (int32_t)v;
 	}
 	return 0;
 }
 
 /* The message with this name, or the first; NULL: the schema has none. */
+static const struct protobuf_named *type_find(const struct protobuf_schema *schema, struct str name)
+{
+	return str_is_null(name) ? protobuf_schema_find(schema, (const int32_t[]){0}, 1)
+				 : protobuf_schema_own(schema, name);
+}
+
 static const struct protobuf_named *type_of(struct writer *w, struct str name)
 {
-	const struct protobuf_named *type =
-		str_is_null(name) ? protobuf_schema_find(w->schema, (const int32_t[]){0}, 1)
-				  : protobuf_schema_own(w->schema, name);
+	const struct protobuf_named *type = type_find(w->schema, name);
 
 	if (!type)
 		err_set(w->err, E_MALFORMED, "the schema has no message %.*s", STR(name));
 	return type;
 }
 
-static bool has_data(const json_t *json)
+static bool is_details_key(struct str key)
 {
-	return json_is_string(json_object_get(json, DATA_KEY));
+	static const char *const keys[] = {"message", "subject", "fields", INDEXES_KEY, DATA_KEY};
+
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+		if (str_is(key, keys[i]))
+			return true;
+	}
+	return false;
+}
+
+/* Whether an object is a record as PROTOBUF_DETAILS shows it, and not the fields of a message that
+ * has one named "data". Without "indexes" no key may be a field. With them, only keys of the
+ * details may be, and not all. */
+static bool is_details(const struct protobuf_schema *schema, const char *message,
+		       const struct json_node *json)
+{
+	const struct protobuf_named *type = type_find(schema, str_of(message));
+	bool has_indexes = json_node_get(json, INDEXES_KEY), has_only_fields = true;
+
+	if (!json_node_is(json_node_get(json, DATA_KEY), JSON_STRING) ||
+	    json_node_get(json, TYPE_KEY))
+		return false;
+	for (const struct json_node *m = json->first; m; m = m->next) {
+		if (!type || !field_named(type, m->key))
+			has_only_fields = false;
+		else if (!has_indexes || !is_details_key(m->key))
+			return false;
+	}
+	return !has_only_fields;
 }
 
 /* {"indexes":[0],"data":"BASE64"}: the bytes of a message as they are. */
-static int write_data(struct writer *w, const char *message, const json_t *json)
+static int write_data(struct writer *w, const char *message, const struct json_node *json)
 {
-	const json_t *given = json_object_get(json, "indexes");
+	const struct json_node *given = json_node_get(json, INDEXES_KEY);
 	const struct protobuf_named *type;
 	struct protobuf_indexes indexes = {0};
 	int rc = indexes_given(given, &indexes, w->err);
@@ -643,21 +787,20 @@ static int write_data(struct writer *w, const char *message, const json_t *json)
 		indexes = indexes_of(type);
 	}
 	write_indexes(w->out, &indexes);
-	return write_blob(w, json_object_get(json, DATA_KEY));
+	return write_blob(w, json_node_get(json, DATA_KEY));
 }
 
-static int write_mapping(struct writer *w, const char *message, const json_t *json)
+static int write_mapping(struct writer *w, const char *message, const struct json_node *json)
 {
-	const struct protobuf_named *type =
-		protobuf_schema_find(w->schema, (const int32_t[]){0}, 1);
-	const json_t *key = json_object_get(json, TYPE_KEY);
+	const struct protobuf_named *type = type_find(w->schema, str_of(message));
+	const struct json_node *key = json_node_get(json, TYPE_KEY);
 	struct protobuf_indexes indexes;
 
-	/* Of an Any it is a part. */
-	if (!json_is_string(key) || (type && type->form == PROTOBUF_ANY))
+	/* It belongs to the message if that is an Any, or has a field of this json_name. */
+	if (!json_node_is(key, JSON_STRING) ||
+	    (type && (type->form == PROTOBUF_ANY || field_named(type, str_of(TYPE_KEY)))))
 		key = NULL;
-	type = type_of(w, key ? (struct str){json_string_value(key), json_string_length(key)}
-			      : str_of(message));
+	type = type_of(w, key ? key->text : str_of(message));
 	if (!type)
 		return E_MALFORMED;
 	indexes = indexes_of(type);
@@ -665,38 +808,20 @@ static int write_mapping(struct writer *w, const char *message, const json_t *js
 	return key ? write_typed(w, type, json) : write_message(w, type, json);
 }
 
-/* NULL: the text is no JSON. */
-static json_t *json_of(enum protobuf_style style, struct str text, json_error_t *why)
-{
-	size_t flags = JSON_DECODE_ANY | JSON_ALLOW_NUL;
-	json_t *json = json_loadb(text.data, text.len, flags | JSON_REJECT_DUPLICATES, why);
-
-	/* What is shown beside "data" may be a map that has a key twice. */
-	if (!json && style == PROTOBUF_DETAILS) {
-		json = json_loadb(text.data, text.len, flags, NULL);
-		if (!has_data(json)) {
-			json_decref(json);
-			json = NULL;
-		}
-	}
-	return json;
-}
-
 int protobuf_write(const struct protobuf_schema *schema, enum protobuf_style style,
 		   const char *message, struct str text, struct out *bytes, struct err *err)
 {
 	struct writer w = {.schema = schema, .out = bytes, .err = err};
-	json_error_t why;
-	json_t *json = json_of(style, text, &why);
+	const struct json_node *json;
 	int rc;
 
-	if (!json)
-		return err_set(err, E_MALFORMED, "is no JSON: column %d: %s", why.column, why.text);
-	if (style == PROTOBUF_DETAILS && has_data(json))
+	arena_init(&w.arena);
+	rc = json_text_parse(&w.arena, text, JSON_SYNTAX_STRICT, &json, err);
+	if (rc == 0 && style == PROTOBUF_DETAILS && is_details(schema, message, json))
 		rc = write_data(&w, message, json);
-	else
+	else if (rc == 0)
 		rc = write_mapping(&w, message, json);
-	json_decref(json);
+	arena_fini(&w.arena);
 	if (rc == 0 && bytes->failed)
 		return err_set(err, E_TOO_LARGE, "is too large");
 	return rc;

@@ -311,17 +311,19 @@ struct referring {
 	json_t *seen; /* object: "SUBJECT/VERSION" */
 };
 
-static int refer_add(struct referring *w, const struct schema *schema, struct err *err)
+/* `name`: of the reference; NULL for the schema itself. */
+static int refer_add(struct referring *w, const char *name, const struct schema *schema,
+		     struct err *err)
 {
 	if (w->avro)
 		return avro_schema_add(w->avro, str_of(schema->text), err);
-	protobuf_schema_add(w->protobuf, schema->text);
-	return 0;
+	return protobuf_schema_add(w->protobuf, name, schema->text, err);
 }
 
 static int refer_all(struct referring *w, const json_t *references, struct err *err);
 
-static int refer_one(struct referring *w, const char *subject, const char *version, struct err *err)
+static int refer_one(struct referring *w, const char *name, const char *subject,
+		     const char *version, struct err *err)
 {
 	const struct schema *schema;
 	char *key = xasprintf("%s/%s", subject, version);
@@ -338,7 +340,7 @@ static int refer_one(struct referring *w, const char *subject, const char *versi
 	if (rc == 0)
 		rc = refer_all(w, schema->references, err);
 	if (rc == 0)
-		rc = refer_add(w, schema, err);
+		rc = refer_add(w, name, schema, err);
 	return rc < 0 ? err_add(err, rc, "its reference %s version %s", subject, version) : 0;
 }
 
@@ -350,13 +352,14 @@ static int refer_all(struct referring *w, const json_t *references, struct err *
 
 	json_array_foreach((json_t *)references, index, item)
 	{
+		const char *name = json_string_value(json_object_get(item, "name"));
 		const char *subject = json_string_value(json_object_get(item, "subject"));
 		char version[24];
 		int rc;
 
 		snprintf(version, sizeof(version), "%lld",
 			 (long long)json_integer_value(json_object_get(item, "version")));
-		rc = subject ? refer_one(w, subject, version, err)
+		rc = subject ? refer_one(w, name, subject, version, err)
 			     : err_set(err, E_INVALID, "a reference names no subject");
 		if (rc < 0)
 			return rc;
@@ -371,7 +374,7 @@ static int refer(struct referring *w, const struct schema *schema, struct err *e
 	w->seen = json_object();
 	rc = refer_all(w, schema->references, err);
 	if (rc == 0)
-		rc = refer_add(w, schema, err);
+		rc = refer_add(w, NULL, schema, err);
 	json_decref(w->seen);
 	return rc;
 }

@@ -104,6 +104,11 @@ static int schema_check(enum schema_kind kind, const char *text, bool has_refere
 		out_init(&json, SERDE_BYTES_MAX);
 		rc = json_text_compact(&json, str_of(text), err);
 		out_fini(&json);
+	} else if (kind == SCHEMA_PROTOBUF) {
+		struct protobuf_schema *protobuf = protobuf_schema_new();
+
+		rc = protobuf_schema_add(protobuf, NULL, text, err);
+		protobuf_schema_free(protobuf);
 	}
 	return rc;
 }
@@ -294,7 +299,7 @@ static int schema_record_name(enum schema_kind kind, const char *text, struct ou
 		found = rc == 0 ? json_node_name(json_node_get(json, "title")) : NULL;
 	} else {
 		protobuf = protobuf_schema_new();
-		protobuf_schema_add(protobuf, text);
+		rc = protobuf_schema_add(protobuf, NULL, text, err);
 		message = protobuf_schema_find(protobuf, (const int32_t[]){0}, 1);
 		found = message ? message->name : NULL;
 	}

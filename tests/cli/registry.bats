@@ -251,6 +251,13 @@ proto()
 	consume 8 --value-format protobuf-json | tail -n 4 | diff - out
 }
 
+@test "protobuf: a schema with a syntax error is refused with its position" {
+	printf 'message A {\n  int32 a = 1\n}\n' >broken.proto
+	run produce --value-format protobuf --value-schema broken.proto <<<'{}'
+	[ "$status" -ne 0 ]
+	[[ "$output" == *"broken.proto: line 3, column 1: expected ';', found '}'"* ]]
+}
+
 @test "protobuf: a line that does not fit names its number and field" {
 	proto
 	printf '{"amount":1}\n{"amont":2}\n' >lines

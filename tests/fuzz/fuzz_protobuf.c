@@ -30,6 +30,17 @@ static int shown(const struct protobuf_schema *schema, enum protobuf_style style
 	return protobuf_read(schema, style, "subject", &indexes, bytes, json, err);
 }
 
+/* Inside a google.protobuf.Value, a field shown by number would be written as a Struct's member. */
+static bool has_numeric_key(struct str json)
+{
+	for (size_t i = 2; i < json.len; i++) {
+		if (json.data[i] == ':' && json.data[i - 1] == '"' && json.data[i - 2] >= '0' &&
+		    json.data[i - 2] <= '9')
+			return true;
+	}
+	return false;
+}
+
 static void check(const struct protobuf_schema *schema, enum protobuf_style style,
 		  struct slice bytes, bool is_foreign)
 {
@@ -50,6 +61,7 @@ static void check(const struct protobuf_schema *schema, enum protobuf_style styl
 		assert(compact.len == json.len && memcmp(compact.data, json.data, json.len) == 0);
 		rc = protobuf_write(schema, style, NULL, text, &written, &err);
 		assert(rc == 0 || style == PROTOBUF_MAPPING);
+		is_known = is_known && !has_numeric_key(text);
 		/* A schema of foreign bytes may have two fields of one name. */
 		if (rc == 0 && (style == PROTOBUF_DETAILS || (is_known && !is_foreign))) {
 			bytes = (struct slice){.data = written.data, .len = written.len};
@@ -74,10 +86,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	struct slice bytes = {.data = data + text_len, .len = len - text_len};
 	struct protobuf_schema *schema = protobuf_schema_new();
 
-	protobuf_schema_add(schema, is_foreign ? (const char *)data : TYPES);
-	protobuf_schema_link(schema);
-	check(schema, PROTOBUF_DETAILS, bytes, is_foreign);
-	check(schema, PROTOBUF_MAPPING, bytes, is_foreign);
+	if (protobuf_schema_add(schema, NULL, is_foreign ? (const char *)data : TYPES, NULL) == 0) {
+		protobuf_schema_link(schema);
+		check(schema, PROTOBUF_DETAILS, bytes, is_foreign);
+		check(schema, PROTOBUF_MAPPING, bytes, is_foreign);
+	}
 	protobuf_schema_free(schema);
 	return 0;
 }

@@ -13,7 +13,8 @@ static struct protobuf_schema *schema_of(const char *proto)
 {
 	struct protobuf_schema *s = protobuf_schema_new();
 
-	protobuf_schema_add(s, proto);
+	if (protobuf_schema_add(s, NULL, proto, &err) < 0)
+		fail_msg("%s", err_message(&err));
 	protobuf_schema_link(s);
 	return s;
 }
@@ -114,10 +115,125 @@ static void names(void **state)
 	assert_string_equal(name_at(PROTO, 1, 2), "");
 	assert_string_equal(name_at(PROTO, 2, -1), "");
 	assert_string_equal(name_at("message A {}", 0, -1), "A");
-	assert_string_equal(name_at("/*", 0, -1), "");
-	assert_string_equal(name_at("message A {", 0, 0), "");
 	/* package = "p", message_type { name = "M" nested_type { name = "N" } } */
 	assert_string_equal(name_at("EgFwIggKAU0aAwoBTg==", 0, 0), "p.M.N");
+}
+
+/* "" if the text is accepted. */
+static const char *refusal_of(const char *proto)
+{
+	struct protobuf_schema *s = protobuf_schema_new();
+	int rc = protobuf_schema_add(s, NULL, proto, &err);
+
+	protobuf_schema_free(s);
+	return rc < 0 ? err_message(&err) : "";
+}
+
+static void invalid_schemas_are_refused(void **state)
+{
+	static const char *const cases[][2] = {
+		{"/*", "line 1, column 1: unterminated comment"},
+		{"message A {", "line 1, column 12: expected '}', found the end of the file"},
+		{"message A {\r\n  int32 a = 1\r\n  int32 b = 2; }",
+		 "line 3, column 3: expected ';', found 'int32'"},
+		{"mesage A {}",
+		 "line 1, column 1: expected a definition such as 'message', found 'mesage'"},
+		{"message A { int32 a = 0; }",
+		 "line 1, column 23: number is not between 1 and 2147483647"},
+		{"message A { int32 a = 08; }", "line 1, column 23: invalid number"},
+		{"option a = '\\q';", "line 1, column 12: invalid escape sequence in a string"},
+		{"option a = 'b;", "line 1, column 12: unterminated string"},
+		{"option a = {b c};", "line 1, column 15: expected ':', found 'c'"},
+		{"message \xc2\xa0", "line 1, column 9: unexpected byte 0xc2"},
+		{"option features.new = X;",
+		 "line 1, column 24: option features.new is not supported here"},
+		{"edition = '2099';", "line 1, column 17: unsupported edition (supported: proto2, "
+				      "proto3, editions 2023 and 2024)"},
+		{"message A { int32 a = 1; int32 b = 1; }", "A has two fields with number 1"},
+		{"message A { int32 a = 1; int32 a = 2; }", "A has two fields named a"},
+		{"message A { int32 a = 536870912; }", "A has a field number above 536870911"},
+		{"message A {} enum A { B = 0; }", "A is defined twice"},
+		{"message A { option map_entry = true; }",
+		 "A: a map needs a value and an integer, bool or string key"},
+		{"EgFwIggKAU0aAwoB", "is neither .proto text nor a FileDescriptorProto in base64"},
+	};
+	struct out deep;
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_LEN(cases); i++)
+		assert_string_equal(refusal_of(cases[i][0]), cases[i][1]);
+	assert_string_equal(refusal_of("\xef\xbb\xbfsyntax = 'proto3';"), "");
+	out_init(&deep, SIZE_MAX / 2);
+	for (unsigned i = 0; i <= PROTOBUF_NESTED_MAX; i++)
+		out_text(&deep, "message A {");
+	out_byte(&deep, '\0');
+	assert_non_null(strstr(refusal_of((const char *)deep.data), "nested deeper than 32"));
+	out_fini(&deep);
+}
+
+static void field_after_aggregate_option(void **state)
+{
+	(void)state;
+	assert_both("syntax = 'proto3'; message M { repeated int32 a = 1 [(confluent.field_meta) = "
+		    "{ packed: false, params: [{ key: ';', value: '}' }] }]; int32 b = 2; }",
+		    "{\"a\":[1],\"b\":3}", "000a01011003");
+}
+
+static void groups_and_delimited_fields(void **state)
+{
+	static const char group[] =
+		"message M { repeated group Item = 1 { optional int32 a = 2; } }";
+
+	(void)state;
+	assert_both(group, "{\"item\":[{\"a\":5},{}]}", "000b10050c0b0c");
+	assert_string_equal(read_hex(group, "000b100514"), "is no message M");
+	assert_string_equal(read_hex("message M {}", "000b10050c"), "{\"1\":{\"2\":5}}");
+	assert_both("edition = '2023'; option features.message_encoding = DELIMITED; "
+		    "message M { N a = 1; map<bool, N> b = 2; } message N {}",
+		    "{\"a\":{},\"b\":{\"true\":{}}}", "000b0c120408011200");
+}
+
+static void extensions(void **state)
+{
+	(void)state;
+	assert_both("package p; message M { extensions 5; } extend M { optional int32 e = 5; }",
+		    "{\"[p.e]\":0}", "002800");
+	assert_both("message M { option message_set_wire_format = true; extensions 4 to max; } "
+		    "extend M { optional M e = 5; }",
+		    "{\"[e]\":{}}", "000b10051a000c");
+}
+
+/* Confluent's Java serializer registers a map as its entry type, which then has a message index. */
+static void explicit_map_entries(void **state)
+{
+	static const char proto[] =
+		"syntax = 'proto3'; message M { repeated .M.AEntry a = 1; message AEntry { "
+		"option map_entry = true; string key = 1; int32 value = 2; } message N {} }";
+
+	(void)state;
+	assert_both(proto, "{\"a\":{\"k\":1}}", "000a050a016b1001");
+	assert_string_equal(write_hex(proto, NULL, "{\"a\":[{\"key\":\"k\",\"value\":1}]}"),
+			    "000a050a016b1001");
+	assert_string_equal(name_at(proto, 0, 1), "M.N");
+	assert_string_equal(name_at("message M { map<int32, M> a = 1; message N {} }", 0, 0),
+			    "M.N");
+}
+
+static void colliding_json_names(void **state)
+{
+	(void)state;
+	assert_both("message M { optional int32 a_b = 1; optional int32 aB = 2; }",
+		    "{\"a_b\":1,\"aB\":2}", "0008011002");
+	assert_both("message M { string kind = 1 [json_name = '@type']; }", "{\"@type\":\"a\"}",
+		    "000a0161");
+	assert_both("message A {} message M { string kind = 1 [json_name = '@type']; }",
+		    "{\"@type\":\"M\",\"kind\":\"a\"}", "02020a0161");
+}
+
+static void well_known_name_with_other_fields(void **state)
+{
+	(void)state;
+	assert_both("package google.protobuf; message Struct {}", "{}", "00");
 }
 
 /* Which message a record has: by indexes, by "@type", by the caller's name. */
@@ -214,6 +330,43 @@ static void what_is_not_there(void **state)
 		    "{\"a\":0,\"c\":[1,2]}", "0008001a020102");
 }
 
+static void repeated_occurrences(void **state)
+{
+	static const char proto[] = "message M { M m = 1; int32 a = 2; int32 b = 3; "
+				    "oneof o { int32 x = 4; M y = 5; } map<int32, int32> e = 6; }";
+
+	(void)state;
+	assert_string_equal(read_hex(proto, "000a0210010a021802"),
+			    "{\"m\":{\"a\":1,\"b\":2,\"e\":{}},\"e\":{}}");
+	assert_string_equal(read_hex(proto, "002a02100120072a021802"),
+			    "{\"y\":{\"b\":2,\"e\":{}},\"e\":{}}");
+	assert_string_equal(read_hex(proto, "00320408011001320408011002"), "{\"e\":{\"1\":2}}");
+}
+
+static void numbers_are_exact(void **state)
+{
+	static const char proto[] = "message M { fixed64 a = 1; double d = 2; float f = 3; }";
+	static const char *const cases[][2] = {
+		{"{\"a\":18446744073709551615}", "0009ffffffffffffffff"},
+		{"{\"a\":9007199254740993.0}", "00090100000000002000"},
+		{"{\"a\":\"0.0250e+3\"}", "00091900000000000000"},
+		{"{\"a\":0e99999999999999999999}", "00090000000000000000"},
+		{"{\"a\":18446744073709551616}", "a: 18446744073709551616 does not fit fixed64"},
+		{"{\"a\":1e64}", "a: 1e64 does not fit fixed64"},
+		{"{\"a\":1e-1}", "a: wants fixed64, has a fraction"},
+		{"{\"a\":\"1e\"}", "a: wants fixed64, has a string"},
+		{"{\"a\":\"1\\u00002\"}", "a: wants fixed64, has a string"},
+		{"{\"d\":100000000000000000000}", "0011408cb5781daf1544"},
+		{"{\"d\":-0}", "00110000000000000080"},
+		{"{\"d\":\"1e999\"}", "d: 1e999 does not fit double"},
+		{"{\"f\":7.038531e-26}", "001dfd43ae15"},
+	};
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_LEN(cases); i++)
+		assert_string_equal(write_hex(proto, NULL, cases[i][0]), cases[i][1]);
+}
+
 /* Other spellings that protobuf's parser takes. */
 static void spellings(void **state)
 {
@@ -240,16 +393,18 @@ static void what_does_not_fit(void **state)
 		{"{\"l\":\"4294967296\"}", "l: 4294967296 does not fit fixed32"},
 		{"{\"manyB\":1}", "manyB: wants an array, has a number"},
 		{"{\"manyB\":[1,null]}", "manyB: [1]: wants int32, has null"},
-		{"{\"e\":[]}", "e: wants an object, has an array"},
+		{"{\"e\":1}", "e: wants an object, has a number"},
 		{"{\"n\":{\"x\":true}}", "n: x: wants int64, has a string"},
 		{"{\"d\":\"BLU\"}", "d: 'BLU' is no value of p.Color; did you mean BLUE?"},
 		{"{\"d\":{}}", "d: wants p.Color, has an object"},
 		{"{\"f\":1,\"g\":true}", "p.A has f and g, but may have one"},
 		{"{\"manyB\":[],\"many_b\":[]}", "p.A has many_b and manyB, which are one field"},
 		{"{\"h\":1}", "h: wants p.A.C, has a number"},
-		{"{\"j\":1e300}", "j: 1e+300 does not fit float"},
+		{"{\"j\":1e300}", "j: 1e300 does not fit float"},
 		{"{\"c\":\"*\"}", "c: is no base64"},
 		{"{\"g\":1}", "g: wants bool, has a number"},
+		{"{\"k\":[\"\\ud800\"]}", "k: [0]: has an unpaired surrogate"},
+		{"{\"n\":{\"1\":true,\"1\":false}}", "n: has the key \"1\" twice"},
 		{"[]", "wants p.A, has an array"},
 	};
 
@@ -307,6 +462,8 @@ static void known_types(void **state)
 		    "000a250a230a0161121e321c0a0208000a0911000000000000f03f0a0220010a031a01730a02"
 		    "2a00");
 	assert_both(KNOWN("google.protobuf.Value"), "{\"x\":null}", "000a020800");
+	assert_both(KNOWN("google.protobuf.OneofDescriptorProto"), "{\"x\":{\"name\":\"a\"}}",
+		    "000a030a0161");
 	assert_string_equal(read_hex(KNOWN("google.protobuf.Timestamp"), "00"), "{}");
 }
 
@@ -323,6 +480,10 @@ static void any(void **state)
 		    "000a200a1a742f676f6f676c652e70726f746f6275662e4475726174696f6e12020801");
 	assert_both(proto, "{\"x\":{\"@type\":\"t/Q\",\"base64\":\"CgFh\"}}",
 		    "000a0a0a03742f5112030a0161");
+	assert_both(proto, "{\"x\":{}}", "000a00");
+	assert_string_equal(
+		write_hex(proto, NULL, "{\"x\":{\"@type\":\"t/p.N\",\"base64\":\"\",\"s\":\"a\"}}"),
+		"x: has both \"base64\" and fields");
 	assert_string_equal(write_hex(proto, NULL, "{\"x\":{\"@type\":\"t/Q\"}}"),
 			    "x: no message t/Q is known to the schema: give its \"base64\"");
 	assert_string_equal(write_hex(proto, NULL, "{\"x\":{\"s\":1}}"),
@@ -464,7 +625,7 @@ static void data(void **state)
 			    "000801");
 	assert_string_equal(write_as(PROTOBUF_DETAILS, blob, NULL, "{\"data\":\"CAE=\"}"),
 			    "000801");
-	assert_string_equal(write_as(PROTOBUF_DETAILS, blob, "M", "{\"data\":\"CAE=\"}"),
+	assert_string_equal(write_as(PROTOBUF_DETAILS, PROTO, "lab.x.Outer", "{\"data\":\"CAE=\"}"),
 			    "02020801");
 	assert_string_equal(write_as(PROTOBUF_MAPPING, blob, "M", "{\"data\":\"CAE=\"}"),
 			    "02020a020801");
@@ -473,20 +634,50 @@ static void data(void **state)
 	assert_string_equal(write_as(PROTOBUF_DETAILS, PROTO, NULL, "{\"a\":1}"),
 			    "lab.x.First has no field a");
 	assert_string_equal(write_as(PROTOBUF_DETAILS, PROTO, NULL, "{\"a\":1,\"a\":1}"),
-			    "is no JSON: column 10: duplicate object key near '\"a\"'");
+			    "has the key \"a\" twice");
 	assert_string_equal(
 		write_as(PROTOBUF_DETAILS, PROTO, NULL, "{\"indexes\":[-1],\"data\":\"\"}"),
 		"\"indexes\" are not whole numbers");
+}
+
+static void field_named_data(void **state)
+{
+	static const char proto[] = "syntax = 'proto3'; message M { string id = 1; bytes data = 2; "
+				    "repeated int32 indexes = 3; } message N { string id = 1; }";
+	static const char *const cases[][2] = {
+		{"{\"id\":\"a\",\"data\":\"aGk=\"}", "000a016112026869"},
+		{"{\"data\":\"aGk=\"}", "0012026869"},
+		{"{\"data\":\"aGk=\",\"indexes\":[7]}", "00120268691a0107"},
+		{"{\"data\":\"aGk=\",\"di\":\"a\"}", "M has no field di; did you mean id?"},
+		{"{\"@type\":\"N\",\"data\":\"aGk=\"}", "N has no field data"},
+		{"{\"message\":\"M\",\"fields\":{},\"indexes\":[0],\"data\":\"CgFh\"}", "000a0161"},
+	};
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_LEN(cases); i++)
+		assert_string_equal(write_as(PROTOBUF_DETAILS, proto, NULL, cases[i][0]),
+				    cases[i][1]);
+	assert_string_equal(write_as(PROTOBUF_DETAILS, proto, "N", cases[0][0]),
+			    "N has no field data");
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(names),
+		cmocka_unit_test(invalid_schemas_are_refused),
+		cmocka_unit_test(field_after_aggregate_option),
+		cmocka_unit_test(groups_and_delimited_fields),
+		cmocka_unit_test(extensions),
+		cmocka_unit_test(explicit_map_entries),
+		cmocka_unit_test(colliding_json_names),
+		cmocka_unit_test(well_known_name_with_other_fields),
 		cmocka_unit_test(message_of_several),
 		cmocka_unit_test(values),
 		cmocka_unit_test(maps),
 		cmocka_unit_test(what_is_not_there),
+		cmocka_unit_test(repeated_occurrences),
+		cmocka_unit_test(numbers_are_exact),
 		cmocka_unit_test(spellings),
 		cmocka_unit_test(what_does_not_fit),
 		cmocka_unit_test(unknown_fields),
@@ -498,6 +689,7 @@ int main(void)
 		cmocka_unit_test(details_of_known_fields),
 		cmocka_unit_test(details_of_known_types),
 		cmocka_unit_test(data),
+		cmocka_unit_test(field_named_data),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
