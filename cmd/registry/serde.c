@@ -278,8 +278,8 @@ bool serde_has(const struct serde *s, enum serde_part part)
 /* ---- Which schema to write with ----------------------------------------------------------- */
 
 /* The name of the record that a schema describes, in `name`. */
-static int schema_record_name(enum schema_kind kind, const char *text, struct out *name,
-			      struct err *err)
+static int schema_record_name(enum schema_kind kind, const char *text, const char *message_name,
+			      struct out *name, struct err *err)
 {
 	struct avro_schema *avro = NULL;
 	struct protobuf_schema *protobuf = NULL;
@@ -300,7 +300,10 @@ static int schema_record_name(enum schema_kind kind, const char *text, struct ou
 	} else {
 		protobuf = protobuf_schema_new();
 		rc = protobuf_schema_add(protobuf, NULL, text, err);
-		message = protobuf_schema_find(protobuf, (const int32_t[]){0}, 1);
+		message = message_name ? protobuf_schema_own(protobuf, str_of(message_name))
+				       : protobuf_schema_find(protobuf, (const int32_t[]){0}, 1);
+		if (rc == 0 && message_name && !message)
+			rc = err_set(err, E_INVALID, "the schema has no message %s", message_name);
 		found = message ? message->name : NULL;
 	}
 	if (found)
@@ -325,6 +328,10 @@ static int part_subject(struct serde *s, const struct part *p, struct str topic,
 		out_text(subject, p->subject);
 	} else if (s->strategy == BY_TOPIC) {
 		out_printf(subject, "%.*s-%s", STR(topic), p->word);
+	} else if (!p->schema_text && p->message) {
+		if (s->strategy == BY_TOPIC_AND_RECORD)
+			out_printf(subject, "%.*s-", STR(topic));
+		out_text(subject, p->message);
 	} else if (!p->schema_text) {
 		rc = err_set(err, E_USAGE,
 			     "--subject-strategy %s needs a schema to name the "
@@ -334,7 +341,7 @@ static int part_subject(struct serde *s, const struct part *p, struct str topic,
 		struct out name;
 
 		out_init(&name, SERDE_BYTES_MAX);
-		rc = schema_record_name(p->kind, p->schema_text, &name, err);
+		rc = schema_record_name(p->kind, p->schema_text, p->message, &name, err);
 		if (s->strategy == BY_TOPIC_AND_RECORD)
 			out_printf(subject, "%.*s-", STR(topic));
 		out_bytes(subject, name.data, name.len);

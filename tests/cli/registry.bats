@@ -251,6 +251,14 @@ proto()
 	consume 8 --value-format protobuf-json | tail -n 4 | diff - out
 }
 
+@test "protobuf: RecordName names the subject after --value-message" {
+	echo "syntax = 'proto3'; package p$$; message A {} message B { int32 n = 1; }" >two.proto
+	args=(--value-format protobuf-json --value-message "p$$.B" --subject-strategy RecordName)
+	produce "${args[@]}" --value-schema two.proto <<<'{"n":1}'
+	produce "${args[@]}" <<<'{"n":2}'
+	[ "$(consume 2 --value-format protobuf | jq -r .subject | uniq)" = "p$$.B" ]
+}
+
 @test "protobuf: a schema with a syntax error is refused with its position" {
 	printf 'message A {\n  int32 a = 1\n}\n' >broken.proto
 	run produce --value-format protobuf --value-schema broken.proto <<<'{}'
