@@ -107,6 +107,10 @@ add_executable(avro_codec EXCLUDE_FROM_ALL tests/interop/avro/codec.c)
 target_include_directories(avro_codec PRIVATE ${CMAKE_SOURCE_DIR})
 target_link_libraries(avro_codec PRIVATE kavka_cmd)
 
+# The Protobuf codec as a filter, for tests/interop/protobuf/run.
+add_executable(protobuf_codec EXCLUDE_FROM_ALL tests/interop/protobuf/codec.c)
+target_link_libraries(protobuf_codec PRIVATE kavka_cmd)
+
 # The simulator: cores of the broker on a model of the world, without libuv.
 add_executable(sim_quorum tests/sim/quorum.c tests/sim/nodes.c tests/sim/packets.c tests/sim/disk.c
 	tests/sim/world.c tests/sim/run.c)

@@ -63,7 +63,7 @@ plan_start()
 	peers=$!
 	# With the programs that suites would otherwise build in this directory at the same time.
 	# The unit tests run in the bare Debian and under the sanitizers.
-	compile debug kavka docs chaos config_table acl_cases avro_codec || return
+	compile debug kavka docs chaos config_table acl_cases avro_codec protobuf_codec || return
 	wait "$peers" || return
 	! is_full || step "more peers" 1800 tests/support/peers connect flink || return
 	lane kavka_lane
@@ -94,6 +94,7 @@ clients_lane()
 	isolated "schema registry" 300 tests/interop/registry/run
 	isolated "examples in the help" 400 tests/examples/run
 	isolated "Avro against Java" 300 tests/interop/avro/run
+	isolated "Protobuf, kavka and Google" 300 tests/interop/protobuf/run "${short[@]}"
 	isolated "web page" 300 tests/web/run
 	isolated "clients through kavka trace" 300 \
 		env COUNT=1000 tests/interop/trace/run kavka kcat kafka-python
