@@ -86,7 +86,7 @@ MUST_USE int coordinator_record_value(const struct coordinator_record *r, void *
 struct coordinator_settings {
 	int32_t commit_timeout_ms;
 	size_t load_bytes;      /* of one piece */
-	size_t batch_bytes_max; /* uncompressed */
+	size_t batch_bytes_max; /* uncompressed, of a batch of several records */
 	enum compression codec;
 };
 

@@ -167,6 +167,20 @@ static void write_batch(struct coordinator_write *w)
 	slice_unref(&batch);
 }
 
+/* A record that exceeds a batch's size gets its own. The log decides whether that is too large: by
+ * the topic's max.message.bytes, and after compression. */
+static void write_large(struct coordinator_write *w, int64_t now_ms, struct slice key,
+			struct slice value)
+{
+	size_t max_bytes = w->builder.options.max_bytes;
+
+	w->builder.options.max_bytes = WRITE_BYTES_MAX;
+	if (batch_builder_add(&w->builder, now_ms, key, value, NULL, 0) < 0)
+		w->error = KERR_MESSAGE_TOO_LARGE;
+	write_batch(w);
+	w->builder.options.max_bytes = max_bytes;
+}
+
 /* Adds the record that w->key and w->value hold. */
 static void write_add(struct coordinator_write *w, int rc, bool has_value)
 {
@@ -182,7 +196,7 @@ static void write_add(struct coordinator_write *w, int rc, bool has_value)
 	} else if (batch_builder_add(&w->builder, now_ms, key, value, NULL, 0) < 0) {
 		write_batch(w);
 		if (batch_builder_add(&w->builder, now_ms, key, value, NULL, 0) < 0)
-			w->error = KERR_MESSAGE_TOO_LARGE;
+			write_large(w, now_ms, key, value);
 	}
 	out_reset(&w->key);
 	out_reset(&w->value);

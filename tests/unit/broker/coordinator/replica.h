@@ -25,6 +25,7 @@ struct fake_replica {
 	int64_t end_offset, high_watermark;
 	bool holds_back;               /* the high watermark stands until replica_commit() */
 	enum kafka_error append_error; /* of the next appends */
+	size_t batch_bytes_max;        /* max.message.bytes; 0: no limit */
 	struct list_node waiters;
 	enum kafka_error read_error;
 };
@@ -157,8 +158,13 @@ void partition_append_txn(struct partition *p UNUSED, struct slice records,
 	assert_int_equal(acks, -1);
 	*out = (struct append_result){.error = replica.append_error,
 				      .base_offset = replica.end_offset};
+	while (replica.batch_bytes_max > 0 && batch_next(&b, &data, &len) == 1)
+		if (b.size_bytes > replica.batch_bytes_max)
+			out->error = KERR_MESSAGE_TOO_LARGE;
 	if (out->error != KERR_NONE)
 		return;
+	data = records.data;
+	len = records.len;
 	while (batch_next(&b, &data, &len) == 1) {
 		assert_true(batch_crc_ok(&b));
 		batch_set_base_offset((uint8_t *)(uintptr_t)b.data, replica.end_offset);

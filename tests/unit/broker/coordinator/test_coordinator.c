@@ -234,6 +234,17 @@ static void wrong_checksum(void **state UNUSED)
 	assert_int_equal(found(), KERR_NOT_COORDINATOR);
 }
 
+/* Operators raise max.message.bytes of the internal topic for large groups. */
+static void the_topic_limits_the_size_of_a_record(void **state UNUSED)
+{
+	coordinator.settings.batch_bytes_max = BATCH_HEADER_BYTES + 10;
+	replica.batch_bytes_max = BATCH_HEADER_BYTES + 20;
+	assert_int_equal(write(1), KERR_UNKNOWN_SERVER_ERROR);
+	replica.batch_bytes_max = 1000;
+	assert_int_equal(write(2), KERR_NONE);
+	assert_int_equal(memory->last, 2);
+}
+
 static void a_load_outlasts_a_shortage(void **state UNUSED)
 {
 	assert_int_equal(write(1), KERR_NONE);
@@ -333,12 +344,19 @@ static void partition_of_an_id(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(loads_piece_by_piece),     TEST(unloaded_while_it_loads),
-		TEST(serves_what_is_committed), TEST(what_was_not_written_never_happened),
-		TEST(unreadable_log),           TEST(a_load_outlasts_a_shortage),
-		TEST(markers_end_transactions), TEST(waiters_are_told_once),
-		TEST(nobody_sees_half_a_write), cmocka_unit_test(partition_of_an_id),
-		TEST(damaged_base_offset),      TEST(wrong_checksum),
+		TEST(loads_piece_by_piece),
+		TEST(unloaded_while_it_loads),
+		TEST(serves_what_is_committed),
+		TEST(what_was_not_written_never_happened),
+		TEST(unreadable_log),
+		TEST(a_load_outlasts_a_shortage),
+		TEST(markers_end_transactions),
+		TEST(waiters_are_told_once),
+		TEST(nobody_sees_half_a_write),
+		cmocka_unit_test(partition_of_an_id),
+		TEST(damaged_base_offset),
+		TEST(the_topic_limits_the_size_of_a_record),
+		TEST(wrong_checksum),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -806,7 +806,7 @@ static void too_many_matches_fail_no_member(void **state)
 	struct client a = {.id = "a", .regex = ".*"};
 
 	(void)state;
-	w->gc->base.settings.batch_bytes_max = 1000;
+	replica.batch_bytes_max = 1000;
 	publish_many(w, 2);
 	client_beat(w, &a);
 	publish_many(w, 20);
