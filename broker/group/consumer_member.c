@@ -289,13 +289,17 @@ enum kafka_error consumer_update(struct group *g, struct member_report *r,
 
 	if (error == KERR_NONE)
 		error = write_member(g, r, has_new_subscription);
-	if (error == KERR_NONE && g->consumer->is_share)
+	if (error != KERR_NONE)
+		return error;
+	/* It is a member now, and must expire even if the next write is refused. */
+	m = *member = consumer_member(g, r->member_id);
+	consumer_session_restart(m);
+	if (g->consumer->is_share)
 		error = share_find_new_partitions(g);
 	if (error == KERR_NONE)
 		error = consumer_group_assign(g);
 	if (error != KERR_NONE)
 		return error;
-	m = *member = consumer_member(g, r->member_id);
 	if (consumer_progress(m, r->owned, has_new_subscription, r->arena, &next)) {
 		r->has_new_partitions = !assignment_equal(&next.assigned, &m->progress.assigned);
 		coordinator_write_begin(&w, &g->gp->base);
@@ -304,7 +308,6 @@ enum kafka_error consumer_update(struct group *g, struct member_report *r,
 		if (error == KERR_NONE)
 			consumer_step_done(m);
 	}
-	consumer_session_restart(m);
 	await_revocation(m);
 	return error;
 }

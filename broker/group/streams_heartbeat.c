@@ -757,6 +757,8 @@ static enum kafka_error update_member(struct group *g, struct streams_heartbeat_
 	m = error == KERR_NONE ? streams_member(g, r->member_id) : NULL;
 	if (!m)
 		return error;
+	/* It is a member now, and must expire even if the next write is refused. */
+	streams_session_restart(m);
 	keep_offsets(m, r);
 	set_shutdown(s, h);
 	error = streams_group_assign(g, &delayed);
@@ -770,7 +772,6 @@ static enum kafka_error update_member(struct group *g, struct streams_heartbeat_
 		if (error == KERR_NONE)
 			streams_step_done(m);
 	}
-	streams_session_restart(m);
 	streams_step_await(m);
 	if (has_new_endpoint || (has_new_tasks && m->metadata.user_endpoint))
 		s->endpoint_epoch++;

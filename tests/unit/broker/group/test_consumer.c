@@ -815,11 +815,25 @@ static void too_many_matches_fail_no_member(void **state)
 	world_free(w);
 }
 
+/* The member's own record is written, and its target is too large. */
+static void a_refused_member_expires(void **state UNUSED)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){300});
+	struct client a = {.id = "a", .topics = {"t0"}};
+
+	replica.batch_bytes_max = 1000;
+	assert_int_equal(client_beat(w, &a), KERR_UNKNOWN_SERVER_ERROR);
+	fake_shard_pass(60000);
+	assert_true(group_is_empty(world_group(w, "g")));
+	world_free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(partitions_move_when_they_are_given_up),
 		cmocka_unit_test(intervals_follow_their_configs),
+		cmocka_unit_test(a_refused_member_expires),
 		cmocka_unit_test(a_classic_member_rejoins_once_there_is_a_target),
 		cmocka_unit_test(a_static_member_comes_back_to_its_partitions),
 		cmocka_unit_test(each_revocation_has_its_own_timeout),

@@ -704,6 +704,20 @@ static void endpoints_take_memory_by_their_partitions(void **state UNUSED)
 	world_free(w);
 }
 
+/* The member's own record is written, and its target is too large. */
+static void a_refused_member_expires(void **state UNUSED)
+{
+	struct world *w = streams_world((int32_t[TOPICS]){200, 0, 200, 200});
+	struct client a = {.id = "a"};
+
+	configure(w, "streams.initial.rebalance.delay.ms", "0");
+	replica.batch_bytes_max = 1000;
+	assert_int_equal(client_beat(w, &a), KERR_UNKNOWN_SERVER_ERROR);
+	fake_shard_pass(60000);
+	assert_true(group_is_empty(world_group(w, GROUP)));
+	world_free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -717,6 +731,7 @@ int main(void)
 		cmocka_unit_test(an_empty_group_changes_its_type),
 		cmocka_unit_test(each_revocation_has_its_own_timeout),
 		cmocka_unit_test(a_plan_is_bounded),
+		cmocka_unit_test(a_refused_member_expires),
 		cmocka_unit_test(planning_time_is_bounded),
 		cmocka_unit_test(reported_tasks_are_bounded),
 		cmocka_unit_test(an_endpoint_lists_the_partitions_of_its_tasks),
