@@ -302,6 +302,7 @@ static void abort_timer_fired(struct timer *timer)
 				abort_timer_fired);
 	MAP_FOREACH (&tp->txns, t, struct txn, by_id) {
 		if (t->now.state != TXN_ONGOING || t->is_pending ||
+		    t->now.timeout_ms == TXN_TIMEOUT_NEVER ||
 		    t->now.started_ms + t->now.timeout_ms >= now_ms)
 			continue;
 		say_info("transaction %.*s of producer %lld: aborted, it has been open for more "

@@ -90,7 +90,7 @@ static enum kafka_error init_decide(struct txn_partition *tp, struct txn *t,
 					.next_producer_id = -1,
 					.last_producer_epoch = -1};
 	next->state = TXN_EMPTY;
-	next->timeout_ms = r->enable2_pc ? INT32_MAX : r->transaction_timeout_ms;
+	next->timeout_ms = r->enable2_pc ? TXN_TIMEOUT_NEVER : r->transaction_timeout_ms;
 	next->started_ms = -1;
 	next->updated_ms = txn_now_ms(tp->tc);
 	if (!t) {

@@ -29,6 +29,9 @@ enum txn_state {
 /* Only for markers. No producer is given this epoch, because no higher one could fence it. */
 #define TXN_EPOCH_FENCING INT16_MAX
 
+/* The timeout of a producer with two-phase commit: only its own coordinator may decide. */
+#define TXN_TIMEOUT_NEVER INT32_MAX
+
 struct txn_settings {
 	int64_t abort_check_ms, expiry_check_ms, expiration_ms;
 };

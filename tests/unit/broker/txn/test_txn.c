@@ -526,6 +526,21 @@ static void a_silent_producer_is_fenced(void **state UNUSED)
 	assert_int_equal(add(who, 0, false), KERR_PRODUCER_FENCED);
 }
 
+static void a_two_phase_transaction_never_times_out(void **state UNUSED)
+{
+	struct init_producer_id_request *request = WIRE_NEW(&w.arena, init_producer_id_request);
+	struct init_producer_id_call i = {
+		.request = request, .response = WIRE_NEW(&w.arena, init_producer_id_response)};
+
+	request->transactional_id = STR_LIT("t");
+	request->enable2_pc = true;
+	ask(txn_init_producer_id, &i.call, 6);
+	add((struct who){i.response->producer_id, i.response->producer_epoch, 0}, 0, false);
+	fake_shard.now_ms += INT32_MAX;
+	pass(60000);
+	assert_int_equal(state_of("t"), TXN_ONGOING);
+}
+
 /* A producer with an open transaction in its last epoch. */
 static struct who begin_last_epoch(void)
 {
@@ -700,6 +715,7 @@ static void confirm_partition_0(struct add_partitions_to_txn_response *r)
 	topic->results_by_partition_count = 1;
 	r->results_by_transaction = WIRE_NEW(&w.arena, add_partitions_to_txn_response_result);
 	r->results_by_transaction_count = 1;
+	r->results_by_transaction->transactional_id = STR_LIT("t");
 	r->results_by_transaction->topic_results = topic;
 	r->results_by_transaction->topic_results_count = 1;
 }
@@ -844,6 +860,7 @@ int main(void)
 		TEST(the_next_coordinator_goes_on),
 		TEST(a_new_producer_fences_the_old_one),
 		TEST(a_silent_producer_is_fenced),
+		TEST(a_two_phase_transaction_never_times_out),
 		TEST(the_next_transaction_begins_soon),
 		TEST(a_verification_serves_one_guard),
 		TEST(fenced_markers_are_sent_in_the_next_epoch),
