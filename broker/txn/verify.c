@@ -93,17 +93,22 @@ static int check_order(const void *a, const void *b)
 {
 	const struct txn_check *x = *(const struct txn_check *const *)a;
 	const struct txn_check *y = *(const struct txn_check *const *)b;
+	int order = str_cmp(x->transactional_id, y->transactional_id);
 
-	return str_cmp(x->topic, y->topic);
+	return order ? order : str_cmp(x->topic, y->topic);
 }
 
-static void txn_set_topics(struct add_partitions_to_txn_request_transaction *txn,
-			   struct txn_check **checks, size_t count, struct arena *arena)
+/* `checks` are of one transaction, sorted. */
+static void txn_set(struct add_partitions_to_txn_request_transaction *txn,
+		    struct txn_check **checks, size_t count, struct arena *arena)
 {
 	int32_t *partitions = arena_array(arena, count, sizeof(*partitions));
 	struct add_partitions_to_txn_request_topic *topic = NULL;
 
-	qsort(checks, count, sizeof(struct txn_check *), check_order);
+	txn->transactional_id = checks[0]->transactional_id;
+	txn->producer_id = checks[0]->producer_id;
+	txn->producer_epoch = checks[0]->producer_epoch;
+	txn->verify_only = !checks[0]->adds;
 	txn->topics = arena_array(arena, count, sizeof(*txn->topics));
 	for (size_t i = 0; i < count; i++) {
 		if (!topic || !str_eq(topic->name, checks[i]->topic)) {
@@ -115,34 +120,61 @@ static void txn_set_topics(struct add_partitions_to_txn_request_transaction *txn
 	}
 }
 
-/* One transaction, with all of its partitions that wait. The answer names a transaction by its id
- * only, and each answer is to be of one producer: the others have their turn next. */
+struct first_check {
+	struct map_node by_id;
+	const struct txn_check *check;
+};
+
+/* The response names a transaction by its id only, so a request has one producer and epoch for each
+ * id: the one that came first. The others keep waiting. Returns the number of ids. */
+static size_t checks_choose(struct list_node *waiting, struct list_node *sent, struct arena *arena)
+{
+	struct txn_check *check;
+	struct map firsts;
+	size_t id_count;
+
+	map_init(&firsts);
+	LIST_FOREACH (waiting, check, struct txn_check, item.link) {
+		struct str id = check->transactional_id;
+		struct map_node *node = map_get(&firsts, id.data, id.len);
+
+		if (!node) {
+			struct first_check *first = arena_zalloc(arena, sizeof(*first));
+
+			first->check = check;
+			map_put(&firsts, &first->by_id, id.data, id.len);
+		} else if (!is_same_txn(check,
+					CONTAINER_OF(node, struct first_check, by_id)->check)) {
+			continue;
+		}
+		list_remove(&check->item.link);
+		list_push_back(sent, &check->item.link);
+	}
+	id_count = firsts.count;
+	map_fini(&firsts);
+	return id_count;
+}
+
 static const void *checks_build(struct node_queues *queues UNUSED, struct list_node *waiting,
 				struct list_node *sent, struct arena *arena)
 {
 	struct add_partitions_to_txn_request *r = WIRE_NEW(arena, add_partitions_to_txn_request);
-	const struct txn_check *first = CONTAINER_OF(waiting->next, struct txn_check, item.link);
+	size_t id_count = checks_choose(waiting, sent, arena), count = 0;
 	struct txn_check *check, **checks;
-	size_t count = 0;
 
-	LIST_FOREACH (waiting, check, struct txn_check, item.link)
-		count += is_same_txn(check, first);
+	LIST_FOREACH (sent, check, struct txn_check, item.link)
+		count++;
 	checks = arena_array(arena, count, sizeof(struct txn_check *));
 	count = 0;
-	r->transactions = WIRE_ARRAY(arena, add_partitions_to_txn_request_transaction, 1);
-	r->transactions_count = 1;
-	r->transactions[0].transactional_id = first->transactional_id;
-	r->transactions[0].producer_id = first->producer_id;
-	r->transactions[0].producer_epoch = first->producer_epoch;
-	r->transactions[0].verify_only = !first->adds;
-	LIST_FOREACH (waiting, check, struct txn_check, item.link) {
-		if (!is_same_txn(check, first))
-			continue;
-		list_remove(&check->item.link);
-		list_push_back(sent, &check->item.link);
+	LIST_FOREACH (sent, check, struct txn_check, item.link)
 		checks[count++] = check;
+	qsort(checks, count, sizeof(struct txn_check *), check_order);
+	r->transactions = WIRE_ARRAY(arena, add_partitions_to_txn_request_transaction, id_count);
+	for (size_t from = 0, to = 0; from < count; from = to) {
+		while (to < count && is_same_txn(checks[to], checks[from]))
+			to++;
+		txn_set(&r->transactions[r->transactions_count++], checks + from, to - from, arena);
 	}
-	txn_set_topics(&r->transactions[0], checks, count, arena);
 	return r;
 }
 
@@ -155,6 +187,8 @@ static enum kafka_error check_result(const struct txn_check *check,
 		const struct add_partitions_to_txn_response_result *txn =
 			&r->results_by_transaction[i];
 
+		if (!str_eq(txn->transactional_id, check->transactional_id))
+			continue;
 		for (int32_t j = 0; j < txn->topic_results_count; j++) {
 			const struct add_partitions_to_txn_response_topic_result *topic =
 				&txn->topic_results[j];

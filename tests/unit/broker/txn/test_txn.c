@@ -791,6 +791,41 @@ static void a_verification_serves_one_guard(void **state UNUSED)
 	fake_shard.shard.txn_checks = NULL;
 }
 
+/* Each request waits for a commit at the coordinator, so producers must not take turns. A response
+ * names a transaction by its id only: the second epoch of "t" needs another request. */
+static void transactions_are_verified_together(void **state UNUSED)
+{
+	struct txn_check checks[] = {
+		{.transactional_id = STR_LIT("t"), .topic = STR_LIT("orders"), .producer_epoch = 1},
+		{.transactional_id = STR_LIT("other"), .topic = STR_LIT("orders"), .adds = true},
+		{.transactional_id = STR_LIT("t"), .topic = STR_LIT("orders"), .producer_epoch = 0},
+		{.transactional_id = STR_LIT("t"), .topic = STR_LIT("bills"), .producer_epoch = 1},
+	};
+	const struct add_partitions_to_txn_request *r;
+
+	for (size_t i = 0; i < ARRAY_LEN(checks); i++) {
+		checks[i].done = checked;
+		txn_check_start(&fake_shard.shard, &checks[i]);
+	}
+	pass(0);
+	r = w.channel->rq->body;
+	assert_int_equal(r->transactions_count, 2);
+	assert_false(r->transactions[0].verify_only);
+	assert_int_equal(r->transactions[0].topics_count, 1);
+	assert_int_equal(r->transactions[1].producer_epoch, 1);
+	assert_int_equal(r->transactions[1].topics_count, 2);
+	answer_check(KERR_NONE); /* for "t" only */
+	assert_false(checks[0].is_under_way);
+	assert_int_equal(checks[0].error, KERR_NONE);
+	assert_int_equal(checks[1].error, KERR_UNKNOWN_SERVER_ERROR);
+	assert_true(checks[2].is_under_way);
+	pass(0);
+	answer_check(KERR_PRODUCER_FENCED);
+	assert_int_equal(checks[2].error, KERR_INVALID_PRODUCER_EPOCH);
+	txn_checks_free(fake_shard.shard.txn_checks);
+	fake_shard.shard.txn_checks = NULL;
+}
+
 /* How many ids match; or the error, negated. */
 static int listed(const char *pattern)
 {
@@ -863,6 +898,7 @@ int main(void)
 		TEST(a_two_phase_transaction_never_times_out),
 		TEST(the_next_transaction_begins_soon),
 		TEST(a_verification_serves_one_guard),
+		TEST(transactions_are_verified_together),
 		TEST(fenced_markers_are_sent_in_the_next_epoch),
 		TEST(an_unknown_partition_is_not_added),
 		TEST(a_deleted_partition_needs_no_marker),
