@@ -5,6 +5,55 @@
 #include "group/group.h"
 #include "wire/codec.h"
 
+/* ---- Requests that wait for other members ---- */
+
+/* Clients choose how long a rebalance takes, so these requests end early when their memory is
+ * needed or their connection is gone. */
+struct member_wait {
+	struct shard_call call;
+	struct request *request;
+	struct coordinator_call *operation;
+	coordinator_operation abandon;
+};
+
+static void abandon_there(struct shard_call *call, struct shard *on)
+{
+	struct member_wait *w = CONTAINER_OF(call, struct member_wait, call);
+
+	w->abandon(group_coordinator_base(on->groups), w->operation);
+}
+
+static void abandon_back(struct shard_call *call)
+{
+	request_done(CONTAINER_OF(call, struct member_wait, call)->request);
+}
+
+static void member_abandoned(struct request *r)
+{
+	struct member_wait *w = r->state;
+
+	request_hold(r);
+	shard_call(r->shard, r->home, &w->call);
+}
+
+/* After coordinator_request(). */
+static void member_may_wait(struct request *r, struct coordinator_call *operation,
+			    coordinator_operation abandon)
+{
+	struct member_wait *w;
+
+	if (!r->home)
+		return; /* there is no coordinator */
+	r->state = w = arena_alloc(&r->arena, sizeof(*w));
+	*w = (struct member_wait){
+		.call = {.there = abandon_there, .back = abandon_back},
+		.request = r,
+		.operation = operation,
+		.abandon = abandon,
+	};
+	r->abandoned = member_abandoned;
+}
+
 /* ---- JoinGroup ---- */
 
 void handle_join_group(struct request *r)
@@ -26,6 +75,7 @@ void handle_join_group(struct request *r)
 	j->request = in;
 	j->response = out;
 	coordinator_request(r, COORDINATOR_GROUP, in->group_id, group_join, &j->call, NULL);
+	member_may_wait(r, &j->call, group_join_abandon);
 	request_done(r);
 }
 
@@ -47,6 +97,7 @@ void handle_sync_group(struct request *r)
 	s->request = in;
 	s->response = r->response;
 	coordinator_request(r, COORDINATOR_GROUP, in->group_id, group_sync, &s->call, NULL);
+	member_may_wait(r, &s->call, group_sync_abandon);
 	request_done(r);
 }
 

@@ -44,6 +44,9 @@ struct join_call {
 	struct join_group_response *response;
 };
 void group_join(struct coordinator *c, struct coordinator_call *call);
+/* If the call waits for other members, it ends with REBALANCE_IN_PROGRESS; the member still counts
+ * as joined. Fine if the call is done. */
+void group_join_abandon(struct coordinator *c, struct coordinator_call *call);
 
 struct sync_call {
 	struct coordinator_call call;
@@ -51,6 +54,8 @@ struct sync_call {
 	struct sync_group_response *response;
 };
 void group_sync(struct coordinator *c, struct coordinator_call *call);
+/* As group_join_abandon(). */
+void group_sync_abandon(struct coordinator *c, struct coordinator_call *call);
 
 struct heartbeat_call {
 	struct coordinator_call call;

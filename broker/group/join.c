@@ -1,6 +1,7 @@
 /* JoinGroup: who may come in, and as whom. */
 #include "group/streams_group.h"
 
+#include "base/mem.h"
 #include "base/say.h"
 
 #include <stdio.h>
@@ -233,6 +234,51 @@ static void group_join_existing(struct group *g, struct join_call *j)
 		group_answer_join(j, error, r->member_id);
 	else
 		group_join_known(g, group_member(g, r->member_id), j);
+}
+
+/* ---- Abandoned calls ---- */
+
+/* Parked in the place of an abandoned call. Nobody reads its response. */
+struct stand_in {
+	struct join_call join;
+	struct join_group_response response;
+	struct arena arena;
+};
+
+static void stand_in_free(struct coordinator_call *call)
+{
+	struct stand_in *s = CONTAINER_OF(call, struct stand_in, join.call);
+
+	arena_fini(&s->arena);
+	free(s);
+}
+
+static struct join_call *stand_in_new(void)
+{
+	struct stand_in *s = xcalloc(1, sizeof(*s));
+
+	arena_init(&s->arena);
+	s->join.call.arena = &s->arena;
+	s->join.call.done = stand_in_free;
+	s->join.response = &s->response;
+	return &s->join;
+}
+
+void group_join_abandon(struct coordinator *base, struct coordinator_call *call)
+{
+	struct join_call *j = CONTAINER_OF(call, struct join_call, call);
+	enum kafka_error error;
+	struct group_partition *gp =
+		group_partition_to_read(group_coordinator_of(base), call->partition, &error);
+	struct group *g = gp ? group_find(gp, j->request->group_id) : NULL;
+	struct group_member *m;
+
+	if (!g)
+		return;
+	/* The request of a new member may have no member id. */
+	LIST_FOREACH(&g->members, m, struct group_member, link)
+		if (m->join == j)
+			group_park_join(m, stand_in_new());
 }
 
 /* ---- The door ---- */

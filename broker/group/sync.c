@@ -170,6 +170,22 @@ void group_sync(struct coordinator *base, struct coordinator_call *call)
 		group_sync_leader(g, r);
 }
 
+void group_sync_abandon(struct coordinator *base, struct coordinator_call *call)
+{
+	struct sync_call *s = CONTAINER_OF(call, struct sync_call, call);
+	enum kafka_error error;
+	struct group_partition *gp =
+		group_partition_to_read(group_coordinator_of(base), call->partition, &error);
+	struct group *g = gp ? group_find(gp, s->request->group_id) : NULL;
+	struct group_member *m = g ? group_member(g, s->request->member_id) : NULL;
+
+	if (!m || m->sync != s)
+		return;
+	m->sync = NULL;
+	group_answer_sync(s, KERR_REBALANCE_IN_PROGRESS, NULL);
+	group_session_restart(m);
+}
+
 /* ---- Heartbeat ---- */
 
 static enum kafka_error group_beat(struct group *g, const struct heartbeat_request *r)

@@ -283,6 +283,64 @@ static void member_of_every_version(void **state)
 	}
 }
 
+/* As the server does when it needs the request's memory. */
+static void abandon(struct node *n, struct call *c)
+{
+	assert_false(c->is_done);
+	assert_non_null(c->request.abandoned);
+	c->request.abandoned(&c->request);
+	node_run(n);
+}
+
+static struct member joined_as(struct call *c, enum kafka_error error)
+{
+	const struct join_group_response *out = answer_of(c);
+	struct member m = {.generation = out->generation_id};
+
+	assert_int_equal(out->error_code, error);
+	snprintf(m.id, sizeof(m.id), "%.*s", STR(out->member_id));
+	call_free(c);
+	return m;
+}
+
+/* The member still counts as joined: the others do not wait for it. */
+static void a_waiting_member_gives_up_its_request(void **state)
+{
+	struct node *n = *state;
+	struct member leader = join_alone(n, 5, "g"), second;
+	struct sync_group_request sync;
+	struct call *c;
+
+	sync_alone(n, 3, "g", &leader);
+	second = joined_as(join(n, 5, "g", ""), KERR_MEMBER_ID_REQUIRED);
+	for (int i = 0; i < 2; i++) {
+		c = join(n, 5, "g", second.id);
+		abandon(n, c);
+		joined_as(c, KERR_REBALANCE_IN_PROGRESS);
+	}
+	leader = joined_as(join(n, 5, "g", leader.id), KERR_NONE);
+	second = joined_as(join(n, 5, "g", second.id), KERR_NONE);
+	assert_int_equal(second.generation, leader.generation);
+
+	WIRE_INIT(sync_group_request, &sync);
+	sync.group_id = STR_LIT("g");
+	sync.generation_id = second.generation;
+	sync.member_id = str_of(second.id);
+	c = call_start(n, 0, API_SYNC_GROUP, 3, &sync);
+	abandon(n, c);
+	assert_int_equal(((const struct sync_group_response *)answer_of(c))->error_code,
+			 KERR_REBALANCE_IN_PROGRESS);
+	call_free(c);
+	sync_alone(n, 3, "g", &leader);
+	assert_int_equal(heartbeat(n, 3, "g", &second), KERR_NONE);
+
+	/* One that does not wait keeps its response. */
+	c = call_begin(n, 0, API_SYNC_GROUP, 3, &sync);
+	abandon(n, c);
+	assert_int_equal(((const struct sync_group_response *)answer_of(c))->error_code, KERR_NONE);
+	call_free(c);
+}
+
 /* ---- Offsets ---- */
 
 static int commit(struct node *n, int16_t version, const char *group, const char *topic,
@@ -697,6 +755,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(finds_the_leader, setup, teardown),
 		cmocka_unit_test_setup_teardown(refuses_other_kinds, setup, teardown),
 		cmocka_unit_test_setup_teardown(member_of_every_version, setup, teardown),
+		cmocka_unit_test_setup_teardown(a_waiting_member_gives_up_its_request, setup,
+						teardown),
 		cmocka_unit_test_setup_teardown(commits_of_every_version, setup, teardown),
 		cmocka_unit_test_setup_teardown(fetches_of_every_version, setup, teardown),
 		cmocka_unit_test_setup_teardown(deletes_offsets, setup, teardown),
