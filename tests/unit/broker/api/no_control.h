@@ -34,9 +34,13 @@ void control_await_departures(struct shard *from UNUSED, struct control_wait *w 
 	fail();
 }
 
-void control_await_topics(struct shard *from UNUSED, struct topics_wait *w UNUSED)
+/* The test calls it back. */
+static struct topics_wait *awaited_topics;
+
+void control_await_topics(struct shard *from UNUSED, struct topics_wait *w)
 {
-	fail();
+	assert_null(awaited_topics);
+	awaited_topics = w;
 }
 
 int32_t control_leader_id(const struct control *c UNUSED)

@@ -6,7 +6,13 @@
 
 #include <cmocka.h>
 
+#include "unit/broker/api/no_control.h"
 #include "unit/broker/api/node.h"
+
+void control_submit(struct shard *from UNUSED, struct controller_op *op UNUSED)
+{
+	fail();
+}
 
 static int setup(void **state)
 {
@@ -62,6 +68,29 @@ static void test_a_repeated_transaction_is_described_once(void **state)
 	call_free(c);
 }
 
+/* Producers look for the group's coordinator, which creates the topic too, only afterwards. */
+static void test_adding_offsets_creates_their_topic(void **state)
+{
+	struct node *n = *state;
+	struct add_offsets_to_txn_request body = {.transactional_id = STR_LIT("t"),
+						  .group_id = STR_LIT("g")};
+	struct call *c = call_start(n, 0, API_ADD_OFFSETS_TO_TXN, 3, &body);
+	const struct add_offsets_to_txn_response *response;
+
+	assert_false(c->is_done);
+	assert_int_equal(awaited_topics->name_count, 1);
+	assert_true(str_is(awaited_topics->names[0], OFFSETS_TOPIC));
+	world_topic(&n->world, OFFSETS_TOPIC, world_id(2));
+	world_partition(&n->world, world_id(2), 0, WORLD_NODE, 1);
+	node_apply(n);
+	awaited_topics->call.back(&awaited_topics->call);
+	node_run(n);
+	response = c->response;
+	/* From the transaction coordinator, of which this node has none. */
+	assert_int_equal(response->error_code, KERR_NOT_COORDINATOR);
+	call_free(c);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -69,6 +98,8 @@ int main(void)
 						teardown),
 		cmocka_unit_test_setup_teardown(test_a_repeated_transaction_is_described_once,
 						setup, teardown),
+		cmocka_unit_test_setup_teardown(test_adding_offsets_creates_their_topic, setup,
+						teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
