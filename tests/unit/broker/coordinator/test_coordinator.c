@@ -344,18 +344,12 @@ static void partition_of_an_id(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(loads_piece_by_piece),
-		TEST(unloaded_while_it_loads),
-		TEST(serves_what_is_committed),
-		TEST(what_was_not_written_never_happened),
-		TEST(unreadable_log),
-		TEST(a_load_outlasts_a_shortage),
-		TEST(markers_end_transactions),
-		TEST(waiters_are_told_once),
-		TEST(nobody_sees_half_a_write),
-		cmocka_unit_test(partition_of_an_id),
-		TEST(damaged_base_offset),
-		TEST(the_topic_limits_the_size_of_a_record),
+		TEST(loads_piece_by_piece),     TEST(unloaded_while_it_loads),
+		TEST(serves_what_is_committed), TEST(what_was_not_written_never_happened),
+		TEST(unreadable_log),           TEST(a_load_outlasts_a_shortage),
+		TEST(markers_end_transactions), TEST(waiters_are_told_once),
+		TEST(nobody_sees_half_a_write), cmocka_unit_test(partition_of_an_id),
+		TEST(damaged_base_offset),      TEST(the_topic_limits_the_size_of_a_record),
 		TEST(wrong_checksum),
 	};
 
