@@ -3,18 +3,6 @@
 #include "client/client_int.h"
 #include "client/positions.h"
 
-void *offsets_topic(void *topics, int32_t *count, size_t size, struct str name)
-{
-	char *topic = topics;
-
-	for (int32_t i = 0; i < *count; i++, topic += size)
-		if (str_eq(*(struct str *)(void *)topic, name))
-			return topic;
-	++*count;
-	*(struct str *)(void *)topic = name;
-	return topic;
-}
-
 struct list_offsets_request *offsets_list(const struct client *c, struct arena *arena,
 					  const struct position *positions, size_t count,
 					  bool read_committed)

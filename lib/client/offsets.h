@@ -21,7 +21,4 @@ int offsets_fetched(const struct call *call, struct arena *arena, struct positio
 struct offset_commit_request *offsets_commit(struct arena *arena, int16_t version, struct str group,
 					     const struct position *positions, size_t count);
 
-/* The topic of this name among `count` structs of `size` bytes that begin with one, or one more. */
-void *offsets_topic(void *topics, int32_t *count, size_t size, struct str name);
-
 #endif
