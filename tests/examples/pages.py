@@ -1,0 +1,179 @@
+"""Runs the `console` blocks of a Markdown page in order, and checks its links.
+
+The prompt selects the machine: `$` is the reader's own, and `kafka1#` or `kafka{2,3}#` is root on
+nodes that have the package installed (see `machines`). Variables persist between commands. `sh`
+blocks are not run: they build and install, which .ci/run and tests/packaging cover.
+
+A command must succeed unless the page shows an error message for it, and must print what the page
+shows. Text lines may come in any order and among others; ids, times, long numbers and replica
+placement may differ. JSON must have the same members and types. A cluster converges more slowly
+than a script types, so a query or a failed command is repeated until the deadline.
+"""
+
+import json
+import re
+import time
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+
+import tables
+from shell import DEADLINE_S, TOP, Failure, finish, start
+
+PROMPT = re.compile(r"(?:\$|kafka\{?([\d,]+)\}?#) (.*)")
+QUERY = re.compile(r"\b(describe|list|ps|top|curl|log-dirs|verify)\b|--exit")
+ERROR = re.compile(r"^kavka [a-z -]+: ", re.MULTILINE)
+VARYING = re.compile(
+    r"(?<![\w-])[\w-]{22}(?![\w-])|[\d.]+ m?s\b|\d[\d.]+|(?:Leader|Replicas):\s+[\d,]+"
+)
+
+# Page -> the script that creates the state that the page starts from.
+FIXTURES = {
+    "docs/tour.md": "kavka broker --data data & until kavka topics create hello; do :; done",
+    "docs/migration.md": """
+        kavka lab up 1 --name new --port 9192 --no-profile
+        kavka lab up --release-version 4.0
+        kavka topics create billing.invoices --wait
+        echo 1 | kavka producer billing.invoices
+    """,
+    "docs/scripting.md": f"""
+        "{TOP}/tests/support/schema-registry" address &
+        kavka lab up 1 --config allow.everyone.if.no.acl.found=true \\
+            --config authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+        until [ -s address ]; do sleep 0.05; done
+        kavka profile set lab "schema.registry.url=$(cat address)"
+        echo '{{"type":"record","name":"Order","fields":[]}}' >order.avsc
+    """,
+}
+# Absolute paths that would reach beyond the test.
+REPLACEMENTS = {"/tmp/tour": "tour"}
+
+
+@dataclass
+class Example:
+    line_number: int
+    machines: list[str]
+    command: str
+    output: str = ""
+
+    def is_incomplete(self):
+        if "<<" in self.command:
+            return not self.command.endswith("\nEOF")
+        return self.command.endswith(("\\", "|"))
+
+
+def examples_of(text):
+    examples: list[Example] = []
+    in_block = False
+    for number, line in enumerate(text.splitlines(), 1):
+        if line.startswith("```"):
+            in_block = line == "```console"
+        elif not in_block:
+            continue
+        elif examples and examples[-1].is_incomplete():
+            examples[-1].command += f"\n{line}"
+        elif prompt := PROMPT.fullmatch(line):
+            nodes = [f"kafka{n}" for n in prompt[1].split(",")] if prompt[1] else [""]
+            examples.append(Example(number, nodes, prompt[2]))
+        else:
+            examples[-1].output += f"{line}\n"
+    return examples
+
+
+def json_objects(text):
+    """The objects that begin at the start of a line; each may span several."""
+    decoder = json.JSONDecoder()
+    return [decoder.raw_decode(text, m.start())[0] for m in re.finditer(r'^\{"', text, re.M)]
+
+
+def has_shape(actual, shown):
+    if actual is None or shown is None:
+        return True
+    if isinstance(shown, dict):
+        return (
+            isinstance(actual, dict)
+            and actual.keys() == shown.keys()
+            and all(has_shape(actual[key], shown[key]) for key in shown)
+        )
+    if isinstance(shown, list):
+        return isinstance(actual, list) and all(
+            any(has_shape(item, wanted) for item in actual) for wanted in shown
+        )
+    return type(actual) is type(shown) or {type(actual), type(shown)} == {int, float}
+
+
+def normalized_lines(text):
+    text = re.sub(r"Isr: ([\d,]+)", lambda m: f"Isr: {sorted(m[1].split(','))}", text)
+    lines = (line if line.isdigit() else VARYING.sub("*", line) for line in text.splitlines())
+    return {" ".join(line.split()) for line in lines} - {""}
+
+
+def prints(actual, shown):
+    if shown.startswith('{"'):
+        return has_shape(json_objects(actual), json_objects(shown))
+    return normalized_lines(shown) <= normalized_lines(actual)
+
+
+def run_on(machine, example, directory):
+    command, shown = example.command, example.output
+    for path, replacement in REPLACEMENTS.items():
+        command, shown = command.replace(path, replacement), shown.replace(path, replacement)
+    variables = f"{directory}/variables{machine}"
+    script = f"""
+        set -a -o pipefail
+        [ ! -e {variables} ] || . {variables}
+        trap 'export -p >{variables}' EXIT
+        cd ./{machine}\n{command}"""
+    prefix = [TOP / "tests/examples/machines", "enter", machine] if machine else []
+    # Each command has its own file, because one in the background goes on writing to it.
+    output = Path(directory, f"output.{example.line_number}{machine}")
+    Path(directory, "output").unlink(missing_ok=True)
+    Path(directory, "output").symlink_to(output)
+    accepted = range(1, 8) if ERROR.search(shown) else (0,)
+    deadline = time.monotonic() + DEADLINE_S
+    must_run = True
+    while True:
+        try:
+            if must_run:
+                finish(start(script, directory, output.name, prefix), accepted)
+            if prints(output.read_text(errors="replace"), shown):
+                return
+            must_run = not command.endswith("&")
+            may_repeat = not must_run or bool(QUERY.search(command))
+            failure = Failure("the output differs from the page")
+        except Failure as error:
+            may_repeat, failure = True, error
+        if not may_repeat or time.monotonic() > deadline:
+            raise failure
+        time.sleep(0.25)
+
+
+def run_example(example, directory):
+    for machine in example.machines:
+        run_on(machine, example, directory)
+
+
+def check_links(path):
+    for target, anchor in re.findall(r"\]\(([\w./-]*)#?([\w-]*)\)", path.read_text()):
+        file = path.parent / target if target else path
+        if not file.exists():
+            raise Failure(f"no file {target}")
+        headings = re.findall(r"^#+ (.*)", file.read_text(), re.M) if anchor else []
+        anchors = [re.sub(r"[^\w -]", "", h).lower().replace(" ", "-") for h in headings]
+        if anchor and anchor not in anchors:
+            raise Failure(f"no heading {target}#{anchor}")
+
+
+def steps(page, directory):
+    """Yields the name and the action of each step."""
+    examples = examples_of((TOP / page).read_text())
+    fixture = FIXTURES.get(page, "")
+    if any(example.machines != [""] for example in examples):
+        fixture = f'"{TOP}/tests/examples/machines" create\n{fixture}'
+    yield f"fixture of {page}", lambda: finish(start(fixture, directory))
+    yield f"{page}: links", partial(check_links, TOP / page)
+    if TOP / page == tables.PAGE:
+        yield f"{page}: generated tables", partial(tables.check, directory)
+    for example in examples:
+        name = f"{page}:{example.line_number}: {example.command.splitlines()[0]}"
+        yield name, partial(run_example, example, directory)
