@@ -12,6 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* Topics in one DescribeConfigs. A response has all configs of each, of which few are kept. */
+#define CONFIGS_TOPICS_MAX 1000
+
 struct description {
 	struct topics *t;
 	struct run *run;
@@ -180,44 +183,51 @@ static void describe_take_configs(struct description *d,
 				  const struct describe_configs_response_result *from)
 {
 	struct topic_view *t = description_find(d, from->resource_name);
+	struct arena *a = &d->run->arena;
 	struct config_view *configs;
+	size_t count = 0;
 
 	if (!t || from->error_code != KERR_NONE)
 		return;
-	configs = arena_array(&d->run->arena, (size_t)from->configs_count + 1, sizeof(*configs));
-	t->configs = configs;
+	for (int32_t i = 0; i < from->configs_count; i++)
+		count += from->configs[i].config_source != CONFIG_SOURCE_DEFAULT;
+	t->configs = configs = arena_array(a, count + 1, sizeof(*configs));
+	t->config_count = 0;
 	for (int32_t i = 0; i < from->configs_count; i++) {
 		const struct describe_configs_response_resource_result *c = &from->configs[i];
 
 		if (str_is(c->name, "min.insync.replicas") && !str_is_null(c->value))
-			t->min_insync_replicas = (int)strtol(
-				arena_strndup(&d->run->arena, c->value.data, c->value.len), NULL,
-				10);
+			t->min_insync_replicas = (int)strtol(str_dup(a, c->value).data, NULL, 10);
 		if (c->config_source != CONFIG_SOURCE_DEFAULT)
 			configs[t->config_count++] = (struct config_view){
-				c->name, str_is_null(c->value) ? STR_LIT("null") : c->value};
+				str_dup(a, c->name),
+				str_is_null(c->value) ? STR_LIT("null") : str_dup(a, c->value)};
 	}
 }
 
-static int describe_configs(struct description *d, struct err *err)
+static int describe_configs(struct description *d, const struct topic_view *topics, size_t count,
+			    struct err *err)
 {
-	struct arena *a = &d->run->arena;
-	struct describe_configs_request *request = WIRE_NEW(a, describe_configs_request);
+	struct describe_configs_request *request;
 	struct describe_configs_response *response;
+	struct arena a;
 	int rc;
 
-	request->resources = WIRE_ARRAY(a, describe_configs_request_resource, d->count);
-	request->resources_count = (int32_t)d->count;
-	for (size_t i = 0; i < d->count; i++) {
+	arena_init(&a);
+	request = WIRE_NEW(&a, describe_configs_request);
+	request->resources = WIRE_ARRAY(&a, describe_configs_request_resource, count);
+	request->resources_count = (int32_t)count;
+	for (size_t i = 0; i < count; i++) {
 		request->resources[i].resource_type = CONFIG_RESOURCE_TOPIC;
-		request->resources[i].resource_name = d->topics[i].name;
+		request->resources[i].resource_name = topics[i].name;
 		request->resources[i].configuration_keys = NULL;
 		request->resources[i].configuration_keys_count = -1;
 	}
-	rc = client_call(d->client, TO_ANY, API_DESCRIBE_CONFIGS, request, a, (void **)&response,
+	rc = client_call(d->client, TO_ANY, API_DESCRIBE_CONFIGS, request, &a, (void **)&response,
 			 NULL, err);
 	for (int32_t i = 0; rc == 0 && i < response->results_count; i++)
 		describe_take_configs(d, &response->results[i]);
+	arena_fini(&a);
 	return rc;
 }
 
@@ -316,8 +326,9 @@ static int describe_read(struct description *d, struct err *err)
 
 	if (rc == 0)
 		rc = describe_pages(d, (int32_t)d->t->args->partition_limit, err);
-	if (rc == 0)
-		rc = describe_configs(d, err);
+	for (size_t i = 0; rc == 0 && i < d->count; i += CONFIGS_TOPICS_MAX)
+		rc = describe_configs(d, &d->topics[i],
+				      MIN(d->count - i, (size_t)CONFIGS_TOPICS_MAX), err);
 	if (rc == 0 && d->t->args->sizes)
 		rc = describe_sizes(d, err);
 	if (rc == 0)
