@@ -286,6 +286,20 @@ static void open_missing_streams(void)
 			return;
 }
 
+static void frame_signalled(int number)
+{
+	_exit(128 + number);
+}
+
+/* The kernel drops signals that process 1, as in a container, has no handler for. */
+static void frame_handle_as_init(void)
+{
+	if (getpid() != 1)
+		return;
+	signal(SIGTERM, frame_signalled);
+	signal(SIGINT, frame_signalled);
+}
+
 /* Options that say which cluster may stand in front, each with its value: `kavka --profile lab
  * topics` is `kavka topics --profile lab`. */
 static void frame_options_last(int argc, char **argv)
@@ -310,6 +324,7 @@ int frame_main(const struct command *const *table, int argc, char **argv)
 	int at = 2;
 
 	open_missing_streams();
+	frame_handle_as_init();
 	commands = table;
 #ifdef KAVKA_SLOW_CHECKS
 	frame_check();

@@ -139,6 +139,20 @@ plan()
 	END
 }
 
+@test "admin: SIGTERM ends a command that is process 1" {
+	unshare --map-root-user --pid --fork true || skip "no PID namespaces"
+	mkfifo plan.json
+	timeout -s KILL 60 unshare --map-root-user --pid --fork --kill-child \
+		"$KAVKA_BIN" elect --path-to-json-file plan.json 3>&- &
+	outer=$!
+	# Returns once the command has opened the file; it then waits for its contents.
+	exec 4>plan.json
+	kill "$(pgrep -P "$(pgrep -P "$outer")")"
+	code=0
+	wait "$outer" || code=$?
+	[ "$code" -eq 143 ]
+}
+
 @test "admin: client-metrics prints JSON and tables" {
 	run -0 kavka client-metrics alter "$T" --interval 2000 --json
 	out "{\"name\":\"$T\",\"result\":\"altered\"}"
