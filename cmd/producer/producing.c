@@ -81,7 +81,7 @@ int producing_run(struct producing *p)
 	p->delivery.verbose = p->args->verbose || p->delivery.json;
 	typing_start(p);
 	p->prompts &= reads_input;
-	/* Files may be FIFOs, and stdout a full pipe. At a prompt Ctrl-C may come many times. */
+	/* Stdout may be a full pipe. At a prompt Ctrl-C may come many times. */
 	if (!p->prompts)
 		signals_stop_writes();
 	rc = producing_start(p, &err);
@@ -279,9 +279,9 @@ static int producing_file(struct producing *p, const char *path, struct err *err
 
 	if (strcmp(path, "-") == 0)
 		return producing_whole(p, STDIN_FILENO, "stdin", err);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
+	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0)
-		return signals_came() ? E_INTERRUPTED : err_sys(err, -errno, "%s", path);
+		return err_sys(err, -errno, "%s", path);
 	rc = producing_whole(p, fd, path, err);
 	close(fd);
 	return rc;

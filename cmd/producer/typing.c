@@ -16,6 +16,8 @@
  * field names of a schema. */
 #define TEXT_RATIO_MAX 2
 #define ENCODED_RATIO_MAX 32
+/* How often the loop runs while a file has nothing to read. */
+#define FILE_POLL_MS 50
 #define RECORD_PROMPT ">"
 #define TOPIC_PROMPT "topic: "
 
@@ -113,6 +115,21 @@ static int input_fill(struct producing *p, struct err *err)
 	return rc == -EAGAIN || rc == -EINTR ? 0 : rc;
 }
 
+/* The same of a file opened with O_NONBLOCK, which may be a FIFO without a writer yet. */
+static int file_fill(struct producing *p, struct err *err)
+{
+	struct pollfd fd = {.fd = p->lines.fd, .events = POLLIN};
+	int rc;
+
+	while (poll(&fd, 1, FILE_POLL_MS) <= 0) {
+		uv_run(client_loop(p->connection.client), UV_RUN_NOWAIT);
+		if (p->signals.caught)
+			return E_INTERRUPTED;
+	}
+	rc = line_reader_fill(&p->lines, err);
+	return rc == -EAGAIN || rc == -EINTR ? 0 : rc;
+}
+
 int typing_whole(struct producing *p, int fd, const char *name, struct str *bytes, struct err *err)
 {
 	struct line_reader *r = &p->lines;
@@ -123,11 +140,11 @@ int typing_whole(struct producing *p, int fd, const char *name, struct str *byte
 	if (fd != STDIN_FILENO && fstat(fd, &st) == 0 && (size_t)st.st_size > r->line_bytes_max)
 		return E_TOO_LARGE;
 	while (!r->at_end) {
-		int rc = fd == STDIN_FILENO ? input_fill(p, err) : line_reader_fill(r, err);
+		int rc = fd == STDIN_FILENO ? input_fill(p, err) : file_fill(p, err);
 
 		if (rc == E_INTERRUPTED || signals_came())
 			return E_INTERRUPTED;
-		if (rc < 0 && rc != -EINTR)
+		if (rc < 0)
 			return err_set(err, rc, "%s: %s", name, err_text(rc));
 		if (r->end > r->line_bytes_max)
 			return E_TOO_LARGE;
