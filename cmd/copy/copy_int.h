@@ -95,7 +95,8 @@ struct copying {
 	size_t assigned_count;
 	struct copy_part **ended; /* the consumer has reached their end since the last step */
 	size_t ended_count, ended_cap;
-	int64_t load_ms; /* when to read committed offsets next; monotonic */
+	int64_t reached_ms; /* when the source was last known to be reachable; monotonic */
+	int64_t load_ms;    /* when to read committed offsets next; monotonic */
 
 	/* since the last commit */
 	struct copy_part **dirty;

@@ -458,6 +458,18 @@ static int session_checkpoint(struct copying *c, struct err *err)
 	return rc == 0 && c->dirty_count > 0 ? copying_commit(c, err) : rc;
 }
 
+/* The consumer waits for brokers forever, which a run that is to end must not do. */
+static int session_check_source(struct copying *c, struct err *err)
+{
+	int64_t idle_ms = clock_mono_ms() - c->reached_ms;
+
+	if (c->options.follows ||
+	    idle_ms < client_config_int(c->source.config, CC_DEFAULT_API_TIMEOUT_MS))
+		return 0;
+	c->reached_ms += idle_ms;
+	return consumer_check_reachable(c->consumer, err);
+}
+
 /* An enum step, or an error. */
 static int session_step(struct copying *c, struct err *err)
 {
@@ -481,9 +493,10 @@ static int session_step(struct copying *c, struct err *err)
 	wake_ms = c->dirty_count > 0 ? c->commit_ms : c->load_ms;
 	rc = consumer_poll(c->consumer, MAX(wake_ms - clock_mono_ms(), 0), &batch, err);
 	if (rc <= 0)
-		return rc;
+		return rc < 0 ? rc : session_check_source(c, err);
 	c->is_busy = true;
 	rc = copy_batch(c, &batch, err);
+	c->reached_ms = clock_mono_ms();
 	c->is_busy = false;
 	return rc;
 }
@@ -510,6 +523,7 @@ static int session_copy(struct copying *c, struct err *err)
 			rc = producer_abort(c->producer, err);
 		c->must_fence = rc < 0;
 	}
+	c->reached_ms = clock_mono_ms();
 	if (rc == 0)
 		rc = group_join(c, err);
 	while (rc == STEP_AGAIN && !c->failure.code)

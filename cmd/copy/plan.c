@@ -17,7 +17,8 @@
 /* So many Metadata responses may lack a topic that was just created. */
 #define PLAN_LOOKUPS_MAX 10
 
-static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err);
+static int plan_sources(struct copying *c, struct str target_id, struct str *cluster_id,
+			struct err *err);
 static int plan_targets(struct copying *c, struct err *err);
 static int plan_inspect_targets(struct copying *c, struct err *err);
 static int plan_ranges(struct copying *c, struct err *err);
@@ -50,13 +51,11 @@ void plan_fini(struct copying *c)
 
 int plan_make(struct copying *c, struct err *err)
 {
-	struct str source_id, target_id;
+	struct str source_id = STR_NULL, target_id = STR_NULL;
 	int rc = plan_target_cluster(c, &target_id, err);
 
-	if (rc == 0) {
-		source_id = target_id;
-		rc = plan_sources(c, &source_id, err);
-	}
+	if (rc == 0)
+		rc = plan_sources(c, target_id, &source_id, err);
 	if (rc == 0)
 		rc = plan_targets(c, err);
 	if (rc == 0)
@@ -164,8 +163,8 @@ static int plan_name_order(const void *a, const void *b)
 		       ((const struct metadata_response_topic *)b)->name);
 }
 
-/* `cluster_id`: on entry the target's, on return the source's. */
-static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err)
+static int plan_sources(struct copying *c, struct str target_id, struct str *cluster_id,
+			struct err *err)
 {
 	struct metadata_response *m;
 	size_t count = 0;
@@ -174,7 +173,7 @@ static int plan_sources(struct copying *c, struct str *cluster_id, struct err *e
 
 	if (rc < 0)
 		return rc;
-	c->is_same_cluster = c->options.is_one_cluster || str_eq(m->cluster_id, *cluster_id);
+	c->is_same_cluster = c->options.is_one_cluster || str_eq(m->cluster_id, target_id);
 	*cluster_id = m->cluster_id;
 	for (int32_t i = 0; i < m->topics_count; i++) {
 		const struct metadata_response_topic *t = &m->topics[i];

@@ -218,6 +218,21 @@ is_empty_group()
 	terminate
 }
 
+@test "copy: without --follow it fails when the source stays away" {
+	source=$("$support_dir/broker" start "$BATS_TEST_TMPDIR/source")
+	echo 1 | AT=$source put "$T"
+	printf '%s\n' default.api.timeout.ms=2000 request.timeout.ms=2000 retry.backoff.max.ms=100 >short
+	AT=$source k copy "$T" "$T" --to "$BROKER" --until 2 --command-config short 2>errors 3>&- &
+	pid=$!
+	wait_for 60 has "$T" "1"
+	"$support_dir/broker" kill "$BATS_TEST_TMPDIR/source"
+	status=0
+	wait "$pid" || status=$?
+	pid=
+	[ "$status" -ne 0 ]
+	[ "$status" -ne 124 ]
+}
+
 @test "copy: SIGTERM ends it though its command hangs" {
 	echo 1 | put "$T"
 	follow "$T" "$T-to" --pipe ': >started; exec sleep 600'
