@@ -6,6 +6,10 @@
 
 #include <string.h>
 
+/* The sticky partition is drawn among so many neighbours, so that a draw does not cost more in a
+ * larger topic. */
+#define PARTITION_DRAW_MAX 128
+
 uint32_t murmur2(const void *data, size_t len)
 {
 	const uint32_t m = 0x5bd1e995;
@@ -65,20 +69,26 @@ static uint32_t partition_queue(const struct ptopic *t, int32_t index)
 	return t->parts[index]->batch_count;
 }
 
-/* Draws among the partitions that `near`ness and availability leave, with weights by queue. */
-static int32_t partition_draw(struct producer *p, struct ptopic *t, const struct client_topic *meta,
-			      bool only_near)
+/* Draws among those of `count` partitions from `first` on that `near`ness and availability leave,
+ * with weights by queue. */
+static int32_t partition_draw_in(struct producer *p, struct ptopic *t,
+				 const struct client_topic *meta, bool only_near, int32_t first,
+				 int32_t count)
 {
 	uint32_t longest = 0, total = 0;
 	uint64_t at;
 
-	for (int32_t i = 0; i < t->part_count; i++)
+	for (int32_t n = 0; n < count; n++) {
+		int32_t i = (first + n) % t->part_count;
+
 		if (partition_is_available(p, meta, i) &&
 		    (!only_near || partition_is_near(p, meta, i)))
 			longest = MAX(longest, partition_queue(t, i));
+	}
 	for (int pass = 0; pass < 2; pass++) {
 		at = pass && total ? rng_below(&p->client->rng, total) : 0;
-		for (int32_t i = 0; i < t->part_count; i++) {
+		for (int32_t n = 0; n < count; n++) {
+			int32_t i = (first + n) % t->part_count;
 			uint32_t weight = p->adaptive ? longest + 1 - partition_queue(t, i) : 1;
 
 			if (!partition_is_available(p, meta, i) ||
@@ -96,6 +106,19 @@ static int32_t partition_draw(struct producer *p, struct ptopic *t, const struct
 			return -1;
 	}
 	return -1;
+}
+
+static int32_t partition_draw(struct producer *p, struct ptopic *t, const struct client_topic *meta,
+			      bool only_near)
+{
+	int32_t index = -1;
+
+	if (t->part_count > PARTITION_DRAW_MAX) {
+		int32_t first = (int32_t)rng_below(&p->client->rng, (uint64_t)t->part_count);
+
+		index = partition_draw_in(p, t, meta, only_near, first, PARTITION_DRAW_MAX);
+	}
+	return index >= 0 ? index : partition_draw_in(p, t, meta, only_near, 0, t->part_count);
 }
 
 static int32_t partition_next(struct producer *p, struct ptopic *t)
