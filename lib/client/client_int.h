@@ -62,6 +62,10 @@ struct meta {
 	bool is_asking, is_wanted, is_known, want_all;
 	bool has_created;		/* the last request was for topics to be made */
 	bool again;			/* wanted once more while asking */
+	/* The request that is due or under way is just for this new topic: a producer that meets
+	 * many topics does not refresh all of them each time. */
+	struct client_topic *only;
+	bool was_partial; /* the last response was to such a request */
 	unsigned fail_count;
 	unsigned missing_count; /* answers in a row without a topic or leader that is wanted */
 	int64_t not_before_ms;

@@ -33,6 +33,8 @@ void meta_init(struct client *c)
 
 static void topic_free(struct client *c, struct client_topic *t)
 {
+	if (c->meta.only == t)
+		c->meta.only = NULL;
 	map_remove(&c->meta.topics, &t->node);
 	if (!uuid_is_zero(t->id))
 		map_remove(&c->meta.topic_ids, &t->id_node);
@@ -98,6 +100,7 @@ void client_each_topic(const struct client *c,
 void client_want_topic(struct client *c, struct str name, bool allow_create)
 {
 	struct client_topic *t = topic_find(c, name);
+	bool is_idle;
 
 	if (!t)
 		t = topic_make(c, name);
@@ -105,8 +108,12 @@ void client_want_topic(struct client *c, struct str name, bool allow_create)
 	/* A topic that was there and is gone was deleted: reading shall not bring it back. */
 	if (allow_create && (!t->was_known || client_config_role(c->cfg) == CLIENT_PRODUCER))
 		t->may_create = true;
-	if (!t->is_known)
-		client_refresh(c);
+	if (t->is_known)
+		return;
+	is_idle = !c->meta.is_asking && !timer_is_pending(&c->meta.timer);
+	client_refresh(c);
+	if (is_idle && t->may_create && !c->meta.want_all)
+		c->meta.only = t;
 }
 
 void client_unwant_topic(struct client *c, struct str name)
@@ -249,6 +256,7 @@ void client_refresh(struct client *c)
 	struct meta *m = &c->meta;
 	int64_t now = client_now(c);
 
+	m->only = NULL;
 	if (m->is_asking) {
 		m->again = true;
 		return;
@@ -292,12 +300,19 @@ static void meta_prepare(struct call *call, int16_t version)
 	bool creates = false;
 	int32_t i = 0;
 
+	arena_reset(&m->arena);
+	call->request = r = WIRE_NEW(&m->arena, metadata_request);
+	if (m->only) {
+		r->allow_auto_topic_creation = true;
+		r->topics = WIRE_ARRAY(&m->arena, metadata_request_topic, 1);
+		r->topics[0].name = str_dup(&m->arena, m->only->name);
+		r->topics_count = 1;
+		return;
+	}
 	/* By turns, so that a topic that cannot be made does not hide news of the others. */
 	MAP_FOREACH(&m->topics, t, struct client_topic, node)
 		creates |= topic_is_to_create(t) && !m->has_created;
 	m->has_created = creates;
-	arena_reset(&m->arena);
-	r = WIRE_NEW(&m->arena, metadata_request);
 	r->allow_auto_topic_creation = creates;
 	r->topics = WIRE_ARRAY(&m->arena, metadata_request_topic, m->topics.count + 1);
 	MAP_FOREACH(&m->topics, t, struct client_topic, node)
@@ -308,7 +323,6 @@ static void meta_prepare(struct call *call, int16_t version)
 	r->topics_count = m->want_all ? -1 : i;
 	if (m->want_all && version == 0)
 		r->topics_count = 0;
-	call->request = r;
 }
 
 static void meta_ask_controllers(struct client *c)
@@ -389,6 +403,8 @@ static void meta_done(struct call *call)
 	struct err err = {0};
 
 	m->is_asking = false;
+	m->was_partial = m->only != NULL;
+	m->only = NULL;
 	if (call->rc == 0 && c->is_controllers) {
 		meta_controllers(c, call->response, &converted, &call->arena);
 		r = &converted;

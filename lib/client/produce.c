@@ -306,7 +306,9 @@ void produce_metadata(struct client_watcher *w)
 {
 	struct producer *p = CONTAINER_OF(w, struct producer, watcher);
 
-	producer_resize(p);
+	/* A new topic gets its partitions with its first record. */
+	if (!p->client->meta.was_partial)
+		producer_resize(p);
 	produce_pump(p);
 }
 

@@ -251,7 +251,8 @@ static int producer_topic_ready(struct producer *p, struct ptopic *t, struct err
 			       meta && meta->error ? ": " : "",
 			       meta && meta->error ? kafka_error_text(meta->error) : "");
 	}
-	client_refresh(p->client);
+	if (!meta || meta != p->client->meta.only)
+		client_refresh(p->client);
 	return err_set(err, E_AGAIN, "topic %.*s not present in metadata", STR(t->name));
 }
 

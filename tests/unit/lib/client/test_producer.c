@@ -8,6 +8,7 @@
 
 #include "unit/lib/client/mock.h"
 
+#include "client/client_int.h"
 #include "client/producer.h"
 
 struct fixture {
@@ -503,6 +504,26 @@ static void nothing_follows_a_failed_batch_if_the_producer_is_to_stop(void **sta
 	teardown(&f);
 }
 
+static void a_new_topic_does_not_refresh_the_known_ones(void **state)
+{
+	const struct producer_record r = {.topic = STR_LIT("u"), .partition = 0};
+	struct fixture f;
+	int before;
+
+	(void)state;
+	setup(&f, 1, 1, "");
+	f.m.other_part_count = 1;
+	send_some(&f, 1, 0);
+	assert_int_equal(producer_flush(f.p, -1, NULL), 0);
+	assert_int_equal(client_refresh_wait(f.c, NULL), 0);
+	before = f.m.asked[API_METADATA];
+	while (producer_send(f.p, &r, NULL) == E_AGAIN)
+		producer_poll(f.p, -1);
+	assert_false(timer_is_pending(&f.c->meta.timer));
+	assert_int_equal(f.m.asked[API_METADATA], before + 1);
+	teardown(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -524,6 +545,7 @@ int main(void)
 		cmocka_unit_test(acks_0_is_done_when_sent),
 		cmocka_unit_test(a_failed_batch_tells_whether_it_may_be_written),
 		cmocka_unit_test(nothing_follows_a_failed_batch_if_the_producer_is_to_stop),
+		cmocka_unit_test(a_new_topic_does_not_refresh_the_known_ones),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
