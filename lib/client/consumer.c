@@ -713,18 +713,6 @@ int64_t consumer_position(const struct consumer *k, struct str topic, int32_t pa
 	return part && part->state == PART_READY ? part->position : OFFSET_NONE;
 }
 
-bool consumer_has_all(const struct consumer *k)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < k->topic_count; i++) {
-		const struct client_topic *t = client_topic(k->client, k->topics[i]);
-
-		count += t ? (size_t)t->partition_count : 0;
-	}
-	return k->parts.count >= count;
-}
-
 int consumer_seek(struct consumer *k, struct str topic, int32_t partition, int64_t offset)
 {
 	struct kpart *part = consumer_part(k, topic, partition);

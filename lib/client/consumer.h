@@ -163,8 +163,6 @@ void consumer_allow_rebalance(struct consumer *k);
 /* Partitions it has now: count, and up to `max` into `out` (offset: position of the next record
  * to be handed out, OFFSET_NONE if not known yet). Strings are borrowed until the next poll. */
 size_t consumer_assignment(const struct consumer *k, struct position *out, size_t max);
-/* Whether these are all partitions of the topics that it subscribed to: no other member has any. */
-bool consumer_has_all(const struct consumer *k);
 int64_t consumer_position(const struct consumer *k, struct str topic, int32_t partition);
 /* Next poll continues there; OFFSET_BEGINNING and OFFSET_END too. E_NOT_FOUND: not assigned. */
 MUST_USE int consumer_seek(struct consumer *k, struct str topic, int32_t partition, int64_t offset);
