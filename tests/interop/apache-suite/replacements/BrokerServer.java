@@ -26,7 +26,7 @@ import seam.Node;
 public abstract class BrokerServer implements KafkaBroker {
 	private final SharedServer shared;
 	private final Node node;
-	private volatile boolean isStarted;
+	private volatile BrokerState state = BrokerState.NOT_RUNNING;
 
 	public BrokerServer(SharedServer shared) {
 		this.shared = shared;
@@ -37,12 +37,13 @@ public abstract class BrokerServer implements KafkaBroker {
 	public void startup() {
 		node.start();
 		node.awaitReady();
-		isStarted = true;
+		state = BrokerState.RUNNING;
 	}
 
 	@Override
 	public void shutdown(Duration timeout) {
-		isStarted = false;
+		// Apache's broker remains in this state once it has stopped.
+		state = BrokerState.SHUTTING_DOWN;
 		node.stop();
 	}
 
@@ -52,12 +53,12 @@ public abstract class BrokerServer implements KafkaBroker {
 
 	@Override
 	public boolean isShutdown() {
-		return !isStarted;
+		return state != BrokerState.RUNNING;
 	}
 
 	@Override
 	public BrokerState brokerState() {
-		return isStarted ? node.metrics.brokerState() : BrokerState.NOT_RUNNING;
+		return isShutdown() ? state : node.metrics.brokerState();
 	}
 
 	@Override

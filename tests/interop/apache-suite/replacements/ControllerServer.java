@@ -6,6 +6,7 @@ import kafka.raft.KafkaRaftManager;
 import org.apache.kafka.common.internals.Plugin;
 import org.apache.kafka.common.security.token.delegation.internals.DelegationTokenCache;
 import org.apache.kafka.controller.Controller;
+import org.apache.kafka.image.publisher.ControllerRegistrationsPublisher;
 import org.apache.kafka.metadata.KRaftMetadataCache;
 import org.apache.kafka.metadata.KafkaConfigSchema;
 import org.apache.kafka.metadata.bootstrap.BootstrapMetadata;
@@ -72,6 +73,10 @@ public class ControllerServer {
 
 	public Controller controller() {
 		return node.server.controller();
+	}
+
+	public ControllerRegistrationsPublisher registrationsPublisher() {
+		return node.server.registrationsPublisher();
 	}
 
 	public Option<Plugin<Authorizer>> authorizerPlugin() {

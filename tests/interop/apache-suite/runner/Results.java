@@ -5,13 +5,15 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.StringJoiner;
 import org.junit.platform.engine.TestExecutionResult;
+import org.junit.platform.engine.support.descriptor.MethodSource;
 import org.junit.platform.launcher.TestExecutionListener;
 import org.junit.platform.launcher.TestIdentifier;
 import seam.Node;
 
 /**
- * Prints a line for each invocation of one test method: outcome, milliseconds, message. The outcome
- * is "passed", "failed", "skipped" (an assumption of the test does not hold), "unit" (it passed
+ * Prints a line for each invocation of a test method: method, outcome, milliseconds, message. The
+ * method is "(class)" for a failure in the set-up or tear-down of the class. The outcome is
+ * "passed", "failed", "skipped" (an assumption of the test does not hold), "unit" (it passed
  * without starting a node) or "crashed" (a node did, whatever the test's assertions found).
  */
 final class Results implements TestExecutionListener {
@@ -46,21 +48,24 @@ final class Results implements TestExecutionListener {
 			failure.printStackTrace(System.out);
 		}
 		if (!crashes.isEmpty()) {
-			print("crashed", String.join("; ", crashes));
+			print(test, "crashed", String.join("; ", crashes));
 		} else if (result.getStatus() == TestExecutionResult.Status.ABORTED) {
-			print("skipped", describe(failure));
+			print(test, "skipped", describe(failure));
 		} else if (failure != null) {
-			print("failed", describe(failure));
+			print(test, "failed", describe(failure));
 		} else if (test.isTest()) {
-			print(Node.isUnused() ? "unit" : "passed", "");
+			print(test, Node.isUnused() ? "unit" : "passed", "");
 		}
 	}
 
-	private void print(String outcome, String message) {
+	private void print(TestIdentifier test, String outcome, String message) {
+		String method = test.getSource().orElse(null) instanceof MethodSource source
+			? source.getMethodName() : "(class)";
 		String line = message.replaceAll("\\s+", " ");
 
-		out.println(outcome + "\t" + (System.currentTimeMillis() - startMs) + "\t"
-			+ line.substring(0, Math.min(line.length(), MESSAGE_LEN_MAX)));
+		out.println(String.join("\t", method, outcome,
+			String.valueOf(System.currentTimeMillis() - startMs),
+			line.substring(0, Math.min(line.length(), MESSAGE_LEN_MAX))));
 		isEmpty = false;
 	}
 

@@ -6,6 +6,7 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.io.PrintStream;
+import java.lang.reflect.Modifier;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -13,8 +14,10 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.apache.logging.log4j.LogManager;
 import org.junit.platform.engine.DiscoverySelector;
 import org.junit.platform.engine.discovery.DiscoverySelectors;
@@ -28,12 +31,12 @@ import org.junit.platform.launcher.core.LauncherFactory;
 import seam.Node;
 
 /**
- * Runs test methods for the script `run`, one at a time. Requests arrive on standard input and
- * responses leave on standard output, one a line, with tabs between the fields:
+ * Runs tests for the script `run`, one at a time. Requests arrive on standard input and responses
+ * leave on standard output, one a line, with tabs between the fields:
  *
  * <pre>
- * list CLASS                    METHOD for each test method
- * run CLASS METHOD DIRECTORY    a result for each invocation (see Results); logs go to DIRECTORY
+ * list CLASS                       METHOD... for each set of methods that must run together
+ * run CLASS DIRECTORY METHOD...    a result for each invocation (see Results); logs to DIRECTORY
  * </pre>
  *
  * The last line of a response is "done", or "spoiled" if the JVM is unfit for further tests.
@@ -65,17 +68,36 @@ public final class Worker {
 		// Binds log4j to this stream before a test replaces it to capture a tool's output.
 		LogManager.getRootLogger();
 		for (String line = requests.readLine(); line != null; line = requests.readLine()) {
-			String[] fields = line.split("\t");
+			List<String> fields = List.of(line.split("\t"));
 
 			System.setOut(output);
 			System.setErr(output);
-			if (fields[0].equals("list")) {
-				methods(fields[1]).keySet().forEach(responses::println);
+			if (fields.get(0).equals("list")) {
+				list(fields.get(1));
 			} else {
-				run(methods(fields[1]).get(fields[2]), Path.of(fields[3]));
+				run(fields.get(1), Path.of(fields.get(2)),
+					fields.subList(3, fields.size()));
 			}
 			responses.println(hasClientThreads() ? "spoiled" : "done");
 		}
+	}
+
+	private void list(String className) {
+		Set<String> names = methods(className).keySet();
+
+		if (hasStaticCluster(className)) {
+			responses.println(String.join("\t", names));
+		} else {
+			names.forEach(responses::println);
+		}
+	}
+
+	/** The tests of Kafka Streams share a cluster that can start only once in a JVM. */
+	private static boolean hasStaticCluster(String className) {
+		return Stream.of(DiscoverySelectors.selectClass(className).getJavaClass()
+				.getDeclaredFields())
+			.anyMatch(field -> Modifier.isStatic(field.getModifiers())
+				&& field.getType().getSimpleName().equals("EmbeddedKafkaCluster"));
 	}
 
 	/** The test methods of a class by name, including those it inherits. */
@@ -101,7 +123,9 @@ public final class Worker {
 		}
 	}
 
-	private void run(List<DiscoverySelector> method, Path directory) throws IOException {
+	private void run(String className, Path directory, List<String> names) throws IOException {
+		List<DiscoverySelector> tests = names.stream()
+			.flatMap(name -> methods(className).get(name).stream()).toList();
 		var results = new Results(responses);
 
 		Files.createDirectories(directory);
@@ -109,9 +133,9 @@ public final class Worker {
 		KeyPool.rewind();
 		try (OutputStream file = new FileOutputStream(directory + "/client.log")) {
 			clientLog.target = file;
-			launcher.execute(request(method, false), results);
+			launcher.execute(request(tests, false), results);
 			if (results.isEmpty()) {
-				launcher.execute(request(method, true), results);
+				launcher.execute(request(tests, true), results);
 			}
 			Node.killAll();
 			clientLog.target = OutputStream.nullOutputStream();

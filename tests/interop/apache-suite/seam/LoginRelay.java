@@ -17,21 +17,22 @@ import org.apache.kafka.common.utils.Utils;
 final class LoginRelay implements Closeable {
 	private static final String PASSWORD = "secret";
 
+	/** Where the node is to listen. */
+	final int nodePort = Ports.next();
+
 	private final ServerSocket listener;
-	private final int nodePort;
 	private final String user;
 
-	LoginRelay(int port, int nodePort, String user) throws IOException {
+	LoginRelay(int port, String user) throws IOException {
 		listener = new ServerSocket(port, 0, InetAddress.getLoopbackAddress());
-		this.nodePort = nodePort;
 		this.user = user;
 		spawn(this::accept);
 	}
 
-	/** Logs in as `user`; on a listener, also admits the two principals of the tests. */
-	static String jaasConfig(String user) {
-		return PlainLoginModule.class.getName() + " required username=" + user
-			+ " password=%1$s user_broker=%1$s user_client=%1$s;".formatted(PASSWORD);
+	/** The configuration of a listener that admits this relay. */
+	String jaasConfig() {
+		return "%s required user_%s=%s;"
+			.formatted(PlainLoginModule.class.getName(), user, PASSWORD);
 	}
 
 	/** Stops accepting. Connections end with the node. */

@@ -8,6 +8,8 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.StringJoiner;
+import java.util.TreeSet;
+import org.apache.kafka.common.security.auth.KafkaPrincipal;
 import org.apache.kafka.common.security.auth.KafkaPrincipalBuilder;
 import org.apache.kafka.common.security.auth.PlaintextAuthenticationContext;
 import org.apache.kafka.common.utils.Utils;
@@ -18,12 +20,9 @@ import org.apache.kafka.metadata.authorizer.StandardAuthorizer;
  * assign the same principals, it replaces the plug-in. kavka refuses the others.
  */
 final class Plugins {
-	/** The principal of nodes where principals go by listener. */
-	static final String NODE_USER = "broker";
-
 	private static final String BUILDER = "principal.builder.class";
 	private static final String AUTHORIZER = "authorizer.class.name";
-	private static final String INTER_BROKER_LISTENER = "INTER_BROKER";
+	private static final String INTER_BROKER = "INTER_BROKER";
 
 	private static final Set<String> BY_LISTENER = Set.of(
 		"AbstractAuthorizerIntegrationTest$PrincipalBuilder",
@@ -36,10 +35,6 @@ final class Plugins {
 		SERVER_RULES + "RULE:^O=A .*,CN=client$/client/,RULE:^.*$/ANONYMOUS/");
 
 	private Plugins() {
-	}
-
-	static boolean assignsByListener(NodeConfig node) {
-		return BY_LISTENER.contains(simpleName(node.get(BUILDER)));
 	}
 
 	/** Edits `config`, and gives the relays that it started. */
@@ -58,7 +53,7 @@ final class Plugins {
 		} else if (BY_CERTIFICATE.containsKey(builder)) {
 			config.remove(BUILDER);
 			config.put("ssl.principal.mapping.rules", BY_CERTIFICATE.get(builder));
-		} else if (assignsByListener(node)) {
+		} else if (BY_LISTENER.contains(builder)) {
 			config.remove(BUILDER);
 			return relayListeners(node, config);
 		}
@@ -66,55 +61,46 @@ final class Plugins {
 	}
 
 	/**
-	 * Turns every listener into SASL/PLAIN. Those of clients move behind a relay that logs in
-	 * as the listener's principal. Nodes log in themselves, on a listener without a relay.
+	 * The tests map each listener to a user. A super user's listener stays as it is, with the
+	 * anonymous principal in that role. Others move behind a relay that logs in as their user.
 	 */
 	private static List<LoginRelay> relayListeners(NodeConfig node, Map<String, String> config)
 			throws IOException {
 		var relays = new ArrayList<LoginRelay>();
 		var bound = new StringJoiner(",");
 		var advertised = new StringJoiner(",");
+		var protocols = new TreeSet<>(Set.of(node.controllerListener() + ":PLAINTEXT"));
 		var listeners = new ArrayList<>(node.listeners());
+		String superUser = node.get("super.users");
 
-		config.remove("security.inter.broker.protocol");
-		config.remove("inter.broker.listener.name");
 		if (node.get("process.roles").contains("broker")) {
-			listeners.add(INTER_BROKER_LISTENER);
-			config.put("inter.broker.listener.name", INTER_BROKER_LISTENER);
+			listeners.add(INTER_BROKER);
+			config.put("inter.broker.listener.name", INTER_BROKER);
+			config.remove("security.inter.broker.protocol");
 		}
 		for (String listener : listeners) {
 			int port = node.ports.get(listener);
-			int boundPort = port;
 
-			if (!listener.equals(node.controllerListener())
-					&& !listener.equals(INTER_BROKER_LISTENER)) {
-				boundPort = Ports.next();
-				relays.add(new LoginRelay(port, boundPort, userOf(node, listener)));
-			}
-			bound.add(NodeConfig.endpoint(listener, boundPort));
 			advertised.add(NodeConfig.endpoint(listener, port));
+			if (listener.equals(INTER_BROKER)
+					|| superUser.equals("User:" + userOf(node, listener))) {
+				bound.add(NodeConfig.endpoint(listener, port));
+				protocols.add(listener + ":PLAINTEXT");
+				continue;
+			}
+			var relay = new LoginRelay(port, userOf(node, listener));
+			relays.add(relay);
+			bound.add(NodeConfig.endpoint(listener, relay.nodePort));
+			protocols.add(listener + ":SASL_PLAINTEXT");
+			config.put("listener.name." + listener.toLowerCase(Locale.ROOT)
+				+ ".plain.sasl.jaas.config", relay.jaasConfig());
 		}
 		config.put("listeners", bound.toString());
 		config.put("advertised.listeners", advertised.toString());
-		if (!listeners.contains(node.controllerListener())) {
-			listeners.add(node.controllerListener());
-		}
-		requirePlain(listeners, config);
-		return relays;
-	}
-
-	private static void requirePlain(List<String> listeners, Map<String, String> config) {
-		var protocols = new StringJoiner(",");
-
-		for (String listener : listeners) {
-			protocols.add(listener + ":SASL_PLAINTEXT");
-			config.put("listener.name." + listener.toLowerCase(Locale.ROOT)
-				+ ".plain.sasl.jaas.config", LoginRelay.jaasConfig(NODE_USER));
-		}
-		config.put("listener.security.protocol.map", protocols.toString());
+		config.put("listener.security.protocol.map", String.join(",", protocols));
 		config.put("sasl.enabled.mechanisms", "PLAIN");
-		config.put("sasl.mechanism.inter.broker.protocol", "PLAIN");
-		config.put("sasl.mechanism.controller.protocol", "PLAIN");
+		config.put("super.users", superUser + ";" + KafkaPrincipal.ANONYMOUS);
+		return relays;
 	}
 
 	private static String userOf(NodeConfig node, String listener) {

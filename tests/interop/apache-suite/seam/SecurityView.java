@@ -3,8 +3,8 @@ package seam;
 import static java.util.concurrent.CompletableFuture.completedFuture;
 
 import java.util.Collection;
-import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.ExecutionException;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.common.acl.AclBinding;
@@ -87,17 +87,9 @@ public final class SecurityView {
 				.toList()))).toList();
 	}
 
-	/** A client with the principal that brokers have at the controller. */
-	private Admin controllerAdmin() {
-		Node controller = Node.anyController();
-		var config = new HashMap<String, Object>();
-
-		config.put("bootstrap.controllers", Node.HOST + ":" + controller.controllerPort());
-		if (Plugins.assignsByListener(controller.settings)) {
-			config.put("security.protocol", "SASL_PLAINTEXT");
-			config.put("sasl.mechanism", "PLAIN");
-			config.put("sasl.jaas.config", LoginRelay.jaasConfig(Plugins.NODE_USER));
-		}
-		return Admin.create(config);
+	/** Tests that change ACLs this way leave the controller's listener to a super user. */
+	private static Admin controllerAdmin() {
+		return Admin.create(Map.of("bootstrap.controllers",
+			Node.HOST + ":" + Node.anyController().controllerPort()));
 	}
 }

@@ -16,6 +16,7 @@ import org.apache.kafka.controller.Controller;
 import org.apache.kafka.controller.ResultOrError;
 import org.apache.kafka.coordinator.group.GroupCoordinator;
 import org.apache.kafka.image.loader.MetadataLoader;
+import org.apache.kafka.image.publisher.ControllerRegistrationsPublisher;
 import org.apache.kafka.raft.KafkaRaftClient;
 import org.apache.kafka.raft.LeaderAndEpoch;
 import org.apache.kafka.raft.LogOffsetMetadata;
@@ -86,6 +87,12 @@ public final class ServerView {
 			.build();
 	}
 
+	public ControllerRegistrationsPublisher registrationsPublisher() {
+		return Fake.of(ControllerRegistrationsPublisher.class)
+			.on("controllers", () -> node.metadata.image().cluster().controllers())
+			.build();
+	}
+
 	private CompletableFuture<Void> awaitUnfenced(Integer count) {
 		node.await(count + " brokers", () -> node.metadata.image().cluster().brokers()
 			.values().stream().filter(broker -> !broker.fenced()).count() >= count);
@@ -122,6 +129,10 @@ public final class ServerView {
 		return Fake.of(KafkaRaftManager.class)
 			.on("client", () -> Fake.of(KafkaRaftClient.class)
 				.on("leaderAndEpoch", () -> leaderAndEpoch())
+				.on("shutdown", () -> {
+					node.stop();
+					return CompletableFuture.completedFuture(null);
+				})
 				.build())
 			.on("raftLog", () -> Fake.of(RaftLog.class)
 				.on("endOffset",
