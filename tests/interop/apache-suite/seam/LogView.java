@@ -3,8 +3,6 @@ package seam;
 import java.io.File;
 import java.io.IOException;
 import java.net.Socket;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -26,6 +24,7 @@ import org.apache.kafka.coordinator.transaction.TransactionLogConfig;
 import org.apache.kafka.image.TopicImage;
 import org.apache.kafka.metadata.PartitionRegistration;
 import org.apache.kafka.server.HostedPartition;
+import org.apache.kafka.storage.internals.checkpoint.OffsetCheckpointFile;
 import org.apache.kafka.storage.internals.log.LogCleaner;
 import org.apache.kafka.storage.internals.log.LogConfig;
 import org.apache.kafka.storage.internals.log.LogManager;
@@ -57,7 +56,8 @@ public final class LogView {
 				new TransactionLogConfig(node.metadata.config())
 					.producerIdExpirationMs(), true))
 			.on("cleaner", () -> Fake.of(LogCleaner.class)
-				.on("awaitCleaned", call -> awaitCleaned(call.getArgument(0)))
+				.on("awaitCleaned", call ->
+					awaitCleaned(call.getArgument(0), call.getArgument(1)))
 				.build())
 			.build();
 	}
@@ -207,13 +207,11 @@ public final class LogView {
 			List.of(new AlterConfigOp(new ConfigEntry(key, value), type)))).all().get();
 	}
 
-	private boolean awaitCleaned(TopicPartition tp) {
-		Path checkpoint =
-			directory(tp).toPath().resolveSibling("cleaner-offset-checkpoint");
-		String entry = "\n" + tp.topic() + " " + tp.partition() + " ";
+	private boolean awaitCleaned(TopicPartition tp, Long offset) throws IOException {
+		var checkpoint = new OffsetCheckpointFile(
+			new File(directory(tp).getParent(), "cleaner-offset-checkpoint"), null);
 
-		node.await("compaction", () -> Files.exists(checkpoint)
-			&& Files.readString(checkpoint).contains(entry));
+		node.await("compaction", () -> checkpoint.read().getOrDefault(tp, -1L) >= offset);
 		return true;
 	}
 }

@@ -7,6 +7,7 @@ import com.yammer.metrics.core.MetricName;
 import com.yammer.metrics.core.MetricsRegistry;
 import java.io.IOException;
 import java.lang.reflect.Method;
+import java.net.ConnectException;
 import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
@@ -135,7 +136,10 @@ public final class MetricsView {
 			socket.getOutputStream().write(request.getBytes(StandardCharsets.UTF_8));
 			return new String(socket.getInputStream().readAllBytes(),
 				StandardCharsets.UTF_8);
+		} catch (ConnectException e) {
+			return "";
 		} catch (IOException e) {
+			System.out.println("node " + node.id + ": " + path + ": " + e);
 			return "";
 		}
 	}

@@ -61,7 +61,6 @@ public final class Node {
 		server = new ServerView(this);
 		security = new SecurityView(this);
 		logs = new LogView(this);
-		shared.loader_$eq(server.loader());
 		shared.raftManager_$eq(server.raftManager());
 	}
 
@@ -127,6 +126,7 @@ public final class Node {
 		try {
 			writeDirectoryIds();
 			metadata.reset();
+			shared.loader_$eq(server.loader());
 			metrics.registerYammerMetrics();
 			Path file = logDirectory.resolve("node" + id + ".properties");
 			relays.addAll(settings.write(file));
@@ -232,6 +232,8 @@ public final class Node {
 			}
 			process = null;
 		}
+		// Tests do not wait for a node without a loader to catch up.
+		shared.loader_$eq(null);
 		relays.forEach(LoginRelay::close);
 		relays.clear();
 		return hasExited;
