@@ -32,13 +32,17 @@ static int scan_begin(struct cleaner *c, size_t index)
  * intact records, and rebuilding it would give it a valid checksum. */
 static int scan_next(struct cleaner *c, struct batch *b)
 {
+	int64_t pos = c->scan.pos;
 	int rc = batch_scan_next(&c->scan, b);
 
-	if (rc != 1)
+	if (rc != 1 && rc != E_CORRUPT && rc != E_SHORT)
 		return rc;
-	if (batch_check(b) < 0 || !batch_any_crc_ok(b) || b->base_offset < c->next_offset ||
-	    batch_next_offset(b) > log_segment_end(c->view, c->index))
+	if (rc != 1 || batch_check(b) < 0 || !batch_any_crc_ok(b) ||
+	    b->base_offset < c->next_offset ||
+	    batch_next_offset(b) > log_segment_end(c->view, c->index)) {
+		segment_note_damage(c->scan.segment, pos);
 		return E_CORRUPT;
+	}
 	c->next_offset = batch_next_offset(b);
 	return 1;
 }

@@ -338,8 +338,13 @@ static int step_take_over(struct cleaner *c, enum cleaner_phase before)
 
 static int round_failed(struct cleaner *c, int rc)
 {
+	const struct segment *scanned = c->is_scanning ? c->scan.segment : NULL;
 	struct log *log = c->log;
 
+	/* The thread has noted it in the view. */
+	if (scanned && scanned->is_damaged)
+		segment_note_damage(log->segments[log_segment_index(log, scanned->base_offset)],
+				    scanned->damaged_pos);
 	round_end(c);
 	if (rc == -ENOSPC || rc == -EDQUOT || rc == -EMFILE || rc == -ENFILE) {
 		say_warn("%s: cannot be cleaned now: %s", log->name, err_text(rc));

@@ -5,7 +5,7 @@
  * who has just cleaned a log then lets it go first. */
 #include "base/mem.h"
 #include "base/say.h"
-#include "replica/replica_int.h"
+#include "replica/withdrawal.h"
 
 #define LOOK_MS_MAX 1000
 #define BUSY_LOOK_MS 5 /* until a step is over */
@@ -18,6 +18,7 @@
 /* A log that is being cleaned. */
 struct cleaning {
 	struct list_node link;
+	struct partition_key key;
 	struct cleaner *cleaner;
 	int64_t paid_bytes; /* of what it has read and written */
 };
@@ -52,19 +53,22 @@ static void turn_end(struct replica_set *set)
 
 /* ---- A log ----------------------------------------------------------------------------------- */
 
-static struct log *dirtiest_log(struct replica_set *set)
+/* A log that is being moved waits: it could lose the tombstones and transaction markers of records
+ * that were copied already. A round under way is harmless, as it removes only those whose records
+ * an earlier round has removed. */
+static struct partition *dirtiest_partition(struct replica_set *set)
 {
-	struct log *best = NULL;
+	struct partition *best = NULL;
 	double best_ratio = -1;
 
 	REPLICA_SET_FOREACH (set, p) {
 		double ratio;
 
-		if (!p->log || !p->is_compacted)
+		if (!p->log || !p->is_compacted || p->future)
 			continue;
 		ratio = cleaner_ratio(p->log);
 		if (ratio >= 0 && ratio > best_ratio) {
-			best = p->log;
+			best = p;
 			best_ratio = ratio;
 		}
 	}
@@ -108,6 +112,7 @@ static void cleaning_go_on(struct replica_set *set, struct cleaning *c, int64_t 
 {
 	size_t step_bytes =
 		(size_t)MAX(MIN(clean_rate(set) / STEP_PART, STEP_BYTES_MAX), STEP_BYTES_MIN);
+	struct partition *p;
 
 	cleaning_pay(set, c);
 	while (!cleaner_is_idle(c->cleaner) && clean_rest_ms(set) == 0 &&
@@ -117,13 +122,16 @@ static void cleaning_go_on(struct replica_set *set, struct cleaning *c, int64_t 
 		return;
 	if (set->options.cleaned && cleaner_get_stats(c->cleaner)->rounds > 0)
 		set->options.cleaned(set->options.ctx);
+	p = replica_set_get(set, c->key.topic_id, c->key.index);
+	if (p)
+		withdrawal_note_damage(p);
 	cleaning_end(set, c);
 	set->clean_scan_at_ms = now_ms;
 	if (atomic_load(&set->throttles->cleaning.waiting_count) > 0)
 		set->clean_scan_at_ms += 2 * TURN_LOOK_MS;
 }
 
-static void cleaning_begin(struct replica_set *set, struct log *log, int64_t now_ms)
+static void cleaning_begin(struct replica_set *set, struct partition *p, int64_t now_ms)
 {
 	const struct config *config = set->config;
 	struct cleaner_options options = {
@@ -133,8 +141,9 @@ static void cleaning_begin(struct replica_set *set, struct log *log, int64_t now
 	};
 	struct cleaning *c = xcalloc(1, sizeof(*c));
 
+	c->key = p->key;
 	c->cleaner = cleaner_new(set->options.env, &options);
-	cleaner_start(c->cleaner, log);
+	cleaner_start(c->cleaner, p->log);
 	list_push_back(&set->cleanings, &c->link);
 	cleaning_go_on(set, c, now_ms);
 }
@@ -143,15 +152,15 @@ static void cleaning_begin(struct replica_set *set, struct log *log, int64_t now
 
 static void clean_next(struct replica_set *set, int64_t now_ms)
 {
-	struct log *log;
+	struct partition *p;
 
 	if (!turn_take(set)) {
 		set->clean_scan_at_ms = now_ms + TURN_LOOK_MS;
 		return;
 	}
-	log = dirtiest_log(set);
-	if (log) {
-		cleaning_begin(set, log, now_ms);
+	p = dirtiest_partition(set);
+	if (p) {
+		cleaning_begin(set, p, now_ms);
 		return;
 	}
 	turn_end(set);
