@@ -45,6 +45,22 @@ static void follow_log_failed(struct partition *p, int rc, const struct err *err
 
 /* ---- Cutting --------------------------------------------------------------------------------- */
 
+/* Damage hides the batch at `offset`: truncates further back, in doubling steps. What goes with the
+ * damage may be committed, so the replica does not lead until it has fetched that again. */
+static int follow_truncate_damaged(struct partition *p, int64_t offset, struct err *err)
+{
+	int64_t start_offset = MIN(log_start_offset(p->log), offset);
+	int rc = E_CORRUPT;
+
+	say_warn("%.*s-%d: offset %" PRId64 " is in a damaged range: truncating below it",
+		 STR(p->topic), p->index, offset);
+	withdrawal_note_incomplete(p, offset);
+	p->follow->lag = -1;
+	for (int64_t step = 1; rc == E_CORRUPT && step < offset - start_offset; step *= 2)
+		rc = log_truncate_to(p->log, offset - step, err);
+	return rc == E_CORRUPT ? log_truncate_fully(p->log, start_offset, err) : rc;
+}
+
 int follow_truncate(struct partition *p, int64_t offset, struct err *err)
 {
 	int rc;
@@ -54,6 +70,8 @@ int follow_truncate(struct partition *p, int64_t offset, struct err *err)
 			 ", below the high watermark %" PRId64,
 			 STR(p->topic), p->index, offset, log_high_watermark(p->log));
 	rc = log_truncate_to(p->log, offset, err);
+	if (rc == E_CORRUPT)
+		rc = follow_truncate_damaged(p, offset, err);
 	if (rc < 0 || !p->future || log_end_offset(p->future) <= log_end_offset(p->log))
 		return rc;
 	rc = log_truncate_to(p->future, log_end_offset(p->log), err);
@@ -149,6 +167,10 @@ static void follow_took(struct partition *p, const struct fetch_response_partiti
 		return;
 	if (in->records.len == 0 || bytes > 0)
 		p->follow->failure_count = 0;
+	if (bytes > 0) { /* a full request has it last: the others get their turn */
+		list_remove(&p->follow->link);
+		list_push_back(&p->follow->fetcher->partitions, &p->follow->link);
+	}
 	follow_marks(p, in);
 	set->fetched_bytes += (uint64_t)bytes;
 	if (p->is_follower_throttled && bytes > 0)

@@ -45,6 +45,7 @@ void fetcher_end_session(struct fetcher *f, bool is_lost)
 	f->asked_count = 0;
 	LIST_FOREACH (&f->partitions, w, struct follow, link) {
 		w->is_asked = false;
+		list_remove(&w->changed); /* to be requested in this order */
 		follow_touch(w->partition);
 	}
 }
@@ -118,12 +119,12 @@ static struct fetch_request_partition *fetch_add(struct fetch_request *request,
 						 struct fetch_request_partition *partitions,
 						 struct uuid topic_id)
 {
-	struct fetch_request_topic *topic = &request->topics[request->topics_count - 1];
+	struct fetch_request_topic *topic =
+		request->topics_count ? &request->topics[request->topics_count - 1] : NULL;
 
-	if (request->topics_count == 0 || !uuid_eq(topic->topic_id, topic_id)) {
+	if (!topic || !uuid_eq(topic->topic_id, topic_id)) {
 		struct fetch_request_partition *at =
-			request->topics_count ? topic->partitions + topic->partitions_count
-					      : partitions;
+			topic ? topic->partitions + topic->partitions_count : partitions;
 
 		topic = &request->topics[request->topics_count++];
 		topic->topic_id = topic_id;
@@ -135,8 +136,7 @@ static struct fetch_request_partition *fetch_add(struct fetch_request *request,
 /* It left and is back before the leader heard of it: the session goes on having it. */
 static bool is_asked_again(const struct fetcher *f, const struct fetcher_forgotten *forgotten)
 {
-	const struct partition *p =
-		replica_set_find(f->set, forgotten->topic_id, forgotten->index);
+	const struct partition *p = replica_set_find(f->set, forgotten->topic_id, forgotten->index);
 
 	return p && p->follow && p->follow->fetcher == f && p->follow->is_asked;
 }

@@ -9,8 +9,11 @@
 
 #define WORLD_HAS_CHANNELS
 #include "replica/fetcher.h"
+#include "replica/withdrawal.h"
 #include "unit/broker/replica/world.h"
 #include "wire/codec.h"
+
+#include <fcntl.h>
 
 /* ---- A leader that says what the test says --------------------------------------------------- */
 
@@ -800,6 +803,15 @@ static int open_but_future(struct env *env, const char *path, unsigned flags)
 	return strstr(path, "-future") ? -EMFILE : world_open(env, path, flags);
 }
 
+static void copy_to_future(struct world *w, struct partition *p)
+{
+	w->set->has_directories = true; /* the move waits for the controller */
+	assert_int_equal(partition_move(p, 1 - p->dir), KERR_NONE);
+	for (int i = 0; i < 1000 && log_end_offset(p->future) < 15; i++)
+		(void)partition_move_step(p);
+	assert_int_equal(log_end_offset(p->future), 15);
+}
+
 /* It would take the log's place with records that the leader does not have. */
 static void test_a_future_log_keeps_no_diverged_records(void **state)
 {
@@ -807,16 +819,210 @@ static void test_a_future_log_keeps_no_diverged_records(void **state)
 	struct channel *c;
 	struct partition *p = with_history(w, &c);
 
-	w->set->has_directories = true; /* the move waits for the controller */
-	assert_int_equal(partition_move(p, 1 - p->dir), KERR_NONE);
-	for (int i = 0; i < 1000 && log_end_offset(p->future) < 15; i++)
-		(void)partition_move_step(p);
-	assert_int_equal(log_end_offset(p->future), 15);
+	copy_to_future(w, p);
 	log_pool_close_files(w->set->pool);
 	world_ops.open = open_but_future;
 	reply_diverged(c, 2, 10);
 	assert_int_equal(partition_log_end_offset(p), 10);
 	assert_null(p->future);
+}
+
+static void test_a_future_log_is_truncated_with_the_log(void **state)
+{
+	struct world *w = *state;
+	struct channel *c;
+	struct partition *p = with_history(w, &c);
+
+	copy_to_future(w, p);
+	reply_diverged(c, 0, 5);
+	reply_records(c, batch_at(5, 1, 20), 2);
+	(void)partition_move_step(p);
+	assert_int_equal(log_end_offset(p->future), 25);
+	assert_int_equal(log_latest_epoch(p->future), 1);
+	assert_int_equal(log_size_bytes(p->future), log_size_bytes(p->log));
+}
+
+static void test_a_future_log_follows_a_later_log_start(void **state)
+{
+	struct world *w = *state;
+	struct channel *c;
+	struct partition *p = with_history(w, &c);
+
+	copy_to_future(w, p);
+	reply_error(c, KERR_OFFSET_OUT_OF_RANGE);
+	reply_offset(c, LIST_LATEST, 100);
+	reply_offset(c, LIST_EARLIEST, 50);
+	reply_records(c, batch_at(50, 5, 5), 55);
+	world_now_ms += 1000;
+	(void)partition_move_step(p);
+	assert_int_equal(log_start_offset(p->future), 50);
+	assert_int_equal(log_end_offset(p->future), 55);
+}
+
+/* Four batches of five records, one of which has lost its header. The leader's log ends inside that
+ * one. Gives the offset from which the follower fetches then. */
+static int64_t diverge_inside_damage(struct world *w, int batch)
+{
+	struct partition *p = orders(w, 1);
+	struct channel *c = channel_to(LEADER_2);
+	const uint8_t zeros[BATCH_HEADER_BYTES] = {0};
+	int fd;
+
+	for (int64_t offset = 0; offset < 20; offset += 5)
+		reply_records(c, batch_at(offset, 0, 5), 0);
+	fd = open(arena_printf(&w->arena, "%s/%020d.log", log_path(p->log), 0), O_WRONLY);
+	assert_int_equal(pwrite(fd, zeros, sizeof(zeros), log_size_bytes(p->log) / 4 * batch),
+			 sizeof(zeros));
+	close(fd);
+	reply_diverged(c, 0, batch * 5 + 3);
+	assert_int_equal(log_damaged_offset(p->log), -1);
+	/* What went with the damage may have been committed. */
+	assert_true(partition_is_incomplete(p));
+	return asked(c)->fetch_offset;
+}
+
+static void test_diverges_inside_a_damaged_batch(void **state)
+{
+	struct world *w = *state;
+
+	assert_int_equal(diverge_inside_damage(w, 2), 5);
+	w->set->has_directories = true;
+	replica_set_tick(w->set);
+	assert_true(uuid_eq(partition_wanted_dir(replica_set_find(w->set, world_id(1), 0)),
+			    DIRECTORY_LOST));
+}
+
+static void test_diverges_inside_a_damaged_first_batch(void **state)
+{
+	struct world *w = *state;
+
+	assert_int_equal(diverge_inside_damage(w, 0), 0);
+	lead(w, WORLD_NODE);
+	assert_false(partition_is_leader(replica_set_find(w->set, world_id(1), 0)));
+}
+
+/* A leader fills its response in the order of the request; here the first partition fills it. */
+static void test_partitions_take_turns_without_a_session(void **state)
+{
+	struct world *w = *state;
+	struct channel *c;
+
+	orders(w, 3);
+	c = channel_to(LEADER_2);
+	for (int turn = 0; turn < 6; turn++) {
+		const struct fetch_request_topic *topic = ((struct fetch_request *)c->body)->topics;
+		struct reply r = reply_new(0);
+
+		assert_int_equal(topic->partitions_count, 3);
+		r.partition = WIRE_ARRAY(&r.arena, fetch_response_partition_data, 3);
+		r.response->responses->partitions = r.partition;
+		r.response->responses->partitions_count = 3;
+		for (int i = 0; i < 3; i++) {
+			WIRE_INIT(fetch_response_partition_data, &r.partition[i]);
+			r.partition[i].partition_index = topic->partitions[i].partition;
+		}
+		r.partition->records = batch_at(topic->partitions[0].fetch_offset, 0, 5);
+		reply_send(&r, c);
+	}
+	for (int32_t i = 0; i < 3; i++)
+		assert_int_equal(partition_log_end_offset(replica_set_find(w->set, world_id(1), i)),
+				 10);
+}
+
+static int open_nothing(struct env *env UNUSED, const char *path UNUSED, unsigned flags UNUSED)
+{
+	return -EMFILE;
+}
+
+static void test_a_failed_truncation_is_retried(void **state)
+{
+	struct world *w = *state;
+	struct channel *c;
+	struct partition *p = with_history(w, &c);
+
+	log_pool_close_files(w->set->pool);
+	world_ops.open = open_nothing;
+	reply_diverged(c, 2, 10);
+	assert_null(c->request);
+	world_ops.open = world_open;
+	let_time_pass(w, 20);
+	assert_int_equal(asked(c)->fetch_offset, 15);
+	assert_int_equal(asked(c)->last_fetched_epoch, 5);
+	reply_diverged(c, 2, 10);
+	assert_int_equal(partition_log_end_offset(p), 10);
+}
+
+static void test_a_full_follower_withdraws_and_goes_on(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = orders(w, 1);
+	struct channel *c = channel_to(LEADER_2);
+	struct reply r = reply_new(7);
+
+	w->set->has_directories = true;
+	reply_records(c, batch_at(0, 0, 5), 5);
+	world_broken = w->paths[p->dir];
+	world_broken_errno = ENOSPC;
+	r.partition->records = batch_at(5, 0, 5);
+	r.partition->high_watermark = 10;
+	r.partition->log_start_offset = 5;
+	reply_send(&r, c);
+	replica_set_tick(w->set);
+	assert_true(uuid_eq(partition_wanted_dir(p), DIRECTORY_LOST));
+	assert_int_equal(partition_high_watermark(p), 5);
+	assert_int_equal(partition_log_start_offset(p), 5); /* deleting makes room */
+	world_broken = NULL;
+	let_time_pass(w, 20);
+	reply_records(c, batch_at(5, 0, 5), 10);
+	assert_int_equal(partition_high_watermark(p), 10);
+}
+
+static void assert_stopped_until_next_epoch(struct world *w, struct channel *c)
+{
+	struct replica_stats stats;
+
+	let_time_pass(w, 100000);
+	assert_null(c->request);
+	replica_set_stats(w->set, &stats);
+	assert_int_equal(stats.failed_count, 1);
+	lead(w, 2);
+	assert_int_equal(asked(c)->fetch_offset, 15);
+}
+
+static void test_overlapping_records_stop_it(void **state)
+{
+	struct channel *c;
+
+	with_history(*state, &c);
+	reply_records(c, batch_at(12, 5, 5), 17);
+	assert_stopped_until_next_epoch(*state, c);
+}
+
+static void test_remote_records_stop_it(void **state)
+{
+	struct channel *c;
+
+	with_history(*state, &c);
+	reply_error(c, KERR_OFFSET_MOVED_TO_TIERED_STORAGE);
+	assert_stopped_until_next_epoch(*state, c);
+}
+
+static void test_out_of_range_without_cause_keeps_the_log(void **state)
+{
+	struct world *w = *state;
+	struct channel *c;
+	struct partition *p = with_history(w, &c);
+
+	reply_error(c, KERR_OFFSET_OUT_OF_RANGE);
+	reply_offset(c, LIST_LATEST, -1);
+	assert_null(c->request);
+	let_time_pass(w, 1000);
+	reply_offset(c, LIST_LATEST, 100);
+	reply_offset(c, LIST_EARLIEST, 15);
+	assert_null(c->request);
+	let_time_pass(w, 1000);
+	assert_int_equal(asked(c)->fetch_offset, 15);
+	assert_int_equal(partition_log_start_offset(p), 0);
 }
 
 int main(void)
@@ -831,6 +1037,16 @@ int main(void)
 		T(test_damaged_records_come_again),
 		T(test_a_lasting_error_is_logged),
 		T(test_a_future_log_keeps_no_diverged_records),
+		T(test_a_future_log_is_truncated_with_the_log),
+		T(test_a_future_log_follows_a_later_log_start),
+		T(test_diverges_inside_a_damaged_batch),
+		T(test_diverges_inside_a_damaged_first_batch),
+		T(test_partitions_take_turns_without_a_session),
+		T(test_a_failed_truncation_is_retried),
+		T(test_a_full_follower_withdraws_and_goes_on),
+		T(test_overlapping_records_stop_it),
+		T(test_remote_records_stop_it),
+		T(test_out_of_range_without_cause_keeps_the_log),
 		T(test_cuts_where_histories_part),
 		T(test_forgets_an_epoch_without_records),
 		T(test_a_leader_with_less),
