@@ -242,7 +242,7 @@ static void names_fini(struct names *names)
 	free(names->items);
 }
 
-/* A partition directory has no directories in it. */
+/* With everything in it. Symbolic links in it are not followed. */
 static int remove_directory(struct env *env, const char *path)
 {
 	struct names names = {0};
@@ -252,6 +252,8 @@ static int remove_directory(struct env *env, const char *path)
 		char *file = xasprintf("%s/%s", path, names.items[i]);
 
 		rc = env->ops->unlink(env, file);
+		if (rc == -EISDIR)
+			rc = remove_directory(env, file);
 		free(file);
 	}
 	names_fini(&names);
@@ -295,17 +297,15 @@ int log_dir_sweep(struct log_dir *dir, int64_t delay_ms, int most, struct err *e
 
 	if (rc < 0)
 		rc = err_sys(err, rc, "%s", dir->path);
-	for (size_t i = 0; rc >= 0 && i < sweep.names.count; i++) {
+	for (size_t i = 0; i < sweep.names.count; i++) {
 		char *path = xasprintf("%s/%s", dir->path, sweep.names.items[i]);
+		int removed = remove_directory(dir->env, path);
 
-		rc = remove_directory(dir->env, path);
-		if (rc == 0) {
+		if (removed == 0) {
 			say_info("deleted %s", path);
 			count++;
-		} else if (rc == -ENOENT) {
-			rc = 0;
-		} else {
-			rc = err_sys(err, rc, "%s", path);
+		} else if (removed != -ENOENT && rc >= 0) {
+			rc = err_sys(err, removed, "%s", path);
 		}
 		free(path);
 	}

@@ -6,6 +6,7 @@
 
 #include <errno.h>
 
+#define RETRY_MS 1000
 #define SWEEP_INTERVAL_MS 5000
 /* A sweep reads the names of all partitions, and for nothing most of the time: with very many it
  * comes less often, and takes a hundredth of the time. */
@@ -21,12 +22,14 @@ struct leaving {
 	struct log_dir *log_dir;
 	char *name;
 	int rc;
+	bool wants_retry;
 	struct err err;
 };
 
 /* What one image made superfluous. */
 struct removal {
 	struct set_job job;
+	unsigned dir_count;
 	size_t count, cap;
 	struct leaving **items;
 };
@@ -41,13 +44,38 @@ struct sweep {
 
 /* ---- Renaming -------------------------------------------------------------------------------- */
 
-void removal_add(struct removal **removal, struct partition *p, struct log *log)
+static void leaving_free(struct leaving *l)
 {
-	struct leaving *l = xcalloc(1, sizeof(*l));
+	free(l->name);
+	free(l);
+}
+
+static void removal_push(struct removal **removal, struct leaving *l)
+{
 	struct removal *r = *removal;
 
 	if (!r)
 		r = *removal = xcalloc(1, sizeof(*r));
+	r->dir_count = MAX(r->dir_count, l->dir + 1);
+	r->items = grow_array(r->items, r->count, &r->cap, sizeof(struct leaving *));
+	r->items[r->count++] = l;
+}
+
+void removal_free(struct removal *r)
+{
+	if (!r)
+		return;
+	for (size_t i = 0; i < r->count; i++)
+		if (r->items[i])
+			leaving_free(r->items[i]);
+	free(r->items);
+	free(r);
+}
+
+void removal_add(struct removal **removal, struct partition *p, struct log *log)
+{
+	struct leaving *l = xcalloc(1, sizeof(*l));
+
 	l->key = p->key;
 	l->dir = p->dir;
 	l->log_dir = p->set->dirs[p->dir].log_dir;
@@ -55,8 +83,7 @@ void removal_add(struct removal **removal, struct partition *p, struct log *log)
 	if (log)
 		log_abandon(log);
 	map_put(&p->set->leaving, &l->node, &l->key, sizeof(l->key));
-	r->items = grow_array(r->items, r->count, &r->cap, sizeof(struct leaving *));
-	r->items[r->count++] = l;
+	removal_push(removal, l);
 }
 
 bool removal_has(const struct replica_set *set, struct uuid topic_id, int32_t index)
@@ -66,26 +93,39 @@ bool removal_has(const struct replica_set *set, struct uuid topic_id, int32_t in
 	return set->leaving.count > 0 && map_get(&set->leaving, &key, sizeof(key)) != NULL;
 }
 
+/* Only its topic id keeps a later topic of the same name out of the directory. */
+static bool leaving_has_id(const struct leaving *l)
+{
+	char *path = xasprintf("%s/%s", l->log_dir->path, l->name);
+	struct uuid id;
+	int rc = partition_metadata_read(l->log_dir->env, path, &id, NULL);
+
+	free(path);
+	return rc == 0 && uuid_eq(id, l->key.topic_id);
+}
+
 /* The new names are synced, once for each log directory: with their old ones the next start would
  * find directories that belong to nobody, and set them aside for ever. */
 static void rename_run(struct env_work *work)
 {
 	struct removal *r = CONTAINER_OF(work, struct removal, job.work);
-	unsigned synced = 0; /* a bit for each log directory */
+	bool *is_synced = xcalloc(r->dir_count, sizeof(*is_synced));
 
 	for (size_t i = 0; i < r->count; i++) {
 		struct leaving *l = r->items[i];
 
 		l->rc = log_dir_doom(l->log_dir, l->name, &l->err);
+		l->wants_retry = log_is_shortage(l->rc) && leaving_has_id(l);
 	}
 	for (size_t i = 0; i < r->count; i++) {
 		struct leaving *l = r->items[i];
 
-		if (l->rc < 0 || synced & 1u << l->dir)
+		if (l->rc < 0 || is_synced[l->dir])
 			continue;
 		l->rc = log_dir_sync(l->log_dir, &l->err);
-		synced |= 1u << l->dir;
+		is_synced[l->dir] = true;
 	}
+	free(is_synced);
 }
 
 static void rename_done(struct env_work *work)
@@ -101,23 +141,35 @@ static void rename_done(struct env_work *work)
 
 		if (l->rc < 0)
 			say_error("%s: cannot delete: %s", l->name, err_message(&l->err));
-		if (set)
+		if (set && l->wants_retry) {
+			removal_push(&set->failed_removal, l);
+			set->removal_retry_at_ms = replica_now_ms(set) + RETRY_MS;
+			r->items[i] = NULL;
+		} else if (set) {
 			map_remove(&set->leaving, &l->node);
+		}
 		if (set && log_dir_is_failure(l->rc) && l->rc != -ENOENT)
 			replica_set_fail_dir(set, l->dir, l->rc, err_message(&l->err));
-		free(l->name);
-		free(l);
 	}
 	if (set)
 		replica_set_leave(set);
-	free(r->items);
-	free(r);
+	removal_free(r);
 }
 
 void removal_start(struct removal *r, struct replica_set *set)
 {
 	if (r)
 		set_job_start(&r->job, set, rename_run, rename_done);
+}
+
+void removal_retry(struct replica_set *set, int64_t now_ms)
+{
+	struct removal *r = set->failed_removal;
+
+	if (now_ms < set->removal_retry_at_ms)
+		return;
+	set->failed_removal = NULL;
+	removal_start(r, set);
 }
 
 /* ---- Removing -------------------------------------------------------------------------------- */

@@ -41,6 +41,8 @@ struct replica_set {
 	bool is_closed;
 	struct list_node jobs;     /* under way */
 	struct map leaving;        /* partitions whose directories are being renamed, by key */
+	struct removal *failed_removal; /* those of them that met a shortage */
+	int64_t removal_retry_at_ms;
 	bool is_sweeping;
 	struct list_node cleanings; /* cleaning.c: logs that are being cleaned */
 	bool waits_to_clean;        /* for other shards */
@@ -154,6 +156,9 @@ struct removal;
 void removal_add(struct removal **removal, struct partition *p, struct log *log);
 bool removal_has(const struct replica_set *set, struct uuid topic_id, int32_t index);
 void removal_start(struct removal *removal, struct replica_set *set); /* NULL is fine */
+void removal_free(struct removal *removal); /* one that was not started; NULL is fine */
+/* Starts set->failed_removal if it is due. */
+void removal_retry(struct replica_set *set, int64_t now_ms);
 /* Looks for directories whose time has come. Returns the milliseconds until the next look. */
 int64_t removal_sweep(struct replica_set *set, int64_t now_ms);
 

@@ -92,6 +92,7 @@ void replica_set_free(struct replica_set *set)
 		job->set = NULL;
 	}
 	map_fini(&set->leaving);
+	removal_free(set->failed_removal);
 	while ((p = replica_set_first(set)) != NULL) {
 		replica_set_remove(set, p);
 		partition_drop_waiters(p, KERR_NOT_LEADER_OR_FOLLOWER);
@@ -423,6 +424,7 @@ int64_t replica_set_tick(struct replica_set *set)
 		set->isr_check_waited = false;
 	}
 	wait_ms = MIN(wait_ms, replica_set_clean(set, now_ms));
+	removal_retry(set, now_ms);
 	if (set->options.sweeps_dirs)
 		wait_ms = MIN(wait_ms, removal_sweep(set, now_ms));
 	if (set->changed_count >= TRIM_PARTITIONS && !replica_set_is_opening(set) &&

@@ -239,6 +239,117 @@ static void test_a_deletion_outlives_the_power(void **state)
 	assert_int_equal(unsynced_names, 0);
 }
 
+static int rename_full(struct env *env UNUSED, const char *from UNUSED, const char *to UNUSED)
+{
+	return -ENOSPC;
+}
+
+static void delete_on_a_full_disk(struct world *w)
+{
+	world_remove_topic(w, world_id(1));
+	world_apply(w);
+	world_ops.rename = rename_full;
+	works_run();
+}
+
+static void pass_seconds(struct world *w, int count)
+{
+	for (int i = 0; i < count; i++) {
+		world_now_ms += 1000;
+		tick(w);
+	}
+}
+
+static void test_a_rename_is_retried(void **state)
+{
+	struct world *w = *state;
+
+	topic(w, 1);
+	world_apply(w);
+	world_append(w, replica_set_find(w->set, world_id(1), 0), 5, 1);
+	delete_on_a_full_disk(w);
+	topic(w, 2);
+	world_apply(w);
+	pass_seconds(w, 5);
+	world_ops.rename = env_posix_ops.rename;
+	pass_seconds(w, 5);
+	assert_true(world_has_dir(w, 0, "orders-0.*-delete$"));
+	assert_int_equal(partition_log_end_offset(replica_set_find(w->set, world_id(2), 0)), 0);
+}
+
+static void test_a_stop_before_the_retry(void **state)
+{
+	struct world *w = *state;
+
+	topic(w, 1);
+	world_apply(w);
+	delete_on_a_full_disk(w);
+	world_stop(w, false);
+	assert_int_equal(work_count, 0);
+	assert_int_equal(w->dir_failed_count, 0);
+}
+
+/* Nothing keeps the next topic of the name out of a directory without an id. */
+static void test_no_retry_without_a_topic_id(void **state)
+{
+	struct world *w = *state;
+
+	topic(w, 1);
+	world_apply(w);
+	assert_int_equal(
+		unlink(arena_printf(&w->arena, "%s/orders-0/partition.metadata", w->paths[0])), 0);
+	delete_on_a_full_disk(w);
+	world_ops.rename = env_posix_ops.rename;
+	pass_seconds(w, 5);
+	assert_true(world_has_dir(w, 0, "orders-0$"));
+}
+
+static int unlink_but_first(struct env *env, const char *path)
+{
+	static char first[128];
+
+	if (!first[0])
+		snprintf(first, sizeof(first), "%.*s", (int)(strrchr(path, '/') - path), path);
+	return strstr(path, first) ? -EPERM : env_posix_ops.unlink(env, path);
+}
+
+static void test_one_failure_spares_no_others(void **state)
+{
+	struct world *w = *state;
+
+	topic(w, 1);
+	world_partition(w, world_id(1), 1, 1, 1);
+	world_apply(w);
+	pass_seconds(w, 2);
+	world_remove_topic(w, world_id(1));
+	world_apply(w);
+	works_run();
+	world_ops.unlink = unlink_but_first;
+	pass_seconds(w, 70);
+	assert_true(world_has_dir(w, 0, "orders-0") != world_has_dir(w, 0, "orders-1"));
+}
+
+static void test_subdirectories_go_too(void **state)
+{
+	struct world *w = *state;
+	const char *inner = arena_printf(&w->arena, "%s/orders-0/backup", w->paths[0]);
+	const char *outer = arena_printf(&w->arena, "%s/outer", w->root);
+	const char *kept = arena_printf(&w->arena, "%s/kept", outer);
+
+	topic(w, 1);
+	world_apply(w);
+	assert_int_equal(w->env.ops->mkdir(&w->env, inner), 0);
+	assert_int_equal(w->env.ops->mkdir(&w->env, outer), 0);
+	assert_int_equal(env_write_file(&w->env, kept, "x", 1), 0);
+	assert_int_equal(symlink(outer, arena_printf(&w->arena, "%s/link", inner)), 0);
+	world_remove_topic(w, world_id(1));
+	world_apply(w);
+	works_run();
+	pass_seconds(w, 70);
+	assert_false(world_has_dir(w, 0, "orders-0"));
+	assert_int_equal(access(kept, F_OK), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -248,6 +359,11 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_the_name_is_being_taken, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_the_name_stays_taken, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_nothing_stays, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_a_rename_is_retried, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_a_stop_before_the_retry, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_no_retry_without_a_topic_id, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_one_failure_spares_no_others, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_subdirectories_go_too, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_a_deletion_outlives_the_power, setup,
 						teardown),
 	};
