@@ -79,10 +79,12 @@ static void examine_record(struct log *log, const struct log_append *request,
 		x->max_timestamp = r->timestamp;
 	if (batch_is_control(b))
 		return;
-	if (config->cleanup_compact && !r->key.data)
+	if (config->cleanup_compact && !r->key.data) {
 		record_error(request, info, x, index,
 			     "Compacted topic cannot accept message without key in topic "
 			     "partition %s", log->name);
+		return;
+	}
 	if (request->origin != LOG_ORIGIN_CLIENT)
 		return;
 	if (batch_is_log_append_time(b) &&
@@ -98,7 +100,7 @@ static void examine_record(struct log *log, const struct log_append *request,
 			     "range. The timestamp should be within [%" PRId64 ", %" PRId64 "]",
 			     r->timestamp, b->base_offset + r->offset_delta,
 			     now_ms - config->timestamp_before_max_ms,
-			     now_ms + config->timestamp_after_max_ms);
+			     now_ms + MIN(config->timestamp_after_max_ms, INT64_MAX - now_ms));
 	}
 }
 
