@@ -340,14 +340,17 @@ int64_t log_tick(struct log *log)
 	wait_ms = tick_doomed(log, now_ms);
 	if (!log->is_offline && log->flush_wanted >= 0)
 		log_flush_later(log, log->flush_wanted);
+	if (log->config->flush_ms != INT64_MAX) /* an append does not ask for a tick */
+		wait_ms = MIN(wait_ms, o->flush_check_interval_ms);
 	if (!log->is_offline && log->config->flush_ms != INT64_MAX &&
 	    log->recovery_point < log->end_offset && !log->flushing) {
 		left = interval_left(&log->flushed_ms,
 				     MAX(log->config->flush_ms, o->flush_check_interval_ms),
 				     now_ms);
-		wait_ms = MIN(wait_ms, left ? left : o->flush_check_interval_ms);
 		if (left == 0)
 			log_flush_later(log, log->end_offset);
+		else
+			wait_ms = MIN(wait_ms, left);
 	}
 	if (log->is_offline)
 		return TICK_MS_MAX;

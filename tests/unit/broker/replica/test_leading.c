@@ -1,0 +1,177 @@
+/* If these fail, a leader ignores a topic's config, loses an ISR change, or reports offsets that
+ * are not committed. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "replica/replica_int.h"
+#include "unit/broker/replica/controlled.h"
+
+static int setup(void **state)
+{
+	const char *interval = "log.flush.scheduler.interval.ms=1000";
+
+	*state = xcalloc(1, sizeof(struct world));
+	world_init(*state, 1, &interval, 1);
+	controlled_topic(*state, 3);
+	world_broker(*state, 2, 72, 9092);
+	world_broker(*state, 3, 73, 9093);
+	world_apply(*state);
+	pass_seconds(*state, 1);
+	return 0;
+}
+
+static void configure(struct world *w, const char *name, const char *value)
+{
+	world_topic_config(w, "t", name, value);
+	world_apply(w);
+}
+
+static void test_flush_ms_holds_after_a_pause(void **state)
+{
+	struct world *w = *state;
+
+	configure(w, "segment.ms", "1000000");
+	configure(w, "flush.ms", "2000");
+	for (int64_t end_offset = 1; end_offset <= 3; end_offset++) {
+		pass_seconds(w, 7);
+		world_append(w, replica(w), 1, 1);
+		pass_seconds(w, 3);
+		assert_int_equal(log_recovery_point(replica(w)->log), end_offset);
+	}
+}
+
+static void test_throttled_replicas_are_a_list(void **state)
+{
+	static const struct {
+		const char *list;
+		bool is_throttled;
+	} cases[] = {
+		{"*", true},     {"0:2,1:1", false}, {"0:2, 0:1 ,0:3", true},
+		{"0:11", false}, {"0:2,0:1", true},  {"10:1", false},
+	};
+	struct world *w = *state;
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		configure(w, "leader.replication.throttled.replicas", cases[i].list);
+		assert_int_equal(replica(w)->is_leader_throttled, cases[i].is_throttled);
+	}
+}
+
+/* Broker 2 has one record, and broker 3 is proposed for removal. */
+static struct partition *shrinking(struct world *w)
+{
+	struct partition *p = replica(w);
+
+	world_append(w, p, 1, 1);
+	assert_int_equal(partition_follower_fetched(p, 2, true, 1, 0, 1, 72), KERR_NONE);
+	pass_seconds(w, 50);
+	assert_int_equal(w->proposed_count, 1);
+	assert_int_equal(p->isr.pending, ISR_SHRINKING);
+	return p;
+}
+
+/* The controller may have accepted it all the same. */
+static void test_an_isr_change_is_repeated_after_a_timeout(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = shrinking(w);
+
+	partition_isr_answered(p, KERR_REQUEST_TIMED_OUT, -1);
+	assert_int_equal(w->proposed_count, 2);
+	assert_int_equal(p->isr.pending, ISR_SHRINKING);
+	assert_int_equal(partition_high_watermark(p), 0);
+}
+
+/* No metadata follows such a response. */
+static void test_an_isr_change_without_a_new_epoch_ends(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = shrinking(w);
+
+	partition_isr_answered(p, KERR_NONE, p->partition_epoch);
+	assert_int_equal(partition_high_watermark(p), 0);
+	pass_seconds(w, 20);
+	assert_int_equal(w->proposed_count, 2);
+}
+
+static void test_a_former_leader_ignores_responses_and_fetches(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = shrinking(w);
+
+	world_lead(w, TOPIC_ID, 0, 2);
+	world_apply(w);
+	partition_isr_answered(p, KERR_REQUEST_TIMED_OUT, -1);
+	assert_int_equal(w->proposed_count, 1);
+	assert_int_equal(partition_follower_fetched(p, 3, true, 1, 0, 1, 73),
+			 KERR_NOT_LEADER_OR_FOLLOWER);
+	assert_int_equal(partition_high_watermark(p), 0);
+}
+
+static struct list_offset_result list(struct world *w, int64_t timestamp)
+{
+	struct list_offset_options options = {
+		.timestamp = timestamp, .isolation = READ_UNCOMMITTED, .leader_epoch = -1};
+	struct list_offset_result result;
+
+	partition_list_offset(replica(w), &options, &result);
+	return result;
+}
+
+static void test_no_offset_by_time_above_the_high_watermark(void **state)
+{
+	struct world *w = *state;
+
+	world_append(w, replica(w), 1, 1);
+	assert_int_equal(list(w, 0).error, KERR_NONE);
+	assert_int_equal(list(w, 0).offset, -1);
+	assert_int_equal(list(w, -99).error, KERR_UNSUPPORTED_VERSION);
+	/* A new leader cannot tell yet whether the record is committed. */
+	world_lead(w, TOPIC_ID, 0, WORLD_NODE);
+	world_apply(w);
+	assert_int_equal(list(w, 0).error, KERR_OFFSET_NOT_AVAILABLE);
+	for (int32_t id = 2; id <= 3; id++)
+		assert_int_equal(partition_follower_fetched(replica(w), id, true, 1, 0, 1, -1),
+				 KERR_NONE);
+	assert_int_equal(list(w, 0).offset, 0);
+}
+
+static void test_a_disk_fails_between_lookup_and_read(void **state)
+{
+	struct world *w = *state;
+	struct read_options options = {.bytes_max = 1000,
+				       .isolation = READ_LOG_END,
+				       .leader_epoch = -1,
+				       .last_fetched_epoch = -1};
+	struct read_result result;
+	struct slice bytes;
+
+	world_append(w, replica(w), 1, 1);
+	partition_read(replica(w), &options, &w->arena, &result);
+	replica_set_dir_failed(w->set, 0);
+	assert_int_equal(partition_read_bytes(replica(w), &result, NULL, &bytes), E_OFFLINE);
+	assert_int_equal(result.error, KERR_KAFKA_STORAGE_ERROR);
+	assert_null(result.records.file);
+	assert_null(bytes.data);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_flush_ms_holds_after_a_pause),
+		TEST(test_throttled_replicas_are_a_list),
+		TEST(test_an_isr_change_is_repeated_after_a_timeout),
+		TEST(test_an_isr_change_without_a_new_epoch_ends),
+		TEST(test_a_former_leader_ignores_responses_and_fetches),
+		TEST(test_no_offset_by_time_above_the_high_watermark),
+		TEST(test_a_disk_fails_between_lookup_and_read),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
