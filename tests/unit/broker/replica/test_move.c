@@ -262,6 +262,59 @@ static void test_moves_as_fast_as_it_may(void **state)
 	assert_true(has_moved_within(w, p, 2000));
 }
 
+static void assert_stays(struct world *w, struct partition *p, unsigned dir)
+{
+	assert_null(p->future);
+	assert_int_equal(p->dir, dir);
+	assert_true(uuid_eq(partition_wanted_dir(p), replica_set_dir_id(w->set, dir)));
+	assert_int_equal(world_append(w, p, 1, 1).error, KERR_NONE);
+	assert_int_equal(w->dir_failed_count, 0);
+}
+
+static void test_a_full_destination_ends_the_move(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = moving(w);
+	unsigned from = p->dir;
+
+	world_broken = w->paths[1 - from];
+	world_broken_errno = ENOSPC;
+	world_append(w, p, 1, 1);
+	assert_true(has_moved_within(w, p, 1000));
+	assert_stays(w, p, from);
+	assert_int_equal(partition_move(p, 1 - from), KERR_KAFKA_STORAGE_ERROR);
+	assert_stays(w, p, from);
+}
+
+static int rename_full(struct env *env UNUSED, const char *from UNUSED, const char *to UNUSED)
+{
+	return -ENOSPC;
+}
+
+static void test_a_failed_swap_keeps_the_log(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = moving(w);
+	unsigned from = p->dir;
+
+	world_assign(w, world_id(1), 0, 1 - from);
+	world_apply(w);
+	world_ops.rename = rename_full;
+	assert_true(has_moved_within(w, p, 1000));
+	world_ops.rename = env_posix_ops.rename;
+	assert_stays(w, p, from);
+}
+
+static void test_no_move_to_an_offline_dir(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = orders(w);
+
+	replica_set_dir_failed(w->set, 1 - p->dir);
+	assert_int_equal(partition_move(p, 1 - p->dir), KERR_KAFKA_STORAGE_ERROR);
+	assert_null(p->future);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
 
 int main(void)
@@ -274,6 +327,9 @@ int main(void)
 		TEST(test_a_crash_amid_a_move_loses_a_disk),
 		TEST(test_a_stop_amid_a_move_loses_a_disk),
 		TEST(test_moves_what_is_cold),
+		TEST(test_a_full_destination_ends_the_move),
+		TEST(test_a_failed_swap_keeps_the_log),
+		TEST(test_no_move_to_an_offline_dir),
 		TEST(test_moves_as_fast_as_it_may),
 	};
 
