@@ -48,7 +48,7 @@ static void put(struct world *w, const char *key, const char *value)
 	assert_int_equal(log_roll(replica(w)->log, NULL), 0);
 }
 
-static bool has_value(struct log *log, char key)
+static bool has_value(struct log *log, uint8_t key)
 {
 	int64_t offset = 0, end_offset = log_end_offset(log);
 	bool has = false;
