@@ -92,7 +92,7 @@ clients_lane()
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
 	isolated "SASL" 300 tests/interop/sasl/run kavka
 	isolated "schema registry" 300 tests/interop/registry/run
-	isolated "examples in the help" 400 tests/examples/run
+	isolated "examples in help and docs" 600 tests/examples/run
 	isolated "Avro against Java" 300 tests/interop/avro/run
 	isolated "Protobuf, kavka and Google" 300 tests/interop/protobuf/run "${short[@]}"
 	isolated "web page" 300 tests/web/run
