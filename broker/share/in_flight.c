@@ -71,7 +71,9 @@ static void span_append(struct in_flight *f, int64_t last, enum share_record_sta
 		    (struct share_span){.first = f->end_offset,
 					.last = last,
 					.state = state,
-					.delivery_count = delivery_count});
+					.delivery_count = delivery_count,
+					.batch_first = delivery_count > 0 ? f->end_offset : 0,
+					.batch_last = delivery_count > 0 ? last : 0});
 	f->end_offset = last + 1;
 }
 
@@ -85,6 +87,8 @@ static bool have_same_fate(const struct share_span *a, const struct share_span *
 	if (a->state != b->state || a->change != b->change)
 		return false;
 	if (a->change != SHARE_CHANGE_NONE && a->next != b->next)
+		return false;
+	if (!is_done(a->state) && a->batch_first != b->batch_first)
 		return false;
 	return a->delivery_count == b->delivery_count && a->owner == b->owner &&
 	       a->lock_until_ms == b->lock_until_ms && a->is_rejected == b->is_rejected;
@@ -169,20 +173,36 @@ void in_flight_skip(struct in_flight *f, int64_t first, int64_t last)
 	settle(f);
 }
 
-/* A record that nobody could deal with so far may be the reason why its neighbours come again and
- * again: then fewer are handed out together, and at last each by itself. */
-static bool needs_care(const struct in_flight *f, const struct share_span *s)
+/* One record that no member can process makes its whole batch fail. So from half of the delivery
+ * limit on, each delivery has half as many records of the batch as the one before, and the last
+ * delivery has a single record. */
+static int throttle_level(const struct in_flight *f, const struct share_span *s)
 {
-	return s->delivery_count >= MAX(2, (f->delivery_count_max + 1) / 2);
+	return MAX(s->delivery_count - MAX(2, (f->delivery_count_max + 1) / 2) + 1, 0);
 }
 
-static int64_t length_max(const struct in_flight *f, const struct share_span *s)
+static bool is_last_delivery(const struct in_flight *f, const struct share_span *s)
 {
-	int64_t length = s->last - s->first + 1;
+	return throttle_level(f, s) > 0 && s->delivery_count + 1 >= f->delivery_count_max;
+}
 
-	if (!needs_care(f, s))
-		return length;
-	return s->delivery_count + 1 >= f->delivery_count_max ? 1 : MAX(length / 2, 1);
+/* Whether the taker may add records of an available span; limits it if they are throttled. */
+static bool taker_admit(struct share_taker *t, const struct in_flight *f,
+			const struct share_span *s)
+{
+	int level = throttle_level(f, s);
+	int64_t length = (s->batch_last - s->batch_first + 1) >> MIN(level, 62);
+
+	if (t->is_throttled)
+		return s->first <= t->throttled_last && !is_last_delivery(f, s);
+	if (level == 0)
+		return true;
+	if (t->count > 0)
+		return false;
+	t->is_throttled = true;
+	t->throttled_last = s->batch_last;
+	t->records_left = MIN(t->records_left, is_last_delivery(f, s) ? 1 : MAX(length, 1));
+	return true;
 }
 
 static void taker_add(struct share_taker *t, const struct share_span *s)
@@ -206,6 +226,23 @@ static void taker_add(struct share_taker *t, const struct share_span *s)
 									       s->delivery_count};
 }
 
+/* Makes the taker's last range, which ends with span `i`, one span and one batch. Returns the index
+ * of that span. */
+static size_t span_begin_batch(struct in_flight *f, size_t i, const struct share_taker *t)
+{
+	const struct share_fetch_response_acquired_records *range = &t->ranges[t->count - 1];
+
+	if (range->first_offset < f->spans[i].first) {
+		assert(i > 0 && f->spans[i - 1].first == range->first_offset);
+		f->count--;
+		memmove(&f->spans[i], &f->spans[i + 1], (f->count - i) * sizeof(*f->spans));
+		i--;
+	}
+	f->spans[i].batch_first = range->first_offset;
+	f->spans[i].batch_last = f->spans[i].last = range->last_offset;
+	return i;
+}
+
 void in_flight_take(struct in_flight *f, int64_t first, int64_t last, struct share_taker *t)
 {
 	bool is_whole = t->takes_whole_batches && first < t->end_offset_max;
@@ -213,7 +250,6 @@ void in_flight_take(struct in_flight *f, int64_t first, int64_t last, struct sha
 	span_append(f, is_whole ? last : MIN(last, t->end_offset_max - 1), SHARE_AVAILABLE, 0);
 	for (size_t i = span_from(f, first); i < f->count && !t->is_over; i++) {
 		struct share_span *s = &f->spans[i];
-		bool is_alone = needs_care(f, s);
 		int64_t length;
 
 		if (s->first > last)
@@ -221,10 +257,10 @@ void in_flight_take(struct in_flight *f, int64_t first, int64_t last, struct sha
 		if (s->state != SHARE_AVAILABLE &&
 		    !(FAULT(share_lock_unseen) && s->change == SHARE_CHANGE_NONE))
 			continue;
-		t->is_over = is_alone;
-		if (is_alone && t->count > 0)
+		t->is_over = !taker_admit(t, f, s);
+		if (t->is_over)
 			break;
-		length = MIN(MIN(length_max(f, s), t->records_left), last - s->first + 1);
+		length = MIN(MIN(s->last, last) - s->first + 1, t->records_left);
 		span_from(f, s->first + length);
 		s = &f->spans[i]; /* the array may have moved */
 		s->state = SHARE_ACQUIRED;
@@ -232,6 +268,8 @@ void in_flight_take(struct in_flight *f, int64_t first, int64_t last, struct sha
 		s->owner = t->owner;
 		s->lock_until_ms = t->lock_until_ms;
 		taker_add(t, s);
+		if (s->delivery_count == 1)
+			i = span_begin_batch(f, i, t);
 		t->records_left -= length;
 		t->record_count += length;
 		t->is_over = t->is_over || t->records_left == 0;

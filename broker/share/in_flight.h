@@ -35,6 +35,8 @@ struct share_span {
 	int64_t first, last;
 	enum share_record_state state;
 	int16_t delivery_count;
+	/* The range that its records were first acquired in, or loaded with; 0 and 0 before that */
+	int64_t batch_first, batch_last;
 	/* SHARE_ACQUIRED */
 	uint64_t owner;
 	int64_t lock_until_ms;
@@ -75,11 +77,14 @@ struct share_taker {
 	size_t count, cap;
 	int64_t record_count;
 	bool is_over; /* no more of this partition now */
+	/* It has taken records that were redelivered often, and gets none beyond their batch. */
+	bool is_throttled;
+	int64_t throttled_last;
 };
 
 /* Hands out what is available of the batch with these offsets. */
 void in_flight_take(struct in_flight *f, int64_t first, int64_t last, struct share_taker *t);
-/* There are no records for members at these offsets: markers, what was compacted, aborted. */
+/* There are no records for members at these offsets: they were compacted or aborted. */
 void in_flight_skip(struct in_flight *f, int64_t first, int64_t last);
 
 /* All of it, or nothing: INVALID_REQUEST, INVALID_RECORD_STATE. `renewed_until_ms`: until when

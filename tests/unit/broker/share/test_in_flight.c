@@ -292,25 +292,63 @@ static int64_t take_all(struct in_flight *f, struct arena *arena)
 	return t.record_count;
 }
 
-/* Ten records are given back again and again: fewer come together, and in the end one by one. */
+/* Acquires from a log of 16 batches of 2 records, releases them, and returns how many they were. */
+static int64_t deliver_and_release(struct in_flight *f, struct arena *arena)
+{
+	struct share_taker t = {.owner = 1,
+				.records_left = INT64_MAX,
+				.end_offset_max = 1000,
+				.range_length = 100,
+				.arena = arena};
+	struct share_state written;
+
+	for (int64_t next = in_flight_next(f); next < 32 && !t.is_over; next = (next | 1) + 1)
+		in_flight_take(f, next, next | 1, &t);
+	in_flight_check(f);
+	in_flight_release(f, 1);
+	assert_true(in_flight_write_begin(f, arena, &written));
+	in_flight_write_end(f, true);
+	return t.record_count;
+}
+
+/* The size of a redelivery follows from the first delivery's, not from what is left of it. */
 static void records_that_fail_are_isolated(void **state UNUSED)
 {
-	static const int64_t expected[] = {10, 10, 10, 5, 1};
+	static const struct {
+		int64_t records;
+		int times;
+	} expected[] = {{32, 3}, {16, 1}, {8, 1}, {1, 8}, {8, 1}, {1, 8},
+			{16, 1}, {8, 1},  {1, 8}, {8, 1}, {1, 8}};
 	const struct share_state begin = {0};
-	struct share_state written;
+	struct in_flight f;
+	struct arena arena;
+
+	arena_init(&arena);
+	in_flight_init(&f, &begin);
+	f.delivery_count_max = 6;
+	for (size_t i = 0; i < ARRAY_LEN(expected); i++)
+		for (int k = 0; k < expected[i].times; k++)
+			assert_int_equal(deliver_and_release(&f, &arena), expected[i].records);
+	assert_int_equal(f.start_offset, 32);
+	in_flight_fini(&f);
+	arena_fini(&arena);
+}
+
+/* After a leader change, the stored batches are the batches. */
+static void throttled_delivery_ends_with_its_batch(void **state UNUSED)
+{
+	struct share_batch batches[] = {{0, 7, SHARE_AVAILABLE, 3}, {8, 31, SHARE_AVAILABLE, 3}};
+	const struct share_state begin = {.state_batches = batches, .state_batches_count = 2};
 	struct in_flight f;
 	struct arena arena;
 
 	arena_init(&arena);
 	in_flight_init(&f, &begin);
 	f.delivery_count_max = DELIVERIES_MAX;
-	for (size_t i = 0; i < ARRAY_LEN(expected); i++) {
-		assert_int_equal(take_all(&f, &arena), expected[i]);
-		in_flight_release(&f, 1);
-		assert_true(in_flight_write_begin(&f, &arena, &written));
-		in_flight_write_end(&f, true);
-	}
-	assert_int_equal(f.start_offset, 1); /* the first one was delivered for the last time */
+	in_flight_begin_at(&f, 5);
+	assert_int_equal(deliver_and_release(&f, &arena), 3);
+	in_flight_begin_at(&f, 8);
+	assert_int_equal(deliver_and_release(&f, &arena), 12);
 	in_flight_fini(&f);
 	arena_fini(&arena);
 }
@@ -327,7 +365,7 @@ static void what_is_no_record_is_passed_over(void **state UNUSED)
 	in_flight_skip(&f, 3, 5);
 	assert_int_equal(f.start_offset, 6);
 	assert_int_equal(take_all(&f, &arena), 4);
-	in_flight_skip(&f, 10, 12); /* a marker behind what a member has */
+	in_flight_skip(&f, 10, 12); /* aborted records behind what a member has */
 	assert_int_equal(in_flight_next(&f), 13);
 	assert_int_equal(f.start_offset, 6);
 	in_flight_begin_at(&f, 11); /* the log begins later now */
@@ -342,6 +380,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(records_have_one_fate),
 		cmocka_unit_test(records_that_fail_are_isolated),
+		cmocka_unit_test(throttled_delivery_ends_with_its_batch),
 		cmocka_unit_test(what_is_no_record_is_passed_over),
 	};
 
