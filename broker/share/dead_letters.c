@@ -138,6 +138,8 @@ static bool add_batch(struct dead_letters *l, struct str topic, struct batch_bui
 	struct record_iter it;
 	struct record r;
 
+	if (batch_is_control(b))
+		return add_without_records(l, topic, out, batch_next_offset(b));
 	if (record_iter_init(&it, b, l->sender->compressor, 0) < 0)
 		return true;
 	while (record_next(&it, &r) == 1) {

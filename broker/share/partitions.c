@@ -716,7 +716,8 @@ static void take_batches(struct share_partition *sp, struct share_take *take,
 			in_flight_skip(&sp->flight, next, b.base_offset - 1);
 			next = b.base_offset;
 		}
-		if (rc == 1 && (is_aborted(&b, result) || batch_is_control(&b)))
+		/* Transaction markers are acquired too; clients acknowledge them as gaps. */
+		if (rc == 1 && is_aborted(&b, result) && !batch_is_control(&b))
 			in_flight_skip(&sp->flight, next, last);
 		else
 			in_flight_take(&sp->flight, next, last, taker);

@@ -21,7 +21,7 @@
 #define WAIT_MS 500
 #define LOCK_MS 30000
 
-enum { ACCEPT = 1, RENEW = 4 };
+enum { GAP = 0, ACCEPT = 1, RENEW = 4 };
 
 static struct node node;
 static struct list_node conns[SHARDS]; /* the watchers of one connection on each shard */
@@ -432,7 +432,20 @@ static void plain_records_behind_an_abort_are_delivered(void **state UNUSED)
 	append_in_transaction(false);
 	append_in_transaction(true);
 	produce(0, 3);
-	assert_string_equal(fetch(&s), "0:2-4");
+	assert_string_equal(fetch(&s), "0:1-4");
+}
+
+static void abort_marker_is_acquired_without_its_records(void **state UNUSED)
+{
+	struct session s;
+
+	configure_group("share.isolation.level", "read_committed");
+	start_from_earliest(&s);
+	append_in_transaction(false);
+	append_in_transaction(true);
+	assert_string_equal(fetch(&s), "0:1-1");
+	assert_int_equal(acknowledged(acknowledge_begin(&s, 1, 1, GAP)), KERR_NONE);
+	assert_int_equal(summary()->start_offset, 2);
 }
 
 static void failed_reset_keeps_the_position(void **state UNUSED)
@@ -796,6 +809,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(plain_records_behind_an_abort_are_delivered),
+		TEST(abort_marker_is_acquired_without_its_records),
 		TEST(failed_reset_keeps_the_position),
 		TEST(duplicate_initialization_keeps_the_position),
 		TEST(start_beyond_the_end_is_rewound_for_good),
