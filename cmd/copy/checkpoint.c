@@ -7,7 +7,12 @@
  * has ever had records, since an empty one cannot hold what lies before that offset.
  *
  * Wherever a partition begins, that is committed with the stamp before its first record is sent. So
- * the decision is made once, while the target is still as it was found. */
+ * the decision is made once, while the target is still as it was found.
+ *
+ * The default group is named after FROM and TO only, but copies into different clusters must share
+ * neither partitions nor offsets. So it belongs to the target cluster that commits to it first, and
+ * the others append their cluster id to its name. While it has no offsets, only the member that is
+ * assigned the first partition may commit: that decides between copies that start together. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/clock.h"
@@ -35,20 +40,12 @@ static struct str group_name(char *text)
 	return str_of(text);
 }
 
-void checkpoint_name_group(struct copying *c, struct str target_cluster_id)
+void checkpoint_init(struct copying *c)
 {
-	if (c->options.group) {
-		c->group = str_of(c->options.group);
-		return;
-	}
-	c->group = group_name(
-		arena_printf(&c->arena, "kavka-copy.%s.%s", c->options.from, c->options.to));
-	if (c->options.is_one_cluster || str_is_null(target_cluster_id))
-		return;
-	/* Copies into different clusters must not share partitions or offsets. */
-	c->old_group = c->group;
-	c->group = group_name(
-		arena_printf(&c->arena, "%.*s.%.*s", STR(c->old_group), STR(target_cluster_id)));
+	c->owns_group = c->options.group != NULL;
+	c->group = c->options.group ? str_of(c->options.group)
+				    : group_name(arena_printf(&c->arena, "kavka-copy.%s.%s",
+							      c->options.from, c->options.to));
 }
 
 /* Brokers before Kafka 2.8 have no topic ids: there the name must do. */
@@ -63,20 +60,32 @@ static const char *stamp_topic(struct arena *arena, struct str cluster_id, struc
 			    cluster_id.data ? cluster_id.data : "", STR(name));
 }
 
-void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id,
-		      struct str target_cluster_id)
+void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id)
 {
 	struct arena *arena = &c->session_arena;
 
 	t->stamp = str_of(arena_printf(
 		arena, STAMP_PREFIX "%s %s", stamp_topic(arena, source_cluster_id, t->name, t->id),
-		stamp_topic(arena, target_cluster_id, t->target->name, t->target->id)));
+		stamp_topic(arena, c->target_cluster_id, t->target->name, t->target->id)));
 }
 
 static bool is_stamp(struct str metadata)
 {
 	return metadata.len >= strlen(STAMP_PREFIX) &&
 	       memcmp(metadata.data, STAMP_PREFIX, strlen(STAMP_PREFIX)) == 0;
+}
+
+/* What follows the last slash is the target's topic id. */
+static bool stamp_has_target_cluster(struct str stamp, struct str cluster_id)
+{
+	while (stamp.len > 0 && stamp.data[stamp.len - 1] != '/')
+		stamp.len--;
+	if (stamp.len < cluster_id.len + 2)
+		return false;
+	stamp = (struct str){stamp.data + stamp.len - cluster_id.len - 2, cluster_id.len + 1};
+	return stamp.data[0] == ' ' &&
+	       (cluster_id.len == 0 ||
+		memcmp(stamp.data + 1, cluster_id.data, cluster_id.len) == 0);
 }
 
 /* ---- Advancing ------------------------------------------------------------------------------- */
@@ -118,6 +127,7 @@ struct fetch {
 	struct arena *arena;
 	const struct position *wanted;
 	size_t count;
+	bool is_stable;
 };
 
 static void fetch_prepare(struct call *call, int16_t version)
@@ -126,15 +136,15 @@ static void fetch_prepare(struct call *call, int16_t version)
 	struct offset_fetch_request *request =
 		offsets_fetch(f->arena, version, call->target.key, f->wanted, f->count);
 
-	/* The previous owner's last transaction may still be undecided. */
-	request->require_stable = version >= 7;
+	request->require_stable = f->is_stable && version >= 7;
 	call->request = request;
 }
 
-/* Gives the group's offsets in *out, in any order; `error` where one is not known yet. */
-static int checkpoint_fetch(struct copying *c, struct str group, const struct position *wanted,
-			    size_t *count, struct arena *arena, struct position **out,
-			    struct err *err)
+/* Gives the group's offsets in *out, in any order; `error` where one is not known yet: with
+ * `is_stable`, while a transaction that commits it is undecided. */
+static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
+			    const struct position *wanted, size_t *count, struct arena *arena,
+			    struct position **out, struct err *err)
 {
 	struct fetch f = {.call = {.target = TO_GROUP(group),
 				   .api_key = API_OFFSET_FETCH,
@@ -143,12 +153,15 @@ static int checkpoint_fetch(struct copying *c, struct str group, const struct po
 				   .prepare = fetch_prepare},
 			  .arena = arena,
 			  .wanted = wanted,
-			  .count = *count};
+			  .count = *count,
+			  .is_stable = is_stable};
 	uint64_t assignment_number = c->assignment_number;
 	int rc = client_call_all(c->source.client, &f.call, 1, err), code = 0;
 
-	if (rc == 0 && f.call.rc < 0)
-		rc = err_set(err, f.call.rc, "%s", err_message(&f.call.err));
+	if (rc == 0 && f.call.rc < 0) {
+		*err = f.call.err;
+		rc = f.call.rc;
+	}
 	if (rc == 0)
 		code = offsets_fetched(&f.call, arena, out, count);
 	call_fini(&f.call);
@@ -161,6 +174,105 @@ static int checkpoint_fetch(struct copying *c, struct str group, const struct po
 	if (code)
 		return admin_error(err, code, STR_NULL, "offsets of group %.*s", STR(group));
 	return rc;
+}
+
+/* Whose offsets a group has; of several, the last in this order. */
+enum owner {
+	OWNER_NONE,
+	OWNER_LIKELY_OTHER, /* no stamp, and beyond what the target can hold */
+	OWNER_LIKELY_US,    /* no stamp */
+	OWNER_US,
+	OWNER_OTHER, /* another target cluster */
+};
+
+static enum owner offset_owner(const struct copying *c, const struct position *at)
+{
+	const struct copy_part *part = plan_part(c, at->topic, at->partition);
+
+	if (!part || at->offset < 0)
+		return OWNER_NONE;
+	if (is_stamp(at->metadata))
+		return stamp_has_target_cluster(at->metadata, c->target_cluster_id) ? OWNER_US
+										    : OWNER_OTHER;
+	if (c->is_same_cluster || part->topic->target->had_records)
+		return OWNER_LIKELY_US;
+	return at->offset > 0 ? OWNER_LIKELY_OTHER : OWNER_NONE;
+}
+
+/* An enum owner, or an error. */
+static int group_owner(struct copying *c, struct str group, struct err *err)
+{
+	struct position *wanted = NULL, *at;
+	size_t count = 0, cap = 0;
+	enum owner owner = OWNER_NONE;
+	struct arena arena;
+	int rc;
+
+	for (size_t i = 0; i < c->plan_count; i++) {
+		for (int32_t j = 0; j < c->plan[i]->part_count; j++) {
+			wanted = grow_array(wanted, count, &cap, sizeof(*wanted));
+			wanted[count++] =
+				(struct position){.topic = c->plan[i]->name, .partition = j};
+		}
+	}
+	arena_init(&arena);
+	rc = checkpoint_fetch(c, group, false, wanted, &count, &arena, &at, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		owner = MAX(owner, offset_owner(c, &at[i]));
+	arena_fini(&arena);
+	free(wanted);
+	return rc < 0 ? rc : (int)owner;
+}
+
+int checkpoint_choose_group(struct copying *c, struct err *err)
+{
+	struct str spare;
+	int owner, spare_owner;
+	bool moves;
+
+	if (c->owns_group || c->plan_count == 0)
+		return 0;
+	owner = group_owner(c, c->group, err);
+	c->owns_group = owner == OWNER_US;
+	if (owner < 0 || c->owns_group)
+		return MIN(owner, 0);
+	spare = group_name(
+		arena_printf(&c->arena, "%.*s.%.*s", STR(c->group), STR(c->target_cluster_id)));
+	spare_owner = group_owner(c, spare, err);
+	/* ACLs may name the default group literally. */
+	if (spare_owner == E_KAFKA && err->kafka_error == KERR_GROUP_AUTHORIZATION_FAILED) {
+		if (owner == OWNER_OTHER)
+			return err_add(err, E_KAFKA, "group %.*s is for another target cluster",
+				       STR(c->group));
+		moves = false;
+	} else if (spare_owner < 0) {
+		return spare_owner;
+	} else {
+		moves = spare_owner != OWNER_NONE || owner == OWNER_OTHER ||
+			owner == OWNER_LIKELY_OTHER;
+	}
+	if (moves && spare_owner == OWNER_NONE)
+		copying_note(c, "group %.*s has the progress of another copy: using group %.*s",
+			     STR(c->group), STR(spare));
+	if (moves)
+		c->group = spare;
+	c->owns_group = moves || owner != OWNER_NONE;
+	return 0;
+}
+
+/* For a member of a group that had no offsets. 1: it may go on, 0: not yet, or an error. */
+static int group_claim(struct copying *c, struct err *err)
+{
+	uint64_t assignment_number = c->assignment_number;
+	int owner = group_owner(c, c->group, err);
+
+	if (owner < 0 || c->assignment_number != assignment_number)
+		return MIN(owner, 0);
+	if (owner == OWNER_NONE)
+		return c->plan[0]->parts[0].is_assigned;
+	c->owns_group = owner != OWNER_OTHER;
+	c->is_outdated |= !c->owns_group;
+	return c->owns_group;
 }
 
 /* Where an assigned partition begins, given the group's offset. */
@@ -221,23 +333,17 @@ static bool part_is_wanted(const struct copy_part *part)
 	return part->is_assigned ? !part->is_positioned : part->end_offset != COPY_NO_END;
 }
 
-/* Returns false if the old group is to be asked. */
-static bool part_load(struct copying *c, struct copy_part *part, const struct position *at)
+static void part_load(struct copying *c, struct copy_part *part, const struct position *at)
 {
 	bool is_ours = str_eq(at->metadata, part->topic->stamp);
 
 	if (is_ours && at->offset >= part->doubt_offset)
 		part_count_copied(c, part, part->doubt_count);
 	part->doubt_count = 0;
-	if (!part->is_assigned) {
-		if (is_ours && !part->must_seek)
-			part_check_done(c, part, at->offset);
-		return true;
-	}
-	if (at->offset < 0 && !str_is_null(c->old_group) && part->topic->target->had_records)
-		return false;
-	part_position(c, part, at);
-	return true;
+	if (part->is_assigned)
+		part_position(c, part, at);
+	else if (is_ours && !part->must_seek)
+		part_check_done(c, part, at->offset);
 }
 
 static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err *err)
@@ -245,7 +351,7 @@ static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err
 	/* Between two assignments it is not known which partitions are other members'. */
 	bool knows_share = c->assigned_count > 0 || c->assignment_number == 0;
 	struct position *wanted = arena_array(arena, c->left_count + 1, sizeof(*wanted)), *at;
-	size_t count = 0, old_count = 0;
+	size_t count = 0;
 	int rc;
 
 	for (size_t i = 0; i < c->plan_count; i++) {
@@ -262,23 +368,13 @@ static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err
 	}
 	if (count == 0)
 		return 0;
-	rc = checkpoint_fetch(c, c->group, wanted, &count, arena, &at, err);
+	/* The previous owner's last transaction may still be undecided. */
+	rc = checkpoint_fetch(c, c->group, true, wanted, &count, arena, &at, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
 
-		if (part && part_is_wanted(part) && !at[i].error && !part_load(c, part, &at[i]))
-			at[old_count++] = at[i];
-	}
-	if (old_count > 0)
-		rc = checkpoint_fetch(c, c->old_group, at, &old_count, arena, &at, err);
-	for (size_t i = 0; rc == 0 && i < old_count; i++) {
-		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
-
-		/* A stamp there is of a copy within the source cluster. */
-		if (is_stamp(at[i].metadata))
-			at[i].offset = OFFSET_NONE;
-		if (part && part->is_assigned && part_is_wanted(part) && !at[i].error)
-			part_position(c, part, &at[i]);
+		if (part && part_is_wanted(part) && !at[i].error)
+			part_load(c, part, &at[i]);
 	}
 	return rc;
 }
@@ -290,6 +386,9 @@ int checkpoint_load(struct copying *c, struct err *err)
 
 	if (consumer_stats(c->consumer)->rebalance_count == 0 && c->assignment_number == 0)
 		return 0;
+	rc = c->owns_group ? 1 : group_claim(c, err);
+	if (rc <= 0)
+		return rc;
 	arena_init(&arena);
 	rc = checkpoint_load_in(c, &arena, err);
 	arena_fini(&arena);

@@ -68,8 +68,7 @@ static const struct opt copy_opts[] = {
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .complete = COMPLETE_GROUP,
-	 .help = "The group that knows how far the copy is; without it kavka-copy.FROM.TO, and for "
-		 "another cluster its id behind that."},
+	 .help = "The group that knows how far the copy is; without it kavka-copy.FROM.TO."},
 	{"transaction-records", OPT_INT, AT(transaction_records), .arg = "count", .value = "10000",
 	 .min = 1, .max = INT32_MAX, .help = "So many records become visible at a time, at most."},
 	{"output", OPT_STRING, AT(output.format), .arg = "format", .complete = COMPLETE_WORDS,

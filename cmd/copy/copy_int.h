@@ -66,7 +66,7 @@ struct copying {
 	struct grep *pattern; /* NULL: options.from is a plain name */
 	struct str name;      /* that name */
 	struct str group;
-	struct str old_group; /* where release 6ca9c02 kept this copy's progress, if elsewhere */
+	bool owns_group;      /* no copy into another cluster uses it */
 	bool is_same_cluster; /* by the cluster ids */
 	struct map topics, targets;
 	struct copy_topic **known; /* all of `topics`, in the order of their discovery */
@@ -81,6 +81,7 @@ struct copying {
 
 	/* of the session */
 	struct arena session_arena;
+	struct str target_cluster_id;
 	struct copy_topic **plan; /* sorted by name */
 	size_t plan_count;
 	size_t left_count; /* partitions that are not done */
@@ -133,10 +134,11 @@ MUST_USE int targets_create(struct copying *c, struct copy_topic *const *topics,
 			    struct err *err);
 
 /* checkpoint.c */
-/* Names the group, once the target cluster is known (null: not yet). */
-void checkpoint_name_group(struct copying *c, struct str target_cluster_id);
-void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id,
-		      struct str target_cluster_id);
+/* Names the group. */
+void checkpoint_init(struct copying *c);
+/* After plan_make(): changes to another group if the default one is another target cluster's. */
+MUST_USE int checkpoint_choose_group(struct copying *c, struct err *err);
+void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id);
 /* Positions the partitions that were assigned, and finds out which ones other runs have finished.
  * What it leaves dirty must be committed before the next record is sent. */
 MUST_USE int checkpoint_load(struct copying *c, struct err *err);

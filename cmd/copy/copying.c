@@ -74,7 +74,7 @@ int copying_new(struct copying **out, const struct copy_options *options,
 	map_init(&c->targets);
 	out_init(&c->input, SIZE_MAX / 2);
 	json_reader_init(&c->json);
-	checkpoint_name_group(c, STR_NULL);
+	checkpoint_init(c);
 	rc = plan_init(c, err);
 	if (rc == 0)
 		rc = copying_configure(c, source, target, err);
@@ -584,6 +584,8 @@ static int session_run(struct copying *c, struct err *err)
 {
 	int rc = plan_make(c, err);
 
+	if (rc == 0)
+		rc = checkpoint_choose_group(c, err);
 	if (rc == 0) {
 		plan_watch(c);
 		rc = session_copy(c, err);

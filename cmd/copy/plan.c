@@ -17,12 +17,11 @@
 /* So many Metadata responses may lack a topic that was just created. */
 #define PLAN_LOOKUPS_MAX 10
 
-static int plan_sources(struct copying *c, struct str target_id, struct str *cluster_id,
-			struct err *err);
+static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err);
 static int plan_targets(struct copying *c, struct err *err);
 static int plan_inspect_targets(struct copying *c, struct err *err);
 static int plan_ranges(struct copying *c, struct err *err);
-static int plan_target_cluster(struct copying *c, struct str *cluster_id, struct err *err);
+static int plan_target_cluster(struct copying *c, struct err *err);
 
 int plan_init(struct copying *c, struct err *err)
 {
@@ -51,11 +50,11 @@ void plan_fini(struct copying *c)
 
 int plan_make(struct copying *c, struct err *err)
 {
-	struct str source_id = STR_NULL, target_id = STR_NULL;
-	int rc = plan_target_cluster(c, &target_id, err);
+	struct str source_id = STR_NULL;
+	int rc = plan_target_cluster(c, err);
 
 	if (rc == 0)
-		rc = plan_sources(c, target_id, &source_id, err);
+		rc = plan_sources(c, &source_id, err);
 	if (rc == 0)
 		rc = plan_targets(c, err);
 	if (rc == 0)
@@ -64,9 +63,8 @@ int plan_make(struct copying *c, struct err *err)
 		rc = plan_ranges(c, err);
 	if (rc < 0)
 		return rc;
-	checkpoint_name_group(c, target_id);
 	for (size_t i = 0; i < c->plan_count; i++)
-		checkpoint_stamp(c, c->plan[i], source_id, target_id);
+		checkpoint_stamp(c, c->plan[i], source_id);
 	c->has_planned = true;
 	return 0;
 }
@@ -163,8 +161,7 @@ static int plan_name_order(const void *a, const void *b)
 		       ((const struct metadata_response_topic *)b)->name);
 }
 
-static int plan_sources(struct copying *c, struct str target_id, struct str *cluster_id,
-			struct err *err)
+static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err)
 {
 	struct metadata_response *m;
 	size_t count = 0;
@@ -173,7 +170,8 @@ static int plan_sources(struct copying *c, struct str target_id, struct str *clu
 
 	if (rc < 0)
 		return rc;
-	c->is_same_cluster = c->options.is_one_cluster || str_eq(m->cluster_id, target_id);
+	c->is_same_cluster =
+		c->options.is_one_cluster || str_eq(m->cluster_id, c->target_cluster_id);
 	*cluster_id = m->cluster_id;
 	for (int32_t i = 0; i < m->topics_count; i++) {
 		const struct metadata_response_topic *t = &m->topics[i];
@@ -205,13 +203,13 @@ static int plan_sources(struct copying *c, struct str target_id, struct str *clu
 
 /* ---- Targets --------------------------------------------------------------------------------- */
 
-static int plan_target_cluster(struct copying *c, struct str *cluster_id, struct err *err)
+static int plan_target_cluster(struct copying *c, struct err *err)
 {
 	struct metadata_response *m;
 	int rc = admin_metadata(c->target.client, &c->name, 0, &c->session_arena, &m, err);
 
 	if (rc == 0)
-		*cluster_id = m->cluster_id;
+		c->target_cluster_id = m->cluster_id;
 	return rc;
 }
 

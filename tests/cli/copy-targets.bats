@@ -163,6 +163,25 @@ terminate()
 	AT=$OTHER has "$T-new" "1 2 3 4 5"
 }
 
+@test "copy: the default group has the same name for any cluster, unless another copy uses it" {
+	seq 3 | put "$T"
+	k copy "$T" "$T-to" --to "$OTHER" --output json | jq -e ".group == \"kavka-copy.$T.$T-to\""
+	k copy "$T" "$T-to" --output json | jq -e ".group | startswith(\"kavka-copy.$T.$T-to.\")"
+	k groups --delete --group "kavka-copy.$T.$T-to"
+	k copy "$T" "$T-to"
+	has "$T-to" "1 2 3"
+}
+
+@test "copy: two that start together into different clusters each get all partitions" {
+	k topics create "$T" -p 4
+	seq 8 | sed 's/.*/&:&/' | put "$T" --key-delimiter :
+	follow "$T" "$T-to" --to "$OTHER"
+	k copy "$T" "$T-to"
+	has "$T-to" "1 2 3 4 5 6 7 8"
+	AT=$OTHER wait_for 60 has "$T-to" "1 2 3 4 5 6 7 8"
+	terminate
+}
+
 @test "copy: no topic is copied to itself, and a pattern leaves out the copy's own targets" {
 	seq 3 | put "$T"
 	run --separate-stderr k copy "$T" "$T" --to "$BROKER"
