@@ -327,11 +327,12 @@ static void config_set_dynamic(struct config *c, int layer, const struct config_
 			say_error("dynamic config ignored: %s", err.text);
 			continue;
 		}
-		/* Brokers refuse these; a controller or an earlier release may have stored one. */
 		if (def && (def->flags & CONFIG_AT_START))
 			say_warn("dynamic config %.*s does not take effect: set it in the broker's "
 				 "file",
 				 STR(name));
+		else if (def && (def->flags & CONFIG_INERT))
+			say_warn("dynamic config %.*s has no effect in kavka", STR(name));
 		config_layer_set(c, layer, name, entry.value);
 	}
 }

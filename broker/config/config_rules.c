@@ -1,5 +1,6 @@
 /* Rules between configs that stop the start (KafkaConfig.validateValues and its parts). */
 #include "config_int.h"
+#include "config_support.h"
 
 #include "base/providers.h"
 
@@ -107,20 +108,30 @@ int config_check_rules(const struct config *c, struct config_conflict *between, 
 
 /* ---- Dynamic changes ---- */
 
-/* As Kafka's pools of threads, of which two are here: at most doubled or halved. */
-static int check_fetchers(const struct config *now, const struct config *next, struct err *err)
+/* As in Kafka, a thread count can be at most doubled or halved. */
+static int check_thread_counts(const struct config *now, const struct config *next, struct err *err)
 {
-	int64_t old = config_i64(now, CONFIG_NUM_REPLICA_FETCHERS);
-	int64_t wanted = config_i64(next, CONFIG_NUM_REPLICA_FETCHERS);
+	static const enum config_key keys[] = {
+		CONFIG_BACKGROUND_THREADS,   CONFIG_NUM_IO_THREADS,
+		CONFIG_NUM_NETWORK_THREADS,  CONFIG_NUM_RECOVERY_THREADS_PER_DATA_DIR,
+		CONFIG_NUM_REPLICA_FETCHERS,
+	};
+	size_t count;
+	const struct config_def *defs = config_defs(CONFIG_RESOURCE_BROKER, &count);
 
-	if (wanted >= old / 2 && wanted <= old * 2)
-		return 0;
-	return err_set(err, E_INVALID,
-		       "Dynamic thread count update validation failed for "
-		       "num.replica.fetchers=%lld: value should %s the current value %lld",
-		       (long long)wanted,
-		       wanted > old ? "not be greater than double" : "be at least half",
-		       (long long)old);
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+		int64_t old = config_i64(now, keys[i]), wanted = config_i64(next, keys[i]);
+
+		if (wanted >= old / 2 && wanted <= old * 2)
+			continue;
+		return err_set(err, E_INVALID,
+			       "Dynamic thread count update validation failed for %s=%lld: value "
+			       "should %s the current value %lld",
+			       defs[keys[i]].name, (long long)wanted,
+			       wanted > old ? "not be greater than double" : "be at least half",
+			       (long long)old);
+	}
+	return 0;
 }
 
 static int check_cleaners(const struct config *now, const struct config *next, struct err *err)
@@ -199,28 +210,6 @@ int config_check_dynamic(const struct config_entry *changed, size_t count, bool 
 	return rc;
 }
 
-/* What would be accepted and ignored. The cluster may have other brokers, for which it holds: only
- * what this one is asked is refused. */
-static int check_effect(const struct config_entry *changed, size_t count, struct err *err)
-{
-	for (size_t i = 0; i < count; i++) {
-		const struct config_def *def =
-			config_def_find(CONFIG_RESOURCE_BROKER, changed[i].name);
-
-		if (!def || str_is_null(changed[i].value))
-			continue;
-		if (def->flags & CONFIG_INERT)
-			return err_set(err, E_INVALID, "%.*s has no effect in kavka",
-				       STR(changed[i].name));
-		if (def->flags & CONFIG_AT_START)
-			return err_set(err, E_INVALID,
-				       "%.*s has effect at a start only in kavka: set it in the "
-				       "broker's file",
-				       STR(changed[i].name));
-	}
-	return 0;
-}
-
 int config_check_change(const struct config *c, const struct config_entry *changed, size_t count,
 			bool cluster_default, struct config **out, struct err *err)
 {
@@ -243,6 +232,8 @@ int config_check_change(const struct config *c, const struct config_entry *chang
 			rc = config_resolve_dynamic(next, &next->arena, &entry, err);
 		if (rc == 0 && entry.value.data != ordered[i].value.data)
 			rc = config_check_dynamic(&entry, 1, cluster_default, err);
+		if (rc == 0 && !str_is_null(entry.value))
+			rc = config_check_support_of(&ordered[i], &next->arena, err);
 		if (rc == 0)
 			config_layer_set(next, layer, entry.name, entry.value);
 	}
@@ -253,11 +244,9 @@ int config_check_change(const struct config *c, const struct config_entry *chang
 	if (rc == 0)
 		rc = config_check_rules(next, &between, err);
 	if (rc == 0)
-		rc = check_fetchers(c, next, err);
+		rc = check_thread_counts(c, next, err);
 	if (rc == 0)
 		rc = check_cleaners(c, next, err);
-	if (rc == 0)
-		rc = check_effect(changed, count, err);
 	if (rc == 0 && out)
 		*out = next;
 	else

@@ -99,3 +99,19 @@ int config_check_support(const struct config *c, struct err *err)
 	}
 	return rc;
 }
+
+int config_check_support_of(const struct config_entry *entry, struct arena *scratch,
+			    struct err *err)
+{
+	size_t count;
+	const struct config_def *defs = config_defs(CONFIG_RESOURCE_BROKER, &count);
+	const struct config_def *def = config_def_find(CONFIG_RESOURCE_BROKER, entry->name);
+
+	for (size_t i = 0; i < ARRAY_LEN(restrictions); i++)
+		if (def == &defs[restrictions[i].key])
+			return restriction_check(&restrictions[i], def,
+						 arena_printf(scratch, "%.*s", STR(entry->name)),
+						 arena_printf(scratch, "%.*s", STR(entry->value)),
+						 err);
+	return 0;
+}

@@ -10,5 +10,8 @@
 /* Checks what the file and the overrides set, also for single listeners. E_INVALID names the first
  * unsupported value and the supported ones. */
 MUST_USE int config_check_support(const struct config *c, struct err *err);
+/* The same for the value of one dynamic config. */
+MUST_USE int config_check_support_of(const struct config_entry *entry, struct arena *scratch,
+				     struct err *err);
 
 #endif

@@ -437,8 +437,6 @@ static void dynamic_checks(void **state)
 	const struct config_entry fine[] = {E("num.replica.fetchers", "2"),
 					    E("log.cleaner.threads", "2"),
 					    E("log.retention.ms", "9")};
-	const struct config_entry idle[] = {E("background.threads", "9")};
-	const struct config_entry start[] = {E("num.io.threads", "9")};
 	const struct config_entry per_broker[] = {E("listeners", "PLAINTEXT://h:1")};
 	struct err err = {0};
 
@@ -452,10 +450,37 @@ static void dynamic_checks(void **state)
 	assert_int_equal(config_check_change(c, none, 1, true, NULL, &err), E_INVALID);
 	assert_string_equal(err.text, "Log cleaner threads should be at least 1");
 	assert_int_equal(config_check_change(c, fine, 3, true, NULL, &err), 0);
-	assert_int_equal(config_check_change(c, idle, 1, true, NULL, &err), E_INVALID);
-	assert_string_equal(err.text, "background.threads has no effect in kavka");
-	assert_int_equal(config_check_change(c, start, 1, true, NULL, &err), E_INVALID);
 	assert_int_equal(config_check_change(c, per_broker, 1, true, NULL, &err), E_INVALID);
+	config_unref(c);
+}
+
+static void dynamic_tuning_is_accepted(void **state)
+{
+	struct config *c = load(SERVER, NULL);
+	const struct config_entry accepted[] = {
+		E("background.threads", "9"),
+		E("num.io.threads", "16"),
+		E("metric.reporters", "com.example.Reporter"),
+		E("ssl.trustmanager.algorithm", "SunX509"),
+	};
+	const struct config_entry refused[] = {
+		E("num.io.threads", "17"),
+		E("background.threads", "4"),
+		E("ssl.trustmanager.algorithm", "Pinning"),
+		E("ssl.engine.factory.class", "com.example.Factory"),
+		E("principal.builder.class", "com.example.Builder"),
+		E("listener.name.plaintext.principal.builder.class", "com.example.Builder"),
+	};
+	struct err err = {0};
+
+	(void)state;
+	assert_int_equal(config_check_change(c, accepted, ARRAY_LEN(accepted), false, NULL, &err),
+			 0);
+	for (size_t i = 0; i < ARRAY_LEN(refused); i++) {
+		assert_int_equal(config_check_change(c, &refused[i], 1, false, NULL, &err),
+				 E_INVALID);
+		assert_non_null(strstr(err.text, i < 2 ? "thread count" : "is not supported"));
+	}
 	config_unref(c);
 }
 
@@ -502,6 +527,7 @@ int main(void)
 		cmocka_unit_test(topics),
 		cmocka_unit_test(describe),
 		cmocka_unit_test(dynamic_checks),
+		cmocka_unit_test(dynamic_tuning_is_accepted),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
