@@ -243,27 +243,11 @@ struct metadata_wait {
 	struct control_wait departures;
 };
 
-static void metadata_awaited(struct shard_call *call)
-{
-	struct metadata_wait *w = CONTAINER_OF(call, struct metadata_wait, departures.call);
-
-	metadata_answer(w->request, &w->departures);
-}
-
-static void metadata_await_departures(struct metadata_wait *w)
-{
-	struct request *r = w->request;
-
-	w->departures.call = (struct shard_call){.back = metadata_awaited, .keeper = &r->arena};
-	if (image_broker_count(r->shard->image) > 1)
-		control_await_departures(r->shard, &w->departures);
-	else
-		metadata_answer(r, &w->departures);
-}
-
 static void metadata_created(struct shard_call *call)
 {
-	metadata_await_departures(CONTAINER_OF(call, struct metadata_wait, creation.call));
+	struct metadata_wait *w = CONTAINER_OF(call, struct metadata_wait, creation.call);
+
+	metadata_answer(w->request, &w->departures);
 }
 
 /* Topics made for one request; the client asks again for the others. */
@@ -298,6 +282,20 @@ static void metadata_find_missing(struct metadata_wait *w)
 	w->creation.names = names;
 }
 
+/* Comes last, so that a topic that is not waited for is still missing in the response. */
+static void metadata_create(struct shard_call *call)
+{
+	struct metadata_wait *w = CONTAINER_OF(call, struct metadata_wait, departures.call);
+	struct request *r = w->request;
+
+	metadata_find_missing(w);
+	w->creation.call = (struct shard_call){.back = metadata_created, .keeper = &r->arena};
+	if (w->creation.name_count > 0)
+		control_await_topics(r->shard, &w->creation);
+	else
+		metadata_answer(r, &w->departures);
+}
+
 void handle_metadata(struct request *r)
 {
 	static const struct topic_list list = {
@@ -313,10 +311,9 @@ void handle_metadata(struct request *r)
 	if (!topic_list_take(r, &list, request->topics, &request->topics_count))
 		return;
 	w->request = r;
-	metadata_find_missing(w);
-	w->creation.call = (struct shard_call){.back = metadata_created, .keeper = &r->arena};
-	if (w->creation.name_count > 0)
-		control_await_topics(r->shard, &w->creation);
+	w->departures.call = (struct shard_call){.back = metadata_create, .keeper = &r->arena};
+	if (image_broker_count(r->shard->image) > 1)
+		control_await_departures(r->shard, &w->departures);
 	else
-		metadata_await_departures(w);
+		metadata_create(&w->departures.call);
 }

@@ -3,6 +3,9 @@
  * Clients ask again for a topic that is not there yet, after a backoff that is many times longer
  * than it takes to make one. So who asks may wait until the metadata has the topic.
  *
+ * Nobody waits for a topic that was deleted shortly before: a client that polls for the end of the
+ * deletion creates the topic again, as with Apache Kafka, and has to see it missing once.
+ *
  * A failed creation is remembered: further requests for the topic reach the controller only after a
  * backoff that doubles with each failure, and the same error is logged once. */
 #include "base/mem.h"
@@ -15,15 +18,16 @@
 #define CREATED_US (500 * 1000)
 #define BACKOFF_MIN_US (50 * 1000)
 #define BACKOFF_MAX_US (1000 * 1000)
-/* A failure is forgotten if nobody asks for the topic for this long after its backoff. */
-#define FAILURE_KEPT_US (30 * 1000 * 1000)
-/* Failures are not remembered while this many topics are: clients choose the names. */
-#define FAILURES_MAX 1000
+/* A deletion, or a failure after its backoff, is forgotten if nobody asks for this long. */
+#define REMEMBERED_US (30 * 1000 * 1000)
+/* Neither is remembered while this many topics are: clients choose the names. */
+#define REMEMBERED_MAX 1000
 
 enum auto_create_state {
 	AUTO_CREATE_SENT,
 	AUTO_CREATE_CREATED, /* by the controller; this node may read of that some time later */
 	AUTO_CREATE_FAILED,
+	AUTO_CREATE_DELETED, /* and not asked for since */
 };
 
 struct auto_create {
@@ -33,6 +37,7 @@ struct auto_create {
 	struct controller_op op;
 	struct arena arena;
 	bool takes_dead_letters;
+	bool follows_deletion;
 	enum auto_create_state state;
 	int64_t until_us;   /* end of the wait for the metadata, or of the backoff */
 	int64_t backoff_us; /* after the last failure */
@@ -132,7 +137,7 @@ static void auto_create_failed(struct auto_create *a, int16_t error, struct str 
 	a->error = error;
 	a->backoff_us = MIN(MAX(2 * a->backoff_us, BACKOFF_MIN_US), BACKOFF_MAX_US);
 	a->until_us = env_mono_us(a->control->env) + a->backoff_us;
-	if (a->control->auto_creates.count > FAILURES_MAX)
+	if (a->control->auto_creates.count > REMEMBERED_MAX)
 		auto_create_ended(a);
 }
 
@@ -165,11 +170,30 @@ static struct auto_create *auto_create_find(const struct control *c, struct str 
 	return node ? CONTAINER_OF(node, struct auto_create, node) : NULL;
 }
 
-static bool is_under_way(const struct control *c, struct str name)
+static bool is_under_way(const struct auto_create *a)
 {
-	const struct auto_create *a = auto_create_find(c, name);
+	return a && (a->state == AUTO_CREATE_SENT || a->state == AUTO_CREATE_CREATED);
+}
 
-	return a && a->state != AUTO_CREATE_FAILED;
+static void topic_changed(void *ctx, const struct image_topic *before,
+			  const struct image_topic *after)
+{
+	struct control *c = ctx;
+	struct auto_create *a;
+
+	if (after || c->auto_creates.count >= REMEMBERED_MAX || auto_create_find(c, before->name))
+		return;
+	a = auto_create_new(before->name);
+	a->control = c;
+	a->state = AUTO_CREATE_DELETED;
+	a->until_us = env_mono_us(c->env);
+	map_put(&c->auto_creates, &a->node, a->name, before->name.len);
+}
+
+void auto_creates_note_deletions(struct control *c, const struct image *next)
+{
+	if (c->latest)
+		image_diff_topics(c->latest, next, topic_changed, c);
 }
 
 static void auto_create_arrived(struct control *c, struct auto_create *a)
@@ -179,7 +203,7 @@ static void auto_create_arrived(struct control *c, struct auto_create *a)
 	struct auto_create *earlier = auto_create_find(c, name);
 	struct create_topics_request *request;
 
-	if (is_under_way(c, name) || (earlier && env_mono_us(c->env) < earlier->until_us) ||
+	if (is_under_way(earlier) || (earlier && env_mono_us(c->env) < earlier->until_us) ||
 	    c->life.state == LIFE_STOPPED || is_there(c, name)) {
 		auto_create_free(a);
 		return;
@@ -187,6 +211,7 @@ static void auto_create_arrived(struct control *c, struct auto_create *a)
 	if (earlier) {
 		a->backoff_us = earlier->backoff_us;
 		a->error = earlier->error;
+		a->follows_deletion = earlier->state == AUTO_CREATE_DELETED;
 		auto_create_ended(earlier);
 	}
 	map_put(&c->auto_creates, &a->node, a->name, name.len);
@@ -241,6 +266,17 @@ void control_auto_create_dead_letters(struct shard *from, struct str topic_name)
 
 /* ---- Who waits for them ---------------------------------------------------------------------- */
 
+static bool topics_are_settled(const struct control *c, const struct topics_wait *w)
+{
+	for (size_t i = 0; i < w->name_count; i++) {
+		const struct auto_create *a = auto_create_find(c, w->names[i]);
+
+		if (is_under_way(a) && !a->follows_deletion)
+			return false;
+	}
+	return true;
+}
+
 static void topics_wanted(struct shard_call *call, struct shard *on)
 {
 	struct topics_wait *w = CONTAINER_OF(call, struct topics_wait, call);
@@ -250,24 +286,18 @@ static void topics_wanted(struct shard_call *call, struct shard *on)
 		return;
 	for (size_t i = 0; i < w->name_count; i++)
 		auto_create_arrived(c, auto_create_new(w->names[i]));
+	control_pump_soon(c);
+	if (topics_are_settled(c, w))
+		return;
 	w->until_us = env_mono_us(c->env) + CREATED_US;
 	shard_hold(call);
 	list_push_back(&c->topics_waits, &w->link);
-	control_pump_soon(c);
 }
 
 void control_await_topics(struct shard *from, struct topics_wait *w)
 {
 	w->call.there = topics_wanted;
 	shard_call(from, shard_control(from->broker), &w->call);
-}
-
-static bool topics_are_settled(const struct control *c, const struct topics_wait *w)
-{
-	for (size_t i = 0; i < w->name_count; i++)
-		if (is_under_way(c, w->names[i]))
-			return false;
-	return true;
 }
 
 void auto_creates_tick(struct control *c)
@@ -277,7 +307,7 @@ void auto_creates_tick(struct control *c)
 	struct auto_create *a;
 
 	MAP_FOREACH (&c->auto_creates, a, struct auto_create, node) {
-		int64_t kept_us = a->state == AUTO_CREATE_FAILED ? FAILURE_KEPT_US : 0;
+		int64_t kept_us = is_under_way(a) ? 0 : REMEMBERED_US;
 
 		if (a->state != AUTO_CREATE_SENT &&
 		    (is_there(c, str_of(a->name)) || now_us >= a->until_us + kept_us))

@@ -106,6 +106,7 @@ static bool control_deliver(struct control *c)
 	bool any = image != NULL;
 
 	if (image) {
+		auto_creates_note_deletions(c, image);
 		image_unref(c->latest);
 		c->latest = image_ref(image);
 		c->options.on_image(c->options.ctx, image);

@@ -107,7 +107,7 @@ struct control {
 	struct registration registration;
 	struct forward forward;
 	struct producer_ids ids;
-	struct map auto_creates; /* under way, or failed lately */
+	struct map auto_creates; /* under way; or failed or deleted lately */
 	struct list_node topics_waits;
 	struct list_node departures;      /* brokers that may be gone */
 	struct list_node departure_waits; /* control_wait */
@@ -194,6 +194,8 @@ const struct image_endpoint *control_inter_broker_endpoint(const struct control 
 							   const struct image_broker *b);
 
 /* auto_create.c */
+/* Before `next` becomes the latest image. */
+void auto_creates_note_deletions(struct control *c, const struct image *next);
 void auto_creates_tick(struct control *c);
 int64_t auto_creates_deadline_us(const struct control *c);
 void auto_creates_free(struct control *c);

@@ -229,6 +229,53 @@ static void test_who_asks_waits_for_the_topic(void **state)
 	world_remove(&w);
 }
 
+static void delete_topic(struct str name)
+{
+	struct delete_topics_request request = {.topic_names = &name, .topic_names_count = 1};
+	struct call call;
+
+	call_run(&w, &call, API_DELETE_TOPICS, 5, &request,
+		 WIRE_NEW(&w.arena, delete_topics_response));
+	assert_null(image_topic_by_name(w.image, name));
+}
+
+static bool found;
+
+static void lookup_back(struct shard_call *call)
+{
+	found = image_topic_by_name(w.image, *CONTAINER_OF(call, struct topics_wait, call)->names);
+}
+
+/* Whether the topic exists when the wait for it ends. */
+static bool await_topic(struct str name)
+{
+	struct topics_wait wait = {.call.back = lookup_back, .names = &name, .name_count = 1};
+
+	control_await_topics(&w.shard, &wait);
+	world_run_for(&w, 1000);
+	assert_non_null(image_topic_by_name(w.image, name));
+	return found;
+}
+
+/* A client that polls for the end of a deletion would otherwise never see it. */
+static void test_deleted_topic_is_missing_once(void **state)
+{
+	const struct str name = STR_LIT("clicks");
+
+	(void)state;
+	world_init(&w, NULL, NULL);
+	world_ready(&w);
+	assert_true(await_topic(name));
+	delete_topic(name);
+	assert_false(await_topic(name));
+	delete_topic(name);
+	world_run_for(&w, 40000);
+	assert_true(await_topic(name));
+	world_stop(&w);
+	world_fini(&w);
+	world_remove(&w);
+}
+
 static void test_snapshots(void **state)
 {
 	const char *overrides[] = {"metadata.log.max.record.bytes.between.snapshots=2000",
@@ -399,6 +446,7 @@ int main(void)
 		cmocka_unit_test(test_producer_ids),
 		cmocka_unit_test(test_auto_create),
 		cmocka_unit_test(test_who_asks_waits_for_the_topic),
+		cmocka_unit_test(test_deleted_topic_is_missing_once),
 		cmocka_unit_test(test_snapshots),
 		{"test_disk_dies_at_every_write", test_disk_dies_at_every_write, NULL, NULL, &no},
 		{"test_disk_dies_amid_snapshots", test_disk_dies_at_every_write, NULL, NULL, &yes},
