@@ -122,21 +122,30 @@ struct fetch_topic {
 	struct uuid id;
 	const int32_t *indexes;
 	int32_t index_count;
+	/* set by fetch_look_up() */
+	const struct image_topic *topic;
+	enum kafka_error refused;
 };
+
+static void fetch_look_up(struct request *r, struct fetch_topic *in)
+{
+	bool by_id = r->version >= 10;
+
+	in->topic = by_id ? image_topic_by_id(r->shard->image, in->id)
+			  : image_topic_by_name(r->shard->image, in->name);
+	in->refused = by_id && !in->topic
+			      ? KERR_UNKNOWN_TOPIC_ID
+			      : request_check_topic(r, ACL_DESCRIBE, in->topic, in->name);
+}
 
 static void fetch_add_topic(struct request *r, struct offset_fetch_call *f,
 			    const struct fetch_topic *in)
 {
 	struct offset_fetch_response_topics *out =
 		&f->response->topics[f->response->topics_count++];
-	const struct image_topic *topic = r->version >= 10
-						  ? image_topic_by_id(r->shard->image, in->id)
-						  : image_topic_by_name(r->shard->image, in->name);
-	enum kafka_error refused = request_check_topic(r, ACL_DESCRIBE, topic, in->name);
+	const struct image_topic *topic = in->topic;
 	struct str name = topic ? str_dup(&r->arena, topic->name) : in->name;
 
-	if (!refused && r->version >= 10 && !topic)
-		refused = KERR_UNKNOWN_TOPIC_ID;
 	out->name = in->name;
 	out->topic_id = in->id;
 	out->partitions = WIRE_ARRAY(&r->arena, offset_fetch_response_partitions,
@@ -146,8 +155,8 @@ static void fetch_add_topic(struct request *r, struct offset_fetch_call *f,
 			&out->partitions[out->partitions_count++];
 
 		p->partition_index = in->indexes[i];
-		if (refused) {
-			fetch_refuse(p, refused);
+		if (in->refused) {
+			fetch_refuse(p, in->refused);
 			continue;
 		}
 		f->items[f->item_count++] = (struct offset_fetch_item){
@@ -160,7 +169,7 @@ static void fetch_add_topic(struct request *r, struct offset_fetch_call *f,
 
 /* Sends one group on its way. `topic_count` -1: all. */
 static void fetch_group(struct request *r, const struct offset_fetch_request_group *group,
-			const struct fetch_topic *topics, int32_t topic_count, bool require_stable,
+			struct fetch_topic *topics, int32_t topic_count, bool require_stable,
 			struct offset_fetch_response_group *response,
 			void (*finish)(struct request *r, struct coordinator_call *call))
 {
@@ -184,8 +193,15 @@ static void fetch_group(struct request *r, const struct offset_fetch_request_gro
 		finish(r, &f->call);
 		return;
 	}
+	for (int32_t i = 0; i < topic_count; i++) {
+		fetch_look_up(r, &topics[i]);
+		if (!topics[i].refused)
+			fetch_add_topic(r, f, &topics[i]);
+	}
+	/* Apache Kafka lists the refused topics last. */
 	for (int32_t i = 0; i < topic_count; i++)
-		fetch_add_topic(r, f, &topics[i]);
+		if (topics[i].refused)
+			fetch_add_topic(r, f, &topics[i]);
 	coordinator_request(r, COORDINATOR_GROUP, group->group_id, group_offset_fetch, &f->call,
 			    finish);
 }

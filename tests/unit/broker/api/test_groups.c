@@ -424,6 +424,26 @@ static struct call *fetch(struct node *n, int16_t version, bool all)
 	return call_now(n, 2, API_OFFSET_FETCH, version, &in);
 }
 
+static void refused_topics_are_listed_last(void **state)
+{
+	int32_t index = 0;
+	struct offset_fetch_request_topics topics[] = {
+		{.topic_id = {{99}}, .partition_indexes = &index, .partition_indexes_count = 1},
+		{.topic_id = ORDERS, .partition_indexes = &index, .partition_indexes_count = 1},
+	};
+	struct offset_fetch_request_group group = {
+		.group_id = STR_LIT("g"), .member_epoch = -1, .topics = topics, .topics_count = 2};
+	struct offset_fetch_request in = {.groups = &group, .groups_count = 1};
+	struct call *c = call_now(*state, 2, API_OFFSET_FETCH, 10, &in);
+	const struct offset_fetch_response *out = answer_of(c);
+
+	assert_int_equal(out->groups->topics_count, 2);
+	assert_true(uuid_eq(out->groups->topics[0].topic_id, ORDERS));
+	assert_int_equal(out->groups->topics[0].partitions->error_code, KERR_NONE);
+	assert_int_equal(out->groups->topics[1].partitions->error_code, KERR_UNKNOWN_TOPIC_ID);
+	call_free(c);
+}
+
 static void fetches_of_every_version(void **state)
 {
 	struct node *n = *state;
@@ -759,6 +779,7 @@ int main(void)
 						teardown),
 		cmocka_unit_test_setup_teardown(commits_of_every_version, setup, teardown),
 		cmocka_unit_test_setup_teardown(fetches_of_every_version, setup, teardown),
+		cmocka_unit_test_setup_teardown(refused_topics_are_listed_last, setup, teardown),
 		cmocka_unit_test_setup_teardown(deletes_offsets, setup, teardown),
 		cmocka_unit_test_setup_teardown(lists_all_shards, setup, teardown),
 		cmocka_unit_test_setup_teardown(describes_and_deletes, setup, teardown),
