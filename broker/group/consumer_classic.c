@@ -444,7 +444,7 @@ static void join_written(struct coordinator_wait *wait, enum kafka_error error)
 	struct join_call *j = CONTAINER_OF(wait, struct join_call, call.wait);
 
 	if (error != KERR_NONE)
-		group_answer_join(j, error, j->response->member_id);
+		group_answer_join(j, error, STR_LIT(""));
 	else
 		j->call.done(&j->call);
 }
@@ -502,7 +502,7 @@ void consumer_classic_join(struct group *g, struct join_call *j)
 	if (error == KERR_NONE)
 		error = join_update(g, j, id, old, &m);
 	if (error != KERR_NONE) {
-		group_answer_join(j, error, error == KERR_MEMBER_ID_REQUIRED ? id : r->member_id);
+		group_answer_join(j, error, error == KERR_MEMBER_ID_REQUIRED ? id : STR_LIT(""));
 		return;
 	}
 	/* It has to ask for its assignment in time. */

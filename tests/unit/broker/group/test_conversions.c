@@ -501,6 +501,25 @@ static void long_protocol_lists_are_intersected(void **state UNUSED)
 	world_end(w);
 }
 
+static void a_refused_join_has_no_member_id(void **state UNUSED)
+{
+	struct world *w = world_with(NULL);
+	struct join_group_request *r = WIRE_NEW(&w->arena, join_group_request);
+	struct answer *a = world_call(w, 9);
+
+	consumer_beat(w, &(struct client){.id = "new", .topic = "t"});
+	r->group_id = STR_LIT("g");
+	r->member_id = STR_LIT("old");
+	r->session_timeout_ms = 10000;
+	r->protocol_type = STR_LIT("connect");
+	a->join.request = r;
+	a->join.response = WIRE_NEW(&w->arena, join_group_response);
+	group_join(&w->gc->base, &a->call);
+	assert_int_equal(a->join.response->error_code, KERR_INCONSISTENT_GROUP_PROTOCOL);
+	assert_int_equal(a->join.response->member_id.len, 0);
+	world_end(w);
+}
+
 /* The memory limit of a request does not cover what is embedded in it. */
 static void an_embedded_subscription_is_bounded(void **state UNUSED)
 {
@@ -756,6 +775,7 @@ int main(void)
 		cmocka_unit_test(an_upgrade_revokes_partitions_that_do_not_exist),
 		cmocka_unit_test(long_protocol_lists_are_intersected),
 		cmocka_unit_test(an_embedded_subscription_is_bounded),
+		cmocka_unit_test(a_refused_join_has_no_member_id),
 		cmocka_unit_test(a_failed_removal_is_retried_after_a_pause),
 		cmocka_unit_test(random_sequences_keep_the_group_consistent),
 	};
