@@ -127,7 +127,7 @@ enum kafka_error request_check(const struct request *r, enum acl_operation opera
 enum kafka_error request_check_topic(const struct request *r, enum acl_operation operation,
 				     const struct image_topic *topic, struct str name)
 {
-	if (!topic && name.len == 0)
+	if (!topic && str_is_null(name))
 		return KERR_NONE;
 	return request_check(r, operation, ACL_TOPIC, topic ? topic->name : name);
 }

@@ -38,8 +38,8 @@ static inline enum kafka_error request_check_cluster(const struct request *r,
 {
 	return request_check(r, operation, ACL_CLUSTER, STR_LIT(ACL_CLUSTER_NAME));
 }
-/* For requests that name topics by id, or by name in older versions. `topic` NULL: it does not
- * exist; then an id without a name is nothing to ask about, and NONE. */
+/* For requests that name topics by id (`name` is STR_NULL), or by name in older versions. `topic`
+ * is NULL if it does not exist; an unknown id cannot be authorized, and gives NONE. */
 enum kafka_error request_check_topic(const struct request *r, enum acl_operation operation,
 				     const struct image_topic *topic, struct str name);
 /* With all topics of a list: NONE, or TOPIC_AUTHORIZATION_FAILED. */

@@ -172,7 +172,7 @@ static enum kafka_error fetch_refusal(const struct fetch *f, struct str topic)
 		return request_may_on_cluster(f->request, ACL_CLUSTER_ACTION)
 			       ? KERR_NONE
 			       : KERR_TOPIC_AUTHORIZATION_FAILED;
-	if (topic.len == 0)
+	if (str_is_null(topic))
 		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	return request_check(f->request, ACL_READ, ACL_TOPIC, topic);
 }

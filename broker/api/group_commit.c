@@ -28,7 +28,8 @@ static void commit_add_topic(struct request *r, struct offset_commit_call *c,
 	struct str name = topic ? str_dup(&r->arena, topic->name) : STR_NULL;
 
 	if (!refused)
-		refused = request_check_topic(r, ACL_READ, topic, in->name);
+		refused = request_check_topic(r, ACL_READ, topic,
+					      r->version >= 10 ? STR_NULL : in->name);
 	out->name = in->name;
 	out->topic_id = in->topic_id;
 	out->partitions = WIRE_ARRAY(&r->arena, offset_commit_response_partition,
@@ -94,7 +95,8 @@ static void txn_commit_add_topic(struct request *r, struct offset_commit_call *c
 	struct str name = topic ? str_dup(&r->arena, topic->name) : STR_NULL;
 
 	if (!refused)
-		refused = request_check_topic(r, ACL_READ, topic, in->name);
+		refused = request_check_topic(r, ACL_READ, topic,
+					      r->version >= 6 ? STR_NULL : in->name);
 	out->name = in->name;
 	out->topic_id = in->topic_id;
 	out->partitions_count = in->partitions_count;

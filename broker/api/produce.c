@@ -160,9 +160,9 @@ void handle_produce(struct request *r)
 		const struct image_topic *topic =
 			r->version >= 13 ? image_topic_by_id(r->shard->image, in->topic_id)
 					 : image_topic_by_name(r->shard->image, in->name);
+		struct str asked = r->version >= 13 ? STR_NULL : in->name;
 		enum kafka_error refused =
-			all_refused ? all_refused
-				    : request_check_topic(r, ACL_WRITE, topic, in->name);
+			all_refused ? all_refused : request_check_topic(r, ACL_WRITE, topic, asked);
 		/* It outlives the image and the frame. */
 		struct str name = str_dup(&r->arena, topic ? topic->name : in->name);
 

@@ -291,6 +291,40 @@ static void test_ids_and_names_stay_unknown(void **state)
 	call_free(c);
 }
 
+static void test_empty_name_is_authorized(void **state)
+{
+	static const struct {
+		int16_t key, last_version_by_name;
+	} apis[] = {{API_PRODUCE, 12}, {API_FETCH, 12}};
+	struct arena arena;
+
+	arena_init(&arena);
+	for (size_t i = 0; i < ARRAY_LEN(apis); i++) {
+		for (int by_id = 0; by_id < 2; by_id++) {
+			const struct api *api = api_by_key(apis[i].key);
+			int16_t version = (int16_t)(apis[i].last_version_by_name + by_id);
+			void *body = message_new(api->request, &arena);
+			struct produce_request *produce = body;
+			struct fetch_request *fetch = body;
+			struct call *c;
+
+			fill(api->request->body, version, body, &arena);
+			if (apis[i].key == API_PRODUCE) {
+				produce->transactional_id = STR_NULL;
+				produce->topic_data->name = STR_LIT("");
+				produce->topic_data->topic_id = (struct uuid){0};
+			} else {
+				fetch->topics->topic = STR_LIT("");
+				fetch->topics->topic_id = (struct uuid){0};
+			}
+			c = call_now(*state, 1, apis[i].key, version, body);
+			assert_int_equal(has_refusal(api->response->body, c->response), !by_id);
+			call_free(c);
+		}
+	}
+	arena_fini(&arena);
+}
+
 /* A fetch session knows what its client might read when it began. */
 static void test_a_session_loses_a_topic_with_its_acl(void **state)
 {
@@ -452,6 +486,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_every_request_needs_a_permission, setup,
 						teardown),
 		cmocka_unit_test_setup_teardown(test_topics_are_hidden, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_empty_name_is_authorized, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_ids_and_names_stay_unknown, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_a_session_loses_a_topic_with_its_acl, setup,
 						teardown),
