@@ -594,8 +594,8 @@ static int opt_check_row(const struct command *c, const struct opt *o, struct er
 		return err_set(err, E_INVALID, "%s --%s: belongs to the frame", c->name, o->name);
 	for (const struct opt *other = c->opts; other < o; other++) {
 		if (strcmp(other->name, o->name) == 0 ||
-		    word_in(other->old, o->name, strlen(o->name)) ||
-		    word_in(o->old, other->name, strlen(other->name)))
+		    (other->old && word_in(other->old, o->name, strlen(o->name))) ||
+		    (o->old && word_in(o->old, other->name, strlen(other->name))))
 			return err_set(err, E_INVALID, "%s --%s: twice", c->name, o->name);
 		if (o->brief && other->brief == o->brief)
 			return err_set(err, E_INVALID, "%s -%c: twice", c->name, o->brief);
