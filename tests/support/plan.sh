@@ -101,13 +101,14 @@ clients_lane()
 	isolated "dashboards" 300 tests/interop/dashboards/run
 	is_full || return
 	isolated "long chaos" 400 tests/chaos/run
+	isolated "copy under chaos" 100 tests/chaos/copy --nodes 3 --seconds 120 --seed 7
 	isolated "long crash" 300 tests/interop/crash/run
 }
 
 # kavka compared and combined with Apache Kafka's broker and tools.
 apache_lane()
 {
-	local apache_tools apache_broker directories=() mixed=()
+	local apache_tools apache_broker directories=() mixed=() short=()
 
 	# Files where the broker determines the output; Java's clients are in the interop suite.
 	apache_tools=(tests/cli/{api-versions,cluster,delete-records,elect,log-dirs,offsets}.bats)
@@ -126,6 +127,7 @@ apache_lane()
 	else
 		apache_broker=(tests/cli/{consumer,groups,producer,topics}.bats)
 		directories=(kavka-first groups)
+		short=(--short)
 	fi
 	isolated "answers, kavka and Apache" 400 tests/interop/answers/run
 	isolated "mixed clusters, kavka and Apache" 900 tests/interop/mixed/run "${mixed[@]}"
@@ -135,6 +137,7 @@ apache_lane()
 		env KAVKA_BROKER=apache "${java_cli_tests[@]:?}" "${apache_broker[@]}"
 	isolated "Apache tools, kavka broker" 900 \
 		env KAVKA_TOOLS=apache "${java_cli_tests[@]}" "${apache_tools[@]}"
+	isolated "Apache integration tests" 900 tests/interop/apache-suite/run "${short[@]}"
 	isolated "older clusters" 600 tests/interop/older/run
 	isolated "configs, kavka and Apache" 300 tests/interop/configs/run
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
