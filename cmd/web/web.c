@@ -54,16 +54,17 @@ static void web_tell(const struct run *run, const struct web *w)
 
 static int web_serve(const struct run *run, struct web *w, int *code, struct err *err)
 {
-	struct signals signals;
+	/* Its handles finish closing when the client is freed, after this function. */
+	struct signals *signals = arena_zalloc(w->arena, sizeof(*signals));
 	int rc = site_start(w, err);
 
 	if (rc < 0)
 		return rc;
+	signals_start(signals, w->client);
 	web_tell(run, w);
-	signals_start(&signals, w->client);
 	rc = client_wait(w->client, web_never, NULL, -1);
-	*code = signals_exit_code(&signals, EXIT_OK);
-	signals_stop(&signals);
+	*code = signals_exit_code(signals, EXIT_OK);
+	signals_stop(signals);
 	site_stop(w);
 	return rc == E_INTERRUPTED ? 0 : rc;
 }
