@@ -56,11 +56,13 @@ static int field_compare(const void *a, const void *b)
 /* Turns an item of a MessageSet into the field that it stands for. */
 static void message_set_item_unwrap(struct wire_field *item)
 {
-	const uint8_t *pos = item->bytes.data, *end = pos + item->bytes.len;
+	const uint8_t *pos = item->bytes.data, *end;
 	struct wire_field id, message;
 
-	if (item->number != MESSAGE_SET_ITEM || item->type != WIRE_GROUP ||
-	    !wire_field(&pos, end, &id) || !wire_field(&pos, end, &message) || pos != end)
+	if (item->number != MESSAGE_SET_ITEM || item->type != WIRE_GROUP)
+		return;
+	end = pos + item->bytes.len;
+	if (!wire_field(&pos, end, &id) || !wire_field(&pos, end, &message) || pos != end)
 		return;
 	if (id.number == MESSAGE_SET_MESSAGE) {
 		struct wire_field first = id;

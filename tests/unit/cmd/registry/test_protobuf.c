@@ -201,6 +201,9 @@ static void extensions(void **state)
 	assert_both("message M { option message_set_wire_format = true; extensions 4 to max; } "
 		    "extend M { optional M e = 5; }",
 		    "{\"[e]\":{}}", "000b10051a000c");
+	assert_string_equal(
+		read_hex("message M { option message_set_wire_format = true; }", "000801"),
+		"{\"1\":1}");
 }
 
 /* Confluent's Java serializer registers a map as its entry type, which then has a message index. */
