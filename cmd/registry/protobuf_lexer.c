@@ -116,14 +116,16 @@ static const char *string_scan(struct lexer *l, const char *p, struct out *value
 
 	while (*p != quote) {
 		uint32_t c = (uint8_t)*p++;
+		const char *escape = p;
 		bool is_unicode = false;
 
-		if (c == '\0' || c == '\n') {
-			lexer_fail(l, "unterminated string");
-			return p;
-		}
 		if (c == '\\' && !escape_read(&p, &c, &is_unicode)) {
-			lexer_fail(l, "invalid escape sequence in a string");
+			c = (uint8_t)*escape;
+			p = escape + 1;
+			is_unicode = false;
+		}
+		if (p[-1] == '\0') {
+			lexer_fail(l, "unterminated string");
 			return p;
 		}
 		if (value && is_unicode)
@@ -138,13 +140,17 @@ static const char *string_scan(struct lexer *l, const char *p, struct out *value
 
 static bool is_word_char(char c)
 {
-	return c == '_' || (!(c & 0x80) && isalnum((unsigned char)c));
+	return c == '_' || c == '-' || (!(c & 0x80) && isalnum((unsigned char)c));
 }
 
+/* Returns the end of the number at `p`; NULL if there is none, or if it is part of a name. */
 static const char *number_scan(struct lexer *l, const char *p)
 {
 	const char *start = p;
 
+	if (!isdigit((unsigned char)p[*p == '.']) ||
+	    (p > l->text && (p[-1] == '.' || (is_word_char(p[-1]) && l->kind != TOKEN_SYMBOL))))
+		return NULL;
 	l->kind = TOKEN_INTEGER;
 	if (p[0] == '0' && (p[1] | 0x20) == 'x' && isxdigit((unsigned char)p[2])) {
 		p += 2 + strspn(p + 2, HEX_DIGITS);
@@ -163,9 +169,7 @@ static const char *number_scan(struct lexer *l, const char *p)
 		if (p != start + strspn(start, DIGITS))
 			l->kind = TOKEN_FLOAT;
 	}
-	if (is_word_char(*p) || *p == '.')
-		lexer_fail(l, "invalid number");
-	return p;
+	return is_word_char(*p) || *p == '.' ? NULL : p;
 }
 
 /* Returns the start of the next token, or of a comment that is not terminated. */
@@ -188,12 +192,13 @@ static const char *space_skip(const char *p)
 
 void lexer_next(struct lexer *l)
 {
-	const char *p;
+	const char *p, *number_end;
 
 	if (l->rc < 0)
 		return;
 	p = space_skip(l->token.data + l->token.len);
 	l->token = (struct str){p, 0};
+	number_end = number_scan(l, p);
 	if (*p == '\0') {
 		l->kind = TOKEN_END;
 	} else if (p[0] == '/' && p[1] == '*') {
@@ -201,9 +206,9 @@ void lexer_next(struct lexer *l)
 	} else if (*p == '"' || *p == '\'') {
 		l->kind = TOKEN_STRING;
 		p = string_scan(l, p, NULL);
-	} else if (isdigit((unsigned char)p[*p == '.'])) {
-		p = number_scan(l, p);
-	} else if (is_word_char(*p)) {
+	} else if (number_end) {
+		p = number_end;
+	} else if (is_word_char(*p) && *p != '-') {
 		l->kind = TOKEN_IDENTIFIER;
 		while (is_word_char(*p))
 			p++;

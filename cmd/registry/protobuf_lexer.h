@@ -2,7 +2,11 @@
  *
  * The first error is sticky: it is recorded with its line and column, and from then on the current
  * token is TOKEN_END. So a parser's loops end by themselves, and it checks `rc` once.
- * Source: protobuf.dev language specifications, "Lexical elements". */
+ *
+ * Confluent's registry parses with Square Wire, which accepts more than protoc, and so does this:
+ * names may contain dashes and begin with digits, strings may span lines, and an unknown escape
+ * stands for the character after the backslash.
+ * Source: protobuf.dev language specifications, "Lexical elements"; Wire's SyntaxReader.kt. */
 #ifndef KAVKA_CMD_REGISTRY_PROTOBUF_LEXER_H
 #define KAVKA_CMD_REGISTRY_PROTOBUF_LEXER_H
 
@@ -14,7 +18,7 @@ enum token_kind {
 	TOKEN_IDENTIFIER,
 	TOKEN_INTEGER, /* decimal, octal or hexadecimal; the sign is a token of its own */
 	TOKEN_FLOAT,
-	TOKEN_STRING, /* with its quotes; its escapes are valid */
+	TOKEN_STRING, /* with its quotes */
 	TOKEN_SYMBOL, /* one character */
 };
 

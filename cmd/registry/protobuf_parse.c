@@ -1,8 +1,8 @@
 /* A recursive-descent parser of .proto text. Every token is consumed by a production of the
  * grammar, or is an error.
  *
- * It accepts what protoc does, and two things more: a proto2 field without a label, and a list as
- * an option's value, which Confluent's registry prints.
+ * It accepts what protoc does, the tokens of protobuf_lexer.h, and two things more: a proto2 field
+ * without a label, and a list as an option's value, which Confluent's registry prints.
  * Source: protobuf.dev language specifications (proto2, proto3, editions) and text format. */
 #include "cmd/registry/protobuf_lexer.h"
 #include "cmd/registry/protobuf_schema_int.h"

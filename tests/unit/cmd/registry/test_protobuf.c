@@ -140,8 +140,9 @@ static void invalid_schemas_are_refused(void **state)
 		 "line 1, column 1: expected a definition such as 'message', found 'mesage'"},
 		{"message A { int32 a = 0; }",
 		 "line 1, column 23: number is not between 1 and 2147483647"},
-		{"message A { int32 a = 08; }", "line 1, column 23: invalid number"},
-		{"option a = '\\q';", "line 1, column 12: invalid escape sequence in a string"},
+		{"message A { int32 a = 08; }",
+		 "line 1, column 23: expected an integer, found '08'"},
+		{"option a = '\\", "line 1, column 12: unterminated string"},
 		{"option a = 'b;", "line 1, column 12: unterminated string"},
 		{"option a = {b c};", "line 1, column 15: expected ':', found 'c'"},
 		{"message \xc2\xa0", "line 1, column 9: unexpected byte 0xc2"},
@@ -664,6 +665,19 @@ static void field_named_data(void **state)
 			    "N has no field data");
 }
 
+static void schemas_that_confluent_accepts(void **state)
+{
+	(void)state;
+	assert_both("message M { int32 a = 1 [json_name = '^\\d\\u1\\x\n']; }", "{\"^du1x\\n\":1}",
+		    "000801");
+	assert_string_equal(name_at("package my-server.db; message M {}", 0, -1), "my-server.db.M");
+	assert_string_equal(name_at("package 1st.2.3; message M {}", 0, -1), "1st.2.3.M");
+	assert_both("package db.2024.x; message M { .db.2024.x.M m = 1; int32 a-b = 2; }",
+		    "{\"m\":{\"a-b\":1}}", "000a021001");
+	assert_string_equal(
+		refusal_of("option a = [-1, -.5, 1.e-5, -inf, '\\0']; enum E { A=-1; }"), "");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -693,6 +707,7 @@ int main(void)
 		cmocka_unit_test(details_of_known_types),
 		cmocka_unit_test(data),
 		cmocka_unit_test(field_named_data),
+		cmocka_unit_test(schemas_that_confluent_accepts),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
