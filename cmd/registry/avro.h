@@ -37,6 +37,8 @@
 
 #define AVRO_DEPTH_MAX JSON_TEXT_DEPTH_MAX /* of values in a value; a union counts as a level */
 #define AVRO_VALUES_FREE (1024 * 1024)     /* values that may take no byte at all, in one datum */
+/* Of a definition's full name, whose namespace is copied into every name within it: memory. */
+#define AVRO_NAME_BYTES_MAX 1024
 
 enum avro_kind {
 	AVRO_NULL,

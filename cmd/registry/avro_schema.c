@@ -165,14 +165,16 @@ static struct avro_type *name_declare(struct avro_schema *s, const char *full)
 /* A primitive, or the name of a type: in the enclosing namespace, else a known one in none. */
 static struct avro_type *type_reference(struct place at, const char *word)
 {
-	const char *full = name_full(at.schema, word, at.space);
-	struct avro_type *t = name_find(at.schema, full);
-	struct avro_type *global = name_find(at.schema, word);
+	struct avro_type *t, *global;
+	const char *full;
 
 	for (enum avro_kind kind = AVRO_NULL; kind <= AVRO_STRING; kind++) {
 		if (strcmp(word, kind_words[kind]) == 0)
 			return type_new(at.schema, kind);
 	}
+	full = name_full(at.schema, word, at.space);
+	t = name_find(at.schema, full);
+	global = name_find(at.schema, word);
 	if ((!t || t->state == AVRO_UNDEFINED) && global && global->state != AVRO_UNDEFINED)
 		return global;
 	return name_declare(at.schema, full);
@@ -338,6 +340,9 @@ static int type_named(struct place at, enum avro_kind kind, const struct json_no
 	if (!name || !*name || !at.space)
 		return err_set(err, E_INVALID, "%s has no valid \"name\"", kind_words[kind]);
 	name = name_full(s, name, at.space);
+	if (strlen(name) > AVRO_NAME_BYTES_MAX)
+		return err_set(err, E_INVALID, "name '%.40s...' is longer than %d bytes", name,
+			       AVRO_NAME_BYTES_MAX);
 	dot = strrchr(name, '.');
 	at.space = dot ? arena_strndup(&s->arena, name, (size_t)(dot - name)) : "";
 	*out = name_declare(s, name);

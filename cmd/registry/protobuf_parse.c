@@ -143,8 +143,8 @@ static void option_apply(struct parser *p, struct target target, const char *nam
 		target.message->is_message_set = option_bool(p, name, value);
 }
 
-/* One component of an option's name, appended to `parent` ("": none). Returns NULL for an
- * extension and all below it: custom options cannot affect the encoding. */
+/* One component of an option's name, appended to `parent` ("": none). Returns NULL for what
+ * cannot affect the encoding, such as an extension and all below it. */
 static const char *parse_option_part(struct parser *p, const char *parent, const char *open,
 				     const char *close)
 {
@@ -160,8 +160,10 @@ static const char *parse_option_part(struct parser *p, const char *parent, const
 	part = parse_identifier(p);
 	if (!parent || !*parent)
 		return parent ? part : NULL;
-	/* No option of ours has more than two components. */
-	return strchr(parent, '.') ? parent : arena_printf(p->file->arena, "%s.%s", parent, part);
+	if (strcmp(parent, "features") == 0)
+		return arena_printf(p->file->arena, FEATURES_PREFIX "%s", part);
+	/* Of our options only features have a second component, and none has a third. */
+	return strncmp(parent, FEATURES_PREFIX, strlen(FEATURES_PREFIX)) == 0 ? parent : NULL;
 }
 
 /* The fields of a message in text format, after its opening symbol. */

@@ -95,6 +95,14 @@ static const char *name_qualify(const struct protobuf_named *scope, const char *
 	return *scope->name ? arena_printf(scope->file->arena, "%s.%s", scope->name, name) : name;
 }
 
+static int name_check(const char *name, struct err *err)
+{
+	if (strlen(name) > PROTOBUF_NAME_BYTES_MAX)
+		return err_set(err, E_INVALID, "name '%.40s...' is longer than %d bytes", name,
+			       PROTOBUF_NAME_BYTES_MAX);
+	return 0;
+}
+
 static struct protobuf_named *name_get(const struct protobuf_schema *s, const void *name,
 				       size_t len)
 {
@@ -254,6 +262,8 @@ static int message_validate(struct protobuf_named *message, struct err *err)
 static int type_register(struct protobuf_schema *s, struct protobuf_named *n, struct err *err)
 {
 	n->name = name_qualify(n->outer, n->name);
+	if (name_check(n->name, err) < 0)
+		return E_INVALID;
 	n->shadowed = name_get(s, n->name, strlen(n->name));
 	if (n->shadowed && n->shadowed->file == n->file)
 		return err_set(err, E_INVALID, "%s is defined twice", n->name);
@@ -284,6 +294,8 @@ int protobuf_schema_add(struct protobuf_schema *s, const char *path, const char 
 	else
 		rc = protobuf_parse(file, text, err);
 	out_fini(&bytes);
+	if (rc == 0)
+		rc = name_check(file->root.name, err);
 	for (struct protobuf_named *n = file->root.next; rc == 0 && n; n = n->next)
 		rc = type_register(s, n, err);
 	return rc;

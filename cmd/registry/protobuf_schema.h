@@ -21,6 +21,8 @@
 #include "base/map.h"
 
 #define PROTOBUF_NESTED_MAX 32 /* how deep messages are defined in messages: stack */
+/* Of a package or a type's full name, which is copied into every name within it: memory. */
+#define PROTOBUF_NAME_BYTES_MAX 1024
 
 /* The numbers of FieldDescriptorProto.Type. */
 enum protobuf_type {

@@ -483,6 +483,21 @@ static void nesting_as_deep_as_jackson_allows(void **state)
 	avro_schema_free(s);
 }
 
+static void long_names_are_refused(void **state)
+{
+	const char *before = "{\"type\":\"fixed\",\"size\":1,\"name\":\"F\",\"namespace\":\"";
+	struct avro_schema *s = avro_schema_new();
+	char text[AVRO_NAME_BYTES_MAX + 64];
+
+	(void)state;
+	snprintf(text, sizeof(text), "%s%0*d\"}", before, AVRO_NAME_BYTES_MAX - 2, 0);
+	assert_int_equal(avro_schema_add(s, str_of(text), &err), 0);
+	snprintf(text, sizeof(text), "%s%0*d\"}", before, AVRO_NAME_BYTES_MAX - 1, 0);
+	assert_int_equal(avro_schema_add(s, str_of(text), &err), E_INVALID);
+	assert_non_null(strstr(err.text, "is longer than 1024 bytes"));
+	avro_schema_free(s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -503,6 +518,7 @@ int main(void)
 		cmocka_unit_test(a_number_takes_the_branch_that_holds_it),
 		cmocka_unit_test(nested_unions_take_polynomial_time),
 		cmocka_unit_test(nesting_as_deep_as_jackson_allows),
+		cmocka_unit_test(long_names_are_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -678,6 +678,21 @@ static void schemas_that_confluent_accepts(void **state)
 		refusal_of("option a = [-1, -.5, 1.e-5, -inf, '\\0']; enum E { A=-1; }"), "");
 }
 
+static void long_names_are_refused(void **state)
+{
+	char proto[PROTOBUF_NAME_BYTES_MAX + 64];
+
+	(void)state;
+	snprintf(proto, sizeof(proto), "package p%0*d; message M {}", PROTOBUF_NAME_BYTES_MAX - 3,
+		 0);
+	assert_string_equal(refusal_of(proto), "");
+	snprintf(proto, sizeof(proto), "package p%0*d; message M {}", PROTOBUF_NAME_BYTES_MAX - 2,
+		 0);
+	assert_non_null(strstr(refusal_of(proto), "is longer than 1024 bytes"));
+	snprintf(proto, sizeof(proto), "package p%0*d;", PROTOBUF_NAME_BYTES_MAX, 0);
+	assert_non_null(strstr(refusal_of(proto), "is longer than 1024 bytes"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -708,6 +723,7 @@ int main(void)
 		cmocka_unit_test(data),
 		cmocka_unit_test(field_named_data),
 		cmocka_unit_test(schemas_that_confluent_accepts),
+		cmocka_unit_test(long_names_are_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
