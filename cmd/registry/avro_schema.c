@@ -180,10 +180,16 @@ static struct avro_type *type_reference(struct place at, const char *word)
 	return name_declare(at.schema, full);
 }
 
+static int name_order(const void *a, const void *b)
+{
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
 static int type_union(struct place at, const struct json_node *json, struct avro_type **out,
 		      struct err *err)
 {
 	struct avro_type *t = type_new(at.schema, AVRO_UNION);
+	const char **names = arena_array(&at.schema->arena, json->count + 1, sizeof(*names));
 
 	t->branches = arena_array(&at.schema->arena, json->count + 1, sizeof(struct avro_type *));
 	for (const struct json_node *item = json->first; item; item = item->next) {
@@ -194,12 +200,13 @@ static int type_union(struct place at, const struct json_node *json, struct avro
 			return rc;
 		if (branch->kind == AVRO_UNION)
 			return err_set(err, E_INVALID, "a union stands directly in a union");
-		for (size_t i = 0; i < t->count; i++) {
-			if (strcmp(t->branches[i]->name, branch->name) == 0)
-				return err_set(err, E_INVALID, "a union has %s twice",
-					       branch->name);
-		}
+		names[t->count] = branch->name;
 		t->branches[t->count++] = branch;
+	}
+	qsort(names, t->count, sizeof(*names), name_order);
+	for (size_t i = 1; i < t->count; i++) {
+		if (strcmp(names[i - 1], names[i]) == 0)
+			return err_set(err, E_INVALID, "a union has %s twice", names[i]);
 	}
 	*out = t;
 	return 0;

@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define JSON_NAME_ROUNDS_MAX 8 /* of renaming colliding fields, each a sort: time */
+
 struct protobuf_schema {
 	struct arena arena;
 	struct map names;           /* of each full name the type that was added last */
@@ -207,16 +209,16 @@ static struct protobuf_field *fields_sort(struct protobuf_named *message, field_
 }
 
 /* proto2 allows foo_bar beside fooBar. Such fields go by their declared names, which are unique;
- * those may in turn collide with another JSON name. */
+ * those may in turn collide with another JSON name. If that goes on, all fields go by theirs. */
 static void message_separate_json_names(struct protobuf_named *message)
 {
-	while (fields_sort(message, field_order_by_json_name)) {
+	for (unsigned round = 0; fields_sort(message, field_order_by_json_name); round++) {
 		const char *previous = message->fields[0].json_name;
 
 		for (size_t i = 1; i < message->count; i++) {
 			struct protobuf_field *f = &message->fields[i];
 
-			if (strcmp(f->json_name, previous) != 0) {
+			if (round < JSON_NAME_ROUNDS_MAX && strcmp(f->json_name, previous) != 0) {
 				previous = f->json_name;
 				continue;
 			}
@@ -402,27 +404,38 @@ static void field_link(const struct protobuf_schema *s, const struct protobuf_na
 				    f->is_extension || (f->type_name && f->type != PROTOBUF_ENUM));
 }
 
-/* Makes an extension a field of the message that it extends, unless that has the number already. */
-static void extension_link(struct protobuf_schema *s, struct protobuf_extension *e)
+/* A field number that an extension has taken. */
+struct claim {
+	struct map_node node;
+	struct claim_key {
+		struct protobuf_named *message;
+		uintptr_t number; /* as wide as a pointer: a key must have no padding */
+	} key;
+	const struct protobuf_field *field;
+};
+
+/* Claims an extension's number in the message that it extends, unless the number is taken. */
+static void extension_link(struct protobuf_schema *s, struct protobuf_extension *e,
+			   struct map *claims)
 {
 	struct protobuf_named *message = name_resolve(s, e->scope->name, e->extendee);
 	struct protobuf_field *f = &e->field;
-	size_t at;
+	struct claim_key key = {message, f->number};
+	struct claim *claim;
 
 	f->name = arena_printf(&s->arena, "[%s]", name_qualify(e->scope, f->name));
 	f->json_name = f->name;
 	field_link(s, e->scope, f);
 	if (!message || message->is_enum || message->is_map_entry ||
-	    protobuf_field_find(message, f->number))
+	    protobuf_field_find(message, f->number) || map_get(claims, &key, sizeof(key)))
 		return;
 	if (message->is_message_set && f->type == PROTOBUF_GROUP)
 		f->type = PROTOBUF_MESSAGE;
 	if (!message->is_message_set && f->number > PROTOBUF_NUMBER_MAX)
 		return;
-	message->fields = grow_array(message->fields, message->count, &message->cap, sizeof(*f));
-	for (at = message->count++; at > 0 && message->fields[at - 1].number > f->number; at--)
-		message->fields[at] = message->fields[at - 1];
-	message->fields[at] = *f;
+	claim = arena_alloc(&s->arena, sizeof(*claim));
+	*claim = (struct claim){.key = key, .field = f};
+	map_put(claims, &claim->node, &claim->key, sizeof(key));
 }
 
 /* A registered copy of a well-known type has its JSON form only if it has its fields. */
@@ -444,28 +457,40 @@ static enum protobuf_form message_form(const struct protobuf_named *message)
 	return protobuf_known_form(message->name);
 }
 
-static void file_link(struct protobuf_schema *s, struct protobuf_file *file)
+static void file_link(struct protobuf_schema *s, struct protobuf_file *file, struct map *claims)
 {
 	for (struct protobuf_file *other = s->file; other; other = other->previous)
 		other->is_visible = false;
 	file_mark_visible(s, file, false);
 	for (struct protobuf_named *n = file->root.next; n; n = n->next) {
-		for (size_t i = 0; !n->is_enum && i < n->count; i++) {
-			if (!n->fields[i].is_extension)
-				field_link(s, n, &n->fields[i]);
-		}
+		for (size_t i = 0; !n->is_enum && i < n->count; i++)
+			field_link(s, n, &n->fields[i]);
 	}
 	for (size_t i = 0; i < file->extension_count; i++)
-		extension_link(s, &file->extensions[i]);
+		extension_link(s, &file->extensions[i], claims);
 }
 
 void protobuf_schema_link(struct protobuf_schema *s)
 {
+	struct claim *claim;
+	struct map claims;
+
+	map_init(&claims);
 	for (struct protobuf_file *file = s->file; file; file = file->previous)
-		file_link(s, file);
+		file_link(s, file, &claims);
+	MAP_FOREACH (&claims, claim, struct claim, node) {
+		struct protobuf_named *n = claim->key.message;
+
+		n->fields = grow_array(n->fields, n->count, &n->cap, sizeof(*n->fields));
+		n->fields[n->count++] = *claim->field;
+	}
+	map_fini(&claims);
 	for (struct protobuf_file *file = s->file; file; file = file->previous) {
-		for (struct protobuf_named *n = file->root.next; n; n = n->next)
+		for (struct protobuf_named *n = file->root.next; n; n = n->next) {
+			if (!n->is_enum)
+				fields_sort(n, field_order_by_number);
 			n->form = n->is_enum ? PROTOBUF_FIELDS : message_form(n);
+		}
 	}
 }
 

@@ -498,6 +498,25 @@ static void long_names_are_refused(void **state)
 	avro_schema_free(s);
 }
 
+/* Would take minutes if each branch were compared with all others. */
+static void wide_union(void **state)
+{
+	struct avro_schema *s = avro_schema_new();
+	struct out text;
+
+	(void)state;
+	out_init(&text, SIZE_MAX / 2);
+	out_text(&text, "[");
+	for (unsigned i = 0; i < 200000; i++)
+		out_printf(&text, "\"T%u\",", i);
+	out_text(&text, "\"T7\"]");
+	assert_int_equal(avro_schema_add(s, (struct str){(const char *)text.data, text.len}, &err),
+			 E_INVALID);
+	assert_string_equal(err.text, "a union has T7 twice");
+	out_fini(&text);
+	avro_schema_free(s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -519,6 +538,7 @@ int main(void)
 		cmocka_unit_test(nested_unions_take_polynomial_time),
 		cmocka_unit_test(nesting_as_deep_as_jackson_allows),
 		cmocka_unit_test(long_names_are_refused),
+		cmocka_unit_test(wide_union),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

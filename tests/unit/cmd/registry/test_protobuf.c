@@ -693,6 +693,38 @@ static void long_names_are_refused(void **state)
 	assert_non_null(strstr(refusal_of(proto), "is longer than 1024 bytes"));
 }
 
+static void chain_of_colliding_json_names(void **state)
+{
+	struct out proto;
+
+	(void)state;
+	out_init(&proto, SIZE_MAX / 2);
+	out_text(&proto, "message M { int32 a_b = 1; int32 f1 = 2 [json_name = 'x'];");
+	for (unsigned i = 2; i < 100; i++)
+		out_printf(&proto, "int32 f%u = %u [json_name = 'f%u'];", i, i + 1, i - 1);
+	out_text(&proto, "int32 g = 200 [json_name = 'x']; }");
+	out_byte(&proto, '\0');
+	assert_both((const char *)proto.data, "{\"a_b\":1,\"f1\":2}", "0008011002");
+	out_fini(&proto);
+}
+
+/* Would take a minute if each were inserted in order. The first field with a number counts. */
+static void many_extensions(void **state)
+{
+	struct out proto;
+
+	(void)state;
+	out_init(&proto, SIZE_MAX / 2);
+	out_text(&proto, "message M { int32 a = 2; } extend M {");
+	for (unsigned i = 100000; i > 0; i--)
+		out_printf(&proto, "int32 e%u = %u;", i, i);
+	out_text(&proto, "int32 again = 1; }");
+	out_byte(&proto, '\0');
+	assert_string_equal(read_hex((const char *)proto.data, "00080110021803"),
+			    "{\"[e1]\":1,\"a\":2,\"[e3]\":3}");
+	out_fini(&proto);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -724,6 +756,8 @@ int main(void)
 		cmocka_unit_test(field_named_data),
 		cmocka_unit_test(schemas_that_confluent_accepts),
 		cmocka_unit_test(long_names_are_refused),
+		cmocka_unit_test(chain_of_colliding_json_names),
+		cmocka_unit_test(many_extensions),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
