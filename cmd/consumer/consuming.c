@@ -399,10 +399,13 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 static int consuming_write(struct consuming *k, struct err *err)
 {
 	bool is_all = k->is_done || k->args->is_share;
+	int64_t began_ms = clock_mono_ms();
 	int rc = output_wait(k, is_all ? 0 : OUTPUT_HELD_MAX, err);
 
 	if (rc == 0 && k->args->is_share && !k->watches_output)
 		print_flush();
+	/* --timeout-ms limits the wait for records, not for the reader of stdout. */
+	k->last_ms += clock_mono_ms() - began_ms;
 	return rc;
 }
 

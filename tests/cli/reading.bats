@@ -397,3 +397,27 @@ has_all()
 	kill "$ours"
 	wait "$ours" || true
 }
+
+# Reads $T to its end, with a reader that pauses for longer than --timeout-ms. The small
+# fetch size makes the transaction marker arrive in a response of its own.
+read_slowly()
+(
+	set -o pipefail
+	read_topic --from-beginning --exit --timeout-ms 500 \
+		--command-property max.partition.fetch.bytes=1000 |
+		{ head -c 1 && sleep 1 && cat; } >printed
+)
+
+ends_at()
+{
+	[ "$("$KAVKA_BIN" offsets -b "$BROKER" --topic "$T")" = "$T:0:$1" ]
+}
+
+@test "reading: waiting for the reader of stdout does not count towards --timeout-ms" {
+	new_topic 1
+	printf '%0500000d\n' 0 | put "$T" -X transactional.id="$T"
+	wait_for 40 ends_at 2
+	# Retried, since on a busy machine the timeout may expire before the record arrives.
+	wait_for 60 read_slowly
+	[ "$(wc -c <printed)" -eq 500001 ]
+}
