@@ -35,6 +35,8 @@ struct kpart {
 	int32_t index;
 	const struct client_topic *metadata;	/* wanted for as long as the part exists */
 	struct uuid topic_id;		/* that the position belongs to; zero: not known */
+	struct uuid former_topic_id;	/* before the last change of the id */
+	int64_t former_position;	/* in that topic; OFFSET_NONE */
 	enum part_state state;
 	bool is_paused, is_at_end, is_kept;
 	bool is_new;			/* not yet told as assigned */

@@ -144,13 +144,23 @@ void position_reset(struct consumer *k, struct kpart *part)
 					: k->reset_timestamp;
 }
 
-/* Every record of the new topic was written after the consumer began, so none is skipped. */
-static void position_restart(struct consumer *k, struct kpart *part)
+/* Every record of the new topic was written after the consumer began, so none is skipped.
+ * Topic ids have no order, so a lagging broker's old id looks like a new topic too: the position
+ * is kept in case its id returns. */
+static void position_restart(struct consumer *k, struct kpart *part, struct uuid id)
 {
-	say_warn("%.*s-%d: the topic was deleted and created again", STR(part->topic), part->index);
+	int64_t resumed = uuid_eq(id, part->former_topic_id) ? part->former_position : OFFSET_NONE;
+
+	part->former_topic_id = part->topic_id;
+	part->former_position = part->state == PART_READY ? part->position : OFFSET_NONE;
 	part->committed = part->high_watermark = part->last_stable_offset = -1;
 	part->log_start_offset = part->preferred_node = -1;
 	fetch_part_gone(k, part);
+	if (resumed != OFFSET_NONE) {
+		consumer_part_seek(k, part, resumed);
+		return;
+	}
+	say_warn("%.*s-%d: the topic was deleted and created again", STR(part->topic), part->index);
 	consumer_part_seek(k, part, OFFSET_BEGINNING);
 	if (k->reset_is_none)
 		position_reset(k, part);
@@ -175,7 +185,7 @@ void position_check_topics(struct consumer *k)
 			continue;
 		}
 		if (!uuid_is_zero(part->topic_id) && part->position != OFFSET_NONE)
-			position_restart(k, part);
+			position_restart(k, part, id);
 		part->topic_id = id;
 	}
 }

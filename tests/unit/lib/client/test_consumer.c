@@ -738,6 +738,25 @@ static void a_recreated_topic_is_read_from_its_beginning(void **state)
 	}
 }
 
+static void a_stale_topic_id_does_not_repeat_records(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "");
+	put(&f, 0, 5, COMPRESSION_NONE, -1, false);
+	assign(&f, 0, 0);
+	assert_int_equal(read_some(&f, 0, 5, false), 5);
+	/* One response comes from a broker that still has the topic's predecessor. */
+	mock_topic_id.bytes[15]--;
+	assert_int_equal(client_refresh_wait(f.c, NULL), 0);
+	mock_topic_id.bytes[15]++;
+	assert_int_equal(client_refresh_wait(f.c, NULL), 0);
+	put(&f, 0, 5, COMPRESSION_NONE, -1, false);
+	assert_int_equal(read_some(&f, 5, 10, false), 10);
+	teardown(&f);
+}
+
 static void an_assignment_that_changes_nothing_is_acknowledged(void **state)
 {
 	struct fixture f;
@@ -917,6 +936,7 @@ int main(void)
 		cmocka_unit_test(a_member_of_the_new_protocol_moves_to_what_it_is_given),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
+		cmocka_unit_test(a_stale_topic_id_does_not_repeat_records),
 		cmocka_unit_test(an_assignment_that_changes_nothing_is_acknowledged),
 		cmocka_unit_test(a_missing_partition_is_looked_up_with_a_backoff),
 		cmocka_unit_test(leader_epochs_are_checked_with_one_request),
