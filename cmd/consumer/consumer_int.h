@@ -146,8 +146,7 @@ struct consuming {
 	const char *exception; /* Java's class of what ended the run, if it has one */
 	/* By hand: the partitions that we took. */
 	int32_t part_count;
-	struct client_watcher watcher; /* of the topic */
-	bool is_watching;
+	struct client_watcher watcher; /* of metadata, from taking_begin() on */
 };
 
 /* The whole run, from connecting to the last words. Returns the exit code. */

@@ -66,8 +66,15 @@ void range_forget(struct range *r, struct str topic, int32_t partition)
 		range_part_free(r, part);
 }
 
-static void range_remember(struct range *r, const struct position *p, int64_t first_offset,
-			   int64_t end_offset)
+static struct uuid range_topic_id(const struct client *client, struct str topic)
+{
+	const struct client_topic *t = client_topic(client, topic);
+
+	return t ? t->id : (struct uuid){0};
+}
+
+static void range_remember(struct range *r, const struct client *client, const struct position *p,
+			   int64_t first_offset, int64_t end_offset)
 {
 	struct range_part *part = range_part(r, p->topic, p->partition);
 
@@ -76,6 +83,7 @@ static void range_remember(struct range *r, const struct position *p, int64_t fi
 		partition_key_put(&r->parts, &part->key, p->topic, p->partition);
 		list_push_back(&r->open, &part->link);
 	}
+	part->topic_id = range_topic_id(client, p->topic);
 	part->first_offset = first_offset;
 	part->begin_offset = p->offset;
 	part->end_offset = end_offset;
@@ -186,7 +194,7 @@ int range_resolve(struct range *r, struct client *client, struct position *parts
 		if (b.end && end > b.end[i].offset && short_count++ == 0)
 			first_short = i;
 		if (range_has_end(r))
-			range_remember(r, &parts[i], b.first ? b.first[i].offset : -1, end);
+			range_remember(r, client, &parts[i], b.first ? b.first[i].offset : -1, end);
 	}
 	if (short_count > 0 && r->too_short)
 		r->too_short(r->ctx, &b.end[first_short], short_count);
@@ -252,6 +260,18 @@ static int range_begin(struct range *r, struct client *client, struct consumer *
 	return rc;
 }
 
+/* The end that a deleted topic had says nothing about its successor, which may never reach it. */
+static bool part_is_stale(const struct range *r, const struct client *client,
+			  const struct range_part *part)
+{
+	struct uuid id;
+
+	if (part->is_done || !(r->stops_at_end || r->until.kind == PLACE_END))
+		return false;
+	id = range_topic_id(client, str_of(part->key.topic));
+	return !uuid_is_zero(id) && !uuid_is_zero(part->topic_id) && !uuid_eq(id, part->topic_id);
+}
+
 static bool part_ends(const struct range *r, struct consumer *k, struct range_part *part,
 		      int64_t now_ms)
 {
@@ -297,6 +317,11 @@ int range_step(struct range *r, struct client *client, struct consumer *k, struc
 		return rc;
 	/* One that has not ended decides the result, so the rest need not be looked at. */
 	LIST_FOREACH (&r->open, part, struct range_part, link) {
+		if (part_is_stale(r, client, part))
+			return err_set(
+				err, E_NOT_FOUND,
+				"topic '%s' was deleted and created again while it was being read",
+				part->key.topic);
 		if (!part_ends(r, k, part, now_ms))
 			return 0;
 		list_remove(&part->link);

@@ -14,6 +14,7 @@ struct range_part {
 	int64_t end_offset; /* records from here on are not shown; -1: no such bound */
 	bool is_done;       /* that end is reached */
 	bool is_paused;     /* and it is not fetched any more */
+	struct uuid topic_id; /* that the offsets belong to; zero: not known */
 	/* --tail */
 	int64_t first_offset; /* of the partition */
 	int64_t begin_offset; /* of the window that is being read */
@@ -69,8 +70,9 @@ struct range_part *range_part(struct range *r, struct str topic, int32_t partiti
  * callback that tells of them, in which brokers cannot be asked. */
 void range_assigned(struct range *r, struct consumer *k, const struct position *parts,
 		    size_t count);
-/* Between polls: begins with new partitions, and pauses those that have ended. 1: all have; 0; or
- * an error as range_resolve() has them. */
+/* Between polls: begins with new partitions, and pauses those that have ended. 1: all have; 0;
+ * E_NOT_FOUND if the topic whose current end was to be reached has been re-created; or an error as
+ * range_resolve() has them. */
 MUST_USE int range_step(struct range *r, struct client *client, struct consumer *k,
 			struct err *err);
 /* Goes back in a partition, which may have ended. Errors: consumer_seek()'s. */

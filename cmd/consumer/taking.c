@@ -186,9 +186,10 @@ static int taking_assign(struct consuming *k, struct position *parts, size_t cou
 static void taking_changed(struct client_watcher *w)
 {
 	struct consuming *k = CONTAINER_OF(w, struct consuming, watcher);
-	const struct client_topic *t = taking_topic(k);
+	const struct client_topic *t = k->part_count > 0 ? taking_topic(k) : NULL;
 
-	if (t && t->partition_count > k->part_count)
+	/* taking_step() looks for new partitions, and for a snapshot's re-created topics. */
+	if ((t && t->partition_count > k->part_count) || consumer_is_snapshot(k->args))
 		consumer_wake(k->consumer);
 }
 
@@ -204,9 +205,6 @@ static int taking_by_hand(struct consuming *k, struct err *err)
 		if (rc < 0)
 			return rc;
 		k->part_count = taking_topic(k)->partition_count;
-		k->watcher.metadata_changed = taking_changed;
-		k->is_watching = true;
-		client_watch(k->connection.client, &k->watcher);
 	}
 	rc = taking_list(k, 0, &parts, &count, err);
 	if (rc < 0)
@@ -262,13 +260,13 @@ static int taking_pattern(struct consuming *k, struct err *err)
 /* The topic has more partitions than we took: theirs are new, and read from their beginning. */
 static int taking_grow(struct consuming *k, struct err *err)
 {
-	const struct client_topic *t = k->is_watching ? taking_topic(k) : NULL;
+	const struct client_topic *t = k->part_count > 0 ? taking_topic(k) : NULL;
 	size_t old_count = (size_t)k->part_count, count;
 	struct position *parts;
 	int rc;
 
-	if (k->args->partition_count > 0 || k->part_count == 0 || !t ||
-	    t->partition_count <= k->part_count || range_has_end(&k->range))
+	if (k->args->partition_count > 0 || !t || t->partition_count <= k->part_count ||
+	    range_has_end(&k->range))
 		return 0;
 	k->part_count = t->partition_count;
 	rc = taking_list(k, 0, &parts, &count, err);
@@ -329,6 +327,8 @@ int taking_begin(struct consuming *k, struct err *err)
 		k->range.too_short = taking_too_short;
 		k->range.ctx = k;
 	}
+	k->watcher.metadata_changed = taking_changed;
+	client_watch(k->connection.client, &k->watcher);
 	if (args->topic && !*args->topic)
 		return err_set(
 			err, E_INVALID,
@@ -351,8 +351,7 @@ int taking_begin(struct consuming *k, struct err *err)
 
 void taking_fini(struct consuming *k)
 {
-	if (k->is_watching)
-		client_unwatch(&k->watcher);
+	client_unwatch(&k->watcher);
 	range_fini(&k->range);
 }
 

@@ -421,3 +421,23 @@ ends_at()
 	wait_for 60 read_slowly
 	[ "$(wc -c <printed)" -eq 500001 ]
 }
+
+@test "reading: --exit fails if the topic is re-created before its end is reached" {
+	local ours status=0
+
+	new_topic 1
+	seq -f "%0999.0f" 2000 | put "$T" -X batch.num.messages=16
+	mkfifo slow
+	read_topic --from-beginning --exit --command-property max.partition.fetch.bytes=20000 \
+		>slow 2>told 3>&- &
+	ours=$!
+	exec 5<slow
+	read -r <&5
+	kafka-topics --bootstrap-server "$BROKER" --delete --topic "$T"
+	wait_for 40 new_topic 1
+	cat <&5 >/dev/null
+	exec 5<&-
+	wait "$ours" || status=$?
+	[ "$status" -eq 5 ]
+	grep -q "topic '$T' was deleted and created again while it was being read" told
+}
