@@ -44,6 +44,7 @@ struct coordinator {
 	char *key;
 	size_t key_len;
 	int32_t node_id;		/* -1: not known */
+	int32_t last_node_id;		/* as last looked up, also once forgotten; -1 */
 	bool is_asking;
 	struct list_node waiting;	/* struct call, while is_asking */
 	struct call call;
@@ -180,5 +181,8 @@ void meta_lost(struct client *c, int32_t id);
 struct node *coord_node(struct call *call);
 void coord_release_all(struct client *c);	/* returns all such calls now */
 void coord_fini(struct client *c);
+/* E_UNREACHABLE if the group's coordinator cannot be connected to, or if there has been none for
+ * CLIENT_SILENCE_MS: a new cluster has none until it has created the offsets topic. Else 0. */
+MUST_USE int coord_check_group(struct client *c, struct str group, struct err *err);
 
 #endif

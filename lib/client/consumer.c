@@ -752,6 +752,7 @@ int consumer_check_reachable(struct consumer *k, struct err *err)
 {
 	struct client *c = k->client;
 	int64_t now = client_now(c);
+	bool needs_coordinator = k->parts.count == 0;
 	struct kpart *part;
 
 	if (client_api_version(c, -1, API_METADATA) < 0)
@@ -767,7 +768,10 @@ int consumer_check_reachable(struct consumer *k, struct err *err)
 		if (node_id < 0 && part->index < part->metadata->partition_count)
 			return err_set(err, E_UNREACHABLE, "%.*s-%d has no leader",
 				       STR(part->topic), part->index);
+		needs_coordinator |= !k->options.is_share && part->position == OFFSET_NONE;
 	}
+	if (needs_coordinator && !str_is_null(k->member.group))
+		return coord_check_group(c, k->member.group, err);
 	return 0;
 }
 

@@ -172,7 +172,8 @@ MUST_USE int consumer_pause(struct consumer *k, struct str topic, int32_t partit
 int64_t consumer_lag(const struct consumer *k, struct str topic, int32_t partition);
 
 /* Whether a lack of records means that there are none: 0, or E_UNREACHABLE if no broker is
- * connected, or an assigned partition has no leader or one that cannot be reached. */
+ * connected, an assigned partition has no leader or one that cannot be reached, or the same holds
+ * for the group's coordinator while an assignment or a committed offset is awaited. */
 MUST_USE int consumer_check_reachable(struct consumer *k, struct err *err);
 
 /* Commits the positions (what was handed out by polls before), or the given ones; waits. */

@@ -28,7 +28,7 @@ static struct coordinator *coord_make(struct client *c, enum target_kind kind, s
 	struct coordinator *co = xcalloc(1, sizeof(*co));
 
 	co->client = c;
-	co->node_id = -1;
+	co->node_id = co->last_node_id = -1;
 	list_init(&co->waiting);
 	co->key_len = name.len + 1;
 	co->key = xmalloc(co->key_len);
@@ -202,7 +202,7 @@ static void coord_done(struct call *call)
 	}
 	code = coord_answer(call, &node_id, &host, &port, &message);
 	if (!code) {
-		co->node_id = node_id;
+		co->node_id = co->last_node_id = node_id;
 		co->attempt_count = 0;
 		/* Its address may be news. */
 		if (!meta_node(c, node_id) && host.len) {
@@ -246,6 +246,21 @@ static void coord_again(struct timer *t)
 	co->is_asking = false;
 	coord_release(co);
 	call_route_all(co->client);
+}
+
+int coord_check_group(struct client *c, struct str group, struct err *err)
+{
+	const struct coordinator *co = coord_find(c, TARGET_GROUP, group);
+	const struct node *n = co && co->last_node_id >= 0 ? meta_node(c, co->last_node_id) : NULL;
+	const struct err *why = n ? node_failure(n) : NULL;
+
+	if (why)
+		return err_set(err, E_UNREACHABLE, "coordinator of %.*s: broker %d: %s", STR(group),
+			       n->id, why->text);
+	if (co && co->attempt_count > 0 &&
+	    client_now(c) - co->failing_since_ms >= CLIENT_SILENCE_MS)
+		return err_set(err, E_UNREACHABLE, "group %.*s has no coordinator", STR(group));
+	return 0;
 }
 
 void client_forget_coordinator(struct client *c, enum target_kind kind, struct str key)

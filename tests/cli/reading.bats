@@ -372,6 +372,14 @@ has_all()
 	done
 }
 
+lacks_coordinator()
+{
+	local status=0
+
+	"$KAVKA_BIN" consumer -b "$1" --topic t --group g --timeout-ms 5000 2>idle || status=$?
+	[ "$status" -eq 3 ] && grep -q "group g has no coordinator" idle
+}
+
 @test "reading: what a group waits for is told: a coordinator, a member that went without leaving" {
 	local gone ours port
 
@@ -383,6 +391,7 @@ has_all()
 	"$KAVKA_BIN" consumer -b "127.0.0.1:$port" --topic t --group g >printed 2>told 3>&- &
 	ours=$!
 	wait_for 40 grep -q "is offsets.topic.replication.factor of the brokers above their number" told
+	wait_for 60 lacks_coordinator "127.0.0.1:$port"
 	kill "$gone" "$ours"
 	wait "$gone" "$ours" || true
 

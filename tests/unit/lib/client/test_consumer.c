@@ -828,6 +828,37 @@ static void a_partition_without_a_leader_is_unreachable(void **state)
 	teardown(&f);
 }
 
+static bool has_three_coordinator_lookups(void *ctx)
+{
+	return ((struct mock *)ctx)->asked[API_FIND_COORDINATOR] >= 3;
+}
+
+static bool has_sent_join(void *ctx)
+{
+	return ((struct mock *)ctx)->asked[API_JOIN_GROUP] > 0;
+}
+
+static void a_member_without_a_coordinator_is_unreachable(void **state)
+{
+	struct fixture f;
+	struct err err = {0};
+
+	(void)state;
+	setup(&f, 1, "group.id=g");
+	f.m.scripts[API_API_VERSIONS] =
+		(struct mock_script){.wrong = MOCK_CLOSE, .count = 1000000, .node = 2};
+	f.m.scripts[API_JOIN_GROUP] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1};
+	subscribe(&f);
+	assert_int_equal(client_wait(f.c, has_three_coordinator_lookups, &f.m, WAIT_MS), 0);
+	assert_int_equal(consumer_check_reachable(f.k, &err), E_UNREACHABLE);
+	assert_non_null(strstr(err.text, "coordinator of g"));
+	/* A coordinator that delays the rebalance is reachable. */
+	f.m.scripts[API_API_VERSIONS].count = 0;
+	assert_int_equal(client_wait(f.c, has_sent_join, &f.m, WAIT_MS), 0);
+	assert_int_equal(consumer_check_reachable(f.k, &err), 0);
+	teardown(&f);
+}
+
 static void a_refused_member_of_the_new_protocol_is_told(void **state)
 {
 	struct fixture f;
@@ -941,6 +972,7 @@ int main(void)
 		cmocka_unit_test(a_missing_partition_is_looked_up_with_a_backoff),
 		cmocka_unit_test(leader_epochs_are_checked_with_one_request),
 		cmocka_unit_test(a_partition_without_a_leader_is_unreachable),
+		cmocka_unit_test(a_member_without_a_coordinator_is_unreachable),
 		cmocka_unit_test(a_refused_member_of_the_new_protocol_is_told),
 		cmocka_unit_test(a_member_that_was_thrown_out_comes_back),
 		cmocka_unit_test(a_group_that_refuses_the_member_is_told),
