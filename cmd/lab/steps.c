@@ -7,16 +7,53 @@
 #define STOP_MS 30000
 #define KILL_MS 30000
 
-/* Asks for the same of each node; what each refuses is the error, the others go on. */
-static int step_each(const struct lab *lab, uint64_t nodes, const char *verb, struct err *err)
+#define IN(state) (1u << NODE_##state)
+#define WITH_PROCESS (IN(RUNNING) | IN(PAUSED))
+
+/* A verb that does the same to each of some nodes. */
+struct step {
+	const char *verb;   /* the agent's */
+	const char *what;   /* what the nodes are then */
+	const char *nobody; /* the message if it applies to no node */
+	unsigned states;    /* of the nodes that it applies to */
+	bool has_default;   /* without words, it is done to all of those */
+	bool begins;        /* nodes: wait until they serve */
+	int64_t ends_ms;    /* nodes: wait so long until they have ended; 0: they do not */
+};
+
+static const struct step step_stop = {.verb = "stop",
+				      .what = "stopped",
+				      .nobody = "no node is running",
+				      .states = WITH_PROCESS,
+				      .ends_ms = STOP_MS};
+
+static uint64_t nodes_in(const struct lab *lab, const struct lab_status *status, unsigned states)
+{
+	uint64_t nodes = 0;
+
+	for (unsigned i = 0; i < lab->node_count; i++)
+		if (states & (1u << status->nodes[lab->nodes[i].id].state))
+			nodes |= END_BIT(lab->nodes[i].id);
+	return nodes;
+}
+
+/* Sends the verb to each node; the first refusal is the error, and the others go on. With
+ * `may_skip`, a node that it does not apply to is removed from `nodes` instead. That is decided
+ * after the refusal, because a node can exit at any time. */
+static int step_each(const struct lab *lab, const struct step *step, uint64_t *nodes, bool may_skip,
+		     struct err *err)
 {
 	int rc = 0;
 
 	for (int id = 1; id < LAB_ENDS_MAX; id++) {
+		struct lab_status status;
 		struct err own = {0};
-		int one = nodes & END_BIT(id) ? ask(lab, NULL, &own, "%s %d", verb, id) : 0;
+		int one = *nodes & END_BIT(id) ? ask(lab, NULL, &own, "%s %d", step->verb, id) : 0;
 
-		if (one < 0 && rc == 0)
+		if (one == E_INVALID && may_skip && ask_status(lab, &status, NULL) == 0 &&
+		    !(nodes_in(lab, &status, step->states) & END_BIT(id)))
+			*nodes &= ~END_BIT(id);
+		else if (one < 0 && rc == 0)
 			rc = err_set(err, one, "%s", err_message(&own));
 		if (one == E_NOT_FOUND)
 			break;
@@ -50,21 +87,6 @@ static int step_ready(struct run *run, const struct lab *lab, uint64_t nodes, st
 	return rc;
 }
 
-/* The nodes in some state, for a verb without words. */
-static uint64_t nodes_in(const struct lab *lab, const struct lab_status *status, bool has_process,
-			 bool is_paused)
-{
-	uint64_t nodes = 0;
-
-	for (unsigned i = 0; i < lab->node_count; i++) {
-		const struct node_status *n = &status->nodes[lab->nodes[i].id];
-
-		if ((n->pid > 0) == has_process && (n->state == NODE_PAUSED) == is_paused)
-			nodes |= END_BIT(lab->nodes[i].id);
-	}
-	return nodes;
-}
-
 static int step_open(struct run *run, void *args, struct lab *lab, struct lab_status *status,
 		     struct err *err)
 {
@@ -88,24 +110,12 @@ static void step_say(const struct lab *lab, uint64_t nodes, const char *what)
 
 /* ---- The verbs ---------------------------------------------------------------------------- */
 
-/* A verb that does the same to each of some nodes. */
-struct step {
-	const char *verb;   /* the agent's */
-	const char *what;   /* what the nodes are then */
-	const char *nobody; /* there is none it could be done to; NULL: nodes must be named */
-	bool has_process, is_paused; /* those it is done to when none is named */
-	bool begins;                 /* nodes: wait until they serve */
-	int64_t ends_ms;             /* nodes: wait so long until they have ended; 0: they do not */
-};
-
 static int step_nodes(struct run *run, const struct lab *lab, const struct lab_status *status,
 		      const struct step *step, uint64_t *nodes, struct err *err)
 {
-	uint64_t unnamed = 0;
+	uint64_t unnamed = step->has_default ? nodes_in(lab, status, step->states) : 0;
 
-	if (step->nobody)
-		unnamed = nodes_in(lab, status, step->has_process, step->is_paused);
-	if (step->nobody && unnamed == 0 && run->word_count == 0)
+	if (step->has_default && unnamed == 0 && run->word_count == 0)
 		return err_set(err, E_USAGE, "%s", step->nobody);
 	return lab_words(run, lab, unnamed, nodes, err);
 }
@@ -116,12 +126,17 @@ static int step_run(struct run *run, void *args, const struct step *step)
 	struct lab lab;
 	struct err err = {0};
 	uint64_t nodes = 0;
+	bool is_all = run->word_count == 0 || strcmp(run->words[0], "all") == 0;
 	int rc = step_open(run, args, &lab, &status, &err);
 
 	if (rc == 0)
 		rc = step_nodes(run, &lab, &status, step, &nodes, &err);
 	if (rc == 0)
-		rc = step_each(&lab, nodes, step->verb, &err);
+		rc = step_each(&lab, step, &nodes, is_all, &err);
+	if (rc == 0 && nodes == 0) {
+		output_note(run, "%s", step->nobody);
+		return lab_end(run, rc, &err);
+	}
 	if (rc == 0 && step->begins)
 		rc = step_ready(run, &lab, nodes, &err);
 	if (rc == 0 && step->ends_ms)
@@ -136,6 +151,8 @@ int lab_start_run(struct run *run, void *args)
 	static const struct step start = {.verb = "start",
 					  .what = "running",
 					  .nobody = "all nodes run already",
+					  .states = ~WITH_PROCESS,
+					  .has_default = true,
 					  .begins = true};
 
 	return step_run(run, args, &start);
@@ -143,21 +160,26 @@ int lab_start_run(struct run *run, void *args)
 
 int lab_stop_run(struct run *run, void *args)
 {
-	static const struct step stop = {.verb = "stop", .what = "stopped", .ends_ms = STOP_MS};
-
-	return step_run(run, args, &stop);
+	return step_run(run, args, &step_stop);
 }
 
 int lab_kill_run(struct run *run, void *args)
 {
-	static const struct step kill = {.verb = "kill", .what = "killed", .ends_ms = KILL_MS};
+	static const struct step kill = {.verb = "kill",
+					 .what = "killed",
+					 .nobody = "no node is running",
+					 .states = WITH_PROCESS,
+					 .ends_ms = KILL_MS};
 
 	return step_run(run, args, &kill);
 }
 
 int lab_pause_run(struct run *run, void *args)
 {
-	static const struct step pause = {.verb = "pause", .what = "paused"};
+	static const struct step pause = {.verb = "pause",
+					  .what = "paused",
+					  .nobody = "no node is running",
+					  .states = IN(RUNNING)};
 
 	return step_run(run, args, &pause);
 }
@@ -167,21 +189,19 @@ int lab_resume_run(struct run *run, void *args)
 	static const struct step resume = {.verb = "resume",
 					   .what = "running again",
 					   .nobody = "no node is paused",
-					   .has_process = true,
-					   .is_paused = true};
+					   .states = IN(PAUSED),
+					   .has_default = true};
 
 	return step_run(run, args, &resume);
 }
 
-static int restart_one(struct run *run, const struct lab *lab, int id, bool runs, struct err *err)
+static int restart_one(struct run *run, const struct lab *lab, int id, struct err *err)
 {
-	int rc = 0;
+	uint64_t stopping = END_BIT(id);
+	int rc = step_each(lab, &step_stop, &stopping, true, err);
 
-	if (runs) {
-		rc = ask(lab, NULL, err, "stop %d", id);
-		if (rc == 0)
-			rc = ask_until_ended(lab, END_BIT(id), STOP_MS, err);
-	}
+	if (rc == 0)
+		rc = ask_until_ended(lab, stopping, STOP_MS, err);
 	if (rc == 0)
 		rc = ask(lab, NULL, err, "start %d", id);
 	return rc < 0 ? rc : step_ready(run, lab, END_BIT(id), err);
@@ -219,13 +239,13 @@ int lab_restart_run(struct run *run, void *args)
 	if (rc == 0)
 		rc = restart_change(run, &lab, args, nodes, &err);
 	is_whole = rc == 0 && status.cuts.group_count == 0 &&
-		   nodes_in(&lab, &status, true, false) == lab_node_mask(&lab);
+		   nodes_in(&lab, &status, IN(RUNNING)) == lab_node_mask(&lab);
 	for (unsigned i = 0; i < lab.node_count && rc == 0; i++) {
 		int id = lab.nodes[i].id;
 
 		if (!(nodes & END_BIT(id)))
 			continue;
-		rc = restart_one(run, &lab, id, status.nodes[id].pid > 0, &err);
+		rc = restart_one(run, &lab, id, &err);
 		if (rc == 0 && is_whole)
 			rc = probe_until_in_sync(&lab, lab_node_mask(&lab), &err);
 		if (rc == 0)

@@ -371,7 +371,7 @@ says()
 }
 
 @test "lab up: of several at once each sees which ports are taken" {
-	local port pids=() up=0
+	local port pids=() up=()
 
 	read -r port <<<"$(free_ports 1)"
 	for i in 1 2 3 4; do
@@ -380,13 +380,33 @@ says()
 	done
 	for i in 1 2 3 4; do
 		if wait "${pids[i - 1]}"; then
-			up=$((up + 1))
-			lab reset --name "$T-$i" --quiet
+			up+=("$T-$i")
 		else
 			grep -q "of the 1 ports from $port on some are taken" "up-$i" || { cat "up-$i" >&2; false; }
 		fi
 	done
-	[ "$up" -eq 1 ]
+	[ "${#up[@]}" -eq 1 ]
+	# Only now: a reset frees the port for those that still wait for their turn.
+	lab reset --name "${up[0]}" --quiet
+}
+
+@test "lab: all skips the nodes that a subcommand does not apply to" {
+	lab up 2 --name "$T" --port 0 --no-profile 3>&-
+	lab kill 2 --name "$T"
+	run -0 lab pause all --name "$T"
+	out "node 1 is paused"
+	run -0 lab resume all --name "$T"
+	out "node 1 is running again"
+	run -0 lab start all --name "$T"
+	out_has "node 2 is running"
+	lab kill 1 --name "$T"
+	run -0 lab kill all --name "$T"
+	out "node 2 is killed"
+	run -0 --separate-stderr lab stop all --name "$T"
+	err_has "no node is running"
+	run -1 --separate-stderr lab stop 1 --name "$T"
+	err_has "node 1 does not run: it is killed"
+	lab reset --name "$T" --quiet
 }
 
 @test "lab: the TAB key knows subcommands, nodes and labs" {
