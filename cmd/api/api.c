@@ -223,6 +223,12 @@ find_supported(const struct api_versions_response *r, int16_t key)
 	return NULL;
 }
 
+static void name_software(struct api_versions_request *request)
+{
+	request->client_software_name = STR_LIT("kavka");
+	request->client_software_version = STR_LIT(KAVKA_VERSION);
+}
+
 /* The highest version of both, unless one is asked for. Connects to whom we ask. */
 static int asking_version(struct asking *k, struct err *err)
 {
@@ -231,8 +237,7 @@ static int asking_version(struct asking *k, struct err *err)
 	struct api_versions_response *response;
 	int rc;
 
-	request->client_software_name = STR_LIT("kavka");
-	request->client_software_version = STR_LIT(KAVKA_VERSION);
+	name_software(request);
 	rc = client_call(k->client, k->target, API_API_VERSIONS, request, &k->run->arena,
 			 (void **)&response, NULL, err);
 	if (rc < 0)
@@ -261,6 +266,9 @@ static int asking_parse(struct asking *k, struct err *err)
 
 	k->request = arena_zalloc(&k->run->arena, m->body->size);
 	rc = message_from_json_typed(m, k->version, k->json, &k->run->arena, k->request, err);
+	/* Brokers reject the defaults of these fields, which are empty. */
+	if (rc == 0 && k->api->key == API_API_VERSIONS && json_object_size(k->json) == 0)
+		name_software(k->request);
 	return rc == E_INVALID ? err_add(err, E_USAGE, "the request") : rc;
 }
 

@@ -48,6 +48,14 @@ json()
 	[ "$(json '.apiKeys[] | select(.apiKey == 3).minVersion')" -ge 0 ]
 }
 
+@test "api: ApiVersions without fields is valid, and given fields are sent as they are" {
+	run --separate-stderr api ApiVersions
+	expect 0
+	[ "$(json '.apiKeys | length')" -gt 0 ]
+	run --separate-stderr api ApiVersions '{"clientSoftwareName":""}'
+	err_has INVALID_REQUEST
+}
+
 @test "api: an answer leaves out what its version has no place for" {
 	local version
 
