@@ -126,8 +126,6 @@ void idempotence_assign(struct producer *p, struct pbatch *b)
 
 void idempotence_gave_up(struct producer *p, struct pbatch *b)
 {
-	struct pbatch *other;
-
 	if (!p->is_idempotent || !b->has_sequence || b->producer_id != p->producer_id)
 		return;
 	/* The transaction is aborted, and the next one has another epoch. */
@@ -138,10 +136,14 @@ void idempotence_gave_up(struct producer *p, struct pbatch *b)
 		idempotence_renew(p);
 		return;
 	}
-	LIST_FOREACH(&b->part->batches, other, struct pbatch, link)
-		if (other != b && other->has_sequence && other->producer_id == p->producer_id)
-			other->base_sequence =
-				sequence_add(other->base_sequence, -(int32_t)b->record_count);
+	/* Earlier batches may be waiting for a retry: they keep their sequences. */
+	for (struct list_node *at = b->link.next; at != &b->part->batches; at = at->next) {
+		struct pbatch *later = LIST_ENTRY(at, struct pbatch, link);
+
+		if (later->has_sequence && later->producer_id == p->producer_id)
+			later->base_sequence =
+				sequence_add(later->base_sequence, -(int32_t)b->record_count);
+	}
 	b->part->next_sequence = sequence_add(b->part->next_sequence, -(int32_t)b->record_count);
 }
 

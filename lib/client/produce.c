@@ -427,6 +427,7 @@ static struct pbatch *split_half(struct pbatch *b, uint32_t first, uint32_t coun
 	half->part = b->part;
 	half->begun_ms = b->begun_ms;
 	half->is_closed = true;
+	half->may_be_written = b->may_be_written;
 	half->record_count = count;
 	half->has_sequence = b->has_sequence;
 	half->producer_id = b->producer_id;
@@ -538,6 +539,21 @@ static void produce_broken(struct producer *p, struct pbatch *b, const struct ca
 	produce_report(b, E_TIMEOUT, &err, -1, -1);
 }
 
+/* Whether a broker can return this error for a batch that it has appended: a leader that resigns
+ * while it waits for its followers returns NOT_LEADER_OR_FOLLOWER. */
+static bool produce_error_is_ambiguous(int code)
+{
+	switch (code) {
+	case KERR_KAFKA_STORAGE_ERROR:
+	case KERR_NETWORK_EXCEPTION:
+	case KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND:
+	case KERR_NOT_LEADER_OR_FOLLOWER:
+	case KERR_REQUEST_TIMED_OUT:
+	case KERR_UNKNOWN_SERVER_ERROR: return true;
+	default: return false;
+	}
+}
+
 static void produce_refused(struct producer *p, struct pbatch *b,
 			    const struct produce_response_partition_produce_response *r)
 {
@@ -545,6 +561,7 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 	struct err err = {0};
 	bool is_first = LIST_FIRST(&b->part->batches, struct pbatch, link) == b;
 
+	b->may_be_written |= produce_error_is_ambiguous(code);
 	err_set(&p->trouble, E_KAFKA, "%.*s-%d: %s", STR(b->part->topic->name), b->part->index,
 		kafka_error_text(code));
 	if (r->current_leader.leader_id >= 0)
@@ -576,9 +593,6 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 		}
 	}
 	if (kafka_error_is_retriable(code) && produce_may_retry(p, b)) {
-		/* After these it may be in the leader's log. */
-		if (code == KERR_REQUEST_TIMED_OUT || code == KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND)
-			b->may_be_written = true;
 		/* The end of the transaction before is still being written: no fault of this one.
 		 */
 		if (code == KERR_CONCURRENT_TRANSACTIONS)

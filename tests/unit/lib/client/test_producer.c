@@ -486,6 +486,70 @@ static void a_failed_batch_tells_whether_it_may_be_written(void **state)
 	}
 }
 
+static void errors_that_can_follow_the_append_leave_the_outcome_open(void **state)
+{
+	static const int codes[] = {KERR_REQUEST_TIMED_OUT, KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+				    KERR_NOT_LEADER_OR_FOLLOWER, KERR_KAFKA_STORAGE_ERROR,
+				    KERR_UNKNOWN_SERVER_ERROR};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(codes); i++) {
+		struct fixture f;
+
+		setup(&f, 1, 1, "retries=0");
+		f.m.scripts[API_PRODUCE] =
+			(struct mock_script){.wrong = MOCK_ERROR, .code = codes[i], .count = 1};
+		send_some(&f, 1, 0);
+		assert_true(producer_flush(f.p, -1, NULL) < 0);
+		assert_true(f.may_be_written);
+		teardown(&f);
+	}
+}
+
+/* The broker would acknowledge the next batch as a duplicate, and drop it. */
+static void the_sequence_of_a_batch_that_a_former_leader_failed_is_not_reused(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, 1, "enable.idempotence=true retries=1");
+	send_some(&f, 1, 0);
+	flush(&f);
+	f.m.scripts[API_PRODUCE] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_NOT_LEADER_OR_FOLLOWER, .count = 2};
+	send_some(&f, 1, 0);
+	assert_true(producer_flush(f.p, -1, NULL) < 0);
+	/* It was appended and replicated before the leader resigned. */
+	f.m.parts[0].next_sequence++;
+	f.m.parts[0].end_offset++;
+	send_some(&f, 1, 0);
+	assert_int_equal(producer_flush(f.p, -1, NULL), 0);
+	assert_int_equal(f.m.parts[0].end_offset, 3);
+	teardown(&f);
+}
+
+static void a_refused_batch_leaves_the_sequences_of_earlier_ones_alone(void **state)
+{
+	static const uint8_t large[1000];
+	const struct producer_record record = {
+		.topic = STR_LIT("t"), .timestamp = 1000, .value = {NULL, large, sizeof(large)}};
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, 1, "linger.ms=0");
+	f.m.batch_bytes_max = sizeof(large);
+	send_some(&f, 1, 0);
+	flush(&f);
+	f.m.scripts[API_PRODUCE] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_NOT_ENOUGH_REPLICAS, .count = 1};
+	send_some(&f, 1, 0);
+	assert_int_equal(producer_send(f.p, &record, NULL), 0);
+	assert_int_equal(producer_flush(f.p, -1, NULL), E_KAFKA);
+	assert_int_equal(f.acked, 2);
+	check_log(&f, 0, 2);
+	teardown(&f);
+}
+
 static void nothing_follows_a_failed_batch_if_the_producer_is_to_stop(void **state)
 {
 	struct fixture f;
@@ -544,6 +608,9 @@ int main(void)
 		cmocka_unit_test(a_topic_that_does_not_come_is_named),
 		cmocka_unit_test(acks_0_is_done_when_sent),
 		cmocka_unit_test(a_failed_batch_tells_whether_it_may_be_written),
+		cmocka_unit_test(a_refused_batch_leaves_the_sequences_of_earlier_ones_alone),
+		cmocka_unit_test(errors_that_can_follow_the_append_leave_the_outcome_open),
+		cmocka_unit_test(the_sequence_of_a_batch_that_a_former_leader_failed_is_not_reused),
 		cmocka_unit_test(nothing_follows_a_failed_batch_if_the_producer_is_to_stop),
 		cmocka_unit_test(a_new_topic_does_not_refresh_the_known_ones),
 	};
