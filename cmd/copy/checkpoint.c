@@ -9,6 +9,9 @@
  * Wherever a partition begins, that is committed with the stamp before its first record is sent. So
  * the decision is made once, while the target is still as it was found.
  *
+ * The stamp is followed by the topic's layout, so that records keep their partitions after either
+ * topic has grown: the partition counts no longer tell then.
+ *
  * The default group is named after FROM and TO only, but copies into different clusters must share
  * neither partitions nor offsets. So it belongs to the target cluster that commits to it first, and
  * the others append their cluster id to its name. While it has no offsets, only the member that is
@@ -28,6 +31,12 @@
 #define COMMIT_MS 1000
 /* Offsets in one request: the coordinator writes them as one batch, of 1 MB at most by default. */
 #define COMMIT_OFFSETS_MAX 1000
+
+static const char *const layout_suffixes[] = {
+	[LAYOUT_BY_KEY] = "",
+	[LAYOUT_KEPT] = " kept",
+	[LAYOUT_MIRRORED] = " mirrored",
+};
 
 /* ---- Names ----------------------------------------------------------------------------------- */
 
@@ -75,7 +84,19 @@ static bool is_stamp(struct str metadata)
 	       memcmp(metadata.data, STAMP_PREFIX, strlen(STAMP_PREFIX)) == 0;
 }
 
-/* What follows the last slash is the target's topic id. */
+/* The enum copy_layout in an offset's metadata; -1 if it lacks the topic's stamp. */
+static int stamp_layout(const struct copy_topic *t, struct str metadata)
+{
+	if (metadata.len < t->stamp.len || memcmp(metadata.data, t->stamp.data, t->stamp.len) != 0)
+		return -1;
+	metadata = (struct str){metadata.data + t->stamp.len, metadata.len - t->stamp.len};
+	for (size_t i = 0; i < ARRAY_LEN(layout_suffixes); i++)
+		if (str_is(metadata, layout_suffixes[i]))
+			return (int)i;
+	return -1;
+}
+
+/* What follows the last slash is the target's topic id, and the layout. */
 static bool stamp_has_target_cluster(struct str stamp, struct str cluster_id)
 {
 	while (stamp.len > 0 && stamp.data[stamp.len - 1] != '/')
@@ -199,28 +220,41 @@ static enum owner offset_owner(const struct copying *c, const struct position *a
 	return at->offset > 0 ? OWNER_LIKELY_OTHER : OWNER_NONE;
 }
 
-/* An enum owner, or an error. */
-static int group_owner(struct copying *c, struct str group, struct err *err)
+/* The group's offsets for all partitions of the plan. */
+static int group_offsets(struct copying *c, struct str group, struct arena *arena,
+			 struct position **out, size_t *count, struct err *err)
 {
-	struct position *wanted = NULL, *at;
-	size_t count = 0, cap = 0;
-	enum owner owner = OWNER_NONE;
-	struct arena arena;
+	struct position *wanted = NULL;
+	size_t cap = 0;
 	int rc;
 
+	*count = 0;
 	for (size_t i = 0; i < c->plan_count; i++) {
 		for (int32_t j = 0; j < c->plan[i]->part_count; j++) {
-			wanted = grow_array(wanted, count, &cap, sizeof(*wanted));
-			wanted[count++] =
+			wanted = grow_array(wanted, *count, &cap, sizeof(*wanted));
+			wanted[(*count)++] =
 				(struct position){.topic = c->plan[i]->name, .partition = j};
 		}
 	}
+	rc = checkpoint_fetch(c, group, false, wanted, count, arena, out, err);
+	free(wanted);
+	return rc;
+}
+
+/* An enum owner, or an error. */
+static int group_owner(struct copying *c, struct str group, struct err *err)
+{
+	enum owner owner = OWNER_NONE;
+	struct position *at;
+	struct arena arena;
+	size_t count;
+	int rc;
+
 	arena_init(&arena);
-	rc = checkpoint_fetch(c, group, false, wanted, &count, &arena, &at, err);
+	rc = group_offsets(c, group, &arena, &at, &count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		owner = MAX(owner, offset_owner(c, &at[i]));
 	arena_fini(&arena);
-	free(wanted);
 	return rc < 0 ? rc : (int)owner;
 }
 
@@ -260,6 +294,28 @@ int checkpoint_choose_group(struct copying *c, struct err *err)
 	return 0;
 }
 
+int checkpoint_recall(struct copying *c, struct err *err)
+{
+	struct position *at;
+	struct arena arena;
+	size_t count;
+	int rc;
+
+	if (c->plan_count == 0)
+		return 0;
+	arena_init(&arena);
+	rc = group_offsets(c, c->group, &arena, &at, &count, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		const struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
+		int layout = part ? stamp_layout(part->topic, at[i].metadata) : -1;
+
+		if (part && layout > (int)part->topic->layout)
+			part->topic->layout = (enum copy_layout)layout;
+	}
+	arena_fini(&arena);
+	return rc;
+}
+
 /* For a member of a group that had no offsets. 1: it may go on, 0: not yet, or an error. */
 static int group_claim(struct copying *c, struct err *err)
 {
@@ -283,7 +339,7 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 
 	if (part->must_seek || at->offset < 0)
 		return part->start_offset;
-	if (str_eq(at->metadata, t->stamp))
+	if (stamp_layout(t, at->metadata) >= 0)
 		return at->offset;
 	if (!is_stamp(at->metadata) && t->target->had_records) {
 		if (!t->is_adoption_noted)
@@ -321,7 +377,8 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 	/* Neither fails: the partition is assigned. */
 	(void)!consumer_seek(c->consumer, t->name, part->index, offset);
 	(void)!consumer_pause(c->consumer, t->name, part->index, false);
-	if (part->must_seek || offset != at->offset || !str_eq(at->metadata, t->stamp))
+	if (part->must_seek || offset != at->offset ||
+	    stamp_layout(t, at->metadata) < (int)t->layout)
 		checkpoint_advance(c, part, offset);
 	part_check_done(c, part, offset);
 }
@@ -335,7 +392,7 @@ static bool part_is_wanted(const struct copy_part *part)
 
 static void part_load(struct copying *c, struct copy_part *part, const struct position *at)
 {
-	bool is_ours = str_eq(at->metadata, part->topic->stamp);
+	bool is_ours = stamp_layout(part->topic, at->metadata) >= 0;
 
 	if (is_ours && at->offset >= part->doubt_offset)
 		part_count_copied(c, part, part->doubt_count);
@@ -400,16 +457,22 @@ int checkpoint_load(struct copying *c, struct err *err)
 int checkpoint_write(struct copying *c, struct err *err)
 {
 	struct position *at = xcalloc(c->dirty_count + 1, sizeof(*at));
+	struct arena arena;
 	int rc = 0;
 
-	for (size_t i = 0; i < c->dirty_count; i++)
+	arena_init(&arena);
+	for (size_t i = 0; i < c->dirty_count; i++) {
+		const struct copy_topic *t = c->dirty[i]->topic;
+
 		at[i] = (struct position){
-			.topic = c->dirty[i]->topic->name,
+			.topic = t->name,
 			.partition = c->dirty[i]->index,
 			.offset = c->dirty[i]->next_offset,
 			.leader_epoch = -1,
-			.metadata = c->dirty[i]->topic->stamp,
+			.metadata = str_of(arena_printf(&arena, "%.*s%s", STR(t->stamp),
+							layout_suffixes[t->layout])),
 		};
+	}
 	for (size_t i = 0; rc == 0 && i < c->dirty_count; i += COMMIT_OFFSETS_MAX) {
 		size_t count = MIN(c->dirty_count - i, (size_t)COMMIT_OFFSETS_MAX);
 		const struct producer_group group = {
@@ -426,6 +489,7 @@ int checkpoint_write(struct copying *c, struct err *err)
 		else
 			rc = consumer_commit_positions(c->consumer, at + i, count, err);
 	}
+	arena_fini(&arena);
 	free(at);
 	return rc;
 }

@@ -17,12 +17,22 @@
 
 #define COPY_NO_END INT64_MAX
 
+/* How the records of a source topic are placed in its target; each level includes the one before.
+ */
+enum copy_layout {
+	LAYOUT_BY_KEY,
+	LAYOUT_KEPT,     /* in the partition of the same index, if there is one */
+	LAYOUT_MIRRORED, /* the target was created for this source alone, and grows with it */
+};
+
 struct copy_target {
 	struct map_node node;
 	struct str name;
 	struct uuid id;          /* zero before Kafka 2.8 */
 	int32_t partition_count; /* 0: not known to exist */
 	bool is_created;         /* by this run */
+	bool is_shared;          /* by several source topics */
+	bool cannot_grow;        /* the cluster has refused to add partitions */
 	bool is_inspected;       /* `had_records` is known */
 	bool had_records;        /* when this run first saw the topic of this id */
 };
@@ -51,11 +61,12 @@ struct copy_topic {
 	struct str name;
 	struct uuid id;
 	struct copy_target *target;
-	struct str stamp; /* the metadata of its offsets: see checkpoint.c */
+	struct str stamp; /* identifies its offsets: see checkpoint.c */
+	enum copy_layout layout;
 	struct copy_part *parts;
 	int32_t part_count;
 	bool is_planned; /* in this session */
-	bool is_restart_noted, is_adoption_noted, is_gap_noted;
+	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted;
 	int64_t copied_count;
 };
 
@@ -123,6 +134,8 @@ MUST_USE int plan_init(struct copying *c, struct err *err);
 void plan_fini(struct copying *c);
 /* Fills c->plan from the clusters' present state, and creates the targets that are missing. */
 MUST_USE int plan_make(struct copying *c, struct err *err);
+/* After checkpoint_recall(): adds partitions to the targets whose sources have grown. */
+MUST_USE int plan_grow_targets(struct copying *c, struct err *err);
 /* Between these two, a change of the metadata fails the session or sets c->is_outdated. */
 void plan_watch(struct copying *c);
 void plan_unwatch(struct copying *c);
@@ -132,12 +145,16 @@ struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t i
 /* targets.c: creates the target of each of these topics; no two have the same. */
 MUST_USE int targets_create(struct copying *c, struct copy_topic *const *topics, size_t count,
 			    struct err *err);
+/* Gives the target as many partitions as `t` has, or sets its `cannot_grow`. */
+MUST_USE int targets_grow(struct copying *c, const struct copy_topic *t, struct err *err);
 
 /* checkpoint.c */
 /* Names the group. */
 void checkpoint_init(struct copying *c);
 /* After plan_make(): changes to another group if the default one is another target cluster's. */
 MUST_USE int checkpoint_choose_group(struct copying *c, struct err *err);
+/* After checkpoint_choose_group(): raises the topics' layouts to those of their offsets. */
+MUST_USE int checkpoint_recall(struct copying *c, struct err *err);
 void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id);
 /* Positions the partitions that were assigned, and finds out which ones other runs have finished.
  * What it leaves dirty must be committed before the next record is sent. */

@@ -356,6 +356,8 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct r
 {
 	const struct copy_target *target = part->topic->target;
 	const struct record *r = view->record;
+	bool keeps_partition =
+		part->topic->layout != LAYOUT_BY_KEY && part->index < target->partition_count;
 	struct record_header header, *headers = NULL;
 	const uint8_t *pos = NULL;
 	size_t count = 0, cap = 0;
@@ -370,9 +372,7 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct r
 	rc = copying_send(c,
 			  &(struct producer_record){
 				  .topic = target->name,
-				  .partition = target->partition_count == part->topic->part_count
-						       ? part->index
-						       : -1,
+				  .partition = keeps_partition ? part->index : -1,
 				  .timestamp = r->timestamp,
 				  .key = r->key,
 				  .value = r->value,
@@ -381,7 +381,8 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct r
 			  },
 			  err);
 	free(headers);
-	return rc;
+	/* The producer may have its metadata from a broker that lacks a new partition. */
+	return rc == E_INVALID && keeps_partition ? E_AGAIN : rc;
 }
 
 /* Unless it fails or the run is to end, the whole batch is taken: the consumer is past it. */
@@ -586,6 +587,10 @@ static int session_run(struct copying *c, struct err *err)
 
 	if (rc == 0)
 		rc = checkpoint_choose_group(c, err);
+	if (rc == 0)
+		rc = checkpoint_recall(c, err);
+	if (rc == 0)
+		rc = plan_grow_targets(c, err);
 	if (rc == 0) {
 		plan_watch(c);
 		rc = session_copy(c, err);

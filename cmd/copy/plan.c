@@ -22,6 +22,7 @@ static int plan_targets(struct copying *c, struct err *err);
 static int plan_inspect_targets(struct copying *c, struct err *err);
 static int plan_ranges(struct copying *c, struct err *err);
 static int plan_target_cluster(struct copying *c, struct err *err);
+static enum copy_layout plan_layout(const struct copying *c, const struct copy_topic *t);
 
 int plan_init(struct copying *c, struct err *err)
 {
@@ -63,8 +64,10 @@ int plan_make(struct copying *c, struct err *err)
 		rc = plan_ranges(c, err);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < c->plan_count; i++)
+	for (size_t i = 0; i < c->plan_count; i++) {
+		c->plan[i]->layout = plan_layout(c, c->plan[i]);
 		checkpoint_stamp(c, c->plan[i], source_id);
+	}
 	c->has_planned = true;
 	return 0;
 }
@@ -136,6 +139,7 @@ static void plan_add(struct copying *c, const struct metadata_response_topic *m)
 		t = arena_zalloc(&c->arena, sizeof(*t));
 		t->name = str_dup(&c->arena, m->name);
 		t->target = plan_target(c, plan_target_name(c, m->name));
+		t->target->is_shared |= c->known_count > 0 && c->known[0]->target == t->target;
 		map_put(&c->topics, &t->node, t->name.data, t->name.len);
 		c->known = grow_array(c->known, c->known_count, &c->known_cap,
 				      sizeof(struct copy_topic *));
@@ -283,6 +287,48 @@ static int plan_targets(struct copying *c, struct err *err)
 		    uuid_eq(t->id, t->target->id))
 			rc = err_set(err, E_USAGE, "'%.*s' cannot be copied to itself",
 				     STR(t->name));
+	}
+	return rc;
+}
+
+/* As far as this session can tell; the committed offsets may know better. */
+static enum copy_layout plan_layout(const struct copying *c, const struct copy_topic *t)
+{
+	if (c->options.pipe || t->target->partition_count != t->part_count)
+		return LAYOUT_BY_KEY;
+	return t->target->is_created ? LAYOUT_MIRRORED : LAYOUT_KEPT;
+}
+
+int plan_grow_targets(struct copying *c, struct err *err)
+{
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < c->plan_count; i++) {
+		struct copy_topic *t = c->plan[i];
+		const struct copy_target *target = t->target;
+
+		if (t->layout == LAYOUT_BY_KEY || target->partition_count >= t->part_count)
+			continue;
+		/* Adding partitions would move the keys of the other sources. */
+		if (t->layout == LAYOUT_MIRRORED && !target->is_shared && !target->cannot_grow) {
+			rc = targets_grow(c, t, err);
+			if (rc == 0)
+				rc = plan_look_up(c, &t, 1, err);
+			if (rc == 0 && !target->cannot_grow &&
+			    target->partition_count < t->part_count)
+				rc = err_set(err, E_AGAIN,
+					     "the new partitions of '%.*s' are not ready",
+					     STR(target->name));
+		}
+		if (rc < 0 || target->partition_count >= t->part_count || t->is_growth_noted)
+			continue;
+		t->is_growth_noted = true;
+		copying_note(
+			c,
+			"%.*s has grown to %d partitions: the records of those that %.*s lacks "
+			"are partitioned by key; kavka topics alter %.*s -p %d adds them",
+			STR(t->name), t->part_count, STR(target->name), STR(target->name),
+			t->part_count);
 	}
 	return rc;
 }
@@ -440,9 +486,12 @@ static void plan_target_changed(struct client_watcher *w)
 
 	for (size_t i = 0; i < c->plan_count; i++) {
 		const struct copy_target *target = c->plan[i]->target;
+		const struct client_topic *now = client_topic(c->target.client, target->name);
 
-		if (plan_is_gone(client_topic(c->target.client, target->name), target->id))
+		if (plan_is_gone(now, target->id))
 			copying_fail(c, E_AGAIN, "topic '%.*s' was deleted", STR(target->name));
+		else if (now && now->partition_count > target->partition_count)
+			c->is_outdated |= c->options.follows;
 	}
 }
 

@@ -242,3 +242,37 @@ int targets_create(struct copying *c, struct copy_topic *const *topics, size_t c
 	arena_fini(&arena);
 	return rc;
 }
+
+int targets_grow(struct copying *c, const struct copy_topic *t, struct err *err)
+{
+	struct arena *arena = &c->session_arena;
+	struct create_partitions_request *r = WIRE_NEW(arena, create_partitions_request);
+	struct create_partitions_response *response;
+	int rc, code;
+
+	r->topics = WIRE_ARRAY(arena, create_partitions_request_topic, 1);
+	r->topics_count = 1;
+	r->topics[0].name = t->target->name;
+	r->topics[0].count = t->part_count;
+	r->topics[0].assignments_count = -1;
+	r->timeout_ms = (int32_t)client_config_int(c->target.config, CC_REQUEST_TIMEOUT_MS);
+	rc = client_call(c->target.client, TO_CONTROLLER, API_CREATE_PARTITIONS, r, arena,
+			 (void **)&response, NULL, err);
+	if (rc < 0)
+		return rc;
+	if (response->results_count != 1)
+		return err_set(err, E_MALFORMED, "the response lacks topic '%.*s'",
+			       STR(t->target->name));
+	code = response->results[0].error_code;
+	if (code == KERR_NONE) {
+		copying_note(c, "increased topic %.*s to %d partitions", STR(t->target->name),
+			     t->part_count);
+	} else if (code == KERR_TOPIC_AUTHORIZATION_FAILED || code == KERR_POLICY_VIOLATION) {
+		t->target->cannot_grow = true;
+	} else if (code != KERR_INVALID_PARTITIONS) { /* another run has added them */
+		return admin_error(err, code, response->results[0].error_message,
+				   "partitions cannot be added to topic '%.*s'",
+				   STR(t->target->name));
+	}
+	return 0;
+}

@@ -260,3 +260,58 @@ is_empty_group()
 	k copy "$T" "$T-to" --pipe cat
 	has "$T-to" "1"
 }
+
+# places TOPIC: PARTITION:VALUE of each record
+places()
+{
+	k consumer --topic "$1" --from-beginning -e -q --isolation-level read_committed \
+		-f '%p:%s\n' | sort | paste -sd' '
+}
+
+has_partitions()
+{
+	[ "$(k topics --describe --topic "$1" | grep -c 'Partition:')" -eq "$2" ]
+}
+
+grow()
+{
+	k topics alter "$1" -p "$2"
+	wait_for 30 has_partitions "$1" "$2"
+}
+
+@test "copy: records keep their partitions after the source or the target has grown" {
+	k topics create "$T" -p 2
+	k topics create "$T-given" -p 2
+	echo 1 | put "$T" --key k --partition 0
+	k copy "$T" "$T-made"
+	k copy "$T" "$T-given"
+	grow "$T" 3
+	echo 2 | put "$T" --key k --partition 0
+	echo 3 | put "$T" --key k --partition 1
+	run -0 --separate-stderr k copy "$T" "$T-given"
+	[ "$(places "$T-given")" = "0:1 0:2 1:3" ]
+	err_has "kavka topics alter $T-given -p 3"
+	has_partitions "$T-given" 2
+	grow "$T-given" 5
+	echo 4 | put "$T" --key k --partition 2
+	echo 5 | put "$T" --key k --partition 0
+	k copy "$T" "$T-given"
+	k copy "$T" "$T-made"
+	[ "$(places "$T-given")" = "0:1 0:2 0:5 1:3 2:4" ]
+	[ "$(places "$T-made")" = "0:1 0:2 0:5 1:3 2:4" ]
+}
+
+@test "copy: under --follow a target that it created grows with its source" {
+	k topics create "$T" -p 2
+	echo 1 | put "$T" --key k --partition 0
+	echo metadata.max.age.ms=200 >short
+	follow "$T" "$T-to" --command-config short
+	wait_for 60 has "$T-to" "1"
+	grow "$T" 3
+	for partition in 2 1 0; do
+		echo $((4 - partition)) | put "$T" --key k --partition "$partition"
+	done
+	wait_for 60 has "$T-to" "1 2 3 4"
+	[ "$(places "$T-to")" = "0:1 0:4 1:3 2:2" ]
+	terminate
+}
