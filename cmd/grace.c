@@ -6,6 +6,7 @@ static void grace_fire(struct timer *t)
 {
 	struct grace *g = CONTAINER_OF(t, struct grace, timer);
 
+	g->is_over = true;
 	client_interrupt(g->client);
 	if (g->other)
 		client_interrupt(g->other);

@@ -13,6 +13,7 @@ struct grace {
 	struct timer timer;
 	struct client *client; /* NULL: not started */
 	struct client *other;  /* on the same loop; may be NULL */
+	bool is_over;
 };
 
 /* `g` is zeroed at first. Starting it a second time changes nothing. */

@@ -8,13 +8,6 @@
 
 /* How long a signal waits for records that are on their way before it says so, or gives up. */
 #define PATIENCE_MS 800
-/* The same for the end of a transaction, which keeps readers waiting while it is open. */
-#define ABORT_PATIENCE_MS 5000
-/* How long records are still sent after SIGTERM; leaves time to report those that were not. */
-#define TERM_FLUSH_MS 12000
-
-_Static_assert(2 * PATIENCE_MS + TERM_FLUSH_MS + ABORT_PATIENCE_MS < SIGNALS_GRACE_S * 1000,
-	       "a producer ends by itself within the grace period");
 
 static void signals_caught(uv_signal_t *handle, int number)
 {
@@ -111,15 +104,18 @@ void signals_start(struct signals *s, struct client *client)
 
 void signals_stop(struct signals *s)
 {
+	grace_stop(&s->grace);
 	for (unsigned i = 0; i < SIGNALS_COUNT; i++)
 		uv_close((uv_handle_t *)&s->handles[i], NULL);
 }
 
-int signals_flush(const struct signals *s, struct producer *p, struct err *err)
+int signals_flush(struct signals *s, struct producer *p, struct err *err)
 {
 	int rc = s->caught ? E_INTERRUPTED : producer_flush(p, -1, err);
 	const struct err *why;
 
+	if (s->caught == SIGTERM)
+		grace_start(&s->grace, s->client, NULL);
 	/* The signal may also come between two waits, and end the next one. */
 	for (int i = 0; i < 2 && rc == E_INTERRUPTED; i++)
 		rc = producer_flush(p, PATIENCE_MS, err);
@@ -131,39 +127,24 @@ int signals_flush(const struct signals *s, struct producer *p, struct err *err)
 			       producer_pending(p), err_message(why));
 	print_error("kavka: still sending %" PRIu64 "; another signal ends it at once\n",
 		    producer_pending(p));
-	rc = producer_flush(p, s->caught == SIGTERM ? TERM_FLUSH_MS : -1, err);
-	if (rc == E_TIMEOUT && producer_pending(p) > 0)
-		return err_set(err, rc, "given up, %" PRIu64 " not acknowledged after SIGTERM",
+	rc = producer_flush(p, -1, err);
+	if (rc == E_INTERRUPTED && s->grace.is_over)
+		return err_set(err, E_TIMEOUT,
+			       "given up, %" PRIu64 " not acknowledged after SIGTERM",
 			       producer_pending(p));
 	return rc;
 }
 
-struct patience {
-	struct timer timer;
-	struct client *client;
-	bool is_over;
-};
-
-static void patience_fire(struct timer *t)
+int signals_abort(struct signals *s, struct producer *p, struct err *err)
 {
-	struct patience *patience = CONTAINER_OF(t, struct patience, timer);
-
-	patience->is_over = true;
-	client_interrupt(patience->client);
-}
-
-int signals_abort(const struct signals *s, struct producer *p, struct err *err)
-{
-	struct patience patience = {.timer.fire = patience_fire, .client = s->client};
 	int rc;
 
-	if (s->caught)
-		client_timer_start(s->client, &patience.timer, ABORT_PATIENCE_MS);
-	rc = producer_abort(p, err);
-	/* The signal may also come between two waits, and end the next one. */
-	if (rc == E_INTERRUPTED && !patience.is_over)
+	/* The signal may come before or during a wait, or between two and end the next one. */
+	do {
+		if (s->caught)
+			grace_start(&s->grace, s->client, NULL);
 		rc = producer_abort(p, err);
-	client_timer_stop(s->client, &patience.timer);
+	} while (rc == E_INTERRUPTED && s->caught && !s->grace.is_over);
 	return rc;
 }
 

@@ -4,17 +4,21 @@
 #ifndef KAVKA_CMD_SIGNALS_H
 #define KAVKA_CMD_SIGNALS_H
 
+#include "cmd/grace.h"
+
 #include "client/client.h"
 #include "client/producer.h"
 
 #define SIGNALS_COUNT 3
-/* The process exits this long after SIGTERM at the latest: before Kubernetes would kill it. */
+/* The process exits this long after SIGTERM at the latest, even if its loop does not run: before
+ * Kubernetes would kill it. */
 #define SIGNALS_GRACE_S 20
 
 struct signals {
 	struct client *client;
 	uv_signal_t handles[SIGNALS_COUNT];
-	int caught; /* the signal's number, 0: none */
+	int caught;         /* the signal's number, 0: none */
+	struct grace grace; /* started by the command or by the waits below */
 	/* Asked first, if set: true when the signal has done its work. */
 	bool (*taken)(void *ctx, int number);
 	void *ctx;
@@ -36,11 +40,11 @@ bool signals_came(void);
 /* Waits until each record that was taken is reported, as producer_flush() does. The signal that
  * ended the taking does not end this, unless nothing can be delivered: then it gives up within a
  * second, with E_TIMEOUT and why. Else it says how many records are still being sent; after SIGTERM
- * it gives up on them before the grace period ends. */
-MUST_USE int signals_flush(const struct signals *s, struct producer *p, struct err *err);
+ * it gives up on them when s->grace is over. */
+MUST_USE int signals_flush(struct signals *s, struct producer *p, struct err *err);
 /* producer_abort(). The signal that ended the sending does not end this, unless no broker answers:
- * then it gives up within seconds, with E_INTERRUPTED. */
-MUST_USE int signals_abort(const struct signals *s, struct producer *p, struct err *err);
+ * then it gives up when s->grace is over, with E_INTERRUPTED. */
+MUST_USE int signals_abort(struct signals *s, struct producer *p, struct err *err);
 /* 130 for SIGINT, 143 for SIGTERM, 129 for SIGHUP, as shells have it; `code` if there was none. */
 int signals_exit_code(const struct signals *s, int code);
 

@@ -19,7 +19,7 @@ static bool producing_signalled(void *ctx, int number)
 	struct producing *p = ctx;
 
 	if (number == SIGTERM)
-		grace_start(&p->grace, p->connection.client, NULL);
+		grace_start(&p->signals.grace, p->connection.client, NULL);
 	return number == SIGINT && !p->run->is_apache && p->prompt && prompt_discard(p->prompt);
 }
 
@@ -94,7 +94,6 @@ int producing_run(struct producing *p)
 		uv_run(client_loop(p->connection.client), UV_RUN_NOWAIT);
 	code = producing_end(p, rc, &err);
 	client_timer_stop(p->connection.client, &p->watch);
-	grace_stop(&p->grace);
 	signals_stop(&p->signals);
 	producer_free(p->producer);
 	return code;
@@ -138,6 +137,10 @@ static int producing_refused(struct producing *p, const struct line_record *r, i
 {
 	if (p->txns.is_used)
 		return producing_refused_txn(p, r, rc, err);
+	if (rc == E_INTERRUPTED)
+		return err_set(
+			err, E_TIMEOUT, "given up after SIGTERM: nothing from %s %lld on was sent",
+			p->delivery.files ? "file" : "line", (long long)p->maker.line_number);
 	if (p->run->is_apache)
 		failure_translate(err, r);
 	else

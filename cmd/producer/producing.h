@@ -2,7 +2,6 @@
 #ifndef KAVKA_CMD_PRODUCING_H
 #define KAVKA_CMD_PRODUCING_H
 
-#include "cmd/grace.h"
 #include "cmd/line_reader.h"
 #include "cmd/producer/completer.h"
 #include "cmd/producer/delivery.h"
@@ -22,7 +21,6 @@ struct producing {
 	struct delivery delivery;
 	struct txns txns;
 	struct signals signals;
-	struct grace grace; /* after SIGTERM */
 	/* Standard input */
 	struct line_reader lines;
 	uv_poll_t input; /* a pipe or terminal, waited for together with the network */
