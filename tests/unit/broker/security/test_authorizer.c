@@ -179,6 +179,64 @@ static void test_any_topic(void **state)
 	}
 }
 
+static void test_any_topic_observes_denials(void **state)
+{
+	static const struct acl rules[] = {
+		ALLOW(TOPIC, LITERAL, "ab", "User:literal", "*", WRITE),
+		DENY(TOPIC, LITERAL, "ab", "User:literal", "*", WRITE),
+		ALLOW(TOPIC, PREFIXED, "ab", "User:prefix", "*", WRITE),
+		DENY(TOPIC, PREFIXED, "a", "User:prefix", "*", ALL),
+		ALLOW(TOPIC, PREFIXED, "ab", "User:nothing", "*", WRITE),
+		DENY(TOPIC, LITERAL, "*", "User:nothing", "*", WRITE),
+		ALLOW(TOPIC, LITERAL, "*", "User:most", "*", WRITE),
+		DENY(TOPIC, PREFIXED, "hard", "User:most", "*", WRITE),
+		ALLOW(TOPIC, PREFIXED, "ab", "User:longer", "*", WRITE),
+		DENY(TOPIC, LITERAL, "ab", "User:longer", "*", WRITE),
+	};
+	static const struct {
+		const char *who;
+		bool may;
+	} cases[] = {
+		{"User:literal", false}, {"User:prefix", false}, {"User:nothing", false},
+		{"User:most", true},     {"User:longer", true},
+	};
+	struct given *g = *state;
+
+	acls_unref(g->acls);
+	g->acls = given_acls(rules, ARRAY_LEN(rules));
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		const struct acl_client client = {str_of(cases[i].who), "/1.2.3.4"};
+
+		assert_int_equal(authorizer_allows_some(g->authorizer, g->acls, &client, ACL_WRITE,
+							ACL_TOPIC),
+				 cases[i].may);
+		assert_false(
+			authorizer_allows_some(g->authorizer, NULL, &client, ACL_WRITE, ACL_TOPIC));
+	}
+}
+
+/* A newer release may have written them. */
+static void test_unknown_acls_allow_nothing(void **state)
+{
+	struct acl rules[8];
+	struct given *g = *state;
+
+	for (size_t i = 0; i < ARRAY_LEN(rules); i++)
+		rules[i] = acls[0];
+	rules[0].resource_type = ACL_ANY_RESOURCE;
+	rules[1].resource_type = INT8_MAX;
+	rules[2].pattern_type = INT8_MAX;
+	rules[3].operation = -1;
+	rules[4].operation = (int8_t)(ACL_READ + 64);
+	rules[5].permission = INT8_MAX;
+	rules[6].permission = 0;
+	rules[7].principal = STR_LIT("User:bob");
+	acls_unref(g->acls);
+	g->acls = given_acls(rules, ARRAY_LEN(rules));
+	MAY_NOT("alice", "/1.2.3.4", READ, TOPIC, "orders");
+	MAY("bob", "/1.2.3.4", READ, TOPIC, "orders");
+}
+
 static void test_configs(void **state UNUSED)
 {
 	static const char *const old =
@@ -207,6 +265,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_super_users, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_open_without_acls, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_any_topic, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_any_topic_observes_denials, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_unknown_acls_allow_nothing, setup, teardown),
 		cmocka_unit_test(test_configs),
 	};
 

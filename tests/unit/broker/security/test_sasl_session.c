@@ -278,6 +278,52 @@ static void scram_waits_for_current_credentials(void **state)
 	sasl_session_free(s);
 }
 
+static int first_scram_token(struct sasl_session *s, const char *text, const struct image *image)
+{
+	struct slice bytes = {NULL, (const uint8_t *)text, strlen(text)};
+	struct out response;
+	int64_t lifetime_ms;
+	int rc;
+
+	out_init(&response, 4096);
+	rc = sasl_session_token(s, bytes, image, at(0), &response, &lifetime_ms, &err);
+	out_fini(&response);
+	return rc;
+}
+
+static void an_unknown_delegation_token_is_refused(void **state UNUSED)
+{
+	const struct image *image = image_empty();
+	struct sasl_session *s = sasl_session_new(listener);
+
+	assert_int_equal(log_in_by_token(s, image, 0), E_AUTH);
+	assert_null(sasl_session_principal(s));
+	sasl_session_free(s);
+	/* An outdated image may lack it, so the client may try again. */
+	s = sasl_session_new(listener);
+	assert_int_equal(sasl_session_handshake(s, STR_LIT("SCRAM-SHA-256"), 1), KERR_NONE);
+	sasl_session_note_stale_image(s);
+	assert_true(sasl_session_is_provisional(s));
+	assert_int_equal(first_scram_token(s, "n,,n=id,r=x,tokenauth=true", image), E_CLOSED);
+	assert_null(sasl_session_principal(s));
+	sasl_session_free(s);
+	image_unref(image);
+}
+
+static void a_delegation_token_needs_the_secret_key(void **state UNUSED)
+{
+	static const char *const more[] = {"sasl.enabled.mechanisms=SCRAM-SHA-256"};
+	const struct image *image = image_with_token(3000);
+	struct sasl_session *s;
+
+	assert_int_equal(listener_make(more, ARRAY_LEN(more)), 0);
+	s = sasl_session_new(listener);
+	assert_int_equal(log_in_by_token(s, image, 0), E_AUTH);
+	sasl_session_free(s);
+	sasl_listener_free(listener);
+	image_unref(image);
+}
+
 static void the_longest_session_does_not_end_at_once(void **state)
 {
 	static const char *const more[] = {
@@ -346,6 +392,8 @@ int main(void)
 		WITH_LISTENER(a_session_keeps_its_mechanism),
 		WITH_LISTENER(an_expired_delegation_token_gets_no_request_served),
 		WITH_LISTENER(scram_waits_for_current_credentials),
+		WITH_LISTENER(an_unknown_delegation_token_is_refused),
+		cmocka_unit_test(a_delegation_token_needs_the_secret_key),
 		cmocka_unit_test(the_longest_session_does_not_end_at_once),
 		cmocka_unit_test(bad_configs_say_what_to_set),
 	};
