@@ -174,7 +174,7 @@ static void add_batches(struct dead_letters *l, struct str topic, struct batch_b
 static bool read_records(struct dead_letters *l, struct partition *p, struct slice *out)
 {
 	struct read_options options = {
-		.offset = l->next_offset,
+		.offset = MAX(l->next_offset, partition_log_start_offset(p)),
 		.bytes_max = READ_BYTES_MAX,
 		.whole_first_batch = true,
 		.isolation = READ_UNCOMMITTED,

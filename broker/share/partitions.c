@@ -686,6 +686,16 @@ static bool is_aborted(const struct batch *b, struct read_result *result)
 	return false;
 }
 
+/* The start offset may move, and the lock limit with it. */
+static void take_skip(struct share_partition *sp, int64_t first, int64_t last,
+		      struct share_taker *taker)
+{
+	int64_t start_offset = sp->flight.start_offset;
+
+	in_flight_skip(&sp->flight, first, last);
+	taker->end_offset_max += sp->flight.start_offset - start_offset;
+}
+
 /* Hands out what is in the batches, and keeps the bytes from the first to the last one that has
  * records for the member. */
 static void take_batches(struct share_partition *sp, struct share_take *take,
@@ -702,23 +712,20 @@ static void take_batches(struct share_partition *sp, struct share_take *take,
 		struct batch b;
 		int rc = batch_next(&b, &at, &left);
 
-		if (rc == 0)
+		/* The next read reports damage: clients drop records that come with an error. */
+		if (rc != 1 && rc != E_UNSUPPORTED)
 			break;
-		if (rc < 0 && rc != E_UNSUPPORTED) {
-			take->error = KERR_CORRUPT_MESSAGE;
-			break;
-		}
 		/* Messages of old formats come one by one, or in a wrapper with the last offset. */
 		last = rc == E_UNSUPPORTED ? b.base_offset : batch_last_offset(&b);
 		if (last < next)
 			continue;
 		if (rc == 1 && b.base_offset > next) {
-			in_flight_skip(&sp->flight, next, b.base_offset - 1);
+			take_skip(sp, next, b.base_offset - 1, taker);
 			next = b.base_offset;
 		}
 		/* Transaction markers are acquired too; clients acknowledge them as gaps. */
 		if (rc == 1 && is_aborted(&b, result) && !batch_is_control(&b))
-			in_flight_skip(&sp->flight, next, last);
+			take_skip(sp, next, last, taker);
 		else
 			in_flight_take(&sp->flight, next, last, taker);
 		next = last + 1;
@@ -782,13 +789,13 @@ void share_partition_take(struct share_partition *sp, struct share_take *take)
 	rc = partition_read_bytes(p, &result, options.uncached, &records);
 	if (rc < 0) {
 		file_unref(result.records.file);
-		take->error = rc == E_UNCACHED ? KERR_NONE : KERR_KAFKA_STORAGE_ERROR;
+		take->error = result.error;
 		return;
 	}
 	take_batches(sp, take, &result, &records, &taker);
 	take->ranges = taker.ranges;
 	take->range_count = taker.count;
 	take->record_count = taker.record_count;
-	take->is_unfinished = taker.count == 0 && !taker.is_over && take->error == KERR_NONE;
+	take->is_unfinished = taker.count == 0 && !taker.is_over;
 	locks_watch(sp);
 }

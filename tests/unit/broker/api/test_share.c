@@ -12,16 +12,20 @@
 
 #include "api/share_session.h"
 #include "share/coordinator.h"
+#include "share/dead_letters.h"
 #include "share/partitions.h"
 #include "share/persister.h"
 
+#include <fcntl.h>
+
 #define SHARDS 3
 #define JOBS world_id(3)
+#define QUEUE world_id(4)
 #define GROUP STR_LIT("g")
 #define WAIT_MS 500
 #define LOCK_MS 30000
 
-enum { GAP = 0, ACCEPT = 1, RENEW = 4 };
+enum { GAP = 0, ACCEPT = 1, RELEASE = 2, REJECT = 3, RENEW = 4 };
 
 static struct node node;
 static struct list_node conns[SHARDS]; /* the watchers of one connection on each shard */
@@ -58,9 +62,11 @@ void channel_free(struct channel *c)
 
 void channel_send(struct channel *c, struct channel_request *rq)
 {
+	int16_t version = rq->api == API_WRITE_SHARE_GROUP_STATE ? 1 : rq->version_min;
+
 	sent_count++;
 	rq->channel = c;
-	rq->impl = begin(0, (int16_t)rq->api, rq->api == API_WRITE_SHARE_GROUP_STATE, rq->body);
+	rq->impl = begin(0, (int16_t)rq->api, version, rq->body);
 	list_push_back(&under_way, &rq->link);
 }
 
@@ -191,6 +197,7 @@ static int teardown(void **state UNUSED)
 		group_coordinator_stop(s->groups);
 		share_coordinator_free(s->share_states);
 		share_partitions_free(s->share_partitions);
+		dead_letter_sender_free(s->dead_letter_sender);
 		share_persister_free(s->share_persister);
 		share_sessions_free(s->share_sessions);
 	}
@@ -448,6 +455,93 @@ static void abort_marker_is_acquired_without_its_records(void **state UNUSED)
 	assert_int_equal(summary()->start_offset, 2);
 }
 
+static void skipped_records_do_not_count_against_the_lock_limit(void **state UNUSED)
+{
+	struct session s;
+
+	configure_group("share.isolation.level", "read_committed");
+	start_from_earliest(&s);
+	for (int i = 0; i < 150; i++)
+		append_in_transaction(false);
+	append_in_transaction(true);
+	produce(0, 3);
+	assert_string_equal(fetch(&s), "0:150-153");
+	assert_in_range(s.took_ms, 0, WAIT_MS / 2);
+}
+
+/* Writes three batches of two records, and overwrites a byte in the header of the second. */
+static void check_damaged_header(int pos_in_header)
+{
+	struct partition *p = node_partition(&node, JOBS, 0);
+	struct session s;
+	int fd;
+
+	start_from_earliest(&s);
+	for (int i = 0; i < 3; i++)
+		produce(0, 2);
+	fd = open(arena_printf(&node.world.arena, "%s/%020d.log", log_path(p->log), 0), O_WRONLY);
+	assert_int_equal(pwrite(fd, "x", 1, log_size_bytes(p->log) / 3 + pos_in_header), 1);
+	close(fd);
+	assert_string_equal(fetch(&s), "0:0-1");
+	assert_int_equal(s.error, KERR_NONE);
+	assert_int_equal(acknowledge(&s, 0, 1), KERR_NONE);
+	assert_int_equal(summary()->start_offset, 2);
+	assert_string_equal(fetch(&s), "");
+	assert_int_equal(s.error, KERR_CORRUPT_MESSAGE);
+}
+
+static void records_before_a_damaged_magic_are_delivered(void **state UNUSED)
+{
+	check_damaged_header(16);
+}
+
+static void reset_by_duration_begins_with_young_records(void **state UNUSED)
+{
+	struct session s;
+
+	produce(0, 2);
+	world_now_ms += 120000;
+	append_in_transaction(false);
+	configure_group("share.auto.offset.reset", "by_duration:PT1M");
+	visit();
+	session_init(&s, "m");
+	assert_string_equal(fetch(&s), "0:2-2");
+	/* Partition 1 has no young record. */
+	produce(1, 2);
+	s.topic.partitions_count = 2;
+	assert_string_equal(fetch(&s), "");
+	produce(1, 1);
+	assert_string_equal(fetch(&s), "1:2-2");
+}
+
+static void fenced_acknowledgement_is_refused_and_the_state_reloaded(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 5);
+	assert_string_equal(fetch(&s), "0:0-4");
+	initialize_state(summary()->state_epoch + 1, 2);
+	assert_int_equal(acknowledge(&s, 0, 4), KERR_NOT_LEADER_OR_FOLLOWER);
+	assert_string_equal(fetch(&s), "0:2-4");
+}
+
+static void unacknowledged_records_return_in_a_new_leader_epoch(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 5);
+	assert_string_equal(fetch(&s), "0:0-4");
+	assert_int_equal(acknowledge(&s, 1, 2), KERR_NONE);
+	world_lead(&node.world, JOBS, 0, -1);
+	apply();
+	assert_int_equal(acknowledge(&s, 0, 0), KERR_NOT_LEADER_OR_FOLLOWER);
+	world_lead(&node.world, JOBS, 0, 1);
+	apply();
+	assert_string_equal(fetch(&s), "0:0-0 0:3-4");
+}
+
 static void failed_reset_keeps_the_position(void **state UNUSED)
 {
 	struct session s;
@@ -508,6 +602,250 @@ static void acknowledgements_beyond_the_end_are_forgotten(void **state UNUSED)
 	assert_string_equal(fetch(&s), "0:0-4");
 	produce(0, 5);
 	assert_string_equal(fetch(&s), "0:5-9");
+}
+
+static void coordinator_refuses_outdated_and_invalid_writes(void **state UNUSED)
+{
+	static const struct {
+		int32_t partition, state_epoch, leader_epoch;
+		enum kafka_error error;
+	} writes[] = {
+		{0, 5, 3, KERR_NONE},
+		{0, 5, 2, KERR_FENCED_LEADER_EPOCH},
+		{0, 4, 3, KERR_FENCED_STATE_EPOCH},
+		{0, 5, -2, KERR_INVALID_REQUEST},
+		{-1, 5, 3, KERR_INVALID_REQUEST},
+		{1, 5, 3, KERR_INVALID_REQUEST}, /* not initialized */
+	};
+	struct write_share_group_state_request_partition_data partition;
+	struct write_share_group_state_request_write_state_data topic = {
+		.topic_id = JOBS, .partitions = &partition, .partitions_count = 1};
+	struct write_share_group_state_request r = {
+		.group_id = GROUP, .topics = &topic, .topics_count = 1};
+
+	initialize_state(5, 0);
+	for (size_t i = 0; i < ARRAY_LEN(writes); i++) {
+		const struct write_share_group_state_response *out;
+
+		partition = (struct write_share_group_state_request_partition_data){
+			.partition = writes[i].partition,
+			.state_epoch = writes[i].state_epoch,
+			.leader_epoch = writes[i].leader_epoch,
+			.start_offset = 10 + (int64_t)i,
+		};
+		out = answer(begin(0, API_WRITE_SHARE_GROUP_STATE, 1, &r));
+		assert_int_equal(out->results->partitions->error_code, writes[i].error);
+	}
+	initialize_state(4, 20);
+	assert_int_equal(summary()->start_offset, 10);
+}
+
+/* ---- Dead letters ---------------------------------------------------------------------------- */
+
+static void start_with_queue(struct session *s)
+{
+	struct feature_level_record feature = {STR_LIT("share.version"), 2};
+
+	world_replay(&node.world, FEATURE_LEVEL_RECORD, &feature);
+	world_topic(&node.world, "dlq.jobs", QUEUE);
+	world_partition(&node.world, QUEUE, 0, 1, 1);
+	world_topic_config(&node.world, "dlq.jobs", "errors.deadletterqueue.group.enable", "true");
+	configure_group("errors.deadletterqueue.topic.name", "dlq.jobs");
+	configure_group("errors.deadletterqueue.copy.record.enable", "true");
+	start_from_earliest(s);
+}
+
+static void configure_queue(const char *name, const char *value)
+{
+	world_topic_config(&node.world, "dlq.jobs", name, value);
+	apply();
+}
+
+static void give_up(struct session *s, int64_t first, int64_t last, int8_t type)
+{
+	assert_int_equal(acknowledged(acknowledge_begin(s, first, last, type)), KERR_NONE);
+	pass(100);
+}
+
+static struct str header_of(const struct record *r, const char *name)
+{
+	struct record_header header;
+	const uint8_t *pos = NULL;
+
+	while (record_header_next(r, &pos, &header))
+		if (str_is(header.key, name))
+			return (struct str){(const char *)header.value.data, header.value.len};
+	return STR_LIT("missing");
+}
+
+/* "header:key" for each record in the queue; "-" is a record without key and value. */
+static const char *letters(const char *header)
+{
+	struct partition *p = node_partition(&node, QUEUE, 0);
+	struct read_options options = {
+		.bytes_max = 1 << 20, .leader_epoch = -1, .last_fetched_epoch = -1};
+	struct read_result result;
+	struct slice records, rest;
+	const char *text = "";
+	struct batch b;
+
+	partition_read(p, &options, &node.world.arena, &result);
+	assert_int_equal(result.error, KERR_NONE);
+	assert_int_equal(partition_read_bytes(p, &result, NULL, &records), 0);
+	for (rest = records; rest.len > 0 && batch_next(&b, &rest.data, &rest.len) == 1;) {
+		struct record_iter it;
+		struct record r;
+
+		assert_int_equal(record_iter_init(&it, &b, NULL, 0), 0);
+		while (record_next(&it, &r) == 1) {
+			struct str value = header_of(&r, header), key = STR_LIT("-");
+
+			assert_int_equal(r.key.data == NULL, r.value.data == NULL);
+			if (r.key.data)
+				key = (struct str){(const char *)r.key.data, r.key.len};
+			text = arena_printf(&node.world.arena, "%s%s%.*s:%.*s", text,
+					    *text ? " " : "", STR(value), STR(key));
+		}
+	}
+	slice_unref(&records);
+	return text;
+}
+
+#define OFFSET "__dlq.errors.offset"
+
+static void rejected_record_is_copied_with_its_origin(void **state UNUSED)
+{
+	struct session s;
+
+	start_with_queue(&s);
+	produce(0, 3);
+	assert_string_equal(fetch(&s), "0:0-2");
+	give_up(&s, 1, 1, REJECT);
+	assert_string_equal(letters("__dlq.errors.topic"), "jobs:k1");
+	assert_string_equal(letters("__dlq.errors.partition"), "0:k1");
+	assert_string_equal(letters("__dlq.errors.group"), "g:k1");
+	assert_string_equal(letters("__dlq.errors.message"), "Offset rejected by client.:k1");
+	configure_group("errors.deadletterqueue.copy.record.enable", "false");
+	give_up(&s, 0, 0, REJECT);
+	assert_string_equal(letters(OFFSET), "1:k1 0:-");
+	assert_int_equal(summary()->start_offset, 2);
+}
+
+/* As in Apache Kafka, each offset that reaches the delivery limit has a letter. */
+static void transaction_marker_is_not_copied_as_a_record(void **state UNUSED)
+{
+	struct session s;
+
+	configure_group("share.isolation.level", "read_committed");
+	configure_group("share.delivery.count.limit", "2");
+	start_with_queue(&s);
+	for (int i = 0; i < 2; i++) {
+		append_in_transaction(false);
+		append_in_transaction(true);
+	}
+	produce(0, 1);
+	for (int i = 0; i < 2; i++) {
+		assert_string_equal(fetch(&s), "0:1-1 0:3-4");
+		give_up(&s, 3, 4, RELEASE);
+		give_up(&s, 1, 1, i == 0 ? RELEASE : GAP);
+	}
+	assert_string_equal(letters(OFFSET), "3:- 4:k0");
+	assert_string_equal(letters("__dlq.errors.delivery.count"), "2:- 2:k0");
+	assert_non_null(strstr(letters("__dlq.errors.message"), "exceeded the threshold.:k0"));
+	assert_int_equal(summary()->start_offset, 5);
+}
+
+static void letters_fit_the_message_size_of_the_queue(void **state UNUSED)
+{
+	struct slice large = world_batch(1, 1000, 1700000000000);
+	struct append_result result;
+	struct session s;
+
+	start_with_queue(&s);
+	configure_queue("max.message.bytes", "600");
+	produce(0, 3);
+	partition_append(node_partition(&node, JOBS, 0), large, APPEND_CLIENT, 1, &node.world.arena,
+			 &result);
+	slice_unref(&large);
+	produce(0, 2);
+	assert_string_equal(fetch(&s), "0:0-5");
+	give_up(&s, 0, 5, REJECT);
+	assert_string_equal(letters(OFFSET), "0:k0 1:k1 2:k2 3:- 4:k0 5:k1");
+}
+
+/* The first records are deleted meanwhile. */
+static void letters_wait_for_a_leader_of_the_queue(void **state UNUSED)
+{
+	int64_t low_watermark;
+	struct session s;
+
+	start_with_queue(&s);
+	produce(0, 2);
+	produce(0, 2);
+	assert_string_equal(fetch(&s), "0:0-3");
+	world_lead(&node.world, QUEUE, 0, -1);
+	apply();
+	give_up(&s, 0, 3, REJECT);
+	assert_int_equal(summary()->start_offset, 0);
+	assert_int_equal(
+		partition_delete_records(node_partition(&node, JOBS, 0), 2, &low_watermark),
+		KERR_NONE);
+	world_lead(&node.world, QUEUE, 0, 1);
+	apply();
+	pass(500);
+	assert_string_equal(letters(OFFSET), "0:- 1:- 2:k0 3:k1");
+	assert_int_equal(summary()->start_offset, 4);
+}
+
+static void letters_are_resumed_in_a_new_leader_epoch(void **state UNUSED)
+{
+	struct session s;
+
+	start_with_queue(&s);
+	produce(0, 2);
+	assert_string_equal(fetch(&s), "0:0-1");
+	world_lead(&node.world, QUEUE, 0, -1);
+	apply();
+	give_up(&s, 0, 1, REJECT);
+	world_lead(&node.world, JOBS, 0, 1);
+	apply();
+	assert_string_equal(fetch(&s), "");
+	world_lead(&node.world, QUEUE, 0, 1);
+	apply();
+	pass(2000);
+	assert_string_equal(letters(OFFSET), "0:k0 1:k1");
+	assert_int_equal(summary()->start_offset, 2);
+}
+
+static void unusable_queue_does_not_block_the_group(void **state UNUSED)
+{
+	static const struct {
+		const char *topic, *name, *value;
+	} queues[] = {
+		{"jobs", "errors.deadletterqueue.group.enable", "true"}, /* lacks the prefix */
+		{"dlq.missing", NULL, NULL},
+		{"dlq.jobs", "errors.deadletterqueue.group.enable", "false"},
+		{"dlq.jobs", "max.message.bytes", "100"},
+		{"dlq.jobs", "cleanup.policy", "compact"}, /* refuses records without a key */
+	};
+	struct session s;
+
+	start_with_queue(&s);
+	configure_group("errors.deadletterqueue.copy.record.enable", "false");
+	produce(0, ARRAY_LEN(queues));
+	fetch(&s);
+	for (size_t i = 0; i < ARRAY_LEN(queues); i++) {
+		configure_queue("errors.deadletterqueue.group.enable", "true");
+		configure_queue("max.message.bytes", NULL);
+		if (queues[i].name)
+			world_topic_config(&node.world, queues[i].topic, queues[i].name,
+					   queues[i].value);
+		configure_group("errors.deadletterqueue.topic.name", queues[i].topic);
+		give_up(&s, (int64_t)i, (int64_t)i, REJECT);
+		assert_int_equal(summary()->start_offset, i + 1);
+	}
+	assert_string_equal(letters(OFFSET), "");
+	assert_string_equal(fetch(&s), "");
 }
 
 /* ---- Deletion -------------------------------------------------------------------------------- */
@@ -611,6 +949,19 @@ static void renewal_does_not_wait_for_another_write(void **state UNUSED)
 	assert_false(accept->is_done);
 	holds_answers = false;
 	assert_int_equal(acknowledged(accept), KERR_NONE);
+}
+
+static void renewal_can_be_disabled(void **state UNUSED)
+{
+	struct session s;
+
+	configure_group("share.renew.acknowledge.enable", "false");
+	start_from_earliest(&s);
+	produce(0, 1);
+	assert_string_equal(fetch(&s), "0:0-0");
+	assert_int_equal(acknowledged(acknowledge_begin(&s, 0, 0, RENEW)),
+			 KERR_INVALID_RECORD_STATE);
+	assert_int_equal(acknowledge(&s, 0, 0), KERR_NONE);
 }
 
 /* ---- Sessions and limits --------------------------------------------------------------------- */
@@ -810,10 +1161,22 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(plain_records_behind_an_abort_are_delivered),
 		TEST(abort_marker_is_acquired_without_its_records),
+		TEST(skipped_records_do_not_count_against_the_lock_limit),
+		TEST(records_before_a_damaged_magic_are_delivered),
+		TEST(reset_by_duration_begins_with_young_records),
+		TEST(fenced_acknowledgement_is_refused_and_the_state_reloaded),
+		TEST(unacknowledged_records_return_in_a_new_leader_epoch),
 		TEST(failed_reset_keeps_the_position),
 		TEST(duplicate_initialization_keeps_the_position),
 		TEST(start_beyond_the_end_is_rewound_for_good),
 		TEST(acknowledgements_beyond_the_end_are_forgotten),
+		TEST(coordinator_refuses_outdated_and_invalid_writes),
+		TEST(rejected_record_is_copied_with_its_origin),
+		TEST(transaction_marker_is_not_copied_as_a_record),
+		TEST(letters_fit_the_message_size_of_the_queue),
+		TEST(letters_wait_for_a_leader_of_the_queue),
+		TEST(letters_are_resumed_in_a_new_leader_epoch),
+		TEST(unusable_queue_does_not_block_the_group),
 		TEST(failed_deletion_is_finished_by_the_next),
 		TEST(state_of_an_earlier_group_does_not_block_its_name),
 		TEST(offsets_change_one_job_at_a_time),
@@ -821,6 +1184,7 @@ int main(void)
 		TEST(refused_write_is_retried_with_backoff),
 		TEST(refused_read_is_reported_and_retried_with_backoff),
 		TEST(renewal_does_not_wait_for_another_write),
+		TEST(renewal_can_be_disabled),
 		TEST(session_goes_on_over_any_connection),
 		TEST(acknowledgement_counts_although_its_connection_closes),
 		TEST(sessions_are_limited_for_the_whole_broker),
