@@ -140,7 +140,9 @@ static size_t note_next(struct log *log, const struct file_range *range, struct 
 		} else if (b.base_offset < next_offset) {
 			bytes->len = trusted_len;
 			return trusted_len;
-		} else if (b.base_offset >= end_offset || batch_next_offset(&b) > end_offset) {
+		}
+		/* The first batch too: log_read() may have located it without its header. */
+		if (b.base_offset >= end_offset || batch_next_offset(&b) > end_offset) {
 			bytes->len = whole_len;
 			return whole_len;
 		}

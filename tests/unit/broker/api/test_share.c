@@ -495,6 +495,11 @@ static void records_before_a_damaged_magic_are_delivered(void **state UNUSED)
 	check_damaged_header(16);
 }
 
+static void damaged_base_offset_is_no_gap(void **state UNUSED)
+{
+	check_damaged_header(5);
+}
+
 static void reset_by_duration_begins_with_young_records(void **state UNUSED)
 {
 	struct session s;
@@ -1163,6 +1168,7 @@ int main(void)
 		TEST(abort_marker_is_acquired_without_its_records),
 		TEST(skipped_records_do_not_count_against_the_lock_limit),
 		TEST(records_before_a_damaged_magic_are_delivered),
+		TEST(damaged_base_offset_is_no_gap),
 		TEST(reset_by_duration_begins_with_young_records),
 		TEST(fenced_acknowledgement_is_refused_and_the_state_reloaded),
 		TEST(unacknowledged_records_return_in_a_new_leader_epoch),
