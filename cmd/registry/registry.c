@@ -99,6 +99,13 @@ int session_open(struct session *s, struct run *run, void *args, unsigned min, u
 		return err_set(err, E_USAGE, "say: %s %s", run->name, run->command->words);
 	if (run->word_count > max)
 		return err_set(err, E_USAGE, "'%s' is one word too many", run->words[max]);
+	/* In a URL these name the parent: all versions of a subject, or the global config. */
+	for (unsigned i = 0; i < run->word_count; i++) {
+		const char *word = run->words[i];
+
+		if (!*word || strcmp(word, ".") == 0 || strcmp(word, "..") == 0)
+			return err_set(err, E_USAGE, "'%s' is not a valid operand", word);
+	}
 	rc = config_read(&config, &s->args->registry, &s->args->cluster, NULL, &run->arena, err);
 	if (rc == 0)
 		rc = schemas_new(&s->schemas, &config, err);

@@ -29,7 +29,7 @@ struct session {
 	unsigned answer_count;
 };
 
-/* Checks how many words there are, finds the registry. E_USAGE. */
+/* Checks the operands, finds the registry. E_USAGE. */
 MUST_USE int session_open(struct session *s, struct run *run, void *args, unsigned min,
 			  unsigned max, struct err *err);
 /* Tells what went wrong, if `rc` says so. Returns the exit code. */

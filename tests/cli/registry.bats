@@ -83,6 +83,14 @@ consume()
 	! registry list | grep -Fx "$T"
 }
 
+@test "registry: an empty or dot operand does not reach the parent resource" {
+	registry register "$T" user.avsc
+	run -2 registry compatibility "" NONE
+	[ "$(registry compatibility)" = BACKWARD ]
+	run -2 registry delete "$T" ..
+	registry list | grep -Fx "$T"
+}
+
 @test "registry: without an address it says where one may stand" {
 	run env -u KAVKA_REGISTRY_URL "$KAVKA_BIN" registry list
 	[ "$status" -eq 2 ]
