@@ -215,22 +215,28 @@ int registry_list(struct run *run, void *args)
 	return session_close(&s, rc, &err);
 }
 
-static void versions_print(struct session *s, struct grid *g, const struct schema *schema)
+/* `schema` is NULL for a deleted version. */
+static void versions_print(struct session *s, struct grid *g, const char *subject, int64_t version,
+			   const struct schema *schema)
 {
 	struct json_out j = {0};
 
-	if (s->format == OUTPUT_JSON) {
-		json_out_open(&j, NULL, '{');
-		json_out_text(&j, "subject", schema->subject);
-		json_out_int(&j, "version", schema->version);
+	if (s->format != OUTPUT_JSON) {
+		grid_add(g, subject, grid_int(g, version), schema ? grid_int(g, schema->id) : NULL,
+			 schema ? schema_kind_word(schema->kind) : "deleted");
+		return;
+	}
+	json_out_open(&j, NULL, '{');
+	json_out_text(&j, "subject", subject);
+	json_out_int(&j, "version", version);
+	if (schema) {
 		json_out_int(&j, "id", schema->id);
 		json_out_text(&j, "type", schema_kind_word(schema->kind));
-		json_out_close(&j, '}');
-		print_byte('\n');
 	} else {
-		grid_add(g, schema->subject, grid_int(g, schema->version), grid_int(g, schema->id),
-			 schema_kind_word(schema->kind));
+		json_out_bool(&j, "deleted", true);
 	}
+	json_out_close(&j, '}');
+	print_byte('\n');
 }
 
 static int versions_subject(struct session *s, struct grid *g, const char *subject,
@@ -252,12 +258,11 @@ static int versions_subject(struct session *s, struct grid *g, const char *subje
 		rc = schemas_by_subject(s->schemas, subject, number, &schema, err);
 		if (rc == E_NOT_FOUND && s->args->deleted) {
 			*err = (struct err){0};
-			grid_add(g, subject, arena_strdup(&s->run->arena, number), NULL, "deleted");
-			continue;
-		}
-		if (rc < 0)
+			schema = NULL;
+		} else if (rc < 0) {
 			return rc;
-		versions_print(s, g, schema);
+		}
+		versions_print(s, g, subject, json_integer_value(item), schema);
 	}
 	return 0;
 }

@@ -95,8 +95,12 @@ int registry_register(struct run *run, void *args)
 		rc = schemas_register(s.schemas, run->words[0], given.kind, given.text,
 				      given.references, &schema, &err);
 	if (rc == 0 && s.format == OUTPUT_JSON) {
+		int version = schemas_version_of(s.schemas, schema);
+
 		json_out_open(&j, NULL, '{');
 		json_out_text(&j, "subject", run->words[0]);
+		if (version > 0)
+			json_out_int(&j, "version", version);
 		json_out_int(&j, "id", schema->id);
 		json_out_text(&j, "type", schema_kind_word(schema->kind));
 		json_out_close(&j, '}');
@@ -133,6 +137,22 @@ static void check_print(const struct session *s, const char *subject, const json
 		print_text("%s\n", json_string_value(item) ? json_string_value(item) : "");
 }
 
+/* Only the request without a version applies a transitive level. Older registries lack it. */
+static int check_request(struct session *s, const json_t *body, json_t **answer, struct err *err)
+{
+	const char *path =
+		session_path(s, "/compatibility/subjects/", s->run->words[0], "/versions");
+	struct arena *arena = &s->run->arena;
+	int rc = session_ask(s, "POST", arena_printf(arena, "%s?verbose=true", path), body, answer,
+			     err);
+
+	if (rc != E_NOT_FOUND && rc != E_INVALID && rc != E_MALFORMED)
+		return rc;
+	*err = (struct err){0};
+	return session_ask(s, "POST", arena_printf(arena, "%s/latest?verbose=true", path), body,
+			   answer, err);
+}
+
 int registry_check(struct run *run, void *args)
 {
 	struct given given = {0};
@@ -148,10 +168,7 @@ int registry_check(struct run *run, void *args)
 				 schema_kind_word(given.kind));
 		if (given.references)
 			json_object_set(body, "references", given.references);
-		rc = session_ask(&s, "POST",
-				 session_path(&s, "/compatibility/subjects/", run->words[0],
-					      "/versions/latest?verbose=true"),
-				 body, &answer, &err);
+		rc = check_request(&s, body, &answer, &err);
 		json_decref(body);
 	}
 	if (rc == 0)

@@ -301,6 +301,20 @@ int schemas_register(struct schemas *r, const char *subject, enum schema_kind ki
 	return answer_give(a, out, err);
 }
 
+int schemas_version_of(struct schemas *r, const struct schema *schema)
+{
+	int version = schema->version, rc;
+	int32_t id;
+	json_t *body;
+
+	if (version > 0)
+		return version;
+	body = register_body(schema->kind, schema->text, schema->references);
+	rc = register_post(r, schema->subject, "", body, &id, &version, NULL);
+	json_decref(body);
+	return rc == 0 ? version : 0;
+}
+
 /* ---- Parsed ------------------------------------------------------------------------------- */
 
 /* One of both is being made. */

@@ -49,6 +49,9 @@ MUST_USE int schemas_by_subject(struct schemas *r, const char *subject, const ch
 MUST_USE int schemas_register(struct schemas *r, const char *subject, enum schema_kind kind,
 			      const char *text, const json_t *references, const struct schema **out,
 			      struct err *err);
+/* The version of what schemas_register() gave, which most registries report only in a lookup;
+ * 0 if that fails. */
+int schemas_version_of(struct schemas *r, const struct schema *schema);
 
 /* By the GUID that a header names: 36 characters. Its id may be unknown: -1. */
 MUST_USE int schemas_by_guid(struct schemas *r, const char *guid, const struct schema **out,

@@ -77,9 +77,18 @@ consume()
 	[ "$status" -eq 2 ]
 }
 
-@test "registry: delete" {
+@test "registry: check covers all versions where the registry can" {
+	echo '{"type":"int","doc":"drifted"}' >drifted.avsc
 	registry register "$T" user.avsc
+	run -1 registry check "$T" drifted.avsc
+	registry register "$T-legacy" user.avsc
+	run -0 registry check "$T-legacy" drifted.avsc
+}
+
+@test "registry: delete" {
+	[ "$(registry register "$T" user.avsc --json | jq .version)" = 1 ]
 	registry delete "$T"
+	[ "$(registry versions "$T" --deleted --json | jq -c '[.version,.deleted]')" = '[1,true]' ]
 	! registry list | grep -Fx "$T"
 }
 
