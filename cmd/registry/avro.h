@@ -4,7 +4,7 @@
  *	rc = avro_schema_add(s, reference_text, &err);	// what the schema refers to, first
  *	rc = avro_schema_add(s, text, &err);		// the schema itself, last
  *	rc = avro_read(s, bytes, &json, &err);
- *	rc = avro_write(s, json_text, &bytes, &err);
+ *	rc = avro_write(s, AVRO_DECIMALS_CHECKED, json_text, &bytes, &err);
  *
  * JSON is Avro's JSON encoding, spelled as Java's JsonEncoder does: a value of a union is
  * {"BRANCH":value} or null, bytes and fixed are strings of U+0000..U+00FF, NaN and the infinities
@@ -107,10 +107,16 @@ const char *avro_schema_name(const struct avro_schema *s);
 MUST_USE int avro_read(const struct avro_schema *s, struct slice bytes, struct out *json,
 		       struct err *err);
 
+/* What the writer does with a decimal's string that spells a number and has no escape. */
+enum avro_decimals {
+	AVRO_DECIMALS_CHECKED, /* refuses it */
+	AVRO_DECIMALS_BYTES,   /* takes it as bytes, as Java does */
+};
+
 /* Appends the binary form of a JSON text. E_MALFORMED with the place and what it wants;
  * E_TOO_LARGE. */
-MUST_USE int avro_write(const struct avro_schema *s, struct str json, struct out *bytes,
-			struct err *err);
+MUST_USE int avro_write(const struct avro_schema *s, enum avro_decimals decimals, struct str json,
+			struct out *bytes, struct err *err);
 
 /* The field of a record with this name, else with this alias; NULL if there is none. */
 const struct avro_field *avro_field_find(const struct avro_type *record, struct str name);

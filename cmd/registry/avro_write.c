@@ -28,6 +28,7 @@ struct writer {
 	struct err *limit_err;
 	struct arena arena;
 	struct map trials; /* struct trial */
+	enum avro_decimals decimals;
 	uint64_t defaults_left;
 	unsigned depth;
 	bool is_default;   /* the value is from the schema, where unions name no branch */
@@ -217,12 +218,14 @@ static int write_blob(struct writer *w, const struct avro_type *t, const struct 
 		return write_decimal(w, t, json);
 	if (json->type != JSON_STRING)
 		return write_bad(w, t, json);
-	if (!w->is_default && !json->has_escapes && avro_decimal_is_text(t, json->text))
+	/* Not in a dry run, where a refusal would send the value to another branch. */
+	if (w->out && w->decimals == AVRO_DECIMALS_CHECKED && !w->is_default &&
+	    !json->has_escapes && avro_decimal_is_text(t, json->text))
 		return err_set(w->err, E_MALFORMED,
-			       "the string \"%.40s\" would be stored as the bytes of a decimal: %s"
-			       "write its first character as \\u%04X if these bytes are intended",
+			       "the string \"%.40s\" would be stored as the bytes of a decimal: "
+			       "give --decimal-bytes if it comes from a consumer%s",
 			       json->text.data,
-			       t->precision > 0 ? "give the number without quotes, or " : "", p[0]);
+			       t->precision > 0 ? ", or else the number without quotes" : "");
 	for (size_t i = 0; i < len; i++) {
 		if (p[i] > 0xc3)
 			return err_set(w->err, E_MALFORMED,
@@ -602,9 +605,10 @@ static int write_value(struct writer *w, const struct avro_type *t, const struct
 	return rc;
 }
 
-int avro_write(const struct avro_schema *s, struct str text, struct out *bytes, struct err *err)
+int avro_write(const struct avro_schema *s, enum avro_decimals decimals, struct str text,
+	       struct out *bytes, struct err *err)
 {
-	struct writer w = {.out = bytes, .err = err, .limit_err = err};
+	struct writer w = {.out = bytes, .err = err, .limit_err = err, .decimals = decimals};
 	const struct json_node *json;
 	int rc;
 

@@ -53,6 +53,7 @@ struct serde {
 	struct arena arena;
 	struct part parts[2];
 	enum strategy strategy;
+	enum avro_decimals decimals;
 	struct schemas *schemas; /* NULL: no format needs them */
 };
 
@@ -242,6 +243,7 @@ int serde_new(struct serde **out, const struct registry_args *args,
 
 	*out = NULL;
 	arena_init(&s->arena);
+	s->decimals = args->decimal_bytes ? AVRO_DECIMALS_BYTES : AVRO_DECIMALS_CHECKED;
 	s->parts[SERDE_KEY].word = "key";
 	s->parts[SERDE_KEY].message = args->key_message;
 	s->parts[SERDE_VALUE].word = "value";
@@ -429,7 +431,7 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 	put_be32(frame + 1, (uint32_t)schema->id);
 	out_bytes(&p->bytes, frame, sizeof(frame));
 	if (avro)
-		return avro_write(avro, text, &p->bytes, err);
+		return avro_write(avro, s->decimals, text, &p->bytes, err);
 	if (protobuf)
 		return protobuf_write(protobuf, p->style, p->message, text, &p->bytes, err);
 	out_reset(&p->text);

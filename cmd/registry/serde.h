@@ -47,6 +47,7 @@ struct registry_args {
 	const char *key_message, *value_message; /* Protobuf: full name; NULL: the first */
 	const char *key_subject, *value_subject;
 	const char *strategy;
+	bool decimal_bytes;
 };
 
 /* Where the registry is: for a table whose AT() knows a field `registry`. */
@@ -105,6 +106,8 @@ struct registry_args {
 	 .flags = OPT_OWN, .help = "The subject of the schema of keys."},                         \
 	{"value-subject", OPT_STRING, AT(registry.value_subject), .arg = "subject",               \
 	 .flags = OPT_OWN, .help = "The subject of the schema of values."},                       \
+	{"decimal-bytes", OPT_FLAG, AT(registry.decimal_bytes), .flags = OPT_OWN,                 \
+	 .help = "Take the string of an Avro decimal as bytes even if it spells a number."},      \
 	{"subject-strategy", OPT_STRING, AT(registry.strategy), .arg = "strategy",                \
 	 .flags = OPT_OWN, .complete = COMPLETE_WORDS,                                            \
 	 .words = "TopicName RecordName TopicRecordName",                                         \

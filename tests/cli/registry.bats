@@ -172,7 +172,10 @@ consume()
 	echo 32230.93 | produce --value-format avro --value-schema "$schema"
 	consume 1 --value-format avro --output json >copy
 	produce --input json --value-format avro <copy
-	[ "$(consume 2 --value-format hex | cut -c 11- | xargs)" = "312e35 312e35" ]
+	jq -c . copy >filtered
+	run -1 produce --input json --value-format avro <filtered
+	produce --input json --value-format avro --decimal-bytes <filtered
+	[ "$(consume 3 --value-format hex | cut -c 11- | xargs)" = "312e35 312e35 312e35" ]
 }
 
 @test "json-schema: the title is found and numbers are shown whatever the schema contains" {

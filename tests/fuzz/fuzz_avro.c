@@ -43,7 +43,8 @@ static void write_again(const struct avro_schema *s, const struct out *json)
 
 	out_init(&bytes, JSON_BYTES_MAX);
 	out_init(&again, JSON_BYTES_MAX);
-	assert(avro_write(s, (struct str){(const char *)json->data, json->len}, &bytes, &err) == 0);
+	assert(avro_write(s, AVRO_DECIMALS_CHECKED,
+			  (struct str){(const char *)json->data, json->len}, &bytes, &err) == 0);
 	assert(read_datum(s, bytes.data, bytes.len, &again));
 	assert(again.len == json->len && memcmp(again.data, json->data, json->len) == 0);
 	out_fini(&bytes);
@@ -83,7 +84,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	if (rc == 0 && which >= FIXED_SCHEMAS) {
 		/* As text too. */
 		out_reset(&json);
-		rc = avro_write(s, (struct str){(const char *)data, len}, &json, NULL);
+		rc = avro_write(s, AVRO_DECIMALS_CHECKED, (struct str){(const char *)data, len},
+				&json, NULL);
 	}
 	out_fini(&json);
 	avro_schema_free(s);

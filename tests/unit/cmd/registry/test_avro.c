@@ -50,7 +50,7 @@ static const char *write_hex(const char *schema, const char *json)
 	int rc;
 
 	out_init(&bytes, 1 << 20);
-	rc = avro_write(s, str_of(json), &bytes, &err);
+	rc = avro_write(s, AVRO_DECIMALS_CHECKED, str_of(json), &bytes, &err);
 	text[0] = '\0';
 	if (rc < 0)
 		snprintf(text, sizeof(text), "%s", err_message(&err));
@@ -394,8 +394,13 @@ static void decimals(void **state)
 			    "8388608 is too large for the 3 bytes of F");
 	assert_string_equal(write_hex(field, "{\"price\":\"12.34\"}"),
 			    "price: the string \"12.34\" would be stored as the bytes of a "
-			    "decimal: give the number without quotes, or write its first character "
-			    "as \\u0031 if these bytes are intended");
+			    "decimal: give --decimal-bytes if it comes from a consumer, or else "
+			    "the number without quotes");
+	/* It must not become a map with the key "bytes". */
+	assert_non_null(strstr(write_hex("[{\"type\":\"bytes\",\"logicalType\":\"decimal\"},"
+					 "{\"type\":\"map\",\"values\":\"string\"}]",
+					 "{\"bytes\":\"1.5\"}"),
+			       "would be stored as the bytes"));
 	assert_non_null(strstr(write_hex(fixed, "\"100\""), "would be stored as the bytes"));
 	/* Bytes that happen to spell a number survive a round trip, and a default is bytes. */
 	assert_both(bytes, "\"\\u0031.5\"", "312e35");
@@ -474,7 +479,7 @@ static void nesting_as_deep_as_jackson_allows(void **state)
 	(void)state;
 	out_init(&bytes, 4096);
 	out_init(&json, 4096);
-	assert_int_equal(avro_write(s, str_of(text), &bytes, &err), 0);
+	assert_int_equal(avro_write(s, AVRO_DECIMALS_CHECKED, str_of(text), &bytes, &err), 0);
 	assert_int_equal(
 		avro_read(s, (struct slice){.data = bytes.data, .len = bytes.len}, &json, &err), 0);
 	assert_true(str_is((struct str){(const char *)json.data, json.len}, text));
