@@ -59,11 +59,16 @@ MUST_USE int protobuf_read(const struct protobuf_schema *schema, enum protobuf_s
 			   const char *subject, const struct protobuf_indexes *indexes,
 			   struct slice bytes, struct out *json, struct err *err);
 
-/* Appends indexes and bytes of what a JSON text says. `message` is its full name; NULL: the one
- * that the text names, else the first of the schema. E_MALFORMED with the field and what it
- * wants. */
+/* Appends indexes and bytes of what a JSON text says. `message` is the full name of its type,
+ * unless the text selects one; NULL: the first of the schema. E_MALFORMED with the field and what
+ * it wants. */
 MUST_USE int protobuf_write(const struct protobuf_schema *schema, enum protobuf_style style,
 			    const char *message, struct str json, struct out *bytes,
 			    struct err *err);
+
+/* The full name of the message that a JSON text selects, which the schema may lack; `message` if it
+ * selects none. The result may be in `arena` or in the schema. */
+const char *protobuf_message_of(const struct protobuf_schema *schema, enum protobuf_style style,
+				const char *message, struct str json, struct arena *arena);
 
 #endif

@@ -17,6 +17,7 @@
 #define TYPE_KEY "@type"
 #define DATA_KEY "data"
 #define INDEXES_KEY "indexes"
+#define MESSAGE_KEY "message"
 
 struct writer {
 	const struct protobuf_schema *schema;
@@ -740,7 +741,7 @@ static const struct protobuf_named *type_of(struct writer *w, struct str name)
 
 static bool is_details_key(struct str key)
 {
-	static const char *const keys[] = {"message", "subject", "fields", INDEXES_KEY, DATA_KEY};
+	static const char *const keys[] = {MESSAGE_KEY, "subject", "fields", INDEXES_KEY, DATA_KEY};
 
 	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
 		if (str_is(key, keys[i]))
@@ -770,37 +771,56 @@ static bool is_details(const struct protobuf_schema *schema, const char *message
 	return !has_only_fields;
 }
 
+/* The indexes of a record's details. Its name counts first, because the record may have been read
+ * with a schema that has the messages in another order. */
+static int details_indexes(struct writer *w, const char *message, const struct json_node *json,
+			   struct protobuf_indexes *out)
+{
+	const struct json_node *given = json_node_get(json, INDEXES_KEY);
+	struct str name = string_of(json_node_get(json, MESSAGE_KEY));
+	const struct protobuf_named *type = name.data ? type_find(w->schema, name) : NULL;
+
+	if (!type && (given || !message))
+		return indexes_given(given, out, w->err);
+	if (!type)
+		type = type_of(w, str_of(message));
+	if (!type)
+		return E_MALFORMED;
+	*out = indexes_of(type);
+	return 0;
+}
+
 /* {"indexes":[0],"data":"BASE64"}: the bytes of a message as they are. */
 static int write_data(struct writer *w, const char *message, const struct json_node *json)
 {
-	const struct json_node *given = json_node_get(json, INDEXES_KEY);
-	const struct protobuf_named *type;
 	struct protobuf_indexes indexes = {0};
-	int rc = indexes_given(given, &indexes, w->err);
+	int rc = details_indexes(w, message, json, &indexes);
 
 	if (rc < 0)
 		return rc;
-	if (!given && message) {
-		type = type_of(w, str_of(message));
-		if (!type)
-			return E_MALFORMED;
-		indexes = indexes_of(type);
-	}
 	write_indexes(w->out, &indexes);
 	return write_blob(w, json_node_get(json, DATA_KEY));
 }
 
+/* The "@type" that selects a record's message; NULL: none. It belongs to the default message
+ * instead if that is an Any, or has a field of this json_name. */
+static const struct json_node *mapping_type_key(const struct protobuf_schema *schema,
+						const char *message, const struct json_node *json)
+{
+	const struct protobuf_named *type = type_find(schema, str_of(message));
+	const struct json_node *key = json_node_get(json, TYPE_KEY);
+
+	if (type && (type->form == PROTOBUF_ANY || field_named(type, str_of(TYPE_KEY))))
+		return NULL;
+	return json_node_is(key, JSON_STRING) ? key : NULL;
+}
+
 static int write_mapping(struct writer *w, const char *message, const struct json_node *json)
 {
-	const struct protobuf_named *type = type_find(w->schema, str_of(message));
-	const struct json_node *key = json_node_get(json, TYPE_KEY);
+	const struct json_node *key = mapping_type_key(w->schema, message, json);
+	const struct protobuf_named *type = type_of(w, key ? key->text : str_of(message));
 	struct protobuf_indexes indexes;
 
-	/* It belongs to the message if that is an Any, or has a field of this json_name. */
-	if (!json_node_is(key, JSON_STRING) ||
-	    (type && (type->form == PROTOBUF_ANY || field_named(type, str_of(TYPE_KEY)))))
-		key = NULL;
-	type = type_of(w, key ? key->text : str_of(message));
 	if (!type)
 		return E_MALFORMED;
 	indexes = indexes_of(type);
@@ -825,4 +845,28 @@ int protobuf_write(const struct protobuf_schema *schema, enum protobuf_style sty
 	if (rc == 0 && bytes->failed)
 		return err_set(err, E_TOO_LARGE, "is too large");
 	return rc;
+}
+
+const char *protobuf_message_of(const struct protobuf_schema *schema, enum protobuf_style style,
+				const char *message, struct str text, struct arena *arena)
+{
+	struct writer w = {.schema = schema};
+	struct protobuf_indexes indexes = {0};
+	const struct protobuf_named *type = NULL;
+	const struct json_node *json;
+	const char *name, *slash;
+
+	if (json_text_parse(arena, text, JSON_SYNTAX_STRICT, &json, NULL) < 0)
+		return message;
+	if (style == PROTOBUF_DETAILS && is_details(schema, message, json)) {
+		if (details_indexes(&w, message, json, &indexes) == 0)
+			type = protobuf_schema_find(schema, indexes.at, MAX(indexes.count, 1));
+		name = type ? type->name : json_node_name(json_node_get(json, MESSAGE_KEY));
+	} else {
+		name = json_node_name(mapping_type_key(schema, message, json));
+	}
+	if (!name || !*name)
+		return message;
+	slash = strrchr(name, '/');
+	return slash ? slash + 1 : name;
 }

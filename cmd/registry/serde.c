@@ -43,7 +43,9 @@ struct part {
 	json_t *references;      /* of schema_text; NULL: none */
 	const char *message;     /* Protobuf; NULL: the first */
 	const char *subject;     /* NULL: by strategy */
-	char *topic;             /* whose schema `current` is */
+	/* schema_text without its references, or empty; NULL until a subject needs it */
+	struct protobuf_schema *protobuf;
+	char *topic, *current_message; /* whose schema `current` is */
 	const struct schema *current;
 	/* of the last call */
 	struct out text, bytes;
@@ -181,15 +183,15 @@ static int part_init(struct serde *s, struct part *p, const char *format, int64_
 	if (p->schema_id && schema)
 		return err_set(err, E_USAGE, "--%s-schema-id and --%s-schema exclude each other",
 			       p->word, p->word);
+	if (!schema && p->is_framed && !p->schema_id)
+		schema = part_property(s, props, p, "schema");
+	if (!schema && p->is_framed && !p->schema_id)
+		schema = part_property(s, props, p, "schema.file");
 	if (schema && p->kind == SCHEMA_KIND_COUNT)
 		return err_set(err, E_USAGE,
 			       "--%s-schema: say what it is by --%s-format avro, json-schema or "
 			       "protobuf",
 			       p->word, p->word);
-	if (!schema && p->is_framed && !p->schema_id)
-		schema = part_property(s, props, p, "schema");
-	if (!schema && p->is_framed && !p->schema_id)
-		schema = part_property(s, props, p, "schema.file");
 	if (!p->message)
 		p->message = part_property(s, props, p, "schema.full.name");
 	rc = part_references(p, part_property(s, props, p, "refs"), err);
@@ -265,6 +267,8 @@ void serde_free(struct serde *s)
 		out_fini(&s->parts[i].text);
 		out_fini(&s->parts[i].bytes);
 		free(s->parts[i].topic);
+		free(s->parts[i].current_message);
+		protobuf_schema_free(s->parts[i].protobuf);
 		json_decref(s->parts[i].references);
 	}
 	schemas_free(s->schemas);
@@ -280,11 +284,11 @@ bool serde_has(const struct serde *s, enum serde_part part)
 /* ---- Which schema to write with ----------------------------------------------------------- */
 
 /* The name of the record that a schema describes, in `name`. */
-static int schema_record_name(enum schema_kind kind, const char *text, const char *message_name,
-			      struct out *name, struct err *err)
+static int part_record_name(const struct part *p, const char *message_name, struct out *name,
+			    struct err *err)
 {
+	struct str text = str_of(p->schema_text);
 	struct avro_schema *avro = NULL;
-	struct protobuf_schema *protobuf = NULL;
 	const struct protobuf_named *message;
 	const struct json_node *json;
 	struct arena scratch;
@@ -292,19 +296,17 @@ static int schema_record_name(enum schema_kind kind, const char *text, const cha
 	int rc = 0;
 
 	arena_init(&scratch);
-	if (kind == SCHEMA_AVRO) {
+	if (p->kind == SCHEMA_AVRO) {
 		avro = avro_schema_new();
-		rc = avro_schema_add_unresolved(avro, str_of(text), err);
+		rc = avro_schema_add_unresolved(avro, text, err);
 		found = rc == 0 ? avro_schema_name(avro) : NULL;
-	} else if (kind == SCHEMA_JSON) {
-		rc = json_text_parse(&scratch, str_of(text), JSON_SYNTAX_STRICT, &json, err);
+	} else if (p->kind == SCHEMA_JSON) {
+		rc = json_text_parse(&scratch, text, JSON_SYNTAX_STRICT, &json, err);
 		found = rc == 0 ? json_node_name(json_node_get(json, "title")) : NULL;
 	} else {
-		protobuf = protobuf_schema_new();
-		rc = protobuf_schema_add(protobuf, NULL, text, err);
-		message = message_name ? protobuf_schema_own(protobuf, str_of(message_name))
-				       : protobuf_schema_find(protobuf, (const int32_t[]){0}, 1);
-		if (rc == 0 && message_name && !message)
+		message = message_name ? protobuf_schema_own(p->protobuf, str_of(message_name))
+				       : protobuf_schema_find(p->protobuf, (const int32_t[]){0}, 1);
+		if (message_name && !message)
 			rc = err_set(err, E_INVALID, "the schema has no message %s", message_name);
 		found = message ? message->name : NULL;
 	}
@@ -315,14 +317,13 @@ static int schema_record_name(enum schema_kind kind, const char *text, const cha
 			     "the schema names no record: give --subject-strategy "
 			     "TopicName, or the subject");
 	avro_schema_free(avro);
-	protobuf_schema_free(protobuf);
 	arena_fini(&scratch);
 	return rc;
 }
 
 /* Appends the subject, terminated. */
 static int part_subject(struct serde *s, const struct part *p, struct str topic,
-			struct out *subject, struct err *err)
+			const char *message, struct out *subject, struct err *err)
 {
 	int rc = 0;
 
@@ -330,10 +331,10 @@ static int part_subject(struct serde *s, const struct part *p, struct str topic,
 		out_text(subject, p->subject);
 	} else if (s->strategy == BY_TOPIC) {
 		out_printf(subject, "%.*s-%s", STR(topic), p->word);
-	} else if (!p->schema_text && p->message) {
+	} else if (!p->schema_text && message) {
 		if (s->strategy == BY_TOPIC_AND_RECORD)
 			out_printf(subject, "%.*s-", STR(topic));
-		out_text(subject, p->message);
+		out_text(subject, message);
 	} else if (!p->schema_text) {
 		rc = err_set(err, E_USAGE,
 			     "--subject-strategy %s needs a schema to name the "
@@ -343,7 +344,7 @@ static int part_subject(struct serde *s, const struct part *p, struct str topic,
 		struct out name;
 
 		out_init(&name, SERDE_BYTES_MAX);
-		rc = schema_record_name(p->kind, p->schema_text, p->message, &name, err);
+		rc = part_record_name(p, message, &name, err);
 		if (s->strategy == BY_TOPIC_AND_RECORD)
 			out_printf(subject, "%.*s-", STR(topic));
 		out_bytes(subject, name.data, name.len);
@@ -353,7 +354,7 @@ static int part_subject(struct serde *s, const struct part *p, struct str topic,
 	return rc;
 }
 
-static int part_find_schema(struct serde *s, struct part *p, struct str topic,
+static int part_find_schema(struct serde *s, struct part *p, struct str topic, const char *message,
 			    const struct schema **out, struct err *err)
 {
 	struct out subject;
@@ -362,7 +363,7 @@ static int part_find_schema(struct serde *s, struct part *p, struct str topic,
 	if (p->schema_id)
 		return schemas_by_id(s->schemas, p->schema_id, out, err);
 	out_init(&subject, SERDE_BYTES_MAX);
-	rc = part_subject(s, p, topic, &subject, err);
+	rc = part_subject(s, p, topic, message, &subject, err);
 	if (rc == 0 && p->schema_text)
 		rc = schemas_register(s->schemas, (const char *)subject.data, p->kind,
 				      p->schema_text, p->references, out, err);
@@ -387,17 +388,18 @@ static int part_check_kind(const struct part *p, const struct schema *schema, st
 		       p->word, formats[schema->kind]);
 }
 
-/* The schema for a topic, kept while the topic stays the same. */
-static int part_schema_of(struct serde *s, struct part *p, struct str topic,
+/* The schema for a topic and a Protobuf message, kept while both stay the same. */
+static int part_schema_of(struct serde *s, struct part *p, struct str topic, const char *message,
 			  const struct schema **out, struct err *err)
 {
 	int rc;
 
-	if (p->current && str_is(topic, p->topic)) {
+	if (p->current && str_is(topic, p->topic) &&
+	    strcmp(message ? message : "", p->current_message) == 0) {
 		*out = p->current;
 		return 0;
 	}
-	rc = part_find_schema(s, p, topic, out, err);
+	rc = part_find_schema(s, p, topic, message, out, err);
 	if (rc < 0)
 		return rc;
 	rc = part_check_kind(p, *out, err);
@@ -405,8 +407,54 @@ static int part_schema_of(struct serde *s, struct part *p, struct str topic,
 		return err_add(err, rc, "schema %d", (*out)->id);
 	free(p->topic);
 	p->topic = xstrndup(topic.data ? topic.data : "", topic.len);
+	free(p->current_message);
+	p->current_message = xstrdup(message ? message : "");
 	p->current = *out;
 	return 0;
+}
+
+/* The schema that decides which message a text selects, before the text's own subject is known. */
+static int part_protobuf(struct serde *s, struct part *p, struct str topic,
+			 const struct protobuf_schema **out, struct err *err)
+{
+	const struct schema *schema;
+	int rc;
+
+	if (!p->schema_text && p->message) {
+		rc = part_schema_of(s, p, topic, p->message, &schema, err);
+		return rc < 0 ? rc : schemas_protobuf(s->schemas, schema, out, err);
+	}
+	if (!p->protobuf) {
+		p->protobuf = protobuf_schema_new();
+		rc = protobuf_schema_add(p->protobuf, NULL, p->schema_text ? p->schema_text : "",
+					 NULL);
+		assert(rc == 0); /* part_schema() checked it */
+		protobuf_schema_link(p->protobuf);
+	}
+	*out = p->protobuf;
+	return 0;
+}
+
+/* The schema for a text. Where subjects are named after records, each Protobuf text has that of
+ * its own message. */
+static int part_schema_for(struct serde *s, struct part *p, struct str topic, struct str text,
+			   const struct schema **out, struct err *err)
+{
+	const struct protobuf_schema *protobuf;
+	const char *message;
+	struct arena scratch;
+	int rc;
+
+	if (p->kind != SCHEMA_PROTOBUF || s->strategy == BY_TOPIC || p->subject || p->schema_id)
+		return part_schema_of(s, p, topic, p->message, out, err);
+	rc = part_protobuf(s, p, topic, &protobuf, err);
+	if (rc < 0)
+		return rc;
+	arena_init(&scratch);
+	message = protobuf_message_of(protobuf, p->style, p->message, text, &scratch);
+	rc = part_schema_of(s, p, topic, message, out, err);
+	arena_fini(&scratch);
+	return rc;
 }
 
 /* ---- Text into bytes ---------------------------------------------------------------------- */
@@ -418,7 +466,7 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 	const struct avro_schema *avro = NULL;
 	const struct protobuf_schema *protobuf = NULL;
 	uint8_t frame[1 + ID_SIZE] = {FRAME_ID};
-	int rc = part_schema_of(s, p, topic, &schema, err);
+	int rc = part_schema_for(s, p, topic, text, &schema, err);
 
 	if (rc < 0)
 		return rc;

@@ -279,6 +279,19 @@ proto()
 	[ "$(consume 2 --value-format protobuf | jq -r .subject | uniq)" = "p$$.B" ]
 }
 
+@test "protobuf: each line's message names its subject" {
+	echo 'message A {} message B {} message C {}' >abc.proto
+	args=(--value-format protobuf --subject-strategy TopicRecordName)
+	printf '%s\n' '{"@type":"B"}' '{"indexes":[2],"data":""}' |
+		produce "${args[@]}" --value-schema abc.proto
+	[ "$(registry list | grep -F "$T-" | xargs)" = "$T-B $T-C" ]
+	echo 'message D {}' >d.proto
+	registry register "$T-D" d.proto
+	printf '%s\n' '{"@type":"x/D"}' '{}' | produce "${args[@]}" --value-message C
+	printf '%s\n' '{"message":"D","indexes":[0],"data":""}' '{"@type":"B"}' | produce "${args[@]}"
+	[ "$(consume 6 --value-format protobuf | jq -r .message | xargs)" = "B C D C D B" ]
+}
+
 @test "protobuf: a schema with a syntax error is refused with its position" {
 	printf 'message A {\n  int32 a = 1\n}\n' >broken.proto
 	run produce --value-format protobuf --value-schema broken.proto <<<'{}'
@@ -303,6 +316,7 @@ proto()
 	[[ "$output" == *"did you mean avro?"* ]]
 	run produce --value-schema user.avsc <<<x
 	[ "$status" -eq 2 ]
+	run -2 produce --value-format registry --reader-property value.schema='"int"' <<<1
 }
 
 @test "the registry may stand in a profile" {

@@ -622,6 +622,13 @@ static void data(void **state)
 	assert_string_equal(
 		write_as(PROTOBUF_DETAILS, "", NULL, "{\"indexes\":[1,0],\"data\":\"CAE=\"}"),
 		"0402000801");
+	/* The name counts before the indexes, if the schema has it. */
+	assert_string_equal(write_as(PROTOBUF_DETAILS, "message B {} message A {}", NULL,
+				     "{\"message\":\"B\",\"indexes\":[1],\"data\":\"\"}"),
+			    "00");
+	assert_string_equal(write_as(PROTOBUF_DETAILS, "message B {} message A {}", NULL,
+				     "{\"message\":\"C\",\"indexes\":[1],\"data\":\"\"}"),
+			    "0202");
 	/* What else is there does not matter. */
 	assert_string_equal(write_as(PROTOBUF_DETAILS, "", NULL,
 				     "{\"fields\":{\"a\":\"\\u0000\",\"a\":1},\"indexes\":[0],"
