@@ -39,6 +39,8 @@
 #define AVRO_VALUES_FREE (1024 * 1024)     /* values that may take no byte at all, in one datum */
 /* Of a definition's full name, whose namespace is copied into every name within it: memory. */
 #define AVRO_NAME_BYTES_MAX 1024
+/* Of a parsed schema with its references, whose names can be 250 times as large as its text. */
+#define AVRO_SCHEMA_BYTES_MAX ((size_t)128 << 20)
 
 enum avro_kind {
 	AVRO_NULL,

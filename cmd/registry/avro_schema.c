@@ -387,6 +387,9 @@ static int type_parse(struct place at, const struct json_node *json, struct avro
 	const struct json_node *type = json_node_get(json, "type");
 	const char *word = json_node_name(type);
 
+	if (at.schema->arena.total_bytes > AVRO_SCHEMA_BYTES_MAX)
+		return err_set(err, E_INVALID, "the schema needs more than %zu MiB of memory",
+			       AVRO_SCHEMA_BYTES_MAX >> 20);
 	if (json_node_name(json)) {
 		*out = type_reference(at, json->text.data);
 		return 0;

@@ -54,6 +54,8 @@ struct reader {
 /* Finds the next field with this number in *rest, which then begins after it. */
 static bool field_next(struct reader *r, struct slice *rest, uint32_t number, struct wire_field *f)
 {
+	if (protobuf_file_is_too_large(r->file))
+		r->problem = PROTOBUF_TOO_LARGE;
 	while (rest->len > 0 && !r->problem) {
 		const uint8_t *end = rest->data + rest->len;
 

@@ -75,6 +75,8 @@ static const char *parse_string(struct parser *p)
 /* Whether a block has another member; if not, consumes its closing symbol. */
 static bool parse_until(struct parser *p, const char *close)
 {
+	if (protobuf_file_is_too_large(p->file))
+		lexer_fail(&p->lexer, PROTOBUF_TOO_LARGE);
 	if (p->lexer.kind != TOKEN_END && !lexer_is(&p->lexer, close))
 		return true;
 	lexer_expect(&p->lexer, close);

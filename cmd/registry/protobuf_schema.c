@@ -97,8 +97,10 @@ static const char *name_qualify(const struct protobuf_named *scope, const char *
 	return *scope->name ? arena_printf(scope->file->arena, "%s.%s", scope->name, name) : name;
 }
 
-static int name_check(const char *name, struct err *err)
+static int name_check(const struct protobuf_file *file, const char *name, struct err *err)
 {
+	if (protobuf_file_is_too_large(file))
+		return err_set(err, E_INVALID, PROTOBUF_TOO_LARGE);
 	if (strlen(name) > PROTOBUF_NAME_BYTES_MAX)
 		return err_set(err, E_INVALID, "name '%.40s...' is longer than %d bytes", name,
 			       PROTOBUF_NAME_BYTES_MAX);
@@ -264,7 +266,7 @@ static int message_validate(struct protobuf_named *message, struct err *err)
 static int type_register(struct protobuf_schema *s, struct protobuf_named *n, struct err *err)
 {
 	n->name = name_qualify(n->outer, n->name);
-	if (name_check(n->name, err) < 0)
+	if (name_check(n->file, n->name, err) < 0)
 		return E_INVALID;
 	n->shadowed = name_get(s, n->name, strlen(n->name));
 	if (n->shadowed && n->shadowed->file == n->file)
@@ -273,6 +275,15 @@ static int type_register(struct protobuf_schema *s, struct protobuf_named *n, st
 		map_remove(&s->names, &n->shadowed->node);
 	map_put(&s->names, &n->node, n->name, strlen(n->name));
 	return n->is_enum ? 0 : message_validate(n, err);
+}
+
+static int extension_qualify(struct protobuf_extension *e, struct err *err)
+{
+	struct protobuf_file *file = e->scope->file;
+	const char *name = name_qualify(e->scope, e->field.name);
+
+	e->field.name = e->field.json_name = arena_printf(file->arena, "[%s]", name);
+	return name_check(file, name, err);
 }
 
 int protobuf_schema_add(struct protobuf_schema *s, const char *path, const char *text,
@@ -297,9 +308,11 @@ int protobuf_schema_add(struct protobuf_schema *s, const char *path, const char 
 		rc = protobuf_parse(file, text, err);
 	out_fini(&bytes);
 	if (rc == 0)
-		rc = name_check(file->root.name, err);
+		rc = name_check(file, file->root.name, err);
 	for (struct protobuf_named *n = file->root.next; rc == 0 && n; n = n->next)
 		rc = type_register(s, n, err);
+	for (size_t i = 0; rc == 0 && i < file->extension_count; i++)
+		rc = extension_qualify(&file->extensions[i], err);
 	return rc;
 }
 
@@ -423,8 +436,6 @@ static void extension_link(struct protobuf_schema *s, struct protobuf_extension 
 	struct claim_key key = {message, f->number};
 	struct claim *claim;
 
-	f->name = arena_printf(&s->arena, "[%s]", name_qualify(e->scope, f->name));
-	f->json_name = f->name;
 	field_link(s, e->scope, f);
 	if (!message || message->is_enum || message->is_map_entry ||
 	    protobuf_field_find(message, f->number) || map_get(claims, &key, sizeof(key)))

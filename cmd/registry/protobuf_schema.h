@@ -23,6 +23,8 @@
 #define PROTOBUF_NESTED_MAX 32 /* how deep messages are defined in messages: stack */
 /* Of a package or a type's full name, which is copied into every name within it: memory. */
 #define PROTOBUF_NAME_BYTES_MAX 1024
+/* Of the names and types of a schema with its references, which can be 100 times its text. */
+#define PROTOBUF_SCHEMA_BYTES_MAX ((size_t)64 << 20)
 
 /* The numbers of FieldDescriptorProto.Type. */
 enum protobuf_type {

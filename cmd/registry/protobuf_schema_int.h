@@ -39,6 +39,14 @@ struct protobuf_file {
 	struct protobuf_file *previous;
 };
 
+#define PROTOBUF_TOO_LARGE "the schema needs too much memory"
+
+/* To be checked for each declaration. */
+static inline bool protobuf_file_is_too_large(const struct protobuf_file *file)
+{
+	return file->arena->total_bytes > PROTOBUF_SCHEMA_BYTES_MAX;
+}
+
 /* Each fills in an empty file. E_INVALID. */
 MUST_USE int protobuf_parse(struct protobuf_file *file, const char *text, struct err *err);
 MUST_USE int protobuf_descriptor_read(struct protobuf_file *file, struct slice bytes,

@@ -522,6 +522,26 @@ static void wide_union(void **state)
 	avro_schema_free(s);
 }
 
+/* 600 kB of text that repeats a namespace of 1 kB. */
+static void memory_is_bounded(void **state)
+{
+	struct avro_schema *s = avro_schema_new();
+	struct out text;
+
+	(void)state;
+	out_init(&text, SIZE_MAX / 2);
+	out_printf(&text, "{\"type\":\"record\",\"name\":\"n%01000d.R\",", 0);
+	out_text(&text, "\"fields\":[{\"name\":\"f\",\"type\":[");
+	for (unsigned i = 0; i < 150000; i++)
+		out_text(&text, "\"a\",");
+	out_text(&text, "\"a\"]}]}");
+	assert_int_equal(avro_schema_add(s, (struct str){(const char *)text.data, text.len}, &err),
+			 E_INVALID);
+	assert_non_null(strstr(err.text, "needs more than 128 MiB"));
+	out_fini(&text);
+	avro_schema_free(s);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -544,6 +564,7 @@ int main(void)
 		cmocka_unit_test(nesting_as_deep_as_jackson_allows),
 		cmocka_unit_test(long_names_are_refused),
 		cmocka_unit_test(wide_union),
+		cmocka_unit_test(memory_is_bounded),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

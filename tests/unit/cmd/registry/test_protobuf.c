@@ -732,6 +732,27 @@ static void many_extensions(void **state)
 	out_fini(&proto);
 }
 
+/* A package of 1 kB is repeated in the name of each type and extension. */
+static void memory_is_bounded(void **state)
+{
+	static const char *const declarations[][2] = {{"message M", " {}"},
+						      {"extend M { int32 e", " = 1; }"}};
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_LEN(declarations); i++) {
+		struct out proto;
+
+		out_init(&proto, SIZE_MAX / 2);
+		out_printf(&proto, "package p%01000d;", 0);
+		for (unsigned j = 0; j < 70000; j++)
+			out_printf(&proto, "%s%u%s", declarations[i][0], j, declarations[i][1]);
+		out_byte(&proto, '\0');
+		assert_string_equal(refusal_of((const char *)proto.data),
+				    "the schema needs too much memory");
+		out_fini(&proto);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -765,6 +786,7 @@ int main(void)
 		cmocka_unit_test(long_names_are_refused),
 		cmocka_unit_test(chain_of_colliding_json_names),
 		cmocka_unit_test(many_extensions),
+		cmocka_unit_test(memory_is_bounded),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
