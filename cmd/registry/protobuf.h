@@ -66,9 +66,10 @@ MUST_USE int protobuf_write(const struct protobuf_schema *schema, enum protobuf_
 			    const char *message, struct str json, struct out *bytes,
 			    struct err *err);
 
-/* The full name of the message that a JSON text selects, which the schema may lack; `message` if it
- * selects none. The result may be in `arena` or in the schema. */
-const char *protobuf_message_of(const struct protobuf_schema *schema, enum protobuf_style style,
-				const char *message, struct str json, struct arena *arena);
+/* Replaces *message, the default, with the full name of the message that a JSON text selects, if it
+ * selects one. The schema may lack it. The name is in `arena` or in the schema. E_MALFORMED. */
+MUST_USE int protobuf_message_of(const struct protobuf_schema *schema, enum protobuf_style style,
+				 struct str json, struct arena *arena, const char **message,
+				 struct err *err);
 
 #endif

@@ -847,26 +847,29 @@ int protobuf_write(const struct protobuf_schema *schema, enum protobuf_style sty
 	return rc;
 }
 
-const char *protobuf_message_of(const struct protobuf_schema *schema, enum protobuf_style style,
-				const char *message, struct str text, struct arena *arena)
+int protobuf_message_of(const struct protobuf_schema *schema, enum protobuf_style style,
+			struct str text, struct arena *arena, const char **message, struct err *err)
 {
 	struct writer w = {.schema = schema};
 	struct protobuf_indexes indexes = {0};
 	const struct protobuf_named *type = NULL;
 	const struct json_node *json;
-	const char *name, *slash;
+	const char *name;
+	int rc = json_text_parse(arena, text, JSON_SYNTAX_STRICT, &json, err);
 
-	if (json_text_parse(arena, text, JSON_SYNTAX_STRICT, &json, NULL) < 0)
-		return message;
-	if (style == PROTOBUF_DETAILS && is_details(schema, message, json)) {
-		if (details_indexes(&w, message, json, &indexes) == 0)
+	if (rc < 0)
+		return rc;
+	if (style == PROTOBUF_DETAILS && is_details(schema, *message, json)) {
+		if (details_indexes(&w, *message, json, &indexes) == 0)
 			type = protobuf_schema_find(schema, indexes.at, MAX(indexes.count, 1));
 		name = type ? type->name : json_node_name(json_node_get(json, MESSAGE_KEY));
 	} else {
-		name = json_node_name(mapping_type_key(schema, message, json));
+		name = json_node_name(mapping_type_key(schema, *message, json));
 	}
-	if (!name || !*name)
-		return message;
-	slash = strrchr(name, '/');
-	return slash ? slash + 1 : name;
+	if (name && *name) {
+		const char *slash = strrchr(name, '/');
+
+		*message = slash ? slash + 1 : name;
+	}
+	return 0;
 }

@@ -307,7 +307,8 @@ static int part_record_name(const struct part *p, const char *message_name, stru
 		message = message_name ? protobuf_schema_own(p->protobuf, str_of(message_name))
 				       : protobuf_schema_find(p->protobuf, (const int32_t[]){0}, 1);
 		if (message_name && !message)
-			rc = err_set(err, E_INVALID, "the schema has no message %s", message_name);
+			rc = err_set(err, E_MALFORMED, "the schema has no message %s",
+				     message_name);
 		found = message ? message->name : NULL;
 	}
 	if (found)
@@ -441,7 +442,7 @@ static int part_schema_for(struct serde *s, struct part *p, struct str topic, st
 			   const struct schema **out, struct err *err)
 {
 	const struct protobuf_schema *protobuf;
-	const char *message;
+	const char *message = p->message;
 	struct arena scratch;
 	int rc;
 
@@ -451,8 +452,9 @@ static int part_schema_for(struct serde *s, struct part *p, struct str topic, st
 	if (rc < 0)
 		return rc;
 	arena_init(&scratch);
-	message = protobuf_message_of(protobuf, p->style, p->message, text, &scratch);
-	rc = part_schema_of(s, p, topic, message, out, err);
+	rc = protobuf_message_of(protobuf, p->style, text, &scratch, &message, err);
+	if (rc == 0)
+		rc = part_schema_of(s, p, topic, message, out, err);
 	arena_fini(&scratch);
 	return rc;
 }

@@ -282,7 +282,7 @@ proto()
 @test "protobuf: each line's message names its subject" {
 	echo 'message A {} message B {} message C {}' >abc.proto
 	args=(--value-format protobuf --subject-strategy TopicRecordName)
-	printf '%s\n' '{"@type":"B"}' '{"indexes":[2],"data":""}' |
+	printf '%s\n' '{"@type":"B"}' '' '{"indexes":[2],"data":""}' |
 		produce "${args[@]}" --value-schema abc.proto
 	[ "$(registry list | grep -F "$T-" | xargs)" = "$T-B $T-C" ]
 	echo 'message D {}' >d.proto
