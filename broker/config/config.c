@@ -471,7 +471,7 @@ const char *config_listener_text(const struct config *c, const char *listener, c
 	char *prefixed = xasprintf("listener.name.%s.%s", listener, name);
 	const char *text;
 
-	for (char *p = prefixed + strlen("listener.name."); *p && *p != '.'; p++)
+	for (char *p = prefixed + strlen("listener.name."); *listener; p++, listener++)
 		*p = *p >= 'A' && *p <= 'Z' ? (char)(*p + 32) : *p;
 	text = config_text(c, prefixed);
 	free(prefixed);

@@ -45,12 +45,13 @@ static const struct restriction {
 /* Where MECHANISM begins in listener.name.LISTENER.MECHANISM.KEY; NULL if the name has none. */
 static const char *mechanism_of(const char *name, const struct config_def *def)
 {
-	const char *after_listener;
+	const char *prefixes, *dot;
 
 	if (strcmp(name, def->name) == 0)
 		return NULL;
-	after_listener = strchr(name + strlen("listener.name."), '.') + 1;
-	return strcmp(after_listener, def->name) == 0 ? NULL : after_listener;
+	prefixes = name + strlen("listener.name.");
+	dot = memrchr(prefixes, '.', strlen(prefixes) - strlen(def->name) - 1);
+	return dot ? dot + 1 : NULL;
 }
 
 static int restriction_check(const struct restriction *r, const struct config_def *def,

@@ -134,8 +134,8 @@ const struct config_def *config_def_find(enum config_resource resource, struct s
 	if (def || resource != CONFIG_RESOURCE_BROKER || name.len <= pos ||
 	    memcmp(name.data, prefix, pos) != 0)
 		return def;
-	/* After the listener's name may come a SASL mechanism's. */
-	for (int part = 0; part < 2 && !def; part++) {
+	/* The listener's name may contain dots, and a SASL mechanism's may follow it. */
+	while (!def) {
 		const char *dot = memchr(name.data + pos, '.', name.len - pos);
 
 		if (!dot)
