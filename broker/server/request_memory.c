@@ -121,7 +121,9 @@ static bool lets_connections_resume(const struct server *server, int64_t before,
 {
 	return (before >= server->memory_max && after < server->memory_max) ||
 	       (!request_memory_may_overdraw(server, before) &&
-		request_memory_may_overdraw(server, after));
+		request_memory_may_overdraw(server, after)) ||
+	       (request_memory_is_critical(server, before) &&
+		!request_memory_is_critical(server, after));
 }
 
 void request_memory_give_back(struct server *server, size_t bytes)

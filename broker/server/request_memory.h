@@ -35,6 +35,14 @@ static inline bool request_memory_may_overdraw(const struct server *server, int6
 	return used_bytes - server->memory_max < server->memory_max / 4;
 }
 
+/* Whether the process is about to run out of memory: the budget is exceeded by twice the limit for
+ * a single request, which by default makes half of all memory. */
+static inline bool request_memory_is_critical(const struct server *server, int64_t used_bytes)
+{
+	return server->request_memory_max > 0 &&
+	       (used_bytes - server->memory_max) / 2 >= (int64_t)server->request_memory_max;
+}
+
 static inline void request_memory_take(struct server *server, size_t bytes)
 {
 	atomic_fetch_add_explicit(&server->memory_bytes, (int64_t)bytes, memory_order_relaxed);

@@ -74,7 +74,7 @@ static void request_charge(struct server_request *sr)
 }
 
 /* The handler has returned, and the request may now wait for other clients. A Produce waits only
- * for nodes, which are always served. Pipelined requests stay in the budget, which limits how many
+ * for nodes, which may overdraw. Pipelined requests stay in the budget, which limits how many
  * responses are built at once. */
 static void request_set_aside(struct server_request *sr)
 {
@@ -723,19 +723,22 @@ static bool server_conn_is_short_of_memory(struct conn *c)
 	       !sc->listener->is_controller;
 }
 
-/* Nodes may exceed the budget by a quarter, and beyond that have one small request at a time:
- * without an authorizer, any client can pass for one. A new connection may be a follower's, and is
- * served within both limits until that is known. */
+/* Nodes may exceed the budget by a quarter, and beyond that have one small request at a time until
+ * memory is critical: without an authorizer, any client can pass for one. A new connection may be a
+ * follower's, and is served within the first two limits until that is known. The quorum's small
+ * requests are always served. */
 static bool server_conn_may_overdraw(const struct server_conn *sc, size_t frame_bytes)
 {
 	const struct server *server = sc->shard->server;
-	bool has_room = request_memory_may_overdraw(server, request_memory_used(server));
+	int64_t used_bytes = request_memory_used(server);
+	bool has_room = request_memory_may_overdraw(server, used_bytes);
+	bool is_critical = request_memory_is_critical(server, used_bytes);
 	bool is_small = sc->request_count == 0 && frame_bytes <= SMALL_FRAME_BYTES_MAX;
 
 	if (sc->listener->is_controller)
-		return true;
+		return is_small || !is_critical;
 	if (sc->peer == CONN_PEER_NODE)
-		return has_room || is_small;
+		return has_room || (is_small && !is_critical);
 	return sc->peer == CONN_PEER_UNKNOWN && has_room && is_small;
 }
 
@@ -881,7 +884,7 @@ static void server_conn_end_long_polls(struct server_conn *sc)
 {
 	struct server_request *sr;
 
-	if (!server_conn_is_short_of_memory(&sc->conn))
+	if (!request_memory_is_short(sc->shard->server) || sc->listener->is_controller)
 		return;
 	LIST_FOREACH (&sc->requests, sr, struct server_request, link)
 		if (!sr->is_set_aside || sc->request_count > 1)

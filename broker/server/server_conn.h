@@ -26,8 +26,8 @@
 enum conn_peer {
 	CONN_PEER_UNKNOWN,
 	CONN_PEER_CLIENT,
-	/* A broker or controller. Clients wait for its requests, so it is never denied a small
-	 * request for lack of memory, or closed for file descriptors. */
+	/* A broker or controller. Clients wait for its requests, so it may overdraw the request
+	 * memory, and is never closed for file descriptors. */
 	CONN_PEER_NODE,
 };
 

@@ -303,6 +303,51 @@ static void test_a_follower_cannot_overdraw_without_limit(void **state UNUSED)
 	close(follower.fd);
 }
 
+static void test_many_followers_cannot_overdraw_without_limit(void **state UNUSED)
+{
+	struct client followers[16];
+	uint8_t size[4];
+
+	server.request_memory_max = BUDGET_BYTES / 2;
+	for (size_t i = 0; i < ARRAY_LEN(followers); i++) {
+		followers[i] = client_connect();
+		send_fetch(&followers[i], 2);
+		client_receive(&followers[i]);
+	}
+	put_be32(size, BUDGET_BYTES / 4);
+	for (size_t i = 0; i < ARRAY_LEN(followers); i++) {
+		assert_int_equal(write(followers[i].fd, size, sizeof(size)), sizeof(size));
+		UNTIL(followers[i].conn->is_paused || followers[i].conn->reserved_bytes > 0);
+	}
+	assert_in_range(request_memory_used(&server), 0, 5 * BUDGET_BYTES / 2);
+	close(followers[0].fd);
+	UNTIL(shard.shard.conn_count < ARRAY_LEN(followers) &&
+	      request_memory_used(&server) >= (int64_t)2 * BUDGET_BYTES);
+	for (size_t i = 1; i < ARRAY_LEN(followers); i++)
+		close(followers[i].fd);
+}
+
+static void test_a_controller_takes_only_small_frames_when_memory_is_critical(void **state UNUSED)
+{
+	struct client c;
+	uint8_t size[4];
+
+	server.request_memory_max = BUDGET_BYTES / 2;
+	server.listeners[0].is_controller = true;
+	c = client_connect();
+	request_memory_take(&server, (size_t)2 * BUDGET_BYTES);
+	send_api_versions(&c, 1);
+	client_receive(&c);
+	put_be32(size, BUDGET_BYTES);
+	assert_int_equal(write(c.fd, size, sizeof(size)), sizeof(size));
+	UNTIL(c.conn->is_paused || c.conn->reserved_bytes > 0);
+	assert_int_equal(c.conn->reserved_bytes, 0);
+	request_memory_give_back(&server, BUDGET_BYTES / 2);
+	UNTIL(c.conn->reserved_bytes > 0);
+	request_memory_give_back(&server, (size_t)3 * BUDGET_BYTES / 2);
+	close(c.fd);
+}
+
 static void test_a_request_that_needs_too_much_is_refused(void **state UNUSED)
 {
 	static struct describe_configs_request_resource configs[300];
@@ -426,6 +471,8 @@ int main(void)
 		TEST(test_a_trickled_frame_gives_way_in_a_shortage),
 		TEST(test_a_slowly_read_response_gives_way_in_a_shortage),
 		TEST(test_a_follower_cannot_overdraw_without_limit),
+		TEST(test_many_followers_cannot_overdraw_without_limit),
+		TEST(test_a_controller_takes_only_small_frames_when_memory_is_critical),
 		TEST(test_a_request_that_needs_too_much_is_refused),
 		TEST(test_a_fetch_with_a_huge_topic_name_is_refused),
 		TEST(test_too_many_groups_or_share_partitions_are_refused),
