@@ -72,7 +72,9 @@ static void renewal_run(struct env_work *work)
 {
 	struct renewal *r = CONTAINER_OF(work, struct renewal, work);
 
-	work->rc = listener_tls_new(&r->tls, r->config, r->listener->name, &r->err);
+	work->rc = listener_tls_check_files(r->config, r->listener->name, &r->err);
+	if (work->rc == 0)
+		work->rc = listener_tls_new(&r->tls, r->config, r->listener->name, &r->err);
 	/* What OpenSSL keeps for each thread: the pool's end after it is gone. */
 	OPENSSL_thread_stop();
 }

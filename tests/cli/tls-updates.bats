@@ -14,12 +14,35 @@ setup()
 	fresh_name
 	read -r ADMIN_PORT TLS_PORT <<<"$(free_ports 2)"
 	PID=
+	HOLDER=
 	certificate server /CN=server DNS:a
 }
 
 teardown()
 {
 	[ -z "$PID" ] || { kill -KILL "$PID" && wait "$PID"; } 2>/dev/null || true
+	[ -z "$HOLDER" ] || release
+}
+
+# hold FILE: a lease blocks whoever opens it, until `release`. The attempt creates FILE.opened.
+hold()
+{
+	python3 -c '
+import fcntl, os, signal, sys
+signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGIO])
+fcntl.fcntl(os.open(sys.argv[1], os.O_RDONLY), fcntl.F_SETLEASE, fcntl.F_WRLCK)
+open(sys.argv[1] + ".held", "w").close()
+signal.sigwait([signal.SIGIO])
+open(sys.argv[1] + ".opened", "w").close()
+signal.pause()' "$1" 3>&- &
+	HOLDER=$!
+	wait_for 60 test -e "$1.held"
+}
+
+release()
+{
+	{ kill "$HOLDER" && wait "$HOLDER"; } 2>/dev/null || true
+	HOLDER=
 }
 
 # certificate NAME SUBJECT ALT_NAMES: self-signed; NAME.pem has it with its key, NAME.crt alone.
@@ -131,21 +154,22 @@ unfencings()
 	expect 0
 	stop
 
-	# A FIFO holds the truststore back until the broker is otherwise ready.
-	rm trust
-	mkfifo trust
+	# The truststore is held back until the broker is otherwise ready.
+	hold trust
 	before=$(unfencings)
 	launch
 	is_unfenced() { [ "$(unfencings)" -gt "$before" ]; }
 	wait_for 60 is_unfenced
 	run ! is_ready
-	cat client.crt >trust
+	release
 	wait_for 60 is_ready
 	trusts client
 	run ! trusts server
 	stop
 
+	# Reading a FIFO would block for ever.
 	rm trust
+	mkfifo trust
 	launch
 	is_gone() { ! kill -0 "$PID" 2>/dev/null; }
 	wait_for 60 is_gone
@@ -186,9 +210,9 @@ unfencings()
 		--entity-name 1 --add-config "listener.name.controller.ssl.truststore.location=$PWD/trust"
 	stop
 
-	# A FIFO holds the new truststore back while clients of the old one connect.
-	rm trust
-	mkfifo trust requests
+	# The new truststore is held back while clients of the old one connect.
+	hold trust
+	mkfifo requests
 	launch "${controller[@]}"
 	client=(openssl s_client -quiet -connect "127.0.0.1:$TLS_PORT" -cert server.crt -key server.key)
 	api_versions() { printf '\0\0\0\012\0\022\0\0\0\0\0\1\0\0'; }
@@ -198,12 +222,10 @@ unfencings()
 	exec 7>requests
 	wait_for 60 grep -qs 'verify return' handshake
 
-	# The FIFO opens when the node begins to load it.
-	exec 8>trust
-	api_versions | "${client[@]}" >>responses 2>/dev/null 3>&- 7>&- 8>&- &
+	wait_for 60 test -e trust.opened
+	api_versions | "${client[@]}" >>responses 2>/dev/null 3>&- 7>&- &
 	wait_for 60 has_closed 1
-	cat client.crt >&8
-	exec 8>&-
+	release
 	wait_for 60 is_ready
 	trusts client
 	api_versions >&7
