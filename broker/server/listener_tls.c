@@ -92,7 +92,7 @@ int listener_tls_client(struct tls_context **out, const struct config *config, c
 	struct tls_options options = listener_tls_options(config, listener);
 	int rc = listener_tls_check_files(config, listener, err);
 
-	options.verify_host = check && strcasecmp(check, "https") == 0;
+	options.verify_host = tls_algorithm_verifies_host(check);
 	return rc < 0 ? rc : tls_context_new(out, &options, err);
 }
 

@@ -105,7 +105,7 @@ int client_tls_context(const struct client_config *cfg, struct tls_context **out
 		.protocol = client_config_str(cfg, CC_SSL_PROTOCOL),
 		.enabled_protocols = client_config_str(cfg, CC_SSL_ENABLED_PROTOCOLS),
 		.cipher_suites = client_config_str(cfg, CC_SSL_CIPHER_SUITES),
-		.verify_host = check && strcasecmp(check, "https") == 0,
+		.verify_host = tls_algorithm_verifies_host(check),
 	};
 
 	return tls_context_new(out, &o, err);

@@ -23,6 +23,11 @@ int tls_error(struct err *err, int code, const char *what)
 	return err_set(err, code, "%s: %s", what, text ? text : err_text(code));
 }
 
+bool tls_algorithm_verifies_host(const char *algorithm)
+{
+	return algorithm && *algorithm && strcasecmp(algorithm, "none") != 0;
+}
+
 int tls_context_new(struct tls_context **out, const struct tls_options *o, struct err *err)
 {
 	struct tls_context *ctx = xcalloc(1, sizeof(*ctx));

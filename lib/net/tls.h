@@ -36,6 +36,10 @@ struct tls_options {
 	enum tls_client_auth client_auth;	/* server */
 };
 
+/* `verify_host` for a value of ssl.endpoint.identification.algorithm. Only NULL, "" and
+ * librdkafka's "none" disable it: Java verifies the name or fails with any other value. */
+bool tls_algorithm_verifies_host(const char *algorithm);
+
 /* 0, E_INVALID (a combination Kafka refuses), -errno, E_AUTH (wrong password), E_MALFORMED,
  * E_UNSUPPORTED (the cipher of a store). */
 MUST_USE int tls_context_new(struct tls_context **out, const struct tls_options *options,

@@ -119,12 +119,18 @@ static int pem_password(char *buf, int size, int rwflag UNUSED, void *password)
 	return (int)len;
 }
 
-/* Takes `bio`. With `first`, the first certificate goes there instead of to `certs`. */
-static void pem_read_certs(BIO *bio, X509 **first, STACK_OF(X509) * certs)
+/* Takes `bio`. With `first`, the first certificate goes there instead of to `certs`.
+ * E_MALFORMED: one is corrupt; `name` names the store in the message. */
+static int pem_read_certs(const char *name, BIO *bio, X509 **first, STACK_OF(X509) * certs,
+			  struct err *err)
 {
-	for (;;) {
-		X509 *cert = PEM_read_bio_X509(bio, NULL, pem_password, NULL);
+	int count = 0, rc = 0;
 
+	for (;; count++) {
+		X509 *cert;
+
+		ERR_clear_error();
+		cert = PEM_read_bio_X509(bio, NULL, pem_password, NULL);
 		if (!cert)
 			break;
 		if (first && !*first)
@@ -132,22 +138,29 @@ static void pem_read_certs(BIO *bio, X509 **first, STACK_OF(X509) * certs)
 		else if (sk_X509_push(certs, cert) <= 0)
 			X509_free(cert);
 	}
+	/* This is how OpenSSL reports the end of the text. */
+	if (ERR_GET_REASON(ERR_peek_error()) != PEM_R_NO_START_LINE)
+		rc = err_set(err, E_MALFORMED, "%s: certificate %d is corrupt", name, count + 1);
 	ERR_clear_error();
 	BIO_free(bio);
+	return rc;
 }
 
 /* Takes both. They may read the same text: the key can precede or follow the certificates. */
 static int pem_read_keys(BIO *key, BIO *chain, const char *password, struct tls_store *out,
 			 struct err *err)
 {
-	pem_read_certs(chain, &out->cert, out->chain);
+	int rc = pem_read_certs("ssl.keystore", chain, &out->cert, out->chain, err);
+
 	out->key = PEM_read_bio_PrivateKey(key, NULL, pem_password, (void *)(uintptr_t)password);
 	BIO_free(key);
 	if (!out->key)
 		return tls_error(err, E_AUTH,
 				 "ssl.keystore: no private key can be read "
 				 "(PKCS#8 PEM; ssl.key.password if it is encrypted)");
-	return out->cert ? 0 : err_set(err, E_INVALID, "ssl.keystore: no certificate in it");
+	if (rc == 0 && !out->cert)
+		rc = err_set(err, E_INVALID, "ssl.keystore: no certificate in it");
+	return rc;
 }
 
 /* ---- Keystores ------------------------------------------------------------------------------- */
@@ -224,7 +237,8 @@ static int truststore_read_file(const struct tls_options *o, struct tls_store *o
 	out_init(&bytes, STORE_BYTES_MAX);
 	rc = file_read(TRUSTSTORE, o->truststore_location, &bytes, err);
 	if (rc == 0 && file_is_pem(&bytes, o->truststore_type))
-		pem_read_certs(file_bio(&bytes), NULL, out->trusted);
+		rc = pem_read_certs(o->truststore_location, file_bio(&bytes), NULL, out->trusted,
+				    err);
 	else if (rc == 0)
 		rc = read_binary(TRUSTSTORE, o->truststore_location, &bytes, &passwords, out, err);
 	file_fini(&bytes);
@@ -263,6 +277,7 @@ static int truststore_read_default(struct tls_store *out, struct err *err)
 int tls_truststore_read(const struct tls_options *o, struct tls_store *out, struct err *err)
 {
 	bool may_be_pem = !o->truststore_type || type_is_pem(o->truststore_type);
+	int rc;
 
 	store_init(out);
 	if (o->truststore_certificates && (!may_be_pem || o->truststore_location))
@@ -274,10 +289,11 @@ int tls_truststore_read(const struct tls_options *o, struct tls_store *out, stru
 	if (!o->truststore_certificates)
 		return o->truststore_location ? truststore_read_file(o, out, err)
 					      : truststore_read_default(out, err);
-	pem_read_certs(tls_pem_bio(o->truststore_certificates), NULL, out->trusted);
-	if (sk_X509_num(out->trusted) <= 0)
-		return err_set(err, E_INVALID, "ssl.truststore: no certificate in it");
-	return 0;
+	rc = pem_read_certs("ssl.truststore.certificates", tls_pem_bio(o->truststore_certificates),
+			    NULL, out->trusted, err);
+	if (rc == 0 && sk_X509_num(out->trusted) <= 0)
+		rc = err_set(err, E_INVALID, "ssl.truststore: no certificate in it");
+	return rc;
 }
 
 /* ---- For other libraries --------------------------------------------------------------------- */

@@ -678,6 +678,51 @@ static void a_damaged_store_is_refused(void **state)
 	write_base64(server_jks, "server.jks", server_jks_text);
 }
 
+static void expect_corrupt(const struct tls_options *o)
+{
+	struct tls_context *ctx;
+	struct err err;
+
+	assert_int_equal(tls_context_new(&ctx, o, &err), E_MALFORMED);
+	assert_non_null(strstr(err.text, "certificate 2 is corrupt"));
+}
+
+static void a_corrupt_pem_certificate_is_refused(void **state)
+{
+	static const char *const bodies[] = {"AAAA\n-----END CERTIFICATE-----\n", "AAAA\n"};
+	char *path = xasprintf("%s/corrupt.pem", dir);
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(bodies); i++) {
+		char *text = xasprintf("%s-----BEGIN CERTIFICATE-----\n%s%s", server_chain_text,
+				       bodies[i], ca_text);
+		FILE *f = fopen(path, "w");
+
+		assert_non_null(f);
+		fprintf(f, "%s%s", server_key_text, text);
+		fclose(f);
+		expect_corrupt(&(struct tls_options){.truststore_location = path});
+		expect_corrupt(&(struct tls_options){.truststore_certificates = text});
+		expect_corrupt(&(struct tls_options){.keystore_location = path});
+		expect_corrupt(&(struct tls_options){.keystore_key = server_key_text,
+						     .keystore_certificate_chain = text});
+		free(text);
+	}
+	unlink(path);
+	free(path);
+}
+
+static void only_an_empty_algorithm_disables_host_verification(void **state)
+{
+	(void)state;
+	assert_false(tls_algorithm_verifies_host(NULL));
+	assert_false(tls_algorithm_verifies_host(""));
+	assert_false(tls_algorithm_verifies_host("none"));
+	assert_true(tls_algorithm_verifies_host("HTTPS"));
+	assert_true(tls_algorithm_verifies_host("LDAPS"));
+	assert_true(tls_algorithm_verifies_host("http"));
+}
+
 /* A handshake of two sessions without a loop; the client takes whatever comes. */
 static void inspected(const char *trust, const char *name, struct arena *arena,
 		      struct tls_peer *out)
@@ -1059,6 +1104,8 @@ int main(void)
 		cmocka_unit_test(every_kind_of_store_works),
 		cmocka_unit_test(a_jks_password_may_have_any_characters),
 		cmocka_unit_test(a_damaged_store_is_refused),
+		cmocka_unit_test(a_corrupt_pem_certificate_is_refused),
+		cmocka_unit_test(only_an_empty_algorithm_disables_host_verification),
 		cmocka_unit_test(peers_without_reason_to_be_trusted_are_refused),
 		cmocka_unit_test(servers_can_ask_for_the_clients_certificate),
 		cmocka_unit_test(a_client_is_named_as_java_names_it),
