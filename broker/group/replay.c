@@ -7,7 +7,10 @@
  *	GroupMetadata	A generation of a group: its members and what each was assigned. A tombstone
  *			forgets them, and the group when nothing else of it is left.
  *	ConsumerGroup*	Groups of the consumer protocol, and share groups: consumer_records.c.
- *	StreamsGroup*	Groups of the streams protocol: streams_records.c. */
+ *	StreamsGroup*	Groups of the streams protocol: streams_records.c.
+ *
+ * A group has the type of its newest record. Tombstones for its former type may be missing: Apache
+ * Kafka does not write them in every case. */
 #include "group/streams_group.h"
 
 #include "base/fault.h"
@@ -182,6 +185,8 @@ static int replay_group(struct group_partition *gp, const struct coordinator_rec
 		return rc;
 	v = value;
 	g = group_find_or_new(gp, id);
+	consumer_group_free(g);
+	streams_group_free(g);
 	group_reset(g);
 	g->is_recorded = true;
 	g->generation = v->generation;
@@ -199,11 +204,34 @@ static int replay_group(struct group_partition *gp, const struct coordinator_rec
 	return 0;
 }
 
+/* A record of a consumer, share or streams group. */
+static int replay_other(struct group_partition *gp, const struct coordinator_record *r,
+			struct err *err)
+{
+	struct str id = *(const struct str *)r->key; /* every key begins with it */
+	int rc = consumer_replay(gp, r, err);
+	bool is_streams = rc == 1;
+
+	if (is_streams)
+		rc = streams_replay(gp, r, err);
+	if (rc == 0 && r->value.data) {
+		struct group *g = group_find(gp, id);
+
+		if (g->is_recorded)
+			group_reset(g);
+		if (is_streams)
+			consumer_group_free(g);
+		else
+			streams_group_free(g);
+	}
+	group_forget_if_gone(gp, id);
+	return rc;
+}
+
 int group_replay(struct coordinator_partition *p, const struct coordinator_record *r,
 		 struct err *err)
 {
 	struct group_partition *gp = CONTAINER_OF(p, struct group_partition, base);
-	int rc;
 
 	if (r->type->key == &offset_commit_key_desc)
 		return replay_offset_commit(gp, r, err);
@@ -211,10 +239,5 @@ int group_replay(struct coordinator_partition *p, const struct coordinator_recor
 		return replay_legacy_offset(gp, r, err);
 	if (r->type->key == &group_metadata_key_desc)
 		return replay_group(gp, r, err);
-	rc = consumer_replay(gp, r, err);
-	if (rc == 1)
-		rc = streams_replay(gp, r, err);
-	/* Every other key begins with the group's id. */
-	group_forget_if_gone(gp, *(const struct str *)r->key);
-	return rc;
+	return replay_other(gp, r, err);
 }

@@ -8,6 +8,8 @@
 
 #define PARTITIONS 4
 
+enum protocol { CLASSIC, CONSUMER, STREAMS, SHARE };
+
 static void publish(struct world *w, uint8_t id, int32_t partitions)
 {
 	world_publish(w, &(struct topic_spec){"t", {{id}}, partitions}, 1);
@@ -448,6 +450,46 @@ static void an_upgrade_revokes_partitions_that_do_not_exist(void **state UNUSED)
 	}
 }
 
+/* Appends the record of an empty group "g" behind the coordinator's back. */
+static void append_group(struct world *w, enum protocol type)
+{
+	struct consumer_group_metadata_key key = {STR_LIT("g")};
+	struct coordinator_write write;
+
+	coordinator_write_begin(&write, &world_partition(w)->base);
+	if (type == CLASSIC)
+		group_write_group(&write, key.group_id, NULL);
+	else if (type == CONSUMER)
+		coordinator_write_record(&write, &consumer_group_metadata_key_desc, &key, 0,
+					 WIRE_NEW(&w->arena, consumer_group_metadata_value));
+	else
+		streams_write_group(&write, key.group_id,
+				    WIRE_NEW(&w->arena, streams_group_metadata_value));
+	assert_int_equal(coordinator_write_end(&write), KERR_NONE);
+	world_crash(w);
+}
+
+/* Apache Kafka can drop an empty group without writing its tombstones. */
+static void the_newest_record_decides_the_type(void **state UNUSED)
+{
+	static const char *const names[] = {"classic", "consumer", "streams"};
+
+	for (enum protocol before = CLASSIC; before <= STREAMS; before++)
+		for (enum protocol after = CLASSIC; after <= STREAMS; after++) {
+			struct world *w = world_with(NULL);
+			const char *type;
+
+			append_group(w, before);
+			append_group(w, after);
+			type = type_of(w);
+			assert_int_equal(world_delete(w, "g"), KERR_NONE);
+			assert_string_equal(type, names[after]);
+			world_crash(w);
+			assert_null(world_group(w, "g"));
+			world_end(w);
+		}
+}
+
 /* A JoinGroup of a static member with protocols that are named by numbers from `first` on. */
 static int join_with_protocols(struct world *w, const char *instance, int32_t first, int32_t count,
 			       struct slice subscription)
@@ -555,8 +597,6 @@ static void a_failed_removal_is_retried_after_a_pause(void **state UNUSED)
 #define SEEDS 1000
 #define STEPS 120
 #define CLIENTS 4
-
-enum protocol { CLASSIC, CONSUMER, STREAMS, SHARE };
 
 struct run {
 	struct world *w;
@@ -778,6 +818,7 @@ int main(void)
 		cmocka_unit_test(a_refused_join_has_no_member_id),
 		cmocka_unit_test(a_failed_removal_is_retried_after_a_pause),
 		cmocka_unit_test(random_sequences_keep_the_group_consistent),
+		cmocka_unit_test(the_newest_record_decides_the_type),
 	};
 
 	say_set_level(SAY_NONE);
