@@ -174,9 +174,14 @@ static int take_member(const struct group_member *m, struct arena *arena, struct
 	out->metadata.rebalance_timeout_ms = m->rebalance_timeout_ms;
 	rc = classic_metadata(m->protocols, m->protocol_count, m->session_timeout_ms, arena,
 			      &out->metadata, &subscription);
-	return rc < 0 ? rc
-		      : assignment_decode(g->gp->gc->base.shard->image, m->assignment, arena,
-					  &out->progress.assigned);
+	if (rc < 0)
+		return rc;
+	rc = assignment_decode(g->gp->gc->base.shard->image, m->assignment, arena,
+			       &out->progress.assigned);
+	/* Commits of older generations stay fenced: a partition may have moved in between. */
+	for (size_t i = 0; i < out->progress.assigned.count; i++)
+		out->progress.assigned.items[i].epoch = g->generation;
+	return rc;
 }
 
 /* Whoever waits for the others joins the new kind of group instead. */

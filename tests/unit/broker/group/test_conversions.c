@@ -450,6 +450,23 @@ static void an_upgrade_revokes_partitions_that_do_not_exist(void **state UNUSED)
 	}
 }
 
+static void an_upgrade_keeps_older_generations_fenced(void **state UNUSED)
+{
+	struct world *w = world_with(NULL);
+	struct client old = {.topic = "t"}, new = {.id = "new", .topic = "t"};
+	struct commit commit = {.topic = "t", .generation = 1};
+
+	classic_start(w, &old);
+	classic_start(w, &old);
+	assert_int_equal(old.epoch, 2);
+	consumer_beat(w, &new);
+	commit.member = old.id;
+	assert_int_equal(commit_error(world_commit_offset(w, commit)), KERR_ILLEGAL_GENERATION);
+	commit.generation = 2;
+	assert_int_equal(commit_error(world_commit_offset(w, commit)), KERR_NONE);
+	world_end(w);
+}
+
 /* Appends the record of an empty group "g" behind the coordinator's back. */
 static void append_group(struct world *w, enum protocol type)
 {
@@ -818,6 +835,7 @@ int main(void)
 		cmocka_unit_test(a_refused_join_has_no_member_id),
 		cmocka_unit_test(a_failed_removal_is_retried_after_a_pause),
 		cmocka_unit_test(random_sequences_keep_the_group_consistent),
+		cmocka_unit_test(an_upgrade_keeps_older_generations_fenced),
 		cmocka_unit_test(the_newest_record_decides_the_type),
 	};
 
