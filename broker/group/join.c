@@ -318,10 +318,6 @@ void group_join(struct coordinator *base, struct coordinator_call *call)
 	}
 	gp = group_partition_of(gc, j->call.partition, &error);
 	g = gp ? group_find(gp, r->group_id) : NULL;
-	if (gp && !g && r->member_id.len) {
-		group_answer_join(j, KERR_UNKNOWN_MEMBER_ID, r->member_id);
-		return;
-	}
 	if (g && (group_is_share(g) || group_has_streams(g))) {
 		group_answer_join(j, KERR_INCONSISTENT_GROUP_PROTOCOL, STR_LIT(""));
 		return;
@@ -331,6 +327,10 @@ void group_join(struct coordinator *base, struct coordinator_call *call)
 		return;
 	}
 	if (gp && (!g || !group_is_classic(g))) {
+		if (r->member_id.len) {
+			group_answer_join(j, KERR_UNKNOWN_MEMBER_ID, r->member_id);
+			return;
+		}
 		error = group_begin(gp, r->group_id);
 		g = group_find(gp, r->group_id);
 	}

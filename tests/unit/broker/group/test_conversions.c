@@ -507,6 +507,19 @@ static void the_newest_record_decides_the_type(void **state UNUSED)
 		}
 }
 
+static void an_unknown_classic_member_converts_nothing(void **state UNUSED)
+{
+	struct world *w = world_with(NULL);
+	struct client gone = {.id = "gone", .topic = "t"}, new = {.id = "new", .topic = "t"};
+
+	consumer_beat(w, &new);
+	leave(w, &new, 1);
+	assert_int_equal(classic_join(w, &gone, 9)->join.response->error_code,
+			 KERR_UNKNOWN_MEMBER_ID);
+	assert_string_equal(type_of(w), "consumer");
+	world_end(w);
+}
+
 /* A JoinGroup of a static member with protocols that are named by numbers from `first` on. */
 static int join_with_protocols(struct world *w, const char *instance, int32_t first, int32_t count,
 			       struct slice subscription)
@@ -837,6 +850,7 @@ int main(void)
 		cmocka_unit_test(random_sequences_keep_the_group_consistent),
 		cmocka_unit_test(an_upgrade_keeps_older_generations_fenced),
 		cmocka_unit_test(the_newest_record_decides_the_type),
+		cmocka_unit_test(an_unknown_classic_member_converts_nothing),
 	};
 
 	say_set_level(SAY_NONE);
