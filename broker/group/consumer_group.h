@@ -230,6 +230,7 @@ struct member_report {
 	const struct assignment *owned; /* NULL: it did not say */
 	struct arena *arena;
 	/* result */
+	bool has_new_epoch; /* the group's, because the member's pattern matches other topics */
 	bool has_new_partitions;
 };
 

@@ -157,14 +157,17 @@ enum kafka_error consumer_remove(struct consumer_member *m)
 
 /* ---- Coming and going on --------------------------------------------------------------------- */
 
-/* Writes the topics that a scan has found and the member may see, unless they were written last. */
+/* Writes the topics that a scan has found and the member may see, unless they were written last.
+ * They need a new target even if the hash stays the same, as when other members read them too. */
 static enum kafka_error write_matches(const struct group *g, const struct topic_scan *scan,
-				      const struct member_report *r)
+				      struct member_report *r)
 {
-	const struct topic_pattern *known = consumer_pattern(g->consumer, scan->pattern);
+	struct consumer_group *c = g->consumer;
+	const struct topic_pattern *known = consumer_pattern(c, scan->pattern);
 	struct str *topics = arena_array(r->arena, scan->count + 1, sizeof(*topics));
 	const struct shard *on = g->gp->gc->base.shard;
 	struct coordinator_write w;
+	enum kafka_error error;
 	int32_t count = 0;
 	bool is_same;
 
@@ -176,15 +179,18 @@ static enum kafka_error write_matches(const struct group *g, const struct topic_
 		is_same = str_eq(known->topics[i], topics[i]);
 	if (is_same)
 		return KERR_NONE;
-	g->consumer->topics_seen = 0; /* the hash is of other topics */
+	c->topics_seen = 0; /* the hash is of other topics */
 	coordinator_write_begin(&w, &g->gp->base);
 	consumer_write_pattern(&w, g->id, scan->pattern, topics, count);
-	return coordinator_write_end(&w);
+	consumer_write_group(&w, g, c->epoch + 1, c->metadata_hash);
+	error = coordinator_write_end(&w);
+	r->has_new_epoch |= error == KERR_NONE;
+	return error;
 }
 
 /* A new pattern matches nothing until its first scan is done. */
 static enum kafka_error add_pattern(const struct group *g, struct str pattern,
-				    const struct member_report *r)
+				    struct member_report *r)
 {
 	struct topic_scan *scan = topic_scan_new(g->gp->gc, pattern);
 	enum kafka_error error = write_matches(g, scan, r);
@@ -198,7 +204,7 @@ static enum kafka_error add_pattern(const struct group *g, struct str pattern,
 
 /* Starts a scan if topics have come or gone, and writes the result of one that is done. */
 static enum kafka_error refresh_pattern(const struct group *g, struct topic_pattern *p,
-					const struct member_report *r)
+					struct member_report *r)
 {
 	enum kafka_error error;
 
@@ -220,7 +226,7 @@ static enum kafka_error refresh_pattern(const struct group *g, struct topic_patt
 }
 
 /* Only the member's own pattern: matches are filtered by the ACLs of a subscriber. */
-static enum kafka_error resolve_pattern(const struct group *g, const struct member_report *r)
+static enum kafka_error resolve_pattern(const struct group *g, struct member_report *r)
 {
 	struct str pattern = r->metadata->subscribed_topic_regex;
 	enum kafka_error error = KERR_NONE;
@@ -269,7 +275,7 @@ static enum kafka_error write_member(struct group *g, const struct member_report
 	if (has_new_subscription)
 		write_unused_patterns(&w, g, &change);
 	if (needs_epoch || hash != c->metadata_hash)
-		consumer_write_group(&w, g, c->epoch + 1, hash);
+		consumer_write_group(&w, g, r->has_new_epoch ? c->epoch : c->epoch + 1, hash);
 	error = coordinator_write_end(&w);
 	if (error == KERR_NONE)
 		c->topics_seen = topics_version;

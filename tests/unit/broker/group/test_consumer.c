@@ -800,6 +800,24 @@ static void a_pattern_is_authorized_as_its_subscriber(void **state UNUSED)
 	}
 }
 
+/* The group's topics stay the same, because another member subscribes to all of them by name. */
+static void changed_matches_need_a_new_target(void **state UNUSED)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){0});
+	struct client both[] = {{.id = "a", .topics = {"t0"}}, {.id = "b", .regex = "t."}};
+
+	settle(w, both, 2);
+	publish_sizes(w, (int32_t[TOPICS]){4});
+	settle(w, both, 2);
+	assert_int_equal(both[1].has.count, 2);
+	/* An ACL is removed. */
+	both[1].denied = "t0";
+	w->gc->names_version++;
+	settle(w, both, 2);
+	assert_int_equal(both[0].has.count, 4);
+	world_free(w);
+}
+
 static void too_many_matches_fail_no_member(void **state)
 {
 	struct world *w = consumer_world((int32_t[TOPICS]){0});
@@ -849,6 +867,7 @@ int main(void)
 		cmocka_unit_test(expensive_patterns_are_matched_between_heartbeats),
 		cmocka_unit_test(a_pattern_is_authorized_as_its_subscriber),
 		cmocka_unit_test(too_many_matches_fail_no_member),
+		cmocka_unit_test(changed_matches_need_a_new_target),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
