@@ -263,13 +263,14 @@ static int copartition(struct planner *p, const subtopology *s, const copartitio
 			       "Subtopology %.*s joins a topic that it does not read.",
 			       STR(s->subtopology_id));
 	common = common_count(p, s, g);
-	for (int32_t i = 0; common == 0 && i < g->repartition_source_topics_count; i++)
-		most = MAX(
-			most,
-			planned_topic(
-				p,
-				s->repartition_source_topics[g->repartition_source_topics[i]].name)
-				->partitions);
+	for (int32_t i = 0; common == 0 && i < g->repartition_source_topics_count; i++) {
+		struct str name =
+			s->repartition_source_topics[g->repartition_source_topics[i]].name;
+		int32_t has = partitions_of(p, name);
+
+		/* An existing topic keeps its size when the topics upstream grow. */
+		most = MAX(most, has > 0 ? has : planned_topic(p, name)->partitions);
+	}
 	common = common ? common : most;
 	for (int32_t i = 0; i < g->repartition_source_topics_count; i++) {
 		const topic_info *info =

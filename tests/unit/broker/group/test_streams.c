@@ -196,6 +196,41 @@ static void the_topics_of_its_own_are_made_first(void **state)
 	world_free(w);
 }
 
+/* Subtopology 0 repartitions "in" twice, and 1 joins both results. "in" has grown since. */
+static void joined_repartition_topics_keep_their_size(void **state UNUSED)
+{
+	struct world *w = streams_world((int32_t[TOPICS]){6, 0, 3, 3});
+	struct str sinks[] = {STR_LIT("g-counts"), STR_LIT("g-words")};
+	struct streams_group_topology_value_topic_info sources[] = {{.name = sinks[0]},
+								    {.name = sinks[1]}};
+	struct streams_group_topology_value_copartition_group join = {
+		.repartition_source_topics = (int16_t[]){0, 1},
+		.repartition_source_topics_count = 2,
+	};
+	struct streams_group_topology_value_subtopology parts[] = {
+		{.subtopology_id = STR_LIT("0"),
+		 .source_topics = one_name(w, "in"),
+		 .source_topics_count = 1,
+		 .repartition_sink_topics = sinks,
+		 .repartition_sink_topics_count = 2},
+		{.subtopology_id = STR_LIT("1"),
+		 .repartition_source_topics = sources,
+		 .repartition_source_topics_count = 2,
+		 .copartition_groups = &join,
+		 .copartition_groups_count = 1},
+	};
+	struct streams_group_topology_value topology = {.subtopologies = parts,
+							.subtopologies_count = 2};
+	struct streams_plan plan;
+
+	assert_int_equal(
+		streams_plan_make(fake_shard.shard.image, &topology, &w->arena, &plan, NULL), 0);
+	assert_int_equal(plan.status, STREAMS_READY);
+	assert_int_equal(plan.subtopologies[0].task_count, 6);
+	assert_int_equal(plan.subtopologies[1].task_count, 3);
+	world_free(w);
+}
+
 static void what_is_wrong_with_topics_is_said(void **state)
 {
 	static const struct {
@@ -737,6 +772,7 @@ int main(void)
 		cmocka_unit_test(an_endpoint_lists_the_partitions_of_its_tasks),
 		cmocka_unit_test(endpoints_take_memory_by_their_partitions),
 		cmocka_unit_test(a_group_ends_in_order),
+		cmocka_unit_test(joined_repartition_topics_keep_their_size),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
