@@ -11,8 +11,6 @@
 
 #define SAY_PLACE "broker/group"
 
-#define MEMBER_ID_MAX 36
-
 /* ---- Refusals -------------------------------------------------------------------------------- */
 
 static enum kafka_error check_topology(struct streams_heartbeat_call *h)
