@@ -606,7 +606,7 @@ int log_rename(struct log *log, const char *new_name, struct err *err)
 int log_delete(struct log *log, struct err *err)
 {
 	char name[LOG_DIR_NAME_MAX];
-	int rc = log_usable(log, err);
+	int rc = log->has_disk_failed ? log_usable(log, err) : 0;
 
 	if (log->cleaner)
 		cleaner_forget(log->cleaner, log);

@@ -121,17 +121,22 @@ char *log_dir_partition_path(const struct log_dir *dir, struct str topic, int32_
 void log_dir_suffixed_name(struct env *env, const char *name, const char *suffix,
 			   char out[LOG_DIR_NAME_MAX])
 {
-	const char *dash = strrchr(name, '-');
-	char tail[LOG_DIR_NAME_MAX], hex[HEX_LEN + 1];
+	char plain[LOG_DIR_NAME_MAX], tail[LOG_DIR_NAME_MAX], hex[HEX_LEN + 1];
 	uint8_t random[HEX_LEN / 2];
 	size_t topic_len, tail_len;
+	enum log_dir_kind kind;
+	ssize_t plain_len = plain_length(name, strlen(name), &kind);
+	const char *dash;
 
+	assert(plain_len >= 0);
+	snprintf(plain, sizeof(plain), "%.*s", (int)plain_len, name);
+	dash = strrchr(plain, '-');
 	assert(dash != NULL);
 	env->ops->random(env, random, sizeof(random));
 	for (size_t i = 0; i < sizeof(random); i++)
 		snprintf(hex + 2 * i, 3, "%02x", random[i]);
 	tail_len = (size_t)snprintf(tail, sizeof(tail), "%.16s.%s-%.16s", dash, hex, suffix);
-	topic_len = MIN((size_t)(dash - name), LOG_DIR_NAME_MAX - 1 - tail_len);
+	topic_len = MIN((size_t)(dash - plain), LOG_DIR_NAME_MAX - 1 - tail_len);
 	memcpy(out, name, topic_len);
 	memcpy(out + topic_len, tail, tail_len + 1);
 }
@@ -272,14 +277,15 @@ static int sweep_entry(void *ctx, const char *name, bool is_dir)
 {
 	struct sweep *sweep = ctx;
 	struct env *env = sweep->dir->env;
-	struct log_dir_entry entry;
+	enum log_dir_kind kind;
 	struct env_stat st;
 	char *path;
 	int rc;
 
 	if (sweep->names.count == sweep->most)
 		return 1; /* that will do */
-	if (log_dir_parse_name(&entry, name) < 0 || entry.kind != LOG_DIR_DELETED)
+	/* By the suffix alone: earlier releases put it behind that of a future log. */
+	if (plain_length(name, strlen(name), &kind) < 0 || kind != LOG_DIR_DELETED)
 		return 0;
 	path = xasprintf("%s/%s", sweep->dir->path, name);
 	rc = env->ops->stat(env, path, &st);

@@ -58,11 +58,14 @@ void partition_cancel_move(struct partition *p)
 	struct replica_set *set = p->set;
 	struct log *future = p->future;
 	struct err err = {0};
+	int rc;
 
 	if (!future)
 		return;
 	move_forget_future(p);
-	if (log_delete(future, &err) < 0)
+	/* The copy may be all that is left of the log: the next start decides. */
+	rc = set->dirs[p->dir].is_offline ? log_close(future, &err) : log_delete(future, &err);
+	if (rc < 0)
 		say_warn("%.*s-%d: %s", STR(p->topic), p->index, err_message(&err));
 	if (!p->is_move_asked)
 		return;
@@ -194,7 +197,7 @@ static int move_copy(struct partition *p, struct err *err)
 	/* Retention may have passed us by. */
 	if (log_end_offset(p->future) < log_start_offset(p->log)) {
 		rc = log_truncate_fully(p->future, log_start_offset(p->log), err);
-		if (rc < 0)
+		if (rc < 0 || log_end_offset(p->future) == log_end_offset(p->log))
 			return rc;
 	}
 	rc = log_read_copy(p->log, log_end_offset(p->future), MOVE_STEP_BYTES,

@@ -120,7 +120,8 @@ bool partition_report(const struct partition *p, struct replica_report *out);
 /* move.c */
 /* The milliseconds until it wants to be called again; -1: nothing (more) to move. */
 int64_t partition_move_step(struct partition *p);
-/* What was copied is discarded, and the controller hears again where the replica is. */
+/* What was copied is discarded, unless the log's own directory is offline, and the controller hears
+ * again where the replica is. */
 void partition_cancel_move(struct partition *p);
 /* For the end of the process. What the controller may take for the replica stays as it is: the next
  * start may find nothing else. */

@@ -315,6 +315,73 @@ static void test_no_move_to_an_offline_dir(void **state)
 	assert_null(p->future);
 }
 
+static void assert_is_swept(struct world *w, unsigned dir)
+{
+	assert_true(log_dir_sweep(w->dirs[dir], INT64_MIN, 10, NULL) >= 0);
+	assert_false(world_has_dir(w, dir, "orders-0"));
+}
+
+static void test_a_cancelled_move_frees_its_space(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = moving(w);
+
+	assert_int_equal(partition_move(p, p->dir), KERR_NONE);
+	assert_false(world_has_dir(w, 1 - p->dir, "orders-0.*-future"));
+	assert_is_swept(w, 1 - p->dir);
+}
+
+/* The future log goes offline, as a change of it fails halfway. */
+static void test_a_failed_move_frees_its_space(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = orders(w);
+
+	world_broken = arena_printf(&w->arena, "%s/orders-0", w->paths[1 - p->dir]);
+	world_broken_errno = ENOSPC;
+	world_ops.pwrite = env_posix_ops.pwrite;
+	assert_int_equal(partition_move(p, 1 - p->dir), KERR_KAFKA_STORAGE_ERROR);
+	assert_is_swept(w, 1 - p->dir);
+}
+
+static void test_the_copy_outlasts_the_disk_of_the_log(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = moving(w);
+
+	replica_set_dir_failed(w->set, p->dir);
+	replica_set_tick(w->set);
+	assert_null(p->future);
+	assert_true(world_has_dir(w, 1 - p->dir, "orders-0.*-future$"));
+}
+
+static void test_what_earlier_releases_left_of_a_move_is_swept(void **state)
+{
+	struct world *w = *state;
+	const char *hex = "0123456789abcdef0123456789abcdef";
+	char *path =
+		arena_printf(&w->arena, "%s/orders-0.%s-future.%s-delete", w->paths[0], hex, hex);
+
+	assert_int_equal(mkdir(path, 0700), 0);
+	assert_is_swept(w, 0);
+}
+
+static void test_a_move_outlasts_the_deletion_of_all_records(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = orders(w);
+	unsigned to = 1 - p->dir;
+	int64_t low;
+
+	world_append(w, p, 3, 1);
+	assert_int_equal(partition_move(p, to), KERR_NONE);
+	assert_int_equal(partition_delete_records(p, 3, &low), KERR_NONE);
+	assert_true(has_moved_within(w, p, 1000));
+	assert_int_equal(p->dir, to);
+	assert_int_equal(partition_log_start_offset(p), 3);
+	assert_int_equal(partition_log_end_offset(p), 3);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
 
 int main(void)
@@ -331,6 +398,11 @@ int main(void)
 		TEST(test_a_failed_swap_keeps_the_log),
 		TEST(test_no_move_to_an_offline_dir),
 		TEST(test_moves_as_fast_as_it_may),
+		TEST(test_a_cancelled_move_frees_its_space),
+		TEST(test_a_failed_move_frees_its_space),
+		TEST(test_the_copy_outlasts_the_disk_of_the_log),
+		TEST(test_what_earlier_releases_left_of_a_move_is_swept),
+		TEST(test_a_move_outlasts_the_deletion_of_all_records),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
