@@ -21,6 +21,7 @@ struct found {
 	struct map_node node;
 	struct partition_key key;
 	struct copy copy;
+	int64_t missing_end_offset; /* an unfinished copy: the log went at least to here; else 0 */
 };
 
 struct preferred {
@@ -257,7 +258,8 @@ static bool set_has_offline_dir(const struct replica_set *set)
 }
 
 /* The log that was to be replaced is gone, and what was to replace it takes its place: at once if
- * the controller took that for the replica, else only if the old one can come back with no disk. */
+ * the controller took that for the replica, else only if the old one can come back with no disk.
+ * It gets the name when it is opened. */
 static void scan_end_moves(const struct scan *scan)
 {
 	struct replica_set *set = scan->set;
@@ -266,19 +268,21 @@ static void scan_end_moves(const struct scan *scan)
 
 	MAP_FOREACH (&set->found, found, struct found, node) {
 		struct copy *copy = &found->copy;
-		struct err err = {0};
+		int64_t end_offset;
 
 		if (!copy->future || set->dirs[copy->dir].is_offline)
 			continue;
 		if (!copy->is_assigned && set_has_offline_dir(set)) {
 			found_drop(set, found);
-		} else if (log_dir_promote(set->dirs[copy->dir].log_dir, copy->future, &err) < 0) {
-			replica_set_fail_dir(set, copy->dir, err.code, err_message(&err));
-		} else {
-			say_warn("%s: the log is in no directory that can be read; what had been "
-				 "copied to %s takes its place",
-				 found_name(scan, found, name), copy_path(scan, copy));
+			continue;
 		}
+		end_offset = copy_end(scan, copy, found_name(scan, found, name));
+		if (end_offset == END_UNKNOWN)
+			continue;
+		found->missing_end_offset = copy->is_assigned ? 0 : end_offset + 1;
+		say_warn("%s: the log is in no directory that can be read; what had been copied to "
+			 "%s takes its place",
+			 name, copy_path(scan, copy));
 	}
 }
 
@@ -341,6 +345,13 @@ void found_forget(struct replica_set *set, const struct partition *p)
 
 	if (found)
 		found_drop(set, found);
+}
+
+const char *found_future(const struct partition *p)
+{
+	const struct found *found = found_find(p->set, p->key);
+
+	return found ? found->copy.future : NULL;
 }
 
 void found_set_aside(const struct partition *p)
@@ -407,6 +418,7 @@ void found_report(const struct replica_set *set,
 int64_t found_missing_end(const struct partition *p, const struct image_partition *from)
 {
 	const struct replica_set *set = p->set;
+	const struct found *found = found_find(set, p->key);
 	struct uuid assigned = partition_assigned_dir(set, from);
 	bool is_dir_known = uuid_eq(assigned, DIRECTORY_UNASSIGNED) ||
 			    uuid_eq(assigned, DIRECTORY_MIGRATING) ||
@@ -414,6 +426,8 @@ int64_t found_missing_end(const struct partition *p, const struct image_partitio
 	char id[UUID_TEXT_LEN + 1];
 	int64_t end_offset = 0;
 
+	if (found)
+		return found->missing_end_offset;
 	for (unsigned i = 0; i < set->dir_count; i++) {
 		const struct log_dir *dir = set->dirs[i].log_dir;
 

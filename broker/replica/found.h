@@ -20,6 +20,9 @@ void found_end(struct replica_set *set);
 
 bool found_has(const struct replica_set *set, struct uuid topic_id, int32_t index);
 void found_forget(struct replica_set *set, const struct partition *p);
+/* The name of the future log that was found in place of the log of `p`, or NULL. Valid until
+ * found_forget(). */
+const char *found_future(const struct partition *p);
 /* The directory of `p` is another topic's. */
 void found_set_aside(const struct partition *p);
 /* Has everything opened that a crash left in that directory: only then it is clean. False: not all
@@ -32,8 +35,8 @@ void found_options(const struct log_dir *dir, struct str topic, int32_t index,
 void found_report(const struct replica_set *set,
 		  void (*line)(void *ctx, const struct replica_report *report), void *ctx);
 
-/* Where the records of a replica ended that is in no directory at the start, as far as is known;
- * 0: it had none. */
+/* Where the records of a replica ended that is in no directory at the start, or only as an
+ * unfinished copy, as far as is known; 0: none are missing. */
 int64_t found_missing_end(const struct partition *p, const struct image_partition *from);
 
 /* What replica_set_prefer_dir() was told, which is forgotten; -1: nothing. */

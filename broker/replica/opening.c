@@ -19,6 +19,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <sched.h>
+#include <stdio.h>
 
 #define OPENED_AT_ONCE 16
 #define NAME_WAIT_MS 30000
@@ -44,7 +45,9 @@ struct opened {
 	struct log_options options;
 	bool is_found;              /* it was here at the start */
 	int64_t missing_end_offset; /* it should have been, with records up to there; else 0 */
+	struct log_dir *log_dir;
 	/* Of the thread that took it, until it is open. */
+	char future_name[LOG_DIR_NAME_MAX]; /* to be renamed to `path` first; else empty */
 	atomic_bool is_taken, is_open;
 	struct log_pool *pool; /* the log's own; NULL: the set's */
 	struct log *log;
@@ -67,7 +70,7 @@ static void opened_init(struct opened *o, const struct apply *a, const struct im
 {
 	struct replica_set *set = a->set;
 	struct partition *p = partition_new(set, topic->id, topic->name, from->index);
-	struct log_dir *log_dir;
+	const char *future_name = found_future(p);
 	int dir;
 
 	*o = (struct opened){.p = p, .options = LOG_OPTIONS_DEFAULT};
@@ -78,22 +81,31 @@ static void opened_init(struct opened *o, const struct apply *a, const struct im
 	p->dir = (unsigned)dir;
 	p->has_dir = true;
 	set->dirs[dir].partition_count++;
-	log_dir = set->dirs[dir].log_dir;
-	o->path = log_dir_partition_path(log_dir, p->topic, p->index);
+	o->log_dir = set->dirs[dir].log_dir;
+	o->path = log_dir_partition_path(o->log_dir, p->topic, p->index);
+	if (future_name)
+		snprintf(o->future_name, sizeof(o->future_name), "%s", future_name);
 	o->options.topic_id = p->topic_id;
 	o->options.failed = replica_set_log_failed;
 	o->options.ctx = p;
 	o->options.is_new = set->image && !o->is_found;
 	/* Checkpoints tell of what was there at start; a partition made later is another one. */
 	if (o->is_found)
-		found_options(log_dir, p->topic, p->index, &o->options);
-	else if (!set->image)
+		found_options(o->log_dir, p->topic, p->index, &o->options);
+	if (o->is_found || !set->image)
 		o->missing_end_offset = found_missing_end(p, from);
 	o->options.is_tiered = p->is_tiered;
 }
 
 static void opened_run(struct opened *o, struct log_pool *pool)
 {
+	if (o->future_name[0]) {
+		o->rc = log_dir_promote(o->log_dir, o->future_name, &o->err);
+		/* ENOENT: an earlier attempt failed after the rename. */
+		if (o->rc < 0 && o->rc != -ENOENT)
+			return;
+		o->future_name[0] = '\0';
+	}
 	if (o->path)
 		o->rc = log_open(&o->log, pool, o->path, &o->config, &o->options, &o->err);
 }
@@ -143,6 +155,7 @@ static void opened_failed(struct opened *o)
 	o->options.was_clean &= o->rc == E_UNSUPPORTED;
 	withdrawal_note_closed(p, &o->options, o->rc);
 	p->withdrawal->is_found = o->is_found;
+	memcpy(p->withdrawal->future_name, o->future_name, sizeof(o->future_name));
 }
 
 /* Where the log must end at least; 0: unknown. A loss of power may take committed records that were
@@ -204,8 +217,10 @@ static void opened_log(struct apply *a, struct opened *o, const struct image_par
 	p->log = o->log;
 	/* Not offline any more; the metadata says which of the two it is. */
 	p->role = PARTITION_FOLLOWER;
-	if (p->withdrawal)
+	if (p->withdrawal) {
 		p->withdrawal->is_closed = false;
+		p->withdrawal->future_name[0] = '\0';
+	}
 	opened_check_end(o, from);
 	withdrawal_note_damage(p);
 	withdrawal_review(p, from);
@@ -268,9 +283,11 @@ void partition_reopen(struct partition *p, const struct image_partition *metadat
 		.path = log_dir_partition_path(set->dirs[p->dir].log_dir, p->topic, p->index),
 		.options = p->withdrawal->options,
 		.is_found = p->withdrawal->is_found,
+		.log_dir = set->dirs[p->dir].log_dir,
 	};
 
 	assert(!p->log && !p->dead_log);
+	memcpy(o.future_name, p->withdrawal->future_name, sizeof(o.future_name));
 	partition_take_configs(p, set->image, &o.config);
 	o.options.is_tiered = p->is_tiered;
 	opened_run(&o, set->pool);

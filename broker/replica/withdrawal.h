@@ -36,6 +36,8 @@ struct withdrawal {
 	struct log_options options; /* to open the log with */
 	int last_rc;                /* of the last attempt */
 	bool is_found;              /* its directory was here at the start */
+	/* The name of its directory, while that is still a future log's; else empty. */
+	char future_name[LOG_DIR_NAME_MAX];
 };
 
 /* These record a cause; the next review or tick acts on it. */

@@ -174,6 +174,52 @@ static void test_an_unfinished_copy_is_better_than_nothing(void **state)
 	assert_int_equal(partition_log_end_offset(part(w, 0)), 5);
 }
 
+/* Of an in-sync replica, only what a move had copied is left. */
+static void keep_only_a_copy(struct world *w, int replica_count)
+{
+	unsigned dir;
+
+	world_topic(w, "orders", world_id(1));
+	world_partition(w, world_id(1), 0, 1, replica_count);
+	world_apply(w);
+	assert_int_equal(world_append(w, part(w, 0), 5, 1).error, KERR_NONE);
+	dir = part(w, 0)->dir;
+	world_stop(w, false);
+	move_aside(w, dir, "orders-0", "orders-0.0123456789abcdef0123456789abcdef-future");
+}
+
+/* It would make the other replicas truncate to where the move had got. */
+static void test_an_unfinished_copy_does_not_lead(void **state)
+{
+	struct world *w = *state;
+
+	keep_only_a_copy(w, 3);
+	world_start(w);
+	assert_int_equal(partition_log_end_offset(part(w, 0)), 5);
+	assert_false(partition_is_leader(part(w, 0)));
+}
+
+static int rename_full(struct env *env UNUSED, const char *from UNUSED, const char *to UNUSED)
+{
+	return -ENOSPC;
+}
+
+static void test_a_copy_on_a_full_disk_is_renamed_later(void **state)
+{
+	struct world *w = *state;
+
+	keep_only_a_copy(w, 1);
+	world_ops.rename = rename_full;
+	world_start(w);
+	assert_int_equal(w->dir_failed_count, 0);
+	assert_null(part(w, 0)->log);
+	world_ops.rename = env_posix_ops.rename;
+	world_now_ms += 1000;
+	replica_set_tick(w->set);
+	assert_int_equal(partition_log_end_offset(part(w, 0)), 5);
+	assert_true(partition_is_leader(part(w, 0)));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
 
 static void test_a_directory_may_be_asked_for_in_advance(void **state)
@@ -199,6 +245,8 @@ int main(void)
 		TEST(test_a_directory_that_cannot_be_read_is_offline),
 		TEST(test_the_copy_with_more_records_is_kept),
 		TEST(test_an_unfinished_copy_is_better_than_nothing),
+		TEST(test_an_unfinished_copy_does_not_lead),
+		TEST(test_a_copy_on_a_full_disk_is_renamed_later),
 		cmocka_unit_test_setup_teardown(test_a_directory_may_be_asked_for_in_advance, setup,
 						world_teardown),
 	};
