@@ -141,7 +141,8 @@ void follow_stop(struct partition *p)
 }
 
 /* A log that says nothing of leader epochs cannot be compared with the leader's: only what is known
- * to be committed is kept. Such are message sets of old formats. */
+ * to be committed is kept. Such are message sets of old formats. If that fails, it must not fetch:
+ * the log is closed, and reopening it leads here again. */
 static void follow_check_epochs(struct partition *p)
 {
 	struct err err = {0};
@@ -153,7 +154,9 @@ static void follow_check_epochs(struct partition *p)
 			 STR(p->topic), p->index);
 		rc = follow_truncate(p, log_high_watermark(p->log), &err);
 	}
-	if (rc < 0)
+	if (rc < 0 && p->log && log_end_offset(p->log) > log_high_watermark(p->log))
+		replica_set_log_failed(p, p->log, rc, err_message(&err));
+	else if (rc < 0)
 		(void)partition_log_error(p, rc, &err);
 }
 

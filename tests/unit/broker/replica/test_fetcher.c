@@ -952,6 +952,25 @@ static void test_a_failed_truncation_is_retried(void **state)
 	assert_int_equal(partition_log_end_offset(p), 10);
 }
 
+/* No leader would report the divergence of a log without epochs. */
+static void test_a_log_without_epochs_fetches_only_once_truncated(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = orders(w, 1);
+
+	reply_records(channel_to(LEADER_2), batch_at(0, -1, 5), 5);
+	reply_records(channel_to(LEADER_2), batch_at(5, -1, 5), 5);
+	log_pool_close_files(w->set->pool);
+	world_ops.open = open_nothing;
+	lead(w, 3);
+	assert_null(channel_to(LEADER_3));
+	world_ops.open = world_open;
+	world_now_ms += 1000;
+	replica_set_tick(w->set);
+	assert_int_equal(partition_log_end_offset(p), 5);
+	assert_int_equal(asked(channel_to(LEADER_3))->fetch_offset, 5);
+}
+
 static void test_a_full_follower_withdraws_and_goes_on(void **state)
 {
 	struct world *w = *state;
@@ -1043,6 +1062,7 @@ int main(void)
 		T(test_diverges_inside_a_damaged_first_batch),
 		T(test_partitions_take_turns_without_a_session),
 		T(test_a_failed_truncation_is_retried),
+		T(test_a_log_without_epochs_fetches_only_once_truncated),
 		T(test_a_full_follower_withdraws_and_goes_on),
 		T(test_overlapping_records_stop_it),
 		T(test_remote_records_stop_it),
