@@ -346,6 +346,8 @@ static int config_share(const struct run *run, struct consumer_args *args,
 static int config_consumer(const struct run *run, struct consumer_args *args,
 			   struct client_config *config, const char *of_file, struct err *err)
 {
+	bool reads_old =
+		!run->is_apache && args->from.kind != PLACE_NONE && args->from.kind != PLACE_END;
 	const char *reset;
 	int rc = config_group(run, args, config, of_file, err);
 
@@ -358,9 +360,12 @@ static int config_consumer(const struct run *run, struct consumer_args *args,
 		return err_set(err, E_INVALID,
 			       "Can't simultaneously specify --from-beginning and "
 			       "'auto.offset.reset=latest', please remove one option");
+	/* Retention may overtake a run that reads old records: it continues with the oldest that
+	 * remain. Apache's tool skips to the end. */
 	if (!reset)
 		rc = client_config_set(config, "auto.offset.reset",
-				       args->from_beginning ? "earliest" : "latest", err);
+				       args->from_beginning || reads_old ? "earliest" : "latest",
+				       err);
 	if (rc == 0 && opt_given(run, "tail") &&
 	    !client_config_is_set(config, CC_FETCH_MAX_WAIT_MS))
 		rc = client_config_set(config, "fetch.max.wait.ms", TAIL_FETCH_WAIT_MS, err);

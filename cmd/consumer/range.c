@@ -16,6 +16,7 @@ void range_init(struct range *r, struct place from, struct place until, int64_t 
 	*r = (struct range){
 		.from = from, .until = until, .read_committed = read_committed, .end_ms = stop_ms};
 	map_init(&r->parts);
+	map_init(&r->revoked);
 	list_init(&r->open);
 	if (until.kind == PLACE_TIME)
 		r->end_ms = until.value;
@@ -28,10 +29,10 @@ static void fresh_drop(struct position *parts, size_t count)
 	free(parts);
 }
 
-static void range_part_free(struct range *r, struct range_part *part)
+static void range_part_free(struct map *map, struct range_part *part)
 {
 	list_remove(&part->link);
-	partition_key_remove(&r->parts, &part->key);
+	partition_key_remove(map, &part->key);
 	free(part);
 }
 
@@ -40,8 +41,11 @@ void range_fini(struct range *r)
 	struct range_part *part;
 
 	MAP_FOREACH (&r->parts, part, struct range_part, key.node)
-		range_part_free(r, part);
+		range_part_free(&r->parts, part);
+	MAP_FOREACH (&r->revoked, part, struct range_part, key.node)
+		range_part_free(&r->revoked, part);
 	map_fini(&r->parts);
+	map_fini(&r->revoked);
 	fresh_drop(r->fresh, r->fresh_count);
 	*r = (struct range){0};
 }
@@ -58,12 +62,12 @@ struct range_part *range_part(struct range *r, struct str topic, int32_t partiti
 	return part;
 }
 
-void range_forget(struct range *r, struct str topic, int32_t partition)
+static void range_forget(struct range *r, struct str topic, int32_t partition)
 {
 	struct range_part *part = range_part(r, topic, partition);
 
 	if (part)
-		range_part_free(r, part);
+		range_part_free(&r->parts, part);
 }
 
 static struct uuid range_topic_id(const struct client *client, struct str topic)
@@ -74,10 +78,13 @@ static struct uuid range_topic_id(const struct client *client, struct str topic)
 }
 
 static void range_remember(struct range *r, const struct client *client, const struct position *p,
-			   int64_t first_offset, int64_t end_offset)
+			   int64_t first_offset, int64_t end_offset, bool had_end)
 {
+	struct partition_key *revoked = partition_key_get(&r->revoked, p->topic, p->partition);
 	struct range_part *part = range_part(r, p->topic, p->partition);
 
+	if (revoked)
+		range_part_free(&r->revoked, CONTAINER_OF(revoked, struct range_part, key));
 	if (!part) {
 		part = xcalloc(1, sizeof(*part));
 		partition_key_put(&r->parts, &part->key, p->topic, p->partition);
@@ -87,6 +94,7 @@ static void range_remember(struct range *r, const struct client *client, const s
 	part->first_offset = first_offset;
 	part->begin_offset = p->offset;
 	part->end_offset = end_offset;
+	part->had_end = had_end;
 	part->is_done = part->is_paused = false;
 }
 
@@ -194,7 +202,8 @@ int range_resolve(struct range *r, struct client *client, struct position *parts
 		if (b.end && end > b.end[i].offset && short_count++ == 0)
 			first_short = i;
 		if (range_has_end(r))
-			range_remember(r, client, &parts[i], b.first ? b.first[i].offset : -1, end);
+			range_remember(r, client, &parts[i], b.first ? b.first[i].offset : -1, end,
+				       b.end && end >= 0 && end <= b.end[i].offset);
 	}
 	if (short_count > 0 && r->too_short)
 		r->too_short(r->ctx, &b.end[first_short], short_count);
@@ -260,31 +269,62 @@ static int range_begin(struct range *r, struct client *client, struct consumer *
 	return rc;
 }
 
-/* The end that a deleted topic had says nothing about its successor, which may never reach it. */
-static bool part_is_stale(const struct range *r, const struct client *client,
-			  const struct range_part *part)
+static bool part_is_recreated(const struct client *client, const struct range_part *part)
 {
-	struct uuid id;
+	struct uuid id = range_topic_id(client, str_of(part->key.topic));
 
-	if (part->is_done || !(r->stops_at_end || r->until.kind == PLACE_END))
-		return false;
-	id = range_topic_id(client, str_of(part->key.topic));
 	return !uuid_is_zero(id) && !uuid_is_zero(part->topic_id) && !uuid_eq(id, part->topic_id);
 }
 
-static bool part_ends(const struct range *r, struct consumer *k, struct range_part *part,
-		      int64_t now_ms)
+/* Of a partition that has not ended: E_NOT_FOUND if the records up to its end are gone with the
+ * topic. That end says nothing about a successor, which may never reach it. */
+static int part_check_topic(const struct client *client, const struct range_part *part,
+			    struct err *err)
+{
+	const struct client_topic *t = client_topic(client, str_of(part->key.topic));
+	bool is_recreated = part_is_recreated(client, part);
+
+	if (!part->had_end || !(is_recreated || (t && t->was_known && !t->is_known)))
+		return 0;
+	return err_set(err, E_NOT_FOUND, "topic '%s' was deleted%s while it was being read",
+		       part->key.topic, is_recreated ? " and created again" : "");
+}
+
+static bool part_ends(const struct range *r, const struct client *client, struct consumer *k,
+		      struct range_part *part, int64_t now_ms)
 {
 	struct str topic = str_of(part->key.topic);
 	int64_t position = consumer_position(k, topic, part->key.partition);
 
 	if (part->is_done)
 		return true;
+	/* The position is in another topic. */
+	if (part->had_end && part_is_recreated(client, part))
+		return false;
 	if (part->end_offset >= 0)
 		part->is_done = position >= part->end_offset;
 	else if (r->end_ms >= 0 && r->end_ms <= now_ms)
 		part->is_done = consumer_lag(k, topic, part->key.partition) == 0;
 	return part->is_done;
+}
+
+void range_revoked(struct range *r, struct client *client, struct consumer *k,
+		   const struct position *p)
+{
+	struct range_part *part = range_part(r, p->topic, p->partition);
+
+	if (!part)
+		return;
+	if (part_ends(r, client, k, part, clock_wall_ms())) {
+		range_part_free(&r->parts, part);
+		return;
+	}
+	list_remove(&part->link);
+	partition_key_remove(&r->parts, &part->key);
+	partition_key_put(&r->revoked, &part->key, p->topic, p->partition);
+	/* For the rest of the run, since a pattern subscription drops a deleted topic. */
+	client_want_topic(client, p->topic, false);
+	client_refresh(client);
 }
 
 /* Transaction markers, aborted records and compaction leave fewer records than offsets: a partition
@@ -317,17 +357,17 @@ int range_step(struct range *r, struct client *client, struct consumer *k, struc
 		return rc;
 	/* One that has not ended decides the result, so the rest need not be looked at. */
 	LIST_FOREACH (&r->open, part, struct range_part, link) {
-		if (part_is_stale(r, client, part))
-			return err_set(
-				err, E_NOT_FOUND,
-				"topic '%s' was deleted and created again while it was being read",
-				part->key.topic);
-		if (!part_ends(r, k, part, now_ms))
-			return 0;
+		if (!part_ends(r, client, k, part, now_ms))
+			return part_check_topic(client, part, err);
 		list_remove(&part->link);
 		part->is_paused = true;
 		/* If it fails, the partition is not ours any more. */
 		(void)!consumer_pause(k, str_of(part->key.topic), part->key.partition, true);
+	}
+	MAP_FOREACH (&r->revoked, part, struct range_part, key.node) {
+		rc = part_check_topic(client, part, err);
+		if (rc < 0)
+			return rc;
 	}
 	if (r->is_tail)
 		range_widen(r, k);

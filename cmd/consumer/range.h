@@ -14,6 +14,7 @@ struct range_part {
 	int64_t end_offset; /* records from here on are not shown; -1: no such bound */
 	bool is_done;       /* that end is reached */
 	bool is_paused;     /* and it is not fetched any more */
+	bool had_end;       /* the partition had reached end_offset when the run began */
 	struct uuid topic_id; /* that the offsets belong to; zero: not known */
 	/* --tail */
 	int64_t first_offset; /* of the partition */
@@ -38,6 +39,7 @@ struct range {
 	void *ctx;
 	struct map parts;      /* struct range_part */
 	struct list_node open; /* those not known to have ended, the most recently used first */
+	struct map revoked;    /* struct range_part: revoked before they had ended */
 	struct position *fresh; /* assigned by a group, and not asked for yet; topics are owned */
 	size_t fresh_count, fresh_cap;
 };
@@ -70,15 +72,17 @@ struct range_part *range_part(struct range *r, struct str topic, int32_t partiti
  * callback that tells of them, in which brokers cannot be asked. */
 void range_assigned(struct range *r, struct consumer *k, const struct position *parts,
 		    size_t count);
+/* The group revoked this partition. It may have done so because the topic was deleted, which a
+ * later range_step() reports. */
+void range_revoked(struct range *r, struct client *client, struct consumer *k,
+		   const struct position *p);
 /* Between polls: begins with new partitions, and pauses those that have ended. 1: all have; 0;
- * E_NOT_FOUND if the topic whose current end was to be reached has been re-created; or an error as
+ * E_NOT_FOUND if a topic was deleted before the records that it had were read; or an error as
  * range_resolve() has them. */
 MUST_USE int range_step(struct range *r, struct client *client, struct consumer *k,
 			struct err *err);
 /* Goes back in a partition, which may have ended. Errors: consumer_seek()'s. */
 MUST_USE int range_seek(struct range *r, struct consumer *k, struct str topic, int32_t partition,
 			int64_t offset);
-/* The partition belongs to another member now. */
-void range_forget(struct range *r, struct str topic, int32_t partition);
 
 #endif

@@ -188,8 +188,8 @@ static void taking_changed(struct client_watcher *w)
 	struct consuming *k = CONTAINER_OF(w, struct consuming, watcher);
 	const struct client_topic *t = k->part_count > 0 ? taking_topic(k) : NULL;
 
-	/* taking_step() looks for new partitions, and for a snapshot's re-created topics. */
-	if ((t && t->partition_count > k->part_count) || consumer_is_snapshot(k->args))
+	/* taking_step() looks for new partitions, and for deleted topics. */
+	if ((t && t->partition_count > k->part_count) || range_has_end(&k->range))
 		consumer_wake(k->consumer);
 }
 
@@ -368,8 +368,8 @@ void taking_revoked(void *ctx, const struct position *parts, size_t count)
 	struct consuming *k = ctx;
 
 	taking_tell(k, "the group takes back", parts, count);
-	for (size_t i = 0; i < count; i++)
-		range_forget(&k->range, parts[i].topic, parts[i].partition);
+	for (size_t i = 0; i < count && !k->is_ending; i++)
+		range_revoked(&k->range, k->connection.client, k->consumer, &parts[i]);
 }
 
 void taking_at_end(void *ctx, struct str topic, int32_t partition, int64_t offset)

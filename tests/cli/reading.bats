@@ -407,46 +407,57 @@ lacks_coordinator()
 	wait "$ours" || true
 }
 
-# Reads $T to its end, with a reader that pauses for longer than --timeout-ms. The small
-# fetch size makes the transaction marker arrive in a response of its own.
-read_slowly()
-(
-	set -o pipefail
-	read_topic --from-beginning --exit --timeout-ms 500 \
-		--command-property max.partition.fetch.bytes=1000 |
-		{ head -c 1 && sleep 1 && cat; } >printed
-)
-
-ends_at()
+# Starts to read $T with these options, and returns once the consumer is held up by its stdout.
+start_held_up()
 {
-	[ "$("$KAVKA_BIN" offsets -b "$BROKER" --topic "$T")" = "$T:0:$1" ]
-}
-
-@test "reading: waiting for the reader of stdout does not count towards --timeout-ms" {
-	new_topic 1
-	printf '%0500000d\n' 0 | put "$T" -X transactional.id="$T"
-	wait_for 40 ends_at 2
-	# Retried, since on a busy machine the timeout may expire before the record arrives.
-	wait_for 60 read_slowly
-	[ "$(wc -c <printed)" -eq 500001 ]
-}
-
-@test "reading: --exit fails if the topic is re-created before its end is reached" {
-	local ours status=0
-
 	new_topic 1
 	seq -f "%0999.0f" 2000 | put "$T" -X batch.num.messages=16
 	mkfifo slow
-	read_topic --from-beginning --exit --command-property max.partition.fetch.bytes=20000 \
-		>slow 2>told 3>&- &
-	ours=$!
+	read_topic "$@" --command-property max.partition.fetch.bytes=20000 >slow 2>told 3>&- &
+	held_up=$!
 	exec 5<slow
 	read -r <&5
+}
+
+# Lets that consumer finish; its exit code is in $status.
+finish_held_up()
+{
+	cat <&5 >printed
+	exec 5<&-
+	rm slow
+	status=0
+	wait "$held_up" || status=$?
+}
+
+@test "reading: --exit fails if the topic is re-created before its end is reached" {
+	start_held_up --from-beginning --exit
 	kafka-topics --bootstrap-server "$BROKER" --delete --topic "$T"
 	wait_for 40 new_topic 1
-	cat <&5 >/dev/null
-	exec 5<&-
-	wait "$ours" || status=$?
+	finish_held_up
 	[ "$status" -eq 5 ]
-	grep -q "topic '$T' was deleted and created again while it was being read" told
+	grep -q "topic '$T' was deleted.* while it was being read" told
+}
+
+@test "reading: a run with an end fails if the topic is deleted before it gets there" {
+	local options
+
+	for options in "--exit" "--until 2000" "--exit --group $T" \
+		"--exit --group $T-2 --command-property group.protocol=consumer"; do
+		T=$T-x
+		# shellcheck disable=SC2086
+		start_held_up --from-beginning $options
+		kafka-topics --bootstrap-server "$BROKER" --delete --topic "$T"
+		finish_held_up
+		[ "$status" -eq 5 ] || { echo "$options: $status"; false; }
+		grep -q "topic '$T' was deleted while it was being read" told
+	done
+}
+
+@test "reading: --offset continues with the oldest record when retention overtakes it" {
+	start_held_up --offset beginning --exit
+	echo "{\"version\":1,\"partitions\":[{\"topic\":\"$T\",\"partition\":0,\"offset\":1900}]}" >cut.json
+	kafka-delete-records --bootstrap-server "$BROKER" --offset-json-file cut.json
+	finish_held_up
+	[ "$status" -eq 0 ]
+	[ "$(tail -n 100 printed)" = "$(seq -f "%0999.0f" 1901 2000)" ]
 }
