@@ -4,6 +4,7 @@
 #include "cmd/kafka_error.h"
 #include "cmd/output.h"
 #include "cmd/print.h"
+#include "cmd/text_list.h"
 
 #include "base/buf.h"
 #include "client/admin.h"
@@ -48,7 +49,8 @@ const struct command cmd_log_dirs = {
 
 struct log_dirs {
 	struct run *run;
-	const char *topics; /* NULL: all */
+	struct str *topics; /* sorted */
+	size_t topic_count; /* 0: all */
 	enum output_format format;
 	struct json_out json;
 	struct grid grid;
@@ -71,11 +73,11 @@ static bool id_in(const int32_t *ids, size_t count, int32_t id)
 
 static const char *ids_text(struct arena *a, const int32_t *ids, size_t count)
 {
-	const char *text = "";
+	struct text_list list = text_list_of(a, ",");
 
 	for (size_t i = 0; i < count; i++)
-		text = arena_printf(a, "%s%s%d", text, i ? "," : "", ids[i]);
-	return text;
+		text_list_add(&list, "%d", ids[i]);
+	return list.text;
 }
 
 static void ids_sort(int32_t *ids, size_t *count)
@@ -149,16 +151,22 @@ static int brokers_find(struct run *run, struct client *c, const char *list, int
 
 /* ---- Printing ----------------------------------------------------------------------------- */
 
+static void topics_parse(struct log_dirs *d, const char *list)
+{
+	d->topics = arena_array(&d->run->arena, strlen(list) + 1, sizeof(*d->topics));
+	while (*list) {
+		size_t len = strcspn(list, ",");
+
+		d->topics[d->topic_count++] = (struct str){list, len};
+		list += len + (list[len] == ',');
+	}
+	qsort(d->topics, d->topic_count, sizeof(*d->topics), str_order);
+}
+
 static bool topic_wanted(const struct log_dirs *d, struct str name)
 {
-	for (const char *at = d->topics; at && *at;) {
-		size_t len = strcspn(at, ",");
-
-		if (str_eq(name, (struct str){at, len}))
-			return true;
-		at += len + (at[len] == ',');
-	}
-	return !d->topics;
+	return d->topic_count == 0 ||
+	       bsearch(&name, d->topics, d->topic_count, sizeof(name), str_order);
 }
 
 static void json_partitions(struct log_dirs *d, const struct describe_log_dirs_response_result *dir)
@@ -385,7 +393,7 @@ static int log_dirs_run(struct run *run, void *data)
 	if (rc < 0)
 		return help_usage(run, &err);
 	output_for_reader(run, &args->output, &d.format);
-	d.topics = args->topics && *args->topics ? args->topics : NULL;
+	topics_parse(&d, args->topics ? args->topics : "");
 	rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc == 0)
 		rc = brokers_find(run, connection.client, args->brokers ? args->brokers : "", &ids,

@@ -5,6 +5,7 @@
  * have the same checksums. The next round goes on behind what was compared. */
 #include "cmd/connect.h"
 #include "cmd/filter.h"
+#include "cmd/partition_index.h"
 #include "cmd/print.h"
 #include "cmd/signals.h"
 
@@ -90,7 +91,8 @@ struct verification {
 	struct signals signals;
 	struct compared *partitions; /* those of a topic stand together */
 	size_t count;
-	int32_t *brokers; /* that have any of them, by id */
+	struct partition_index by_name, by_id; /* of `partitions` */
+	int32_t *brokers;                      /* that have any of them, by id */
 	size_t broker_count;
 	int64_t reported_ms;
 	int64_t difference_count;
@@ -121,6 +123,11 @@ static int id_order(const void *a, const void *b)
 	return (x > y) - (x < y);
 }
 
+static struct str id_key(const struct uuid *id)
+{
+	return (struct str){(const char *)id->bytes, sizeof(id->bytes)};
+}
+
 static void add_partition(struct verification *v, const struct metadata_response_topic *topic,
 			  const struct metadata_response_partition *p)
 {
@@ -140,6 +147,8 @@ static void add_partition(struct verification *v, const struct metadata_response
 		.replica_count = p->replica_nodes_count};
 	for (int32_t i = 0; i < c->replica_count; i++)
 		c->replicas[i].broker_id = ids[i];
+	partition_index_add(&v->by_name, topic->name, c->index, c);
+	partition_index_add(&v->by_id, id_key(&topic->topic_id), c->index, c);
 }
 
 static void collect_brokers(struct verification *v)
@@ -184,7 +193,8 @@ static int drop_compacted(const struct verification *v, struct metadata_response
 	struct describe_configs_request *request = WIRE_NEW(a, describe_configs_request);
 	struct describe_configs_response *response;
 	struct str key = STR_LIT("cleanup.policy");
-	int32_t topic_count = metadata->topics_count, at = 0;
+	struct metadata_index index = metadata_index_of(a, metadata);
+	int32_t topic_count = metadata->topics_count;
 	int rc;
 
 	request->resources = arena_array(a, (size_t)topic_count, sizeof(*request->resources));
@@ -199,15 +209,12 @@ static int drop_compacted(const struct verification *v, struct metadata_response
 			 NULL, err);
 	for (int32_t i = 0; rc == 0 && i < response->results_count; i++) {
 		const struct describe_configs_response_result *r = &response->results[i];
+		const struct metadata_response_topic *topic =
+			metadata_index_topic(&index, r->resource_name);
 
-		if (r->configs_count != 1 ||
-		    !memmem(r->configs[0].value.data, r->configs[0].value.len, "compact", 7))
-			continue;
-		/* Answers mostly come in the order of the request. */
-		for (int32_t left = topic_count; left > 0; left--, at = (at + 1) % topic_count)
-			if (str_eq(metadata->topics[at].name, r->resource_name))
-				break;
-		metadata->topics[at].partitions_count = 0;
+		if (topic && r->configs_count == 1 &&
+		    memmem(r->configs[0].value.data, r->configs[0].value.len, "compact", 7))
+			metadata->topics[topic - metadata->topics].partitions_count = 0;
 	}
 	return rc;
 }
@@ -227,6 +234,7 @@ static int choose_partitions(struct verification *v, struct err *err)
 	for (int32_t t = 0; t < metadata->topics_count; t++)
 		max += (size_t)metadata->topics[t].partitions_count;
 	v->partitions = arena_array(&v->run->arena, max, sizeof(*v->partitions));
+	v->by_name.arena = v->by_id.arena = &v->run->arena;
 	for (int32_t t = 0; t < metadata->topics_count; t++)
 		for (int32_t p = 0; p < metadata->topics[t].partitions_count; p++)
 			add_partition(v, &metadata->topics[t], &metadata->topics[t].partitions[p]);
@@ -234,6 +242,8 @@ static int choose_partitions(struct verification *v, struct err *err)
 		return err_set(err, E_NOT_FOUND,
 			       "No topics found. --topics-include if specified, is either "
 			       "filtering out all topics or there is no topic.");
+	partition_index_sort(&v->by_name);
+	partition_index_sort(&v->by_id);
 	collect_brokers(v);
 	return 0;
 }
@@ -338,18 +348,18 @@ static void fit_request(struct call *call, int16_t version)
 	}
 }
 
-static bool is_of(const struct compared *c,
-		  const struct fetch_response_fetchable_topic_response *topic, int32_t index)
+static const struct compared *
+find_partition(const struct verification *v,
+	       const struct fetch_response_fetchable_topic_response *topic, int32_t index)
 {
-	return c->index == index &&
-	       (topic->topic.len > 0 ? str_eq(c->topic->name, topic->topic)
-				     : uuid_eq(c->topic->topic_id, topic->topic_id));
+	return topic->topic.len > 0
+		       ? partition_index_find(&v->by_name, topic->topic, index)
+		       : partition_index_find(&v->by_id, id_key(&topic->topic_id), index);
 }
 
 static void take_answer(struct verification *v, const struct call *call)
 {
 	const struct fetch_response *response = call->response;
-	size_t at = 0;
 
 	for (int32_t t = 0; t < response->responses_count; t++) {
 		const struct fetch_response_fetchable_topic_response *topic =
@@ -357,20 +367,15 @@ static void take_answer(struct verification *v, const struct call *call)
 
 		for (int32_t p = 0; p < topic->partitions_count; p++) {
 			const struct fetch_response_partition_data *data = &topic->partitions[p];
-			struct replica *r;
+			const struct compared *c = find_partition(v, topic, data->partition_index);
+			struct replica *r = c ? replica_of(c, call->target.node_id) : NULL;
 
-			/* Answers mostly come in the order of the request. */
-			for (size_t left = v->count; left > 0; left--, at = (at + 1) % v->count)
-				if (is_of(&v->partitions[at], topic, data->partition_index))
-					break;
-			r = replica_of(&v->partitions[at], call->target.node_id);
-			if (!r || !is_of(&v->partitions[at], topic, data->partition_index))
+			if (!r)
 				continue;
 			if (data->error_code != KERR_NONE) {
-				admin_error(
-					&v->why, data->error_code, STR_NULL,
-					"broker %" PRId32 ": %.*s-%" PRId32, call->target.node_id,
-					STR(v->partitions[at].topic->name), data->partition_index);
+				admin_error(&v->why, data->error_code, STR_NULL,
+					    "broker %" PRId32 ": %.*s-%" PRId32,
+					    call->target.node_id, STR(c->topic->name), c->index);
 				continue;
 			}
 			r->high_watermark = data->high_watermark;

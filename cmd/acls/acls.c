@@ -227,21 +227,16 @@ static void print_table_row(struct acls *c, const struct acl *acl)
 		grid_tone(&c->grid, 3, TONE_RED);
 }
 
-/* All of them, or those of one principal. */
-static void print_all(struct acls *c, const struct acl *all, size_t count, struct str principal)
+static void print_all(struct acls *c, const struct acl *all, size_t count)
 {
-	size_t last = count; /* that was printed; count: none */
-
 	for (size_t i = 0; i < count; i++) {
-		if (!str_is_null(principal) && !str_eq(principal, all[i].principal))
-			continue;
 		if (c->format == OUTPUT_JSON) {
 			print_json(&all[i], NULL);
 		} else if (c->format == OUTPUT_TABLE) {
 			print_table_row(c, &all[i]);
 		} else {
-			if (last == count || !same_resource(&all[last], &all[i])) {
-				if (last < count)
+			if (i == 0 || !same_resource(&all[i - 1], &all[i])) {
+				if (i > 0)
 					print_byte('\n');
 				print_text("Current ACLs for resource "
 					   "`ResourcePattern" RESOURCE_FORMAT "`:\n",
@@ -249,9 +244,8 @@ static void print_all(struct acls *c, const struct acl *all, size_t count, struc
 			}
 			print_text("\t" ENTRY_FORMAT "\n", ENTRY_ARGS(&all[i]));
 		}
-		last = i;
 	}
-	if (last < count && c->format == OUTPUT_TEXT)
+	if (count > 0 && c->format == OUTPUT_TEXT)
 		print_text("\n");
 }
 
@@ -275,15 +269,48 @@ static int acl_order(const void *a, const void *b)
 	return order ? order : str_cmp(x->host, y->host);
 }
 
-/* Gives the ACLs that the filter's resource has, `all` grown by them. */
-static int describe(struct acls *c, const struct acl *resource, struct acl **all, size_t *count,
+static int principal_order(const void *a, const void *b)
+{
+	const struct acl *x = a, *y = b;
+	int order = str_cmp(x->principal, y->principal);
+
+	return order ? order : acl_order(a, b);
+}
+
+/* `all` is sorted by principal_order(). */
+static void print_principal(struct acls *c, const struct acl *all, size_t count,
+			    struct str principal)
+{
+	size_t begin = 0, end = count;
+
+	while (begin < end) {
+		size_t middle = begin + (end - begin) / 2;
+
+		if (str_cmp(all[middle].principal, principal) < 0)
+			begin = middle + 1;
+		else
+			end = middle;
+	}
+	while (end < count && str_eq(all[end].principal, principal))
+		end++;
+	if (c->format == OUTPUT_TEXT)
+		print_text("ACLs for principal `%.*s`\n", STR(principal));
+	if (begin < end)
+		print_all(c, all + begin, end - begin);
+}
+
+struct acl_list {
+	struct acl *items; /* free() */
+	size_t count, cap;
+};
+
+/* Appends the ACLs that the filter's resource has. */
+static int describe(struct acls *c, const struct acl *resource, struct acl_list *list,
 		    struct err *err)
 {
 	struct arena *a = &c->run->arena;
 	struct describe_acls_request *request = WIRE_NEW(a, describe_acls_request);
 	struct describe_acls_response *response;
-	size_t found = 0;
-	struct acl *grown;
 	int rc;
 
 	request->resource_type_filter = resource->resource_type;
@@ -298,17 +325,13 @@ static int describe(struct acls *c, const struct acl *resource, struct acl **all
 		rc = kafka_error_set(err, response->error_code, response->error_message);
 	if (rc < 0)
 		return rc;
-	for (int32_t i = 0; i < response->resources_count; i++)
-		found += (size_t)response->resources[i].acls_count;
-	grown = arena_array(a, *count + found, sizeof(*grown));
-	if (*count > 0)
-		memcpy(grown, *all, *count * sizeof(*grown));
-	*all = grown;
 	for (int32_t i = 0; i < response->resources_count; i++) {
 		const struct describe_acls_response_resource *r = &response->resources[i];
 
-		for (int32_t k = 0; k < r->acls_count; k++)
-			grown[(*count)++] = (struct acl){
+		for (int32_t k = 0; k < r->acls_count; k++) {
+			list->items = grow_array(list->items, list->count, &list->cap,
+						 sizeof(*list->items));
+			list->items[list->count++] = (struct acl){
 				.resource_type = r->resource_type,
 				.pattern_type = r->pattern_type,
 				.name = r->resource_name,
@@ -317,6 +340,7 @@ static int describe(struct acls *c, const struct acl *resource, struct acl **all
 				.operation = r->acls[k].operation,
 				.permission = r->acls[k].permission_type,
 			};
+		}
 	}
 	return 0;
 }
@@ -327,29 +351,30 @@ static int acls_list(struct acls *c, const struct wanted_list *wanted, struct er
 					     "",         "OPERATION", "FROM"};
 	const struct acl any = {.resource_type = ACL_ANY_RESOURCE, .pattern_type = ACL_ANY_PATTERN};
 	const struct opt_list *principals = &c->args->principals;
-	struct acl *all = NULL;
-	size_t count = 0, kept = 0;
-	int rc = wanted->count == 0 ? describe(c, &any, &all, &count, err) : 0;
+	struct acl_list all = {0};
+	size_t kept = 0;
+	int rc = wanted->count == 0 ? describe(c, &any, &all, err) : 0;
 
 	for (size_t i = 0; rc == 0 && i < wanted->count; i++)
-		rc = describe(c, &wanted->items[i].resource, &all, &count, err);
-	if (rc < 0)
+		rc = describe(c, &wanted->items[i].resource, &all, err);
+	if (rc < 0) {
+		free(all.items);
 		return rc;
-	if (count > 1)
-		qsort(all, count, sizeof(*all), acl_order);
-	for (size_t i = 0; i < count; i++) /* two filters may have found the same */
-		if (kept == 0 || acl_order(&all[kept - 1], &all[i]) != 0)
-			all[kept++] = all[i];
+	}
+	if (all.count > 1)
+		qsort(all.items, all.count, sizeof(*all.items),
+		      principals->count > 0 ? principal_order : acl_order);
+	for (size_t i = 0; i < all.count; i++) /* two filters may have found the same */
+		if (kept == 0 || acl_order(&all.items[kept - 1], &all.items[i]) != 0)
+			all.items[kept++] = all.items[i];
 	grid_init(&c->grid, &c->run->arena, titles, ARRAY_LEN(titles));
 	if (principals->count == 0)
-		print_all(c, all, kept, STR_NULL);
-	for (unsigned i = 0; i < principals->count; i++) {
-		if (c->format == OUTPUT_TEXT)
-			print_text("ACLs for principal `%s`\n", principals->items[i]);
-		print_all(c, all, kept, str_of(principals->items[i]));
-	}
+		print_all(c, all.items, kept);
+	for (unsigned i = 0; i < principals->count; i++)
+		print_principal(c, all.items, kept, str_of(principals->items[i]));
 	if (c->format == OUTPUT_TABLE)
 		grid_print(&c->grid);
+	free(all.items);
 	return 0;
 }
 
@@ -382,26 +407,26 @@ static int create(struct acls *c, const struct acl *all, size_t count, struct er
 	return rc;
 }
 
-static bool has_acl(const struct acl *all, size_t count, const struct acl *acl)
+static bool has_acl(const struct acl_list *sorted, const struct acl *acl)
 {
-	for (size_t i = 0; i < count; i++)
-		if (acl_order(&all[i], acl) == 0)
-			return true;
-	return false;
+	return sorted->count > 0 &&
+	       bsearch(acl, sorted->items, sorted->count, sizeof(*acl), acl_order);
 }
 
 /* Those that are there already are named, the others added. */
 static int add_one(struct acls *c, const struct wanted *w, struct err *err)
 {
-	struct acl *known = NULL,
-		   *fresh = arena_array(&c->run->arena, w->entry_count, sizeof(*fresh));
-	size_t known_count = 0, count = 0;
-	int rc = describe(c, &w->resource, &known, &known_count, err);
+	struct acl *fresh = arena_array(&c->run->arena, w->entry_count, sizeof(*fresh));
+	struct acl_list known = {0};
+	size_t count = 0;
+	int rc = describe(c, &w->resource, &known, err);
 
+	if (known.count > 1)
+		qsort(known.items, known.count, sizeof(*known.items), acl_order);
 	for (size_t i = 0; rc == 0 && i < w->entry_count; i++) {
 		const struct acl *acl = &w->entries[i];
 
-		if (!has_acl(known, known_count, acl))
+		if (!has_acl(&known, acl))
 			fresh[count++] = *acl;
 		else if (c->format == OUTPUT_JSON)
 			print_json(acl, "exists");
@@ -410,6 +435,7 @@ static int add_one(struct acls *c, const struct wanted *w, struct err *err)
 				   ", entry=" ENTRY_FORMAT ") already exists.\n",
 				   RESOURCE_ARGS(acl), ENTRY_ARGS(acl));
 	}
+	free(known.items);
 	if (rc < 0 || count == 0)
 		return rc;
 	if (c->format != OUTPUT_JSON) {

@@ -2,6 +2,7 @@
  * and operations. */
 #include "cmd/acls/acls_int.h"
 
+#include "base/map.h"
 #include "base/mem.h"
 
 #include <ctype.h>
@@ -165,10 +166,6 @@ static int add_resource(struct run *run, const struct acls_args *args, struct wa
 	struct wanted *w = &list->items[list->count];
 	int rc;
 
-	for (size_t i = 0; i < list->count; i++)
-		if (list->items[i].resource.resource_type == resource->resource_type &&
-		    str_eq(list->items[i].resource.name, resource->name))
-			return 0;
 	if (operations == 0)
 		return 0;
 	*w = (struct wanted){.resource = *resource};
@@ -207,14 +204,22 @@ int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_lis
 		max += given[i].names->count;
 	*out = (struct wanted_list){.items = arena_array(&run->arena, max, sizeof(*out->items))};
 	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(given); i++) {
+		struct map seen;
+
+		map_init(&seen);
 		resource.resource_type = (int8_t)given[i].type;
 		for (unsigned n = 0; rc == 0 && n < given[i].names->count; n++) {
 			const char *name = given[i].names->items[n];
 
 			resource.name = given[i].type == ACL_TRANSACTIONAL_ID ? str_of(name)
 									      : trimmed(name);
+			if (map_get(&seen, resource.name.data, resource.name.len))
+				continue;
+			map_put(&seen, arena_zalloc(&run->arena, sizeof(struct map_node)),
+				resource.name.data, resource.name.len);
 			rc = add_resource(run, args, out, &resource, err);
 		}
+		map_fini(&seen);
 	}
 	if (rc == 0 &&
 	    (args->idempotent || (args->of_cluster && resource.pattern_type == ACL_LITERAL))) {
