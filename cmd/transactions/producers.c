@@ -234,6 +234,7 @@ struct search {
 	size_t place_count;
 	struct open_txn *open, **open_end;
 	int32_t open_count;
+	struct open_txn **sorted; /* the same, by open_cmp() */
 };
 
 static int place_cmp(const void *a, const void *b)
@@ -354,7 +355,7 @@ static int search_open(struct search *s, struct err *err)
 
 		count = search_request(s, at, request);
 		if (s->places[at].node < 0)
-			continue; /* without a leader nobody can tell */
+			continue; /* reported after the results */
 		rc = client_call(t->client, TO_NODE(s->places[at].node), API_DESCRIBE_PRODUCERS,
 				 request, t->arena, (void **)&r, NULL, err);
 		for (int32_t i = 0; rc == 0 && i < r->topics_count; i++)
@@ -377,15 +378,28 @@ static int search_open(struct search *s, struct err *err)
 
 /* ---- find-hanging: who will end it ------------------------------------------------------- */
 
-static bool is_in(const struct describe_transactions_response_transaction_state *state,
-		  const struct open_txn *open)
+static int open_cmp(const void *a, const void *b)
 {
-	for (int32_t i = 0; i < state->topics_count; i++)
-		for (int32_t j = 0; j < state->topics[i].partitions_count; j++)
-			if (state->topics[i].partitions[j] == open->partition &&
-			    str_eq(state->topics[i].topic, open->topic))
-				return true;
-	return false;
+	const struct open_txn *x = *(struct open_txn *const *)a, *y = *(struct open_txn *const *)b;
+	int64_t x_id = x->producer->producer_id, y_id = y->producer->producer_id;
+	int order = (x_id > y_id) - (x_id < y_id);
+
+	if (order == 0)
+		order = str_cmp(x->topic, y->topic);
+	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+static void search_expect(struct search *s, int64_t producer_id, struct str topic,
+			  int32_t partition)
+{
+	const producer_state producer = {.producer_id = producer_id};
+	struct open_txn *key =
+		&(struct open_txn){.topic = topic, .partition = partition, .producer = &producer};
+	struct open_txn **found = bsearch(&key, s->sorted, (size_t)s->open_count,
+					  sizeof(struct open_txn *), open_cmp);
+
+	if (found)
+		(*found)->is_expected = true;
 }
 
 /* What one coordinator says of the producer with this transactional id. */
@@ -400,9 +414,10 @@ static int search_expected(struct search *s,
 		return 0;
 	if (rc < 0)
 		return transactions_failed(s->t, err, "describe %d transactions", s->open_count);
-	for (struct open_txn *open = s->open; open; open = open->next)
-		if (open->producer->producer_id == listed->producer_id)
-			open->is_expected |= is_in(state, open);
+	for (int32_t i = 0; i < state->topics_count; i++)
+		for (int32_t j = 0; j < state->topics[i].partitions_count; j++)
+			search_expect(s, listed->producer_id, state->topics[i].topic,
+				      state->topics[i].partitions[j]);
 	return 0;
 }
 
@@ -410,13 +425,21 @@ static int search_coordinators(struct search *s, struct err *err)
 {
 	struct transactions *t = s->t;
 	struct list_transactions_request *request = WIRE_NEW(t->arena, list_transactions_request);
+	int64_t *ids = arena_array(t->arena, (size_t)s->open_count, sizeof(*ids));
+	size_t count = 0;
 	int rc;
 
-	request->producer_id_filters =
-		arena_array(t->arena, (size_t)s->open_count, sizeof(int64_t));
-	for (const struct open_txn *open = s->open; open; open = open->next)
-		request->producer_id_filters[request->producer_id_filters_count++] =
-			open->producer->producer_id;
+	s->sorted = arena_array(t->arena, (size_t)s->open_count, sizeof(struct open_txn *));
+	for (struct open_txn *open = s->open; open; open = open->next)
+		s->sorted[count++] = open;
+	qsort(s->sorted, count, sizeof(struct open_txn *), open_cmp);
+	request->producer_id_filters = ids;
+	for (size_t i = 0; i < count; i++) {
+		int64_t id = s->sorted[i]->producer->producer_id;
+
+		if (i == 0 || id != s->sorted[i - 1]->producer->producer_id)
+			ids[request->producer_id_filters_count++] = id;
+	}
 	rc = transactions_ask_all(t, request, err);
 	if (rc < 0)
 		return transactions_failed(t, err, "list transactions for %d producers",
@@ -498,7 +521,13 @@ int producers_find_hanging(struct transactions *t, struct err *err)
 		rc = search_open(&s, err);
 	if (rc == 0 && s.open)
 		rc = search_coordinators(&s, err);
-	if (rc == 0)
-		hanging_print(&s);
-	return rc;
+	if (rc < 0)
+		return rc;
+	hanging_print(&s);
+	/* Partitions without a leader are sorted first. */
+	if (s.place_count > 0 && s.places[0].node < 0)
+		return err_set(err, E_UNREACHABLE,
+			       "the search is incomplete: %.*s-%d has no leader",
+			       STR(s.places[0].topic), s.places[0].partition);
+	return 0;
 }

@@ -164,6 +164,12 @@ is_without()
 	wait_for 20 is_without "$T" "$DIRS/two/cleaner-offset-checkpoint"
 }
 
+search_is_incomplete()
+{
+	! "$KAVKA_BIN" transactions find-hanging -b "$BROKER" 2>told &&
+		grep -q "the search is incomplete: .* has no leader" told
+}
+
 # Only the first one, with the metadata log, has to be good.
 @test "directories: one that cannot be used at the start" {
 	created "$T-a" "$T-b" "$T-c" "$T-d"
@@ -181,6 +187,7 @@ is_without()
 		[ -d "$DIRS/one/$topic-0" ] || [ -d "$DIRS/away/$topic-0" ]
 	done
 	created "$T-e"
+	[ "$TOOLS" != kavka ] || wait_for 40 search_is_incomplete
 	broker stop
 	rm "$DIRS/two"
 	mv "$DIRS/away" "$DIRS/two"
