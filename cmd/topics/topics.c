@@ -176,20 +176,36 @@ void topics_done(struct topics *t, struct str name, const char *says)
 		output_say("%s\n", says);
 }
 
+/* Failures among several topics are printed one by one; otherwise the first is the run's. */
+static bool outcome_is_listed(const struct topics *t)
+{
+	return !t->run->is_apache && (t->args->topics.count > 1 || t->matched_count > 1);
+}
+
+int topics_denied(const struct topics *t, const char *operation, struct str name, struct err *err)
+{
+	if (t->run->is_apache || err->kafka_error != KERR_TOPIC_AUTHORIZATION_FAILED)
+		return err->code;
+	return err_set(err, err->code, "not authorized to %s topic '%.*s'", operation, STR(name));
+}
+
 void topics_failed(struct topics *t, struct str name, const struct err *why)
 {
+	const char *operation = t->args->create ? "create" : t->args->alter ? "alter" : "delete";
+	struct err reported = *why;
+
+	topics_denied(t, operation, name, &reported);
 	if (t->failed_count++ == 0)
-		t->failed = *why;
+		t->failed = reported;
 	if (t->format == OUTPUT_JSON)
 		outcome_json(name, err_message(why));
-	if (!t->run->is_apache && t->args->topics.count > 1)
-		print_error("%s: %.*s: %s\n", t->run->name, STR(name), err_message(why));
+	if (outcome_is_listed(t))
+		print_error("%s: %.*s: %s\n", t->run->name, STR(name), err_message(&reported));
 }
 
 int topics_outcome(struct topics *t, struct err *err)
 {
-	/* Of several topics each was told. */
-	if (t->failed_count == 0 || (!t->run->is_apache && t->args->topics.count > 1))
+	if (t->failed_count == 0 || outcome_is_listed(t))
 		return 0;
 	*err = t->failed;
 	return err->code;

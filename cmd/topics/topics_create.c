@@ -317,6 +317,7 @@ int topics_alter(struct topics *t, struct err *err)
 
 	if (rc < 0 || names.count == 0)
 		return rc;
+	t->matched_count = names.count;
 	request->topics = WIRE_ARRAY(t->arena, create_partitions_request_topic, names.count);
 	request->topics_count = (int32_t)names.count;
 	request->timeout_ms = topics_timeout_ms(t->args);

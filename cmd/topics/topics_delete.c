@@ -88,6 +88,7 @@ int topics_delete(struct topics *t, struct err *err)
 
 	if (rc < 0 || d.names.count == 0)
 		return rc;
+	t->matched_count = d.names.count;
 	for (size_t i = 0; t->args->dry_run && i < d.names.count; i++)
 		topics_done(t, d.names.items[i],
 			    arena_printf(t->arena, "Would delete topic %.*s.",

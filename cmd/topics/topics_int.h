@@ -33,6 +33,7 @@ struct topics {
 	/* Actions on several topics: how many went well, how many did not and why the first. */
 	unsigned done_count, failed_count;
 	struct err failed;
+	size_t matched_count; /* topics to alter or delete */
 };
 
 /* Names of topics in an arena, sorted. */
@@ -79,6 +80,9 @@ MUST_USE int topics_delete(struct topics *t, struct err *err);
  * printed where it went well ("Created topic a.", NULL: nothing). */
 void topics_done(struct topics *t, struct str name, const char *says);
 void topics_failed(struct topics *t, struct str name, const struct err *why);
+/* Under kavka's name, rewords an authorization failure in `err` to name the operation and the
+ * topic. Returns the error's code. */
+int topics_denied(const struct topics *t, const char *operation, struct str name, struct err *err);
 /* At the end of an action under Apache's name, or on one topic: the first failure is the whole's.
  */
 MUST_USE int topics_outcome(struct topics *t, struct err *err);

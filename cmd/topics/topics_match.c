@@ -52,8 +52,10 @@ static int match_exists(struct topics *t, struct str name, struct err *err)
 		if (topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION ||
 		    topic->error_code == KERR_INVALID_TOPIC_EXCEPTION)
 			return 0;
-		if (topic->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-			return kafka_error_set(err, topic->error_code, STR_NULL);
+		if (topic->error_code == KERR_TOPIC_AUTHORIZATION_FAILED) {
+			kafka_error_set(err, topic->error_code, STR_NULL);
+			return topics_denied(t, "describe", name, err);
+		}
 		return 1;
 	}
 	return 0;

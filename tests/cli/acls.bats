@@ -192,8 +192,25 @@ describes_application()
 	out "Removed 1 ACL."
 	topics --create --topic "$T"
 	"${k[@]}" add "$T" --allow-principal User:a --quiet
-	run "$KAVKA_BIN" topics -b "$BROKER" delete "$T"
+	run --separate-stderr "$KAVKA_BIN" topics -b "$BROKER" delete "$T"
 	expect 4
+	err "kavka topics: not authorized to describe topic '$T'"
+}
+
+@test "acls: a denied change of topics names the operation and every topic" {
+	improvement
+	local k=("$KAVKA_BIN" topics -b "$BROKER")
+
+	"${k[@]}" --create --topic "$T-a" --topic "$T-b"
+	acls --add --topic "$T-a" --topic "$T-b" --topic "$T-a" --allow-principal 'User:*' \
+		--operation Describe
+	run --separate-stderr "${k[@]}" delete "$T-a"
+	expect 4
+	err "kavka topics: not authorized to delete topic '$T-a'"
+	run --separate-stderr "${k[@]}" --alter --topic "$T-.*" --partitions 2
+	expect 4
+	err_has "not authorized to alter topic '$T-a'"
+	err_has "not authorized to alter topic '$T-b'"
 }
 
 @test "acls: kavka doctor tells how to allow it" {
