@@ -11,41 +11,70 @@
 #include <stdlib.h>
 #include <string.h>
 
-static int delete_group(struct groups *g, struct str group, struct err *err)
-{
-	struct delete_groups_request *request = WIRE_NEW(g->arena, delete_groups_request);
-	struct delete_groups_response *response;
-	int rc;
+/* Groups to delete. One that has an error already stays. */
+struct deletion {
+	struct groups *g;
+	struct str *names;
+	struct err *errors;
+	size_t done_count; /* the groups before it have their outcome */
+};
 
-	request->groups_names = &group;
+static bool deletion_make(void *ctx, size_t index, struct call *call)
+{
+	struct deletion *d = ctx;
+	struct delete_groups_request *request = WIRE_NEW(d->g->arena, delete_groups_request);
+
+	request->groups_names = &d->names[index];
 	request->groups_names_count = 1;
-	rc = client_call(g->client, TO_GROUP(group), API_DELETE_GROUPS, request, g->arena,
-			 (void **)&response, NULL, err);
-	if (rc == 0 && response->results_count != 1)
-		return err_set(err, E_MALFORMED, "DeleteGroups answered without the group");
-	if (rc == 0 && response->results[0].error_code != KERR_NONE)
-		return kafka_error_set(err, response->results[0].error_code,
-				       response->results[0].error_message);
-	return rc;
+	*call = (struct call){.target = TO_GROUP(d->names[index]),
+			      .api_key = API_DELETE_GROUPS,
+			      .request = request};
+	return d->errors[index].code == 0;
 }
 
-/* With its internal topics (*count of them), if they are to go too: only the group knows which they
- * are. */
-static int delete_one(struct groups *g, struct str id, size_t *count, struct err *err)
+static int deletion_take(void *ctx, size_t index, const struct call *call, struct err *err)
+{
+	const struct delete_groups_response *response = call->response;
+	struct deletion *d = ctx;
+	struct err *why = &d->errors[index];
+
+	(void)err;
+	if (call->rc < 0)
+		*why = call->err;
+	else if (response->results_count != 1)
+		err_set(why, E_MALFORMED, "DeleteGroups answered without the group");
+	else if (response->results[0].error_code != KERR_NONE)
+		kafka_error_set(why, response->results[0].error_code,
+				response->results[0].error_message);
+	d->done_count = index + 1;
+	return 0;
+}
+
+static void delete_all(struct groups *g, struct str *names, struct err *errors, size_t count)
+{
+	struct deletion d = {.g = g, .names = names, .errors = errors};
+	const struct admin_each each = {count, deletion_make, deletion_take, &d};
+	struct err err = {0};
+
+	if (admin_call_each(g->client, &each, &err) == 0)
+		return;
+	for (size_t i = d.done_count; i < count; i++)
+		if (errors[i].code == 0)
+			errors[i] = err;
+}
+
+/* Only the group knows its internal topics. Returns whether it had any, and all are deleted. */
+static bool delete_with_topics(struct groups *g, struct str id, struct err *err)
 {
 	struct group_view group;
 	struct str *topics;
-	int rc = 0;
+	size_t count;
 
-	*count = 0;
-	if (g->args->all_internal_topics) {
-		rc = groups_read(g, id, &group, err);
-		if (rc == 0)
-			rc = streams_internal_topics(g, &group, &topics, count, err);
-	}
-	if (rc == 0)
-		rc = delete_group(g, id, err);
-	return rc == 0 && *count > 0 ? streams_delete_topics(g, topics, *count, err) : rc;
+	if (groups_read(g, id, &group, err) < 0 ||
+	    streams_internal_topics(g, &group, &topics, &count, err) < 0)
+		return false;
+	delete_all(g, &id, err, 1);
+	return err->code == 0 && count > 0 && streams_delete_topics(g, topics, count, err) == 0;
 }
 
 /* Apache's tools for share and streams groups look first themselves whether the groups are such,
@@ -159,7 +188,7 @@ int groups_delete(struct groups *g, int *code, struct err *err)
 {
 	struct err *errors;
 	struct str *names, *cleaned; /* those whose internal topics are gone too */
-	size_t count, topic_count, cleaned_count = 0, failed = 0, first = 0;
+	size_t count, cleaned_count = 0, failed = 0, first = 0;
 	bool is_dry = g->args->dry_run && !g->run->is_apache;
 	int rc = groups_names(g, &names, &count, err);
 
@@ -171,14 +200,15 @@ int groups_delete(struct groups *g, int *code, struct err *err)
 		rc = delete_check(g, names, errors, count, err);
 	if (rc < 0)
 		return rc;
+	if (!is_dry && !g->args->all_internal_topics)
+		delete_all(g, names, errors, count);
 	for (size_t i = count; i-- > 0;) {
-		topic_count = 0;
-		if (errors[i].code != 0 ||
-		    (!is_dry && delete_one(g, names[i], &topic_count, &errors[i]) < 0)) {
+		if (!is_dry && g->args->all_internal_topics && errors[i].code == 0 &&
+		    delete_with_topics(g, names[i], &errors[i]))
+			cleaned[cleaned_count++] = names[i];
+		if (errors[i].code != 0) {
 			failed++;
 			first = i;
-		} else if (topic_count > 0) {
-			cleaned[cleaned_count++] = names[i];
 		}
 	}
 	if (g->format == OUTPUT_JSON)

@@ -35,18 +35,6 @@ static enum groups_table describe_which(const struct groups *g)
 	return opt_given(g->run, "state") ? GROUPS_TABLE_STATE : GROUPS_TABLE_OFFSETS;
 }
 
-static int describe_read(struct groups *g, struct str id, struct group_view *view, struct err *err)
-{
-	bool needs_offsets = g->format != OUTPUT_TEXT || describe_which(g) == GROUPS_TABLE_OFFSETS;
-	int rc = groups_read(g, id, view, err);
-
-	if (rc == 0 && needs_offsets)
-		rc = groups_read_offsets(g, view, err);
-	if (rc < 0)
-		describe_none(g, id, err);
-	return rc;
-}
-
 /* As the tool that Apache has for groups of that type. */
 static void describe_text(struct groups *g, const struct group_view *view, int *code)
 {
@@ -95,31 +83,34 @@ static void describe_print(struct groups *g, const struct group_view *views, siz
  * Under our own name the others are described, and the exit code tells. */
 int groups_run_describe(struct groups *g, int *code, struct err *err)
 {
+	bool needs_offsets = g->format != OUTPUT_TEXT || describe_which(g) == GROUPS_TABLE_OFFSETS;
 	struct group_view *views;
 	size_t count, kept = 0;
+	struct err **errors;
 	struct str *names;
 	int rc;
 
 	if (g->args->topology)
 		return streams_describe_topologies(g, code, err);
 	rc = groups_names(g, &names, &count, err);
+	if (rc == 0)
+		rc = groups_read_all(g, names, count, needs_offsets, &views, &errors, err);
 	if (rc < 0)
 		return rc;
-	views = arena_array(g->arena, count + 1, sizeof(*views));
 	for (size_t i = 0; i < count; i++) {
-		struct err why = {0};
+		struct err *why = errors[i];
 
-		rc = describe_read(g, names[i], &views[kept], &why);
-		if (rc == 0) {
-			kept++;
+		if (!why) {
+			views[kept++] = views[i];
 			continue;
 		}
-		if (g->run->is_apache || count == 1 || rc != E_KAFKA) {
-			*err = why;
-			return rc;
+		describe_none(g, names[i], why);
+		if (g->run->is_apache || count == 1) {
+			*err = *why;
+			return why->code;
 		}
-		print_error("%s: %s\n", g->run->name, err_message(&why));
-		*code = help_exit_code(g->run, &why);
+		print_error("%s: %s\n", g->run->name, err_message(why));
+		*code = help_exit_code(g->run, why);
 	}
 	rc = groups_read_lags(g, views, kept, err);
 	if (rc < 0)

@@ -77,8 +77,12 @@ MUST_USE int groups_types_parse(const struct run *run, const char *list, unsigne
 /* One group with its members, without offsets, of whichever of the run's types it is. E_KAFKA with
  * GROUP_ID_NOT_FOUND if there is none; brokers before 4.0 say it with the state Dead. */
 MUST_USE int groups_read(struct groups *g, struct str id, struct group_view *out, struct err *err);
-/* Adds the partitions with their committed offsets. */
-MUST_USE int groups_read_offsets(struct groups *g, struct group_view *view, struct err *err);
+/* The same for many groups, if `with_offsets` with their partitions and committed offsets. Gives
+ * arrays of `count`, in the arena: (*errors)[i] is the E_KAFKA error of a group that has no view,
+ * else NULL. Any other error fails the whole. */
+MUST_USE int groups_read_all(struct groups *g, const struct str *ids, size_t count,
+			     bool with_offsets, struct group_view **views, struct err ***errors,
+			     struct err *err);
 /* Then adds end offsets and lags, for all groups at once; --lag-only keeps those that lag. */
 MUST_USE int groups_read_lags(struct groups *g, struct group_view *views, size_t count,
 			      struct err *err);
@@ -98,17 +102,23 @@ void groups_assignment_add(struct groups *g, struct assignment_list *to, struct 
 void groups_assignment_sort(struct assignment_list *list); /* by topic, partition */
 
 /* Reads what the descriptions of consumer groups (KIP-848), share groups and streams groups have in
- * common. Gives the members, which are view->members, and the API's whole response. */
-MUST_USE int groups_describe(struct groups *g, enum api_key key, struct group_view *view,
-			     struct group_member **members, void **response, struct err *err);
+ * common from a response of that API. Gives the members, which are view->members. */
+MUST_USE int groups_describe(struct groups *g, enum api_key key, const void *response,
+			     struct group_view *view, struct group_member **members,
+			     struct err *err);
 
 /* ---- groups_share.c ------------------------------------------------------------------------- */
 
-MUST_USE int share_read(struct groups *g, struct group_view *view, struct err *err);
+MUST_USE int share_read(struct groups *g, const void *response, struct group_view *view,
+			struct err *err);
 /* The start offsets, which are to a share group what committed offsets are to a consumer group: all
  * records before them are done. Sorted. */
 MUST_USE int share_read_offsets(struct groups *g, struct str group, struct group_partition **out,
 				unsigned *count, struct err *err);
+/* The same in two steps, for admin_call_each(). */
+struct call share_offsets_call(struct groups *g, struct str group);
+MUST_USE int share_offsets_take(struct groups *g, const struct call *call,
+				struct group_partition **out, unsigned *count, struct err *err);
 /* Sets them, of sorted positions; `error` in each. */
 MUST_USE int share_alter_offsets(struct groups *g, struct str group, struct position *items,
 				 size_t count, struct err *err);
@@ -120,7 +130,8 @@ MUST_USE int share_delete_offsets(struct groups *g, struct str group, struct pos
 
 /* ---- groups_streams.c ----------------------------------------------------------------------- */
 
-MUST_USE int streams_read(struct groups *g, struct group_view *view, struct err *err);
+MUST_USE int streams_read(struct groups *g, const void *response, struct group_view *view,
+			  struct err *err);
 /* Is it one that the application was given? */
 bool streams_reads_topic(const struct group_view *view, struct str topic);
 /* Does its name say that Kafka Streams made it for this application? Others are never deleted. */

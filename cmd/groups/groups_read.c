@@ -170,7 +170,7 @@ static void read_coordinator(struct groups *g, struct group_view *view)
 		b = client_broker(g->client, id);
 
 	view->coordinator_id = id;
-	view->coordinator_host = b ? str_of(b->host) : STR_LIT("unknown");
+	view->coordinator_host = b ? str_dup(g->arena, str_of(b->host)) : STR_LIT("unknown");
 	view->coordinator_port = b ? b->port : -1;
 }
 
@@ -211,25 +211,15 @@ read_assignment(struct groups *g, const struct consumer_group_describe_response_
 	return list;
 }
 
-int groups_describe(struct groups *g, enum api_key key, struct group_view *view,
-		    struct group_member **members, void **response, struct err *err)
+int groups_describe(struct groups *g, enum api_key key, const void *response,
+		    struct group_view *view, struct group_member **members, struct err *err)
 {
 	const struct api *api = api_by_key((int)key);
-	void *request = message_new(api->request, g->arena);
-	struct consumer_group_describe_request asked = {.group_ids = &view->id,
-							.group_ids_count = 1};
 	struct consumer_group_describe_response answer = {0};
 	const struct consumer_group_describe_response_described_group *from;
-	int rc;
 
-	wire_convert(api->request->body, request, &consumer_group_describe_request_struct, &asked,
-		     g->arena);
-	rc = client_call(g->client, TO_GROUP(view->id), key, request, g->arena, response, NULL,
-			 err);
-	if (rc < 0)
-		return rc;
 	wire_convert(&consumer_group_describe_response_struct, &answer, api->response->body,
-		     *response, g->arena);
+		     response, g->arena);
 	if (answer.groups_count != 1)
 		return err_set(err, E_MALFORMED, "%s answered without the group", api->name);
 	from = &answer.groups[0];
@@ -261,12 +251,12 @@ int groups_describe(struct groups *g, enum api_key key, struct group_view *view,
 	return 0;
 }
 
-static int read_modern(struct groups *g, struct group_view *view, struct err *err)
+static int read_modern(struct groups *g, const void *response, struct group_view *view,
+		       struct err *err)
 {
 	struct group_member *members;
-	void *response;
 
-	return groups_describe(g, API_CONSUMER_GROUP_DESCRIBE, view, &members, &response, err);
+	return groups_describe(g, API_CONSUMER_GROUP_DESCRIBE, response, view, &members, err);
 }
 
 static int read_classic_member(struct groups *g,
@@ -298,20 +288,14 @@ static int read_classic_member(struct groups *g,
 	return 0;
 }
 
-static int read_classic(struct groups *g, struct group_view *view, struct err *err)
+static int read_classic(struct groups *g, const void *body, struct group_view *view,
+			struct err *err)
 {
-	struct describe_groups_request *request = WIRE_NEW(g->arena, describe_groups_request);
+	const struct describe_groups_response *response = body;
 	const struct describe_groups_response_described_group *from;
-	struct describe_groups_response *response;
 	struct group_member *members;
-	int rc;
+	int rc = 0;
 
-	request->groups = &view->id;
-	request->groups_count = 1;
-	rc = client_call(g->client, TO_GROUP(view->id), API_DESCRIBE_GROUPS, request, g->arena,
-			 (void **)&response, NULL, err);
-	if (rc < 0)
-		return rc;
 	if (response->groups_count != 1)
 		return err_set(err, E_MALFORMED, "DescribeGroups answered without the group");
 	from = &response->groups[0];
@@ -342,38 +326,98 @@ static bool read_is_absent(const struct err *err)
 					 err->kafka_error == KERR_UNSUPPORTED_VERSION));
 }
 
+/* The types that a name is tried as, in this order. */
+static const struct reader {
+	enum group_type type;
+	enum api_key key;
+	int (*read)(struct groups *g, const void *response, struct group_view *view,
+		    struct err *err);
+} readers[] = {
+	{GROUP_CONSUMER, API_CONSUMER_GROUP_DESCRIBE, read_modern},
+	{GROUP_CLASSIC, API_DESCRIBE_GROUPS, read_classic},
+	{GROUP_SHARE, API_SHARE_GROUP_DESCRIBE, share_read},
+	{GROUP_STREAMS, API_STREAMS_GROUP_DESCRIBE, streams_read},
+};
+
+/* A run of groups_read_all(). */
+struct reading {
+	struct groups *g;
+	const struct reader *reader;
+	struct group_view *views; /* of type GROUP_UNKNOWN until the group is found */
+	struct err **errors;
+};
+
+static bool reading_make(void *ctx, size_t index, struct call *call)
+{
+	struct reading *r = ctx;
+	struct arena *a = r->g->arena;
+	const struct api *api = api_by_key((int)r->reader->key);
+	struct str *id = &r->views[index].id;
+	struct consumer_group_describe_request modern = {.group_ids = id, .group_ids_count = 1};
+	void *request;
+
+	if (r->views[index].type != GROUP_UNKNOWN ||
+	    (r->errors[index] && !read_is_absent(r->errors[index])))
+		return false;
+	request = message_new(api->request, a);
+	if (r->reader->type == GROUP_CLASSIC)
+		*(struct describe_groups_request *)request =
+			(struct describe_groups_request){.groups = id, .groups_count = 1};
+	else
+		wire_convert(api->request->body, request, &consumer_group_describe_request_struct,
+			     &modern, a);
+	*call = (struct call){
+		.target = TO_GROUP(*id), .api_key = (int16_t)r->reader->key, .request = request};
+	return true;
+}
+
+static void reading_set_error(struct reading *r, size_t index, const struct err *why)
+{
+	if (!r->errors[index])
+		r->errors[index] = arena_alloc(r->g->arena, sizeof(*why));
+	*r->errors[index] = *why;
+}
+
+static int reading_take(void *ctx, size_t index, const struct call *call, struct err *err)
+{
+	struct reading *r = ctx;
+	struct group_view view = {.id = r->views[index].id, .type = r->reader->type};
+	struct err why = {0};
+	void *response;
+	int rc = admin_response(call, r->g->arena, &response, &why);
+
+	if (rc == 0)
+		rc = r->reader->read(r->g, response, &view, &why);
+	if (rc == 0) {
+		read_coordinator(r->g, &view);
+		r->views[index] = view;
+		r->errors[index] = NULL;
+		return 0;
+	}
+	if (rc != E_KAFKA && !read_is_absent(&why)) {
+		*err = why;
+		return rc;
+	}
+	if (!r->errors[index] || !read_is_absent(&why) ||
+	    why.kafka_error == KERR_GROUP_ID_NOT_FOUND)
+		reading_set_error(r, index, &why);
+	return 0;
+}
+
 int groups_read(struct groups *g, struct str id, struct group_view *out, struct err *err)
 {
-	static const struct {
-		enum group_type type;
-		int (*read)(struct groups *g, struct group_view *view, struct err *err);
-	} readers[] = {
-		{GROUP_CONSUMER, read_modern},
-		{GROUP_CLASSIC, read_classic},
-		{GROUP_SHARE, share_read},
-		{GROUP_STREAMS, streams_read},
-	};
-	struct err absent = {0};
+	struct group_view *views;
+	struct err **errors;
+	int rc = groups_read_all(g, &id, 1, false, &views, &errors, err);
 
-	for (unsigned i = 0; i < ARRAY_LEN(readers); i++) {
-		struct err why = {0};
-
-		if (!(g->types & 1u << readers[i].type))
-			continue;
-		*out = (struct group_view){.id = id, .type = readers[i].type};
-		if (readers[i].read(g, out, &why) == 0) {
-			read_coordinator(g, out);
-			return 0;
-		}
-		if (!read_is_absent(&why)) {
-			*err = why;
-			return why.code;
-		}
-		if (absent.code == 0 || why.kafka_error == KERR_GROUP_ID_NOT_FOUND)
-			absent = why;
+	if (rc < 0)
+		return rc;
+	if (errors[0]) {
+		*err = *errors[0];
+		return err->code;
 	}
-	*err = absent;
-	return absent.code;
+	*out = views[0];
+	return 0;
 }
 
 /* ---- Offsets ------------------------------------------------------------------------------ */
@@ -467,26 +511,29 @@ int groups_read_lags(struct groups *g, struct group_view *views, size_t count, s
 	return rc;
 }
 
+static void committed_select(const struct group_view *group, struct position *items, size_t *count)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < *count; i++)
+		if (group->type != GROUP_STREAMS || streams_reads_topic(group, items[i].topic))
+			items[kept++] = items[i];
+	*count = kept;
+	qsort(items, kept, sizeof(*items), position_cmp);
+}
+
 int groups_committed(struct groups *g, const struct group_view *group, struct position **out,
 		     size_t *count, struct err *err)
 {
-	size_t kept = 0;
 	int rc = admin_group_offsets(g->client, group->id, NULL, 0, g->arena, out, count, err);
 
-	if (rc < 0)
-		return rc;
-	for (size_t i = 0; group->type == GROUP_STREAMS && i < *count; i++) {
-		if (streams_reads_topic(group, (*out)[i].topic))
-			(*out)[kept++] = (*out)[i];
-	}
-	if (group->type == GROUP_STREAMS)
-		*count = kept;
-	qsort(*out, *count, sizeof(**out), position_cmp);
-	return 0;
+	if (rc == 0)
+		committed_select(group, *out, count);
+	return rc;
 }
 
 /* The partitions that members have, then those with committed offsets only. */
-static int read_committed(struct groups *g, const struct group_view *view,
+static int read_committed(struct groups *g, const struct call *call, const struct group_view *view,
 			  struct group_partition **out, unsigned *out_count, struct err *err)
 {
 	const struct group_member **order;
@@ -496,9 +543,10 @@ static int read_committed(struct groups *g, const struct group_view *view,
 	unsigned count = 0;
 	int rc;
 
-	rc = groups_committed(g, view, &committed, &committed_count, err);
+	rc = admin_group_offsets_take(call, g->arena, &committed, &committed_count, err);
 	if (rc < 0)
 		return rc;
+	committed_select(view, committed, &committed_count);
 	max = committed_count;
 	for (unsigned i = 0; i < view->member_count; i++)
 		max += view->members[i].assignment_count;
@@ -539,19 +587,61 @@ static int read_committed(struct groups *g, const struct group_view *view,
 	return 0;
 }
 
-int groups_read_offsets(struct groups *g, struct group_view *view, struct err *err)
+static bool reading_make_offsets(void *ctx, size_t index, struct call *call)
 {
-	struct group_partition *rows;
-	unsigned count;
-	int rc;
+	struct reading *r = ctx;
+	const struct group_view *view = &r->views[index];
 
-	if (view->type == GROUP_SHARE)
-		rc = share_read_offsets(g, view->id, &rows, &count, err);
-	else
-		rc = read_committed(g, view, &rows, &count, err);
-	if (rc < 0)
-		return rc;
+	if (r->errors[index])
+		return false;
+	*call = view->type == GROUP_SHARE ? share_offsets_call(r->g, view->id)
+					  : admin_group_offsets_call(view->id);
+	return true;
+}
+
+static int reading_take_offsets(void *ctx, size_t index, const struct call *call, struct err *err)
+{
+	struct reading *r = ctx;
+	struct group_view *view = &r->views[index];
+	struct group_partition *rows = NULL;
+	struct err why = {0};
+	int rc = view->type == GROUP_SHARE
+			 ? share_offsets_take(r->g, call, &rows, &view->partition_count, &why)
+			 : read_committed(r->g, call, view, &rows, &view->partition_count, &why);
+
 	view->partitions = rows;
-	view->partition_count = count;
-	return 0;
+	if (rc == E_KAFKA) {
+		reading_set_error(r, index, &why);
+		return 0;
+	}
+	if (rc < 0)
+		*err = why;
+	return rc;
+}
+
+int groups_read_all(struct groups *g, const struct str *ids, size_t count, bool with_offsets,
+		    struct group_view **views, struct err ***errors, struct err *err)
+{
+	struct reading r = {.g = g};
+	const struct admin_each descriptions = {count, reading_make, reading_take, &r};
+	const struct admin_each offsets = {count, reading_make_offsets, reading_take_offsets, &r};
+	int rc = 0;
+
+	*views = r.views = arena_array(g->arena, count + 1, sizeof(*r.views));
+	*errors = r.errors = arena_array(g->arena, count + 1, sizeof(struct err *));
+	for (size_t i = 0; i < count; i++)
+		r.views[i] = (struct group_view){.id = ids[i], .type = GROUP_UNKNOWN};
+	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(readers); i++) {
+		r.reader = &readers[i];
+		if (g->types & 1u << r.reader->type)
+			rc = admin_call_each(g->client, &descriptions, err);
+	}
+	/* The broker supports none of the types. */
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		if (r.errors[i] && r.errors[i]->code != E_KAFKA) {
+			*err = *r.errors[i];
+			rc = err->code;
+		}
+	}
+	return rc == 0 && with_offsets ? admin_call_each(g->client, &offsets, err) : rc;
 }

@@ -3,14 +3,14 @@
 #include "cmd/kafka_error.h"
 
 #include "base/mem.h"
+#include "client/admin.h"
 
 #include <stdlib.h>
 
-int share_read(struct groups *g, struct group_view *view, struct err *err)
+int share_read(struct groups *g, const void *response, struct group_view *view, struct err *err)
 {
 	struct group_member *members;
-	void *response;
-	int rc = groups_describe(g, API_SHARE_GROUP_DESCRIBE, view, &members, &response, err);
+	int rc = groups_describe(g, API_SHARE_GROUP_DESCRIBE, response, view, &members, err);
 
 	for (unsigned i = 0; rc == 0 && i < view->member_count; i++)
 		members[i].target_epoch = -1;
@@ -29,23 +29,29 @@ static int partition_cmp(const void *a, const void *b)
 	return order ? order : x->partition < y->partition ? -1 : x->partition > y->partition;
 }
 
-int share_read_offsets(struct groups *g, struct str group, struct group_partition **out,
-		       unsigned *count, struct err *err)
+struct call share_offsets_call(struct groups *g, struct str group)
 {
 	struct describe_share_group_offsets_request *request =
 		WIRE_NEW(g->arena, describe_share_group_offsets_request);
-	struct describe_share_group_offsets_response *response;
-	const struct describe_share_group_offsets_response_group *from;
-	size_t max = 0;
-	int rc;
 
-	*count = 0;
 	request->groups = WIRE_ARRAY(g->arena, describe_share_group_offsets_request_group, 1);
 	request->groups_count = 1;
 	request->groups[0].group_id = group;
 	request->groups[0].topics_count = -1; /* all */
-	rc = client_call(g->client, TO_GROUP(group), API_DESCRIBE_SHARE_GROUP_OFFSETS, request,
-			 g->arena, (void **)&response, NULL, err);
+	return (struct call){.target = TO_GROUP(group),
+			     .api_key = API_DESCRIBE_SHARE_GROUP_OFFSETS,
+			     .request = request};
+}
+
+int share_offsets_take(struct groups *g, const struct call *call, struct group_partition **out,
+		       unsigned *count, struct err *err)
+{
+	struct describe_share_group_offsets_response *response;
+	const struct describe_share_group_offsets_response_group *from;
+	size_t max = 0;
+	int rc = admin_response(call, g->arena, (void **)&response, err);
+
+	*count = 0;
 	if (rc < 0)
 		return rc;
 	if (response->groups_count != 1)
@@ -77,6 +83,18 @@ int share_read_offsets(struct groups *g, struct str group, struct group_partitio
 	}
 	qsort(*out, *count, sizeof(**out), partition_cmp);
 	return 0;
+}
+
+int share_read_offsets(struct groups *g, struct str group, struct group_partition **out,
+		       unsigned *count, struct err *err)
+{
+	struct call call = share_offsets_call(g, group);
+	int rc = client_call_all(g->client, &call, 1, err);
+
+	if (rc == 0)
+		rc = share_offsets_take(g, &call, out, count, err);
+	call_fini(&call);
+	return rc;
 }
 
 static void share_alter_take(const struct alter_share_group_offsets_response *response,

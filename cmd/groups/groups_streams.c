@@ -96,16 +96,15 @@ static void streams_read_topics(struct groups *g,
 	}
 }
 
-int streams_read(struct groups *g, struct group_view *view, struct err *err)
+int streams_read(struct groups *g, const void *response, struct group_view *view, struct err *err)
 {
 	const struct streams_group_describe_response_described_group *from;
 	struct group_member *members;
-	void *response;
-	int rc = groups_describe(g, API_STREAMS_GROUP_DESCRIBE, view, &members, &response, err);
+	int rc = groups_describe(g, API_STREAMS_GROUP_DESCRIBE, response, view, &members, err);
 
 	if (rc < 0)
 		return rc;
-	from = &((struct streams_group_describe_response *)response)->groups[0];
+	from = &((const struct streams_group_describe_response *)response)->groups[0];
 	if (from->topology) {
 		view->topology_epoch = from->topology->epoch;
 		streams_read_topics(g, from->topology, view);

@@ -51,27 +51,22 @@ struct watch {
 static int watch_read(struct watch *w, struct group_view **out, unsigned *out_count,
 		      struct err *err)
 {
-	struct err lag_err = {0};
+	struct err lag_err = {0}, **errors;
 	struct str *names;
 	size_t count;
 	int rc;
 
 	*out_count = 0;
 	rc = groups_names(w->g, &names, &count, err);
+	if (rc == 0)
+		rc = groups_read_all(w->g, names, count, true, out, &errors, err);
 	if (rc < 0)
 		return rc;
-	*out = arena_array(&w->next, count + 1, sizeof(**out));
 	for (size_t i = 0; i < count; i++) {
-		struct err why = {0};
-
-		rc = groups_read(w->g, names[i], &(*out)[*out_count], &why);
-		if (rc == 0)
-			rc = groups_read_offsets(w->g, &(*out)[*out_count], &why);
-		if (rc < 0)
-			*err = why;
-		if (rc < 0 && rc != E_KAFKA)
-			return rc;
-		*out_count += rc == 0;
+		if (errors[i])
+			*err = *errors[i];
+		else
+			(*out)[(*out_count)++] = (*out)[i];
 	}
 	rc = groups_read_lags(w->g, *out, *out_count, &lag_err);
 	if (rc < 0) {

@@ -9,6 +9,9 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+/* Calls that admin_call_each() starts together. Their timeouts run while they are queued. */
+#define ADMIN_BATCH_MAX 128
+
 int admin_error(struct err *err, int kafka_error, struct str message, const char *fmt, ...)
 {
 	char what[512];
@@ -26,6 +29,45 @@ int admin_error(struct err *err, int kafka_error, struct str message, const char
 	return E_KAFKA;
 }
 
+int admin_response(const struct call *call, struct arena *arena, void **out, struct err *err)
+{
+	struct slice copy = {.len = call->frame.len};
+	int16_t version = call->version;
+	int32_t correlation_id;
+
+	if (call->rc < 0) {
+		if (err)
+			*err = call->err;
+		return call->rc;
+	}
+	copy.data = arena_memdup(arena, call->frame.data, copy.len);
+	return response_decode(api_by_key(call->api_key), &version, copy, arena, &correlation_id,
+			       out, err);
+}
+
+int admin_call_each(struct client *c, const struct admin_each *each, struct err *err)
+{
+	struct call *calls = xcalloc(MIN(each->count, (size_t)ADMIN_BATCH_MAX) + 1, sizeof(*calls));
+	size_t indexes[ADMIN_BATCH_MAX];
+	int rc = 0;
+
+	for (size_t next = 0; rc == 0 && next < each->count;) {
+		size_t count = 0;
+
+		for (; next < each->count && count < ADMIN_BATCH_MAX; next++)
+			if (each->make(each->ctx, next, &calls[count]))
+				indexes[count++] = next;
+		rc = client_call_all(c, calls, count, err);
+		for (size_t i = 0; i < count; i++) {
+			if (rc == 0)
+				rc = each->take(each->ctx, indexes[i], &calls[i], err);
+			call_fini(&calls[i]);
+		}
+	}
+	free(calls);
+	return rc;
+}
+
 int admin_metadata(struct client *c, const struct str *names, size_t count, struct arena *arena,
 		   struct metadata_response **out, struct err *err)
 {
@@ -36,7 +78,6 @@ int admin_metadata(struct client *c, const struct str *names, size_t count, stru
 		.version_min = 4,
 		.request = req,
 	};
-	int32_t correlation_id;
 	int rc;
 
 	req->allow_auto_topic_creation = false;
@@ -46,16 +87,7 @@ int admin_metadata(struct client *c, const struct str *names, size_t count, stru
 	req->topics_count = names ? (int32_t)count : -1;
 	rc = client_call_all(c, &call, 1, err);
 	if (rc == 0)
-		rc = call.rc;
-	if (rc == 0) {
-		struct slice copy = {NULL, arena_memdup(arena, call.frame.data, call.frame.len),
-				     call.frame.len};
-
-		rc = response_decode(api_by_key(API_METADATA), &call.version, copy, arena,
-				     &correlation_id, (void **)out, &call.err);
-	}
-	if (rc < 0 && err && call.err.text[0])
-		*err = call.err;
+		rc = admin_response(&call, arena, (void **)out, err);
 	call_fini(&call);
 	if (rc == 0 && (*out)->error_code)
 		return admin_error(err, (*out)->error_code, STR_NULL, "metadata");
@@ -323,8 +355,6 @@ int admin_offsets(struct client *c, struct position *positions, size_t count, bo
 /* ---- Offsets of groups ----------------------------------------------------------------------- */
 
 struct group_fetch {
-	struct arena *arena;
-	struct str group;
 	const struct position *wanted;
 	size_t wanted_count;
 	struct call call;
@@ -334,7 +364,8 @@ static void group_fetch_prepare(struct call *call, int16_t version)
 {
 	struct group_fetch *g = call->owner;
 
-	call->request = offsets_fetch(g->arena, version, g->group, g->wanted, g->wanted_count);
+	call->request =
+		offsets_fetch(&call->arena, version, call->target.key, g->wanted, g->wanted_count);
 }
 
 static void owner_done(struct call *call)
@@ -364,42 +395,76 @@ static int admin_run(struct client *c, struct call *call, struct err *err)
 	return call->rc;
 }
 
+static void group_fetch_all_prepare(struct call *call, int16_t version)
+{
+	call->request = offsets_fetch(&call->arena, version, call->target.key, NULL, 0);
+}
+
+struct call admin_group_offsets_call(struct str group)
+{
+	return (struct call){
+		.target = TO_GROUP(group),
+		.api_key = API_OFFSET_FETCH,
+		.version_min = 2,	/* all partitions */
+		.version_max = 9,	/* topics by name */
+		.prepare = group_fetch_all_prepare,
+	};
+}
+
+static int group_fetch_take(const struct call *call, struct arena *arena, struct position **out,
+			    size_t *count, struct err *err)
+{
+	int code;
+
+	if (call->rc < 0) {
+		if (err)
+			*err = call->err;
+		return call->rc;
+	}
+	code = offsets_fetched(call, arena, out, count);
+	if (!code)
+		return 0;
+	*count = 0;
+	return admin_error(err, code, STR_NULL, "offsets of group %.*s", STR(call->target.key));
+}
+
+int admin_group_offsets_take(const struct call *call, struct arena *arena, struct position **out,
+			     size_t *count, struct err *err)
+{
+	size_t found = 0;
+	int rc = group_fetch_take(call, arena, out, &found, err);
+
+	*count = 0;
+	for (size_t i = 0; i < found; i++)
+		if ((*out)[i].offset >= 0 || (*out)[i].error)
+			(*out)[(*count)++] = (*out)[i];
+	return rc;
+}
+
 int admin_group_offsets(struct client *c, struct str group, const struct position *wanted,
 			size_t wanted_count, struct arena *arena, struct position **out,
 			size_t *count, struct err *err)
 {
 	struct group_fetch g = {
-		.arena = arena,
-		.group = group,
 		.wanted = wanted,
 		.wanted_count = wanted_count,
+		.call = admin_group_offsets_call(group),
 	};
-	size_t found = 0;
-	int code, rc;
+	int rc;
 
 	*count = 0;
 	*out = NULL;
-	g.call = (struct call){
-		.target = TO_GROUP(group),
-		.api_key = API_OFFSET_FETCH,
-		.version_min = wanted ? 1 : 2,	/* all partitions: since version 2 */
-		.version_max = 9,		/* topics by name */
-		.prepare = group_fetch_prepare,
-		.owner = &g,
-	};
-	rc = admin_run(c, &g.call, err);
-	if (rc < 0) {
-		call_fini(&g.call);
-		return rc;
+	if (wanted) {
+		g.call.version_min = 1;
+		g.call.prepare = group_fetch_prepare;
+		g.call.owner = &g;
 	}
-	code = offsets_fetched(&g.call, arena, out, &found);
+	rc = admin_run(c, &g.call, err);
+	if (rc == 0)
+		rc = wanted ? group_fetch_take(&g.call, arena, out, count, err)
+			    : admin_group_offsets_take(&g.call, arena, out, count, err);
 	call_fini(&g.call);
-	if (code)
-		return admin_error(err, code, STR_NULL, "offsets of group %.*s", STR(group));
-	for (size_t i = 0; i < found; i++)
-		if (wanted || (*out)[i].offset >= 0 || (*out)[i].error)
-			(*out)[(*count)++] = (*out)[i];
-	return 0;
+	return rc;
 }
 
 struct group_commit {

@@ -17,6 +17,23 @@ MUST_USE int admin_every_broker(struct client *c, int16_t api_key, const void *r
 				struct arena *arena, struct call **calls, size_t *count,
 				struct err *err);
 
+/* The result of a finished call: its error, or its response, copied to `arena`. */
+MUST_USE int admin_response(const struct call *call, struct arena *arena, void **out,
+			    struct err *err);
+
+/* One request for each of many items, pipelined, with a bounded number outstanding. */
+struct admin_each {
+	size_t count;
+	/* Fills in the call as for client_call_all(). False: the item needs no request. */
+	bool (*make)(void *ctx, size_t index, struct call *call);
+	/* Borrows the finished call, in the order of the items; it may wait. An error ends the
+	 * run, though requests for some later items have been sent. */
+	int (*take)(void *ctx, size_t index, const struct call *call, struct err *err);
+	void *ctx;
+};
+/* 0, E_INTERRUPTED, or the error of `take`. */
+MUST_USE int admin_call_each(struct client *c, const struct admin_each *each, struct err *err);
+
 /* ListOffsets for many partitions, by their leaders, with retries. positions[i].offset: a
  * timestamp in ms, or OFFSET_BEGINNING, OFFSET_END, or another special timestamp (-3 the record
  * with the highest timestamp, -4 earliest local, -5 latest tiered). On return: the offset (-1: no
@@ -30,6 +47,10 @@ MUST_USE int admin_offsets(struct client *c, struct position *positions, size_t 
 MUST_USE int admin_group_offsets(struct client *c, struct str group, const struct position *wanted,
 				 size_t wanted_count, struct arena *arena, struct position **out,
 				 size_t *count, struct err *err);
+/* The same for all partitions, in two steps, for admin_call_each(). */
+struct call admin_group_offsets_call(struct str group);
+MUST_USE int admin_group_offsets_take(const struct call *call, struct arena *arena,
+				      struct position **out, size_t *count, struct err *err);
 /* Sets offsets of a group that has no members (or fails with its error); `error` in each. */
 MUST_USE int admin_group_commit(struct client *c, struct str group, struct position *positions,
 				size_t count, struct err *err);

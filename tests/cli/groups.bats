@@ -151,6 +151,29 @@ is_stable()
 	[ "$(awk -v a="$first" -v b="$T" '$1 == a || $1 == b { print $1 }' <<<"$output")" = "$first"$'\n'"$T" ] || { show; false; }
 }
 
+@test "groups: more groups than are requested at once each get their own result" {
+	improvement
+	local names=() i
+
+	kafka-topics --bootstrap-server "$BROKER" --create --topic "$T"
+	seq 300 | put "$T"
+	for i in $(seq 100 240); do
+		names+=(--group "$T-$i")
+		echo "$T-$i,$T,0,$i"
+	done >plan.csv
+	own --reset-offsets "${names[@]}" --from-file plan.csv --execute
+	expect 0
+	own --describe "${names[@]}" --group "$T-150x" --json
+	expect 7
+	err_has "there is no group '$T-150x'"
+	run -0 jq -r '[.group, .offsets[0].topic, 0, .offsets[0].currentOffset] | join(",")' <<<"$output"
+	out "$(cat plan.csv)"
+	own --delete "${names[@]}" --group "$T-150x"
+	expect 7
+	[ "${#lines[@]}" -eq 141 ]
+	err_has "group $T-150x: "
+}
+
 @test "groups --reset-offsets: a dry run changes nothing and prints the table" {
 	read_topic
 	groups --reset-offsets --group "$T" --topic "$T" --to-earliest --dry-run >printed
