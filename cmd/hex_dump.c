@@ -1,7 +1,7 @@
 #include "cmd/hex_dump.h"
 #include "cmd/json_out.h"
-#include "cmd/output.h"
 #include "cmd/print.h"
+#include "cmd/tone.h"
 
 #include "base/mem.h"
 #include "wire/explain.h"

@@ -1,7 +1,7 @@
 #include "cmd/json_out.h"
 #include "cmd/number_text.h"
 #include "cmd/print.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include <math.h>
 #include <stdio.h>

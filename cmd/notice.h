@@ -1,4 +1,4 @@
-/* What Apache's console tools say beside their data: options under old names, lines of a log. */
+/* What Apache's console tools say beside their data about options under old names. */
 #ifndef KAVKA_CMD_NOTICE_H
 #define KAVKA_CMD_NOTICE_H
 
@@ -11,9 +11,5 @@ void notice_old(const struct run *run, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* E_USAGE with Apache's words when both were given. */
 MUST_USE int notice_both(const struct run *run, const char *first, const char *second,
 			 struct err *err);
-
-/* A line of the log that Apache's tools write to stderr: "[2026-08-22 17:34:22,123] ERROR TEXT
- * (CLASS)". */
-void notice_log(const char *level, const char *class_name, const char *fmt, ...) PRINTF_LIKE(3, 4);
 
 #endif

@@ -1,5 +1,5 @@
 /* How a command prints what it found: the rows --output, --json and --quiet that all commands with
- * data share, tables with aligned columns, and colours.
+ * data share.
  *
  *	struct x_args { struct cluster_args cluster; struct output_args output; ... };
  *	static const struct opt x_opts[] = {OPTS_CLUSTER, OPTS_OUTPUT, ...};
@@ -11,14 +11,12 @@
  *
  * stdout is for data. What only tells that something was done goes through output_say() (stdout,
  * as Apache's tools have it) or output_note() (stderr); --quiet silences both. Errors are printed
- * by help_failure() whatever was asked for.
- *
- * Colours are used when stdout is a terminal, TERM is not "dumb" and NO_COLOR is unset or empty;
- * CLICOLOR_FORCE (not empty, not 0) uses them always. */
+ * by help_failure() whatever was asked for. */
 #ifndef KAVKA_CMD_OUTPUT_H
 #define KAVKA_CMD_OUTPUT_H
 
 #include "cmd/command.h"
+#include "cmd/grid.h"
 
 enum output_format {
 	OUTPUT_TEXT,	/* as Apache's tool prints it */
@@ -57,59 +55,5 @@ bool output_is_quiet(void);
 void output_say(const char *fmt, ...) PRINTF_LIKE(1, 2);
 /* "NAME: TEXT\n": to stderr. */
 void output_note(const struct run *run, const char *fmt, ...) PRINTF_LIKE(2, 3);
-
-/* ---- Colours ------------------------------------------------------------------------------ */
-
-enum tone {
-	TONE_PLAIN,
-	TONE_BOLD,
-	TONE_DIM,
-	TONE_RED,	/* wrong: no leader, a failure */
-	TONE_GREEN,	/* as it should be */
-	TONE_YELLOW,	/* look at this: lag, under-replicated */
-	TONE_BLUE,
-	TONE_MAGENTA,
-	TONE_CYAN,
-	TONE_COUNT,
-};
-
-/* Are colours used on stdout? Asked once. */
-bool output_has_color(void);
-/* What begins a tone, and ends any; "" without colours. Pass them to print_text() as arguments of
- * their own: a copy inside another string is escaped. */
-const char *tone_on(enum tone tone);
-const char *tone_off(void);
-
-/* ---- Tables ------------------------------------------------------------------------------- */
-
-#define GRID_COLUMNS_MAX 24
-
-/* Titles, and under them cells in columns as wide as they need to be, two blanks apart, nothing
- * behind the last one. A title that begins with '>' (not printed) has its column right-justified.
- * Widths count characters, not bytes.
- *
- *	static const char *const titles[] = {"TOPIC", ">PARTITIONS"};
- *	grid_init(&g, &run->arena, titles, ARRAY_LEN(titles));
- *	grid_add(&g, name, grid_int(&g, count));
- *	grid_tone(&g, 1, TONE_RED);		// of the row just added
- *	grid_print(&g);
- *
- * Titles and cells are borrowed until grid_print(). */
-struct grid {
-	struct arena *arena;
-	const char *const *titles;
-	unsigned column_count;
-	const char **cells;	/* row after row */
-	uint8_t *tones;		/* enum tone of each cell */
-	size_t row_count, cell_cap;
-};
-
-void grid_init(struct grid *g, struct arena *a, const char *const *titles, unsigned count);
-/* The next row: a text for each column, NULL prints "-". */
-void grid_row(struct grid *g, const char *const *cells);
-#define grid_add(g, ...) grid_row((g), (const char *const[]){__VA_ARGS__})
-const char *grid_int(struct grid *g, int64_t value);
-void grid_tone(struct grid *g, unsigned column, enum tone tone);
-void grid_print(const struct grid *g);
 
 #endif

@@ -3,7 +3,7 @@
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/taking.h"
 #include "cmd/kafka_error.h"
-#include "cmd/notice.h"
+#include "cmd/notice_log.h"
 #include "cmd/print.h"
 
 #include "base/clock.h"

@@ -1,6 +1,6 @@
 #include "cmd/consumer/field.h"
 #include "cmd/number_text.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include <ctype.h>
 #include <inttypes.h>

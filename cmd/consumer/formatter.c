@@ -4,7 +4,7 @@
 #include "cmd/consumer/line_format.h"
 #include "cmd/consumer/pretty.h"
 #include "cmd/consumer/template.h"
-#include "cmd/notice.h"
+#include "cmd/notice_log.h"
 #include "cmd/print.h"
 
 #include <ctype.h>

@@ -1,5 +1,5 @@
 #include "cmd/consumer/grep.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include "base/mem.h"
 

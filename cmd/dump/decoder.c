@@ -1,7 +1,7 @@
 #include "cmd/dump/decoder.h"
 #include "cmd/dump/json_text.h"
 #include "cmd/dump/remote_text.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include "wire/json.h"
 #include "wire/record_frame.h"

@@ -1,7 +1,7 @@
 #include "cmd/groups/groups_watch.h"
 
 #include "base/mem.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -1,7 +1,7 @@
 /* groups --reset-offsets. */
 #include "cmd/groups/groups_int.h"
 #include "cmd/kafka_error.h"
-#include "cmd/notice.h"
+#include "cmd/notice_log.h"
 #include "cmd/partition_index.h"
 #include "cmd/print.h"
 

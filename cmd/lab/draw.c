@@ -1,7 +1,7 @@
 /* ps --draw: a row for each partition, a column for each broker. */
 #include "cmd/lab/lab_int.h"
 #include "cmd/print.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include "wire/messages.h"
 

@@ -2,7 +2,7 @@
 #include "cmd/line_reader.h"
 #include "cmd/producer/producer_int.h"
 #include "cmd/registry/serde.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include "base/clock.h"
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 #include "cmd/registry/json_text.h"
 
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -6,7 +6,7 @@
 #include "cmd/registry/protobuf_wire.h"
 
 #include "cmd/number_text.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include "base/mem.h"
 

@@ -6,7 +6,7 @@
 
 #include "cmd/top/snapshot.h"
 
-#include "cmd/output.h"
+#include "cmd/tone.h"
 
 #define EVENTS_MAX 500
 #define EVENT_TEXT_MAX 160

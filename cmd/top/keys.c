@@ -1,6 +1,6 @@
 #include "cmd/top/keys.h"
 
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include <string.h>
 

@@ -10,7 +10,7 @@
 #include "base/say.h"
 #include "cmd/print.h"
 #include "cmd/signals.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "cmd/escape.h"
+#include "cmd/grid.h"
 #include "cmd/json_out.h"
 #include "cmd/print.h"
 #include "cmd/top/figures.h"

@@ -1,7 +1,7 @@
 #include "cmd/top/screen.h"
 
 #include "base/mem.h"
-#include "cmd/utf8.h"
+#include "base/utf8.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * (kafka-verifiable-producer, kafka-verifiable-consumer, kafka-verifiable-share-consumer). */
 #include "cmd/verify/verify_int.h"
 #include "cmd/kafka_error.h"
-#include "cmd/notice.h"
+#include "cmd/notice_log.h"
 #include "cmd/print.h"
 
 #include "base/clock.h"

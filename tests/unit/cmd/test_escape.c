@@ -4,8 +4,8 @@
 #include "unit/cmd/capture.h"
 
 #include "cmd/escape.h"
+#include "cmd/grid.h"
 #include "cmd/json_out.h"
-#include "cmd/output.h"
 #include "cmd/print_format.h"
 #include "cmd/table.h"
 
