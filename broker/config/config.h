@@ -23,20 +23,13 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
+#include "wire/config_resource.h"
 
 #include <stdbool.h>
 
 /* ---- The table ---- */
 
-/* Numbers of the protocol (ConfigResource, DescribeConfigs config_type and config_source). */
-enum config_resource {
-	CONFIG_RESOURCE_TOPIC = 2,
-	CONFIG_RESOURCE_BROKER = 4,
-	CONFIG_RESOURCE_BROKER_LOGGER = 8,
-	CONFIG_RESOURCE_CLIENT_METRICS = 16,
-	CONFIG_RESOURCE_GROUP = 32,
-};
-
+/* Numbers of the protocol (DescribeConfigs config_type and config_source). */
 enum config_type {
 	CONFIG_TYPE_UNKNOWN = 0,
 	CONFIG_TYPE_BOOLEAN = 1,

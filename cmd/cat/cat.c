@@ -263,6 +263,8 @@ static int cat_formatter(struct cat *c, struct props *props, struct err *err)
 {
 	const struct cat_args *args = c->args;
 	const char *form = args->json ? "json" : args->form;
+	const struct cluster_args default_cluster = {0};
+	const struct registry_env env = registry_env_of(&default_cluster);
 	int rc = 0;
 
 	for (unsigned i = 0; i < args->formatter_properties.count; i++) {
@@ -299,8 +301,7 @@ static int cat_formatter(struct cat *c, struct props *props, struct err *err)
 		if (!c->grep_key)
 			return err->code;
 	}
-	return serde_new(&c->formatter.serde, &args->registry, &(struct cluster_args){0}, props,
-			 err);
+	return serde_new(&c->formatter.serde, &args->registry, &env, props, err);
 }
 
 static int cat_check(struct cat *c, struct err *err)

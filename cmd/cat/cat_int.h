@@ -6,6 +6,7 @@
 #include "cmd/consumer/formatter.h"
 #include "cmd/consumer/grep.h"
 #include "cmd/dump/segment_file.h"
+#include "cmd/registry_opts.h"
 #include "cmd/output.h"
 
 struct cat_args {

@@ -139,6 +139,7 @@ static int consumer_filters(struct consuming *k, struct err *err)
 static int consumer_prepare(struct consuming *k, struct props *props, struct client_config **config,
 			    struct err *err)
 {
+	const struct registry_env env = registry_env_of(&k->args->cluster);
 	int rc = consumer_formatter_props(k->run, k->args, props, err);
 
 	if (rc == 0)
@@ -150,7 +151,7 @@ static int consumer_prepare(struct consuming *k, struct props *props, struct cli
 	*config = consumer_config(k->run, k->args, err);
 	if (!*config)
 		return err->code;
-	rc = serde_new(&k->serde, &k->args->registry, &k->args->cluster, props, err);
+	rc = serde_new(&k->serde, &k->args->registry, &env, props, err);
 	k->formatter.serde = k->serde;
 	return rc;
 }

@@ -12,6 +12,7 @@
 #include "cmd/consumer/range.h"
 #include "cmd/consumer/tail.h"
 #include "cmd/output.h"
+#include "cmd/registry_opts.h"
 #include "cmd/signals.h"
 
 #include "client/consumer.h"

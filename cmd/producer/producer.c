@@ -141,6 +141,7 @@ static int producer_run(struct run *run, void *data)
 	struct client_config *config = NULL;
 	struct props reader_props;
 	struct err err = {0};
+	const struct registry_env env = registry_env_of(&p.args->cluster);
 	int rc, code;
 
 	if (producer_check(run, p.args, &err) < 0 ||
@@ -152,8 +153,7 @@ static int producer_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = record_maker_init(&p.maker, p.args, &reader_props, run->is_apache, &err);
 	if (rc == 0)
-		rc = serde_new(&p.maker.serde, &p.args->registry, &p.args->cluster, &reader_props,
-			       &err);
+		rc = serde_new(&p.maker.serde, &p.args->registry, &env, &reader_props, &err);
 	if (rc == 0) {
 		stage = FAILURE_CONFIG;
 		config = producer_config(run, p.args, &err);

@@ -6,7 +6,7 @@
 #include "cmd/connect.h"
 #include "cmd/output.h"
 #include "cmd/producer/record_maker.h"
-#include "cmd/registry/serde.h"
+#include "cmd/registry_opts.h"
 
 #include "client/producer.h"
 

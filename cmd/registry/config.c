@@ -1,14 +1,13 @@
 #include "cmd/registry/config.h"
 
-#include "cmd/connect.h"
-
 #include "base/text_file.h"
 #include "base/utf8.h"
 
+#include <stdlib.h>
 #include <string.h>
 
 struct sources {
-	const struct cluster_args *cluster;
+	const struct registry_env *env;
 	const struct props *props;
 	struct arena *arena;
 };
@@ -19,7 +18,7 @@ static const char *setting(const struct sources *s, const char *key)
 
 	if (value && *value)
 		return arena_strdup(s->arena, value);
-	return s->cluster ? connect_setting(s->cluster, key, s->arena) : NULL;
+	return s->env ? s->env->setting(s->env->ctx, key, s->arena) : NULL;
 }
 
 static const char *ssl_setting(const void *ctx, const char *name)
@@ -50,14 +49,15 @@ static int stores_read(const struct sources *s, const struct registry_args *args
 }
 
 int config_read(struct http_config *out, const struct registry_args *args,
-		const struct cluster_args *cluster, const struct props *props, struct arena *arena,
+		const struct registry_env *env, const struct props *props, struct arena *arena,
 		struct err *err)
 {
-	const struct sources s = {cluster, props, arena};
+	const struct sources s = {env, props, arena};
 	const char *variable = getenv(REGISTRY_VARIABLE);
 
 	*out = (struct http_config){.urls = args->url,
 				    .user = args->user,
+				    .is_interrupted = env ? env->is_interrupted : NULL,
 				    .timeout_ms = args->timeout_ms ? args->timeout_ms
 								   : REGISTRY_TIMEOUT_MS};
 	/* Credentials of a file or profile are for the registry that it names, not for another. */

@@ -11,7 +11,7 @@
 /* In the order that serde_new() says; strings are in `arena` or borrowed from `args`. E_USAGE: no
  * registry is named anywhere. */
 MUST_USE int config_read(struct http_config *out, const struct registry_args *args,
-			 const struct cluster_args *cluster, const struct props *props,
+			 const struct registry_env *env, const struct props *props,
 			 struct arena *arena, struct err *err);
 
 /* A whole file, terminated; NULL with `err`: cannot be read, too large, or has a NUL. */

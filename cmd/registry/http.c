@@ -1,7 +1,6 @@
 #include "cmd/registry/http.h"
 
 #include "cmd/redact.h"
-#include "cmd/signals.h"
 
 #include "base/clock.h"
 #include "base/curl.h"
@@ -91,7 +90,8 @@ int http_new(struct http **out, const struct http_config *config, struct err *er
 					 .stores = {.trusted = copy(h, config->stores.trusted),
 						    .chain = copy(h, config->stores.chain),
 						    .key = copy(h, config->stores.key)},
-					 .timeout_ms = config->timeout_ms};
+					 .timeout_ms = config->timeout_ms,
+					 .is_interrupted = config->is_interrupted};
 	for (const char *p = at; *p; p++)
 		cap += *p == ',';
 	h->urls = arena_array(&h->arena, cap, sizeof(*h->urls));
@@ -280,8 +280,10 @@ static size_t http_body_received(char *data, size_t size, size_t count, void *ct
 static int http_progressed(void *ctx, curl_off_t all_down, curl_off_t down, curl_off_t all_up,
 			   curl_off_t up)
 {
-	(void)ctx, (void)all_down, (void)down, (void)all_up, (void)up;
-	return signals_came();
+	const struct http *h = ctx;
+
+	(void)all_down, (void)down, (void)all_up, (void)up;
+	return h->config.is_interrupted && h->config.is_interrupted();
 }
 
 static void http_secure(struct http *h)
@@ -327,6 +329,7 @@ static int http_once(struct http *h, const char *url, struct request *r, struct 
 	lib->curl_easy_setopt(h->curl, CURLOPT_HTTPHEADER, headers);
 	lib->curl_easy_setopt(h->curl, CURLOPT_NOPROGRESS, 0L);
 	lib->curl_easy_setopt(h->curl, CURLOPT_XFERINFOFUNCTION, http_progressed);
+	lib->curl_easy_setopt(h->curl, CURLOPT_XFERINFODATA, h);
 	lib->curl_easy_setopt(h->curl, CURLOPT_WRITEFUNCTION, http_body_received);
 	lib->curl_easy_setopt(h->curl, CURLOPT_WRITEDATA, &r->answer);
 	if (r->body) {

@@ -24,6 +24,7 @@ struct http_config {
 	const char *token;           /* bearer; NULL: none */
 	struct tls_pem stores;       /* for https */
 	int64_t timeout_ms; /* of one answer */
+	bool (*is_interrupted)(void); /* NULL: a request is never abandoned */
 };
 
 struct http;

@@ -89,6 +89,7 @@ int session_open(struct session *s, struct run *run, void *args, unsigned min, u
 		 struct err *err)
 {
 	struct http_config config;
+	struct registry_env env;
 	int rc;
 
 	*s = (struct session){.run = run, .args = args};
@@ -106,7 +107,8 @@ int session_open(struct session *s, struct run *run, void *args, unsigned min, u
 		if (!*word || strcmp(word, ".") == 0 || strcmp(word, "..") == 0)
 			return err_set(err, E_USAGE, "'%s' is not a valid operand", word);
 	}
-	rc = config_read(&config, &s->args->registry, &s->args->cluster, NULL, &run->arena, err);
+	env = registry_env_of(&s->args->cluster);
+	rc = config_read(&config, &s->args->registry, &env, NULL, &run->arena, err);
 	if (rc == 0)
 		rc = schemas_new(&s->schemas, &config, err);
 	return rc;

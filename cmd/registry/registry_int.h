@@ -7,7 +7,7 @@
 #include "cmd/output.h"
 #include "cmd/registry/config.h"
 #include "cmd/registry/schemas.h"
-#include "cmd/registry/serde.h"
+#include "cmd/registry_opts.h"
 
 #define SESSION_ANSWERS_MAX 16
 

@@ -6,8 +6,6 @@
 #include "cmd/registry/protobuf.h"
 #include "cmd/registry/schemas.h"
 
-#include "cmd/connect.h"
-
 #include "wire/batch.h"
 
 #include "base/mem.h"
@@ -217,7 +215,7 @@ static int serde_strategy(struct serde *s, const char *word, struct err *err)
 }
 
 static int serde_init(struct serde *s, const struct registry_args *args,
-		      const struct cluster_args *cluster, const struct props *props,
+		      const struct registry_env *env, const struct props *props,
 		      struct err *err)
 {
 	struct part *key = &s->parts[SERDE_KEY], *value = &s->parts[SERDE_VALUE];
@@ -233,12 +231,12 @@ static int serde_init(struct serde *s, const struct registry_args *args,
 		rc = serde_strategy(s, args->strategy, err);
 	if (rc < 0 || (!key->is_framed && !value->is_framed))
 		return rc;
-	rc = config_read(&config, args, cluster, props, &s->arena, err);
+	rc = config_read(&config, args, env, props, &s->arena, err);
 	return rc < 0 ? rc : schemas_new(&s->schemas, &config, err);
 }
 
 int serde_new(struct serde **out, const struct registry_args *args,
-	      const struct cluster_args *cluster, const struct props *props, struct err *err)
+	      const struct registry_env *env, const struct props *props, struct err *err)
 {
 	struct serde *s = xcalloc(1, sizeof(*s));
 	int rc;
@@ -250,7 +248,7 @@ int serde_new(struct serde **out, const struct registry_args *args,
 	s->parts[SERDE_KEY].message = args->key_message;
 	s->parts[SERDE_VALUE].word = "value";
 	s->parts[SERDE_VALUE].message = args->value_message;
-	rc = serde_init(s, args, cluster, props, err);
+	rc = serde_init(s, args, env, props, err);
 	if (rc < 0 || (!serde_has(s, SERDE_KEY) && !serde_has(s, SERDE_VALUE))) {
 		serde_free(s);
 		return rc;

@@ -11,10 +11,7 @@
  * Schemas are asked for once and kept, by id and by subject; so are the answers that there is none.
  * The id may also stand in a header of the record, __key_schema_id or __value_schema_id.
  *
- *	struct producer_args { ...; struct registry_args registry; };
- *	... OPTS_REGISTRY, OPTS_FORMATS, OPTS_SCHEMAS (producer) in the table
- *
- *	rc = serde_new(&s, &args->registry, &args->cluster, &props, &err);	// NULL: no format
+ *	rc = serde_new(&s, &args, &env, &props, &err);	// NULL: no format
  *	if (serde_has(s, SERDE_VALUE))
  *		rc = serde_encode(s, SERDE_VALUE, topic, line, &bytes, &err);
  *	if (serde_has(s, SERDE_VALUE))
@@ -26,15 +23,23 @@
 #ifndef KAVKA_CMD_REGISTRY_SERDE_H
 #define KAVKA_CMD_REGISTRY_SERDE_H
 
-#include "cmd/command.h"
-
+#include "base/arena.h"
 #include "base/buf.h"
+#include "base/err.h"
 #include "base/props.h"
 
 #define REGISTRY_VARIABLE "KAVKA_REGISTRY_URL"
 
-struct cluster_args;
 struct record;
+
+/* What the registry client needs from the program that uses it. */
+struct registry_env {
+	/* A client setting, allocated in `arena`; NULL if it is not set. */
+	const char *(*setting)(const void *ctx, const char *key, struct arena *arena);
+	const void *ctx;
+	/* Polled during a request, which is abandoned once this returns true. */
+	bool (*is_interrupted)(void);
+};
 
 struct registry_args {
 	const char *url;             /* several: separated by commas */
@@ -50,69 +55,9 @@ struct registry_args {
 	bool decimal_bytes;
 };
 
-/* Where the registry is: for a table whose AT() knows a field `registry`. */
-#define OPTS_REGISTRY                                                                             \
-	{"registry", OPT_STRING, AT(registry.url), .arg = "URL", .flags = OPT_OWN,                \
-	 .help = "The schema registry, or several of one cluster, separated by commas; without "  \
-		 "it schema.registry.url of the configs, else $KAVKA_REGISTRY_URL."},             \
-	{"registry-user", OPT_STRING, AT(registry.user), .arg = "name:password",                  \
-	 .flags = OPT_OWN,                                                                        \
-	 .help = "Basic authentication at the registry, as basic.auth.user.info or in the URL."}, \
-	{"registry-ca", OPT_STRING, AT(registry.ca), .arg = "file", .flags = OPT_OWN,             \
-	 .complete = COMPLETE_FILE, .help = "Certificates (PEM) that vouch for the registry."},   \
-	{"registry-cert", OPT_STRING, AT(registry.cert), .arg = "file", .flags = OPT_OWN,         \
-	 .complete = COMPLETE_FILE, .help = "Our certificate (PEM) for the registry."},           \
-	{"registry-key", OPT_STRING, AT(registry.key), .arg = "file", .flags = OPT_OWN,           \
-	 .complete = COMPLETE_FILE, .help = "The private key (PEM) of --registry-cert."},         \
-	{"registry-timeout-ms", OPT_INT, AT(registry.timeout_ms), .arg = "ms", .min = 1,          \
-	 .max = 3600000, .flags = OPT_OWN,                                                        \
-	 .help = "How long one answer of the registry may take; 10000 without it."}
-
 #define SERDE_FORMATS                                                                             \
 	"avro json-schema protobuf protobuf-json registry string json hex base64 short int long " \
 	"float double boolean uuid"
-
-/* What keys and values are. */
-#define OPTS_FORMATS                                                                              \
-	{"key-format", OPT_STRING, AT(registry.key_format), .arg = "format", .flags = OPT_OWN,    \
-	 .complete = COMPLETE_WORDS, .words = SERDE_FORMATS,                                      \
-	 .help = "What keys are: see --value-format."},                                           \
-	{"value-format", OPT_STRING, AT(registry.value_format), .arg = "format",                  \
-	 .flags = OPT_OWN, .complete = COMPLETE_WORDS, .words = SERDE_FORMATS,                    \
-	 .help = "What values are: avro, json-schema, protobuf or protobuf-json with a schema "   \
-		 "of --registry (or registry: whichever it is), or string, json, hex, base64, "   \
-		 "short, int, long, float, double, boolean, uuid."}
-
-/* Which schema to write with. */
-#define OPTS_SCHEMAS                                                                              \
-	{"key-schema-id", OPT_INT, AT(registry.key_schema_id), .arg = "id", .min = 1,             \
-	 .max = INT32_MAX, .flags = OPT_OWN, .help = "Write keys with the schema of this id."},   \
-	{"value-schema-id", OPT_INT, AT(registry.value_schema_id), .arg = "id", .min = 1,         \
-	 .max = INT32_MAX, .flags = OPT_OWN, .help = "Write values with the schema of this id."}, \
-	{"key-schema", OPT_STRING, AT(registry.key_schema), .arg = "file", .flags = OPT_OWN,      \
-	 .complete = COMPLETE_FILE,                                                               \
-	 .help = "Write keys with the schema in this file, registered if it is new."},            \
-	{"value-schema", OPT_STRING, AT(registry.value_schema), .arg = "file", .flags = OPT_OWN,  \
-	 .complete = COMPLETE_FILE,                                                               \
-	 .help = "Write values with the schema in this file, registered if it is new; without "   \
-		 "id and file the newest of the subject."},                                       \
-	{"key-message", OPT_STRING, AT(registry.key_message), .arg = "message", .flags = OPT_OWN, \
-	 .help = "Which message of a Protobuf schema keys are; without it the first."},           \
-	{"value-message", OPT_STRING, AT(registry.value_message), .arg = "message",               \
-	 .flags = OPT_OWN,                                                                        \
-	 .help = "Which message of a Protobuf schema values are, as lab.Point; without it the "   \
-		 "first."},                                                                       \
-	{"key-subject", OPT_STRING, AT(registry.key_subject), .arg = "subject",                   \
-	 .flags = OPT_OWN, .help = "The subject of the schema of keys."},                         \
-	{"value-subject", OPT_STRING, AT(registry.value_subject), .arg = "subject",               \
-	 .flags = OPT_OWN, .help = "The subject of the schema of values."},                       \
-	{"decimal-bytes", OPT_FLAG, AT(registry.decimal_bytes), .flags = OPT_OWN,                 \
-	 .help = "Take the string of an Avro decimal as bytes even if it spells a number."},      \
-	{"subject-strategy", OPT_STRING, AT(registry.strategy), .arg = "strategy",                \
-	 .flags = OPT_OWN, .complete = COMPLETE_WORDS,                                            \
-	 .words = "TopicName RecordName TopicRecordName",                                         \
-	 .help = "How subjects are named: TopicName (the default: TOPIC-key, TOPIC-value), "      \
-		 "RecordName or TopicRecordName."}
 
 enum serde_part {
 	SERDE_KEY,
@@ -130,14 +75,14 @@ struct serde_text {
 
 /* Reads options, then `props` (schema.registry.url, basic.auth.user.info, value.schema,
  * value.schema.file, value.schema.id, value.schema.full.name, value.refs ... as Confluent's console
- * tools take them by --property), then the settings of the config file and the profile of `cluster`
- * (the same keys, and schema.registry.ssl.*), then $KAVKA_REGISTRY_URL; the first that has a thing
- * wins. `props` may be NULL; nothing is kept of it and of `cluster`; `args` is borrowed while the
- * serde lives. NULL is given if no format was asked for.
+ * tools take them by --property), then the settings of `env` (the same keys, and
+ * schema.registry.ssl.*), then $KAVKA_REGISTRY_URL; the first one that is set wins. `env` and
+ * `props` may be NULL and are not kept; `args` is borrowed while the serde lives. *out is NULL if
+ * no format was asked for.
  * 0, or E_USAGE: an unknown format, a format with a registry but none named, a schema file that
  * cannot be read. */
 MUST_USE int serde_new(struct serde **out, const struct registry_args *args,
-		       const struct cluster_args *cluster, const struct props *props,
+		       const struct registry_env *env, const struct props *props,
 		       struct err *err);
 void serde_free(struct serde *s); /* NULL is fine */
 

@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/consumer.h"
-#include "config/config.h"
+#include "wire/config_resource.h"
 
 #include <stdlib.h>
 
