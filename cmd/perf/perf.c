@@ -65,18 +65,6 @@ void perf_print_metrics(const struct perf_metric *metrics, size_t count, const c
 	}
 }
 
-int perf_refuse(const struct run *run, const struct err *err)
-{
-	struct out text;
-
-	out_init(&text, 1 << 20);
-	help_write(&text, run->command, true, 80);
-	print_error("%.*s\n%s: error: %s\n", (int)strcspn((const char *)text.data, "\n"),
-		    (const char *)text.data, run->name, err_message(err));
-	out_fini(&text);
-	return EXIT_FAILED;
-}
-
 static int perf_property(struct client_config *config, const char *pair, struct err *err)
 {
 	const char *equals = strchr(pair, '=');

@@ -2,6 +2,7 @@
 #ifndef KAVKA_CMD_PERF_INT_H
 #define KAVKA_CMD_PERF_INT_H
 
+#include "cmd/argparse.h"
 #include "cmd/command.h"
 #include "cmd/connect.h"
 #include "cmd/output.h"
@@ -21,9 +22,6 @@ struct perf_metric {
 };
 void perf_print_metrics(const struct perf_metric *metrics, size_t count, const char *client_id,
 			bool is_json);
-
-/* Under Apache's name: how its argparse tools tell what they refuse. */
-int perf_refuse(const struct run *run, const struct err *err);
 
 /* Where the properties of the command line go: the words between options belong to the list in
  * front of them ("--producer-props a=1 b=2"). E_INVALID, E_USAGE. */

@@ -100,7 +100,7 @@ const struct command cmd_perf_produce = {
 	.opts = produce_opts,
 	.args_size = sizeof(struct produce_args),
 	.run = produce_run,
-	.refuse = perf_refuse,
+	.refuse = argparse_refuse,
 };
 
 struct producing {
@@ -559,7 +559,7 @@ static int produce_run(struct run *run, void *data)
 
 	rc = produce_check(&p, &err);
 	if (rc < 0)
-		return run->is_apache ? perf_refuse(run, &err) : help_usage(run, &err);
+		return argparse_usage(run, &err);
 	rc = produce_open(&p, &err);
 	if (rc < 0) {
 		payloads_fini(&p.payloads);

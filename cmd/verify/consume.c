@@ -2,7 +2,7 @@
  * told. */
 #include "cmd/connect.h"
 #include "cmd/notice.h"
-#include "cmd/perf/perf_int.h"
+#include "cmd/argparse.h"
 #include "cmd/print.h"
 #include "cmd/signals.h"
 #include "cmd/verify/verify_int.h"
@@ -74,7 +74,7 @@ const struct command cmd_verify_consume = {
 	.opts = consume_opts,
 	.args_size = sizeof(struct consume_args),
 	.run = consume_run,
-	.refuse = perf_refuse,
+	.refuse = argparse_refuse,
 };
 
 struct summary {
@@ -348,7 +348,7 @@ static int consume_run(struct run *run, void *data)
 
 	rc = consume_check(run, data, &err);
 	if (rc < 0)
-		return run->is_apache ? perf_refuse(run, &err) : help_usage(run, &err);
+		return argparse_usage(run, &err);
 	rc = consume_open(&c, &err);
 	if (rc < 0)
 		return help_failure(run, &err);

@@ -3,7 +3,7 @@
 #include "cmd/connect.h"
 #include "cmd/kafka_error.h"
 #include "cmd/notice.h"
-#include "cmd/perf/perf_int.h"
+#include "cmd/argparse.h"
 #include "cmd/print.h"
 #include "cmd/signals.h"
 #include "cmd/verify/verify_int.h"
@@ -66,7 +66,7 @@ const struct command cmd_verify_produce = {
 	.opts = produce_opts,
 	.args_size = sizeof(struct produce_args),
 	.run = produce_run,
-	.refuse = perf_refuse,
+	.refuse = argparse_refuse,
 };
 
 struct producing {
@@ -275,7 +275,7 @@ static int produce_run(struct run *run, void *data)
 
 	rc = produce_check(run, data, &err);
 	if (rc < 0)
-		return run->is_apache ? perf_refuse(run, &err) : help_usage(run, &err);
+		return argparse_usage(run, &err);
 	config = produce_config(p.args, &err);
 	if (!config)
 		return help_failure(run, &err);

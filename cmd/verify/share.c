@@ -2,7 +2,7 @@
  * group gets, and what the broker says to their acknowledgement. */
 #include "cmd/connect.h"
 #include "cmd/notice.h"
-#include "cmd/perf/perf_int.h"
+#include "cmd/argparse.h"
 #include "cmd/print.h"
 #include "cmd/signals.h"
 #include "cmd/verify/verify_int.h"
@@ -61,7 +61,7 @@ const struct command cmd_verify_share = {
 	.opts = share_opts,
 	.args_size = sizeof(struct share_args),
 	.run = share_run,
-	.refuse = perf_refuse,
+	.refuse = argparse_refuse,
 };
 
 struct sharing {
@@ -322,7 +322,7 @@ static int share_run(struct run *run, void *data)
 
 	rc = share_check(&s, &err);
 	if (rc < 0)
-		return run->is_apache ? perf_refuse(run, &err) : help_usage(run, &err);
+		return argparse_usage(run, &err);
 	rc = share_open(&s, &err);
 	if (rc < 0)
 		return help_failure(run, &err);
