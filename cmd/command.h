@@ -42,7 +42,6 @@ enum complete {
 	COMPLETE_PROFILE,
 	COMPLETE_LAB,
 	COMPLETE_NODE,		/* of the lab */
-	COMPLETE_LESSON,
 	COMPLETE_CONFIG,	/* of what the line is about: topic, broker, group */
 	COMPLETE_CLIENT_CONFIG,
 	COMPLETE_REQUEST,	/* of the protocol: "Metadata" */
@@ -104,6 +103,10 @@ struct command {
 	const char *intro_bare; /* the same when there is no argument at all, if it differs */
 	const char *words; /* what stands behind the options in usage, NULL: no words */
 	enum complete complete_words;
+	/* Instead of complete_words: lists words that only the command knows. */
+	void (*offer_words)(struct arena *arena,
+			    void (*offer)(void *ctx, const char *word, const char *text),
+			    void *ctx);
 	const struct opt *opts;
 	size_t args_size;
 	const struct command *const *subs;	/* NULL-terminated subcommands; then run is NULL */

@@ -8,7 +8,7 @@
 #include "cmd/command.h"
 #include "cmd/connect.h"
 #include "cmd/escape.h"
-#include "cmd/lab/offered.h"
+#include "cmd/lab/lab.h"
 #include "cmd/print.h"
 
 #include "base/buf.h"
@@ -108,8 +108,6 @@ static void complete_from_lab(struct completion *c, enum complete what)
 
 	if (what == COMPLETE_LAB)
 		offered_labs(&c->run->arena, complete_offer, c);
-	else if (what == COMPLETE_LESSON)
-		offered_lessons(&c->run->arena, complete_offer, c);
 	else
 		offered_nodes(&c->run->arena, name, dir, complete_offer, c);
 }
@@ -183,7 +181,6 @@ static void complete_value(struct completion *c, enum complete what, const char 
 	case COMPLETE_GROUP:
 	case COMPLETE_PROFILE: complete_from_cluster(c, what); break;
 	case COMPLETE_LAB:
-	case COMPLETE_LESSON:
 	case COMPLETE_NODE: complete_from_lab(c, what); break;
 	case COMPLETE_CONFIG: complete_configs(c); break;
 	case COMPLETE_CLIENT_CONFIG: complete_client_configs(c); break;
@@ -273,6 +270,8 @@ static void complete_word(struct completion *c, const struct command *command)
 	} else if (command->complete_words == COMPLETE_PROFILE && run->word_count > 4 &&
 		   strstr(command->words, "key=value")) {
 		complete_client_configs(c);
+	} else if (command->offer_words) {
+		command->offer_words(&c->run->arena, complete_offer, c);
 	} else if (command->complete_words != COMPLETE_NONE) {
 		complete_value(c, command->complete_words, NULL);
 	} else if (command->verbs && !c->is_apache) {

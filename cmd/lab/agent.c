@@ -362,13 +362,6 @@ static void agent_signal(uv_signal_t *handle, int number)
 
 /* ---- The beginning ------------------------------------------------------------------------ */
 
-int agent_dir(const struct lab *lab, struct err *err)
-{
-	int fd = open(lab->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-
-	return fd < 0 ? err_sys(err, -errno, "%s", lab->dir) : fd;
-}
-
 /* The socket. An agent that was killed leaves its file behind, but not its lock. */
 static int agent_listen(struct agent *a, struct err *err)
 {

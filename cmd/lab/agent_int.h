@@ -19,9 +19,6 @@
 
 #include <sys/un.h>
 
-#define AGENT_SOCKET "agent.sock"
-#define AGENT_LOG "agent.log"
-
 struct agent {
 	struct lab lab; /* its texts are in `kept`, what is made of them in `scratch` */
 	struct arena kept, scratch;
@@ -38,10 +35,6 @@ struct agent {
 	struct cuts cuts;
 	bool is_ending;
 };
-
-/* The lab's directory as a descriptor, by which the socket is reached however long its path. */
-MUST_USE int agent_dir(const struct lab *lab, struct err *err);
-void agent_address(int dir_fd, struct sockaddr_un *out);
 
 /* ---- agent_node.c: the nodes as processes ---- */
 

@@ -1,10 +1,11 @@
 /* The way to the agent: a line to its socket, an answer of lines, the last of them "ok" or "error"
  * with what is wrong. */
-#include "cmd/lab/agent_int.h"
+#include "cmd/lab/lab.h"
 
 #include "base/clock.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdarg.h>
@@ -31,6 +32,13 @@ void agent_address(int dir_fd, struct sockaddr_un *out)
 {
 	*out = (struct sockaddr_un){.sun_family = AF_UNIX};
 	snprintf(out->sun_path, sizeof(out->sun_path), "/proc/self/fd/%d/" AGENT_SOCKET, dir_fd);
+}
+
+int agent_dir(const struct lab *lab, struct err *err)
+{
+	int fd = open(lab->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
+	return fd < 0 ? err_sys(err, -errno, "%s", lab->dir) : fd;
 }
 
 static int ask_connect(const struct lab *lab, struct err *err)

@@ -120,9 +120,18 @@ LAB_SUB(log, "show what nodes said", "[node ...]", NODE, log_opts, "logs");
 LAB_SUB(add, "add brokers", NULL, NONE, add_opts, NULL);
 LAB_SUB(down, "end all nodes, keep their data", NULL, NONE, quiet_opts, NULL);
 LAB_SUB(reset, "end all nodes and delete the lab", NULL, NONE, quiet_opts, "delete destroy rm");
-LAB_SUB(lesson, "learn Kafka here, in short lessons", "[lesson | file]", LESSON, lesson_opts,
-	"lessons learn");
 LAB_SUB(list, "show all labs", NULL, NONE, list_opts, "ls");
+
+static const struct command lab_lesson_command = {
+	.name = "lesson",
+	.also = "lessons learn",
+	.summary = "learn Kafka here, in short lessons",
+	.words = "[lesson | file]",
+	.offer_words = offered_lessons,
+	.opts = lesson_opts,
+	.args_size = sizeof(struct lab_args),
+	.run = lab_lesson_run,
+};
 
 static const struct command *const lab_subs[] = {
 	&lab_up_command,    &lab_ps_command,     &lab_stop_command,
@@ -142,6 +151,29 @@ const struct command cmd_lab = {
 	.args_size = sizeof(struct lab_args),
 	.subs = lab_subs,
 };
+
+int lab_open(struct lab *lab, struct arena *arena, const struct lab_args *args, struct err *err)
+{
+	int rc = lab_locate(lab, arena, args->name, args->dir, err);
+
+	return rc < 0 ? rc : lab_load(lab, err);
+}
+
+int lab_words(const struct run *run, const struct lab *lab, uint64_t if_none, uint64_t *out,
+	      struct err *err)
+{
+	*out = run->word_count == 0 ? if_none : 0;
+	for (unsigned i = 0; i < run->word_count; i++) {
+		int rc = ends_parse(out, run->words[i], lab_node_mask(lab), err);
+
+		if (rc < 0)
+			return rc;
+	}
+	if (*out == 0)
+		return err_set(err, E_USAGE, "which node: one of %s, or all?",
+			       lab_ids(lab->arena, lab_node_mask(lab)));
+	return 0;
+}
 
 int lab_end(const struct run *run, int rc, const struct err *err)
 {

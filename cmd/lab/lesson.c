@@ -2,7 +2,6 @@
  * a step at a time. */
 #include "cmd/json_out.h"
 #include "cmd/lab/lesson_int.h"
-#include "cmd/lab/offered.h"
 #include "cmd/print.h"
 
 #include "base/env.h"
@@ -388,7 +387,7 @@ int lab_lesson_run(struct run *run, void *data)
 	int rc = output_format(&args->output, &format, &err);
 
 	if (rc == 0)
-		rc = lab_locate(&lab, &run->arena, args, &err);
+		rc = lab_locate(&lab, &run->arena, args->name, args->dir, &err);
 	if (rc == 0 && args->list)
 		return lab_end(run, print_list(run, &lab, format, &err), &err);
 	if (rc == 0)

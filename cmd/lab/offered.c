@@ -1,5 +1,4 @@
-#include "cmd/lab/offered.h"
-#include "cmd/lab/lab_int.h"
+#include "cmd/lab/lab.h"
 
 struct offering {
 	void (*offer)(void *ctx, const char *word, const char *text);
@@ -24,11 +23,11 @@ void offered_labs(struct arena *arena, void (*offer)(void *ctx, const char *word
 void offered_nodes(struct arena *arena, const char *name, const char *dir,
 		   void (*offer)(void *ctx, const char *word, const char *text), void *ctx)
 {
-	struct lab_args args = {.name = name, .dir = dir};
 	struct lab_status status;
 	struct lab lab;
 
-	if (lab_open(&lab, arena, &args, NULL) < 0 || ask_status(&lab, &status, NULL) < 0)
+	if (lab_locate(&lab, arena, name, dir, NULL) < 0 || lab_load(&lab, NULL) < 0 ||
+	    ask_status(&lab, &status, NULL) < 0)
 		return;
 	for (unsigned i = 0; i < lab.node_count; i++)
 		offer(ctx, arena_printf(arena, "%d", lab.nodes[i].id),

@@ -1,5 +1,5 @@
 /* Where labs are kept, and the file of one. */
-#include "cmd/lab/lab_int.h"
+#include "cmd/lab/lab.h"
 
 #include "base/env.h"
 #include "base/near.h"
@@ -75,16 +75,17 @@ const char *lab_absolute(struct arena *arena, const char *dir)
 	return path;
 }
 
-int lab_locate(struct lab *lab, struct arena *arena, const struct lab_args *args, struct err *err)
+int lab_locate(struct lab *lab, struct arena *arena, const char *name, const char *dir,
+	       struct err *err)
 {
 	const char *home = lab_home(arena);
-	int rc = args->name ? name_check(args->name, err) : 0;
+	int rc = name ? name_check(name, err) : 0;
 
-	*lab = (struct lab){.arena = arena, .name = args->name ? args->name : LAB_NAME_DEFAULT};
+	*lab = (struct lab){.arena = arena, .name = name ? name : LAB_NAME_DEFAULT};
 	if (rc < 0)
 		return rc;
-	if (args->dir)
-		lab->dir = lab_absolute(arena, args->dir);
+	if (dir)
+		lab->dir = lab_absolute(arena, dir);
 	else if (home)
 		lab->dir = arena_printf(arena, "%s/%s", home, lab->name);
 	else
@@ -208,22 +209,6 @@ const char *lab_ids(struct arena *arena, uint64_t mask)
 		text = arena_printf(arena, "%s%s%d", text, !*text ? "" : mask ? ", " : " and ", id);
 	}
 	return text;
-}
-
-int lab_words(const struct run *run, const struct lab *lab, uint64_t if_none, uint64_t *out,
-	      struct err *err)
-{
-	*out = run->word_count == 0 ? if_none : 0;
-	for (unsigned i = 0; i < run->word_count; i++) {
-		int rc = ends_parse(out, run->words[i], lab_node_mask(lab), err);
-
-		if (rc < 0)
-			return rc;
-	}
-	if (*out == 0)
-		return err_set(err, E_USAGE, "which node: one of %s, or all?",
-			       lab_ids(lab->arena, lab_node_mask(lab)));
-	return 0;
 }
 
 /* ---- The file ----------------------------------------------------------------------------- */
@@ -353,13 +338,6 @@ int lab_load(struct lab *lab, struct err *err)
 	}
 	props_fini(&props);
 	return rc;
-}
-
-int lab_open(struct lab *lab, struct arena *arena, const struct lab_args *args, struct err *err)
-{
-	int rc = lab_locate(lab, arena, args, err);
-
-	return rc < 0 ? rc : lab_load(lab, err);
 }
 
 static void node_save(const struct lab_node *node, struct out *text)

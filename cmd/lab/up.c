@@ -196,7 +196,7 @@ int lab_up_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = up_words(run, args, &err);
 	if (rc == 0)
-		rc = lab_locate(&lab, &run->arena, args, &err);
+		rc = lab_locate(&lab, &run->arena, args->name, args->dir, &err);
 	if (rc == 0)
 		rc = up_lock(&lab, &err);
 	if (rc == 0)
@@ -249,7 +249,7 @@ int lab_add_run(struct run *run, void *data)
 	if (rc == 0 && run->word_count > 0)
 		rc = err_set(&err, E_USAGE, "'%s' is one word too many (--brokers)", run->words[0]);
 	if (rc == 0)
-		rc = lab_locate(&lab, &run->arena, args, &err);
+		rc = lab_locate(&lab, &run->arena, args->name, args->dir, &err);
 	if (rc == 0 && !lab_exists(&lab))
 		rc = lab_load(&lab, &err);
 	if (rc == 0)

@@ -2,7 +2,7 @@
 
 #include "cmd/command.h"
 #include "cmd/escape.h"
-#include "cmd/lab/found.h"
+#include "cmd/lab/lab.h"
 
 #include <jansson.h>
 

@@ -8,7 +8,7 @@
 #include "base/rng.h"
 #include "base/text_file.h"
 #include "cmd/json_out.h"
-#include "cmd/lab/found.h"
+#include "cmd/lab/lab.h"
 #include "cmd/print.h"
 #include "cmd/version.h"
 #include "cmd/whose.h"

@@ -3,7 +3,7 @@
 #include "unit/support.h"
 
 #include "base/env.h"
-#include "cmd/lab/lab_int.h"
+#include "cmd/lab/lab.h"
 
 #include <stdio.h>
 #include <sys/stat.h>
@@ -15,16 +15,23 @@ struct fixture {
 	struct lab lab;
 };
 
+static int open_lab(struct lab *lab, struct arena *arena, const char *name, struct err *err)
+{
+	int rc = lab_locate(lab, arena, name, NULL, err);
+
+	return rc < 0 ? rc : lab_load(lab, err);
+}
+
 static int fixture_init(void **state)
 {
 	struct fixture *f = test_calloc(1, sizeof(*f));
-	struct lab_args args = {.name = "one"};
+	const char *name = "one";
 
 	arena_init(&f->arena);
 	snprintf(f->home, sizeof(f->home), "/tmp/kavka-lab-XXXXXX");
 	assert_non_null(mkdtemp(f->home));
 	setenv("XDG_STATE_HOME", f->home, 1);
-	assert_int_equal(lab_locate(&f->lab, &f->arena, &args, NULL), 0);
+	assert_int_equal(lab_locate(&f->lab, &f->arena, name, NULL, NULL), 0);
 	assert_int_equal(lab_make_dir(f->lab.dir, NULL), 0);
 	*state = f;
 	return 0;
@@ -54,12 +61,11 @@ static void write_state(struct fixture *f, const char *text)
 static void it_is_where_the_state_of_programs_is(void **state)
 {
 	struct fixture *f = *state;
-	struct lab_args elsewhere = {.dir = "some/where"};
 	struct lab lab;
 	char here[512];
 
 	assert_string_equal(f->lab.dir, arena_printf(&f->arena, "%s/kavka/labs/one", f->home));
-	assert_int_equal(lab_locate(&lab, &f->arena, &elsewhere, NULL), 0);
+	assert_int_equal(lab_locate(&lab, &f->arena, NULL, "some/where", NULL), 0);
 	assert_non_null(getcwd(here, sizeof(here)));
 	assert_string_equal(lab.dir, arena_printf(&f->arena, "%s/some/where", here));
 	assert_string_equal(lab.name, LAB_NAME_DEFAULT);
@@ -69,7 +75,7 @@ static void what_is_saved_is_loaded(void **state)
 {
 	struct fixture *f = *state;
 	const char *configs[] = {"log.dirs.x=a=b", "sasl.x=c:\\d \\u0041"};
-	struct lab_args args = {.name = "one"};
+	const char *name = "one";
 	struct lab lab;
 
 	f->lab.cluster_id = "abc";
@@ -85,7 +91,7 @@ static void what_is_saved_is_loaded(void **state)
 	f->lab.nodes[1] = (struct lab_node){
 		.id = 7, .is_controller = true, .doors = {[DOOR_CONTROLLER] = {20004, 20004}}};
 	assert_int_equal(lab_save(&f->lab, NULL), 0);
-	assert_int_equal(lab_open(&lab, &f->arena, &args, NULL), 0);
+	assert_int_equal(open_lab(&lab, &f->arena, name, NULL), 0);
 	assert_string_equal(lab.name, "one");
 	assert_string_equal(lab.cluster_id, "abc");
 	assert_string_equal(lab.profile, "one");
@@ -108,12 +114,12 @@ static void what_is_saved_is_loaded(void **state)
 
 static void refuses(struct fixture *f, const char *text, const char *why)
 {
-	struct lab_args args = {.name = "one"};
+	const char *name = "one";
 	struct err err = {0};
 	struct lab lab;
 
 	write_state(f, text);
-	assert_int_equal(lab_open(&lab, &f->arena, &args, &err), E_MALFORMED);
+	assert_int_equal(open_lab(&lab, &f->arena, name, &err), E_MALFORMED);
 	assert_non_null(strstr(err.text, why));
 	assert_non_null(strstr(err.text, "lab.properties"));
 }
@@ -140,19 +146,19 @@ static void a_broken_file_is_told(void **state)
 static void one_that_is_not_there_has_a_near_miss(void **state)
 {
 	struct fixture *f = *state;
-	struct lab_args args = {.name = "onne"};
+	const char *name = "onne";
 	struct err err = {0};
 	struct lab lab;
 
-	assert_int_equal(lab_open(&lab, &f->arena, &args, &err), E_NOT_FOUND);
+	assert_int_equal(open_lab(&lab, &f->arena, name, &err), E_NOT_FOUND);
 	assert_non_null(strstr(err.text, "kavka lab up makes one"));
 	write_state(f, "");
-	assert_int_equal(lab_open(&lab, &f->arena, &args, &err), E_NOT_FOUND);
+	assert_int_equal(open_lab(&lab, &f->arena, name, &err), E_NOT_FOUND);
 	assert_non_null(strstr(err.text, "did you mean one?"));
-	args.name = "a/b";
-	assert_int_equal(lab_open(&lab, &f->arena, &args, &err), E_USAGE);
-	args.name = "..";
-	assert_int_equal(lab_open(&lab, &f->arena, &args, &err), E_USAGE);
+	name = "a/b";
+	assert_int_equal(open_lab(&lab, &f->arena, name, &err), E_USAGE);
+	name = "..";
+	assert_int_equal(open_lab(&lab, &f->arena, name, &err), E_USAGE);
 }
 
 static void a_majority_is_more_than_half(void **state)
