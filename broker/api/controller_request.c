@@ -1,6 +1,5 @@
 #include "api/controller_request.h"
 
-#include "api/handlers.h"
 #include "wire/codec.h"
 
 static void controller_request_done(struct controller_op *op)
@@ -55,19 +54,4 @@ void request_fail(struct request *r, enum kafka_error error, struct str text)
 
 	c->op.arena = &r->arena;
 	controller_op_fail(&c->op, error, text);
-}
-
-void send_to_controller(struct request *r)
-{
-	controller_request_send(controller_request_new(r, NULL));
-	request_done(r);
-}
-
-void send_to_controller_in_time(struct request *r)
-{
-	struct controller_request *c = controller_request_new(r, NULL);
-
-	controller_request_in_time(c);
-	controller_request_send(c);
-	request_done(r);
 }

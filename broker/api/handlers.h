@@ -5,6 +5,14 @@
 
 #include "api/request.h"
 
+/* The handler of an API on a listener of this type (LISTENER_*); NULL: it is not served there.
+ */
+api_handler api_handler_of(const struct api *api, uint8_t listener_type);
+
+/* Reads the body behind the header, and calls the handler if the client may do what the API needs.
+ * The request may be gone then. < 0: the body cannot be read, and nobody answers. */
+MUST_USE int request_handle(struct request *r, size_t header_bytes, struct err *err);
+
 #define API(api, needs, handler) void handler(struct request *r);
 #define CONTROLLER_API(api, needs, handler, run, fail, is_atomic) void handler(struct request *r);
 #define QUORUM_API(api, needs, handler)

@@ -1,4 +1,4 @@
-/* A request on its way through the broker, and the table of handlers.
+/* A request on its way through the broker.
  *
  * The connection's shard decodes a frame into a `struct request` and calls the handler of its API
  * there. The handler fills `response` (the API's generated response struct, already initialised
@@ -84,15 +84,8 @@ struct request {
 
 typedef void (*api_handler)(struct request *r);
 
-/* The handler of an API on a listener of this type (LISTENER_*); NULL: it is not served there.
- * Tables in api/handlers.h. */
-api_handler api_handler_of(const struct api *api, uint8_t listener_type);
-
 /* Reads the header of r->frame: what is asked, by whom. Errors: request_header_decode()'s. */
 MUST_USE int request_open(struct request *r, size_t *header_bytes, struct err *err);
-/* Reads the body behind the header, and calls the handler if the client may do what the API needs.
- * The request may be gone then. < 0: the body cannot be read, and nobody answers. */
-MUST_USE int request_handle(struct request *r, size_t header_bytes, struct err *err);
 
 /* shard_call() for this request: the time that it takes counts, if it is to be known. */
 static inline void request_call(struct request *r, struct shard *to, struct shard_call *call)

@@ -27,7 +27,7 @@ static unsigned http_page(struct http *h, const char *url, struct out *out)
 {
 	if (strcmp(url, "/metrics") == 0) {
 		if (!h->scraper)
-			h->scraper = scraper_new(h->server);
+			h->scraper = server_scraper_new(h->server);
 		scraper_run(h->scraper, out);
 		return MHD_HTTP_OK;
 	}

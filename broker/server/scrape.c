@@ -5,7 +5,6 @@
 #include "log/log.h"
 #include "metrics/text.h"
 #include "replica/replica.h"
-#include "server/conn_count.h"
 #include "server/scrape_int.h"
 
 #include <math.h>
@@ -15,16 +14,17 @@
 #define LATELY_US (30 * 1000 * 1000)
 
 struct scraper {
-	struct server *server;
+	struct scrape_source source;
 	struct end_asker *asker;
 	struct scrape *before, *next; /* `next` will be `before` once it is old enough; or NULL */
 };
 
 /* ---- On each shard -------------------------------------------------------------------------- */
 
-static void scrape_software(struct scrape *scrape, const struct server_conn *sc)
+static void scrape_software(struct scrape *scrape, const struct scrape_conn *sc)
 {
-	struct str key = str_of(arena_printf(&scrape->arena, "%s %.*s %.*s", sc->listener->name,
+	const char *listener = scrape->source->listeners[sc->listener];
+	struct str key = str_of(arena_printf(&scrape->arena, "%s %.*s %.*s", listener,
 					     STR(sc->software_name), STR(sc->software_version)));
 	struct map_node *node = map_get(&scrape->software, key.data, key.len);
 	struct scraped_software *software;
@@ -36,25 +36,21 @@ static void scrape_software(struct scrape *scrape, const struct server_conn *sc)
 	software = arena_zalloc(&scrape->arena, sizeof(*software));
 	software->name = str_dup(&scrape->arena, sc->software_name);
 	software->version = str_dup(&scrape->arena, sc->software_version);
-	software->listener = sc->listener->name;
+	software->listener = listener;
 	software->count = 1;
 	map_put(&scrape->software, &software->node, key.data, key.len);
 }
 
-static void scrape_connections(struct scrape *scrape, struct server_shard *s)
+static void scrape_connection(void *ctx, const struct scrape_conn *sc)
 {
-	struct server_conn *sc;
+	struct scrape *scrape = ctx;
 
-	LIST_FOREACH (&s->conns, sc, struct server_conn, link) {
-		size_t listener = (size_t)(sc->listener - scrape->server->listeners);
-
-		scrape->open_connections[listener]++;
-		scrape->metrics->listeners[listener].bytes_in += sc->conn.bytes_in;
-		scrape->metrics->listeners[listener].bytes_out += sc->conn.bytes_out;
-		scrape->answers_ready += server_conn_ready_count(sc);
-		if (sc->software_name.len > 0)
-			scrape_software(scrape, sc);
-	}
+	scrape->open_connections[sc->listener]++;
+	scrape->metrics->listeners[sc->listener].bytes_in += sc->bytes_in;
+	scrape->metrics->listeners[sc->listener].bytes_out += sc->bytes_out;
+	scrape->answers_ready += sc->ready_count;
+	if (sc->software_name.len > 0)
+		scrape_software(scrape, sc);
 }
 
 static void scrape_partition(struct scrape *scrape, const struct partition *p)
@@ -120,22 +116,22 @@ static void scrape_offset(void *ctx, struct str group_id, struct str topic, int3
 					.offset = offset};
 }
 
-static void scrape_shard(struct server_shard *s, void *arg)
+static void scrape_shard(struct shard *s, void *arg)
 {
 	struct scrape *scrape = arg;
 
-	metrics_merge(scrape->metrics, s->shard.metrics);
-	scrape_connections(scrape, s);
-	scrape_replicas(scrape, s->shard.replicas);
-	fetch_sessions_stats(s->shard.fetch_sessions, &scrape->fetch_sessions);
-	group_count(s->shard.groups, &scrape->groups);
-	group_offsets_each(s->shard.groups, scrape_offset, scrape);
-	if (!s->shard.control) {
-		scrape->idle_us += s->idle_ms * 1000;
+	metrics_merge(scrape->metrics, s->metrics);
+	scrape->source->each_conn(s, scrape_connection, scrape);
+	scrape_replicas(scrape, s->replicas);
+	fetch_sessions_stats(s->fetch_sessions, &scrape->fetch_sessions);
+	group_count(s->groups, &scrape->groups);
+	group_offsets_each(s->groups, scrape_offset, scrape);
+	if (!s->control) {
+		scrape->idle_us += scrape->source->idle_ms(s) * 1000;
 		return;
 	}
-	scrape->image = image_ref(s->shard.image);
-	control_stats(s->shard.control, &scrape->control);
+	scrape->image = image_ref(s->image);
+	control_stats(s->control, &scrape->control);
 }
 
 /* ---- On the caller's thread ----------------------------------------------------------------- */
@@ -231,18 +227,19 @@ static void scrape_find_ends(struct scrape *scrape, struct end_asker *asker)
 	}
 }
 
-static struct scrape *scrape_new(struct server *server)
+static struct scrape *scrape_new(const struct scrape_source *source)
 {
 	struct scrape *scrape = xcalloc(1, sizeof(*scrape));
 
-	scrape->server = server;
+	scrape->source = source;
+	scrape->process = source->process(source->broker);
 	arena_init(&scrape->arena);
 	map_init(&scrape->software);
 	scrape->metrics = metrics_new();
 	scrape->replicas.fetch_rate_min = INFINITY;
 	scrape->now_us = clock_mono_us();
-	for (unsigned i = 0; i < server->broker.shard_count; i++)
-		shard_run(&server->shards[i], scrape_shard, scrape);
+	for (unsigned i = 0; i < source->broker->shard_count; i++)
+		source->run(source->broker->shards[i], scrape_shard, scrape);
 	if (scrape->partition_count > 0)
 		scrape_label_partitions(scrape);
 	return scrape;
@@ -275,12 +272,12 @@ static void scrape_free(struct scrape *scrape)
 
 /* ---- Scrapers ------------------------------------------------------------------------------- */
 
-struct scraper *scraper_new(struct server *server)
+struct scraper *scraper_new(const struct scrape_source *source)
 {
 	struct scraper *s = xcalloc(1, sizeof(*s));
 
-	s->server = server;
-	s->asker = end_asker_new(server);
+	s->source = *source;
+	s->asker = end_asker_new(&s->source);
 	return s;
 }
 
@@ -296,7 +293,7 @@ void scraper_free(struct scraper *s)
 
 void scraper_run(struct scraper *s, struct out *out)
 {
-	struct scrape *scrape = scrape_new(s->server);
+	struct scrape *scrape = scrape_new(&s->source);
 
 	scrape_find_ends(scrape, s->asker);
 	if (s->next && scrape->now_us - s->next->now_us >= LATELY_US) {

@@ -6,11 +6,13 @@
 #include "base/mem.h"
 
 #include <stdlib.h>
+#include <uv.h>
 
 #define END_WAIT_MS 1000
 
 struct end_asker {
-	struct server_shard *shard;
+	const struct scrape_source *source;
+	struct shard *shard;
 	struct node_queues queues; /* the shard's */
 };
 
@@ -88,7 +90,7 @@ static const void *ends_build(struct node_queues *queues UNUSED, struct list_nod
 
 static void ask_end(struct end_ask *ask)
 {
-	shard_timer_stop(&ask->asker->shard->shard, &ask->timer);
+	shard_timer_stop(ask->asker->shard, &ask->timer);
 	uv_sem_post(&ask->done);
 }
 
@@ -168,26 +170,27 @@ static void ask_begin(struct task *task, struct shard *on)
 
 /* ---- On the caller's thread ----------------------------------------------------------------- */
 
-static void asker_open(struct server_shard *s, void *arg)
+static void asker_open(struct shard *s, void *arg)
 {
 	struct end_asker *a = arg;
 
-	node_queues_init(&a->queues, &s->shard, &end_ops);
+	node_queues_init(&a->queues, s, &end_ops);
 }
 
-static void asker_close(struct server_shard *s UNUSED, void *arg)
+static void asker_close(struct shard *s UNUSED, void *arg)
 {
 	struct end_asker *a = arg;
 
 	node_queues_fini(&a->queues);
 }
 
-struct end_asker *end_asker_new(struct server *server)
+struct end_asker *end_asker_new(const struct scrape_source *source)
 {
 	struct end_asker *a = xcalloc(1, sizeof(*a));
 
-	a->shard = &server->shards[1];
-	shard_run(a->shard, asker_open, a);
+	a->source = source;
+	a->shard = source->broker->shards[1];
+	a->source->run(a->shard, asker_open, a);
 	return a;
 }
 
@@ -195,7 +198,7 @@ void end_asker_free(struct end_asker *a)
 {
 	if (!a)
 		return;
-	shard_run(a->shard, asker_close, a);
+	a->source->run(a->shard, asker_close, a);
 	free(a);
 }
 
@@ -208,7 +211,7 @@ void end_asker_run(struct end_asker *a, struct scraped_end *ends, size_t count)
 		return;
 	rc = uv_sem_init(&ask.done, 0);
 	assert(rc == 0);
-	shard_post(&a->shard->shard, &ask.task);
+	shard_post(a->shard, &ask.task);
 	uv_sem_wait(&ask.done);
 	uv_sem_destroy(&ask.done);
 }

@@ -3,9 +3,10 @@
 #define KAVKA_BROKER_SERVER_SCRAPE_INT_H
 
 #include "api/fetch_session.h"
+#include "control_plane/control.h"
 #include "coordinator/node_queue.h"
 #include "group/group.h"
-#include "server/server_int.h"
+#include "server/scrape.h"
 
 struct scraped_partition {
 	struct str topic;
@@ -43,7 +44,8 @@ struct scraped_software {
 };
 
 struct scrape {
-	struct server *server;
+	const struct scrape_source *source;
+	struct scrape_process process;
 	struct arena arena;
 	int64_t now_us, idle_us; /* monotonic; of all shards that serve clients */
 	struct metrics *metrics; /* of all shards, with connections that are open */
@@ -70,7 +72,7 @@ struct scrape {
 
 struct end_asker;
 
-struct end_asker *end_asker_new(struct server *server);
+struct end_asker *end_asker_new(const struct scrape_source *source);
 void end_asker_free(struct end_asker *a); /* NULL is fine; the shards run */
 /* Fills in the offsets. Waits for the leaders, but not for long. */
 void end_asker_run(struct end_asker *a, struct scraped_end *ends, size_t count);

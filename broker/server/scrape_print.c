@@ -1,12 +1,14 @@
 #include "server/scrape_int.h"
 
 #include "base/clock.h"
+#include "config/config.h"
 #include "log/log.h"
 #include "metrics/text.h"
 
 #include <dirent.h>
 #include <math.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -105,7 +107,7 @@ static void print_topic_sizes(const struct scrape *scrape, struct out *out)
 		while (i < t->partition_count && t->partitions[i].leader == NO_LEADER)
 			i++;
 		if (i == t->partition_count ||
-		    t->partitions[i].leader != scrape->server->broker.node_id)
+		    t->partitions[i].leader != scrape->source->broker->node_id)
 			continue;
 		snprintf(labels, sizeof(labels), "topic=\"%.*s\"", STR(t->name));
 		metric_value(&text, labels, t->partition_count);
@@ -302,7 +304,7 @@ static void print_waiting(const struct scrape *scrape, struct out *out)
 /* Since `before`, or since the start. */
 static double seconds_since(const struct scrape *scrape, const struct scrape *before)
 {
-	int64_t since_us = before ? before->now_us : scrape->server->started_ms * 1000;
+	int64_t since_us = before ? before->now_us : scrape->source->started_ms * 1000;
 
 	return (double)MAX(scrape->now_us - since_us, 1) / 1e6;
 }
@@ -312,16 +314,16 @@ static double seconds_since(const struct scrape *scrape, const struct scrape *be
 
 static void print_threads(const struct scrape *scrape, const struct scrape *before, struct out *out)
 {
-	const struct server *server = scrape->server;
-	unsigned shard_count = server->broker.shard_count - 1; /* those that serve clients */
+	const struct scrape_source *source = scrape->source;
+	unsigned shard_count = source->broker->shard_count - 1; /* those that serve clients */
 	double idle = MIN(SINCE(idle_us) / 1e6 / shard_count, 1.0);
-	double memory_bytes = (double)atomic_load(&server->memory_bytes);
+	double memory_bytes = (double)scrape->process.memory_bytes;
 
 	metric_alone(out, METRIC_HANDLER_IDLE, idle);
 	metric_alone(out, METRIC_NETWORK_IDLE, idle);
 	metric_alone(out, METRIC_MEMORY_USED, memory_bytes);
 	metric_alone(out, METRIC_MEMORY_AVAILABLE,
-		     MAX((double)server->memory_max - memory_bytes, 0));
+		     MAX((double)scrape->process.memory_max - memory_bytes, 0));
 }
 
 /* ---- Connections ---------------------------------------------------------------------------- */
@@ -362,16 +364,16 @@ static void print_connections(const struct scrape *scrape, const struct scrape *
 			      struct out *out)
 {
 	const struct scraped_software *software;
-	const struct server *server = scrape->server;
+	const struct scrape_source *source = scrape->source;
 	struct metric_text text;
 	struct out labels;
 
 	out_init(&labels, LABELS_BYTES_MAX);
 	for (size_t v = 0; v < ARRAY_LEN(listener_values); v++) {
 		metric_begin(&text, out, listener_values[v].metric);
-		for (unsigned i = 0; i < server->listener_count; i++) {
+		for (unsigned i = 0; i < source->listener_count; i++) {
 			out_reset(&labels);
-			metric_label(&labels, "listener", str_of(server->listeners[i].name));
+			metric_label(&labels, "listener", str_of(source->listeners[i]));
 			out_byte(&labels, 0);
 			metric_value(&text, (const char *)labels.data,
 				     listener_values[v].value(scrape, before, i));
@@ -390,7 +392,7 @@ static void print_connections(const struct scrape *scrape, const struct scrape *
 	metric_end(&text);
 	out_fini(&labels);
 	metric_alone(out, METRIC_EXPIRED_CONNECTIONS, (double)scrape->metrics->expired_connections);
-	if (!server->broker.authorizer)
+	if (!source->broker->authorizer)
 		return;
 	metric_alone(out, METRIC_ALLOWED, (double)scrape->metrics->allowed);
 	metric_alone(out, METRIC_DENIED, (double)scrape->metrics->denied);
@@ -471,15 +473,15 @@ static void print_group_counts(const struct group_counts *counts, struct out *ou
 
 static void print_cluster(const struct scrape *scrape, struct out *out)
 {
-	const struct server *server = scrape->server;
+	const struct scrape_source *source = scrape->source;
 	unsigned active = 0, fenced = 0, partitions = 0, offline = 0, elsewhere = 0;
-	bool is_active = scrape->control.raft.leader_id == server->broker.node_id;
+	bool is_active = scrape->control.raft.leader_id == source->broker->node_id;
 	const struct image *image = scrape->image;
 	const struct image_broker *b = NULL;
 	const struct image_topic *t;
 
 	metric_alone(out, METRIC_ACTIVE_CONTROLLER, is_active);
-	if (!config_is_controller(server->config))
+	if (!config_is_controller(source->config))
 		return;
 	while ((b = image_broker_next(image, b ? b->id : -1)) != NULL)
 		(*(b->fenced ? &fenced : &active))++;
@@ -568,16 +570,16 @@ static unsigned open_file_count(void)
 	return count > 3 ? count - 3 : 0; /* ".", "..", and the directory itself */
 }
 
-static void print_info(const struct server *server, struct out *out)
+static void print_info(const struct scrape_source *source, struct out *out)
 {
 	struct metric_text text;
 	struct out labels;
 
-	if (server->endpoint_count == 0)
+	if (!source->endpoint)
 		return;
 	out_init(&labels, LABELS_BYTES_MAX);
-	out_printf(&labels, "id=\"%d\",address=\"%.*s:%u\"", server->broker.node_id,
-		   STR(server->endpoints[0].host), server->endpoints[0].port);
+	out_printf(&labels, "id=\"%d\",address=\"%.*s:%u\"", source->broker->node_id,
+		   STR(source->endpoint->host), source->endpoint->port);
 	out_byte(&labels, 0);
 	metric_begin(&text, out, METRIC_BROKER_INFO);
 	metric_value(&text, (const char *)labels.data, 1);
@@ -585,15 +587,14 @@ static void print_info(const struct server *server, struct out *out)
 	out_fini(&labels);
 }
 
-static void print_process(const struct server *server, struct out *out)
+static void print_process(const struct scrape *scrape, struct out *out)
 {
 	struct rusage usage;
 	struct rlimit files;
 	double value;
 
-	metric_alone(out, METRIC_BROKER_STATE, atomic_load(&server->state));
-	metric_alone(out, METRIC_OFFLINE_DIRS,
-		     __builtin_popcount(atomic_load(&server->dirs_offline)));
+	metric_alone(out, METRIC_BROKER_STATE, scrape->process.state);
+	metric_alone(out, METRIC_OFFLINE_DIRS, scrape->process.offline_dir_count);
 	if (proc_number("/proc/self/io", "read_bytes: ", &value))
 		metric_alone(out, METRIC_DISK_READ, value);
 	if (proc_number("/proc/self/io", "write_bytes: ", &value))
@@ -608,7 +609,7 @@ static void print_process(const struct server *server, struct out *out)
 		metric_alone(out, METRIC_MAX_FILES, (double)files.rlim_cur);
 	if (proc_number("/proc/self/status", "VmRSS:", &value))
 		metric_alone(out, METRIC_MEMORY, value * 1024);
-	metric_alone(out, METRIC_START_TIME, (double)server->broker.started_ms / 1000);
+	metric_alone(out, METRIC_START_TIME, (double)scrape->source->broker->started_ms / 1000);
 }
 
 /* ---- The page ------------------------------------------------------------------------------- */
@@ -628,7 +629,7 @@ static void print_flushes(const struct scrape *scrape, const struct scrape *befo
 void scrape_print(const struct scrape *scrape, const struct scrape *before, struct out *out)
 {
 	/* Boards count the brokers by who has these: a node that is a controller only has not. */
-	if (config_is_broker(scrape->server->config)) {
+	if (config_is_broker(scrape->source->config)) {
 		print_topics(scrape, out);
 		print_partitions(scrape, out);
 		print_replicas(scrape, out);
@@ -642,6 +643,6 @@ void scrape_print(const struct scrape *scrape, const struct scrape *before, stru
 	print_connections(scrape, before, out);
 	print_cluster(scrape, out);
 	print_quorum(scrape, before, out);
-	print_info(scrape->server, out);
-	print_process(scrape->server, out);
+	print_info(scrape->source, out);
+	print_process(scrape, out);
 }

@@ -125,8 +125,6 @@ MUST_USE int listeners_check(const struct broker *broker, const struct config *n
 void stop_take_signals(void);
 /* The calling thread, and those that it makes, leave them to the main thread. */
 void stop_leave_signals(void);
-/* The calling thread, and those that it makes, leave them to the main thread. */
-void stop_leave_signals(void);
 bool stop_is_asked(void); /* any thread */
 /* Any thread: what the main thread waits for at start has come about. */
 void stop_tell_ready(struct server *server);
@@ -175,6 +173,10 @@ void checkpoints_left(struct server *server);
 /* Writes all of them now, from the main thread, when nothing else does any more. Returns 0 or the
  * first error; `ok[dir]` is cleared for a directory that failed. */
 int checkpoints_write_all(struct server *server, bool *ok);
+
+/* ---- scrape_source.c ------------------------------------------------------------------------- */
+
+struct scraper *server_scraper_new(struct server *server);
 
 /* ---- http.c ------------------------------------------------------------------------------------
  */
