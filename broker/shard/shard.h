@@ -102,7 +102,7 @@ struct shard {
 	struct share_partitions *share_partitions;
 	struct share_sessions *share_sessions; /* api/share_session.h */
 	struct telemetry *telemetry;
-	struct dir_batch *dir_batch;	/* api/assign_dirs.h: being gathered in this turn */
+	struct dir_batch *dir_batch;	/* assign_dirs.h: being gathered in this turn */
 	struct alter_isr *alter_isr;
 };
 
