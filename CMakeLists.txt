@@ -1,5 +1,5 @@
 # kavka: Apache Kafka rebuilt in C as one multi-call binary. Read top to bottom:
-# options, libraries, lib (base, wire, net, client), broker, kavka, installation, tests.
+# options, libraries, lib, broker, kavka, installation, tests.
 cmake_minimum_required(VERSION 3.25)
 project(kavka VERSION 0.1.0 LANGUAGES C
 	DESCRIPTION "Apache Kafka's tools and broker as one small binary")
@@ -69,39 +69,36 @@ include(cmake/libraries.cmake)
 include(cmake/embed.cmake)
 
 # ---- Folders ---------------------------------------------------------------------------------
-# kavka_folder(NAME [DEPENDS ...]): a static library kavka_NAME of the .c files of one folder.
-# Sources say which folder a header is from: "base/err.h", "wire/batch.h", "log/log.h".
+# kavka_folder(NAME FOLDER DEPENDENCY...): a static library kavka_NAME of the sources in a folder
+# and its subfolders. Includes name the folder of a header: "base/err.h", "log/log.h". tests/lint
+# allows only those of the folder's dependencies.
 function(kavka_folder name folder)
-	file(GLOB sources CONFIGURE_DEPENDS ${folder}/*.c)
-	string(REPLACE "/" "_" target kavka_${name})
-	if(NOT sources)
-		# A door without a house: headers only, such as broker/shard.
-		add_library(${target} INTERFACE)
-		target_link_libraries(${target} INTERFACE ${ARGN})
-		target_include_directories(${target} INTERFACE ${CMAKE_SOURCE_DIR}/broker)
-		return()
-	endif()
-	add_library(${target} STATIC ${sources})
-	target_link_libraries(${target} PUBLIC ${ARGN})
-	if(folder MATCHES "^broker/")
-		target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR}/broker)
-	elseif(folder MATCHES "^lib/")
-		target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR}/lib)
-	endif()
+	file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${folder}/*.c)
+	cmake_path(GET folder PARENT_PATH parent)
+	add_library(kavka_${name} STATIC ${sources})
+	target_link_libraries(kavka_${name} PUBLIC ${ARGN})
+	target_include_directories(kavka_${name} PUBLIC ${CMAKE_SOURCE_DIR}/${parent})
 endfunction()
 
-# ---- lib: client -> net -> wire -> base ------------------------------------------------------
+# ---- lib: what the commands and the broker share ---------------------------------------------
 kavka_folder(base lib/base Threads::Threads library::libpcre2-8)
-include(lib/wire/gen/generate.cmake OPTIONAL)
 kavka_folder(wire lib/wire kavka_base library::zlib library::liblz4 library::libzstd
 	library::libisal library::snappy library::jansson m)
-if(COMMAND kavka_wire_generate)
-	kavka_wire_generate(kavka_wire)
-endif()
-kavka_folder(net lib/net kavka_wire library::libuv)
+include(lib/wire/gen/generate.cmake)
+kavka_wire_generate(kavka_wire)
+kavka_folder(tls lib/tls kavka_base)
+kavka_folder(auth lib/auth kavka_tls kavka_wire)
+kavka_folder(net lib/net kavka_auth library::libuv)
 kavka_folder(client lib/client kavka_net library::libpcre2-8)
 
-# ---- broker: server, api, group, {txn share}, {coordinator control_plane}, replica, log ------
+# ---- lib: what several commands share --------------------------------------------------------
+kavka_folder(output lib/output kavka_wire)
+kavka_folder(schema lib/schema kavka_auth kavka_output)
+kavka_folder(format lib/format kavka_client kavka_schema)
+kavka_folder(monitor lib/monitor kavka_client kavka_output)
+kavka_folder(lab lib/lab kavka_base)
+
+# ---- broker ------------------------------------------------------------------------------------
 kavka_folder(broker_config broker/config kavka_wire library::libpcre2-8)
 kavka_folder(broker_metrics broker/metrics kavka_base)
 kavka_folder(broker_shard broker/shard kavka_wire)
@@ -112,7 +109,8 @@ kavka_folder(broker_replica broker/replica kavka_broker_log kavka_broker_metadat
 kavka_folder(broker_raft broker/raft kavka_broker_log kavka_broker_metadata)
 kavka_folder(broker_controller broker/controller kavka_broker_raft kavka_broker_metadata
 	kavka_broker_shard)
-kavka_folder(broker_control_plane broker/control_plane kavka_broker_controller)
+kavka_folder(broker_control_plane broker/control_plane kavka_broker_controller
+	kavka_broker_replica)
 kavka_folder(broker_coordinator broker/coordinator kavka_broker_replica kavka_broker_metadata
 	kavka_broker_shard)
 kavka_folder(broker_txn broker/txn kavka_broker_coordinator kavka_broker_control_plane
@@ -121,24 +119,23 @@ kavka_folder(broker_share broker/share kavka_broker_coordinator kavka_broker_con
 kavka_folder(broker_group broker/group kavka_broker_txn kavka_broker_share library::libpcre2-8
 	library::libxxhash)
 kavka_folder(broker_security broker/security kavka_broker_metadata kavka_net)
-kavka_folder(broker_api broker/api kavka_broker_group kavka_broker_control_plane
-	kavka_broker_replica kavka_broker_metadata kavka_broker_security)
-kavka_folder(broker_server broker/server kavka_broker_api kavka_net)
+kavka_folder(broker_request broker/request kavka_broker_group kavka_broker_security)
+kavka_folder(broker_api broker/api kavka_broker_request)
+kavka_folder(broker_exporter broker/exporter kavka_broker_api library::libuv)
+kavka_folder(broker_server broker/server kavka_broker_exporter kavka_net)
 
 # ---- kavka: the binary -----------------------------------------------------------------------
-file(GLOB cmd_sources CONFIGURE_DEPENDS cmd/*.c cmd/*/*.c)
-if(cmd_sources)
-	list(REMOVE_ITEM cmd_sources ${CMAKE_SOURCE_DIR}/cmd/main.c)
-	add_library(kavka_cmd STATIC ${cmd_sources})
-	target_include_directories(kavka_cmd PUBLIC ${CMAKE_SOURCE_DIR})
-	target_link_libraries(kavka_cmd PUBLIC kavka_client kavka_broker_server library::jansson)
-	embed_files(kavka_cmd lesson_files cmd/lab/lessons)
-	embed_files(kavka_cmd web_page cmd/web/page)
-	add_executable(kavka cmd/main.c)
-	target_link_libraries(kavka PRIVATE kavka_cmd)
-	target_link_options(kavka PRIVATE -static-libgcc)
-	include(cmake/install.cmake OPTIONAL)
-endif()
+file(GLOB_RECURSE cmd_sources CONFIGURE_DEPENDS cmd/*.c)
+list(REMOVE_ITEM cmd_sources ${CMAKE_SOURCE_DIR}/cmd/main.c)
+add_library(kavka_cmd STATIC ${cmd_sources})
+target_include_directories(kavka_cmd PUBLIC ${CMAKE_SOURCE_DIR})
+target_link_libraries(kavka_cmd PUBLIC kavka_format kavka_monitor kavka_lab kavka_broker_server)
+embed_files(kavka_cmd lesson_files cmd/lab/lessons)
+embed_files(kavka_cmd web_page cmd/web/page)
+add_executable(kavka cmd/main.c)
+target_link_libraries(kavka PRIVATE kavka_cmd)
+target_link_options(kavka PRIVATE -static-libgcc)
+include(cmake/install.cmake)
 
 # ---- Tests -----------------------------------------------------------------------------------
 if(KAVKA_TESTS)

@@ -90,7 +90,7 @@ install(CODE "
 		file(INSTALL ${CMAKE_SOURCE_DIR}/cmake/server.properties DESTINATION \${etc}/kavka)
 	endif()")
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE ${CMAKE_SOURCE_DIR}/README.md
-	DESTINATION ${CMAKE_INSTALL_DOCDIR} OPTIONAL)
+	DESTINATION ${CMAKE_INSTALL_DOCDIR})
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 
 # ---- The container image ---------------------------------------------------------------------

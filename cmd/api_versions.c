@@ -1,12 +1,12 @@
 /* api-versions: which requests each broker takes, and in which versions
  * (kafka-broker-api-versions). */
-#include "cmd/connect.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
 
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <string.h>
 

@@ -1,8 +1,8 @@
 /* broker: run a broker (kafka-server-start). */
-#include "cmd/command.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
 
 #include "base/say.h"
+#include "output/print.h"
 #include "server/server.h"
 
 #include <errno.h>

@@ -1,12 +1,12 @@
 /* cluster: the id of a cluster, its nodes, and forgetting one that is gone (kafka-cluster). */
-#include "cmd/argparse.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/notice.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/notice.h"
+#include "cmd/cli/output.h"
 
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 

@@ -1,16 +1,16 @@
 /* delete-records: delete the records of partitions before an offset (kafka-delete-records). */
-#include "cmd/connect.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/output.h"
-#include "cmd/partition_index.h"
-#include "cmd/print.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/text_file.h"
 #include "base/units.h"
 #include "client/admin.h"
+#include "client/partition_index.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <jansson.h>

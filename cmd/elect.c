@@ -1,13 +1,13 @@
 /* elect: have leaders of partitions elected (kafka-leader-election). */
-#include "cmd/connect.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
-#include "cmd/text_list.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
 
 #include "base/text_file.h"
+#include "base/text_list.h"
 #include "client/client.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <jansson.h>
 #include <stdlib.h>

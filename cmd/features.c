@@ -1,13 +1,13 @@
 /* features: what the nodes of a cluster support, and which levels it uses (kafka-features). */
-#include "cmd/argparse.h"
-#include "cmd/feature_levels.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/feature_levels.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
 
 #include "client/client.h"
 #include "metadata/features.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 /* log-dirs: what lies in the directories of brokers (kafka-log-dirs). */
-#include "cmd/connect.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
-#include "cmd/text_list.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
 
 #include "base/buf.h"
+#include "base/text_list.h"
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,5 +1,5 @@
 /* kavka: all commands in one binary. */
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 extern const struct command cmd_topics, cmd_producer, cmd_consumer, cmd_share_consumer, cmd_groups,
 	cmd_broker, cmd_storage, cmd_configs, cmd_offsets, cmd_delete_records, cmd_api_versions,

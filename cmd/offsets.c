@@ -1,15 +1,15 @@
 /* offsets: where partitions begin and end, or are at a time (kafka-get-offsets). */
-#include "cmd/connect.h"
-#include "cmd/filter.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/units.h"
 #include "client/admin.h"
+#include "format/filter.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,12 +1,12 @@
 /* profile: clusters by name (kaf's config, rpk's profile). */
-#include "cmd/profile.h"
-#include "cmd/connect.h"
-#include "cmd/json_out.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
-#include "cmd/redact.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/profile.h"
 
 #include "base/near.h"
+#include "output/json_out.h"
+#include "output/print.h"
+#include "output/redact.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -3,15 +3,15 @@
  * Each round reads the next batches of all partitions from every broker that has a replica, and
  * compares them as far as all replicas have them committed: they must end at the same offsets and
  * have the same checksums. The next round goes on behind what was compared. */
-#include "cmd/connect.h"
-#include "cmd/filter.h"
-#include "cmd/partition_index.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/signals.h"
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "client/partition_index.h"
 #include "config/config.h"
+#include "format/filter.h"
+#include "output/print.h"
 #include "wire/batch.h"
 
 #include <inttypes.h>

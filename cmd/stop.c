@@ -3,11 +3,11 @@
  * A broker is known by its command line, kavka's and Apache Kafka's alike. Which node it is and
  * what it does stands in the file that it was started with, and in its options, which are stronger.
  */
-#include "cmd/command.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
 
 #include "base/props.h"
 #include "base/text_file.h"
+#include "output/print.h"
 
 #include <ctype.h>
 #include <dirent.h>

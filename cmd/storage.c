@@ -1,12 +1,12 @@
 /* storage: format and inspect a broker's directories (kafka-storage). */
-#include "cmd/command.h"
-#include "cmd/feature_levels.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/feature_levels.h"
 
 #include "base/env.h"
 #include "base/uuid.h"
 #include "config/config.h"
 #include "metadata/storage_format.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 /* tokens: delegation tokens, passwords for a while that users give to their programs
  * (kafka-delegation-tokens).
  * Source: tools/src/main/java/org/apache/kafka/tools/DelegationTokenCommand.java */
-#include "cmd/connect.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
 
 #include "client/client.h"
+#include "output/json_out.h"
+#include "output/print.h"
 #include "wire/base64.h"
 
 #include <string.h>

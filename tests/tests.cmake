@@ -21,38 +21,33 @@ function(kavka_tests pattern)
 	endforeach()
 endfunction()
 
-kavka_tests(tests/unit/lib/base/test_*.c kavka_base)
-kavka_tests(tests/unit/lib/wire/test_*.c kavka_wire)
+foreach(folder base wire client output schema format monitor lab)
+	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_${folder})
+endforeach()
+# These also connect to a peer that uses OpenSSL directly.
+foreach(folder tls auth net)
+	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_net PkgConfig::openssl)
+endforeach()
+foreach(folder config metrics log metadata security replica coordinator raft control_plane txn
+	share group request api server)
+	kavka_tests(tests/unit/broker/${folder}/test_*.c kavka_broker_${folder})
+endforeach()
+kavka_tests(tests/unit/cmd/test_*.c kavka_cmd)
+kavka_tests(tests/unit/cmd/*/test_*.c kavka_cmd)
 kavka_tests(tests/wire/test_*.c kavka_wire)
 add_test(NAME wire.test_schema
 	COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/wire/test_schema.py)
-kavka_tests(tests/unit/lib/net/test_*.c kavka_net PkgConfig::openssl)
-kavka_tests(tests/unit/lib/client/test_*.c kavka_client)
-foreach(folder config metrics log metadata security replica coordinator raft control_plane txn
-	share group api server)
-	kavka_tests(tests/unit/broker/${folder}/test_*.c kavka_broker_${folder})
-endforeach()
-if(TARGET kavka_cmd)
-	kavka_tests(tests/unit/cmd/test_*.c kavka_cmd)
-	kavka_tests(tests/unit/cmd/*/test_*.c kavka_cmd)
-endif()
 
 add_test(NAME support.install-packages
 	COMMAND ${CMAKE_SOURCE_DIR}/tests/support/test-install-packages)
 
 if(KAVKA_FUZZ)
 	file(GLOB fuzz_sources CONFIGURE_DEPENDS tests/fuzz/fuzz_*.c)
-	# What is fuzzed of the commands, without the broker that kavka_cmd brings along.
-	file(GLOB fuzz_cmd_sources CONFIGURE_DEPENDS cmd/registry/avro_*.c cmd/registry/plain.c
-		cmd/registry/json_text.c cmd/registry/protobuf*.c)
-	add_library(kavka_fuzz_cmd STATIC EXCLUDE_FROM_ALL ${fuzz_cmd_sources} cmd/number_text.c)
-	target_include_directories(kavka_fuzz_cmd PUBLIC ${CMAKE_SOURCE_DIR})
-	target_link_libraries(kavka_fuzz_cmd PUBLIC kavka_wire)
 	foreach(source ${fuzz_sources})
 		get_filename_component(target ${source} NAME_WE)
 		add_executable(${target} ${source})
 		target_link_options(${target} PRIVATE -fsanitize=fuzzer)
-		target_link_libraries(${target} PRIVATE kavka_fuzz_cmd kavka_client)
+		target_link_libraries(${target} PRIVATE kavka_schema kavka_client)
 	endforeach()
 endif()
 
@@ -104,12 +99,11 @@ target_link_libraries(acl_cases PRIVATE kavka_broker_security)
 
 # The Avro codec, for tests/interop/avro/run.
 add_executable(avro_codec EXCLUDE_FROM_ALL tests/interop/avro/codec.c)
-target_include_directories(avro_codec PRIVATE ${CMAKE_SOURCE_DIR})
-target_link_libraries(avro_codec PRIVATE kavka_cmd)
+target_link_libraries(avro_codec PRIVATE kavka_schema)
 
 # The Protobuf codec as a filter, for tests/interop/protobuf/run.
 add_executable(protobuf_codec EXCLUDE_FROM_ALL tests/interop/protobuf/codec.c)
-target_link_libraries(protobuf_codec PRIVATE kavka_cmd)
+target_link_libraries(protobuf_codec PRIVATE kavka_schema)
 
 # The simulator: cores of the broker on a model of the world, without libuv.
 add_executable(sim_quorum tests/sim/quorum.c tests/sim/nodes.c tests/sim/packets.c tests/sim/disk.c

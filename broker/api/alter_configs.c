@@ -2,12 +2,12 @@
  * loggers, and whether it is the broker that was meant), applies changes of loggers, and sends the
  * rest to the controller, whose answers are put at their places among its own.
  * Source: core/src/main/scala/kafka/server/ConfigAdminManager.scala */
-#include "api/authorize.h"
 #include "api/broker_logger.h"
-#include "api/controller_request.h"
 #include "api/describe.h"
 #include "api/handlers.h"
 #include "controller/alter_configs.h"
+#include "request/authorize.h"
+#include "request/controller_request.h"
 #include "wire/codec.h"
 
 /* ---- What this broker judges ----------------------------------------------------------------- */

@@ -1,8 +1,8 @@
 /* DescribeClientQuotas, and the host name lookups of AlterClientQuotas.
  * Source: metadata/src/main/java/org/apache/kafka/image/ClientQuotasImage.java */
-#include "api/controller_request.h"
 #include "api/handlers.h"
 #include "metadata/image.h"
+#include "request/controller_request.h"
 #include "wire/codec.h"
 
 #include <arpa/inet.h>

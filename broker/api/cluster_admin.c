@@ -1,13 +1,13 @@
 /* What has to be done beside what the controller does: changes of topics are held against a quota,
  * and topics that the client may not change are answered here, behind the controller's answers. The
  * description of the quorum has to fit older versions. */
-#include "api/authorize.h"
-#include "api/controller_request.h"
 #include "api/handlers.h"
-#include "api/quotas.h"
 #include "base/clock.h"
 #include "base/map.h"
 #include "config/config.h"
+#include "request/authorize.h"
+#include "request/controller_request.h"
+#include "request/quotas.h"
 #include "wire/codec.h"
 
 /* ---- Topics ---------------------------------------------------------------------------------- */

@@ -1,11 +1,11 @@
 /* Delegation tokens: the controller makes and changes them, any broker tells who has which.
  * Source: core/src/main/scala/kafka/server/KafkaApis.scala */
-#include "api/authorize.h"
 #include "api/handlers.h"
 #include "base/mem.h"
 #include "config/config.h"
 #include "metadata/image.h"
 #include "metadata/token_hmac.h"
+#include "request/authorize.h"
 #include "security/sasl_session.h"
 #include "wire/acl.h"
 #include "wire/codec.h"

@@ -1,10 +1,10 @@
 /* DeleteRecords: moves the start of logs up, and waits until every live replica followed.
  * Source: ReplicaManager.deleteRecords, DelayedDeleteRecords. */
-#include "api/authorize.h"
-#include "api/fanout.h"
 #include "api/handlers.h"
-#include "api/partitions.h"
-#include "api/topic_list.h"
+#include "request/authorize.h"
+#include "request/fanout.h"
+#include "request/partitions.h"
+#include "request/topic_list.h"
 #include "wire/codec.h"
 
 struct delete_item {

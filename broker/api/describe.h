@@ -3,7 +3,7 @@
 #ifndef KAVKA_BROKER_API_DESCRIBE_H
 #define KAVKA_BROKER_API_DESCRIBE_H
 
-#include "api/partitions.h"
+#include "request/partitions.h"
 #include "wire/codec.h"
 
 /* Instead of the bits in a field AuthorizedOperations. */

@@ -1,10 +1,10 @@
 /* DescribeCluster and ApiVersions: what this broker and its cluster are. */
-#include "api/authorize.h"
-#include "control_plane/control.h"
 #include "api/describe.h"
 #include "api/handlers.h"
 #include "config/config.h"
+#include "control_plane/control.h"
 #include "metadata/features.h"
+#include "request/authorize.h"
 
 #include <stdatomic.h>
 

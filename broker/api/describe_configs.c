@@ -1,10 +1,10 @@
 /* DescribeConfigs, ListConfigResources.
  * Source: core/src/main/scala/kafka/server/{ConfigHelper,KafkaApis}.scala */
-#include "api/authorize.h"
 #include "api/broker_logger.h"
 #include "api/describe.h"
 #include "api/handlers.h"
 #include "config/config.h"
+#include "request/authorize.h"
 
 /* ---- DescribeConfigs ------------------------------------------------------------------------- */
 

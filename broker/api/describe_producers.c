@@ -1,11 +1,11 @@
 /* DescribeProducers: which producers a partition's log knows, and their open transactions.
  * Source: ReplicaManager.activeProducerState. */
-#include "api/authorize.h"
 #include "api/describe.h"
-#include "api/fanout.h"
 #include "api/handlers.h"
-#include "api/partitions.h"
-#include "api/topic_list.h"
+#include "request/authorize.h"
+#include "request/fanout.h"
+#include "request/partitions.h"
+#include "request/topic_list.h"
 #include "wire/codec.h"
 
 static void producer_add(void *ctx, const struct log_producer *p)

@@ -1,8 +1,8 @@
 /* DescribeTopicPartitions (KIP-966): topics page by page, with eligible leader replicas. */
-#include "api/authorize.h"
 #include "api/describe.h"
 #include "api/handlers.h"
 #include "config/config.h"
+#include "request/authorize.h"
 
 #include <stdlib.h>
 

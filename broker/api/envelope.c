@@ -4,11 +4,11 @@
  * An answer that says NOT_CONTROLLER anywhere is not given: the sender is told so instead, and asks
  * whoever is the controller now.
  * Source: server/.../EnvelopeUtils.java, network/Request.java */
-#include "api/controller_request.h"
 #include "api/handlers.h"
 #include "base/limits.h"
 #include "base/say.h"
 #include "control_plane/control.h"
+#include "request/controller_request.h"
 #include "wire/header.h"
 
 #include <arpa/inet.h>

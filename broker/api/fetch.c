@@ -11,12 +11,12 @@
  * the first is answered.
  *
  * Source: FetchManager, DelayedFetch, ReplicaManager.fetchMessages. */
-#include "api/authorize.h"
 #include "api/fetch_int.h"
 #include "api/handlers.h"
-#include "api/quotas.h"
-#include "api/topic_list.h"
 #include "config/config.h"
+#include "request/authorize.h"
+#include "request/quotas.h"
+#include "request/topic_list.h"
 
 #include <stdatomic.h>
 

@@ -4,8 +4,8 @@
 #define KAVKA_BROKER_API_FETCH_INT_H
 
 #include "api/fetch_session.h"
-#include "api/partitions.h"
-#include "api/request.h"
+#include "request/partitions.h"
+#include "request/request.h"
 
 struct fetch {
 	/* fixed while parts are called */

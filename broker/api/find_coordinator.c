@@ -1,10 +1,10 @@
 /* FindCoordinator: the leader of the partition that a group, a transaction or the state of a share
  * partition belongs to. */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
 #include "control_plane/control.h"
 #include "metadata/image.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
 #include "wire/codec.h"
 
 /* "group:topic id:partition" */

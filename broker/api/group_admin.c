@@ -1,9 +1,9 @@
 /* ListGroups, DescribeGroups, ConsumerGroupDescribe, DeleteGroups. */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
 #include "group/group.h"
-#include "api/topic_list.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
+#include "request/topic_list.h"
 #include "wire/codec.h"
 
 /* ---- ListGroups ---- */

@@ -1,10 +1,10 @@
 /* OffsetCommit, TxnOffsetCommit and OffsetDelete: which partitions there are, then the coordinator.
  */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
 #include "group/group.h"
 #include "metadata/image.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
 #include "wire/codec.h"
 
 /* ---- OffsetCommit ---- */

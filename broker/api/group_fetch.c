@@ -1,10 +1,10 @@
 /* OffsetFetch: one group (v1-7) or several (v8 and above), named partitions or all. */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
 #include "group/group.h"
-#include "api/topic_list.h"
 #include "metadata/image.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
+#include "request/topic_list.h"
 #include "wire/codec.h"
 
 /* ---- Answers ---- */

@@ -1,8 +1,8 @@
 /* JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat. */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
 #include "group/group.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
 #include "wire/codec.h"
 
 /* ---- Requests that wait for other members ---- */

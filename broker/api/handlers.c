@@ -1,7 +1,7 @@
 #include "api/handlers.h"
 
-#include "api/authorize.h"
-#include "api/controller_request.h"
+#include "request/authorize.h"
+#include "request/controller_request.h"
 #include "security/sasl_session.h"
 #include "wire/codec.h"
 

@@ -1,9 +1,9 @@
 /* The handlers of the APIs in apis.def, one file per family of requests. All have the same
- * contract: api/request.h. Each is called on the connection's shard. */
+ * contract: request/request.h. Each is called on the connection's shard. */
 #ifndef KAVKA_BROKER_API_HANDLERS_H
 #define KAVKA_BROKER_API_HANDLERS_H
 
-#include "api/request.h"
+#include "request/request.h"
 
 /* The handler of an API on a listener of this type (LISTENER_*); NULL: it is not served there.
  */

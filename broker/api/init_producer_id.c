@@ -1,10 +1,10 @@
 /* InitProducerId: a producer without transactions gets an id of this broker's block; the id and
  * epoch of one with a transactional id are its coordinator's to give. */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
 #include "config/config.h"
 #include "control_plane/control.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
 #include "txn/txn.h"
 #include "wire/codec.h"
 

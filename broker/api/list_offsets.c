@@ -1,10 +1,10 @@
 /* ListOffsets and OffsetForLeaderEpoch: offsets by time, and the ends of leader epochs.
  * Source: ReplicaManager.fetchOffset, lastOffsetForLeaderEpoch. */
-#include "api/authorize.h"
-#include "api/fanout.h"
 #include "api/handlers.h"
-#include "api/partitions.h"
-#include "api/topic_list.h"
+#include "request/authorize.h"
+#include "request/fanout.h"
+#include "request/partitions.h"
+#include "request/topic_list.h"
 #include "wire/codec.h"
 
 #define REPLICA_CONSUMER (-1)

@@ -1,10 +1,10 @@
 /* DescribeLogDirs and AlterReplicaLogDirs: where replicas lie on this node's disks.
  * Source: ReplicaManager.describeLogDirs, alterReplicaLogDirs. */
-#include "api/authorize.h"
-#include "api/fanout.h"
 #include "api/handlers.h"
-#include "api/partitions.h"
-#include "api/topic_list.h"
+#include "request/authorize.h"
+#include "request/fanout.h"
+#include "request/partitions.h"
+#include "request/topic_list.h"
 #include "wire/codec.h"
 
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* Metadata: brokers, topics, who leads; creation of topics that a client asks for. */
-#include "api/authorize.h"
 #include "api/describe.h"
 #include "api/handlers.h"
-#include "api/topic_list.h"
 #include "config/config.h"
 #include "control_plane/control.h"
+#include "request/authorize.h"
+#include "request/topic_list.h"
 
 static bool has_just_left(const struct control_wait *w, int32_t broker_id)
 {

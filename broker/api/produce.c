@@ -7,15 +7,15 @@
  * partition belongs to it (txn/verify.h).
  * Source: KafkaApis.handleProduceRequest, ReplicaManager.appendRecords.
  */
-#include "api/authorize.h"
-#include "api/fanout.h"
 #include "api/handlers.h"
-#include "api/partitions.h"
-#include "api/topic_list.h"
 #include "base/fault.h"
 #include "base/say.h"
 #include "config/config.h"
 #include "metrics/metrics.h"
+#include "request/authorize.h"
+#include "request/fanout.h"
+#include "request/partitions.h"
+#include "request/topic_list.h"
 #include "txn/verify.h"
 #include "wire/batch.h"
 #include "wire/codec.h"

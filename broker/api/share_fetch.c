@@ -14,13 +14,13 @@
  * If records are not in the page cache, another thread reads them first. While the memory for
  * copies is exhausted, nothing is taken, and the shard tries again after max.wait.ms.
  * Source: SharePartitionManager.java, DelayedShareFetch.java, KafkaApis.scala; KIP-932 */
-#include "api/authorize.h"
 #include "api/handlers.h"
-#include "api/partitions.h"
 #include "api/share_session.h"
-#include "api/topic_list.h"
 #include "metadata/image.h"
 #include "metrics/metrics.h"
+#include "request/authorize.h"
+#include "request/partitions.h"
+#include "request/topic_list.h"
 #include "share/partitions.h"
 #include "wire/codec.h"
 

@@ -1,11 +1,11 @@
 /* ShareGroupHeartbeat, ShareGroupDescribe, and the offsets of share groups. */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
-#include "api/partitions.h"
-#include "api/topic_list.h"
 #include "group/group.h"
 #include "metadata/image.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
+#include "request/partitions.h"
+#include "request/topic_list.h"
 #include "share/persister.h"
 #include "wire/codec.h"
 

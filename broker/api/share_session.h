@@ -16,7 +16,7 @@
 #ifndef KAVKA_BROKER_API_SHARE_SESSION_H
 #define KAVKA_BROKER_API_SHARE_SESSION_H
 
-#include "api/request.h"
+#include "request/request.h"
 
 #define SHARE_EPOCH_INITIAL 0
 #define SHARE_EPOCH_FINAL (-1)

@@ -2,9 +2,9 @@
  * ReadShareGroupStateSummary: what brokers ask the share coordinator. All five have a group's id
  * and topics with partitions, and answer each partition; what is said of one has the names of
  * struct share_state. So they are read and answered by their descriptors. */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
 #include "share/coordinator.h"
 #include "wire/codec.h"
 

@@ -1,14 +1,14 @@
 /* Kafka Streams applications with group.protocol=streams: StreamsGroupHeartbeat,
  * StreamsGroupDescribe, StreamsGroupTopologyDescriptionUpdate. */
-#include "api/authorize.h"
-#include "api/controller_request.h"
-#include "api/coordinator_request.h"
 #include "api/describe.h"
 #include "api/handlers.h"
-#include "api/topic_list.h"
 #include "config/config.h"
 #include "group/group.h"
 #include "metadata/image.h"
+#include "request/authorize.h"
+#include "request/controller_request.h"
+#include "request/coordinator_request.h"
+#include "request/topic_list.h"
 #include "wire/codec.h"
 
 #include <stdio.h>

@@ -5,13 +5,13 @@
  * A client instance belongs to one shard, as a partition with its id would, so that its state is
  * the same whichever connection it comes by. Source:
  * server/.../ClientMetricsManager.java */
-#include "api/fanout.h"
 #include "api/handlers.h"
 #include "api/telemetry.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "config/config.h"
+#include "request/fanout.h"
 #include "wire/compress.h"
 #include "wire/crc32c.h"
 

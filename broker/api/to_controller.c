@@ -1,6 +1,6 @@
 /* Handlers of the requests that the controller answers without any work on this node. */
-#include "api/controller_request.h"
 #include "api/handlers.h"
+#include "request/controller_request.h"
 
 void send_to_controller(struct request *r)
 {

@@ -1,10 +1,10 @@
 /* AddPartitionsToTxn, AddOffsetsToTxn, EndTxn, DescribeTransactions, ListTransactions. */
-#include "api/authorize.h"
-#include "api/coordinator_request.h"
 #include "api/handlers.h"
-#include "api/topic_list.h"
 #include "base/fault.h"
 #include "metadata/image.h"
+#include "request/authorize.h"
+#include "request/coordinator_request.h"
+#include "request/topic_list.h"
 #include "txn/txn.h"
 #include "wire/codec.h"
 

@@ -2,12 +2,12 @@
  * broker leads, and learns when it is committed there. In the partitions of groups that is the
  * group coordinator's work: the marker makes offsets valid.
  * Source: KafkaApis.handleWriteTxnMarkersRequest. */
-#include "api/authorize.h"
-#include "api/fanout.h"
 #include "api/handlers.h"
-#include "api/partitions.h"
-#include "group/group.h"
 #include "base/clock.h"
+#include "group/group.h"
+#include "request/authorize.h"
+#include "request/fanout.h"
+#include "request/partitions.h"
 #include "wire/batch.h"
 #include "wire/codec.h"
 

@@ -1,4 +1,4 @@
-#include "api/alter_isr.h"
+#include "control_plane/alter_isr.h"
 
 #include "base/arena.h"
 #include "base/mem.h"

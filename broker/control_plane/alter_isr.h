@@ -4,8 +4,8 @@
  * next one. Whatever cannot be decided (no controller, an answer that makes no sense) is asked
  * again after a moment, until the controller or newer metadata says what holds.
  * Source: server/.../DefaultAlterPartitionManager.java */
-#ifndef KAVKA_BROKER_API_ALTER_ISR_H
-#define KAVKA_BROKER_API_ALTER_ISR_H
+#ifndef KAVKA_BROKER_CONTROL_PLANE_ALTER_ISR_H
+#define KAVKA_BROKER_CONTROL_PLANE_ALTER_ISR_H
 
 struct alter_isr;
 struct partition;

@@ -1,11 +1,11 @@
-#include "api/assign_dirs.h"
+#include "control_plane/assign_dirs.h"
 
-#include "shard/shard.h"
 #include "base/arena.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "control_plane/control.h"
 #include "replica/replica.h"
+#include "shard/shard.h"
 #include "wire/codec.h"
 #include "wire/messages.h"
 

@@ -2,8 +2,8 @@
  * says: one AssignReplicasToDirs for all that a shard chooses in one turn, sent again after a while
  * if the controller could not take it.
  * Source: server/AssignmentsManager.java */
-#ifndef KAVKA_BROKER_API_ASSIGN_DIRS_H
-#define KAVKA_BROKER_API_ASSIGN_DIRS_H
+#ifndef KAVKA_BROKER_CONTROL_PLANE_ASSIGN_DIRS_H
+#define KAVKA_BROKER_CONTROL_PLANE_ASSIGN_DIRS_H
 
 struct dir_batch;
 struct partition;

@@ -1,11 +1,11 @@
-#include "server/scrape.h"
+#include "exporter/scrape.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "exporter/scrape_int.h"
 #include "log/log.h"
 #include "metrics/text.h"
 #include "replica/replica.h"
-#include "server/scrape_int.h"
 
 #include <math.h>
 #include <stdlib.h>

@@ -2,8 +2,8 @@
  *
  * Shards copy numbers only; sorting and printing is for the caller's thread. Rates and quantiles
  * are those since a scrape of half a minute ago or more, so it remembers two. */
-#ifndef KAVKA_BROKER_SERVER_SCRAPE_H
-#define KAVKA_BROKER_SERVER_SCRAPE_H
+#ifndef KAVKA_BROKER_EXPORTER_SCRAPE_H
+#define KAVKA_BROKER_EXPORTER_SCRAPE_H
 
 #include "base/buf.h"
 #include "metadata/image.h"

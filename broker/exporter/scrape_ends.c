@@ -1,7 +1,7 @@
 /* Where partitions end that groups of this broker read, and that have no replica here: their
  * leaders say it. One that does not answer soon is not waited for: whoever scrapes wants to hear of
  * the others above all then. */
-#include "server/scrape_int.h"
+#include "exporter/scrape_int.h"
 
 #include "base/mem.h"
 

@@ -1,12 +1,12 @@
 /* What one look at /metrics gathers (scrape.c) and prints (scrape_print.c). */
-#ifndef KAVKA_BROKER_SERVER_SCRAPE_INT_H
-#define KAVKA_BROKER_SERVER_SCRAPE_INT_H
+#ifndef KAVKA_BROKER_EXPORTER_SCRAPE_INT_H
+#define KAVKA_BROKER_EXPORTER_SCRAPE_INT_H
 
 #include "api/fetch_session.h"
 #include "control_plane/control.h"
 #include "coordinator/node_queue.h"
+#include "exporter/scrape.h"
 #include "group/group.h"
-#include "server/scrape.h"
 
 struct scraped_partition {
 	struct str topic;

@@ -1,4 +1,4 @@
-#include "server/scrape_int.h"
+#include "exporter/scrape_int.h"
 
 #include "base/clock.h"
 #include "config/config.h"

@@ -1,9 +1,9 @@
-#include "api/authorize.h"
+#include "request/authorize.h"
 
-#include "api/controller_request.h"
 #include "base/map.h"
 #include "base/say.h"
 #include "metrics/metrics.h"
+#include "request/controller_request.h"
 #include "security/authorizer.h"
 
 #include <stdio.h>

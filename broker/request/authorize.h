@@ -4,11 +4,11 @@
  * handler is called. Handlers ask for the topics, groups and transactional ids that a request
  * names. They do so on the connection's shard.
  * Source: server/.../AuthHelper.java */
-#ifndef KAVKA_BROKER_API_AUTHORIZE_H
-#define KAVKA_BROKER_API_AUTHORIZE_H
+#ifndef KAVKA_BROKER_REQUEST_AUTHORIZE_H
+#define KAVKA_BROKER_REQUEST_AUTHORIZE_H
 
-#include "api/request.h"
 #include "metadata/image.h"
+#include "request/request.h"
 #include "wire/acl.h"
 
 /* One of the Raft requests that a controller must serve before its metadata is current. */

@@ -1,4 +1,4 @@
-#include "api/controller_request.h"
+#include "request/controller_request.h"
 
 #include "wire/codec.h"
 

@@ -10,11 +10,11 @@
  * What came to the controllers' listener is refused where the active controller is not here; all
  * else goes to whoever it is. `finish` (NULL: nothing to do) runs on the connection's shard. The
  * request is held until it has returned. */
-#ifndef KAVKA_BROKER_API_CONTROLLER_REQUEST_H
-#define KAVKA_BROKER_API_CONTROLLER_REQUEST_H
+#ifndef KAVKA_BROKER_REQUEST_CONTROLLER_REQUEST_H
+#define KAVKA_BROKER_REQUEST_CONTROLLER_REQUEST_H
 
-#include "api/request.h"
 #include "control_plane/control.h"
+#include "request/request.h"
 
 struct controller_request {
 	struct controller_op op;

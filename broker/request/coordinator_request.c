@@ -1,8 +1,8 @@
-#include "api/coordinator_request.h"
+#include "request/coordinator_request.h"
 
-#include "api/authorize.h"
 #include "group/group.h"
 #include "metadata/image.h"
+#include "request/authorize.h"
 #include "share/coordinator.h"
 #include "txn/txn.h"
 

@@ -1,10 +1,10 @@
 /* What a request asks of a coordinator: taken to the shard of the partition that a group or a
  * transaction belongs to, and back. */
-#ifndef KAVKA_BROKER_API_COORDINATOR_REQUEST_H
-#define KAVKA_BROKER_API_COORDINATOR_REQUEST_H
+#ifndef KAVKA_BROKER_REQUEST_COORDINATOR_REQUEST_H
+#define KAVKA_BROKER_REQUEST_COORDINATOR_REQUEST_H
 
-#include "api/request.h"
 #include "coordinator/coordinator.h"
+#include "request/request.h"
 
 /* Groups that one request may name; others are refused: each takes a few kilobytes on its way. */
 #define REQUEST_GROUPS_MAX 100000

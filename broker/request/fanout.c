@@ -1,4 +1,4 @@
-#include "api/fanout.h"
+#include "request/fanout.h"
 
 #include "metrics/metrics.h"
 

@@ -11,10 +11,10 @@
  * calls fanout_wait(), and fanout_waited() when it is done. When all parts are back, `done` runs on
  * the connection's shard: in a later turn, or at once if there are no items. The request is held
  * until `done` has returned. */
-#ifndef KAVKA_BROKER_API_FANOUT_H
-#define KAVKA_BROKER_API_FANOUT_H
+#ifndef KAVKA_BROKER_REQUEST_FANOUT_H
+#define KAVKA_BROKER_REQUEST_FANOUT_H
 
-#include "api/request.h"
+#include "request/request.h"
 
 struct fanout;
 struct fanout_part;

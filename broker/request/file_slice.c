@@ -1,5 +1,5 @@
 /* Records of a response that stay in their segment file until they are sent. */
-#include "api/request.h"
+#include "request/request.h"
 
 /* Never touched: its address marks a slice whose `data` is a struct file_range. */
 static struct buf file_slice_mark;

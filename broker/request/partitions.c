@@ -1,4 +1,4 @@
-#include "api/partitions.h"
+#include "request/partitions.h"
 
 struct partition *partition_find(struct shard *on, struct uuid topic_id, int32_t index,
 				 enum kafka_error *error)

@@ -1,10 +1,10 @@
 /* What handlers about partitions share: finding them in image and replica set, errors, hints. */
-#ifndef KAVKA_BROKER_API_PARTITIONS_H
-#define KAVKA_BROKER_API_PARTITIONS_H
+#ifndef KAVKA_BROKER_REQUEST_PARTITIONS_H
+#define KAVKA_BROKER_REQUEST_PARTITIONS_H
 
-#include "api/request.h"
 #include "metadata/image.h"
 #include "replica/replica.h"
+#include "request/request.h"
 
 /* On the owner's shard. The partition, or NULL with *error: UNKNOWN_TOPIC_OR_PARTITION if the
  * shard's image has none, NOT_LEADER_OR_FOLLOWER if it is on other nodes (or not opened yet). */

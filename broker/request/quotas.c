@@ -1,4 +1,4 @@
-#include "api/quotas.h"
+#include "request/quotas.h"
 
 #include "base/list.h"
 #include "base/map.h"

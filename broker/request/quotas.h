@@ -16,8 +16,8 @@
  * come to it.
  * Source: server/.../quota/ClientQuotaManager.java, QuotaUtils.java,
  * clients/.../metrics/stats/Rate.java */
-#ifndef KAVKA_BROKER_API_QUOTAS_H
-#define KAVKA_BROKER_API_QUOTAS_H
+#ifndef KAVKA_BROKER_REQUEST_QUOTAS_H
+#define KAVKA_BROKER_REQUEST_QUOTAS_H
 
 #include "base/buf.h"
 #include "base/check.h"

@@ -14,8 +14,8 @@
  *
  * Life: a request lives until its response has left, also when its connection is gone meanwhile:
  * parts always come back, the response is then dropped. */
-#ifndef KAVKA_BROKER_API_REQUEST_H
-#define KAVKA_BROKER_API_REQUEST_H
+#ifndef KAVKA_BROKER_REQUEST_REQUEST_H
+#define KAVKA_BROKER_REQUEST_REQUEST_H
 
 #include "shard/shard.h"
 #include "base/arena.h"

@@ -1,5 +1,5 @@
 /* request_forward(): a stand-in runs the handler on another shard. */
-#include "api/request.h"
+#include "request/request.h"
 
 struct forwarded {
 	struct shard_call call, abandon;

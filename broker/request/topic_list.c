@@ -1,4 +1,4 @@
-#include "api/topic_list.h"
+#include "request/topic_list.h"
 
 #include "base/map.h"
 #include "base/uuid.h"

@@ -7,10 +7,10 @@
  *		.partition_size = sizeof(struct delete_records_request_partition)};
  *	if (!topic_list_take(r, &list, body->topics, &body->topics_count))
  *		return; */
-#ifndef KAVKA_BROKER_API_TOPIC_LIST_H
-#define KAVKA_BROKER_API_TOPIC_LIST_H
+#ifndef KAVKA_BROKER_REQUEST_TOPIC_LIST_H
+#define KAVKA_BROKER_REQUEST_TOPIC_LIST_H
 
-#include "api/request.h"
+#include "request/request.h"
 
 #include <stddef.h>
 #include <stdint.h>

@@ -1,8 +1,8 @@
 #include "security/jwks.h"
 
+#include "auth/web.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "net/web.h"
 #include "security/refresh.h"
 
 #define SAY_PLACE "broker/oauth"

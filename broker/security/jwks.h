@@ -4,8 +4,8 @@
 #ifndef KAVKA_BROKER_SECURITY_JWKS_H
 #define KAVKA_BROKER_SECURITY_JWKS_H
 
-#include "net/jaas.h"
-#include "net/jwk.h"
+#include "auth/jaas.h"
+#include "auth/jwk.h"
 
 struct jwks_config {
 	const char *url;         /* https, http or file */

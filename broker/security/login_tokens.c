@@ -1,9 +1,9 @@
 #include "security/login_tokens.h"
 
+#include "auth/jwt.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "net/jwt.h"
 #include "security/refresh.h"
 #include "security/sasl_listener.h"
 

@@ -5,8 +5,8 @@
 #ifndef KAVKA_BROKER_SECURITY_LOGIN_TOKENS_H
 #define KAVKA_BROKER_SECURITY_LOGIN_TOKENS_H
 
+#include "auth/bearer.h"
 #include "config/config.h"
-#include "net/bearer.h"
 
 struct login_tokens;
 

@@ -2,9 +2,9 @@
 #ifndef KAVKA_BROKER_SECURITY_OAUTH_H
 #define KAVKA_BROKER_SECURITY_OAUTH_H
 
-#include "net/jaas.h"
-#include "net/jwt.h"
-#include "net/sasl_server.h"
+#include "auth/jaas.h"
+#include "auth/jwt.h"
+#include "auth/sasl_server.h"
 #include "security/jwks.h"
 
 /* Tokens without a signature, for development: anybody can make one. JAAS options

@@ -1,9 +1,9 @@
 #include "security/sasl_listener.h"
 
+#include "auth/bearer.h"
+#include "auth/sasl_server.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "net/bearer.h"
-#include "net/sasl_server.h"
 #include "security/token_credentials.h"
 
 #include <ctype.h>

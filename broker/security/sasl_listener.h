@@ -8,11 +8,11 @@
 #ifndef KAVKA_BROKER_SECURITY_SASL_LISTENER_H
 #define KAVKA_BROKER_SECURITY_SASL_LISTENER_H
 
+#include "auth/jaas.h"
+#include "auth/kerberos.h"
+#include "auth/kerberos_rules.h"
+#include "auth/sasl.h"
 #include "config/config.h"
-#include "net/jaas.h"
-#include "net/kerberos.h"
-#include "net/kerberos_rules.h"
-#include "net/sasl.h"
 #include "security/oauth.h"
 
 struct sasl_mechanism {

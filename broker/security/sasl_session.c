@@ -1,8 +1,8 @@
 #include "security/sasl_session.h"
 
+#include "auth/sasl_server.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "net/sasl_server.h"
 #include "security/oauth.h"
 #include "security/token_credentials.h"
 

@@ -3,7 +3,7 @@
 #ifndef KAVKA_BROKER_SECURITY_TOKEN_CREDENTIALS_H
 #define KAVKA_BROKER_SECURITY_TOKEN_CREDENTIALS_H
 
-#include "net/sasl.h"
+#include "auth/sasl.h"
 
 #define TOKEN_SALT_BYTES 16
 #define TOKEN_ITERATIONS 4096

@@ -1,6 +1,6 @@
 /* Tells the other nodes of the cluster from clients, with which they may share a listener. A node
  * sends a request that is meant for nodes only, and has CLUSTER_ACTION. */
-#include "api/authorize.h"
+#include "request/authorize.h"
 #include "server/server_conn.h"
 
 static bool is_sent_by_nodes(const struct request *r)

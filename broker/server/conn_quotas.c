@@ -1,11 +1,11 @@
 #include "server/conn_quotas.h"
 
-#include "api/quotas.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "metadata/image.h"
 #include "net/conn.h"
+#include "request/quotas.h"
 #include "server/server_conn.h"
 
 #include <stdio.h>

@@ -4,8 +4,8 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "exporter/scrape.h"
 #include "net/http_port.h"
-#include "server/scrape.h"
 #include "wire/compress.h"
 
 #include <stdio.h>

@@ -5,8 +5,8 @@
 #define KAVKA_BROKER_SERVER_LISTENER_TLS_H
 
 #include "config/config.h"
-#include "net/tls.h"
 #include "server/principal.h"
+#include "tls/tls.h"
 
 #include <stdatomic.h>
 

@@ -1,5 +1,5 @@
 /* Shows the server's connections, shards and state to the metrics exporter. */
-#include "server/scrape.h"
+#include "exporter/scrape.h"
 #include "server/server_int.h"
 
 _Static_assert(SERVER_LISTENERS_MAX <= METRICS_LISTENER_COUNT, "every listener has its metrics");

@@ -1,19 +1,19 @@
 #include "server/server_int.h"
 
-#include "api/alter_isr.h"
-#include "api/assign_dirs.h"
-#include "api/quotas.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "control_plane/alter_isr.h"
+#include "control_plane/assign_dirs.h"
 #include "group/group.h"
-#include "share/coordinator.h"
+#include "metadata/storage_format.h"
+#include "replica/replica.h"
+#include "request/quotas.h"
 #include "security/authorizer.h"
 #include "security/login_tokens.h"
 #include "server/request_memory.h"
+#include "share/coordinator.h"
 #include "txn/txn.h"
-#include "metadata/storage_format.h"
-#include "replica/replica.h"
 
 #include <errno.h>
 #include <signal.h>

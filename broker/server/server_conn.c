@@ -1,11 +1,11 @@
 #include "server_conn.h"
 
 #include "api/handlers.h"
-#include "api/quotas.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "request/quotas.h"
 #include "server/conn_count.h"
 #include "server/request_memory.h"
 #include "server/server_int.h"

@@ -3,8 +3,8 @@
 #ifndef KAVKA_BROKER_SERVER_SERVER_CONN_H
 #define KAVKA_BROKER_SERVER_SERVER_CONN_H
 
-#include "api/request.h"
 #include "net/conn.h"
+#include "request/request.h"
 #include "security/sasl_session.h"
 #include "server/listener.h"
 #include "server/shard_int.h"

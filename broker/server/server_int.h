@@ -2,13 +2,13 @@
 #ifndef KAVKA_BROKER_SERVER_SERVER_INT_H
 #define KAVKA_BROKER_SERVER_SERVER_INT_H
 
-#include "api/request.h"
 #include "config/config.h"
 #include "control_plane/control.h"
 #include "log/log_dir.h"
 #include "metadata/image.h"
 #include "metrics/metrics.h"
 #include "replica/throttle.h"
+#include "request/request.h"
 #include "server/listener.h"
 #include "server/listener_tls.h"
 #include "server/server.h"

@@ -2,23 +2,23 @@
  * start has nothing to recover. */
 #include "server/server_int.h"
 
-#include "api/alter_isr.h"
-#include "api/assign_dirs.h"
 #include "api/fetch_session.h"
+#include "api/share_session.h"
 #include "api/telemetry.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "control_plane/alter_isr.h"
+#include "control_plane/assign_dirs.h"
 #include "group/group.h"
-#include "api/share_session.h"
+#include "replica/replica.h"
+#include "security/authorizer.h"
 #include "share/coordinator.h"
 #include "share/dead_letters.h"
 #include "share/partitions.h"
 #include "share/persister.h"
-#include "security/authorizer.h"
 #include "txn/txn.h"
 #include "txn/verify.h"
-#include "replica/replica.h"
 
 #define SAY_PLACE "broker/server"
 

@@ -36,9 +36,9 @@ struct share_partitions;        /* share/partitions.h: what share groups read he
 struct fetch_sessions;		/* api/fetch_session.h */
 struct share_sessions;
 struct telemetry;		/* api/telemetry.h */
-struct dir_batch;		/* api/assign_dirs.h */
-struct alter_isr;		/* api/alter_isr.h */
-struct quotas;			/* api/quotas.h */
+struct dir_batch;		/* control_plane/assign_dirs.h */
+struct alter_isr;		/* control_plane/alter_isr.h */
+struct quotas;			/* request/quotas.h */
 
 /* Keys of APIs are below. */
 #define SHARD_APIS 128

@@ -1,12 +1,12 @@
 /* acls: list, add and remove access control lists (kafka-acls). */
 #include "cmd/acls/acls_int.h"
-#include "cmd/escape.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 
 #include "base/mem.h"
 #include "client/client.h"
+#include "output/escape.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -2,8 +2,8 @@
 #ifndef KAVKA_CMD_ACLS_ACLS_INT_H
 #define KAVKA_CMD_ACLS_ACLS_INT_H
 
-#include "cmd/connect.h"
-#include "cmd/output.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
 
 #include "wire/acl.h"
 

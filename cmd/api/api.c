@@ -1,11 +1,11 @@
 /* api: any request of the protocol as JSON, the answer as JSON. */
 #include "cmd/api/api_int.h"
-#include "cmd/hex_dump.h"
-#include "cmd/print.h"
 
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/near.h"
+#include "output/hex_dump.h"
+#include "output/print.h"
 #include "wire/errors.h"
 #include "wire/header.h"
 #include "wire/json.h"

@@ -1,9 +1,9 @@
 /* Bytes that were captured elsewhere: --decode. */
 #include "cmd/api/api_int.h"
-#include "cmd/hex_dump.h"
 
 #include "base/mem.h"
 #include "base/text_file.h"
+#include "output/hex_dump.h"
 #include "wire/header.h"
 #include "wire/json.h"
 

@@ -3,8 +3,8 @@
 #ifndef KAVKA_CMD_API_INT_H
 #define KAVKA_CMD_API_INT_H
 
-#include "cmd/connect.h"
-#include "cmd/output.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
 
 #include "wire/api.h"
 #include "wire/codec.h"

@@ -1,8 +1,8 @@
 /* What there is: the list of requests, the fields of one, a request to fill in. */
 #include "cmd/api/api_int.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
 
+#include "output/json_out.h"
+#include "output/print.h"
 #include "wire/json.h"
 
 #include <ctype.h>

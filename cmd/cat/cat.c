@@ -1,14 +1,14 @@
 /* `kavka cat`: the records of partition directories, with no broker. */
 #include "cmd/cat/cat_int.h"
-#include "cmd/connect.h"
-#include "cmd/consumer/template.h"
-#include "cmd/print.h"
+#include "cmd/cli/connect.h"
 
 #include "base/clock.h"
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/props.h"
 #include "base/units.h"
+#include "format/template.h"
+#include "output/print.h"
 
 #include <dirent.h>
 #include <errno.h>

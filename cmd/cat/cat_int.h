@@ -2,12 +2,13 @@
 #ifndef KAVKA_CMD_CAT_INT_H
 #define KAVKA_CMD_CAT_INT_H
 
-#include "cmd/command.h"
-#include "cmd/consumer/formatter.h"
-#include "cmd/consumer/grep.h"
-#include "cmd/dump/segment_file.h"
-#include "cmd/registry_opts.h"
-#include "cmd/output.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/registry_opts.h"
+
+#include "format/formatter.h"
+#include "format/grep.h"
+#include "wire/segment_file.h"
 
 struct cat_args {
 	struct opt_list topics;

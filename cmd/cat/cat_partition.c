@@ -1,8 +1,8 @@
 /* The records of one partition: its segments one after the other, up to what is whole. */
 #include "cmd/cat/cat_int.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
+#include "output/print.h"
 #include "wire/old_batch.h"
 
 #include <dirent.h>

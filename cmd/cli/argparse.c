@@ -1,8 +1,8 @@
-#include "cmd/argparse.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/kafka_error.h"
 
 #include "client/admin.h"
+#include "output/print.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,9 +1,9 @@
 /* What the tools have in common that ask brokers or controllers about the cluster: the options that
  * name either, and how Apache's tools of that family tell what they refuse. */
-#ifndef KAVKA_CMD_ARGPARSE_H
-#define KAVKA_CMD_ARGPARSE_H
+#ifndef KAVKA_CMD_CLI_ARGPARSE_H
+#define KAVKA_CMD_CLI_ARGPARSE_H
 
-#include "cmd/connect.h"
+#include "cmd/cli/connect.h"
 
 /* OPTS_CLUSTER with --bootstrap-controller, and one-letter names (0: none) for that and for
  * --command-config. */

@@ -9,8 +9,8 @@
  * Under Apache's name (`run->is_apache`) a command speaks as Apache's tool does: same texts, same
  * streams, same exit codes. Under kavka's name it says errors in one line on stderr and its exit
  * code tells what went wrong. */
-#ifndef KAVKA_CMD_COMMAND_H
-#define KAVKA_CMD_COMMAND_H
+#ifndef KAVKA_CMD_CLI_COMMAND_H
+#define KAVKA_CMD_CLI_COMMAND_H
 
 #include "base/arena.h"
 #include "base/err.h"

@@ -5,14 +5,14 @@
  * file names. Topics and groups come from the
  * cluster, with a short limit of time and without any complaint. Words and candidates are unquoted:
  * quoting is the shell's part. */
-#include "cmd/command.h"
-#include "cmd/connect.h"
-#include "cmd/escape.h"
-#include "cmd/lab/lab.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
 
 #include "base/buf.h"
 #include "config/config.h"
+#include "lab/lab.h"
+#include "output/escape.h"
+#include "output/print.h"
 #include "wire/api.h"
 
 #include <string.h>

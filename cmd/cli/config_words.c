@@ -1,8 +1,8 @@
-#include "cmd/config_words.h"
-#include "cmd/print.h"
+#include "cmd/cli/config_words.h"
 
 #include "base/near.h"
 #include "base/units.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdio.h>

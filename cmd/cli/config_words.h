@@ -1,7 +1,7 @@
 /* Names and values of configs as people know them: under kavka's own names only, Apache's tools
  * take what brokers take. */
-#ifndef KAVKA_CMD_CONFIG_WORDS_H
-#define KAVKA_CMD_CONFIG_WORDS_H
+#ifndef KAVKA_CMD_CLI_CONFIG_WORDS_H
+#define KAVKA_CMD_CLI_CONFIG_WORDS_H
 
 #include "config/config.h"
 

@@ -1,5 +1,5 @@
-#include "cmd/connect.h"
-#include "cmd/profile.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/profile.h"
 
 #include "base/mem.h"
 #include "base/near.h"

@@ -7,10 +7,10 @@
  * The other keys of a profile go with its servers: the credentials of one cluster are not sent to
  * another. Only a profile named by --profile counts also when the servers are named elsewhere. The
  * config file wins over the profile, key by key, and --command-property over both. */
-#ifndef KAVKA_CMD_CONNECT_H
-#define KAVKA_CMD_CONNECT_H
+#ifndef KAVKA_CMD_CLI_CONNECT_H
+#define KAVKA_CMD_CLI_CONNECT_H
 
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 #include "client/client.h"
 

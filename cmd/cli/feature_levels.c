@@ -1,8 +1,8 @@
-#include "cmd/feature_levels.h"
-#include "cmd/print.h"
+#include "cmd/cli/feature_levels.h"
 
 #include "base/mem.h"
 #include "metadata/features.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,6 +1,6 @@
 /* What this program knows of features: which levels a release brings, and what a level needs. */
-#ifndef KAVKA_CMD_FEATURE_LEVELS_H
-#define KAVKA_CMD_FEATURE_LEVELS_H
+#ifndef KAVKA_CMD_CLI_FEATURE_LEVELS_H
+#define KAVKA_CMD_CLI_FEATURE_LEVELS_H
 
 #include "base/err.h"
 

@@ -1,14 +1,14 @@
 /* From argv to a running command. */
-#include "cmd/command.h"
-#include "cmd/old_names.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
-#include "cmd/version.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/old_names.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/version.h"
 
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/say.h"
 #include "client/client.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <fcntl.h>

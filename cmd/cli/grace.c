@@ -1,4 +1,4 @@
-#include "cmd/grace.h"
+#include "cmd/cli/grace.h"
 
 #define GRACE_STEP_MS 1000
 

@@ -1,8 +1,8 @@
 /* The time that a command has to finish its work after it was told to stop. When it is over, the
  * waits of its clients are interrupted, and again each second: no broker can keep the command from
  * ending, and each remaining step of the shutdown still gets its chance. */
-#ifndef KAVKA_CMD_GRACE_H
-#define KAVKA_CMD_GRACE_H
+#ifndef KAVKA_CMD_CLI_GRACE_H
+#define KAVKA_CMD_CLI_GRACE_H
 
 #include "client/client.h"
 

@@ -1,4 +1,4 @@
-#include "cmd/guide.h"
+#include "cmd/cli/guide.h"
 
 #include <string.h>
 

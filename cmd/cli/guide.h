@@ -1,9 +1,9 @@
 /* What the help of a command begins with, and the order of its options: what people do most often
  * comes first. */
-#ifndef KAVKA_CMD_GUIDE_H
-#define KAVKA_CMD_GUIDE_H
+#ifndef KAVKA_CMD_CLI_GUIDE_H
+#define KAVKA_CMD_CLI_GUIDE_H
 
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 #define GUIDE_EXAMPLES_MAX 3
 #define GUIDE_TASKS_MAX 8

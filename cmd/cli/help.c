@@ -1,9 +1,9 @@
 /* What a command says when it cannot do its work, and its exit codes. */
-#include "cmd/command.h"
-#include "cmd/connect.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
 
 #include "base/buf.h"
+#include "output/print.h"
 #include "wire/errors.h"
 
 #include <string.h>

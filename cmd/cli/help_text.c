@@ -1,12 +1,12 @@
 /* The help of a command. Under Apache's name it is what Apache's tool has: all options in the order
  * of their names. Under kavka's it begins with examples, and the options stand by what they are for
  * (guide.h); at a terminal the first screen has the most used ones. */
-#include "cmd/command.h"
-#include "cmd/guide.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/guide.h"
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "output/print.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-#include "cmd/kafka_error.h"
+#include "cmd/cli/kafka_error.h"
 
 #include "wire/errors.h"
 

@@ -1,7 +1,7 @@
 /* Answers of the broker as errors of a run: the broker's own words, and Java's class names, for
  * which scripts look in the output of Apache's tools. */
-#ifndef KAVKA_CMD_KAFKA_ERROR_H
-#define KAVKA_CMD_KAFKA_ERROR_H
+#ifndef KAVKA_CMD_CLI_KAFKA_ERROR_H
+#define KAVKA_CMD_CLI_KAFKA_ERROR_H
 
 #include "base/buf.h"
 #include "base/err.h"

@@ -1,9 +1,9 @@
 /* The manual's option lists, as mdoc(7). */
-#include "cmd/command.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
 
 #include "base/buf.h"
 #include "config/config.h"
+#include "output/print.h"
 
 #include <string.h>
 

@@ -1,6 +1,7 @@
-#include "cmd/notice.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/notice.h"
+#include "cmd/cli/output.h"
+
+#include "output/print.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,8 +1,8 @@
 /* What Apache's console tools say beside their data about options under old names. */
-#ifndef KAVKA_CMD_NOTICE_H
-#define KAVKA_CMD_NOTICE_H
+#ifndef KAVKA_CMD_CLI_NOTICE_H
+#define KAVKA_CMD_CLI_NOTICE_H
 
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 /* A line about an old spelling. Apache's tools print it to stdout, into the data; under kavka's own
  * names it goes to stderr. */

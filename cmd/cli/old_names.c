@@ -1,8 +1,8 @@
 /* Scripts of Apache Kafka that are no tools of their own, but stand in many tutorials. */
-#include "cmd/old_names.h"
-#include "cmd/print.h"
+#include "cmd/cli/old_names.h"
 
 #include "base/check.h"
+#include "output/print.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /* Names that only scripts and tutorials of older releases call: `kafka-run-class CLASS ...`, which
  * starts the tool of that class, and ZooKeeper's, which are told what to do instead. */
-#ifndef KAVKA_CMD_OLD_NAMES_H
-#define KAVKA_CMD_OLD_NAMES_H
+#ifndef KAVKA_CMD_CLI_OLD_NAMES_H
+#define KAVKA_CMD_CLI_OLD_NAMES_H
 
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 enum old_name {
 	OLD_NAME_NONE,		/* none of these */

@@ -1,6 +1,6 @@
 /* The option parser: one pass over argv, driven by the command's table. Its token rules are those
  * of the parsers that Apache's tools use: jopt-simple 5 and argparse4j 0.7. */
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 #include "base/buf.h"
 #include "base/mem.h"

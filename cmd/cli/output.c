@@ -1,5 +1,6 @@
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/output.h"
+
+#include "output/print.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -12,11 +12,12 @@
  * stdout is for data. What only tells that something was done goes through output_say() (stdout,
  * as Apache's tools have it) or output_note() (stderr); --quiet silences both. Errors are printed
  * by help_failure() whatever was asked for. */
-#ifndef KAVKA_CMD_OUTPUT_H
-#define KAVKA_CMD_OUTPUT_H
+#ifndef KAVKA_CMD_CLI_OUTPUT_H
+#define KAVKA_CMD_CLI_OUTPUT_H
 
-#include "cmd/command.h"
-#include "cmd/grid.h"
+#include "cmd/cli/command.h"
+
+#include "output/grid.h"
 
 enum output_format {
 	OUTPUT_TEXT,	/* as Apache's tool prints it */

@@ -1,13 +1,13 @@
 /* kavka help: what commands there are, the options of one, and what is made from the tables. */
-#include "cmd/command.h"
-#include "cmd/old_names.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/old_names.h"
+#include "cmd/cli/output.h"
 
 #include "base/buf.h"
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/near.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -22,8 +22,8 @@
  *	rc = profiles_use(p, "lab", &err);
  *	rc = profiles_save(p, &err);
  *	profiles_free(p); */
-#ifndef KAVKA_CMD_PROFILE_H
-#define KAVKA_CMD_PROFILE_H
+#ifndef KAVKA_CMD_CLI_PROFILE_H
+#define KAVKA_CMD_CLI_PROFILE_H
 
 #include "base/err.h"
 #include "base/props.h"

@@ -1,5 +1,5 @@
 /* The file of profiles is kept as its lines; each change touches only the lines it is about. */
-#include "cmd/profile.h"
+#include "cmd/cli/profile.h"
 
 #include "base/buf.h"
 #include "base/limits.h"

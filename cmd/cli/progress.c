@@ -1,8 +1,8 @@
-#include "cmd/progress.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/progress.h"
+#include "cmd/cli/output.h"
 
 #include "base/clock.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -6,8 +6,8 @@
  *	progress_end(&p);					// the line is gone again
  *
  * Before other lines are printed to the same terminal: progress_hide(). One thread. */
-#ifndef KAVKA_CMD_PROGRESS_H
-#define KAVKA_CMD_PROGRESS_H
+#ifndef KAVKA_CMD_CLI_PROGRESS_H
+#define KAVKA_CMD_CLI_PROGRESS_H
 
 #include <stdbool.h>
 #include <stdint.h>

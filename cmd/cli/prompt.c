@@ -1,4 +1,4 @@
-#include "cmd/prompt.h"
+#include "cmd/cli/prompt.h"
 
 #include "base/lazy.h"
 #include "base/mem.h"

@@ -11,8 +11,8 @@
  * that is printed there comes between prompt_hide() and prompt_show(). Window changes and Ctrl-Z
  * are dealt with here; SIGINT is the caller's, who may ask for prompt_discard(). libreadline comes
  * through the lazy door. One prompt at a time. */
-#ifndef KAVKA_CMD_PROMPT_H
-#define KAVKA_CMD_PROMPT_H
+#ifndef KAVKA_CMD_CLI_PROMPT_H
+#define KAVKA_CMD_CLI_PROMPT_H
 
 #include "base/buf.h"
 #include "base/err.h"

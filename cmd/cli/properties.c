@@ -1,4 +1,4 @@
-#include "cmd/properties.h"
+#include "cmd/cli/properties.h"
 
 #include "base/mem.h"
 #include "base/near.h"

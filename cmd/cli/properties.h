@@ -1,7 +1,7 @@
 /* Properties of readers and formatters: what nobody reads is told, with the near miss, instead of
  * being passed over. Apache's tools say nothing, and neither do we under their names. */
-#ifndef KAVKA_CMD_PROPERTIES_H
-#define KAVKA_CMD_PROPERTIES_H
+#ifndef KAVKA_CMD_CLI_PROPERTIES_H
+#define KAVKA_CMD_CLI_PROPERTIES_H
 
 #include "base/props.h"
 

@@ -1,6 +1,6 @@
-#include "cmd/registry_opts.h"
+#include "cmd/cli/registry_opts.h"
 
-#include "cmd/signals.h"
+#include "cmd/cli/signals.h"
 
 static const char *cluster_setting(const void *cluster, const char *key, struct arena *arena)
 {

@@ -5,16 +5,17 @@
  *
  *	struct registry_env env = registry_env_of(&args->cluster);
  *	rc = serde_new(&s, &args->registry, &env, &props, &err); */
-#ifndef KAVKA_CMD_REGISTRY_OPTS_H
-#define KAVKA_CMD_REGISTRY_OPTS_H
+#ifndef KAVKA_CMD_CLI_REGISTRY_OPTS_H
+#define KAVKA_CMD_CLI_REGISTRY_OPTS_H
 
-#include "cmd/connect.h"
-#include "cmd/registry/serde.h"
+#include "cmd/cli/connect.h"
+
+#include "schema/serde.h"
 
 /* Settings come from the config file and the profile of `cluster`, which is borrowed. A signal
  * interrupts a request. */
 struct registry_env registry_env_of(const struct cluster_args *cluster);
 
-#include "cmd/registry_opts.def"
+#include "cmd/cli/registry_opts.def"
 
 #endif

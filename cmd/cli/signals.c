@@ -1,5 +1,6 @@
-#include "cmd/signals.h"
-#include "cmd/print.h"
+#include "cmd/cli/signals.h"
+
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <poll.h>

@@ -1,10 +1,10 @@
 /* SIGINT, SIGTERM and SIGHUP for commands that run until told to stop: the first one asks for a
  * clean end, the second ends the process at once; but for SIGHUP, which a terminal that closes
  * sends twice. Lives on the client's loop. */
-#ifndef KAVKA_CMD_SIGNALS_H
-#define KAVKA_CMD_SIGNALS_H
+#ifndef KAVKA_CMD_CLI_SIGNALS_H
+#define KAVKA_CMD_CLI_SIGNALS_H
 
-#include "cmd/grace.h"
+#include "cmd/cli/grace.h"
 
 #include "client/client.h"
 #include "client/producer.h"

@@ -1,4 +1,4 @@
-#include "cmd/top/terminal.h"
+#include "cmd/cli/terminal.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -3,8 +3,8 @@
  * by whoever entered it, and by a handler when the process dies of a signal.
  *
  * Ctrl-C, Ctrl-Z and Ctrl-\ stay signals. One terminal in a process. */
-#ifndef KAVKA_CMD_TOP_TERMINAL_H
-#define KAVKA_CMD_TOP_TERMINAL_H
+#ifndef KAVKA_CMD_CLI_TERMINAL_H
+#define KAVKA_CMD_CLI_TERMINAL_H
 
 #include "base/err.h"
 

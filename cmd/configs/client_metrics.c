@@ -1,12 +1,12 @@
 /* client-metrics: which metrics clients send to the brokers (kafka-client-metrics, KIP-714). A
  * subscription is a resource with three configs. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/escape.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
 
 #include "base/uuid.h"
+#include "output/escape.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 

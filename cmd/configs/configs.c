@@ -1,12 +1,12 @@
 /* configs: describe and change configs and quotas (kafka-configs). */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/filter.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "format/filter.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <string.h>

@@ -1,14 +1,14 @@
 /* Quotas of users, client ids and addresses. */
-#include "cmd/argparse.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/number_text.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
 #include "base/units.h"
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/number_text.h"
+#include "output/print.h"
 
 #include <ctype.h>
 #include <stdlib.h>

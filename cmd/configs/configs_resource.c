@@ -1,12 +1,12 @@
 /* Configs of topics, brokers, loggers, groups and client-metrics subscriptions. */
-#include "cmd/config_words.h"
+#include "cmd/cli/config_words.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

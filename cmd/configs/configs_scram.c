@@ -1,15 +1,15 @@
 /* SCRAM credentials of users. The salted password is made here: the password itself never leaves
  * the process, and is in no message. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
 
+#include "auth/sasl.h"
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text_file.h"
 #include "client/admin.h"
-#include "net/sasl.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,8 @@
 /* consumer: records of topics become lines of standard output (kafka-console-consumer). */
+#include "cmd/cli/notice.h"
 #include "cmd/consumer/consumer_int.h"
-#include "cmd/consumer/template.h"
-#include "cmd/notice.h"
+
+#include "format/template.h"
 
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* The console consumer's options: rules, formatter properties, consumer configs. */
+#include "cmd/cli/notice.h"
+#include "cmd/cli/properties.h"
 #include "cmd/consumer/consumer_int.h"
-#include "cmd/notice.h"
-#include "cmd/properties.h"
 
 #include "base/clock.h"
 #include "base/rng.h"

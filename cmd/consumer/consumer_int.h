@@ -3,19 +3,19 @@
 #ifndef KAVKA_CMD_CONSUMER_INT_H
 #define KAVKA_CMD_CONSUMER_INT_H
 
-#include "cmd/command.h"
-#include "cmd/connect.h"
-#include "cmd/consumer/formatter.h"
-#include "cmd/consumer/grep.h"
-#include "cmd/consumer/place.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/registry_opts.h"
+#include "cmd/cli/signals.h"
 #include "cmd/consumer/printed.h"
-#include "cmd/consumer/range.h"
-#include "cmd/consumer/tail.h"
-#include "cmd/output.h"
-#include "cmd/registry_opts.h"
-#include "cmd/signals.h"
 
 #include "client/consumer.h"
+#include "format/formatter.h"
+#include "format/grep.h"
+#include "format/place.h"
+#include "format/range.h"
+#include "format/tail.h"
 
 extern const struct command cmd_share_consumer;
 

@@ -1,13 +1,13 @@
 /* One run of the consumer: polling, printing, and an end that leaves the group where the output
  * ended. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/consumer/consumer_int.h"
 #include "cmd/consumer/taking.h"
-#include "cmd/kafka_error.h"
-#include "cmd/notice_log.h"
-#include "cmd/print.h"
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "output/notice_log.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <fcntl.h>

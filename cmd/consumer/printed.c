@@ -1,7 +1,7 @@
 #include "cmd/consumer/printed.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 

@@ -5,9 +5,8 @@
 #ifndef KAVKA_CMD_CONSUMER_PRINTED_H
 #define KAVKA_CMD_CONSUMER_PRINTED_H
 
-#include "cmd/consumer/partition_key.h"
-
 #include "client/consumer.h"
+#include "format/partition_key.h"
 
 struct printed_part {
 	struct partition_key key;

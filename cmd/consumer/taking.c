@@ -1,11 +1,11 @@
 #include "cmd/consumer/taking.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/output.h"
 
 #include "base/buf.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin.h"
+#include "output/print.h"
 #include "wire/errors.h"
 
 #include <stdio.h>

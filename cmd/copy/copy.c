@@ -1,14 +1,14 @@
 /* copy: records of topics into another topic, of this cluster or of another one. */
-#include "cmd/connect.h"
-#include "cmd/consumer/template.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/progress.h"
+#include "cmd/cli/signals.h"
 #include "cmd/copy/copying.h"
-#include "cmd/json_out.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
-#include "cmd/progress.h"
-#include "cmd/signals.h"
 
 #include "base/clock.h"
+#include "format/template.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <string.h>

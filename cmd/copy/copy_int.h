@@ -8,12 +8,12 @@
 #ifndef KAVKA_CMD_COPY_INT_H
 #define KAVKA_CMD_COPY_INT_H
 
-#include "cmd/connect.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/grace.h"
 #include "cmd/copy/copying.h"
-#include "cmd/grace.h"
-#include "cmd/producer/json_record.h"
 
 #include "client/producer.h"
+#include "format/json_record.h"
 
 #define COPY_NO_END INT64_MAX
 

@@ -13,11 +13,10 @@
 #ifndef KAVKA_CMD_COPY_COPYING_H
 #define KAVKA_CMD_COPY_COPYING_H
 
-#include "cmd/consumer/formatter.h"
-#include "cmd/consumer/grep.h"
-#include "cmd/consumer/place.h"
-
 #include "client/client.h"
+#include "format/formatter.h"
+#include "format/grep.h"
+#include "format/place.h"
 
 struct copying;
 

@@ -2,11 +2,11 @@
  * So it is known which of its lines belong to them, also if it holds lines back until its input
  * ends. Meanwhile the loop runs: the group hears of us however long the command takes. */
 #include "cmd/copy/copy_int.h"
-#include "cmd/line_reader.h"
-#include "cmd/memory_file.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
+#include "base/memory_file.h"
+#include "format/line_reader.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <string.h>

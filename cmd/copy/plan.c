@@ -3,13 +3,13 @@
  * It is made before the group is joined. Ranges are resolved once in a run, so that "the end" is
  * the same offset after a failure or a rebalance. Topics are known by id: one that was deleted and
  * created again is another topic. */
-#include "cmd/consumer/range.h"
 #include "cmd/copy/copy_int.h"
-#include "cmd/filter.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin.h"
+#include "format/filter.h"
+#include "format/range.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* The cluster as its clients see it: brokers and their advertised listeners, controller, clocks,
  * partitions, replication factors, disks. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/doctor/doctor_int.h"
-#include "cmd/kafka_error.h"
-#include "cmd/quorum/quorum_faults.h"
 
 #include "base/clock.h"
+#include "monitor/quorum_faults.h"
 
 #include <arpa/inet.h>
 #include <inttypes.h>

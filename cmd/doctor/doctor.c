@@ -1,9 +1,9 @@
 /* doctor: why a client cannot connect or produce. */
 #include "cmd/doctor/doctor_int.h"
-#include "cmd/print.h"
 
+#include "auth/jaas.h"
 #include "base/mem.h"
-#include "net/jaas.h"
+#include "output/print.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -4,11 +4,11 @@
 #ifndef KAVKA_CMD_DOCTOR_INT_H
 #define KAVKA_CMD_DOCTOR_INT_H
 
-#include "cmd/connect.h"
-#include "cmd/doctor/probe.h"
-#include "cmd/output.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
 
 #include "client/admin.h"
+#include "net/probe.h"
 
 struct doctor_args {
 	struct cluster_args cluster;

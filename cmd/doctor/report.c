@@ -1,6 +1,7 @@
 #include "cmd/doctor/doctor_int.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
+
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -2,10 +2,10 @@
  * fit, which SASL mechanisms are offered, which requests does it take. */
 #include "cmd/doctor/doctor_int.h"
 
+#include "auth/kerberos.h"
+#include "auth/sasl.h"
 #include "base/clock.h"
 #include "client/client.h"
-#include "net/kerberos.h"
-#include "net/sasl.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -1,8 +1,8 @@
 /* `kavka dump` (kafka-dump-log): what is in the files of a log directory. */
 #include "cmd/dump/dump_int.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
+#include "output/print.h"
 
 #include <dirent.h>
 #include <errno.h>

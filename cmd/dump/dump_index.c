@@ -1,6 +1,7 @@
 /* The indexes of a segment, checked against it. */
 #include "cmd/dump/dump_int.h"
-#include "cmd/print.h"
+
+#include "output/print.h"
 #include "wire/old_batch.h"
 
 #include <errno.h>

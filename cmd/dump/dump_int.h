@@ -2,11 +2,12 @@
 #ifndef KAVKA_CMD_DUMP_INT_H
 #define KAVKA_CMD_DUMP_INT_H
 
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/output.h"
 #include "cmd/dump/decoder.h"
-#include "cmd/dump/segment_file.h"
-#include "cmd/json_out.h"
-#include "cmd/output.h"
+
+#include "output/json_out.h"
+#include "wire/segment_file.h"
 
 struct dump_args {
 	const char *files;

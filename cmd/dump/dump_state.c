@@ -1,8 +1,8 @@
 /* What else is in a partition directory: the producers' states, aborted transactions, epochs. */
 #include "cmd/dump/dump_int.h"
-#include "cmd/print.h"
 
 #include "base/env.h"
+#include "output/print.h"
 #include "wire/crc32c.h"
 
 #include <inttypes.h>

@@ -1,5 +1,6 @@
 #include "cmd/dump/json_text.h"
-#include "cmd/number_text.h"
+
+#include "output/number_text.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,13 +1,13 @@
 /* groups: list, describe, delete groups of all types and move their offsets (kafka-consumer-groups,
  * kafka-share-groups, kafka-streams-groups); kafka-groups is in groups_all.c. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
 #include "cmd/groups/groups_regex.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdio.h>
 

@@ -1,9 +1,9 @@
 /* kafka-groups: lists groups of all types and protocols. */
 #include "cmd/groups/groups_int.h"
-#include "cmd/print.h"
-#include "cmd/table.h"
 
 #include "base/mem.h"
+#include "output/print.h"
+#include "output/table.h"
 
 static int all_run(struct run *run, void *args);
 

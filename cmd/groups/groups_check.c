@@ -1,8 +1,8 @@
 /* Which options of `groups` go together. Under Apache's names each of its tools has its words. */
 #include "cmd/groups/groups_int.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
+#include "output/print.h"
 
 #define DRY_RUN_WARNING \
 	"WARN: No action will be performed as the --execute option is missing. In version 5.0, " \

@@ -1,12 +1,12 @@
 /* groups --delete and --delete-offsets. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
-#include "cmd/table.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/print.h"
+#include "output/table.h"
 
 #include <stdlib.h>
 #include <string.h>

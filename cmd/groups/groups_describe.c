@@ -1,10 +1,10 @@
 /* groups --describe. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
 #include "base/near.h"
+#include "output/print.h"
 #include "wire/errors.h"
 
 /* A group that is not there: under our own name told with the nearest one. */

@@ -2,10 +2,10 @@
 #ifndef KAVKA_CMD_GROUPS_INT_H
 #define KAVKA_CMD_GROUPS_INT_H
 
-#include "cmd/command.h"
-#include "cmd/connect.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
 #include "cmd/groups/groups_print.h"
-#include "cmd/output.h"
 
 #include "client/consumer.h"
 

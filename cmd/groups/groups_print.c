@@ -1,7 +1,8 @@
 #include "cmd/groups/groups_print.h"
-#include "cmd/escape.h"
-#include "cmd/print.h"
-#include "cmd/table.h"
+
+#include "output/escape.h"
+#include "output/print.h"
+#include "output/table.h"
 
 #include <inttypes.h>
 

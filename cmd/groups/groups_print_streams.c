@@ -1,7 +1,8 @@
 /* What --describe prints of streams groups: the tables of kafka-streams-groups. */
 #include "cmd/groups/groups_print.h"
-#include "cmd/print.h"
-#include "cmd/table.h"
+
+#include "output/print.h"
+#include "output/table.h"
 
 void streams_print_offsets(struct arena *a, const struct group_view *g, bool verbose)
 {

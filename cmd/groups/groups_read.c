@@ -1,6 +1,6 @@
 /* What the cluster says of groups, as plain data. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/kafka_error.h"
 
 #include "base/mem.h"
 #include "client/admin.h"

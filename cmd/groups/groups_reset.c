@@ -1,14 +1,14 @@
 /* groups --reset-offsets. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/kafka_error.h"
-#include "cmd/notice_log.h"
-#include "cmd/partition_index.h"
-#include "cmd/print.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/units.h"
 #include "client/admin.h"
+#include "client/partition_index.h"
+#include "output/notice_log.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* Share groups (KIP-932), as groups_read.c and groups_reset.c need them. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/kafka_error.h"
 
 #include "base/mem.h"
 #include "client/admin.h"

@@ -1,8 +1,8 @@
 /* Streams groups (KIP-1071): members of a Kafka Streams application share out tasks. A task is a
  * partition of a subtopology, and reads that partition of all the subtopology's topics: those that
  * the application was given (source topics) and those that it made for itself (internal topics). */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/kafka_error.h"
 
 #include "base/mem.h"
 

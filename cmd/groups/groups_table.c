@@ -1,9 +1,10 @@
 /* What `groups` prints as JSON, and as a table with --output table: one for all groups. */
+#include "cmd/cli/output.h"
 #include "cmd/groups/groups_print.h"
-#include "cmd/escape.h"
-#include "cmd/json_out.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+
+#include "output/escape.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 /* ---- JSON --------------------------------------------------------------------------------- */
 

@@ -1,8 +1,9 @@
 /* groups --describe --topology: what a Kafka Streams application does inside, step by step, as the
  * application's own Topology.describe() prints it. */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+
+#include "output/print.h"
 
 #include <stdlib.h>
 

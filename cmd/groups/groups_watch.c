@@ -1,14 +1,14 @@
 /* groups --describe --watch: the lag, read again and again. On a terminal the view is redrawn in
  * place, on its alternate screen; elsewhere each look is a block of lines. */
 #include "cmd/groups/groups_watch.h"
+#include "cmd/cli/signals.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/escape.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "output/escape.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -3,8 +3,9 @@
 #ifndef KAVKA_CMD_GROUPS_WATCH_H
 #define KAVKA_CMD_GROUPS_WATCH_H
 
-#include "cmd/commit_rate.h"
 #include "cmd/groups/groups_print.h"
+
+#include "monitor/commit_rate.h"
 
 /* Per second, as commit_rate.h measures them, or RATE_UNKNOWN. */
 struct lag_rate {

@@ -2,16 +2,16 @@
  *
  * Its group is sent back in the topics that the application reads, and the topics that it made for
  * itself are deleted. These are known by their names, so the group need not know them. */
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/notice.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/notice.h"
-#include "cmd/partition_index.h"
-#include "cmd/print.h"
-#include "cmd/text_list.h"
 
 #include "base/mem.h"
+#include "base/text_list.h"
 #include "client/admin.h"
+#include "client/partition_index.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,11 +1,11 @@
 /* The agent's life: it goes to the background, listens at its socket, and does what it is asked. */
 #include "cmd/lab/agent_int.h"
-#include "cmd/whose.h"
 
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/props.h"
 #include "base/say.h"
+#include "net/whose.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -13,9 +13,9 @@
 #define KAVKA_CMD_LAB_AGENT_INT_H
 
 #include "cmd/lab/lab_int.h"
-#include "cmd/proxy.h"
 
 #include "base/list.h"
+#include "net/proxy.h"
 
 #include <sys/un.h>
 

@@ -1,8 +1,8 @@
 /* ps --draw: a row for each partition, a column for each broker. */
 #include "cmd/lab/lab_int.h"
-#include "cmd/print.h"
-#include "base/utf8.h"
 
+#include "base/utf8.h"
+#include "output/print.h"
 #include "wire/messages.h"
 
 #include <stdlib.h>

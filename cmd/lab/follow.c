@@ -1,9 +1,9 @@
 /* log: what nodes said, in the order of time. */
+#include "cmd/cli/signals.h"
 #include "cmd/lab/lab_int.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
 
 #include "base/mem.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <fcntl.h>

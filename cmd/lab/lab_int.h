@@ -20,10 +20,10 @@
 #ifndef KAVKA_CMD_LAB_INT_H
 #define KAVKA_CMD_LAB_INT_H
 
-#include "cmd/lab/lab.h"
-#include "cmd/output.h"
+#include "cmd/cli/output.h"
 
 #include "base/buf.h"
+#include "lab/lab.h"
 
 #include <sys/types.h>
 

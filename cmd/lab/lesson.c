@@ -1,13 +1,13 @@
 /* lesson: learning Kafka on the lab. In the terminal it asks and answers; with --json a page does,
  * a step at a time. */
-#include "cmd/json_out.h"
 #include "cmd/lab/lesson_int.h"
-#include "cmd/print.h"
 
 #include "base/env.h"
 #include "base/near.h"
 #include "base/props.h"
 #include "base/text_file.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <ctype.h>
 #include <stdlib.h>

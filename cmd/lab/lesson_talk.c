@@ -1,13 +1,13 @@
 /* The lesson in the terminal: it shows a step, takes commands and answers, and looks at the cluster
  * meanwhile, as the student may type in another terminal. Lines may also come from a pipe. */
+#include "cmd/cli/prompt.h"
+#include "cmd/cli/terminal.h"
 #include "cmd/lab/lesson_int.h"
-#include "cmd/line_reader.h"
-#include "cmd/print.h"
-#include "cmd/prompt.h"
-#include "cmd/top/terminal.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "format/line_reader.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <fcntl.h>

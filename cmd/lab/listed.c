@@ -1,8 +1,8 @@
 /* The profile of a lab: `kavka topics --list` shall find it without being told where it is. A
  * secure lab has one for each user: LAB for the first of them, LAB-USER for the others. */
-#include "cmd/connect.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/profile.h"
 #include "cmd/lab/secure.h"
-#include "cmd/profile.h"
 
 #include "base/props.h"
 

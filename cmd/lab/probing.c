@@ -1,10 +1,10 @@
 /* What a node tells about the cluster, asked at its own port: the agent's cuts and delays are
  * passed by. */
-#include "cmd/doctor/probe.h"
 #include "cmd/lab/secure.h"
-#include "cmd/quorum/quorum_faults.h"
 
 #include "base/clock.h"
+#include "monitor/quorum_faults.h"
+#include "net/probe.h"
 #include "wire/api.h"
 #include "wire/codec.h"
 #include "wire/errors.h"

@@ -1,9 +1,9 @@
 /* ps, list: how a lab is. */
-#include "cmd/json_out.h"
 #include "cmd/lab/lab_int.h"
-#include "cmd/print.h"
 
 #include "base/clock.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <string.h>
 

@@ -11,7 +11,7 @@
 
 #include "base/props.h"
 #include "metadata/storage_format.h"
-#include "net/tls.h"
+#include "tls/tls.h"
 
 /* Who a profile of the lab logs in as. The first is for the lab's own profile. */
 #define SECURE_USER_COUNT 3

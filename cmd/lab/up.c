@@ -1,10 +1,10 @@
 /* up, add: have a lab run. */
-#include "cmd/json_out.h"
 #include "cmd/lab/lab_int.h"
-#include "cmd/print.h"
 
 #include "base/clock.h"
 #include "base/say.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,7 +1,7 @@
 #include "cmd/metadata_shell/shell_int.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <inttypes.h>

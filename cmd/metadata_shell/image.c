@@ -1,9 +1,9 @@
-#include "cmd/dump/segment_file.h"
 #include "cmd/metadata_shell/shell_int.h"
 
 #include "base/mem.h"
 #include "metadata/delta.h"
 #include "metadata/snapshot.h"
+#include "wire/segment_file.h"
 
 #include <dirent.h>
 #include <errno.h>

@@ -1,8 +1,9 @@
 /* metadata-shell: walk through a cluster's metadata as through directories (kafka-metadata-shell).
  */
-#include "cmd/argparse.h"
+#include "cmd/cli/argparse.h"
 #include "cmd/metadata_shell/shell_int.h"
-#include "cmd/print.h"
+
+#include "output/print.h"
 
 #include <stdlib.h>
 

@@ -1,8 +1,8 @@
 /* What the files of the tree say: the words of toString() in Apache Kafka. */
 #include "cmd/metadata_shell/shell_int.h"
-#include "cmd/print_format.h"
 
 #include "base/mem.h"
+#include "output/print_format.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -11,7 +11,7 @@
 #ifndef KAVKA_CMD_METADATA_SHELL_INT_H
 #define KAVKA_CMD_METADATA_SHELL_INT_H
 
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 #include "base/buf.h"
 #include "metadata/image.h"

@@ -1,10 +1,10 @@
-#include "cmd/escape.h"
+#include "cmd/cli/version.h"
 #include "cmd/metadata_shell/shell_int.h"
-#include "cmd/number_text.h"
-#include "cmd/version.h"
 
 #include "base/mem.h"
 #include "metadata/features.h"
+#include "output/escape.h"
+#include "output/number_text.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

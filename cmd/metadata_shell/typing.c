@@ -1,12 +1,12 @@
 /* Lines of commands: from a terminal with editing, history and completion, or from a pipe. */
-#include "cmd/line_reader.h"
-#include "cmd/escape.h"
+#include "cmd/cli/prompt.h"
+#include "cmd/cli/terminal.h"
 #include "cmd/metadata_shell/shell_int.h"
-#include "cmd/print.h"
-#include "cmd/prompt.h"
-#include "cmd/top/terminal.h"
 
 #include "base/mem.h"
+#include "format/line_reader.h"
+#include "output/escape.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -1,16 +1,16 @@
 /* `kavka perf consume` (kafka-consumer-perf-test), and `kavka perf share-consume`
  * (kafka-share-consumer-perf-test) for share groups. */
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/notice.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/notice.h"
+#include "cmd/cli/signals.h"
 #include "cmd/perf/java_date.h"
 #include "cmd/perf/perf_int.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
 
 #include "base/clock.h"
 #include "base/rng.h"
 #include "client/consumer.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <inttypes.h>

@@ -1,9 +1,9 @@
 #include "cmd/perf/latencies.h"
-#include "cmd/json_out.h"
 #include "cmd/perf/perf_int.h"
-#include "cmd/print.h"
 
 #include "base/mem.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

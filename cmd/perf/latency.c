@@ -1,15 +1,15 @@
 /* `kavka perf latency` (kafka-e2e-latency): how long a record takes from the producer to the
  * consumer. One record at a time is sent, acknowledged and waited for. */
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/perf/payloads.h"
 #include "cmd/perf/perf_int.h"
-#include "cmd/print.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin.h"
 #include "client/producer.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdio.h>

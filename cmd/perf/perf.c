@@ -1,8 +1,9 @@
 /* `kavka perf`: how fast records go into a cluster (kafka-producer-perf-test) and come out of it
  * (kafka-consumer-perf-test, kafka-share-consumer-perf-test). */
 #include "cmd/perf/perf_int.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
+
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -2,10 +2,10 @@
 #ifndef KAVKA_CMD_PERF_INT_H
 #define KAVKA_CMD_PERF_INT_H
 
-#include "cmd/argparse.h"
-#include "cmd/command.h"
-#include "cmd/connect.h"
-#include "cmd/output.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
 
 extern const struct command cmd_perf_produce, cmd_perf_consume, cmd_perf_share, cmd_perf_latency;
 

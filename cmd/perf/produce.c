@@ -1,16 +1,16 @@
 /* `kavka perf produce` (kafka-producer-perf-test). */
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/notice.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/notice.h"
+#include "cmd/cli/signals.h"
 #include "cmd/perf/latencies.h"
 #include "cmd/perf/payloads.h"
 #include "cmd/perf/perf_int.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
 
 #include "base/clock.h"
 #include "base/uuid.h"
 #include "client/producer.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <limits.h>

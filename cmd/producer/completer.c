@@ -1,7 +1,7 @@
 #include "cmd/producer/completer.h"
-#include "cmd/escape.h"
 
 #include "base/mem.h"
+#include "output/escape.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,8 +4,8 @@
 #ifndef KAVKA_CMD_COMPLETER_H
 #define KAVKA_CMD_COMPLETER_H
 
+#include "cmd/cli/prompt.h"
 #include "cmd/producer/record_maker.h"
-#include "cmd/prompt.h"
 
 #include "base/map.h"
 

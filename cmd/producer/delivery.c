@@ -1,12 +1,12 @@
 #include "cmd/producer/delivery.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/output.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/prompt.h"
 #include "cmd/producer/failure.h"
-#include "cmd/prompt.h"
 
 #include "base/clock.h"
+#include "output/json_out.h"
+#include "output/print.h"
 #include "wire/errors.h"
 
 #include <inttypes.h>

@@ -4,10 +4,10 @@
 #ifndef KAVKA_CMD_DELIVERY_H
 #define KAVKA_CMD_DELIVERY_H
 
-#include "cmd/command.h"
-#include "cmd/producer/record_reader.h"
+#include "cmd/cli/command.h"
 
 #include "client/producer.h"
+#include "format/record_reader.h"
 
 struct prompt;
 

@@ -1,9 +1,9 @@
 #include "cmd/producer/failure.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
-#include "cmd/producer/record_reader.h"
+#include "cmd/cli/kafka_error.h"
 
 #include "base/buf.h"
+#include "format/record_reader.h"
+#include "output/print.h"
 #include "wire/errors.h"
 
 #include <ctype.h>

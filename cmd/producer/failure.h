@@ -3,7 +3,7 @@
 #ifndef KAVKA_CMD_PRODUCER_FAILURE_H
 #define KAVKA_CMD_PRODUCER_FAILURE_H
 
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 enum failure_stage {
 	FAILURE_OPTIONS, /* before all else */

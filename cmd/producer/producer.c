@@ -1,5 +1,5 @@
 /* producer: lines of standard input, or files, become records (kafka-console-producer). */
-#include "cmd/connect.h"
+#include "cmd/cli/connect.h"
 #include "cmd/producer/failure.h"
 #include "cmd/producer/producing.h"
 

@@ -1,9 +1,10 @@
 /* The console producer's options: rules, reader properties, producer configs. */
-#include "cmd/notice.h"
-#include "cmd/print.h"
+#include "cmd/cli/notice.h"
+#include "cmd/cli/properties.h"
 #include "cmd/producer/producer_int.h"
-#include "cmd/producer/record_reader.h"
-#include "cmd/properties.h"
+
+#include "format/record_reader.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdio.h>

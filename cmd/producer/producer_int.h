@@ -2,11 +2,11 @@
 #ifndef KAVKA_CMD_PRODUCER_INT_H
 #define KAVKA_CMD_PRODUCER_INT_H
 
-#include "cmd/command.h"
-#include "cmd/connect.h"
-#include "cmd/output.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/registry_opts.h"
 #include "cmd/producer/record_maker.h"
-#include "cmd/registry_opts.h"
 
 #include "client/producer.h"
 

@@ -1,8 +1,8 @@
 #include "cmd/producer/producing.h"
-#include "cmd/print.h"
 #include "cmd/producer/failure.h"
 
 #include "client/admin.h"
+#include "output/print.h"
 #include "wire/errors.h"
 
 #include <errno.h>

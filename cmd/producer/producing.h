@@ -2,13 +2,14 @@
 #ifndef KAVKA_CMD_PRODUCING_H
 #define KAVKA_CMD_PRODUCING_H
 
-#include "cmd/line_reader.h"
+#include "cmd/cli/prompt.h"
+#include "cmd/cli/signals.h"
 #include "cmd/producer/completer.h"
 #include "cmd/producer/delivery.h"
 #include "cmd/producer/producer_int.h"
 #include "cmd/producer/txns.h"
-#include "cmd/prompt.h"
-#include "cmd/signals.h"
+
+#include "format/line_reader.h"
 
 struct producing {
 	struct run *run;

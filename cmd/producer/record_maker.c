@@ -1,12 +1,12 @@
 #include "cmd/producer/record_maker.h"
-#include "cmd/line_reader.h"
 #include "cmd/producer/producer_int.h"
-#include "cmd/registry/serde.h"
-#include "base/utf8.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/units.h"
+#include "base/utf8.h"
+#include "format/line_reader.h"
+#include "schema/serde.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -11,9 +11,9 @@
 #ifndef KAVKA_CMD_RECORD_MAKER_H
 #define KAVKA_CMD_RECORD_MAKER_H
 
-#include "cmd/producer/digits_record.h"
-#include "cmd/producer/json_record.h"
-#include "cmd/producer/record_reader.h"
+#include "format/digits_record.h"
+#include "format/json_record.h"
+#include "format/record_reader.h"
 
 enum input_format { INPUT_TEXT, INPUT_JSON, INPUT_HEX, INPUT_BASE64, INPUT_FILE };
 #define INPUT_WORDS "text json hex base64 file"

@@ -1,7 +1,8 @@
 #include "cmd/producer/txns.h"
-#include "cmd/print.h"
 #include "cmd/producer/failure.h"
 #include "cmd/producer/producing.h"
+
+#include "output/print.h"
 
 #include <inttypes.h>
 

@@ -1,9 +1,9 @@
 /* Standard input of the producer: a file, a pipe, or somebody who types. */
-#include "cmd/print.h"
 #include "cmd/producer/producing.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <fcntl.h>

@@ -1,12 +1,12 @@
 /* quorum: the controllers that hold the cluster's metadata (kafka-metadata-quorum). */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/quorum/quorum_int.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
-#include "cmd/quorum/quorum_faults.h"
 
 #include "base/clock.h"
 #include "client/client.h"
+#include "monitor/quorum_faults.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <string.h>
 

@@ -2,8 +2,8 @@
 #ifndef KAVKA_CMD_QUORUM_INT_H
 #define KAVKA_CMD_QUORUM_INT_H
 
-#include "cmd/argparse.h"
-#include "cmd/output.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/output.h"
 
 struct quorum_args {
 	struct cluster_args cluster;

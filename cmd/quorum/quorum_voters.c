@@ -1,11 +1,11 @@
 /* Voters that come and go: add-controller and remove-controller. */
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/quorum/quorum_int.h"
 
 #include "base/props.h"
 #include "client/client.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,10 +1,10 @@
 /* reassign: move replicas of partitions to other brokers or directories
  * (kafka-reassign-partitions). */
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
 
 #include "base/text_file.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

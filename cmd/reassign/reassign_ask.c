@@ -1,5 +1,5 @@
 /* What is asked of the cluster. */
-#include "cmd/kafka_error.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
 
 #include "client/admin.h"

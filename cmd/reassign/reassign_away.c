@@ -2,11 +2,11 @@
  * those of brokers that are down; each other one goes to the broker with the fewest, on a rack that
  * the partition does not use yet if there is one. Where the preferred leader moves, the new one is
  * the replica whose broker is that of the fewest partitions. */
-#include "cmd/filter.h"
-#include "cmd/print.h"
 #include "cmd/reassign/reassign_int.h"
 
 #include "client/admin.h"
+#include "format/filter.h"
+#include "output/print.h"
 
 /* A broker that replicas may go to. */
 struct room {

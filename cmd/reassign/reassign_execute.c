@@ -1,7 +1,8 @@
 /* --generate: a plan that spreads topics over brokers. --execute: it begins. */
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
+
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

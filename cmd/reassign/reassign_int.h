@@ -5,15 +5,15 @@
 #ifndef KAVKA_CMD_REASSIGN_INT_H
 #define KAVKA_CMD_REASSIGN_INT_H
 
-#include "cmd/argparse.h"
-#include "cmd/json_out.h"
-#include "cmd/output.h"
-#include "cmd/partition_index.h"
-#include "cmd/text_list.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/output.h"
 
 #include "base/rng.h"
+#include "base/text_list.h"
 #include "client/client.h"
+#include "client/partition_index.h"
 #include "config/config.h"
+#include "output/json_out.h"
 
 struct reassign_args {
 	struct cluster_args cluster;

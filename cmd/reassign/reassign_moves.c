@@ -1,9 +1,9 @@
 /* Replicas that move from one directory of their broker to another. */
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
 
 #include "base/clock.h"
+#include "output/print.h"
 
 #include <string.h>
 

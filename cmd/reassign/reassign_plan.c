@@ -1,7 +1,8 @@
 /* The files: which partitions go where, and which topics. */
-#include "cmd/json_out.h"
-#include "cmd/print.h"
 #include "cmd/reassign/reassign_int.h"
+
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <ctype.h>
 #include <jansson.h>

@@ -1,6 +1,7 @@
 /* What was done or found, as JSON or as a table. */
-#include "cmd/print.h"
 #include "cmd/reassign/reassign_int.h"
+
+#include "output/print.h"
 
 void row_init(struct reassign *r)
 {

@@ -1,8 +1,9 @@
 /* --verify: is everything where the plan wants it? --cancel: what is not there yet stays where it
  * was. */
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
+
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

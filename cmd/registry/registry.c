@@ -1,9 +1,9 @@
 /* registry: look into a schema registry, and change it (rpk's registry, kafkactl's schemas). */
+#include "cmd/cli/connect.h"
 #include "cmd/registry/registry_int.h"
 
-#include "cmd/connect.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <limits.h>
 #include <stdio.h>

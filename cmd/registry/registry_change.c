@@ -1,8 +1,8 @@
 /* registry: what changes a registry, and whether it would. */
 #include "cmd/registry/registry_int.h"
 
-#include "cmd/json_out.h"
-#include "cmd/print.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -2,12 +2,13 @@
 #ifndef KAVKA_CMD_REGISTRY_REGISTRY_INT_H
 #define KAVKA_CMD_REGISTRY_REGISTRY_INT_H
 
-#include "cmd/command.h"
-#include "cmd/connect.h"
-#include "cmd/output.h"
-#include "cmd/registry/config.h"
-#include "cmd/registry/schemas.h"
-#include "cmd/registry_opts.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/registry_opts.h"
+
+#include "schema/config.h"
+#include "schema/schemas.h"
 
 #define SESSION_ANSWERS_MAX 16
 

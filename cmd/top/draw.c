@@ -1,8 +1,8 @@
-#include "cmd/print_format.h"
 #include "cmd/top/draw.h"
 
 #include "base/mem.h"
-#include "cmd/top/figures.h"
+#include "monitor/figures.h"
+#include "output/print_format.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -1,16 +1,16 @@
 /* kavka top on a terminal: samples, keys and signals on the client's loop, and the picture after
  * each of them. */
+#include "cmd/cli/signals.h"
+#include "cmd/cli/terminal.h"
 #include "cmd/top/draw.h"
-#include "cmd/top/sampler.h"
-#include "cmd/top/terminal.h"
 #include "cmd/top/top_int.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
 #include "base/utf8.h"
+#include "monitor/sampler.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <signal.h>

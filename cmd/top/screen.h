@@ -11,7 +11,7 @@
 #define KAVKA_CMD_TOP_SCREEN_H
 
 #include "base/buf.h"
-#include "cmd/tone.h"
+#include "output/tone.h"
 
 #define SCREEN_SIDE_MAX 1000
 

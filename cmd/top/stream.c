@@ -1,11 +1,11 @@
 /* kavka top to a pipe or a file, and --once: a block of text or a line of JSON for each sample. */
-#include "cmd/top/report.h"
-#include "cmd/top/sampler.h"
+#include "cmd/cli/signals.h"
 #include "cmd/top/top_int.h"
 
 #include "base/clock.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
+#include "monitor/report.h"
+#include "monitor/sampler.h"
+#include "output/print.h"
 
 struct stream {
 	struct top_model model;

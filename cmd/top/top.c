@@ -1,7 +1,7 @@
 /* kavka top: a cluster as it lives: brokers, topics, groups, and what happens to them. */
 #include "cmd/top/top_int.h"
 
-#include "cmd/print.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -2,9 +2,9 @@
 #ifndef KAVKA_CMD_TOP_INT_H
 #define KAVKA_CMD_TOP_INT_H
 
-#include "cmd/command.h"
-#include "cmd/connect.h"
-#include "cmd/output.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
 
 #include "client/client.h"
 

@@ -6,7 +6,8 @@
 #define KAVKA_CMD_TOP_VIEW_H
 
 #include "cmd/top/keys.h"
-#include "cmd/top/rows.h"
+
+#include "monitor/rows.h"
 
 #define VIEW_TAB_COUNT 4
 #define VIEW_DEPTH_MAX 4

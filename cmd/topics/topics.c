@@ -1,11 +1,11 @@
 /* topics: create, list, describe, change and delete topics (kafka-topics). */
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
-#include "cmd/json_out.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,11 +1,11 @@
 /* topics --create and --alter. */
-#include "cmd/config_words.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/config_words.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "output/print.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -1,10 +1,10 @@
 /* topics --delete. */
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "output/print.h"
 
 #include <string.h>
 #include <unistd.h>

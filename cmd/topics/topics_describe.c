@@ -1,6 +1,5 @@
 /* topics --describe: what the cluster says of topics, gathered from four requests. */
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 #include "cmd/topics/topics_print.h"
 
@@ -8,6 +7,7 @@
 #include "base/uuid.h"
 #include "client/admin.h"
 #include "config/config.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

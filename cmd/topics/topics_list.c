@@ -1,13 +1,13 @@
 /* topics --list. */
-#include "cmd/filter.h"
-#include "cmd/json_out.h"
-#include "cmd/partition_index.h"
-#include "cmd/print.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"
 #include "base/uuid.h"
 #include "client/admin.h"
+#include "client/partition_index.h"
+#include "format/filter.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,12 +1,12 @@
 /* Which topics --topic means, and waiting for them. */
-#include "cmd/filter.h"
-#include "cmd/kafka_error.h"
-#include "cmd/partition_index.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/clock.h"
 #include "base/near.h"
 #include "client/admin.h"
+#include "client/partition_index.h"
+#include "format/filter.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,7 +1,8 @@
 #include "cmd/topics/topics_print.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
 #include "cmd/topics/topics_int.h"
+
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdio.h>
 

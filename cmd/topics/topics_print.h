@@ -2,7 +2,7 @@
 #ifndef KAVKA_CMD_TOPICS_PRINT_H
 #define KAVKA_CMD_TOPICS_PRINT_H
 
-#include "cmd/output.h"
+#include "cmd/cli/output.h"
 
 #include "base/buf.h"
 #include "base/uuid.h"

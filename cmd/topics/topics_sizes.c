@@ -1,5 +1,5 @@
 /* How much topics take on disk: DescribeLogDirs of every broker, added up. */
-#include "cmd/kafka_error.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"

@@ -1,7 +1,8 @@
 /* Where clients connect: one port for the bootstrap servers, and one for each address that a broker
  * tells. */
-#include "cmd/print.h"
 #include "cmd/trace/trace_int.h"
+
+#include "output/print.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -1,9 +1,9 @@
 /* What passes, in lines. */
-#include "cmd/hex_dump.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
 #include "cmd/trace/trace_int.h"
 
+#include "output/hex_dump.h"
+#include "output/json_out.h"
+#include "output/print.h"
 #include "wire/errors.h"
 #include "wire/header.h"
 #include "wire/json.h"

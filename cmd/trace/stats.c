@@ -1,9 +1,9 @@
 /* Counts and latencies of each kind of request. */
-#include "cmd/json_out.h"
-#include "cmd/print.h"
 #include "cmd/trace/trace_int.h"
 
 #include "base/mem.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

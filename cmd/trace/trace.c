@@ -1,10 +1,10 @@
 /* trace: a proxy between any client and any cluster that tells each request and response. */
+#include "cmd/cli/signals.h"
 #include "cmd/trace/trace_int.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
 
 #include "base/mem.h"
 #include "base/near.h"
+#include "output/print.h"
 
 #include <signal.h>
 #include <stdlib.h>

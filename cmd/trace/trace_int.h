@@ -15,13 +15,13 @@
 #ifndef KAVKA_CMD_TRACE_INT_H
 #define KAVKA_CMD_TRACE_INT_H
 
-#include "cmd/connect.h"
-#include "cmd/filter.h"
-#include "cmd/output.h"
-#include "cmd/proxy.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
 
 #include "base/list.h"
 #include "base/map.h"
+#include "format/filter.h"
+#include "net/proxy.h"
 #include "wire/api.h"
 #include "wire/scan.h"
 

@@ -1,12 +1,12 @@
 /* Transactions as partitions see them: who writes to one, and those whose coordinator has forgotten
  * them, so that nobody would end them: readers with read_committed wait for such a one for ever. */
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/transactions/transactions_int.h"
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

@@ -1,14 +1,14 @@
 /* transactions: which there are, how they stand, and ending those that hang
  * (kafka-transactions). */
-#include "cmd/argparse.h"
-#include "cmd/escape.h"
-#include "cmd/json_out.h"
-#include "cmd/kafka_error.h"
-#include "cmd/print.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/kafka_error.h"
 #include "cmd/transactions/transactions_int.h"
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "output/escape.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

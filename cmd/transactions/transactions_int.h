@@ -2,8 +2,8 @@
 #ifndef KAVKA_CMD_TRANSACTIONS_INT_H
 #define KAVKA_CMD_TRANSACTIONS_INT_H
 
-#include "cmd/connect.h"
-#include "cmd/output.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/output.h"
 
 struct transactions_args {
 	struct cluster_args cluster;

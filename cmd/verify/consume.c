@@ -1,13 +1,13 @@
 /* `kavka verify consume` (kafka-verifiable-consumer): what a member of a group gets, does and is
  * told. */
-#include "cmd/connect.h"
-#include "cmd/notice.h"
-#include "cmd/argparse.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/notice.h"
+#include "cmd/cli/signals.h"
 #include "cmd/verify/verify_int.h"
 
 #include "client/consumer.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -1,15 +1,15 @@
 /* `kavka verify produce` (kafka-verifiable-producer): increasing numbers, and what became of each.
  */
-#include "cmd/connect.h"
-#include "cmd/kafka_error.h"
-#include "cmd/notice.h"
-#include "cmd/argparse.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/kafka_error.h"
+#include "cmd/cli/notice.h"
+#include "cmd/cli/signals.h"
 #include "cmd/verify/verify_int.h"
 
 #include "base/clock.h"
 #include "client/producer.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdio.h>

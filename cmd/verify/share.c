@@ -1,13 +1,13 @@
 /* `kavka verify share-consume` (kafka-verifiable-share-consumer): which records a member of a share
  * group gets, and what the broker says to their acknowledgement. */
-#include "cmd/connect.h"
-#include "cmd/notice.h"
-#include "cmd/argparse.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
+#include "cmd/cli/argparse.h"
+#include "cmd/cli/connect.h"
+#include "cmd/cli/notice.h"
+#include "cmd/cli/signals.h"
 #include "cmd/verify/verify_int.h"
 
 #include "client/consumer.h"
+#include "output/print.h"
 
 #include <string.h>
 #include <strings.h>

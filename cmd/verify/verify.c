@@ -1,11 +1,11 @@
 /* `kavka verify`: producing and consuming with each step told as JSON, for tests of clusters
  * (kafka-verifiable-producer, kafka-verifiable-consumer, kafka-verifiable-share-consumer). */
+#include "cmd/cli/kafka_error.h"
 #include "cmd/verify/verify_int.h"
-#include "cmd/kafka_error.h"
-#include "cmd/notice_log.h"
-#include "cmd/print.h"
 
 #include "base/clock.h"
+#include "output/notice_log.h"
+#include "output/print.h"
 
 struct verify_args {
 	char none;

@@ -2,10 +2,10 @@
 #ifndef KAVKA_CMD_VERIFY_INT_H
 #define KAVKA_CMD_VERIFY_INT_H
 
-#include "cmd/command.h"
-#include "cmd/json_out.h"
+#include "cmd/cli/command.h"
 
 #include "client/consumer.h"
+#include "output/json_out.h"
 
 extern const struct command cmd_verify_produce, cmd_verify_consume, cmd_verify_share;
 

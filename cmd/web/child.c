@@ -1,6 +1,6 @@
 #include "cmd/web/child.h"
 
-#include "cmd/memory_file.h"
+#include "base/memory_file.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -2,9 +2,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
-#include "cmd/top/report.h"
+#include "monitor/report.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 

@@ -3,9 +3,8 @@
 #ifndef KAVKA_CMD_WEB_LIVE_H
 #define KAVKA_CMD_WEB_LIVE_H
 
-#include "cmd/top/model.h"
-#include "cmd/top/sampler.h"
-
+#include "monitor/model.h"
+#include "monitor/sampler.h"
 #include "net/http_port.h"
 
 #define LIVE_INTERVAL_MS 500

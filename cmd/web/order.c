@@ -1,8 +1,9 @@
 #include "cmd/web/order.h"
 
-#include "cmd/command.h"
-#include "cmd/escape.h"
-#include "cmd/lab/lab.h"
+#include "cmd/cli/command.h"
+
+#include "lab/lab.h"
+#include "output/escape.h"
 
 #include <jansson.h>
 

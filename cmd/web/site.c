@@ -1,4 +1,5 @@
 /* Requests and answers by HTTP. */
+#include "cmd/cli/version.h"
 #include "cmd/web/child.h"
 #include "cmd/web/guard.h"
 #include "cmd/web/web_int.h"
@@ -7,11 +8,10 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text_file.h"
-#include "cmd/json_out.h"
-#include "cmd/lab/lab.h"
-#include "cmd/print.h"
-#include "cmd/version.h"
-#include "cmd/whose.h"
+#include "lab/lab.h"
+#include "net/whose.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <jansson.h>

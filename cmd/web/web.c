@@ -1,9 +1,9 @@
 /* kavka web: one page in the browser for any cluster. */
+#include "cmd/cli/output.h"
+#include "cmd/cli/signals.h"
 #include "cmd/web/web_int.h"
 
-#include "cmd/output.h"
-#include "cmd/print.h"
-#include "cmd/signals.h"
+#include "output/print.h"
 
 #include <limits.h>
 #include <string.h>

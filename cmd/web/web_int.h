@@ -13,7 +13,7 @@
 #ifndef KAVKA_CMD_WEB_INT_H
 #define KAVKA_CMD_WEB_INT_H
 
-#include "cmd/connect.h"
+#include "cmd/cli/connect.h"
 #include "cmd/web/live.h"
 #include "cmd/web/order.h"
 

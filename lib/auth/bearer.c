@@ -1,7 +1,7 @@
-#include "net/bearer.h"
+#include "auth/bearer.h"
 
+#include "auth/jwt.h"
 #include "base/clock.h"
-#include "net/jwt.h"
 
 #include <stdlib.h>
 #include <string.h>

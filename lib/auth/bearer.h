@@ -1,8 +1,8 @@
 /* Where a client's tokens for OAUTHBEARER come from: each login asks for one. */
-#ifndef KAVKA_NET_BEARER_H
-#define KAVKA_NET_BEARER_H
+#ifndef KAVKA_AUTH_BEARER_H
+#define KAVKA_AUTH_BEARER_H
 
-#include "net/jaas.h"
+#include "auth/jaas.h"
 
 #include <stdbool.h>
 

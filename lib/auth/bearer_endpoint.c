@@ -1,8 +1,8 @@
-#include "net/bearer.h"
+#include "auth/bearer.h"
 
+#include "auth/jwt.h"
+#include "auth/web.h"
 #include "base/clock.h"
-#include "net/jwt.h"
-#include "net/web.h"
 
 #include <ctype.h>
 #include <string.h>

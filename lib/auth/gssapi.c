@@ -5,10 +5,10 @@
  *	S: 4 bytes, sealed: which security layers it offers (none but "none": that is TLS's part)
  *	C: 4 bytes, sealed: the one that it takes; and for whom, which Kafka does not look at
  * Source: the JDK's com/sun/security/sasl/gsskerb/{GssKrb5Client,GssKrb5Server}.java */
-#include "net/sasl_int.h"
+#include "auth/sasl_int.h"
 
+#include "auth/kerberos.h"
 #include "base/mem.h"
-#include "net/kerberos.h"
 
 #include <string.h>
 

@@ -1,4 +1,4 @@
-#include "net/jaas.h"
+#include "auth/jaas.h"
 
 #include "base/java_property.h"
 #include "base/text_file.h"

@@ -9,8 +9,8 @@
  *
  * Source: clients/.../security/{JaasConfig,JaasContext}.java, which read them by Java's
  * StreamTokenizer */
-#ifndef KAVKA_NET_JAAS_H
-#define KAVKA_NET_JAAS_H
+#ifndef KAVKA_AUTH_JAAS_H
+#define KAVKA_AUTH_JAAS_H
 
 #include "base/arena.h"
 #include "base/buf.h"

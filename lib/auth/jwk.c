@@ -1,4 +1,4 @@
-#include "net/jwk.h"
+#include "auth/jwk.h"
 
 #include "base/mem.h"
 #include "base/openssl.h"

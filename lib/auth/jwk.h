@@ -1,10 +1,10 @@
 /* Public keys that sign tokens, as an issuer publishes them: a JSON web key set (RFC 7517).
  * Algorithms: RS, PS and ES with SHA-256, 384 and 512 (RFC 7518). A set does not change: any
  * thread. */
-#ifndef KAVKA_NET_JWK_H
-#define KAVKA_NET_JWK_H
+#ifndef KAVKA_AUTH_JWK_H
+#define KAVKA_AUTH_JWK_H
 
-#include "net/jwt.h"
+#include "auth/jwt.h"
 
 #define JWK_SET_BYTES_MAX (1024 * 1024)
 #define JWK_KEYS_MAX 1000

@@ -1,4 +1,4 @@
-#include "net/jwt.h"
+#include "auth/jwt.h"
 
 #include "wire/base64.h"
 

@@ -1,7 +1,7 @@
 /* JSON web tokens (RFC 7519) in their compact form: HEADER.CLAIMS.SIGNATURE, each in base64 as URLs
  * take it. */
-#ifndef KAVKA_NET_JWT_H
-#define KAVKA_NET_JWT_H
+#ifndef KAVKA_AUTH_JWT_H
+#define KAVKA_AUTH_JWT_H
 
 #include "base/arena.h"
 #include "base/buf.h"

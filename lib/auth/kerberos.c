@@ -1,6 +1,6 @@
-#include "net/kerberos.h"
+#include "auth/kerberos.h"
 
-#include "net/kerberos_int.h"
+#include "auth/kerberos_int.h"
 
 #include <pthread.h>
 #include <stdio.h>

@@ -5,11 +5,11 @@
  * Whoever needs a ticket may have to ask a KDC for it, and waits: not on a loop that others wait
  * for (background.h).
  * Source: clients/.../security/kerberos/KerberosLogin.java, the JDK's Krb5LoginModule.java */
-#ifndef KAVKA_NET_KERBEROS_H
-#define KAVKA_NET_KERBEROS_H
+#ifndef KAVKA_AUTH_KERBEROS_H
+#define KAVKA_AUTH_KERBEROS_H
 
+#include "auth/jaas.h"
 #include "base/gssapi.h"
-#include "net/jaas.h"
 
 #include <stdbool.h>
 

@@ -1,8 +1,8 @@
 /* Inside of Kerberos: kerberos.c gets credentials, kerberos_renew.c keeps tickets from ending. */
-#ifndef KAVKA_NET_KERBEROS_INT_H
-#define KAVKA_NET_KERBEROS_INT_H
+#ifndef KAVKA_AUTH_KERBEROS_INT_H
+#define KAVKA_AUTH_KERBEROS_INT_H
 
-#include "net/kerberos.h"
+#include "auth/kerberos.h"
 
 /* Only those of the ticket cache; as kerberos_acquire(). */
 MUST_USE int kerberos_acquire_tickets(const struct kerberos_login *login, gss_cred_id_t *out,

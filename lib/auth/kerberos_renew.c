@@ -1,7 +1,7 @@
 /* Tickets that kinit has got end after some hours, and can be renewed only before. Connections that
  * last for days want a new login now and then. */
 #define SAY_PLACE "net/kerberos"
-#include "net/kerberos_int.h"
+#include "auth/kerberos_int.h"
 
 #include "base/clock.h"
 #include "base/list.h"

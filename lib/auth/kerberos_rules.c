@@ -1,4 +1,4 @@
-#include "net/kerberos_rules.h"
+#include "auth/kerberos_rules.h"
 
 #include "base/java_regex.h"
 #include "base/mem.h"

@@ -6,8 +6,8 @@
  * for principals of COUNT parts: $1 and $2 in FORMAT are the parts, $0 the realm. The first rule
  * that gives a name counts.
  * Source: clients/.../security/kerberos/{KerberosName,KerberosRule,KerberosShortNamer}.java */
-#ifndef KAVKA_NET_KERBEROS_RULES_H
-#define KAVKA_NET_KERBEROS_RULES_H
+#ifndef KAVKA_AUTH_KERBEROS_RULES_H
+#define KAVKA_AUTH_KERBEROS_RULES_H
 
 #include "base/arena.h"
 #include "base/buf.h"

@@ -1,7 +1,7 @@
 /* OAUTHBEARER (RFC 7628), both sides:
  *	C: n,[a=user],^Aauth=Bearer TOKEN^A[name=value^A]...^A
  *	S: nothing, or {"status":"invalid_token"}, to which the client says ^A and fails */
-#include "net/sasl_int.h"
+#include "auth/sasl_int.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -1,9 +1,9 @@
-#include "net/sasl_int.h"
+#include "auth/sasl_int.h"
 
+#include "auth/jaas.h"
+#include "auth/kerberos.h"
 #include "base/mem.h"
 #include "base/openssl.h"
-#include "net/jaas.h"
-#include "net/kerberos.h"
 
 #include <string.h>
 #include <strings.h>

@@ -8,8 +8,8 @@
  *		...send token, receive answer...
  *		sasl_client_step(s, answer, &token, &err);
  *	} */
-#ifndef KAVKA_NET_SASL_H
-#define KAVKA_NET_SASL_H
+#ifndef KAVKA_AUTH_SASL_H
+#define KAVKA_AUTH_SASL_H
 
 #include "base/arena.h"
 #include "base/buf.h"
@@ -18,8 +18,8 @@
 #include <stdbool.h>
 
 struct sasl_client;
-struct bearer;         /* net/bearer.h */
-struct kerberos_login; /* net/kerberos.h */
+struct bearer;         /* auth/bearer.h */
+struct kerberos_login; /* auth/kerberos.h */
 
 #define SASL_KNOWN "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI"
 bool sasl_is_known(const char *mechanism);

@@ -1,12 +1,12 @@
 /* Inside of SASL: the client's side (sasl.c, scram.c), the server's (sasl_server.c,
  * scram_server.c), and oauth.c and gssapi.c with both. */
-#ifndef KAVKA_NET_SASL_INT_H
-#define KAVKA_NET_SASL_INT_H
+#ifndef KAVKA_AUTH_SASL_INT_H
+#define KAVKA_AUTH_SASL_INT_H
 
+#include "auth/bearer.h"
+#include "auth/sasl.h"
+#include "auth/sasl_server.h"
 #include "base/openssl.h"
-#include "net/bearer.h"
-#include "net/sasl.h"
-#include "net/sasl_server.h"
 
 #include <stdbool.h>
 

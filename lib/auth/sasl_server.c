@@ -1,4 +1,4 @@
-#include "net/sasl_int.h"
+#include "auth/sasl_int.h"
 
 #include "base/mem.h"
 #include "base/openssl.h"

@@ -11,8 +11,8 @@
  *	sasl_server_identity(s)
  *
  * Source: clients/.../security/{plain,scram}/internals/{PlainSaslServer,ScramSaslServer}.java */
-#ifndef KAVKA_NET_SASL_SERVER_H
-#define KAVKA_NET_SASL_SERVER_H
+#ifndef KAVKA_AUTH_SASL_SERVER_H
+#define KAVKA_AUTH_SASL_SERVER_H
 
 #include "base/arena.h"
 #include "base/buf.h"

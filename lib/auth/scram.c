@@ -3,7 +3,7 @@
  *	S: r=NONCE+MORE,s=SALT,i=ITERATIONS
  *	C: c=biws,r=NONCE+MORE,p=PROOF
  *	S: v=SIGNATURE	or	e=ERROR */
-#include "net/sasl_int.h"
+#include "auth/sasl_int.h"
 
 #include "base/mem.h"
 #include "base/rng.h"

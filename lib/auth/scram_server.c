@@ -1,6 +1,6 @@
 /* SCRAM, the server's side. The messages are drawn in scram.c; each is read letter for letter as
  * Apache Kafka's patterns have it (ScramMessages.java). */
-#include "net/sasl_int.h"
+#include "auth/sasl_int.h"
 
 #include "base/openssl.h"
 #include "base/rng.h"

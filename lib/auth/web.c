@@ -1,4 +1,4 @@
-#include "net/web.h"
+#include "auth/web.h"
 
 #include "base/curl.h"
 #include "base/text_file.h"

@@ -1,12 +1,12 @@
 /* One request by HTTP, or the text of a file:// address. Blocks: not on a loop that others wait
  * for. libcurl is loaded with the first one. */
-#ifndef KAVKA_NET_WEB_H
-#define KAVKA_NET_WEB_H
+#ifndef KAVKA_AUTH_WEB_H
+#define KAVKA_AUTH_WEB_H
 
+#include "auth/jaas.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "net/jaas.h"
-#include "net/tls.h"
+#include "tls/tls.h"
 
 #define WEB_TIMEOUT_MS 30000
 #define WEB_CONNECT_MS 10000

@@ -1,4 +1,4 @@
-#include "cmd/memory_file.h"
+#include "base/memory_file.h"
 
 #include <errno.h>
 #include <sys/mman.h>

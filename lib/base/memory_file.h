@@ -1,7 +1,7 @@
 /* Bytes as a file that has no name: the standard input of a child, who may read it when it
  * likes. */
-#ifndef KAVKA_CMD_MEMORY_FILE_H
-#define KAVKA_CMD_MEMORY_FILE_H
+#ifndef KAVKA_BASE_MEMORY_FILE_H
+#define KAVKA_BASE_MEMORY_FILE_H
 
 #include <stddef.h>
 

@@ -5,8 +5,8 @@
  *	print_text("%s\n", names.text);
  *
  * The text lives in the arena and needs no cleanup. */
-#ifndef KAVKA_CMD_TEXT_LIST_H
-#define KAVKA_CMD_TEXT_LIST_H
+#ifndef KAVKA_BASE_TEXT_LIST_H
+#define KAVKA_BASE_TEXT_LIST_H
 
 #include "base/arena.h"
 

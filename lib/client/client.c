@@ -1,12 +1,12 @@
 #define SAY_PLACE "client"
 #include "client/client_int.h"
 
+#include "auth/bearer.h"
+#include "auth/kerberos.h"
+#include "auth/sasl.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "net/bearer.h"
-#include "net/kerberos.h"
-#include "net/sasl.h"
 
 #include <stdio.h>
 #include <strings.h>

@@ -43,7 +43,7 @@
 
 struct client;
 struct tls_context;
-struct kerberos_login; /* net/kerberos.h */
+struct kerberos_login; /* auth/kerberos.h */
 
 /* Before a broker was ever reached, calls fail with E_UNREACHABLE after this time, if every
  * address was tried. Afterwards they go on trying until their own deadline. */

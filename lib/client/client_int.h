@@ -11,7 +11,7 @@
 #include "base/limits.h"
 #include "base/rng.h"
 #include "client/client.h"
-#include "net/tls.h"
+#include "tls/tls.h"
 #include "wire/header.h"
 
 /* Requests of one connection that wait for answers, but for a producer's (its own config). */

@@ -1,13 +1,13 @@
 #define SAY_PLACE "client/config"
 #include "client/config.h"
 
+#include "auth/jaas.h"
+#include "auth/sasl.h"
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/providers.h"
 #include "base/say.h"
-#include "net/jaas.h"
-#include "net/sasl.h"
 
 #include <errno.h>
 #include <stdio.h>

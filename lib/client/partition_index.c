@@ -1,4 +1,4 @@
-#include "cmd/partition_index.h"
+#include "client/partition_index.h"
 
 #include <stdlib.h>
 

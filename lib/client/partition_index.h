@@ -7,8 +7,8 @@
  *	item = partition_index_find(&x, topic, partition);
  *
  * Names and items are borrowed. The index lives in its arena and needs no cleanup. */
-#ifndef KAVKA_CMD_PARTITION_INDEX_H
-#define KAVKA_CMD_PARTITION_INDEX_H
+#ifndef KAVKA_CLIENT_PARTITION_INDEX_H
+#define KAVKA_CLIENT_PARTITION_INDEX_H
 
 #include "base/buf.h"
 #include "wire/messages.h"

@@ -1,4 +1,4 @@
-#include "cmd/producer/digits_record.h"
+#include "format/digits_record.h"
 
 #include "base/mem.h"
 #include "wire/base64.h"

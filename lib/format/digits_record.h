@@ -1,5 +1,5 @@
 /* A line of hexadecimal (or base64) digits as a record, in the form in which `consumer --output
- *hex` prints one (cmd/consumer/line_format.h):
+ *hex` prints one (format/line_format.h):
  *
  *	[KEY TAB] VALUE [TAB HEADERS [TAB TIMESTAMP [TAB PARTITION]]]
  *
@@ -7,12 +7,11 @@
  *
  * No digits are empty bytes, "-" is null. HEADERS are NAME:VALUE joined by ",", both in digits.
  * A line without TAB is a value. */
-#ifndef KAVKA_CMD_DIGITS_RECORD_H
-#define KAVKA_CMD_DIGITS_RECORD_H
-
-#include "cmd/producer/record_reader.h"
+#ifndef KAVKA_FORMAT_DIGITS_RECORD_H
+#define KAVKA_FORMAT_DIGITS_RECORD_H
 
 #include "base/arena.h"
+#include "format/record_reader.h"
 
 struct digits_reader {
 	bool is_base64;

@@ -1,6 +1,7 @@
-#include "cmd/consumer/field.h"
-#include "cmd/number_text.h"
+#include "format/field.h"
+
 #include "base/utf8.h"
+#include "output/number_text.h"
 
 #include <ctype.h>
 #include <inttypes.h>

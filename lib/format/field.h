@@ -1,6 +1,6 @@
 /* The bytes of a key, value or header as text: Kafka's deserializers and their toString(). */
-#ifndef KAVKA_CMD_CONSUMER_FIELD_H
-#define KAVKA_CMD_CONSUMER_FIELD_H
+#ifndef KAVKA_FORMAT_FIELD_H
+#define KAVKA_FORMAT_FIELD_H
 
 #include "base/arena.h"
 #include "base/buf.h"

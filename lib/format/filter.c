@@ -1,4 +1,4 @@
-#include "cmd/filter.h"
+#include "format/filter.h"
 
 #include "base/mem.h"
 

@@ -1,7 +1,7 @@
 /* A filter of topic names as Apache's tools take it: a list of Java regular expressions, separated
  * by commas, that must match the whole name. Blanks are dropped, quotes around it too. */
-#ifndef KAVKA_CMD_FILTER_H
-#define KAVKA_CMD_FILTER_H
+#ifndef KAVKA_FORMAT_FILTER_H
+#define KAVKA_FORMAT_FILTER_H
 
 #include "base/buf.h"
 #include "base/err.h"

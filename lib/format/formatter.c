@@ -1,11 +1,12 @@
-#include "cmd/consumer/formatter.h"
-#include "cmd/consumer/internal_format.h"
-#include "cmd/consumer/json_format.h"
-#include "cmd/consumer/line_format.h"
-#include "cmd/consumer/pretty.h"
-#include "cmd/consumer/template.h"
-#include "cmd/notice_log.h"
-#include "cmd/print.h"
+#include "format/formatter.h"
+
+#include "format/internal_format.h"
+#include "format/json_format.h"
+#include "format/line_format.h"
+#include "format/pretty.h"
+#include "format/template.h"
+#include "output/notice_log.h"
+#include "output/print.h"
 
 #include <ctype.h>
 #include <string.h>

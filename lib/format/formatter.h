@@ -6,13 +6,12 @@
  *	template.c	--format, as kcat's -f
  *	internal_format.c  Kafka's own topics
  *	field.c		deserializers */
-#ifndef KAVKA_CMD_FORMATTER_H
-#define KAVKA_CMD_FORMATTER_H
-
-#include "cmd/consumer/field.h"
-#include "cmd/registry/serde.h"
+#ifndef KAVKA_FORMAT_FORMATTER_H
+#define KAVKA_FORMAT_FORMATTER_H
 
 #include "base/props.h"
+#include "format/field.h"
+#include "schema/serde.h"
 #include "wire/batch.h"
 
 #include <stdbool.h>

@@ -1,7 +1,7 @@
-#include "cmd/consumer/grep.h"
-#include "base/utf8.h"
+#include "format/grep.h"
 
 #include "base/mem.h"
+#include "base/utf8.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>

@@ -1,6 +1,6 @@
 /* --grep and --grep-key: records whose value or key a regular expression (PCRE2) finds. */
-#ifndef KAVKA_CMD_CONSUMER_GREP_H
-#define KAVKA_CMD_CONSUMER_GREP_H
+#ifndef KAVKA_FORMAT_GREP_H
+#define KAVKA_FORMAT_GREP_H
 
 #include "base/buf.h"
 #include "base/err.h"

@@ -1,6 +1,6 @@
-#include "cmd/consumer/internal_format.h"
-#include "cmd/print.h"
+#include "format/internal_format.h"
 
+#include "output/print.h"
 #include "wire/json.h"
 
 #include <stdlib.h>

@@ -1,6 +1,7 @@
-#include "cmd/consumer/json_format.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
+#include "format/json_format.h"
+
+#include "output/json_out.h"
+#include "output/print.h"
 
 static struct str slice_str(struct slice s)
 {

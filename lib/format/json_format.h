@@ -1,8 +1,8 @@
 /* A record as one JSON object: what `producer --input json` reads back. */
-#ifndef KAVKA_CMD_CONSUMER_JSON_FORMAT_H
-#define KAVKA_CMD_CONSUMER_JSON_FORMAT_H
+#ifndef KAVKA_FORMAT_JSON_FORMAT_H
+#define KAVKA_FORMAT_JSON_FORMAT_H
 
-#include "cmd/consumer/formatter.h"
+#include "format/formatter.h"
 
 /* {"topic":"t","partition":0,"offset":3,"timestamp":1755858862123,"timestampType":"CreateTime",
  *  "headers":[{"key":"h","value":"v"}],"key":"k","value":"v"}

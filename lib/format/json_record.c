@@ -1,11 +1,11 @@
-#include "cmd/producer/json_record.h"
-#include "cmd/producer/digits_record.h"
-#include "cmd/producer/json_scan.h"
+#include "format/json_record.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/units.h"
+#include "format/digits_record.h"
+#include "format/json_scan.h"
 #include "wire/base64.h"
 
 #include <stdio.h>

@@ -9,12 +9,11 @@
  * "msg" are other tools' names of value and timestamp. What a record gets only when it is stored
  * (offset, timestampType, ...) is passed over; other names are refused, as a misspelt one would
  * lose what it says. */
-#ifndef KAVKA_CMD_JSON_RECORD_H
-#define KAVKA_CMD_JSON_RECORD_H
-
-#include "cmd/producer/record_reader.h"
+#ifndef KAVKA_FORMAT_JSON_RECORD_H
+#define KAVKA_FORMAT_JSON_RECORD_H
 
 #include "base/arena.h"
+#include "format/record_reader.h"
 
 struct json_reader {
 	struct arena scratch; /* of the record at hand */

@@ -1,4 +1,4 @@
-#include "cmd/producer/json_scan.h"
+#include "format/json_scan.h"
 
 #include <stdlib.h>
 

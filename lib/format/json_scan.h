@@ -11,8 +11,8 @@
  *		rc = json_finish(&s, &err);
  *
  * Errors are E_MALFORMED: "column 17: ...", counted in bytes from 1. Borrows the text. */
-#ifndef KAVKA_CMD_JSON_SCAN_H
-#define KAVKA_CMD_JSON_SCAN_H
+#ifndef KAVKA_FORMAT_JSON_SCAN_H
+#define KAVKA_FORMAT_JSON_SCAN_H
 
 #include "base/buf.h"
 #include "base/err.h"

@@ -1,5 +1,6 @@
-#include "cmd/consumer/line_format.h"
-#include "cmd/print.h"
+#include "format/line_format.h"
+
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdio.h>

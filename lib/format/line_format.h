@@ -10,10 +10,10 @@
  *	6b	68656c6c6f	6831:7631,6832:-	1755858862123	0
  *
  * And a form for the eye, which nobody reads back: hexdump. */
-#ifndef KAVKA_CMD_CONSUMER_LINE_FORMAT_H
-#define KAVKA_CMD_CONSUMER_LINE_FORMAT_H
+#ifndef KAVKA_FORMAT_LINE_FORMAT_H
+#define KAVKA_FORMAT_LINE_FORMAT_H
 
-#include "cmd/consumer/formatter.h"
+#include "format/formatter.h"
 
 void line_format(const struct record_view *v, bool is_base64);
 

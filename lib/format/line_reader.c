@@ -1,4 +1,4 @@
-#include "cmd/line_reader.h"
+#include "format/line_reader.h"
 
 #include "base/mem.h"
 

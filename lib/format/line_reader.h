@@ -1,8 +1,8 @@
 /* Lines of a file descriptor, read in big blocks. Memory is bounded by one block or the longest
  * line. Lines end at "\n", "\r\n" or a lone "\r", as Java's readers have it; the last one may lack
  * its end. A line is borrowed until the next call. */
-#ifndef KAVKA_CMD_LINE_READER_H
-#define KAVKA_CMD_LINE_READER_H
+#ifndef KAVKA_FORMAT_LINE_READER_H
+#define KAVKA_FORMAT_LINE_READER_H
 
 #include "base/buf.h"
 #include "base/err.h"

@@ -1,4 +1,4 @@
-#include "cmd/consumer/partition_key.h"
+#include "format/partition_key.h"
 
 #include "base/mem.h"
 

@@ -1,6 +1,6 @@
 /* A topic and a partition as the key of a map (base/map.h). */
-#ifndef KAVKA_CMD_CONSUMER_PARTITION_KEY_H
-#define KAVKA_CMD_CONSUMER_PARTITION_KEY_H
+#ifndef KAVKA_FORMAT_PARTITION_KEY_H
+#define KAVKA_FORMAT_PARTITION_KEY_H
 
 #include "base/buf.h"
 #include "base/map.h"

@@ -1,4 +1,4 @@
-#include "cmd/consumer/place.h"
+#include "format/place.h"
 
 #include "base/mem.h"
 #include "base/units.h"

@@ -9,8 +9,8 @@
  *	e@TIME					where to stop (in --offset, as kcat has it)
  *
  * TIME: as time_parse() of base/units.h takes it. */
-#ifndef KAVKA_CMD_CONSUMER_PLACE_H
-#define KAVKA_CMD_CONSUMER_PLACE_H
+#ifndef KAVKA_FORMAT_PLACE_H
+#define KAVKA_FORMAT_PLACE_H
 
 #include "base/err.h"
 

@@ -1,4 +1,4 @@
-#include "cmd/consumer/pretty.h"
+#include "format/pretty.h"
 
 #include <string.h>
 

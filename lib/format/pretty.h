@@ -1,6 +1,6 @@
 /* JSON in many lines, indented, its tokens left as they are. */
-#ifndef KAVKA_CMD_CONSUMER_PRETTY_H
-#define KAVKA_CMD_CONSUMER_PRETTY_H
+#ifndef KAVKA_FORMAT_PRETTY_H
+#define KAVKA_FORMAT_PRETTY_H
 
 #include "base/buf.h"
 

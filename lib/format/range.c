@@ -1,4 +1,4 @@
-#include "cmd/consumer/range.h"
+#include "format/range.h"
 
 #include "base/clock.h"
 #include "base/mem.h"

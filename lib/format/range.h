@@ -1,12 +1,11 @@
 /* Which records of each partition a run shows: --offset, --until, --exit, --tail turned into
  * offsets, by asking the brokers. */
-#ifndef KAVKA_CMD_CONSUMER_RANGE_H
-#define KAVKA_CMD_CONSUMER_RANGE_H
-
-#include "cmd/consumer/partition_key.h"
-#include "cmd/consumer/place.h"
+#ifndef KAVKA_FORMAT_RANGE_H
+#define KAVKA_FORMAT_RANGE_H
 
 #include "client/consumer.h"
+#include "format/partition_key.h"
+#include "format/place.h"
 
 struct range_part {
 	struct partition_key key;

@@ -1,4 +1,4 @@
-#include "cmd/producer/record_reader.h"
+#include "format/record_reader.h"
 
 #include "base/mem.h"
 

@@ -4,8 +4,8 @@
  *
  * Bytes pass through as they are. What a record holds is borrowed from the line and from the
  * reader, until the next call. */
-#ifndef KAVKA_CMD_RECORD_READER_H
-#define KAVKA_CMD_RECORD_READER_H
+#ifndef KAVKA_FORMAT_RECORD_READER_H
+#define KAVKA_FORMAT_RECORD_READER_H
 
 #include "base/arena.h"
 #include "base/props.h"

@@ -1,4 +1,4 @@
-#include "cmd/consumer/tail.h"
+#include "format/tail.h"
 
 #include "base/mem.h"
 

@@ -1,8 +1,8 @@
 /* --tail: the newest records of all partitions together, in order of time. */
-#ifndef KAVKA_CMD_CONSUMER_TAIL_H
-#define KAVKA_CMD_CONSUMER_TAIL_H
+#ifndef KAVKA_FORMAT_TAIL_H
+#define KAVKA_FORMAT_TAIL_H
 
-#include "cmd/consumer/formatter.h"
+#include "format/formatter.h"
 
 struct tail;
 

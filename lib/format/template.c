@@ -1,7 +1,7 @@
-#include "cmd/consumer/template.h"
-#include "cmd/print.h"
+#include "format/template.h"
 
 #include "base/mem.h"
+#include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -4,10 +4,10 @@
  *	%k key		%K its length			%T timestamp in ms
  *	%t topic	%p partition	%o offset	%h headers: name=value,name=value
  *	%% percent	\n \r \t \xHH (hexadecimal) \NNN (decimal) one byte; \C the character C */
-#ifndef KAVKA_CMD_CONSUMER_TEMPLATE_H
-#define KAVKA_CMD_CONSUMER_TEMPLATE_H
+#ifndef KAVKA_FORMAT_TEMPLATE_H
+#define KAVKA_FORMAT_TEMPLATE_H
 
-#include "cmd/consumer/formatter.h"
+#include "format/formatter.h"
 
 /* Borrows nothing. NULL with E_USAGE in `err`: a % that nobody knows, or at the end. */
 struct template *template_new(const char *text, struct err *err);

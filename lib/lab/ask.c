@@ -1,6 +1,6 @@
 /* The way to the agent: a line to its socket, an answer of lines, the last of them "ok" or "error"
  * with what is wrong. */
-#include "cmd/lab/lab.h"
+#include "lab/lab.h"
 
 #include "base/clock.h"
 

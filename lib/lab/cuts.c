@@ -1,4 +1,4 @@
-#include "cmd/lab/cuts.h"
+#include "lab/cuts.h"
 
 #include "base/near.h"
 #include "base/units.h"

@@ -1,8 +1,8 @@
 /* Who is cut off from whom: groups of ends, where an end is a node (its id) or all clients together
  * (0). Ends of two different groups cannot reach each other; an end that is in no group reaches
  * everybody. Pure. */
-#ifndef KAVKA_CMD_LAB_CUTS_H
-#define KAVKA_CMD_LAB_CUTS_H
+#ifndef KAVKA_LAB_CUTS_H
+#define KAVKA_LAB_CUTS_H
 
 #include "base/arena.h"
 #include "base/err.h"

@@ -12,13 +12,13 @@
  * Other nodes reach a node at ports of the agent only, "doors": they stand in the node's
  * advertised.listeners and in the voters. Behind a door the agent connects to the port where the
  * node really listens. The agent is the parent of all nodes, and they die with it. */
-#ifndef KAVKA_CMD_LAB_LAB_H
-#define KAVKA_CMD_LAB_LAB_H
+#ifndef KAVKA_LAB_LAB_H
+#define KAVKA_LAB_LAB_H
 
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
-#include "cmd/lab/cuts.h"
+#include "lab/cuts.h"
 
 #include <sys/types.h>
 #include <sys/un.h>

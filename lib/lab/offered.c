@@ -1,4 +1,4 @@
-#include "cmd/lab/lab.h"
+#include "lab/lab.h"
 
 struct offering {
 	void (*offer)(void *ctx, const char *word, const char *text);

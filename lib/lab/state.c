@@ -1,5 +1,5 @@
 /* Where labs are kept, and the file of one. */
-#include "cmd/lab/lab.h"
+#include "lab/lab.h"
 
 #include "base/env.h"
 #include "base/near.h"

@@ -1,8 +1,8 @@
 /* The tables' columns, and what stands in each cell. */
-#include "cmd/top/rows.h"
+#include "monitor/rows.h"
 
 #include "base/mem.h"
-#include "cmd/top/figures.h"
+#include "monitor/figures.h"
 
 #include <math.h>
 #include <stdio.h>

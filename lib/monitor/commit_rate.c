@@ -1,4 +1,4 @@
-#include "cmd/commit_rate.h"
+#include "monitor/commit_rate.h"
 
 #include "base/check.h"
 

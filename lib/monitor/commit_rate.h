@@ -3,8 +3,8 @@
  * Consumers commit less often than they are sampled (every 5 s by default), so the difference of
  * two samples is either zero or a burst. Rates are therefore measured from one observed commit to
  * the next, and held until the next one is overdue or nothing is left to read. */
-#ifndef KAVKA_CMD_COMMIT_RATE_H
-#define KAVKA_CMD_COMMIT_RATE_H
+#ifndef KAVKA_MONITOR_COMMIT_RATE_H
+#define KAVKA_MONITOR_COMMIT_RATE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,6 @@
-#include "cmd/print_format.h"
-#include "cmd/top/events.h"
-
 #include "base/mem.h"
+#include "monitor/events.h"
+#include "output/print_format.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

@@ -1,12 +1,11 @@
 /* What happened between two moments of a cluster, one line each: "broker 2 gone", "lecture-3:
  * leader 2 -> 1", "lecture-3: isr 1,2,3 -> 1,3". Where many partitions changed alike, one line
  * counts them. Pure. */
-#ifndef KAVKA_CMD_TOP_EVENTS_H
-#define KAVKA_CMD_TOP_EVENTS_H
+#ifndef KAVKA_MONITOR_EVENTS_H
+#define KAVKA_MONITOR_EVENTS_H
 
-#include "cmd/top/snapshot.h"
-
-#include "cmd/tone.h"
+#include "monitor/snapshot.h"
+#include "output/tone.h"
 
 #define EVENTS_MAX 500
 #define EVENT_TEXT_MAX 160

@@ -1,4 +1,4 @@
-#include "cmd/top/figures.h"
+#include "monitor/figures.h"
 
 #include <inttypes.h>
 #include <math.h>

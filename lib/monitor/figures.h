@@ -1,8 +1,8 @@
 /* Numbers as people read them on a screen, in at most FIGURE_MAX bytes. */
-#ifndef KAVKA_CMD_TOP_FIGURES_H
-#define KAVKA_CMD_TOP_FIGURES_H
+#ifndef KAVKA_MONITOR_FIGURES_H
+#define KAVKA_MONITOR_FIGURES_H
 
-#include "cmd/top/history.h"
+#include "monitor/history.h"
 
 #include <stdbool.h>
 

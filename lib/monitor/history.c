@@ -1,4 +1,4 @@
-#include "cmd/top/history.h"
+#include "monitor/history.h"
 
 #include "base/mem.h"
 

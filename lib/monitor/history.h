@@ -1,7 +1,7 @@
 /* The last values of one figure, for a sparkline: of a broker, a topic, a group, the cluster.
  * A set of them owns its histories, by name; pointers into it stay until history_set_fini(). */
-#ifndef KAVKA_CMD_TOP_HISTORY_H
-#define KAVKA_CMD_TOP_HISTORY_H
+#ifndef KAVKA_MONITOR_HISTORY_H
+#define KAVKA_MONITOR_HISTORY_H
 
 #include "base/map.h"
 

@@ -1,8 +1,7 @@
-#include "cmd/print_format.h"
-#include "cmd/top/model.h"
-
 #include "base/mem.h"
-#include "cmd/top/figures.h"
+#include "monitor/figures.h"
+#include "monitor/model.h"
+#include "output/print_format.h"
 
 #include <math.h>
 #include <stdio.h>

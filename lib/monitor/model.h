@@ -1,12 +1,11 @@
 /* What is shown: the last two moments of the cluster, what happened, and the last values of its
  * figures. Moments are put into model_next() and handed over with model_take(), or model_failed()
  * when the cluster could not be asked. Pure. */
-#ifndef KAVKA_CMD_TOP_MODEL_H
-#define KAVKA_CMD_TOP_MODEL_H
-
-#include "cmd/top/events.h"
+#ifndef KAVKA_MONITOR_MODEL_H
+#define KAVKA_MONITOR_MODEL_H
 
 #include "base/err.h"
+#include "monitor/events.h"
 
 struct top_model {
 	struct snapshot snapshots[2];

@@ -1,4 +1,4 @@
-#include "cmd/quorum/quorum_faults.h"
+#include "monitor/quorum_faults.h"
 
 #include <inttypes.h>
 

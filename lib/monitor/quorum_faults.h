@@ -1,7 +1,7 @@
 /* What is wrong with a metadata quorum, read from an answer to DescribeQuorum: for every command
  * that shows the state of a cluster. */
-#ifndef KAVKA_CMD_QUORUM_FAULTS_H
-#define KAVKA_CMD_QUORUM_FAULTS_H
+#ifndef KAVKA_MONITOR_QUORUM_FAULTS_H
+#define KAVKA_MONITOR_QUORUM_FAULTS_H
 
 #include "base/arena.h"
 #include "wire/api.h"

@@ -1,12 +1,12 @@
-#include "cmd/top/report.h"
+#include "monitor/report.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "cmd/escape.h"
-#include "cmd/grid.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
-#include "cmd/top/figures.h"
+#include "monitor/figures.h"
+#include "output/escape.h"
+#include "output/grid.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -1,8 +1,8 @@
 /* The cluster as text and as JSON, for pipes and files. */
-#ifndef KAVKA_CMD_TOP_REPORT_H
-#define KAVKA_CMD_TOP_REPORT_H
+#ifndef KAVKA_MONITOR_REPORT_H
+#define KAVKA_MONITOR_REPORT_H
 
-#include "cmd/top/rows.h"
+#include "monitor/rows.h"
 
 /* What happened after event number `events_told` is part of both. */
 struct report_options {

@@ -1,8 +1,7 @@
-#include "cmd/print_format.h"
-#include "cmd/top/rows.h"
-
 #include "base/mem.h"
-#include "cmd/top/figures.h"
+#include "monitor/figures.h"
+#include "monitor/rows.h"
+#include "output/print_format.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -6,10 +6,10 @@
  *	rows_cell(&rows, &rows.items[i], column, &cell);
  *
  * Rows point into the model's present snapshot, and last as long as it does. */
-#ifndef KAVKA_CMD_TOP_ROWS_H
-#define KAVKA_CMD_TOP_ROWS_H
+#ifndef KAVKA_MONITOR_ROWS_H
+#define KAVKA_MONITOR_ROWS_H
 
-#include "cmd/top/model.h"
+#include "monitor/model.h"
 
 enum top_scope {
 	SCOPE_BROKERS,

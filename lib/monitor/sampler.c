@@ -1,8 +1,7 @@
-#include "cmd/quorum/quorum_faults.h"
-#include "cmd/top/sampler_int.h"
-
 #include "base/clock.h"
 #include "base/mem.h"
+#include "monitor/quorum_faults.h"
+#include "monitor/sampler_int.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -15,12 +15,11 @@
  * Only Metadata must be answered. A broker that answers nothing within SAMPLER_NODE_MS is
  * BROKER_SILENT in the snapshot, and what it would have told is missing. What a cluster does not
  * have (DescribeQuorum before Kafka 3.0) is not asked for again. */
-#ifndef KAVKA_CMD_TOP_SAMPLER_H
-#define KAVKA_CMD_TOP_SAMPLER_H
-
-#include "cmd/top/snapshot.h"
+#ifndef KAVKA_MONITOR_SAMPLER_H
+#define KAVKA_MONITOR_SAMPLER_H
 
 #include "client/client.h"
+#include "monitor/snapshot.h"
 
 /* How long a broker may take. One that was silent the last time gets less, so that it does not
  * hold up the others. */

@@ -1,11 +1,10 @@
 /* What coordinators tell of their groups. ListGroups of a broker names those that it coordinates,
  * so that nobody has to be asked for the coordinator, and all of them fit in one request each. */
-#include "cmd/partition_index.h"
-#include "cmd/top/sampler_int.h"
-
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin.h"
+#include "client/partition_index.h"
+#include "monitor/sampler_int.h"
 #include "wire/codec.h"
 
 #include <stdlib.h>

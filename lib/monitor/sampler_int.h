@@ -1,9 +1,9 @@
 /* Inside the sampler: sampler.c (rounds, metadata), sampler_offsets.c (partitions, log
  * directories), sampler_groups.c. */
-#ifndef KAVKA_CMD_TOP_SAMPLER_INT_H
-#define KAVKA_CMD_TOP_SAMPLER_INT_H
+#ifndef KAVKA_MONITOR_SAMPLER_INT_H
+#define KAVKA_MONITOR_SAMPLER_INT_H
 
-#include "cmd/top/sampler.h"
+#include "monitor/sampler.h"
 
 /* One request on its way; in the sampler's arena. */
 struct ask {

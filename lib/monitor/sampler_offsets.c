@@ -1,6 +1,6 @@
 /* What brokers tell of partitions: first and end offsets, sizes, eligible leaders,
  * min.insync.replicas. */
-#include "cmd/top/sampler_int.h"
+#include "monitor/sampler_int.h"
 
 #include "base/clock.h"
 #include "base/mem.h"

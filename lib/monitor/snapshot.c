@@ -1,4 +1,4 @@
-#include "cmd/top/snapshot.h"
+#include "monitor/snapshot.h"
 
 #include "base/mem.h"
 

@@ -9,15 +9,14 @@
  * answer, groups of a coordinator that is loading, brokers that are gone. Rates are differences of
  * end offsets over the time that really passed between the two answers. Everything that a snapshot
  * points to is in its own arena, but for the histories, which are the model's. */
-#ifndef KAVKA_CMD_TOP_SNAPSHOT_H
-#define KAVKA_CMD_TOP_SNAPSHOT_H
-
-#include "cmd/commit_rate.h"
-#include "cmd/top/history.h"
+#ifndef KAVKA_MONITOR_SNAPSHOT_H
+#define KAVKA_MONITOR_SNAPSHOT_H
 
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/uuid.h"
+#include "monitor/commit_rate.h"
+#include "monitor/history.h"
 
 /* An offset, size or time that nobody told. Rates that are not known are NaN. */
 #define NOT_KNOWN (-1)

@@ -4,7 +4,7 @@
 #define KAVKA_NET_CONN_INT_H
 
 #include "net/conn.h"
-#include "net/tls.h"
+#include "tls/tls.h"
 
 #include <stdbool.h>
 

@@ -17,11 +17,11 @@
 #ifndef KAVKA_NET_PEER_H
 #define KAVKA_NET_PEER_H
 
+#include "auth/sasl.h"
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/list.h"
-#include "net/sasl.h"
 #include "wire/api.h"
 
 #include <stdbool.h>

@@ -3,9 +3,9 @@
 #ifndef KAVKA_NET_PEER_INT_H
 #define KAVKA_NET_PEER_INT_H
 
+#include "auth/sasl.h"
 #include "net/conn.h"
 #include "net/peer.h"
-#include "net/sasl.h"
 
 /* ---- peer.c ---- */
 

@@ -1,4 +1,4 @@
-#include "cmd/doctor/probe.h"
+#include "net/probe.h"
 
 #include "base/clock.h"
 #include "base/limits.h"

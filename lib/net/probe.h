@@ -1,12 +1,12 @@
 /* One connection, step by step, so that each step can be judged: name, addresses, TCP, what speaks
  * there, TLS, requests. Every step has a deadline; all of them wait. (client.h is what connects
  * when all is well, and tells less when it is not.) */
-#ifndef KAVKA_CMD_DOCTOR_PROBE_H
-#define KAVKA_CMD_DOCTOR_PROBE_H
+#ifndef KAVKA_NET_PROBE_H
+#define KAVKA_NET_PROBE_H
 
 #include "base/arena.h"
 #include "base/err.h"
-#include "net/tls.h"
+#include "tls/tls.h"
 
 #include <stdbool.h>
 #include <sys/socket.h>

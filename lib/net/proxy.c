@@ -1,4 +1,4 @@
-#include "cmd/proxy.h"
+#include "net/proxy.h"
 
 #include "base/clock.h"
 #include "base/list.h"

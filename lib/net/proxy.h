@@ -15,11 +15,11 @@
  * A delay is that of one direction: an answer comes twice that later. The order of bytes stays.
  *
  * One thread, that of the loop. */
-#ifndef KAVKA_CMD_PROXY_H
-#define KAVKA_CMD_PROXY_H
+#ifndef KAVKA_NET_PROXY_H
+#define KAVKA_NET_PROXY_H
 
 #include "base/buf.h"
-#include "net/tls.h"
+#include "tls/tls.h"
 
 #include <netinet/in.h>
 #include <uv.h>

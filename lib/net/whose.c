@@ -1,4 +1,4 @@
-#include "cmd/whose.h"
+#include "net/whose.h"
 
 #include <arpa/inet.h>
 #include <dirent.h>

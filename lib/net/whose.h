@@ -1,7 +1,7 @@
 /* Which process or user has the other end of a TCP connection on this machine, according to /proc.
  * Needs no privileges, but sees only the processes of the same user. */
-#ifndef KAVKA_CMD_WHOSE_H
-#define KAVKA_CMD_WHOSE_H
+#ifndef KAVKA_NET_WHOSE_H
+#define KAVKA_NET_WHOSE_H
 
 #include <netinet/in.h>
 #include <stdbool.h>

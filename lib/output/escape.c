@@ -1,4 +1,4 @@
-#include "cmd/escape.h"
+#include "output/escape.h"
 
 #include "base/utf8.h"
 

@@ -5,8 +5,8 @@
  * DEL, Unicode line separators and bidirectional overrides, and bytes that are not UTF-8. Text
  * without such characters is never changed for a terminal, so a backslash stays a backslash and
  * escaping twice equals escaping once. Commands rarely call these directly: print.h does. Pure. */
-#ifndef KAVKA_CMD_ESCAPE_H
-#define KAVKA_CMD_ESCAPE_H
+#ifndef KAVKA_OUTPUT_ESCAPE_H
+#define KAVKA_OUTPUT_ESCAPE_H
 
 #include "base/arena.h"
 #include "base/buf.h"

@@ -1,8 +1,8 @@
-#include "cmd/grid.h"
+#include "output/grid.h"
 
 #include "base/utf8.h"
-#include "cmd/escape.h"
-#include "cmd/print.h"
+#include "output/escape.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <string.h>

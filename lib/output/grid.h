@@ -1,9 +1,9 @@
 /* Aligned tables for --output table. table.h prints those of Apache's tools. */
-#ifndef KAVKA_CMD_GRID_H
-#define KAVKA_CMD_GRID_H
+#ifndef KAVKA_OUTPUT_GRID_H
+#define KAVKA_OUTPUT_GRID_H
 
 #include "base/arena.h"
-#include "cmd/tone.h"
+#include "output/tone.h"
 
 #include <stdint.h>
 

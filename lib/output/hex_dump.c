@@ -1,9 +1,9 @@
-#include "cmd/hex_dump.h"
-#include "cmd/json_out.h"
-#include "cmd/print.h"
-#include "cmd/tone.h"
+#include "output/hex_dump.h"
 
 #include "base/mem.h"
+#include "output/json_out.h"
+#include "output/print.h"
+#include "output/tone.h"
 #include "wire/explain.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 /* A frame on stdout, each byte with its offset, field and value. */
-#ifndef KAVKA_CMD_HEX_DUMP_H
-#define KAVKA_CMD_HEX_DUMP_H
+#ifndef KAVKA_OUTPUT_HEX_DUMP_H
+#define KAVKA_OUTPUT_HEX_DUMP_H
 
 #include "base/arena.h"
 #include "base/err.h"

@@ -1,7 +1,8 @@
-#include "cmd/json_out.h"
-#include "cmd/number_text.h"
-#include "cmd/print.h"
+#include "output/json_out.h"
+
 #include "base/utf8.h"
+#include "output/number_text.h"
+#include "output/print.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -10,8 +10,8 @@
  *
  * jansson takes nine times as long to print a record, 3.2 instead of 0.35 microseconds. It prints
  * what is a tree of its own already: messages, schemas, plans. */
-#ifndef KAVKA_CMD_JSON_OUT_H
-#define KAVKA_CMD_JSON_OUT_H
+#ifndef KAVKA_OUTPUT_JSON_OUT_H
+#define KAVKA_OUTPUT_JSON_OUT_H
 
 #include "base/buf.h"
 

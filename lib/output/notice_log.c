@@ -1,7 +1,7 @@
-#include "cmd/notice_log.h"
+#include "output/notice_log.h"
 
 #include "base/clock.h"
-#include "cmd/print.h"
+#include "output/print.h"
 
 #include <stdio.h>
 #include <time.h>

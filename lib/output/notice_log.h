@@ -1,6 +1,6 @@
 /* Log lines in the format of Apache's tools. */
-#ifndef KAVKA_CMD_NOTICE_LOG_H
-#define KAVKA_CMD_NOTICE_LOG_H
+#ifndef KAVKA_OUTPUT_NOTICE_LOG_H
+#define KAVKA_OUTPUT_NOTICE_LOG_H
 
 #include "base/check.h"
 

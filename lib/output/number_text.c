@@ -1,4 +1,4 @@
-#include "cmd/number_text.h"
+#include "output/number_text.h"
 
 #include "base/check.h"
 

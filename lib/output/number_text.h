@@ -1,7 +1,7 @@
 /* Floating point numbers as Java's toString() writes them: the shortest digits that read back as
  * the same number, "1.0", "1.0E10", "NaN", "-Infinity". */
-#ifndef KAVKA_CMD_NUMBER_TEXT_H
-#define KAVKA_CMD_NUMBER_TEXT_H
+#ifndef KAVKA_OUTPUT_NUMBER_TEXT_H
+#define KAVKA_OUTPUT_NUMBER_TEXT_H
 
 #include <stdint.h>
 

@@ -1,8 +1,8 @@
-#include "cmd/print.h"
-#include "cmd/escape.h"
-#include "cmd/print_format.h"
+#include "output/print.h"
 
 #include "base/mem.h"
+#include "output/escape.h"
+#include "output/print_format.h"
 
 #include <errno.h>
 #include <limits.h>

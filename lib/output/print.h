@@ -17,8 +17,8 @@
  *
  * A failed write is remembered: later output is dropped, print_failed() gives the reason. stdio is
  * not used. One thread. */
-#ifndef KAVKA_CMD_PRINT_H
-#define KAVKA_CMD_PRINT_H
+#ifndef KAVKA_OUTPUT_PRINT_H
+#define KAVKA_OUTPUT_PRINT_H
 
 #include "base/buf.h"
 #include "base/check.h"

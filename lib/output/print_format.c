@@ -1,5 +1,6 @@
-#include "cmd/print_format.h"
-#include "cmd/escape.h"
+#include "output/print_format.h"
+
+#include "output/escape.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,6 +1,6 @@
 /* printf for text that people read. The format is trusted; the arguments are not. */
-#ifndef KAVKA_CMD_PRINT_FORMAT_H
-#define KAVKA_CMD_PRINT_FORMAT_H
+#ifndef KAVKA_OUTPUT_PRINT_FORMAT_H
+#define KAVKA_OUTPUT_PRINT_FORMAT_H
 
 #include "base/buf.h"
 

@@ -1,4 +1,4 @@
-#include "cmd/redact.h"
+#include "output/redact.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Removes secrets from text that is printed. */
-#ifndef KAVKA_CMD_REDACT_H
-#define KAVKA_CMD_REDACT_H
+#ifndef KAVKA_OUTPUT_REDACT_H
+#define KAVKA_OUTPUT_REDACT_H
 
 #include "base/arena.h"
 

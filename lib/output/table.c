@@ -1,6 +1,7 @@
-#include "cmd/table.h"
-#include "cmd/escape.h"
-#include "cmd/print.h"
+#include "output/table.h"
+
+#include "output/escape.h"
+#include "output/print.h"
 
 #include <string.h>
 

@@ -7,8 +7,8 @@
  *	table_print(&t, TABLE_LINE_FIRST);
  *
  * The texts are borrowed until table_print. */
-#ifndef KAVKA_CMD_TABLE_H
-#define KAVKA_CMD_TABLE_H
+#ifndef KAVKA_OUTPUT_TABLE_H
+#define KAVKA_OUTPUT_TABLE_H
 
 #include "base/arena.h"
 

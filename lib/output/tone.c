@@ -1,7 +1,7 @@
-#include "cmd/tone.h"
+#include "output/tone.h"
 
-#include "cmd/print.h"
-#include "cmd/print_format.h"
+#include "output/print.h"
+#include "output/print_format.h"
 
 #include <stdlib.h>
 #include <string.h>

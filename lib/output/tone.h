@@ -1,7 +1,7 @@
 /* Terminal colors. They are used when stdout is a terminal, TERM is not "dumb" and NO_COLOR is
  * unset or empty. CLICOLOR_FORCE (not empty, not 0) also enables them for pipes and files. */
-#ifndef KAVKA_CMD_TONE_H
-#define KAVKA_CMD_TONE_H
+#ifndef KAVKA_OUTPUT_TONE_H
+#define KAVKA_OUTPUT_TONE_H
 
 #include <stdbool.h>
 

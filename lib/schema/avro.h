@@ -25,15 +25,14 @@
  * Binary comes from anywhere: every length and count is checked against what is left before
  * anything is allocated, and depth and number of values are bounded.
  * Source: Apache Avro 1.12 specification; Schema.java, ParseContext.java, io/JsonDecoder.java. */
-#ifndef KAVKA_CMD_REGISTRY_AVRO_H
-#define KAVKA_CMD_REGISTRY_AVRO_H
-
-#include "cmd/registry/json_text.h"
+#ifndef KAVKA_SCHEMA_AVRO_H
+#define KAVKA_SCHEMA_AVRO_H
 
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/map.h"
+#include "schema/json_text.h"
 
 #define AVRO_DEPTH_MAX JSON_TEXT_DEPTH_MAX /* of values in a value; a union counts as a level */
 #define AVRO_VALUES_FREE (1024 * 1024)     /* values that may take no byte at all, in one datum */

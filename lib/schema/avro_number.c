@@ -1,4 +1,4 @@
-#include "cmd/registry/avro_number.h"
+#include "schema/avro_number.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -2,10 +2,10 @@
  *
  * A literal is the `text` of a struct json_node: valid and terminated. It is converted from its
  * digits, never by way of a double. */
-#ifndef KAVKA_CMD_REGISTRY_AVRO_NUMBER_H
-#define KAVKA_CMD_REGISTRY_AVRO_NUMBER_H
+#ifndef KAVKA_SCHEMA_AVRO_NUMBER_H
+#define KAVKA_SCHEMA_AVRO_NUMBER_H
 
-#include "cmd/registry/avro.h"
+#include "schema/avro.h"
 
 /* Conversion to binary is quadratic in the digits. Jackson has the same limit for numbers. */
 #define AVRO_DECIMAL_DIGITS_MAX 1000

@@ -1,8 +1,7 @@
 /* Avro binary into JSON, in one walk along the schema: nothing is built in between. */
-#include "cmd/registry/avro.h"
-#include "cmd/registry/avro_number.h"
-
-#include "cmd/number_text.h"
+#include "output/number_text.h"
+#include "schema/avro.h"
+#include "schema/avro_number.h"
 
 #include <inttypes.h>
 #include <math.h>

@@ -1,8 +1,7 @@
 /* Avro schemas: from their JSON into types that point at each other. */
-#include "cmd/registry/avro.h"
-#include "cmd/registry/avro_number.h"
-
 #include "base/mem.h"
+#include "schema/avro.h"
+#include "schema/avro_number.h"
 
 #include <string.h>
 

@@ -3,12 +3,11 @@
  * A union's branch is chosen before its value is written. Usually the JSON leaves only one
  * candidate. Otherwise each is tried by a dry run of the same functions, and the choice is cached
  * for that pair of value and union, so that nested unions do not multiply the work. */
-#include "cmd/registry/avro.h"
-#include "cmd/registry/avro_number.h"
-
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/utf8.h"
+#include "schema/avro.h"
+#include "schema/avro_number.h"
 
 #include <math.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "cmd/registry/config.h"
+#include "schema/config.h"
 
 #include "base/text_file.h"
 #include "base/utf8.h"

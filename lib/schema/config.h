@@ -1,9 +1,9 @@
 /* Where the registry is and who we are there: from options, properties, config file and profile. */
-#ifndef KAVKA_CMD_REGISTRY_CONFIG_H
-#define KAVKA_CMD_REGISTRY_CONFIG_H
+#ifndef KAVKA_SCHEMA_CONFIG_H
+#define KAVKA_SCHEMA_CONFIG_H
 
-#include "cmd/registry/http.h"
-#include "cmd/registry/serde.h"
+#include "schema/http.h"
+#include "schema/serde.h"
 
 #define REGISTRY_TIMEOUT_MS 10000
 #define SCHEMA_FILE_BYTES_MAX (16 * 1024 * 1024)

@@ -1,11 +1,10 @@
-#include "cmd/registry/http.h"
+#include "schema/http.h"
 
-#include "cmd/redact.h"
-
+#include "auth/web.h"
 #include "base/clock.h"
 #include "base/curl.h"
 #include "base/mem.h"
-#include "net/web.h"
+#include "output/redact.h"
 
 #include <ctype.h>
 #include <stdio.h>

@@ -3,12 +3,12 @@
  * A registry may be several servers of one cluster: an address that cannot be reached or is not
  * well (5xx) hands over to the next; the one that answered last is asked first. Everything that a
  * registry serves may be asked twice without harm, registering too. Calls block. */
-#ifndef KAVKA_CMD_REGISTRY_HTTP_H
-#define KAVKA_CMD_REGISTRY_HTTP_H
+#ifndef KAVKA_SCHEMA_HTTP_H
+#define KAVKA_SCHEMA_HTTP_H
 
 #include "base/buf.h"
 #include "base/err.h"
-#include "net/tls.h"
+#include "tls/tls.h"
 
 #include <jansson.h>
 

@@ -1,4 +1,4 @@
-#include "cmd/registry/json_text.h"
+#include "schema/json_text.h"
 
 #include "base/utf8.h"
 

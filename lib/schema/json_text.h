@@ -4,8 +4,8 @@
  * Schemas and values are not parsed with jansson, which converts numbers while parsing and rejects
  * some of what RFC 8259 and Jackson allow: integers beyond 64 bits, \u0000 in keys, unpaired
  * surrogates. Here a number keeps its digits, and an object keeps all members in their order. */
-#ifndef KAVKA_CMD_REGISTRY_JSON_TEXT_H
-#define KAVKA_CMD_REGISTRY_JSON_TEXT_H
+#ifndef KAVKA_SCHEMA_JSON_TEXT_H
+#define KAVKA_SCHEMA_JSON_TEXT_H
 
 #include "base/buf.h"
 #include "base/err.h"

@@ -1,8 +1,7 @@
-#include "cmd/registry/plain.h"
-#include "cmd/registry/json_text.h"
+#include "schema/plain.h"
 
-#include "cmd/number_text.h"
-
+#include "output/number_text.h"
+#include "schema/json_text.h"
 #include "wire/base64.h"
 
 #include <ctype.h>

@@ -1,7 +1,7 @@
 /* Keys and values without a schema: text, JSON, digits, and numbers as Kafka's serializers of these
  * names write them (big-endian). */
-#ifndef KAVKA_CMD_REGISTRY_PLAIN_H
-#define KAVKA_CMD_REGISTRY_PLAIN_H
+#ifndef KAVKA_SCHEMA_PLAIN_H
+#define KAVKA_SCHEMA_PLAIN_H
 
 #include "base/buf.h"
 #include "base/err.h"

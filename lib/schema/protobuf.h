@@ -31,13 +31,12 @@
  *
  * Source: protobuf.dev encoding, JSON mapping; framing of Confluent's serializers (message
  * indexes). */
-#ifndef KAVKA_CMD_REGISTRY_PROTOBUF_H
-#define KAVKA_CMD_REGISTRY_PROTOBUF_H
-
-#include "cmd/registry/protobuf_schema.h"
+#ifndef KAVKA_SCHEMA_PROTOBUF_H
+#define KAVKA_SCHEMA_PROTOBUF_H
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "schema/protobuf_schema.h"
 
 enum protobuf_style {
 	PROTOBUF_DETAILS,

@@ -1,6 +1,6 @@
 /* Reads a serialized FileDescriptorProto. Source: google/protobuf/descriptor.proto. */
-#include "cmd/registry/protobuf_schema_int.h"
-#include "cmd/registry/protobuf_wire.h"
+#include "schema/protobuf_schema_int.h"
+#include "schema/protobuf_wire.h"
 
 #include <string.h>
 

@@ -1,5 +1,5 @@
 /* Types that every .proto may import without anyone registering them, and their texts in JSON. */
-#include "cmd/registry/protobuf_known.h"
+#include "schema/protobuf_known.h"
 
 #include "base/err.h"
 #include "base/units.h"

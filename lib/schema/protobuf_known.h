@@ -2,10 +2,10 @@
  * registers, those of confluent/meta.proto and confluent/type, which Confluent's registry treats
  * the same way, and how JSON spells some of them.
  * Source: protobuf.dev JSON mapping; ProtobufSchema.java of Confluent's registry. */
-#ifndef KAVKA_CMD_REGISTRY_PROTOBUF_KNOWN_H
-#define KAVKA_CMD_REGISTRY_PROTOBUF_KNOWN_H
+#ifndef KAVKA_SCHEMA_PROTOBUF_KNOWN_H
+#define KAVKA_SCHEMA_PROTOBUF_KNOWN_H
 
-#include "cmd/registry/protobuf_schema.h"
+#include "schema/protobuf_schema.h"
 
 #define PROTOBUF_NULL_VALUE "google.protobuf.NullValue" /* an enum: null in JSON */
 

@@ -1,4 +1,4 @@
-#include "cmd/registry/protobuf_lexer.h"
+#include "schema/protobuf_lexer.h"
 
 #include <ctype.h>
 #include <inttypes.h>

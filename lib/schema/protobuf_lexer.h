@@ -7,8 +7,8 @@
  * names may contain dashes and begin with digits, strings may span lines, and an unknown escape
  * stands for the character after the backslash.
  * Source: protobuf.dev language specifications, "Lexical elements"; Wire's SyntaxReader.kt. */
-#ifndef KAVKA_CMD_REGISTRY_PROTOBUF_LEXER_H
-#define KAVKA_CMD_REGISTRY_PROTOBUF_LEXER_H
+#ifndef KAVKA_SCHEMA_PROTOBUF_LEXER_H
+#define KAVKA_SCHEMA_PROTOBUF_LEXER_H
 
 #include "base/buf.h"
 #include "base/err.h"

@@ -4,8 +4,8 @@
  * It accepts what protoc does, the tokens of protobuf_lexer.h, and two things more: a proto2 field
  * without a label, and a list as an option's value, which Confluent's registry prints.
  * Source: protobuf.dev language specifications (proto2, proto3, editions) and text format. */
-#include "cmd/registry/protobuf_lexer.h"
-#include "cmd/registry/protobuf_schema_int.h"
+#include "schema/protobuf_lexer.h"
+#include "schema/protobuf_schema_int.h"
 
 #include <ctype.h>
 #include <string.h>

@@ -1,14 +1,12 @@
 /* Protobuf into JSON. */
-#include "cmd/registry/protobuf.h"
-#include "cmd/registry/json_text.h"
-#include "cmd/registry/plain.h"
-#include "cmd/registry/protobuf_known.h"
-#include "cmd/registry/protobuf_wire.h"
-
-#include "cmd/number_text.h"
-#include "base/utf8.h"
-
 #include "base/mem.h"
+#include "base/utf8.h"
+#include "output/number_text.h"
+#include "schema/json_text.h"
+#include "schema/plain.h"
+#include "schema/protobuf.h"
+#include "schema/protobuf_known.h"
+#include "schema/protobuf_wire.h"
 
 #include <ctype.h>
 #include <inttypes.h>

@@ -1,10 +1,9 @@
 /* The types of a schema: declaration, validation, linking and lookup. */
-#include "cmd/registry/plain.h"
-#include "cmd/registry/protobuf_known.h"
-#include "cmd/registry/protobuf_schema_int.h"
-#include "cmd/registry/protobuf_wire.h"
-
 #include "base/mem.h"
+#include "schema/plain.h"
+#include "schema/protobuf_known.h"
+#include "schema/protobuf_schema_int.h"
+#include "schema/protobuf_wire.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -12,8 +12,8 @@
  * whose type is in none of the files stays PROTOBUF_UNKNOWN: it is shown by number and cannot be
  * written. Every schema contains the built-in types of protobuf_known.h.
  * Source: protobuf.dev language specifications; google/protobuf/descriptor.proto. */
-#ifndef KAVKA_CMD_REGISTRY_PROTOBUF_SCHEMA_H
-#define KAVKA_CMD_REGISTRY_PROTOBUF_SCHEMA_H
+#ifndef KAVKA_SCHEMA_PROTOBUF_SCHEMA_H
+#define KAVKA_SCHEMA_PROTOBUF_SCHEMA_H
 
 #include "base/arena.h"
 #include "base/buf.h"

@@ -1,9 +1,9 @@
 /* How the two front ends, protobuf_parse.c and protobuf_descriptor.c, build a file of a schema.
  * They record declarations as written; protobuf_schema.c qualifies, validates and links them. */
-#ifndef KAVKA_CMD_REGISTRY_PROTOBUF_SCHEMA_INT_H
-#define KAVKA_CMD_REGISTRY_PROTOBUF_SCHEMA_INT_H
+#ifndef KAVKA_SCHEMA_PROTOBUF_SCHEMA_INT_H
+#define KAVKA_SCHEMA_PROTOBUF_SCHEMA_INT_H
 
-#include "cmd/registry/protobuf_schema.h"
+#include "schema/protobuf_schema.h"
 
 /* The numbers of google.protobuf.Edition. */
 enum protobuf_edition {

@@ -1,4 +1,4 @@
-#include "cmd/registry/protobuf_wire.h"
+#include "schema/protobuf_wire.h"
 
 enum wire_type protobuf_wire_of(enum protobuf_type type)
 {

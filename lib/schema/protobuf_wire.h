@@ -1,10 +1,9 @@
 /* The wire format of Protobuf: fields by number. Source: protobuf.dev encoding. */
-#ifndef KAVKA_CMD_REGISTRY_PROTOBUF_WIRE_H
-#define KAVKA_CMD_REGISTRY_PROTOBUF_WIRE_H
-
-#include "cmd/registry/protobuf_schema.h"
+#ifndef KAVKA_SCHEMA_PROTOBUF_WIRE_H
+#define KAVKA_SCHEMA_PROTOBUF_WIRE_H
 
 #include "base/buf.h"
+#include "schema/protobuf_schema.h"
 
 #define PROTOBUF_NUMBER_MAX 536870911 /* 2^29 - 1 */
 #define PROTOBUF_DEPTH_MAX 100        /* of messages in messages, as in Google's libraries: stack */

@@ -1,13 +1,12 @@
 /* JSON into Protobuf, along the schema: fields by number, as protobuf's own writers order them. */
-#include "cmd/registry/json_text.h"
-#include "cmd/registry/plain.h"
-#include "cmd/registry/protobuf.h"
-#include "cmd/registry/protobuf_known.h"
-#include "cmd/registry/protobuf_wire.h"
-
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/utf8.h"
+#include "schema/json_text.h"
+#include "schema/plain.h"
+#include "schema/protobuf.h"
+#include "schema/protobuf_known.h"
+#include "schema/protobuf_wire.h"
 
 #include <math.h>
 #include <stdlib.h>

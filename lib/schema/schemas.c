@@ -1,4 +1,4 @@
-#include "cmd/registry/schemas.h"
+#include "schema/schemas.h"
 
 #include "base/mem.h"
 

@@ -8,12 +8,12 @@
  *
  * What is given lives as long as the `struct schemas`. Functions return 0 or what http_ask() does;
  * E_INVALID: the schema cannot be used. */
-#ifndef KAVKA_CMD_REGISTRY_SCHEMAS_H
-#define KAVKA_CMD_REGISTRY_SCHEMAS_H
+#ifndef KAVKA_SCHEMA_SCHEMAS_H
+#define KAVKA_SCHEMA_SCHEMAS_H
 
-#include "cmd/registry/avro.h"
-#include "cmd/registry/http.h"
-#include "cmd/registry/protobuf_schema.h"
+#include "schema/avro.h"
+#include "schema/http.h"
+#include "schema/protobuf_schema.h"
 
 #define SCHEMAS_REFERENCES_MAX 200 /* of one schema, those of its references included */
 

@@ -1,15 +1,14 @@
 /* Formats, frames, and which schema a topic's keys and values have. */
-#include "cmd/registry/serde.h"
-#include "cmd/registry/config.h"
-#include "cmd/registry/json_text.h"
-#include "cmd/registry/plain.h"
-#include "cmd/registry/protobuf.h"
-#include "cmd/registry/schemas.h"
-
-#include "wire/batch.h"
+#include "schema/serde.h"
 
 #include "base/mem.h"
 #include "base/near.h"
+#include "schema/config.h"
+#include "schema/json_text.h"
+#include "schema/plain.h"
+#include "schema/protobuf.h"
+#include "schema/schemas.h"
+#include "wire/batch.h"
 
 #include <stdio.h>
 #include <string.h>

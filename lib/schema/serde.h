@@ -20,8 +20,8 @@
  *
  * Nothing connects before the first schema is needed. Calls block until the registry answered or
  * the timeout passed. One thread. */
-#ifndef KAVKA_CMD_REGISTRY_SERDE_H
-#define KAVKA_CMD_REGISTRY_SERDE_H
+#ifndef KAVKA_SCHEMA_SERDE_H
+#define KAVKA_SCHEMA_SERDE_H
 
 #include "base/arena.h"
 #include "base/buf.h"

@@ -4,8 +4,8 @@
  * Nothing of OpenSSL is initialised before the first context is made. Configs are Kafka's ssl.*
  * keys: PEM files, PEM inside the config, PKCS12 and JKS stores. Where OpenSSL's defaults differ
  * from Java's, Java's apply, but a peer's chain must meet OpenSSL's security level (no SHA-1). */
-#ifndef KAVKA_NET_TLS_H
-#define KAVKA_NET_TLS_H
+#ifndef KAVKA_TLS_TLS_H
+#define KAVKA_TLS_TLS_H
 
 #include "base/arena.h"
 #include "base/err.h"

@@ -1,5 +1,5 @@
 /* What a TLS peer shows: its certificates and whether they would be trusted. */
-#include "net/tls_int.h"
+#include "tls/tls_int.h"
 
 #include "base/openssl.h"
 

@@ -1,11 +1,10 @@
 /* Inside of TLS: contexts (tls.c), sessions (tls_session.c), stores (tls_store.c) and their formats
  * (tls_pem.c, tls_jks.c, tls_pkcs12.c). */
-#ifndef KAVKA_NET_TLS_INT_H
-#define KAVKA_NET_TLS_INT_H
-
-#include "net/tls.h"
+#ifndef KAVKA_TLS_TLS_INT_H
+#define KAVKA_TLS_TLS_INT_H
 
 #include "base/openssl.h"
+#include "tls/tls.h"
 
 #include <arpa/inet.h>
 #include <stdatomic.h>

@@ -8,7 +8,7 @@
  * Numbers are big-endian; texts have their length in two bytes. The first key is taken, with its
  * chain, and all certificates that are trusted.
  * Source: sun.security.provider.JavaKeyStore, KeyProtector */
-#include "net/tls_int.h"
+#include "tls/tls_int.h"
 
 #include "base/buf.h"
 #include "base/utf8.h"

@@ -1,5 +1,5 @@
 /* PEM text as it stands in properties. */
-#include "net/tls_int.h"
+#include "tls/tls_int.h"
 
 #define BEGIN "-----BEGIN "
 #define END "-----END "

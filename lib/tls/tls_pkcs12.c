@@ -4,7 +4,7 @@
  * a localKeyID attribute, a trusted certificate entry has Java's trustedKeyUsage attribute, and a
  * certificate with neither only completes a chain. PKCS12_parse() loses this distinction.
  * Source: sun.security.pkcs12.PKCS12KeyStore */
-#include "net/tls_int.h"
+#include "tls/tls_int.h"
 
 #include <pthread.h>
 

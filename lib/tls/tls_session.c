@@ -1,4 +1,4 @@
-#include "net/tls_int.h"
+#include "tls/tls_int.h"
 
 #include "base/mem.h"
 #include "base/openssl.h"

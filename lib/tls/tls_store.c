@@ -1,6 +1,6 @@
 /* Keystores and truststores: from the ssl.* options to keys and certificates, in any format.
  * Source: clients/.../security/ssl/DefaultSslEngineFactory.java */
-#include "net/tls_int.h"
+#include "tls/tls_int.h"
 
 #include "base/buf.h"
 #include "base/java_property.h"

@@ -1,6 +1,6 @@
 /* A peer's distinguished name as Java writes it (X500Principal.getName(), RFC 2253): quotas and
  * rules that name a client by it hold whichever broker reads them. */
-#include "net/tls_int.h"
+#include "tls/tls_int.h"
 
 #include "base/buf.h"
 #include "base/mem.h"

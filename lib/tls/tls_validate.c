@@ -1,6 +1,6 @@
 /* Whether a context can replace another while its peers keep running.
  * Source: CertificateEntries and SslEngineValidator in clients/.../security/ssl/SslFactory.java */
-#include "net/tls_int.h"
+#include "tls/tls_int.h"
 
 /* A handshake takes three; the rest is for chains that exceed the buffer between the two sides. */
 #define HANDSHAKE_ROUNDS_MAX 64

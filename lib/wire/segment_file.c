@@ -1,4 +1,4 @@
-#include "cmd/dump/segment_file.h"
+#include "wire/segment_file.h"
 
 #include "base/mem.h"
 #include "wire/old_batch.h"

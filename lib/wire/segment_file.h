@@ -9,8 +9,8 @@
  *
  * A batch of version 0 or 1 (magic) is given as well: base_offset is what stands in front of it,
  * crc, attributes and max_timestamp are filled in, all else is zero; wire/old_batch.h reads it. */
-#ifndef KAVKA_CMD_SEGMENT_FILE_H
-#define KAVKA_CMD_SEGMENT_FILE_H
+#ifndef KAVKA_WIRE_SEGMENT_FILE_H
+#define KAVKA_WIRE_SEGMENT_FILE_H
 
 #include "base/err.h"
 #include "wire/batch.h"

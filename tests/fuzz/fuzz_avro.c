@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cmd/registry/avro.h"
+#include "schema/avro.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

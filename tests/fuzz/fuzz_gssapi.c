@@ -6,9 +6,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
+#include "auth/kerberos.h"
+#include "auth/sasl_server.h"
 #include "base/check.h"
-#include "net/kerberos.h"
-#include "net/sasl_server.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

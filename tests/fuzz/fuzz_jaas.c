@@ -2,8 +2,8 @@
  * or in an error. */
 #include <string.h>
 
+#include "auth/jaas.h"
 #include "base/check.h"
-#include "net/jaas.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

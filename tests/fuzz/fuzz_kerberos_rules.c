@@ -2,8 +2,8 @@
  * without '/' and '@', or in an error. A line's end stands between them. */
 #include <string.h>
 
+#include "auth/kerberos_rules.h"
 #include "base/check.h"
-#include "net/kerberos_rules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "cmd/registry/json_text.h"
-#include "cmd/registry/protobuf.h"
+#include "schema/json_text.h"
+#include "schema/protobuf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -2,9 +2,9 @@
  * password here. The first byte chooses the mechanism, and 0xff ends a token. */
 #include <string.h>
 
+#include "auth/jwt.h"
+#include "auth/sasl_server.h"
 #include "base/check.h"
-#include "net/jwt.h"
-#include "net/sasl_server.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 

@@ -26,23 +26,23 @@
 #include "sim/run.h"
 #include "sim/world.h"
 
-#include "api/request.h"
 #include "base/list.h"
 #include "base/mem.h"
 #include "config/config.h"
 #include "control_plane/control.h"
 #include "group/group.h"
-#include "txn/txn.h"
 #include "log/log_dir.h"
 #include "metadata/image.h"
 #include "metrics/metrics.h"
 #include "replica/replica.h"
 #include "replica/throttle.h"
+#include "request/request.h"
+#include "shard/channel.h"
+#include "shard/shard.h"
 #include "share/coordinator.h"
 #include "share/partitions.h"
 #include "share/persister.h"
-#include "shard/channel.h"
-#include "shard/shard.h"
+#include "txn/txn.h"
 
 #define SIM_NODES_MAX 5
 #define SIM_SHARDS_MAX 2

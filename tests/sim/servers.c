@@ -1,9 +1,9 @@
 /* A node's life: what broker/server does around the broker's own code. */
 #include "sim/cluster.h"
 
-#include "api/alter_isr.h"
-#include "api/assign_dirs.h"
 #include "base/say.h"
+#include "control_plane/alter_isr.h"
+#include "control_plane/assign_dirs.h"
 #include "metadata/storage_format.h"
 
 #include <errno.h>

@@ -5,8 +5,8 @@
  *	R BYTES		decodes a datum
  *
  * Each response is "ok RESULT" or "error MESSAGE". */
-#include "cmd/registry/avro.h"
-#include "cmd/registry/plain.h"
+#include "schema/avro.h"
+#include "schema/plain.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,8 +7,8 @@
  *	describe [NAME]		the fields of that message, or all types of the last file, as JSON
  *	read STYLE HEX		the JSON of message indexes and bytes; STYLE is mapping or details
  *	write STYLE NAME JSON	message indexes and bytes in hexadecimal */
-#include "cmd/registry/plain.h"
-#include "cmd/registry/protobuf.h"
+#include "schema/plain.h"
+#include "schema/protobuf.h"
 
 #include <jansson.h>
 #include <stdio.h>

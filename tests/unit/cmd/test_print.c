@@ -1,11 +1,11 @@
 /* Scripts cut these lines at their TABs and columns: a changed blank breaks them. */
 #include "unit/support.h"
 
-#include "unit/cmd/capture.h"
+#include "unit/lib/output/capture.h"
 
 #include "cmd/groups/groups_print.h"
-#include "cmd/json_out.h"
 #include "cmd/topics/topics_print.h"
+#include "output/json_out.h"
 
 #include <stdio.h>
 

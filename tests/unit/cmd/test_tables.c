@@ -2,8 +2,8 @@
  * things. */
 #include "unit/support.h"
 
-#include "cmd/command.h"
-#include "cmd/guide.h"
+#include "cmd/cli/command.h"
+#include "cmd/cli/guide.h"
 #include "cmd/web/order.h"
 
 #include "base/buf.h"

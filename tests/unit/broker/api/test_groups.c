@@ -9,8 +9,8 @@
 #include "unit/broker/api/node.h"
 #include "unit/broker/cold_disk.h"
 
-#include "api/coordinator_request.h"
 #include "group/group.h"
+#include "request/coordinator_request.h"
 
 #define OFFSETS world_id(1)
 #define ORDERS world_id(2)

@@ -7,9 +7,9 @@
 
 #include <cmocka.h>
 
-#include "api/quotas.h"
 #include "metadata/delta.h"
 #include "metadata/image.h"
+#include "request/quotas.h"
 #include "wire/codec.h"
 
 #define NONE "-" /* no part of that type */

@@ -1,5 +1,5 @@
 /* Broken here: what a request names twice is done twice, or something else gets lost with it. */
-#include "api/topic_list.h"
+#include "request/topic_list.h"
 
 #include "base/buf.h"
 #include "base/uuid.h"

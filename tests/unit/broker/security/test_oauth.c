@@ -1,8 +1,8 @@
 /* Tokens of OAUTHBEARER: which are believed, and what the client is told of the others. */
 #include "security/oauth.h"
 
-#include "net/bearer.h"
-#include "net/sasl.h"
+#include "auth/bearer.h"
+#include "auth/sasl.h"
 
 #include "base/clock.h"
 #include "base/text_file.h"

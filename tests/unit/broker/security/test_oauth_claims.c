@@ -2,7 +2,7 @@
  * in this file; test_oauth.c verifies real ones. */
 #include "security/oauth.h"
 
-#include "net/jwk.h"
+#include "auth/jwk.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

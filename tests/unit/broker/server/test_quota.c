@@ -2,10 +2,10 @@
  * without one are. */
 #include "unit/support.h"
 
-#include "api/quotas.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "metadata/delta.h"
+#include "request/quotas.h"
 #include "server/server_int.h"
 #include "wire/codec.h"
 #include "wire/header.h"

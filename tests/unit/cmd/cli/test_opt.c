@@ -2,7 +2,7 @@
  */
 #include "unit/support.h"
 
-#include "cmd/command.h"
+#include "cmd/cli/command.h"
 
 struct test_args {
 	bool list, describe;

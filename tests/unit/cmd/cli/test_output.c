@@ -1,10 +1,10 @@
 /* If these fail: --output, --quiet, tables or colours do not come out as every command promises. */
 #include "unit/support.h"
 
-#include "unit/cmd/capture.h"
+#include "unit/lib/output/capture.h"
 
-#include "cmd/output.h"
-#include "cmd/progress.h"
+#include "cmd/cli/output.h"
+#include "cmd/cli/progress.h"
 
 #include <stdlib.h>
 #include <unistd.h>

@@ -1,7 +1,7 @@
 /* If these fail: a profile loses its password, or a change eats what people wrote into the file. */
 #include "unit/support.h"
 
-#include "cmd/profile.h"
+#include "cmd/cli/profile.h"
 
 #include "base/env.h"
 #include "base/mem.h"

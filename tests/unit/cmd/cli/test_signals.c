@@ -1,8 +1,8 @@
 /* If these fail, SIGTERM does not end a command that is stuck outside its event loop. */
 #include "unit/support.h"
 
-#include "cmd/print.h"
-#include "cmd/signals.h"
+#include "cmd/cli/signals.h"
+#include "output/print.h"
 
 #include <errno.h>
 #include <signal.h>

@@ -1,7 +1,7 @@
 /* If these fail, the doctor calls a cluster healthy that loses or refuses records. */
 #include "unit/support.h"
 
-#include "unit/cmd/capture.h"
+#include "unit/lib/output/capture.h"
 
 #include "cmd/doctor/doctor_int.h"
 

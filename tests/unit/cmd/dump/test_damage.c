@@ -2,8 +2,8 @@
  * The files of tests/cli/dump are cut, and bits and bytes of them changed, by a seed. */
 #include "unit/support.h"
 
-#include "cmd/command.h"
-#include "cmd/print.h"
+#include "cmd/cli/command.h"
+#include "output/print.h"
 
 #include "base/env.h"
 #include "base/mem.h"

@@ -1,7 +1,7 @@
 /* If these fail: the figures of the performance tests are wrong, or not written as Java would. */
 #include "unit/support.h"
 
-#include "unit/cmd/capture.h"
+#include "unit/lib/output/capture.h"
 
 #include "cmd/perf/java_date.h"
 #include "cmd/perf/latencies.h"

@@ -2,8 +2,8 @@
  * unevenly, twice on a broker, or all in one rack. */
 #include "unit/support.h"
 
-#include "cmd/print.h"
 #include "cmd/reassign/reassign_int.h"
+#include "output/print.h"
 
 static struct run run;
 

@@ -2,8 +2,8 @@
  * chose gives orders to the terminal. */
 #include "unit/support.h"
 
-#include "cmd/top/figures.h"
 #include "cmd/top/screen.h"
+#include "monitor/figures.h"
 
 #include <math.h>
 

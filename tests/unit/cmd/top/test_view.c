@@ -2,7 +2,7 @@
 #include "unit/support.h"
 
 #include "cmd/top/draw.h"
-#include "unit/cmd/top/made.h"
+#include "unit/lib/monitor/made.h"
 
 #include <stdio.h>
 

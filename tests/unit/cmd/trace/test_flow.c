@@ -2,7 +2,7 @@
  * way around the proxy. */
 #include "unit/support.h"
 
-#include "unit/cmd/capture.h"
+#include "unit/lib/output/capture.h"
 
 #include "base/limits.h"
 #include "base/mem.h"

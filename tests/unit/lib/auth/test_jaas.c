@@ -1,5 +1,5 @@
 /* JAAS lines as users write them: read as Java reads them, and never quoted in an error. */
-#include "net/jaas.h"
+#include "auth/jaas.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

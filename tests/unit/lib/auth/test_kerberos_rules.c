@@ -2,7 +2,7 @@
  * for. `kerberos-names` is what its own class says (tests/interop/sasl/KerberosNames.java). */
 #include "unit/support.h"
 
-#include "net/kerberos_rules.h"
+#include "auth/kerberos_rules.h"
 
 #include "base/text_file.h"
 
@@ -35,7 +35,7 @@ static void users_are_those_of_apache(void **state)
 	(void)state;
 	arena_init(&arena);
 	assert_int_equal(
-		text_file_read(TESTS_DIR "/unit/lib/net/kerberos-names", 1 << 20, &text, &len), 0);
+		text_file_read(TESTS_DIR "/unit/lib/auth/kerberos-names", 1 << 20, &text, &len), 0);
 	for (char *line = strtok_r(text, "\n", &rest); line; line = strtok_r(NULL, "\n", &rest)) {
 		char *principal = strchr(line, '\t'), *expected = strrchr(line, '\t');
 		const char *ours;

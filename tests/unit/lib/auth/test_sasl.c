@@ -1,6 +1,6 @@
 /* SASL tokens: the RFCs' own examples, and what must be refused. */
-#include "net/sasl.h"
-#include "net/sasl_int.h"
+#include "auth/sasl.h"
+#include "auth/sasl_int.h"
 
 #include "base/mem.h"
 

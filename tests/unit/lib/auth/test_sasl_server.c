@@ -1,8 +1,8 @@
 /* The server's side of SASL: who knows the password comes in, nobody else, and each refusal has
  * Apache's text. */
+#include "auth/sasl.h"
+#include "auth/sasl_int.h"
 #include "base/openssl.h"
-#include "net/sasl.h"
-#include "net/sasl_int.h"
 
 #include "base/mem.h"
 

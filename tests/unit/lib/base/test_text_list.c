@@ -1,7 +1,7 @@
 /* If this fails, commands need quadratic memory to list many partitions. */
 #include "unit/support.h"
 
-#include "cmd/text_list.h"
+#include "base/text_list.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * long lists. */
 #include "unit/support.h"
 
-#include "cmd/partition_index.h"
+#include "client/partition_index.h"
 
 #define COUNT 20000
 

@@ -1,14 +1,14 @@
 /* Wrong here: what a record is printed as cannot be read back, or says something else. */
 #include "unit/support.h"
 
-#include "unit/cmd/capture.h"
+#include "unit/lib/output/capture.h"
 
-#include "cmd/consumer/formatter.h"
-#include "cmd/consumer/grep.h"
-#include "cmd/consumer/pretty.h"
-#include "cmd/consumer/tail.h"
-#include "cmd/consumer/template.h"
-#include "cmd/print.h"
+#include "format/formatter.h"
+#include "format/grep.h"
+#include "format/pretty.h"
+#include "format/tail.h"
+#include "format/template.h"
+#include "output/print.h"
 
 #include <string.h>
 

@@ -1,9 +1,9 @@
 /* Wrong here: lines of JSON, hex or base64 become other records than they say. */
 #include "unit/support.h"
 
-#include "cmd/producer/digits_record.h"
-#include "cmd/producer/json_record.h"
-#include "cmd/producer/json_scan.h"
+#include "format/digits_record.h"
+#include "format/json_record.h"
+#include "format/json_scan.h"
 
 #include "base/mem.h"
 

@@ -1,7 +1,7 @@
 /* Wrong here: a run begins or ends elsewhere than its user said. */
 #include "unit/support.h"
 
-#include "cmd/consumer/place.h"
+#include "format/place.h"
 
 #include <stdlib.h>
 

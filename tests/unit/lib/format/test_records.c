@@ -1,13 +1,13 @@
 /* Wrong here: records that people type, pipe in or read are not what they think they are. */
 #include "unit/support.h"
 
-#include "unit/cmd/capture.h"
+#include "unit/lib/output/capture.h"
 
-#include "cmd/filter.h"
-#include "cmd/consumer/formatter.h"
-#include "cmd/line_reader.h"
-#include "cmd/number_text.h"
-#include "cmd/producer/record_reader.h"
+#include "format/filter.h"
+#include "format/formatter.h"
+#include "format/line_reader.h"
+#include "format/record_reader.h"
+#include "output/number_text.h"
 
 #include "base/mem.h"
 

@@ -2,7 +2,7 @@
 #include "unit/support.h"
 
 #include "base/arena.h"
-#include "cmd/lab/cuts.h"
+#include "lab/cuts.h"
 
 #define NODES (END_BIT(1) | END_BIT(2) | END_BIT(3))
 

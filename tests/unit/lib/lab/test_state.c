@@ -3,7 +3,7 @@
 #include "unit/support.h"
 
 #include "base/env.h"
-#include "cmd/lab/lab.h"
+#include "lab/lab.h"
 
 #include <stdio.h>
 #include <sys/stat.h>

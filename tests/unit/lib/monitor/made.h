@@ -6,7 +6,7 @@
 #ifndef KAVKA_TESTS_UNIT_CMD_TOP_MADE_H
 #define KAVKA_TESTS_UNIT_CMD_TOP_MADE_H
 
-#include "cmd/top/model.h"
+#include "monitor/model.h"
 
 #include "base/mem.h"
 

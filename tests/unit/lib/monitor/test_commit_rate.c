@@ -2,7 +2,7 @@
  * a stalled one as reading. */
 #include "unit/support.h"
 
-#include "cmd/commit_rate.h"
+#include "monitor/commit_rate.h"
 
 #include <math.h>
 

@@ -1,7 +1,7 @@
 /* If this fails: what happens in a cluster is not told, told wrongly, or drowned. */
 #include "unit/support.h"
 
-#include "unit/cmd/top/made.h"
+#include "unit/lib/monitor/made.h"
 
 #include <stdio.h>
 

@@ -2,7 +2,7 @@
  * shown as if it were gone. */
 #include "unit/support.h"
 
-#include "unit/cmd/top/made.h"
+#include "unit/lib/monitor/made.h"
 
 #include <math.h>
 

@@ -5,8 +5,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "cmd/whose.h"
-#include "cmd/proxy.h"
+#include "net/proxy.h"
+#include "net/whose.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

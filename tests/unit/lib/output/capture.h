@@ -2,7 +2,7 @@
 #ifndef KAVKA_TESTS_CMD_CAPTURE_H
 #define KAVKA_TESTS_CMD_CAPTURE_H
 
-#include "cmd/print.h"
+#include "output/print.h"
 
 static struct out captured, captured_errors;
 

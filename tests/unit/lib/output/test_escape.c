@@ -1,13 +1,13 @@
 /* Text chosen by others stays text at each destination; ordinary text is not changed. */
 #include "unit/support.h"
 
-#include "unit/cmd/capture.h"
+#include "unit/lib/output/capture.h"
 
-#include "cmd/escape.h"
-#include "cmd/grid.h"
-#include "cmd/json_out.h"
-#include "cmd/print_format.h"
-#include "cmd/table.h"
+#include "output/escape.h"
+#include "output/grid.h"
+#include "output/json_out.h"
+#include "output/print_format.h"
+#include "output/table.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -2,7 +2,7 @@
  * read something else; or foreign bytes bring a reader down. */
 #include "unit/support.h"
 
-#include "cmd/registry/avro.h"
+#include "schema/avro.h"
 
 #include <stdio.h>
 

@@ -1,8 +1,8 @@
 /* Wrong here: keys and values without a schema (JSON, digits, numbers) change on their way. */
 #include "unit/support.h"
 
-#include "cmd/registry/json_text.h"
-#include "cmd/registry/plain.h"
+#include "schema/json_text.h"
+#include "schema/plain.h"
 
 #include <stdio.h>
 

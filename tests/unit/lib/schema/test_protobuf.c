@@ -2,7 +2,7 @@
  * otherwise than protobuf's own JsonFormat does it, or foreign bytes bring a reader down. */
 #include "unit/support.h"
 
-#include "cmd/registry/protobuf.h"
+#include "schema/protobuf.h"
 
 #include <stdio.h>
 

@@ -2,8 +2,8 @@
  * asked for each record, or what goes wrong there is not told. */
 #include "unit/support.h"
 
-#include "cmd/registry/schemas.h"
-#include "cmd/registry/serde.h"
+#include "schema/schemas.h"
+#include "schema/serde.h"
 
 #include "wire/batch.h"
 

@@ -1,8 +1,8 @@
 /* TLS must carry frames and files as plain connections do, and refuse peers it has no reason to
  * trust. Keys and certificates are made here, as PEM and as PKCS12. */
+#include "auth/web.h"
 #include "net/conn.h"
-#include "net/tls.h"
-#include "net/web.h"
+#include "tls/tls.h"
 
 #include "base/curl.h"
 #include "base/mem.h"

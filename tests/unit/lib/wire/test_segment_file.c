@@ -2,7 +2,7 @@
  * trusts what a damaged file says. */
 #include "unit/support.h"
 
-#include "cmd/dump/segment_file.h"
+#include "wire/segment_file.h"
 
 #include "base/mem.h"
 
