@@ -2,7 +2,10 @@
  * position, and (read_committed) aborted transactions are passed over.
  *
  * Aborted transactions come as a list of producer and first offset. From the first batch at or
- * behind that offset the producer's batches are dropped, until its abort marker. */
+ * behind that offset the producer's batches are dropped, until its abort marker.
+ *
+ * The position never passes a record that cannot be read. The records before it are returned first;
+ * the next poll reads the batch again and reports the error. */
 #define SAY_PLACE "client/decode"
 #include "client/consumer_int.h"
 
@@ -118,6 +121,14 @@ static int decode_bad(struct kpart *part, int64_t offset, int rc, const char *wh
 		       part->index, (long long)offset, what);
 }
 
+/* The batch that was taken last will be opened again, and read from the position. */
+static void decode_rewind(struct consumer *k, struct fetched *f)
+{
+	f->data = f->open_data;
+	f->len = f->open_len;
+	k->in_batch = false;
+}
+
 /* Moves behind the batch `b`, which *data and *len are behind of, and checks it. One of an old
  * version becomes one of version 2, together with old ones that follow it. */
 static int decode_take(struct consumer *k, struct fetched *f, struct batch *b, const uint8_t *data,
@@ -156,14 +167,16 @@ static int decode_open(struct consumer *k, struct fetched *f, bool only_plain, s
 		/* There is one buffer for what is decompressed, and one for what was upgraded. */
 		if (only_plain && (batch_codec(&b) != COMPRESSION_NONE || b.magic < BATCH_MAGIC))
 			return 0;
-		if (batch_last_offset(&b) < part->position) {
+		if (batch_check(&b) == 0 && batch_last_offset(&b) < part->position) {
 			f->data = data;
 			f->len = len;
 			continue;
 		}
-		if (decode_take(k, f, &b, data, len) < 0)
+		if (decode_take(k, f, &b, data, len) < 0) {
+			decode_rewind(k, f);
 			return decode_bad(part, b.base_offset, E_CORRUPT, "fails its checksum",
 					  err);
+		}
 		if (k->is_committed_only && batch_has_producer_id(&b))
 			aborted_begin(f, batch_last_offset(&b));
 		if (batch_is_control(&b)) {
@@ -175,7 +188,7 @@ static int decode_open(struct consumer *k, struct fetched *f, bool only_plain, s
 				k->in_batch = true;
 				return 1;
 			}
-			part->position = batch_next_offset(&b);
+			decode_rewind(k, f);
 			return decode_bad(part, b.base_offset, rc, "cannot be decompressed", err);
 		}
 		part->position = batch_next_offset(&b);
@@ -188,20 +201,18 @@ static int decode_records(struct consumer *k, struct kpart *part, size_t max,
 			  struct consumer_batch *out, struct err *err)
 {
 	const struct batch *b = &k->iter.batch;
+	int rc = 0;
 
 	while (out->count < max) {
 		struct record *r;
-		int rc;
 
 		k->records = grow_array(k->records, out->count, &k->records_cap,
 					sizeof(*k->records));
 		r = &k->records[out->count];
 		rc = record_next(&k->iter, r);
 		if (rc < 0) {
-			k->in_batch = false;
-			part->position = batch_next_offset(b);
-			return decode_bad(part, b->base_offset, E_CORRUPT, "has a broken record",
-					  err);
+			decode_rewind(k, k->current);
+			break;
 		}
 		if (rc == 0) {
 			k->in_batch = false;
@@ -219,7 +230,7 @@ static int decode_records(struct consumer *k, struct kpart *part, size_t max,
 	part->position_epoch = b->partition_leader_epoch;
 	out->leader_epoch = b->partition_leader_epoch;
 	out->is_log_append_time = batch_is_log_append_time(b);
-	return 0;
+	return rc < 0 ? decode_bad(part, b->base_offset, E_CORRUPT, "has a broken record", err) : 0;
 }
 
 /* Fills `out` from the current answer. 1, 0 (nothing left in it), < 0. */
@@ -286,13 +297,8 @@ static struct fetched *decode_pick(struct consumer *k)
 /* The partition was paused in the middle: the answer waits for decode_resume(). */
 static void decode_put_back(struct consumer *k)
 {
-	struct fetched *f = k->current;
-
-	if (k->in_batch) {
-		f->data = f->open_data;
-		f->len = f->open_len;
-	}
-	k->in_batch = false;
+	if (k->in_batch)
+		decode_rewind(k, k->current);
 	k->current = NULL;
 }
 

@@ -299,6 +299,49 @@ static void a_broken_batch_is_told_and_can_be_passed_over(void **state)
 	teardown(&f);
 }
 
+enum damage { DAMAGE_CRC, DAMAGE_OFFSET_DELTA, DAMAGE_COMPRESSED, DAMAGE_RECORD, DAMAGE_COUNT };
+
+/* Appends an unreadable batch of 10 records. Returns how many of them precede the damage. */
+static int put_damaged(struct fixture *f, enum damage damage)
+{
+	const size_t last_offset_delta_pos = 23;
+	struct out *log = &f->m.parts[0].log;
+	size_t pos = log->len;
+
+	put(f, 0, 10, damage == DAMAGE_COMPRESSED ? COMPRESSION_GZIP : COMPRESSION_NONE, -1, false);
+	if (damage == DAMAGE_OFFSET_DELTA)
+		log->data[pos + last_offset_delta_pos] = 0x80;
+	else if (damage == DAMAGE_COMPRESSED)
+		log->data[pos + BATCH_HEADER_BYTES] ^= 1;
+	else
+		log->data[log->len - 1] = 2; /* the last record's header count */
+	return damage == DAMAGE_RECORD ? 9 : 0;
+}
+
+/* The position is what a group commits, so it must not pass the damage either. */
+static void a_broken_batch_after_good_records_is_not_skipped(void **state)
+{
+	struct consumer_batch b;
+	struct fixture f;
+
+	(void)state;
+	for (enum damage damage = 0; damage < DAMAGE_COUNT; damage++) {
+		int64_t end;
+
+		setup(&f, 1, damage >= DAMAGE_COMPRESSED ? "check.crcs=false" : "");
+		put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+		end = 10 + put_damaged(&f, damage);
+		put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+		assign(&f, 0, 0);
+		assert_int_equal(read_some(&f, 0, end, false), end);
+		assert_true(consumer_poll(f.k, WAIT_MS, &b, NULL) < 0);
+		assert_int_equal(consumer_position(f.k, STR_LIT("t"), 0), end);
+		assert_int_equal(consumer_seek(f.k, STR_LIT("t"), 0, 20), 0);
+		assert_int_equal(read_some(&f, 20, 30, false), 30);
+		teardown(&f);
+	}
+}
+
 static void an_offset_out_of_range_is_reset_as_configured(void **state)
 {
 	struct fixture f;
@@ -953,6 +996,7 @@ int main(void)
 		cmocka_unit_test(a_pause_in_the_middle_of_a_batch_loses_nothing),
 		cmocka_unit_test(aborted_transactions_are_left_out_for_those_who_want_it),
 		cmocka_unit_test(a_broken_batch_is_told_and_can_be_passed_over),
+		cmocka_unit_test(a_broken_batch_after_good_records_is_not_skipped),
 		cmocka_unit_test(an_offset_out_of_range_is_reset_as_configured),
 		cmocka_unit_test(a_follower_that_is_behind_or_gone_leads_back_to_the_leader),
 		cmocka_unit_test(a_moved_leader_and_a_lost_connection_are_followed),

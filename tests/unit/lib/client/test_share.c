@@ -495,6 +495,24 @@ static void a_broken_batch_is_told_and_rejected(void **state)
 	teardown(&f);
 }
 
+static void a_broken_batch_after_good_records_is_rejected(void **state)
+{
+	struct consumer_batch b;
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "");
+	put(&f, 0, 2);
+	put(&f, 0, 2);
+	f.m.parts[0].log.data[f.m.parts[0].log.len - 3] ^= 1;
+	put(&f, 0, 2);
+	expect(&f, 0, "0 1");
+	assert_int_equal(consumer_poll(f.k, 0, &b, NULL), E_CORRUPT);
+	expect(&f, 0, "4 5");
+	settle(&f, 0, "aarraa");
+	teardown(&f);
+}
+
 static bool has_one_part(void *ctx)
 {
 	return consumer_assignment(ctx, NULL, 0) == 1;
@@ -585,6 +603,7 @@ int main(void)
 		cmocka_unit_test(a_partition_is_followed_to_its_new_leader),
 		cmocka_unit_test(an_acknowledgement_is_repeated_while_that_makes_sense),
 		cmocka_unit_test(a_broken_batch_is_told_and_rejected),
+		cmocka_unit_test(a_broken_batch_after_good_records_is_rejected),
 		cmocka_unit_test(records_of_partitions_that_go_are_given_back),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(an_added_partition_is_fetched_under_a_record_limit),
