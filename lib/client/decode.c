@@ -73,22 +73,27 @@ void decode_resume(struct consumer *k, struct kpart *part)
 
 /* ---- Aborted transactions -------------------------------------------------------------------- */
 
-static void aborted_begin(struct fetched *f, int64_t last_offset)
-{
-	while (f->aborted_at < f->aborted_count &&
-	       f->aborted[f->aborted_at].first_offset <= last_offset) {
-		f->aborted_ids = grow_array(f->aborted_ids, f->aborted_id_count,
-					    &f->aborted_id_cap, sizeof(*f->aborted_ids));
-		f->aborted_ids[f->aborted_id_count++] = f->aborted[f->aborted_at++].producer_id;
-	}
-}
-
 static bool aborted_has(const struct fetched *f, int64_t producer_id)
 {
 	for (size_t i = 0; i < f->aborted_id_count; i++)
 		if (f->aborted_ids[i] == producer_id)
 			return true;
 	return false;
+}
+
+/* With tiered storage a transaction can be listed twice, and one marker ends it. */
+static void aborted_begin(struct fetched *f, int64_t last_offset)
+{
+	while (f->aborted_at < f->aborted_count &&
+	       f->aborted[f->aborted_at].first_offset <= last_offset) {
+		int64_t producer_id = f->aborted[f->aborted_at++].producer_id;
+
+		if (aborted_has(f, producer_id))
+			continue;
+		f->aborted_ids = grow_array(f->aborted_ids, f->aborted_id_count,
+					    &f->aborted_id_cap, sizeof(*f->aborted_ids));
+		f->aborted_ids[f->aborted_id_count++] = producer_id;
+	}
 }
 
 static void aborted_end(struct fetched *f, int64_t producer_id)

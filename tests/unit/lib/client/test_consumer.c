@@ -342,6 +342,25 @@ static void a_broken_batch_after_good_records_is_not_skipped(void **state)
 	}
 }
 
+static void a_transaction_listed_twice_ends_at_its_abort_marker(void **state)
+{
+	static struct fetch_response_aborted_transaction aborted[] = {{.producer_id = 7},
+								      {.producer_id = 7}};
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "isolation.level=read_committed");
+	put(&f, 0, 5, COMPRESSION_NONE, 7, true);
+	put_marker(&f, 7, false);
+	put(&f, 0, 5, COMPRESSION_NONE, 7, true);
+	put_marker(&f, 7, true);
+	f.m.aborted = aborted;
+	f.m.aborted_count = 2;
+	assign(&f, 0, 0);
+	assert_int_equal(read_some(&f, 6, 11, false), 11);
+	teardown(&f);
+}
+
 static void an_offset_out_of_range_is_reset_as_configured(void **state)
 {
 	struct fixture f;
@@ -997,6 +1016,7 @@ int main(void)
 		cmocka_unit_test(aborted_transactions_are_left_out_for_those_who_want_it),
 		cmocka_unit_test(a_broken_batch_is_told_and_can_be_passed_over),
 		cmocka_unit_test(a_broken_batch_after_good_records_is_not_skipped),
+		cmocka_unit_test(a_transaction_listed_twice_ends_at_its_abort_marker),
 		cmocka_unit_test(an_offset_out_of_range_is_reset_as_configured),
 		cmocka_unit_test(a_follower_that_is_behind_or_gone_leads_back_to_the_leader),
 		cmocka_unit_test(a_moved_leader_and_a_lost_connection_are_followed),
