@@ -449,6 +449,7 @@ static void join_done(struct call *call)
 	struct consumer *k = call->owner;
 	struct member *m = &k->member;
 	const struct join_group_response *r = call->response;
+	int code;
 
 	m->in_call = false;
 	client_timer_stop(k->client, &m->timer);
@@ -464,19 +465,21 @@ static void join_done(struct call *call)
 		}
 		return;
 	}
-	if (r->error_code == 0) {
+	code = r->error_code;
+	if (code == KERR_NONE) {
 		join_joined(k, r);
-	} else if (r->error_code == KERR_MEMBER_ID_REQUIRED) {
-		member_set_id(m, r->member_id);
-		call_fini(call);
-		member_join(k);
+		/* The call may be in use again. */
+		if (!m->in_call)
+			call_fini(call);
 		return;
-	} else if (!member_handle(k, r->error_code)) {
-		member_fatal(k, E_KAFKA, r->error_code, NULL);
 	}
-	/* The call may be in use again. */
-	if (!m->in_call)
-		call_fini(call);
+	if (code == KERR_MEMBER_ID_REQUIRED)
+		member_set_id(m, r->member_id);
+	call_fini(call);
+	if (code == KERR_MEMBER_ID_REQUIRED)
+		member_join(k);
+	else if (!member_handle(k, code))
+		member_fatal(k, E_KAFKA, code, NULL);
 }
 
 /* ---- Assigning ------------------------------------------------------------------------------- */

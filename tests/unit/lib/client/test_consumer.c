@@ -965,6 +965,7 @@ static void a_member_that_was_thrown_out_comes_back(void **state)
 	assert_int_equal(consumer_commit(f.k, NULL), 0);
 	f.m.scripts[API_HEARTBEAT] = (struct mock_script){
 		.wrong = MOCK_ERROR, .code = KERR_UNKNOWN_MEMBER_ID, .count = 1};
+	f.m.scripts[API_JOIN_GROUP] = f.m.scripts[API_HEARTBEAT];
 	assert_true(has_joined(&f, 2));
 	assert_int_equal(f.lost, 1);
 	put(&f, 0, 5, COMPRESSION_NONE, -1, false);
