@@ -27,6 +27,7 @@ struct assigning {
 	size_t count;
 	int32_t *owner;			/* member index of each partition, -1: nobody yet */
 	int32_t *claimed;		/* who has it now, -1: nobody */
+	bool *is_contested;		/* two members of the same generation claim it */
 	size_t *load;			/* partitions of each member */
 	bool *subscribed;		/* [member * topic_count + topic] */
 	bool is_equal;			/* all members subscribe to the same topics */
@@ -146,6 +147,7 @@ static void assigning_init(struct assigning *g)
 	g->count = g->first[g->topic_count];
 	g->owner = arena_array(g->arena, g->count + 1, sizeof(*g->owner));
 	g->claimed = arena_array(g->arena, g->count + 1, sizeof(*g->claimed));
+	g->is_contested = arena_array(g->arena, g->count + 1, sizeof(bool));
 	g->load = arena_array(g->arena, g->member_count + 1, sizeof(*g->load));
 	g->subscribed = arena_array(g->arena, g->member_count * g->topic_count + 1, 1);
 	for (size_t i = 0; i < g->count; i++)
@@ -221,8 +223,6 @@ static ssize_t owned_number(const struct assigning *g, size_t m, size_t i)
  * neither. */
 static void assigning_claims(struct assigning *g)
 {
-	bool *is_contested = arena_array(g->arena, g->count + 1, sizeof(bool));
-
 	for (size_t m = 0; m < g->member_count; m++) {
 		for (size_t i = 0; i < g->members[m].owned_count; i++) {
 			ssize_t n = owned_number(g, m, i);
@@ -234,15 +234,15 @@ static void assigning_claims(struct assigning *g)
 			if (other < 0 ||
 			    g->members[m].generation > g->members[other].generation) {
 				g->claimed[n] = (int32_t)m;
-				is_contested[n] = false;
+				g->is_contested[n] = false;
 			} else if (g->members[m].generation == g->members[other].generation &&
 				   other != (int32_t)m) {
-				is_contested[n] = true;
+				g->is_contested[n] = true;
 			}
 		}
 	}
 	for (size_t n = 0; n < g->count; n++) {
-		if (g->claimed[n] >= 0 && !is_contested[n])
+		if (g->claimed[n] >= 0 && !g->is_contested[n])
 			give(g, n, (size_t)g->claimed[n]);
 	}
 }
@@ -334,7 +334,7 @@ static void assign_sticky(struct assigning *g, bool is_cooperative)
 	if (!is_cooperative)
 		return;
 	for (size_t n = 0; n < g->count; n++)
-		if (g->claimed[n] >= 0 && g->owner[n] >= 0 && g->claimed[n] != g->owner[n])
+		if (g->claimed[n] >= 0 && (g->claimed[n] != g->owner[n] || g->is_contested[n]))
 			take(g, n);
 }
 

@@ -156,6 +156,19 @@ static void of_two_claims_the_later_generation_wins(void **state)
 	arena_fini(&g.arena);
 }
 
+static void cooperative_withholds_a_partition_that_two_members_own(void **state)
+{
+	struct group g;
+
+	(void)state;
+	group_init(&g);
+	topic(&g, "a", 2);
+	own(member(&g, "m1", "a"), "a", 0, 5);
+	own(member(&g, "m2", "a"), "a", 0, 5);
+	assert_string_equal(result(&g, ASSIGNOR_COOPERATIVE_STICKY), "m1:; m2: a-1");
+	arena_fini(&g.arena);
+}
+
 static void cooperative_leaves_out_what_another_still_has(void **state)
 {
 	struct group g;
@@ -315,6 +328,7 @@ int main(void)
 		cmocka_unit_test(roundrobin_deals_in_turn_and_skips_who_is_not_subscribed),
 		cmocka_unit_test(sticky_keeps_what_members_have),
 		cmocka_unit_test(of_two_claims_the_later_generation_wins),
+		cmocka_unit_test(cooperative_withholds_a_partition_that_two_members_own),
 		cmocka_unit_test(cooperative_leaves_out_what_another_still_has),
 		cmocka_unit_test(members_without_topics_and_topics_without_members_do_no_harm),
 		cmocka_unit_test(random_groups_are_complete_even_and_stable),
