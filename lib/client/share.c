@@ -17,6 +17,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "client/partition_index.h"
 #include "wire/old_batch.h"
 
 /* ---- What is said of records ----------------------------------------------------------------- */
@@ -79,14 +80,29 @@ static void ack_tell(struct consumer *k, const struct acknowledgement *list, siz
 			 kafka_error_text(code));
 }
 
-static int ack_code(const struct share_acknowledge_response *r, const struct acknowledgement *a)
+static struct str ack_topic_key(const struct uuid *topic_id)
+{
+	return (struct str){(const char *)topic_id->bytes, sizeof(topic_id->bytes)};
+}
+
+/* The error codes of a response, by topic id and partition. */
+static void ack_codes_index(struct partition_index *codes,
+			    const struct share_acknowledge_response *r)
 {
 	for (int32_t i = 0; i < r->responses_count; i++)
 		for (int32_t j = 0; j < r->responses[i].partitions_count; j++)
-			if (r->responses[i].partitions[j].partition_index == a->partition &&
-			    uuid_eq(r->responses[i].topic_id, a->topic_id))
-				return r->responses[i].partitions[j].error_code;
-	return 0;
+			partition_index_add(codes, ack_topic_key(&r->responses[i].topic_id),
+					    r->responses[i].partitions[j].partition_index,
+					    &r->responses[i].partitions[j].error_code);
+	partition_index_sort(codes);
+}
+
+static int ack_code(const struct partition_index *codes, const struct acknowledgement *a)
+{
+	const int16_t *code =
+		partition_index_find(codes, ack_topic_key(&a->topic_id), a->partition);
+
+	return code ? *code : KERR_NONE;
 }
 
 /* The broker could not write it down now; the records are locked for us still. */
@@ -102,12 +118,15 @@ static bool ack_may_retry(const struct fetcher *f, int code)
 static void acks_answered(struct fetcher *f, const struct share_acknowledge_response *r, int code)
 {
 	size_t sent = f->ack_sent_count, kept = 0, count;
+	struct partition_index codes = {.arena = &f->arena};
 
+	if (r)
+		ack_codes_index(&codes, r);
 	for (size_t i = 0; i < sent; i += count) {
 		for (count = 1; i + count < sent && ack_is_with(&f->acks[i], &f->acks[i + count]);)
 			count++;
 		if (r)
-			code = ack_code(r, &f->acks[i]);
+			code = ack_code(&codes, &f->acks[i]);
 		if (r && ack_may_retry(f, code)) {
 			memmove(&f->acks[kept], &f->acks[i], count * sizeof(*f->acks));
 			kept += count;
