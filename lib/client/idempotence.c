@@ -1,10 +1,10 @@
 /* The idempotent producer: an id from the cluster, and a sequence number for each record of a
  * partition, so that a broker knows a batch that comes twice and misses one that does not come.
  *
- * When a batch is given up, the broker must not wait for its numbers: if it certainly was not
- * written, those behind it move up; if that is not known, the producer begins anew with another
- * id, as soon as nothing is in flight and it is known of every other batch whether it was written:
- * under a new number it would be written twice. */
+ * When a batch is given up, its sequences are never reused: even if it was refused, a broker that
+ * has forgotten the producer may have appended those behind it. The producer bumps its epoch and
+ * restarts all sequences, as soon as nothing is in flight and it is known of every other batch
+ * whether it was written: under a new sequence it would be written twice. */
 #define SAY_PLACE "client/producer"
 #include "client/producer_int.h"
 
@@ -124,32 +124,24 @@ void idempotence_assign(struct producer *p, struct pbatch *b)
 	b->builder.options.is_transactional = txn_is_used(p);
 }
 
-void idempotence_gave_up(struct producer *p, struct pbatch *b)
+void idempotence_gave_up(struct producer *p, const struct pbatch *b)
 {
-	if (!p->is_idempotent || !b->has_sequence || b->producer_id != p->producer_id)
-		return;
-	/* The transaction is aborted, and the next one has another epoch. */
-	if (txn_is_used(p))
-		return;
-	if (b->may_be_written) {
-		b->may_be_written = false; /* nobody asks any more */
+	/* A transaction is aborted, and the next one has another epoch. */
+	if (b->has_sequence && !txn_is_used(p))
 		idempotence_renew(p);
-		return;
-	}
-	/* Earlier batches may be waiting for a retry: they keep their sequences. */
-	for (struct list_node *at = b->link.next; at != &b->part->batches; at = at->next) {
-		struct pbatch *later = LIST_ENTRY(at, struct pbatch, link);
-
-		if (later->has_sequence && later->producer_id == p->producer_id)
-			later->base_sequence =
-				sequence_add(later->base_sequence, -(int32_t)b->record_count);
-	}
-	b->part->next_sequence = sequence_add(b->part->next_sequence, -(int32_t)b->record_count);
 }
 
-bool idempotence_is_open(const struct producer *p, const struct pbatch *b)
+bool idempotence_is_open(const struct ppart *part)
 {
-	return b->may_be_written && b->has_sequence && b->producer_id == p->producer_id;
+	const struct pbatch *b;
+
+	LIST_FOREACH(&part->batches, b, struct pbatch, link) {
+		if (!b->has_sequence)
+			break;
+		if (b->may_be_written)
+			return true;
+	}
+	return false;
 }
 
 void idempotence_not_there(struct ppart *part)
@@ -163,12 +155,10 @@ void idempotence_not_there(struct ppart *part)
 static bool idempotence_has_open(struct producer *p)
 {
 	struct ppart *part;
-	struct pbatch *b;
 
 	LIST_FOREACH(&p->active, part, struct ppart, active)
-		LIST_FOREACH(&part->batches, b, struct pbatch, link)
-			if (idempotence_is_open(p, b))
-				return true;
+		if (idempotence_is_open(part))
+			return true;
 	return false;
 }
 
@@ -198,6 +188,13 @@ void idempotence_settled(struct producer *p)
 	if (p->pid_state != PID_WAIT || p->request_count > 0 || idempotence_has_open(p))
 		return;
 	idempotence_restart(p);
+	/* Brokers keep state for each id, so another one is taken only when the epochs run out. */
+	if (p->producer_epoch < INT16_MAX) {
+		p->producer_epoch++;
+		p->pid_state = PID_READY;
+		produce_wake(p, 0);
+		return;
+	}
 	p->producer_id = -1;
 	p->pid_state = PID_NONE;
 	idempotence_ask(p);

@@ -84,7 +84,7 @@ static struct pbatch *part_ready(struct producer *p, struct ppart *part, int64_t
 	    part->in_flight_count >= (part->is_numbered ? PRODUCER_IN_FLIGHT_MAX : 1))
 		return NULL;
 	b = part_unsent(part);
-	if (!b || (p->pid_state == PID_WAIT && !idempotence_is_open(p, b)))
+	if (!b || (p->pid_state == PID_WAIT && !idempotence_is_open(part)))
 		return NULL;
 	/* The backoff spares whoever failed. */
 	if (b->not_before_ms > now && part_leader_epoch(p, part) <= b->leader_epoch) {

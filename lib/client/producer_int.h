@@ -50,7 +50,7 @@ struct ppart {
 	unsigned batch_count, in_flight_count;
 	size_t batch_bytes;		/* of the last batch that was sent */
 	bool is_retrying;		/* nothing new before what failed is through */
-	bool is_numbered;		/* the broker has a number of this producer id */
+	bool is_numbered;		/* the broker has a number of this epoch */
 	int32_t next_sequence;
 	uint64_t txn_number;            /* of the last transaction that it was added to */
 	struct list_node active;	/* of the producer, while it has batches */
@@ -187,15 +187,15 @@ static inline const struct err *producer_stop(const struct producer *p)
 /* idempotence.c */
 bool idempotence_is_ready(struct producer *p);	/* else starts what is needed */
 void idempotence_assign(struct producer *p, struct pbatch *b);
-/* The batch is given up: sequences of those behind it close the gap, or begin anew. */
-void idempotence_gave_up(struct producer *p, struct pbatch *b);
-void idempotence_renew(struct producer *p);	/* a new producer id, at idempotence_settled() */
+/* The batch is given up: if it has a sequence, the epoch is renewed. */
+void idempotence_gave_up(struct producer *p, const struct pbatch *b);
+void idempotence_renew(struct producer *p);	/* a new epoch, at idempotence_settled() */
 /* All partitions begin again at 0, with what is still queued. */
 void idempotence_restart(struct producer *p);
 /* Requests were answered, or batches given up. */
 void idempotence_settled(struct producer *p);
-/* Whether a broker may have the batch under the number that it has. */
-bool idempotence_is_open(const struct producer *p, const struct pbatch *b);
+/* Whether a broker may have one of the partition's batches under its present sequence. */
+bool idempotence_is_open(const struct ppart *part);
 /* The broker misses a number below those of all batches that the partition still has. */
 void idempotence_not_there(struct ppart *part);
 

@@ -8,8 +8,7 @@
 
 #include "unit/lib/client/mock.h"
 
-#include "client/client_int.h"
-#include "client/producer.h"
+#include "client/producer_int.h"
 
 struct fixture {
 	struct mock m;
@@ -202,14 +201,14 @@ static void a_leader_that_lags_behind_is_asked_again(void **state)
 	send_some(&f, 3, 0);
 	assert_int_equal(producer_flush(f.p, 5000, NULL), 0);
 	assert_int_equal(f.acked, 4);
-	assert_int_equal(f.m.asked[API_INIT_PRODUCER_ID], 1);
+	assert_int_equal(f.m.parts[0].producer_epoch, 0);
 	check_log(&f, 0, 4);
 	teardown(&f);
 }
 
-/* One partition makes the producer take a new id while a batch of another may be in the log: that
+/* One partition makes the producer bump its epoch while a batch of another may be in the log: that
  * one is asked for by its old number first. */
-static void a_new_id_doubles_nothing_of_other_partitions(void **state)
+static void a_new_epoch_doubles_nothing_of_other_partitions(void **state)
 {
 	struct fixture f;
 
@@ -229,7 +228,8 @@ static void a_new_id_doubles_nothing_of_other_partitions(void **state)
 	assert_int_equal(f.acked, 4);
 	assert_int_equal(f.m.parts[0].end_offset, 2);
 	assert_int_equal(f.m.parts[1].end_offset, 2);
-	assert_int_equal(f.m.asked[API_INIT_PRODUCER_ID], 2);
+	assert_int_equal(f.m.parts[1].producer_epoch, 1);
+	assert_int_equal(f.m.asked[API_INIT_PRODUCER_ID], 1);
 	teardown(&f);
 }
 
@@ -324,7 +324,6 @@ static void what_is_refused_for_good_is_told_and_the_rest_goes_on(void **state)
 	assert_int_equal(producer_flush(f.p, 5000, &err), E_KAFKA);
 	assert_int_equal(f.failed, 1);
 	assert_int_equal(f.failed_error, KERR_INVALID_TIMESTAMP);
-	/* The next ones take over its sequence number. */
 	f.sent = 1;
 	send_some(&f, 100, 0);
 	assert_int_equal(producer_flush(f.p, 5000, &err), 0);
@@ -344,13 +343,13 @@ static void what_is_not_delivered_in_time_fails(void **state)
 	assert_int_equal(producer_flush(f.p, 10000, &err), E_TIMEOUT);
 	assert_int_equal(f.failed, 10);
 	assert_int_equal(f.failed_rc, E_TIMEOUT);
-	/* Whether they were written is not known: the producer goes on under another id. */
+	/* Whether they were written is not known: the producer goes on with another epoch. */
 	f.m.scripts[API_PRODUCE].count = 0;
 	f.sent = 0;
 	send_some(&f, 10, 0);
 	assert_int_equal(producer_flush(f.p, 10000, &err), 0);
 	check_log(&f, 0, 10);
-	assert_true(f.m.next_producer_id >= 102);
+	assert_true(f.m.parts[0].producer_epoch > 0);
 	teardown(&f);
 }
 
@@ -550,6 +549,79 @@ static void a_refused_batch_leaves_the_sequences_of_earlier_ones_alone(void **st
 	teardown(&f);
 }
 
+/* A broker that has forgotten the producer accepts the batch behind the refused one. */
+static void the_sequence_of_a_batch_behind_a_refused_one_is_not_reused(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, 1, "linger.ms=0");
+	send_some(&f, 1, 0);
+	flush(&f);
+	f.m.parts[0].producer_id = -1;
+	f.m.scripts[API_PRODUCE] =
+		(struct mock_script){.wrong = MOCK_ERROR, .code = KERR_INVALID_RECORD, .count = 1};
+	send_some(&f, 2, 0);
+	assert_int_equal(producer_flush(f.p, -1, NULL), E_KAFKA);
+	send_some(&f, 1, 0);
+	assert_int_equal(producer_flush(f.p, -1, NULL), 0);
+	assert_int_equal(f.acked, 3);
+	assert_int_equal(f.m.parts[0].end_offset, 3);
+	teardown(&f);
+}
+
+/* The new epoch waits for the outcome of the second batch, which waits for the first one. */
+static void a_new_epoch_does_not_hold_back_the_batch_before_an_unresolved_one(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 2, 2, "linger.ms=0");
+	f.m.parts[1].leader = 2;
+	send_some(&f, 1, 0);
+	send_some(&f, 1, 1);
+	flush(&f);
+	/* Of two batches for partition 0, the first is refused and the second times out. */
+	f.m.parts[0].next_sequence--;
+	f.m.scripts[API_PRODUCE] = (struct mock_script){.wrong = MOCK_ERROR,
+							.code = KERR_REQUEST_TIMED_OUT,
+							.skip = 1,
+							.count = 1,
+							.node = 1};
+	send_some(&f, 2, 0);
+	while (f.m.scripts[API_PRODUCE].count > 0)
+		producer_poll(f.p, -1);
+	f.m.scripts[API_PRODUCE] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_UNKNOWN_PRODUCER_ID, .count = 1, .node = 2};
+	send_some(&f, 1, 1);
+	while (f.m.scripts[API_PRODUCE].count > 0)
+		producer_poll(f.p, -1);
+	f.m.parts[0].next_sequence++;
+	flush(&f);
+	assert_int_equal(f.m.parts[0].end_offset, 3);
+	assert_int_equal(f.m.parts[1].end_offset, 2);
+	teardown(&f);
+}
+
+static void a_new_id_is_taken_when_the_epochs_run_out(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, 1, "linger.ms=0");
+	send_some(&f, 1, 0);
+	flush(&f);
+	f.p->producer_epoch = INT16_MAX;
+	f.m.scripts[API_PRODUCE] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_UNKNOWN_PRODUCER_ID, .count = 1};
+	send_some(&f, 1, 0);
+	flush(&f);
+	assert_int_equal(f.m.asked[API_INIT_PRODUCER_ID], 2);
+	assert_int_equal(f.m.parts[0].producer_epoch, 0);
+	check_log(&f, 0, 2);
+	teardown(&f);
+}
+
 static void nothing_follows_a_failed_batch_if_the_producer_is_to_stop(void **state)
 {
 	struct fixture f;
@@ -595,7 +667,7 @@ int main(void)
 		cmocka_unit_test(batches_grow_while_the_one_before_has_no_answer),
 		cmocka_unit_test(wrongs_in_the_middle_lose_and_double_nothing),
 		cmocka_unit_test(a_leader_that_lags_behind_is_asked_again),
-		cmocka_unit_test(a_new_id_doubles_nothing_of_other_partitions),
+		cmocka_unit_test(a_new_epoch_doubles_nothing_of_other_partitions),
 		cmocka_unit_test(one_request_in_flight_keeps_order_without_idempotence),
 		cmocka_unit_test(the_new_leader_gets_what_the_old_one_refuses),
 		cmocka_unit_test(the_successor_of_a_leader_that_died_is_not_kept_waiting),
@@ -611,6 +683,9 @@ int main(void)
 		cmocka_unit_test(a_refused_batch_leaves_the_sequences_of_earlier_ones_alone),
 		cmocka_unit_test(errors_that_can_follow_the_append_leave_the_outcome_open),
 		cmocka_unit_test(the_sequence_of_a_batch_that_a_former_leader_failed_is_not_reused),
+		cmocka_unit_test(the_sequence_of_a_batch_behind_a_refused_one_is_not_reused),
+		cmocka_unit_test(a_new_epoch_does_not_hold_back_the_batch_before_an_unresolved_one),
+		cmocka_unit_test(a_new_id_is_taken_when_the_epochs_run_out),
 		cmocka_unit_test(nothing_follows_a_failed_batch_if_the_producer_is_to_stop),
 		cmocka_unit_test(a_new_topic_does_not_refresh_the_known_ones),
 	};
