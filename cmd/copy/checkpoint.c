@@ -394,9 +394,11 @@ static void part_load(struct copying *c, struct copy_part *part, const struct po
 {
 	bool is_ours = stamp_layout(part->topic, at->metadata) >= 0;
 
-	if (is_ours && at->offset >= part->doubt_offset)
+	if (is_ours && at->offset >= part->doubt_offset) {
 		part_count_copied(c, part, part->doubt_count);
-	part->doubt_count = 0;
+		c->written_count += part->doubt_printed_count;
+	}
+	part->doubt_count = part->doubt_printed_count = 0;
 	if (part->is_assigned)
 		part_position(c, part, at);
 	else if (is_ours && !part->must_seek)
@@ -505,12 +507,15 @@ void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
 		} else if (outcome == COMMIT_UNKNOWN) {
 			part->doubt_offset = part->next_offset;
 			part->doubt_count = part->taken_count;
+			part->doubt_printed_count = i == 0 ? c->printed_count : 0;
 		}
 		part->is_dirty = false;
 		part->taken_count = 0;
 	}
+	if (outcome == COMMIT_DONE)
+		c->written_count += c->printed_count;
 	c->dirty_count = 0;
-	c->record_count = c->taken_count = 0;
+	c->record_count = c->taken_count = c->printed_count = 0;
 	out_reset(&c->input);
 	c->options.progress(c->options.ctx, c->copied_count);
 }

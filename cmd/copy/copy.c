@@ -195,6 +195,8 @@ static void copy_print_json(void *ctx UNUSED, const struct copy_result *r)
 	json_out_int(&j, "records", r->copied_count);
 	json_out_bool(&j, "created", r->is_created);
 	json_out_str(&j, "group", r->group);
+	if (r->written_count >= 0)
+		json_out_int(&j, "written", r->written_count);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -204,22 +206,27 @@ static void copy_add_row(void *ctx, const struct copy_result *r)
 	struct grid *g = ctx;
 
 	grid_add(g, r->from.data, r->to.data, grid_int(g, r->copied_count),
-		 r->is_created ? "yes" : "no", r->group.data);
+		 r->is_created ? "yes" : "no", r->group.data, grid_int(g, r->written_count));
 }
 
 static void copy_print(const struct copy *c)
 {
-	static const char *const titles[] = {"FROM", "TO", ">RECORDS", "CREATED", "GROUP"};
+	static const char *const titles[] = {"FROM",    "TO",    ">RECORDS",
+					     "CREATED", "GROUP", ">WRITTEN"};
 	int64_t count = copying_count(c->copying);
 	struct grid grid;
 
 	if (c->format == OUTPUT_JSON) {
 		copying_each_topic(c->copying, copy_print_json, NULL);
 	} else if (c->format == OUTPUT_TABLE) {
-		grid_init(&grid, &c->run->arena, titles, ARRAY_LEN(titles));
+		grid_init(&grid, &c->run->arena, titles, ARRAY_LEN(titles) - !c->options.pipe);
 		copying_each_topic(c->copying, copy_add_row, &grid);
 		grid_print(&grid);
 	} else if (!c->args->output.quiet) {
+		if (c->options.pipe && count > 0)
+			print_error("Records piped to the command: %" PRId64
+				    ", written to the target: %" PRId64 "\n",
+				    count, copying_written_count(c->copying));
 		print_error("Copied %" PRId64 " record%s\n", count, count == 1 ? "" : "s");
 	}
 }

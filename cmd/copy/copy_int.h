@@ -46,6 +46,7 @@ struct copy_part {
 	bool must_seek; /* options.offset overrides the group's progress, and is not committed */
 	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */
 	int64_t doubt_offset, doubt_count;
+	int64_t doubt_printed_count; /* of the whole commit, kept by its first partition */
 
 	/* of the session */
 	bool is_assigned;
@@ -89,6 +90,7 @@ struct copying {
 	struct grace grace;
 	unsigned failure_count; /* sessions in a row that failed */
 	int64_t copied_count;
+	int64_t written_count; /* committed records that the command has printed */
 
 	/* of the session */
 	struct arena session_arena;
@@ -113,9 +115,10 @@ struct copying {
 	/* since the last commit */
 	struct copy_part **dirty;
 	size_t dirty_count, dirty_cap;
-	int64_t commit_ms;    /* when the next one is due; monotonic */
-	int64_t record_count; /* read */
-	int64_t taken_count;  /* of those, sent on */
+	int64_t commit_ms;     /* when the next one is due; monotonic */
+	int64_t record_count;  /* read */
+	int64_t taken_count;   /* of those, sent on */
+	int64_t printed_count; /* records from the command */
 	bool in_transaction;
 	struct out input; /* of the command */
 	struct json_reader json;

@@ -181,6 +181,11 @@ int64_t copying_count(const struct copying *c)
 	return c->copied_count;
 }
 
+int64_t copying_written_count(const struct copying *c)
+{
+	return c->written_count;
+}
+
 void copying_each_topic(const struct copying *c,
 			void (*each)(void *ctx, const struct copy_result *), void *ctx)
 {
@@ -191,6 +196,7 @@ void copying_each_topic(const struct copying *c,
 				  .group = c->group,
 				  .is_created = c->known[i]->target->is_created,
 				  .copied_count = c->known[i]->copied_count,
+				  .written_count = c->options.pipe ? c->written_count : -1,
 			  });
 }
 

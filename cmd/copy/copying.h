@@ -48,6 +48,7 @@ struct copy_result {
 	struct str from, to, group;
 	bool is_created; /* the target, by this run */
 	int64_t copied_count;
+	int64_t written_count; /* copying_written_count(), of all topics; -1 without options.pipe */
 };
 
 /* Takes both configs, of the roles CLIENT_CONSUMER and CLIENT_PRODUCER, also when it fails. Nothing
@@ -68,6 +69,8 @@ void copying_stop(struct copying *c);
 struct client *copying_client(struct copying *c);
 /* Records whose commit is confirmed. With options.pipe: those that the command has read. */
 int64_t copying_count(const struct copying *c);
+/* With options.pipe: the records that the command has printed and whose commit is confirmed. */
+int64_t copying_written_count(const struct copying *c);
 void copying_each_topic(const struct copying *c,
 			void (*each)(void *ctx, const struct copy_result *), void *ctx);
 

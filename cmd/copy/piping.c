@@ -1,26 +1,36 @@
 /* --pipe: the records of each transaction go through a shell command, which is run once for them.
  * So it is known which of its lines belong to them, also if it holds lines back until its input
- * ends. Meanwhile the loop runs: the group hears of us however long the command takes. */
+ * ends. Meanwhile the loop runs: the group hears of us however long the command takes.
+ *
+ * A command that exits before it has read all of its input has failed. It may read more than it
+ * processes, as `head` does, so the last byte is held back until the rest is read: a command that
+ * stops early does not come back for it. The input pipe holds one page, which makes it writable
+ * only when it is empty. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/mem.h"
-#include "base/memory_file.h"
 #include "format/line_reader.h"
 #include "output/print.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 struct pipe_run {
 	uv_process_t process;
+	uv_poll_t to;
 	uv_pipe_t from;
+	int read_fd, write_fd; /* of the input pipe; while `read_fd` is open there is no SIGPIPE */
+	struct str unwritten;  /* of the input */
 	struct out output;
 	char chunk[64 * 1024];
 	unsigned open_count; /* handles that libuv still has */
 	int64_t status;
 	int signal;
+	bool has_read_all;
 };
 
 int piping_add(struct copying *c, const struct record_view *v, struct err *err)
@@ -35,11 +45,15 @@ int piping_add(struct copying *c, const struct record_view *v, struct err *err)
 
 /* ---- The command ----------------------------------------------------------------------------- */
 
+static void input_close(struct pipe_run *p);
+
 static void handle_closed(uv_handle_t *handle)
 {
 	struct pipe_run *p = handle->data;
 
-	p->open_count--;
+	/* If only the input is left, the command and its output have ended. */
+	if (--p->open_count == 1)
+		input_close(p);
 }
 
 static void process_ended(uv_process_t *process, int64_t status, int signal)
@@ -49,6 +63,51 @@ static void process_ended(uv_process_t *process, int64_t status, int signal)
 	p->status = status;
 	p->signal = signal;
 	uv_close((uv_handle_t *)process, handle_closed);
+}
+
+static void input_close(struct pipe_run *p)
+{
+	if (uv_is_closing((uv_handle_t *)&p->to))
+		return;
+	uv_close((uv_handle_t *)&p->to, handle_closed);
+	close(p->write_fd);
+}
+
+static void input_write(uv_poll_t *poll, int status, int events UNUSED)
+{
+	struct pipe_run *p = poll->data;
+	ssize_t len = write(p->write_fd, p->unwritten.data, MAX(p->unwritten.len - 1, (size_t)1));
+
+	if (len > 0)
+		p->unwritten =
+			(struct str){p->unwritten.data + len, p->unwritten.len - (size_t)len};
+	if (status < 0 || p->unwritten.len == 0 || (len < 0 && errno != EAGAIN && errno != EINTR))
+		input_close(p);
+}
+
+static int input_open(struct pipe_run *p, uv_loop_t *loop)
+{
+	int fds[2], rc;
+
+	if (pipe2(fds, O_CLOEXEC) < 0)
+		return -errno;
+	p->read_fd = fds[0];
+	p->write_fd = fds[1];
+	/* The size is rounded up to a page. */
+	rc = fcntl(p->write_fd, F_SETPIPE_SZ, 1) < 0 ? -errno
+						     : uv_poll_init(loop, &p->to, p->write_fd);
+	if (rc < 0) {
+		close(p->read_fd);
+		close(p->write_fd);
+	}
+	return rc;
+}
+
+static bool input_is_read(const struct pipe_run *p)
+{
+	int len;
+
+	return p->unwritten.len == 0 && ioctl(p->read_fd, FIONREAD, &len) == 0 && len == 0;
 }
 
 static void output_room(uv_handle_t *handle, size_t wanted UNUSED, uv_buf_t *buf)
@@ -88,10 +147,10 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 {
 	char *argv[] = {(char *)"sh", (char *)"-c", (char *)(uintptr_t)c->options.pipe, NULL};
 	uv_loop_t *loop = client_loop(c->source.client);
-	int input = memory_file(c->input.data, c->input.len), rc;
+	int rc = input_open(p, loop);
 	bool is_abandoned = false;
 	uv_stdio_container_t stdio[] = {
-		{.flags = UV_INHERIT_FD, .data.fd = input},
+		{.flags = UV_INHERIT_FD, .data.fd = p->read_fd},
 		{.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE,
 		 .data.stream = (uv_stream_t *)&p->from},
 		{.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO},
@@ -104,18 +163,19 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 		.exit_cb = process_ended,
 	};
 
-	if (input < 0)
-		return err_set(err, -errno, "--pipe: %s", strerror(errno));
+	if (rc < 0)
+		return err_set(err, rc, "--pipe: %s", uv_strerror(rc));
+	p->unwritten = (struct str){(const char *)c->input.data, c->input.len};
 	uv_pipe_init(loop, &p->from, 0);
-	p->process.data = p->from.data = p;
-	p->open_count = 2;
+	p->process.data = p->to.data = p->from.data = p;
+	p->open_count = 3;
 	rc = uv_spawn(loop, &p->process, &options);
-	close(input);
 	if (rc < 0) {
 		uv_close((uv_handle_t *)&p->process, handle_closed);
 		uv_close((uv_handle_t *)&p->from, handle_closed);
 	} else {
 		uv_read_start((uv_stream_t *)&p->from, output_room, output_read);
+		uv_poll_start(&p->to, UV_WRITABLE, input_write);
 	}
 	while (!pipe_is_done(p)) {
 		if (client_wait(c->source.client, pipe_is_done, p, -1) == E_INTERRUPTED) {
@@ -123,6 +183,8 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 			is_abandoned = true;
 		}
 	}
+	p->has_read_all = input_is_read(p);
+	close(p->read_fd);
 	if (is_abandoned)
 		return E_INTERRUPTED;
 	return rc < 0 ? err_set(err, rc, "--pipe: %s", uv_strerror(rc)) : 0;
@@ -143,6 +205,7 @@ static int send_line(struct copying *c, struct str to, struct str line, struct e
 		return 0;
 	if (rc < 0)
 		return err_add(err, rc, "--pipe: a line that it printed");
+	c->printed_count++;
 	return copying_send(c,
 			    &(struct producer_record){
 				    .topic = to,
@@ -188,6 +251,10 @@ int piping_run(struct copying *c, struct err *err)
 	else if (rc == 0 && p->status != 0)
 		rc = err_set(err, E_INVALID, "--pipe: the command failed with exit status %d",
 			     (int)p->status);
+	else if (rc == 0 && !p->has_read_all)
+		rc = err_set(err, E_INVALID,
+			     "--pipe: the command exited without reading all of its input "
+			     "(--max-messages limits the number of records)");
 	if (rc == 0)
 		rc = send_lines(c, &p->output, err);
 	out_reset(&c->input);

@@ -315,3 +315,30 @@ grow()
 	[ "$(places "$T-to")" = "0:1 0:4 1:3 2:2" ]
 	terminate
 }
+
+@test "copy: a command may drop records, and both counts are reported" {
+	seq 10 | put "$T"
+	run -0 --separate-stderr k copy "$T" "$T-text" --pipe 'sed -n 1p' --transaction-records 4
+	err_has "Records piped to the command: 10, written to the target: 3"
+	[ "${stderr_lines[-1]}" = "Copied 10 records" ]
+	run -0 --separate-stderr k copy "$T" "$T-json" --pipe 'sed p /dev/stdin' --output json
+	[ "$(jq -c '[.records, .written]' <<<"$output")" = "[10,20]" ]
+	run -0 --separate-stderr k copy "$T" "$T-table" --pipe 'sed d' --output table
+	[[ "${lines[0]}" == *GROUP*WRITTEN && "${lines[1]}" == *" 10 "*" 0" ]]
+}
+
+@test "copy: a command that does not read all of its input fails, and nothing is skipped" {
+	seq 10 | put "$T"
+	for command in 'head -1' 'head -9 | cat' true; do
+		run -1 --separate-stderr k copy "$T" "$T-to" --pipe "$command"
+		err_has "exited without reading all of its input"
+		err_has "Copied 0 records"
+	done
+	k copy "$T" "$T-to" --pipe 'head -10'
+	has "$T-to" "$(seq 10 | paste -sd' ')"
+	# More than the pipe holds.
+	seq -f %01000g 200 | put "$T"
+	run -1 k copy "$T" "$T-to" --pipe 'head -1'
+	run -0 --separate-stderr k copy "$T" "$T-to" --pipe tac
+	err_has "Records piped to the command: 200, written to the target: 200"
+}
