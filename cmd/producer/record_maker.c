@@ -48,6 +48,8 @@ static int maker_timestamp(struct record_maker *m, const char *text, struct err 
 {
 	int rc = text ? time_parse(text, clock_wall_ms(), &m->timestamp, err) : 0;
 
+	if (rc == 0 && text && m->timestamp < 0)
+		rc = err_set(err, E_INVALID, "'%s' is before 1970", text);
 	return rc < 0 ? err_add(err, E_USAGE, "--timestamp") : 0;
 }
 
@@ -189,6 +191,10 @@ int record_maker_line(struct record_maker *m, struct str line, struct line_recor
 	if (m->line_number == 1 && m->format == INPUT_JSON && line.len >= 3 &&
 	    memcmp(line.data, "\xef\xbb\xbf", 3) == 0)
 		line = (struct str){line.data + 3, line.len - 3};
+	if (m->line_number == 1 && m->format != INPUT_TEXT && line.len >= 2 &&
+	    (memcmp(line.data, "\xff\xfe", 2) == 0 || memcmp(line.data, "\xfe\xff", 2) == 0))
+		return err_set(err, E_MALFORMED,
+			       "the input is UTF-16: convert it with iconv -f UTF-16 -t UTF-8");
 	if (m->format == INPUT_JSON)
 		rc = json_reader_parse(&m->json, line, out, err);
 	else if (m->format == INPUT_TEXT)

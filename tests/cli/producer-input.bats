@@ -53,3 +53,17 @@ setup()
 	exec 5>&-
 	[ "$status" -eq 143 ]
 }
+
+@test "producer: a timestamp before 1970 is not replaced by the current time" {
+	run -2 --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" "$T" --timestamp 1960-01-01 <<<v
+	err_has "'1960-01-01' is before 1970"
+}
+
+@test "producer: UTF-16 input is named as such" {
+	printf '\xff\xfe{\0' >little
+	printf '\xfe\xff\0{' >big
+	for file in little big; do
+		run -1 --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" "$T" --input json <"$file"
+		err_has "the input is UTF-16"
+	done
+}
