@@ -287,13 +287,15 @@ static int json_timestamp(struct json_reader *r, const struct json_value *v, int
 	struct str text;
 	int rc = 0;
 
-	if (v->kind == JSON_NULL_VALUE || json_int(v, out))
+	/* -1 is Kafka's "no timestamp". */
+	if (v->kind == JSON_NULL_VALUE || (json_int(v, out) && *out >= -1))
 		return 0;
 	if (v->kind == JSON_STRING)
 		rc = json_text(r, v, &text, err);
 	if (v->kind != JSON_STRING || rc < 0 ||
 	    time_parse(arena_strndup(&r->scratch, text.data, text.len), clock_wall_ms(), out,
-		       NULL) < 0)
+		       NULL) < 0 ||
+	    *out < 0)
 		return err_set(err, E_MALFORMED,
 			       "\"timestamp\" is milliseconds since 1970, or a "
 			       "date as 2026-08-01T12:00:00Z, not %.*s",

@@ -5,8 +5,8 @@
  *
  * Only "value" must be there; null is a tombstone. A key or value that is no string is taken as its
  * compact JSON text. "keyEncoding" and "valueEncoding" say base64 or hex. A timestamp may be an ISO
- * date. Headers may also be an object, {"h":"v"}, or a flat list, ["h","v"]. "payload", "ts" and
- * "msg" are other tools' names of value and timestamp. What a record gets only when it is stored
+ * date. Headers may also be an object, {"h":"v"}, or a flat list, ["h","v"]. "payload" and "ts"
+ * are other tools' names of value and timestamp. What a record gets only when it is stored
  * (offset, timestampType, ...) is passed over; other names are refused, as a misspelt one would
  * lose what it says. */
 #ifndef KAVKA_FORMAT_JSON_RECORD_H
