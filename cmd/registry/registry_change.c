@@ -241,13 +241,13 @@ static int compatibility_set(struct session *s, const char *subject, const char 
 static int compatibility_get(struct session *s, const char *subject, struct err *err)
 {
 	bool is_global = !subject;
-	json_t *answer;
+	json_t *answer = NULL;
 	int rc = E_NOT_FOUND;
 
 	if (subject)
 		rc = session_ask(s, "GET", session_path(s, "/config/", subject, ""), NULL, &answer,
 				 err);
-	if (rc == E_NOT_FOUND) {
+	if (rc == E_NOT_FOUND || (rc == 0 && !json_object_get(answer, "compatibilityLevel"))) {
 		*err = (struct err){0};
 		is_global = true;
 		rc = session_ask(s, "GET", "/config", NULL, &answer, err);
@@ -260,6 +260,23 @@ static int compatibility_get(struct session *s, const char *subject, struct err 
 	return rc;
 }
 
+/* A level as the only operand is meant to be set, unless a subject has that name. */
+static int compatibility_check_subject(struct session *s, const char *word, struct err *err)
+{
+	json_t *answer;
+	int rc;
+
+	if (!word_is_level(word))
+		return 0;
+	rc = session_ask(s, "GET", session_path(s, "/subjects/", word, "/versions"), NULL, &answer,
+			 err);
+	if (rc != E_NOT_FOUND)
+		return rc;
+	*err = (struct err){0};
+	return err_set(err, E_USAGE, "to set the level %s, give a subject before it or --global",
+		       word);
+}
+
 int registry_compatibility(struct run *run, void *args)
 {
 	struct err err = {0};
@@ -267,6 +284,8 @@ int registry_compatibility(struct run *run, void *args)
 	int rc = session_open(&s, run, args, 0, 2, &err);
 	unsigned words = run->word_count;
 
+	if (rc == 0 && !s.args->global && words == 1)
+		rc = compatibility_check_subject(&s, run->words[0], &err);
 	if (rc == 0 && s.args->global && words == 1)
 		rc = compatibility_set(&s, NULL, run->words[0], &err);
 	else if (rc == 0 && s.args->global && words == 2)

@@ -77,6 +77,13 @@ consume()
 	[ "$status" -eq 2 ]
 }
 
+@test "registry: a level without a subject needs --global, unless a subject has its name" {
+	run -2 registry compatibility FULL
+	[[ "$output" == *--global* ]]
+	registry register forward user.avsc
+	[ "$(registry compatibility forward)" = BACKWARD ]
+}
+
 @test "registry: check covers all versions where the registry can" {
 	echo '{"type":"int","doc":"drifted"}' >drifted.avsc
 	registry register "$T" user.avsc
