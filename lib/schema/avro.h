@@ -108,7 +108,7 @@ const char *avro_schema_name(const struct avro_schema *s);
 MUST_USE int avro_read(const struct avro_schema *s, struct slice bytes, struct out *json,
 		       struct err *err);
 
-/* What the writer does with a decimal's string that spells a number and has no escape. */
+/* What the writer does with a decimal's string that is text and has no escaped letter or digit. */
 enum avro_decimals {
 	AVRO_DECIMALS_CHECKED, /* refuses it */
 	AVRO_DECIMALS_BYTES,   /* takes it as bytes, as Java does */

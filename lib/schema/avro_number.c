@@ -1,10 +1,13 @@
 #include "schema/avro_number.h"
 
+#include <ctype.h>
+#include <float.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#define CURRENCY_CODE_LEN 3 /* ISO 4217 */
 #define LONG_DIGITS_MAX 19
 #define EXPONENT_MAX ((int64_t)1 << 40) /* beyond any literal's length and any scale */
 
@@ -140,29 +143,70 @@ static size_t text_skip(struct str *text, const char *set, size_t max)
 	return n;
 }
 
-/* As people and BigDecimal.toString() write numbers: 1234, -12.34, 12,34, .5, 1E+3. */
+/* What surrounds an amount: blanks, signs, currency symbols and a code such as USD. */
+static void text_skip_affix(struct str *text)
+{
+	static const char symbols[] = " \t\r\n+-()%$\xa0\xa2\xa3\xa5";
+	struct str code;
+
+	text_skip(text, symbols, SIZE_MAX);
+	code = *text;
+	if (text_skip(&code, "ABCDEFGHIJKLMNOPQRSTUVWXYZ", SIZE_MAX) == CURRENCY_CODE_LEN)
+		*text = code;
+	text_skip(text, symbols, SIZE_MAX);
+}
+
+/* As people and programs write numbers: -12.34, .5, 1e2, 1E+3, 1,234.50, 1 234,50, $5, 5 USD. */
 static bool text_is_number(struct str text)
 {
 	static const char digits[] = "0123456789";
-	size_t count;
+	size_t count = 0;
 
-	text_skip(&text, "+-", 1);
-	count = text_skip(&text, digits, SIZE_MAX);
-	if (text_skip(&text, ".,", 1) > 0)
-		count = text_skip(&text, digits, SIZE_MAX);
-	if (count > 0 && text_skip(&text, "eE", 1) > 0)
-		count = text_skip(&text, "+-", 1) > 0 ? text_skip(&text, digits, SIZE_MAX) : 0;
+	text_skip_affix(&text);
+	do {
+		count += text_skip(&text, digits, SIZE_MAX);
+	} while (text_skip(&text, ".,'_ \xa0", 1) > 0);
+	if (text.len > 1 && !isalpha((uint8_t)text.data[1]) && text_skip(&text, "eE", 1) > 0) {
+		text_skip(&text, "+-", 1);
+		if (text_skip(&text, digits, SIZE_MAX) == 0)
+			return false;
+	}
+	text_skip_affix(&text);
 	return count > 0 && text.len == 0;
+}
+
+/* Printable ASCII with a letter or digit. */
+static bool text_is_printable(struct str text)
+{
+	bool has_alnum = false;
+
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = (uint8_t)text.data[i];
+
+		if (c < ' ' || c > '~')
+			return false;
+		has_alnum |= isalnum(c) != 0;
+	}
+	return has_alnum;
+}
+
+/* Has the unscaled value in these bytes, read as unsigned, too many digits? */
+static bool bytes_exceed(struct str bytes, int32_t precision)
+{
+	double value = 0, limit = 1;
+
+	for (size_t i = 0; i < bytes.len; i++)
+		value = 256 * value + (uint8_t)bytes.data[i];
+	for (int32_t i = 0; i < MIN(precision, DBL_MAX_10_EXP); i++)
+		limit *= 10;
+	return value >= limit;
 }
 
 bool avro_decimal_is_text(const struct avro_type *t, struct str bytes)
 {
-	int32_t digit_count; /* of the bytes read as an unscaled value */
-
-	if (!t->is_decimal || bytes.len == 0 || !text_is_number(bytes))
+	if (!t->is_decimal || bytes.len == 0)
 		return false;
-	if (bytes.len > 2)
-		return true;
-	digit_count = bytes.len == 1 ? 2 : 5;
-	return digit_count > t->precision;
+	if (text_is_number(bytes))
+		return bytes.len > 2 || bytes_exceed(bytes, t->precision);
+	return t->precision > 0 && text_is_printable(bytes) && bytes_exceed(bytes, t->precision);
 }

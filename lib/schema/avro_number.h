@@ -27,8 +27,9 @@ MUST_USE int avro_decimal_encode(const struct avro_type *t, struct str literal, 
 				 struct str *out, struct err *err);
 
 /* In Avro's JSON encoding the string "12.34" is five bytes, which is hardly what its author meant.
- * True if `t` is a decimal and `bytes` spell a number. One or two bytes are excepted if they are
- * within the precision, because real values often look like that: 0.53 at scale 2 is "5". */
+ * True if `t` is a decimal and `bytes` (ISO 8859-1) spell a number or an amount, or are other text
+ * that exceeds the precision; they then include an ASCII letter or digit. One or two bytes within
+ * the precision are excepted, because real values often look like that: 0.53 at scale 2 is "5". */
 bool avro_decimal_is_text(const struct avro_type *t, struct str bytes);
 
 #endif

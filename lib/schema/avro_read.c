@@ -3,6 +3,7 @@
 #include "schema/avro.h"
 #include "schema/avro_number.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <math.h>
 #include <string.h>
@@ -141,15 +142,24 @@ static int read_string(struct reader *r, const struct avro_type *t)
 	return 0;
 }
 
-/* Each byte is the character of that number. A decimal whose bytes spell a number gets an escape,
- * so that the writer does not mistake it for text. */
+/* Each byte is the character of that number. In a decimal whose bytes look like text the first
+ * letter or digit is escaped, so that the writer takes them as bytes. */
 static void blob_print(struct out *json, const struct avro_type *t, struct str bytes)
 {
-	if (avro_decimal_is_text(t, bytes))
-		out_printf(json, "\"\\u%04X%.*s\"", (unsigned)bytes.data[0], (int)bytes.len - 1,
-			   bytes.data + 1);
-	else
-		json_text_latin1(json, bytes);
+	bool needs_escape = avro_decimal_is_text(t, bytes);
+
+	out_byte(json, '"');
+	for (size_t i = 0; i < bytes.len; i++) {
+		uint8_t c = (uint8_t)bytes.data[i];
+
+		if (needs_escape && c < 0x80 && isalnum(c)) {
+			out_printf(json, "\\u%04X", c);
+			needs_escape = false;
+		} else {
+			json_text_latin1(json, c);
+		}
+	}
+	out_byte(json, '"');
 }
 
 static int read_blob(struct reader *r, const struct avro_type *t)

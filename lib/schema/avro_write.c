@@ -207,43 +207,51 @@ static int write_decimal(struct writer *w, const struct avro_type *t, const stru
 	return 0;
 }
 
+static int blob_check(struct writer *w, const struct avro_type *t, const struct json_node *json,
+		      struct str bytes)
+{
+	/* Not in a dry run, where a refusal would send the value to another branch. */
+	if (w->out && w->decimals == AVRO_DECIMALS_CHECKED && !w->is_default &&
+	    !json->has_escaped_alnum && avro_decimal_is_text(t, bytes))
+		return err_set(w->err, E_MALFORMED,
+			       "the string \"%.40s\" would be stored as the bytes of a decimal: "
+			       "give --decimal-bytes if it comes from a consumer%s",
+			       write_printable(w, json->text),
+			       t->precision > 0 ? ", or else the number without quotes" : "");
+	if (t->kind == AVRO_FIXED && bytes.len != t->count)
+		return err_set(w->err, E_MALFORMED, "wants the %zu bytes of %s, has %zu", t->count,
+			       t->name, bytes.len);
+	return 0;
+}
+
 /* A character is the byte of its number. */
 static int write_blob(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
 	const uint8_t *p = (const uint8_t *)json->text.data;
-	size_t len = json->text.len, count = 0;
+	size_t count = 0;
+	char *bytes;
+	int rc = 0;
 
 	if (node_is_number(json) && t->precision > 0)
 		return write_decimal(w, t, json);
 	if (json->type != JSON_STRING)
 		return write_bad(w, t, json);
-	/* Not in a dry run, where a refusal would send the value to another branch. */
-	if (w->out && w->decimals == AVRO_DECIMALS_CHECKED && !w->is_default &&
-	    !json->has_escapes && avro_decimal_is_text(t, json->text))
-		return err_set(w->err, E_MALFORMED,
-			       "the string \"%.40s\" would be stored as the bytes of a decimal: "
-			       "give --decimal-bytes if it comes from a consumer%s",
-			       json->text.data,
-			       t->precision > 0 ? ", or else the number without quotes" : "");
-	for (size_t i = 0; i < len; i++) {
+	bytes = xmalloc(json->text.len + 1);
+	for (size_t i = 0; rc == 0 && i < json->text.len; i += 1 + (p[i] >= 0x80)) {
 		if (p[i] > 0xc3)
-			return err_set(w->err, E_MALFORMED,
-				       "wants %s: characters from \\u0000 to \\u00ff", t->name);
-		count += (p[i] & 0xc0) != 0x80;
+			rc = err_set(w->err, E_MALFORMED,
+				     "wants %s: characters from \\u0000 to \\u00ff", t->name);
+		else
+			bytes[count++] = (char)(p[i] < 0x80 ? p[i] : p[i] << 6 | (p[i + 1] & 0x3f));
 	}
-	if (t->kind == AVRO_FIXED && count != t->count)
-		return err_set(w->err, E_MALFORMED, "wants the %zu bytes of %s, has %zu", t->count,
-			       t->name, count);
-	write_blob_length(w, t, count);
-	for (size_t i = 0; i < len; i++) {
-		if (p[i] < 0x80) {
-			write_byte(w, p[i]);
-		} else {
-			write_byte(w, (uint8_t)(p[i] << 6 | (p[i + 1] & 0x3f)));
-			i++;
-		}
+	if (rc == 0)
+		rc = blob_check(w, t, json, (struct str){bytes, count});
+	if (rc == 0 && w->out) {
+		write_blob_length(w, t, count);
+		out_bytes(w->out, bytes, count);
 	}
-	return 0;
+	free(bytes);
+	return rc;
 }
 
 static int write_enum(struct writer *w, const struct avro_type *t, const struct json_node *json)

@@ -2,6 +2,7 @@
 
 #include "base/utf8.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -50,20 +51,14 @@ void json_text_string(struct out *out, struct str s)
 	out_byte(out, '"');
 }
 
-void json_text_latin1(struct out *out, struct str bytes)
+void json_text_latin1(struct out *out, uint8_t c)
 {
-	out_byte(out, '"');
-	for (size_t i = 0; i < bytes.len; i++) {
-		uint8_t c = (uint8_t)bytes.data[i];
-
-		if (c < 0x80) {
-			text_ascii(out, c);
-		} else {
-			out_byte(out, (uint8_t)(0xc0 | c >> 6));
-			out_byte(out, (uint8_t)(0x80 | (c & 0x3f)));
-		}
+	if (c < 0x80) {
+		text_ascii(out, c);
+	} else {
+		out_byte(out, (uint8_t)(0xc0 | c >> 6));
+		out_byte(out, (uint8_t)(0x80 | (c & 0x3f)));
 	}
-	out_byte(out, '"');
 }
 
 /* ---- Scanning ----------------------------------------------------------------------------- */
@@ -198,6 +193,7 @@ static struct str string_decode(struct arena *arena, struct str literal)
 static int scan_string(struct scanner *s, struct json_node *node)
 {
 	struct str literal = {s->pos++, 0};
+	uint32_t unit;
 
 	node->type = JSON_STRING;
 	for (; s->pos < s->end && *s->pos != '"'; s->pos++) {
@@ -205,7 +201,6 @@ static int scan_string(struct scanner *s, struct json_node *node)
 			return scan_bad(s);
 		if (*s->pos != '\\')
 			continue;
-		node->has_escapes = true;
 		s->pos++;
 		if (s->pos == s->end || !*s->pos || !strchr("\"\\/bfnrtu", *s->pos))
 			return scan_bad(s);
@@ -217,6 +212,8 @@ static int scan_string(struct scanner *s, struct json_node *node)
 			    !strchr("0123456789abcdefABCDEF", *s->pos))
 				return scan_bad(s);
 		}
+		unit = escape_unit(s->pos - 3);
+		node->has_escaped_alnum |= unit < 0x80 && isalnum((int)unit);
 	}
 	if (s->pos == s->end)
 		return scan_bad(s);

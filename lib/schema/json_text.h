@@ -15,8 +15,8 @@
 #define JSON_TEXT_DEPTH_MAX 1024 /* bounds the stack; Jackson allows 1000 */
 
 struct json_node {
-	json_type type;   /* JSON_INTEGER: a number without fraction and exponent */
-	bool has_escapes; /* string: its literal contains a backslash */
+	json_type type;         /* JSON_INTEGER: a number without fraction and exponent */
+	bool has_escaped_alnum; /* string: its literal has an ASCII letter or digit as \u00XX */
 	/* A number's literal or a string's value, else null. Like `key` it is terminated, may
 	 * contain NUL, and is UTF-8 unless it has an unpaired surrogate (three bytes, as WTF-8). */
 	struct str text;
@@ -33,8 +33,8 @@ enum json_syntax {
 
 /* Appends a quoted string; bytes that are no UTF-8 become U+FFFD. */
 void json_text_string(struct out *out, struct str s);
-/* The same with each byte as the character of that number (ISO-8859-1). */
-void json_text_latin1(struct out *out, struct str bytes);
+/* Appends one character of ISO-8859-1 as it appears between the quotes. */
+void json_text_latin1(struct out *out, uint8_t c);
 
 /* Appends one JSON value without space between its tokens. E_MALFORMED with the place; then
  * `out` holds a part. */

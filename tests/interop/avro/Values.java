@@ -116,7 +116,8 @@ class Values {
         Arrays.fill(bytes, (byte) (minimal[0] >> 7));
         System.arraycopy(minimal, 0, bytes, bytes.length - minimal.length, minimal.length);
         // An intended difference: kavka refuses bytes that spell a number unless they are escaped.
-        if (bytes.length > 2 && latin1(bytes).matches("[-+.,E0-9e]+"))
+        String text = latin1(bytes);
+        if (bytes.length > 2 && text.matches("(?s)(?=.*[0-9])[\\s -~\\xa0-\\xa5]+"))
             return blob(schema);
         BigDecimal number = new BigDecimal(unscaled, decimal.getScale());
         return new Value(quote(latin1(bytes)), pick(List.of(

@@ -408,6 +408,27 @@ static void decimals(void **state)
 	assert_string_equal(write_hex(field, "{}"), "0206313233");
 }
 
+static void text_is_not_taken_for_a_decimal(void **state)
+{
+	static const char *const texts[] = {
+		"\"1,234.50\"", "\"$12.34\"",    "\" 12.34\"",  "\"1e2\"",          "\"1 234,50\"",
+		"\"12.\"",      "\"12.34\\n\"",  "\"(12.34)\"", "\"\\u00a312.34\"", "\"12.5%\"",
+		"\"5EUR\"",     "\"USD 12.34\"", "\"1'234\"",   "\"\\u002B12\""};
+	const char *wide = "{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":38}";
+	const char *narrow = "{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":9}";
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_LEN(texts); i++) {
+		if (!strstr(write_hex(wide, texts[i]), "would be stored as the bytes"))
+			fail_msg("%s was accepted", texts[i]);
+	}
+	assert_non_null(strstr(write_hex(narrow, "\"unknown\""), "would be stored as the bytes"));
+	assert_both(narrow, "\"\\u0075nknown\"", "756e6b6e6f776e");
+	assert_both(wide, "\"\xc2\xa3\\u0031\\n\"", "a3310a");
+	assert_both(narrow, "\"a1z\"", "61317a");
+	assert_both(narrow, "\"$5\"", "2435");
+}
+
 static void a_number_takes_the_branch_that_holds_it(void **state)
 {
 	const char *reals = "[\"float\",\"double\"]";
@@ -559,6 +580,7 @@ int main(void)
 		cmocka_unit_test(values_that_java_accepts),
 		cmocka_unit_test(lossy_values_are_refused),
 		cmocka_unit_test(decimals),
+		cmocka_unit_test(text_is_not_taken_for_a_decimal),
 		cmocka_unit_test(a_number_takes_the_branch_that_holds_it),
 		cmocka_unit_test(nested_unions_take_polynomial_time),
 		cmocka_unit_test(nesting_as_deep_as_jackson_allows),
