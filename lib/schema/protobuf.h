@@ -27,7 +27,8 @@
  *
  * The writer takes the mapping, and in it names as they are in the .proto file too, enums by
  * number, and numbers with or without quotes. With PROTOBUF_DETAILS an object with a string "data"
- * is written from those bytes instead, unless its members are fields of the message.
+ * is written from those bytes instead, unless its members are fields of the message. It is refused
+ * if its "fields" were edited (protobuf_compare.h).
  *
  * Source: protobuf.dev encoding, JSON mapping; framing of Confluent's serializers (message
  * indexes). */

@@ -5,6 +5,7 @@
 #include "schema/json_text.h"
 #include "schema/plain.h"
 #include "schema/protobuf.h"
+#include "schema/protobuf_compare.h"
 #include "schema/protobuf_known.h"
 #include "schema/protobuf_wire.h"
 
@@ -15,6 +16,7 @@
 #define DIGITS "0123456789"
 #define TYPE_KEY "@type"
 #define DATA_KEY "data"
+#define FIELDS_KEY "fields"
 #define INDEXES_KEY "indexes"
 #define MESSAGE_KEY "message"
 
@@ -740,7 +742,8 @@ static const struct protobuf_named *type_of(struct writer *w, struct str name)
 
 static bool is_details_key(struct str key)
 {
-	static const char *const keys[] = {MESSAGE_KEY, "subject", "fields", INDEXES_KEY, DATA_KEY};
+	static const char *const keys[] = {MESSAGE_KEY, "subject", FIELDS_KEY, INDEXES_KEY,
+					   DATA_KEY};
 
 	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
 		if (str_is(key, keys[i]))
@@ -792,13 +795,22 @@ static int details_indexes(struct writer *w, const char *message, const struct j
 /* {"indexes":[0],"data":"BASE64"}: the bytes of a message as they are. */
 static int write_data(struct writer *w, const char *message, const struct json_node *json)
 {
+	const struct json_node *fields = json_node_get(json, FIELDS_KEY);
 	struct protobuf_indexes indexes = {0};
 	int rc = details_indexes(w, message, json, &indexes);
+	struct slice data;
+	size_t start;
 
 	if (rc < 0)
 		return rc;
+	indexes.count = MAX(indexes.count, 1); /* none stands for [0] */
 	write_indexes(w->out, &indexes);
-	return write_blob(w, json_node_get(json, DATA_KEY));
+	start = w->out->len;
+	rc = write_blob(w, json_node_get(json, DATA_KEY));
+	if (rc < 0 || w->out->failed || !fields || fields->type == JSON_NULL)
+		return rc;
+	data = (struct slice){.data = w->out->data + start, .len = w->out->len - start};
+	return protobuf_compare_fields(w->schema, &indexes, data, fields, w->err);
 }
 
 /* The "@type" that selects a record's message; NULL: none. It belongs to the default message

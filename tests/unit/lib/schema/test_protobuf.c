@@ -629,11 +629,6 @@ static void data(void **state)
 	assert_string_equal(write_as(PROTOBUF_DETAILS, "message B {} message A {}", NULL,
 				     "{\"message\":\"C\",\"indexes\":[1],\"data\":\"\"}"),
 			    "0202");
-	/* What else is there does not matter. */
-	assert_string_equal(write_as(PROTOBUF_DETAILS, "", NULL,
-				     "{\"fields\":{\"a\":\"\\u0000\",\"a\":1},\"indexes\":[0],"
-				     "\"data\":\"CAE=\"}"),
-			    "000801");
 	assert_string_equal(write_as(PROTOBUF_DETAILS, blob, NULL, "{\"data\":\"CAE=\"}"),
 			    "000801");
 	assert_string_equal(write_as(PROTOBUF_DETAILS, PROTO, "lab.x.Outer", "{\"data\":\"CAE=\"}"),
@@ -651,6 +646,49 @@ static void data(void **state)
 		"\"indexes\" are not whole numbers");
 }
 
+static void edited_fields_are_refused(void **state)
+{
+	static const char proto[] =
+		"syntax = 'proto3'; enum E { A = 0; B = 1; } message M { string s = 1; int64 n = 2;"
+		"repeated E e = 3; map<string, M> m = 4; bool b = 5; }";
+	static const struct {
+		const char *fields, *data;
+		bool is_edited;
+	} cases[] = {
+		{"{\"n\":5,\"s\":\"a\"}", "CgFhEAU=", false},
+		{"{\"s\":\"b\",\"n\":5}", "CgFhEAU=", true},
+		{"{\"s\":\"a\"}", "CgFhEAU=", true},
+		{"{\"s\":\"a\",\"b\":true}", "CgFhEAU=", true},
+		{"{\"s\":\"a\",\"n\":5,\"x\":1}", "CgFhEAU=", true},
+		{"{}", "/w==", true},
+		{"{\"m\":{\"k\":{\"n\":5}}}", "IgcKAWsSAhAF", false},
+		{"{\"m\":{\"k\":{\"n\":6}}}", "IgcKAWsSAhAF", true},
+		{"{\"m\":{\"j\":{\"n\":5}}}", "IgcKAWsSAhAF", true},
+		/* 2^63 - 1, also as jq rounds it */
+		{"{\"n\":9223372036854775807}", "EP//////////fw==", false},
+		{"{\"n\":9223372036854776000}", "EP//////////fw==", false},
+		{"{\"n\":9223372036854775806}", "EP//////////fw==", true},
+		/* Read with another version of the schema */
+		{"{\"old\":\"a\",\"2\":5}", "CgFhEAU=", false},
+		{"{\"e\":[1,\"C\"]}", "GgIBAg==", false},
+		{"{\"e\":[\"A\",2]}", "GgIBAg==", true},
+		{"{\"e\":[\"B\",\"B\"]}", "GgIBAg==", true},
+		{"{\"e\":[\"B\"]}", "GgIBAg==", true},
+	};
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+		char line[256];
+		const char *result;
+
+		snprintf(line, sizeof(line), "{\"fields\":%s,\"data\":\"%s\"}", cases[i].fields,
+			 cases[i].data);
+		result = write_as(PROTOBUF_DETAILS, proto, NULL, line);
+		if (!strstr(result, cases[i].is_edited ? "differs from" : "00"))
+			fail_msg("%s: %s", line, result);
+	}
+}
+
 static void field_named_data(void **state)
 {
 	static const char proto[] = "syntax = 'proto3'; message M { string id = 1; bytes data = 2; "
@@ -661,7 +699,8 @@ static void field_named_data(void **state)
 		{"{\"data\":\"aGk=\",\"indexes\":[7]}", "00120268691a0107"},
 		{"{\"data\":\"aGk=\",\"di\":\"a\"}", "M has no field di; did you mean id?"},
 		{"{\"@type\":\"N\",\"data\":\"aGk=\"}", "N has no field data"},
-		{"{\"message\":\"M\",\"fields\":{},\"indexes\":[0],\"data\":\"CgFh\"}", "000a0161"},
+		{"{\"message\":\"M\",\"fields\":{\"id\":\"a\"},\"indexes\":[0],\"data\":\"CgFh\"}",
+		 "000a0161"},
 	};
 
 	(void)state;
@@ -781,6 +820,7 @@ int main(void)
 		cmocka_unit_test(details_of_known_fields),
 		cmocka_unit_test(details_of_known_types),
 		cmocka_unit_test(data),
+		cmocka_unit_test(edited_fields_are_refused),
 		cmocka_unit_test(field_named_data),
 		cmocka_unit_test(schemas_that_confluent_accepts),
 		cmocka_unit_test(long_names_are_refused),

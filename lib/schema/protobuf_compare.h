@@ -1,0 +1,18 @@
+/* Detects edits to the "fields" of a record in the style PROTOBUF_DETAILS, which is written from
+ * its "data".
+ *
+ * What a pipeline does to an unedited record is not a difference: jq sorts keys and rounds numbers
+ * to doubles, and another version of the schema names a field or an enum value differently or only
+ * by number. The value of a field under another name is not compared. */
+#ifndef KAVKA_SCHEMA_PROTOBUF_COMPARE_H
+#define KAVKA_SCHEMA_PROTOBUF_COMPARE_H
+
+#include "schema/json_text.h"
+#include "schema/protobuf.h"
+
+/* Checks that `fields` shows the message in `data`. E_MALFORMED with the field that differs. */
+MUST_USE int protobuf_compare_fields(const struct protobuf_schema *schema,
+				     const struct protobuf_indexes *indexes, struct slice data,
+				     const struct json_node *fields, struct err *err);
+
+#endif
