@@ -346,8 +346,8 @@ static int config_share(const struct run *run, struct consumer_args *args,
 static int config_consumer(const struct run *run, struct consumer_args *args,
 			   struct client_config *config, const char *of_file, struct err *err)
 {
-	bool reads_old =
-		!run->is_apache && args->from.kind != PLACE_NONE && args->from.kind != PLACE_END;
+	bool reads_old = !run->is_apache && args->from.kind != PLACE_NONE &&
+			 args->from.kind != PLACE_END && args->from.kind != PLACE_STORED;
 	const char *reset;
 	int rc = config_group(run, args, config, of_file, err);
 

@@ -134,11 +134,18 @@ static bool place_needs_first(enum place_kind kind)
 	return kind == PLACE_BEFORE_END || kind == PLACE_AFTER_BEGINNING;
 }
 
+/* Whether the start may lie outside the log, and is to be checked. */
+static bool range_checks_start(const struct range *r)
+{
+	return r->missing &&
+	       (r->from.kind == PLACE_OFFSET || r->from.kind == PLACE_AFTER_BEGINNING);
+}
+
 static int range_ask_all(const struct range *r, struct client *client, const struct position *parts,
 			 size_t count, int64_t now_ms, struct range_bounds *b, struct err *err)
 {
 	bool is_past = r->end_ms >= 0 && r->end_ms <= now_ms;
-	bool is_checked = r->missing && r->from.kind == PLACE_OFFSET;
+	bool is_checked = range_checks_start(r);
 	bool is_absolute = r->until.kind == PLACE_OFFSET || r->until.kind == PLACE_AFTER_BEGINNING;
 	bool is_compared = r->stops_at_end || (r->too_short && is_absolute);
 	int rc = 0;
@@ -190,7 +197,7 @@ int range_resolve(struct range *r, struct client *client, struct position *parts
 		int64_t end = -1;
 
 		parts[i].offset = range_offset(&r->from, &b, i);
-		if (r->missing && r->from.kind == PLACE_OFFSET)
+		if (range_checks_start(r))
 			range_check(r, &parts[i], b.first[i].offset, b.end[i].offset);
 		parts[i].leader_epoch = -1;
 		if (r->until.kind == PLACE_TIME || r->until.kind == PLACE_NONE)

@@ -77,6 +77,11 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" -o 99 -e
 	expect 0
 	err_has "$T-0: there is no offset 99, the records are from 0 to before 10: beginning with the next one"
+	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" -o +99 -e
+	expect 0
+	err_has "$T-0: there is no offset 99, the records are from 0 to before 10: beginning with the next one"
+	# Without a committed offset, a group starts at the end.
+	is "" -o stored --group "$T" --partition 0 -e
 }
 
 @test "reading: several partitions, the newest of all of them" {
