@@ -151,6 +151,8 @@ void metric_label(struct out *labels, const char *name, struct str value)
 			out_byte(labels, '\\');
 		if (text.data[i] == '\n')
 			out_text(labels, "\\n");
+		else if (text.data[i] == '\0') /* labels are passed on as C strings */
+			out_text(labels, "\xef\xbf\xbd");
 		else
 			out_byte(labels, text.data[i]);
 	}

@@ -67,6 +67,9 @@ static void labels_may_be_anything(void **state)
 	metric_label(&out, "a", STR_LIT("b\"c\\d\ne"));
 	metric_label(&out, "f", STR_LIT("\xc3\xa9\xff"));
 	assert_text(&out, "a=\"b\\\"c\\\\d\\ne\",f=\"\xc3\xa9\xef\xbf\xbd\"");
+	out_reset(&out);
+	metric_label(&out, "g", STR_LIT("h\0i"));
+	assert_text(&out, "g=\"h\xef\xbf\xbdi\"");
 	out_fini(&out);
 }
 
