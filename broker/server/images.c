@@ -26,9 +26,10 @@ struct image_delivery {
 /* The dynamic configs of this broker, or of the cluster's default (id ""). */
 static const struct image_config *image_broker_config(const struct image *image, const char *id)
 {
-	return image ? image_config(image, CONFIG_RESOURCE_BROKER, str_of(id)) : NULL;
+	return image_config(image, CONFIG_RESOURCE_BROKER, str_of(id));
 }
 
+/* `before` is the image whose configs are in use; NULL: none in particular. */
 static void shard_apply_configs(struct server_shard *s, const struct image *before,
 				const struct image *after)
 {
@@ -39,7 +40,8 @@ static void shard_apply_configs(struct server_shard *s, const struct image *befo
 	snprintf(id, sizeof(id), "%d", s->shard.broker->node_id);
 	own = image_broker_config(after, id);
 	cluster = image_broker_config(after, "");
-	if (own == image_broker_config(before, id) && cluster == image_broker_config(before, ""))
+	if (before && own == image_broker_config(before, id) &&
+	    cluster == image_broker_config(before, ""))
 		return;
 	s->shard.config = config_with_dynamic(
 		s->server->config, own ? own->entries : NULL, own ? own->entry_count : 0,
@@ -126,8 +128,12 @@ static void image_apply(struct shard_call *call, struct shard *on)
 		image_unref(before);
 		before = image_empty();
 	}
+	/* A stale image's configs may be older than those of images_load_quorum_access(). The first
+	 * current ones are applied while the shard still counts as starting. */
+	if (!delivery->is_stale)
+		shard_apply_configs(shard_impl(on), on->is_image_stale ? NULL : before,
+				    delivery->image);
 	shard_take_access(on, delivery);
-	shard_apply_configs(shard_impl(on), before, delivery->image);
 	if (on->control)
 		conn_quotas_apply(&delivery->server->listener_set.quotas, before, delivery->image);
 	replica_set_apply(on->replicas, before, delivery->image);
@@ -177,24 +183,29 @@ static bool quorum_uses_scram(const struct config *config)
 }
 
 /* A quorum must form before any of its nodes knows what is committed. The snapshot would not do
- * to admit them: the log may have revoked what it grants. */
+ * to admit them: the log may have revoked what it grants, or replaced its TLS stores. A broker
+ * takes no dynamic configs before it has caught up. */
 static void images_load_quorum_access(struct server *server)
 {
 	struct shard *on = &server->shards[0].shard;
 	bool uses_scram = quorum_uses_scram(server->config);
+	bool takes_configs = !config_is_broker(server->config);
 	const struct image *image;
 	struct err err = {0};
 
 	on->is_image_stale = true;
-	if (!server->broker.authorizer && !uses_scram)
+	if (!server->broker.authorizer && !uses_scram && !takes_configs)
 		return;
 	if (control_preview(server->control, &image, &err) < 0) {
-		say_warn("no ACLs or SCRAM credentials apply until this node has caught up: %s",
+		say_warn("no ACLs, SCRAM credentials or dynamic configs apply until this node has "
+			 "caught up: %s",
 			 err_message(&err));
 		return;
 	}
 	on->quorum_acls = server->broker.authorizer ? acls_new(image) : NULL;
 	on->quorum_credentials = uses_scram ? image_ref(image) : NULL;
+	if (takes_configs)
+		shard_apply_configs(&server->shards[0], NULL, image);
 	image_unref(image);
 }
 

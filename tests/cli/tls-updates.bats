@@ -233,3 +233,41 @@ unfencings()
 	wait_for 60 has_closed 2
 	[ ! -s responses ]
 }
+
+@test "tls: a controller without a quorum uses the stores of its log, not of its snapshot" {
+	certificate old /CN=old DNS:c
+	certificate new /CN=new DNS:c
+	read -r absent_port <<<"$(free_ports 1)"
+	controller=(--override process.roles=controller --override node.id=1
+		--override "controller.listener.names=CONTROLLER,SSL"
+		--override "listeners=CONTROLLER://127.0.0.1:$ADMIN_PORT,SSL://127.0.0.1:$TLS_PORT")
+	voters="controller.quorum.voters=1@127.0.0.1:$ADMIN_PORT"
+	configure()
+	{
+		"$KAVKA_BIN" configs --bootstrap-controller "127.0.0.1:$ADMIN_PORT" --alter \
+			--entity-type brokers --entity-name 1 --add-config "$1"
+	}
+	rotate()
+	{
+		configure "listener.name.ssl.ssl.truststore.location=$PWD/$1.crt"
+		wait_for 60 trusts "$1"
+	}
+	# A snapshot may begin before the last record is committed: the next record causes another.
+	has_snapshot()
+	{
+		configure "log.retention.ms=$((100000 + SECONDS))" &&
+			grep -qs old.crt data/__cluster_metadata-0/*.checkpoint
+	}
+	start "${controller[@]}" --override "$voters" \
+		--override metadata.log.max.record.bytes.between.snapshots=1
+	rotate old
+	wait_for 60 has_snapshot
+	stop
+	start "${controller[@]}" --override "$voters"
+	rotate new
+	stop
+	run ! grep -qs new.crt data/__cluster_metadata-0/*.checkpoint
+
+	start "${controller[@]}" --override "$voters,2@127.0.0.1:$absent_port"
+	wait_for 60 trusts new
+}
