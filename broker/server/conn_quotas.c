@@ -289,10 +289,10 @@ static int64_t rate_note(struct conn_quotas *q, const char *who, int64_t rate_ma
 static int64_t rate_note_listener(struct conn_quotas *q, const struct listener_quota *l,
 				  double amount)
 {
+	const char *all = q->is_controllers ? "all controller listeners" : "all broker listeners";
 	int64_t wait_ms = rate_note(q, l->name, l->rate_max, amount);
 
-	/* "" is no listener's name */
-	return is_protected(q, l) ? wait_ms : MAX(wait_ms, rate_note(q, "", q->rate_max, amount));
+	return is_protected(q, l) ? wait_ms : MAX(wait_ms, rate_note(q, all, q->rate_max, amount));
 }
 
 /* ---- One connection -------------------------------------------------------------------------- */

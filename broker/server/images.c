@@ -53,6 +53,7 @@ static void shard_apply_configs(struct server_shard *s, const struct image *befo
 	if (s->shard.control) {
 		control_set_config(s->shard.control, s->shard.config);
 		listener_set_configure(&s->server->listener_set, s->shard.config);
+		listener_set_configure(&s->server->controller_set, s->shard.config);
 		listener_keys_reload(s->server);
 	}
 	config_unref(old);

@@ -458,6 +458,9 @@ static int server_start(struct server *server, const struct server_options *opti
 	if (rc == 0)
 		rc = conn_quotas_configure(&server->listener_set.quotas, server->config, true, err);
 	if (rc == 0)
+		rc = conn_quotas_configure(&server->controller_set.quotas, server->config, true,
+					   err);
+	if (rc == 0)
 		rc = server_open_dirs(server, options->config_file, err);
 	if (rc == 0)
 		rc = login_tokens_new(&server->broker.login_tokens, server->config, err);

@@ -60,7 +60,7 @@ struct server {
 	struct replica_throttles throttles;
 
 	/* shard 0 only */
-	struct listener_set listener_set;   /* for clients and brokers: max.connections counts */
+	struct listener_set listener_set;   /* for clients and brokers; each set has its limits */
 	struct listener_set controller_set; /* for the quorum, and for brokers of its cluster */
 	unsigned next_shard; /* for the next connection */
 	struct control *control;
