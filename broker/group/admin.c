@@ -1,6 +1,6 @@
 /* What administrators ask: ListGroups, DescribeGroups, DeleteGroups. */
-#include "group/share_group.h"
-#include "group/streams_group.h"
+#include "group/share/group.h"
+#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"

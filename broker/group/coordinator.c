@@ -1,6 +1,6 @@
 /* Groups as a kind of coordinator: how a partition of them begins and ends on this shard. */
-#include "group/share_group.h"
-#include "group/streams_group.h"
+#include "group/share/group.h"
+#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"

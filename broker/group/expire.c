@@ -1,6 +1,6 @@
 /* What ends by time, or with its topic: offsets and the groups that held them. */
-#include "group/share_group.h"
-#include "group/streams_group.h"
+#include "group/share/group.h"
+#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"

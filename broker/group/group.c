@@ -1,5 +1,5 @@
 /* A group and its members: who is there, what they have in common. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"

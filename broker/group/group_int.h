@@ -5,8 +5,8 @@
  *	    group		committed offsets; members, generation, state of a classic group
  *	      group_offset	one committed offset
  *	      group_member	who, how, the parked JoinGroup or SyncGroup
- *	      consumer_group	the members, if they use the consumer protocol: consumer_group.h
- *	      streams_group	the same for Kafka Streams: streams_group.h
+ *	      consumer_group	the members, if they use the consumer protocol: consumer/group.h
+ *	      streams_group	the same for Kafka Streams: streams/group.h
  *
  * Offsets, and which groups there are, are what the records say: a request writes records, and
  * replay.c changes the state. Members and generations are ahead of the log: members wait for each
@@ -57,7 +57,7 @@ struct group_partition {
 	struct map txns;
 	/* The same offsets by group, topic and partition: how many open transactions have one. */
 	struct map open_offsets;
-	struct list_node share_jobs; /* share_group.h: questions to the share coordinator */
+	struct list_node share_jobs; /* share/group.h: questions to the share coordinator */
 };
 
 static inline struct group_coordinator *group_coordinator_of(struct coordinator *c)
@@ -239,7 +239,7 @@ void group_set_text(char **field, struct str text);	/* null: NULL */
 enum kafka_error group_validate(const struct group *g, struct str member_id,
 				struct str instance_id);
 
-/* ---- Rebalancing: rebalance.c ---- */
+/* ---- Rebalancing: classic/rebalance.c ---- */
 
 void group_session_restart(struct group_member *m);
 int32_t group_rebalance_timeout_of(const struct join_call *j);

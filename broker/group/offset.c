@@ -1,5 +1,5 @@
 /* Committed offsets: OffsetCommit, OffsetFetch, OffsetDelete. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

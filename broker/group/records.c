@@ -1,5 +1,5 @@
 /* The records of __consumer_offsets as they are written. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/mem.h"
 

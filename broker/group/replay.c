@@ -6,12 +6,12 @@
  *			forgets the offset.
  *	GroupMetadata	A generation of a group: its members and what each was assigned. A tombstone
  *			forgets them, and the group when nothing else of it is left.
- *	ConsumerGroup*	Groups of the consumer protocol, and share groups: consumer_records.c.
- *	StreamsGroup*	Groups of the streams protocol: streams_records.c.
+ *	ConsumerGroup*	Groups of the consumer protocol, and share groups: consumer/records.c.
+ *	StreamsGroup*	Groups of the streams protocol: streams/records.c.
  *
  * A group has the type of its newest record. Tombstones for its former type may be missing: Apache
  * Kafka does not write them in every case. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

@@ -1,5 +1,5 @@
 /* Offsets in open transactions. */
-#include "group_int.h"
+#include "group/group_int.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

@@ -1,5 +1,5 @@
 /* JoinGroup: who may come in, and as whom. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"

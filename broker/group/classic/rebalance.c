@@ -1,5 +1,5 @@
 /* The join phase: who is awaited, for how long, and what happens when all are there. */
-#include "group_int.h"
+#include "group/group_int.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

@@ -1,5 +1,5 @@
 /* SyncGroup, Heartbeat and LeaveGroup: the life of a generation. */
-#include "group/consumer_group.h"
+#include "group/consumer/group.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /* The target of a consumer group, and a member's next step towards its own. */
-#include "group/assignor.h"
-#include "group/share_group.h"
+#include "group/consumer/assignor.h"
+#include "group/share/group.h"
 
 #include "base/fault.h"
 #include "base/say.h"

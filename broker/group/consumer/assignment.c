@@ -1,4 +1,4 @@
-#include "group/assignment.h"
+#include "group/consumer/assignment.h"
 
 #include "base/mem.h"
 

@@ -1,7 +1,7 @@
 /* Sets of partitions of a consumer group: what a member has, what it gives up, what it is to get.
  * Sorted by topic id and partition, none twice. */
-#ifndef KAVKA_BROKER_GROUP_ASSIGNMENT_H
-#define KAVKA_BROKER_GROUP_ASSIGNMENT_H
+#ifndef KAVKA_BROKER_GROUP_CONSUMER_ASSIGNMENT_H
+#define KAVKA_BROKER_GROUP_CONSUMER_ASSIGNMENT_H
 
 #include "base/arena.h"
 #include "base/uuid.h"

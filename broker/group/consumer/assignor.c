@@ -1,4 +1,4 @@
-#include "group/assignor.h"
+#include "group/consumer/assignor.h"
 
 #include <stdlib.h>
 

@@ -5,8 +5,8 @@
  *	uniform		as many for everybody, with as few moves as can be
  *
  * Source: assignor/{RangeAssignor,UniformAssignor}.java, KIP-848 */
-#ifndef KAVKA_BROKER_GROUP_ASSIGNOR_H
-#define KAVKA_BROKER_GROUP_ASSIGNOR_H
+#ifndef KAVKA_BROKER_GROUP_CONSUMER_ASSIGNOR_H
+#define KAVKA_BROKER_GROUP_CONSUMER_ASSIGNOR_H
 
 #include "base/arena.h"
 #include "base/buf.h"

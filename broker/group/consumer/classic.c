@@ -4,7 +4,7 @@
  * The coordinator assigns for the classic members too. They never lead, and learn by heartbeats
  * that they have to join again. What their protocol carries as bytes is read and written here.
  * Source: GroupMetadataManager.java (classicGroupJoinToConsumerGroup and what follows) */
-#include "group/consumer_group.h"
+#include "group/consumer/group.h"
 
 #include "base/say.h"
 #include "metadata/image.h"

@@ -1,5 +1,5 @@
 /* ConsumerGroupDescribe, and whether a member may write or read offsets. */
-#include "group/consumer_group.h"
+#include "group/consumer/group.h"
 
 #include "base/fault.h"
 #include "metadata/image.h"

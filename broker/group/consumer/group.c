@@ -1,5 +1,5 @@
 /* A consumer group and its members: who is there, and who has which partition. */
-#include "group/share_group.h"
+#include "group/share/group.h"
 
 #include "base/mem.h"
 #include "wire/codec.h"

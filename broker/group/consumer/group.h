@@ -10,13 +10,13 @@
  * before has made. A coordinator that finds only the first of them goes on from there with the next
  * heartbeat.
  *
- * A share group (share_group.h) is one whose members do not wait for each other: it is kept here as
+ * A share group (share/group.h) is one whose members do not wait for each other: it is kept here as
  * well, under record types of its own.
  * Source: GroupMetadataManager.java, modern/consumer/ConsumerGroup.java */
 #ifndef KAVKA_BROKER_GROUP_CONSUMER_GROUP_H
 #define KAVKA_BROKER_GROUP_CONSUMER_GROUP_H
 
-#include "group/assignment.h"
+#include "group/consumer/assignment.h"
 #include "group/group_int.h"
 
 #include "config/config.h"
@@ -98,7 +98,7 @@ struct consumer_group {
 	struct share_states *states;
 };
 
-/* ---- State: consumer_group.c ---- */
+/* ---- State: group.c ---- */
 
 /* Makes it if there is none, a share group perhaps. */
 struct consumer_group *consumer_group_of(struct group *g, bool is_share);
@@ -149,7 +149,7 @@ void consumer_pattern_set(struct consumer_group *c, struct str text, const struc
 			  int32_t count);
 void consumer_pattern_free(struct consumer_group *c, struct topic_pattern *p);
 
-/* ---- Subscriptions: consumer_topics.c ---- */
+/* ---- Subscriptions: topics.c ---- */
 
 /* Somebody's metadata as it will be; `of` NULL: a new member. `to` NULL: it leaves. */
 struct consumer_change {
@@ -179,7 +179,7 @@ const char *topic_pattern_error(struct str pattern);
 struct topic_scan *topic_scan_new(struct group_coordinator *gc, struct str pattern);
 void topic_scan_free(struct topic_scan *s); /* NULL is fine */
 
-/* ---- Records: consumer_records.c ---- */
+/* ---- Records: records.c ---- */
 
 /* 0, an error, or 1: the record is not of a consumer group. */
 int consumer_replay(struct group_partition *gp, const struct coordinator_record *r,
@@ -200,7 +200,7 @@ void consumer_write_pattern(struct coordinator_write *w, struct str group_id, st
 void consumer_write_member_end(struct coordinator_write *w, const struct consumer_member *m);
 void consumer_write_group_end(struct coordinator_write *w, const struct group *g);
 
-/* ---- Assigning: consumer_assign.c ---- */
+/* ---- Assigning: assign.c ---- */
 
 /* The group's own config, or else the broker's. A share group has those of its kind. */
 int64_t consumer_config_ms(const struct group *g, enum group_config_key key);
@@ -218,7 +218,7 @@ bool consumer_progress(const struct consumer_member *m, const struct assignment 
 		       bool has_new_subscription, struct arena *arena,
 		       struct member_progress *next);
 
-/* ---- Members come and go: consumer_member.c ---- */
+/* ---- Members come and go: member.c ---- */
 
 /* What a member says of itself, by either protocol. */
 struct member_report {
@@ -250,7 +250,7 @@ struct str consumer_new_member_id(const struct group_coordinator *gc, struct are
 /* After a load. */
 void consumer_group_resume(struct group *g);
 
-/* ---- What others ask: consumer_describe.c ---- */
+/* ---- What others ask: describe.c ---- */
 
 /* The error for a commit with a wrong member epoch. TxnOffsetCommit has STALE_MEMBER_EPOCH from
  * version 6 on: to older producers it is fatal. */
@@ -259,7 +259,7 @@ enum kafka_error commit_epoch_error(const struct offset_commit_call *c);
 enum kafka_error consumer_commit_error(const struct group *g, const struct offset_commit_call *c);
 enum kafka_error consumer_fetch_error(const struct group *g, const struct offset_fetch_call *f);
 
-/* ---- Between the protocols: consumer_classic.c ---- */
+/* ---- Between the protocols: classic.c ---- */
 
 /* Makes a consumer group of one that has members of the classic protocol, for the member that joins
  * with `h`; they stay in. What waits for them is answered. `g` may be freed. If the member is

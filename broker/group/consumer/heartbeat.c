@@ -1,5 +1,5 @@
 /* ConsumerGroupHeartbeat: members of the consumer protocol join, go on, and leave. */
-#include "group/share_group.h"
+#include "group/share/group.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

@@ -1,6 +1,6 @@
 /* Members of a consumer group come, change and go: what is written for it, and how long they may
  * take. */
-#include "group/share_group.h"
+#include "group/share/group.h"
 
 #include "base/fault.h"
 #include "base/say.h"

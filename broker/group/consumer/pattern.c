@@ -5,7 +5,7 @@
  * heartbeat that starts them. The others continue from a timer, taking turns, one slice of work at
  * a time, so that no pattern keeps the shard from serving requests. Between slices a scan holds
  * neither the compiled pattern nor an image. */
-#include "group/consumer_group.h"
+#include "group/consumer/group.h"
 
 #include "base/mem.h"
 #include "base/re2_regex.h"

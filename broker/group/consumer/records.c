@@ -1,5 +1,5 @@
 /* The records of consumer groups: how they are written, and what they say. */
-#include "group/share_group.h"
+#include "group/share/group.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

@@ -1,5 +1,5 @@
 /* What the members of a consumer group read: topics by name and by pattern, and their hash. */
-#include "group/consumer_group.h"
+#include "group/consumer/group.h"
 
 #include "config/assignors.h"
 #include "metadata/image.h"

@@ -2,7 +2,7 @@
  * as many of them as the others, about; everybody gets the same number of partitions, about. What
  * somebody reads already stays with him as far as that goes.
  * Source: assignor/SimpleAssignor.java */
-#include "group/share_group.h"
+#include "group/share/group.h"
 
 #include "metadata/image.h"
 

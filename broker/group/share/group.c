@@ -1,5 +1,5 @@
 /* The partitions of a share group: which have a state, and what the share coordinator is asked. */
-#include "group/share_group.h"
+#include "group/share/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"

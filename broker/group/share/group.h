@@ -14,7 +14,7 @@
 #ifndef KAVKA_BROKER_GROUP_SHARE_GROUP_H
 #define KAVKA_BROKER_GROUP_SHARE_GROUP_H
 
-#include "group/consumer_group.h"
+#include "group/consumer/group.h"
 #include "share/persister.h"
 
 struct share_job;

@@ -1,7 +1,7 @@
 /* Where share groups are: DescribeShareGroupOffsets, AlterShareGroupOffsets,
  * DeleteShareGroupOffsets. The share coordinator knows; what is changed is changed there, and the
  * leaders of the partitions learn of it when they write next. */
-#include "group/share_group.h"
+#include "group/share/group.h"
 
 #include "base/fault.h"
 #include "metadata/image.h"

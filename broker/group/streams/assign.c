@@ -4,7 +4,7 @@
  * copy of their state is, else to the process that has least to do for its number of threads. A
  * standby task is never on the process that runs the active one.
  * Source: streams/assignor/StickyTaskAssignor.java, streams/CurrentAssignmentBuilder.java */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/fault.h"
 #include "base/say.h"

@@ -1,5 +1,5 @@
 /* StreamsGroupDescribe, and whether a member may write or read offsets. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/fault.h"
 #include "metadata/image.h"

@@ -1,7 +1,7 @@
 /* What a Kafka Streams application looks like inside, for people: its processors, their stores and
  * topics. The coordinator asks one of the members for it, and keeps it in memory: the next
  * coordinator asks again. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "wire/codec.h"
 

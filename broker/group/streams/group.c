@@ -1,5 +1,5 @@
 /* A streams group and its members. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "metadata/group_config.h"

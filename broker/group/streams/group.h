@@ -9,7 +9,7 @@
  *			which topics of the application's own are still to be made
  *
  * A member says by heartbeats what it runs, and is led to its target as in a consumer group
- * (consumer_group.h): it gives up tasks, waits until others have given up theirs, and takes them. A
+ * (consumer/group.h): it gives up tasks, waits until others have given up theirs, and takes them. A
  * heartbeat writes in steps here too, and each step reads what the one before has made.
  *
  * While topics are missing, or do not fit together, nobody has a task. The answers say why.
@@ -17,8 +17,8 @@
 #ifndef KAVKA_BROKER_GROUP_STREAMS_GROUP_H
 #define KAVKA_BROKER_GROUP_STREAMS_GROUP_H
 
-#include "group/consumer_group.h"
-#include "group/tasks.h"
+#include "group/consumer/group.h"
+#include "group/streams/tasks.h"
 
 /* What heartbeats are answered beside errors; as StreamsGroupHeartbeatResponse.java numbers it. */
 enum streams_status {
@@ -100,7 +100,7 @@ struct streams_group {
 	int64_t description_asked_ms;
 };
 
-/* ---- State: streams_group.c ---- */
+/* ---- State: group.c ---- */
 
 /* Makes it if there is none. */
 struct streams_group *streams_group_of(struct group *g);
@@ -128,7 +128,7 @@ struct streams_member **streams_members(const struct group *g, struct arena *are
 /* The group's own config, or else the broker's. */
 int64_t streams_config(const struct group *g, enum group_config_key key);
 
-/* ---- Members come and go: streams_member.c ---- */
+/* ---- Members come and go: member.c ---- */
 
 void streams_session_restart(struct streams_member *m);
 /* It has its rebalance timeout to give up tasks, if it is to. */
@@ -139,7 +139,7 @@ enum kafka_error streams_remove(struct streams_member *m);
 /* After a load. */
 void streams_group_resume(struct group *g);
 
-/* ---- The topology: streams_topology.c ---- */
+/* ---- The topology: topology.c ---- */
 
 /* All is in `arena`, or borrowed. E_INVALID with a text: no topics could make it work. */
 MUST_USE int streams_plan_make(const struct image *image,
@@ -160,7 +160,7 @@ const struct topic_reader *streams_topics_read(const struct streams_group *s, st
 struct str *streams_topic_names(const struct streams_group_topology_value *topology,
 				struct arena *arena, size_t *count);
 
-/* ---- Assigning: streams_assign.c ---- */
+/* ---- Assigning: assign.c ---- */
 
 /* Makes a new target if the group needs one and it is time. *delayed: why it is not; else NULL. */
 enum kafka_error streams_group_assign(struct group *g, const char **delayed);
@@ -169,7 +169,7 @@ enum kafka_error streams_group_assign(struct group *g, const char **delayed);
 bool streams_next_step(const struct streams_member *m, const struct tasks *owned,
 		       struct arena *arena, struct streams_progress *next);
 
-/* ---- Records: streams_records.c ---- */
+/* ---- Records: records.c ---- */
 
 /* 0, an error, or 1: the record is not of a streams group. */
 int streams_replay(struct group_partition *gp, const struct coordinator_record *r, struct err *err);
@@ -189,14 +189,14 @@ void streams_write_progress(struct coordinator_write *w, struct str group_id, st
 void streams_write_member_end(struct coordinator_write *w, const struct streams_member *m);
 void streams_write_group_end(struct coordinator_write *w, const struct group *g);
 
-/* ---- For people: streams_description.c ---- */
+/* ---- For people: description.c ---- */
 
 /* Is the member that asks now to send the topology's description? */
 bool streams_asks_description(struct group *g);
 void streams_describe_topology(const struct streams_group *s, struct arena *arena,
 			       struct streams_group_describe_response_described_group *out);
 
-/* ---- What others ask: streams_describe.c ---- */
+/* ---- What others ask: describe.c ---- */
 
 /* May a member commit these offsets, or ask for them? */
 enum kafka_error streams_commit_error(const struct group *g, const struct offset_commit_call *c);

@@ -1,5 +1,5 @@
 /* StreamsGroupHeartbeat: members of a Kafka Streams application join, go on, and leave. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/fault.h"
 #include "base/mem.h"

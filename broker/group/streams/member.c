@@ -1,5 +1,5 @@
 /* Members of a streams group go, by themselves or because they are silent. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/fault.h"
 #include "base/say.h"

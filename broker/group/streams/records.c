@@ -1,5 +1,5 @@
 /* The records of streams groups: how they are written, and what they say. */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "base/fault.h"
 #include "wire/codec.h"

@@ -1,4 +1,4 @@
-#include "group/tasks.h"
+#include "group/streams/tasks.h"
 
 #include "wire/codec.h"
 

@@ -1,7 +1,7 @@
 /* Sets of tasks of a streams group: what a member runs, what it gives up, what it is to run. Sorted
  * by role, subtopology and partition, none twice. All of a set is in one arena, or borrowed. */
-#ifndef KAVKA_BROKER_GROUP_TASKS_H
-#define KAVKA_BROKER_GROUP_TASKS_H
+#ifndef KAVKA_BROKER_GROUP_STREAMS_TASKS_H
+#define KAVKA_BROKER_GROUP_STREAMS_TASKS_H
 
 #include "base/arena.h"
 #include "base/buf.h"

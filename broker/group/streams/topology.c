@@ -6,7 +6,7 @@
  * have the same number. Each subtopology has as many tasks as the largest topic that it reads has
  * partitions, and so have the topics that keep its states (changelog topics).
  * Source: streams/topics/InternalTopicManager.java and its neighbours */
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #include "metadata/image.h"
 #include "wire/codec.h"

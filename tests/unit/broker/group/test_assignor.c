@@ -1,5 +1,5 @@
 /* If these fail, partitions have no owner, members are idle, or partitions move for nothing. */
-#include "group/assignor.h"
+#include "group/consumer/assignor.h"
 
 #include "base/rng.h"
 

@@ -5,8 +5,8 @@
 
 #include "unit/broker/compacted.h"
 
-#include "group/share_group.h"
-#include "group/streams_group.h"
+#include "group/share/group.h"
+#include "group/streams/group.h"
 
 #define SEEDS 40
 #define STEPS 200

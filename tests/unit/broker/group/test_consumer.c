@@ -2,7 +2,7 @@
  * that are thrown out or wait for ever. */
 #include "world.h"
 
-#include "group/consumer_group.h"
+#include "group/consumer/group.h"
 
 #define GROUP STR_LIT("g")
 

@@ -3,7 +3,7 @@
 #include "world.h"
 
 #include "base/say.h"
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 #include "share/persister.h"
 
 #define PARTITIONS 4

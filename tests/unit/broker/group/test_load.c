@@ -2,7 +2,7 @@
  * not Kafka's. */
 #include "world.h"
 
-#include "group/consumer_group.h"
+#include "group/consumer/group.h"
 
 
 static void group_survives(void **state)

@@ -3,7 +3,7 @@
 #include "world.h"
 
 #include "base/rng.h"
-#include "group/share_group.h"
+#include "group/share/group.h"
 
 #define TOPICS 3
 #define MEMBERS_MAX 9

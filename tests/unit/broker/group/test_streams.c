@@ -2,7 +2,7 @@
  * application's own with a wrong number of partitions, members that wait for ever. */
 #include "world.h"
 
-#include "group/streams_group.h"
+#include "group/streams/group.h"
 
 #define GROUP "g"
 #define TOPICS 4 /* "in", "more", and two of the application's own */
