@@ -162,7 +162,8 @@ struct log_dir *log_dir_new_offline(struct env *env, const char *path)
 
 bool log_dir_is_failure(int rc)
 {
-	return rc < 0 && rc > E_SHORT && !log_is_shortage(rc) && rc != -EAGAIN;
+	return rc < 0 && rc > E_SHORT && !log_is_shortage(rc) && rc != -EAGAIN && rc != -EEXIST &&
+	       rc != -ENOTEMPTY;
 }
 
 int log_dir_open(struct log_dir **out, struct env *env, const char *path, struct err *err)

@@ -70,7 +70,8 @@ MUST_USE int log_dir_open(struct log_dir **out, struct env *env, const char *pat
 /* One that is offline. */
 struct log_dir *log_dir_new_offline(struct env *env, const char *path);
 /* Whether an error means that the directory can be used no more. A full disk is as good as before
- * when something is deleted, and open files are the process's affair. */
+ * when something is deleted, open files are the process's affair, and a name that is taken
+ * concerns one partition. */
 bool log_dir_is_failure(int rc);
 /* Before a start: on a nearly full disk removes what was deleted, delay or not. -ENOSPC: that is
  * not enough to have `bytes` free; `err` says how many are missing, and what else may go. */

@@ -258,6 +258,8 @@ void replica_set_log_failed(void *ctx, struct log *log, int rc, const char *text
 			  text);
 		partition_set_offline(p);
 		withdrawal_note_closed(p, &options, rc);
+	} else if (log == p->future) {
+		say_error("%.*s-%d: the move is cancelled: %s", STR(p->topic), p->index, text);
 	}
 	/* Inside a call of ours the waiters come at its end; a background flush is a call alone. */
 	replica_set_leave(set);

@@ -382,6 +382,23 @@ static void test_a_move_outlasts_the_deletion_of_all_records(void **state)
 	assert_int_equal(partition_log_end_offset(p), 3);
 }
 
+/* The full disk that a replica leaves may refuse to rename the old directory. */
+static void test_a_taken_name_ends_only_the_move(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = orders(w);
+	unsigned from = p->dir;
+	char *path = arena_printf(&w->arena, "%s/orders-0", w->paths[1 - from]);
+
+	assert_int_equal(mkdir(path, 0700), 0);
+	assert_int_equal(mkdir(arena_printf(&w->arena, "%s/contents", path), 0700), 0);
+	world_append(w, p, 3, 1);
+	assert_int_equal(partition_move(p, 1 - from), KERR_NONE);
+	assert_true(has_moved_within(w, p, 1000));
+	assert_stays(w, p, from);
+	assert_false(world_has_dir(w, 1 - from, "orders-0.*-future$"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, world_teardown)
 
 int main(void)
@@ -403,6 +420,7 @@ int main(void)
 		TEST(test_the_copy_outlasts_the_disk_of_the_log),
 		TEST(test_what_earlier_releases_left_of_a_move_is_swept),
 		TEST(test_a_move_outlasts_the_deletion_of_all_records),
+		TEST(test_a_taken_name_ends_only_the_move),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
