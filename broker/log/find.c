@@ -61,15 +61,17 @@ static int find_in_batch(struct segment *s, int64_t pos, const struct batch *hea
 	return rc == E_MALFORMED || rc == E_TOO_LARGE ? E_CORRUPT : rc;
 }
 
-/* The position from which batches may have `timestamp` or later. */
-static int find_start(struct segment *s, int64_t timestamp, int64_t *pos,
+/* The position from which batches may have `timestamp` or later, at `from_offset` or later. */
+static int find_start(struct segment *s, int64_t timestamp, int64_t from_offset, int64_t *pos,
 		      struct file_range *uncached)
 {
 	struct index_entry entry;
 	int rc = index_floor(s, &s->times, false, timestamp, &entry, uncached);
 
 	if (rc == 1)
-		rc = index_floor(s, &s->offsets, false, entry.value, &entry, uncached);
+		from_offset = MAX(from_offset, entry.value);
+	if (rc == 1 || (rc == 0 && from_offset > s->base_offset))
+		rc = index_floor(s, &s->offsets, false, from_offset, &entry, uncached);
 	*pos = rc == 1 && entry.value >= 0 && entry.value <= s->size_bytes ? entry.value : 0;
 	return MIN(rc, 0);
 }
@@ -80,7 +82,7 @@ static int find_in_segment(struct segment *s, int64_t timestamp, int64_t from_of
 {
 	struct header_walk w = {.segment = s, .uncached = uncached};
 	struct batch b;
-	int rc = find_start(s, timestamp, &w.pos, uncached);
+	int rc = find_start(s, timestamp, from_offset, &w.pos, uncached);
 
 	while (rc == 0) {
 		int64_t pos = w.pos;
@@ -150,7 +152,6 @@ int log_find_max_timestamp(struct log *log, struct file_range *uncached, struct 
 		return 0;
 	rc = segment_find(best, best->max_timestamp_offset, &pos, &b, uncached);
 	if (rc == 1)
-		rc = find_in_batch(best, pos, &b, best->max_timestamp, log->start_offset, out,
-				   uncached);
+		rc = find_in_batch(best, pos, &b, best->max_timestamp, 0, out, uncached);
 	return rc < 0 ? find_failed(log, rc, err) : 0;
 }

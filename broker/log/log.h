@@ -363,7 +363,8 @@ struct log_timestamp {
 MUST_USE int log_find_timestamp(struct log *log, int64_t timestamp, int64_t bound_offset,
 				struct file_range *uncached, struct log_timestamp *out,
 				struct err *err);
-/* The record with the largest timestamp; the first of them. */
+/* The record with the largest timestamp; the first of them. As in Kafka, it may be below the log
+ * start, until its segment is deleted. */
 MUST_USE int log_find_max_timestamp(struct log *log, struct file_range *uncached,
 				    struct log_timestamp *out, struct err *err);
 

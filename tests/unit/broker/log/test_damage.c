@@ -531,6 +531,20 @@ static void test_a_damaged_commit_marker_still_commits(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static void test_a_timestamp_search_skips_deleted_damage(void **state UNUSED)
+{
+	struct fixture f;
+	struct log_timestamp found;
+
+	(void)fill(&f);
+	fixture_open_log(&f);
+	flip(&f, FIRST_SEGMENT ".log", 8, 0x40); /* the length of the first batch */
+	assert_int_equal(log_move_start(f.log, 3, NULL), 0);
+	assert_int_equal(log_find_timestamp(f.log, 0, INT64_MAX, NULL, &found, NULL), 0);
+	assert_int_equal(found.offset, 3);
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -553,6 +567,7 @@ int main(void)
 		cmocka_unit_test(test_a_damaged_commit_marker_still_commits),
 		cmocka_unit_test(test_a_batch_of_length_zero_is_an_error),
 		cmocka_unit_test(test_a_damaged_log_start_deletes_nothing),
+		cmocka_unit_test(test_a_timestamp_search_skips_deleted_damage),
 		cmocka_unit_test(test_every_byte_of_every_file),
 	};
 

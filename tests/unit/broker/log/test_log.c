@@ -357,6 +357,23 @@ static void test_find_by_timestamp(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static void test_max_timestamp_below_the_log_start(void **state UNUSED)
+{
+	struct fixture f;
+	struct log_timestamp found;
+
+	fixture_init(&f);
+	fixture_open_log(&f);
+	append_ok(&f, (struct batch_spec){.timestamp = 2000});
+	append_ok(&f, (struct batch_spec){.timestamp = 1000});
+	log_set_high_watermark(f.log, 2);
+	assert_int_equal(log_move_start(f.log, 1, NULL), 0);
+	assert_int_equal(log_find_max_timestamp(f.log, NULL, &found, NULL), 0);
+	assert_int_equal(found.offset, 0);
+	assert_int_equal(found.timestamp, 2000);
+	fixture_fini(&f);
+}
+
 static void test_follower(void **state UNUSED)
 {
 	struct fixture leader, f;
@@ -628,6 +645,7 @@ int main(void)
 		cmocka_unit_test(test_refusals),
 		cmocka_unit_test(test_timestamps_and_compression_type),
 		cmocka_unit_test(test_find_by_timestamp),
+		cmocka_unit_test(test_max_timestamp_below_the_log_start),
 		cmocka_unit_test(test_follower),
 		cmocka_unit_test(test_truncate_and_epochs),
 		cmocka_unit_test(test_epoch_of_a_new_leader),
