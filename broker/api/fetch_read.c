@@ -205,8 +205,8 @@ static void read_records(struct fetch_part *part, struct fetch_read *read, struc
 	 * records, but that node's id. A follower that is not in sync may have had its share of the
 	 * bandwidth. */
 	if (f->rack.len > 0 && partition_error(p, options.leader_epoch, true) == KERR_NONE)
-		read->preferred_replica =
-			partition_preferred_replica(p, f->rack, asked->fetch_offset);
+		read->preferred_replica = partition_preferred_replica(
+			p, f->rack, f->request->listener, asked->fetch_offset);
 	read->is_throttled = f->replica_id >= 0 && p->is_leader_throttled;
 	if (read->preferred_replica >= 0 ||
 	    (read->is_throttled && partition_holds_follower(p, f->replica_id))) {

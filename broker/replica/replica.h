@@ -419,8 +419,9 @@ void replica_set_served(struct replica_set *set, size_t bytes, bool is_throttled
 /* Whether consumers in that rack may be sent to followers at all. */
 bool replica_set_sends_on(const struct replica_set *set, struct str rack);
 /* Who a consumer in that rack should read from, as replica.selector.class says: a follower in sync
- * that has `offset` and has not withdrawn; -1: this leader. */
-int32_t partition_preferred_replica(const struct partition *p, struct str rack, int64_t offset);
+ * that has `offset` and the consumer's listener, and has not withdrawn; -1: this leader. */
+int32_t partition_preferred_replica(const struct partition *p, struct str rack,
+				    const char *listener, int64_t offset);
 
 /* The controller's answer to a proposed ISR: NONE with the partition epoch that it has by now, or
  * its error. The ISR itself comes with the metadata, and only from there. */

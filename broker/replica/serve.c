@@ -48,6 +48,14 @@ static bool broker_is_in_rack(const struct replica_set *set, int32_t id, struct 
 	return broker && !str_is_null(broker->rack) && str_eq(broker->rack, rack);
 }
 
+/* Whether Metadata lists the broker for clients of that listener. */
+static bool broker_is_reachable(const struct replica_set *set, int32_t id, const char *listener)
+{
+	const struct image_broker *broker = image_broker(set->image, id);
+
+	return broker && !broker->fenced && image_broker_endpoint(broker, str_of(listener));
+}
+
 /* The one that has most; of equals, who was caught up last, then the higher id. */
 static bool follower_is_better(const struct follower *f, const struct follower *than)
 {
@@ -67,7 +75,8 @@ bool replica_set_sends_on(const struct replica_set *set, struct str rack)
 	       !broker_is_in_rack(set, set->options.node_id, rack);
 }
 
-int32_t partition_preferred_replica(const struct partition *p, struct str rack, int64_t offset)
+int32_t partition_preferred_replica(const struct partition *p, struct str rack,
+				    const char *listener, int64_t offset)
 {
 	const struct replica_set *set = p->set;
 	const struct image_partition *metadata;
@@ -82,6 +91,7 @@ int32_t partition_preferred_replica(const struct partition *p, struct str rack, 
 		if (isr_is_member(&p->isr, f->id) && f->log_end_offset >= offset &&
 		    f->log_start_offset >= 0 && f->log_start_offset <= offset &&
 		    broker_is_in_rack(set, f->id, rack) &&
+		    broker_is_reachable(set, f->id, listener) &&
 		    !replica_has_withdrawn(metadata, f->id) && follower_is_better(f, best))
 			best = f;
 	}

@@ -393,6 +393,11 @@ static void test_writes_do_not_wait_for_a_follower_that_has_withdrawn(void **sta
 	assert_int_equal(w->proposed_count, 0);
 }
 
+static int32_t preferred_in_west(struct world *w, const char *listener)
+{
+	return partition_preferred_replica(replica(w), STR_LIT("west"), listener, 0);
+}
+
 /* The Java consumer skips an offline replica and asks the leader again, which sends no records. */
 static void test_consumers_are_not_sent_to_a_follower_that_has_withdrawn(void **state)
 {
@@ -400,11 +405,22 @@ static void test_consumers_are_not_sent_to_a_follower_that_has_withdrawn(void **
 
 	create_filled(w, 3);
 	followers_catch_up(w);
-	assert_int_equal(partition_preferred_replica(replica(w), STR_LIT("west"), 0), 3);
+	assert_int_equal(preferred_in_west(w, "PLAINTEXT"), 3);
 	others_withdraw(w, WORLD_NODE);
 	world_isr(w, TOPIC_ID, 0, (int32_t[]){WORLD_NODE, 2, 3}, 3);
 	world_apply(w);
-	assert_int_equal(partition_preferred_replica(replica(w), STR_LIT("west"), 0), -1);
+	assert_int_equal(preferred_in_west(w, "PLAINTEXT"), -1);
+}
+
+/* It does the same with one that Metadata does not list. */
+static void test_consumers_are_not_sent_to_a_follower_without_their_listener(void **state)
+{
+	struct world *w = *state;
+
+	create_filled(w, 3);
+	followers_catch_up(w);
+	assert_int_equal(preferred_in_west(w, "PLAINTEXT"), 3);
+	assert_int_equal(preferred_in_west(w, "EXTERNAL"), -1);
 }
 
 static void test_remote_segments_are_refused(void **state)
@@ -465,6 +481,9 @@ int main(void)
 		ONE(test_writes_do_not_wait_for_a_follower_that_has_withdrawn),
 		cmocka_unit_test_setup_teardown(
 			test_consumers_are_not_sent_to_a_follower_that_has_withdrawn,
+			setup_with_racks, world_teardown),
+		cmocka_unit_test_setup_teardown(
+			test_consumers_are_not_sent_to_a_follower_without_their_listener,
 			setup_with_racks, world_teardown),
 		ONE(test_remote_segments_are_refused),
 	};
