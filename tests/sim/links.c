@@ -2,6 +2,7 @@
  * it nothing on a connection is doubled or overtaken; what the network loses makes it silent. */
 #include "sim/cluster.h"
 
+#include "api/handlers.h"
 #include "base/say.h"
 #include "wire/header.h"
 
