@@ -66,14 +66,17 @@ static bool is_same(const struct share_batch *a, const struct share_batch *b)
 	return a->delivery_state == b->delivery_state && a->delivery_count == b->delivery_count;
 }
 
+static bool is_empty(const struct share_batch *b)
+{
+	return b->first_offset > b->last_offset;
+}
+
 /* The part of a batch from `first` to `last`, behind all that are there. */
 static void batches_add(struct batches *b, const struct share_batch *from, int64_t first,
 			int64_t last)
 {
 	struct share_batch *before = b->count > 0 ? &b->items[b->count - 1] : NULL;
 
-	if (first > last)
-		return;
 	if (before && before->last_offset + 1 == first && is_same(before, from)) {
 		before->last_offset = last;
 		return;
@@ -92,48 +95,64 @@ static const struct share_batch *newer(const struct share_batch *old,
 	return old->delivery_state > change->delivery_state ? old : change;
 }
 
-static struct batches merge_one(const struct batches *all, const struct share_batch *change)
+/* One pass over the state's batches and `changes`, which are ascending and disjoint too. */
+static void merge_run(struct share_state *state, const struct share_batch *changes, size_t count)
 {
-	int64_t from = change->first_offset, to = change->last_offset; /* what is left of it */
+	size_t old_count = (size_t)state->state_batches_count, i = 0, j = 0;
+	int64_t merged_last = MAX(state->start_offset, 0) - 1;
 	struct batches out = {0};
 
-	for (size_t i = 0; i < all->count; i++) {
-		const struct share_batch *old = &all->items[i];
-		int64_t first = old->first_offset, last = old->last_offset;
+	for (;;) {
+		const struct share_batch *a, *b; /* `a` begins first */
+		int64_t first, last;
 
-		if (from > to || last < from) {
-			batches_add(&out, old, first, last);
-			continue;
+		while (i < old_count && state->state_batches[i].last_offset <= merged_last)
+			i++;
+		while (j < count &&
+		       (changes[j].last_offset <= merged_last || is_empty(&changes[j])))
+			j++;
+		a = i < old_count ? &state->state_batches[i] : NULL;
+		b = j < count ? &changes[j] : NULL;
+		if (!a || (b && b->first_offset < a->first_offset)) {
+			const struct share_batch *later = a;
+
+			a = b;
+			b = later;
 		}
-		batches_add(&out, change, from, MIN(to, first - 1));
-		batches_add(&out, old, first, MIN(last, from - 1));
-		batches_add(&out, newer(old, change), MAX(first, from), MIN(last, to));
-		batches_add(&out, old, MAX(first, to + 1), last);
-		from = last + 1;
+		if (!a)
+			break;
+		first = MAX(a->first_offset, merged_last + 1);
+		last = a->last_offset;
+		if (b && b->first_offset <= first) {
+			last = MIN(last, b->last_offset);
+			a = newer(a, b);
+		} else if (b) {
+			last = MIN(last, b->first_offset - 1);
+		}
+		batches_add(&out, a, first, last);
+		merged_last = last;
 	}
-	batches_add(&out, change, from, to);
-	return out;
+	free(state->state_batches);
+	state->state_batches = out.items;
+	state->state_batches_count = (int32_t)out.count;
 }
 
+/* Leaders send their changes in offset order, as a single run. */
 void share_state_merge(struct share_state *state, const struct share_batch *changes, size_t count)
 {
-	struct batches all = {state->state_batches, (size_t)state->state_batches_count,
-			      (size_t)state->state_batches_count};
-	struct batches left = {0};
+	for (size_t i = 1; i < count;) {
+		const struct share_batch *before = &changes[i - 1];
 
-	for (size_t i = 0; i < count; i++) {
-		struct batches next = merge_one(&all, &changes[i]);
-
-		free(all.items);
-		all = next;
+		if (!is_empty(before) && changes[i].first_offset > before->last_offset) {
+			i++;
+			continue;
+		}
+		merge_run(state, changes, i);
+		changes += i;
+		count -= i;
+		i = 1;
 	}
-	for (size_t i = 0; i < all.count; i++)
-		batches_add(&left, &all.items[i],
-			    MAX(all.items[i].first_offset, state->start_offset),
-			    all.items[i].last_offset);
-	free(all.items);
-	state->state_batches = left.items;
-	state->state_batches_count = (int32_t)left.count;
+	merge_run(state, changes, count);
 }
 
 struct str share_state_key(struct arena *arena, struct str group_id, struct uuid topic_id,
