@@ -20,7 +20,7 @@
 #define BACKOFF_MAX_US (1000 * 1000)
 /* A deletion, or a failure after its backoff, is forgotten if nobody asks for this long. */
 #define REMEMBERED_US (30 * 1000 * 1000)
-/* Neither is remembered while this many topics are: clients choose the names. */
+/* Of deletions, and separately of creations: clients choose the names. */
 #define REMEMBERED_MAX 1000
 
 enum auto_create_state {
@@ -124,20 +124,24 @@ static void auto_create_free(struct auto_create *a)
 
 static void auto_create_ended(struct auto_create *a)
 {
+	if (a->state == AUTO_CREATE_DELETED)
+		a->control->auto_create_deletion_count--;
 	map_remove(&a->control->auto_creates, &a->node);
 	auto_create_free(a);
 }
 
 static void auto_create_failed(struct auto_create *a, int16_t error, struct str text)
 {
+	const struct control *c = a->control;
+
 	if (error != a->error)
 		say_warn("topic %s was asked for and could not be created: %s %.*s", a->name,
 			 kafka_error_name(error), STR(text));
 	a->state = AUTO_CREATE_FAILED;
 	a->error = error;
 	a->backoff_us = MIN(MAX(2 * a->backoff_us, BACKOFF_MIN_US), BACKOFF_MAX_US);
-	a->until_us = env_mono_us(a->control->env) + a->backoff_us;
-	if (a->control->auto_creates.count > REMEMBERED_MAX)
+	a->until_us = env_mono_us(c->env) + a->backoff_us;
+	if (c->auto_creates.count - c->auto_create_deletion_count > REMEMBERED_MAX)
 		auto_create_ended(a);
 }
 
@@ -181,13 +185,15 @@ static void topic_changed(void *ctx, const struct image_topic *before,
 	struct control *c = ctx;
 	struct auto_create *a;
 
-	if (after || c->auto_creates.count >= REMEMBERED_MAX || auto_create_find(c, before->name))
+	if (after || c->auto_create_deletion_count >= REMEMBERED_MAX ||
+	    auto_create_find(c, before->name))
 		return;
 	a = auto_create_new(before->name);
 	a->control = c;
 	a->state = AUTO_CREATE_DELETED;
 	a->until_us = env_mono_us(c->env);
 	map_put(&c->auto_creates, &a->node, a->name, before->name.len);
+	c->auto_create_deletion_count++;
 }
 
 void auto_creates_note_deletions(struct control *c, const struct image *next)

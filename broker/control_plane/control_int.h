@@ -108,6 +108,7 @@ struct control {
 	struct forward forward;
 	struct producer_ids ids;
 	struct map auto_creates; /* under way; or failed or deleted lately */
+	size_t auto_create_deletion_count;
 	struct list_node topics_waits;
 	struct list_node departures;      /* brokers that may be gone */
 	struct list_node departure_waits; /* control_wait */

@@ -276,6 +276,25 @@ static void test_deleted_topic_is_missing_once(void **state)
 	world_remove(&w);
 }
 
+/* Clients choose the names of failed creations, which must not use up the room for deletions. */
+static void test_deletion_is_remembered_among_many_failures(void **state)
+{
+	const struct str name = STR_LIT("clicks");
+
+	(void)state;
+	world_init(&w, NULL, NULL);
+	world_ready(&w);
+	assert_true(await_topic(name));
+	for (int i = 0; i < 1000; i++)
+		control_auto_create(&w.shard, str_of(arena_printf(&w.arena, "invalid/%d", i)));
+	world_run_for(&w, 100);
+	delete_topic(name);
+	assert_false(await_topic(name));
+	world_stop(&w);
+	world_fini(&w);
+	world_remove(&w);
+}
+
 static void test_snapshots(void **state)
 {
 	const char *overrides[] = {"metadata.log.max.record.bytes.between.snapshots=2000",
@@ -447,6 +466,7 @@ int main(void)
 		cmocka_unit_test(test_auto_create),
 		cmocka_unit_test(test_who_asks_waits_for_the_topic),
 		cmocka_unit_test(test_deleted_topic_is_missing_once),
+		cmocka_unit_test(test_deletion_is_remembered_among_many_failures),
 		cmocka_unit_test(test_snapshots),
 		{"test_disk_dies_at_every_write", test_disk_dies_at_every_write, NULL, NULL, &no},
 		{"test_disk_dies_amid_snapshots", test_disk_dies_at_every_write, NULL, NULL, &yes},

@@ -449,6 +449,25 @@ static void test_failed_auto_creation_backs_off(void **state)
 	assert_true(offsets_topic_comes(100));
 }
 
+static void test_auto_creation_backs_off_after_many_deletions(void **state)
+{
+	struct str names[1000];
+	struct delete_topics_request request = {.topic_names = names,
+						.topic_names_count = ARRAY_LEN(names)};
+	struct call call;
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		names[i] = str_of(arena_printf(&w.arena, "t%zu", i));
+		control_auto_create(&w.shard, names[i]);
+	}
+	world_run_for(&w, 1000);
+	assert_int_equal(image_topic_count(w.image), ARRAY_LEN(names));
+	call_run(&w, &call, API_DELETE_TOPICS, 5, &request,
+		 WIRE_NEW(&w.arena, delete_topics_response));
+	assert_int_equal(image_topic_count(w.image), 0);
+	test_failed_auto_creation_backs_off(state);
+}
+
 static void test_configs(void **state)
 {
 	(void)state;
@@ -746,6 +765,7 @@ int main(void)
 		TEST(test_delete_and_grow),
 		TEST(test_deadlines),
 		TEST(test_failed_auto_creation_backs_off),
+		TEST(test_auto_creation_backs_off_after_many_deletions),
 		TEST(test_configs),
 		TEST(test_features),
 		TEST_AT(test_features_are_raised_together, "3.4"),
