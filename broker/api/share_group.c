@@ -41,6 +41,8 @@ void handle_share_group_heartbeat(struct request *r)
 	struct consumer_group_heartbeat_request *request;
 	struct consumer_heartbeat_call *h;
 
+	if (request_is_too_long(r, (size_t)MAX(in->subscribed_topic_names_count, 0)))
+		return;
 	out->error_code = KERR_UNSUPPORTED_VERSION;
 	if (is_served(r))
 		out->error_code = (int16_t)request_check(r, ACL_READ, ACL_GROUP, in->group_id);

@@ -971,6 +971,24 @@ static void renewal_can_be_disabled(void **state UNUSED)
 
 /* ---- Sessions and limits --------------------------------------------------------------------- */
 
+static void overlong_subscription_closes_the_connection(void **state UNUSED)
+{
+	struct share_group_heartbeat_request r = {
+		.group_id = GROUP,
+		.member_id = STR_LIT("m"),
+		.subscribed_topic_names = xcalloc(REQUEST_NAMES_MAX + 1, sizeof(struct str)),
+		.subscribed_topic_names_count = REQUEST_NAMES_MAX + 1,
+	};
+	const struct call *c;
+
+	for (int32_t i = 0; i < r.subscribed_topic_names_count; i++)
+		r.subscribed_topic_names[i] = STR_LIT("t");
+	c = begin(0, API_SHARE_GROUP_HEARTBEAT, 1, &r);
+	free(r.subscribed_topic_names);
+	assert_null(answer(c));
+	assert_true(c->request.close_after);
+}
+
 static void session_goes_on_over_any_connection(void **state UNUSED)
 {
 	struct session s, other;
@@ -1191,6 +1209,7 @@ int main(void)
 		TEST(refused_read_is_reported_and_retried_with_backoff),
 		TEST(renewal_does_not_wait_for_another_write),
 		TEST(renewal_can_be_disabled),
+		TEST(overlong_subscription_closes_the_connection),
 		TEST(session_goes_on_over_any_connection),
 		TEST(acknowledgement_counts_although_its_connection_closes),
 		TEST(sessions_are_limited_for_the_whole_broker),
