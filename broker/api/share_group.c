@@ -228,8 +228,6 @@ static void offsets_described(struct request *r, struct coordinator_call *call)
 		next->start_offset = o->start_offset;
 		next->leader_epoch = o->leader_epoch;
 		next->error_code = (int16_t)o->error;
-		if (!image_partition(image_topic_by_id(r->shard->image, o->topic_id), o->partition))
-			next->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
 		ask_lag(r, o, next);
 	}
 	add_refused(r, d);

@@ -855,6 +855,22 @@ static void unusable_queue_does_not_block_the_group(void **state UNUSED)
 
 /* ---- Deletion -------------------------------------------------------------------------------- */
 
+/* As in OffsetFetch, that is no error. */
+static void missing_topic_has_no_start_offset(void **state UNUSED)
+{
+	struct describe_share_group_offsets_request_topic topic = {
+		.topic_name = STR_LIT("gone"), .partitions = &(int32_t){0}, .partitions_count = 1};
+	struct describe_share_group_offsets_request_group group = {
+		.group_id = GROUP, .topics = &topic, .topics_count = 1};
+	struct describe_share_group_offsets_request r = {.groups = &group, .groups_count = 1};
+	const struct describe_share_group_offsets_response *out;
+
+	visit();
+	out = answer(begin(0, API_DESCRIBE_SHARE_GROUP_OFFSETS, 1, &r));
+	assert_int_equal(out->groups->topics->partitions->error_code, KERR_NONE);
+	assert_int_equal(out->groups->topics->partitions->start_offset, -1);
+}
+
 static void failed_deletion_is_finished_by_the_next(void **state UNUSED)
 {
 	int (*const deletions[])(void) = {delete_offsets, delete_group};
@@ -1201,6 +1217,7 @@ int main(void)
 		TEST(letters_wait_for_a_leader_of_the_queue),
 		TEST(letters_are_resumed_in_a_new_leader_epoch),
 		TEST(unusable_queue_does_not_block_the_group),
+		TEST(missing_topic_has_no_start_offset),
 		TEST(failed_deletion_is_finished_by_the_next),
 		TEST(state_of_an_earlier_group_does_not_block_its_name),
 		TEST(offsets_change_one_job_at_a_time),
