@@ -93,6 +93,12 @@ static int64_t now_ms(const struct shard *on)
 	return env_mono_us(on->env) / 1000;
 }
 
+static bool item_needs_leader(const struct share_item *item)
+{
+	return item->error == KERR_NOT_LEADER_OR_FOLLOWER ||
+	       item->ack_error == KERR_NOT_LEADER_OR_FOLLOWER;
+}
+
 /* ---- On the owner's shard -------------------------------------------------------------------- */
 
 static void part_try(struct share_part *part);
@@ -109,6 +115,9 @@ static void part_return_if_done(struct share_part *part)
 	for (struct share_item *item = part->first; item; item = item->next) {
 		share_waiter_remove(&item->waiter);
 		fetch_waiter_remove(&item->record_waiter);
+		if (item_needs_leader(item))
+			item->leader = leader_hint_of(part->on, item->place.topic_id,
+						      item->place.partition);
 	}
 	shard_release(&part->call);
 }
@@ -172,13 +181,8 @@ static void item_acknowledged(struct share_ack *ack, enum kafka_error error)
 
 static struct share_partition *item_join(struct share_item *item)
 {
-	struct shard *on = item->part->on;
-	struct share_partition *sp = share_partition_join(
-		on, &item->place, item->part->fetch->session.number, &item->error);
-
-	if (item->error == KERR_NOT_LEADER_OR_FOLLOWER)
-		item->leader = leader_hint_of(on, item->place.topic_id, item->place.partition);
-	return sp;
+	return share_partition_join(item->part->on, &item->place, item->part->fetch->session.number,
+				    &item->error);
 }
 
 static void item_acknowledge(struct share_item *item)
@@ -429,7 +433,7 @@ static void share_answer(struct share_fetch *f)
 		}
 		fill_partition(f, item, next++);
 		topic->partitions_count++;
-		if (item->error == KERR_NOT_LEADER_OR_FOLLOWER && item->leader.id >= 0)
+		if (item_needs_leader(item) && item->leader.id >= 0)
 			add_node(r, item->leader.id, out);
 	}
 	if (!f->is_fetch)

@@ -531,6 +531,20 @@ static void fenced_acknowledgement_is_refused_and_the_state_reloaded(void **stat
 	assert_string_equal(fetch(&s), "0:2-4");
 }
 
+static void fenced_acknowledgement_names_the_leader(void **state UNUSED)
+{
+	const struct share_acknowledge_response *out;
+	struct session s;
+
+	start_from_earliest(&s);
+	produce(0, 1);
+	assert_string_equal(fetch(&s), "0:0-0");
+	initialize_state(summary()->state_epoch + 1, 0);
+	out = answer(acknowledge_begin(&s, 0, 0, ACCEPT));
+	assert_int_equal(out->responses->partitions->error_code, KERR_NOT_LEADER_OR_FOLLOWER);
+	assert_int_equal(out->responses->partitions->current_leader.leader_id, 1);
+}
+
 static void unacknowledged_records_return_in_a_new_leader_epoch(void **state UNUSED)
 {
 	struct session s;
@@ -1203,8 +1217,10 @@ int main(void)
 		TEST(skipped_records_do_not_count_against_the_lock_limit),
 		TEST(records_before_a_damaged_magic_are_delivered),
 		TEST(damaged_base_offset_is_no_gap),
+		TEST(damaged_base_offset_within_the_log_is_no_gap),
 		TEST(reset_by_duration_begins_with_young_records),
 		TEST(fenced_acknowledgement_is_refused_and_the_state_reloaded),
+		TEST(fenced_acknowledgement_names_the_leader),
 		TEST(unacknowledged_records_return_in_a_new_leader_epoch),
 		TEST(failed_reset_keeps_the_position),
 		TEST(duplicate_initialization_keeps_the_position),
