@@ -25,6 +25,12 @@ group_from_beginning()
 		--add-config share.auto.offset.reset=earliest >/dev/null
 }
 
+# have_lines COUNT FILE...: the files have at least so many distinct lines.
+have_lines()
+{
+	[ "$(sort -u "${@:2}" | wc -l)" -ge "$1" ]
+}
+
 count_is()
 {
 	[ "${stderr_lines[-1]}" = "Processed a total of $1 messages" ] || { show; return 1; }
@@ -111,13 +117,17 @@ count_is()
 	put "$T" <<<first
 	share_consumer --topic "$T" --group "$T" --max-messages 1
 	for i in 1 2; do
-		share_consumer --topic "$T" --group "$T" --timeout-ms 6000 >"printed.$i" 2>"told.$i" &
+		timeout 300 kafka-console-share-consumer --bootstrap-server "$BROKER" --topic "$T" \
+			--group "$T" >"printed.$i" 2>"told.$i" 3>&- &
 		pids+=("$!")
 	done
 	for i in $(seq 100); do
 		seq -f "$i-%g" 20 | put "$T"
 	done
-	wait "${pids[@]}"
+	# Missing records show in the diff.
+	wait_for 60 have_lines 2000 printed.1 printed.2 || true
+	kill -TERM "${pids[@]}"
+	wait "${pids[@]}" || [ "$?" -eq 143 ]
 	diff <(for i in $(seq 100); do seq -f "$i-%g" 20; done | sort) \
 		<(sort printed.1 printed.2)
 }

@@ -469,18 +469,18 @@ static void skipped_records_do_not_count_against_the_lock_limit(void **state UNU
 	assert_in_range(s.took_ms, 0, WAIT_MS / 2);
 }
 
-/* Writes three batches of two records, and overwrites a byte in the header of the second. */
-static void check_damaged_header(int pos_in_header)
+/* Writes ten batches of two records, and overwrites a byte in the header of the second. */
+static void check_damaged_header(int pos_in_header, uint8_t byte)
 {
 	struct partition *p = node_partition(&node, JOBS, 0);
 	struct session s;
 	int fd;
 
 	start_from_earliest(&s);
-	for (int i = 0; i < 3; i++)
+	for (int i = 0; i < 10; i++)
 		produce(0, 2);
 	fd = open(arena_printf(&node.world.arena, "%s/%020d.log", log_path(p->log), 0), O_WRONLY);
-	assert_int_equal(pwrite(fd, "x", 1, log_size_bytes(p->log) / 3 + pos_in_header), 1);
+	assert_int_equal(pwrite(fd, &byte, 1, log_size_bytes(p->log) / 10 + pos_in_header), 1);
 	close(fd);
 	assert_string_equal(fetch(&s), "0:0-1");
 	assert_int_equal(s.error, KERR_NONE);
@@ -492,12 +492,17 @@ static void check_damaged_header(int pos_in_header)
 
 static void records_before_a_damaged_magic_are_delivered(void **state UNUSED)
 {
-	check_damaged_header(16);
+	check_damaged_header(16, 'x');
 }
 
 static void damaged_base_offset_is_no_gap(void **state UNUSED)
 {
-	check_damaged_header(5);
+	check_damaged_header(5, 'x');
+}
+
+static void damaged_base_offset_within_the_log_is_no_gap(void **state UNUSED)
+{
+	check_damaged_header(7, 10);
 }
 
 static void reset_by_duration_begins_with_young_records(void **state UNUSED)
