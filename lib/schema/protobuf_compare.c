@@ -1,5 +1,8 @@
 #include "schema/protobuf_compare.h"
 
+#include "wire/base64.h"
+
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,6 +26,21 @@ static bool node_is_number(const struct json_node *json)
 	return json->type == JSON_INTEGER || json->type == JSON_REAL;
 }
 
+static bool node_is_bool(const struct json_node *json)
+{
+	return json->type == JSON_TRUE || json->type == JSON_FALSE;
+}
+
+/* What a singular field shows of an array's values. Any other node is returned as it is. */
+static const struct json_node *node_last(const struct json_node *json)
+{
+	if (json->type != JSON_ARRAY || json->count == 0)
+		return json;
+	for (json = json->first; json->next;)
+		json = json->next;
+	return json;
+}
+
 /* An integer with more significant digits than a double was not rounded: it must be equal. */
 static bool number_matches(const struct json_node *given, const struct json_node *stored)
 {
@@ -34,6 +52,57 @@ static bool number_matches(const struct json_node *given, const struct json_node
 	if (given->type == JSON_INTEGER && stored->type == JSON_INTEGER && len > DOUBLE_DIGITS_MAX)
 		return str_eq(given->text, stored->text);
 	return strtod(given->text.data, NULL) == strtod(stored->text.data, NULL);
+}
+
+/* An integer in two's complement, with or without quotes, or a boolean. */
+static bool integer_of(const struct json_node *json, uint64_t *out)
+{
+	char *end;
+
+	*out = json->type == JSON_TRUE;
+	if (str_is_null(json->text))
+		return node_is_bool(json);
+	errno = 0;
+	*out = strtoull(json->text.data, &end, 10);
+	return errno == 0 && json->text.len > 0 && end == json->text.data + json->text.len;
+}
+
+static bool integer_has_32_bits(uint64_t v)
+{
+	return (int64_t)v >= INT32_MIN && (int64_t)v <= UINT32_MAX;
+}
+
+/* The same bits as signed, unsigned or boolean. */
+static bool integer_matches(const struct json_node *given, const struct json_node *stored)
+{
+	uint64_t a, b;
+
+	if (!integer_of(given, &a) || !integer_of(stored, &b))
+		return false;
+	if (node_is_bool(given) || node_is_bool(stored))
+		return (a != 0) == (b != 0);
+	if (integer_has_32_bits(a) && integer_has_32_bits(b))
+		return (uint32_t)a == (uint32_t)b;
+	return a == b;
+}
+
+static bool string_is_base64_of(struct comparison *c, const struct json_node *encoded,
+				const struct json_node *plain)
+{
+	return encoded->type == JSON_STRING && plain->type == JSON_STRING &&
+	       str_is(encoded->text,
+		      base64_encode(&c->arena, plain->text.data, plain->text.len, NULL));
+}
+
+/* Is `given` the stored scalar as a field of a wire-compatible type shows it? */
+static bool retyped_matches(struct comparison *c, const struct protobuf_field *field,
+			    const struct json_node *given, const struct json_node *stored)
+{
+	switch (field->type) {
+	case PROTOBUF_STRING: return string_is_base64_of(c, given, stored);
+	case PROTOBUF_BYTES: return string_is_base64_of(c, stored, given);
+	default: return integer_matches(given, stored);
+	}
 }
 
 /* A name that the enum lacks matches any number that it lacks. */
@@ -125,8 +194,14 @@ static bool value_matches(struct comparison *c, const struct protobuf_field *fie
 {
 	const struct protobuf_named *type = field ? field->named : NULL;
 
+	if (field && (given->type != JSON_ARRAY || stored->type != JSON_ARRAY)) {
+		given = node_last(given);
+		stored = node_last(stored);
+	}
 	if (given->type == stored->type && !str_is_null(given->text) &&
 	    str_eq(given->text, stored->text))
+		return true;
+	if (field && retyped_matches(c, field, given, stored))
 		return true;
 	if (type && type->is_enum && !str_is_null(given->text) && !str_is_null(stored->text))
 		return enum_matches(type, given, stored);

@@ -660,6 +660,12 @@ static void edited_fields_are_refused(void **state)
 		{"{\"s\":\"a\"}", "CgFhEAU=", true},
 		{"{\"s\":\"a\",\"b\":true}", "CgFhEAU=", true},
 		{"{\"s\":\"a\",\"n\":5,\"x\":1}", "CgFhEAU=", true},
+		{"{\"s\":\"a\",\"n\":4294967301}", "CgFhEAU=", true},
+		{"{\"s\":\"a\",\"n\":\"hidden\"}", "CgFhEAU=", true},
+		{"{\"s\":\"a\",\"n\":null}", "CgFhEAU=", true},
+		{"{\"s\":[],\"n\":5}", "CgFhEAU=", true},
+		{"{\"b\":false}", "KAE=", true},
+		{"{\"b\":0}", "KAE=", true},
 		{"{}", "/w==", true},
 		{"{\"m\":{\"k\":{\"n\":5}}}", "IgcKAWsSAhAF", false},
 		{"{\"m\":{\"k\":{\"n\":6}}}", "IgcKAWsSAhAF", true},
@@ -686,6 +692,41 @@ static void edited_fields_are_refused(void **state)
 		result = write_as(PROTOBUF_DETAILS, proto, NULL, line);
 		if (!strstr(result, cases[i].is_edited ? "differs from" : "00"))
 			fail_msg("%s: %s", line, result);
+	}
+}
+
+/* The line of a record with `x` of one type, written with a schema in which it has another. */
+static const char *rewrite_as(const char *from, const char *to, const char *hex)
+{
+	char proto[128], line[256];
+
+	snprintf(proto, sizeof(proto), "syntax = 'proto3'; message M { %s x = 1; }", from);
+	snprintf(line, sizeof(line), "%s", read_as(PROTOBUF_DETAILS, proto, hex));
+	snprintf(proto, sizeof(proto), "syntax = 'proto3'; message M { %s x = 1; }", to);
+	return write_as(PROTOBUF_DETAILS, proto, NULL, line);
+}
+
+static void a_compatible_type_change_is_no_edit(void **state)
+{
+	static const struct {
+		const char *a, *b, *hex;
+	} cases[] = {
+		{"string", "bytes", "000a0161"},
+		{"string", "repeated string", "000a0161"},
+		{"bytes", "repeated string", "000a0161"},
+		{"string", "repeated string", "000a01610a0162"},
+		{"M", "repeated M", "000a020a00"},
+		{"int32", "bool", "000802"},
+		{"uint64", "bool", "000800"},
+		{"int32", "uint32", "0008ffffffffffffffffff01"},
+		{"int64", "uint64", "0008ffffffffffffffffff01"},
+		{"fixed32", "sfixed32", "000dffffffff"},
+	};
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+		assert_string_equal(rewrite_as(cases[i].a, cases[i].b, cases[i].hex), cases[i].hex);
+		assert_string_equal(rewrite_as(cases[i].b, cases[i].a, cases[i].hex), cases[i].hex);
 	}
 }
 
@@ -821,6 +862,7 @@ int main(void)
 		cmocka_unit_test(details_of_known_types),
 		cmocka_unit_test(data),
 		cmocka_unit_test(edited_fields_are_refused),
+		cmocka_unit_test(a_compatible_type_change_is_no_edit),
 		cmocka_unit_test(field_named_data),
 		cmocka_unit_test(schemas_that_confluent_accepts),
 		cmocka_unit_test(long_names_are_refused),
