@@ -364,6 +364,19 @@ bool protobuf_time_read(enum protobuf_form form, const char *text, struct protob
 
 /* ---- Paths -------------------------------------------------------------------------------- */
 
+bool protobuf_path_is_reversible(struct str path)
+{
+	for (size_t i = 0; i < path.len; i++) {
+		char c = path.data[i];
+
+		if (c == ',' || isupper((unsigned char)c))
+			return false;
+		if (c == '_' && (i + 1 == path.len || !islower((unsigned char)path.data[i + 1])))
+			return false;
+	}
+	return path.len > 0;
+}
+
 void protobuf_path_write(struct str path, struct out *text)
 {
 	bool is_upper = false;

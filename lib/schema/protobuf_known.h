@@ -29,7 +29,9 @@ struct protobuf_time {
 bool protobuf_time_write(enum protobuf_form form, struct protobuf_time t, struct out *text);
 bool protobuf_time_read(enum protobuf_form form, const char *text, struct protobuf_time *out);
 
-/* One path of a PROTOBUF_MASK: a.foo_bar is a.fooBar in JSON. */
+/* One path of a PROTOBUF_MASK: a.foo_bar is a.fooBar in JSON. A path that would not be read
+ * back as it is, such as line_1 or fooBar, is not reversible. */
+bool protobuf_path_is_reversible(struct str path);
 void protobuf_path_write(struct str path, struct out *text);
 void protobuf_path_read(struct str text, struct out *path);
 

@@ -618,7 +618,8 @@ static bool mask_write(struct printer *p, const struct content *c)
 	struct out text;
 
 	for (size_t i = 0; i < c->count; i++) {
-		if (c->fields[i].type != WIRE_LEN || c->fields[i].number != 1)
+		if (c->fields[i].type != WIRE_LEN || c->fields[i].number != 1 ||
+		    !protobuf_path_is_reversible(slice_str(c->fields[i].bytes)))
 			return false;
 	}
 	out_init(&text, SIZE_MAX / 2);

@@ -649,13 +649,22 @@ static int write_any_json(struct writer *w, const struct protobuf_named *type,
 static int write_form(struct writer *w, const struct protobuf_named *type,
 		      const struct json_node *json)
 {
+	/* As the reader shows a mask or a time that no string represents. */
+	bool has_fields = json->type == JSON_OBJECT && json->count > 0;
+
 	switch (type->form) {
 	case PROTOBUF_ONLY: return write_field(w, &type->fields[0], json);
 	case PROTOBUF_VALUE: return write_any_json(w, type, json);
 	case PROTOBUF_ANY: return write_any(w, json);
-	case PROTOBUF_MASK: return write_mask(w, json);
+	case PROTOBUF_MASK:
+		if (has_fields)
+			break;
+		return write_mask(w, json);
 	case PROTOBUF_TIMESTAMP:
-	case PROTOBUF_DURATION: return write_time(w, type, json);
+	case PROTOBUF_DURATION:
+		if (has_fields)
+			break;
+		return write_time(w, type, json);
 	case PROTOBUF_FIELDS: break;
 	}
 	return write_fields(w, type, json, false);

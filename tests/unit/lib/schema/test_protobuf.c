@@ -471,6 +471,24 @@ static void known_types(void **state)
 	assert_string_equal(read_hex(KNOWN("google.protobuf.Timestamp"), "00"), "{}");
 }
 
+static void known_types_without_a_string_are_shown_by_fields(void **state)
+{
+	static const char mask[] = KNOWN("google.protobuf.FieldMask");
+
+	(void)state;
+	assert_both(mask, "{\"x\":{\"paths\":[\"line_1\"]}}", "000a080a066c696e655f31");
+	assert_both(mask, "{\"x\":{\"paths\":[\"aB\"]}}", "000a040a026142");
+	assert_both(mask, "{\"x\":{\"paths\":[\"a_\"]}}", "000a040a02615f");
+	assert_both(mask, "{\"x\":{\"paths\":[\"a,b\"]}}", "000a050a03612c62");
+	assert_both(mask, "{\"x\":{\"paths\":[\"\"]}}", "000a020a00");
+	assert_both(mask, "{\"x\":\"\"}", "000a00");
+	assert_both(KNOWN("google.protobuf.Timestamp"),
+		    "{\"x\":{\"seconds\":\"4398046511104\",\"nanos\":0}}",
+		    "000a080880808080808001");
+	assert_both(KNOWN("google.protobuf.Duration"), "{\"x\":{\"seconds\":\"1\",\"nanos\":-1}}",
+		    "000a0d080110ffffffffffffffffff01");
+}
+
 static void any(void **state)
 {
 	static const char proto[] =
@@ -854,6 +872,7 @@ int main(void)
 		cmocka_unit_test(what_does_not_fit),
 		cmocka_unit_test(unknown_fields),
 		cmocka_unit_test(known_types),
+		cmocka_unit_test(known_types_without_a_string_are_shown_by_fields),
 		cmocka_unit_test(any),
 		cmocka_unit_test(times_that_are_none),
 		cmocka_unit_test(details),
