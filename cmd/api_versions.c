@@ -21,15 +21,24 @@ struct api_versions_args {
 
 static const struct opt api_versions_opts[] = {OPTS_CLUSTER, OPTS_ADMIN, OPTS_OUTPUT, OPT_END};
 
+static const struct example api_versions_examples[] = {
+	{"kavka api-versions -b localhost:9092", "what each broker of a cluster understands"},
+	{"kavka api-versions --json", "the same for a program"},
+	{0},
+};
+
 const struct command cmd_api_versions = {
 	.name = "api-versions",
 	.alias = "kafka-broker-api-versions",
+	.java_class = "BrokerApiVersionsCommand",
 	.dialect = JOPT,
 	.summary = "show the requests that brokers understand",
 	.intro = "This tool helps to retrieve broker version information.",
 	.opts = api_versions_opts,
 	.args_size = sizeof(struct api_versions_args),
 	.run = api_versions_run,
+	.section = SECTION_CLUSTER,
+	.examples = api_versions_examples,
 };
 
 static const struct api_versions_response_api_version *

@@ -44,11 +44,28 @@ static const struct opt broker_opts[] = {
 	OPT_END,
 };
 
+static const struct example broker_examples[] = {
+	{"kavka broker", "a broker of its own on localhost:9092"},
+	{"kavka broker --data /var/lib/kavka --listen :9092", "its data directory and port"},
+	{"kavka broker server.properties", "with the file that Apache's broker takes"},
+	{0},
+};
+
+static const struct opt_group broker_opt_groups[] = {
+	{"Where", "listen advertise data node-id"},
+	{"How", "override daemon metrics log-format"},
+	{0},
+};
+
 const struct command cmd_broker = {
 	.name = "broker", .alias = "kafka-server-start", .dialect = JOPT,
+	.java_class = "Kafka",
 	.summary = "run a broker", .words = "[server.properties]",
 	.complete_words = COMPLETE_FILE, .opts = broker_opts,
 	.args_size = sizeof(struct broker_args), .run = broker_run,
+	.section = SECTION_SERVERS,
+	.examples = broker_examples,
+	.opt_groups = broker_opt_groups,
 };
 
 #define OVERRIDES_OWN_MAX 4

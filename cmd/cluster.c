@@ -84,16 +84,26 @@ static const struct command *const cluster_subs[] = {
 	NULL,
 };
 
+static const struct example cluster_examples[] = {
+	{"kavka cluster list-endpoints", "the brokers and their addresses"},
+	{"kavka cluster cluster-id", "the id of the cluster"},
+	{"kavka cluster unregister --id 4", "forget a broker that will not come back"},
+	{0},
+};
+
 const struct command cmd_cluster = {
 	.name = "cluster",
 	.also = "brokers nodes",
 	.alias = "kafka-cluster",
+	.java_class = "ClusterTool",
 	.dialect = ARGPARSE,
 	.summary = "show the id and the nodes of a cluster, or forget a broker",
 	.opts = no_opts,
 	.args_size = 1,
 	.subs = cluster_subs,
 	.refuse = argparse_refuse,
+	.section = SECTION_CLUSTER,
+	.examples = cluster_examples,
 };
 
 /* ---- What all begin with ------------------------------------------------------------------ */

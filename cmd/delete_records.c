@@ -51,9 +51,22 @@ static const struct opt delete_records_opts[] = {
 	OPT_END,
 };
 
+static const struct example delete_records_examples[] = {
+	{"kavka delete-records -t orders --before 2026-01-31", "all that is older than this day"},
+	{"kavka delete-records -t orders --before -7d --dry-run", "show what a week would leave"},
+	{"kavka delete-records --offset-json-file before.json", "up to the offsets in a file"},
+	{0},
+};
+
+static const struct opt_group delete_records_opt_groups[] = {
+	{"What to delete", "topic before offset-json-file dry-run"},
+	{0},
+};
+
 const struct command cmd_delete_records = {
 	.name = "delete-records",
 	.alias = "kafka-delete-records",
+	.java_class = "DeleteRecordsCommand",
 	.dialect = JOPT,
 	.summary = "delete the oldest records of partitions",
 	.intro = "This tool helps to delete records of the given partitions down to the specified "
@@ -61,6 +74,9 @@ const struct command cmd_delete_records = {
 	.opts = delete_records_opts,
 	.args_size = sizeof(struct delete_records_args),
 	.run = delete_records_run,
+	.section = SECTION_TOPICS,
+	.examples = delete_records_examples,
+	.opt_groups = delete_records_opt_groups,
 };
 
 /* ---- The file ----------------------------------------------------------------------------- */

@@ -52,9 +52,23 @@ static const struct opt elect_opts[] = {
 	OPT_END,
 };
 
+static const struct example elect_examples[] = {
+	{"kavka elect --election-type preferred --all-topic-partitions",
+	 "lead where it was planned"},
+	{"kavka elect --election-type unclean -t orders --partition 0",
+	 "go on with a replica that may lack records"},
+	{0},
+};
+
+static const struct opt_group elect_opt_groups[] = {
+	{"Elections", "election-type all-topic-partitions topic partition path-to-json-file"},
+	{0},
+};
+
 const struct command cmd_elect = {
 	.name = "elect",
 	.alias = "kafka-leader-election",
+	.java_class = "LeaderElectionCommand",
 	.dialect = JOPT,
 	.summary = "have leaders of partitions elected",
 	.intro = "This tool attempts to elect a new leader for a set of topic partitions. The type "
@@ -63,6 +77,9 @@ const struct command cmd_elect = {
 	.args_size = sizeof(struct elect_args),
 	.run = elect_run,
 	.refuse = elect_refuse,
+	.section = SECTION_TOPICS,
+	.examples = elect_examples,
+	.opt_groups = elect_opt_groups,
 };
 
 struct elect_item {

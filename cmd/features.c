@@ -116,15 +116,24 @@ static const struct command *const features_subs[] = {
 	NULL,
 };
 
+static const struct example features_examples[] = {
+	{"kavka features describe", "what is supported, and what is used"},
+	{"kavka features upgrade --release-version 4.4", "use what a release brings"},
+	{0},
+};
+
 const struct command cmd_features = {
 	.name = "features",
 	.alias = "kafka-features",
+	.java_class = "FeatureCommand",
 	.dialect = ARGPARSE,
 	.summary = "show, raise and lower the levels of a cluster's features",
 	.opts = features_opts,
 	.args_size = sizeof(struct features_args),
 	.subs = features_subs,
 	.refuse = features_refuse,
+	.section = SECTION_CLUSTER,
+	.examples = features_examples,
 };
 
 static int features_refuse(const struct run *run, const struct err *err)

@@ -36,15 +36,31 @@ static const struct opt log_dirs_opts[] = {
 	OPT_END,
 };
 
+static const struct example log_dirs_examples[] = {
+	{"kavka log-dirs --describe", "all replicas with their sizes"},
+	{"kavka log-dirs --describe --topic-list orders", "those of a topic"},
+	{"kavka log-dirs --describe --broker-list 1 --output table", "those of a broker"},
+	{0},
+};
+
+static const struct opt_group log_dirs_opt_groups[] = {
+	{"Directories", "describe topic-list broker-list"},
+	{0},
+};
+
 const struct command cmd_log_dirs = {
 	.name = "log-dirs",
 	.alias = "kafka-log-dirs",
+	.java_class = "LogDirsCommand",
 	.dialect = JOPT,
 	.summary = "show how much lies in the directories of brokers",
 	.intro = "This tool helps to query log directory usage on the specified brokers.",
 	.opts = log_dirs_opts,
 	.args_size = sizeof(struct log_dirs_args),
 	.run = log_dirs_run,
+	.section = SECTION_TOPICS,
+	.examples = log_dirs_examples,
+	.opt_groups = log_dirs_opt_groups,
 };
 
 struct log_dirs {

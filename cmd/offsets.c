@@ -58,9 +58,22 @@ static const struct verb offsets_verbs[] = {
 	{0},
 };
 
+static const struct example offsets_examples[] = {
+	{"kavka offsets orders", "the end of each partition"},
+	{"kavka offsets orders --time earliest", "the oldest record of each partition"},
+	{"kavka offsets orders --count", "how many records there are"},
+	{0},
+};
+
+static const struct opt_group offsets_opt_groups[] = {
+	{"Offsets", "topic time count partitions topic-partitions exclude-internal-topics"},
+	{0},
+};
+
 const struct command cmd_offsets = {
 	.name = "offsets",
 	.alias = "kafka-get-offsets",
+	.java_class = "GetOffsetShell",
 	.verbs = offsets_verbs,
 	.dialect = JOPT,
 	.summary = "show offsets of partitions",
@@ -69,6 +82,9 @@ const struct command cmd_offsets = {
 	.args_size = sizeof(struct offsets_args),
 	.run = offsets_run,
 	.refuse = offsets_refuse,
+	.section = SECTION_TOPICS,
+	.examples = offsets_examples,
+	.opt_groups = offsets_opt_groups,
 };
 
 /* ---- What is asked for -------------------------------------------------------------------- */

@@ -79,9 +79,18 @@ static const struct command *const profile_subs[] = {
 
 static const struct opt profile_opts[] = {OPT_END};
 
+static const struct example profile_examples[] = {
+	{"kavka profile add work -b broker1:9092", "name a cluster"},
+	{"kavka profile use work", "all commands ask this one from now on"},
+	{"kavka topics list --profile work", "only this command"},
+	{0},
+};
+
 const struct command cmd_profile = {
 	.name = "profile", .summary = "name clusters with their addresses and credentials",
 	.opts = profile_opts, .args_size = sizeof(struct profile_args), .subs = profile_subs,
+	.section = SECTION_GENERAL,
+	.examples = profile_examples,
 };
 
 /* ---- Helpers ------------------------------------------------------------------------------ */

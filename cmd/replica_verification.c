@@ -54,15 +54,31 @@ static const struct opt verification_opts[] = {
 	OPT_END,
 };
 
+static const struct example replica_verification_examples[] = {
+	{"kavka replica-verification --once", "compare all records that there are now"},
+	{"kavka replica-verification --topics-include orders", "those that come, until Ctrl-C"},
+	{0},
+};
+
+static const struct opt_group replica_verification_opt_groups[] = {
+	{"What to compare", "topics-include once time"},
+	{"How", "report-interval-ms fetch-size max-wait-ms"},
+	{0},
+};
+
 const struct command cmd_replica_verification = {
 	.name = "replica-verification",
 	.alias = "kafka-replica-verification",
+	.java_class = "ReplicaVerificationTool",
 	.dialect = JOPT,
 	.summary = "check that all replicas of partitions are alike",
 	.intro = "Validate that all replicas for a set of topics have the same data.",
 	.opts = verification_opts,
 	.args_size = sizeof(struct verification_args),
 	.run = verification_run,
+	.section = SECTION_TOPICS,
+	.examples = replica_verification_examples,
+	.opt_groups = replica_verification_opt_groups,
 };
 
 /* What one broker has of a partition, in this round. */

@@ -36,6 +36,17 @@ static const struct opt stop_opts[] = {
 	OPT_END,
 };
 
+static const struct example stop_examples[] = {
+	{"kavka stop", "end all brokers of this machine"},
+	{"kavka stop --node-id 2", "end one of them"},
+	{0},
+};
+
+static const struct opt_group stop_opt_groups[] = {
+	{"Which", "node-id process-role"},
+	{0},
+};
+
 const struct command cmd_stop = {
 	.name = "stop",
 	.alias = "kafka-server-stop",
@@ -44,6 +55,9 @@ const struct command cmd_stop = {
 	.opts = stop_opts,
 	.args_size = sizeof(struct stop_args),
 	.run = stop_run,
+	.section = SECTION_SERVERS,
+	.examples = stop_examples,
+	.opt_groups = stop_opt_groups,
 };
 
 /* ---- Processes ------------------------------------------------------------------------------- */

@@ -92,10 +92,20 @@ static const struct command *const storage_subs[] = {
 	&storage_depends_command, &storage_random_command, NULL,
 };
 
+static const struct example storage_examples[] = {
+	{"kavka storage random-uuid", "an id for a new cluster"},
+	{"kavka storage format -t ID -c server.properties --standalone", "prepare a node's disks"},
+	{"kavka storage info -c server.properties", "what its directories hold"},
+	{0},
+};
+
 const struct command cmd_storage = {
 	.name = "storage", .alias = "kafka-storage", .dialect = ARGPARSE,
+	.java_class = "StorageTool",
 	.summary = "format and inspect the directories of a broker",
 	.opts = no_opts, .args_size = 1, .subs = storage_subs,
+	.section = SECTION_SERVERS,
+	.examples = storage_examples,
 };
 
 static void storage_print_line(void *ctx, const char *line)

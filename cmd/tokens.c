@@ -56,9 +56,24 @@ static const struct verb tokens_verbs[] = {
 	{0},
 };
 
+static const struct example tokens_examples[] = {
+	{"kavka tokens create", "a password for a while, for a program of yours"},
+	{"kavka tokens list", "those that you have"},
+	{"kavka tokens expire --hmac SECRET", "end one"},
+	{0},
+};
+
+static const struct opt_group tokens_opt_groups[] = {
+	{"Tokens", "create renew expire describe"},
+	{"Which", "hmac owner-principal renewer-principal"},
+	{"Times", "max-life-time-period renew-time-period expiry-time-period"},
+	{0},
+};
+
 const struct command cmd_tokens = {
 	.name = "tokens",
 	.alias = "kafka-delegation-tokens",
+	.java_class = "DelegationTokenCommand",
 	.verbs = tokens_verbs,
 	.dialect = JOPT,
 	.summary = "passwords for a while: create, renew, end or list them",
@@ -66,6 +81,9 @@ const struct command cmd_tokens = {
 	.opts = tokens_opts,
 	.args_size = sizeof(struct tokens_args),
 	.run = tokens_run,
+	.section = SECTION_CLUSTER,
+	.examples = tokens_examples,
+	.opt_groups = tokens_opt_groups,
 };
 
 struct tokens {

@@ -73,9 +73,28 @@ static const struct verb acls_verbs[] = {
 	{0},
 };
 
+static const struct example acls_examples[] = {
+	{"kavka acls list orders", "who may do what with a topic"},
+	{"kavka acls add orders --allow-principal User:alice --producer", "alice may write"},
+	{"kavka acls add orders --allow-principal User:bob --consumer -g billing",
+	 "bob may read, in this group"},
+	{0},
+};
+
+static const struct opt_group acls_opt_groups[] = {
+	{"What to do", "list add remove force"},
+	{"Whose ACLs", "topic group cluster transactional-id delegation-token user-principal "
+		       "resource-pattern-type"},
+	{"Who may do what",
+	 "operation allow-principal deny-principal allow-host deny-host principal producer "
+	 "consumer idempotent"},
+	{0},
+};
+
 const struct command cmd_acls = {
 	.name = "acls",
 	.alias = "kafka-acls",
+	.java_class = "AclCommand",
 	.also = "acl",
 	.verbs = acls_verbs,
 	.dialect = JOPT,
@@ -84,6 +103,9 @@ const struct command cmd_acls = {
 	.opts = acls_opts,
 	.args_size = sizeof(struct acls_args),
 	.run = acls_run,
+	.section = SECTION_CLUSTER,
+	.examples = acls_examples,
+	.opt_groups = acls_opt_groups,
 };
 
 struct acls {

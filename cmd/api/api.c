@@ -57,6 +57,19 @@ static const struct opt api_opts[] = {
 	OPT_END,
 };
 
+static const struct example api_examples[] = {
+	{"kavka api Metadata", "ask, with all fields at their defaults"},
+	{"kavka api ListGroups '{\"StatesFilter\": [\"Empty\"]}'", "ask with some fields"},
+	{"kavka api Metadata --template", "a request to fill in"},
+	{0},
+};
+
+static const struct opt_group api_opt_groups[] = {
+	{"Requests", "list template schema response version hex decode"},
+	{"Whom to ask", "broker controller leader coordinator transaction-coordinator"},
+	{0},
+};
+
 const struct command cmd_api = {
 	.name = "api",
 	.dialect = JOPT,
@@ -66,6 +79,9 @@ const struct command cmd_api = {
 	.run = api_run,
 	.words = "[request [json | -]]",
 	.complete_words = COMPLETE_REQUEST,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = api_examples,
+	.opt_groups = api_opt_groups,
 };
 
 /* ---- What is asked ------------------------------------------------------------------------ */

@@ -67,6 +67,23 @@ static const struct opt cat_opts[] = {
 	OPT_END,
 };
 
+static const struct example cat_examples[] = {
+	{"kavka cat data/orders-0", "print the records of a partition"},
+	{"kavka cat data -t orders -o 100 -c 10", "ten records from offset 100 on"},
+	{"kavka cat data/orders-0 --json --grep error", "those with a word in them, as JSON"},
+	{0},
+};
+
+static const struct opt_group cat_opt_groups[] = {
+	{"What to read", "topic partition offset max-messages until grep grep-key isolation-level"},
+	{"How to print it", "json format output"},
+	{"Keys and values",
+	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
+	 "registry-timeout-ms value-deserializer key-deserializer"},
+	{"Formatters of Apache's tool", "formatter formatter-property"},
+	{0},
+};
+
 const struct command cmd_cat = {
 	.name = "cat",
 	.dialect = JOPT,
@@ -76,6 +93,9 @@ const struct command cmd_cat = {
 	.opts = cat_opts,
 	.args_size = sizeof(struct cat_args),
 	.run = cat_run,
+	.section = SECTION_RECORDS,
+	.examples = cat_examples,
+	.opt_groups = cat_opt_groups,
 };
 
 /* ---- Places -----------------------------------------------------------------------------------

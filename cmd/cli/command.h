@@ -1,10 +1,14 @@
 /* Commands and their option tables: the one place where a command's options are written down.
  *
- * A command is one `struct command`: its names, its table of options and its function. The table is
- * read by the parser (opt.c), the help texts (help.c), the manual (man.c) and the completions
- * (complete.c). main.c lists the commands; frame.c finds the one that was called, by
+ * A command is one `struct command`: its names, its table of options, its examples and its
+ * function. The table is read by the parser (opt.c), the help texts (help_text.c), the manual
+ * (man.c) and the completions (complete.c). frame.c finds the command that was called, by
  * `kavka NAME ...` or through a link with Apache's name, parses its options into a struct of the
  * command's own and runs it.
+ *
+ * A new command is a file or folder in cmd/, a row in cmd/commands.def, man/kavka-NAME.1.in and a
+ * test file. Its help, completions and links are derived from the struct. Only the web UI needs
+ * more: it runs nothing that is not in its allow-list, cmd/web/commands.def.
  *
  * Under Apache's name (`run->is_apache`) a command speaks as Apache's tool does: same texts, same
  * streams, same exit codes. Under kavka's name it says errors in one line on stderr and its exit
@@ -89,9 +93,35 @@ struct verb {
 	const char *object;		/* the option that words behind it belong to, NULL: none */
 };
 
+/* An example at the top of a command's help. tests/examples runs all of them. */
+struct example {
+	const char *line;		/* as it is typed; NULL ends a table */
+	const char *comment;
+};
+
+/* Options that the help lists under one title. */
+struct opt_group {
+	const char *title;		/* NULL ends a table */
+	const char *options;		/* long names, separated by blanks, the most used first */
+};
+
+/* The heading under which `kavka help` lists a command. */
+enum section {
+	SECTION_NONE,		/* not listed: subcommands, and `kavka complete` */
+	SECTION_RECORDS,
+	SECTION_TOPICS,
+	SECTION_GROUPS,
+	SECTION_CLUSTER,
+	SECTION_SERVERS,
+	SECTION_DIAGNOSTICS,
+	SECTION_GENERAL,
+	SECTION_COUNT,
+};
+
 struct command {
 	const char *name;		/* as in `kavka NAME` */
 	const char *alias;		/* Apache's name of it, NULL: none */
+	const char *java_class;		/* of that tool, unqualified, for kafka-run-class */
 	/* More of Apache's tools whose work it does, NULL-terminated. Each has a table of its own
 	 * and is found by its alias only. */
 	const struct command *const *aliases;
@@ -99,6 +129,10 @@ struct command {
 	const struct verb *verbs;	/* ended by a row of zeros; NULL: none */
 	enum dialect dialect;
 	const char *summary;		/* one line, lower case */
+	enum section section;
+	const struct example *examples;	/* NULL: none */
+	/* The most used first: a terminal shows one screen. Options in no group follow. */
+	const struct opt_group *opt_groups;
 	const char *intro;		/* Apache's sentence above the help */
 	const char *intro_bare; /* the same when there is no argument at all, if it differs */
 	const char *words; /* what stands behind the options in usage, NULL: no words */
@@ -154,6 +188,8 @@ int frame_main(const struct command *const *table, int argc, char **argv);
 const struct command *command_find(const char *name);
 const struct command *command_find_alias(const char *name);
 const struct command *command_find_sub(const struct command *command, const char *name);
+/* By the Java class of Apache's tool, in any package; NULL if there is none. */
+const struct command *command_find_class(const char *class);
 
 /* ---- opt.c ------------------------------------------------------------------------------- */
 

@@ -4,6 +4,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/cli/version.h"
 
+#include "base/buf.h"
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/say.h"
@@ -29,18 +30,19 @@ const struct command *command_find(const char *name)
 	return NULL;
 }
 
-static const struct command *alias_in(const struct command *const *table, const char *name,
-				      size_t len)
+/* The command, subcommand or alias whose Java class or Apache name is `name`. */
+static const struct command *apache_tool_in(const struct command *const *table, struct str name,
+					    bool is_class)
 {
 	for (unsigned i = 0; table && table[i]; i++) {
-		const char *alias = table[i]->alias;
+		const char *own = is_class ? table[i]->java_class : table[i]->alias;
 		const struct command *sub;
 
-		if (alias && strlen(alias) == len && memcmp(alias, name, len) == 0)
+		if (own && str_is(name, own))
 			return table[i];
-		sub = alias_in(table[i]->subs, name, len);
+		sub = apache_tool_in(table[i]->subs, name, is_class);
 		if (!sub)
-			sub = alias_in(table[i]->aliases, name, len);
+			sub = apache_tool_in(table[i]->aliases, name, is_class);
 		if (sub)
 			return sub;
 	}
@@ -49,11 +51,18 @@ static const struct command *alias_in(const struct command *const *table, const 
 
 const struct command *command_find_alias(const char *name)
 {
-	size_t len = strlen(name);
+	struct str alias = str_of(name);
 
-	if (len > 3 && strcmp(name + len - 3, ".sh") == 0)
-		len -= 3;
-	return alias_in(commands, name, len);
+	if (alias.len > 3 && strcmp(name + alias.len - 3, ".sh") == 0)
+		alias.len -= 3;
+	return apache_tool_in(commands, alias, false);
+}
+
+const struct command *command_find_class(const char *class)
+{
+	const char *dot = strrchr(class, '.');
+
+	return apache_tool_in(commands, str_of(dot ? dot + 1 : class), true);
 }
 
 const struct command *command_find_sub(const struct command *command, const char *name)

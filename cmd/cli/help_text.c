@@ -1,8 +1,7 @@
 /* The help of a command. Under Apache's name it is what Apache's tool has: all options in the order
- * of their names. Under kavka's it begins with examples, and the options stand by what they are for
- * (guide.h); at a terminal the first screen has the most used ones. */
+ * of their names. Under kavka's it begins with examples, and the options are listed by group;
+ * at a terminal the first screen has the most used ones. */
 #include "cmd/cli/command.h"
-#include "cmd/cli/guide.h"
 
 #include "base/buf.h"
 #include "base/mem.h"
@@ -133,10 +132,18 @@ static void help_write_sorted(struct out *out, const struct command *c, unsigned
 
 /* ---- Under kavka's own names --------------------------------------------------------------- */
 
-static bool help_is_in(const struct guide_task *tasks, const char *name)
+/* Options that many commands share, listed after a command's own groups. */
+static const struct opt_group shared_groups[] = {
+	{"Output", "output json quiet"},
+	{"Connection",
+	 "bootstrap-server bootstrap-controller profile command-config command-property"},
+	{0},
+};
+
+static bool help_is_in(const struct opt_group *groups, const char *name)
 {
-	for (; tasks && tasks->title; tasks++)
-		if (word_in(tasks->options, name, strlen(name)))
+	for (; groups && groups->title; groups++)
+		if (word_in(groups->options, name, strlen(name)))
 			return true;
 	return false;
 }
@@ -148,19 +155,19 @@ static void help_write_title(struct out *out, const char *title, bool *is_begun)
 	*is_begun = true;
 }
 
-static void help_write_task(struct out *out, const struct command *c, const struct guide_task *task,
-			    unsigned head_width, unsigned width)
+static void help_write_group(struct out *out, const struct command *c,
+			     const struct opt_group *group, unsigned head_width, unsigned width)
 {
 	bool is_begun = false;
 
-	for (const char *name = task->options; *name;) {
+	for (const char *name = group->options; *name;) {
 		size_t len = strcspn(name, " ");
 
 		for (const struct opt *o = c->opts; o->name; o++) {
 			if (!help_shows(o) || strlen(o->name) != len ||
 			    memcmp(o->name, name, len) != 0)
 				continue;
-			help_write_title(out, task->title, &is_begun);
+			help_write_title(out, group->title, &is_begun);
 			help_write_row(out, o, head_width, width);
 		}
 		name += len;
@@ -168,41 +175,37 @@ static void help_write_task(struct out *out, const struct command *c, const stru
 	}
 }
 
-/* By what they are for: the command's own tasks, what belongs to none, what all commands share. */
-static void help_write_tasks(struct out *out, const struct command *c, unsigned width)
+/* The command's own groups, then the options in no group, then the shared groups. */
+static void help_write_groups(struct out *out, const struct command *c, unsigned width)
 {
-	const struct guide *guide = guide_find(c);
-	const struct guide_task *tasks = guide ? guide->tasks : NULL;
 	unsigned head_width = help_head_width(c, HELP_OWN_HEAD_MAX);
 	bool is_begun = false;
 
-	for (const struct guide_task *t = tasks; t && t->title; t++)
-		help_write_task(out, c, t, head_width, width);
+	for (const struct opt_group *g = c->opt_groups; g && g->title; g++)
+		help_write_group(out, c, g, head_width, width);
 	for (const struct opt *o = c->opts; o->name; o++) {
-		if (!help_shows(o) || help_is_in(tasks, o->name) ||
-		    help_is_in(guide_shared, o->name))
+		if (!help_shows(o) || help_is_in(c->opt_groups, o->name) ||
+		    help_is_in(shared_groups, o->name))
 			continue;
 		help_write_title(out, "Options", &is_begun);
 		help_write_row(out, o, head_width, width);
 	}
-	for (const struct guide_task *t = guide_shared; t->title; t++)
-		help_write_task(out, c, t, head_width, width);
+	for (const struct opt_group *g = shared_groups; g->title; g++)
+		help_write_group(out, c, g, head_width, width);
 	out_text(out, "\nHelp:\n");
 	help_write_frame_rows(out, c, head_width, width);
 }
 
 static void help_write_examples(struct out *out, const struct command *c)
 {
-	const struct guide *guide = guide_find(c);
 	unsigned width = 0;
 
-	if (!guide)
+	if (!c->examples)
 		return;
-	for (unsigned i = 0; i < GUIDE_EXAMPLES_MAX && guide->examples[i].line; i++)
-		width = MAX(width, (unsigned)strlen(guide->examples[i].line));
-	for (unsigned i = 0; i < GUIDE_EXAMPLES_MAX && guide->examples[i].line; i++)
-		out_printf(out, "  %-*s  # %s\n", (int)width, guide->examples[i].line,
-			   guide->examples[i].what);
+	for (const struct example *e = c->examples; e->line; e++)
+		width = MAX(width, (unsigned)strlen(e->line));
+	for (const struct example *e = c->examples; e->line; e++)
+		out_printf(out, "  %-*s  # %s\n", (int)width, e->line, e->comment);
 	out_byte(out, '\n');
 }
 
@@ -232,7 +235,7 @@ static void help_write_rows(struct out *out, const char *name, const struct comm
 			    unsigned width)
 {
 	if (help_is_own(name))
-		help_write_tasks(out, c, width);
+		help_write_groups(out, c, width);
 	else
 		help_write_sorted(out, c, width);
 }
@@ -283,7 +286,7 @@ static void help_write_foot(struct out *out, const char *name, const struct comm
 {
 	out_printf(out, "%sMore: kavka help %s %s%s\n", c->subs ? "" : "\n",
 		   name + strlen("kavka "), c->subs ? "<subcommand>" : "--all",
-		   opt_has(c, "bootstrap-server") ? "   The cluster: -b host:port" : "");
+		   opt_has(c, "bootstrap-server") ? "   Connect with: -b host:port" : "");
 }
 
 /* As many whole rows as the first screen takes. */

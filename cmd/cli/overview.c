@@ -14,19 +14,14 @@
 
 #define HELP_TEMPLATE_BYTES_MAX (1 << 20)
 
-/* What people come for, and the commands for it. A command that is in none stands below them. */
-static const struct {
-	const char *title, *names;
-} overview_groups[] = {
-	{"Records", "producer consumer share-consumer copy cat"},
-	{"Topics and their partitions", "topics offsets delete-records configs reassign log-dirs "
-	 "elect replica-verification"},
-	{"Groups and transactions", "groups streams-reset transactions"},
-	{"The cluster", "api-versions cluster quorum features acls users tokens client-metrics "
-	 "registry"},
-	{"Servers", "broker stop storage lab"},
-	{"Finding out", "top web doctor trace api dump metadata-shell perf verify"},
-	{"This program", "profile help"},
+static const char *const section_titles[SECTION_COUNT] = {
+	[SECTION_RECORDS] = "Records",
+	[SECTION_TOPICS] = "Topics and partitions",
+	[SECTION_GROUPS] = "Groups and transactions",
+	[SECTION_CLUSTER] = "Cluster administration",
+	[SECTION_SERVERS] = "Servers",
+	[SECTION_DIAGNOSTICS] = "Monitoring and diagnostics",
+	[SECTION_GENERAL] = "General",
 };
 
 static void overview_aliases(struct out *out, const struct command *const *table,
@@ -55,34 +50,6 @@ static void overview_row(struct out *out, const struct command *c, int width)
 	out_text(out, *before == ',' ? ")\n" : "\n");
 }
 
-static bool overview_has(const char *name)
-{
-	for (unsigned g = 0; g < ARRAY_LEN(overview_groups); g++)
-		if (word_in(overview_groups[g].names, name, strlen(name)))
-			return true;
-	return false;
-}
-
-/* The title, and below it the commands that are there; nothing if none is. `names` NULL: those of
- * no group. */
-static void overview_group(struct out *out, const char *title, const char *names, int width)
-{
-	bool is_begun = false;
-
-	for (unsigned i = 0; commands[i]; i++) {
-		const char *name = commands[i]->name;
-
-		/* It answers shells, not people. */
-		if (commands[i] == &cmd_complete ||
-		    (names ? !word_in(names, name, strlen(name)) : overview_has(name)))
-			continue;
-		if (!is_begun)
-			out_printf(out, "\n%s:\n", title);
-		is_begun = true;
-		overview_row(out, commands[i], width);
-	}
-}
-
 void help_write_overview(struct out *out)
 {
 	unsigned width = 0;
@@ -91,13 +58,16 @@ void help_write_overview(struct out *out)
 		width = MAX(width, (unsigned)strlen(commands[i]->name));
 	out_text(out, "kavka: Apache Kafka's tools and broker in one program\n\n"
 		 "Usage: kavka <command> [options]\n");
-	for (unsigned g = 0; g < ARRAY_LEN(overview_groups); g++)
-		overview_group(out, overview_groups[g].title, overview_groups[g].names, (int)width);
-	overview_group(out, "More", NULL, (int)width);
-	out_text(out, "\nkavka help <command> shows the options of one, `man kavka-<command>` "
-		 "its manual.\nThe server is -b (--bootstrap-server), else "
-		 "$KAVKA_BOOTSTRAP_SERVERS, else the current\n"
-		 "profile (kavka profile), else localhost:9092.\n");
+	for (enum section s = SECTION_NONE + 1; s < SECTION_COUNT; s++) {
+		out_printf(out, "\n%s:\n", section_titles[s]);
+		for (unsigned i = 0; commands[i]; i++)
+			if (commands[i]->section == s)
+				overview_row(out, commands[i], (int)width);
+	}
+	out_text(out, "\nkavka help <command> shows a command's options, `man kavka-<command>` "
+		 "its manual.\nThe bootstrap servers come from -b (--bootstrap-server), then\n"
+		 "$KAVKA_BOOTSTRAP_SERVERS, then the current profile (kavka profile), then\n"
+		 "localhost:9092.\n");
 }
 
 struct help_args {
@@ -298,4 +268,5 @@ const struct command cmd_help = {
 	.name = "help", .summary = "show the commands, or the options of one",
 	.words = "[command [subcommand]]", .opts = help_opts, .args_size = sizeof(struct help_args),
 	.run = help_run,
+	.section = SECTION_GENERAL,
 };

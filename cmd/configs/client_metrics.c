@@ -52,9 +52,23 @@ static const struct verb client_metrics_verbs[] = {
 	{0},
 };
 
+static const struct example client_metrics_examples[] = {
+	{"kavka client-metrics list", "the names of all subscriptions"},
+	{"kavka client-metrics create slow --metrics org.apache.kafka.producer. --interval 30000",
+	 "what producers measure, each half minute"},
+	{"kavka client-metrics delete slow", "no longer"},
+	{0},
+};
+
+static const struct opt_group client_metrics_opt_groups[] = {
+	{"Subscriptions", "name list describe alter delete metrics interval match generate-name"},
+	{0},
+};
+
 const struct command cmd_client_metrics = {
 	.name = "client-metrics",
 	.alias = "kafka-client-metrics",
+	.java_class = "ClientMetricsCommand",
 	.verbs = client_metrics_verbs,
 	.dialect = JOPT,
 	.summary = "choose which metrics clients send to the brokers",
@@ -63,6 +77,9 @@ const struct command cmd_client_metrics = {
 	.args_size = sizeof(struct client_metrics_args),
 	.run = client_metrics_run,
 	.refuse = client_metrics_refuse,
+	.section = SECTION_CLUSTER,
+	.examples = client_metrics_examples,
+	.opt_groups = client_metrics_opt_groups,
 };
 
 /* ---- What is wrong with the command line ----------------------------------------------------- */

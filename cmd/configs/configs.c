@@ -75,9 +75,26 @@ static const struct verb configs_verbs[] = {
 	{0},
 };
 
+static const struct example configs_examples[] = {
+	{"kavka configs describe orders", "the configs that a topic has of its own"},
+	{"kavka configs alter orders --add-config retention.ms=7d", "keep records for a week"},
+	{"kavka configs alter --user alice --add-config producer_byte_rate=1MB", "a quota"},
+	{0},
+};
+
+static const struct opt_group configs_opt_groups[] = {
+	{"Whose configs",
+	 "topic broker broker-defaults group user user-defaults client client-defaults ip "
+	 "ip-defaults client-metrics broker-logger entity-type entity-name entity-default"},
+	{"Reading and changing",
+	 "describe all non-default alter add-config delete-config add-config-file password-file"},
+	{0},
+};
+
 const struct command cmd_configs = {
 	.name = "configs",
 	.alias = "kafka-configs",
+	.java_class = "ConfigCommand",
 	.also = "config",
 	.verbs = configs_verbs,
 	.dialect = JOPT,
@@ -88,6 +105,9 @@ const struct command cmd_configs = {
 	.args_size = sizeof(struct configs_args),
 	.run = configs_run,
 	.refuse = configs_refuse,
+	.section = SECTION_TOPICS,
+	.examples = configs_examples,
+	.opt_groups = configs_opt_groups,
 };
 
 static int configs_check(const struct run *run, struct configs_args *args, struct err *err)

@@ -67,9 +67,30 @@ static const struct verb consumer_verbs[] = {
 	{0},
 };
 
+static const struct example consumer_examples[] = {
+	{"kavka consumer orders", "print new records as they come"},
+	{"kavka consumer orders --from-beginning --exit", "print all that is there, then end"},
+	{"kavka consumer orders --tail 10 --json", "the ten newest, as JSON"},
+	{0},
+};
+
+static const struct opt_group consumer_opt_groups[] = {
+	{"What to read",
+	 "topic from-beginning offset partition tail max-messages until exit grep grep-key group "
+	 "include timeout-ms isolation-level skip-message-on-error"},
+	{"How to print it", "json format pretty output null"},
+	{"Keys and values",
+	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
+	 "registry-timeout-ms value-deserializer key-deserializer"},
+	{"Formatters of Apache's tool",
+	 "formatter formatter-property formatter-config enable-systest-events"},
+	{0},
+};
+
 const struct command cmd_consumer = {
 	.name = "consumer",
 	.alias = "kafka-console-consumer",
+	.java_class = "ConsoleConsumer",
 	.also = "consume",
 	.verbs = consumer_verbs,
 	.dialect = JOPT,
@@ -79,6 +100,9 @@ const struct command cmd_consumer = {
 	.opts = consumer_opts,
 	.args_size = sizeof(struct consumer_args),
 	.run = consumer_run,
+	.section = SECTION_RECORDS,
+	.examples = consumer_examples,
+	.opt_groups = consumer_opt_groups,
 };
 
 /* What --output, --json and --format ask for, else --formatter. */

@@ -37,9 +37,30 @@ static const struct verb share_verbs[] = {
 	{0},
 };
 
+static const struct example share_consumer_examples[] = {
+	{"kavka share-consumer orders", "print records, each of which one member gets"},
+	{"kavka share-consumer orders -G workers --max-messages 1", "the next one for a script"},
+	{"kavka configs alter --group workers --add-config share.auto.offset.reset=earliest",
+	 "begin with what is there, before the group reads"},
+	{0},
+};
+
+static const struct opt_group share_consumer_opt_groups[] = {
+	{"What to read", "topic group max-messages timeout-ms"},
+	{"What becomes of records", "reject release reject-message-on-error"},
+	{"How to print it", "json format pretty output null"},
+	{"Keys and values",
+	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
+	 "registry-timeout-ms value-deserializer key-deserializer"},
+	{"Formatters of Apache's tool",
+	 "formatter formatter-property formatter-config enable-systest-events"},
+	{0},
+};
+
 const struct command cmd_share_consumer = {
 	.name = "share-consumer",
 	.alias = "kafka-console-share-consumer",
+	.java_class = "ConsoleShareConsumer",
 	.verbs = share_verbs,
 	.dialect = JOPT,
 	.summary = "print records that a share group hands out one by one",
@@ -48,4 +69,7 @@ const struct command cmd_share_consumer = {
 	.opts = share_opts,
 	.args_size = sizeof(struct consumer_args),
 	.run = consumer_run,
+	.section = SECTION_RECORDS,
+	.examples = share_consumer_examples,
+	.opt_groups = share_consumer_opt_groups,
 };

@@ -78,6 +78,21 @@ static const struct opt copy_opts[] = {
 	OPT_END,
 };
 
+static const struct example copy_examples[] = {
+	{"kavka copy orders clean", "what came since the last time, each record once"},
+	{"kavka copy orders clean --pipe 'jq -c .order' --follow", "read, process, write"},
+	{"kavka copy 'orders.*' %t --to other:9092", "topics into another cluster"},
+	{0},
+};
+
+static const struct opt_group copy_opt_groups[] = {
+	{"Which records", "offset until follow max-messages grep grep-key"},
+	{"Through a command", "pipe json format"},
+	{"Where to", "to-bootstrap-server to-config to-profile"},
+	{"How", "group transaction-records"},
+	{0},
+};
+
 const struct command cmd_copy = {
 	.name = "copy",
 	.dialect = JOPT,
@@ -87,6 +102,9 @@ const struct command cmd_copy = {
 	.opts = copy_opts,
 	.args_size = sizeof(struct copy_args),
 	.run = copy_run,
+	.section = SECTION_RECORDS,
+	.examples = copy_examples,
+	.opt_groups = copy_opt_groups,
 };
 
 /* ---- Options --------------------------------------------------------------------------------- */

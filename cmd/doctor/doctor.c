@@ -29,6 +29,18 @@ static const struct opt doctor_opts[] = {
 	OPT_END,
 };
 
+static const struct example doctor_examples[] = {
+	{"kavka doctor", "is the cluster well, and can it be reached?"},
+	{"kavka doctor -t orders --probe", "can a record be written and read?"},
+	{"kavka doctor -g billing", "why does this group not get on?"},
+	{0},
+};
+
+static const struct opt_group doctor_opt_groups[] = {
+	{"What to look at", "topic group probe timeout"},
+	{0},
+};
+
 const struct command cmd_doctor = {
 	.name = "doctor",
 	.dialect = JOPT,
@@ -36,6 +48,9 @@ const struct command cmd_doctor = {
 	.opts = doctor_opts,
 	.args_size = sizeof(struct doctor_args),
 	.run = doctor_run,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = doctor_examples,
+	.opt_groups = doctor_opt_groups,
 };
 
 /* ---- Shared ------------------------------------------------------------------------------- */

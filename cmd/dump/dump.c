@@ -54,9 +54,28 @@ static const struct opt dump_opts[] = {
 	OPT_END,
 };
 
+static const struct example dump_examples[] = {
+	{"kavka dump data/orders-0", "the batches of a partition's files"},
+	{"kavka dump --print-data-log --files 00000000000000000000.log", "with their records"},
+	{"kavka dump --offsets-decoder data/__consumer_offsets-0", "what groups committed"},
+	{0},
+};
+
+static const struct opt_group dump_opt_groups[] = {
+	{"Files",
+	 "files print-data-log deep-iteration skip-record-metadata max-bytes max-message-size"},
+	{"What records mean",
+	 "cluster-metadata-decoder offsets-decoder transaction-log-decoder "
+	 "share-group-state-decoder remote-log-metadata-decoder key-decoder-class "
+	 "value-decoder-class"},
+	{"Indexes", "index-sanity-check verify-index-only"},
+	{0},
+};
+
 const struct command cmd_dump = {
 	.name = "dump",
 	.alias = "kafka-dump-log",
+	.java_class = "DumpLogSegments",
 	.dialect = JOPT,
 	.summary = "print what is in the files of a log directory",
 	.intro = "This tool helps to parse a log file and dump its contents to the console, "
@@ -66,6 +85,9 @@ const struct command cmd_dump = {
 	.opts = dump_opts,
 	.args_size = sizeof(struct dump_args),
 	.run = dump_run,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = dump_examples,
+	.opt_groups = dump_opt_groups,
 };
 
 /* ---- What is wrong --------------------------------------------------------------------------- */

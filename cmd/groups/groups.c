@@ -74,6 +74,7 @@ static const struct verb groups_verbs[] = {
 static const struct command cmd_share_groups = {
 	.name = "groups",
 	.alias = "kafka-share-groups",
+	.java_class = "ShareGroupCommand",
 	.dialect = JOPT,
 	.summary = "list, describe, delete or reset share groups",
 	.intro = "This tool helps to list, describe, reset and delete share groups.",
@@ -86,6 +87,7 @@ static const struct command cmd_share_groups = {
 static const struct command cmd_streams_groups = {
 	.name = "groups",
 	.alias = "kafka-streams-groups",
+	.java_class = "StreamsGroupCommand",
 	.dialect = JOPT,
 	.summary = "list, describe, delete or reset streams groups",
 	.intro = "This tool helps to list, or describe streams groups.",
@@ -98,9 +100,28 @@ static const struct command cmd_streams_groups = {
 static const struct command *const groups_aliases[] = {&cmd_all_groups, &cmd_share_groups,
 						       &cmd_streams_groups, NULL};
 
+static const struct example groups_examples[] = {
+	{"kavka groups list", "the names of all groups"},
+	{"kavka groups describe billing", "how far it is behind in each partition"},
+	{"kavka groups reset billing -t orders --to-earliest --execute", "have it read again"},
+	{0},
+};
+
+static const struct opt_group groups_opt_groups[] = {
+	{"Groups", "group all-groups type list describe delete"},
+	{"Describing", "members offsets state lag-only watch verbose validate-regex"},
+	{"Resetting offsets",
+	 "reset-offsets topic all-topics to-earliest to-latest to-datetime by-duration to-offset "
+	 "shift-by to-current from-file export dry-run execute delete-offsets"},
+	{"Kafka Streams", "delete-all-internal-topics delete-internal-topic"},
+	{"More", "timeout"},
+	{0},
+};
+
 const struct command cmd_groups = {
 	.name = "groups",
 	.alias = "kafka-consumer-groups",
+	.java_class = "ConsumerGroupCommand",
 	.aliases = groups_aliases,
 	.also = "group consumer-groups consumer-group",
 	.verbs = groups_verbs,
@@ -112,6 +133,9 @@ const struct command cmd_groups = {
 	.args_size = sizeof(struct groups_args),
 	.run = groups_run,
 	.refuse = groups_refuse,
+	.section = SECTION_GROUPS,
+	.examples = groups_examples,
+	.opt_groups = groups_opt_groups,
 };
 
 #define WATCH_TIMEOUT_MS 5000LL

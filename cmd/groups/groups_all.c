@@ -37,6 +37,7 @@ static const struct opt all_opts[] = {
 const struct command cmd_all_groups = {
 	.name = "groups",
 	.alias = "kafka-groups",
+	.java_class = "GroupsCommand",
 	.dialect = JOPT,
 	.summary = "list groups of all types",
 	.intro = "This tool helps to list groups of all types.",

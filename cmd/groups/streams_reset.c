@@ -70,9 +70,26 @@ static const struct verb streams_reset_verbs[] = {
 	{0},
 };
 
+static const struct example streams_reset_examples[] = {
+	{"kavka streams-reset counts --input-topics lines --dry-run", "show what would be done"},
+	{"kavka streams-reset counts --input-topics lines", "read them again from the beginning"},
+	{"kavka streams-reset counts --input-topics lines --by-duration P1D",
+	 "read the records of a day again"},
+	{0},
+};
+
+static const struct opt_group streams_reset_opt_groups[] = {
+	{"The application", "application-id input-topics dry-run force internal-topics"},
+	{"Where to begin",
+	 "to-earliest to-latest to-datetime by-duration to-offset shift-by from-file"},
+	{"More", "intermediate-topics"},
+	{0},
+};
+
 const struct command cmd_streams_reset = {
 	.name = "streams-reset",
 	.alias = "kafka-streams-application-reset",
+	.java_class = "StreamsResetter",
 	.verbs = streams_reset_verbs,
 	.dialect = JOPT,
 	.summary = "let an application of Kafka Streams begin anew",
@@ -90,6 +107,9 @@ const struct command cmd_streams_reset = {
 	.args_size = sizeof(struct groups_args),
 	.run = streams_reset_run,
 	.refuse = streams_reset_refuse,
+	.section = SECTION_GROUPS,
+	.examples = streams_reset_examples,
+	.opt_groups = streams_reset_opt_groups,
 };
 
 /* ---- Topics ------------------------------------------------------------------------------- */

@@ -144,12 +144,20 @@ static const struct command *const lab_subs[] = {
 
 static const struct opt lab_opts[] = {OPT_END};
 
+static const struct example lab_examples[] = {
+	{"kavka lab up", "three brokers on this machine"},
+	{"kavka lab kill 2", "see what happens when one dies"},
+	{0},
+};
+
 const struct command cmd_lab = {
 	.name = "lab",
 	.summary = "run a cluster on this machine, and break it",
 	.opts = lab_opts,
 	.args_size = sizeof(struct lab_args),
 	.subs = lab_subs,
+	.section = SECTION_SERVERS,
+	.examples = lab_examples,
 };
 
 int lab_open(struct lab *lab, struct arena *arena, const struct lab_args *args, struct err *err)

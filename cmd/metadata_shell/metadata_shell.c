@@ -22,9 +22,22 @@ static const struct opt metadata_shell_opts[] = {
 	OPT_END,
 };
 
+static const struct example metadata_shell_examples[] = {
+	{"kavka metadata-shell -s data", "look around; help tells the commands"},
+	{"kavka metadata-shell -s data ls /image/topics/byName", "the names of all topics"},
+	{"kavka metadata-shell -s data tree /image/cluster", "its brokers and controllers"},
+	{0},
+};
+
+static const struct opt_group metadata_shell_opt_groups[] = {
+	{"Files", "snapshot"},
+	{0},
+};
+
 const struct command cmd_metadata_shell = {
 	.name = "metadata-shell",
 	.alias = "kafka-metadata-shell",
+	.java_class = "MetadataShell",
 	.dialect = ARGPARSE,
 	.summary = "walk through a cluster's metadata as through directories",
 	.words = "[command [argument ...]]",
@@ -32,6 +45,9 @@ const struct command cmd_metadata_shell = {
 	.args_size = sizeof(struct metadata_shell_args),
 	.run = metadata_shell_run,
 	.refuse = argparse_refuse,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = metadata_shell_examples,
+	.opt_groups = metadata_shell_opt_groups,
 };
 
 static int metadata_shell_run(struct run *run, void *data)

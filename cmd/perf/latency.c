@@ -59,6 +59,7 @@ static const struct opt latency_opts[] = {
 const struct command cmd_perf_latency = {
 	.name = "latency",
 	.alias = "kafka-e2e-latency",
+	.java_class = "EndToEndLatency",
 	.dialect = JOPT,
 	.summary = "measure how long records take from the producer to the consumer",
 	.intro = "This tool measures end-to-end latency in Kafka by producing messages and timing "

@@ -18,12 +18,22 @@ static const struct opt perf_opts[] = {OPT_END};
 static const struct command *const perf_subs[] = {&cmd_perf_produce, &cmd_perf_consume,
 						  &cmd_perf_share, &cmd_perf_latency, NULL};
 
+static const struct example perf_examples[] = {
+	{"kavka perf produce -t test --num-records 1000000 --record-size 100 --throughput -1",
+	 "as fast as it goes"},
+	{"kavka perf consume -t test --num-records 1000000", "and back"},
+	{"kavka perf latency -t test --num-records 1000", "how long one record takes"},
+	{0},
+};
+
 const struct command cmd_perf = {
 	.name = "perf",
 	.summary = "measure how fast records are produced or consumed",
 	.opts = perf_opts,
 	.args_size = sizeof(struct perf_args),
 	.subs = perf_subs,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = perf_examples,
 };
 
 const char *perf_number(char text[PERF_NUMBER_MAX], double value, int digits)

@@ -93,6 +93,7 @@ static const struct opt produce_opts[] = {
 const struct command cmd_perf_produce = {
 	.name = "produce",
 	.alias = "kafka-producer-perf-test",
+	.java_class = "ProducerPerformance",
 	.dialect = ARGPARSE,
 	.summary = "produce records and tell how fast that went",
 	.intro = "This tool is used to verify the producer performance.",

@@ -119,9 +119,33 @@ static const struct verb producer_verbs[] = {
 	{0},
 };
 
+static const struct example producer_examples[] = {
+	{"kavka producer orders", "send each line that you type"},
+	{"kavka producer orders -K : < orders.txt", "lines of a file: key:value"},
+	{"kavka producer orders --input json < copy.json", "what kavka consumer --json printed"},
+	{0},
+};
+
+static const struct opt_group producer_opt_groups[] = {
+	{"Records",
+	 "topic file key key-delimiter header partition timestamp tombstone null-marker input"},
+	{"Keys and values with a schema",
+	 "value-format key-format value-schema key-schema value-schema-id key-schema-id "
+	 "value-subject key-subject subject-strategy registry registry-user registry-ca "
+	 "registry-cert registry-key registry-timeout-ms"},
+	{"Delivery",
+	 "request-required-acks compression-codec partitioner sync verbose batch-size timeout "
+	 "message-send-max-retries retry-backoff-ms request-timeout-ms max-block-ms "
+	 "max-memory-bytes socket-buffer-size metadata-expiry-ms"},
+	{"Transactions", "transactional-id transaction-records"},
+	{"Readers of Apache's tool", "line-reader reader-property reader-config"},
+	{0},
+};
+
 const struct command cmd_producer = {
 	.name = "producer",
 	.alias = "kafka-console-producer",
+	.java_class = "ConsoleProducer",
 	.also = "produce",
 	.verbs = producer_verbs,
 	.dialect = JOPT,
@@ -130,6 +154,9 @@ const struct command cmd_producer = {
 	.opts = producer_opts,
 	.args_size = sizeof(struct producer_args),
 	.run = producer_run,
+	.section = SECTION_RECORDS,
+	.examples = producer_examples,
+	.opt_groups = producer_opt_groups,
 };
 
 /* ---- One run ------------------------------------------------------------------------------ */

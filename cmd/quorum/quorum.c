@@ -75,15 +75,24 @@ static const struct command *const quorum_subs[] = {
 	NULL,
 };
 
+static const struct example quorum_examples[] = {
+	{"kavka quorum describe --status", "who leads, who votes"},
+	{"kavka quorum describe --replication", "how far each controller is"},
+	{0},
+};
+
 const struct command cmd_quorum = {
 	.name = "quorum",
 	.alias = "kafka-metadata-quorum",
+	.java_class = "MetadataQuorumCommand",
 	.dialect = ARGPARSE,
 	.summary = "show and change the controllers that hold the metadata",
 	.opts = quorum_opts,
 	.args_size = sizeof(struct quorum_args),
 	.subs = quorum_subs,
 	.refuse = argparse_refuse,
+	.section = SECTION_CLUSTER,
+	.examples = quorum_examples,
 };
 
 int quorum_check(const struct run *run, const struct quorum_args *args, enum output_format *format,

@@ -72,9 +72,26 @@ static const struct opt reassign_opts[] = {
 	OPT_END,
 };
 
+static const struct example reassign_examples[] = {
+	{"kavka reassign --drain 2", "move everything away from broker 2"},
+	{"kavka reassign --topic 'web.*' --to 1,3", "move topics to some brokers"},
+	{"kavka reassign --list", "what is being moved"},
+	{0},
+};
+
+static const struct opt_group reassign_opt_groups[] = {
+	{"Moving", "drain to topic dry-run list"},
+	{"Moving by a plan",
+	 "generate topics-to-move-json-file broker-list execute reassignment-json-file verify "
+	 "cancel disable-rack-aware disallow-replication-factor-change additional"},
+	{"Speed", "throttle replica-alter-log-dirs-throttle preserve-throttles timeout"},
+	{0},
+};
+
 const struct command cmd_reassign = {
 	.name = "reassign",
 	.alias = "kafka-reassign-partitions",
+	.java_class = "ReassignPartitionsCommand",
 	.dialect = JOPT,
 	.summary = "move partitions to other brokers or directories",
 	.intro = "This tool helps to move topic partitions between replicas.",
@@ -82,6 +99,9 @@ const struct command cmd_reassign = {
 	.args_size = sizeof(struct reassign_args),
 	.run = reassign_run,
 	.refuse = reassign_refuse,
+	.section = SECTION_TOPICS,
+	.examples = reassign_examples,
+	.opt_groups = reassign_opt_groups,
 };
 
 #define AWAY_TAKES "topic disable-rack-aware additional timeout"

@@ -77,10 +77,19 @@ static const struct command *const registry_subs[] = {
 
 static const struct opt registry_opts[] = {OPT_END};
 
+static const struct example registry_examples[] = {
+	{"kavka registry list", "all subjects"},
+	{"kavka registry show orders-value", "the newest schema of one"},
+	{"kavka registry register orders-value order.avsc", "add a schema"},
+	{0},
+};
+
 const struct command cmd_registry = {
 	.name = "registry", .summary = "list, show and register the schemas of a registry",
 	.opts = registry_opts, .args_size = sizeof(struct registry_command_args),
 	.subs = registry_subs,
+	.section = SECTION_CLUSTER,
+	.examples = registry_examples,
 };
 
 /* ---- One run ------------------------------------------------------------------------------ */

@@ -29,12 +29,27 @@ static const struct opt top_opts[] = {
 	OPT_END,
 };
 
+static const struct example top_examples[] = {
+	{"kavka top", "watch the cluster; q ends it"},
+	{"kavka top --once", "print how it is now"},
+	{"kavka top -t orders --interval 5", "one topic's partitions, every five seconds"},
+	{0},
+};
+
+static const struct opt_group top_opt_groups[] = {
+	{"What to watch", "topic internal interval once samples ascii"},
+	{0},
+};
+
 const struct command cmd_top = {
 	.name = "top",
 	.summary = "watch a cluster live: brokers, topics, groups and what happens",
 	.opts = top_opts,
 	.args_size = sizeof(struct top_args),
 	.run = top_run,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = top_examples,
+	.opt_groups = top_opt_groups,
 };
 
 static int top_interval(const struct top_args *args, int64_t *ms, struct err *err)

@@ -79,9 +79,29 @@ static const struct verb topics_verbs[] = {
 	{0},
 };
 
+static const struct example topics_examples[] = {
+	{"kavka topics create orders -p 3 -r 2", "3 partitions, each on 2 brokers"},
+	{"kavka topics list", "the names of all topics"},
+	{"kavka topics describe orders", "its partitions, leaders and replicas"},
+	{0},
+};
+
+static const struct opt_group topics_opt_groups[] = {
+	{"Topics", "topic list describe create delete alter"},
+	{"Creating and growing",
+	 "partitions replication-factor config if-not-exists replica-assignment wait dry-run"},
+	{"Describing",
+	 "under-replicated-partitions unavailable-partitions under-min-isr-partitions "
+	 "at-min-isr-partitions topics-with-overrides sizes exclude-internal topic-id "
+	 "partition-size-limit-per-response"},
+	{"Deleting", "if-exists yes"},
+	{0},
+};
+
 const struct command cmd_topics = {
 	.name = "topics",
 	.alias = "kafka-topics",
+	.java_class = "TopicCommand",
 	.also = "topic",
 	.verbs = topics_verbs,
 	.dialect = JOPT,
@@ -92,6 +112,9 @@ const struct command cmd_topics = {
 	.args_size = sizeof(struct topics_args),
 	.run = topics_run,
 	.refuse = topics_refuse,
+	.section = SECTION_TOPICS,
+	.examples = topics_examples,
+	.opt_groups = topics_opt_groups,
 };
 
 #define ACTIONS "list describe create alter delete"

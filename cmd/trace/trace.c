@@ -40,6 +40,19 @@ static const struct opt trace_opts[] = {
 	OPT_END,
 };
 
+static const struct example trace_examples[] = {
+	{"kavka trace", "then let a client connect to the address that it prints"},
+	{"kavka trace --errors", "only what went wrong"},
+	{"kavka trace --api Fetch --full", "each field of some requests"},
+	{0},
+};
+
+static const struct opt_group trace_opt_groups[] = {
+	{"What to show", "api topic client errors slow full hex"},
+	{"Where", "listen advertise"},
+	{0},
+};
+
 const struct command cmd_trace = {
 	.name = "trace",
 	.dialect = JOPT,
@@ -47,6 +60,9 @@ const struct command cmd_trace = {
 	.opts = trace_opts,
 	.args_size = sizeof(struct trace_args),
 	.run = trace_run,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = trace_examples,
+	.opt_groups = trace_opt_groups,
 };
 
 /* ---- Options ------------------------------------------------------------------------------ */

@@ -131,9 +131,17 @@ static const struct command *const transactions_subs[] = {
 	NULL,
 };
 
+static const struct example transactions_examples[] = {
+	{"kavka transactions list", "all transactional ids, and whether something is open"},
+	{"kavka transactions describe loader", "one of them"},
+	{"kavka transactions find-hanging orders", "what keeps readers of a topic waiting"},
+	{0},
+};
+
 const struct command cmd_transactions = {
 	.name = "transactions",
 	.alias = "kafka-transactions",
+	.java_class = "TransactionsCommand",
 	.also = "transaction txns txn",
 	.dialect = ARGPARSE,
 	.summary = "list and describe transactions, and end those that hang",
@@ -141,6 +149,8 @@ const struct command cmd_transactions = {
 	.args_size = sizeof(struct transactions_args),
 	.subs = transactions_subs,
 	.refuse = argparse_refuse,
+	.section = SECTION_GROUPS,
+	.examples = transactions_examples,
 };
 
 /* ---- One run ----------------------------------------------------------------------------- */

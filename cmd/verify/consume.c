@@ -66,6 +66,7 @@ static const struct opt consume_opts[] = {
 const struct command cmd_verify_consume = {
 	.name = "consume",
 	.alias = "kafka-verifiable-consumer",
+	.java_class = "VerifiableConsumer",
 	.dialect = ARGPARSE,
 	.summary = "consume as a group's member and tell what happens",
 	.intro = "This tool consumes messages from a specific topic and emits consumer events "

@@ -59,6 +59,7 @@ static const struct opt produce_opts[] = {
 const struct command cmd_verify_produce = {
 	.name = "produce",
 	.alias = "kafka-verifiable-producer",
+	.java_class = "VerifiableProducer",
 	.dialect = ARGPARSE,
 	.summary = "produce increasing numbers and tell which were acknowledged",
 	.intro = "This tool produces increasing integers to the specified topic and prints JSON "

@@ -53,6 +53,7 @@ static const struct opt share_opts[] = {
 const struct command cmd_verify_share = {
 	.name = "share-consume",
 	.alias = "kafka-verifiable-share-consumer",
+	.java_class = "VerifiableShareConsumer",
 	.dialect = ARGPARSE,
 	.summary = "consume as a share group's member and tell what happens",
 	.intro = "This tool creates a share group and consumes messages from a specific topic and "

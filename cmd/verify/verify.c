@@ -16,12 +16,20 @@ static const struct opt verify_opts[] = {OPT_END};
 static const struct command *const verify_subs[] = {&cmd_verify_produce, &cmd_verify_consume,
 						    &cmd_verify_share, NULL};
 
+static const struct example verify_examples[] = {
+	{"kavka verify produce --topic test --max-messages 1000", "which were acknowledged?"},
+	{"kavka verify consume --topic test --group-id check", "which arrived?"},
+	{0},
+};
+
 const struct command cmd_verify = {
 	.name = "verify",
 	.summary = "produce or consume, and tell each step as JSON",
 	.opts = verify_opts,
 	.args_size = sizeof(struct verify_args),
 	.subs = verify_subs,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = verify_examples,
 };
 
 void event_open(struct json_out *j, const char *name)

@@ -21,12 +21,27 @@ static const struct opt web_opts[] = {
 	OPT_END,
 };
 
+static const struct example web_examples[] = {
+	{"kavka web", "then open http://localhost:8080/"},
+	{"kavka web --profile production", "another cluster than the current one"},
+	{"kavka web --listen 0", "at any port that is free"},
+	{0},
+};
+
+static const struct opt_group web_opt_groups[] = {
+	{"The page", "listen allow-changes"},
+	{0},
+};
+
 const struct command cmd_web = {
 	.name = "web",
 	.summary = "watch and use a cluster in the browser",
 	.opts = web_opts,
 	.args_size = sizeof(struct web_args),
 	.run = web_run,
+	.section = SECTION_DIAGNOSTICS,
+	.examples = web_examples,
+	.opt_groups = web_opt_groups,
 };
 
 static bool web_never(void *ctx UNUSED)

@@ -37,17 +37,8 @@ use_tools()
 	'')
 		KAVKA_TOOLS=$BATS_FILE_TMPDIR/tools
 		mkdir -p "$KAVKA_TOOLS"
-		for name in console-share-consumer share-consumer-perf-test \
-			verifiable-share-consumer \
-			topics console-producer console-consumer consumer-groups storage \
-			dump-log producer-perf-test consumer-perf-test verifiable-producer \
-			verifiable-consumer configs get-offsets delete-records \
-			broker-api-versions \
-			metadata-quorum features cluster log-dirs leader-election \
-			reassign-partitions client-metrics e2e-latency transactions \
-			metadata-shell replica-verification groups share-groups \
-			streams-groups streams-application-reset acls; do
-			ln -sf "$KAVKA_BIN" "$KAVKA_TOOLS/kafka-$name"
+		"$KAVKA_BIN" help --links | while read -r name _; do
+			[[ $name == *.sh ]] || ln -sf "$KAVKA_BIN" "$KAVKA_TOOLS/$name"
 		done
 		;;
 	apache | "$support_dir/apache-bin")

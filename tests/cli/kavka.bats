@@ -127,8 +127,6 @@ assert t["topic"] == sys.argv[2] and [p["partition"] for p in t["partitions"]] =
 	for name in $(kavka complete -- kavka "" | cut -f 1); do
 		[ "$(grep -cE "^  $name  " <<<"$overview")" -eq 1 ] || { echo "$name" >&2; return 1; }
 	done
-	# Nothing is left over: a new command gets a place.
-	[[ "$overview" != *"More:"* ]]
 	run -0 kavka help storage format
 	out_has "Usage: kavka storage format"
 	fails 2 "kavka help: there is no command 'tpoics'; did you mean topics? (see kavka help help)" help tpoics

@@ -3,7 +3,6 @@
 #include "unit/support.h"
 
 #include "cmd/cli/command.h"
-#include "cmd/cli/guide.h"
 #include "cmd/web/order.h"
 
 #include "base/buf.h"
@@ -145,21 +144,34 @@ static void check_example(const char *line)
 	wordfree(&words);
 }
 
-static void test_guides(void **state)
+static void test_every_command_is_in_the_overview(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; table[i]; i++)
+		if (table[i] != &cmd_complete && table[i]->section == SECTION_NONE)
+			fail_msg("%s has no section", table[i]->name);
+}
+
+static void test_examples_parse(void **state)
 {
 	(void)state;
 	commands = table;
-	for (unsigned i = 0; table[i]; i++)
-		if (table[i] != &cmd_help && table[i] != &cmd_complete && !guide_find(table[i]))
+	for (unsigned i = 0; table[i]; i++) {
+		if (table[i] != &cmd_help && table[i] != &cmd_complete && !table[i]->examples)
 			fail_msg("%s: the help has no examples", table[i]->name);
-	for (const struct guide *g = guides; g->command; g++) {
-		const struct command *c = command_find(g->command);
+		for (const struct example *e = table[i]->examples; e && e->line; e++)
+			check_example(e->line);
+	}
+}
 
-		assert_non_null(c);
-		for (unsigned i = 0; i < GUIDE_EXAMPLES_MAX && g->examples[i].line; i++)
-			check_example(g->examples[i].line);
-		for (const struct guide_task *t = g->tasks; t->title; t++)
-			for (const char *name = t->options; *name;) {
+static void test_groups_name_existing_options(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; table[i]; i++) {
+		const struct command *c = table[i];
+
+		for (const struct opt_group *g = c->opt_groups; g && g->title; g++)
+			for (const char *name = g->options; *name;) {
 				size_t len = strcspn(name, " ");
 
 				if (!has_option(c, name, len))
@@ -167,6 +179,33 @@ static void test_guides(void **state)
 				name += len + (name[len] == ' ');
 			}
 	}
+}
+
+static void check_classes(const struct command *const *tools)
+{
+	for (unsigned i = 0; tools && tools[i]; i++) {
+		const struct command *c = tools[i];
+
+		/* kafka-server-stop is a shell script without a class. */
+		if (c->alias && c != &cmd_stop && !c->java_class)
+			fail_msg("%s has no Java class", c->alias);
+		if (c->java_class) {
+			assert_non_null(c->alias);
+			assert_ptr_equal(command_find_class(c->java_class), c);
+		}
+		check_classes(c->subs);
+		check_classes(c->aliases);
+	}
+}
+
+static void test_apache_tools_are_found_by_class(void **state)
+{
+	(void)state;
+	commands = table;
+	check_classes(table);
+	assert_ptr_equal(command_find_class("kafka.tools.GetOffsetShell"), &cmd_offsets);
+	assert_null(command_find_class("kafka.tools.JmxTool"));
+	assert_null(command_find_class("kafka.tools."));
 }
 
 static void check_order_option(const struct command *c, const char *name, size_t len)
@@ -214,7 +253,10 @@ int main(void)
 		cmocka_unit_test(test_help_and_manual_agree),
 		cmocka_unit_test(test_every_command_has_a_page),
 		cmocka_unit_test(test_names_are_found),
-		cmocka_unit_test(test_guides),
+		cmocka_unit_test(test_every_command_is_in_the_overview),
+		cmocka_unit_test(test_examples_parse),
+		cmocka_unit_test(test_groups_name_existing_options),
+		cmocka_unit_test(test_apache_tools_are_found_by_class),
 		cmocka_unit_test(test_what_pages_may_run),
 	};
 
