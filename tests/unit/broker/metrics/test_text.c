@@ -23,12 +23,12 @@ static void both_names_have_the_values(void **state)
 	metric_value(&t, "a=\"b\"", -0.5);
 	metric_end(&t);
 	assert_text(&out, "# HELP kafka_server_replicamanager_isrshrinks_total "
-			  "Times that replicas fell out of sync with this leader.\n"
+			  "ISR shrinks of partitions that this broker leads.\n"
 			  "# TYPE kafka_server_replicamanager_isrshrinks_total counter\n"
 			  "kafka_server_replicamanager_isrshrinks_total 1234567890123\n"
 			  "kafka_server_replicamanager_isrshrinks_total{a=\"b\"} -0.5\n"
 			  "# HELP kafka_server_replicamanager_isrshrinkspersec "
-			  "Times that replicas fell out of sync with this leader.\n"
+			  "ISR shrinks of partitions that this broker leads.\n"
 			  "# TYPE kafka_server_replicamanager_isrshrinkspersec untyped\n"
 			  "kafka_server_replicamanager_isrshrinkspersec 1234567890123\n"
 			  "kafka_server_replicamanager_isrshrinkspersec{a=\"b\"} -0.5\n");
