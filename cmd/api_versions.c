@@ -22,8 +22,8 @@ struct api_versions_args {
 static const struct opt api_versions_opts[] = {OPTS_CLUSTER, OPTS_ADMIN, OPTS_OUTPUT, OPT_END};
 
 static const struct example api_versions_examples[] = {
-	{"kavka api-versions -b localhost:9092", "what each broker of a cluster understands"},
-	{"kavka api-versions --json", "the same for a program"},
+	{"kavka api-versions -b localhost:9092", "the API versions of each broker"},
+	{"kavka api-versions --json", "the same as JSON"},
 	{0},
 };
 
@@ -32,7 +32,7 @@ const struct command cmd_api_versions = {
 	.alias = "kafka-broker-api-versions",
 	.java_class = "BrokerApiVersionsCommand",
 	.dialect = JOPT,
-	.summary = "show the requests that brokers understand",
+	.summary = "show the API versions that brokers support",
 	.intro = "This tool helps to retrieve broker version information.",
 	.opts = api_versions_opts,
 	.args_size = sizeof(struct api_versions_args),

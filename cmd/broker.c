@@ -25,35 +25,36 @@ struct broker_args {
 
 static const struct opt broker_opts[] = {
 	{"override", OPT_LIST, AT(overrides), .arg = "property=value",
-	 .help = "A config of the broker, stronger than the file; may be repeated."},
+	 .help = "A broker config that overrides the properties file; may be repeated."},
 	{"listen", OPT_STRING, AT(listen), .arg = "[host]:port", .flags = OPT_OWN,
-	 .help = "Where to listen: the config listeners; NAME://host:port and lists work too."},
+	 .help = "The address to listen on (sets listeners); also accepts NAME://host:port and "
+		 "lists."},
 	{"advertise", OPT_STRING, AT(advertise), .arg = "host:port", .flags = OPT_OWN,
-	 .help = "The address that clients are told: the config advertised.listeners."},
+	 .help = "The address advertised to clients (sets advertised.listeners)."},
 	{"data", OPT_STRING, AT(data), .arg = "directory", .complete = COMPLETE_FILE,
-	 .flags = OPT_OWN, .help = "Where to keep the data: the config log.dirs."},
-	{"node-id", OPT_STRING, AT(node_id), .arg = "number", .flags = OPT_OWN,
-	 .help = "The number of this node: the config node.id."},
+	 .flags = OPT_OWN, .help = "The data directory (sets log.dirs)."},
+	{"node-id", OPT_STRING, AT(node_id), .arg = "id", .flags = OPT_OWN,
+	 .help = "The node id (sets node.id)."},
 	{"metrics", OPT_STRING, AT(metrics), .arg = "[host]:port", .flags = OPT_OWN,
-	 .help = "Serve /metrics, /healthz and /readyz by HTTP there."},
+	 .help = "Serve /metrics, /healthz and /readyz over HTTP on this address."},
 	{"log-format", OPT_STRING, AT(log_format), .arg = "format", .complete = COMPLETE_WORDS,
 	 .words = "text json", .value = "text", .flags = OPT_OWN,
-	 .help = "How to write log lines."},
+	 .help = "The format of log lines."},
 	{"daemon", OPT_FLAG, AT(daemon),
-	 .help = "Go to the background; output goes to $LOG_DIR/kafkaServer.out."},
+	 .help = "Run in the background, with output redirected to $LOG_DIR/kafkaServer.out."},
 	OPT_END,
 };
 
 static const struct example broker_examples[] = {
-	{"kavka broker", "a broker of its own on localhost:9092"},
-	{"kavka broker --data /var/lib/kavka --listen :9092", "its data directory and port"},
-	{"kavka broker server.properties", "with the file that Apache's broker takes"},
+	{"kavka broker", "a single node on localhost:9092"},
+	{"kavka broker --data /var/lib/kavka --listen :9092", "set the directory and port"},
+	{"kavka broker server.properties", "use an Apache Kafka config file"},
 	{0},
 };
 
 static const struct opt_group broker_opt_groups[] = {
-	{"Where", "listen advertise data node-id"},
-	{"How", "override daemon metrics log-format"},
+	{"Node", "listen advertise data node-id"},
+	{"Configuration and monitoring", "override daemon metrics log-format"},
 	{0},
 };
 

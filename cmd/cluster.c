@@ -25,7 +25,7 @@ struct cluster_tool_args {
 	{ \
 		"config", OPT_STRING, AT(old_config), .arg = "config file", .flags = OPT_OLD, \
 						      .complete = COMPLETE_FILE, \
-						      .help = "An old name of --command-config." \
+						      .help = "Alias of --command-config." \
 	}
 
 static int cluster_id_run(struct run *run, void *args);
@@ -37,13 +37,13 @@ static const struct opt id_opts[] = {OPTS_TOOL, OPT_END};
 static const struct opt unregister_opts[] = {
 	OPTS_TOOL,
 	{"id", OPT_INT, AT(id), .arg = "broker id", .brief = 'i', .min = 0, .max = INT32_MAX,
-	 .flags = OPT_REQUIRED, .help = "The broker that is gone for good."},
+	 .flags = OPT_REQUIRED, .help = "The id of the permanently removed broker."},
 	OPT_END,
 };
 static const struct opt endpoints_opts[] = {
 	OPTS_TOOL,
 	{"include-fenced-brokers", OPT_FLAG, AT(include_fenced),
-	 .help = "List brokers as well that are registered but do not take part."},
+	 .help = "Also list fenced brokers."},
 	OPT_END,
 };
 
@@ -51,7 +51,7 @@ static const struct command cluster_id_command = {
 	.name = "cluster-id",
 	.also = "id",
 	.dialect = ARGPARSE,
-	.summary = "show the id of the cluster",
+	.summary = "show the cluster id",
 	.opts = id_opts,
 	.args_size = sizeof(struct cluster_tool_args),
 	.run = cluster_id_run,
@@ -61,7 +61,7 @@ static const struct command cluster_endpoints_command = {
 	.name = "list-endpoints",
 	.also = "list ls get info brokers nodes",
 	.dialect = ARGPARSE,
-	.summary = "list the brokers, or the controllers, with their addresses",
+	.summary = "list the endpoints of the brokers or controllers",
 	.opts = endpoints_opts,
 	.args_size = sizeof(struct cluster_tool_args),
 	.run = cluster_endpoints_run,
@@ -70,7 +70,7 @@ static const struct command cluster_endpoints_command = {
 static const struct command cluster_unregister_command = {
 	.name = "unregister",
 	.dialect = ARGPARSE,
-	.summary = "forget a broker that will not come back",
+	.summary = "unregister a permanently removed broker",
 	.opts = unregister_opts,
 	.args_size = sizeof(struct cluster_tool_args),
 	.run = cluster_unregister_run,
@@ -85,9 +85,9 @@ static const struct command *const cluster_subs[] = {
 };
 
 static const struct example cluster_examples[] = {
-	{"kavka cluster list-endpoints", "the brokers and their addresses"},
-	{"kavka cluster cluster-id", "the id of the cluster"},
-	{"kavka cluster unregister --id 4", "forget a broker that will not come back"},
+	{"kavka cluster list-endpoints", "list the brokers and their endpoints"},
+	{"kavka cluster cluster-id", "print the cluster id"},
+	{"kavka cluster unregister --id 4", "unregister a removed broker"},
 	{0},
 };
 
@@ -97,7 +97,7 @@ const struct command cmd_cluster = {
 	.alias = "kafka-cluster",
 	.java_class = "ClusterTool",
 	.dialect = ARGPARSE,
-	.summary = "show the id and the nodes of a cluster, or forget a broker",
+	.summary = "show the cluster id and endpoints, or unregister a broker",
 	.opts = no_opts,
 	.args_size = 1,
 	.subs = cluster_subs,

@@ -38,28 +38,29 @@ static const struct opt delete_records_opts[] = {
 	OPTS_OUTPUT,
 	{"offset-json-file", OPT_STRING, AT(file), .arg = "offset json file path",
 	 .complete = COMPLETE_FILE,
-	 .help = "{\"partitions\":[{\"topic\":\"a\",\"partition\":0,\"offset\":1}],\"version\":1}; "
-		 "the offset -1 is the end of what consumers may read."},
+	 .help = "A JSON file with the offsets to delete up to: "
+		 "{\"partitions\":[{\"topic\":\"a\",\"partition\":0,\"offset\":1}],\"version\":1}; "
+		 "offset -1 is the high watermark."},
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .flags = OPT_OWN, .needs = "before",
-	 .help = "A topic, or one partition of it as topic:0, instead of a file; may be repeated."},
+	 .help = "A topic, or one partition as topic:0, instead of a file; may be repeated."},
 	{"before", OPT_STRING, AT(before), .arg = "offset", .flags = OPT_OWN, .needs = "topic",
-	 .help = "Delete what lies before this offset, before a time (2026-08-01, -7d), or "
-		 "everything: latest."},
+	 .help = "Delete the records before this offset or time (2026-08-01, -7d); latest deletes "
+		 "all."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN,
-	 .help = "Only show where partitions would begin."},
+	 .help = "Only show the resulting log start offsets."},
 	OPT_END,
 };
 
 static const struct example delete_records_examples[] = {
-	{"kavka delete-records -t orders --before 2026-01-31", "all that is older than this day"},
-	{"kavka delete-records -t orders --before -7d --dry-run", "show what a week would leave"},
+	{"kavka delete-records -t orders --before 2026-01-31", "records before a date"},
+	{"kavka delete-records -t orders --before -7d --dry-run", "preview keeping one week"},
 	{"kavka delete-records --offset-json-file before.json", "up to the offsets in a file"},
 	{0},
 };
 
 static const struct opt_group delete_records_opt_groups[] = {
-	{"What to delete", "topic before offset-json-file dry-run"},
+	{"Record selection", "topic before offset-json-file dry-run"},
 	{0},
 };
 
@@ -68,7 +69,7 @@ const struct command cmd_delete_records = {
 	.alias = "kafka-delete-records",
 	.java_class = "DeleteRecordsCommand",
 	.dialect = JOPT,
-	.summary = "delete the oldest records of partitions",
+	.summary = "delete records from the beginning of partitions",
 	.intro = "This tool helps to delete records of the given partitions down to the specified "
 		 "offset.",
 	.opts = delete_records_opts,

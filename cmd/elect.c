@@ -35,28 +35,28 @@ static const struct opt elect_opts[] = {
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"admin.config", OPT_STRING, AT(admin_config), .arg = "config file", .flags = OPT_OLD,
-	 .complete = COMPLETE_FILE, .help = "The old name of --command-config."},
+	 .complete = COMPLETE_FILE, .help = "Deprecated alias of --command-config."},
 	{"election-type", OPT_STRING, AT(type), .arg = "type", .complete = COMPLETE_WORDS,
 	 .words = "preferred unclean",
-	 .help = "preferred: the first replica leads, if it is in sync; unclean: any replica, "
-		 "where "
-		 "there is no leader, even if records are lost by it."},
+	 .help = "The election type: preferred elects the first replica if it is in sync; unclean "
+		 "elects any replica for a leaderless partition, which may lose records."},
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "The topic of a partition."},
+	 .help = "The topic of the partition to elect a leader for."},
 	{"partition", OPT_INT, AT(partition), .arg = "partition", .min = 0, .max = INT32_MAX,
 	 .help = "The partition of --topic."},
 	{"all-topic-partitions", OPT_FLAG, AT(all),
-	 .help = "Have leaders of all partitions elected where they are not as they should be."},
+	 .help = "Elect leaders for all partitions that are eligible for the election type."},
 	{"path-to-json-file", OPT_STRING, AT(file), .arg = "file", .complete = COMPLETE_FILE,
-	 .help = "The partitions: {\"partitions\":[{\"topic\":\"a\",\"partition\":0}]}."},
+	 .help = "A JSON file listing the partitions: "
+		 "{\"partitions\":[{\"topic\":\"a\",\"partition\":0}]}."},
 	OPT_END,
 };
 
 static const struct example elect_examples[] = {
 	{"kavka elect --election-type preferred --all-topic-partitions",
-	 "lead where it was planned"},
+	 "elect the preferred leaders"},
 	{"kavka elect --election-type unclean -t orders --partition 0",
-	 "go on with a replica that may lack records"},
+	 "elect an out-of-sync replica"},
 	{0},
 };
 
@@ -70,7 +70,7 @@ const struct command cmd_elect = {
 	.alias = "kafka-leader-election",
 	.java_class = "LeaderElectionCommand",
 	.dialect = JOPT,
-	.summary = "have leaders of partitions elected",
+	.summary = "trigger partition leader elections",
 	.intro = "This tool attempts to elect a new leader for a set of topic partitions. The type "
 		 "of elections supported are preferred replicas and unclean replicas.",
 	.opts = elect_opts,

@@ -32,11 +32,12 @@ struct features_args {
 #define OPT_DRY_RUN \
 	{ \
 		"dry-run", OPT_FLAG, AT(dry_run), \
-			.help = "Ask whether it could be done, and do not do it." \
+			.help = "Validate the change without applying it." \
 	}
 #define OPT_UNSAFE \
 	{ \
-		"unsafe", OPT_FLAG, AT(unsafe), .help = "Do it even if metadata are lost by it." \
+		"unsafe", OPT_FLAG, AT(unsafe), \
+			.help = "Proceed even if the downgrade loses metadata." \
 	}
 #define OPT_RELEASE(text) \
 	{ \
@@ -47,7 +48,7 @@ struct features_args {
 	{ \
 		"metadata", OPT_STRING, AT(metadata), \
 			.arg = "version", .flags = OPT_OLD, \
-			.help = "The level of metadata.version alone, by its release." \
+			.help = "The level of metadata.version only, given as a release version." \
 	}
 
 static int features_describe_run(struct run *run, void *args);
@@ -62,7 +63,7 @@ static const struct opt features_opts[] = {OPTS_FEATURES, OPT_END};
 static const struct opt describe_opts[] = {
 	OPTS_FEATURES,
 	{"node-id", OPT_INT, AT(node_id), .arg = "id", .value = "-1", .min = -1, .max = INT32_MAX,
-	 .help = "Ask this node; -1: any."},
+	 .help = "The node to query; -1 for any."},
 	OPT_END,
 };
 static const struct opt upgrade_opts[] = {
@@ -70,13 +71,13 @@ static const struct opt upgrade_opts[] = {
 	OPT_FEATURE("name=level"),
 	OPT_METADATA,
 	OPT_DRY_RUN,
-	OPT_RELEASE("The release whose levels the cluster shall have."),
+	OPT_RELEASE("The release version that sets the feature levels."),
 	OPT_END,
 };
 static const struct opt downgrade_opts[] = {
 	OPTS_FEATURES, OPT_FEATURE("name=level"),
 	OPT_METADATA,  OPT_DRY_RUN,
-	OPT_UNSAFE,    OPT_RELEASE("The release whose levels the cluster shall have."),
+	OPT_UNSAFE,    OPT_RELEASE("The release version that sets the feature levels."),
 	OPT_END,
 };
 static const struct opt disable_opts[] = {
@@ -84,7 +85,7 @@ static const struct opt disable_opts[] = {
 };
 static const struct opt mapping_opts[] = {
 	OPTS_FEATURES,
-	OPT_RELEASE("The release to show; the newest without it."),
+	OPT_RELEASE("The release version to show; defaults to the latest."),
 	OPT_END,
 };
 static const struct opt depends_opts[] = {OPTS_FEATURES, OPT_FEATURE("name=level"), OPT_END};
@@ -99,12 +100,12 @@ static const struct opt depends_opts[] = {OPTS_FEATURES, OPT_FEATURE("name=level
 		.run = features_##id##_run, \
 		.refuse = features_refuse}
 
-SUB(describe, "describe", "show what is supported, and what is used");
-SUB(upgrade, "upgrade", "raise the levels of features");
-SUB(downgrade, "downgrade", "lower the levels of features");
-SUB(disable, "disable", "do without features");
-SUB(mapping, "version-mapping", "show the levels of features that a release brings");
-SUB(depends, "feature-dependencies", "show what levels of features need");
+SUB(describe, "describe", "show the supported and finalized feature levels");
+SUB(upgrade, "upgrade", "upgrade feature levels");
+SUB(downgrade, "downgrade", "downgrade feature levels");
+SUB(disable, "disable", "disable features");
+SUB(mapping, "version-mapping", "show the feature levels of a release version");
+SUB(depends, "feature-dependencies", "show the dependencies of feature levels");
 
 static const struct command *const features_subs[] = {
 	&features_describe_command,
@@ -117,8 +118,8 @@ static const struct command *const features_subs[] = {
 };
 
 static const struct example features_examples[] = {
-	{"kavka features describe", "what is supported, and what is used"},
-	{"kavka features upgrade --release-version 4.4", "use what a release brings"},
+	{"kavka features describe", "show supported and finalized levels"},
+	{"kavka features upgrade --release-version 4.4", "upgrade to a release's levels"},
 	{0},
 };
 
@@ -127,7 +128,7 @@ const struct command cmd_features = {
 	.alias = "kafka-features",
 	.java_class = "FeatureCommand",
 	.dialect = ARGPARSE,
-	.summary = "show, raise and lower the levels of a cluster's features",
+	.summary = "describe, upgrade or downgrade feature levels",
 	.opts = features_opts,
 	.args_size = sizeof(struct features_args),
 	.subs = features_subs,

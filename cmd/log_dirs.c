@@ -28,23 +28,23 @@ static const struct opt log_dirs_opts[] = {
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"describe", OPT_FLAG, AT(describe),
-	 .help = "Describe the directories; there is nothing else that can be asked for."},
+	 .help = "Describe the log directories; this is the only action."},
 	{"topic-list", OPT_STRING, AT(topics), .arg = "topics", .complete = COMPLETE_TOPIC,
-	 .help = "Only these topics, separated by commas; without it all."},
+	 .help = "A comma-separated list of topics; defaults to all."},
 	{"broker-list", OPT_STRING, AT(brokers), .arg = "ids",
-	 .help = "Only these brokers, such as 0,1,2; without it all."},
+	 .help = "A comma-separated list of broker ids, such as 0,1,2; defaults to all."},
 	OPT_END,
 };
 
 static const struct example log_dirs_examples[] = {
 	{"kavka log-dirs --describe", "all replicas with their sizes"},
-	{"kavka log-dirs --describe --topic-list orders", "those of a topic"},
-	{"kavka log-dirs --describe --broker-list 1 --output table", "those of a broker"},
+	{"kavka log-dirs --describe --topic-list orders", "the replicas of one topic"},
+	{"kavka log-dirs --describe --broker-list 1 --output table", "the replicas on one broker"},
 	{0},
 };
 
 static const struct opt_group log_dirs_opt_groups[] = {
-	{"Directories", "describe topic-list broker-list"},
+	{"Log directories", "describe topic-list broker-list"},
 	{0},
 };
 
@@ -53,7 +53,7 @@ const struct command cmd_log_dirs = {
 	.alias = "kafka-log-dirs",
 	.java_class = "LogDirsCommand",
 	.dialect = JOPT,
-	.summary = "show how much lies in the directories of brokers",
+	.summary = "show partition sizes by broker and log directory",
 	.intro = "This tool helps to query log directory usage on the specified brokers.",
 	.opts = log_dirs_opts,
 	.args_size = sizeof(struct log_dirs_args),

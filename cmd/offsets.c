@@ -34,22 +34,24 @@ static const struct opt offsets_opts[] = {
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "The topics, as patterns separated by commas; all of them without it."},
+	 .help = "A comma-separated list of regular expressions for topics; defaults to all "
+		 "topics."},
 	{"partitions", OPT_STRING, AT(partitions), .arg = "partition ids",
-	 .help = "Only these partitions, separated by commas."},
+	 .help = "A comma-separated list of partitions to include."},
 	{"topic-partitions", OPT_STRING, AT(topic_partitions),
 	 .arg = "topic1:1,topic2:0-3,topic3,topic4:5-,topic5:-3",
-	 .help = "Topics with partitions: one, a range without its end, or all."},
+	 .help = "Topics with their partitions: a single partition, a range (end exclusive), or "
+		 "all."},
 	{"time", OPT_STRING, AT(time), .arg = "timestamp", .value = "latest",
-	 .help = "Milliseconds since 1970, a date, -2h, or one of latest, earliest, max-timestamp, "
-		 "earliest-local, "
-		 "latest-tiered, which are -1 to -5, and earliest-pending-upload, which is -6."},
+	 .help = "The timestamp to look up: epoch milliseconds, a date, a relative time such as "
+		 "-2h, or one of latest (-1), earliest (-2), max-timestamp (-3), earliest-local "
+		 "(-4), latest-tiered (-5), earliest-pending-upload (-6)."},
 	{"offsets", OPT_STRING, AT(ignored), .arg = "count", .flags = OPT_OLD,
-	 .help = "Ignored: there has been one offset of a time since segments have time indexes."},
+	 .help = "Ignored; since segments have time indexes, a timestamp maps to one offset."},
 	{"exclude-internal-topics", OPT_FLAG, AT(exclude_internal),
-	 .help = "Leave out internal topics."},
+	 .help = "Exclude internal topics."},
 	{"count", OPT_FLAG, AT(count), .flags = OPT_OWN,
-	 .help = "Show the first offset, the end, and how many offsets lie between them."},
+	 .help = "Show the start offset, the end offset and their difference."},
 	OPT_END,
 };
 
@@ -59,9 +61,9 @@ static const struct verb offsets_verbs[] = {
 };
 
 static const struct example offsets_examples[] = {
-	{"kavka offsets orders", "the end of each partition"},
-	{"kavka offsets orders --time earliest", "the oldest record of each partition"},
-	{"kavka offsets orders --count", "how many records there are"},
+	{"kavka offsets orders", "the end offset of each partition"},
+	{"kavka offsets orders --time earliest", "the start offset of each partition"},
+	{"kavka offsets orders --count", "the number of records"},
 	{0},
 };
 
@@ -76,7 +78,7 @@ const struct command cmd_offsets = {
 	.java_class = "GetOffsetShell",
 	.verbs = offsets_verbs,
 	.dialect = JOPT,
-	.summary = "show offsets of partitions",
+	.summary = "show partition offsets",
 	.intro = "An interactive shell for getting topic-partition offsets.",
 	.opts = offsets_opts,
 	.args_size = sizeof(struct offsets_args),

@@ -36,15 +36,15 @@ static const struct opt quiet_opts[] = {
 
 static const struct opt show_opts[] = {
 	OPTS_OUTPUT,
-	{"secrets", OPT_FLAG, AT(secrets), .help = "Print passwords too."},
+	{"secrets", OPT_FLAG, AT(secrets), .help = "Also print passwords."},
 	OPT_END,
 };
 
 #define OPT_SERVER \
 	{"bootstrap-server", OPT_STRING, AT(bootstrap_server), .arg = "servers", .brief = 'b', \
-	 .help = "Brokers to connect to first: host:port, separated by commas."}, \
+	 .help = "A comma-separated list of bootstrap brokers (host:port)."}, \
 	{"from", OPT_STRING, AT(from), .arg = "config file", .complete = COMPLETE_FILE, \
-	 .help = "A properties file whose configs are put into the profile."}, \
+	 .help = "Import the configs of this properties file into the profile."}, \
 	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only."}
 
 static const struct opt add_opts[] = {
@@ -62,12 +62,12 @@ static const struct opt set_opts[] = {OPT_SERVER, OPT_END};
 		.args_size = sizeof(struct profile_args), .run = profile_##id, \
 	}
 
-PROFILE_SUB(list, "show all profiles", NULL, output_opts, "ls");
-PROFILE_SUB(show, "show what is in one", "[name]", show_opts, "print describe cat");
-PROFILE_SUB(add, "make one", "name [key=value ...]", add_opts, "create new");
-PROFILE_SUB(set, "change keys of one; key= takes the key away", "name key=value ...", set_opts,
+PROFILE_SUB(list, "list all profiles", NULL, output_opts, "ls");
+PROFILE_SUB(show, "show the configs of a profile", "[name]", show_opts, "print describe cat");
+PROFILE_SUB(add, "create a profile", "name [key=value ...]", add_opts, "create new");
+PROFILE_SUB(set, "set configs of a profile; key= removes the key", "name key=value ...", set_opts,
 	    NULL);
-PROFILE_SUB(use, "make one the current profile", "name", quiet_opts, "select switch");
+PROFILE_SUB(use, "set the current profile", "name", quiet_opts, "select switch");
 PROFILE_SUB(current, "print the name of the current profile", NULL, quiet_opts, NULL);
 PROFILE_SUB(remove, "remove profiles", "name ...", quiet_opts, "delete rm");
 
@@ -80,14 +80,14 @@ static const struct command *const profile_subs[] = {
 static const struct opt profile_opts[] = {OPT_END};
 
 static const struct example profile_examples[] = {
-	{"kavka profile add work -b broker1:9092", "name a cluster"},
-	{"kavka profile use work", "all commands ask this one from now on"},
-	{"kavka topics list --profile work", "only this command"},
+	{"kavka profile add work -b broker1:9092", "create a profile"},
+	{"kavka profile use work", "make it the default for all commands"},
+	{"kavka topics list --profile work", "use it for one command"},
 	{0},
 };
 
 const struct command cmd_profile = {
-	.name = "profile", .summary = "name clusters with their addresses and credentials",
+	.name = "profile", .summary = "manage named connection profiles for clusters",
 	.opts = profile_opts, .args_size = sizeof(struct profile_args), .subs = profile_subs,
 	.section = SECTION_GENERAL,
 	.examples = profile_examples,

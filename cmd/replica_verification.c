@@ -40,29 +40,31 @@ static const struct opt verification_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ADMIN,
 	{"topics-include", OPT_STRING, AT(topics), .arg = "Java regex (String)", .value = ".*",
-	 .complete = COMPLETE_TOPIC, .help = "The topics, as patterns separated by commas."},
+	 .complete = COMPLETE_TOPIC,
+	 .help = "A comma-separated list of regular expressions for the topics to verify."},
 	{"time", OPT_INT, AT(time), .arg = "timestamp/-1(latest)/-2(earliest)", .value = "-1",
-	 .min = -2, .max = INT64_MAX, .help = "Begin with the records of this time."},
+	 .min = -2, .max = INT64_MAX, .help = "Start at the offsets of this timestamp."},
 	{"fetch-size", OPT_INT, AT(fetch_size), .arg = "bytes", .value = "1048576", .min = 1,
-	 .max = INT32_MAX, .help = "How much to read of a partition at once."},
+	 .max = INT32_MAX, .help = "The maximum bytes per partition in a fetch."},
 	{"max-wait-ms", OPT_INT, AT(max_wait_ms), .arg = "ms", .value = "1000", .min = 0,
-	 .max = INT32_MAX, .help = "How long a broker may wait for new records."},
+	 .max = INT32_MAX,
+	 .help = "The maximum time that a broker waits for new records in a fetch."},
 	{"report-interval-ms", OPT_INT, AT(report_ms), .arg = "ms", .value = "30000", .min = 0,
-	 .max = INT64_MAX, .help = "How often to tell how far the comparison is behind."},
+	 .max = INT64_MAX, .help = "The interval between lag reports."},
 	{"once", OPT_FLAG, AT(once), .flags = OPT_OWN,
-	 .help = "Compare all records that there are now, and end."},
+	 .help = "Verify all existing records and exit."},
 	OPT_END,
 };
 
 static const struct example replica_verification_examples[] = {
-	{"kavka replica-verification --once", "compare all records that there are now"},
-	{"kavka replica-verification --topics-include orders", "those that come, until Ctrl-C"},
+	{"kavka replica-verification --once", "verify all existing records"},
+	{"kavka replica-verification --topics-include orders", "verify new records until Ctrl-C"},
 	{0},
 };
 
 static const struct opt_group replica_verification_opt_groups[] = {
-	{"What to compare", "topics-include once time"},
-	{"How", "report-interval-ms fetch-size max-wait-ms"},
+	{"Record selection", "topics-include once time"},
+	{"Fetching and reporting", "report-interval-ms fetch-size max-wait-ms"},
 	{0},
 };
 
@@ -71,7 +73,7 @@ const struct command cmd_replica_verification = {
 	.alias = "kafka-replica-verification",
 	.java_class = "ReplicaVerificationTool",
 	.dialect = JOPT,
-	.summary = "check that all replicas of partitions are alike",
+	.summary = "verify that all replicas of a partition have the same data",
 	.intro = "Validate that all replicas for a set of topics have the same data.",
 	.opts = verification_opts,
 	.args_size = sizeof(struct verification_args),

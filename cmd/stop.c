@@ -29,21 +29,22 @@ struct stop_args {
 #define AT(field) offsetof(struct stop_args, field)
 
 static const struct opt stop_opts[] = {
-	{"node-id", OPT_STRING, AT(node_id), .arg = "number",
-	 .help = "Only the node with this id."},
+	{"node-id", OPT_STRING, AT(node_id), .arg = "id",
+	 .help = "Stop only the node with this id."},
 	{"process-role", OPT_STRING, AT(process_role), .arg = "role", .complete = COMPLETE_WORDS,
-	 .words = "broker controller", .help = "Only nodes with this role: broker or controller."},
+	 .words = "broker controller",
+	 .help = "Stop only nodes with this role: broker or controller."},
 	OPT_END,
 };
 
 static const struct example stop_examples[] = {
-	{"kavka stop", "end all brokers of this machine"},
-	{"kavka stop --node-id 2", "end one of them"},
+	{"kavka stop", "stop all brokers on this machine"},
+	{"kavka stop --node-id 2", "stop one node"},
 	{0},
 };
 
 static const struct opt_group stop_opt_groups[] = {
-	{"Which", "node-id process-role"},
+	{"Node selection", "node-id process-role"},
 	{0},
 };
 
@@ -51,7 +52,7 @@ const struct command cmd_stop = {
 	.name = "stop",
 	.alias = "kafka-server-stop",
 	.dialect = JOPT,
-	.summary = "end the brokers that run on this machine",
+	.summary = "stop the brokers running on this machine",
 	.opts = stop_opts,
 	.args_size = sizeof(struct stop_args),
 	.run = stop_run,

@@ -29,22 +29,25 @@ static const struct opt tokens_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
-	{"create", OPT_FLAG, AT(create), .help = "Make a token for the user who asks."},
-	{"renew", OPT_FLAG, AT(renew), .help = "Let a token live on."},
-	{"expire", OPT_FLAG, AT(expire), .help = "End a token, now or later."},
-	{"describe", OPT_FLAG, AT(describe), .help = "Show the tokens that the user may see."},
+	{"create", OPT_FLAG, AT(create),
+	 .help = "Create a delegation token for the authenticated user."},
+	{"renew", OPT_FLAG, AT(renew), .help = "Renew a token."},
+	{"expire", OPT_FLAG, AT(expire), .help = "Expire a token, immediately or after a period."},
+	{"describe", OPT_FLAG, AT(describe),
+	 .help = "Describe the tokens that the user is authorized to see."},
 	{"owner-principal", OPT_LIST, AT(owners), .arg = "Type:name",
-	 .help = "Whose tokens to show, or for whom to make one; may be repeated."},
+	 .help = "The owner of the tokens to describe or create; may be repeated."},
 	{"renewer-principal", OPT_LIST, AT(renewers), .arg = "Type:name",
-	 .help = "Who else may renew the token; may be repeated."},
+	 .help = "An additional principal that may renew the token; may be repeated."},
 	{"max-life-time-period", OPT_INT, AT(max_life_ms), .arg = "ms", .value = "-1", .min = -1,
 	 .max = INT64_MAX,
-	 .help = "How long the token can live at most; -1: as the broker has it."},
+	 .help = "The maximum lifetime of the token; -1 for the broker's default."},
 	{"renew-time-period", OPT_INT, AT(renew_ms), .arg = "ms", .value = "-1", .min = -1,
-	 .max = INT64_MAX, .help = "How long the token lives from now; -1: as the broker has it."},
+	 .max = INT64_MAX,
+	 .help = "The renewal period, counted from now; -1 for the broker's default."},
 	{"expiry-time-period", OPT_INT, AT(expiry_ms), .arg = "ms", .value = "-1", .min = -1,
-	 .max = INT64_MAX, .help = "How long the token still lives; -1: it ends now."},
-	{"hmac", OPT_STRING, AT(hmac), .arg = "secret", .help = "The token's secret."},
+	 .max = INT64_MAX, .help = "The time until the token expires; -1 expires it immediately."},
+	{"hmac", OPT_STRING, AT(hmac), .arg = "secret", .help = "The token's HMAC."},
 	OPT_END,
 };
 
@@ -57,16 +60,16 @@ static const struct verb tokens_verbs[] = {
 };
 
 static const struct example tokens_examples[] = {
-	{"kavka tokens create", "a password for a while, for a program of yours"},
-	{"kavka tokens list", "those that you have"},
-	{"kavka tokens expire --hmac SECRET", "end one"},
+	{"kavka tokens create", "create a delegation token for an application"},
+	{"kavka tokens list", "list your tokens"},
+	{"kavka tokens expire --hmac SECRET", "expire a token"},
 	{0},
 };
 
 static const struct opt_group tokens_opt_groups[] = {
-	{"Tokens", "create renew expire describe"},
-	{"Which", "hmac owner-principal renewer-principal"},
-	{"Times", "max-life-time-period renew-time-period expiry-time-period"},
+	{"Actions", "create renew expire describe"},
+	{"Token selection", "hmac owner-principal renewer-principal"},
+	{"Lifetimes", "max-life-time-period renew-time-period expiry-time-period"},
 	{0},
 };
 
@@ -76,7 +79,7 @@ const struct command cmd_tokens = {
 	.java_class = "DelegationTokenCommand",
 	.verbs = tokens_verbs,
 	.dialect = JOPT,
-	.summary = "passwords for a while: create, renew, end or list them",
+	.summary = "create, renew, expire or describe delegation tokens",
 	.intro = "This tool helps to create, renew, expire, or describe delegation tokens.",
 	.opts = tokens_opts,
 	.args_size = sizeof(struct tokens_args),

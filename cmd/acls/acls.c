@@ -21,48 +21,51 @@ static const struct opt acls_opts[] = {
 	OPTS_OUTPUT,
 	{"bootstrap-controller", OPT_STRING, AT(cluster.bootstrap_controller),
 	 .arg = "controller to connect to",
-	 .help = "Controllers to connect to first, host:port, instead of brokers."},
-	{"list", OPT_FLAG, AT(list),
-	 .help = "Show the ACLs of the resources that are named, or all."},
+	 .help = "Bootstrap controllers (host:port) to connect to instead of brokers."},
+	{"list", OPT_FLAG, AT(list), .help = "List the ACLs of the given resources, or all ACLs."},
 	{"add", OPT_FLAG, AT(add), .help = "Add ACLs."},
 	{"remove", OPT_FLAG, AT(remove),
-	 .help = "Remove ACLs: those of the principals that are named, or all of the resource."},
+	 .help = "Remove the ACLs of the given principals, or all ACLs of the resource."},
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .flags = OPT_OWN_BRIEF, .help = "The topic, '*' for all; may be repeated."},
 	{"group", OPT_LIST, AT(groups), .arg = "group", .brief = 'g', .complete = COMPLETE_GROUP,
 	 .flags = OPT_OWN_BRIEF, .help = "The group, '*' for all; may be repeated."},
-	{"cluster", OPT_FLAG, AT(of_cluster), .help = "The cluster itself."},
+	{"cluster", OPT_FLAG, AT(of_cluster), .help = "The cluster resource."},
 	{"transactional-id", OPT_LIST, AT(transactional_ids), .arg = "transactional-id",
 	 .help = "The transactional id, '*' for all; may be repeated."},
 	{"delegation-token", OPT_LIST, AT(tokens), .arg = "delegation-token",
 	 .help = "The delegation token, '*' for all; may be repeated."},
 	{"user-principal", OPT_LIST, AT(users), .arg = "principal",
-	 .help = "The user whose tokens others may create or describe; may be repeated."},
+	 .help = "The user whose delegation tokens others may create or describe; may be "
+		 "repeated."},
 	{"resource-pattern-type", OPT_STRING, AT(pattern), .arg = "type", .value = "LITERAL",
 	 .complete = COMPLETE_WORDS, .words = "literal prefixed any match",
-	 .help = "literal: the resource of that name; prefixed: all whose names begin so. To list "
-		 "and remove also any (literal or prefixed) and match (all that apply to it)."},
+	 .help = "The resource pattern type: literal (exact name) or prefixed (name prefix). For "
+		 "--list and --remove also any (literal or prefixed) and match (every pattern that "
+		 "applies to the resource)."},
 	{"operation", OPT_LIST, AT(operations), .arg = "operation", .complete = COMPLETE_WORDS,
 	 .words = "All Read Write Create Delete Alter Describe ClusterAction DescribeConfigs "
 		  "AlterConfigs IdempotentWrite CreateTokens DescribeTokens TwoPhaseCommit",
-	 .help = "What is allowed or denied; may be repeated; without it everything."},
+	 .help = "The operation to allow or deny; may be repeated; defaults to All."},
 	{"allow-principal", OPT_LIST, AT(allow_principals), .arg = "Type:name",
-	 .help = "Who may do it: User:alice, or User:'*' for everybody; may be repeated."},
+	 .help = "The principal to allow, such as User:alice, or User:'*' for all users; may be "
+		 "repeated."},
 	{"deny-principal", OPT_LIST, AT(deny_principals), .arg = "Type:name",
-	 .help = "Who may not do it, whatever else allows it; may be repeated."},
+	 .help = "The principal to deny, which takes precedence over any allow rule; may be "
+		 "repeated."},
 	{"allow-host", OPT_LIST, AT(allow_hosts), .arg = "address",
-	 .help = "Where --allow-principal may do it from; without it everywhere."},
+	 .help = "The host from which --allow-principal is allowed; defaults to all hosts."},
 	{"deny-host", OPT_LIST, AT(deny_hosts), .arg = "address",
-	 .help = "Where --deny-principal may not do it from; without it nowhere."},
+	 .help = "The host from which --deny-principal is denied; defaults to all hosts."},
 	{"principal", OPT_LIST, AT(principals), .arg = "Type:name",
-	 .help = "Show only the ACLs of this principal; may be repeated."},
+	 .help = "List only the ACLs of this principal; may be repeated."},
 	{"producer", OPT_FLAG, AT(producer),
-	 .help = "All that a producer needs: Write, Describe and Create for the topic."},
+	 .help = "The ACLs for a producer: Write, Describe and Create on the topic."},
 	{"consumer", OPT_FLAG, AT(consumer),
-	 .help = "All that a consumer needs: Read and Describe for the topic, Read for the group."},
+	 .help = "The ACLs for a consumer: Read and Describe on the topic, Read on the group."},
 	{"idempotent", OPT_FLAG, AT(idempotent),
-	 .help = "With --producer: also IdempotentWrite, which brokers before 3.0 ask for."},
-	{"force", OPT_FLAG, AT(force), .help = "Remove without asking."},
+	 .help = "With --producer: also IdempotentWrite, which brokers before 3.0 require."},
+	{"force", OPT_FLAG, AT(force), .help = "Remove without prompting for confirmation."},
 	OPT_END,
 };
 
@@ -74,18 +77,18 @@ static const struct verb acls_verbs[] = {
 };
 
 static const struct example acls_examples[] = {
-	{"kavka acls list orders", "who may do what with a topic"},
-	{"kavka acls add orders --allow-principal User:alice --producer", "alice may write"},
+	{"kavka acls list orders", "list the ACLs of a topic"},
+	{"kavka acls add orders --allow-principal User:alice --producer", "allow alice to produce"},
 	{"kavka acls add orders --allow-principal User:bob --consumer -g billing",
-	 "bob may read, in this group"},
+	 "allow bob to consume in a group"},
 	{0},
 };
 
 static const struct opt_group acls_opt_groups[] = {
-	{"What to do", "list add remove force"},
-	{"Whose ACLs", "topic group cluster transactional-id delegation-token user-principal "
-		       "resource-pattern-type"},
-	{"Who may do what",
+	{"Actions", "list add remove force"},
+	{"Resources", "topic group cluster transactional-id delegation-token user-principal "
+		      "resource-pattern-type"},
+	{"Principals and operations",
 	 "operation allow-principal deny-principal allow-host deny-host principal producer "
 	 "consumer idempotent"},
 	{0},
@@ -98,7 +101,7 @@ const struct command cmd_acls = {
 	.also = "acl",
 	.verbs = acls_verbs,
 	.dialect = JOPT,
-	.summary = "list, add or remove ACLs: who may do what",
+	.summary = "list, add or remove access control lists (ACLs)",
 	.intro = "This tool helps to manage acls on kafka.",
 	.opts = acls_opts,
 	.args_size = sizeof(struct acls_args),

@@ -31,56 +31,58 @@ static const struct opt cat_opts[] = {
 	 .min = -1, .max = INT32_MAX, .help = "Print only this partition."},
 	{"offset", OPT_STRING, AT(offset), .arg = "offset", .brief = 'o',
 	 .complete = COMPLETE_WORDS, .words = "beginning end",
-	 .help = "Where to begin: an offset, beginning, -N before the end, or @TIME "
-		 "(milliseconds, or 2026-08-01T12:00:00)."},
+	 .help = "The start position: an offset, beginning, -N from the end, or @TIME (epoch "
+		 "milliseconds, or 2026-08-01T12:00:00)."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .complete = COMPLETE_WORDS,
-	 .words = "end", .help = "Stop before this place, in the forms of --offset."},
+	 .words = "end", .help = "Stop before this position, given as for --offset."},
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
 	{"isolation-level", OPT_STRING, AT(isolation_level), .arg = "isolation_level",
 	 .complete = COMPLETE_WORDS, .words = "read_uncommitted read_committed",
 	 .value = "read_uncommitted",
-	 .help = "read_committed leaves out records of open and aborted transactions."},
-	{"output", OPT_STRING, AT(form), .arg = "form", .complete = COMPLETE_WORDS,
+	 .help = "With read_committed, skip the records of open and aborted transactions."},
+	{"output", OPT_STRING, AT(form), .arg = "format", .complete = COMPLETE_WORDS,
 	 .words = "text json hex base64 hexdump none",
-	 .help = "How to print records, as kavka consumer does: text, json (one object a line), "
-		 "hex, base64, hexdump, none."},
+	 .help = "The output format, as in kavka consumer: text, json (one object per line), hex, "
+		 "base64, hexdump, none."},
 	{"json", OPT_FLAG, AT(json), .brief = 'J',
-	 .help = "Print one JSON object a line: short for --output json."},
+	 .help = "Print one JSON object per line; short for --output json."},
 	{"format", OPT_STRING, AT(format), .arg = "format", .brief = 'f',
-	 .help = "Print records by a template, as kavka consumer has it: %s value, %k key, %o "
+	 .help = "Print records with a format string, as in kavka consumer: %s value, %k key, %o "
 		 "offset and so on."},
 	{"grep", OPT_STRING, AT(grep), .arg = "regex",
-	 .help = "Print only records in whose value this regular expression (PCRE2) is found."},
+	 .help = "Print only records whose value matches this regular expression (PCRE2, "
+		 "unanchored)."},
 	{"grep-key", OPT_STRING, AT(grep_key), .arg = "regex",
-	 .help = "Print only records in whose key this regular expression is found."},
+	 .help = "Print only records whose key matches this regular expression."},
 	OPTS_FORMATS,
 	OPTS_REGISTRY,
 	{"formatter", OPT_STRING, AT(formatter), .arg = "class",
-	 .help = "The class that prints records, as kavka consumer has it."},
+	 .help = "The message formatter class, as in kavka consumer."},
 	{"formatter-property", OPT_LIST, AT(formatter_properties), .arg = "prop", .old = "property",
-	 .help = "A property of the formatter, key=value, as print.key=true; may be repeated."},
+	 .help = "A formatter property (key=value), such as print.key=true; may be repeated."},
 	{"key-deserializer", OPT_STRING, AT(key_deserializer), .arg = "deserializer for key",
-	 .help = "The class that turns keys into text."},
+	 .help = "The deserializer class for keys."},
 	{"value-deserializer", OPT_STRING, AT(value_deserializer), .arg = "deserializer for values",
-	 .help = "The class that turns values into text."},
+	 .help = "The deserializer class for values."},
 	OPT_END,
 };
 
 static const struct example cat_examples[] = {
 	{"kavka cat data/orders-0", "print the records of a partition"},
-	{"kavka cat data -t orders -o 100 -c 10", "ten records from offset 100 on"},
-	{"kavka cat data/orders-0 --json --grep error", "those with a word in them, as JSON"},
+	{"kavka cat data -t orders -o 100 -c 10", "ten records from offset 100"},
+	{"kavka cat data/orders-0 --json --grep error", "matching records, as JSON"},
 	{0},
 };
 
 static const struct opt_group cat_opt_groups[] = {
-	{"What to read", "topic partition offset max-messages until grep grep-key isolation-level"},
-	{"How to print it", "json format output"},
-	{"Keys and values",
+	{"Record selection",
+	 "topic partition offset max-messages until grep grep-key isolation-level"},
+	{"Record formatting", "json format output"},
+	{"Deserialization and schemas",
 	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
 	 "registry-timeout-ms value-deserializer key-deserializer"},
-	{"Formatters of Apache's tool", "formatter formatter-property"},
+	{"Message formatters (as in Apache's tool)", "formatter formatter-property"},
 	{0},
 };
 

@@ -19,18 +19,18 @@
 		 AT(cluster.bootstrap_controller), \
 		 .arg = "controller to connect to", \
 		 .brief = (controller_brief), \
-		 .help = "Controllers to connect to first, host:port, instead of brokers."}, \
+		 .help = "Bootstrap controllers (host:port) to connect to instead of brokers."}, \
 		{"command-config", \
 		 OPT_STRING, \
 		 AT(cluster.command_config), \
 		 .arg = "config file", \
 		 .brief = (config_brief), \
 		 .complete = COMPLETE_FILE, \
-		 .help = "A properties file with configs of the client."}, \
+		 .help = "A properties file with client configs."}, \
 	{ \
 		"profile", OPT_STRING, AT(cluster.profile), \
 			.arg = "name", .flags = OPT_OWN, .complete = COMPLETE_PROFILE, \
-			.help = "The cluster of this profile (see kavka help profile)." \
+			.help = "Use this connection profile (see kavka help profile)." \
 	}
 
 /* Under Apache's name: a line of usage and "NAME: error: MESSAGE" on stderr. */

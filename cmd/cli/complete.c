@@ -22,7 +22,8 @@ static int complete_run(struct run *run, void *args);
 static const struct opt complete_opts[] = {OPT_END};
 
 const struct command cmd_complete = {
-	.name = "complete", .summary = "answer a shell's TAB key", .words = "-- word ...",
+	.name = "complete",
+	.summary = "print candidates for shell completion", .words = "-- word ...",
 	.opts = complete_opts, .args_size = 1, .run = complete_run,
 };
 

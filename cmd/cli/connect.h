@@ -17,8 +17,8 @@
 #define BOOTSTRAP_DEFAULT "localhost:9092"
 #define BOOTSTRAP_VARIABLE "KAVKA_BOOTSTRAP_SERVERS"
 #define BOOTSTRAP_HELP                                                                           \
-	"Brokers to connect to first: host:port, separated by commas; without it "             \
-	"$KAVKA_BOOTSTRAP_SERVERS, else the current profile, else localhost:9092."
+	"A comma-separated list of bootstrap brokers (host:port); defaults to "                  \
+	"$KAVKA_BOOTSTRAP_SERVERS, then the current profile, then localhost:9092."
 
 struct cluster_args {
 	const char *bootstrap_server;
@@ -37,20 +37,20 @@ struct cluster_args {
 	 .arg = "server to connect to", .brief = 'b', .old = "broker-list", \
 	 .help = BOOTSTRAP_HELP}, \
 	{"command-config", OPT_STRING, AT(cluster.command_config), .arg = "config file", \
-	 .complete = COMPLETE_FILE, .help = "A properties file with configs of the client."}, \
+	 .complete = COMPLETE_FILE, .help = "A properties file with client configs."}, \
 	{"profile", OPT_STRING, AT(cluster.profile), .arg = "name", .flags = OPT_OWN, \
 	 .complete = COMPLETE_PROFILE, \
-	 .help = "The cluster of this profile (see kavka help profile)."}
+	 .help = "Use this connection profile (see kavka help profile)."}
 
 /* The same for commands whose --broker-list is a list of brokers' ids. */
 #define OPTS_CLUSTER_IDS \
 	{"bootstrap-server", OPT_STRING, AT(cluster.bootstrap_server), \
 	 .arg = "server to connect to", .brief = 'b', .help = BOOTSTRAP_HELP}, \
 	{"command-config", OPT_STRING, AT(cluster.command_config), .arg = "config file", \
-	 .complete = COMPLETE_FILE, .help = "A properties file with configs of the client."}, \
+	 .complete = COMPLETE_FILE, .help = "A properties file with client configs."}, \
 	{"profile", OPT_STRING, AT(cluster.profile), .arg = "name", .flags = OPT_OWN, \
 	 .complete = COMPLETE_PROFILE, \
-	 .help = "The cluster of this profile (see kavka help profile)."}
+	 .help = "Use this connection profile (see kavka help profile)."}
 
 /* For commands whose counterparts in Apache Kafka lack these options. */
 #define OPTS_PROPERTY \
@@ -60,7 +60,7 @@ struct cluster_args {
 #define OPTS_ADMIN \
 	OPTS_PROPERTY, \
 	{"timeout", OPT_INT, AT(cluster.timeout_ms), .arg = "ms", .min = 1, .max = INT32_MAX, \
-	 .flags = OPT_OWN, .help = "How long each request may take, including its retries."}
+	 .flags = OPT_OWN, .help = "The timeout of each request, including its retries."}
 
 /* The option that every course of the last decade begins with. */
 #define OPTS_ZOOKEEPER                                                                            \

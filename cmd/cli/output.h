@@ -34,9 +34,10 @@ struct output_args {
 #define OPTS_OUTPUT \
 	{"output", OPT_STRING, AT(output.format), .arg = "format", .flags = OPT_OWN, \
 	 .complete = COMPLETE_WORDS, .words = "text json table", \
-	 .help = "Print text as Apache's tool does, JSON with one object a line, or a table."}, \
+	 .help = "The output format: text (as Apache's tool), json (one object per line) or " \
+		 "table."}, \
 	{"json", OPT_FLAG, AT(output.json), .flags = OPT_OWN, \
-	 .help = "Print JSON with one object a line: short for --output json."}, \
+	 .help = "Print one JSON object per line; short for --output json."}, \
 	{"quiet", OPT_FLAG, AT(output.quiet), .flags = OPT_OWN, \
 	 .help = "Print data and errors only."}
 

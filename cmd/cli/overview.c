@@ -78,19 +78,21 @@ struct help_args {
 #define AT(field) offsetof(struct help_args, field)
 
 static const struct opt help_opts[] = {
-	{"all", OPT_FLAG, AT(all), .help = "Show all options of the command, not only a screen."},
+	{"all", OPT_FLAG, AT(all),
+	 .help = "Show all options of the command, not only the first screen."},
 	{"man", OPT_STRING, AT(man), .arg = "command",
-	 .help = "Print the options of a command as manual text."},
+	 .help = "Print the options of a command as mdoc source."},
 	{"man-commands", OPT_FLAG, AT(man_commands),
-	 .help = "Print the list of commands as manual text."},
+	 .help = "Print the list of commands as mdoc source."},
 	{"man-configs", OPT_FLAG, AT(man_configs),
-	 .help = "Print the configs of brokers and topics as manual text."},
+	 .help = "Print the broker and topic configs as mdoc source."},
 	{"completion", OPT_STRING, AT(completion), .arg = "shell", .complete = COMPLETE_WORDS,
-	 .words = "bash zsh fish", .help = "Print the names that a shell's completion registers."},
+	 .words = "bash zsh fish",
+	 .help = "Print the command names to register for completion in this shell."},
 	{"links", OPT_FLAG, AT(links),
 	 .help = "Print the names to install as links to kavka, each with its command."},
 	{"template", OPT_STRING, AT(template), .arg = "file", .complete = COMPLETE_FILE,
-	 .help = "Print this file with the generated text put in its place."},
+	 .help = "Print this template with its placeholders replaced by the generated text."},
 	OPT_END,
 };
 
@@ -265,7 +267,7 @@ static int help_run(struct run *run, void *data)
 }
 
 const struct command cmd_help = {
-	.name = "help", .summary = "show the commands, or the options of one",
+	.name = "help", .summary = "list the commands, or show the options of one",
 	.words = "[command [subcommand]]", .opts = help_opts, .args_size = sizeof(struct help_args),
 	.run = help_run,
 	.section = SECTION_GENERAL,

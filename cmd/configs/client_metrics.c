@@ -26,21 +26,21 @@ static const struct opt client_metrics_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
-	{"alter", OPT_FLAG, AT(alter), .help = "Make or change a subscription."},
+	{"alter", OPT_FLAG, AT(alter), .help = "Create or alter a subscription."},
 	{"delete", OPT_FLAG, AT(delete), .help = "Delete a subscription."},
-	{"describe", OPT_FLAG, AT(describe), .help = "Show subscriptions and their configs."},
-	{"list", OPT_FLAG, AT(list), .help = "Show the names of all subscriptions."},
-	{"name", OPT_STRING, AT(name), .arg = "name", .help = "The subscription."},
+	{"describe", OPT_FLAG, AT(describe), .help = "Describe subscriptions and their configs."},
+	{"list", OPT_FLAG, AT(list), .help = "List the names of all subscriptions."},
+	{"name", OPT_STRING, AT(name), .arg = "name", .help = "The name of the subscription."},
 	{"generate-name", OPT_FLAG, AT(generate_name),
-	 .help = "Make a new subscription with a random name."},
+	 .help = "Create a subscription with a random name."},
 	{"interval", OPT_STRING, AT(interval), .arg = "push interval",
-	 .help = "How often clients send, in milliseconds; '' for the default."},
+	 .help = "The push interval in milliseconds; '' resets it to the default."},
 	{"match", OPT_STRING, AT(match), .arg = "k1=v1,k2=v2",
-	 .help = "Which clients send: client_id, client_instance_id, client_software_name, "
-		 "client_software_version, client_source_address or client_source_port with a "
-		 "regular expression; '' for all."},
+	 .help = "The clients to match: client_id, client_instance_id, client_software_name, "
+		 "client_software_version, client_source_address or client_source_port, each with "
+		 "a regular expression; '' matches all."},
 	{"metrics", OPT_STRING, AT(metrics), .arg = "m1,m2",
-	 .help = "Prefixes of the metrics' names; '' for none."},
+	 .help = "Prefixes of the metric names to subscribe to; '' for none."},
 	OPT_END,
 };
 
@@ -53,10 +53,10 @@ static const struct verb client_metrics_verbs[] = {
 };
 
 static const struct example client_metrics_examples[] = {
-	{"kavka client-metrics list", "the names of all subscriptions"},
+	{"kavka client-metrics list", "list all subscriptions"},
 	{"kavka client-metrics create slow --metrics org.apache.kafka.producer. --interval 30000",
-	 "what producers measure, each half minute"},
-	{"kavka client-metrics delete slow", "no longer"},
+	 "producer metrics every 30 seconds"},
+	{"kavka client-metrics delete slow", "delete the subscription"},
 	{0},
 };
 
@@ -71,7 +71,7 @@ const struct command cmd_client_metrics = {
 	.java_class = "ClientMetricsCommand",
 	.verbs = client_metrics_verbs,
 	.dialect = JOPT,
-	.summary = "choose which metrics clients send to the brokers",
+	.summary = "manage client metrics subscriptions",
 	.intro = "This tool helps to manipulate and describe client metrics configurations.",
 	.opts = client_metrics_opts,
 	.args_size = sizeof(struct client_metrics_args),

@@ -12,53 +12,56 @@ static const struct opt consumer_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ZOOKEEPER,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "The topic to read."},
+	 .help = "The topic to consume from."},
 	{"include", OPT_STRING, AT(include), .arg = "Java regex (String)", .old = "whitelist",
-	 .help = "A pattern of the topics to read, which must match whole names."},
+	 .help = "A regular expression for the topics to consume; it must match the whole name."},
 	{"partition", OPT_STRING, AT(partition), .arg = "partition", .brief = 'p',
-	 .help = "Read only this partition, or these (0,2-4), from the end unless --offset says "
-		 "otherwise."},
+	 .help = "Consume only these partitions (such as 0,2-4), from the end unless --offset is "
+		 "given."},
 	{"offset", OPT_LIST, AT(offsets), .arg = "consume offset", .brief = 'o',
 	 .complete = COMPLETE_WORDS, .words = "beginning end stored earliest latest",
-	 .help = "Where to begin: an offset, beginning (earliest), end (latest), stored, -N "
-		 "before the end, +N after the beginning, or @TIME."},
+	 .help = "The start position: an offset, beginning (earliest), end (latest), stored, -N "
+		 "from the end, +N from the beginning, or @TIME."},
 	{"from-beginning", OPT_FLAG, AT(from_beginning),
-	 .help = "Begin with the oldest record if the group has no offset yet."},
+	 .help = "Start at the earliest offset if the group has no committed offset."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .flags = OPT_OWN,
 	 .complete = COMPLETE_WORDS, .words = "end",
-	 .help = "Stop before this place, in the forms of --offset; end is what is there now."},
+	 .help = "Stop before this position, given as for --offset; end is the current end "
+		 "offset."},
 	{"exit", OPT_FLAG, AT(exit_at_end), .brief = 'e', .flags = OPT_OWN,
-	 .help = "Stop at the end of what is there now, even before --until."},
+	 .help = "Stop at the current end offsets, even before --until."},
 	{"tail", OPT_INT, AT(tail), .arg = "count", .min = 0, .max = 1000000, .flags = OPT_OWN,
-	 .help = "Print the newest records of all partitions in order of time, this many of "
-		 "them, and stop."},
+	 .help = "Print this many of the newest records across all partitions, in timestamp order, "
+		 "and exit."},
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "num_messages", .brief = 'c',
 	 .old = "count", .min = -1, .max = INT32_MAX, .help = "Stop after this many records."},
 	{"timeout-ms", OPT_INT, AT(timeout_ms), .arg = "timeout_ms", .min = INT64_MIN,
-	 .max = INT64_MAX, .help = "Stop when no record has come for this long."},
+	 .max = INT64_MAX, .help = "Stop when no record has arrived for this long."},
 	{"group", OPT_STRING, AT(group), .arg = "consumer group id", .brief = 'G',
 	 .old = "g", .complete = COMPLETE_GROUP,
-	 .help = "Share the partitions with this group and commit its offsets."},
+	 .help = "Join this consumer group and commit its offsets."},
 	{"isolation-level", OPT_STRING, AT(isolation_level), .arg = "isolation_level",
 	 .complete = COMPLETE_WORDS, .words = "read_uncommitted read_committed",
 	 .value = "read_uncommitted",
-	 .help = "read_committed leaves out records of open and aborted transactions."},
+	 .help = "With read_committed, skip the records of open and aborted transactions."},
 	{"grep", OPT_STRING, AT(grep), .arg = "regex", .flags = OPT_OWN,
-	 .help = "Print only records in whose value this regular expression (PCRE2) is found."},
+	 .help = "Print only records whose value matches this regular expression (PCRE2, "
+		 "unanchored)."},
 	{"grep-key", OPT_STRING, AT(grep_key), .arg = "regex", .flags = OPT_OWN,
-	 .help = "Print only records in whose key this regular expression is found."},
+	 .help = "Print only records whose key matches this regular expression."},
 	CONSUMER_OPTS_OUTPUT,
 	OPTS_FORMATS,
 	OPTS_REGISTRY,
 	CONSUMER_OPTS_FORMATTER,
 	{"consumer.config", OPT_STRING, AT(old_config), .arg = "config file",
-	 .complete = COMPLETE_FILE, .flags = OPT_OLD, .help = "An old name of --command-config."},
+	 .complete = COMPLETE_FILE, .flags = OPT_OLD,
+	 .help = "Deprecated alias of --command-config."},
 	{"skip-message-on-error", OPT_FLAG, AT(skip_on_error),
-	 .help = "Skip records that cannot be printed, and go on."},
+	 .help = "Skip records that cannot be formatted instead of exiting."},
 	{"enable-systest-events", OPT_FLAG, AT(systest_events),
-	 .help = "Print shutdown_complete at the end."},
+	 .help = "Print shutdown_complete on exit."},
 	{"new-consumer", OPT_FLAG, AT(new_consumer), .flags = OPT_OLD,
-	 .help = "Ignored, there is only one consumer now."},
+	 .help = "Ignored; there is only one consumer implementation."},
 	OPT_END,
 };
 
@@ -68,21 +71,21 @@ static const struct verb consumer_verbs[] = {
 };
 
 static const struct example consumer_examples[] = {
-	{"kavka consumer orders", "print new records as they come"},
-	{"kavka consumer orders --from-beginning --exit", "print all that is there, then end"},
-	{"kavka consumer orders --tail 10 --json", "the ten newest, as JSON"},
+	{"kavka consumer orders", "print new records as they arrive"},
+	{"kavka consumer orders --from-beginning --exit", "print all records and exit"},
+	{"kavka consumer orders --tail 10 --json", "the last ten records, as JSON"},
 	{0},
 };
 
 static const struct opt_group consumer_opt_groups[] = {
-	{"What to read",
+	{"Record selection",
 	 "topic from-beginning offset partition tail max-messages until exit grep grep-key group "
 	 "include timeout-ms isolation-level skip-message-on-error"},
-	{"How to print it", "json format pretty output null"},
-	{"Keys and values",
+	{"Record formatting", "json format pretty output null"},
+	{"Deserialization and schemas",
 	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
 	 "registry-timeout-ms value-deserializer key-deserializer"},
-	{"Formatters of Apache's tool",
+	{"Message formatters (as in Apache's tool)",
 	 "formatter formatter-property formatter-config enable-systest-events"},
 	{0},
 };
@@ -94,7 +97,7 @@ const struct command cmd_consumer = {
 	.also = "consume",
 	.verbs = consumer_verbs,
 	.dialect = JOPT,
-	.summary = "print the records of topics",
+	.summary = "consume and print the records of topics",
 	.intro =
 		"This tool helps to read data from Kafka topics and outputs it to standard output.",
 	.opts = consumer_opts,

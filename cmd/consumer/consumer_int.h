@@ -57,22 +57,22 @@ static inline bool consumer_is_snapshot(const struct consumer_args *args)
 
 /* Rows that both commands have, for tables whose AT() knows the fields above. */
 #define CONSUMER_OPTS_OUTPUT \
-	{"output", OPT_STRING, AT(output.format), .arg = "form", .flags = OPT_OWN, \
+	{"output", OPT_STRING, AT(output.format), .arg = "format", .flags = OPT_OWN, \
 	 .complete = COMPLETE_WORDS, .words = "text json hex base64 hexdump none", \
-	 .help = "How to print records: text (as Apache's tool), json (one object a line), hex " \
-		 "or base64 (key, value, headers, timestamp), hexdump, none."}, \
+	 .help = "The output format: text (as Apache's tool), json (one object per line), hex or " \
+		 "base64 (key, value, headers, timestamp), hexdump, none."}, \
 	{"json", OPT_FLAG, AT(output.json), .brief = 'J', .flags = OPT_OWN, \
-	 .help = "Print one JSON object a line: short for --output json."}, \
+	 .help = "Print one JSON object per line; short for --output json."}, \
 	{"format", OPT_STRING, AT(format), .arg = "format", .brief = 'f', .flags = OPT_OWN, \
-	 .help = "Print records by a template: %s value, %k key, %t topic, %p partition, %o " \
-		 "offset, %T timestamp, %h headers, %S %K lengths, %R length in binary, \\n \\t " \
-		 "\\xHH."}, \
+	 .help = "Print records with a format string: %s value, %k key, %t topic, %p partition, " \
+		 "%o offset, %T timestamp, %h headers, %S %K lengths, %R length in binary, \\n " \
+		 "\\t \\xHH."}, \
 	{"pretty", OPT_FLAG, AT(is_pretty), .flags = OPT_OWN, \
-	 .help = "Print JSON indented, in many lines."}, \
+	 .help = "Pretty-print JSON over multiple lines."}, \
 	{"null", OPT_FLAG, AT(prints_null), .brief = 'Z', .flags = OPT_OWN, \
-	 .help = "Print NULL for null keys and values: short for null.literal=NULL."}, \
+	 .help = "Print NULL for null keys and values; short for null.literal=NULL."}, \
 	{"quiet", OPT_FLAG, AT(output.quiet), .brief = 'q', .flags = OPT_OWN, \
-	 .help = "Print data and errors only, not how many records there were."}
+	 .help = "Print data and errors only, without the final record count."}
 #define CONSUMER_OPTS_FORMATTER \
 	{"formatter", OPT_STRING, AT(formatter), .arg = "class", .complete = COMPLETE_WORDS, \
 	 .words = "org.apache.kafka.tools.consumer.DefaultMessageFormatter " \
@@ -84,25 +84,25 @@ static inline bool consumer_is_snapshot(const struct consumer_args *args)
 		  "org.apache.kafka.tools.consumer.TransactionLogMessageFormatter " \
 		  "org.apache.kafka.tools.consumer.group.share.ShareGroupStateMessageFormatter", \
 	 .value = "org.apache.kafka.tools.consumer.DefaultMessageFormatter", \
-	 .help = "The class that prints records."}, \
+	 .help = "The message formatter class."}, \
 	{"formatter-property", OPT_LIST, AT(formatter_properties), .arg = "prop", \
-	 .help = "A property of the formatter, key=value: print.timestamp, print.partition, " \
+	 .help = "A formatter property (key=value): print.timestamp, print.partition, " \
 		 "print.offset, print.delivery, print.epoch, print.headers, print.key, " \
 		 "print.value, key.separator, line.separator, headers.separator, null.literal, " \
 		 "key.deserializer, value.deserializer, headers.deserializer; may be repeated."}, \
 	{"property", OPT_LIST, AT(old_formatter_properties), .arg = "prop", .flags = OPT_OLD, \
-	 .help = "An old name of --formatter-property."}, \
+	 .help = "Deprecated alias of --formatter-property."}, \
 	{"formatter-config", OPT_STRING, AT(formatter_config), .arg = "config file", \
 	 .complete = COMPLETE_FILE, .help = "A properties file for the formatter."}, \
 	{"key-deserializer", OPT_STRING, AT(key_deserializer), .arg = "deserializer for key", \
-	 .help = "The class that turns keys into text."}, \
+	 .help = "The deserializer class for keys."}, \
 	{"value-deserializer", OPT_STRING, AT(value_deserializer), \
-	 .arg = "deserializer for values", .help = "The class that turns values into text."}, \
+	 .arg = "deserializer for values", .help = "The deserializer class for values."}, \
 	{"command-property", OPT_LIST, AT(properties), .arg = "consumer_prop", \
 	 .complete = COMPLETE_CLIENT_CONFIG, \
-	 .help = "A config of the consumer, key=value; may be repeated."}, \
+	 .help = "A consumer config (key=value); may be repeated."}, \
 	{"consumer-property", OPT_LIST, AT(old_properties), .arg = "consumer_prop", \
-	 .flags = OPT_OLD, .help = "An old name of --command-property."}
+	 .flags = OPT_OLD, .help = "Deprecated alias of --command-property."}
 
 /* What both commands do. */
 int consumer_run(struct run *run, void *data);

@@ -7,28 +7,30 @@
 static const struct opt share_opts[] = {
 	OPTS_CLUSTER,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "The topic to read."},
+	 .help = "The topic to consume from."},
 	{"group", OPT_STRING, AT(group), .arg = "share group id", .brief = 'G',
 	 .complete = COMPLETE_GROUP,
-	 .help = "Share the records with this group; console-share-consumer without it."},
+	 .help = "The share group to join; defaults to console-share-consumer."},
 	{"reject", OPT_FLAG, AT(is_rejected),
-	 .help = "Reject records when they are printed: nobody gets them again."},
+	 .help = "Reject records after printing them, so that they are not redelivered."},
 	{"release", OPT_FLAG, AT(is_released),
-	 .help = "Release records when they are printed: they are delivered again, to anybody."},
+	 .help = "Release records after printing them, so that they are redelivered to any "
+		 "member."},
 	{"reject-message-on-error", OPT_FLAG, AT(skip_on_error),
-	 .help = "Reject records that cannot be printed, and go on."},
+	 .help = "Reject records that cannot be formatted instead of exiting."},
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "num_messages", .brief = 'c', .min = -1,
 	 .max = INT32_MAX, .help = "Stop after this many records."},
 	{"timeout-ms", OPT_INT, AT(timeout_ms), .arg = "timeout_ms", .min = INT32_MIN,
-	 .max = INT32_MAX, .help = "Stop when no record has come for this long."},
+	 .max = INT32_MAX, .help = "Stop when no record has arrived for this long."},
 	CONSUMER_OPTS_OUTPUT,
 	OPTS_FORMATS,
 	OPTS_REGISTRY,
 	CONSUMER_OPTS_FORMATTER,
 	{"consumer-config", OPT_STRING, AT(old_config), .arg = "config file",
-	 .complete = COMPLETE_FILE, .flags = OPT_OLD, .help = "An old name of --command-config."},
+	 .complete = COMPLETE_FILE, .flags = OPT_OLD,
+	 .help = "Deprecated alias of --command-config."},
 	{"enable-systest-events", OPT_FLAG, AT(systest_events),
-	 .help = "Print shutdown_complete at the end."},
+	 .help = "Print shutdown_complete on exit."},
 	OPT_END,
 };
 
@@ -38,21 +40,22 @@ static const struct verb share_verbs[] = {
 };
 
 static const struct example share_consumer_examples[] = {
-	{"kavka share-consumer orders", "print records, each of which one member gets"},
-	{"kavka share-consumer orders -G workers --max-messages 1", "the next one for a script"},
+	{"kavka share-consumer orders", "consume as a share group member"},
+	{"kavka share-consumer orders -G workers --max-messages 1",
+	 "take one record, for a script"},
 	{"kavka configs alter --group workers --add-config share.auto.offset.reset=earliest",
-	 "begin with what is there, before the group reads"},
+	 "start a new group at the earliest offset"},
 	{0},
 };
 
 static const struct opt_group share_consumer_opt_groups[] = {
-	{"What to read", "topic group max-messages timeout-ms"},
-	{"What becomes of records", "reject release reject-message-on-error"},
-	{"How to print it", "json format pretty output null"},
-	{"Keys and values",
+	{"Record selection", "topic group max-messages timeout-ms"},
+	{"Acknowledgment", "reject release reject-message-on-error"},
+	{"Record formatting", "json format pretty output null"},
+	{"Deserialization and schemas",
 	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
 	 "registry-timeout-ms value-deserializer key-deserializer"},
-	{"Formatters of Apache's tool",
+	{"Message formatters (as in Apache's tool)",
 	 "formatter formatter-property formatter-config enable-systest-events"},
 	{0},
 };
@@ -63,7 +66,7 @@ const struct command cmd_share_consumer = {
 	.java_class = "ConsoleShareConsumer",
 	.verbs = share_verbs,
 	.dialect = JOPT,
-	.summary = "print records that a share group hands out one by one",
+	.summary = "consume and print records as a member of a share group",
 	.intro = "This tool helps to read data from Kafka topics using share groups and outputs it "
 		 "to standard output.",
 	.opts = share_opts,

@@ -40,56 +40,61 @@ static int copy_run(struct run *run, void *data);
 static const struct opt copy_opts[] = {
 	OPTS_CLUSTER,
 	{"to-bootstrap-server", OPT_STRING, AT(to.bootstrap_server), .arg = "server", .old = "to",
-	 .help = "Write to this cluster instead of the one that is read."},
+	 .help = "Bootstrap servers of the target cluster; defaults to the source cluster."},
 	{"to-config", OPT_STRING, AT(to.command_config), .arg = "config file",
 	 .complete = COMPLETE_FILE,
-	 .help = "A properties file for that cluster: what the producer needs to get in."},
+	 .help = "A properties file with producer configs for the target cluster, such as "
+		 "credentials."},
 	{"to-profile", OPT_STRING, AT(to.profile), .arg = "name", .complete = COMPLETE_PROFILE,
-	 .help = "Write to the cluster of this profile."},
+	 .help = "The connection profile of the target cluster."},
 	{"follow", OPT_FLAG, AT(follow), .brief = 'f',
-	 .help = "Go on with records that come later, until Ctrl-C."},
+	 .help = "Keep copying new records until interrupted."},
 	{"pipe", OPT_STRING, AT(pipe), .arg = "command",
-	 .help = "Send what this shell command makes of the records: it reads a value a line, and "
-		 "each line that it prints becomes a value."},
+	 .help = "Transform records with this shell command: it reads one value per line, and each "
+		 "line that it prints becomes a value."},
 	{"json", OPT_FLAG, AT(json), .brief = 'J', .needs = "pipe",
-	 .help = "The command reads and prints records as JSON, with key, headers and timestamp."},
+	 .help = "Exchange records with the command as JSON, including key, headers and "
+		 "timestamp."},
 	{"format", OPT_STRING, AT(format), .arg = "format", .needs = "pipe",
-	 .help = "What the command reads: a template, as kavka consumer has it."},
+	 .help = "The format string for the command's input, as in kavka consumer."},
 	{"grep", OPT_STRING, AT(grep), .arg = "regex",
-	 .help = "Copy only records in whose value this regular expression (PCRE2) is found."},
+	 .help = "Copy only records whose value matches this regular expression (PCRE2, "
+		 "unanchored)."},
 	{"grep-key", OPT_STRING, AT(grep_key), .arg = "regex",
-	 .help = "Copy only records in whose key this regular expression is found."},
+	 .help = "Copy only records whose key matches this regular expression."},
 	{"offset", OPT_STRING, AT(offset), .arg = "offset", .brief = 'o',
 	 .complete = COMPLETE_WORDS, .words = "beginning end stored",
-	 .help = "Where to begin, in the forms of kavka consumer; without it where the last run "
-		 "ended."},
+	 .help = "The start position, as in kavka consumer; defaults to where the previous run "
+		 "stopped."},
 	{"until", OPT_STRING, AT(until), .arg = "offset", .complete = COMPLETE_WORDS,
-	 .words = "end", .help = "Where to stop; without it at the end of what is there now."},
+	 .words = "end", .help = "The stop position; defaults to the current end offsets."},
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .brief = 'c', .value = "-1",
 	 .min = -1, .max = INT64_MAX, .help = "Stop after this many records."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'G', .complete = COMPLETE_GROUP,
-	 .help = "The group that knows how far the copy is; without it kavka-copy.FROM.TO."},
+	 .help = "The group whose offsets record the copy's progress; defaults to "
+		 "kavka-copy.FROM.TO."},
 	{"transaction-records", OPT_INT, AT(transaction_records), .arg = "count", .value = "10000",
-	 .min = 1, .max = INT32_MAX, .help = "So many records become visible at a time, at most."},
+	 .min = 1, .max = INT32_MAX, .help = "The maximum number of records per transaction."},
 	{"output", OPT_STRING, AT(output.format), .arg = "format", .complete = COMPLETE_WORDS,
 	 .words = "text json table",
-	 .help = "At the end print the total as text, or each topic's count as JSON or a table."},
+	 .help = "The format of the final summary: the total as text, or per-topic counts as JSON "
+		 "or a table."},
 	{"quiet", OPT_FLAG, AT(output.quiet), .brief = 'q', .help = "Print errors only."},
 	OPT_END,
 };
 
 static const struct example copy_examples[] = {
-	{"kavka copy orders clean", "what came since the last time, each record once"},
-	{"kavka copy orders clean --pipe 'jq -c .order' --follow", "read, process, write"},
-	{"kavka copy 'orders.*' %t --to other:9092", "topics into another cluster"},
+	{"kavka copy orders clean", "copy new records, exactly once"},
+	{"kavka copy orders clean --pipe 'jq -c .order' --follow", "consume, transform, produce"},
+	{"kavka copy 'orders.*' %t --to other:9092", "copy topics to another cluster"},
 	{0},
 };
 
 static const struct opt_group copy_opt_groups[] = {
-	{"Which records", "offset until follow max-messages grep grep-key"},
-	{"Through a command", "pipe json format"},
-	{"Where to", "to-bootstrap-server to-config to-profile"},
-	{"How", "group transaction-records"},
+	{"Record selection", "offset until follow max-messages grep grep-key"},
+	{"Transformation", "pipe json format"},
+	{"Target cluster", "to-bootstrap-server to-config to-profile"},
+	{"Progress and transactions", "group transaction-records"},
 	{0},
 };
 

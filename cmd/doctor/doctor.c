@@ -18,33 +18,34 @@ static const struct opt doctor_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_PROPERTY,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "Check whether this topic can be written and read."},
+	 .help = "Check that this topic can be produced to and consumed from."},
 	{"group", OPT_STRING, AT(group), .arg = "group", .brief = 'g', .complete = COMPLETE_GROUP,
 	 .help = "Check this consumer group."},
 	{"probe", OPT_FLAG, AT(probe), .needs = "topic",
-	 .help = "Write one record to the topic and read it back: it stays there."},
+	 .help = "Produce one record to the topic and consume it; the record remains in the "
+		 "topic."},
 	{"timeout", OPT_INT, AT(timeout_ms), .arg = "ms", .value = "3000", .min = 1, .max = 600000,
-	 .help = "How long each step may take."},
+	 .help = "The timeout of each check."},
 	OPTS_OUTPUT,
 	OPT_END,
 };
 
 static const struct example doctor_examples[] = {
-	{"kavka doctor", "is the cluster well, and can it be reached?"},
-	{"kavka doctor -t orders --probe", "can a record be written and read?"},
-	{"kavka doctor -g billing", "why does this group not get on?"},
+	{"kavka doctor", "check connectivity and cluster health"},
+	{"kavka doctor -t orders --probe", "produce and consume a test record"},
+	{"kavka doctor -g billing", "diagnose a stalled group"},
 	{0},
 };
 
 static const struct opt_group doctor_opt_groups[] = {
-	{"What to look at", "topic group probe timeout"},
+	{"Checks", "topic group probe timeout"},
 	{0},
 };
 
 const struct command cmd_doctor = {
 	.name = "doctor",
 	.dialect = JOPT,
-	.summary = "find out why a client cannot connect or produce",
+	.summary = "diagnose why a client cannot connect or produce",
 	.opts = doctor_opts,
 	.args_size = sizeof(struct doctor_args),
 	.run = doctor_run,

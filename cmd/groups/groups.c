@@ -26,15 +26,15 @@ static const struct opt groups_opts[] = {
 	OPTS_ZOOKEEPER,
 	{"new-consumer", OPT_GONE, 0, .help = "it is the only kind now, leave it out."},
 	{"type", OPT_OPTIONAL, AT(type), .arg = "type", .needs = "list group all-groups",
-	 .help = "Only groups of these types: classic, consumer; kavka's own name also takes share "
-		 "and streams. With --list show types."},
+	 .help = "Only groups of these types: classic, consumer, and under kavka's own name also "
+		 "share and streams. With --list, show each group's type."},
 	{"validate-regex", OPT_STRING, AT(validate_regex), .arg = "regex",
-	 .help = "Say whether this is a regular expression for topics."},
+	 .help = "Check that this is a valid regular expression for a topic subscription."},
 	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .help = "A topic, or some of its partitions as topic:0,1; may be repeated."},
 	{"all-topics", OPT_FLAG, AT(all_topics),
-	 .help = "All topics for which the group has offsets; --reset-offsets takes them when no "
-		 "topic is named."},
+	 .help = "All topics for which the group has committed offsets; the default for "
+		 "--reset-offsets when no topic is given."},
 	OPT_END,
 };
 
@@ -57,9 +57,10 @@ static const struct opt streams_opts[] = {
 #include "cmd/groups/groups_opts_more.def"
 #undef IS_OWN
 	{"input-topic", OPT_LIST, AT(topics), .arg = "topic", .complete = COMPLETE_TOPIC,
-	 .help = "A topic that the application reads, or some of its partitions as topic:0,1; may "
+	 .help = "An input topic of the application, or some of its partitions as topic:0,1; may "
 		 "be repeated."},
-	{"all-input-topics", OPT_FLAG, AT(all_topics), .help = "All topics that it reads."},
+	{"all-input-topics", OPT_FLAG, AT(all_topics),
+	 .help = "All input topics of the application."},
 	OPT_END,
 };
 
@@ -101,9 +102,9 @@ static const struct command *const groups_aliases[] = {&cmd_all_groups, &cmd_sha
 						       &cmd_streams_groups, NULL};
 
 static const struct example groups_examples[] = {
-	{"kavka groups list", "the names of all groups"},
-	{"kavka groups describe billing", "how far it is behind in each partition"},
-	{"kavka groups reset billing -t orders --to-earliest --execute", "have it read again"},
+	{"kavka groups list", "list all group ids"},
+	{"kavka groups describe billing", "show the lag of each partition"},
+	{"kavka groups reset billing -t orders --to-earliest --execute", "rewind the group"},
 	{0},
 };
 
@@ -114,7 +115,7 @@ static const struct opt_group groups_opt_groups[] = {
 	 "reset-offsets topic all-topics to-earliest to-latest to-datetime by-duration to-offset "
 	 "shift-by to-current from-file export dry-run execute delete-offsets"},
 	{"Kafka Streams", "delete-all-internal-topics delete-internal-topic"},
-	{"More", "timeout"},
+	{"Timeouts", "timeout"},
 	{0},
 };
 

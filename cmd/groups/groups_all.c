@@ -25,10 +25,10 @@ static const struct opt all_opts[] = {
 	{"group-type", OPT_STRING, AT(group_type), .arg = "type", .complete = COMPLETE_WORDS,
 	 .words = "classic consumer share streams", .help = "Only groups of this type."},
 	{"protocol", OPT_STRING, AT(protocol), .arg = "protocol",
-	 .help = "Only groups of this protocol, such as consumer or connect."},
+	 .help = "Only groups of this protocol type, such as consumer or connect."},
 	{"consumer", OPT_FLAG, AT(consumer),
-	 .help = "Only consumer groups: those of type consumer, and classic ones whose protocol is "
-		 "consumer or empty."},
+	 .help = "Only consumer groups: those of type consumer, and classic groups whose protocol "
+		 "type is consumer or empty."},
 	{"share", OPT_FLAG, AT(share), .help = "Only share groups."},
 	{"streams", OPT_FLAG, AT(streams), .help = "Only streams groups."},
 	OPT_END,

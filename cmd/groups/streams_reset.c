@@ -31,37 +31,35 @@ static const struct opt streams_reset_opts[] = {
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"application-id", OPT_STRING, AT(application), .arg = "id", .complete = COMPLETE_GROUP,
-	 .help = "The application: its application.id."},
+	 .help = "The application.id of the Kafka Streams application."},
 	{"input-topics", OPT_LIST, AT(topics), .arg = "list", .complete = COMPLETE_TOPIC,
-	 .help = "The topics that it reads, separated by commas: it begins anew in them, from "
-		 "their "
-		 "first records unless another place is named."},
+	 .help = "A comma-separated list of input topics; their offsets are reset to the earliest "
+		 "unless another position is given."},
 	{"intermediate-topics", OPT_LIST, AT(intermediate_topics), .arg = "list",
 	 .complete = COMPLETE_TOPIC,
-	 .help = "Topics that it both reads and writes: it goes on at their ends. Deprecated."},
+	 .help = "Intermediate topics, which the application both writes and reads; their offsets "
+		 "are reset to the latest. Deprecated."},
 	{"internal-topics", OPT_LIST, AT(internal_topics), .arg = "list",
 	 .complete = COMPLETE_TOPIC,
-	 .help = "Of the topics that it made for itself, delete only these; all of them without "
-		 "it."},
-	{"to-earliest", OPT_FLAG, AT(to_earliest), .help = "Begin with the first records."},
-	{"to-latest", OPT_FLAG, AT(to_latest), .help = "Go on at the ends."},
+	 .help = "Delete only these internal topics; defaults to all of them."},
+	{"to-earliest", OPT_FLAG, AT(to_earliest), .help = "Reset to the earliest offsets."},
+	{"to-latest", OPT_FLAG, AT(to_latest), .help = "Reset to the latest offsets."},
 	{"to-datetime", OPT_STRING, AT(to_datetime), .arg = "time",
-	 .help = "Begin with the records of this time, such as 2026-10-01T08:00:00.000."},
+	 .help = "Reset to the offsets at this time, such as 2026-10-01T08:00:00.000."},
 	{"by-duration", OPT_STRING, AT(by_duration), .arg = "duration",
-	 .help = "Begin with the records since then, such as PT1H30M."},
+	 .help = "Reset to the offsets at this duration before now, such as PT1H30M."},
 	{"to-offset", OPT_INT, AT(to_offset), .arg = "offset", .min = INT64_MIN, .max = INT64_MAX,
-	 .help = "Begin with this offset in each partition."},
+	 .help = "Reset each partition to this offset."},
 	{"shift-by", OPT_INT, AT(shift_by), .arg = "number-of-offsets", .min = INT64_MIN,
-	 .max = INT64_MAX, .help = "Go so many records on, or back if it is below zero."},
+	 .max = INT64_MAX, .help = "Shift the offsets by this amount, backward if negative."},
 	{"from-file", OPT_STRING, AT(from_file), .arg = "file", .complete = COMPLETE_FILE,
-	 .help = "Offsets from lines topic,partition,offset."},
+	 .help = "Reset to the offsets in a CSV file with lines of topic,partition,offset."},
 	{"force", OPT_FLAG, AT(force),
-	 .help = "Remove members that the group still has: those of an application that was "
-		 "killed. "
-		 "Stop the application first."},
-	{"dry-run", OPT_FLAG, AT(dry_run), .help = "Show what would be done."},
+	 .help = "Remove the members that remain in the group, such as those of a killed "
+		 "application. Stop the application first."},
+	{"dry-run", OPT_FLAG, AT(dry_run), .help = "Only show what would be done."},
 	{"config-file", OPT_STRING, AT(config_file), .arg = "file name", .flags = OPT_OLD,
-	 .complete = COMPLETE_FILE, .help = "The old name of --command-config."},
+	 .complete = COMPLETE_FILE, .help = "Deprecated alias of --command-config."},
 	OPT_END,
 };
 
@@ -71,18 +69,18 @@ static const struct verb streams_reset_verbs[] = {
 };
 
 static const struct example streams_reset_examples[] = {
-	{"kavka streams-reset counts --input-topics lines --dry-run", "show what would be done"},
-	{"kavka streams-reset counts --input-topics lines", "read them again from the beginning"},
+	{"kavka streams-reset counts --input-topics lines --dry-run", "preview the reset"},
+	{"kavka streams-reset counts --input-topics lines", "reprocess from the beginning"},
 	{"kavka streams-reset counts --input-topics lines --by-duration P1D",
-	 "read the records of a day again"},
+	 "reprocess the last day"},
 	{0},
 };
 
 static const struct opt_group streams_reset_opt_groups[] = {
-	{"The application", "application-id input-topics dry-run force internal-topics"},
-	{"Where to begin",
+	{"Application", "application-id input-topics dry-run force internal-topics"},
+	{"Reset position",
 	 "to-earliest to-latest to-datetime by-duration to-offset shift-by from-file"},
-	{"More", "intermediate-topics"},
+	{"Deprecated", "intermediate-topics"},
 	{0},
 };
 
@@ -92,7 +90,7 @@ const struct command cmd_streams_reset = {
 	.java_class = "StreamsResetter",
 	.verbs = streams_reset_verbs,
 	.dialect = JOPT,
-	.summary = "let an application of Kafka Streams begin anew",
+	.summary = "reset a Kafka Streams application",
 	.intro =
 		"This tool lets an application of Kafka Streams process its input topics anew.\n"
 		"* It sends the application back in its input topics, and deletes the internal "

@@ -7,9 +7,9 @@
 
 #define OPTS_LAB \
 	{"name", OPT_STRING, AT(name), .arg = "name", .complete = COMPLETE_LAB, \
-	 .help = "Which lab, where there are several; without it the lab is called lab."}, \
+	 .help = "The name of the lab, if there are several; defaults to lab."}, \
 	{"dir", OPT_STRING, AT(dir), .arg = "directory", .complete = COMPLETE_FILE, \
-	 .help = "Where the lab is kept; without it below $XDG_STATE_HOME/kavka/labs or " \
+	 .help = "The lab's directory; defaults to one under $XDG_STATE_HOME/kavka/labs or " \
 		 "~/.local/state/kavka/labs."}
 
 #define OPT_QUIET \
@@ -19,30 +19,31 @@ static const struct opt up_opts[] = {
 	OPTS_LAB,
 	OPTS_OUTPUT,
 	{"brokers", OPT_INT, AT(brokers), .arg = "count", .brief = 'n', .value = "3", .min = 1,
-	 .max = LAB_ENDS_MAX - 1, .help = "How many brokers."},
+	 .max = LAB_ENDS_MAX - 1, .help = "The number of brokers."},
 	{"controllers", OPT_INT, AT(controllers), .arg = "count", .value = "0", .min = 0,
 	 .max = LAB_ENDS_MAX - 2,
-	 .help = "How many nodes that are controllers only; without them each broker is a "
-		 "controller too."},
+	 .help = "The number of dedicated controllers; by default each broker is also a "
+		 "controller."},
 	{"racks", OPT_STRING, AT(racks), .arg = "names",
-	 .help = "The racks of the brokers, given out in turn: a,b,c."},
+	 .help = "Racks to assign to the brokers round-robin, such as a,b,c."},
 	{"config", OPT_LIST, AT(configs), .arg = "key=value",
-	 .help = "A config of all nodes; may be repeated."},
+	 .help = "A config for all nodes; may be repeated."},
 	{"port", OPT_INT, AT(port), .arg = "port", .min = 0, .max = 65535,
-	 .help = "The port of the first broker, the others follow; 0: any that are free. Without "
-		 "it 9092, 9192 and so on, the first where all are free."},
+	 .help = "The port of the first broker, with the others on consecutive ports; 0 picks free "
+		 "ports. Defaults to the first free range starting at 9092, 9192 and so on."},
 	{"release-version", OPT_STRING, AT(release_version), .arg = "version",
-	 .help = "The release whose features the cluster shall have; the newest without it."},
+	 .help = "The release version that sets the cluster's feature levels; defaults to the "
+		 "latest."},
 	{"apache", OPT_STRING, AT(apache), .arg = "directory", .complete = COMPLETE_FILE,
-	 .help = "An installation of Apache Kafka: nodes run it instead of kavka."},
+	 .help = "An Apache Kafka installation to run on the nodes instead of kavka."},
 	{"apache-nodes", OPT_STRING, AT(apache_nodes), .arg = "nodes", .needs = "apache",
-	 .help = "Which nodes run it, such as 2,3; without it all."},
+	 .help = "The nodes that run Apache Kafka, such as 2,3; defaults to all."},
 	{"secure", OPT_FLAG, AT(secure),
-	 .help = "Clients must log in, as admin, alice or bob; there is a profile for each."},
+	 .help = "Require clients to authenticate as admin, alice or bob; each gets a profile."},
 	{"direct", OPT_FLAG, AT(direct),
-	 .help = "Clients connect to the brokers themselves, at full speed: they cannot be slowed "
-		 "or cut off."},
-	{"no-profile", OPT_FLAG, AT(no_profile), .help = "Leave the profiles as they are."},
+	 .help = "Let clients connect directly to the brokers, at full speed; their traffic cannot "
+		 "be delayed or partitioned."},
+	{"no-profile", OPT_FLAG, AT(no_profile), .help = "Do not modify the connection profiles."},
 	OPT_END,
 };
 
@@ -50,8 +51,8 @@ static const struct opt add_opts[] = {
 	OPTS_LAB,
 	OPTS_OUTPUT,
 	{"brokers", OPT_INT, AT(brokers), .arg = "count", .brief = 'n', .value = "1", .min = 1,
-	 .max = LAB_ENDS_MAX - 2, .help = "How many brokers."},
-	{"rack", OPT_STRING, AT(rack), .arg = "name", .help = "Their rack."},
+	 .max = LAB_ENDS_MAX - 2, .help = "The number of brokers."},
+	{"rack", OPT_STRING, AT(rack), .arg = "name", .help = "The rack of the new brokers."},
 	OPT_END,
 };
 
@@ -60,39 +61,40 @@ static const struct opt restart_opts[] = {
 	OPTS_LAB,
 	OPT_QUIET,
 	{"apache", OPT_STRING, AT(apache), .arg = "directory", .complete = COMPLETE_FILE,
-	 .help = "They run the Apache Kafka installed there from now on, on the same data."},
-	{"kavka", OPT_FLAG, AT(kavka), .help = "They run kavka from now on, on the same data."},
+	 .help = "Switch the nodes to the Apache Kafka installed in this directory, keeping their "
+		 "data."},
+	{"kavka", OPT_FLAG, AT(kavka), .help = "Switch the nodes to kavka, keeping their data."},
 	OPT_END,
 };
 static const struct opt ps_opts[] = {
 	OPTS_LAB,
 	OPTS_OUTPUT,
 	{"draw", OPT_FLAG, AT(draw), .brief = 'd',
-	 .help = "Draw which broker has which partition, and who leads."},
+	 .help = "Draw the replicas and leaders on each broker."},
 	OPT_END,
 };
 static const struct opt list_opts[] = {OPTS_OUTPUT, OPT_END};
 
 static const struct opt log_opts[] = {
 	OPTS_LAB,
-	{"follow", OPT_FLAG, AT(follow), .brief = 'f', .help = "Go on printing new lines."},
+	{"follow", OPT_FLAG, AT(follow), .brief = 'f', .help = "Keep printing new lines."},
 	{"lines", OPT_INT, AT(lines), .arg = "count", .brief = 'n', .value = "50", .min = 0,
-	 .max = INT32_MAX, .help = "How many of the last lines to print first."},
+	 .max = INT32_MAX, .help = "The number of most recent lines to print first."},
 	OPT_END,
 };
 
 static const struct opt lesson_opts[] = {
 	OPTS_LAB,
 	OPTS_OUTPUT,
-	{"list", OPT_FLAG, AT(list), .help = "Show which lessons there are, and how far you are."},
+	{"list", OPT_FLAG, AT(list), .help = "List the lessons and your progress."},
 	{"step", OPT_INT, AT(step), .arg = "number", .min = 1, .max = INT32_MAX,
-	 .help = "Begin with this step; without it where you left."},
+	 .help = "Start at this step; defaults to where you left off."},
 	{"check", OPT_FLAG, AT(check),
-	 .help = "Only tell whether the step is done; the exit status is 1 if it is not."},
+	 .help = "Only check whether the step is complete; exit with status 1 if it is not."},
 	{"answer", OPT_STRING, AT(answer), .arg = "text", .needs = "check",
-	 .help = "The answer to the question of the step."},
+	 .help = "The answer to the step's question."},
 	{"run", OPT_STRING, AT(typed), .arg = "line",
-	 .help = "Only run this line, as if it was typed in the lesson."},
+	 .help = "Run only this line, as if it were typed in the lesson."},
 	OPT_END,
 };
 
@@ -103,29 +105,30 @@ static const struct opt lesson_opts[] = {
 		.args_size = sizeof(struct lab_args), .run = lab_##id##_run, \
 	}
 
-LAB_SUB(up, "start a lab; the first time, make it", "[brokers]", NONE, up_opts, "create new");
-LAB_SUB(ps, "show the nodes, who leads, and who sees whom", NULL, NONE, ps_opts, "status describe");
-LAB_SUB(stop, "end nodes in good order (SIGTERM)", "node ...", NODE, quiet_opts, NULL);
-LAB_SUB(kill, "end nodes at once (SIGKILL)", "node ...", NODE, quiet_opts, NULL);
-LAB_SUB(start, "start nodes that ended", "[node ...]", NODE, quiet_opts, NULL);
-LAB_SUB(restart, "stop and start nodes one after the other", "[node ...]", NODE, restart_opts,
-	NULL);
-LAB_SUB(pause, "have nodes stand still (SIGSTOP)", "node ...", NODE, quiet_opts, "freeze");
-LAB_SUB(resume, "have them go on (SIGCONT)", "[node ...]", NODE, quiet_opts, "unpause continue");
-LAB_SUB(partition, "cut the network between groups of nodes", "group [group ...]", NODE, quiet_opts,
-	"cut split");
-LAB_SUB(heal, "mend the network: no cuts, no delays", NULL, NONE, quiet_opts, NULL);
-LAB_SUB(slow, "delay what nodes send and receive", "node ... time", NODE, quiet_opts, "delay");
-LAB_SUB(log, "show what nodes said", "[node ...]", NODE, log_opts, "logs");
+LAB_SUB(up, "start a lab, creating it if necessary", "[brokers]", NONE, up_opts, "create new");
+LAB_SUB(ps, "show the nodes, their leadership and their connectivity", NULL, NONE, ps_opts,
+	"status describe");
+LAB_SUB(stop, "stop nodes gracefully (SIGTERM)", "node ...", NODE, quiet_opts, NULL);
+LAB_SUB(kill, "kill nodes (SIGKILL)", "node ...", NODE, quiet_opts, NULL);
+LAB_SUB(start, "start stopped nodes", "[node ...]", NODE, quiet_opts, NULL);
+LAB_SUB(restart, "perform a rolling restart of nodes", "[node ...]", NODE, restart_opts, NULL);
+LAB_SUB(pause, "suspend nodes (SIGSTOP)", "node ...", NODE, quiet_opts, "freeze");
+LAB_SUB(resume, "resume suspended nodes (SIGCONT)", "[node ...]", NODE, quiet_opts,
+	"unpause continue");
+LAB_SUB(partition, "partition the network between groups of nodes", "group [group ...]", NODE,
+	quiet_opts, "cut split");
+LAB_SUB(heal, "remove all network partitions and delays", NULL, NONE, quiet_opts, NULL);
+LAB_SUB(slow, "add network latency to nodes", "node ... time", NODE, quiet_opts, "delay");
+LAB_SUB(log, "show the log output of nodes", "[node ...]", NODE, log_opts, "logs");
 LAB_SUB(add, "add brokers", NULL, NONE, add_opts, NULL);
-LAB_SUB(down, "end all nodes, keep their data", NULL, NONE, quiet_opts, NULL);
-LAB_SUB(reset, "end all nodes and delete the lab", NULL, NONE, quiet_opts, "delete destroy rm");
-LAB_SUB(list, "show all labs", NULL, NONE, list_opts, "ls");
+LAB_SUB(down, "stop all nodes and keep their data", NULL, NONE, quiet_opts, NULL);
+LAB_SUB(reset, "stop all nodes and delete the lab", NULL, NONE, quiet_opts, "delete destroy rm");
+LAB_SUB(list, "list all labs", NULL, NONE, list_opts, "ls");
 
 static const struct command lab_lesson_command = {
 	.name = "lesson",
 	.also = "lessons learn",
-	.summary = "learn Kafka here, in short lessons",
+	.summary = "learn Kafka in short interactive lessons",
 	.words = "[lesson | file]",
 	.offer_words = offered_lessons,
 	.opts = lesson_opts,
@@ -145,14 +148,14 @@ static const struct command *const lab_subs[] = {
 static const struct opt lab_opts[] = {OPT_END};
 
 static const struct example lab_examples[] = {
-	{"kavka lab up", "three brokers on this machine"},
-	{"kavka lab kill 2", "see what happens when one dies"},
+	{"kavka lab up", "start three local brokers"},
+	{"kavka lab kill 2", "simulate a broker crash"},
 	{0},
 };
 
 const struct command cmd_lab = {
 	.name = "lab",
-	.summary = "run a cluster on this machine, and break it",
+	.summary = "run a local cluster and inject faults into it",
 	.opts = lab_opts,
 	.args_size = sizeof(struct lab_args),
 	.subs = lab_subs,

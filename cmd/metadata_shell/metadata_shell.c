@@ -18,14 +18,14 @@ struct metadata_shell_args {
 static const struct opt metadata_shell_opts[] = {
 	{"snapshot", OPT_STRING, AT(snapshot), .arg = "file", .brief = 's', .flags = OPT_REQUIRED,
 	 .complete = COMPLETE_FILE,
-	 .help = "A snapshot, a segment of the metadata log, or the directory of a node."},
+	 .help = "A metadata snapshot, a segment of the metadata log, or a node's log directory."},
 	OPT_END,
 };
 
 static const struct example metadata_shell_examples[] = {
-	{"kavka metadata-shell -s data", "look around; help tells the commands"},
-	{"kavka metadata-shell -s data ls /image/topics/byName", "the names of all topics"},
-	{"kavka metadata-shell -s data tree /image/cluster", "its brokers and controllers"},
+	{"kavka metadata-shell -s data", "interactive; help lists the commands"},
+	{"kavka metadata-shell -s data ls /image/topics/byName", "list all topic names"},
+	{"kavka metadata-shell -s data tree /image/cluster", "show brokers and controllers"},
 	{0},
 };
 
@@ -39,7 +39,7 @@ const struct command cmd_metadata_shell = {
 	.alias = "kafka-metadata-shell",
 	.java_class = "MetadataShell",
 	.dialect = ARGPARSE,
-	.summary = "walk through a cluster's metadata as through directories",
+	.summary = "browse cluster metadata as a directory tree",
 	.words = "[command [argument ...]]",
 	.opts = metadata_shell_opts,
 	.args_size = sizeof(struct metadata_shell_args),

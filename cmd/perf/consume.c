@@ -42,42 +42,43 @@ struct consume_args {
 /* What both tools have. */
 #define CONSUME_OPTS \
 	{"num-records", OPT_INT, AT(num_records), .arg = "count", .min = 0, .max = INT64_MAX, \
-	 .help = "How many records to consume."}, \
+	 .help = "The number of records to consume."}, \
 	{"messages", OPT_INT, AT(old_messages), .arg = "count", .min = 0, .max = INT64_MAX, \
-	 .flags = OPT_OLD, .help = "An old name of --num-records."}, \
+	 .flags = OPT_OLD, .help = "Deprecated alias of --num-records."}, \
 	{"fetch-size", OPT_INT, AT(fetch_size), .arg = "size", .min = 0, .max = INT32_MAX, \
-	 .value = "1048576", .help = "Bytes of one partition in one answer, at most."}, \
+	 .value = "1048576", .help = "The maximum bytes per partition in a fetch response."}, \
 	{"socket-buffer-size", OPT_INT, AT(socket_buffer_size), .arg = "size", .min = -1, \
 	 .max = INT32_MAX, .value = "2097152", \
-	 .help = "Accepted; the system sizes socket buffers."}, \
+	 .help = "Ignored; the operating system sizes socket buffers."}, \
 	{"timeout", OPT_OPTIONAL, AT(timeout), .arg = "milliseconds", .value = "10000", \
-	 .help = "Stop when no record has come for this long."}, \
+	 .help = "Stop when no record has arrived for this long."}, \
 	{"reporting-interval", OPT_INT, AT(reporting_interval), .arg = "interval_ms", \
 	 .value = "5000", .min = 1, .max = INT64_MAX, \
-	 .help = "Time between two lines of --show-detailed-stats."}, \
+	 .help = "The interval between lines of --show-detailed-stats."}, \
 	{"show-detailed-stats", OPT_FLAG, AT(show_detailed_stats), \
-	 .help = "Print a line after each interval."}, \
-	{"hide-header", OPT_FLAG, AT(hide_header), .help = "Leave out the titles."}, \
+	 .help = "Print statistics for each reporting interval."}, \
+	{"hide-header", OPT_FLAG, AT(hide_header), .help = "Omit the header line."}, \
 	{"date-format", OPT_STRING, AT(date_format), .arg = "date format", \
 	 .value = "yyyy-MM-dd HH:mm:ss:SSS", \
-	 .help = "How to print times, as java.text.SimpleDateFormat has it."}, \
+	 .help = "The format of timestamps, as a java.text.SimpleDateFormat pattern."}, \
 	{"print-metrics", OPT_FLAG, AT(print_metrics), \
-	 .help = "Print the consumer's own figures at the end."}, \
+	 .help = "Print the consumer's metrics at the end."}, \
 	{"command-property", OPT_LIST, AT(properties), .arg = "prop1=val1", \
-	 .help = "A config of the consumer, key=value; may be repeated."}, \
+	 .help = "A consumer config (key=value); may be repeated."}, \
 	{"consumer.config", OPT_STRING, AT(old_config), .arg = "config file", .flags = OPT_OLD, \
-	 .complete = COMPLETE_FILE, .help = "An old name of --command-config."}
+	 .complete = COMPLETE_FILE, .help = "Deprecated alias of --command-config."}
 
 static const struct opt consume_opts[] = {
 	OPTS_CLUSTER,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .flags = OPT_OWN_BRIEF,
-	 .complete = COMPLETE_TOPIC, .help = "The topic to consume."},
+	 .complete = COMPLETE_TOPIC, .help = "The topic to consume from."},
 	{"include", OPT_STRING, AT(include), .arg = "Java regex (String)",
-	 .help = "A pattern of the topics to consume, which must match whole names."},
+	 .help = "A regular expression for the topics to consume; it must match the whole name."},
 	{"group", OPT_STRING, AT(group), .arg = "gid", .complete = COMPLETE_GROUP,
-	 .help = "The group to consume in; a new one without it."},
+	 .help = "The consumer group to join; defaults to a new group."},
 	{"from-latest", OPT_FLAG, AT(from_latest),
-	 .help = "If the group has no offset yet, begin at the end, not with the oldest record."},
+	 .help = "If the group has no committed offset, start at the latest offset instead of the "
+		 "earliest."},
 	CONSUME_OPTS,
 	{"threads", OPT_GONE, 0, .help = "leave it out, it has no effect since Kafka 4.0."},
 	{"num-fetch-threads", OPT_GONE, 0,
@@ -93,7 +94,7 @@ const struct command cmd_perf_consume = {
 	.alias = "kafka-consumer-perf-test",
 	.java_class = "ConsumerPerformance",
 	.dialect = JOPT,
-	.summary = "consume records and tell how fast that went",
+	.summary = "measure consumer throughput",
 	.intro = "This tool is used to verify the consumer performance.",
 	.opts = consume_opts,
 	.args_size = sizeof(struct consume_args),
@@ -103,14 +104,14 @@ const struct command cmd_perf_consume = {
 static const struct opt share_opts[] = {
 	OPTS_CLUSTER,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .flags = OPT_OWN_BRIEF,
-	 .complete = COMPLETE_TOPIC, .help = "The topic to consume."},
+	 .complete = COMPLETE_TOPIC, .help = "The topic to consume from."},
 	{"group", OPT_STRING, AT(group), .arg = "gid", .value = "perf-share-consumer",
-	 .complete = COMPLETE_GROUP, .help = "The share group to consume in."},
+	 .complete = COMPLETE_GROUP, .help = "The share group to join."},
 	CONSUME_OPTS,
 	{"threads", OPT_INT, AT(threads), .arg = "count", .value = "1", .min = 1, .max = INT32_MAX,
-	 .help = "Accepted; there is one member."},
+	 .help = "Ignored; there is always one member."},
 	{"show-consumer-stats", OPT_FLAG, AT(show_consumer_stats),
-	 .help = "Print a line for each member."},
+	 .help = "Print statistics for each member."},
 	OPTS_OUTPUT,
 	OPT_END,
 };
@@ -120,7 +121,7 @@ const struct command cmd_perf_share = {
 	.alias = "kafka-share-consumer-perf-test",
 	.java_class = "ShareConsumerPerformance",
 	.dialect = JOPT,
-	.summary = "consume records in a share group and tell how fast that went",
+	.summary = "measure share consumer throughput",
 	.intro = "This tool is used to verify the share consumer performance.",
 	.opts = share_opts,
 	.args_size = sizeof(struct consume_args),

@@ -20,15 +20,15 @@ static const struct command *const perf_subs[] = {&cmd_perf_produce, &cmd_perf_c
 
 static const struct example perf_examples[] = {
 	{"kavka perf produce -t test --num-records 1000000 --record-size 100 --throughput -1",
-	 "as fast as it goes"},
-	{"kavka perf consume -t test --num-records 1000000", "and back"},
-	{"kavka perf latency -t test --num-records 1000", "how long one record takes"},
+	 "producer throughput"},
+	{"kavka perf consume -t test --num-records 1000000", "consumer throughput"},
+	{"kavka perf latency -t test --num-records 1000", "end-to-end latency"},
 	{0},
 };
 
 const struct command cmd_perf = {
 	.name = "perf",
-	.summary = "measure how fast records are produced or consumed",
+	.summary = "measure producer and consumer throughput and latency",
 	.opts = perf_opts,
 	.args_size = sizeof(struct perf_args),
 	.subs = perf_subs,

@@ -16,94 +16,102 @@ static const struct opt producer_opts[] = {
 	OPTS_SCHEMAS,
 	OPTS_ZOOKEEPER,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "The topic to write to."},
-	{"sync", OPT_FLAG, AT(sync), .help = "Wait for each record before the next line is read."},
+	 .help = "The topic to produce to."},
+	{"sync", OPT_FLAG, AT(sync),
+	 .help = "Wait for each record to be acknowledged before reading the next line."},
 	{"compression-codec", OPT_OPTIONAL, AT(compression), .arg = "compression-codec",
 	 .complete = COMPLETE_WORDS, .words = "none gzip snappy lz4 zstd",
-	 .help = "How to compress batches; gzip if no name follows."},
+	 .help = "The compression codec; gzip if given without a value."},
 	{"batch-size", OPT_INT, AT(batch_size), .arg = "size", .min = 0, .max = INT32_MAX,
-	 .value = "16384", .help = "How many bytes of records to collect for one partition."},
+	 .value = "16384", .help = "The batch size per partition, in bytes."},
 	{"message-send-max-retries", OPT_INT, AT(retries), .arg = "retries", .min = 0,
-	 .max = INT32_MAX, .value = "3", .help = "How often a batch is sent again."},
+	 .max = INT32_MAX, .value = "3", .help = "The maximum number of retries of a batch."},
 	{"retry-backoff-ms", OPT_INT, AT(retry_backoff_ms), .arg = "ms", MS_RANGE, .value = "100",
-	 .help = "How long to wait before sending again."},
+	 .help = "The backoff before a retry."},
 	{"timeout", OPT_INT, AT(linger_ms), .arg = "timeout_ms", MS_RANGE, .value = "1000",
-	 .help = "How long records may wait for others to fill a batch; lines typed at a terminal "
-		 "leave at once."},
+	 .help = "How long records linger to fill a batch; lines typed at a terminal are sent "
+		 "immediately."},
 	{"request-required-acks", OPT_STRING, AT(acks), .arg = "request required acks",
-	 .value = "-1", .help = "Which replicas must have a record: 0, 1, or all, which is -1."},
+	 .value = "-1", .help = "The required acknowledgments: 0, 1, or all (-1)."},
 	{"request-timeout-ms", OPT_INT, AT(request_timeout_ms), .arg = "request timeout ms",
-	 .min = 0, .max = INT32_MAX, .value = "1500", .help = "How long one request may take."},
+	 .min = 0, .max = INT32_MAX, .value = "1500", .help = "The timeout of each request."},
 	{"metadata-expiry-ms", OPT_INT, AT(metadata_expiry_ms),
 	 .arg = "metadata expiration interval", MS_RANGE, .value = "300000",
 	 .help = "How long cached metadata stays valid."},
 	{"max-block-ms", OPT_INT, AT(max_block_ms), .arg = "max block on send", MS_RANGE,
-	 .value = "60000", .help = "How long a record may wait for metadata or memory."},
+	 .value = "60000",
+	 .help = "How long a send may block waiting for metadata or buffer memory."},
 	{"max-memory-bytes", OPT_INT, AT(max_memory_bytes), .arg = "total memory in bytes",
-	 MS_RANGE, .value = "33554432", .help = "Bytes of records that may wait to be sent."},
+	 MS_RANGE, .value = "33554432",
+	 .help = "The total memory for buffering unsent records, in bytes."},
 	{"max-partition-memory-bytes", OPT_INT, AT(max_partition_memory_bytes),
 	 .arg = "memory in bytes per partition", .min = 0, .max = INT32_MAX, .flags = OPT_OLD,
-	 .help = "An old name of --batch-size."},
+	 .help = "Deprecated alias of --batch-size."},
 	{"socket-buffer-size", OPT_INT, AT(socket_buffer_size), .arg = "size", .min = -1,
-	 .max = INT32_MAX, .value = "102400", .help = "Accepted; the system sizes socket buffers."},
+	 .max = INT32_MAX, .value = "102400",
+	 .help = "Ignored; the operating system sizes socket buffers."},
 	{"line-reader", OPT_STRING, AT(line_reader), .arg = "reader_class",
 	 .value = "org.apache.kafka.tools.LineMessageReader",
-	 .help = "The class that reads records; only the default one is here."},
+	 .help = "The record reader class; only the default reader is supported."},
 	{"reader-property", OPT_LIST, AT(reader_properties), .arg = "prop",
-	 .help = "A property of the reader, key=value: parse.key, key.separator, parse.headers, "
+	 .help = "A reader property (key=value): parse.key, key.separator, parse.headers, "
 		 "headers.delimiter, headers.separator, headers.key.separator, ignore.error, "
 		 "null.marker; may be repeated."},
 	{"property", OPT_LIST, AT(old_reader_properties), .arg = "prop", .flags = OPT_OLD,
-	 .help = "An old name of --reader-property."},
+	 .help = "Deprecated alias of --reader-property."},
 	{"reader-config", OPT_STRING, AT(reader_config), .arg = "config file",
 	 .complete = COMPLETE_FILE, .help = "A properties file for the reader."},
 	{"command-property", OPT_LIST, AT(properties), .arg = "producer_prop",
 	 .complete = COMPLETE_CLIENT_CONFIG,
-	 .help = "A config of the producer, key=value; may be repeated."},
+	 .help = "A producer config (key=value); may be repeated."},
 	{"producer-property", OPT_LIST, AT(old_properties), .arg = "producer_prop",
-	 .flags = OPT_OLD, .help = "An old name of --command-property."},
+	 .flags = OPT_OLD, .help = "Deprecated alias of --command-property."},
 	{"producer.config", OPT_STRING, AT(old_config), .arg = "config file",
-	 .complete = COMPLETE_FILE, .flags = OPT_OLD, .help = "An old name of --command-config."},
+	 .complete = COMPLETE_FILE, .flags = OPT_OLD,
+	 .help = "Deprecated alias of --command-config."},
 	{"key", OPT_STRING, AT(key), .arg = "key", .brief = 'k', .flags = OPT_OWN,
-	 .help = "The key of each record that brings none of its own."},
+	 .help = "The key for records that do not specify one."},
 	{"key-delimiter", OPT_STRING, AT(key_delimiter), .arg = "text", .brief = 'K',
 	 .flags = OPT_OWN,
-	 .help = "Lines are KEY, this text, VALUE: short for the properties parse.key and "
-		 "key.separator; \\t is a TAB."},
+	 .help = "Split each line into key and value at this delimiter (\\t is a tab); short for "
+		 "the properties parse.key and key.separator."},
 	{"header", OPT_LIST, AT(headers), .arg = "name=value", .brief = 'H', .flags = OPT_OWN,
-	 .help = "A header of each record; may be repeated."},
+	 .help = "A header to add to every record; may be repeated."},
 	{"partition", OPT_INT, AT(partition), .arg = "partition", .brief = 'p', .min = 0,
 	 .max = INT32_MAX, .value = NULL, .flags = OPT_OWN,
-	 .help = "The partition of each record that names none of its own."},
+	 .help = "The partition for records that do not specify one."},
 	{"timestamp", OPT_STRING, AT(timestamp), .arg = "time", .brief = 'T', .flags = OPT_OWN,
-	 .help = "The time of each record that brings none: milliseconds since 1970, a date as "
-		 "2026-08-01T12:00:00Z, or -2h; without it the time when it is sent."},
+	 .help = "The timestamp for records that do not specify one: epoch milliseconds, a date "
+		 "such as 2026-08-01T12:00:00Z, or a relative time such as -2h; defaults to the "
+		 "send time."},
 	{"input", OPT_STRING, AT(input), .arg = "format", .complete = COMPLETE_WORDS,
 	 .words = INPUT_WORDS, .flags = OPT_OWN,
-	 .help = "What standard input contains: lines of text, of JSON, hex or base64 as the "
-		 "consumer prints them, or file: one record, its bytes as they are."},
+	 .help = "The format of standard input: lines of text, or of JSON, hex or base64 as the "
+		 "consumer prints them; file sends all input unchanged as one record."},
 	{"file", OPT_LIST, AT(files), .arg = "file", .complete = COMPLETE_FILE, .brief = 'f',
 	 .flags = OPT_OWN,
-	 .help = "Send this file as one record, and read no standard input; may be repeated."},
+	 .help = "Send this file as one record instead of reading standard input; may be "
+		 "repeated."},
 	{"tombstone", OPT_FLAG, AT(tombstone), .brief = 'Z', .flags = OPT_OWN,
-	 .help = "Values are null: one record with --key, or one for each line, which is a key."},
+	 .help = "Send tombstones (null values): one for --key, or one for each input line, taken "
+		 "as the key."},
 	{"null-marker", OPT_STRING, AT(null_marker), .arg = "text", .flags = OPT_OWN,
-	 .help = "A key or value equal to this is null: short for the property null.marker."},
+	 .help = "Treat a key or value equal to this text as null; short for the property "
+		 "null.marker."},
 	{"partitioner", OPT_STRING, AT(partitioner), .arg = "name", .complete = COMPLETE_WORDS,
 	 .words = PARTITIONER_WORDS, .flags = OPT_OWN,
-	 .help = "Who chooses partitions, also of records that name one: java (murmur2 of the "
-		 "key), sticky (keys do not count) or round-robin."},
+	 .help = "The partitioner, which also overrides a record's own partition: java (murmur2 "
+		 "hash of the key), sticky (ignores keys) or round-robin."},
 	{"transactional-id", OPT_STRING, AT(transactional_id), .arg = "id", .flags = OPT_OWN,
-	 .help = "Send the input in a transaction of this id: readers with read_committed see all "
-		 "of it or nothing."},
+	 .help = "Send the input in a transaction with this transactional id; read_committed "
+		 "consumers see all of it or none."},
 	{"transaction-records", OPT_INT, AT(transaction_records), .arg = "count", .min = 1,
 	 .max = INT64_MAX, .flags = OPT_OWN, .needs = "transactional-id",
-	 .help = "Commit after so many records (with --file: files) and begin another "
+	 .help = "Commit after this many records (files, with --file) and begin a new "
 		 "transaction."},
 	{"verbose", OPT_FLAG, AT(verbose), .brief = 'v', .flags = OPT_OWN,
-	 .help = "Print TOPIC-PARTITION@OFFSET for each record that was acknowledged; with "
-		 "--output json "
-		 "an object, also for those that were not."},
+	 .help = "Print TOPIC-PARTITION@OFFSET for each acknowledged record; with --output json, "
+		 "print an object for every record, including failed ones."},
 	{"key-serializer", OPT_GONE, 0,
 	 .help = "leave it out, text is sent as it is; --key-format knows numbers."},
 	{"value-serializer", OPT_GONE, 0,
@@ -120,16 +128,16 @@ static const struct verb producer_verbs[] = {
 };
 
 static const struct example producer_examples[] = {
-	{"kavka producer orders", "send each line that you type"},
-	{"kavka producer orders -K : < orders.txt", "lines of a file: key:value"},
-	{"kavka producer orders --input json < copy.json", "what kavka consumer --json printed"},
+	{"kavka producer orders", "produce each line that you type"},
+	{"kavka producer orders -K : < orders.txt", "produce key:value lines from a file"},
+	{"kavka producer orders --input json < copy.json", "replay kavka consumer --json output"},
 	{0},
 };
 
 static const struct opt_group producer_opt_groups[] = {
 	{"Records",
 	 "topic file key key-delimiter header partition timestamp tombstone null-marker input"},
-	{"Keys and values with a schema",
+	{"Serialization and schemas",
 	 "value-format key-format value-schema key-schema value-schema-id key-schema-id "
 	 "value-subject key-subject subject-strategy registry registry-user registry-ca "
 	 "registry-cert registry-key registry-timeout-ms"},
@@ -138,7 +146,7 @@ static const struct opt_group producer_opt_groups[] = {
 	 "message-send-max-retries retry-backoff-ms request-timeout-ms max-block-ms "
 	 "max-memory-bytes socket-buffer-size metadata-expiry-ms"},
 	{"Transactions", "transactional-id transaction-records"},
-	{"Readers of Apache's tool", "line-reader reader-property reader-config"},
+	{"Record readers (as in Apache's tool)", "line-reader reader-property reader-config"},
 	{0},
 };
 
@@ -149,7 +157,7 @@ const struct command cmd_producer = {
 	.also = "produce",
 	.verbs = producer_verbs,
 	.dialect = JOPT,
-	.summary = "write lines of standard input, or files, to a topic",
+	.summary = "produce records from standard input or files",
 	.intro = "This tool helps to read data from standard input and publish it to Kafka.",
 	.opts = producer_opts,
 	.args_size = sizeof(struct producer_args),

@@ -18,11 +18,11 @@ static int quorum_describe_run(struct run *run, void *args);
 static const struct opt quorum_opts[] = {OPTS_QUORUM, OPT_END};
 static const struct opt describe_opts[] = {
 	OPTS_QUORUM,
-	{"status", OPT_FLAG, AT(status), .help = "Show the quorum in short."},
+	{"status", OPT_FLAG, AT(status), .help = "Show a summary of the quorum's status."},
 	{"replication", OPT_FLAG, AT(replication),
-	 .help = "Show how far each node has come with the metadata."},
+	 .help = "Show each node's replication progress in the metadata log."},
 	{"human-readable", OPT_FLAG, AT(human_readable),
-	 .help = "Show times as how long ago they are."},
+	 .help = "Show timestamps as relative times."},
 	OPT_END,
 };
 static const struct opt add_opts[] = {
@@ -33,9 +33,9 @@ static const struct opt add_opts[] = {
 static const struct opt remove_opts[] = {
 	OPTS_QUORUM,
 	{"controller-id", OPT_INT, AT(controller_id), .arg = "id", .brief = 'i', .min = 0,
-	 .max = INT32_MAX, .flags = OPT_REQUIRED, .help = "The controller."},
+	 .max = INT32_MAX, .flags = OPT_REQUIRED, .help = "The controller's node id."},
 	{"controller-directory-id", OPT_STRING, AT(directory_id), .arg = "id", .brief = 'd',
-	 .flags = OPT_REQUIRED, .help = "The id of its metadata directory."},
+	 .flags = OPT_REQUIRED, .help = "The id of the controller's metadata directory."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .help = "Only show what would be done."},
 	OPT_END,
 };
@@ -43,7 +43,7 @@ static const struct opt remove_opts[] = {
 static const struct command quorum_describe_command = {
 	.name = "describe",
 	.dialect = ARGPARSE,
-	.summary = "show the leader, the voters and how far they are",
+	.summary = "describe the quorum's leader, voters and replication progress",
 	.opts = describe_opts,
 	.args_size = sizeof(struct quorum_args),
 	.run = quorum_describe_run,
@@ -52,7 +52,7 @@ static const struct command quorum_describe_command = {
 static const struct command quorum_add_command = {
 	.name = "add-controller",
 	.dialect = ARGPARSE,
-	.summary = "make a controller a voter; --command-config is its properties file",
+	.summary = "add a controller to the voters; --command-config is its properties file",
 	.opts = add_opts,
 	.args_size = sizeof(struct quorum_args),
 	.run = quorum_add_run,
@@ -61,7 +61,7 @@ static const struct command quorum_add_command = {
 static const struct command quorum_remove_command = {
 	.name = "remove-controller",
 	.dialect = ARGPARSE,
-	.summary = "take a controller out of the voters",
+	.summary = "remove a controller from the voters",
 	.opts = remove_opts,
 	.args_size = sizeof(struct quorum_args),
 	.run = quorum_remove_run,
@@ -76,8 +76,8 @@ static const struct command *const quorum_subs[] = {
 };
 
 static const struct example quorum_examples[] = {
-	{"kavka quorum describe --status", "who leads, who votes"},
-	{"kavka quorum describe --replication", "how far each controller is"},
+	{"kavka quorum describe --status", "show the leader and the voters"},
+	{"kavka quorum describe --replication", "show each controller's lag"},
 	{0},
 };
 
@@ -86,7 +86,7 @@ const struct command cmd_quorum = {
 	.alias = "kafka-metadata-quorum",
 	.java_class = "MetadataQuorumCommand",
 	.dialect = ARGPARSE,
-	.summary = "show and change the controllers that hold the metadata",
+	.summary = "describe the metadata quorum, and add or remove controllers",
 	.opts = quorum_opts,
 	.args_size = sizeof(struct quorum_args),
 	.subs = quorum_subs,

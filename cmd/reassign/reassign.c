@@ -22,69 +22,73 @@ static const struct opt reassign_opts[] = {
 	OPTS_PROPERTY,
 	OPTS_OUTPUT,
 	{"verify", OPT_FLAG, AT(verify),
-	 .help = "Show whether the reassignment of --reassignment-json-file has completed; if "
-		 "so, remove its throttles."},
+	 .help = "Check whether the reassignment in --reassignment-json-file has completed; if so, "
+		 "remove its throttles."},
 	{"generate", OPT_FLAG, AT(generate),
-	 .help = "Propose how the topics could be spread over the brokers; nothing is changed."},
+	 .help = "Generate a proposed assignment of the topics to the brokers, without executing "
+		 "it."},
 	{"execute", OPT_FLAG, AT(execute),
-	 .help = "Start the reassignment of --reassignment-json-file."},
+	 .help = "Start the reassignment in --reassignment-json-file."},
 	{"drain", OPT_STRING, AT(drain), .arg = "brokers", .flags = OPT_OWN,
-	 .help = "Move all replicas away from these brokers, 2 or 2,5, to the others."},
+	 .help = "Move all replicas from these brokers (such as 2 or 2,5) to the remaining ones."},
 	{"to", OPT_STRING, AT(to), .arg = "brokers", .flags = OPT_OWN, .needs = "topic",
-	 .help = "Move the topics of --topic to these brokers."},
+	 .help = "Move the topics selected by --topic to these brokers."},
 	{"topic", OPT_LIST, AT(topics), .arg = "pattern", .brief = 't', .flags = OPT_OWN,
 	 .complete = COMPLETE_TOPIC, .needs = "drain to",
-	 .help = "Only topics whose whole name this matches: svc.*; may be repeated."},
+	 .help = "Only topics whose whole name matches this regular expression, such as svc.*; may "
+		 "be repeated."},
 	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN, .needs = "drain to",
-	 .help = "Only print the plan, as a file for --execute."},
+	 .help = "Only print the plan, in the file format of --execute."},
 	{"cancel", OPT_FLAG, AT(cancel),
-	 .help = "Cancel the reassignment of --reassignment-json-file."},
-	{"list", OPT_FLAG, AT(list), .help = "List what is being reassigned in the cluster."},
+	 .help = "Cancel the reassignment in --reassignment-json-file."},
+	{"list", OPT_FLAG, AT(list), .help = "List the reassignments in progress."},
 	{"reassignment-json-file", OPT_STRING, AT(plan_file),
-	 .arg = "manual assignment json file "
-		"path",
+	 .arg = "manual assignment json file path",
 	 .complete = COMPLETE_FILE,
-	 .help = "Where partitions shall be: {\"partitions\":[{\"topic\":\"a\",\"partition\":0,"
-		 "\"replicas\":[1,2],\"log_dirs\":[\"any\",\"/d\"]}]}; log_dirs may be left out."},
+	 .help = "A JSON file with the target assignment: "
+		 "{\"partitions\":[{\"topic\":\"a\",\"partition\":0,\"replicas\":[1,2],"
+		 "\"log_dirs\":[\"any\",\"/d\"]}]}; log_dirs is optional."},
 	{"topics-to-move-json-file", OPT_STRING, AT(topics_file),
 	 .arg = "topics to reassign json file path", .complete = COMPLETE_FILE,
-	 .help = "The topics for --generate: {\"topics\":[{\"topic\":\"a\"}]}."},
+	 .help = "A JSON file with the topics for --generate: {\"topics\":[{\"topic\":\"a\"}]}."},
 	{"broker-list", OPT_STRING, AT(brokers), .arg = "brokerlist",
-	 .help = "The brokers for --generate: 0,1,2."},
+	 .help = "The target brokers for --generate, such as 0,1,2."},
 	{"disable-rack-aware", OPT_FLAG, AT(disable_rack_aware),
-	 .help = "Do not look at the racks of brokers."},
+	 .help = "Disable rack-aware replica assignment."},
 	{"throttle", OPT_INT, AT(throttle), .arg = "throttle", .value = "-1", .min = -1,
 	 .max = INT64_MAX,
-	 .help = "Limit movements between brokers to this many bytes per second; -1: no limit. "
-		 "With --additional it can be changed while they go on."},
+	 .help = "Throttle replica movement between brokers to this many bytes per second; -1 for "
+		 "no limit. With --additional, changes the throttle of a reassignment in "
+		 "progress."},
 	{"replica-alter-log-dirs-throttle", OPT_INT, AT(dir_throttle),
 	 .arg = "replicaAlterLogDirsThrottle", .value = "-1", .min = -1, .max = INT64_MAX,
-	 .help = "The same for movements between directories of a broker."},
+	 .help = "Throttle replica movement between a broker's log directories to this many bytes "
+		 "per second; -1 for no limit."},
 	{"timeout", OPT_INT, AT(timeout_ms), .arg = "timeout", .value = "10000", .min = 0,
 	 .max = INT64_MAX / 4,
-	 .help = "How many milliseconds a movement between directories may take to begin."},
+	 .help = "How long to wait for a move between log directories to start, in milliseconds."},
 	{"additional", OPT_FLAG, AT(additional),
-	 .help = "Execute it in addition to what is under way."},
+	 .help = "Execute this reassignment in addition to those in progress."},
 	{"preserve-throttles", OPT_FLAG, AT(preserve_throttles),
-	 .help = "Do not touch the throttles of brokers and topics."},
+	 .help = "Do not modify broker or topic throttles."},
 	{"disallow-replication-factor-change", OPT_FLAG, AT(keep_factor),
-	 .help = "Refuse to change how many replicas a partition has."},
+	 .help = "Refuse to change the replication factor of a partition."},
 	OPT_END,
 };
 
 static const struct example reassign_examples[] = {
-	{"kavka reassign --drain 2", "move everything away from broker 2"},
-	{"kavka reassign --topic 'web.*' --to 1,3", "move topics to some brokers"},
-	{"kavka reassign --list", "what is being moved"},
+	{"kavka reassign --drain 2", "move all replicas off broker 2"},
+	{"kavka reassign --topic 'web.*' --to 1,3", "move topics to brokers 1 and 3"},
+	{"kavka reassign --list", "list reassignments in progress"},
 	{0},
 };
 
 static const struct opt_group reassign_opt_groups[] = {
-	{"Moving", "drain to topic dry-run list"},
-	{"Moving by a plan",
+	{"Reassigning", "drain to topic dry-run list"},
+	{"Reassigning with a plan file",
 	 "generate topics-to-move-json-file broker-list execute reassignment-json-file verify "
 	 "cancel disable-rack-aware disallow-replication-factor-change additional"},
-	{"Speed", "throttle replica-alter-log-dirs-throttle preserve-throttles timeout"},
+	{"Throttling", "throttle replica-alter-log-dirs-throttle preserve-throttles timeout"},
 	{0},
 };
 
@@ -93,7 +97,7 @@ const struct command cmd_reassign = {
 	.alias = "kafka-reassign-partitions",
 	.java_class = "ReassignPartitionsCommand",
 	.dialect = JOPT,
-	.summary = "move partitions to other brokers or directories",
+	.summary = "reassign partitions to other brokers or log directories",
 	.intro = "This tool helps to move topic partitions between replicas.",
 	.opts = reassign_opts,
 	.args_size = sizeof(struct reassign_args),

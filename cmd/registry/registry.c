@@ -15,37 +15,37 @@
 	OPTS_REGISTRY,                                                                            \
 	{"command-config", OPT_STRING, AT(cluster.command_config), .arg = "config file",          \
 	 .complete = COMPLETE_FILE,                                                               \
-	 .help = "A properties file that may name the registry, as schema.registry.url."},        \
+	 .help = "A properties file, which may set the registry with schema.registry.url."},      \
 	{"profile", OPT_STRING, AT(cluster.profile), .arg = "name", .complete = COMPLETE_PROFILE, \
-	 .help = "The registry of this profile (see kavka help profile)."},                       \
+	 .help = "Use the registry of this connection profile (see kavka help profile)."},        \
 	OPTS_OUTPUT
 
 #define OPT_TYPE                                                                                  \
 	{"type", OPT_STRING, AT(type), .arg = "type", .complete = COMPLETE_WORDS,                 \
 	 .words = "avro json-schema protobuf",                                                    \
-	 .help = "What the schema is: avro, json-schema or protobuf; without it as the file's "   \
-		 "name tells (.avsc, .json, .proto), else avro."},                                \
+	 .help = "The schema type: avro, json-schema or protobuf; by default inferred from the "  \
+		 "file extension (.avsc, .json, .proto), else avro."},                            \
 	{"reference", OPT_LIST, AT(references), .arg = "name:subject:version",                    \
-	 .help = "A schema that this one refers to; may be repeated."}
+	 .help = "A schema reference; may be repeated."}
 
 #define OPT_DELETED(row_help)                                                                     \
 	{"deleted", OPT_FLAG, AT(deleted), .help = row_help}
 
 #define OPT_GLOBAL                                                                                \
 	{"global", OPT_FLAG, AT(global),                                                          \
-	 .help = "The level of all subjects that have none of their own."}
+	 .help = "Use the global compatibility level, the default for all subjects."}
 
 static const struct opt list_opts[] = {
-	OPTS_WHERE, OPT_DELETED("Subjects that were deleted, but not for good, too."), OPT_END};
+	OPTS_WHERE, OPT_DELETED("Include soft-deleted subjects."), OPT_END};
 static const struct opt show_opts[] = {OPTS_WHERE, OPT_END};
 static const struct opt versions_opts[] = {
-	OPTS_WHERE, OPT_DELETED("Versions that were deleted, but not for good, too."), OPT_END};
+	OPTS_WHERE, OPT_DELETED("Include soft-deleted versions."), OPT_END};
 static const struct opt register_opts[] = {OPTS_WHERE, OPT_TYPE, OPT_END};
 static const struct opt compatibility_opts[] = {OPTS_WHERE, OPT_GLOBAL, OPT_END};
 static const struct opt delete_opts[] = {
 	OPTS_WHERE,
 	{"permanent", OPT_FLAG, AT(permanent),
-	 .help = "For good: what was deleted once before is forgotten, with its ids."},
+	 .help = "Permanently delete what was already soft-deleted, including its schema ids."},
 	OPT_END,
 };
 
@@ -55,16 +55,16 @@ static const struct opt delete_opts[] = {
 		.args_size = sizeof(struct registry_command_args), .run = registry_##id,          \
 	}
 
-REGISTRY_SUB(list, "list", "show all subjects", NULL, list_opts, "ls subjects");
-REGISTRY_SUB(versions, "versions", "show the versions of subjects", "subject ...", versions_opts,
+REGISTRY_SUB(list, "list", "list all subjects", NULL, list_opts, "ls subjects");
+REGISTRY_SUB(versions, "versions", "list the versions of subjects", "subject ...", versions_opts,
 	     NULL);
-REGISTRY_SUB(show, "show", "print a schema: of an id, or the newest or one version of a subject",
+REGISTRY_SUB(show, "show", "print a schema by id, or by subject and version (latest by default)",
 	     "id | subject [version]", show_opts, "get cat describe");
-REGISTRY_SUB(register, "register", "register a schema, print its id", "subject file",
+REGISTRY_SUB(register, "register", "register a schema and print its id", "subject file",
 	     register_opts, "create add");
-REGISTRY_SUB(check, "check", "is a schema compatible with what the subject has?", "subject file",
+REGISTRY_SUB(check, "check", "check a schema's compatibility with a subject", "subject file",
 	     register_opts, "test");
-REGISTRY_SUB(compatibility, "compatibility", "show or set what changes a subject allows",
+REGISTRY_SUB(compatibility, "compatibility", "show or set the compatibility level of a subject",
 	     "[subject] [level]", compatibility_opts, "config");
 REGISTRY_SUB(delete, "delete", "delete a subject, or one version of it", "subject [version]",
 	     delete_opts, "rm remove");
@@ -78,14 +78,14 @@ static const struct command *const registry_subs[] = {
 static const struct opt registry_opts[] = {OPT_END};
 
 static const struct example registry_examples[] = {
-	{"kavka registry list", "all subjects"},
-	{"kavka registry show orders-value", "the newest schema of one"},
-	{"kavka registry register orders-value order.avsc", "add a schema"},
+	{"kavka registry list", "list all subjects"},
+	{"kavka registry show orders-value", "print a subject's latest schema"},
+	{"kavka registry register orders-value order.avsc", "register a schema"},
 	{0},
 };
 
 const struct command cmd_registry = {
-	.name = "registry", .summary = "list, show and register the schemas of a registry",
+	.name = "registry", .summary = "list, show and register schemas in a schema registry",
 	.opts = registry_opts, .args_size = sizeof(struct registry_command_args),
 	.subs = registry_subs,
 	.section = SECTION_CLUSTER,

@@ -15,35 +15,36 @@ static const struct opt top_opts[] = {
 	OPTS_ADMIN,
 	OPTS_OUTPUT,
 	{"once", OPT_FLAG, AT(once),
-	 .help = "Print the cluster as it is, as text or JSON, and end; with --interval after a "
-		 "second look that tells the rates."},
+	 .help = "Print one snapshot of the cluster as text or JSON, and exit; with --interval, "
+		 "take a second sample first to compute rates."},
 	{"interval", OPT_STRING, AT(interval), .arg = "seconds", .brief = 'i',
-	 .help = "The time from one sample to the next (default: 2)."},
+	 .help = "The sampling interval (default: 2)."},
 	{"samples", OPT_INT, AT(samples), .arg = "count", .brief = 'n', .min = 1, .max = INT32_MAX,
-	 .help = "End after this many samples."},
+	 .help = "Exit after this many samples."},
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "Begin with the partitions of this topic, or print them too."},
+	 .help = "Start in the partition view of this topic, or include its partitions in printed "
+		 "output."},
 	{"internal", OPT_FLAG, AT(internal),
-	 .help = "Show internal topics also when nothing is wrong with them."},
+	 .help = "Show internal topics even when they are healthy."},
 	{"ascii", OPT_FLAG, AT(ascii), .help = "Draw bars and sparklines with ASCII characters."},
 	OPT_END,
 };
 
 static const struct example top_examples[] = {
-	{"kavka top", "watch the cluster; q ends it"},
-	{"kavka top --once", "print how it is now"},
+	{"kavka top", "monitor the cluster; q quits"},
+	{"kavka top --once", "print one snapshot"},
 	{"kavka top -t orders --interval 5", "one topic's partitions, every five seconds"},
 	{0},
 };
 
 static const struct opt_group top_opt_groups[] = {
-	{"What to watch", "topic internal interval once samples ascii"},
+	{"Monitoring", "topic internal interval once samples ascii"},
 	{0},
 };
 
 const struct command cmd_top = {
 	.name = "top",
-	.summary = "watch a cluster live: brokers, topics, groups and what happens",
+	.summary = "monitor the brokers, topics, groups and events of a cluster",
 	.opts = top_opts,
 	.args_size = sizeof(struct top_args),
 	.run = top_run,

@@ -7,17 +7,17 @@
 #include <string.h>
 
 const struct view_help view_helps[] = {
-	{"Up Down k j", "move; PgUp, PgDn a page, Home g, End G to the ends"},
+	{"Up Down k j", "move; PgUp PgDn: by page; Home g, End G: first, last row"},
 	{"Tab 1 2 3 4", "brokers, topics, groups, events"},
-	{"Enter", "the partitions of what is selected"},
-	{"Esc Backspace", "back; drops a filter first"},
-	{"s S < >", "sort by the next, previous column"},
+	{"Enter", "show the partitions of the selected row"},
+	{"Esc Backspace", "clear the filter, or go back"},
+	{"s S < >", "sort by the next or previous column"},
 	{"r", "reverse the order"},
-	{"/", "show only names with a text in them"},
-	{"i", "show internal topics, or hide them again"},
-	{"Space", "pause, and go on"},
-	{"+ -", "a longer, a shorter time between samples"},
-	{"Ctrl-L", "draw the screen anew"},
+	{"/", "filter by name"},
+	{"i", "toggle internal topics"},
+	{"Space", "pause or resume"},
+	{"+ -", "increase or decrease the sampling interval"},
+	{"Ctrl-L", "redraw the screen"},
 	{"q Ctrl-C", "quit"},
 	{NULL, NULL},
 };

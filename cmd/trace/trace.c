@@ -20,43 +20,44 @@ static const struct opt trace_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_PROPERTY,
 	{"listen", OPT_STRING, AT(listen), .arg = "host:port", .value = "127.0.0.1:19092",
-	 .help = "Where clients connect; brokers get the ports behind it. Port 0: any free ones."},
+	 .help = "The address that clients connect to; the brokers are proxied on the following "
+		 "ports. Port 0 picks free ports."},
 	{"advertise", OPT_STRING, AT(advertise), .arg = "host",
-	 .help = "The host that clients are told; without it that of --listen."},
+	 .help = "The host advertised to clients; defaults to the host of --listen."},
 	{"api", OPT_STRING, AT(apis), .arg = "names", .complete = COMPLETE_REQUEST,
-	 .help = "Show only these requests: names separated by commas."},
+	 .help = "Show only these APIs, as a comma-separated list of names."},
 	{"topic", OPT_STRING, AT(topics), .arg = "topics", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "Show only what is about these topics: regular expressions separated by "
-		 "commas."},
+	 .help = "Show only traffic for these topics, as comma-separated regular expressions."},
 	{"client", OPT_STRING, AT(clients), .arg = "client ids",
-	 .help = "Show only these clients: regular expressions separated by commas."},
+	 .help = "Show only these client ids, as comma-separated regular expressions."},
 	{"errors", OPT_FLAG, AT(errors),
-	 .help = "Show only requests that were answered with an error."},
+	 .help = "Show only requests whose response has an error."},
 	{"slow", OPT_INT, AT(slow_ms), .arg = "ms", .value = "0", .min = 0, .max = INT32_MAX,
 	 .help = "Show only requests that took at least this long."},
-	{"full", OPT_FLAG, AT(full), .help = "Show the whole of each message, as JSON."},
-	{"hex", OPT_FLAG, AT(hex), .help = "Show the bytes of each frame with their fields."},
+	{"full", OPT_FLAG, AT(full), .help = "Print each message in full, as JSON."},
+	{"hex", OPT_FLAG, AT(hex),
+	 .help = "Print a hex dump of each frame, annotated with field names."},
 	OPTS_OUTPUT,
 	OPT_END,
 };
 
 static const struct example trace_examples[] = {
-	{"kavka trace", "then let a client connect to the address that it prints"},
-	{"kavka trace --errors", "only what went wrong"},
-	{"kavka trace --api Fetch --full", "each field of some requests"},
+	{"kavka trace", "then connect a client to the printed address"},
+	{"kavka trace --errors", "only failed requests"},
+	{"kavka trace --api Fetch --full", "every field of Fetch requests"},
 	{0},
 };
 
 static const struct opt_group trace_opt_groups[] = {
-	{"What to show", "api topic client errors slow full hex"},
-	{"Where", "listen advertise"},
+	{"Filtering and detail", "api topic client errors slow full hex"},
+	{"Proxy address", "listen advertise"},
 	{0},
 };
 
 const struct command cmd_trace = {
 	.name = "trace",
 	.dialect = JOPT,
-	.summary = "show what a client and a cluster say to each other",
+	.summary = "trace the requests and responses between clients and a cluster",
 	.opts = trace_opts,
 	.args_size = sizeof(struct trace_args),
 	.run = trace_run,

@@ -45,28 +45,29 @@ static const struct opt transactions_opts[] = {OPTS_ALL, OPT_END};
 static const struct opt list_opts[] = {
 	OPTS_ALL,
 	{"duration-filter", OPT_INT, AT(duration_ms), .arg = "ms", .value = "-1", .min = INT64_MIN,
-	 .max = INT64_MAX, .help = "Only transactions that are open for longer; -1: all."},
+	 .max = INT64_MAX,
+	 .help = "Only transactions that have been open for longer than this; -1 for all."},
 	{"transactional-id-pattern", OPT_STRING, AT(pattern), .arg = "pattern",
-	 .help = "Only ids that match this regular expression as a whole."},
+	 .help = "Only transactional ids that fully match this regular expression."},
 	OPT_END,
 };
 static const struct opt describe_opts[] = {OPTS_ALL, OPT_ID, OPT_END};
 static const struct opt producers_opts[] = {
 	OPTS_ALL,      OPT_TOPIC(OPT_REQUIRED, "The topic."),
-	OPT_PARTITION, OPT_BROKER("Ask the replica of this broker; -1: the leader."),
+	OPT_PARTITION, OPT_BROKER("Query the replica on this broker; -1 for the leader."),
 	OPT_END,
 };
 static const struct opt hanging_opts[] = {
 	OPTS_ALL,
-	OPT_BROKER("Look in the partitions that this broker has a replica of; -1: in all."),
-	OPT_TOPIC(0, "Look in this topic."),
+	OPT_BROKER("Search the partitions that have a replica on this broker; -1 for all."),
+	OPT_TOPIC(0, "Search this topic."),
 	{"partition", OPT_INT, AT(partition), .arg = "partition", .brief = 'p', .value = "-1",
 	 .min = -1, .max = INT32_MAX, .flags = OPT_OWN_BRIEF,
-	 .help = "Look in this partition of it; -1: in all."},
+	 .help = "Search only this partition of the topic; -1 for all."},
 	{"max-transaction-timeout", OPT_INT, AT(timeout_minutes), .arg = "minutes", .value = "15",
 	 .min = 0, .max = INT32_MAX,
-	 .help = "Transactions that were written to since are not looked at: the "
-		 "transaction.max.timeout.ms of the brokers."},
+	 .help = "Ignore transactions written to within this time; set it to the brokers' "
+		 "transaction.max.timeout.ms."},
 	OPT_END,
 };
 static const struct opt abort_opts[] = {
@@ -74,13 +75,14 @@ static const struct opt abort_opts[] = {
 	OPT_TOPIC(OPT_REQUIRED, "The topic."),
 	OPT_PARTITION,
 	{"start-offset", OPT_INT, AT(start_offset), .arg = "offset", .min = 0, .max = INT64_MAX,
-	 .help = "Where the transaction begins in the partition."},
+	 .help = "The start offset of the transaction in the partition."},
 	{"producer-id", OPT_INT, AT(producer_id), .arg = "id", .min = 0, .max = INT64_MAX,
-	 .help = "For brokers before 3.0, which cannot tell it: the producer of the transaction."},
+	 .help = "The producer id of the transaction, for brokers before 3.0, which cannot report "
+		 "it."},
 	{"producer-epoch", OPT_INT, AT(producer_epoch), .arg = "epoch", .min = 0, .max = INT16_MAX,
-	 .help = "The producer's epoch."},
+	 .help = "The producer epoch."},
 	{"coordinator-epoch", OPT_INT, AT(coordinator_epoch), .arg = "epoch", .min = -1,
-	 .max = INT32_MAX, .help = "The epoch of its coordinator."},
+	 .max = INT32_MAX, .help = "The coordinator epoch."},
 	OPT_END,
 };
 static const struct opt terminate_opts[] = {OPTS_ALL, OPT_ID, OPT_END};
@@ -109,15 +111,14 @@ static const struct verb topic_verbs[] = {{.object = "topic"}, {0}};
 							 .run = id##_run, \
 							 .refuse = argparse_refuse}
 
-SUB(list, list_all, "list", "ls", NULL,
-    "list transactional ids and the states of their transactions");
-SUB(describe, describe_one, "describe", "show", id_verbs, "show one transactional id");
+SUB(list, list_all, "list", "ls", NULL, "list transactional ids and their transaction states");
+SUB(describe, describe_one, "describe", "show", id_verbs, "describe a transactional id");
 SUB(producers, producers_describe, "describe-producers", "producers", topic_verbs,
-    "show the producers that a partition knows");
+    "describe the active producers of a partition");
 SUB(abort, producers_abort, "abort", NULL, topic_verbs,
-    "end a hanging transaction in one partition");
+    "abort a hanging transaction in one partition");
 SUB(hanging, producers_find_hanging, "find-hanging", "hanging", topic_verbs,
-    "find transactions that no coordinator will end");
+    "find hanging transactions, which no coordinator will complete");
 SUB(terminate, terminate_one, "forceTerminateTransaction", "terminate", id_verbs,
     "abort the open transaction of a transactional id, and fence its producer");
 
@@ -132,9 +133,9 @@ static const struct command *const transactions_subs[] = {
 };
 
 static const struct example transactions_examples[] = {
-	{"kavka transactions list", "all transactional ids, and whether something is open"},
-	{"kavka transactions describe loader", "one of them"},
-	{"kavka transactions find-hanging orders", "what keeps readers of a topic waiting"},
+	{"kavka transactions list", "list transactional ids and their states"},
+	{"kavka transactions describe loader", "describe one transactional id"},
+	{"kavka transactions find-hanging orders", "find transactions that block consumers"},
 	{0},
 };
 
@@ -144,7 +145,7 @@ const struct command cmd_transactions = {
 	.java_class = "TransactionsCommand",
 	.also = "transaction txns txn",
 	.dialect = ARGPARSE,
-	.summary = "list and describe transactions, and end those that hang",
+	.summary = "list and describe transactions, and abort hanging ones",
 	.opts = transactions_opts,
 	.args_size = sizeof(struct transactions_args),
 	.subs = transactions_subs,

@@ -31,22 +31,23 @@ static const struct opt share_opts[] = {
 	OPTS_PROPERTY,
 	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't',
 	 .flags = OPT_REQUIRED | OPT_OWN_BRIEF, .complete = COMPLETE_TOPIC,
-	 .help = "Consume records of this topic."},
+	 .help = "The topic to consume from."},
 	{"group-id", OPT_STRING, AT(group_id), .arg = "group", .flags = OPT_REQUIRED,
-	 .complete = COMPLETE_GROUP, .help = "The share group to be a member of."},
+	 .complete = COMPLETE_GROUP, .help = "The share group to join."},
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "count", .value = "-1", .min = INT32_MIN,
 	 .max = INT32_MAX,
-	 .help = "Stop when this many records are acknowledged; -1: when the process is told to."},
-	{"verbose", OPT_FLAG, AT(is_verbose), .help = "Tell each record."},
+	 .help = "Stop after this many records are acknowledged; -1 consumes until the process is "
+		 "stopped."},
+	{"verbose", OPT_FLAG, AT(is_verbose), .help = "Report each record."},
 	{"acknowledgement-mode", OPT_STRING, AT(acknowledgement_mode), .arg = "mode",
 	 .value = "auto", .complete = COMPLETE_WORDS, .words = "auto sync async",
-	 .help = "Accepted; what was consumed is acknowledged before more is asked for."},
+	 .help = "Ignored; consumed records are acknowledged before the next fetch."},
 	{"ack-pattern", OPT_STRING, AT(ack_pattern), .arg = "types",
-	 .help = "accept, release or reject, separated by commas, for records by turns; all are "
-		 "accepted without it."},
+	 .help = "A comma-separated pattern of accept, release and reject, applied to records in "
+		 "rotation; by default all are accepted."},
 	{"offset-reset-strategy", OPT_STRING, AT(offset_reset_strategy), .arg = "strategy",
 	 .complete = COMPLETE_WORDS, .words = "earliest latest",
-	 .help = "Where the group begins, if it is new: changes its share.auto.offset.reset."},
+	 .help = "The start position of a new group; sets its share.auto.offset.reset."},
 	OPT_END,
 };
 
@@ -55,7 +56,7 @@ const struct command cmd_verify_share = {
 	.alias = "kafka-verifiable-share-consumer",
 	.java_class = "VerifiableShareConsumer",
 	.dialect = ARGPARSE,
-	.summary = "consume as a share group's member and tell what happens",
+	.summary = "consume in a share group and report each event",
 	.intro = "This tool creates a share group and consumes messages from a specific topic and "
 		 "emits share consumer events (e.g. share consumer startup, received messages, and "
 		 "offsets acknowledged) as JSON objects to STDOUT.",

@@ -17,14 +17,14 @@ static const struct command *const verify_subs[] = {&cmd_verify_produce, &cmd_ve
 						    &cmd_verify_share, NULL};
 
 static const struct example verify_examples[] = {
-	{"kavka verify produce --topic test --max-messages 1000", "which were acknowledged?"},
-	{"kavka verify consume --topic test --group-id check", "which arrived?"},
+	{"kavka verify produce --topic test --max-messages 1000", "report acknowledged records"},
+	{"kavka verify consume --topic test --group-id check", "report consumed records"},
 	{0},
 };
 
 const struct command cmd_verify = {
 	.name = "verify",
-	.summary = "produce or consume, and tell each step as JSON",
+	.summary = "produce or consume records, and report each event as JSON",
 	.opts = verify_opts,
 	.args_size = sizeof(struct verify_args),
 	.subs = verify_subs,

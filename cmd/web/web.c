@@ -15,27 +15,28 @@ static int web_run(struct run *run, void *data);
 static const struct opt web_opts[] = {
 	OPTS_CLUSTER,
 	{"listen", OPT_STRING, AT(listen), .arg = "host:port", .brief = 'l',
-	 .value = "localhost:8080", .help = "Where the page is; port 0 is any that is free."},
+	 .value = "localhost:8080",
+	 .help = "The address to serve the web UI on; port 0 picks a free port."},
 	{"allow-changes", OPT_FLAG, AT(allow_changes),
-	 .help = "Let pages change the cluster also if it is no lab."},
+	 .help = "Allow the web UI to modify the cluster even if it is not a lab."},
 	OPT_END,
 };
 
 static const struct example web_examples[] = {
 	{"kavka web", "then open http://localhost:8080/"},
-	{"kavka web --profile production", "another cluster than the current one"},
-	{"kavka web --listen 0", "at any port that is free"},
+	{"kavka web --profile production", "use another connection profile"},
+	{"kavka web --listen 0", "listen on a free port"},
 	{0},
 };
 
 static const struct opt_group web_opt_groups[] = {
-	{"The page", "listen allow-changes"},
+	{"Web server", "listen allow-changes"},
 	{0},
 };
 
 const struct command cmd_web = {
 	.name = "web",
-	.summary = "watch and use a cluster in the browser",
+	.summary = "monitor and operate a cluster from a web browser",
 	.opts = web_opts,
 	.args_size = sizeof(struct web_args),
 	.run = web_run,

@@ -93,7 +93,7 @@ assert t["topic"] == sys.argv[2] and [p["partition"] for p in t["partitions"]] =
 @test "kavka complete: options, and topics of the cluster" {
 	kavka topics --create --topic "$T"
 	run -0 kavka complete -- kafka-topics --descr
-	out $'--describe\tShow topics with their partitions.'
+	out $'--describe\tDescribe topics and their partitions.'
 	# The TAB key does not wait for a cluster that is busy: the next one has its names.
 	is_offered()
 	{

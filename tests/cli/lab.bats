@@ -411,7 +411,7 @@ says()
 
 @test "lab: the TAB key knows subcommands, nodes and labs" {
 	run -0 kavka complete -- kavka lab pa
-	out $'pause\thave nodes stand still (SIGSTOP)\npartition\tcut the network between groups of nodes'
+	out $'pause\tsuspend nodes (SIGSTOP)\npartition\tpartition the network between groups of nodes'
 	run -0 kavka complete -- kavka lab stop ""
 	out $'1\trunning\n2\trunning\n3\trunning\nall'
 	run -0 kavka complete -- kavka lab ps --name ""

@@ -100,7 +100,7 @@ is_given_back()
 	keys Enter
 	sees "*> $T*CURRENT*$T-0 * 3  * 15  * 12 *"
 	keys '?'
-	sees "*the partitions of what is selected*"
+	sees "*the partitions of the selected row*"
 	keys x
 	terminal resize-window -x 50 -y 10
 	sees "* kavka top *$T-0 *"

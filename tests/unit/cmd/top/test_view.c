@@ -210,7 +210,7 @@ static void test_pause_interval_help_and_end(void **state)
 	keys("-");
 	assert_int_equal(v.interval_ms, 500);
 	keys("?");
-	assert_non_null(strstr(drawn(0, 16), "the partitions of what is selected"));
+	assert_non_null(strstr(drawn(0, 16), "the partitions of the selected row"));
 	keys("2");
 	assert_false(v.shows_help);
 	assert_int_equal(view_place(&v)->scope, SCOPE_BROKERS);
