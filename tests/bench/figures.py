@@ -1,4 +1,4 @@
-"""Rows of figures: printed as they come, and kept as JSON and in the tables of README.md."""
+"""Rows of figures: printed as they come, and kept as JSON and in the tables of a Markdown page."""
 
 import json
 import platform

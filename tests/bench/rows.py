@@ -114,8 +114,8 @@ class Bench:
                 broker.pid, lambda b=broker, t=topic: count(b, t))
             calls[broker.name] = [made / result[amount]]
             copied[broker.name] = [copies / result["megabytes"] / 1e6]
-        self.figures.add("  its system calls", calls, f"/{each}")
-        self.figures.add("  bytes that they copy, for each of the records", copied, "B")
+        self.figures.add("  system calls", calls, f"/{each}")
+        self.figures.add("  bytes copied per record byte", copied, "B")
 
     def start(self):
         """From exec to ready with an empty directory, and the memory of an idle broker."""
@@ -142,10 +142,10 @@ class Bench:
 
         self.figures.add("topics --list", self.rounds(measure), "ms")
         if counts.HAVE_STRACE:
-            self.figures.add("  its system calls", {
+            self.figures.add("  system calls", {
                 b.name: [counts.of_command(b.list_topics())[0]] for b in self.brokers}, "")
         instructions = {b.name: counts.instructions(b.list_topics()) for b in self.brokers}
-        self.figures.add("  its instructions", {
+        self.figures.add("  instructions", {
             name: [count / 1e6] for name, count in instructions.items() if count}, "million")
 
     def latency(self):
@@ -163,7 +163,7 @@ class Bench:
                     results, lambda r, what=what, quantile=quantile: r[what][quantile]), "us")
 
     def produce(self):
-        """One producer, as fast as the broker takes it, up to five requests in flight."""
+        """One producer, at the maximum rate, up to five requests in flight."""
         def work(record, batch, megabytes):
             return lambda broker, topic: self.program(
                 "produce", broker, topic, megabytes, record, batch, 1)
@@ -182,10 +182,10 @@ class Bench:
         for size in 65536, 1048576:
             work = lambda broker, _topic, size=size: self.program(  # noqa: E731
                 "fetch", broker, "bench-fetch", size)
-            self.load(f"fetch, {size} B a request", "megabytes", work, work)
+            self.load(f"fetch, {size} B per request", "megabytes", work, work)
 
     def requests(self):
-        """One record of 100 B a request, and one request in flight on each connection."""
+        """One record of 100 B per request, and one request in flight on each connection."""
         def work(connections, requests):
             # A batch of one record has 171 bytes.
             return lambda broker, topic: self.program(
@@ -198,7 +198,7 @@ class Bench:
                       at=["connections", connections])
 
     def sizes(self):
-        """One record a request, up to five requests in flight: what the size costs."""
+        """One record per request, by record size, with up to five requests in flight."""
         for size in 10, 100, 1000, 10000, 100000, 1000000:
             megabytes = min(20000 * size / 1e6, self.options.megabytes)
             self.load(f"records of {size} B", "requests",
@@ -226,7 +226,7 @@ class Bench:
         self.load("10 producers, in total", "megabytes", measure(10))
 
     def librdkafka(self):
-        """rdkafka_performance, the benchmark of librdkafka's makers, with records of 100 B."""
+        """rdkafka_performance, librdkafka's own benchmark, with records of 100 B."""
         program = self.options.build / "rdkafka_performance"
         if not program.exists():
             print("  not measured: there is no source of it (Debian: librdkafka-dev)")
@@ -328,7 +328,7 @@ class Bench:
                 results, lambda r, way=way: r[way]["cpu_us"] * 1000 / lines), "ns each")
 
     def transactions(self):
-        """Transactions of one record, one after the other."""
+        """Sequential transactions of one record."""
         results = self.rounds(
             lambda broker, topic: self.program("transactions", broker, topic, 200),
             self.brokers[:2])
@@ -349,7 +349,7 @@ class Bench:
                 self.figures.add("  one less", columns(results, "one_less_ms"), "ms")
 
     def idle_groups(self, groups=1000, members=10, seconds=10):
-        """1,000 groups of 10 members each that do nothing."""
+        """1,000 groups of 10 idle members each."""
         program = self.options.build / "bench_groups"
         for protocol in "classic", "consumer":
             joined, cpu, memory = {}, {}, {}
@@ -365,7 +365,7 @@ class Bench:
                 memory[name] = [broker.memory_mb() - before_mb]
                 process.communicate()
             self.figures.add(f"{groups} {protocol} groups of {members}: all joined", joined, "s")
-            self.figures.add("  processor time, idle", cpu, "% of one")
+            self.figures.add("  CPU time, idle", cpu, "% of a core")
             self.figures.add("  memory", memory, "MB")
 
     @contextlib.contextmanager
@@ -474,12 +474,12 @@ class Bench:
                 each[broker.name] = [(mb - empty_mb[broker.name]) * 1024 / count]
             have = count
             at = ["partitions", count]
-            self.figures.add(f"{count} partitions: creation answered", made, "s", at)
+            self.figures.add(f"{count} partitions: creation acknowledged", made, "s", at)
             self.figures.add("  first start with them, to ready", first, "s", at)
             self.figures.add("  later start, to ready", later, "s", at)
-            self.figures.add("  its processor time, for a partition", work, "us", at)
+            self.figures.add("  CPU time per partition", work, "us", at)
             self.figures.add("  memory, idle", memory, "MB", at)
-            self.figures.add("  memory of a partition", each, "KB", at)
+            self.figures.add("  memory per partition", each, "KB", at)
         for broker in brokers:
             broker.stop()
             self.started.remove(broker)
