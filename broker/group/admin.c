@@ -1,6 +1,5 @@
 /* What administrators ask: ListGroups, DescribeGroups, DeleteGroups. */
 #include "group/share/group.h"
-#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -37,18 +36,12 @@ static bool passes(const struct str *filter, int32_t count, const char *word)
 
 static const char *state_of(const struct group *g)
 {
-	if (g->streams)
-		return streams_state_name(g->streams);
-	return g->consumer ? consumer_state_name(g->consumer) : group_state_name(g->state);
+	return g->roster ? roster_state_name(g) : group_state_name(g->state);
 }
 
 static const char *type_of(const struct group *g)
 {
-	if (g->streams)
-		return "streams";
-	if (!g->consumer)
-		return "classic";
-	return group_is_share(g) ? "share" : "consumer";
+	return g->roster ? g->roster->ops->name : "classic";
 }
 
 /* Its index in group_kinds. */

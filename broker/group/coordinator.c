@@ -1,6 +1,5 @@
 /* Groups as a kind of coordinator: how a partition of them begins and ends on this shard. */
 #include "group/share/group.h"
-#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -45,10 +44,8 @@ static void group_partition_loaded(struct coordinator_partition *p)
 
 		LIST_FOREACH (&g->members, m, struct group_member, link)
 			group_session_restart(m);
-		if (g->consumer)
-			consumer_group_resume(g);
-		if (g->streams)
-			streams_group_resume(g);
+		if (g->roster)
+			roster_resume(g);
 		if (g->member_count > gp->gc->settings.group_size_max)
 			group_rebalance_if_settled(g);
 	}

@@ -1,6 +1,5 @@
 /* What ends by time, or with its topic: offsets and the groups that held them. */
 #include "group/share/group.h"
-#include "group/streams/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -11,11 +10,6 @@
 #define SAY_PLACE "broker/group"
 
 /* ---- Subscriptions ---- */
-
-static int topic_order(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
 
 static bool is_consumer(const struct group *g)
 {
@@ -47,13 +41,8 @@ bool group_subscriptions(const struct group *g, struct arena *arena, struct str 
 
 	*topics = NULL;
 	*count = 0;
-	if (g->consumer) {
-		*topics = consumer_topic_names(g, NULL, arena, count);
-		return true;
-	}
-	if (g->streams) {
-		if (group_has_streams(g) && g->streams->topology)
-			*topics = streams_topic_names(g->streams->topology, arena, count);
+	if (g->roster) {
+		*topics = g->roster->ops->topics(g, arena, count);
 		return true;
 	}
 	if (g->member_count == 0 || !is_consumer(g))
@@ -71,7 +60,7 @@ bool group_subscriptions(const struct group *g, struct arena *arena, struct str 
 		}
 	}
 	if (*count) {
-		qsort(all, *count, sizeof(*all), topic_order);
+		qsort(all, *count, sizeof(*all), str_order);
 		*topics = arena_memdup(arena, all, *count * sizeof(*all));
 	}
 	free(all);
@@ -80,7 +69,7 @@ bool group_subscriptions(const struct group *g, struct arena *arena, struct str 
 
 bool group_is_subscribed(const struct str *topics, size_t count, struct str topic)
 {
-	return count && bsearch(&topic, topics, count, sizeof(*topics), topic_order);
+	return count && bsearch(&topic, topics, count, sizeof(*topics), str_order);
 }
 
 /* ---- Retention ---- */

@@ -1,5 +1,5 @@
 /* A group and its members: who is there, what they have in common. */
-#include "group/streams/group.h"
+#include "group/roster.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -134,8 +134,7 @@ void group_free(struct group *g)
 	map_fini(&g->pending);
 	map_fini(&g->offsets);
 	map_fini(&g->protocols);
-	consumer_group_free(g);
-	streams_group_free(g);
+	roster_free(g);
 	free(g->protocol_type);
 	free(g->protocol_name);
 	text_free(&g->id);
@@ -144,7 +143,7 @@ void group_free(struct group *g)
 
 bool group_is_empty(const struct group *g)
 {
-	return g->state == GROUP_EMPTY && !group_has_consumers(g) && !group_has_streams(g);
+	return g->state == GROUP_EMPTY && (!g->roster || g->roster->members.count == 0);
 }
 
 void group_check(const struct group *g)

@@ -5,8 +5,7 @@
  *	    group		committed offsets; members, generation, state of a classic group
  *	      group_offset	one committed offset
  *	      group_member	who, how, the parked JoinGroup or SyncGroup
- *	      consumer_group	the members, if they use the consumer protocol: consumer/group.h
- *	      streams_group	the same for Kafka Streams: streams/group.h
+ *	      roster		members of the consumer, share or streams protocol: roster.h
  *
  * Offsets, and which groups there are, are what the records say: a request writes records, and
  * replay.c changes the state. Members and generations are ahead of the log: members wait for each
@@ -86,6 +85,13 @@ bool text_is_blank(struct str s);
 /* What a record says: replay.c. */
 int group_replay(struct coordinator_partition *p, const struct coordinator_record *r,
 		 struct err *err);
+
+/* ---- Topics: topics.c ---- */
+
+/* Sorts the names and drops duplicates; returns how many are left. */
+size_t group_names_unite(struct str *names, size_t count);
+/* Another value means: these topics are not what they were. Names are sorted. */
+int64_t group_topics_hash(const struct image *image, const struct str *names, size_t count);
 
 /* ---- Records: records.c ---- */
 
@@ -180,8 +186,7 @@ struct group {
 	struct map protocols;		/* what members know, each with how many do */
 	uint64_t protocol_pass;
 	int32_t owing_count;		/* members that owe a SyncGroup */
-	struct consumer_group *consumer; /* NULL: it is of the classic protocol */
-	struct streams_group *streams;	 /* NULL: it is of another protocol */
+	struct roster *roster;		/* NULL: it is of the classic protocol */
 	bool is_recorded;		/* its GroupMetadata record is in the log */
 	bool new_member_added;
 	int64_t initial_delay_ms, initial_left_ms;	/* of the first rebalance */
@@ -199,7 +204,7 @@ void group_reset(struct group *g);
 void group_forget_if_gone(struct group_partition *gp, struct str id);
 static inline bool group_is_classic(const struct group *g)
 {
-	return !g->consumer && !g->streams;
+	return !g->roster;
 }
 /* Has it no members, by whichever protocol? */
 bool group_is_empty(const struct group *g);

@@ -1,5 +1,5 @@
 /* Committed offsets: OffsetCommit, OffsetFetch, OffsetDelete. */
-#include "group/streams/group.h"
+#include "group/roster.h"
 
 #include "base/fault.h"
 #include "base/mem.h"
@@ -136,10 +136,8 @@ static enum kafka_error group_commit_error(const struct group *g,
 		return KERR_NONE;	/* an administrator, or a consumer that assigns by hand */
 	if (!is_member)
 		return is_txn ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
-	if (g->consumer)
-		return consumer_commit_error(g, c);
-	if (g->streams)
-		return streams_commit_error(g, c);
+	if (g->roster)
+		return roster_commit_error(g, c);
 	error = group_validate(g, r->member_id, r->group_instance_id);
 	if (error != KERR_NONE && !(error == KERR_FENCED_INSTANCE_ID && FAULT(instance_unfenced)))
 		return error;
@@ -291,7 +289,7 @@ void group_offset_commit(struct coordinator *base, struct coordinator_call *call
 		commit_fail(c, error);
 		return;
 	}
-	if (g && !g->consumer && g->state != GROUP_EMPTY && group_member(g, r->member_id))
+	if (g && !g->roster && g->state != GROUP_EMPTY && group_member(g, r->member_id))
 		group_session_restart(group_member(g, r->member_id));
 	coordinator_wait(&gp->base, &c->call.wait, group_commit_written);
 }
@@ -400,10 +398,8 @@ static void fetch_answer(struct group_coordinator *gc, struct offset_fetch_call 
 	struct group_partition *gp = group_partition_to_read(gc, f->call.partition, &error);
 	struct group *g = gp ? group_find(gp, f->group_id) : NULL;
 
-	if (error == KERR_NONE && g && g->consumer)
-		error = consumer_fetch_error(g, f);
-	else if (error == KERR_NONE && g && g->streams)
-		error = streams_fetch_error(g, f);
+	if (error == KERR_NONE && g && g->roster)
+		error = roster_fetch_error(g, f);
 	if (error == KERR_COORDINATOR_NOT_AVAILABLE && !gc->base.is_stopped)
 		error = KERR_NOT_COORDINATOR;
 	f->response->error_code = (int16_t)error;

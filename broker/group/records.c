@@ -1,5 +1,5 @@
 /* The records of __consumer_offsets as they are written. */
-#include "group/streams/group.h"
+#include "group/roster.h"
 
 #include "base/mem.h"
 
@@ -75,10 +75,8 @@ void group_write_group_tombstone(struct coordinator_write *w, struct str group_i
 
 void group_write_end(struct coordinator_write *w, const struct group *g)
 {
-	if (g->consumer)
-		consumer_write_group_end(w, g);
-	else if (g->streams)
-		streams_write_group_end(w, g);
+	if (g->roster)
+		roster_write_end(w, g);
 	else
 		group_write_group_tombstone(w, g->id);
 }

@@ -6,12 +6,11 @@
  *			forgets the offset.
  *	GroupMetadata	A generation of a group: its members and what each was assigned. A tombstone
  *			forgets them, and the group when nothing else of it is left.
- *	ConsumerGroup*	Groups of the consumer protocol, and share groups: consumer/records.c.
- *	StreamsGroup*	Groups of the streams protocol: streams/records.c.
+ *	all others	Consumer, share and streams groups: roster_records.c.
  *
  * A group has the type of its newest record. Tombstones for its former type may be missing: Apache
  * Kafka does not write them in every case. */
-#include "group/streams/group.h"
+#include "group/roster.h"
 
 #include "base/fault.h"
 #include "base/mem.h"
@@ -30,8 +29,7 @@ void group_forget_if_gone(struct group_partition *gp, struct str id)
 	if (!g || g->is_recorded || g->member_count > 0 || g->pending.count > 0 ||
 	    g->offsets.count > 0 || group_txn_is_pending(gp, id, STR_NULL, 0))
 		return;
-	if ((!g->consumer || consumer_group_is_gone(g->consumer)) &&
-	    (!g->streams || streams_group_is_gone(g->streams)))
+	if (!g->roster || roster_is_gone(g))
 		group_free(g);
 }
 
@@ -185,8 +183,7 @@ static int replay_group(struct group_partition *gp, const struct coordinator_rec
 		return rc;
 	v = value;
 	g = group_find_or_new(gp, id);
-	consumer_group_free(g);
-	streams_group_free(g);
+	roster_free(g);
 	group_reset(g);
 	g->is_recorded = true;
 	g->generation = v->generation;
@@ -204,30 +201,6 @@ static int replay_group(struct group_partition *gp, const struct coordinator_rec
 	return 0;
 }
 
-/* A record of a consumer, share or streams group. */
-static int replay_other(struct group_partition *gp, const struct coordinator_record *r,
-			struct err *err)
-{
-	struct str id = *(const struct str *)r->key; /* every key begins with it */
-	int rc = consumer_replay(gp, r, err);
-	bool is_streams = rc == 1;
-
-	if (is_streams)
-		rc = streams_replay(gp, r, err);
-	if (rc == 0 && r->value.data) {
-		struct group *g = group_find(gp, id);
-
-		if (g->is_recorded)
-			group_reset(g);
-		if (is_streams)
-			consumer_group_free(g);
-		else
-			streams_group_free(g);
-	}
-	group_forget_if_gone(gp, id);
-	return rc;
-}
-
 int group_replay(struct coordinator_partition *p, const struct coordinator_record *r,
 		 struct err *err)
 {
@@ -239,5 +212,5 @@ int group_replay(struct coordinator_partition *p, const struct coordinator_recor
 		return replay_legacy_offset(gp, r, err);
 	if (r->type->key == &group_metadata_key_desc)
 		return replay_group(gp, r, err);
-	return replay_other(gp, r, err);
+	return roster_replay(gp, r, err);
 }

@@ -1,5 +1,5 @@
 /* JoinGroup: who may come in, and as whom. */
-#include "group/streams/group.h"
+#include "group/consumer/group.h"
 
 #include "base/mem.h"
 #include "base/say.h"
@@ -318,7 +318,7 @@ void group_join(struct coordinator *base, struct coordinator_call *call)
 	}
 	gp = group_partition_of(gc, j->call.partition, &error);
 	g = gp ? group_find(gp, r->group_id) : NULL;
-	if (g && (group_is_share(g) || group_has_streams(g))) {
+	if (group_is_share(g) || (group_uses(g, &streams_ops) && !group_is_empty(g))) {
 		group_answer_join(j, KERR_INCONSISTENT_GROUP_PROTOCOL, STR_LIT(""));
 		return;
 	}

@@ -4,30 +4,9 @@
 
 #include "base/fault.h"
 #include "base/say.h"
-#include "config/config.h"
-#include "metadata/group_config.h"
+#include "metadata/image.h"
 
 #define SAY_PLACE "broker/group"
-
-static enum group_config_key share_key(enum group_config_key key)
-{
-	switch ((int)key) {
-	case GROUP_CONFIG_CONSUMER_ASSIGNMENT_INTERVAL_MS:
-		return GROUP_CONFIG_SHARE_ASSIGNMENT_INTERVAL_MS;
-	case GROUP_CONFIG_CONSUMER_HEARTBEAT_INTERVAL_MS:
-		return GROUP_CONFIG_SHARE_HEARTBEAT_INTERVAL_MS;
-	default: assert(key == GROUP_CONFIG_CONSUMER_SESSION_TIMEOUT_MS);
-	}
-	return GROUP_CONFIG_SHARE_SESSION_TIMEOUT_MS;
-}
-
-int64_t consumer_config_ms(const struct group *g, enum group_config_key key)
-{
-	const struct shard *shard = g->gp->gc->base.shard;
-
-	return group_config_i64(shard->image, shard->config, g->id,
-				group_is_share(g) ? share_key(key) : key);
-}
 
 /* ---- The target ------------------------------------------------------------------------------ */
 
@@ -35,7 +14,7 @@ int64_t consumer_config_ms(const struct group *g, enum group_config_key key)
 static struct assignor_topic topic_readers(const struct group *g, const struct image_topic *topic,
 					   struct consumer_member **members, struct arena *arena)
 {
-	uint32_t member_count = (uint32_t)g->consumer->members.count, count = 0;
+	uint32_t member_count = (uint32_t)g->roster->members.count, count = 0;
 	uint32_t *readers = arena_array(arena, member_count, sizeof(*readers));
 	struct assignor_topic out = {
 		.partition_count = (uint32_t)topic->partition_count,
@@ -50,7 +29,7 @@ static struct assignor_topic topic_readers(const struct group *g, const struct i
 		const struct assignment *target = &members[m]->target;
 		const struct assigned_partition *had;
 
-		if (!consumer_reads(g->consumer, &members[m]->metadata, topic->name))
+		if (!consumer_reads(consumer_group(g), &members[m]->metadata, topic->name))
 			continue;
 		readers[count++] = m;
 		/* After an upgrade, the target has whatever numbers a classic leader assigned. */
@@ -74,7 +53,7 @@ static struct assignor_group assignor_input(const struct group *g, struct consum
 	struct str *names = consumer_topic_names(g, NULL, arena, &name_count);
 	struct assignor_group in = {
 		.topics = arena_array(arena, name_count + 1, sizeof(*in.topics)),
-		.member_count = (uint32_t)g->consumer->members.count,
+		.member_count = (uint32_t)g->roster->members.count,
 		.arena = arena,
 	};
 
@@ -106,32 +85,30 @@ static void consumer_targets(const struct group *g, struct consumer_member **mem
 
 enum kafka_error consumer_group_assign(struct group *g)
 {
-	struct consumer_group *c = g->consumer;
+	struct consumer_group *c = consumer_group(g);
 	int64_t now_ms = group_wall_ms(g->gp->gc);
-	size_t member_count = c->members.count;
+	size_t member_count = c->base.members.count;
 	struct consumer_member **members;
 	struct assignment *targets;
 	struct coordinator_write w;
 	struct arena arena;
 
-	if (c->epoch <= c->target_epoch ||
-	    !target_is_due(c->target_timestamp_ms,
-			   consumer_config_ms(g, GROUP_CONFIG_CONSUMER_ASSIGNMENT_INTERVAL_MS),
-			   now_ms))
+	if (c->base.epoch <= c->base.target_epoch || !roster_target_is_due(g, now_ms))
 		return KERR_NONE;
 	arena_init(&arena);
 	members = consumer_members(g, &arena);
 	targets = arena_array(&arena, member_count + 1, sizeof(*targets));
-	(c->is_share ? share_targets : consumer_targets)(g, members, &arena, targets);
+	(group_is_share(g) ? share_targets : consumer_targets)(g, members, &arena, targets);
 	coordinator_write_begin(&w, &g->gp->base);
 	for (size_t m = 0; m < member_count; m++) {
 		assignment_sort(&targets[m]);
-		if (!members[m]->has_target || !assignment_equal(&targets[m], &members[m]->target))
-			consumer_write_target(&w, g->id, members[m]->id, &targets[m]);
+		if (!members[m]->base.has_target ||
+		    !assignment_equal(&targets[m], &members[m]->target))
+			consumer_write_target(&w, g->id, members[m]->base.id, &targets[m]);
 	}
-	consumer_write_target_epoch(&w, g->id, c->epoch, now_ms);
+	roster_write_target_epoch(&w, c->base.ops, g->id, c->base.epoch, now_ms);
 	arena_fini(&arena);
-	say_debug("group %.*s: target of epoch %d for %zu members", STR(g->id), c->epoch,
+	say_debug("group %.*s: target of epoch %d for %zu members", STR(g->id), c->base.epoch,
 		  member_count);
 	return coordinator_write_end(&w);
 }
@@ -146,22 +123,22 @@ static bool still_has(const struct assignment *owned, const struct assignment *r
 static bool reads_id(const struct consumer_member *m, struct uuid topic_id)
 {
 	const struct image_topic *topic =
-		image_topic_by_id(m->group->gp->gc->base.shard->image, topic_id);
+		image_topic_by_id(m->base.group->gp->gc->base.shard->image, topic_id);
 
-	return topic && consumer_reads(m->group->consumer, &m->metadata, topic->name);
+	return topic && consumer_reads(consumer_group(m->base.group), &m->metadata, topic->name);
 }
 
 /* Gives up what the target does not have, then takes what nobody else has. */
 static void progress_to_target(const struct consumer_member *m, const struct assignment *owned,
 			       struct arena *arena, struct member_progress *next)
 {
-	const struct consumer_group *c = m->group->consumer;
-	const struct assignment *had = &m->progress.assigned;
+	const struct consumer_group *c = consumer_group(m->base.group);
+	const struct assignment *had = &m->assigned;
 	bool others_have_some = false;
 
 	*next = (struct member_progress){
-		.epoch = m->progress.epoch,
-		.previous_epoch = m->progress.epoch,
+		.epoch = m->base.epoch,
+		.previous_epoch = m->base.epoch,
 		.state = PROGRESS_UNREVOKED,
 	};
 	for (size_t i = 0; i < had->count; i++) {
@@ -175,7 +152,7 @@ static void progress_to_target(const struct consumer_member *m, const struct ass
 	if (still_has(owned, &next->revoking))
 		return;
 	next->revoking = (struct assignment){0};
-	next->epoch = c->target_epoch;
+	next->epoch = c->base.target_epoch;
 	for (size_t i = 0; i < m->target.count; i++) {
 		struct assigned_partition p = m->target.items[i];
 		struct consumer_member *owner = consumer_owner(c, p.topic_id, p.partition);
@@ -186,7 +163,7 @@ static void progress_to_target(const struct consumer_member *m, const struct ass
 			others_have_some = true;
 		else
 			assignment_add(&next->assigned, arena, p.topic_id, p.partition,
-				       c->target_epoch);
+				       c->base.target_epoch);
 	}
 	assignment_sort(&next->assigned);
 	next->state = others_have_some ? PROGRESS_UNRELEASED : PROGRESS_STABLE;
@@ -196,11 +173,13 @@ static void progress_to_target(const struct consumer_member *m, const struct ass
 static bool progress_shrink(const struct consumer_member *m, const struct assignment *owned,
 			    struct arena *arena, struct member_progress *next)
 {
-	const struct assignment *had = &m->progress.assigned, *revoking = &m->progress.revoking;
+	const struct assignment *had = &m->assigned, *revoking = &m->revoking;
 
-	*next = m->progress;
-	next->assigned = next->revoking = (struct assignment){0};
-	next->previous_epoch = m->progress.epoch;
+	*next = (struct member_progress){
+		.epoch = m->base.epoch,
+		.previous_epoch = m->base.epoch,
+		.state = m->base.state,
+	};
 	for (size_t i = 0; i < revoking->count; i++)
 		assignment_add(&next->revoking, arena, revoking->items[i].topic_id,
 			       revoking->items[i].partition, revoking->items[i].epoch);
@@ -223,31 +202,31 @@ static bool progress_shrink(const struct consumer_member *m, const struct assign
 static void share_progress(const struct consumer_member *m, struct arena *arena,
 			   struct member_progress *next)
 {
-	*next = (struct member_progress){.epoch = m->group->consumer->target_epoch,
-					 .previous_epoch = m->progress.epoch};
+	*next = (struct member_progress){.epoch = m->base.group->roster->target_epoch,
+					 .previous_epoch = m->base.epoch};
 	for (size_t i = 0; i < m->target.count; i++)
 		if (reads_id(m, m->target.items[i].topic_id))
 			assignment_add(&next->assigned, arena, m->target.items[i].topic_id,
 				       m->target.items[i].partition, next->epoch);
-	if (next->epoch == m->progress.epoch)
-		next->previous_epoch = m->progress.previous_epoch;
+	if (next->epoch == m->base.epoch)
+		next->previous_epoch = m->base.previous_epoch;
 }
 
 bool consumer_progress(const struct consumer_member *m, const struct assignment *owned,
 		       bool has_new_subscription, struct arena *arena, struct member_progress *next)
 {
-	const struct member_progress *now = &m->progress;
+	const struct roster_member *now = &m->base;
 
-	if (m->group->consumer->is_share) {
+	if (group_is_share(m->base.group)) {
 		share_progress(m, arena, next);
 	} else {
 		if ((now->state == PROGRESS_STABLE &&
-		     now->epoch == m->group->consumer->target_epoch) ||
-		    (now->state == PROGRESS_UNREVOKED && still_has(owned, &now->revoking)))
+		     now->epoch == m->base.group->roster->target_epoch) ||
+		    (now->state == PROGRESS_UNREVOKED && still_has(owned, &m->revoking)))
 			return has_new_subscription && progress_shrink(m, owned, arena, next);
 		progress_to_target(m, owned, arena, next);
 	}
 	return next->epoch != now->epoch || next->previous_epoch != now->previous_epoch ||
-	       next->state != now->state || !assignment_equal(&next->assigned, &now->assigned) ||
-	       !assignment_equal(&next->revoking, &now->revoking);
+	       next->state != now->state || !assignment_equal(&next->assigned, &m->assigned) ||
+	       !assignment_equal(&next->revoking, &m->revoking);
 }

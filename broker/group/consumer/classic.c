@@ -110,11 +110,6 @@ static struct slice assignment_encode(const struct image *image, const struct as
 	return bytes;
 }
 
-static int name_order(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
 /* What a classic member says of itself, as a member of a consumer group. Borrows `protocols`. */
 static int classic_metadata(const struct group_protocol *protocols, int32_t count,
 			    int32_t session_timeout_ms, struct arena *arena,
@@ -142,7 +137,7 @@ static int classic_metadata(const struct group_protocol *protocols, int32_t coun
 		out->rack_id = subscription->rack_id;
 	if (subscription->topics_count > 0)
 		qsort(subscription->topics, (size_t)subscription->topics_count, sizeof(struct str),
-		      name_order);
+		      str_order);
 	out->subscribed_topic_names = subscription->topics;
 	out->subscribed_topic_names_count = subscription->topics_count;
 	return 0;
@@ -221,7 +216,7 @@ static enum kafka_error write_taken(struct group *g, const struct taken_member *
 	consumer_write_group(&w, g, epoch, 0);
 	for (size_t i = 0; i < count; i++)
 		consumer_write_target(&w, g->id, members[i].id, &members[i].progress.assigned);
-	consumer_write_target_epoch(&w, g->id, epoch, 0);
+	roster_write_target_epoch(&w, &consumer_ops, g->id, epoch, 0);
 	for (size_t i = 0; i < count; i++)
 		consumer_write_progress(&w, g->id, members[i].id, &members[i].progress);
 	return coordinator_write_end(&w);
@@ -277,7 +272,7 @@ enum kafka_error consumer_take_over(struct group *g, struct consumer_heartbeat_c
 	error = write_taken(g, members, count);
 	g = group_find(gp, r->group_id);
 	if (error == KERR_NONE)
-		consumer_group_resume(g);
+		roster_resume(g);
 	else if (g) /* its members were sent back, and their assignments dropped */
 		group_rebalance_if_settled(g);
 	return error;
@@ -295,7 +290,7 @@ static void give_member(struct group *g, const struct consumer_member *from)
 	/* The log may name an instance id for two members: the later one has it. */
 	bool is_static = consumer_static_member(g, from->metadata.instance_id) == from;
 	struct group_member *m =
-		member_new(from->id, is_static ? from->metadata.instance_id : STR_NULL,
+		member_new(from->base.id, is_static ? from->metadata.instance_id : STR_NULL,
 			   from->metadata.client_id, from->metadata.client_host);
 	struct join_group_request_protocol *protocols;
 	struct assignment has;
@@ -321,29 +316,29 @@ static void give_member(struct group *g, const struct consumer_member *from)
 }
 
 /* `except` may be NULL. */
-static bool all_are_classic(const struct group *g, const struct consumer_member *except)
+static bool all_are_classic(const struct group *g, const struct roster_member *except)
 {
-	const struct consumer_member *m;
+	const struct roster_member *m;
 
-	MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id)
-		if (m != except && !consumer_is_classic(m))
+	MAP_FOREACH (&g->roster->members, m, struct roster_member, by_id)
+		if (m != except && !m->is_classic)
 			return false;
 	return true;
 }
 
-static bool may_give_back(const struct group *g, const struct consumer_member *leaving)
+static bool may_give_back(const struct group *g, const struct roster_member *leaving)
 {
-	size_t staying = g->consumer->members.count - (leaving != NULL);
+	size_t staying = g->roster->members.count - (leaving != NULL);
 
 	return staying > 0 && staying <= (size_t)g->gp->gc->settings.group_size_max &&
 	       all_are_classic(g, leaving) &&
 	       (policy_is(g, "bidirectional") || policy_is(g, "downgrade"));
 }
 
-bool consumer_give_back(struct group *g, const struct consumer_member *leaving,
+bool consumer_give_back(struct group *g, const struct roster_member *leaving,
 			enum kafka_error *error)
 {
-	bool is_stable = !leaving && consumer_group_is_stable(g->consumer);
+	bool is_stable = !leaving && roster_is_stable(g->roster);
 	struct consumer_member *from;
 	struct coordinator_write w;
 	struct group_member *m;
@@ -351,15 +346,15 @@ bool consumer_give_back(struct group *g, const struct consumer_member *leaving,
 	if (!may_give_back(g, leaving))
 		return false;
 	say_info("group %.*s: becomes one of the classic protocol", STR(g->id));
-	MAP_FOREACH (&g->consumer->members, from, struct consumer_member, by_id)
-		if (from != leaving)
+	MAP_FOREACH (&g->roster->members, from, struct consumer_member, base.by_id)
+		if (&from->base != leaving)
 			give_member(g, from);
-	g->generation = g->assigned_generation = g->consumer->epoch;
+	g->generation = g->assigned_generation = g->roster->epoch;
 	g->state = g->previous_state = GROUP_STABLE;
 	g->state_timestamp_ms = group_wall_ms(g->gp->gc);
 	group_set_text(&g->protocol_name, group_select_protocol(g));
 	coordinator_write_begin(&w, &g->gp->base);
-	consumer_write_group_end(&w, g);
+	roster_write_end(&w, g);
 	group_write_group(&w, g->id, g);
 	*error = coordinator_write_end(&w);
 	if (*error != KERR_NONE) {
@@ -376,7 +371,7 @@ bool consumer_give_back(struct group *g, const struct consumer_member *leaving,
 /* ---- JoinGroup ------------------------------------------------------------------------------- */
 
 struct offered_protocol {
-	struct str name;     /* first, for name_order() */
+	struct str name;     /* first, for str_order() */
 	size_t member_count; /* so many of the first members support it */
 };
 
@@ -393,17 +388,16 @@ static bool supports_classic(const struct group *g, const struct join_call *j)
 	offered = arena_array(j->call.arena, count, sizeof(*offered));
 	for (size_t i = 0; i < count; i++)
 		offered[i].name = r->protocols[i].name;
-	qsort(offered, count, sizeof(*offered), name_order);
-	MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id) {
+	qsort(offered, count, sizeof(*offered), str_order);
+	MAP_FOREACH (&g->roster->members, m, struct consumer_member, base.by_id) {
 		const struct consumer_group_member_metadata_value_classic_member_metadata *classic =
 			m->metadata.classic_member_metadata;
 
-		if (!consumer_is_classic(m) || str_eq(m->id, r->member_id))
+		if (!m->base.is_classic || str_eq(m->base.id, r->member_id))
 			continue;
 		for (int32_t i = 0; i < classic->supported_protocols_count; i++) {
-			struct offered_protocol *p =
-				bsearch(&classic->supported_protocols[i].name, offered, count,
-					sizeof(*p), name_order);
+			struct offered_protocol *p = bsearch(&classic->supported_protocols[i].name,
+							     offered, count, sizeof(*p), str_order);
 
 			if (p && p->member_count == seen)
 				p->member_count++;
@@ -426,7 +420,7 @@ static enum kafka_error join_find(const struct group *g, const struct join_group
 		return KERR_NONE;
 	if (!*old)
 		return KERR_UNKNOWN_MEMBER_ID;
-	return str_eq((*old)->id, r->member_id) ? KERR_NONE : KERR_FENCED_INSTANCE_ID;
+	return str_eq((*old)->base.id, r->member_id) ? KERR_NONE : KERR_FENCED_INSTANCE_ID;
 }
 
 static struct consumer_group_member_metadata_value join_metadata(const struct join_call *j,
@@ -497,7 +491,7 @@ void consumer_classic_join(struct group *g, struct join_call *j)
 	struct consumer_member *old, *m;
 	enum kafka_error error = join_find(g, r, &old);
 
-	if (error == KERR_NONE && !old && consumer_group_is_full(g))
+	if (error == KERR_NONE && !old && roster_is_full(g))
 		error = KERR_GROUP_MAX_SIZE_REACHED;
 	else if (error == KERR_NONE && (policy_is(g, "disabled") || !supports_classic(g, j)))
 		error = KERR_INCONSISTENT_GROUP_PROTOCOL;
@@ -511,10 +505,10 @@ void consumer_classic_join(struct group *g, struct join_call *j)
 		return;
 	}
 	/* It has to ask for its assignment in time. */
-	consumer_step_done(m);
-	consumer_step_await(m);
-	j->response->member_id = str_dup(j->call.arena, m->id);
-	j->response->generation_id = m->progress.epoch;
+	roster_step_done(&m->base);
+	roster_step_await(&m->base);
+	j->response->member_id = str_dup(j->call.arena, m->base.id);
+	j->response->generation_id = m->base.epoch;
 	j->response->protocol_type = PROTOCOL_TYPE;
 	j->response->protocol_name = r->protocols[0].name;
 	j->response->leader = STR_LIT("");
@@ -533,7 +527,7 @@ static enum kafka_error find_member(const struct group *g, struct str id, struct
 				      : consumer_static_member(g, instance_id);
 	if (!*m)
 		return KERR_UNKNOWN_MEMBER_ID;
-	return !str_is_null(instance_id) && id.len > 0 && !str_eq((*m)->id, id)
+	return !str_is_null(instance_id) && id.len > 0 && !str_eq((*m)->base.id, id)
 		       ? KERR_FENCED_INSTANCE_ID
 		       : KERR_NONE;
 }
@@ -545,9 +539,9 @@ static enum kafka_error find_classic(const struct group *g, struct str id, struc
 
 	if (error != KERR_NONE)
 		return error;
-	if (!str_eq((*m)->id, id))
+	if (!str_eq((*m)->base.id, id))
 		return KERR_FENCED_INSTANCE_ID;
-	return consumer_is_classic(*m) ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
+	return (*m)->base.is_classic ? KERR_NONE : KERR_UNKNOWN_MEMBER_ID;
 }
 
 /* Does a member that waits for partitions find them free now? */
@@ -556,7 +550,7 @@ static bool target_is_free(const struct consumer_member *m)
 	for (size_t i = 0; i < m->target.count; i++) {
 		const struct assigned_partition *p = &m->target.items[i];
 		const struct consumer_member *owner =
-			consumer_owner(m->group->consumer, p->topic_id, p->partition);
+			consumer_owner(consumer_group(m->base.group), p->topic_id, p->partition);
 
 		if (owner && owner != m)
 			return false;
@@ -571,17 +565,16 @@ enum kafka_error consumer_classic_heartbeat(struct group *g, const struct heartb
 
 	if (error != KERR_NONE)
 		return error;
-	if (r->generation_id != m->progress.epoch)
+	if (r->generation_id != m->base.epoch)
 		return KERR_ILLEGAL_GENERATION;
-	consumer_session_restart(m);
+	roster_session_restart(&m->base);
 	/* No ConsumerGroupHeartbeat will compute the target. After a failure the next one tries. */
-	if (g->consumer->epoch > g->consumer->target_epoch && all_are_classic(g, NULL))
+	if (g->roster->epoch > g->roster->target_epoch && all_are_classic(g, NULL))
 		(void)consumer_group_assign(g);
-	if (m->progress.epoch >= g->consumer->target_epoch &&
-	    m->progress.state != PROGRESS_UNREVOKED &&
-	    (m->progress.state != PROGRESS_UNRELEASED || !target_is_free(m)))
+	if (m->base.epoch >= g->roster->target_epoch && m->base.state != PROGRESS_UNREVOKED &&
+	    (m->base.state != PROGRESS_UNRELEASED || !target_is_free(m)))
 		return KERR_NONE;
-	consumer_step_await(m);
+	roster_step_await(&m->base);
 	return KERR_REBALANCE_IN_PROGRESS;
 }
 
@@ -592,7 +585,7 @@ void consumer_classic_sync(const struct group *g, struct sync_call *s)
 	struct consumer_member *m;
 	enum kafka_error error = find_classic(g, r->member_id, r->group_instance_id, &m);
 
-	if (error == KERR_NONE && r->generation_id != m->progress.epoch)
+	if (error == KERR_NONE && r->generation_id != m->base.epoch)
 		error = KERR_ILLEGAL_GENERATION;
 	if (error != KERR_NONE) {
 		group_answer_sync(s, error, NULL);
@@ -604,19 +597,17 @@ void consumer_classic_sync(const struct group *g, struct sync_call *s)
 		group_answer_sync(s, KERR_INCONSISTENT_GROUP_PROTOCOL, NULL);
 		return;
 	}
-	if (g->consumer->target_epoch > m->progress.epoch &&
-	    m->progress.state != PROGRESS_UNREVOKED) {
-		consumer_step_await(m);
+	if (g->roster->target_epoch > m->base.epoch && m->base.state != PROGRESS_UNREVOKED) {
+		roster_step_await(&m->base);
 		group_answer_sync(s, KERR_REBALANCE_IN_PROGRESS, NULL);
 		return;
 	}
-	consumer_step_done(m);
-	consumer_session_restart(m);
+	roster_step_done(&m->base);
+	roster_session_restart(&m->base);
 	s->response->protocol_type = r->protocol_type;
 	s->response->protocol_name = r->protocol_name;
-	s->response->assignment =
-		assignment_encode(g->gp->gc->base.shard->image, &m->progress.assigned,
-				  protocol->metadata, s->call.arena);
+	s->response->assignment = assignment_encode(g->gp->gc->base.shard->image, &m->assigned,
+						    protocol->metadata, s->call.arena);
 	s->call.done(&s->call);
 }
 
@@ -626,5 +617,5 @@ enum kafka_error consumer_leave(const struct group *g, struct str member_id, str
 	enum kafka_error error = group_is_share(g) ? KERR_UNKNOWN_MEMBER_ID
 						   : find_member(g, member_id, instance_id, &m);
 
-	return error == KERR_NONE ? consumer_remove(m) : error;
+	return error == KERR_NONE ? roster_remove(&m->base) : error;
 }

@@ -2,6 +2,7 @@
 #include "group/share/group.h"
 
 #include "base/mem.h"
+#include "metadata/image.h"
 #include "wire/codec.h"
 
 /* ---- Who has which partition ----------------------------------------------------------------- */
@@ -39,9 +40,9 @@ struct consumer_member *consumer_owner(const struct consumer_group *c, struct uu
 
 static void owners_add(struct consumer_member *m, const struct assignment *a)
 {
-	struct consumer_group *c = m->group->consumer;
+	struct consumer_group *c = consumer_group(m->base.group);
 
-	for (size_t i = 0; i < a->count && !c->is_share; i++) {
+	for (size_t i = 0; i < a->count && !group_is_share(m->base.group); i++) {
 		struct partition_owner *o =
 			owner_find(c, a->items[i].topic_id, a->items[i].partition);
 
@@ -56,7 +57,7 @@ static void owners_add(struct consumer_member *m, const struct assignment *a)
 
 static void owners_remove(struct consumer_member *m, const struct assignment *a)
 {
-	struct consumer_group *c = m->group->consumer;
+	struct consumer_group *c = consumer_group(m->base.group);
 
 	for (size_t i = 0; i < a->count; i++) {
 		struct partition_owner *o =
@@ -71,20 +72,22 @@ static void owners_remove(struct consumer_member *m, const struct assignment *a)
 
 void consumer_set_progress(struct consumer_member *m, const struct member_progress *progress)
 {
-	owners_remove(m, &m->progress.assigned);
-	owners_remove(m, &m->progress.revoking);
-	assignment_fini(&m->progress.assigned);
-	assignment_fini(&m->progress.revoking);
-	m->progress = *progress;
-	m->progress.assigned = assignment_copy(&progress->assigned);
-	m->progress.revoking = assignment_copy(&progress->revoking);
-	owners_add(m, &m->progress.assigned);
-	owners_add(m, &m->progress.revoking);
+	owners_remove(m, &m->assigned);
+	owners_remove(m, &m->revoking);
+	assignment_fini(&m->assigned);
+	assignment_fini(&m->revoking);
+	m->base.epoch = progress->epoch;
+	m->base.previous_epoch = progress->previous_epoch;
+	m->base.state = progress->state;
+	m->assigned = assignment_copy(&progress->assigned);
+	m->revoking = assignment_copy(&progress->revoking);
+	owners_add(m, &m->assigned);
+	owners_add(m, &m->revoking);
 }
 
 struct assignment consumer_has(const struct consumer_member *m, struct arena *arena)
 {
-	const struct assignment *parts[] = {&m->progress.assigned, &m->progress.revoking};
+	const struct assignment *parts[] = {&m->assigned, &m->revoking};
 	struct assignment all = {0};
 
 	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
@@ -107,69 +110,24 @@ void consumer_metadata_init(struct consumer_group_member_metadata_value *metadat
 
 struct consumer_member *consumer_member(const struct group *g, struct str id)
 {
-	struct map_node *n = map_get(&g->consumer->members, id.data ? id.data : "", id.len);
-
-	return n ? CONTAINER_OF(n, struct consumer_member, by_id) : NULL;
+	return consumer_member_of(roster_member(g, id));
 }
 
 struct consumer_member *consumer_static_member(const struct group *g, struct str instance_id)
 {
-	struct map_node *n;
-
-	if (str_is_null(instance_id))
-		return NULL;
-	n = map_get(&g->consumer->members_by_instance, instance_id.data, instance_id.len);
-	return n ? CONTAINER_OF(n, struct consumer_member, by_instance) : NULL;
-}
-
-struct consumer_member *consumer_member_new(struct group *g, struct str id)
-{
-	struct consumer_member *m = xcalloc(1, sizeof(*m));
-
-	m->group = g;
-	m->id = (struct str){xstrndup(id.data ? id.data : "", id.len), id.len};
-	arena_init(&m->metadata_arena);
-	consumer_metadata_init(&m->metadata);
-	map_put(&g->consumer->members, &m->by_id, m->id.data, m->id.len);
-	return m;
-}
-
-/* Another member may have taken the instance id over before this one is forgotten. */
-static void member_unlink_instance(struct consumer_member *m)
-{
-	if (consumer_static_member(m->group, m->metadata.instance_id) == m)
-		map_remove(&m->group->consumer->members_by_instance, &m->by_instance);
+	return consumer_member_of(roster_static_member(g, instance_id));
 }
 
 void consumer_member_set(struct consumer_member *m,
 			 const struct consumer_group_member_metadata_value *metadata)
 {
-	struct consumer_member *other;
-
-	member_unlink_instance(m);
-	arena_reset(&m->metadata_arena);
-	wire_copy(&consumer_group_member_metadata_value_struct, &m->metadata_arena, &m->metadata,
-		  metadata);
-	if (str_is_null(m->metadata.instance_id))
-		return;
-	other = consumer_static_member(m->group, m->metadata.instance_id);
-	if (other)
-		member_unlink_instance(other);
-	map_put(&m->group->consumer->members_by_instance, &m->by_instance,
-		m->metadata.instance_id.data, m->metadata.instance_id.len);
-}
-
-void consumer_member_free(struct consumer_member *m)
-{
-	shard_timer_stop(m->group->gp->gc->base.shard, &m->session_timer);
-	shard_timer_stop(m->group->gp->gc->base.shard, &m->step_timer);
-	consumer_set_progress(m, &(struct member_progress){0});
-	assignment_fini(&m->target);
-	member_unlink_instance(m);
-	map_remove(&m->group->consumer->members, &m->by_id);
-	arena_fini(&m->metadata_arena);
-	free((char *)(uintptr_t)m->id.data);
-	free(m);
+	roster_member_reset(&m->base, metadata->instance_id, metadata->rebalance_timeout_ms);
+	wire_copy(&consumer_group_member_metadata_value_struct, &m->base.metadata_arena,
+		  &m->metadata, metadata);
+	m->base.is_classic = metadata->classic_member_metadata != NULL;
+	if (m->base.is_classic)
+		m->base.classic_session_timeout_ms =
+			metadata->classic_member_metadata->session_timeout_ms;
 }
 
 static int member_order(const void *a, const void *b)
@@ -181,17 +139,18 @@ static int member_order(const void *a, const void *b)
 	if (str_is_null(xi) != str_is_null(yi))
 		return str_is_null(xi) ? 1 : -1;
 	/* All members of a share group have the empty instance id. */
-	return str_is_null(xi) || str_eq(xi, yi) ? str_cmp(x->id, y->id) : str_cmp(xi, yi);
+	return str_is_null(xi) || str_eq(xi, yi) ? str_cmp(x->base.id, y->base.id)
+						 : str_cmp(xi, yi);
 }
 
 struct consumer_member **consumer_members(const struct group *g, struct arena *arena)
 {
-	size_t count = g->consumer->members.count;
+	size_t count = g->roster->members.count;
 	struct consumer_member **members =
 		arena_array(arena, count + 1, sizeof(struct consumer_member *));
 	struct consumer_member *m, **next = members;
 
-	MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id)
+	MAP_FOREACH (&g->roster->members, m, struct consumer_member, base.by_id)
 		*next++ = m;
 	qsort(members, count, sizeof(struct consumer_member *), member_order);
 	return members;
@@ -232,64 +191,139 @@ void consumer_pattern_set(struct consumer_group *c, struct str text, const struc
 		p->topics[p->topics_count] = str_dup(&p->arena, topics[p->topics_count]);
 }
 
-/* ---- The group ------------------------------------------------------------------------------- */
+/* ---- Operations -------------------------------------------------------------------------------
+ */
 
-struct consumer_group *consumer_group_of(struct group *g, bool is_share)
+static struct roster *consumer_group_new(void)
 {
-	struct consumer_group *c = g->consumer;
+	struct consumer_group *c = xcalloc(1, sizeof(*c));
 
-	if (c)
-		return c;
-	c = xcalloc(1, sizeof(*c));
-	c->is_share = is_share;
-	c->epoch = c->target_epoch = 1;
-	map_init(&c->members);
-	map_init(&c->members_by_instance);
 	map_init(&c->owners);
 	map_init(&c->patterns);
-	g->consumer = c;
-	return c;
+	return &c->base;
 }
 
-void consumer_group_free(struct group *g)
+static void consumer_group_free(struct roster *roster)
 {
-	struct consumer_group *c = g->consumer;
-	struct consumer_member *m;
+	struct consumer_group *c = CONTAINER_OF(roster, struct consumer_group, base);
 	struct topic_pattern *p;
 
-	if (!c)
-		return;
-	MAP_FOREACH (&c->members, m, struct consumer_member, by_id)
-		consumer_member_free(m);
 	MAP_FOREACH (&c->patterns, p, struct topic_pattern, by_text)
 		consumer_pattern_free(c, p);
 	assert(c->owners.count == 0);
 	share_states_free(c->states);
-	map_fini(&c->members);
-	map_fini(&c->members_by_instance);
 	map_fini(&c->owners);
 	map_fini(&c->patterns);
 	free(c);
-	g->consumer = NULL;
 }
 
-bool consumer_group_is_stable(const struct consumer_group *c)
+static struct roster_member *consumer_member_new(void)
 {
-	const struct consumer_member *m;
+	struct consumer_member *m = xcalloc(1, sizeof(*m));
 
-	MAP_FOREACH (&c->members, m, struct consumer_member, by_id)
-		if (m->progress.state != PROGRESS_STABLE || m->progress.epoch != c->target_epoch)
-			return false;
-	return c->epoch == c->target_epoch;
+	consumer_metadata_init(&m->metadata);
+	return &m->base;
 }
 
-const char *consumer_state_name(const struct consumer_group *c)
+static void consumer_member_free(struct roster_member *base)
 {
-	if (c->members.count == 0)
-		return "Empty";
-	if (c->is_share)
-		return "Stable";
-	if (c->epoch > c->target_epoch)
-		return "Assigning";
-	return consumer_group_is_stable(c) ? "Stable" : "Reconciling";
+	struct consumer_member *m = consumer_member_of(base);
+
+	consumer_set_progress(m, &(struct member_progress){0});
+	assignment_fini(&m->target);
+	free(m);
 }
+
+static bool consumer_has_other_records(const struct group *g)
+{
+	const struct consumer_group *c = consumer_group(g);
+
+	return c->has_partition_metadata || c->states || c->patterns.count > 0;
+}
+
+static struct str *consumer_topics(const struct group *g, struct arena *arena, size_t *count)
+{
+	return consumer_topic_names(g, NULL, arena, count);
+}
+
+static bool consumer_is_assigned(const struct roster_member *m, const void *owned)
+{
+	return assignment_contains(&consumer_member_of(m)->assigned, owned);
+}
+
+static bool consumer_has_held(const struct roster_member *base, struct str name, int32_t partition,
+			      int32_t member_epoch)
+{
+	const struct consumer_member *m = consumer_member_of(base);
+	const struct image_topic *topic =
+		image_topic_by_name(base->group->gp->gc->base.shard->image, name);
+	const struct assigned_partition *p;
+
+	if (!topic)
+		return false;
+	p = assignment_find(&m->assigned, topic->id, partition);
+	if (!p)
+		p = assignment_find(&m->revoking, topic->id, partition);
+	return p && p->epoch <= member_epoch;
+}
+
+const struct roster_ops consumer_ops = {
+	.name = "consumer",
+	.title = "Consumer",
+	.size_max = CONFIG_GROUP_CONSUMER_MAX_SIZE,
+	.session_timeout = GROUP_CONFIG_CONSUMER_SESSION_TIMEOUT_MS,
+	.assignment_interval = GROUP_CONFIG_CONSUMER_ASSIGNMENT_INTERVAL_MS,
+	.keys[ROSTER_MEMBER] = &consumer_group_member_metadata_key_desc,
+	.keys[ROSTER_TARGET] = &consumer_group_target_assignment_member_key_desc,
+	.keys[ROSTER_PROGRESS] = &consumer_group_current_member_assignment_key_desc,
+	.keys[ROSTER_GROUP] = &consumer_group_metadata_key_desc,
+	.keys[ROSTER_TARGET_EPOCH] = &consumer_group_target_assignment_metadata_key_desc,
+	.keys[ROSTER_OTHER] = &consumer_group_partition_metadata_key_desc,
+	.keys[ROSTER_OTHER + 1] = &consumer_group_regular_expression_key_desc,
+	.group_new = consumer_group_new,
+	.group_free = consumer_group_free,
+	.member_new = consumer_member_new,
+	.member_free = consumer_member_free,
+	.replay_member = consumer_replay_member,
+	.replay_group = consumer_replay_group,
+	.has_other_records = consumer_has_other_records,
+	.write_away = consumer_write_away,
+	.write_removal = consumer_write_removal,
+	.write_end = consumer_write_end,
+	.downgrade = consumer_give_back,
+	.state_name = roster_reconciliation_state,
+	.topics = consumer_topics,
+	.is_assigned = consumer_is_assigned,
+	.has_held = consumer_has_held,
+};
+
+/* Members of a share group never wait for each other. */
+static const char *share_state_name(const struct group *g UNUSED)
+{
+	return "Stable";
+}
+
+const struct roster_ops share_ops = {
+	.name = "share",
+	.title = "Share",
+	.size_max = CONFIG_GROUP_SHARE_MAX_SIZE,
+	.session_timeout = GROUP_CONFIG_SHARE_SESSION_TIMEOUT_MS,
+	.assignment_interval = GROUP_CONFIG_SHARE_ASSIGNMENT_INTERVAL_MS,
+	.keys[ROSTER_MEMBER] = &share_group_member_metadata_key_desc,
+	.keys[ROSTER_TARGET] = &share_group_target_assignment_member_key_desc,
+	.keys[ROSTER_PROGRESS] = &share_group_current_member_assignment_key_desc,
+	.keys[ROSTER_GROUP] = &share_group_metadata_key_desc,
+	.keys[ROSTER_TARGET_EPOCH] = &share_group_target_assignment_metadata_key_desc,
+	.keys[ROSTER_OTHER] = &share_group_state_partition_metadata_key_desc,
+	.group_new = consumer_group_new,
+	.group_free = consumer_group_free,
+	.member_new = consumer_member_new,
+	.member_free = consumer_member_free,
+	.replay_member = consumer_replay_member,
+	.replay_group = consumer_replay_group,
+	.has_other_records = consumer_has_other_records,
+	.write_removal = consumer_write_removal,
+	.write_end = consumer_write_end,
+	.state_name = share_state_name,
+	.topics = consumer_topics,
+};

@@ -5,6 +5,8 @@
  *	consumer_group		epochs, who has which partition, patterns of topics
  *	  consumer_member	what it said of itself, its target, how far it is on the way there
  *
+ * Both embed what all protocols have (roster.h).
+ *
  * All of it is what the records say. A heartbeat writes in up to four steps (the member with the
  * new epoch of the group, the target, the member's progress), and each step reads what the one
  * before has made. A coordinator that finds only the first of them goes on from there with the next
@@ -17,44 +19,20 @@
 #define KAVKA_BROKER_GROUP_CONSUMER_GROUP_H
 
 #include "group/consumer/assignment.h"
-#include "group/group_int.h"
+#include "group/roster.h"
 
-#include "config/config.h"
-
-/* As records have them. */
-enum progress_state {
-	PROGRESS_STABLE = 0,     /* has all that its epoch's target gives it */
-	PROGRESS_UNREVOKED = 1,  /* was told to give up partitions, and has not said that it did */
-	PROGRESS_UNRELEASED = 2, /* waits for partitions that others still have */
-	PROGRESS_UNKNOWN = 127,  /* a later release wrote something else */
-};
-
+/* A current assignment record. Epochs and state are those of struct roster_member. */
 struct member_progress {
-	int32_t epoch;          /* of the target that it has reached; 0: none yet */
-	int32_t previous_epoch; /* it may still use this one if an answer was lost */
+	int32_t epoch, previous_epoch;
 	enum progress_state state;
 	struct assignment assigned, revoking;
 };
 
-/* It left, and comes back soon: its partitions stay its own until the session ends. */
-#define EPOCH_AWAY (-2)
-#define EPOCH_LEFT (-1)
-
 struct consumer_member {
-	struct map_node by_id;
-	struct map_node by_instance; /* linked if metadata.instance_id is not null */
-	struct group *group;
-	struct str id; /* its own */
-	struct arena metadata_arena;
+	struct roster_member base;
 	/* Topic names are sorted; an empty pattern is none. */
 	struct consumer_group_member_metadata_value metadata;
-	struct assignment target;
-	bool has_target;
-	struct member_progress progress;
-	struct timer session_timer;
-	/* Until it has to have given up partitions; if it is a classic one, to have joined again,
-	 * or to have asked for its assignment. */
-	struct timer step_timer;
+	struct assignment target, assigned, revoking;
 };
 
 /* A search for the topics that match a pattern. */
@@ -83,16 +61,11 @@ struct topic_pattern {
 };
 
 struct consumer_group {
-	bool is_share;
-	int32_t epoch; /* grows with every change that may need another target */
+	struct roster base;
 	int64_t metadata_hash;
-	int32_t target_epoch;        /* the group's epoch for which the target was made */
-	int64_t target_timestamp_ms; /* 0: the next may be made at once */
-	bool is_recorded, is_target_recorded;
 	bool has_partition_metadata; /* a record that Kafka wrote before 4.1 */
-	struct map members, members_by_instance;
-	struct map owners;    /* who has, or has still to give up, each partition */
-	struct map patterns;  /* struct topic_pattern */
+	struct map owners;           /* who has, or has still to give up, each partition */
+	struct map patterns;         /* struct topic_pattern */
 	uint64_t topics_seen; /* group_coordinator.topics_version that the hash was made with */
 	/* share groups only */
 	struct share_states *states;
@@ -100,41 +73,31 @@ struct consumer_group {
 
 /* ---- State: group.c ---- */
 
-/* Makes it if there is none, a share group perhaps. */
-struct consumer_group *consumer_group_of(struct group *g, bool is_share);
-void consumer_group_free(struct group *g); /* fine if there is none */
-/* No record says anything of it. After compaction, any of its records may come first. */
-static inline bool consumer_group_is_gone(const struct consumer_group *c)
+/* NULL: it is neither a consumer nor a share group. */
+static inline struct consumer_group *consumer_group(const struct group *g)
 {
-	return !c->is_recorded && !c->is_target_recorded && !c->has_partition_metadata &&
-	       !c->states && c->members.count == 0 && c->patterns.count == 0;
+	return group_uses(g, &consumer_ops) || group_is_share(g)
+		       ? CONTAINER_OF(g->roster, struct consumer_group, base)
+		       : NULL;
 }
 static inline bool group_has_consumers(const struct group *g)
 {
-	return g->consumer && g->consumer->members.count > 0;
+	return consumer_group(g) && g->roster->members.count > 0;
 }
-static inline bool group_is_share(const struct group *g)
+/* NULL stays NULL. */
+static inline struct consumer_member *consumer_member_of(const struct roster_member *m)
 {
-	return g->consumer && g->consumer->is_share;
+	return m ? CONTAINER_OF(m, struct consumer_member, base) : NULL;
 }
-/* Has every member all of its target? */
-bool consumer_group_is_stable(const struct consumer_group *c);
-const char *consumer_state_name(const struct consumer_group *c);
 
 /* Nothing is known yet: what may be null is. */
 void consumer_metadata_init(struct consumer_group_member_metadata_value *metadata);
 struct consumer_member *consumer_member(const struct group *g, struct str id);
 struct consumer_member *consumer_static_member(const struct group *g, struct str instance_id);
-struct consumer_member *consumer_member_new(struct group *g, struct str id);
-void consumer_member_free(struct consumer_member *m);
 void consumer_member_set(struct consumer_member *m,
 			 const struct consumer_group_member_metadata_value *metadata);
 /* All members: those with an instance id first, by it, then by member id. In `arena`. */
 struct consumer_member **consumer_members(const struct group *g, struct arena *arena);
-static inline bool consumer_is_classic(const struct consumer_member *m)
-{
-	return m->metadata.classic_member_metadata != NULL;
-}
 
 /* All partitions that a member has not given up yet. */
 struct assignment consumer_has(const struct consumer_member *m, struct arena *arena);
@@ -165,9 +128,7 @@ bool consumer_reads(const struct consumer_group *c,
 /* Names of topics that members read, sorted, whether they exist or not. `change` NULL: none. */
 struct str *consumer_topic_names(const struct group *g, const struct consumer_change *change,
 				 struct arena *arena, size_t *count);
-/* Another value means: these topics are not what they were. Names are sorted. */
-int64_t group_topics_hash(const struct image *image, const struct str *names, size_t count);
-/* That of all topics that the group reads. */
+/* The group_topics_hash() of all topics that the group reads. */
 int64_t consumer_metadata_hash(const struct group *g, const struct consumer_change *change);
 /* The assignor that most members ask for, or else the first that the broker has. */
 struct str consumer_assignor_name(const struct group *g, const struct consumer_change *change);
@@ -181,35 +142,19 @@ void topic_scan_free(struct topic_scan *s); /* NULL is fine */
 
 /* ---- Records: records.c ---- */
 
-/* 0, an error, or 1: the record is not of a consumer group. */
-int consumer_replay(struct group_partition *gp, const struct coordinator_record *r,
-		    struct err *err);
 void consumer_write_member(struct coordinator_write *w, struct str group_id, struct str member_id,
 			   const struct consumer_group_member_metadata_value *metadata);
 void consumer_write_group(struct coordinator_write *w, const struct group *g, int32_t epoch,
 			  int64_t metadata_hash);
 void consumer_write_target(struct coordinator_write *w, struct str group_id, struct str member_id,
 			   const struct assignment *target);
-void consumer_write_target_epoch(struct coordinator_write *w, struct str group_id, int32_t epoch,
-				 int64_t timestamp_ms);
 void consumer_write_progress(struct coordinator_write *w, struct str group_id, struct str member_id,
 			     const struct member_progress *progress);
 void consumer_write_pattern(struct coordinator_write *w, struct str group_id, struct str pattern,
 			    struct str *topics, int32_t count);
-/* Tombstones for all that there is of a member, or of the group. */
-void consumer_write_member_end(struct coordinator_write *w, const struct consumer_member *m);
-void consumer_write_group_end(struct coordinator_write *w, const struct group *g);
 
 /* ---- Assigning: assign.c ---- */
 
-/* The group's own config, or else the broker's. A share group has those of its kind. */
-int64_t consumer_config_ms(const struct group *g, enum group_config_key key);
-/* Has the assignment interval passed since the last target (0: there is none)? An interval of 0
- * holds even if the wall clock has jumped back. */
-static inline bool target_is_due(int64_t last_ms, int64_t interval_ms, int64_t now_ms)
-{
-	return last_ms == 0 || interval_ms == 0 || now_ms >= last_ms + interval_ms;
-}
 /* Makes a new target if the group needs one and it is time. */
 enum kafka_error consumer_group_assign(struct group *g);
 /* The next step of a member towards its target. `owned`: what it says that it has; NULL: it did not
@@ -237,27 +182,8 @@ struct member_report {
 /* Writes what changes by it, and the member's next step. `old` may be freed. */
 enum kafka_error consumer_update(struct group *g, struct member_report *r,
 				 struct consumer_member **member);
-/* Removes and frees a member; others may have its partitions. */
-enum kafka_error consumer_remove(struct consumer_member *m);
-/* May it have no more members? */
-bool consumer_group_is_full(const struct group *g);
-void consumer_session_restart(struct consumer_member *m);
-/* A member has its rebalance timeout for a step that others wait for. */
-void consumer_step_await(struct consumer_member *m); /* fine if it is awaited already */
-void consumer_step_done(struct consumer_member *m);
 /* For a member that did not bring one. */
 struct str consumer_new_member_id(const struct group_coordinator *gc, struct arena *arena);
-/* After a load. */
-void consumer_group_resume(struct group *g);
-
-/* ---- What others ask: describe.c ---- */
-
-/* The error for a commit with a wrong member epoch. TxnOffsetCommit has STALE_MEMBER_EPOCH from
- * version 6 on: to older producers it is fatal. */
-enum kafka_error commit_epoch_error(const struct offset_commit_call *c);
-/* May it commit these offsets? */
-enum kafka_error consumer_commit_error(const struct group *g, const struct offset_commit_call *c);
-enum kafka_error consumer_fetch_error(const struct group *g, const struct offset_fetch_call *f);
 
 /* ---- Between the protocols: classic.c ---- */
 
@@ -267,7 +193,7 @@ enum kafka_error consumer_fetch_error(const struct group *g, const struct offset
 enum kafka_error consumer_take_over(struct group *g, struct consumer_heartbeat_call *h);
 /* The way back, if all members but `leaving` (may be NULL) are of the classic protocol. False: they
  * are not, or it may not be done. True, with NONE: the group and its members are classic ones. */
-bool consumer_give_back(struct group *g, const struct consumer_member *leaving,
+bool consumer_give_back(struct group *g, const struct roster_member *leaving,
 			enum kafka_error *error);
 /* Requests of classic members to a consumer group. */
 void consumer_classic_join(struct group *g, struct join_call *j);
@@ -276,5 +202,14 @@ enum kafka_error consumer_classic_heartbeat(struct group *g, const struct heartb
 /* LeaveGroup, which removes members of either protocol. */
 enum kafka_error consumer_leave(const struct group *g, struct str member_id,
 				struct str instance_id);
+
+/* ---- For the tables of operations; see struct roster_ops ---- */
+
+void consumer_replay_member(struct roster_member *base, enum roster_record kind, const void *value,
+			    struct arena *arena);
+void consumer_replay_group(struct group *g, const struct coordinator_record *r, const void *value);
+void consumer_write_away(struct coordinator_write *w, const struct roster_member *base);
+void consumer_write_removal(struct coordinator_write *w, const struct roster_member *m);
+void consumer_write_end(struct coordinator_write *w, const struct group *g);
 
 #endif

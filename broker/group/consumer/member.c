@@ -1,96 +1,10 @@
-/* Members of a consumer group come, change and go: what is written for it, and how long they may
- * take. */
+/* Members of a consumer group come, change and go: what is written for it. */
 #include "group/share/group.h"
 
-#include "base/fault.h"
 #include "base/say.h"
 #include "wire/codec.h"
 
 #define SAY_PLACE "broker/group"
-
-/* ---- Sessions -------------------------------------------------------------------------------- */
-
-/* False: that cannot be written now, and the member stays. */
-static bool member_expel(struct consumer_member *m, const char *why)
-{
-	struct group *g = m->group;
-	enum kafka_error error;
-
-	say_info("group %.*s: member %.*s %s", STR(g->id), STR(m->id), why);
-	error = consumer_remove(m);
-	if (error != KERR_NONE)
-		say_warn("group %.*s: cannot write that a member is removed: %s", STR(g->id),
-			 kafka_error_name(error));
-	return error == KERR_NONE;
-}
-
-static void session_expired(struct timer *timer)
-{
-	struct consumer_member *m = CONTAINER_OF(timer, struct consumer_member, session_timer);
-
-	if (!FAULT(silent_member_stays) && !member_expel(m, "was not heard of in time: removed"))
-		consumer_session_restart(m);
-}
-
-static void step_expired(struct timer *timer)
-{
-	struct consumer_member *m = CONTAINER_OF(timer, struct consumer_member, step_timer);
-
-	if (!member_expel(m, "did not give up its partitions, or join again, in time: removed"))
-		consumer_step_await(m);
-}
-
-void consumer_session_restart(struct consumer_member *m)
-{
-	int64_t timeout_ms =
-		consumer_is_classic(m)
-			? m->metadata.classic_member_metadata->session_timeout_ms
-			: consumer_config_ms(m->group, GROUP_CONFIG_CONSUMER_SESSION_TIMEOUT_MS);
-
-	coordinator_timer_start(&m->group->gp->gc->base, &m->session_timer,
-				MAX(timeout_ms, REPEATED_TIMEOUT_MIN_MS), session_expired);
-}
-
-void consumer_step_await(struct consumer_member *m)
-{
-	if (!timer_is_pending(&m->step_timer))
-		coordinator_timer_start(
-			&m->group->gp->gc->base, &m->step_timer,
-			MAX(m->metadata.rebalance_timeout_ms, REPEATED_TIMEOUT_MIN_MS),
-			step_expired);
-}
-
-void consumer_step_done(struct consumer_member *m)
-{
-	shard_timer_stop(m->group->gp->gc->base.shard, &m->step_timer);
-}
-
-static void await_revocation(struct consumer_member *m)
-{
-	if (m->progress.state == PROGRESS_UNREVOKED)
-		consumer_step_await(m);
-	else
-		consumer_step_done(m);
-}
-
-bool consumer_group_is_full(const struct group *g)
-{
-	int32_t max = config_i32(g->gp->gc->base.shard->config,
-				 group_is_share(g) ? CONFIG_GROUP_SHARE_MAX_SIZE
-						   : CONFIG_GROUP_CONSUMER_MAX_SIZE);
-
-	return g->consumer->members.count >= (size_t)max;
-}
-
-void consumer_group_resume(struct group *g)
-{
-	struct consumer_member *m;
-
-	MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id) {
-		consumer_session_restart(m);
-		await_revocation(m);
-	}
-}
 
 struct str consumer_new_member_id(const struct group_coordinator *gc, struct arena *arena)
 {
@@ -113,11 +27,11 @@ static void write_unused_patterns(struct coordinator_write *w, const struct grou
 {
 	struct topic_pattern *p;
 
-	MAP_FOREACH (&g->consumer->patterns, p, struct topic_pattern, by_text) {
+	MAP_FOREACH (&consumer_group(g)->patterns, p, struct topic_pattern, by_text) {
 		bool is_used = change->to && str_eq(change->to->subscribed_topic_regex, p->text);
 		struct consumer_member *m;
 
-		MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id)
+		MAP_FOREACH (&g->roster->members, m, struct consumer_member, base.by_id)
 			is_used = is_used || (m != change->of &&
 					      str_eq(m->metadata.subscribed_topic_regex, p->text));
 		if (!is_used)
@@ -129,30 +43,35 @@ static void write_unused_patterns(struct coordinator_write *w, const struct grou
  * the tombstones of its only member would free it while the caller holds it. */
 static void write_member_end(struct coordinator_write *w, const struct consumer_member *m)
 {
-	const struct consumer_group *c = m->group->consumer;
+	const struct consumer_group *c = consumer_group(m->base.group);
 
-	if (!c->is_recorded)
-		consumer_write_group(w, m->group, c->epoch, c->metadata_hash);
-	consumer_write_member_end(w, m);
+	if (!c->base.is_recorded)
+		consumer_write_group(w, m->base.group, c->base.epoch, c->metadata_hash);
+	roster_write_member_end(w, &m->base);
 }
 
-enum kafka_error consumer_remove(struct consumer_member *m)
+void consumer_write_removal(struct coordinator_write *w, const struct roster_member *m)
 {
-	struct group *g = m->group;
-	struct consumer_group *c = g->consumer;
-	const struct consumer_change change = {.of = m};
-	struct coordinator_write w;
-	enum kafka_error error;
+	const struct consumer_change change = {.of = consumer_member_of(m)};
+	const struct group *g = change.of->base.group;
 
-	if (consumer_give_back(g, m, &error))
-		return error;
-	coordinator_write_begin(&w, &g->gp->base);
-	write_member_end(&w, m);
-	write_unused_patterns(&w, g, &change);
-	consumer_write_group(&w, g, c->epoch + 1, consumer_metadata_hash(g, &change));
-	if (c->members.count == 1)
-		consumer_write_target_epoch(&w, g->id, c->epoch + 1, 0);
-	return coordinator_write_end(&w);
+	write_member_end(w, change.of);
+	write_unused_patterns(w, g, &change);
+	consumer_write_group(w, g, g->roster->epoch + 1, consumer_metadata_hash(g, &change));
+}
+
+void consumer_write_away(struct coordinator_write *w, const struct roster_member *base)
+{
+	struct member_progress away = {
+		.epoch = EPOCH_AWAY,
+		.previous_epoch = base->previous_epoch,
+		.assigned = assignment_copy(&consumer_member_of(base)->assigned),
+	};
+
+	for (size_t i = 0; i < away.assigned.count; i++)
+		away.assigned.items[i].epoch = 0;
+	consumer_write_progress(w, base->group->id, base->id, &away);
+	assignment_fini(&away.assigned);
 }
 
 /* ---- Coming and going on --------------------------------------------------------------------- */
@@ -162,7 +81,7 @@ enum kafka_error consumer_remove(struct consumer_member *m)
 static enum kafka_error write_matches(const struct group *g, const struct topic_scan *scan,
 				      struct member_report *r)
 {
-	struct consumer_group *c = g->consumer;
+	struct consumer_group *c = consumer_group(g);
 	const struct topic_pattern *known = consumer_pattern(c, scan->pattern);
 	struct str *topics = arena_array(r->arena, scan->count + 1, sizeof(*topics));
 	const struct shard *on = g->gp->gc->base.shard;
@@ -182,7 +101,7 @@ static enum kafka_error write_matches(const struct group *g, const struct topic_
 	c->topics_seen = 0; /* the hash is of other topics */
 	coordinator_write_begin(&w, &g->gp->base);
 	consumer_write_pattern(&w, g->id, scan->pattern, topics, count);
-	consumer_write_group(&w, g, c->epoch + 1, c->metadata_hash);
+	consumer_write_group(&w, g, c->base.epoch + 1, c->metadata_hash);
 	error = coordinator_write_end(&w);
 	r->has_new_epoch |= error == KERR_NONE;
 	return error;
@@ -196,7 +115,7 @@ static enum kafka_error add_pattern(const struct group *g, struct str pattern,
 	enum kafka_error error = write_matches(g, scan, r);
 
 	if (error == KERR_NONE)
-		consumer_pattern(g->consumer, pattern)->scan = scan;
+		consumer_pattern(consumer_group(g), pattern)->scan = scan;
 	else
 		topic_scan_free(scan);
 	return error;
@@ -233,10 +152,10 @@ static enum kafka_error resolve_pattern(const struct group *g, struct member_rep
 
 	if (pattern.len == 0)
 		return KERR_NONE;
-	if (!consumer_pattern(g->consumer, pattern))
+	if (!consumer_pattern(consumer_group(g), pattern))
 		error = add_pattern(g, pattern, r);
 	if (error == KERR_NONE)
-		error = refresh_pattern(g, consumer_pattern(g->consumer, pattern), r);
+		error = refresh_pattern(g, consumer_pattern(consumer_group(g), pattern), r);
 	return error;
 }
 
@@ -245,15 +164,15 @@ static enum kafka_error write_member(struct group *g, const struct member_report
 				     bool has_new_subscription)
 {
 	const struct consumer_change change = {.of = r->old, .to = r->metadata};
-	bool takes_place = r->old && !str_eq(r->old->id, r->member_id);
+	bool takes_place = r->old && !str_eq(r->old->base.id, r->member_id);
 	uint64_t topics_version = g->gp->gc->topics_version;
-	struct consumer_group *c = g->consumer;
+	struct consumer_group *c = consumer_group(g);
 	int64_t hash = c->metadata_hash;
 	struct coordinator_write w;
 	enum kafka_error error;
 	bool may_change_assignor =
 		!r->old || !str_eq(r->old->metadata.server_assignor, r->metadata->server_assignor);
-	bool needs_epoch = has_new_subscription || (c->is_share && share_needs_target(g)) ||
+	bool needs_epoch = has_new_subscription || (group_is_share(g) && share_needs_target(g)) ||
 			   (may_change_assignor && !str_eq(consumer_assignor_name(g, NULL),
 							   consumer_assignor_name(g, &change)));
 
@@ -267,7 +186,7 @@ static enum kafka_error write_member(struct group *g, const struct member_report
 			&r->old->metadata))
 		consumer_write_member(&w, g->id, r->member_id, r->metadata);
 	if (takes_place) {
-		const struct member_progress start = {.assigned = r->old->progress.assigned};
+		const struct member_progress start = {.assigned = r->old->assigned};
 
 		consumer_write_target(&w, g->id, r->member_id, &r->old->target);
 		consumer_write_progress(&w, g->id, r->member_id, &start);
@@ -275,7 +194,8 @@ static enum kafka_error write_member(struct group *g, const struct member_report
 	if (has_new_subscription)
 		write_unused_patterns(&w, g, &change);
 	if (needs_epoch || hash != c->metadata_hash)
-		consumer_write_group(&w, g, r->has_new_epoch ? c->epoch : c->epoch + 1, hash);
+		consumer_write_group(&w, g, r->has_new_epoch ? c->base.epoch : c->base.epoch + 1,
+				     hash);
 	error = coordinator_write_end(&w);
 	if (error == KERR_NONE)
 		c->topics_seen = topics_version;
@@ -299,21 +219,21 @@ enum kafka_error consumer_update(struct group *g, struct member_report *r,
 		return error;
 	/* It is a member now, and must expire even if the next write is refused. */
 	m = *member = consumer_member(g, r->member_id);
-	consumer_session_restart(m);
-	if (g->consumer->is_share)
+	roster_session_restart(&m->base);
+	if (group_is_share(g))
 		error = share_find_new_partitions(g);
 	if (error == KERR_NONE)
 		error = consumer_group_assign(g);
 	if (error != KERR_NONE)
 		return error;
 	if (consumer_progress(m, r->owned, has_new_subscription, r->arena, &next)) {
-		r->has_new_partitions = !assignment_equal(&next.assigned, &m->progress.assigned);
+		r->has_new_partitions = !assignment_equal(&next.assigned, &m->assigned);
 		coordinator_write_begin(&w, &g->gp->base);
-		consumer_write_progress(&w, g->id, m->id, &next);
+		consumer_write_progress(&w, g->id, m->base.id, &next);
 		error = coordinator_write_end(&w);
 		if (error == KERR_NONE)
-			consumer_step_done(m);
+			roster_step_done(&m->base);
 	}
-	await_revocation(m);
+	roster_await_revocation(&m->base);
 	return error;
 }

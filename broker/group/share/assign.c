@@ -110,8 +110,8 @@ void share_targets(const struct group *g, struct consumer_member **members, stru
 		   struct assignment *targets)
 {
 	const struct image *image = g->gp->gc->base.shard->image;
-	const struct share_states *states = g->consumer->states;
-	size_t member_count = g->consumer->members.count, name_count;
+	const struct share_states *states = consumer_group(g)->states;
+	size_t member_count = g->roster->members.count, name_count;
 	struct str *names = consumer_topic_names(g, NULL, arena, &name_count);
 	struct share_deal d = {.readers = arena_array(arena, member_count, sizeof(*d.readers))};
 	bool want_the_same = true;
@@ -127,7 +127,7 @@ void share_targets(const struct group *g, struct consumer_member **members, stru
 		d.reader_count = 0;
 		for (uint32_t m = 0; m < member_count; m++)
 			if (want_the_same ||
-			    consumer_reads(g->consumer, &members[m]->metadata, names[i]))
+			    consumer_reads(consumer_group(g), &members[m]->metadata, names[i]))
 				d.readers[d.reader_count++] = m;
 		assignment_sort(&d.partitions);
 		deal(&d, members, arena, targets);

@@ -131,7 +131,7 @@ const struct share_states *share_states_of(const struct group *g)
 {
 	static const struct share_states none;
 
-	return g->consumer->states ? g->consumer->states : &none;
+	return consumer_group(g)->states ? consumer_group(g)->states : &none;
 }
 
 void share_states_free(struct share_states *states)
@@ -179,13 +179,13 @@ read_deleting(const struct share_group_state_partition_metadata_value *value)
 void share_replay_states(struct group *g,
 			 const struct share_group_state_partition_metadata_value *value)
 {
-	share_states_free(g->consumer->states);
-	g->consumer->states = NULL;
+	share_states_free(consumer_group(g)->states);
+	consumer_group(g)->states = NULL;
 	if (!value || (value->initializing_topics_count <= 0 &&
 		       value->initialized_topics_count <= 0 && value->deleting_topics_count <= 0))
 		return;
-	g->consumer->states = xcalloc(1, sizeof(*g->consumer->states));
-	*g->consumer->states = (struct share_states){
+	consumer_group(g)->states = xcalloc(1, sizeof(*consumer_group(g)->states));
+	*consumer_group(g)->states = (struct share_states){
 		.initializing =
 			read_topics(value->initializing_topics, value->initializing_topics_count),
 		.initialized =
@@ -411,10 +411,10 @@ static void state_epochs_read(struct share_job *job)
 
 	for (size_t i = 0; i < job->count; i++)
 		state_epoch = MAX(state_epoch, job->items[i].answer.state_epoch);
-	if (!g || state_epoch <= g->consumer->epoch || state_epoch > INT32_MAX / 2)
+	if (!g || state_epoch <= g->roster->epoch || state_epoch > INT32_MAX / 2)
 		return;
 	coordinator_write_begin(&w, &g->gp->base);
-	consumer_write_group(&w, g, state_epoch + 1, g->consumer->metadata_hash);
+	consumer_write_group(&w, g, state_epoch + 1, consumer_group(g)->metadata_hash);
 	/* If it fails, the next initialization is fenced as well, and leads here again. */
 	(void)!coordinator_write_end(&w);
 }
@@ -490,7 +490,7 @@ void share_initialize(struct group *g)
 	for (size_t i = 0; i < job->count; i++) {
 		struct share_question *q = &job->items[i].question;
 
-		q->state.state_epoch = g->consumer->epoch;
+		q->state.state_epoch = g->roster->epoch;
 		/* A partition that was added to a topic is read from its beginning. */
 		q->state.start_offset =
 			assignment_first_of(&s.known->initialized, q->topic_id) ? 0 : -1;
@@ -581,9 +581,9 @@ static bool is_read(void *ctx, struct uuid topic_id, int32_t partition)
 	struct unread *u = ctx;
 	struct consumer_member *m;
 
-	if (!has(&u->g->consumer->states->initialized, topic_id, partition))
+	if (!has(&consumer_group(u->g)->states->initialized, topic_id, partition))
 		return true;
-	MAP_FOREACH (&u->g->consumer->members, m, struct consumer_member, by_id)
+	MAP_FOREACH (&u->g->roster->members, m, struct consumer_member, base.by_id)
 		if (has(&m->target, topic_id, partition))
 			return true;
 	u->is_there = true;
@@ -592,10 +592,10 @@ static bool is_read(void *ctx, struct uuid topic_id, int32_t partition)
 
 bool share_needs_target(const struct group *g)
 {
-	const struct consumer_group *c = g->consumer;
+	const struct consumer_group *c = consumer_group(g);
 	struct unread u = {.g = g};
 
-	if (!c->states || !c->states->is_new || c->epoch > c->target_epoch)
+	if (!c->states || !c->states->is_new || c->base.epoch > c->base.target_epoch)
 		return false;
 	each_partition(g, is_read, &u);
 	c->states->is_new = u.is_there;

@@ -107,7 +107,7 @@ static void described(struct share_job *job)
 static void take_all(struct share_offsets_call *o, const struct group *g)
 {
 	const struct image *image = g->gp->gc->base.shard->image;
-	const struct assignment *all = &g->consumer->states->initialized;
+	const struct assignment *all = &consumer_group(g)->states->initialized;
 
 	o->items = arena_array(o->call.arena, all->count + 1, sizeof(*o->items));
 	for (size_t i = 0; i < all->count; i++) {
@@ -142,12 +142,12 @@ void share_offsets_describe(struct coordinator *base, struct coordinator_call *c
 		offsets_end(o, error);
 		return;
 	}
-	if (!o->items && g->consumer->states)
+	if (!o->items && consumer_group(g)->states)
 		take_all(o, g);
 	assert(o->items || o->count == 0);
 	for (size_t i = 0; i < o->count; i++) {
-		if (g->consumer->states &&
-		    assignment_find(&g->consumer->states->initialized, o->items[i].topic_id,
+		if (consumer_group(g)->states &&
+		    assignment_find(&consumer_group(g)->states->initialized, o->items[i].topic_id,
 				    o->items[i].partition))
 			assignment_add(&known, call->arena, o->items[i].topic_id,
 				       o->items[i].partition, 0);
@@ -189,8 +189,8 @@ static enum kafka_error write_alteration(struct group *g, const struct assignmen
 	struct coordinator_write w;
 
 	coordinator_write_begin(&w, &g->gp->base);
-	consumer_write_group(&w, g, g->consumer->epoch + (g->consumer->is_recorded ? 1 : 0),
-			     g->consumer->metadata_hash);
+	consumer_write_group(&w, g, g->roster->epoch + (g->roster->is_recorded ? 1 : 0),
+			     consumer_group(g)->metadata_hash);
 	share_write_initializing(&w, g, partitions, arena);
 	return coordinator_write_end(&w);
 }
@@ -219,7 +219,7 @@ void share_offsets_alter(struct coordinator *base, struct coordinator_call *call
 	}
 	if (!g) {
 		g = group_new(gp, o->group_id);
-		consumer_group_of(g, true);
+		roster_ensure(g, &share_ops);
 	}
 	error = write_alteration(g, &partitions, call->arena);
 	if (error != KERR_NONE) {
@@ -233,7 +233,7 @@ void share_offsets_alter(struct coordinator *base, struct coordinator_call *call
 		struct share_job_item *item = answer_for(job, &o->items[i]);
 
 		assert(item);
-		item->question.state.state_epoch = g->consumer->epoch;
+		item->question.state.state_epoch = g->roster->epoch;
 		item->question.state.start_offset = o->items[i].start_offset;
 	}
 	share_job_start(job, altered);

@@ -152,7 +152,7 @@ static void note_copy(const struct deal *d, struct dealt_task *t, uint32_t membe
 static void note_state(const struct deal *d)
 {
 	for (uint32_t m = 0; m < d->member_count; m++) {
-		const struct tasks *has = &d->from[m]->progress.assigned;
+		const struct tasks *has = &d->from[m]->assigned;
 
 		for (size_t i = 0; i < has->count; i++) {
 			struct dealt_task *t =
@@ -282,9 +282,8 @@ static void streams_targets(struct group *g, struct streams_member **members, st
 			    struct tasks *targets)
 {
 	const struct streams_plan *plan = streams_plan(g);
-	size_t replicas = (size_t)streams_config(g, GROUP_CONFIG_STREAMS_NUM_STANDBY_REPLICAS);
-	struct deal d = {
-		.arena = arena, .from = members, .member_count = g->streams->members.count};
+	size_t replicas = (size_t)roster_config(g, GROUP_CONFIG_STREAMS_NUM_STANDBY_REPLICAS);
+	struct deal d = {.arena = arena, .from = members, .member_count = g->roster->members.count};
 	size_t with_state = 0;
 
 	if (plan->status != STREAMS_READY || d.member_count == 0)
@@ -312,22 +311,20 @@ static void streams_targets(struct group *g, struct streams_member **members, st
 
 enum kafka_error streams_group_assign(struct group *g, const char **delayed)
 {
-	struct streams_group *s = g->streams;
+	struct streams_group *s = streams_group(g);
 	int64_t now_ms = group_wall_ms(g->gp->gc);
-	size_t member_count = s->members.count;
+	size_t member_count = s->base.members.count;
 	struct streams_member **members;
 	struct coordinator_write w;
 	struct tasks *targets;
 	struct arena arena;
 
 	*delayed = NULL;
-	if (s->record.epoch <= s->target_epoch)
+	if (s->base.epoch <= s->base.target_epoch)
 		return KERR_NONE;
 	if (now_ms < s->assign_from_ms)
 		*delayed = "Assignment delayed due to the configured initial rebalance delay.";
-	else if (!target_is_due(s->target_timestamp_ms,
-				streams_config(g, GROUP_CONFIG_STREAMS_ASSIGNMENT_INTERVAL_MS),
-				now_ms))
+	else if (!roster_target_is_due(g, now_ms))
 		*delayed = "Assignment delayed due to the configured assignment interval.";
 	if (*delayed)
 		return KERR_NONE;
@@ -338,12 +335,12 @@ enum kafka_error streams_group_assign(struct group *g, const char **delayed)
 	coordinator_write_begin(&w, &g->gp->base);
 	for (size_t m = 0; m < member_count; m++) {
 		tasks_sort(&targets[m]);
-		if (!members[m]->has_target || !tasks_equal(&targets[m], &members[m]->target))
-			streams_write_target(&w, g->id, members[m]->id, &targets[m]);
+		if (!members[m]->base.has_target || !tasks_equal(&targets[m], &members[m]->target))
+			streams_write_target(&w, g->id, members[m]->base.id, &targets[m]);
 	}
-	streams_write_target_epoch(&w, g->id, s->record.epoch, now_ms);
+	roster_write_target_epoch(&w, &streams_ops, g->id, s->base.epoch, now_ms);
 	arena_fini(&arena);
-	say_debug("group %.*s: tasks of epoch %d for %zu members", STR(g->id), s->record.epoch,
+	say_debug("group %.*s: tasks of epoch %d for %zu members", STR(g->id), s->base.epoch,
 		  member_count);
 	return coordinator_write_end(&w);
 }
@@ -357,8 +354,8 @@ static bool still_runs(const struct tasks *owned, const struct tasks *revoking)
 
 static bool holds(const struct streams_member *m, enum task_role role, const struct streams_task *t)
 {
-	return tasks_find(&m->progress.assigned, role, t->subtopology, t->partition) ||
-	       tasks_find(&m->progress.revoking, role, t->subtopology, t->partition);
+	return tasks_find(&m->assigned, role, t->subtopology, t->partition) ||
+	       tasks_find(&m->revoking, role, t->subtopology, t->partition);
 }
 
 /* One member alone runs a task. On a process there is one state for it, whatever the role. */
@@ -366,7 +363,7 @@ static bool others_hold(const struct streams_member *m, const struct streams_tas
 {
 	const struct streams_member *other;
 
-	MAP_FOREACH (&m->group->streams->members, other, struct streams_member, by_id) {
+	MAP_FOREACH (&m->base.group->roster->members, other, struct streams_member, base.by_id) {
 		bool is_near = str_eq(other->metadata.process_id, m->metadata.process_id);
 
 		if (other == m)
@@ -391,7 +388,7 @@ static const struct streams_task *in_target(const struct streams_member *m, enum
 static void keep_or_revoke(const struct streams_member *m, struct arena *arena,
 			   struct streams_progress *next)
 {
-	const struct tasks *has = &m->progress.assigned;
+	const struct tasks *has = &m->assigned;
 
 	for (size_t i = 0; i < has->count; i++) {
 		struct streams_task t = has->items[i];
@@ -449,11 +446,11 @@ static void take(const struct streams_member *m, struct arena *arena, struct str
 bool streams_next_step(const struct streams_member *m, const struct tasks *owned,
 		       struct arena *arena, struct streams_progress *next)
 {
-	const struct streams_progress *now = &m->progress;
-	int32_t target_epoch = m->group->streams->target_epoch;
+	const struct roster_member *now = &m->base;
+	int32_t target_epoch = m->base.group->roster->target_epoch;
 
 	if ((now->state == PROGRESS_STABLE && now->epoch == target_epoch) ||
-	    (now->state == PROGRESS_UNREVOKED && still_runs(owned, &now->revoking)))
+	    (now->state == PROGRESS_UNREVOKED && still_runs(owned, &m->revoking)))
 		return false;
 	*next = (struct streams_progress){
 		.epoch = now->epoch, .previous_epoch = now->epoch, .state = PROGRESS_UNREVOKED};
@@ -464,6 +461,6 @@ bool streams_next_step(const struct streams_member *m, const struct tasks *owned
 		take(m, arena, next);
 	}
 	return next->epoch != now->epoch || next->state != now->state ||
-	       !tasks_equal(&next->assigned, &now->assigned) ||
-	       !tasks_equal(&next->revoking, &now->revoking);
+	       !tasks_equal(&next->assigned, &m->assigned) ||
+	       !tasks_equal(&next->revoking, &m->revoking);
 }

@@ -1,61 +1,8 @@
-/* StreamsGroupDescribe, and whether a member may write or read offsets. */
+/* StreamsGroupDescribe. */
 #include "group/streams/group.h"
 
-#include "base/fault.h"
 #include "metadata/image.h"
 #include "wire/codec.h"
-
-/* ---- Offsets --------------------------------------------------------------------------------- */
-
-/* An older epoch than the member's is fine for tasks that it has had since then. */
-static bool has_had_all(const struct streams_member *m, const struct offset_commit_call *c)
-{
-	for (size_t i = 0; i < c->item_count; i++) {
-		const struct topic_reader *s = streams_reader(m->group->streams, c->items[i].topic);
-		int32_t partition = c->items[i].in->partition_index;
-		const struct streams_task *t = NULL;
-
-		if (s)
-			t = tasks_find(&m->progress.assigned, TASK_ACTIVE, s->subtopology,
-				       partition);
-		if (s && !t)
-			t = tasks_find(&m->progress.revoking, TASK_ACTIVE, s->subtopology,
-				       partition);
-		if (!t || t->epoch > c->request->generation_id_or_member_epoch)
-			return false;
-	}
-	return true;
-}
-
-enum kafka_error streams_commit_error(const struct group *g, const struct offset_commit_call *c)
-{
-	const struct offset_commit_request *r = c->request;
-	const struct streams_member *m = streams_member(g, r->member_id);
-	int32_t epoch = r->generation_id_or_member_epoch;
-
-	if (!m)
-		return KERR_UNKNOWN_MEMBER_ID;
-	if (str_is_null(c->txn.transactional_id) && c->call.version < 9)
-		return KERR_UNSUPPORTED_VERSION;
-	return epoch == m->progress.epoch || (epoch < m->progress.epoch && has_had_all(m, c)) ||
-			       FAULT(lost_partition_commits)
-		       ? KERR_NONE
-		       : commit_epoch_error(c);
-}
-
-enum kafka_error streams_fetch_error(const struct group *g, const struct offset_fetch_call *f)
-{
-	const struct streams_member *m;
-
-	if (str_is_null(f->member_id) && f->member_epoch < 0)
-		return KERR_NONE;
-	m = streams_member(g, f->member_id);
-	if (!m)
-		return KERR_UNKNOWN_MEMBER_ID;
-	return f->member_epoch == m->progress.epoch ? KERR_NONE : KERR_STALE_MEMBER_EPOCH;
-}
-
-/* ---- StreamsGroupDescribe -------------------------------------------------------------------- */
 
 static void describe_tasks(const struct tasks *t, struct arena *arena,
 			   struct streams_group_describe_response_assignment *out)
@@ -87,13 +34,13 @@ static void describe_member(const struct streams_member *m, struct arena *arena,
 {
 	wire_convert(&streams_group_describe_response_member_struct, out,
 		     &streams_group_member_metadata_value_struct, &m->metadata, arena);
-	out->member_id = str_dup(arena, m->id);
-	out->member_epoch = m->progress.epoch;
+	out->member_id = str_dup(arena, m->base.id);
+	out->member_epoch = m->base.epoch;
 	out->task_offsets =
 		describe_offsets(m->offsets, m->offsets_count, arena, &out->task_offsets_count);
 	out->task_end_offsets = describe_offsets(m->end_offsets, m->end_offsets_count, arena,
 						 &out->task_end_offsets_count);
-	describe_tasks(&m->progress.assigned, arena, &out->assignment);
+	describe_tasks(&m->assigned, arena, &out->assignment);
 	describe_tasks(&m->target, arena, &out->target_assignment);
 }
 
@@ -118,7 +65,7 @@ static struct streams_group_describe_response_topology *describe_topology(struct
 		WIRE_NEW(arena, streams_group_describe_response_topology);
 
 	wire_convert(&streams_group_describe_response_topology_struct, out,
-		     &streams_group_topology_value_struct, g->streams->topology, arena);
+		     &streams_group_topology_value_struct, streams_group(g)->topology, arena);
 	if (streams_plan(g)->status != STREAMS_READY)
 		return out;
 	for (int32_t i = 0; i < out->subtopologies_count; i++) {
@@ -152,33 +99,31 @@ void group_streams_describe(struct coordinator *base, struct coordinator_call *c
 	struct streams_describe_call *d = CONTAINER_OF(call, struct streams_describe_call, call);
 	struct streams_group_describe_response_described_group *out = d->response;
 	struct streams_member **members;
+	const struct roster_request q = {
+		.ops = &streams_ops,
+		.arena = call->arena,
+		.error_message = &out->error_message,
+		.group_id = d->group_id,
+	};
 	enum kafka_error error = KERR_NONE;
-	struct group_partition *gp =
-		group_partition_to_read(group_coordinator_of(base), call->partition, &error);
-	struct group *g = gp ? group_find(gp, d->group_id) : NULL;
+	struct group *g = roster_to_describe(&q, base, call->partition, &error);
 
-	if (gp && d->group_id.len == 0)
-		error = KERR_INVALID_GROUP_ID;
-	else if (gp && (!g || !g->streams))
-		error = REFUSE(d, KERR_GROUP_ID_NOT_FOUND,
-			       g ? "Group %.*s is not a streams group." : "Group %.*s not found.",
-			       STR(d->group_id));
-	if (error != KERR_NONE || !g || !g->streams) {
+	if (!g) {
 		describe_written(&call->wait, error);
 		return;
 	}
-	out->group_state = str_of(streams_state_name(g->streams));
-	out->group_epoch = g->streams->record.epoch;
-	out->assignment_epoch = g->streams->target_epoch;
+	out->group_state = str_of(roster_state_name(g));
+	out->group_epoch = g->roster->epoch;
+	out->assignment_epoch = g->roster->target_epoch;
 	out->assignor_name = STR_LIT("sticky");
-	if (g->streams->topology)
+	if (streams_group(g)->topology)
 		out->topology = describe_topology(g, call->arena);
 	if (d->with_description)
-		streams_describe_topology(g->streams, call->arena, out);
+		streams_describe_topology(streams_group(g), call->arena, out);
 	members = streams_members(g, call->arena);
 	out->members = WIRE_ARRAY(call->arena, streams_group_describe_response_member,
-				  g->streams->members.count);
-	for (size_t i = 0; i < g->streams->members.count; i++)
+				  g->roster->members.count);
+	for (size_t i = 0; i < g->roster->members.count; i++)
 		describe_member(members[i], call->arena, &out->members[out->members_count++]);
-	coordinator_wait(&gp->base, &call->wait, describe_written);
+	coordinator_wait(&g->gp->base, &call->wait, describe_written);
 }

@@ -12,7 +12,7 @@ enum { NOT_REQUESTED, NOT_STORED, FAILED, AVAILABLE };
 
 bool streams_asks_description(struct group *g)
 {
-	struct streams_group *s = g->streams;
+	struct streams_group *s = streams_group(g);
 	int64_t now_ms = group_wall_ms(g->gp->gc);
 
 	if (s->description || now_ms < s->description_asked_ms + ASK_AGAIN_MS)
@@ -38,20 +38,21 @@ void streams_describe_topology(const struct streams_group *s, struct arena *aren
 static enum kafka_error description_keep(struct streams_description_call *d, struct group *g)
 {
 	const struct streams_group_topology_description_update_request *r = d->request;
-	struct streams_group *s = g ? g->streams : NULL;
+	const struct roster_request q = {
+		.ops = &streams_ops,
+		.arena = d->call.arena,
+		.error_message = &d->response->error_message,
+		.group_id = r->group_id,
+		.member_id = r->member_id,
+	};
+	enum kafka_error error = roster_check_ids(&q);
+	struct streams_group *s = streams_group(g);
+	struct roster_member *m;
 
-	if (text_is_blank(r->member_id))
-		return REFUSE(d, KERR_INVALID_REQUEST, "MemberId can't be empty.");
-	if (text_is_blank(r->group_id))
-		return REFUSE(d, KERR_INVALID_REQUEST, "GroupId can't be empty.");
-	if (!s)
-		return REFUSE(d, KERR_GROUP_ID_NOT_FOUND,
-			      g ? "Group %.*s is not a streams group." : "Group %.*s not found.",
-			      STR(r->group_id));
-	if (!streams_member(g, r->member_id))
-		return REFUSE(d, KERR_UNKNOWN_MEMBER_ID,
-			      "Member %.*s is not a member of group %.*s.", STR(r->member_id),
-			      STR(r->group_id));
+	if (error == KERR_NONE)
+		error = roster_identify(&q, g, &m);
+	if (error != KERR_NONE)
+		return error;
 	if (!s->topology || r->topology_epoch != s->topology->epoch)
 		return REFUSE(d, KERR_INVALID_REQUEST,
 			      "Topology epoch %d does not match the group's current topology epoch "

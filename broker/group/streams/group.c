@@ -2,96 +2,23 @@
 #include "group/streams/group.h"
 
 #include "base/mem.h"
-#include "metadata/group_config.h"
 #include "wire/codec.h"
 
 #include <stdlib.h>
-
-int64_t streams_config(const struct group *g, enum group_config_key key)
-{
-	const struct shard *shard = g->gp->gc->base.shard;
-
-	return group_config_i64(shard->image, shard->config, g->id, key);
-}
 
 /* ---- Members --------------------------------------------------------------------------------- */
 
 struct streams_member *streams_member(const struct group *g, struct str id)
 {
-	struct map_node *n = map_get(&g->streams->members, id.data ? id.data : "", id.len);
-
-	return n ? CONTAINER_OF(n, struct streams_member, by_id) : NULL;
-}
-
-struct streams_member *streams_static_member(const struct group *g, struct str instance_id)
-{
-	struct map_node *n;
-
-	if (str_is_null(instance_id))
-		return NULL;
-	n = map_get(&g->streams->members_by_instance, instance_id.data, instance_id.len);
-	return n ? CONTAINER_OF(n, struct streams_member, by_instance) : NULL;
-}
-
-struct streams_member *streams_member_new(struct group *g, struct str id)
-{
-	struct streams_member *m = xcalloc(1, sizeof(*m));
-
-	m->group = g;
-	m->id = (struct str){xstrndup(id.data ? id.data : "", id.len), id.len};
-	arena_init(&m->metadata_arena);
-	arena_init(&m->target_arena);
-	arena_init(&m->progress_arena);
-	arena_init(&m->offsets_arena);
-	WIRE_INIT(streams_group_member_metadata_value, &m->metadata);
-	m->metadata.instance_id = m->metadata.rack_id = STR_NULL;
-	map_put(&g->streams->members, &m->by_id, m->id.data, m->id.len);
-	return m;
-}
-
-/* Another member may have taken the instance id over before this one is forgotten. */
-static void member_unlink_instance(struct streams_member *m)
-{
-	if (streams_static_member(m->group, m->metadata.instance_id) == m)
-		map_remove(&m->group->streams->members_by_instance, &m->by_instance);
+	return streams_member_of(roster_member(g, id));
 }
 
 void streams_member_set(struct streams_member *m,
 			const struct streams_group_member_metadata_value *metadata)
 {
-	struct streams_member *other;
-
-	member_unlink_instance(m);
-	arena_reset(&m->metadata_arena);
-	wire_copy(&streams_group_member_metadata_value_struct, &m->metadata_arena, &m->metadata,
-		  metadata);
-	if (str_is_null(m->metadata.instance_id))
-		return;
-	other = streams_static_member(m->group, m->metadata.instance_id);
-	if (other)
-		member_unlink_instance(other);
-	map_put(&m->group->streams->members_by_instance, &m->by_instance,
-		m->metadata.instance_id.data, m->metadata.instance_id.len);
-}
-
-void streams_member_free(struct streams_member *m)
-{
-	struct streams_group *s = m->group->streams;
-
-	shard_timer_stop(m->group->gp->gc->base.shard, &m->session_timer);
-	shard_timer_stop(m->group->gp->gc->base.shard, &m->step_timer);
-	member_unlink_instance(m);
-	map_remove(&s->members, &m->by_id);
-	if (s->members.count == 0) {
-		free(s->shutdown_by);
-		s->shutdown_by = NULL;
-	}
-	arena_fini(&m->metadata_arena);
-	arena_fini(&m->target_arena);
-	arena_fini(&m->progress_arena);
-	arena_fini(&m->offsets_arena);
-	free((char *)(uintptr_t)m->id.data);
-	free(m);
+	roster_member_reset(&m->base, metadata->instance_id, metadata->rebalance_timeout_ms);
+	wire_copy(&streams_group_member_metadata_value_struct, &m->base.metadata_arena,
+		  &m->metadata, metadata);
 }
 
 static int member_order(const void *a, const void *b)
@@ -99,74 +26,145 @@ static int member_order(const void *a, const void *b)
 	const struct streams_member *x = *(const struct streams_member *const *)a;
 	const struct streams_member *y = *(const struct streams_member *const *)b;
 
-	return str_cmp(x->id, y->id);
+	return str_cmp(x->base.id, y->base.id);
 }
 
 struct streams_member **streams_members(const struct group *g, struct arena *arena)
 {
-	size_t count = g->streams->members.count;
+	size_t count = g->roster->members.count;
 	struct streams_member **members =
 		arena_array(arena, count + 1, sizeof(struct streams_member *));
 	struct streams_member *m, **next = members;
 
-	MAP_FOREACH (&g->streams->members, m, struct streams_member, by_id)
+	MAP_FOREACH (&g->roster->members, m, struct streams_member, base.by_id)
 		*next++ = m;
 	qsort(members, count, sizeof(struct streams_member *), member_order);
 	return members;
 }
 
-/* ---- The group ------------------------------------------------------------------------------- */
+/* ---- Operations -------------------------------------------------------------------------------
+ */
 
-struct streams_group *streams_group_of(struct group *g)
+static struct roster *streams_group_new(void)
 {
-	struct streams_group *s = g->streams;
+	struct streams_group *s = xcalloc(1, sizeof(*s));
 
-	if (s)
-		return s;
-	s = xcalloc(1, sizeof(*s));
 	arena_init(&s->arena);
 	arena_init(&s->topology_arena);
 	arena_init(&s->plan_arena);
 	arena_init(&s->description_arena);
 	WIRE_INIT(streams_group_metadata_value, &s->record);
-	s->record.epoch = s->target_epoch = 1;
-	map_init(&s->members);
-	map_init(&s->members_by_instance);
-	g->streams = s;
-	return s;
+	s->record.epoch = 1;
+	return &s->base;
 }
 
-void streams_group_free(struct group *g)
+static void streams_group_free(struct roster *roster)
 {
-	struct streams_group *s = g->streams;
-	struct streams_member *m;
+	struct streams_group *s = CONTAINER_OF(roster, struct streams_group, base);
 
-	if (!s)
-		return;
-	MAP_FOREACH (&s->members, m, struct streams_member, by_id)
-		streams_member_free(m);
-	map_fini(&s->members);
-	map_fini(&s->members_by_instance);
 	arena_fini(&s->arena);
 	arena_fini(&s->topology_arena);
 	arena_fini(&s->plan_arena);
 	arena_fini(&s->description_arena);
 	free(s);
-	g->streams = NULL;
 }
 
-const char *streams_state_name(const struct streams_group *s)
+static struct roster_member *streams_member_new(void)
 {
-	const struct streams_member *m;
+	struct streams_member *m = xcalloc(1, sizeof(*m));
 
-	if (s->members.count == 0)
-		return "Empty";
+	arena_init(&m->target_arena);
+	arena_init(&m->progress_arena);
+	arena_init(&m->offsets_arena);
+	WIRE_INIT(streams_group_member_metadata_value, &m->metadata);
+	m->metadata.instance_id = m->metadata.rack_id = STR_NULL;
+	return &m->base;
+}
+
+static void streams_member_free(struct roster_member *base)
+{
+	struct streams_member *m = streams_member_of(base);
+	struct streams_group *s = streams_group(base->group);
+
+	if (s->base.members.count == 0) {
+		free(s->shutdown_by);
+		s->shutdown_by = NULL;
+	}
+	arena_fini(&m->target_arena);
+	arena_fini(&m->progress_arena);
+	arena_fini(&m->offsets_arena);
+	free(m);
+}
+
+static bool streams_has_other_records(const struct group *g)
+{
+	return streams_group(g)->topology != NULL;
+}
+
+static const char *streams_state_name(const struct group *g)
+{
+	const struct streams_group *s = streams_group(g);
+
 	if (!s->topology || s->topology->epoch != s->record.validated_topology_epoch)
 		return "NotReady";
-	if (s->record.epoch > s->target_epoch)
-		return "Assigning";
-	MAP_FOREACH (&s->members, m, struct streams_member, by_id)
-		if (m->progress.state != PROGRESS_STABLE || m->progress.epoch != s->target_epoch)
-			return "Reconciling";
-	return "Stable";
+	return roster_reconciliation_state(g);
 }
+
+static struct str *streams_topics(const struct group *g, struct arena *arena, size_t *count)
+{
+	const struct streams_group *s = streams_group(g);
+
+	*count = 0;
+	if (s->base.members.count == 0 || !s->topology)
+		return NULL;
+	return streams_topic_names(s->topology, arena, count);
+}
+
+static bool streams_is_assigned(const struct roster_member *m, const void *owned)
+{
+	return tasks_contain(&streams_member_of(m)->assigned, owned);
+}
+
+/* Only active tasks commit offsets. */
+static bool streams_has_held(const struct roster_member *base, struct str topic, int32_t partition,
+			     int32_t member_epoch)
+{
+	const struct streams_member *m = streams_member_of(base);
+	const struct topic_reader *reader = streams_reader(streams_group(base->group), topic);
+	const struct streams_task *t;
+
+	if (!reader)
+		return false;
+	t = tasks_find(&m->assigned, TASK_ACTIVE, reader->subtopology, partition);
+	if (!t)
+		t = tasks_find(&m->revoking, TASK_ACTIVE, reader->subtopology, partition);
+	return t && t->epoch <= member_epoch;
+}
+
+const struct roster_ops streams_ops = {
+	.name = "streams",
+	.title = "Streams",
+	.size_max = CONFIG_GROUP_STREAMS_MAX_SIZE,
+	.session_timeout = GROUP_CONFIG_STREAMS_SESSION_TIMEOUT_MS,
+	.assignment_interval = GROUP_CONFIG_STREAMS_ASSIGNMENT_INTERVAL_MS,
+	.keys[ROSTER_MEMBER] = &streams_group_member_metadata_key_desc,
+	.keys[ROSTER_TARGET] = &streams_group_target_assignment_member_key_desc,
+	.keys[ROSTER_PROGRESS] = &streams_group_current_member_assignment_key_desc,
+	.keys[ROSTER_GROUP] = &streams_group_metadata_key_desc,
+	.keys[ROSTER_TARGET_EPOCH] = &streams_group_target_assignment_metadata_key_desc,
+	.keys[ROSTER_OTHER] = &streams_group_topology_key_desc,
+	.group_new = streams_group_new,
+	.group_free = streams_group_free,
+	.member_new = streams_member_new,
+	.member_free = streams_member_free,
+	.replay_member = streams_replay_member,
+	.replay_group = streams_replay_group,
+	.has_other_records = streams_has_other_records,
+	.write_away = streams_write_away,
+	.write_removal = streams_write_removal,
+	.write_end = streams_write_end,
+	.state_name = streams_state_name,
+	.topics = streams_topics,
+	.is_assigned = streams_is_assigned,
+	.has_held = streams_has_held,
+};

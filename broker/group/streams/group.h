@@ -12,12 +12,14 @@
  * (consumer/group.h): it gives up tasks, waits until others have given up theirs, and takes them. A
  * heartbeat writes in steps here too, and each step reads what the one before has made.
  *
+ * The group and its members embed what all protocols have (roster.h).
+ *
  * While topics are missing, or do not fit together, nobody has a task. The answers say why.
  * Source: GroupMetadataManager.java, streams/ */
 #ifndef KAVKA_BROKER_GROUP_STREAMS_GROUP_H
 #define KAVKA_BROKER_GROUP_STREAMS_GROUP_H
 
-#include "group/consumer/group.h"
+#include "group/roster.h"
 #include "group/streams/tasks.h"
 
 /* What heartbeats are answered beside errors; as StreamsGroupHeartbeatResponse.java numbers it. */
@@ -52,38 +54,29 @@ struct topic_reader {
 	struct str topic, subtopology;
 };
 
+/* A current assignment record. Epochs and state are those of struct roster_member. */
 struct streams_progress {
-	int32_t epoch, previous_epoch; /* as those of struct member_progress */
+	int32_t epoch, previous_epoch;
 	enum progress_state state;
 	struct tasks assigned, revoking;
 };
 
 struct streams_member {
-	struct map_node by_id;
-	struct map_node by_instance; /* linked if metadata.instance_id is not null */
-	struct group *group;
-	struct str id; /* its own */
-	struct arena metadata_arena, target_arena, progress_arena, offsets_arena;
+	struct roster_member base;
+	struct arena target_arena, progress_arena, offsets_arena;
 	struct streams_group_member_metadata_value metadata;
-	struct tasks target;
-	bool has_target;
-	struct streams_progress progress;
+	struct tasks target, assigned, revoking;
 	/* How far its copies of states are, as it said last. Not in the log. */
 	struct streams_group_heartbeat_request_task_offset *offsets, *end_offsets;
 	int32_t offsets_count, end_offsets_count;
-	struct timer session_timer;
-	struct timer step_timer; /* until it has to have given up tasks */
 };
 
 struct streams_group {
+	struct roster base;
 	struct arena arena; /* of `record` */
 	struct streams_group_metadata_value record;
-	bool is_recorded, is_target_recorded;
-	int32_t target_epoch;
-	int64_t target_timestamp_ms; /* 0: the next target may be made at once */
 	struct arena topology_arena;
 	struct streams_group_topology_value *topology; /* NULL: nobody has brought one */
-	struct map members, members_by_instance;
 	/* not in the log */
 	struct topic_reader *readers;       /* by topic; in `topology_arena` */
 	struct topic_reader *readers_by_id; /* the same by subtopology and topic */
@@ -102,42 +95,23 @@ struct streams_group {
 
 /* ---- State: group.c ---- */
 
-/* Makes it if there is none. */
-struct streams_group *streams_group_of(struct group *g);
-void streams_group_free(struct group *g); /* fine if there is none */
-/* No record says anything of it. */
-static inline bool streams_group_is_gone(const struct streams_group *s)
+/* NULL: it is of another protocol. */
+static inline struct streams_group *streams_group(const struct group *g)
 {
-	return !s->is_recorded && !s->is_target_recorded && !s->topology && s->members.count == 0;
+	return group_uses(g, &streams_ops) ? CONTAINER_OF(g->roster, struct streams_group, base)
+					   : NULL;
 }
-static inline bool group_has_streams(const struct group *g)
+/* NULL stays NULL. */
+static inline struct streams_member *streams_member_of(const struct roster_member *m)
 {
-	return g->streams && g->streams->members.count > 0;
+	return m ? CONTAINER_OF(m, struct streams_member, base) : NULL;
 }
-const char *streams_state_name(const struct streams_group *s);
 
 struct streams_member *streams_member(const struct group *g, struct str id);
-struct streams_member *streams_static_member(const struct group *g, struct str instance_id);
-struct streams_member *streams_member_new(struct group *g, struct str id);
-void streams_member_free(struct streams_member *m);
 void streams_member_set(struct streams_member *m,
 			const struct streams_group_member_metadata_value *metadata);
 /* By id. In `arena`. */
 struct streams_member **streams_members(const struct group *g, struct arena *arena);
-
-/* The group's own config, or else the broker's. */
-int64_t streams_config(const struct group *g, enum group_config_key key);
-
-/* ---- Members come and go: member.c ---- */
-
-void streams_session_restart(struct streams_member *m);
-/* It has its rebalance timeout to give up tasks, if it is to. */
-void streams_step_await(struct streams_member *m);
-void streams_step_done(struct streams_member *m);
-/* Removes and frees a member; others get its tasks. */
-enum kafka_error streams_remove(struct streams_member *m);
-/* After a load. */
-void streams_group_resume(struct group *g);
 
 /* ---- The topology: topology.c ---- */
 
@@ -171,23 +145,12 @@ bool streams_next_step(const struct streams_member *m, const struct tasks *owned
 
 /* ---- Records: records.c ---- */
 
-/* 0, an error, or 1: the record is not of a streams group. */
-int streams_replay(struct group_partition *gp, const struct coordinator_record *r, struct err *err);
-void streams_write_member(struct coordinator_write *w, struct str group_id, struct str member_id,
-			  const struct streams_group_member_metadata_value *metadata);
-void streams_write_group(struct coordinator_write *w, struct str group_id,
-			 const struct streams_group_metadata_value *value);
 void streams_write_topology(struct coordinator_write *w, struct str group_id,
 			    const struct streams_group_topology_value *topology);
 void streams_write_target(struct coordinator_write *w, struct str group_id, struct str member_id,
 			  const struct tasks *target);
-void streams_write_target_epoch(struct coordinator_write *w, struct str group_id, int32_t epoch,
-				int64_t timestamp_ms);
 void streams_write_progress(struct coordinator_write *w, struct str group_id, struct str member_id,
 			    const struct streams_progress *progress);
-/* Tombstones for all that there is of a member, or of the group. */
-void streams_write_member_end(struct coordinator_write *w, const struct streams_member *m);
-void streams_write_group_end(struct coordinator_write *w, const struct group *g);
 
 /* ---- For people: description.c ---- */
 
@@ -196,10 +159,13 @@ bool streams_asks_description(struct group *g);
 void streams_describe_topology(const struct streams_group *s, struct arena *arena,
 			       struct streams_group_describe_response_described_group *out);
 
-/* ---- What others ask: describe.c ---- */
+/* ---- For the table of operations; see struct roster_ops ---- */
 
-/* May a member commit these offsets, or ask for them? */
-enum kafka_error streams_commit_error(const struct group *g, const struct offset_commit_call *c);
-enum kafka_error streams_fetch_error(const struct group *g, const struct offset_fetch_call *f);
+void streams_replay_member(struct roster_member *base, enum roster_record kind, const void *value,
+			   struct arena *arena);
+void streams_replay_group(struct group *g, const struct coordinator_record *r, const void *value);
+void streams_write_away(struct coordinator_write *w, const struct roster_member *base);
+void streams_write_removal(struct coordinator_write *w, const struct roster_member *base);
+void streams_write_end(struct coordinator_write *w, const struct group *g);
 
 #endif

@@ -1,15 +1,28 @@
 /* StreamsGroupHeartbeat: members of a Kafka Streams application join, go on, and leave. */
 #include "group/streams/group.h"
 
-#include "base/fault.h"
 #include "base/mem.h"
-#include "base/say.h"
 #include "metadata/group_config.h"
 #include "wire/codec.h"
 
 #include <stdlib.h>
 
-#define SAY_PLACE "broker/group"
+static struct roster_request request_of(struct streams_heartbeat_call *h)
+{
+	const struct streams_group_heartbeat_request *r = h->request;
+
+	return (struct roster_request){
+		.ops = &streams_ops,
+		.arena = h->call.arena,
+		.error_message = &h->response->error_message,
+		.group_id = r->group_id,
+		.member_id = r->member_id,
+		.instance_id = r->instance_id,
+		.rack_id = r->rack_id,
+		.member_epoch = r->member_epoch,
+		.rebalance_timeout_ms = r->rebalance_timeout_ms,
+	};
+}
 
 /* ---- Refusals -------------------------------------------------------------------------------- */
 
@@ -55,24 +68,18 @@ static bool too_many_offsets(const struct streams_group_heartbeat_request_task_o
 	return weight > TASKS_MAX;
 }
 
-static enum kafka_error check_request(struct streams_heartbeat_call *h)
+static enum kafka_error check_request(struct streams_heartbeat_call *h,
+				      const struct roster_request *q)
 {
 	const struct streams_group_heartbeat_request *r = h->request;
 	bool says_some = r->active_tasks_count >= 0 || r->standby_tasks_count >= 0 ||
 			 r->warmup_tasks_count >= 0;
+	enum kafka_error error = roster_check_heartbeat(q);
 	const char *why = NULL;
 
-	if (r->member_id.len == 0 || text_is_blank(r->member_id))
-		why = "MemberId can't be empty.";
-	else if (r->group_id.len == 0 || text_is_blank(r->group_id))
-		why = "GroupId can't be empty.";
-	else if (text_is_blank(r->instance_id))
-		why = "InstanceId can't be empty.";
-	else if (text_is_blank(r->rack_id))
-		why = "RackId can't be empty.";
-	else if (r->member_epoch == 0 && r->rebalance_timeout_ms == -1)
-		why = "RebalanceTimeoutMs must be provided in first request.";
-	else if (r->member_epoch == 0 && r->active_tasks_count != 0)
+	if (error != KERR_NONE)
+		return error;
+	if (r->member_epoch == 0 && r->active_tasks_count != 0)
 		why = "ActiveTasks must be empty when (re-)joining.";
 	else if (r->member_epoch == 0 && r->standby_tasks_count != 0)
 		why = "StandbyTasks must be empty when (re-)joining.";
@@ -80,8 +87,6 @@ static enum kafka_error check_request(struct streams_heartbeat_call *h)
 		why = "WarmupTasks must be empty when (re-)joining.";
 	else if (r->member_epoch == 0 && !r->topology)
 		why = "Topology must be non-null when (re-)joining.";
-	else if (r->member_epoch == EPOCH_AWAY && str_is_null(r->instance_id))
-		why = "InstanceId can't be null.";
 	else if (says_some && (r->active_tasks_count < 0 || r->standby_tasks_count < 0 ||
 			       r->warmup_tasks_count < 0))
 		why = "If one task-type is non-null, all must be non-null.";
@@ -102,91 +107,6 @@ static enum kafka_error check_request(struct streams_heartbeat_call *h)
 	return check_topology(h);
 }
 
-static enum kafka_error refuse_unknown(struct streams_heartbeat_call *h)
-{
-	return REFUSE(h, KERR_UNKNOWN_MEMBER_ID, "Member %.*s is not a member of group %.*s.",
-		      STR(h->request->member_id), STR(h->request->group_id));
-}
-
-/* The member that an instance id belongs to, if it is the one that asks. */
-static enum kafka_error find_static(struct streams_heartbeat_call *h, const struct group *g,
-				    struct streams_member **m)
-{
-	struct str instance_id = h->request->instance_id, id = h->request->member_id;
-
-	*m = streams_static_member(g, instance_id);
-	if (!*m)
-		return REFUSE(h, KERR_UNKNOWN_MEMBER_ID, "Instance id %.*s is unknown.",
-			      STR(instance_id));
-	if (str_eq((*m)->id, id))
-		return KERR_NONE;
-	return REFUSE(h, KERR_FENCED_INSTANCE_ID,
-		      "Static member %.*s with instance id %.*s was fenced by member %.*s.",
-		      STR(id), STR(instance_id), STR((*m)->id));
-}
-
-static enum kafka_error check_epoch(struct streams_heartbeat_call *h,
-				    const struct streams_member *m, const struct tasks *owned)
-{
-	int32_t given = h->request->member_epoch, known = m->progress.epoch;
-
-	/* If our last answer was lost, it does not know its new epoch. */
-	if (given == known || (given < known && given == m->progress.previous_epoch && owned &&
-			       tasks_contain(&m->progress.assigned, owned)))
-		return KERR_NONE;
-	return REFUSE(h, KERR_FENCED_MEMBER_EPOCH,
-		      "The streams group member has a %s member epoch (%d) than the one known by "
-		      "the group coordinator (%d). The member must abandon all its partitions and "
-		      "rejoin.",
-		      given > known ? "greater" : "smaller", given, known);
-}
-
-static bool is_full(const struct group *g)
-{
-	int32_t max = config_i32(g->gp->gc->base.shard->config, CONFIG_GROUP_STREAMS_MAX_SIZE);
-
-	return g->streams && g->streams->members.count >= (size_t)max;
-}
-
-/* Who asks. NULL without an error: a new member. It may be the one whose place the new one takes:
- * then its id is another. */
-static enum kafka_error find_member(struct streams_heartbeat_call *h, const struct group *g,
-				    const struct tasks *owned, struct streams_member **m)
-{
-	const struct streams_group_heartbeat_request *r = h->request;
-	bool is_joining = r->member_epoch == 0;
-	enum kafka_error error;
-
-	*m = NULL;
-	if (!g || !g->streams) {
-		if (is_joining)
-			return KERR_NONE;
-		return g ? REFUSE(h, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a streams group.",
-				  STR(r->group_id))
-			 : REFUSE(h, KERR_GROUP_ID_NOT_FOUND, "Streams group %.*s not found.",
-				  STR(r->group_id));
-	}
-	if (!is_joining && !str_is_null(r->instance_id)) {
-		error = find_static(h, g, m);
-		return error == KERR_NONE ? check_epoch(h, *m, owned) : error;
-	}
-	*m = str_is_null(r->instance_id) ? streams_member(g, r->member_id)
-					 : streams_static_member(g, r->instance_id);
-	if (!is_joining)
-		return *m ? check_epoch(h, *m, owned) : refuse_unknown(h);
-	if (!*m && is_full(g))
-		return REFUSE(h, KERR_GROUP_MAX_SIZE_REACHED,
-			      "The streams group has reached its maximum capacity of %zu members.",
-			      g->streams->members.count);
-	/* The same member may come twice, if it did not get its answer. */
-	if (*m && !str_eq((*m)->id, r->member_id) && (*m)->progress.epoch != EPOCH_AWAY)
-		return REFUSE(h, KERR_UNRELEASED_INSTANCE_ID,
-			      "Static member %.*s with instance id %.*s cannot join the group "
-			      "because the instance id is owned by %.*s member.",
-			      STR(r->member_id), STR(r->instance_id), STR((*m)->id));
-	return KERR_NONE;
-}
-
 /* ---- Leaving --------------------------------------------------------------------------------- */
 
 static void set_shutdown(struct streams_group *s, const struct streams_heartbeat_call *h)
@@ -197,59 +117,18 @@ static void set_shutdown(struct streams_group *s, const struct streams_heartbeat
 		s->shutdown_by = xstrndup(id.data, id.len);
 }
 
-/* It keeps its tasks, and has the rest of its session to come back. */
-static enum kafka_error member_goes_away(struct streams_member *m)
+static enum kafka_error leave(struct group *g, struct streams_heartbeat_call *h,
+			      const struct roster_request *q)
 {
-	struct streams_progress away = m->progress;
-	struct coordinator_write w;
-	enum kafka_error error;
-	struct arena arena;
+	struct roster_member *m;
+	enum kafka_error error = roster_identify(q, g, &m);
 
-	arena_init(&arena);
-	away.epoch = EPOCH_AWAY;
-	away.state = PROGRESS_STABLE;
-	away.revoking = away.assigned = (struct tasks){0};
-	for (size_t i = 0; i < m->progress.assigned.count; i++) {
-		struct streams_task t = m->progress.assigned.items[i];
-
-		t.epoch = 0;
-		tasks_add(&away.assigned, &arena, t);
-	}
-	coordinator_write_begin(&w, &m->group->gp->base);
-	streams_write_progress(&w, m->group->id, m->id, &away);
-	error = coordinator_write_end(&w);
-	arena_fini(&arena);
-	if (error == KERR_NONE)
-		streams_step_done(m);
-	return error;
-}
-
-static enum kafka_error leave(struct group *g, struct streams_heartbeat_call *h)
-{
-	const struct streams_group_heartbeat_request *r = h->request;
-	struct streams_member *m;
-	enum kafka_error error;
-
-	if (!g || !g->streams)
-		return REFUSE(h, KERR_GROUP_ID_NOT_FOUND,
-			      g ? "Group %.*s is not a streams group." : "Group %.*s not found.",
-			      STR(r->group_id));
-	if (str_is_null(r->instance_id)) {
-		m = streams_member(g, r->member_id);
-		if (!m)
-			return refuse_unknown(h);
-	} else {
-		error = find_static(h, g, &m);
-		if (error != KERR_NONE)
-			return error;
-	}
-	set_shutdown(g->streams, h);
-	h->response->member_id = r->member_id;
-	h->response->member_epoch = r->member_epoch;
-	if (r->member_epoch == EPOCH_AWAY)
-		return member_goes_away(m);
-	say_info("group %.*s: member %.*s left", STR(g->id), STR(m->id));
-	return streams_remove(m);
+	if (error != KERR_NONE)
+		return error;
+	set_shutdown(streams_group(g), h);
+	h->response->member_id = q->member_id;
+	h->response->member_epoch = q->member_epoch;
+	return roster_leave(m, q->member_epoch);
 }
 
 /* ---- What it says ---------------------------------------------------------------------------- */
@@ -407,10 +286,11 @@ static struct streams_group_topology_value *topology_of(const struct streams_hea
 
 /* The first member's topology is that of the group, which is new, or was an empty classic one. */
 static enum kafka_error take_topology(struct group_partition *gp, struct group **g,
-				      struct streams_heartbeat_call *h)
+				      struct streams_heartbeat_call *h,
+				      const struct roster_request *q)
 {
 	const struct streams_group_topology_value *known =
-		*g && (*g)->streams ? (*g)->streams->topology : NULL;
+		streams_group(*g) ? streams_group(*g)->topology : NULL;
 	struct streams_group_topology_value *topology;
 	struct str id = h->request->group_id;
 	struct coordinator_write w;
@@ -418,9 +298,8 @@ static enum kafka_error take_topology(struct group_partition *gp, struct group *
 	enum kafka_error error;
 	struct err err = {0};
 
-	if (*g && ((*g)->consumer || (*g)->state != GROUP_EMPTY))
-		return REFUSE(h, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a streams group.",
-			      STR(id));
+	if (*g && !streams_group(*g) && ((*g)->roster || (*g)->state != GROUP_EMPTY))
+		return roster_check_group(q, *g);
 	if (!h->request->topology)
 		return known ? KERR_NONE : KERR_UNKNOWN_SERVER_ERROR;
 	if (known && known->epoch > h->request->topology->epoch)
@@ -455,7 +334,7 @@ static void assignment_configs(const struct group *g, struct arena *arena,
 	out->last_assignment_configs[0].key = STR_LIT("num.standby.replicas");
 	out->last_assignment_configs[0].value = str_of(arena_printf(
 		arena, "%lld",
-		(long long)streams_config(g, GROUP_CONFIG_STREAMS_NUM_STANDBY_REPLICAS)));
+		(long long)roster_config(g, GROUP_CONFIG_STREAMS_NUM_STANDBY_REPLICAS)));
 	out->last_assignment_configs_count = 1;
 	if (tags.len == 0)
 		return;
@@ -472,7 +351,7 @@ static int64_t topics_hash(const struct group *g)
 	int64_t hash;
 
 	arena_init(&arena);
-	names = streams_topic_names(g->streams->topology, &arena, &count);
+	names = streams_topic_names(streams_group(g)->topology, &arena, &count);
 	hash = group_topics_hash(g->gp->gc->base.shard->image, names, count);
 	arena_fini(&arena);
 	return hash;
@@ -500,9 +379,9 @@ static enum kafka_error write_member(struct group *g, struct streams_heartbeat_c
 				     const struct streams_group_member_metadata_value *metadata)
 {
 	const struct streams_plan *plan = streams_plan(g);
-	struct streams_group *s = g->streams;
+	struct streams_group *s = streams_group(g);
 	struct str id = h->request->member_id;
-	bool takes_place = old && !str_eq(old->id, id);
+	bool takes_place = old && !str_eq(old->base.id, id);
 	bool is_changed = !old || !wire_equal(&streams_group_member_metadata_value_struct, -1,
 					      metadata, &old->metadata);
 	struct streams_group_metadata_value next = s->record;
@@ -513,11 +392,11 @@ static enum kafka_error write_member(struct group *g, struct streams_heartbeat_c
 	assignment_configs(g, h->call.arena, &next);
 	coordinator_write_begin(&w, &g->gp->base);
 	if (takes_place)
-		streams_write_member_end(&w, old);
+		roster_write_member_end(&w, &old->base);
 	if (is_changed || takes_place)
-		streams_write_member(&w, g->id, id, metadata);
+		roster_write(&w, &streams_ops, ROSTER_MEMBER, g->id, id, metadata);
 	if (takes_place) {
-		const struct streams_progress start = {.assigned = old->progress.assigned};
+		const struct streams_progress start = {.assigned = old->assigned};
 
 		streams_write_target(&w, g->id, id, &old->target);
 		streams_write_progress(&w, g->id, id, &start);
@@ -525,7 +404,7 @@ static enum kafka_error write_member(struct group *g, struct streams_heartbeat_c
 	if (!old || (is_changed && concerns_others(&old->metadata, metadata)) ||
 	    !wire_equal(&streams_group_metadata_value_struct, -1, &next, &s->record)) {
 		next.epoch++;
-		streams_write_group(&w, g->id, &next);
+		roster_write(&w, &streams_ops, ROSTER_GROUP, g->id, STR_NULL, &next);
 	}
 	return coordinator_write_end(&w);
 }
@@ -555,7 +434,7 @@ static bool has_tag(const struct streams_group_member_metadata_value *metadata, 
 
 static void add_missing_tags(struct streams_heartbeat_call *h, const struct streams_member *m)
 {
-	const struct streams_group_metadata_value *record = &m->group->streams->record;
+	const struct streams_group_metadata_value *record = &streams_group(m->base.group)->record;
 	struct str tags = record->last_assignment_configs_count > 1
 				  ? record->last_assignment_configs[1].value
 				  : STR_LIT("");
@@ -584,8 +463,8 @@ static void add_missing_tags(struct streams_heartbeat_call *h, const struct stre
 static void add_statuses(struct streams_heartbeat_call *h, struct streams_member *m,
 			 const char *delayed)
 {
-	const struct streams_group *s = m->group->streams;
-	const struct streams_plan *plan = streams_plan(m->group);
+	const struct streams_group *s = streams_group(m->base.group);
+	const struct streams_plan *plan = streams_plan(m->base.group);
 
 	if (m->metadata.topology_epoch < s->topology->epoch)
 		add_status(h, STREAMS_STALE_TOPOLOGY,
@@ -626,9 +505,9 @@ static void read_partitions(const struct image_topic *topic, const struct stream
 static void read_by(const struct streams_member *m, struct arena *arena, bool is_active,
 		    struct streams_group_heartbeat_response_topic_partition **out, int32_t *count)
 {
-	const struct image *image = m->group->gp->gc->base.shard->image;
-	const struct streams_group *s = m->group->streams;
-	const struct tasks *has = &m->progress.assigned;
+	const struct image *image = m->base.group->gp->gc->base.shard->image;
+	const struct streams_group *s = streams_group(m->base.group);
+	const struct tasks *has = &m->assigned;
 	size_t max = 0, topic_count;
 
 	for (size_t from = 0; from < has->count; from = tasks_run_end(has, from)) {
@@ -663,10 +542,10 @@ static void add_endpoints(struct streams_heartbeat_call *h, const struct group *
 	struct streams_group_heartbeat_response *out = h->response;
 	struct arena *arena = h->call.arena;
 	struct streams_member **members = streams_members(g, arena);
-	size_t count = g->streams->members.count;
+	size_t count = g->roster->members.count;
 
-	out->endpoint_information_epoch = g->streams->endpoint_epoch;
-	if (g->streams->endpoint_epoch == h->request->endpoint_information_epoch)
+	out->endpoint_information_epoch = streams_group(g)->endpoint_epoch;
+	if (streams_group(g)->endpoint_epoch == h->request->endpoint_information_epoch)
 		return;
 	out->partitions_by_user_endpoint =
 		WIRE_ARRAY(arena, streams_group_heartbeat_response_endpoint_to_partitions, count);
@@ -691,28 +570,28 @@ static void answer_member(struct streams_heartbeat_call *h, const struct streams
 			  bool with_tasks)
 {
 	struct streams_group_heartbeat_response *out = h->response;
-	const struct streams_plan *plan = streams_plan(m->group);
+	const struct streams_plan *plan = streams_plan(m->base.group);
 	struct streams_group_current_member_assignment_value lists;
 
 	if (with_tasks) {
 		WIRE_INIT(streams_group_current_member_assignment_value, &lists);
-		tasks_write(&m->progress.assigned, h->call.arena, &lists);
+		tasks_write(&m->assigned, h->call.arena, &lists);
 		wire_convert(&streams_group_heartbeat_response_struct, out,
 			     &streams_group_current_member_assignment_value_struct, &lists,
 			     h->call.arena);
 	}
-	out->member_id = str_dup(h->call.arena, m->id);
-	out->member_epoch = m->progress.epoch;
+	out->member_id = str_dup(h->call.arena, m->base.id);
+	out->member_epoch = m->base.epoch;
 	out->heartbeat_interval_ms =
-		(int32_t)streams_config(m->group, GROUP_CONFIG_STREAMS_HEARTBEAT_INTERVAL_MS);
+		(int32_t)roster_config(m->base.group, GROUP_CONFIG_STREAMS_HEARTBEAT_INTERVAL_MS);
 	out->task_offset_interval_ms =
-		(int32_t)streams_config(m->group, GROUP_CONFIG_STREAMS_TASK_OFFSET_INTERVAL_MS);
+		(int32_t)roster_config(m->base.group, GROUP_CONFIG_STREAMS_TASK_OFFSET_INTERVAL_MS);
 	if (h->call.version >= 1) {
 		out->acceptable_recovery_lag =
-			streams_config(m->group, GROUP_CONFIG_STREAMS_ACCEPTABLE_RECOVERY_LAG);
-		out->topology_description_required = streams_asks_description(m->group);
+			roster_config(m->base.group, GROUP_CONFIG_STREAMS_ACCEPTABLE_RECOVERY_LAG);
+		out->topology_description_required = streams_asks_description(m->base.group);
 	}
-	add_endpoints(h, m->group);
+	add_endpoints(h, m->base.group);
 	h->missing = WIRE_ARRAY(h->call.arena, create_topics_request_creatable_topic,
 				plan->missing_count);
 	h->missing_count = plan->missing_count;
@@ -740,37 +619,37 @@ static enum kafka_error update_member(struct group *g, struct streams_heartbeat_
 	const struct streams_group_heartbeat_request *r = h->request;
 	struct streams_group_member_metadata_value metadata = metadata_after_request(h, old);
 	bool has_new_endpoint = !same_endpoint(old, &metadata), has_new_tasks = false;
-	struct streams_group *s = g->streams;
+	struct streams_group *s = streams_group(g);
 	struct streams_progress next;
 	struct coordinator_write w;
 	struct streams_member *m;
 	const char *delayed;
 	enum kafka_error error;
 
-	if (s->members.count == 0)
+	if (s->base.members.count == 0)
 		s->assign_from_ms =
 			group_wall_ms(g->gp->gc) +
-			streams_config(g, GROUP_CONFIG_STREAMS_INITIAL_REBALANCE_DELAY_MS);
+			roster_config(g, GROUP_CONFIG_STREAMS_INITIAL_REBALANCE_DELAY_MS);
 	error = write_member(g, h, old, &metadata);
 	m = error == KERR_NONE ? streams_member(g, r->member_id) : NULL;
 	if (!m)
 		return error;
 	/* It is a member now, and must expire even if the next write is refused. */
-	streams_session_restart(m);
+	roster_session_restart(&m->base);
 	keep_offsets(m, r);
 	set_shutdown(s, h);
 	error = streams_group_assign(g, &delayed);
 	if (error != KERR_NONE)
 		return error;
 	if (streams_next_step(m, owned, h->call.arena, &next)) {
-		has_new_tasks = !tasks_equal(&next.assigned, &m->progress.assigned);
+		has_new_tasks = !tasks_equal(&next.assigned, &m->assigned);
 		coordinator_write_begin(&w, &g->gp->base);
-		streams_write_progress(&w, g->id, m->id, &next);
+		streams_write_progress(&w, g->id, m->base.id, &next);
 		error = coordinator_write_end(&w);
 		if (error == KERR_NONE)
-			streams_step_done(m);
+			roster_step_done(&m->base);
 	}
-	streams_step_await(m);
+	roster_await_revocation(&m->base);
 	if (has_new_endpoint || (has_new_tasks && m->metadata.user_endpoint))
 		s->endpoint_epoch++;
 	if (error != KERR_NONE)
@@ -778,30 +657,35 @@ static enum kafka_error update_member(struct group *g, struct streams_heartbeat_
 	/* Also if it did not get the answer that told it. */
 	answer_member(h, m,
 		      r->member_epoch == 0 || has_new_tasks ||
-			      (owned && !tasks_equal(owned, &m->progress.assigned)));
+			      (owned && !tasks_equal(owned, &m->assigned)));
 	add_statuses(h, m, delayed);
 	return KERR_NONE;
 }
 
-static enum kafka_error join_or_go_on(struct group_partition *gp, struct streams_heartbeat_call *h)
+static enum kafka_error join_or_go_on(struct group_partition *gp, struct streams_heartbeat_call *h,
+				      struct roster_request *q)
 {
 	const struct streams_group_heartbeat_request *r = h->request;
 	struct group *g = group_find(gp, r->group_id);
 	struct tasks tasks = {0};
 	const struct tasks *owned = owned_tasks(h, &tasks);
-	struct streams_member *old;
-	enum kafka_error error = find_member(h, g, owned, &old);
+	struct roster_member *old = NULL;
+	enum kafka_error error = KERR_NONE;
 
+	q->owned = owned;
+	/* The first member's topology creates the group. */
+	if (r->member_epoch != 0 || streams_group(g))
+		error = roster_admit(q, g, &old);
 	if (error == KERR_NONE)
 		error = check_offsets(h, r->task_offsets, r->task_offsets_count);
 	if (error == KERR_NONE)
 		error = check_offsets(h, r->task_end_offsets, r->task_end_offsets_count);
 	if (error == KERR_NONE)
-		error = take_topology(gp, &g, h);
+		error = take_topology(gp, &g, h, q);
 	if (error == KERR_NONE)
 		error = check_tasks(h, streams_plan(g), owned);
 	if (error == KERR_NONE)
-		error = update_member(g, h, old, owned);
+		error = update_member(g, h, streams_member_of(old), owned);
 	return error;
 }
 
@@ -827,17 +711,15 @@ void group_streams_heartbeat(struct coordinator *base, struct coordinator_call *
 {
 	struct group_coordinator *gc = group_coordinator_of(base);
 	struct streams_heartbeat_call *h = CONTAINER_OF(call, struct streams_heartbeat_call, call);
+	struct roster_request q = request_of(h);
 	enum kafka_error error =
-		gc->base.is_stopped ? KERR_COORDINATOR_NOT_AVAILABLE : check_request(h);
+		gc->base.is_stopped ? KERR_COORDINATOR_NOT_AVAILABLE : check_request(h, &q);
 	struct group_partition *gp =
 		error == KERR_NONE ? group_partition_of(gc, call->partition, &error) : NULL;
 
 	if (gp)
 		error = h->request->member_epoch < 0
-				? leave(group_find(gp, h->request->group_id), h)
-				: join_or_go_on(gp, h);
-	if (error == KERR_NONE && !FAULT(target_unreplicated))
-		coordinator_wait(&gp->base, &call->wait, heartbeat_written);
-	else
-		heartbeat_written(&call->wait, error);
+				? leave(group_find(gp, h->request->group_id), h, &q)
+				: join_or_go_on(gp, h, &q);
+	roster_end_heartbeat(gp, call, error, heartbeat_written);
 }

@@ -43,16 +43,10 @@ struct planner {
 	struct streams_plan *out;
 };
 
-static int name_order(const void *a, const void *b)
-{
-	return str_cmp(*(const struct str *)a, *(const struct str *)b);
-}
-
 /* The name is the first member. */
 static struct planned_topic *planned_topic(const struct planner *p, struct str name)
 {
-	return p->count ? bsearch(&name, p->topics, p->count, sizeof(*p->topics), name_order)
-			: NULL;
+	return p->count ? bsearch(&name, p->topics, p->count, sizeof(*p->topics), str_order) : NULL;
 }
 
 static void list_internal_topics(struct planner *p)
@@ -76,7 +70,7 @@ static void list_internal_topics(struct planner *p)
 				(struct planned_topic){s->state_changelog_topics[t].name,
 						       &s->state_changelog_topics[t], 0};
 	}
-	qsort(p->topics, p->count, sizeof(*p->topics), name_order);
+	qsort(p->topics, p->count, sizeof(*p->topics), str_order);
 	for (size_t i = 0; i < p->count; i++)
 		if (distinct == 0 || !str_eq(p->topics[distinct - 1].name, p->topics[i].name))
 			p->topics[distinct++] = p->topics[i];
@@ -127,10 +121,7 @@ static void find_missing_sources(struct planner *p)
 			if (!image_topic_by_name(p->image, s->source_topics[t]))
 				names[count++] = s->source_topics[t];
 	}
-	qsort(names, count, sizeof(*names), name_order);
-	for (size_t i = 0; i < count; i++)
-		if (distinct == 0 || !str_eq(names[distinct - 1], names[i]))
-			names[distinct++] = names[i];
+	distinct = group_names_unite(names, count);
 	if (distinct > 0)
 		found(p, STREAMS_MISSING_SOURCE_TOPICS, "Source topics %s are missing.",
 		      name_some(p->arena, names, distinct));
@@ -386,7 +377,7 @@ int streams_plan_make(const struct image *image,
 
 const struct streams_plan *streams_plan(struct group *g)
 {
-	struct streams_group *s = g->streams;
+	struct streams_group *s = streams_group(g);
 	uint64_t version = g->gp->gc->topics_version;
 	struct err err = {0};
 
@@ -467,7 +458,7 @@ void streams_index_readers(struct streams_group *s)
 const struct topic_reader *streams_reader(const struct streams_group *s, struct str topic)
 {
 	return s->reader_count ? bsearch(&topic, s->readers, s->reader_count, sizeof(*s->readers),
-					 name_order)
+					 str_order)
 			       : NULL;
 }
 
@@ -511,10 +502,6 @@ struct str *streams_topic_names(const struct streams_group_topology_value *topol
 		for (int32_t t = 0; t < s->state_changelog_topics_count; t++)
 			names[all++] = s->state_changelog_topics[t].name;
 	}
-	qsort(names, all, sizeof(*names), name_order);
-	*count = 0;
-	for (size_t i = 0; i < all; i++)
-		if (*count == 0 || !str_eq(names[*count - 1], names[i]))
-			names[(*count)++] = names[i];
+	*count = group_names_unite(names, all);
 	return names;
 }

@@ -80,51 +80,51 @@ static void print_encoded(struct out *o, const struct message_desc *m, const voi
 
 static void print_consumer(struct out *o, const struct group *g)
 {
-	const struct consumer_group *c = g->consumer;
+	const struct consumer_group *c = consumer_group(g);
 	struct consumer_member **members = consumer_members(g, &w->arena);
 	const struct topic_pattern *pattern = consumer_pattern(c, STR_LIT("[tu]"));
 
 	out_printf(o, "\n %s epoch %d hash %lld target %d at %lld owned %zu pattern %d",
-		   c->is_share ? "share" : "consumer", c->epoch, (long long)c->metadata_hash,
-		   c->target_epoch, (long long)c->target_timestamp_ms, c->owners.count,
+		   group_is_share(g) ? "share" : "consumer", c->base.epoch,
+		   (long long)c->metadata_hash, c->base.target_epoch,
+		   (long long)c->base.target_timestamp_ms, c->owners.count,
 		   pattern ? pattern->topics_count : -1);
 	print_set(o, "initializing", &share_states_of(g)->initializing);
 	print_set(o, "initialized", &share_states_of(g)->initialized);
 	print_set(o, "deleting", &share_states_of(g)->deleting);
-	for (size_t i = 0; i < c->members.count; i++) {
+	for (size_t i = 0; i < c->base.members.count; i++) {
 		const struct consumer_member *m = members[i];
 
 		out_printf(o, "\n  %.*s epoch %d after %d state %d static %d has_target %d",
-			   STR(m->id), m->progress.epoch, m->progress.previous_epoch,
-			   m->progress.state, consumer_static_member(g, STR_LIT("instance")) == m,
-			   m->has_target);
+			   STR(m->base.id), m->base.epoch, m->base.previous_epoch, m->base.state,
+			   consumer_static_member(g, STR_LIT("instance")) == m, m->base.has_target);
 		print_set(o, "target", &m->target);
-		print_set(o, "assigned", &m->progress.assigned);
-		print_set(o, "revoking", &m->progress.revoking);
+		print_set(o, "assigned", &m->assigned);
+		print_set(o, "revoking", &m->revoking);
 		print_encoded(o, &consumer_group_member_metadata_value_desc, &m->metadata);
-		seen_types |= c->is_share ? 1 : 2;
+		seen_types |= group_is_share(g) ? 1 : 2;
 	}
 }
 
 static void print_streams(struct out *o, const struct group *g)
 {
-	const struct streams_group *s = g->streams;
+	const struct streams_group *s = streams_group(g);
 	struct streams_member **members = streams_members(g, &w->arena);
 
-	out_printf(o, "\n streams target %d at %lld", s->target_epoch,
-		   (long long)s->target_timestamp_ms);
+	out_printf(o, "\n streams target %d at %lld", s->base.target_epoch,
+		   (long long)s->base.target_timestamp_ms);
 	print_encoded(o, &streams_group_metadata_value_desc, &s->record);
 	if (s->topology)
 		print_encoded(o, &streams_group_topology_value_desc, s->topology);
-	for (size_t i = 0; i < s->members.count; i++) {
+	for (size_t i = 0; i < s->base.members.count; i++) {
 		const struct streams_member *m = members[i];
 
-		out_printf(o, "\n  %.*s epoch %d after %d state %d has_target %d", STR(m->id),
-			   m->progress.epoch, m->progress.previous_epoch, m->progress.state,
-			   m->has_target);
+		out_printf(o, "\n  %.*s epoch %d after %d state %d has_target %d", STR(m->base.id),
+			   m->base.epoch, m->base.previous_epoch, m->base.state,
+			   m->base.has_target);
 		print_tasks(o, "target", &m->target);
-		print_tasks(o, "assigned", &m->progress.assigned);
-		print_tasks(o, "revoking", &m->progress.revoking);
+		print_tasks(o, "assigned", &m->assigned);
+		print_tasks(o, "revoking", &m->revoking);
 		print_encoded(o, &streams_group_member_metadata_value_desc, &m->metadata);
 		seen_types |= 4;
 	}
@@ -170,9 +170,9 @@ static const char *state_text(struct group_coordinator *gc, bool with_generation
 		out_printf(&o, "\n%.*s:%s", STR(group_ids[i]),
 			   g && g->is_recorded ? " classic" : "");
 		print_offsets(&o, gp, group_ids[i]);
-		if (g && g->consumer)
+		if (g && consumer_group(g))
 			print_consumer(&o, g);
-		if (g && g->streams)
+		if (g && streams_group(g))
 			print_streams(&o, g);
 		if (g && g->is_recorded && with_generations)
 			print_classic(&o, g);
@@ -226,14 +226,15 @@ static void check_loads(unsigned seed)
 static void heartbeat(struct str id, struct str member_id, bool is_share, bool leaves)
 {
 	const struct group *g = group_find(world_partition(w), id);
-	const struct consumer_member *m = g && g->consumer ? consumer_member(g, member_id) : NULL;
+	const struct consumer_member *m =
+		g && consumer_group(g) ? consumer_member(g, member_id) : NULL;
 	struct consumer_group_heartbeat_request *r =
 		WIRE_NEW(&w->arena, consumer_group_heartbeat_request);
 	struct answer *a = world_call(w, 1);
 
 	r->group_id = id;
 	r->member_id = member_id;
-	r->member_epoch = leaves ? EPOCH_LEFT : m ? MAX(m->progress.epoch, 0) : 0;
+	r->member_epoch = leaves ? EPOCH_LEFT : m ? MAX(m->base.epoch, 0) : 0;
 	r->subscribed_topic_names = topic_names;
 	r->subscribed_topic_names_count = 1 + (int32_t)pick(2);
 	if (!is_share) {
@@ -255,14 +256,15 @@ static void heartbeat(struct str id, struct str member_id, bool is_share, bool l
 static void streams_heartbeat(struct str id, struct str member_id, bool leaves)
 {
 	const struct group *g = group_find(world_partition(w), id);
-	const struct streams_member *m = g && g->streams ? streams_member(g, member_id) : NULL;
+	const struct streams_member *m =
+		g && streams_group(g) ? streams_member(g, member_id) : NULL;
 	struct streams_group_heartbeat_request *r =
 		WIRE_NEW(&w->arena, streams_group_heartbeat_request);
 	struct answer *a = world_call(w, 1);
 
 	r->group_id = id;
 	r->member_id = r->process_id = member_id;
-	r->member_epoch = leaves ? EPOCH_LEFT : m ? m->progress.epoch : 0;
+	r->member_epoch = leaves ? EPOCH_LEFT : m ? m->base.epoch : 0;
 	r->rebalance_timeout_ms = 10000;
 	r->active_tasks_count = r->standby_tasks_count = r->warmup_tasks_count = 0;
 	if (r->member_epoch == 0) {
@@ -385,7 +387,7 @@ static void member_request(struct str id, bool leaves)
 	unsigned type = pick(4);
 
 	if (g && !group_is_classic(g) && pick(5) > 0)
-		type = g->streams ? 2 : group_is_share(g);
+		type = streams_group(g) ? 2 : group_is_share(g);
 	if (type < 2)
 		heartbeat(id, member_id, type == 1, leaves);
 	else if (type == 2)

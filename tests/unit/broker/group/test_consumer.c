@@ -294,8 +294,8 @@ static bool is_member(struct world *w, const struct client *c)
 
 	if (!g || !c->id)
 		return false;
-	return g->consumer ? consumer_member(g, str_of(c->id)) != NULL
-			   : group_member(g, str_of(c->id)) != NULL;
+	return consumer_group(g) ? consumer_member(g, str_of(c->id)) != NULL
+				 : group_member(g, str_of(c->id)) != NULL;
 }
 
 static void assert_disjoint(struct world *w, const struct client *clients, int count)
@@ -316,7 +316,7 @@ static void settle(struct world *w, struct client *clients, int count)
 			assert_disjoint(w, clients, count);
 		}
 	}
-	assert_string_equal(consumer_state_name(world_group(w, "g")->consumer), "Stable");
+	assert_string_equal(roster_state_name(world_group(w, "g")), "Stable");
 }
 
 /* ---- The way of partitions ------------------------------------------------------------------- */
@@ -434,13 +434,13 @@ static void a_static_member_comes_back_to_its_partitions(void **state)
 	client_beat(w, &a);
 	client_beat(w, &b);
 	assert_int_equal(client_beat(w, &again), KERR_UNRELEASED_INSTANCE_ID);
-	epoch = world_group(w, "g")->consumer->epoch;
+	epoch = world_group(w, "g")->roster->epoch;
 	client_ask(w, &a, EPOCH_AWAY, false);
 	client_beat(w, &b);
 	assert_int_equal(b.has.count, 2);
 	assert_int_equal(client_beat(w, &again), KERR_NONE);
 	assert_true(assignment_equal(&again.has, &a.has));
-	assert_int_equal(world_group(w, "g")->consumer->epoch, epoch);
+	assert_int_equal(world_group(w, "g")->roster->epoch, epoch);
 	assert_int_equal(client_ask(w, &a, a.epoch, false)->consumer.response->error_code,
 			 KERR_FENCED_INSTANCE_ID);
 	/* It leaves for a while, and does not come back. */
@@ -492,6 +492,18 @@ static void new_partitions_are_assigned_after_a_failed_write(void **state)
 	fake_shard_pass(1000);
 	client_beat(w, &a);
 	assert_int_equal(a.has.count, 3);
+	world_free(w);
+}
+
+static void a_blank_member_id_is_refused(void **state UNUSED)
+{
+	struct world *w = consumer_world((int32_t[TOPICS]){2});
+	struct client a = {.id = "  ", .topics = {"t0"}};
+	const struct consumer_group_heartbeat_response *r =
+		client_ask(w, &a, 0, true)->consumer.response;
+
+	assert_int_equal(r->error_code, KERR_INVALID_REQUEST);
+	assert_true(str_is(r->error_message, "MemberId can't be empty."));
 	world_free(w);
 }
 
@@ -641,7 +653,7 @@ static void a_group_ends_in_order(void **state)
 	assert_int_equal(world_delete(w, "g"), KERR_NON_EMPTY_GROUP);
 	client_ask(w, &a, EPOCH_LEFT, false);
 	world_crash(w);
-	assert_string_equal(consumer_state_name(world_group(w, "g")->consumer), "Empty");
+	assert_string_equal(roster_state_name(world_group(w, "g")), "Empty");
 	assert_int_equal(world_delete(w, "g"), KERR_NONE);
 	/* the target's epoch, what Kafka kept of topics before 4.1, the group */
 	assert_string_equal(last_types(w, 3), "GED");
@@ -663,7 +675,7 @@ static void the_hash_is_kafkas(void **state)
 	assert_int_equal(uuid_parse(&topics[1].id, STR_LIT("eecWc7T0R5iiYhuxL9wuWA")), 0);
 	world_publish(w, topics, 2);
 	client_beat(w, &a);
-	assert_int_equal(world_group(w, "g")->consumer->metadata_hash,
+	assert_int_equal(consumer_group(world_group(w, "g"))->metadata_hash,
 			 INT64_C(8550541759408942990));
 	world_free(w);
 }
@@ -861,6 +873,7 @@ int main(void)
 		cmocka_unit_test(assignors_are_built_in_or_refused),
 		cmocka_unit_test(a_new_coordinator_looks_at_the_topics),
 		cmocka_unit_test(a_group_ends_in_order),
+		cmocka_unit_test(a_blank_member_id_is_refused),
 		cmocka_unit_test(the_hash_is_kafkas),
 		cmocka_unit_test(patterns_are_those_of_re2),
 		cmocka_unit_test(a_pattern_stays_valid_whatever_topics_come),

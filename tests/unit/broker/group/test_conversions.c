@@ -3,6 +3,7 @@
 #include "world.h"
 
 #include "base/say.h"
+#include "group/consumer/group.h"
 #include "group/streams/group.h"
 #include "share/persister.h"
 
@@ -317,7 +318,7 @@ static void a_static_member_upgrades_and_downgrades_in_place(void **state UNUSED
 
 	classic_start(w, &old);
 	r = consumer_beat(w, &new);
-	assert_int_equal(world_group(w, "g")->consumer->members.count, 1);
+	assert_int_equal(world_group(w, "g")->roster->members.count, 1);
 	assert_int_equal(r->assignment->topic_partitions[0].partitions_count, PARTITIONS);
 	new.epoch = EPOCH_AWAY;
 	consumer_beat(w, &new);
@@ -416,7 +417,7 @@ static void a_member_without_subscription_is_replaced(void **state UNUSED)
 	first.epoch = EPOCH_AWAY;
 	consumer_beat(w, &first);
 	assert_int_equal(consumer_beat(w, &second)->error_code, KERR_NONE);
-	assert_true(world_group(w, "g")->consumer->is_recorded);
+	assert_true(world_group(w, "g")->roster->is_recorded);
 	world_end(w);
 }
 
@@ -480,8 +481,8 @@ static void append_group(struct world *w, enum protocol type)
 		coordinator_write_record(&write, &consumer_group_metadata_key_desc, &key, 0,
 					 WIRE_NEW(&w->arena, consumer_group_metadata_value));
 	else
-		streams_write_group(&write, key.group_id,
-				    WIRE_NEW(&w->arena, streams_group_metadata_value));
+		roster_write(&write, &streams_ops, ROSTER_GROUP, key.group_id, STR_NULL,
+			     WIRE_NEW(&w->arena, streams_group_metadata_value));
 	assert_int_equal(coordinator_write_end(&write), KERR_NONE);
 	world_crash(w);
 }
@@ -719,14 +720,14 @@ static void fail_over(struct run *r)
 {
 	const char *type = recorded_type(r->w);
 	const struct group *g = world_group(r->w, "g");
-	size_t consumers = g && g->consumer ? g->consumer->members.count : 0;
-	size_t threads = g && g->streams ? g->streams->members.count : 0;
+	size_t consumers = g && consumer_group(g) ? g->roster->members.count : 0;
+	size_t threads = g && streams_group(g) ? g->roster->members.count : 0;
 
 	world_crash(r->w);
 	g = world_group(r->w, "g");
 	CHECK(strcmp(type, recorded_type(r->w)) == 0);
-	CHECK(consumers == (g && g->consumer ? g->consumer->members.count : 0));
-	CHECK(threads == (g && g->streams ? g->streams->members.count : 0));
+	CHECK(consumers == (g && consumer_group(g) ? g->roster->members.count : 0));
+	CHECK(threads == (g && streams_group(g) ? g->roster->members.count : 0));
 }
 
 /* Gives the call that it made, if that may be answered later. */
@@ -766,17 +767,16 @@ static void check_group(const struct group *g)
 {
 	const struct consumer_member *m;
 
-	CHECK(!g->consumer || !g->streams);
 	if (group_is_classic(g)) {
 		group_check(g);
 		return;
 	}
 	CHECK(g->state == GROUP_EMPTY && g->member_count == 0 && g->pending.count == 0);
-	if (g->consumer)
-		MAP_FOREACH (&g->consumer->members, m, struct consumer_member, by_id) {
+	if (consumer_group(g))
+		MAP_FOREACH (&g->roster->members, m, struct consumer_member, base.by_id) {
 			CHECK(m->metadata.instance_id.len == 0 ||
 			      consumer_static_member(g, m->metadata.instance_id) == m);
-			CHECK(timer_is_pending(&m->session_timer));
+			CHECK(timer_is_pending(&m->base.session_timer));
 		}
 }
 

@@ -193,14 +193,14 @@ static void other_protocols(void **state)
 	replica_add("\0\6\0\1g", 5, "\0\0\0\0\0\7\0", 7);
 	replica_add("\0\13\0\1s", 5, "\0\0\0\0\0\7\0\0\0\0\0\0\0\0\0", 15);
 	world_crash(w);
-	assert_int_equal(world_group(w, "g")->consumer->epoch, 7);
+	assert_int_equal(world_group(w, "g")->roster->epoch, 7);
 	before = (size_t)replica.end_offset;
 	world_join(w, (struct who){0});
 	assert_int_equal((size_t)replica.end_offset, before + 4);
 	assert_int_equal(world_join(w, (struct who){.group = "s"})->join.response->error_code,
 			 KERR_INCONSISTENT_GROUP_PROTOCOL);
 	world_crash(w);
-	assert_null(world_group(w, "g")->consumer);
+	assert_null(consumer_group(world_group(w, "g")));
 	assert_int_equal(world_delete(w, "s"), KERR_NONE);
 	world_crash(w);
 	assert_null(world_group(w, "s"));

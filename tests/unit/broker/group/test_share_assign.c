@@ -17,7 +17,7 @@ static struct group *random_group(struct world *w, struct rng *rng, bool all_rea
 	struct group *g = group_new(world_partition(w), STR_LIT("s"));
 	size_t member_count = 1 + rng_below(rng, MEMBERS_MAX);
 
-	consumer_group_of(g, true);
+	roster_ensure(g, &share_ops);
 	value.initialized_topics =
 		arena_array(&w->arena, TOPICS, sizeof(*value.initialized_topics));
 	value.initialized_topics_count = TOPICS;
@@ -45,7 +45,8 @@ static struct group *random_group(struct world *w, struct rng *rng, bool all_rea
 			if (all_read_all || rng_below(rng, 3) > 0)
 				read[metadata.subscribed_topic_names_count++] = str_of(names[t]);
 		snprintf(id, sizeof(id), "m%zu", m);
-		consumer_member_set(consumer_member_new(g, str_of(id)), &metadata);
+		consumer_member_set(consumer_member_of(roster_member_new(g, str_of(id))),
+				    &metadata);
 	}
 	return g;
 }
@@ -54,7 +55,7 @@ static struct group *random_group(struct world *w, struct rng *rng, bool all_rea
 static struct assignment *assign(struct world *w, const struct group *g,
 				 struct consumer_member ***members)
 {
-	size_t count = g->consumer->members.count;
+	size_t count = g->roster->members.count;
 	struct assignment *targets = arena_array(&w->arena, count, sizeof(*targets));
 
 	*members = consumer_members(g, &w->arena);
@@ -77,7 +78,7 @@ static void play(struct world *w, uint64_t seed, bool all_read_all)
 
 	rng_init(&rng, seed);
 	g = random_group(w, &rng, all_read_all);
-	count = g->consumer->members.count;
+	count = g->roster->members.count;
 	targets = assign(w, g, &members);
 	for (size_t m = 0; m < count; m++) {
 		least = MIN(least, targets[m].count);
@@ -87,7 +88,8 @@ static void play(struct world *w, uint64_t seed, bool all_read_all)
 							     targets[m].items[i].topic_id)
 						   ->name;
 
-			assert_true(consumer_reads(g->consumer, &members[m]->metadata, topic));
+			assert_true(
+				consumer_reads(consumer_group(g), &members[m]->metadata, topic));
 		}
 	}
 	if (all_read_all) {
@@ -98,7 +100,7 @@ static void play(struct world *w, uint64_t seed, bool all_read_all)
 	again = assign(w, g, &members);
 	for (size_t m = 0; m < count; m++)
 		assert_true(assignment_equal(&again[m], &targets[m]));
-	consumer_group_free(g);
+	roster_free(g);
 	group_free(g);
 }
 

@@ -182,7 +182,7 @@ static void the_topics_of_its_own_are_made_first(void **state)
 	assert_true(str_is(answer->streams.missing[0].name, "g-counts"));
 	assert_int_equal(answer->streams.missing[0].num_partitions, 3);
 	assert_int_equal(answer->streams.missing[1].num_partitions, 3);
-	assert_string_equal(streams_state_name(world_group(w, GROUP)->streams), "NotReady");
+	assert_string_equal(roster_state_name(world_group(w, GROUP)), "NotReady");
 	client_beat(w, &a);
 	assert_int_equal(a.has.count, 0);
 	publish_sizes(w, (int32_t[TOPICS]){3, 0, 3, 3});
@@ -192,7 +192,7 @@ static void the_topics_of_its_own_are_made_first(void **state)
 	}
 	assert_int_equal(count_role(&a, TASK_ACTIVE), 6);
 	assert_int_equal(a.status, -1);
-	assert_string_equal(streams_state_name(world_group(w, GROUP)->streams), "Stable");
+	assert_string_equal(roster_state_name(world_group(w, GROUP)), "Stable");
 	world_free(w);
 }
 
@@ -319,7 +319,7 @@ static bool is_member(struct world *w, const struct client *c)
 {
 	const struct group *g = world_group(w, GROUP);
 
-	return g && g->streams && streams_member(g, str_of(c->id));
+	return g && streams_group(g) && streams_member(g, str_of(c->id));
 }
 
 /* No task is run twice, and a process has one state of each. */
@@ -354,7 +354,7 @@ static void settle(struct world *w, struct client *clients, int count)
 			assert_disjoint(w, clients, count);
 		}
 	}
-	assert_string_equal(streams_state_name(world_group(w, GROUP)->streams), "Stable");
+	assert_string_equal(roster_state_name(world_group(w, GROUP)), "Stable");
 }
 
 /* Two processes with two threads each. States are copied to the other one, and what a member has
@@ -466,10 +466,10 @@ static void an_old_producer_gets_illegal_generation(void **state)
 	(void)state;
 	client_beat(w, &(struct client){.id = "a"});
 	call.call.version = 5;
-	assert_int_equal(streams_commit_error(world_group(w, GROUP), &call),
+	assert_int_equal(roster_commit_error(world_group(w, GROUP), &call),
 			 KERR_ILLEGAL_GENERATION);
 	call.call.version = 6;
-	assert_int_equal(streams_commit_error(world_group(w, GROUP), &call),
+	assert_int_equal(roster_commit_error(world_group(w, GROUP), &call),
 			 KERR_STALE_MEMBER_EPOCH);
 	world_free(w);
 }
@@ -522,9 +522,9 @@ static void an_empty_group_changes_its_type(void **state)
 	assert_int_equal(world_delete(w, GROUP), KERR_NON_EMPTY_GROUP);
 	client_ask(w, &a, EPOCH_LEFT);
 	world_crash(w);
-	assert_string_equal(streams_state_name(world_group(w, GROUP)->streams), "Empty");
+	assert_string_equal(roster_state_name(world_group(w, GROUP)), "Empty");
 	world_join_new(w, (struct who){0});
-	assert_null(world_group(w, GROUP)->streams);
+	assert_null(streams_group(world_group(w, GROUP)));
 	assert_int_equal(world_fetch(w, GROUP, "in", 0), 3);
 	world_free(w);
 }
@@ -568,6 +568,70 @@ static void each_revocation_has_its_own_timeout(void **state UNUSED)
 	client_ask(w, &a, EPOCH_AWAY);
 	fake_shard_pass(20000);
 	assert_non_null(streams_member(world_group(w, GROUP), STR_LIT("a")));
+	world_free(w);
+}
+
+/* Member "a" has tasks to revoke for "b", from now on. */
+static void begin_revocation(struct world *w, int32_t rebalance_timeout_ms)
+{
+	struct client a = {.id = "a"}, b = {.id = "b"};
+	struct streams_group_heartbeat_request *r;
+
+	client_beat(w, &a);
+	fake_shard_pass(4000);
+	client_beat(w, &a);
+	fake_shard_pass(1000);
+	client_beat(w, &b);
+	r = client_request(w, &a, a.epoch);
+	r->rebalance_timeout_ms = rebalance_timeout_ms;
+	assert_int_equal(send_heartbeat(w, r)->streams.response->error_code, KERR_NONE);
+	assert_int_equal(roster_member(world_group(w, GROUP), STR_LIT("a"))->state,
+			 PROGRESS_UNREVOKED);
+}
+
+/* The others must not wait for a whole session timeout more. */
+static void a_failed_removal_is_retried_after_the_rebalance_timeout(void **state UNUSED)
+{
+	struct world *w = streams_world((int32_t[TOPICS]){3, 0, 3, 3});
+
+	begin_revocation(w, 10000);
+	replica.append_error = KERR_NOT_ENOUGH_REPLICAS;
+	fake_shard_pass(11000);
+	assert_non_null(streams_member(world_group(w, GROUP), STR_LIT("a")));
+	replica.append_error = KERR_NONE;
+	fake_shard_pass(11000);
+	assert_null(streams_member(world_group(w, GROUP), STR_LIT("a")));
+	world_free(w);
+}
+
+/* The timer restarts while the removal fails: a timeout of 0 would be a busy loop. */
+static void a_rebalance_timeout_has_a_minimum(void **state UNUSED)
+{
+	struct world *w = streams_world((int32_t[TOPICS]){3, 0, 3, 3});
+
+	begin_revocation(w, 0);
+	fake_shard_pass(REPEATED_TIMEOUT_MIN_MS / 2);
+	assert_non_null(streams_member(world_group(w, GROUP), STR_LIT("a")));
+	fake_shard_pass(REPEATED_TIMEOUT_MIN_MS);
+	assert_null(streams_member(world_group(w, GROUP), STR_LIT("a")));
+	world_free(w);
+}
+
+/* It is not a new member: it keeps what its join request leaves out. */
+static void a_member_may_rejoin_with_a_new_instance_id(void **state UNUSED)
+{
+	struct world *w = streams_world((int32_t[TOPICS]){3, 0, 3, 3});
+	struct client a = {.id = "a"};
+	struct streams_group_heartbeat_request *r = client_request(w, &a, 0);
+	const struct streams_member *m;
+
+	r->rack_id = STR_LIT("rack");
+	send_heartbeat(w, r);
+	a.instance = "i";
+	assert_int_equal(client_beat(w, &a), KERR_NONE);
+	m = streams_member_of(roster_static_member(world_group(w, GROUP), STR_LIT("i")));
+	assert_non_null(m);
+	assert_true(str_is(m->metadata.rack_id, "rack"));
 	world_free(w);
 }
 
@@ -772,6 +836,9 @@ int main(void)
 		cmocka_unit_test(an_endpoint_lists_the_partitions_of_its_tasks),
 		cmocka_unit_test(endpoints_take_memory_by_their_partitions),
 		cmocka_unit_test(a_group_ends_in_order),
+		cmocka_unit_test(a_failed_removal_is_retried_after_the_rebalance_timeout),
+		cmocka_unit_test(a_rebalance_timeout_has_a_minimum),
+		cmocka_unit_test(a_member_may_rejoin_with_a_new_instance_id),
 		cmocka_unit_test(joined_repartition_topics_keep_their_size),
 	};
 
