@@ -1,4 +1,5 @@
 /* ListGroups, DescribeGroups, ConsumerGroupDescribe, DeleteGroups. */
+#include "api/group_ids.h"
 #include "api/handlers.h"
 #include "group/group.h"
 #include "request/authorize.h"
@@ -53,30 +54,24 @@ static void describe_finish(struct request *r, struct coordinator_call *call)
 			request_operations(r, ACL_GROUP, d->response->group_id);
 }
 
-/* A group is described once, however often it is named: a small request cannot make an answer of
- * any size. */
 void handle_describe_groups(struct request *r)
 {
 	struct describe_groups_request *in = r->body;
 	struct describe_groups_response *out = r->response;
-	size_t count = (size_t)MAX(in->groups_count, 0);
+	const int16_t *errors =
+		group_ids_check(r, in->groups, &in->groups_count, ACL_DESCRIBE, true);
 
-	if (request_has_too_many_ids(r, count, count))
+	if (!errors)
 		return;
-	name_list_unite(&r->arena, in->groups, &in->groups_count);
-	out->groups = WIRE_ARRAY(&r->arena, describe_groups_response_described_group,
-				 MAX(in->groups_count, 0));
-	out->groups_count = MAX(in->groups_count, 0);
+	out->groups =
+		WIRE_ARRAY(&r->arena, describe_groups_response_described_group, in->groups_count);
+	out->groups_count = in->groups_count;
 	for (int32_t i = 0; i < in->groups_count; i++) {
-		enum kafka_error error =
-			i < REQUEST_GROUPS_MAX
-				? request_check(r, ACL_DESCRIBE, ACL_GROUP, in->groups[i])
-				: KERR_INVALID_REQUEST;
 		struct describe_call *d;
 
 		out->groups[i].group_id = in->groups[i];
-		out->groups[i].error_code = (int16_t)error;
-		if (error)
+		out->groups[i].error_code = errors[i];
+		if (errors[i])
 			continue;
 		d = arena_zalloc(&r->arena, sizeof(*d));
 		d->group_id = in->groups[i];
@@ -131,26 +126,20 @@ void handle_consumer_group_describe(struct request *r)
 {
 	struct consumer_group_describe_request *in = r->body;
 	struct consumer_group_describe_response *out = r->response;
-	bool is_served = request_may_use_consumer_groups(r);
-	size_t count = (size_t)MAX(in->group_ids_count, 0);
+	const int16_t *errors = group_ids_check(r, in->group_ids, &in->group_ids_count,
+						ACL_DESCRIBE, request_may_use_consumer_groups(r));
 
-	if (request_has_too_many_ids(r, count, count))
+	if (!errors)
 		return;
-	name_list_unite(&r->arena, in->group_ids, &in->group_ids_count);
 	out->groups = WIRE_ARRAY(&r->arena, consumer_group_describe_response_described_group,
-				 MAX(in->group_ids_count, 0));
-	out->groups_count = MAX(in->group_ids_count, 0);
+				 in->group_ids_count);
+	out->groups_count = in->group_ids_count;
 	for (int32_t i = 0; i < in->group_ids_count; i++) {
 		struct consumer_describe_call *d;
-		enum kafka_error error = KERR_UNSUPPORTED_VERSION;
 
-		if (is_served && i >= REQUEST_GROUPS_MAX)
-			error = KERR_INVALID_REQUEST;
-		else if (is_served)
-			error = request_check(r, ACL_DESCRIBE, ACL_GROUP, in->group_ids[i]);
 		out->groups[i].group_id = in->group_ids[i];
-		out->groups[i].error_code = (int16_t)error;
-		if (error)
+		out->groups[i].error_code = errors[i];
+		if (errors[i])
 			continue;
 		d = arena_zalloc(&r->arena, sizeof(*d));
 		d->group_id = in->group_ids[i];
@@ -167,24 +156,20 @@ void handle_delete_groups(struct request *r)
 {
 	struct delete_groups_request *in = r->body;
 	struct delete_groups_response *out = r->response;
-	size_t count = (size_t)MAX(in->groups_names_count, 0);
+	const int16_t *errors =
+		group_ids_check(r, in->groups_names, &in->groups_names_count, ACL_DELETE, true);
 
-	if (request_has_too_many_ids(r, count, count))
+	if (!errors)
 		return;
-	name_list_unite(&r->arena, in->groups_names, &in->groups_names_count);
 	out->results = WIRE_ARRAY(&r->arena, delete_groups_response_deletable_group_result,
-				  MAX(in->groups_names_count, 0));
-	out->results_count = MAX(in->groups_names_count, 0);
+				  in->groups_names_count);
+	out->results_count = in->groups_names_count;
 	for (int32_t i = 0; i < in->groups_names_count; i++) {
-		enum kafka_error error =
-			i < REQUEST_GROUPS_MAX
-				? request_check(r, ACL_DELETE, ACL_GROUP, in->groups_names[i])
-				: KERR_INVALID_REQUEST;
 		struct delete_call *d;
 
 		out->results[i].group_id = in->groups_names[i];
-		out->results[i].error_code = (int16_t)error;
-		if (error)
+		out->results[i].error_code = errors[i];
+		if (errors[i])
 			continue;
 		d = arena_zalloc(&r->arena, sizeof(*d));
 		d->group_id = in->groups_names[i];

@@ -1,6 +1,7 @@
 /* Kafka Streams applications with group.protocol=streams: StreamsGroupHeartbeat,
  * StreamsGroupDescribe, StreamsGroupTopologyDescriptionUpdate. */
 #include "api/describe.h"
+#include "api/group_ids.h"
 #include "api/handlers.h"
 #include "config/config.h"
 #include "group/group.h"
@@ -289,25 +290,20 @@ void handle_streams_group_describe(struct request *r)
 {
 	struct streams_group_describe_request *in = r->body;
 	struct streams_group_describe_response *out = r->response;
-	size_t count = (size_t)MAX(in->group_ids_count, 0);
+	const int16_t *errors =
+		group_ids_check(r, in->group_ids, &in->group_ids_count, ACL_DESCRIBE, is_served(r));
 
-	if (request_has_too_many_ids(r, count, count))
+	if (!errors)
 		return;
-	name_list_unite(&r->arena, in->group_ids, &in->group_ids_count);
-	out->groups_count = MAX(in->group_ids_count, 0);
+	out->groups_count = in->group_ids_count;
 	out->groups = WIRE_ARRAY(&r->arena, streams_group_describe_response_described_group,
 				 out->groups_count);
 	for (int32_t i = 0; i < out->groups_count; i++) {
-		enum kafka_error error = KERR_UNSUPPORTED_VERSION;
 		struct streams_describe_call *d;
 
-		if (is_served(r) && i >= REQUEST_GROUPS_MAX)
-			error = KERR_INVALID_REQUEST;
-		else if (is_served(r))
-			error = request_check(r, ACL_DESCRIBE, ACL_GROUP, in->group_ids[i]);
 		out->groups[i].group_id = in->group_ids[i];
-		out->groups[i].error_code = (int16_t)error;
-		if (error)
+		out->groups[i].error_code = errors[i];
+		if (errors[i])
 			continue;
 		d = arena_zalloc(&r->arena, sizeof(*d));
 		d->group_id = in->group_ids[i];
