@@ -1,4 +1,5 @@
 /* ShareGroupHeartbeat, ShareGroupDescribe, and the offsets of share groups. */
+#include "api/group_ids.h"
 #include "api/handlers.h"
 #include "group/group.h"
 #include "metadata/image.h"
@@ -93,25 +94,20 @@ void handle_share_group_describe(struct request *r)
 {
 	struct share_group_describe_request *in = r->body;
 	struct share_group_describe_response *out = r->response;
-	size_t count = (size_t)MAX(in->group_ids_count, 0);
+	const int16_t *errors =
+		group_ids_check(r, in->group_ids, &in->group_ids_count, ACL_DESCRIBE, is_served(r));
 
-	if (request_has_too_many_ids(r, count, count))
+	if (!errors)
 		return;
-	name_list_unite(&r->arena, in->group_ids, &in->group_ids_count);
-	out->groups_count = MAX(in->group_ids_count, 0);
+	out->groups_count = in->group_ids_count;
 	out->groups = WIRE_ARRAY(&r->arena, share_group_describe_response_described_group,
 				 out->groups_count);
 	for (int32_t i = 0; i < out->groups_count; i++) {
-		enum kafka_error error = KERR_UNSUPPORTED_VERSION;
 		struct share_describe *d;
 
-		if (is_served(r) && i >= REQUEST_GROUPS_MAX)
-			error = KERR_INVALID_REQUEST;
-		else if (is_served(r))
-			error = request_check(r, ACL_DESCRIBE, ACL_GROUP, in->group_ids[i]);
 		out->groups[i].group_id = in->group_ids[i];
-		out->groups[i].error_code = (int16_t)error;
-		if (error)
+		out->groups[i].error_code = errors[i];
+		if (errors[i])
 			continue;
 		d = arena_zalloc(&r->arena, sizeof(*d));
 		d->out = &out->groups[i];
