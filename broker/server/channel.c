@@ -8,8 +8,7 @@
 #include "net/peer.h"
 #include "security/login_tokens.h"
 #include "security/sasl_listener.h"
-#include "server/listener_tls.h"
-#include "server/shard_int.h"
+#include "server/server_int.h"
 #include "wire/codec.h"
 
 #include <errno.h>
@@ -132,6 +131,21 @@ static int channel_keys(struct channel *c, const struct config *config, struct e
 	return 0;
 }
 
+/* A new channel has no earlier keys to keep. Without any, this node might never fetch the metadata
+ * that corrects its dynamic configs. c->config stays NULL: each attempt tries those first. */
+static int channel_fall_back(struct channel *c, int rc, struct err *err)
+{
+	const struct config *config = listener_keys_config(c->shard->server, c->listener);
+
+	if (config != c->shard->shard.config && channel_keys(c, config, NULL) == 0) {
+		say_error("%s: listener %s connects with its previous keys: %s", c->peer->name,
+			  c->listener, err_message(err));
+		rc = 0;
+	}
+	config_unref(config);
+	return rc;
+}
+
 /* Keys, login and times as the configs of today say; if those keys are no good, the ones from
  * before. */
 static int channel_before_connect(struct peer *p, struct err *err)
@@ -149,7 +163,7 @@ static int channel_before_connect(struct peer *p, struct err *err)
 		return 0;
 	rc = channel_keys(c, config, err);
 	if (rc < 0 && !c->config)
-		return rc;
+		return channel_fall_back(c, rc, err);
 	if (rc < 0)
 		say_error("%s: listener %s goes on with the keys it has: %s", p->name, c->listener,
 			  err_message(err));

@@ -9,6 +9,7 @@
 #include "base/say.h"
 
 #include <pthread.h>
+#include <strings.h>
 #include <unistd.h>
 
 #define SAY_PLACE "broker/listener"
@@ -165,6 +166,20 @@ bool listener_keys_are_loading(const struct server *server)
 		if (server->listeners[i].is_renewing)
 			return true;
 	return false;
+}
+
+const struct config *listener_keys_config(const struct server *server, const char *listener)
+{
+	const struct config *config = server->config;
+
+	pthread_mutex_lock(&keys_lock);
+	for (unsigned i = 0; i < server->listener_count; i++)
+		if (server->listeners[i].tls &&
+		    strcasecmp(server->listeners[i].name, listener) == 0)
+			config = server->listeners[i].tls->config;
+	config = config_ref(config);
+	pthread_mutex_unlock(&keys_lock);
+	return config;
 }
 
 bool listener_keys_still_trust(const struct server_conn *sc)

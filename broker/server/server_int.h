@@ -102,6 +102,9 @@ MUST_USE int listener_keys_check(const struct server *server, const struct confi
  * then calls images_open_doors(). Shard 0. */
 void listener_keys_reload(struct server *server);
 bool listener_keys_are_loading(const struct server *server);
+/* Gives the config that the listener's keys in use were loaded from, or the file's if this node has
+ * no TLS listener of that name. Any shard. */
+const struct config *listener_keys_config(const struct server *server, const char *listener);
 /* False if a starting controller admitted the connection by a truststore that the dynamic configs
  * had replaced. On the connection's shard. */
 bool listener_keys_still_trust(const struct server_conn *sc);

@@ -271,3 +271,25 @@ unfencings()
 	start "${controller[@]}" --override "$voters,2@127.0.0.1:$absent_port"
 	wait_for 60 trusts new
 }
+
+@test "tls: a controller whose dynamic keystore is missing still connects to the quorum" {
+	read -r voter_port <<<"$(free_ports 1)"
+	controller=(--override process.roles=controller --override node.id=1
+		--override ssl.endpoint.identification.algorithm=
+		--override "listeners=CONTROLLER://127.0.0.1:$ADMIN_PORT,SSL://127.0.0.1:$TLS_PORT")
+	start "${controller[@]}" --override "controller.listener.names=CONTROLLER,SSL" \
+		--override "controller.quorum.voters=1@127.0.0.1:$ADMIN_PORT"
+	cp server.pem copy.pem
+	"$KAVKA_BIN" configs --bootstrap-controller "127.0.0.1:$ADMIN_PORT" --alter \
+		--entity-type brokers --entity-name 1 \
+		--add-config "listener.name.ssl.ssl.keystore.location=$PWD/copy.pem"
+	stop
+	rm copy.pem
+
+	openssl s_server -quiet -accept "127.0.0.1:$voter_port" -cert server.pem -Verify 1 \
+		-CAfile server.crt </dev/null >handshakes 2>&1 3>&- &
+	HOLDER=$!
+	start "${controller[@]}" --override "controller.listener.names=SSL,CONTROLLER" \
+		--override "controller.quorum.voters=1@127.0.0.1:$TLS_PORT,2@127.0.0.1:$voter_port"
+	wait_for 60 grep -q 'depth=0 CN *= *server' handshakes
+}
