@@ -324,12 +324,13 @@ struct admission *conn_quotas_admit(struct conn_quotas *q, struct listener_quota
 	struct host_address address = host_address_of(peer);
 	int64_t max = host_numbers_get(q->per_ip.now, address, q->per_ip_max);
 	int64_t rate_max = host_numbers_get(q->ip_rates.now, address, INT32_MAX);
-	char text[CONN_ADDR_TEXT_MAX], host[CONN_ADDR_TEXT_MAX];
+	char text[CONN_ADDR_TEXT_MAX], host[sizeof("controller/") + CONN_ADDR_TEXT_MAX];
 	struct admission *admission;
 	struct conn_ip *ip;
 
 	conn_addr_format(peer, text);
-	snprintf(host, sizeof(host), "/%.*s", (int)(strrchr(text, ':') - text), text);
+	snprintf(host, sizeof(host), "%s/%.*s", q->is_controllers ? "controller" : "broker",
+		 (int)(strrchr(text, ':') - text), text);
 	*wait_ms = rate_note(q, host, rate_max, 1);
 	if (*wait_ms > 0) {
 		/* It does not count as one that came. */

@@ -82,7 +82,8 @@ struct listener_quota *conn_quotas_listener(struct conn_quotas *q, const char *n
  * one that is unknown is an error; else they hold as soon as they are known. */
 MUST_USE int conn_quotas_configure(struct conn_quotas *q, const struct config *config,
 				   bool may_wait, struct err *err);
-/* Takes the quotas of addresses from the metadata, if they have changed. */
+/* Takes the quotas of addresses from the metadata, if they have changed since `before` (NULL: none
+ * were taken yet). */
 void conn_quotas_apply(struct conn_quotas *q, const struct image *before,
 		       const struct image *after);
 

@@ -131,12 +131,17 @@ static void image_apply(struct shard_call *call, struct shard *on)
 	}
 	/* A stale image's configs may be older than those of images_load_quorum_access(). The first
 	 * current ones are applied while the shard still counts as starting. */
-	if (!delivery->is_stale)
-		shard_apply_configs(shard_impl(on), on->is_image_stale ? NULL : before,
-				    delivery->image);
+	if (!delivery->is_stale) {
+		const struct image *in_use = on->is_image_stale ? NULL : before;
+		struct server *server = delivery->server;
+
+		shard_apply_configs(shard_impl(on), in_use, delivery->image);
+		if (on->control) {
+			conn_quotas_apply(&server->listener_set.quotas, in_use, delivery->image);
+			conn_quotas_apply(&server->controller_set.quotas, in_use, delivery->image);
+		}
+	}
 	shard_take_access(on, delivery);
-	if (on->control)
-		conn_quotas_apply(&delivery->server->listener_set.quotas, before, delivery->image);
 	replica_set_apply(on->replicas, before, delivery->image);
 	if (replica_set_is_opening(on->replicas))
 		shard_timer_start(on, &shard_impl(on)->tick_timer, 1);
