@@ -159,6 +159,12 @@ static int config_load_prop(struct config_loader *l, const char *file, const str
 		config_warn_unknown(l, place, prop->key);
 	} else {
 		rc = config_check_prop(def, prop->key, value, &arena, err);
+		/* Kafka ignores these silently, even a restriction such as ssl.client.auth. */
+		if (strpbrk(prop->key, "ABCDEFGHIJKLMNOPQRSTUVWXYZ"))
+			config_warn(l, arena_printf(&arena,
+						    "%s: %s is ignored: write the listener and the "
+						    "mechanism in lower case",
+						    place, prop->key));
 		if (def->flags & CONFIG_INERT)
 			out_printf(&l->inert, "%s%s", l->inert.len ? ", " : "", prop->key);
 	}

@@ -319,6 +319,11 @@ static void unknown_names(void **state)
 		strstr(warnings, "without effect in kavka: ssl.provider, remote.log.storage"));
 	assert_string_equal(config_text(c, "super.users"), "User:a");
 	config_unref(c);
+	config_unref(load(SERVER "listener.name.A.ssl.client.auth=required\n"
+				 "listener.name.b.ssl.client.auth=required\n",
+			  NULL));
+	assert_non_null(strstr(warnings, "listener.name.A.ssl.client.auth is ignored"));
+	assert_null(strstr(warnings, "listener.name.b"));
 }
 
 #define E(n, v) \
