@@ -1,5 +1,6 @@
 /* The HTTP port: /metrics for Prometheus, /healthz (the process answers), /readyz (clients are
- * served). Its own thread asks the shards one after the other. */
+ * served). Its own thread asks the shards one after the other. The port opens before the shards
+ * run, so nothing but atomics may be read until the node is ready. */
 #include "server/server_int.h"
 
 #include "base/mem.h"
@@ -23,9 +24,19 @@ struct http {
 
 /* ---- HTTP ----------------------------------------------------------------------------------- */
 
+static unsigned http_not_ready(struct out *out)
+{
+	out_text(out, "not ready\n");
+	return MHD_HTTP_SERVICE_UNAVAILABLE;
+}
+
 static unsigned http_page(struct http *h, const char *url, struct out *out)
 {
+	bool has_started = atomic_load(&h->server->is_ready);
+
 	if (strcmp(url, "/metrics") == 0) {
+		if (!has_started)
+			return http_not_ready(out);
 		if (!h->scraper)
 			h->scraper = server_scraper_new(h->server);
 		scraper_run(h->scraper, out);
@@ -36,10 +47,10 @@ static unsigned http_page(struct http *h, const char *url, struct out *out)
 		return MHD_HTTP_OK;
 	}
 	if (strcmp(url, "/readyz") == 0) {
-		bool is_ready = atomic_load(&h->server->state) == SERVER_RUNNING;
-
-		out_text(out, is_ready ? "ready\n" : "not ready\n");
-		return is_ready ? MHD_HTTP_OK : MHD_HTTP_SERVICE_UNAVAILABLE;
+		if (!has_started || atomic_load(&h->server->state) != SERVER_RUNNING)
+			return http_not_ready(out);
+		out_text(out, "ready\n");
+		return MHD_HTTP_OK;
 	}
 	out_text(out, "kavka has /metrics, /healthz and /readyz here\n");
 	return MHD_HTTP_NOT_FOUND;

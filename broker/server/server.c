@@ -460,6 +460,9 @@ static int server_start(struct server *server, const struct server_options *opti
 	if (rc == 0)
 		rc = conn_quotas_configure(&server->controller_set.quotas, server->config, true,
 					   err);
+	/* Liveness probes must be answered during recovery. */
+	if (rc == 0 && options->metrics_listen)
+		rc = http_start(&server->http, server, options->metrics_listen, err);
 	if (rc == 0)
 		rc = server_open_dirs(server, options->config_file, err);
 	if (rc == 0)
@@ -469,11 +472,9 @@ static int server_start(struct server *server, const struct server_options *opti
 	if (rc < 0 || stop_is_asked())
 		return rc;
 	shard_run(&server->shards[0], server_start_control, &begin);
-	if (begin.rc < 0)
-		return begin.rc;
-	if (stop_wait_until_ready(server) && options->metrics_listen)
-		rc = http_start(&server->http, server, options->metrics_listen, err);
-	return rc;
+	if (begin.rc == 0)
+		stop_wait_until_ready(server);
+	return begin.rc;
 }
 
 static void server_fini(struct server *server)

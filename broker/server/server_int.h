@@ -131,8 +131,8 @@ void stop_leave_signals(void);
 bool stop_is_asked(void); /* any thread */
 /* Any thread: what the main thread waits for at start has come about. */
 void stop_tell_ready(struct server *server);
-/* The main thread; false: the broker is to stop. */
-bool stop_wait_until_ready(struct server *server);
+/* The main thread. Also returns if the broker is to stop. */
+void stop_wait_until_ready(struct server *server);
 void stop_wait_until_asked(void);
 
 /* ---- shutdown.c: the ordered stop, on the main thread

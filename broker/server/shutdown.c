@@ -241,6 +241,7 @@ void server_stop(struct server *server)
 
 void server_abandon(struct server *server)
 {
+	http_stop(server->http);
 	for (unsigned i = server->broker.shard_count; i-- > 0;) {
 		struct server_shard *s = &server->shards[i];
 

@@ -67,11 +67,10 @@ void stop_tell_ready(struct server *server)
 	uv_sem_post(&wake);
 }
 
-bool stop_wait_until_ready(struct server *server)
+void stop_wait_until_ready(struct server *server)
 {
 	while (!atomic_load(&server->is_ready) && !stop_is_asked())
 		uv_sem_wait(&wake);
-	return !stop_is_asked();
 }
 
 void stop_wait_until_asked(void)

@@ -284,14 +284,36 @@ is_without()
 	curl -sf -H 'Accept-Encoding: gzip' "http://127.0.0.1:$metrics/metrics" | gunzip | grep -q '^process_start_time_seconds '
 }
 
-@test "broker --metrics: an address that cannot be had is one clear line; it stops in order" {
+@test "broker --metrics: a broker that waits for its controller is live but not ready" {
+	read -r metrics absent_port <<<"$(free_ports 2)"
+	cat >server.properties <<-EOF
+		node.id=2
+		process.roles=broker
+		controller.listener.names=CONTROLLER
+		controller.quorum.voters=1@127.0.0.1:$absent_port
+		listeners=PLAINTEXT://$BROKER
+		log.dirs=$PWD/data
+	EOF
+	run -0 kafka-storage format -c server.properties -t MkU3OEVBNTcwNTJENDM2Qg
+	"$KAVKA_BIN" broker server.properties --metrics "127.0.0.1:$metrics" >out 2>err 3>&- &
+	PID=$!
+	wait_for 20 curl -sf "http://127.0.0.1:$metrics/healthz"
+	for path in readyz metrics; do
+		run -0 curl -s -o /dev/null -w '%{http_code}' "http://127.0.0.1:$metrics/$path"
+		out 503
+	done
+	stopped TERM
+	[ "$status" -eq 0 ]
+}
+
+@test "broker --metrics: an address that cannot be had is one clear line; no data is touched" {
 	for address in "127.0.0.1:none" "$BROKER"; do
 		run --separate-stderr timeout 20 "$KAVKA_BIN" broker --listen "$BROKER" --data "$PWD/data" \
 			--metrics "$address"
 		[ "$status" -ne 0 ]
 		[ "$status" -lt 124 ]
 		[[ "${stderr_lines[-1]}" == *"--metrics $address: "* ]]
-		[ -e data/.kafka_cleanshutdown ]
+		[ ! -e data ]
 	done
 }
 
