@@ -172,8 +172,10 @@ void idempotence_restart(struct producer *p)
 
 			t->parts[i]->next_sequence = 0;
 			t->parts[i]->is_numbered = false;
-			LIST_FOREACH(&t->parts[i]->batches, b, struct pbatch, link)
+			LIST_FOREACH(&t->parts[i]->batches, b, struct pbatch, link) {
 				b->has_sequence = false;
+				b->overtaken_count = 0;
+			}
 		}
 }
 

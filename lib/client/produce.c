@@ -44,6 +44,15 @@ static struct pbatch *part_unsent(struct ppart *part)
 	return NULL;
 }
 
+/* The batches sent from the oldest unacknowledged one on: a broker recognizes a retry only among
+ * its last few. */
+static unsigned part_window(struct ppart *part)
+{
+	const struct pbatch *first = LIST_FIRST(&part->batches, struct pbatch, link);
+
+	return part->in_flight_count + (first ? first->overtaken_count : 0);
+}
+
 /* NULL: not known. */
 static const struct client_partition *part_metadata(struct producer *p, const struct ppart *part)
 {
@@ -81,7 +90,7 @@ static struct pbatch *part_ready(struct producer *p, struct ppart *part, int64_t
 	/* Brokers take any number from a producer that they do not know: if the first batch is
 	 * refused while others are on their way behind it, it would come after them. */
 	if (p->is_idempotent &&
-	    part->in_flight_count >= (part->is_numbered ? PRODUCER_IN_FLIGHT_MAX : 1))
+	    part_window(part) >= (part->is_numbered ? PRODUCER_IN_FLIGHT_MAX : 1))
 		return NULL;
 	b = part_unsent(part);
 	if (!b || (p->pid_state == PID_WAIT && !idempotence_is_open(part)))
@@ -422,7 +431,7 @@ static struct pbatch *split_half(struct pbatch *b, uint32_t first, uint32_t coun
 	struct pbatch *half = xcalloc(1, sizeof(*half));
 	struct batch_options options = b->builder.options;
 
-	options.max_bytes = b->raw_bytes + BATCH_HEADER_BYTES + 1024;
+	options.max_bytes = 0; /* no limit: half of the records may be nearly all of the bytes */
 	batch_builder_init(&half->builder, &options);
 	half->part = b->part;
 	half->begun_ms = b->begun_ms;
@@ -574,6 +583,9 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 	if (code == KERR_MESSAGE_TOO_LARGE && b->record_count == 1 && p->options.takes_any_size &&
 	    b->builder.options.codec == COMPRESSION_NONE && produce_compress(p, b) == 0)
 		return;
+	/* Refused because of an earlier batch: that does not use up one of its own retries. */
+	if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !is_first)
+		b->attempt_count--;
 	if (p->is_idempotent && produce_may_retry(p, b)) {
 		/* One before it is missing: that comes first. Else who answers led long ago and
 		 * does not know better yet, or the broker knows the producer no more. */
@@ -653,6 +665,8 @@ static void produce_answered(struct producer *p, struct pbatch *b, const struct 
 	}
 	b->part->is_retrying = b->part->in_flight_count > 0 && b->part->is_retrying;
 	b->part->is_numbered |= b->producer_id == p->producer_id;
+	for (struct list_node *at = b->link.prev; at != &b->part->batches; at = at->prev)
+		LIST_ENTRY(at, struct pbatch, link)->overtaken_count++;
 	produce_report(b, 0, NULL, r->error_code ? -1 : r->base_offset, r->log_append_time_ms);
 }
 

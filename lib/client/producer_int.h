@@ -35,6 +35,7 @@ struct pbatch {
 	int32_t leader_epoch;  /* of the last attempt */
 	unsigned attempt_count;
 	unsigned missed_count;		/* a broker missed the number below its own */
+	unsigned overtaken_count;	/* later batches that were acknowledged before it */
 	bool is_closed;			/* grows no more */
 	bool is_finished, in_flight, has_sequence;
 	bool may_be_written;		/* an attempt ended without an answer */

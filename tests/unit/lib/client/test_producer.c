@@ -309,6 +309,66 @@ static void a_batch_too_large_is_split(void **state)
 	teardown(&f);
 }
 
+static void a_batch_whose_large_records_are_adjacent_is_split(void **state)
+{
+	static const uint8_t large[1500];
+	const struct producer_record record = {
+		.topic = STR_LIT("t"), .timestamp = 1000, .value = {NULL, large, sizeof(large)}};
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, 1, "linger.ms=60000");
+	f.m.batch_bytes_max = 2 * sizeof(large);
+	for (; f.sent < 8; f.sent++)
+		assert_int_equal(producer_send_wait(f.p, &record, NULL), 0);
+	send_some(&f, 56, 0);
+	flush(&f);
+	assert_int_equal(f.m.parts[0].end_offset, 64);
+	teardown(&f);
+}
+
+/* It is refused as out of order whenever a part before it is still too large. */
+static void a_batch_behind_a_split_one_keeps_its_retries(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, 1, "batch.size=8000 linger.ms=60000 retries=1 retry.backoff.ms=0");
+	f.m.batch_bytes_max = 400;
+	send_some(&f, 1, 0);
+	flush(&f);
+	while (producer_stats(f.p)->batch_count < 3)
+		send_some(&f, 1, 0);
+	flush(&f);
+	check_log(&f, 0, f.sent);
+	teardown(&f);
+}
+
+/* The new leader must still remember the first batch when its request to the old one times out. */
+static void no_more_batches_overtake_an_unanswered_one_than_a_broker_remembers(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 2, 1, "linger.ms=0 batch.size=1 request.timeout.ms=600000");
+	f.m.parts[0].leader = 1;
+	send_some(&f, 1, 0);
+	flush(&f);
+	f.m.scripts[API_PRODUCE] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1};
+	send_some(&f, 1, 0);
+	while (f.m.scripts[API_PRODUCE].count > 0)
+		producer_poll(f.p, -1);
+	/* It was appended and replicated before the leader froze. */
+	f.m.parts[0].next_sequence++;
+	f.m.parts[0].leader = 2;
+	client_set_leader(f.c, STR_LIT("t"), 0, 2, ++f.m.parts[0].leader_epoch);
+	send_some(&f, 10, 0);
+	while (producer_stats(f.p)->in_flight_count > 1)
+		producer_poll(f.p, -1);
+	assert_int_equal(f.acked, 1 + PRODUCER_IN_FLIGHT_MAX - 1);
+	teardown(&f);
+}
+
 static void what_is_refused_for_good_is_told_and_the_rest_goes_on(void **state)
 {
 	struct fixture f;
@@ -672,6 +732,10 @@ int main(void)
 		cmocka_unit_test(the_new_leader_gets_what_the_old_one_refuses),
 		cmocka_unit_test(the_successor_of_a_leader_that_died_is_not_kept_waiting),
 		cmocka_unit_test(a_batch_too_large_is_split),
+		cmocka_unit_test(a_batch_whose_large_records_are_adjacent_is_split),
+		cmocka_unit_test(a_batch_behind_a_split_one_keeps_its_retries),
+		cmocka_unit_test(
+			no_more_batches_overtake_an_unanswered_one_than_a_broker_remembers),
 		cmocka_unit_test(what_is_refused_for_good_is_told_and_the_rest_goes_on),
 		cmocka_unit_test(what_is_not_delivered_in_time_fails),
 		cmocka_unit_test(memory_is_bounded),
