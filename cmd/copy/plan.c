@@ -389,7 +389,8 @@ static int plan_inspect_targets(struct copying *c, struct err *err)
 /* ---- Ranges ---------------------------------------------------------------------------------- */
 
 /* The source partitions in the order of the plan, at this place; NULL with `err` set. */
-static struct position *plan_place(struct copying *c, struct place place, struct err *err)
+static struct position *plan_place(struct copying *c, struct place place, bool read_committed,
+				   struct err *err)
 {
 	struct position *at = arena_array(&c->session_arena, c->left_count + 1, sizeof(*at));
 	size_t count = 0;
@@ -397,7 +398,27 @@ static struct position *plan_place(struct copying *c, struct place place, struct
 	for (size_t i = 0; i < c->plan_count; i++)
 		for (int32_t j = 0; j < c->plan[i]->part_count; j++)
 			at[count++] = (struct position){.topic = c->plan[i]->name, .partition = j};
-	return plan_offsets(c->source.client, place, true, at, count, err) < 0 ? NULL : at;
+	if (plan_offsets(c->source.client, place, read_committed, at, count, err) < 0)
+		return NULL;
+	return at;
+}
+
+/* Committed records behind an open transaction cannot be read, so the copy ends before them. */
+static void plan_note_open(const struct copying *c, const struct position *high,
+			   const struct position *end, const struct position *stable)
+{
+	size_t count = 0, first = 0;
+
+	for (size_t i = 0; i < c->left_count; i++)
+		if (end[i].offset == stable[i].offset && stable[i].offset < high[i].offset &&
+		    count++ == 0)
+			first = i;
+	if (count > 0)
+		copying_note(c,
+			     "%.*s-%d has an open transaction at offset %" PRId64
+			     "%s: the records from there on are left to the next run",
+			     STR(stable[first].topic), stable[first].partition,
+			     stable[first].offset, count > 1 ? ", as have other partitions" : "");
 }
 
 static int plan_ranges(struct copying *c, struct err *err)
@@ -407,19 +428,24 @@ static int plan_ranges(struct copying *c, struct err *err)
 	bool seeks = offset.kind != PLACE_NONE && !c->has_planned;
 	bool is_future = until.kind == PLACE_TIME && until.value > clock_wall_ms();
 	bool has_end = until.kind != PLACE_NONE && !is_future;
-	struct position *first, *start, *end = NULL, *last = NULL;
+	struct position *first, *start, *high = NULL, *end = NULL, *last = NULL;
 	bool is_wait_noted = c->has_planned;
 
 	for (size_t i = 0; i < c->plan_count; i++)
 		c->left_count += (size_t)c->plan[i]->part_count;
-	first = plan_place(c, (struct place){.kind = PLACE_BEGINNING}, err);
-	start = first && seeks ? plan_place(c, offset, err) : first;
+	first = plan_place(c, (struct place){.kind = PLACE_BEGINNING}, true, err);
+	start = first && seeks ? plan_place(c, offset, true, err) : first;
+	/* In this order, so that records appended in between do not look like a transaction. */
 	if (start)
-		last = plan_place(c, (struct place){.kind = PLACE_END}, err);
+		high = plan_place(c, (struct place){.kind = PLACE_END}, false, err);
+	if (high)
+		last = plan_place(c, (struct place){.kind = PLACE_END}, true, err);
 	if (last)
-		end = has_end && until.kind != PLACE_END ? plan_place(c, until, err) : last;
+		end = has_end && until.kind != PLACE_END ? plan_place(c, until, true, err) : last;
 	if (!end)
 		return err->code;
+	if (has_end && !c->has_planned)
+		plan_note_open(c, high, end, last);
 	c->is_until_future = is_future;
 	for (size_t i = 0; i < c->left_count; i++) {
 		struct copy_part *part = plan_part(c, first[i].topic, first[i].partition);

@@ -1,10 +1,15 @@
 /* A target is created with the partition count and the configs of its source: those that are set on
  * the topic, and inherited ones where the target cluster's default would lose or refuse records.
- * The replication factor is the target cluster's default. */
+ * The replication factor is the target cluster's default.
+ *
+ * A target of several sources gets the configs of the first, widened so that it keeps whatever any
+ * of them keeps. */
 #include "cmd/copy/copy_int.h"
 
 #include "client/admin.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #define RESOURCE_TOPIC 2
@@ -15,7 +20,7 @@
 #define CHUNK_TOPICS_MAX 200
 #define CHUNK_PARTITIONS_MAX 2000
 /* At most so many configs are set that the source does not have. */
-#define OWN_CONFIGS_MAX 3
+#define OWN_CONFIGS_MAX 4
 
 /* Prefixes of the configs that are not carried over: they depend on the source cluster's brokers or
  * storage, or would refuse or overwrite the timestamps of old records. */
@@ -90,13 +95,44 @@ static bool config_is_carried(const struct describe_configs_response_resource_re
 				   : !str_eq(preset, config->value);
 }
 
+/* Whether retention applies under this cleanup.policy; an empty one keeps everything. */
+static bool policy_deletes(struct str policy)
+{
+	return policy.len > 0 && memmem(policy.data, policy.len, "delete", strlen("delete"));
+}
+
+/* A negative limit means none. */
+static int64_t config_limit(struct str value)
+{
+	char text[24];
+	int64_t number;
+
+	snprintf(text, sizeof(text), "%.*s", STR(value));
+	number = strtoll(text, NULL, 10);
+	return number < 0 ? INT64_MAX : number;
+}
+
+/* Of a vital config: whether `a` keeps or accepts more than `b`. */
+static bool config_is_wider(struct str name, struct str a, struct str b)
+{
+	if (str_is(name, "cleanup.policy"))
+		return !policy_deletes(a);
+	return config_limit(a) > config_limit(b);
+}
+
 /* `blank`: what the target cluster gives a topic without configs. */
-static int target_configure(struct copying *c, struct create_topics_request_creatable_topic *topic,
+static int target_configure(struct copying *c, const struct copy_target *target,
+			    struct create_topics_request_creatable_topic *topic,
 			    const struct describe_configs_response_result *source,
 			    const struct create_topics_response_creatable_topic_result *blank,
 			    struct arena *arena, struct err *err)
 {
 	bool keeps_all = source->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
+	/* A compacted topic would refuse what a command prints without a key, and the keys of one
+	 * source would replace those of another. */
+	bool may_compact = !keeps_all && !c->options.pipe && !target->is_shared;
+	struct str preset_policy = config_default(blank, STR_LIT("cleanup.policy"));
+	bool limits_bytes = false;
 
 	if (keeps_all)
 		copying_note(c,
@@ -112,16 +148,24 @@ static int target_configure(struct copying *c, struct create_topics_request_crea
 		const struct describe_configs_response_resource_result *config =
 			&source->configs[i];
 
-		/* A compacted topic would refuse what a command prints without a key. */
-		if (c->options.pipe && str_is(config->name, "cleanup.policy"))
-			keeps_all = str_is(config->value, "compact");
+		if (!may_compact && str_is(config->name, "cleanup.policy"))
+			keeps_all = !policy_deletes(config->value);
 		else if (config_is_carried(config, blank))
 			config_set(topic, config->name, config->value);
+		if (str_is(config->name, "retention.bytes"))
+			limits_bytes = !str_is(config->value, "-1");
 	}
-	if (keeps_all) {
+	if (!may_compact && preset_policy.len > 0 && !str_is(preset_policy, "delete"))
+		config_set(topic, STR_LIT("cleanup.policy"), STR_LIT("delete"));
+	if (keeps_all)
 		config_set(topic, STR_LIT("retention.ms"), STR_LIT("-1"));
+	if (keeps_all || (limits_bytes && target->is_shared))
 		config_set(topic, STR_LIT("retention.bytes"), STR_LIT("-1"));
-	}
+	else if (limits_bytes)
+		copying_note(c,
+			     "%.*s gets the retention.bytes of %.*s, but not its compression: it "
+			     "may keep fewer records",
+			     STR(topic->name), STR(source->resource_name));
 	if (str_is(config_default(blank, STR_LIT("message.timestamp.type")), "LogAppendTime"))
 		config_set(topic, STR_LIT("message.timestamp.type"), STR_LIT("CreateTime"));
 	return 0;
@@ -142,6 +186,55 @@ static int targets_describe_sources(struct copying *c, struct copy_topic *const 
 	}
 	return client_call(c->source.client, TO_ANY, API_DESCRIBE_CONFIGS, r, arena, (void **)out,
 			   NULL, err);
+}
+
+/* Takes the vital configs of `other` where they are wider, or its error. */
+static void source_widen(struct describe_configs_response_result *source,
+			 const struct describe_configs_response_result *other, struct arena *arena)
+{
+	if (other->error_code && !source->error_code)
+		*source = (struct describe_configs_response_result){
+			.error_code = other->error_code,
+			.error_message = str_dup(arena, other->error_message),
+			.resource_name = str_dup(arena, other->resource_name),
+		};
+	for (int32_t i = 0; i < other->configs_count; i++) {
+		const struct describe_configs_response_resource_result *theirs = &other->configs[i];
+
+		if (!config_is_among(theirs->name, vital_configs) || str_is_null(theirs->value))
+			continue;
+		for (int32_t j = 0; j < source->configs_count; j++) {
+			struct describe_configs_response_resource_result *ours =
+				&source->configs[j];
+
+			if (!str_eq(ours->name, theirs->name) || str_is_null(ours->value) ||
+			    !config_is_wider(ours->name, theirs->value, ours->value))
+				continue;
+			ours->value = str_dup(arena, theirs->value);
+			ours->config_source = theirs->config_source;
+		}
+	}
+}
+
+/* For a shared target, which is that of all topics of the plan. */
+static int targets_widen(struct copying *c, struct describe_configs_response_result *source,
+			 struct arena *arena, struct err *err)
+{
+	struct arena scratch;
+	int rc = 0;
+
+	arena_init(&scratch);
+	for (size_t first = 1; rc == 0 && first < c->plan_count; first += CHUNK_TOPICS_MAX) {
+		size_t count = MIN(c->plan_count - first, (size_t)CHUNK_TOPICS_MAX);
+		struct describe_configs_response *others;
+
+		rc = targets_describe_sources(c, c->plan + first, count, &scratch, &others, err);
+		for (int32_t i = 0; rc == 0 && i < others->results_count; i++)
+			source_widen(source, &others->results[i], arena);
+		arena_reset(&scratch);
+	}
+	arena_fini(&scratch);
+	return rc;
 }
 
 /* Has the target cluster validate a topic without configs, which reveals its defaults. */
@@ -215,7 +308,11 @@ static int targets_create_chunk(struct copying *c, struct copy_topic *const *top
 		r->topics[i].name = topics[i]->target->name;
 		r->topics[i].num_partitions = topics[i]->part_count;
 		r->topics[i].replication_factor = -1;
-		rc = target_configure(c, &r->topics[i], &sources->results[j], &blank, arena, err);
+		if (topics[i]->target->is_shared)
+			rc = targets_widen(c, &sources->results[j], arena, err);
+		if (rc == 0)
+			rc = target_configure(c, topics[i]->target, &r->topics[i],
+					      &sources->results[j], &blank, arena, err);
 	}
 	if (rc == 0)
 		rc = client_call(c->target.client, TO_CONTROLLER, API_CREATE_TOPICS, r, arena,

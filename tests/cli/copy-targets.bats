@@ -342,3 +342,36 @@ grow()
 	run -0 --separate-stderr k copy "$T" "$T-to" --pipe tac
 	err_has "Records piped to the command: 200, written to the target: 200"
 }
+
+@test "copy: a target of several sources keeps what any of them keeps" {
+	k topics create "$T-a" -p 1 --config retention.ms=60000 --config retention.bytes=1000000
+	k topics create "$T-b" -p 1 --config retention.ms=9000000000 --config retention.bytes=2000000 \
+		--config max.message.bytes=2000000
+	k topics create "$T-c" -p 1 --config cleanup.policy=compact
+	k topics create "$T-d" -p 1
+	k copy "$T-[ab]" "$T-long"
+	[ "$(configs "$T-long")" = "max.message.bytes=2000000 retention.bytes=-1 retention.ms=9000000000" ]
+	for sources in ac cd; do
+		k copy "$T-[$sources]" "$T-$sources"
+		[ "$(configs "$T-$sources")" = "retention.bytes=-1 retention.ms=-1" ]
+	done
+	run -0 --separate-stderr k copy "$T-a" "$T-one"
+	err_has "gets the retention.bytes of $T-a, but not its compression"
+}
+
+@test "copy: it reports that an open transaction makes it end early" {
+	echo 1 | put "$T"
+	mkfifo input
+	"$KAVKA_BIN" producer -b "$BROKER" "$T" --transactional-id "$T" --sync -v <input >sent 3>&- &
+	pid=$!
+	exec 5>input
+	echo 2 >&5
+	wait_for 30 test -s sent
+	echo 3 | put "$T"
+	run -0 --separate-stderr k copy "$T" "$T-to"
+	err_has "$T-0 has an open transaction at offset 1"
+	err_has "Copied 1 record"
+	exec 5>&-
+	wait "$pid"
+	pid=
+}
