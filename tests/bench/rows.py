@@ -149,8 +149,8 @@ class Bench:
             name: [count / 1e6] for name, count in instructions.items() if count}, "million")
 
     def latency(self):
-        """Records of 100 B on an open schedule, one a request, acks=1: until the producer has its
-        answer, and until a consumer has the record."""
+        """One record of 100 B per request at a fixed rate (open loop), acks=1: latency to the
+        acknowledgement, and end to end to a consumer."""
         for rate in (100, 1000, 5000):
             results = self.rounds(lambda broker, topic, rate=rate: self.program(
                 "latency", broker, topic, rate, 3, 100))
@@ -407,9 +407,9 @@ class Bench:
                 self.latencies(results, name, ("p50", "p99"))
 
     def failover(self):
-        """kill -9 of a partition's leader, one of three nodes with sessions of 4 s: until a client
-        that writes all the time, acks=all, has the next acknowledgement. librdkafka first waits out
-        its retry.backoff.ms of 100."""
+        """Time from kill -9 of a partition leader to the next acknowledgement of a continuous
+        acks=all producer, on three nodes with 4 s sessions. librdkafka first waits for its
+        retry.backoff.ms of 100."""
         def measure(c, topic, client, is_active):
             """The clients are those of the chaos test: tests/chaos/history.h."""
             active = c.leader().id
@@ -435,7 +435,7 @@ class Bench:
         with self.three_nodes("failover") as clusters:
             for client, name in ("chaos_own", "kavka's client"), ("chaos_rdkafka", "librdkafka"):
                 for is_active, who in (False, "of a broker"), (True, "of the active controller"):
-                    self.figures.add(f"{name}, end {who}", self.rounds(
+                    self.figures.add(f"{name}, loss {who}", self.rounds(
                         lambda c, topic, client=client, is_active=is_active: measure(
                             c, topic, client, is_active), clusters), "ms")
 
