@@ -1,4 +1,4 @@
-# tests/unit mirrors the tree: tests/unit/lib/base/test_map.c is one cmocka program, linked with the
+# tests/unit mirrors the tree: tests/unit/lib/base/test_env.c is one cmocka program, linked with the
 # library of its folder. tests/wire has programs of its own with the golden vectors.
 pkg_check_modules(cmocka REQUIRED IMPORTED_TARGET cmocka)
 pkg_check_modules(openssl REQUIRED IMPORTED_TARGET openssl)

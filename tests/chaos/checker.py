@@ -5,7 +5,7 @@
 
 DIR has ROLE-NUMBER.history of each client (history.h says what stands there), and `faults`, what
 was done when. Prints `ok NAME` or `not ok NAME: the first evidence` for each anomaly that is looked
-for, figures behind `#`, and `N passed, M failed`. README.md has the table of anomalies.
+for, figures behind `#`, and `N passed, M failed`. docs/testing/chaos.md lists the anomalies.
 """
 
 import glob

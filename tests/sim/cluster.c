@@ -1,5 +1,5 @@
 /* Simulated clusters: whole brokers and controllers, with clients that write, read and change
- * things. See README.md.
+ * things. See docs/testing/simulator.md.
  *
  * What must hold after every step: an epoch of a partition has one leader, whose high watermark
  * never goes back; a reader is given every record once and in order; nobody is told two things of

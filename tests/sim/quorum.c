@@ -1,5 +1,5 @@
 /* Simulated metadata quorums: the Raft core of several nodes, with its log and snapshots, on model
- * disks and a bad network. See README.md.
+ * disks and a bad network. See docs/testing/simulator.md.
  *
  * What must hold after every step: an epoch has one leader; what one node calls agreed is the same
  * on all nodes, for ever; a node's high watermark never goes back while it runs. In the end, when

@@ -1,5 +1,5 @@
 /* If this fails, kavka and other implementations of the protocol no longer understand each other.
- * The vectors come from Apache's classes and from a Go client (tests/wire/README.md). */
+ * The vectors come from Apache's classes and from a Go client (docs/testing.md). */
 #include "base/limits.h"
 #include "base/mem.h"
 #include "wire/api.h"

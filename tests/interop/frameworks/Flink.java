@@ -1,4 +1,4 @@
-// Flink's sink that writes exactly once (tests/interop/README.md):
+// Flink's sink that writes exactly once (docs/testing/interop.md):
 //
 //	Flink BOOTSTRAP COUNT OUT COMMAND
 //

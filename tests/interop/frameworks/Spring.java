@@ -1,4 +1,4 @@
-// Spring's transactions with Kafka (tests/interop/README.md):
+// Spring's transactions with Kafka (docs/testing/interop.md):
 //
 //	Spring BOOTSTRAP COUNT OUT COMMAND
 //

@@ -1,5 +1,5 @@
 // Two processes of a Kafka Streams application that counts words, with group.protocol=streams
-// (tests/interop/README.md).
+// (docs/testing/interop.md).
 
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-// Counts words with Kafka Streams, exactly once (tests/interop/README.md):
+// Counts words with Kafka Streams, exactly once (docs/testing/interop.md):
 //
 //	WordCount BOOTSTRAP ID IN OUT
 //

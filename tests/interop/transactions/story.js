@@ -1,4 +1,4 @@
-// The story of the transactions (tests/interop/README.md) with kafkajs.
+// The story of the transactions (docs/testing/interop.md) with kafkajs.
 
 const { Kafka, logLevel } = require('kafkajs');
 
