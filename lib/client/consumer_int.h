@@ -54,6 +54,7 @@ struct kpart {
 	const struct offset_call *asked_in;	/* NULL: in none that is under way */
 	size_t asked_index;		/* in its parts */
 	unsigned seek_count;		/* answers asked for before a seek are dropped */
+	struct fetcher *asked_of;	/* whose Fetch response counts; NULL: nobody's */
 	unsigned asked_seek_count;
 	unsigned fail_count;
 	int64_t not_before_ms;		/* backoff */
@@ -64,7 +65,7 @@ struct kpart {
 	int64_t session_offset;
 	int32_t session_epoch;
 	struct uuid session_topic_id;
-	bool is_wanted, is_asked;
+	bool is_wanted;
 };
 
 /* Share groups: what binds a broker to keep records for us. */
@@ -113,6 +114,7 @@ struct fetcher {
 	struct arena arena;
 	bool in_flight;
 	bool has_session_api;
+	bool is_session_stale;		/* has a partition that is gone or fetched elsewhere */
 	int32_t session_id, session_epoch;
 	unsigned fail_count;
 	int64_t not_before_ms;

@@ -59,10 +59,10 @@ static void session_end(struct fetcher *f, int32_t id)
 
 void fetch_part_gone(struct consumer *k, struct kpart *part)
 {
-	/* The broker still has it in the session; simplest is another session. Not in a share
-	 * group: what we acquired ends with it. */
+	/* The broker still has it in the session, so the next request opens another one. Not in a
+	 * share group: what we acquired ends with it. */
 	if (part->session && !k->options.is_share)
-		session_end(part->session, part->session->session_id);
+		part->session->is_session_stale = true;
 }
 
 /* ---- Which partitions ------------------------------------------------------------------------ */
@@ -202,6 +202,8 @@ static void request_add_part(struct fetcher *f, struct fetch_request *req, struc
 	p->fetch_offset = part->fetch_offset;
 	p->last_fetched_epoch = -1;
 	p->partition_max_bytes = f->consumer->partition_bytes;
+	if (part->session != f)
+		fetch_part_gone(f->consumer, part);
 	part->session_offset = part->fetch_offset;
 	part->session_epoch = p->current_leader_epoch;
 	part->session_topic_id = id;
@@ -241,6 +243,9 @@ static void fetch_prepare(struct call *call, int16_t version)
 	struct request_room room;
 
 	arena_reset(&f->arena);
+	if (f->is_session_stale)
+		session_end(f, f->session_id);
+	f->is_session_stale = false;
 	f->has_session_api = version >= 7;
 	req = WIRE_NEW(&f->arena, fetch_request);
 	req->max_wait_ms = k->max_wait_ms;
@@ -262,13 +267,14 @@ static void fetch_prepare(struct call *call, int16_t version)
 		bool wanted = part_is_fetchable(k, part, now, &wake_ms) &&
 			      node_of_part(k, part, now) == f->node_id;
 
-		part->is_asked = part->is_asked && part->session != f;
+		if (part->asked_of == f)
+			part->asked_of = NULL;
 		if (!wanted) {
 			if (part->session == f && f->session_epoch > 0)
 				request_forget(req, part, version, &room);
 			continue;
 		}
-		part->is_asked = true;
+		part->asked_of = f;
 		part->asked_seek_count = part->seek_count;
 		/* A session remembers what did not change. */
 		if (part->session == f && f->session_epoch > 0 &&
@@ -393,34 +399,35 @@ void fetch_part_failed(struct consumer *k, struct kpart *part, int code, int32_t
 	part_backoff(k, part);
 }
 
-static void part_error(struct consumer *k, struct kpart *part,
+static void part_error(struct consumer *k, struct kpart *part, int32_t node_id,
 		       const struct fetch_response_partition_data *d)
 {
-	bool was_follower = part->preferred_node >= 0;
-
 	part->preferred_node = -1;
 	if (d->error_code != KERR_OFFSET_OUT_OF_RANGE)
 		fetch_part_failed(k, part, d->error_code, d->current_leader.leader_id,
 				  d->current_leader.leader_epoch);
 	/* What waits to be handed out is in range; look again behind it. A follower may be behind
 	 * the leader: only the leader knows what is out of range. */
-	else if (part->fetched_count == 0 && !was_follower)
+	else if (part->fetched_count == 0 &&
+		 node_id == node_of_part(k, part, client_now(k->client)))
 		position_reset(k, part);
 }
 
 static void part_answered(struct consumer *k, struct kpart *part, const struct call *call,
 			  const struct fetch_response_partition_data *d)
 {
-	/* Asked before a seek, or not asked at all. */
-	if (!part->is_asked || part->asked_seek_count != part->seek_count ||
+	const struct fetcher *f = call->owner;
+
+	/* Asked of another broker since, asked before a seek, or not asked at all. */
+	if (part->asked_of != f || part->asked_seek_count != part->seek_count ||
 	    part->state != PART_READY)
 		return;
-	part->is_asked = false;
+	part->asked_of = NULL;
 	/* The leader changed meanwhile: whose records these are is not certain. */
 	if (part->is_checking || epoch_is_open(part))
 		return;
 	if (d->error_code) {
-		part_error(k, part, d);
+		part_error(k, part, f->node_id, d);
 		return;
 	}
 	if (d->preferred_read_replica >= 0) {

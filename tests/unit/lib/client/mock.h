@@ -33,6 +33,8 @@ struct mock_node {
 	uint16_t port;
 	uv_poll_t poll;
 	struct list_node conns;
+	struct frame_out *held; /* a response that waits for mock_release() */
+	struct mock_conn *held_conn;
 };
 
 struct mock_partition {
@@ -46,7 +48,7 @@ struct mock_partition {
 };
 
 /* What goes wrong the next `count` times an API is asked. */
-enum mock_wrong { MOCK_FINE, MOCK_ERROR, MOCK_CLOSE, MOCK_CLOSE_AFTER, MOCK_SILENT };
+enum mock_wrong { MOCK_FINE, MOCK_ERROR, MOCK_CLOSE, MOCK_CLOSE_AFTER, MOCK_SILENT, MOCK_HOLD };
 struct mock_script {
 	enum mock_wrong wrong;
 	int code;
@@ -107,8 +109,8 @@ static void mock_sent(struct frame_out *f, int rc)
 	free(f);
 }
 
-static void mock_answer(struct mock_conn *mc, const struct api *api, int16_t version,
-			int32_t correlation_id, const void *body)
+static struct frame_out *mock_encode(const struct api *api, int16_t version, int32_t correlation_id,
+				     const void *body)
 {
 	struct frame_out *f = xcalloc(1, sizeof(*f));
 	struct out out;
@@ -122,7 +124,13 @@ static void mock_answer(struct mock_conn *mc, const struct api *api, int16_t ver
 	f->pieces[0].bytes = slice_copy(out.data, out.len);
 	f->sent = mock_sent;
 	out_fini(&out);
-	conn_send(&mc->conn, f);
+	return f;
+}
+
+static inline void mock_release(struct mock_node *node)
+{
+	conn_send(&node->held_conn->conn, node->held);
+	node->held = NULL;
 }
 
 static int16_t mock_max(struct mock *m, const struct api *api)
@@ -771,10 +779,14 @@ static void mock_frame(struct conn *c, struct slice frame)
 				   wrong == MOCK_ERROR ? s->code : 0);
 		if (api->key == API_API_VERSIONS && version > mock_max(m, api))
 			version = 0;
-		if (wrong == MOCK_CLOSE_AFTER)
+		if (wrong == MOCK_CLOSE_AFTER) {
 			conn_close(c);
-		else
-			mock_answer(mc, api, version, header.correlation_id, answer);
+		} else if (wrong == MOCK_HOLD) {
+			mc->node->held = mock_encode(api, version, header.correlation_id, answer);
+			mc->node->held_conn = mc;
+		} else {
+			conn_send(c, mock_encode(api, version, header.correlation_id, answer));
+		}
 	}
 	arena_fini(&a);
 	slice_unref(&frame);

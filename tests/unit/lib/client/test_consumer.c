@@ -437,6 +437,70 @@ static void a_moved_leader_and_a_lost_connection_are_followed(void **state)
 	teardown(&f);
 }
 
+/* Polls until the node holds back its response to a Fetch. */
+static void hold_fetch(struct fixture *f, int32_t node_id)
+{
+	int64_t end_ms = clock_mono_ms() + WAIT_MS;
+	struct consumer_batch b;
+
+	f->m.scripts[API_FETCH] =
+		(struct mock_script){.wrong = MOCK_HOLD, .count = 1, .node = node_id};
+	while (!f->m.nodes[node_id - 1].held) {
+		assert_true(clock_mono_ms() < end_ms);
+		assert_int_equal(consumer_poll(f->k, 1, &b, NULL), 0);
+	}
+}
+
+/* The client hears of it while its request to the former leader is under way. */
+static void move_to_node_2(struct fixture *f)
+{
+	f->m.parts[0].leader = 2;
+	f->m.parts[0].leader_epoch = 1;
+	client_set_leader(f->c, STR_LIT("t"), 0, 2, 1);
+}
+
+static void a_late_response_of_the_former_leader_skips_nothing(void **state)
+{
+	struct consumer_batch b;
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "");
+	for (int i = 0; i < 10; i++)
+		put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+	assign(&f, 0, 50);
+	hold_fetch(&f, 1);
+	move_to_node_2(&f);
+	assert_int_equal(consumer_seek(f.k, STR_LIT("t"), 0, 10), 0);
+	hold_fetch(&f, 2);
+	mock_release(&f.m.nodes[0]);
+	assert_int_equal(consumer_poll(f.k, 20, &b, NULL), 0);
+	mock_release(&f.m.nodes[1]);
+	assert_int_equal(read_some(&f, 10, 100, false), 100);
+	teardown(&f);
+}
+
+static void a_moved_partition_leaves_the_former_session(void **state)
+{
+	struct position p[2] = {{.topic = STR_LIT("t")}, {.topic = STR_LIT("t"), .partition = 1}};
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 2, "");
+	f.m.parts[1].leader = 1;
+	assert_int_equal(consumer_assign(f.k, p, 2, NULL), 0);
+	hold_fetch(&f, 1);
+	move_to_node_2(&f);
+	hold_fetch(&f, 2);
+	mock_release(&f.m.nodes[0]);
+	hold_fetch(&f, 1);
+	assert_int_equal(f.m.sessions[1][0], -1);
+	assert_int_equal(f.m.sessions[1][1], 0);
+	mock_release(&f.m.nodes[0]);
+	mock_release(&f.m.nodes[1]);
+	teardown(&f);
+}
+
 static void subscribe(struct fixture *f)
 {
 	struct str topic = STR_LIT("t");
@@ -1021,6 +1085,8 @@ int main(void)
 		cmocka_unit_test(an_offset_out_of_range_is_reset_as_configured),
 		cmocka_unit_test(a_follower_that_is_behind_or_gone_leads_back_to_the_leader),
 		cmocka_unit_test(a_moved_leader_and_a_lost_connection_are_followed),
+		cmocka_unit_test(a_late_response_of_the_former_leader_skips_nothing),
+		cmocka_unit_test(a_moved_partition_leaves_the_former_session),
 		cmocka_unit_test(records_that_a_new_leader_lacks_are_read_anew),
 		cmocka_unit_test(records_that_were_cut_off_are_told_where_no_reset_is_wanted),
 		cmocka_unit_test(a_batch_that_the_broker_finds_corrupt_is_told),
