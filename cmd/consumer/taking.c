@@ -272,13 +272,8 @@ static int taking_grow(struct consuming *k, struct err *err)
 	rc = taking_list(k, 0, &parts, &count, err);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < count; i++) {
-		int64_t now = consumer_position(k->consumer, parts[i].topic, parts[i].partition);
-
-		parts[i].offset = i >= old_count       ? OFFSET_BEGINNING
-				  : now != OFFSET_NONE ? now
-						       : OFFSET_COMMITTED;
-	}
+	for (size_t i = 0; i < count; i++)
+		parts[i].offset = i < old_count ? OFFSET_NONE : OFFSET_BEGINNING;
 	rc = consumer_assign(k->consumer, parts, count, err);
 	if (rc == 0)
 		taking_tell(k, "reading also", parts + old_count, count - old_count);
@@ -326,6 +321,11 @@ int taking_begin(struct consuming *k, struct err *err)
 		k->range.missing = taking_missing;
 		k->range.too_short = taking_too_short;
 		k->range.ctx = k;
+		if (!args->is_share && !k->tail)
+			k->range.resume =
+				client_config_bool(k->connection.config, CC_ENABLE_AUTO_COMMIT)
+					? RESUME_COMMITTED
+					: RESUME_REMEMBERED;
 	}
 	k->watcher.metadata_changed = taking_changed;
 	client_watch(k->connection.client, &k->watcher);
@@ -360,7 +360,7 @@ void taking_assigned(void *ctx, const struct position *parts, size_t count)
 	struct consuming *k = ctx;
 
 	taking_tell(k, "the group gives us", parts, count);
-	range_assigned(&k->range, k->consumer, parts, count);
+	range_assigned(&k->range, k->connection.client, k->consumer, parts, count);
 }
 
 void taking_revoked(void *ctx, const struct position *parts, size_t count)

@@ -450,7 +450,8 @@ int consumer_assign(struct consumer *k, const struct position *positions, size_t
 		if (!part)
 			part = consumer_part_add(k, positions[i].topic, positions[i].partition);
 		part->is_kept = true;
-		consumer_part_seek(k, part, positions[i].offset);
+		if (positions[i].offset != OFFSET_NONE)
+			consumer_part_seek(k, part, positions[i].offset);
 	}
 	LIST_FOREACH(&k->part_list, part, struct kpart, link)
 		if (!part->is_kept)

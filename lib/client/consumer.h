@@ -142,7 +142,7 @@ MUST_USE int consumer_subscribe_pattern(struct consumer *k, const char *pattern,
  * the names are borrowed until the loop runs. */
 MUST_USE int consumer_find_topics(struct consumer *k, const char *pattern, struct str **topics,
 				  size_t *count, struct err *err);
-/* By hand; start where `offset` says. */
+/* By hand; start where `offset` says. With OFFSET_NONE a partition goes on as it is. */
 MUST_USE int consumer_assign(struct consumer *k, const struct position *positions, size_t count,
 			     struct err *err);
 

@@ -10,6 +10,14 @@
 /* Each further window of --tail is so many times as large as the last. */
 #define TAIL_GROWTH 4
 
+/* A partition that a group has assigned during this run. */
+struct range_visit {
+	struct partition_key key;
+	bool is_waiting;      /* for range_begin() */
+	int64_t position;     /* when it was last revoked; OFFSET_NONE */
+	struct uuid topic_id; /* that the position belongs to */
+};
+
 void range_init(struct range *r, struct place from, struct place until, int64_t stop_ms,
 		bool read_committed)
 {
@@ -17,6 +25,7 @@ void range_init(struct range *r, struct place from, struct place until, int64_t 
 		.from = from, .until = until, .read_committed = read_committed, .end_ms = stop_ms};
 	map_init(&r->parts);
 	map_init(&r->revoked);
+	map_init(&r->visits);
 	list_init(&r->open);
 	if (until.kind == PLACE_TIME)
 		r->end_ms = until.value;
@@ -38,8 +47,14 @@ static void range_part_free(struct map *map, struct range_part *part)
 
 void range_fini(struct range *r)
 {
+	struct range_visit *visit;
 	struct range_part *part;
 
+	MAP_FOREACH (&r->visits, visit, struct range_visit, key.node) {
+		partition_key_remove(&r->visits, &visit->key);
+		free(visit);
+	}
+	map_fini(&r->visits);
 	MAP_FOREACH (&r->parts, part, struct range_part, key.node)
 		range_part_free(&r->parts, part);
 	MAP_FOREACH (&r->revoked, part, struct range_part, key.node)
@@ -96,6 +111,42 @@ static void range_remember(struct range *r, const struct client *client, const s
 	part->end_offset = end_offset;
 	part->had_end = had_end;
 	part->is_done = part->is_paused = false;
+}
+
+/* ---- Rebalances --------------------------------------------------------------------------- */
+
+static struct range_visit *range_visit(struct range *r, const struct position *p)
+{
+	struct partition_key *key = partition_key_get(&r->visits, p->topic, p->partition);
+	struct range_visit *visit;
+
+	if (key)
+		return CONTAINER_OF(key, struct range_visit, key);
+	visit = xcalloc(1, sizeof(*visit));
+	visit->position = OFFSET_NONE;
+	partition_key_put(&r->visits, &visit->key, p->topic, p->partition);
+	return visit;
+}
+
+/* Where this run stopped reading the partition; OFFSET_NONE if it has not read it. */
+static int64_t range_left_at(struct range *r, const struct client *client, const struct position *p)
+{
+	const struct range_visit *visit = range_visit(r, p);
+
+	return uuid_eq(visit->topic_id, range_topic_id(client, p->topic)) ? visit->position
+									  : OFFSET_NONE;
+}
+
+/* Whether `from` no longer applies. The end moves on, so a place relative to it would skip what
+ * the previous owner has left unread. */
+static bool range_resumes(struct range *r, const struct client *client, const struct position *p)
+{
+	if (r->resume == RESUME_NEVER || !r->has_begun)
+		return false;
+	if (r->resume == RESUME_COMMITTED &&
+	    (r->from.kind == PLACE_END || r->from.kind == PLACE_BEFORE_END))
+		return true;
+	return range_left_at(r, client, p) != OFFSET_NONE;
 }
 
 /* ---- Asking ------------------------------------------------------------------------------- */
@@ -197,7 +248,9 @@ int range_resolve(struct range *r, struct client *client, struct position *parts
 		int64_t end = -1;
 
 		parts[i].offset = range_offset(&r->from, &b, i);
-		if (range_checks_start(r))
+		if (range_resumes(r, client, &parts[i]))
+			parts[i].offset = OFFSET_COMMITTED;
+		else if (range_checks_start(r))
 			range_check(r, &parts[i], b.first[i].offset, b.end[i].offset);
 		parts[i].leader_epoch = -1;
 		if (r->until.kind == PLACE_TIME || r->until.kind == PLACE_NONE)
@@ -222,11 +275,18 @@ int range_resolve(struct range *r, struct client *client, struct position *parts
 
 /* ---- On the way --------------------------------------------------------------------------- */
 
-void range_assigned(struct range *r, struct consumer *k, const struct position *parts, size_t count)
+void range_assigned(struct range *r, struct client *client, struct consumer *k,
+		    const struct position *parts, size_t count)
 {
-	for (size_t i = 0; range_is_asking(r) && i < count; i++) {
+	for (size_t i = 0; i < count; i++) {
+		int64_t left_at = range_left_at(r, client, &parts[i]);
 		struct position *p;
 
+		if (r->resume == RESUME_REMEMBERED && left_at != OFFSET_NONE)
+			(void)!consumer_seek(k, parts[i].topic, parts[i].partition, left_at);
+		if (!range_is_asking(r))
+			continue;
+		range_visit(r, &parts[i])->is_waiting = true;
 		r->fresh = grow_array(r->fresh, r->fresh_count, &r->fresh_cap, sizeof(*r->fresh));
 		p = &r->fresh[r->fresh_count++];
 		*p = parts[i];
@@ -257,8 +317,6 @@ static int range_begin(struct range *r, struct client *client, struct consumer *
 	size_t count = r->fresh_count;
 	int rc;
 
-	if (count == 0)
-		return 0;
 	/* A rebalance may come while we ask: it fills another list. */
 	r->fresh = NULL;
 	r->fresh_count = r->fresh_cap = 0;
@@ -266,6 +324,7 @@ static int range_begin(struct range *r, struct client *client, struct consumer *
 	for (size_t i = 0; i < count; i++) {
 		const struct position *p = &parts[i];
 
+		range_visit(r, p)->is_waiting = false;
 		if (rc == 0 && p->offset != OFFSET_COMMITTED &&
 		    consumer_seek(k, p->topic, p->partition, p->offset) < 0)
 			range_forget(r, p->topic, p->partition);
@@ -273,6 +332,7 @@ static int range_begin(struct range *r, struct client *client, struct consumer *
 			range_forget(r, p->topic, p->partition);
 	}
 	fresh_drop(parts, count);
+	r->has_begun = true;
 	return rc;
 }
 
@@ -319,7 +379,13 @@ void range_revoked(struct range *r, struct client *client, struct consumer *k,
 		   const struct position *p)
 {
 	struct range_part *part = range_part(r, p->topic, p->partition);
+	struct range_visit *visit = range_visit(r, p);
+	int64_t position = consumer_position(k, p->topic, p->partition);
 
+	if (!visit->is_waiting && position != OFFSET_NONE) {
+		visit->position = position;
+		visit->topic_id = range_topic_id(client, p->topic);
+	}
 	if (!part)
 		return;
 	if (part_ends(r, client, k, part, clock_wall_ms())) {
@@ -356,12 +422,16 @@ static void range_widen(struct range *r, struct consumer *k)
 
 int range_step(struct range *r, struct client *client, struct consumer *k, struct err *err)
 {
-	int rc = range_begin(r, client, k, err);
-	int64_t now_ms = clock_wall_ms();
 	struct range_part *part;
+	int64_t now_ms;
+	int rc;
 
-	if (rc < 0)
-		return rc;
+	while (r->fresh_count > 0) {
+		rc = range_begin(r, client, k, err);
+		if (rc < 0)
+			return rc;
+	}
+	now_ms = clock_wall_ms();
 	/* One that has not ended decides the result, so the rest need not be looked at. */
 	LIST_FOREACH (&r->open, part, struct range_part, link) {
 		if (!part_ends(r, client, k, part, now_ms))

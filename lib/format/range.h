@@ -21,6 +21,13 @@ struct range_part {
 	int64_t found_count;  /* records in all windows so far; counted by the caller */
 };
 
+/* Where a partition goes on when a group assigns it again. */
+enum range_resume {
+	RESUME_NEVER,      /* at `from`, as the first time */
+	RESUME_COMMITTED,  /* at the group's offset */
+	RESUME_REMEMBERED, /* where it was revoked, since nothing is committed */
+};
+
 struct range {
 	struct place from, until; /* PLACE_NONE: not said */
 	bool read_committed;
@@ -28,6 +35,8 @@ struct range {
 	/* from.value counts records, not offsets: earlier windows of a partition are read until it
 	 * has yielded so many. */
 	bool is_tail;
+	enum range_resume resume;
+	bool has_begun; /* with a group's first assignment */
 	int64_t end_ms; /* records of this time and later are not shown; -1 */
 	/* Told of an offset in `from` that is not there, which is then moved to where records are;
 	 * NULL: left as it is. */
@@ -39,6 +48,7 @@ struct range {
 	struct map parts;      /* struct range_part */
 	struct list_node open; /* those not known to have ended, the most recently used first */
 	struct map revoked;    /* struct range_part: revoked before they had ended */
+	struct map visits;     /* struct range_visit: all that a group has assigned */
 	struct position *fresh; /* assigned by a group, and not asked for yet; topics are owned */
 	size_t fresh_count, fresh_cap;
 };
@@ -59,8 +69,8 @@ static inline bool range_has_end(const struct range *r)
 }
 
 /* Fills in where to begin in each of the partitions, as consumer_assign() and consumer_seek() take
- * it (OFFSET_COMMITTED if nothing was said), and remembers where each ends. Waits for the brokers.
- * 0, E_KAFKA for what a broker refused, or an error of a call. */
+ * it (OFFSET_COMMITTED if nothing was said, or it is resumed), and remembers where each ends.
+ * Waits for the brokers. 0, E_KAFKA for what a broker refused, or an error of a call. */
 MUST_USE int range_resolve(struct range *r, struct client *client, struct position *parts,
 			   size_t count, int64_t now_ms, struct err *err);
 
@@ -69,8 +79,8 @@ MUST_USE int range_resolve(struct range *r, struct client *client, struct positi
 struct range_part *range_part(struct range *r, struct str topic, int32_t partition);
 /* A group gave these partitions: they are paused until range_step() knows where to begin. For the
  * callback that tells of them, in which brokers cannot be asked. */
-void range_assigned(struct range *r, struct consumer *k, const struct position *parts,
-		    size_t count);
+void range_assigned(struct range *r, struct client *client, struct consumer *k,
+		    const struct position *parts, size_t count);
 /* The group revoked this partition. It may have done so because the topic was deleted, which a
  * later range_step() reports. */
 void range_revoked(struct range *r, struct client *client, struct consumer *k,

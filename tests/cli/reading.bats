@@ -466,3 +466,65 @@ finish_held_up()
 	[ "$status" -eq 0 ]
 	[ "$(tail -n 100 printed)" = "$(seq -f "%0999.0f" 1901 2000)" ]
 }
+
+# Follows with these options, until `finish_following`; the consumer's pid is in $following.
+start_following()
+{
+	"$KAVKA_BIN" consumer -b "$BROKER" -q "$@" --command-property metadata.max.age.ms=200 \
+		--command-property heartbeat.interval.ms=100 >printed 2>told 3>&- &
+	following=$!
+}
+
+# finish_following LAST: waits until that line is printed.
+finish_following()
+{
+	status=0
+	wait_for 30 grep -qx "$1" printed || status=$?
+	kill "$following"
+	wait "$following" || true
+	return "$status"
+}
+
+ping_is_printed()
+{
+	put "$T" -p 0 <<<ping
+	grep -qx ping printed
+}
+
+@test "reading: a topic that is re-created with more partitions is read from its beginning" {
+	new_topic 1
+	start_following -t "$T" --command-property allow.auto.create.topics=false
+	wait_for 30 ping_is_printed
+	kill -STOP "$following"
+	kafka-topics --bootstrap-server "$BROKER" --delete --topic "$T"
+	wait_for 40 new_topic 2
+	put "$T" -p 0 <<<first
+	kill -CONT "$following"
+	finish_following first
+}
+
+@test "reading: a rebalance does not apply --offset again" {
+	new_topic 1
+	put "$T" -p 0 <<<old
+	start_following -t "$T" --group "$T" --offset beginning
+	wait_for 30 grep -qx old printed
+	kafka-topics --bootstrap-server "$BROKER" --alter --topic "$T" --partitions 2
+	put "$T" -p 1 <<<added
+	wait_for 30 grep -qx added printed
+	put "$T" -p 0 <<<new
+	finish_following new
+	[ "$(paste -sd' ' printed)" = "old added new" ]
+}
+
+@test "reading: a new topic that matches --include does not restart the others" {
+	new_topic 1
+	put "$T" -p 0 <<<old
+	start_following --include "$T(-b)?" --from-beginning
+	wait_for 30 grep -qx old printed
+	T=$T-b new_topic 1
+	put "$T-b" -p 0 <<<added
+	wait_for 30 grep -qx added printed
+	put "$T" -p 0 <<<new
+	finish_following new
+	[ "$(paste -sd' ' printed)" = "old added new" ]
+}
