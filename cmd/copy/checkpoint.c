@@ -7,7 +7,9 @@
  * has ever had records, since an empty one cannot hold what lies before that offset.
  *
  * Wherever a partition begins, that is committed with the stamp before its first record is sent. So
- * the decision is made once, while the target is still as it was found.
+ * the decision is made once, while the target is still as it was found. That also renews an offset
+ * that has not moved, as does a long run from time to time: under group.protocol=consumer, or in a
+ * group shared with another copy, offsets expire by the time of their commit.
  *
  * The stamp is followed by the topic's layout, so that records keep their partitions after either
  * topic has grown: the partition counts no longer tell then.
@@ -29,6 +31,8 @@
 #define STAMP_PREFIX "kavka-copy "
 /* What was read is committed after this time at the latest. */
 #define COMMIT_MS 1000
+/* How often the offsets of idle partitions are committed again; they are kept for days. */
+#define RENEW_MS (INT64_C(3600) * 1000)
 /* Offsets in one request: the coordinator writes them as one batch, of 1 MB at most by default. */
 #define COMMIT_OFFSETS_MAX 1000
 
@@ -373,14 +377,11 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 	}
 	offset = MAX(offset, part->first_offset);
 	part->is_positioned = true;
-	part->next_offset = offset;
 	/* Neither fails: the partition is assigned. */
 	(void)!consumer_seek(c->consumer, t->name, part->index, offset);
 	(void)!consumer_pause(c->consumer, t->name, part->index, false);
-	if (part->must_seek || offset != at->offset ||
-	    stamp_layout(t, at->metadata) < (int)t->layout)
-		checkpoint_advance(c, part, offset);
-	part_check_done(c, part, offset);
+	t->layout = (enum copy_layout)MAX((int)t->layout, stamp_layout(t, at->metadata));
+	checkpoint_advance(c, part, offset);
 }
 
 static bool part_is_wanted(const struct copy_part *part)
@@ -410,13 +411,18 @@ static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err
 	/* Between two assignments it is not known which partitions are other members'. */
 	bool knows_share = c->assigned_count > 0 || c->assignment_number == 0;
 	struct position *wanted = arena_array(arena, c->left_count + 1, sizeof(*wanted)), *at;
+	bool renews = clock_mono_ms() >= c->renew_ms;
 	size_t count = 0;
 	int rc;
 
+	if (renews)
+		c->renew_ms = clock_mono_ms() + RENEW_MS;
 	for (size_t i = 0; i < c->plan_count; i++) {
 		for (int32_t j = 0; j < c->plan[i]->part_count; j++) {
 			struct copy_part *part = &c->plan[i]->parts[j];
 
+			if (renews && part->is_positioned)
+				checkpoint_advance(c, part, part->next_offset);
 			/* options.offset is for the first assignment only. */
 			if (knows_share && !part->is_assigned)
 				part->must_seek = false;

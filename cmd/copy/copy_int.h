@@ -111,6 +111,7 @@ struct copying {
 	size_t ended_count, ended_cap;
 	int64_t reached_ms; /* when the source was last known to be reachable; monotonic */
 	int64_t load_ms;    /* when to read committed offsets next; monotonic */
+	int64_t renew_ms;   /* when to commit the idle partitions too; monotonic */
 
 	/* since the last commit */
 	struct copy_part **dirty;

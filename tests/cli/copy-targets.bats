@@ -375,3 +375,17 @@ grow()
 	wait "$pid"
 	pid=
 }
+
+@test "copy: each run renews the offsets of idle partitions, which would expire" {
+	commits()
+	{
+		k consumer --topic __consumer_offsets --from-beginning -e -q \
+			--formatter org.apache.kafka.tools.consumer.OffsetsMessageFormatter |
+			grep -o "\"kavka-copy.$T.$T-to\"" | wc -l
+	}
+	echo 1 | put "$T"
+	k copy "$T" "$T-to"
+	before=$(commits)
+	k copy "$T" "$T-to"
+	[ "$(commits)" -gt "$before" ]
+}
