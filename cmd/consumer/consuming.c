@@ -205,15 +205,6 @@ static int consuming_bad(struct consuming *k, const struct record_view *v, struc
 	return 1;
 }
 
-static bool consuming_wants(struct consuming *k, const struct record *r)
-{
-	if (k->grep &&
-	    !grep_finds(k->grep, (struct str){(const char *)r->value.data, r->value.len}))
-		return false;
-	return !k->grep_key ||
-	       grep_finds(k->grep_key, (struct str){(const char *)r->key.data, r->key.len});
-}
-
 /* 0; 1: it could not be printed, and is passed over; or an error. */
 static int consuming_print(struct consuming *k, const struct record_view *v, struct err *err)
 {
@@ -224,8 +215,10 @@ static int consuming_print(struct consuming *k, const struct record_view *v, str
 static int consuming_record(struct consuming *k, struct range_part *part,
 			    const struct record_view *v, struct err *err)
 {
-	if (!consuming_wants(k, v->record))
-		return 0;
+	int rc = grep_record(k->grep, k->grep_key, v->record, err);
+
+	if (rc <= 0)
+		return rc < 0 ? err_add(err, rc, "%.*s-%d", STR(v->topic), v->partition) : 0;
 	if (k->tail) {
 		tail_add(k->tail, v);
 		part->found_count++;

@@ -352,11 +352,6 @@ static bool copying_is_full(const struct copying *c)
 	       c->copied_count + c->taken_count >= c->options.records_max;
 }
 
-static bool is_found(struct grep *grep, struct slice bytes)
-{
-	return !grep || grep_finds(grep, (struct str){(const char *)bytes.data, bytes.len});
-}
-
 static int copy_record(struct copying *c, struct copy_part *part, const struct record_view *view,
 		       struct err *err)
 {
@@ -411,8 +406,11 @@ static int copy_batch(struct copying *c, const struct consumer_batch *b, struct 
 		next_offset = i + 1 < b->count ? r->offset + 1 : b->next_offset;
 		if (c->is_until_future && r->timestamp >= c->options.until.value)
 			part->end_offset = r->offset;
-		if (r->offset < part->end_offset && is_found(c->options.grep, r->value) &&
-		    is_found(c->options.grep_key, r->key)) {
+		if (r->offset < part->end_offset)
+			rc = grep_record(c->options.grep, c->options.grep_key, r, err);
+		if (rc < 0)
+			return err_add(err, rc, "%.*s-%d", STR(view.topic), part->index);
+		if (rc > 0) {
 			rc = copy_record(c, part, &view, err);
 			if (rc < 0)
 				break;

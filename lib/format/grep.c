@@ -4,14 +4,22 @@
 #include "base/utf8.h"
 
 #define PCRE2_CODE_UNIT_WIDTH 8
+#include <inttypes.h>
 #include <pcre2.h>
 #include <stdlib.h>
 #include <string.h>
+
+/* A repeated group such as (.|\n)* takes stack for each repetition: PCRE2's default is exhausted by
+ * a few KiB of text. Only the pages that a search touches take memory. */
+#define STACK_BYTES_FIRST ((size_t)32 << 10)
+#define STACK_BYTES_MAX ((size_t)256 << 20)
 
 /* Two codes: characters are UTF-8 where the text is, and bytes where it is not. */
 struct grep {
 	pcre2_code *utf8, *bytes; /* bytes: NULL until needed */
 	pcre2_match_data *match;
+	pcre2_match_context *context;
+	pcre2_jit_stack *stack;
 	char *pattern;
 };
 
@@ -43,6 +51,9 @@ struct grep *grep_new(const char *pattern, const char *option, struct err *err)
 	}
 	g->pattern = xstrdup(pattern);
 	g->match = pcre2_match_data_create_from_pattern(g->utf8, NULL);
+	g->context = pcre2_match_context_create(NULL);
+	g->stack = pcre2_jit_stack_create(STACK_BYTES_FIRST, STACK_BYTES_MAX, NULL);
+	pcre2_jit_stack_assign(g->context, NULL, g->stack);
 	return g;
 }
 
@@ -50,6 +61,8 @@ void grep_free(struct grep *g)
 {
 	if (!g)
 		return;
+	pcre2_jit_stack_free(g->stack);
+	pcre2_match_context_free(g->context);
 	pcre2_match_data_free(g->match);
 	pcre2_code_free(g->utf8);
 	pcre2_code_free(g->bytes);
@@ -57,20 +70,49 @@ void grep_free(struct grep *g)
 	free(g);
 }
 
-bool grep_finds(struct grep *g, struct str text)
+/* The result of pcre2_match(). */
+static int grep_match(struct grep *g, struct str text)
 {
 	const pcre2_code *code = g->utf8;
 	PCRE2_SIZE at;
 	int error;
 
 	if (str_is_null(text))
-		return false;
+		return PCRE2_ERROR_NOMATCH;
 	if (!utf8_is_valid(text)) {
 		/* A pattern with characters above 127 may not compile this way: finds nothing. */
 		if (!g->bytes)
 			g->bytes = grep_compile(g->pattern, PCRE2_MULTILINE, &error, &at);
 		code = g->bytes;
 	}
-	return code && pcre2_match(code, (PCRE2_SPTR)text.data, text.len, 0,
-				   code == g->utf8 ? PCRE2_NO_UTF_CHECK : 0, g->match, NULL) >= 0;
+	if (!code)
+		return PCRE2_ERROR_NOMATCH;
+	return pcre2_match(code, (PCRE2_SPTR)text.data, text.len, 0,
+			   code == g->utf8 ? PCRE2_NO_UTF_CHECK : 0, g->match, g->context);
+}
+
+bool grep_finds(struct grep *g, struct str text)
+{
+	return grep_match(g, text) >= 0;
+}
+
+static int grep_field(struct grep *g, struct slice bytes, int64_t offset, struct err *err)
+{
+	int rc = g ? grep_match(g, (struct str){(const char *)bytes.data, bytes.len}) : 0;
+	PCRE2_UCHAR why[256];
+
+	if (rc >= 0 || rc == PCRE2_ERROR_NOMATCH)
+		return rc >= 0;
+	pcre2_get_error_message(rc, why, sizeof(why));
+	return err_set(err, E_TOO_LARGE,
+		       "searching the record at offset %" PRId64
+		       ": %s (simplify the regular expression '%s')",
+		       offset, (const char *)why, g->pattern);
+}
+
+int grep_record(struct grep *value, struct grep *key, const struct record *r, struct err *err)
+{
+	int rc = grep_field(key, r->key, r->offset, err);
+
+	return rc <= 0 ? rc : grep_field(value, r->value, r->offset, err);
 }

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/err.h"
+#include "wire/batch.h"
 
 #include <stdbool.h>
 
@@ -13,7 +14,12 @@ struct grep;
 struct grep *grep_new(const char *pattern, const char *option, struct err *err);
 void grep_free(struct grep *g); /* NULL is fine */
 
-/* Is it found anywhere in the bytes? Bytes need not be UTF-8. Null has nothing to be found in. */
+/* Is it found anywhere in the bytes? Bytes need not be UTF-8. Null has nothing to be found in.
+ * For short texts, such as names: a search that exceeds PCRE2's limits finds nothing. */
 bool grep_finds(struct grep *g, struct str text);
+/* 1 if `value` is found in the record's value and `key` in its key, else 0; NULL is found in
+ * anything. E_TOO_LARGE: the search exceeded PCRE2's limits, so it is not known. */
+MUST_USE int grep_record(struct grep *value, struct grep *key, const struct record *r,
+			 struct err *err);
 
 #endif

@@ -1,0 +1,46 @@
+/* A record that --grep cannot search must not pass for one that does not match. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "format/grep.h"
+
+static void a_repeated_group_is_found_in_a_long_value(void **state)
+{
+	static uint8_t value[100000];
+	const struct record r = {.value = {.data = value, .len = sizeof(value)}};
+	struct grep *g = grep_new("^(a|b)*z", "grep", NULL);
+
+	(void)state;
+	memset(value, 'a', sizeof(value));
+	value[sizeof(value) - 1] = 'z';
+	assert_int_equal(grep_record(g, NULL, &r, NULL), 1);
+	assert_int_equal(grep_record(g, g, &r, NULL), 0); /* the key is null */
+	grep_free(g);
+}
+
+static void a_search_that_exceeds_a_limit_is_an_error(void **state)
+{
+	static const uint8_t value[] = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!";
+	const struct record r = {.offset = 7, .value = {.data = value, .len = sizeof(value) - 1}};
+	struct grep *g = grep_new("(*LIMIT_MATCH=100)^(a|aa)+$|!", "grep", NULL);
+	struct err err = {0};
+
+	(void)state;
+	assert_int_equal(grep_record(g, NULL, &r, &err), E_TOO_LARGE);
+	assert_non_null(strstr(err.text, "offset 7: match limit exceeded"));
+	grep_free(g);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_repeated_group_is_found_in_a_long_value),
+		cmocka_unit_test(a_search_that_exceeds_a_limit_is_an_error),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
