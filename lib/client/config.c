@@ -20,6 +20,9 @@
 #define R_PC (R_P | R_C)
 #define R_ALL (R_A | R_P | R_C)
 #define INT_ANY INT64_MIN
+/* Java's configs write "no limit" as Long.MAX_VALUE, which would overflow when it is added to a
+ * time. This is 8,900 years, or 256 TiB. */
+#define INT_EFFECTIVE_MAX (INT64_C(1) << 48)
 
 const struct client_config_row client_config_rows[CC_COUNT] = {
 #define X(id, key, type, role, preset, min, max, choice, effect, text) \
@@ -259,7 +262,7 @@ int64_t client_config_int(const struct client_config *cfg, enum client_config_ke
 	assert(client_config_rows[key].type == CLIENT_CONFIG_INT);
 	if (value)
 		(void)config_parse_int(value, &number);
-	return number;
+	return MIN(number, INT_EFFECTIVE_MAX);
 }
 
 bool client_config_bool(const struct client_config *cfg, enum client_config_key key)

@@ -369,6 +369,17 @@ static void no_more_batches_overtake_an_unanswered_one_than_a_broker_remembers(v
 	teardown(&f);
 }
 
+static void the_largest_timeouts_do_not_overflow(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, 1, "max.block.ms=9223372036854775807 metadata.max.age.ms=9223372036854775807");
+	send_some(&f, 1, 0);
+	flush(&f);
+	teardown(&f);
+}
+
 static void what_is_refused_for_good_is_told_and_the_rest_goes_on(void **state)
 {
 	struct fixture f;
@@ -736,6 +747,7 @@ int main(void)
 		cmocka_unit_test(a_batch_behind_a_split_one_keeps_its_retries),
 		cmocka_unit_test(
 			no_more_batches_overtake_an_unanswered_one_than_a_broker_remembers),
+		cmocka_unit_test(the_largest_timeouts_do_not_overflow),
 		cmocka_unit_test(what_is_refused_for_good_is_told_and_the_rest_goes_on),
 		cmocka_unit_test(what_is_not_delivered_in_time_fails),
 		cmocka_unit_test(memory_is_bounded),
