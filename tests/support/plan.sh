@@ -77,6 +77,16 @@ kavka_lane()
 	isolated "ceilings" 300 tests/ceilings/run
 	isolated "container image" 300 tests/packaging/image
 	isolated "Debian package" 300 tests/packaging/deb
+	# At full length the other lane is by far the longer one.
+	! is_full || mixed_clusters
+}
+
+mixed_clusters()
+{
+	local scenarios=()
+
+	! is_full || mapfile -t scenarios < <(tests/interop/mixed/run --list)
+	isolated "mixed clusters, kavka and Apache" 900 tests/interop/mixed/run "${scenarios[@]}"
 }
 
 # kavka's broker with the clients and tools of other projects.
@@ -108,7 +118,7 @@ clients_lane()
 # kavka compared and combined with Apache Kafka's broker and tools.
 apache_lane()
 {
-	local apache_tools apache_broker directories=() mixed=() short=()
+	local apache_tools apache_broker directories=() short=()
 
 	# Files where the broker determines the output; Java's clients are in the interop suite.
 	apache_tools=(tests/cli/{api-versions,cluster,delete-records,elect,log-dirs,offsets}.bats)
@@ -123,14 +133,13 @@ apache_lane()
 				grep -vE '/(cat|directories|doctor|kavka|metadata-shell)\.bats$' |
 				grep -vE '/(own|trace)\.bats$'
 		)
-		mapfile -t mixed < <(tests/interop/mixed/run --list)
 	else
 		apache_broker=(tests/cli/{consumer,groups,producer,topics}.bats)
 		directories=(kavka-first groups)
 		short=(--short)
 	fi
 	isolated "answers, kavka and Apache" 400 tests/interop/answers/run
-	isolated "mixed clusters, kavka and Apache" 900 tests/interop/mixed/run "${mixed[@]}"
+	is_full || mixed_clusters
 	isolated "data directory, kavka and Apache" 900 \
 		tests/interop/data-directory/run "${directories[@]}"
 	isolated "kavka tools, Apache broker" 900 \
@@ -160,6 +169,8 @@ sanitized()
 {
 	local files unit=() reports=$top_dir/build/logs/$1-report
 	local -x KAVKA_BIN=$top_dir/build/$1/kavka
+	# Some tests start hundreds of processes, and a sanitizer slows down each start.
+	local -x TEST_TIMEOUT_S=600
 	local -x ASAN_OPTIONS=$ASAN_OPTIONS:log_path=$reports
 	local -x UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports
 	local -x TSAN_OPTIONS=halt_on_error=0:exitcode=99:second_deadlock_stack=1:log_path=$reports
