@@ -176,7 +176,9 @@ static void topic_changed(void *ctx, const struct image_topic *before,
 
 	gc->topics_version++;
 	gc->names_version += !before || !after;
-	for (int32_t i = 0; !after && i < gc->base.partition_count; i++) {
+	if (!before || after)
+		return;
+	for (int32_t i = 0; i < gc->base.partition_count; i++) {
 		enum kafka_error error;
 		struct group_partition *gp = group_partition_of(gc, i, &error);
 
