@@ -45,11 +45,14 @@ bool roster_is_gone(const struct group *g)
 	       !roster->ops->has_other_records(g);
 }
 
+int32_t roster_size_max(const struct group *g)
+{
+	return config_i32(g->gp->gc->base.shard->config, g->roster->ops->size_max);
+}
+
 bool roster_is_full(const struct group *g)
 {
-	int32_t max = config_i32(g->gp->gc->base.shard->config, g->roster->ops->size_max);
-
-	return g->roster->members.count >= (size_t)max;
+	return g->roster->members.count >= (size_t)roster_size_max(g);
 }
 
 bool roster_is_stable(const struct roster *roster)

@@ -82,7 +82,8 @@ struct roster_ops {
 	struct roster_member *(*member_new)(void);
 	void (*member_free)(struct roster_member *m);
 
-	/* `value` NULL: a tombstone. That of ROSTER_MEMBER, and ROSTER_TARGET_EPOCH, never come. */
+	/* `value` NULL: a tombstone. The roster itself replays ROSTER_TARGET_EPOCH and the
+	 * tombstone of ROSTER_MEMBER. */
 	void (*replay_member)(struct roster_member *m, enum roster_record kind, const void *value,
 			      struct arena *arena);
 	void (*replay_group)(struct group *g, const struct coordinator_record *r,
@@ -129,6 +130,8 @@ void roster_ensure(struct group *g, const struct roster_ops *ops);
 void roster_free(struct group *g); /* fine if there is none */
 /* No record is left of it. After compaction, any of its records may come first. */
 bool roster_is_gone(const struct group *g);
+/* A group that was loaded under a lower maximum may have more members. */
+int32_t roster_size_max(const struct group *g);
 bool roster_is_full(const struct group *g);
 /* Has every member all of its target? */
 bool roster_is_stable(const struct roster *roster);

@@ -114,8 +114,8 @@ static enum kafka_error admit_join(const struct roster_request *q, const struct 
 		*m = roster_member(g, q->member_id);
 	if (!*m && roster_is_full(g))
 		return REJECT(q, KERR_GROUP_MAX_SIZE_REACHED,
-			      "The %s group has reached its maximum capacity of %zu members.",
-			      q->ops->name, g->roster->members.count);
+			      "The %s group has reached its maximum capacity of %d members.",
+			      q->ops->name, roster_size_max(g));
 	return KERR_NONE;
 }
 
@@ -214,10 +214,9 @@ enum kafka_error roster_fetch_error(const struct group *g, const struct offset_f
 {
 	const struct roster_member *m;
 
-	if (str_is_null(f->member_id) && f->member_epoch < 0)
+	/* A share group has no committed offsets, and responds like a group that does not exist. */
+	if (group_is_share(g) || (str_is_null(f->member_id) && f->member_epoch < 0))
 		return KERR_NONE;
-	if (!g->roster->ops->has_held)
-		return KERR_GROUP_ID_NOT_FOUND;
 	m = roster_member(g, f->member_id);
 	if (!m)
 		return KERR_UNKNOWN_MEMBER_ID;

@@ -209,7 +209,9 @@ void share_offsets_alter(struct coordinator *base, struct coordinator_call *call
 		offsets_end(o, error);
 		return;
 	}
-	if (g && !group_is_share(g))
+	if (o->group_id.len == 0)
+		error = KERR_INVALID_GROUP_ID;
+	else if (g && !group_is_share(g))
 		error = refuse(o, KERR_GROUP_ID_NOT_FOUND, "Group %.*s is not a share group.");
 	else if (g)
 		error = check_may_change(o, g);
@@ -257,8 +259,8 @@ static void deleted(struct share_job *job)
 void share_offsets_delete(struct coordinator *base, struct coordinator_call *call)
 {
 	struct share_offsets_call *o = CONTAINER_OF(call, struct share_offsets_call, call);
-	enum kafka_error error = KERR_NONE;
-	struct group *g = find_share_group(base, o, &error);
+	enum kafka_error error = o->group_id.len ? KERR_NONE : KERR_INVALID_GROUP_ID;
+	struct group *g = error == KERR_NONE ? find_share_group(base, o, &error) : NULL;
 	struct assignment topics = partitions_of(o, call->arena);
 
 	if (g)
