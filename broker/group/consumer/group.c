@@ -191,8 +191,7 @@ void consumer_pattern_set(struct consumer_group *c, struct str text, const struc
 		p->topics[p->topics_count] = str_dup(&p->arena, topics[p->topics_count]);
 }
 
-/* ---- Operations -------------------------------------------------------------------------------
- */
+/* ---- Operations ------------------------------------------------------------------------------ */
 
 static struct roster *consumer_group_new(void)
 {

@@ -42,8 +42,7 @@ struct streams_member **streams_members(const struct group *g, struct arena *are
 	return members;
 }
 
-/* ---- Operations -------------------------------------------------------------------------------
- */
+/* ---- Operations ------------------------------------------------------------------------------ */
 
 static struct roster *streams_group_new(void)
 {

@@ -1,5 +1,5 @@
 /* Inside broker/group: groups of the streams protocol (KIP-1071), whose members are the threads of
- *a Kafka Streams application.
+ * a Kafka Streams application.
  *
  *	topology	what the application does: subtopologies, each of which reads some topics.
  *			The first member brings it, and all others have the same.
