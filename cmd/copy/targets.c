@@ -1,6 +1,7 @@
 /* A target is created with the partition count and the configs of its source: those that are set on
  * the topic, and inherited ones where the target cluster's default would lose or refuse records.
- * The replication factor is the target cluster's default.
+ * The replication factor is the target cluster's default. There is no size limit: the same records
+ * take more bytes in the target if the source was compressed, or batched better.
  *
  * A target of several sources gets the configs of the first, widened so that it keeps whatever any
  * of them keeps. */
@@ -14,7 +15,6 @@
 
 #define RESOURCE_TOPIC 2
 #define SOURCE_TOPIC_CONFIG 1
-#define SOURCE_DEFAULT 5
 /* Of one CreateTopics request. Apache Kafka's controller takes 10,000 records at a time, one for
  * each topic, partition and config. */
 #define CHUNK_TOPICS_MAX 200
@@ -67,6 +67,16 @@ static struct str config_default(const struct create_topics_response_creatable_t
 	return STR_NULL;
 }
 
+/* Whether the target cluster's default may be another value. Without the right to describe the
+ * target's configs, its defaults are unknown. */
+static bool config_may_differ(const struct create_topics_response_creatable_topic_result *blank,
+			      struct str name, struct str value)
+{
+	struct str preset = config_default(blank, name);
+
+	return str_is_null(preset) ? blank->configs_count <= 0 : !str_eq(preset, value);
+}
+
 static void config_set(struct create_topics_request_creatable_topic *topic, struct str name,
 		       struct str value)
 {
@@ -89,10 +99,8 @@ static bool config_is_carried(const struct describe_configs_response_resource_re
 		return false;
 	if (config->config_source == SOURCE_TOPIC_CONFIG)
 		return true;
-	if (!config_is_among(config->name, vital_configs))
-		return false;
-	return str_is_null(preset) ? config->config_source != SOURCE_DEFAULT
-				   : !str_eq(preset, config->value);
+	return config_is_among(config->name, vital_configs) &&
+	       config_may_differ(blank, config->name, config->value);
 }
 
 /* Whether retention applies under this cleanup.policy; an empty one keeps everything. */
@@ -131,7 +139,6 @@ static int target_configure(struct copying *c, const struct copy_target *target,
 	/* A compacted topic would refuse what a command prints without a key, and the keys of one
 	 * source would replace those of another. */
 	bool may_compact = !keeps_all && !c->options.pipe && !target->is_shared;
-	struct str preset_policy = config_default(blank, STR_LIT("cleanup.policy"));
 	bool limits_bytes = false;
 
 	if (keeps_all)
@@ -155,18 +162,18 @@ static int target_configure(struct copying *c, const struct copy_target *target,
 		if (str_is(config->name, "retention.bytes"))
 			limits_bytes = !str_is(config->value, "-1");
 	}
-	if (!may_compact && preset_policy.len > 0 && !str_is(preset_policy, "delete"))
+	if (!may_compact && config_may_differ(blank, STR_LIT("cleanup.policy"), STR_LIT("delete")))
 		config_set(topic, STR_LIT("cleanup.policy"), STR_LIT("delete"));
 	if (keeps_all)
 		config_set(topic, STR_LIT("retention.ms"), STR_LIT("-1"));
-	if (keeps_all || (limits_bytes && target->is_shared))
+	if (keeps_all || limits_bytes)
 		config_set(topic, STR_LIT("retention.bytes"), STR_LIT("-1"));
-	else if (limits_bytes)
+	if (limits_bytes)
 		copying_note(c,
-			     "%.*s gets the retention.bytes of %.*s, but not its compression: it "
-			     "may keep fewer records",
+			     "%.*s gets retention.bytes=-1: under the limit of %.*s it could lose "
+			     "records, which may take more space when copied",
 			     STR(topic->name), STR(source->resource_name));
-	if (str_is(config_default(blank, STR_LIT("message.timestamp.type")), "LogAppendTime"))
+	if (config_may_differ(blank, STR_LIT("message.timestamp.type"), STR_LIT("CreateTime")))
 		config_set(topic, STR_LIT("message.timestamp.type"), STR_LIT("CreateTime"));
 	return 0;
 }

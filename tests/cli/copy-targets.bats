@@ -10,7 +10,8 @@ setup_file()
 	suite_start group.min.session.timeout.ms=500
 	[ "$TOOLS" = kavka ] || return 0
 	OTHER=$("$support_dir/broker" start "$BATS_FILE_TMPDIR/other" log.retention.ms=60000 \
-		log.message.timestamp.type=LogAppendTime)
+		log.message.timestamp.type=LogAppendTime allow.everyone.if.no.acl.found=true \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
 	export OTHER
 }
 
@@ -101,6 +102,14 @@ terminate()
 	k topics create "$T" -p 1
 	k copy "$T" "$T" --to "$OTHER"
 	[[ "$(AT=$OTHER configs "$T")" == *"message.timestamp.type=CreateTime retention.ms=604800000" ]]
+}
+
+@test "copy: defaults that ACLs hide neither shorten retention nor replace timestamps" {
+	k topics create "$T" -p 1
+	AT=$OTHER k acls --add --allow-principal User:ANONYMOUS --producer --topic "$T"
+	k copy "$T" "$T" --to "$OTHER"
+	AT=$OTHER k acls --remove --force --topic "$T"
+	[[ "$(AT=$OTHER configs "$T")" == *"message.timestamp.type=CreateTime "*" retention.ms=604800000" ]]
 }
 
 @test "copy: records of any size that the source takes, also only when compressed" {
@@ -355,8 +364,13 @@ grow()
 		k copy "$T-[$sources]" "$T-$sources"
 		[ "$(configs "$T-$sources")" = "retention.bytes=-1 retention.ms=-1" ]
 	done
-	run -0 --separate-stderr k copy "$T-a" "$T-one"
-	err_has "gets the retention.bytes of $T-a, but not its compression"
+}
+
+@test "copy: a target gets no size limit, under which it could lose a compressed source's records" {
+	k topics create "$T" -p 1 --config retention.bytes=1000000
+	run -0 --separate-stderr k copy "$T" "$T-to"
+	err_has "$T-to gets retention.bytes=-1"
+	[ "$(configs "$T-to")" = retention.bytes=-1 ]
 }
 
 @test "copy: it reports that an open transaction makes it end early" {
