@@ -75,7 +75,7 @@ struct copying {
 	struct copy_options options;
 	struct arena arena;
 	struct connection source, target;
-	struct grep *pattern; /* NULL: options.from is a plain name */
+	struct grep *pattern; /* NULL: options.from is a name */
 	struct str name;      /* that name */
 	struct str group;
 	bool owns_group;      /* no copy into another cluster uses it */

@@ -165,6 +165,28 @@ static int plan_name_order(const void *a, const void *b)
 		       ((const struct metadata_response_topic *)b)->name);
 }
 
+/* A dot makes a name a pattern, but the name of an existing topic means that topic alone. */
+static void plan_prefer_name(struct copying *c, const struct metadata_response *m)
+{
+	struct str name = str_of(c->options.from), other = STR_NULL;
+	bool exists = false;
+
+	for (int32_t i = 0; i < m->topics_count; i++) {
+		if (str_eq(m->topics[i].name, name))
+			exists = true;
+		else if (plan_matches(c, m->topics[i].name, m->topics[i].is_internal))
+			other = m->topics[i].name;
+	}
+	if (!exists)
+		return;
+	if (!str_is_null(other))
+		copying_note(c, "%.*s is a topic, so it is not taken for a pattern that matches %.*s",
+			     STR(name), STR(other));
+	c->name = name;
+	grep_free(c->pattern);
+	c->pattern = NULL;
+}
+
 static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err)
 {
 	struct metadata_response *m;
@@ -177,6 +199,8 @@ static int plan_sources(struct copying *c, struct str *cluster_id, struct err *e
 	c->is_same_cluster =
 		c->options.is_one_cluster || str_eq(m->cluster_id, c->target_cluster_id);
 	*cluster_id = m->cluster_id;
+	if (c->pattern)
+		plan_prefer_name(c, m);
 	for (int32_t i = 0; i < m->topics_count; i++) {
 		const struct metadata_response_topic *t = &m->topics[i];
 		struct str to;

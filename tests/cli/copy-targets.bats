@@ -403,3 +403,13 @@ grow()
 	k copy "$T" "$T-to"
 	[ "$(commits)" -gt "$before" ]
 }
+
+@test "copy: the dot in the name of an existing topic is no wildcard" {
+	echo 1 | put "$T-a-b"
+	k copy "$T.a.b" "$T-pattern"
+	has "$T-pattern" "1"
+	echo 2 | put "$T.a.b"
+	run -0 --separate-stderr k copy "$T.a.b" "$T-name"
+	err_has "not taken for a pattern that matches $T-a-b"
+	has "$T-name" "2"
+}
