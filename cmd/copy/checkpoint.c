@@ -4,7 +4,8 @@
  * A partition resumes from an offset that has the stamp of this copy. An offset with another stamp
  * was reached for another target, or for a topic that is gone: the partition starts over. An offset
  * without a stamp was set by release 6ca9c02 or by a reset of the group. It counts if the target
- * has ever had records, since an empty one cannot hold what lies before that offset.
+ * has ever had records, since an empty one cannot hold what lies before that offset. No offset
+ * counts that lies beyond the end of its partition: the log was truncated, nobody knows where.
  *
  * Wherever a partition begins, that is committed with the stamp before its first record is sent. So
  * the decision is made once, while the target is still as it was found. That also renews an offset
@@ -131,6 +132,18 @@ static void part_check_done(struct copying *c, struct copy_part *part, int64_t o
 	(void)!consumer_pause(c->consumer, part->topic->name, part->index, true);
 }
 
+void checkpoint_note_gap(struct copying *c, struct copy_part *part, int64_t offset,
+			 int64_t log_start_offset)
+{
+	if (offset >= log_start_offset || part->topic->is_gap_noted)
+		return;
+	part->topic->is_gap_noted = true;
+	copying_note(c,
+		     "%.*s-%d: offsets %" PRId64 " to %" PRId64
+		     " were deleted before they were copied",
+		     STR(part->topic->name), part->index, offset, log_start_offset - 1);
+}
+
 void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset)
 {
 	if (c->dirty_count == 0)
@@ -180,7 +193,6 @@ static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
 			  .wanted = wanted,
 			  .count = *count,
 			  .is_stable = is_stable};
-	uint64_t assignment_number = c->assignment_number;
 	int rc = client_call_all(c->source.client, &f.call, 1, err), code = 0;
 
 	if (rc == 0 && f.call.rc < 0) {
@@ -190,9 +202,6 @@ static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
 	if (rc == 0)
 		code = offsets_fetched(&f.call, arena, out, count);
 	call_fini(&f.call);
-	/* They may have been read before the previous owner's last commit. */
-	if (c->assignment_number != assignment_number)
-		*count = 0;
 	for (size_t i = 0; rc == 0 && !code && i < *count; i++)
 		if ((*out)[i].error != KERR_UNSTABLE_OFFSET_COMMIT)
 			code = (*out)[i].error;
@@ -343,6 +352,15 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 
 	if (part->must_seek || at->offset < 0)
 		return part->start_offset;
+	if (at->offset > part->high_watermark) {
+		copying_note(c,
+			     "%.*s-%d ends at offset %" PRId64
+			     ", before the committed offset %" PRId64
+			     ": starting over, which may repeat records in %.*s",
+			     STR(t->name), part->index, part->high_watermark, at->offset,
+			     STR(t->target->name));
+		return part->first_offset;
+	}
 	if (stamp_layout(t, at->metadata) >= 0)
 		return at->offset;
 	if (!is_stamp(at->metadata) && t->target->had_records) {
@@ -368,13 +386,7 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 	struct copy_topic *t = part->topic;
 	int64_t offset = part_resume_offset(c, part, at);
 
-	if (offset < part->first_offset && !t->is_gap_noted) {
-		t->is_gap_noted = true;
-		copying_note(c,
-			     "%.*s-%d: offsets %" PRId64 " to %" PRId64
-			     " were deleted before they were copied",
-			     STR(t->name), part->index, offset, part->first_offset - 1);
-	}
+	checkpoint_note_gap(c, part, offset, part->first_offset);
 	offset = MAX(offset, part->first_offset);
 	part->is_positioned = true;
 	/* Neither fails: the partition is assigned. */
@@ -402,7 +414,7 @@ static void part_load(struct copying *c, struct copy_part *part, const struct po
 	part->doubt_count = part->doubt_printed_count = 0;
 	if (part->is_assigned)
 		part_position(c, part, at);
-	else if (is_ours && !part->must_seek)
+	else if (is_ours && !part->must_seek && at->offset <= part->high_watermark)
 		part_check_done(c, part, at->offset);
 }
 
@@ -411,6 +423,7 @@ static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err
 	/* Between two assignments it is not known which partitions are other members'. */
 	bool knows_share = c->assigned_count > 0 || c->assignment_number == 0;
 	struct position *wanted = arena_array(arena, c->left_count + 1, sizeof(*wanted)), *at;
+	uint64_t assignment_number = c->assignment_number;
 	bool renews = clock_mono_ms() >= c->renew_ms;
 	size_t count = 0;
 	int rc;
@@ -435,6 +448,12 @@ static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err
 		return 0;
 	/* The previous owner's last transaction may still be undecided. */
 	rc = checkpoint_fetch(c, c->group, true, wanted, &count, arena, &at, err);
+	/* Another run may have copied records that were appended after the plan was made. */
+	if (rc == 0)
+		rc = plan_update_ends(c, at, count, err);
+	/* The offsets may have been read before the previous owner's last commit. */
+	if (c->assignment_number != assignment_number)
+		return rc;
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
 

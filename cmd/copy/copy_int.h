@@ -40,9 +40,10 @@ struct copy_target {
 struct copy_part {
 	struct copy_topic *topic;
 	int32_t index;
-	int64_t first_offset; /* the log start offset, when it was planned */
-	int64_t start_offset; /* where to begin if the group has no progress for it */
-	int64_t end_offset;   /* COPY_NO_END: none, or not known yet */
+	int64_t first_offset;   /* the log start offset, when it was planned */
+	int64_t high_watermark; /* as last listed */
+	int64_t start_offset;   /* where to begin if the group has no progress for it */
+	int64_t end_offset;     /* COPY_NO_END: none, or not known yet */
 	bool must_seek; /* options.offset overrides the group's progress, and is not committed */
 	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */
 	int64_t doubt_offset, doubt_count;
@@ -140,6 +141,9 @@ void plan_fini(struct copying *c);
 MUST_USE int plan_make(struct copying *c, struct err *err);
 /* After checkpoint_recall(): adds partitions to the targets whose sources have grown. */
 MUST_USE int plan_grow_targets(struct copying *c, struct err *err);
+/* Lists the high watermark again in the partitions where these offsets lie beyond it. */
+MUST_USE int plan_update_ends(struct copying *c, const struct position *offsets, size_t count,
+			      struct err *err);
 /* Between these two, a change of the metadata fails the session or sets c->is_outdated. */
 void plan_watch(struct copying *c);
 void plan_unwatch(struct copying *c);
@@ -163,6 +167,9 @@ void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source
 /* Positions the partitions that were assigned, and finds out which ones other runs have finished.
  * What it leaves dirty must be committed before the next record is sent. */
 MUST_USE int checkpoint_load(struct copying *c, struct err *err);
+/* Reports if the log no longer starts at or before `offset`, where the copy is to continue. */
+void checkpoint_note_gap(struct copying *c, struct copy_part *part, int64_t offset,
+			 int64_t log_start_offset);
 /* Everything below `offset` is sent or filtered out. */
 void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset);
 /* Commits the dirty partitions: as part of the transaction, if one is open. */

@@ -393,6 +393,7 @@ static int copy_batch(struct copying *c, const struct consumer_batch *b, struct 
 	int rc = 0;
 
 	assert(part && part->is_positioned);
+	checkpoint_note_gap(c, part, part->next_offset, b->log_start_offset);
 	for (size_t i = 0; rc == 0 && i < b->count && !part->is_done; i++) {
 		const struct record *r = &b->records[i];
 		const struct record_view view = {.topic = part->topic->name,

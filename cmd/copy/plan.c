@@ -180,7 +180,8 @@ static void plan_prefer_name(struct copying *c, const struct metadata_response *
 	if (!exists)
 		return;
 	if (!str_is_null(other))
-		copying_note(c, "%.*s is a topic, so it is not taken for a pattern that matches %.*s",
+		copying_note(c,
+			     "%.*s is a topic, so it is not taken for a pattern that matches %.*s",
 			     STR(name), STR(other));
 	c->name = name;
 	grep_free(c->pattern);
@@ -483,6 +484,7 @@ static int plan_ranges(struct copying *c, struct err *err)
 		if (has_end && part->end_offset == COPY_NO_END)
 			part->end_offset = end[i].offset;
 		part->first_offset = first[i].offset;
+		part->high_watermark = high[i].offset;
 		part->is_assigned = part->is_positioned = part->is_done = false;
 		if (end[i].offset > last[i].offset && until.kind != PLACE_TIME && !is_wait_noted) {
 			is_wait_noted = true;
@@ -492,6 +494,29 @@ static int plan_ranges(struct copying *c, struct err *err)
 		}
 	}
 	return 0;
+}
+
+int plan_update_ends(struct copying *c, const struct position *offsets, size_t count,
+		     struct err *err)
+{
+	struct position *at = xcalloc(count + 1, sizeof(*at));
+	size_t beyond_count = 0;
+	int rc = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct copy_part *part = plan_part(c, offsets[i].topic, offsets[i].partition);
+
+		if (part && offsets[i].offset > part->high_watermark)
+			at[beyond_count++] = (struct position){.topic = part->topic->name,
+							       .partition = part->index};
+	}
+	if (beyond_count > 0)
+		rc = plan_offsets(c->source.client, (struct place){.kind = PLACE_END}, false, at,
+				  beyond_count, err);
+	for (size_t i = 0; rc == 0 && i < beyond_count; i++)
+		plan_part(c, at[i].topic, at[i].partition)->high_watermark = at[i].offset;
+	free(at);
+	return rc;
 }
 
 /* ---- Changes --------------------------------------------------------------------------------- */

@@ -413,3 +413,35 @@ grow()
 	err_has "not taken for a pattern that matches $T-a-b"
 	has "$T-name" "2"
 }
+
+@test "copy: a source that was truncated below the committed offset is copied again" {
+	dir=$BATS_TEST_TMPDIR/source
+	source=$("$support_dir/broker" start "$dir")
+	seq 3 | AT=$source put "$T"
+	AT=$source k copy "$T" "$T" --to "$BROKER"
+	"$support_dir/broker" kill "$dir"
+	find "$dir" -path "*/$T-0/*.log" -exec truncate -s 0 {} +
+	"$support_dir/broker" restart "$dir"
+	echo 4 | AT=$source put "$T"
+	AT=$source run --separate-stderr k copy "$T" "$T" --to "$BROKER"
+	"$support_dir/broker" stop "$dir"
+	expect 0
+	err_has "$T-0 ends at offset 1, before the committed offset 3: starting over"
+	has "$T" "1 2 3 4"
+}
+
+@test "copy: it reports records that are deleted ahead of it while it runs" {
+	echo 1 | put "$T"
+	follow "$T" "$T-to"
+	wait_for 60 has "$T-to" "1"
+	kill -STOP "$pid"
+	# A pending fetch may get the first of these.
+	for value in 2 3 4; do
+		echo "$value" | put "$T"
+	done
+	echo "{\"partitions\":[{\"topic\":\"$T\",\"partition\":0,\"offset\":3}],\"version\":1}" >offsets
+	k delete-records --offset-json-file offsets
+	kill -CONT "$pid"
+	wait_for 60 grep -q "to 2 were deleted before they were copied" errors
+	terminate
+}
