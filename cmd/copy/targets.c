@@ -129,16 +129,17 @@ static bool config_is_wider(struct str name, struct str a, struct str b)
 }
 
 /* `blank`: what the target cluster gives a topic without configs. */
-static int target_configure(struct copying *c, const struct copy_target *target,
-			    struct create_topics_request_creatable_topic *topic,
+static int target_configure(struct copying *c, struct create_topics_request_creatable_topic *topic,
 			    const struct describe_configs_response_result *source,
 			    const struct create_topics_response_creatable_topic_result *blank,
 			    struct arena *arena, struct err *err)
 {
 	bool keeps_all = source->error_code == KERR_TOPIC_AUTHORIZATION_FAILED;
+	/* A pattern that matches one topic now may match more later. */
+	bool may_be_shared = c->pattern && !strstr(c->options.to, "%t");
 	/* A compacted topic would refuse what a command prints without a key, and the keys of one
 	 * source would replace those of another. */
-	bool may_compact = !keeps_all && !c->options.pipe && !target->is_shared;
+	bool may_compact = !keeps_all && !c->options.pipe && !may_be_shared;
 	bool limits_bytes = false;
 
 	if (keeps_all)
@@ -318,8 +319,8 @@ static int targets_create_chunk(struct copying *c, struct copy_topic *const *top
 		if (topics[i]->target->is_shared)
 			rc = targets_widen(c, &sources->results[j], arena, err);
 		if (rc == 0)
-			rc = target_configure(c, topics[i]->target, &r->topics[i],
-					      &sources->results[j], &blank, arena, err);
+			rc = target_configure(c, &r->topics[i], &sources->results[j], &blank, arena,
+					      err);
 	}
 	if (rc == 0)
 		rc = client_call(c->target.client, TO_CONTROLLER, API_CREATE_TOPICS, r, arena,

@@ -109,6 +109,7 @@ terminate()
 	AT=$OTHER k acls --add --allow-principal User:ANONYMOUS --producer --topic "$T"
 	k copy "$T" "$T" --to "$OTHER"
 	AT=$OTHER k acls --remove --force --topic "$T"
+	AT=$OTHER wait_for 30 k configs --describe --topic "$T"
 	[[ "$(AT=$OTHER configs "$T")" == *"message.timestamp.type=CreateTime "*" retention.ms=604800000" ]]
 }
 
@@ -246,6 +247,22 @@ is_empty_group()
 	terminate
 }
 
+@test "copy: it reports records that are deleted ahead of it while it runs" {
+	echo 1 | put "$T"
+	follow "$T" "$T-to"
+	wait_for 60 has "$T-to" "1"
+	kill -STOP "$pid"
+	# A pending fetch may get the first of these.
+	for value in 2 3 4; do
+		echo "$value" | put "$T"
+	done
+	echo "{\"partitions\":[{\"topic\":\"$T\",\"partition\":0,\"offset\":3}],\"version\":1}" >offsets
+	k delete-records --offset-json-file offsets
+	kill -CONT "$pid"
+	wait_for 60 grep -q "to 2 were deleted before they were copied" errors
+	terminate
+}
+
 @test "copy: without --follow it fails when the source stays away" {
 	source=$("$support_dir/broker" start "$BATS_TEST_TMPDIR/source")
 	echo 1 | AT=$source put "$T"
@@ -360,9 +377,9 @@ grow()
 	k topics create "$T-d" -p 1
 	k copy "$T-[ab]" "$T-long"
 	[ "$(configs "$T-long")" = "max.message.bytes=2000000 retention.bytes=-1 retention.ms=9000000000" ]
-	for sources in ac cd; do
-		k copy "$T-[$sources]" "$T-$sources"
-		[ "$(configs "$T-$sources")" = "retention.bytes=-1 retention.ms=-1" ]
+	for sources in ac cd c; do
+		k copy "$T-[$sources]" "$T-of-$sources"
+		[ "$(configs "$T-of-$sources")" = "retention.bytes=-1 retention.ms=-1" ]
 	done
 }
 
@@ -428,20 +445,4 @@ grow()
 	expect 0
 	err_has "$T-0 ends at offset 1, before the committed offset 3: starting over"
 	has "$T" "1 2 3 4"
-}
-
-@test "copy: it reports records that are deleted ahead of it while it runs" {
-	echo 1 | put "$T"
-	follow "$T" "$T-to"
-	wait_for 60 has "$T-to" "1"
-	kill -STOP "$pid"
-	# A pending fetch may get the first of these.
-	for value in 2 3 4; do
-		echo "$value" | put "$T"
-	done
-	echo "{\"partitions\":[{\"topic\":\"$T\",\"partition\":0,\"offset\":3}],\"version\":1}" >offsets
-	k delete-records --offset-json-file offsets
-	kill -CONT "$pid"
-	wait_for 60 grep -q "to 2 were deleted before they were copied" errors
-	terminate
 }
