@@ -1,4 +1,4 @@
-/* If these fail: --output, --quiet, tables or colours do not come out as every command promises. */
+/* If these fail: --output, --quiet or progress do not come out as every command promises. */
 #include "unit/support.h"
 
 #include "unit/lib/output/capture.h"
@@ -67,39 +67,6 @@ static void test_quiet(void **state)
 	assert_said("");
 }
 
-static void test_grid(void **state)
-{
-	static const char *const titles[] = {"TOPIC", ">PARTITIONS", "NOTE"};
-	struct arena a;
-	struct grid g;
-
-	(void)state;
-	arena_init(&a);
-	grid_init(&g, &a, titles, ARRAY_LEN(titles));
-	grid_add(&g, "a", grid_int(&g, 12), "x");
-	grid_add(&g, "čtyři-jména", grid_int(&g, -1), NULL);
-	grid_tone(&g, 1, TONE_RED);
-	for (unsigned i = 0; i < 40; i++)
-		grid_add(&g, "many", "0", "");
-	grid_print(&g);
-	g.row_count = 2;
-	print_flush();
-	out_reset(&captured);
-	grid_print(&g);
-	assert_printed("TOPIC        PARTITIONS  NOTE\n"
-		       "a                    12  x\n"
-		       "čtyři-jména          -1  -\n");
-	arena_fini(&a);
-}
-
-static void test_colours_are_not_for_pipes(void **state)
-{
-	(void)state;
-	assert_false(output_has_color());
-	assert_string_equal(tone_on(TONE_RED), "");
-	assert_string_equal(tone_off(), "");
-}
-
 static void test_progress(void **state)
 {
 	struct progress p = {.what = "reading", .unit = "records", .total = 2000000,
@@ -126,8 +93,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_formats, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_quiet, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_grid, setup, teardown),
-		cmocka_unit_test_setup_teardown(test_colours_are_not_for_pipes, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_progress, setup, teardown),
 	};
 

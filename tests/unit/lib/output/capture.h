@@ -1,6 +1,6 @@
 /* What a command prints, as text. */
-#ifndef KAVKA_TESTS_CMD_CAPTURE_H
-#define KAVKA_TESTS_CMD_CAPTURE_H
+#ifndef KAVKA_TESTS_OUTPUT_CAPTURE_H
+#define KAVKA_TESTS_OUTPUT_CAPTURE_H
 
 #include "output/print.h"
 
