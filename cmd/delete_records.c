@@ -168,35 +168,50 @@ static int file_read(const struct run *run, struct arena *a, const char *path,
 
 /* ---- --topic and --before ----------------------------------------------------------------- */
 
+static int topics_lookup(struct client *c, struct position *items, size_t count, int64_t time,
+			 struct err *err)
+{
+	int rc;
+
+	for (size_t i = 0; i < count; i++)
+		items[i].offset = time;
+	rc = admin_offsets(c, items, count, false, NULL, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (items[i].error != 0)
+			rc = kafka_error_at(err, items[i].error, items[i].topic,
+					    items[i].partition);
+	return rc;
+}
+
 /* The offsets of --before: a number as it is, the others looked up. */
 static int topics_before(struct client *c, const char *before, struct position *items, size_t count,
 			 struct err *err)
 {
-	int64_t time = TO_HIGH_WATERMARK;
+	struct position *at_time;
 	char *end;
-	int64_t offset = strtoll(before, &end, 10);
-	int rc = 0;
+	int64_t time, offset = strtoll(before, &end, 10);
+	int rc;
 
-	if (*end != '\0' && strcmp(before, "latest") != 0) {
-		rc = time_parse(before, clock_wall_ms(), &time, err);
-		if (rc < 0)
-			return err_add(err, E_INVALID, "--before is an offset, latest, or a time");
-		offset = MAX(time, 0);
-	} else if (*end == '\0') {
+	if (*end == '\0') {
 		for (size_t i = 0; i < count; i++)
 			items[i].offset = offset;
 		return 0;
 	}
-	for (size_t i = 0; i < count; i++)
-		items[i].offset = time == TO_HIGH_WATERMARK ? OFFSET_END : offset;
-	rc = admin_offsets(c, items, count, false, NULL, err);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (items[i].error != 0)
-			return kafka_error_at(err, items[i].error, items[i].topic,
-					      items[i].partition);
-		if (items[i].offset < 0)
-			items[i].offset = TO_HIGH_WATERMARK; /* nothing is as young as that */
-	}
+	if (strcmp(before, "latest") == 0)
+		return topics_lookup(c, items, count, OFFSET_END, err);
+	if (time_parse(before, clock_wall_ms(), &time, err) < 0)
+		return err_add(err, E_INVALID, "--before is an offset, latest, or a time");
+	/* A partition without a record of that time is deleted up to its end. That is looked up
+	 * first, so that records which arrive meanwhile stay. */
+	rc = topics_lookup(c, items, count, OFFSET_END, err);
+	if (rc < 0)
+		return rc;
+	at_time = xmemdup(items, count * sizeof(*items));
+	rc = topics_lookup(c, at_time, count, MAX(time, 0), err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (at_time[i].offset >= 0)
+			items[i].offset = at_time[i].offset;
+	free(at_time);
 	return rc;
 }
 
