@@ -339,10 +339,11 @@ static int reset_to_time(struct groups *g, struct position *items, size_t count,
 	int rc = reset_time(g, &time, err);
 
 	memcpy(ends, items, count * sizeof(*items));
-	if (rc == 0)
-		rc = reset_lookup(g, items, count, time, err);
+	/* The ends first, or they would be behind records that arrive in between. */
 	if (rc == 0)
 		rc = reset_lookup(g, ends, count, OFFSET_END, err);
+	if (rc == 0)
+		rc = reset_lookup(g, items, count, time, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		if (items[i].offset >= 0)
 			continue;
@@ -581,11 +582,12 @@ static int reset_one(struct groups *g, struct str id, bool is_only, struct reset
 		rc = group.type == GROUP_SHARE
 			     ? share_alter_offsets(g, id, items, count, err)
 			     : admin_group_commit(g->client, id, items, count, err);
+	for (size_t i = 0; rc == 0 && g->args->execute && i < count; i++)
+		if (items[i].error != 0)
+			rc = reset_refused(g, &items[i], err);
 	if (rc == 0 && g->args->execute)
 		rc = streams_delete_topics(g, internal_topics, internal_count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (g->args->execute && items[i].error != 0)
-			return reset_refused(g, &items[i], err);
 		if (plan->count == plan->cap)
 			plan->rows = grow_array(plan->rows, plan->count, &plan->cap,
 						sizeof(*plan->rows));

@@ -384,6 +384,8 @@ own()
 	out "{\"group\":\"$T\",\"topic\":\"$T\",\"partition\":0,\"newOffset\":10,\"executed\":true}"
 	own --describe --group "$T" --lag-only --output table
 	[ "${#lines[@]}" -eq 1 ] || { show; false; }
+	own --delete-offsets --group "$T" --topic "$T" --dry-run
+	err_has "--dry-run cannot be used with --delete-offsets"
 	own --delete --group "$T" --dry-run
 	out "Would delete group $T."
 	own --delete --group "$T" --json

@@ -1,0 +1,96 @@
+/* If this fails: a reset skips records that arrive meanwhile, or deletes an application's state
+ * although its offsets stay. */
+#include "unit/support.h"
+
+#define admin_offsets fake_admin_offsets
+#define admin_group_commit fake_admin_group_commit
+#define groups_read fake_groups_read
+#define streams_delete_topics fake_streams_delete_topics
+/* NOLINTNEXTLINE(bugprone-suspicious-include) */
+#include "cmd/groups/groups_reset.c"
+
+static int64_t end_offset;
+static int16_t commit_error;
+static size_t deleted_count;
+
+/* No record is as new as any time, but one arrives right after each lookup by time. */
+int fake_admin_offsets(struct client *c UNUSED, struct position *positions, size_t count UNUSED,
+		       bool read_committed UNUSED, int64_t *timestamps UNUSED,
+		       struct err *err UNUSED)
+{
+	int64_t time = positions->offset;
+
+	positions->offset = time == OFFSET_END ? end_offset : time == OFFSET_BEGINNING ? 0 : -1;
+	end_offset += time >= 0;
+	return 0;
+}
+
+int fake_admin_group_commit(struct client *c UNUSED, struct str group UNUSED,
+			    struct position *positions, size_t count UNUSED, struct err *err UNUSED)
+{
+	positions->error = commit_error;
+	return 0;
+}
+
+int fake_groups_read(struct groups *g UNUSED, struct str id, struct group_view *out,
+		     struct err *err UNUSED)
+{
+	*out = (struct group_view){.id = id, .type = GROUP_STREAMS, .state = STR_LIT("Empty")};
+	return 0;
+}
+
+int fake_streams_delete_topics(struct groups *g UNUSED, const struct str *names UNUSED,
+			       size_t count, struct err *err UNUSED)
+{
+	deleted_count += count;
+	return 0;
+}
+
+static void a_record_that_arrives_during_a_reset_to_a_time_is_not_skipped(void **state)
+{
+	struct run run = {.name = "groups"};
+	struct groups_args args = {.by_duration = "1h"};
+	struct groups g = {.run = &run, .args = &args, .arena = &run.arena};
+	struct position at = {.topic = STR_LIT("t")};
+	struct err err = {0};
+
+	(void)state;
+	end_offset = 10;
+	assert_int_equal(reset_to_time(&g, &at, 1, &err), 0);
+	assert_int_equal(at.offset, 10);
+	arena_fini(&run.arena);
+}
+
+static void internal_topics_stay_if_the_offsets_are_refused(void **state)
+{
+	const char *internal = "app-store-changelog";
+	struct run run = {.name = "groups"};
+	struct groups_args args = {.execute = true,
+				   .from_file = "plan.csv",
+				   .internal_topics = {.items = &internal, .count = 1}};
+	struct groups g = {.run = &run, .args = &args, .arena = &run.arena};
+	const struct reset_row row = {.group = STR_LIT("app"), .topic = STR_LIT("t")}, *file = &row;
+	struct reset_plan plan = {.file = &file, .file_count = 1};
+	struct err err = {0};
+	int code = EXIT_OK;
+
+	(void)state;
+	commit_error = KERR_UNKNOWN_MEMBER_ID;
+	assert_int_equal(reset_one(&g, row.group, true, &plan, &code, &err), E_KAFKA);
+	assert_int_equal(deleted_count, 0);
+	commit_error = KERR_NONE;
+	assert_int_equal(reset_one(&g, row.group, true, &plan, &code, &err), 0);
+	assert_int_equal(deleted_count, 1);
+	free(plan.rows);
+	arena_fini(&run.arena);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_record_that_arrives_during_a_reset_to_a_time_is_not_skipped),
+		cmocka_unit_test(internal_topics_stay_if_the_offsets_are_refused),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
