@@ -68,6 +68,7 @@ static int resource_refused(const struct entity_type *type, int code, struct str
 struct names {
 	struct str *items;
 	size_t count, cap;
+	bool is_partial; /* groups that have nothing but configs are missing */
 };
 
 static void names_add(struct names *names, struct str name)
@@ -91,8 +92,12 @@ static int list_configured(struct configs *c, const struct entity_type *type, st
 	request->resource_types_count = 1;
 	rc = client_call(c->client, TO_ANY, API_LIST_CONFIG_RESOURCES, request, c->arena,
 			 (void **)&response, NULL, err);
-	/* Before 4.1 there is no choice: brokers list subscriptions. */
-	if (rc == E_UNSUPPORTED && type->resource == CONFIG_RESOURCE_GROUP)
+	/* Before 4.1 there is no choice: brokers list subscriptions. The list also needs an ACL on
+	 * the cluster, which the configs of a group do not. */
+	out->is_partial = type->resource == CONFIG_RESOURCE_GROUP &&
+			  (rc == E_UNSUPPORTED ||
+			   (rc == 0 && response->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED));
+	if (out->is_partial)
 		return 0;
 	if (rc == E_UNSUPPORTED) {
 		request->resource_types_count = 0;
@@ -123,23 +128,36 @@ static int list_groups(struct configs *c, struct names *out, struct err *err)
 	for (size_t i = 0; i < call_count; i++) {
 		const struct list_groups_response *response = calls[i].response;
 
-		for (int32_t n = 0; calls[i].rc == 0 && n < response->groups_count; n++)
+		if (rc == 0 && calls[i].rc < 0) {
+			*err = calls[i].err;
+			rc = calls[i].rc;
+		} else if (rc == 0 && response->error_code != KERR_NONE) {
+			rc = kafka_error_set(err, response->error_code, STR_NULL);
+		}
+		for (int32_t n = 0; rc == 0 && n < response->groups_count; n++)
 			names_add(out, str_dup(c->arena, response->groups[n].group_id));
 		call_fini(&calls[i]);
 	}
-	return 0;
+	return rc;
+}
+
+/* Groups or subscriptions, in any order and with duplicates. Gives all->items, also on failure. */
+static int list_known(struct configs *c, const struct entity_type *type, struct names *all,
+		      struct err *err)
+{
+	int rc = type->resource == CONFIG_RESOURCE_GROUP ? list_groups(c, all, err) : 0;
+
+	return rc < 0 ? rc : list_configured(c, type, all, err);
 }
 
 static int list_named(struct configs *c, const struct entity_type *type, struct str **out,
 		      size_t *count, struct err *err)
 {
 	struct names all = {0};
-	int rc = 0;
+	int rc = list_known(c, type, &all, err);
 
-	if (type->resource == CONFIG_RESOURCE_GROUP)
-		rc = list_groups(c, &all, err);
-	if (rc == 0)
-		rc = list_configured(c, type, &all, err);
+	if (rc == 0 && all.is_partial && !c->run->is_apache)
+		output_note(c->run, "groups that have configs but do not exist cannot be listed");
 	*out = arena_memdup(c->arena, all.items, all.count * sizeof(**out));
 	free(all.items);
 	if (rc < 0)
@@ -318,17 +336,19 @@ static int describe_none(const struct configs *c, const struct entity_type *type
 static int describe_is_known(struct configs *c, const struct entity_type *type, struct str name,
 			     struct err *err)
 {
-	struct str *names;
-	size_t count;
+	struct names all = {0};
+	bool is_known;
 	int rc;
 
 	if (type->resource != CONFIG_RESOURCE_GROUP &&
 	    type->resource != CONFIG_RESOURCE_CLIENT_METRICS)
 		return 1;
-	rc = resource_list(c, type, &names, &count, err);
-	if (rc < 0)
-		return rc;
-	return bsearch(&name, names, count, sizeof(*names), str_order) != NULL;
+	rc = list_known(c, type, &all, err);
+	is_known = all.is_partial;
+	for (size_t i = 0; i < all.count; i++)
+		is_known |= str_eq(all.items[i], name);
+	free(all.items);
+	return rc < 0 ? rc : is_known;
 }
 
 static int describe_one(struct configs *c, const struct entity_type *type, struct str name,
