@@ -281,6 +281,22 @@ static int cancel_parts(struct reassign *r, const struct part *parts, size_t cou
 	return rc;
 }
 
+/* A broker that does not describe its directories may still be moving replicas between them. */
+static int cancel_check_dirs(const struct dirs *dirs, struct err *err)
+{
+	for (size_t i = 0; i < dirs->count; i++) {
+		const struct describe_log_dirs_response *response = dirs->calls[i].response;
+
+		if (dirs->calls[i].rc < 0) {
+			*err = dirs->calls[i].err;
+			return dirs->calls[i].rc;
+		}
+		if (response->error_code != KERR_NONE)
+			return kafka_error_set(err, response->error_code, STR_NULL);
+	}
+	return 0;
+}
+
 /* A replica that moves to another directory is sent back to where it still is. */
 static int cancel_dirs(struct reassign *r, struct err *err)
 {
@@ -300,7 +316,10 @@ static int cancel_dirs(struct reassign *r, struct err *err)
 		back[count] = r->plan.moves[i];
 		back[count++].dir = now;
 	}
+	rc = cancel_check_dirs(&dirs, err);
 	dirs_fini(&dirs);
+	if (rc < 0)
+		return rc;
 	if (count)
 		return moves_start(r, back, count, err);
 	if (r->format == OUTPUT_TEXT)
@@ -331,9 +350,12 @@ int reassign_cancel(struct reassign *r, struct err *err)
 		rc = ask_metadata(r, NULL, 0, &metadata, err);
 	if (rc == 0)
 		rc = cancel_dirs(r, err);
-	if (rc == 0 && !r->args->preserve_throttles)
-		rc = throttle_clear(r, err);
-	return rc;
+	if (rc < 0 || r->args->preserve_throttles)
+		return rc;
+	if (r->failed_count == 0)
+		return throttle_clear(r, err);
+	output_note(r->run, "throttles are kept, since not every reassignment was cancelled");
+	return 0;
 }
 
 /* ---- What is under way -------------------------------------------------------------------- */
