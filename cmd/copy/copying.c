@@ -323,7 +323,6 @@ int copying_send(struct copying *c, const struct producer_record *record, struct
 			return rc;
 		c->in_transaction = true;
 	}
-	/* A revoked partition takes the bytes of its records with it. */
 	return c->failure.code ? E_INTERRUPTED : producer_send_wait(c->producer, record, err);
 }
 

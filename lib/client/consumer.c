@@ -164,6 +164,14 @@ int consumer_close(struct consumer *k, struct err *err)
 	return rc;
 }
 
+static void lent_drop(struct consumer *k)
+{
+	slice_unref(&k->lent_frame);
+	slice_unref(&k->lent_upgraded);
+	free(k->lent_key);
+	k->lent_key = NULL;
+}
+
 void consumer_free(struct consumer *k)
 {
 	if (!k)
@@ -175,6 +183,7 @@ void consumer_free(struct consumer *k)
 	commit_fini(k);
 	position_fini(k);
 	parts_drop(k);
+	lent_drop(k);
 	fetch_fini(k);
 	topics_drop(k);
 	map_fini(&k->parts);
@@ -234,12 +243,15 @@ void consumer_part_remove(struct consumer *k, struct kpart *part)
 {
 	decode_drop(k, part);
 	fetch_part_gone(k, part);
-	if (k->handed == part)
-		k->handed = NULL;
 	map_remove(&k->parts, &part->map_node);
 	list_remove(&part->link);
 	client_unwant_topic(k->client, part->topic);
-	free(part->key);
+	if (k->handed == part) {
+		k->handed = NULL;
+		k->lent_key = part->key;
+	} else {
+		free(part->key);
+	}
 	free(part);
 }
 
@@ -572,6 +584,7 @@ static void poll_release(struct consumer *k)
 	int64_t end;
 
 	k->handed = NULL;
+	lent_drop(k);
 	if (k->options.is_share) {
 		share_acknowledge(k);
 		return;

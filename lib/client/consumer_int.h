@@ -253,6 +253,9 @@ struct consumer {
 	struct record *records;
 	size_t records_cap;
 	struct kpart *handed;		/* whose position moved last */
+	/* What the caller's batch points into; the loop may drop its response or its partition. */
+	struct slice lent_frame, lent_upgraded;
+	char *lent_key; /* of `handed`, once that is removed */
 	struct share_delivery *deliveries; /* share groups: of what the caller has */
 	size_t delivery_count, delivery_cap;
 	struct acquisition delivered;

@@ -335,8 +335,11 @@ int decode_next(struct consumer *k, struct consumer_batch *out, struct err *err)
 			rc = decode_current(k, out, err);
 		if (rc > 0 || (rc == 0 && part->position != position))
 			k->handed = part;
-		if (rc > 0)
+		if (rc > 0) {
+			k->lent_frame = slice_ref(k->current->frame);
+			k->lent_upgraded = slice_ref(k->current->upgraded);
 			return rc;
+		}
 		if (k->options.is_share)
 			share_end(k->current, rc);
 		decode_close(k);

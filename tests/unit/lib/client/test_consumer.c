@@ -622,6 +622,23 @@ static void a_committed_offset_is_checked_against_the_leader_of_now(void **state
 	teardown(&f);
 }
 
+static void a_batch_outlives_its_partition(void **state)
+{
+	struct fixture f;
+	struct consumer_batch b;
+
+	(void)state;
+	setup(&f, 1, "");
+	put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+	assign(&f, 0, 0);
+	assert_int_equal(consumer_poll(f.k, WAIT_MS, &b, NULL), 1);
+	assert_int_equal(consumer_assign(f.k, NULL, 0, NULL), 0);
+	assert_int_equal(client_refresh_wait(f.c, NULL), 0);
+	assert_memory_equal(b.records[9].value.data, "9", 1);
+	assert_true(str_is(b.topic, "t"));
+	teardown(&f);
+}
+
 static void several_partitions_share_a_session(void **state)
 {
 	struct position p[4];
@@ -1091,6 +1108,7 @@ int main(void)
 		cmocka_unit_test(records_that_were_cut_off_are_told_where_no_reset_is_wanted),
 		cmocka_unit_test(a_batch_that_the_broker_finds_corrupt_is_told),
 		cmocka_unit_test(a_committed_offset_is_checked_against_the_leader_of_now),
+		cmocka_unit_test(a_batch_outlives_its_partition),
 		cmocka_unit_test(several_partitions_share_a_session),
 		cmocka_unit_test(a_member_joins_commits_leaves_and_resumes),
 		cmocka_unit_test(a_rebalance_gives_up_joins_again_and_repeats_nothing),
