@@ -5,7 +5,8 @@
  * was reached for another target, or for a topic that is gone: the partition starts over. An offset
  * without a stamp was set by release 6ca9c02 or by a reset of the group. It counts if the target
  * has ever had records, since an empty one cannot hold what lies before that offset. No offset
- * counts that lies beyond the end of its partition: the log was truncated, nobody knows where.
+ * counts that lies beyond the end of its partition: the log was truncated, nobody knows where. Any
+ * other is committed with its leader epoch, by which the consumer detects a truncation (KIP-320).
  *
  * Wherever a partition begins, that is committed with the stamp before its first record is sent. So
  * the decision is made once, while the target is still as it was found. That also renews an offset
@@ -144,7 +145,8 @@ void checkpoint_note_gap(struct copying *c, struct copy_part *part, int64_t offs
 		     STR(part->topic->name), part->index, offset, log_start_offset - 1);
 }
 
-void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset)
+static void part_move(struct copying *c, struct copy_part *part, int64_t offset,
+		      int32_t leader_epoch)
 {
 	if (c->dirty_count == 0)
 		c->commit_ms = clock_mono_ms() + COMMIT_MS;
@@ -155,6 +157,13 @@ void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offse
 	}
 	part->is_dirty = true;
 	part->next_offset = offset;
+	part->next_epoch = leader_epoch;
+}
+
+void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset,
+			int32_t leader_epoch)
+{
+	part_move(c, part, offset, leader_epoch);
 	part_check_done(c, part, offset);
 }
 
@@ -385,15 +394,22 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 {
 	struct copy_topic *t = part->topic;
 	int64_t offset = part_resume_offset(c, part, at);
+	int layout = stamp_layout(t, at->metadata);
+	int32_t leader_epoch = -1;
 
 	checkpoint_note_gap(c, part, offset, part->first_offset);
 	offset = MAX(offset, part->first_offset);
+	if (layout >= 0 && offset == at->offset && !part->must_seek)
+		leader_epoch = at->leader_epoch;
 	part->is_positioned = true;
 	/* Neither fails: the partition is assigned. */
-	(void)!consumer_seek(c->consumer, t->name, part->index, offset);
+	(void)!consumer_resume_at(c->consumer, t->name, part->index, offset, leader_epoch);
 	(void)!consumer_pause(c->consumer, t->name, part->index, false);
-	t->layout = (enum copy_layout)MAX((int)t->layout, stamp_layout(t, at->metadata));
-	checkpoint_advance(c, part, offset);
+	t->layout = (enum copy_layout)MAX((int)t->layout, layout);
+	part_move(c, part, offset, leader_epoch);
+	/* After a leader change the same end may follow other records: the consumer checks. */
+	if (offset != part->end_offset || leader_epoch < 0 || leader_epoch >= part->leader_epoch)
+		part_check_done(c, part, offset);
 }
 
 static bool part_is_wanted(const struct copy_part *part)
@@ -435,7 +451,7 @@ static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err
 			struct copy_part *part = &c->plan[i]->parts[j];
 
 			if (renews && part->is_positioned)
-				checkpoint_advance(c, part, part->next_offset);
+				part_move(c, part, part->next_offset, part->next_epoch);
 			/* options.offset is for the first assignment only. */
 			if (knows_share && !part->is_assigned)
 				part->must_seek = false;
@@ -495,7 +511,7 @@ int checkpoint_write(struct copying *c, struct err *err)
 			.topic = t->name,
 			.partition = c->dirty[i]->index,
 			.offset = c->dirty[i]->next_offset,
-			.leader_epoch = -1,
+			.leader_epoch = c->dirty[i]->next_epoch,
 			.metadata = str_of(arena_printf(&arena, "%.*s%s", STR(t->stamp),
 							layout_suffixes[t->layout])),
 		};

@@ -42,6 +42,8 @@ struct copy_part {
 	int32_t index;
 	int64_t first_offset;   /* the log start offset, when it was planned */
 	int64_t high_watermark; /* as last listed */
+	int64_t stable_offset;  /* the last stable offset, when it was planned */
+	int32_t leader_epoch;   /* when it was planned; -1: not known */
 	int64_t start_offset;   /* where to begin if the group has no progress for it */
 	int64_t end_offset;     /* COPY_NO_END: none, or not known yet */
 	bool must_seek; /* options.offset overrides the group's progress, and is not committed */
@@ -55,6 +57,7 @@ struct copy_part {
 	bool is_done;       /* `end_offset` is reached */
 	bool is_dirty;      /* `next_offset` is not committed */
 	int64_t next_offset;
+	int32_t next_epoch;  /* leader epoch of the offset before it, or a later one; -1 */
 	int64_t taken_count; /* records sent since the last commit */
 };
 
@@ -103,7 +106,7 @@ struct copying {
 	struct producer *producer;
 	struct client_watcher source_watcher, target_watcher;
 	struct err failure;  /* seen by a callback */
-	bool is_outdated;    /* the plan: there are new topics or partitions */
+	bool is_outdated;    /* the plan: there are new topics or partitions, or a shorter log */
 	bool is_busy;        /* with a batch or with offsets: partitions must not be revoked */
 	bool is_rebalancing; /* the group waits for our commit */
 	uint64_t assignment_number; /* of the newest, from 1 */
@@ -171,7 +174,8 @@ MUST_USE int checkpoint_load(struct copying *c, struct err *err);
 void checkpoint_note_gap(struct copying *c, struct copy_part *part, int64_t offset,
 			 int64_t log_start_offset);
 /* Everything below `offset` is sent or filtered out. */
-void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset);
+void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset,
+			int32_t leader_epoch);
 /* Commits the dirty partitions: as part of the transaction, if one is open. */
 MUST_USE int checkpoint_write(struct copying *c, struct err *err);
 enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };

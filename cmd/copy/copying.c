@@ -281,13 +281,15 @@ static bool group_delays_rebalance(void *ctx)
 	return true;
 }
 
-static void group_at_end(void *ctx, struct str topic, int32_t partition, int64_t offset UNUSED)
+static void group_at_end(void *ctx, struct str topic, int32_t partition, int64_t offset)
 {
 	struct copying *c = ctx;
 	struct copy_part *part = plan_part(c, topic, partition);
 
 	if (!part)
 		return;
+	/* Truncated: the planned end may never come. */
+	c->is_outdated |= part->end_offset != COPY_NO_END && offset < part->stable_offset;
 	c->ended = grow_array(c->ended, c->ended_count, &c->ended_cap, sizeof(struct copy_part *));
 	c->ended[c->ended_count++] = part;
 	consumer_wake(c->consumer);
@@ -389,6 +391,7 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct r
 static int copy_batch(struct copying *c, const struct consumer_batch *b, struct err *err)
 {
 	struct copy_part *part = plan_part(c, b->topic, b->partition);
+	int32_t leader_epoch = consumer_position_epoch(c->consumer, b->topic, b->partition);
 	int rc = 0;
 
 	assert(part && part->is_positioned);
@@ -417,7 +420,7 @@ static int copy_batch(struct copying *c, const struct consumer_batch *b, struct 
 			part->taken_count++;
 			c->taken_count++;
 		}
-		checkpoint_advance(c, part, MIN(next_offset, part->end_offset));
+		checkpoint_advance(c, part, MIN(next_offset, part->end_offset), leader_epoch);
 		if (++c->record_count >= c->options.transaction_records)
 			rc = copying_commit(c, err);
 	}
@@ -435,16 +438,22 @@ static enum step session_next(const struct copying *c)
 	return STEP_AGAIN;
 }
 
-/* The last offsets of a partition may be transaction markers or aborted records. */
+/* The last offsets of a partition may be transaction markers or aborted records, or may have been
+ * truncated. */
 static void session_pass_gaps(struct copying *c)
 {
 	/* Otherwise the consumer may be past records that were not taken. */
 	for (size_t i = 0; i < c->ended_count && !c->is_stopping && !copying_is_full(c); i++) {
 		struct copy_part *part = c->ended[i];
-		int64_t offset = consumer_position(c->consumer, part->topic->name, part->index);
+		struct str topic = part->topic->name;
+		int64_t offset = consumer_position(c->consumer, topic, part->index);
 
-		if (part->is_positioned && !part->is_done && offset > part->next_offset)
-			checkpoint_advance(c, part, MIN(offset, part->end_offset));
+		if (!part->is_positioned || part->is_done || offset < 0)
+			continue;
+		if (offset != part->next_offset || offset == part->end_offset)
+			checkpoint_advance(
+				c, part, MIN(offset, part->end_offset),
+				consumer_position_epoch(c->consumer, topic, part->index));
 	}
 	c->ended_count = 0;
 }

@@ -1,8 +1,8 @@
 /* The plan of a session: the source topics, their targets, and the range of each partition.
  *
  * It is made before the group is joined. Ranges are resolved once in a run, so that "the end" is
- * the same offset after a failure or a rebalance. Topics are known by id: one that was deleted and
- * created again is another topic. */
+ * the same offset after a failure or a rebalance; only a truncation lowers it. Topics are known by
+ * id: one that was deleted and created again is another topic. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/clock.h"
@@ -481,10 +481,12 @@ static int plan_ranges(struct copying *c, struct err *err)
 				MAX(MIN(start[i].offset, last[i].offset), first[i].offset);
 			part->must_seek = seeks;
 		}
-		if (has_end && part->end_offset == COPY_NO_END)
-			part->end_offset = end[i].offset;
+		if (has_end)
+			part->end_offset = MIN(part->end_offset, end[i].offset);
 		part->first_offset = first[i].offset;
 		part->high_watermark = high[i].offset;
+		part->stable_offset = last[i].offset;
+		part->leader_epoch = high[i].leader_epoch;
 		part->is_assigned = part->is_positioned = part->is_done = false;
 		if (end[i].offset > last[i].offset && until.kind != PLACE_TIME && !is_wait_noted) {
 			is_wait_noted = true;

@@ -727,13 +727,27 @@ int64_t consumer_position(const struct consumer *k, struct str topic, int32_t pa
 	return part && part->state == PART_READY ? part->position : OFFSET_NONE;
 }
 
+int32_t consumer_position_epoch(const struct consumer *k, struct str topic, int32_t partition)
+{
+	struct kpart *part = consumer_part(k, topic, partition);
+
+	return part && part->state == PART_READY ? part->position_epoch : -1;
+}
+
 int consumer_seek(struct consumer *k, struct str topic, int32_t partition, int64_t offset)
+{
+	return consumer_resume_at(k, topic, partition, offset, -1);
+}
+
+int consumer_resume_at(struct consumer *k, struct str topic, int32_t partition, int64_t offset,
+		       int32_t leader_epoch)
 {
 	struct kpart *part = consumer_part(k, topic, partition);
 
 	if (!part)
 		return E_NOT_FOUND;
 	consumer_part_seek(k, part, offset);
+	part->position_epoch = part->fetched_epoch = leader_epoch;
 	return 0;
 }
 

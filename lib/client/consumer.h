@@ -164,8 +164,14 @@ void consumer_allow_rebalance(struct consumer *k);
  * to be handed out, OFFSET_NONE if not known yet). Strings are borrowed until the next poll. */
 size_t consumer_assignment(const struct consumer *k, struct position *out, size_t max);
 int64_t consumer_position(const struct consumer *k, struct str topic, int32_t partition);
+/* The leader epoch of the offset before the position; -1: not known. */
+int32_t consumer_position_epoch(const struct consumer *k, struct str topic, int32_t partition);
 /* Next poll continues there; OFFSET_BEGINNING and OFFSET_END too. E_NOT_FOUND: not assigned. */
 MUST_USE int consumer_seek(struct consumer *k, struct str topic, int32_t partition, int64_t offset);
+/* The same to an offset that was saved with its leader epoch (-1: none). If the log was truncated
+ * before it since, that is handled as for a committed offset. */
+MUST_USE int consumer_resume_at(struct consumer *k, struct str topic, int32_t partition,
+				int64_t offset, int32_t leader_epoch);
 MUST_USE int consumer_pause(struct consumer *k, struct str topic, int32_t partition,
 			    bool is_paused);
 /* Records between position and end, as far as known from fetches; -1 if not. */

@@ -436,13 +436,61 @@ grow()
 	source=$("$support_dir/broker" start "$dir")
 	seq 3 | AT=$source put "$T"
 	AT=$source k copy "$T" "$T" --to "$BROKER"
-	"$support_dir/broker" kill "$dir"
-	find "$dir" -path "*/$T-0/*.log" -exec truncate -s 0 {} +
-	"$support_dir/broker" restart "$dir"
+	lose_records "$dir"
 	echo 4 | AT=$source put "$T"
 	AT=$source run --separate-stderr k copy "$T" "$T" --to "$BROKER"
 	"$support_dir/broker" stop "$dir"
 	expect 0
 	err_has "$T-0 ends at offset 1, before the committed offset 3: starting over"
 	has "$T" "1 2 3 4"
+}
+
+# lose_records DIR: restarts that broker without the records of $T-0.
+lose_records()
+{
+	"$support_dir/broker" kill "$1"
+	find "$1" -path "*/$T-0/*.log" -exec truncate -s 0 {} +
+	"$support_dir/broker" restart "$1"
+}
+
+@test "copy: a source that was truncated and has grown again is copied from where it diverges" {
+	dir=$BATS_TEST_TMPDIR/source
+	source=$("$support_dir/broker" start "$dir")
+	seq 2 | AT=$source put "$T"
+	AT=$source k copy "$T" "$T-same" --to "$BROKER"
+	AT=$source k copy "$T" "$T-longer" --to "$BROKER"
+	lose_records "$dir"
+	seq 3 4 | AT=$source put "$T"
+	AT=$source k copy "$T" "$T-same" --to "$BROKER"
+	echo 5 | AT=$source put "$T"
+	AT=$source k copy "$T" "$T-longer" --to "$BROKER" 2>errors
+	# A new leader epoch alone repeats nothing.
+	"$support_dir/broker" kill "$dir"
+	"$support_dir/broker" restart "$dir"
+	AT=$source k copy "$T" "$T-longer" --to "$BROKER"
+	"$support_dir/broker" stop "$dir"
+	has "$T-same" "1 2 3 4"
+	has "$T-longer" "1 2 3 4 5"
+	grep -q "records from offset 0 on were cut off" errors
+}
+
+@test "copy: it does not wait for an end that was truncated while it ran" {
+	dir=$BATS_TEST_TMPDIR/source
+	source=$("$support_dir/broker" start "$dir")
+	# One record for each fetch, of which two are read ahead.
+	seq 6 | AT=$source put "$T" --sync
+	echo max.partition.fetch.bytes=1 >small
+	AT=$source k copy "$T" "$T" --to "$BROKER" --command-config small --transaction-records 1 \
+		--pipe ': >started; until [ -e go ]; do sleep 0.1; done; cat' 3>&- &
+	pid=$!
+	wait_for 60 test -e started
+	lose_records "$dir"
+	echo 7 | AT=$source put "$T"
+	: >go
+	status=0
+	wait "$pid" || status=$?
+	pid=
+	"$support_dir/broker" stop "$dir"
+	[ "$status" -eq 0 ]
+	[[ "$(values "$T")" == "1 "*7 ]]
 }
