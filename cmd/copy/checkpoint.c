@@ -397,6 +397,11 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 	int layout = stamp_layout(t, at->metadata);
 	int32_t leader_epoch = -1;
 
+	if (at->offset < 0 && part->index == 0 && t->target->is_shared && !t->is_model)
+		copying_note(c,
+			     "%.*s is a new source of %.*s, whose configs are not changed: check "
+			     "that its retention is long enough",
+			     STR(t->name), STR(t->target->name));
 	checkpoint_note_gap(c, part, offset, part->first_offset);
 	offset = MAX(offset, part->first_offset);
 	if (layout >= 0 && offset == at->offset && !part->must_seek)

@@ -284,6 +284,9 @@ static int targets_created(struct copying *c, struct copy_topic *const *topics, 
 			if (!str_eq(topics[j]->target->name, result->name))
 				continue;
 			topics[j]->target->is_created = true;
+			topics[j]->is_model = true;
+			for (size_t n = 0; topics[j]->target->is_shared && n < c->plan_count; n++)
+				c->plan[n]->is_model = true;
 			copying_note(c, "made topic %.*s with %d partition%s", STR(result->name),
 				     topics[j]->part_count, topics[j]->part_count == 1 ? "" : "s");
 		}

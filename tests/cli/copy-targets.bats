@@ -375,7 +375,10 @@ grow()
 		--config max.message.bytes=2000000
 	k topics create "$T-c" -p 1 --config cleanup.policy=compact
 	k topics create "$T-d" -p 1
-	k copy "$T-[ab]" "$T-long"
+	run -0 k copy "$T-[ab]" "$T-long"
+	[[ "$output" != *"new source"* ]]
+	run -0 --separate-stderr k copy "$T-[abd]" "$T-long" --group "kavka-copy.$T-_ab_.$T-long"
+	[ "$(grep -o '[^ ]* is a new source' <<<"$stderr")" = "$T-d is a new source" ]
 	[ "$(configs "$T-long")" = "max.message.bytes=2000000 retention.bytes=-1 retention.ms=9000000000" ]
 	for sources in ac cd c; do
 		k copy "$T-[$sources]" "$T-of-$sources"
