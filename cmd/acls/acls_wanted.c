@@ -181,6 +181,21 @@ static int add_resource(struct run *run, const struct acls_args *args, struct wa
 	return rc;
 }
 
+/* Without a principal, --remove removes every ACL of the resource. Apache's tool then ignores the
+ * options that would select fewer. */
+static int check_removal(const struct run *run, const struct acls_args *args, struct err *err)
+{
+	if (run->is_apache || !args->remove ||
+	    args->allow_principals.count + args->deny_principals.count > 0)
+		return 0;
+	if (operations_of(args) == 1u << ACL_ALL &&
+	    opt_given_count(run, "allow-host deny-host producer consumer") == 0)
+		return 0;
+	return err_set(err, E_USAGE,
+		       "removing ACLs by operation, host or role requires --allow-principal or "
+		       "--deny-principal");
+}
+
 int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_list *out,
 		struct err *err)
 {
@@ -200,6 +215,8 @@ int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_lis
 
 	if (rc == 0)
 		rc = check_operation_names(run, args, err);
+	if (rc == 0)
+		rc = check_removal(run, args, err);
 	for (size_t i = 0; i < ARRAY_LEN(given); i++)
 		max += given[i].names->count;
 	*out = (struct wanted_list){.items = arena_array(&run->arena, max, sizeof(*out->items))};

@@ -221,3 +221,17 @@ describes_application()
 	expect 1
 	out_has "kavka acls --add --allow-principal User:ANONYMOUS --operation Describe --topic $T"
 }
+
+@test "acls: a removal by operation, host or role does not remove every ACL" {
+	improvement
+	local k=("$KAVKA_BIN" acls -b "$BROKER") selection
+
+	acls --add --topic "$T" --deny-principal User:a --operation Delete
+	for selection in --operation=Read --allow-host=10.0.0.1 --producer; do
+		run --separate-stderr "${k[@]}" remove "$T" --force "$selection"
+		expect 2
+		err_has "requires --allow-principal or --deny-principal"
+	done
+	run --separate-stderr "${k[@]}" remove "$T" --force --operation All
+	out "Removed 1 ACL."
+}
