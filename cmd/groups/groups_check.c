@@ -202,6 +202,8 @@ int groups_check(const struct groups *g, struct err *err)
 		rc = check_delete_offsets(g, err);
 	if (rc == 0 && args->delete_offsets && !run->is_apache)
 		rc = opt_conflict(run, "dry-run", "delete-offsets", err);
+	if (rc == 0 && args->delete_offsets && !run->is_apache)
+		rc = opt_conflict(run, "all-topics", "topic", err);
 	if (rc == 0 && args->reset_offsets)
 		rc = check_reset(g, err);
 	if (rc == 0 && run->is_apache && g->types == GROUPS_STREAMS)

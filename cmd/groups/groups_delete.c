@@ -416,8 +416,9 @@ int groups_delete_offsets(struct groups *g, int *code, struct err *err)
 	if (is_share) {
 		rc = share_delete_offsets(g, group, &items, &count, &why, err);
 	} else {
-		rc = g->args->all_topics ? delete_all_topics(g, group, &items, &count, err)
-					 : groups_topic_args(g, &items, &count, err);
+		rc = groups_given(g->run, "all-input-topics")
+			     ? delete_all_topics(g, group, &items, &count, err)
+			     : groups_topic_args(g, &items, &count, err);
 		if (rc == 0)
 			rc = delete_committed(g, group, items, count, &why, err);
 	}

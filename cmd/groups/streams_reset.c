@@ -530,6 +530,10 @@ static int streams_reset_check(const struct run *run, struct groups_args *args, 
 				return err->code;
 		has_place |= opt_given(run, places[i]);
 	}
+	/* An empty list, as from an unset variable, would select all of them. */
+	if (!run->is_apache && opt_given(run, "internal-topics") &&
+	    args->internal_topics.count == 0)
+		return err_set(err, E_USAGE, "--internal-topics: the list is empty");
 	if (!has_place)
 		args->to_earliest = true;
 	args->timeout_ms = TIMEOUT_MS;
@@ -567,6 +571,9 @@ static int streams_reset_run(struct run *run, void *data)
 	struct err err = {0};
 	int rc, code = EXIT_OK;
 
+	topics_split(&run->arena, &args->topics);
+	topics_split(&run->arena, &args->intermediate_topics);
+	topics_split(&run->arena, &args->internal_topics);
 	if (output_format(&args->output, &g.format, &err) < 0 ||
 	    streams_reset_check(run, args, &err) < 0)
 		return help_usage(run, &err);
@@ -577,9 +584,6 @@ static int streams_reset_run(struct run *run, void *data)
 				"future version. Use --command-config instead.");
 		args->cluster.command_config = args->config_file;
 	}
-	topics_split(&run->arena, &args->topics);
-	topics_split(&run->arena, &args->intermediate_topics);
-	topics_split(&run->arena, &args->internal_topics);
 	rc = connect_admin(&connection, &args->cluster, &err);
 	g.client = connection.client;
 	if (rc == 0)

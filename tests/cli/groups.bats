@@ -391,3 +391,17 @@ own()
 	own --delete --group "$T" --json
 	out "{\"group\":\"$T\",\"error\":null}"
 }
+
+@test "groups --delete-offsets: --all-topics does not extend it beyond --topic" {
+	improvement
+	topics --create --topic "$T-a"
+	topics --create --topic "$T-b"
+	groups --reset-offsets --group "$T" --topic "$T-a" --topic "$T-b" --to-earliest --execute
+	run --separate-stderr "$KAVKA_BIN" groups -b "$BROKER" --delete-offsets --group "$T" \
+		--topic "$T-a" --all-topics
+	expect 2
+	groups --delete-offsets --group "$T" --topic "$T-a" --all-topics
+	run --separate-stderr groups --describe --group "$T"
+	out_has "$T-b"
+	[[ "$output" != *"$T-a"* ]] || { show; false; }
+}

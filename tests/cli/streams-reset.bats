@@ -205,3 +205,10 @@ own()
 	expect 2
 	err "kavka streams-reset: --application-id is missing (see kavka help streams-reset)"
 }
+
+@test "streams-reset: an empty --internal-topics does not delete all of them" {
+	improvement
+	run --separate-stderr "$KAVKA_BIN" streams-reset -b "$BROKER" "$T" --internal-topics ''
+	expect 2
+	err_has "--internal-topics: the list is empty"
+}
