@@ -145,5 +145,9 @@ int configs_changes(struct run *run, const struct configs_args *args, struct cha
 		p += len;
 		p += *p == ',';
 	}
+	if (rc == 0 && out->count == 0 && args->add_config)
+		return err_set(err, E_INVALID, "%s", BAD_PAIR);
+	if (rc == 0 && out->count == 0 && args->delete_config.count > 0 && !run->is_apache)
+		return err_set(err, E_INVALID, "--delete-config: the list is empty");
 	return rc;
 }

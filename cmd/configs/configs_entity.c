@@ -272,6 +272,9 @@ int entities_read(const struct run *run, const struct configs_args *args, struct
 		return err_set(err, E_INVALID,
 			       "Only one of --bootstrap-server or "
 			       "--bootstrap-controller can be specified");
+	/* Apache's tool ignores the surplus names. */
+	if (!run->is_apache && out->name_count > out->type_count)
+		return err_set(err, E_INVALID, "only one entity name can be given for each type");
 	rc = entities_check_names(out, err);
 	return rc < 0 ? rc : entities_check_action(args, out, err);
 }

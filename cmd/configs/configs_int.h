@@ -56,7 +56,8 @@ struct configs {
 	struct client *client;
 	struct arena *arena;
 	struct entities entities;
-	struct grid grid; /* --output table */
+	struct grid grid;     /* --output table */
+	const char *password; /* of --password-file, once read: stdin cannot be read twice */
 };
 
 /* ---- configs_entity.c --------------------------------------------------------------------- */

@@ -130,10 +130,18 @@ int scram_describe(struct configs *c, struct err *err)
 	if (response->error_code != KERR_NONE)
 		return kafka_error_set(err, response->error_code, response->error_message);
 	for (int32_t i = 0; i < response->results_count; i++) {
-		if (response->results[i].error_code != KERR_RESOURCE_NOT_FOUND)
-			scram_print(c, &response->results[i]);
+		const struct describe_user_scram_credentials_response_result *r =
+			&response->results[i];
+
+		if (r->error_code == KERR_RESOURCE_NOT_FOUND)
+			continue;
+		if (r->error_code == KERR_NONE || c->run->is_apache)
+			scram_print(c, r);
+		else if (rc == 0)
+			rc = err_add(err, kafka_error_set(err, r->error_code, r->error_message),
+				     "SCRAM credentials of user %.*s", STR(r->user));
 	}
-	return 0;
+	return rc;
 }
 
 /* ---- Alter -------------------------------------------------------------------------------- */
@@ -146,13 +154,16 @@ static int scram_read_password(struct configs *c, const char **out, struct err *
 	size_t len;
 	int rc;
 
+	*out = c->password;
+	if (*out)
+		return 0;
 	rc = text_file_read(path, PASSWORD_FILE_BYTES_MAX, &data, &len);
 	if (rc < 0)
 		return err_sys(err, rc, "%s", path);
 	copy = arena_strndup(c->arena, data, len);
 	free(data);
 	copy[strcspn(copy, "\r\n")] = '\0';
-	*out = copy;
+	*out = c->password = copy;
 	return *copy ? 0 : err_set(err, E_INVALID, "%s: the first line is no password", path);
 }
 
@@ -240,33 +251,13 @@ static int scram_check(struct configs *c, const struct changes *changes, struct 
 	return 0;
 }
 
-/* These changes in one request. */
-static int scram_send(struct configs *c, const struct change *changes, size_t count,
+static int scram_send(struct configs *c, struct alter_user_scram_credentials_request *request,
 		      struct err *err)
 {
-	struct alter_user_scram_credentials_request *request =
-		WIRE_NEW(c->arena, alter_user_scram_credentials_request);
 	struct alter_user_scram_credentials_response *response;
-	int rc = 0;
+	int rc = client_call(c->client, TO_CONTROLLER, API_ALTER_USER_SCRAM_CREDENTIALS, request,
+			     c->arena, (void **)&response, NULL, err);
 
-	request->deletions = WIRE_ARRAY(
-		c->arena, alter_user_scram_credentials_request_scram_credential_deletion, count);
-	request->upsertions = WIRE_ARRAY(
-		c->arena, alter_user_scram_credentials_request_scram_credential_upsertion, count);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (changes[i].is_delete) {
-			request->deletions[request->deletions_count].name = c->entities.names[0];
-			request->deletions[request->deletions_count++].mechanism =
-				mechanism_find(changes[i].name);
-		} else {
-			rc = scram_upsertion(c, &changes[i],
-					     &request->upsertions[request->upsertions_count++],
-					     err);
-		}
-	}
-	if (rc == 0)
-		rc = client_call(c->client, TO_CONTROLLER, API_ALTER_USER_SCRAM_CREDENTIALS,
-				 request, c->arena, (void **)&response, NULL, err);
 	for (int32_t i = 0; rc == 0 && i < response->results_count; i++) {
 		if (response->results[i].error_code != KERR_NONE)
 			rc = kafka_error_set(err, response->results[i].error_code,
@@ -275,14 +266,58 @@ static int scram_send(struct configs *c, const struct change *changes, size_t co
 	return rc;
 }
 
-/* Brokers refuse two mechanisms of one user in one request, which Apache's tool runs into. */
+/* Brokers refuse two changes of one user in one request, which Apache's tool runs into. Deletions
+ * go last, so that a failure does not leave the user without a credential. */
+static int scram_send_each(struct configs *c,
+			   const struct alter_user_scram_credentials_request *all, struct err *err)
+{
+	bool is_replaced[ARRAY_LEN(mechanisms)] = {false};
+	struct alter_user_scram_credentials_request *one;
+	int rc = 0;
+
+	for (int32_t i = 0; rc == 0 && i < all->upsertions_count; i++) {
+		one = WIRE_NEW(c->arena, alter_user_scram_credentials_request);
+		one->upsertions = &all->upsertions[i];
+		one->upsertions_count = 1;
+		is_replaced[one->upsertions->mechanism] = true;
+		rc = scram_send(c, one, err);
+	}
+	for (int32_t i = 0; rc == 0 && i < all->deletions_count; i++) {
+		if (is_replaced[all->deletions[i].mechanism])
+			continue;
+		one = WIRE_NEW(c->arena, alter_user_scram_credentials_request);
+		one->deletions = &all->deletions[i];
+		one->deletions_count = 1;
+		rc = scram_send(c, one, err);
+	}
+	return rc;
+}
+
 int scram_alter(struct configs *c, const struct changes *changes, struct err *err)
 {
+	struct alter_user_scram_credentials_request *request =
+		WIRE_NEW(c->arena, alter_user_scram_credentials_request);
 	int rc = scram_check(c, changes, err);
 
-	if (rc == 0 && c->run->is_apache)
-		return scram_send(c, changes->items, changes->count, err);
-	for (size_t i = 0; rc == 0 && i < changes->count; i++)
-		rc = scram_send(c, &changes->items[i], 1, err);
-	return rc;
+	request->deletions =
+		WIRE_ARRAY(c->arena, alter_user_scram_credentials_request_scram_credential_deletion,
+			   changes->count);
+	request->upsertions = WIRE_ARRAY(
+		c->arena, alter_user_scram_credentials_request_scram_credential_upsertion,
+		changes->count);
+	for (size_t i = 0; rc == 0 && i < changes->count; i++) {
+		const struct change *change = &changes->items[i];
+
+		if (change->is_delete) {
+			request->deletions[request->deletions_count].name = c->entities.names[0];
+			request->deletions[request->deletions_count++].mechanism =
+				mechanism_find(change->name);
+		} else {
+			rc = scram_upsertion(
+				c, change, &request->upsertions[request->upsertions_count++], err);
+		}
+	}
+	if (rc < 0)
+		return rc;
+	return c->run->is_apache ? scram_send(c, request, err) : scram_send_each(c, request, err);
 }

@@ -226,3 +226,37 @@ own()
 	err "kavka client-metrics: there is no subscription $name"
 	client_metrics -1 --alter --interval 5
 }
+
+@test "configs: a SCRAM credential is deleted only after its replacement is set" {
+	improvement
+	local k=("$KAVKA_BIN" configs -b "$BROKER" --user "$T")
+	local are="SCRAM credential configs for user-principal '$T' are"
+
+	"${k[@]}" --alter --add-config 'SCRAM-SHA-256=[password=a]'
+	run ! "${k[@]}" --alter --delete-config SCRAM-SHA-256 --add-config 'SCRAM-SHA-512=[pasword=b]'
+	# This fails if the credential is gone.
+	"${k[@]}" --alter --delete-config SCRAM-SHA-256 --add-config 'SCRAM-SHA-512=[password=b]'
+	"${k[@]}" --alter --delete-config SCRAM-SHA-512 \
+		--add-config 'SCRAM-SHA-512=[iterations=4097,password=c]'
+	wait_for 20 prints "$are SCRAM-SHA-512=iterations=4097" "${k[@]}" --describe
+}
+
+@test "configs: one password from stdin serves both SCRAM mechanisms" {
+	improvement
+	echo secret | "$KAVKA_BIN" configs -b "$BROKER" --user "$T" --alter --password-file - \
+		--add-config 'SCRAM-SHA-256=,SCRAM-SHA-512='
+}
+
+@test "configs: an empty list of changes and a surplus entity name are refused" {
+	improvement
+	local k=("$KAVKA_BIN" configs -b "$BROKER" --alter --entity-type topics --entity-name "$T")
+
+	topics --create --topic "$T"
+	run --separate-stderr configs --alter --topic "$T" --add-config ''
+	expect 1
+	err_has "Invalid entity config"
+	run ! "${k[@]}" --add-config ''
+	run ! "${k[@]}" --delete-config ''
+	run ! "${k[@]}" --entity-name other --add-config retention.ms=1
+	"${k[@]}" --add-config '' --delete-config retention.ms
+}

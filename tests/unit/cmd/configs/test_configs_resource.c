@@ -1,4 +1,4 @@
-/* If this fails: `configs` takes an incomplete list of groups for a complete one. */
+/* If this fails: `configs` takes an incomplete list of groups or users for a complete one. */
 #include "unit/support.h"
 
 #include "unit/lib/client/mock.h"
@@ -20,7 +20,12 @@ static void *answer(struct mock *m UNUSED, int32_t node_id UNUSED, struct arena 
 	struct list_config_resources_response *resources =
 		WIRE_NEW(a, list_config_resources_response);
 	struct describe_configs_response *configs = WIRE_NEW(a, describe_configs_response);
+	struct describe_user_scram_credentials_response *users =
+		WIRE_NEW(a, describe_user_scram_credentials_response);
 
+	users->results = WIRE_ARRAY(a, describe_user_scram_credentials_response_result, 1);
+	users->results_count = 1;
+	users->results[0].error_code = KERR_UNKNOWN_SERVER_ERROR;
 	groups->error_code = resources->error_code = (int16_t)error;
 	configs->results = WIRE_ARRAY(a, describe_configs_response_result, 1);
 	configs->results_count = 1;
@@ -28,6 +33,7 @@ static void *answer(struct mock *m UNUSED, int32_t node_id UNUSED, struct arena 
 	case API_LIST_GROUPS: return groups;
 	case API_LIST_CONFIG_RESOURCES: return resources;
 	case API_DESCRIBE_CONFIGS: return configs;
+	case API_DESCRIBE_USER_SCRAM_CREDENTIALS: return users;
 	default: return NULL;
 	}
 }
@@ -88,11 +94,23 @@ static void a_group_is_described_if_configured_groups_cannot_be_listed(void **st
 	}
 }
 
+static void a_user_whose_credentials_cannot_be_described_is_an_error(void **state)
+{
+	struct err err = {0};
+	struct fixture f;
+
+	(void)state;
+	setup(&f);
+	assert_int_equal(scram_describe(&f.c, &err), E_KAFKA);
+	teardown(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_broker_that_cannot_list_its_groups_is_an_error),
 		cmocka_unit_test(a_group_is_described_if_configured_groups_cannot_be_listed),
+		cmocka_unit_test(a_user_whose_credentials_cannot_be_described_is_an_error),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
