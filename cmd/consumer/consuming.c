@@ -337,11 +337,9 @@ static bool consuming_wait_ms(struct consuming *k, int64_t *wait_ms)
 	else if (hint_ms > 0 && (*wait_ms < 0 || hint_ms < *wait_ms))
 		*wait_ms = hint_ms;
 	/* --until a time that is still to come ends when it came. */
-	if (k->range.end_ms >= 0) {
-		left = MAX(k->range.end_ms - clock_wall_ms(), (int64_t)0);
-		if (left > 0 && (*wait_ms < 0 || left < *wait_ms))
-			*wait_ms = left;
-	}
+	left = range_wait_ms(&k->range);
+	if (left >= 0 && (*wait_ms < 0 || left < *wait_ms))
+		*wait_ms = left;
 	return true;
 }
 

@@ -765,17 +765,6 @@ int consumer_pause(struct consumer *k, struct str topic, int32_t partition, bool
 	return 0;
 }
 
-int64_t consumer_lag(const struct consumer *k, struct str topic, int32_t partition)
-{
-	struct kpart *part = consumer_part(k, topic, partition);
-	int64_t end;
-
-	if (!part || part->state != PART_READY)
-		return -1;
-	end = k->is_committed_only ? part->last_stable_offset : part->high_watermark;
-	return end < 0 ? -1 : MAX(end - part->position, (int64_t)0);
-}
-
 int consumer_check_reachable(struct consumer *k, struct err *err)
 {
 	struct client *c = k->client;

@@ -174,8 +174,6 @@ MUST_USE int consumer_resume_at(struct consumer *k, struct str topic, int32_t pa
 				int64_t offset, int32_t leader_epoch);
 MUST_USE int consumer_pause(struct consumer *k, struct str topic, int32_t partition,
 			    bool is_paused);
-/* Records between position and end, as far as known from fetches; -1 if not. */
-int64_t consumer_lag(const struct consumer *k, struct str topic, int32_t partition);
 
 /* Whether a lack of records means that there are none: 0, or E_UNREACHABLE if no broker is
  * connected, an assigned partition has no leader or one that cannot be reached, or the same holds

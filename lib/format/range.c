@@ -111,6 +111,7 @@ static void range_remember(struct range *r, const struct client *client, const s
 	part->end_offset = end_offset;
 	part->had_end = had_end;
 	part->is_done = part->is_paused = false;
+	r->awaits_end_time |= end_offset < 0 && r->end_ms >= 0;
 }
 
 /* ---- Rebalances --------------------------------------------------------------------------- */
@@ -336,6 +337,39 @@ static int range_begin(struct range *r, struct client *client, struct consumer *
 	return rc;
 }
 
+/* The end time has come. Only the leaders know which records were written before it: they may not
+ * have been fetched yet. */
+static int range_fix_ends(struct range *r, struct client *client, struct err *err)
+{
+	struct position *parts = xcalloc(r->parts.count + 1, sizeof(*parts)), *ends = NULL;
+	struct range_part *part;
+	size_t count = 0;
+	int rc = 0;
+
+	/* The names are copied, since a rebalance may come while we ask. */
+	MAP_FOREACH (&r->parts, part, struct range_part, key.node) {
+		if (part->end_offset < 0)
+			parts[count++] =
+				(struct position){.topic = str_of(xstrdup(part->key.topic)),
+						  .partition = part->key.partition,
+						  .leader_epoch = -1};
+	}
+	if (count > 0)
+		rc = range_ask(r, client, parts, count, OFFSET_END, &ends, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		part = range_part(r, parts[i].topic, parts[i].partition);
+		if (!part)
+			continue;
+		part->end_offset = ends[i].offset;
+		part->topic_id = range_topic_id(client, parts[i].topic);
+		part->had_end = true;
+	}
+	r->awaits_end_time = rc < 0;
+	free(ends);
+	fresh_drop(parts, count);
+	return rc;
+}
+
 static bool part_is_recreated(const struct client *client, const struct range_part *part)
 {
 	struct uuid id = range_topic_id(client, str_of(part->key.topic));
@@ -357,8 +391,7 @@ static int part_check_topic(const struct client *client, const struct range_part
 		       part->key.topic, is_recreated ? " and created again" : "");
 }
 
-static bool part_ends(const struct range *r, const struct client *client, struct consumer *k,
-		      struct range_part *part, int64_t now_ms)
+static bool part_ends(const struct client *client, struct consumer *k, struct range_part *part)
 {
 	struct str topic = str_of(part->key.topic);
 	int64_t position = consumer_position(k, topic, part->key.partition);
@@ -368,10 +401,7 @@ static bool part_ends(const struct range *r, const struct client *client, struct
 	/* The position is in another topic. */
 	if (part->had_end && part_is_recreated(client, part))
 		return false;
-	if (part->end_offset >= 0)
-		part->is_done = position >= part->end_offset;
-	else if (r->end_ms >= 0 && r->end_ms <= now_ms)
-		part->is_done = consumer_lag(k, topic, part->key.partition) == 0;
+	part->is_done = part->end_offset >= 0 && position >= part->end_offset;
 	return part->is_done;
 }
 
@@ -388,7 +418,7 @@ void range_revoked(struct range *r, struct client *client, struct consumer *k,
 	}
 	if (!part)
 		return;
-	if (part_ends(r, client, k, part, clock_wall_ms())) {
+	if (part_ends(client, k, part)) {
 		range_part_free(&r->parts, part);
 		return;
 	}
@@ -420,21 +450,25 @@ static void range_widen(struct range *r, struct consumer *k)
 	}
 }
 
+int64_t range_wait_ms(const struct range *r)
+{
+	return r->awaits_end_time ? MAX(r->end_ms - clock_wall_ms(), (int64_t)0) : -1;
+}
+
 int range_step(struct range *r, struct client *client, struct consumer *k, struct err *err)
 {
 	struct range_part *part;
-	int64_t now_ms;
 	int rc;
 
-	while (r->fresh_count > 0) {
-		rc = range_begin(r, client, k, err);
+	while (r->fresh_count > 0 || range_wait_ms(r) == 0) {
+		rc = r->fresh_count > 0 ? range_begin(r, client, k, err)
+					: range_fix_ends(r, client, err);
 		if (rc < 0)
 			return rc;
 	}
-	now_ms = clock_wall_ms();
 	/* One that has not ended decides the result, so the rest need not be looked at. */
 	LIST_FOREACH (&r->open, part, struct range_part, link) {
-		if (!part_ends(r, client, k, part, now_ms))
+		if (!part_ends(client, k, part))
 			return part_check_topic(client, part, err);
 		list_remove(&part->link);
 		part->is_paused = true;

@@ -13,7 +13,7 @@ struct range_part {
 	int64_t end_offset; /* records from here on are not shown; -1: no such bound */
 	bool is_done;       /* that end is reached */
 	bool is_paused;     /* and it is not fetched any more */
-	bool had_end;       /* the partition had reached end_offset when the run began */
+	bool had_end;       /* the partition had reached end_offset when that was set */
 	struct uuid topic_id; /* that the offsets belong to; zero: not known */
 	/* --tail */
 	int64_t first_offset; /* of the partition */
@@ -38,6 +38,8 @@ struct range {
 	enum range_resume resume;
 	bool has_begun; /* with a group's first assignment */
 	int64_t end_ms; /* records of this time and later are not shown; -1 */
+	/* Some partition gets its end_offset only once end_ms has come. */
+	bool awaits_end_time;
 	/* Told of an offset in `from` that is not there, which is then moved to where records are;
 	 * NULL: left as it is. */
 	void (*missing)(void *ctx, const struct position *at, int64_t first, int64_t end);
@@ -90,6 +92,8 @@ void range_revoked(struct range *r, struct client *client, struct consumer *k,
  * range_resolve() has them. */
 MUST_USE int range_step(struct range *r, struct client *client, struct consumer *k,
 			struct err *err);
+/* How soon range_step() is due even if nothing else happens; -1: never. */
+int64_t range_wait_ms(const struct range *r);
 /* Goes back in a partition, which may have ended. Errors: consumer_seek()'s. */
 MUST_USE int range_seek(struct range *r, struct consumer *k, struct str topic, int32_t partition,
 			int64_t offset);

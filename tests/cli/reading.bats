@@ -528,3 +528,29 @@ ping_is_printed()
 	finish_following new
 	[ "$(paste -sd' ' printed)" = "old added new" ]
 }
+
+time_has_come()
+{
+	[ "$(date +%s%3N)" -gt "$1" ]
+}
+
+@test "reading: --until a future time prints the records that were not fetched by then" {
+	new_topic 1
+	put "$T" -p 0 <<<first
+	until_ms=$(($(date +%s%3N) + 3000))
+	start_following -t "$T" -o 0 --until "@$until_ms" --command-property fetch.max.wait.ms=10
+	wait_for 30 grep -qx first printed
+	# On a slow machine the run may be over already.
+	kill -STOP "$following" || skip "the end time came too early"
+	if time_has_come "$until_ms"; then
+		kill -CONT "$following"
+		wait "$following"
+		skip "the end time came too early"
+	fi
+	wait_for 30 time_has_come "$until_ms"
+	timeout 60 "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --quiet \
+		--timestamp $((until_ms - 1)) <<<second
+	kill -CONT "$following"
+	wait "$following"
+	[ "$(paste -sd' ' printed)" = "first second" ]
+}

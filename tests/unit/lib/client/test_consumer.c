@@ -179,7 +179,6 @@ static void records_come_once_and_in_order_from_all_codecs(void **state)
 	assign(&f, 0, OFFSET_BEGINNING);
 	assert_int_equal(read_some(&f, 0, f.m.parts[0].end_offset, false),
 			 f.m.parts[0].end_offset);
-	assert_int_equal(consumer_lag(f.k, STR_LIT("t"), 0), 0);
 	/* And what comes later. */
 	put(&f, 0, 10, COMPRESSION_LZ4, -1, false);
 	assert_int_equal(read_some(&f, f.m.parts[0].end_offset - 10, f.m.parts[0].end_offset,
