@@ -135,8 +135,10 @@ static void commit_done(struct call *call)
 		const struct position *p = &k->commit_positions[i];
 		struct kpart *part = consumer_part(k, p->topic, p->partition);
 
-		if (part)
-			part->committed = p->offset;
+		if (!part)
+			continue;
+		part->committed = p->offset;
+		part->has_committed = true;
 	}
 	if (call->rc < 0)
 		say_warn("committing offsets of group %.*s: %s", STR(k->member.group),
@@ -224,8 +226,10 @@ static int wait_result(struct consumer *k, struct commit_wait *w, struct err *er
 		struct kpart *part =
 			consumer_part(k, w->positions[i].topic, w->positions[i].partition);
 
-		if (part)
-			part->committed = w->positions[i].offset;
+		if (!part)
+			continue;
+		part->committed = w->positions[i].offset;
+		part->has_committed = true;
 	}
 	return 0;
 }

@@ -734,6 +734,14 @@ int32_t consumer_position_epoch(const struct consumer *k, struct str topic, int3
 	return part && part->state == PART_READY ? part->position_epoch : -1;
 }
 
+bool consumer_has_committed(const struct consumer *k, struct str topic, int32_t partition)
+{
+	const struct kpart *part = consumer_part(k, topic, partition);
+
+	return part &&
+	       (part->has_committed || (part->committed >= 0 && part->committed == part->position));
+}
+
 int consumer_seek(struct consumer *k, struct str topic, int32_t partition, int64_t offset)
 {
 	return consumer_resume_at(k, topic, partition, offset, -1);

@@ -66,6 +66,7 @@ struct kpart {
 	int32_t session_epoch;
 	struct uuid session_topic_id;
 	bool is_wanted;
+	bool has_committed;		/* a commit of ours succeeded */
 };
 
 /* Share groups: what binds a broker to keep records for us. */

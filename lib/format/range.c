@@ -14,6 +14,7 @@
 struct range_visit {
 	struct partition_key key;
 	bool is_waiting;      /* for range_begin() */
+	bool has_committed;   /* the group's offset has followed `from` */
 	int64_t position;     /* when it was last revoked; OFFSET_NONE */
 	struct uuid topic_id; /* that the position belongs to */
 };
@@ -136,6 +137,16 @@ static int64_t range_left_at(struct range *r, const struct client *client, const
 
 	return uuid_eq(visit->topic_id, range_topic_id(client, p->topic)) ? visit->position
 									  : OFFSET_NONE;
+}
+
+/* Whether reading goes on where it stopped, and not at the group's offset. That knows nothing of
+ * `from` until a commit has succeeded. */
+static bool range_remembers(struct range *r, const struct position *p)
+{
+	if (r->resume != RESUME_COMMITTED)
+		return r->resume == RESUME_REMEMBERED;
+	return r->from.kind != PLACE_NONE && r->from.kind != PLACE_STORED &&
+	       !range_visit(r, p)->has_committed;
 }
 
 /* Whether `from` no longer applies. The end moves on, so a place relative to it would skip what
@@ -283,7 +294,7 @@ void range_assigned(struct range *r, struct client *client, struct consumer *k,
 		int64_t left_at = range_left_at(r, client, &parts[i]);
 		struct position *p;
 
-		if (r->resume == RESUME_REMEMBERED && left_at != OFFSET_NONE)
+		if (left_at != OFFSET_NONE && range_remembers(r, &parts[i]))
 			(void)!consumer_seek(k, parts[i].topic, parts[i].partition, left_at);
 		if (!range_is_asking(r))
 			continue;
@@ -414,6 +425,7 @@ void range_revoked(struct range *r, struct client *client, struct consumer *k,
 
 	if (!visit->is_waiting && position != OFFSET_NONE) {
 		visit->position = position;
+		visit->has_committed |= consumer_has_committed(k, p->topic, p->partition);
 		visit->topic_id = range_topic_id(client, p->topic);
 	}
 	if (!part)

@@ -24,7 +24,7 @@ struct range_part {
 /* Where a partition goes on when a group assigns it again. */
 enum range_resume {
 	RESUME_NEVER,      /* at `from`, as the first time */
-	RESUME_COMMITTED,  /* at the group's offset */
+	RESUME_COMMITTED,  /* at the group's offset, once this run has committed one */
 	RESUME_REMEMBERED, /* where it was revoked, since nothing is committed */
 };
 

@@ -554,3 +554,23 @@ time_has_come()
 	wait "$following"
 	[ "$(paste -sd' ' printed)" = "first second" ]
 }
+
+group_is()
+{
+	"$KAVKA_BIN" groups -b "$BROKER" --describe --group "$T" --state 2>/dev/null | grep -qw "$1"
+}
+
+@test "reading: --offset holds for a member that is evicted before its first commit" {
+	new_topic 1
+	printf 'old\nfirst\n' | put "$T" -p 0
+	start_following -t "$T" --group "$T" --offset 1 --command-property session.timeout.ms=6000 \
+		--command-property auto.commit.interval.ms=600000
+	wait_for 30 grep -qx first printed
+	kill -STOP "$following"
+	wait_for 60 group_is Empty
+	kill -CONT "$following"
+	wait_for 60 group_is Stable
+	put "$T" -p 0 <<<new
+	finish_following new
+	[ "$(paste -sd' ' printed)" = "first new" ]
+}
