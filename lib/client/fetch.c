@@ -435,6 +435,12 @@ static void part_answered(struct consumer *k, struct kpart *part, const struct c
 		part->preferred_until_ms = client_now(k->client) +
 					   client_config_int(k->client->cfg,
 							     CC_METADATA_MAX_AGE_MS);
+		/* The leader sends no records, and will name the same broker again. */
+		if (!client_broker(k->client, part->preferred_node)) {
+			client_refresh(k->client);
+			part_backoff(k, part);
+			return;
+		}
 	}
 	if (d->diverging_epoch.end_offset >= 0 && part->fetched_count == 0) {
 		/* The log was cut behind us: go on at the end of what both have. */

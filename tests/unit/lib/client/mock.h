@@ -366,7 +366,8 @@ static void *mock_fetch(struct mock *m, int32_t node_id, struct arena *a, int16_
 			d->error_code = KERR_OFFSET_OUT_OF_RANGE;
 		else
 			d->records = mock_read(p, session[i]);
-		if (q->session_epoch > 0 && !d->error_code && d->records.len == 0)
+		if (q->session_epoch > 0 && !d->error_code && d->records.len == 0 &&
+		    d->preferred_read_replica < 0)
 			continue;	/* no news */
 		t->partitions_count++;
 		r->responses_count = 1;

@@ -415,6 +415,29 @@ static void a_follower_that_is_behind_or_gone_leads_back_to_the_leader(void **st
 	}
 }
 
+static void a_follower_that_is_not_known_yet_is_looked_up(void **state)
+{
+	struct consumer_batch b;
+	struct fixture f;
+	int64_t end_ms = clock_mono_ms() + WAIT_MS;
+
+	(void)state;
+	setup(&f, 1, "client.rack=a");
+	f.m.parts[0].leader = 1;
+	f.m.node_count = 1;
+	put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+	assign(&f, 0, 0);
+	assert_int_equal(read_some(&f, 0, 10, false), 10);
+	f.m.node_count = f.m.follower = 2;
+	f.m.follower_end = 20;
+	put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+	while (!client_broker(f.c, 2)) {
+		assert_true(clock_mono_ms() < end_ms);
+		assert_true(consumer_poll(f.k, 1, &b, NULL) >= 0);
+	}
+	teardown(&f);
+}
+
 static void a_moved_leader_and_a_lost_connection_are_followed(void **state)
 {
 	struct fixture f;
@@ -1100,6 +1123,7 @@ int main(void)
 		cmocka_unit_test(a_transaction_listed_twice_ends_at_its_abort_marker),
 		cmocka_unit_test(an_offset_out_of_range_is_reset_as_configured),
 		cmocka_unit_test(a_follower_that_is_behind_or_gone_leads_back_to_the_leader),
+		cmocka_unit_test(a_follower_that_is_not_known_yet_is_looked_up),
 		cmocka_unit_test(a_moved_leader_and_a_lost_connection_are_followed),
 		cmocka_unit_test(a_late_response_of_the_former_leader_skips_nothing),
 		cmocka_unit_test(a_moved_partition_leaves_the_former_session),
