@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define TOPIC_WAIT_MS 500 /* between two looks for a topic that is not there yet */
 #define PATTERN_HINT "a regular expression for whole names: .* matches any text"
@@ -313,8 +314,8 @@ int taking_begin(struct consuming *k, struct err *err)
 	int rc;
 
 	range_init(&k->range, args->from, args->end, args->stop_ms,
-		   strcmp(client_config_str(k->connection.config, CC_ISOLATION_LEVEL),
-			  "read_committed") == 0);
+		   strcasecmp(client_config_str(k->connection.config, CC_ISOLATION_LEVEL),
+			      "read_committed") == 0);
 	k->range.stops_at_end = args->exit_at_end;
 	k->range.is_tail = k->tail != NULL;
 	if (!k->run->is_apache) {
