@@ -10,6 +10,7 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <strings.h>
 
 static const char *const input_names[] = {"text", "json", "hex", "base64", "file"};
 
@@ -60,7 +61,7 @@ static bool format_is_json(const char *format)
 					    "protobuf-json", "registry",    "json"};
 
 	for (unsigned i = 0; format && i < ARRAY_LEN(names); i++) {
-		if (strcmp(format, names[i]) == 0)
+		if (strcasecmp(format, names[i]) == 0)
 			return true;
 	}
 	return false;

@@ -132,7 +132,7 @@ consume()
 @test "avro: a topic is copied by a pipe" {
 	printf '{"key":{"k":%d},"value":{"name":"N%d","age":{"int":%d}}}\n' {1..30} >lines
 	echo '{"type":"record","name":"K","fields":[{"name":"k","type":"int"}]}' >key.avsc
-	produce --input json --key-format avro --key-schema key.avsc --value-format avro \
+	produce --input json --key-format AVRO --key-schema key.avsc --value-format avro \
 		--value-schema user.avsc <lines
 	consume 10 --key-format avro --value-format avro --output json | jq -c '{key,value}' >copy
 	diff copy lines
