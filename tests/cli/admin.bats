@@ -65,7 +65,7 @@ plan()
 }
 
 @test "admin: many topics as arguments need linear memory" {
-	kavka topics create "$T"
+	kavka topics create "$T" --wait
 	mapfile -t names < <(seq -f 'none%g' 12000)
 	run -0 in_little_memory topics list "${names[@]}" "$T"
 	[ "$(cat out)" = "$T" ]

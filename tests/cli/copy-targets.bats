@@ -9,6 +9,8 @@ setup_file()
 {
 	suite_start group.min.session.timeout.ms=500
 	[ "$TOOLS" = kavka ] || return 0
+	# Apache's test brokers would otherwise all have the same cluster id.
+	export KAFKA_CLUSTER_ID=b3RoZXItY2x1c3Rlci0wMQ
 	OTHER=$("$support_dir/broker" start "$BATS_FILE_TMPDIR/other" log.retention.ms=60000 \
 		log.message.timestamp.type=LogAppendTime allow.everyone.if.no.acl.found=true \
 		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
