@@ -742,17 +742,26 @@ static bool server_conn_may_overdraw(const struct server_conn *sc, size_t frame_
 	return sc->peer == CONN_PEER_UNKNOWN && has_room && is_small;
 }
 
-/* One read may bring thousands of requests, whose responses count as request memory only when they
+/* Whether the next request has to wait for those before it.
+ *
+ * A client's request starts when the one before it has finished, as in Apache Kafka. Otherwise a
+ * ListOffsets behind a long poll would return an older end offset than the Fetch response that
+ * precedes it. Only a Produce holds up nothing, so that several can wait for replicas together.
+ *
+ * One read may bring thousands of requests, whose responses count as request memory only when they
  * are built. Produce requests go on to the end of the read: their responses are small, and they are
  * appended faster together. */
-static bool server_conn_is_full(const struct server_conn *sc)
+static bool server_conn_is_busy(const struct server_conn *sc)
 {
 	const struct server_request *last;
 
-	if (sc->request_count < CONN_REQUESTS_MAX)
+	if (sc->request_count == 0)
 		return false;
 	last = CONTAINER_OF(sc->requests.prev, struct server_request, link);
-	return last->r.api->key != API_PRODUCE;
+	if (last->r.api->key == API_PRODUCE)
+		return false;
+	return sc->request_count >= CONN_REQUESTS_MAX ||
+	       (!last->is_finished && sc->peer != CONN_PEER_NODE);
 }
 
 static bool server_conn_reserve(struct conn *c, size_t frame_bytes)
@@ -760,7 +769,7 @@ static bool server_conn_reserve(struct conn *c, size_t frame_bytes)
 	struct server_conn *sc = c->owner;
 
 	assert(sc->reserved_bytes == 0);
-	if (server_conn_is_full(sc) || (request_memory_is_short(sc->shard->server) &&
+	if (server_conn_is_busy(sc) || (request_memory_is_short(sc->shard->server) &&
 					!server_conn_may_overdraw(sc, frame_bytes))) {
 		sc->is_paused = true;
 		return false;
