@@ -761,7 +761,7 @@ static bool server_conn_is_busy(const struct server_conn *sc)
 	if (last->r.api->key == API_PRODUCE)
 		return false;
 	return sc->request_count >= CONN_REQUESTS_MAX ||
-	       (!last->is_finished && sc->peer != CONN_PEER_NODE);
+	       (!last->is_finished && sc->peer != CONN_PEER_NODE && !sc->listener->is_controller);
 }
 
 static bool server_conn_reserve(struct conn *c, size_t frame_bytes)
@@ -887,16 +887,19 @@ static bool server_conn_is_slow(const struct server_conn *sc, int64_t now_ms)
 		now_ms - sc->reserved_ms >= CONN_STALL_MS);
 }
 
-/* In a shortage, long polls that hold a part of the budget are answered with what there is: their
- * clients choose how long they wait, and the producers that would wake them are paused. */
-static void server_conn_end_long_polls(struct server_conn *sc)
+/* Long polls are answered early with what there is in two cases. In a shortage, if they hold a part
+ * of the budget: their clients choose how long they wait, and the producers that would wake them
+ * are paused. And on a paused connection that is idle: its peer may have closed it unnoticed. */
+static void server_conn_end_long_polls(struct server_conn *sc, bool is_idle)
 {
+	bool is_short = request_memory_is_short(sc->shard->server);
+	bool is_unwatched = sc->is_paused && is_idle;
 	struct server_request *sr;
 
-	if (!request_memory_is_short(sc->shard->server) || sc->listener->is_controller)
+	if ((!is_short && !is_unwatched) || sc->listener->is_controller)
 		return;
 	LIST_FOREACH (&sc->requests, sr, struct server_request, link)
-		if (!sr->is_set_aside || sc->request_count > 1)
+		if (is_unwatched || !sr->is_set_aside || sc->request_count > 1)
 			request_abandon(sr);
 }
 
@@ -907,9 +910,11 @@ void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle
 	struct server_conn *sc;
 
 	LIST_FOREACH (&s->conns, sc, struct server_conn, link) {
-		server_conn_end_long_polls(sc);
+		bool is_idle = now_ms - sc->conn.last_active_ms >= idle_ms;
+
+		server_conn_end_long_polls(sc, is_idle);
 		/* A long poll is activity too: the peer waits for us. */
-		if (sc->request_count == 0 && now_ms - sc->conn.last_active_ms >= idle_ms)
+		if (sc->request_count == 0 && is_idle)
 			say_debug("closing the idle connection of %s", sc->client_host);
 		else if (server_conn_stalled_ms(sc, now_ms) >= stall_ms)
 			say_info("closing the stalled connection of %s to %s", sc->client_host,
