@@ -292,7 +292,7 @@ says()
 		--group bob-1 --max-messages 1
 	out secret
 	run -4 --separate-stderr kavka --profile "$T-bob" topics --delete --topic "alice-$T"
-	err_has "Not authorized to access this topic"
+	err_has "not authorized to delete topic"
 
 	run -0 lab add --name "$T"
 	run -0 lab ps --name "$T" --json
