@@ -292,7 +292,8 @@ static void describe_print(struct configs *c, const struct entity_type *type, st
 	struct json_out j = {0};
 
 	describe_begin(c, &j, type, name);
-	qsort(r->configs, (size_t)r->configs_count, sizeof(*r->configs), str_order);
+	if (r->configs_count > 1)
+		qsort(r->configs, (size_t)r->configs_count, sizeof(*r->configs), str_order);
 	for (int32_t i = 0; i < r->configs_count; i++) {
 		const struct describe_configs_response_resource_result *config = &r->configs[i];
 
