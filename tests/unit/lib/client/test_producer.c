@@ -514,7 +514,7 @@ static void a_topic_that_does_not_come_is_named(void **state)
 	struct err err = {0};
 
 	(void)state;
-	setup(&f, 1, 1, "max.block.ms=1500");
+	setup(&f, 1, 1, "max.block.ms=1500 retry.backoff.max.ms=100");
 	f.m.has_topic = false;
 	assert_int_equal(producer_send_wait(f.p, &r, &err), E_TIMEOUT);
 	assert_non_null(strstr(err.text, "topic t not present in metadata after 1500 ms"));
