@@ -22,6 +22,7 @@
 struct followed {
 	int id, fd;
 	const char *path;
+	int64_t unread;  /* bytes; without --follow, what is appended later is not printed */
 	struct out line; /* one that has not ended yet */
 	int64_t time_ms; /* of its last line that told one */
 };
@@ -107,10 +108,11 @@ static int followed_read(struct followed *f, struct talk *talk, struct err *err)
 	char data[READ_BYTES];
 	ssize_t n;
 
-	while ((n = read(f->fd, data, sizeof(data))) > 0) {
+	while ((n = read(f->fd, data, (size_t)MIN(f->unread, READ_BYTES))) > 0) {
 		const char *at = data, *end;
 		size_t left = (size_t)n;
 
+		f->unread -= n;
 		while ((end = memchr(at, '\n', left))) {
 			out_bytes(&f->line, at, (size_t)(end - at));
 			talk_add(talk, f);
@@ -122,11 +124,10 @@ static int followed_read(struct followed *f, struct talk *talk, struct err *err)
 	return n < 0 ? err_sys(err, -errno, "%s", f->path) : 0;
 }
 
-/* Where the last `lines` lines begin. */
-static off_t tail_pos(int fd, int64_t lines)
+/* Where the last `lines` lines before `end` begin. */
+static off_t tail_pos(int fd, off_t end, int64_t lines)
 {
 	char data[READ_BYTES];
-	off_t end = lseek(fd, 0, SEEK_END);
 
 	/* The newline at the very end ends the last line. */
 	for (off_t at = end, before; at > 0; at = before) {
@@ -142,9 +143,11 @@ static off_t tail_pos(int fd, int64_t lines)
 	return 0;
 }
 
-static int followed_open(struct followed *f, const struct lab *lab, int id, int64_t lines,
-			 struct err *err)
+static int followed_open(struct followed *f, const struct lab *lab, int id,
+			 const struct lab_args *args, struct err *err)
 {
+	off_t start, end;
+
 	f->id = id;
 	f->path = lab_node_path(lab, id, "log");
 	out_init(&f->line, 1 << 20);
@@ -153,9 +156,11 @@ static int followed_open(struct followed *f, const struct lab *lab, int id, int6
 		return err_set(err, E_NOT_FOUND, "node %d has said nothing yet: it never ran", id);
 	if (f->fd < 0)
 		return err_sys(err, -errno, "%s", f->path);
-	if (lseek(f->fd, lines == 0 ? lseek(f->fd, 0, SEEK_END) : tail_pos(f->fd, lines),
-		  SEEK_SET) < 0)
+	end = lseek(f->fd, 0, SEEK_END);
+	start = args->lines == 0 ? end : tail_pos(f->fd, end, args->lines);
+	if (end < 0 || lseek(f->fd, start, SEEK_SET) < 0)
 		return err_sys(err, -errno, "%s", f->path);
+	f->unread = args->follow ? INT64_MAX : end - start;
 	return 0;
 }
 
@@ -197,7 +202,7 @@ int lab_log_run(struct run *run, void *data)
 		all = arena_array(&run->arena, LAB_ENDS_MAX, sizeof(*all));
 	for (int id = 1; id < LAB_ENDS_MAX && rc == 0; id++)
 		if (nodes & END_BIT(id))
-			rc = followed_open(&all[count++], &lab, id, args->lines, &err);
+			rc = followed_open(&all[count++], &lab, id, args, &err);
 	if (rc == 0) {
 		sigaction(SIGINT, &action, NULL);
 		sigaction(SIGTERM, &action, NULL);

@@ -266,6 +266,18 @@ says()
 	follower=
 }
 
+@test "lab log --lines: lines that are appended meanwhile do not add to the count" {
+	local log=$XDG_STATE_HOME/kavka/labs/lab/node-2/log
+
+	while echo "a busy node"; do :; done >>"$log" 3>&- &
+	follower=$!
+	for _ in {1..20}; do
+		[ "$(lab log --lines 1 | grep -c '^2 | ')" -eq 1 ]
+	done
+	kill "$follower"
+	follower=
+}
+
 @test "lab add: another broker, which takes partitions" {
 	run -0 lab up 1 --name more --port 0 --no-profile
 	run -0 lab add --name more
