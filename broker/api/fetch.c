@@ -280,7 +280,7 @@ static void fetch_begin(struct fetch *f)
 		bool is_privileged = f->replica_id >= 0 && fetch_refusal(f, STR_NULL) == KERR_NONE;
 
 		fetch_close_old_session(f);
-		s = fetch_session_new(r->shard, is_privileged, r->version >= 13);
+		s = fetch_session_new(r->shard, is_privileged, r->version >= 13, fetch_there);
 		fetch_update_session(f, s);
 		r->home = session_home(s);
 		/* A session stays on its shard. A follower that had better be on another one, as

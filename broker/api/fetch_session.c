@@ -1,4 +1,5 @@
-#include "api/fetch_int.h"
+#include "api/fetch_session.h"
+
 #include "base/mem.h"
 
 struct fetch_sessions {
@@ -107,11 +108,12 @@ static int32_t sessions_new_id(struct fetch_sessions *c, uint32_t random)
 }
 
 struct fetch_session *fetch_session_new(struct shard *shard, bool is_privileged,
-					bool uses_topic_ids)
+					bool uses_topic_ids, fetch_part_fn *call_part)
 {
 	struct fetch_session *s = xcalloc(1, sizeof(*s));
 
 	s->shard = shard;
+	s->call_part = call_part;
 	s->is_privileged = is_privileged;
 	s->uses_topic_ids = uses_topic_ids;
 	map_init(&s->partitions);
@@ -308,7 +310,8 @@ void fetch_session_close(struct fetch_session *s)
 
 		if (!part || list_empty(&part->forgotten))
 			continue;
-		part->call = (struct shard_call){.there = fetch_there, .back = session_part_closed};
+		part->call =
+			(struct shard_call){.there = s->call_part, .back = session_part_closed};
 		s->closing_count++;
 		shard_call(s->shard, part->on, &part->call);
 	}

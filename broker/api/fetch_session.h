@@ -104,10 +104,14 @@ struct fetch_reader {
 	int32_t isolation;
 };
 
+/* Runs on a part's owner. Called without a Fetch, it only lets go of the forgotten partitions. */
+typedef void fetch_part_fn(struct shard_call *call, struct shard *on);
+
 struct fetch_session {
 	struct map_node node;  /* of the shard's sessions, by id */
 	struct list_node link; /* of the shard's sessions, least recently used first */
 	struct shard *shard;
+	fetch_part_fn *call_part;
 	int32_t id;         /* FETCH_SESSION_NONE: it ends with its Fetch */
 	int32_t epoch;      /* that the next request must have */
 	bool is_privileged; /* a follower's */
@@ -149,7 +153,7 @@ static inline unsigned fetch_session_shard(int32_t id, unsigned shard_count)
 
 /* A session that ends with its Fetch, unless it is kept. */
 struct fetch_session *fetch_session_new(struct shard *shard, bool is_privileged,
-					bool uses_topic_ids);
+					bool uses_topic_ids, fetch_part_fn *call_part);
 /* Whether a new session, or one that has just grown, may stay: it has not too many partitions, and
  * the sessions of consumers take at most `bytes_max` together. Evicts idle ones to make room. */
 bool fetch_sessions_fit(struct fetch_sessions *c, const struct fetch_session *grown,

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "api/fetch_int.h"
 #include "unit/broker/api/node.h"
 
 #define T0 1000000
@@ -46,7 +47,8 @@ static struct fetch_partition *ask(struct fetch_session *s, struct str topic, in
 static struct fetch_session *add(struct fetch_sessions *c, bool is_privileged, unsigned partitions,
 				 int64_t now_ms)
 {
-	struct fetch_session *s = fetch_session_new(&node.shards[1].shard, is_privileged, true);
+	struct fetch_session *s =
+		fetch_session_new(&node.shards[1].shard, is_privileged, true, fetch_there);
 
 	for (unsigned i = 0; i < partitions; i++)
 		ask(s, STR_NULL, (int32_t)i);
@@ -116,7 +118,8 @@ static void test_partitions_are_there_once(void **state)
 
 static void test_names_are_keys_too(void **state)
 {
-	struct fetch_session *s = fetch_session_new(&node.shards[1].shard, false, false);
+	struct fetch_session *s =
+		fetch_session_new(&node.shards[1].shard, false, false, fetch_there);
 
 	(void)state;
 	ask(s, STR_LIT("orders"), 0);
