@@ -120,7 +120,8 @@ kavka_folder(broker_group broker/group kavka_broker_txn kavka_broker_share libra
 	library::libxxhash)
 kavka_folder(broker_security broker/security kavka_broker_metadata kavka_net)
 kavka_folder(broker_request broker/request kavka_broker_group kavka_broker_security)
-kavka_folder(broker_api broker/api kavka_broker_request)
+kavka_folder(broker_session broker/session kavka_broker_request)
+kavka_folder(broker_api broker/api kavka_broker_session)
 kavka_folder(broker_exporter broker/exporter kavka_broker_api library::libuv)
 kavka_folder(broker_server broker/server kavka_broker_exporter kavka_net)
 

@@ -2,9 +2,9 @@
  * loggers, and whether it is the broker that was meant), applies changes of loggers, and sends the
  * rest to the controller, whose answers are put at their places among its own.
  * Source: core/src/main/scala/kafka/server/ConfigAdminManager.scala */
-#include "api/broker_logger.h"
 #include "api/describe.h"
 #include "api/handlers.h"
+#include "config/broker_logger.h"
 #include "controller/alter_configs.h"
 #include "request/authorize.h"
 #include "request/controller_request.h"

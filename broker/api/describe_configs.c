@@ -1,8 +1,8 @@
 /* DescribeConfigs, ListConfigResources.
  * Source: core/src/main/scala/kafka/server/{ConfigHelper,KafkaApis}.scala */
-#include "api/broker_logger.h"
 #include "api/describe.h"
 #include "api/handlers.h"
+#include "config/broker_logger.h"
 #include "config/config.h"
 #include "request/authorize.h"
 

@@ -3,9 +3,9 @@
 #ifndef KAVKA_BROKER_API_FETCH_INT_H
 #define KAVKA_BROKER_API_FETCH_INT_H
 
-#include "api/fetch_session.h"
 #include "request/partitions.h"
 #include "request/request.h"
+#include "session/fetch_session.h"
 
 struct fetch {
 	/* fixed while parts are called */

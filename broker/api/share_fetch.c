@@ -15,12 +15,12 @@
  * copies is exhausted, nothing is taken, and the shard tries again after max.wait.ms.
  * Source: SharePartitionManager.java, DelayedShareFetch.java, KafkaApis.scala; KIP-932 */
 #include "api/handlers.h"
-#include "api/share_session.h"
 #include "metadata/image.h"
 #include "metrics/metrics.h"
 #include "request/authorize.h"
 #include "request/partitions.h"
 #include "request/topic_list.h"
+#include "session/share_session.h"
 #include "share/partitions.h"
 #include "wire/codec.h"
 

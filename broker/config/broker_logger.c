@@ -1,4 +1,4 @@
-#include "api/broker_logger.h"
+#include "config/broker_logger.h"
 
 #include "base/say.h"
 

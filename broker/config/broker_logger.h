@@ -2,8 +2,8 @@
  * of all log lines of the process. The levels of Kafka's clients are TRACE, DEBUG, INFO, WARN,
  * ERROR, FATAL; the outer ones count as their neighbours. Not kept over a restart, as in Kafka.
  * Source: core/src/main/scala/kafka/utils/LoggingController.scala */
-#ifndef KAVKA_BROKER_API_BROKER_LOGGER_H
-#define KAVKA_BROKER_API_BROKER_LOGGER_H
+#ifndef KAVKA_BROKER_CONFIG_BROKER_LOGGER_H
+#define KAVKA_BROKER_CONFIG_BROKER_LOGGER_H
 
 #include "base/buf.h"
 #include "base/err.h"

@@ -2,11 +2,11 @@
 #ifndef KAVKA_BROKER_EXPORTER_SCRAPE_INT_H
 #define KAVKA_BROKER_EXPORTER_SCRAPE_INT_H
 
-#include "api/fetch_session.h"
 #include "control_plane/control.h"
 #include "coordinator/node_queue.h"
 #include "exporter/scrape.h"
 #include "group/group.h"
+#include "session/fetch_session.h"
 
 struct scraped_partition {
 	struct str topic;

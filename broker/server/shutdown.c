@@ -2,8 +2,6 @@
  * start has nothing to recover. */
 #include "server/server_int.h"
 
-#include "api/fetch_session.h"
-#include "api/share_session.h"
 #include "api/telemetry.h"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -13,6 +11,8 @@
 #include "group/group.h"
 #include "replica/replica.h"
 #include "security/authorizer.h"
+#include "session/fetch_session.h"
+#include "session/share_session.h"
 #include "share/coordinator.h"
 #include "share/dead_letters.h"
 #include "share/partitions.h"

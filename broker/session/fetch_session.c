@@ -1,4 +1,4 @@
-#include "api/fetch_session.h"
+#include "session/fetch_session.h"
 
 #include "base/mem.h"
 

@@ -7,16 +7,16 @@
  * without a session has one that ends with it, and whose id is 0.
  *
  * The partitions of a session belong to other shards. For each of those shards the session has a
- * `struct fetch_part`. It is called with each Fetch (fetch_read.c), and keeps a waiter at each of
- * its partitions also between the requests. So it knows which partitions have changed, and a
+ * `struct fetch_part`. It is called with each Fetch (api/fetch_read.c), and keeps a waiter at each
+ * of its partitions also between the requests. So it knows which partitions have changed, and a
  * request costs what has changed, not what the session has.
  *
  * One Fetch at a time has the session, later ones wait until it is answered. A session that is
  * removed meanwhile ends with that Fetch.
  *
  * Source: server/.../FetchSession.java, FetchSessionCacheShard.java */
-#ifndef KAVKA_BROKER_API_FETCH_SESSION_H
-#define KAVKA_BROKER_API_FETCH_SESSION_H
+#ifndef KAVKA_BROKER_SESSION_FETCH_SESSION_H
+#define KAVKA_BROKER_SESSION_FETCH_SESSION_H
 
 #include "base/list.h"
 #include "base/map.h"

@@ -1,4 +1,4 @@
-#include "api/share_session.h"
+#include "session/share_session.h"
 
 #include "base/map.h"
 #include "base/mem.h"

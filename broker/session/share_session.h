@@ -13,8 +13,8 @@
  * One shard keeps all sessions of the broker, so that group.share.max.share.sessions is exact. The
  * functions here are called on the connection's shard.
  * Source: ShareSessionCache.java, ShareSession.java; KIP-932 */
-#ifndef KAVKA_BROKER_API_SHARE_SESSION_H
-#define KAVKA_BROKER_API_SHARE_SESSION_H
+#ifndef KAVKA_BROKER_SESSION_SHARE_SESSION_H
+#define KAVKA_BROKER_SESSION_SHARE_SESSION_H
 
 #include "request/request.h"
 

@@ -33,7 +33,7 @@ struct share_persister;         /* share/persister.h */
 struct dead_letter_sender;      /* share/dead_letters.h */
 struct share_coordinator;       /* share/coordinator.h: the state of share groups */
 struct share_partitions;        /* share/partitions.h: what share groups read here */
-struct fetch_sessions;		/* api/fetch_session.h */
+struct fetch_sessions;		/* session/fetch_session.h */
 struct share_sessions;
 struct telemetry;		/* api/telemetry.h */
 struct dir_batch;		/* control_plane/assign_dirs.h */
@@ -100,7 +100,7 @@ struct shard {
 	struct share_persister *share_persister;
 	struct dead_letter_sender *dead_letter_sender;
 	struct share_partitions *share_partitions;
-	struct share_sessions *share_sessions; /* api/share_session.h */
+	struct share_sessions *share_sessions; /* session/share_session.h */
 	struct telemetry *telemetry;
 	struct dir_batch *dir_batch;	/* assign_dirs.h: being gathered in this turn */
 	struct alter_isr *alter_isr;

@@ -3,10 +3,10 @@
 #ifndef KAVKA_TESTS_UNIT_API_NODE_H
 #define KAVKA_TESTS_UNIT_API_NODE_H
 
-#include "api/fetch_session.h"
 #include "api/handlers.h"
 #include "api/telemetry.h"
 #include "metrics/metrics.h"
+#include "session/fetch_session.h"
 
 #include "group/group.h"
 #include "txn/txn.h"

@@ -10,8 +10,8 @@
 #include "unit/broker/api/node.h"
 #include "unit/broker/api/no_control.h"
 
-#include "api/broker_logger.h"
 #include "base/say.h"
+#include "config/broker_logger.h"
 
 #define ORDERS world_id(1)
 

@@ -10,7 +10,7 @@
 #define WORLD_HAS_CHANNELS
 #include "unit/broker/api/node.h"
 
-#include "api/share_session.h"
+#include "session/share_session.h"
 #include "share/coordinator.h"
 #include "share/dead_letters.h"
 #include "share/partitions.h"

@@ -2,11 +2,11 @@
  * the followers that would end it. */
 #include "unit/support.h"
 
-#include "api/fetch_session.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "metadata/image.h"
 #include "server/request_memory.h"
+#include "session/fetch_session.h"
 #include "wire/codec.h"
 #include "wire/header.h"
 
