@@ -1,6 +1,7 @@
 #include "schema/schemas.h"
 
 #include "base/mem.h"
+#include "base/utf8.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -265,12 +266,19 @@ int schemas_register(struct schemas *r, const char *subject, enum schema_kind ki
 		     const char *text, const json_t *references, const struct schema **out,
 		     struct err *err)
 {
-	char *key = xasprintf("%s\n%s", subject, text);
-	struct answer *a = answer_find(r, key);
+	struct answer *a;
 	json_t *body;
+	char *key;
 	int32_t id = -1;
 	int version = 0, rc;
 
+	if (!utf8_is_valid(str_of(subject)))
+		return err_set(err, E_INVALID, "the subject is not valid UTF-8");
+	if (!utf8_is_valid(str_of(text)))
+		return err_set(err, E_INVALID, "the schema is not valid UTF-8 at byte %zu",
+			       utf8_valid_len(str_of(text)));
+	key = xasprintf("%s\n%s", subject, text);
+	a = answer_find(r, key);
 	if (a) {
 		free(key);
 		return answer_give(a, out, err);

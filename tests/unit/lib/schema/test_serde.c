@@ -338,6 +338,26 @@ static void references(void **state)
 	schemas_free(r);
 }
 
+static void latin1_is_not_registered(void **state)
+{
+	static const struct registry_args cases[] = {
+		{.value_format = "protobuf", .value_schema = "message M {} // caf\xe9"},
+		{.value_format = "protobuf",
+		 .value_schema = "message M {}",
+		 .value_subject = "caf\xe9"},
+	};
+
+	(void)state;
+	for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+		struct serde *s = serde_of(cases[i]);
+		struct slice bytes;
+
+		assert_int_equal(encode(s, "t", "{}", &bytes), E_INVALID);
+		assert_said("is not valid UTF-8");
+		serde_free(s);
+	}
+}
+
 /* ---- Ids in headers ----------------------------------------------------------------------- */
 
 #define HEADER "\x22__value_schema_id"
@@ -460,6 +480,7 @@ int main(void)
 		cmocka_unit_test(schemas_that_do_not_fit),
 		cmocka_unit_test(nobody_there),
 		cmocka_unit_test(references),
+		cmocka_unit_test(latin1_is_not_registered),
 		cmocka_unit_test(ids_in_headers),
 		cmocka_unit_test(deleted_references),
 	};
