@@ -317,14 +317,16 @@ bool protobuf_time_write(enum protobuf_form form, struct protobuf_time t, struct
 	return true;
 }
 
-/* Takes ".5" out of `text`, up to 9 digits. */
-static bool fraction_take(char *text, int32_t *nanos)
+/* Takes ".5" out of `text`, up to 9 digits. It may only be at `pos`, after the seconds. */
+static bool fraction_take(char *text, size_t pos, int32_t *nanos)
 {
 	char *dot = strchr(text, '.'), *end = dot ? dot + 1 : text;
 
 	*nanos = 0;
 	if (!dot)
 		return true;
+	if ((size_t)(dot - text) != pos || strchr(end, '.'))
+		return false;
 	for (int32_t unit = SECOND_NANOS / 10; isdigit((unsigned char)*end); unit /= 10) {
 		if (unit == 0)
 			return false;
@@ -338,13 +340,15 @@ static bool fraction_take(char *text, int32_t *nanos)
 
 bool protobuf_time_read(enum protobuf_form form, const char *text, struct protobuf_time *out)
 {
+	size_t seconds_end = form == PROTOBUF_TIMESTAMP ? strlen("YYYY-MM-DDThh:mm:ss")
+							: strspn(text, "-0123456789");
 	char copy[TIME_INPUT_MAX], *end;
 	int64_t ms;
 
 	if (strlen(text) >= sizeof(copy))
 		return false;
 	memcpy(copy, text, strlen(text) + 1);
-	if (!fraction_take(copy, &out->nanos))
+	if (!fraction_take(copy, seconds_end, &out->nanos))
 		return false;
 	if (form == PROTOBUF_TIMESTAMP) {
 		if (java_time_parse(copy, &ms, NULL) < 0)

@@ -529,6 +529,11 @@ static void times_that_are_none(void **state)
 	}
 	assert_string_equal(write_hex(KNOWN("google.protobuf.Duration"), NULL, "{\"x\":\"5\"}"),
 			    "x: wants a duration like \"1.5s\", has 5");
+	assert_string_equal(write_hex(KNOWN("google.protobuf.Duration"), NULL, "{\"x\":\"1s.5\"}"),
+			    "x: wants a duration like \"1.5s\", has 1s.5");
+	assert_non_null(strstr(write_hex(KNOWN("google.protobuf.Timestamp"), NULL,
+					 "{\"x\":\"2026-08-01T12:30.5Z\"}"),
+			       "wants a time"));
 	/* Out of range: shown by its fields. */
 	assert_string_equal(
 		read_hex(KNOWN("google.protobuf.Timestamp"), "000a0b10ffffffffffffffffff01"),
