@@ -27,8 +27,9 @@
  *
  * The writer takes the mapping, and in it names as they are in the .proto file too, enums by
  * number, and numbers with or without quotes. With PROTOBUF_DETAILS an object with a string "data"
- * is written from those bytes instead, unless its members are fields of the message. It is refused
- * if its "fields" were edited (protobuf_compare.h).
+ * is written from those bytes instead, unless its members are fields of the message, or it has
+ * other members than the details and no "indexes". It is refused if it selects no message of the
+ * schema, or if its "fields" were edited (protobuf_compare.h).
  *
  * Source: protobuf.dev encoding, JSON mapping; framing of Confluent's serializers (message
  * indexes). */

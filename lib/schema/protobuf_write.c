@@ -762,8 +762,8 @@ static bool is_details_key(struct str key)
 }
 
 /* Whether an object is a record as PROTOBUF_DETAILS shows it, and not the fields of a message that
- * has one named "data". Without "indexes" no key may be a field. With them, only keys of the
- * details may be, and not all. */
+ * has one named "data". Without "indexes" every key must belong to the details, and none may be a
+ * field. With them, only keys of the details may be fields, and not all. */
 static bool is_details(const struct protobuf_schema *schema, const char *message,
 		       const struct json_node *json)
 {
@@ -774,10 +774,12 @@ static bool is_details(const struct protobuf_schema *schema, const char *message
 	    json_node_get(json, TYPE_KEY))
 		return false;
 	for (const struct json_node *m = json->first; m; m = m->next) {
-		if (!type || !field_named(type, m->key))
-			has_only_fields = false;
-		else if (!has_indexes || !is_details_key(m->key))
+		bool is_field = type && field_named(type, m->key);
+		bool is_detail = is_details_key(m->key);
+
+		if (has_indexes ? is_field && !is_detail : is_field || !is_detail)
 			return false;
+		has_only_fields &= is_field;
 	}
 	return !has_only_fields;
 }
@@ -805,6 +807,7 @@ static int details_indexes(struct writer *w, const char *message, const struct j
 static int write_data(struct writer *w, const char *message, const struct json_node *json)
 {
 	const struct json_node *fields = json_node_get(json, FIELDS_KEY);
+	const char *name = json_node_name(json_node_get(json, MESSAGE_KEY));
 	struct protobuf_indexes indexes = {0};
 	int rc = details_indexes(w, message, json, &indexes);
 	struct slice data;
@@ -813,6 +816,11 @@ static int write_data(struct writer *w, const char *message, const struct json_n
 	if (rc < 0)
 		return rc;
 	indexes.count = MAX(indexes.count, 1); /* none stands for [0] */
+	/* An empty name is how the reader shows a record whose indexes were already invalid. */
+	if (!protobuf_schema_find(w->schema, indexes.at, indexes.count) && (!name || *name))
+		return err_set(w->err, E_MALFORMED,
+			       "the schema has no message %s%sat these \"indexes\"",
+			       name ? name : "", name ? ", and none " : "");
 	write_indexes(w->out, &indexes);
 	start = w->out->len;
 	rc = write_blob(w, json_node_get(json, DATA_KEY));

@@ -643,8 +643,22 @@ static void data(void **state)
 
 	(void)state;
 	assert_string_equal(
-		write_as(PROTOBUF_DETAILS, "", NULL, "{\"indexes\":[1,0],\"data\":\"CAE=\"}"),
+		write_as(PROTOBUF_DETAILS, PROTO, NULL, "{\"indexes\":[1,0],\"data\":\"CAE=\"}"),
 		"0402000801");
+	/* Indexes without a message are only copied from a record that had none either. */
+	assert_string_equal(
+		write_as(PROTOBUF_DETAILS, blob, NULL, "{\"indexes\":[2],\"data\":\"\"}"),
+		"the schema has no message at these \"indexes\"");
+	assert_string_equal(write_as(PROTOBUF_DETAILS, blob, NULL,
+				     "{\"message\":\"C\",\"indexes\":[2],\"data\":\"\"}"),
+			    "the schema has no message C, and none at these \"indexes\"");
+	assert_string_equal(write_as(PROTOBUF_DETAILS, blob, NULL,
+				     "{\"message\":\"\",\"indexes\":[2],\"data\":\"\"}"),
+			    "0204");
+	/* The fields of another message are not taken for details. */
+	assert_string_equal(
+		write_as(PROTOBUF_DETAILS, blob, NULL, "{\"kind\":\"a\",\"data\":\"CAE=\"}"),
+		"A has no field kind");
 	/* The name counts before the indexes, if the schema has it. */
 	assert_string_equal(write_as(PROTOBUF_DETAILS, "message B {} message A {}", NULL,
 				     "{\"message\":\"B\",\"indexes\":[1],\"data\":\"\"}"),
