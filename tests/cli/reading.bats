@@ -537,17 +537,20 @@ time_has_come()
 @test "reading: --until a future time prints the records that were not fetched by then" {
 	new_topic 1
 	put "$T" -p 0 <<<first
-	until_ms=$(($(date +%s%3N) + 3000))
-	start_following -t "$T" -o 0 --until "@$until_ms" --command-property fetch.max.wait.ms=10
-	wait_for 30 grep -qx first printed
-	# On a slow machine the run may be over already.
-	kill -STOP "$following" || skip "the end time came too early"
-	if time_has_come "$until_ms"; then
-		kill -CONT "$following"
+	# The consumer must be stopped before its end time; if that came first, try a later one.
+	for ((ahead_ms = 1000; ; ahead_ms *= 2)); do
+		until_ms=$(($(date +%s%3N) + ahead_ms))
+		: >printed
+		start_following -t "$T" -o 0 --until "@$until_ms" \
+			--command-property fetch.max.wait.ms=10
+		wait_for 30 grep -qx first printed
+		if kill -STOP "$following"; then
+			time_has_come "$until_ms" || break
+			kill -CONT "$following" || true
+		fi
 		wait "$following"
-		skip "the end time came too early"
-	fi
-	wait_for 30 time_has_come "$until_ms"
+	done
+	wait_for $((ahead_ms / 1000 + 30)) time_has_come "$until_ms"
 	timeout 60 "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --quiet \
 		--timestamp $((until_ms - 1)) <<<second
 	kill -CONT "$following"
