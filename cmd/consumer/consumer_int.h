@@ -143,6 +143,7 @@ struct consuming {
 	uv_poll_t output; /* stdout: has its reader room, or did it go away? */
 	int output_fd, output_flags, output_events;
 	bool watches_output, output_gone;
+	bool is_half_closed; /* stdout is a socket whose peer sends no more */
 	bool hinted;
 	const char *exception; /* Java's class of what ended the run, if it has one */
 	/* By hand: the partitions that we took. */

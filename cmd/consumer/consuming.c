@@ -12,6 +12,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -31,7 +32,7 @@ static void output_polled(uv_poll_t *handle, int status, int events);
 /* Asks for what is of interest now: room for what is held, and whether the reader goes away. */
 static void output_rewatch(struct consuming *k)
 {
-	int events = k->output_gone ? 0 : print_to_terminal() ? 0 : UV_DISCONNECT;
+	int events = k->output_gone || k->is_half_closed || print_to_terminal() ? 0 : UV_DISCONNECT;
 
 	if (print_held() > 0 && !k->output_gone)
 		events |= UV_WRITABLE;
@@ -51,11 +52,22 @@ static void output_push(struct consuming *k)
 	output_rewatch(k);
 }
 
+/* UV_DISCONNECT is also reported for a socket whose peer only stopped sending and still reads, as
+ * systemd's journal does. If that reader goes away later, the next write fails. */
+static bool output_is_closed(const struct consuming *k)
+{
+	struct pollfd p = {.fd = k->output_fd};
+
+	return poll(&p, 1, 0) > 0;
+}
+
 static void output_polled(uv_poll_t *handle, int status, int events)
 {
 	struct consuming *k = handle->data;
 
-	if (status < 0 || events & UV_DISCONNECT) {
+	if (events & UV_DISCONNECT)
+		k->is_half_closed = true;
+	if (status < 0 || (events & UV_DISCONNECT && output_is_closed(k))) {
 		k->output_gone = true;
 		consumer_wake(k->consumer);
 		output_rewatch(k);

@@ -577,3 +577,21 @@ group_is()
 	finish_following new
 	[ "$(paste -sd' ' printed)" = "first new" ]
 }
+
+@test "reading: stdout may be a socket whose peer only reads" {
+	new_topic 1
+	seq 3 | put "$T" -p 0
+	run --separate-stderr python3 - "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" -q -o 0 <<-'EOF'
+		import socket, subprocess, sys
+		ours, theirs = socket.socketpair()
+		ours.shutdown(socket.SHUT_WR)
+		consumer = subprocess.Popen(sys.argv[1:] + ["--exit"], stdout=theirs)
+		theirs.close()
+		print(*ours.makefile().read().split(), consumer.wait())
+		# A reader that is gone still ends a run that has nothing to print.
+		ours, theirs = socket.socketpair()
+		ours.close()
+		print(subprocess.call(sys.argv[1:-1] + ["end"], stdout=theirs, timeout=60))
+	EOF
+	out $'1 2 3 0\n0'
+}
