@@ -297,6 +297,9 @@ static int config_group(const struct run *run, struct consumer_args *args,
 
 	if (rc < 0)
 		return rc;
+	/* --tail must see all partitions, and must not commit the records that it leaves out. */
+	if (opt_given(run, "tail"))
+		group = NULL;
 	args->has_group = group != NULL;
 	/* Without a group there is nothing to share: under our own name the partitions are taken
 	 * at once, while Apache's tool makes up a group and waits for its rebalance. A

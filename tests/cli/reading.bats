@@ -595,3 +595,12 @@ group_is()
 	EOF
 	out $'1 2 3 0\n0'
 }
+
+@test "reading: --tail leaves the group of a config file alone" {
+	new_topic 1
+	seq 5 | put "$T" -p 0
+	echo "group.id=$T" >config
+	is "1" -p 0 -o 0 -c 1 --command-config config
+	is "4 5" --tail 2 --command-config config
+	[ "$(committed "$T")" = 1 ]
+}
