@@ -224,11 +224,12 @@ static int partition_order(const void *a, const void *b)
 	return order ? order : (x->number > y->number) - (x->number < y->number);
 }
 
+/* Also true of a directory that cannot be listed, so that reading it reports the error. */
 static bool has_segment(const char *path)
 {
 	DIR *dir = opendir(path);
 	struct dirent *entry;
-	bool found = false;
+	bool found = !dir && errno != ENOTDIR && errno != ENOENT;
 
 	while (dir && !found && (entry = readdir(dir))) {
 		size_t len = strlen(entry->d_name);

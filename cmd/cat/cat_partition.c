@@ -259,10 +259,12 @@ static void read_segment(struct cat_read *r, size_t index)
 	struct err err = {0};
 	int rc = segment_file_open(&f, r->segments.paths[index], &err);
 
+	/* Its records may still exist: compaction merges segments into the first of them. */
+	if (rc == -ENOENT)
+		err_set(&err, rc, "%s was removed during the run; its records are left out",
+			r->segments.paths[index]);
 	if (rc < 0) {
-		/* Removed by the broker since the directory was listed. */
-		if (rc != -ENOENT)
-			tell(r, &err);
+		tell(r, &err);
 		return;
 	}
 	do {

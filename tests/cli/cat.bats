@@ -103,6 +103,19 @@ offsets()
 	out $'committed\n\xff\xfe'
 }
 
+@test "cat: a segment that is gone and a directory that cannot be listed are reported" {
+	mkdir data
+	cp -r lecture-0 data
+	ln -s lecture-1 data/lecture-1
+	run --separate-stderr records data
+	expect 7
+	err_has "data/lecture-1"
+	ln -s gone lecture-0/00000000000000001000.log
+	run --separate-stderr records lecture-0
+	expect 7
+	err_has "00000000000000001000.log was removed during the run"
+}
+
 @test "cat: a reader that goes away ends it" {
 	set -o pipefail
 	seq 100000 | put "$T"
