@@ -85,7 +85,7 @@ bool commit_all(struct consumer *k)
 	{
 		int64_t position = consumer_done_position(k, part);
 
-		if (part->state != PART_READY || position == part->committed || position < 0)
+		if (!part_has_position(part) || position == part->committed || position < 0)
 			continue;
 		k->commit_positions[count++] = (struct position){
 			.topic = str_dup(&k->commit_arena, part->topic),
@@ -291,7 +291,7 @@ int consumer_commit(struct consumer *k, struct err *err)
 	int rc;
 
 	LIST_FOREACH(&k->part_list, part, struct kpart, link)
-		if (part->state == PART_READY && part->position >= 0)
+		if (part_has_position(part) && part->position >= 0)
 			positions[count++] = (struct position){
 				.topic = part->topic,
 				.partition = part->index,

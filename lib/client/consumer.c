@@ -712,7 +712,7 @@ size_t consumer_assignment(const struct consumer *k, struct position *out, size_
 			out[count] = (struct position){
 				.topic = part->topic,
 				.partition = part->index,
-				.offset = part->state == PART_READY ? part->position : OFFSET_NONE,
+				.offset = part_has_position(part) ? part->position : OFFSET_NONE,
 				.leader_epoch = part->position_epoch,
 			};
 		count++;
@@ -724,14 +724,14 @@ int64_t consumer_position(const struct consumer *k, struct str topic, int32_t pa
 {
 	struct kpart *part = consumer_part(k, topic, partition);
 
-	return part && part->state == PART_READY ? part->position : OFFSET_NONE;
+	return part && part_has_position(part) ? part->position : OFFSET_NONE;
 }
 
 int32_t consumer_position_epoch(const struct consumer *k, struct str topic, int32_t partition)
 {
 	struct kpart *part = consumer_part(k, topic, partition);
 
-	return part && part->state == PART_READY ? part->position_epoch : -1;
+	return part && part_has_position(part) ? part->position_epoch : -1;
 }
 
 bool consumer_has_committed(const struct consumer *k, struct str topic, int32_t partition)

@@ -69,6 +69,19 @@ struct kpart {
 	bool has_committed;		/* a commit of ours succeeded */
 };
 
+/* Metadata has another topic under the partition's name. That lasts only where the coordinator
+ * assigns by id: until it revokes the partition, or the metadata turns out to have been stale. */
+static inline bool part_is_displaced(const struct kpart *part)
+{
+	return !uuid_is_zero(part->metadata->id) && !uuid_eq(part->metadata->id, part->topic_id);
+}
+
+/* Whether the position may be fetched from and committed. */
+static inline bool part_has_position(const struct kpart *part)
+{
+	return part->state == PART_READY && !part_is_displaced(part);
+}
+
 /* Share groups: what binds a broker to keep records for us. */
 struct acquisition {
 	struct fetcher *from;

@@ -25,7 +25,7 @@ bool epoch_is_open(const struct kpart *part)
 {
 	int32_t epoch;
 
-	if (part->state != PART_READY || part->fetched_epoch < 0)
+	if (!part_has_position(part) || part->fetched_epoch < 0)
 		return false;
 	(void)leader_of(part, &epoch);
 	/* Within one epoch nothing is ever cut off. */

@@ -83,7 +83,7 @@ int32_t node_of_part(struct consumer *k, struct kpart *part, int64_t now)
 static bool part_is_fetchable(struct consumer *k, const struct kpart *part, int64_t now,
 			      int64_t *wake_ms)
 {
-	if (part->state != PART_READY || part->is_paused || part->is_checking ||
+	if (!part_has_position(part) || part->is_paused || part->is_checking ||
 	    epoch_is_open(part) ||
 	    part->fetched_count >= PART_FETCHED_MAX ||
 	    (k->fetched_bytes >= (size_t)k->max_bytes && part->fetched_count > 0))
@@ -411,6 +411,8 @@ static void part_error(struct consumer *k, struct kpart *part, int32_t node_id,
 	else if (part->fetched_count == 0 &&
 		 node_id == node_of_part(k, part, client_now(k->client)))
 		position_reset(k, part);
+	else
+		part_backoff(k, part);
 }
 
 static void part_answered(struct consumer *k, struct kpart *part, const struct call *call,

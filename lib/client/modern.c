@@ -316,6 +316,30 @@ static void modern_done(struct call *call)
 /* ---- Moving towards the target -----------------------------------------------------------------
  */
 
+static bool modern_targets_topic(const struct modern *n, struct uuid topic_id)
+{
+	for (size_t i = 0; i < n->target_count; i++)
+		if (uuid_eq(n->target[i].topic_id, topic_id))
+			return true;
+	return false;
+}
+
+/* Metadata may be stale, so a displaced partition is kept while the coordinator assigns its topic.
+ * The target is searched once for consecutive partitions of a topic. */
+static void modern_mark_displaced(struct consumer *k)
+{
+	struct kpart *part, *last = NULL;
+
+	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
+		if (!part_is_displaced(part))
+			continue;
+		part->is_kept = last && uuid_eq(last->topic_id, part->topic_id)
+					? last->is_kept
+					: modern_targets_topic(&k->member.modern, part->topic_id);
+		last = part;
+	}
+}
+
 /* Marks what of ours is in the target; false if a topic's name is not known yet. */
 static bool modern_mark(struct consumer *k)
 {
@@ -333,6 +357,8 @@ static bool modern_mark(struct consumer *k)
 			part->is_kept = true;
 		is_whole &= t != NULL;
 	}
+	if (!k->options.is_share)
+		modern_mark_displaced(k);
 	return is_whole;
 }
 

@@ -174,13 +174,10 @@ void position_check_topics(struct consumer *k)
 	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
 		struct uuid id = part->metadata->id;
 
-		if (uuid_is_zero(id) || uuid_eq(id, part->topic_id))
+		if (!part_is_displaced(part))
 			continue;
 		if (is_assigned_by_id) {
-			/* The new topic's partition may be another member's: this one is neither
-			 * fetched nor committed until modern.c revokes it. */
-			part->state = PART_STUCK;
-			part->seek_count++;
+			/* The new topic's partition may be another member's. */
 			k->member.modern.has_target = true;
 			continue;
 		}

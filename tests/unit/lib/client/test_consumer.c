@@ -922,6 +922,55 @@ static void a_stale_topic_id_does_not_repeat_records(void **state)
 	teardown(&f);
 }
 
+static void a_stale_topic_id_does_not_revoke_a_partition(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1,
+	      "group.id=g auto.offset.reset=earliest group.protocol=consumer "
+	      "enable.auto.commit=false");
+	f.m.target_count = 1;
+	put(&f, 0, 5, COMPRESSION_NONE, -1, false);
+	subscribe(&f);
+	assert_int_equal(read_some(&f, 0, 5, false), 5);
+	assert_true(has_reported(&f, 1));
+	mock_topic_id.bytes[15]--;
+	assert_int_equal(client_refresh_wait(f.c, NULL), 0);
+	assert_int_equal(consumer_position(f.k, STR_LIT("t"), 0), OFFSET_NONE);
+	mock_topic_id.bytes[15]++;
+	put(&f, 0, 5, COMPRESSION_NONE, -1, false);
+	assert_int_equal(read_some(&f, 5, 10, false), 10);
+	assert_int_equal(f.revoked, 0);
+	teardown(&f);
+}
+
+static bool has_five_fetches(void *ctx)
+{
+	return ((struct mock *)ctx)->asked[API_FETCH] >= 5;
+}
+
+static void an_offset_out_of_range_is_fetched_again_with_a_backoff(void **state)
+{
+	struct fixture f;
+	int64_t began_ms;
+
+	(void)state;
+	setup_records(&f, 1, "retry.backoff.ms=50", 1);
+	put(&f, 0, 5, COMPRESSION_NONE, -1, false);
+	assign(&f, 0, 0);
+	/* The position is not reset while four records wait to be handed out. */
+	assert_int_equal(read_some(&f, 0, 1, false), 1);
+	f.m.scripts[API_FETCH] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_OFFSET_OUT_OF_RANGE, .count = 100};
+	f.m.asked[API_FETCH] = 0;
+	began_ms = clock_mono_ms();
+	assert_int_equal(client_wait(f.c, has_five_fetches, &f.m, WAIT_MS), 0);
+	assert_true(clock_mono_ms() - began_ms >= 100);
+	assert_int_equal(read_some(&f, 1, 5, false), 5);
+	teardown(&f);
+}
+
 static void an_assignment_that_changes_nothing_is_acknowledged(void **state)
 {
 	struct fixture f;
@@ -1140,6 +1189,8 @@ int main(void)
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
 		cmocka_unit_test(a_stale_topic_id_does_not_repeat_records),
+		cmocka_unit_test(a_stale_topic_id_does_not_revoke_a_partition),
+		cmocka_unit_test(an_offset_out_of_range_is_fetched_again_with_a_backoff),
 		cmocka_unit_test(an_assignment_that_changes_nothing_is_acknowledged),
 		cmocka_unit_test(a_missing_partition_is_looked_up_with_a_backoff),
 		cmocka_unit_test(leader_epochs_are_checked_with_one_request),
