@@ -112,9 +112,11 @@ const struct command cmd_streams_reset = {
 
 /* ---- Topics ------------------------------------------------------------------------------- */
 
-/* "a,b" and "c" become three. */
-static void topics_split(struct arena *a, struct opt_list *list)
+/* "a,b" and "c" become three. An argument without any name, as from an unset variable, must not
+ * count as an absent option: Apache's tool takes it for the name of a topic. */
+static int topics_split(struct run *run, const char *option, struct opt_list *list, struct err *err)
 {
+	struct arena *a = &run->arena;
 	struct opt_list all = {0};
 	size_t max = 0;
 
@@ -122,6 +124,8 @@ static void topics_split(struct arena *a, struct opt_list *list)
 		max += strlen(list->items[i]) + 1;
 	all.items = arena_array(a, max + 1, sizeof(*all.items));
 	for (unsigned i = 0; i < list->count; i++) {
+		unsigned before = all.count;
+
 		for (const char *p = list->items[i]; *p; p += *p == ',') {
 			size_t len = strcspn(p, ",");
 
@@ -129,8 +133,14 @@ static void topics_split(struct arena *a, struct opt_list *list)
 				all.items[all.count++] = arena_strndup(a, p, len);
 			p += len;
 		}
+		if (all.count > before)
+			continue;
+		if (!run->is_apache)
+			return err_set(err, E_USAGE, "--%s: the list is empty", option);
+		all.items[all.count++] = list->items[i];
 	}
 	*list = all;
+	return 0;
 }
 
 /* The names, for topics_have(). */
@@ -159,20 +169,24 @@ static const char *topics_text(struct arena *a, const struct opt_list *list)
 	return arena_printf(a, "[%s]", names.text);
 }
 
+static int topics_require(const struct opt_list *list, const struct metadata_index *m,
+			  struct err *err)
+{
+	for (unsigned i = 0; i < list->count; i++)
+		if (!metadata_index_topic(m, str_of(list->items[i])))
+			return err_set(err, E_NOT_FOUND, "topic %s does not exist", list->items[i]);
+	return 0;
+}
+
 /* Those of the list that are not there; true if there are any. */
-static bool topics_tell_missing(const struct run *run, const struct opt_list *list,
-				const struct metadata_index *m, const char *kind, const char *label)
+static bool topics_tell_missing(const struct opt_list *list, const struct metadata_index *m,
+				const char *kind, const char *label)
 {
 	bool is_told = false;
 
 	for (unsigned i = 0; i < list->count; i++) {
 		if (metadata_index_topic(m, str_of(list->items[i])))
 			continue;
-		if (!run->is_apache) {
-			print_error("%s: topic %s does not exist\n", run->name, list->items[i]);
-			is_told = true;
-			continue;
-		}
 		if (!is_told)
 			output_say("Following %s topics are not found, skipping them\n", kind);
 		output_say("%s%s\n", label, list->items[i]);
@@ -418,17 +432,21 @@ static int offsets_reset(struct groups *g, const struct group_view *group,
 		output_say("No input or intermediate topics specified. Skipping seek.\n");
 		return 0;
 	}
+	/* Apache's tool skips a mistyped topic, and deletes the state that was built from it. */
+	if (!g->run->is_apache && (topics_require(&args->topics, &index, err) < 0 ||
+				   topics_require(&args->intermediate_topics, &index, err) < 0))
+		return err->code;
 	if (args->topics.count > 0)
 		output_say("Reset-offsets for input topics %s\n",
 			   topics_text(g->arena, &args->topics));
 	if (args->intermediate_topics.count > 0)
 		output_say("Seek-to-end for intermediate topics %s\n",
 			   topics_text(g->arena, &args->intermediate_topics));
-	lacks_some = topics_tell_missing(g->run, &args->topics, &index, "input", "Topic: ");
-	lacks_some |= topics_tell_missing(g->run, &args->intermediate_topics, &index,
-					  "intermediate", "Topic:");
+	lacks_some = topics_tell_missing(&args->topics, &index, "input", "Topic: ");
+	lacks_some |=
+		topics_tell_missing(&args->intermediate_topics, &index, "intermediate", "Topic:");
 	if (lacks_some)
-		*code = g->run->is_apache ? EXIT_FAILED : EXIT_PARTIAL;
+		*code = EXIT_FAILED;
 	inputs = offsets_partitions(g, m, &args->topics, &none, &input_count);
 	others = offsets_partitions(g, m, &args->intermediate_topics, &args->topics, &other_count);
 	if (input_count + other_count == 0)
@@ -530,10 +548,6 @@ static int streams_reset_check(const struct run *run, struct groups_args *args, 
 				return err->code;
 		has_place |= opt_given(run, places[i]);
 	}
-	/* An empty list, as from an unset variable, would select all of them. */
-	if (!run->is_apache && opt_given(run, "internal-topics") &&
-	    args->internal_topics.count == 0)
-		return err_set(err, E_USAGE, "--internal-topics: the list is empty");
 	if (!has_place)
 		args->to_earliest = true;
 	args->timeout_ms = TIMEOUT_MS;
@@ -571,11 +585,11 @@ static int streams_reset_run(struct run *run, void *data)
 	struct err err = {0};
 	int rc, code = EXIT_OK;
 
-	topics_split(&run->arena, &args->topics);
-	topics_split(&run->arena, &args->intermediate_topics);
-	topics_split(&run->arena, &args->internal_topics);
 	if (output_format(&args->output, &g.format, &err) < 0 ||
-	    streams_reset_check(run, args, &err) < 0)
+	    streams_reset_check(run, args, &err) < 0 ||
+	    topics_split(run, "input-topics", &args->topics, &err) < 0 ||
+	    topics_split(run, "intermediate-topics", &args->intermediate_topics, &err) < 0 ||
+	    topics_split(run, "internal-topics", &args->internal_topics, &err) < 0)
 		return help_usage(run, &err);
 	if (g.format == OUTPUT_JSON)
 		output_set_quiet(true);

@@ -162,6 +162,16 @@ has_member()
 		reset --to-latest --to-earliest
 }
 
+@test "streams-reset: an empty argument is not an absent option" {
+	topics --create --topic "$T-store-changelog"
+	run --separate-stderr reset --internal-topics ''
+	expect 1
+	err_has "Invalid topic specified in the --internal-topics option."
+	run --separate-stderr reset --input-topics '' --dry-run
+	expect 1
+	out_has "Following input topics are not found"
+}
+
 # ---- kavka's own ------------------------------------------------------------------------------
 
 own()
@@ -196,7 +206,7 @@ own()
 {\"group\":\"$T\",\"topic\":\"$T-in\",\"partition\":1,\"newOffset\":0,\"executed\":true}
 {\"internalTopic\":\"$T-store-changelog\",\"deleted\":true}"
 	own "$T" --input-topics nosuch --dry-run
-	expect 7
+	expect 5
 	err "kavka streams-reset: topic nosuch does not exist"
 	own "$T" --internal-topics "$T-in"
 	expect 1
@@ -211,4 +221,16 @@ own()
 	run --separate-stderr "$KAVKA_BIN" streams-reset -b "$BROKER" "$T" --internal-topics ''
 	expect 2
 	err_has "--internal-topics: the list is empty"
+}
+
+@test "streams-reset: nothing is changed if an input topic is mistyped or empty" {
+	improvement
+	stopped_application
+	own "$T" --input-topics "$T-in,nosuch"
+	expect 5
+	own "$T" --input-topics ''
+	expect 2
+	run committed
+	out "0 4"
+	topics --describe --topic "$T-store-changelog"
 }
