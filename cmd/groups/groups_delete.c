@@ -78,7 +78,7 @@ static bool delete_with_topics(struct groups *g, struct str id, struct err *err)
 }
 
 /* Apache's tools for share and streams groups look first themselves whether the groups are such,
- * and empty; and --type keeps others. Those that must stay get an error. */
+ * and empty, and so does a dry run; --type keeps others. Those that must stay get an error. */
 static int delete_check(struct groups *g, const struct str *names, struct err *errors, size_t count,
 			struct err *err)
 {
@@ -93,7 +93,9 @@ static int delete_check(struct groups *g, const struct str *names, struct err *e
 		const struct group_view *found =
 			bsearch(&names[i], all, all_count, sizeof(*all), str_order);
 
-		if (!found && !g->run->is_apache)
+		if (!found && g->types == GROUPS_ALL)
+			kafka_error_set(&errors[i], KERR_GROUP_ID_NOT_FOUND, STR_NULL);
+		else if (!found && !g->run->is_apache)
 			err_set(&errors[i], E_NOT_FOUND, "there is none of type %s", g->args->type);
 		else if (!found)
 			err_set(&errors[i], E_INVALID, "Group '%.*s' %sis not a %s group.",
@@ -104,6 +106,9 @@ static int delete_check(struct groups *g, const struct str *names, struct err *e
 				&errors[i], KERR_NON_EMPTY_GROUP,
 				str_of(arena_printf(g->arena, "%s group '%.*s' is not EMPTY.",
 						    group_type_name(found->type), STR(names[i]))));
+		else if (g->args->dry_run && !str_is(found->state, "Empty") &&
+			 !str_is(found->state, "Unknown")) /* brokers before 2.6 list no state */
+			kafka_error_set(&errors[i], KERR_NON_EMPTY_GROUP, STR_NULL);
 	}
 	return rc;
 }
@@ -196,7 +201,7 @@ int groups_delete(struct groups *g, int *code, struct err *err)
 		return rc;
 	errors = arena_array(g->arena, count + 1, sizeof(*errors));
 	cleaned = arena_array(g->arena, count + 1, sizeof(*cleaned));
-	if (g->types != (g->run->is_apache ? GROUPS_CONSUMER : GROUPS_ALL))
+	if (is_dry || g->types != (g->run->is_apache ? GROUPS_CONSUMER : GROUPS_ALL))
 		rc = delete_check(g, names, errors, count, err);
 	if (rc < 0)
 		return rc;

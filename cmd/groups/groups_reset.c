@@ -467,6 +467,9 @@ static int reset_partitions(struct groups *g, const struct group_view *group, st
 			rc = reset_check_topics(g, *out, *count, err);
 		if (rc == 0 && group->type == GROUP_STREAMS)
 			rc = reset_check_sources(g, group, *out, count, err);
+	} else if (group->state.len == 0 && !g->args->all_groups && !g->run->is_apache) {
+		/* Only a group that does not exist has no state. */
+		return err_set(err, E_NOT_FOUND, "group %.*s does not exist", STR(group->id));
 	} else if (g->args->all_topics || !g->run->is_apache) {
 		rc = reset_all(g, group, out, count, err);
 	} else {
@@ -624,7 +627,8 @@ int groups_reset(struct groups *g, int *code, struct err *err)
 		rc = reset_load_file(g, names, count, &plan, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = reset_one(g, names[i], count == 1, &plan, code, err);
-	if (rc == 0)
+	/* The groups before the one that failed have been reset. */
+	if (rc == 0 || (g->args->execute && plan.count > 0 && !g->run->is_apache))
 		reset_print(g, &plan, g->args->all_groups || count != 1);
 	free(plan.rows);
 	return rc;

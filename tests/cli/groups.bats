@@ -367,6 +367,10 @@ own()
 	out ""
 	err_has "kavka groups: group $T is in use (Stable): stop its members first: me-"
 	err_has " at /127.0.0.1"
+	own --delete --group "$T" --dry-run
+	expect 1
+	out ""
+	err_has "stop its members first"
 }
 
 @test "groups: JSON, tables, and partitions that lag" {
@@ -404,4 +408,17 @@ own()
 	run --separate-stderr groups --describe --group "$T"
 	out_has "$T-b"
 	[[ "$output" != *"$T-a"* ]] || { show; false; }
+}
+
+@test "groups: a missing group fails a dry run of --delete, and a reset without topics" {
+	improvement
+	topics --create --topic "$T"
+	groups --reset-offsets --group "$T" --topic "$T" --to-earliest --execute
+	own --delete --group "$T" --group "$T-missing" --dry-run
+	expect 7
+	out "Would delete group $T."
+	own --reset-offsets --group "$T" --group "$T-missing" --to-earliest --execute --export
+	expect 5
+	out "$T,$T,0,0"
+	err "kavka groups: group $T-missing does not exist"
 }
