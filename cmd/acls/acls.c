@@ -521,20 +521,43 @@ static void set_filter(struct delete_acls_request_filter *f, const struct acl *a
 	f->permission_type = acl->permission ? acl->permission : ACL_ANY_PERMISSION;
 }
 
-static void print_removed(const struct acls *c, const struct delete_acls_response_filter_result *r)
+static void print_removed(const struct delete_acls_response_matching_acl *m)
 {
-	for (int32_t i = 0; c->format == OUTPUT_JSON && i < r->matching_acls_count; i++) {
-		const struct delete_acls_response_matching_acl *m = &r->matching_acls[i];
+	print_json(&(struct acl){.resource_type = m->resource_type,
+				 .pattern_type = m->pattern_type,
+				 .name = m->resource_name,
+				 .principal = m->principal,
+				 .host = m->host,
+				 .operation = m->operation,
+				 .permission = m->permission_type},
+		   "removed");
+}
 
-		print_json(&(struct acl){.resource_type = m->resource_type,
-					 .pattern_type = m->pattern_type,
-					 .name = m->resource_name,
-					 .principal = m->principal,
-					 .host = m->host,
-					 .operation = m->operation,
-					 .permission = m->permission_type},
-			   "removed");
+/* A filter can fail, and so can each ACL that it matches. Returns the first error. */
+static int remove_take(const struct acls *c, const struct delete_acls_response *response,
+		       struct err *err)
+{
+	int32_t removed = 0;
+	int rc = 0;
+
+	for (int32_t i = 0; i < response->filter_results_count; i++) {
+		const struct delete_acls_response_filter_result *r = &response->filter_results[i];
+
+		if (rc == 0 && r->error_code != KERR_NONE)
+			rc = kafka_error_set(err, r->error_code, r->error_message);
+		for (int32_t n = 0; n < r->matching_acls_count; n++) {
+			const struct delete_acls_response_matching_acl *m = &r->matching_acls[n];
+
+			if (rc == 0 && m->error_code != KERR_NONE)
+				rc = kafka_error_set(err, m->error_code, m->error_message);
+			if (m->error_code == KERR_NONE && c->format == OUTPUT_JSON)
+				print_removed(m);
+		}
+		removed += r->matching_acls_count;
 	}
+	if (rc == 0 && !c->run->is_apache && c->format != OUTPUT_JSON)
+		output_say("Removed %d ACL%s.\n", removed, removed == 1 ? "" : "s");
+	return rc;
 }
 
 static int remove_one(struct acls *c, const struct wanted *w, struct err *err)
@@ -543,7 +566,6 @@ static int remove_one(struct acls *c, const struct wanted *w, struct err *err)
 	struct delete_acls_request *request = WIRE_NEW(a, delete_acls_request);
 	size_t count = MAX(w->entry_count, 1);
 	struct delete_acls_response *response;
-	int32_t removed = 0;
 	int rc = remove_ask(c, w, err);
 
 	if (rc <= 0)
@@ -554,17 +576,7 @@ static int remove_one(struct acls *c, const struct wanted *w, struct err *err)
 		set_filter(&request->filters[i], w->entry_count ? &w->entries[i] : &w->resource);
 	rc = client_call(c->client, TO_CONTROLLER, API_DELETE_ACLS, request, a, (void **)&response,
 			 NULL, err);
-	for (int32_t i = 0; rc == 0 && i < response->filter_results_count; i++) {
-		const struct delete_acls_response_filter_result *r = &response->filter_results[i];
-
-		if (r->error_code != KERR_NONE)
-			rc = kafka_error_set(err, r->error_code, r->error_message);
-		removed += r->matching_acls_count;
-		print_removed(c, r);
-	}
-	if (rc == 0 && !c->run->is_apache && c->format != OUTPUT_JSON)
-		output_say("Removed %d ACL%s.\n", removed, removed == 1 ? "" : "s");
-	return rc;
+	return rc < 0 ? rc : remove_take(c, response, err);
 }
 
 /* ---- The run --------------------------------------------------------------------------------- */

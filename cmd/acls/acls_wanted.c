@@ -196,6 +196,21 @@ static int check_removal(const struct run *run, const struct acls_args *args, st
 		       "--deny-principal");
 }
 
+/* Apache's tool ignores these options, and so grants or removes other ACLs than were named. */
+static int check_ignored(const struct run *run, const struct acls_args *args, int8_t pattern,
+			 struct err *err)
+{
+	if (run->is_apache || args->list)
+		return 0;
+	if (args->allow_hosts.count > 0 && args->allow_principals.count == 0)
+		return err_set(err, E_USAGE, "--allow-host requires --allow-principal");
+	if (args->deny_hosts.count > 0 && args->deny_principals.count == 0)
+		return err_set(err, E_USAGE, "--deny-host requires --deny-principal");
+	if (args->of_cluster && pattern != ACL_LITERAL && !args->idempotent)
+		return err_set(err, E_USAGE, "--cluster requires --resource-pattern-type literal");
+	return 0;
+}
+
 int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_list *out,
 		struct err *err)
 {
@@ -217,6 +232,8 @@ int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_lis
 		rc = check_operation_names(run, args, err);
 	if (rc == 0)
 		rc = check_removal(run, args, err);
+	if (rc == 0)
+		rc = check_ignored(run, args, resource.pattern_type, err);
 	for (size_t i = 0; i < ARRAY_LEN(given); i++)
 		max += given[i].names->count;
 	*out = (struct wanted_list){.items = arena_array(&run->arena, max, sizeof(*out->items))};

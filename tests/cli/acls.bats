@@ -235,3 +235,16 @@ describes_application()
 	run --separate-stderr "${k[@]}" remove "$T" --force --operation All
 	out "Removed 1 ACL."
 }
+
+@test "acls: a host or resource that would be ignored is refused" {
+	improvement
+	local k=("$KAVKA_BIN" acls -b "$BROKER" --topic "$T")
+
+	run -2 --separate-stderr "${k[@]}" --add --allow-principal User:a --deny-host 10.0.0.1
+	err_has "--deny-host requires --deny-principal"
+	run -2 --separate-stderr "${k[@]}" --remove --force --deny-principal User:a --allow-host 10.0.0.1
+	err_has "--allow-host requires --allow-principal"
+	run -2 --separate-stderr "${k[@]}" --remove --force --allow-principal User:a --cluster \
+		--resource-pattern-type any
+	err_has "--cluster requires --resource-pattern-type literal"
+}
