@@ -180,6 +180,18 @@ static bool ip_is_valid(const char *text)
 	return is_valid;
 }
 
+static bool entities_have_empty_name(const struct configs_args *args)
+{
+	const char *const names[] = {args->client, args->user, args->broker, args->ip};
+	bool is_empty = false;
+
+	for (unsigned i = 0; i < ARRAY_LEN(names); i++)
+		is_empty |= names[i] && names[i][0] == '\0';
+	for (unsigned i = 0; i < args->entity_names.count; i++)
+		is_empty |= args->entity_names.items[i][0] == '\0';
+	return is_empty;
+}
+
 static int entities_check_names(const struct entities *e, struct err *err)
 {
 	bool is_broker =
@@ -275,6 +287,10 @@ int entities_read(const struct run *run, const struct configs_args *args, struct
 	/* Apache's tool ignores the surplus names. */
 	if (!run->is_apache && out->name_count > out->type_count)
 		return err_set(err, E_INVALID, "only one entity name can be given for each type");
+	/* An empty name, as from an unset variable, would alter the default of all entities. */
+	if (!run->is_apache && args->alter && entities_have_empty_name(args))
+		return err_set(err, E_USAGE,
+			       "the entity name is empty (--entity-default selects the default)");
 	rc = entities_check_names(out, err);
 	return rc < 0 ? rc : entities_check_action(args, out, err);
 }

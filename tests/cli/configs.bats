@@ -260,3 +260,12 @@ own()
 	run ! "${k[@]}" --entity-name other --add-config retention.ms=1
 	"${k[@]}" --add-config '' --delete-config retention.ms
 }
+
+@test "configs: an empty entity name does not alter the default of all entities" {
+	improvement
+	local k=("$KAVKA_BIN" configs -b "$BROKER" --alter)
+
+	run -2 --separate-stderr "${k[@]}" --user '' --add-config producer_byte_rate=1000000000
+	err_has "the entity name is empty"
+	run -2 "${k[@]}" --entity-type brokers --entity-name '' --delete-config log.retention.ms
+}
