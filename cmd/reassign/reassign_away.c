@@ -186,6 +186,22 @@ static int patterns_make(struct reassign *r, struct filter ***out, struct err *e
 	return 0;
 }
 
+/* A mistyped pattern must not look like a broker that has been drained. */
+static int patterns_check(const struct reassign *r, struct filter *const *patterns,
+			  const struct metadata_response *metadata, struct err *err)
+{
+	for (unsigned i = 0; i < r->args->topics.count; i++) {
+		bool is_found = false;
+
+		for (int32_t t = 0; !is_found && t < metadata->topics_count; t++)
+			is_found = filter_matches(patterns[i], metadata->topics[t].name);
+		if (!is_found)
+			return err_set(err, E_NOT_FOUND, "no topic matches '%s'",
+				       r->args->topics.items[i]);
+	}
+	return 0;
+}
+
 static int plan_make(struct reassign *r, struct filter *const *patterns, struct err *err)
 {
 	struct metadata_index brokers;
@@ -200,6 +216,8 @@ static int plan_make(struct reassign *r, struct filter *const *patterns, struct 
 		rc = ask_current(r, &w.current, err);
 	if (rc == 0)
 		rc = admin_metadata(r->client, NULL, 0, r->arena, &metadata, err);
+	if (rc == 0)
+		rc = patterns_check(r, patterns, metadata, err);
 	if (rc != 0)
 		return rc;
 	w.metadata = metadata;

@@ -241,3 +241,10 @@ $part,\"broker\":1,\"state\":\"completed\",\"logDir\":\"$here\",\"targetLogDir\"
 	run --separate-stderr "${own[@]}" --execute
 	expect 2
 }
+
+@test "reassign --drain, --to: a pattern that matches no topic is an error" {
+	improvement
+	run -5 --separate-stderr "$KAVKA_BIN" reassign -b "$BROKER" --drain 1 --topic "nosuch-$T"
+	err "kavka reassign: no topic matches 'nosuch-$T'"
+	run -5 "$KAVKA_BIN" reassign -b "$BROKER" --to 1 --topic "$T" --topic "nosuch-$T"
+}
