@@ -342,6 +342,8 @@ static void group_partition_settle(struct snapshot *now, const struct top_group 
 
 static void group_settle(struct snapshot *now, struct top_group *g, const struct top_group *was)
 {
+	bool lacks_rate = false;
+
 	g->lag = NOT_KNOWN;
 	g->read_rate = g->lag_rate = NAN;
 	sort_items(g->partitions, g->partition_count, sizeof(*g->partitions), group_partition_cmp);
@@ -353,7 +355,11 @@ static void group_settle(struct snapshot *now, struct top_group *g, const struct
 		g->lag = sum_known(g->lag, p->lag);
 		g->read_rate = sum_rate(g->read_rate, p->rate.read);
 		g->lag_rate = sum_rate(g->lag_rate, p->rate.lag);
+		lacks_rate |= p->lag > 0 && isnan(p->rate.read);
 	}
+	/* Otherwise the idle partitions' 0 would be reported until the busy ones commit. */
+	if (lacks_rate)
+		g->read_rate = g->lag_rate = NAN;
 }
 
 static void groups_settle(struct snapshot *now, const struct snapshot *before)

@@ -180,6 +180,37 @@ static void test_groups_lag(void **state)
 	model_fini(&m);
 }
 
+/* The group commits `committed` in partition 0; partition 1 is idle. */
+static double take_read_rate(struct top_model *m, const char *partitions, int64_t committed)
+{
+	struct snapshot *s = made_moment(m, 1);
+	struct top_group_partition both[] = {
+		{.topic = STR_LIT("t"), .partition = 0, .committed = committed, .member = -1},
+		{.topic = STR_LIT("t"), .partition = 1, .committed = 5, .member = -1},
+	};
+	struct top_group *g;
+
+	made_broker(s, 1, BROKER_UP);
+	made_topic(s, "t", partitions);
+	g = made_group(s, "g", "Stable", 1, committed);
+	g->partitions = arena_memdup(&s->arena, both, sizeof(both));
+	g->partition_count = 2;
+	model_take(m);
+	return snapshot_group(model_now(m), STR_LIT("g"))->read_rate;
+}
+
+static void test_an_idle_partition_does_not_make_a_group_idle(void **state)
+{
+	struct top_model m;
+
+	(void)state;
+	model_init(&m);
+	assert_true(isnan(take_read_rate(&m, "1:1:1:100 1:1:1:5", 90)));
+	assert_true(isnan(take_read_rate(&m, "1:1:1:120 1:1:1:5", 90)));
+	assert_true(take_read_rate(&m, "1:1:1:140 1:1:1:5", 130) == 20);
+	model_fini(&m);
+}
+
 static const struct snapshot *take_with_min_isr(struct top_model *m, int32_t min_isr)
 {
 	struct snapshot *s = made_moment(m, 1);
@@ -240,6 +271,7 @@ int main(void)
 		cmocka_unit_test(test_a_leader_that_did_not_answer_leaves_its_offsets),
 		cmocka_unit_test(test_brokers_that_are_gone_stay),
 		cmocka_unit_test(test_groups_lag),
+		cmocka_unit_test(test_an_idle_partition_does_not_make_a_group_idle),
 		cmocka_unit_test(test_partitions_under_min_isr),
 		cmocka_unit_test(test_histories),
 	};
