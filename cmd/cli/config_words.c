@@ -69,6 +69,6 @@ void config_warn_min_isr(const char *program, struct str topic, int replicas, in
 	if (min_isr > replicas)
 		print_error(
 			"%s: warning: %.*s has %d replica%s, but min.insync.replicas is %" PRId64
-			": what is written with acks=all will be refused\n",
+			": acks=all needs every replica, and older brokers refuse it\n",
 			program, STR(topic), replicas, replicas == 1 ? "" : "s", min_isr);
 }
