@@ -125,11 +125,19 @@ static int maker_text(struct record_maker *m, struct str line, struct line_recor
 	return rc;
 }
 
+/* The fixed headers, then the line's, except the schema id of a part that is serialized again. */
 static void maker_headers(struct record_maker *m, struct line_record *out)
 {
+	bool encodes_key = out->key.data && !out->key_is_bytes;
+	bool encodes_value = out->value.data && !out->value_is_bytes;
 	size_t count = m->fixed_count;
 
 	for (size_t i = 0; i < out->header_count; i++) {
+		struct str key = out->headers[i].key;
+
+		if ((encodes_key && serde_header_conflicts(m->serde, SERDE_KEY, key)) ||
+		    (encodes_value && serde_header_conflicts(m->serde, SERDE_VALUE, key)))
+			continue;
 		m->headers = grow_array(m->headers, count, &m->header_cap, sizeof(*m->headers));
 		m->headers[count++] = out->headers[i];
 	}
@@ -153,11 +161,12 @@ static int maker_encode(struct record_maker *m, enum serde_part part, struct str
 /* Puts in what the options fix. */
 static int maker_complete(struct record_maker *m, struct line_record *out, struct err *err)
 {
-	bool key_is_bytes = out->key.data && out->key_is_bytes;
 	int rc = 0;
 
-	if (!out->key.data)
+	if (!out->key.data) {
 		out->key = m->key;
+		out->key_is_bytes = false;
+	}
 	if (m->is_tombstone)
 		out->value = SLICE_NULL;
 	if (!str_is_null(m->topic))
@@ -168,14 +177,14 @@ static int maker_complete(struct record_maker *m, struct line_record *out, struc
 		out->partition = m->partition;
 	if (out->timestamp < 0)
 		out->timestamp = m->timestamp;
-	if (m->fixed_count > 0)
+	if (m->fixed_count > 0 || m->serde)
 		maker_headers(m, out);
 	if (str_is_null(out->topic) || out->topic.len == 0)
 		return err_set(err, E_MALFORMED, "line %lld: no \"topic\", and no --topic for all",
 			       (long long)m->line_number);
 	if (!m->serde)
 		return 0;
-	if (!key_is_bytes)
+	if (!out->key_is_bytes)
 		rc = maker_encode(m, SERDE_KEY, out->topic, &out->key, err);
 	if (rc == 0 && !out->value_is_bytes)
 		rc = maker_encode(m, SERDE_VALUE, out->topic, &out->value, err);

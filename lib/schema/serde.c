@@ -278,6 +278,16 @@ bool serde_has(const struct serde *s, enum serde_part part)
 	return s && s->parts[part].has_format;
 }
 
+static const char *part_header_key(const struct part *p)
+{
+	return p->word[0] == 'k' ? "__key_schema_id" : "__value_schema_id";
+}
+
+bool serde_header_conflicts(const struct serde *s, enum serde_part part, struct str key)
+{
+	return s && s->parts[part].is_framed && str_is(key, part_header_key(&s->parts[part]));
+}
+
 /* ---- Which schema to write with ----------------------------------------------------------- */
 
 /* The name of the record that a schema describes, in `name`. */
@@ -514,13 +524,12 @@ int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct
 /* Where a header says which schema it is, the bytes have none in front. The last header counts. */
 static struct slice part_header(const struct part *p, const struct record *record)
 {
-	const char *wanted = p->word[0] == 'k' ? "__key_schema_id" : "__value_schema_id";
 	struct slice found = SLICE_NULL;
 	struct record_header header;
 	const uint8_t *pos = NULL;
 
 	while (record_header_next(record, &pos, &header)) {
-		if (str_is(header.key, wanted))
+		if (str_is(header.key, part_header_key(p)))
 			found = header.value;
 	}
 	return found;

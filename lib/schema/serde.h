@@ -96,6 +96,10 @@ bool serde_has(const struct serde *s, enum serde_part part);
 MUST_USE int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct str text,
 			  struct slice *out, struct err *err);
 
+/* Would a header with this key contradict the schema id that serde_encode() puts in front of the
+ * part? Readers prefer such a header, and then take the id for payload. */
+bool serde_header_conflicts(const struct serde *s, enum serde_part part, struct str key);
+
 /* Key or value of a record into text; the same codes. The caller puts "TOPIC-PARTITION@OFFSET" in
  * front of the message. */
 MUST_USE int serde_decode(struct serde *s, enum serde_part part, const struct record *record,

@@ -317,6 +317,23 @@ proto()
 	[[ "$output" == *"line 1: value: labels: x: wants base64, has a number"* ]]
 }
 
+@test "a record with schema ids in headers is readable after it is produced again" {
+	id=$(registry register "$T-value" user.avsc)
+	registry register "$T-key" user.avsc
+	formats=(--key-format avro --value-format avro)
+	jq -nc --arg id "$(printf '00%08x' "$id")" '{
+		key: "026100", keyEncoding: "hex", value: "026200", valueEncoding: "hex",
+		headers: [{key: ("__key_schema_id", "h", "__value_schema_id"), value: $id,
+			valueEncoding: "hex"}]}' | produce --input json "${formats[@]}"
+	consume 1 --json "${formats[@]}" >line
+	produce --input json "${formats[@]}" <line
+	consume 2 --json "${formats[@]}" | jq -c '[.key.name, .value.name, .headers[].key]' >out
+	diff out - <<-'EOT'
+	["a","b","__key_schema_id","h","__value_schema_id"]
+	["a","b","h"]
+	EOT
+}
+
 @test "formats: a word that is none, and a schema without a format" {
 	run produce --value-format avr <<<x
 	[ "$status" -eq 2 ]
