@@ -28,20 +28,25 @@ static void template_add(struct template *t, size_t from, char hole)
 		(struct template_part){.at = from, .len = t->bytes.len - from, .hole = hole};
 }
 
-/* Behind a backslash: a byte; *text is moved behind it. */
-static uint8_t template_escape(const char **text)
+/* Behind a backslash: a byte, or -1 if it is malformed; *text is moved behind it. */
+static int template_escape(const char **text)
 {
 	static const char letters[] = "nrt", bytes[] = "\n\r\t";
 	const char *s = *text, *letter = strchr(letters, *s);
-	char *end;
-	uint8_t byte;
+	bool is_hex = *s == 'x';
 
 	if (*s == '\0')
 		return '\\';
-	if (*s == 'x' || (*s >= '0' && *s <= '9')) {
-		byte = (uint8_t)strtoul(*s == 'x' ? s + 1 : s, &end, *s == 'x' ? 16 : 10);
-		*text = MAX((const char *)end, s + 1);
-		return byte;
+	if (is_hex || (*s >= '0' && *s <= '9')) {
+		size_t len = is_hex ? MIN(strspn(s + 1, "0123456789abcdefABCDEF"), strlen("HH"))
+				    : MIN(strspn(s, "0123456789"), strlen("NNN"));
+		char digits[sizeof("NNN")] = "";
+		long byte;
+
+		memcpy(digits, s + is_hex, len);
+		byte = strtol(digits, NULL, is_hex ? 16 : 10);
+		*text = s + is_hex + len;
+		return len > 0 && byte <= UINT8_MAX ? (int)byte : -1;
 	}
 	(*text)++;
 	return letter ? (uint8_t)bytes[letter - letters] : (uint8_t)*s;
@@ -57,7 +62,18 @@ struct template *template_new(const char *text, struct err *err)
 		char c = *text++;
 
 		if (c == '\\') {
-			out_byte(&t->bytes, template_escape(&text));
+			const char *start = text;
+			int byte = template_escape(&text);
+
+			if (byte < 0) {
+				err_set(err, E_USAGE,
+					"--format: '\\%.*s' is not a byte: write \\x00 to \\xff, "
+					"or \\0 to \\255",
+					(int)(text - start), start);
+				template_free(t);
+				return NULL;
+			}
+			out_byte(&t->bytes, (uint8_t)byte);
 		} else if (c != '%') {
 			out_byte(&t->bytes, (uint8_t)c);
 		} else if (*text == '%') {

@@ -9,7 +9,8 @@
 
 #include "format/formatter.h"
 
-/* Borrows nothing. NULL with E_USAGE in `err`: a % that nobody knows, or at the end. */
+/* Borrows nothing. NULL with E_USAGE in `err`: a % that nobody knows, or at the end;
+ * an escape that is not a byte. */
 struct template *template_new(const char *text, struct err *err);
 void template_free(struct template *t); /* NULL is fine */
 

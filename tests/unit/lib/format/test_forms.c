@@ -110,7 +110,7 @@ static void template_prints(const char *text, const char *key, const char *value
 
 static void test_templates(void **state)
 {
-	static const char *const bad[] = {"%", "a%", "%x", "%5s", "%{"};
+	static const char *const bad[] = {"%", "a%", "%x", "%5s", "%{", "\\xg", "\\256"};
 
 	(void)state;
 	record.key = SLICE_NULL;
@@ -119,6 +119,7 @@ static void test_templates(void **state)
 	template_prints("%t/%p@%o %T %k=%s|%h|%K %S%%\\n", NULL, "hello",
 			"t/3@42 1755858862123 =hello|h1=v1,n=NULL,=|-1 5%\n");
 	template_prints("\\x41\\65\\t\\r\\q\\\\%s", NULL, "", "AA\t\rq\\");
+	template_prints("\\x09data\\0091", NULL, NULL, "\tdata\t1");
 	template_prints("no hole", NULL, NULL, "no hole");
 	template_prints("\\", NULL, NULL, "\\");
 	capture_stop();
