@@ -14,6 +14,8 @@
 #define STACK_BYTES_FIRST ((size_t)32 << 10)
 #define STACK_BYTES_MAX ((size_t)256 << 20)
 
+#define UTF8_FLAGS (PCRE2_UTF | PCRE2_UCP | PCRE2_MULTILINE)
+
 /* Two codes: characters are UTF-8 where the text is, and bytes where it is not. */
 struct grep {
 	pcre2_code *utf8, *bytes; /* bytes: NULL until needed */
@@ -41,7 +43,7 @@ struct grep *grep_new(const char *pattern, const char *option, struct err *err)
 	PCRE2_SIZE at;
 	int error;
 
-	g->utf8 = grep_compile(pattern, PCRE2_UTF | PCRE2_UCP | PCRE2_MULTILINE, &error, &at);
+	g->utf8 = grep_compile(pattern, UTF8_FLAGS, &error, &at);
 	if (!g->utf8) {
 		pcre2_get_error_message(error, text, sizeof(text));
 		err_set(err, E_USAGE, "--%s '%s': %s at character %zu", option, pattern,
@@ -80,9 +82,12 @@ static int grep_match(struct grep *g, struct str text)
 	if (str_is_null(text))
 		return PCRE2_ERROR_NOMATCH;
 	if (!utf8_is_valid(text)) {
-		/* A pattern with characters above 127 may not compile this way: finds nothing. */
 		if (!g->bytes)
 			g->bytes = grep_compile(g->pattern, PCRE2_MULTILINE, &error, &at);
+		/* A pattern such as \x{20ac} needs UTF-8: it searches the parts that are valid. */
+		if (!g->bytes)
+			g->bytes = grep_compile(g->pattern, UTF8_FLAGS | PCRE2_MATCH_INVALID_UTF,
+						&error, &at);
 		code = g->bytes;
 	}
 	if (!code)

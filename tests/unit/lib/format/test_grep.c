@@ -35,11 +35,22 @@ static void a_search_that_exceeds_a_limit_is_an_error(void **state)
 	grep_free(g);
 }
 
+static void a_code_point_is_found_in_a_binary_value(void **state)
+{
+	struct grep *g = grep_new("5 \\x{20ac}", "grep", NULL);
+
+	(void)state;
+	assert_true(grep_finds(g, STR_LIT("\xfe\x01 5 \xe2\x82\xac\x80")));
+	assert_false(grep_finds(g, STR_LIT("\xfe\x01 5 \xe2\x82")));
+	grep_free(g);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_repeated_group_is_found_in_a_long_value),
 		cmocka_unit_test(a_search_that_exceeds_a_limit_is_an_error),
+		cmocka_unit_test(a_code_point_is_found_in_a_binary_value),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
