@@ -299,24 +299,40 @@ int registry_compatibility(struct run *run, void *args)
 
 /* ---- Delete ------------------------------------------------------------------------------- */
 
+/* A failed request is repeated although it may have taken effect, and "latest" would then name the
+ * previous version. The path therefore has the version's number. */
+static int delete_path(struct session *s, const char **path, struct err *err)
+{
+	const char *subject = s->run->words[0];
+	const char *version = s->run->word_count > 1 ? s->run->words[1] : NULL;
+	struct arena *arena = &s->run->arena;
+
+	if (version && version[strspn(version, "0123456789")] != '\0') {
+		const struct schema *schema;
+		int rc = schemas_by_subject(s->schemas, subject, version, &schema, err);
+
+		if (rc < 0)
+			return rc;
+		version = arena_printf(arena, "%d", schema->version);
+	}
+	*path = arena_printf(arena, "%s%s%s%s", session_path(s, "/subjects/", subject, ""),
+			     version ? "/versions/" : "", version ? version : "",
+			     s->args->permanent ? "?permanent=true" : "");
+	return 0;
+}
+
 int registry_delete(struct run *run, void *args)
 {
 	struct err err = {0};
 	struct session s;
+	const char *path = NULL;
 	json_t *answer = NULL;
 	int rc = session_open(&s, run, args, 1, 2, &err);
 
-	if (rc == 0) {
-		const char *behind = s.args->permanent ? "?permanent=true" : "";
-		const char *path = session_path(&s, "/subjects/", run->words[0], "");
-
-		path = run->word_count == 1
-			       ? arena_printf(&run->arena, "%s%s", path, behind)
-			       : arena_printf(&run->arena, "%s%s%s", path,
-					      session_path(&s, "/versions/", run->words[1], ""),
-					      behind);
+	if (rc == 0)
+		rc = delete_path(&s, &path, &err);
+	if (rc == 0)
 		rc = session_ask(&s, "DELETE", path, NULL, &answer, &err);
-	}
 	if (rc == 0)
 		output_say("Deleted %s%s%s.\n", run->words[0],
 			   run->word_count > 1 ? " version " : "",

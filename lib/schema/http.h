@@ -1,8 +1,8 @@
 /* Requests to a schema registry over HTTP: libcurl, loaded with the first one.
  *
  * A registry may be several servers of one cluster: an address that cannot be reached or is not
- * well (5xx) hands over to the next; the one that answered last is asked first. Everything that a
- * registry serves may be asked twice without harm, registering too. Calls block. */
+ * well (5xx) hands over to the next; the one that answered last is asked first. A request may thus
+ * arrive twice and must be idempotent: registering is, deleting "latest" is not. Calls block. */
 #ifndef KAVKA_SCHEMA_HTTP_H
 #define KAVKA_SCHEMA_HTTP_H
 

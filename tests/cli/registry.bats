@@ -99,6 +99,17 @@ consume()
 	! registry list | grep -Fx "$T"
 }
 
+@test "registry: deleting the latest version deletes only one if the request is repeated" {
+	echo '"int"' >int.avsc
+	for subject in "$T" "$T-flaky"; do
+		registry register "$subject" user.avsc
+		registry register "$subject" int.avsc
+	done
+	registry delete "$T" latest
+	run -5 registry delete "$T-flaky" latest
+	[ "$(registry versions "$T" "$T-flaky" --json | jq -sc 'map(.version)')" = "[1,1]" ]
+}
+
 @test "registry: an empty or dot operand does not reach the parent resource" {
 	registry register "$T" user.avsc
 	run -2 registry compatibility "" NONE
