@@ -1,6 +1,7 @@
 /* registry: what changes a registry, and whether it would. */
 #include "cmd/registry/registry_int.h"
 
+#include "base/utf8.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -44,6 +45,8 @@ static int reference_add(json_t *references, const char *text, struct err *err)
 
 	if (!subject || subject == text || number <= 0 || *end)
 		return err_set(err, E_USAGE, "--reference: '%s' is no NAME:SUBJECT:VERSION", text);
+	if (!utf8_is_valid(str_of(text)))
+		return err_set(err, E_USAGE, "--reference is not valid UTF-8");
 	item = json_object();
 	json_object_set_new(item, "name", json_stringn(text, (size_t)(subject - text)));
 	json_object_set_new(item, "subject",

@@ -110,6 +110,11 @@ consume()
 	[ "$(registry versions "$T" "$T-flaky" --json | jq -sc 'map(.version)')" = "[1,1]" ]
 }
 
+@test "registry: a reference that is not UTF-8 is refused" {
+	run -2 registry register "$T" user.avsc --reference $'caf\xe9:part:1'
+	[[ "$output" == *"--reference is not valid UTF-8"* ]]
+}
+
 @test "registry: an empty or dot operand does not reach the parent resource" {
 	registry register "$T" user.avsc
 	run -2 registry compatibility "" NONE
