@@ -4,7 +4,8 @@
  * that waits for the rest of a frame holds no more than about what it has sent.
  *
  * When the owner refuses a frame, the bytes from there on become the backlog, which is sliced
- * before anything else is read. */
+ * before anything else is read. The owner does not account for it and may refuse the frame for
+ * long, so reads become small when the backlogs of all connections hold too much. */
 #include "net/conn_int.h"
 
 #include "base/clock.h"
@@ -24,6 +25,11 @@
  * have up to 1 MiB. */
 #define SPARE_COUNT 4
 #define SPARE_BYTES_MAX (1100 * 1024)
+/* Once all backlogs together hold this much, a new one has about CONN_COPY_BYTES at most. */
+#define BACKLOG_BYTES_MAX ((size_t)8 * 1024 * 1024)
+
+/* Of the whole process, because a connection takes its backlog along to another thread. */
+static atomic_size_t backlog_bytes;
 
 static _Thread_local struct {
 	struct buf *buf;
@@ -73,6 +79,28 @@ static void spares_free(void)
 		free(shared.spares[i]);
 		shared.spares[i] = NULL;
 	}
+}
+
+/* ---- Backlogs -------------------------------------------------------------------------------- */
+
+static void backlog_free(struct buf *b)
+{
+	atomic_fetch_sub_explicit(&backlog_bytes, b->size, memory_order_relaxed);
+	free(b);
+}
+
+static struct slice backlog_new(const uint8_t *data, size_t len)
+{
+	struct slice backlog = slice_copy(data, len);
+
+	backlog.buf->release = backlog_free;
+	atomic_fetch_add_explicit(&backlog_bytes, backlog.buf->size, memory_order_relaxed);
+	return backlog;
+}
+
+static bool backlogs_are_full(void)
+{
+	return atomic_load_explicit(&backlog_bytes, memory_order_relaxed) >= BACKLOG_BYTES_MAX;
 }
 
 /* ---- Life ------------------------------------------------------------------------------------ */
@@ -227,7 +255,7 @@ static int conn_in_slice(struct conn_impl *ci, struct slice bytes, struct err *e
 			break;
 		size = ci->frame_size;
 		if (ops->reserve && !ops->reserve(ci->conn, size)) {
-			ci->backlog = is_shared ? slice_copy(data, len)
+			ci->backlog = is_shared ? backlog_new(data, len)
 						: slice_of(buf_ref(buf), pos, len);
 			conn_pause(ci->conn);
 			len = 0;
@@ -302,7 +330,8 @@ static struct iovec conn_in_shared_room(struct conn_impl *ci, size_t frame_room)
 	/* What follows a large frame is the start of another, which would be copied. */
 	if (frame_room && ci->frame_size > FRAME_LARGE_BYTES)
 		len = FRAME_START_BYTES;
-	if (ops->is_short_of_memory && ops->is_short_of_memory(ci->conn))
+	if ((ops->reserve && backlogs_are_full()) ||
+	    (ops->is_short_of_memory && ops->is_short_of_memory(ci->conn)))
 		len = CONN_COPY_BYTES;
 	return (struct iovec){shared.buf->data + pos, len};
 }

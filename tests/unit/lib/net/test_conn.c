@@ -618,6 +618,73 @@ static void connecting_to_a_closed_port_names_the_reason(void **state)
 	close(fd);
 }
 
+static bool refuses_frames;
+
+static bool gate_reserve(struct conn *c UNUSED, size_t frame_bytes UNUSED)
+{
+	return !refuses_frames;
+}
+
+static void gate_frame(struct conn *c, struct slice frame)
+{
+	((struct side *)c->owner)->frame_bytes += frame.len;
+	slice_unref(&frame);
+}
+
+/* Accepts a connection whose peer has sent `bytes` and left, and lets it read once. */
+static void gate_accept(struct side *s, struct conn *c, const struct out *bytes)
+{
+	static const struct conn_ops ops = {
+		.frame = gate_frame,
+		.reserve = gate_reserve,
+		.closed = side_closed,
+		.freed = side_freed,
+	};
+	int fds[2];
+
+	*c = (struct conn){.owner = s, .frame_bytes_max = bytes->len};
+	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
+	assert_int_equal(write(fds[1], bytes->data, bytes->len), bytes->len);
+	close(fds[1]);
+	assert_int_equal(conn_accept(c, s->loop, &ops, fds[0], NULL, NULL), 0);
+	while (c->bytes_in == 0)
+		turns(s, 1);
+}
+
+static void refused_frames_of_all_connections_hold_bounded_memory(void **state)
+{
+	enum { COUNT = 200, FRAME_COUNT = 64, FRAME_BYTES = 1000 };
+	struct conn *conns = xcalloc(COUNT, sizeof(*conns));
+	struct side s = {.loop = uv_default_loop()};
+	struct out o;
+
+	(void)state;
+	out_init(&o, CONN_READ_BYTES);
+	for (int i = 0; i < FRAME_COUNT; i++)
+		put_frame(&o, FRAME_BYTES, 0);
+	/* The second round shows that the first one has released its share of the bound. */
+	for (int round = 1; round <= 2; round++) {
+		uint64_t read_bytes = 0;
+
+		refuses_frames = true;
+		for (int i = 0; i < COUNT; i++) {
+			gate_accept(&s, &conns[i], &o);
+			read_bytes += conns[i].bytes_in;
+		}
+		assert_int_equal(conns[0].bytes_in, o.len);
+		assert_true(read_bytes < (uint64_t)9 * 1024 * 1024);
+
+		refuses_frames = false;
+		for (int i = 0; i < COUNT; i++)
+			conn_resume(&conns[i]);
+		uv_run(s.loop, UV_RUN_DEFAULT);
+		assert_int_equal(s.freed_count, round * COUNT);
+		assert_int_equal(s.frame_bytes, round * COUNT * FRAME_COUNT * FRAME_BYTES);
+	}
+	out_fini(&o);
+	free(conns);
+}
+
 static void addresses_are_written_as_users_know_them(void **state)
 {
 	char text[CONN_ADDR_TEXT_MAX];
@@ -640,6 +707,7 @@ int main(void)
 		cmocka_unit_test(closing_inside_a_callback_stops_the_rest),
 		cmocka_unit_test(a_paused_connection_reads_nothing_until_resumed),
 		cmocka_unit_test(half_frames_hold_no_more_than_they_sent),
+		cmocka_unit_test(refused_frames_of_all_connections_hold_bounded_memory),
 		cmocka_unit_test(a_file_range_leaves_with_the_bytes_around_it),
 		cmocka_unit_test(a_slow_reader_gets_bytes_and_file_ranges_in_order),
 		cmocka_unit_test(many_small_frames_are_echoed_in_order),
