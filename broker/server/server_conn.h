@@ -100,6 +100,8 @@ void server_conn_close(struct server_conn *sc);
 /* When its socket and handles are gone. */
 void server_conn_free(struct server_conn *sc);
 
+/* ---- conn_reclaim.c -------------------------------------------------------------------------- */
+
 /* Closes the connections that have had no request for `idle_ms`, or whose peer has not taken a byte
  * of a response for as long. While request memory is short, it also ends long polls and slow
  * transfers. */
