@@ -65,6 +65,7 @@ stopped()
 start_exposed()
 {
 	unshare -rn true 2>/dev/null || skip "no network namespaces here"
+	rm -f out err
 	# shellcheck disable=SC2016 # the inner shell's
 	unshare -rn bash -c 'ip link set lo up && exec "$0" broker "$@"' \
 		"$KAVKA_BIN" --data "$PWD/data" "$@" >out 2>err 3>&- &
@@ -260,8 +261,11 @@ is_without()
 	for bytes in 'GET / HTTP/1.0\r\n\r\n' '\377\377\377\377' '\177\377\377\377xxxx' '\0\0\0\4\0\0\0\0' '\0\0\0\012\0\22\0\3junkju'; do
 		{ exec 9<>"/dev/tcp/127.0.0.1/$PORT"; } 2>/dev/null
 		# shellcheck disable=SC2059  # the escapes are the point
-		printf "$bytes" >&9
-		timeout 5 cat <&9 >/dev/null || true
+		printf "$bytes" >junk
+		# In one write: a second one could meet the closed connection.
+		cat junk >&9
+		run timeout 60 cat <&9
+		[ "$status" -ne 124 ]
 		exec 9<&-
 	done
 	kill -0 "$PID"
@@ -500,12 +504,13 @@ is_throttled()
 	# Its config file would be `100`.
 	bash -c 'exec -a kafka-server-start.sh sleep 100' 3>&- &
 	PID=$!
-	wait_for 20 grep -q kafka-server-start "/proc/$!/cmdline"
+	wait_for 20 grep -qzx kafka-server-start.sh "/proc/$!/cmdline"
 	run -1 --separate-stderr "$KAVKA_BIN" stop --node-id "$id"
 	[[ "$stderr" == *"process $! runs a broker, but its config file cannot be read: left alone"* ]]
 	kill $!
 	bash -c 'sleep 100; exit' less kafka.Kafka 3>&- &
 	PID=$!
+	wait_for 20 grep -qzx kafka.Kafka "/proc/$!/cmdline"
 	run -1 --separate-stderr "$KAVKA_BIN" stop --node-id "$id"
 	[[ "$output$stderr" != *"process $! "* ]]
 	kill $!

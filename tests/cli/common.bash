@@ -117,7 +117,20 @@ got()
 	timeout 60 kcat -q -X log_level=3 -b "$BROKER" -C -t "$topic" -o beginning -e "$@"
 }
 
-# The whole of a failed `run`, for whoever reads the log.
+# nodes_see SERVERS TOPIC FILTER NODE...: the jq FILTER holds for the topic in the metadata of each
+# of these nodes. They learn of a change one by one, and a command may ask any of them.
+nodes_see()
+{
+	local node
+
+	for node in "${@:4}"; do
+		timeout 60 "$KAVKA_BIN" api -b "$1" --broker "$node" --json Metadata \
+			"{\"topics\":[{\"name\":\"$2\"}],\"allowAutoTopicCreation\":false}" |
+			jq -ne "input.topics[0] | .errorCode == 0 and ($3)" || return
+	done
+}
+
+# The whole of a failed `run`, for whoever reads the log. It succeeds: write `|| { show; false; }`.
 show()
 {
 	printf 'status %s\nstdout:\n%s\nstderr:\n%s\n' "$status" "$output" "${stderr:-}" >&2

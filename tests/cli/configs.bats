@@ -38,7 +38,8 @@ prints()
 		--add-config 'retention.ms=7000000,cleanup.policy=[compact,delete]'
 	expect 0
 	out "Completed updating config for topic $T."
-	wait_for 20 prints '*retention.ms=7000000*' configs --describe --topic "$T" || show
+	wait_for 20 prints '*retention.ms=7000000*' configs --describe --topic "$T" ||
+		{ show; false; }
 	expect 0
 	[ "${lines[0]}" = "Dynamic configs for topic $T are:" ] || { show; false; }
 	[[ "${lines[1]}" == "  cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, "* ]] || { show; false; }
@@ -54,7 +55,8 @@ prints()
 	printf '# a comment\nretention.ms = 8000000\n' >topic.properties
 	run --separate-stderr configs --alter --topic "$T" --add-config-file topic.properties
 	expect 0
-	wait_for 20 prints '*retention.ms=8000000*' configs --describe --topic "$T" --all || show
+	wait_for 20 prints '*retention.ms=8000000*' configs --describe --topic "$T" --all ||
+		{ show; false; }
 	expect 0
 	[ "${lines[0]}" = "All configs for topic $T are:" ] || { show; false; }
 	out_has "  retention.ms=8000000 sensitive=false"
@@ -80,7 +82,8 @@ prints()
 	run --separate-stderr configs --alter --entity-type brokers --entity-default --add-config log.retention.ms=86400000
 	expect 0
 	out "Completed updating default config for brokers in the cluster."
-	wait_for 20 prints '*log.retention.ms=86400000*' configs --describe --entity-type brokers || show
+	wait_for 20 prints '*log.retention.ms=86400000*' configs --describe --entity-type brokers ||
+		{ show; false; }
 	out_has "  num.replica.fetchers=2 sensitive=false synonyms={DYNAMIC_BROKER_CONFIG:num.replica.fetchers=2"
 	out_has "  log.retention.ms=86400000 sensitive=false"
 }
@@ -100,7 +103,8 @@ prints()
 @test "configs: values come back in one form, however they were written" {
 	topics --create --topic "$T" --partitions 1 --config preallocate=FALSE
 	configs --alter --topic "$T" --add-config 'retention.ms=+0001000,cleanup.policy=[delete, compact]'
-	wait_for 20 prints '*DYNAMIC_TOPIC_CONFIG:retention.ms=*' configs --describe --topic "$T" || show
+	wait_for 20 prints '*DYNAMIC_TOPIC_CONFIG:retention.ms=*' configs --describe --topic "$T" ||
+		{ show; false; }
 	expect 0
 	out_has "  cleanup.policy=delete,compact sensitive=false"
 	out_has "  preallocate=false sensitive=false"
@@ -137,7 +141,8 @@ prints()
 @test "configs: groups and client metrics" {
 	run --separate-stderr configs --alter --group "$T" --add-config consumer.session.timeout.ms=50000
 	expect 0
-	wait_for 20 prints '*consumer.session.timeout.ms=50000*' configs --describe --group "$T" || show
+	wait_for 20 prints '*consumer.session.timeout.ms=50000*' configs --describe --group "$T" ||
+		{ show; false; }
 	out_has "  consumer.session.timeout.ms=50000 sensitive=false synonyms={DYNAMIC_GROUP_CONFIG:consumer.session.timeout.ms=50000"
 	run --separate-stderr configs --alter --client-metrics "$T" --add-config 'metrics=[a.b,c.d],interval.ms=5000'
 	expect 0

@@ -268,10 +268,13 @@ is_empty_group()
 @test "copy: without --follow it fails when the source stays away" {
 	source=$("$support_dir/broker" start "$BATS_TEST_TMPDIR/source")
 	echo 1 | AT=$source put "$T"
-	printf '%s\n' default.api.timeout.ms=2000 request.timeout.ms=2000 retry.backoff.max.ms=100 >short
-	AT=$source k copy "$T" "$T" --to "$BROKER" --until 2 --command-config short 2>errors 3>&- &
+	# This run creates the target and the internal topics, which may take longer than the timeouts.
+	AT=$source k copy "$T" "$T" --to "$BROKER"
+	echo 2 | AT=$source put "$T"
+	printf '%s\n' default.api.timeout.ms=5000 request.timeout.ms=5000 retry.backoff.max.ms=100 >short
+	AT=$source k copy "$T" "$T" --to "$BROKER" --until 3 --command-config short 2>errors 3>&- &
 	pid=$!
-	wait_for 60 has "$T" "1"
+	wait_for 60 has "$T" "1 2"
 	"$support_dir/broker" kill "$BATS_TEST_TMPDIR/source"
 	status=0
 	wait "$pid" || status=$?

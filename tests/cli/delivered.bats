@@ -177,7 +177,7 @@ each_once()
 		sleep 1
 		lab stop 3 --quiet --dir "$LAB" >&2
 		seq 3001 4000
-	} | producer --topic "$T" --command-property acks=all
+	} | producer --topic "$T" --command-property acks=all --command-property retries=1000
 	wait_for 60 has_lines 4000 got
 	lab start 3 --quiet --dir "$LAB"
 	stop_reader 0

@@ -187,7 +187,7 @@ at_terminal()
 		run -0 kavka configs --describe --topic "$T"
 		[[ "$output" == *"retention.ms=7000000"* ]]
 	}
-	wait_for 20 is_described || show
+	wait_for 20 is_described || { show; false; }
 	out_has "  cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:cleanup.policy=compact,delete, "
 	out_has "  retention.ms=7000000 sensitive=false"
 	run -0 kavka configs --alter --topic "$T" --delete-config cleanup.policy

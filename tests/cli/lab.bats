@@ -77,10 +77,11 @@ has_leader_but()
 	[ -n "$leader" ] && [ "$leader" != "$1" ]
 }
 
-# make TOPIC [OPTION...]: with three replicas, as soon as there are three brokers.
+# make TOPIC [OPTION...]: with three replicas, as soon as there are three brokers; all know it.
 make()
 {
 	wait_for 30 kavka topics --create --if-not-exists --quiet --topic "$@"
+	wait_for 60 nodes_see "$(address 1)" "$1" true 1 2 3
 }
 
 address()
@@ -105,7 +106,8 @@ topics_of()
 	[ "$(jq -s 'map(.state == "running") | all' <<<"$output")" = true ]
 	servers=$(jq -rs 'map(.address) | join(",")' <<<"$output")
 	run -0 lab up
-	[ "$(grep -c '^node [123]  127.0.0.1:[0-9]*  broker,controller$' <<<"$output")" -eq 3 ] || show
+	[ "$(grep -c '^node [123]  127.0.0.1:[0-9]*  broker,controller$' <<<"$output")" -eq 3 ] ||
+		{ show; false; }
 	out_has "the lab lab is up after"
 	out_has "kavka web shows it in the browser"
 	run -0 kavka profile show lab
@@ -125,7 +127,8 @@ topics_of()
 	out "node $before is killed"
 	is_node "$before" state '"killed"'
 	wait_for 30 has_leader_but "$before"
-	echo two | kavka producer --topic "$T" --command-property acks=all
+	# A new leader may refuse the record more often than the default of three retries allows.
+	echo two | kavka producer --topic "$T" --command-property acks=all --command-property retries=1000
 	run -0 lab start
 	out "node $before is running"
 	wait_for 30 in_sync "$T"
@@ -236,15 +239,18 @@ says()
 	in_sync "$T"
 }
 
+# draws LOCALE PATTERN: a line of the drawing matches. Busy nodes do not respond in time for it.
+draws()
+{
+	run -0 env LC_ALL="$1" "$KAVKA_BIN" lab ps --draw && grep -Ex "$2" <<<"$output"
+}
+
 @test "lab ps --draw: who leads, who follows, who is behind" {
 	make "$T-a" --replica-assignment 1:2,2:3
-	run -0 env LC_ALL=C.UTF-8 "$KAVKA_BIN" lab ps --draw
-	[ "$(squeezed "$T-a-0")" = "$T-a-0 ● ○" ]
-	run -0 env LC_ALL=C "$KAVKA_BIN" lab ps --draw
-	[[ "$(grep "$T-a-1" <<<"$output")" =~ ^"$T-a-1"\ {7,}'#   o'$ ]] || show
+	wait_for 30 draws C.UTF-8 "$T-a-0 +● +○ *" || { show; false; }
+	wait_for 30 draws C "$T-a-1 {7,}#   o" || { show; false; }
 	lab kill 2 --quiet
-	is_drawn() { run -0 env LC_ALL=C "$KAVKA_BIN" lab ps --draw && [ "$(squeezed "$T-a-0")" = "$T-a-0 # -" ]; }
-	wait_for 30 is_drawn
+	wait_for 30 draws C "$T-a-0 +# +- *" || { show; false; }
 	out_has "2 killed"
 }
 
@@ -278,12 +284,17 @@ says()
 	follower=
 }
 
+# both_see_both LAB
+both_see_both()
+{
+	[ "$(lab ps --name "$1" --json | jq -c .sees)" = $'[1,2]\n[1,2]' ]
+}
+
 @test "lab add: another broker, which takes partitions" {
 	run -0 lab up 1 --name more --port 0 --no-profile
 	run -0 lab add --name more
 	out_has "node 2  127.0.0.1:"
-	both_see_both() { [ "$(lab ps --name more --json | jq -c .sees)" = $'[1,2]\n[1,2]' ]; }
-	wait_for 30 both_see_both
+	wait_for 30 both_see_both more
 	[ "$(lab ps --name more --json | jq -r .roles | tail -n 1)" = broker ]
 	lab reset --name more --quiet
 }
@@ -307,8 +318,7 @@ says()
 	err_has "not authorized to delete topic"
 
 	run -0 lab add --name "$T"
-	run -0 lab ps --name "$T" --json
-	[ "$(jq -c .sees <<<"$output")" = $'[1,2]\n[1,2]' ]
+	wait_for 30 both_see_both "$T"
 	lab reset --name "$T" --quiet
 	run -0 kavka profile list
 	[[ "$output" != *"$T"* ]]

@@ -229,9 +229,17 @@ ends()
 	ends
 }
 
+# leader: of the quorum. A busy node does not tell at once that it leads.
 leader()
 {
-	kavka lab ps --json | jq 'select(.leader).node'
+	local node
+
+	is_known()
+	{
+		node=$(kavka lab ps --json | jq 'select(.leader).node')
+		[[ $node == [1-3] ]]
+	}
+	wait_for 60 is_known && echo "$node"
 }
 
 @test "lesson quorum" {
@@ -269,7 +277,7 @@ leader()
 		3
 		1
 	END
-	[[ "$output" != *"1 of 2"* ]] || show
+	[[ "$output" != *"1 of 2"* ]] || { show; false; }
 	out_has "There is no green tea yet."
 	out_has "No: this is a log, and not a cup."
 	out_has "'3' is none of the answers: say its number, 1 to 2."

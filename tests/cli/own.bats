@@ -198,7 +198,7 @@ asks()
 		"groups --reset-offsets --group $T --topic $T --to-datetime $day --execute"; do
 		# shellcheck disable=SC2086
 		run "$KAVKA_BIN" ${words%% *} -b "$BROKER" ${words#* } <<<x
-		[ "$status" -ne 0 ] || show
+		[ "$status" -ne 0 ] || { show; false; }
 		out_has "'$day' is no time that exists"
 	done
 	run --separate-stderr "$KAVKA_BIN" offsets -b "$BROKER" --topic "$T" --time -1h

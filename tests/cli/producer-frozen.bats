@@ -45,6 +45,12 @@ is_drained()
 	! read -r -t 0 -u "$1"
 }
 
+# is_stopped PID: all of its threads. Until one of them has taken the signal, the others run on.
+is_stopped()
+{
+	[ "$(awk '$1 == "State:" { print $2 }' /proc/"$1"/task/*/status | sort -u)" = T ]
+}
+
 @test "producer: SIGTERM ends it gracefully while the broker is frozen" {
 	"$KAVKA_BIN" topics -b "$server" create "$T" -p 1
 	start plain
@@ -57,7 +63,9 @@ is_drained()
 	for name in plain txn unknown; do
 		wait_for 60 grep -q offset "$name.out"
 	done
-	kill -STOP "$(cat "$BATS_TEST_TMPDIR/broker/pid")"
+	broker=$(cat "$BATS_TEST_TMPDIR/broker/pid")
+	kill -STOP "$broker"
+	wait_for 60 is_stopped "$broker"
 	record "$T" >&5
 	record "$T" >&6
 	record "$T-new" >&7

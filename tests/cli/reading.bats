@@ -364,6 +364,7 @@ has_all()
 	for group in "" "--group $T"; do
 		new_topic 1
 		echo one | "$KAVKA_BIN" producer -b "$BROKER" --topic "$T"
+		rm -f printed told # the first round's lines must not pass for the second's
 		# shellcheck disable=SC2086
 		"$KAVKA_BIN" consumer -b "$BROKER" --topic "$T" --from-beginning $group >printed 2>told 3>&- &
 		ours=$!
@@ -373,7 +374,7 @@ has_all()
 		kill "$ours"
 		wait "$ours" || true
 		run kafka-topics --bootstrap-server "$BROKER" --list
-		[[ "$output" != *"$T"* ]] || show
+		[[ "$output" != *"$T"* ]] || { show; false; }
 	done
 }
 

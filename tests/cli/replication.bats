@@ -46,23 +46,11 @@ lab()
 	kavka lab "$@" 3>&-
 }
 
-# knows NODE TOPIC
-knows()
-{
-	kavka api -b "$BROKER" Metadata --json --broker "$1" \
-		"{\"topics\":[{\"name\":\"$2\"}],\"allowAutoTopicCreation\":false}" |
-		jq -e '.topics[0].errorCode == 0'
-}
-
 # create TOPIC OPTION...: and all nodes know it, since commands ask any of them.
 create()
 {
-	local node
-
 	kavka topics -b "$BROKER" --create --quiet --topic "$@"
-	for node in 1 2 3; do
-		wait_for 30 knows "$node" "$1"
-	done
+	wait_for 60 nodes_see "$BROKER" "$1" true 1 2 3
 }
 
 # make_topic PARTITIONS [OPTION ...]
@@ -157,19 +145,19 @@ read_all()
 }
 
 @test "replication: acks=all is refused while too few are in sync, and goes on with them" {
+	local leader follower
+
 	make_topic 1 --config min.insync.replicas=3
 	echo one | send
+	leader=$(leader_of 0)
 	# A follower, so that the leader itself finds out.
-	lab kill "$(partitions | jq '.leader as $l | .replicas | map(select(. != $l)) | .[0]')" \
-		--quiet --dir "$LAB"
-	is_short()
-	{
-		[ "$(partitions | jq '.isr | length')" -eq 2 ]
-	}
-	wait_for 30 is_short
+	follower=$((leader % 3 + 1))
+	lab kill "$follower" --quiet --dir "$LAB"
+	wait_for 30 nodes_see "$BROKER" "$T" '.partitions[0].isrNodes | length == 2' \
+		"$leader" $((6 - leader - follower))
 	run --separate-stderr send --command-property retries=0 <<<two
 	[ "$status" -ne 0 ]
-	[[ "$stderr" == *"in-sync replicas"* ]] || show
+	err_has "Fewer replicas are in sync than required, nothing was written"
 	lab start --quiet --dir "$LAB"
 	wait_for 30 all_in_sync "$T"
 	echo three | send
@@ -262,12 +250,13 @@ read_all()
 	jq -e '[.partitions[].replicas[]] | length == 6 and all(. != 2)' plan.json
 	run -0 kavka reassign -b "$BROKER" --drain 2 --topic "$T-.*"
 	[[ "$output" == *"Successfully started partition reassignments for $T-a-0,$T-a-1,$T-b-0,$T-b-1" ]]
-	wait_for 20 lies_on "$T-a" "[1,3]"
+	wait_for 20 lies_on "$T-a" "[1,3]" 1 2 3
+	wait_for 20 nodes_see "$BROKER" "$T-b" 'all(.partitions[].replicaNodes[]; . != 2)' 1 2 3
 	wait_for 20 is_settled
 	run -0 kavka reassign -b "$BROKER" --drain 2 --topic "$T-.*"
 	out "Nothing has to move."
 	kavka reassign -b "$BROKER" --topic "$T-b" --to 2
-	wait_for 20 lies_on "$T-b" "[2]"
+	wait_for 20 lies_on "$T-b" "[2]" 1 2 3
 	run -0 --separate-stderr kavka consumer -b "$BROKER" --topic "$T-b" --from-beginning --exit
 	[ "$(sort -n <<<"$output")" = "$(seq 50)" ]
 	run -1 --separate-stderr kavka reassign -b "$BROKER" --topic "$T-a" --to 3
@@ -292,12 +281,13 @@ read_all()
 	run -0 kavka reassign -b "$BROKER" --drain 2 --topic "$T"
 	out "Nothing has to move."
 	kavka reassign -b "$BROKER" --drain 1 --topic "$T"
-	wait_for 20 lies_on "$T" "[2,3]"
+	wait_for 20 lies_on "$T" "[2,3]" 1 2
 }
 
+# lies_on TOPIC REPLICAS NODE...: each of its partitions, as these nodes see it.
 lies_on()
 {
-	[ "$(partitions "$1" | jq -c '.replicas | sort' | sort -u | xargs)" = "$2" ]
+	nodes_see "$BROKER" "$1" "[.partitions[].replicaNodes | sort] | unique == [$2]" "${@:3}"
 }
 
 is_settled()

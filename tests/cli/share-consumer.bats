@@ -117,8 +117,9 @@ count_is()
 	put "$T" <<<first
 	share_consumer --topic "$T" --group "$T" --max-messages 1
 	for i in 1 2; do
-		timeout 300 kafka-console-share-consumer --bootstrap-server "$BROKER" --topic "$T" \
-			--group "$T" >"printed.$i" 2>"told.$i" 3>&- &
+		# Without --foreground a signal is passed on twice, which ends a member abruptly.
+		timeout --foreground 300 kafka-console-share-consumer --bootstrap-server "$BROKER" \
+			--topic "$T" --group "$T" >"printed.$i" 2>"told.$i" 3>&- &
 		pids+=("$!")
 	done
 	for i in $(seq 100); do
@@ -192,8 +193,12 @@ count_is()
 	# What did not go into the pipe (64 KB) goes back to the group.
 	"$KAVKA_BIN" share-consumer "$T" -b "$BROKER" -G "$T" -q | head -n 10 >printed
 	diff <(seq 10) printed
-	"$KAVKA_BIN" share-consumer "$T" -b "$BROKER" -G "$T" -q --timeout-ms 3000 >printed
-	diff <(seq 15000 20000) <(sort -n printed | tail -n 5001)
+	"$KAVKA_BIN" share-consumer "$T" -b "$BROKER" -G "$T" -q >rest 3>&- &
+	pid=$!
+	has_the_rest() { diff <(seq 15000 20000) <(sort -n rest | tail -n 5001); }
+	wait_for 60 has_the_rest || { kill "$pid"; false; }
+	kill "$pid"
+	wait "$pid" || [ "$?" -eq 143 ]
 }
 
 @test "share-consumer: one record at a time, however often" {

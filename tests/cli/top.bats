@@ -169,6 +169,7 @@ is_given_back()
 	address=$(lab ps --json | jq -r 'select(.node == 1).address')
 	"$KAVKA_BIN" topics -b "$address" --create --topic "$T" --partitions 3 --replication-factor 3 \
 		--config min.insync.replicas=3
+	wait_for 60 nodes_see "$address" "$T" true 1 2 3
 	# It was begun at the broker that dies.
 	opens "'$KAVKA_BIN' top -b $address -i 0.2"
 	sees "*3/3 brokers up  0 under-replicated  0 offline*"

@@ -260,7 +260,8 @@ directory_is()
 	echo controller.quorum.auto.join.enable=true >>3.properties
 	node_start 3
 	new=$(directory 3)
-	[ -n "$new" ] && [ "$old" != "$new" ]
+	[ -n "$new" ]
+	[ "$old" != "$new" ]
 	wait_for 40 directory_is "$new" "$old"
 	wait_for 30 state 3 Follower
 }

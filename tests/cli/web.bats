@@ -63,6 +63,7 @@ has()
 # looks: somebody looks on; what is told stands in the file `live`.
 looks()
 {
+	rm -f live
 	curl -sN "$url/api/live" >live 3>&- &
 	looker=$!
 }
