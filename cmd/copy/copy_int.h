@@ -145,7 +145,8 @@ void plan_fini(struct copying *c);
 MUST_USE int plan_make(struct copying *c, struct err *err);
 /* After checkpoint_recall(): adds partitions to the targets whose sources have grown. */
 MUST_USE int plan_grow_targets(struct copying *c, struct err *err);
-/* Lists the high watermark again in the partitions where these offsets lie beyond it. */
+/* Lists the high watermark again where these committed offsets lie beyond it, and where another run
+ * has yet to reach the end. Sets c->is_outdated if a partition was truncated. */
 MUST_USE int plan_update_ends(struct copying *c, const struct position *offsets, size_t count,
 			      struct err *err);
 /* Between these two, a change of the metadata fails the session or sets c->is_outdated. */

@@ -502,21 +502,26 @@ int plan_update_ends(struct copying *c, const struct position *offsets, size_t c
 		     struct err *err)
 {
 	struct position *at = xcalloc(count + 1, sizeof(*at));
-	size_t beyond_count = 0;
+	size_t asked_count = 0;
 	int rc = 0;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct copy_part *part = plan_part(c, offsets[i].topic, offsets[i].partition);
 
-		if (part && offsets[i].offset > part->high_watermark)
-			at[beyond_count++] = (struct position){.topic = part->topic->name,
-							       .partition = part->index};
+		if (part && (offsets[i].offset > part->high_watermark ||
+			     (!part->is_assigned && offsets[i].offset < part->end_offset)))
+			at[asked_count++] = (struct position){.topic = part->topic->name,
+							      .partition = part->index};
 	}
-	if (beyond_count > 0)
+	if (asked_count > 0)
 		rc = plan_offsets(c->source.client, (struct place){.kind = PLACE_END}, false, at,
-				  beyond_count, err);
-	for (size_t i = 0; rc == 0 && i < beyond_count; i++)
-		plan_part(c, at[i].topic, at[i].partition)->high_watermark = at[i].offset;
+				  asked_count, err);
+	for (size_t i = 0; rc == 0 && i < asked_count; i++) {
+		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
+
+		part->high_watermark = at[i].offset;
+		c->is_outdated |= at[i].offset < part->stable_offset;
+	}
 	free(at);
 	return rc;
 }

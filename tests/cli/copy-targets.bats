@@ -28,11 +28,13 @@ setup()
 	improvement
 	fresh_name
 	pid=
+	second_pid=
 }
 
 teardown()
 {
 	[ -z "$pid" ] || kill -KILL "$pid" 2>/dev/null || true
+	[ -z "$second_pid" ] || kill -KILL "$second_pid" 2>/dev/null || true
 }
 
 # k COMMAND ARGS...: at $AT, else at the suite's broker.
@@ -501,4 +503,39 @@ lose_records()
 	"$support_dir/broker" stop "$dir"
 	[ "$status" -eq 0 ]
 	[[ "$(values "$T")" == "1 "*7 ]]
+}
+
+has_two_members()
+{
+	k groups --describe --group "$T" --state | grep -qE ' 2 *$'
+}
+
+@test "copy: it does not wait for another run to reach an end that was truncated" {
+	dir=$BATS_TEST_TMPDIR/source
+	source=$("$support_dir/broker" start "$dir")
+	seq 6 | AT=$source put "$T" --sync
+	# The range assignor gives the partition to the first member id, which begins with client.id.
+	printf '%s\n' max.partition.fetch.bytes=1 client.id=a >first
+	"$KAVKA_BIN" copy -b "$source" "$T" "$T" --to "$BROKER" --group "$T" --follow \
+		--command-config first --transaction-records 1 \
+		--pipe ': >started; until [ -e go ]; do sleep 0.1; done; cat' 3>&- &
+	pid=$!
+	wait_for 60 test -e started
+	"$KAVKA_BIN" copy -b "$source" "$T" "$T" --to "$BROKER" --group "$T" --pipe cat \
+		2>errors 3>&- &
+	second_pid=$!
+	AT=$source wait_for 60 has_two_members
+	# It would give up if the restart took long.
+	kill -STOP "$second_pid"
+	lose_records "$dir"
+	echo 7 | AT=$source put "$T"
+	kill -CONT "$second_pid"
+	: >go
+	wait_for 120 grep -q ^Copied errors
+	bounded_status=0
+	wait "$second_pid" || bounded_status=$?
+	second_pid=
+	terminate
+	"$support_dir/broker" stop "$dir"
+	[ "$bounded_status" -eq 0 ]
 }
