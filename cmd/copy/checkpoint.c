@@ -29,6 +29,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <strings.h>
 
 #define STAMP_PREFIX "kavka-copy "
 /* What was read is committed after this time at the latest. */
@@ -439,10 +440,49 @@ static void part_load(struct copying *c, struct copy_part *part, const struct po
 		part_check_done(c, part, at->offset);
 }
 
+/* Whether the group has assigned this member its share, which may be empty. */
+static bool group_has_assigned(const struct copying *c)
+{
+	return consumer_stats(c->consumer)->rebalance_count > 0 || c->assignment_number > 0;
+}
+
+static bool
+described_leaves_out(const struct consumer_group_describe_response_described_group *group,
+		     struct str member_id)
+{
+	if (group->error_code || group->assignment_epoch != group->group_epoch)
+		return false;
+	for (int32_t i = 0; i < group->members_count; i++)
+		if (str_eq(group->members[i].member_id, member_id))
+			return group->members[i].target_assignment.topic_partitions_count == 0;
+	return false;
+}
+
+/* Under group.protocol=consumer, heartbeats do not tell an empty share from one that is not
+ * computed or not released yet. 1: all partitions are other members', 0: not known, or an error. */
+static int group_leaves_out(struct copying *c, struct arena *arena, struct err *err)
+{
+	struct consumer_group_describe_request request = {.group_ids = &c->group,
+							  .group_ids_count = 1};
+	struct consumer_group_describe_response *response;
+	int rc;
+
+	if (strcasecmp(client_config_str(c->source.config, CC_GROUP_PROTOCOL), "consumer") != 0 ||
+	    consumer_generation(c->consumer) <= 0)
+		return 0;
+	rc = client_call(c->source.client, TO_GROUP(c->group), API_CONSUMER_GROUP_DESCRIBE,
+			 &request, arena, (void **)&response, NULL, err);
+	if (rc < 0)
+		return rc;
+	return response->groups_count == 1 &&
+	       described_leaves_out(response->groups, str_of(consumer_member_id(c->consumer)));
+}
+
 static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err *err)
 {
 	/* Between two assignments it is not known which partitions are other members'. */
-	bool knows_share = c->assigned_count > 0 || c->assignment_number == 0;
+	bool knows_share =
+		c->assigned_count > 0 || (c->assignment_number == 0 && group_has_assigned(c));
 	struct position *wanted = arena_array(arena, c->left_count + 1, sizeof(*wanted)), *at;
 	uint64_t assignment_number = c->assignment_number;
 	bool renews = clock_mono_ms() >= c->renew_ms;
@@ -489,13 +529,12 @@ int checkpoint_load(struct copying *c, struct err *err)
 	struct arena arena;
 	int rc;
 
-	if (consumer_stats(c->consumer)->rebalance_count == 0 && c->assignment_number == 0)
-		return 0;
-	rc = c->owns_group ? 1 : group_claim(c, err);
-	if (rc <= 0)
-		return rc;
 	arena_init(&arena);
-	rc = checkpoint_load_in(c, &arena, err);
+	rc = group_has_assigned(c) ? 1 : group_leaves_out(c, &arena, err);
+	if (rc > 0 && !c->owns_group)
+		rc = group_claim(c, err);
+	if (rc > 0)
+		rc = checkpoint_load_in(c, &arena, err);
 	arena_fini(&arena);
 	return rc;
 }

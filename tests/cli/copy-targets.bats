@@ -539,3 +539,13 @@ has_two_members()
 	"$support_dir/broker" stop "$dir"
 	[ "$bounded_status" -eq 0 ]
 }
+
+@test "copy: under the consumer protocol it ends though another run has all partitions" {
+	echo group.protocol=consumer >protocol
+	echo 1 | put "$T"
+	follow "$T" "$T-to" --command-config protocol
+	wait_for 60 has "$T-to" "1"
+	k copy "$T" "$T-to" --command-config protocol
+	terminate
+	has "$T-to" "1"
+}
