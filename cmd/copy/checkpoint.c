@@ -403,6 +403,11 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 			     "%.*s is a new source of %.*s, whose configs are not changed: check "
 			     "that its retention is long enough",
 			     STR(t->name), STR(t->target->name));
+	else if (at->offset < 0 && part->index == 0 && t->target->had_records && !part->must_seek)
+		copying_note(c,
+			     "%.*s has no committed offsets, but %.*s has had records: if an "
+			     "earlier copy wrote them, they are repeated",
+			     STR(t->name), STR(t->target->name));
 	checkpoint_note_gap(c, part, offset, part->first_offset);
 	offset = MAX(offset, part->first_offset);
 	if (layout >= 0 && offset == at->offset && !part->must_seek)
@@ -416,6 +421,17 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 	/* After a leader change the same end may follow other records: the consumer checks. */
 	if (offset != part->end_offset || leader_epoch < 0 || leader_epoch >= part->leader_epoch)
 		part_check_done(c, part, offset);
+}
+
+static void part_give_up_seek(struct copying *c, struct copy_part *part)
+{
+	part->must_seek = false;
+	if (!part->topic->is_seek_noted)
+		copying_note(c,
+			     "--offset does not apply to the partitions of %.*s that another run "
+			     "has, such as %d",
+			     STR(part->topic->name), part->index);
+	part->topic->is_seek_noted = true;
 }
 
 static bool part_is_wanted(const struct copy_part *part)
@@ -498,8 +514,8 @@ static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err
 			if (renews && part->is_positioned)
 				part_move(c, part, part->next_offset, part->next_epoch);
 			/* options.offset is for the first assignment only. */
-			if (knows_share && !part->is_assigned)
-				part->must_seek = false;
+			if (knows_share && !part->is_assigned && part->must_seek)
+				part_give_up_seek(c, part);
 			if (part_is_wanted(part))
 				wanted[count++] = (struct position){.topic = c->plan[i]->name,
 								    .partition = j};

@@ -72,7 +72,7 @@ struct copy_topic {
 	int32_t part_count;
 	bool is_planned; /* in this session */
 	bool is_model;   /* this run has derived the configs of a shared target from it */
-	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted;
+	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted, is_seek_noted;
 	int64_t copied_count;
 };
 

@@ -549,3 +549,11 @@ has_two_members()
 	terminate
 	has "$T-to" "1"
 }
+
+@test "copy: it reports that it starts without offsets though the target has records" {
+	echo 1 | put "$T"
+	run -0 --separate-stderr k copy "$T" "$T-to"
+	[[ "$stderr" != *"no committed offsets"* ]]
+	run -0 --separate-stderr k copy "$T" "$T-to" --group "$T"
+	err_has "$T has no committed offsets, but $T-to has had records"
+}

@@ -220,6 +220,7 @@ stops_amid()
 	wait_for 60 has_all
 	run --separate-stderr copy "$T" "$T-to" --offset 0
 	expect 0
+	err_has "--offset does not apply to the partitions of $T that another run has"
 	[[ "$stderr" =~ Copied\ ([0-9]+)\ records ]]
 	[ "${BASH_REMATCH[1]}" -le 100 ]
 	kill -INT "$pid"
