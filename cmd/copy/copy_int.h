@@ -2,7 +2,7 @@
  *
  *	copying.c	sessions: joining the group, moving records, recovering from failures
  *	plan.c		which topics are copied to which, from where to where
- *	targets.c	creating target topics with the configs of their sources
+ *	targets.c	creating target topics with the configs of their sources, checking others
  *	checkpoint.c	the committed offsets: reading, validating and writing them
  *	piping.c	passing records through a command */
 #ifndef KAVKA_CMD_COPY_INT_H
@@ -35,6 +35,8 @@ struct copy_target {
 	bool cannot_grow;        /* the cluster has refused to add partitions */
 	bool is_inspected;       /* `had_records` is known */
 	bool had_records;        /* when this run first saw the topic of this id */
+	int64_t retention_ms;    /* by the timestamps that are sent; 0: none, or not known */
+	bool is_expiry_noted;
 };
 
 struct copy_part {
@@ -158,6 +160,10 @@ struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t i
 /* targets.c: creates the target of each of these topics; no two have the same. */
 MUST_USE int targets_create(struct copying *c, struct copy_topic *const *topics, size_t count,
 			    struct err *err);
+/* Sets the `retention_ms` of the targets that are not inspected yet and not created by this run. */
+MUST_USE int targets_read_retention(struct copying *c, struct err *err);
+/* Reports if the target's retention has already passed for a record of this timestamp. */
+void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp);
 /* Gives the target as many partitions as `t` has, or sets its `cannot_grow`. */
 MUST_USE int targets_grow(struct copying *c, const struct copy_topic *t, struct err *err);
 

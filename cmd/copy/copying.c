@@ -356,7 +356,7 @@ static bool copying_is_full(const struct copying *c)
 static int copy_record(struct copying *c, struct copy_part *part, const struct record_view *view,
 		       struct err *err)
 {
-	const struct copy_target *target = part->topic->target;
+	struct copy_target *target = part->topic->target;
 	const struct record *r = view->record;
 	bool keeps_partition =
 		part->topic->layout != LAYOUT_BY_KEY && part->index < target->partition_count;
@@ -367,6 +367,7 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct r
 
 	if (c->options.pipe)
 		return piping_add(c, view, err);
+	targets_note_expiry(c, target, r->timestamp);
 	while (record_header_next(r, &pos, &header)) {
 		headers = grow_array(headers, count, &cap, sizeof(*headers));
 		headers[count++] = header;

@@ -192,7 +192,7 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 
 /* ---- What it printed ------------------------------------------------------------------------- */
 
-static int send_line(struct copying *c, struct str to, struct str line, struct err *err)
+static int send_line(struct copying *c, struct copy_target *to, struct str line, struct err *err)
 {
 	struct line_record record = {.partition = -1, .timestamp = -1};
 	int rc = 0;
@@ -206,9 +206,10 @@ static int send_line(struct copying *c, struct str to, struct str line, struct e
 	if (rc < 0)
 		return err_add(err, rc, "--pipe: a line that it printed");
 	c->printed_count++;
+	targets_note_expiry(c, to, record.timestamp);
 	return copying_send(c,
 			    &(struct producer_record){
-				    .topic = to,
+				    .topic = to->name,
 				    .partition = -1,
 				    .timestamp = record.timestamp,
 				    .key = record.key,
@@ -222,7 +223,7 @@ static int send_line(struct copying *c, struct str to, struct str line, struct e
 static int send_lines(struct copying *c, const struct out *output, struct err *err)
 {
 	const char *at = (const char *)output->data, *end = at + output->len;
-	struct str to = c->dirty[0]->topic->target->name;
+	struct copy_target *to = c->dirty[0]->topic->target;
 	int rc = 0;
 
 	while (rc == 0 && at < end) {

@@ -59,6 +59,8 @@ int plan_make(struct copying *c, struct err *err)
 	if (rc == 0)
 		rc = plan_targets(c, err);
 	if (rc == 0)
+		rc = targets_read_retention(c, err);
+	if (rc == 0)
 		rc = plan_inspect_targets(c, err);
 	if (rc == 0)
 		rc = plan_ranges(c, err);

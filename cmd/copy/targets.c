@@ -4,11 +4,16 @@
  * take more bytes in the target if the source was compressed, or batched better.
  *
  * A target of several sources gets the configs of the first, widened so that it keeps whatever any
- * of them keeps. */
+ * of them keeps.
+ *
+ * A target that exists keeps its configs. Records keep their timestamps, so its retention may
+ * delete them as soon as they arrive: that is reported. */
 #include "cmd/copy/copy_int.h"
 
+#include "base/clock.h"
 #include "client/admin.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -349,6 +354,88 @@ int targets_create(struct copying *c, struct copy_topic *const *topics, size_t c
 	}
 	arena_fini(&arena);
 	return rc;
+}
+
+static void target_take_retention(struct copy_target *target,
+				  const struct describe_configs_response_result *result)
+{
+	bool applies = true;
+
+	target->retention_ms = 0;
+	for (int32_t i = 0; i < result->configs_count; i++) {
+		struct str name = result->configs[i].name, value = result->configs[i].value;
+
+		if (str_is(name, "cleanup.policy"))
+			applies &= policy_deletes(value);
+		else if (str_is(name, "message.timestamp.type"))
+			applies &= !str_is(value, "LogAppendTime");
+		else if (str_is(name, "retention.ms") && !str_is_null(value))
+			target->retention_ms = config_limit(value);
+	}
+	if (!applies)
+		target->retention_ms = 0;
+}
+
+/* Reads a chunk of the targets from c->plan[*next] on, and advances *next. */
+static int targets_read_chunk(struct copying *c, size_t *next, struct arena *arena, struct err *err)
+{
+	struct describe_configs_request *r = WIRE_NEW(arena, describe_configs_request);
+	struct describe_configs_response *response;
+	int rc;
+
+	r->resources = WIRE_ARRAY(arena, describe_configs_request_resource, CHUNK_TOPICS_MAX);
+	for (; *next < c->plan_count && r->resources_count < CHUNK_TOPICS_MAX; (*next)++) {
+		const struct copy_target *target = c->plan[*next]->target;
+
+		if (target->is_inspected || target->is_created ||
+		    (*next > 0 && target == c->plan[0]->target))
+			continue;
+		r->resources[r->resources_count++] = (struct describe_configs_request_resource){
+			.resource_type = RESOURCE_TOPIC,
+			.resource_name = target->name,
+			.configuration_keys_count = -1,
+		};
+	}
+	if (r->resources_count == 0)
+		return 0;
+	rc = client_call(c->target.client, TO_ANY, API_DESCRIBE_CONFIGS, r, arena,
+			 (void **)&response, NULL, err);
+	/* A result with an error has no configs: writing takes no right to describe them. */
+	for (int32_t i = 0; rc == 0 && i < response->results_count; i++) {
+		struct str name = response->results[i].resource_name;
+		struct map_node *node = map_get(&c->targets, name.data, name.len);
+
+		if (node)
+			target_take_retention(CONTAINER_OF(node, struct copy_target, node),
+					      &response->results[i]);
+	}
+	return rc == E_UNSUPPORTED ? 0 : rc;
+}
+
+int targets_read_retention(struct copying *c, struct err *err)
+{
+	struct arena arena;
+	int rc = 0;
+
+	arena_init(&arena);
+	for (size_t next = 0; rc == 0 && next < c->plan_count;) {
+		rc = targets_read_chunk(c, &next, &arena, err);
+		arena_reset(&arena);
+	}
+	arena_fini(&arena);
+	return rc;
+}
+
+void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp)
+{
+	if (target->retention_ms == 0 || target->is_expiry_noted || timestamp < 0 ||
+	    clock_wall_ms() - timestamp <= target->retention_ms)
+		return;
+	target->is_expiry_noted = true;
+	copying_note(c,
+		     "%.*s has retention.ms=%" PRId64 " and gets records that are older: it may "
+		     "delete them at once",
+		     STR(target->name), target->retention_ms);
 }
 
 int targets_grow(struct copying *c, const struct copy_topic *t, struct err *err)
