@@ -104,8 +104,8 @@ set(CPACK_GENERATOR DEB)
 set(CPACK_PACKAGE_NAME kavka)
 set(CPACK_PACKAGE_CONTACT "The kavka authors <kavka@localhost>")
 set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Apache Kafka's tools and broker in one small program")
-set(CPACK_PACKAGE_DESCRIPTION "kavka speaks Apache Kafka's protocol. It brings a broker that starts
-in milliseconds, and commands under Apache's names (kafka-topics,
+set(CPACK_PACKAGE_DESCRIPTION "kavka implements Apache Kafka's protocol. It provides a broker that
+starts in milliseconds, and commands under Apache's names (kafka-topics,
 kafka-console-producer, kafka-console-consumer, kafka-consumer-groups,
 kafka-storage) that work with any Kafka cluster.")
 set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
