@@ -173,7 +173,7 @@ static void man_config(struct out *out, const struct config_def *def, struct are
 	}
 	out_text(out, ".\n");
 	if (def->flags & CONFIG_INERT)
-		out_text(out, "It is accepted, but has no effect yet.\n");
+		out_text(out, "It is accepted, but has no effect.\n");
 }
 
 /* Both tables, without what is internal. */
