@@ -3,9 +3,9 @@
 pkg_check_modules(cmocka REQUIRED IMPORTED_TARGET cmocka)
 pkg_check_modules(openssl REQUIRED IMPORTED_TARGET openssl)
 
-# kavka_tests(GLOB TARGET): one program and one ctest entry for each source file.
+# kavka_tests(GLOB TARGET): one program and one ctest entry for each source file, in subfolders too.
 function(kavka_tests pattern)
-	file(GLOB sources CONFIGURE_DEPENDS ${pattern})
+	file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${pattern})
 	foreach(source ${sources})
 		file(RELATIVE_PATH name ${CMAKE_SOURCE_DIR}/tests ${source})
 		string(REGEX REPLACE "\\.c$" "" name ${name})
@@ -28,12 +28,11 @@ endforeach()
 foreach(folder tls auth net)
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_net PkgConfig::openssl)
 endforeach()
-foreach(folder config metrics log metadata security replica coordinator raft control_plane txn
-	share group request api server)
+foreach(folder config metrics shard log metadata security replica coordinator raft controller
+	control_plane txn share group request api exporter server)
 	kavka_tests(tests/unit/broker/${folder}/test_*.c kavka_broker_${folder})
 endforeach()
 kavka_tests(tests/unit/cmd/test_*.c kavka_cmd)
-kavka_tests(tests/unit/cmd/*/test_*.c kavka_cmd)
 kavka_tests(tests/wire/test_*.c kavka_wire)
 add_test(NAME wire.test_schema
 	COMMAND ${Python3_EXECUTABLE} ${CMAKE_SOURCE_DIR}/tests/wire/test_schema.py)
