@@ -95,7 +95,7 @@ static void printed_send_back(struct printed *p, size_t first, struct consumer *
 		if (consumer_seek(k, str_of(key->topic), key->partition, p->records[i].offset) < 0)
 			continue; /* not ours any more: its new owner begins where we committed */
 	}
-	p->count = 0;
+	p->count = first;
 	printed_forget(p);
 }
 

@@ -40,7 +40,7 @@ void printed_add(struct printed *p, int64_t offset, bool is_counted);
 /* The first offset of the partition that has not left whole; INT64_MAX: all have. */
 int64_t printed_undone(struct printed *p, struct str topic, int32_t partition);
 /* Drops the records of which nothing has left, and sends `k` back to them. Calls `dropped` for
- * each; a record that has left in part is completed. */
+ * each; a record that has left in part is completed, and is undone until then. */
 void printed_settle(struct printed *p, struct consumer *k,
 		    void (*dropped)(void *ctx, const struct printed_part *part, bool is_counted),
 		    void *ctx);

@@ -1,0 +1,77 @@
+/* If this fails: a group commits a record that was not written to stdout completely. */
+#include "unit/support.h"
+
+#define consumer_seek fake_consumer_seek
+#define print_cut fake_print_cut
+#define print_held fake_print_held
+#define print_written fake_print_written
+/* NOLINTNEXTLINE(bugprone-suspicious-include) */
+#include "cmd/consumer/printed.c"
+
+#define RECORD_BYTES UINT64_C(10)
+
+static uint64_t fake_written_bytes, fake_end_bytes;
+static int64_t fake_position;
+
+int fake_consumer_seek(struct consumer *k, struct str topic, int32_t partition, int64_t offset)
+{
+	(void)k;
+	(void)topic;
+	(void)partition;
+	fake_position = offset;
+	return 0;
+}
+
+void fake_print_cut(uint64_t end)
+{
+	fake_end_bytes = end;
+}
+
+size_t fake_print_held(void)
+{
+	return fake_end_bytes - fake_written_bytes;
+}
+
+uint64_t fake_print_written(void)
+{
+	return fake_written_bytes;
+}
+
+static void count_dropped(void *ctx, const struct printed_part *part, bool is_counted)
+{
+	(void)part;
+	*(int *)ctx += is_counted;
+}
+
+static void a_half_written_record_stays_undone_after_a_rebalance(void **state)
+{
+	struct printed p = {0};
+	int dropped_count = 0;
+
+	(void)state;
+	printed_begin(&p, STR_LIT("t"), 0);
+	for (int64_t offset = 0; offset < 4; offset++) {
+		fake_end_bytes += RECORD_BYTES;
+		printed_add(&p, offset, true);
+	}
+	fake_written_bytes = RECORD_BYTES + 1;
+	for (int rebalance = 0; rebalance < 2; rebalance++) {
+		printed_settle(&p, NULL, count_dropped, &dropped_count);
+		assert_int_equal(dropped_count, 2);
+		assert_int_equal(fake_position, 2);
+		assert_int_equal(fake_end_bytes, 2 * RECORD_BYTES);
+		assert_int_equal(printed_undone(&p, STR_LIT("t"), 0), 1);
+	}
+	fake_written_bytes = fake_end_bytes;
+	assert_int_equal(printed_undone(&p, STR_LIT("t"), 0), INT64_MAX);
+	printed_fini(&p);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_half_written_record_stays_undone_after_a_rebalance),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
