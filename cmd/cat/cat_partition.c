@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "output/print.h"
+#include "wire/crc32c.h"
 #include "wire/old_batch.h"
 
 #include <dirent.h>
@@ -13,6 +14,9 @@
 #include <unistd.h>
 
 #define SEGMENT_NAME_LEN 24 /* 00000000000000000000.log */
+#define SCAN_BYTES 16384
+/* A batch's checksum follows its magic and covers everything behind itself. */
+#define CHECKSUMMED_FROM (BATCH_PREFIX_BYTES + 4)
 
 struct cat_segments {
 	const char **paths; /* in the order of their offsets */
@@ -71,17 +75,53 @@ static int64_t next_offset(const struct batch *b)
 	return (int64_t)((uint64_t)b->base_offset + (uint64_t)b->last_offset_delta + 1);
 }
 
-/* A broker may be writing behind the end: what is not whole there yet, or was only set aside for
- * later (zeroes), is no fault. */
-static bool is_tail(const struct cat_read *r, size_t index, const struct segment_file *f)
+/* Whether the bytes from `pos` to `end` are all zero. */
+static bool is_zeroed(const struct segment_file *f, int64_t pos, int64_t end)
 {
-	uint8_t head[BATCH_PREFIX_BYTES] = {0};
+	static const uint8_t zeroes[SCAN_BYTES];
+	uint8_t bytes[SCAN_BYTES];
+	ssize_t n = 1;
 
-	if (index + 1 < r->segments.count)
-		return false;
-	if (pread(f->fd, head, sizeof(head), f->pos) < 0)
-		return false;
-	return be64(head) == 0 && be32(head + 8) == 0;
+	for (; pos < end && n > 0; pos += n) {
+		n = pread(f->fd, bytes, (size_t)MIN(end - pos, (int64_t)SCAN_BYTES), pos);
+		if (n < 0 || memcmp(bytes, zeroes, (size_t)n) != 0)
+			return false;
+	}
+	return true;
+}
+
+/* Whether the rest of the file is preallocated space. Data behind the zeroes means corruption,
+ * unless a broker has filled them meanwhile. */
+static bool is_preallocated(const struct segment_file *f)
+{
+	int64_t head_end = f->pos + BATCH_LOG_OVERHEAD;
+
+	return is_zeroed(f, f->pos, head_end) &&
+	       (is_zeroed(f, head_end, f->end) || !is_zeroed(f, f->pos, head_end));
+}
+
+/* Whether the batch that extends beyond the end of the file may be a write in progress. The
+ * checksum does not cover the length: if it matches early, the batch is whole and its length is
+ * corrupt. */
+static bool is_being_written(const struct segment_file *f)
+{
+	uint8_t bytes[SCAN_BYTES];
+	ssize_t n = pread(f->fd, bytes, BATCH_HEADER_BYTES, f->pos);
+	uint32_t crc = 0;
+	struct batch b;
+	int rc = n < 0 ? -errno : batch_parse_header(&b, bytes, (size_t)n);
+
+	if (rc < 0)
+		return rc == E_SHORT || is_preallocated(f);
+	for (int64_t pos = f->pos + CHECKSUMMED_FROM; pos < f->end && n > 0; pos += n) {
+		n = pread(f->fd, bytes, (size_t)MIN(f->end - pos, (int64_t)SCAN_BYTES), pos);
+		for (ssize_t i = 0; i < n; i++) {
+			crc = crc32c_more(crc, &bytes[i], 1);
+			if (crc == b.crc)
+				return false;
+		}
+	}
+	return n >= 0;
 }
 
 static void tell(struct cat_read *r, const struct err *err)
@@ -255,6 +295,7 @@ static int read_next(struct cat_read *r, struct segment_file *f, struct err *err
 
 static void read_segment(struct cat_read *r, size_t index)
 {
+	bool is_last = index + 1 == r->segments.count;
 	struct segment_file f;
 	struct err err = {0};
 	int rc = segment_file_open(&f, r->segments.paths[index], &err);
@@ -274,14 +315,14 @@ static void read_segment(struct cat_read *r, size_t index)
 		rc = read_next(r, &f, &err);
 		if (rc >= 0)
 			continue;
-		if (rc == E_SHORT || (f.pos == pos && is_tail(r, index, &f)))
+		if (rc == E_SHORT || (f.pos == pos && is_last && is_preallocated(&f)))
 			break;
 		tell(r, &err);
 		/* A batch that has its length right can be left out; else where the next begins
 		 * cannot be known. */
 		rc = f.pos > pos ? 1 : rc;
 	} while (rc > 0 && !r->is_done);
-	if (rc == 0 && !r->is_done && f.pos < f.end && index + 1 < r->segments.count) {
+	if (rc == 0 && !r->is_done && f.pos < f.end && !(is_last && is_being_written(&f))) {
 		err_set(&err, E_CORRUPT, "%s: %" PRId64 " bytes at its end are no batch", f.path,
 			f.end - f.pos);
 		tell(r, &err);

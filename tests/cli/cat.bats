@@ -103,6 +103,25 @@ offsets()
 	out $'committed\n\xff\xfe'
 }
 
+@test "cat: corruption in the last segment is not taken for a write in progress" {
+	local last=lecture-0/00000000000000000007.log damage size
+
+	cp "$last" whole
+	# An oversized length in the first and in a later batch; a garbled header; a zeroed one.
+	for damage in '8 \x01' '163 \x01' '8 \x01garbled!' '0 \0\0\0\0\0\0\0\0\0\0\0\0'; do
+		cp whole "$last"
+		printf %b "${damage#* }" | dd of="$last" bs=1 seek="${damage%% *}" conv=notrunc status=none
+		run --separate-stderr records lecture-0
+		expect 7
+		err_has "$last"
+	done
+	for size in 160 180 220; do
+		head -c "$size" whole >"$last"
+		run --separate-stderr records lecture-0
+		expect 0
+	done
+}
+
 @test "cat: a segment that is gone and a directory that cannot be listed are reported" {
 	mkdir data
 	cp -r lecture-0 data
