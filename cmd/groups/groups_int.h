@@ -112,10 +112,10 @@ MUST_USE int groups_describe(struct groups *g, enum api_key key, const void *res
 MUST_USE int share_read(struct groups *g, const void *response, struct group_view *view,
 			struct err *err);
 /* The start offsets, which are to a share group what committed offsets are to a consumer group: all
- * records before them are done. Sorted. */
-MUST_USE int share_read_offsets(struct groups *g, struct str group, struct group_partition **out,
-				unsigned *count, struct err *err);
-/* The same in two steps, for admin_call_each(). */
+ * records before them are done. Sorted; `error` in each. */
+MUST_USE int share_read_offsets(struct groups *g, struct str group, struct position **out,
+				size_t *count, struct err *err);
+/* The same in two steps, for admin_call_each(), without the partitions that have an error. */
 struct call share_offsets_call(struct groups *g, struct str group);
 MUST_USE int share_offsets_take(struct groups *g, const struct call *call,
 				struct group_partition **out, unsigned *count, struct err *err);

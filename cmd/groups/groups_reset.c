@@ -228,27 +228,12 @@ int reset_clamp(struct groups *g, struct position *items, size_t count, struct e
 	return rc;
 }
 
-/* Where the group is in all of its partitions, sorted. */
+/* Where the group is in all of its partitions, sorted; `error` in each. */
 static int reset_all(struct groups *g, const struct group_view *group, struct position **out,
 		     size_t *count, struct err *err)
 {
-	struct group_partition *rows;
-	unsigned row_count;
-	int rc;
-
-	if (group->type != GROUP_SHARE)
-		return groups_committed(g, group, out, count, err);
-	rc = share_read_offsets(g, group->id, &rows, &row_count, err);
-	*count = rc < 0 ? 0 : row_count;
-	*out = arena_array(g->arena, *count + 1, sizeof(**out));
-	for (size_t i = 0; i < *count; i++)
-		(*out)[i] = (struct position){.topic = rows[i].topic,
-					      .partition = rows[i].partition,
-					      .offset = rows[i].committed == OFFSET_UNKNOWN
-								? OFFSET_NONE
-								: rows[i].committed,
-					      .leader_epoch = -1};
-	return rc;
+	return group->type == GROUP_SHARE ? share_read_offsets(g, group->id, out, count, err)
+					  : groups_committed(g, group, out, count, err);
 }
 
 /* What the group has committed of these; OFFSET_NONE where it has nothing. */
@@ -262,6 +247,8 @@ static int reset_committed(struct groups *g, const struct group_view *group, str
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct position *p = bsearch(&items[i], committed, n, sizeof(*p), position_cmp);
 
+		if (p && p->error != 0)
+			return reset_refused(g, p, err);
 		items[i].offset = p && p->offset >= 0 ? p->offset : OFFSET_NONE;
 	}
 	return rc;
@@ -472,6 +459,9 @@ static int reset_partitions(struct groups *g, const struct group_view *group, st
 		return err_set(err, E_NOT_FOUND, "group %.*s does not exist", STR(group->id));
 	} else if (g->args->all_topics || !g->run->is_apache) {
 		rc = reset_all(g, group, out, count, err);
+		/* Only the scenarios that start from the current offset need to read it. */
+		for (size_t i = 0; rc == 0 && i < *count; i++)
+			(*out)[i].error = 0;
 	} else {
 		return err_set(err, E_USAGE,
 			       "One of the reset scopes should be defined: --all-topics, --topic.");

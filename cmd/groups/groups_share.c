@@ -43,15 +43,15 @@ struct call share_offsets_call(struct groups *g, struct str group)
 			     .request = request};
 }
 
-int share_offsets_take(struct groups *g, const struct call *call, struct group_partition **out,
-		       unsigned *count, struct err *err)
+/* The response for the one group that was requested, and how many partitions it has. */
+static int share_offsets_group(struct groups *g, const struct call *call,
+			       const struct describe_share_group_offsets_response_group **out,
+			       size_t *partition_count, struct err *err)
 {
 	struct describe_share_group_offsets_response *response;
 	const struct describe_share_group_offsets_response_group *from;
-	size_t max = 0;
 	int rc = admin_response(call, g->arena, (void **)&response, err);
 
-	*count = 0;
 	if (rc < 0)
 		return rc;
 	if (response->groups_count != 1)
@@ -61,7 +61,21 @@ int share_offsets_take(struct groups *g, const struct call *call, struct group_p
 	if (from->error_code != KERR_NONE)
 		return kafka_error_set(err, from->error_code, from->error_message);
 	for (int32_t t = 0; t < from->topics_count; t++)
-		max += (size_t)from->topics[t].partitions_count;
+		*partition_count += (size_t)from->topics[t].partitions_count;
+	*out = from;
+	return 0;
+}
+
+int share_offsets_take(struct groups *g, const struct call *call, struct group_partition **out,
+		       unsigned *count, struct err *err)
+{
+	const struct describe_share_group_offsets_response_group *from = NULL;
+	size_t max = 0;
+	int rc = share_offsets_group(g, call, &from, &max, err);
+
+	*count = 0;
+	if (!from)
+		return rc;
 	*out = arena_array(g->arena, max + 1, sizeof(**out));
 	for (int32_t t = 0; t < from->topics_count; t++) {
 		for (int32_t i = 0; i < from->topics[t].partitions_count; i++) {
@@ -85,15 +99,33 @@ int share_offsets_take(struct groups *g, const struct call *call, struct group_p
 	return 0;
 }
 
-int share_read_offsets(struct groups *g, struct str group, struct group_partition **out,
-		       unsigned *count, struct err *err)
+int share_read_offsets(struct groups *g, struct str group, struct position **out, size_t *count,
+		       struct err *err)
 {
+	const struct describe_share_group_offsets_response_group *from = NULL;
 	struct call call = share_offsets_call(g, group);
+	size_t max = 0;
 	int rc = client_call_all(g->client, &call, 1, err);
 
 	if (rc == 0)
-		rc = share_offsets_take(g, &call, out, count, err);
+		rc = share_offsets_group(g, &call, &from, &max, err);
 	call_fini(&call);
+	*count = 0;
+	*out = arena_array(g->arena, max + 1, sizeof(**out));
+	for (int32_t t = 0; from && t < from->topics_count; t++) {
+		for (int32_t i = 0; i < from->topics[t].partitions_count; i++) {
+			const struct describe_share_group_offsets_response_partition *p =
+				&from->topics[t].partitions[i];
+
+			(*out)[(*count)++] = (struct position){
+				.topic = from->topics[t].topic_name,
+				.partition = p->partition_index,
+				.offset = p->start_offset >= 0 ? p->start_offset : OFFSET_NONE,
+				.leader_epoch = -1,
+				.error = p->error_code};
+		}
+	}
+	qsort(*out, *count, sizeof(**out), position_cmp);
 	return rc;
 }
 
