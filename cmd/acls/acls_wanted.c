@@ -130,6 +130,7 @@ static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
 	const struct opt_list hosts = given_hosts->count > 0 ? *given_hosts : ANY_HOST;
 	size_t max = (size_t)principals->count * hosts.count * ACL_OPERATION_COUNT;
 	struct acl *all = arena_array(&run->arena, w->entry_count + max, sizeof(*all));
+	bool is_strict = !run->is_apache && opt_given(run, "add");
 
 	if (w->entry_count > 0)
 		memcpy(all, w->entries, w->entry_count * sizeof(*all));
@@ -141,6 +142,10 @@ static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
 			return err_set(err, E_INVALID,
 				       "expected a string in format principalType:principalName "
 				       "but got %.*s",
+				       STR(principal));
+		/* As from User:$unset. Such an ACL applies to nobody, but can still be removed. */
+		if (is_strict && strchr(principal.data, ':') == &principal.data[principal.len - 1])
+			return err_set(err, E_USAGE, "the principal '%.*s' has no name",
 				       STR(principal));
 		for (int operation = ACL_ALL; operation < ACL_OPERATION_COUNT; operation++)
 			for (unsigned h = 0; operations & 1u << operation && h < hosts.count; h++) {
@@ -168,6 +173,10 @@ static int add_resource(struct run *run, const struct acls_args *args, struct wa
 
 	if (operations == 0)
 		return 0;
+	/* No resource has an empty name, but the wildcard ACLs would match it. */
+	if (!run->is_apache && args->remove && resource->name.len == 0 &&
+	    resource->pattern_type == ACL_MATCH)
+		return err_set(err, E_USAGE, "the resource name is empty");
 	*w = (struct wanted){.resource = *resource};
 	list->count++;
 	rc = add_entries(run, w, operations, ACL_ALLOW, &args->allow_principals, &args->allow_hosts,
@@ -206,7 +215,7 @@ static int check_ignored(const struct run *run, const struct acls_args *args, in
 		return err_set(err, E_USAGE, "--allow-host requires --allow-principal");
 	if (args->deny_hosts.count > 0 && args->deny_principals.count == 0)
 		return err_set(err, E_USAGE, "--deny-host requires --deny-principal");
-	if (args->of_cluster && pattern != ACL_LITERAL && !args->idempotent)
+	if (args->of_cluster && pattern != ACL_LITERAL && !args->producer)
 		return err_set(err, E_USAGE, "--cluster requires --resource-pattern-type literal");
 	return 0;
 }

@@ -248,3 +248,19 @@ describes_application()
 		--resource-pattern-type any
 	err_has "--cluster requires --resource-pattern-type literal"
 }
+
+@test "acls: an empty name neither removes wildcard ACLs nor denies nobody" {
+	improvement
+	local k=("$KAVKA_BIN" acls -b "$BROKER")
+
+	run -2 --separate-stderr "${k[@]}" remove '' --resource-pattern-type match --force
+	err_has "the resource name is empty"
+	run -2 --separate-stderr "${k[@]}" add "$T" --deny-principal User:
+	err_has "the principal 'User:' has no name"
+	"${k[@]}" remove "$T" --deny-principal User: --force
+}
+
+@test "acls --producer: --cluster is accepted beside a prefixed topic" {
+	"$KAVKA_BIN" acls -b "$BROKER" add "$T-" --resource-pattern-type prefixed --producer \
+		--cluster --allow-principal User:a
+}

@@ -422,3 +422,10 @@ own()
 	out "$T,$T,0,0"
 	err "kavka groups: group $T-missing does not exist"
 }
+
+@test "groups: an empty --type does not select every type for deletion" {
+	improvement
+	own --delete --all-groups --type '' --dry-run
+	expect 2
+	err_has "--type: which?"
+}
