@@ -113,7 +113,8 @@ const struct command cmd_streams_reset = {
 /* ---- Topics ------------------------------------------------------------------------------- */
 
 /* "a,b" and "c" become three. An argument without any name, as from an unset variable, must not
- * count as an absent option: Apache's tool takes it for the name of a topic. */
+ * count as an absent option: Apache's tool takes it for the name of a topic. `option` is NULL if
+ * kavka accepts an empty list. */
 static int topics_split(struct run *run, const char *option, struct opt_list *list, struct err *err)
 {
 	struct arena *a = &run->arena;
@@ -135,9 +136,10 @@ static int topics_split(struct run *run, const char *option, struct opt_list *li
 		}
 		if (all.count > before)
 			continue;
-		if (!run->is_apache)
+		if (run->is_apache)
+			all.items[all.count++] = list->items[i];
+		else if (option)
 			return err_set(err, E_USAGE, "--%s: the list is empty", option);
-		all.items[all.count++] = list->items[i];
 	}
 	*list = all;
 	return 0;
@@ -588,7 +590,7 @@ static int streams_reset_run(struct run *run, void *data)
 	if (output_format(&args->output, &g.format, &err) < 0 ||
 	    streams_reset_check(run, args, &err) < 0 ||
 	    topics_split(run, "input-topics", &args->topics, &err) < 0 ||
-	    topics_split(run, "intermediate-topics", &args->intermediate_topics, &err) < 0 ||
+	    topics_split(run, NULL, &args->intermediate_topics, &err) < 0 ||
 	    topics_split(run, "internal-topics", &args->internal_topics, &err) < 0)
 		return help_usage(run, &err);
 	if (g.format == OUTPUT_JSON)

@@ -230,6 +230,9 @@ own()
 	expect 5
 	own "$T" --input-topics ''
 	expect 2
+	# Most applications have no intermediate topics.
+	own "$T" --input-topics "$T-in" --intermediate-topics '' --dry-run
+	expect 0
 	run committed
 	out "0 4"
 	topics --describe --topic "$T-store-changelog"
