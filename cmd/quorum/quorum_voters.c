@@ -7,8 +7,10 @@
 #include "output/json_out.h"
 #include "output/print.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define VOTER_LISTENERS_MAX 16
 #define VOTER_TIMEOUT_MS 60000
@@ -97,38 +99,49 @@ static int voter_listener(struct voter *v, const char *text, size_t len, struct 
 	return 0;
 }
 
-/* Of the addresses in `list`, those of listeners that are controllers' (`names`, with commas). */
-static int voter_listeners(struct voter *v, const char *list, const char *names, struct arena *a,
-			   struct err *err)
+/* The address of the listener `name` in a list of them; NULL if there is none. */
+static const char *voter_address(const char *list, struct str name)
 {
-	char *blanks = arena_strdup(a, names);
-	int rc = 0;
-
-	for (char *at = blanks; *at; at++)
-		*at = *at == ',' ? ' ' : *at;
-	for (size_t len; rc == 0 && list && *list; list += len) {
+	for (; list && *list; list += strcspn(list, ", ")) {
 		list += strspn(list, ", ");
-		len = strcspn(list, ", ");
-		if (len > 0 && v->listener_count < VOTER_LISTENERS_MAX &&
-		    word_in(blanks, list, strcspn(list, ":")))
-			rc = voter_listener(v, list, len, err);
+		if (strncasecmp(list, name.data, name.len) == 0 && list[name.len] == ':')
+			return list;
 	}
-	return rc;
+	return NULL;
 }
 
+/* Each controller listener, in their order, with its advertised address if it has one. */
 static int voter_endpoints(const struct props *props, struct voter *v, struct arena *a,
 			   struct err *err)
 {
 	const char *names = props_get(props, "controller.listener.names");
-	int rc;
+	int rc = 0;
 
 	if (!names)
 		return err_set(err, E_INVALID,
 			       "controller.listener.names was not found in configuration "
 			       "file. " VOTER_HINT);
-	rc = voter_listeners(v, props_get(props, "advertised.listeners"), names, a, err);
-	if (rc == 0 && v->listener_count == 0)
-		rc = voter_listeners(v, props_get(props, "listeners"), names, a, err);
+	while (rc == 0 && *(names += strspn(names, ", "))) {
+		struct str name = {names, strcspn(names, ", ")};
+		const char *address = voter_address(props_get(props, "advertised.listeners"), name);
+		char *text;
+
+		if (!address)
+			address = voter_address(props_get(props, "listeners"), name);
+		if (!address)
+			return err_set(
+				err, E_INVALID,
+				"Cannot find information about controller listener name: %.*s",
+				STR(name));
+		if (v->listener_count == VOTER_LISTENERS_MAX)
+			return err_set(err, E_INVALID, "more than %d controller listeners",
+				       VOTER_LISTENERS_MAX);
+		text = arena_strndup(a, address, strcspn(address, ", "));
+		for (size_t i = 0; i < name.len; i++)
+			text[i] = (char)toupper((unsigned char)text[i]);
+		rc = voter_listener(v, text, strlen(text), err);
+		names += name.len;
+	}
 	if (rc == 0 && v->listener_count == 0)
 		rc = err_set(err, E_INVALID,
 			     "No controller listeners found in configuration file. " VOTER_HINT);

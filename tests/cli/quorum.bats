@@ -85,6 +85,13 @@ quorum()
 	expect 1
 	out ""
 	err_has "org.apache.kafka.common.errors.UnsupportedVersionException: "
+	# Every controller listener is sent, in their order, whether or not it is advertised.
+	printf '%s\n' process.roles=controller node.id=9 controller.listener.names=B,a \
+		listeners=A://localhost:9098,B://localhost:9099 \
+		advertised.listeners=A://127.0.0.1:9097 "log.dirs=$PWD/data" >controller.properties
+	run --separate-stderr quorum --command-config controller.properties add-controller --dry-run
+	expect 0
+	out_has "endpoints: B://localhost:9099, A://127.0.0.1:9097"
 	printf '%s\n' process.roles=broker node.id=9 >controller.properties
 	usage_error "process.roles did not contain 'controller' in configuration file." \
 		quorum --command-config controller.properties add-controller
