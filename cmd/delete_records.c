@@ -192,7 +192,7 @@ static int topics_before(struct client *c, const char *before, struct position *
 	int64_t time, offset = strtoll(before, &end, 10);
 	int rc;
 
-	if (*end == '\0') {
+	if (end != before && *end == '\0') {
 		for (size_t i = 0; i < count; i++)
 			items[i].offset = offset;
 		return 0;
@@ -362,7 +362,7 @@ static int delete_dry(struct client *c, const struct position *item, int64_t *lo
 	if (rc == 0 && (ends[0].error || ends[1].error))
 		return kafka_error_set(err, ends[0].error ? ends[0].error : ends[1].error,
 				       STR_NULL);
-	if (rc == 0 && item->offset > ends[1].offset)
+	if (rc == 0 && (item->offset < TO_HIGH_WATERMARK || item->offset > ends[1].offset))
 		return kafka_error_set(err, KERR_OFFSET_OUT_OF_RANGE, STR_NULL);
 	*low_watermark = item->offset == TO_HIGH_WATERMARK ? ends[1].offset
 							   : MAX(item->offset, ends[0].offset);

@@ -169,6 +169,10 @@ static int profile_fill(struct run *run, const struct profile_args *args, struct
 	struct props props;
 	int rc = 0;
 
+	/* As from an unset variable: the profile would silently connect to the default server. */
+	if (args->bootstrap_server && !*args->bootstrap_server)
+		return err_set(err, E_USAGE,
+			       "--bootstrap-server is empty (bootstrap.servers= removes the key)");
 	props_init(&props);
 	if (args->from)
 		rc = props_read(&props, args->from, err);

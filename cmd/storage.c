@@ -146,6 +146,10 @@ static int storage_format_run(struct run *run, void *data)
 			"--initial-controllers is allowed");
 		return help_usage(run, &err);
 	}
+	if (!run->is_apache && !*args->cluster_id) {
+		err_set(&err, E_USAGE, "--cluster-id is empty");
+		return help_usage(run, &err);
+	}
 	env_posix_init(&env);
 	rc = storage_load(args, &config, &err);
 	if (rc == 0) {

@@ -117,7 +117,8 @@ static int changes_of_deletions(const struct opt_list *lists, struct change *out
 				return err_set(err, E_INVALID,
 					       "Invalid character found for config key: %.*s",
 					       STR(name));
-			out[(*count)++] = (struct change){.name = name, .is_delete = true};
+			if (name.len > 0)
+				out[(*count)++] = (struct change){.name = name, .is_delete = true};
 			p += len;
 			p += *p == ',';
 		}

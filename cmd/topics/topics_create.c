@@ -25,8 +25,7 @@ static int assignment_partition(struct arena *a, char *text, struct assignment *
 		if (next)
 			*next++ = '\0';
 		id = strtol(part, &end, 10);
-		end += strspn(end, " ");
-		if (end == part || *end || id < 0 || id > INT32_MAX)
+		if (end == part || end[strspn(end, " ")] || id < 0 || id > INT32_MAX)
 			return err_set(err, E_INVALID, "For input string: \"%s\"", part);
 		out->ids[out->count++] = (int32_t)id;
 	}

@@ -263,6 +263,7 @@ own()
 	run ! "${k[@]}" --add-config ''
 	run ! "${k[@]}" --delete-config ''
 	run ! "${k[@]}" --entity-name other --add-config retention.ms=1
+	run ! "${k[@]}" --delete-config ' ,'
 	"${k[@]}" --add-config '' --delete-config retention.ms
 }
 

@@ -80,6 +80,9 @@ setup()
 	run --separate-stderr topics --create --topic "$T-2" --replica-assignment 1:1
 	expect 1
 	out_has "Partition replica lists may not contain duplicate entries: 1"
+	run --separate-stderr topics --create --topic "$T-2" --replica-assignment '1: '
+	expect 1
+	out_has "For input string: "
 }
 
 @test "topics --list: sorted names, a filter matches whole names" {
