@@ -279,6 +279,11 @@ static int parse_option(struct parse *p, const struct opt *o, const char *value,
 		run->wants_version |= o == &opt_frame_rows[1];
 		return 0;
 	}
+	/* Apache's tools ignore the value, so that --execute=false executes. */
+	if (o->type == OPT_FLAG && value && !run->is_apache &&
+	    !word_in("true True TRUE yes on 1", value, strlen(value)))
+		return err_set(err, E_USAGE, "--%s takes no value; omit it to turn it off",
+			       o->name);
 	if (opt_takes_value(o) && !value) {
 		const char *next = p->at < p->argc ? p->argv[p->at] : NULL;
 

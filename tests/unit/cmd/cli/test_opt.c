@@ -103,6 +103,10 @@ static void test_forms(void **state)
 	assert_int_equal(parse(true, "--list=anything", "word"), 0);
 	assert_true(args.list);
 	assert_int_equal(run.word_count, 1);
+	assert_int_equal(parse(false, "--list=true"), 0);
+	assert_true(args.list);
+	assert_int_equal(parse(false, "--list=false"), E_USAGE);
+	assert_int_equal(parse(false, "--list="), E_USAGE);
 	assert_int_equal(parse(true, "--", "--list", "-x"), 0);
 	assert_false(args.list);
 	assert_int_equal(run.word_count, 2);
