@@ -52,6 +52,9 @@ int tls_context_new(struct tls_context **out, const struct tls_options *o, struc
 					       SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
 					       SSL_MODE_RELEASE_BUFFERS);
 	SSL_CTX_set_options(ctx->ssl_ctx, SSL_OP_NO_RENEGOTIATION);
+	/* The cache would keep 20,480 sessions of closed connections, each with its client's
+	 * certificates. Clients resume by tickets, which cost the server nothing. */
+	SSL_CTX_set_session_cache_mode(ctx->ssl_ctx, SSL_SESS_CACHE_OFF);
 	rc = context_protocols(ctx, o, err);
 	if (rc == 0)
 		rc = context_keys(ctx, o, err);

@@ -913,7 +913,8 @@ static void a_store_encrypted_with_rc2_opens(void **state)
 	assert_int_equal(tls_context_new(&ctx, &server, NULL), E_AUTH);
 }
 
-/* Completes a handshake of OpenSSL's own client, which verifies nothing, and gives it. */
+/* Completes a handshake of OpenSSL's own client, which verifies nothing and takes no session
+ * tickets, and gives it. */
 static SSL *plain_openssl_client(const struct tls_options *server_options)
 {
 	struct tls_context *server_ctx = context(server_options);
@@ -924,6 +925,7 @@ static SSL *plain_openssl_client(const struct tls_options *server_options)
 
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
 	assert_int_equal(tls_session_new(&server, server_ctx, fds[1], NULL, NULL), 0);
+	SSL_set_options(client, SSL_OP_NO_TICKET);
 	SSL_set_fd(client, fds[0]);
 	for (int turn = 0; turn < 20 && rc == -EAGAIN; turn++) {
 		SSL_connect(client);
@@ -961,6 +963,21 @@ static void a_certificate_request_names_the_trusted_cas(void **state)
 	assert_int_equal(sk_X509_NAME_num(names), 1);
 	assert_string_equal(X509_NAME_oneline(sk_X509_NAME_value(names, 0), name, sizeof(name)),
 			    "/CN=kavka test ca");
+	SSL_free(client);
+}
+
+static void a_server_caches_no_sessions(void **state)
+{
+	struct tls_options server = pem_server();
+	unsigned id_len;
+	SSL *client;
+
+	(void)state;
+	server.enabled_protocols = "TLSv1.2";
+	client = plain_openssl_client(&server);
+	/* An empty id says that the session is not cached (RFC 5246, 7.4.1.3). */
+	SSL_SESSION_get_id(SSL_get_session(client), &id_len);
+	assert_int_equal(id_len, 0);
 	SSL_free(client);
 }
 
@@ -1120,6 +1137,7 @@ int main(void)
 		cmocka_unit_test(a_store_encrypted_with_rc2_opens),
 		cmocka_unit_test(our_own_certificate_may_be_signed_with_sha1),
 		cmocka_unit_test(a_certificate_request_names_the_trusted_cas),
+		cmocka_unit_test(a_server_caches_no_sessions),
 		cmocka_unit_test(a_keystore_sends_its_chain),
 		cmocka_unit_test(a_new_certificate_is_compared_with_the_old_one),
 		cmocka_unit_test(https_takes_every_kind_of_store),
