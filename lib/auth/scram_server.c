@@ -11,6 +11,8 @@
 
 #define ITERATIONS_MIN 4096
 #define NONCE_BYTES 18
+/* The server keeps three copies of the first message before the client has proven anything. */
+#define FIRST_MESSAGE_BYTES_MAX 4096
 
 /* ---- Parts of messages ----------------------------------------------------------------------- */
 
@@ -98,6 +100,10 @@ static int scram_server_first(struct sasl_server *s, struct str message, struct 
 	const struct sasl_secrets *secrets = s->secrets;
 	bool is_token = false;
 
+	if (message.len > FIRST_MESSAGE_BYTES_MAX)
+		return err_set(err, E_MALFORMED,
+			       "SCRAM client first message of %zu bytes, %d are allowed",
+			       message.len, FIRST_MESSAGE_BYTES_MAX);
 	if (message.len < 3 || memcmp(message.data, "n,", 2) != 0)
 		goto malformed;
 	message = (struct str){message.data + 2, message.len - 2};

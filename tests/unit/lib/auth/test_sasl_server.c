@@ -224,12 +224,22 @@ static void scram_messages_have_one_form(void **state)
 		assert_int_equal(first(bad[i]), E_MALFORMED);
 }
 
+static void a_huge_scram_nonce_is_refused(void **state)
+{
+	char *message = xasprintf("n,,n=us=2Cer=3D,r=%0*d", 100000, 0);
+
+	(void)state;
+	assert_int_equal(first(message), E_MALFORMED);
+	free(message);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(plain_has_apaches_answers),
 		cmocka_unit_test(scram_lets_in_who_knows_the_password),
 		cmocka_unit_test(scram_messages_have_one_form),
+		cmocka_unit_test(a_huge_scram_nonce_is_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
