@@ -12,6 +12,11 @@
 
 #define SAY_PLACE "broker/listener"
 
+/* What a connection holds outside the request memory, as measured: its state and a small backlog,
+ * and with TLS what OpenSSL needs during the handshake. */
+#define PLAINTEXT_CONN_BYTES (10 * 1024)
+#define TLS_CONN_BYTES (50 * 1024)
+
 struct conn_ip {
 	struct map_node node;
 	struct host_address address;
@@ -225,6 +230,14 @@ static void conn_quotas_shed(struct conn_quotas *q, enum conn_shortage shortage)
 	shard_post(broker->shards[q->next_shed], &shed->task);
 }
 
+void conn_quotas_limit_memory(struct conn_quotas *q, int64_t bytes, bool has_tls)
+{
+	int64_t count = bytes / (has_tls ? TLS_CONN_BYTES : PLAINTEXT_CONN_BYTES);
+
+	q->is_memory_bound = count < q->files_max;
+	q->files_max = MIN(q->files_max, count);
+}
+
 static int64_t excess(const struct conn_quotas *q)
 {
 	return MAX(q->conn_count - q->conn_max, 0);
@@ -356,7 +369,7 @@ struct admission *conn_quotas_admit(struct conn_quotas *q, struct listener_quota
 	if (excess(q) > 0)
 		conn_quotas_shed(q, SHORTAGE_MAX_CONNECTIONS);
 	else if (conn_quotas_files_left(q) <= q->files_max / 8)
-		conn_quotas_shed(q, SHORTAGE_FILES);
+		conn_quotas_shed(q, q->is_memory_bound ? SHORTAGE_MEMORY : SHORTAGE_FILES);
 	admission = xcalloc(1, sizeof(*admission));
 	admission->quotas = q;
 	admission->listener = l;

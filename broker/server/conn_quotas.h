@@ -8,7 +8,7 @@
  *	max.connections.per.ip	of one address; the overrides name hosts
  *	max.connection.creation.rate	a second; likewise
  *	connection_creation_rate	the quotas of addresses: who comes too fast is closed
- *	file descriptors	near `files_max`, each new connection closes the client's
+ *	descriptors, memory	near `files_max`, each new connection closes the client's
  *				that was not used for longest. Accepting goes on, because only a
  *				request tells a follower from a client
  *
@@ -27,7 +27,7 @@
 
 struct image;
 
-enum conn_shortage { SHORTAGE_MAX_CONNECTIONS, SHORTAGE_FILES };
+enum conn_shortage { SHORTAGE_MAX_CONNECTIONS, SHORTAGE_FILES, SHORTAGE_MEMORY };
 
 struct listener_quota {
 	const char *name;
@@ -51,6 +51,8 @@ struct conn_quotas {
 	int64_t node_count;  /* of conn_count: other brokers and controllers */
 	int64_t files_max;   /* descriptors for the other connections */
 	bool is_controllers; /* its connections are on shard 0 */
+	/* conn_quotas_limit_memory() has lowered files_max */
+	bool is_memory_bound;
 	int64_t rate_max;
 	int64_t per_ip_max;
 	char *per_ip_text; /* that the overrides were made of */
@@ -74,6 +76,9 @@ struct admission {
 void conn_quotas_init(struct conn_quotas *q, struct server_shard *shard,
 		      void (*released)(void *ctx), void *ctx);
 void conn_quotas_fini(struct conn_quotas *q);
+
+/* Lowers `files_max` to the connections that fit into `bytes`, not counting their requests. */
+void conn_quotas_limit_memory(struct conn_quotas *q, int64_t bytes, bool has_tls);
 
 /* A new one, or the one of that name, which it borrows. */
 struct listener_quota *conn_quotas_listener(struct conn_quotas *q, const char *name);

@@ -22,6 +22,10 @@ bool server_conn_close_unused(struct server_shard *s, enum conn_shortage shortag
 			say_warn("too many connections for %u open files (raise ulimit -n): "
 				 "closing the least recently used one, of %s",
 				 listener_file_limit(), sc->client_host);
+		else if (shortage == SHORTAGE_MEMORY && sc->peer != CONN_PEER_NODE)
+			say_warn("too many connections for the memory limit: closing the least "
+				 "recently used one, of %s",
+				 sc->client_host);
 		else
 			continue;
 		server_conn_close(sc);

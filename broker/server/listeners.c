@@ -173,6 +173,27 @@ static void listeners_share_files(struct server *server)
 	server->controller_set.quotas.is_controllers = true;
 }
 
+static bool listeners_have_tls(const struct server *server, bool of_controllers)
+{
+	for (unsigned i = 0; i < server->listener_count; i++)
+		if (server->listeners[i].tls &&
+		    server->listeners[i].is_controller == of_controllers)
+			return true;
+	return false;
+}
+
+/* In the same proportion as the descriptors. */
+static void listeners_share_memory(struct server *server)
+{
+	int64_t bytes = server->conn_memory_max;
+
+	conn_quotas_limit_memory(&server->listener_set.quotas, bytes,
+				 listeners_have_tls(server, false));
+	conn_quotas_limit_memory(&server->controller_set.quotas,
+				 config_is_broker(server->config) ? bytes / 6 : bytes,
+				 listeners_have_tls(server, true));
+}
+
 int listeners_bind(struct server *server, struct err *err)
 {
 	size_t count, advertised_count;
@@ -193,6 +214,7 @@ int listeners_bind(struct server *server, struct err *err)
 		if (rc < 0)
 			return rc;
 	}
+	listeners_share_memory(server);
 	listeners_tell_controllers(server, listeners, ports);
 	for (size_t a = 0; a < advertised_count; a++) {
 		int port = advertised[a].port;

@@ -33,6 +33,9 @@
 /* A frame up to this may be a follower's Fetch, for which clients wait. */
 #define SMALL_FRAME_BYTES_MAX ((size_t)512 * 1024)
 
+/* Of a client's software name and version, which its connection keeps for the metrics. */
+#define SOFTWARE_LEN_MAX 255
+
 static void request_finished(struct request *r);
 static void server_conn_answer(struct server_conn *sc, int64_t now_us);
 
@@ -298,6 +301,11 @@ void server_conns_answer(struct server_shard *s)
 	s->answered_us = clock_mono_us();
 }
 
+static struct str software_dup(struct arena *arena, struct str text)
+{
+	return str_dup(arena, (struct str){text.data, MIN(text.len, SOFTWARE_LEN_MAX)});
+}
+
 /* ApiVersions has found the names to be well formed, if it has no error. */
 static void server_conn_note_software(struct server_conn *sc, const struct request *r)
 {
@@ -306,8 +314,8 @@ static void server_conn_note_software(struct server_conn *sc, const struct reque
 
 	if (response->error_code != KERR_NONE || r->version < 3 || sc->software_name.data)
 		return;
-	sc->software_name = str_dup(&sc->arena, request->client_software_name);
-	sc->software_version = str_dup(&sc->arena, request->client_software_version);
+	sc->software_name = software_dup(&sc->arena, request->client_software_name);
+	sc->software_version = software_dup(&sc->arena, request->client_software_version);
 }
 
 static void request_finished(struct request *r)

@@ -72,15 +72,20 @@ struct client {
 	size_t len;
 };
 
-static struct client client_connect(void)
+static struct client client_connect_admitted(struct admission *admission)
 {
 	int fds[2], send_bytes = 4096;
 
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
 	setsockopt(fds[0], SOL_SOCKET, SO_SNDBUF, &send_bytes, sizeof(send_bytes));
-	server_conn_accept(&shard, &server.listeners[0], NULL, fds[0], NULL);
+	server_conn_accept(&shard, &server.listeners[0], NULL, fds[0], admission);
 	return (struct client){.fd = fds[1],
 			       .conn = CONTAINER_OF(shard.conns.prev, struct server_conn, link)};
+}
+
+static struct client client_connect(void)
+{
+	return client_connect_admitted(NULL);
 }
 
 static void client_send(struct client *c, int key, int16_t version, const void *body, int count)
@@ -427,6 +432,54 @@ static void test_too_many_groups_or_share_partitions_are_refused(void **state UN
 	expect_refusal(API_CONSUMER_GROUP_DESCRIBE, 0, &groups);
 }
 
+/* ---- What connections hold outside the budget ------------------------------------------------ */
+
+static void admission_ignore(void *ctx UNUSED)
+{
+}
+
+static void test_connections_give_way_when_their_memory_is_used_up(void **state UNUSED)
+{
+	struct sockaddr_in peer = {.sin_family = AF_INET};
+	struct listener_quota *listener;
+	struct client clients[40];
+	struct conn_quotas q;
+	int64_t wait_ms;
+	uint8_t byte;
+
+	conn_quotas_init(&q, &shard, admission_ignore, NULL);
+	q.is_controllers = true; /* the only shard has the connections */
+	listener = conn_quotas_listener(&q, "SSL");
+	conn_quotas_limit_memory(&q, 1 << 20, true);
+	for (size_t i = 0; i < ARRAY_LEN(clients); i++) {
+		clients[i] = client_connect_admitted(
+			conn_quotas_admit(&q, listener, (struct sockaddr *)&peer, &wait_ms));
+		UNTIL(conn_quotas_files_left(&q) > q.files_max / 8);
+	}
+	assert_in_range(q.conn_count, 10, 20);
+	assert_int_equal(read(clients[0].fd, &byte, 1), 0);
+	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
+		close(clients[i].fd);
+	UNTIL(q.conn_count == 0);
+	conn_quotas_fini(&q);
+}
+
+static void test_a_long_software_name_is_truncated(void **state UNUSED)
+{
+	static char name[30000];
+	struct api_versions_request body;
+	struct client c = client_connect();
+
+	memset(name, 'a', sizeof(name));
+	WIRE_INIT(api_versions_request, &body);
+	body.client_software_name = body.client_software_version = (struct str){name, sizeof(name)};
+	client_send(&c, API_API_VERSIONS, 3, &body, 1);
+	client_receive(&c);
+	assert_int_equal(c.conn->software_name.len, 255);
+	assert_int_equal(c.conn->software_version.len, 255);
+	close(c.fd);
+}
+
 /* ---- The default budget ---------------------------------------------------------------------- */
 
 static void test_the_budget_respects_resource_limits(void **state UNUSED)
@@ -445,6 +498,7 @@ static void test_the_budget_respects_resource_limits(void **state UNUSED)
 	request_memory_init(&server);
 	assert_int_equal(setrlimit(RLIMIT_AS, &before), 0);
 	assert_int_equal(server.memory_max, budget / 2);
+	assert_int_equal(server.conn_memory_max, budget / 2);
 }
 
 static void test_the_lowest_cgroup_limit_counts(void **state UNUSED)
@@ -476,6 +530,8 @@ int main(void)
 		TEST(test_a_request_that_needs_too_much_is_refused),
 		TEST(test_a_fetch_with_a_huge_topic_name_is_refused),
 		TEST(test_too_many_groups_or_share_partitions_are_refused),
+		TEST(test_connections_give_way_when_their_memory_is_used_up),
+		TEST(test_a_long_software_name_is_truncated),
 		TEST(test_the_budget_respects_resource_limits),
 		cmocka_unit_test(test_the_lowest_cgroup_limit_counts),
 	};
