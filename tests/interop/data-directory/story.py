@@ -185,8 +185,10 @@ class Story:
     def read_in_member(self):
         """A member of the consumer protocol keeps its partitions through all changes of hands."""
         if self.member is None:
+            # It polls once in each phase, and a phase can take many minutes on a busy machine.
             self.member = consumer_of(self.node.bootstrap, "stays", **{
-                "group.protocol": "consumer", "auto.offset.reset": "earliest"})
+                "group.protocol": "consumer", "auto.offset.reset": "earliest",
+                "max.poll.interval.ms": 3600000})
             self.member.subscribe(["codecs"], on_lost=lambda _, lost: self.member_lost.append(lost))
         ends = [self.model.end("codecs", p) for p in range(3)]
         deadline = time.monotonic() + WAIT_S
