@@ -353,6 +353,9 @@ bool protobuf_time_read(enum protobuf_form form, const char *text, struct protob
 	if (form == PROTOBUF_TIMESTAMP) {
 		if (java_time_parse(copy, &ms, NULL) < 0)
 			return false;
+		/* In 12:30+01.5 the zone ends where the seconds would. */
+		if (strchr(text, '.') && text[strlen("YYYY-MM-DDThh:mm")] != ':')
+			return false;
 		out->seconds = ms / 1000;
 	} else {
 		if (!isdigit((unsigned char)copy[*copy == '-']))

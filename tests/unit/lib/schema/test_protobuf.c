@@ -534,6 +534,9 @@ static void times_that_are_none(void **state)
 	assert_non_null(strstr(write_hex(KNOWN("google.protobuf.Timestamp"), NULL,
 					 "{\"x\":\"2026-08-01T12:30.5Z\"}"),
 			       "wants a time"));
+	assert_non_null(strstr(write_hex(KNOWN("google.protobuf.Timestamp"), NULL,
+					 "{\"x\":\"2026-08-01T12:30-01.5\"}"),
+			       "wants a time"));
 	/* Out of range: shown by its fields. */
 	assert_string_equal(
 		read_hex(KNOWN("google.protobuf.Timestamp"), "000a0b10ffffffffffffffffff01"),
