@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define COMPLETE_TIMEOUT_MS "800"
 /* The largest that M_MMAP_THRESHOLD takes, and as much as a producer's buffer.memory. */
@@ -46,10 +47,44 @@ static int connect_profile(const struct cluster_args *args, const struct props *
 	return rc;
 }
 
+/* The config file is read for the client and for each schema registry setting. A pipe, as from
+ * <(...), would be empty the second time, so its result is kept. `file` must be empty. */
+static int connect_read_props(const char *path, struct props *file, struct err *err)
+{
+	static struct {
+		char *path;
+		struct props props;
+		struct err err;
+		int rc;
+	} kept;
+	struct stat st;
+
+	if (strcmp(path, "-") != 0 && (stat(path, &st) < 0 || S_ISREG(st.st_mode)))
+		return props_read(file, path, err);
+	if (!kept.path || strcmp(kept.path, path) != 0) {
+		if (kept.path)
+			props_fini(&kept.props);
+		free(kept.path);
+		kept.path = xstrdup(path);
+		kept.err = (struct err){0};
+		props_init(&kept.props);
+		kept.rc = props_read(&kept.props, path, &kept.err);
+	}
+	if (kept.rc < 0)
+		return err_set(err, kept.rc, "%s", kept.err.text);
+	for (size_t i = 0; i < kept.props.count; i++) {
+		const struct prop *prop = &kept.props.items[i];
+
+		props_set(file, prop->key, prop->value);
+		file->items[i].line = prop->line;
+	}
+	return 0;
+}
+
 /* The config file, and over it what the options say. */
 static int connect_read_file(const struct cluster_args *args, struct props *file, struct err *err)
 {
-	int rc = args->command_config ? props_read(file, args->command_config, err) : 0;
+	int rc = args->command_config ? connect_read_props(args->command_config, file, err) : 0;
 	char ms[24];
 
 	for (unsigned i = 0; rc == 0 && i < args->properties.count; i++)

@@ -367,3 +367,15 @@ proto()
 		--topic "$T" --value-format avro --value-schema user.avsc
 	[ "$(consume 1 --value-format avro)" = '{"name":"Ann","age":null}' ]
 }
+
+@test "a config file from a pipe names both the cluster and the registry" {
+	config=$(printf '%s\n' "bootstrap.servers=$BROKER" "schema.registry.url=$KAVKA_REGISTRY_URL")
+	# The fallback is not a broker.
+	export KAVKA_BOOTSTRAP_SERVERS=${KAVKA_REGISTRY_URL#http://}
+	unset KAVKA_REGISTRY_URL
+	timeout 60 "$KAVKA_BIN" producer --command-config <(echo "$config") --topic "$T" \
+		--value-format avro --value-schema user.avsc <<<'{"name":"Ann"}'
+	[ "$(consume 1 --command-config <(echo "$config") --value-format avro)" = \
+		'{"name":"Ann","age":null}' ]
+	registry list --command-config - <<<"$config" | grep -Fx "$T-value"
+}
