@@ -219,6 +219,19 @@ struct client_config *connect_config(const struct cluster_args *args, enum clien
 	return NULL;
 }
 
+int connect_check_settings(const struct cluster_args *args, struct err *err)
+{
+	struct props file, profile;
+	int rc;
+
+	props_init(&file);
+	props_init(&profile);
+	rc = connect_read(args, &file, &profile, err);
+	props_fini(&file);
+	props_fini(&profile);
+	return rc;
+}
+
 const char *connect_setting(const struct cluster_args *args, const char *key, struct arena *a)
 {
 	struct props file, profile;

@@ -87,6 +87,10 @@ MUST_USE int connect_admin(struct connection *out, const struct cluster_args *ar
 			   struct err *err);
 void connect_close(struct connection *c);
 
+/* Fails if the config file or the profile in effect cannot be read. For commands that use
+ * connect_setting() without connect_config(), which reports the same errors. */
+MUST_USE int connect_check_settings(const struct cluster_args *args, struct err *err);
+
 /* A setting that is not of Kafka's clients, such as schema.registry.url: from the config file, else
  * from the profile in effect. NULL: there is none, or it cannot be read. */
 const char *connect_setting(const struct cluster_args *args, const char *key, struct arena *a);

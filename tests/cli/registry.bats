@@ -368,6 +368,18 @@ proto()
 	[ "$(consume 1 --value-format avro)" = '{"name":"Ann","age":null}' ]
 }
 
+@test "registry: a profile or config file that is missing does not select another registry" {
+	export XDG_CONFIG_HOME=$BATS_TEST_TMPDIR
+	registry register "$T" user.avsc
+	run ! registry delete "$T" --profile stagign
+	[[ "$output" == *"there is no profile 'stagign'"* ]]
+	run ! registry delete "$T" --profile ""
+	run ! registry delete "$T" --command-config missing.properties
+	[[ "$output" == *missing.properties* ]]
+	KAVKA_BOOTSTRAP_SERVERS='' KAVKA_PROFILE=stagign run ! registry delete "$T"
+	registry list | grep -Fx "$T"
+}
+
 @test "a config file from a pipe names both the cluster and the registry" {
 	config=$(printf '%s\n' "bootstrap.servers=$BROKER" "schema.registry.url=$KAVKA_REGISTRY_URL")
 	# The fallback is not a broker.
