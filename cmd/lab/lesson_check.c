@@ -129,7 +129,7 @@ static const char *error_sentence(struct arena *a, struct str error)
 static const char *check_run(const struct lesson_check *check, const struct lab *lab,
 			     const char *answer, struct arena *a, bool *holds)
 {
-	struct seen seen = {.a = a, .answer = answer ? answer : ""};
+	struct seen seen = {.a = a, .answer = answer};
 	struct lesson_output output = {0};
 	struct lesson_line line;
 	struct err err = {0};
@@ -181,16 +181,29 @@ static void judge_choice(const struct lesson_step *step, const char *answer, str
 				  answer, step->choice_count));
 }
 
+static const char *trimmed(struct arena *a, const char *text)
+{
+	size_t len;
+
+	while (isspace((unsigned char)*text))
+		text++;
+	len = strlen(text);
+	while (len > 0 && isspace((unsigned char)text[len - 1]))
+		len--;
+	return arena_strndup(a, text, len);
+}
+
 void lesson_check(const struct lesson_step *step, const struct lab *lab, const char *answer,
 		  struct arena *a, struct lesson_verdict *out)
 {
 	*out = (struct lesson_verdict){.is_ok = true, .found = ""};
+	answer = trimmed(a, answer ? answer : "");
 	for (unsigned i = 0; i < step->check_count && out->is_ok; i++)
 		if (!step->checks[i].judges_answer)
 			say(out, a, check_run(&step->checks[i], lab, answer, a, &out->is_ok));
 	if (!out->is_ok || !step->question)
 		return;
-	if (!answer || !*answer) {
+	if (!*answer) {
 		out->is_ok = false;
 		out->is_unanswered = true;
 		return;
