@@ -402,7 +402,8 @@ static int nodes_make(const struct lab *lab, unsigned first, const char *release
 	int rc = 0;
 
 	for (unsigned i = first; i < lab->node_count; i++) {
-		const char *dir = lab_node_path(lab, lab->nodes[i].id, "data");
+		/* The whole directory is deleted after a failure, and by reset. */
+		const char *dir = lab_node_path(lab, lab->nodes[i].id, "");
 
 		if (access(dir, F_OK) == 0)
 			return err_set(err, E_EXISTS, "%s is there already, of no lab: delete it",
