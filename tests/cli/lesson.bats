@@ -109,6 +109,7 @@ ends()
 	done_with 2
 	not_done 3 0
 	look 3 1
+	check 3 ' 1 '
 	look 4 "In any order in which A comes before C"
 	ends
 }
