@@ -248,6 +248,14 @@ static void consuming_acknowledge(const struct consuming *k, struct share_delive
 		d->acknowledge = k->args->is_released ? ACKNOWLEDGE_RELEASE : ACKNOWLEDGE_ACCEPT;
 }
 
+/* `part` is NULL in a run without an end. */
+static bool consuming_is_past_end(const struct consuming *k, const struct range_part *part,
+				  const struct record *r)
+{
+	return part && ((part->end_offset >= 0 && r->offset >= part->end_offset) ||
+			(k->range.end_ms >= 0 && r->timestamp >= k->range.end_ms));
+}
+
 /* Prints records until the batch, the range or --max-messages ends. What was not printed is given
  * back, so that the group's offset is behind the last record printed. */
 static int consuming_batch(struct consuming *k, const struct consumer_batch *b, struct err *err)
@@ -256,8 +264,6 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 				   .partition = b->partition,
 				   .is_log_append_time = b->is_log_append_time};
 	struct range_part *part = range_part(&k->range, b->topic, b->partition);
-	int64_t end = part && part->end_offset >= 0 ? part->end_offset : INT64_MAX;
-	int64_t end_ms = k->range.end_ms >= 0 ? k->range.end_ms : INT64_MAX;
 	uint64_t count;
 	size_t i;
 	int rc = 0;
@@ -267,7 +273,7 @@ static int consuming_batch(struct consuming *k, const struct consumer_batch *b, 
 	     i++) {
 		view.record = &b->records[i];
 		view.delivery_count = b->deliveries ? b->deliveries[i].count : 0;
-		if (view.record->offset >= end || view.record->timestamp >= end_ms) {
+		if (consuming_is_past_end(k, part, view.record)) {
 			part->is_done = true;
 			break;
 		}

@@ -605,3 +605,14 @@ group_is()
 	is "4 5" --tail 2 --command-config config
 	[ "$(committed "$T")" = 1 ]
 }
+
+@test "reading: a record with the highest timestamp is not taken for the end" {
+	local max=9223372036854775807
+
+	topics --create --topic "$T" --partitions 1 --config retention.ms=-1 \
+		--config "message.timestamp.after.max.ms=$max" >/dev/null
+	printf '\t%s\t\t%s\t0\n' 31 1000 32 "$max" 33 2000 |
+		timeout 60 "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --input hex --quiet
+	is "1 2 3" -o beginning --exit
+	is "1 2 3" -o beginning -c 3
+}
