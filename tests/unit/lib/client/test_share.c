@@ -513,6 +513,26 @@ static void a_broken_batch_after_good_records_is_rejected(void **state)
 	teardown(&f);
 }
 
+static void a_batch_that_cannot_be_decompressed_is_released(void **state)
+{
+	const size_t codec_at = 22;
+	struct consumer_batch b;
+	struct err err = {0};
+	struct fixture f;
+	int rc = 0;
+
+	(void)state;
+	setup(&f, 1, "check.crcs=false");
+	put(&f, 0, 2);
+	f.m.parts[0].log.data[codec_at] |= COMPRESSION_GZIP;
+	while (rc == 0)
+		rc = consumer_poll(f.k, -1, &b, &err);
+	assert_string_equal(err.text, "t-0: the batch at offset 0 cannot be decompressed");
+	assert_int_equal(consumer_close(f.k, NULL), 0);
+	assert_memory_equal(f.s.states[0], "..", 2);
+	teardown(&f);
+}
+
 static bool has_one_part(void *ctx)
 {
 	return consumer_assignment(ctx, NULL, 0) == 1;
@@ -604,6 +624,7 @@ int main(void)
 		cmocka_unit_test(an_acknowledgement_is_repeated_while_that_makes_sense),
 		cmocka_unit_test(a_broken_batch_is_told_and_rejected),
 		cmocka_unit_test(a_broken_batch_after_good_records_is_rejected),
+		cmocka_unit_test(a_batch_that_cannot_be_decompressed_is_released),
 		cmocka_unit_test(records_of_partitions_that_go_are_given_back),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(an_added_partition_is_fetched_under_a_record_limit),
