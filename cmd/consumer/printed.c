@@ -38,7 +38,8 @@ void printed_begin(struct printed *p, struct str topic, int32_t partition)
 	partition_key_put(&p->parts, &p->part->key, topic, partition);
 }
 
-/* Forgets the records that have left, and notes the first of the others in each partition. */
+/* Forgets the records that have left, and notes the lowest offset of the others in each partition.
+ * Offsets start over where a log was truncated or a topic re-created. */
 static void printed_forget(struct printed *p)
 {
 	uint64_t written = print_written();
@@ -50,7 +51,8 @@ static void printed_forget(struct printed *p)
 
 		if (p->records[i].end <= written)
 			continue;
-		if (part->scan_number != p->scan_number)
+		if (part->scan_number != p->scan_number ||
+		    p->records[i].offset < part->undone_offset)
 			part->undone_offset = p->records[i].offset;
 		part->scan_number = p->scan_number;
 		p->records[kept++] = p->records[i];
@@ -86,14 +88,12 @@ int64_t printed_undone(struct printed *p, struct str topic, int32_t partition)
 	return part && part->scan_number == p->scan_number ? part->undone_offset : INT64_MAX;
 }
 
-/* From the last to the first, so that each partition goes back to its first record. */
 static void printed_send_back(struct printed *p, size_t first, struct consumer *k)
 {
-	for (size_t i = p->count; i-- > first;) {
+	for (size_t i = first; i < p->count; i++) {
 		const struct partition_key *key = &p->records[i].part->key;
 
-		if (consumer_seek(k, str_of(key->topic), key->partition, p->records[i].offset) < 0)
-			continue; /* not ours any more: its new owner begins where we committed */
+		consumer_rewind(k, str_of(key->topic), key->partition, p->records[i].offset);
 	}
 	p->count = first;
 	printed_forget(p);

@@ -11,7 +11,7 @@
 struct printed_part {
 	struct partition_key key;
 	uint64_t scan_number;  /* of the last pass that found a record that has not left, */
-	int64_t undone_offset; /* and the first such record */
+	int64_t undone_offset; /* and the lowest offset of such a record */
 };
 
 struct printed_record {
@@ -37,7 +37,7 @@ void printed_fini(struct printed *p);
 void printed_begin(struct printed *p, struct str topic, int32_t partition);
 /* The record at this offset was handed to print.h. */
 void printed_add(struct printed *p, int64_t offset, bool is_counted);
-/* The first offset of the partition that has not left whole; INT64_MAX: all have. */
+/* The lowest offset of the partition that has not left whole; INT64_MAX: all have. */
 int64_t printed_undone(struct printed *p, struct str topic, int32_t partition);
 /* Drops the records of which nothing has left, and sends `k` back to them. Calls `dropped` for
  * each; a record that has left in part is completed, and is undone until then. */

@@ -759,6 +759,14 @@ int consumer_resume_at(struct consumer *k, struct str topic, int32_t partition, 
 	return 0;
 }
 
+void consumer_rewind(struct consumer *k, struct str topic, int32_t partition, int64_t offset)
+{
+	struct kpart *part = consumer_part(k, topic, partition);
+
+	if (part && part->state == PART_READY && offset < part->position)
+		consumer_part_seek(k, part, offset);
+}
+
 int consumer_pause(struct consumer *k, struct str topic, int32_t partition, bool is_paused)
 {
 	struct kpart *part = consumer_part(k, topic, partition);

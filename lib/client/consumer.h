@@ -107,7 +107,7 @@ struct consumer_options {
 	 * the loop run otherwise, is done with everything. */
 	int64_t (*undone)(void *ctx, struct str topic, int32_t partition);
 	/* Partitions are about to be given up: what is not done with is handed out again, here or
-	 * to their next owner. The caller drops it and calls consumer_seek() back to it. */
+	 * to their next owner. The caller drops it and calls consumer_rewind(). */
 	void (*settle)(void *ctx);
 	/* A rebalance is about to revoke partitions. True: it waits for consumer_allow_rebalance(),
 	 * so that the caller can commit outside of a callback. Not with enable.auto.commit. */
@@ -174,6 +174,9 @@ MUST_USE int consumer_seek(struct consumer *k, struct str topic, int32_t partiti
  * before it since, that is handled as for a committed offset. */
 MUST_USE int consumer_resume_at(struct consumer *k, struct str topic, int32_t partition,
 				int64_t offset, int32_t leader_epoch);
+/* Moves the position back to a record that was handed out. Does nothing if the partition is gone,
+ * or if its position is unknown or lower: after a truncation, or in a re-created topic. */
+void consumer_rewind(struct consumer *k, struct str topic, int32_t partition, int64_t offset);
 MUST_USE int consumer_pause(struct consumer *k, struct str topic, int32_t partition,
 			    bool is_paused);
 

@@ -1,7 +1,7 @@
 /* If this fails: a group commits a record that was not written to stdout completely. */
 #include "unit/support.h"
 
-#define consumer_seek fake_consumer_seek
+#define consumer_rewind fake_consumer_rewind
 #define print_cut fake_print_cut
 #define print_held fake_print_held
 #define print_written fake_print_written
@@ -11,15 +11,14 @@
 #define RECORD_BYTES UINT64_C(10)
 
 static uint64_t fake_written_bytes, fake_end_bytes;
-static int64_t fake_position;
+static int64_t fake_position = INT64_MAX;
 
-int fake_consumer_seek(struct consumer *k, struct str topic, int32_t partition, int64_t offset)
+void fake_consumer_rewind(struct consumer *k, struct str topic, int32_t partition, int64_t offset)
 {
 	(void)k;
 	(void)topic;
 	(void)partition;
-	fake_position = offset;
-	return 0;
+	fake_position = MIN(fake_position, offset);
 }
 
 void fake_print_cut(uint64_t end)
@@ -67,10 +66,27 @@ static void a_half_written_record_stays_undone_after_a_rebalance(void **state)
 	printed_fini(&p);
 }
 
+static void offsets_that_start_over_are_undone_from_the_lowest(void **state)
+{
+	static const int64_t offsets[] = {1000, 1001, 0, 1};
+	struct printed p = {0};
+
+	(void)state;
+	fake_written_bytes = fake_end_bytes = 0;
+	printed_begin(&p, STR_LIT("t"), 0);
+	for (size_t i = 0; i < ARRAY_LEN(offsets); i++) {
+		fake_end_bytes += RECORD_BYTES;
+		printed_add(&p, offsets[i], true);
+	}
+	assert_int_equal(printed_undone(&p, STR_LIT("t"), 0), 0);
+	printed_fini(&p);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_half_written_record_stays_undone_after_a_rebalance),
+		cmocka_unit_test(offsets_that_start_over_are_undone_from_the_lowest),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -208,6 +208,25 @@ static void a_seek_into_a_batch_begins_at_that_record(void **state)
 	teardown(&f);
 }
 
+static void a_rewind_never_moves_forward(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "");
+	assign(&f, 0, 5);
+	consumer_rewind(f.k, STR_LIT("t"), 0, 9);
+	assert_int_equal(consumer_position(f.k, STR_LIT("t"), 0), 5);
+	consumer_rewind(f.k, STR_LIT("t"), 0, 3);
+	assert_int_equal(consumer_position(f.k, STR_LIT("t"), 0), 3);
+	/* As in a re-created topic whose first offset is not known yet. */
+	assign(&f, 0, OFFSET_BEGINNING);
+	consumer_rewind(f.k, STR_LIT("t"), 0, 2);
+	assert_int_equal(consumer_position(f.k, STR_LIT("t"), 0), OFFSET_NONE);
+	consumer_rewind(f.k, STR_LIT("gone"), 0, 2);
+	teardown(&f);
+}
+
 static void a_pause_in_the_middle_of_a_batch_loses_nothing(void **state)
 {
 	struct consumer_batch b;
@@ -1165,6 +1184,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(records_come_once_and_in_order_from_all_codecs),
 		cmocka_unit_test(a_seek_into_a_batch_begins_at_that_record),
+		cmocka_unit_test(a_rewind_never_moves_forward),
 		cmocka_unit_test(a_pause_in_the_middle_of_a_batch_loses_nothing),
 		cmocka_unit_test(aborted_transactions_are_left_out_for_those_who_want_it),
 		cmocka_unit_test(a_broken_batch_is_told_and_can_be_passed_over),
