@@ -68,25 +68,39 @@ static bool oauth_parse(struct str message, struct str *authzid, struct str *tok
 	return has_token && message.len == 1 && message.data[0] == SEPARATOR;
 }
 
-int oauth_server_step(struct sasl_server *s, struct str message, struct out *token, struct err *err)
+/* Sets the identity, or else the error for the client. Nothing of a refused token is kept: the
+ * client may send further ones, and the login stays open until it acknowledges the error. */
+static bool oauth_validate(struct sasl_server *s, struct str bearer, struct err *err)
 {
 	const char *missing_scope = NULL;
-	struct str authzid, bearer;
+	struct arena decoded;
 	int rc;
+
+	arena_init(&decoded);
+	rc = s->secrets->bearer(s->secrets->ctx, bearer, &decoded, &s->identity, &missing_scope,
+				err);
+	if (rc >= 0)
+		arena_absorb(&s->arena, &decoded);
+	else if (missing_scope)
+		s->oauth_error = arena_printf(
+			&s->arena, "{\"status\":\"insufficient_scope\", \"scope\":\"%s\"}",
+			missing_scope);
+	else
+		s->oauth_error = "{\"status\":\"invalid_token\"}";
+	arena_fini(&decoded);
+	return rc >= 0;
+}
+
+int oauth_server_step(struct sasl_server *s, struct str message, struct out *token, struct err *err)
+{
+	struct str authzid, bearer;
 
 	if (s->oauth_error && message.len == 1 && message.data[0] == SEPARATOR)
 		return err_set(err, E_AUTH, "%s", s->oauth_error);
 	s->oauth_error = NULL;
 	if (!oauth_parse(message, &authzid, &bearer))
 		return err_set(err, E_MALFORMED, "Invalid OAUTHBEARER client first message");
-	rc = s->secrets->bearer(s->secrets->ctx, bearer, &s->arena, &s->identity, &missing_scope,
-				err);
-	if (rc < 0) {
-		s->oauth_error = missing_scope ? arena_printf(&s->arena,
-							      "{\"status\":\"insufficient_scope\", "
-							      "\"scope\":\"%s\"}",
-							      missing_scope)
-					       : "{\"status\":\"invalid_token\"}";
+	if (!oauth_validate(s, bearer, err)) {
 		out_text(token, s->oauth_error);
 		return 0;
 	}

@@ -233,6 +233,47 @@ static void a_huge_scram_nonce_is_refused(void **state)
 	free(message);
 }
 
+/* ---- OAUTHBEARER ----------------------------------------------------------------------------- */
+
+/* Decodes the token into the arena, as a real validator does. Only "alice" has the scope. */
+static int users_bearer(void *ctx, struct str token, struct arena *arena, struct sasl_identity *out,
+			const char **missing_scope, struct err *err)
+{
+	const char *user = str_dup(arena, token).data;
+
+	(void)ctx;
+	if (strcmp(user, "alice") != 0) {
+		*missing_scope = arena_strdup(arena, "[kafka]");
+		return err_set(err, E_AUTH, "the token lacks a scope");
+	}
+	*out = (struct sasl_identity){.user = user};
+	return 0;
+}
+
+static void a_refused_bearer_token_is_not_kept(void **state)
+{
+	static const struct sasl_secrets secrets = {.bearer = users_bearer};
+	static const char good[] = "n,,\1auth=Bearer alice\1\1";
+	char *huge = xasprintf("n,,\1auth=Bearer %0*d\1\1", 100000, 0);
+	struct slice refused = {NULL, (const uint8_t *)huge, strlen(huge)};
+	struct slice accepted = {NULL, (const uint8_t *)good, strlen(good)};
+	struct sasl_server *s;
+	struct out token;
+
+	(void)state;
+	out_init(&token, 1024);
+	assert_int_equal(sasl_server_new(&s, "OAUTHBEARER", &secrets, NULL), 0);
+	assert_int_equal(sasl_server_step(s, refused, &token, NULL), 0);
+	assert_string_equal(s->oauth_error,
+			    "{\"status\":\"insufficient_scope\", \"scope\":\"[kafka]\"}");
+	assert_in_range(s->arena.total_bytes, 0, 10000);
+	assert_int_equal(sasl_server_step(s, accepted, &token, NULL), 0);
+	assert_string_equal(sasl_server_identity(s)->user, "alice");
+	sasl_server_free(s);
+	out_fini(&token);
+	free(huge);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -240,6 +281,7 @@ int main(void)
 		cmocka_unit_test(scram_lets_in_who_knows_the_password),
 		cmocka_unit_test(scram_messages_have_one_form),
 		cmocka_unit_test(a_huge_scram_nonce_is_refused),
+		cmocka_unit_test(a_refused_bearer_token_is_not_kept),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
