@@ -6,8 +6,6 @@
 #include "metadata/image.h"
 
 #include <pthread.h>
-#include <stdio.h>
-#include <string.h>
 
 /* Counts of clients that were not seen for so long are dropped. */
 #define COUNTS_IDLE_MS (3600 * 1000)
@@ -19,6 +17,11 @@ struct quota_sample {
 	double amount;
 };
 
+/* Names are kept as seeded hashes, because a client id may have 32 KiB. It has no padding. */
+struct quota_key {
+	uint64_t kind, user_hash, client_id_hash;
+};
+
 /* What one client, or all clients of a user, or ..., did lately. */
 struct quota_counts {
 	struct map_node node;
@@ -26,7 +29,7 @@ struct quota_counts {
 	int64_t used_ms;
 	unsigned current, used_count; /* of the samples */
 	struct quota_sample *samples;
-	char key[];
+	struct quota_key key;
 };
 
 struct quotas {
@@ -146,32 +149,25 @@ void quotas_free(struct quotas *q)
 	free(q);
 }
 
-/* Kind, then each name with its length, or '-' for null: no two clients share a key. */
+static uint64_t name_hash(struct str name)
+{
+	return str_is_null(name) ? 0 : hash_bytes(name.data, name.len);
+}
+
 static struct quota_counts *counts_of(struct quotas *q, const struct quota *quota, int64_t now_ms)
 {
-	char lengths[64];
-	int head = snprintf(lengths, sizeof(lengths), "%d %zd %zd ", (int)quota->kind,
-			    str_is_null(quota->user) ? (ssize_t)-1 : (ssize_t)quota->user.len,
-			    str_is_null(quota->client_id) ? (ssize_t)-1
-							  : (ssize_t)quota->client_id.len);
-	size_t key_len = (size_t)head + quota->user.len + quota->client_id.len;
-	struct quota_counts *c = xcalloc(1, sizeof(*c) + key_len + 1);
-	struct map_node *found;
+	struct quota_key key = {quota->kind, name_hash(quota->user), name_hash(quota->client_id)};
+	struct map_node *found = map_get(&q->counts, &key, sizeof(key));
+	struct quota_counts *c;
 
-	memcpy(c->key, lengths, (size_t)head);
-	if (quota->user.len)
-		memcpy(c->key + head, quota->user.data, quota->user.len);
-	if (quota->client_id.len)
-		memcpy(c->key + (size_t)head + quota->user.len, quota->client_id.data,
-		       quota->client_id.len);
-	found = map_get(&q->counts, c->key, key_len);
 	if (found) {
-		free(c);
 		c = CONTAINER_OF(found, struct quota_counts, node);
 		list_remove(&c->link);
 	} else {
+		c = xcalloc(1, sizeof(*c));
+		c->key = key;
 		c->samples = xcalloc(q->sample_count, sizeof(*c->samples));
-		map_put(&q->counts, &c->node, c->key, key_len);
+		map_put(&q->counts, &c->node, &c->key, sizeof(c->key));
 	}
 	c->used_ms = now_ms;
 	list_push_back(&q->recent, &c->link);

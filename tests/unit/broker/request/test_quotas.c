@@ -1,9 +1,11 @@
 /* Broken here: a client takes more than its share, or is made to wait for what another did. */
+#include <malloc.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -206,6 +208,26 @@ static void test_counts_are_bounded(void **state)
 	quotas_free(q);
 }
 
+/* The ids differ in their last byte only, and each has its own counts. */
+static void test_long_client_ids_take_no_more_memory(void **state)
+{
+	static char id[30000];
+	struct quota quota = limit_of("alice", "", QUOTA_FETCH, 1000);
+	struct quotas *q = quotas_new(11, 1000);
+	size_t before = mallinfo2().uordblks;
+
+	(void)state;
+	memset(id, 'a', sizeof(id));
+	quota.client_id = (struct str){id, sizeof(id)};
+	for (int i = 0; i < 100; i++) {
+		id[sizeof(id) - 1] = (char)i;
+		assert_int_equal(quotas_note(q, &quota, 10000, 0), 0);
+	}
+	assert_true(quotas_note(q, &quota, 10000, 0) > 0);
+	assert_in_range(mallinfo2().uordblks, 0, before + (size_t)100 * 1024);
+	quotas_free(q);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -216,6 +238,7 @@ int main(void)
 		cmocka_unit_test(test_one_answer_is_never_too_much),
 		cmocka_unit_test(test_changes_come_out_of_a_bucket),
 		cmocka_unit_test(test_counts_are_bounded),
+		cmocka_unit_test(test_long_client_ids_take_no_more_memory),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
