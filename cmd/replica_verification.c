@@ -2,7 +2,8 @@
  *
  * Each round reads the next batches of all partitions from every broker that has a replica, and
  * compares them as far as all replicas have them committed: they must end at the same offsets and
- * have the same checksums. The next round goes on behind what was compared. */
+ * have the same checksums, which must match their contents. The next round goes on behind what was
+ * compared. */
 #include "cmd/cli/connect.h"
 #include "cmd/cli/signals.h"
 
@@ -97,7 +98,7 @@ struct compared {
 	int32_t index;
 	int64_t offset;           /* everything before it is alike */
 	int64_t end;              /* the highest high watermark of the round */
-	int64_t goal;             /* the first of these: --once compares up to there */
+	int64_t goal;             /* the first `end` of all replicas: where --once stops */
 	struct replica *replicas; /* by id */
 	int32_t replica_count;
 };
@@ -436,6 +437,18 @@ static bool compare_batches(struct verification *v, const struct compared *c,
 	return true;
 }
 
+/* Damage on disk leaves the stored checksum as it is on the other replicas. */
+static void check_batch(struct verification *v, const struct compared *c, const struct replica *r)
+{
+	if (batch_crc_ok(&r->next))
+		return;
+	print_time();
+	print_partition(c);
+	print_text(" has a corrupt batch at offset %" PRId64 " on replica %" PRId32 "\n",
+		   batch_last_offset(&r->next), r->broker_id);
+	v->difference_count++;
+}
+
 /* The next batch of each replica. False: one of them has no more that is committed. */
 static bool compare_next(struct verification *v, struct compared *c)
 {
@@ -451,6 +464,8 @@ static bool compare_next(struct verification *v, struct compared *c)
 			return false;
 	if (c->replica_count == 0)
 		return false;
+	for (int32_t i = 0; i < c->replica_count; i++)
+		check_batch(v, c, &c->replicas[i]);
 	c->offset = batch_next_offset(&c->replicas[0].next);
 	v->has_moved = true;
 	return true;
@@ -460,11 +475,14 @@ static void compare_all(struct verification *v)
 {
 	for (size_t i = 0; i < v->count && !v->is_broken; i++) {
 		struct compared *c = &v->partitions[i];
+		bool is_complete = true;
 
 		c->end = -1;
-		for (int32_t r = 0; r < c->replica_count; r++)
+		for (int32_t r = 0; r < c->replica_count; r++) {
 			c->end = MAX(c->end, c->replicas[r].high_watermark);
-		if (c->goal < 0)
+			is_complete &= c->replicas[r].high_watermark >= 0;
+		}
+		if (c->goal < 0 && is_complete)
 			c->goal = c->end;
 		while (compare_next(v, c))
 			;
@@ -541,7 +559,7 @@ static bool is_finished(const struct verification *v)
 	for (size_t i = 0; i < v->count; i++)
 		if (v->partitions[i].goal < 0 || v->partitions[i].offset < v->partitions[i].goal)
 			return false;
-	return true;
+	return !v->is_broken;
 }
 
 static bool never(void *ctx)
