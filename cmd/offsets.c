@@ -424,6 +424,8 @@ static int offsets_get(struct offsets *o, const struct wanted *w, struct err *er
 		struct offset_row row = {
 			.at = &items[i], .timestamp = times[i], .end = items[i].offset};
 
+		if (firsts && items[i].error == 0)
+			items[i].error = firsts[i].error;
 		if (items[i].error != 0) {
 			offsets_skip(o, &items[i]);
 			code = EXIT_PARTIAL;
