@@ -79,6 +79,20 @@ static void describe_print(struct groups *g, const struct group_view *views, siz
 	}
 }
 
+/* An offset that could not be read looks like no offset in the output, so each is reported. */
+static void describe_failures(const struct groups *g, const struct group_view *view, int *code)
+{
+	for (unsigned i = 0; i < view->partition_count; i++) {
+		const struct group_partition *p = &view->partitions[i];
+
+		if (p->error == KERR_NONE)
+			continue;
+		print_error("%s: group %.*s: cannot read the offset of %.*s-%d: %s\n", g->run->name,
+			    STR(view->id), STR(p->topic), p->partition, kafka_error_text(p->error));
+		*code = EXIT_PARTIAL;
+	}
+}
+
 /* Apache's tool reads all groups before it prints any: one that is not there is all that it tells.
  * Under our own name the others are described, and the exit code tells. */
 int groups_run_describe(struct groups *g, int *code, struct err *err)
@@ -116,6 +130,8 @@ int groups_run_describe(struct groups *g, int *code, struct err *err)
 	if (rc < 0)
 		return rc;
 	describe_print(g, views, kept, code);
+	for (size_t i = 0; !g->run->is_apache && i < kept; i++)
+		describe_failures(g, &views[i], code);
 	if (*code != EXIT_OK && kept > 0 && kept < count)
 		*code = EXIT_PARTIAL;
 	return 0;

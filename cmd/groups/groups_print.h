@@ -29,6 +29,7 @@ struct group_partition {
 	int64_t end;                      /* OFFSET_UNKNOWN: no leader */
 	int64_t lag;                      /* records left to read; OFFSET_UNKNOWN */
 	int32_t leader_epoch;             /* of the commit, -1: unknown */
+	int16_t error;                    /* why `committed` could not be read, or 0 */
 	const struct group_member *owner; /* NULL: nobody, or several */
 };
 

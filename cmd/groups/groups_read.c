@@ -541,12 +541,14 @@ static int read_committed(struct groups *g, const struct call *call, const struc
 	struct position *committed;
 	size_t committed_count, max;
 	unsigned count = 0;
+	bool *is_shown;
 	int rc;
 
 	rc = admin_group_offsets_take(call, g->arena, &committed, &committed_count, err);
 	if (rc < 0)
 		return rc;
 	committed_select(view, committed, &committed_count);
+	is_shown = arena_array(g->arena, committed_count + 1, sizeof(*is_shown));
 	max = committed_count;
 	for (unsigned i = 0; i < view->member_count; i++)
 		max += view->members[i].assignment_count;
@@ -566,22 +568,24 @@ static int read_committed(struct groups *g, const struct call *call, const struc
 				.partition = a->partition,
 				.committed = p && p->offset >= 0 ? p->offset : OFFSET_UNKNOWN,
 				.leader_epoch = p ? p->leader_epoch : -1,
+				.error = (int16_t)(p ? p->error : 0),
 				.owner = order[i]};
 			if (p)
-				p->error = -2; /* shown already */
+				is_shown[p - committed] = true;
 		}
 	}
 	/* Apache's tool for streams groups shows only what members read. */
 	if (g->run->is_apache && view->type == GROUP_STREAMS)
 		committed_count = 0;
 	for (size_t i = 0; i < committed_count; i++) {
-		if (committed[i].error != -2)
+		if (!is_shown[i])
 			rows[count++] = (struct group_partition){
 				.topic = committed[i].topic,
 				.partition = committed[i].partition,
 				.committed = committed[i].offset >= 0 ? committed[i].offset
 								      : OFFSET_UNKNOWN,
-				.leader_epoch = committed[i].leader_epoch};
+				.leader_epoch = committed[i].leader_epoch,
+				.error = committed[i].error};
 	}
 	*out_count = count;
 	return 0;

@@ -81,18 +81,18 @@ int share_offsets_take(struct groups *g, const struct call *call, struct group_p
 		for (int32_t i = 0; i < from->topics[t].partitions_count; i++) {
 			const struct describe_share_group_offsets_response_partition *p =
 				&from->topics[t].partitions[i];
+			bool is_known = p->error_code == KERR_NONE && p->start_offset >= 0;
 
-			if (p->error_code != KERR_NONE)
+			if (p->error_code != KERR_NONE && g->run->is_apache)
 				continue;
 			(*out)[(*count)++] = (struct group_partition){
 				.topic = from->topics[t].topic_name,
 				.partition = p->partition_index,
-				.committed =
-					p->start_offset >= 0 ? p->start_offset : OFFSET_UNKNOWN,
-				.lag = p->start_offset >= 0 && p->lag >= 0 ? p->lag
-									   : OFFSET_UNKNOWN,
+				.committed = is_known ? p->start_offset : OFFSET_UNKNOWN,
+				.lag = is_known && p->lag >= 0 ? p->lag : OFFSET_UNKNOWN,
 				/* Nothing is known of one that nobody has read from yet. */
-				.leader_epoch = p->start_offset >= 0 ? p->leader_epoch : -1};
+				.leader_epoch = is_known ? p->leader_epoch : -1,
+				.error = p->error_code};
 		}
 	}
 	qsort(*out, *count, sizeof(**out), partition_cmp);
