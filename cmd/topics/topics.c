@@ -286,7 +286,7 @@ static int topics_act(struct topics *t, struct err *err)
 static int topics_exit_code(const struct topics *t)
 {
 	if (t->failed_count == 0)
-		return EXIT_OK;
+		return t->is_partial ? EXIT_PARTIAL : EXIT_OK;
 	return t->done_count > 0 ? EXIT_PARTIAL : help_exit_code(t->run, &t->failed);
 }
 

@@ -179,6 +179,31 @@ static int describe_pages(struct description *d, int32_t limit, struct err *err)
 
 /* ---- Configs, reassignments --------------------------------------------------------------- */
 
+/* A filter that depends on the configs would select the wrong rows. A full description is still
+ * useful without them, but Apache's tool fails. */
+static int describe_lacks_configs(struct description *d,
+				  const struct describe_configs_response_result *from,
+				  struct err *err)
+{
+	const struct topics_report *r = &d->report;
+	bool is_needed = r->under_min_isr || r->at_min_isr || r->overrides_only;
+	struct err why = {0};
+
+	if (!is_needed && topics_report_filters(r))
+		return 0;
+	if (d->run->is_apache)
+		return kafka_error_set(err, from->error_code, from->error_message);
+	admin_error(&why, from->error_code, from->error_message,
+		    "cannot read the configs of topic %.*s", STR(from->resource_name));
+	if (is_needed) {
+		*err = why;
+		return why.code;
+	}
+	print_error("%s: %s\n", d->run->name, err_message(&why));
+	d->t->is_partial = true;
+	return 0;
+}
+
 static void describe_take_configs(struct description *d,
 				  const struct describe_configs_response_result *from)
 {
@@ -187,7 +212,7 @@ static void describe_take_configs(struct description *d,
 	struct config_view *configs;
 	size_t count = 0;
 
-	if (!t || from->error_code != KERR_NONE)
+	if (!t)
 		return;
 	for (int32_t i = 0; i < from->configs_count; i++)
 		count += from->configs[i].config_source != CONFIG_SOURCE_DEFAULT;
@@ -225,8 +250,12 @@ static int describe_configs(struct description *d, const struct topic_view *topi
 	}
 	rc = client_call(d->client, TO_ANY, API_DESCRIBE_CONFIGS, request, &a, (void **)&response,
 			 NULL, err);
-	for (int32_t i = 0; rc == 0 && i < response->results_count; i++)
-		describe_take_configs(d, &response->results[i]);
+	for (int32_t i = 0; rc == 0 && i < response->results_count; i++) {
+		if (response->results[i].error_code == KERR_NONE)
+			describe_take_configs(d, &response->results[i]);
+		else
+			rc = describe_lacks_configs(d, &response->results[i], err);
+	}
 	arena_fini(&a);
 	return rc;
 }

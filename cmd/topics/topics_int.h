@@ -34,6 +34,7 @@ struct topics {
 	unsigned done_count, failed_count;
 	struct err failed;
 	size_t matched_count; /* topics to alter or delete */
+	bool is_partial;      /* part of a listing could not be read, and was reported */
 };
 
 /* Names of topics in an arena, sorted. */
@@ -91,7 +92,8 @@ MUST_USE int topics_outcome(struct topics *t, struct err *err);
 
 struct topic_sizes;
 
-/* What partitions take on the disks of all brokers together. E_* when no broker could tell. */
+/* What partitions take on the disks of all brokers together. E_* when no broker could tell;
+ * otherwise each broker or directory that failed is reported, and sets `is_partial`. */
 MUST_USE int topics_sizes_read(struct topics *t, struct topic_sizes **out, struct err *err);
 /* -1: not known. `partition` -1: of the whole topic. */
 int64_t topics_sizes_of(const struct topic_sizes *s, struct str topic, int32_t partition);

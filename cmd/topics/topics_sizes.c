@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "output/print.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -27,9 +28,17 @@ static int size_cmp(const void *a, const void *b)
 	return order ? order : x->partition < y->partition ? -1 : x->partition > y->partition;
 }
 
-static void sizes_add(struct topics *t, struct topic_sizes *s,
+static void sizes_omit(struct topics *t, int32_t broker, const char *why)
+{
+	print_error("%s: the sizes on broker %d are incomplete: %s\n", t->run->name, broker, why);
+	t->is_partial = true;
+}
+
+static void sizes_add(struct topics *t, struct topic_sizes *s, int32_t broker,
 		      const struct describe_log_dirs_response_result *dir)
 {
+	if (dir->error_code != KERR_NONE)
+		sizes_omit(t, broker, kafka_error_text(dir->error_code));
 	for (int32_t i = 0; i < dir->topics_count; i++) {
 		const struct describe_log_dirs_response_topic *topic = &dir->topics[i];
 		struct str name = str_dup(t->arena, topic->name);
@@ -61,6 +70,17 @@ static void sizes_merge(struct topic_sizes *s)
 	s->count = kept;
 }
 
+static int sizes_check(const struct call *call, struct err *err)
+{
+	const struct describe_log_dirs_response *response = call->response;
+
+	if (call->rc < 0) {
+		*err = call->err;
+		return call->rc;
+	}
+	return response->error_code ? kafka_error_set(err, response->error_code, STR_NULL) : 0;
+}
+
 int topics_sizes_read(struct topics *t, struct topic_sizes **out, struct err *err)
 {
 	struct describe_log_dirs_request *request = WIRE_NEW(t->arena, describe_log_dirs_request);
@@ -77,18 +97,19 @@ int topics_sizes_read(struct topics *t, struct topic_sizes **out, struct err *er
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < call_count; i++) {
+		rc = sizes_check(&calls[i], err);
+		answered += rc == 0;
+	}
+	for (size_t i = 0; i < call_count; i++) {
 		const struct describe_log_dirs_response *response = calls[i].response;
+		int32_t broker = calls[i].target.node_id;
+		struct err why = {0};
 
-		if (calls[i].rc < 0) {
-			rc = calls[i].rc;
-			*err = calls[i].err;
-		} else if (response->error_code != KERR_NONE) {
-			rc = kafka_error_set(err, response->error_code, STR_NULL);
-		} else {
-			answered++;
+		if (sizes_check(&calls[i], &why) == 0)
 			for (int32_t d = 0; d < response->results_count; d++)
-				sizes_add(t, s, &response->results[d]);
-		}
+				sizes_add(t, s, broker, &response->results[d]);
+		else if (answered > 0)
+			sizes_omit(t, broker, err_message(&why));
 		call_fini(&calls[i]);
 	}
 	sizes_merge(s);

@@ -197,6 +197,26 @@ describes_application()
 	err "kavka topics: not authorized to describe topic '$T'"
 }
 
+@test "acls: configs that cannot be read are not described as empty" {
+	improvement
+	local k=("$KAVKA_BIN" topics -b "$BROKER" describe "$T")
+
+	topics --create --topic "$T" --config min.insync.replicas=2
+	acls --add --topic "$T" --allow-principal 'User:*' --operation Describe
+	is_partial()
+	{
+		run "${k[@]}"
+		[ "$status" -eq 7 ]
+	}
+	wait_for 20 is_partial
+	run -7 --separate-stderr "${k[@]}"
+	[[ "$output" == *"Partition: 0"* ]]
+	err_has "cannot read the configs of topic $T"
+	run -4 "${k[@]}" --under-min-isr-partitions
+	run -0 "${k[@]}" --under-replicated-partitions
+	run -1 topics --describe --topic "$T"
+}
+
 @test "acls: a denied change of topics names the operation and every topic" {
 	improvement
 	local k=("$KAVKA_BIN" topics -b "$BROKER")

@@ -1,0 +1,69 @@
+/* If this fails: `topics --sizes` presents the sum over some replicas as the total. */
+#include "unit/support.h"
+
+#include "unit/lib/output/capture.h"
+
+#define admin_every_broker fake_admin_every_broker
+#define call_fini fake_call_fini
+/* NOLINTNEXTLINE(bugprone-suspicious-include) */
+#include "cmd/topics/topics_sizes.c"
+
+static struct describe_log_dirs_response responses[2];
+
+int fake_admin_every_broker(struct client *c UNUSED, int16_t api_key UNUSED,
+			    const void *request UNUSED, struct arena *arena, struct call **calls,
+			    size_t *count, struct err *err UNUSED)
+{
+	*count = ARRAY_LEN(responses);
+	*calls = arena_array(arena, *count, sizeof(**calls));
+	for (size_t i = 0; i < *count; i++)
+		(*calls)[i].response = &responses[i];
+	return 0;
+}
+
+void fake_call_fini(struct call *call UNUSED)
+{
+}
+
+static void check_sizes(int rc, bool is_partial)
+{
+	struct run run = {.name = "topics"};
+	struct topics t = {.run = &run, .arena = &run.arena};
+	struct topic_sizes *sizes;
+	struct err err = {0};
+
+	capture_start();
+	assert_int_equal(topics_sizes_read(&t, &sizes, &err), rc);
+	assert_int_equal(t.is_partial, is_partial);
+	capture_stop();
+	arena_fini(&run.arena);
+}
+
+static void a_failed_broker_or_directory_is_reported(void **state)
+{
+	static struct describe_log_dirs_response_partition partition = {.partition_size = 5};
+	static struct describe_log_dirs_response_topic topic = {
+		.name = {"t", 1}, .partitions = &partition, .partitions_count = 1};
+	static struct describe_log_dirs_response_result dirs[] = {
+		{.topics = &topic, .topics_count = 1}, {.error_code = KERR_KAFKA_STORAGE_ERROR}};
+
+	(void)state;
+	responses[0] = (struct describe_log_dirs_response){.results = dirs, .results_count = 1};
+	check_sizes(0, false);
+	responses[0].results_count = 2;
+	check_sizes(0, true);
+	responses[0].results_count = 1;
+	responses[1].error_code = KERR_UNKNOWN_SERVER_ERROR;
+	check_sizes(0, true);
+	responses[0].error_code = KERR_UNKNOWN_SERVER_ERROR;
+	check_sizes(E_KAFKA, false);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_failed_broker_or_directory_is_reported),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
