@@ -152,15 +152,31 @@ static int subscription_alter(struct configs *c, const struct client_metrics_arg
 	return rc;
 }
 
-/* A subscription without configs is none. */
+static int subscription_require(struct configs *c, struct str name, struct err *err)
+{
+	struct str *names;
+	size_t count;
+	int rc = resource_list(c, c->entities.types[0], &names, &count, err);
+
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < count; i++)
+		if (str_eq(names[i], name))
+			return 0;
+	return err_set(err, E_NOT_FOUND, "there is no subscription %.*s", STR(name));
+}
+
+/* A subscription without configs is none. Apache's tool reports a missing one as deleted. */
 static int subscription_delete(struct configs *c, struct err *err)
 {
 	struct change items[] = {{STR_LIT("interval.ms"), STR_NULL, true},
 				 {STR_LIT("match"), STR_NULL, true},
 				 {STR_LIT("metrics"), STR_NULL, true}};
 	struct changes changes = {items, ARRAY_LEN(items)};
-	int rc = resource_alter(c, &changes, err);
+	int rc = c->run->is_apache ? 0 : subscription_require(c, c->entities.names[0], err);
 
+	if (rc == 0)
+		rc = resource_alter(c, &changes, err);
 	if (rc == 0 && c->format == OUTPUT_JSON)
 		subscription_json(c->entities.names[0], "deleted");
 	else if (rc == 0)

@@ -229,6 +229,9 @@ own()
 		"The client metric resource $name doesn't exist and doesn't have dynamic config." || { show; false; }
 	run -5 --separate-stderr "$KAVKA_BIN" client-metrics describe "$name" -b "$BROKER"
 	err "kavka client-metrics: there is no subscription $name"
+	run -5 --separate-stderr "$KAVKA_BIN" client-metrics delete "$name" -b "$BROKER"
+	err "kavka client-metrics: there is no subscription $name"
+	client_metrics -0 --delete --name "$name"
 	client_metrics -1 --alter --interval 5
 }
 
