@@ -13,9 +13,11 @@ foreach(page ${pages})
 	endif()
 endforeach()
 
-configure_file(${CMAKE_CURRENT_LIST_DIR}/changelog.in ${share}/doc/kavka/changelog @ONLY)
+configure_file(${CMAKE_CURRENT_LIST_DIR}/changelog.in ${share}/doc/kavka/changelog @ONLY
+	NO_SOURCE_PERMISSIONS)
 execute_process(COMMAND gzip -9n ${share}/doc/kavka/changelog COMMAND_ERROR_IS_FATAL ANY)
-configure_file(${CMAKE_CURRENT_LIST_DIR}/copyright ${share}/doc/kavka/copyright COPYONLY)
+configure_file(${CMAKE_CURRENT_LIST_DIR}/copyright ${share}/doc/kavka/copyright COPYONLY
+	NO_SOURCE_PERMISSIONS)
 file(REMOVE ${share}/doc/kavka/LICENSE)
 configure_file(${CMAKE_CURRENT_LIST_DIR}/lintian-overrides ${share}/lintian/overrides/kavka
-	COPYONLY)
+	COPYONLY NO_SOURCE_PERMISSIONS)
