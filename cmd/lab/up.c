@@ -141,12 +141,31 @@ static int up_print(struct lab *lab, uint64_t nodes, enum output_format format, 
 	return rc;
 }
 
+/* A lab overwrites and deletes its files; these names are common enough to be the user's. */
+static int up_check_dir(const struct lab *lab, struct err *err)
+{
+	static const char *const names[] = {AGENT_LOG, "network.properties"};
+
+	for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+		const char *path = lab_path(lab, names[i]);
+
+		if (access(path, F_OK) == 0)
+			return err_set(err, E_EXISTS,
+				       "%s exists and belongs to no lab: choose another --dir",
+				       path);
+	}
+	return 0;
+}
+
 static int up_do(struct run *run, struct lab *lab, const struct lab_args *args, struct err *err)
 {
 	struct lab_status status;
 	bool is_new = !lab_exists(lab);
-	int rc = is_new ? setup_lab(lab, args, err) : lab_load(lab, err);
+	int rc = is_new && args->dir ? up_check_dir(lab, err) : 0;
 
+	if (rc < 0)
+		return rc;
+	rc = is_new ? setup_lab(lab, args, err) : lab_load(lab, err);
 	if (rc < 0 && is_new) {
 		/* Directories that were made are gone again; others stay. */
 		lab->node_count = 0;

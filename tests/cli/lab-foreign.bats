@@ -18,3 +18,18 @@ setup_file()
 	[ "$(cat "$BATS_TEST_TMPDIR/mine/node-1/notes")" = mine ]
 	[[ $output == *"node-1/ is there already"* ]]
 }
+
+@test "lab: a file with the name of a lab's file is not deleted" {
+	improvement
+	export XDG_STATE_HOME=$BATS_TEST_TMPDIR/state XDG_CONFIG_HOME=$BATS_TEST_TMPDIR/config
+	local dir=$BATS_TEST_TMPDIR/mine name
+
+	mkdir "$dir"
+	for name in agent.log network.properties; do
+		echo mine >"$dir/$name"
+		run "$KAVKA_BIN" lab up 1 --port 0 --dir "$dir" --release-version 0.1
+		[ "$(cat "$dir/$name")" = mine ]
+		[[ $output == *"$name exists and belongs to no lab"* ]]
+		rm "$dir/$name"
+	done
+}
