@@ -8,9 +8,13 @@ setup_file()
 	use_tools
 }
 
-@test "lab: a directory with a node's name is not taken over" {
+setup()
+{
 	improvement
 	export XDG_STATE_HOME=$BATS_TEST_TMPDIR/state XDG_CONFIG_HOME=$BATS_TEST_TMPDIR/config
+}
+
+@test "lab: a directory with a node's name is not taken over" {
 	mkdir -p "$BATS_TEST_TMPDIR/mine/node-1"
 	echo mine >"$BATS_TEST_TMPDIR/mine/node-1/notes"
 	# The release is invalid, so the nodes are removed again and none is started.
@@ -20,8 +24,6 @@ setup_file()
 }
 
 @test "lab: a file with the name of a lab's file is not deleted" {
-	improvement
-	export XDG_STATE_HOME=$BATS_TEST_TMPDIR/state XDG_CONFIG_HOME=$BATS_TEST_TMPDIR/config
 	local dir=$BATS_TEST_TMPDIR/mine name
 
 	mkdir "$dir"
