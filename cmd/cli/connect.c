@@ -4,7 +4,9 @@
 #include "base/mem.h"
 #include "base/near.h"
 #include "client/admin.h"
+#include "schema/config.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <malloc.h>
 #include <stdio.h>
@@ -26,18 +28,25 @@ static const char *connect_variable(const char *name)
 	return value && *value ? value : NULL;
 }
 
+static bool props_name_servers(const struct props *props)
+{
+	return props_get(props, "bootstrap.servers") || props_get(props, "bootstrap.controllers");
+}
+
+static bool connect_is_explicit(const struct cluster_args *args, const struct props *file)
+{
+	return args->bootstrap_server || args->bootstrap_controller || props_name_servers(file);
+}
+
 /* Opens the profiles and gives the name of the one in effect; both NULL: none is. */
 static int connect_profile(const struct cluster_args *args, const struct props *file,
 			   struct profiles **profiles, const char **name, struct err *err)
 {
-	bool is_elsewhere = args->bootstrap_server || args->bootstrap_controller ||
-			    props_get(file, "bootstrap.servers") ||
-			    props_get(file, "bootstrap.controllers");
 	int rc;
 
 	*profiles = NULL;
 	*name = args->profile;
-	if (!*name && (is_elsewhere || connect_variable(BOOTSTRAP_VARIABLE)))
+	if (!*name && (connect_is_explicit(args, file) || connect_variable(BOOTSTRAP_VARIABLE)))
 		return 0;
 	rc = profiles_open(profiles, err);
 	if (rc == 0 && !*name)
@@ -47,9 +56,7 @@ static int connect_profile(const struct cluster_args *args, const struct props *
 	return rc;
 }
 
-/* The config file is read for the client and for each schema registry setting. A pipe, as from
- * <(...), would be empty the second time, so its result is kept. `file` must be empty. */
-static int connect_read_props(const char *path, struct props *file, struct err *err)
+int connect_read_props(const char *path, struct props *file, struct err *err)
 {
 	static struct {
 		char *path;
@@ -81,14 +88,48 @@ static int connect_read_props(const char *path, struct props *file, struct err *
 	return 0;
 }
 
+static void props_drop(struct props *props, const char *key)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < props->count; i++)
+		if (strcmp(props->items[i].key, key) != 0)
+			props->items[count++] = props->items[i];
+	props->count = count;
+}
+
+/* Removes from `lower` what `upper` overrides under a different key: the brokers, which a client
+ * would prefer to controllers, and the credentials for another registry. */
+static void connect_override(struct props *lower, const struct props *upper)
+{
+	if (props_get(upper, "bootstrap.controllers"))
+		props_drop(lower, "bootstrap.servers");
+	if (config_urls_differ(props_get(lower, "schema.registry.url"),
+			       props_get(upper, "schema.registry.url"))) {
+		props_drop(lower, "basic.auth.user.info");
+		props_drop(lower, "schema.registry.basic.auth.user.info");
+		props_drop(lower, "bearer.auth.token");
+	}
+}
+
 /* The config file, and over it what the options say. */
 static int connect_read_file(const struct cluster_args *args, struct props *file, struct err *err)
 {
 	int rc = args->command_config ? connect_read_props(args->command_config, file, err) : 0;
+	struct props options;
 	char ms[24];
 
+	props_init(&options);
 	for (unsigned i = 0; rc == 0 && i < args->properties.count; i++)
-		rc = props_set_pair(file, args->properties.items[i], err);
+		rc = props_set_pair(&options, args->properties.items[i], err);
+	if (args->bootstrap_controller) {
+		props_drop(&options, "bootstrap.servers");
+		props_set(&options, "bootstrap.controllers", args->bootstrap_controller);
+	}
+	connect_override(file, &options);
+	for (size_t i = 0; i < options.count; i++)
+		props_set(file, options.items[i].key, options.items[i].value);
+	props_fini(&options);
 	if (args->timeout_ms > 0) {
 		snprintf(ms, sizeof(ms), "%" PRId64, args->timeout_ms);
 		props_set(file, "default.api.timeout.ms", ms);
@@ -109,8 +150,27 @@ static int connect_read(const struct cluster_args *args, struct props *file, str
 		rc = connect_profile(args, file, &profiles, &name, err);
 	if (rc == 0 && name)
 		rc = profiles_read(profiles, name, profile, err);
+	connect_override(profile, file);
 	profiles_free(profiles);
 	return rc;
+}
+
+void connect_take_properties(struct cluster_args *args, const char *const *pairs, unsigned count,
+			     struct arena *a)
+{
+	static const char *const prefixes[] = {"bootstrap", "schema.registry.", "basic.auth.",
+					       "bearer.auth."};
+	struct opt_list *list = &args->properties;
+	const char **items = arena_array(a, list->count + count + 1, sizeof(*items));
+
+	for (unsigned i = 0; i < list->count; i++)
+		items[i] = list->items[i];
+	list->items = items;
+	for (unsigned i = 0; i < count; i++)
+		for (size_t p = 0; p < ARRAY_LEN(prefixes); p++)
+			if (strncmp(pairs[i], prefixes[p], strlen(prefixes[p])) == 0 &&
+			    strchr(pairs[i], '='))
+				items[list->count++] = pairs[i];
 }
 
 static int connect_bootstrap(const struct cluster_args *args, struct client_config *config,
@@ -119,8 +179,7 @@ static int connect_bootstrap(const struct cluster_args *args, struct client_conf
 	const char *servers = args->bootstrap_server;
 
 	if (args->bootstrap_controller)
-		return client_config_set(config, "bootstrap.controllers",
-					 args->bootstrap_controller, err);
+		return 0;
 	if (!servers && (client_config_is_set(config, CC_BOOTSTRAP_SERVERS) ||
 			 client_config_is_set(config, CC_BOOTSTRAP_CONTROLLERS)))
 		return 0;
@@ -160,8 +219,7 @@ bool connect_has_server(const struct run *run)
 static int connect_check_names(const struct cluster_args *args, const struct props *file,
 			       struct err *err)
 {
-	if (args->bootstrap_server || args->bootstrap_controller ||
-	    props_get(file, "bootstrap.servers") || props_get(file, "bootstrap.controllers"))
+	if (connect_is_explicit(args, file))
 		return 0;
 	for (size_t i = 0; i < file->count; i++) {
 		struct near near;
@@ -202,6 +260,8 @@ struct client_config *connect_config(const struct cluster_args *args, enum clien
 	props_init(&file);
 	props_init(&profile);
 	rc = connect_read(args, &file, &profile, err);
+	if (rc == 0 && !props_name_servers(&file) && connect_check_names(args, &profile, err) < 0)
+		rc = err_add(err, E_INVALID, "profile");
 	if (rc == 0)
 		rc = client_config_load(config, &profile, err);
 	if (rc == 0) {
@@ -219,6 +279,23 @@ struct client_config *connect_config(const struct cluster_args *args, enum clien
 	return NULL;
 }
 
+bool connect_names_servers(const struct cluster_args *args)
+{
+	struct props file, profile;
+	bool is_named;
+
+	props_init(&file);
+	props_init(&profile);
+	is_named = (args->profile ? connect_read(args, &file, &profile, NULL)
+				  : connect_read_file(args, &file, NULL)) < 0 ||
+		   connect_is_explicit(args, &file) || props_name_servers(&profile) ||
+		   connect_check_names(args, &file, NULL) < 0 ||
+		   connect_check_names(args, &profile, NULL) < 0;
+	props_fini(&file);
+	props_fini(&profile);
+	return is_named;
+}
+
 int connect_check_settings(const struct cluster_args *args, struct err *err)
 {
 	struct props file, profile;
@@ -229,6 +306,12 @@ int connect_check_settings(const struct cluster_args *args, struct err *err)
 	rc = connect_read(args, &file, &profile, err);
 	props_fini(&file);
 	props_fini(&profile);
+	/* $HOME is another user's, as under su or in a container, and no profile was asked for. */
+	if (rc == -EACCES && !args->command_config && !args->profile &&
+	    !connect_variable(PROFILE_VARIABLE)) {
+		*err = (struct err){0};
+		return 0;
+	}
 	return rc;
 }
 

@@ -75,6 +75,19 @@ struct connection {
 /* Is a server named by option, environment or profile? Apache's tools insist on it. */
 bool connect_has_server(const struct run *run);
 
+/* Do the options, the config file or --profile name servers, leaving nothing to the environment
+ * or the current profile? Also true if connect_config() will report an error about them. */
+bool connect_names_servers(const struct cluster_args *args);
+
+/* For commands that apply their "key=value" client configs themselves: adds those that select the
+ * cluster or the schema registry to `args`, so that they take part in choosing the profile. */
+void connect_take_properties(struct cluster_args *args, const char *const *pairs, unsigned count,
+			     struct arena *a);
+
+/* Reads a config file into `file`, which must be empty. A pipe, as from <(...), would be empty the
+ * second time, so the result for the most recent one is kept. */
+MUST_USE int connect_read_props(const char *path, struct props *file, struct err *err);
+
 /* A config with the file and the bootstrap servers put in; the caller adds to it before
  * connect_open(). NULL with `err` set. */
 struct client_config *connect_config(const struct cluster_args *args, enum client_role role,
@@ -92,7 +105,8 @@ void connect_close(struct connection *c);
 MUST_USE int connect_check_settings(const struct cluster_args *args, struct err *err);
 
 /* A setting that is not of Kafka's clients, such as schema.registry.url: from the config file, else
- * from the profile in effect. NULL: there is none, or it cannot be read. */
+ * from the profile in effect; the credentials for an overridden registry URL are omitted. NULL:
+ * there is none, or it cannot be read. */
 const char *connect_setting(const struct cluster_args *args, const char *key, struct arena *a);
 
 /* The profile in effect; NULL: none. */

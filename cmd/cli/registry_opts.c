@@ -7,8 +7,15 @@ static const char *cluster_setting(const void *cluster, const char *key, struct 
 	return connect_setting(cluster, key, arena);
 }
 
+static int cluster_check(const void *cluster, struct err *err)
+{
+	return connect_check_settings(cluster, err);
+}
+
 struct registry_env registry_env_of(const struct cluster_args *cluster)
 {
-	return (struct registry_env){
-		.setting = cluster_setting, .ctx = cluster, .is_interrupted = signals_came};
+	return (struct registry_env){.setting = cluster_setting,
+				     .check = cluster_check,
+				     .ctx = cluster,
+				     .is_interrupted = signals_came};
 }

@@ -116,12 +116,8 @@ int session_open(struct session *s, struct run *run, void *args, unsigned min, u
 		if (!*word || strcmp(word, ".") == 0 || strcmp(word, "..") == 0)
 			return err_set(err, E_USAGE, "'%s' is not a valid operand", word);
 	}
-	/* A mistyped profile or config file must not fall back to $KAVKA_REGISTRY_URL. */
-	if (!s->args->registry.url)
-		rc = connect_check_settings(&s->args->cluster, err);
 	env = registry_env_of(&s->args->cluster);
-	if (rc == 0)
-		rc = config_read(&config, &s->args->registry, &env, NULL, &run->arena, err);
+	rc = config_read(&config, &s->args->registry, &env, NULL, &run->arena, err);
 	if (rc == 0)
 		rc = schemas_new(&s->schemas, &config, err);
 	return rc;

@@ -48,6 +48,44 @@ static int stores_read(const struct sources *s, const struct registry_args *args
 	return 0;
 }
 
+static struct str url_trimmed(const char *url)
+{
+	struct str text = str_of(url);
+
+	while (text.len > 0 && strchr("/ \t", text.data[text.len - 1]))
+		text.len--;
+	return text;
+}
+
+bool config_urls_differ(const char *a, const char *b)
+{
+	return a && b && !str_eq(url_trimmed(a), url_trimmed(b));
+}
+
+/* The URL from the properties or settings, if any, and the credentials that go with it. */
+static int configured_read(struct sources s, struct http_config *out, struct err *err)
+{
+	const char *url = s.props ? props_get(s.props, "schema.registry.url") : NULL;
+
+	/* Neither an unset shell variable nor a mistyped profile may select another registry. */
+	if (url && !*url)
+		return err_set(err, E_USAGE, "schema.registry.url is empty");
+	if (!url && s.env && s.env->check(s.env->ctx, err) < 0)
+		return err->code;
+	out->urls = setting(&s, "schema.registry.url");
+	if (!out->urls || out->user)
+		return 0;
+	/* Credentials of a file or profile are for the registry that it names, not for another. */
+	if (url && s.env &&
+	    config_urls_differ(url, s.env->setting(s.env->ctx, "schema.registry.url", s.arena)))
+		s.env = NULL;
+	out->user = setting(&s, "basic.auth.user.info");
+	if (!out->user)
+		out->user = setting(&s, "schema.registry.basic.auth.user.info");
+	out->token = setting(&s, "bearer.auth.token");
+	return 0;
+}
+
 int config_read(struct http_config *out, const struct registry_args *args,
 		const struct registry_env *env, const struct props *props, struct arena *arena,
 		struct err *err)
@@ -60,16 +98,8 @@ int config_read(struct http_config *out, const struct registry_args *args,
 				    .is_interrupted = env ? env->is_interrupted : NULL,
 				    .timeout_ms = args->timeout_ms ? args->timeout_ms
 								   : REGISTRY_TIMEOUT_MS};
-	/* Credentials of a file or profile are for the registry that it names, not for another. */
-	if (!out->urls) {
-		out->urls = setting(&s, "schema.registry.url");
-		if (out->urls && !out->user) {
-			out->user = setting(&s, "basic.auth.user.info");
-			if (!out->user)
-				out->user = setting(&s, "schema.registry.basic.auth.user.info");
-			out->token = setting(&s, "bearer.auth.token");
-		}
-	}
+	if (!out->urls && configured_read(s, out, err) < 0)
+		return err->code;
 	if (!out->urls && variable && *variable)
 		out->urls = variable;
 	if (!out->urls)

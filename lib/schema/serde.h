@@ -36,6 +36,8 @@ struct record;
 struct registry_env {
 	/* A client setting, allocated in `arena`; NULL if it is not set. */
 	const char *(*setting)(const void *ctx, const char *key, struct arena *arena);
+	/* Fails if the settings cannot be read. */
+	int (*check)(const void *ctx, struct err *err);
 	const void *ctx;
 	/* Polled during a request, which is abandoned once this returns true. */
 	bool (*is_interrupted)(void);

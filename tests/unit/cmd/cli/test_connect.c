@@ -1,0 +1,187 @@
+/* If these fail: a command acts on another cluster or registry than the one that was named, or
+ * sends credentials to it. */
+#include "unit/support.h"
+
+#include "cmd/cli/profile.h"
+#include "cmd/cli/registry_opts.h"
+
+#include "schema/config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+static char dir[] = "/tmp/kavka-connect-XXXXXX";
+static struct arena arena;
+static struct err err;
+
+static const char *write_file(const char *name, const char *text)
+{
+	const char *path = arena_printf(&arena, "%s/kavka/%s", dir, name);
+	FILE *f = fopen(path, "w");
+
+	assert_non_null(f);
+	fputs(text, f);
+	fclose(f);
+	return path;
+}
+
+static int setup(void **state UNUSED)
+{
+	write_file("config", "current = prod\n"
+			     "[prod]\n"
+			     "bootstrap.servers = prod:1\n"
+			     "client.id = prod\n"
+			     "schema.registry.url = http://prod\n"
+			     "basic.auth.user.info = ann:secret\n"
+			     "[typo]\n"
+			     "bootstrap.server = prod:1\n");
+	unsetenv(BOOTSTRAP_VARIABLE);
+	unsetenv(PROFILE_VARIABLE);
+	setenv(REGISTRY_VARIABLE, "http://fallback", 1);
+	return 0;
+}
+
+/* "SERVERS CONTROLLERS CLIENT-ID", with "-" for what is not set. */
+static const char *cluster_of(const struct cluster_args *args)
+{
+	static const enum client_config_key keys[] = {CC_BOOTSTRAP_SERVERS,
+						      CC_BOOTSTRAP_CONTROLLERS, CC_CLIENT_ID};
+	struct client_config *config = connect_config(args, CLIENT_ADMIN, &err);
+	const char *text = "";
+
+	if (!config)
+		return "error";
+	for (size_t i = 0; i < ARRAY_LEN(keys); i++) {
+		bool is_set = client_config_is_set(config, keys[i]);
+
+		text = arena_printf(&arena, "%s %s", text,
+				    is_set ? client_config_str(config, keys[i]) : "-");
+	}
+	client_config_free(config);
+	return text + 1;
+}
+
+/* "URL USER". `url` is the reader's or formatter's schema.registry.url, or NULL. */
+static const char *registry_of(const struct cluster_args *args, const char *url)
+{
+	const struct registry_env env = registry_env_of(args);
+	struct http_config config;
+	struct props props;
+	int rc;
+
+	props_init(&props);
+	if (url)
+		props_set(&props, "schema.registry.url", url);
+	rc = config_read(&config, &(struct registry_args){0}, &env, &props, &arena, &err);
+	props_fini(&props);
+	if (rc < 0)
+		return "error";
+	return arena_printf(&arena, "%s %s", config.urls, config.user ? config.user : "-");
+}
+
+static void test_controllers_override_brokers(void **state UNUSED)
+{
+	struct cluster_args args = {.bootstrap_controller = "c:1", .profile = "prod"};
+	const char *pair = "bootstrap.controllers=c:3";
+
+	assert_string_equal(cluster_of(&args), "- c:1 prod");
+	args.profile = NULL;
+	args.command_config = write_file("file", "bootstrap.servers=file:1");
+	assert_string_equal(cluster_of(&args), "- c:1 -");
+	args.bootstrap_controller = NULL;
+	args.properties = (struct opt_list){&pair, 1};
+	assert_string_equal(cluster_of(&args), "- c:3 -");
+	args = (struct cluster_args){
+		.profile = "prod",
+		.command_config = write_file("file", "bootstrap.controllers=c:2"),
+	};
+	assert_string_equal(cluster_of(&args), "- c:2 prod");
+}
+
+static void test_properties_of_the_command(void **state UNUSED)
+{
+	const char *pairs[] = {"acks=1", "bootstrap.servers", "bootstrap.servers=other:1",
+			       "schema.registry.url=http://other"};
+	struct cluster_args args = {0};
+
+	connect_take_properties(&args, pairs, 2, &arena);
+	assert_string_equal(cluster_of(&args), "prod:1 - prod");
+	connect_take_properties(&args, pairs + 2, 2, &arena);
+	assert_string_equal(cluster_of(&args), "other:1 - -");
+	assert_string_equal(registry_of(&args, NULL), "http://other -");
+}
+
+static void test_mistyped_servers(void **state UNUSED)
+{
+	struct cluster_args args = {.profile = "typo"};
+
+	assert_string_equal(cluster_of(&args), "error");
+	assert_true(connect_names_servers(&args));
+	args = (struct cluster_args){.command_config = write_file("file", "bootstrap.server=a:1")};
+	assert_true(connect_names_servers(&args));
+	write_file("file", "client.id=a");
+	assert_false(connect_names_servers(&args));
+}
+
+static void test_registry_credentials(void **state UNUSED)
+{
+	struct cluster_args args = {0};
+
+	assert_string_equal(registry_of(&args, NULL), "http://prod ann:secret");
+	assert_string_equal(registry_of(&args, "http://prod/"), "http://prod/ ann:secret");
+	assert_string_equal(registry_of(&args, "http://other"), "http://other -");
+	args.command_config = write_file("file", "schema.registry.url=http://other");
+	assert_string_equal(registry_of(&args, NULL), "http://other -");
+	write_file("file", "basic.auth.user.info=bob:pw");
+	assert_string_equal(registry_of(&args, NULL), "http://prod bob:pw");
+	args.bootstrap_server = "other:1";
+	assert_string_equal(registry_of(&args, "http://other"), "http://other bob:pw");
+}
+
+static void test_no_fallback_to_another_registry(void **state UNUSED)
+{
+	const struct cluster_args args = {0};
+
+	assert_string_equal(registry_of(&args, ""), "error");
+	setenv(PROFILE_VARIABLE, "missing", 1);
+	assert_string_equal(registry_of(&args, NULL), "error");
+	assert_string_equal(registry_of(&args, "http://other"), "http://other -");
+}
+
+static void test_unreadable_profiles(void **state UNUSED)
+{
+	const char *path = write_file("config", "");
+
+	assert_int_equal(chmod(path, 0), 0);
+	/* Root reads the file anyway, and finds no profiles. */
+	assert_string_equal(registry_of(&(struct cluster_args){0}, NULL), "http://fallback -");
+	assert_string_equal(registry_of(&(struct cluster_args){.profile = "prod"}, NULL), "error");
+	assert_int_equal(chmod(path, 0600), 0);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup(test_controllers_override_brokers, setup),
+		cmocka_unit_test_setup(test_properties_of_the_command, setup),
+		cmocka_unit_test_setup(test_mistyped_servers, setup),
+		cmocka_unit_test_setup(test_registry_credentials, setup),
+		cmocka_unit_test_setup(test_no_fallback_to_another_registry, setup),
+		cmocka_unit_test_setup(test_unreadable_profiles, setup),
+	};
+	int rc;
+
+	arena_init(&arena);
+	if (!mkdtemp(dir) || mkdir(arena_printf(&arena, "%s/kavka", dir), 0700) < 0)
+		return 1;
+	setenv("XDG_CONFIG_HOME", dir, 1);
+	rc = cmocka_run_group_tests(tests, NULL, NULL);
+	unlink(arena_printf(&arena, "%s/kavka/config", dir));
+	unlink(arena_printf(&arena, "%s/kavka/file", dir));
+	rmdir(arena_printf(&arena, "%s/kavka", dir));
+	rmdir(dir);
+	arena_fini(&arena);
+	return rc;
+}
