@@ -221,6 +221,8 @@ int consumer_check(struct run *run, struct consumer_args *args, struct err *err)
 		rc = check_forms(run, args, err);
 	if (rc == 0)
 		check_old(run, args);
+	connect_take_properties(&args->cluster, args->properties.items, args->properties.count,
+				&run->arena);
 	return rc;
 }
 

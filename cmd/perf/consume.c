@@ -521,9 +521,12 @@ static int consume_open(struct consuming *c, struct err *err)
 					   .lost = consume_revoked,
 					   .is_share = c->is_share,
 					   .ctx = c};
-	struct client_config *config = connect_config(&c->args->cluster, CLIENT_CONSUMER, err);
+	struct client_config *config;
 	int rc;
 
+	connect_take_properties(&c->args->cluster, c->args->properties.items,
+				c->args->properties.count, &c->run->arena);
+	config = connect_config(&c->args->cluster, CLIENT_CONSUMER, err);
 	if (!config)
 		return err->code;
 	rc = config_fill(c, config, err);

@@ -537,6 +537,10 @@ static int produce_open(struct producing *p, struct err *err)
 
 	if (rc < 0)
 		return rc;
+	connect_take_properties(&p->args->cluster, p->args->properties.items,
+				p->args->properties.count, &p->run->arena);
+	connect_take_properties(&p->args->cluster, p->run->words, p->run->word_count,
+				&p->run->arena);
 	config = connect_config(&p->args->cluster, CLIENT_PRODUCER, err);
 	if (!config)
 		return err->code;

@@ -65,7 +65,7 @@ static int check_own(const struct run *run, struct producer_args *args, struct e
 	return rc;
 }
 
-int producer_check(const struct run *run, struct producer_args *args, struct err *err)
+int producer_check(struct run *run, struct producer_args *args, struct err *err)
 {
 	int rc = check_topic(run, args, err);
 
@@ -85,6 +85,8 @@ int producer_check(const struct run *run, struct producer_args *args, struct err
 			   "future version. Use --command-property instead.");
 		args->properties = args->old_properties;
 	}
+	connect_take_properties(&args->cluster, args->properties.items, args->properties.count,
+				&run->arena);
 	if (args->old_config) {
 		notice_old(run, "Warning: --producer.config is deprecated and will be removed in a "
 				"future version. Use --command-config instead.");

@@ -42,7 +42,7 @@ struct producer_args {
 
 /* The rules between options, and the notices about old spellings; merges those into the new ones.
  * 0 or E_USAGE. */
-MUST_USE int producer_check(const struct run *run, struct producer_args *args, struct err *err);
+MUST_USE int producer_check(struct run *run, struct producer_args *args, struct err *err);
 
 /* File, topic, --reader-property, --key-delimiter and --null-marker; in this order. */
 MUST_USE int producer_reader_props(struct run *run, const struct producer_args *args,
