@@ -261,11 +261,18 @@ static int copy_open(struct copy *c, struct err *err)
 	const struct copy_args *args = c->args;
 	struct client_config *source = connect_config(&args->cluster, CLIENT_CONSUMER, err),
 			     *target;
+	struct cluster_args to = c->options.is_one_cluster ? args->cluster : args->to;
+	const char *profile;
 
 	if (!source)
 		return err->code;
-	target = connect_config(c->options.is_one_cluster ? &args->cluster : &args->to,
-				CLIENT_PRODUCER, err);
+	/* A target without servers is the source cluster, not the default one. */
+	profile = connect_profile_name(&args->cluster, &c->run->arena);
+	if (!c->options.is_one_cluster && !connect_names_servers(&to)) {
+		to.bootstrap_server = client_config_str(source, CC_BOOTSTRAP_SERVERS);
+		to.profile = to.profile ? to.profile : profile;
+	}
+	target = connect_config(&to, CLIENT_PRODUCER, err);
 	if (target)
 		return copying_new(&c->copying, &c->options, source, target, err);
 	client_config_free(source);
