@@ -267,7 +267,7 @@ int quorum_add_run(struct run *run, void *data)
 			     "You must supply the configuration file of the "
 			     "controller you are adding when using add-controller.");
 	else
-		rc = props_read(&props, args->cluster.command_config, &err);
+		rc = connect_read_props(args->cluster.command_config, &props, &err);
 	if (rc == 0)
 		rc = voter_id(&props, &voter, &err);
 	if (rc == 0)

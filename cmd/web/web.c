@@ -7,6 +7,7 @@
 
 #include <limits.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #define AT(field) offsetof(struct web_args, field)
 
@@ -85,6 +86,15 @@ static int web_serve(const struct run *run, struct web *w, int *code, struct err
 	return rc == E_INTERRUPTED ? 0 : rc;
 }
 
+/* A command would find a pipe or standard input empty, and connect to the default cluster. */
+static bool config_is_consumed(const char *path)
+{
+	struct stat st;
+
+	return path && (strcmp(path, "-") == 0 || strncmp(path, "/dev/", strlen("/dev/")) == 0 ||
+			(stat(path, &st) == 0 && !S_ISREG(st.st_mode)));
+}
+
 /* The options that name the cluster, for commands. */
 static const char **web_place(const struct web *w)
 {
@@ -92,7 +102,8 @@ static const char **web_place(const struct web *w)
 	const struct {
 		const char *name, *value;
 	} options[] = {
-		{"bootstrap-server", args->bootstrap_server},
+		{"bootstrap-server",
+		 config_is_consumed(args->command_config) ? w->servers : args->bootstrap_server},
 		{"command-config", args->command_config},
 		{"profile", w->profile},
 	};
@@ -117,12 +128,12 @@ static int web_run(struct run *run, void *data)
 	if (rc == 0) {
 		w.client = connection.client;
 		w.profile = connect_profile_name(&w.args->cluster, w.arena);
-		w.place.cluster = web_place(&w);
 		w.place.is_current =
 			opt_given_count(run, "bootstrap-server command-config profile") == 0;
 		w.servers = client_config_str(connection.config, CC_BOOTSTRAP_SERVERS);
 		if (!w.servers)
 			w.servers = client_config_str(connection.config, CC_BOOTSTRAP_CONTROLLERS);
+		w.place.cluster = web_place(&w);
 		rc = web_serve(run, &w, &code, &err);
 	}
 	connect_close(&connection);
