@@ -180,6 +180,10 @@ static int profile_fill(struct run *run, const struct profile_args *args, struct
 		rc = props_set_pair(&props, run->words[i], err);
 	if (args->bootstrap_server)
 		props_set(&props, "bootstrap.servers", args->bootstrap_server);
+	/* A client would prefer a new profile's default server to the controllers. */
+	if (run->command == &profile_add_command && props_get(&props, "bootstrap.controllers") &&
+	    !props_get(&props, "bootstrap.servers"))
+		props_set(&props, "bootstrap.servers", "");
 	for (size_t i = 0; rc == 0 && i < props.count; i++) {
 		const char *key = props.items[i].key, *value = props.items[i].value;
 

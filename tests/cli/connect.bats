@@ -1,0 +1,76 @@
+#!/usr/bin/env bats
+# A command acts on the cluster that it names, and not on that of the current profile.
+
+load common
+
+setup_file()
+{
+	suite_start
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+# Any use of the current profile fails before a connection is made.
+setup()
+{
+	improvement
+	fresh_name
+	pid=
+	export XDG_CONFIG_HOME=$BATS_TEST_TMPDIR/config
+	unset KAVKA_BOOTSTRAP_SERVERS
+	mkdir -p "$XDG_CONFIG_HOME/kavka"
+	printf '%s\n' current=other '[other]' bootstrap.servers=no-port security.protocol=NONE \
+		>"$XDG_CONFIG_HOME/kavka/config"
+}
+
+teardown()
+{
+	[ -z "$pid" ] || kill "$pid" 2>/dev/null || true
+}
+
+k() { timeout 120 "$KAVKA_BIN" "$@"; }
+
+@test "servers given as a property do not get the settings of the current profile" {
+	local servers=bootstrap.servers=$BROKER
+
+	k producer --topic "$T" --command-property "$servers" <<<one
+	[ "$(k consumer --topic "$T" --from-beginning -e --command-property "$servers")" = one ]
+	k perf produce --topic "$T" --num-records 1 --record-size 1 \
+		--command-property acks=1 "$servers"
+}
+
+@test "copy: a --to-config without servers is for the source cluster" {
+	k producer -b "$BROKER" --topic "$T" <<<one
+	k copy -b "$BROKER" "$T" "$T-copy" --to-config <(echo compression.type=gzip)
+	[ "$(k consumer -b "$BROKER" --topic "$T-copy" --from-beginning -e)" = one ]
+}
+
+@test "quorum: add-controller takes its servers from a config in a pipe" {
+	mkdir data
+	printf '%s\n' version=1 node.id=9 cluster.id=x directory.id=5ZB5ZzOWQYOLrQnXxSPU4w \
+		>data/meta.properties
+	run -1 --separate-stderr k quorum add-controller --command-config <(printf '%s\n' \
+		"bootstrap.servers=$BROKER" process.roles=controller node.id=9 log.dirs=data \
+		controller.listener.names=CONTROLLER listeners=CONTROLLER://localhost:9099)
+	# The broker's answer: its voters are static.
+	err_has "kraft.version"
+}
+
+@test "web: commands go to the cluster of a config in a pipe" {
+	k topics create -b "$BROKER" --topic "$T"
+	"$KAVKA_BIN" web --listen 0 --command-config - <<<"bootstrap.servers=$BROKER" >url 3>&- &
+	pid=$!
+	wait_for 30 test -s url
+	url=$(head -1 url | cut -d/ -f1-3)
+	curl -s -m 60 "$url/api/run" -H "Origin: $url" -H 'Content-Type: application/json' \
+		-d '{"command":"topics list"}' >answer
+	grep -F "$T" answer
+}
+
+@test "profile: one of controllers does not get the default broker" {
+	k profile add quorum bootstrap.controllers=c:9093
+	[ "$(k profile show quorum)" = bootstrap.controllers=c:9093 ]
+}
