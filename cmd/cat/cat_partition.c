@@ -29,8 +29,7 @@ struct cat_read {
 	struct cat_segments segments;
 	struct cat_txns txns;
 	int64_t from, end; /* offsets to print: from <= offset < end */
-	int64_t from_time; /* NO_TIMESTAMP: the record was found */
-	int64_t until_time;
+	bool seeks_time;   /* no record has reached the time of --offset yet */
 	bool is_done;
 };
 
@@ -204,13 +203,11 @@ static int read_record(struct cat_read *r, const struct batch *b, const struct r
 
 	if (record->offset < r->from)
 		return 0;
-	if (r->from_time != NO_TIMESTAMP) {
-		if (record->timestamp < r->from_time)
-			return 0;
-		r->from_time = NO_TIMESTAMP;
-	}
+	if (r->seeks_time && record->timestamp < c->from.value)
+		return 0;
+	r->seeks_time = false;
 	if (record->offset >= r->end || c->left_count == 0 ||
-	    (r->until_time != NO_TIMESTAMP && record->timestamp >= r->until_time)) {
+	    (c->until.kind == PLACE_TIME && record->timestamp >= c->until.value)) {
 		r->is_done = true;
 		return 0;
 	}
@@ -249,14 +246,16 @@ static int read_batch(struct cat_read *r, const struct batch *b, struct err *err
 	return rc;
 }
 
-static bool is_wanted(const struct cat_read *r, const struct batch *b)
+/* The header of an old batch gives only its last offset. */
+static bool is_before_start(const struct cat_read *r, const struct batch *b)
 {
-	/* An old batch tells only of its end, so it is looked into. */
-	if (next_offset(b) <= r->from)
-		return false;
+	return next_offset(b) <= r->from ||
+	       (r->seeks_time && b->magic == BATCH_MAGIC && b->max_timestamp < r->c->from.value);
+}
+
+static bool is_visible(const struct cat_read *r, const struct batch *b)
+{
 	if (b->magic == BATCH_MAGIC && batch_is_control(b))
-		return false;
-	if (r->from_time != NO_TIMESTAMP && b->max_timestamp < r->from_time)
 		return false;
 	return !r->c->is_committed || !cat_txns_has_aborted(&r->txns, b);
 }
@@ -268,11 +267,15 @@ static int read_next(struct cat_read *r, struct segment_file *f, struct err *err
 
 	if (rc <= 0)
 		return rc;
+	if (batch_check(&b) < 0)
+		return err_set(err, E_CORRUPT,
+			       "%s: the header of the batch at position %" PRId64 " is corrupt",
+			       f->path, f->batch_pos);
 	if (b.magic == BATCH_MAGIC && b.base_offset >= r->end) {
 		r->is_done = true;
 		return 0;
 	}
-	if (!is_wanted(r, &b))
+	if (is_before_start(r, &b))
 		return 1;
 	rc = segment_file_seek(f, f->batch_pos, -1, err);
 	if (rc == 0)
@@ -284,7 +287,7 @@ static int read_next(struct cat_read *r, struct segment_file *f, struct err *err
 			       "%s: the checksum of the batch at position %" PRId64
 			       " (base offset %" PRId64 ") is wrong",
 			       f->path, f->batch_pos, b.base_offset);
-	rc = read_batch(r, &b, err);
+	rc = is_visible(r, &b) ? read_batch(r, &b, err) : 0;
 	if (rc < 0 && !err->text[0])
 		err_set(err, rc,
 			"%s: the records of the batch at position %" PRId64 " (base offset %" PRId64
@@ -343,11 +346,8 @@ static size_t first_segment(const struct cat_read *r)
 
 void cat_partition(struct cat *c, const struct cat_partition *p)
 {
-	struct cat_read r = {.c = c,
-			     .p = p,
-			     .from = p->log_start,
-			     .from_time = NO_TIMESTAMP,
-			     .until_time = NO_TIMESTAMP};
+	struct cat_read r = {
+		.c = c, .p = p, .from = p->log_start, .seeks_time = c->from.kind == PLACE_TIME};
 	struct err err = {0};
 
 	if (segments_list(&r, &err) < 0) {
@@ -356,10 +356,6 @@ void cat_partition(struct cat *c, const struct cat_partition *p)
 	}
 	if (c->from.kind == PLACE_OFFSET)
 		r.from = c->from.value;
-	else if (c->from.kind == PLACE_TIME)
-		r.from_time = c->from.value;
-	if (c->until.kind == PLACE_TIME)
-		r.until_time = c->until.value;
 	look_ahead(&r);
 	if (c->until.kind == PLACE_OFFSET)
 		r.end = MIN(r.end, c->until.value);

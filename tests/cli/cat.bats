@@ -59,6 +59,12 @@ offsets()
 	err_has "'soon' is no offset, beginning, end, -N or @TIME"
 }
 
+@test "cat: a time applies to old message formats, and may be before 1970" {
+	mv old old-0
+	[ "$(offsets old-0 --offset @1755858862001 -c 4)" = "3 4 5 6" ]
+	[ "$(offsets lecture-0 --until @1969-12-31T23:59:59.999Z)" = "" ]
+}
+
 @test "cat: read_committed leaves out aborted and open transactions" {
 	[ "$(offsets lecture-0 --isolation-level read_committed)" = "0 1 2 3 4 5 8 10" ]
 	truncate -s 155 lecture-0/00000000000000000007.log
@@ -101,6 +107,21 @@ offsets()
 	err_has "72 bytes at its end are no batch"
 	[ "${#stderr_lines[@]}" -eq 1 ]
 	out $'committed\n\xff\xfe'
+}
+
+@test "cat: a corrupt header does not hide its batch" {
+	local damage
+
+	cp "$log" whole
+	# A negative and an overflowing base offset; a negative last offset delta; the control flag.
+	for damage in '104 \x80' '104 \x7f\xff\xff\xff\xff\xff\xff\xff' '127 \x80' '126 \x20'; do
+		cp whole "$log"
+		printf %b "${damage#* }" | dd of="$log" bs=1 seek="${damage%% *}" conv=notrunc status=none
+		run --separate-stderr records lecture-0 --format '%o;'
+		expect 7
+		err_has "the batch at position 104"
+		out "0;1;2;6;8;10;"
+	done
 }
 
 @test "cat: corruption in the last segment is not taken for a write in progress" {
