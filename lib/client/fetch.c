@@ -314,7 +314,7 @@ static bool part_scan(struct kpart *part, struct slice records)
 
 	while ((rc = batch_next_any(&b, &data, &len)) != 0) {
 		has_any = true;
-		if (rc < 0)
+		if (rc < 0 || batch_check(&b) < 0)
 			break;	/* decoding will tell */
 		if (batch_next_offset(&b) > part->fetch_offset) {
 			part->fetch_offset = batch_next_offset(&b);

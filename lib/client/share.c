@@ -224,8 +224,10 @@ void share_end(struct fetched *f, int rc)
 	if (rc == 0 && f->len == 0)
 		share_say(f, INT64_MAX, ACKNOWLEDGE_GAP);
 	/* Nobody else could read a corrupt batch either. The others go back to the broker, also one
-	 * that cannot be decompressed here: another client may have higher limits. */
-	if (rc == E_CORRUPT && f->open_data && batch_parse_any(&b, f->open_data, f->open_len) == 0)
+	 * that cannot be decompressed here: another client may have higher limits. An invalid
+	 * header does not say where its batch ends. */
+	if (rc == E_CORRUPT && f->open_data &&
+	    batch_parse_any(&b, f->open_data, f->open_len) == 0 && batch_check(&b) == 0)
 		share_say(f, batch_last_offset(&b), ACKNOWLEDGE_REJECT);
 }
 

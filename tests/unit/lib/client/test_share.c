@@ -533,6 +533,25 @@ static void a_batch_that_cannot_be_decompressed_is_released(void **state)
 	teardown(&f);
 }
 
+static void impossible_offsets_do_not_reject_later_batches(void **state)
+{
+	struct consumer_batch b;
+	struct fixture f;
+	int rc = 0;
+
+	(void)state;
+	setup(&f, 1, "");
+	put(&f, 0, 2);
+	put(&f, 0, 2);
+	batch_set_base_offset(f.m.parts[0].log.data, INT64_MAX - 1);
+	while (rc == 0)
+		rc = consumer_poll(f.k, -1, &b, NULL);
+	assert_int_equal(rc, E_CORRUPT);
+	assert_int_equal(consumer_close(f.k, NULL), 0);
+	assert_memory_equal(f.s.states[0], "....", 4);
+	teardown(&f);
+}
+
 static bool has_one_part(void *ctx)
 {
 	return consumer_assignment(ctx, NULL, 0) == 1;
@@ -625,6 +644,7 @@ int main(void)
 		cmocka_unit_test(a_broken_batch_is_told_and_rejected),
 		cmocka_unit_test(a_broken_batch_after_good_records_is_rejected),
 		cmocka_unit_test(a_batch_that_cannot_be_decompressed_is_released),
+		cmocka_unit_test(impossible_offsets_do_not_reject_later_batches),
 		cmocka_unit_test(records_of_partitions_that_go_are_given_back),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(an_added_partition_is_fetched_under_a_record_limit),
