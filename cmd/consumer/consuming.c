@@ -338,6 +338,12 @@ static int64_t consuming_hint_ms(const struct consuming *k)
 	return MAX(k->last_ms + HINT_MS - clock_mono_ms(), 0);
 }
 
+/* Capped, since the client adds the time to it. */
+static int64_t consuming_timeout_left_ms(const struct consuming *k)
+{
+	return MIN(k->args->timeout_ms - (clock_mono_ms() - k->last_ms), (int64_t)INT32_MAX);
+}
+
 /* How long the next poll may wait; -1: no end. False: --timeout-ms is over. */
 static bool consuming_wait_ms(struct consuming *k, int64_t *wait_ms)
 {
@@ -345,7 +351,7 @@ static bool consuming_wait_ms(struct consuming *k, int64_t *wait_ms)
 
 	*wait_ms = -1;
 	if (opt_given(k->run, "timeout-ms") && k->args->timeout_ms >= 0) {
-		left = k->last_ms + k->args->timeout_ms - clock_mono_ms();
+		left = consuming_timeout_left_ms(k);
 		if (left <= 0)
 			return false;
 		*wait_ms = left;

@@ -75,7 +75,7 @@ static int topic_refused(const struct consuming *k, int16_t error, struct err *e
 static int topic_wait_once(struct consuming *k, int64_t began_ms, struct err *err)
 {
 	bool is_limited = opt_given(k->run, "timeout-ms") && k->args->timeout_ms >= 0;
-	int64_t left = is_limited ? began_ms + k->args->timeout_ms - clock_mono_ms() : INT64_MAX;
+	int64_t left = is_limited ? k->args->timeout_ms - (clock_mono_ms() - began_ms) : INT64_MAX;
 	int rc;
 
 	if (left <= 0)

@@ -55,10 +55,23 @@ static void waiting_for_the_reader_does_not_count_as_idle_time(void **state)
 	assert_int_equal(fake_now_ms - k.last_ms, 100);
 }
 
+static void the_longest_timeout_does_not_overflow_a_deadline(void **state)
+{
+	struct consumer_args args = {.timeout_ms = INT64_MAX};
+	struct consuming k = {.args = &args, .last_ms = 1000};
+
+	(void)state;
+	fake_now_ms = 2000;
+	assert_in_range(consuming_timeout_left_ms(&k), 1, INT64_MAX - fake_now_ms);
+	args.timeout_ms = 1500;
+	assert_int_equal(consuming_timeout_left_ms(&k), 500);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(waiting_for_the_reader_does_not_count_as_idle_time),
+		cmocka_unit_test(the_longest_timeout_does_not_overflow_a_deadline),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
