@@ -50,8 +50,12 @@ int place_parse(const char *text, int64_t now_ms, struct place *out, struct err 
 		}
 	}
 	if (*at == '@') {
+		int rc = time_parse(at + 1, now_ms, &out->value, err);
+
 		out->kind = *text == 'e' ? PLACE_STOP_TIME : PLACE_TIME;
-		return time_parse(at + 1, now_ms, &out->value, err);
+		/* Negative times have special meanings in ListOffsets. */
+		out->value = MAX(out->value, (int64_t)0);
+		return rc;
 	}
 	if (place_number(text, &out->value))
 		out->kind = PLACE_OFFSET;

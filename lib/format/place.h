@@ -25,7 +25,7 @@ enum place_kind {
 	PLACE_OFFSET,          /* value: >= 0 */
 	PLACE_BEFORE_END,      /* value: so many records, as offsets count them */
 	PLACE_AFTER_BEGINNING, /* the same */
-	PLACE_TIME,            /* value: milliseconds */
+	PLACE_TIME,            /* value: milliseconds, >= 0 */
 	PLACE_STOP_TIME,       /* e@: the same */
 };
 

@@ -232,7 +232,8 @@ static int64_t range_offset(const struct place *place, const struct range_bounds
 	case PLACE_END: return b->end ? b->end[i].offset : OFFSET_END;
 	case PLACE_OFFSET: return place->value;
 	case PLACE_BEFORE_END: return MAX(b->end[i].offset - place->value, b->first[i].offset);
-	case PLACE_AFTER_BEGINNING: return b->first[i].offset + place->value;
+	case PLACE_AFTER_BEGINNING:
+		return MIN(b->first[i].offset, INT64_MAX - place->value) + place->value;
 	case PLACE_TIME:
 		/* No record of that time or later: what comes next. */
 		return b->at_time[i].offset >= 0 ? b->at_time[i].offset : b->end[i].offset;

@@ -84,6 +84,15 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	is "" -o stored --group "$T" --partition 0 -e
 }
 
+@test "reading: a distance from the beginning does not overflow" {
+	local max=9223372036854775807
+
+	new_topic 1
+	ten
+	"$KAVKA_BIN" delete-records -b "$BROKER" --topic "$T" --before 1 >/dev/null
+	is "" -o "+$max" -e
+}
+
 @test "reading: several partitions, the newest of all of them" {
 	new_topic 4
 	for p in 0 1 2 3; do

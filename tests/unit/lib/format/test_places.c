@@ -36,6 +36,8 @@ static void test_places(void **state)
 		{"e@-2h", {PLACE_STOP_TIME, NOW - 7200000}},
 		{"@-1w", {PLACE_TIME, NOW - 604800000}},
 		{"@-250ms", {PLACE_TIME, NOW - 250}},
+		{"@1969-12-31T23:59:59.999Z", {PLACE_TIME, 0}},
+		{"e@1960-01-01", {PLACE_STOP_TIME, 0}},
 	};
 	static const char *const bad[] = {"",
 					  "x",
