@@ -308,7 +308,7 @@ static int64_t producer_wall_ms(struct producer *p)
 static int producer_append(struct producer *p, struct ppart *part, const struct producer_record *r,
 			   size_t size, struct err *err)
 {
-	int64_t timestamp = r->timestamp >= 0 ? r->timestamp : producer_wall_ms(p);
+	int64_t timestamp = r->timestamp == NO_TIMESTAMP ? producer_wall_ms(p) : r->timestamp;
 	struct pbatch *b = LIST_LAST(&part->batches, struct pbatch, link);
 	size_t before, after;
 	bool is_next = false;

@@ -38,7 +38,7 @@ struct producer;
 struct producer_record {
 	struct str topic;
 	int32_t partition;		/* < 0: the partitioner's choice */
-	int64_t timestamp;		/* < 0: now */
+	int64_t timestamp;		/* -1: now */
 	struct slice key, value;	/* borrowed; data == NULL: null */
 	const struct record_header *headers;
 	size_t header_count;

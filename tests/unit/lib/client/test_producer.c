@@ -424,6 +424,22 @@ static void what_is_not_delivered_in_time_fails(void **state)
 	teardown(&f);
 }
 
+static void a_timestamp_before_1970_is_kept(void **state)
+{
+	const struct producer_record r = {.topic = STR_LIT("t"), .timestamp = -2};
+	struct fixture f;
+	struct batch b;
+
+	(void)state;
+	setup(&f, 1, 1, "");
+	assert_int_equal(producer_send_wait(f.p, &r, NULL), 0);
+	f.sent++;
+	flush(&f);
+	assert_int_equal(batch_parse(&b, f.m.parts[0].log.data, f.m.parts[0].log.len), 0);
+	assert_int_equal(b.base_timestamp, -2);
+	teardown(&f);
+}
+
 static void memory_is_bounded(void **state)
 {
 	struct fixture f;
@@ -750,6 +766,7 @@ int main(void)
 		cmocka_unit_test(the_largest_timeouts_do_not_overflow),
 		cmocka_unit_test(what_is_refused_for_good_is_told_and_the_rest_goes_on),
 		cmocka_unit_test(what_is_not_delivered_in_time_fails),
+		cmocka_unit_test(a_timestamp_before_1970_is_kept),
 		cmocka_unit_test(memory_is_bounded),
 		cmocka_unit_test(keys_and_partitioners_choose_as_java_does),
 		cmocka_unit_test(the_newest_number_of_partitions_counts),
