@@ -48,18 +48,32 @@ static int stores_read(const struct sources *s, const struct registry_args *args
 	return 0;
 }
 
-static struct str url_trimmed(const char *url)
+/* Takes the first URL off a list, without blanks and trailing slashes. */
+static struct str url_next(const char **list)
 {
-	struct str text = str_of(url);
+	const char *at = *list + strspn(*list, " \t");
+	struct str url = {at, strcspn(at, ",")};
 
-	while (text.len > 0 && strchr("/ \t", text.data[text.len - 1]))
-		text.len--;
-	return text;
+	*list = at + url.len + (at[url.len] == ',');
+	while (url.len > 0 && strchr("/ \t", url.data[url.len - 1]))
+		url.len--;
+	return url;
 }
 
-bool config_urls_differ(const char *a, const char *b)
+static bool urls_contain(const char *list, struct str url)
 {
-	return a && b && !str_eq(url_trimmed(a), url_trimmed(b));
+	while (*list)
+		if (str_eq(url_next(&list), url))
+			return true;
+	return false;
+}
+
+bool config_urls_differ(const char *configured, const char *given)
+{
+	while (configured && given && *given)
+		if (!urls_contain(configured, url_next(&given)))
+			return true;
+	return false;
 }
 
 /* The URL from the properties or settings, if any, and the credentials that go with it. */
@@ -77,7 +91,7 @@ static int configured_read(struct sources s, struct http_config *out, struct err
 		return 0;
 	/* Credentials of a file or profile are for the registry that it names, not for another. */
 	if (url && s.env &&
-	    config_urls_differ(url, s.env->setting(s.env->ctx, "schema.registry.url", s.arena)))
+	    config_urls_differ(s.env->setting(s.env->ctx, "schema.registry.url", s.arena), url))
 		s.env = NULL;
 	out->user = setting(&s, "basic.auth.user.info");
 	if (!out->user)

@@ -14,8 +14,9 @@ MUST_USE int config_read(struct http_config *out, const struct registry_args *ar
 			 const struct registry_env *env, const struct props *props,
 			 struct arena *arena, struct err *err);
 
-/* Are both given, and different apart from trailing slashes? */
-bool config_urls_differ(const char *a, const char *b);
+/* Does the list `given` have a URL that `configured` lacks, apart from trailing slashes? False if
+ * either is NULL. */
+bool config_urls_differ(const char *configured, const char *given);
 
 /* A whole file, terminated; NULL with `err`: cannot be read, too large, or has a NUL. */
 const char *config_read_file(struct arena *arena, const char *path, struct err *err);

@@ -140,6 +140,19 @@ static void test_registry_credentials(void **state UNUSED)
 	assert_string_equal(registry_of(&args, "http://other"), "http://other bob:pw");
 }
 
+static void test_registry_url_lists(void **state UNUSED)
+{
+	const struct cluster_args args = {
+		.command_config = write_file("file", "schema.registry.url=http://a, http://b/\n"
+						     "basic.auth.user.info=bob:pw"),
+	};
+
+	assert_string_equal(registry_of(&args, "http://b"), "http://b bob:pw");
+	assert_string_equal(registry_of(&args, "http://b,http://a"), "http://b,http://a bob:pw");
+	assert_string_equal(registry_of(&args, "http://a,http://c"), "http://a,http://c -");
+	assert_string_equal(registry_of(&args, "http://ab"), "http://ab -");
+}
+
 static void test_no_fallback_to_another_registry(void **state UNUSED)
 {
 	const struct cluster_args args = {0};
@@ -168,6 +181,7 @@ int main(void)
 		cmocka_unit_test_setup(test_properties_of_the_command, setup),
 		cmocka_unit_test_setup(test_mistyped_servers, setup),
 		cmocka_unit_test_setup(test_registry_credentials, setup),
+		cmocka_unit_test_setup(test_registry_url_lists, setup),
 		cmocka_unit_test_setup(test_no_fallback_to_another_registry, setup),
 		cmocka_unit_test_setup(test_unreadable_profiles, setup),
 	};
