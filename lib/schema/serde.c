@@ -118,8 +118,11 @@ static int part_schema(struct serde *s, struct part *p, const char *given, struc
 {
 	bool is_text;
 
-	if (!given || !*given)
+	if (!given)
 		return 0;
+	/* An unset shell variable must not select the subject's latest schema. */
+	if (!*given)
+		return err_set(err, E_USAGE, "--%s-schema is empty", p->word);
 	is_text = p->kind == SCHEMA_PROTOBUF
 			  ? strchr(given, '{') != NULL
 			  : strchr("{[\"", given[strspn(given, " \t\r\n")]) != NULL;

@@ -359,6 +359,12 @@ proto()
 	run -2 produce --value-format registry --reader-property value.schema='"int"' <<<1
 }
 
+@test "an empty --value-schema does not select the latest schema" {
+	registry register "$T-value" user.avsc
+	run -2 produce --value-format avro --value-schema '' <<<'{"name":"Ann"}'
+	[[ "$output" == *"--value-schema is empty"* ]]
+}
+
 @test "the registry may stand in a profile" {
 	export XDG_CONFIG_HOME=$BATS_TEST_TMPDIR
 	"$KAVKA_BIN" profile add lab -b "$BROKER" schema.registry.url="$KAVKA_REGISTRY_URL"
