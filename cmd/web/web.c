@@ -8,6 +8,7 @@
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define AT(field) offsetof(struct web_args, field)
 
@@ -86,25 +87,30 @@ static int web_serve(const struct run *run, struct web *w, int *code, struct err
 	return rc == E_INTERRUPTED ? 0 : rc;
 }
 
-/* A command would find a pipe or standard input empty, and connect to the default cluster. */
+/* A command would find a pipe empty or wait for it, and would read its records from the standard
+ * input as configs. */
 static bool config_is_consumed(const char *path)
 {
-	struct stat st;
+	struct stat st, input;
 
-	return path && (strcmp(path, "-") == 0 || strncmp(path, "/dev/", strlen("/dev/")) == 0 ||
-			(stat(path, &st) == 0 && !S_ISREG(st.st_mode)));
+	if (strcmp(path, "-") == 0 || stat(path, &st) < 0 || !S_ISREG(st.st_mode))
+		return true;
+	return fstat(STDIN_FILENO, &input) == 0 && st.st_dev == input.st_dev &&
+	       st.st_ino == input.st_ino;
 }
 
 /* The options that name the cluster, for commands. */
 static const char **web_place(const struct web *w)
 {
 	const struct cluster_args *args = &w->args->cluster;
+	bool is_consumed = args->command_config && config_is_consumed(args->command_config);
+	/* Commands must not follow a profile that becomes current later. */
+	bool needs_servers = is_consumed || (!w->profile && !connect_names_servers(args));
 	const struct {
 		const char *name, *value;
 	} options[] = {
-		{"bootstrap-server",
-		 config_is_consumed(args->command_config) ? w->servers : args->bootstrap_server},
-		{"command-config", args->command_config},
+		{"bootstrap-server", needs_servers ? w->servers : args->bootstrap_server},
+		{"command-config", is_consumed ? NULL : args->command_config},
 		{"profile", w->profile},
 	};
 	const char **words = arena_array(w->arena, ARRAY_LEN(options) + 1, sizeof(*words));
