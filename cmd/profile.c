@@ -126,7 +126,8 @@ static int profile_change(struct run *run, const struct profile_args *args,
 
 static bool key_is_registry(const char *key)
 {
-	return strncmp(key, "schema.registry.", 16) == 0 || strncmp(key, "basic.auth.", 11) == 0;
+	return strncmp(key, "schema.registry.", 16) == 0 || strncmp(key, "basic.auth.", 11) == 0 ||
+	       strncmp(key, "bearer.auth.", 12) == 0;
 }
 
 static bool key_is_secret(const char *key)

@@ -5,6 +5,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/near.h"
+#include "base/say.h"
 #include "base/text_file.h"
 
 #include <ctype.h>
@@ -16,6 +17,8 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define SAY_PLACE "profile"
 
 struct profiles {
 	struct arena arena;	/* lines, names, what was ever read or set */
@@ -326,6 +329,18 @@ static int profiles_none(const struct profiles *p, const char *name, struct err 
 		       p->path);
 }
 
+/* Warns of further sections of that name, from line `at` on. */
+static void profiles_warn_repeated(struct profiles *p, const char *name, size_t at)
+{
+	for (; at < p->count; at += lines_logical(p, at, p->count)) {
+		const char *section = line_section(&p->arena, p->lines[at]);
+
+		if (section && strcmp(section, name) == 0)
+			say_warn("%s: line %zu: duplicate section [%s] is ignored", p->path, at + 1,
+				 name);
+	}
+}
+
 int profiles_read(const struct profiles *p, const char *name, struct props *out, struct err *err)
 {
 	size_t begin, end;
@@ -333,6 +348,9 @@ int profiles_read(const struct profiles *p, const char *name, struct props *out,
 	/* Looking for it makes only scratch text in the arena. */
 	if (!section_find((struct profiles *)p, name, &begin, &end))
 		return profiles_none(p, name, err);
+	/* Callers that report no errors, such as completion, stay silent. */
+	if (err)
+		profiles_warn_repeated((struct profiles *)p, name, end);
 	return section_read(p, begin, end, out, err);
 }
 

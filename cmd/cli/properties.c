@@ -53,6 +53,7 @@ void properties_check(const struct props *props, const char *names)
 {
 	for (size_t i = 0; i < props->count; i++)
 		if (!strstr(props->items[i].key, "schema") &&
-		    strncmp(props->items[i].key, "basic.auth.", strlen("basic.auth.")) != 0)
+		    strncmp(props->items[i].key, "basic.auth.", strlen("basic.auth.")) != 0 &&
+		    strncmp(props->items[i].key, "bearer.auth.", strlen("bearer.auth.")) != 0)
 			check_one(&props->items[i], names);
 }

@@ -156,6 +156,7 @@ static bool config_is_foreign(const char *key)
 		"metrics.context.",
 		"schema.registry.",
 		"basic.auth.",
+		"bearer.auth.",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)

@@ -59,18 +59,50 @@ k() { timeout 120 "$KAVKA_BIN" "$@"; }
 	err_has "kraft.version"
 }
 
-@test "web: commands go to the cluster of a config in a pipe" {
-	k topics create -b "$BROKER" --topic "$T"
-	"$KAVKA_BIN" web --listen 0 --command-config - <<<"bootstrap.servers=$BROKER" >url 3>&- &
+web_start()
+{
+	"$KAVKA_BIN" web --listen 0 "$@" <&0 >url 3>&- &
 	pid=$!
 	wait_for 30 test -s url
 	url=$(head -1 url | cut -d/ -f1-3)
-	curl -s -m 60 "$url/api/run" -H "Origin: $url" -H 'Content-Type: application/json' \
-		-d '{"command":"topics list"}' >answer
-	grep -F "$T" answer
+}
+
+web_run()
+{
+	curl -s -m 60 "$url/api/run" -H "Origin: $url" -H 'Content-Type: application/json' -d "$1"
+}
+
+@test "web: commands go to the cluster of a config in a pipe, and keep their input" {
+	k topics create -b "$BROKER" --topic "$T"
+	web_start --allow-changes --command-config - <<<"bootstrap.servers=$BROKER"
+	web_run '{"command":"topics list"}' | grep -F "$T"
+	web_run '{"command":"producer","options":{"topic":"'"$T"'"},
+		"input":"{\"value\":\"one\"}"}'
+	[ "$(k consumer -b "$BROKER" --topic "$T" --from-beginning -e)" = one ]
+}
+
+@test "web: commands are given servers that no option or profile named" {
+	echo client.id=me >client.properties
+	KAVKA_BOOTSTRAP_SERVERS=$BROKER web_start --command-config client.properties </dev/null
+	web_run '{"command":"topics list","run":false}' | grep -F -- "--bootstrap-server=$BROKER"
 }
 
 @test "profile: one of controllers does not get the default broker" {
 	k profile add quorum bootstrap.controllers=c:9093
 	[ "$(k profile show quorum)" = bootstrap.controllers=c:9093 ]
+}
+
+@test "profile: a registry token is accepted, hidden and not reported as unknown" {
+	k profile add token -b "$BROKER" bearer.auth.token=abc
+	k profile show token | grep -Fx 'bearer.auth.token=[hidden]'
+	run -0 k producer --profile token --topic "$T" --reader-property bearer.auth.token=abc \
+		</dev/null
+	[[ "$output" != *bearer* ]]
+}
+
+@test "profile: a duplicate section is reported" {
+	printf '%s\n' '[a]' client.id=one '[b]' '[a]' client.id=two >"$XDG_CONFIG_HOME/kavka/config"
+	run -0 --separate-stderr k profile show a
+	[ "$output" = client.id=one ]
+	err_has "line 4: duplicate section [a] is ignored"
 }
