@@ -170,6 +170,32 @@ static void format_print_bootstrap(struct storage_formatter *f)
 	out_fini(&line);
 }
 
+/* Formatted directories must be of this cluster and node, even if they are to be skipped. */
+static int format_verify(const struct storage_formatter *f, struct err *err)
+{
+	const char *cluster_id = f->options->cluster_id;
+	int32_t node_id = config_node_id(f->options->config);
+
+	for (size_t i = 0; i < f->dir_count; i++) {
+		const struct log_dir_meta *meta = &f->dirs[i]->meta;
+
+		if (!meta->exists)
+			continue;
+		if (meta->cluster_id && strcmp(meta->cluster_id, cluster_id) != 0)
+			return err_set(err, E_INVALID,
+				       "Invalid cluster.id in: %s/meta.properties. Expected %s, "
+				       "but read %s",
+				       f->dirs[i]->path, cluster_id, meta->cluster_id);
+		if (meta->node_id >= 0 && meta->node_id != node_id)
+			return err_set(err, E_INVALID,
+				       "Stored node id %d doesn't match previous node id %d in "
+				       "%s/meta.properties. If you moved your data, make sure your "
+				       "configured node id matches.",
+				       meta->node_id, node_id, f->dirs[i]->path);
+	}
+	return 0;
+}
+
 static int format_all(struct storage_formatter *f, struct err *err)
 {
 	size_t todo = 0;
@@ -244,6 +270,8 @@ int storage_format(struct env *env, const struct storage_format_options *options
 	rc = storage_formatter_init(&f, env, options, err);
 	if (rc == 0)
 		rc = format_open_dirs(&f, err);
+	if (rc == 0)
+		rc = format_verify(&f, err);
 	if (rc == 0)
 		rc = format_all(&f, err);
 	for (size_t i = 0; i < f.dir_count; i++)

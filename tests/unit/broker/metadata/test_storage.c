@@ -120,6 +120,38 @@ static void test_standalone(void **state)
 			    "All of the log directories are already formatted.\n");
 }
 
+/* The new directory would be formatted for another cluster or node than the existing one. */
+static void test_ignored_directory_must_match(void **state)
+{
+	struct storage_format_options options = {.no_initial_controllers = true,
+						 .ignore_formatted = true};
+	static const struct {
+		const char *cluster_id;
+		int32_t node_id;
+		const char *message;
+	} others[] = {
+		{"other", 1, "Expected lBp0ZwIrQwW6NvXuUEiP0A, but read other"},
+		{"lBp0ZwIrQwW6NvXuUEiP0A", 2, "Stored node id 2 doesn't match previous node id 1"},
+	};
+	struct err err = {0};
+	struct log_dir *d;
+	char path[128];
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(others); i++) {
+		snprintf(path, sizeof(path), "%s/b", dir);
+		assert_int_equal(log_dir_open(&d, &env, path, &err), 0);
+		assert_int_equal(log_dir_write_meta(d, others[i].cluster_id, others[i].node_id,
+						    uuid_random(), &err),
+				 0);
+		log_dir_close(d);
+		assert_int_equal(format("ab", options, &err), E_INVALID);
+		assert_non_null(strstr(err.text, others[i].message));
+		snprintf(path, sizeof(path), "%s/a/meta.properties", dir);
+		assert_int_equal(access(path, F_OK), -1);
+	}
+}
+
 static void test_release_and_features(void **state)
 {
 	const char *features_given[] = {"group.version=0"};
@@ -460,6 +492,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_standalone),
+		TEST(test_ignored_directory_must_match),
 		TEST(test_release_and_features),
 		TEST(test_wrong_options),
 		TEST(test_voter_of_standalone),
