@@ -135,7 +135,8 @@ static void decode_rewind(struct consumer *k, struct fetched *f)
 }
 
 /* Moves behind the batch `b`, which *data and *len are behind of, and checks it. One of an old
- * version becomes one of version 2, together with old ones that follow it. */
+ * version becomes one of version 2, together with old ones that follow it.
+ * E_CORRUPT, or why an intact old one cannot be decompressed. */
 static int decode_take(struct consumer *k, struct fetched *f, struct batch *b, const uint8_t *data,
 		       size_t len)
 {
@@ -146,11 +147,22 @@ static int decode_take(struct consumer *k, struct fetched *f, struct batch *b, c
 	if (b->magic < BATCH_MAGIC) {
 		slice_unref(&f->upgraded);
 		rc = old_batches_upgrade(&f->data, &f->len, k->compressor, &f->upgraded);
-		return rc < 0 ? rc : batch_parse(b, f->upgraded.data, f->upgraded.len);
+		if (rc == 0)
+			return batch_parse(b, f->upgraded.data, f->upgraded.len);
+		return batch_codec(b) != COMPRESSION_NONE && old_batch_is_valid(b) ? rc : E_CORRUPT;
 	}
 	f->data = data;
 	f->len = len;
 	return (k->check_crcs && !batch_crc_ok(b)) || batch_check(b) < 0 ? E_CORRUPT : 0;
+}
+
+/* The batch that was taken last cannot be opened. */
+static int decode_refuse(struct consumer *k, struct fetched *f, const struct batch *b, int rc,
+			 struct err *err)
+{
+	decode_rewind(k, f);
+	return decode_bad(f->part, b->base_offset, rc,
+			  rc == E_CORRUPT ? "fails its checksum" : "cannot be decompressed", err);
 }
 
 /* Opens the next batch that has something to hand out. 1; 0: no more here; < 0. */
@@ -177,11 +189,9 @@ static int decode_open(struct consumer *k, struct fetched *f, bool only_plain, s
 			f->len = len;
 			continue;
 		}
-		if (decode_take(k, f, &b, data, len) < 0) {
-			decode_rewind(k, f);
-			return decode_bad(part, b.base_offset, E_CORRUPT, "fails its checksum",
-					  err);
-		}
+		rc = decode_take(k, f, &b, data, len);
+		if (rc < 0)
+			return decode_refuse(k, f, &b, rc, err);
 		if (k->is_committed_only && batch_has_producer_id(&b))
 			aborted_begin(f, batch_last_offset(&b));
 		if (batch_is_control(&b)) {
@@ -189,12 +199,10 @@ static int decode_open(struct consumer *k, struct fetched *f, bool only_plain, s
 		} else if (!k->is_committed_only || !batch_is_transactional(&b) ||
 			   !aborted_has(f, b.producer_id)) {
 			rc = record_iter_init(&k->iter, &b, k->compressor, 0);
-			if (rc == 0) {
-				k->in_batch = true;
-				return 1;
-			}
-			decode_rewind(k, f);
-			return decode_bad(part, b.base_offset, rc, "cannot be decompressed", err);
+			if (rc < 0)
+				return decode_refuse(k, f, &b, rc, err);
+			k->in_batch = true;
+			return 1;
 		}
 		part->position = batch_next_offset(&b);
 		part->position_epoch = b.partition_leader_epoch;

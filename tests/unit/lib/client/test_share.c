@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include <cmocka.h>
+#include <zlib.h>
 
 #include "unit/lib/client/mock.h"
 
@@ -533,6 +534,41 @@ static void a_batch_that_cannot_be_decompressed_is_released(void **state)
 	teardown(&f);
 }
 
+/* The state in which a version 0 message set is left whose value is not the gzip that it claims. */
+static char old_batch_outcome(uint32_t crc_damage)
+{
+	const size_t size_at = 8, crc_at = 12, magic_at = 16, codec_at = 17, key_at = 18;
+	uint8_t set[27] = {0};
+	struct consumer_batch b;
+	struct fixture f;
+	char outcome;
+	int rc = 0;
+
+	put_be32(set + size_at, sizeof(set) - crc_at);
+	set[codec_at] = COMPRESSION_GZIP;
+	put_be32(set + key_at, UINT32_MAX);
+	put_be32(set + key_at + 4, 1);
+	put_be32(set + crc_at,
+		 (uint32_t)crc32_z(0, set + magic_at, sizeof(set) - magic_at) ^ crc_damage);
+	setup(&f, 1, "");
+	out_bytes(&f.m.parts[0].log, set, sizeof(set));
+	f.m.parts[0].end_offset = 1;
+	while (rc == 0)
+		rc = consumer_poll(f.k, -1, &b, NULL);
+	assert_true(rc < 0);
+	assert_int_equal(consumer_close(f.k, NULL), 0);
+	outcome = f.s.states[0][0];
+	teardown(&f);
+	return outcome;
+}
+
+static void an_old_batch_is_rejected_only_if_it_fails_its_checksum(void **state)
+{
+	(void)state;
+	assert_int_equal(old_batch_outcome(0), '.');
+	assert_int_equal(old_batch_outcome(1), 'r');
+}
+
 static void impossible_offsets_do_not_reject_later_batches(void **state)
 {
 	struct consumer_batch b;
@@ -644,6 +680,7 @@ int main(void)
 		cmocka_unit_test(a_broken_batch_is_told_and_rejected),
 		cmocka_unit_test(a_broken_batch_after_good_records_is_rejected),
 		cmocka_unit_test(a_batch_that_cannot_be_decompressed_is_released),
+		cmocka_unit_test(an_old_batch_is_rejected_only_if_it_fails_its_checksum),
 		cmocka_unit_test(impossible_offsets_do_not_reject_later_batches),
 		cmocka_unit_test(records_of_partitions_that_go_are_given_back),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
