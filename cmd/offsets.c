@@ -122,8 +122,13 @@ static int parse_time(const struct run *run, const char *text, int64_t *time, st
 	*time = strtoll(text, &end, 10);
 	if (end != text && *end == '\0' && errno == 0 && (run->is_apache || *time < 0))
 		return 0;
-	if (!run->is_apache && strpbrk(text, "0123456789"))
-		return time_parse(text, clock_wall_ms(), time, err);
+	if (!run->is_apache && strpbrk(text, "0123456789")) {
+		int rc = time_parse(text, clock_wall_ms(), time, err);
+
+		/* A date before 1970 must not become one of the special values. */
+		*time = MAX(*time, 0);
+		return rc;
+	}
 	return err_set(
 		err, E_USAGE,
 		"Malformed time argument %s. Please use -1 or latest / -2 or "

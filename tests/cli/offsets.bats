@@ -79,4 +79,7 @@ three_partitions()
 	run --separate-stderr "$KAVKA_BIN" offsets --bootstrap-server "$BROKER" --topic "$T" --partitions 0 --time 2020-01-01T00:00:00
 	expect 0
 	out "$T:0:0"
+	run --separate-stderr "$KAVKA_BIN" offsets --bootstrap-server "$BROKER" --topic "$T" --partitions 0 --time 1969-12-31T23:59:59.999Z
+	expect 0
+	out "$T:0:0"
 }
