@@ -175,7 +175,7 @@ static int maker_complete(struct record_maker *m, struct line_record *out, struc
 		out->partition = -1;
 	else if (out->partition < 0)
 		out->partition = m->partition;
-	if (out->timestamp < 0)
+	if (out->timestamp == NO_TIMESTAMP)
 		out->timestamp = m->timestamp;
 	if (m->fixed_count > 0 || m->serde)
 		maker_headers(m, out);

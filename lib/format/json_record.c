@@ -287,8 +287,8 @@ static int json_timestamp(struct json_reader *r, const struct json_value *v, int
 	struct str text;
 	int rc = 0;
 
-	/* -1 is Kafka's "no timestamp". */
-	if (v->kind == JSON_NULL_VALUE || (json_int(v, out) && *out >= -1))
+	/* Any number that a record can have; -1 is Kafka's "no timestamp". */
+	if (v->kind == JSON_NULL_VALUE || json_int(v, out))
 		return 0;
 	if (v->kind == JSON_STRING)
 		rc = json_text(r, v, &text, err);

@@ -93,6 +93,13 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	is "" -o "+$max" -e
 }
 
+@test "reading: a negative timestamp survives JSON" {
+	new_topic 1
+	"$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --input json --quiet \
+		<<<'{"value":"v","timestamp":-2}'
+	[[ "$(read_topic -o beginning -c 1 -J)" == *'"timestamp":-2,'* ]]
+}
+
 @test "reading: several partitions, the newest of all of them" {
 	new_topic 4
 	for p in 0 1 2 3; do

@@ -202,9 +202,7 @@ static void test_json_records(void **state)
 		{"{\"value\":1,\"timestamp\":\"soon\"}",
 		 "\"timestamp\" is milliseconds since 1970, or a date as 2026-08-01T12:00:00Z, not "
 		 "soon"},
-		{"{\"value\":1,\"timestamp\":-2}",
-		 "\"timestamp\" is milliseconds since 1970, or a date as 2026-08-01T12:00:00Z, not "
-		 "-2"},
+		{"{\"value\":1,\"timestamp\":-2}", "~|1||-1|-2|"},
 		{"{\"value\":1,\"timestamp\":\"1960-01-01\"}",
 		 "\"timestamp\" is milliseconds since 1970, or a date as 2026-08-01T12:00:00Z, not "
 		 "1960-01-01"},
