@@ -338,6 +338,9 @@ static void request_finished(struct request *r)
 		server_conn_note_software(sr->conn, r);
 	if (!r->no_response)
 		request_encode_response(sr);
+	/* Its frame may pin a whole read buffer for as long as the response is unsent. */
+	if (r->api->key == API_PRODUCE && r->frame.buf && r->frame.len >= CONN_COPY_BYTES)
+		request_release_frame(r);
 	request_charge(sr);
 	if (r->delay_ms > 0)
 		sr->conn->holds_answers = true;

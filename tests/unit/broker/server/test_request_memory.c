@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "metadata/image.h"
 #include "server/request_memory.h"
+#include "server/server_request.h"
 #include "session/fetch_session.h"
 #include "wire/codec.h"
 #include "wire/header.h"
@@ -223,6 +224,34 @@ static void test_a_client_that_stops_reading_is_closed(void **state UNUSED)
 	assert_int_equal(shard.shard.conn_count, 1);
 	server_conn_close_idle(&shard, clock_mono_ms() + IDLE_MS, IDLE_MS);
 	assert_int_equal(shard.shard.conn_count, 0);
+	close(c.fd);
+}
+
+static const struct server_request *last_request(const struct client *c)
+{
+	assert_false(list_empty(&c->conn->requests));
+	return CONTAINER_OF(c->conn->requests.prev, struct server_request, link);
+}
+
+/* Its frame is a slice of a read buffer that is much larger than the memory it is charged. */
+static void test_an_unsent_produce_response_holds_no_read_buffer(void **state UNUSED)
+{
+	static const uint8_t records[CONN_COPY_BYTES];
+	struct produce_request_partition_produce_data partition = {
+		.records = {NULL, records, sizeof(records)}};
+	struct produce_request_topic_produce_data topic = {
+		.name = STR_LIT("t"), .partition_data = &partition, .partition_data_count = 1};
+	struct produce_request body = {.acks = 1, .topic_data = &topic, .topic_data_count = 1};
+	struct client c = client_connect();
+
+	send_api_versions(&c, 50);
+	client_send(&c, API_PRODUCE, 9, &body, 1);
+	UNTIL(c.conn->conn.out_bytes > 0 && last_request(&c)->r.api->key == API_PRODUCE);
+	assert_true(last_request(&c)->is_finished);
+	assert_null(last_request(&c)->r.frame.buf);
+	for (int32_t i = 0; i < 50; i++)
+		assert_int_equal(client_receive(&c), i);
+	assert_int_equal(client_receive(&c), 0);
 	close(c.fd);
 }
 
@@ -521,6 +550,7 @@ int main(void)
 		TEST(test_pipelined_requests_stay_within_the_budget),
 		TEST(test_one_read_does_not_exceed_the_request_limit),
 		TEST(test_a_client_that_stops_reading_is_closed),
+		TEST(test_an_unsent_produce_response_holds_no_read_buffer),
 		TEST(test_an_unfinished_frame_gives_way_in_a_shortage),
 		TEST(test_a_trickled_frame_gives_way_in_a_shortage),
 		TEST(test_a_slowly_read_response_gives_way_in_a_shortage),
