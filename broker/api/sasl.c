@@ -75,6 +75,7 @@ void handle_sasl_authenticate(struct request *r)
 		response->error_message = str_dup(&r->arena, str_of(err_message(&err)));
 		refuse_login(r, err_message(&err));
 	} else {
+		r->no_response = sasl_session_ends_silently(r->sasl);
 		response->auth_bytes = (struct slice){
 			.data = arena_memdup(&r->arena, token.len ? token.data : (uint8_t *)"",
 					     token.len),

@@ -175,6 +175,11 @@ bool sasl_session_wants_bare_token(const struct sasl_session *s)
 	return s->state == SASL_TOKENS && s->is_bare;
 }
 
+bool sasl_session_ends_silently(const struct sasl_session *s)
+{
+	return s->state == SASL_DONE && s->is_bare && strcmp(s->mechanism->name, "GSSAPI") == 0;
+}
+
 int64_t sasl_session_failure_delay_ms(const struct sasl_session *s)
 {
 	return s->listener->failed_authentication_delay_ms;

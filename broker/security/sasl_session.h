@@ -64,6 +64,9 @@ bool sasl_session_is_provisional(const struct sasl_session *s);
 MUST_USE int sasl_session_token(struct sasl_session *s, struct slice client,
 				const struct image *image, struct sasl_time now, struct out *token,
 				int64_t *lifetime_ms, struct err *err);
+/* After a token was accepted: whether the client expects no answer. That is so for the last bare
+ * token of GSSAPI, whereas PLAIN and OAUTHBEARER end with an empty frame. */
+bool sasl_session_ends_silently(const struct sasl_session *s);
 
 /* How long the answer to a login that failed is held back. */
 int64_t sasl_session_failure_delay_ms(const struct sasl_session *s);

@@ -89,10 +89,17 @@ refused()
 
 @test "kerberos: a login without mutual authentication cannot be replayed" {
 	kinit -k -t "$KDC/alice.keytab" alice
-	run "$BATS_TEST_DIRNAME/gssapi-login-twice" "${BROKER#*:}" kafka/localhost@KAVKA.TEST
+	run "$BATS_TEST_DIRNAME/gssapi-login" twice "${BROKER#*:}" kafka/localhost@KAVKA.TEST
 	expect 0
 	[ "${lines[*]}" = "accepted rejected" ]
 	grep -q 'GSSAPI: Kerberos: Request is a replay' "$BATS_FILE_TMPDIR/broker/log"
+}
+
+@test "kerberos: the last bare token of a login gets no response" {
+	kinit -k -t "$KDC/alice.keytab" alice
+	run "$BATS_TEST_DIRNAME/gssapi-login" bare "${BROKER#*:}" kafka/localhost@KAVKA.TEST
+	expect 0
+	[ "$output" = accepted ]
 }
 
 @test "kerberos: who does not come in learns why" {
