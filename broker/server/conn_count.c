@@ -41,7 +41,7 @@ void conn_count_login(const struct server_conn *sc, const struct request *r)
 		error = ((const struct sasl_authenticate_response *)r->response)->error_code;
 	if (error == KERR_UNSUPPORTED_SASL_MECHANISM || error == KERR_SASL_AUTHENTICATION_FAILED)
 		(*(is_again ? &m->failed_relogins : &m->failed_logins))++;
-	else if (error == KERR_NONE && r->api->key == API_SASL_AUTHENTICATE &&
+	else if (error == KERR_NONE && r->api->key == API_SASL_AUTHENTICATE && !r->close_after &&
 		 !sasl_session_wants_token(r->sasl))
 		(*(is_again ? &m->relogins : &m->logins))++;
 }

@@ -184,3 +184,11 @@ usage_error()
 	out ""
 	err_has "$text"
 }
+
+# counted METRIC: its sum over all labels, on the page at $METRICS.
+counted()
+{
+	curl -sf "http://$METRICS/metrics" |
+		awk -v name="$1" 'index($1, name "{") == 1 || $1 == name { n += $2 }
+			END { print n + 0 }'
+}

@@ -6,7 +6,7 @@ load common
 
 setup_file()
 {
-	local port sasl_port controller_port listener=listener.name.sasl_plaintext
+	local port sasl_port controller_port metrics_port listener=listener.name.sasl_plaintext
 	local key='useKeyTab=true storeKey=true principal="kafka/localhost@KAVKA.TEST"'
 
 	use_tools
@@ -15,8 +15,9 @@ setup_file()
 	# shellcheck disable=SC2154 # common.bash has it
 	"$support_dir/kdc" start "$KDC" kafka/localhost other/localhost alice bob carol
 	export KRB5_CONFIG=$KDC/krb5.conf KRB5_KDC_PROFILE=$KDC/kdc.conf
-	read -r port sasl_port controller_port <<<"$(free_ports 3)"
-	"$support_dir/broker" start "$BATS_FILE_TMPDIR/broker" "$port" \
+	read -r port sasl_port controller_port metrics_port <<<"$(free_ports 4)"
+	export METRICS=127.0.0.1:$metrics_port
+	KAVKA_METRICS=$METRICS "$support_dir/broker" start "$BATS_FILE_TMPDIR/broker" "$port" \
 		"listeners=SASL_PLAINTEXT://localhost:$sasl_port,PLAINTEXT://127.0.0.1:$port,CONTROLLER://127.0.0.1:$controller_port" \
 		"listener.security.protocol.map=SASL_PLAINTEXT:SASL_PLAINTEXT,PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT" \
 		"controller.quorum.voters=1@127.0.0.1:$controller_port" \
@@ -72,6 +73,16 @@ refused()
 	err_has "$1"
 }
 
+# This test is the first because it counts all logins of the broker.
+@test "kerberos: a login without mutual authentication cannot be replayed" {
+	kinit -k -t "$KDC/alice.keytab" alice
+	run "$BATS_TEST_DIRNAME/gssapi-login" twice "${BROKER#*:}" kafka/localhost@KAVKA.TEST
+	expect 0
+	[ "${lines[*]}" = "accepted rejected" ]
+	grep -q 'GSSAPI: Kerberos: Request is a replay' "$BATS_FILE_TMPDIR/broker/log"
+	[ "$(counted kafka_server_socket_server_metrics_successful_authentication_total)" = 1 ]
+}
+
 @test "kerberos: keys and tickets let users in, under the names that the rules give" {
 	key_of alice
 	ask tokens create --json
@@ -85,14 +96,6 @@ refused()
 	key_of bob
 	refused "due to invalid credentials with SASL mechanism GSSAPI"
 	grep -q 'GSSAPI: No rules apply to bob@KAVKA.TEST' "$BATS_FILE_TMPDIR/broker/log"
-}
-
-@test "kerberos: a login without mutual authentication cannot be replayed" {
-	kinit -k -t "$KDC/alice.keytab" alice
-	run "$BATS_TEST_DIRNAME/gssapi-login" twice "${BROKER#*:}" kafka/localhost@KAVKA.TEST
-	expect 0
-	[ "${lines[*]}" = "accepted rejected" ]
-	grep -q 'GSSAPI: Kerberos: Request is a replay' "$BATS_FILE_TMPDIR/broker/log"
 }
 
 @test "kerberos: the last bare token of a login gets no response" {

@@ -54,13 +54,6 @@ login_file()
 		"sasl.jaas.config=$MODULE required username=\"$2\" password=\"$3\";" >client.properties
 }
 
-# counted METRIC: how often, at all listeners.
-counted()
-{
-	curl -sf "http://$METRICS/metrics" |
-		awk -v name="$1" 'index($1, name "{") == 1 || $1 == name { n += $2 } END { print n + 0 }'
-}
-
 @test "sasl: logins are counted" {
 	local server=kafka_server_socket_server_metrics before failed
 
