@@ -170,7 +170,7 @@ static void format_print_bootstrap(struct storage_formatter *f)
 	out_fini(&line);
 }
 
-/* Formatted directories must be of this cluster and node, even if they are to be skipped. */
+/* A new directory must get the cluster id and node id of those that are formatted already. */
 static int format_verify(const struct storage_formatter *f, struct err *err)
 {
 	const char *cluster_id = f->options->cluster_id;
@@ -199,6 +199,7 @@ static int format_verify(const struct storage_formatter *f, struct err *err)
 static int format_all(struct storage_formatter *f, struct err *err)
 {
 	size_t todo = 0;
+	int rc;
 
 	for (size_t i = 0; i < f->dir_count; i++) {
 		if (!f->dirs[i]->meta.exists)
@@ -214,14 +215,14 @@ static int format_all(struct storage_formatter *f, struct err *err)
 		format_print(f, "All of the log directories are already formatted.");
 		return 0;
 	}
+	rc = format_verify(f, err);
+	if (rc < 0)
+		return rc;
 	format_print_bootstrap(f);
-	for (size_t i = 0; i < f->dir_count; i++) {
-		int rc = f->dirs[i]->meta.exists ? 0 : storage_formatter_dir(f, f->dirs[i], err);
-
-		if (rc < 0)
-			return rc;
-	}
-	return 0;
+	for (size_t i = 0; rc == 0 && i < f->dir_count; i++)
+		if (!f->dirs[i]->meta.exists)
+			rc = storage_formatter_dir(f, f->dirs[i], err);
+	return rc;
 }
 
 static int format_scram(struct storage_formatter *f, struct err *err)
@@ -270,8 +271,6 @@ int storage_format(struct env *env, const struct storage_format_options *options
 	rc = storage_formatter_init(&f, env, options, err);
 	if (rc == 0)
 		rc = format_open_dirs(&f, err);
-	if (rc == 0)
-		rc = format_verify(&f, err);
 	if (rc == 0)
 		rc = format_all(&f, err);
 	for (size_t i = 0; i < f.dir_count; i++)

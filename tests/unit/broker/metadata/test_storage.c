@@ -150,6 +150,14 @@ static void test_ignored_directory_must_match(void **state)
 		snprintf(path, sizeof(path), "%s/a/meta.properties", dir);
 		assert_int_equal(access(path, F_OK), -1);
 	}
+
+	/* With nothing to format, any id will do: start scripts pass a random one every time. */
+	err = (struct err){0};
+	snprintf(path, sizeof(path), "%s/a", dir);
+	assert_int_equal(log_dir_open(&d, &env, path, &err), 0);
+	assert_int_equal(log_dir_write_meta(d, "other", 1, uuid_random(), &err), 0);
+	log_dir_close(d);
+	assert_int_equal(format("a", options, &err), 0);
 }
 
 static void test_release_and_features(void **state)
