@@ -45,25 +45,6 @@ plan()
 	jq -Rnc '{partitions: [inputs / " " | {topic: .[0], partition: (.[1] | tonumber), replicas: [1]}]}'
 }
 
-@test "admin: reassign and elect handle long plans in linear memory" {
-	long=$T-$(printf 'x%.0s' {1..200})
-	kavka topics create "$long" -p 2500 --wait
-	seq 0 2499 | sed "s/^/$long /" | plan >plan.json
-	run -0 in_little_memory reassign --execute --reassignment-json-file plan.json
-	out 0
-	[ "$(tail -n 1 out | tr , '\n' | wc -l)" -eq 2500 ]
-	run -0 in_little_memory elect --path-to-json-file plan.json
-	out 0
-	[ "$(tr , '\n' <out | wc -l)" -eq 2500 ]
-	seq 2500 4999 | sed "s/^/$long /" | plan >plan.json
-	run -0 in_little_memory reassign --execute --reassignment-json-file plan.json
-	grep -q "unable to find partition: $long-2500, " err
-	seq -f 'none%g 0' 20000 | plan >plan.json
-	run -0 in_little_memory elect --path-to-json-file plan.json
-	out 1
-	kavka topics delete "$long"
-}
-
 @test "admin: many topics as arguments need linear memory" {
 	kavka topics create "$T" --wait
 	mapfile -t names < <(seq -f 'none%g' 12000)
@@ -211,4 +192,24 @@ plan()
 	grep -q 'c\\x00d -> .* group=a\\x00b' trace.out
 	run -0 kavka metadata-shell -s "$BATS_FILE_TMPDIR/broker/data" ls /image/clientQuotas
 	out 'user(a\x00b)'
+}
+
+# Last, because Apache's broker applies no other change while it deletes that many partitions.
+@test "admin: reassign and elect handle long plans in linear memory" {
+	long=$T-$(printf 'x%.0s' {1..200})
+	kavka topics create "$long" -p 2500 --wait
+	seq 0 2499 | sed "s/^/$long /" | plan >plan.json
+	run -0 in_little_memory reassign --execute --reassignment-json-file plan.json
+	out 0
+	[ "$(tail -n 1 out | tr , '\n' | wc -l)" -eq 2500 ]
+	run -0 in_little_memory elect --path-to-json-file plan.json
+	out 0
+	[ "$(tr , '\n' <out | wc -l)" -eq 2500 ]
+	seq 2500 4999 | sed "s/^/$long /" | plan >plan.json
+	run -0 in_little_memory reassign --execute --reassignment-json-file plan.json
+	grep -q "unable to find partition: $long-2500, " err
+	seq -f 'none%g 0' 20000 | plan >plan.json
+	run -0 in_little_memory elect --path-to-json-file plan.json
+	out 1
+	kavka topics delete "$long"
 }

@@ -19,6 +19,14 @@ setup()
 	fresh_name
 }
 
+# create OPTION...: creates $T and waits until each partition serves. Apache's broker names itself
+# the leader before that, and the console producer retries only three times.
+create()
+{
+	topics --create --topic "$T" "$@"
+	wait_for 60 got "$T"
+}
+
 # Key, headers and value of each record; -1 as a length says null.
 keyed()
 {
@@ -126,7 +134,7 @@ keyed()
 
 @test "producer: the same key goes to the same partition, the one of Java's partitioner" {
 	kcat_partitions=$(printf 'alpha:\nbeta:\ngamma:\ndelta:\n')
-	kafka-topics --bootstrap-server "$BROKER" --create --topic "$T" --partitions 7
+	create --partitions 7
 	producer --topic "$T" --reader-property parse.key=true --reader-property key.separator=: <<<"$kcat_partitions"
 	put "$T" -K: -X topic.partitioner=murmur2_random <<<"$kcat_partitions"
 	got "$T" -f '%k %p\n' | sort >all
@@ -167,7 +175,7 @@ keyed()
 }
 
 @test "producer: a record that the broker refuses is logged" {
-	kafka-topics --bootstrap-server "$BROKER" --create --topic "$T" --config max.message.bytes=100
+	create --config max.message.bytes=100
 	run --separate-stderr producer --topic "$T" <<<"$(printf 'x%.0s' {1..200})"
 	err_has "Error when sending message to topic $T with key: null, value: 200 bytes with error:"
 	err_has "RecordTooLargeException"
@@ -207,7 +215,7 @@ keyed()
 }
 
 @test "producer: --sync ends with the first record that is refused, exit 1" {
-	kafka-topics --bootstrap-server "$BROKER" --create --topic "$T" --config max.message.bytes=200
+	create --config max.message.bytes=200
 	run --separate-stderr producer --topic "$T" --sync <<<"$(printf 'a\n%0300d\nb\n' 0)"
 	expect 1
 	err_has "java.util.concurrent.ExecutionException: org.apache.kafka.common.errors.RecordTooLargeException"
@@ -300,7 +308,7 @@ whole()
 
 @test "producer: keys, headers, partition and time for all records" {
 	improvement
-	kafka-topics --bootstrap-server "$BROKER" --create --topic "$T" --partitions 3
+	create --partitions 3
 	own --key k --header h=v --header 'g:w=x' --partition 2 --timestamp 2023-11-14T22:13:20Z <<<$'a\nb'
 	own -K '\t' -k none -p 1 -T 5 <<<$'key\tvalue'
 	run -0 got "$T" -f '%p|%k|%h|%T|%s\n'
@@ -338,7 +346,7 @@ whole()
 
 @test "producer: the exit status and the line tell what was not acknowledged" {
 	improvement
-	kafka-topics --bootstrap-server "$BROKER" --create --topic "$T" --config max.message.bytes=200
+	create --config max.message.bytes=200
 	run --separate-stderr own --batch-size 1 --timeout 0 <<<"$(printf 'a\n%0300d\nb\n' 0)"
 	expect 7
 	err_has "kavka producer: line 2 not delivered to $T-0: "
@@ -348,7 +356,7 @@ whole()
 
 @test "producer: where a partitioner is asked for, partitions of the records do not count" {
 	improvement
-	kafka-topics --bootstrap-server "$BROKER" --create --topic "$T" --partitions 3
+	create --partitions 3
 	own --input json --partitioner round-robin <<<$'{"value":1,"partition":9}\n{"value":2,"partition":9}\n{"value":3,"partition":9}'
 	run -0 got "$T" -f '%p\n'
 	[ "$(sort <<<"$output")" = $'0\n1\n2' ] || { show; false; }

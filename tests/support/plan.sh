@@ -119,6 +119,8 @@ clients_lane()
 apache_lane()
 {
 	local apache_tools apache_broker directories=() short=()
+	# Some tests start a JVM broker several times.
+	local -x TEST_TIMEOUT_S=600
 
 	# Files where the broker determines the output; Java's clients are in the interop suite.
 	apache_tools=(tests/cli/{api-versions,cluster,delete-records,elect,log-dirs,offsets}.bats)
