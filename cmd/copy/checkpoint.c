@@ -445,11 +445,12 @@ static void part_load(struct copying *c, struct copy_part *part, const struct po
 {
 	bool is_ours = stamp_layout(part->topic, at->metadata) >= 0;
 
-	if (is_ours && at->offset >= part->doubt_offset) {
+	if (is_ours && part->doubt_count > 0 && at->offset >= part->doubt_offset) {
 		part_count_copied(c, part, part->doubt_count);
-		c->written_count += part->doubt_printed_count;
+		c->written_count += c->doubt_count;
+		c->doubt_count = 0;
 	}
-	part->doubt_count = part->doubt_printed_count = 0;
+	part->doubt_count = 0;
 	if (part->is_assigned)
 		part_position(c, part, at);
 	else if (is_ours && !part->must_seek && at->offset <= part->high_watermark)
@@ -608,13 +609,14 @@ void checkpoint_finish(struct copying *c, enum commit_outcome outcome)
 		} else if (outcome == COMMIT_UNKNOWN) {
 			part->doubt_offset = part->next_offset;
 			part->doubt_count = part->taken_count;
-			part->doubt_printed_count = i == 0 ? c->printed_count : 0;
 		}
 		part->is_dirty = false;
 		part->taken_count = 0;
 	}
 	if (outcome == COMMIT_DONE)
 		c->written_count += c->printed_count;
+	else if (outcome == COMMIT_UNKNOWN)
+		c->doubt_count = c->printed_count;
 	c->dirty_count = 0;
 	c->record_count = c->taken_count = c->printed_count = 0;
 	out_reset(&c->input);

@@ -51,7 +51,6 @@ struct copy_part {
 	bool must_seek; /* options.offset overrides the group's progress, and is not committed */
 	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */
 	int64_t doubt_offset, doubt_count;
-	int64_t doubt_printed_count; /* of the whole commit, kept by its first partition */
 
 	/* of the session */
 	bool is_assigned;
@@ -98,6 +97,7 @@ struct copying {
 	unsigned failure_count; /* sessions in a row that failed */
 	int64_t copied_count;
 	int64_t written_count; /* committed records that the command has printed */
+	int64_t doubt_count;   /* the same, of the last commit whose outcome is unknown */
 
 	/* of the session */
 	struct arena session_arena;
