@@ -277,6 +277,8 @@ static enum MHD_Result request_run(struct request *r)
 	if (r->order.row->kind == ORDER_CHANGES && !w->args->allow_changes && !place.lab)
 		return answer_error(r, MHD_HTTP_FORBIDDEN,
 				    "this changes the cluster: kavka web --allow-changes lets it");
+	if (r->order.row->kind != ORDER_LAB && web_check_cluster(w, &err) < 0)
+		return answer_error(r, MHD_HTTP_CONFLICT, err_message(&err));
 	if (w->child_count >= w->child_max)
 		return answer_error(r, MHD_HTTP_SERVICE_UNAVAILABLE,
 				    "too many commands run already");

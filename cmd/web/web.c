@@ -99,19 +99,60 @@ static bool config_is_consumed(const char *path)
 	       st.st_ino == input.st_ino;
 }
 
-/* The options that name the cluster, for commands. */
-static const char **web_place(const struct web *w)
+static struct cluster_args web_command_cluster(const struct web *w)
 {
 	const struct cluster_args *args = &w->args->cluster;
 	bool is_consumed = args->command_config && config_is_consumed(args->command_config);
 	/* Commands must not follow a profile that becomes current later. */
 	bool needs_servers = is_consumed || (!w->profile && !connect_names_servers(args));
+
+	return (struct cluster_args){
+		.bootstrap_server = needs_servers ? w->servers : args->bootstrap_server,
+		.command_config = is_consumed ? NULL : args->command_config,
+		.profile = w->profile,
+	};
+}
+
+static const char *config_servers(const struct client_config *config)
+{
+	const char *servers = client_config_str(config, CC_BOOTSTRAP_SERVERS);
+
+	return servers ? servers : client_config_str(config, CC_BOOTSTRAP_CONTROLLERS);
+}
+
+int web_check_cluster(const struct web *w, struct err *err)
+{
+	size_t first_len = strcspn(w->servers, ",");
+	struct err unreadable = {0};
+	struct client_config *config;
+	const char *servers;
+	int rc = 0;
+
+	if (w->command_cluster.bootstrap_server)
+		return 0;
+	config = connect_config(&w->command_cluster, CLIENT_ADMIN, &unreadable);
+	if (!config)
+		return 0; /* the command reports it */
+	/* The first server identifies the cluster, because `lab add` appends others. */
+	servers = config_servers(config);
+	if (strcspn(servers, ",") != first_len || memcmp(servers, w->servers, first_len) != 0)
+		rc = err_set(err, E_INVALID,
+			     "the profile or config file now names %s instead of %s: restart "
+			     "kavka web",
+			     servers, w->servers);
+	client_config_free(config);
+	return rc;
+}
+
+/* The options that name the cluster, for commands. */
+static const char **web_place(const struct web *w)
+{
 	const struct {
 		const char *name, *value;
 	} options[] = {
-		{"bootstrap-server", needs_servers ? w->servers : args->bootstrap_server},
-		{"command-config", is_consumed ? NULL : args->command_config},
-		{"profile", w->profile},
+		{"bootstrap-server", w->command_cluster.bootstrap_server},
+		{"command-config", w->command_cluster.command_config},
+		{"profile", w->command_cluster.profile},
 	};
 	const char **words = arena_array(w->arena, ARRAY_LEN(options) + 1, sizeof(*words));
 	unsigned count = 0;
@@ -136,9 +177,8 @@ static int web_run(struct run *run, void *data)
 		w.profile = connect_profile_name(&w.args->cluster, w.arena);
 		w.place.is_current =
 			opt_given_count(run, "bootstrap-server command-config profile") == 0;
-		w.servers = client_config_str(connection.config, CC_BOOTSTRAP_SERVERS);
-		if (!w.servers)
-			w.servers = client_config_str(connection.config, CC_BOOTSTRAP_CONTROLLERS);
+		w.servers = config_servers(connection.config);
+		w.command_cluster = web_command_cluster(&w);
 		w.place.cluster = web_place(&w);
 		rc = web_serve(run, &w, &code, &err);
 	}

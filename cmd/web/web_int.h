@@ -33,6 +33,7 @@ struct web {
 	const char *servers, *profile; /* profile NULL: none */
 	struct order_place place;      /* whether it is a lab is asked each time */
 	struct live live;
+	struct cluster_args command_cluster; /* what commands are given */
 
 	/* site.c */
 	struct http_port port;
@@ -42,6 +43,12 @@ struct web {
 	struct list_node requests; /* that wait for their children */
 	unsigned child_count, child_max;
 };
+
+/* ---- web.c ---- */
+
+/* Commands read the profile and the config file again. Fails if they would reach other servers
+ * than those that the page shows. */
+MUST_USE int web_check_cluster(const struct web *w, struct err *err);
 
 /* ---- site.c ---- */
 

@@ -87,6 +87,17 @@ web_run()
 	web_run '{"command":"topics list","run":false}' | grep -F -- "--bootstrap-server=$BROKER"
 }
 
+@test "web: commands are refused once the profile names another cluster" {
+	k profile add shown -b "$BROKER"
+	web_start --profile shown </dev/null
+	k topics create -b "$BROKER" --topic "$T"
+	k profile set shown -b "$BROKER,$BROKER"
+	web_run '{"command":"topics list"}' | grep -F "$T"
+	k profile set shown -b 127.0.0.1:1
+	run web_run '{"command":"topics list"}'
+	out_has "now names 127.0.0.1:1 instead of $BROKER"
+}
+
 @test "profile: one of controllers does not get the default broker" {
 	k profile add quorum bootstrap.controllers=c:9093
 	[ "$(k profile show quorum)" = bootstrap.controllers=c:9093 ]
