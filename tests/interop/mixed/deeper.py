@@ -63,17 +63,22 @@ def snapshots(t, directory, controller, *sides):
 
 def same_snapshots(cluster):
     """Snapshots of one offset on several nodes: the same records, in some order."""
-    seen = {}
+    def records(path):
+        lines = files.dump([path], "--cluster-metadata-decoder").splitlines()
+        return sorted(line.split("payload: ", 1)[1] for line in lines if "payload: " in line)
+
+    holders = {}
     for n in cluster.nodes.values():
-        for path in (n.data / files.METADATA).glob("*.checkpoint"):
-            if path.name.startswith("0" * 20):
-                continue
-            text = files.dump([path], "--cluster-metadata-decoder")
-            rows = sorted(line.split("payload: ", 1)[1] for line in text.splitlines()
-                          if "payload: " in line)
-            seen.setdefault(path.name, []).append((n, rows))
-    shared = [v for v in seen.values() if len(v) > 1]
-    for (a, want), *others in shared:
+        for path in (n.data / files.METADATA).glob("*-*.checkpoint"):
+            if not path.name.startswith("0" * 20):
+                holders.setdefault(path.name, []).append(n)
+    # Each dump starts a JVM while the nodes write more snapshots: compare the best three.
+    shared = sorted((len({n.side for n in nodes}), name)
+                    for name, nodes in holders.items() if len(nodes) > 1)
+    if not shared:
+        raise Failed("no two nodes have a snapshot of the same offset")
+    for _, name in shared[-3:]:
+        (a, want), *others = [(n, records(n.data / files.METADATA / name)) for n in holders[name]]
         for b, got in others:
             if got != want:
                 odd = [r for r in got if r not in want][:2] + [r for r in want if r not in got][:2]
