@@ -63,9 +63,15 @@ def snapshots(t, directory, controller, *sides):
 
 def same_snapshots(cluster):
     """Snapshots of one offset on several nodes: the same records, in some order."""
+    def normalized(line):
+        record = json.loads(line.split("payload: ", 1)[1])
+        # Apache writes a node's features in the order of a hash map.
+        record["data"].get("features", []).sort(key=lambda feature: feature["name"])
+        return json.dumps(record)
+
     def records(path):
         lines = files.dump([path], "--cluster-metadata-decoder").splitlines()
-        return sorted(line.split("payload: ", 1)[1] for line in lines if "payload: " in line)
+        return sorted(normalized(line) for line in lines if "payload: " in line)
 
     holders = {}
     for n in cluster.nodes.values():
