@@ -79,6 +79,7 @@ struct mock {
 	int sent_away_count;	/* only the first time */
 	int session_fetches, full_fetches;
 	int64_t sessions[MOCK_NODES_MAX][MOCK_PARTITIONS_MAX];	/* offsets; -1: not in it */
+	struct uuid session_topic_ids[MOCK_NODES_MAX];
 	/* the group: one member, and another one that reads topic "u" if that is there */
 	int32_t other_part_count;
 	bool skips_assignment;
@@ -331,12 +332,17 @@ static void *mock_fetch(struct mock *m, int32_t node_id, struct arena *a, int16_
 	struct fetch_response *r = WIRE_NEW(a, fetch_response);
 	struct fetch_response_fetchable_topic_response *t;
 	int64_t *session = m->sessions[node_id % MOCK_NODES_MAX];
+	struct uuid *topic_id = &m->session_topic_ids[node_id % MOCK_NODES_MAX];
 
 	mock_session(m, session, q);
+	if (q->topics_count > 0)
+		*topic_id = q->topics[0].topic_id;
+	if (!error && version >= 13 && !uuid_eq(*topic_id, mock_topic_id))
+		error = KERR_UNKNOWN_TOPIC_ID;
 	r->session_id = q->session_epoch == -1 ? 0 : 77;
 	r->responses = t = WIRE_ARRAY(a, fetch_response_fetchable_topic_response, 1);
 	if (version >= 13)
-		t->topic_id = mock_topic_id;
+		t->topic_id = *topic_id;
 	else
 		t->topic = STR_LIT("t");
 	t->partitions = WIRE_ARRAY(a, fetch_response_partition_data, MOCK_PARTITIONS_MAX);

@@ -884,6 +884,11 @@ static void an_assignment_survives_a_lost_heartbeat_response(void **state)
 	teardown(&f);
 }
 
+static bool has_fetched(void *ctx)
+{
+	return ((struct mock *)ctx)->asked[API_FETCH] > 0;
+}
+
 static void a_recreated_topic_is_read_from_its_beginning(void **state)
 {
 	static const char *const configs[] = {
@@ -915,6 +920,9 @@ static void a_recreated_topic_is_read_from_its_beginning(void **state)
 			assert_non_null(strstr(err.text, "committing t-0"));
 		}
 		put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+		/* A fetch for the deleted topic arrives before the metadata is refreshed. */
+		f.m.asked[API_FETCH] = 0;
+		assert_int_equal(client_wait(f.c, has_fetched, &f.m, WAIT_MS), 0);
 		assert_int_equal(client_refresh_wait(f.c, NULL), 0);
 		assert_int_equal(f.m.committed[0], -1);
 		assert_int_equal(read_some(&f, 0, 10, false), 10);
