@@ -100,6 +100,7 @@ kavka_folder(monitor lib/monitor kavka_client kavka_output)
 kavka_folder(transfer lib/transfer kavka_client)
 kavka_folder(backup lib/backup kavka_spec kavka_transfer)
 kavka_folder(registry lib/registry kavka_client kavka_schema)
+kavka_folder(connect lib/connect kavka_format kavka_transfer)
 kavka_folder(lab lib/lab kavka_base)
 
 # ---- broker ------------------------------------------------------------------------------------
@@ -134,11 +135,8 @@ file(GLOB_RECURSE cmd_sources CONFIGURE_DEPENDS cmd/*.c)
 list(REMOVE_ITEM cmd_sources ${CMAKE_SOURCE_DIR}/cmd/main.c)
 add_library(kavka_cmd STATIC ${cmd_sources})
 target_include_directories(kavka_cmd PUBLIC ${CMAKE_SOURCE_DIR})
-target_link_libraries(kavka_cmd PUBLIC kavka_format kavka_monitor kavka_lab kavka_broker_server
-	kavka_transfer)
-target_link_libraries(kavka_cmd PUBLIC kavka_spec)
-target_link_libraries(kavka_cmd PUBLIC kavka_backup)
-target_link_libraries(kavka_cmd PUBLIC kavka_registry)
+target_link_libraries(kavka_cmd PUBLIC kavka_backup kavka_connect kavka_lab kavka_monitor
+	kavka_registry kavka_broker_server)
 embed_files(kavka_cmd lesson_files cmd/lab/lessons)
 embed_files(kavka_cmd web_page cmd/web/page)
 add_executable(kavka cmd/main.c)

@@ -21,11 +21,10 @@ function(kavka_tests pattern)
 	endforeach()
 endfunction()
 
-foreach(folder base wire client output schema format spec monitor transfer lab)
+foreach(folder base wire client output schema format spec monitor transfer lab registry backup
+	connect)
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_${folder})
 endforeach()
-kavka_tests(tests/unit/lib/registry/test_*.c kavka_registry)
-kavka_tests(tests/unit/lib/backup/test_*.c kavka_backup)
 target_sources(unit_lib_backup_test_store PRIVATE tests/sim/disk.c)
 # These also connect to a peer that uses OpenSSL directly.
 foreach(folder tls auth net)

@@ -1,0 +1,116 @@
+/* What a connector implements, and what the worker offers to its tasks.
+ *
+ * A task is a thread with its own loop and Kafka clients. The worker calls the task's functions on
+ * that thread. They never block in a system call that can take long, but wait with task_wait() or
+ * client_wait(), which run the loop: records are sent, heartbeats go on, and a request to stop
+ * arrives as E_INTERRUPTED, which the task returns. Any other error fails this task alone.
+ *
+ * Source partitions and offsets are JSON objects, as text. The worker stores a partition's text as
+ * part of a key, so it must be byte for byte what the Java connector's map serializes to. */
+#ifndef KAVKA_CONNECT_CONNECTOR_H
+#define KAVKA_CONNECT_CONNECTOR_H
+
+#include "client/client.h"
+#include "connect/plugin.h"
+
+#include <jansson.h>
+
+struct worker_task;
+
+/* What a task or a connector's plan() is given. Valid until stop(), or until plan() returns. */
+struct task_context {
+	struct worker_task *task;
+	const char *connector_name;
+	int index; /* of the task */
+	/* The task's config, with variables resolved, parsed by the plugin's table. */
+	const struct connect_config *config;
+	/* The worker's own file, which the REST API cannot influence. */
+	const struct props *worker;
+	struct data_schema_pool *pool;
+	uv_loop_t *loop;
+	bool is_exactly_once;
+};
+
+/* The task configs of a connector. */
+struct task_plan {
+	size_t tasks_max;
+	/* Set by plan(): when to call it again; 0: only after a change of the config. */
+	int64_t refresh_ms;
+	struct props *configs;
+	size_t count;
+};
+
+struct connector {
+	const char *task_class; /* as Java's connector writes it into task configs */
+	bool is_single_task;    /* whatever tasks.max says */
+
+	/* Divides the work with task_plan_add(). It runs on a thread of the connector's own, with a
+	 * context like a task's, and may wait. NULL: each task gets the connector's config. */
+	int (*plan)(const struct task_context *context, struct task_plan *plan, struct err *err);
+	/* Validates a config against the external system, like plan() on a thread that may wait.
+	 * May be NULL. */
+	void (*probe)(const struct task_context *context, struct connect_problems *problems);
+
+	/* stop() follows every start() that has set *self, also one that failed. */
+	int (*start)(void **self, const struct task_context *context, struct err *err);
+	void (*stop)(void *self);
+
+	struct {
+		/* Emits what is available, a bounded amount, or waits up to `timeout_ms` for it.
+		 * With exactly-once, transactions end only between polls, and only after a poll
+		 * whose last record was followed by source_checkpoint(). */
+		int (*poll)(void *self, int64_t timeout_ms, struct err *err);
+		/* Called instead of poll() while the task is paused, every second. May be NULL. */
+		int (*idle)(void *self, struct err *err);
+		/* Kafka has acknowledged the records before this checkpoint, and the offset is
+		 * stored: no restart will ask for anything earlier. Between polls. May be NULL. */
+		int (*committed)(void *self, struct str partition, struct str offset,
+				 struct err *err);
+		/* Whether exactly-once holds with this config. NULL: never. */
+		bool (*supports_exactly_once)(const struct connect_config *config);
+		/* Checks an offset of the REST API; `offset` is NULL for a reset. May be NULL. */
+		int (*check_offset)(const struct connect_config *config, const json_t *partition,
+				    const json_t *offset, struct err *err);
+	} source;
+
+	struct {
+		/* Borrows records of one partition, in order. E_AGAIN: a transient failure, none of
+		 * them counts as written, and the worker repeats the call after a backoff. */
+		int (*put)(void *self, const struct data_record *records, size_t count,
+			   struct err *err);
+		/* No more records are at hand: the task should write what it has buffered. May be
+		 * NULL. */
+		int (*drain)(void *self, struct err *err);
+		/* Makes all records that were put durable; their offsets are committed next. */
+		int (*flush)(void *self, struct err *err);
+	} sink;
+};
+
+/* Adds a task with a copy of the connector's config, which the caller may extend. */
+struct props *task_plan_add(struct task_plan *plan);
+
+/* Waits until `fd` is ready for `events` (UV_READABLE, UV_WRITABLE). With `fd` < 0 it only sleeps;
+ * with `timeout_ms` < 0 it has no deadline. 0, E_TIMEOUT or E_INTERRUPTED. */
+MUST_USE int task_wait(struct worker_task *task, int fd, int events, int64_t timeout_ms);
+/* A further client on the task's loop, whose waits are interrupted like task_wait(). The worker
+ * frees it after stop(). */
+MUST_USE int task_client(struct worker_task *task, enum client_role role, const struct props *props,
+			 struct client **out, struct err *err);
+
+/* The stored offset of a partition, which the caller decrefs; NULL if there is none. */
+MUST_USE int source_offset(struct worker_task *task, struct str partition, json_t **out,
+			   struct err *err);
+/* Transforms, converts and sends a record, which is borrowed for the call. Waits while the
+ * producer's buffer is full. */
+MUST_USE int source_emit(struct worker_task *task, const struct data_record *record,
+			 struct err *err);
+/* Everything emitted so far brings `partition` to `offset`. It is stored only after Kafka has
+ * acknowledged all of that. Copies both. A checkpoint needs no record before it. */
+void source_checkpoint(struct worker_task *task, struct str partition, struct str offset);
+
+/* Reports a record of the current put() that the task cannot write. 0: errors.tolerance allows to
+ * skip it, and it has gone to the log and the dead letter queue. Else the error of `cause`. */
+MUST_USE int sink_reject(struct worker_task *task, const struct data_record *record,
+			 const struct err *cause, struct err *err);
+
+#endif

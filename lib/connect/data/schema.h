@@ -1,0 +1,111 @@
+/* Schemas of Connect's data model.
+ *
+ *	struct data_field fields[] = {{STR_LIT("id"), data_schema_primitive(DATA_INT32, false)}};
+ *	const struct data_schema *key = data_schema_intern(pool, &(struct data_schema){
+ *		.type = DATA_STRUCT, .name = STR_LIT("Key"), .fields = fields, .field_count = 1});
+ *
+ * Schemas are immutable and interned: within a pool, equal schemas are the same pointer. A task has
+ * one pool, which its connector, transforms and converters share, so whatever is derived from a
+ * schema is computed once and kept in a `struct data_schema_map`. A schema cannot contain itself.
+ *
+ * A pool belongs to one thread. Source: connect/api, ConnectSchema.java. */
+#ifndef KAVKA_CONNECT_DATA_SCHEMA_H
+#define KAVKA_CONNECT_DATA_SCHEMA_H
+
+#include "base/buf.h"
+
+#define DATA_SCHEMA_POOL_BYTES_MAX ((size_t)256 * 1024 * 1024)
+/* Of schemas and values. Whatever builds them from input refuses more, so others may recurse. */
+#define DATA_DEPTH_MAX 100
+
+struct data_schema_pool;
+struct data_value;
+
+enum data_type {
+	DATA_NULL, /* values only */
+	DATA_INT8,
+	DATA_INT16,
+	DATA_INT32,
+	DATA_INT64,
+	DATA_FLOAT32,
+	DATA_FLOAT64,
+	DATA_BOOLEAN,
+	DATA_STRING,
+	DATA_BYTES,
+	DATA_ARRAY,
+	DATA_MAP,
+	DATA_STRUCT,
+};
+
+/* The schemas named org.apache.kafka.connect.data.*, and how their values are represented. */
+enum data_logical {
+	DATA_LOGICAL_NONE,
+	DATA_DECIMAL,   /* DATA_BYTES: the unscaled value, big-endian two's complement */
+	DATA_DATE,      /* DATA_INT32: days since the epoch */
+	DATA_TIME,      /* DATA_INT32: milliseconds since midnight */
+	DATA_TIMESTAMP, /* DATA_INT64: milliseconds since the epoch */
+};
+
+struct data_field {
+	struct str name;
+	const struct data_schema *schema;
+};
+
+struct data_parameter {
+	struct str key, value;
+};
+
+struct data_schema {
+	enum data_type type;
+	bool is_optional;
+	bool has_version;
+	int32_t version;
+	struct str name, doc;                   /* may be null */
+	const struct data_value *default_value; /* NULL: none */
+	const struct data_parameter *parameters;
+	size_t parameter_count;
+	const struct data_field *fields; /* of a struct */
+	size_t field_count;
+	const struct data_schema *key;   /* of a map */
+	const struct data_schema *value; /* of a map, or the elements of an array */
+
+	/* Set by data_schema_intern(). */
+	enum data_logical logical;
+	int32_t scale;  /* of a decimal */
+	uint32_t index; /* dense, within the pool */
+};
+
+struct data_schema_pool *data_schema_pool_new(void);
+void data_schema_pool_free(struct data_schema_pool *pool);
+/* Past DATA_SCHEMA_POOL_BYTES_MAX. Interning still works; the owner checks between records. */
+bool data_schema_pool_is_full(const struct data_schema_pool *pool);
+
+/* The pool's copy of `draft`, which is borrowed. The schemas that the draft refers to are interned
+ * already. The `schema` of its default value is ignored. */
+const struct data_schema *data_schema_intern(struct data_schema_pool *pool,
+					     const struct data_schema *draft);
+/* Without name or parameters. These are members of every pool. */
+const struct data_schema *data_schema_primitive(enum data_type type, bool is_optional);
+/* `scale` is for DATA_DECIMAL. */
+const struct data_schema *data_schema_logical(struct data_schema_pool *pool,
+					      enum data_logical logical, int32_t scale,
+					      bool is_optional);
+
+/* The position of a field in an interned struct, in constant time; -1: there is none. */
+int data_schema_find(const struct data_schema *schema, struct str name);
+/* Null if it is not set. */
+struct str data_schema_parameter(const struct data_schema *schema, const char *key);
+/* As Schema.Type names them: "INT32". */
+const char *data_type_name(enum data_type type);
+
+/* From the schemas of one pool to pointers that the caller owns. Zeroed, it is empty. */
+struct data_schema_map {
+	void **items;
+	size_t count;
+};
+
+void *data_schema_map_get(const struct data_schema_map *map, const struct data_schema *schema);
+void data_schema_map_put(struct data_schema_map *map, const struct data_schema *schema, void *item);
+void data_schema_map_fini(struct data_schema_map *map);
+
+#endif
