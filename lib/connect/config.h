@@ -13,6 +13,9 @@
 #include "base/buf.h"
 #include "base/props.h"
 
+/* Ends the refusal of a class or an option that is not implemented. */
+#define CONNECT_APACHE_HINT "to use it, run Apache's Kafka Connect against kavka's broker"
+
 struct connect_config;
 
 enum connect_key_type {
@@ -37,9 +40,10 @@ struct connect_key {
 	enum connect_key_type type;
 	const char *preset; /* the default, as text; NULL: null */
 	bool is_required;
-	bool has_range; /* of a number */
+	bool is_nonempty; /* of a string, or of a list and its items */
+	bool has_range;   /* of a number */
 	int64_t min, max;
-	const char *choices; /* "none|all", in any case; NULL: anything */
+	const char *choices; /* "none|all", in any case, also for list items; NULL: anything */
 	/* The original has this key, it changes the data, and only its default is implemented: any
 	 * other value is refused by name. A `*` in the name of such a row matches any text. */
 	bool is_unsupported;
@@ -62,6 +66,10 @@ struct connect_problems {
 /* Copies the key. */
 void connect_problems_add(struct connect_problems *problems, const char *key, const char *fmt, ...)
 	PRINTF_LIKE(3, 4);
+/* Adds "Invalid value V for configuration NAME: REASON" for a key of the config's table. */
+void connect_problems_invalid(struct connect_problems *problems,
+			      const struct connect_config *config, const char *name,
+			      const char *fmt, ...) PRINTF_LIKE(4, 5);
 /* 0 if there is none, else E_INVALID with the first. */
 MUST_USE int connect_problems_error(const struct connect_problems *problems, struct err *err);
 
@@ -79,7 +87,7 @@ MUST_USE int connect_config_parse(const struct connect_config **out, const struc
 bool connect_config_is_set(const struct connect_config *config, const char *name);
 /* Trimmed; a choice as the table spells it; NULL for null. */
 const char *connect_config_text(const struct connect_config *config, const char *name);
-/* The position of the value among the row's choices. */
+/* The position of the value among the row's choices; -1 for null. */
 int connect_config_choice(const struct connect_config *config, const char *name);
 bool connect_config_bool(const struct connect_config *config, const char *name);
 int64_t connect_config_int(const struct connect_config *config, const char *name); /* 0 for null */
@@ -89,5 +97,10 @@ size_t connect_config_list(const struct connect_config *config, const char *name
 /* Sets in `out` all given properties whose names continue with `prefix`, without it. */
 void connect_config_export(const struct connect_config *config, const char *prefix,
 			   struct props *out);
+
+/* Long.parseLong(): an optional sign and decimal digits, without blanks. */
+MUST_USE bool connect_parse_long(struct str text, int64_t *out);
+/* String.trim(). */
+struct str connect_trim(struct str text);
 
 #endif

@@ -1,5 +1,7 @@
 #include "connect/plugin.h"
 
+#include "base/near.h"
+
 #define PLUGIN(id) extern const struct plugin plugin_##id;
 #include "connect/plugins.def"
 #undef PLUGIN
@@ -10,3 +12,101 @@ const struct plugin *const plugins[] = {
 #undef PLUGIN
 	NULL,
 };
+
+/* The Java interface that plugins of these kinds implement. */
+static const char *kinds_interface(unsigned kinds)
+{
+	if (kinds & (PLUGIN_SOURCE | PLUGIN_SINK))
+		return "Connector";
+	if (kinds & PLUGIN_CONVERTER)
+		return "Converter";
+	if (kinds & PLUGIN_HEADER_CONVERTER)
+		return "HeaderConverter";
+	return kinds & PLUGIN_TRANSFORM ? "Transformation" : "Predicate";
+}
+
+/* The class name without its package, with or without the interface's name at its end. */
+static bool plugin_has_alias(const struct plugin *plugin, struct str name)
+{
+	const char *dot = strrchr(plugin->class_name, '.');
+	const char *simple = dot ? dot + 1 : plugin->class_name;
+
+	if (name.len == 0 || strncmp(simple, name.data, name.len) != 0)
+		return false;
+	return !simple[name.len] || strcmp(simple + name.len, kinds_interface(plugin->kinds)) == 0;
+}
+
+static int plugin_not_found(struct str name, unsigned kinds, struct err *err)
+{
+	const char *advice = "it is not built into kavka; " CONNECT_APACHE_HINT;
+	struct arena arena;
+	struct near near;
+
+	arena_init(&arena);
+	near_init(&near, str_dup(&arena, name).data);
+	for (const struct plugin *const *p = plugins; *p; p++) {
+		const char *class_name = (*p)->class_name;
+
+		if (str_is(name, class_name))
+			advice = arena_printf(&arena, "it is a %s", kinds_interface((*p)->kinds));
+		if (!((*p)->kinds & kinds))
+			continue;
+		if (strncmp(class_name, near.wanted, name.len) == 0 && class_name[name.len] == '$')
+			advice = "append $Key or $Value to the name";
+		else
+			near_offer(&near, class_name);
+	}
+	/* Names share long packages, so only a small distance suggests a typing error. */
+	if (near.best && near.best_distance <= 2)
+		advice = arena_printf(&arena, "%s (did you mean %s?)", advice, near.best);
+	(void)err_set(
+		err, E_NOT_FOUND,
+		"Failed to find any class that implements %s and which name matches %.400s: %s",
+		kinds_interface(kinds), near.wanted, advice);
+	arena_fini(&arena);
+	return E_NOT_FOUND;
+}
+
+int plugin_find(const char *name, unsigned kinds, const struct plugin **out, struct err *err)
+{
+	struct str wanted = connect_trim(str_of(name ? name : ""));
+	const struct plugin *aliased = NULL, *rival = NULL;
+
+	for (const struct plugin *const *p = plugins; *p; p++) {
+		if (!((*p)->kinds & kinds))
+			continue;
+		if (str_is(wanted, (*p)->class_name)) {
+			*out = *p;
+			return 0;
+		}
+		if (plugin_has_alias(*p, wanted)) {
+			rival = aliased;
+			aliased = *p;
+		}
+	}
+	if (rival)
+		return err_set(err, E_NOT_FOUND,
+			       "More than one class matches the alias %.*s: use %s or %s",
+			       STR(wanted), rival->class_name, aliased->class_name);
+	if (!aliased)
+		return plugin_not_found(wanted, kinds, err);
+	*out = aliased;
+	return 0;
+}
+
+const struct connect_config *plugin_configure(const struct plugin *plugin,
+					      const struct props *props, const char *prefix,
+					      struct connect_problems *problems)
+{
+	const struct connect_config *config =
+		connect_config_check(plugin->keys, props, prefix, problems);
+	size_t first = problems->count;
+
+	if (!config || !plugin->validate)
+		return config;
+	plugin->validate(config, problems);
+	for (size_t i = first; i < problems->count; i++)
+		problems->items[i].key =
+			arena_printf(problems->arena, "%s%s", prefix, problems->items[i].key);
+	return problems->count == first ? config : NULL;
+}
