@@ -7,7 +7,7 @@ set(linked_modules libuv zlib liblz4 libzstd libisal snappy jansson libpcre2-8
 	libxxhash)
 # OpenSSL and others that few runs need are loaded when they are: lib/base/lazy.h. Here they give
 # their headers.
-set(loaded_modules openssl libmicrohttpd readline libcurl krb5-gssapi yaml-0.1)
+set(loaded_modules openssl libmicrohttpd readline libcurl krb5-gssapi yaml-0.1 libpq)
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
