@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-int32_t java_hash_abs(struct str text)
+int32_t java_hash_code(struct str text)
 {
 	uint32_t hash = 0;
 
@@ -22,5 +22,12 @@ int32_t java_hash_abs(struct str text)
 		hash = hash * 31 + code;
 		i += len;
 	}
-	return (int32_t)hash == INT32_MIN ? 0 : abs((int32_t)hash);
+	return (int32_t)hash;
+}
+
+int32_t java_hash_abs(struct str text)
+{
+	int32_t hash = java_hash_code(text);
+
+	return hash == INT32_MIN ? 0 : abs(hash);
 }

@@ -5,7 +5,9 @@
 
 #include "base/buf.h"
 
-/* Of UTF-8 text; never negative. */
+/* String.hashCode() of UTF-8 text. */
+int32_t java_hash_code(struct str text);
+/* Never negative. */
 int32_t java_hash_abs(struct str text);
 
 #endif

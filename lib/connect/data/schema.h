@@ -81,7 +81,7 @@ void data_schema_pool_free(struct data_schema_pool *pool);
 bool data_schema_pool_is_full(const struct data_schema_pool *pool);
 
 /* The pool's copy of `draft`, which is borrowed. The schemas that the draft refers to are interned
- * already. The `schema` of its default value is ignored. */
+ * already. Its default value has its type; the `schema` of that value is ignored. */
 const struct data_schema *data_schema_intern(struct data_schema_pool *pool,
 					     const struct data_schema *draft);
 /* Without name or parameters. These are members of every pool. */
@@ -90,6 +90,12 @@ const struct data_schema *data_schema_primitive(enum data_type type, bool is_opt
 const struct data_schema *data_schema_logical(struct data_schema_pool *pool,
 					      enum data_logical logical, int32_t scale,
 					      bool is_optional);
+
+/* `schema`, or a copy of it that differs only in this. */
+const struct data_schema *data_schema_optional(struct data_schema_pool *pool,
+					       const struct data_schema *schema, bool is_optional);
+/* "org.apache.kafka.connect.data.Decimal" */
+const char *data_logical_name(enum data_logical logical);
 
 /* The position of a field in an interned struct, in constant time; -1: there is none. */
 int data_schema_find(const struct data_schema *schema, struct str name);
