@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- Kafka Connect with Debezium's PostgreSQL source and JDBC sink. -->
+<!-- Kafka Connect with Debezium's PostgreSQL source. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>kavka.tests</groupId>
@@ -20,11 +20,6 @@
     <dependency>
       <groupId>io.debezium</groupId>
       <artifactId>debezium-connector-postgres</artifactId>
-      <version>3.7.1.Final</version>
-    </dependency>
-    <dependency>
-      <groupId>io.debezium</groupId>
-      <artifactId>debezium-connector-jdbc</artifactId>
       <version>3.7.1.Final</version>
     </dependency>
     <dependency>
