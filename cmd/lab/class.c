@@ -313,7 +313,7 @@ static int enrol_in_cluster(const struct lab *lab, const struct roster *added, s
 
 	if (rc < 0)
 		return rc;
-	rc = lab_topic_create(connection.client, lab->arena, CLASS_TOPIC, 1, err);
+	rc = lab_topic_create(connection.client, CLASS_TOPIC, 1, err);
 	if (rc == 0)
 		rc = enrol_quotas(connection.client, lab->arena, added, err);
 	if (rc == 0)

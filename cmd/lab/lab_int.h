@@ -90,8 +90,8 @@ MUST_USE int listen_resolve(struct arena *arena, const char *host, const char **
 /* ---- topic.c ---- */
 
 /* With the default replication factor. A topic that exists is no error. */
-MUST_USE int lab_topic_create(struct client *client, struct arena *arena, const char *name,
-			      int32_t partition_count, struct err *err);
+MUST_USE int lab_topic_create(struct client *client, const char *name, int32_t partition_count,
+			      struct err *err);
 
 /* ---- probing.c ---- */
 

@@ -166,8 +166,7 @@ static int topic_ensure(const struct lab *lab, const struct traffic_client *c, s
 		return rc;
 	rc = admin_metadata(connection.client, &name, 1, lab->arena, &metadata, err);
 	if (rc == 0 && (metadata->topics_count == 0 || metadata->topics->error_code))
-		rc = lab_topic_create(connection.client, lab->arena, c->topic, TOPIC_PARTITIONS,
-				      err);
+		rc = lab_topic_create(connection.client, c->topic, TOPIC_PARTITIONS, err);
 	connect_close(&connection);
 	return rc;
 }

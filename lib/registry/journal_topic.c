@@ -3,12 +3,12 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "client/topics.h"
 
 #define REPLICATION_FACTOR_MAX 3
 #define RESOURCE_TOPIC 2
 
-static int topic_create(struct journal *s, struct arena *arena, int32_t broker_count,
-			struct err *err)
+static int topic_create(struct journal *s, int32_t broker_count, struct err *err)
 {
 	struct create_topics_request_creatable_topic_config config = {STR_LIT("cleanup.policy"),
 								      STR_LIT("compact")};
@@ -18,19 +18,8 @@ static int topic_create(struct journal *s, struct arena *arena, int32_t broker_c
 		.replication_factor = (int16_t)MIN(broker_count, REPLICATION_FACTOR_MAX),
 		.configs = &config,
 		.configs_count = 1};
-	struct create_topics_request *request = WIRE_NEW(arena, create_topics_request);
-	struct create_topics_response *r;
-	int rc;
 
-	request->topics = &topic;
-	request->topics_count = 1;
-	rc = client_call(s->client, TO_CONTROLLER, API_CREATE_TOPICS, request, arena, (void **)&r,
-			 NULL, err);
-	if (rc < 0 || r->topics_count != 1 || r->topics[0].error_code == KERR_NONE ||
-	    r->topics[0].error_code == KERR_TOPIC_ALREADY_EXISTS)
-		return rc;
-	return admin_error(err, r->topics[0].error_code, r->topics[0].error_message,
-			   "creating %.*s", STR(s->topic));
+	return client_ensure_topic(s->client, &topic, err);
 }
 
 static int topic_check_policy(struct journal *s, struct arena *arena, struct err *err)
@@ -71,7 +60,7 @@ static int topic_check(struct journal *s, struct arena *arena, struct err *err)
 	if (m->topics_count != 1 || m->brokers_count == 0)
 		return admin_error(err, KERR_LEADER_NOT_AVAILABLE, STR_NULL, "%.*s", STR(s->topic));
 	if (m->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-		rc = topic_create(s, arena, m->brokers_count, err);
+		rc = topic_create(s, m->brokers_count, err);
 	if (rc < 0)
 		return rc;
 	if (m->topics[0].error_code)

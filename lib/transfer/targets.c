@@ -1,6 +1,7 @@
 #include "transfer/targets.h"
 
 #include "client/admin.h"
+#include "client/topics.h"
 #include "wire/config_resource.h"
 
 #include <stdio.h>
@@ -199,18 +200,11 @@ bool topic_configs_has_policy(const struct topic_configs *configs, const char *p
 static int defaults_read(struct defaults *out, struct client *client, struct str name,
 			 struct arena *arena, struct err *err)
 {
-	struct create_topics_request *r = WIRE_NEW(arena, create_topics_request);
+	const struct create_topics_request_creatable_topic topic = {
+		.name = name, .num_partitions = 1, .replication_factor = -1};
 	struct create_topics_response *response;
-	int rc;
+	int rc = client_create_topics(client, &topic, 1, true, arena, &response, err);
 
-	r->validate_only = true;
-	r->topics = WIRE_ARRAY(arena, create_topics_request_creatable_topic, 1);
-	r->topics_count = 1;
-	r->topics[0].name = name;
-	r->topics[0].num_partitions = 1;
-	r->topics[0].replication_factor = -1;
-	rc = client_call(client, TO_CONTROLLER, API_CREATE_TOPICS, r, arena, (void **)&response,
-			 NULL, err);
 	/* An error comes again when the topic is created. */
 	if (rc == 0 && response->topics_count == 1)
 		out->topic = response->topics[0];
@@ -369,7 +363,8 @@ static int targets_describe_sources(struct client *from, struct target_topic *to
 static int targets_create_chunk(const struct targets_creation *how, struct target_topic *topics,
 				size_t count, struct arena *arena, struct err *err)
 {
-	struct create_topics_request *r = WIRE_NEW(arena, create_topics_request);
+	struct create_topics_request_creatable_topic *entries =
+		WIRE_ARRAY(arena, create_topics_request_creatable_topic, count);
 	const char **omitted = arena_array(arena, count, sizeof(*omitted));
 	struct create_topics_response *response;
 	struct defaults defaults = {0};
@@ -379,9 +374,6 @@ static int targets_create_chunk(const struct targets_creation *how, struct targe
 		rc = defaults_read(&defaults, how->to, topics[0].name, arena, err);
 	if (rc == 0)
 		rc = defaults_correct(&defaults, how->to, how->sample, arena, err);
-	r->topics = WIRE_ARRAY(arena, create_topics_request_creatable_topic, count);
-	r->topics_count = (int32_t)count;
-	r->validate_only = how->validates_only;
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct target_topic *topic = &topics[i];
 		int32_t possible = MIN((int32_t)topic->replication_factor, how->broker_count);
@@ -393,11 +385,11 @@ static int targets_create_chunk(const struct targets_creation *how, struct targe
 			rc = how->adjust(how->ctx, topic, arena, err);
 		if (rc == 0)
 			rc = topic_configs_check(&topic->source, err);
-		omitted[i] = target_request(&r->topics[i], topic, &defaults, arena);
+		omitted[i] = target_request(&entries[i], topic, &defaults, arena);
 	}
 	if (rc == 0)
-		rc = client_call(how->to, TO_CONTROLLER, API_CREATE_TOPICS, r, arena,
-				 (void **)&response, NULL, err);
+		rc = client_create_topics(how->to, entries, count, how->validates_only, arena,
+					  &response, err);
 	if (rc != 0)
 		return rc;
 	for (int32_t i = 0; i < response->topics_count; i++) {

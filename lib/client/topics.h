@@ -1,0 +1,20 @@
+/* Creating topics. A partition count or replication factor of -1 is the cluster's default. */
+#ifndef KAVKA_CLIENT_TOPICS_H
+#define KAVKA_CLIENT_TOPICS_H
+
+#include "client/client.h"
+
+/* Sends one CreateTopics request and waits. The response is in `arena` and has the outcome of each
+ * topic, in no particular order. */
+MUST_USE int client_create_topics(struct client *c,
+				  const struct create_topics_request_creatable_topic *topics,
+				  size_t count, bool validates_only, struct arena *arena,
+				  struct create_topics_response **out, struct err *err);
+
+/* Creates one topic. 0 also if it exists, whatever its partitions and configs; else E_KAFKA or the
+ * error of a call. */
+MUST_USE int client_ensure_topic(struct client *c,
+				 const struct create_topics_request_creatable_topic *topic,
+				 struct err *err);
+
+#endif
