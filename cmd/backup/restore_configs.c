@@ -2,10 +2,10 @@
  *
  * A topic gets the configs that it had. For the others, a topic that exists keeps its own, and
  * otherwise the source cluster's defaults apply where they decide which records it accepts and
- * keeps. Some would harm the records (transfer/harm.h): limits of retention that they exceed are
- * lifted, and the configs that refuse or overwrite timestamps are set only after the last record.
- * Those come from the backup alone, since a killed restore would forget the values that it found.
- * A topic that keeps any other harmful config is refused. */
+ * keeps. Some conflict with the records (transfer/conflict.h): limits of retention that they exceed
+ * are lifted, and the configs that refuse or overwrite timestamps are set only after the last
+ * record. Those come from the backup alone, since a killed restore would forget the values that it
+ * found. A topic that keeps any other conflicting config is refused. */
 #include "cmd/backup/restore_int.h"
 #include "cmd/cli/config_words.h"
 
@@ -13,7 +13,7 @@
 #include "client/admin.h"
 #include "client/rights.h"
 #include "output/print.h"
-#include "transfer/harm.h"
+#include "transfer/conflict.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -292,18 +292,18 @@ static void listing_configure(const struct configuring *c, struct transfer_listi
 }
 
 /* A shorter retention is the choice of the topic's owner, and was lifted if it had passed. */
-static int configs_check_harm(const struct configuring *c, const struct report_row *row,
-			      const struct topic_configs *source, struct topic_configs wanted,
-			      struct err *err)
+static int configs_check_conflict(const struct configuring *c, const struct report_row *row,
+				  const struct topic_configs *source, struct topic_configs wanted,
+				  struct err *err)
 {
-	struct harm harm;
+	struct conflict conflict;
 
 	wanted.topic = row->target;
-	harm = harm_find(source, &wanted, c->arena);
-	if (harm.kind == HARM_COMPACTION || harm.kind == HARM_COMPRESSION)
-		return harm_refuse(&harm, err);
-	if (harm.kind == HARM_RETENTION)
-		print_error("%s: %s\n", c->restore->job.run->name, harm.text);
+	conflict = conflict_find(source, &wanted, c->arena);
+	if (conflict.kind == CONFLICT_COMPACTION || conflict.kind == CONFLICT_COMPRESSION)
+		return conflict_refuse(&conflict, err);
+	if (conflict.kind == CONFLICT_RETENTION)
+		print_error("%s: %s\n", c->restore->job.run->name, conflict.text);
 	return 0;
 }
 
@@ -328,7 +328,7 @@ static int configure_topic(const struct configuring *c, size_t index,
 	spec_add_final(c, row, wanted, row->copied_count > 0 ? present : NULL);
 	if (!present || row->copied_count == 0)
 		return 0;
-	rc = configs_check_harm(c, row, &source, *wanted, err);
+	rc = configs_check_conflict(c, row, &source, *wanted, err);
 	return rc < 0 ? rc : spec_add_loading(c, row, wanted, present, err);
 }
 

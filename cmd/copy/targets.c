@@ -6,11 +6,11 @@
  * of them keeps.
  *
  * A target that exists keeps its configs, which may well be meant to keep less than the source. So
- * what they would do to the records (transfer/harm.h) is reported, not refused. */
+ * what they would do to the records (transfer/conflict.h) is reported, not refused. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/clock.h"
-#include "transfer/harm.h"
+#include "transfer/conflict.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -158,7 +158,7 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 			   const struct topic_configs *source, const struct topic_configs *configs,
 			   struct arena *arena)
 {
-	struct harm harm = harm_find(source, configs, arena);
+	struct conflict conflict = conflict_find(source, configs, arena);
 	struct copy_target *target = t->target;
 	bool expires =
 		!target->is_created && topic_configs_has_policy(configs, "delete") &&
@@ -168,8 +168,8 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 	target->retention_ms = expires ? topic_configs_limit(configs, "retention.ms") : 0;
 	if (!configs->error)
 		target->is_compacted = topic_configs_has_policy(configs, "compact");
-	if (harm.kind != HARM_NONE)
-		copying_note(c, "%.*s: %s", STR(t->name), harm.text);
+	if (conflict.kind != CONFLICT_NONE)
+		copying_note(c, "%.*s: %s", STR(t->name), conflict.text);
 }
 
 /* Takes a request's worth of topics from c->plan[*next] on. */

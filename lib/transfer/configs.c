@@ -1,7 +1,7 @@
 /* Compares the configs of the targets in a cluster with those of their sources. That is done in
  * each session and repeated while it follows: either side may change after a plan, and a client may
  * create a target that the plan has found missing. */
-#include "transfer/harm.h"
+#include "transfer/conflict.h"
 #include "transfer/transfer_int.h"
 
 static bool topic_has_pending(const struct transfer_topic *topic)
@@ -33,7 +33,7 @@ static int configs_check(const struct transfer *t, const struct transfer_topic *
 			 const struct topic_configs *source, const struct topic_configs *target,
 			 struct arena *arena, struct err *err)
 {
-	struct harm harm = harm_find(source, target, arena);
+	struct conflict conflict = conflict_find(source, target, arena);
 	int rc;
 
 	/* A broker may not know a new topic yet, and a session notices a deleted one by itself. */
@@ -44,7 +44,7 @@ static int configs_check(const struct transfer *t, const struct transfer_topic *
 	rc = topic_configs_check(source, err);
 	if (rc == 0)
 		rc = topic_configs_check(target, err);
-	return rc == 0 && harm.kind != HARM_NONE ? harm_refuse(&harm, err) : rc;
+	return rc == 0 && conflict.kind != CONFLICT_NONE ? conflict_refuse(&conflict, err) : rc;
 }
 
 /* Takes a request's worth of topics from *next on. */

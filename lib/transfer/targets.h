@@ -44,7 +44,7 @@ struct targets_creation {
 	struct client *to;
 	int32_t broker_count; /* of `to`; needed for replication factors */
 	/* A topic of `to` that shows its brokers' defaults. If it is empty, missing or hidden, the
-	 * targets get an override wherever a default could harm their records. */
+	 * targets get an override wherever a default could lose their records. */
 	struct str sample;
 	bool validates_only; /* all else is as if the topics were created */
 	/* May change topic->source and clear its error, which otherwise fails the call. May be

@@ -15,7 +15,7 @@
  * TRANSFER_STATE_TOPIC, written in the same transaction as the records, together with the mapping
  * from source offsets to target offsets (offset_map.h). Missing target topics are created, and
  * grown with their sources. A target partition that has records of another origin is refused, and
- * so is a topic whose configs would remove or alter the records that are left to move (harm.h).
+ * so is a topic whose configs would remove or alter the records that are left to move (conflict.h).
  *
  * One thread. Two clients must share one loop. The engine prints nothing. */
 #ifndef KAVKA_TRANSFER_TRANSFER_H
@@ -50,7 +50,7 @@ struct transfer_listing {
 	struct str origin;
 	int32_t partition_count;
 	int16_t replication_factor;
-	/* A store's: targets.h says which a new target gets, and harm.h which any target must
+	/* A store's: targets.h says which a new target gets, and conflict.h which any target must
 	 * match. A cluster is asked for them when they are needed. */
 	const struct transfer_config *configs;
 	size_t config_count;

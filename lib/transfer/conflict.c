@@ -1,4 +1,4 @@
-#include "transfer/harm.h"
+#include "transfer/conflict.h"
 
 #define POLICY "cleanup.policy"
 #define COMPRESSION "compression.type"
@@ -41,29 +41,29 @@ static bool compression_removes(const struct topic_configs *source,
 	       topic_configs_limit(target, "retention.bytes") < INT64_MAX;
 }
 
-static struct harm harm_of(enum harm_kind kind, const char *name,
-			   const struct topic_configs *source, const struct topic_configs *target,
-			   struct arena *arena)
+static struct conflict conflict_of(enum conflict_kind kind, const char *name,
+				   const struct topic_configs *source,
+				   const struct topic_configs *target, struct arena *arena)
 {
 	static const char *const effects[] = {
-		[HARM_COMPACTION] = "would remove records that the source keeps",
-		[HARM_COMPRESSION] = "may enlarge the records beyond its retention.bytes",
-		[HARM_RETENTION] = "would remove records that the source keeps",
-		[HARM_TIMESTAMPS] = "would overwrite the timestamps",
+		[CONFLICT_COMPACTION] = "would remove records that the source keeps",
+		[CONFLICT_COMPRESSION] = "may enlarge the records beyond its retention.bytes",
+		[CONFLICT_RETENTION] = "would remove records that the source keeps",
+		[CONFLICT_TIMESTAMPS] = "would overwrite the timestamps",
 	};
 
-	return (struct harm){
+	return (struct conflict){
 		.kind = kind,
 		.text = arena_printf(arena, "%.*s has %s=%.*s on the target, which %s",
 				     STR(target->topic), name, STR(topic_configs_get(target, name)),
 				     effects[kind]),
-		.safe_value = kind == HARM_TIMESTAMPS ? STR_LIT("CreateTime")
-						      : topic_configs_get(source, name),
+		.safe_value = kind == CONFLICT_TIMESTAMPS ? STR_LIT("CreateTime")
+							  : topic_configs_get(source, name),
 	};
 }
 
-struct harm harm_find(const struct topic_configs *source, const struct topic_configs *target,
-		      struct arena *arena)
+struct conflict conflict_find(const struct topic_configs *source,
+			      const struct topic_configs *target, struct arena *arena)
 {
 	static const char *const lags[] = {"min.compaction.lag.ms", "delete.retention.ms"};
 	static const char *const retentions[] = {"retention.ms", "retention.bytes"};
@@ -71,19 +71,19 @@ struct harm harm_find(const struct topic_configs *source, const struct topic_con
 	const char *retention = policy_removes(source, target, "delete", retentions);
 
 	if (compaction)
-		return harm_of(HARM_COMPACTION, compaction, source, target, arena);
+		return conflict_of(CONFLICT_COMPACTION, compaction, source, target, arena);
 	if (compression_removes(source, target))
-		return harm_of(HARM_COMPRESSION, COMPRESSION, source, target, arena);
+		return conflict_of(CONFLICT_COMPRESSION, COMPRESSION, source, target, arena);
 	if (retention)
-		return harm_of(HARM_RETENTION, retention, source, target, arena);
+		return conflict_of(CONFLICT_RETENTION, retention, source, target, arena);
 	if (str_is(topic_configs_get(target, TIMESTAMP_TYPE), "LogAppendTime"))
-		return harm_of(HARM_TIMESTAMPS, TIMESTAMP_TYPE, source, target, arena);
-	return (struct harm){.kind = HARM_NONE};
+		return conflict_of(CONFLICT_TIMESTAMPS, TIMESTAMP_TYPE, source, target, arena);
+	return (struct conflict){.kind = CONFLICT_NONE};
 }
 
-int harm_refuse(const struct harm *harm, struct err *err)
+int conflict_refuse(const struct conflict *conflict, struct err *err)
 {
 	return err_set(err, E_INVALID,
 		       "%s; set it to %.*s until all records have arrived, or leave the topic out",
-		       harm->text, STR(harm->safe_value));
+		       conflict->text, STR(conflict->safe_value));
 }

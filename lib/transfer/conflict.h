@@ -1,4 +1,4 @@
-/* Whether a target topic would remove or alter records that its source keeps. No I/O.
+/* Config conflicts: a target topic would remove or alter records that its source keeps. No I/O.
  *
  * The topic configs of Kafka's LogConfig act on records in these ways:
  *
@@ -10,30 +10,30 @@
  *
  * The others decide only where records are stored, or when those that may be removed are. A refusal
  * fails the run by itself, so only the first two kinds are compared here. */
-#ifndef KAVKA_TRANSFER_HARM_H
-#define KAVKA_TRANSFER_HARM_H
+#ifndef KAVKA_TRANSFER_CONFLICT_H
+#define KAVKA_TRANSFER_CONFLICT_H
 
 #include "transfer/targets.h"
 
 /* Of several, the first in this order is found. */
-enum harm_kind {
-	HARM_NONE,
-	HARM_COMPACTION,
-	HARM_COMPRESSION,
-	HARM_RETENTION,
-	HARM_TIMESTAMPS,
+enum conflict_kind {
+	CONFLICT_NONE,
+	CONFLICT_COMPACTION,
+	CONFLICT_COMPRESSION,
+	CONFLICT_RETENTION,
+	CONFLICT_TIMESTAMPS,
 };
 
-struct harm {
-	enum harm_kind kind;
+struct conflict {
+	enum conflict_kind kind;
 	const char *text;      /* names the target, its config and the effect */
 	struct str safe_value; /* of that config; may borrow from `source` */
 };
 
 /* A config that either side lacks is not compared. The text is in `arena`. */
-struct harm harm_find(const struct topic_configs *source, const struct topic_configs *target,
-		      struct arena *arena);
+struct conflict conflict_find(const struct topic_configs *source,
+			      const struct topic_configs *target, struct arena *arena);
 /* Returns E_INVALID, with the remedy in the message. */
-int harm_refuse(const struct harm *harm, struct err *err);
+int conflict_refuse(const struct conflict *conflict, struct err *err);
 
 #endif
