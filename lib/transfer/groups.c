@@ -4,10 +4,10 @@
  * sorted, and translated together in one scan of the state topic.
  *
  * A group that is further on the target has either read on there, or was rewound on the source. To
- * tell which, the offsets that it is given are noted in the state topic, and a group that is beyond
- * its note has read on. A run may end between the note and the commit, so a note is raised before
- * the commit and lowered after it. That may leave it too high, so each session also notes, once,
- * the offsets that it finds in place. */
+ * tell which, the offsets that it is given are saved in the state topic as placements, and a group
+ * that is beyond its placement has read on. A run may end between saving and committing, so a
+ * placement is raised before the commit and lowered after it. That may leave it too high, so each
+ * session also saves, once, the offsets that it finds in place. */
 #include "transfer/transfer_int.h"
 
 #include "base/mem.h"
@@ -33,7 +33,7 @@ struct lookup {
 	const struct transfer_group *group;
 	int64_t present_offset; /* on the target; -1: none */
 	bool is_rewound;        /* that is beyond the window, but not beyond the last placement */
-	bool is_noted;          /* `offset` becomes its placement */
+	bool is_placed;         /* `offset` becomes its placement */
 	const struct commit *commit;
 };
 
@@ -60,7 +60,7 @@ struct moving {
 	struct group_list listed; /* on the target */
 	struct commit *commits;
 	struct position *offsets; /* commit by commit */
-	size_t commit_count, offset_count, noted_count;
+	size_t commit_count, offset_count, placed_count;
 };
 
 static bool lookup_is_before(const struct lookup *l, const struct part *part, int64_t offset)
@@ -267,7 +267,7 @@ static int moving_check_topics(const struct moving *m, struct err *err)
 	for (size_t i = 0; rc == 0 && i < m->lookup_count; i++) {
 		struct transfer_topic *topic = m->lookups[i].part->pub.topic;
 
-		if (!m->lookups[i].is_noted)
+		if (!m->lookups[i].is_placed)
 			continue;
 		if (from && reader_topic_is_gone(from, topic->name, topic->id))
 			return err_set(err, E_AGAIN, "topic '%.*s' was deleted", STR(topic->name));
@@ -339,8 +339,8 @@ static void moving_decide(struct moving *m, size_t index)
 			l->offset = l->present_offset;
 		if (moves || renews)
 			moving_add(m, group, l);
-		l->is_noted = true;
-		m->noted_count++;
+		l->is_placed = true;
+		m->placed_count++;
 	}
 }
 
@@ -392,7 +392,7 @@ static int commit_take(void *ctx, size_t index, const struct call *call, struct 
 	return 0;
 }
 
-/* Notes the offsets that have moved groups backward, or all others. */
+/* Saves the placements that have moved groups backward, or all others. */
 static int moving_place(const struct moving *m, bool is_rewound, struct err *err)
 {
 	struct placement *placements = xcalloc(m->lookup_count, sizeof(*placements));
@@ -400,7 +400,7 @@ static int moving_place(const struct moving *m, bool is_rewound, struct err *err
 	int rc;
 
 	for (const struct lookup *l = m->lookups; l < m->lookups + m->lookup_count; l++)
-		if (l->is_noted && l->is_rewound == is_rewound &&
+		if (l->is_placed && l->is_rewound == is_rewound &&
 		    !(is_rewound && l->commit->is_refused))
 			placements[count++] =
 				(struct placement){l->part, l->group->name, l->offset};
@@ -422,7 +422,7 @@ static int moving_run(struct moving *m, struct err *err)
 		rc = moving_compare(m, err);
 	for (size_t i = 0; rc == 0 && i < m->group_count; i++)
 		moving_decide(m, i);
-	if (rc < 0 || m->transfer->is_dry || m->noted_count == 0)
+	if (rc < 0 || m->transfer->is_dry || m->placed_count == 0)
 		return rc;
 	commit.count = m->commit_count;
 	rc = moving_check_topics(m, err);
