@@ -74,8 +74,11 @@ static int targets_widen(struct copying *c, struct topic_configs *source, struct
 static void source_set(struct topic_configs *source, const char *name, const char *value,
 		       bool is_inherited, struct arena *arena)
 {
-	topic_configs_set(
-		source, (struct transfer_config){str_of(name), str_of(value), is_inherited}, arena);
+	topic_configs_set(source,
+			  (struct transfer_config){.name = str_of(name),
+						   .value = str_of(value),
+						   .is_inherited = is_inherited},
+			  arena);
 }
 
 static int target_adjust(void *ctx, struct target_topic *topic, struct arena *arena,

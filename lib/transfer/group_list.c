@@ -159,6 +159,16 @@ static int reading_list(struct groups_reading *r, struct client *client, struct 
 	return rc < 0 ? rc : group_list_add(&r->listed, client, r->arena, err);
 }
 
+int group_list_read(struct group_list *out, struct client *client, struct arena *arena,
+		    struct err *err)
+{
+	struct groups_reading r = {.arena = arena};
+	int rc = reading_list(&r, client, err);
+
+	*out = r.listed;
+	return rc;
+}
+
 /* A request for all offsets omits a partition whose first offset is still in a transaction; only a
  * request that names the partition reveals it. Naming every partition for every group would be
  * quadratic, so that is left to the groups whose coordinator has an open transaction. */

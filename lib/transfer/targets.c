@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define CHUNK_PARTITIONS_MAX 2000
 #define SEGMENT_BYTES_MIN 1048576 /* since Kafka 4.0 */
 
 /* Stands for a default that no broker has shown: it equals no value, and is 0 as a limit. */
@@ -84,6 +83,8 @@ static void configs_take(struct topic_configs *configs,
 				.value = result->configs[i].value,
 				.is_inherited =
 					result->configs[i].config_source != CONFIG_SOURCE_TOPIC,
+				.source = result->configs[i].config_source,
+				.is_read_only = result->configs[i].read_only,
 			};
 }
 
@@ -421,7 +422,8 @@ int targets_create(const struct targets_creation *how, struct target_topic *topi
 		int64_t partition_count = topics[end++].partition_count;
 
 		while (end < count && end - first < TARGETS_CHUNK_MAX &&
-		       partition_count + topics[end].partition_count <= CHUNK_PARTITIONS_MAX)
+		       partition_count + topics[end].partition_count <=
+			       TARGETS_CHUNK_PARTITIONS_MAX)
 			partition_count += topics[end++].partition_count;
 		rc = targets_create_chunk(how, topics + first, end - first, &arena, err);
 		arena_reset(&arena);

@@ -12,6 +12,7 @@
 /* Topics in one request. Apache Kafka's controller takes 10,000 records at a time, one for each
  * topic, partition and config. */
 #define TARGETS_CHUNK_MAX 200
+#define TARGETS_CHUNK_PARTITIONS_MAX 2000
 
 /* A target gets its source's value if that is above the target cluster's default. */
 #define FUTURE_LIMIT "message.timestamp.after.max.ms"

@@ -35,6 +35,9 @@ struct transfer;
 struct transfer_config {
 	struct str name, value;
 	bool is_inherited; /* from the source cluster's defaults, not set on the topic */
+	/* As DescribeConfigs has reported them; zero in a store. */
+	int8_t source; /* enum config_source */
+	bool is_read_only;
 };
 
 struct transfer_range {

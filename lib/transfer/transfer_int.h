@@ -12,6 +12,7 @@
 #ifndef KAVKA_TRANSFER_TRANSFER_INT_H
 #define KAVKA_TRANSFER_TRANSFER_INT_H
 
+#include "transfer/group_list.h"
 #include "transfer/offset_map.h"
 #include "transfer/pace.h"
 #include "transfer/reader.h"
@@ -64,16 +65,6 @@ struct placement {
 	struct part *part;
 	struct str group;
 	int64_t offset;
-};
-
-struct listed_group {
-	struct str name;
-	bool has_members, is_share;
-};
-
-struct group_list {
-	struct listed_group *items; /* sorted by name */
-	size_t count;
 };
 
 struct sink {
@@ -142,16 +133,6 @@ static inline int64_t transfer_last_timestamp(const struct transfer *t)
 void transfer_note(const struct transfer *t, const char *fmt, ...) PRINTF_LIKE(2, 3);
 /* Has the next commit include the partition. */
 void part_touch(struct transfer *t, struct part *part);
-
-/* group_list.c */
-/* Asks every broker once, and adds the groups that `list` lacks, in `arena`. */
-MUST_USE int group_list_add(struct group_list *list, struct client *client, struct arena *arena,
-			    struct err *err);
-/* The result of admin_group_offsets_call(). Fails for an error in any partition or, with `only`, in
- * one of its source's; others then have no offset. */
-MUST_USE int group_offsets_take(const struct call *call, const struct transfer *only,
-				struct arena *arena, struct position **out, size_t *count,
-				struct err *err);
 
 /* losses.c */
 /* With a cluster as the sink, when the partitions have their positions. */

@@ -1,0 +1,29 @@
+/* Lists the groups of a cluster. Results are in `arena`. */
+#ifndef KAVKA_TRANSFER_GROUP_LIST_H
+#define KAVKA_TRANSFER_GROUP_LIST_H
+
+#include "transfer/transfer.h"
+
+struct listed_group {
+	struct str name;
+	bool has_members, is_share;
+};
+
+struct group_list {
+	struct listed_group *items; /* sorted by name */
+	size_t count;
+};
+
+/* Asks every broker once, and adds the groups that `list` lacks. */
+MUST_USE int group_list_add(struct group_list *list, struct client *client, struct arena *arena,
+			    struct err *err);
+/* All groups, also those whose coordinator is being elected or moves meanwhile. */
+MUST_USE int group_list_read(struct group_list *out, struct client *client, struct arena *arena,
+			     struct err *err);
+/* The result of admin_group_offsets_call(). Fails for an error in any partition or, with `only`, in
+ * one of its source's; others then have no offset. */
+MUST_USE int group_offsets_take(const struct call *call, const struct transfer *only,
+				struct arena *arena, struct position **out, size_t *count,
+				struct err *err);
+
+#endif
