@@ -113,7 +113,8 @@ static bool scan_comment(struct scanner *s)
 static void scan_space(struct scanner *s)
 {
 	do {
-		while (s->pos < s->end && strchr(" \t\r\n", *s->pos) && *s->pos)
+		while (s->pos < s->end &&
+		       (*s->pos == ' ' || *s->pos == '\t' || *s->pos == '\r' || *s->pos == '\n'))
 			s->pos++;
 	} while (scan_comment(s));
 }
@@ -241,7 +242,7 @@ static int scan_number(struct scanner *s, struct json_node *node)
 	node->type = JSON_INTEGER;
 	if (scan_is(s, '-'))
 		s->pos++;
-	if (scan_is(s, '0'))
+	if (scan_is(s, '0') && s->syntax != JSON_SYNTAX_LEADING_ZEROS)
 		s->pos++;
 	else if (!scan_digits(s))
 		return scan_bad(s);

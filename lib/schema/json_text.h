@@ -29,6 +29,7 @@ struct json_node {
 enum json_syntax {
 	JSON_SYNTAX_STRICT,
 	JSON_SYNTAX_COMMENTS, /* both kinds of C comments count as white space */
+	JSON_SYNTAX_LEADING_ZEROS, /* 007 is 7 */
 };
 
 /* Appends a quoted string; bytes that are no UTF-8 become U+FFFD. */

@@ -1,0 +1,32 @@
+/* What the converters share. */
+#ifndef KAVKA_CONNECT_CONVERT_CONVERT_H
+#define KAVKA_CONNECT_CONVERT_CONVERT_H
+
+#include "connect/plugin.h"
+
+/* Of one encoded key, value or header, and of the text of a schema. */
+#define CONVERT_BYTES_MAX ((size_t)512 << 20)
+#define CONVERT_ANY_PART (PLUGIN_CONVERTER | PLUGIN_HEADER_CONVERTER)
+
+static inline struct str convert_text_of(const struct out *out)
+{
+	return (struct str){out->len > 0 ? (const char *)out->data : "", out->len};
+}
+
+/* Copies `text` into `arena` and empties it. E_MALFORMED if it has failed. */
+MUST_USE int convert_finish(struct out *text, struct arena *arena, struct str *out,
+			    struct err *err);
+/* `bytes`, or a copy in `arena` with U+FFFD in place of what is not UTF-8. */
+struct str convert_utf8(struct arena *arena, struct str bytes);
+/* Checks a value, which is not null, against the schema that its container gives it. */
+MUST_USE int convert_check_type(const struct data_schema *schema, const struct data_value *value,
+				struct err *err);
+/* Prefixes an error with the name of the field that has it, and returns `code`. */
+int convert_in_field(struct err *err, int code, struct str name);
+/* E_MALFORMED for more than DATA_DEPTH_MAX levels. */
+int convert_too_deep(struct err *err);
+/* Interns a draft. E_MALFORMED: two fields have the same name. */
+MUST_USE int convert_intern(struct data_schema_pool *pool, const struct data_schema *draft,
+			    const struct data_schema **out, struct err *err);
+
+#endif
