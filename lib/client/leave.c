@@ -1,6 +1,7 @@
 /* The last word of a member to its group: LeaveGroup, or a heartbeat with the epoch that says so.
  */
 #include "base/mem.h"
+#include "client/classic.h"
 #include "client/client_int.h"
 #include "client/consumer_int.h"
 
@@ -17,21 +18,11 @@ struct leave {
 static void leave_prepare(struct call *call, int16_t version)
 {
 	struct leave *l = call->owner;
-	struct leave_group_request *req = WIRE_NEW(&l->arena, leave_group_request);
+	struct classic_member member = {.group = l->group, .id = l->id};
+	const char *reason =
+		l->is_alone ? "max.poll.interval.ms was exceeded" : "the consumer is being closed";
 
-	req->group_id = l->group;
-	if (version < 3) {
-		req->member_id = l->id;
-	} else {
-		req->members = WIRE_ARRAY(&l->arena, leave_group_request_member_identity, 1);
-		req->members_count = 1;
-		req->members[0].member_id = l->id;
-		if (version >= 5)
-			req->members[0].reason =
-				l->is_alone ? STR_LIT("max.poll.interval.ms was exceeded")
-					    : STR_LIT("the consumer is being closed");
-	}
-	call->request = req;
+	call->request = classic_leave_request(&member, reason, version, &l->arena);
 }
 
 /* Epoch -1; a static member says that it will be back. */

@@ -6,6 +6,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "client/classic.h"
 
 #include <strings.h>
 
@@ -13,7 +14,8 @@
 #define MEMBER_TOPICS_WAIT_MS 3000
 
 static void member_join(struct consumer *k);
-static void member_sync(struct consumer *k);
+static void member_sync(struct consumer *k, struct sync_group_request_assignment *assignments,
+			size_t count);
 static void member_assign(struct consumer *k);
 static void member_timer(struct timer *t);
 static void member_rejoin(struct consumer *k);
@@ -99,6 +101,24 @@ static void member_set_id(struct member *m, struct str id)
 
 	free(m->id);
 	m->id = copy;
+}
+
+static struct classic_member member_classic(const struct consumer *k)
+{
+	const struct client_config *cfg = k->client->cfg;
+	const struct member *m = &k->member;
+
+	return (struct classic_member){
+		.group = m->group,
+		.id = str_of(m->id),
+		.instance_id = str_of(m->instance_id),
+		.protocol_type = STR_LIT("consumer"),
+		.protocol_name = str_of(assignor_name(m->assignor)),
+		.generation = m->generation,
+		.session_timeout_ms = client_config_int(cfg, CC_SESSION_TIMEOUT_MS),
+		.rebalance_timeout_ms = client_config_int(cfg, CC_MAX_POLL_INTERVAL_MS),
+		.request_timeout_ms = client_config_int(cfg, CC_REQUEST_TIMEOUT_MS),
+	};
 }
 
 static void member_again(struct consumer *k)
@@ -302,47 +322,30 @@ void member_committed(struct consumer *k)
 	member_join(k);
 }
 
-static void join_prepare(struct call *call, int16_t version);
 static void join_done(struct call *call);
 
 static void member_join(struct consumer *k)
 {
 	struct member *m = &k->member;
-	const struct client_config *cfg = k->client->cfg;
-	struct join_group_request *req;
+	struct classic_member classic = member_classic(k);
+	struct join_group_request_protocol *protocols;
 
 	if (m->in_call)
 		return;
 	arena_reset(&m->arena);
-	req = WIRE_NEW(&m->arena, join_group_request);
-	req->group_id = m->group;
-	req->session_timeout_ms = (int32_t)client_config_int(cfg, CC_SESSION_TIMEOUT_MS);
-	req->rebalance_timeout_ms = (int32_t)client_config_int(cfg, CC_MAX_POLL_INTERVAL_MS);
-	req->member_id = str_dup(&m->arena, str_of(m->id));
-	req->protocol_type = STR_LIT("consumer");
-	req->protocols = WIRE_ARRAY(&m->arena, join_group_request_protocol, m->assignor_count);
-	req->protocols_count = (int32_t)m->assignor_count;
+	protocols = WIRE_ARRAY(&m->arena, join_group_request_protocol, m->assignor_count);
 	for (size_t i = 0; i < m->assignor_count; i++) {
-		req->protocols[i].name = str_of(assignor_name(m->assignors[i]));
-		req->protocols[i].metadata = subscription_encode(k, m->assignors[i], &m->arena);
+		protocols[i].name = str_of(assignor_name(m->assignors[i]));
+		protocols[i].metadata = subscription_encode(k, m->assignors[i], &m->arena);
 	}
+	m->call = classic_join_call(&classic, protocols, m->assignor_count, &m->arena);
+	m->call.done = join_done;
+	m->call.owner = k;
 	if (!member_is_cooperative(k) && k->parts.count > 0)
 		member_tell(k, k->options.revoked, pick_all, true);
 	m->joined_subscription = k->subscription;
 	if (m->join_began_ms == 0)
 		m->join_began_ms = client_now(k->client);
-	m->call = (struct call){
-		.target = TO_GROUP(m->group),
-		.api_key = API_JOIN_GROUP,
-		.request = req,
-		.timeout_ms = -1,
-		.attempt_ms = MAX(client_config_int(cfg, CC_MAX_POLL_INTERVAL_MS) + 5000,
-				  client_config_int(cfg, CC_REQUEST_TIMEOUT_MS)),
-		.is_group = true,
-		.prepare = join_prepare,
-		.done = join_done,
-		.owner = k,
-	};
 	member_move(k, MEMBER_JOINING);
 	m->in_call = true;
 	/* A new group waits for more members: group.initial.rebalance.delay.ms, 3 s by itself. */
@@ -350,37 +353,27 @@ static void member_join(struct consumer *k)
 	client_request(k->client, &m->call);
 }
 
-/* A static member cannot be one below version 5. */
-static void join_prepare(struct call *call, int16_t version)
-{
-	struct consumer *k = call->owner;
-	struct join_group_request *req = (void *)(uintptr_t)call->request;
-
-	if (version >= 5)
-		req->group_instance_id = str_of(k->member.instance_id);
-}
-
 /* What an error of the group means for the member. Returns true if it was dealt with. */
 static bool member_handle(struct consumer *k, int code)
 {
 	struct member *m = &k->member;
 
-	switch (code) {
-	case KERR_REBALANCE_IN_PROGRESS:
+	switch (classic_outcome_of(code)) {
+	case CLASSIC_REBALANCE:
 		member_rejoin(k);
 		return true;
-	case KERR_UNKNOWN_MEMBER_ID:
+	case CLASSIC_UNKNOWN:
 		member_set_id(m, STR_LIT(""));
 		__attribute__((fallthrough));
-	case KERR_ILLEGAL_GENERATION:
+	case CLASSIC_OUTDATED:
 		member_lost(k);
 		member_rejoin(k);
 		return true;
-	default:
-		if (!kafka_error_is_retriable(code))
-			return false;
+	case CLASSIC_RETRY:
 		member_again(k);
 		return true;
+	default:
+		return false;
 	}
 }
 
@@ -449,7 +442,7 @@ static void join_joined(struct consumer *k, const struct join_group_response *r)
 	m->fail_count = 0;
 	m->member_count = 0;
 	if (!m->is_leader) {
-		member_sync(k);
+		member_sync(k, NULL, 0);
 		return;
 	}
 	m->skips_assignment = r->skip_assignment;
@@ -560,7 +553,7 @@ static void member_assign(struct consumer *k)
 {
 	struct member *m = &k->member;
 	struct assign_topic *topics;
-	struct sync_group_request *req;
+	struct sync_group_request_assignment *assignments;
 	bool is_missing;
 	size_t count;
 
@@ -575,36 +568,18 @@ static void member_assign(struct consumer *k)
 	}
 	m->topics_hash = assign_hash(k);
 	arena_reset(&m->arena);
-	req = WIRE_NEW(&m->arena, sync_group_request);
-	m->call.request = req;
 	/* A static member that was restarted leads its group again, and the assignment stays. */
 	if (m->skips_assignment) {
-		member_sync(k);
+		member_sync(k, NULL, 0);
 		return;
 	}
 	assignor_run(m->assignor, m->members, m->member_count, topics, count, &m->assign_arena);
-	req->assignments = WIRE_ARRAY(&m->arena, sync_group_request_assignment, m->member_count);
-	req->assignments_count = (int32_t)m->member_count;
+	assignments = WIRE_ARRAY(&m->arena, sync_group_request_assignment, m->member_count);
 	for (size_t i = 0; i < m->member_count; i++) {
-		req->assignments[i].member_id = m->members[i].id;
-		req->assignments[i].assignment =
-			assignment_encode(&m->members[i], topics, &m->arena);
+		assignments[i].member_id = m->members[i].id;
+		assignments[i].assignment = assignment_encode(&m->members[i], topics, &m->arena);
 	}
-	member_sync(k);
-}
-
-static void sync_prepare(struct call *call, int16_t version)
-{
-	struct consumer *k = call->owner;
-	struct member *m = &k->member;
-	struct sync_group_request *req = (void *)(uintptr_t)call->request;
-
-	if (version >= 3)
-		req->group_instance_id = str_of(m->instance_id);
-	if (version >= 5) {
-		req->protocol_type = STR_LIT("consumer");
-		req->protocol_name = str_of(assignor_name(m->assignor));
-	}
+	member_sync(k, assignments, m->member_count);
 }
 
 static void sync_done(struct call *call)
@@ -667,34 +642,20 @@ static void sync_done(struct call *call)
 	consumer_pump(k);
 }
 
-static void member_sync(struct consumer *k)
+static void member_sync(struct consumer *k, struct sync_group_request_assignment *assignments,
+			size_t count)
 {
 	struct member *m = &k->member;
-	struct sync_group_request *req;
+	struct classic_member classic = member_classic(k);
 
 	if (m->in_call)
 		return;
-	if (m->state != MEMBER_ASSIGNING) {
+	if (m->state != MEMBER_ASSIGNING)
 		arena_reset(&m->arena);
-		req = WIRE_NEW(&m->arena, sync_group_request);
-	} else {
-		req = (void *)(uintptr_t)m->call.request;
-	}
-	req->group_id = m->group;
-	req->generation_id = m->generation;
-	req->member_id = str_dup(&m->arena, str_of(m->id));
 	call_fini(&m->call);
-	m->call = (struct call){
-		.target = TO_GROUP(m->group),
-		.api_key = API_SYNC_GROUP,
-		.request = req,
-		.timeout_ms = -1,
-		.attempt_ms = client_config_int(k->client->cfg, CC_MAX_POLL_INTERVAL_MS) + 5000,
-		.is_group = true,
-		.prepare = sync_prepare,
-		.done = sync_done,
-		.owner = k,
-	};
+	m->call = classic_sync_call(&classic, assignments, count, &m->arena);
+	m->call.done = sync_done;
+	m->call.owner = k;
 	member_move(k, MEMBER_SYNCING);
 	m->in_call = true;
 	client_request(k->client, &m->call);
@@ -706,16 +667,10 @@ static void heartbeat_prepare(struct call *call, int16_t version)
 {
 	struct consumer *k = call->owner;
 	struct member *m = &k->member;
-	struct heartbeat_request *req;
+	struct classic_member classic = member_classic(k);
 
 	arena_reset(&m->heartbeat_arena);
-	req = WIRE_NEW(&m->heartbeat_arena, heartbeat_request);
-	req->group_id = m->group;
-	req->generation_id = m->generation;
-	req->member_id = str_dup(&m->heartbeat_arena, str_of(m->id));
-	if (version >= 3)
-		req->group_instance_id = str_of(m->instance_id);
-	call->request = req;
+	call->request = classic_heartbeat_request(&classic, version, &m->heartbeat_arena);
 }
 
 static void heartbeat_done(struct call *call)

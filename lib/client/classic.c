@@ -1,0 +1,126 @@
+#include "client/classic.h"
+
+/* The coordinator holds a JoinGroup or SyncGroup for up to the rebalance timeout. */
+#define CLASSIC_RESPONSE_MARGIN_MS 5000
+
+/* A request, and the instance id that only its later versions can carry. */
+struct classic_join {
+	struct join_group_request request;
+	struct str instance_id;
+};
+
+struct classic_sync {
+	struct sync_group_request request;
+	struct str instance_id;
+};
+
+static void classic_join_prepare(struct call *call, int16_t version)
+{
+	struct classic_join *join = (void *)(uintptr_t)call->request;
+
+	join->request.group_instance_id = version >= 5 ? join->instance_id : STR_NULL;
+}
+
+struct call classic_join_call(const struct classic_member *member,
+			      struct join_group_request_protocol *protocols, size_t count,
+			      struct arena *arena)
+{
+	struct classic_join *join = arena_alloc(arena, sizeof(*join));
+	struct join_group_request *request = &join->request;
+
+	WIRE_INIT(join_group_request, request);
+	request->group_id = member->group;
+	request->session_timeout_ms = (int32_t)member->session_timeout_ms;
+	request->rebalance_timeout_ms = (int32_t)member->rebalance_timeout_ms;
+	request->member_id = str_dup(arena, member->id);
+	request->protocol_type = member->protocol_type;
+	request->protocols = protocols;
+	request->protocols_count = (int32_t)count;
+	join->instance_id = member->instance_id;
+	return (struct call){
+		.target = TO_GROUP(member->group),
+		.api_key = API_JOIN_GROUP,
+		.request = request,
+		.timeout_ms = -1,
+		.attempt_ms = MAX(member->rebalance_timeout_ms + CLASSIC_RESPONSE_MARGIN_MS,
+				  member->request_timeout_ms),
+		.is_group = true,
+		.prepare = classic_join_prepare,
+	};
+}
+
+static void classic_sync_prepare(struct call *call, int16_t version)
+{
+	struct classic_sync *sync = (void *)(uintptr_t)call->request;
+
+	sync->request.group_instance_id = version >= 3 ? sync->instance_id : STR_NULL;
+}
+
+struct call classic_sync_call(const struct classic_member *member,
+			      struct sync_group_request_assignment *assignments, size_t count,
+			      struct arena *arena)
+{
+	struct classic_sync *sync = arena_alloc(arena, sizeof(*sync));
+	struct sync_group_request *request = &sync->request;
+
+	WIRE_INIT(sync_group_request, request);
+	request->group_id = member->group;
+	request->generation_id = member->generation;
+	request->member_id = str_dup(arena, member->id);
+	request->assignments = assignments;
+	request->assignments_count = (int32_t)count;
+	request->protocol_type = member->protocol_type;
+	request->protocol_name = member->protocol_name;
+	sync->instance_id = member->instance_id;
+	return (struct call){
+		.target = TO_GROUP(member->group),
+		.api_key = API_SYNC_GROUP,
+		.request = request,
+		.timeout_ms = -1,
+		.attempt_ms = member->rebalance_timeout_ms + CLASSIC_RESPONSE_MARGIN_MS,
+		.is_group = true,
+		.prepare = classic_sync_prepare,
+	};
+}
+
+struct heartbeat_request *classic_heartbeat_request(const struct classic_member *member,
+						    int16_t version, struct arena *arena)
+{
+	struct heartbeat_request *request = WIRE_NEW(arena, heartbeat_request);
+
+	request->group_id = member->group;
+	request->generation_id = member->generation;
+	request->member_id = str_dup(arena, member->id);
+	if (version >= 3)
+		request->group_instance_id = member->instance_id;
+	return request;
+}
+
+struct leave_group_request *classic_leave_request(const struct classic_member *member,
+						  const char *reason, int16_t version,
+						  struct arena *arena)
+{
+	struct leave_group_request *request = WIRE_NEW(arena, leave_group_request);
+
+	request->group_id = member->group;
+	if (version < 3) {
+		request->member_id = str_dup(arena, member->id);
+		return request;
+	}
+	request->members = WIRE_ARRAY(arena, leave_group_request_member_identity, 1);
+	request->members_count = 1;
+	request->members[0].member_id = str_dup(arena, member->id);
+	if (version >= 5)
+		request->members[0].reason = str_of(reason);
+	return request;
+}
+
+enum classic_outcome classic_outcome_of(int kafka_error)
+{
+	switch (kafka_error) {
+	case KERR_REBALANCE_IN_PROGRESS: return CLASSIC_REBALANCE;
+	case KERR_ILLEGAL_GENERATION: return CLASSIC_OUTDATED;
+	case KERR_UNKNOWN_MEMBER_ID: return CLASSIC_UNKNOWN;
+	default: return kafka_error_is_retriable(kafka_error) ? CLASSIC_RETRY : CLASSIC_FATAL;
+	}
+}
