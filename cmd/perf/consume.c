@@ -3,10 +3,10 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/cli/notice.h"
 #include "cmd/cli/signals.h"
-#include "cmd/perf/java_date.h"
 #include "cmd/perf/perf_int.h"
 
 #include "base/clock.h"
+#include "base/java_date.h"
 #include "base/rng.h"
 #include "client/consumer.h"
 #include "output/json_out.h"
@@ -288,8 +288,7 @@ static const char *date_text(struct consuming *c, unsigned which, int64_t time_m
 	struct out *out = &c->date[which];
 
 	out_reset(out);
-	if (java_date(out, c->args->date_format, time_ms, NULL) < 0)
-		return "";
+	java_date_local(out, c->args->date_format, time_ms);
 	out_byte(out, '\0');
 	return (const char *)out->data;
 }
@@ -559,7 +558,7 @@ static int consume_run(struct run *run, void *data)
 	if (c.args->reporting_interval <= 0)
 		rc = err_set(&err, E_INVALID, "Reporting interval must be greater than 0.");
 	if (rc == 0)
-		rc = java_date(NULL, c.args->date_format, 0, &err);
+		rc = java_date_check(c.args->date_format, &err);
 	if (rc == 0)
 		rc = consume_open(&c, &err);
 	if (rc < 0)

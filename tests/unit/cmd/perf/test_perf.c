@@ -3,7 +3,6 @@
 
 #include "unit/lib/output/capture.h"
 
-#include "cmd/perf/java_date.h"
 #include "cmd/perf/latencies.h"
 #include "cmd/perf/payloads.h"
 #include "cmd/perf/perf_int.h"
@@ -14,7 +13,6 @@
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 static struct err err;
@@ -95,36 +93,6 @@ static void test_numbers(void **state)
 	assert_string_equal(perf_number(text, 2.5, 4), "2.5000");
 }
 
-static void test_dates(void **state)
-{
-	static const struct {
-		const char *pattern, *text;
-	} dates[] = {
-		{"yyyy-MM-dd HH:mm:ss:SSS", "2025-08-02 00:34:22:007"},
-		{"yy M d H k K h m s S", "25 8 2 0 24 0 12 34 22 7"},
-		{"EEE EEEE MMM MMMM a", "Sat Saturday Aug August AM"},
-		{"'at' HH 'o''clock'", "at 00 o'clock"},
-		{"z Z X XX XX"
-		 "X D u",
-		 "UTC +0000 Z Z Z 214 6"},
-	};
-	struct out out;
-
-	(void)state;
-	setenv("TZ", "UTC", 1);
-	tzset();
-	for (unsigned i = 0; i < ARRAY_LEN(dates); i++) {
-		out_init(&out, 256);
-		assert_int_equal(java_date(&out, dates[i].pattern, 1754094862007, &err), 0);
-		out_byte(&out, 0);
-		assert_string_equal((char *)out.data, dates[i].text);
-		out_fini(&out);
-	}
-	assert_int_equal(java_date(NULL, "yyyy b", 0, &err), E_INVALID);
-	assert_string_equal(err.text, "Illegal pattern character 'b'");
-	assert_int_equal(java_date(NULL, "yyyy 'b", 0, &err), E_INVALID);
-}
-
 static void test_payloads(void **state)
 {
 	char path[] = "/tmp/kavka-payloads-XXXXXX";
@@ -163,7 +131,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_summary),  cmocka_unit_test(test_windows),
 		cmocka_unit_test(test_sampling), cmocka_unit_test(test_numbers),
-		cmocka_unit_test(test_dates),    cmocka_unit_test(test_payloads),
+		cmocka_unit_test(test_payloads),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
