@@ -30,25 +30,61 @@ bool java_regex_matches(const pcre2_code *pattern, struct str text)
 	return rc > 0;
 }
 
-/* "$1" is a group, as many digits as there are groups for; "\$" is a dollar. */
-static void replacement_add(struct out *out, const char *r, const char *text, const PCRE2_SIZE *at,
-			    unsigned group_count)
+/* The group that the dollar at *r refers to: "$1", with as many digits as there are groups for, or
+ * "${name}". Moves *r to the reference's last character. -1: there is no such group. */
+static int replacement_group(const pcre2_code *pattern, const char **r)
+{
+	const char *p = *r + 1, *brace = *p == '{' ? strchr(p, '}') : NULL;
+	uint32_t group_max = 0;
+	int group = -1;
+
+	pcre2_pattern_info(pattern, PCRE2_INFO_CAPTURECOUNT, &group_max);
+	if (brace) {
+		char *name = xstrndup(p + 1, (size_t)(brace - p - 1));
+
+		group = pcre2_substring_number_from_name(pattern, (PCRE2_SPTR)name);
+		free(name);
+		p = brace + 1;
+	}
+	for (; !brace && isdigit((unsigned char)*p); p++) {
+		int longer = MAX(group, 0) * 10 + (*p - '0');
+
+		if (longer > (int)group_max)
+			break;
+		group = longer;
+	}
+	if (group < 0)
+		return -1;
+	*r = p - 1;
+	return group;
+}
+
+int java_regex_check_replacement(const pcre2_code *pattern, const char *replacement,
+				 struct err *err)
+{
+	for (const char *r = replacement; *r; r++) {
+		if (*r == '\\' && !r[1])
+			return err_set(err, E_INVALID, "character to be escaped is missing");
+		if (*r == '\\')
+			r++;
+		else if (*r == '$' && replacement_group(pattern, &r) < 0)
+			return err_set(err, E_INVALID, "Illegal group reference: %s", r);
+	}
+	return 0;
+}
+
+/* "\$" is a dollar. */
+static void replacement_add(struct out *out, const pcre2_code *pattern, const char *r,
+			    const char *text, const PCRE2_SIZE *at)
 {
 	for (; *r; r++) {
-		if (*r == '\\' && r[1]) {
-			out_byte(out, (uint8_t) * ++r);
-		} else if (*r == '$' && isdigit((unsigned char)r[1]) &&
-			   (unsigned)(r[1] - '0') < group_count) {
-			unsigned group = (unsigned)(*++r - '0');
+		int group = *r == '$' ? replacement_group(pattern, &r) : -1;
 
-			while (isdigit((unsigned char)r[1]) &&
-			       group * 10 + (unsigned)(r[1] - '0') < group_count)
-				group = group * 10 + (unsigned)(*++r - '0');
-			if (at[2 * group] != PCRE2_UNSET)
-				out_bytes(out, text + at[2 * group],
-					  at[2 * group + 1] - at[2 * group]);
-		} else {
+		if (group < 0) {
+			r += *r == '\\' && r[1];
 			out_byte(out, (uint8_t)*r);
+		} else if (at[2 * group] != PCRE2_UNSET) {
+			out_bytes(out, text + at[2 * group], at[2 * group + 1] - at[2 * group]);
 		}
 	}
 }
@@ -64,7 +100,7 @@ void java_regex_replace(const pcre2_code *pattern, struct str text, const char *
 	while (pos <= text.len &&
 	       pcre2_match(pattern, (PCRE2_SPTR)data, text.len, pos, 0, match, NULL) > 0) {
 		out_bytes(out, data + done, at[0] - done);
-		replacement_add(out, replacement, data, at, pcre2_get_ovector_count(match));
+		replacement_add(out, pattern, replacement, data, at);
 		done = at[1];
 		if (!is_all)
 			break;

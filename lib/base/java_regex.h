@@ -16,6 +16,10 @@ bool java_regex_matches(const pcre2_code *pattern, struct str text);
 /* replaceFirst(), or replaceAll(): appends the text with the places that fit replaced. */
 void java_regex_replace(const pcre2_code *pattern, struct str text, const char *replacement,
 			bool is_all, struct out *out);
+/* E_INVALID for a replacement that Java refuses, such as one with a group that does not exist.
+ * java_regex_replace() copies such text literally. */
+MUST_USE int java_regex_check_replacement(const pcre2_code *pattern, const char *replacement,
+					  struct err *err);
 /* toLowerCase() for 'L', toUpperCase() for 'U'. */
 void java_change_case(struct out *text, char letter);
 
