@@ -136,8 +136,14 @@ static int entry_order_by_key(const void *left, const void *right)
 struct data_value data_value_hash_map(const struct data_schema *schema, struct data_value *items,
 				      size_t count)
 {
+	return data_value_sized_map(schema, items, count, HASH_MAP_BUCKETS_MIN);
+}
+
+struct data_value data_value_sized_map(const struct data_schema *schema, struct data_value *items,
+				       size_t count, size_t bucket_count)
+{
 	struct hash_map_entry *entries = xcalloc(count / 2 + 1, sizeof(*entries));
-	size_t size = 0, bucket_count = HASH_MAP_BUCKETS_MIN;
+	size_t size = 0;
 
 	for (size_t i = 0; i < count / 2; i++) {
 		uint32_t hash = value_hash(&items[2 * i]);
@@ -154,10 +160,10 @@ struct data_value data_value_hash_map(const struct data_schema *schema, struct d
 		else
 			entries[size++] = entries[i];
 	}
-	while (size > bucket_count / 4 * 3)
+	while (bucket_count > 0 && size > bucket_count * 3 / 4)
 		bucket_count *= 2;
 	for (size_t i = 0; i < size; i++)
-		entries[i].hash &= (uint32_t)(bucket_count - 1);
+		entries[i].hash &= (uint32_t)(MAX(bucket_count, 1) - 1);
 	qsort(entries, size, sizeof(*entries), entry_order_by_hash);
 	for (size_t i = 0; i < size; i++) {
 		items[2 * i] = entries[i].key;

@@ -89,6 +89,11 @@ static inline struct data_value data_value_struct(const struct data_schema *sche
  * which converters make visible. Rearranges `items`, `count` in all, and borrows them. */
 struct data_value data_value_hash_map(const struct data_schema *schema, struct data_value *items,
 				      size_t count);
+/* The same for a HashMap that starts with `bucket_count` buckets, a power of two, or with
+ * DATA_INSERTION_ORDER for a LinkedHashMap. */
+#define DATA_INSERTION_ORDER 0
+struct data_value data_value_sized_map(const struct data_schema *schema, struct data_value *items,
+				       size_t count, size_t bucket_count);
 
 static inline bool data_type_is_integer(enum data_type type)
 {
