@@ -66,7 +66,7 @@ plan_start()
 	# The unit tests run in the bare Debian and under the sanitizers.
 	compile debug kavka docs "${suite_programs[@]}" || return
 	wait "$peers" || return
-	! is_full || step "more peers" 1800 tests/support/peers connect flink || return
+	! is_full || step "more peers" 1800 tests/support/peers connect debezium flink || return
 	lane kavka_lane
 	lane apache_lane
 	lane idle_lane
@@ -159,6 +159,8 @@ apache_lane()
 	isolated "Apache integration tests" 900 tests/interop/apache-suite/run "${short[@]}"
 	isolated "older clusters" 600 tests/interop/older/run
 	isolated "configs, kavka and Apache" 300 tests/interop/configs/run
+	! is_full || isolated "Connect transforms against Java" 100 \
+		tests/interop/connect/transforms/run
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
 }
 

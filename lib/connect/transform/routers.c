@@ -1,0 +1,145 @@
+/* RegexRouter and TimestampRouter. */
+#include "connect/transform/transform_int.h"
+
+#include "base/java_date.h"
+#include "base/java_regex.h"
+
+#define TOPIC_PLACEHOLDER "${topic}"
+#define TIMESTAMP_PLACEHOLDER "${timestamp}"
+
+struct regex_router {
+	struct transform base;
+	pcre2_code *regex;
+	const char *replacement;
+};
+
+struct timestamp_router {
+	struct transform base;
+	const char *topic_format, *timestamp_format;
+};
+
+static const struct connect_key regex_keys[] = {
+	{.name = "regex",
+	 .is_required = true,
+	 .importance = CONNECT_HIGH,
+	 .doc = "The regular expression that the entire topic name must match."},
+	{.name = "replacement",
+	 .is_required = true,
+	 .importance = CONNECT_HIGH,
+	 .doc = "The new topic name, in which $1 and ${name} refer to groups."},
+	{0},
+};
+
+static const struct connect_key timestamp_keys[] = {
+	{.name = "topic.format",
+	 .preset = TOPIC_PLACEHOLDER "-" TIMESTAMP_PLACEHOLDER,
+	 .importance = CONNECT_HIGH,
+	 .doc = "The new topic name, with the placeholders ${topic} and ${timestamp}."},
+	{.name = "timestamp.format",
+	 .preset = "yyyyMMdd",
+	 .importance = CONNECT_HIGH,
+	 .doc = "The SimpleDateFormat pattern for the record's timestamp, in UTC."},
+	{0},
+};
+
+static void regex_validate(const struct connect_config *config, struct connect_problems *problems)
+{
+	struct err err = {0};
+	pcre2_code *regex = java_regex_new(str_of(connect_config_text(config, "regex")), &err);
+
+	if (!regex)
+		connect_problems_invalid(problems, config, "regex", "Invalid regex: %s", err.text);
+	else if (java_regex_check_replacement(regex, connect_config_text(config, "replacement"),
+					      &err) < 0)
+		connect_problems_invalid(problems, config, "replacement", "%s", err.text);
+	pcre2_code_free(regex);
+}
+
+static int regex_create(void **self, const struct plugin_context *context, struct err *err)
+{
+	struct regex_router *r = transform_new(sizeof(*r), context);
+
+	r->regex = java_regex_new(str_of(connect_config_text(context->config, "regex")), err);
+	r->replacement = connect_config_text(context->config, "replacement");
+	*self = r;
+	return r->regex ? 0 : E_INVALID;
+}
+
+static void regex_free(void *self)
+{
+	struct regex_router *r = self;
+
+	pcre2_code_free(r->regex);
+	transform_free(r);
+}
+
+static int regex_apply(void *self, struct data_record *record, struct arena *arena, struct err *err)
+{
+	struct regex_router *r = self;
+
+	if (!java_regex_matches(r->regex, record->topic))
+		return 1;
+	java_regex_replace(r->regex, record->topic, r->replacement, false, &r->base.text);
+	return transform_take_text(self, arena, &record->topic, err) < 0 ? E_MALFORMED : 1;
+}
+
+static void timestamp_validate(const struct connect_config *config,
+			       struct connect_problems *problems)
+{
+	struct err err = {0};
+
+	if (java_date_check(connect_config_text(config, "timestamp.format"), &err) < 0)
+		connect_problems_invalid(problems, config, "timestamp.format", "%s", err.text);
+}
+
+static int timestamp_create(void **self, const struct plugin_context *context,
+			    UNUSED struct err *err)
+{
+	struct timestamp_router *r = transform_new(sizeof(*r), context);
+
+	r->topic_format = connect_config_text(context->config, "topic.format");
+	r->timestamp_format = connect_config_text(context->config, "timestamp.format");
+	*self = r;
+	return 0;
+}
+
+static bool take_prefix(const char **text, const char *prefix)
+{
+	if (strncmp(*text, prefix, strlen(prefix)) != 0)
+		return false;
+	*text += strlen(prefix);
+	return true;
+}
+
+static int timestamp_apply(void *self, struct data_record *record, struct arena *arena,
+			   struct err *err)
+{
+	struct timestamp_router *r = self;
+	struct out *text = &r->base.text;
+
+	if (record->timestamp < 0)
+		return err_set(err, E_MALFORMED, "Timestamp missing on record");
+	for (const char *rest = r->topic_format; *rest;) {
+		if (take_prefix(&rest, TOPIC_PLACEHOLDER))
+			out_bytes(text, record->topic.data, record->topic.len);
+		else if (take_prefix(&rest, TIMESTAMP_PLACEHOLDER))
+			java_date_utc(text, r->timestamp_format, record->timestamp);
+		else
+			out_byte(text, (uint8_t)*rest++);
+	}
+	return transform_take_text(self, arena, &record->topic, err) < 0 ? E_MALFORMED : 1;
+}
+
+const struct plugin plugin_regex_router = {
+	.class_name = TRANSFORM_PACKAGE "RegexRouter",
+	.kinds = PLUGIN_TRANSFORM,
+	.keys = regex_keys,
+	.validate = regex_validate,
+	.create = regex_create,
+	.free = regex_free,
+	.transform = regex_apply,
+};
+
+TRANSFORM_PLUGIN(timestamp_router, "TimestampRouter", .keys = timestamp_keys,
+		 .validate = timestamp_validate, .create = timestamp_create,
+		 .transform = timestamp_apply);
