@@ -28,26 +28,6 @@ static const char *ssl_setting(const void *ctx, const char *name)
 	return setting(s, arena_printf(s->arena, "schema.registry.%s", name));
 }
 
-/* A file on the command line replaces the store that the configs name. */
-static int stores_read(const struct sources *s, const struct registry_args *args,
-		       struct tls_pem *out, struct err *err)
-{
-	struct tls_options options = tls_options_of_stores(ssl_setting, s);
-
-	if (args->ca) {
-		options.truststore_location = args->ca;
-		options.truststore_certificates = NULL;
-	}
-	if (args->cert) {
-		options.keystore_location = args->cert;
-		options.key_location = args->key;
-		options.keystore_key = options.keystore_certificate_chain = NULL;
-	}
-	if (tls_export_pem(&options, s->arena, out, err) < 0)
-		return err_add(err, E_USAGE, "schema registry");
-	return 0;
-}
-
 /* Takes the first URL off a list, without blanks and trailing slashes. */
 static struct str url_next(const char **list)
 {
@@ -120,7 +100,10 @@ int config_read(struct http_config *out, const struct registry_args *args,
 		return err_set(err, E_USAGE,
 			       "no schema registry is named: give --registry URL or "
 			       "set $" REGISTRY_VARIABLE);
-	return stores_read(&s, args, &out->stores, err);
+	if (http_stores_read(ssl_setting, &s, args->ca, args->cert, args->key, arena, &out->stores,
+			     err) < 0)
+		return err_add(err, E_USAGE, "schema registry");
+	return 0;
 }
 
 const char *config_read_file(struct arena *arena, const char *path, struct err *err)

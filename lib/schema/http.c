@@ -18,9 +18,18 @@ struct http {
 	struct http_config config;
 	const char **urls;
 	size_t url_count, url_next; /* asked first */
-	int error_code;
-	int64_t down_ms; /* when nobody could be reached; 0: somebody could */
-	struct err down; /* and why */
+	bool has_connected;         /* the last request may have arrived */
+	int64_t down_ms;            /* when nobody could be reached; 0: somebody could */
+	struct err down;            /* and why */
+};
+
+static const struct http_service registry_service = {
+	.name = "schema registry",
+	.short_name = "registry",
+	.example_url = "http://host:8081",
+	.option = "--registry",
+	.accept = "Accept: application/vnd.schemaregistry.v1+json, application/json",
+	.content_type = "Content-Type: application/vnd.schemaregistry.v1+json",
 };
 
 /* ---- Setting up --------------------------------------------------------------------------- */
@@ -81,10 +90,13 @@ int http_new(struct http **out, const struct http_config *config, struct err *er
 {
 	struct http *h = xcalloc(1, sizeof(*h));
 	const char *at = config->urls ? config->urls : "";
+	const struct http_service *service = config->service ? config->service : &registry_service;
 	size_t cap = 1;
 
 	arena_init(&h->arena);
-	h->config = (struct http_config){.user = copy(h, config->user),
+	h->config = (struct http_config){.service = service,
+					 .is_direct = config->is_direct,
+					 .user = copy(h, config->user),
 					 .token = copy(h, config->token),
 					 .stores = {.trusted = copy(h, config->stores.trusted),
 						    .chain = copy(h, config->stores.chain),
@@ -102,10 +114,9 @@ int http_new(struct http **out, const struct http_config *config, struct err *er
 			if (!h->urls[h->url_count]) {
 				const char *given = arena_strndup(&h->arena, at, len);
 
-				err_set(err, E_USAGE,
-					"'%s' is no address of a schema registry "
-					"(http://host:8081)",
-					redact_urls(&h->arena, given));
+				err_set(err, E_USAGE, "'%s' is no address of a %s (%s)",
+					redact_urls(&h->arena, given), service->name,
+					service->example_url);
 				http_free(h);
 				return E_USAGE;
 			}
@@ -117,7 +128,7 @@ int http_new(struct http **out, const struct http_config *config, struct err *er
 	}
 	if (h->url_count == 0) {
 		http_free(h);
-		return err_set(err, E_USAGE, "the address of the schema registry is empty");
+		return err_set(err, E_USAGE, "the address of the %s is empty", service->name);
 	}
 	*out = h;
 	return 0;
@@ -133,6 +144,23 @@ void http_free(struct http *h)
 	free(h);
 }
 
+int http_stores_read(tls_setting setting, const void *ctx, const char *ca, const char *cert,
+		     const char *key, struct arena *arena, struct tls_pem *out, struct err *err)
+{
+	struct tls_options options = tls_options_of_stores(setting, ctx);
+
+	if (ca) {
+		options.truststore_location = ca;
+		options.truststore_certificates = NULL;
+	}
+	if (cert) {
+		options.keystore_location = cert;
+		options.key_location = key;
+		options.keystore_key = options.keystore_certificate_chain = NULL;
+	}
+	return tls_export_pem(&options, arena, out, err);
+}
+
 void http_escape(struct out *path, const char *text)
 {
 	for (; *text; text++) {
@@ -145,16 +173,12 @@ void http_escape(struct out *path, const char *text)
 
 /* ---- What an answer means ----------------------------------------------------------------- */
 
-struct request {
-	const char *method, *path, *body; /* body: JSON, NULL: none */
-	long status;
-	struct out answer;
-};
-
 /* Why there is no answer. */
 static int http_explain(const struct http *h, CURLcode rc, const char *why, const char *url,
 			struct err *err)
 {
+	const char *option = h->config.service->option;
+
 	switch (rc) {
 	case CURLE_OPERATION_TIMEDOUT:
 		return err_set(err, E_TIMEOUT, "%s: no answer within %lld ms", url,
@@ -162,31 +186,38 @@ static int http_explain(const struct http *h, CURLcode rc, const char *why, cons
 	case CURLE_COULDNT_RESOLVE_HOST:
 		return err_set(err, E_UNREACHABLE, "%s: the name is not known", url);
 	case CURLE_COULDNT_CONNECT:
-		return err_set(err, E_UNREACHABLE,
-			       "%s: connection refused (is the registry running?)", url);
+		return err_set(err, E_UNREACHABLE, "%s: connection refused (is the %s running?)",
+			       url, h->config.service->short_name);
 	case CURLE_ABORTED_BY_CALLBACK: return err_set(err, E_INTERRUPTED, "%s: interrupted", url);
 	case CURLE_WRITE_ERROR:
 		return err_set(err, E_TOO_LARGE, "%s: answers more than %d bytes", url,
 			       HTTP_BODY_BYTES_MAX);
 	case CURLE_PEER_FAILED_VERIFICATION:
-		return err_set(err, E_AUTH, "%s: its certificate is not trusted: %s%s", url, why,
-			       h->config.stores.trusted
-				       ? ""
-				       : " (--registry-ca FILE names who vouches for it)");
+		if (h->config.stores.trusted || !option)
+			return err_set(err, E_AUTH, "%s: its certificate is not trusted: %s", url,
+				       why);
+		return err_set(err, E_AUTH,
+			       "%s: its certificate is not trusted: %s (%s-ca FILE names who "
+			       "vouches for it)",
+			       url, why, option);
 	case CURLE_SSL_CERTPROBLEM:
-		return err_set(err, E_USAGE, "%s: --registry-cert, --registry-key: %s", url, why);
+		if (!option)
+			break;
+		return err_set(err, E_USAGE, "%s: %s-cert, %s-key: %s", url, option, option, why);
 	case CURLE_SSL_CONNECT_ERROR:
+		if (!option)
+			break;
 		return err_set(err, E_UNREACHABLE,
-			       "%s: TLS: %s (is it https, and does it want "
-			       "--registry-cert?)",
-			       url, why);
+			       "%s: TLS: %s (is it https, and does it want %s-cert?)", url, why,
+			       option);
 	case CURLE_GOT_NOTHING:
 		return err_set(err, E_UNREACHABLE,
 			       "%s: closes the connection without an answer "
 			       "(is that a broker, or a port that wants https?)",
 			       url);
-	default: return err_set(err, E_UNREACHABLE, "%s: %s", url, why);
+	default: break;
 	}
+	return err_set(err, E_UNREACHABLE, "%s: %s", url, why);
 }
 
 /* The registry's own words: {"error_code":40401,"message":"..."}; NULL if they are not. */
@@ -198,58 +229,57 @@ static const char *answer_message(const json_t *json, int *code)
 	return number ? json_string_value(json_object_get(json, "message")) : NULL;
 }
 
-static int answer_refused(const struct http *h, const struct request *r, const char *url,
-			  const char *message, struct err *err)
+static int answer_refused(const struct http *h, const struct http_exchange *r, const char *message,
+			  struct err *err)
 {
-	bool knows_user = h->config.user || h->config.token;
+	const char *url = r->url;
 
 	if (r->status == 403)
 		return err_set(err, E_AUTH, "%s: this user may not %s %s (HTTP 403%s%s)", url,
 			       r->method, r->path, message ? ": " : "", message ? message : "");
-	return err_set(err, E_AUTH, "%s: %s (HTTP 401%s%s)", url,
-		       knows_user ? "refuses this user and password"
-				  : "wants to know who asks: give --registry-user NAME:PASSWORD",
-		       message ? ": " : "", message ? message : "");
+	if (h->config.user || h->config.token)
+		return err_set(err, E_AUTH, "%s: refuses this user and password (HTTP 401%s%s)",
+			       url, message ? ": " : "", message ? message : "");
+	return err_set(err, E_AUTH,
+		       "%s: wants to know who asks: give %s-user NAME:PASSWORD (HTTP 401%s%s)", url,
+		       h->config.service->option, message ? ": " : "", message ? message : "");
 }
 
 /* A word about what came instead of JSON. */
-static int answer_strange(const struct request *r, const char *url, struct err *err)
+static int answer_strange(const struct http *h, const struct http_exchange *r, struct err *err)
 {
 	const char *text = (const char *)r->answer.data;
 	size_t at = 0;
 
 	while (at < r->answer.len && isspace((unsigned char)text[at]))
 		at++;
-	return err_set(
-		err, E_MALFORMED,
-		"%s: answers %s (HTTP %ld for %s): is this the address of a schema registry?", url,
-		at == r->answer.len ? "nothing"
-		: text[at] == '<'   ? "HTML"
-				    : "something that is no JSON",
-		r->status, r->path);
+	return err_set(err, E_MALFORMED,
+		       "%s: answers %s (HTTP %ld for %s): is this the address of a %s?", r->url,
+		       at == r->answer.len ? "nothing"
+		       : text[at] == '<'   ? "HTML"
+					   : "something that is no JSON",
+		       r->status, r->path, h->config.service->name);
 }
 
-/* Gives the JSON of a good answer, else says what is wrong. */
-static int http_answer(struct http *h, const struct request *r, const char *url, json_t **out,
-		       struct err *err)
+int http_answer(const struct http *h, const struct http_exchange *r, json_t **out, struct err *err)
 {
 	json_t *json = r->answer.len == 0 ? NULL
 					  : json_loadb((const char *)r->answer.data, r->answer.len,
 						       JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
-	const char *message = answer_message(json, &h->error_code);
-	int rc = 0;
+	int code, rc = 0;
+	const char *message = answer_message(json, &code);
 
 	if (r->status >= 200 && r->status < 300 && json) {
 		*out = json;
 		return 0;
 	}
 	if (r->status == 401 || r->status == 403)
-		rc = answer_refused(h, r, url, message, err);
+		rc = answer_refused(h, r, message, err);
 	else if (!message)
-		rc = answer_strange(r, url, err);
+		rc = answer_strange(h, r, err);
 	else
-		rc = err_set(err, r->status == 404 ? E_NOT_FOUND : E_INVALID, "%s: %s (%d)", url,
-			     message, h->error_code);
+		rc = err_set(err, r->status == 404 ? E_NOT_FOUND : E_INVALID, "%s: %s (%d)", r->url,
+			     message, code);
 	json_decref(json);
 	return rc;
 }
@@ -262,7 +292,7 @@ static int http_load(struct http *h, struct err *err)
 		return 0;
 	h->lib = curl_load(err);
 	if (!h->lib)
-		return err_add(err, E_NOT_FOUND, "the schema registry");
+		return err_add(err, E_NOT_FOUND, "the %s", h->config.service->name);
 	h->curl = h->lib->curl_easy_init();
 	return h->curl ? 0 : err_set(err, E_UNSUPPORTED, "libcurl does not start");
 }
@@ -300,7 +330,7 @@ static void http_secure(struct http *h)
 }
 
 /* Asks one address once. 0 with status and body, or E_UNREACHABLE, E_TIMEOUT, E_TOO_LARGE. */
-static int http_once(struct http *h, const char *url, struct request *r, struct err *err)
+static int http_once(struct http *h, const char *url, struct http_exchange *r, struct err *err)
 {
 	const struct curl_library *lib = h->lib;
 	char why[CURL_ERROR_SIZE] = "";
@@ -310,14 +340,18 @@ static int http_once(struct http *h, const char *url, struct request *r, struct 
 	CURLcode rc;
 
 	lib->curl_easy_reset(h->curl);
-	headers = lib->curl_slist_append(
-		NULL, "Accept: application/vnd.schemaregistry.v1+json, application/json");
-	headers = lib->curl_slist_append(headers,
-					 "Content-Type: application/vnd.schemaregistry.v1+json");
+	headers = lib->curl_slist_append(NULL, h->config.service->accept);
+	headers = lib->curl_slist_append(headers, h->config.service->content_type);
+	for (const char *const *line = r->headers; line && *line; line++)
+		headers = lib->curl_slist_append(headers, *line);
+	if (h->config.is_direct) {
+		lib->curl_easy_setopt(h->curl, CURLOPT_NOPROXY, "*");
+		lib->curl_easy_setopt(h->curl, CURLOPT_PATH_AS_IS, 1L);
+	}
 	lib->curl_easy_setopt(h->curl, CURLOPT_URL, address);
 	lib->curl_easy_setopt(h->curl, CURLOPT_PROTOCOLS_STR, "http,https");
 	lib->curl_easy_setopt(h->curl, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
-	lib->curl_easy_setopt(h->curl, CURLOPT_FOLLOWLOCATION, 1L);
+	lib->curl_easy_setopt(h->curl, CURLOPT_FOLLOWLOCATION, (long)!h->config.is_direct);
 	lib->curl_easy_setopt(h->curl, CURLOPT_MAXREDIRS, 5L);
 	lib->curl_easy_setopt(h->curl, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL);
 	lib->curl_easy_setopt(h->curl, CURLOPT_NOSIGNAL, 1L);
@@ -331,9 +365,9 @@ static int http_once(struct http *h, const char *url, struct request *r, struct 
 	lib->curl_easy_setopt(h->curl, CURLOPT_XFERINFODATA, h);
 	lib->curl_easy_setopt(h->curl, CURLOPT_WRITEFUNCTION, http_body_received);
 	lib->curl_easy_setopt(h->curl, CURLOPT_WRITEDATA, &r->answer);
-	if (r->body) {
-		lib->curl_easy_setopt(h->curl, CURLOPT_POSTFIELDSIZE, (long)strlen(r->body));
-		lib->curl_easy_setopt(h->curl, CURLOPT_POSTFIELDS, r->body);
+	if (!str_is_null(r->body)) {
+		lib->curl_easy_setopt(h->curl, CURLOPT_POSTFIELDSIZE, (long)r->body.len);
+		lib->curl_easy_setopt(h->curl, CURLOPT_POSTFIELDS, r->body.data);
 	}
 	lib->curl_easy_setopt(h->curl, CURLOPT_CUSTOMREQUEST, r->method);
 	http_secure(h);
@@ -343,6 +377,8 @@ static int http_once(struct http *h, const char *url, struct request *r, struct 
 		lib->curl_easy_getinfo(h->curl, CURLINFO_RESPONSE_CODE, &r->status);
 	lib->curl_slist_free_all(headers);
 	free(address);
+	r->url = url;
+	h->has_connected = rc != CURLE_COULDNT_CONNECT && rc != CURLE_COULDNT_RESOLVE_HOST;
 	if (rc == CURLE_OK)
 		return 0;
 	/* A password with an unencoded '/', '?' or '#' is still in the URL. */
@@ -352,7 +388,7 @@ static int http_once(struct http *h, const char *url, struct request *r, struct 
 }
 
 /* Asks one address after the other until one can answer. */
-static int http_round(struct http *h, struct request *r, json_t **out, struct err *err)
+static int http_round(struct http *h, struct http_exchange *r, json_t **out, struct err *err)
 {
 	struct out all;
 	int rc = 0;
@@ -365,7 +401,7 @@ static int http_round(struct http *h, struct request *r, json_t **out, struct er
 		rc = http_once(h, url, r, &why);
 		if (rc == 0 && r->status < 500 && r->status != 429) {
 			out_fini(&all);
-			return http_answer(h, r, url, out, err);
+			return http_answer(h, r, out, err);
 		}
 		if (rc == E_INTERRUPTED) {
 			out_fini(&all);
@@ -382,7 +418,7 @@ static int http_round(struct http *h, struct request *r, json_t **out, struct er
 }
 
 /* Those who are up but not well may be in a moment. */
-static int http_rounds(struct http *h, struct request *r, json_t **out, struct err *err)
+static int http_rounds(struct http *h, struct http_exchange *r, json_t **out, struct err *err)
 {
 	const struct timespec pause = {.tv_nsec = HTTP_PAUSE_MS * 1000000L};
 	int rc = 0;
@@ -399,28 +435,43 @@ static int http_rounds(struct http *h, struct request *r, json_t **out, struct e
 	return E_UNREACHABLE;
 }
 
+int http_send(struct http *h, struct http_exchange *x, struct err *err)
+{
+	int rc = http_load(h, err);
+
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < h->url_count; i++) {
+		rc = http_once(h, h->urls[h->url_next], x, err);
+		if (h->has_connected)
+			break;
+		h->url_next = (h->url_next + 1) % h->url_count;
+	}
+	return rc;
+}
+
 int http_ask(struct http *h, const char *method, const char *path, const json_t *body, json_t **out,
 	     struct err *err)
 {
-	struct request r = {.method = method, .path = path};
+	struct http_exchange r = {.method = method, .path = path};
+	const char *name = h->config.service->name;
 	char *text = NULL;
 	int rc;
 
 	*out = NULL;
-	h->error_code = 0;
 	if (h->down_ms && clock_mono_ms() - h->down_ms < HTTP_DOWN_MS)
-		return err_set(err, h->down.code, "schema registry %s", h->down.text);
+		return err_set(err, h->down.code, "%s %s", name, h->down.text);
 	rc = http_load(h, err);
 	if (rc < 0)
 		return rc;
 	text = body ? json_dumps(body, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;
-	r.body = text;
+	r.body = str_of(text);
 	out_init(&r.answer, HTTP_BODY_BYTES_MAX);
 	h->down = (struct err){0};
 	rc = http_rounds(h, &r, out, &h->down);
 	h->down_ms = rc == E_UNREACHABLE || rc == E_TIMEOUT ? clock_mono_ms() : 0;
 	if (rc < 0)
-		err_set(err, rc, "schema registry %s", h->down.text);
+		err_set(err, rc, "%s %s", name, h->down.text);
 	out_fini(&r.answer);
 	free(text);
 	return rc;
