@@ -156,3 +156,9 @@ void http_port_close(struct http_port *p)
 		p->lib.MHD_stop_daemon(p->daemon);
 	p->daemon = NULL;
 }
+
+size_t http_port_keep_escapes(void *ctx UNUSED, struct MHD_Connection *connection UNUSED,
+			      char *text)
+{
+	return strlen(text);
+}

@@ -49,4 +49,7 @@ MUST_USE int http_port_open(struct http_port *out, const char *listen, unsigned 
 /* One that was not opened is fine. */
 void http_port_close(struct http_port *p);
 
+/* For MHD_OPTION_UNESCAPE_CALLBACK: leaves URLs encoded, since a name may contain a slash. */
+size_t http_port_keep_escapes(void *ctx, struct MHD_Connection *connection, char *text);
+
 #endif

@@ -2,6 +2,7 @@
 #include "registry/api_int.h"
 
 #include "base/utf8.h"
+#include "net/http_text.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -173,30 +174,11 @@ void api_purge(struct api_call *call, const char *subject, int32_t number)
 
 /* ---- Requests ----------------------------------------------------------------------------- */
 
-/* An encoded NUL becomes 0xff, which is not valid in any name. */
-static const char *percent_decode(struct arena *arena, const char *text, size_t len)
-{
-	char *out = arena_zalloc(arena, len + 1), *end = out;
-
-	for (size_t i = 0; i < len; i++) {
-		if (text[i] == '%' && i + 2 < len && isxdigit((uint8_t)text[i + 1]) &&
-		    isxdigit((uint8_t)text[i + 2])) {
-			long byte = strtol((char[]){text[i + 1], text[i + 2], '\0'}, NULL, 16);
-
-			*end++ = (char)(byte ? byte : 0xff);
-			i += 2;
-		} else {
-			*end++ = text[i];
-		}
-	}
-	return out;
-}
-
 const char *api_parameter(struct api_call *call, const char *name)
 {
 	const char *value = call->parameter(call->ctx, name);
 
-	return value && *value ? percent_decode(&call->arena, value, strlen(value)) : NULL;
+	return value && *value ? http_percent_decode(&call->arena, str_of(value)) : NULL;
 }
 
 bool api_flag(struct api_call *call, const char *name)
@@ -217,7 +199,7 @@ static bool route_matches(struct api_call *call, const char *pattern)
 
 		if (isupper((uint8_t)*pattern) && len > 0) {
 			*(*pattern == 'S' ? &call->subject : &call->operand) =
-				percent_decode(&call->arena, path, len);
+				http_percent_decode(&call->arena, (struct str){path, len});
 			path += len;
 		} else if (*path++ != *pattern) {
 			return false;

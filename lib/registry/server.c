@@ -5,9 +5,9 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "net/http_guard.h"
+#include "net/http_text.h"
 #include "net/whose.h"
 #include "registry/api.h"
-#include "wire/base64.h"
 
 #include <strings.h>
 #include <unistd.h>
@@ -41,24 +41,6 @@ static const char *request_parameter(void *ctx, const char *name)
 
 /* ---- Access ------------------------------------------------------------------------------- */
 
-static bool request_is_authenticated(struct request *r)
-{
-	const char *header = request_header(r, "Authorization"), *expected;
-	struct slice pair;
-	char *name, *colon;
-
-	if (!header || strncasecmp(header, "Basic ", 6) != 0 ||
-	    base64_decode(&r->call.arena, str_of(header + 6), &pair) < 0)
-		return false;
-	name = arena_strndup(&r->call.arena, (const char *)pair.data, pair.len);
-	colon = strchr(name, ':');
-	if (!colon || strlen(name) != pair.len)
-		return false;
-	*colon = '\0';
-	expected = props_get(r->server->options.users, name);
-	return expected && http_guard_token(colon + 1, expected);
-}
-
 /* Decides by the headers, before the body is read. A server that other machines reach may have any
  * name, and a page that rebinds its name has no password. */
 static bool request_admit(struct request *r)
@@ -71,7 +53,9 @@ static bool request_admit(struct request *r)
 				"The Host header must be localhost or an IP address");
 	if (!http_guard_origin(request_header(r, "Origin"), host ? host : ""))
 		return api_fail(&r->call, API_FORBIDDEN, "The request comes from another site");
-	if (s->options.users && !request_is_authenticated(r))
+	if (s->options.users &&
+	    !http_basic_is_valid(&r->call.arena, request_header(r, "Authorization"),
+				 s->options.users))
 		return api_fail(&r->call, API_UNAUTHORIZED, "Unauthorized");
 	if (length && strtoull(length, NULL, 10) > BODY_BYTES_MAX)
 		return api_fail(&r->call, API_BODY_TOO_LARGE, "The request is larger than %d MiB",
@@ -225,13 +209,6 @@ static void server_completed(void *ctx UNUSED, struct MHD_Connection *connection
 	free(r);
 }
 
-/* Leaves URLs encoded: a subject may contain a slash. */
-static size_t server_unescape(void *ctx UNUSED, struct MHD_Connection *connection UNUSED,
-			      char *text)
-{
-	return strlen(text);
-}
-
 /* ---- The server --------------------------------------------------------------------------- */
 
 int registry_server_open(struct registry_server *s, const struct registry_server_options *options,
@@ -240,7 +217,7 @@ int registry_server_open(struct registry_server *s, const struct registry_server
 	bool has_tls = options->tls_certificate;
 	struct MHD_OptionItem more[] = {
 		{MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)server_completed, NULL},
-		{MHD_OPTION_UNESCAPE_CALLBACK, (intptr_t)server_unescape, NULL},
+		{MHD_OPTION_UNESCAPE_CALLBACK, (intptr_t)http_port_keep_escapes, NULL},
 		{MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, NULL},
 		{has_tls ? MHD_OPTION_HTTPS_MEM_CERT : MHD_OPTION_END, 0,
 		 (void *)options->tls_certificate},
