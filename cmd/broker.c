@@ -1,5 +1,6 @@
 /* broker: run a broker (kafka-server-start). */
 #include "cmd/cli/command.h"
+#include "cmd/cli/daemon.h"
 #include "cmd/cli/registry_child.h"
 
 #include "base/props.h"
@@ -7,15 +8,12 @@
 #include "output/print.h"
 #include "server/server.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -119,42 +117,6 @@ static void broker_overrides(struct run *run, const struct broker_args *args,
 		items[count++] = args->overrides.items[i];
 	options->overrides = items;
 	options->override_count = count;
-}
-
-/* Leaves the terminal. The parent ends at once with 0. */
-static int broker_daemonize(struct run *run, struct err *err)
-{
-	const char *dir = getenv("LOG_DIR");
-	const char *path = arena_printf(&run->arena, "%s/kafkaServer.out", dir ? dir : "logs");
-	pid_t child;
-	int fd;
-
-	if (mkdir(dir ? dir : "logs", 0755) < 0 && errno != EEXIST)
-		return err_sys(err, -errno, "%s", dir ? dir : "logs");
-	fd = open(path, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0644);
-	if (fd < 0)
-		return err_sys(err, -errno, "%s", path);
-	child = fork();
-	switch (child) {
-	case -1:
-		close(fd);
-		return err_sys(err, -errno, "fork");
-	case 0:
-		break;
-	default:
-		if (!run->is_apache)
-			print_text("process %d, its log is %s\n", (int)child, path);
-		(void)!print_flush();
-		_exit(EXIT_OK);
-	}
-	setsid();
-	if (dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
-		return err_sys(err, -errno, "%s", path);
-	close(fd);
-	fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
-	if (fd >= 0)
-		dup2(fd, STDIN_FILENO);
-	return 0;
 }
 
 /* What a large answer took goes back to the system: left to itself, malloc keeps it from the second
@@ -267,7 +229,7 @@ static int broker_run(struct run *run, void *data)
 	broker_overrides(run, args, &options);
 	say_setup(&(struct say_options){.level = SAY_INFO, .json = options.json_log});
 	broker_give_memory_back();
-	rc = args->daemon ? broker_daemonize(run, &err) : 0;
+	rc = args->daemon ? daemon_start(run, "kafkaServer", &err) : 0;
 	if (rc == 0 && args->registry)
 		rc = broker_start_registry(run, args, &options, &err);
 	if (rc == 0)
