@@ -28,12 +28,12 @@ enum dialect {
 };
 
 enum opt_type {
-	OPT_FLAG,	/* bool */
-	OPT_STRING,	/* const char * */
-	OPT_OPTIONAL,	/* const char *, NULL if given without a value (see opt_given) */
-	OPT_INT,	/* int64_t within min..max */
-	OPT_LIST,	/* struct opt_list: may be repeated */
-	OPT_GONE,	/* of old releases: refused, `help` says what to use instead */
+	OPT_FLAG,     /* bool */
+	OPT_STRING,   /* const char * */
+	OPT_OPTIONAL, /* const char *, NULL if given without a value (see opt_given) */
+	OPT_INT,      /* int64_t within min..max */
+	OPT_LIST,     /* struct opt_list: may be repeated */
+	OPT_GONE,     /* of old releases: refused, `help` says what to use instead */
 	OPT_TYPE_COUNT,
 };
 
@@ -41,15 +41,15 @@ enum opt_type {
 enum complete {
 	COMPLETE_NONE,
 	COMPLETE_FILE,
-	COMPLETE_TOPIC,		/* asks the cluster */
-	COMPLETE_GROUP,		/* asks the cluster */
+	COMPLETE_TOPIC, /* asks the cluster */
+	COMPLETE_GROUP, /* asks the cluster */
 	COMPLETE_PROFILE,
 	COMPLETE_LAB,
-	COMPLETE_NODE,		/* of the lab */
-	COMPLETE_CONFIG,	/* of what the line is about: topic, broker, group */
+	COMPLETE_NODE,   /* of the lab */
+	COMPLETE_CONFIG, /* of what the line is about: topic, broker, group */
 	COMPLETE_CLIENT_CONFIG,
-	COMPLETE_REQUEST,	/* of the protocol: "Metadata" */
-	COMPLETE_WORDS,		/* of the row's `words` */
+	COMPLETE_REQUEST, /* of the protocol: "Metadata" */
+	COMPLETE_WORDS,   /* of the row's `words` */
 };
 
 struct opt_list {
@@ -58,29 +58,32 @@ struct opt_list {
 };
 
 enum opt_flag {
-	OPT_REQUIRED = 1,	/* argparse dialect: checked by the parser */
-	OPT_OLD = 2,		/* accepted, but not shown: a spelling of old releases */
-	OPT_OWN = 4,		/* kavka's own: Apache's tool has none */
-	OPT_OWN_BRIEF = 8,		/* only its one-letter name is kavka's own */
+	OPT_REQUIRED = 1,  /* argparse dialect: checked by the parser */
+	OPT_OLD = 2,       /* accepted, but not shown: a spelling of old releases */
+	OPT_OWN = 4,       /* kavka's own: Apache's tool has none */
+	OPT_OWN_BRIEF = 8, /* only its one-letter name is kavka's own */
 };
 
 struct opt {
-	const char *name;		/* long name without dashes; NULL ends a table */
+	const char *name; /* long name without dashes; NULL ends a table */
 	enum opt_type type;
-	size_t at;			/* offset of the field in the command's struct */
-	const char *arg;		/* names the argument in help: "topic"; NULL for flags */
-	const char *help;		/* one sentence */
-	const char *value;		/* default, as it would be typed; NULL: none */
-	int64_t min, max;		/* OPT_INT */
-	const char *words;		/* COMPLETE_WORDS: separated by blanks */
-	const char *old;		/* old spellings of the name, separated by blanks */
-	const char *needs;		/* given only together with one of these (blanks) */
+	size_t at;         /* offset of the field in the command's struct */
+	const char *arg;   /* names the argument in help: "topic"; NULL for flags */
+	const char *help;  /* one sentence */
+	const char *value; /* default, as it would be typed; NULL: none */
+	int64_t min, max;  /* OPT_INT */
+	const char *words; /* COMPLETE_WORDS: separated by blanks */
+	const char *old;   /* old spellings of the name, separated by blanks */
+	const char *needs; /* given only together with one of these (blanks) */
 	enum complete complete;
-	unsigned flags;			/* enum opt_flag */
-	char brief;			/* one-letter name, 0: none */
+	unsigned flags; /* enum opt_flag */
+	char brief;     /* one-letter name, 0: none */
 };
 
-#define OPT_END {0}
+#define OPT_END \
+	{ \
+		0 \
+	}
 
 struct run;
 
@@ -88,26 +91,26 @@ struct run;
  * `kavka topics --create --topic orders`. A row without words is for a command that has one action
  * only. */
 struct verb {
-	const char *words;		/* separated by blanks; NULL: none */
-	const char *action;		/* the flag that they stand for */
-	const char *object;		/* the option that words behind it belong to, NULL: none */
+	const char *words;  /* separated by blanks; NULL: none */
+	const char *action; /* the flag that they stand for */
+	const char *object; /* the option that words behind it belong to, NULL: none */
 };
 
 /* An example at the top of a command's help. tests/examples runs all of them. */
 struct example {
-	const char *line;		/* as it is typed; NULL ends a table */
+	const char *line; /* as it is typed; NULL ends a table */
 	const char *comment;
 };
 
 /* Options that the help lists under one title. */
 struct opt_group {
-	const char *title;		/* NULL ends a table */
-	const char *options;		/* long names, separated by blanks, the most used first */
+	const char *title;   /* NULL ends a table */
+	const char *options; /* long names, separated by blanks, the most used first */
 };
 
 /* The heading under which `kavka help` lists a command. */
 enum section {
-	SECTION_NONE,		/* not listed: subcommands, and `kavka complete` */
+	SECTION_NONE, /* not listed: subcommands, and `kavka complete` */
 	SECTION_RECORDS,
 	SECTION_TOPICS,
 	SECTION_GROUPS,
@@ -119,32 +122,36 @@ enum section {
 };
 
 struct command {
-	const char *name;		/* as in `kavka NAME` */
-	const char *alias;		/* Apache's name of it, NULL: none */
-	const char *java_class;		/* of that tool, unqualified, for kafka-run-class */
+	const char *name;       /* as in `kavka NAME` */
+	const char *alias;      /* Apache's name of it, NULL: none */
+	const char *java_class; /* of that tool, unqualified, for kafka-run-class */
 	/* More of Apache's tools whose work it does, NULL-terminated. Each has a table of its own
 	 * and is found by its alias only. */
 	const struct command *const *aliases;
-	const char *also;		/* its other names behind `kavka`, separated by blanks */
-	const struct verb *verbs;	/* ended by a row of zeros; NULL: none */
+	const char *also;         /* its other names behind `kavka`, separated by blanks */
+	const struct verb *verbs; /* ended by a row of zeros; NULL: none */
 	enum dialect dialect;
-	const char *summary;		/* one line, lower case */
+	const char *summary; /* one line, lower case */
 	enum section section;
-	const struct example *examples;	/* NULL: none */
+	const struct example *examples; /* NULL: none */
 	/* The most used first: a terminal shows one screen. Options in no group follow. */
 	const struct opt_group *opt_groups;
-	const char *intro;		/* Apache's sentence above the help */
+	const char *intro;      /* Apache's sentence above the help */
 	const char *intro_bare; /* the same when there is no argument at all, if it differs */
-	const char *words; /* what stands behind the options in usage, NULL: no words */
+	const char *words;      /* what stands behind the options in usage, NULL: no words */
 	enum complete complete_words;
 	/* Instead of complete_words: lists words that only the command knows. */
 	void (*offer_words)(struct arena *arena,
 			    void (*offer)(void *ctx, const char *word, const char *text),
 			    void *ctx);
+	/* The same for names on a server, which the options typed so far (`args`) select. */
+	void (*offer_names)(struct run *run, void *args,
+			    void (*offer)(void *ctx, const char *word, const char *text),
+			    void *ctx);
 	const struct opt *opts;
 	size_t args_size;
-	const struct command *const *subs;	/* NULL-terminated subcommands; then run is NULL */
-	int (*run)(struct run *run, void *args);	/* returns the exit code */
+	const struct command *const *subs;       /* NULL-terminated subcommands; then run is NULL */
+	int (*run)(struct run *run, void *args); /* returns the exit code */
 	/* Under Apache's name: tells what the parser refused and returns the exit code, where
 	 * Apache's tool does it in a way of its own. NULL: help_usage(). */
 	int (*refuse)(const struct run *run, const struct err *err);
@@ -154,28 +161,28 @@ enum exit_code {
 	EXIT_OK = 0,
 	EXIT_FAILED = 1,
 	EXIT_USAGE = 2,
-	EXIT_UNREACHABLE = 3,	/* no broker answered */
-	EXIT_DENIED = 4,	/* authentication or authorization */
+	EXIT_UNREACHABLE = 3, /* no broker answered */
+	EXIT_DENIED = 4,      /* authentication or authorization */
 	EXIT_NOT_FOUND = 5,
 	EXIT_TIMED_OUT = 6,
-	EXIT_PARTIAL = 7,	/* done for some, failed for others */
-	EXIT_DRIFT = 8,		/* a dry run found differences */
+	EXIT_PARTIAL = 7, /* done for some, failed for others */
+	EXIT_DRIFT = 8,   /* a dry run found differences */
 };
 
 /* One run of one command. Everything allocated during it lives in the arena. */
 struct run {
 	const struct command *command;
-	const char *name;		/* "kavka topics" or "kafka-topics": how errors begin */
-	bool is_apache;			/* called by Apache's name */
+	const char *name; /* "kavka topics" or "kafka-topics": how errors begin */
+	bool is_apache;   /* called by Apache's name */
 	struct arena arena;
 	int argc;
-	char **argv;			/* as given, behind the command's name */
-	const char **words;		/* arguments that belong to no option */
+	char **argv;        /* as given, behind the command's name */
+	const char **words; /* arguments that belong to no option */
 	unsigned word_count;
-	unsigned *given;		/* how often each row of the table was given */
+	unsigned *given; /* how often each row of the table was given */
 	bool wants_help, wants_version;
-	bool is_advised;		/* the error says what to write instead */
-	bool is_bad_value;		/* the error is in a value, not in an option's name */
+	bool is_advised;   /* the error says what to write instead */
+	bool is_bad_value; /* the error is in a value, not in an option's name */
 };
 
 /* All commands, NULL-terminated; set by frame_main. */

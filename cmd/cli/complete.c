@@ -23,17 +23,20 @@ static const struct opt complete_opts[] = {OPT_END};
 
 const struct command cmd_complete = {
 	.name = "complete",
-	.summary = "print candidates for shell completion", .words = "-- word ...",
-	.opts = complete_opts, .args_size = 1, .run = complete_run,
+	.summary = "print candidates for shell completion",
+	.words = "-- word ...",
+	.opts = complete_opts,
+	.args_size = 1,
+	.run = complete_run,
 };
 
 struct completion {
 	struct run *run;
-	const char *prefix;	/* the unfinished word */
-	const char *glued;	/* "--topic=" in front of it, or "" */
-	const char *option;	/* whose value it is, or "" */
-	unsigned first;		/* index of the command's first argument in run->words */
-	bool is_apache;		/* under Apache's name, which takes no verbs */
+	const char *prefix; /* the unfinished word */
+	const char *glued;  /* "--topic=" in front of it, or "" */
+	const char *option; /* whose value it is, or "" */
+	unsigned first;     /* index of the command's first argument in run->words */
+	bool is_apache;     /* under Apache's name, which takes no verbs */
 };
 
 static void complete_offer(void *ctx, const char *word, const char *text)
@@ -170,8 +173,7 @@ static void complete_client_configs(struct completion *c)
 {
 	for (int i = 0; i < CC_COUNT; i++)
 		if (client_config_rows[i].effect == EFFECT_FULL)
-			complete_key(c, client_config_rows[i].name,
-				     client_config_rows[i].doc);
+			complete_key(c, client_config_rows[i].name, client_config_rows[i].doc);
 }
 
 /* Requests of the protocol; in a list with commas the one that is typed. */
@@ -239,19 +241,31 @@ static void complete_verbs(struct completion *c, const struct command *command)
 	}
 }
 
+/* Parses the words before the unfinished one. Gives the command's struct, in before->arena. */
+static void *complete_parse(const struct completion *c, const struct command *command,
+			    struct run *before)
+{
+	struct err ignored = {0};
+	void *args;
+
+	*before = (struct run){.command = command, .name = command->name};
+	arena_init(&before->arena);
+	args = arena_zalloc(&before->arena, command->args_size);
+	/* An unfinished line may lack required options; what was parsed is enough. */
+	(void)!opt_parse(before, (int)(c->run->word_count - 1 - c->first),
+			 (char **)c->run->words + c->first, args, &ignored);
+	return args;
+}
+
 /* `kavka topics describe orders`: a verb unless the line has an action, and then its object. */
 static void complete_verb_or_object(struct completion *c, const struct command *command)
 {
-	struct run before = {.command = command, .name = command->name};
+	struct run before;
 	int count = (int)(c->run->word_count - 1 - c->first);
 	const struct verb *verb;
 	const struct opt *object;
-	struct err ignored = {0};
 
-	arena_init(&before.arena);
-	/* An unfinished line may lack required options; what was parsed is enough. */
-	(void)!opt_parse(&before, count, (char **)c->run->words + c->first,
-			 arena_zalloc(&before.arena, command->args_size), &ignored);
+	complete_parse(c, command, &before);
 	/* Without arguments, the parser assumes `list`. */
 	verb = count == 0 && command->verbs->action ? NULL : verb_given(&before);
 	object = verb ? opt_find(command->opts, verb->object, strlen(verb->object)) : NULL;
@@ -282,6 +296,12 @@ static void complete_word(struct completion *c, const struct command *command)
 		complete_client_configs(c);
 	} else if (command->offer_words) {
 		command->offer_words(&c->run->arena, complete_offer, c);
+	} else if (command->offer_names) {
+		struct run before;
+		void *args = complete_parse(c, command, &before);
+
+		command->offer_names(&before, args, complete_offer_name, c);
+		arena_fini(&before.arena);
 	} else if (command->complete_words != COMPLETE_NONE) {
 		complete_value(c, command->complete_words, NULL);
 	} else if (command->verbs && !c->is_apache) {
