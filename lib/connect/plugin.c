@@ -13,16 +13,24 @@ const struct plugin *const plugins[] = {
 	NULL,
 };
 
+const struct plugin_type plugin_types[] = {
+	{PLUGIN_SINK, "sink", "Connector"},
+	{PLUGIN_SOURCE, "source", "Connector"},
+	{PLUGIN_TRANSFORM, "transformation", "Transformation"},
+	{PLUGIN_PREDICATE, "predicate", "Predicate"},
+	{PLUGIN_CONVERTER, "converter", "Converter"},
+	{PLUGIN_HEADER_CONVERTER, "header_converter", "HeaderConverter"},
+	{0},
+};
+
 /* The Java interface that plugins of these kinds implement. */
 static const char *kinds_interface(unsigned kinds)
 {
-	if (kinds & (PLUGIN_SOURCE | PLUGIN_SINK))
-		return "Connector";
-	if (kinds & PLUGIN_CONVERTER)
-		return "Converter";
-	if (kinds & PLUGIN_HEADER_CONVERTER)
-		return "HeaderConverter";
-	return kinds & PLUGIN_TRANSFORM ? "Transformation" : "Predicate";
+	const struct plugin_type *type = plugin_types;
+
+	while (type[1].name && !(type->kind & kinds))
+		type++;
+	return type->interface;
 }
 
 /* The class name without its package, with or without the interface's name at its end. */

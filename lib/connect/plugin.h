@@ -19,6 +19,15 @@ enum plugin_kind {
 	PLUGIN_PREDICATE = 1 << 5,
 };
 
+struct plugin_type {
+	enum plugin_kind kind;
+	const char *name;      /* in the REST API: "header_converter" */
+	const char *interface; /* Java's, which an alias may omit: "HeaderConverter" */
+};
+
+/* One for each kind, in the order of the REST API; ended by a row without a name. */
+extern const struct plugin_type plugin_types[];
+
 /* What a record is converted to or from. */
 enum record_part {
 	PART_KEY,

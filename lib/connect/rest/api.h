@@ -1,0 +1,64 @@
+/* The routes of Connect's REST API: from an admitted HTTP request to the herder and back.
+ *
+ *	rest_call_route(&call);		// by method and path
+ *	rest_call_run(&call);		// once the body is there
+ *	rest_call_fini(&call);
+ *
+ * Source: runtime/rest/resources, HerderRequestHandler.java. */
+#ifndef KAVKA_CONNECT_REST_API_H
+#define KAVKA_CONNECT_REST_API_H
+
+#include "connect/herder/herder.h"
+
+#define REST_SIGNATURE_HEADER "X-Connect-Authorization"
+#define REST_ALGORITHM_HEADER "X-Connect-Request-Signature-Algorithm"
+
+/* Which listeners serve a route. */
+enum rest_scope {
+	REST_PUBLIC = 1 << 0,
+	REST_INTERNAL = 1 << 1, /* signed, between workers */
+	REST_ADMIN = 1 << 2,
+};
+
+struct rest_route;
+
+/* Zeroed, apart from the request. */
+struct rest_call {
+	struct arena arena;
+
+	/* The request. */
+	const char *method;
+	const char *path_prefix; /* as in herder_options, but not NULL */
+	const char *path;        /* behind "/" and the prefix; percent-encoded */
+	unsigned scopes;         /* of the listener */
+	struct str body;
+	const char *(*header)(void *ctx, const char *name);
+	/* The value of a query parameter's occurrence `index`, percent-encoded; NULL: none. */
+	const char *(*parameter)(void *ctx, const char *name, unsigned index);
+	void *ctx;
+	struct herder *herder; /* NULL: the worker is starting */
+	/* For forwarding. */
+	struct tls_pem stores;
+	bool (*is_interrupted)(void);
+
+	/* Set by rest_call_route(). */
+	const struct rest_route *route; /* NULL: there is none */
+	bool is_internal;
+	const char *allowed_methods; /* of the path, if the method is not one of them */
+	struct herder_request request;
+
+	/* The response. */
+	int status;           /* 0: none yet */
+	const char *text;     /* JSON; NULL: no body */
+	const char *location; /* the path of a created connector */
+};
+
+/* Does not respond, so that authentication comes before 404. */
+void rest_call_route(struct rest_call *call);
+/* Sets the response. Blocks. */
+void rest_call_run(struct rest_call *call);
+/* Sets an error as the response. Returns false. */
+bool rest_call_fail(struct rest_call *call, int status, const char *fmt, ...) PRINTF_LIKE(3, 4);
+void rest_call_fini(struct rest_call *call);
+
+#endif

@@ -1,0 +1,165 @@
+#include "connect/rest/create_request.h"
+
+#include "base/limits.h"
+#include "base/text_file.h"
+#include "base/text_list.h"
+#include "connect/config.h"
+
+#include <stdlib.h>
+#include <strings.h>
+
+const char *json_error_describe(const json_error_t *error, struct arena *arena)
+{
+	const char *quotation = strstr(error->text, " near '");
+
+	return arena_printf(
+		arena, "%.*s at line %d, column %d",
+		(int)(quotation ? (size_t)(quotation - error->text) : strlen(error->text)),
+		error->text, error->line, error->column);
+}
+
+const char *create_error_line(struct arena *arena, const char *message)
+{
+	static const char trailer[] = "You can also find the above list of errors";
+	struct text_list line = text_list_of(arena, "");
+	const char *separator = "";
+
+	while (*message && strncmp(message, trailer, strlen(trailer)) != 0) {
+		size_t len = strcspn(message, "\n");
+
+		text_list_add(&line, "%s%.*s", separator, (int)len, message);
+		separator = len > 0 && strchr(":.", message[len - 1]) ? " " : "; ";
+		message += len + strspn(message + len, "\n");
+	}
+	return line.text;
+}
+
+/* A member that is absent or null gives NULL. */
+static json_t *member(const json_t *object, const char *key)
+{
+	json_t *value = json_object_get(object, key);
+
+	return json_is_null(value) ? NULL : value;
+}
+
+int create_config_name(json_t *config, const char *name, struct err *err)
+{
+	const json_t *given = member(config, "name");
+
+	if (!json_is_object(config))
+		return err_set(err, E_INVALID, "The connector's config must be a JSON object");
+	if (!given) {
+		if (json_object_set_new(config, "name", json_string(name)) < 0)
+			return err_set(err, E_INVALID, "The connector's name is not valid UTF-8");
+		return 0;
+	}
+	if (!json_is_string(given))
+		return err_set(err, E_INVALID, "The connector's name must be a string");
+	if (strcmp(json_string_value(given), name) != 0)
+		return err_set(err, E_INVALID,
+			       "Connector name configuration (%s) doesn't match connector name in "
+			       "the URL (%s)",
+			       json_string_value(given), name);
+	return 0;
+}
+
+int create_request_parse(struct create_request *out, json_t *body, struct arena *arena,
+			 struct err *err)
+{
+	static const char *const states[] = {"RUNNING", "PAUSED", "STOPPED"};
+	const json_t *name = member(body, "name"), *state = member(body, "initial_state");
+
+	if (name && !json_is_string(name))
+		return err_set(err, E_INVALID, "The connector's name must be a string");
+	*out = (struct create_request){
+		.name = str_dup(arena, connect_trim(str_of(name ? json_string_value(name) : "")))
+				.data,
+		.config = member(body, "config")};
+	if (!out->config)
+		return err_set(err, E_INVALID,
+			       "The request must have the form {\"name\": ..., \"config\": {...}}");
+	for (size_t i = 0; json_is_string(state) && i < ARRAY_LEN(states); i++)
+		if (strcasecmp(json_string_value(state), states[i]) == 0)
+			out->initial_state = states[i];
+	if (state && !out->initial_state)
+		return err_set(err, E_INVALID, "initial_state must be RUNNING, PAUSED or STOPPED");
+	return create_config_name(out->config, out->name, err);
+}
+
+/* Gives the properties as a JSON object, or NULL. */
+static json_t *properties_parse(struct str text, struct err *err)
+{
+	json_t *config = json_object();
+	struct props props;
+	int rc;
+
+	props_init(&props);
+	rc = props_parse(&props, text.data, text.len, err);
+	for (size_t i = 0; rc == 0 && i < props.count; i++) {
+		const struct prop *prop = &props.items[i];
+
+		if (json_object_set_new(config, prop->key, json_string(prop->value)) < 0)
+			rc = err_set(err, E_MALFORMED, "line %u is not valid UTF-8", prop->line);
+	}
+	props_fini(&props);
+	if (rc == 0)
+		return config;
+	json_decref(config);
+	return NULL;
+}
+
+/* Gives the file's content in the form of a request, or NULL. */
+static json_t *file_parse(struct str text, struct arena *arena, struct err *err)
+{
+	char first = text.data[strspn(text.data, " \t\r\n")];
+	json_error_t why;
+	json_t *json;
+
+	if (first != '{' && first != '[') {
+		json = properties_parse(text, err);
+	} else {
+		json = json_loadb(text.data, text.len, 0, &why);
+		if (!json)
+			(void)err_set(err, E_MALFORMED, "invalid JSON: %s",
+				      json_error_describe(&why, arena));
+	}
+	if (!json || json_is_object(member(json, "config")))
+		return json;
+	return json_pack("{s:o}", "config", json);
+}
+
+int create_request_read(struct create_request *out, const char *path, const char *name,
+			struct arena *arena, struct err *err)
+{
+	json_t *body, *config;
+	size_t len;
+	char *text;
+	int rc = text_file_read(path, PROPS_FILE_BYTES_MAX, &text, &len);
+
+	*out = (struct create_request){0};
+	if (rc < 0)
+		return err_sys(err, rc, "%s", path);
+	body = file_parse((struct str){text, len}, arena, err);
+	free(text);
+	if (!body)
+		return err_add(err, E_MALFORMED, "%s", path);
+	config = member(body, "config");
+	if (name) {
+		json_object_del(config, "name");
+		json_object_set_new(body, "name", json_string(name));
+	} else if (!member(body, "name")) {
+		json_object_set(body, "name", member(config, "name"));
+	}
+	/* The request's name is trimmed, and a line of properties may end in blanks. */
+	if (json_equal(member(body, "name"), member(config, "name")))
+		json_object_del(config, "name");
+	if (!json_is_object(config))
+		rc = err_set(err, E_INVALID, "the file must describe one connector, in an object");
+	else if (!member(body, "name"))
+		rc = err_set(err, E_INVALID, "the mandatory 'name' configuration is missing");
+	else
+		rc = create_request_parse(out, body, arena, err);
+	out->config = rc == 0 ? json_incref(config) : NULL;
+	json_decref(body);
+	return rc < 0 ? err_add(err, rc, "%s", path) : 0;
+}
