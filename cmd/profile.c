@@ -124,10 +124,11 @@ static int profile_change(struct run *run, const struct profile_args *args,
 	return rc < 0 ? help_failure(run, &err) : EXIT_OK;
 }
 
-static bool key_is_registry(const char *key)
+/* Of a schema registry or a Connect cluster. */
+static bool key_is_of_service(const char *key)
 {
 	return strncmp(key, "schema.registry.", 16) == 0 || strncmp(key, "basic.auth.", 11) == 0 ||
-	       strncmp(key, "bearer.auth.", 12) == 0;
+	       strncmp(key, "bearer.auth.", 12) == 0 || strncmp(key, "connect.", 8) == 0;
 }
 
 static bool key_is_secret(const char *key)
@@ -146,7 +147,7 @@ static int key_check(const char *key, const char *value, struct err *err)
 	struct near near;
 	int rc;
 
-	if (key_is_registry(key))
+	if (key_is_of_service(key))
 		return 0;
 	if (client_config_find(key) < 0) {
 		near_init(&near, key);

@@ -157,6 +157,7 @@ static bool config_is_foreign(const char *key)
 		"schema.registry.",
 		"basic.auth.",
 		"bearer.auth.",
+		"connect.",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(prefixes); i++)
