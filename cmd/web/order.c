@@ -160,7 +160,12 @@ static bool lesson_is_built_in(struct arena *a, const char *word)
 	return s.is_found;
 }
 
-/* A subject may begin with '-'. The arguments then come last, after "--". */
+static bool order_is_for_service(const struct order_row *row)
+{
+	return row->kind == ORDER_SERVICE_READS || row->kind == ORDER_SERVICE_CHANGES;
+}
+
+/* A name may begin with '-'. The arguments then come last, after "--". */
 static bool order_needs_separator(const struct order_row *row, json_t *arguments)
 {
 	json_t *value;
@@ -169,26 +174,26 @@ static bool order_needs_separator(const struct order_row *row, json_t *arguments
 	json_array_foreach(arguments, i, value)
 	{
 		if (json_is_string(value) && *json_string_value(value) == '-')
-			return row->kind == ORDER_SCHEMAS;
+			return order_is_for_service(row);
 	}
 	return false;
 }
 
 static int order_arguments(struct making *m, json_t *arguments, struct err *err)
 {
-	enum order_kind kind = m->order->row->kind;
+	const struct order_row *row = m->order->row;
 	json_t *value;
 	size_t i;
 
 	if (arguments &&
-	    (!json_is_array(arguments) || (kind != ORDER_LAB && kind != ORDER_SCHEMAS)))
+	    (!json_is_array(arguments) || (row->kind != ORDER_LAB && !order_is_for_service(row))))
 		return err_set(err, E_INVALID, "%s: no arguments here", m->order->row->command);
 	json_array_foreach(arguments, i, value)
 	{
 		const char *text = value_text(m->arena, value);
 		int rc;
 
-		if (!text || (*text == '-' && kind != ORDER_SCHEMAS))
+		if (!text || (*text == '-' && !order_is_for_service(row)))
 			return err_set(err, E_INVALID, "arguments: want words");
 		if (strcmp(m->order->row->command, "lab lesson") == 0 &&
 		    !lesson_is_built_in(m->arena, text))
@@ -224,7 +229,7 @@ static bool order_takes(const struct making *m, const char *option)
 {
 	static const char servers[] = "--bootstrap-server=";
 
-	return m->order->row->kind != ORDER_SCHEMAS ||
+	return !order_is_for_service(m->order->row) ||
 	       strncmp(option, servers, strlen(servers)) != 0;
 }
 

@@ -9,8 +9,11 @@
 enum order_kind {
 	ORDER_READS,
 	ORDER_CHANGES, /* the cluster */
-	ORDER_SCHEMAS, /* reads the schema registry, so it has no bootstrap servers */
-	ORDER_LAB,     /* is for clusters of `kavka lab` */
+	/* The same for a schema registry or a Connect cluster: no bootstrap servers, and names as
+	 * arguments. */
+	ORDER_SERVICE_READS,
+	ORDER_SERVICE_CHANGES,
+	ORDER_LAB, /* is for clusters of `kavka lab` */
 };
 
 /* A row of commands.def. */

@@ -303,7 +303,9 @@ static enum MHD_Result request_run(struct request *r)
 		return answer_error(r, MHD_HTTP_FORBIDDEN,
 				    "other users and machines need the token to run commands: open "
 				    "the address with ?token= that kavka web printed");
-	if (r->order.row->kind == ORDER_CHANGES && !w->args->allow_changes && !place.lab)
+	/* A lab's permission does not extend to a Connect cluster, which is not part of it. */
+	if (!w->args->allow_changes && (r->order.row->kind == ORDER_SERVICE_CHANGES ||
+					(r->order.row->kind == ORDER_CHANGES && !place.lab)))
 		return answer_error(r, MHD_HTTP_FORBIDDEN,
 				    "this changes the cluster: kavka web --allow-changes lets it");
 	if (w->child_count >= w->child_max)

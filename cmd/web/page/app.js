@@ -1,6 +1,7 @@
 /* The frame: which view is shown, and the news that it gets. */
 import { brokersView } from "./brokers.js";
 import { clusterView } from "./cluster.js";
+import { connectorsView } from "./connectors.js";
 import { el, setAttribute, setText } from "./dom.js";
 import { groupsView } from "./groups.js";
 import { labView } from "./lab.js";
@@ -18,6 +19,7 @@ const views = [
 	["topics", "Topics", topicsView],
 	["groups", "Groups", groupsView],
 	["schemas", "Schemas", schemasView, "owner"],
+	["connectors", "Connectors", connectorsView, "owner"],
 	["acls", "ACLs", aclsView, "owner"],
 	["transactions", "Transactions", transactionsView, "owner"],
 	["lab", "Lab", labView, "lab"],

@@ -5,7 +5,7 @@ import { readable } from "./records.js";
 import { shellRun, shellShow } from "./shell.js";
 import { count } from "./words.js";
 
-function listView(layout) {
+export function listView(layout) {
 	shellShow(layout.order);
 	return {
 		title: layout.label,
