@@ -7,7 +7,7 @@
 #define KAVKA_CONNECT_WORKER_CONFIG_H
 
 #include "client/client.h"
-#include "connect/config.h"
+#include "connect/plugin.h"
 #include "connect/worker/topic_spec.h"
 
 /* exactly.once.source.support */
@@ -24,11 +24,29 @@ enum internal_topic {
 	INTERNAL_TOPIC_COUNT,
 };
 
+/* connector.client.config.override.policy */
+enum override_policy {
+	OVERRIDE_ALL,
+	OVERRIDE_NONE,
+	OVERRIDE_PRINCIPAL,
+	OVERRIDE_ALLOWLIST,
+};
+
+struct converter_choice {
+	const struct plugin *plugin;
+	const struct connect_config *config;
+};
+
 struct worker_config {
 	bool is_distributed;
 	struct props props; /* the whole file, with variables resolved */
 	/* The keys of every worker: topic.tracking.enable, topic.tracking.allow.reset, ... */
 	const struct connect_config *common;
+	struct converter_choice converters[PART_HEADER + 1];
+	enum override_policy policy;
+	const char *policy_name;
+	int64_t flush_interval_ms, flush_timeout_ms; /* offset.flush.* */
+	int64_t stop_timeout_ms;                     /* task.shutdown.graceful.timeout.ms */
 
 	/* Of a standalone worker. */
 	const char *offsets_path;
@@ -62,5 +80,8 @@ void worker_config_client(const struct worker_config *config, enum client_role r
 MUST_USE int worker_client_new(struct client **out, enum client_role role,
 			       const struct props *props, uv_loop_t *loop, struct err *err);
 void worker_client_free(struct client *client);
+
+/* Whether a call that has failed like this may succeed when it is repeated. */
+bool worker_error_is_transient(int rc, const struct err *err);
 
 #endif

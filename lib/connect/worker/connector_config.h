@@ -21,7 +21,9 @@ struct connector_key {
 	const char *name; /* with its prefix: "transforms.mask.fields" */
 	const struct connect_key *definition;
 	const char *group; /* "Common", "Transforms: mask"; NULL for the connector's own keys */
-	int order;         /* within the group; -1 without one */
+	const char *display_name;
+	unsigned kinds; /* of a key that names a plugin: those to recommend; else 0 */
+	int order;      /* within the group; -1 without one */
 };
 
 struct connector_secret {
@@ -41,10 +43,7 @@ struct connector_config {
 	const struct connect_config *common, *errors;
 	const struct connect_config *kind; /* the keys of sources, or of sinks */
 	const struct connect_config *own;  /* by the plugin's table */
-	struct {
-		const struct plugin *plugin;
-		const struct connect_config *config;
-	} converters[PART_HEADER + 1];
+	struct converter_choice converters[PART_HEADER + 1];
 	struct connector_secret *secrets;
 	size_t secret_count;
 };
@@ -70,5 +69,15 @@ const char *connector_config_redact(const struct connector_config *config, const
  */
 void connector_config_client(const struct connector_config *config, enum client_role role,
 			     const char *client_id, struct props *out);
+
+/* E_INVALID if the client config would run a command that the worker's own file does not name. */
+MUST_USE int connector_config_check_command(const struct worker_config *worker, const char *key,
+					    const char *value, struct err *err);
+
+/* The converter that `config` names for a part of the record, configured from `props`. Leaves
+ * `choice` alone if it names none. */
+void converter_choice_read(struct converter_choice *choice, enum record_part part,
+			   const struct connect_config *config, const struct props *props,
+			   struct connect_problems *problems);
 
 #endif

@@ -15,7 +15,7 @@
 #ifndef KAVKA_CONNECT_WORKER_TOPIC_LOG_H
 #define KAVKA_CONNECT_WORKER_TOPIC_LOG_H
 
-#include "client/client.h"
+#include "client/producer.h"
 
 struct topic_log;
 
@@ -61,5 +61,8 @@ MUST_USE int topic_log_claim(struct topic_log *log, struct err *err);
  * transaction; that needs a claim before it, and a new one after any error (E_CLOSED without). */
 MUST_USE int topic_log_write(struct topic_log *log, const struct topic_log_entry *entries,
 			     size_t count, int64_t timeout_ms, struct err *err);
+
+/* For writing an entry with another producer. Borrows both. */
+struct producer_record topic_log_record(const char *topic, const struct topic_log_entry *entry);
 
 #endif

@@ -1,0 +1,362 @@
+#define SAY_PLACE "connect/worker"
+#include "connect/worker/topic_log.h"
+
+#include "base/mem.h"
+#include "base/say.h"
+#include "client/admin.h"
+#include "connect/worker/config.h"
+
+/* A poll does not return when only a position has become known. */
+#define POSITION_CHECK_MS 100
+
+struct topic_log {
+	struct topic_log_options options;
+	struct str topic;
+	bool is_transactional;
+
+	struct consumer *consumer;
+	struct position *ends; /* one for each partition */
+	size_t partition_count;
+	uint64_t applied_bytes; /* the consumer's fetch_bytes when it last had nothing left */
+
+	struct producer *producer; /* NULL while a transactional log is not claimed */
+};
+
+struct metadata_wait {
+	struct client *client;
+	struct str topic;
+};
+
+static bool metadata_is_decided(void *ctx)
+{
+	const struct metadata_wait *wait = ctx;
+	const struct client_topic *topic = client_topic(wait->client, wait->topic);
+
+	return (topic->is_known && topic->partition_count > 0) ||
+	       (topic->error && !kafka_error_is_retriable(topic->error));
+}
+
+/* Returns the number of partitions. A topic that was just created may take a moment to appear. */
+static int log_await_metadata(const struct topic_log *log, struct client *client, struct err *err)
+{
+	struct metadata_wait wait = {client, log->topic};
+	int64_t timeout_ms = client_config_int(client_config_of(client), CC_DEFAULT_API_TIMEOUT_MS);
+	int rc = client_refresh_wait(client, err);
+
+	if (rc < 0)
+		return rc;
+	rc = client_wait(client, metadata_is_decided, &wait, timeout_ms);
+
+	const struct client_topic *topic = client_topic(client, log->topic);
+
+	if (rc != E_INTERRUPTED && topic->error)
+		return admin_error(err, topic->error, STR_NULL, "topic '%s'", log->topic.data);
+	if (rc < 0)
+		return err_sys(err, rc, "waiting for topic '%s'", log->topic.data);
+	return topic->partition_count;
+}
+
+static int log_start_reading(struct topic_log *log, struct err *err)
+{
+	int rc = log_await_metadata(log, log->options.reader, err);
+
+	if (rc < 0)
+		return rc;
+	log->partition_count = (size_t)rc;
+	log->ends = xcalloc(log->partition_count, sizeof(*log->ends));
+	for (size_t i = 0; i < log->partition_count; i++)
+		log->ends[i] = (struct position){.topic = log->topic,
+						 .partition = (int32_t)i,
+						 .offset = OFFSET_BEGINNING,
+						 .leader_epoch = -1};
+	rc = consumer_new(&log->consumer, log->options.reader, NULL, err);
+	return rc < 0 ? rc : consumer_assign(log->consumer, log->ends, log->partition_count, err);
+}
+
+static void log_delivered(void *ctx, const struct producer_report *report)
+{
+	const struct topic_log *log = ctx;
+
+	if (report->rc < 0 && report->rc != E_INTERRUPTED)
+		say_error("Failed to write to topic '%s': %s", log->topic.data,
+			  err_message(report->err));
+}
+
+static int log_new_producer(struct topic_log *log, struct err *err)
+{
+	const struct producer_options options = {
+		.delivered = log_delivered, .ctx = log, .no_auto_create = true};
+
+	return producer_new(&log->producer, log->options.writer, &options, err);
+}
+
+static void log_drop_producer(struct topic_log *log)
+{
+	producer_free(log->producer);
+	log->producer = NULL;
+}
+
+static int log_start_writing(struct topic_log *log, struct err *err)
+{
+	int rc = log_await_metadata(log, log->options.writer, err);
+
+	log->is_transactional =
+		client_config_is_set(client_config_of(log->options.writer), CC_TRANSACTIONAL_ID);
+	if (rc < 0)
+		return rc;
+	return log->is_transactional ? 0 : log_new_producer(log, err);
+}
+
+int topic_log_open(struct topic_log **out, const struct topic_log_options *options, struct err *err)
+{
+	struct topic_log *log = xcalloc(1, sizeof(*log));
+	int rc = 0;
+
+	log->options = *options;
+	log->topic = str_of(xstrdup(options->topic));
+	if (options->reader)
+		client_want_topic(options->reader, log->topic, false);
+	if (options->writer)
+		client_want_topic(options->writer, log->topic, false);
+	if (options->reader)
+		rc = log_start_reading(log, err);
+	if (rc == 0 && options->writer)
+		rc = log_start_writing(log, err);
+	if (rc < 0) {
+		topic_log_close(log);
+		return rc;
+	}
+	*out = log;
+	return 0;
+}
+
+void topic_log_close(struct topic_log *log)
+{
+	if (!log)
+		return;
+	consumer_free(log->consumer);
+	producer_free(log->producer);
+	if (log->options.reader)
+		client_unwant_topic(log->options.reader, log->topic);
+	if (log->options.writer)
+		client_unwant_topic(log->options.writer, log->topic);
+	free((void *)log->topic.data);
+	free(log->ends);
+	free(log);
+}
+
+/* ---- Reading --------------------------------------------------------------------------------- */
+
+static struct str str_of_slice(struct slice slice)
+{
+	return (struct str){(const char *)slice.data, slice.len};
+}
+
+/* 1 if it has made progress, else 0. */
+static int log_poll(struct topic_log *log, int64_t timeout_ms, struct err *err)
+{
+	uint64_t fetch_bytes = consumer_stats(log->consumer)->fetch_bytes;
+	struct consumer_batch batch;
+	int64_t before = 0, after = 0;
+
+	for (size_t i = 0; i < log->partition_count; i++)
+		before += consumer_position(log->consumer, log->topic, (int32_t)i);
+
+	int rc = consumer_poll(log->consumer, timeout_ms, &batch, err);
+
+	for (size_t i = 0; rc > 0 && i < batch.count; i++) {
+		const struct record *record = &batch.records[i];
+		const struct topic_log_entry entry = {str_of_slice(record->key),
+						      str_of_slice(record->value)};
+
+		log->options.apply(log->options.ctx, &entry, record->offset);
+	}
+	if (rc != 0)
+		return rc;
+	/* A poll also returns nothing after it has passed a transaction marker. */
+	for (size_t i = 0; i < log->partition_count; i++)
+		after += consumer_position(log->consumer, log->topic, (int32_t)i);
+	if (after != before)
+		return 1;
+	log->applied_bytes = fetch_bytes;
+	return 0;
+}
+
+bool topic_log_is_readable(const struct topic_log *log)
+{
+	return consumer_stats(log->consumer)->fetch_bytes != log->applied_bytes;
+}
+
+int topic_log_read(struct topic_log *log, struct err *err)
+{
+	int rc;
+
+	do
+		rc = log_poll(log, 0, err);
+	while (rc > 0);
+	return rc;
+}
+
+/* High watermarks, not last stable offsets: an open transaction must not hide what was committed
+ * behind it. */
+static int log_find_ends(struct topic_log *log, struct err *err)
+{
+	for (size_t i = 0; i < log->partition_count; i++)
+		log->ends[i].offset = OFFSET_END;
+
+	int rc = admin_offsets(log->options.reader, log->ends, log->partition_count, false, NULL,
+			       err);
+
+	for (size_t i = 0; rc == 0 && i < log->partition_count; i++)
+		if (log->ends[i].error)
+			rc = admin_error(err, log->ends[i].error, STR_NULL, "the end of %s-%zu",
+					 log->topic.data, i);
+	return rc;
+}
+
+static bool log_is_at_ends(const struct topic_log *log)
+{
+	for (size_t i = 0; i < log->partition_count; i++)
+		if (log->ends[i].offset > 0 &&
+		    consumer_position(log->consumer, log->topic, (int32_t)i) < log->ends[i].offset)
+			return false;
+	return true;
+}
+
+/* Ends the waits of a client at a deadline, whatever their own timeouts are. */
+struct log_deadline {
+	struct timer timer;
+	struct client *client;
+	bool has_passed;
+};
+
+static void deadline_fire(struct timer *timer)
+{
+	struct log_deadline *deadline = CONTAINER_OF(timer, struct log_deadline, timer);
+
+	deadline->has_passed = true;
+	client_interrupt(deadline->client);
+}
+
+static void deadline_start(struct log_deadline *deadline, struct client *client, int64_t timeout_ms)
+{
+	*deadline = (struct log_deadline){.timer.fire = deadline_fire, .client = client};
+	if (timeout_ms >= 0)
+		client_timer_start(client, &deadline->timer, timeout_ms);
+}
+
+static bool deadline_never(void *ctx UNUSED)
+{
+	return false;
+}
+
+/* `rc` is the result of what was done meanwhile. */
+static int deadline_stop(struct log_deadline *deadline, int rc)
+{
+	client_timer_stop(deadline->client, &deadline->timer);
+	if (!deadline->has_passed)
+		return rc;
+	if (rc == E_INTERRUPTED)
+		return E_TIMEOUT;
+
+	/* The interrupt has come too late, and must not end the next wait. */
+	int consumed = client_wait(deadline->client, deadline_never, NULL, 0);
+
+	(void)consumed;
+	return rc;
+}
+
+int topic_log_read_to_end(struct topic_log *log, int64_t timeout_ms, struct err *err)
+{
+	struct log_deadline deadline;
+	struct err why = {0};
+	bool has_ends = false;
+	int rc = 0;
+
+	deadline_start(&deadline, log->options.reader, timeout_ms);
+	while (rc >= 0 && !(has_ends && log_is_at_ends(log))) {
+		rc = has_ends ? log_poll(log, POSITION_CHECK_MS, &why) : log_find_ends(log, &why);
+		has_ends |= rc >= 0;
+		if (worker_error_is_transient(rc, &why)) {
+			say_warn("Reading topic '%s': %s; retrying", log->topic.data,
+				 err_message(&why));
+			rc = client_wait(deadline.client, deadline_never, NULL, POSITION_CHECK_MS);
+			rc = rc == E_TIMEOUT ? 0 : rc;
+		}
+	}
+	rc = deadline_stop(&deadline, MIN(rc, 0));
+	if (rc == E_TIMEOUT || rc == E_INTERRUPTED)
+		return err_sys(err, rc, "reading topic '%s' to its end", log->topic.data);
+	if (rc < 0 && err)
+		*err = why;
+	return rc;
+}
+
+/* ---- Writing --------------------------------------------------------------------------------- */
+
+struct producer_record topic_log_record(const char *topic, const struct topic_log_entry *entry)
+{
+	return (struct producer_record){
+		.topic = str_of(topic),
+		.partition = -1,
+		.timestamp = -1,
+		.key = {.data = (const uint8_t *)entry->key.data, .len = entry->key.len},
+		.value = {.data = (const uint8_t *)entry->value.data, .len = entry->value.len},
+	};
+}
+
+int topic_log_send(struct topic_log *log, const struct topic_log_entry *entry, struct err *err)
+{
+	const struct producer_record record = topic_log_record(log->topic.data, entry);
+
+	assert(!log->is_transactional);
+	return producer_send(log->producer, &record, err);
+}
+
+int topic_log_flush(struct topic_log *log, int64_t timeout_ms, struct err *err)
+{
+	return log->producer ? producer_flush(log->producer, timeout_ms, err) : 0;
+}
+
+int topic_log_claim(struct topic_log *log, struct err *err)
+{
+	assert(log->is_transactional);
+	log_drop_producer(log);
+
+	int rc = log_new_producer(log, err);
+
+	/* A transaction is always open; brokers learn of it only with its first record. */
+	if (rc == 0)
+		rc = producer_begin(log->producer, err);
+	if (rc < 0)
+		log_drop_producer(log);
+	return rc;
+}
+
+int topic_log_write(struct topic_log *log, const struct topic_log_entry *entries, size_t count,
+		    int64_t timeout_ms, struct err *err)
+{
+	struct log_deadline deadline;
+	int rc = 0;
+
+	if (!log->producer)
+		return err_set(err, E_CLOSED, "writing topic '%s' needs a claim", log->topic.data);
+	deadline_start(&deadline, log->options.writer, timeout_ms);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		const struct producer_record record =
+			topic_log_record(log->topic.data, &entries[i]);
+
+		rc = producer_send_wait(log->producer, &record, err);
+	}
+	if (rc == 0)
+		rc = log->is_transactional ? producer_commit(log->producer, err)
+					   : producer_flush(log->producer, -1, err);
+	if (rc == 0 && log->is_transactional)
+		rc = producer_begin(log->producer, err);
+	if (rc < 0 && log->is_transactional)
+		log_drop_producer(log);
+	rc = deadline_stop(&deadline, rc);
+	if (rc == E_TIMEOUT && deadline.has_passed)
+		return err_sys(err, rc, "writing topic '%s'", log->topic.data);
+	return rc;
+}
