@@ -3,10 +3,13 @@
  * A task is a thread with its own loop and Kafka clients. The worker calls the task's functions on
  * that thread. They never block in a system call that can take long, but wait with task_wait() or
  * client_wait(), which run the loop: records are sent, heartbeats go on, and a request to stop
- * arrives as E_INTERRUPTED, which the task returns. Any other error fails this task alone.
+ * arrives as E_INTERRUPTED, which the task returns. Any other error fails this task alone. A sink
+ * that has started, and a source's last committed() and stop(), are interrupted only once most of
+ * task.shutdown.graceful.timeout.ms has passed.
  *
- * Source partitions and offsets are JSON objects, as text. The worker stores a partition's text as
- * part of a key, so it must be byte for byte what the Java connector's map serializes to. */
+ * Source partitions and offsets are JSON objects, as text. A partition becomes part of a key, with
+ * its members in the order of a Java HashMap, so their names and values must be the Java
+ * connector's. */
 #ifndef KAVKA_CONNECT_CONNECTOR_H
 #define KAVKA_CONNECT_CONNECTOR_H
 
@@ -81,7 +84,8 @@ struct connector {
 		/* No more records are at hand: the task should write what it has buffered. May be
 		 * NULL. */
 		int (*drain)(void *self, struct err *err);
-		/* Makes all records that were put durable; their offsets are committed next. */
+		/* Makes all records that were put durable; their offsets are committed next. After
+		 * E_AGAIN, this and drain() are repeated: the task keeps what it has buffered. */
 		int (*flush)(void *self, struct err *err);
 	} sink;
 };
@@ -89,8 +93,8 @@ struct connector {
 /* Adds a task with a copy of the connector's config, which the caller may extend. */
 struct props *task_plan_add(struct task_plan *plan);
 
-/* Waits until `fd` is ready for `events` (UV_READABLE, UV_WRITABLE). With `fd` < 0 it only sleeps;
- * with `timeout_ms` < 0 it has no deadline. 0, E_TIMEOUT or E_INTERRUPTED. */
+/* Waits until `fd` is ready for `events` (UV_READABLE, UV_WRITABLE). With `fd` < 0 it only sleeps,
+ * until E_TIMEOUT; with `timeout_ms` < 0 it has no deadline. 0, E_TIMEOUT or E_INTERRUPTED. */
 MUST_USE int task_wait(struct worker_task *task, int fd, int events, int64_t timeout_ms);
 /* A further client on the task's loop, whose waits are interrupted like task_wait(). The worker
  * frees it after stop(). */
@@ -100,16 +104,23 @@ MUST_USE int task_client(struct worker_task *task, enum client_role role, const 
 /* The stored offset of a partition, which the caller decrefs; NULL if there is none. */
 MUST_USE int source_offset(struct worker_task *task, struct str partition, json_t **out,
 			   struct err *err);
+/* Gives all stored offsets of the connector, an array of {"partition":...,"offset":...}. Both
+ * functions see what was stored before their first call, and this task's own commits. */
+MUST_USE int source_offsets(struct worker_task *task, json_t **out, struct err *err);
 /* Transforms, converts and sends a record, which is borrowed for the call. Waits while the
  * producer's buffer is full. */
 MUST_USE int source_emit(struct worker_task *task, const struct data_record *record,
 			 struct err *err);
 /* Everything emitted so far brings `partition` to `offset`. It is stored only after Kafka has
- * acknowledged all of that. Copies both. A checkpoint needs no record before it. */
+ * acknowledged all of that. Copies both. A checkpoint needs no record before it. A null `offset`
+ * removes the stored one. */
 void source_checkpoint(struct worker_task *task, struct str partition, struct str offset);
+/* Has the checkpoints stored after this poll, without waiting for the interval. */
+void source_request_commit(struct worker_task *task);
 
 /* Reports a record of the current put() that the task cannot write. 0: errors.tolerance allows to
- * skip it, and it has gone to the log and the dead letter queue. Else the error of `cause`. */
+ * skip it, and it has gone to the log and the dead letter queue. Else an error, which put()
+ * returns. */
 MUST_USE int sink_reject(struct worker_task *task, const struct data_record *record,
 			 const struct err *cause, struct err *err);
 

@@ -16,6 +16,8 @@
 #include <jansson.h>
 
 #define WORKER_CONNECTOR (-1)
+/* Of one connector; each is a thread. */
+#define WORKER_TASKS_MAX 1000
 /* For probes, offsets and fencing: the REST API's request timeout. */
 #define WORKER_REQUEST_TIMEOUT_MS 90000
 

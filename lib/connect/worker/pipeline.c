@@ -1,0 +1,259 @@
+#define SAY_PLACE "connect/task"
+#include "connect/worker/pipeline.h"
+
+#include "base/clock.h"
+#include "base/say.h"
+#include "connect/transform/chain.h"
+
+static const char *const converter_stages[] = {
+	[PART_KEY] = "KEY_CONVERTER",
+	[PART_VALUE] = "VALUE_CONVERTER",
+	[PART_HEADER] = "HEADER_CONVERTER",
+};
+
+/* A call of a converter, in either direction. */
+struct conversion {
+	enum record_part part;
+	struct str topic;
+	struct arena *arena;
+	const struct data_value *value; /* to encode; NULL: decode */
+	struct slice *bytes;
+	struct data_value *decoded;
+};
+
+int pipeline_init(struct pipeline *pipeline, struct worker_task *task, struct err *err)
+{
+	const struct connect_config *errors = task->config.errors;
+
+	*pipeline = (struct pipeline){
+		.task = task,
+		.retry_timeout_ms = connect_config_int(errors, "errors.retry.timeout"),
+		.retry_delay_max_ms = connect_config_int(errors, "errors.retry.delay.max.ms"),
+		.is_tolerant = strcmp(connect_config_text(errors, "errors.tolerance"), "all") == 0,
+		.logs_errors = connect_config_bool(errors, "errors.log.enable"),
+		.logs_records = connect_config_bool(errors, "errors.log.include.messages"),
+	};
+	for (enum record_part part = PART_KEY; part <= PART_HEADER; part++) {
+		const struct converter_choice *choice = &task->config.converters[part];
+		struct pipeline_converter *converter = &pipeline->converters[part];
+
+		converter->context = (struct plugin_context){.config = choice->config,
+							     .pool = task->context.pool,
+							     .arena = &task->arena,
+							     .part = part,
+							     .is_interrupted = task_is_interrupted};
+
+		int rc = choice->plugin->create(&converter->self, &converter->context, err);
+
+		if (rc < 0)
+			return err_add(err, rc, "%s", choice->plugin->class_name);
+		converter->plugin = choice->plugin;
+	}
+
+	int rc =
+		transform_chain_new(&pipeline->chain, &task->config.props, task->context.pool, err);
+
+	if (rc == 0 && transform_chain_is_empty(pipeline->chain)) {
+		transform_chain_free(pipeline->chain);
+		pipeline->chain = NULL;
+	}
+	return rc;
+}
+
+void pipeline_fini(struct pipeline *pipeline)
+{
+	if (pipeline->chain)
+		transform_chain_free(pipeline->chain);
+	for (enum record_part part = PART_KEY; part <= PART_HEADER; part++) {
+		const struct pipeline_converter *converter = &pipeline->converters[part];
+
+		if (converter->plugin && converter->plugin->free)
+			converter->plugin->free(converter->self);
+	}
+}
+
+/* The stage has left its message in pipeline->failure.err. */
+static int pipeline_classify(struct pipeline *pipeline, int rc, const char *stage,
+			     const char *class_name, struct err *err)
+{
+	struct record_failure *failure = &pipeline->failure;
+
+	if (rc != E_MALFORMED && rc != E_TOO_LARGE && rc != E_TIMEOUT && rc != E_UNREACHABLE)
+		return err_set(err, rc, "%s: %s", class_name, err_message(&failure->err));
+	failure->stage = stage;
+	failure->class_name = class_name;
+	failure->err.code = rc;
+	return PIPELINE_FAILED;
+}
+
+static int conversion_attempt(struct pipeline *pipeline, const struct conversion *c)
+{
+	const struct pipeline_converter *converter = &pipeline->converters[c->part];
+	const struct converter *functions = converter->plugin->converter;
+	struct err *err = &pipeline->failure.err;
+	struct str bytes = {(const char *)c->bytes->data, c->bytes->len};
+
+	if (!c->value)
+		return functions->decode(converter->self, c->topic, bytes, c->arena, c->decoded,
+					 err);
+
+	int rc = functions->encode(converter->self, c->topic, c->value, c->arena, &bytes, err);
+
+	*c->bytes = (struct slice){.data = (const uint8_t *)bytes.data, .len = bytes.len};
+	return rc;
+}
+
+static int conversion_retry(struct pipeline *pipeline, const struct conversion *c, int rc)
+{
+	int64_t start_ms = clock_mono_ms();
+
+	for (unsigned attempt = 1; rc == E_TIMEOUT || rc == E_UNREACHABLE; attempt++) {
+		int64_t left_ms =
+			pipeline->retry_timeout_ms < 0
+				? INT64_MAX
+				: pipeline->retry_timeout_ms - (clock_mono_ms() - start_ms);
+
+		if (left_ms <= 0)
+			break;
+		task_warn(pipeline->task, "%s; retrying", err_message(&pipeline->failure.err));
+		rc = task_backoff(pipeline->task, attempt,
+				  MIN(left_ms, pipeline->retry_delay_max_ms));
+		if (rc == 0)
+			rc = conversion_attempt(pipeline, c);
+	}
+	return rc;
+}
+
+static int pipeline_convert(struct pipeline *pipeline, const struct conversion *c, struct err *err)
+{
+	int rc = conversion_attempt(pipeline, c);
+
+	if (rc < 0)
+		rc = conversion_retry(pipeline, c, rc);
+	if (rc >= 0)
+		return PIPELINE_PASSED;
+	return pipeline_classify(pipeline, rc, converter_stages[c->part],
+				 pipeline->converters[c->part].plugin->class_name, err);
+}
+
+static int pipeline_transform(struct pipeline *pipeline, struct data_record *record,
+			      struct arena *arena, struct err *err)
+{
+	const char *class_name = "transforms";
+
+	if (data_schema_pool_is_full(pipeline->task->context.pool))
+		return err_set(err, E_TOO_LARGE, "the task's schemas take more than %zu MiB",
+			       DATA_SCHEMA_POOL_BYTES_MAX >> 20);
+	if (!pipeline->chain)
+		return PIPELINE_PASSED;
+
+	int rc = transform_chain_apply(pipeline->chain, record, arena, &class_name,
+				       &pipeline->failure.err);
+
+	if (rc < 0)
+		return pipeline_classify(pipeline, rc, "TRANSFORMATION", class_name, err);
+	return rc > 0 ? PIPELINE_PASSED : PIPELINE_DROPPED;
+}
+
+int pipeline_encode(struct pipeline *pipeline, const struct data_record *record,
+		    struct arena *arena, struct producer_record *out, struct err *err)
+{
+	struct data_record r = *record;
+	int rc = pipeline_transform(pipeline, &r, arena, err);
+
+	if (rc != PIPELINE_PASSED)
+		return rc;
+
+	struct record_header *headers =
+		r.header_count > 0 ? arena_array(arena, r.header_count, sizeof(*headers)) : NULL;
+
+	*out = (struct producer_record){.topic = r.topic,
+					.partition = r.partition,
+					.timestamp = MAX(r.timestamp, -1),
+					.headers = headers,
+					.header_count = r.header_count};
+	for (size_t i = 0; i < r.header_count && rc == PIPELINE_PASSED; i++) {
+		headers[i].key = r.headers[i].key;
+		rc = pipeline_convert(pipeline,
+				      &(struct conversion){PART_HEADER, r.topic, arena,
+							   &r.headers[i].value, &headers[i].value,
+							   NULL},
+				      err);
+	}
+	if (rc == PIPELINE_PASSED)
+		rc = pipeline_convert(
+			pipeline,
+			&(struct conversion){PART_KEY, r.topic, arena, &r.key, &out->key, NULL},
+			err);
+	if (rc == PIPELINE_PASSED)
+		rc = pipeline_convert(pipeline,
+				      &(struct conversion){PART_VALUE, r.topic, arena, &r.value,
+							   &out->value, NULL},
+				      err);
+	return rc;
+}
+
+static int pipeline_decode_part(struct pipeline *pipeline, enum record_part part, struct str topic,
+				struct slice bytes, struct arena *arena, struct data_value *out,
+				struct err *err)
+{
+	return pipeline_convert(pipeline,
+				&(struct conversion){part, topic, arena, NULL, &bytes, out}, err);
+}
+
+int pipeline_decode(struct pipeline *pipeline, const struct consumer_batch *batch,
+		    const struct record *record, struct arena *arena, struct data_record *out,
+		    struct err *err)
+{
+	const struct str topic = batch->topic;
+	struct data_header *headers =
+		record->header_count > 0
+			? arena_array(arena, record->header_count, sizeof(*headers))
+			: NULL;
+	struct record_header header;
+	const uint8_t *pos = NULL;
+
+	*out = (struct data_record){.topic = topic,
+				    .partition = batch->partition,
+				    .timestamp = record->timestamp,
+				    .headers = headers,
+				    .origin = {topic, batch->partition, record->offset}};
+
+	int rc =
+		pipeline_decode_part(pipeline, PART_KEY, topic, record->key, arena, &out->key, err);
+
+	if (rc == PIPELINE_PASSED)
+		rc = pipeline_decode_part(pipeline, PART_VALUE, topic, record->value, arena,
+					  &out->value, err);
+	while (rc == PIPELINE_PASSED && headers && record_header_next(record, &pos, &header)) {
+		struct data_header *decoded = &headers[out->header_count++];
+
+		decoded->key = header.key;
+		rc = pipeline_decode_part(pipeline, PART_HEADER, topic, header.value, arena,
+					  &decoded->value, err);
+	}
+	return rc == PIPELINE_PASSED ? pipeline_transform(pipeline, out, arena, err) : rc;
+}
+
+int pipeline_tolerate(struct pipeline *pipeline, const struct record_failure *failure,
+		      const char *where, const char *detail, struct err *err)
+{
+	const struct worker_task *task = pipeline->task;
+	const char *message = err_message(&failure->err);
+
+	if (pipeline->logs_errors) {
+		struct arena arena;
+
+		arena_init(&arena);
+		say_error("Error encountered in %s. Executing stage '%s' with class '%s'%s%s: %s",
+			  task->label, failure->stage, failure->class_name,
+			  pipeline->logs_records ? ", where " : "",
+			  pipeline->logs_records ? detail : "",
+			  connector_config_redact(&task->config, message, &arena));
+		arena_fini(&arena);
+	}
+	if (pipeline->is_tolerant)
+		return 0;
+	return err_set(err, E_MALFORMED, "Tolerance exceeded in error handler: %s: %s: %s", where,
+		       failure->stage, message);
+}

@@ -1,0 +1,407 @@
+/* The runtime of a sink task: a member of the group connect-NAME that puts each batch before it
+ * polls the next. Offsets are committed only after the connector and the dead letter queue have
+ * flushed: at an interval, before a rebalance, on pause and on stop. Heartbeats come from the loop,
+ * so they go on while the connector waits. Source: WorkerSinkTask.java. */
+#include "base/clock.h"
+#include "base/mem.h"
+#include "connect/worker/sink_dlq.h"
+
+#include <inttypes.h>
+
+#define POLL_MS 1000
+
+struct sink_task {
+	struct worker_task *task;
+	const struct connector *connector;
+	void *self;
+	struct pipeline pipeline;
+	struct sink_dlq dlq;
+	struct consumer *consumer;
+
+	/* The batch at hand. Commits end before `undone_offset`, which is INT64_MAX without one. */
+	struct consumer_batch batch;
+	int64_t undone_offset;
+	struct arena arena;
+	bool is_revoked; /* its partition is gone */
+
+	bool is_paused;
+	bool is_rebalancing; /* the group waits for a commit */
+	bool needs_drain, needs_commit;
+	bool is_broken; /* records that were put may be lost: nothing more is committed */
+	int64_t committed_ms;
+};
+
+/* ---- The consumer's callbacks ---------------------------------------------------------------- */
+
+static bool sink_has_batch_of(const struct sink_task *sink, struct str topic, int32_t partition)
+{
+	return sink->undone_offset != INT64_MAX && !sink->is_revoked &&
+	       sink->batch.partition == partition && str_eq(sink->batch.topic, topic);
+}
+
+static int64_t sink_undone(void *ctx, struct str topic, int32_t partition)
+{
+	const struct sink_task *sink = ctx;
+
+	return sink_has_batch_of(sink, topic, partition) ? sink->undone_offset : INT64_MAX;
+}
+
+static void sink_pause_partitions(struct sink_task *sink, const struct position *partitions,
+				  size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		int rc = consumer_pause(sink->consumer, partitions[i].topic,
+					partitions[i].partition, sink->is_paused);
+
+		assert(rc == 0);
+	}
+}
+
+static void sink_assigned(void *ctx, const struct position *partitions, size_t count)
+{
+	struct sink_task *sink = ctx;
+
+	if (sink->is_paused)
+		sink_pause_partitions(sink, partitions, count);
+}
+
+static void sink_revoked(void *ctx, const struct position *partitions, size_t count)
+{
+	struct sink_task *sink = ctx;
+
+	for (size_t i = 0; i < count; i++)
+		sink->is_revoked |=
+			sink_has_batch_of(sink, partitions[i].topic, partitions[i].partition);
+}
+
+static bool sink_delays_rebalance(void *ctx)
+{
+	struct sink_task *sink = ctx;
+
+	sink->is_rebalancing = true;
+	consumer_wake(sink->consumer);
+	return true;
+}
+
+static void sink_woken(struct worker_task *task)
+{
+	consumer_wake(task->sink->consumer);
+}
+
+/* ---- Commits --------------------------------------------------------------------------------- */
+
+/* Calls drain() or flush() until it has no transient failure. */
+static int sink_write_out(struct sink_task *sink, int (*call)(void *self, struct err *err),
+			  struct err *err)
+{
+	int rc = call(sink->self, err);
+
+	for (unsigned attempt = 1; rc == E_AGAIN; attempt++) {
+		task_warn(sink->task, "%s; retrying", err_message(err));
+		rc = task_backoff(sink->task, attempt, TASK_RETRY_MAX_MS);
+		if (rc == 0)
+			rc = call(sink->self, err);
+	}
+	sink->needs_drain = false;
+	sink->is_broken |= rc < 0;
+	return rc;
+}
+
+static int sink_commit(struct sink_task *sink, struct err *err)
+{
+	struct err why = {0};
+
+	sink->committed_ms = clock_mono_ms();
+	if (!sink->needs_commit)
+		return 0;
+
+	int rc = sink_write_out(sink, sink->connector->sink.flush, err);
+
+	if (rc == 0)
+		rc = sink_dlq_flush(&sink->dlq, err);
+	sink->is_broken |= rc < 0;
+	if (rc < 0 || sink->task->is_abandoned)
+		return rc;
+	/* After a failure the records are at worst delivered again. */
+	if (consumer_commit(sink->consumer, &why) < 0)
+		task_warn(sink->task, "offsets are not committed: %s", err_message(&why));
+	else
+		sink->needs_commit = false;
+	return 0;
+}
+
+/* What is due between calls of put(): a pause, a rebalance, a commit. */
+static int sink_attend(struct sink_task *sink, struct err *err)
+{
+	struct worker_task *task = sink->task;
+	bool should_pause = task_is_paused(task);
+	/* A rebalance that begins during this commit gets a turn of its own. */
+	bool is_rebalancing = sink->is_rebalancing;
+	int rc = 0;
+
+	if (is_rebalancing || (should_pause && !sink->is_paused) ||
+	    clock_mono_ms() - sink->committed_ms >= task->worker->flush_interval_ms)
+		rc = sink_commit(sink, err);
+	if (rc < 0)
+		return rc;
+	if (is_rebalancing) {
+		sink->is_rebalancing = false;
+		consumer_allow_rebalance(sink->consumer);
+	}
+	if (should_pause != sink->is_paused) {
+		size_t count = consumer_assignment(sink->consumer, NULL, 0);
+		struct position *partitions = xcalloc(count + 1, sizeof(*partitions));
+
+		sink->is_paused = should_pause;
+		sink_pause_partitions(sink, partitions,
+				      consumer_assignment(sink->consumer, partitions, count));
+		free(partitions);
+	}
+	task_set_state(task, sink->is_paused ? WORKER_PAUSED : WORKER_RUNNING);
+	return 0;
+}
+
+/* ---- Records --------------------------------------------------------------------------------- */
+
+static int sink_tolerate(struct sink_task *sink, const struct record *record,
+			 const struct record_failure *failure, struct err *err)
+{
+	const struct consumer_batch *batch = &sink->batch;
+	const char *where = arena_printf(&sink->arena, "offset %" PRId64 " of %.*s-%d",
+					 record->offset, STR(batch->topic), batch->partition);
+	const char *detail =
+		arena_printf(&sink->arena,
+			     "consumed record is {topic='%.*s', partition=%d, offset=%" PRId64
+			     ", timestamp=%" PRId64 ", timestampType=%s}",
+			     STR(batch->topic), batch->partition, record->offset, record->timestamp,
+			     batch->is_log_append_time ? "LogAppendTime" : "CreateTime");
+	int rc = sink_dlq_send(&sink->dlq, batch, record, failure, err);
+
+	sink->is_broken |= rc < 0;
+	return rc < 0 ? rc : pipeline_tolerate(&sink->pipeline, failure, where, detail, err);
+}
+
+static int record_order(const void *offset, const void *record)
+{
+	int64_t a = *(const int64_t *)offset, b = ((const struct record *)record)->offset;
+
+	return (a > b) - (a < b);
+}
+
+int sink_reject(struct worker_task *task, const struct data_record *record, const struct err *cause,
+		struct err *err)
+{
+	struct sink_task *sink = task->sink;
+	const struct record_failure failure = {"TASK_PUT", "org.apache.kafka.connect.sink.SinkTask",
+					       *cause};
+
+	assert(sink->undone_offset != INT64_MAX);
+
+	const struct record *original = bsearch(&record->origin.offset, sink->batch.records,
+						sink->batch.count, sizeof(*original), record_order);
+
+	assert(original);
+	return sink_tolerate(sink, original, &failure, err);
+}
+
+static bool sink_needs_attention(void *ctx)
+{
+	const struct sink_task *sink = ctx;
+
+	return sink->is_rebalancing || sink->is_revoked || sink->task->is_stopping ||
+	       sink->is_paused != task_is_paused(sink->task);
+}
+
+/* Waits before put() is repeated, and for as long as the task is paused. */
+static int sink_await_retry(struct sink_task *sink, unsigned attempt, struct err *err)
+{
+	int64_t timeout_ms = task_backoff_ms(attempt, TASK_RETRY_MAX_MS);
+
+	for (;;) {
+		int rc = task_wait_until(sink->task, sink_needs_attention, sink, timeout_ms);
+
+		if (rc == E_INTERRUPTED || sink->task->is_stopping)
+			return E_INTERRUPTED;
+		rc = sink_attend(sink, err);
+		if (rc < 0 || !sink->is_paused || sink->is_revoked)
+			return rc;
+		timeout_ms = -1;
+	}
+}
+
+/* Ends without error also if the partition has gone to another task meanwhile. */
+static int sink_put(struct sink_task *sink, const struct data_record *records, size_t count,
+		    struct err *err)
+{
+	for (unsigned attempt = 1; count > 0 && !sink->is_revoked; attempt++) {
+		int rc = sink->connector->sink.put(sink->self, records, count, err);
+
+		if (rc != E_AGAIN) {
+			sink->is_broken |= rc < 0;
+			sink->needs_drain = true;
+			return rc;
+		}
+		task_warn(sink->task, "%s; retrying", err_message(err));
+		rc = sink_await_retry(sink, attempt, err);
+		if (rc < 0)
+			return rc;
+	}
+	return 0;
+}
+
+/* The records before one that ends the task are still put, so that it resumes at that one. */
+static int sink_process(struct sink_task *sink, struct err *err)
+{
+	const struct consumer_batch *batch = &sink->batch;
+	int64_t end_offset = INT64_MAX;
+	struct err why = {0};
+	size_t count = 0;
+	int stop_rc = 0;
+
+	arena_reset(&sink->arena);
+	sink->undone_offset = batch->records[0].offset;
+	sink->is_revoked = false;
+	task_track_topic(sink->task, task_topic(sink->task, batch->topic));
+
+	struct data_record *records = arena_alloc(&sink->arena, batch->count * sizeof(*records));
+
+	for (size_t i = 0; i < batch->count && stop_rc == 0; i++) {
+		const struct record *record = &batch->records[i];
+		int rc = pipeline_decode(&sink->pipeline, batch, record, &sink->arena,
+					 &records[count], &why);
+
+		count += rc == PIPELINE_PASSED;
+		if (rc == PIPELINE_FAILED)
+			rc = sink_tolerate(sink, record, &sink->pipeline.failure, &why);
+		if (rc < 0) {
+			stop_rc = rc;
+			end_offset = record->offset;
+		}
+	}
+
+	int rc = sink_put(sink, records, count, err);
+
+	if (rc < 0)
+		return rc;
+	sink->undone_offset = end_offset;
+	sink->needs_commit = true;
+	if (stop_rc < 0)
+		*err = why;
+	return stop_rc;
+}
+
+static int sink_poll(struct sink_task *sink, struct err *err)
+{
+	int (*drain)(void *self, struct err *err) = sink->connector->sink.drain;
+	int64_t left_ms =
+		sink->task->worker->flush_interval_ms - (clock_mono_ms() - sink->committed_ms);
+	int64_t timeout_ms = sink->needs_commit ? MIN(MAX(left_ms, 0), POLL_MS) : POLL_MS;
+	bool will_drain = drain && sink->needs_drain;
+	int rc = consumer_poll(sink->consumer, will_drain || sink->is_rebalancing ? 0 : timeout_ms,
+			       &sink->batch, err);
+
+	if (rc > 0 && sink->batch.count > 0)
+		return sink_process(sink, err);
+	if (rc == E_UNREACHABLE || rc == E_TIMEOUT) {
+		task_warn(sink->task, "%s; retrying", err_message(err));
+		return task_backoff(sink->task, 1, TASK_RETRY_MAX_MS);
+	}
+	return rc == 0 && will_drain ? sink_write_out(sink, drain, err) : MIN(rc, 0);
+}
+
+/* ---- The task's life ------------------------------------------------------------------------- */
+
+static int sink_subscribe(struct sink_task *sink, struct err *err)
+{
+	const struct connect_config *kind = sink->task->config.kind;
+	const char *regex = connect_config_text(kind, "topics.regex");
+	const char *const *names;
+	size_t name_count = connect_config_list(kind, "topics", &names), count = 0;
+	struct str *topics = arena_array(&sink->arena, name_count, sizeof(*topics));
+
+	if (*regex)
+		return consumer_subscribe_pattern(sink->consumer, regex, err);
+	for (size_t i = 0; i < name_count; i++)
+		if (*names[i])
+			topics[count++] = str_of(names[i]);
+	return consumer_subscribe(sink->consumer, topics, count, err);
+}
+
+static int sink_open(struct sink_task *sink, struct err *err)
+{
+	const struct consumer_options options = {
+		.assigned = sink_assigned,
+		.revoked = sink_revoked,
+		.lost = sink_revoked,
+		.undone = sink_undone,
+		.delays_rebalance = sink_delays_rebalance,
+		.ctx = sink,
+	};
+	struct worker_task *task = sink->task;
+	struct client *client;
+	int rc = pipeline_init(&sink->pipeline, task, err);
+
+	if (rc == 0)
+		rc = task_await_start(task);
+	if (rc == 0)
+		rc = sink_dlq_open(&sink->dlq, task, err);
+	if (rc == 0)
+		rc = sink->connector->start(&sink->self, &task->context, err);
+	if (rc == 0)
+		rc = task_connector_client(task, CLIENT_CONSUMER, "consumer", NULL, &client, err);
+	if (rc == 0)
+		rc = consumer_new(&sink->consumer, client, &options, err);
+	return rc < 0 ? rc : sink_subscribe(sink, err);
+}
+
+static int sink_loop(struct sink_task *sink, struct err *err)
+{
+	struct worker_task *task = sink->task;
+	struct err why = {0};
+	int rc = 0;
+
+	task->woken = sink_woken;
+	task->is_patient = true; /* an interrupted put() would forfeit the last commit */
+	sink->committed_ms = clock_mono_ms();
+	while (rc == 0 && !task->is_stopping) {
+		rc = sink_attend(sink, err);
+		if (rc == 0)
+			rc = sink_poll(sink, err);
+	}
+	task->woken = NULL;
+	task_begin_closing(task);
+	if (!sink->is_broken && sink_commit(sink, &why) < 0)
+		task_warn(task, "the last offsets are not committed: %s", err_message(&why));
+	/* The record that has ended the task may be on its way. */
+	if (sink_dlq_flush(&sink->dlq, &why) < 0 && rc == 0)
+		task_warn(task, "%s", err_message(&why));
+	return rc;
+}
+
+int sink_task_run(struct worker_task *task, struct err *err)
+{
+	struct sink_task sink = {.task = task,
+				 .connector = task->config.plugin->connector,
+				 .undone_offset = INT64_MAX};
+	struct err why = {0};
+
+	task->sink = &sink;
+	arena_init(&sink.arena);
+
+	int rc = sink_open(&sink, err);
+
+	if (rc == 0)
+		rc = sink_loop(&sink, err);
+	task_begin_closing(task);
+	/* Before the partitions go to another task, which must not overtake this one's writes. */
+	if (sink.self)
+		sink.connector->stop(sink.self);
+	if (sink.consumer && consumer_close(sink.consumer, &why) < 0)
+		task_warn(task, "leaving the group: %s", err_message(&why));
+	consumer_free(sink.consumer);
+	sink_dlq_close(&sink.dlq);
+	pipeline_fini(&sink.pipeline);
+	arena_fini(&sink.arena);
+	task->sink = NULL;
+	return rc;
+}

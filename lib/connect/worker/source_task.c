@@ -1,0 +1,575 @@
+#include "connect/worker/source_task.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "connect/worker/topic_creation.h"
+
+/* The longest wait of a poll, and the interval of idle(). */
+#define POLL_MS 1000
+#define LOGGED_RECORD_BYTES_MAX 1024
+#define RUNTIME_CLASS "org.apache.kafka.connect.runtime.WorkerSourceTask"
+
+struct source_partition {
+	struct map_node node;
+	struct list_node link; /* in `pending` */
+	struct str text, key;
+	struct out offset;
+	bool is_removed; /* instead of `offset` */
+};
+
+/* ---- Records --------------------------------------------------------------------------------- */
+
+/* Kafka or the producer has refused records for good. */
+static int source_refused(struct source_task *source, struct str topic, uint32_t record_count,
+			  const struct err *why, struct err *err)
+{
+	const struct record_failure failure = {"KAFKA_PRODUCE", RUNTIME_CLASS, *why};
+	char *where = xasprintf("%u record(s) for topic '%.*s'", record_count, STR(topic));
+	int rc;
+
+	if (source->pipeline.is_tolerant && !source->task->context.is_exactly_once)
+		rc = pipeline_tolerate(&source->pipeline, &failure, where, where, err);
+	else
+		rc = err_set(err, E_CLOSED, "Failed to send %s: %s", where, err_message(why));
+	if (rc == 0 && !source->pipeline.logs_errors)
+		task_warn(source->task, "skipped %s: %s", where, err_message(why));
+	free(where);
+	return rc;
+}
+
+static void source_delivered(void *ctx, const struct producer_report *report)
+{
+	struct source_task *source = ctx;
+
+	/* offset_store_write() learns of its own failures. */
+	if (report->rc < 0 && report->rc != E_INTERRUPTED && !source->failure.code &&
+	    !str_eq(report->topic, str_of(source->store.own_topic)))
+		(void)source_refused(source, report->topic, report->record_count, report->err,
+				     &source->failure);
+}
+
+static int source_check(const struct source_task *source, struct err *err)
+{
+	if (source->failure.code && err)
+		*err = source->failure;
+	return source->failure.code;
+}
+
+static int source_meet_topic(struct source_task *source, struct task_topic *topic, struct err *err)
+{
+	if (str_eq(topic->name, str_of(source->store.own_topic)))
+		return err_set(err, E_INVALID,
+			       "Source tasks may not produce to their own offsets topic, '%s'",
+			       topic->name.data);
+	if (source->admin) {
+		const struct topic_spec spec = topic_creation_spec(
+			&source->task->config, topic->name.data, &source->record_arena);
+		int rc = task_ensure_topic(source->task, source->admin, &spec, err);
+
+		if (rc < 0)
+			return rc;
+	}
+	topic->exists = true;
+	return 0;
+}
+
+/* The producer has not taken the record at once. */
+static int source_send_slowly(struct source_task *source, const struct producer_record *record,
+			      struct err *err)
+{
+	int64_t warned_ms = clock_mono_ms();
+
+	for (;;) {
+		struct err why = {0};
+		int rc = producer_send(source->producer, record, &why);
+
+		if (rc == 0 || source->failure.code)
+			return source_check(source, err);
+		if (rc == E_TOO_LARGE)
+			return source_refused(source, record->topic, 1, &why, err);
+		if (rc != E_AGAIN && rc != E_UNREACHABLE)
+			return err_set(err, rc, "Failed to send a record to topic '%.*s': %s",
+				       STR(record->topic), err_message(&why));
+		if (source->task->is_overdue)
+			return err_set(err, E_INTERRUPTED, "%s", why.text);
+		if (clock_mono_ms() - warned_ms >= 10 * POLL_MS) {
+			warned_ms = clock_mono_ms();
+			task_warn(source->task, "waiting to send: %s", why.text);
+		}
+		producer_poll(source->producer, POLL_MS);
+	}
+}
+
+int source_task_send(struct source_task *source, const struct producer_record *record,
+		     struct err *err)
+{
+	if (record->topic.len == 0)
+		return err_set(err, E_INVALID, "a record has no topic");
+
+	struct task_topic *topic = task_topic(source->task, record->topic);
+	int rc = topic->exists ? 0 : source_meet_topic(source, topic, err);
+
+	source->has_records = source->is_past_checkpoint = true;
+	if (rc == 0 && producer_send(source->producer, record, NULL) < 0)
+		rc = source_send_slowly(source, record, err);
+	if (rc == 0)
+		task_track_topic(source->task, topic);
+	return rc;
+}
+
+static int source_tolerate(struct source_task *source, const struct data_record *record,
+			   struct err *err)
+{
+	const char *where = arena_printf(&source->record_arena, "a record for topic '%.*s'",
+					 STR(record->topic));
+	struct out text;
+
+	out_init(&text, SIZE_MAX);
+	if (source->pipeline.logs_records) {
+		out_printf(&text, "source record is {topic='%.*s', key=", STR(record->topic));
+		data_value_format(&record->key, &text);
+		out_text(&text, ", value=");
+		data_value_format(&record->value, &text);
+		text.len = MIN(text.len, LOGGED_RECORD_BYTES_MAX);
+		out_byte(&text, '}');
+	}
+	out_byte(&text, '\0');
+
+	int rc = pipeline_tolerate(&source->pipeline, &source->pipeline.failure, where,
+				   (const char *)text.data, err);
+
+	out_fini(&text);
+	return rc;
+}
+
+int source_emit(struct worker_task *task, const struct data_record *record, struct err *err)
+{
+	struct source_task *source = task->source;
+	struct producer_record encoded;
+
+	arena_reset(&source->record_arena);
+
+	int rc = pipeline_encode(&source->pipeline, record, &source->record_arena, &encoded, err);
+
+	if (rc == PIPELINE_PASSED)
+		return source_task_send(source, &encoded, err);
+	return rc == PIPELINE_FAILED ? source_tolerate(source, record, err) : rc;
+}
+
+/* ---- Offsets --------------------------------------------------------------------------------- */
+
+/* The stored key of a partition's text; null if that is not a JSON object or null. */
+static struct str source_key(const struct source_task *source, struct str text, struct arena *arena)
+{
+	json_t *partition = offset_parse(text);
+	struct str key = STR_NULL;
+
+	if (json_is_object(partition) || json_is_null(partition))
+		key = offset_key(source->task->name, partition, arena);
+	json_decref(partition);
+	return key;
+}
+
+static int partition_error(struct str text, struct err *err)
+{
+	return err_set(err, E_MALFORMED, "a source partition is not a JSON object: %.*s",
+		       STR(text));
+}
+
+int source_offset(struct worker_task *task, struct str partition, json_t **out, struct err *err)
+{
+	struct offset_store *store = &task->source->store;
+	struct arena arena;
+	int rc = offset_store_load(store, err);
+
+	*out = NULL;
+	if (rc < 0)
+		return rc;
+	arena_init(&arena);
+
+	struct str key = source_key(task->source, partition, &arena);
+	struct str value = str_is_null(key) ? STR_NULL : offset_map_get(&store->entries, key);
+	json_t *offset = offset_parse(value);
+
+	if (str_is_null(key))
+		rc = partition_error(partition, err);
+	else if (json_is_object(offset))
+		*out = json_incref(offset);
+	else if (!str_is_null(value) && !json_is_null(offset))
+		rc = err_set(err, E_CORRUPT, "the stored offset of %.*s is not a JSON object",
+			     STR(partition));
+	json_decref(offset);
+	arena_fini(&arena);
+	return rc;
+}
+
+int source_offsets(struct worker_task *task, json_t **out, struct err *err)
+{
+	int rc = offset_store_load(&task->source->store, err);
+
+	*out = rc == 0 ? offset_store_list(&task->source->store) : NULL;
+	return rc;
+}
+
+/* NULL if the text is not valid. */
+static struct source_partition *source_partition(struct source_task *source, struct str text)
+{
+	struct map_node *node = map_get(&source->partitions, text.data, text.len);
+	struct arena scratch;
+
+	if (node)
+		return CONTAINER_OF(node, struct source_partition, node);
+	arena_init(&scratch);
+
+	struct str key = source_key(source, text, &scratch);
+	struct source_partition *partition = NULL;
+
+	if (!str_is_null(key)) {
+		partition = xcalloc(1, sizeof(*partition));
+		partition->text = (struct str){xmemdup(text.data, text.len), text.len};
+		partition->key = (struct str){xmemdup(key.data, key.len), key.len};
+		out_init(&partition->offset, SIZE_MAX);
+		map_put(&source->partitions, &partition->node, partition->text.data, text.len);
+	}
+	arena_fini(&scratch);
+	return partition;
+}
+
+static void source_drop_partition(struct source_task *source, struct source_partition *partition)
+{
+	list_remove(&partition->link);
+	map_remove(&source->partitions, &partition->node);
+	out_fini(&partition->offset);
+	free((void *)partition->text.data);
+	free((void *)partition->key.data);
+	free(partition);
+}
+
+void source_checkpoint(struct worker_task *task, struct str text, struct str offset)
+{
+	struct source_task *source = task->source;
+	struct source_partition *partition = source_partition(source, text);
+
+	if (!partition) {
+		(void)partition_error(text, &source->failure);
+		return;
+	}
+	out_reset(&partition->offset);
+	out_bytes(&partition->offset, offset.data, offset.len);
+	partition->is_removed = offset.len == 0;
+	/* In the order of the checkpoints: two texts may be the same partition. */
+	list_remove(&partition->link);
+	list_push_back(&source->pending, &partition->link);
+	source->is_past_checkpoint = false;
+}
+
+void source_request_commit(struct worker_task *task)
+{
+	task->source->is_commit_requested = true;
+}
+
+static struct str partition_offset(const struct source_partition *partition)
+{
+	if (partition->is_removed)
+		return STR_NULL;
+	return (struct str){(const char *)partition->offset.data, partition->offset.len};
+}
+
+/* The pending offsets are stored. committed() may add others. */
+static int source_notify(struct source_task *source, struct err *err)
+{
+	int (*committed)(void *self, struct str partition, struct str offset, struct err *err) =
+		source->connector->source.committed;
+	struct source_partition *partition;
+	struct arena arena;
+	size_t count = 0;
+	int rc = 0;
+
+	arena_init(&arena);
+
+	struct topic_log_entry *stored =
+		arena_array(&arena, source->partitions.count, sizeof(*stored));
+
+	LIST_FOREACH (&source->pending, partition, struct source_partition, link) {
+		stored[count++] =
+			(struct topic_log_entry){str_dup(&arena, partition->text),
+						 str_dup(&arena, partition_offset(partition))};
+		source_drop_partition(source, partition);
+	}
+	for (size_t i = 0; rc == 0 && i < count && committed && !source->has_failed; i++)
+		rc = committed(source->self, stored[i].key, stored[i].value, err);
+	arena_fini(&arena);
+	return rc;
+}
+
+static int source_store(struct source_task *source, struct err *err)
+{
+	struct topic_log_entry *entries = xcalloc(source->partitions.count + 1, sizeof(*entries));
+	const struct source_partition *partition;
+	size_t count = 0;
+
+	LIST_FOREACH (&source->pending, partition, struct source_partition, link)
+		entries[count++] =
+			(struct topic_log_entry){partition->key, partition_offset(partition)};
+
+	int rc = offset_store_write(&source->store, source->producer, entries, count,
+				    source->task->worker->flush_timeout_ms, err);
+
+	free(entries);
+	return rc;
+}
+
+static int source_idle(struct source_task *source, struct err *err)
+{
+	return source->connector->source.idle ? source->connector->source.idle(source->self, err)
+					      : 0;
+}
+
+/* Waits until every record is acknowledged, or skipped by errors.tolerance. A task that is closing
+ * gives up after offset.flush.timeout.ms. */
+static int source_flush(struct source_task *source, struct err *err)
+{
+	struct worker_task *task = source->task;
+	int64_t deadline_ms = clock_mono_ms() + task->worker->flush_timeout_ms;
+
+	for (;;) {
+		/* source_delivered() has seen the failures that this returns. */
+		int rc = producer_flush(source->producer, POLL_MS, NULL);
+		uint64_t left = producer_pending(source->producer);
+
+		if (left == 0 || source->failure.code)
+			return source_check(source, err);
+		if (rc == E_INTERRUPTED || (task->is_stopping && !task->is_patient))
+			return err_set(err, E_INTERRUPTED, "records are not acknowledged yet");
+		if (clock_mono_ms() >= deadline_ms) {
+			if (task->is_patient)
+				return err_set(err, E_TIMEOUT, "records are not acknowledged yet");
+			task_warn(task, "offsets wait for %llu unacknowledged record(s): %s",
+				  (unsigned long long)left,
+				  producer_trouble(source->producer)->text);
+			deadline_ms = clock_mono_ms() + 10 * POLL_MS;
+		}
+		rc = task->is_patient ? 0 : source_idle(source, err);
+		if (rc < 0)
+			return rc;
+	}
+}
+
+static bool source_can_commit(const struct source_task *source)
+{
+	return !source->commits_at_checkpoints || !source->is_past_checkpoint;
+}
+
+static bool source_has_uncommitted(const struct source_task *source)
+{
+	return !list_empty(&source->pending) ||
+	       (source->has_records && source->task->context.is_exactly_once);
+}
+
+static int source_commit(struct source_task *source, struct err *err)
+{
+	bool is_exactly_once = source->task->context.is_exactly_once;
+	struct err why = {0};
+
+	source->is_commit_requested = false;
+	source->committed_ms = clock_mono_ms();
+	if (!source_has_uncommitted(source))
+		return 0;
+
+	/* A transaction's commit flushes by itself, together with the offsets. */
+	int rc = is_exactly_once ? source_check(source, err) : source_flush(source, err);
+
+	if (rc < 0)
+		return rc;
+	rc = source_store(source, &why);
+	if (rc == 0) {
+		source->has_records = false;
+		return source_notify(source, err);
+	}
+	if (source->failure.code)
+		return source_check(source, err);
+	if (!is_exactly_once && worker_error_is_transient(rc, &why)) {
+		task_warn(source->task, "offsets are not stored yet: %s", err_message(&why));
+		return 0;
+	}
+	return err_set(err, rc, "%s: %s",
+		       is_exactly_once ? "committing a transaction" : "storing offsets",
+		       err_message(&why));
+}
+
+/* ---- The task's life ------------------------------------------------------------------------- */
+
+static bool task_is_confirmed(void *ctx)
+{
+	return ((struct worker_task *)ctx)->is_confirmed;
+}
+
+/* Fences the task's predecessors, which also aborts what they have left open. */
+static int source_claim(struct source_task *source, struct err *err)
+{
+	struct worker_task *task = source->task;
+	int rc = producer_begin(source->producer, err);
+
+	if (rc < 0 || !task->needs_confirmation)
+		return rc;
+	task_post(task, &(struct task_event){.kind = TASK_EVENT_CLAIMED});
+	rc = task_wait_until(task, task_is_confirmed, task, -1);
+	return rc == 0 && task->refusal ? err_set(err, E_CLOSED, "%s", task->refusal) : rc;
+}
+
+static void source_configure(struct source_task *source)
+{
+	const struct worker_task *task = source->task;
+	const struct connect_config *kind = task->config.kind;
+	bool (*supports)(const struct connect_config *) =
+		source->connector->source.supports_exactly_once;
+
+	source->commit_interval_ms = task->worker->flush_interval_ms;
+	if (!task->context.is_exactly_once)
+		return;
+	source->commits_at_checkpoints = supports && supports(task->context.config);
+	if (strcmp(connect_config_text(kind, "transaction.boundary"), "poll") == 0)
+		source->commit_interval_ms = 0;
+	else if (connect_config_is_set(kind, "transaction.boundary.interval.ms"))
+		source->commit_interval_ms =
+			connect_config_int(kind, "transaction.boundary.interval.ms");
+}
+
+static int source_open(struct source_task *source, struct err *err)
+{
+	struct worker_task *task = source->task;
+	struct client *client;
+	int rc = pipeline_init(&source->pipeline, task, err);
+	const struct producer_options options = {.delivered = source_delivered,
+						 .ctx = source,
+						 .stops_at_failure = !source->pipeline.is_tolerant};
+
+	source_configure(source);
+	if (rc == 0)
+		rc = task_await_start(task);
+	if (rc == 0)
+		rc = offset_store_client(task, task->index, &client, err);
+	if (rc == 0)
+		rc = producer_new(&source->producer, client, &options, err);
+	if (rc == 0 && topic_creation_is_enabled(&task->config))
+		rc = task_connector_client(task, CLIENT_ADMIN, "adminclient", NULL, &source->admin,
+					   err);
+	if (rc == 0 && task->context.is_exactly_once)
+		rc = source_claim(source, err);
+	if (rc == 0)
+		rc = offset_store_prepare(&source->store, err);
+	return rc < 0 ? rc : source->connector->start(&source->self, &task->context, err);
+}
+
+static bool task_is_resumed(void *ctx)
+{
+	return !task_is_paused(ctx);
+}
+
+static int source_rest(struct source_task *source, struct err *err)
+{
+	int rc = source_commit(source, err);
+
+	if (rc < 0)
+		return rc;
+	task_set_state(source->task, WORKER_PAUSED);
+	rc = source_idle(source, err);
+	if (rc < 0)
+		return rc;
+	rc = task_wait_until(source->task, task_is_resumed, source->task, POLL_MS);
+	return rc == E_TIMEOUT ? 0 : rc;
+}
+
+static int source_poll(struct source_task *source, struct err *err)
+{
+	int64_t left_ms = source->commit_interval_ms - (clock_mono_ms() - source->committed_ms);
+	bool will_commit = source_has_uncommitted(source) && source_can_commit(source);
+
+	task_set_state(source->task, WORKER_RUNNING);
+
+	int rc = source->connector->source.poll(
+		source->self, will_commit ? MIN(MAX(left_ms, 0), POLL_MS) : POLL_MS, err);
+
+	if (rc < 0)
+		return rc;
+	/* A connector that always has records never waits, so nothing else would run the loop. */
+	producer_poll(source->producer, 0);
+	if (source_can_commit(source) &&
+	    (source->is_commit_requested ||
+	     clock_mono_ms() - source->committed_ms >= source->commit_interval_ms))
+		return source_commit(source, err);
+	return 0;
+}
+
+static int source_loop(struct source_task *source, struct err *err)
+{
+	int rc = 0;
+
+	source->committed_ms = clock_mono_ms();
+	while (rc == 0 && !source->task->is_stopping) {
+		/* A transaction cannot stay open for the length of a pause. */
+		if (task_is_paused(source->task) && source_can_commit(source))
+			rc = source_rest(source, err);
+		else
+			rc = source_poll(source, err);
+		if (rc == 0)
+			rc = source_check(source, err);
+	}
+	return rc;
+}
+
+/* `rc` is how the loop has ended. A checkpoint holds even if the connector has failed after it. */
+static void source_finish(struct source_task *source, int rc)
+{
+	struct worker_task *task = source->task;
+	struct err err = {0};
+
+	source->has_failed = rc < 0 && rc != E_INTERRUPTED;
+	if (source->failure.code || task->is_overdue)
+		rc = E_INTERRUPTED;
+	else if (!task->context.is_exactly_once)
+		rc = source_flush(source, &err) < 0 ? err.code : source_commit(source, &err);
+	else
+		rc = source->has_failed || !source_can_commit(source) ? E_INTERRUPTED
+								      : source_commit(source, &err);
+	if (err.code)
+		task_warn(task, "the last offsets are not stored: %s", err.text);
+	/* Otherwise readers would wait for the transaction's timeout, or for a successor. */
+	if (rc < 0 && task->context.is_exactly_once && !task->is_overdue &&
+	    producer_abort(source->producer, &err) < 0 && !source->has_failed)
+		task_warn(task, "%s", err_message(&err));
+}
+
+int source_task_run(struct worker_task *task, struct err *err)
+{
+	struct source_task source = {.task = task, .connector = task->config.plugin->connector};
+	struct source_partition *partition;
+
+	task->source = &source;
+	arena_init(&source.record_arena);
+	map_init(&source.partitions);
+	list_init(&source.pending);
+	offset_store_init(&source.store, task);
+
+	int rc = source_open(&source, err);
+	bool has_started = rc == 0;
+
+	if (has_started)
+		rc = source_loop(&source, err);
+	task_begin_closing(task);
+	if (has_started)
+		source_finish(&source, rc);
+	/* Its last reports may still concern the connector. */
+	producer_free(source.producer);
+	source.producer = NULL;
+	if (source.self)
+		source.connector->stop(source.self);
+	LIST_FOREACH (&source.pending, partition, struct source_partition, link)
+		source_drop_partition(&source, partition);
+	map_fini(&source.partitions);
+	offset_store_fini(&source.store);
+	pipeline_fini(&source.pipeline);
+	arena_fini(&source.record_arena);
+	task->source = NULL;
+	return rc;
+}
