@@ -378,16 +378,20 @@ limit_commits()
 	limit_commits 1500
 	wait_for 30 eval "! set_group to $long 0"
 	end=$(T=__kavka_transfer end_offset to)
-	"$KAVKA_BIN" migrate -b "$BROKER" --to "$OTHER" --topic "$T" 3>&- &
+	# The run has to be stopped before it has used up its retries.
+	printf 'retry.backoff.%sms=1000\n' '' max. >slow
+	"$KAVKA_BIN" migrate -b "$BROKER" --to "$OTHER" --topic "$T" --to-config slow 3>&- &
 	pids+=($!)
-	# The session's claim, then that of the first attempt.
-	T=__kavka_transfer wait_for 60 ends_at to $((end + 4))
-	kill -STOP "${pids[1]}" || true
+	# Each with a marker: the session's claim, an attempt's claim and placement, a retry's claim.
+	T=__kavka_transfer wait_for 60 ends_at to $((end + 8))
+	kill -STOP "${pids[1]}"
 	kill -TERM "${pids[0]}"
 	wait "${pids[0]}" || true
+	kill -CONT "${pids[1]}"
+	# Only an attempt that finds the group empty moves it.
+	wait_for 60 has_unread "$T" ""
 	limit_commits 1000000
 	wait_for 30 set_group to "$long" 0
-	kill -CONT "${pids[1]}" || true
 	wait "${pids[1]}" || true
 	set_group from "$T" 3
 	migrate
