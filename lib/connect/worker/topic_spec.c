@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/say.h"
 #include "client/admin.h"
+#include "client/topics.h"
 #include "transfer/targets.h"
 
 #include <strings.h>
@@ -66,7 +67,6 @@ void topic_spec_read(struct topic_spec *spec, const struct connect_config *confi
 static int spec_create(struct client *client, const struct topic_spec *spec, struct arena *arena,
 		       struct err *err)
 {
-	struct create_topics_request *request = WIRE_NEW(arena, create_topics_request);
 	struct create_topics_request_creatable_topic topic = {
 		.name = str_of(spec->name),
 		.num_partitions = spec->partition_count,
@@ -86,11 +86,8 @@ static int spec_create(struct client *client, const struct topic_spec *spec, str
 		topic.configs[topic.configs_count].name = STR_LIT(CLEANUP_POLICY);
 		topic.configs[topic.configs_count++].value = STR_LIT("compact");
 	}
-	request->topics = &topic;
-	request->topics_count = 1;
 
-	int rc = client_call(client, TO_CONTROLLER, API_CREATE_TOPICS, request, arena,
-			     (void **)&response, NULL, err);
+	int rc = client_create_topics(client, &topic, 1, false, arena, &response, err);
 
 	if (rc < 0)
 		return rc;
