@@ -18,6 +18,10 @@
 
 #include <jansson.h>
 
+struct batch;
+struct producer_record;
+struct producer_report;
+struct relay;
 struct worker_task;
 
 /* What a task or a connector's plan() is given. Valid until stop(), or until plan() returns. */
@@ -39,6 +43,10 @@ struct task_plan {
 	size_t tasks_max;
 	/* Set by plan(): when to call it again; 0: only after a change of the config. */
 	int64_t refresh_ms;
+	bool is_unchanged; /* set by plan(): the tasks stay as they are */
+	/* For a plan() with several periodic jobs: zero when the connector starts or resumes, then
+	 * as the call before has left them. */
+	int64_t due_ms[4];
 	struct props *configs;
 	size_t count;
 };
@@ -69,6 +77,11 @@ struct connector {
 		 * stored: no restart will ask for anything earlier. Between polls. May be NULL. */
 		int (*committed)(void *self, struct str partition, struct str offset,
 				 struct err *err);
+		/* For a connector that needs to know where its records are written; may be NULL.
+		 * The producer has taken a record or a batch, within source_emit() or
+		 * source_forward(); and from the loop, one of its reports. Neither may wait. */
+		void (*sent)(void *self, const struct producer_record *record);
+		void (*delivered)(void *self, const struct producer_report *report);
 		/* Whether exactly-once holds with this config. NULL: never. */
 		bool (*supports_exactly_once)(const struct connect_config *config);
 		/* Checks an offset of the REST API; `offset` is NULL for a reset. May be NULL. */
@@ -101,6 +114,9 @@ MUST_USE int task_wait(struct worker_task *task, int fd, int events, int64_t tim
 MUST_USE int task_client(struct worker_task *task, enum client_role role, const struct props *props,
 			 struct client **out, struct err *err);
 
+/* Logs a warning with the task's label and without secrets. */
+void task_warn(struct worker_task *task, const char *fmt, ...) PRINTF_LIKE(2, 3);
+
 /* The stored offset of a partition, which the caller decrefs; NULL if there is none. */
 MUST_USE int source_offset(struct worker_task *task, struct str partition, json_t **out,
 			   struct err *err);
@@ -111,6 +127,12 @@ MUST_USE int source_offsets(struct worker_task *task, json_t **out, struct err *
  * producer's buffer is full. */
 MUST_USE int source_emit(struct worker_task *task, const struct data_record *record,
 			 struct err *err);
+/* Whether keys, values and headers of bytes reach Kafka as they are: there are no transforms, and
+ * all converters are ByteArrayConverter. */
+bool source_is_verbatim(const struct worker_task *task);
+/* For such a task: emits the records of a batch by relay_batch() (transfer/relay.h). */
+MUST_USE int source_forward(struct worker_task *task, struct str topic, int32_t partition,
+			    const struct batch *batch, struct relay *relay, struct err *err);
 /* Everything emitted so far brings `partition` to `offset`. It is stored only after Kafka has
  * acknowledged all of that. Copies both. A checkpoint needs no record before it. A null `offset`
  * removes the stored one. */

@@ -115,6 +115,8 @@ static int relay_send(const struct relay_target *to, struct producer_record *rec
 
 	record->topic = to->topic;
 	record->partition = to->partition;
+	if (to->send)
+		return to->send(to->ctx, record, err);
 	rc = producer_send(to->producer, record, err);
 	if (rc == E_AGAIN)
 		rc = producer_send_wait(to->producer, record, err);

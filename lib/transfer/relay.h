@@ -30,6 +30,9 @@ struct relay_target {
 	struct producer *producer;
 	struct str topic;
 	int32_t partition; /* < 0, for single records: by key */
+	/* Hands a record or a batch to `producer`, waiting as the caller sees fit. NULL: the relay
+	 * does, for up to max.block.ms. */
+	int (*send)(void *ctx, const struct producer_record *record, struct err *err);
 	/* For batches: the producer has taken the `count` records from this source offset on. An
 	 * error ends the batch. May be NULL. */
 	int (*taken)(void *ctx, int64_t offset, int32_t count, struct err *err);

@@ -16,6 +16,7 @@ struct planner {
 	enum worker_target target;
 	struct out reported; /* the last plan since the connector has entered WORKER_RUNNING */
 	unsigned failure_count;
+	struct task_plan last; /* only its `due_ms` */
 };
 
 struct props *task_plan_add(struct task_plan *tasks)
@@ -89,10 +90,14 @@ static bool planner_remember(struct planner *planner, const struct task_plan *pl
 static int planner_plan(struct planner *planner, int64_t *next_ms, struct err *err)
 {
 	struct plan plan = {.task = planner->task};
+
+	memcpy(plan.tasks.due_ms, planner->last.due_ms, sizeof(plan.tasks.due_ms));
+
 	int rc = plan_make(planner->task, &plan.tasks, err);
 
+	planner->last = plan.tasks;
 	*next_ms = plan.tasks.refresh_ms > 0 ? plan.tasks.refresh_ms : -1;
-	if (rc == 0 && planner_remember(planner, &plan.tasks)) {
+	if (rc == 0 && !plan.tasks.is_unchanged && planner_remember(planner, &plan.tasks)) {
 		task_post(planner->task, &(struct task_event){.kind = TASK_EVENT_PLANNED,
 							      .configs = plan.tasks.configs,
 							      .config_count = plan.tasks.count});
@@ -135,10 +140,12 @@ int connector_run(struct worker_task *task, struct err *err)
 		planner.target = (enum worker_target)task->target;
 		task_set_state(task, states[planner.target]);
 		rc = 0;
-		if (planner.target == WORKER_TARGET_STARTED)
+		if (planner.target == WORKER_TARGET_STARTED) {
 			rc = planner_plan(&planner, &next_ms, err);
-		else
+		} else {
 			out_reset(&planner.reported);
+			planner.last = (struct task_plan){0};
+		}
 		if (rc == 0)
 			rc = task_wait_until(task, planner_has_new_target, &planner, next_ms);
 	}

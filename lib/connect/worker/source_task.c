@@ -3,9 +3,12 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "connect/worker/topic_creation.h"
+#include "transfer/relay.h"
 
 /* The longest wait of a poll, and the interval of idle(). */
 #define POLL_MS 1000
+/* The producer may have its metadata from a broker that lacks a new partition. */
+#define NEW_PARTITION_WAIT_MS 5000
 #define LOGGED_RECORD_BYTES_MAX 1024
 #define RUNTIME_CLASS "org.apache.kafka.connect.runtime.WorkerSourceTask"
 
@@ -41,6 +44,8 @@ static void source_delivered(void *ctx, const struct producer_report *report)
 {
 	struct source_task *source = ctx;
 
+	if (source->self && source->connector->source.delivered)
+		source->connector->source.delivered(source->self, report);
 	/* offset_store_write() learns of its own failures. */
 	if (report->rc < 0 && report->rc != E_INTERRUPTED && !source->failure.code &&
 	    !str_eq(report->topic, str_of(source->store.own_topic)))
@@ -73,21 +78,33 @@ static int source_meet_topic(struct source_task *source, struct task_topic *topi
 	return 0;
 }
 
+static int source_offer(struct source_task *source, const struct producer_record *record,
+			struct err *err)
+{
+	int rc = producer_send(source->producer, record, err);
+
+	if (rc == 0 && source->connector->source.sent)
+		source->connector->source.sent(source->self, record);
+	return rc;
+}
+
 /* The producer has not taken the record at once. */
 static int source_send_slowly(struct source_task *source, const struct producer_record *record,
 			      struct err *err)
 {
-	int64_t warned_ms = clock_mono_ms();
+	int64_t begun_ms = clock_mono_ms(), warned_ms = begun_ms;
 
 	for (;;) {
 		struct err why = {0};
-		int rc = producer_send(source->producer, record, &why);
+		int rc = source_offer(source, record, &why);
 
 		if (rc == 0 || source->failure.code)
 			return source_check(source, err);
 		if (rc == E_TOO_LARGE)
 			return source_refused(source, record->topic, 1, &why, err);
-		if (rc != E_AGAIN && rc != E_UNREACHABLE)
+		if (rc == E_INVALID && clock_mono_ms() - begun_ms < NEW_PARTITION_WAIT_MS)
+			client_refresh(source->client);
+		else if (rc != E_AGAIN && rc != E_UNREACHABLE)
 			return err_set(err, rc, "Failed to send a record to topic '%.*s': %s",
 				       STR(record->topic), err_message(&why));
 		if (source->task->is_overdue)
@@ -110,7 +127,7 @@ int source_task_send(struct source_task *source, const struct producer_record *r
 	int rc = topic->exists ? 0 : source_meet_topic(source, topic, err);
 
 	source->has_records = source->is_past_checkpoint = true;
-	if (rc == 0 && producer_send(source->producer, record, NULL) < 0)
+	if (rc == 0 && source_offer(source, record, NULL) < 0)
 		rc = source_send_slowly(source, record, err);
 	if (rc == 0)
 		task_track_topic(source->task, topic);
@@ -154,6 +171,34 @@ int source_emit(struct worker_task *task, const struct data_record *record, stru
 	if (rc == PIPELINE_PASSED)
 		return source_task_send(source, &encoded, err);
 	return rc == PIPELINE_FAILED ? source_tolerate(source, record, err) : rc;
+}
+
+bool source_is_verbatim(const struct worker_task *task)
+{
+	extern const struct plugin plugin_byte_array_converter;
+	const struct pipeline *pipeline = &task->source->pipeline;
+
+	for (enum record_part part = PART_KEY; part <= PART_HEADER; part++)
+		if (pipeline->converters[part].plugin != &plugin_byte_array_converter)
+			return false;
+	return !pipeline->chain;
+}
+
+static int source_relay(void *ctx, const struct producer_record *record, struct err *err)
+{
+	return source_task_send(ctx, record, err);
+}
+
+int source_forward(struct worker_task *task, struct str topic, int32_t partition,
+		   const struct batch *batch, struct relay *relay, struct err *err)
+{
+	const struct relay_target to = {.producer = task->source->producer,
+					.topic = topic,
+					.partition = partition,
+					.send = source_relay,
+					.ctx = task->source};
+
+	return relay_batch(relay, batch, &to, err);
 }
 
 /* ---- Offsets --------------------------------------------------------------------------------- */
@@ -438,7 +483,6 @@ static void source_configure(struct source_task *source)
 static int source_open(struct source_task *source, struct err *err)
 {
 	struct worker_task *task = source->task;
-	struct client *client;
 	int rc = pipeline_init(&source->pipeline, task, err);
 	const struct producer_options options = {.delivered = source_delivered,
 						 .ctx = source,
@@ -448,9 +492,9 @@ static int source_open(struct source_task *source, struct err *err)
 	if (rc == 0)
 		rc = task_await_start(task);
 	if (rc == 0)
-		rc = offset_store_client(task, task->index, &client, err);
+		rc = offset_store_client(task, task->index, &source->client, err);
 	if (rc == 0)
-		rc = producer_new(&source->producer, client, &options, err);
+		rc = producer_new(&source->producer, source->client, &options, err);
 	if (rc == 0 && topic_creation_is_enabled(&task->config))
 		rc = task_connector_client(task, CLIENT_ADMIN, "adminclient", NULL, &source->admin,
 					   err);

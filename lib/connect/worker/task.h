@@ -141,8 +141,6 @@ int request_fence(struct worker_task *task, struct err *err);
 void task_post(struct worker_task *task, const struct task_event *event);
 /* Reports the state if it has changed. */
 void task_set_state(struct worker_task *task, enum worker_state state);
-/* Logs a warning with the task's label and without secrets. */
-void task_warn(struct worker_task *task, const char *fmt, ...) PRINTF_LIKE(2, 3);
 
 /* Whether the task of the calling thread should stop; for code that does not run the loop. */
 bool task_is_interrupted(void);
