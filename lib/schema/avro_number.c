@@ -1,5 +1,7 @@
 #include "schema/avro_number.h"
 
+#include "base/big_integer.h"
+
 #include <ctype.h>
 #include <float.h>
 #include <math.h>
@@ -8,6 +10,7 @@
 #include <string.h>
 
 #define CURRENCY_CODE_LEN 3 /* ISO 4217 */
+#define DECIMAL_BYTES_MAX (AVRO_DECIMAL_DIGITS_MAX / 2)
 #define LONG_DIGITS_MAX 19
 #define EXPONENT_MAX ((int64_t)1 << 40) /* beyond any literal's length and any scale */
 
@@ -88,44 +91,13 @@ bool avro_number_is_exact(const struct json_node *number, enum avro_kind kind)
 	return true;
 }
 
-/* n = n * factor + addend, modulo 256^len. */
-static void big_endian_multiply_add(uint8_t *n, size_t len, unsigned factor, unsigned addend)
-{
-	while (len-- > 0) {
-		addend += n[len] * factor;
-		n[len] = (uint8_t)addend;
-		addend >>= 8;
-	}
-}
-
-static void big_endian_negate(uint8_t *n, size_t len)
-{
-	for (size_t i = 0; i < len; i++)
-		n[i] = (uint8_t)~n[i];
-	big_endian_multiply_add(n, len, 1, 1);
-}
-
-/* n = n / divisor. Returns the remainder. */
-static unsigned big_endian_divide(uint8_t *n, size_t len, unsigned divisor)
-{
-	unsigned rest = 0;
-
-	for (size_t i = 0; i < len; i++) {
-		rest = rest << 8 | n[i];
-		n[i] = (uint8_t)(rest / divisor);
-		rest %= divisor;
-	}
-	return rest;
-}
-
 int avro_decimal_encode(const struct avro_type *t, struct str literal, struct arena *arena,
 			struct str *out, struct err *err)
 {
 	struct digits d = digits_of(literal);
 	int64_t count = d.count > 0 ? d.count + d.exponent + t->scale : 0;
 	int32_t precision = MIN(t->precision, AVRO_DECIMAL_DIGITS_MAX);
-	uint8_t *n;
-	size_t len;
+	char digits[AVRO_DECIMAL_DIGITS_MAX];
 
 	if (d.exponent + t->scale < 0)
 		return err_set(err, E_MALFORMED, "%.40s would be rounded: the decimal has scale %d",
@@ -134,45 +106,31 @@ int avro_decimal_encode(const struct avro_type *t, struct str literal, struct ar
 		return err_set(err, E_MALFORMED,
 			       "%.40s is too large for a decimal of precision %d and scale %d",
 			       literal.data, precision, t->scale);
-	len = (size_t)count / 2 + 2; /* two digits fit a byte; one more byte for the sign */
-	n = arena_zalloc(arena, len);
 	for (int64_t i = 0; i < count; i++)
-		big_endian_multiply_add(n, len, 10, digits_next(&d));
-	if (d.is_negative)
-		big_endian_negate(n, len);
-	for (; len > 1 && n[0] == (n[1] & 0x80 ? 0xff : 0); len--)
-		n++;
-	if (t->kind == AVRO_FIXED && len > t->count)
+		digits[i] = (char)('0' + digits_next(&d));
+	*out = big_integer_from_digits(arena, (struct str){digits, (size_t)count}, d.is_negative);
+	if (t->kind == AVRO_FIXED && out->len > t->count)
 		return err_set(err, E_MALFORMED, "%.40s is too large for the %zu bytes of %s",
 			       literal.data, t->count, t->name);
-	*out = (struct str){(const char *)n, len};
 	return 0;
 }
 
 int avro_decimal_decode(const struct avro_type *t, struct str bytes, struct out *json,
 			struct err *err)
 {
-	uint8_t n[AVRO_DECIMAL_DIGITS_MAX / 2];
-	char digits[3 * sizeof(n)]; /* from the right; a byte has fewer than three */
-	size_t first = 0, count = 0, scale = (size_t)t->scale;
+	char digits[BIG_INTEGER_DIGITS(DECIMAL_BYTES_MAX)];
+	size_t count, scale = (size_t)t->scale;
 
-	if (bytes.len == 0 || bytes.len > sizeof(n) || scale > AVRO_DECIMAL_DIGITS_MAX)
+	if (bytes.len == 0 || bytes.len > DECIMAL_BYTES_MAX || scale > AVRO_DECIMAL_DIGITS_MAX)
 		return err_set(err, E_MALFORMED, "cannot show a decimal of %zu bytes and scale %zu",
 			       bytes.len, scale);
-	memcpy(n, bytes.data, bytes.len);
-	if (n[0] & 0x80) {
+	if (bytes.data[0] & 0x80)
 		out_byte(json, '-');
-		big_endian_negate(n, bytes.len);
-	}
-	while (first < bytes.len || count <= scale) {
-		digits[count++] = (char)('0' + big_endian_divide(n + first, bytes.len - first, 10));
-		while (first < bytes.len && n[first] == 0)
-			first++;
-	}
-	for (; count > 0; count--) {
-		if (count == scale)
+	count = big_integer_to_digits(bytes, digits);
+	for (size_t left = MAX(count, scale + 1); left > 0; left--) {
+		if (left == scale)
 			out_byte(json, '.');
-		out_byte(json, (uint8_t)digits[count - 1]);
+		out_byte(json, left > count ? '0' : (uint8_t)digits[count - left]);
 	}
 	return 0;
 }
