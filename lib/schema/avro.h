@@ -64,6 +64,7 @@ struct avro_field {
 	struct avro_type *type;
 	const struct json_node *default_value; /* NULL: none */
 	const struct json_node *aliases;       /* array; NULL: none */
+	const struct json_node *json;          /* its declaration, with all attributes */
 };
 
 /* A named type may be used before its definition. */
@@ -81,6 +82,8 @@ struct avro_type {
 	size_t count;                /* of fields, branches or symbols; bytes of a fixed */
 	bool is_decimal;             /* bytes, fixed: logical type decimal or big-decimal */
 	int32_t precision, scale;    /* is_decimal; precision 0: absent or invalid */
+	/* The object that defines it, with all attributes; NULL for a union or a bare name. */
+	const struct json_node *json;
 };
 
 struct avro_schema {

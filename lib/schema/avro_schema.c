@@ -230,6 +230,7 @@ static int type_record(struct place at, const struct json_node *json, struct avr
 		if (field->name.len == 0)
 			return err_set(err, E_INVALID, "record %s: field %zu has no valid \"name\"",
 				       t->name, t->count);
+		field->json = item;
 		field->default_value = json_node_get(item, "default");
 		field->aliases = json_node_is(aliases, JSON_ARRAY) ? aliases : NULL;
 		rc = type_parse(at, json_node_get(item, "type"), &field->type, err);
@@ -357,6 +358,7 @@ static int type_named(struct place at, enum avro_kind kind, const struct json_no
 	t = (*out)->state == AVRO_UNDEFINED ? *out : type_new(s, kind);
 	t->kind = kind;
 	t->name = name;
+	t->json = json;
 	t->state = AVRO_DEFINING;
 	rc = kind == AVRO_RECORD ? type_record(at, json, t, err)
 	     : kind == AVRO_ENUM ? type_enum(at, json, t, err)
@@ -370,11 +372,13 @@ static int type_named(struct place at, enum avro_kind kind, const struct json_no
 }
 
 /* Arrays and maps. */
-static int type_many(struct place at, enum avro_kind kind, const struct json_node *items,
+static int type_many(struct place at, enum avro_kind kind, const struct json_node *json,
 		     struct avro_type **out, struct err *err)
 {
+	const struct json_node *items = json_node_get(json, kind == AVRO_MAP ? "values" : "items");
 	struct avro_type *t = type_new(at.schema, kind);
 
+	t->json = json;
 	t->branches = arena_array(&at.schema->arena, 1, sizeof(struct avro_type *));
 	*out = t;
 	return type_parse(at, items, &t->branches[0], err);
@@ -406,10 +410,12 @@ static int type_parse(struct place at, const struct json_node *json, struct avro
 	if (strcmp(word, "fixed") == 0)
 		return type_named(at, AVRO_FIXED, json, out, err);
 	if (strcmp(word, "array") == 0)
-		return type_many(at, AVRO_ARRAY, json_node_get(json, "items"), out, err);
+		return type_many(at, AVRO_ARRAY, json, out, err);
 	if (strcmp(word, "map") == 0)
-		return type_many(at, AVRO_MAP, json_node_get(json, "values"), out, err);
+		return type_many(at, AVRO_MAP, json, out, err);
 	*out = type_reference(at, word);
+	if ((*out)->kind <= AVRO_STRING)
+		(*out)->json = json;
 	if ((*out)->kind == AVRO_BYTES)
 		type_decimal(json, *out);
 	return 0;

@@ -58,6 +58,9 @@ struct protobuf_indexes {
 MUST_USE int protobuf_indexes_read(struct slice *bytes, struct protobuf_indexes *out,
 				   struct err *err);
 
+/* Appends the indexes of a message that has some. */
+void protobuf_indexes_write(const struct protobuf_named *type, struct out *out);
+
 /* Appends the JSON of a message. `subject` is for the details; NULL: not known. E_MALFORMED. */
 MUST_USE int protobuf_read(const struct protobuf_schema *schema, enum protobuf_style style,
 			   const char *subject, const struct protobuf_indexes *indexes,

@@ -39,7 +39,8 @@ enum {
 enum { ENUM_VALUE = 2, ENUM_VALUE_NUMBER = 2 };
 enum { FILE_OPTION_FEATURES = 50 };
 enum { MESSAGE_OPTION_MESSAGE_SET = 1, MESSAGE_OPTION_MAP_ENTRY = 7 };
-enum { FIELD_OPTION_PACKED = 2, FIELD_OPTION_FEATURES = 21 };
+enum { FIELD_OPTION_PACKED = 2, FIELD_OPTION_FEATURES = 21, FIELD_OPTION_META = 1088 };
+enum { META_PARAMS = 2, PARAM_KEY = 1, PARAM_VALUE = 2 }; /* of confluent/meta.proto */
 enum { FEATURE_FIELD_PRESENCE = 1, FEATURE_REPEATED_ENCODING = 3, FEATURE_MESSAGE_ENCODING = 5 };
 
 enum { LABEL_OPTIONAL = 1, LABEL_REQUIRED = 2, LABEL_REPEATED = 3 };
@@ -129,6 +130,8 @@ static void field_read(struct reader *r, struct protobuf_named *scope, struct sl
 {
 	struct slice options = bytes_of(r, bytes, FIELD_OPTIONS);
 	unsigned label = choice_of(r, bytes, FIELD_LABEL, LABEL_REPEATED);
+	struct slice meta = bytes_of(r, options, FIELD_OPTION_META);
+	struct wire_field param;
 	int32_t packed = number_of(r, options, FIELD_OPTION_PACKED, -1);
 	struct protobuf_field f = {
 		.number = (uint32_t)number_of(r, bytes, FIELD_NUMBER, 0),
@@ -155,6 +158,9 @@ static void field_read(struct reader *r, struct protobuf_named *scope, struct sl
 		f.type = PROTOBUF_UNKNOWN; /* until it is linked */
 	if (f.type == PROTOBUF_UNKNOWN)
 		f.type_name = text_of(r, bytes, FIELD_TYPE_NAME, "");
+	while (field_next(r, &meta, META_PARAMS, &param))
+		protobuf_declare_param(r->file, &f, text_of(r, param.bytes, PARAM_KEY, ""),
+				       text_of(r, param.bytes, PARAM_VALUE, ""));
 	protobuf_declare_field(scope, is_extension ? text_of(r, bytes, FIELD_EXTENDEE, "") : NULL,
 			       &f);
 }

@@ -12,12 +12,15 @@
 
 #define OPTION_DEPTH_MAX 100 /* of messages and lists in an option's value: stack */
 #define FEATURES_PREFIX "features."
+#define META_OPTION "confluent.field_meta"
+#define META_PARAMS META_OPTION ".params"
 
 struct parser {
 	struct lexer lexer;
 	struct protobuf_file *file;
 	struct out scratch;
 	unsigned depth; /* of message bodies */
+	const char *param_key, *param_value; /* of the entry of META_PARAMS that is being read */
 };
 
 /* The declaration that options belong to. All NULL: one that none of ours applies to. */
@@ -134,6 +137,10 @@ static void option_apply(struct parser *p, struct target target, const char *nam
 {
 	if (strncmp(name, FEATURES_PREFIX, strlen(FEATURES_PREFIX)) == 0)
 		option_apply_feature(p, target.features, name, value);
+	else if (strcmp(name, META_PARAMS ".key") == 0)
+		p->param_key = value;
+	else if (strcmp(name, META_PARAMS ".value") == 0)
+		p->param_value = value;
 	else if (target.field && strcmp(name, "json_name") == 0)
 		target.field->json_name = value;
 	else if (target.field && strcmp(name, "packed") == 0)
@@ -146,7 +153,7 @@ static void option_apply(struct parser *p, struct target target, const char *nam
 }
 
 /* One component of an option's name, appended to `parent` ("": none). Returns NULL for what
- * cannot affect the encoding, such as an extension and all below it. */
+ * is not kept, such as an extension other than META_OPTION and all below it. */
 static const char *parse_option_part(struct parser *p, const char *parent, const char *open,
 				     const char *close)
 {
@@ -154,17 +161,20 @@ static const char *parse_option_part(struct parser *p, const char *parent, const
 
 	if (lexer_accept(&p->lexer, open)) {
 		do /* the type URL of an Any has slashes */
-			parse_name(p);
+			part = parse_name(p);
 		while (lexer_accept(&p->lexer, "/"));
 		lexer_expect(&p->lexer, close);
-		return NULL;
+		part += *part == '.';
+		return parent && !*parent && strcmp(part, META_OPTION) == 0 ? part : NULL;
 	}
 	part = parse_identifier(p);
 	if (!parent || !*parent)
 		return parent ? part : NULL;
 	if (strcmp(parent, "features") == 0)
 		return arena_printf(p->file->arena, FEATURES_PREFIX "%s", part);
-	/* Of our options only features have a second component, and none has a third. */
+	if (strcmp(parent, META_OPTION) == 0 || strcmp(parent, META_PARAMS) == 0)
+		return arena_printf(p->file->arena, "%s.%s", parent, part);
+	/* Of the other options only features have a second component, and none has a third. */
 	return strncmp(parent, FEATURES_PREFIX, strlen(FEATURES_PREFIX)) == 0 ? parent : NULL;
 }
 
@@ -172,8 +182,11 @@ static const char *parse_option_part(struct parser *p, const char *parent, const
 static void parse_option_message(struct parser *p, struct target target, const char *name,
 				 const char *close, unsigned depth)
 {
+	bool is_param = target.field && name && strcmp(name, META_PARAMS) == 0;
 	struct lexer *l = &p->lexer;
 
+	if (is_param)
+		p->param_key = p->param_value = "";
 	while (parse_until(p, close)) {
 		const char *member = parse_option_part(p, name, "[", "]");
 
@@ -183,6 +196,8 @@ static void parse_option_message(struct parser *p, struct target target, const c
 		if (!lexer_accept(l, ","))
 			lexer_accept(l, ";");
 	}
+	if (is_param)
+		protobuf_declare_param(p->file, target.field, p->param_key, p->param_value);
 }
 
 static const char *parse_option_scalar(struct parser *p)

@@ -47,6 +47,13 @@ static struct protobuf_indexes indexes_of(const struct protobuf_named *type)
 	return indexes;
 }
 
+void protobuf_indexes_write(const struct protobuf_named *type, struct out *out)
+{
+	struct protobuf_indexes indexes = indexes_of(type);
+
+	write_indexes(out, &indexes);
+}
+
 /* "indexes":[1,0] */
 static int indexes_given(const struct json_node *json, struct protobuf_indexes *out,
 			 struct err *err)

@@ -169,8 +169,17 @@ void protobuf_declare_field(struct protobuf_named *scope, const char *extendee,
 	}
 	if (!f.json_name)
 		f.json_name = protobuf_camel_case(file->arena, f.name, false);
+	f.position = (uint32_t)scope->count;
 	scope->fields = grow_array(scope->fields, scope->count, &scope->cap, sizeof(f));
 	scope->fields[scope->count++] = f;
+}
+
+void protobuf_declare_param(struct protobuf_file *file, struct protobuf_field *field,
+			    const char *key, const char *value)
+{
+	const struct protobuf_param param = {key, value, field->params};
+
+	field->params = arena_memdup(file->arena, &param, sizeof(param));
 }
 
 void protobuf_declare_value(struct protobuf_named *type, const char *name, int32_t number)

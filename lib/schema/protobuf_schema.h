@@ -68,6 +68,12 @@ struct protobuf_features {
 	enum { MESSAGE_LENGTH_PREFIXED = 1, MESSAGE_DELIMITED } message_encoding;
 };
 
+/* An entry of `params` in the option (confluent.field_meta). */
+struct protobuf_param {
+	const char *key, *value;
+	const struct protobuf_param *previous;
+};
+
 struct protobuf_field {
 	uint32_t number;
 	const char *name;      /* of an extension: "[full.name]" */
@@ -77,6 +83,8 @@ struct protobuf_field {
 	uint32_t oneof;        /* which oneof of its message, from 1; 0: none */
 	bool is_repeated, is_extension;
 	struct protobuf_features features; /* as declared */
+	const struct protobuf_param *params; /* the last one; NULL: none */
+	uint32_t position;                   /* among the declarations in its message */
 	/* once linked */
 	struct protobuf_named *named; /* what type_name refers to; NULL: not known */
 	bool is_required;

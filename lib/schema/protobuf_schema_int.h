@@ -69,6 +69,8 @@ struct protobuf_named *protobuf_declare_type(struct protobuf_named *outer, const
  * NULL. */
 void protobuf_declare_field(struct protobuf_named *scope, const char *extendee,
 			    const struct protobuf_field *field);
+void protobuf_declare_param(struct protobuf_file *file, struct protobuf_field *field,
+			    const char *key, const char *value);
 /* Returns the value for `oneof` in its fields. */
 uint32_t protobuf_declare_oneof(struct protobuf_named *message, const char *name);
 void protobuf_declare_value(struct protobuf_named *type, const char *name, int32_t number);

@@ -6,6 +6,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#define FRAME_ID 0   /* followed by 4 bytes */
+#define FRAME_GUID 1 /* followed by 16 bytes */
+#define ID_SIZE 4
+#define GUID_SIZE 16
+
 /* An answer that is kept: a schema, or that there is none. */
 struct answer {
 	struct map_node node;
@@ -224,6 +229,40 @@ int schemas_by_guid(struct schemas *r, const char *guid, const struct schema **o
 	return schemas_get(r, xasprintf("guid/%s", guid), path, -1, NULL, out, err);
 }
 
+int schemas_by_frame(struct schemas *r, struct slice *bytes, const char *subject,
+		     char name[SCHEMA_FRAME_NAME_MAX], const struct schema **out, struct err *err)
+{
+	const uint8_t *id = bytes->data + 1;
+	size_t size;
+
+	if (bytes->len == 0)
+		return err_set(err, E_MALFORMED, "is empty: there is no schema id in front");
+	if (bytes->data[0] != FRAME_ID && bytes->data[0] != FRAME_GUID)
+		return err_set(err, E_MALFORMED,
+			       "begins with 0x%02x, not with 0 and a schema id: "
+			       "was it written with a schema registry?",
+			       bytes->data[0]);
+	size = bytes->data[0] == FRAME_ID ? ID_SIZE : GUID_SIZE;
+	if (bytes->len < 1 + size)
+		return err_set(err, E_MALFORMED, "ends within the schema id");
+	*bytes = (struct slice){.data = id + size, .len = bytes->len - 1 - size};
+	if (size == ID_SIZE) {
+		snprintf(name, SCHEMA_FRAME_NAME_MAX, "%d", (int32_t)be32(id));
+		return schemas_by_id(r, (int32_t)be32(id), subject, out, err);
+	}
+	snprintf(name, SCHEMA_FRAME_NAME_MAX, "%08x-%04x-%04x-%04x-%04x%08x", be32(id),
+		 be16(id + 4), be16(id + 6), be16(id + 8), be16(id + 10), be32(id + 12));
+	return schemas_by_guid(r, name, out, err);
+}
+
+void schema_write_frame(const struct schema *schema, struct out *out)
+{
+	uint8_t frame[1 + ID_SIZE] = {FRAME_ID};
+
+	put_be32(frame + 1, (uint32_t)schema->id);
+	out_bytes(out, frame, sizeof(frame));
+}
+
 /* `query`: "", or "?deleted=true" for one that may be deleted, though not for good. */
 static int schemas_version(struct schemas *r, const char *subject, const char *version,
 			   const char *query, const struct schema **out, struct err *err)
@@ -292,9 +331,9 @@ static int register_post(struct schemas *r, const char *subject, const char *res
 	return rc;
 }
 
-int schemas_register(struct schemas *r, const char *subject, enum schema_kind kind,
-		     const char *text, const json_t *references, const struct schema **out,
-		     struct err *err)
+static int schemas_by_text(struct schemas *r, const char *subject, enum schema_kind kind,
+			   const char *text, const json_t *references, bool may_register,
+			   const struct schema **out, struct err *err)
 {
 	struct answer *a;
 	json_t *body;
@@ -315,7 +354,7 @@ int schemas_register(struct schemas *r, const char *subject, enum schema_kind ki
 	}
 	body = register_body(kind, text, references);
 	rc = register_post(r, subject, "", body, &id, &version, err);
-	if (rc == E_NOT_FOUND) {
+	if (rc == E_NOT_FOUND && may_register) {
 		if (err)
 			*err = (struct err){0};
 		rc = register_post(r, subject, "/versions", body, &id, &version, err);
@@ -337,6 +376,19 @@ int schemas_register(struct schemas *r, const char *subject, enum schema_kind ki
 		json_array_append_new(a->json, (json_t *)a->schema.references);
 	}
 	return answer_give(a, out, err);
+}
+
+int schemas_register(struct schemas *r, const char *subject, enum schema_kind kind,
+		     const char *text, const json_t *references, const struct schema **out,
+		     struct err *err)
+{
+	return schemas_by_text(r, subject, kind, text, references, true, out, err);
+}
+
+int schemas_look_up(struct schemas *r, const char *subject, enum schema_kind kind, const char *text,
+		    const json_t *references, const struct schema **out, struct err *err)
+{
+	return schemas_by_text(r, subject, kind, text, references, false, out, err);
 }
 
 int schemas_version_of(struct schemas *r, const struct schema *schema)

@@ -51,6 +51,10 @@ MUST_USE int schemas_by_subject(struct schemas *r, const char *subject, const ch
 MUST_USE int schemas_register(struct schemas *r, const char *subject, enum schema_kind kind,
 			      const char *text, const json_t *references, const struct schema **out,
 			      struct err *err);
+/* Only looked up: E_NOT_FOUND. */
+MUST_USE int schemas_look_up(struct schemas *r, const char *subject, enum schema_kind kind,
+			     const char *text, const json_t *references, const struct schema **out,
+			     struct err *err);
 /* The version of what schemas_register() gave, which most registries report only in a lookup;
  * 0 if that fails. */
 int schemas_version_of(struct schemas *r, const struct schema *schema);
@@ -58,6 +62,17 @@ int schemas_version_of(struct schemas *r, const struct schema *schema);
 /* By the GUID that a header names: 36 characters. Its id may be unknown: -1. */
 MUST_USE int schemas_by_guid(struct schemas *r, const char *guid, const struct schema **out,
 			     struct err *err);
+
+#define SCHEMA_FRAME_NAME_MAX 40
+
+/* By the magic byte and the id or GUID that *bytes begins with, as Confluent's serializers write
+ * them; *bytes then begins after them. `subject` as for schemas_by_id(). `name` is set to the id
+ * or GUID, for messages; if there is none, it is unchanged and the result is E_MALFORMED. */
+MUST_USE int schemas_by_frame(struct schemas *r, struct slice *bytes, const char *subject,
+			      char name[SCHEMA_FRAME_NAME_MAX], const struct schema **out,
+			      struct err *err);
+/* Appends the magic byte and the id. */
+void schema_write_frame(const struct schema *schema, struct out *out);
 
 /* Parsed, with all that it refers to, deleted or not. */
 MUST_USE int schemas_avro(struct schemas *r, const struct schema *schema,

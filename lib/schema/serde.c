@@ -13,11 +13,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#define FRAME_ID 0   /* followed by 4 bytes */
-#define FRAME_GUID 1 /* followed by 16 bytes */
-#define ID_SIZE 4
-#define GUID_SIZE 16
-#define SCHEMA_NAME_MAX 40
 #define SERDE_BYTES_MAX ((size_t)512 << 20)
 
 enum strategy { BY_TOPIC, BY_RECORD, BY_TOPIC_AND_RECORD, STRATEGY_COUNT };
@@ -543,7 +538,6 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 	const struct schema *schema;
 	const struct avro_schema *avro = NULL;
 	const struct protobuf_schema *protobuf = NULL;
-	uint8_t frame[1 + ID_SIZE] = {FRAME_ID};
 	int rc = part_schema_for(s, p, topic, text, &schema, err);
 
 	if (rc < 0)
@@ -554,8 +548,7 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 		rc = schemas_protobuf(s->schemas, schema, &protobuf, err);
 	if (rc < 0)
 		return err_add(err, rc, "schema %d", schema->id);
-	put_be32(frame + 1, (uint32_t)schema->id);
-	out_bytes(&p->bytes, frame, sizeof(frame));
+	schema_write_frame(schema, &p->bytes);
 	if (avro)
 		return avro_write(avro, s->decimals, text, &p->bytes, err);
 	if (protobuf)
@@ -604,31 +597,15 @@ static struct slice part_header(const struct part *p, const struct record *recor
 	return found;
 }
 
-/* The schema that *place begins with; *place then begins behind it. `name`: for messages. */
 static int frame_read(struct serde *s, const struct part *p, struct str topic, struct slice *place,
-		      char name[SCHEMA_NAME_MAX], const struct schema **out, struct err *err)
+		      char name[SCHEMA_FRAME_NAME_MAX], const struct schema **out, struct err *err)
 {
-	const uint8_t *id = place->data + 1;
-	size_t size;
+	char *subject = xasprintf("%.*s-%s", STR(topic), p->word);
+	int rc = schemas_by_frame(s->schemas, place, p->subject ? p->subject : subject, name, out,
+				  err);
 
-	if (place->len == 0)
-		return err_set(err, E_MALFORMED, "is empty: there is no schema id in front");
-	if (place->data[0] != FRAME_ID && place->data[0] != FRAME_GUID)
-		return err_set(err, E_MALFORMED,
-			       "begins with 0x%02x, not with 0 and a schema id: "
-			       "was it written with a schema registry?",
-			       place->data[0]);
-	size = place->data[0] == FRAME_ID ? ID_SIZE : GUID_SIZE;
-	if (place->len < 1 + size)
-		return err_set(err, E_MALFORMED, "ends within the schema id");
-	*place = (struct slice){.data = id + size, .len = place->len - 1 - size};
-	if (size == ID_SIZE) {
-		snprintf(name, SCHEMA_NAME_MAX, "%d", (int32_t)be32(id));
-		return part_schema_by_id(s, p, topic, (int32_t)be32(id), out, err);
-	}
-	snprintf(name, SCHEMA_NAME_MAX, "%08x-%04x-%04x-%04x-%04x%08x", be32(id), be16(id + 4),
-		 be16(id + 6), be16(id + 8), be16(id + 10), be32(id + 12));
-	return schemas_by_guid(s->schemas, name, out, err);
+	free(subject);
+	return rc;
 }
 
 /* *place is behind the id, where the message indexes are; *payload may be the same. */
@@ -675,7 +652,7 @@ static int framed_decode(struct serde *s, struct part *p, struct str topic,
 			 struct err *err)
 {
 	struct slice header = part_header(p, record), place = header.data ? header : bytes;
-	char name[SCHEMA_NAME_MAX] = "";
+	char name[SCHEMA_FRAME_NAME_MAX] = "";
 	const struct schema *schema;
 	int rc = frame_read(s, p, topic, &place, name, &schema, err);
 
