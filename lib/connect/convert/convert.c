@@ -29,14 +29,22 @@ struct str convert_utf8(struct arena *arena, struct str bytes)
 	return bytes;
 }
 
+static bool fields_match(const struct data_schema *a, const struct data_schema *b)
+{
+	bool is_equal = a->field_count == b->field_count;
+
+	for (size_t i = 0; is_equal && i < a->field_count; i++)
+		is_equal = str_eq(a->fields[i].name, b->fields[i].name);
+	return is_equal;
+}
+
 int convert_check_type(const struct data_schema *schema, const struct data_value *value,
 		       struct err *err)
 {
 	if (value->type != schema->type)
 		return err_set(err, E_MALFORMED, "Invalid type for %s: %s",
 			       data_type_name(schema->type), data_type_name(value->type));
-	if (value->type == DATA_STRUCT && value->schema != schema &&
-	    value->schema->field_count != schema->field_count)
+	if (value->type == DATA_STRUCT && !fields_match(schema, value->schema))
 		return err_set(err, E_MALFORMED, "Mismatching schema.");
 	return 0;
 }
@@ -49,6 +57,16 @@ int convert_in_field(struct err *err, int code, struct str name)
 int convert_too_deep(struct err *err)
 {
 	return err_set(err, E_MALFORMED, "nested deeper than %d levels", DATA_DEPTH_MAX);
+}
+
+int convert_count_values(size_t *total, size_t count, struct err *err)
+{
+	const size_t count_max = CONVERT_BYTES_MAX / sizeof(struct data_value);
+
+	*total += count;
+	if (*total > count_max)
+		return err_set(err, E_MALFORMED, "the record has more than %zu values", count_max);
+	return 0;
 }
 
 int convert_intern(struct data_schema_pool *pool, const struct data_schema *draft,

@@ -8,9 +8,31 @@
 #define CONVERT_BYTES_MAX ((size_t)512 << 20)
 #define CONVERT_ANY_PART (PLUGIN_CONVERTER | PLUGIN_HEADER_CONVERTER)
 
+/* The bits of a float or a double. */
+union convert_real {
+	float f32;
+	double f64;
+	uint32_t u32;
+	uint64_t u64;
+};
+
 static inline struct str convert_text_of(const struct out *out)
 {
 	return (struct str){out->len > 0 ? (const char *)out->data : "", out->len};
+}
+
+static inline bool convert_has_prefix(struct str text, struct str prefix)
+{
+	return text.len >= prefix.len && memcmp(text.data, prefix.data, prefix.len) == 0;
+}
+
+/* Removes `prefix`, which is not empty, if `text` begins with it. */
+static inline bool convert_skip(struct str *text, struct str prefix)
+{
+	if (!convert_has_prefix(*text, prefix))
+		return false;
+	*text = (struct str){text->data + prefix.len, text->len - prefix.len};
+	return true;
 }
 
 /* Copies `text` into `arena` and empties it. E_MALFORMED if it has failed. */
@@ -25,6 +47,9 @@ MUST_USE int convert_check_type(const struct data_schema *schema, const struct d
 int convert_in_field(struct err *err, int code, struct str name);
 /* E_MALFORMED for more than DATA_DEPTH_MAX levels. */
 int convert_too_deep(struct err *err);
+/* Adds to the number of values decoded from one record. Absent fields take no bytes, so a small
+ * record can stand for many: E_MALFORMED once they need CONVERT_BYTES_MAX. */
+MUST_USE int convert_count_values(size_t *total, size_t count, struct err *err);
 /* Interns a draft. E_MALFORMED: two fields have the same name. */
 MUST_USE int convert_intern(struct data_schema_pool *pool, const struct data_schema *draft,
 			    const struct data_schema **out, struct err *err);

@@ -59,7 +59,7 @@ static void write_value(const struct data_value *value, bool is_embedded, struct
 static void write_container(const struct data_value *value, struct out *out)
 {
 	out_byte(out, value->type == DATA_ARRAY ? '[' : '{');
-	for (size_t i = 0; i < value->count; i++) {
+	for (size_t i = 0; i < value->count && !out->failed; i++) {
 		struct data_value item = value->items[i];
 
 		if (i > 0)

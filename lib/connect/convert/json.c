@@ -124,20 +124,12 @@ static int json_encode(void *self, UNUSED struct str topic, const struct data_va
 	return 0;
 }
 
-static bool text_skip(struct str *text, struct str prefix)
-{
-	if (text->len < prefix.len || memcmp(text->data, prefix.data, prefix.len) != 0)
-		return false;
-	*text = (struct str){text->data + prefix.len, text->len - prefix.len};
-	return true;
-}
-
 /* *out is NULL for a text that is empty or blank. */
 static int json_parse(struct arena *arena, struct str text, const struct json_node **out,
 		      struct err *err)
 {
 	*out = NULL;
-	text_skip(&text, STR_LIT("\xef\xbb\xbf"));
+	convert_skip(&text, STR_LIT("\xef\xbb\xbf"));
 	if (text.len >= 2 && (text.data[0] == 0 || text.data[1] == 0 || be16(text.data) >= 0xfeff))
 		return err_set(err, E_MALFORMED, "the data is not JSON in UTF-8, but %s",
 			       be16(text.data) == 0
@@ -177,9 +169,9 @@ static int json_schema_of(struct json_converter *c, struct data_json_reader *r, 
 static bool json_open_compact(struct json_converter *c, struct data_json_reader *r, struct str text,
 			      const struct data_schema **schema, const struct json_node **payload)
 {
-	if (!text_skip(&text, ENVELOPE_START))
+	if (!convert_skip(&text, ENVELOPE_START))
 		return false;
-	if (c->cache.last_read && text_skip(&text, c->cache.last_read->text)) {
+	if (c->cache.last_read && convert_skip(&text, c->cache.last_read->text)) {
 		*schema = c->cache.last_read->schema;
 	} else {
 		const char *end =
@@ -188,9 +180,10 @@ static bool json_open_compact(struct json_converter *c, struct data_json_reader 
 
 		if (found.len == 0 || json_schema_of(c, r, found, schema) < 0)
 			return false;
-		text_skip(&text, found);
+		convert_skip(&text, found);
 	}
-	return text_skip(&text, ENVELOPE_MIDDLE) && text.len > 0 && text.data[--text.len] == '}' &&
+	return convert_skip(&text, ENVELOPE_MIDDLE) && text.len > 0 &&
+	       text.data[--text.len] == '}' &&
 	       json_text_parse(r->arena, text, JSON_SYNTAX_LEADING_ZEROS, payload, NULL) == 0;
 }
 

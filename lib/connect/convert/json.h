@@ -19,6 +19,7 @@ struct data_json_reader {
 	bool replaces_null;
 	struct err *err;
 	unsigned depth;
+	size_t value_count;
 };
 
 MUST_USE int data_json_write(const struct data_json_writer *w, const struct data_value *value);

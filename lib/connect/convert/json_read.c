@@ -10,6 +10,9 @@
 
 #include <math.h>
 
+/* Of all defaults in a schema, which the pool copies. One default can repeat another many times. */
+#define DEFAULT_VALUES_MAX ((size_t)1 << 20)
+
 static bool json_is_numeric(const struct json_node *json)
 {
 	return json->type == JSON_INTEGER || json->type == JSON_REAL;
@@ -142,6 +145,8 @@ static int read_struct(struct data_json_reader *r, const struct json_node *json,
 		return err_set(r->err, E_MALFORMED,
 			       "Structs should be encoded as JSON objects, but found %s",
 			       json_node_word(json));
+	if (convert_count_values(&r->value_count, count, r->err) < 0)
+		return E_MALFORMED;
 	for (json = json->first; json; json = json->next, expected++) {
 		int position = expected < count && str_eq(json->key, schema->fields[expected].name)
 				       ? (int)expected
@@ -158,6 +163,18 @@ static int read_struct(struct data_json_reader *r, const struct json_node *json,
 	return 0;
 }
 
+/* The size of a copy, in values. */
+static size_t value_weight(const struct data_value *value)
+{
+	size_t weight = 1;
+
+	if (value->type == DATA_STRING || value->type == DATA_BYTES)
+		weight += value->bytes.len / sizeof(*value);
+	for (size_t i = 0; data_type_is_container(value->type) && i < value->count; i++)
+		weight += value_weight(&value->items[i]);
+	return weight;
+}
+
 static int read_null(struct data_json_reader *r, const struct data_schema *schema,
 		     struct data_value *out)
 {
@@ -167,7 +184,7 @@ static int read_null(struct data_json_reader *r, const struct data_schema *schem
 	if (out->type == DATA_NULL && schema && !schema->is_optional)
 		return err_set(r->err, E_MALFORMED, "Invalid null value for required %s field",
 			       data_type_name(schema->type));
-	return 0;
+	return convert_count_values(&r->value_count, value_weight(out) - 1, r->err);
 }
 
 int data_json_read(struct data_json_reader *r, const struct data_schema *schema,
@@ -327,6 +344,9 @@ int data_json_read_schema(struct data_json_reader *r, const struct json_node *js
 		return 0;
 	if (data_json_read(r, *out, preset, &value) < 0)
 		return err_add(r->err, E_MALFORMED, "Invalid default value");
+	if (r->value_count > DEFAULT_VALUES_MAX)
+		return err_set(r->err, E_MALFORMED, "the defaults have more than %zu values",
+			       DEFAULT_VALUES_MAX);
 	draft.default_value = &value;
 	*out = data_schema_intern(r->pool, &draft);
 	return 0;

@@ -167,8 +167,9 @@ static int write_map(const struct data_json_writer *w, const struct data_schema 
 
 static int write_null(const struct data_json_writer *w, const struct data_schema *schema)
 {
+	/* Defaults within defaults can expand exponentially. */
 	if (schema && schema->default_value && w->replaces_null)
-		return write_value(w, schema, schema->default_value);
+		return w->out->failed ? 0 : write_value(w, schema, schema->default_value);
 	if (schema && !schema->is_optional)
 		return err_set(w->err, E_MALFORMED,
 			       "Conversion error: null value for field that is required and has no "

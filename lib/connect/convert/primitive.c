@@ -8,13 +8,6 @@ struct primitive {
 	size_t len; /* of the encoding; 0: any */
 };
 
-union real_bits {
-	float f32;
-	double f64;
-	uint32_t u32;
-	uint64_t u64;
-};
-
 static int primitive_encode(void *self, UNUSED struct str topic, const struct data_value *value,
 			    struct arena *arena, struct str *out, struct err *err)
 {
@@ -39,8 +32,8 @@ static int primitive_encode(void *self, UNUSED struct str topic, const struct da
 		return 0;
 	}
 	bits = type == DATA_BOOLEAN   ? value->boolean
-	       : type == DATA_FLOAT32 ? (union real_bits){.f32 = (float)value->real}.u32
-	       : type == DATA_FLOAT64 ? (union real_bits){.f64 = value->real}.u64
+	       : type == DATA_FLOAT32 ? (union convert_real){.f32 = (float)value->real}.u32
+	       : type == DATA_FLOAT64 ? (union convert_real){.f64 = value->real}.u64
 				      : (uint64_t)value->integer;
 	bytes = arena_alloc(arena, sizeof(bits));
 	put_be64(bytes, bits);
@@ -71,9 +64,9 @@ static int primitive_decode(void *self, UNUSED struct str topic, struct str byte
 		*out = data_value_boolean(schema, bits);
 	else if (p->type == DATA_FLOAT32)
 		*out = data_value_real(schema,
-				       (double)(union real_bits){.u32 = (uint32_t)bits}.f32);
+				       (double)(union convert_real){.u32 = (uint32_t)bits}.f32);
 	else if (p->type == DATA_FLOAT64)
-		*out = data_value_real(schema, (union real_bits){.u64 = bits}.f64);
+		*out = data_value_real(schema, (union convert_real){.u64 = bits}.f64);
 	else
 		*out = data_value_integer(schema, (int64_t)bits);
 	return 0;

@@ -194,6 +194,14 @@ int data_decimal_rescale(struct arena *arena, struct data_decimal *decimal, int3
 	return 0;
 }
 
+int data_decimal_precision(struct data_decimal decimal, struct err *err)
+{
+	struct digits d;
+	int rc = digits_read(&d, decimal.unscaled, err);
+
+	return rc < 0 ? rc : (int)MAX(d.count, 1);
+}
+
 int data_decimal_to_int(struct data_decimal decimal, int64_t *out, bool *is_exact, struct err *err)
 {
 	/* 10^64 is a multiple of 2^64: more zeros change nothing. */

@@ -41,6 +41,8 @@ MUST_USE int data_decimal_format(struct data_decimal decimal, enum data_decimal_
 MUST_USE int data_decimal_rescale(struct arena *arena, struct data_decimal *decimal, int32_t scale,
 				  enum data_rounding rounding, struct err *err);
 
+/* The number of digits of the unscaled value, or an error. */
+int data_decimal_precision(struct data_decimal decimal, struct err *err);
 /* longValue(): the low 64 bits of the integer part. `is_exact`, if not NULL: nothing was lost. */
 MUST_USE int data_decimal_to_int(struct data_decimal decimal, int64_t *out, bool *is_exact,
 				 struct err *err);

@@ -1,0 +1,31 @@
+/* The names by which Confluent's AvroData.java keeps Connect's model in Avro schemas, and the
+ * reverse. Values pass through lib/schema's codec in Avro's JSON encoding. */
+#ifndef KAVKA_CONNECT_CONVERT_AVRO_H
+#define KAVKA_CONNECT_CONVERT_AVRO_H
+
+#include "connect/convert/confluent.h"
+
+#define AVRO_DATA "io.confluent.connect.avro."
+/* Names of types. Schemaless data is a record with one optional field for each type. */
+#define AVRO_DATA_ANYTHING AVRO_DATA "Anything"
+#define AVRO_DATA_MAP_ENTRY AVRO_DATA "MapEntry"
+#define AVRO_DATA_UNNAMED AVRO_DATA "ConnectDefault"
+#define AVRO_DATA_UNION AVRO_DATA "Union" /* a struct with one optional field for each branch */
+/* Parameters. Those that end with a dot continue with a name. */
+#define AVRO_DATA_ENUM AVRO_DATA "Enum"
+#define AVRO_DATA_ENUM_DOC AVRO_DATA "enum.doc."
+#define AVRO_DATA_ENUM_DEFAULT AVRO_DATA "enum.default."
+#define AVRO_DATA_RECORD_DOC AVRO_DATA "record.doc"
+#define AVRO_DATA_FIELD_DOC AVRO_DATA "field.doc."
+#define AVRO_DATA_FIELD_DEFAULT AVRO_DATA "field.default"
+#define AVRO_DATA_FIXED_SIZE "connect.fixed.size"
+#define AVRO_DATA_PRECISION_DEFAULT 64
+
+/* Appends a value that is no container, as Avro's JSON has it. */
+void avro_data_write_scalar(const struct data_value *value, struct out *json);
+/* The name of a primitive's Avro type, or "array" or "map". */
+const char *avro_data_type_name(enum data_type type);
+/* "date"; NULL for none. */
+const char *avro_data_logical_name(enum data_logical logical);
+
+#endif

@@ -1,0 +1,265 @@
+/* A Connect value as Avro's JSON. The registry's schema leads, because with use.latest.version it
+ * is not the one derived from the value's; the codec rejects what does not fit it. */
+#include "connect/convert/avro.h"
+
+#include "connect/data/decimal.h"
+
+#include <math.h>
+
+struct avro_writer {
+	const struct confluent_call *call;
+	struct out json;
+};
+
+static int write_value(struct avro_writer *w, const struct avro_type *t,
+		       const struct data_value *value);
+
+void avro_data_write_scalar(const struct data_value *value, struct out *json)
+{
+	bool is_real = value->type == DATA_FLOAT32 || value->type == DATA_FLOAT64;
+
+	if (value->type == DATA_STRING) {
+		json_text_string(json, value->bytes);
+	} else if (value->type == DATA_BYTES) {
+		out_byte(json, '"');
+		for (size_t i = 0; i < value->bytes.len; i++)
+			json_text_latin1(json, (uint8_t)value->bytes.data[i]);
+		out_byte(json, '"');
+	} else {
+		const char *quote = is_real && !isfinite(value->real) ? "\"" : "";
+		struct data_value plain = *value;
+
+		plain.schema = NULL;
+		out_text(json, quote);
+		data_value_format(&plain, json);
+		out_text(json, quote);
+	}
+}
+
+static void write_key(struct avro_writer *w, size_t index, struct str key)
+{
+	out_byte(&w->json, index == 0 ? '{' : ',');
+	json_text_string(&w->json, key);
+	out_byte(&w->json, ':');
+}
+
+/* At the scale of the type, and sign-extended to the size of a fixed. */
+static int write_decimal(struct avro_writer *w, const struct avro_type *t,
+			 const struct data_value *value)
+{
+	struct data_decimal decimal = data_decimal_of(value);
+	struct str bytes;
+
+	if (t->precision > 0 && data_decimal_rescale(w->call->arena, &decimal, t->scale,
+						     DATA_ROUND_UNNECESSARY, w->call->err) < 0)
+		return E_MALFORMED;
+	bytes = decimal.unscaled;
+	out_byte(&w->json, '"');
+	for (size_t i = bytes.len; i > 0 && i < t->count && !w->json.failed; i++)
+		json_text_latin1(&w->json, (uint8_t)bytes.data[0] >= 0x80 ? 0xff : 0);
+	for (size_t i = 0; i < bytes.len; i++)
+		json_text_latin1(&w->json, (uint8_t)bytes.data[i]);
+	out_byte(&w->json, '"');
+	return 0;
+}
+
+static int write_record(struct avro_writer *w, const struct avro_type *t,
+			const struct data_value *value)
+{
+	for (size_t i = 0; i < value->count && !w->json.failed; i++) {
+		struct str name =
+			confluent_scrub(w->call, value->schema->fields[i].name, false, "");
+		const struct avro_field *field = i < t->count && str_eq(t->fields[i].name, name)
+							 ? &t->fields[i]
+							 : avro_field_find(t, name);
+		struct data_value item = confluent_field(w->call, value, i);
+
+		if (!field)
+			return err_set(w->call->err, E_MALFORMED, "%s has no field %.*s", t->name,
+				       STR(name));
+		write_key(w, i, field->name);
+		if (write_value(w, field->type, &item) < 0)
+			return convert_in_field(w->call->err, E_MALFORMED, name);
+	}
+	out_text(&w->json, value->count > 0 ? "}" : "{}");
+	return 0;
+}
+
+static bool type_is_entries(const struct avro_type *t)
+{
+	return t->kind == AVRO_ARRAY && t->branches[0]->kind == AVRO_RECORD &&
+	       avro_field_find(t->branches[0], STR_LIT("key")) &&
+	       avro_field_find(t->branches[0], STR_LIT("value"));
+}
+
+static int write_entry_part(struct avro_writer *w, const struct avro_type *entry, size_t index,
+			    const struct data_value *value)
+{
+	struct str name = index == 0 ? STR_LIT("key") : STR_LIT("value");
+	int rc;
+
+	write_key(w, index, name);
+	rc = write_value(w, avro_field_find(entry, name)->type, value);
+	out_text(&w->json, index == 1 ? "}" : "");
+	return rc;
+}
+
+static int write_collection(struct avro_writer *w, const struct avro_type *t,
+			    const struct data_value *value)
+{
+	const struct avro_type key_type = {.kind = AVRO_STRING, .name = "string"};
+	int rc = 0;
+
+	out_byte(&w->json, t->kind == AVRO_MAP ? '{' : '[');
+	for (size_t i = 0; rc == 0 && i < value->count; i++) {
+		bool is_key = value->type == DATA_MAP && i % 2 == 0;
+
+		if (i > 0 && (is_key || value->type == DATA_ARRAY))
+			out_byte(&w->json, ',');
+		if (value->type == DATA_MAP && t->kind == AVRO_ARRAY) {
+			rc = write_entry_part(w, t->branches[0], i % 2, &value->items[i]);
+		} else {
+			rc = write_value(w, is_key ? &key_type : t->branches[0], &value->items[i]);
+			out_text(&w->json, is_key ? ":" : "");
+		}
+	}
+	out_byte(&w->json, t->kind == AVRO_MAP ? '}' : ']');
+	return rc;
+}
+
+static int write_anything(struct avro_writer *w, const struct avro_type *t,
+			  const struct data_value *value)
+{
+	const struct avro_field *field =
+		avro_field_find(t, str_of(avro_data_type_name(value->type)));
+	int rc;
+
+	if (value->type == DATA_NULL) {
+		out_text(&w->json, "{}");
+		return 0;
+	}
+	if (!field || field->type->kind != AVRO_UNION)
+		return err_set(w->call->err, E_MALFORMED, "schemaless data cannot contain a %s",
+			       data_type_name(value->type));
+	write_key(w, 0, field->name);
+	rc = write_value(w, field->type, value);
+	out_byte(&w->json, '}');
+	return rc;
+}
+
+enum fit { FIT_NONE, FIT_PROMOTED, FIT_TYPE, FIT_NAME };
+
+static enum fit fit_of(const struct avro_type *t, const struct data_value *value)
+{
+	struct str name = value->schema ? value->schema->name : STR_NULL;
+	enum data_type type = value->type;
+	bool is_named = name.data && str_is(name, t->name);
+
+	switch (t->kind) {
+	case AVRO_INT:
+	case AVRO_LONG:
+		if (!data_type_is_integer(type))
+			return FIT_NONE;
+		return (type == DATA_INT64) == (t->kind == AVRO_LONG) ? FIT_TYPE : FIT_PROMOTED;
+	case AVRO_DOUBLE:
+		return type == DATA_FLOAT64   ? FIT_TYPE
+		       : type == DATA_FLOAT32 ? FIT_PROMOTED
+					      : FIT_NONE;
+	case AVRO_ENUM:
+	case AVRO_FIXED:
+		if (type != (t->kind == AVRO_ENUM ? DATA_STRING : DATA_BYTES))
+			return FIT_NONE;
+		return is_named ? FIT_NAME : FIT_PROMOTED;
+	case AVRO_RECORD: return type != DATA_STRUCT ? FIT_NONE : is_named ? FIT_NAME : FIT_TYPE;
+	case AVRO_ARRAY:
+		return type == DATA_ARRAY                       ? FIT_TYPE
+		       : type == DATA_MAP && type_is_entries(t) ? FIT_PROMOTED
+								: FIT_NONE;
+	default: return strcmp(t->name, avro_data_type_name(type)) == 0 ? FIT_TYPE : FIT_NONE;
+	}
+}
+
+/* `member` is the name of the value's field in a union struct, or null. */
+static int write_union(struct avro_writer *w, const struct avro_type *t,
+		       const struct data_value *value, struct str member)
+{
+	const struct avro_type *best = NULL;
+	enum fit best_fit = FIT_NONE;
+	int rc;
+
+	for (size_t i = 0; i < t->count; i++) {
+		const struct avro_type *branch = t->branches[i];
+		enum fit fit = fit_of(branch, value);
+
+		if (fit != FIT_NONE && str_eq(member, confluent_short_name(str_of(branch->name))))
+			fit = FIT_NAME;
+		if (fit > best_fit) {
+			best = branch;
+			best_fit = fit;
+		}
+	}
+	if (!best)
+		return err_set(w->call->err, E_MALFORMED, "no branch of the union takes a %s",
+			       data_type_name(value->type));
+	if (best->kind == AVRO_NULL)
+		return write_value(w, best, value);
+	write_key(w, 0, str_of(best->name));
+	rc = write_value(w, best, value);
+	out_byte(&w->json, '}');
+	return rc;
+}
+
+static int write_member(struct avro_writer *w, const struct avro_type *t,
+			const struct data_value *value)
+{
+	for (size_t i = 0; i < value->count; i++) {
+		if (value->items[i].type != DATA_NULL)
+			return write_union(w, t, &value->items[i], value->schema->fields[i].name);
+	}
+	return write_union(w, t, &(struct data_value){0}, STR_NULL);
+}
+
+static int write_value(struct avro_writer *w, const struct avro_type *t,
+		       const struct data_value *value)
+{
+	if (t->kind == AVRO_UNION)
+		return value->type == DATA_STRUCT && str_is(value->schema->name, AVRO_DATA_UNION)
+			       ? write_member(w, t, value)
+			       : write_union(w, t, value, STR_NULL);
+	if (t->kind == AVRO_RECORD && strcmp(t->name, AVRO_DATA_ANYTHING) == 0)
+		return write_anything(w, t, value);
+	if (value->type == DATA_NULL && t->kind != AVRO_NULL)
+		return err_set(w->call->err, E_MALFORMED,
+			       "Found null value for non-optional schema");
+	if (fit_of(t, value) == FIT_NONE)
+		return err_set(w->call->err, E_MALFORMED, "Invalid type for %s: %s", t->name,
+			       data_type_name(value->type));
+	if (value->type == DATA_STRUCT)
+		return write_record(w, t, value);
+	if (data_type_is_container(value->type))
+		return write_collection(w, t, value);
+	if (value->type == DATA_BYTES && data_value_logical(value) == DATA_DECIMAL)
+		return write_decimal(w, t, value);
+	if (value->type == DATA_FLOAT32 && t->kind == AVRO_DOUBLE)
+		avro_data_write_scalar(
+			&(struct data_value){.type = DATA_FLOAT64, .real = value->real}, &w->json);
+	else
+		avro_data_write_scalar(value, &w->json);
+	return 0;
+}
+
+int confluent_avro_write(const struct confluent_call *call, struct confluent_root root,
+			 const struct data_value *value, struct out *out)
+{
+	struct avro_writer w = {.call = call};
+	int rc;
+
+	out_init(&w.json, CONVERT_BYTES_MAX);
+	rc = write_value(&w, root.avro->root, value);
+	out->failed |= w.json.failed;
+	if (rc == 0 && !out->failed)
+		rc = avro_write(root.avro, AVRO_DECIMALS_BYTES, convert_text_of(&w.json), out,
+				call->err);
+	out_fini(&w.json);
+	return rc;
+}

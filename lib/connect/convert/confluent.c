@@ -1,0 +1,471 @@
+#include "connect/convert/confluent.h"
+
+#include "schema/config.h"
+#include "schema/protobuf.h"
+
+#define STRATEGY_PACKAGE "io.confluent.kafka.serializers.subject."
+#define TOPIC_STRATEGY STRATEGY_PACKAGE "TopicNameStrategy"
+#define STRATEGIES \
+	TOPIC_STRATEGY "|" STRATEGY_PACKAGE "RecordNameStrategy|" STRATEGY_PACKAGE \
+		       "TopicRecordNameStrategy"
+/* The registry client remembers failed lookups, and bad records can name any id. It is replaced
+ * after this many failures. */
+#define FAILURES_MAX 10000
+
+enum strategy { BY_TOPIC, BY_RECORD, BY_TOPIC_AND_RECORD };
+
+/* How values of one schema are written to one topic. */
+struct writer {
+	struct map_node node;
+	const struct schema *schema;
+	struct confluent_root root;
+};
+
+/* How one type of a registry's schema is read. */
+struct reader {
+	struct map_node node;
+	const void *key[2];
+	const void *plan;
+};
+
+struct confluent {
+	const struct confluent_format *format;
+	struct confluent_options options;
+	struct data_schema_pool *pool;
+	struct http_config http;
+	const char *part; /* "key", "value" */
+	enum strategy strategy;
+	bool registers, uses_latest;
+	int32_t schema_id; /* < 0: not set */
+	struct out out;
+
+	/* These are replaced together. */
+	struct schemas *schemas;
+	struct arena arena;
+	struct map writers, readers;
+	size_t failure_count;
+};
+
+#define UNSUPPORTED(name, type, preset) \
+	{ \
+		name, type, preset, .is_unsupported = true, .importance = CONNECT_LOW, \
+				    .doc = "Not supported." \
+	}
+#define FLAG(name, preset, text) \
+	{ \
+		name, CONNECT_BOOLEAN, preset, .doc = (text) \
+	}
+
+/* clang-format off */
+#define CONFLUENT_KEYS \
+	{"schema.registry.url", CONNECT_LIST, .is_required = true, .is_nonempty = true, \
+	 .importance = CONNECT_HIGH, .doc = "The URLs of the schema registry's servers."}, \
+	FLAG("auto.register.schemas", "true", "Register a schema that the subject lacks."), \
+	FLAG("use.latest.version", "false", \
+	     "Without auto.register.schemas, write with the subject's latest schema."), \
+	{"use.schema.id", CONNECT_INT, "-1", \
+	 .doc = "Without auto.register.schemas, write with the schema of this id."}, \
+	{"key.subject.name.strategy", CONNECT_CLASS, TOPIC_STRATEGY, .choices = STRATEGIES, \
+	 .doc = "How the subject of keys is named."}, \
+	{"value.subject.name.strategy", CONNECT_CLASS, TOPIC_STRATEGY, .choices = STRATEGIES, \
+	 .doc = "How the subject of values is named."}, \
+	{"basic.auth.credentials.source", CONNECT_STRING, "URL", .choices = "URL|USER_INFO", \
+	 .doc = "Where the credentials for basic authentication are."}, \
+	{"basic.auth.user.info", CONNECT_PASSWORD, .doc = "The credentials, as USER:PASSWORD."}, \
+	{"bearer.auth.token", CONNECT_PASSWORD, .doc = "A static bearer token."}, \
+	FLAG("scrub.invalid.names", "false", "Replace characters that names must not have."), \
+	FLAG("ignore.default.for.nullables", "false", \
+	     "Write null, not the default, for an optional field that is null."), \
+	UNSUPPORTED("bearer.auth.credentials.source", CONNECT_STRING, "STATIC_TOKEN"), \
+	UNSUPPORTED("context.name.strategy", CONNECT_CLASS, \
+		    "io.confluent.kafka.serializers.context.NullContextNameStrategy"), \
+	UNSUPPORTED("generalized.sum.type.support", CONNECT_BOOLEAN, "false"), \
+	UNSUPPORTED("key.schema.id.serializer", CONNECT_CLASS, \
+		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"), \
+	UNSUPPORTED("value.schema.id.serializer", CONNECT_CLASS, \
+		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"), \
+	UNSUPPORTED("latest.cache.ttl.sec", CONNECT_INT, "-1"), \
+	UNSUPPORTED("proxy.host", CONNECT_STRING, ""), \
+	UNSUPPORTED("request.header.*", CONNECT_STRING, NULL), \
+	UNSUPPORTED("rule.executors*", CONNECT_STRING, NULL), \
+	UNSUPPORTED("schema.backup.enabled", CONNECT_BOOLEAN, "false"), \
+	UNSUPPORTED("use.latest.with.metadata", CONNECT_STRING, NULL), \
+	UNSUPPORTED("use.schema.guid", CONNECT_STRING, NULL)
+/* clang-format on */
+
+static const struct connect_key avro_keys[] = {
+	CONFLUENT_KEYS,
+	FLAG("connect.meta.data", "true", "Keep Connect's metadata in the Avro schema."),
+	FLAG("enhanced.avro.schema.support", "false",
+	     "Write enums as enums, and name union members by their full names."),
+	UNSUPPORTED("allow.optional.map.keys", CONNECT_BOOLEAN, "false"),
+	UNSUPPORTED("discard.type.doc.default", CONNECT_BOOLEAN, "false"),
+	UNSUPPORTED("flatten.singleton.unions", CONNECT_BOOLEAN, "true"),
+	{0},
+};
+
+static const struct connect_key protobuf_keys[] = {
+	CONFLUENT_KEYS,
+	FLAG("enhanced.protobuf.schema.support", "false", "Name schemas by their full names."),
+	FLAG("generate.index.for.unions", "true", "Append its index to the name of a oneof."),
+	FLAG("optional.for.nullables", "false", "Declare optional fields as `optional`."),
+	FLAG("wrapper.for.nullables", "false", "Use wrapper messages for optional primitives."),
+	UNSUPPORTED("flatten.unions", CONNECT_BOOLEAN, "false"),
+	UNSUPPORTED("generate.struct.for.nulls", CONNECT_BOOLEAN, "false"),
+	UNSUPPORTED("int.for.enums", CONNECT_BOOLEAN, "false"),
+	UNSUPPORTED("optional.for.proto2", CONNECT_BOOLEAN, "true"),
+	UNSUPPORTED("wrapper.for.raw.primitives", CONNECT_BOOLEAN, "true"),
+	{0},
+};
+
+static void confluent_disconnect(struct confluent *c)
+{
+	schemas_free(c->schemas);
+	c->schemas = NULL;
+	map_fini(&c->writers);
+	map_fini(&c->readers);
+	arena_fini(&c->arena);
+	arena_init(&c->arena);
+	c->failure_count = 0;
+}
+
+static int confluent_connect(struct confluent *c, struct err *err)
+{
+	if (c->failure_count > FAILURES_MAX)
+		confluent_disconnect(c);
+	return c->schemas ? 0 : schemas_new(&c->schemas, &c->http, err);
+}
+
+/* Translates the result of a request. A server that is no registry is not the record's fault, and
+ * must not make errors.tolerance skip every record. */
+static int registry_result(int rc, struct err *err)
+{
+	if (rc == E_MALFORMED)
+		rc = E_INVALID;
+	else if (rc == E_NOT_FOUND || rc == E_INVALID)
+		rc = E_MALFORMED;
+	if (rc < 0 && err)
+		err->code = rc;
+	return rc;
+}
+
+/* NULL if the strategy needs a record name and there is none. */
+static const char *confluent_subject(const struct confluent *c, struct arena *arena,
+				     struct str topic, const char *record_name)
+{
+	if (c->strategy == BY_TOPIC)
+		return arena_printf(arena, "%.*s-%s", STR(topic), c->part);
+	if (c->strategy == BY_RECORD || !record_name)
+		return record_name;
+	return arena_printf(arena, "%.*s-%s", STR(topic), record_name);
+}
+
+/* Sets one of `avro` and `protobuf`. */
+static int confluent_parse(struct confluent *c, const struct schema *schema,
+			   const struct avro_schema **avro, const struct protobuf_schema **protobuf,
+			   struct err *err)
+{
+	if (schema->kind != c->format->kind)
+		return err_set(err, E_MALFORMED, "the schema is %s, not %s",
+			       schema_kind_word(schema->kind), schema_kind_word(c->format->kind));
+	return registry_result(schema->kind == SCHEMA_AVRO
+				       ? schemas_avro(c->schemas, schema, avro, err)
+				       : schemas_protobuf(c->schemas, schema, protobuf, err),
+			       err);
+}
+
+static int confluent_select(struct confluent *c, const char *subject, const char *text,
+			    const struct schema **out, struct err *err)
+{
+	enum schema_kind kind = c->format->kind;
+	int rc;
+
+	if (c->registers)
+		return schemas_register(c->schemas, subject, kind, text, NULL, out, err);
+	if (c->schema_id >= 0)
+		return schemas_by_id(c->schemas, c->schema_id, subject, out, err);
+	rc = c->uses_latest ? schemas_by_subject(c->schemas, subject, "latest", out, err)
+			    : schemas_look_up(c->schemas, subject, kind, text, NULL, out, err);
+	if (rc == E_NOT_FOUND)
+		err_add(err, rc, "subject %s lacks the schema, and auto.register.schemas is false",
+			subject);
+	return rc;
+}
+
+static int writer_init(struct confluent *c, const struct confluent_call *call, struct str topic,
+		       const struct data_schema *schema, struct writer *w)
+{
+	const struct protobuf_schema *protobuf = NULL;
+	const char *name = NULL, *subject;
+	struct out text;
+	int rc;
+
+	out_init(&text, HTTP_BODY_BYTES_MAX);
+	rc = c->format->describe(call, schema, &text, &name);
+	out_byte(&text, '\0');
+	subject = confluent_subject(c, call->arena, topic, name);
+	if (rc == 0 && text.failed)
+		rc = err_set(call->err, E_MALFORMED, "the schema exceeds %d bytes",
+			     HTTP_BODY_BYTES_MAX);
+	if (rc == 0 && !subject)
+		rc = err_set(call->err, E_MALFORMED,
+			     "%s.subject.name.strategy needs a record, but the %s is none", c->part,
+			     c->part);
+	if (rc == 0)
+		rc = registry_result(confluent_select(c, subject, (const char *)text.data,
+						      &w->schema, call->err),
+				     call->err);
+	out_fini(&text);
+	if (rc == 0)
+		rc = confluent_parse(c, w->schema, &w->root.avro, &protobuf, call->err);
+	if (rc < 0 || !protobuf)
+		return rc;
+	w->root.message = protobuf_schema_own(protobuf, str_of(name));
+	if (!w->root.message)
+		w->root.message = protobuf_schema_find(protobuf, (const int32_t[]){0}, 1);
+	return w->root.message ? 0 : err_set(call->err, E_MALFORMED, "the schema has no message");
+}
+
+static int confluent_writer(struct confluent *c, const struct confluent_call *call,
+			    struct str topic, const struct data_schema *schema,
+			    const struct writer **out)
+{
+	struct writer fresh = {0}, *w;
+	struct map_node *node;
+	int rc = confluent_connect(c, call->err);
+
+	if (rc < 0)
+		return rc;
+	out_reset(&c->out);
+	out_bytes(&c->out, &(uint32_t){schema ? schema->index : 0}, sizeof(uint32_t));
+	out_bytes(&c->out, topic.data, topic.len);
+	node = map_get(&c->writers, c->out.data, c->out.len);
+	if (!node) {
+		rc = writer_init(c, call, topic, schema, &fresh);
+		if (rc < 0) {
+			c->failure_count++;
+			return rc;
+		}
+		w = arena_memdup(&c->arena, &fresh, sizeof(fresh));
+		node = &w->node;
+		map_put(&c->writers, node, arena_memdup(&c->arena, c->out.data, c->out.len),
+			c->out.len);
+	}
+	*out = CONTAINER_OF(node, struct writer, node);
+	return 0;
+}
+
+static int confluent_encode(void *self, struct str topic, const struct data_value *value,
+			    struct arena *arena, struct str *out, struct err *err)
+{
+	struct confluent *c = self;
+	const struct confluent_call call = {&c->options, c->pool, arena, err};
+	const struct writer *w = NULL;
+	int rc;
+
+	*out = STR_NULL;
+	if (value->type == DATA_NULL) {
+		if (c->format->kind == SCHEMA_AVRO && value->schema && !value->schema->is_optional)
+			return err_set(err, E_MALFORMED,
+				       "Found null value for non-optional schema");
+		return 0;
+	}
+	rc = confluent_writer(c, &call, topic, value->schema, &w);
+	if (rc < 0)
+		return rc;
+	out_reset(&c->out);
+	schema_write_frame(w->schema, &c->out);
+	if (w->root.message)
+		protobuf_indexes_write(w->root.message, &c->out);
+	if (c->format->write(&call, w->root, value, &c->out) < 0)
+		return err_add(err, E_MALFORMED, "schema %d", w->schema->id);
+	return convert_finish(&c->out, arena, out, err);
+}
+
+/* The version of a schema in the topic's subject; 0 if it is not registered there. */
+static int confluent_version(struct confluent *c, const struct confluent_call *call,
+			     struct str topic, const struct schema *schema,
+			     struct confluent_root root)
+{
+	const char *name = root.message ? root.message->name : avro_schema_name(root.avro);
+	const char *subject = confluent_subject(c, call->arena, topic, name);
+	const struct schema *found;
+	struct err why = {0};
+	int rc;
+
+	if (!subject)
+		return 0;
+	rc = schemas_look_up(c->schemas, subject, schema->kind, schema->text, schema->references,
+			     &found, &why);
+	if (rc == 0)
+		return MAX(found->version, 0);
+	if (rc == E_UNREACHABLE || rc == E_TIMEOUT || rc == E_INTERRUPTED)
+		return err_set(call->err, rc, "%s", why.text);
+	return 0;
+}
+
+/* Reads the message indexes from *bytes, if the format has them. */
+static int confluent_reader(struct confluent *c, const struct confluent_call *call,
+			    struct str topic, const struct schema *schema, struct slice *bytes,
+			    const struct reader **out)
+{
+	const struct protobuf_schema *protobuf = NULL;
+	struct confluent_root root = {0};
+	struct protobuf_indexes indexes;
+	struct confluent_call planning = *call;
+	struct reader fresh, *r;
+	struct map_node *node;
+	int rc = confluent_parse(c, schema, &root.avro, &protobuf, call->err);
+
+	if (rc == 0 && protobuf) {
+		rc = protobuf_indexes_read(bytes, &indexes, call->err);
+		root.message =
+			rc == 0 ? protobuf_schema_find(protobuf, indexes.at, indexes.count) : NULL;
+		if (rc == 0 && !root.message)
+			rc = err_set(call->err, E_MALFORMED, "no message has the record's indexes");
+	}
+	if (rc < 0)
+		return rc;
+	fresh = (struct reader){.key = {schema, root.message}};
+	node = map_get(&c->readers, (const void *)fresh.key, sizeof(fresh.key));
+	if (!node) {
+		planning.arena = &(struct arena){0};
+		arena_init(planning.arena);
+		rc = confluent_version(c, call, topic, schema, root);
+		if (rc >= 0)
+			rc = c->format->plan(&planning, root, rc, &fresh.plan);
+		if (rc < 0) {
+			arena_fini(planning.arena);
+			return rc;
+		}
+		arena_absorb(&c->arena, planning.arena);
+		r = arena_memdup(&c->arena, &fresh, sizeof(fresh));
+		node = &r->node;
+		map_put(&c->readers, node, (const void *)r->key, sizeof(r->key));
+	}
+	*out = CONTAINER_OF(node, struct reader, node);
+	return 0;
+}
+
+static int confluent_decode(void *self, struct str topic, struct str record, struct arena *arena,
+			    struct data_value *out, struct err *err)
+{
+	struct confluent *c = self;
+	const struct confluent_call call = {&c->options, c->pool, arena, err};
+	struct slice bytes = {.data = (const uint8_t *)record.data, .len = record.len};
+	char name[SCHEMA_FRAME_NAME_MAX] = "";
+	const struct schema *schema;
+	const struct reader *r = NULL;
+	int rc;
+
+	*out = data_value_null(NULL);
+	if (str_is_null(record))
+		return 0;
+	rc = confluent_connect(c, err);
+	if (rc < 0)
+		return rc;
+	rc = schemas_by_frame(c->schemas, &bytes,
+			      arena_printf(arena, "%.*s-%s", STR(topic), c->part), name, &schema,
+			      err);
+	if (rc < 0 && !name[0])
+		return err_add(err, rc, "the %s", c->part);
+	c->failure_count += rc < 0;
+	rc = registry_result(rc, err);
+	if (rc == 0)
+		rc = confluent_reader(c, &call, topic, schema, &bytes, &r);
+	if (rc == 0 && c->format->read(&call, r->plan, bytes, out) < 0)
+		rc = E_MALFORMED;
+	return rc < 0 ? err_add(err, rc, "schema %s", name) : 0;
+}
+
+static void confluent_free(void *self)
+{
+	struct confluent *c = self;
+
+	confluent_disconnect(c);
+	out_fini(&c->out);
+}
+
+static int confluent_create(void **self, const struct plugin_context *context,
+			    const struct confluent_format *format, struct confluent_options options,
+			    struct err *err)
+{
+	const struct connect_config *config = context->config;
+	struct confluent *c = arena_zalloc(context->arena, sizeof(*c));
+	struct props props;
+	int rc;
+
+	options.scrubs_names = connect_config_bool(config, "scrub.invalid.names");
+	options.ignores_defaults = connect_config_bool(config, "ignore.default.for.nullables");
+	c->format = format;
+	c->options = options;
+	c->pool = context->pool;
+	c->part = context->part == PART_KEY ? "key" : "value";
+	c->strategy = (enum strategy)connect_config_choice(
+		config, arena_printf(context->arena, "%s.subject.name.strategy", c->part));
+	c->registers = connect_config_bool(config, "auto.register.schemas");
+	c->uses_latest = connect_config_bool(config, "use.latest.version");
+	c->schema_id = (int32_t)connect_config_int(config, "use.schema.id");
+	out_init(&c->out, CONVERT_BYTES_MAX);
+	arena_init(&c->arena);
+
+	props_init(&props);
+	connect_config_export(config, "", &props);
+	rc = config_read(&c->http, &(struct registry_args){0}, NULL, &props, context->arena, err);
+	props_fini(&props);
+	c->http.is_interrupted = context->is_interrupted;
+	if (rc == 0)
+		rc = confluent_connect(c, err);
+	if (rc == 0)
+		*self = c;
+	return rc;
+}
+
+static int avro_create(void **self, const struct plugin_context *context, struct err *err)
+{
+	static const struct confluent_format format = {SCHEMA_AVRO, confluent_avro_describe,
+						       confluent_avro_write, confluent_avro_plan,
+						       confluent_avro_read};
+	const struct confluent_options options = {
+		.is_enhanced = connect_config_bool(context->config, "enhanced.avro.schema.support"),
+		.has_metadata = connect_config_bool(context->config, "connect.meta.data"),
+	};
+
+	return confluent_create(self, context, &format, options, err);
+}
+
+static int protobuf_create(void **self, const struct plugin_context *context, struct err *err)
+{
+	static const struct confluent_format format = {
+		SCHEMA_PROTOBUF, confluent_protobuf_describe, confluent_protobuf_write,
+		confluent_protobuf_plan, confluent_protobuf_read};
+	const struct connect_config *config = context->config;
+	const struct confluent_options options = {
+		.is_enhanced = connect_config_bool(config, "enhanced.protobuf.schema.support"),
+		.uses_optional = connect_config_bool(config, "optional.for.nullables"),
+		.uses_wrappers = connect_config_bool(config, "wrapper.for.nullables"),
+		.has_union_indexes = connect_config_bool(config, "generate.index.for.unions"),
+	};
+
+	return confluent_create(self, context, &format, options, err);
+}
+
+static const struct converter confluent_converter = {confluent_encode, confluent_decode};
+
+const struct plugin plugin_avro_converter = {
+	.class_name = "io.confluent.connect.avro.AvroConverter",
+	.kinds = PLUGIN_CONVERTER,
+	.keys = avro_keys,
+	.create = avro_create,
+	.free = confluent_free,
+	.converter = &confluent_converter,
+};
+
+const struct plugin plugin_protobuf_converter = {
+	.class_name = "io.confluent.connect.protobuf.ProtobufConverter",
+	.kinds = PLUGIN_CONVERTER,
+	.keys = protobuf_keys,
+	.create = protobuf_create,
+	.free = confluent_free,
+	.converter = &confluent_converter,
+};

@@ -1,0 +1,354 @@
+/* The proto3 file of a Connect schema. Each struct, map and enum is declared within the message
+ * that uses it. */
+#include "connect/convert/protobuf.h"
+
+#include <ctype.h>
+
+#define WRAPPERS_FILE "google/protobuf/wrappers.proto"
+#define WRAPPER_PREFIX "google.protobuf."
+#define IMPORTS_MAX 5
+
+static const struct {
+	const char *message, *file;
+} logicals[] = {
+	[DATA_DECIMAL] = {"confluent.type.Decimal", "confluent/type/decimal.proto"},
+	[DATA_DATE] = {"google.type.Date", "google/type/date.proto"},
+	[DATA_TIME] = {"google.type.TimeOfDay", "google/type/timeofday.proto"},
+	[DATA_TIMESTAMP] = {"google.protobuf.Timestamp", "google/protobuf/timestamp.proto"},
+};
+
+/* In the order of their file, which gives their message indexes. */
+static const struct {
+	const char *message, *scalar;
+} wrappers[] = {
+	{"DoubleValue", "double"}, {"FloatValue", "float"},   {"Int64Value", "int64"},
+	{"UInt64Value", "uint64"}, {"Int32Value", "int32"},   {"UInt32Value", "uint32"},
+	{"BoolValue", "bool"},     {"StringValue", "string"}, {"BytesValue", "bytes"},
+};
+
+struct describer {
+	const struct confluent_call *call;
+	const char *imports[IMPORTS_MAX];
+	size_t import_count;
+	unsigned unnamed_count;
+};
+
+/* The body of a message. */
+struct message {
+	struct out fields, oneofs, messages, enums;
+	struct map declared; /* of struct map_node, by the name of a nested type */
+	int indent;
+};
+
+static int describe_message(struct describer *d, struct str name, const struct data_field *fields,
+			    size_t count, int indent, struct out *out);
+
+enum data_logical protobuf_data_logical(const struct protobuf_named *message)
+{
+	for (enum data_logical i = DATA_DECIMAL; i <= DATA_TIMESTAMP; i++) {
+		if (strcmp(message->name, logicals[i].message) == 0)
+			return i;
+	}
+	return DATA_LOGICAL_NONE;
+}
+
+bool protobuf_data_is_wrapper(const struct protobuf_named *message)
+{
+	return message->form == PROTOBUF_ONLY && message->count == 1 &&
+	       message->fields[0].number == 1 && !message->fields[0].is_repeated &&
+	       !message->fields[0].named && !message->fields[0].oneof &&
+	       !message->fields[0].is_extension;
+}
+
+bool protobuf_data_is_map(const struct protobuf_field *field)
+{
+	const struct protobuf_named *entry = field->named;
+	const char *suffix = entry ? strrchr(entry->name, 'E') : NULL;
+
+	return field->is_repeated && protobuf_field_is_message(field) && suffix &&
+	       strcmp(suffix, "Entry") == 0 && entry->count == 2 &&
+	       strcmp(entry->fields[0].name, "key") == 0 && !entry->fields[0].is_repeated &&
+	       !entry->fields[0].oneof && strcmp(entry->fields[1].name, "value") == 0 &&
+	       !entry->fields[1].is_repeated && !entry->fields[1].oneof;
+}
+
+static void add_import(struct describer *d, const char *file)
+{
+	for (size_t i = 0; i < d->import_count; i++) {
+		if (strcmp(d->imports[i], file) == 0)
+			return;
+	}
+	d->imports[d->import_count++] = file;
+}
+
+static struct str full_name_of(struct describer *d, const struct data_schema *schema)
+{
+	if (schema->name.len > 0)
+		return confluent_scrub(d->call, schema->name, true, "_");
+	return str_of(arena_printf(d->call->arena, "ConnectDefault%u", ++d->unnamed_count));
+}
+
+/* "my_map" is "MyMapEntry". */
+static struct str entry_name_of(struct describer *d, const struct data_schema *map)
+{
+	struct str name = confluent_short_name(full_name_of(d, map));
+	char *text = arena_strndup(d->call->arena, name.data, name.len), *to = text;
+	bool is_start = true;
+
+	for (const char *p = memchr(name.data, '_', name.len) ? text : ""; *p; p++) {
+		bool is_underscore = *p == '_';
+
+		if (!is_underscore)
+			*to++ = (char)(is_start ? toupper((uint8_t)*p) : tolower((uint8_t)*p));
+		is_start = is_underscore;
+	}
+	return str_of(arena_printf(d->call->arena, "%.*sEntry",
+				   (int)(to > text ? (size_t)(to - text) : name.len), text));
+}
+
+/* That of the original field, if the schema comes from Protobuf. */
+static const char *scalar_of(const struct data_schema *schema)
+{
+	static const char *const scalars[] = {NULL,    "int32",  "int32", "int32",  "int64",
+					      "float", "double", "bool",  "string", "bytes"};
+	struct str original = data_schema_parameter(schema, PROTOBUF_DATA_TYPE);
+
+	for (enum protobuf_type type = PROTOBUF_INT64; type <= PROTOBUF_SINT64; type++) {
+		const char *word = protobuf_type_word(type);
+
+		if (data_type_is_integer(schema->type) && str_is(original, word) &&
+		    strpbrk(word, "36"))
+			return word;
+	}
+	return scalars[schema->type];
+}
+
+static const char *wrapper_of(struct describer *d, const struct data_schema *schema)
+{
+	const char *scalar = scalar_of(schema);
+	size_t i = 0;
+
+	if (data_type_is_integer(schema->type))
+		scalar = arena_printf(d->call->arena, "%sint%s",
+				      *scalar == 'u' || *scalar == 'f' ? "u" : "",
+				      strpbrk(scalar, "36"));
+	while (strcmp(wrappers[i].scalar, scalar) != 0)
+		i++;
+	return arena_printf(d->call->arena, WRAPPER_PREFIX "%s", wrappers[i].message);
+}
+
+/* True for the first declaration of a name in a message. */
+static bool declare(struct describer *d, struct message *m, struct str name)
+{
+	if (map_get(&m->declared, name.data, name.len))
+		return false;
+	map_put(&m->declared, arena_zalloc(d->call->arena, sizeof(struct map_node)), name.data,
+		name.len);
+	return true;
+}
+
+static int describe_enum(struct describer *d, struct message *m, struct str name,
+			 const struct data_schema *schema)
+{
+	if (confluent_check_name(d->call, name) < 0)
+		return E_MALFORMED;
+	out_printf(&m->enums, "%*senum %.*s {\n", m->indent, "", STR(name));
+	for (size_t i = 0; i < schema->parameter_count; i++) {
+		struct str symbol = schema->parameters[i].key;
+		int64_t number;
+
+		if (!convert_skip(&symbol, STR_LIT(PROTOBUF_DATA_ENUM ".")) ||
+		    !connect_parse_long(schema->parameters[i].value, &number))
+			continue;
+		if (confluent_check_name(d->call, symbol) < 0)
+			return E_MALFORMED;
+		out_printf(&m->enums, "%*s  %.*s = %lld;\n", m->indent, "", STR(symbol),
+			   (long long)number);
+	}
+	out_printf(&m->enums, "%*s}\n", m->indent, "");
+	return 0;
+}
+
+/* Gives the name of the type of a field, or of its elements, and declares or imports it. */
+static int describe_type(struct describer *d, struct message *m, const struct data_field *field,
+			 bool is_member, struct str *out)
+{
+	const struct data_schema *schema = field->schema;
+
+	*out = data_schema_parameter(schema, PROTOBUF_DATA_ENUM);
+	if (schema->logical != DATA_LOGICAL_NONE) {
+		add_import(d, logicals[schema->logical].file);
+		*out = str_of(logicals[schema->logical].message);
+	} else if (schema->type == DATA_ARRAY) {
+		return err_set(d->call->err, E_MALFORMED, "Array cannot be nested");
+	} else if (schema->type == DATA_MAP) {
+		const struct data_field parts[] = {{STR_LIT("key"), schema->key},
+						   {STR_LIT("value"), schema->value}};
+
+		*out = entry_name_of(d, schema);
+		if (declare(d, m, *out))
+			return describe_message(d, *out, parts, 2, m->indent, &m->messages);
+	} else if (schema->type == DATA_STRUCT) {
+		*out = confluent_short_name(full_name_of(d, schema));
+		if (str_eq(*out, field->name))
+			*out = str_of(arena_printf(d->call->arena, "%.*sMessage", STR(*out)));
+		if (declare(d, m, *out))
+			return describe_message(d, *out, schema->fields, schema->field_count,
+						m->indent, &m->messages);
+	} else if (out->data) {
+		return declare(d, m, *out) ? describe_enum(d, m, *out, schema) : 0;
+	} else if (d->call->options->uses_wrappers && schema->is_optional &&
+		   (!is_member || data_schema_parameter(schema, PROTOBUF_DATA_WRAPPER).data)) {
+		add_import(d, WRAPPERS_FILE);
+		*out = str_of(wrapper_of(d, schema));
+	} else {
+		*out = str_of(scalar_of(schema));
+	}
+	return 0;
+}
+
+static void describe_options(const struct data_schema *schema, struct out *out)
+{
+	static const char start[] = " [(confluent.field_meta) = {params: [";
+	int64_t precision;
+
+	if (schema->type == DATA_INT8 || schema->type == DATA_INT16) {
+		out_printf(out, "%s{key: \"connect.type\", value: \"int%d\"}]}]", start,
+			   schema->type == DATA_INT8 ? 8 : 16);
+	} else if (schema->logical == DATA_DECIMAL) {
+		out_text(out, start);
+		if (connect_parse_long(data_schema_parameter(schema, CONFLUENT_PRECISION),
+				       &precision))
+			out_printf(out, "{key: \"precision\", value: \"%lld\"}, ",
+				   (long long)precision);
+		out_printf(out, "{key: \"scale\", value: \"%d\"}]}]", schema->scale);
+	}
+}
+
+/* `next_tag` numbers the fields that have no tag yet. */
+static int describe_field(struct describer *d, struct message *m, struct data_field field,
+			  bool is_member, int64_t *next_tag)
+{
+	struct out *out = is_member ? &m->oneofs : &m->fields;
+	const char *label = "";
+	struct str type;
+	int64_t tag;
+
+	if (!connect_parse_long(data_schema_parameter(field.schema, PROTOBUF_DATA_TAG), &tag))
+		tag = (*next_tag)++;
+	if (field.schema->type == DATA_ARRAY || field.schema->type == DATA_MAP)
+		label = "repeated ";
+	else if (d->call->options->uses_optional && field.schema->is_optional && !is_member)
+		label = "optional ";
+	if (field.schema->type == DATA_ARRAY) {
+		field.schema = field.schema->value;
+		if (field.schema->type == DATA_MAP)
+			return err_set(d->call->err, E_MALFORMED,
+				       "%.*s: an array cannot contain maps", STR(field.name));
+	}
+	field.name = confluent_scrub(d->call, field.name, false, "_");
+	if (confluent_check_name(d->call, field.name) < 0)
+		return E_MALFORMED;
+	if (describe_type(d, m, &field, is_member, &type) < 0)
+		return convert_in_field(d->call->err, E_MALFORMED, field.name);
+	out_printf(out, "%*s%s%.*s %.*s = %lld", m->indent + 2 * is_member, "", label, STR(type),
+		   STR(field.name), (long long)tag);
+	describe_options(field.schema, out);
+	out_text(out, ";\n");
+	return 0;
+}
+
+static int describe_oneof(struct describer *d, struct message *m, const struct data_schema *schema,
+			  int64_t *next_tag)
+{
+	struct str name = confluent_short_name(full_name_of(d, schema));
+	int rc = confluent_check_name(d->call, name);
+
+	out_printf(&m->oneofs, "%*soneof %.*s {\n", m->indent, "", STR(name));
+	for (size_t i = 0; rc == 0 && i < schema->field_count; i++)
+		rc = describe_field(d, m, schema->fields[i], true, next_tag);
+	out_printf(&m->oneofs, "%*s}\n", m->indent, "");
+	return rc;
+}
+
+static int describe_message(struct describer *d, struct str name, const struct data_field *fields,
+			    size_t count, int indent, struct out *out)
+{
+	struct message m = {.indent = indent + 2};
+	struct out *const sections[] = {&m.fields, &m.oneofs, &m.messages, &m.enums};
+	int64_t next_tag = 1;
+	int rc = confluent_check_name(d->call, name);
+
+	/* Schemas share their parts, so the text can be exponentially larger. */
+	if (out->failed)
+		return rc;
+	for (size_t i = 0; i < ARRAY_LEN(sections); i++)
+		out_init(sections[i], out->max - out->len);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		rc = protobuf_data_is_union(fields[i].schema)
+			     ? describe_oneof(d, &m, fields[i].schema, &next_tag)
+			     : describe_field(d, &m, fields[i], false, &next_tag);
+	out_printf(out, "%*smessage %.*s {\n", indent, "", STR(name));
+	for (size_t i = 0; i < ARRAY_LEN(sections); i++) {
+		out_bytes(out, sections[i]->data, sections[i]->len);
+		out->failed |= sections[i]->failed;
+		out_fini(sections[i]);
+	}
+	out_printf(out, "%*s}\n", indent, "");
+	map_fini(&m.declared);
+	return rc;
+}
+
+static int describe_file(struct describer *d, const struct data_schema *schema, struct str name,
+			 struct out *text)
+{
+	struct str message = confluent_short_name(name);
+	struct out body;
+	int rc = 0;
+
+	for (struct str rest = name, part; rc == 0 && rest.len > 0;
+	     rest.len -= MIN(part.len + 1, rest.len)) {
+		part = confluent_short_name(rest);
+		rc = confluent_check_name(d->call, part);
+	}
+	out_init(&body, text->max);
+	if (rc == 0)
+		rc = describe_message(d, message, schema->fields, schema->field_count, 0, &body);
+	if (name.len > message.len)
+		out_printf(text, "package %.*s;\n", (int)(name.len - message.len - 1), name.data);
+	for (size_t i = 0; i < d->import_count; i++)
+		out_printf(text, "%simport \"%s\";\n", i == 0 ? "\n" : "", d->imports[i]);
+	out_byte(text, '\n');
+	out_bytes(text, body.data, body.len);
+	text->failed |= body.failed;
+	out_fini(&body);
+	return rc;
+}
+
+int confluent_protobuf_describe(const struct confluent_call *call, const struct data_schema *schema,
+				struct out *text, const char **record_name)
+{
+	struct describer d = {.call = call};
+
+	if (!schema)
+		return err_set(call->err, E_MALFORMED,
+			       "ProtobufConverter needs data with a schema");
+	if (schema->type == DATA_ARRAY || schema->type == DATA_MAP ||
+	    schema->logical == DATA_DECIMAL)
+		return err_set(call->err, E_MALFORMED, "Unsupported root schema of type %s",
+			       schema->logical == DATA_DECIMAL ? "Decimal"
+							       : data_type_name(schema->type));
+	out_text(text, "syntax = \"proto3\";\n");
+	if (schema->type == DATA_STRUCT) {
+		struct str name = full_name_of(&d, schema);
+
+		*record_name = name.data;
+		return describe_file(&d, schema, name, text);
+	}
+	*record_name = wrapper_of(&d, schema);
+	out_text(text, "package google.protobuf;\n\n");
+	for (size_t i = 0; i < ARRAY_LEN(wrappers); i++)
+		out_printf(text, "message %s {\n  %s value = 1;\n}\n", wrappers[i].message,
+			   wrappers[i].scalar);
+	return 0;
+}

@@ -1,0 +1,631 @@
+/* The Connect schema of a message, and values from its bytes. As in Google's parsers, the last
+ * occurrence of a scalar or of a oneof's member counts, messages are merged, and fields that the
+ * schema lacks are skipped. */
+#include "connect/convert/protobuf.h"
+
+#include "connect/data/calendar.h"
+#include "connect/data/decimal.h"
+#include "schema/protobuf_wire.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+
+struct field_plan {
+	const struct protobuf_field *field;
+	const struct data_schema *schema;
+	const struct message_plan *message; /* of a message field */
+	size_t position;                    /* in the struct; for a member, that of its union */
+	size_t member;                      /* in the union */
+};
+
+struct message_plan {
+	const struct protobuf_named *type;
+	const struct data_schema *schema; /* a struct, also where a use unwraps it */
+	struct field_plan *fields;        /* like type->fields; zeroed for extensions */
+};
+
+struct root_plan {
+	const struct message_plan *message;
+	const struct data_schema *schema;
+};
+
+struct protobuf_reader {
+	const struct confluent_call *call;
+	size_t value_count;
+	struct confluent_types types;
+};
+
+struct occurrence {
+	struct wire_field wire;
+	struct occurrence *next;
+};
+
+/* Of one field in one message. */
+struct occurrences {
+	struct occurrence *first, *last;
+	size_t count; /* of values, packed ones included */
+};
+
+/* ---- Values ---------------------------------------------------------------------------------- */
+
+static int read_message(struct protobuf_reader *r, const struct message_plan *plan,
+			struct slice bytes, struct data_value *out);
+
+static int read_invalid(struct protobuf_reader *r, const char *type_name)
+{
+	return err_set(r->call->err, E_MALFORMED, "the bytes are not a valid %s", type_name);
+}
+
+static bool packed_next(enum wire_type wire, struct slice *rest, uint64_t *out)
+{
+	const uint8_t *pos = rest->data;
+	size_t size = wire == WIRE_32 ? 4 : 8;
+
+	if (wire == WIRE_VARINT ? !wire_varint(&pos, pos + rest->len, out) : rest->len < size)
+		return false;
+	if (wire != WIRE_VARINT) {
+		*out = wire_fixed(pos, size);
+		pos += size;
+	}
+	*rest = (struct slice){.data = pos, .len = rest->len - (size_t)(pos - rest->data)};
+	return true;
+}
+
+/* Sorts the occurrences in `bytes` by field. */
+static int read_occurrences(struct protobuf_reader *r, const struct protobuf_named *type,
+			    struct slice bytes, struct occurrences *fields)
+{
+	size_t *chosen = arena_array(r->call->arena, type->oneof_count + 1, sizeof(*chosen));
+	const uint8_t *pos = bytes.data, *end = bytes.len > 0 ? pos + bytes.len : pos;
+
+	while (pos != end) {
+		struct occurrence found = {0}, *copy;
+		const struct protobuf_field *field;
+		struct occurrences *list;
+		enum wire_type wire;
+		size_t count = 1;
+
+		if (!wire_field(&pos, end, &found.wire))
+			return read_invalid(r, type->name);
+		field = protobuf_field_find(type, found.wire.number);
+		if (!field)
+			continue;
+		wire = protobuf_wire_of(field->type);
+		if (found.wire.type != wire) {
+			struct slice rest = found.wire.bytes;
+
+			if (found.wire.type != WIRE_LEN || !field->is_repeated ||
+			    !protobuf_is_packable(field->type))
+				continue;
+			for (count = 0; rest.len > 0; count++) {
+				if (!packed_next(wire, &rest, &found.wire.value))
+					return read_invalid(r, type->name);
+			}
+		}
+		list = &fields[field - type->fields];
+		if (field->oneof) {
+			size_t *previous = &chosen[field->oneof]; /* from 1 */
+
+			if (*previous && &fields[*previous - 1] != list)
+				fields[*previous - 1] = (struct occurrences){0};
+			*previous = (size_t)(list - fields) + 1;
+		}
+		copy = arena_memdup(r->call->arena, &found, sizeof(found));
+		*(list->last ? &list->last->next : &list->first) = copy;
+		list->last = copy;
+		list->count += count;
+	}
+	return 0;
+}
+
+static struct str enum_symbol(struct protobuf_reader *r, const struct protobuf_named *type,
+			      int32_t number)
+{
+	for (size_t i = 0; i < type->count; i++) {
+		if (type->values[i].number == number)
+			return str_of(type->values[i].name);
+	}
+	return str_of(arena_printf(r->call->arena, "UNKNOWN_ENUM_VALUE_%.*s_%d",
+				   STR(confluent_short_name(str_of(type->name))), number));
+}
+
+static struct data_value read_scalar(struct protobuf_reader *r, const struct protobuf_field *field,
+				     const struct data_schema *schema,
+				     const struct wire_field *wire)
+{
+	struct str bytes = {wire->bytes.len > 0 ? (const char *)wire->bytes.data : "",
+			    wire->bytes.len};
+	uint64_t bits = wire->value;
+
+	switch (field->type) {
+	case PROTOBUF_STRING: return data_value_string(schema, convert_utf8(r->call->arena, bytes));
+	case PROTOBUF_BYTES: return data_value_bytes(schema, bytes);
+	case PROTOBUF_ENUM:
+		return data_value_string(schema, enum_symbol(r, field->named, (int32_t)bits));
+	case PROTOBUF_BOOL: return data_value_boolean(schema, bits != 0);
+	case PROTOBUF_FLOAT:
+		return data_value_real(schema,
+				       (double)(union convert_real){.u32 = (uint32_t)bits}.f32);
+	case PROTOBUF_DOUBLE: return data_value_real(schema, (union convert_real){.u64 = bits}.f64);
+	case PROTOBUF_INT32:
+	case PROTOBUF_SFIXED32: return data_value_integer(schema, (int32_t)bits);
+	case PROTOBUF_UINT32: return data_value_integer(schema, (uint32_t)bits);
+	case PROTOBUF_SINT32: return data_value_integer(schema, wire_unzigzag((uint32_t)bits));
+	case PROTOBUF_SINT64: return data_value_integer(schema, wire_unzigzag(bits));
+	default: return data_value_integer(schema, (int64_t)bits);
+	}
+}
+
+static int read_decimal(struct protobuf_reader *r, const struct data_value *parts,
+			struct data_value *out)
+{
+	struct data_decimal decimal = {parts[0].bytes, (int32_t)parts[2].integer};
+
+	if (decimal.unscaled.len == 0)
+		decimal.unscaled = STR_LIT("\0");
+	if (data_decimal_rescale(r->call->arena, &decimal, out->schema->scale,
+				 DATA_ROUND_UNNECESSARY, r->call->err) < 0)
+		return err_add(r->call->err, E_MALFORMED,
+			       "the scale in the field's (confluent.field_meta) does not fit");
+	out->bytes = decimal.unscaled;
+	return 0;
+}
+
+/* Replaces the struct of a wrapper or a logical type's message with the value in it. */
+static int read_unwrapped(struct protobuf_reader *r, const struct message_plan *plan,
+			  const struct data_schema *schema, struct data_value *value)
+{
+	const struct data_value *parts = value->items;
+	struct data_civil t;
+	int64_t *n = &value->integer;
+	bool is_valid = true;
+
+	*value = (struct data_value){.schema = schema, .type = schema->type};
+	switch (schema->logical) {
+	case DATA_LOGICAL_NONE:
+		*value = parts[0];
+		value->schema = schema;
+		value->type = value->type == DATA_NULL ? DATA_NULL : schema->type;
+		break;
+	case DATA_DECIMAL: return read_decimal(r, parts, value);
+	case DATA_DATE:
+		t = (struct data_civil){.year = parts[0].integer,
+					.month = (int)parts[1].integer,
+					.day = (int)parts[2].integer};
+		*n = data_civil_days(&t);
+		t = data_civil_from_seconds(*n * DATA_DAY_SECONDS, 0);
+		is_valid = t.month == parts[1].integer && t.day == parts[2].integer;
+		break;
+	case DATA_TIME:
+		*n = ((parts[0].integer * 60 + parts[1].integer) * 60 + parts[2].integer) * 1000 +
+		     parts[3].integer / PROTOBUF_DATA_NANOS_PER_MS;
+		is_valid = *n >= 0 && *n <= DATA_DAY_MS;
+		break;
+	case DATA_TIMESTAMP:
+		is_valid = !__builtin_mul_overflow(parts[0].integer, 1000, n) &&
+			   !__builtin_add_overflow(
+				   *n, parts[1].integer / PROTOBUF_DATA_NANOS_PER_MS, n);
+		break;
+	}
+	return is_valid ? 0 : read_invalid(r, plan->type->name);
+}
+
+static int read_element(struct protobuf_reader *r, const struct field_plan *f,
+			const struct data_schema *schema, const struct wire_field *wire,
+			struct data_value *out)
+{
+	if (!f->message)
+		*out = read_scalar(r, f->field, schema, wire);
+	else if (read_message(r, f->message, wire->bytes, out) < 0 ||
+		 (schema->type != DATA_STRUCT && read_unwrapped(r, f->message, schema, out) < 0))
+		return E_MALFORMED;
+	out->schema = schema;
+	if (data_type_is_integer(out->type) && !data_type_holds(out->type, out->integer))
+		return err_set(r->call->err, E_MALFORMED, "Invalid value for %s: %lld",
+			       data_type_name(out->type), (long long)out->integer);
+	return 0;
+}
+
+/* An entry's missing key or value is the zero of its type, unless the schema allows null. */
+static int read_entry(struct protobuf_reader *r, const struct message_plan *plan,
+		      struct slice bytes, struct data_value items[2])
+{
+	struct data_value entry;
+
+	if (read_message(r, plan, bytes, &entry) < 0)
+		return E_MALFORMED;
+	for (size_t i = 0; i < 2; i++) {
+		const struct field_plan *f = &plan->fields[i];
+
+		items[i] = entry.items[f->position];
+		if (items[i].type == DATA_NULL && plan->type->is_map_entry &&
+		    read_element(r, f, f->schema, &(struct wire_field){0}, &items[i]) < 0)
+			return E_MALFORMED;
+	}
+	return 0;
+}
+
+static int read_repeated(struct protobuf_reader *r, const struct field_plan *f,
+			 const struct occurrences *list, struct data_value *out)
+{
+	enum wire_type wire = protobuf_wire_of(f->field->type);
+	bool is_map = f->schema->type == DATA_MAP;
+	size_t count = list->count * (is_map ? 2 : 1);
+	struct data_value *items, *item;
+	int rc = convert_count_values(&r->value_count, count, r->call->err);
+
+	if (rc < 0)
+		return rc;
+	item = items = arena_array(r->call->arena, count, sizeof(*items));
+	for (const struct occurrence *o = list->first; rc == 0 && o; o = o->next) {
+		struct slice rest = o->wire.bytes;
+		struct wire_field packed = {0};
+
+		if (is_map) {
+			rc = read_entry(r, f->message, o->wire.bytes, item);
+			item += 2;
+		} else if (o->wire.type == wire) {
+			rc = read_element(r, f, f->schema->value, &o->wire, item++);
+		}
+		while (rc == 0 && o->wire.type != wire && packed_next(wire, &rest, &packed.value))
+			rc = read_element(r, f, f->schema->value, &packed, item++);
+	}
+	if (rc == 0)
+		*out = is_map ? data_value_hash_map(f->schema, items, count)
+			      : data_value_array(f->schema, items, count);
+	return rc;
+}
+
+static int read_field(struct protobuf_reader *r, const struct field_plan *f,
+		      const struct occurrences *list, struct data_value *out)
+{
+	struct wire_field wire = list->last ? list->last->wire : (struct wire_field){0};
+
+	if (f->field->is_repeated)
+		return read_repeated(r, f, list, out);
+	if (!list->last && f->field->is_required)
+		return err_set(r->call->err, E_MALFORMED, "the required field is missing");
+	if (!list->last && f->schema->is_optional && (f->message || f->field->has_presence))
+		return 0;
+	if (f->message && list->count > 1) {
+		uint8_t *merged;
+
+		wire.bytes.len = 0;
+		for (const struct occurrence *o = list->first; o; o = o->next)
+			wire.bytes.len += o->wire.bytes.len;
+		wire.bytes.data = merged = arena_alloc(r->call->arena, wire.bytes.len);
+		for (const struct occurrence *o = list->first; o; o = o->next)
+			merged = mempcpy(merged, o->wire.bytes.data, o->wire.bytes.len);
+	}
+	return read_element(r, f, f->schema, &wire, out);
+}
+
+/* A struct of nulls. */
+static struct data_value *struct_new(struct protobuf_reader *r, const struct data_schema *schema,
+				     struct data_value *out)
+{
+	struct data_value *items = arena_array(r->call->arena, schema->field_count, sizeof(*items));
+
+	for (size_t i = 0; i < schema->field_count; i++)
+		items[i].schema = schema->fields[i].schema;
+	*out = data_value_struct(schema, items);
+	return items;
+}
+
+static int read_message(struct protobuf_reader *r, const struct message_plan *plan,
+			struct slice bytes, struct data_value *out)
+{
+	const struct protobuf_named *type = plan->type;
+	struct occurrences *lists = arena_array(r->call->arena, type->count, sizeof(*lists));
+	struct data_value *items = struct_new(r, plan->schema, out);
+
+	if (convert_count_values(&r->value_count, type->count, r->call->err) < 0 ||
+	    read_occurrences(r, type, bytes, lists) < 0)
+		return E_MALFORMED;
+	for (size_t i = 0; i < type->count; i++) {
+		const struct field_plan *f = &plan->fields[i];
+		struct data_value *item;
+
+		if (!f->field || (f->field->oneof && !lists[i].last))
+			continue;
+		item = &items[f->position];
+		if (f->field->oneof)
+			item = struct_new(r, item->schema, item) + f->member;
+		if (read_field(r, f, &lists[i], item) < 0)
+			return convert_in_field(r->call->err, E_MALFORMED, str_of(f->field->name));
+	}
+	return 0;
+}
+
+int confluent_protobuf_read(const struct confluent_call *call, const void *plan, struct slice bytes,
+			    struct data_value *out)
+{
+	const struct root_plan *root = plan;
+	const struct field_plan f = {.message = root->message};
+
+	return read_element(&(struct protobuf_reader){.call = call}, &f, root->schema,
+			    &(struct wire_field){.bytes = bytes}, out);
+}
+
+/* ---- Schemas --------------------------------------------------------------------------------- */
+
+static int plan_message(struct protobuf_reader *r, const struct protobuf_named *type,
+			const struct message_plan **out);
+
+static struct str name_of(struct protobuf_reader *r, const struct protobuf_named *type)
+{
+	return r->call->options->is_enhanced ? str_of(type->name)
+					     : confluent_short_name(str_of(type->name));
+}
+
+static struct str param_of(const struct protobuf_field *field, const char *key)
+{
+	for (const struct protobuf_param *p = field->params; p; p = p->previous) {
+		if (strcmp(p->key, key) == 0)
+			return str_of(p->value);
+	}
+	return STR_NULL;
+}
+
+static void add_number(struct protobuf_reader *r, struct data_schema *draft, const char *key,
+		       int64_t n)
+{
+	confluent_add_parameter(r->call, draft, str_of(key),
+				str_of(arena_printf(r->call->arena, "%lld", (long long)n)));
+}
+
+/* `meta` is the field whose options narrow an int32. */
+static enum data_type scalar_type(enum protobuf_type type, const struct protobuf_field *meta)
+{
+	switch (type) {
+	case PROTOBUF_INT32:
+	case PROTOBUF_SINT32:
+	case PROTOBUF_SFIXED32:
+		return str_is(param_of(meta, "connect.type"), "int8")    ? DATA_INT8
+		       : str_is(param_of(meta, "connect.type"), "int16") ? DATA_INT16
+									 : DATA_INT32;
+	case PROTOBUF_FLOAT: return DATA_FLOAT32;
+	case PROTOBUF_DOUBLE: return DATA_FLOAT64;
+	case PROTOBUF_BOOL: return DATA_BOOLEAN;
+	case PROTOBUF_STRING:
+	case PROTOBUF_ENUM: return DATA_STRING;
+	case PROTOBUF_BYTES: return DATA_BYTES;
+	default: return DATA_INT64;
+	}
+}
+
+static void draft_scalar(struct protobuf_reader *r, const struct protobuf_field *field,
+			 struct data_schema *draft)
+{
+	const struct protobuf_named *type = field->named;
+
+	draft->type = scalar_type(field->type, field);
+	if (data_type_is_integer(draft->type) && field->type != PROTOBUF_INT32 &&
+	    field->type != PROTOBUF_INT64)
+		confluent_add_parameter(r->call, draft, STR_LIT(PROTOBUF_DATA_TYPE),
+					str_of(protobuf_type_word(field->type)));
+	if (field->type != PROTOBUF_ENUM)
+		return;
+	draft->is_optional = true;
+	draft->name = name_of(r, type);
+	confluent_add_parameter(r->call, draft, STR_LIT(PROTOBUF_DATA_ENUM),
+				confluent_short_name(draft->name));
+	for (size_t i = 0; i < type->count; i++)
+		add_number(r, draft,
+			   arena_printf(r->call->arena, PROTOBUF_DATA_ENUM ".%s",
+					type->values[i].name),
+			   type->values[i].number);
+}
+
+/* "a.FooBarEntry" is "a.foo_bar". */
+static struct str map_name_of(struct protobuf_reader *r, const struct protobuf_named *entry)
+{
+	struct str name = name_of(r, entry);
+	size_t start = name.len - confluent_short_name(name).len, len = 0;
+	char *text = arena_alloc(r->call->arena, 2 * name.len);
+
+	for (size_t i = 0; i < name.len - strlen("Entry"); i++) {
+		if (i > start && isupper((uint8_t)name.data[i]))
+			text[len++] = '_';
+		text[len++] = i < start ? name.data[i] : (char)tolower((uint8_t)name.data[i]);
+	}
+	return (struct str){text, len};
+}
+
+/* A registered file may define a message of the same name differently. */
+static enum data_logical logical_of(const struct message_plan *plan)
+{
+	/* By field: bytes, a 32-bit or a 64-bit integer. */
+	static const char *const shapes[] = {"", "bli", "iii", "iiii", "li"};
+	enum data_logical logical = protobuf_data_logical(plan->type);
+	const char *shape = shapes[logical];
+
+	if (plan->type->count != strlen(shape))
+		return DATA_LOGICAL_NONE;
+	for (size_t i = 0; shape[i]; i++) {
+		const struct field_plan *f = &plan->fields[i];
+		enum data_type type = shape[i] == 'b'   ? DATA_BYTES
+				      : shape[i] == 'i' ? DATA_INT32
+							: DATA_INT64;
+
+		if (!f->field || f->field->has_presence || f->position != i ||
+		    f->schema->type != type)
+			return DATA_LOGICAL_NONE;
+	}
+	return logical;
+}
+
+static void draft_message(struct protobuf_reader *r, const struct field_plan *f,
+			  struct data_schema *draft)
+{
+	const struct message_plan *plan = f->message;
+	enum data_logical logical = logical_of(plan);
+	int64_t n;
+
+	if (logical != DATA_LOGICAL_NONE) {
+		*draft = *data_schema_logical(r->call->pool, logical, 0, true);
+		draft->parameter_count = 0;
+		if (logical != DATA_DECIMAL)
+			return;
+		add_number(r, draft, "scale",
+			   connect_parse_long(param_of(f->field, "scale"), &n) ? (int32_t)n : 0);
+		if (connect_parse_long(param_of(f->field, "precision"), &n))
+			add_number(r, draft, CONFLUENT_PRECISION, n);
+	} else if (r->call->options->uses_wrappers && protobuf_data_is_wrapper(plan->type)) {
+		draft->type = scalar_type(plan->type->fields[0].type, f->field);
+		if (f->field->oneof)
+			confluent_add_parameter(r->call, draft, STR_LIT(PROTOBUF_DATA_WRAPPER),
+						STR_LIT("true"));
+	} else if (protobuf_data_is_map(f->field)) {
+		*draft = (struct data_schema){.type = DATA_MAP,
+					      .name = map_name_of(r, plan->type),
+					      .key = plan->fields[0].schema,
+					      .value = plan->fields[1].schema};
+	} else {
+		*draft = *plan->schema;
+	}
+	draft->is_optional = true;
+}
+
+static int plan_field(struct protobuf_reader *r, struct field_plan *f)
+{
+	const struct confluent_options *options = r->call->options;
+	const struct protobuf_field *field = f->field;
+	struct data_schema draft = {0};
+
+	if (field->type == PROTOBUF_UNKNOWN)
+		return err_set(r->call->err, E_MALFORMED, "type %s is not defined",
+			       field->type_name);
+	if (!protobuf_field_is_message(field))
+		draft_scalar(r, field, &draft);
+	else if (plan_message(r, field->named, &f->message) == 0)
+		draft_message(r, f, &draft);
+	else
+		return E_MALFORMED;
+	if (field->is_repeated && draft.type != DATA_MAP) {
+		draft.is_optional = true;
+		draft = (struct data_schema){.type = DATA_ARRAY,
+					     .is_optional = true,
+					     .value = data_schema_intern(r->call->pool, &draft)};
+	}
+	draft.is_optional |= (field->has_presence && !field->is_required) ||
+			     (!options->uses_optional && !options->uses_wrappers);
+	add_number(r, &draft, PROTOBUF_DATA_TAG, field->number);
+	f->schema = data_schema_intern(r->call->pool, &draft);
+	return 0;
+}
+
+/* Of pointers to plans: members of oneofs first, and then as declared. */
+static int field_order(const void *left, const void *right)
+{
+	const struct protobuf_field *a = (*(struct field_plan *const *)left)->field;
+	const struct protobuf_field *b = (*(struct field_plan *const *)right)->field;
+
+	if (a->oneof != b->oneof)
+		return a->oneof - 1 < b->oneof - 1 ? -1 : 1;
+	return a->position < b->position ? -1 : a->position > b->position;
+}
+
+/* The field for the oneof whose members begin at `plans`. Returns their number. */
+static size_t plan_oneof(struct protobuf_reader *r, const struct protobuf_named *type,
+			 struct field_plan **plans, size_t count, size_t position,
+			 struct data_field *out)
+{
+	const struct confluent_options *options = r->call->options;
+	struct arena *arena = r->call->arena;
+	uint32_t oneof = plans[0]->field->oneof;
+	const char *name = type->oneof_names[oneof - 1];
+	struct data_schema draft = {.type = DATA_STRUCT, .is_optional = true};
+	struct data_field *members;
+
+	while (draft.field_count < count && plans[draft.field_count]->field->oneof == oneof)
+		draft.field_count++;
+	draft.fields = members = arena_array(arena, draft.field_count, sizeof(*members));
+	for (size_t i = 0; i < draft.field_count; i++) {
+		members[i] = (struct data_field){str_of(plans[i]->field->name), plans[i]->schema};
+		plans[i]->position = position;
+		plans[i]->member = i;
+	}
+	draft.name = str_of(arena_printf(arena, PROTOBUF_DATA_UNION "%s%s%s",
+					 options->is_enhanced ? type->name : "",
+					 options->is_enhanced ? "." : "", name));
+	out->name = str_of(
+		options->has_union_indexes ? arena_printf(arena, "%s_%u", name, oneof - 1) : name);
+	out->schema = data_schema_intern(r->call->pool, &draft);
+	return draft.field_count;
+}
+
+static int plan_struct(struct protobuf_reader *r, struct message_plan *plan)
+{
+	const struct protobuf_named *type = plan->type;
+	struct field_plan **order =
+		(struct field_plan **)arena_array(r->call->arena, type->count + 1, sizeof(void *));
+	struct data_field *fields = arena_array(r->call->arena, type->count, sizeof(*fields));
+	struct data_schema draft = {
+		.type = DATA_STRUCT, .name = name_of(r, type), .fields = fields};
+	size_t count = 0;
+
+	for (size_t i = 0; i < type->count; i++) {
+		if (type->fields[i].is_extension)
+			continue;
+		plan->fields[i].field = &type->fields[i];
+		if (plan_field(r, &plan->fields[i]) < 0)
+			return convert_in_field(r->call->err, E_MALFORMED,
+						str_of(type->fields[i].name));
+		order[count++] = &plan->fields[i];
+	}
+	qsort((void *)order, count, sizeof(void *), field_order);
+	for (size_t i = 0; i < count; draft.field_count++) {
+		struct data_field *field = &fields[draft.field_count];
+
+		if (order[i]->field->oneof) {
+			i += plan_oneof(r, type, order + i, count - i, draft.field_count, field);
+		} else {
+			*field = (struct data_field){str_of(order[i]->field->name),
+						     order[i]->schema};
+			order[i++]->position = draft.field_count;
+		}
+	}
+	return convert_intern(r->call->pool, &draft, &plan->schema, r->call->err);
+}
+
+static int plan_message(struct protobuf_reader *r, const struct protobuf_named *type,
+			const struct message_plan **out)
+{
+	struct confluent_type *entry;
+
+	if (confluent_type_enter(r->call, &r->types, type, type->name, &entry) < 0)
+		return E_MALFORMED;
+	if (!entry->result) {
+		struct message_plan *plan = arena_zalloc(r->call->arena, sizeof(*plan));
+
+		plan->type = type;
+		plan->fields = arena_array(r->call->arena, type->count, sizeof(*plan->fields));
+		if (plan_struct(r, plan) < 0)
+			return E_MALFORMED;
+		confluent_type_leave(&r->types, entry, plan);
+	}
+	*out = entry->result;
+	return 0;
+}
+
+int confluent_protobuf_plan(const struct confluent_call *call, struct confluent_root root,
+			    int version, const void **out)
+{
+	struct root_plan *plan = arena_zalloc(call->arena, sizeof(*plan));
+	struct protobuf_reader r = {.call = call};
+	struct data_schema draft;
+	int rc = plan_message(&r, root.message, &plan->message);
+
+	map_fini(&r.types.mapped);
+	if (rc < 0)
+		return rc;
+	draft = *plan->message->schema;
+	if (protobuf_data_is_wrapper(root.message))
+		draft = (struct data_schema){.type = draft.fields[0].schema->type};
+	draft.has_version = version > 0;
+	draft.version = version;
+	plan->schema = data_schema_intern(call->pool, &draft);
+	*out = plan;
+	return 0;
+}
