@@ -48,7 +48,7 @@ if(KAVKA_FUZZ)
 		get_filename_component(target ${source} NAME_WE)
 		add_executable(${target} ${source})
 		target_link_options(${target} PRIVATE -fsanitize=fuzzer)
-		target_link_libraries(${target} PRIVATE kavka_spec)
+		target_link_libraries(${target} PRIVATE kavka_connect kavka_spec)
 	endforeach()
 endif()
 

@@ -161,6 +161,8 @@ apache_lane()
 	isolated "configs, kavka and Apache" 300 tests/interop/configs/run
 	! is_full || isolated "Connect transforms against Java" 100 \
 		tests/interop/connect/transforms/run
+	! is_full || isolated "Connect converters against Java" 100 \
+		tests/interop/connect/converters/run
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
 }
 

@@ -1,0 +1,429 @@
+/* Converters give the bytes of the originals: replays the tables of cases, whose heads describe
+ * them, and checks the limits. */
+#include "base/clock.h"
+#include "base/text_file.h"
+#include "connect/convert/convert.h"
+#include "connect/data/calendar.h"
+#include "connect/data/decimal.h"
+#include "schema/schemas.h"
+#include "unit/support.h"
+
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#define TABLE_BYTES_MAX ((size_t)1 << 20)
+#define REGISTRY_START_MS 120000
+
+struct instance {
+	const struct plugin *plugin;
+	void *self;
+};
+
+struct bench {
+	struct arena arena;
+	struct data_schema_pool *pool;
+	struct instance reader, writer;
+	struct str topic;
+	struct err err;
+	pid_t registry;
+	char url[64];
+};
+
+static int bench_start(void **state)
+{
+	struct bench *b = test_calloc(1, sizeof(*b));
+
+	arena_init(&b->arena);
+	b->pool = data_schema_pool_new();
+	b->topic = STR_LIT("orders");
+	*state = b;
+	return 0;
+}
+
+static void instance_fini(struct instance *instance)
+{
+	if (instance->self && instance->plugin->free)
+		instance->plugin->free(instance->self);
+	instance->self = NULL;
+}
+
+static int bench_stop(void **state)
+{
+	struct bench *b = *state;
+
+	if (b->registry > 0) {
+		kill(b->registry, SIGKILL);
+		waitpid(b->registry, NULL, 0);
+	}
+	instance_fini(&b->reader);
+	instance_fini(&b->writer);
+	data_schema_pool_free(b->pool);
+	arena_fini(&b->arena);
+	test_free(b);
+	return 0;
+}
+
+static void registry_start(struct bench *b)
+{
+	char path[] = "/tmp/kavka-converters-XXXXXX";
+	int64_t until_ms = clock_mono_ms() + REGISTRY_START_MS;
+	ssize_t len = 0;
+
+	close(mkstemp(path));
+	b->registry = fork();
+	assert_true(b->registry >= 0);
+	if (b->registry == 0) {
+		execlp("python3", "python3", TESTS_DIR "/unit/lib/schema/registry_mock.py", path,
+		       NULL);
+		_exit(127);
+	}
+	while (len <= 0 && clock_mono_ms() < until_ms) {
+		int fd = open(path, O_RDONLY);
+
+		assert_true(fd >= 0);
+		len = read(fd, b->url, sizeof(b->url) - 1);
+		close(fd);
+		usleep(5000);
+	}
+	unlink(path);
+	assert_true(len > 1);
+	b->url[len - 1] = '\0';
+}
+
+/* "CLASS | KEY=VALUE | ..." */
+static int instance_init(struct bench *b, struct instance *instance, const char *text)
+{
+	struct connect_problems problems = {.arena = &b->arena};
+	struct plugin_context context = {.pool = b->pool, .arena = &b->arena, .part = PART_VALUE};
+	char *name = arena_strdup(&b->arena, text);
+	struct props props;
+
+	instance_fini(instance);
+	props_init(&props);
+	if (b->url[0])
+		props_set(&props, "schema.registry.url", b->url);
+	for (char *bar = strrchr(name, '|'); bar; bar = strrchr(name, '|')) {
+		assert_int_equal(props_set_pair(&props, bar + 2, NULL), 0);
+		bar[-1] = '\0';
+	}
+	assert_int_equal(plugin_find(name, CONVERT_ANY_PART, &instance->plugin, NULL), 0);
+	context.config = plugin_configure(instance->plugin, &props, "", &problems);
+	props_fini(&props);
+	if (!context.config)
+		return connect_problems_error(&problems, &b->err);
+	return instance->plugin->create(&instance->self, &context, &b->err);
+}
+
+static int decode(struct bench *b, struct str bytes, struct data_value *out)
+{
+	b->err = (struct err){0};
+	return b->reader.plugin->converter->decode(b->reader.self, b->topic, bytes, &b->arena, out,
+						   &b->err);
+}
+
+static struct str unescape(struct bench *b, const char *text)
+{
+	char *bytes = arena_strdup(&b->arena, text);
+	size_t len = 0;
+
+	if (strcmp(text, "%null") == 0)
+		return STR_NULL;
+	for (; *text; text += *text == '%' ? 3 : 1)
+		bytes[len++] = *text == '%' ? (char)strtol((char[]){text[1], text[2], 0}, NULL, 16)
+					    : *text;
+	return (struct str){bytes, len};
+}
+
+static const char *escape(struct bench *b, struct str bytes)
+{
+	char *text = arena_zalloc(&b->arena, 3 * bytes.len + 1), *to = text;
+
+	for (size_t i = 0; i < bytes.len; i++) {
+		uint8_t c = (uint8_t)bytes.data[i];
+
+		if (c == ' ' ? i + 1 < bytes.len : c > ' ' && c <= '~' && c != '%')
+			*to++ = (char)c;
+		else
+			to += snprintf(to, sizeof("%FF"), "%%%02X", c);
+	}
+	return bytes.data ? text : "%null";
+}
+
+static const char *convert(struct bench *b, const char *text)
+{
+	struct data_value value;
+	struct str bytes = STR_NULL;
+	const char *failure = "%unreadable";
+	int rc = decode(b, unescape(b, text), &value);
+
+	if (rc == 0) {
+		failure = "%unwritable";
+		rc = b->writer.plugin->converter->encode(b->writer.self, b->topic, &value,
+							 &b->arena, &bytes, &b->err);
+	}
+	assert_true(rc == 0 || (rc == E_MALFORMED && b->err.text[0]));
+	return rc == 0 ? escape(b, bytes) : failure;
+}
+
+/* "SUBJECT" gives its latest schema; "SUBJECT KIND [REFERENCES] TEXT" registers one. */
+static const char *subject(struct bench *b, char *text)
+{
+	const char *name = strsep(&text, " "), *kind = strsep(&text, " "), *result = "%null";
+	json_t *references = NULL;
+	const struct schema *schema;
+	struct schemas *schemas;
+
+	assert_int_equal(
+		schemas_new(&schemas,
+			    &(struct http_config){.urls = b->url, .timeout_ms = REGISTRY_START_MS},
+			    NULL),
+		0);
+	if (kind && text && strncmp(text, "[{\"name\"", strlen("[{\"name\"")) == 0)
+		references = json_loads(strsep(&text, " "), 0, NULL);
+	if (kind) {
+		assert_int_equal(schemas_register(schemas, name, schema_kind_of(kind), text,
+						  references, &schema, NULL),
+				 0);
+		result = arena_printf(&b->arena, "%d", schema->id);
+	} else if (schemas_by_subject(schemas, name, "latest", &schema, NULL) == 0) {
+		result = escape(b, str_of(schema->text));
+	}
+	json_decref(references);
+	schemas_free(schemas);
+	return result;
+}
+
+static void replay(struct bench *b, const char *path)
+{
+	size_t len, checked_count = 0, wrong_count = 0;
+	const char *result = "", *last = "";
+	char *text, *rest;
+
+	assert_int_equal(text_file_read(path, TABLE_BYTES_MAX, &text, &len), 0);
+	rest = arena_strndup(&b->arena, text, len);
+	free(text);
+	for (unsigned number = 1; rest; number++) {
+		char *line = strsep(&rest, "\n");
+		const char *word = strsep(&line, " ");
+		bool is_wrong = false;
+
+		line = line ? line : arena_strdup(&b->arena, "");
+		if (strcmp(word, "read") == 0 || strcmp(word, "write") == 0) {
+			assert_int_equal(
+				instance_init(b, *word == 'r' ? &b->reader : &b->writer, line), 0);
+		} else if (strcmp(word, "topic") == 0) {
+			b->topic = str_of(line);
+		} else if (strcmp(word, "in") == 0) {
+			result = last = convert(b, strcmp(line, "%last") == 0 ? last : line);
+		} else if (strcmp(word, "subject") == 0) {
+			result = subject(b, line);
+		} else if (strcmp(word, "error") == 0) {
+			is_wrong = !strstr(b->err.text, line);
+		} else if (strcmp(word, "kavka") == 0 ||
+			   (strcmp(word, "out") == 0 && rest &&
+			    strncmp(rest, "kavka", strlen("kavka")) != 0)) {
+			is_wrong = strcmp(result, line) != 0;
+			checked_count++;
+		}
+		if (is_wrong)
+			fprintf(stderr, "%s:%u: got %s\n\t%s\n", path, number, result, b->err.text);
+		wrong_count += is_wrong;
+	}
+	assert_true(checked_count > 0);
+	assert_int_equal(wrong_count, 0);
+}
+
+static void apache_converters(void **state)
+{
+	replay(*state, TESTS_DIR "/interop/connect/converters/cases.txt");
+}
+
+static void avro_converter(void **state)
+{
+	registry_start(*state);
+	replay(*state, TESTS_DIR "/unit/lib/connect/convert/avro.txt");
+}
+
+static void protobuf_converter(void **state)
+{
+	registry_start(*state);
+	replay(*state, TESTS_DIR "/unit/lib/connect/convert/protobuf.txt");
+}
+
+/* Else errors.tolerance would skip every record while the registry is down. */
+static void unreachable_registry_is_not_the_fault_of_the_record(void **state)
+{
+	struct bench *b = *state;
+	struct data_value value;
+
+	registry_start(b);
+	assert_int_equal(
+		instance_init(
+			b, &b->reader,
+			arena_printf(&b->arena,
+				     "AvroConverter | schema.registry.url=http://ann:hunter2@%s",
+				     strrchr(b->url, '/') + 1)),
+		0);
+	kill(b->registry, SIGKILL);
+	waitpid(b->registry, NULL, 0);
+	b->registry = 0;
+	assert_int_equal(decode(b, STR_LIT("\0\0\0\0\1\0"), &value), E_UNREACHABLE);
+	assert_null(strstr(b->err.text, "hunter2"));
+}
+
+static void invalid_configs_are_refused_by_name(void **state)
+{
+	static const char *const cases[][2] = {
+		{"StringConverter | converter.encoding=Klingon", "converter.encoding"},
+		{"StringConverter | converter.encoding=UTF-16", "UTF-16BE"},
+		{"JsonConverter | schema.content={\"type\":\"x\"}", "Unknown schema type: x"},
+		{"AvroConverter", "schema.registry.url"},
+		{"AvroConverter | schema.registry.url=r | use.schema.guid=1", "use.schema.guid"},
+		{"ProtobufConverter | schema.registry.url=r | flatten.unions=true",
+		 "flatten.unions"},
+	};
+	struct bench *b = *state;
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		assert_int_equal(instance_init(b, &b->reader, cases[i][0]), E_INVALID);
+		assert_non_null(strstr(b->err.text, cases[i][1]));
+	}
+}
+
+static struct str repeated(struct bench *b, char first, char second, size_t count)
+{
+	char *text = arena_alloc(&b->arena, 2 * count);
+
+	memset(text, first, count);
+	memset(text + count, second, count);
+	return (struct str){text, 2 * count};
+}
+
+static void depth_is_limited(void **state)
+{
+	struct bench *b = *state;
+	struct data_value value;
+
+	assert_int_equal(instance_init(b, &b->reader, "JsonConverter | schemas.enable=false"), 0);
+	assert_int_equal(decode(b, repeated(b, '[', ']', DATA_DEPTH_MAX), &value), 0);
+	assert_int_equal(decode(b, repeated(b, '[', ']', DATA_DEPTH_MAX + 1), &value), E_MALFORMED);
+	assert_int_equal(instance_init(b, &b->reader, "SimpleHeaderConverter"), 0);
+	assert_int_equal(decode(b, repeated(b, '[', ']', DATA_DEPTH_MAX), &value), 0);
+	assert_int_equal(value.type, DATA_ARRAY);
+	assert_int_equal(decode(b, repeated(b, '[', ']', 100000), &value), 0);
+	assert_int_equal(value.type, DATA_STRING);
+}
+
+static void defaults_cannot_expand_exponentially(void **state)
+{
+	struct bench *b = *state;
+	const char *schema = "\"type\":\"int8\",\"default\":1";
+	struct data_value value;
+
+	for (int i = 0; i < 30; i++)
+		schema = arena_printf(
+			&b->arena,
+			"\"type\":\"array\",\"default\":[null,null,null,null],\"items\":{%s}",
+			schema);
+	assert_int_equal(instance_init(b, &b->reader, "JsonConverter"), 0);
+	assert_int_equal(decode(b,
+				str_of(arena_printf(&b->arena, "{\"payload\":null,\"schema\":{%s}}",
+						    schema)),
+				&value),
+			 E_MALFORMED);
+	assert_non_null(strstr(b->err.text, "the defaults have more than"));
+}
+
+static void assert_decimal(struct data_decimal decimal, struct str expected)
+{
+	struct out text;
+
+	out_init(&text, TABLE_BYTES_MAX);
+	assert_int_equal(data_decimal_format(decimal, DATA_DECIMAL_PLAIN, &text, NULL), 0);
+	assert_int_equal(text.len, expected.len);
+	assert_memory_equal(text.data, expected.data, text.len);
+	out_fini(&text);
+}
+
+static void decimals_are_rescaled_and_limited(void **state)
+{
+	static const struct {
+		const char *text, *expected;
+		int32_t scale;
+		enum data_rounding rounding;
+	} cases[] = {
+		{"1.5", "1.500", 3, DATA_ROUND_UNNECESSARY},
+		{"1.50", "1.5", 1, DATA_ROUND_UNNECESSARY},
+		{"1.55", NULL, 1, DATA_ROUND_UNNECESSARY},
+		{"-1.59", "-1.5", 1, DATA_ROUND_DOWN},
+		{"-99.95", "-100.0", 1, DATA_ROUND_HALF_UP},
+		{".5", "1", 0, DATA_ROUND_HALF_UP},
+		{"-.05", "0", 0, DATA_ROUND_HALF_UP},
+		{"12e2", "1200", -2, DATA_ROUND_DOWN},
+		{"1e999999999", NULL, 0, DATA_ROUND_DOWN},
+	};
+	struct bench *b = *state;
+	struct str longest = repeated(b, '9', '8', DATA_DECIMAL_DIGITS_MAX / 2);
+	struct data_decimal decimal;
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		assert_int_equal(
+			data_decimal_parse(&b->arena, str_of(cases[i].text), &decimal, NULL), 0);
+		assert_int_equal(data_decimal_rescale(&b->arena, &decimal, cases[i].scale,
+						      cases[i].rounding, NULL),
+				 cases[i].expected ? 0 : E_MALFORMED);
+		if (cases[i].expected)
+			assert_decimal(decimal, str_of(cases[i].expected));
+	}
+	assert_int_equal(data_decimal_parse(&b->arena, longest, &decimal, NULL), 0);
+	assert_decimal(decimal, longest);
+	longest = repeated(b, '9', '8', DATA_DECIMAL_DIGITS_MAX / 2 + 1);
+	assert_int_equal(data_decimal_parse(&b->arena, longest, &decimal, NULL), E_MALFORMED);
+}
+
+static void calendar_agrees_with_the_c_library(UNUSED void **state)
+{
+	for (time_t seconds = -100000000000; seconds < 300000000000; seconds += 7777777) {
+		struct data_civil t = data_civil_from_seconds(seconds, 120000000), again;
+		struct str text;
+		struct out out;
+		struct tm tm;
+
+		gmtime_r(&seconds, &tm);
+		assert_true(t.year == tm.tm_year + 1900 && t.month == tm.tm_mon + 1 &&
+			    t.day == tm.tm_mday);
+		assert_true(t.hour == tm.tm_hour && t.second == tm.tm_sec &&
+			    t.weekday == tm.tm_wday);
+		out_init(&out, TABLE_BYTES_MAX);
+		data_timestamp_format(&t, DATA_FRACTION_SHORTEST, &out);
+		text = convert_text_of(&out);
+		assert_true(data_timestamp_take(&text, &again) && text.len == 0);
+		assert_int_equal(data_civil_ms(&again), seconds * 1000 + 120);
+		out_fini(&out);
+	}
+	assert_false(data_date_take(&STR_LIT("2100-02-29"), &(struct data_civil){0}));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, bench_start, bench_stop)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(apache_converters),
+		TEST(avro_converter),
+		TEST(protobuf_converter),
+		TEST(unreachable_registry_is_not_the_fault_of_the_record),
+		TEST(invalid_configs_are_refused_by_name),
+		TEST(depth_is_limited),
+		TEST(defaults_cannot_expand_exponentially),
+		TEST(decimals_are_rescaled_and_limited),
+		TEST(calendar_agrees_with_the_c_library),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
