@@ -13,8 +13,8 @@ struct plan {
 
 struct planner {
 	struct worker_task *task;
-	enum worker_target target;
-	struct out reported; /* the last plan since the connector has entered WORKER_RUNNING */
+	unsigned target_changes;
+	struct out reported; /* the last plan since the target has changed */
 	unsigned failure_count;
 	struct task_plan last; /* only its `due_ms` */
 };
@@ -120,7 +120,7 @@ static bool planner_has_new_target(void *ctx)
 {
 	const struct planner *planner = ctx;
 
-	return planner->task->target != (int)planner->target;
+	return planner->task->target_changes != planner->target_changes;
 }
 
 int connector_run(struct worker_task *task, struct err *err)
@@ -137,15 +137,17 @@ int connector_run(struct worker_task *task, struct err *err)
 	while (rc == 0 || rc == E_TIMEOUT) {
 		int64_t next_ms = -1;
 
-		planner.target = (enum worker_target)task->target;
-		task_set_state(task, states[planner.target]);
-		rc = 0;
-		if (planner.target == WORKER_TARGET_STARTED) {
-			rc = planner_plan(&planner, &next_ms, err);
-		} else {
+		/* Even a stop that was undone before this thread saw it has removed the tasks. */
+		if (planner_has_new_target(&planner)) {
+			planner.target_changes = task->target_changes;
 			out_reset(&planner.reported);
 			planner.last = (struct task_plan){0};
 		}
+
+		int target = task->target;
+
+		task_set_state(task, states[target]);
+		rc = target == WORKER_TARGET_STARTED ? planner_plan(&planner, &next_ms, err) : 0;
 		if (rc == 0)
 			rc = task_wait_until(task, planner_has_new_target, &planner, next_ms);
 	}

@@ -77,6 +77,7 @@ struct worker_task {
 
 	/* Set by the herder's thread, followed by task_wake(). */
 	atomic_int target;
+	atomic_uint target_changes; /* counted after `target` is set */
 	atomic_uint topic_generation;
 	atomic_bool is_stopping, is_abandoned, is_confirmed;
 	char *refusal;     /* before is_confirmed */

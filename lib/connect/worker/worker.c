@@ -204,8 +204,9 @@ void worker_set_target(struct worker *worker, const char *connector, enum worker
 	struct worker_task *task;
 
 	MAP_FOREACH (&worker->tasks, task, struct worker_task, node)
-		if (strcmp(task->name, connector) == 0) {
+		if (strcmp(task->name, connector) == 0 && task->target != (int)target) {
 			task->target = (int)target;
+			task->target_changes++;
 			task_wake(task);
 		}
 }
@@ -239,6 +240,17 @@ bool worker_has(const struct worker *worker, const char *connector, int index)
 bool worker_is_settled(const struct worker *worker)
 {
 	return list_empty(&worker->stopping);
+}
+
+bool worker_has_threads(const struct worker *worker)
+{
+	const struct worker_task *task;
+
+	MAP_FOREACH (&worker->tasks, task, struct worker_task, node)
+		if (!task->has_ended)
+			return true;
+	return !list_empty(&worker->stopping) || !list_empty(&worker->requests) ||
+	       !list_empty(&worker->abandoned);
 }
 
 /* ---- Requests -------------------------------------------------------------------------------- */
@@ -439,7 +451,7 @@ bool worker_free(struct worker *worker)
 		uv_run(worker->options.loop, UV_RUN_NOWAIT);
 	worker_receive(&worker->wake);
 	/* Threads that remain still use the mailbox, the config and the offset file. */
-	if (!list_empty(&worker->abandoned))
+	if (worker_has_threads(worker))
 		return false;
 	pthread_mutex_destroy(&worker->mailbox.mutex);
 	map_fini(&worker->tasks);

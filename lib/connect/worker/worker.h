@@ -85,6 +85,8 @@ void worker_forget_topics(struct worker *worker, const char *connector);
 bool worker_has(const struct worker *worker, const char *connector, int task);
 /* Whether all that was told to stop has ended or been abandoned, and that has been reported. */
 bool worker_is_settled(const struct worker *worker);
+/* Whether any thread is still running, abandoned ones included. */
+bool worker_has_threads(const struct worker *worker);
 
 /* ---- Requests: `done` is called once, at the latest after WORKER_REQUEST_TIMEOUT_MS ---------- */
 
