@@ -98,7 +98,8 @@ struct connector {
 		 * NULL. */
 		int (*drain)(void *self, struct err *err);
 		/* Makes all records that were put durable; their offsets are committed next. After
-		 * E_AGAIN, this and drain() are repeated: the task keeps what it has buffered. */
+		 * E_AGAIN, this and drain() are repeated: the task keeps what it has buffered.
+		 * NULL: put() is durable. */
 		int (*flush)(void *self, struct err *err);
 	} sink;
 };

@@ -94,7 +94,7 @@ static void sink_woken(struct worker_task *task)
 static int sink_write_out(struct sink_task *sink, int (*call)(void *self, struct err *err),
 			  struct err *err)
 {
-	int rc = call(sink->self, err);
+	int rc = call ? call(sink->self, err) : 0;
 
 	for (unsigned attempt = 1; rc == E_AGAIN; attempt++) {
 		task_warn(sink->task, "%s; retrying", err_message(err));
