@@ -1,0 +1,333 @@
+#include "connect/command/child.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/say.h"
+#include "format/line_reader.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/epoll.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define SAY_PLACE "connect/command"
+
+#define STDIO_COUNT 3
+#define LOG_LINE_BYTES_MAX 500
+/* How long a stopping child has to react to the end of its input, and then to SIGTERM. */
+#define EOF_GRACE_MS 1000
+#define SIGTERM_GRACE_MS 2000
+/* An exit does not close stdout while a grandchild holds it, so it is also polled for. */
+#define EXIT_CHECK_MS_MAX 1000
+
+struct task_child {
+	struct worker_task *task;
+	char *name; /* of the task, for the log */
+	/* The child is reaped last, so that its id cannot be reused while it gets signals. */
+	pid_t pid;
+	siginfo_t exit; /* si_pid is 0 while it runs */
+	int64_t exit_check_ms;
+
+	/* task_wait() takes one descriptor. This one watches stdin and stdout, edge-triggered. */
+	int epoll_fd;
+	int input_fd;
+	struct out input;
+	size_t written_len;
+	struct line_reader output;
+
+	/* stderr is read whenever the task's loop runs. */
+	struct line_reader log;
+	uv_poll_t log_poll;
+	char last_log_line[LOG_LINE_BYTES_MAX + 1];
+};
+
+static void log_read(struct task_child *c)
+{
+	struct str line;
+
+	if (c->log.at_end || line_reader_fill(&c->log, NULL) < 0)
+		return;
+	for (;;) {
+		int rc = line_reader_next(&c->log, &line, NULL);
+
+		if (rc == E_TOO_LARGE)
+			line = STR_LIT("(an overlong line is omitted)");
+		else if (rc <= 0)
+			break;
+		if (line_is_blank(line))
+			continue;
+		snprintf(c->last_log_line, sizeof(c->last_log_line), "%.*s", STR(line));
+		/* As a warning, because the log limits the rate of those. */
+		say_warn("%s: stderr: %s", c->name, c->last_log_line);
+	}
+	if (c->log.at_end)
+		uv_poll_stop(&c->log_poll);
+}
+
+static void log_readable(uv_poll_t *poll, int status UNUSED, int events UNUSED)
+{
+	log_read(CONTAINER_OF(poll, struct task_child, log_poll));
+}
+
+/* Runs between fork() and exec() in a threaded process: only async-signal-safe calls. */
+static NORETURN void child_exec(pid_t worker, int stdio[STDIO_COUNT], const char *script)
+{
+	sigset_t none;
+
+	setpgid(0, 0);
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+	if (getppid() != worker)
+		_exit(127);
+	/* If the worker runs without a standard descriptor, a pipe may have taken its number. */
+	for (int i = 0; i < STDIO_COUNT; i++)
+		stdio[i] = fcntl(stdio[i], F_DUPFD, STDIO_COUNT);
+	for (int i = 0; i < STDIO_COUNT; i++)
+		if (stdio[i] < 0 || dup2(stdio[i], i) < 0)
+			_exit(127);
+	if (close_range(STDIO_COUNT, ~0U, 0) < 0)
+		for (long fd = sysconf(_SC_OPEN_MAX) - 1; fd >= STDIO_COUNT; fd--)
+			close((int)fd);
+	for (int number = 1; number < NSIG; number++)
+		signal(number, SIG_DFL);
+	sigemptyset(&none);
+	sigprocmask(SIG_SETMASK, &none, NULL);
+	execl("/bin/sh", "sh", "-c", script, (char *)NULL);
+	_exit(127);
+}
+
+static int child_fork(struct task_child *c, int stdio[STDIO_COUNT], const char *script)
+{
+	pid_t worker = getpid();
+	sigset_t all, previous;
+	int rc = 0;
+
+	/* The worker's signal handlers must not run in the child. */
+	sigfillset(&all);
+	pthread_sigmask(SIG_SETMASK, &all, &previous);
+	c->pid = fork();
+	if (c->pid == 0)
+		child_exec(worker, stdio, script);
+	if (c->pid < 0)
+		rc = -errno;
+	else
+		setpgid(c->pid, c->pid);
+	pthread_sigmask(SIG_SETMASK, &previous, NULL);
+	return rc;
+}
+
+/* Opens the pipe that becomes descriptor `number` of the child. */
+static int child_pipe(struct task_child *c, int number, int *ours, int *theirs)
+{
+	bool is_input = number == STDIN_FILENO;
+	struct epoll_event event = {.events = EPOLLET | (is_input ? EPOLLOUT : EPOLLIN)};
+	int fds[2];
+
+	if (pipe2(fds, O_CLOEXEC) < 0)
+		return -errno;
+	*ours = fds[is_input];
+	*theirs = fds[!is_input];
+	if (fcntl(*ours, F_SETFL, O_NONBLOCK) < 0)
+		return -errno;
+	if (number != STDERR_FILENO && epoll_ctl(c->epoll_fd, EPOLL_CTL_ADD, *ours, &event) < 0)
+		return -errno;
+	return 0;
+}
+
+static void descriptor_close(int *fd)
+{
+	if (*fd >= 0)
+		close(*fd);
+	*fd = -1;
+}
+
+static void child_free(struct task_child *c)
+{
+	descriptor_close(&c->epoll_fd);
+	descriptor_close(&c->input_fd);
+	descriptor_close(&c->output.fd);
+	descriptor_close(&c->log.fd);
+	out_fini(&c->input);
+	line_reader_fini(&c->output);
+	line_reader_fini(&c->log);
+	free(c->name);
+	free(c);
+}
+
+int task_child_start(struct task_child **out, const struct task_context *context,
+		     const char *script, struct err *err)
+{
+	struct task_child *c = xcalloc(1, sizeof(*c));
+	int *ours[STDIO_COUNT] = {&c->input_fd, &c->output.fd, &c->log.fd};
+	int theirs[STDIO_COUNT] = {-1, -1, -1};
+	int rc;
+
+	c->task = context->task;
+	c->name = xasprintf("%s-%d", context->connector_name, context->index);
+	c->exit_check_ms = EXIT_CHECK_MS_MAX;
+	c->input_fd = -1;
+	out_init(&c->input, SIZE_MAX / 2);
+	line_reader_init(&c->output, -1);
+	line_reader_init(&c->log, -1);
+	c->output.line_bytes_max = TASK_CHILD_LINE_BYTES_MAX;
+	c->log.line_bytes_max = LINE_BLOCK_BYTES / 2;
+
+	c->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
+	rc = c->epoll_fd < 0 ? -errno : 0;
+	for (int i = 0; i < STDIO_COUNT && rc == 0; i++)
+		rc = child_pipe(c, i, ours[i], &theirs[i]);
+	if (rc == 0)
+		rc = uv_poll_init(context->loop, &c->log_poll, c->log.fd);
+	if (rc == 0) {
+		uv_poll_start(&c->log_poll, UV_READABLE, log_readable);
+		rc = child_fork(c, theirs, script);
+	}
+	for (int i = 0; i < STDIO_COUNT; i++)
+		descriptor_close(&theirs[i]);
+	if (rc < 0) {
+		task_child_stop(c);
+		return err_sys(err, rc, "cannot start a process");
+	}
+	*out = c;
+	return 0;
+}
+
+static bool child_has_exited(struct task_child *c)
+{
+	/* ECHILD: the worker was started with SIGCHLD ignored, which discards the status. */
+	if (c->exit.si_pid == 0 &&
+	    waitid(P_PID, (id_t)c->pid, &c->exit, WEXITED | WNOHANG | WNOWAIT) < 0)
+		c->exit.si_pid = c->pid;
+	return c->exit.si_pid != 0;
+}
+
+/* Blocks, because task_wait() no longer waits once the task is stopping. */
+static void child_await_exit(struct task_child *c, int64_t timeout_ms)
+{
+	int64_t deadline_ms = clock_mono_ms() + timeout_ms;
+
+	while (!child_has_exited(c) && clock_mono_ms() < deadline_ms) {
+		struct pollfd log = {.fd = c->log.at_end ? -1 : c->log.fd, .events = POLLIN};
+
+		if (poll(&log, 1, 10) > 0)
+			log_read(c);
+	}
+}
+
+static void log_closed(uv_handle_t *handle)
+{
+	child_free(CONTAINER_OF(handle, struct task_child, log_poll));
+}
+
+void task_child_stop(struct task_child *c)
+{
+	if (!c)
+		return;
+	if (c->pid > 0) {
+		descriptor_close(&c->input_fd);
+		descriptor_close(&c->output.fd);
+		child_await_exit(c, EOF_GRACE_MS);
+		kill(-c->pid, SIGTERM);
+		child_await_exit(c, SIGTERM_GRACE_MS);
+		kill(-c->pid, SIGKILL);
+		kill(c->pid, SIGKILL); /* it may have left its group */
+		while (waitpid(c->pid, NULL, 0) < 0 && errno == EINTR)
+			continue;
+		log_read(c);
+	}
+	if (c->log_poll.loop)
+		uv_close((uv_handle_t *)&c->log_poll, log_closed);
+	else
+		child_free(c);
+}
+
+struct out *task_child_input(struct task_child *c)
+{
+	return &c->input;
+}
+
+bool task_child_write(struct task_child *c)
+{
+	while (c->written_len < c->input.len) {
+		ssize_t len = write(c->input_fd, c->input.data + c->written_len,
+				    c->input.len - c->written_len);
+
+		/* EPIPE is no error by itself: a source need not read. */
+		if (len < 0 && errno != EINTR)
+			return false;
+		c->written_len += (size_t)MAX(len, 0);
+	}
+	out_reset(&c->input);
+	c->written_len = 0;
+	return true;
+}
+
+static int child_exit_result(struct task_child *c, struct err *err)
+{
+	const char *separator;
+
+	log_read(c);
+	separator = c->last_log_line[0] ? ": " : "";
+	if (c->exit.si_code == CLD_EXITED && c->exit.si_status == 0)
+		return 0;
+	if (c->exit.si_code == CLD_EXITED)
+		return err_set(err, E_CLOSED, "exited with status %d%s%s", c->exit.si_status,
+			       separator, c->last_log_line);
+	if (c->exit.si_code == 0)
+		return err_set(err, E_CLOSED, "exited%s%s", separator, c->last_log_line);
+	return err_set(err, E_CLOSED, "killed by signal %d%s%s", c->exit.si_status, separator,
+		       c->last_log_line);
+}
+
+/* Waits for news on stdin or stdout, or until it is time to check for an exit. */
+static int child_wait(struct task_child *c, int64_t deadline_ms)
+{
+	int64_t left_ms = deadline_ms - clock_mono_ms();
+	struct epoll_event events[2];
+	int rc;
+
+	if (left_ms <= 0)
+		return E_TIMEOUT;
+	rc = task_wait(c->task, c->epoll_fd, UV_READABLE, MIN(left_ms, c->exit_check_ms));
+	c->exit_check_ms = MIN(c->exit_check_ms * 2, EXIT_CHECK_MS_MAX);
+	/* Only clears the edges: the caller tries both pipes. */
+	(void)epoll_wait(c->epoll_fd, events, ARRAY_LEN(events), 0);
+	return rc == E_TIMEOUT ? 0 : rc;
+}
+
+int task_child_read(struct task_child *c, int64_t deadline_ms, struct str *line, struct err *err)
+{
+	for (;;) {
+		int rc = line_reader_next(&c->output, line, err);
+		bool has_exited;
+
+		if (rc != 0 && rc != E_AGAIN)
+			return rc;
+		task_child_write(c);
+		/* Checked before the read, which then sees all that the child has written. */
+		has_exited = child_has_exited(c);
+		if (!c->output.at_end && line_reader_fill(&c->output, NULL) == 0) {
+			if (c->output.at_end)
+				c->exit_check_ms = 1;
+			continue;
+		}
+		if (has_exited && c->output.at_end)
+			return child_exit_result(c, err);
+		if (has_exited) {
+			c->output.at_end = true;
+			continue;
+		}
+		rc = child_wait(c, deadline_ms);
+		if (rc < 0)
+			return rc;
+	}
+}
+
+int64_t task_child_line_number(const struct task_child *c)
+{
+	return c->output.line_number;
+}

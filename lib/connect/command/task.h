@@ -1,0 +1,37 @@
+/* What the command source and sink share: the choice of the program, and its start.
+ *
+ * A connector's config only names a command. The program, its arguments and its environment come
+ * from the worker's file, so the REST API cannot run anything else. */
+#ifndef KAVKA_CONNECT_COMMAND_TASK_H
+#define KAVKA_CONNECT_COMMAND_TASK_H
+
+#include "connect/command/child.h"
+#include "connect/command/protocol.h"
+
+/* clang-format off */
+#define COMMAND_TASK_KEYS \
+	{"command", CONNECT_STRING, .is_required = true, .is_nonempty = true, \
+	 .importance = CONNECT_HIGH, \
+	 .doc = "The NAME of a kavka.command.NAME in the worker's file. It receives the " \
+		"properties that begin with 'settings.' on its standard input."}, \
+	{"schemas.enable", CONNECT_BOOLEAN, "false", \
+	 .doc = "Whether keys and values are JSON objects with a schema and a payload."}
+/* clang-format on */
+
+struct command_task {
+	const struct task_context *context;
+	const char *name; /* of the command */
+	struct task_child *child;
+	struct command_codec *codec;
+};
+
+/* The probe() of both connectors: the command is defined. */
+void command_task_probe(const struct task_context *context, struct connect_problems *problems);
+
+/* Starts the command and queues its first line. `offset` is JSON, or NULL for a sink. `t` is
+ * zeroed, and command_task_stop() follows even after an error. */
+MUST_USE int command_task_start(struct command_task *t, const struct task_context *context,
+				const char *offset, struct err *err);
+void command_task_stop(struct command_task *t);
+
+#endif
