@@ -1,0 +1,47 @@
+/* What a record does to the database: an action on a table, and the fields that it concerns. No
+ * I/O. All errors are E_MALFORMED.
+ *
+ * Source: KafkaDebeziumSinkRecord.java and JdbcChangeEventSink.java of Debezium;
+ * FieldsMetadata.java and RecordValidator.java of kafka-connect-jdbc. */
+#ifndef KAVKA_CONNECT_POSTGRES_SINK_CHANGE_H
+#define KAVKA_CONNECT_POSTGRES_SINK_CHANGE_H
+
+#include "connect/postgres/sink/types.h"
+
+struct jdbc_change {
+	enum jdbc_action action;
+	struct str topic;
+	const char *table; /* qualified and quoted */
+	/* Structs with schemas, whatever the key mode; zeroed if the action has no use for them. */
+	struct data_value key, row;
+	/* For each field of `row`: it is a TOAST placeholder. NULL: none is. */
+	const bool *is_unchanged;
+};
+
+/* A field of a change, and its column. */
+struct jdbc_column {
+	struct str name; /* as the server stores it */
+	const struct data_schema *schema;
+	const struct jdbc_type *type;
+	bool is_key, is_unchanged;
+	size_t index; /* in the change's `key` or `row` */
+
+	/* From the catalog. */
+	bool exists;
+	enum jdbc_target target;
+};
+
+/* The change borrows the record; the rest is in `arena`. */
+MUST_USE int jdbc_change_read(struct jdbc_change *out, const struct jdbc_options *options,
+			      const struct data_record *record, struct data_schema_pool *pool,
+			      struct arena *arena, struct err *err);
+
+/* Appends bytes that are equal for changes with the same table, action and columns. */
+void jdbc_change_signature(const struct jdbc_change *change, struct out *out);
+
+/* The columns of a change, in `arena`: those of the key, then the others. */
+MUST_USE int jdbc_change_columns(const struct jdbc_change *change,
+				 const struct jdbc_options *options, struct arena *arena,
+				 struct jdbc_column **out, size_t *count, struct err *err);
+
+#endif

@@ -1,0 +1,200 @@
+#include "connect/postgres/sink/jdbc_url.h"
+
+#include "base/text_list.h"
+#include "connect/config.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#define SCHEME "jdbc:postgresql:"
+#define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
+#define CONNECT_TIMEOUT_DEFAULT_MS 10000
+/* Those that do not come from parameters, and the end of the list. */
+#define FIXED_SETTINGS_MAX 10
+
+/* The first row that matches counts. Without a keyword, the parameter only tunes the driver. */
+static const struct {
+	const char *name, *value; /* NULL: any value, which is passed on */
+	struct pg_setting setting;
+	bool is_default; /* it yields to other parameters */
+} parameters[] = {
+	{"user", .setting.keyword = "user"},
+	{"password", .setting.keyword = "password"},
+	{"ApplicationName", .setting.keyword = "application_name"},
+	{"options", .setting.keyword = "options"},
+	{"ssl", .value = "false"},
+	{"ssl", "true", {"sslmode", "verify-full"}, .is_default = true},
+	{"ssl", "", {"sslmode", "verify-full"}, .is_default = true},
+	{"sslmode", .setting.keyword = "sslmode"},
+	{"sslcert", .setting.keyword = "sslcert"},
+	{"sslkey", .setting.keyword = "sslkey"},
+	{"sslpassword", .setting.keyword = "sslpassword"},
+	{"sslrootcert", .setting.keyword = "sslrootcert"},
+	{"channelBinding", .setting.keyword = "channel_binding"},
+	{"gssEncMode", .setting.keyword = "gssencmode"},
+	{"targetServerType", .value = "any"},
+	{"targetServerType", "primary", .setting = {"target_session_attrs", "read-write"}},
+	{"targetServerType", "master", .setting = {"target_session_attrs", "read-write"}},
+	{.name = "assumeMinServerVersion"},
+	{.name = "autosave"},
+	{.name = "binaryTransfer"},
+	{.name = "defaultRowFetchSize"},
+	{.name = "loggerLevel"},
+	{.name = "loginTimeout"},
+	{.name = "preferQueryMode"},
+	{.name = "prepareThreshold"},
+	{.name = "reWriteBatchedInserts"},
+	{.name = "socketTimeout"},
+	{.name = "stringtype"},
+	{.name = "tcpKeepAlive"},
+};
+
+static void setting_add(struct jdbc_url *url, const char *keyword, const char *value)
+{
+	url->settings[url->setting_count++] = (struct pg_setting){keyword, value};
+}
+
+/* In place, as java.net.URLDecoder. */
+static int percent_decode(char *text, struct err *err)
+{
+	char *to = text;
+
+	for (const char *at = text; *at; at++, to++) {
+		if (*at != '%') {
+			*to = (char)(*at == '+' ? ' ' : *at);
+			continue;
+		}
+		if (!isxdigit((unsigned char)at[1]) || !isxdigit((unsigned char)at[2]) ||
+		    (at[1] == '0' && at[2] == '0'))
+			return err_set(err, E_INVALID, "a %% in the URL must be written as %%25");
+		*to = (char)strtol((char[]){at[1], at[2], '\0'}, NULL, 16);
+		at += 2;
+	}
+	*to = '\0';
+	return 0;
+}
+
+static int hosts_parse(struct jdbc_url *url, char *list, struct arena *arena, struct err *err)
+{
+	struct text_list hosts = text_list_of(arena, ","), ports = text_list_of(arena, ",");
+
+	if (strchr(list, '@'))
+		return err_set(err, E_INVALID,
+			       "a JDBC URL has no user before the host: append ?user=NAME");
+	while (list) {
+		char *host = strsep(&list, ",");
+		char *bracket = host[0] == '[' ? strchr(host, ']') : NULL;
+		char *colon = strchr(bracket ? bracket : host, ':');
+		int64_t port = 5432;
+
+		if (colon && (!connect_parse_long(str_of(colon + 1), &port) || port < 1 ||
+			      port > UINT16_MAX))
+			return err_set(err, E_INVALID, "the port must be a number from 1 to 65535");
+		if (colon)
+			*colon = '\0';
+		if (bracket) {
+			*bracket = '\0';
+			host++;
+		}
+		text_list_add(&hosts, "%s", *host ? host : "localhost");
+		text_list_add(&ports, "%d", (int)port);
+	}
+	setting_add(url, "host", hosts.text);
+	setting_add(url, "port", ports.text);
+	return 0;
+}
+
+static int parameter_apply(struct jdbc_url *url, const char *name, const char *value,
+			   struct err *err)
+{
+	int64_t seconds;
+
+	if (strcmp(name, "currentSchema") == 0) {
+		url->search_path = value;
+		return 0;
+	}
+	if (strcmp(name, "connectTimeout") == 0) {
+		if (!connect_parse_long(str_of(value), &seconds) || seconds < 0 ||
+		    seconds > INT32_MAX)
+			return err_set(err, E_INVALID, "connectTimeout is a number of seconds");
+		url->connect_timeout_ms = seconds > 0 ? seconds * 1000 : -1;
+		return 0;
+	}
+	for (size_t i = 0; i < ARRAY_LEN(parameters); i++) {
+		struct pg_setting setting = parameters[i].setting;
+
+		if (strcmp(name, parameters[i].name) != 0 ||
+		    (parameters[i].value && strcasecmp(value, parameters[i].value) != 0))
+			continue;
+		if (parameters[i].is_default)
+			url->settings[0] = setting;
+		else if (setting.keyword)
+			setting_add(url, setting.keyword, setting.value ? setting.value : value);
+		return 0;
+	}
+	return err_set(err, E_UNSUPPORTED,
+		       "kavka does not implement the URL parameter '%.*s', or this value of it",
+		       (int)MIN(strspn(name, WORD_CHARS), (size_t)40), name);
+}
+
+static int scheme_refuse(const char *text, struct err *err)
+{
+	size_t prefix_len = strlen("jdbc:");
+
+	if (strncmp(text, "jdbc:", prefix_len) == 0) {
+		size_t len = prefix_len + strspn(text + prefix_len, WORD_CHARS);
+
+		if (text[len] == ':')
+			return err_set(
+				err, E_UNSUPPORTED,
+				"kavka's JDBC sink writes only to PostgreSQL, not to %.*s; %s",
+				(int)len, text, CONNECT_APACHE_HINT);
+	}
+	return err_set(err, E_INVALID, "expected " SCHEME "//HOST:PORT/DATABASE");
+}
+
+int jdbc_url_parse(struct jdbc_url *out, const char *text, const char *user, const char *password,
+		   struct arena *arena, struct err *err)
+{
+	size_t count = FIXED_SETTINGS_MAX + 1;
+	char *query, *database, no_host[] = "", *hosts = no_host;
+	int rc;
+
+	if (strncmp(text, SCHEME, strlen(SCHEME)) != 0)
+		return scheme_refuse(text, err);
+	for (const char *at = text; *at; at++)
+		count += *at == '&';
+	*out = (struct jdbc_url){.settings = arena_array(arena, count, sizeof(*out->settings)),
+				 .connect_timeout_ms = CONNECT_TIMEOUT_DEFAULT_MS};
+	setting_add(out, "sslmode", "prefer"); /* the slot of `is_default` */
+	setting_add(out, "application_name", "kavka connect");
+	/* A server that has vanished is noticed within minutes instead of hours. */
+	setting_add(out, "keepalives_idle", "60");
+	setting_add(out, "keepalives_interval", "10");
+	setting_add(out, "user", user);
+	setting_add(out, "password", password);
+
+	query = arena_strdup(arena, text + strlen(SCHEME));
+	database = strsep(&query, "?");
+	if (strncmp(database, "//", 2) == 0) {
+		database += 2;
+		hosts = strsep(&database, "/");
+	} else if (database[0] == '/') {
+		database++;
+	}
+	rc = hosts_parse(out, hosts, arena, err);
+	if (rc == 0 && database)
+		rc = percent_decode(database, err);
+	setting_add(out, "dbname", database);
+	while (rc == 0 && query) {
+		char *value = strsep(&query, "&");
+		const char *name = strsep(&value, "=");
+
+		if (value)
+			rc = percent_decode(value, err);
+		if (rc == 0 && *name)
+			rc = parameter_apply(out, name, value ? value : "", err);
+	}
+	return rc;
+}

@@ -1,0 +1,24 @@
+/* The URLs of PostgreSQL's JDBC driver, as connection parameters of libpq:
+ *
+ *	jdbc:postgresql://host[:port][,host[:port]...]/[database][?name=value[&name=value...]]
+ *	jdbc:postgresql:database
+ *
+ * A URL may contain a password, so no message quotes one. */
+#ifndef KAVKA_CONNECT_POSTGRES_SINK_JDBC_URL_H
+#define KAVKA_CONNECT_POSTGRES_SINK_JDBC_URL_H
+
+#include "connect/postgres/libpq.h"
+
+struct jdbc_url {
+	struct pg_setting *settings; /* for pg_open() */
+	size_t setting_count;
+	const char *search_path;    /* NULL: the server's */
+	int64_t connect_timeout_ms; /* < 0: none */
+};
+
+/* `user` and `password` may be NULL; those in the URL take precedence. E_UNSUPPORTED names another
+ * database or a parameter that is not implemented; else E_INVALID. */
+MUST_USE int jdbc_url_parse(struct jdbc_url *out, const char *text, const char *user,
+			    const char *password, struct arena *arena, struct err *err);
+
+#endif

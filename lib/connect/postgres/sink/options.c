@@ -1,0 +1,225 @@
+#include "connect/postgres/sink/options.h"
+
+#include "format/digits_record.h"
+
+/* clang-format off */
+#define COMMON_KEYS \
+	{"connection.url", CONNECT_STRING, .is_required = true, .importance = CONNECT_HIGH, \
+	 .doc = "The JDBC URL of the database: jdbc:postgresql://HOST:PORT/DATABASE."}, \
+	{"connection.password", CONNECT_PASSWORD, .importance = CONNECT_HIGH, \
+	 .doc = "The password of the database user."}, \
+	{"insert.mode", CONNECT_STRING, "insert", .choices = "insert|upsert|update", \
+	 .importance = CONNECT_HIGH, .doc = "The statement that writes a record."}, \
+	{"delete.enabled", CONNECT_BOOLEAN, "false", \
+	 .doc = "Whether tombstones and delete events delete rows."}, \
+	{"unavailable.value.placeholder", CONNECT_STRING, "__debezium_unavailable_value", \
+	 .is_nonempty = true, .importance = CONNECT_LOW, \
+	 .doc = "What the source writes for an unchanged TOAST value. It never replaces a value."}
+#define UNSUPPORTED(name, type, preset) \
+	{name, type, preset, .is_unsupported = true, .importance = CONNECT_LOW, \
+	 .doc = "Only the default is implemented."}
+#define RETRY_KEYS(retries, delay) \
+	{retries, CONNECT_INT, .has_range = true, .max = INT32_MAX, \
+	 .doc = "How often a transient failure is retried. By default there is no limit."}, \
+	{delay, CONNECT_LONG, "0", .has_range = true, .max = INT32_MAX, \
+	 .doc = "A delay before each retry, in addition to the worker's backoff."}
+/* clang-format on */
+
+const struct connect_key jdbc_debezium_keys[] = {
+	COMMON_KEYS,
+	{"connection.username", CONNECT_STRING, .importance = CONNECT_HIGH,
+	 .doc = "The database user."},
+	{"primary.key.mode", CONNECT_STRING, "none",
+	 .choices = "none|kafka|record_key|record_value|record_header", .importance = CONNECT_HIGH,
+	 .doc = "Where the primary key comes from."},
+	{"primary.key.fields", CONNECT_LIST, "",
+	 .doc = "The fields that form the primary key. By default, all of them."},
+	{"truncate.enabled", CONNECT_BOOLEAN, "false",
+	 .doc = "Whether truncate events truncate the table."},
+	{"schema.evolution", CONNECT_STRING, "none", .choices = "none|basic|validate-only",
+	 .doc = "With basic, missing tables and columns are created."},
+	{"collection.name.format", CONNECT_STRING, "${topic}", .is_nonempty = true,
+	 .doc = "The table name, with ${topic} and ${source.FIELD}."},
+	{"table.name.format", CONNECT_STRING, .is_nonempty = true, .importance = CONNECT_LOW,
+	 .doc = "The deprecated name of collection.name.format."},
+	{"quote.identifiers", CONNECT_BOOLEAN, "false",
+	 .doc = "Whether table and column names keep their case."},
+	{"field.include.list", CONNECT_LIST, "",
+	 .doc = "The fields to write, as FIELD or TOPIC:FIELD. By default, all of them."},
+	{"field.exclude.list", CONNECT_LIST, "",
+	 .doc = "The fields to leave out, as FIELD or TOPIC:FIELD."},
+	RETRY_KEYS("flush.max.retries", "flush.retry.delay.ms"),
+	UNSUPPORTED("use.time.zone", CONNECT_STRING, "UTC"),
+	UNSUPPORTED("database.time_zone", CONNECT_STRING, "UTC"),
+	UNSUPPORTED("collection.table.format", CONNECT_STRING, "${table}"),
+	UNSUPPORTED("collection.naming.strategy", CONNECT_STRING,
+		    "io.debezium.sink.naming.DefaultCollectionNamingStrategy"),
+	UNSUPPORTED("table.naming.strategy", CONNECT_STRING,
+		    "io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy"),
+	UNSUPPORTED("column.naming.strategy", CONNECT_STRING,
+		    "io.debezium.connector.jdbc.naming.DefaultColumnNamingStrategy"),
+	UNSUPPORTED("hibernate.connection.*", CONNECT_PASSWORD, NULL),
+	UNSUPPORTED("hibernate.default_*", CONNECT_STRING, NULL),
+	{0},
+};
+
+const struct connect_key jdbc_confluent_keys[] = {
+	COMMON_KEYS,
+	{"connection.user", CONNECT_STRING, .importance = CONNECT_HIGH,
+	 .doc = "The database user."},
+	{"pk.mode", CONNECT_STRING, "none", .choices = "none|kafka|record_key|record_value",
+	 .importance = CONNECT_HIGH, .doc = "Where the primary key comes from."},
+	{"pk.fields", CONNECT_LIST, "",
+	 .doc = "The fields that form the primary key. By default, all of them."},
+	{"auto.create", CONNECT_BOOLEAN, "false", .doc = "Whether missing tables are created."},
+	{"auto.evolve", CONNECT_BOOLEAN, "false", .doc = "Whether missing columns are added."},
+	{"table.name.format", CONNECT_STRING, "${topic}", .is_nonempty = true,
+	 .doc = "The table name, with ${topic}."},
+	{"quote.sql.identifiers", CONNECT_STRING, "always", .choices = "always|never",
+	 .doc = "With never, table and column names are converted to lower case."},
+	{"fields.whitelist", CONNECT_LIST, "",
+	 .doc = "The fields of the value to write. By default, all of them."},
+	{"string.output.value.column.name", CONNECT_STRING, "record_value", .is_nonempty = true,
+	 .importance = CONNECT_LOW, .doc = "The column for a value that is a string."},
+	{"replace.null.with.default", CONNECT_BOOLEAN, "true", .importance = CONNECT_LOW,
+	 .doc = "Whether the default of a field replaces null."},
+	{"dialect.name", CONNECT_STRING, "", .importance = CONNECT_LOW,
+	 .doc = "Empty, or PostgreSqlDatabaseDialect."},
+	RETRY_KEYS("max.retries", "retry.backoff.ms"),
+	UNSUPPORTED("db.timezone", CONNECT_STRING, "UTC"),
+	UNSUPPORTED("timestamp.fields.list", CONNECT_LIST, ""),
+	UNSUPPORTED("trim.sensitive.log", CONNECT_BOOLEAN, "false"),
+	UNSUPPORTED("jdbc.credentials.provider.class", CONNECT_STRING,
+		    "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
+	/* The original passes these to the driver. Ignoring them could disable TLS. */
+	UNSUPPORTED("connection.ssl*", CONNECT_PASSWORD, NULL),
+	UNSUPPORTED("connection.currentSchema", CONNECT_STRING, NULL),
+	UNSUPPORTED("connection.options", CONNECT_STRING, NULL),
+	{0},
+};
+
+static struct jdbc_names names_read(const struct connect_config *config, const char *name)
+{
+	struct jdbc_names names = {0};
+
+	names.count = connect_config_list(config, name, &names.items);
+	return names;
+}
+
+static void retries_read(struct jdbc_options *o, const struct connect_config *config,
+			 const char *retries, const char *delay)
+{
+	o->retries_max =
+		connect_config_text(config, retries) ? connect_config_int(config, retries) : -1;
+	o->retry_delay_ms = connect_config_int(config, delay);
+}
+
+static void debezium_read(struct jdbc_options *o, const struct connect_config *config,
+			  struct connect_problems *problems)
+{
+	const char *old_format = connect_config_text(config, "table.name.format");
+
+	o->key_mode_name = "primary.key.mode";
+	o->key_fields_name = "primary.key.fields";
+	o->create_hint = o->evolve_hint = "schema.evolution=basic";
+	retries_read(o, config, "flush.max.retries", "flush.retry.delay.ms");
+	o->truncates = connect_config_bool(config, "truncate.enabled");
+	o->creates_tables = strcmp(connect_config_text(config, "schema.evolution"), "basic") == 0;
+	o->adds_columns = o->creates_tables;
+	o->table_format = connect_config_text(config, "collection.name.format");
+	if (old_format && strcmp(o->table_format, "${topic}") == 0)
+		o->table_format = old_format;
+	o->folds_case = !connect_config_bool(config, "quote.identifiers");
+	o->included = names_read(config, "field.include.list");
+	o->excluded = names_read(config, "field.exclude.list");
+	if (o->included.count > 0 && o->excluded.count > 0)
+		connect_problems_add(
+			problems, "field.exclude.list",
+			"field.include.list and field.exclude.list exclude each other");
+}
+
+static void confluent_read(struct jdbc_options *o, const struct connect_config *config,
+			   struct connect_problems *problems)
+{
+	const char *dialect = connect_config_text(config, "dialect.name");
+
+	o->key_mode_name = "pk.mode";
+	o->key_fields_name = "pk.fields";
+	o->create_hint = "auto.create=true";
+	o->evolve_hint = "auto.evolve=true";
+	retries_read(o, config, "max.retries", "retry.backoff.ms");
+	o->creates_tables = connect_config_bool(config, "auto.create");
+	o->adds_columns = connect_config_bool(config, "auto.evolve");
+	o->table_format = connect_config_text(config, "table.name.format");
+	o->folds_case = strcmp(connect_config_text(config, "quote.sql.identifiers"), "never") == 0;
+	o->included = names_read(config, "fields.whitelist");
+	o->string_column = connect_config_text(config, "string.output.value.column.name");
+	o->replaces_null = connect_config_bool(config, "replace.null.with.default");
+	if (*dialect && !strcasestr(dialect, "postgresql"))
+		connect_problems_invalid(problems, config, "dialect.name",
+					 "kavka's JDBC sink writes only to PostgreSQL; %s",
+					 CONNECT_APACHE_HINT);
+}
+
+static void key_check(const struct jdbc_options *o, struct connect_problems *problems)
+{
+	bool is_confluent = o->flavor == JDBC_CONFLUENT;
+
+	if (o->insert_mode != JDBC_INSERT && o->key_mode == JDBC_KEY_NONE)
+		connect_problems_add(problems, o->key_mode_name,
+				     "upserts and updates need a primary key: set %s",
+				     o->key_mode_name);
+	else if (o->deletes && (o->key_mode < JDBC_KEY_RECORD_KEY ||
+				(is_confluent && o->key_mode != JDBC_KEY_RECORD_KEY)))
+		connect_problems_add(problems, o->key_mode_name,
+				     "delete.enabled needs %s=record_key%s", o->key_mode_name,
+				     is_confluent ? "" : ", record_value or record_header");
+	if (is_confluent && o->key_mode == JDBC_KEY_KAFKA && o->key_fields.count != 0 &&
+	    o->key_fields.count != 3)
+		connect_problems_add(problems, o->key_fields_name,
+				     "with pk.mode=kafka, pk.fields names three columns: for the "
+				     "topic, the partition and the offset");
+}
+
+static void placeholder_read(struct jdbc_options *o, const struct connect_config *config,
+			     struct connect_problems *problems)
+{
+	const char *name = "unavailable.value.placeholder";
+	const char *text = connect_config_text(config, name);
+	struct slice bytes;
+
+	o->placeholder = str_of(text);
+	if (strncmp(text, "hex:", strlen("hex:")) != 0)
+		return;
+	if (hex_decode(problems->arena, str_of(text + strlen("hex:")), &bytes, NULL) < 0 ||
+	    bytes.len == 0)
+		connect_problems_invalid(problems, config, name, "expected pairs of hex digits");
+	else
+		o->placeholder = (struct str){(const char *)bytes.data, bytes.len};
+}
+
+void jdbc_options_read(struct jdbc_options *o, enum jdbc_flavor flavor,
+		       const struct connect_config *config, struct connect_problems *problems)
+{
+	const char *user_name = flavor == JDBC_DEBEZIUM ? "connection.username" : "connection.user";
+	struct err err = {0};
+
+	*o = (struct jdbc_options){
+		.flavor = flavor,
+		.insert_mode = (enum jdbc_action)connect_config_choice(config, "insert.mode"),
+		.deletes = connect_config_bool(config, "delete.enabled"),
+	};
+	if (flavor == JDBC_DEBEZIUM)
+		debezium_read(o, config, problems);
+	else
+		confluent_read(o, config, problems);
+	o->key_mode = (enum jdbc_key_mode)connect_config_choice(config, o->key_mode_name);
+	o->key_fields = names_read(config, o->key_fields_name);
+	key_check(o, problems);
+	placeholder_read(o, config, problems);
+	if (jdbc_url_parse(&o->url, connect_config_text(config, "connection.url"),
+			   connect_config_text(config, user_name),
+			   connect_config_text(config, "connection.password"), problems->arena,
+			   &err) < 0)
+		connect_problems_add(problems, "connection.url", "connection.url: %s", err.text);
+}

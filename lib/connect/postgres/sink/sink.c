@@ -1,0 +1,369 @@
+/* The PostgreSQL sink, under the class names of Debezium's and Confluent's JDBC sink connectors.
+ *
+ * Each put() is one transaction with a statement for each record, in their order. Tables are
+ * matched and statements prepared first; then all are sent in one pipeline, which costs one round
+ * trip.
+ *
+ * If the server refuses one, nothing was written. Either a record is at fault, or a table has
+ * changed since its statement was prepared. So the batch is prepared anew and written again with a
+ * savepoint for each record, which finds the bad ones in linear time and keeps the others.
+ *
+ * A transient failure closes the connection, and the worker repeats the put(). */
+#include "base/clock.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include "base/say.h"
+#include "connect/connector.h"
+#include "connect/postgres/sink/statement.h"
+#include "connect/postgres/sink/table.h"
+
+#include <inttypes.h>
+
+#define SAY_PLACE "connect/postgres"
+
+/* Checked between batches. Each statement takes memory on the server. */
+#define PREPARED_COUNT_MAX 1000
+/* A parameter keeps its type when its column is widened, and could round values without an error.
+ */
+#define PREPARED_AGE_MS_MAX 60000
+
+struct prepared {
+	struct map_node node; /* by the signature of its changes */
+	const char *name;
+	struct jdbc_statement statement;
+};
+
+/* A record of the current put(). */
+struct write {
+	const struct data_record *record;
+	const char *table;
+	const struct prepared *prepared; /* NULL: there is nothing to send */
+	const char **params;
+	bool is_rejected;
+};
+
+struct jdbc_sink {
+	const struct task_context *context;
+	struct arena arena;
+	struct jdbc_options options;
+	int64_t failure_count; /* transient ones in a row */
+
+	/* These belong to the session. */
+	struct pg pg;
+	struct map prepared;
+	struct arena prepared_arena;
+	size_t prepare_count; /* also of those that failed */
+	int64_t prepared_since_ms;
+
+	/* These belong to the current put(). */
+	struct arena batch_arena;
+	struct write *writes;
+	size_t write_count;
+	struct out signature;
+};
+
+static void prepared_forget(struct jdbc_sink *s)
+{
+	map_fini(&s->prepared);
+	map_init(&s->prepared);
+	arena_reset(&s->prepared_arena);
+	s->prepare_count = 0;
+	s->prepared_since_ms = clock_mono_ms();
+}
+
+static int prepared_drop(struct jdbc_sink *s, struct err *err)
+{
+	prepared_forget(s);
+	return pg_query(&s->pg, "DEALLOCATE ALL", NULL, 0, NULL, err);
+}
+
+static int session_open(struct jdbc_sink *s, struct err *err)
+{
+	const struct jdbc_url *url = &s->options.url;
+	int rc = pg_open(&s->pg, s->context->task, url->settings, url->connect_timeout_ms, err);
+
+	prepared_forget(s);
+	if (rc == 0)
+		rc = pg_query(&s->pg, "SET TimeZone = 'UTC'", NULL, 0, NULL, err);
+	if (rc == 0 && url->search_path)
+		rc = pg_query(&s->pg, "SELECT pg_catalog.set_config('search_path', $1, false)",
+			      &url->search_path, 1, NULL, err);
+	if (rc < 0)
+		pg_close(&s->pg);
+	return rc;
+}
+
+static int sink_start(void **self, enum jdbc_flavor flavor, const struct task_context *context,
+		      struct err *err)
+{
+	struct jdbc_sink *s = xcalloc(1, sizeof(*s));
+	struct connect_problems problems = {.arena = &s->arena};
+	int rc;
+
+	*self = s;
+	s->context = context;
+	arena_init(&s->arena);
+	arena_init(&s->prepared_arena);
+	arena_init(&s->batch_arena);
+	map_init(&s->prepared);
+	out_init(&s->signature, SIZE_MAX / 2);
+	jdbc_options_read(&s->options, flavor, context->config, &problems);
+	rc = connect_problems_error(&problems, err);
+	if (rc == 0)
+		rc = session_open(s, err);
+	if (rc != E_AGAIN)
+		return rc;
+	say_warn("%s-%d: %s; retrying with the first record", context->connector_name,
+		 context->index, err_message(err));
+	return 0;
+}
+
+static void sink_stop(void *self)
+{
+	struct jdbc_sink *s = self;
+
+	pg_close(&s->pg);
+	map_fini(&s->prepared);
+	out_fini(&s->signature);
+	arena_fini(&s->batch_arena);
+	arena_fini(&s->prepared_arena);
+	arena_fini(&s->arena);
+	free(s);
+}
+
+/* Gives NULL for a change to a table that does not exist yet. */
+static int prepared_get(struct jdbc_sink *s, const struct jdbc_change *change,
+			const struct prepared **out, struct err *err)
+{
+	struct arena *arena = &s->prepared_arena;
+	struct jdbc_column *columns;
+	struct map_node *node;
+	struct prepared *p;
+	size_t count;
+	int rc;
+
+	out_reset(&s->signature);
+	jdbc_change_signature(change, &s->signature);
+	node = map_get(&s->prepared, s->signature.data, s->signature.len);
+	*out = node ? CONTAINER_OF(node, struct prepared, node) : NULL;
+	if (node)
+		return 0;
+
+	s->prepare_count++;
+	rc = jdbc_change_columns(change, &s->options, arena, &columns, &count, err);
+	if (rc == 0)
+		rc = jdbc_table_match(&s->pg, &s->options, change, columns, count, err);
+	if (rc <= 0)
+		return rc;
+	p = arena_zalloc(arena, sizeof(*p));
+	p->name = arena_printf(arena, "kavka_%zu", s->prepare_count);
+	p->statement = jdbc_statement_build(change, &s->options, columns, count, arena);
+	rc = p->statement.sql ? pg_prepare(&s->pg, p->name, p->statement.sql, err) : 0;
+	if (rc < 0)
+		return rc;
+	map_put(&s->prepared, &p->node, arena_memdup(arena, s->signature.data, s->signature.len),
+		s->signature.len);
+	*out = p;
+	return 0;
+}
+
+/* Returns 0 if the record is at fault and may be skipped. */
+static int write_fail(struct jdbc_sink *s, struct write *w, int rc, struct err *err)
+{
+	const struct data_record *record = w->record;
+	struct err cause;
+
+	if (w->table)
+		(void)err_add(err, rc, "table %s", w->table);
+	if (rc != E_MALFORMED)
+		return rc;
+	(void)err_add(err, rc, "record %.*s-%" PRId32 "@%" PRId64, STR(record->origin.topic),
+		      record->origin.partition, record->origin.offset);
+	cause = *err;
+	w->is_rejected = true;
+	w->prepared = NULL;
+	return sink_reject(s->context->task, record, &cause, err);
+}
+
+static int write_prepare(struct jdbc_sink *s, struct write *w, struct err *err)
+{
+	struct jdbc_change change;
+	int rc = jdbc_change_read(&change, &s->options, w->record, s->context->pool,
+				  &s->batch_arena, err);
+
+	if (rc < 0 || change.action == JDBC_SKIP)
+		return rc;
+	w->table = change.table;
+	rc = prepared_get(s, &change, &w->prepared, err);
+	if (w->prepared && !w->prepared->statement.sql)
+		w->prepared = NULL;
+	if (!w->prepared)
+		return rc;
+	return jdbc_statement_bind(&w->prepared->statement, &change, &s->options, &s->batch_arena,
+				   &w->params, err);
+}
+
+static int batch_prepare(struct jdbc_sink *s, struct err *err)
+{
+	int rc = 0;
+
+	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++) {
+		rc = w->is_rejected ? 0 : write_prepare(s, w, err);
+		if (rc < 0)
+			rc = write_fail(s, w, rc, err);
+	}
+	return rc;
+}
+
+static int writes_send(struct jdbc_sink *s, const struct write *writes, size_t count,
+		       struct err *err)
+{
+	bool has_sent = false;
+	int rc = 0;
+
+	for (const struct write *w = writes; w < writes + count && rc == 0; w++) {
+		if (!w->prepared)
+			continue;
+		rc = pg_pipeline_add(&s->pg, w->prepared->name, w->params,
+				     w->prepared->statement.count, err);
+		has_sent = true;
+	}
+	return rc == 0 && has_sent ? pg_pipeline_finish(&s->pg, NULL, err) : rc;
+}
+
+/* Beyond classes 22 and 23: a value too large for an index, a view's check option, a trigger. */
+static bool is_row_error(const char *sqlstate)
+{
+	return strcmp(sqlstate, "54000") == 0 || strcmp(sqlstate, "44000") == 0 ||
+	       strcmp(sqlstate, "P0001") == 0;
+}
+
+static int batch_write_singly(struct jdbc_sink *s, struct err *err)
+{
+	/* A deferred constraint would fail the commit, without naming a record. */
+	int rc = pg_query(&s->pg, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE; SAVEPOINT record", NULL, 0,
+			  NULL, err);
+
+	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++) {
+		const char *next = "RELEASE record; SAVEPOINT record";
+
+		if (!w->prepared)
+			continue;
+		rc = writes_send(s, w, 1, err);
+		if (rc == E_INVALID && is_row_error(s->pg.sqlstate))
+			rc = E_MALFORMED;
+		if (rc < 0) {
+			rc = write_fail(s, w, rc, err);
+			next = "ROLLBACK TO record";
+		}
+		if (rc == 0)
+			rc = pg_query(&s->pg, next, NULL, 0, NULL, err);
+	}
+	return rc < 0 ? rc : pg_query(&s->pg, "COMMIT", NULL, 0, NULL, err);
+}
+
+static int batch_write(struct jdbc_sink *s, struct err *err)
+{
+	int rc = 0;
+
+	if (!pg_is_connected(&s->pg))
+		rc = session_open(s, err);
+	else if (s->prepare_count > PREPARED_COUNT_MAX ||
+		 clock_mono_ms() - s->prepared_since_ms > PREPARED_AGE_MS_MAX)
+		rc = prepared_drop(s, err);
+	if (rc == 0)
+		rc = batch_prepare(s, err);
+	if (rc < 0)
+		return rc;
+	rc = writes_send(s, s->writes, s->write_count, err);
+	if (rc != E_MALFORMED && rc != E_INVALID)
+		return rc;
+	rc = prepared_drop(s, err);
+	if (rc == 0)
+		rc = batch_prepare(s, err);
+	return rc < 0 ? rc : batch_write_singly(s, err);
+}
+
+static int sink_put(void *self, const struct data_record *records, size_t count, struct err *err)
+{
+	struct jdbc_sink *s = self;
+	const struct jdbc_options *o = &s->options;
+	int rc;
+
+	if (s->failure_count > 0 && o->retry_delay_ms > 0 &&
+	    task_wait(s->context->task, -1, 0, o->retry_delay_ms) == E_INTERRUPTED)
+		return E_INTERRUPTED;
+	arena_reset(&s->batch_arena);
+	s->writes = arena_array(&s->batch_arena, count, sizeof(*s->writes));
+	s->write_count = count;
+	for (size_t i = 0; i < count; i++)
+		s->writes[i].record = &records[i];
+	rc = batch_write(s, err);
+	if (rc < 0)
+		pg_close(&s->pg);
+	s->failure_count = rc == E_AGAIN ? s->failure_count + 1 : 0;
+	if (o->retries_max >= 0 && s->failure_count > o->retries_max)
+		return err_add(err, E_UNREACHABLE, "giving up after %" PRId64 " retries",
+			       o->retries_max);
+	return rc;
+}
+
+static void sink_validate(enum jdbc_flavor flavor, const struct connect_config *config,
+			  struct connect_problems *problems)
+{
+	struct jdbc_options options;
+
+	jdbc_options_read(&options, flavor, config, problems);
+}
+
+static int debezium_start(void **self, const struct task_context *context, struct err *err)
+{
+	return sink_start(self, JDBC_DEBEZIUM, context, err);
+}
+
+static void debezium_validate(const struct connect_config *config,
+			      struct connect_problems *problems)
+{
+	sink_validate(JDBC_DEBEZIUM, config, problems);
+}
+
+static const struct connector debezium_sink = {
+	.task_class = "io.debezium.connector.jdbc.JdbcSinkConnectorTask",
+	.start = debezium_start,
+	.stop = sink_stop,
+	.sink.put = sink_put,
+};
+
+const struct plugin plugin_debezium_jdbc_sink = {
+	.class_name = "io.debezium.connector.jdbc.JdbcSinkConnector",
+	.kinds = PLUGIN_SINK,
+	.keys = jdbc_debezium_keys,
+	.validate = debezium_validate,
+	.connector = &debezium_sink,
+};
+
+static int confluent_start(void **self, const struct task_context *context, struct err *err)
+{
+	return sink_start(self, JDBC_CONFLUENT, context, err);
+}
+
+static void confluent_validate(const struct connect_config *config,
+			       struct connect_problems *problems)
+{
+	sink_validate(JDBC_CONFLUENT, config, problems);
+}
+
+static const struct connector confluent_sink = {
+	.task_class = "io.confluent.connect.jdbc.sink.JdbcSinkTask",
+	.start = confluent_start,
+	.stop = sink_stop,
+	.sink.put = sink_put,
+};
+
+const struct plugin plugin_confluent_jdbc_sink = {
+	.class_name = "io.confluent.connect.jdbc.JdbcSinkConnector",
+	.kinds = PLUGIN_SINK,
+	.keys = jdbc_confluent_keys,
+	.validate = confluent_validate,
+	.connector = &confluent_sink,
+};

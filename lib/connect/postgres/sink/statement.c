@@ -1,0 +1,175 @@
+#include "connect/postgres/sink/statement.h"
+
+struct sql_builder {
+	struct out sql;
+	const char *table;
+	const struct jdbc_column *columns;
+	size_t count;
+	/* Of columns that are neither in the key nor unchanged. */
+	size_t changed_count;
+	bool has_unchanged;
+	bool overrides_identity;
+};
+
+enum column_set { ALL_COLUMNS, KEY_COLUMNS, CHANGED_COLUMNS };
+
+/* Lists a set of columns. In `pattern`, @ is the name of each and $ its parameter. */
+static void list_print(struct sql_builder *b, enum column_set set, const char *pattern,
+		       const char *separator)
+{
+	const char *before = "";
+
+	for (size_t i = 0; i < b->count; i++) {
+		const struct jdbc_column *c = &b->columns[i];
+
+		if ((set == KEY_COLUMNS && !c->is_key) ||
+		    (set == CHANGED_COLUMNS && (c->is_key || c->is_unchanged)))
+			continue;
+		out_text(&b->sql, before);
+		before = separator;
+		for (const char *at = pattern; *at; at++)
+			if (*at == '@')
+				pg_quote_identifier(&b->sql, c->name);
+			else if (*at == '$')
+				out_printf(&b->sql, "$%zu", i + 1);
+			else
+				out_byte(&b->sql, *at);
+	}
+}
+
+static void where_print(struct sql_builder *b)
+{
+	out_text(&b->sql, " WHERE ");
+	list_print(b, KEY_COLUMNS, "@ = $", " AND ");
+}
+
+static void insert_print(struct sql_builder *b, const char *before_values, const char *after_values)
+{
+	out_printf(&b->sql, "INSERT INTO %s (", b->table);
+	list_print(b, ALL_COLUMNS, "@", ", ");
+	out_text(&b->sql, b->overrides_identity ? ") OVERRIDING SYSTEM VALUE " : ") ");
+	out_text(&b->sql, before_values);
+	list_print(b, ALL_COLUMNS, "$", ", ");
+	out_text(&b->sql, after_values);
+}
+
+static void update_print(struct sql_builder *b)
+{
+	out_printf(&b->sql, "UPDATE %s SET ", b->table);
+	list_print(b, CHANGED_COLUMNS, "@ = $", ", ");
+	where_print(b);
+}
+
+static void upsert_print(struct sql_builder *b)
+{
+	insert_print(b, "VALUES (", ") ON CONFLICT (");
+	list_print(b, KEY_COLUMNS, "@", ", ");
+	out_text(&b->sql, b->changed_count > 0 ? ") DO UPDATE SET " : ") DO NOTHING");
+	list_print(b, CHANGED_COLUMNS, "@ = EXCLUDED.@", ", ");
+}
+
+/* Only a new row gets the placeholder. ON CONFLICT would check it against the constraints of the
+ * table even if the row exists. */
+static void partial_upsert_print(struct sql_builder *b)
+{
+	out_text(&b->sql, "WITH \"existing row\" AS (");
+	if (b->changed_count > 0) {
+		update_print(b);
+		out_text(&b->sql, " RETURNING 1");
+	} else {
+		out_printf(&b->sql, "SELECT FROM %s", b->table);
+		where_print(b);
+	}
+	out_text(&b->sql, ") ");
+	insert_print(b, "SELECT ", " WHERE NOT EXISTS (SELECT FROM \"existing row\")");
+}
+
+struct jdbc_statement jdbc_statement_build(const struct jdbc_change *change,
+					   const struct jdbc_options *options,
+					   struct jdbc_column *columns, size_t count,
+					   struct arena *arena)
+{
+	struct sql_builder b = {.table = change->table,
+				.columns = columns,
+				.overrides_identity = options->flavor == JDBC_DEBEZIUM};
+	struct jdbc_statement statement = {.columns = columns};
+
+	for (size_t i = 0; i < count; i++) {
+		b.changed_count += !columns[i].is_key && !columns[i].is_unchanged;
+		b.has_unchanged |= columns[i].is_unchanged;
+		/* The server refuses a parameter that the statement does not use. */
+		if (change->action != JDBC_UPDATE || !columns[i].is_unchanged)
+			columns[b.count++] = columns[i];
+	}
+	out_init(&b.sql, SIZE_MAX / 2);
+	if (change->action == JDBC_INSERT) {
+		insert_print(&b, "VALUES (", ")");
+	} else if (change->action == JDBC_UPSERT && b.has_unchanged) {
+		partial_upsert_print(&b);
+	} else if (change->action == JDBC_UPSERT) {
+		upsert_print(&b);
+	} else if (change->action == JDBC_UPDATE && b.changed_count > 0) {
+		update_print(&b);
+	} else if (change->action == JDBC_DELETE) {
+		out_printf(&b.sql, "DELETE FROM %s", b.table);
+		where_print(&b);
+	} else if (change->action == JDBC_TRUNCATE) {
+		out_printf(&b.sql, "TRUNCATE TABLE %s", b.table);
+	}
+	if (b.sql.len > 0)
+		statement.sql = arena_strndup(arena, (const char *)b.sql.data, b.sql.len);
+	statement.count = b.count;
+	out_fini(&b.sql);
+	return statement;
+}
+
+/* In a new row, a placeholder shows that a value is missing. The server parses it even if the row
+ * exists, so it must be valid for the column. */
+static struct data_value placeholder_adapt(const struct jdbc_column *c, struct data_value value,
+					   struct arena *arena)
+{
+	if (c->target == JDBC_TARGET_TEXT || c->target == JDBC_TARGET_BYTES)
+		return value;
+	if (c->target != JDBC_TARGET_JSON)
+		return c->schema->is_optional ? (struct data_value){0} : value;
+	if (value.type == DATA_STRING) {
+		value.bytes = STR_LIT("\"__debezium_unavailable_value\"");
+	} else if (value.type == DATA_ARRAY && value.count == 1) {
+		struct data_value item = placeholder_adapt(c, value.items[0], arena);
+
+		value.items = arena_memdup(arena, &item, sizeof(item));
+	}
+	return value;
+}
+
+int jdbc_statement_bind(const struct jdbc_statement *statement, const struct jdbc_change *change,
+			const struct jdbc_options *options, struct arena *arena, const char ***out,
+			struct err *err)
+{
+	struct out text;
+	int rc = 0;
+
+	*out = arena_array(arena, statement->count, sizeof(**out));
+	out_init(&text, SIZE_MAX / 2);
+	for (size_t i = 0; i < statement->count && rc == 0; i++) {
+		const struct jdbc_column *c = &statement->columns[i];
+		struct data_value value = (c->is_key ? change->key : change->row).items[c->index];
+
+		if (value.type == DATA_NULL && c->schema->default_value &&
+		    (options->replaces_null || !c->schema->is_optional))
+			value = *c->schema->default_value;
+		if (c->is_unchanged)
+			value = placeholder_adapt(c, value, arena);
+		if (value.type == DATA_NULL)
+			continue;
+		value.schema = c->schema;
+		out_reset(&text);
+		rc = jdbc_value_format(c->type, c->target, &value, &text, err);
+		out_byte(&text, '\0');
+		(*out)[i] = arena_memdup(arena, text.data, text.len);
+		if (rc < 0)
+			rc = err_add(err, rc, "column '%s'", c->name.data);
+	}
+	out_fini(&text);
+	return rc;
+}

@@ -1,0 +1,168 @@
+#include "connect/postgres/sink/table.h"
+
+#include "base/say.h"
+
+#define SAY_PLACE "connect/postgres"
+
+/* No row: no table. For an array, the type is that of its elements; for a domain, its base type. */
+static const char catalog_query[] =
+	"SELECT a.attname, t.typcategory, t.typname FROM pg_catalog.pg_class c"
+	" LEFT JOIN pg_catalog.pg_attribute a"
+	"  ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
+	" LEFT JOIN pg_catalog.pg_type d ON d.oid = a.atttypid"
+	" LEFT JOIN pg_catalog.pg_type t ON t.oid = CASE WHEN d.typtype = 'd' THEN d.typbasetype"
+	"  WHEN d.typcategory = 'A' THEN d.typelem ELSE d.oid END"
+	" WHERE c.oid = pg_catalog.to_regclass($1)";
+
+struct table_match {
+	struct pg *pg;
+	const struct jdbc_options *options;
+	const struct jdbc_change *change;
+	struct jdbc_column *columns;
+	size_t count;
+	bool table_exists;
+	const struct jdbc_column *missing; /* the first column that does not exist */
+};
+
+static enum jdbc_target target_of(char category, const char *type)
+{
+	if (category == 'N')
+		return JDBC_TARGET_NUMBER;
+	if (category == 'S')
+		return JDBC_TARGET_TEXT;
+	if (category == 'V')
+		return JDBC_TARGET_BITS;
+	if (strcmp(type, "bytea") == 0)
+		return JDBC_TARGET_BYTES;
+	if (strcmp(type, "json") == 0 || strcmp(type, "jsonb") == 0)
+		return JDBC_TARGET_JSON;
+	return strcmp(type, "hstore") == 0 ? JDBC_TARGET_HSTORE : JDBC_TARGET_OTHER;
+}
+
+static int catalog_read(struct table_match *m, struct err *err)
+{
+	const struct libpq *lib = m->pg->lib;
+	PGresult *result;
+	int rc = pg_query(m->pg, catalog_query, &m->change->table, 1, &result, err);
+
+	if (rc < 0)
+		return rc;
+	m->table_exists = lib->PQntuples(result) > 0;
+	m->missing = NULL;
+	for (struct jdbc_column *c = m->columns; c < m->columns + m->count; c++) {
+		c->exists = false;
+		for (int row = 0; row < lib->PQntuples(result) && !c->exists; row++) {
+			c->exists = str_is(c->name, lib->PQgetvalue(result, row, 0));
+			if (c->exists)
+				c->target = target_of(*lib->PQgetvalue(result, row, 1),
+						      lib->PQgetvalue(result, row, 2));
+		}
+		if (!c->exists && !m->missing)
+			m->missing = c;
+	}
+	lib->PQclear(result);
+	return 0;
+}
+
+static int column_define(const struct table_match *m, const struct jdbc_column *c, struct out *sql,
+			 struct err *err)
+{
+	int rc;
+
+	pg_quote_identifier(sql, c->name);
+	out_byte(sql, ' ');
+	rc = jdbc_type_define(c->schema, m->options->flavor, sql, err);
+	if (c->is_key || !c->schema->is_optional)
+		out_text(sql, " NOT NULL");
+	return rc < 0 ? err_add(err, rc, "the default of '%s'", c->name.data) : 0;
+}
+
+static int create_build(const struct table_match *m, struct out *sql, struct err *err)
+{
+	int rc = 0;
+
+	out_printf(sql, "CREATE TABLE %s (", m->change->table);
+	for (size_t i = 0; i < m->count && rc == 0; i++) {
+		if (i > 0)
+			out_text(sql, ", ");
+		rc = column_define(m, &m->columns[i], sql, err);
+	}
+	for (size_t i = 0; i < m->count && m->columns[i].is_key; i++) {
+		out_text(sql, i == 0 ? ", PRIMARY KEY (" : ", ");
+		pg_quote_identifier(sql, m->columns[i].name);
+	}
+	out_text(sql, m->columns[0].is_key ? "))" : ")");
+	return rc;
+}
+
+static int alter_build(const struct table_match *m, struct out *sql, struct err *err)
+{
+	int rc = 0;
+
+	out_printf(sql, "ALTER TABLE %s", m->change->table);
+	for (const struct jdbc_column *c = m->missing; c < m->columns + m->count && rc == 0; c++) {
+		if (c->exists)
+			continue;
+		if (c->is_key)
+			return err_set(err, E_MALFORMED, "the key column '%s' does not exist",
+				       c->name.data);
+		if (!m->options->adds_columns)
+			return err_set(err, E_MALFORMED, "column '%s' does not exist (%s adds it)",
+				       c->name.data, m->options->evolve_hint);
+		if (!c->schema->is_optional && !c->schema->default_value)
+			return err_set(err, E_MALFORMED,
+				       "column '%s' cannot be added, because its field is not "
+				       "optional and has no default",
+				       c->name.data);
+		out_printf(sql, "%s ADD COLUMN IF NOT EXISTS ", c == m->missing ? "" : ",");
+		rc = column_define(m, c, sql, err);
+	}
+	return rc;
+}
+
+static int table_extend(struct table_match *m, struct err *err)
+{
+	bool did_exist = m->table_exists;
+	struct out sql;
+	int rc;
+
+	out_init(&sql, SIZE_MAX / 2);
+	rc = did_exist ? alter_build(m, &sql, err) : create_build(m, &sql, err);
+	out_byte(&sql, '\0');
+	if (rc == 0)
+		rc = pg_query(m->pg, (const char *)sql.data, NULL, 0, NULL, err);
+	out_fini(&sql);
+	if (rc == 0) {
+		say_info("%s table %s", did_exist ? "added columns to" : "created",
+			 m->change->table);
+		return catalog_read(m, err);
+	}
+	/* Another task may have created it first. */
+	if (!did_exist && rc != E_INTERRUPTED && rc != E_AGAIN) {
+		int read_rc = catalog_read(m, err);
+
+		if (read_rc < 0 || m->table_exists)
+			return read_rc;
+	}
+	return rc;
+}
+
+int jdbc_table_match(struct pg *pg, const struct jdbc_options *options,
+		     const struct jdbc_change *change, struct jdbc_column *columns, size_t count,
+		     struct err *err)
+{
+	struct table_match m = {pg, options, change, columns, count, false, NULL};
+	int rc = catalog_read(&m, err);
+
+	if (rc == 0 && !m.table_exists) {
+		if (!options->creates_tables)
+			return err_set(err, E_NOT_FOUND, "it does not exist (%s creates it)",
+				       options->create_hint);
+		if (change->action >= JDBC_DELETE)
+			return 0;
+		rc = table_extend(&m, err);
+	}
+	if (rc == 0 && m.missing)
+		rc = table_extend(&m, err);
+	return rc < 0 ? rc : 1;
+}

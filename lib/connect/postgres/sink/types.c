@@ -1,0 +1,512 @@
+#include "connect/postgres/sink/types.h"
+
+#include "base/openssl.h"
+#include "connect/data/calendar.h"
+#include "connect/data/decimal.h"
+#include "output/number_text.h"
+#include "schema/plain.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <strings.h>
+
+#define CONNECT "org.apache.kafka.connect.data."
+#define DEBEZIUM "io.debezium."
+#define MILLIS INT64_C(1000)
+#define MICROS INT64_C(1000000)
+#define NANOS INT64_C(1000000000)
+/* How Debezium encodes infinity, in any unit (PostgresValueConverter.java). */
+#define TIMESTAMP_INFINITY INT64_C(9223372036825200000)
+#define TIMESTAMP_MINUS_INFINITY INT64_C(-9223372036832400000)
+#define DATE_INFINITY (-2147472692)
+#define DATE_MINUS_INFINITY (-2147472691)
+/* The server's limits. */
+#define NUMERIC_PRECISION_MAX 1000
+#define LENGTH_MAX 10485760
+
+enum form {
+	FORM_PLAIN,
+	FORM_DECIMAL,
+	FORM_VARIABLE_DECIMAL,
+	FORM_BITS,
+	FORM_POINT,
+	FORM_ZONED_TIMESTAMP,
+	/* These are integers. */
+	FORM_DATE,
+	FORM_TIME,
+	FORM_TIMESTAMP,
+	FORM_DURATION,
+};
+
+struct jdbc_type {
+	const char *name; /* of the schema */
+	enum data_type base;
+	const char *sql;
+	enum form form;
+	int64_t units_per_second;
+};
+
+/* clang-format off */
+static const struct jdbc_type named_types[] = {
+	{CONNECT "Decimal", DATA_BYTES, "numeric", FORM_DECIMAL, 0},
+	{CONNECT "Date", DATA_INT32, "date", FORM_DATE, 0},
+	{CONNECT "Time", DATA_INT32, "time", FORM_TIME, MILLIS},
+	{CONNECT "Timestamp", DATA_INT64, "timestamp", FORM_TIMESTAMP, MILLIS},
+	{DEBEZIUM "time.Date", DATA_INT32, "date", FORM_DATE, 0},
+	{DEBEZIUM "time.Time", DATA_INT32, "time", FORM_TIME, MILLIS},
+	{DEBEZIUM "time.MicroTime", DATA_INT64, "time", FORM_TIME, MICROS},
+	{DEBEZIUM "time.NanoTime", DATA_INT64, "time", FORM_TIME, NANOS},
+	{DEBEZIUM "time.Timestamp", DATA_INT64, "timestamp", FORM_TIMESTAMP, MILLIS},
+	{DEBEZIUM "time.MicroTimestamp", DATA_INT64, "timestamp", FORM_TIMESTAMP, MICROS},
+	{DEBEZIUM "time.NanoTimestamp", DATA_INT64, "timestamp", FORM_TIMESTAMP, NANOS},
+	{DEBEZIUM "time.MicroDuration", DATA_INT64, "interval", FORM_DURATION, MICROS},
+	{DEBEZIUM "time.NanoDuration", DATA_INT64, "interval", FORM_DURATION, NANOS},
+	{DEBEZIUM "time.ZonedTime", DATA_STRING, "timetz", FORM_PLAIN, 0},
+	{DEBEZIUM "time.ZonedTimestamp", DATA_STRING, "timestamptz", FORM_ZONED_TIMESTAMP, 0},
+	{DEBEZIUM "data.Json", DATA_STRING, "json", FORM_PLAIN, 0},
+	{DEBEZIUM "data.Xml", DATA_STRING, "xml", FORM_PLAIN, 0},
+	{DEBEZIUM "data.Uuid", DATA_STRING, "uuid", FORM_PLAIN, 0},
+	{DEBEZIUM "data.Ltree", DATA_STRING, "ltree", FORM_PLAIN, 0},
+	{DEBEZIUM "data.Tsvector", DATA_STRING, "tsvector", FORM_PLAIN, 0},
+	{DEBEZIUM "data.Bits", DATA_BYTES, "bit varying", FORM_BITS, 0},
+	{DEBEZIUM "data.VariableScaleDecimal", DATA_STRUCT, "numeric", FORM_VARIABLE_DECIMAL, 0},
+	{DEBEZIUM "data.geometry.Point", DATA_STRUCT, "point", FORM_POINT, 0},
+};
+
+static const struct jdbc_type base_types[DATA_STRUCT + 1] = {
+	[DATA_INT8] = {.sql = "smallint"},
+	[DATA_INT16] = {.sql = "smallint"},
+	[DATA_INT32] = {.sql = "integer"},
+	[DATA_INT64] = {.sql = "bigint"},
+	[DATA_FLOAT32] = {.sql = "real"},
+	[DATA_FLOAT64] = {.sql = "double precision"},
+	[DATA_BOOLEAN] = {.sql = "boolean"},
+	[DATA_STRING] = {.sql = "text"},
+	[DATA_BYTES] = {.sql = "bytea"},
+	[DATA_MAP] = {.sql = "hstore"},
+};
+
+/* Types of string fields that a source with column.propagate.source.type can pass on. */
+static const char *const source_types[] = {
+	"jsonb", "hstore", "citext", "inet", "cidr", "macaddr", "macaddr8",
+	"int4range", "int8range", "numrange", "tsrange", "tstzrange", "daterange",
+};
+/* clang-format on */
+
+const struct jdbc_type *jdbc_type_find(const struct data_schema *schema)
+{
+	while (schema->type == DATA_ARRAY)
+		schema = schema->value;
+	for (size_t i = 0; i < ARRAY_LEN(named_types); i++)
+		if (schema->type == named_types[i].base &&
+		    str_is(schema->name, named_types[i].name))
+			return &named_types[i];
+	if (schema->type == DATA_MAP &&
+	    (schema->key->type >= DATA_ARRAY || schema->value->type >= DATA_ARRAY))
+		return NULL;
+	return base_types[schema->type].sql ? &base_types[schema->type] : NULL;
+}
+
+static bool type_is_debeziums(const struct jdbc_type *type)
+{
+	return type->name && strncmp(type->name, DEBEZIUM, strlen(DEBEZIUM)) == 0;
+}
+
+/* 0 unless it is a number from 1 to `max`. */
+static int64_t size_parameter(const struct data_schema *schema, const char *key, int64_t max)
+{
+	int64_t size;
+
+	if (!connect_parse_long(data_schema_parameter(schema, key), &size))
+		return 0;
+	return size > 0 && size <= max ? size : 0;
+}
+
+static bool source_type_is(const struct data_schema *schema, const char *name)
+{
+	struct str type = data_schema_parameter(schema, "__debezium.source.column.type");
+
+	return type.len == strlen(name) && strncasecmp(type.data, name, type.len) == 0;
+}
+
+/* Returns how the new column takes its values. */
+static enum jdbc_target debezium_type_name(const struct jdbc_type *type,
+					   const struct data_schema *schema, struct out *sql)
+{
+	int64_t precision =
+		size_parameter(schema, "connect.decimal.precision", NUMERIC_PRECISION_MAX);
+	int64_t length = size_parameter(schema, "__debezium.source.column.length", LENGTH_MAX);
+	int64_t bit_count = size_parameter(schema, "length", LENGTH_MAX);
+	const char *name = type->sql;
+
+	for (size_t i = 0; i < ARRAY_LEN(source_types) && schema->type == DATA_STRING; i++)
+		if (source_type_is(schema, source_types[i]))
+			name = source_types[i];
+	if (type->form == FORM_DECIMAL && precision > 0 && schema->scale >= 0 &&
+	    schema->scale <= precision)
+		out_printf(sql, "numeric(%" PRId64 ",%" PRId32 ")", precision, schema->scale);
+	else if (type->form == FORM_BITS && bit_count > 0)
+		out_printf(sql, "%s(%" PRId64 ")", source_type_is(schema, "varbit") ? name : "bit",
+			   bit_count);
+	else if (schema->type == DATA_STRING && length > 0 && source_type_is(schema, "varchar"))
+		out_printf(sql, "varchar(%" PRId64 ")", length);
+	else if (schema->type == DATA_STRING && length > 0 && source_type_is(schema, "bpchar"))
+		out_printf(sql, "char(%" PRId64 ")", length);
+	else
+		out_text(sql, name);
+	return strcmp(name, "hstore") == 0 ? JDBC_TARGET_HSTORE : JDBC_TARGET_OTHER;
+}
+
+int jdbc_type_define(const struct data_schema *schema, enum jdbc_flavor flavor, struct out *sql,
+		     struct err *err)
+{
+	const struct jdbc_type *type = jdbc_type_find(schema);
+	enum jdbc_target target = JDBC_TARGET_OTHER;
+	const struct data_schema *element = schema;
+	struct out text;
+	int rc;
+
+	while (element->type == DATA_ARRAY)
+		element = element->value;
+	/* Confluent's connector does not know Debezium's types. */
+	if (flavor == JDBC_CONFLUENT && type_is_debeziums(type) && type->base != DATA_STRUCT)
+		type = &base_types[type->base];
+	if (flavor == JDBC_DEBEZIUM)
+		target = debezium_type_name(type, element, sql);
+	else
+		out_text(sql, type->sql);
+	if (element != schema)
+		out_text(sql, "[]");
+	if (!schema->default_value || schema->default_value->type == DATA_NULL)
+		return 0;
+
+	struct data_value value = *schema->default_value;
+
+	value.schema = schema;
+	out_init(&text, sql->max);
+	rc = jdbc_value_format(type, target, &value, &text, err);
+	out_text(sql, " DEFAULT ");
+	pg_quote_literal(sql, (struct str){(const char *)text.data, text.len});
+	out_fini(&text);
+	return rc;
+}
+
+/* The server counts years from 1, before and after Christ. */
+static void civil_format(struct data_civil t, bool has_time, const char *zone, struct out *out)
+{
+	out_printf(out, "%04" PRId64 "-%02d-%02d", t.year > 0 ? t.year : 1 - t.year, t.month,
+		   t.day);
+	if (has_time) {
+		out_byte(out, ' ');
+		data_time_format(&t, DATA_FRACTION_SHORTEST, out);
+	}
+	out_text(out, zone);
+	if (t.year <= 0)
+		out_text(out, " BC");
+}
+
+static void temporal_format(const struct jdbc_type *type, int64_t number, struct out *out)
+{
+	bool is_date = type->form == FORM_DATE;
+	int64_t unit = type->units_per_second;
+
+	if (type->form == FORM_TIME || type->form == FORM_DURATION) {
+		uint64_t size = number < 0 ? -(uint64_t)number : (uint64_t)number;
+		uint64_t seconds = size / (uint64_t)unit;
+
+		out_printf(out, "%s%02" PRIu64 ":%02" PRIu64 ":%02" PRIu64 ".%09" PRIu64,
+			   number < 0 ? "-" : "", seconds / 3600, seconds / 60 % 60, seconds % 60,
+			   size % (uint64_t)unit * (uint64_t)(NANOS / unit));
+	} else if (number == (is_date ? DATE_INFINITY : TIMESTAMP_INFINITY)) {
+		out_text(out, "infinity");
+	} else if (number == (is_date ? DATE_MINUS_INFINITY : TIMESTAMP_MINUS_INFINITY)) {
+		out_text(out, "-infinity");
+	} else if (is_date) {
+		civil_format(data_civil_from_seconds(number * DATA_DAY_SECONDS, 0), false, "", out);
+	} else {
+		int32_t nanos = (int32_t)(data_floor_mod(number, unit) * (NANOS / unit));
+
+		civil_format(data_civil_from_seconds(data_floor_div(number, unit), nanos), true, "",
+			     out);
+	}
+}
+
+/* In UTC, which a column without a time zone then stores. */
+static void zoned_timestamp_format(struct str text, struct out *out)
+{
+	struct str rest = text;
+	struct data_civil t = {0};
+
+	if (data_timestamp_take(&rest, &t) && rest.len == 0)
+		civil_format(t, true, "+00", out);
+	else
+		out_bytes(out, text.data, text.len);
+}
+
+static void real_format(const struct data_value *value, struct out *out)
+{
+	char text[NUMBER_TEXT_MAX];
+	union {
+		float real;
+		uint32_t bits;
+	} single = {(float)value->real};
+	union {
+		double real;
+		uint64_t bits;
+	} wide = {value->real};
+
+	out_text(out, value->type == DATA_FLOAT32 ? number_text_float(single.bits, text)
+						  : number_text_double(wide.bits, text));
+}
+
+static const struct data_value *member_of_type(const struct data_value *value, const char *name,
+					       enum data_type type)
+{
+	const struct data_value *member = data_value_member(value, str_of(name));
+
+	return member && member->type == type ? member : NULL;
+}
+
+static int variable_decimal_format(const struct data_value *value, struct out *out, struct err *err)
+{
+	const struct data_value *scale = member_of_type(value, "scale", DATA_INT32);
+	const struct data_value *unscaled = member_of_type(value, "value", DATA_BYTES);
+
+	if (!scale || !unscaled)
+		return err_set(err, E_MALFORMED,
+			       "a VariableScaleDecimal needs a scale and a value");
+	return data_decimal_format((struct data_decimal){unscaled->bytes, (int32_t)scale->integer},
+				   DATA_DECIMAL_PLAIN, out, err);
+}
+
+static int point_format(const struct data_value *value, struct out *out, struct err *err)
+{
+	const struct data_value *x = member_of_type(value, "x", DATA_FLOAT64);
+	const struct data_value *y = member_of_type(value, "y", DATA_FLOAT64);
+
+	if (!x || !y)
+		return err_set(err, E_MALFORMED, "a Point needs x and y");
+	out_byte(out, '(');
+	real_format(x, out);
+	out_byte(out, ',');
+	real_format(y, out);
+	out_byte(out, ')');
+	return 0;
+}
+
+/* The bytes are little-endian. Without a fixed length, leading zeros are not known. */
+static void bits_format(const struct data_value *value, struct out *out)
+{
+	size_t width = (size_t)size_parameter(value->schema, "length", LENGTH_MAX);
+	bool has_begun = false;
+
+	for (size_t i = MAX(width, value->bytes.len * 8); i-- > 0;) {
+		bool is_set = i / 8 < value->bytes.len &&
+			      ((uint8_t)value->bytes.data[i / 8] >> (i % 8) & 1);
+
+		has_begun = has_begun || is_set || i < width;
+		if (has_begun)
+			out_byte(out, is_set ? '1' : '0');
+	}
+}
+
+/* As an array or an hstore quotes its elements. */
+static void element_quote(struct str text, struct out *out)
+{
+	out_byte(out, '"');
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.data[i] == '"' || text.data[i] == '\\')
+			out_byte(out, '\\');
+		out_byte(out, text.data[i]);
+	}
+	out_byte(out, '"');
+}
+
+static int element_format(const struct jdbc_type *type, enum jdbc_target target,
+			  const struct data_value *value, struct out *out, struct err *err)
+{
+	struct out text;
+	int rc;
+
+	if (value->type == DATA_NULL) {
+		out_text(out, "NULL");
+		return 0;
+	}
+	if (value->type == DATA_ARRAY)
+		return jdbc_value_format(type, target, value, out, err);
+	out_init(&text, out->max);
+	rc = jdbc_value_format(type, target, value, &text, err);
+	element_quote((struct str){(const char *)text.data, text.len}, out);
+	out_fini(&text);
+	return rc;
+}
+
+static int array_format(const struct jdbc_type *type, enum jdbc_target target,
+			const struct data_value *array, struct out *out, struct err *err)
+{
+	int rc = 0;
+
+	out_byte(out, '{');
+	for (size_t i = 0; i < array->count && rc == 0; i++) {
+		struct data_value item = array->items[i];
+
+		item.schema = array->schema->value;
+		if (i > 0)
+			out_byte(out, ',');
+		rc = element_format(type, target, &item, out, err);
+	}
+	out_byte(out, '}');
+	return rc;
+}
+
+static int map_format(const struct data_value *map, struct out *out, struct err *err)
+{
+	int rc = 0;
+
+	for (size_t i = 0; i < map->count && rc == 0; i++) {
+		struct data_value item = map->items[i];
+
+		item.schema = i % 2 ? map->schema->value : map->schema->key;
+		if (i > 0)
+			out_text(out, i % 2 ? "=>" : ",");
+		rc = element_format(jdbc_type_find(item.schema), JDBC_TARGET_OTHER, &item, out,
+				    err);
+	}
+	return rc;
+}
+
+/* Debezium sends an hstore as a JSON object. Any other text is taken to be an hstore already. */
+static bool json_to_hstore(struct str text, struct out *out)
+{
+	json_t *object = json_loadb(text.data, text.len, 0, NULL), *member;
+	bool is_hstore = json_is_object(object);
+	const char *key, *separator = "";
+
+	json_object_foreach(object, key, member) is_hstore =
+		is_hstore && (json_is_string(member) || json_is_null(member));
+	json_object_foreach(is_hstore ? object : NULL, key, member)
+	{
+		out_text(out, separator);
+		separator = ",";
+		element_quote(str_of(key), out);
+		out_text(out, "=>");
+		if (json_is_string(member))
+			element_quote(str_of(json_string_value(member)), out);
+		else
+			out_text(out, "NULL");
+	}
+	json_decref(object);
+	return is_hstore;
+}
+
+static int plain_format(enum jdbc_target target, const struct data_value *value, struct out *out,
+			struct err *err)
+{
+	switch (value->type) {
+	case DATA_FLOAT32:
+	case DATA_FLOAT64: real_format(value, out); break;
+	case DATA_BOOLEAN:
+		if (target == JDBC_TARGET_BITS || target == JDBC_TARGET_NUMBER)
+			out_byte(out, value->boolean ? '1' : '0');
+		else
+			out_text(out, value->boolean ? "true" : "false");
+		break;
+	case DATA_STRING:
+		if (target != JDBC_TARGET_HSTORE || !json_to_hstore(value->bytes, out))
+			out_bytes(out, value->bytes.data, value->bytes.len);
+		break;
+	case DATA_BYTES:
+		out_text(out, "\\x");
+		plain_hex(out, (struct slice){.data = (const uint8_t *)value->bytes.data,
+					      .len = value->bytes.len});
+		break;
+	case DATA_MAP: return map_format(value, out, err);
+	default: out_printf(out, "%" PRId64, value->integer);
+	}
+	return 0;
+}
+
+int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
+		      const struct data_value *value, struct out *out, struct err *err)
+{
+	enum form form = type->form;
+
+	if (value->type == DATA_ARRAY)
+		return array_format(type, target, value, out, err);
+	/* A parameter ends at its first NUL. */
+	if (value->type == DATA_STRING && memchr(value->bytes.data, '\0', value->bytes.len))
+		return err_set(err, E_MALFORMED, "PostgreSQL cannot store U+0000 in text");
+	/* These are the columns that Confluent's connector creates for them. */
+	if ((form >= FORM_DATE && target == JDBC_TARGET_NUMBER && type_is_debeziums(type)) ||
+	    (form == FORM_BITS && target == JDBC_TARGET_BYTES) ||
+	    (form == FORM_ZONED_TIMESTAMP && target == JDBC_TARGET_TEXT))
+		form = FORM_PLAIN;
+	switch (form) {
+	case FORM_PLAIN: return plain_format(target, value, out, err);
+	case FORM_DECIMAL:
+		return data_decimal_format(data_decimal_of(value), DATA_DECIMAL_PLAIN, out, err);
+	case FORM_VARIABLE_DECIMAL: return variable_decimal_format(value, out, err);
+	case FORM_POINT: return point_format(value, out, err);
+	case FORM_BITS: bits_format(value, out); break;
+	case FORM_ZONED_TIMESTAMP: zoned_timestamp_format(value->bytes, out); break;
+	default: temporal_format(type, value->integer, out);
+	}
+	return 0;
+}
+
+/* Whether `text` is UUID.nameUUIDFromBytes(name), a UUID of version 3. */
+static bool is_name_uuid(struct str text, struct str name)
+{
+	enum { TEXT_LEN = 36, VERSION_POS = 14 };
+	uint8_t md5[EVP_MAX_MD_SIZE];
+	char expected[TEXT_LEN + 1];
+
+	if (text.len != TEXT_LEN || text.data[VERSION_POS] != '3' || openssl_load(NULL) < 0 ||
+	    !EVP_Digest(name.data, name.len, md5, NULL, EVP_md5(), NULL))
+		return false;
+	snprintf(expected, sizeof(expected), "%08" PRIx32 "-%04x-3%03x-%04x-%04x%08" PRIx32,
+		 be32(md5), be16(md5 + 4), be16(md5 + 6) & 0xfffU,
+		 (be16(md5 + 8) & 0x3fffU) | 0x8000, be16(md5 + 10), be32(md5 + 12));
+	return str_is(text, expected);
+}
+
+/* An hstore as JSON: {"PLACEHOLDER":"PLACEHOLDER"}. */
+static bool is_json_placeholder(struct str text, struct str placeholder)
+{
+	size_t len = placeholder.len;
+
+	return text.len == 2 * len + strlen("{\"\":\"\"}") && text.data[0] == '{' &&
+	       memcmp(text.data + strlen("{\""), placeholder.data, len) == 0 &&
+	       memcmp(text.data + len + strlen("{\"\":\""), placeholder.data, len) == 0;
+}
+
+/* An array of integers has an element for each byte. */
+static bool is_integers_placeholder(const struct data_value *array, struct str placeholder)
+{
+	for (size_t i = 0; i < placeholder.len; i++)
+		if (i == array->count || array->items[i].type < DATA_INT8 ||
+		    array->items[i].type > DATA_INT64 ||
+		    array->items[i].integer != (int8_t)placeholder.data[i])
+			return false;
+	return array->count == placeholder.len;
+}
+
+bool jdbc_value_is_placeholder(const struct data_value *value, struct str placeholder)
+{
+	switch (value->type) {
+	case DATA_STRING:
+		return str_eq(value->bytes, placeholder) ||
+		       is_json_placeholder(value->bytes, placeholder);
+	case DATA_BYTES: return str_eq(value->bytes, placeholder);
+	case DATA_MAP:
+		return value->count == 2 && jdbc_value_is_placeholder(value->items, placeholder);
+	case DATA_ARRAY:
+		if (is_integers_placeholder(value, placeholder))
+			return true;
+		return value->count == 1 && (jdbc_value_is_placeholder(value->items, placeholder) ||
+					     (value->items->type == DATA_STRING &&
+					      is_name_uuid(value->items->bytes, placeholder)));
+	default: return false;
+	}
+}

@@ -1,0 +1,41 @@
+/* Connect's and Debezium's types as PostgreSQL's: the column type for a schema, and the text of a
+ * value for the input function of its column.
+ *
+ * Source: PostgresDatabaseDialect.java and the types that it registers, and
+ * UnchangedToastedPlaceholder.java, of Debezium; PostgreSqlDatabaseDialect.java of
+ * kafka-connect-jdbc. */
+#ifndef KAVKA_CONNECT_POSTGRES_SINK_TYPES_H
+#define KAVKA_CONNECT_POSTGRES_SINK_TYPES_H
+
+#include "connect/data/value.h"
+#include "connect/postgres/sink/options.h"
+
+/* The kinds of column that need another text than a value has by itself. For an array this
+ * describes its elements. */
+enum jdbc_target {
+	JDBC_TARGET_OTHER,
+	JDBC_TARGET_NUMBER,
+	JDBC_TARGET_TEXT,
+	JDBC_TARGET_BYTES,
+	JDBC_TARGET_BITS,
+	JDBC_TARGET_JSON,
+	JDBC_TARGET_HSTORE,
+};
+
+struct jdbc_type;
+
+/* Of a field, or of the innermost elements of an array. NULL: it fits in no column. */
+const struct jdbc_type *jdbc_type_find(const struct data_schema *schema);
+
+/* Appends the type of a new column for a schema that has a jdbc_type, and its default, if any. */
+MUST_USE int jdbc_type_define(const struct data_schema *schema, enum jdbc_flavor flavor,
+			      struct out *sql, struct err *err);
+
+/* Appends the text of a value that is not null. E_MALFORMED: PostgreSQL cannot represent it. */
+MUST_USE int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
+			       const struct data_value *value, struct out *out, struct err *err);
+
+/* Whether this is one of the forms in which Debezium marks an unchanged TOAST value. */
+bool jdbc_value_is_placeholder(const struct data_value *value, struct str placeholder);
+
+#endif
