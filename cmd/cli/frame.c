@@ -2,12 +2,12 @@
 #include "cmd/cli/command.h"
 #include "cmd/cli/old_names.h"
 #include "cmd/cli/output.h"
-#include "cmd/cli/version.h"
 
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/say.h"
+#include "base/version.h"
 #include "client/client.h"
 #include "output/print.h"
 

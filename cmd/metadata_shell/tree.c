@@ -1,7 +1,7 @@
-#include "cmd/cli/version.h"
 #include "cmd/metadata_shell/shell_int.h"
 
 #include "base/mem.h"
+#include "base/version.h"
 #include "metadata/features.h"
 #include "output/escape.h"
 #include "output/number_text.h"

@@ -1,5 +1,4 @@
 /* Requests and answers by HTTP. */
-#include "cmd/cli/version.h"
 #include "cmd/web/child.h"
 #include "cmd/web/web_int.h"
 
@@ -7,6 +6,7 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/text_file.h"
+#include "base/version.h"
 #include "lab/lab.h"
 #include "net/http_guard.h"
 #include "net/whose.h"

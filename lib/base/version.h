@@ -1,7 +1,7 @@
 /* The release of Apache Kafka whose tools, protocol and files this version reproduces: what
  * `kafka-topics --version` answers, because scripts choose flags by it. */
-#ifndef KAVKA_CMD_CLI_VERSION_H
-#define KAVKA_CMD_CLI_VERSION_H
+#ifndef KAVKA_BASE_VERSION_H
+#define KAVKA_BASE_VERSION_H
 
 #define KAFKA_VERSION "4.4.0"
 
