@@ -15,14 +15,20 @@
 
 #include "base/buf.h"
 #include "base/props.h"
-#include "tls/tls.h"
+#include "schema/http.h"
 
 #include <jansson.h>
 
 #define HERDER_CALL_TIMEOUT_MS 90000
 #define HERDER_HEALTH_TIMEOUT_MS 10000
 
+#define HERDER_SIGNATURE_HEADER "X-Connect-Authorization"
+#define HERDER_ALGORITHM_HEADER "X-Connect-Request-Signature-Algorithm"
+
 struct herder;
+
+/* For requests to other workers, with schema/http.h. */
+extern const struct http_service herder_http_service;
 
 /* All pointers are borrowed until herder_free(). */
 struct herder_options {
@@ -48,8 +54,9 @@ struct herder_options {
 /* Checks the config (E_INVALID) and starts the thread. Does not wait for Kafka. */
 MUST_USE int herder_start(struct herder **out, const struct herder_options *options,
 			  struct err *err);
-/* Stops the tasks, leaves the group and joins the thread. Calls that wait, and later ones, fail. */
-void herder_stop(struct herder *herder);
+/* Stops the tasks, leaves the group and joins the thread. Calls that wait, and later ones, fail.
+ * Returns false if a task or a name lookup is stuck: the process should then end with _exit(). */
+bool herder_stop(struct herder *herder);
 /* After herder_stop(), once no thread is in herder_call(). NULL is fine. */
 void herder_free(struct herder *herder);
 
@@ -98,8 +105,7 @@ struct herder_request {
 	bool expands_status, expands_info;
 	bool includes_tasks, is_only_failed;
 	bool is_cluster_scope;
-	/* Of a signed request: the body's bytes, and the headers X-Connect-Authorization and
-	 * X-Connect-Request-Signature-Algorithm, NULL if absent. */
+	/* Of a signed request: the body's bytes, and the two headers, NULL if absent. */
 	struct str raw_body;
 	const char *signature, *signature_algorithm;
 };

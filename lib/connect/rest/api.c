@@ -223,8 +223,8 @@ static bool call_prepare(struct rest_call *call, json_t *body)
 
 	request->body = body;
 	request->raw_body = call->body;
-	request->signature = call->header(call->ctx, REST_SIGNATURE_HEADER);
-	request->signature_algorithm = call->header(call->ctx, REST_ALGORITHM_HEADER);
+	request->signature = call->header(call->ctx, HERDER_SIGNATURE_HEADER);
+	request->signature_algorithm = call->header(call->ctx, HERDER_ALGORITHM_HEADER);
 	request->expands_status = call_parameter_is(call, "expand", "status");
 	request->expands_info = call_parameter_is(call, "expand", "info");
 	request->includes_tasks = call_parameter_is(call, "includeTasks", "true");
@@ -270,16 +270,9 @@ static void call_list_plugins(struct rest_call *call)
  * forward=true, the second forward=false. */
 static void call_forward(struct rest_call *call, const char *url)
 {
-	static const struct http_service service = {
-		.name = "Connect worker",
-		.short_name = "worker",
-		.example_url = "http://host:8083",
-		.accept = "Accept: application/json",
-		.content_type = "Content-Type: application/json",
-	};
-	static const char *const passed[] = {"Authorization", REST_SIGNATURE_HEADER,
-					     REST_ALGORITHM_HEADER};
-	const struct http_config config = {.service = &service,
+	static const char *const passed[] = {"Authorization", HERDER_SIGNATURE_HEADER,
+					     HERDER_ALGORITHM_HEADER};
+	const struct http_config config = {.service = &herder_http_service,
 					   .is_direct = true,
 					   .urls = url,
 					   .stores = call->stores,

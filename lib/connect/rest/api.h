@@ -10,9 +10,6 @@
 
 #include "connect/herder/herder.h"
 
-#define REST_SIGNATURE_HEADER "X-Connect-Authorization"
-#define REST_ALGORITHM_HEADER "X-Connect-Request-Signature-Algorithm"
-
 /* Which listeners serve a route. */
 enum rest_scope {
 	REST_PUBLIC = 1 << 0,

@@ -138,8 +138,8 @@ static bool request_is_authenticated(struct request *r)
 
 	return s->users.count == 0 ||
 	       (r->call.is_internal && s->are_internals_signed &&
-		request_header(r, REST_SIGNATURE_HEADER) &&
-		request_header(r, REST_ALGORITHM_HEADER)) ||
+		request_header(r, HERDER_SIGNATURE_HEADER) &&
+		request_header(r, HERDER_ALGORITHM_HEADER)) ||
 	       http_basic_is_valid(&r->call.arena, request_header(r, "Authorization"), &s->users);
 }
 
