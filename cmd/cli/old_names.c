@@ -12,7 +12,7 @@ const char *const old_name_links[] = {"kafka-run-class", "zookeeper-server-start
 static const struct {
 	const char *start, *why;
 } missing[] = {
-	{"connect-", "Connect runs Java plug-ins; Apache Kafka's own works with kavka's brokers"},
+	{"connect-", "kavka help connect lists what there is"},
 	{"kafka-jmx", "there is no Java process to ask; kavka broker --metrics serves the numbers"},
 	{"trogdor", "it tests Apache Kafka itself"},
 	{"kafka-", "kavka help lists what there is"},

@@ -4,6 +4,7 @@
 #include "cmd/cli/output.h"
 #include "cmd/connect/process.h"
 
+#include "base/version.h"
 #include "connect/plugin.h"
 #include "output/print.h"
 
@@ -36,7 +37,7 @@ static void plugin_print(const struct plugin *plugin, const struct plugin_type *
 	if (suffix && suffix > simple)
 		alias = (struct str){simple, (size_t)(suffix - simple)};
 	print_text("%s\t%s\t%.*s\t%s\t%s\ttrue\ttrue\tbuilt-in\n", plugin->class_name, simple,
-		   STR(alias), KAVKA_VERSION, type->name);
+		   STR(alias), KAFKA_VERSION, type->name);
 }
 
 static int plugin_path_run(struct run *run, void *data)

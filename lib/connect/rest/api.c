@@ -2,6 +2,7 @@
 
 #include "base/text_list.h"
 #include "base/utf8.h"
+#include "base/version.h"
 #include "connect/plugin.h"
 #include "connect/rest/create_request.h"
 #include "net/http_text.h"
@@ -258,7 +259,7 @@ static void call_list_plugins(struct rest_call *call)
 				json_array_append_new(list, json_pack("{s:s, s:s, s:s}", "class",
 								      (*p)->class_name, "type",
 								      type->name, "version",
-								      KAVKA_VERSION));
+								      KAFKA_VERSION));
 	}
 	call_respond(call, 200, list);
 	json_decref(list);
@@ -309,6 +310,18 @@ static void call_forward(struct rest_call *call, const char *url)
 	http_free(http);
 }
 
+/* Takes the names and gives the response for an `expand` that selects nothing. */
+static json_t *names_expand(json_t *names)
+{
+	json_t *expanded = json_object();
+
+	for (size_t i = 0; i < json_array_size(names); i++)
+		json_object_set_new(expanded, json_string_value(json_array_get(names, i)),
+				    json_object());
+	json_decref(names);
+	return expanded;
+}
+
 static void call_herder(struct rest_call *call)
 {
 	bool may_forward = !call->parameter(call->ctx, "forward", 0) ||
@@ -316,6 +329,9 @@ static void call_herder(struct rest_call *call)
 	struct herder_reply reply;
 
 	herder_call(call->herder, &call->request, &reply);
+	if (call->request.op == HERDER_LIST && json_is_array(reply.body) &&
+	    call->parameter(call->ctx, "expand", 0))
+		reply.body = names_expand(reply.body);
 	if (reply.forward_url && may_forward)
 		call_forward(call, reply.forward_url);
 	else if (reply.message && !reply.body)

@@ -2,10 +2,9 @@
 #include "connect/rest/settings.h"
 
 #include "auth/jaas.h"
-#include "base/providers.h"
 #include "base/say.h"
 #include "base/text_list.h"
-#include "connect/config.h"
+#include "connect/worker/config.h"
 
 #include <strings.h>
 
@@ -44,20 +43,6 @@ static bool has_prefix(const char *text, const char *prefix)
 static const char *props_setting(const void *props, const char *name)
 {
 	return props_get(props, name);
-}
-
-static int props_resolve(struct props *out, const struct props *props, struct err *err)
-{
-	for (size_t i = 0; i < props->count; i++) {
-		const char *key = props->items[i].key, *value;
-		int rc = providers_resolve_trusted(&out->arena, props->items[i].value,
-						   props_setting, props, &value, err);
-
-		if (rc < 0)
-			return err_add(err, rc, "%s", key);
-		props_set(out, key, value);
-	}
-	return 0;
 }
 
 /* ---- Listeners ---------------------------------------------------------------------------- */
@@ -290,7 +275,7 @@ int rest_settings_init(struct rest_settings *s, const struct props *props, struc
 	arena_init(&s->arena);
 	props_init(&s->users);
 	props_init(&resolved);
-	rc = props_resolve(&resolved, props, err);
+	rc = worker_props_resolve(&resolved, props, err);
 	if (rc == 0)
 		rc = connect_config_parse(&config, rest_keys, &resolved, "", &s->arena, err);
 	if (rc == 0)

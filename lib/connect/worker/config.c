@@ -85,16 +85,16 @@ static const char *config_setting(const void *props, const char *name)
 	return props_get(props, name);
 }
 
-static int config_resolve(struct worker_config *config, const struct props *props, struct err *err)
+int worker_props_resolve(struct props *out, const struct props *props, struct err *err)
 {
 	for (size_t i = 0; i < props->count; i++) {
 		const char *value;
-		int rc = providers_resolve_trusted(&config->arena, props->items[i].value,
+		int rc = providers_resolve_trusted(&out->arena, props->items[i].value,
 						   config_setting, props, &value, err);
 
 		if (rc < 0)
 			return err_add(err, rc, "%s", props->items[i].key);
-		props_set(&config->props, props->items[i].key, value);
+		props_set(out, props->items[i].key, value);
 	}
 	return 0;
 }
@@ -211,7 +211,7 @@ int worker_config_new(struct worker_config **out, const struct props *props, boo
 	arena_init(&config->arena);
 	props_init(&config->props);
 
-	int rc = config_resolve(config, props, err);
+	int rc = worker_props_resolve(&config->props, props, err);
 
 	if (rc == 0) {
 		config_read_common(config, &problems);

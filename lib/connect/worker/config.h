@@ -63,6 +63,9 @@ struct worker_config {
 	atomic_uint ref_count;
 };
 
+/* Sets in `out` the properties of a worker's file, with their config providers resolved. */
+MUST_USE int worker_props_resolve(struct props *out, const struct props *props, struct err *err);
+
 /* Copies and checks `props`. Gives one reference. E_INVALID names the key. */
 MUST_USE int worker_config_new(struct worker_config **out, const struct props *props,
 			       bool is_distributed, struct err *err);
