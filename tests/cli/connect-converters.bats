@@ -1,0 +1,93 @@
+#!/usr/bin/env bats
+# Connect's Avro and Protobuf converters with a registry, against the console tools.
+# shellcheck disable=SC2154
+
+load common
+load connect
+
+setup_file()
+{
+	suite_start
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	unset KAVKA_REGISTRY_URL
+}
+
+teardown()
+{
+	workers_stop
+	[ ! -d "$BATS_TEST_TMPDIR/registry" ] ||
+		"$support_dir/schema-registry" stop "$BATS_TEST_TMPDIR/registry"
+}
+
+k() { timeout 120 "$KAVKA_BIN" "$@"; }
+
+# start CONVERTER [OPTION...]: a registry with these options at $url, and a worker that uses it.
+start()
+{
+	url=$("$support_dir/schema-registry" start "$BATS_TEST_TMPDIR/registry" "$BROKER" \
+		--topic "$T-schemas" "${@:2}")
+	worker_start w standalone "value.converter=io.confluent.connect.$1" \
+		"value.converter.schema.registry.url=$url"
+}
+
+# round_trip FORMAT SCHEMA JSON [key=value...]: a line of a file as a struct in the topic; then
+# that record and another producer's in out.txt.
+round_trip()
+{
+	echo first >in.txt
+	connector_put source connector.class=FileStreamSource "file=$PWD/in.txt" "topic=$T" \
+		transforms=wrap "transforms.wrap.type=org.apache.kafka.connect.transforms.HoistField\$Value" \
+		transforms.wrap.field=line "${@:4}"
+	[ "$(k consumer -b "$BROKER" --topic "$T" --from-beginning --max-messages 1 \
+		--value-format "$1" "${registry[@]}")" = '{"line":"first"}' ]
+	k producer -b "$BROKER" --topic "$T" --value-format "$1" --value-schema "$2" \
+		--value-subject other "${registry[@]}" <<<"$3"
+	connector_put sink connector.class=FileStreamSink "file=$PWD/out.txt" "topics=$T" "${@:4}"
+	await_lines out.txt 2
+	cat out.txt
+	[ "$(head -n 1 out.txt)" = 'Struct{line=first}' ]
+}
+
+@test "Avro, through a registry with TLS and a password" {
+	local tls=value.converter.schema.registry.ssl.truststore
+
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+		-addext subjectAltName=DNS:localhost,IP:127.0.0.1 -keyout key.pem -out cert.pem
+	echo ann=hunter2 >users
+	start avro.AvroConverter --users "$PWD/users" --tls-cert "$PWD/cert.pem" --tls-key "$PWD/key.pem"
+	registry=(--registry "$url" --registry-user ann:hunter2 --registry-ca cert.pem)
+	round_trip avro '{"type":"record","name":"R","fields":[{"name":"u","type":["int","string"]}]}' \
+		'{"u":7}' "value.converter=io.confluent.connect.avro.AvroConverter" \
+		"value.converter.schema.registry.url=$url" "$tls.type=PEM" "$tls.location=$PWD/cert.pem" \
+		value.converter.basic.auth.credentials.source=USER_INFO \
+		value.converter.basic.auth.user.info=ann:hunter2
+	[ "$(tail -n 1 out.txt)" = 'Struct{u=Struct{int=7}}' ]
+
+	# A wrong password is not the fault of a record, so no tolerance skips it.
+	connector_put denied connector.class=FileStreamSink "file=$PWD/denied.txt" "topics=$T" \
+		errors.tolerance=all value.converter=io.confluent.connect.avro.AvroConverter \
+		"value.converter.schema.registry.url=$url" "$tls.location=$PWD/cert.pem" \
+		value.converter.basic.auth.user.info=ann:hunter3
+	await_state denied RUNNING FAILED
+	rest_holds /connectors/denied/status '.tasks[0].trace | contains("hunter") | not'
+}
+
+@test "Protobuf: the registry keeps the scale of a decimal" {
+	start protobuf.ProtobufConverter
+	registry=(--registry "$url")
+	round_trip protobuf-json 'syntax = "proto3"; import "confluent/type/decimal.proto";
+		message R { confluent.type.Decimal d = 1
+		[(confluent.field_meta) = {params: [{key: "scale", value: "2"}]}]; }' \
+		'{"d":{"value":"BNI=","scale":2}}'
+	[ "$(tail -n 1 out.txt)" = 'Struct{d=12.34}' ]
+}
