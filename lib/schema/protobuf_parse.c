@@ -19,7 +19,7 @@ struct parser {
 	struct lexer lexer;
 	struct protobuf_file *file;
 	struct out scratch;
-	unsigned depth; /* of message bodies */
+	unsigned depth;                      /* of message bodies */
 	const char *param_key, *param_value; /* of the entry of META_PARAMS that is being read */
 };
 

@@ -96,7 +96,7 @@ static void write_default(struct describer *d, const struct data_value *value)
 
 		if (i > 0)
 			out_byte(d->out, value->type == DATA_MAP && is_object && i % 2 ? ':' : ',');
-		if (value->type == DATA_STRUCT) {
+		if (schema && schema->type == DATA_STRUCT) {
 			json_text_string(d->out, confluent_scrub(d->call, schema->fields[i].name,
 								 false, ""));
 			out_byte(d->out, ':');

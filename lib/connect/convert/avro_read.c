@@ -240,7 +240,7 @@ int confluent_avro_read(const struct confluent_call *call, const void *plan, str
 {
 	const struct avro_plan *p = plan;
 	struct avro_reader r = {.call = call};
-	const struct json_node *json;
+	const struct json_node *json = NULL;
 	struct out text;
 	int rc;
 
@@ -362,7 +362,8 @@ static int map_children(struct avro_reader *r, const struct avro_type *t, struct
 	}
 	draft->fields = fields;
 	for (size_t i = 0; i < t->count; i++) {
-		const struct avro_type *child = t->fields ? t->fields[i].type : t->branches[i];
+		const struct avro_type *child =
+			t->kind == AVRO_RECORD ? t->fields[i].type : t->branches[i];
 		struct usage usage = {.is_optional = t->kind == AVRO_UNION};
 		struct data_field *field = &fields[draft->field_count];
 
