@@ -100,6 +100,7 @@ clients_lane()
 		env COUNT="$(pick 5000 100000)" LIMIT_S="$(pick 300 1800)" tests/interop/run kavka
 	isolated "chaos" 400 tests/chaos/run --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
+	isolated "Connect's PostgreSQL sink" 300 tests/interop/connect/postgres-sink
 	isolated "transactions" 600 tests/interop/transactions/run "${short[@]}"
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
 	isolated "SASL" 300 tests/interop/sasl/run kavka
