@@ -1,9 +1,10 @@
 /* FileStreamSource: each line of a file, or of the standard input, becomes a record. It follows the
  * file as it grows; a last line waits for its end.
  *
- * The offset's position counts bytes. Apache's connector stores a count of UTF-16 characters but
- * skips that many bytes on restart, so it resumes correctly from ours, and only from its own if the
- * file is ASCII. Source: connect/file, FileStreamSourceTask.java. */
+ * The offset's position counts bytes. Apache's connector skips that many bytes when it starts, but
+ * then adds UTF-16 characters, so in a file that is not ASCII its position is too low by an unknown
+ * amount. Reading therefore resumes at the start of the position's line, which loses nothing.
+ * Source: connect/file, FileStreamSourceTask.java. */
 #define SAY_PLACE "connect/file"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -22,7 +23,7 @@
 #define FILE_LINE_BYTES_MAX ((size_t)64 * 1024 * 1024)
 /* How often the end of the file is checked for more. */
 #define TAIL_MS 100
-#define SCAN_BYTES (64 * 1024)
+#define SCAN_BYTES 4096
 
 struct file_source {
 	struct worker_task *task;
@@ -104,30 +105,21 @@ static int byte_before(int fd, int64_t pos)
 	return pos > 0 && pread(fd, &byte, 1, pos - 1) == 1 ? byte : -1;
 }
 
-static bool is_line_end(int byte)
-{
-	return byte == '\n' || byte == '\r';
-}
-
-/* The position behind so many UTF-16 characters of a UTF-8 file; -1 if it is shorter. */
-static int64_t file_skip_characters(const struct file_source *source, int64_t count)
+/* The start of the line that contains `pos`; `pos` itself beyond the end of the file. */
+static int64_t line_start(int fd, int64_t pos)
 {
 	uint8_t block[SCAN_BYTES];
-	int64_t pos = 0;
 
-	while (task_wait(source->task, -1, 0, 0) != E_INTERRUPTED) {
-		ssize_t len = pread(source->reader.fd, block, sizeof(block), pos);
+	while (pos > 0) {
+		ssize_t len = MIN(pos, SCAN_BYTES);
 
-		if (len <= 0)
+		if (pread(fd, block, (size_t)len, pos - len) != len)
 			break;
-		for (ssize_t i = 0; i < len; i++) {
-			count -= ((block[i] & 0xc0) != 0x80) + (block[i] >= 0xf0);
-			if (count <= 0)
-				return pos + i + 1;
-		}
-		pos += len;
+		for (; len > 0; len--, pos--)
+			if (block[len - 1] == '\n' || block[len - 1] == '\r')
+				return pos;
 	}
-	return -1;
+	return pos;
 }
 
 static int file_resume(struct file_source *source, struct err *err)
@@ -147,19 +139,7 @@ static int file_resume(struct file_source *source, struct err *err)
 	json_decref(offset);
 	if (!is_valid)
 		return err_set(err, E_INVALID, "the stored position is not a non-negative integer");
-
-	/* A position inside a line may be a count of characters that Apache's connector has stored.
-	 */
-	int before = byte_before(fd, pos);
-
-	if (before >= 0 && !is_line_end(before)) {
-		int64_t converted = file_skip_characters(source, pos);
-
-		if (task_wait(source->task, -1, 0, 0) == E_INTERRUPTED)
-			return E_INTERRUPTED;
-		if (is_line_end(byte_before(fd, converted)))
-			pos = converted;
-	}
+	pos = line_start(fd, pos);
 	if (lseek(fd, pos, SEEK_SET) < 0)
 		return err_sys(err, -errno, "%s", source->name);
 	source->read_pos = pos;
