@@ -164,6 +164,8 @@ apache_lane()
 		tests/interop/connect/transforms/run
 	! is_full || isolated "Connect converters against Java" 100 \
 		tests/interop/connect/converters/run
+	! is_full || isolated "Connect offsets, kavka to Apache and back" 100 \
+		tests/interop/connect/handover
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
 }
 
@@ -193,6 +195,7 @@ sanitized()
 	files=(tests/cli/{broker,topics,groups,producer,consumer,copy,perf,replication,voters}.bats)
 	if [ "$1" = tsan ]; then
 		unit=(--exclude-regex '^sim')
+		files+=(tests/cli/connect-worker.bats) # its tasks are threads
 	elif is_full; then
 		# Lessons run commands that have tests of their own.
 		mapfile -t files < <(find tests/cli -name '*.bats' ! -name lesson.bats)

@@ -1,0 +1,396 @@
+#!/usr/bin/env bats
+# Kafka Connect's runtime: tasks, offsets, errors and exactly-once, with the FileStream connectors.
+
+load common
+load connect
+
+NEVER=3600000 # milliseconds
+
+setup_file()
+{
+	suite_start group.min.session.timeout.ms=1000
+	worker_start shared standalone config.providers=file \
+		config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
+}
+
+teardown_file()
+{
+	workers_stop
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+}
+
+teardown()
+{
+	workers_stop
+	[ ! -d "$BATS_TEST_TMPDIR/broker" ] || "$support_dir/broker" stop "$BATS_TEST_TMPDIR/broker"
+}
+
+k() { timeout 120 "$KAVKA_BIN" "$1" -b "$BROKER" "${@:2}"; }
+
+# records TOPIC [options]: the committed ones, unless $isolation says otherwise.
+records()
+{
+	k consumer --topic "$1" --from-beginning -e \
+		--isolation-level "${isolation:-read_committed}" "${@:2}"
+}
+
+has_records() { [ "$(records "$1" | wc -l)" -ge "$2" ]; }
+await_records() { wait_for "$CONNECT_WAIT_S" has_records "$@"; }
+await_log() { wait_for "$CONNECT_WAIT_S" grep -qF "$2" "$(worker_dir "$1")/log"; }
+
+file_source() { connector_put "$T" connector.class=FileStreamSource "file=$PWD/in" "topic=$T" "$@"; }
+file_sink() { connector_put "$T" connector.class=FileStreamSink "file=$PWD/out" "topics=$T" "$@"; }
+
+await_position()
+{
+	await_rest "/connectors/$T/offsets" ".offsets[0].offset.position == $1"
+}
+
+await_committed()
+{
+	await_rest "/connectors/$T/offsets" "[.offsets[].offset.kafka_offset] | add == $1"
+}
+
+stop_connector()
+{
+	rest_settled PUT "/connectors/$T/stop"
+	await_state "$T" STOPPED
+}
+
+is_member()
+{
+	k groups --describe --group "connect-$T" --members | grep "connector-consumer-$T-0"
+}
+
+# alter PARTITION OFFSET
+alter()
+{
+	request PATCH "/connectors/$T/offsets" "{\"offsets\":[{\"partition\":$1,\"offset\":$2}]}"
+}
+
+trace()
+{
+	rest GET "/connectors/$T/status" | jq -r '.tasks[0].trace'
+}
+
+# properties FILE key=value...
+properties()
+{
+	printf '%s\n' "${@:2}" >"$1"
+}
+
+@test "source: waits for the file and for the end of a line, and knows all three line ends" {
+	file_source
+	await_log shared "Couldn't find file $PWD/in"
+	printf 'a\nb\r\n\nc\rd\xff\nincomplete' >in
+	await_position 11
+	[ "$(records "$T")" = $'a\nb\n\nc\nd\xef\xbf\xbd' ]
+	echo ' line' >>in
+	await_records "$T" 6
+	[ "$(records "$T" | tail -n 1)" = "incomplete line" ]
+	await_rest "/connectors/$T/topics" ".[\"$T\"].topics == [\"$T\"]"
+}
+
+@test "source: a restart neither repeats nor splits lines of a UTF-8 file" {
+	properties source "name=$T" connector.class=FileStreamSource "file=$PWD/in" "topic=$T"
+	printf 'żółć\n😀😀\nCR at the end\r' >in
+	worker_start w standalone "offset.flush.interval.ms=$NEVER" source
+	await_records "$T" 3
+	worker_stop w
+	printf '\nlast\n' >>in
+	worker_restart w
+	await_records "$T" 4
+	[ "$(records "$T")" = $'żółć\n😀😀\nCR at the end\nlast' ]
+}
+
+@test "source: offsets are altered and reset, and one inside a line does not split it" {
+	printf 'ééééé\n😀😀\nthird\n' >in
+	file_source
+	await_position 26
+	stop_connector
+	alter "{\"filename\":\"$PWD/in\"}" '{"position":-1}'
+	out_has "should be a non-negative value"
+	alter "{\"filename\":\"$PWD/in\"}" '{"position":14}'
+	out '{"message":"The offsets for this connector have been altered successfully"}'
+	rest PUT "/connectors/$T/resume"
+	await_position 26
+	[ "$(records "$T" | tail -n +4)" = $'😀😀\nthird' ]
+	stop_connector
+	rest DELETE "/connectors/$T/offsets"
+	[ "$(rest GET "/connectors/$T/offsets")" = '{"offsets":[]}' ]
+}
+
+@test "source: an offset is not stored behind a record that Kafka has refused" {
+	k topics --create --topic "$T" --config max.message.bytes=1000
+	echo first >in
+	file_source
+	await_position 6
+	printf '%02000d\n' 0 >>in
+	await_state "$T" RUNNING FAILED
+	[[ $(trace) == *"Failed to send 1 record(s) for topic '$T'"* ]]
+	await_position 6
+
+	echo last >>in
+	file_source errors.tolerance=all
+	await_position 2012
+	[ "$(records "$T")" = $'first\nlast' ]
+}
+
+@test "source: pause holds records back until resume" {
+	echo one >in
+	file_source
+	await_records "$T" 1
+	rest PUT "/connectors/$T/pause"
+	await_state "$T" PAUSED PAUSED
+	echo two >>in
+	# A later connector has read the line, so the paused one has had its chance.
+	connector_put "$T-witness" connector.class=FileStreamSource "file=$PWD/in" "topic=$T-witness"
+	await_rest "/connectors/$T-witness/offsets" '.offsets[0].offset.position == 8'
+	[ "$(records "$T")" = one ]
+	rest PUT "/connectors/$T/resume"
+	await_records "$T" 2
+}
+
+@test "source: topics are created with the settings of the first group that matches" {
+	echo line >in
+	file_source topic.creation.default.partitions=2 topic.creation.default.replication.factor=1 \
+		topic.creation.groups=excluded,wanted,later \
+		'topic.creation.excluded.include=.*' "topic.creation.excluded.exclude=x,$T" \
+		'topic.creation.wanted.include=t.*' topic.creation.wanted.partitions=3 \
+		topic.creation.wanted.retention.ms=123456789 'topic.creation.later.include=.*'
+	await_position 5
+	run k topics --describe --topic "$T"
+	out_has "PartitionCount: 3"
+	out_has "retention.ms=123456789"
+}
+
+@test "standard input and output are a source and a sink" {
+	properties worker "bootstrap.servers=$BROKER" listeners=http://127.0.0.1:0 \
+		key.converter=StringConverter value.converter=StringConverter \
+		offset.storage.file.filename=offsets
+	properties source name=in connector.class=FileStreamSource "topic=$T" batch.size=7
+	properties sink "name=$T" connector.class=FileStreamSink "topics=$T"
+	mkdir -p workers/w
+	{ seq 3000; printf unterminated; } >in
+	"$KAVKA_BIN" connect-standalone worker source sink < <(cat in) > >(exec cat >out 3>&-) \
+		2>workers/w/log 3>&- &
+	echo $! >workers/w/pid
+	await_lines out 3001
+	echo >>in
+	cmp in out
+}
+
+@test "sink: a graceful stop commits, so that a restart repeats nothing" {
+	properties sink "name=$T" connector.class=FileStreamSink "file=$PWD/out" "topics=$T"
+	seq 1000 | k producer --topic "$T"
+	worker_start w standalone "offset.flush.interval.ms=$NEVER" sink
+	await_lines out 1000
+	[ "$(rest GET "/connectors/$T/offsets")" = '{"offsets":[]}' ]
+	worker_stop w
+	seq 1001 1010 | k producer --topic "$T"
+	worker_restart w
+	wait_for "$CONNECT_WAIT_S" grep -qx 1010 out
+	cmp out <(seq 1010)
+}
+
+@test "sink: offsets are committed before partitions move to another member" {
+	k topics --create --topic "$T" --partitions 2
+	worker_start w standalone "offset.flush.interval.ms=$NEVER" consumer.heartbeat.interval.ms=100
+	connector_put "$T" connector.class=FileStreamSink "file=$PWD/out" "topics.regex=${T}x?"
+	seq 5 | k producer --topic "$T" -p 0
+	seq 6 10 | k producer --topic "$T" -p 1
+	await_lines out 10
+	connector_put "$T-second" connector.class=FileStreamSink "file=$PWD/out" "topics=$T" \
+		"consumer.override.group.id=connect-$T"
+	await_committed 10
+	echo 11 | k producer --topic "$T" -p 0
+	echo 12 | k producer --topic "$T" -p 1
+	wait_for "$CONNECT_WAIT_S" grep -qx 11 out
+	wait_for "$CONNECT_WAIT_S" grep -qx 12 out
+	cmp <(sort -n out) <(seq 12)
+}
+
+@test "sink: pause holds records back, and offsets are altered and reset" {
+	seq 3 | k producer --topic "$T"
+	file_sink
+	await_committed 3
+	rest PUT "/connectors/$T/pause"
+	await_state "$T" PAUSED PAUSED
+	echo 4 | k producer --topic "$T"
+	connector_put "$T-witness" connector.class=FileStreamSink "file=$PWD/witness" "topics=$T"
+	await_lines witness 4
+	cmp out <(seq 3)
+	rest PUT "/connectors/$T/resume"
+	await_committed 4
+
+	stop_connector
+	alter "{\"kafka_topic\":\"$T\"}" null
+	out_has "must contain the keys 'kafka_topic' and 'kafka_partition'"
+	alter "{\"kafka_topic\":\"$T\",\"kafka_partition\":0}" null
+	await_committed null
+	alter "{\"kafka_topic\":\"$T\",\"kafka_partition\":\"0\"}" '{"kafka_offset":2}'
+	await_committed 2
+	rest PUT "/connectors/$T/resume"
+	await_committed 4
+	[ "$(xargs <out)" = "1 2 3 4 3 4" ]
+	stop_connector
+	rest DELETE "/connectors/$T/offsets"
+	await_committed null
+}
+
+@test "sink: nothing is committed that could not be written" {
+	echo lost | k producer --topic "$T"
+	file_sink file=/dev/full
+	await_state "$T" RUNNING FAILED
+	[[ $(trace) == *"/dev/full: "[Nn]"o space left"* ]]
+	file_sink
+	await_lines out 1
+}
+
+@test "sink: one that is blocked stays in its group, and does not hold up a shutdown" {
+	local reader
+
+	mkfifo out
+	exec {reader}<>out
+	seq -f '%0100g' 2000 | k producer --topic "$T"
+	worker_start w standalone task.shutdown.graceful.timeout.ms=500 \
+		consumer.heartbeat.interval.ms=100 consumer.session.timeout.ms=1000
+	file_sink
+	read -r -t "$CONNECT_WAIT_S" -u "$reader"
+	# This waits for twice the session timeout.
+	run k consumer --topic "$T" --timeout-ms 2000
+	wait_for "$CONNECT_WAIT_S" is_member
+	worker_stop w
+}
+
+@test "errors: a bad record fails its task alone, which resumes at that record" {
+	printf '%s\n' '{"a":1}' '{"a":' '{"a":3}' | k producer --topic "$T"
+	file_sink value.converter=JsonConverter value.converter.schemas.enable=false
+	connector_put "$T-text" connector.class=FileStreamSink "file=$PWD/text" "topics=$T"
+	await_state "$T" RUNNING FAILED
+	[[ $(trace) == *"Tolerance exceeded in error handler: offset 1 of $T-0: VALUE_CONVERTER"* ]]
+	await_committed 1
+	[ "$(cat out)" = '{a=1}' ]
+	await_lines text 3
+	await_state "$T-text" RUNNING RUNNING
+}
+
+@test "errors: tolerated records are logged and go to the dead letter queue with their context" {
+	printf '%s\n' 'k1:{"a":1}' 'k2:{"a":' 'k3:[]' 'k4:{"a":4}' |
+		k producer --topic "$T" -K : -H own=header
+	file_sink value.converter=JsonConverter value.converter.schemas.enable=false \
+		transforms=a "transforms.a.type=org.apache.kafka.connect.transforms.ExtractField\$Value" \
+		transforms.a.field=a errors.tolerance=all errors.log.enable=true \
+		errors.log.include.messages=true "errors.deadletterqueue.topic.name=$T-dead" \
+		errors.deadletterqueue.topic.replication.factor=1 \
+		errors.deadletterqueue.context.headers.enable=true
+	await_committed 4
+	[ "$(xargs <out)" = "1 4" ]
+	[ "$(records "$T-dead" -f '%k %s ')" = 'k2 {"a": k3 [] ' ]
+	run records "$T-dead" -f '%h\n'
+	[[ ${lines[0]//__connect.errors./} == "own=header,topic=$T,partition=0,offset=1,\
+connector.name=$T,task.id=0,stage=VALUE_CONVERTER,\
+class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]]
+	out_has "__connect.errors.stage=TRANSFORMATION"
+	await_log shared "where consumed record is {topic='$T', partition=0, offset=2,"
+}
+
+@test "errors: a record that the dead letter queue refuses is not skipped" {
+	k topics --create --topic "$T-dead" --config max.message.bytes=10
+	echo '{' | k producer --topic "$T"
+	file_sink value.converter=JsonConverter errors.tolerance=all \
+		"errors.deadletterqueue.topic.name=$T-dead"
+	await_state "$T" RUNNING FAILED
+	[[ $(trace) == *"dead letter queue"* ]]
+	await_committed null
+}
+
+@test "providers: values reach the task, but neither its config nor its trace" {
+	properties secrets "path=$PWD/hunter2/out"
+	file_sink "file=\${file:$PWD/secrets:path}"
+	await_state "$T" RUNNING FAILED
+	[[ $(trace) == *"create file '\${file:$PWD/secrets:path}'"* ]]
+	run rest GET "/connectors/$T/tasks"
+	[[ $output != *hunter2* ]]
+	run ! grep hunter2 "$(worker_dir shared)/log"
+	mkdir hunter2
+	rest POST "/connectors/$T/tasks/0/restart"
+	await_state "$T" RUNNING RUNNING
+	[ -f hunter2/out ]
+}
+
+@test "distributed: a connector's own offsets topic takes over from the worker's, and is copied" {
+	worker_start w distributed "group.id=$T-group"
+	echo one >in
+	file_source
+	await_position 4
+	file_source "offsets.storage.topic=$T-own"
+	wait_for "$CONNECT_WAIT_S" k topics --describe --topic "$T-own"
+	echo two >>in
+	await_records "$T-own" 1
+	await_records "$T-group-offsets" 2
+	[ "$(records "$T")" = $'one\ntwo' ]
+	[ "$(records "$T-own" -f '%k %s\n')" = "[\"$T\",{\"filename\":\"$PWD/in\"}] {\"position\":8}" ]
+	stop_connector
+	rest_settled DELETE "/connectors/$T/offsets"
+	await_position null
+}
+
+@test "exactly-once: after kill -9 every line is there once" {
+	local round
+
+	worker_start w distributed "group.id=$T-group" exactly.once.source.support=enabled \
+		session.timeout.ms=2000
+	seq 1000 >in
+	file_source exactly.once.support=required transaction.boundary=interval \
+		"transaction.boundary.interval.ms=$NEVER" producer.override.transaction.timeout.ms=600000
+	isolation=read_uncommitted await_records "$T" 1000
+	[ -z "$(records "$T")" ]
+	k transactions list | grep -q "^$T-group-$T-0\\s"
+	worker_kill w
+	worker_restart w
+	file_source exactly.once.support=required batch.size=50
+	for round in 1 2; do
+		seq $((round * 20000 - 18999)) $((round * 20000 + 1000)) >>in
+		await_records "$T" $((round * 20000 - 18000))
+		worker_kill w
+		worker_restart w
+	done
+	await_position "$(wc -c <in)"
+	await_records "$T" 41000
+	cmp in <(records "$T")
+
+	stop_connector
+	rest_settled PATCH "/connectors/$T/offsets" \
+		"{\"offsets\":[{\"partition\":{\"filename\":\"$PWD/in\"},\"offset\":{\"position\":2}}]}"
+	await_position 2
+}
+
+@test "an outage of the broker delays tasks, but neither fails them nor loses a line" {
+	local mode
+
+	BROKER=$("$support_dir/broker" start "$PWD/broker")
+	for mode in disabled enabled; do
+		worker_start "$mode" distributed "group.id=$mode" "exactly.once.source.support=$mode"
+		connector_put "source-$mode" connector.class=FileStreamSource "file=$PWD/in" \
+			"topic=$mode" batch.size=50
+		connector_put "sink-$mode" connector.class=FileStreamSink "file=$PWD/$mode" \
+			"topics=$mode" consumer.override.isolation.level=read_committed
+	done
+	seq 10000 >in
+	await_lines enabled 1
+	"$support_dir/broker" kill "$PWD/broker"
+	seq 10001 20000 >>in
+	"$support_dir/broker" restart "$PWD/broker"
+	for mode in disabled enabled; do
+		wait_for "$CONNECT_WAIT_S" grep -qx 20000 "$mode"
+		cmp in <(sort -nu "$mode")
+	done
+	cmp in <(records enabled)
+}
