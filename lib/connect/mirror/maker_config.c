@@ -1,6 +1,7 @@
 #define SAY_PLACE "connect/mirror"
 #include "connect/mirror/maker_config.h"
 
+#include "base/providers.h"
 #include "base/say.h"
 #include "connect/mirror/flow.h"
 #include "connect/worker/connector_config.h"
@@ -302,6 +303,26 @@ static int check_clusters(const struct props *file, const char *const *clusters,
 	return 0;
 }
 
+static const char *file_setting(const void *file, const char *name)
+{
+	return props_get(file, name);
+}
+
+/* A variable that cannot be resolved may belong to a flow that runs elsewhere, so it is an error
+ * only for whoever uses it. */
+static void resolve_file(const struct props *file, struct props *out)
+{
+	props_init(out);
+	for (const struct prop *p = file->items; p < file->items + file->count; p++) {
+		const char *value;
+
+		if (providers_resolve_trusted(&out->arena, p->value, file_setting, file, &value,
+					      NULL) < 0)
+			value = p->value;
+		props_set(out, p->key, value);
+	}
+}
+
 int maker_config_init(struct maker_config *config, const struct props *file,
 		      const char *const *targets, size_t target_count, struct err *err)
 {
@@ -313,7 +334,8 @@ int maker_config_init(struct maker_config *config, const struct props *file,
 
 	*config = (struct maker_config){0};
 	arena_init(arena);
-	rc = connect_config_parse(&parsed, maker_keys, file, "", arena, err);
+	resolve_file(file, &config->resolved);
+	rc = connect_config_parse(&parsed, maker_keys, &config->resolved, "", arena, err);
 	if (rc < 0)
 		return rc;
 	config->has_internal_rest =
@@ -329,7 +351,7 @@ int maker_config_init(struct maker_config *config, const struct props *file,
 		const char *source = clusters[i / count], *target = clusters[i % count];
 		struct maker_flow *flow = &config->flows[config->flow_count];
 
-		if (source == target || !flow_is_needed(file, source, target, arena) ||
+		if (source == target || !flow_is_needed(&config->resolved, source, target, arena) ||
 		    (target_count > 0 && !is_among(target, targets, target_count)))
 			continue;
 		config->flow_count++;
@@ -350,5 +372,6 @@ void maker_config_fini(struct maker_config *config)
 		props_fini(&config->flows[i].worker);
 		json_decref(config->flows[i].connectors);
 	}
+	props_fini(&config->resolved);
 	arena_fini(&config->arena);
 }

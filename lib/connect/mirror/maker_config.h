@@ -18,6 +18,7 @@ struct maker_config {
 	struct maker_flow *flows;
 	size_t flow_count;
 	bool has_internal_rest;
+	struct props resolved; /* the file with the values of variables, for the REST server */
 	struct arena arena;
 };
 
