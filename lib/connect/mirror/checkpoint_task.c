@@ -172,7 +172,11 @@ static int task_read(struct checkpoint_task *t, struct arena *arena, struct err 
 	t->has_read_checkpoints = true;
 	rc = mirror_read_offsets(&t->flow, t->source, &t->topic_filter, t->groups, t->group_count,
 				 arena, err);
-	return rc < 0 ? rc : log_catch_up(t, &t->syncs_log, err);
+	if (rc < 0)
+		return rc;
+	rc = log_catch_up(t, &t->syncs_log, err);
+	/* MirrorSourceConnector has yet to create it. */
+	return rc == E_KAFKA && err->kafka_error == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : rc;
 }
 
 /* Emits the checkpoint whose key is in t->key. */
