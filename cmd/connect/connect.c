@@ -2,11 +2,9 @@
 #include "cmd/connect/process.h"
 
 static const struct command *const connect_subs[] = {
-	&connect_standalone_command,
-	&connect_distributed_command,
-	&connect_internal_topics_command,
-	&connect_plugin_path_command,
-	NULL,
+	&connect_standalone_command,   &connect_distributed_command,
+	&connect_mirror_maker_command, &connect_internal_topics_command,
+	&connect_plugin_path_command,  NULL,
 };
 
 static const struct opt connect_opts[] = {OPT_END};

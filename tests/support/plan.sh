@@ -66,7 +66,8 @@ plan_start()
 	# The unit tests run in the bare Debian and under the sanitizers.
 	compile debug kavka docs "${suite_programs[@]}" || return
 	wait "$peers" || return
-	! is_full || step "more peers" 1800 tests/support/peers connect debezium flink || return
+	! is_full || step "more peers" 1800 tests/support/peers connect debezium flink mirror ||
+		return
 	lane kavka_lane
 	lane apache_lane
 	lane idle_lane
@@ -166,6 +167,8 @@ apache_lane()
 		tests/interop/connect/converters/run
 	! is_full || isolated "Connect offsets, kavka to Apache and back" 100 \
 		tests/interop/connect/handover
+	! is_full || isolated "MirrorMaker, Apache to kavka and back" 200 \
+		tests/interop/connect/mirror-maker/run
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
 }
 
