@@ -6,12 +6,14 @@
 
 #include "base/clock.h"
 #include "base/say.h"
+#include "connect/herder/herder.h"
 
 #include <limits.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
 #include <time.h>
+#include <unistd.h>
 
 static struct {
 	sem_t changed; /* posted after each change below, also by a signal handler */
@@ -89,9 +91,8 @@ int process_await_stop(struct err *err)
 	return process_await_ready(UINT_MAX, err);
 }
 
-int process_exit_code(const struct run *run, int rc, int apache_code, const struct err *err)
+static int process_report(const struct run *run, int rc, int apache_code, const struct err *err)
 {
-	say_tick(INT64_MAX);
 	if (rc == 0 || rc == E_INTERRUPTED)
 		return EXIT_OK;
 	if (rc == E_USAGE)
@@ -100,4 +101,15 @@ int process_exit_code(const struct run *run, int rc, int apache_code, const stru
 		return help_failure(run, err);
 	say_error("Stopping due to error: %s", err_message(err));
 	return apache_code;
+}
+
+int process_exit_code(const struct run *run, int rc, int apache_code, const struct err *err)
+{
+	say_tick(INT64_MAX);
+
+	int code = process_report(run, rc, apache_code, err);
+
+	if (herder_has_left_threads())
+		_exit(code);
+	return code;
 }

@@ -45,7 +45,7 @@ MUST_USE int process_await_ready(unsigned count, struct err *err);
 /* E_INTERRUPTED after a signal, or the first failure that was notified. */
 MUST_USE int process_await_stop(struct err *err);
 /* Reports `rc`, unless it is 0 or E_INTERRUPTED, and returns the exit code: for a failure under
- * Apache's name that is `apache_code`. */
+ * Apache's name that is `apache_code`. Exits with it if a herder has left threads behind. */
 int process_exit_code(const struct run *run, int rc, int apache_code, const struct err *err);
 
 /* The subcommands of `kavka connect` (connect.c). */

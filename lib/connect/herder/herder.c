@@ -7,6 +7,8 @@
 #include "client/admin.h"
 #include "connect/plugin.h"
 
+static atomic_bool threads_are_left; /* by any herder of the process */
+
 void herder_wake(struct herder *herder)
 {
 	herder->is_woken = true;
@@ -333,7 +335,7 @@ int herder_start(struct herder **out, const struct herder_options *options, stru
 	return 0;
 }
 
-bool herder_stop(struct herder *herder)
+void herder_stop(struct herder *herder)
 {
 	pthread_mutex_lock(&herder->lock);
 	if (!herder->is_stopping)
@@ -341,7 +343,13 @@ bool herder_stop(struct herder *herder)
 	herder->is_stopping = true;
 	pthread_mutex_unlock(&herder->lock);
 	pthread_join(herder->thread, NULL);
-	return !herder->has_left_threads;
+	if (herder->has_left_threads)
+		threads_are_left = true;
+}
+
+bool herder_has_left_threads(void)
+{
+	return threads_are_left;
 }
 
 void herder_free(struct herder *herder)

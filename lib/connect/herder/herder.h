@@ -54,9 +54,11 @@ struct herder_options {
 /* Checks the config (E_INVALID) and starts the thread. Does not wait for Kafka. */
 MUST_USE int herder_start(struct herder **out, const struct herder_options *options,
 			  struct err *err);
-/* Stops the tasks, leaves the group and joins the thread. Calls that wait, and later ones, fail.
- * Returns false if a task or a name lookup is stuck: the process should then end with _exit(). */
-bool herder_stop(struct herder *herder);
+/* Stops the tasks, leaves the group and joins the thread. Calls that wait, and later ones, fail. */
+void herder_stop(struct herder *herder);
+/* Whether a stopped herder has left a stuck task or name lookup behind. exit() would wait for it,
+ * or tear down the libraries under it, so the process should end with _exit(). */
+bool herder_has_left_threads(void);
 /* After herder_stop(), once no thread is in herder_call(). NULL is fine. */
 void herder_free(struct herder *herder);
 
