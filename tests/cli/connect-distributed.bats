@@ -119,7 +119,7 @@ seed_configs()
 # start_fails TEXT [key=value]...
 start_fails()
 {
-	run worker one "${@:2}"
+	run "$support_dir/connect-worker" start "$(worker_dir one)" distributed "$BROKER" "${@:2}"
 	[ "$status" -ne 0 ]
 	logged one "$1" || { show; false; }
 }
@@ -313,6 +313,40 @@ start_fails()
 	await_rest /connectors/foreign/status '.connector.trace | contains("com.example.Source")'
 	rest_holds /connectors '. == ["foreign", "lines"]'
 	logged one "Ignoring the config record 'connector-damaged'"
+}
+
+# Stores the sink's config again, and removes the earlier one as compaction would: the commit of the
+# tasks then precedes their connector. Without session keys, that config is the first record.
+compact_away_config()
+{
+	add_sink tasks.max=2
+	"$KAVKA_BIN" configs -b "$BROKER" --alter --topic "$T-configs" \
+		--add-config cleanup.policy=delete
+	echo "{\"version\":1,\"partitions\":[{\"topic\":\"$T-configs\",\"partition\":0,\"offset\":1}]}" \
+		>offsets.json
+	kafka-delete-records --bootstrap-server "$BROKER" --offset-json-file offsets.json
+	"$KAVKA_BIN" configs -b "$BROKER" --alter --topic "$T-configs" \
+		--add-config cleanup.policy=compact
+}
+
+@test "a worker that lacks a task's config after compaction has it planned again" {
+	worker one connect.protocol=compatible
+	add_sink tasks.max=2
+	await_tasks sink one one
+	compact_away_config
+	worker two
+	await_tasks sink one two
+}
+
+@test "a leader that lacks a task's config after compaction has it planned again" {
+	worker one connect.protocol=compatible
+	add_sink tasks.max=2
+	await_tasks sink one one
+	compact_away_config
+	worker_stop one
+	worker two
+	await_tasks sink two two
+	has_record "$T-configs" 'commit-sink.{"tasks":0}'
 }
 
 @test "internal requests need the signature of the current session key" {

@@ -46,6 +46,7 @@ static void connector_clear(struct connector_state *connector)
 	json_decref(connector->tasks_origin);
 	connector->config = connector->tasks = connector->tasks_origin = NULL;
 	connector->config_offset = connector->tasks_offset = -1;
+	connector->has_lost_tasks = false;
 	json_object_clear(connector->staged);
 }
 
@@ -194,6 +195,7 @@ static bool apply_commit(struct config_state *state, struct connector_state *con
 	 * tasks of a deleted one must not come back with its name. */
 	if (!connector->config) {
 		connector_clear(connector);
+		connector->has_lost_tasks = count > 0;
 		return true;
 	}
 	json_decref(connector->tasks);
@@ -210,6 +212,7 @@ static bool apply_commit(struct config_state *state, struct connector_state *con
 		json_array_append(connector->tasks, config);
 	}
 	json_object_clear(connector->staged);
+	connector->has_lost_tasks = json_array_size(connector->tasks) < (size_t)count;
 	connector->needs_fencing = true;
 	connector->tasks_offset = state->jobs_offset = state->offset;
 	return true;
@@ -245,7 +248,8 @@ static bool apply_to_connector(struct config_state *state, const struct herder_r
 	default: is_valid = apply_fenced(connector, record->value); break;
 	}
 	if (!connector->config && connector->target == WORKER_TARGET_STARTED &&
-	    json_object_size(connector->staged) == 0 && connector->producer_count == 0)
+	    json_object_size(connector->staged) == 0 && connector->producer_count == 0 &&
+	    !connector->has_lost_tasks)
 		connector_free(state, connector);
 	return is_valid;
 }

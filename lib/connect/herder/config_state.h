@@ -25,6 +25,9 @@ struct connector_state {
 	json_t *tasks_origin; /* `config` at the time of their commit */
 	int64_t tasks_offset;
 	json_t *staged; /* task configs that await a commit, by index */
+	/* Compaction has removed what the last commit refers to. Workers that have followed the log
+	 * since before that still have those tasks, and see no reason to plan them again. */
+	bool has_lost_tasks;
 
 	/* Exactly-once: how many tasks may have producers from before the last commit, and whether
 	 * these are yet to be fenced. The count outlives the connector. */

@@ -71,12 +71,11 @@ static void leader_remove_statuses(struct herder *herder, struct arena *arena)
 			leader_forget_topics(herder, connectors[i]);
 }
 
-static int leader_take_office(struct herder *herder, struct arena *arena, struct err *err)
+static int leader_store_connectors(struct herder *herder, struct arena *arena, struct err *err)
 {
 	json_t *wanted = (json_t *)herder->options.connectors, *config;
 	struct topic_log_entry *entries =
 		arena_array(arena, json_object_size(wanted), sizeof(*entries));
-	int rc = leader_prepare(herder, err);
 	size_t count = 0;
 	const char *name;
 
@@ -88,9 +87,31 @@ static int leader_take_office(struct herder *herder, struct arena *arena, struct
 		if (!stored || !json_equal(stored->config, config))
 			entries[count++] = config_record_connector(name, config, arena);
 	}
-	if (rc == 0 && count > 0)
-		rc = leader_write(herder, entries, count, err);
-	return rc;
+	return count > 0 ? leader_write(herder, entries, count, err) : 0;
+}
+
+/* An empty commit makes all workers agree that the tasks are gone, so the owner plans them again.
+ */
+static int leader_clear_lost_tasks(struct herder *herder, struct arena *arena, struct err *err)
+{
+	const struct map *connectors = &herder->configs.connectors;
+	struct topic_log_entry *entries = arena_array(arena, connectors->count, sizeof(*entries));
+	const struct connector_state *connector;
+	size_t count = 0;
+
+	MAP_FOREACH (connectors, connector, struct connector_state, node)
+		if (connector->config && connector->has_lost_tasks)
+			entries[count++] = config_record_commit(connector->name, 0, arena);
+	return count > 0 ? leader_write(herder, entries, count, err) : 0;
+}
+
+static int leader_take_office(struct herder *herder, struct arena *arena, struct err *err)
+{
+	int rc = leader_prepare(herder, err);
+
+	if (rc == 0)
+		rc = leader_clear_lost_tasks(herder, arena, err);
+	return rc < 0 ? rc : leader_store_connectors(herder, arena, err);
 }
 
 static int leader_rotate_key(struct herder *herder, struct arena *arena, struct err *err)

@@ -263,6 +263,22 @@ static void run_start(struct herder *herder, struct herder_run *run,
 	props_fini(&connector_config);
 }
 
+/* The leader has assigned a task that this worker could not read. An empty commit makes all workers
+ * agree that the tasks are gone, so the connector's owner plans them again. */
+static void run_clear_lost_tasks(struct herder *herder, const struct herder_run *run)
+{
+	const struct connector_state *connector =
+		config_state_connector(&herder->configs, run->job.connector);
+
+	if (!connector || !connector->has_lost_tasks || !membership_is_stable(herder))
+		return;
+
+	json_t *none = json_array();
+
+	errand_start(herder, HERDER_PUT_TASKS, connector->name, none);
+	json_decref(none);
+}
+
 static void run_reconcile(struct herder *herder, struct herder_run *run)
 {
 	const struct connector_state *connector = config_state_job(&herder->configs, run->job);
@@ -270,8 +286,10 @@ static void run_reconcile(struct herder *herder, struct herder_run *run)
 	if (run->started_offset != NOT_STARTED &&
 	    (run->needs_restart || run->started_offset != run_wanted_offset(run, connector)))
 		run_stop(herder, run);
-	if (!connector)
+	if (!connector) {
+		run_clear_lost_tasks(herder, run);
 		return;
+	}
 	if (run->started_offset == NOT_STARTED) {
 		run_start(herder, run, connector);
 		return;

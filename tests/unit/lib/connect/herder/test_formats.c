@@ -104,8 +104,11 @@ static void test_a_commit_that_compaction_left_incomplete_has_no_tasks(void **st
 	config("commit-a", "{\"tasks\":2}");
 	config("task-a-0", CONFIG("p"));
 	assert_string_equal(tasks_of("a"), "");
+	assert_true(config_state_connector(&configs, "a")->has_lost_tasks);
 	config("commit-a", "{\"tasks\":2147483647}");
 	assert_string_equal(tasks_of("a"), "");
+	config("commit-a", "{\"tasks\":0}");
+	assert_false(config_state_connector(&configs, "a")->has_lost_tasks);
 }
 
 static void test_tasks_of_a_deleted_connector_do_not_return(void **state UNUSED)
