@@ -1,0 +1,293 @@
+#include "connect/postgres/source/config.h"
+
+#include "base/mem.h"
+#include "schema/plain.h"
+
+#include <strings.h>
+
+#define OVERRIDES "snapshot.select.statement.overrides"
+#define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
+/* NAMEDATALEN, less the terminator. */
+#define SLOT_NAME_MAX 63
+#define MASK_LENGTH_MAX 1000000
+
+static const char *const list_keys[] = {
+	[CDC_INCLUDE_SCHEMA] = "schema.include.list",
+	[CDC_EXCLUDE_SCHEMA] = "schema.exclude.list",
+	[CDC_INCLUDE_TABLE] = "table.include.list",
+	[CDC_EXCLUDE_TABLE] = "table.exclude.list",
+	[CDC_INCLUDE_COLUMN] = "column.include.list",
+	[CDC_EXCLUDE_COLUMN] = "column.exclude.list",
+	[CDC_INCLUDE_PREFIX] = "message.prefix.include.list",
+	[CDC_EXCLUDE_PREFIX] = "message.prefix.exclude.list",
+	[CDC_SNAPSHOT_TABLE] = "snapshot.include.collection.list",
+	[CDC_PROPAGATE_COLUMN] = "column.propagate.source.type",
+	[CDC_PROPAGATE_TYPE] = "datatype.propagate.source.type",
+};
+
+/* The next item of a list of regular expressions, within whose brackets nothing separates. */
+static struct str take_item(const char **list, char separator)
+{
+	const char *start = *list, *at = start;
+	int depth = 0;
+
+	for (; *at && (*at != separator || depth > 0); at++) {
+		if (*at == '\\' && at[1])
+			at++;
+		else if (strchr("([{", *at))
+			depth++;
+		else if (strchr(")]}", *at))
+			depth--;
+	}
+	*list = at + (*at != '\0');
+	return connect_trim((struct str){start, (size_t)(at - start)});
+}
+
+/* Adds a rule for each item of `list`, with `prefix` before it. */
+static void rules_add(struct cdc_rules *rules, const char *key, const char *prefix,
+		      const char *list, int32_t length, struct connect_problems *problems)
+{
+	while (list && *list) {
+		struct str item = take_item(&list, ',');
+		struct err err = {0};
+
+		if (item.len == 0)
+			continue;
+
+		pcre2_code *pattern = java_regex_new(
+			str_of(arena_printf(problems->arena, "(?i)%s%.*s", prefix, STR(item))),
+			&err);
+
+		if (!pattern) {
+			connect_problems_add(problems, key,
+					     "%s has an invalid regular expression: %s", key,
+					     err.text);
+			return;
+		}
+		rules->items =
+			grow_array(rules->items, rules->count, &rules->cap, sizeof(*rules->items));
+		rules->items[rules->count++] = (struct cdc_rule){pattern, length};
+	}
+}
+
+static void read_key_columns(struct cdc_config *config, struct connect_problems *problems)
+{
+	const char *key = "message.key.columns", *list = connect_config_text(config->keys, key);
+
+	while (list && *list) {
+		const char *columns = str_dup(problems->arena, take_item(&list, ';')).data;
+		bool is_empty = !*columns;
+		struct str table = take_item(&columns, ':');
+
+		if (!is_empty && (table.len == 0 || !*columns))
+			connect_problems_invalid(problems, config->keys, key,
+						 "expected TABLE:COLUMN,COLUMN;TABLE:COLUMN");
+		rules_add(&config->rules[CDC_KEY_COLUMN], key,
+			  arena_printf(problems->arena, "%.*s.", STR(table)), columns, 0, problems);
+	}
+}
+
+/* The keys PREFIX LENGTH.chars. */
+static void read_length_rules(struct cdc_config *config, enum cdc_rule_kind kind,
+			      const char *prefix, struct connect_problems *problems)
+{
+	struct props given;
+
+	props_init(&given);
+	connect_config_export(config->keys, prefix, &given);
+	for (size_t i = 0; i < given.count; i++) {
+		const char *name = given.items[i].key;
+		const char *key = arena_printf(problems->arena, "%s%s", prefix, name);
+		struct str digits = {name, strspn(name, "0123456789")};
+		int64_t length;
+
+		if (!connect_parse_long(digits, &length) ||
+		    length > (kind == CDC_MASK ? MASK_LENGTH_MAX : INT32_MAX) ||
+		    strcmp(name + digits.len, ".chars") != 0)
+			connect_problems_add(problems, key,
+					     "%s does not have the form %sLENGTH.chars", key,
+					     prefix);
+		else
+			rules_add(&config->rules[kind], key, "", given.items[i].value,
+				  (int32_t)length, problems);
+	}
+	props_fini(&given);
+}
+
+static void read_rules(struct cdc_config *config, struct connect_problems *problems)
+{
+	for (size_t i = 0; i < ARRAY_LEN(list_keys); i++)
+		rules_add(&config->rules[i], list_keys[i], "",
+			  connect_config_text(config->keys, list_keys[i]), 0, problems);
+	for (size_t i = CDC_INCLUDE_SCHEMA; i <= CDC_INCLUDE_PREFIX; i += 2)
+		if (config->rules[i].count && config->rules[i + 1].count)
+			connect_problems_add(problems, list_keys[i + 1],
+					     "%s and %s are mutually exclusive", list_keys[i],
+					     list_keys[i + 1]);
+	read_key_columns(config, problems);
+	read_length_rules(config, CDC_TRUNCATE, "column.truncate.to.", problems);
+	read_length_rules(config, CDC_MASK, "column.mask.with.", problems);
+}
+
+static void read_overrides(struct cdc_config *config, struct connect_problems *problems)
+{
+	const char *const *tables;
+	size_t count = connect_config_list(config->keys, OVERRIDES, &tables);
+	struct props given;
+
+	props_init(&given);
+	connect_config_export(config->keys, OVERRIDES ".", &given);
+	for (size_t i = 0; i < count; i++) {
+		const char *select = props_get(&given, tables[i]);
+		char *id = arena_strdup(problems->arena, tables[i]), *to = id;
+
+		/* The list may quote names that need it in SQL. */
+		for (const char *from = id; *from; from++)
+			if (*from != '"')
+				*to++ = *from;
+		*to = '\0';
+		if (!select)
+			select = props_get(&given, id);
+		if (select)
+			props_set(&config->overrides, id, select);
+		else
+			connect_problems_invalid(problems, config->keys, OVERRIDES,
+						 OVERRIDES ".%s is not set", tables[i]);
+	}
+	props_fini(&given);
+}
+
+static void read_modes(struct cdc_config *config, struct connect_problems *problems)
+{
+	const struct connect_config *keys = config->keys;
+	const char *key = "unavailable.value.placeholder", *text = connect_config_text(keys, key);
+	struct out bytes;
+
+	config->modes = (struct cdc_modes){
+		.decimal = connect_config_choice(keys, "decimal.handling.mode"),
+		.time = connect_config_choice(keys, "time.precision.mode"),
+		.binary = connect_config_choice(keys, "binary.handling.mode"),
+		.is_interval_string = connect_config_choice(keys, "interval.handling.mode") == 1,
+		.is_hstore_map = connect_config_choice(keys, "hstore.handling.mode") == 1,
+		.includes_unknown = connect_config_bool(keys, "include.unknown.datatypes"),
+		.money_scale = (int32_t)connect_config_int(keys, "money.fraction.digits"),
+		.placeholder = str_of(text),
+	};
+	if (strncmp(text, "hex:", 4) != 0)
+		return;
+	out_init(&bytes, SIZE_MAX);
+	if (plain_unhex(str_of(text + 4), &bytes, NULL) < 0 || bytes.len == 0)
+		connect_problems_invalid(problems, keys, key, "expected hexadecimal digits");
+	config->placeholder = bytes.data;
+	config->modes.placeholder = (struct str){(const char *)bytes.data, bytes.len};
+}
+
+static void read_skipped_ops(struct cdc_config *config)
+{
+	const char *const *ops;
+	size_t count = connect_config_list(config->keys, "skipped.operations", &ops), len = 0;
+
+	for (size_t i = 0; i < count; i++) {
+		char op = (char)(ops[i][0] | ' ');
+
+		if (strchr("cudt", op) && !strchr(config->skipped_ops, op))
+			config->skipped_ops[len++] = op;
+	}
+}
+
+static void check_names(const struct cdc_config *config, struct connect_problems *problems)
+{
+	size_t slot_len = strlen(config->slot);
+
+	if (config->prefix[strspn(config->prefix,
+				  LOWER_AND_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._-")])
+		connect_problems_invalid(problems, config->keys, "topic.prefix",
+					 "only letters, digits, '.', '_' and '-' are allowed");
+	if (slot_len == 0 || slot_len > SLOT_NAME_MAX ||
+	    config->slot[strspn(config->slot, LOWER_AND_DIGITS "_")])
+		connect_problems_invalid(problems, config->keys, "slot.name",
+					 "expected 1 to %d lower-case letters, digits and '_'",
+					 SLOT_NAME_MAX);
+}
+
+void cdc_config_init(struct cdc_config *config, const struct connect_config *keys,
+		     struct connect_problems *problems)
+{
+	const char *flush_mode = connect_config_text(keys, "lsn.flush.mode");
+	const char *mismatch = connect_config_text(keys, "offset.mismatch.strategy");
+
+	*config = (struct cdc_config){
+		.keys = keys,
+		.prefix = connect_config_text(keys, "topic.prefix"),
+		.delimiter = connect_config_text(keys, "topic.delimiter"),
+		.database = connect_config_text(keys, "database.dbname"),
+		.slot = connect_config_text(keys, "slot.name"),
+		.publication = connect_config_text(keys, "publication.name"),
+		.snapshot_mode = connect_config_choice(keys, "snapshot.mode"),
+		.schema_adjustment = connect_config_choice(keys, "schema.name.adjustment.mode"),
+		.field_adjustment = connect_config_choice(keys, "field.name.adjustment.mode"),
+		.conversion_failures =
+			connect_config_choice(keys, "event.converting.failure.handling.mode"),
+		.has_tombstones = connect_config_bool(keys, "tombstones.on.delete"),
+		.has_transactions = connect_config_bool(keys, "provide.transaction.metadata"),
+		.has_context_headers = connect_config_bool(keys, "extended.headers.enabled"),
+		.skips_unchanged = connect_config_bool(keys, "skip.messages.without.change"),
+		.ignores_builtin = connect_config_bool(keys, "table.ignore.builtin"),
+		.confirms = flush_mode ? strcmp(flush_mode, "manual") != 0
+				       : connect_config_bool(keys, "flush.lsn.source"),
+		.trusts_slot = strcmp(mismatch, "trust_slot") == 0 ||
+			       strcmp(mismatch, "trust_greater_lsn") == 0,
+		.heartbeat_interval_ms = connect_config_int(keys, "heartbeat.interval.ms"),
+		.status_interval_ms = connect_config_int(keys, "status.update.interval.ms"),
+	};
+	props_init(&config->overrides);
+	check_names(config, problems);
+	read_modes(config, problems);
+	read_skipped_ops(config);
+	read_rules(config, problems);
+	read_overrides(config, problems);
+}
+
+void cdc_config_fini(struct cdc_config *config)
+{
+	for (size_t kind = 0; kind < CDC_RULE_KIND_COUNT; kind++) {
+		for (size_t i = 0; i < config->rules[kind].count; i++)
+			pcre2_code_free(config->rules[kind].items[i].pattern);
+		free(config->rules[kind].items);
+	}
+	props_fini(&config->overrides);
+	free(config->placeholder);
+}
+
+const struct cdc_rule *cdc_config_match(const struct cdc_config *config, enum cdc_rule_kind kind,
+					const char *name)
+{
+	const struct cdc_rules *rules = &config->rules[kind];
+
+	for (size_t i = 0; i < rules->count; i++)
+		if (java_regex_matches(rules->items[i].pattern, str_of(name)))
+			return &rules->items[i];
+	return NULL;
+}
+
+bool cdc_config_includes(const struct cdc_config *config, enum cdc_rule_kind include,
+			 const char *name)
+{
+	if (config->rules[include].count > 0)
+		return cdc_config_match(config, include, name);
+	return !cdc_config_match(config, include + 1, name);
+}
+
+bool cdc_config_captures(const struct cdc_config *config, const char *schema, const char *id)
+{
+	if (config->ignores_builtin && strcasecmp(id + strlen(schema) + 1, "spatial_ref_sys") == 0)
+		return false;
+	return cdc_config_includes(config, CDC_INCLUDE_SCHEMA, schema) &&
+	       cdc_config_includes(config, CDC_INCLUDE_TABLE, id);
+}
+
+bool cdc_config_snapshots(const struct cdc_config *config, const char *id)
+{
+	return config->rules[CDC_SNAPSHOT_TABLE].count == 0 ||
+	       cdc_config_match(config, CDC_SNAPSHOT_TABLE, id);
+}

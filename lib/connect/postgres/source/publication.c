@@ -1,0 +1,156 @@
+/* The publication, which decides whose changes pgoutput sends. */
+#include "connect/postgres/source/source_int.h"
+
+#include "base/text_list.h"
+
+#define DUPLICATE_OBJECT "42710"
+#define UNIQUE_VIOLATION "23505"
+
+/* No row if it does not exist; else whether it is for all tables, and whether it has exactly $2. */
+static const char publication_sql[] =
+	"SELECT puballtables, tables @> $2::oid[] AND tables <@ $2::oid[] FROM pg_publication p,"
+	" LATERAL (SELECT ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid))"
+	" AS listed (tables) WHERE pubname = $1";
+
+/* The tables among $2 that it lacks. Partitions and their roots stand for each other. */
+static const char unpublished_sql[] =
+	"SELECT c.oid::regclass FROM pg_class c JOIN unnest($2::oid[]) AS captured (id)"
+	" ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace"
+	" WHERE relkind = 'r' AND NOT relispartition AND (nspname, relname) NOT IN"
+	" (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = $1)";
+
+static const char *table_names(const struct cdc_listing *listing, struct arena *arena)
+{
+	struct text_list names = text_list_of(arena, ", ");
+
+	for (size_t i = 0; i < listing->count; i++)
+		text_list_add(&names, "%s", listing->items[i].quoted);
+	return names.text;
+}
+
+/* " WITH (...)", or "". */
+static const char *publication_options(const struct cdc_config *config, struct arena *arena)
+{
+	static const char *const operations[] = {"insert", "update", "delete", "truncate"};
+	struct text_list options = text_list_of(arena, ", "), published = text_list_of(arena, ",");
+
+	if (connect_config_bool(config->keys, "publish.via.partition.root"))
+		text_list_add(&options, "publish_via_partition_root = true");
+	for (size_t i = 0; i < ARRAY_LEN(operations); i++)
+		if (!strchr(config->skipped_ops, "cudt"[i]))
+			text_list_add(&published, "%s", operations[i]);
+	/* The default leaves truncates in, for other connectors with this publication. */
+	if (strcmp(config->skipped_ops, "t") != 0 && published.count < ARRAY_LEN(operations))
+		text_list_add(&options, "publish = '%s'", published.text);
+	return options.count ? arena_printf(arena, " WITH (%s)", options.text) : "";
+}
+
+static int publication_create(struct cdc_source *source, enum cdc_publication_mode mode,
+			      const struct cdc_listing *listing, struct err *err)
+{
+	const char *name = source->config.publication, *tables = "";
+	struct arena *arena = &source->arena;
+
+	if (mode == CDC_PUBLISH_DISABLED)
+		return err_set(
+			err, E_NOT_FOUND,
+			"the publication %s does not exist, and publication.autocreate.mode is "
+			"disabled",
+			name);
+	if (mode == CDC_PUBLISH_FILTERED && listing->count == 0)
+		return err_set(err, E_NOT_FOUND, "no table matches for the filtered publication %s",
+			       name);
+	if (mode == CDC_PUBLISH_FILTERED)
+		tables = arena_printf(arena, " FOR TABLE %s", table_names(listing, arena));
+	else if (mode == CDC_PUBLISH_ALL)
+		tables = " FOR ALL TABLES";
+
+	const char *sql =
+		arena_printf(arena, "CREATE PUBLICATION %s%s%s", cdc_quote_identifier(arena, name),
+			     tables, publication_options(&source->config, arena));
+	int rc = pg_query(&source->sql, sql, NULL, 0, NULL, err);
+
+	if (rc == 0)
+		return 1;
+	/* Another connector was faster. */
+	if (strcmp(source->sql.sqlstate, DUPLICATE_OBJECT) == 0 ||
+	    strcmp(source->sql.sqlstate, UNIQUE_VIOLATION) == 0)
+		rc = E_AGAIN;
+	return err_add(err, rc, "creating the publication %s", name);
+}
+
+static int publication_update(struct cdc_source *source, bool has_all_tables,
+			      const struct cdc_listing *listing, struct err *err)
+{
+	const char *name = source->config.publication;
+	struct arena *arena = &source->arena;
+
+	if (has_all_tables)
+		return err_set(
+			err, E_INVALID,
+			"the publication %s is for all tables, so publication.autocreate.mode "
+			"cannot be filtered",
+			name);
+	if (listing->count == 0)
+		return 0;
+
+	const char *sql =
+		arena_printf(arena, "ALTER PUBLICATION %s SET TABLE %s",
+			     cdc_quote_identifier(arena, name), table_names(listing, arena));
+	int rc = pg_query(&source->sql, sql, NULL, 0, NULL, err);
+
+	return rc < 0 ? err_add(err, rc, "updating the publication %s", name) : 0;
+}
+
+static int warn_of_unpublished(struct cdc_source *source, const char *const params[2],
+			       struct err *err)
+{
+	struct pg *pg = &source->sql;
+	PGresult *result;
+	int rc = pg_query(pg, unpublished_sql, params, 2, &result, err);
+
+	if (rc < 0)
+		return rc;
+	if (pg->lib->PQntuples(result) > 0)
+		say_warn("%s: the publication %s lacks %d captured table(s), such as %s: their "
+			 "changes "
+			 "are not streamed",
+			 source->context->connector_name, params[0], pg->lib->PQntuples(result),
+			 pg->lib->PQgetvalue(result, 0, 0));
+	pg->lib->PQclear(result);
+	return 0;
+}
+
+int cdc_publication_prepare(struct cdc_source *source, struct err *err)
+{
+	enum cdc_publication_mode mode =
+		connect_config_choice(source->config.keys, "publication.autocreate.mode");
+	struct pg *pg = &source->sql;
+	struct cdc_listing listing;
+	PGresult *result;
+	int rc = cdc_catalog_list(pg, &source->config, &source->arena, &listing, err);
+
+	if (rc < 0)
+		return rc;
+	if (listing.count == 0)
+		say_warn("%s: no table matches the include and exclude lists",
+			 source->context->connector_name);
+
+	const char *params[] = {source->config.publication,
+				cdc_listing_oids(&listing, &source->arena)};
+
+	rc = pg_query(pg, publication_sql, params, ARRAY_LEN(params), &result, err);
+	if (rc < 0)
+		return rc;
+
+	bool exists = pg->lib->PQntuples(result) > 0;
+	bool has_all_tables = exists && *pg->lib->PQgetvalue(result, 0, 0) == 't';
+	bool is_exact = exists && *pg->lib->PQgetvalue(result, 0, 1) == 't';
+
+	pg->lib->PQclear(result);
+	if (!exists)
+		return publication_create(source, mode, &listing, err);
+	if (mode == CDC_PUBLISH_FILTERED && (has_all_tables || !is_exact))
+		return publication_update(source, has_all_tables, &listing, err);
+	return warn_of_unpublished(source, params, err);
+}

@@ -1,0 +1,343 @@
+/* Connecting, and the replication slot: whether it still has what the position needs. */
+#include "connect/postgres/source/source_int.h"
+
+#include "base/clock.h"
+#include "base/uuid.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#define CONNECT_TIMEOUT_MS 30000
+#define SERVER_VERSION_MIN 110000
+#define FAILOVER_VERSION_MIN 170000
+
+/* The forms of text that types.h expects, and no limits on a long snapshot. */
+static const char session_sql[] =
+	"SELECT set_config(name, value, false) FROM (VALUES ('DateStyle', 'ISO'),"
+	" ('IntervalStyle', 'postgres'), ('TimeZone', 'UTC'), ('extra_float_digits', '3'),"
+	" ('bytea_output', 'hex'), ('standard_conforming_strings', 'on'),"
+	" ('statement_timeout', '0'), ('transaction_timeout', '0'), ('idle_session_timeout', '0'),"
+	" ('idle_in_transaction_session_timeout', '0')) AS wanted (name, value)"
+	" WHERE current_setting(name, true) IS NOT NULL";
+
+int cdc_open(struct pg *pg, const struct task_context *context, bool is_replication,
+	     struct err *err)
+{
+	const struct connect_config *keys = context->config;
+	const struct pg_setting settings[] = {
+		{"host", connect_config_text(keys, "database.hostname")},
+		{"port", connect_config_text(keys, "database.port")},
+		{"user", connect_config_text(keys, "database.user")},
+		{"password", connect_config_text(keys, "database.password")},
+		{"dbname", connect_config_text(keys, "database.dbname")},
+		{"sslmode", connect_config_text(keys, "database.sslmode")},
+		{"sslrootcert", connect_config_text(keys, "database.sslrootcert")},
+		{"sslcert", connect_config_text(keys, "database.sslcert")},
+		{"sslkey", connect_config_text(keys, "database.sslkey")},
+		{"sslpassword", connect_config_text(keys, "database.sslpassword")},
+		{"keepalives", connect_config_bool(keys, "database.tcpKeepAlive") ? "1" : "0"},
+		/* A server that has vanished is noticed within a minute or so. */
+		{"keepalives_idle", "30"},
+		{"keepalives_interval", "10"},
+		{"tcp_user_timeout", "60000"},
+		{"application_name", is_replication ? "kavka replication" : "kavka"},
+		{"replication", is_replication ? "database" : NULL},
+		{0},
+	};
+	int rc = pg_open(pg, context->task, settings, CONNECT_TIMEOUT_MS, err);
+
+	if (rc < 0)
+		return rc;
+	if (pg->lib->PQserverVersion(pg->conn) < SERVER_VERSION_MIN)
+		return err_set(err, E_UNSUPPORTED, "the source needs PostgreSQL 11 or later");
+	return pg_query(pg, session_sql, NULL, 0, NULL, err);
+}
+
+/* Runs a statement and copies the `count` values of its first row; NULL if it has none. */
+static int query_row(struct cdc_source *source, struct pg *pg, const char *sql, const char **values,
+		     int count, struct err *err)
+{
+	PGresult *result;
+	int rc = pg_query(pg, sql, NULL, 0, &result, err);
+
+	if (rc < 0)
+		return rc;
+	for (int i = 0; i < count; i++)
+		values[i] =
+			pg->lib->PQntuples(result) > 0 && i < pg->lib->PQnfields(result)
+				? arena_strdup(&source->arena, pg->lib->PQgetvalue(result, 0, i))
+				: NULL;
+	pg->lib->PQclear(result);
+	return 0;
+}
+
+static uint64_t lsn_of(const char *text)
+{
+	return text ? pgoutput_parse_lsn(text) : 0;
+}
+
+static int open_sql(struct cdc_source *source, struct err *err)
+{
+	const char *given = connect_config_text(source->config.keys, "database.initial.statements");
+	char *statements = arena_strdup(&source->arena, given ? given : ""), *to = statements;
+	const char *scale = NULL;
+	int rc = cdc_open(&source->sql, source->context, false, err);
+
+	/* Debezium splits them at single semicolons, so one within a statement is doubled. */
+	for (const char *from = statements; *from; from += 1 + (from[0] == ';' && from[1] == ';'))
+		*to++ = *from;
+	*to = '\0';
+	if (rc == 0 && *statements)
+		rc = pg_query(&source->sql, statements, NULL, 0, NULL, err);
+	if (rc == 0 && *statements)
+		rc = pg_query(&source->sql, session_sql, NULL, 0, NULL, err);
+	if (rc == 0)
+		rc = query_row(source, &source->sql, "SELECT scale(0::money::numeric)", &scale, 1,
+			       err);
+	if (scale)
+		source->converter.server_money_scale = (int32_t)strtol(scale, NULL, 10);
+	return rc;
+}
+
+/* A task that has just been stopped elsewhere, or a lost connection, may still hold the slot. */
+static int slot_is_busy(struct cdc_source *source, const char *pid, struct err *err)
+{
+	const struct connect_config *keys = source->config.keys;
+	int64_t now_ms = clock_mono_ms();
+
+	if (!source->slot_deadline_ms)
+		source->slot_deadline_ms =
+			now_ms + connect_config_int(keys, "slot.max.retries") *
+					 connect_config_int(keys, "slot.retry.delay.ms");
+	return err_set(err, now_ms < source->slot_deadline_ms ? E_AGAIN : E_EXISTS,
+		       "the replication slot %s is active for PID %s (each connector needs its own "
+		       "slot.name)",
+		       source->config.slot, pid);
+}
+
+/* Sets the LSN that the slot has been confirmed to, or 0 if there is no slot. */
+static int slot_read(struct cdc_source *source, uint64_t *confirmed_lsn, struct err *err)
+{
+	const struct cdc_config *config = &source->config;
+	const char *sql = arena_printf(&source->arena,
+				       "SELECT plugin, database, active_pid, confirmed_flush_lsn"
+				       " FROM pg_replication_slots WHERE slot_name = '%s'",
+				       config->slot);
+	const char *row[4];
+	int rc = query_row(source, &source->sql, sql, row, ARRAY_LEN(row), err);
+
+	*confirmed_lsn = 0;
+	if (rc < 0 || !row[0])
+		return rc;
+	if (strcmp(row[0], "pgoutput") != 0 || strcmp(row[1], config->database) != 0)
+		return err_set(err, E_INVALID,
+			       "the replication slot %s has the plugin '%s' and the database '%s', "
+			       "not pgoutput and '%s' (choose another slot.name)",
+			       config->slot, row[0], row[1], config->database);
+	if (*row[2] || !*row[3])
+		return slot_is_busy(source, row[2], err);
+	source->slot_deadline_ms = 0;
+	*confirmed_lsn = lsn_of(row[3]);
+	return 0;
+}
+
+/* Fails if streaming from the position would leave a gap, unless the config allows a way on. */
+static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, struct err *err)
+{
+	const struct cdc_config *config = &source->config;
+	struct cdc_position *position = &source->position;
+	const char *system[3], *gap, *name = source->context->connector_name;
+	int rc = query_row(source, &source->replication, "IDENTIFY_SYSTEM", system, 3, err);
+
+	if (rc < 0 || !position->resume_lsn)
+		return rc;
+	if (!confirmed_lsn)
+		gap = "does not exist";
+	else if (confirmed_lsn > position->resume_lsn)
+		gap = arena_printf(&source->arena, "has advanced to " LSN_FORMAT,
+				   LSN(confirmed_lsn));
+	else if (lsn_of(system[2]) < position->resume_lsn)
+		gap = arena_printf(&source->arena, "is on a server whose WAL ends at %s",
+				   system[2]);
+	else
+		return 0;
+	gap = arena_printf(&source->arena,
+			   "the offset is at " LSN_FORMAT ", but the replication slot %s %s",
+			   LSN(position->resume_lsn), config->slot, gap);
+	if (config->trusts_slot && confirmed_lsn > position->resume_lsn) {
+		say_warn("%s: %s; continuing from the slot", name, gap);
+		position->resume_lsn = confirmed_lsn;
+	} else if (config->snapshot_mode == CDC_WHEN_NEEDED ||
+		   config->snapshot_mode == CDC_ALWAYS) {
+		say_warn("%s: %s; taking a new snapshot", name, gap);
+		cdc_position_fini(position);
+		source->stored_lsn = 0;
+		source->has_moved = false;
+	} else {
+		return err_set(err, E_OFFSET_RANGE,
+			       "%s: changes may be missing (reset the connector's offsets, or see "
+			       "snapshot.mode=when_needed and offset.mismatch.strategy)",
+			       gap);
+	}
+	return 0;
+}
+
+/* Creates the connector's slot, or a temporary one. The snapshot that it exports is valid until the
+ * replication connection is used again. */
+static int slot_create(struct cdc_source *source, bool is_temporary, uint64_t *lsn,
+		       const char **snapshot, struct err *err)
+{
+	struct pg *pg = &source->replication;
+	const struct uuid id = uuid_random();
+	bool fails_over = connect_config_bool(source->config.keys, "slot.failover") &&
+			  pg->lib->PQserverVersion(pg->conn) >= FAILOVER_VERSION_MIN;
+	const char *sql, *row[3];
+
+	if (is_temporary)
+		sql = arena_printf(&source->arena,
+				   "CREATE_REPLICATION_SLOT kavka_snapshot_%08x TEMPORARY LOGICAL "
+				   "pgoutput EXPORT_SNAPSHOT",
+				   be32(id.bytes));
+	else
+		sql = arena_printf(
+			&source->arena, "CREATE_REPLICATION_SLOT \"%s\" LOGICAL pgoutput %s",
+			source->config.slot,
+			fails_over ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT");
+	say_info("%s: creating a replication slot, which waits for open transactions",
+		 source->context->connector_name);
+
+	int rc = query_row(source, pg, sql, row, ARRAY_LEN(row), err);
+
+	if (rc < 0)
+		return err_add(err, rc, "creating a replication slot");
+	if (!lsn_of(row[1]) || !row[2])
+		return err_set(err, E_CORRUPT, "PostgreSQL did not describe the new slot");
+	source->owns_slot |= !is_temporary;
+	*lsn = lsn_of(row[1]);
+	*snapshot = row[2];
+	return 0;
+}
+
+int cdc_slot_drop(struct cdc_source *source, struct err *err)
+{
+	const char *sql = arena_printf(&source->arena, "DROP_REPLICATION_SLOT \"%s\" WAIT",
+				       source->config.slot);
+	int rc = cdc_open(&source->replication, source->context, true, err);
+
+	if (rc == 0)
+		rc = pg_query(&source->replication, sql, NULL, 0, NULL, err);
+	pg_close(&source->replication);
+	return rc;
+}
+
+static bool wants_snapshot(const struct cdc_source *source)
+{
+	enum cdc_snapshot_mode mode = source->config.snapshot_mode;
+
+	return mode != CDC_NO_DATA && mode != CDC_NEVER &&
+	       (source->owes_snapshot || !source->position.resume_lsn ||
+		source->position.snapshot == CDC_SNAPSHOT_INCOMPLETE);
+}
+
+/* Gives an unknown position its start, and records whether a snapshot is to come. */
+static void position_prepare(struct cdc_source *source, uint64_t start_lsn, bool has_snapshot)
+{
+	struct cdc_position *position = &source->position;
+
+	if (!position->resume_lsn) {
+		position->resume_lsn = start_lsn;
+		position->time_us = cdc_now_us();
+		source->has_moved = true;
+		/* The empty name is before every table's. */
+		if (has_snapshot && source->has_cursor)
+			position->cursor = json_pack("[s]", "");
+	}
+	if (has_snapshot) {
+		position->snapshot = CDC_SNAPSHOT_INCOMPLETE;
+	} else if (position->snapshot == CDC_SNAPSHOT_INCOMPLETE) {
+		position->snapshot = CDC_SNAPSHOT_NONE;
+		json_decref(position->cursor);
+		position->cursor = NULL;
+	}
+}
+
+/* snapshot.mode=initial_only, which needs neither a slot nor a publication. */
+static int connect_without_slot(struct cdc_source *source, struct err *err)
+{
+	const char *lsn;
+
+	if (!wants_snapshot(source)) {
+		source->phase = CDC_FINISHED;
+		return 0;
+	}
+
+	int rc = open_sql(source, err);
+
+	if (rc == 0)
+		rc = query_row(source, &source->sql,
+			       "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()"
+			       " ELSE pg_current_wal_lsn() END",
+			       &lsn, 1, err);
+	if (rc < 0)
+		return rc;
+	position_prepare(source, lsn_of(lsn), true);
+	rc = cdc_snapshot_open(source, NULL, lsn_of(lsn), err);
+	if (rc == 0)
+		cdc_snapshot_start(source);
+	return rc;
+}
+
+/* `start_lsn` is where changes begin if the position is unknown; 0: at the snapshot. */
+static int connect_for_snapshot(struct cdc_source *source, bool has_slot, uint64_t start_lsn,
+				struct err *err)
+{
+	const char *name;
+	uint64_t lsn;
+	int rc = slot_create(source, has_slot, &lsn, &name, err);
+
+	if (rc < 0)
+		return rc;
+	position_prepare(source, start_lsn ? start_lsn : lsn, true);
+	rc = cdc_snapshot_open(source, name, lsn, err);
+	pg_close(&source->replication);
+	if (rc < 0)
+		return rc;
+	if (source->position.resume_lsn >= lsn) {
+		cdc_snapshot_start(source);
+		return 0;
+	}
+	rc = cdc_open(&source->replication, source->context, true, err);
+	return rc < 0 ? rc : cdc_stream_start(source, lsn, err);
+}
+
+int cdc_connect(struct cdc_source *source, struct err *err)
+{
+	uint64_t confirmed_lsn = 0;
+	const char *unused;
+
+	arena_reset(&source->arena);
+	if (source->config.snapshot_mode == CDC_INITIAL_ONLY)
+		return connect_without_slot(source, err);
+
+	int rc = open_sql(source, err);
+
+	if (rc == 0)
+		rc = cdc_open(&source->replication, source->context, true, err);
+	if (rc == 0)
+		rc = slot_read(source, &confirmed_lsn, err);
+	if (rc == 0)
+		rc = slot_check(source, confirmed_lsn, err);
+	if (rc == 0)
+		rc = cdc_publication_prepare(source, err);
+	if (rc < 0)
+		return rc;
+	/* pgoutput cannot decode changes that are older than the publication. */
+	if (wants_snapshot(source))
+		return connect_for_snapshot(source, confirmed_lsn != 0, rc ? 0 : confirmed_lsn,
+					    err);
+	rc = confirmed_lsn ? 0 : slot_create(source, false, &confirmed_lsn, &unused, err);
+	if (rc < 0)
+		return rc;
+	position_prepare(source, confirmed_lsn, false);
+	return cdc_stream_start(source, 0, err);
+}

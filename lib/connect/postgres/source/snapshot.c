@@ -1,0 +1,458 @@
+/* The snapshot: each table through COPY, in one REPEATABLE READ transaction. */
+#include "connect/postgres/source/source_int.h"
+
+#include "base/text_list.h"
+
+#include <stdlib.h>
+
+#define UNDEFINED_TABLE "42P01"
+
+/* txid_current() would make the creation of other slots wait for the end of the snapshot. */
+static const char begin_sql[] =
+	"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s SET LOCAL lock_timeout = %lld;"
+	" SELECT txid_snapshot_xmax(txid_current_snapshot())";
+
+/* TRUNCATE and some forms of ALTER TABLE write new files, which an older snapshot sees as empty. */
+static const char rewritten_sql[] =
+	"SELECT relname FROM pg_class c JOIN unnest($1::oid[]) AS listed (id) ON c.oid = id"
+	" WHERE relfilenode <> 0 AND relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid)";
+
+static const char *cursor_text(const struct cdc_source *source, size_t index)
+{
+	return json_string_value(json_array_get(source->position.cursor, index));
+}
+
+/* Negative if the table has been read, 0 if the cursor is within it, else positive. */
+static int cursor_compare(const struct cdc_source *source, const char *id)
+{
+	if (!source->position.cursor)
+		return 1;
+
+	int order = strcmp(id, cursor_text(source, 0));
+
+	return order == 0 && json_array_size(source->position.cursor) == 1 ? -1 : order;
+}
+
+/* Sets it to the last row that was emitted, or with NULL to the end of the table. */
+static void cursor_move(struct cdc_source *source, const struct cdc_table *table,
+			const struct cdc_tuple *row)
+{
+	json_t *cursor = json_pack("[s]", table->id);
+
+	for (size_t i = 0; row && i < table->order_count; i++) {
+		struct str text = row->cells[table->order_columns[i]].text;
+
+		json_array_append_new(cursor, json_stringn(text.data, text.len));
+	}
+	json_decref(source->position.cursor);
+	source->position.cursor = cursor;
+}
+
+/* What a table's rows are selected from. */
+static const char *table_source(struct cdc_source *source, const struct cdc_listed *listed)
+{
+	const char *select = props_get(&source->config.overrides, listed->id);
+
+	if (!select)
+		return listed->quoted;
+
+	struct str text = connect_trim(str_of(select));
+
+	text.len -= text.len > 0 && text.data[text.len - 1] == ';';
+	return arena_printf(&source->arena, "(%.*s\n) AS overridden", STR(text));
+}
+
+static const char *order_names(struct cdc_source *source, const struct cdc_table *table)
+{
+	struct text_list names = text_list_of(&source->arena, ", ");
+
+	for (size_t i = 0; i < table->order_count; i++)
+		text_list_add(&names, "%s",
+			      cdc_quote_identifier(&source->arena,
+						   table->columns[table->order_columns[i]].name));
+	return names.text;
+}
+
+/* The condition that a row of the cursor's table comes after it. */
+static int after_cursor(struct cdc_source *source, const struct cdc_table *table, const char **out,
+			struct err *err)
+{
+	struct text_list values = text_list_of(&source->arena, ", ");
+
+	if (json_array_size(source->position.cursor) != 1 + table->order_count)
+		return err_set(
+			err, E_INVALID,
+			"the key of %s has changed during its snapshot (reset the connector's "
+			"offsets)",
+			table->id);
+	for (size_t i = 0; i < table->order_count; i++)
+		text_list_add(
+			&values, "%s",
+			cdc_quote_literal(&source->arena, str_of(cursor_text(source, 1 + i))));
+	*out = arena_printf(&source->arena, "(%s) > (%s)", order_names(source, table), values.text);
+	return 0;
+}
+
+/* Returns the number of rows. */
+static int count_rows(struct cdc_source *source, const char *sql, const char *param,
+		      struct err *err)
+{
+	PGresult *result;
+	int rc = pg_query(&source->sql, sql, &param, param ? 1 : 0, &result, err);
+
+	if (rc < 0)
+		return rc;
+	rc = source->sql.lib->PQntuples(result);
+	source->sql.lib->PQclear(result);
+	return rc;
+}
+
+int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *table,
+			    const struct cdc_tuple *row, struct err *err)
+{
+	struct arena *arena = &source->arena;
+	struct text_list values = text_list_of(arena, ", ");
+	int order = cursor_compare(source, table->id);
+	const char *condition;
+
+	if (!source->position.cursor || !cdc_config_snapshots(&source->config, table->id))
+		return 1;
+	if (order != 0 || !row->cells)
+		return order <= 0;
+
+	int rc = after_cursor(source, table, &condition, err);
+
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < table->order_count; i++)
+		text_list_add(&values, "%s",
+			      cdc_quote_literal(arena, row->cells[table->order_columns[i]].text));
+
+	/* Only the server knows the order. The union gives the values their columns' types and
+	 * collations. */
+	const char *sql =
+		arena_printf(arena,
+			     "SELECT FROM (SELECT %s FROM %s.%s WHERE false UNION ALL SELECT %s) "
+			     "AS one WHERE %s",
+			     order_names(source, table), cdc_quote_identifier(arena, table->schema),
+			     cdc_quote_identifier(arena, table->name), values.text, condition);
+
+	rc = count_rows(source, sql, NULL, err);
+	return rc < 0 ? rc : rc == 0;
+}
+
+/* ---- The tables ------------------------------------------------------------------------------ */
+
+static int listed_order(const void *a, const void *b)
+{
+	const struct cdc_listed *x = a, *y = b;
+
+	return x->rank != y->rank ? (x->rank > y->rank) - (x->rank < y->rank)
+				  : strcmp(x->id, y->id);
+}
+
+/* Those that remain to be read: in the order of table.include.list, or with a cursor by name. */
+static int list_tables(struct cdc_source *source, struct err *err)
+{
+	const struct cdc_config *config = &source->config;
+	struct cdc_listing *listing = &source->snapshot.listing;
+	int rc = cdc_catalog_list(&source->sql, config, &source->snapshot.arena, listing, err);
+	size_t count = 0;
+
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < listing->count; i++) {
+		struct cdc_listed listed = listing->items[i];
+		const struct cdc_rule *rule =
+			cdc_config_match(config, CDC_INCLUDE_TABLE, listed.id);
+
+		if (rule && !source->has_cursor)
+			listed.rank = (size_t)(rule - config->rules[CDC_INCLUDE_TABLE].items);
+		if (cdc_config_snapshots(config, listed.id) &&
+		    cursor_compare(source, listed.id) >= 0)
+			listing->items[count++] = listed;
+	}
+	listing->count = count;
+	qsort(listing->items, count, sizeof(*listing->items), listed_order);
+	return 0;
+}
+
+/* Reading from a table takes the lock that keeps its definition until the snapshot ends. */
+static int lock_tables(struct cdc_source *source, struct err *err)
+{
+	struct cdc_snapshot *snapshot = &source->snapshot;
+	int rc;
+
+	for (size_t i = 0; i < snapshot->listing.count; i++) {
+		const struct cdc_listed *listed = &snapshot->listing.items[i];
+		const char *from = table_source(source, listed);
+
+		rc = count_rows(source,
+				arena_printf(&source->arena, "SELECT FROM %s LIMIT 1", from), NULL,
+				err);
+		/* It has been dropped or renamed since the snapshot was taken. */
+		if (rc == E_INVALID && from == listed->quoted &&
+		    strcmp(source->sql.sqlstate, UNDEFINED_TABLE) == 0)
+			rc = E_AGAIN;
+		if (rc < 0)
+			return err_add(err, rc, "snapshot of %s", listed->id);
+		if (rc > 0)
+			snapshot->last_index = i;
+	}
+	rc = count_rows(source, rewritten_sql, cdc_listing_oids(&snapshot->listing, &source->arena),
+			err);
+	return rc > 0 ? err_set(err, E_AGAIN, "a table was rewritten as the snapshot began") : rc;
+}
+
+int cdc_snapshot_open(struct cdc_source *source, const char *name, uint64_t lsn, struct err *err)
+{
+	struct arena *arena = &source->arena;
+	const char *import = name ? arena_printf(arena, "SET TRANSACTION SNAPSHOT %s;",
+						 cdc_quote_literal(arena, str_of(name)))
+				  : "";
+	long long timeout_ms = connect_config_int(source->config.keys, "snapshot.lock.timeout.ms");
+	struct pg *pg = &source->sql;
+	PGresult *result;
+	int rc = pg_query(pg, arena_printf(arena, begin_sql, import, timeout_ms), NULL, 0, &result,
+			  err);
+
+	if (rc < 0)
+		return rc;
+	source->snapshot.stamp = (struct cdc_stamp){
+		.time_us = cdc_now_us(),
+		.xid = strtoull(pg->lib->PQgetvalue(result, 0, 0), NULL, 10),
+		.lsn = lsn,
+	};
+	pg->lib->PQclear(result);
+	rc = list_tables(source, err);
+	return rc < 0 ? rc : lock_tables(source, err);
+}
+
+void cdc_snapshot_start(struct cdc_source *source)
+{
+	const struct cdc_stamp *stamp = &source->snapshot.stamp;
+	json_t *cursor = source->position.cursor;
+
+	if (source->has_cursor && !cursor)
+		cursor = json_pack("[s]", "");
+	source->position = (struct cdc_position){.resume_lsn = stamp->lsn,
+						 .xid = stamp->xid,
+						 .time_us = stamp->time_us,
+						 .snapshot = CDC_SNAPSHOT_INCOMPLETE,
+						 .cursor = cursor};
+	source->has_moved = true;
+	source->phase = CDC_SNAPSHOTTING;
+	say_info("%s: snapshot of %zu table(s) at " LSN_FORMAT, source->context->connector_name,
+		 source->snapshot.listing.count, LSN(stamp->lsn));
+}
+
+void cdc_snapshot_close(struct cdc_source *source)
+{
+	struct cdc_snapshot *snapshot = &source->snapshot;
+
+	cdc_table_free(snapshot->table);
+	snapshot->table = NULL;
+	snapshot->listing.count = snapshot->index = snapshot->last_index = 0;
+	arena_reset(&snapshot->arena);
+}
+
+/* ---- The rows -------------------------------------------------------------------------------- */
+
+static bool result_has_column(const struct pg *pg, const PGresult *result, const char *name)
+{
+	for (int i = 0; i < pg->lib->PQnfields(result); i++)
+		if (strcmp(pg->lib->PQfname(result, i), name) == 0)
+			return true;
+	return false;
+}
+
+/* All columns, with NULL for those that are not needed, which the role may be unable to read, and
+ * for those that an override leaves out. */
+static int select_list(struct cdc_source *source, const char *override, const char **out,
+		       struct err *err)
+{
+	const struct cdc_table *table = source->snapshot.table;
+	struct text_list columns = text_list_of(&source->arena, ", ");
+	PGresult *result = NULL;
+	int rc = 0;
+
+	if (override)
+		rc = pg_query(&source->sql,
+			      arena_printf(&source->arena, "SELECT * FROM %s LIMIT 0", override),
+			      NULL, 0, &result, err);
+	for (size_t i = 0; rc == 0 && i < table->column_count; i++) {
+		const struct cdc_column *column = &table->columns[i];
+		bool is_read = column->value_codec.schema || column->key_codec.schema ||
+			       (source->has_cursor && column->order_rank);
+
+		if (result && !result_has_column(&source->sql, result, column->name))
+			is_read = false;
+		text_list_add(&columns, "%s",
+			      is_read ? cdc_quote_identifier(&source->arena, column->name)
+				      : "NULL");
+	}
+	source->sql.lib->PQclear(result);
+	*out = columns.text;
+	return rc;
+}
+
+/* Whether the cursor can point into the table that is being read. */
+static bool is_ordered(const struct cdc_source *source)
+{
+	const struct cdc_table *table = source->snapshot.table;
+
+	return source->has_cursor && table->order_count > 0 &&
+	       !props_get(&source->config.overrides, table->id);
+}
+
+static int table_open(struct cdc_source *source, struct err *err)
+{
+	struct cdc_snapshot *snapshot = &source->snapshot;
+	const struct cdc_listed *listed = &snapshot->listing.items[snapshot->index];
+	struct cdc_table *table = cdc_table_new(listed->oid, listed->schema, listed->name);
+	const char *columns, *condition = "true", *from;
+
+	arena_reset(&source->arena);
+	from = table_source(source, listed);
+	snapshot->table = table;
+	snapshot->row_count = 0;
+	out_reset(&snapshot->next_line);
+
+	int rc = cdc_catalog_describe(&source->sql, table, err);
+
+	if (rc == 0)
+		rc = cdc_table_build(table, &source->config, &source->converter, err);
+	if (rc == 0)
+		rc = select_list(source, from == listed->quoted ? NULL : from, &columns, err);
+	if (rc == 0 && cursor_compare(source, table->id) == 0)
+		rc = after_cursor(source, table, &condition, err);
+	if (rc < 0)
+		return rc;
+	snapshot->row = (struct cdc_tuple){
+		arena_array(&table->arena, table->column_count + 1, sizeof(struct cdc_cell)),
+		.count = table->column_count};
+
+	const char *sql =
+		arena_printf(&source->arena, "COPY (SELECT %s FROM %s WHERE %s%s%s) TO STDOUT",
+			     columns, from, condition, is_ordered(source) ? " ORDER BY " : "",
+			     is_ordered(source) ? order_names(source, table) : "");
+
+	return pg_query(&source->sql, sql, NULL, 0, NULL, err);
+}
+
+static void table_close(struct cdc_source *source)
+{
+	struct cdc_snapshot *snapshot = &source->snapshot;
+
+	say_info("%s: read %lld row(s) of %s", source->context->connector_name,
+		 (long long)snapshot->row_count, snapshot->table->id);
+	if (source->has_cursor)
+		cursor_move(source, snapshot->table, NULL);
+	source->is_unresumable = false;
+	cdc_table_free(snapshot->table);
+	snapshot->table = NULL;
+	snapshot->index++;
+}
+
+static const char *row_marker(const struct cdc_source *source, bool is_last)
+{
+	const struct cdc_snapshot *snapshot = &source->snapshot;
+	bool is_first =
+		snapshot->row_count == 0 && cursor_compare(source, snapshot->table->id) != 0;
+
+	if (is_last && snapshot->index == snapshot->last_index)
+		return "last";
+	if (is_first && snapshot->index == 0 && (!source->has_cursor || !*cursor_text(source, 0)))
+		return "first";
+	if (is_last)
+		return "last_in_data_collection";
+	return is_first ? "first_in_data_collection" : "true";
+}
+
+/* Emits the row that has been held back. */
+static int emit_row(struct cdc_source *source, bool is_last, struct err *err)
+{
+	struct cdc_snapshot *snapshot = &source->snapshot;
+	const struct out line = snapshot->next_line;
+	struct cdc_row rows[2];
+
+	snapshot->next_line = snapshot->line;
+	snapshot->line = line;
+	out_reset(&snapshot->next_line);
+	arena_reset(&source->arena);
+
+	int rc = cdc_copy_split((char *)line.data, line.len, &snapshot->row, err);
+
+	if (rc == 0)
+		rc = cdc_table_convert(snapshot->table, &source->config, &source->converter,
+				       &(struct cdc_tuple){0}, &snapshot->row, rows, err);
+	source->events.stamp = snapshot->stamp;
+	source->events.stamp.snapshot = row_marker(source, is_last);
+	if (rc == 0)
+		rc = cdc_emit_change(&source->events, snapshot->table, 'r', rows, err);
+	/* The cursor is taken from this row, so it must not be stored now. */
+	source->events.has_failed |= rc < 0;
+	source->has_moved = true;
+	snapshot->row_count++;
+	return rc;
+}
+
+/* Returns 1 at the end of the table. */
+static int read_rows(struct cdc_source *source, int64_t timeout_ms, struct err *err)
+{
+	struct out *next_line = &source->snapshot.next_line;
+	size_t bytes = 0;
+
+	for (int i = 0; i < CDC_POLL_ROWS_MAX && bytes < CDC_POLL_BYTES_MAX; i++) {
+		char *data;
+		int len = pg_copy_get(&source->sql, i == 0 ? timeout_ms : 0, &data, err);
+
+		if (len < 0)
+			return len;
+
+		int rc = next_line->len > 0 ? emit_row(source, len == 0, err) : 0;
+
+		if (rc < 0 || len == 0)
+			return rc < 0 ? rc : 1;
+		out_bytes(next_line, data, len);
+		bytes += len;
+	}
+	return 0;
+}
+
+static void snapshot_finish(struct cdc_source *source)
+{
+	say_info("%s: the snapshot is complete", source->context->connector_name);
+	json_decref(source->position.cursor);
+	source->position.cursor = NULL;
+	source->position.snapshot = CDC_SNAPSHOT_COMPLETE;
+	source->has_moved = true;
+	source->owes_snapshot = false;
+	source_request_commit(source->context->task);
+	cdc_disconnect(source);
+}
+
+int cdc_snapshot_poll(struct cdc_source *source, int64_t timeout_ms, struct err *err)
+{
+	struct cdc_snapshot *snapshot = &source->snapshot;
+	int rc = 0;
+
+	if (!snapshot->table && snapshot->index < snapshot->listing.count)
+		rc = table_open(source, err);
+	if (rc == 0 && snapshot->table)
+		rc = read_rows(source, timeout_ms, err);
+	if (rc > 0) {
+		table_close(source);
+		rc = 0;
+	} else if (snapshot->table && snapshot->row_count > 0 && !source->events.has_failed) {
+		if (is_ordered(source))
+			cursor_move(source, snapshot->table, &snapshot->row);
+		else
+			source->is_unresumable = source->has_cursor;
+	}
+	if (rc < 0 && rc != E_TIMEOUT)
+		return err_add(err, rc, "snapshot of %s", snapshot->table->id);
+	if (snapshot->index == snapshot->listing.count)
+		snapshot_finish(source);
+	return 0;
+}

@@ -1,0 +1,129 @@
+/* The task of the PostgreSQL source, which is Debezium's PostgresConnector.
+ *
+ * It has two connections: one for replication, and one for SQL, which reads the catalog and the
+ * snapshot. After a transient error it closes both and connects again, from the position in memory.
+ *
+ *	connect -> [catch up ->] snapshot -> connect -> stream
+ *
+ * A new slot exports the snapshot at which its changes begin. If the slot exists, a temporary one
+ * exports a snapshot, and the changes up to that are streamed first: an interrupted snapshot may
+ * have emitted rows that have been deleted since.
+ *
+ * With exactly-once, a snapshot reads tables by name and rows by key, and the position has a
+ *cursor. Catching up then emits only the changes of rows before the cursor; the others are read in
+ *their new state. So neither a row nor a change appears twice.
+ *
+ * The slot is told only positions that Kafka has stored. */
+#ifndef KAVKA_CONNECT_POSTGRES_SOURCE_SOURCE_INT_H
+#define KAVKA_CONNECT_POSTGRES_SOURCE_SOURCE_INT_H
+
+#include "base/say.h"
+#include "connect/postgres/source/catalog.h"
+#include "connect/postgres/source/events.h"
+#include "connect/postgres/source/position.h"
+
+#define SAY_PLACE "connect/postgres"
+/* A poll ends after either. */
+#define CDC_POLL_ROWS_MAX 8192
+#define CDC_POLL_BYTES_MAX (4 << 20)
+
+enum cdc_phase {
+	CDC_CONNECTING,
+	CDC_STREAMING, /* also catching up */
+	CDC_SNAPSHOTTING,
+	CDC_FINISHED, /* snapshot.mode=initial_only */
+};
+
+struct cdc_stream {
+	struct map tables; /* by oid, as pgoutput has described them */
+	uint64_t end_lsn;  /* of catching up; 0: it has no end */
+	uint64_t received_lsn;
+	int64_t status_ms, heartbeat_ms; /* when the next one is due */
+
+	/* Of the transaction that is being received. */
+	bool is_in_transaction;
+	bool owes_begin; /* its record goes out with the first event, which a position can name */
+	bool has_refreshed;
+	uint32_t xid;
+	int64_t commit_us;
+	uint64_t begin_lsn;
+	struct cdc_event_id event;
+	char *origin;
+	uint64_t origin_lsn;
+};
+
+struct cdc_snapshot {
+	struct arena arena;
+	struct cdc_listing listing;
+	size_t index;      /* of the table that is read, or next */
+	size_t last_index; /* of the last table that has rows */
+	struct cdc_stamp stamp;
+
+	struct cdc_table *table; /* NULL between tables */
+	int64_t row_count;
+	/* A row is emitted once the next has come, because the last one is marked. */
+	struct out next_line, line;
+	struct cdc_tuple row; /* the last one emitted, in `line` */
+};
+
+struct cdc_source {
+	const struct task_context *context;
+	struct cdc_config config;
+	struct arena arena; /* of one message or row */
+	struct cdc_converter converter;
+	struct cdc_events events;
+	char *partition;
+
+	struct cdc_position position;
+	bool has_moved;      /* since the last checkpoint */
+	bool is_unresumable; /* the position cannot say which rows have been emitted */
+	uint64_t stored_lsn; /* the resume_lsn of the offset that Kafka has */
+	bool owes_snapshot;  /* snapshot.mode=always */
+	bool has_cursor;     /* snapshots keep one */
+	bool owns_slot;      /* it has created it, or streamed from it */
+
+	enum cdc_phase phase;
+	struct pg sql, replication;
+	struct cdc_stream stream;
+	struct cdc_snapshot snapshot;
+	int64_t retry_count, retry_ms;
+	int64_t slot_deadline_ms; /* for a slot that another process holds; 0: none does */
+};
+
+/* ---- slot.c ---- */
+MUST_USE int cdc_open(struct pg *pg, const struct task_context *context, bool is_replication,
+		      struct err *err);
+/* Connects, checks the slot against the position, and enters the next phase. */
+MUST_USE int cdc_connect(struct cdc_source *source, struct err *err);
+MUST_USE int cdc_slot_drop(struct cdc_source *source, struct err *err);
+
+/* ---- publication.c ---- */
+/* Creates or updates it, as publication.autocreate.mode says. Returns 1 if it has created it. */
+MUST_USE int cdc_publication_prepare(struct cdc_source *source, struct err *err);
+
+/* ---- stream.c ---- */
+/* Streams from the position, up to `end_lsn` unless that is 0. */
+MUST_USE int cdc_stream_start(struct cdc_source *source, uint64_t end_lsn, struct err *err);
+MUST_USE int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *err);
+/* Sends a status update if one is due. */
+MUST_USE int cdc_stream_report(struct cdc_source *source, struct err *err);
+void cdc_stream_stop(struct cdc_source *source);
+
+/* ---- snapshot.c ---- */
+/* Opens the snapshot's transaction and locks its tables. `name` is that of an exported snapshot,
+ * which is at `lsn`; with NULL it takes its own. */
+MUST_USE int cdc_snapshot_open(struct cdc_source *source, const char *name, uint64_t lsn,
+			       struct err *err);
+/* Enters the phase, once all changes before the snapshot have been emitted. */
+void cdc_snapshot_start(struct cdc_source *source);
+MUST_USE int cdc_snapshot_poll(struct cdc_source *source, int64_t timeout_ms, struct err *err);
+/* 1 if the snapshot will not read that row, else 0. A tuple without cells stands for any row. */
+MUST_USE int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *table,
+				     const struct cdc_tuple *row, struct err *err);
+void cdc_snapshot_close(struct cdc_source *source);
+
+/* ---- source.c ---- */
+/* Closes both connections. The next poll connects again. */
+void cdc_disconnect(struct cdc_source *source);
+
+#endif
