@@ -12,7 +12,7 @@ setup_file()
 	export SCRIPTS=$BATS_FILE_TMPDIR/scripts
 	mkdir "$SCRIPTS"
 	worker_start shared standalone "kavka.command.script=cd $SCRIPTS/current && exec sh script" \
-		offset.flush.interval.ms=100
+		offset.flush.interval.ms=100 9</dev/null
 }
 
 teardown_file()

@@ -1,8 +1,9 @@
 /* The PostgreSQL sink, under the class names of Debezium's and Confluent's JDBC sink connectors.
  *
  * Each put() is one transaction with a statement for each record, in their order. Tables are
- * matched and statements prepared first; then all are sent in one pipeline, which costs one round
- * trip.
+ * matched and statements prepared first; then all are sent in one pipeline. The COMMIT is not part
+ * of it: the server would run it even after the task has ended, and a batch that waited for a lock
+ * could overwrite what the task's successor has written since.
  *
  * If the server refuses one, nothing was written. Either a record is at fault, or a table has
  * changed since its statement was prepared. So the batch is prepared anew and written again with a
@@ -26,6 +27,7 @@
 /* A parameter keeps its type when its column is widened, and could round values without an error.
  */
 #define PREPARED_AGE_MS_MAX 60000
+#define BEGIN_STATEMENT "kavka_begin"
 
 struct prepared {
 	struct map_node node; /* by the signature of its changes */
@@ -62,19 +64,16 @@ struct jdbc_sink {
 	struct out signature;
 };
 
-static void prepared_forget(struct jdbc_sink *s)
+static int prepared_reset(struct jdbc_sink *s, struct err *err)
 {
+	int rc = pg_query(&s->pg, "DEALLOCATE ALL", NULL, 0, NULL, err);
+
 	map_fini(&s->prepared);
 	map_init(&s->prepared);
 	arena_reset(&s->prepared_arena);
 	s->prepare_count = 0;
 	s->prepared_since_ms = clock_mono_ms();
-}
-
-static int prepared_drop(struct jdbc_sink *s, struct err *err)
-{
-	prepared_forget(s);
-	return pg_query(&s->pg, "DEALLOCATE ALL", NULL, 0, NULL, err);
+	return rc < 0 ? rc : pg_prepare(&s->pg, BEGIN_STATEMENT, "BEGIN", err);
 }
 
 static int session_open(struct jdbc_sink *s, struct err *err)
@@ -82,7 +81,8 @@ static int session_open(struct jdbc_sink *s, struct err *err)
 	const struct jdbc_url *url = &s->options.url;
 	int rc = pg_open(&s->pg, s->context->task, url->settings, url->connect_timeout_ms, err);
 
-	prepared_forget(s);
+	if (rc == 0)
+		rc = prepared_reset(s, err);
 	if (rc == 0)
 		rc = pg_query(&s->pg, "SET TimeZone = 'UTC'", NULL, 0, NULL, err);
 	if (rc == 0 && url->search_path)
@@ -215,20 +215,22 @@ static int batch_prepare(struct jdbc_sink *s, struct err *err)
 	return rc;
 }
 
-static int writes_send(struct jdbc_sink *s, const struct write *writes, size_t count,
-		       struct err *err)
+static int write_queue(struct jdbc_sink *s, const struct write *w, struct err *err)
 {
-	bool has_sent = false;
-	int rc = 0;
+	return pg_pipeline_add(&s->pg, w->prepared->name, w->params, w->prepared->statement.count,
+			       err);
+}
 
-	for (const struct write *w = writes; w < writes + count && rc == 0; w++) {
-		if (!w->prepared)
-			continue;
-		rc = pg_pipeline_add(&s->pg, w->prepared->name, w->params,
-				     w->prepared->statement.count, err);
-		has_sent = true;
-	}
-	return rc == 0 && has_sent ? pg_pipeline_finish(&s->pg, NULL, err) : rc;
+static int batch_write_pipelined(struct jdbc_sink *s, struct err *err)
+{
+	int rc = pg_pipeline_add(&s->pg, BEGIN_STATEMENT, NULL, 0, err);
+
+	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++)
+		if (w->prepared)
+			rc = write_queue(s, w, err);
+	if (rc == 0)
+		rc = pg_pipeline_finish(&s->pg, NULL, err);
+	return rc < 0 ? rc : pg_query(&s->pg, "COMMIT", NULL, 0, NULL, err);
 }
 
 /* Beyond classes 22 and 23: a value too large for an index, a view's check option, a trigger. */
@@ -249,7 +251,9 @@ static int batch_write_singly(struct jdbc_sink *s, struct err *err)
 
 		if (!w->prepared)
 			continue;
-		rc = writes_send(s, w, 1, err);
+		rc = write_queue(s, w, err);
+		if (rc == 0)
+			rc = pg_pipeline_finish(&s->pg, NULL, err);
 		if (rc == E_INVALID && is_row_error(s->pg.sqlstate))
 			rc = E_MALFORMED;
 		if (rc < 0) {
@@ -270,15 +274,17 @@ static int batch_write(struct jdbc_sink *s, struct err *err)
 		rc = session_open(s, err);
 	else if (s->prepare_count > PREPARED_COUNT_MAX ||
 		 clock_mono_ms() - s->prepared_since_ms > PREPARED_AGE_MS_MAX)
-		rc = prepared_drop(s, err);
+		rc = prepared_reset(s, err);
 	if (rc == 0)
 		rc = batch_prepare(s, err);
 	if (rc < 0)
 		return rc;
-	rc = writes_send(s, s->writes, s->write_count, err);
+	rc = batch_write_pipelined(s, err);
 	if (rc != E_MALFORMED && rc != E_INVALID)
 		return rc;
-	rc = prepared_drop(s, err);
+	rc = pg_query(&s->pg, "ROLLBACK", NULL, 0, NULL, err);
+	if (rc == 0)
+		rc = prepared_reset(s, err);
 	if (rc == 0)
 		rc = batch_prepare(s, err);
 	return rc < 0 ? rc : batch_write_singly(s, err);
