@@ -101,6 +101,7 @@ clients_lane()
 		env COUNT="$(pick 5000 100000)" LIMIT_S="$(pick 300 1800)" tests/interop/run kavka
 	isolated "chaos" 400 tests/chaos/run --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
+	isolated "Connect under chaos" 400 tests/chaos/connect --short
 	isolated "Connect's PostgreSQL sink" 300 tests/interop/connect/postgres-sink
 	isolated "transactions" 600 tests/interop/transactions/run "${short[@]}"
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
@@ -122,6 +123,9 @@ clients_lane()
 		tests/chaos/migrate --kinds apache,kavka,apache --nodes 3 --seconds 120 --seed 7
 	isolated "backup and restore under chaos, Apache to kavka and back" 100 \
 		tests/chaos/migrate --backup --kinds apache,kavka,apache --seconds 60 --seed 7
+	isolated "Connect under chaos, exactly once" 100 tests/chaos/connect --seconds 120 --seed 7
+	isolated "Connect under chaos, at least once" 100 \
+		tests/chaos/connect --at-least-once --seconds 60 --seed 8
 	isolated "long crash" 300 tests/interop/crash/run
 }
 
