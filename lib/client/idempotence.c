@@ -73,6 +73,7 @@ static void idempotence_done(struct call *call)
 	if (rc == E_UNSUPPORTED) {
 		say_warn("%s: producing without idempotence", err.text);
 		p->is_idempotent = false;
+		schedule_all(p);
 		produce_pump(p);
 		return;
 	}
@@ -106,6 +107,8 @@ void idempotence_assign(struct producer *p, struct pbatch *b)
 	if (!p->is_idempotent)
 		return;
 	if (!b->has_sequence || b->producer_id != p->producer_id) {
+		if (!list_linked(&b->part->sequenced))
+			list_push_back(&p->sequenced, &b->part->sequenced);
 		b->has_sequence = true;
 		b->base_sequence = b->part->next_sequence;
 		b->part->next_sequence =
@@ -164,19 +167,18 @@ static bool idempotence_has_open(struct producer *p)
 
 void idempotence_restart(struct producer *p)
 {
-	struct ptopic *t;
+	struct ppart *part;
+	struct pbatch *b;
 
-	MAP_FOREACH(&p->topics, t, struct ptopic, node)
-		for (int32_t i = 0; i < t->slot_count; i++) {
-			struct pbatch *b;
-
-			t->parts[i]->next_sequence = 0;
-			t->parts[i]->is_numbered = false;
-			LIST_FOREACH(&t->parts[i]->batches, b, struct pbatch, link) {
-				b->has_sequence = false;
-				b->overtaken_count = 0;
-			}
+	LIST_FOREACH (&p->sequenced, part, struct ppart, sequenced) {
+		list_remove(&part->sequenced);
+		part->next_sequence = 0;
+		part->is_numbered = false;
+		LIST_FOREACH (&part->batches, b, struct pbatch, link) {
+			b->has_sequence = false;
+			b->overtaken_count = 0;
 		}
+	}
 }
 
 void idempotence_renew(struct producer *p)
@@ -195,9 +197,10 @@ void idempotence_settled(struct producer *p)
 		p->producer_epoch++;
 		p->pid_state = PID_READY;
 		produce_wake(p, 0);
-		return;
+	} else {
+		p->producer_id = -1;
+		p->pid_state = PID_NONE;
+		idempotence_ask(p);
 	}
-	p->producer_id = -1;
-	p->pid_state = PID_NONE;
-	idempotence_ask(p);
+	schedule_all(p);
 }

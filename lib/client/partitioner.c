@@ -123,10 +123,10 @@ static int32_t partition_draw(struct producer *p, struct ptopic *t, const struct
 
 static int32_t partition_next(struct producer *p, struct ptopic *t)
 {
-	const struct client_topic *meta = client_topic(p->client, t->name);
+	const struct client_topic *meta = t->meta;
 	int32_t index = -1;
 
-	if (!meta || meta->partition_count < t->part_count)
+	if (meta->partition_count < t->part_count)
 		return (int32_t)rng_below(&p->client->rng, (uint64_t)t->part_count);
 	if (p->rack_aware)
 		index = partition_draw(p, t, meta, true);
@@ -140,13 +140,10 @@ static int32_t partition_next(struct producer *p, struct ptopic *t)
 /* The next one in turn that can take records, or the next one if none can. */
 static int32_t partition_in_turn(struct producer *p, struct ptopic *t)
 {
-	const struct client_topic *meta = client_topic(p->client, t->name);
-
 	for (int32_t i = 0; i < t->part_count; i++) {
 		int32_t index = (int32_t)(t->round_robin++ % (uint32_t)t->part_count);
 
-		if (!meta || index >= meta->partition_count ||
-		    partition_is_available(p, meta, index))
+		if (index >= t->meta->partition_count || partition_is_available(p, t->meta, index))
 			return index;
 	}
 	return (int32_t)(t->round_robin++ % (uint32_t)t->part_count);

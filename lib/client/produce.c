@@ -1,5 +1,5 @@
-/* Batches out: which are ready, one Produce request for each broker that has room, and what the
- * answers say about each batch. */
+/* Batches out: one Produce request for each broker that has room, and what the answers say about
+ * each batch. */
 #define SAY_PLACE "client/produce"
 #include "client/producer_int.h"
 
@@ -19,96 +19,17 @@ struct pnode *produce_node(struct producer *p, int32_t id)
 		return CONTAINER_OF(node, struct pnode, map_node);
 	n = xcalloc(1, sizeof(*n));
 	n->id = id;
+	heap_init(&n->parts);
+	list_push_back(&p->node_list, &n->link);
 	map_put(&p->nodes, &n->map_node, &n->id, sizeof(n->id));
 	return n;
 }
 
-void produce_wake(struct producer *p, int64_t delay_ms)
+void produce_wake(struct producer *p, int64_t when_ms)
 {
-	int64_t when = client_now(p->client) + delay_ms;
-
-	if (!timer_is_pending(&p->linger_timer) || p->linger_timer.node.when > when)
-		client_timer_start(p->client, &p->linger_timer, delay_ms);
-}
-
-/* ---- What is ready --------------------------------------------------------------------------- */
-
-/* The oldest that is not on its way. */
-static struct pbatch *part_unsent(struct ppart *part)
-{
-	struct pbatch *b;
-
-	LIST_FOREACH(&part->batches, b, struct pbatch, link)
-		if (!b->in_flight)
-			return b;
-	return NULL;
-}
-
-/* The batches sent from the oldest unacknowledged one on: a broker recognizes a retry only among
- * its last few. */
-static unsigned part_window(struct ppart *part)
-{
-	const struct pbatch *first = LIST_FIRST(&part->batches, struct pbatch, link);
-
-	return part->in_flight_count + (first ? first->overtaken_count : 0);
-}
-
-/* NULL: not known. */
-static const struct client_partition *part_metadata(struct producer *p, const struct ppart *part)
-{
-	const struct client_topic *t = client_topic(p->client, part->topic->name);
-
-	return t && part->index < t->partition_count ? &t->partitions[part->index] : NULL;
-}
-
-static int32_t part_leader(struct producer *p, const struct ppart *part)
-{
-	const struct client_partition *known = part_metadata(p, part);
-
-	return known ? known->leader : -1;
-}
-
-static int32_t part_leader_epoch(struct producer *p, const struct ppart *part)
-{
-	const struct client_partition *known = part_metadata(p, part);
-
-	return known ? known->leader_epoch : -1;
-}
-
-/* The batch of the partition that may be sent now, or NULL; *wake_ms: when to look again. */
-static struct pbatch *part_ready(struct producer *p, struct ppart *part, int64_t now,
-				 int64_t *wake_ms)
-{
-	size_t enough = part->in_flight_count > 0 ? p->grow_bytes : p->batch_bytes;
-	struct pbatch *b;
-	int64_t linger_end;
-
-	if (part->in_flight_count > 0 && (part->is_retrying || p->pid_state == PID_WAIT))
-		return NULL;
-	if (!txn_has(p, part))
-		return NULL;
-	/* Brokers take any number from a producer that they do not know: if the first batch is
-	 * refused while others are on their way behind it, it would come after them. */
-	if (p->is_idempotent &&
-	    part_window(part) >= (part->is_numbered ? PRODUCER_IN_FLIGHT_MAX : 1))
-		return NULL;
-	b = part_unsent(part);
-	if (!b || (p->pid_state == PID_WAIT && !idempotence_is_open(part)))
-		return NULL;
-	/* The backoff spares whoever failed. */
-	if (b->not_before_ms > now && part_leader_epoch(p, part) <= b->leader_epoch) {
-		*wake_ms = MIN(*wake_ms, b->not_before_ms);
-		return NULL;
-	}
-	if (b->is_finished || b->is_closed || b->link.next != &part->batches || p->is_flushing ||
-	    batch_builder_bytes(&b->builder) >= enough ||
-	    p->stats.buffered_bytes > p->memory_bytes / 2)
-		return b;
-	linger_end = b->begun_ms + p->linger_ms;
-	if (linger_end <= now)
-		return b;
-	*wake_ms = MIN(*wake_ms, linger_end);
-	return NULL;
+	if (!timer_is_pending(&p->linger_timer) || p->linger_timer.node.when > when_ms)
+		client_timer_start(p->client, &p->linger_timer,
+				   MAX(when_ms - client_now(p->client), 0));
 }
 
 /* ---- Requests -------------------------------------------------------------------------------- */
@@ -128,18 +49,26 @@ static int produce_finish(struct producer *p, struct pbatch *b)
 	return rc;
 }
 
-static void request_add(struct prequest *r, struct pbatch *b)
+static struct prequest *request_new(struct producer *p, struct pnode *n)
+{
+	struct prequest *r = xcalloc(1, sizeof(*r));
+
+	r->producer = p;
+	r->node = n;
+	arena_init(&r->arena);
+	return r;
+}
+
+static void request_add(struct prequest *r, struct pbatch *b, int64_t now)
 {
 	r->batches = grow_array(r->batches, r->batch_count, &r->batch_cap, sizeof(*r->batches));
 	r->batches[r->batch_count++] = b;
 	r->bytes += b->data.len;
 	b->in_flight = true;
-	b->leader_epoch = part_leader_epoch(r->producer, b->part);
+	b->leader_epoch = ppart_metadata(b->part)->leader_epoch;
 	b->attempt_count++;
 	b->part->in_flight_count++;
-	/* Others first the next time. */
-	list_remove(&b->part->active);
-	list_push_back(&r->producer->active, &b->part->active);
+	b->part->sent_ms = now;
 }
 
 static void request_free(struct prequest *r)
@@ -158,10 +87,10 @@ static int batch_order(const void *a, const void *b)
 	return ppart_order(&x->part, &y->part);
 }
 
-static void request_send(struct producer *p, struct prequest *r, int32_t node_id)
+static void request_send(struct producer *p, struct prequest *r)
 {
 	qsort(r->batches, r->batch_count, sizeof(struct pbatch *), batch_order);
-	r->call.target = TO_NODE(node_id);
+	r->call.target = TO_NODE(r->node->id);
 	r->call.api_key = API_PRODUCE;
 	r->call.version_min = 3;
 	/* The version says who adds partitions to the transaction. */
@@ -171,10 +100,7 @@ static void request_send(struct producer *p, struct prequest *r, int32_t node_id
 		r->call.version_max = 11;
 	p->txn.is_told = true; /* of the open transaction, if there is one */
 	for (size_t i = 0; i < r->batch_count; i++) {
-		const struct client_topic *t =
-			client_topic(p->client, r->batches[i]->part->topic->name);
-
-		if ((!t || uuid_is_zero(t->id)) && !r->call.version_max)
+		if (uuid_is_zero(r->batches[i]->part->topic->meta->id) && !r->call.version_max)
 			r->call.version_max = 12;	/* topics by name */
 		if (r->batches[i]->builder.options.codec == COMPRESSION_ZSTD &&
 		    r->call.version_min < 7)
@@ -194,51 +120,39 @@ static void request_send(struct producer *p, struct prequest *r, int32_t node_id
 	client_request(p->client, &r->call);
 }
 
-/* Gathers for one broker the first ready batch of each partition it leads, and sends them.
- * Returns false if there is none. */
-static bool produce_to(struct producer *p, int32_t node_id, int64_t now)
+/* Sends a broker the next batch of each partition that is due, as many as fit into a request. */
+static void produce_to(struct producer *p, struct pnode *n, int64_t now)
 {
 	struct prequest *r = NULL;
-	struct list_node *at = p->active.next, *next;
-	size_t left = 0;
-	int64_t wake_ms = INT64_MAX;
+	struct pbatch *b;
+	int rc = 0;
 
-	for (struct list_node *i = at; i != &p->active; i = i->next)
-		left++;
-	for (; left > 0; left--, at = next) {
-		struct ppart *part = LIST_ENTRY(at, struct ppart, active);
-		struct pbatch *b;
-		struct err err = {0};
-		int rc;
+	for (b = schedule_next(p, n, now); b; b = schedule_next(p, n, now)) {
+		size_t bytes = b->is_finished ? b->data.len : batch_builder_bytes(&b->builder);
 
-		next = at->next;
-		if (part_leader(p, part) != node_id)
-			continue;
-		b = part_ready(p, part, now, &wake_ms);
-		if (!b)
-			continue;
-		if (r && r->bytes + (b->is_finished ? b->data.len
-						    : batch_builder_bytes(&b->builder)) >
-				 p->request_bytes)
+		if (r && r->bytes + bytes > p->request_bytes)
 			break;
 		rc = produce_finish(p, b);
-		if (rc < 0) {
-			err_set(&err, rc, "compressing a batch: %s", err_text(rc));
-			produce_report(b, rc, &err, -1, -1);
-			continue;
-		}
-		if (!r) {
-			r = xcalloc(1, sizeof(*r));
-			r->producer = p;
-			r->node = produce_node(p, node_id);
-			arena_init(&r->arena);
-		}
-		request_add(r, b);
+		if (rc < 0)
+			break;
+		if (!r)
+			r = request_new(p, n);
+		request_add(r, b, now);
+		schedule_remove(b->part); /* a request has one batch of a partition */
 	}
-	if (!r)
-		return false;
-	request_send(p, r, node_id);
-	return true;
+	if (r) {
+		for (size_t i = 0; i < r->batch_count; i++)
+			schedule_part(p, r->batches[i]->part, now);
+		request_send(p, r);
+	}
+	if (rc < 0) {
+		struct ppart *part = b->part;
+		struct err err = {0};
+
+		err_set(&err, rc, "compressing a batch: %s", err_text(rc));
+		produce_report(b, rc, &err, -1, -1);
+		schedule_part(p, part, now);
+	}
 }
 
 static void produce_fail_all(struct producer *p)
@@ -251,13 +165,14 @@ static void produce_fail_all(struct producer *p)
 		LIST_FOREACH(&part->batches, b, struct pbatch, link)
 			if (!b->in_flight)
 				produce_report(b, why.code, &why, -1, -1);
+	schedule_all(p);
 }
 
 void produce_pump(struct producer *p)
 {
-	int64_t now = client_now(p->client), wake_ms = INT64_MAX;
-	struct ppart *part;
+	int64_t now = client_now(p->client), wake_ms;
 	bool is_missing = false, again;
+	struct pnode *n;
 
 	if (p->is_pumping)
 		return;
@@ -265,53 +180,45 @@ void produce_pump(struct producer *p)
 	if (producer_stop(p)->code)
 		produce_fail_all(p);
 	txn_enlist(p);
+	schedule_end_backoffs(p, now);
 	do {
 		again = false;
-		LIST_FOREACH(&p->active, part, struct ppart, active)
-		{
-			int32_t leader;
-			struct pnode *n;
-
-			if (!part_ready(p, part, now, &wake_ms) || !idempotence_is_ready(p))
+		LIST_FOREACH (&p->node_list, n, struct pnode, link) {
+			if (!schedule_next(p, n, now) || !idempotence_is_ready(p))
 				continue;
-			leader = part_leader(p, part);
-			if (leader < 0) {
+			if (n->id < 0) {
 				is_missing = true;
-				continue;
+			} else if (n->in_flight_count < p->in_flight_max) {
+				n->blocked_ms = 0;
+				produce_to(p, n, now);
+				again = true;
+			} else if (!n->blocked_ms) {
+				n->blocked_ms = now;
 			}
-			n = produce_node(p, leader);
-			if (n->in_flight_count >= p->in_flight_max) {
-				if (!n->blocked_ms)
-					n->blocked_ms = now;
-				continue;
-			}
-			n->blocked_ms = 0;
-			/* The list changes: begin again. */
-			again = produce_to(p, leader, now);
-			if (again)
-				break;
 		}
 	} while (again);
 	p->is_pumping = false;
 	if (is_missing)
 		client_refresh(p->client);
+	wake_ms = schedule_wake_ms(p, now);
 	if (wake_ms != INT64_MAX)
-		produce_wake(p, MAX(wake_ms - now, 1));
+		produce_wake(p, wake_ms);
 }
 
-/* A pump looks at every partition that has batches, which is too much for each record. */
-void produce_appended(struct producer *p, struct ppart *part)
+/* A pump looks at every broker, which is too much for each record. */
+void produce_appended(struct producer *p, struct ppart *part, int64_t now)
 {
-	int64_t now = client_now(p->client), wake_ms = INT64_MAX;
-	int32_t leader = part_leader(p, part);
-
-	if (leader >= 0 && produce_node(p, leader)->in_flight_count < p->in_flight_max &&
-	    part_ready(p, part, now, &wake_ms) && idempotence_is_ready(p))
-		produce_pump(p);
-	else if (leader < 0 || !txn_has(p, part))
+	schedule_part(p, part, now);
+	if (!schedule_is_due(p, part, now)) {
+		if (part->heap)
+			produce_wake(p, part->due.when);
+		else if (!txn_has(p, part))
+			produce_wake(p, 0);
+	} else if (part->node->id < 0) {
 		produce_wake(p, 0);
-	else if (wake_ms != INT64_MAX)
-		produce_wake(p, MAX(wake_ms - now, 1));
+	} else if (part->node->in_flight_count < p->in_flight_max && idempotence_is_ready(p)) {
+		produce_pump(p);
+	}
 }
 
 void produce_metadata(struct client_watcher *w)
@@ -321,6 +228,7 @@ void produce_metadata(struct client_watcher *w)
 	/* A new topic gets its partitions with its first record. */
 	if (!p->client->meta.was_partial)
 		producer_resize(p);
+	schedule_all(p);
 	produce_pump(p);
 }
 
@@ -351,11 +259,9 @@ static void produce_prepare(struct call *call, int16_t version)
 		const struct ppart *part = r->batches[i]->part;
 
 		if (i == 0 || part->topic != r->batches[i - 1]->part->topic) {
-			const struct client_topic *t = client_topic(p->client, part->topic->name);
-
 			topic = &req->topic_data[req->topic_data_count++];
 			if (version >= 13)
-				topic->topic_id = t ? t->id : (struct uuid){0};
+				topic->topic_id = part->topic->meta->id;
 			else
 				topic->name = part->topic->name;
 			topic->partition_data = &partitions[i];
@@ -510,7 +416,7 @@ static void produce_again(struct producer *p, struct pbatch *b)
 			   client_backoff_ms(p->client, MAX(b->attempt_count, 1u));
 	b->part->is_retrying = true;
 	p->stats.retry_count++;
-	produce_wake(p, b->not_before_ms - client_now(p->client));
+	produce_wake(p, b->not_before_ms);
 }
 
 static bool produce_may_retry(struct producer *p, const struct pbatch *b)
@@ -677,7 +583,7 @@ static void produce_done(struct call *call)
 {
 	struct prequest *r = call->owner;
 	struct producer *p = r->producer;
-	int64_t us = clock_mono_us() - r->sent_us;
+	int64_t us = clock_mono_us() - r->sent_us, now = client_now(p->client);
 
 	r->node->in_flight_count--;
 	p->request_count--;
@@ -693,8 +599,12 @@ static void produce_done(struct call *call)
 	}
 	if (call->rc == 0 && p->acks != 0)
 		produce_match(p, call);
-	for (size_t i = 0; i < r->batch_count; i++)
+	for (size_t i = 0; i < r->batch_count; i++) {
+		struct ppart *part = r->batches[i]->part;
+
 		produce_answered(p, r->batches[i], call);
+		schedule_part(p, part, now);
+	}
 	request_free(r);
 	idempotence_settled(p);
 	produce_pump(p);
@@ -716,6 +626,7 @@ void produce_expire(struct timer *t)
 	struct pbatch *b;
 	struct err err = {0};
 
+	assert_slow(schedule_is_complete(p));
 	LIST_FOREACH(&p->active, part, struct ppart, active)
 		LIST_FOREACH(&part->batches, b, struct pbatch, link)
 		{
@@ -729,6 +640,8 @@ void produce_expire(struct timer *t)
 				(long long)p->delivery_ms, p->client->meta.err.text[0] ? ": " : "",
 				p->client->meta.err.text);
 			produce_report(b, E_TIMEOUT, &err, -1, -1);
+			schedule_part(p, part, now);
+			produce_wake(p, 0);
 		}
 	idempotence_settled(p);
 	/* What else there is of a transaction that failed. */

@@ -69,7 +69,10 @@ int producer_new(struct producer **out, struct client *client,
 	p->compressor = compressor_new();
 	map_init(&p->topics);
 	map_init(&p->nodes);
+	list_init(&p->node_list);
+	heap_init(&p->backoffs);
 	list_init(&p->active);
+	list_init(&p->sequenced);
 	list_init(&p->requests);
 	p->linger_timer.fire = produce_linger;
 	p->expire_timer.fire = produce_expire;
@@ -140,10 +143,12 @@ void producer_free(struct producer *p)
 	MAP_FOREACH(&p->nodes, n, struct pnode, map_node)
 	{
 		map_remove(&p->nodes, &n->map_node);
+		heap_fini(&n->parts);
 		free(n);
 	}
 	map_fini(&p->topics);
 	map_fini(&p->nodes);
+	heap_fini(&p->backoffs);
 	compressor_free(p->compressor);
 	free(p);
 }
@@ -169,6 +174,7 @@ static struct ptopic *producer_topic(struct producer *p, struct str name)
 	t->asked_ms = client_now(p->client);
 	map_put(&p->topics, &t->node, t->name.data, t->name.len);
 	client_want_topic(p->client, t->name, !p->options.no_auto_create);
+	t->meta = client_topic(p->client, t->name);
 	(void)idempotence_is_ready(p);
 	p->last_topic = t;
 	return t;
@@ -208,27 +214,25 @@ void producer_resize(struct producer *p)
 
 	MAP_FOREACH(&p->topics, t, struct ptopic, node)
 	{
-		const struct client_topic *meta = client_topic(p->client, t->name);
-
-		if (meta && meta->is_known && meta->partition_count > 0)
-			topic_resize(t, meta->partition_count);
+		if (t->meta->is_known && t->meta->partition_count > 0)
+			topic_resize(t, t->meta->partition_count);
 	}
 }
 
 /* 0, E_AGAIN while metadata is on its way, or why it will not come. */
 static int producer_topic_ready(struct producer *p, struct ptopic *t, struct err *err)
 {
-	const struct client_topic *meta = client_topic(p->client, t->name);
+	const struct client_topic *meta = t->meta;
 	const struct err *why = &p->client->meta.err;
 
-	if (meta && meta->is_known && meta->partition_count > 0) {
+	if (meta->is_known && meta->partition_count > 0) {
 		topic_resize(t, meta->partition_count);
 		t->asked_ms = 0;
 		return 0;
 	}
 	if (!t->asked_ms)
 		t->asked_ms = client_now(p->client);
-	if (meta && meta->error && !kafka_error_is_retriable(meta->error)) {
+	if (meta->error && !kafka_error_is_retriable(meta->error)) {
 		err_set(err, E_KAFKA, "topic %.*s: %s", STR(t->name),
 			kafka_error_text(meta->error));
 		if (err)
@@ -248,32 +252,41 @@ static int producer_topic_ready(struct producer *p, struct ptopic *t, struct err
 		t->asked_ms = 0;
 		return err_set(err, E_TIMEOUT,
 			       "topic %.*s not present in metadata after %lld ms%s%s",
-			       STR(t->name), (long long)p->block_ms,
-			       meta && meta->error ? ": " : "",
-			       meta && meta->error ? kafka_error_text(meta->error) : "");
+			       STR(t->name), (long long)p->block_ms, meta->error ? ": " : "",
+			       meta->error ? kafka_error_text(meta->error) : "");
 	}
-	if (!meta || meta != p->client->meta.only)
+	if (meta != p->client->meta.only)
 		client_refresh(p->client);
 	return err_set(err, E_AGAIN, "topic %.*s not present in metadata", STR(t->name));
 }
 
 /* ---- Records --------------------------------------------------------------------------------- */
 
+/* The room to allocate for the partition's next batch, judged by its last one. Small batches in
+ * small buffers stay in the cache, which decides the speed with many partitions. */
+static size_t producer_batch_room(const struct producer *p, const struct ppart *part, size_t size)
+{
+	size_t room = p->batch_bytes;
+
+	if (part->batch_bytes > p->batch_bytes)
+		room = p->grow_bytes;
+	else if (part->batch_bytes > 0)
+		room = MIN(room, 2 * part->batch_bytes);
+	/* Spare room does not count against buffer.memory: the more batches, the less of it. */
+	room = MIN(room, p->memory_bytes / (p->pending_batch_count + 1) / 4);
+	return MIN(MAX(room, size), (size_t)PRODUCER_BATCH_GROW_BYTES) + BATCH_HEADER_BYTES;
+}
+
 static struct pbatch *producer_batch(struct producer *p, struct ppart *part, enum compression codec,
 				     size_t size)
 {
 	struct pbatch *b = xcalloc(1, sizeof(*b));
 	struct batch_options options = BATCH_OPTIONS_DEFAULT;
-	/* If the last one has grown, this one will. */
-	size_t usual = part->batch_bytes > p->batch_bytes ? p->grow_bytes : p->batch_bytes;
 
 	options.codec = codec;
 	options.level = p->level;
 	options.max_bytes = MAX(p->grow_bytes, size) + BATCH_HEADER_BYTES;
-	/* Spare room does not count against buffer.memory: the more batches, the less of it. */
-	usual = MIN(usual, p->memory_bytes / (p->pending_batch_count + 1) / 4);
-	options.size_hint =
-		MIN(MAX(usual, size), (size_t)PRODUCER_BATCH_GROW_BYTES) + BATCH_HEADER_BYTES;
+	options.size_hint = producer_batch_room(p, part, size);
 	batch_builder_init(&b->builder, &options);
 	b->part = part;
 	b->begun_ms = client_now(p->client);
@@ -283,7 +296,8 @@ static struct pbatch *producer_batch(struct producer *p, struct ppart *part, enu
 	if (!list_linked(&part->active))
 		list_push_back(&p->active, &part->active);
 	produce_start_expire(p);
-	produce_wake(p, p->linger_ms);
+	schedule_part(p, part, b->begun_ms);
+	produce_wake(p, b->begun_ms + p->linger_ms);
 	p->stats.batch_count++;
 	return b;
 }
@@ -331,7 +345,7 @@ static void producer_append_whole(struct producer *p, struct ppart *part, const 
 	p->stats.buffered_bytes += b->raw_bytes;
 	p->stats.record_count += b->record_count;
 	p->pending_count += b->record_count;
-	produce_appended(p, part);
+	produce_appended(p, part, b->begun_ms);
 }
 
 /* Copies the record into the partition's batch. */
@@ -372,7 +386,7 @@ static int producer_append(struct producer *p, struct ppart *part, const struct 
 	p->pending_count++;
 	if (is_next || p->linger_ms == 0 || p->is_flushing ||
 	    (after >= p->batch_bytes && before < p->batch_bytes))
-		produce_appended(p, part);
+		produce_appended(p, part, is_next ? b->begun_ms : client_now(p->client));
 	return 0;
 }
 

@@ -1,12 +1,13 @@
 /* Inside of the producer: producer.c (life, records in), partitioner.c (which partition),
- * produce.c (batches out, their answers), idempotence.c (producer id, sequences), txn.c
- * (transactions).
+ * schedule.c (which batch is next), produce.c (batches out, their answers), idempotence.c (producer
+ * id, sequences), txn.c (transactions).
  *
  * Batches of a partition wait in one queue, oldest first: those in flight stay at its front until
  * they are answered, so that a retry keeps its place. The last one may still grow. */
 #ifndef KAVKA_CLIENT_PRODUCER_INT_H
 #define KAVKA_CLIENT_PRODUCER_INT_H
 
+#include "base/heap.h"
 #include "client/client_int.h"
 #include "client/producer.h"
 
@@ -53,8 +54,14 @@ struct ppart {
 	bool is_retrying;		/* nothing new before what failed is through */
 	bool is_numbered;		/* the broker has a number of this epoch */
 	int32_t next_sequence;
+	struct list_node sequenced;     /* of the producer, from its first sequence in this epoch */
 	uint64_t txn_number;            /* of the last transaction that it was added to */
 	struct list_node active;	/* of the producer, while it has batches */
+	int64_t sent_ms;                /* when its last batch was sent */
+	/* schedule.c's */
+	struct heap *heap; /* that `due` is in; NULL: none */
+	struct heap_node due;
+	struct pnode *node; /* the leader whose heap it was last in */
 	/* Its entry in the response at hand; NULL: none. */
 	const struct produce_response_partition_produce_response *response;
 };
@@ -63,6 +70,7 @@ struct ptopic {
 	struct map_node node;
 	struct producer *producer;
 	struct str name;
+	const struct client_topic *meta; /* the client keeps it while the topic is wanted */
 	struct ppart **parts;
 	int32_t slot_count;		/* of `parts`: a partition that went may have batches */
 	int32_t part_count;		/* as the newest metadata say; 0: not known yet */
@@ -88,7 +96,9 @@ struct prequest {
 
 struct pnode {
 	struct map_node map_node;
-	int32_t id;
+	struct list_node link;
+	int32_t id;        /* -1: stands for an unknown leader, and is sent nothing */
+	struct heap parts; /* struct ppart: see schedule.c */
 	unsigned in_flight_count;
 	int64_t blocked_ms;		/* since when it takes nothing; 0: it does */
 };
@@ -103,6 +113,7 @@ struct txn {
 	bool wants_epoch;   /* before the next one */
 	struct err failed;  /* code != 0: it can only be aborted */
 	/* AddPartitionsToTxn: one at a time. */
+	bool has_new_parts; /* a partition with batches may not have been added yet */
 	bool is_adding;
 	struct call call;
 	struct arena arena; /* of the request, and of `parts` */
@@ -129,8 +140,11 @@ struct producer {
 
 	struct compressor *compressor;
 	struct map topics, nodes;
+	struct list_node node_list; /* `nodes` again: it may grow while it is traversed */
+	struct heap backoffs;       /* struct ppart: see schedule.c */
 	struct ptopic *last_topic;
 	struct list_node active;	/* struct ppart with batches */
+	struct list_node sequenced;     /* struct ppart that a new epoch has to reset */
 	struct list_node requests;	/* struct prequest */
 	unsigned request_count;
 	uint64_t pending_count;		/* records */
@@ -162,19 +176,43 @@ void partition_used(struct producer *p, struct ptopic *t, int32_t partition, siz
 /* Orders pointers to partitions by topic and index, for qsort(). */
 int ppart_order(const void *a, const void *b);
 
+/* NULL: not known. */
+static inline const struct client_partition *ppart_metadata(const struct ppart *part)
+{
+	const struct client_topic *t = part->topic->meta;
+
+	return part->index < t->partition_count ? &t->partitions[part->index] : NULL;
+}
+
 /* producer.c: takes over the numbers of partitions from metadata. */
 void producer_resize(struct producer *p);
+
+/* schedule.c */
+/* Puts the partition into the heap in which its next batch has to wait, if any. Starts no timer. */
+void schedule_part(struct producer *p, struct ppart *part, int64_t now_ms);
+void schedule_all(struct producer *p);
+/* Until the next schedule_part(). */
+void schedule_remove(struct ppart *part);
+void schedule_end_backoffs(struct producer *p, int64_t now_ms);
+/* Whether the partition, as it was last scheduled, waits only for its leader, `node`. */
+bool schedule_is_due(const struct producer *p, const struct ppart *part, int64_t now_ms);
+/* The batch to send to this broker now, or NULL. Its partition stays scheduled. */
+struct pbatch *schedule_next(struct producer *p, struct pnode *n, int64_t now_ms);
+/* When the passing of time next makes a difference; INT64_MAX: never. */
+int64_t schedule_wake_ms(struct producer *p, int64_t now_ms);
+/* The invariant: no partition is missing from the heaps, or due later than it should be. */
+bool schedule_is_complete(struct producer *p);
 
 /* produce.c */
 void produce_pump(struct producer *p);		/* sends what is ready */
 /* The same after a record was appended to this partition, if that can have any effect. */
-void produce_appended(struct producer *p, struct ppart *part);
+void produce_appended(struct producer *p, struct ppart *part, int64_t now);
 void produce_metadata(struct client_watcher *w);
 void produce_linger(struct timer *t);
 void produce_expire(struct timer *t);
 void produce_start_expire(struct producer *p);
-/* Looks again then, at the latest. */
-void produce_wake(struct producer *p, int64_t delay_ms);
+/* Pumps at this time of client_now(), at the latest; 0: in the next turn of the loop. */
+void produce_wake(struct producer *p, int64_t when_ms);
 /* Reports and frees the batch. */
 void produce_report(struct pbatch *b, int rc, const struct err *err, int64_t base_offset,
 		    int64_t log_append_time);

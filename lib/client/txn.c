@@ -167,6 +167,7 @@ static void txn_added(struct call *call)
 	for (size_t i = 0; call->rc == 0 && !code && i < t->part_count; i++)
 		t->parts[i]->txn_number = t->number;
 	call_fini(call);
+	schedule_all(p);
 	produce_pump(p);
 }
 
@@ -197,8 +198,9 @@ void txn_enlist(struct producer *p)
 	struct ppart *part;
 	size_t count = 0;
 
-	if (!t->is_open || t->is_adding || producer_stop(p)->code)
+	if (!t->has_new_parts || !t->is_open || t->is_adding || producer_stop(p)->code)
 		return;
+	t->has_new_parts = false;
 	LIST_FOREACH (&p->active, part, struct ppart, active)
 		count += !txn_has(p, part);
 	if (count == 0)

@@ -141,6 +141,45 @@ static void batches_grow_while_the_one_before_has_no_answer(void **state)
 	teardown(&f);
 }
 
+struct turns {
+	int32_t partitions[64];
+	size_t count;
+};
+
+static void note_turn(void *ctx, const struct producer_report *r)
+{
+	struct turns *turns = ctx;
+
+	assert_int_equal(r->rc, 0);
+	assert_in_range(turns->count, 0, ARRAY_LEN(turns->partitions) - 1);
+	turns->partitions[turns->count++] = r->partition;
+}
+
+/* Else a record would wait for the whole backlog of another partition. */
+static void partitions_take_turns(void **state)
+{
+	struct turns turns = {0};
+	struct fixture f;
+	struct pbatch *b;
+	size_t at = 0;
+
+	(void)state;
+	/* A batch has one record, and a request one batch. */
+	setup(&f, 1, 2,
+	      "batch.size=1 max.request.size=100 max.in.flight.requests.per.connection=1");
+	f.p->options = (struct producer_options){.delivered = note_turn, .ctx = &turns};
+	send_some(&f, 40, 0);
+	LIST_FOREACH (&f.p->last_topic->parts[0]->batches, b, struct pbatch, link)
+		b->begun_ms -= 1000;
+	send_some(&f, 1, 1);
+	assert_int_equal(producer_flush(f.p, 20000, NULL), 0);
+	assert_int_equal(turns.count, 41);
+	while (turns.partitions[at] != 1)
+		at++;
+	assert_in_range(at, 0, 2);
+	teardown(&f);
+}
+
 static void records_arrive_in_order_with_every_codec(void **state)
 {
 	static const char *const codecs[] = {"none", "gzip", "snappy", "lz4", "zstd"};
@@ -750,6 +789,7 @@ static void a_new_topic_does_not_refresh_the_known_ones(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(partitions_take_turns),
 		cmocka_unit_test(records_arrive_in_order_with_every_codec),
 		cmocka_unit_test(batches_grow_while_the_one_before_has_no_answer),
 		cmocka_unit_test(wrongs_in_the_middle_lose_and_double_nothing),
