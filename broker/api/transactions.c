@@ -6,6 +6,7 @@
 #include "request/coordinator_request.h"
 #include "request/topic_list.h"
 #include "txn/txn.h"
+#include "txn/verify.h"
 #include "wire/codec.h"
 
 /* Older producers know only one word for being fenced. */
@@ -122,6 +123,7 @@ static void add_for_brokers(struct request *r)
 		a->producer_id = txn->producer_id;
 		a->producer_epoch = txn->producer_epoch;
 		a->verify_only = txn->verify_only;
+		a->may_hold = txn_check_is_first_retry(r->client_id);
 		a->transaction_version = 2;
 		out->results_by_transaction[i].transactional_id = txn->transactional_id;
 		out->results_by_transaction[i].topic_results_count = txn->topics_count;

@@ -105,6 +105,7 @@ static struct txn *txn_new(struct txn_partition *tp, struct str id)
 	t->now.last_producer_epoch = -1;
 	map_init(&t->partitions);
 	list_init(&t->markers);
+	list_init(&t->held);
 	map_put(&tp->txns, &t->by_id, t->id.data, t->id.len);
 	return t;
 }
@@ -112,6 +113,7 @@ static struct txn *txn_new(struct txn_partition *tp, struct str id)
 static void txn_free(struct txn *t)
 {
 	txn_markers_drop(t);
+	txn_refuse_held(t);
 	coordinator_wait_cancel(&t->wait);
 	shard_timer_stop(t->tp->tc->base.shard, &t->retry_timer);
 	txn_clear(t);
@@ -227,13 +229,15 @@ static void txn_settled(struct coordinator_wait *wait, enum kafka_error error)
 	if (t->tp->base.state != COORDINATOR_ACTIVE)
 		return; /* the next coordinator goes on */
 	/* That may be this one, if the partition comes back to this broker. */
-	if (error != KERR_NONE)
+	if (error != KERR_NONE) {
 		coordinator_timer_start(&t->tp->tc->base, &t->retry_timer, SETTLE_RETRY_MS,
 					settle_again);
-	else if (txn_is_decided(t))
+	} else if (txn_is_decided(t)) {
 		txn_markers_start(t);
-	else
+	} else {
 		t->is_pending = false;
+		txn_resume_held(t);
+	}
 }
 
 /* Version 0 is for older brokers of the cluster, and has no previous and next producer id. A

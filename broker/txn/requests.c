@@ -208,6 +208,50 @@ static enum kafka_error add_write(struct txn *t, const struct add_partitions_cal
 			 a->item_count);
 }
 
+static void add_resume(struct timer *timer)
+{
+	struct add_partitions_call *a = CONTAINER_OF(timer, struct add_partitions_call, hold.timer);
+
+	list_remove(&a->hold.link);
+	txn_add_partitions(a->hold.coordinator, &a->call);
+}
+
+/* False: its time is up. A held request starts over, as if the network had delayed it. */
+static bool add_hold(struct txn *t, struct add_partitions_call *a)
+{
+	struct coordinator *c = &t->tp->tc->base;
+	int64_t now_ms = env_mono_us(c->shard->env) / 1000;
+
+	if (!a->hold.coordinator) {
+		a->hold.coordinator = c;
+		a->hold.until_ms = now_ms + TXN_HOLD_MS;
+	}
+	if (now_ms >= a->hold.until_ms)
+		return false;
+	list_push_back(&t->held, &a->hold.link);
+	coordinator_timer_start(c, &a->hold.timer, a->hold.until_ms - now_ms, add_resume);
+	return true;
+}
+
+void txn_resume_held(struct txn *t)
+{
+	struct add_partitions_call *a;
+
+	LIST_FOREACH (&t->held, a, struct add_partitions_call, hold.link)
+		coordinator_timer_start(a->hold.coordinator, &a->hold.timer, 0, add_resume);
+}
+
+void txn_refuse_held(struct txn *t)
+{
+	struct add_partitions_call *a;
+
+	LIST_FOREACH (&t->held, a, struct add_partitions_call, hold.link) {
+		list_remove(&a->hold.link);
+		shard_timer_stop(a->hold.coordinator->shard, &a->hold.timer);
+		add_answer(a, KERR_COORDINATOR_NOT_AVAILABLE);
+	}
+}
+
 void txn_add_partitions(struct coordinator *c, struct coordinator_call *call)
 {
 	struct add_partitions_call *a = CONTAINER_OF(call, struct add_partitions_call, call);
@@ -219,6 +263,8 @@ void txn_add_partitions(struct coordinator *c, struct coordinator_call *call)
 		error = KERR_INVALID_REQUEST;
 	else if (tp)
 		error = add_check(t, a);
+	if (t && error == KERR_CONCURRENT_TRANSACTIONS && a->may_hold && add_hold(t, a))
+		return;
 	if (error == KERR_NONE && a->verify_only)
 		add_verify(t, a);
 	else if (error == KERR_NONE)

@@ -62,6 +62,10 @@ struct txn_partition_item {
 	int32_t partition;
 	int16_t *error_code;
 };
+/* The longest that a request is held: about the backoff that it replaces, since the retries of
+ * other producers queue behind it (verify.h). */
+#define TXN_HOLD_MS 2
+
 struct add_partitions_call {
 	struct coordinator_call call;
 	struct str transactional_id;
@@ -71,6 +75,14 @@ struct add_partitions_call {
 	int16_t transaction_version; /* that the producer speaks */
 	struct txn_partition_item *items;
 	size_t item_count;
+	bool may_hold; /* while the transaction is pending, instead of CONCURRENT_TRANSACTIONS */
+	/* The operation's; zeroed by the caller. */
+	struct {
+		struct coordinator *coordinator; /* NULL: it has not been held */
+		struct list_node link;
+		struct timer timer;
+		int64_t until_ms;
+	} hold;
 };
 /* COORDINATOR_NOT_AVAILABLE if a partition is not in this shard's metadata. */
 void txn_add_partitions(struct coordinator *c, struct coordinator_call *call);

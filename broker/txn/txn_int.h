@@ -3,7 +3,7 @@
  * ends transactions in their partitions.
  *
  * While a record is not committed, or a decided transaction is not complete, the transaction is
- * `pending`: whoever comes then is told to try again. */
+ * `pending`: whoever comes then is told to try again, or is held for a moment (verify.h). */
 #ifndef KAVKA_BROKER_TXN_TXN_INT_H
 #define KAVKA_BROKER_TXN_TXN_INT_H
 
@@ -81,6 +81,7 @@ struct txn {
 	bool is_pending;
 	struct coordinator_wait wait; /* for the newest record */
 	struct list_node markers;     /* struct txn_marker: not written yet */
+	struct list_node held;        /* struct add_partitions_call: until it is not pending */
 	struct timer retry_timer;     /* of what its newest record asks for */
 	char text[];
 };
@@ -124,6 +125,11 @@ MUST_USE enum kafka_error txn_write(struct txn_partition *tp, struct str id, str
 /* Aborts it, and nobody with its present epoch can go on. That may leave TXN_EPOCH_FENCING: the
  * next InitProducerId or EndTxn then changes the producer id. */
 enum kafka_error txn_fence(struct txn *t);
+
+/* The held requests run again in the next turn. */
+void txn_resume_held(struct txn *t);
+/* They get COORDINATOR_NOT_AVAILABLE. */
+void txn_refuse_held(struct txn *t);
 
 /* ---- markers.c ------------------------------------------------------------------------------- */
 

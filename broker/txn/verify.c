@@ -9,8 +9,11 @@
 
 #include <stdlib.h>
 
+/* The end of the client id of `first_retries`. */
+#define RETRY_NAME "txn-verifier-retry"
+
 struct txn_checks {
-	struct node_queues queues;
+	struct node_queues queues, first_retries;
 	struct list_node under_way; /* in the order of their start */
 };
 
@@ -36,7 +39,7 @@ static void check_end_later(struct txn_check *check, enum kafka_error error)
 }
 
 /* To whoever coordinates the transaction now. */
-static void check_send(struct txn_check *check)
+static void check_send(struct txn_check *check, struct node_queues *queues)
 {
 	struct shard *shard = check->checks->queues.shard;
 	const struct image_topic *topic =
@@ -50,12 +53,14 @@ static void check_send(struct txn_check *check)
 	if (!p || p->leader < 0)
 		check_end_later(check, KERR_COORDINATOR_NOT_AVAILABLE);
 	else
-		node_queue_add(&check->checks->queues, p->leader, &check->item);
+		node_queue_add(queues, p->leader, &check->item);
 }
 
 static void check_again(struct timer *timer)
 {
-	check_send(CONTAINER_OF(timer, struct txn_check, timer));
+	struct txn_check *check = CONTAINER_OF(timer, struct txn_check, timer);
+
+	check_send(check, &check->checks->queues);
 }
 
 void txn_check_start(struct shard *on, struct txn_check *check)
@@ -65,10 +70,10 @@ void txn_check_start(struct shard *on, struct txn_check *check)
 	check->checks = on->txn_checks;
 	list_push_back(&check->checks->under_way, &check->order);
 	check->is_under_way = true;
-	check->backoff_ms = 1;
+	check->backoff_ms = 0;
 	check->until_ms = env_mono_us(on->env) / 1000 +
 			  config_i64(on->config, CONFIG_ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MAX_MS);
-	check_send(check);
+	check_send(check, &check->checks->queues);
 }
 
 void txn_check_cancel(struct txn_check *check)
@@ -79,6 +84,14 @@ void txn_check_cancel(struct txn_check *check)
 	shard_timer_stop(check->checks->queues.shard, &check->timer);
 	list_remove(&check->item.link);
 	list_remove(&check->order);
+}
+
+bool txn_check_is_first_retry(struct str client_id)
+{
+	size_t len = sizeof(RETRY_NAME) - 1;
+
+	return client_id.len >= len &&
+	       str_is((struct str){client_id.data + client_id.len - len, len}, RETRY_NAME);
 }
 
 /* ---- The requests ---------------------------------------------------------------------------- */
@@ -228,6 +241,22 @@ static void check_passed(const struct txn_check *check)
 		check_end(CONTAINER_OF(node, struct txn_check, order), KERR_NONE);
 }
 
+static void check_retry(struct txn_check *check)
+{
+	struct shard *shard = check->checks->queues.shard;
+	int64_t max_ms = config_i64(shard->config, CONFIG_ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MS);
+
+	if (check->backoff_ms == 0) {
+		check->backoff_ms = 1;
+		check_send(check, &check->checks->first_retries);
+		return;
+	}
+	check->timer.fire = check_again;
+	shard_timer_start(shard, &check->timer, MIN(check->backoff_ms, max_ms));
+	if (check->backoff_ms < max_ms)
+		check->backoff_ms *= 2;
+}
+
 static void check_answered(struct txn_check *check, enum kafka_error error)
 {
 	struct shard *shard = check->checks->queues.shard;
@@ -241,12 +270,7 @@ static void check_answered(struct txn_check *check, enum kafka_error error)
 	/* The transaction before is about to be complete, mostly within a millisecond or two. */
 	if (error == KERR_CONCURRENT_TRANSACTIONS && check->adds &&
 	    env_mono_us(shard->env) / 1000 < check->until_ms) {
-		int64_t max_ms =
-			config_i64(shard->config, CONFIG_ADD_PARTITIONS_TO_TXN_RETRY_BACKOFF_MS);
-
-		check->timer.fire = check_again;
-		shard_timer_start(shard, &check->timer, MIN(check->backoff_ms, max_ms));
-		check->backoff_ms *= 2;
+		check_retry(check);
 		return;
 	}
 	if (error == KERR_NONE)
@@ -280,12 +304,21 @@ static const struct node_queue_ops check_ops = {
 	.answered = checks_answered,
 };
 
+static const struct node_queue_ops retry_ops = {
+	.api = API_ADD_PARTITIONS_TO_TXN,
+	.version_min = 4,
+	.name = RETRY_NAME,
+	.build = checks_build,
+	.answered = checks_answered,
+};
+
 struct txn_checks *txn_checks_new(struct shard *shard)
 {
 	struct txn_checks *checks = xcalloc(1, sizeof(*checks));
 
 	list_init(&checks->under_way);
 	node_queues_init(&checks->queues, shard, &check_ops);
+	node_queues_init(&checks->first_retries, shard, &retry_ops);
 	return checks;
 }
 
@@ -294,5 +327,6 @@ void txn_checks_free(struct txn_checks *checks)
 	if (!checks)
 		return;
 	node_queues_fini(&checks->queues);
+	node_queues_fini(&checks->first_retries);
 	free(checks);
 }

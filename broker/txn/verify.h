@@ -11,7 +11,10 @@
  * same guard. A marker invalidates the guard, so records that arrive after it get their own answer.
  *
  * Producers of transaction version 2 do not name their partitions: there the question adds the
- * partition to the transaction. */
+ * partition to the transaction. If the producer's previous transaction is not complete yet, the
+ * coordinator refuses with CONCURRENT_TRANSACTIONS. The first retry leaves at once on a second
+ * connection, whose requests the coordinator holds until that transaction is complete, for at most
+ * TXN_HOLD_MS; first attempts never queue behind those. Further retries back off. */
 #ifndef KAVKA_BROKER_TXN_VERIFY_H
 #define KAVKA_BROKER_TXN_VERIFY_H
 
@@ -40,7 +43,7 @@ struct txn_check {
 	struct txn_checks *checks;
 	struct timer timer;
 	int64_t until_ms;
-	int64_t backoff_ms; /* before it is sent again */
+	int64_t backoff_ms; /* before it is sent again; 0: this is the first attempt */
 	enum kafka_error error;
 	bool is_under_way;
 };
@@ -53,5 +56,8 @@ void txn_checks_free(struct txn_checks *checks); /* NULL is fine */
 void txn_check_start(struct shard *on, struct txn_check *check);
 /* `done` will not come. Fine if it is not under way. */
 void txn_check_cancel(struct txn_check *check);
+
+/* For the coordinator: whether this is the client id of a connection for first retries. */
+bool txn_check_is_first_retry(struct str client_id);
 
 #endif

@@ -12,6 +12,7 @@
 
 struct channel {
 	struct channel_request *rq; /* the one that waits for its answer */
+	bool is_for_retries;
 };
 
 static struct world {
@@ -26,9 +27,10 @@ static struct world {
 	struct channel *channel;
 } w;
 
-struct channel *channel_new(const struct channel_options *options UNUSED)
+struct channel *channel_new(const struct channel_options *options)
 {
 	w.channel = xcalloc(1, sizeof(*w.channel));
+	w.channel->is_for_retries = txn_check_is_first_retry(str_of(options->client_id));
 	return w.channel;
 }
 
@@ -237,7 +239,8 @@ static struct who init(void)
 	return init_as("t", (struct who){-1, -1, 0});
 }
 
-static int add(struct who who, int32_t partition, bool verify_only)
+/* Gives the error code, valid once `is_done`. */
+static const int16_t *add_start(struct who who, int32_t partition, bool verify_only, bool may_hold)
 {
 	struct add_partitions_call *a = arena_zalloc(&w.arena, sizeof(*a));
 	struct txn_partition_item *item = arena_zalloc(&w.arena, sizeof(*item));
@@ -251,7 +254,15 @@ static int add(struct who who, int32_t partition, bool verify_only)
 	a->transaction_version = 2;
 	a->items = item;
 	a->item_count = 1;
+	a->may_hold = may_hold;
 	ask(txn_add_partitions, &a->call, 5);
+	return error;
+}
+
+static int add(struct who who, int32_t partition, bool verify_only)
+{
+	const int16_t *error = add_start(who, partition, verify_only, false);
+
 	assert_true(is_done);
 	return *error;
 }
@@ -750,18 +761,71 @@ static void the_next_transaction_begins_soon(void **state UNUSED)
 		.adds = true,
 		.done = checked,
 	};
+	struct channel *usual;
 
 	txn_check_start(&fake_shard.shard, &check);
 	pass(0);
+	usual = w.channel;
+	assert_false(usual->is_for_retries);
+	answer_check(KERR_CONCURRENT_TRANSACTIONS);
+	pass(0);
+	assert_true(w.channel->is_for_retries);
 	for (int ms = 1; ms <= 2; ms *= 2) {
 		answer_check(KERR_CONCURRENT_TRANSACTIONS);
-		pass(ms);
+		w.channel = usual;
+		pass(ms - 1);
+		assert_null(usual->rq);
+		pass(1);
 		pass(0);
 	}
 	answer_check(KERR_INVALID_TXN_STATE);
 	assert_int_equal(check.error, KERR_INVALID_TXN_STATE);
 	txn_checks_free(fake_shard.shard.txn_checks);
 	fake_shard.shard.txn_checks = NULL;
+}
+
+/* Commits a transaction whose marker is not written yet, and starts the next one. */
+static const int16_t *add_held(void)
+{
+	struct who who = init();
+	const int16_t *error;
+
+	assert_int_equal(add(who, 0, false), KERR_NONE);
+	error = add_start(end(who, true), 1, false, true);
+	assert_false(is_done);
+	return error;
+}
+
+static void a_held_request_goes_on_when_the_transaction_is_complete(void **state UNUSED)
+{
+	const int16_t *error = add_held();
+
+	answer(KERR_NONE);
+	pass(0);
+	assert_true(is_done);
+	assert_int_equal(*error, KERR_NONE);
+	assert_int_equal(state_of("t"), TXN_ONGOING);
+}
+
+static void a_request_is_held_only_briefly(void **state UNUSED)
+{
+	const int16_t *error = add_held();
+
+	pass(TXN_HOLD_MS);
+	assert_true(is_done);
+	assert_int_equal(*error, KERR_CONCURRENT_TRANSACTIONS);
+	answer(KERR_NONE);
+	assert_int_equal(state_of("t"), TXN_COMPLETE_COMMIT);
+}
+
+static void a_held_request_is_refused_when_the_coordinator_resigns(void **state UNUSED)
+{
+	const int16_t *error = add_held();
+
+	coordinator_unload(&w.tc->base, 0);
+	assert_true(is_done);
+	assert_int_equal(*error, KERR_COORDINATOR_NOT_AVAILABLE);
+	pass(TXN_HOLD_MS);
 }
 
 /* The last check begins after a marker, while the response to the first is still on its way. */
@@ -1004,6 +1068,9 @@ int main(void)
 		TEST(a_silent_producer_is_fenced),
 		TEST(a_two_phase_transaction_never_times_out),
 		TEST(the_next_transaction_begins_soon),
+		TEST(a_held_request_goes_on_when_the_transaction_is_complete),
+		TEST(a_request_is_held_only_briefly),
+		TEST(a_held_request_is_refused_when_the_coordinator_resigns),
 		TEST(a_verification_serves_one_guard),
 		TEST(transactions_are_verified_together),
 		TEST(fenced_markers_are_sent_in_the_next_epoch),
