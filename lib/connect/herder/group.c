@@ -17,6 +17,9 @@
 #define LEAVE_TIMEOUT_MS 3000
 /* Before a join that follows an error. */
 #define JOIN_BACKOFF_MS 250
+/* A rebalance that revokes jobs is followed by another, of which only a heartbeat tells the other
+ * workers. So heartbeats start early, at intervals that double up to heartbeat.interval.ms. */
+#define FIRST_HEARTBEAT_MS 20
 
 static void heartbeat_send(struct timer *timer);
 static void membership_expire(struct timer *timer);
@@ -180,7 +183,9 @@ static void heartbeat_send(struct timer *timer)
 	struct herder *herder = CONTAINER_OF(timer, struct herder, membership.heartbeat_timer);
 	struct membership *m = &herder->membership;
 
-	client_timer_start(herder->client, timer, herder_setting(herder, "heartbeat.interval.ms"));
+	m->heartbeat_delay_ms =
+		MIN(2 * m->heartbeat_delay_ms, herder_setting(herder, "heartbeat.interval.ms"));
+	client_timer_start(herder->client, timer, m->heartbeat_delay_ms);
 	if (m->is_heartbeat_pending || m->member.generation < 0)
 		return;
 	m->heartbeat = (struct call){
@@ -399,7 +404,8 @@ static void membership_synced(struct herder *herder, const struct sync_group_res
 		assignment.has_failed ? "; the leader is behind the config topic" : "");
 	membership_adopt(herder, &assignment);
 	client_timer_start(herder->client, &m->session_timer, m->member.session_timeout_ms);
-	client_timer_start(herder->client, &m->heartbeat_timer, 0);
+	m->heartbeat_delay_ms = FIRST_HEARTBEAT_MS;
+	client_timer_start(herder->client, &m->heartbeat_timer, m->heartbeat_delay_ms);
 }
 
 static int membership_take_response(struct herder *herder, struct err *err)

@@ -45,7 +45,7 @@ struct membership {
 	struct call heartbeat;
 	struct arena heartbeat_arena;
 	bool is_heartbeat_pending;
-	int64_t heartbeat_sent_ms;
+	int64_t heartbeat_sent_ms, heartbeat_delay_ms;
 	int32_t heartbeat_generation; /* that it was sent in; -1: during a rebalance */
 	struct timer heartbeat_timer, session_timer;
 
