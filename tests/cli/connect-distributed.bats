@@ -113,7 +113,8 @@ await_record()
 seed_configs()
 {
 	topics --create --topic "$T-configs" --partitions 1 --config cleanup.policy=compact
-	producer --topic "$T-configs" --property parse.key=true --property 'key.separator=|'
+	producer --topic "$T-configs" --reader-property parse.key=true \
+		--reader-property 'key.separator=|'
 }
 
 # start_fails TEXT [key=value]...
@@ -291,6 +292,17 @@ start_fails()
 		[[ $output == *"$id"* ]]
 	done
 	[[ $output != *"$T-first-1"* ]]
+}
+
+@test "exactly-once: a task reports a failed fencing, and does not start" {
+	echo 'tasks-fencing-lines|{"task-count":2}' | seed_configs
+	worker one exactly.once.source.support=enabled
+	add_source lines producer.override.transaction.timeout.ms=2000000000 # above the broker's limit
+	await_rest /connectors/lines/tasks/0/status '.trace | contains("zombie fencing")'
+	run ! logged one 'Starting task'
+
+	add_source lines
+	await_state lines RUNNING RUNNING
 }
 
 @test "a compacted config topic with half-written and damaged records loads" {

@@ -171,6 +171,8 @@ apache_lane()
 		tests/interop/connect/converters/run
 	! is_full || isolated "Connect offsets, kavka to Apache and back" 100 \
 		tests/interop/connect/handover
+	! is_full || isolated "Connect cluster, Apache to kavka and back" 100 \
+		tests/interop/connect/takeover
 	! is_full || isolated "MirrorMaker, Apache to kavka and back" 200 \
 		tests/interop/connect/mirror-maker/run
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
