@@ -24,6 +24,7 @@ setup()
 teardown()
 {
 	[ -z "${frozen:-}" ] || kill -CONT "$frozen"
+	[ -z "${makers:-}" ] || kill -KILL "${makers[@]}"
 	workers_stop
 	[ ! -d broker ] || "$support_dir/broker" stop broker
 }
@@ -359,6 +360,23 @@ compact_away_config()
 	worker two
 	await_tasks sink two two
 	has_record "$T-configs" 'commit-sink.{"tasks":0}'
+}
+
+@test "a follower without a REST server stores the task configs of its connector itself" {
+	{
+		printf '%s\n' 'clusters=a,b' {a,b}".bootstrap.servers=$BROKER" 'a->b.enabled=true' \
+			"topics=$T-.*" refresh.topics.interval.seconds=1 emit.heartbeats.enabled=false \
+			b.heartbeat.interval.ms=500 {offset,status}.storage.partitions=1
+		printf '%sreplication.factor=1\n' '' {checkpoints,offset-syncs}.topic. \
+			{offset,status,config}.storage.
+	} >mm2.properties
+	for name in one two; do
+		connect-mirror-maker mm2.properties --clusters b >"$name.log" 2>&1 3>&- &
+		makers+=($!)
+		wait_for "$CONNECT_WAIT_S" grep -q 'Starting connector MirrorSource' "$name.log"
+	done
+	echo a | producer --topic "$T-new"
+	await_record "a.$T-new" a
 }
 
 @test "internal requests need the signature of the current session key" {
