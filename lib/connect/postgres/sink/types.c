@@ -16,7 +16,7 @@
 #define MILLIS INT64_C(1000)
 #define MICROS INT64_C(1000000)
 #define NANOS INT64_C(1000000000)
-/* How Debezium encodes infinity, in any unit (PostgresValueConverter.java). */
+/* Debezium encodes infinity as the JDBC driver's milliseconds, or as the largest number. */
 #define TIMESTAMP_INFINITY INT64_C(9223372036825200000)
 #define TIMESTAMP_MINUS_INFINITY INT64_C(-9223372036832400000)
 #define DATE_INFINITY (-2147472692)
@@ -218,9 +218,9 @@ static void temporal_format(const struct jdbc_type *type, int64_t number, struct
 		out_printf(out, "%s%02" PRIu64 ":%02" PRIu64 ":%02" PRIu64 ".%09" PRIu64,
 			   number < 0 ? "-" : "", seconds / 3600, seconds / 60 % 60, seconds % 60,
 			   size % (uint64_t)unit * (uint64_t)(NANOS / unit));
-	} else if (number == (is_date ? DATE_INFINITY : TIMESTAMP_INFINITY)) {
+	} else if (is_date ? number == DATE_INFINITY : number >= TIMESTAMP_INFINITY) {
 		out_text(out, "infinity");
-	} else if (number == (is_date ? DATE_MINUS_INFINITY : TIMESTAMP_MINUS_INFINITY)) {
+	} else if (is_date ? number == DATE_MINUS_INFINITY : number <= TIMESTAMP_MINUS_INFINITY) {
 		out_text(out, "-infinity");
 	} else if (is_date) {
 		civil_format(data_civil_from_seconds(number * DATA_DAY_SECONDS, 0), false, "", out);

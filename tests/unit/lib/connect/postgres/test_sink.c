@@ -140,8 +140,7 @@ static void test_extreme_values(void **state)
 	static const char *const cases[][2] = {
 		{ONE(NAMED("int64", "time.MicroDuration"), "-9223372036854775808"),
 		 "| -2562047788:00:54.775808000"},
-		{ONE(NAMED("int64", "time.Timestamp"), "9223372036854775807"),
-		 "| 292278994-08-17 07:12:55.807"},
+		{ONE(NAMED("int64", "time.Timestamp"), "9223372036854775807"), "| infinity"},
 		{ONE(NAMED("int32", "time.Date"), "-719163"), "| 0001-12-31 BC"},
 		{ONE(NAMED("bytes", "data.Bits"), "\"BQA=\""), "| 101"},
 		{ONE(NAMED("string", "time.Date"), "\"today\""), "| today"},
