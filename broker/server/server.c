@@ -1,6 +1,7 @@
 #include "server/server_int.h"
 
 #include "base/clock.h"
+#include "base/file_limit.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "control_plane/alter_isr.h"
@@ -19,7 +20,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <unistd.h>
 
 #define SAY_PLACE "broker/server"
@@ -417,16 +417,6 @@ static void server_start_control(struct server_shard *s, void *arg)
 
 /* ---- Start and stop ------------------------------------------------------------------------- */
 
-static void server_raise_file_limit(void)
-{
-	struct rlimit limit;
-
-	if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < limit.rlim_max) {
-		limit.rlim_cur = limit.rlim_max;
-		setrlimit(RLIMIT_NOFILE, &limit);
-	}
-}
-
 static void server_ready_line(const struct server *server)
 {
 	bool is_broker = config_is_broker(server->config);
@@ -532,7 +522,7 @@ int server_run(const struct server_options *options, struct err *err)
 	if (rc < 0)
 		return rc;
 	signal(SIGPIPE, SIG_IGN);
-	server_raise_file_limit();
+	(void)file_limit_raise();
 	env_posix_init(&server.env);
 	arena_init(&server.arena);
 	uv_sem_init(&server.control_stopped, 0);

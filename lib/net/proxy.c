@@ -1,6 +1,7 @@
 #include "net/proxy.h"
 
 #include "base/clock.h"
+#include "base/file_limit.h"
 #include "base/list.h"
 #include "base/mem.h"
 #include "base/say.h"
@@ -12,7 +13,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -662,12 +662,9 @@ void proxy_unlisten(struct proxy *x, const void *owner)
 
 static unsigned proxy_capacity(void)
 {
-	struct rlimit files = {RLIM_INFINITY, RLIM_INFINITY};
+	rlim_t files = file_limit_raise();
 
-	if (getrlimit(RLIMIT_NOFILE, &files) == 0 &&
-	    setrlimit(RLIMIT_NOFILE, &(struct rlimit){files.rlim_max, files.rlim_max}) == 0)
-		files.rlim_cur = files.rlim_max;
-	return (unsigned)MIN((files.rlim_cur - files.rlim_cur / 4) / 2, (rlim_t)PROXY_PAIRS_MAX);
+	return (unsigned)MIN((files - files / 4) / 2, (rlim_t)PROXY_PAIRS_MAX);
 }
 
 void proxy_new(struct proxy **out, uv_loop_t *loop, const struct proxy_ops *ops, void *ctx,

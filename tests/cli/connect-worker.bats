@@ -269,6 +269,13 @@ properties()
 	worker_stop w
 }
 
+@test "tasks are not limited by the soft limit on open files" {
+	ulimit -Sn 64
+	worker_start w standalone
+	file_sink tasks.max=20
+	await_rest "/connectors/$T/status" '[.tasks[] | select(.state == "RUNNING")] | length == 20'
+}
+
 @test "errors: a bad record fails its task alone, which resumes at that record" {
 	printf '%s\n' '{"a":1}' '{"a":' '{"a":3}' | k producer --topic "$T"
 	file_sink value.converter=JsonConverter value.converter.schemas.enable=false

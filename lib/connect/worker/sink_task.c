@@ -397,7 +397,7 @@ int sink_task_run(struct worker_task *task, struct err *err)
 	if (sink.self)
 		sink.connector->stop(sink.self);
 	if (sink.consumer && consumer_close(sink.consumer, &why) < 0)
-		task_warn(task, "leaving the group: %s", err_message(&why));
+		task_warn(task, "%s", err_message(&why));
 	consumer_free(sink.consumer);
 	sink_dlq_close(&sink.dlq);
 	pipeline_fini(&sink.pipeline);

@@ -4,6 +4,7 @@
 #include "connect/worker/worker.h"
 
 #include "base/clock.h"
+#include "base/file_limit.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "connect/worker/offset_file.h"
@@ -45,6 +46,8 @@ int worker_new(struct worker **out, const struct worker_options *options, struct
 		free(worker);
 		return rc;
 	}
+	/* A task has about ten descriptors, so the usual soft limit is reached with a hundred. */
+	(void)file_limit_raise();
 	worker->options = *options;
 	worker_config_ref(options->config);
 	uv_timer_init(options->loop, &worker->timer);
