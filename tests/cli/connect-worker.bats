@@ -1,5 +1,6 @@
 #!/usr/bin/env bats
 # Kafka Connect's runtime: tasks, offsets, errors and exactly-once, with the FileStream connectors.
+# shellcheck disable=SC2154  # common.bash sets support_dir
 
 load common
 load connect

@@ -37,7 +37,7 @@ static int file_sink_start(void **self, const struct task_context *context, stru
 	out_init(&sink->lines, SIZE_MAX);
 	sink->fd = STDOUT_FILENO;
 	if (sink->owns_fd)
-		sink->fd = open(path,
+		sink->fd = open(sink->name,
 				O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK | O_NOCTTY,
 				0666);
 	if (sink->fd < 0 || fstat(sink->fd, &status) < 0)

@@ -183,7 +183,7 @@ static void file_check_truncation(struct file_source *source)
 		 source->name, source->read_pos);
 }
 
-/* 0 if there is something new; E_AGAIN at the end for now; E_TIMEOUT after waiting for a pipe. */
+/* 0 if there is something new; E_AGAIN at the current end; E_TIMEOUT after waiting for a pipe. */
 static int file_fill(struct file_source *source, int64_t timeout_ms, struct err *err)
 {
 	struct line_reader *reader = &source->reader;

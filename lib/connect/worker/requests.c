@@ -224,9 +224,9 @@ static int group_error(const struct sink_group *group, int code, struct err *err
 
 static int sink_read(struct worker_task *task, json_t **out, struct err *err)
 {
-	struct position *positions;
+	struct position *positions = NULL;
 	struct sink_group group;
-	size_t count;
+	size_t count = 0;
 	int rc = group_open(&group, task, err);
 
 	if (rc == 0)
@@ -234,7 +234,7 @@ static int sink_read(struct worker_task *task, json_t **out, struct err *err)
 					 &count, err);
 	if (rc == E_KAFKA && err->kafka_error == KERR_GROUP_ID_NOT_FOUND)
 		count = 0;
-	else if (rc < 0)
+	else if (rc != 0)
 		return rc;
 	*out = json_array();
 	for (size_t i = 0; i < count; i++)
