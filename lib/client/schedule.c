@@ -48,6 +48,9 @@ static struct pbatch *part_sendable(struct producer *p, struct ppart *part)
 {
 	if (part->batch_count == part->in_flight_count)
 		return NULL;
+	/* A limit of one request keeps the order, so it also holds across a change of leader. */
+	if (part->in_flight_count > 0 && p->in_flight_max == 1)
+		return NULL;
 	if (part->in_flight_count > 0 && (part->is_retrying || p->pid_state == PID_WAIT))
 		return NULL;
 	if (!txn_has(p, part))

@@ -288,6 +288,28 @@ static void one_request_in_flight_keeps_order_without_idempotence(void **state)
 	teardown(&f);
 }
 
+/* The request to the former leader is still unanswered, and its batch will be retried. */
+static void one_request_in_flight_keeps_order_when_the_leader_changes(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 2, 1,
+	      "linger.ms=0 enable.idempotence=false max.in.flight.requests.per.connection=1");
+	f.m.parts[0].leader = 1;
+	f.m.scripts[API_PRODUCE] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1};
+	send_some(&f, 1, 0);
+	while (f.m.scripts[API_PRODUCE].count > 0)
+		producer_poll(f.p, -1);
+	f.m.parts[0].leader = 2;
+	client_set_leader(f.c, STR_LIT("t"), 0, 2, ++f.m.parts[0].leader_epoch);
+	send_some(&f, 1, 0);
+	mock_kick(&f.m, 0);
+	flush(&f);
+	check_log(&f, 0, 2);
+	teardown(&f);
+}
+
 static void the_new_leader_gets_what_the_old_one_refuses(void **state)
 {
 	struct fixture f;
@@ -796,6 +818,7 @@ int main(void)
 		cmocka_unit_test(a_leader_that_lags_behind_is_asked_again),
 		cmocka_unit_test(a_new_epoch_doubles_nothing_of_other_partitions),
 		cmocka_unit_test(one_request_in_flight_keeps_order_without_idempotence),
+		cmocka_unit_test(one_request_in_flight_keeps_order_when_the_leader_changes),
 		cmocka_unit_test(the_new_leader_gets_what_the_old_one_refuses),
 		cmocka_unit_test(the_successor_of_a_leader_that_died_is_not_kept_waiting),
 		cmocka_unit_test(a_batch_too_large_is_split),
