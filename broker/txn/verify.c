@@ -17,9 +17,16 @@ struct txn_checks {
 	struct list_node under_way; /* in the order of their start */
 };
 
+static void check_withdraw(struct txn_check *check)
+{
+	shard_timer_stop(check->checks->queues.shard, &check->timer);
+	list_remove(&check->item.link);
+	list_remove(&check->order);
+}
+
 static void check_end(struct txn_check *check, enum kafka_error error)
 {
-	list_remove(&check->order);
+	check_withdraw(check);
 	check->is_under_way = false;
 	check->done(check, error);
 }
@@ -81,9 +88,7 @@ void txn_check_cancel(struct txn_check *check)
 	if (!check->is_under_way)
 		return;
 	check->is_under_way = false;
-	shard_timer_stop(check->checks->queues.shard, &check->timer);
-	list_remove(&check->item.link);
-	list_remove(&check->order);
+	check_withdraw(check);
 }
 
 bool txn_check_is_first_retry(struct str client_id)
@@ -102,13 +107,58 @@ static bool is_same_txn(const struct txn_check *a, const struct txn_check *b)
 	       a->adds == b->adds && str_eq(a->transactional_id, b->transactional_id);
 }
 
-static int check_order(const void *a, const void *b)
+static int check_compare(const struct txn_check *x, const struct txn_check *y)
 {
-	const struct txn_check *x = *(const struct txn_check *const *)a;
-	const struct txn_check *y = *(const struct txn_check *const *)b;
 	int order = str_cmp(x->transactional_id, y->transactional_id);
 
-	return order ? order : str_cmp(x->topic, y->topic);
+	if (order == 0)
+		order = str_cmp(x->topic, y->topic);
+	return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
+}
+
+static int check_order(const void *a, const void *b)
+{
+	return check_compare(*(const struct txn_check *const *)a,
+			     *(const struct txn_check *const *)b);
+}
+
+/* The checks of one request, by transactional id, topic and partition. */
+struct sorted_checks {
+	struct txn_check **at;
+	size_t count;
+};
+
+static struct sorted_checks checks_sort(struct list_node *sent, struct arena *arena)
+{
+	struct sorted_checks sorted = {0};
+	struct txn_check *check;
+	size_t count = 0;
+
+	LIST_FOREACH (sent, check, struct txn_check, item.link)
+		count++;
+	sorted.at = arena_array(arena, count + 1, sizeof(struct txn_check *));
+	LIST_FOREACH (sent, check, struct txn_check, item.link)
+		sorted.at[sorted.count++] = check;
+	qsort(sorted.at, count, sizeof(struct txn_check *), check_order);
+	return sorted;
+}
+
+/* Those with the transactional id, topic and partition of `key`. */
+static struct sorted_checks checks_find(struct sorted_checks all, const struct txn_check *key)
+{
+	size_t from = 0, to = all.count;
+
+	while (from < to) {
+		size_t middle = from + (to - from) / 2;
+
+		if (check_compare(all.at[middle], key) < 0)
+			from = middle + 1;
+		else
+			to = middle;
+	}
+	while (to < all.count && check_compare(all.at[to], key) == 0)
+		to++;
+	return (struct sorted_checks){all.at + from, to - from};
 }
 
 /* `checks` are of one transaction, sorted. */
@@ -172,70 +222,87 @@ static const void *checks_build(struct node_queues *queues UNUSED, struct list_n
 				struct list_node *sent, struct arena *arena)
 {
 	struct add_partitions_to_txn_request *r = WIRE_NEW(arena, add_partitions_to_txn_request);
-	size_t id_count = checks_choose(waiting, sent, arena), count = 0;
-	struct txn_check *check, **checks;
+	size_t id_count = checks_choose(waiting, sent, arena);
+	struct sorted_checks checks = checks_sort(sent, arena);
 
-	LIST_FOREACH (sent, check, struct txn_check, item.link)
-		count++;
-	checks = arena_array(arena, count, sizeof(struct txn_check *));
-	count = 0;
-	LIST_FOREACH (sent, check, struct txn_check, item.link)
-		checks[count++] = check;
-	qsort(checks, count, sizeof(struct txn_check *), check_order);
 	r->transactions = WIRE_ARRAY(arena, add_partitions_to_txn_request_transaction, id_count);
-	for (size_t from = 0, to = 0; from < count; from = to) {
-		while (to < count && is_same_txn(checks[to], checks[from]))
+	for (size_t from = 0, to = 0; from < checks.count; from = to) {
+		while (to < checks.count && is_same_txn(checks.at[to], checks.at[from]))
 			to++;
-		txn_set(&r->transactions[r->transactions_count++], checks + from, to - from, arena);
+		txn_set(&r->transactions[r->transactions_count++], checks.at + from, to - from,
+			arena);
 	}
 	return r;
 }
 
-static enum kafka_error check_result(const struct txn_check *check,
-				     const struct add_partitions_to_txn_response *r)
+/* ---- The responses --------------------------------------------------------------------------- */
+
+static void checks_set_error(struct sorted_checks checks, enum kafka_error error)
 {
-	if (r->error_code != KERR_NONE)
-		return (enum kafka_error)r->error_code;
-	for (int32_t i = 0; i < r->results_by_transaction_count; i++) {
-		const struct add_partitions_to_txn_response_result *txn =
-			&r->results_by_transaction[i];
-
-		if (!str_eq(txn->transactional_id, check->transactional_id))
-			continue;
-		for (int32_t j = 0; j < txn->topic_results_count; j++) {
-			const struct add_partitions_to_txn_response_topic_result *topic =
-				&txn->topic_results[j];
-
-			if (!str_eq(topic->name, check->topic))
-				continue;
-			for (int32_t k = 0; k < topic->results_by_partition_count; k++)
-				if (topic->results_by_partition[k].partition_index ==
-				    check->partition)
-					return (enum kafka_error)topic->results_by_partition[k]
-						.partition_error_code;
-		}
-	}
-	return KERR_UNKNOWN_SERVER_ERROR;
+	for (size_t i = 0; i < checks.count; i++)
+		checks.at[i]->error = error;
 }
 
-/* The partition is in the transaction: for all checks with this guard, oldest first. */
-static void check_passed(const struct txn_check *check)
+static void checks_take_result(struct sorted_checks sent,
+			       const struct add_partitions_to_txn_response_result *txn)
 {
-	struct txn_checks *checks = check->checks;
+	struct txn_check key = {.transactional_id = txn->transactional_id};
+
+	for (int32_t i = 0; i < txn->topic_results_count; i++) {
+		const struct add_partitions_to_txn_response_topic_result *topic =
+			&txn->topic_results[i];
+
+		key.topic = topic->name;
+		for (int32_t j = 0; j < topic->results_by_partition_count; j++) {
+			const struct add_partitions_to_txn_response_partition_result *result =
+				&topic->results_by_partition[j];
+
+			key.partition = result->partition_index;
+			checks_set_error(checks_find(sent, &key),
+					 (enum kafka_error)result->partition_error_code);
+		}
+	}
+}
+
+/* Sets the `error` of each check. A coordinator that is too old to be asked lets all pass. */
+static void checks_take_response(struct sorted_checks sent, int rc,
+				 const struct add_partitions_to_txn_response *r)
+{
+	if (!r) {
+		checks_set_error(sent, rc == E_UNSUPPORTED ? KERR_NONE : KERR_NETWORK_EXCEPTION);
+	} else if (r->error_code != KERR_NONE) {
+		checks_set_error(sent, (enum kafka_error)r->error_code);
+	} else {
+		checks_set_error(sent, KERR_UNKNOWN_SERVER_ERROR);
+		for (int32_t i = 0; i < r->results_by_transaction_count; i++)
+			checks_take_result(sent, &r->results_by_transaction[i]);
+	}
+}
+
+/* Whether the coordinator has confirmed the partition for this check, or for one with its guard. */
+static bool check_is_confirmed(const struct txn_check *check, struct sorted_checks sent)
+{
+	struct sorted_checks same = checks_find(sent, check);
+
+	for (size_t i = 0; i < same.count; i++)
+		if (same.at[i]->error == KERR_NONE && is_same_txn(same.at[i], check) &&
+		    (same.at[i]->guard == check->guard || FAULT(verification_reused)))
+			return true;
+	return false;
+}
+
+/* Ends the checks that are confirmed, oldest first. */
+static void checks_pass(struct txn_checks *checks, struct sorted_checks sent)
+{
 	struct list_node passed, *node;
-	struct txn_check *other;
+	struct txn_check *check;
 
 	list_init(&passed);
-	LIST_FOREACH (&checks->under_way, other, struct txn_check, order) {
-		if (other->partition != check->partition || !is_same_txn(other, check) ||
-		    !str_eq(other->topic, check->topic))
+	LIST_FOREACH (&checks->under_way, check, struct txn_check, order) {
+		if (!check_is_confirmed(check, sent))
 			continue;
-		if (other->guard != check->guard && !FAULT(verification_reused))
-			continue;
-		shard_timer_stop(checks->queues.shard, &other->timer);
-		list_remove(&other->item.link);
-		list_remove(&other->order);
-		list_push_back(&passed, &other->order);
+		check_withdraw(check);
+		list_push_back(&passed, &check->order);
 	}
 	while ((node = list_pop_front(&passed)) != NULL)
 		check_end(CONTAINER_OF(node, struct txn_check, order), KERR_NONE);
@@ -257,9 +324,10 @@ static void check_retry(struct txn_check *check)
 		check->backoff_ms *= 2;
 }
 
-static void check_answered(struct txn_check *check, enum kafka_error error)
+static void check_refused(struct txn_check *check)
 {
 	struct shard *shard = check->checks->queues.shard;
+	enum kafka_error error = check->error;
 
 	if (error == KERR_PRODUCER_FENCED)
 		error = KERR_INVALID_PRODUCER_EPOCH;
@@ -269,29 +337,26 @@ static void check_answered(struct txn_check *check, enum kafka_error error)
 		error = KERR_COORDINATOR_NOT_AVAILABLE; /* another partition is unknown there */
 	/* The transaction before is about to be complete, mostly within a millisecond or two. */
 	if (error == KERR_CONCURRENT_TRANSACTIONS && check->adds &&
-	    env_mono_us(shard->env) / 1000 < check->until_ms) {
+	    env_mono_us(shard->env) / 1000 < check->until_ms)
 		check_retry(check);
-		return;
-	}
-	if (error == KERR_NONE)
-		check_passed(check);
 	else
 		check_end(check, error);
 }
 
-static void checks_answered(struct node_queues *queues UNUSED, struct list_node *sent, int rc,
+static void checks_answered(struct node_queues *queues, struct list_node *sent, int rc,
 			    const void *response)
 {
+	struct sorted_checks sorted;
 	struct list_node *node;
+	struct arena arena;
 
-	/* A coordinator that is too old to be asked lets all pass. */
-	while ((node = list_pop_front(sent)) != NULL) {
-		struct txn_check *check = CONTAINER_OF(node, struct txn_check, item.link);
-
-		check_answered(check, response              ? check_result(check, response)
-				      : rc == E_UNSUPPORTED ? KERR_NONE
-							    : KERR_NETWORK_EXCEPTION);
-	}
+	arena_init(&arena);
+	sorted = checks_sort(sent, &arena);
+	checks_take_response(sorted, rc, response);
+	checks_pass(queues->shard->txn_checks, sorted);
+	arena_fini(&arena);
+	while ((node = list_pop_front(sent)) != NULL)
+		check_refused(CONTAINER_OF(node, struct txn_check, item.link));
 }
 
 /* ---- Life ------------------------------------------------------------------------------------ */
@@ -324,8 +389,13 @@ struct txn_checks *txn_checks_new(struct shard *shard)
 
 void txn_checks_free(struct txn_checks *checks)
 {
+	struct txn_check *check;
+
 	if (!checks)
 		return;
+	/* Also those that are in no queue, but wait for their timer. */
+	while ((check = LIST_FIRST(&checks->under_way, struct txn_check, order)) != NULL)
+		check_end(check, KERR_NETWORK_EXCEPTION);
 	node_queues_fini(&checks->queues);
 	node_queues_fini(&checks->first_retries);
 	free(checks);

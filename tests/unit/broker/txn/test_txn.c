@@ -731,20 +731,26 @@ static void confirm_partition_0(struct add_partitions_to_txn_response *r)
 	r->results_by_transaction->topic_results_count = 1;
 }
 
-static void answer_check(enum kafka_error error)
+static void answer_checks(const struct add_partitions_to_txn_response *r)
 {
-	struct add_partitions_to_txn_response *r =
-		WIRE_NEW(&w.arena, add_partitions_to_txn_response);
 	struct channel_request *rq = w.channel->rq;
 
 	assert_non_null(rq);
-	if (error == KERR_NONE)
-		confirm_partition_0(r);
-	r->error_code = (int16_t)error;
 	w.channel->rq = NULL;
 	rq->channel = NULL;
 	rq->response = r;
 	rq->done(rq, 0, NULL);
+}
+
+static void answer_check(enum kafka_error error)
+{
+	struct add_partitions_to_txn_response *r =
+		WIRE_NEW(&w.arena, add_partitions_to_txn_response);
+
+	if (error == KERR_NONE)
+		confirm_partition_0(r);
+	r->error_code = (int16_t)error;
+	answer_checks(r);
 }
 
 static void checked(struct txn_check *check, enum kafka_error error)
@@ -782,6 +788,28 @@ static void the_next_transaction_begins_soon(void **state UNUSED)
 	assert_int_equal(check.error, KERR_INVALID_TXN_STATE);
 	txn_checks_free(fake_shard.shard.txn_checks);
 	fake_shard.shard.txn_checks = NULL;
+}
+
+/* Its timer would fire while the broker waits for its last requests, and use freed memory. */
+static void a_check_that_backs_off_ends_at_shutdown(void **state UNUSED)
+{
+	struct txn_check check = {
+		.transactional_id = STR_LIT("t"),
+		.topic = STR_LIT("orders"),
+		.adds = true,
+		.done = checked,
+	};
+
+	txn_check_start(&fake_shard.shard, &check);
+	for (int i = 0; i < 2; i++) {
+		pass(0);
+		answer_check(KERR_CONCURRENT_TRANSACTIONS);
+	}
+	txn_checks_free(fake_shard.shard.txn_checks);
+	fake_shard.shard.txn_checks = NULL;
+	assert_false(check.is_under_way);
+	assert_false(timer_is_pending(&check.timer));
+	assert_int_equal(check.error, KERR_NETWORK_EXCEPTION);
 }
 
 /* Commits a transaction whose marker is not written yet, and starts the next one. */
@@ -886,6 +914,43 @@ static void transactions_are_verified_together(void **state UNUSED)
 	pass(0);
 	answer_check(KERR_PRODUCER_FENCED);
 	assert_int_equal(checks[2].error, KERR_INVALID_PRODUCER_EPOCH);
+	txn_checks_free(fake_shard.shard.txn_checks);
+	fake_shard.shard.txn_checks = NULL;
+}
+
+/* The response has the partitions in reverse order, and lacks the first one. */
+static void each_partition_of_a_large_transaction_gets_its_own_result(void **state UNUSED)
+{
+	const int32_t count = 30000;
+	struct txn_check *checks = arena_array(&w.arena, (size_t)count, sizeof(*checks));
+	struct add_partitions_to_txn_response *r =
+		WIRE_NEW(&w.arena, add_partitions_to_txn_response);
+	struct add_partitions_to_txn_response_topic_result *topic;
+
+	confirm_partition_0(r);
+	topic = r->results_by_transaction->topic_results;
+	topic->results_by_partition =
+		WIRE_ARRAY(&w.arena, add_partitions_to_txn_response_partition_result, count);
+	topic->results_by_partition_count = count - 1;
+	for (int32_t i = 0; i < count; i++) {
+		checks[i] = (struct txn_check){
+			.transactional_id = STR_LIT("t"),
+			.topic = STR_LIT("orders"),
+			.partition = i,
+			.done = checked,
+		};
+		txn_check_start(&fake_shard.shard, &checks[i]);
+		topic->results_by_partition[count - 1 - i].partition_index = i;
+		topic->results_by_partition[count - 1 - i].partition_error_code =
+			i % 3 ? KERR_NONE : KERR_TRANSACTION_ABORTABLE;
+	}
+	pass(0);
+	answer_checks(r);
+	assert_int_equal(checks[0].error, KERR_UNKNOWN_SERVER_ERROR);
+	for (int32_t i = 1; i < count; i++) {
+		assert_false(checks[i].is_under_way);
+		assert_int_equal(checks[i].error, i % 3 ? KERR_NONE : KERR_TRANSACTION_ABORTABLE);
+	}
 	txn_checks_free(fake_shard.shard.txn_checks);
 	fake_shard.shard.txn_checks = NULL;
 }
@@ -1068,11 +1133,13 @@ int main(void)
 		TEST(a_silent_producer_is_fenced),
 		TEST(a_two_phase_transaction_never_times_out),
 		TEST(the_next_transaction_begins_soon),
+		TEST(a_check_that_backs_off_ends_at_shutdown),
 		TEST(a_held_request_goes_on_when_the_transaction_is_complete),
 		TEST(a_request_is_held_only_briefly),
 		TEST(a_held_request_is_refused_when_the_coordinator_resigns),
 		TEST(a_verification_serves_one_guard),
 		TEST(transactions_are_verified_together),
+		TEST(each_partition_of_a_large_transaction_gets_its_own_result),
 		TEST(fenced_markers_are_sent_in_the_next_epoch),
 		TEST(an_unknown_partition_is_not_added),
 		TEST(a_deleted_partition_needs_no_marker),
