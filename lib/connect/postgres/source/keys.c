@@ -150,9 +150,12 @@ const struct connect_key cdc_keys[] = {
 	 .preset = "io.debezium.connector.postgresql.PostgresSourceInfoStructMaker", REFUSED},
 	{"transaction.metadata.factory",
 	 .preset = "io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory", REFUSED},
-	{"heartbeat.topics.prefix", .preset = "__debezium-heartbeat", REFUSED},
 	{"database.connection.factory.class", REFUSED},
 	{"database.sslfactory", REFUSED},
+	{"database.ssl", REFUSED},
+	{"database.options", REFUSED},
+	{"database.channelBinding", REFUSED},
+	{"database.targetServerType", REFUSED},
 	{"driver.*", REFUSED},
 	/* From Debezium 1.x. To ignore them would capture what they exclude. */
 	{"*.whitelist", REFUSED},

@@ -264,7 +264,7 @@ static void position_prepare(struct cdc_source *source, uint64_t start_lsn, bool
 /* snapshot.mode=initial_only, which needs neither a slot nor a publication. */
 static int connect_without_slot(struct cdc_source *source, struct err *err)
 {
-	const char *lsn;
+	const char *lsn = NULL;
 
 	if (!wants_snapshot(source)) {
 		source->phase = CDC_FINISHED;
@@ -331,7 +331,11 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 		rc = cdc_publication_prepare(source, err);
 	if (rc < 0)
 		return rc;
-	/* pgoutput cannot decode changes that are older than the publication. */
+	/* pgoutput cannot decode changes that are older than the publication. It fails on them,
+	 * or from PostgreSQL 18 skips them. */
+	if (rc > 0 && confirmed_lsn && source->position.resume_lsn)
+		say_warn("%s: the publication %s is new, so it lacks any change since the offset",
+			 source->context->connector_name, source->config.publication);
 	if (wants_snapshot(source))
 		return connect_for_snapshot(source, confirmed_lsn != 0, rc ? 0 : confirmed_lsn,
 					    err);

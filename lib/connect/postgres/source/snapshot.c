@@ -310,7 +310,7 @@ static int table_open(struct cdc_source *source, struct err *err)
 	struct cdc_snapshot *snapshot = &source->snapshot;
 	const struct cdc_listed *listed = &snapshot->listing.items[snapshot->index];
 	struct cdc_table *table = cdc_table_new(listed->oid, listed->schema, listed->name);
-	const char *columns, *condition = "true", *from;
+	const char *columns = NULL, *condition = "true", *from;
 
 	arena_reset(&source->arena);
 	from = table_source(source, listed);
@@ -451,7 +451,8 @@ int cdc_snapshot_poll(struct cdc_source *source, int64_t timeout_ms, struct err 
 			source->is_unresumable = source->has_cursor;
 	}
 	if (rc < 0 && rc != E_TIMEOUT)
-		return err_add(err, rc, "snapshot of %s", snapshot->table->id);
+		return err_add(err, rc, "snapshot of %s",
+			       snapshot->listing.items[snapshot->index].id);
 	if (snapshot->index == snapshot->listing.count)
 		snapshot_finish(source);
 	return 0;

@@ -444,7 +444,7 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 	    (after->cells && after->count != table->column_count))
 		return err_set(err, E_CORRUPT, "a row of %s does not have its %zu columns",
 			       table->id, table->column_count);
-	for (size_t i = 0; before->cells && i < after->count; i++)
+	for (size_t i = 0; before->cells && after->cells && i < after->count; i++)
 		if (after->cells[i].is_unchanged && before->cells[i].text.data)
 			after->cells[i] = before->cells[i];
 
