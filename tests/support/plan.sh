@@ -103,6 +103,10 @@ clients_lane()
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
 	isolated "Connect under chaos" 400 tests/chaos/connect --short
 	isolated "Connect's PostgreSQL sink" 300 tests/interop/connect/postgres-sink
+	isolated "Connect's PostgreSQL source" 400 \
+		tests/interop/connect/postgres-source/run "${short[@]}"
+	! is_full || isolated "Connect's PostgreSQL source against Debezium" 400 \
+		tests/interop/connect/postgres-source/run --debezium
 	isolated "transactions" 600 tests/interop/transactions/run "${short[@]}"
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
 	isolated "SASL" 300 tests/interop/sasl/run kavka

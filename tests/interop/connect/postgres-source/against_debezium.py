@@ -1,0 +1,168 @@
+"""kavka and Debezium capture one database, and continue each other's slots and offsets."""
+
+import os
+
+from servers import HERE, Database, Server, Source, Worker, equal
+
+COMMON = {"plugin.name": "pgoutput", "schema.include.list": "inventory"}
+VARIANTS = {
+    "defaults": {},
+    "strings": {
+        "decimal.handling.mode": "string",
+        "time.precision.mode": "connect",
+        "binary.handling.mode": "hex",
+        "interval.handling.mode": "string",
+        "hstore.handling.mode": "map",
+        "include.unknown.datatypes": "true",
+        "skipped.operations": "none",
+        "provide.transaction.metadata": "true",
+        "tombstones.on.delete": "false",
+        "schema.name.adjustment.mode": "avro",
+        "field.name.adjustment.mode": "avro",
+        "column.propagate.source.type": r"inventory.(numbers|times|texts|customers)\.(?!free).*",
+    },
+    "columns": {
+        "decimal.handling.mode": "double",
+        "time.precision.mode": "isostring",
+        "binary.handling.mode": "base64-url-safe",
+        "message.key.columns": "inventory.keyless:b,a",
+        "column.exclude.list": "inventory.toasted.bin",
+        "column.mask.with.3.chars": "inventory.customers.email,inventory.customers.note",
+        "column.truncate.to.2.chars": "inventory.customers.first_name,inventory.texts.t",
+        "skip.messages.without.change": "true",
+        "extended.headers.enabled": "false",
+        "schema.name.adjustment.mode": "avro_unicode",
+        "field.name.adjustment.mode": "avro_unicode",
+    },
+    "nanoseconds": {
+        "time.precision.mode": "nanoseconds",
+        "table.include.list": r"inventory\.times,inventory\.customers,inventory\.the_end",
+        "datatype.propagate.source.type": r".+\.TEXT",
+        "skipped.operations": "d",
+        "topic.delimiter": "-",
+    },
+}
+
+
+def comparable(record):
+    """Without what depends on when, and in which slot, the record was made."""
+    headers = dict(zip(record["headers"][::2], record["headers"][1::2], strict=True))
+    if "__debezium.context.runId" in headers:
+        headers["__debezium.context.runId"] = len(headers["__debezium.context.runId"])
+    record["headers"] = list(headers.items())
+    event = record["value"]["payload"] if record["value"] else {}
+    times = ["ts_ms", "ts_us", "ts_ns"]
+    if "source" in event:
+        event.update({key: type(event[key]) for key in times if key in event})
+    if event.get("op") == "r":
+        source = event["source"]
+        source.update({key: type(source[key]) for key in [*times, "txId", "lsn", "sequence"]})
+    # Debezium streams null for the type `name`, and counts messages under an object's address.
+    if event.get("op") == "u" and event["source"]["table"] == "texts":
+        event["after"]["n"] = None
+    for collection in event.get("data_collections") or []:
+        if "LogicalDecodingMessage" in collection["data_collection"]:
+            collection["data_collection"] = "LOGICAL_DECODING_MESSAGE"
+    return record
+
+
+def differences(ours, theirs, path):
+    if isinstance(ours, dict) and isinstance(theirs, dict) and list(ours) == list(theirs):
+        for key in ours:
+            yield from differences(ours[key], theirs[key], f"{path}.{key}")
+    elif isinstance(ours, list) and isinstance(theirs, list) and len(ours) == len(theirs):
+        for index, pair in enumerate(zip(ours, theirs, strict=True)):
+            yield from differences(*pair, f"{path}[{index}]")
+    elif ours != theirs:
+        yield f"{path}: kavka has {ours!r:.300}, Debezium {theirs!r:.300}"
+
+
+def own_topics(source):
+    return [topic for topic in source.topics() if topic.startswith(source.name)]
+
+
+def wait_for_end(source, count):
+    delimiter = source.config.get("topic.delimiter", ".")
+    topic = delimiter.join([source.name, "inventory", "the_end"])
+    source.wait_for(topic, lambda: len(source.records(topic)) == count)
+
+
+def compare_records(database, ours, theirs):
+    database.sql((HERE / "tables.sql").read_text())
+    database.sql("CREATE PUBLICATION dbz_publication FOR ALL TABLES")
+    pairs = []
+    for name, config in VARIANTS.items():
+        pairs.append((Source(ours, database, name), Source(theirs, database, name)))
+        pairs[-1][1].slot += "_debezium"
+        for source in pairs[-1]:
+            source.start(COMMON | config)
+    sources = [source for pair in pairs for source in pair]
+    for source in sources:
+        source.wait_for("streaming", lambda s=source: s.offset().get("snapshot_completed"))
+    database.sql((HERE / "changes.sql").read_text())
+    for source in sources:
+        wait_for_end(source, 3)
+        source.stop()
+    found = []
+    for our, their in pairs:
+        equal(own_topics(our), own_topics(their))
+        assert len(own_topics(our)) > 2
+        for topic in own_topics(our):
+            both = [list(map(comparable, source.records(topic))) for source in (our, their)]
+            found += differences(*both, topic)
+    assert not found, "\n".join([f"{len(found)} differences", *found[:40]])
+
+
+def hand_over(source, worker):
+    """Moves a stopped connector and its offsets to another worker."""
+    offsets = source.rest("GET", "/offsets")
+    source.rest("DELETE")
+    source.worker = worker
+    request = {"name": source.name, "config": source.config, "initial_state": "STOPPED"}
+    assert "error_code" not in (response := worker.rest("POST", "", request)), response
+    assert "error_code" not in (response := source.rest("PATCH", "/offsets", offsets)), response
+
+
+def continue_each_other(database, ours, theirs):
+    """In turn, each stops within a transaction that began before one that it has completed."""
+    database.sql("CREATE TABLE t (id int PRIMARY KEY, n numeric(5))")
+    source = Source(ours, database, "relay")
+    source.start({"plugin.name": "pgoutput", "max.batch.size": "10", "poll.interval.ms": "10"})
+    source.catch_up()
+    readers = [Source(worker, database, source.name) for worker in (ours, theirs)]
+
+    def ids():
+        return sorted(event["after"]["id"] for reader in readers for event in reader.events("t"))
+
+    def take_turn(first, successor):
+        source.start({"event.converting.failure.handling.mode": "fail"})
+        rows = "".join(f"{first + i}\t{'NaN' if i == 50 else 1}\n" for i in range(1, 100))
+        early = database.session(f"BEGIN; COPY t FROM STDIN;\n{rows}\\.\nSELECT 1")
+        database.sql(f"INSERT INTO t VALUES ({first}, 1)")
+        source.wait_for("the later transaction", lambda: first in ids())
+        early.communicate("COMMIT")
+        source.fails_with("cannot represent" if successor is theirs else "convert")
+        source.stop()
+        if successor is theirs:
+            equal(source.offset()["lsn_events_processed"], 49)
+        hand_over(source, successor)
+        source.start({"event.converting.failure.handling.mode": "warn"})
+        source.wait_for("the rest", lambda: first + 99 in ids())
+        equal(ids(), list(range(first + 100)))
+
+    take_turn(0, theirs)
+    take_turn(100, ours)
+
+
+def against_debezium(directory, postgres, ours):
+    os.environ["CONNECT_PEERS"] = "debezium"
+    broker = Server("kavka-broker", directory / "other-broker")
+    try:
+        theirs = Worker("apache-connect", directory / "apache", "standalone", broker)
+        try:
+            compare_records(Database(postgres, "compared"), ours, theirs)
+            continue_each_other(Database(postgres, "relay"), ours, theirs)
+        finally:
+            theirs.do("stop")
+    finally:
+        broker.do("stop")

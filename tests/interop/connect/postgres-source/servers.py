@@ -1,0 +1,197 @@
+"""PostgreSQL, a broker and Connect workers for the tests of the PostgreSQL source."""
+
+import json
+import subprocess
+import time
+import urllib.error
+import urllib.request
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+SUPPORT = HERE.parents[2] / "support"
+DEADLINE_S = 120
+CLASS = "io.debezium.connector.postgresql.PostgresConnector"
+JSON = "org.apache.kafka.connect.json.JsonConverter"
+
+
+def run(*words, stdin=""):
+    done = subprocess.run(
+        list(map(str, words)), input=stdin, capture_output=True, text=True, timeout=900, check=False
+    )
+    assert done.returncode == 0, f"{words}: {done.stderr}"
+    return done.stdout.rstrip("\n")
+
+
+def equal(found, expected):
+    assert found == expected, f"found {found!r:.2000}, expected {expected!r:.2000}"
+
+
+def wait_for(what, function):
+    deadline = time.monotonic() + DEADLINE_S
+    while not (value := function()):
+        assert time.monotonic() < deadline, f"timed out waiting for {what}"
+        time.sleep(0.2)
+    return value
+
+
+class Server:
+    """What a script of tests/support runs in a directory."""
+
+    def __init__(self, script, directory, *words):
+        self.script, self.directory = script, directory
+        self.address = self.do("start", *words)
+
+    def do(self, verb, *words, stdin=""):
+        return run(SUPPORT / self.script, verb, self.directory, *words, stdin=stdin)
+
+
+class Database:
+    def __init__(self, postgres, name):
+        self.postgres, self.name = postgres, name
+        postgres.do("psql", stdin=f"CREATE DATABASE {name}")
+
+    def sql(self, text):
+        return self.postgres.do("psql", self.name, stdin=text)
+
+    def session(self, text):
+        """A psql that has run `text`, and runs what communicate() gives it before it ends."""
+        words = [SUPPORT / "postgres", "psql", self.postgres.directory, self.name]
+        psql = subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+        psql.stdin.write(f"{text}; SELECT 'done';\n")
+        psql.stdin.flush()
+        while (line := psql.stdout.readline()) != "done\n":
+            assert line, f"psql failed: {text}"
+        return psql
+
+    def lsn(self, expression="pg_current_wal_lsn()", source=""):
+        return int(self.sql(f"SELECT {expression} - '0/0' {source}") or 0)
+
+
+class Worker(Server):
+    def __init__(self, script, directory, mode, broker, *settings):
+        self.broker = broker
+        converters = [f"{part}.converter={JSON}" for part in ("key", "value")]
+        converters += ["value.converter.replace.null.with.default=false"]
+        super().__init__(script, directory, mode, broker.address, *converters, *settings)
+
+    def rest(self, method, path, body=None):
+        request = urllib.request.Request(
+            f"{self.address}/connectors/{path}",
+            body and json.dumps(body).encode(),
+            {"Content-Type": "application/json"},
+            method=method,
+        )
+        try:
+            with urllib.request.urlopen(request, timeout=DEADLINE_S) as response:
+                return json.loads(response.read() or "{}")
+        except urllib.error.HTTPError as error:
+            return json.load(error)
+
+
+class Source:
+    """A connector, whose name is also its topic prefix and its slot's."""
+
+    def __init__(self, worker, database, name):
+        self.worker, self.database, self.name, self.sql = worker, database, name, database.sql
+        self.slot = name
+        self.config = {
+            "connector.class": CLASS,
+            "database.hostname": "127.0.0.1",
+            "database.port": database.postgres.address,
+            "database.user": "postgres",
+            "database.password": "postgres",
+            "database.dbname": database.name,
+            "topic.prefix": name,
+        }
+
+    def rest(self, method, path="", body=None):
+        def settled():
+            response = self.worker.rest(method, self.name + path, body)
+            return response.get("error_code") != 409 and [response]
+
+        return wait_for("the end of a rebalance", settled)[0]
+
+    def refusal(self, config):
+        response = self.rest("PUT", "/config", self.config | config)
+        equal(response.get("error_code"), 400)
+        return response["message"]
+
+    def stop(self):
+        self.rest("PUT", "/stop")
+        wait_for("the end of the task", lambda: not self.rest("GET", "/status").get("tasks"))
+        wait_for("an inactive slot", lambda: self.slot_column("active") != "t")
+
+    def start(self, config=None):
+        """Starts a task that has the earlier settings and these."""
+        self.stop()
+        self.config |= {"slot.name": self.slot} | (config or {})
+        response = self.rest("PUT", "/config", self.config)
+        assert "error_code" not in response, response
+        self.rest("PUT", "/resume")
+
+    def trace(self):
+        tasks = self.rest("GET", "/status").get("tasks")
+        return tasks[0].get("trace") if tasks else None
+
+    def fails_with(self, text):
+        trace = wait_for("the task's failure", self.trace)
+        assert text in trace, trace
+
+    def wait_for(self, what, function):
+        def checked():
+            assert not (trace := self.trace()), trace
+            return function()
+
+        return wait_for(what, checked)
+
+    def offset(self):
+        offsets = self.rest("GET", "/offsets").get("offsets")
+        return offsets[0]["offset"] if offsets else {}
+
+    def slot_column(self, column):
+        return self.sql(f"SELECT {column} FROM pg_replication_slots WHERE slot_name='{self.slot}'")
+
+    def confirmed_lsn(self):
+        return int(self.slot_column("confirmed_flush_lsn - '0/0'") or 0)
+
+    def catch_up(self):
+        """Waits until all that the database holds now is in Kafka, and the slot knows it."""
+        lsn = self.database.lsn()
+
+        def is_there():
+            offset = self.offset()
+            return offset and offset.get("snapshot_completed", True) and self.confirmed_lsn() >= lsn
+
+        self.wait_for("the slot to advance", is_there)
+
+    def topics(self):
+        listing = json.loads(run("kcat", "-b", self.worker.broker.address, "-L", "-J"))
+        return sorted(topic["topic"] for topic in listing["topics"])
+
+    def records(self, topic):
+        """The committed ones, as dicts of "key", "value" and "headers"."""
+        if topic not in self.topics():
+            return []
+        words = ["-t", topic, "-C", "-e", "-q", "-J", "-X", "fetch.wait.max.ms=10"]
+        lines = run("kcat", "-b", self.worker.broker.address, *words).split("\n")
+        return [
+            {
+                "key": json.loads(record["key"] or "null"),
+                "value": json.loads(record["payload"] or "null"),
+                "headers": record.get("headers", []),
+            }
+            for record in map(json.loads, filter(None, lines))
+        ]
+
+    def events(self, table):
+        """The envelopes of a table in the schema `public`, or of "schema.table"."""
+        table = table if "." in table else f"public.{table}"
+        values = [record["value"] for record in self.records(f"{self.name}.{table}")]
+        return [value.get("payload", value) for value in values if value]
+
+    def changes(self, table):
+        """For each event, its operation and the values of its row."""
+        return [
+            (event["op"], *(event["after"] or event["before"] or {}).values())
+            for event in self.events(table)
+        ]
