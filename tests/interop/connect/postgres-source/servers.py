@@ -160,7 +160,11 @@ class Source:
 
         def is_there():
             offset = self.offset()
-            return offset and offset.get("snapshot_completed", True) and self.confirmed_lsn() >= lsn
+            return (
+                offset.get("snapshot_completed", True)
+                and offset.get("lsn_commit", offset.get("lsn", 0)) >= lsn
+                and self.confirmed_lsn() >= lsn
+            )
 
         self.wait_for("the slot to advance", is_there)
 
