@@ -1,0 +1,200 @@
+/* Checks the header of a deflate block, then has ISA-L inflate it.
+ * Source: RFC 1951 (3.2.7), RFC 1952; zlib's inftrees.c; ISA-L's igzip_inflate.c */
+#include "wire/compress_isal.h"
+
+#include "base/mem.h"
+
+#include <endian.h>
+#include <isa-l/crc.h>
+#include <isa-l/igzip_lib.h>
+
+#define GZIP_HEADER_BYTES 10
+#define GZIP_TRAILER_BYTES 8 /* CRC-32 and length of the contents */
+
+#define BLOCK_FINAL_DYNAMIC 5 /* BFINAL = 1, BTYPE = 2 */
+#define END_OF_BLOCK 256
+#define LITLEN_COUNT_MAX 286
+#define DISTANCE_COUNT_MAX 30
+#define CODE_BITS_MAX 15
+/* The precode encodes the lengths of the other two codes. */
+#define PRECODE_COUNT 19
+#define PRECODE_BITS_MAX 7
+#define PRECODE_REPEAT 16
+
+struct bits {
+	const uint8_t *data;
+	size_t len;
+	size_t bit_pos; /* may pass the end, where all bits are 0 */
+};
+
+struct precode_entry {
+	uint8_t symbol, bit_count;
+};
+
+/* At most 8 bits. */
+static unsigned bits_peek(const struct bits *b, unsigned count)
+{
+	size_t pos = b->bit_pos / 8;
+	unsigned low = pos < b->len ? b->data[pos] : 0;
+	unsigned high = pos + 1 < b->len ? b->data[pos + 1] : 0;
+
+	return (low | high << 8) >> b->bit_pos % 8 & ((1U << count) - 1);
+}
+
+static unsigned bits_read(struct bits *b, unsigned count)
+{
+	unsigned value = bits_peek(b, count);
+
+	b->bit_pos += count;
+	return value;
+}
+
+/* Whether every sequence of bits begins with exactly one codeword. */
+static bool code_is_complete(const uint8_t *lengths, unsigned count)
+{
+	uint32_t sum = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		if (lengths[i] > 0)
+			sum += 1U << (CODE_BITS_MAX - lengths[i]);
+	return sum == 1U << CODE_BITS_MAX;
+}
+
+/* Fills a table that is indexed by the next PRECODE_BITS_MAX bits. */
+static bool precode_read(struct bits *b, struct precode_entry *table)
+{
+	static const uint8_t order[PRECODE_COUNT] = {16, 17, 18, 0, 8,  7, 9,  6, 10, 5,
+						     11, 4,  12, 3, 13, 2, 14, 1, 15};
+	uint8_t lengths[PRECODE_COUNT] = {0};
+	unsigned count = 4 + bits_read(b, 4), code = 0;
+
+	for (unsigned i = 0; i < count; i++)
+		lengths[order[i]] = (uint8_t)bits_read(b, 3);
+	if (!code_is_complete(lengths, PRECODE_COUNT))
+		return false;
+	for (uint8_t length = 1; length <= PRECODE_BITS_MAX; length++, code *= 2) {
+		for (uint8_t symbol = 0; symbol < PRECODE_COUNT; symbol++) {
+			unsigned reversed = 0; /* codewords begin with their highest bit */
+
+			if (lengths[symbol] != length)
+				continue;
+			for (unsigned bit = 0; bit < length; bit++)
+				reversed = reversed << 1 | (code >> bit & 1);
+			for (unsigned i = reversed; i < 1U << PRECODE_BITS_MAX; i += 1U << length)
+				table[i] = (struct precode_entry){symbol, length};
+			code++;
+		}
+	}
+	return true;
+}
+
+static bool code_lengths_read(struct bits *b, uint8_t *lengths, unsigned count)
+{
+	static const struct {
+		uint8_t min, bit_count;
+	} runs[] = {{3, 2}, {3, 3}, {11, 7}};
+	struct precode_entry table[1U << PRECODE_BITS_MAX] = {0};
+
+	if (!precode_read(b, table))
+		return false;
+	for (unsigned i = 0; i < count;) {
+		struct precode_entry entry = table[bits_peek(b, PRECODE_BITS_MAX)];
+		unsigned kind, run;
+
+		b->bit_pos += entry.bit_count;
+		if (entry.symbol < PRECODE_REPEAT) {
+			lengths[i++] = entry.symbol;
+			continue;
+		}
+		kind = entry.symbol - PRECODE_REPEAT;
+		run = runs[kind].min + bits_read(b, runs[kind].bit_count);
+		if (run > count - i || (entry.symbol == PRECODE_REPEAT && i == 0))
+			return false;
+		memset(lengths + i, entry.symbol == PRECODE_REPEAT ? lengths[i - 1] : 0, run);
+		i += run;
+	}
+	return b->bit_pos <= b->len * 8;
+}
+
+/* ISA-L joins a length's codeword and its extra bits, and puts those that are too long for its main
+ * table into subtables, without checking for room. This bounds their size from above. The largest
+ * counts twice, because the subtable of the all-ones prefix can be given another one's size. */
+static bool subtables_fit(const uint8_t *lengths, unsigned count)
+{
+	size_t sum = 0, largest = 0;
+
+	for (unsigned symbol = 0; symbol < count; symbol++) {
+		unsigned extra = symbol >= 265 && symbol < 285 ? (symbol - 261) / 4 : 0;
+		unsigned length = lengths[symbol];
+		size_t size;
+
+		if (length == 0 || length + extra <= ISAL_DECODE_LONG_BITS)
+			continue;
+		size = (size_t)1 << (MAX(length, (unsigned)ISAL_DECODE_LONG_BITS) + extra -
+				     ISAL_DECODE_LONG_BITS);
+		sum += size;
+		largest = MAX(largest, size);
+	}
+	return sum + largest <= ISAL_HUFF_CODE_LARGE_LONG_ALIGNED;
+}
+
+static bool block_is_eligible(const uint8_t *data, size_t len)
+{
+	uint8_t lengths[LITLEN_COUNT_MAX + DISTANCE_COUNT_MAX] = {0};
+	struct bits b = {.data = data, .len = len};
+	unsigned litlen_count, distance_count;
+
+	if (bits_read(&b, 3) != BLOCK_FINAL_DYNAMIC)
+		return false;
+	litlen_count = END_OF_BLOCK + 1 + bits_read(&b, 5);
+	distance_count = 1 + bits_read(&b, 5);
+	return litlen_count <= LITLEN_COUNT_MAX && distance_count <= DISTANCE_COUNT_MAX &&
+	       code_lengths_read(&b, lengths, litlen_count + distance_count) &&
+	       lengths[END_OF_BLOCK] > 0 && code_is_complete(lengths, litlen_count) &&
+	       code_is_complete(lengths + litlen_count, distance_count) &&
+	       subtables_fit(lengths, litlen_count);
+}
+
+static uint32_t trailer_field(const uint8_t *data)
+{
+	uint32_t value;
+
+	memcpy(&value, data, sizeof(value));
+	return le32toh(value);
+}
+
+bool compress_isal_read(struct inflate_state **state, const uint8_t *data, size_t len,
+			size_t max_bytes, struct out *out)
+{
+	static const uint8_t start[] = {0x1f, 0x8b, 8, 0}; /* magic, deflate, no flags */
+	const uint8_t *block, *trailer;
+	struct inflate_state *s;
+	uint8_t *room;
+	uint32_t size;
+
+	if (len <= GZIP_HEADER_BYTES + GZIP_TRAILER_BYTES || len > INT32_MAX ||
+	    memcmp(data, start, sizeof(start)) != 0)
+		return false;
+	block = data + GZIP_HEADER_BYTES;
+	trailer = data + len - GZIP_TRAILER_BYTES;
+	size = trailer_field(trailer + 4);
+	if (size == 0 || size > MIN(max_bytes, out->max - out->len) ||
+	    !block_is_eligible(block, (size_t)(trailer - block)))
+		return false;
+	room = out_reserve(out, size);
+	if (!room)
+		return false;
+	if (!*state)
+		*state = xmalloc(sizeof(**state));
+	s = *state;
+	isal_inflate_init(s);
+	s->next_in = (uint8_t *)(uintptr_t)block; /* ISA-L only reads it */
+	s->avail_in = (uint32_t)(trailer - block);
+	s->next_out = room;
+	s->avail_out = size;
+	if (isal_inflate_stateless(s) != ISAL_DECOMP_OK || s->avail_in > 0 || s->avail_out > 0 ||
+	    crc32_gzip_refl(0, room, size) != trailer_field(trailer))
+		return false;
+	out->len += size;
+	return true;
+}
