@@ -740,6 +740,71 @@ static void take_batches(struct share_partition *sp, struct share_take *take,
 		slice_unref(records);
 }
 
+/* Whether the batches have at least `count` offsets from `next` on. */
+static bool has_offsets(struct slice records, int64_t next, int64_t count)
+{
+	struct batch b;
+
+	while (count > 0 && batch_next(&b, &records.data, &records.len) == 1) {
+		count -= MAX(batch_next_offset(&b) - MAX(b.base_offset, next), 0);
+		next = MAX(next, batch_next_offset(&b));
+	}
+	return count <= 0;
+}
+
+/* How many bytes of `range` end with the batch of `offset`. All of them if that is not known. */
+static size_t bytes_through(struct partition *p, struct read_options options, struct arena *arena,
+			    const struct file_range *range, int64_t offset)
+{
+	struct file_range uncached;
+	struct read_result found;
+	size_t len = range->len;
+
+	if (offset >= partition_read_bound(p, options.isolation))
+		return len;
+	options.offset = offset;
+	options.bytes_max = 1;
+	options.uncached = &uncached;
+	partition_read(p, &options, arena, &found);
+	if (found.records.file == range->file && found.records.pos >= range->pos)
+		len = MIN(len, (size_t)(found.records.pos - range->pos) + found.first_batch_bytes);
+	file_unref(found.records.file);
+	file_unref(uncached.file);
+	return len;
+}
+
+/* As partition_read_bytes(), but a member with a backlog usually wants a small part of the range.
+ * The rest is left out if the take is certain to end before it: all offsets are available, and none
+ * of the wanted ones is aborted or compacted. */
+static int take_read(const struct share_partition *sp, const struct share_take *take,
+		     const struct read_options *options, struct read_result *result,
+		     struct slice *out)
+{
+	const struct in_flight *f = &sp->flight;
+	struct partition *p = replica_of(sp);
+	struct file_range *uncached = options->uncached;
+	struct read_result part = *result;
+	int64_t next = options->offset;
+	int rc;
+
+	if (result->aborted_count == 0 && (f->count == 0 || next >= f->spans[f->count - 1].first))
+		part.records.len = bytes_through(p, *options, take->arena, &result->records,
+						 next + take->records_max - 1);
+	if (part.records.len == result->records.len)
+		return partition_read_bytes(p, result, uncached, out);
+	part.records.file = file_ref(result->records.file);
+	rc = partition_read_bytes(p, &part, uncached, out);
+	file_unref(part.records.file);
+	if (rc == 0 && !has_offsets(*out, next, take->records_max)) {
+		slice_unref(out);
+		return partition_read_bytes(p, result, uncached, out);
+	}
+	file_unref(result->records.file);
+	result->records = (struct file_range){0};
+	result->error = part.error;
+	return rc;
+}
+
 void share_partition_take(struct share_partition *sp, struct share_take *take)
 {
 	const struct shard *shard = sp->set->shard;
@@ -786,7 +851,7 @@ void share_partition_take(struct share_partition *sp, struct share_take *take)
 	take->error = result.error;
 	if (take->uncached.file || result.records.len == 0)
 		return;
-	rc = partition_read_bytes(p, &result, options.uncached, &records);
+	rc = take_read(sp, take, &options, &result, &records);
 	if (rc < 0) {
 		file_unref(result.records.file);
 		take->error = result.error;

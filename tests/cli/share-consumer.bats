@@ -5,7 +5,8 @@ load common
 
 setup_file()
 {
-	suite_start group.share.{min.,}heartbeat.interval.ms=100 group.share.assignment.interval.ms=0
+	suite_start group.share.{min.,}heartbeat.interval.ms=100 group.share.assignment.interval.ms=0 \
+		log.cleaner.backoff.ms=100
 }
 
 teardown_file()
@@ -248,6 +249,57 @@ count_is()
 	{"name":"offsets_acknowledged","count":3,"partitions":[$partition],"success":true}
 	{"name":"shutdown_complete"}
 	END
+}
+
+# Writes lines KEY:VALUE in batches of 100 records. Their number must be a multiple of that.
+put_batches()
+{
+	put "$T" -K : -X batch.num.messages=100 -X linger.ms=5000
+}
+
+# poll_sizes COUNT: consumes so many records, and prints how many each poll returned.
+poll_sizes()
+{
+	timeout 60 kafka-verifiable-share-consumer --bootstrap-server "$BROKER" --topic "$T" \
+		--group-id "$T" --max-messages "$1" --offset-reset-strategy earliest |
+		jq -r 'select(.name == "records_consumed").count' | paste -s -d ' '
+}
+
+bytes_read()
+{
+	awk '$1 == "rchar:" { print $2 }' "/proc/$(<"$BATS_FILE_TMPDIR/broker/pid")/io"
+}
+
+needs_own_kavka()
+{
+	[[ $TOOLS == kavka && ${BROKER_IS_OURS:-} && ${KAVKA_BROKER:-kavka} == kavka ]] ||
+		skip "tests how kavka's broker reads its log"
+}
+
+@test "share-consumer: the broker reads a backlog about once" {
+	needs_own_kavka
+	seq -f ':%0199.0f' 5000 | put_batches
+	before=$(bytes_read)
+	[ "$(poll_sizes 5000)" = "500 500 500 500 500 500 500 500 500 500" ]
+	(($(bytes_read) - before < 2 * 5000 * 200))
+}
+
+is_compacted()
+{
+	[ "$(got "$T" -f '%k\n' | grep -c old)" = 1 ]
+}
+
+@test "share-consumer: batches that compaction removed do not make a poll smaller" {
+	needs_own_kavka
+	kafka-topics --bootstrap-server "$BROKER" --create --topic "$T" --partitions 1 \
+		--config cleanup.policy=compact --config min.cleanable.dirty.ratio=0
+	seq 0 2999 | awk '{ print (int($1 / 100) % 2 ? $1 : "old") ":x" }' | put_batches
+	kafka-configs --bootstrap-server "$BROKER" --alter --entity-type topics --entity-name "$T" \
+		--add-config segment.ms=1
+	put "$T" -K : <<<old:y
+	put "$T" -K : <<<last:x
+	wait_for 60 is_compacted
+	[ "$(poll_sizes 1500)" = "500 500 500" ]
 }
 
 @test "share-consumer: kafka-share-consumer-perf-test counts" {
