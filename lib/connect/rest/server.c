@@ -137,8 +137,7 @@ static bool request_is_authenticated(struct request *r)
 	const struct rest_settings *s = &r->endpoint->server->settings;
 
 	return s->users.count == 0 ||
-	       (r->call.is_internal && s->are_internals_signed &&
-		request_header(r, HERDER_SIGNATURE_HEADER) &&
+	       (r->call.is_internal && request_header(r, HERDER_SIGNATURE_HEADER) &&
 		request_header(r, HERDER_ALGORITHM_HEADER)) ||
 	       http_basic_is_valid(&r->call.arena, request_header(r, "Authorization"), &s->users);
 }

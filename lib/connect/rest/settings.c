@@ -24,7 +24,6 @@ static const struct connect_key rest_keys[] = {
 	{"access.control.allow.origin", CONNECT_LIST, .preset = ""},
 	{"access.control.allow.methods", CONNECT_LIST, .preset = ""},
 	{"response.http.headers.config", CONNECT_STRING, .preset = ""},
-	{"connect.protocol", CONNECT_STRING, .preset = "sessioned"},
 	{0},
 };
 
@@ -181,7 +180,7 @@ static int settings_read_users(struct rest_settings *s, struct err *err)
 		rc = jaas_parse(line, &s->arena, &jaas, err);
 	if (rc < 0)
 		return rc;
-	if (line && strcmp(jaas.module, BASIC_AUTH_MODULE) == 0)
+	if (jaas.module && strcmp(jaas.module, BASIC_AUTH_MODULE) == 0)
 		path = jaas_option(&jaas, STR_LIT("file"));
 	if (!path)
 		return err_set(err, E_INVALID,
@@ -212,8 +211,6 @@ static int settings_read_extensions(struct rest_settings *s, const struct connec
 			return err_set(err, E_UNSUPPORTED,
 				       "rest.extension.classes: %s is not built into kavka; %s",
 				       names[i], CONNECT_APACHE_HINT);
-	s->are_internals_signed =
-		strcasecmp(connect_config_text(config, "connect.protocol"), "sessioned") == 0;
 	rc = count > 0 ? settings_read_users(s, err) : 0;
 	return rc < 0 ? err_add(err, rc, "%s", BASIC_AUTH_EXTENSION) : 0;
 }

@@ -30,7 +30,6 @@ struct rest_settings {
 	struct tls_pem stores;       /* for requests to other workers */
 
 	struct props users;          /* name=password; empty: no authentication */
-	bool are_internals_signed;   /* the herder verifies requests between workers */
 	pcre2_code *allowed_origins; /* NULL: none */
 	const char *allowed_methods; /* separated by commas */
 	struct rest_header *headers; /* for every response */
