@@ -23,14 +23,14 @@ struct process_args {
 };
 
 /* The shared rows of a table whose AT() knows a field `process`. */
+/* clang-format off */
 #define OPTS_PROCESS                                                                               \
 	{"daemon", OPT_FLAG, AT(process.daemon),                                                   \
 	 .help = "Run in the background, with output redirected to a file in $LOG_DIR."},          \
-	{                                                                                          \
-		"log-format", OPT_STRING, AT(process.log_format),                                  \
-			.arg = "format", .complete = COMPLETE_WORDS, .words = "text json",         \
-			.value = "text", .flags = OPT_OWN, .help = "The format of log lines."      \
-	}
+	{"log-format", OPT_STRING, AT(process.log_format), .arg = "format",                        \
+	 .complete = COMPLETE_WORDS, .words = "text json", .value = "text", .flags = OPT_OWN,      \
+	 .help = "The format of log lines."}
+/* clang-format on */
 
 /* Before any thread is started. With -daemon the parent exits, and output goes to
  * $LOG_DIR/`name`.out. E_USAGE, -errno. */

@@ -136,18 +136,21 @@ static int worker_usage(const struct run *run, const struct err *err)
 static int worker_main(struct run *run, void *data)
 {
 	bool is_distributed = run->command == &connect_distributed_command;
+	bool has_excess = is_distributed && run->word_count > 1;
 	const struct worker_args *args = data;
 	struct worker_run w = {.run = run};
 	int code = CONNECT_EXIT_CONFIG, rc;
 	struct err err = {0};
 
-	if (run->word_count == 0 || (is_distributed && run->word_count > 1)) {
+	if (run->word_count == 0 || (has_excess && !run->is_apache)) {
 		(void)err_set(&err, E_USAGE, "the arguments are %s", run->command->words);
 		return worker_usage(run, &err);
 	}
+	if (has_excess)
+		say_warn("%s is ignored: create connectors with kavka connectors", run->words[1]);
 	props_init(&w.props);
 	rc = props_read(&w.props, run->words[0], &err);
-	if (rc == 0 && worker_read_connectors(&w, &err) < 0) {
+	if (rc == 0 && !is_distributed && worker_read_connectors(&w, &err) < 0) {
 		rc = err.code;
 		code = CONNECT_EXIT_START;
 	}
