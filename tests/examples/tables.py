@@ -63,9 +63,10 @@ def features(directory):
 
 def tools(_directory):
     text = subprocess.check_output([KAVKA, "help"], text=True)
+    row = r"^  (\S+) .*\(((?:kafka|connect)-.*)\)$"
     rows = [
         [f"`kavka {command}`", ", ".join(f"`{name}`" for name in names.split(", "))]
-        for command, names in re.findall(r"^  (\S+) .*\((kafka-.*)\)$", text, re.MULTILINE)
+        for command, names in re.findall(row, text, re.MULTILINE)
     ]
     return table(["Command", "Apache Kafka's tools"], rows)
 

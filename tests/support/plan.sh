@@ -130,6 +130,7 @@ clients_lane()
 	isolated "Connect under chaos, exactly once" 100 tests/chaos/connect --seconds 120 --seed 7
 	isolated "Connect under chaos, at least once" 100 \
 		tests/chaos/connect --at-least-once --seconds 60 --seed 8
+	isolated "Connect's REST API, kavka and Apache" 100 tests/interop/connect/rest
 	isolated "long crash" 300 tests/interop/crash/run
 }
 
