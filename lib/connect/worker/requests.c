@@ -34,8 +34,8 @@ int request_fence(struct worker_task *task, struct err *err)
 {
 	int rc = 0;
 
-	if (!task->context.is_exactly_once)
-		return err_set(err, E_INVALID, "%s is not an exactly-once source", task->label);
+	/* During a rolling upgrade, a follower may have it enabled before the leader. */
+	task->context.is_exactly_once = true;
 	for (int index = 0; rc == 0 && index < task->request.task_count; index++) {
 		struct producer *producer = NULL;
 		struct client *client = NULL;
