@@ -142,10 +142,16 @@ static bool request_is_authenticated(struct request *r)
 	       http_basic_is_valid(&r->call.arena, request_header(r, "Authorization"), &s->users);
 }
 
+/* The task configs that a worker sends repeat the connector's config for each task. */
+static size_t request_bytes_max(const struct request *r)
+{
+	return r->call.is_internal ? BODIES_BYTES_MAX : BODY_BYTES_MAX;
+}
+
 static bool request_refuse_size(struct request *r)
 {
-	return rest_call_fail(&r->call, 413, "The request is larger than %d MiB",
-			      BODY_BYTES_MAX >> 20);
+	return rest_call_fail(&r->call, 413, "The request is larger than %zu MiB",
+			      request_bytes_max(r) >> 20);
 }
 
 /* Decides by the headers, before the body is read. */
@@ -158,7 +164,8 @@ static bool request_admit(struct request *r)
 	if (!request_is_authenticated(r))
 		return rest_call_fail(&r->call, MHD_HTTP_UNAUTHORIZED,
 				      "User cannot access the resource.");
-	return !length || strtoull(length, NULL, 10) <= BODY_BYTES_MAX || request_refuse_size(r);
+	return !length || strtoull(length, NULL, 10) <= request_bytes_max(r) ||
+	       request_refuse_size(r);
 }
 
 /* ---- Requests ----------------------------------------------------------------------------- */
@@ -172,7 +179,7 @@ static struct request *request_new(const struct endpoint *e, struct MHD_Connecti
 
 	r->endpoint = e;
 	r->connection = connection;
-	out_init(&r->body, BODY_BYTES_MAX);
+	out_init(&r->body, BODIES_BYTES_MAX);
 	*call = (struct rest_call){.method = method,
 				   .path_prefix = "",
 				   .path = url + (*url == '/'),
@@ -203,7 +210,7 @@ static void request_receive(struct request *r, const char *data, size_t len)
 
 	if (r->call.status)
 		return;
-	if (r->body.len + len > BODY_BYTES_MAX) {
+	if (r->body.len + len > request_bytes_max(r)) {
 		request_refuse_size(r);
 	} else if (server->body_bytes + len > BODIES_BYTES_MAX) {
 		rest_call_fail(&r->call, MHD_HTTP_SERVICE_UNAVAILABLE,
