@@ -295,6 +295,30 @@ start_fails()
 	[[ $output != *"$T-first-1"* ]]
 }
 
+@test "exactly-once: a leader that is still preparing fences for its followers" {
+	echo 'tasks-fencing-second|{"task-count":2}' | seed_configs
+	worker one exactly.once.source.support=preparing
+	add_source first
+	await_tasks first one
+	worker two exactly.once.source.support=enabled
+	add_source second
+	await_tasks second two
+}
+
+@test "exactly-once: a failed write leaves no open transaction in the config topic" {
+	worker one exactly.once.source.support=enabled
+	add_source lines
+	await_state lines RUNNING RUNNING
+	printf %01100000d 0 >padding
+	config_json connector.class=FileStreamSource "topic=$T-large" |
+		jq --rawfile padding padding \
+			'{name: "large", initial_state: "PAUSED", config: (.padding = $padding)}' >large.json
+	request POST /connectors @large.json
+	[[ $output == *max.request.size* ]]
+	await_rest /health '.status == "healthy"'
+	rest PUT /connectors/lines/pause
+}
+
 @test "exactly-once: a task reports a failed fencing, and does not start" {
 	echo 'tasks-fencing-lines|{"task-count":2}' | seed_configs
 	worker one exactly.once.source.support=enabled
@@ -318,6 +342,7 @@ start_fails()
 		commit-lines|{"tasks":2}
 		task-lines-0|{"properties":{}}
 		connector-damaged|{"prop
+		connector-$(printf %040000d 0)|{"properties":{}}
 		connector-foreign|{"properties":{"name":"foreign","connector.class":"com.example.Source"}}
 	END
 	worker one
@@ -349,6 +374,7 @@ compact_away_config()
 	compact_away_config
 	worker two
 	await_tasks sink one two
+	await_record "$T-configs" restart-connector-sink # for an owner that is Apache's
 }
 
 @test "a leader that lacks a task's config after compaction has it planned again" {
@@ -360,6 +386,21 @@ compact_away_config()
 	worker two
 	await_tasks sink two two
 	has_record "$T-configs" 'commit-sink.{"tasks":0}'
+	has_record "$T-configs" restart-connector-sink
+}
+
+@test "a follower stores task configs that exceed the limit of other requests" {
+	worker one
+	add_source first
+	await_state first RUNNING RUNNING
+	worker two
+	topics --create --topic "$T-lines"
+	printf %0900000d 0 >padding
+	config_json connector.class=FileStreamSink "file=$PWD/out.txt" "topics=$T-lines" tasks.max=5 |
+		jq --rawfile padding padding '.padding = $padding' >sink.json
+	rest_settled PUT /connectors/sink/config @sink.json >/dev/null
+	await_log two 'Starting connector sink'
+	await_rest /connectors/sink '.tasks | length == 5' >/dev/null
 }
 
 @test "a follower without a REST server stores the task configs of its connector itself" {

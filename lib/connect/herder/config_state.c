@@ -356,6 +356,12 @@ struct topic_log_entry config_record_fenced(const char *name, size_t task_count,
 				    json_pack("{s:i}", "task-count", (int)task_count), arena);
 }
 
+struct topic_log_entry config_record_restart(const char *name, struct arena *arena)
+{
+	return config_record_action(
+		&(struct config_action){.kind = CONFIG_ACTION_RESTART, .name = name}, arena);
+}
+
 struct topic_log_entry config_record_session_key(struct slice secret, const char *algorithm,
 						 int64_t created_ms, struct arena *arena)
 {

@@ -83,6 +83,8 @@ struct topic_log_entry config_record_commit(const char *name, size_t task_count,
 					    struct arena *arena);
 struct topic_log_entry config_record_fenced(const char *name, size_t task_count,
 					    struct arena *arena);
+/* Of the connector, without its tasks. */
+struct topic_log_entry config_record_restart(const char *name, struct arena *arena);
 struct topic_log_entry config_record_session_key(struct slice secret, const char *algorithm,
 						 int64_t created_ms, struct arena *arena);
 struct topic_log_entry config_record_action(const struct config_action *action,

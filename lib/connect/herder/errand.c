@@ -32,6 +32,7 @@ struct errand {
 	const char *connector;     /* in the key */
 	struct delivery *delivery; /* while the leader has it */
 	struct timer backoff;
+	bool restarts_connector; /* after its success */
 };
 
 /* A request to the leader. It may outlive the errand and the herder, so it borrows nothing. */
@@ -79,6 +80,18 @@ static void errand_end_backoff(struct timer *timer)
 	errand_end(CONTAINER_OF(timer, struct errand, backoff));
 }
 
+static void errand_succeed(struct errand *errand)
+{
+	struct arena arena;
+
+	arena_init(&arena);
+	if (errand->restarts_connector)
+		herder_store_send_config(&errand->herder->store,
+					 config_record_restart(errand->connector, &arena));
+	arena_fini(&arena);
+	errand_end(errand);
+}
+
 /* `status` is 0 if the leader has not responded. */
 static void errand_fail(struct errand *errand, long status, const char *message)
 {
@@ -91,7 +104,7 @@ static void errand_fail(struct errand *errand, long status, const char *message)
 	if (is_fence && status == 500 && !herder->is_ending)
 		reconcile_report_unfenced(herder, errand->connector, message);
 	client_timer_start(herder->client, &errand->backoff,
-			   status == 500 ? ERRAND_BACKOFF_MS : HERDER_TICK_MS);
+			   status == 500 || status == 413 ? ERRAND_BACKOFF_MS : HERDER_TICK_MS);
 }
 
 static void delivery_run(struct background_job *job)
@@ -122,7 +135,7 @@ static void delivery_done(struct background_job *job)
 	if (exchange->status / 100 == 2) {
 		/* Until the leader's records are read, the errand would look undone. */
 		errand->herder->membership.is_behind = true;
-		errand_end(errand);
+		errand_succeed(errand);
 		return;
 	}
 
@@ -196,7 +209,7 @@ static void errand_finish_call(struct herder_call *call)
 	else if (reply->message)
 		errand_fail(errand, reply->status, reply->message);
 	else
-		errand_end(errand);
+		errand_succeed(errand);
 	herder_call_free(call);
 }
 
@@ -219,6 +232,18 @@ void errand_start(struct herder *herder, enum herder_op op, const char *connecto
 	call->finish = errand_finish_call;
 	herder_call_defer(call, call->step);
 	herder_wake(herder);
+}
+
+void errand_clear_tasks(struct herder *herder, const char *connector)
+{
+	if (errand_find(herder, HERDER_PUT_TASKS, connector))
+		return;
+
+	json_t *none = json_array();
+
+	errand_start(herder, HERDER_PUT_TASKS, connector, none);
+	errand_find(herder, HERDER_PUT_TASKS, connector)->restarts_connector = true;
+	json_decref(none);
 }
 
 void errand_cancel_all(struct herder *herder)

@@ -218,6 +218,9 @@ MUST_USE bool signature_verify(struct herder_call *call);
  * Its end is followed by a reconciliation. Borrows `body`. */
 void errand_start(struct herder *herder, enum herder_op op, const char *connector,
 		  const json_t *body);
+/* Has a connector's tasks planned again: commits none, so that all workers agree that they are
+ * gone, then restarts the connector, because Apache's workers do not plan after a commit. */
+void errand_clear_tasks(struct herder *herder, const char *connector);
 /* Drops those that wait for another worker or for their retry. */
 void errand_cancel_all(struct herder *herder);
 

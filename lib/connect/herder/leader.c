@@ -18,9 +18,12 @@ int leader_write(struct herder *herder, const struct topic_log_entry *entries, s
 {
 	int rc = herder_store_write(&herder->store, entries, count, true, err);
 
-	/* A newer leader may have fenced this one, which must not simply fence it back. */
-	if (rc < 0 && !herder->store.is_claimed)
+	/* A newer leader may have fenced this one, which must not simply fence it back. If it still
+	 * leads, its next claim aborts the transaction, which holds up all readers. */
+	if (rc < 0 && !herder->store.is_claimed) {
+		herder->has_led = false;
 		membership_rejoin(herder);
+	}
 	return rc < 0 ? err_add(err, rc, "Failed to write to config topic") : 0;
 }
 
@@ -90,18 +93,21 @@ static int leader_store_connectors(struct herder *herder, struct arena *arena, s
 	return count > 0 ? leader_write(herder, entries, count, err) : 0;
 }
 
-/* An empty commit makes all workers agree that the tasks are gone, so the owner plans them again.
- */
+/* As errand_clear_tasks(), for tasks that the leader itself lacks. */
 static int leader_clear_lost_tasks(struct herder *herder, struct arena *arena, struct err *err)
 {
 	const struct map *connectors = &herder->configs.connectors;
-	struct topic_log_entry *entries = arena_array(arena, connectors->count, sizeof(*entries));
+	struct topic_log_entry *entries =
+		arena_array(arena, 2 * connectors->count, sizeof(*entries));
 	const struct connector_state *connector;
 	size_t count = 0;
 
-	MAP_FOREACH (connectors, connector, struct connector_state, node)
-		if (connector->config && connector->has_lost_tasks)
-			entries[count++] = config_record_commit(connector->name, 0, arena);
+	MAP_FOREACH (connectors, connector, struct connector_state, node) {
+		if (!connector->config || !connector->has_lost_tasks)
+			continue;
+		entries[count++] = config_record_commit(connector->name, 0, arena);
+		entries[count++] = config_record_restart(connector->name, arena);
+	}
 	return count > 0 ? leader_write(herder, entries, count, err) : 0;
 }
 

@@ -263,20 +263,14 @@ static void run_start(struct herder *herder, struct herder_run *run,
 	props_fini(&connector_config);
 }
 
-/* The leader has assigned a task that this worker could not read. An empty commit makes all workers
- * agree that the tasks are gone, so the connector's owner plans them again. */
+/* The leader may have assigned a task that this worker could not read. */
 static void run_clear_lost_tasks(struct herder *herder, const struct herder_run *run)
 {
 	const struct connector_state *connector =
 		config_state_connector(&herder->configs, run->job.connector);
 
-	if (!connector || !connector->has_lost_tasks || !membership_is_stable(herder))
-		return;
-
-	json_t *none = json_array();
-
-	errand_start(herder, HERDER_PUT_TASKS, connector->name, none);
-	json_decref(none);
+	if (connector && connector->has_lost_tasks && membership_is_stable(herder))
+		errand_clear_tasks(herder, connector->name);
 }
 
 static void run_reconcile(struct herder *herder, struct herder_run *run)

@@ -173,6 +173,16 @@ int herder_store_write(struct herder_store *store, const struct topic_log_entry 
 	return rc < 0 ? rc : topic_log_read_to_end(store->configs, STORE_WRITE_TIMEOUT_MS, err);
 }
 
+void herder_store_send_config(struct herder_store *store, struct topic_log_entry entry)
+{
+	struct err err = {0};
+
+	if (!store->config->is_distributed)
+		store->apply_config(store->ctx, &entry, store->memory_offset++);
+	else if (topic_log_send(store->configs, &entry, &err) < 0)
+		say_error("Failed to write to config topic: %s", err_message(&err));
+}
+
 void herder_store_send_status(struct herder_store *store, struct topic_log_entry entry)
 {
 	struct err err = {0};

@@ -2,8 +2,8 @@
  * the order of the writes. Either way the owner learns of every record, its own included, through
  * the apply functions.
  *
- * Only herder_store_send_status() and herder_store_interrupt() are for callbacks; the others run
- * the loop. */
+ * Only herder_store_send_*() and herder_store_interrupt() are for callbacks; the others run the
+ * loop. */
 #ifndef KAVKA_CONNECT_HERDER_STORE_H
 #define KAVKA_CONNECT_HERDER_STORE_H
 
@@ -54,7 +54,8 @@ MUST_USE int herder_store_claim(struct herder_store *store, struct err *err);
 MUST_USE int herder_store_write(struct herder_store *store, const struct topic_log_entry *entries,
 				size_t count, bool is_as_leader, struct err *err);
 
-/* Does not wait; failures are logged. */
+/* These do not wait; failures are logged. */
+void herder_store_send_config(struct herder_store *store, struct topic_log_entry entry);
 void herder_store_send_status(struct herder_store *store, struct topic_log_entry entry);
 void herder_store_flush(struct herder_store *store);
 
