@@ -83,7 +83,7 @@ endfunction()
 # ---- lib: what the commands and the broker share ---------------------------------------------
 kavka_folder(base lib/base Threads::Threads library::libpcre2-8)
 kavka_folder(wire lib/wire kavka_base library::zlib library::liblz4 library::libzstd
-	library::libisal library::snappy library::jansson m)
+	library::libdeflate library::libisal library::snappy library::jansson m)
 include(lib/wire/gen/generate.cmake)
 kavka_wire_generate(kavka_wire)
 kavka_folder(tls lib/tls kavka_base)

@@ -3,8 +3,8 @@
 # Every shared library costs each command a tenth of a millisecond before main(), so archives are
 # linked in, with the archives that they need themselves. Of a module that has none, or whose
 # archive does not link, the shared library is taken. One line says which.
-set(linked_modules libuv zlib liblz4 libzstd libisal snappy jansson libpcre2-8
-	libxxhash)
+set(linked_modules libuv zlib libdeflate liblz4 libzstd libisal snappy jansson
+	libpcre2-8 libxxhash)
 # OpenSSL and others that few runs need are loaded when they are: lib/base/lazy.h. Here they give
 # their headers.
 set(loaded_modules openssl libmicrohttpd readline libcurl krb5-gssapi yaml-0.1 libpq)

@@ -3,7 +3,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "base/mem.h"
-#include "wire/compress_isal.h"
+#include "wire/gzip_fast.h"
 
 #include <lz4frame.h>
 #include <lz4hc.h>
@@ -28,7 +28,7 @@ struct compressor {
 	z_stream deflate, inflate;
 	int deflate_level;
 	bool has_deflate, has_inflate;
-	struct inflate_state *isal;
+	struct libdeflate_decompressor *fast_inflate;
 	LZ4F_cctx *lz4_write;
 	LZ4F_dctx *lz4_read;
 	ZSTD_CCtx *zstd_write;
@@ -63,7 +63,7 @@ void compressor_free(struct compressor *c)
 		deflateEnd(&c->deflate);
 	if (c->has_inflate)
 		inflateEnd(&c->inflate);
-	free(c->isal);
+	libdeflate_free_decompressor(c->fast_inflate);
 	LZ4F_freeCompressionContext(c->lz4_write);
 	LZ4F_freeDecompressionContext(c->lz4_read);
 	ZSTD_freeCCtx(c->zstd_write);
@@ -293,7 +293,7 @@ static int gzip_read(struct compressor *c, const uint8_t *data, size_t len)
 	z_stream *z = &c->inflate;
 	int rc = Z_OK;
 
-	if (compress_isal_read(&c->isal, data, len, COMPRESS_SCRATCH_KEPT_BYTES, &c->scratch))
+	if (gzip_fast_read(&c->fast_inflate, data, len, COMPRESS_SCRATCH_KEPT_BYTES, &c->scratch))
 		return 0;
 	if (!c->has_inflate) {
 		*z = (z_stream){0};

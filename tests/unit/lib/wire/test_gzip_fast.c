@@ -2,7 +2,7 @@
  * Every stream is also read by zlib, and both must agree. Streams are written here bit by bit, so
  * that a defect in their codes comes with a correct checksum. GZIP_ROUNDS overrides the number of
  * random streams. */
-#include "wire/compress_isal.h"
+#include "wire/gzip_fast.h"
 
 #include "base/err.h"
 #include "base/mem.h"
@@ -42,7 +42,7 @@ struct writer {
 
 static struct rng rng;
 static struct compressor *compressor;
-static struct inflate_state *isal;
+static struct libdeflate_decompressor *fast;
 static unsigned round_count = 300, fast_count;
 
 static unsigned below(size_t bound)
@@ -86,7 +86,7 @@ static bool compare(const struct out *stream)
 		assert_int_equal(memcmp(got.data, expected, got.len), 0);
 	}
 	out_init(&out, CONTENTS_BYTES_MAX);
-	fast_count += compress_isal_read(&isal, data, stream->len, CONTENTS_BYTES_MAX, &out);
+	fast_count += gzip_fast_read(&fast, data, stream->len, CONTENTS_BYTES_MAX, &out);
 	out_fini(&out);
 	free(data);
 	return len >= 0;
@@ -361,7 +361,7 @@ static int teardown(void **state)
 	out_fini(&w->stream);
 	out_fini(&w->contents);
 	compressor_free(compressor);
-	free(isal);
+	libdeflate_free_decompressor(fast);
 	return 0;
 }
 

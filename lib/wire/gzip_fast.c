@@ -1,12 +1,8 @@
-/* Checks the header of a deflate block, then has ISA-L inflate it.
- * Source: RFC 1951 (3.2.7), RFC 1952; zlib's inftrees.c; ISA-L's igzip_inflate.c */
-#include "wire/compress_isal.h"
-
-#include "base/mem.h"
+/* Checks the header of a deflate block, then has libdeflate inflate it.
+ * Source: RFC 1951 (3.2.7), RFC 1952; libdeflate's deflate_decompress.c */
+#include "wire/gzip_fast.h"
 
 #include <endian.h>
-#include <isa-l/crc.h>
-#include <isa-l/igzip_lib.h>
 
 #define GZIP_HEADER_BYTES 10
 #define GZIP_TRAILER_BYTES 8 /* CRC-32 and length of the contents */
@@ -116,28 +112,6 @@ static bool code_lengths_read(struct bits *b, uint8_t *lengths, unsigned count)
 	return b->bit_pos <= b->len * 8;
 }
 
-/* ISA-L joins a length's codeword and its extra bits, and puts those that are too long for its main
- * table into subtables, without checking for room. This bounds their size from above. The largest
- * counts twice, because the subtable of the all-ones prefix can be given another one's size. */
-static bool subtables_fit(const uint8_t *lengths, unsigned count)
-{
-	size_t sum = 0, largest = 0;
-
-	for (unsigned symbol = 0; symbol < count; symbol++) {
-		unsigned extra = symbol >= 265 && symbol < 285 ? (symbol - 261) / 4 : 0;
-		unsigned length = lengths[symbol];
-		size_t size;
-
-		if (length == 0 || length + extra <= ISAL_DECODE_LONG_BITS)
-			continue;
-		size = (size_t)1 << (MAX(length, (unsigned)ISAL_DECODE_LONG_BITS) + extra -
-				     ISAL_DECODE_LONG_BITS);
-		sum += size;
-		largest = MAX(largest, size);
-	}
-	return sum + largest <= ISAL_HUFF_CODE_LARGE_LONG_ALIGNED;
-}
-
 static bool block_is_eligible(const uint8_t *data, size_t len)
 {
 	uint8_t lengths[LITLEN_COUNT_MAX + DISTANCE_COUNT_MAX] = {0};
@@ -151,49 +125,33 @@ static bool block_is_eligible(const uint8_t *data, size_t len)
 	return litlen_count <= LITLEN_COUNT_MAX && distance_count <= DISTANCE_COUNT_MAX &&
 	       code_lengths_read(&b, lengths, litlen_count + distance_count) &&
 	       lengths[END_OF_BLOCK] > 0 && code_is_complete(lengths, litlen_count) &&
-	       code_is_complete(lengths + litlen_count, distance_count) &&
-	       subtables_fit(lengths, litlen_count);
+	       code_is_complete(lengths + litlen_count, distance_count);
 }
 
-static uint32_t trailer_field(const uint8_t *data)
-{
-	uint32_t value;
-
-	memcpy(&value, data, sizeof(value));
-	return le32toh(value);
-}
-
-bool compress_isal_read(struct inflate_state **state, const uint8_t *data, size_t len,
-			size_t max_bytes, struct out *out)
+bool gzip_fast_read(struct libdeflate_decompressor **state, const uint8_t *data, size_t len,
+		    size_t max_bytes, struct out *out)
 {
 	static const uint8_t start[] = {0x1f, 0x8b, 8, 0}; /* magic, deflate, no flags */
-	const uint8_t *block, *trailer;
-	struct inflate_state *s;
+	size_t read_len;
 	uint8_t *room;
 	uint32_t size;
 
-	if (len <= GZIP_HEADER_BYTES + GZIP_TRAILER_BYTES || len > INT32_MAX ||
+	if (len <= GZIP_HEADER_BYTES + GZIP_TRAILER_BYTES ||
 	    memcmp(data, start, sizeof(start)) != 0)
 		return false;
-	block = data + GZIP_HEADER_BYTES;
-	trailer = data + len - GZIP_TRAILER_BYTES;
-	size = trailer_field(trailer + 4);
+	memcpy(&size, data + len - sizeof(size), sizeof(size));
+	size = le32toh(size);
 	if (size == 0 || size > MIN(max_bytes, out->max - out->len) ||
-	    !block_is_eligible(block, (size_t)(trailer - block)))
-		return false;
-	room = out_reserve(out, size);
-	if (!room)
+	    !block_is_eligible(data + GZIP_HEADER_BYTES,
+			       len - GZIP_HEADER_BYTES - GZIP_TRAILER_BYTES))
 		return false;
 	if (!*state)
-		*state = xmalloc(sizeof(**state));
-	s = *state;
-	isal_inflate_init(s);
-	s->next_in = (uint8_t *)(uintptr_t)block; /* ISA-L only reads it */
-	s->avail_in = (uint32_t)(trailer - block);
-	s->next_out = room;
-	s->avail_out = size;
-	if (isal_inflate_stateless(s) != ISAL_DECOMP_OK || s->avail_in > 0 || s->avail_out > 0 ||
-	    crc32_gzip_refl(0, room, size) != trailer_field(trailer))
+		*state = libdeflate_alloc_decompressor();
+	room = out_reserve(out, size);
+	if (!*state || !room ||
+	    libdeflate_gzip_decompress_ex(*state, data, len, room, size, &read_len, NULL) !=
+		    LIBDEFLATE_SUCCESS ||
+	    read_len != len)
 		return false;
 	out->len += size;
 	return true;
