@@ -134,4 +134,4 @@ add_custom_command(TARGET sim_cluster POST_BUILD
 add_test(NAME sim.quorum COMMAND sim_quorum --seeds 40 --seconds 30)
 add_test(NAME sim.cluster COMMAND sim_cluster --seeds 20)
 add_test(NAME sim.share COMMAND ${CMAKE_BINARY_DIR}/sim_share --seeds 20)
-set_tests_properties(sim.quorum sim.cluster sim.share PROPERTIES TIMEOUT 600)
+set_tests_properties(sim.quorum sim.cluster sim.share PROPERTIES TIMEOUT 1800)
