@@ -133,21 +133,6 @@ static void consume(struct run *run)
 	peer_close(&p);
 }
 
-static int compare(const void *a, const void *b)
-{
-	double x = *(const double *)a, y = *(const double *)b;
-
-	return (x > y) - (x < y);
-}
-
-static void print_quantiles(const char *name, double *values, long count, const char *end)
-{
-	qsort(values, (size_t)count, sizeof(*values), compare);
-	printf("\"%s\": {\"p50\": %.0f, \"p99\": %.0f, \"p999\": %.0f, \"max\": %.0f}%s", name,
-	       values[count / 2] * 1e6, values[count * 99 / 100] * 1e6,
-	       values[count * 999 / 1000] * 1e6, values[count - 1] * 1e6, end);
-}
-
 int main(int argc, char **argv)
 {
 	struct run run;
@@ -183,8 +168,8 @@ int main(int argc, char **argv)
 	pthread_join(thread, NULL);
 	skip = run.count / WARM_UP_PART;
 	printf("{");
-	print_quantiles("ack_us", run.ack + skip, run.count - skip, ", ");
-	print_quantiles("end_to_end_us", run.latency + skip, run.count - skip, "}\n");
+	bench_print_quantiles("ack_us", run.ack + skip, run.count - skip, ", ");
+	bench_print_quantiles("end_to_end_us", run.latency + skip, run.count - skip, "}\n");
 	free(run.latency);
 	free(run.ack);
 	return 0;

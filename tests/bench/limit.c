@@ -1,9 +1,10 @@
-/* What the machine itself allows: bench_limit DIR serves DIR on a free port of 127.0.0.1, which it
- * prints. Of a broker's work it does what the same bytes demand of anybody: receive a Produce,
- * check the checksum of each batch, set its offset, write it to a file, answer; find a Fetch's
- * bytes and send them from the file, or wait for them. It speaks as much of the protocol as the
- * benchmark programs, librdkafka and Apache's producer need. A topic has one partition; a thread
- * serves one connection. */
+/* What the machine itself allows: bench_limit DIR [PEM] serves DIR on a free port of 127.0.0.1,
+ * which it prints; with a key and a certificate in PEM, over TLS. Of a broker's work it does what
+ * the same bytes demand of anybody: receive a Produce, check the checksum of each batch, decompress
+ * it, set its offset, write it to its partition's file, answer; find a Fetch's bytes and send them
+ * from the files, or wait for them. It speaks as much of the protocol as the benchmark programs,
+ * librdkafka and Apache's producer need. A thread serves one connection. */
+#include "limit_tls.h"
 #include "peer.h"
 #include "wire/batch.h"
 #include "wire/errors.h"
@@ -14,31 +15,48 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <sys/sendfile.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define RECEIVE_BYTES (256 * 1024) /* stays in the processor's cache */
-#define EXTENT_BYTES (64 << 20)    /* files get their room in such pieces */
+#define EXTENT_BYTES (64 << 20)    /* a topic's files get their room in such pieces */
+#define EXTENT_BYTES_MIN (1 << 20) /* for less, a file is not preallocated */
 #define TOPICS_MAX 10000
 
 struct position {
 	int64_t offset, pos;
 };
 
-struct topic {
-	struct str name; /* fixed */
+struct partition {
 	int fd;
-	pthread_mutex_t lock; /* all below */
-	pthread_cond_t grown;
 	int64_t end_offset, end_pos, room;
 	struct position *batches;
 	size_t batch_count, batch_cap;
 };
 
+struct topic {
+	/* fixed */
+	struct str name;
+	int32_t partition_count;
+
+	pthread_mutex_t lock; /* all below */
+	pthread_cond_t grown;
+	struct partition *partitions;
+};
+
+/* Stands in a Fetch response in place of the records: see struct wire_part. */
+struct file_range {
+	int fd;
+	off_t pos;
+};
+
 static const char *directory;
+static bool is_tls;
 static uint16_t port;
 static struct topic *topics[TOPICS_MAX];
 static size_t topic_count;
@@ -46,13 +64,13 @@ static pthread_mutex_t topics_lock = PTHREAD_MUTEX_INITIALIZER;
 
 struct conn {
 	int fd;
+	struct ssl_st *ssl; /* NULL: plaintext */
+	struct compressor *compressor;
 	uint8_t *data; /* received: frames, the last one perhaps not whole */
 	size_t len, cap;
 	/* of one request */
 	struct arena arena;
 	struct out out;
-	int file; /* of a Fetch: where its records are */
-	off_t file_pos;
 };
 
 static const struct api_versions_response_api_version apis[] = {
@@ -61,7 +79,28 @@ static const struct api_versions_response_api_version apis[] = {
 	{API_INIT_PRODUCER_ID, 0, 4},
 };
 
-static struct topic *topic_open(struct str name, bool create)
+static struct topic *topic_new(struct str name, int32_t partition_count)
+{
+	struct topic *t = xcalloc(1, sizeof(*t));
+
+	t->name = (struct str){xstrndup(name.data, name.len), name.len};
+	t->partition_count = partition_count;
+	t->partitions = xcalloc((size_t)partition_count, sizeof(*t->partitions));
+	for (int32_t i = 0; i < partition_count; i++) {
+		char path[4096];
+
+		snprintf(path, sizeof(path), "%s/%.*s-%d", directory, STR(name), i);
+		t->partitions[i].fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
+		if (t->partitions[i].fd < 0)
+			bench_die("%s: cannot be made", path);
+	}
+	pthread_mutex_init(&t->lock, NULL);
+	pthread_cond_init(&t->grown, NULL);
+	return t;
+}
+
+/* A topic that does not exist is created with `partition_count` partitions. */
+static struct topic *topic_open(struct str name, int32_t partition_count)
 {
 	struct topic *found = NULL;
 
@@ -69,62 +108,91 @@ static struct topic *topic_open(struct str name, bool create)
 	for (size_t i = topic_count; i > 0 && !found; i--)
 		if (str_eq(topics[i - 1]->name, name))
 			found = topics[i - 1];
-	if (!found && create && topic_count < TOPICS_MAX) {
-		char path[4096];
-
-		found = xcalloc(1, sizeof(*found));
-		found->name = (struct str){xstrndup(name.data, name.len), name.len};
-		snprintf(path, sizeof(path), "%s/%.*s", directory, STR(name));
-		found->fd = open(path, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0644);
-		if (found->fd < 0)
-			bench_die("%s: cannot be made", path);
-		pthread_mutex_init(&found->lock, NULL);
-		pthread_cond_init(&found->grown, NULL);
-		topics[topic_count++] = found;
-	}
+	if (!found && topic_count == TOPICS_MAX)
+		bench_die("more than %d topics", TOPICS_MAX);
+	if (!found)
+		found = topics[topic_count++] = topic_new(name, partition_count);
 	pthread_mutex_unlock(&topics_lock);
 	return found;
 }
 
+static struct partition *topic_partition(struct topic *t, int32_t index)
+{
+	if (index < 0 || index >= t->partition_count)
+		bench_die("%.*s has no partition %d", STR(t->name), index);
+	return &t->partitions[index];
+}
+
 /* ---- Produce ---- */
 
+/* A broker has to decompress a batch in order to validate its records. */
+static bool batch_is_intact(struct conn *c, const struct batch *batch)
+{
+	struct record_iter records;
+
+	if (!batch_crc_ok(batch))
+		return false;
+	if (batch_codec(batch) == COMPRESSION_NONE)
+		return true;
+	if (!c->compressor)
+		c->compressor = compressor_new();
+	return record_iter_init(&records, batch, c->compressor, 0) == 0;
+}
+
 /* The batches get their offsets where they were received. */
-static int16_t topic_append(struct topic *t, struct slice records, int64_t *base_offset)
+static int16_t partition_append(struct conn *c, struct partition *p, int64_t extent_bytes,
+				struct slice records)
 {
 	uint8_t *at = (uint8_t *)records.data;
 	struct slice rest = records;
 	struct batch batch;
-	int16_t error = 0;
 
-	pthread_mutex_lock(&t->lock);
-	*base_offset = t->end_offset;
-	for (int64_t offset = t->end_offset; batch_next(&batch, &rest.data, &rest.len) == 1;) {
-		if (!batch_crc_ok(&batch)) {
-			error = KERR_CORRUPT_MESSAGE;
-			break;
+	while (batch_next(&batch, &rest.data, &rest.len) == 1) {
+		if (!batch_is_intact(c, &batch))
+			return KERR_CORRUPT_MESSAGE;
+		if (p->batch_count == p->batch_cap) {
+			p->batch_cap = p->batch_cap ? p->batch_cap * 2 : 256;
+			p->batches = xrealloc(p->batches, p->batch_cap * sizeof(*p->batches));
 		}
-		if (t->batch_count == t->batch_cap) {
-			t->batch_cap = t->batch_cap ? t->batch_cap * 2 : 4096;
-			t->batches = xrealloc(t->batches, t->batch_cap * sizeof(*t->batches));
-		}
-		t->batches[t->batch_count++] =
-			(struct position){offset, t->end_pos + (at - records.data)};
-		batch_set_base_offset(at, offset);
-		offset += batch.last_offset_delta + 1;
+		p->batches[p->batch_count++] =
+			(struct position){p->end_offset, p->end_pos + (at - records.data)};
+		batch_set_base_offset(at, p->end_offset);
+		p->end_offset += batch.last_offset_delta + 1;
 		at += batch.size_bytes;
-		t->end_offset = offset;
 	}
-	while (t->room < t->end_pos + (int64_t)records.len) {
-		if (fallocate(t->fd, FALLOC_FL_KEEP_SIZE, t->room, EXTENT_BYTES) < 0)
+	while (extent_bytes >= EXTENT_BYTES_MIN && p->room < p->end_pos + (int64_t)records.len) {
+		if (fallocate(p->fd, FALLOC_FL_KEEP_SIZE, p->room, extent_bytes) < 0)
 			bench_die("no room in %s", directory);
-		t->room += EXTENT_BYTES;
+		p->room += extent_bytes;
 	}
-	if (!error && pwrite(t->fd, records.data, records.len, t->end_pos) != (ssize_t)records.len)
-		error = KERR_KAFKA_STORAGE_ERROR;
-	t->end_pos += (int64_t)records.len;
+	if (pwrite(p->fd, records.data, records.len, p->end_pos) != (ssize_t)records.len)
+		return KERR_KAFKA_STORAGE_ERROR;
+	p->end_pos += (int64_t)records.len;
+	return 0;
+}
+
+static void topic_append(struct conn *c, const struct produce_request_topic_produce_data *data,
+			 struct produce_response_topic_produce_response *response)
+{
+	struct topic *t = topic_open(data->name, 1);
+	int32_t count = data->partition_data_count;
+	struct produce_response_partition_produce_response *answers =
+		WIRE_ARRAY(&c->arena, produce_response_partition_produce_response, count);
+
+	response->name = data->name;
+	response->partition_responses = answers;
+	response->partition_responses_count = count;
+	pthread_mutex_lock(&t->lock);
+	for (int32_t i = 0; i < count; i++) {
+		struct partition *p = topic_partition(t, data->partition_data[i].index);
+
+		answers[i].index = data->partition_data[i].index;
+		answers[i].base_offset = p->end_offset;
+		answers[i].error_code = partition_append(c, p, EXTENT_BYTES / t->partition_count,
+							 data->partition_data[i].records);
+	}
 	pthread_cond_broadcast(&t->grown);
 	pthread_mutex_unlock(&t->lock);
-	return error;
 }
 
 static void *produce(struct conn *c, const struct produce_request *request)
@@ -134,32 +202,22 @@ static void *produce(struct conn *c, const struct produce_request *request)
 
 	response->responses = WIRE_ARRAY(&c->arena, produce_response_topic_produce_response, count);
 	response->responses_count = count;
-	for (int32_t i = 0; i < count; i++) {
-		const struct produce_request_topic_produce_data *data = &request->topic_data[i];
-		struct produce_response_partition_produce_response *answer =
-			WIRE_NEW(&c->arena, produce_response_partition_produce_response);
-
-		response->responses[i].name = data->name;
-		response->responses[i].partition_responses = answer;
-		response->responses[i].partition_responses_count = 1;
-		answer->error_code =
-			topic_append(topic_open(data->name, true), data->partition_data->records,
-				     &answer->base_offset);
-	}
+	for (int32_t i = 0; i < count; i++)
+		topic_append(c, &request->topic_data[i], &response->responses[i]);
 	return request->acks ? response : NULL;
 }
 
 /* ---- Fetch ---- */
 
 /* The first batch that begins at `offset` or behind it. */
-static size_t topic_find(const struct topic *t, int64_t offset)
+static size_t partition_find(const struct partition *p, int64_t offset)
 {
-	size_t low = 0, high = t->batch_count;
+	size_t low = 0, high = p->batch_count;
 
 	while (low < high) {
 		size_t middle = (low + high) / 2;
 
-		if (t->batches[middle].offset < offset)
+		if (p->batches[middle].offset < offset)
 			low = middle + 1;
 		else
 			high = middle;
@@ -167,58 +225,73 @@ static size_t topic_find(const struct topic *t, int64_t offset)
 	return low;
 }
 
-static int64_t topic_pos(const struct topic *t, size_t batch)
+static int64_t partition_pos(const struct partition *p, size_t batch)
 {
-	return batch < t->batch_count ? t->batches[batch].pos : t->end_pos;
+	return batch < p->batch_count ? p->batches[batch].pos : p->end_pos;
 }
 
-/* Waits until there are records at the offset; gives at least one batch then. */
-static size_t topic_read(struct topic *t, int64_t offset, size_t bytes_max, int32_t wait_ms,
-			 off_t *pos)
+/* Gives at least one batch, if there is one at the offset. */
+static size_t partition_read(const struct partition *p, int64_t offset, size_t bytes_max,
+			     struct file_range *range)
+{
+	size_t batch = partition_find(p, offset);
+	int64_t end = partition_pos(p, batch + 1);
+
+	*range = (struct file_range){p->fd, partition_pos(p, batch)};
+	while (end < p->end_pos && (size_t)(partition_pos(p, batch + 2) - range->pos) <= bytes_max)
+		end = partition_pos(p, ++batch + 1);
+	return (size_t)(end - range->pos);
+}
+
+/* Waits until one of the partitions has records at its offset. */
+static void topic_wait(struct topic *t, const struct fetch_request_topic *asked, int32_t wait_ms)
 {
 	struct timespec until;
-	size_t batch;
-	int64_t end;
 
 	clock_gettime(CLOCK_REALTIME, &until);
 	until.tv_nsec += wait_ms % 1000 * 1000000L;
 	until.tv_sec += wait_ms / 1000 + until.tv_nsec / 1000000000;
 	until.tv_nsec %= 1000000000;
-	while (t->end_offset <= offset)
-		if (pthread_cond_timedwait(&t->grown, &t->lock, &until) != 0)
-			return 0;
-	batch = topic_find(t, offset);
-	*pos = topic_pos(t, batch);
-	end = topic_pos(t, batch + 1);
-	while (end < t->end_pos && (size_t)(topic_pos(t, batch + 2) - *pos) <= bytes_max)
-		end = topic_pos(t, ++batch + 1);
-	return (size_t)(end - *pos);
+	do {
+		for (int32_t i = 0; i < asked->partitions_count; i++)
+			if (topic_partition(t, asked->partitions[i].partition)->end_offset >
+			    asked->partitions[i].fetch_offset)
+				return;
+	} while (pthread_cond_timedwait(&t->grown, &t->lock, &until) == 0);
 }
 
-/* Of one partition: nobody asks for more here. */
+/* Of one topic: nobody asks for more here. */
 static void *fetch(struct conn *c, const struct fetch_request *request)
 {
-	const struct fetch_request_partition *asked = request->topics->partitions;
+	const struct fetch_request_topic *asked = request->topics;
 	struct fetch_response *response = WIRE_NEW(&c->arena, fetch_response);
-	struct topic *t = topic_open(request->topics->topic, false);
-	struct fetch_response_partition_data *answer;
+	struct topic *t = topic_open(asked->topic, 1);
+	int32_t count = asked->partitions_count;
+	struct fetch_response_partition_data *answers =
+		WIRE_ARRAY(&c->arena, fetch_response_partition_data, count);
+	struct file_range *ranges = arena_alloc(&c->arena, (size_t)count * sizeof(*ranges));
+	int64_t left_bytes = request->max_bytes;
 
 	response->responses = WIRE_ARRAY(&c->arena, fetch_response_fetchable_topic_response, 1);
 	response->responses_count = 1;
-	response->responses->topic = request->topics->topic;
-	response->responses->partitions = answer =
-		WIRE_NEW(&c->arena, fetch_response_partition_data);
-	response->responses->partitions_count = 1;
-	if (!t) {
-		answer->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;
-		return response;
-	}
+	response->responses->topic = asked->topic;
+	response->responses->partitions = answers;
+	response->responses->partitions_count = count;
 	pthread_mutex_lock(&t->lock);
-	c->file = t->fd;
-	answer->records.data = (const uint8_t *)""; /* conn_answer() sends them from the file */
-	answer->records.len = topic_read(t, asked->fetch_offset, (size_t)asked->partition_max_bytes,
-					 request->max_wait_ms, &c->file_pos);
-	answer->high_watermark = answer->last_stable_offset = t->end_offset;
+	topic_wait(t, asked, request->max_wait_ms);
+	for (int32_t i = 0; i < count; i++) {
+		const struct fetch_request_partition *one = &asked->partitions[i];
+		const struct partition *p = topic_partition(t, one->partition);
+		int64_t bytes_max = MIN(left_bytes, (int64_t)one->partition_max_bytes);
+
+		answers[i].partition_index = one->partition;
+		answers[i].high_watermark = answers[i].last_stable_offset = p->end_offset;
+		answers[i].records.data = (const uint8_t *)&ranges[i];
+		if (bytes_max > 0)
+			answers[i].records.len =
+				partition_read(p, one->fetch_offset, (size_t)bytes_max, &ranges[i]);
+		left_bytes -= (int64_t)answers[i].records.len;
+	}
 	pthread_mutex_unlock(&t->lock);
 	return response;
 }
@@ -228,17 +301,24 @@ static void *fetch(struct conn *c, const struct fetch_request *request)
 static void *list_offsets(struct conn *c, const struct list_offsets_request *request)
 {
 	struct list_offsets_response *response = WIRE_NEW(&c->arena, list_offsets_response);
-	struct topic *t = topic_open(request->topics->name, true);
-	struct list_offsets_response_partition_response *answer;
+	const struct list_offsets_request_partition *asked = request->topics->partitions;
+	struct topic *t = topic_open(request->topics->name, 1);
+	int32_t count = request->topics->partitions_count;
+	struct list_offsets_response_partition_response *answers =
+		WIRE_ARRAY(&c->arena, list_offsets_response_partition_response, count);
 
 	response->topics = WIRE_ARRAY(&c->arena, list_offsets_response_topic_response, 1);
 	response->topics_count = 1;
 	response->topics->name = request->topics->name;
-	response->topics->partitions = answer =
-		WIRE_NEW(&c->arena, list_offsets_response_partition_response);
-	response->topics->partitions_count = 1;
+	response->topics->partitions = answers;
+	response->topics->partitions_count = count;
 	pthread_mutex_lock(&t->lock);
-	answer->offset = request->topics->partitions->timestamp == -1 ? t->end_offset : 0;
+	for (int32_t i = 0; i < count; i++) {
+		const struct partition *p = topic_partition(t, asked[i].partition_index);
+
+		answers[i].partition_index = asked[i].partition_index;
+		answers[i].offset = asked[i].timestamp == -1 ? p->end_offset : 0;
+	}
 	pthread_mutex_unlock(&t->lock);
 	return response;
 }
@@ -247,8 +327,12 @@ static void *metadata(struct conn *c, const struct metadata_request *request)
 {
 	static int32_t self = 1;
 	struct metadata_response *response = WIRE_NEW(&c->arena, metadata_response);
-	int32_t count = request->topics_count > 0 ? request->topics_count : 0;
+	bool wants_all = request->topics_count < 0;
+	int32_t count;
 
+	pthread_mutex_lock(&topics_lock);
+	count = wants_all ? (int32_t)topic_count : request->topics_count;
+	pthread_mutex_unlock(&topics_lock);
 	response->brokers = WIRE_ARRAY(&c->arena, metadata_response_broker, 1);
 	response->brokers_count = 1;
 	response->brokers->node_id = self;
@@ -259,13 +343,21 @@ static void *metadata(struct conn *c, const struct metadata_request *request)
 	response->topics_count = count;
 	for (int32_t i = 0; i < count; i++) {
 		struct metadata_response_topic *t = &response->topics[i];
+		const struct topic *known =
+			wants_all ? topics[i] : topic_open(request->topics[i].name, 1);
 
-		t->name = topic_open(request->topics[i].name, true)->name;
-		t->partitions = WIRE_ARRAY(&c->arena, metadata_response_partition, 1);
-		t->partitions_count = 1;
-		t->partitions->leader_id = self;
-		t->partitions->replica_nodes = t->partitions->isr_nodes = &self;
-		t->partitions->replica_nodes_count = t->partitions->isr_nodes_count = 1;
+		t->name = known->name;
+		t->partitions_count = known->partition_count;
+		t->partitions =
+			WIRE_ARRAY(&c->arena, metadata_response_partition, t->partitions_count);
+		for (int32_t index = 0; index < t->partitions_count; index++) {
+			struct metadata_response_partition *p = &t->partitions[index];
+
+			p->partition_index = index;
+			p->leader_id = self;
+			p->replica_nodes = p->isr_nodes = &self;
+			p->replica_nodes_count = p->isr_nodes_count = 1;
+		}
 	}
 	return response;
 }
@@ -277,8 +369,11 @@ static void *create_topics(struct conn *c, const struct create_topics_request *r
 	response->topics = WIRE_ARRAY(&c->arena, create_topics_response_creatable_topic_result,
 				      request->topics_count);
 	response->topics_count = request->topics_count;
-	for (int32_t i = 0; i < request->topics_count; i++)
-		response->topics[i].name = topic_open(request->topics[i].name, true)->name;
+	for (int32_t i = 0; i < request->topics_count; i++) {
+		const struct create_topics_request_creatable_topic *t = &request->topics[i];
+
+		response->topics[i].name = topic_open(t->name, MAX(t->num_partitions, 1))->name;
+	}
 	return response;
 }
 
@@ -316,10 +411,12 @@ static void *handle(struct conn *c, const struct api *api, void *request)
 	}
 }
 
-static bool send_bytes(int fd, const uint8_t *data, size_t len, int flags)
+static bool send_bytes(struct conn *c, const uint8_t *data, size_t len, bool has_more)
 {
+	if (c->ssl)
+		return limit_tls_send(c->ssl, data, len, has_more);
 	while (len) {
-		ssize_t n = send(fd, data, len, flags | MSG_NOSIGNAL);
+		ssize_t n = send(c->fd, data, len, has_more ? MSG_MORE : 0);
 
 		if (n <= 0)
 			return false;
@@ -329,10 +426,25 @@ static bool send_bytes(int fd, const uint8_t *data, size_t len, int flags)
 	return true;
 }
 
-static bool send_file(struct conn *c, size_t len)
+/* Encryption needs the bytes in user space. */
+static ssize_t send_encrypted(struct conn *c, struct file_range *range, size_t len)
 {
-	while (len) {
-		ssize_t n = sendfile(c->fd, c->file, &c->file_pos, len);
+	uint8_t chunk[RECEIVE_BYTES];
+	ssize_t n = pread(range->fd, chunk, MIN(len, sizeof(chunk)), range->pos);
+
+	if (n <= 0 || !send_bytes(c, chunk, (size_t)n, true))
+		return -1;
+	range->pos += n;
+	return n;
+}
+
+static bool send_file(struct conn *c, struct slice records)
+{
+	struct file_range range = *(const struct file_range *)records.data;
+
+	for (size_t len = records.len; len;) {
+		ssize_t n = c->ssl ? send_encrypted(c, &range, len)
+				   : sendfile(c->fd, range.fd, &range.pos, len);
 
 		if (n <= 0)
 			return false;
@@ -343,7 +455,7 @@ static bool send_file(struct conn *c, size_t len)
 
 static bool send_answers(struct conn *c)
 {
-	bool sent = send_bytes(c->fd, c->out.data, c->out.len, 0);
+	bool sent = send_bytes(c, c->out.data, c->out.len, false);
 
 	out_reset(&c->out);
 	return sent;
@@ -357,7 +469,7 @@ static bool conn_answer(struct conn *c, struct slice frame)
 	const struct api *api;
 	struct err err = {0};
 	void *request, *response;
-	size_t head;
+	size_t head = 0;
 
 	arena_reset(&c->arena);
 	if (request_decode(frame, &c->arena, &header, &api, &request, &err) < 0)
@@ -370,10 +482,12 @@ static bool conn_answer(struct conn *c, struct slice frame)
 		bench_die("%s", err_message(&err));
 	if (!parts.count)
 		return true;
-	head = parts.items->pos;
-	if (!send_bytes(c->fd, c->out.data, head, MSG_MORE) ||
-	    !send_file(c, parts.items->records.len))
-		return false;
+	for (size_t i = 0; i < parts.count; i++) {
+		if (!send_bytes(c, c->out.data + head, parts.items[i].pos - head, true) ||
+		    !send_file(c, parts.items[i].records))
+			return false;
+		head = parts.items[i].pos;
+	}
 	memmove(c->out.data, c->out.data + head, c->out.len - head);
 	c->out.len -= head;
 	return send_answers(c);
@@ -412,12 +526,18 @@ static void *conn_serve(void *arg)
 	c.data = xmalloc(c.cap);
 	arena_init(&c.arena);
 	out_init(&c.out, 1 << 20);
+	if (is_tls)
+		c.ssl = limit_tls_open(c.fd);
 	do {
-		n = recv(c.fd, c.data + c.len, c.cap - c.len, 0);
+		n = c.ssl ? limit_tls_receive(c.ssl, c.data + c.len, c.cap - c.len)
+			  : recv(c.fd, c.data + c.len, c.cap - c.len, 0);
 		if (n > 0)
 			c.len += (size_t)n;
 	} while (n > 0 && conn_answer_all(&c));
+	if (c.ssl)
+		limit_tls_close(c.ssl);
 	close(c.fd);
+	compressor_free(c.compressor);
 	out_fini(&c.out);
 	arena_fini(&c.arena);
 	free(c.data);
@@ -429,10 +549,19 @@ int main(int argc, char **argv)
 	struct sockaddr_in address = {.sin_family = AF_INET};
 	int listener = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1;
 	socklen_t len = sizeof(address);
+	struct rlimit files;
 
-	if (argc != 2)
-		bench_die("usage: bench_limit DIR");
+	if (argc != 2 && argc != 3)
+		bench_die("usage: bench_limit DIR [PEM]");
 	directory = argv[1];
+	is_tls = argc == 3;
+	if (is_tls)
+		limit_tls_init(argv[2]);
+	signal(SIGPIPE, SIG_IGN);
+	if (getrlimit(RLIMIT_NOFILE, &files) == 0) {
+		files.rlim_cur = files.rlim_max;
+		setrlimit(RLIMIT_NOFILE, &files);
+	}
 	address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
 	if (bind(listener, (struct sockaddr *)&address, len) < 0 || listen(listener, 1024) < 0 ||
 	    getsockname(listener, (struct sockaddr *)&address, &len) < 0)

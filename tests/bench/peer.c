@@ -1,33 +1,15 @@
 #include "peer.h"
 
-#include "base/clock.h"
 #include "base/mem.h"
 
 #include <netdb.h>
 #include <netinet/tcp.h>
-#include <stdarg.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #define CREATE_TOPICS_VERSION 5
 #define METADATA_VERSION 9
-
-void bench_die(const char *fmt, ...)
-{
-	va_list args;
-
-	va_start(args, fmt);
-	vfprintf(stderr, fmt, args);
-	va_end(args);
-	fputc('\n', stderr);
-	exit(1);
-}
-
-double bench_now(void)
-{
-	return (double)clock_mono_us() / 1e6;
-}
 
 void peer_open(struct peer *p, const char *address)
 {

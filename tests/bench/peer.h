@@ -4,6 +4,7 @@
 #ifndef KAVKA_TESTS_BENCH_PEER_H
 #define KAVKA_TESTS_BENCH_PEER_H
 
+#include "measure.h"
 #include "wire/header.h"
 
 struct peer {
@@ -33,8 +34,5 @@ void *peer_call(struct peer *p, int16_t api_key, int16_t version, const void *bo
 void peer_create_topic(struct peer *p, const char *topic, int32_t partitions);
 /* The same with one partition on the nodes 1 to `replicas`: the first one leads it. */
 void peer_create_replicated_topic(struct peer *p, const char *topic, int32_t replicas);
-
-__attribute__((noreturn)) void bench_die(const char *fmt, ...);
-double bench_now(void);		/* seconds, monotonic */
 
 #endif
