@@ -1,6 +1,7 @@
 """The brokers that are measured. Each listens on free ports of 127.0.0.1, and has a directory that
 outlives its stop."""
 
+import contextlib
 import os
 import shlex
 import signal
@@ -14,6 +15,10 @@ CACHE = Path(os.environ.setdefault("KAVKA_CACHE", str(Path.home() / ".cache" / "
 # What kafka-server-start.sh sets, but for a heap that fits a small machine.
 JVM_OPTS = ["-Xmx1g", "-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
             "-XX:InitiatingHeapOccupancyPercent=35"]
+# What Connect's scripts set, connect-mirror-maker.sh among them.
+CONNECT_JVM_OPTS = ["-Xms256M", "-Xmx2G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
+                    "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
+                    "-XX:MaxInlineLevel=15"]
 STOP_S = 120
 WAIT_S = 300
 # Idle is who takes less than this part of a processor for so long.
@@ -35,13 +40,27 @@ def wait_for(what, is_done, interval_s=0.05):
         time.sleep(interval_s)
 
 
+def free_addresses(count):
+    ports = subprocess.check_output([SUPPORT / "free-ports", str(count)], text=True).split()
+    return [f"127.0.0.1:{port}" for port in ports]
+
+
+def cpu_seconds(pid):
+    """Of all its threads, also those that have ended, to the nanosecond."""
+    return time.clock_gettime(~pid << 3 | 2)
+
+
 class Process:
     name: str
     pid: int
 
     def cpu_seconds(self):
-        """Of all its threads, also those that have ended, to the nanosecond."""
-        return time.clock_gettime(~self.pid << 3 | 2)
+        return cpu_seconds(self.pid)
+
+    def storage_bytes_read(self):
+        """Not those that the page cache had."""
+        fields = Path(f"/proc/{self.pid}/io").read_text().split()
+        return int(fields[fields.index("read_bytes:") + 1])
 
     def memory_mb(self, field="VmRSS"):
         for line in Path(f"/proc/{self.pid}/status").read_text().splitlines():
@@ -49,11 +68,42 @@ class Process:
                 return int(line.split()[1]) / 1024
         sys.exit(f"{self.name} is gone")
 
+    @contextlib.contextmanager
+    def suspended(self):
+        os.kill(self.pid, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            os.kill(self.pid, signal.SIGCONT)
+
 
 class Broker(Process):
     """`start` gives the seconds until it was ready."""
 
     address: str
+    tls_address = None
+    settings = []
+
+    def listen_tls(self, pem):
+        """Before the start: adds a listener with the key and the certificate in that file."""
+        self.address, self.controller, self.tls_address = free_addresses(3)
+        self.settings = [
+            *self.settings, "ssl.keystore.type=PEM", f"ssl.keystore.location={pem}",
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT"]
+
+    def listeners(self):
+        tls = f"SSL://{self.tls_address}," if self.tls_address else ""
+        return f"PLAINTEXT://{self.address},{tls}CONTROLLER://{self.controller}"
+
+    def data_directories(self):
+        return [self.directory / "data"]
+
+    def wait_in_sync(self, topic):
+        """Until every node knows the topic; a single broker does once it is created."""
+
+    def log_files(self, topic, partitions):
+        return [path for data in self.data_directories() for partition in range(partitions)
+                for path in (data / f"{topic}-{partition}").iterdir()]
 
     def wait_until_idle(self):
         """Gives the processor time that it has taken since its start."""
@@ -74,8 +124,9 @@ class Broker(Process):
                         "--if-exists", "--topic", f"{topic}(-.*)?"], check=True,
                        stdout=subprocess.DEVNULL)
         deadline = time.monotonic() + STOP_S
-        while any((self.directory / "data").glob(f"{topic}-*")) and time.monotonic() < deadline:
-            time.sleep(0.05)
+        for data in self.data_directories():
+            while any(data.glob(f"{topic}-*")) and time.monotonic() < deadline:
+                time.sleep(0.05)
 
 
 class Program(Broker):
@@ -87,7 +138,8 @@ class Program(Broker):
             self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True)
         line = self.process.stdout.readline()
         if not line:
-            sys.exit(f"{shlex.join(map(str, command))} did not start: see {directory}/log")
+            sys.exit(f"{shlex.join(map(str, command))} did not start:\n"
+                     + (directory / "log").read_text())
         self.pid = self.process.pid
         return time.monotonic() - begin, line
 
@@ -99,21 +151,19 @@ class Program(Broker):
 
 class Kavka(Program):
     name = "kavka"
-    settings = []
 
     def __init__(self, build, directory):
         self.binary = build / "kavka"
         self.directory = directory / "kavka"
         self.directory.mkdir(parents=True)
-        ports = subprocess.check_output([SUPPORT / "free-ports", "2"], text=True).split()
-        self.address, self.controller = (f"127.0.0.1:{port}" for port in ports)
+        self.address, self.controller = free_addresses(2)
 
     def start(self):
         return self.launch(
             [self.binary, "broker", "--data", self.directory / "data",
              "--override", f"log.segment.delete.delay.ms={DELETE_DELAY_MS}",
              *(word for setting in self.settings for word in ("--override", setting)),
-             "--listen", f"PLAINTEXT://{self.address},CONTROLLER://{self.controller}"],
+             "--listen", self.listeners()],
             self.directory)[0]
 
     def list_topics(self):
@@ -135,7 +185,10 @@ class Apache(Broker):
     def start(self):
         begin = time.monotonic()
         settings = [f"log.segment.delete.delay.ms={DELETE_DELAY_MS}",
-                    f"log.initial.task.delay.ms={DELETE_DELAY_MS}"]
+                    f"log.initial.task.delay.ms={DELETE_DELAY_MS}", *self.settings]
+        if self.tls_address:
+            settings += [f"listeners={self.listeners()}",
+                         f"controller.quorum.voters=1@{self.controller}"]
         self.address = self.run(self.command, *settings).split()[-1]
         self.command = "restart"
         self.pid = int((self.directory / "pid").read_text())
@@ -149,6 +202,22 @@ class Apache(Broker):
                 "--list"]
 
 
+class Nodes(Broker):
+    """A running cluster of tests/interop/mixed, measured as a whole."""
+
+    def __init__(self, cluster):
+        self.name, self.address, self.cluster = cluster.name, cluster.bootstrap, cluster
+
+    def wait_in_sync(self, topic):
+        self.cluster.wait_in_sync(topic)
+
+    def cpu_seconds(self):
+        return sum(cpu_seconds(node.process.pid) for node in self.cluster.up())
+
+    def data_directories(self):
+        return [node.data for node in self.cluster.up()]
+
+
 class Limit(Program):
     """What the machine allows: see limit.c."""
 
@@ -158,14 +227,22 @@ class Limit(Program):
         self.binary = build / "bench_limit"
         self.directory = directory / "limit"
         self.directory.mkdir(parents=True)
+        self.arguments = [self.directory]
+
+    def listen_tls(self, pem):
+        """In place of plaintext: it has one port."""
+        self.arguments.append(pem)
 
     def start(self):
-        seconds, line = self.launch([self.binary, self.directory], self.directory)
-        self.address = line.strip()
+        seconds, line = self.launch([self.binary, *self.arguments], self.directory)
+        self.address = self.tls_address = line.strip()
         return seconds
 
+    def log_files(self, topic, partitions):
+        return [self.directory / f"{topic}-{partition}" for partition in range(partitions)]
+
     def forget(self, _tool, topic):
-        for path in self.directory.glob(f"{topic}*"):
+        for path in self.directory.glob(f"{topic}-*"):
             os.truncate(path, 0)
 
     def list_topics(self):

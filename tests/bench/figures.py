@@ -3,6 +3,7 @@
 import json
 import platform
 import re
+import subprocess
 from datetime import date
 from pathlib import Path
 from statistics import median
@@ -37,6 +38,14 @@ def machine():
     return f"{processors} x {processor()}, Linux {platform.release().split('-')[0]}"
 
 
+def storage(directory):
+    """The file system that holds it, such as "ext4 on /dev/vda"."""
+    mounts = subprocess.check_output(
+        ["findmnt", "--noheadings", "--output", "FSTYPE,SOURCE", "--target", directory], text=True)
+    kind, source = mounts.splitlines()[-1].split(maxsplit=1)
+    return kind if kind == "tmpfs" else f"{kind} on {source}"
+
+
 def columns(results, get):
     """Of each broker's results, one figure."""
     get = get if callable(get) else lambda result, key=get: result[key]
@@ -48,11 +57,13 @@ def by_round(over, under):
 
 
 class Figures:
-    def __init__(self):
+    def __init__(self, directory):
         self.sections = []
+        self.storage = storage(directory)
+        print(f"machine: {machine()}\nstorage: {self.storage}", flush=True)
 
     def begin(self, name, about):
-        self.sections.append({"name": name, "about": about, "rows": []})
+        self.sections.append({"name": name, "about": about, "storage": self.storage, "rows": []})
         print(f"\n{name}: {about}\n{'':48}{'Apache':>10}{'kavka':>10}{'limit':>10}"
               f" {'':11}{'kavka / Apache':24}of limit", flush=True)
 
@@ -114,7 +125,9 @@ def table(section):
 
 def write_tables(readme, sections):
     """Between the two marks of the page."""
-    parts = [f"### {section['name']}\n\n{section['about']}\n\n{table(section)}\n"
+    parts = [f"### {section['name']}\n\n{section['about']}"
+             + (f" Storage: {section['storage']}." if "storage" in section else "")
+             + f"\n\n{table(section)}\n"
              for section in sections.values()]
     begin, end = "<!-- figures -->\n", "<!-- end of figures -->"
     page = readme.read_text()

@@ -101,14 +101,12 @@ def running(program):
 
 def timed(command, stdout=subprocess.DEVNULL):
     """From exec to exit. A child of Python inherits its peak memory, so GNU time measures that."""
-    def children_cpu():
-        usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-        return usage.ru_utime + usage.ru_stime
-
     with tempfile.NamedTemporaryFile("r") as peak:
-        begin, before = time.monotonic(), children_cpu()
+        begin, before = time.monotonic(), resource.getrusage(resource.RUSAGE_CHILDREN)
         subprocess.run(["time", "-f", "%M", "-o", peak.name, *command], check=True, stdout=stdout)
-        return {"seconds": time.monotonic() - begin, "cpu": children_cpu() - before,
+        seconds, after = time.monotonic() - begin, resource.getrusage(resource.RUSAGE_CHILDREN)
+        user = after.ru_utime - before.ru_utime
+        return {"seconds": seconds, "user": user, "cpu": user + after.ru_stime - before.ru_stime,
                 "peak_mb": int(peak.read()) / 1024}
 
 

@@ -1,17 +1,11 @@
 """Apache's MirrorMaker 2 as a dedicated process, tuned for throughput."""
 
-import contextlib
 import os
-import signal
 import subprocess
 import sys
 
-from brokers import CACHE, STOP_S, SUPPORT, Process, wait_for
+from brokers import CACHE, CONNECT_JVM_OPTS, STOP_S, SUPPORT, Process, wait_for
 
-# What connect-mirror-maker.sh sets.
-JVM_OPTS = ["-Xms256M", "-Xmx2G", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
-            "-XX:InitiatingHeapOccupancyPercent=35", "-XX:+ExplicitGCInvokesConcurrent",
-            "-XX:MaxInlineLevel=15"]
 CONFIG = {
     "clusters": "source,target",
     "source->target.enabled": "true",
@@ -56,7 +50,7 @@ class MirrorMaker(Process):
         properties.write_text("".join(f"{key}={value}\n" for key, value in self.config.items()))
         with open(log, "w") as out:
             self.process = subprocess.Popen(
-                ["java", *JVM_OPTS, "-cp", f"{jars}/*",
+                ["java", *CONNECT_JVM_OPTS, "-cp", f"{jars}/*",
                  f"-Dlog4j2.configurationFile={SUPPORT}/apache/tools-log4j2.properties",
                  "org.apache.kafka.connect.mirror.MirrorMaker", properties],
                 stdout=out, stderr=out)
@@ -76,11 +70,3 @@ class MirrorMaker(Process):
     def stop(self):
         self.process.kill()
         self.process.wait(STOP_S)
-
-    @contextlib.contextmanager
-    def suspended(self):
-        self.process.send_signal(signal.SIGSTOP)
-        try:
-            yield
-        finally:
-            self.process.send_signal(signal.SIGCONT)

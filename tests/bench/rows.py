@@ -2,6 +2,7 @@
 say what it does."""
 
 import contextlib
+import functools
 import json
 import os
 import re
@@ -9,10 +10,12 @@ import subprocess
 import sys
 import time
 
+import connect
 import counts
 import jobs
 from brokers import CACHE, JVM_OPTS, SUPPORT, Apache, Broker, Kavka, Limit
 from figures import columns
+from workloads import Workloads
 
 COUNTED_REQUESTS = 2000
 WARM_UP_MB = 300
@@ -46,10 +49,10 @@ class Bench:
         self.started = []
 
     def fresh(self, name):
-        """Both brokers and the limit, not started, in a new directory."""
+        """Both brokers and, last, the limit: not started, in a new directory."""
         directory = self.directory / name
-        return (Apache(directory), Kavka(self.options.build, directory),
-                Limit(self.options.build, directory))
+        apache = [Apache(directory)] if "apache" in self.options.kinds else []
+        return [*apache, Kavka(self.options.build, directory), Limit(self.options.build, directory)]
 
     def start_all(self, brokers):
         for broker in brokers:
@@ -57,16 +60,20 @@ class Bench:
             self.started.append(broker)
         return brokers
 
-    @property
+    @functools.cached_property
     def brokers(self):
         """Those of most rows, started when the first one needs them. They work for a while before
         they are measured: a JVM is slow until it has compiled what it runs."""
-        if not self.started:
-            for broker in self.start_all(self.fresh("shared")):
-                self.program("produce", broker, "warm-up", WARM_UP_MB, 100, 16384, 1)
-                self.program("fetch", broker, "warm-up", 65536)
-                broker.forget(self.options.build / "kavka", "warm-up")
-        return self.started
+        brokers = self.start_all(self.fresh("shared"))
+        for broker in brokers:
+            self.program("produce", broker, "warm-up", WARM_UP_MB, 100, 16384, 1)
+            self.program("fetch", broker, "warm-up", 65536)
+            broker.forget(self.options.build / "kavka", "warm-up")
+        return brokers
+
+    @functools.cached_property
+    def workloads(self):
+        return Workloads(self)
 
     def program(self, name, broker, *args):
         command = [self.options.build / f"bench_{name}", broker.address, *map(str, args)]
@@ -325,7 +332,7 @@ class Bench:
         """Sequential transactions of one record."""
         results = self.rounds(
             lambda broker, topic: self.program("transactions", broker, topic, 200),
-            self.brokers[:2])
+            self.brokers[:-1])
         self.figures.add("a record, acks=all", columns(results, "record_us"), "us")
         self.figures.add("  in a transaction of its own", columns(results, "transaction_us"), "us")
         self.figures.add("  transactions", columns(results, "transactions_per_second"), "/s")
@@ -336,7 +343,7 @@ class Bench:
             for members in 2, 20, 200:
                 results = self.rounds(
                     lambda broker, _topic, protocol=protocol, members=members: self.program(
-                        "groups", broker, protocol, members), self.brokers[:2])
+                        "groups", broker, protocol, members), self.brokers[:-1])
                 title = f"{protocol} group, {members} members join"
                 self.figures.add(title, columns(results, "all_ms"), "ms")
                 self.figures.add("  one more", columns(results, "one_more_ms"), "ms")
@@ -347,7 +354,7 @@ class Bench:
         program = self.options.build / "bench_groups"
         for protocol in "classic", "consumer":
             joined, cpu, memory = {}, {}, {}
-            for broker in self.brokers[:2]:
+            for broker in self.brokers[:-1]:
                 name, before_mb = broker.name, broker.memory_mb()
                 process = subprocess.Popen(
                     [program, broker.address, protocol, str(members), str(groups)],
@@ -363,7 +370,7 @@ class Bench:
             self.figures.add("  memory", memory, "MB")
 
     @contextlib.contextmanager
-    def three_nodes(self, name):
+    def three_nodes(self, name, **settings):
         """A cluster of Apache's, and one of kavka's."""
         os.environ["KAVKA_BIN"] = str(self.options.build / "kavka")
         sys.path.insert(0, str(SUPPORT.parent / "interop" / "mixed"))
@@ -372,8 +379,8 @@ class Bench:
         mixed.JVM[:3] = JVM_OPTS
         clusters = []
         try:
-            for kind in "apache", "kavka":
-                c = mixed.Cluster(self.directory / f"{name}-{kind}")
+            for kind in self.options.kinds:
+                c = mixed.Cluster(self.directory / f"{name}-{kind}", **settings)
                 c.name = kind
                 clusters.append(c)
                 for number in 1, 2, 3:
@@ -447,7 +454,7 @@ class Bench:
     def many(self, steps, name):
         """For each count of partitions: the time to make them, to stop, to start; the memory. A
         start goes on after the broker is ready: its processor time is that of all of it."""
-        brokers = self.fresh(name)[:2]
+        brokers = self.fresh(name)[:-1]
         for broker in self.start_all(brokers):
             broker.wait_until_idle()
         empty_mb = {broker.name: broker.memory_mb() for broker in brokers}
@@ -500,3 +507,70 @@ class Bench:
         """`kavka apply` of a YAML file to an empty kavka broker, then again with `--dry-run`. Each
         topic has one partition and one config."""
         jobs.apply(self.options, self.directory, self.figures)
+
+    def keyed_1(self):
+        """Keyed JSON records of 500 B in one partition."""
+        self.workloads.throughput(1)
+
+    def keyed_100(self):
+        """Keyed JSON records of 500 B in 100 partitions."""
+        self.workloads.throughput(100)
+
+    def keyed_1000(self):
+        """Keyed JSON records of 500 B in 1,000 partitions."""
+        self.workloads.throughput(1000)
+
+    def lz4(self):
+        """Keyed JSON records of 500 B in 16 partitions, compressed with lz4."""
+        self.workloads.throughput(codec="lz4")
+
+    def zstd(self):
+        """Keyed JSON records of 500 B in 16 partitions, compressed with zstd."""
+        self.workloads.throughput(codec="zstd")
+
+    def gzip(self):
+        """Keyed JSON records of 500 B in 16 partitions, compressed with gzip at level 1."""
+        self.workloads.throughput(codec="gzip", configs=["compression.gzip.level=1"])
+
+    def tls(self):
+        """Keyed JSON records of 500 B in 16 partitions, over TLS 1.3 with AES-256-GCM."""
+        self.workloads.throughput(is_tls=True)
+
+    def share(self):
+        """Keyed JSON records of 500 B in 16 partitions, consumed by one member of a share group.
+        The limit has no groups: its figures are those of the plain consumer."""
+        self.workloads.share()
+
+    def producer_library(self):
+        """Each project's producer performance tool sends keyed JSON records of 500 B to the same
+        kavka broker, from exec to exit."""
+        self.workloads.producer_library([1, 100, 1000, 4000])
+
+    def replicated(self):
+        """Keyed JSON records of 500 B in 100 partitions with three replicas on three nodes. Two
+        producers with acks=all and two consumers run at once; each consumer reads every record."""
+        self.workloads.replicated()
+
+    def catch_up(self):
+        """A consumer reads keyed JSON records of 500 B that are not in the page cache, while a
+        producer sends 20,000 records/s to another topic."""
+        self.workloads.catch_up()
+
+    def connect_file(self):
+        """Kafka Connect's FileStreamSource sends lines of 500 B through JsonConverter with
+        schemas."""
+        connect.file(self.options, self.directory, self.figures)
+
+    def connect_snapshot(self):
+        """Kafka Connect's PostgreSQL source takes the initial snapshot of a table. Apache's worker
+        runs Debezium."""
+        connect.snapshot(self.options, self.directory, self.figures)
+
+    def connect_stream(self):
+        """Kafka Connect's PostgreSQL source streams a backlog of inserts, in transactions of 1,000
+        rows. Apache's worker runs Debezium."""
+        connect.stream(self.options, self.directory, self.figures)
+
+    def connect_memory(self):
+        """The memory of a new Kafka Connect worker during one large PostgreSQL snapshot."""
+        connect.memory(self.options, self.directory, self.figures)

@@ -1,0 +1,319 @@
+"""Workloads as applications have them: keyed JSON records, many partitions, compression, TLS, share
+groups, replication and a cold page cache. README.md describes the method."""
+
+import contextlib
+import functools
+import json
+import os
+import random
+import subprocess
+import time
+from statistics import median
+
+from brokers import CACHE, DELETE_DELAY_MS, JVM_OPTS, SUPPORT, Limit, Nodes
+from figures import by_round, columns, storage
+from jobs import collect, record_count, require, timed
+
+PARTITIONS = 16
+VALUE_COUNT = 20000
+KEY_COUNT = 100000
+WARM_UP_ROUNDS = 2
+# Of a paced run, the first fifth does not count.
+WARM_UP_PART = 5
+BACKGROUND_RATE = 20000
+REPLICATED_PARTITIONS, REPLICATED_CLIENTS = 100, 2
+SHARE_SETTINGS = ["share.coordinator.state.topic.replication.factor=1",
+                  "share.coordinator.state.topic.min.isr=1"]
+# Apache Kafka's defaults, where the test cluster has smaller values.
+NODE_SETTINGS = {"num.network.threads": 3, "num.io.threads": 8, "replica.lag.time.max.ms": 30000,
+                 "broker.session.timeout.ms": 9000, "broker.heartbeat.interval.ms": 2000,
+                 "log.segment.delete.delay.ms": DELETE_DELAY_MS,
+                 "log.initial.task.delay.ms": DELETE_DELAY_MS}
+
+
+@functools.cache
+def values():
+    """Lines of about 500 B. Like real events, they are partly repetitive and partly random."""
+    rng = random.Random(1)
+    words = ["".join(rng.choices("abcdefghijklmnop", k=rng.randint(3, 9))) for _ in range(500)]
+    return [json.dumps({
+        "id": rng.getrandbits(60), "user": rng.choice(words),
+        "amount": round(rng.random() * 999, 2),
+        "items": [{"sku": rng.getrandbits(20), "name": " ".join(rng.choices(words, k=3))}
+                  for _ in range(8)]}) + "\n" for _ in range(VALUE_COUNT)]
+
+
+def evict(paths):
+    """From the page cache, which keeps dirty pages unless they are written first."""
+    for path in paths:
+        with open(path, "rb") as file:
+            os.fsync(file.fileno())
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
+def finish(process):
+    output = process.communicate()[0]
+    require(process.returncode == 0, f"bench_client {process.args[1]} failed")
+    return json.loads(output)
+
+
+def check_same(topic, consumed, *produced):
+    for amount in "records", "bytes":
+        expected = sum(result[amount] for result in produced)
+        require(consumed[amount] == expected,
+                f"{topic}: consumed {consumed[amount]} {amount} of {expected}")
+
+
+class Topic:
+    """A new topic and its clients, which have the same configs for every broker."""
+
+    def __init__(self, workloads, broker, name, partitions, *options, is_tls=False):
+        self.build, self.values_path = workloads.options.build, workloads.values_path
+        self.broker, self.name, self.partitions = broker, name, partitions
+        self.address = broker.tls_address if is_tls else broker.address
+        self.configs = workloads.tls_configs if is_tls else []
+        self.config_path = workloads.directory / "client.properties"
+        self.config_path.write_text("".join(f"{config}\n" for config in self.configs))
+        self.kavka("topics", "create", name, "--partitions", partitions, "--wait", *options)
+        broker.wait_in_sync(name)
+        self.check_stored(0)  # also waits until every log is open
+
+    def kavka(self, *args):
+        return subprocess.check_output(
+            [self.build / "kavka", *map(str, args), "--bootstrap-server", self.address,
+             "--command-config", self.config_path], text=True)
+
+    def check_stored(self, count):
+        ends = [int(line.split(":")[2]) for line in self.kavka("offsets", self.name).splitlines()]
+        require(len(ends) == self.partitions and sum(ends) == count,
+                f"{self.name}: {self.broker.name} has {sum(ends)} of {count} records "
+                f"in {len(ends)} of {self.partitions} partitions")
+
+    @contextlib.contextmanager
+    def client(self, role, count, *args):
+        with subprocess.Popen(
+                [self.build / "bench_client", role, self.name, str(count), *map(str, args),
+                 f"bootstrap.servers={self.address}", *self.configs],
+                stdout=subprocess.PIPE, text=True) as process:
+            try:
+                yield process
+            finally:
+                process.kill()
+
+    def producer(self, count, *configs, rate=0, warm_up=0):
+        return self.client("produce", count, self.values_path, rate, warm_up, *configs)
+
+    def consumer(self, count):
+        return self.client("consume", count, self.partitions)
+
+    def share_consumer(self, count):
+        self.kavka("configs", "alter", "--group", self.name, "--add-config",
+                   "share.auto.offset.reset=earliest")
+        return self.client("share", count, f"group.id={self.name}")
+
+    def run(self, client):
+        """Its result, with the broker's CPU time."""
+        before = self.broker.cpu_seconds()
+        with client as process:
+            result = finish(process)
+        return {**result, "cpu": self.broker.cpu_seconds() - before}
+
+    def fill(self, count, *configs):
+        produced = self.run(self.producer(count, *configs))
+        self.check_stored(count)
+        return produced
+
+    def read(self, consumer, produced):
+        consumed = self.run(consumer(produced["records"]))
+        check_same(self.name, consumed, produced)
+        return consumed
+
+
+class Workloads:
+    def __init__(self, bench):
+        self.bench, self.options, self.figures = bench, bench.options, bench.figures
+        self.count = record_count(self.options)
+        self.directory = bench.directory / "workloads"
+        self.directory.mkdir()
+        self.values_path = self.directory / "values"
+        self.values_path.write_text("".join(values()))
+        key, certificate = self.directory / "key.pem", self.directory / "certificate.pem"
+        subprocess.run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt",
+                        "ec_paramgen_curve:P-256", "-nodes", "-keyout", key, "-out", certificate,
+                        "-subj", "/CN=localhost", "-addext", "subjectAltName=IP:127.0.0.1"],
+                       check=True, capture_output=True)
+        self.pem = self.directory / "keystore.pem"
+        self.pem.write_text(key.read_text() + certificate.read_text())
+        self.tls_configs = ["security.protocol=SSL", "ssl.truststore.type=PEM",
+                            f"ssl.truststore.location={certificate}",
+                            "ssl.cipher.suites=TLS_AES_256_GCM_SHA384"]
+
+    @functools.cached_property
+    def brokers(self):
+        """The limit is the last. They are warmed up as those of Bench are."""
+        brokers = self.bench.fresh("workloads")
+        for broker in brokers[:-1]:
+            broker.settings = [*SHARE_SETTINGS]
+            broker.listen_tls(self.pem)
+        for broker in self.bench.start_all(brokers):
+            for number in range(WARM_UP_ROUNDS):
+                topic = Topic(self, broker, f"warm-up-{number}", PARTITIONS)
+                topic.read(topic.consumer, topic.fill(self.count))
+                broker.forget(self.options.build / "kavka", topic.name)
+        return brokers
+
+    @functools.cached_property
+    def tls_brokers(self):
+        limit = Limit(self.options.build, self.directory / "tls")
+        limit.listen_tls(self.pem)
+        return self.brokers[:-1] + self.bench.start_all([limit])
+
+    def add_rate(self, title, results, key, who="broker"):
+        """Gives the CPU time per record."""
+        cpu = columns(results, lambda r: r[key]["cpu"] * 1e9 / r[key]["records"])
+        self.figures.add(title, columns(
+            results, lambda r: r[key]["records"] / 1000 / r[key]["seconds"]), "1,000/s")
+        self.figures.add(f"  CPU time of the {who}", cpu, "ns each")
+        return cpu
+
+    def throughput(self, partitions=PARTITIONS, codec="none", configs=(), is_tls=False):
+        def measure(broker, name):
+            topic = Topic(self, broker, name, partitions, is_tls=is_tls)
+            produced = topic.fill(self.count, f"compression.type={codec}", *configs)
+            consumed = topic.read(topic.consumer, produced)
+            require((consumed["wire_bytes"] < consumed["bytes"]) == (codec != "none"),
+                    f"{name}: the size of the stored batches does not fit compression.type={codec}")
+            return {"produced": produced, "consumed": consumed}
+
+        results = self.bench.rounds(measure, self.tls_brokers if is_tls else self.brokers)
+        for way in "produced", "consumed":
+            self.add_rate(f"records {way}", results, way)
+
+    def share(self):
+        def measure(broker, name):
+            topic = Topic(self, broker, name, PARTITIONS)
+            produced = topic.fill(self.count)
+            plain = topic.read(topic.consumer, produced)
+            if broker.name == "limit":
+                return {"plain": plain, "shared": plain}
+            return {"plain": plain, "shared": topic.read(topic.share_consumer, produced)}
+
+        results = self.bench.rounds(measure, self.brokers)
+        plain = self.add_rate("records consumed by a plain consumer", results, "plain")
+        shared = self.add_rate("records consumed in a share group", results, "shared")
+        self.figures.add("  relative to the plain consumer", {
+            name: by_round(shared[name], plain[name]) for name in shared if name != "limit"},
+            "times")
+
+    def producer_library(self, partition_counts):
+        broker = next(broker for broker in self.brokers if broker.name == "kavka")
+        # The tool has keys since Kafka 4.4, whose jar is in the set "suite".
+        jars = CACHE / "java" / "suite"
+        require(jars.exists() or "apache" not in self.options.kinds,
+                "Apache's tool is not installed (run tests/support/peers suite)")
+        tools = {"apache": ["java", *JVM_OPTS, "-cp", f"{jars}/*",
+                            f"-Dlog4j2.configurationFile={SUPPORT}/apache/tools-log4j2.properties",
+                            "org.apache.kafka.tools.ProducerPerformance"],
+                 "kavka": [broker.binary, "perf", "produce"]}
+
+        def measure(tool, name, partitions):
+            topic = Topic(self, broker, name, partitions)
+            result = timed(
+                [*tool, "--topic", name, "--bootstrap-server", broker.address,
+                 "--num-records", str(self.count), "--throughput", "-1",
+                 "--payload-file", self.values_path,
+                 "--key-distribution", "random", "--record-key-range", str(KEY_COUNT)])
+            topic.check_stored(self.count)
+            broker.forget(broker.binary, name)
+            return result
+
+        first = None
+        for partitions in partition_counts:
+            results = collect(self.options.rounds, lambda number, partitions=partitions: {
+                name: measure(tools[name], f"library-{partitions}-{name}-{number}", partitions)
+                for name in self.options.kinds})
+            user = columns(results, lambda r: r["user"] * 1e9 / self.count)
+            self.figures.add(f"records produced, {partitions} partition{'s' * (partitions > 1)}",
+                             columns(results, lambda r: self.count / 1000 / r["seconds"]),
+                             "1,000/s")
+            self.figures.add("  user time of the producer", user, "ns each")
+            if first:
+                self.figures.add("  relative to 1 partition", {
+                    name: by_round(user[name], first[name]) for name in user}, "times")
+            first = first or user
+
+    def replicated_round(self, nodes, name, rate=0):
+        topic = Topic(self, nodes, name, REPLICATED_PARTITIONS, "--replication-factor", 3,
+                      "--config", "min.insync.replicas=3")
+        # Once these are acknowledged, every follower is fetching.
+        primed = topic.fill(10 * REPLICATED_PARTITIONS, "acks=all")
+        each = self.count // REPLICATED_CLIENTS
+        count = each * REPLICATED_CLIENTS
+        with contextlib.ExitStack() as stack:
+            begin, before = time.monotonic(), nodes.cpu_seconds()
+            consumers = [stack.enter_context(topic.consumer(primed["records"] + count))
+                         for _ in range(REPLICATED_CLIENTS)]
+            producers = [stack.enter_context(topic.producer(
+                each, "acks=all", rate=rate / REPLICATED_CLIENTS, warm_up=each // WARM_UP_PART))
+                for _ in range(REPLICATED_CLIENTS)]
+            produced, consumed = list(map(finish, producers)), list(map(finish, consumers))
+            total = {"records": count, "seconds": time.monotonic() - begin,
+                     "cpu": nodes.cpu_seconds() - before}
+        topic.check_stored(primed["records"] + count)
+        for result in consumed:
+            check_same(name, result, primed, *produced)
+        return {"total": total, "ack": produced, "end to end": consumed}
+
+    def replicated(self):
+        with self.bench.three_nodes("replicated", **NODE_SETTINGS) as clusters:
+            contenders = [Nodes(cluster) for cluster in clusters]
+            for nodes in contenders:
+                for number in range(WARM_UP_ROUNDS):
+                    self.replicated_round(nodes, f"warm-up-{number}")
+                nodes.forget(self.options.build / "kavka", "warm-up")
+            results = self.bench.rounds(self.replicated_round, contenders)
+            self.add_rate("records produced and consumed, at most", results, "total", "three nodes")
+            maxima = columns(results, lambda r: r["total"]["records"] / r["total"]["seconds"])
+            halves = {name: median(rates) / 2 for name, rates in maxima.items()}
+            loads = {"half of its own maximum": halves}
+            if len(halves) > 1:
+                loads["half of the lower maximum"] = dict.fromkeys(halves, min(halves.values()))
+            for title, rates in loads.items():
+                results = self.bench.rounds(
+                    lambda nodes, name, rates=rates: self.replicated_round(
+                        nodes, name, rates[nodes.name]), contenders)
+                self.add_rate(f"at {title}", results, "total", "three nodes")
+                for side in "ack", "end to end":
+                    self.add_latencies(results, side)
+
+    def add_latencies(self, results, side):
+        """Of the slowest client."""
+        for quantile in "p50", "p99":
+            self.figures.add(f"  {side} {quantile}", columns(
+                results, lambda r, quantile=quantile: max(
+                    client["latency_us"][quantile] for client in r[side])), "us")
+
+    def catch_up_round(self, broker, name):
+        backlog = Topic(self, broker, name, PARTITIONS)
+        live = Topic(self, broker, f"{name}-live", PARTITIONS)
+        produced = backlog.fill(self.count)
+        evict(broker.log_files(name, PARTITIONS))
+        with live.producer(0, rate=BACKGROUND_RATE, warm_up=BACKGROUND_RATE // 2) as producer:
+            producer.stdout.readline()
+            before = broker.storage_bytes_read()
+            consumed = backlog.read(backlog.consumer, produced)
+            read = broker.storage_bytes_read() - before
+            producer.terminate()
+            meanwhile = finish(producer)
+        live.check_stored(meanwhile["records"])
+        require(read >= 0.9 * consumed["bytes"],
+                f"{broker.name} read only {read} of {consumed['bytes']} bytes from storage")
+        return {"consumed": consumed, "producer's ack": [meanwhile]}
+
+    def catch_up(self):
+        if storage(self.directory).startswith("tmpfs"):
+            print("  not measured: a tmpfs has no cold cache (set TMPDIR to a disk)")
+            return
+        results = self.bench.rounds(self.catch_up_round, self.brokers)
+        self.add_rate("records consumed from a cold cache", results, "consumed")
+        self.add_latencies(results, "producer's ack")
