@@ -146,5 +146,8 @@ void source_request_commit(struct worker_task *task);
  * returns. */
 MUST_USE int sink_reject(struct worker_task *task, const struct data_record *record,
 			 const struct err *cause, struct err *err);
+/* Whether the group has taken away the partition of the current put(). Its records are then
+ * delivered again, whatever put() does with them, and another task may be past them already. */
+bool sink_is_revoked(const struct worker_task *task);
 
 #endif

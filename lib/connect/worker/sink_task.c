@@ -204,6 +204,11 @@ int sink_reject(struct worker_task *task, const struct data_record *record, cons
 	return sink_tolerate(sink, original, &failure, err);
 }
 
+bool sink_is_revoked(const struct worker_task *task)
+{
+	return task->sink->is_revoked;
+}
+
 static bool sink_needs_attention(void *ctx)
 {
 	const struct sink_task *sink = ctx;

@@ -2,8 +2,8 @@
  *
  * Each put() is one transaction with a statement for each record, in their order. Tables are
  * matched and statements prepared first; then all are sent in one pipeline. The COMMIT is not part
- * of it: the server would run it even after the task has ended, and a batch that waited for a lock
- * could overwrite what the task's successor has written since.
+ * of it: the server would run it even after the task has ended or lost its partition, and a delayed
+ * batch could overwrite what the task's successor has written since.
  *
  * If the server refuses one, nothing was written. Either a record is at fault, or a table has
  * changed since its statement was prepared. So the batch is prepared anew and written again with a
@@ -13,14 +13,11 @@
 #include "base/clock.h"
 #include "base/map.h"
 #include "base/mem.h"
-#include "base/say.h"
 #include "connect/connector.h"
 #include "connect/postgres/sink/statement.h"
 #include "connect/postgres/sink/table.h"
 
 #include <inttypes.h>
-
-#define SAY_PLACE "connect/postgres"
 
 /* Checked between batches. Each statement takes memory on the server. */
 #define PREPARED_COUNT_MAX 1000
@@ -113,8 +110,7 @@ static int sink_start(void **self, enum jdbc_flavor flavor, const struct task_co
 		rc = session_open(s, err);
 	if (rc != E_AGAIN)
 		return rc;
-	say_warn("%s-%d: %s; retrying with the first record", context->connector_name,
-		 context->index, err_message(err));
+	task_warn(context->task, "%s; retrying with the first record", err_message(err));
 	return 0;
 }
 
@@ -221,6 +217,13 @@ static int write_queue(struct jdbc_sink *s, const struct write *w, struct err *e
 			       err);
 }
 
+static int batch_end(struct jdbc_sink *s, struct err *err)
+{
+	const char *sql = sink_is_revoked(s->context->task) ? "ROLLBACK" : "COMMIT";
+
+	return pg_query(&s->pg, sql, NULL, 0, NULL, err);
+}
+
 static int batch_write_pipelined(struct jdbc_sink *s, struct err *err)
 {
 	int rc = pg_pipeline_add(&s->pg, BEGIN_STATEMENT, NULL, 0, err);
@@ -230,7 +233,7 @@ static int batch_write_pipelined(struct jdbc_sink *s, struct err *err)
 			rc = write_queue(s, w, err);
 	if (rc == 0)
 		rc = pg_pipeline_finish(&s->pg, NULL, err);
-	return rc < 0 ? rc : pg_query(&s->pg, "COMMIT", NULL, 0, NULL, err);
+	return rc < 0 ? rc : batch_end(s, err);
 }
 
 /* Beyond classes 22 and 23: a value too large for an index, a view's check option, a trigger. */
@@ -263,7 +266,7 @@ static int batch_write_singly(struct jdbc_sink *s, struct err *err)
 		if (rc == 0)
 			rc = pg_query(&s->pg, next, NULL, 0, NULL, err);
 	}
-	return rc < 0 ? rc : pg_query(&s->pg, "COMMIT", NULL, 0, NULL, err);
+	return rc < 0 ? rc : batch_end(s, err);
 }
 
 static int batch_write(struct jdbc_sink *s, struct err *err)
