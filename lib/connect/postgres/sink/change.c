@@ -14,7 +14,7 @@ struct name_builder {
 	bool folds_case;
 	bool is_quoted;
 	size_t part_count, part_len;
-	bool is_invalid;
+	bool is_invalid, is_too_long;
 };
 
 static char case_fold(char c)
@@ -28,7 +28,7 @@ static void name_add(struct name_builder *b, char c)
 		out_byte(&b->sql, '"');
 	out_byte(&b->sql, b->folds_case && !b->is_quoted ? case_fold(c) : c);
 	b->is_invalid |= c == '\0';
-	b->part_len++;
+	b->is_too_long |= ++b->part_len > IDENTIFIER_BYTES_MAX;
 }
 
 static void name_end_part(struct name_builder *b, const char *text)
@@ -96,6 +96,11 @@ static int table_resolve(struct jdbc_change *c, const struct jdbc_options *o,
 	out_fini(&b.sql);
 	if (rc == 0 && b.is_invalid)
 		return err_set(err, E_MALFORMED, "%.200s is not a table name", c->table);
+	/* Truncated, it could be the name of another topic's table. */
+	if (rc == 0 && b.is_too_long)
+		return err_set(err, E_INVALID,
+			       "the table name %.200s has a part longer than %d bytes", c->table,
+			       IDENTIFIER_BYTES_MAX);
 	return rc;
 }
 
@@ -192,10 +197,12 @@ static bool name_ends_with(const struct data_schema *schema, const char *suffix)
 
 static bool is_envelope(const struct data_value *value)
 {
-	return value->type == DATA_STRUCT &&
-	       (str_is_null(value->schema->name) || name_ends_with(value->schema, ".Envelope")) &&
-	       data_value_member(value, STR_LIT("op")) &&
-	       data_value_member(value, STR_LIT("after"));
+	const struct data_schema *schema = value->schema;
+	int after = value->type == DATA_STRUCT ? data_schema_find(schema, STR_LIT("after")) : -1;
+
+	return after >= 0 && schema->fields[after].schema->type == DATA_STRUCT &&
+	       (str_is_null(schema->name) || name_ends_with(schema, ".Envelope")) &&
+	       data_value_member(value, STR_LIT("op"));
 }
 
 static int envelope_read(struct jdbc_change *c, const struct jdbc_options *o,

@@ -1,5 +1,5 @@
 /* What a record does to the database: an action on a table, and the fields that it concerns. No
- * I/O. All errors are E_MALFORMED.
+ * I/O. Errors are E_MALFORMED, or E_INVALID for a table name that is too long.
  *
  * Source: KafkaDebeziumSinkRecord.java and JdbcChangeEventSink.java of Debezium;
  * FieldsMetadata.java and RecordValidator.java of kafka-connect-jdbc. */
