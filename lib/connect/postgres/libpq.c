@@ -114,6 +114,15 @@ static void pg_notice(void *ctx UNUSED, const char *text)
 	say_debug("%.*s", (int)strcspn(text, "\n"), text);
 }
 
+/* For libpq, ENGINE:KEY names a shared library to load, which a connector must not choose. */
+static int pg_check_settings(const struct pg_setting *settings, struct err *err)
+{
+	for (const struct pg_setting *s = settings; s->keyword; s++)
+		if (strcmp(s->keyword, "sslkey") == 0 && s->value && strchr(s->value, ':'))
+			return err_set(err, E_INVALID, "sslkey must be a path without a colon");
+	return 0;
+}
+
 static PGconn *pg_connect_start(const struct libpq *lib, const struct pg_setting *settings)
 {
 	size_t count = 0;
@@ -121,15 +130,18 @@ static PGconn *pg_connect_start(const struct libpq *lib, const struct pg_setting
 	while (settings[count].keyword)
 		count++;
 
-	const char **keywords = xcalloc(count + 2, sizeof(*keywords));
-	const char **values = xcalloc(count + 2, sizeof(*values));
+	const char **keywords = xcalloc(count + 3, sizeof(*keywords));
+	const char **values = xcalloc(count + 3, sizeof(*values));
 
+	/* By default, a user with a Kerberos ticket gets GSSAPI instead of what sslmode demands. */
+	keywords[0] = "gssencmode";
+	values[0] = "disable";
 	for (size_t i = 0; i < count; i++) {
-		keywords[i] = settings[i].keyword;
-		values[i] = settings[i].value;
+		keywords[i + 1] = settings[i].keyword;
+		values[i + 1] = settings[i].value;
 	}
-	keywords[count] = "client_encoding";
-	values[count] = "UTF8";
+	keywords[count + 1] = "client_encoding";
+	values[count + 1] = "UTF8";
 
 	PGconn *conn = lib->PQconnectStartParams(keywords, values, 0);
 
@@ -166,8 +178,10 @@ int pg_open(struct pg *pg, struct worker_task *task, const struct pg_setting *se
 {
 	*pg = (struct pg){.task = task};
 
-	int rc = libpq_load(&pg->lib, err);
+	int rc = pg_check_settings(settings, err);
 
+	if (rc == 0)
+		rc = libpq_load(&pg->lib, err);
 	if (rc < 0)
 		return rc;
 	pg->conn = pg_connect_start(pg->lib, settings);

@@ -93,6 +93,10 @@ const struct connect_key jdbc_confluent_keys[] = {
 		    "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
 	/* The original passes these to the driver. Ignoring them could disable TLS. */
 	UNSUPPORTED("connection.ssl*", CONNECT_PASSWORD, NULL),
+	UNSUPPORTED("connection.channelBinding", CONNECT_STRING, NULL),
+	UNSUPPORTED("connection.gssEncMode", CONNECT_STRING, NULL),
+	UNSUPPORTED("connection.requireAuth", CONNECT_STRING, NULL),
+	UNSUPPORTED("connection.targetServerType", CONNECT_STRING, NULL),
 	UNSUPPORTED("connection.currentSchema", CONNECT_STRING, NULL),
 	UNSUPPORTED("connection.options", CONNECT_STRING, NULL),
 	{0},

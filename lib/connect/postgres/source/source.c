@@ -35,7 +35,7 @@ static int cdc_recover(struct cdc_source *source, int rc, struct err *err)
 			       source->snapshot.table->id);
 	if (count_max >= 0 && source->retry_count >= count_max)
 		return err_add(err, E_UNREACHABLE, "errors.max.retries is exhausted");
-	say_warn("%s: %s; reconnecting", source->context->connector_name, err_message(err));
+	task_warn(source->context->task, "%s; reconnecting", err_message(err));
 	cdc_disconnect(source);
 	source->retry_count++;
 	source->retry_ms = clock_mono_ms() + wait_ms;
