@@ -126,6 +126,10 @@ static void test_statements(void **state)
 		{"table.name.format=${source.table}", PLAIN,
 		 "the table name needs source.table of a change event"},
 		{BY_KEY "pk.fields=id", PLAIN, "the record has no field 'id' (pk.fields)"},
+		{"",
+		 TYPED(STRUCT(FIELD("op", "\"string\"") "," FIELD("after", "\"int8\"")),
+		       "{\"op\":\"d\",\"after\":1}"),
+		 "INSERT INTO \"s\".\"T\" (\"op\", \"after\") VALUES ($1, $2) | d | 1"},
 		{"fields.whitelist=c", PLAIN, "the record has no field to write"},
 		{"", TYPED(STRUCT(FIELD("a\\u0000", "\"int8\"")), "{}"),
 		 "a field name is empty or contains U+0000"},
@@ -188,6 +192,7 @@ static void test_urls(void **state)
 		"//h/d?passfile=f",
 		"//h/d?targetServerType=secondary",
 		"//h/d?connectTimeout=x",
+		"//h/d?sslmode=required",
 	};
 	struct arena *arena = &((struct fixture *)*state)->arena;
 	struct jdbc_url url;
