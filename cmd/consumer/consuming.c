@@ -21,7 +21,7 @@
 
 #define HINT_MS 3000 /* without a record, before somebody wonders */
 #define HINT_PARTITIONS_MAX 256
-#define OVERTIME_POLL_MS 100 /* between two looks at whether the consumer has caught up */
+#define CATCH_UP_POLL_MS 100 /* between checks of whether the consumer has caught up */
 
 /* ---- stdout ------------------------------------------------------------------------------- */
 
@@ -405,12 +405,12 @@ static bool consuming_wait_ms(struct consuming *k, int64_t *wait_ms)
 
 /* Whether to wait beyond --timeout-ms, because silence does not yet mean that there is nothing to
  * read: a rebalance or a fetch is pending. Apache's tool does not. */
-static bool consuming_needs_overtime(struct consuming *k)
+static bool consuming_is_catching_up(struct consuming *k)
 {
-	int64_t overtime_ms = client_config_int(k->connection.config, CC_DEFAULT_API_TIMEOUT_MS);
+	int64_t catch_up_ms = client_config_int(k->connection.config, CC_DEFAULT_API_TIMEOUT_MS);
 	struct err ignored = {0};
 
-	return !k->run->is_apache && consuming_timeout_left_ms(k) > -overtime_ms &&
+	return !k->run->is_apache && consuming_timeout_left_ms(k) > -catch_up_ms &&
 	       !consumer_is_caught_up(k->consumer) &&
 	       consumer_check_reachable(k->consumer, &ignored) == 0;
 }
@@ -457,15 +457,15 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 		return 0;
 	if (consuming_wait_ms(k, &wait_ms)) {
 		rc = consumer_poll(k->consumer, wait_ms, batch, err);
-	} else if (consuming_needs_overtime(k)) {
-		rc = consumer_poll(k->consumer, OVERTIME_POLL_MS, batch, err);
+	} else if (consuming_is_catching_up(k)) {
+		rc = consumer_poll(k->consumer, CATCH_UP_POLL_MS, batch, err);
 	} else if (k->watches_output && print_held() > 0) {
 		/* Not left to consuming_end(), which sends no heartbeats while it writes. */
 		return consuming_write(k, true, err);
 	} else {
 		/* One may have come while the last was printed. */
 		rc = consumer_poll(k->consumer, 0, batch, err);
-		if ((rc == 0 || rc == E_UNREACHABLE) && !consuming_needs_overtime(k))
+		if ((rc == 0 || rc == E_UNREACHABLE) && !consuming_is_catching_up(k))
 			return taking_idle(k, err);
 	}
 	if (rc <= 0)
