@@ -4,6 +4,8 @@
  * two options that 3.7 no longer reads, LegacyDeleteHandlingStrategy.java of 2.x. */
 #include "connect/transform/transform_int.h"
 
+#include "base/map.h"
+
 #define ENVELOPE_SUFFIX ".Envelope"
 #define MODE "delete.tombstone.handling.mode"
 #define PURPOSE "source field insertion"
@@ -177,11 +179,12 @@ static struct data_value reference_value(const struct reference *r,
 {
 	const struct data_value *parent =
 		str_is_null(r->parent) ? NULL : data_value_member(envelope, r->parent);
-	const struct data_value *value = parent ? data_value_member(parent, r->field) : NULL;
 
 	if (parent && parent->type == DATA_NULL)
 		return data_value_null(NULL);
-	return value ? *value : *data_value_member(envelope, r->field);
+	if (!parent || !field_schema(parent->schema, r->field))
+		parent = envelope;
+	return *data_value_member(parent, r->field);
 }
 
 /* Of a tombstone, only the operation is known. */
@@ -273,16 +276,40 @@ static int unwrap_route(const struct unwrap *u, const struct data_value *row,
 	return 0;
 }
 
-static bool array_has_string(const struct data_value *array, struct str text)
+/* The strings of an array, for lookups in constant time. The caller calls map_fini(). */
+static struct map name_set_of(const struct data_value *array, struct arena *arena)
 {
-	for (size_t i = 0; i < array->count; i++)
-		if (array->items[i].type == DATA_STRING && str_eq(array->items[i].bytes, text))
-			return true;
-	return false;
+	struct map set = {0};
+
+	for (size_t i = 0; i < array->count; i++) {
+		const struct data_value *item = &array->items[i];
+
+		if (item->type == DATA_STRING && !map_get(&set, item->bytes.data, item->bytes.len))
+			map_put(&set, arena_zalloc(arena, sizeof(struct map_node)),
+				item->bytes.data, item->bytes.len);
+	}
+	return set;
+}
+
+static int drop_members(const struct map *names, struct data_value *map, struct arena *arena,
+			struct err *err)
+{
+	struct map_draft draft = map_draft_new(map->count / 2, map->count / 2, arena);
+
+	if (transform_require_fields(map, "field removal", err) < 0)
+		return E_MALFORMED;
+	for (size_t i = 0; i < map->count; i += 2) {
+		struct str name = map->items[i].bytes;
+
+		if (!map_get(names, name.data, name.len))
+			map_draft_put(&draft, name, map->items[i + 1]);
+	}
+	*map = map_draft_finish(&draft);
+	return 0;
 }
 
 /* Removes the listed ones of the first `count` fields. The list varies, so nothing is cached. */
-static int drop_listed(const struct unwrap *u, const struct data_value *names, size_t count,
+static int drop_listed(const struct unwrap *u, const struct map *names, size_t count,
 		       struct data_value *value, struct arena *arena, struct err *err)
 {
 	const struct data_schema *schema = value->schema;
@@ -290,13 +317,13 @@ static int drop_listed(const struct unwrap *u, const struct data_value *names, s
 	struct struct_draft draft = {0};
 
 	if (value->type != DATA_STRUCT)
-		return 0;
+		return value->type == DATA_MAP ? drop_members(names, value, arena, err) : 0;
 	struct_draft_inherit(&draft, schema);
 	for (size_t i = 0; i < schema->field_count; i++) {
 		const struct data_field *field = &schema->fields[i];
 
 		if (i >= count || (u->drops_only_optional && !field->schema->is_optional) ||
-		    !array_has_string(names, field->name))
+		    !map_get(names, field->name.data, field->name.len))
 			struct_draft_keep(&draft, schema, i);
 	}
 
@@ -323,9 +350,14 @@ static int unwrap_drop_fields(const struct unwrap *u, size_t count, struct data_
 			       STR(u->drop_header));
 	if (names->count == 0)
 		return 0;
-	if (u->drops_from_key && drop_listed(u, names, SIZE_MAX, &record->key, arena, err) < 0)
-		return E_MALFORMED;
-	return drop_listed(u, names, count, &record->value, arena, err);
+
+	struct map set = name_set_of(names, arena);
+	int rc = u->drops_from_key ? drop_listed(u, &set, SIZE_MAX, &record->key, arena, err) : 0;
+
+	if (rc == 0)
+		rc = drop_listed(u, &set, count, &record->value, arena, err);
+	map_fini(&set);
+	return rc;
 }
 
 static bool schema_is_envelope(const struct data_schema *schema)
@@ -344,6 +376,8 @@ static int unwrap_apply(void *self, struct data_record *record, struct arena *ar
 
 	if (value->type != DATA_NULL && !schema_is_envelope(value->schema))
 		return 1;
+	if (value->type != DATA_NULL && transform_require_fields(value, PURPOSE, err) < 0)
+		return E_MALFORMED;
 	if (u->headers.count > 0)
 		unwrap_add_headers(u, record, arena);
 	if (value->type == DATA_NULL)

@@ -346,6 +346,41 @@ static void flatten_refuses_an_exponential_schema(UNUSED void **state)
 	transform_chain_free(chain);
 }
 
+#define UNWRAP "transforms=a\ntransforms.a.type=ExtractNewRecordState\n"
+#define ROW "\"type\":\"struct\",\"fields\":[{\"type\":\"int8\",\"optional\":true,\"field\":\"n\"}]"
+#define MAP_OF "\"type\":\"map\",\"keys\":{\"type\":\"string\"},\"values\":"
+
+static void a_map_is_not_taken_for_a_struct_of_a_change_event(UNUSED void **state)
+{
+	struct transform_chain *chain = chain_of(UNWRAP "transforms.a.add.fields=table");
+
+	props_set(&schemas, "@envelope", "{\"name\":\"t.Envelope\"," MAP_OF "{" ROW "}}");
+	assert_string_equal(chain_result(chain, "value=@envelope {\"after\":{}}"), "failed");
+	props_set(&schemas, "@source",
+		  "{\"type\":\"struct\",\"name\":\"t.Envelope\",\"fields\":[{" ROW
+		  ",\"field\":\"after\"},{\"type\":\"int8\",\"field\":\"table\"},{" MAP_OF "{" ROW
+		  "},\"field\":\"source\"}]}");
+	assert_non_null(strstr(
+		chain_result(chain,
+			     "value=@source {\"after\":{},\"table\":7,\"source\":{\"table\":{}}}"),
+		"{\"n\":null,\"__table\":7}"));
+	transform_chain_free(chain);
+}
+
+static void listed_fields_leave_a_key_without_a_schema(UNUSED void **state)
+{
+	struct transform_chain *chain = chain_of(UNWRAP "transforms.a.drop.fields.header.name=h\n"
+							"transforms.a.drop.fields.from.key=true");
+
+	props_set(&schemas, "@envelope",
+		  "{\"type\":\"struct\",\"name\":\"t.Envelope\",\"fields\":[{" ROW
+		  ",\"field\":\"after\"}]}");
+	assert_non_null(strstr(chain_result(chain, "key={\"id\":1,\"n\":2} | header.h=[\"n\",3] | "
+						   "value=@envelope {\"after\":{\"n\":2}}"),
+			       "key={\"id\":1} | "));
+	transform_chain_free(chain);
+}
+
 static void expect_problem(const char *text, const char *key, const char *part)
 {
 	struct connect_problems problems = {.arena = &arena};
@@ -405,6 +440,8 @@ int main(void)
 		cmocka_unit_test(a_failure_names_its_stage_and_keeps_the_record),
 		cmocka_unit_test(the_default_of_a_struct_is_transformed_too),
 		cmocka_unit_test(flatten_refuses_an_exponential_schema),
+		cmocka_unit_test(a_map_is_not_taken_for_a_struct_of_a_change_event),
+		cmocka_unit_test(listed_fields_leave_a_key_without_a_schema),
 		cmocka_unit_test(problems_are_named_by_full_keys),
 		cmocka_unit_test(keys_are_listed_by_alias),
 	};
