@@ -91,3 +91,35 @@ round_trip()
 		'{"d":{"value":"BNI=","scale":2}}'
 	[ "$(tail -n 1 out.txt)" = 'Struct{d=12.34}' ]
 }
+
+# json_sink [key=value...]: a worker that writes the JSON envelopes on standard input to out.txt.
+json_sink()
+{
+	k producer -b "$BROKER" --topic "$T" --command-property linger.ms=1000 \
+		--command-property batch.size=1000000
+	worker_start w standalone
+	connector_put sink connector.class=FileStreamSink "file=$PWD/out.txt" "topics=$T" \
+		value.converter=JsonConverter "$@"
+}
+
+@test "JSON: small records that decode to 40 MB each are not all held at once" {
+	json_sink < <(jq -cn 'range(20) as $n | {
+		schema: {type: "array", items: {type: "struct",
+			fields: [range(1000) | {type: "int8", optional: true, field: "f\(.)"}]}},
+		payload: [{f0: $n}, (range(1000) | {})]}')
+	await_lines out.txt 20
+	[ "$(grep -o '=[0-9]*' out.txt | xargs)" = "$(seq -f =%g 0 19 | xargs)" ]
+	peak_kb=$(awk '/VmHWM/ { print $2 }' "/proc/$(cat "$(worker_dir w)/pid")/status")
+	echo "$peak_kb kB"
+	# A sanitizer counts much more.
+	[ "$peak_kb" -lt 400000 ] || nm -D "$KAVKA_BIN" | grep -q '__[at]san_init'
+}
+
+@test "JSON: the schemas of skipped records count toward the task's limit" {
+	json_sink errors.tolerance=all < <(jq -cn 'range(6) as $n | {
+		schema: {type: "array", default: [range(1000) | null],
+			items: {type: "string", default: ("\($n)" * 30000)}},
+		payload: "no array"}')
+	await_state sink RUNNING FAILED
+	await_rest /connectors/sink/status '.tasks[0].trace | contains("schemas take more than 256 MiB")'
+}

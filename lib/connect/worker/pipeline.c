@@ -86,6 +86,15 @@ static int pipeline_classify(struct pipeline *pipeline, int rc, const char *stag
 	return PIPELINE_FAILED;
 }
 
+/* Before each stage, because one that fails may have added schemas too. */
+static int pipeline_check_pool(const struct pipeline *pipeline, struct err *err)
+{
+	if (data_schema_pool_is_full(pipeline->task->context.pool))
+		return err_set(err, E_TOO_LARGE, "the task's schemas take more than %zu MiB",
+			       DATA_SCHEMA_POOL_BYTES_MAX >> 20);
+	return 0;
+}
+
 static int conversion_attempt(struct pipeline *pipeline, const struct conversion *c)
 {
 	const struct pipeline_converter *converter = &pipeline->converters[c->part];
@@ -126,6 +135,9 @@ static int conversion_retry(struct pipeline *pipeline, const struct conversion *
 
 static int pipeline_convert(struct pipeline *pipeline, const struct conversion *c, struct err *err)
 {
+	if (pipeline_check_pool(pipeline, err) < 0)
+		return E_TOO_LARGE;
+
 	int rc = conversion_attempt(pipeline, c);
 
 	if (rc < 0)
@@ -141,9 +153,8 @@ static int pipeline_transform(struct pipeline *pipeline, struct data_record *rec
 {
 	const char *class_name = "transforms";
 
-	if (data_schema_pool_is_full(pipeline->task->context.pool))
-		return err_set(err, E_TOO_LARGE, "the task's schemas take more than %zu MiB",
-			       DATA_SCHEMA_POOL_BYTES_MAX >> 20);
+	if (pipeline_check_pool(pipeline, err) < 0)
+		return E_TOO_LARGE;
 	if (!pipeline->chain)
 		return PIPELINE_PASSED;
 

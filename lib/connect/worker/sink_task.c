@@ -9,6 +9,8 @@
 #include <inttypes.h>
 
 #define POLL_MS 1000
+/* Of decoded records, beyond which they are put. A small record can decode to hundreds of MiB. */
+#define PUT_BYTES_MAX ((size_t)64 << 20)
 
 struct sink_task {
 	struct worker_task *task;
@@ -254,45 +256,60 @@ static int sink_put(struct sink_task *sink, const struct data_record *records, s
 	return 0;
 }
 
-/* The records before one that ends the task are still put, so that it resumes at that one. */
-static int sink_process(struct sink_task *sink, struct err *err)
+/* Decodes and puts records of the batch from *next on, which it advances. The records before one
+ * that ends the task are still put, so that it resumes at that one. */
+static int sink_process_part(struct sink_task *sink, size_t *next, struct err *err)
 {
 	const struct consumer_batch *batch = &sink->batch;
-	int64_t end_offset = INT64_MAX;
 	struct err why = {0};
 	size_t count = 0;
 	int stop_rc = 0;
 
 	arena_reset(&sink->arena);
-	sink->undone_offset = batch->records[0].offset;
-	sink->is_revoked = false;
-	task_track_topic(sink->task, task_topic(sink->task, batch->topic));
 
-	struct data_record *records = arena_alloc(&sink->arena, batch->count * sizeof(*records));
+	struct data_record *records =
+		arena_alloc(&sink->arena, (batch->count - *next) * sizeof(*records));
+	size_t bytes_max = sink->arena.total_bytes + PUT_BYTES_MAX;
 
-	for (size_t i = 0; i < batch->count && stop_rc == 0; i++) {
-		const struct record *record = &batch->records[i];
+	while (*next < batch->count && stop_rc == 0 && sink->arena.total_bytes <= bytes_max) {
+		const struct record *record = &batch->records[*next];
 		int rc = pipeline_decode(&sink->pipeline, batch, record, &sink->arena,
 					 &records[count], &why);
 
 		count += rc == PIPELINE_PASSED;
 		if (rc == PIPELINE_FAILED)
 			rc = sink_tolerate(sink, record, &sink->pipeline.failure, &why);
-		if (rc < 0) {
+		if (rc < 0)
 			stop_rc = rc;
-			end_offset = record->offset;
-		}
+		else
+			++*next;
 	}
 
 	int rc = sink_put(sink, records, count, err);
 
 	if (rc < 0)
 		return rc;
-	sink->undone_offset = end_offset;
+	if (sink->is_revoked && stop_rc == 0)
+		*next = batch->count;
+	sink->undone_offset = *next < batch->count ? batch->records[*next].offset : INT64_MAX;
 	sink->needs_commit = true;
 	if (stop_rc < 0)
 		*err = why;
 	return stop_rc;
+}
+
+static int sink_process(struct sink_task *sink, struct err *err)
+{
+	const struct consumer_batch *batch = &sink->batch;
+	int rc = 0;
+
+	sink->undone_offset = batch->records[0].offset;
+	sink->is_revoked = false;
+	task_track_topic(sink->task, task_topic(sink->task, batch->topic));
+	for (size_t next = 0; rc == 0 && next < batch->count;)
+		rc = next > 0 && sink->task->is_stopping ? E_INTERRUPTED
+							 : sink_process_part(sink, &next, err);
+	return rc;
 }
 
 static int sink_poll(struct sink_task *sink, struct err *err)
