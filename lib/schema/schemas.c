@@ -74,21 +74,35 @@ int schemas_new(struct schemas **out, const struct http_config *config, struct e
 	return 0;
 }
 
+static void answer_free(struct schemas *r, struct answer *a)
+{
+	map_remove(&r->answers, &a->node);
+	avro_schema_free(a->avro);
+	protobuf_schema_free(a->protobuf);
+	json_decref(a->json);
+	free(a->subject);
+	free(a->key);
+	free(a);
+}
+
+void schemas_forget_failures(struct schemas *r)
+{
+	struct answer *a;
+
+	MAP_FOREACH (&r->answers, a, struct answer, node) {
+		if (a->rc < 0)
+			answer_free(r, a);
+	}
+}
+
 void schemas_free(struct schemas *r)
 {
 	struct answer *a;
 
 	if (!r)
 		return;
-	MAP_FOREACH (&r->answers, a, struct answer, node) {
-		map_remove(&r->answers, &a->node);
-		avro_schema_free(a->avro);
-		protobuf_schema_free(a->protobuf);
-		json_decref(a->json);
-		free(a->subject);
-		free(a->key);
-		free(a);
-	}
+	MAP_FOREACH (&r->answers, a, struct answer, node)
+		answer_free(r, a);
 	map_fini(&r->answers);
 	http_free(r->http);
 	free(r);

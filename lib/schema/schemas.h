@@ -37,6 +37,9 @@ struct schemas;
 
 MUST_USE int schemas_new(struct schemas **out, const struct http_config *config, struct err *err);
 void schemas_free(struct schemas *r); /* NULL is fine */
+/* Failed lookups are remembered until this is called. */
+void schemas_forget_failures(struct schemas *r);
+
 /* For requests that concern no schema. */
 struct http *schemas_http(struct schemas *r);
 

@@ -107,6 +107,8 @@ static int read_record(struct avro_reader *r, const struct avro_type *t,
 
 	if (json->type != JSON_OBJECT)
 		return read_mismatch(r, t);
+	if (convert_count_values(&r->value_count, t->count, r->call->err) < 0)
+		return E_MALFORMED;
 	*out = data_value_struct(out->schema, items);
 	for (size_t i = 0; i < t->count; i++) {
 		const struct avro_field *field = &t->fields[i];
@@ -143,10 +145,11 @@ static int read_collection(struct avro_reader *r, const struct avro_type *t,
 	size_t step = out->type == DATA_MAP ? 2 : 1, count = step * json->count;
 	struct data_value *items = arena_array(r->call->arena, count, sizeof(*items)),
 			  *item = items;
-	int rc = 0;
+	int rc;
 
 	if (json->type != (t->kind == AVRO_MAP ? JSON_OBJECT : JSON_ARRAY))
 		return read_mismatch(r, t);
+	rc = convert_count_values(&r->value_count, count, r->call->err);
 	for (json = json->first; rc == 0 && json; json = json->next, item += step) {
 		if (t->kind == AVRO_MAP)
 			item[0] = data_value_string(schema ? schema->key : NULL, json->key);
@@ -246,6 +249,8 @@ int confluent_avro_read(const struct confluent_call *call, const void *plan, str
 
 	out_init(&text, CONVERT_BYTES_MAX);
 	rc = avro_read(p->avro, AVRO_STYLE_STANDARD, bytes, &text, call->err);
+	if (rc == 0)
+		rc = convert_check_json(convert_text_of(&text), call->err);
 	if (rc == 0)
 		rc = json_text_parse(call->arena, convert_text_of(&text), JSON_SYNTAX_STRICT, &json,
 				     call->err);
@@ -440,6 +445,27 @@ static void map_metadata(struct avro_reader *r, const struct avro_type *t, struc
 	draft->is_optional |= usage.is_optional;
 }
 
+/* Gives *schema a default. An invalid one is ignored, as in the original. */
+static int map_default(struct avro_reader *r, const struct avro_type *t,
+		       const struct json_node *json, const struct data_schema **schema)
+{
+	struct confluent_call quiet = *r->call;
+	struct avro_reader reader = {&quiet, .is_default = true, .value_count = r->value_count};
+	struct data_schema draft = **schema;
+	struct data_value value;
+	bool is_valid;
+
+	quiet.err = NULL;
+	is_valid = read_value(&reader, t, *schema, json, &value) == 0;
+	r->value_count = reader.value_count;
+	if (convert_check_defaults(r->value_count, r->call->err) < 0)
+		return E_MALFORMED;
+	draft.default_value = &value;
+	if (is_valid)
+		*schema = data_schema_intern(r->call->pool, &draft);
+	return 0;
+}
+
 static int map_type(struct avro_reader *r, const struct avro_type *t, struct usage usage,
 		    const struct data_schema **out)
 {
@@ -447,9 +473,9 @@ static int map_type(struct avro_reader *r, const struct avro_type *t, struct usa
 						 ? usage.field_default
 						 : json_node_get(t->json, "connect.default");
 	struct data_schema draft = {.type = type_of(t)};
-	struct confluent_call quiet = *r->call;
-	struct data_value value;
 
+	if (confluent_types_check(r->call, &r->types) < 0)
+		return E_MALFORMED;
 	if (t->kind == AVRO_NULL)
 		return err_set(r->call->err, E_MALFORMED,
 			       "Standalone null schemas are not supported by this converter");
@@ -467,14 +493,7 @@ static int map_type(struct avro_reader *r, const struct avro_type *t, struct usa
 	map_metadata(r, t, usage, &draft);
 	if (convert_intern(r->call->pool, &draft, out, r->call->err) < 0)
 		return E_MALFORMED;
-	/* An invalid default is ignored, as in the original. */
-	quiet.err = NULL;
-	if (preset && read_value(&(struct avro_reader){&quiet, .is_default = true}, t, *out, preset,
-				 &value) == 0) {
-		draft.default_value = &value;
-		*out = data_schema_intern(r->call->pool, &draft);
-	}
-	return 0;
+	return preset ? map_default(r, t, preset, out) : 0;
 }
 
 int confluent_avro_plan(const struct confluent_call *call, struct confluent_root root, int version,
@@ -482,7 +501,7 @@ int confluent_avro_plan(const struct confluent_call *call, struct confluent_root
 {
 	struct avro_plan *plan = arena_zalloc(call->arena, sizeof(*plan));
 	const struct avro_type *t = root.avro->root;
-	struct avro_reader r = {.call = call};
+	struct avro_reader r = {call, .types.work_before = data_schema_pool_work(call->pool)};
 	int rc = 0;
 
 	plan->avro = root.avro;

@@ -1,5 +1,6 @@
 #include "connect/convert/confluent.h"
 
+#include "base/curl.h"
 #include "schema/config.h"
 #include "schema/protobuf.h"
 
@@ -8,9 +9,6 @@
 #define STRATEGIES \
 	TOPIC_STRATEGY "|" STRATEGY_PACKAGE "RecordNameStrategy|" STRATEGY_PACKAGE \
 		       "TopicRecordNameStrategy"
-/* The registry client remembers failed lookups, and bad records can name any id. It is replaced
- * after this many failures. */
-#define FAILURES_MAX 10000
 
 enum strategy { BY_TOPIC, BY_RECORD, BY_TOPIC_AND_RECORD };
 
@@ -32,18 +30,14 @@ struct confluent {
 	const struct confluent_format *format;
 	struct confluent_options options;
 	struct data_schema_pool *pool;
-	struct http_config http;
 	const char *part; /* "key", "value" */
 	enum strategy strategy;
 	bool registers, uses_latest;
 	int32_t schema_id; /* < 0: not set */
 	struct out out;
-
-	/* These are replaced together. */
 	struct schemas *schemas;
 	struct arena arena;
 	struct map writers, readers;
-	size_t failure_count;
 };
 
 #define UNSUPPORTED(name, type, preset) \
@@ -86,8 +80,8 @@ struct confluent {
 		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"), \
 	UNSUPPORTED("latest.cache.ttl.sec", CONNECT_INT, "-1"), \
 	UNSUPPORTED("proxy.host", CONNECT_STRING, ""), \
-	UNSUPPORTED("request.header.*", CONNECT_STRING, NULL), \
-	UNSUPPORTED("rule.executors*", CONNECT_STRING, NULL), \
+	UNSUPPORTED("request.header.*", CONNECT_PASSWORD, NULL), \
+	UNSUPPORTED("rule.executors*", CONNECT_PASSWORD, NULL), \
 	UNSUPPORTED("schema.backup.enabled", CONNECT_BOOLEAN, "false"), \
 	UNSUPPORTED("use.latest.with.metadata", CONNECT_STRING, NULL), \
 	UNSUPPORTED("use.schema.guid", CONNECT_STRING, NULL)
@@ -118,33 +112,19 @@ static const struct connect_key protobuf_keys[] = {
 	{0},
 };
 
-static void confluent_disconnect(struct confluent *c)
-{
-	schemas_free(c->schemas);
-	c->schemas = NULL;
-	map_fini(&c->writers);
-	map_fini(&c->readers);
-	arena_fini(&c->arena);
-	arena_init(&c->arena);
-	c->failure_count = 0;
-}
-
-static int confluent_connect(struct confluent *c, struct err *err)
-{
-	if (c->failure_count > FAILURES_MAX)
-		confluent_disconnect(c);
-	return c->schemas ? 0 : schemas_new(&c->schemas, &c->http, err);
-}
-
 /* Translates the result of a request. A server that is no registry is not the record's fault, and
- * must not make errors.tolerance skip every record. */
-static int registry_result(int rc, struct err *err)
+ * must not make errors.tolerance skip every record. What is missing now may be registered before
+ * the next record. */
+static int registry_result(struct confluent *c, int rc, struct err *err)
 {
+	if (rc == 0)
+		return 0;
+	schemas_forget_failures(c->schemas);
 	if (rc == E_MALFORMED)
 		rc = E_INVALID;
 	else if (rc == E_NOT_FOUND || rc == E_INVALID)
 		rc = E_MALFORMED;
-	if (rc < 0 && err)
+	if (err)
 		err->code = rc;
 	return rc;
 }
@@ -168,7 +148,8 @@ static int confluent_parse(struct confluent *c, const struct schema *schema,
 	if (schema->kind != c->format->kind)
 		return err_set(err, E_MALFORMED, "the schema is %s, not %s",
 			       schema_kind_word(schema->kind), schema_kind_word(c->format->kind));
-	return registry_result(schema->kind == SCHEMA_AVRO
+	return registry_result(c,
+			       schema->kind == SCHEMA_AVRO
 				       ? schemas_avro(c->schemas, schema, avro, err)
 				       : schemas_protobuf(c->schemas, schema, protobuf, err),
 			       err);
@@ -212,7 +193,8 @@ static int writer_init(struct confluent *c, const struct confluent_call *call, s
 			     "%s.subject.name.strategy needs a record, but the %s is none", c->part,
 			     c->part);
 	if (rc == 0)
-		rc = registry_result(confluent_select(c, subject, (const char *)text.data,
+		rc = registry_result(c,
+				     confluent_select(c, subject, (const char *)text.data,
 						      &w->schema, call->err),
 				     call->err);
 	out_fini(&text);
@@ -232,20 +214,16 @@ static int confluent_writer(struct confluent *c, const struct confluent_call *ca
 {
 	struct writer fresh = {0}, *w;
 	struct map_node *node;
-	int rc = confluent_connect(c, call->err);
 
-	if (rc < 0)
-		return rc;
 	out_reset(&c->out);
 	out_bytes(&c->out, &(uint32_t){schema ? schema->index : 0}, sizeof(uint32_t));
 	out_bytes(&c->out, topic.data, topic.len);
 	node = map_get(&c->writers, c->out.data, c->out.len);
 	if (!node) {
-		rc = writer_init(c, call, topic, schema, &fresh);
-		if (rc < 0) {
-			c->failure_count++;
+		int rc = writer_init(c, call, topic, schema, &fresh);
+
+		if (rc < 0)
 			return rc;
-		}
 		w = arena_memdup(&c->arena, &fresh, sizeof(fresh));
 		node = &w->node;
 		map_put(&c->writers, node, arena_memdup(&c->arena, c->out.data, c->out.len),
@@ -361,16 +339,12 @@ static int confluent_decode(void *self, struct str topic, struct str record, str
 	*out = data_value_null(NULL);
 	if (str_is_null(record))
 		return 0;
-	rc = confluent_connect(c, err);
-	if (rc < 0)
-		return rc;
 	rc = schemas_by_frame(c->schemas, &bytes,
 			      arena_printf(arena, "%.*s-%s", STR(topic), c->part), name, &schema,
 			      err);
 	if (rc < 0 && !name[0])
 		return err_add(err, rc, "the %s", c->part);
-	c->failure_count += rc < 0;
-	rc = registry_result(rc, err);
+	rc = registry_result(c, rc, err);
 	if (rc == 0)
 		rc = confluent_reader(c, &call, topic, schema, &bytes, &r);
 	if (rc == 0 && c->format->read(&call, r->plan, bytes, out) < 0)
@@ -382,7 +356,10 @@ static void confluent_free(void *self)
 {
 	struct confluent *c = self;
 
-	confluent_disconnect(c);
+	schemas_free(c->schemas);
+	map_fini(&c->writers);
+	map_fini(&c->readers);
+	arena_fini(&c->arena);
 	out_fini(&c->out);
 }
 
@@ -392,6 +369,7 @@ static int confluent_create(void **self, const struct plugin_context *context,
 {
 	const struct connect_config *config = context->config;
 	struct confluent *c = arena_zalloc(context->arena, sizeof(*c));
+	struct http_config http = {0};
 	struct props props;
 	int rc;
 
@@ -411,11 +389,14 @@ static int confluent_create(void **self, const struct plugin_context *context,
 
 	props_init(&props);
 	connect_config_export(config, "", &props);
-	rc = config_read(&c->http, &(struct registry_args){0}, NULL, &props, context->arena, err);
+	rc = config_read(&http, &(struct registry_args){0}, NULL, &props, context->arena, err);
 	props_fini(&props);
-	c->http.is_interrupted = context->is_interrupted;
+	http.is_interrupted = context->is_interrupted;
+	/* During a lookup, a missing library would pass for a missing schema. */
+	if (rc == 0 && !curl_load(err))
+		rc = err_add(err, E_UNSUPPORTED, "the schema registry");
 	if (rc == 0)
-		rc = confluent_connect(c, err);
+		rc = schemas_new(&c->schemas, &http, err);
 	if (rc == 0)
 		*self = c;
 	return rc;

@@ -94,6 +94,7 @@ void confluent_add_parameter(const struct confluent_call *call, struct data_sche
 struct confluent_types {
 	struct map mapped;
 	unsigned depth, deepest;
+	size_t work_before; /* data_schema_pool_work() at the start */
 };
 
 struct confluent_type {
@@ -109,5 +110,8 @@ MUST_USE int confluent_type_enter(const struct confluent_call *call, struct conf
 				  const void *type, const char *name, struct confluent_type **out);
 void confluent_type_leave(struct confluent_types *types, struct confluent_type *entry,
 			  void *result);
+/* Before each use of a type is mapped. E_MALFORMED: those so far are too large. */
+MUST_USE int confluent_types_check(const struct confluent_call *call,
+				   const struct confluent_types *types);
 
 #endif

@@ -3,6 +3,8 @@
 
 #include <ctype.h>
 
+#define EXPANDED_BYTES_MAX ((size_t)64 << 20)
+
 static bool is_identifier_char(char c)
 {
 	return isalnum((uint8_t)c) || c == '_';
@@ -128,4 +130,12 @@ void confluent_type_leave(struct confluent_types *types, struct confluent_type *
 	entry->result = result;
 	entry->height = types->deepest - --types->depth;
 	types->deepest = MAX(types->deepest, entry->outer_deepest);
+}
+
+int confluent_types_check(const struct confluent_call *call, const struct confluent_types *types)
+{
+	if (data_schema_pool_work(call->pool) - types->work_before > EXPANDED_BYTES_MAX)
+		return err_set(call->err, E_MALFORMED, "the schema expands to more than %zu MiB",
+			       EXPANDED_BYTES_MAX >> 20);
+	return 0;
 }

@@ -3,6 +3,9 @@
 #include "base/utf8.h"
 #include "schema/avro.h"
 
+/* One default can repeat another many times. */
+#define DEFAULT_VALUES_MAX ((size_t)1 << 20)
+
 int convert_finish(struct out *text, struct arena *arena, struct str *out, struct err *err)
 {
 	bool has_failed = text->failed;
@@ -61,12 +64,51 @@ int convert_too_deep(struct err *err)
 
 int convert_count_values(size_t *total, size_t count, struct err *err)
 {
-	const size_t count_max = CONVERT_BYTES_MAX / sizeof(struct data_value);
-
 	*total += count;
-	if (*total > count_max)
-		return err_set(err, E_MALFORMED, "the record has more than %zu values", count_max);
+	if (*total > CONVERT_VALUES_MAX)
+		return err_set(err, E_MALFORMED, "the record has more than %zu values",
+			       CONVERT_VALUES_MAX);
 	return 0;
+}
+
+int convert_check_defaults(size_t value_count, struct err *err)
+{
+	if (value_count > DEFAULT_VALUES_MAX)
+		return err_set(err, E_MALFORMED, "the defaults have more than %zu values",
+			       DEFAULT_VALUES_MAX);
+	return 0;
+}
+
+int convert_check_json(struct str text, struct err *err)
+{
+	bool is_quoted = false;
+	size_t count = 0;
+
+	if (text.len <= CONVERT_VALUES_MAX)
+		return 0;
+	/* Each value follows one of these characters, apart from the outermost. */
+	for (size_t i = 0; i < text.len; i += text.data[i] == '\\' ? 2 : 1) {
+		char c = text.data[i];
+
+		is_quoted ^= c == '"';
+		count += !is_quoted && (c == ',' || c == '[' || c == '{');
+	}
+	return convert_count_values(&count, 0, err);
+}
+
+size_t convert_decimal_weight(struct str unscaled)
+{
+	size_t word_count = unscaled.len / 16;
+
+	return word_count * word_count;
+}
+
+int convert_rescale(struct arena *arena, struct data_decimal *decimal, int32_t scale,
+		    size_t *value_count, struct err *err)
+{
+	if (data_decimal_rescale(arena, decimal, scale, DATA_ROUND_UNNECESSARY, err) < 0)
+		return E_MALFORMED;
+	return convert_count_values(value_count, convert_decimal_weight(decimal->unscaled), err);
 }
 
 int convert_intern(struct data_schema_pool *pool, const struct data_schema *draft,

@@ -2,10 +2,12 @@
 #ifndef KAVKA_CONNECT_CONVERT_CONVERT_H
 #define KAVKA_CONNECT_CONVERT_CONVERT_H
 
+#include "connect/data/decimal.h"
 #include "connect/plugin.h"
 
 /* Of one encoded key, value or header, and of the text of a schema. */
 #define CONVERT_BYTES_MAX ((size_t)512 << 20)
+#define CONVERT_VALUES_MAX (CONVERT_BYTES_MAX / sizeof(struct data_value))
 #define CONVERT_ANY_PART (PLUGIN_CONVERTER | PLUGIN_HEADER_CONVERTER)
 
 /* The bits of a float or a double. */
@@ -50,6 +52,16 @@ int convert_too_deep(struct err *err);
 /* Adds to the number of values decoded from one record. Absent fields take no bytes, so a small
  * record can stand for many: E_MALFORMED once they need CONVERT_BYTES_MAX. */
 MUST_USE int convert_count_values(size_t *total, size_t count, struct err *err);
+/* E_MALFORMED if the defaults of one schema, which the pool copies, have too many values. */
+MUST_USE int convert_check_defaults(size_t value_count, struct err *err);
+/* E_MALFORMED if a JSON text has more than CONVERT_VALUES_MAX values, before they become a tree. */
+MUST_USE int convert_check_json(struct str text, struct err *err);
+/* What a decimal counts as, in values: arithmetic on it takes quadratic time. */
+size_t convert_decimal_weight(struct str unscaled);
+/* Gives a decimal of a record its schema's scale, without rounding. A few bytes can become
+ * thousands of digits, so the result's weight is added to *value_count. */
+MUST_USE int convert_rescale(struct arena *arena, struct data_decimal *decimal, int32_t scale,
+			     size_t *value_count, struct err *err);
 /* Interns a draft. E_MALFORMED: two fields have the same name. */
 MUST_USE int convert_intern(struct data_schema_pool *pool, const struct data_schema *draft,
 			    const struct data_schema **out, struct err *err);

@@ -24,6 +24,7 @@ struct header_parser {
 	struct arena *arena;
 	const char *pos, *end;
 	unsigned depth;
+	size_t value_count;
 };
 
 /* ---- Writing --------------------------------------------------------------------------------- */
@@ -109,11 +110,12 @@ static int header_encode(void *self, UNUSED struct str topic, const struct data_
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
-static bool take_time(struct str *text, struct data_civil *t)
+static bool parse_time(struct str text, struct data_civil *t)
 {
-	return text->len >= TIME_LEN && text->data[TIME_LEN - 1] == 'Z' &&
-	       text->data[TIME_LEN - 5] == '.' && data_time_take(text, t) && t->hour < 24 &&
-	       text->data[0] == 'Z';
+	struct str time = {text.data, TIME_LEN - 1};
+
+	return text.len >= TIME_LEN && text.data[TIME_LEN - 1] == 'Z' && data_time_take(&time, t) &&
+	       time.len == 0 && t->hour < 24;
 }
 
 /* The length of the timestamp, date or time at the start of `text`; 0 if there is none. */
@@ -128,7 +130,7 @@ static size_t parse_temporal(struct header_parser *p, struct str text, struct da
 		if (logical == DATA_TIMESTAMP)
 			rest = (struct str){rest.data + 1, rest.len - 1};
 	}
-	if (logical != DATA_DATE && !take_time(&rest, &t))
+	if (logical != DATA_DATE && !parse_time(rest, &t))
 		return 0;
 	*out = data_value_integer(data_schema_logical(p->pool, logical, 0, false),
 				  logical == DATA_DATE ? data_civil_days(&t) : data_civil_ms(&t));
@@ -283,6 +285,8 @@ static bool parse_value(struct header_parser *p, struct data_value *out)
 	struct str token;
 	size_t len;
 
+	if (convert_count_values(&p->value_count, 1, NULL) < 0)
+		return false;
 	if (take_char(p, '['))
 		return parse_container(p, DATA_ARRAY, out);
 	if (take_char(p, '{'))

@@ -221,6 +221,8 @@ static int json_decode(void *self, UNUSED struct str topic, struct str bytes, st
 	*out = data_value_null(NULL);
 	if (str_is_null(bytes))
 		return 0;
+	if (convert_check_json(bytes, err) < 0)
+		return E_MALFORMED;
 	if (c->has_schemas && !schema)
 		rc = json_open_envelope(c, &r, bytes, &schema, &payload);
 	else

@@ -10,9 +10,6 @@
 
 #include <math.h>
 
-/* Of all defaults in a schema, which the pool copies. One default can repeat another many times. */
-#define DEFAULT_VALUES_MAX ((size_t)1 << 20)
-
 static bool json_is_numeric(const struct json_node *json)
 {
 	return json->type == JSON_INTEGER || json->type == JSON_REAL;
@@ -66,8 +63,8 @@ static int read_bytes(struct data_json_reader *r, const struct json_node *json,
 
 	if (is_decimal && json_is_numeric(json)) {
 		if (data_decimal_parse(r->arena, json->text, &decimal, r->err) < 0 ||
-		    data_decimal_rescale(r->arena, &decimal, out->schema->scale,
-					 DATA_ROUND_UNNECESSARY, r->err) < 0)
+		    convert_rescale(r->arena, &decimal, out->schema->scale, &r->value_count,
+				    r->err) < 0)
 			return E_MALFORMED;
 		out->bytes = decimal.unscaled;
 		return 0;
@@ -170,6 +167,8 @@ static size_t value_weight(const struct data_value *value)
 
 	if (value->type == DATA_STRING || value->type == DATA_BYTES)
 		weight += value->bytes.len / sizeof(*value);
+	if (value->type == DATA_BYTES && data_value_logical(value) == DATA_DECIMAL)
+		weight += convert_decimal_weight(value->bytes);
 	for (size_t i = 0; data_type_is_container(value->type) && i < value->count; i++)
 		weight += value_weight(&value->items[i]);
 	return weight;
@@ -344,9 +343,8 @@ int data_json_read_schema(struct data_json_reader *r, const struct json_node *js
 		return 0;
 	if (data_json_read(r, *out, preset, &value) < 0)
 		return err_add(r->err, E_MALFORMED, "Invalid default value");
-	if (r->value_count > DEFAULT_VALUES_MAX)
-		return err_set(r->err, E_MALFORMED, "the defaults have more than %zu values",
-			       DEFAULT_VALUES_MAX);
+	if (convert_check_defaults(r->value_count, r->err) < 0)
+		return E_MALFORMED;
 	draft.default_value = &value;
 	*out = data_schema_intern(r->pool, &draft);
 	return 0;

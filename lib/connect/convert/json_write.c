@@ -167,9 +167,8 @@ static int write_map(const struct data_json_writer *w, const struct data_schema 
 
 static int write_null(const struct data_json_writer *w, const struct data_schema *schema)
 {
-	/* Defaults within defaults can expand exponentially. */
 	if (schema && schema->default_value && w->replaces_null)
-		return w->out->failed ? 0 : write_value(w, schema, schema->default_value);
+		return write_value(w, schema, schema->default_value);
 	if (schema && !schema->is_optional)
 		return err_set(w->err, E_MALFORMED,
 			       "Conversion error: null value for field that is required and has no "
@@ -182,6 +181,9 @@ static int write_null(const struct data_json_writer *w, const struct data_schema
 static int write_value(const struct data_json_writer *w, const struct data_schema *schema,
 		       const struct data_value *value)
 {
+	/* Defaults within defaults can expand exponentially, and field names quadratically. */
+	if (w->out->failed)
+		return 0;
 	if (value->type == DATA_NULL)
 		return write_null(w, schema);
 	if (!schema)

@@ -102,7 +102,11 @@ static int read_occurrences(struct protobuf_reader *r, const struct protobuf_nam
 					return read_invalid(r, type->name);
 			}
 		}
+		/* The message counts a singular field once; each further occurrence is kept too. */
 		list = &fields[field - type->fields];
+		if ((field->is_repeated || field->oneof || list->last) &&
+		    convert_count_values(&r->value_count, MAX(count, 1), r->call->err) < 0)
+			return E_MALFORMED;
 		if (field->oneof) {
 			size_t *previous = &chosen[field->oneof]; /* from 1 */
 
@@ -163,8 +167,8 @@ static int read_decimal(struct protobuf_reader *r, const struct data_value *part
 
 	if (decimal.unscaled.len == 0)
 		decimal.unscaled = STR_LIT("\0");
-	if (data_decimal_rescale(r->call->arena, &decimal, out->schema->scale,
-				 DATA_ROUND_UNNECESSARY, r->call->err) < 0)
+	if (convert_rescale(r->call->arena, &decimal, out->schema->scale, &r->value_count,
+			    r->call->err) < 0)
 		return err_add(r->call->err, E_MALFORMED,
 			       "the scale in the field's (confluent.field_meta) does not fit");
 	out->bytes = decimal.unscaled;
@@ -251,12 +255,10 @@ static int read_repeated(struct protobuf_reader *r, const struct field_plan *f,
 	enum wire_type wire = protobuf_wire_of(f->field->type);
 	bool is_map = f->schema->type == DATA_MAP;
 	size_t count = list->count * (is_map ? 2 : 1);
-	struct data_value *items, *item;
-	int rc = convert_count_values(&r->value_count, count, r->call->err);
+	struct data_value *items = arena_array(r->call->arena, count, sizeof(*items));
+	struct data_value *item = items;
+	int rc = 0;
 
-	if (rc < 0)
-		return rc;
-	item = items = arena_array(r->call->arena, count, sizeof(*items));
 	for (const struct occurrence *o = list->first; rc == 0 && o; o = o->next) {
 		struct slice rest = o->wire.bytes;
 		struct wire_field packed = {0};
@@ -493,6 +495,8 @@ static int plan_field(struct protobuf_reader *r, struct field_plan *f)
 	const struct protobuf_field *field = f->field;
 	struct data_schema draft = {0};
 
+	if (confluent_types_check(r->call, &r->types) < 0)
+		return E_MALFORMED;
 	if (field->type == PROTOBUF_UNKNOWN)
 		return err_set(r->call->err, E_MALFORMED, "type %s is not defined",
 			       field->type_name);
@@ -613,7 +617,7 @@ int confluent_protobuf_plan(const struct confluent_call *call, struct confluent_
 			    int version, const void **out)
 {
 	struct root_plan *plan = arena_zalloc(call->arena, sizeof(*plan));
-	struct protobuf_reader r = {.call = call};
+	struct protobuf_reader r = {call, .types.work_before = data_schema_pool_work(call->pool)};
 	struct data_schema draft;
 	int rc = plan_message(&r, root.message, &plan->message);
 

@@ -13,6 +13,7 @@ struct data_schema_pool {
 	struct arena arena;
 	struct map schemas; /* of struct pooled_schema, by identity */
 	struct out identity;
+	size_t work_bytes;
 };
 
 struct pooled_schema {
@@ -45,7 +46,7 @@ static const struct {
 
 struct data_schema_pool *data_schema_pool_new(void)
 {
-	struct data_schema_pool *pool = xmalloc(sizeof(*pool));
+	struct data_schema_pool *pool = xcalloc(1, sizeof(*pool));
 
 	arena_init(&pool->arena);
 	map_init(&pool->schemas);
@@ -66,6 +67,11 @@ void data_schema_pool_free(struct data_schema_pool *pool)
 bool data_schema_pool_is_full(const struct data_schema_pool *pool)
 {
 	return pool->arena.total_bytes > DATA_SCHEMA_POOL_BYTES_MAX;
+}
+
+size_t data_schema_pool_work(const struct data_schema_pool *pool)
+{
+	return pool->work_bytes;
 }
 
 /* A schema's identity is a byte string that only equal schemas share. */
@@ -211,6 +217,7 @@ const struct data_schema *data_schema_intern(struct data_schema_pool *pool,
 	out_reset(identity);
 	identity_schema(identity, &s);
 	assert(!identity->failed);
+	pool->work_bytes += identity->len;
 	node = map_get(&pool->schemas, identity->data, identity->len);
 	if (node)
 		return &CONTAINER_OF(node, struct pooled_schema, node)->schema;

@@ -79,6 +79,9 @@ struct data_schema_pool *data_schema_pool_new(void);
 void data_schema_pool_free(struct data_schema_pool *pool);
 /* Past DATA_SCHEMA_POOL_BYTES_MAX. Interning still works; the owner checks between records. */
 bool data_schema_pool_is_full(const struct data_schema_pool *pool);
+/* The bytes of all drafts that were interned, new or not. Each use of a shared type can repeat its
+ * fields, parameters and default, so whoever expands such types limits the growth of this. */
+size_t data_schema_pool_work(const struct data_schema_pool *pool);
 
 /* The pool's copy of `draft`, which is borrowed. The schemas that the draft refers to are interned
  * already. Its default value has its type; the `schema` of that value is ignored. */

@@ -250,6 +250,8 @@ void data_value_format(const struct data_value *value, struct out *out)
 {
 	enum data_logical logical = data_value_logical(value);
 
+	if (out->failed)
+		return;
 	switch (value->type) {
 	case DATA_NULL: out_text(out, "null"); break;
 	case DATA_INT8:

@@ -69,6 +69,16 @@ static int walk_map(struct walk *w, const struct data_value *map, struct str pre
 	return rc;
 }
 
+static const struct data_schema *walk_intern(struct walk *w, const struct data_schema *draft)
+{
+	struct data_schema_pool *pool = w->flatten->base.context.pool;
+	size_t work_before = data_schema_pool_work(pool);
+	const struct data_schema *schema = data_schema_intern(pool, draft);
+
+	w->bytes += data_schema_pool_work(pool) - work_before;
+	return schema;
+}
+
 /* `parent` carries the optionality and the default that its fields inherit. */
 static int walk_schema(struct walk *w, const struct data_schema *parent, struct str prefix,
 		       struct struct_draft *draft)
@@ -94,9 +104,7 @@ static int walk_schema(struct walk *w, const struct data_schema *parent, struct 
 		if (schema.type == DATA_STRUCT)
 			rc = walk_schema(w, &schema, name, draft);
 		else
-			struct_draft_add(draft, name,
-					 data_schema_intern(w->flatten->base.context.pool, &schema),
-					 -1, -1);
+			struct_draft_add(draft, name, walk_intern(w, &schema), -1, -1);
 	}
 	return rc;
 }

@@ -286,6 +286,8 @@ static void invalid_configs_are_refused_by_name(void **state)
 		{"AvroConverter | schema.registry.url=r | use.schema.guid=1", "use.schema.guid"},
 		{"ProtobufConverter | schema.registry.url=r | flatten.unions=true",
 		 "flatten.unions"},
+		{"AvroConverter | schema.registry.url=r | request.header.Authorization=hunter2",
+		 "[hidden] for configuration request.header.Authorization"},
 	};
 	struct bench *b = *state;
 
@@ -337,6 +339,114 @@ static void defaults_cannot_expand_exponentially(void **state)
 				&value),
 			 E_MALFORMED);
 	assert_non_null(strstr(b->err.text, "the defaults have more than"));
+}
+
+/* `count` items, in which "#" stands for their number from 1. */
+static const char *series(struct bench *b, const char *item, size_t count)
+{
+	const char *result;
+	struct out text;
+
+	out_init(&text, CONVERT_BYTES_MAX);
+	for (size_t i = 1; i <= count; i++) {
+		for (const char *c = item; *c; c++) {
+			if (*c == '#')
+				out_printf(&text, "%zu", i);
+			else
+				out_byte(&text, (uint8_t)*c);
+		}
+	}
+	result = str_dup(&b->arena, convert_text_of(&text)).data;
+	out_fini(&text);
+	return result;
+}
+
+static void assert_refused(struct bench *b, const char *record, const char *reason)
+{
+	assert_string_equal(convert(b, record), "%unreadable");
+	assert_non_null(strstr(b->err.text, reason));
+}
+
+static void short_numbers_cannot_become_many_long_decimals(void **state)
+{
+	struct bench *b = *state;
+
+	assert_int_equal(instance_init(b, &b->reader, "JsonConverter"), 0);
+	assert_int_equal(instance_init(b, &b->writer, "JsonConverter"), 0);
+	assert_refused(b,
+		       arena_printf(&b->arena,
+				    "{\"schema\":{\"type\":\"array\",\"items\":{\"type\":\"bytes\","
+				    "\"name\":\"%s\",\"parameters\":{\"scale\":\"19999\"}}},"
+				    "\"payload\":[%s1]}",
+				    data_logical_name(DATA_DECIMAL), series(b, "1,", 100)),
+		       "the record has more than");
+}
+
+/* Compression lets a small batch hold such a record. */
+static void values_are_counted_before_json_becomes_a_tree(void **state)
+{
+	struct bench *b = *state;
+	struct str text = repeated(b, ',', ',', CONVERT_VALUES_MAX / 2 + 3);
+	char *bytes = (char *)(uintptr_t)text.data;
+	struct data_value value;
+
+	assert_int_equal(instance_init(b, &b->reader, "JsonConverter | schemas.enable=false"), 0);
+	assert_int_equal(decode(b, text, &value), E_MALFORMED);
+	assert_non_null(strstr(b->err.text, "the record has more than"));
+	bytes[0] = bytes[2] = bytes[text.len - 1] = '"';
+	bytes[1] = '\\';
+	assert_int_equal(decode(b, text, &value), 0);
+}
+
+static void registered_schemas_cannot_expand_quadratically(void **state)
+{
+	struct bench *b = *state;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->writer, "StringConverter"), 0);
+	assert_int_equal(instance_init(b, &b->reader, "AvroConverter"), 0);
+	subject(b, arena_printf(&b->arena,
+				"uses AVRO {\"type\":\"record\",\"name\":\"R\",\"fields\":[%s"
+				"{\"name\":\"e\",\"type\":{\"type\":\"enum\",\"name\":\"E\","
+				"\"doc\":\"%s\",\"symbols\":[\"A\"]}}]}",
+				series(b, "{\"name\":\"f#\",\"type\":\"E\"},", 1000),
+				series(b, "0123456789", 10000)));
+	assert_refused(b, "%00%00%00%00%01", "the schema expands to more than");
+	subject(b, arena_printf(&b->arena,
+				"defaults AVRO {\"type\":\"array\",\"connect.default\":[%s{}],"
+				"\"items\":{\"type\":\"record\",\"name\":\"R\",\"fields\":[%s"
+				"{\"name\":\"e\",\"type\":[\"null\",\"int\"]}]}}",
+				series(b, "{},", 1100),
+				series(b, "{\"name\":\"f#\",\"type\":[\"null\",\"int\"]},", 1000)));
+	assert_refused(b, "%00%00%00%00%02%00", "the defaults have more than");
+	assert_int_equal(instance_init(b, &b->reader, "ProtobufConverter"), 0);
+	subject(b,
+		arena_printf(&b->arena,
+			     "tags PROTOBUF syntax = \"proto3\"; message M {%s} enum E {%s = 0;}",
+			     series(b, "E f# = #;", 1000), series(b, "ABCDEFGHIJ", 10000)));
+	assert_refused(b, "%00%00%00%00%03%00", "the schema expands to more than");
+}
+
+/* Else one record with the next id would make all later ones of that schema unreadable. */
+static void an_unknown_schema_id_is_looked_up_again(void **state)
+{
+	struct bench *b = *state;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->reader, "AvroConverter"), 0);
+	assert_int_equal(instance_init(b, &b->writer, "StringConverter"), 0);
+	assert_refused(b, "%00%00%00%00%01%02", "schema 1");
+	subject(b, arena_strdup(&b->arena, "orders-value AVRO \"int\""));
+	assert_string_equal(convert(b, "%00%00%00%00%01%02"), "1");
+}
+
+static void a_header_that_only_begins_like_a_time_is_a_string(void **state)
+{
+	struct bench *b = *state;
+
+	assert_int_equal(instance_init(b, &b->reader, "SimpleHeaderConverter"), 0);
+	assert_int_equal(instance_init(b, &b->writer, "SimpleHeaderConverter"), 0);
+	assert_string_equal(convert(b, "10:30Zab.cdeZ"), "10:30Zab.cdeZ");
 }
 
 static void assert_decimal(struct data_decimal decimal, struct str expected)
@@ -421,6 +531,11 @@ int main(void)
 		TEST(invalid_configs_are_refused_by_name),
 		TEST(depth_is_limited),
 		TEST(defaults_cannot_expand_exponentially),
+		TEST(short_numbers_cannot_become_many_long_decimals),
+		TEST(values_are_counted_before_json_becomes_a_tree),
+		TEST(registered_schemas_cannot_expand_quadratically),
+		TEST(an_unknown_schema_id_is_looked_up_again),
+		TEST(a_header_that_only_begins_like_a_time_is_a_string),
 		TEST(decimals_are_rescaled_and_limited),
 		TEST(calendar_agrees_with_the_c_library),
 	};
