@@ -299,6 +299,7 @@ void produce_report(struct pbatch *b, int rc, const struct err *err, int64_t bas
 		.rc = rc,
 		.kafka_error = err ? err->kafka_error : 0,
 		.may_be_written = rc < 0 && b->may_be_written,
+		.is_overtaking = LIST_FIRST(&part->batches, struct pbatch, link) != b,
 		.err = err,
 		.latency_ms = client_now(p->client) - b->begun_ms,
 	};

@@ -62,6 +62,7 @@ struct producer_report {
 	int rc;				/* 0, E_KAFKA, E_TIMEOUT, ... */
 	int kafka_error;		/* with E_KAFKA */
 	bool may_be_written;		/* in spite of the error: an attempt had no clear outcome */
+	bool is_overtaking;		/* an earlier batch of the partition is still unreported */
 	const struct err *err;
 	int64_t latency_ms;		/* since the batch was begun */
 };

@@ -21,8 +21,8 @@ struct sent_run {
 struct sync_partition {
 	struct sent_run *runs; /* a queue, from `first` to `end` */
 	size_t first, end, cap;
-	/* A failure may be reported before earlier batches are, so the runs cannot be matched with
-	 * reports until none is outstanding. */
+	/* A batch was reported before an earlier one, so the runs cannot be matched with reports
+	 * until none is outstanding. */
 	bool is_unordered;
 	int64_t early_count;       /* of records that were reported before they were announced */
 	struct offset_pair latest; /* the last delivered record; target < 0: none */
@@ -156,7 +156,7 @@ void sync_writer_delivered(struct sync_writer *w, size_t index,
 	struct sync_partition *p = &w->partitions[index];
 	int64_t done = 0;
 
-	p->is_unordered |= report->rc < 0;
+	p->is_unordered |= report->is_overtaking;
 	while (done < report->record_count && p->first < p->end) {
 		struct sent_run *run = &p->runs[p->first];
 		int64_t count = MIN(run->count, report->record_count - done);

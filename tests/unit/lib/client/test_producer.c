@@ -15,7 +15,7 @@ struct fixture {
 	struct client_config *cfg;
 	struct client *c;
 	struct producer *p;
-	uint64_t acked, failed, tag_sum, reports;
+	uint64_t acked, failed, tag_sum, reports, overtaking;
 	int failed_rc, failed_error;
 	bool may_be_written;
 	uint64_t sent;
@@ -26,6 +26,7 @@ static void delivered(void *ctx, const struct producer_report *r)
 	struct fixture *f = ctx;
 
 	f->reports++;
+	f->overtaking += r->is_overtaking;
 	if (r->rc < 0) {
 		f->failed += r->record_count;
 		f->failed_rc = r->rc;
@@ -427,6 +428,7 @@ static void no_more_batches_overtake_an_unanswered_one_than_a_broker_remembers(v
 	while (producer_stats(f.p)->in_flight_count > 1)
 		producer_poll(f.p, -1);
 	assert_int_equal(f.acked, 1 + PRODUCER_IN_FLIGHT_MAX - 1);
+	assert_int_equal(f.overtaking, PRODUCER_IN_FLIGHT_MAX - 1);
 	teardown(&f);
 }
 
