@@ -200,6 +200,22 @@ has_ended_at()
 		grep -qxF "[\"MirrorSourceConnector\",{\"cluster\":\"$A\",\"partition\":2,\"topic\":\"$T\"}]"
 }
 
+@test "mirror-maker: a topic that was created again during a stop is replicated from its beginning" {
+	a topics create "$T" -p 1
+	numbers a 1 2
+	configure
+	start
+	await_copy
+	stop
+	a topics --delete --topic "$T"
+	a topics create "$T" -p 1
+	numbers a 3 6
+	start
+	wait_for 90 has_ended_at b "$A.$T" 3
+	stop
+	[ "$(values b "$A.$T")" = "1 2 3 4 5 6" ]
+}
+
 @test "mirror-maker: remote topics follow the partitions, configs and ACLs of the selected topics" {
 	a topics create "$T" -p 1 --config retention.ms=86400001 --config min.insync.replicas=1 \
 		--config segment.ms=86400002

@@ -2,7 +2,8 @@
  *
  * It reads committed batches as they are stored. If the worker would not change their records, they
  * are forwarded without decoding (transfer/relay.h); otherwise each record is emitted. The source
- * offset of a partition is the last one that was handed over. Source: MirrorSourceTask.java. */
+ * offset of a partition is the last one that was handed over, with the id of its topic, which
+ * Apache's task ignores. Source: MirrorSourceTask.java. */
 #define SAY_PLACE "connect/mirror"
 #include "base/mem.h"
 #include "base/say.h"
@@ -20,10 +21,13 @@
 #define POLL_BATCHES_MAX 4096
 /* Offset syncs are sent between polls. */
 #define POLL_WAIT_MS_MAX 250
+#define OFFSET_TEXT_BYTES_MAX 96
 
 struct mirrored_partition {
 	struct str remote_topic;
 	struct str key; /* the source partition, as text */
+	/* The topic of the stored offset. Zero: not known, or checked already. */
+	struct uuid stored_id;
 };
 
 struct mirror_source {
@@ -53,7 +57,7 @@ static int task_add_partition(struct mirror_source *t, size_t index, const char 
 	struct mirrored_partition *partition = &t->partitions[index];
 	struct position *at = &t->positions[index];
 	const char *dash = strrchr(name, '-');
-	json_t *stored, *last;
+	json_t *stored, *last, *id;
 	int64_t number;
 	int rc;
 
@@ -80,6 +84,10 @@ static int task_add_partition(struct mirror_source *t, size_t index, const char 
 		rc = err_set(err, E_INVALID, "the stored offset of %s is not an offset", name);
 	else if (json_is_integer(last) && json_integer_value(last) >= 0)
 		at->offset = json_integer_value(last) + 1;
+	id = json_object_get(stored, "topic_id");
+	if (rc == 0 && json_is_string(id) &&
+	    uuid_parse(&partition->stored_id, str_of(json_string_value(id))) < 0)
+		rc = err_set(err, E_INVALID, "the stored topic_id of %s is not a topic id", name);
 	json_decref(stored);
 	return rc;
 }
@@ -198,24 +206,48 @@ static int task_emit_batch(struct mirror_source *t, int32_t partition, const str
 	return rc;
 }
 
+/* Whether the stored offset was of a topic that has been deleted since. From the first batch on,
+ * the consumer follows the topic's id by itself. */
+static bool partition_is_recreated(struct mirrored_partition *partition, struct uuid id)
+{
+	struct uuid stored_id = partition->stored_id;
+
+	partition->stored_id = (struct uuid){0};
+	return !uuid_is_zero(stored_id) && !uuid_is_zero(id) && !uuid_eq(stored_id, id);
+}
+
+static void task_checkpoint(const struct mirror_source *t, int64_t offset, struct uuid id)
+{
+	char text[OFFSET_TEXT_BYTES_MAX], id_text[UUID_TEXT_LEN + 1];
+
+	(void)snprintf(text, sizeof(text), "{\"offset\":%" PRId64 ",\"topic_id\":\"%s\"}", offset,
+		       uuid_format(id, id_text));
+	source_checkpoint(t->flow.context->task, t->current->key, str_of(text));
+}
+
 static int task_replicate(struct mirror_source *t, struct consumer_batch *b, struct err *err)
 {
 	const struct relay_bounds bounds = {b->position, INT64_MAX, INT64_MAX};
+	const struct uuid id = client_topic(t->client, b->topic)->id;
 	struct worker_task *task = t->flow.context->task;
-	char offset[sizeof("{\"offset\":-9223372036854775808}")];
-	int rc = b->whole.data ? relay_select(&t->relay, &b->whole, &bounds, err) : 0;
+	int rc;
 
-	if (rc <= 0)
-		return rc;
 	t->current = partition_index_find(&t->by_source, b->topic, b->partition);
 	assert(t->current);
+	if (partition_is_recreated(&t->partitions[t->current - t->partitions], id)) {
+		mirror_warn(&t->flow, "%.*s-%d: the topic was deleted and created again",
+			    STR(b->topic), b->partition);
+		return consumer_seek(t->consumer, b->topic, b->partition, OFFSET_BEGINNING);
+	}
+	rc = b->whole.data ? relay_select(&t->relay, &b->whole, &bounds, err) : 0;
+	if (rc <= 0)
+		return rc;
 	rc = t->is_verbatim ? source_forward(task, t->current->remote_topic, b->partition,
 					     &b->whole, &t->relay, err)
 			    : task_emit_batch(t, b->partition, &b->whole, err);
 	if (rc < 0)
 		return rc;
-	(void)snprintf(offset, sizeof(offset), "{\"offset\":%" PRId64 "}", b->next_offset - 1);
-	source_checkpoint(task, t->current->key, str_of(offset));
+	task_checkpoint(t, b->next_offset - 1, id);
 	return 0;
 }
 
