@@ -101,7 +101,7 @@ static void props_drop(struct props *props, const char *key)
 }
 
 /* Removes from `lower` what `upper` overrides under a different key: the brokers, which a client
- * would prefer to controllers, and the credentials for another registry. */
+ * would prefer to controllers, and the credentials for another registry or Connect cluster. */
 static void connect_override(struct props *lower, const struct props *upper)
 {
 	if (props_get(upper, "bootstrap.controllers"))
@@ -112,6 +112,8 @@ static void connect_override(struct props *lower, const struct props *upper)
 		props_drop(lower, "schema.registry.basic.auth.user.info");
 		props_drop(lower, "bearer.auth.token");
 	}
+	if (config_urls_differ(props_get(lower, "connect.url"), props_get(upper, "connect.url")))
+		props_drop(lower, "connect.basic.auth.user.info");
 }
 
 /* The config file, and over it what the options say. */

@@ -125,6 +125,8 @@ use_replay()
 	usage_error 'latin.properties: line 2 is not valid UTF-8' connectors create latin.properties
 	usage_error 'error(s): Missing required configuration "topic"' \
 		connectors create --name a --config connector.class=FileStreamSource
+	config_json connector.class=FileStreamSink "topics=$T" | jq '{name: "a", config: .}' >good.json
+	usage_error 'name is not valid UTF-8' connectors create good.json --name $'\xe9'
 	run -2 connectors create
 	rest_holds /connectors '. == []'
 }
@@ -199,6 +201,9 @@ use_replay()
 	connectors list --profile far
 	connectors list --profile far --connect "$url"
 	[ "$(cat requests)" = $'GET /connectors Basic YW5uOng=\nGET /connectors' ]
+	"$KAVKA_BIN" profile set far "connect.url=$closed"
+	connectors list --profile far --command-config <(echo "connect.url=$url")
+	[ "$(tail -n 1 requests)" = 'GET /connectors' ]
 	run -0 "$KAVKA_BIN" profile show far
 	[[ $output != *ann:x* ]]
 	run -3 connectors list --connect "$closed"

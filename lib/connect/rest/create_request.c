@@ -3,10 +3,15 @@
 #include "base/limits.h"
 #include "base/text_file.h"
 #include "base/text_list.h"
+#include "base/utf8.h"
 #include "connect/config.h"
 
 #include <stdlib.h>
 #include <strings.h>
+
+/* Percent-encoded, a name must fit in libmicrohttpd's 32 KiB for the headers of a request and its
+ * response. Otherwise the connector could not be deleted. */
+#define NAME_BYTES_MAX 2048
 
 const char *json_error_describe(const json_error_t *error, struct arena *arena)
 {
@@ -48,6 +53,9 @@ int create_config_name(json_t *config, const char *name, struct err *err)
 
 	if (!json_is_object(config))
 		return err_set(err, E_INVALID, "The connector's config must be a JSON object");
+	if (strlen(name) > NAME_BYTES_MAX)
+		return err_set(err, E_INVALID, "The connector's name is longer than %d bytes",
+			       NAME_BYTES_MAX);
 	if (!given) {
 		if (json_object_set_new(config, "name", json_string(name)) < 0)
 			return err_set(err, E_INVALID, "The connector's name is not valid UTF-8");
@@ -134,9 +142,12 @@ int create_request_read(struct create_request *out, const char *path, const char
 	json_t *body, *config;
 	size_t len;
 	char *text;
-	int rc = text_file_read(path, PROPS_FILE_BYTES_MAX, &text, &len);
+	int rc;
 
 	*out = (struct create_request){0};
+	if (name && !utf8_is_valid(str_of(name)))
+		return err_set(err, E_INVALID, "The connector's name is not valid UTF-8");
+	rc = text_file_read(path, PROPS_FILE_BYTES_MAX, &text, &len);
 	if (rc < 0)
 		return err_sys(err, rc, "%s", path);
 	body = file_parse((struct str){text, len}, arena, err);
