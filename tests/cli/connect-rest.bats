@@ -193,6 +193,24 @@ make_certificate()
 	responds 413 '4 MiB' POST /connectors @big -H 'Transfer-Encoding: chunked'
 }
 
+@test "REST: a body with too many values, or a config with too many keys, is refused" {
+	jq -cn '["\"", "\\", (range(140000) | {})]' >values
+	responds 413 'too many JSON values' POST /connectors/a/tasks @values "${FORGED[@]}"
+	jq '[tojson]' values >text
+	responds 400 'must have the form' POST /connectors @text
+	source_json | jq '. + ([range(4096) | {key: "k\(.)", value: ""}] | from_entries)' >keys
+	responds 400 'more than 4096 keys' PUT /connectors/a/config @keys
+}
+
+@test "REST: the longest name that can be created can be deleted" {
+	local path
+
+	path=/connectors/$(printf '%%23%.0s' {1..2048})
+	responds 400 'longer than 2048 bytes' PUT "${path}x/config" "$(source_json)"
+	responds 201 '' PUT "$path/config" "$(source_json)"
+	responds 204 '' DELETE "$path"
+}
+
 @test "REST: pages of other sites and rebound names are refused" {
 	responds 403 'Host header' GET /connectors '' -H 'Host: site.example:8083'
 	responds 403 access.control.allow.origin PUT "/connectors/$T/config" "$(source_json)" \

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 
 #define CONNECTOR_KINDS (PLUGIN_SOURCE | PLUGIN_SINK)
+/* Properties are searched linearly, on the thread that also sends the heartbeats. */
+#define CONFIG_KEYS_MAX 4096
 
 static const char *const type_names[] = {
 	[CONNECT_STRING] = "STRING", [CONNECT_BOOLEAN] = "BOOLEAN",   [CONNECT_SHORT] = "SHORT",
@@ -85,6 +87,11 @@ void validation_start(struct herder_call *call, herder_step *step)
 
 	if (!class_name) {
 		herder_call_fail(call, 400, "Connector config contains no connector type");
+		return;
+	}
+	if (json_object_size(call->config) > CONFIG_KEYS_MAX) {
+		herder_call_fail(call, 400, "Connector config has more than %d keys",
+				 CONFIG_KEYS_MAX);
 		return;
 	}
 	if (plugin_find(class_name, CONNECTOR_KINDS, &plugin, &err) < 0) {

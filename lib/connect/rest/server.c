@@ -17,7 +17,9 @@
 #define CONNECTIONS_MAX 256 /* of a listener */
 #define IDLE_TIMEOUT_S 120  /* longer than any request waits */
 #define BODY_BYTES_MAX (4 << 20)
-#define BODIES_BYTES_MAX (32 << 20)
+#define INTERNAL_BODY_BYTES_MAX (32 << 20)
+#define BODIES_COST_MAX (64 << 20)
+#define VALUE_COST 256 /* what jansson allocates for an empty object, or for a member */
 
 struct endpoint {
 	struct http_port port;
@@ -41,7 +43,7 @@ struct rest_server {
 
 	/* Any thread, atomic. */
 	_Atomic(struct mount *) mounts;
-	atomic_size_t body_bytes; /* of all requests in progress */
+	atomic_size_t body_cost; /* of all requests in progress */
 };
 
 struct request {
@@ -49,7 +51,9 @@ struct request {
 	struct MHD_Connection *connection;
 	struct rest_call call;
 	struct out body;
-	const char *allowed_origin; /* of a page of another site that is admitted */
+	size_t body_cost;
+	bool is_in_string, is_escaped; /* at the end of the body so far */
+	const char *allowed_origin;    /* of a page of another site that is admitted */
 };
 
 static const char *request_header(void *ctx, const char *name)
@@ -145,7 +149,7 @@ static bool request_is_authenticated(struct request *r)
 /* The task configs that a worker sends repeat the connector's config for each task. */
 static size_t request_bytes_max(const struct request *r)
 {
-	return r->call.is_internal ? BODIES_BYTES_MAX : BODY_BYTES_MAX;
+	return r->call.is_internal ? INTERNAL_BODY_BYTES_MAX : BODY_BYTES_MAX;
 }
 
 static bool request_refuse_size(struct request *r)
@@ -179,7 +183,7 @@ static struct request *request_new(const struct endpoint *e, struct MHD_Connecti
 
 	r->endpoint = e;
 	r->connection = connection;
-	out_init(&r->body, BODIES_BYTES_MAX);
+	out_init(&r->body, INTERNAL_BODY_BYTES_MAX);
 	*call = (struct rest_call){.method = method,
 				   .path_prefix = "",
 				   .path = url + (*url == '/'),
@@ -203,21 +207,41 @@ static struct request *request_new(const struct endpoint *e, struct MHD_Connecti
 	return r;
 }
 
+/* Estimates the memory of the body's next piece once it is parsed: up to 80 times its size.
+ * Internal requests are parsed before their signature is verified, so anybody can send one. */
+static size_t request_scan(struct request *r, const char *data, size_t len)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < len; i++) {
+		char c = data[i];
+
+		r->is_in_string ^= c == '"' && !r->is_escaped;
+		r->is_escaped = c == '\\' && !r->is_escaped;
+		count += !r->is_in_string && (c == '{' || c == '[' || c == ',');
+	}
+	return len + count * VALUE_COST;
+}
+
 /* After a refusal the rest of the body is discarded: a response cannot be sent before its end. */
 static void request_receive(struct request *r, const char *data, size_t len)
 {
 	struct rest_server *server = r->endpoint->server;
+	size_t cost = request_scan(r, data, len);
 
 	if (r->call.status)
 		return;
 	if (r->body.len + len > request_bytes_max(r)) {
 		request_refuse_size(r);
-	} else if (server->body_bytes + len > BODIES_BYTES_MAX) {
+	} else if (r->body_cost + cost > BODIES_COST_MAX) {
+		rest_call_fail(&r->call, 413, "The request has too many JSON values");
+	} else if (server->body_cost + cost > BODIES_COST_MAX) {
 		rest_call_fail(&r->call, MHD_HTTP_SERVICE_UNAVAILABLE,
 			       "Too many large requests are in progress");
 	} else {
 		out_bytes(&r->body, data, len);
-		server->body_bytes += len;
+		r->body_cost += cost;
+		server->body_cost += cost;
 	}
 }
 
@@ -302,7 +326,7 @@ static void endpoint_completed(void *ctx UNUSED, struct MHD_Connection *connecti
 
 	if (!r)
 		return;
-	r->endpoint->server->body_bytes -= r->body.len;
+	r->endpoint->server->body_cost -= r->body_cost;
 	rest_call_fini(&r->call);
 	out_fini(&r->body);
 	free(r);
