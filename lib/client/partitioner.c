@@ -153,10 +153,10 @@ int32_t partition_choose(struct producer *p, struct ptopic *t, const struct prod
 {
 	if (r->partition >= 0)
 		return r->partition < t->part_count ? r->partition : E_INVALID;
+	if (r->key.data && (r->hashes_key || (!p->round_robin && !p->ignore_keys)))
+		return murmur2_partition(r->key.data, r->key.len, t->part_count);
 	if (p->round_robin)
 		return partition_in_turn(p, t);
-	if (r->key.data && !p->ignore_keys)
-		return murmur2_partition(r->key.data, r->key.len, t->part_count);
 	if (t->sticky < 0 || t->sticky >= t->part_count) {
 		t->sticky = partition_next(p, t);
 		t->sticky_bytes = 0;

@@ -358,7 +358,7 @@ static struct pbatch *split_half(struct pbatch *b, uint32_t first, uint32_t coun
 	return half;
 }
 
-/* The broker finds the batch too large: two of half its records take its place. */
+/* The broker refuses the batch as a whole: two of half its records take its place. */
 static int produce_split(struct producer *p, struct pbatch *b)
 {
 	uint32_t first = b->record_count / 2;
@@ -471,14 +471,27 @@ static bool produce_error_is_ambiguous(int code)
 	}
 }
 
+/* For max.message.bytes, or for segment.bytes. */
+static bool produce_error_is_size(int code)
+{
+	return code == KERR_MESSAGE_TOO_LARGE || code == KERR_RECORD_LIST_TOO_LARGE;
+}
+
+bool producer_error_blames_record(int code)
+{
+	return produce_error_is_size(code) || code == KERR_INVALID_RECORD ||
+	       code == KERR_INVALID_TIMESTAMP;
+}
+
 static void produce_refused(struct producer *p, struct pbatch *b,
 			    const struct produce_response_partition_produce_response *r)
 {
 	int code = r->error_code;
 	struct err err = {0};
 	bool is_first = LIST_FIRST(&b->part->batches, struct pbatch, link) == b;
-	/* For max.message.bytes, or for segment.bytes. */
-	bool is_too_large = code == KERR_MESSAGE_TOO_LARGE || code == KERR_RECORD_LIST_TOO_LARGE;
+	bool is_too_large = produce_error_is_size(code);
+	bool splits =
+		is_too_large || (p->options.isolates_invalid && producer_error_blames_record(code));
 
 	b->may_be_written |= produce_error_is_ambiguous(code);
 	err_set(&p->trouble, E_KAFKA, "%.*s-%d: %s", STR(b->part->topic->name), b->part->index,
@@ -488,7 +501,7 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 				  r->current_leader.leader_id, r->current_leader.leader_epoch);
 	if (kafka_error_wants_metadata(code))
 		client_refresh(p->client);
-	if (is_too_large && b->record_count > 1 && produce_split(p, b) == 0)
+	if (splits && b->record_count > 1 && produce_split(p, b) == 0)
 		return;
 	if (is_too_large && b->record_count == 1 && p->options.takes_any_size &&
 	    b->builder.options.codec != COMPRESSION_ZSTD && produce_compress(p, b) == 0)

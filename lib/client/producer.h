@@ -49,6 +49,8 @@ struct producer_record {
 	 * see producer_takes_whole(). Neither goes with want_tags. */
 	const struct batch *batch;
 	const struct record *record;
+	/* The key's hash chooses the partition, whatever partitioner is configured. */
+	bool hashes_key;
 };
 
 /* What became of one batch. Everything is borrowed until the callback returns. */
@@ -79,6 +81,9 @@ struct producer_options {
 	/* Only the topic limits the size of a record: one above max.request.size or buffer.memory
 	 * is sent by itself, and one that the broker finds too large is sent again compressed. */
 	bool takes_any_size;
+	/* A batch with an invalid record is split like one that is too large, so that only such
+	 * records fail. */
+	bool isolates_invalid;
 };
 
 struct producer_stats {
@@ -149,6 +154,9 @@ const struct producer_stats *producer_stats(struct producer *p);
 /* Why an attempt failed that is being repeated; code 0: nothing is. Borrowed until the next
  * call. */
 const struct err *producer_trouble(const struct producer *p);
+
+/* Whether a broker returns this Kafka error for the size or the content of a record. */
+bool producer_error_blames_record(int code);
 
 /* Kafka's murmur2 and what the default partitioner makes of a key. */
 uint32_t murmur2(const void *data, size_t len);
