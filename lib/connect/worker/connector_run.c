@@ -123,6 +123,19 @@ static bool planner_has_new_target(void *ctx)
 	return planner->task->target_changes != planner->target_changes;
 }
 
+static bool connector_is_stopped(void *ctx)
+{
+	return ((struct worker_task *)ctx)->target == WORKER_TARGET_STOPPED;
+}
+
+/* A connector that has failed can still be stopped, and then resumed. */
+static int connector_fail(struct worker_task *task, int rc, struct err *err)
+{
+	task_report(task, rc, err);
+	*err = (struct err){0};
+	return task_wait_until(task, connector_is_stopped, task, -1);
+}
+
 int connector_run(struct worker_task *task, struct err *err)
 {
 	static const enum worker_state states[] = {
@@ -150,6 +163,8 @@ int connector_run(struct worker_task *task, struct err *err)
 		rc = target == WORKER_TARGET_STARTED ? planner_plan(&planner, &next_ms, err) : 0;
 		if (rc == 0)
 			rc = task_wait_until(task, planner_has_new_target, &planner, next_ms);
+		else
+			rc = connector_fail(task, rc, err);
 	}
 	out_fini(&planner.reported);
 	return rc;

@@ -453,7 +453,7 @@ static int task_configure_and_run(struct worker_task *task, struct err *err)
 	return rc;
 }
 
-static void task_report(struct worker_task *task, int rc, struct err *err)
+void task_report(struct worker_task *task, int rc, struct err *err)
 {
 	if (rc == 0 || (rc == E_INTERRUPTED && task->is_stopping && !task->request.done))
 		return;
@@ -466,6 +466,7 @@ static void task_report(struct worker_task *task, int rc, struct err *err)
 		return;
 	}
 	say_error("%s has failed: %s", task->label, text);
+	task->state = WORKER_FAILED;
 	task_post(task, &(struct task_event){.kind = TASK_EVENT_STATUS,
 					     .state = WORKER_FAILED,
 					     .text = xstrdup(text)});

@@ -142,6 +142,8 @@ int request_fence(struct worker_task *task, struct err *err);
 void task_post(struct worker_task *task, const struct task_event *event);
 /* Reports the state if it has changed. */
 void task_set_state(struct worker_task *task, enum worker_state state);
+/* Reports the result of `run`, or a failure that the thread outlives. */
+void task_report(struct worker_task *task, int rc, struct err *err);
 
 /* Whether the task of the calling thread should stop; for code that does not run the loop. */
 bool task_is_interrupted(void);

@@ -417,6 +417,20 @@ static void stop_that_is_undone_at_once_brings_a_new_plan(void **state)
 	worker_stop_all(f->worker);
 }
 
+static void failed_connector_can_be_stopped_and_resumed(void **state)
+{
+	struct fixture *f = *state;
+
+	open_worker(f, PATIENT);
+	start(f, WORKER_CONNECTOR, SOURCE "tasks.max=1001");
+	await_states(f, "RF");
+	worker_set_target(f->worker, "s", WORKER_TARGET_STOPPED);
+	await_states(f, "RFS");
+	worker_set_target(f->worker, "s", WORKER_TARGET_STARTED);
+	await_states(f, "RFSRF");
+	worker_stop_all(f->worker);
+}
+
 static void restart_waits_for_the_last_commit(void **state)
 {
 	struct fixture *f = *state;
@@ -476,6 +490,7 @@ int main(void)
 		TEST(offset_file_is_javas),
 		TEST(connector_plans_each_time_it_runs),
 		TEST(stop_that_is_undone_at_once_brings_a_new_plan),
+		TEST(failed_connector_can_be_stopped_and_resumed),
 		TEST(restart_waits_for_the_last_commit),
 		TEST(stuck_task_is_abandoned_and_stores_nothing),
 		TEST(task_without_brokers_ends),
