@@ -30,6 +30,8 @@ teardown()
 {
 	workers_stop
 	[ ! -d "$BATS_TEST_TMPDIR/broker" ] || "$support_dir/broker" stop "$BATS_TEST_TMPDIR/broker"
+	[ ! -d "$BATS_TEST_TMPDIR/registry" ] ||
+		"$support_dir/schema-registry" stop "$BATS_TEST_TMPDIR/registry"
 }
 
 k() { timeout 120 "$KAVKA_BIN" "$1" -b "$BROKER" "${@:2}"; }
@@ -309,6 +311,46 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	await_log shared "where consumed record is {topic='$T', partition=0, offset=2,"
 }
 
+@test "errors: a source skips the records that Kafka finds invalid, not their batch" {
+	k topics --create --topic "$T" --config cleanup.policy=compact
+	# A compacted topic refuses a record without a key.
+	seq 200 | jq -c '{key: (if . % 50 == 7 then null else . end), value: ., offset: {n: .}}' >in
+	worker_start w standalone "kavka.command.lines=cat '$PWD/in'"
+	connector_put "$T" connector.class=CommandSource command=lines "topic=$T" errors.tolerance=all
+	await_rest "/connectors/$T/offsets" '.offsets[0].offset.n == 200'
+	cmp <(records "$T") <(seq 200 | grep -vxE '7|57|107|157')
+}
+
+@test "errors: a source does not skip records that fail through no fault of their own" {
+	echo line >in
+	# Brokers refuse every write to an internal topic.
+	file_source errors.tolerance=all topic=__consumer_offsets
+	await_state "$T" RUNNING FAILED
+	[[ $(trace) == *"Failed to send 1 record(s)"* ]]
+	await_position null
+}
+
+@test "errors: a converter is retried until its registry responds, also across a restart" {
+	local url
+
+	url=$("$support_dir/schema-registry" start "$PWD/registry" "$BROKER" --topic "$T-schemas")
+	"$support_dir/schema-registry" stop "$PWD/registry"
+	echo line >in
+	properties source "name=$T" connector.class=FileStreamSource "file=$PWD/in" "topic=$T" \
+		value.converter=io.confluent.connect.avro.AvroConverter \
+		"value.converter.schema.registry.url=$url" errors.tolerance=all \
+		errors.retry.timeout=-1 errors.retry.delay.max.ms=100
+	worker_start w standalone source
+	await_log w "is the registry running?); retrying"
+	worker_stop w
+	worker_restart w
+	await_state "$T" RUNNING RUNNING
+	REGISTRY_LISTEN=${url#http://} "$support_dir/schema-registry" start "$PWD/registry" "$BROKER" \
+		--topic "$T-schemas"
+	await_position 5
+	[ "$(records "$T" --value-format avro --registry "$url")" = '"line"' ]
+}
+
 @test "errors: a record that the dead letter queue refuses is not skipped" {
 	k topics --create --topic "$T-dead" --config max.message.bytes=10
 	echo '{' | k producer --topic "$T"
@@ -326,6 +368,9 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	[[ $(trace) == *"create file '\${file:$PWD/secrets:path}'"* ]]
 	run rest GET "/connectors/$T/tasks"
 	[[ $output != *hunter2* ]]
+	connector_put "$T-source" connector.class=FileStreamSource "topic=$T" \
+		"file=\${file:$PWD/secrets:path}"
+	await_log shared "task $T-source-0: Couldn't find file"
 	run ! grep hunter2 "$(worker_dir shared)/log"
 	mkdir hunter2
 	rest POST "/connectors/$T/tasks/0/restart"
@@ -378,6 +423,22 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	rest_settled PATCH "/connectors/$T/offsets" \
 		"{\"offsets\":[{\"partition\":{\"filename\":\"$PWD/in\"},\"offset\":{\"position\":2}}]}"
 	await_position 2
+}
+
+@test "exactly-once: the connector's partitioner does not scatter its offsets" {
+	local n
+
+	worker_start w distributed "group.id=$T-group" exactly.once.source.support=enabled \
+		offset.storage.partitions=5
+	file_source \
+		producer.override.partitioner.class=org.apache.kafka.clients.producer.RoundRobinPartitioner
+	for n in 1 2 3; do
+		echo "$n" >>in
+		await_records "$T" "$n"
+	done
+	await_records "$T-group-offsets" 3
+	[ "$(records "$T-group-offsets" -f '%p\n' | sort -u | wc -l)" = 1 ]
+	await_position 6
 }
 
 @test "an outage of the broker delays tasks, but neither fails them nor loses a line" {

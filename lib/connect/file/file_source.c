@@ -5,10 +5,8 @@
  * then adds UTF-16 characters, so in a file that is not ASCII its position is too low by an unknown
  * amount. Reading therefore resumes at the start of the position's line, which loses nothing.
  * Source: connect/file, FileStreamSourceTask.java. */
-#define SAY_PLACE "connect/file"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/say.h"
 #include "base/utf8.h"
 #include "connect/connector.h"
 #include "format/line_reader.h"
@@ -155,9 +153,11 @@ static int file_open(struct file_source *source, struct err *err)
 	source->reader.fd = open(source->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
 	if (source->reader.fd < 0 && errno == ENOENT) {
 		if (!source->has_warned)
-			say_warn("Couldn't find file %s for FileStreamSourceTask, sleeping to wait "
-				 "for it to be created",
-				 source->path);
+			task_warn(
+				source->task,
+				"Couldn't find file %s for FileStreamSourceTask, sleeping to wait "
+				"for it to be created",
+				source->path);
 		source->has_warned = true;
 		return E_AGAIN;
 	}
@@ -178,9 +178,11 @@ static void file_check_truncation(struct file_source *source)
 	    status.st_size >= source->read_pos)
 		return;
 	source->has_warned = true;
-	say_warn("%s is shorter than position %" PRId64 "; nothing is read until it has grown past "
-		 "that, or the connector's offsets are reset",
-		 source->name, source->read_pos);
+	task_warn(source->task,
+		  "%s is shorter than position %" PRId64
+		  "; nothing is read until it has grown past "
+		  "that, or the connector's offsets are reset",
+		  source->name, source->read_pos);
 }
 
 /* 0 if there is something new; E_AGAIN at the current end; E_TIMEOUT after waiting for a pipe. */

@@ -22,7 +22,13 @@ struct source_partition {
 
 /* ---- Records --------------------------------------------------------------------------------- */
 
-/* Kafka or the producer has refused records for good. */
+static bool source_skips_refused(const struct source_task *source)
+{
+	return source->pipeline.is_tolerant && !source->task->context.is_exactly_once;
+}
+
+/* Records cannot be delivered. Only their own fault is tolerated: a timeout or a missing permission
+ * would skip all that follow, too. */
 static int source_refused(struct source_task *source, struct str topic, uint32_t record_count,
 			  const struct err *why, struct err *err)
 {
@@ -30,7 +36,8 @@ static int source_refused(struct source_task *source, struct str topic, uint32_t
 	char *where = xasprintf("%u record(s) for topic '%.*s'", record_count, STR(topic));
 	int rc;
 
-	if (source->pipeline.is_tolerant && !source->task->context.is_exactly_once)
+	if (source_skips_refused(source) &&
+	    (why->code == E_TOO_LARGE || producer_error_blames_record(why->kafka_error)))
 		rc = pipeline_tolerate(&source->pipeline, &failure, where, where, err);
 	else
 		rc = err_set(err, E_CLOSED, "Failed to send %s: %s", where, err_message(why));
@@ -486,7 +493,8 @@ static int source_open(struct source_task *source, struct err *err)
 	int rc = pipeline_init(&source->pipeline, task, err);
 	const struct producer_options options = {.delivered = source_delivered,
 						 .ctx = source,
-						 .stops_at_failure = !source->pipeline.is_tolerant};
+						 .stops_at_failure = !source->pipeline.is_tolerant,
+						 .isolates_invalid = source_skips_refused(source)};
 
 	source_configure(source);
 	if (rc == 0)

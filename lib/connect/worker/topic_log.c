@@ -302,6 +302,7 @@ struct producer_record topic_log_record(const char *topic, const struct topic_lo
 		.timestamp = -1,
 		.key = {.data = (const uint8_t *)entry->key.data, .len = entry->key.len},
 		.value = {.data = (const uint8_t *)entry->value.data, .len = entry->value.len},
+		.hashes_key = true, /* a replay has an order only within a partition */
 	};
 }
 
