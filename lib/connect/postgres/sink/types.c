@@ -481,13 +481,18 @@ static bool is_json_placeholder(struct str text, struct str placeholder)
 	       memcmp(text.data + len + strlen("{\"\":\""), placeholder.data, len) == 0;
 }
 
-/* An array of integers has an element for each byte. */
-static bool is_integers_placeholder(const struct data_value *array, struct str placeholder)
+static bool is_number(const struct data_value *value, int8_t number)
+{
+	if (value->type == DATA_FLOAT32 || value->type == DATA_FLOAT64)
+		return value->real == number;
+	return data_type_is_integer(value->type) && value->integer == number;
+}
+
+/* An array of numbers has an element for each byte. */
+static bool is_numbers_placeholder(const struct data_value *array, struct str placeholder)
 {
 	for (size_t i = 0; i < placeholder.len; i++)
-		if (i == array->count || array->items[i].type < DATA_INT8 ||
-		    array->items[i].type > DATA_INT64 ||
-		    array->items[i].integer != (int8_t)placeholder.data[i])
+		if (i == array->count || !is_number(&array->items[i], (int8_t)placeholder.data[i]))
 			return false;
 	return array->count == placeholder.len;
 }
@@ -502,7 +507,7 @@ bool jdbc_value_is_placeholder(const struct data_value *value, struct str placeh
 	case DATA_MAP:
 		return value->count == 2 && jdbc_value_is_placeholder(value->items, placeholder);
 	case DATA_ARRAY:
-		if (is_integers_placeholder(value, placeholder))
+		if (is_numbers_placeholder(value, placeholder))
 			return true;
 		return value->count == 1 && (jdbc_value_is_placeholder(value->items, placeholder) ||
 					     (value->items->type == DATA_STRING &&

@@ -12,11 +12,17 @@ static const char publication_sql[] =
 	" LATERAL (SELECT ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid))"
 	" AS listed (tables) WHERE pubname = $1";
 
-/* The tables among $2 that it lacks. Partitions and their roots stand for each other. */
+/* The tables among $2 that it lacks. A captured parent stands for its partitions, and they stand
+ * for it if all are captured. */
 static const char unpublished_sql[] =
-	"SELECT c.oid::regclass FROM pg_class c JOIN unnest($2::oid[]) AS captured (id)"
-	" ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace"
-	" WHERE relkind = 'r' AND NOT relispartition AND (nspname, relname) NOT IN"
+	"WITH captured (id) AS (SELECT unnest($2::oid[]))"
+	" SELECT c.oid::regclass FROM pg_class c JOIN captured ON c.oid = id"
+	" JOIN pg_namespace n ON n.oid = relnamespace"
+	" WHERE NOT (relispartition AND c.oid IN"
+	"  (SELECT inhrelid FROM pg_inherits WHERE inhparent IN (TABLE captured)))"
+	" AND (relkind = 'r' OR c.oid IN"
+	"  (SELECT inhparent FROM pg_inherits WHERE inhrelid NOT IN (TABLE captured)))"
+	" AND (nspname, relname) NOT IN"
 	" (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = $1)";
 
 static const char *table_names(const struct cdc_listing *listing, struct arena *arena)
@@ -71,7 +77,7 @@ static int publication_create(struct cdc_source *source, enum cdc_publication_mo
 	int rc = pg_query(&source->sql, sql, NULL, 0, NULL, err);
 
 	if (rc == 0)
-		return 1;
+		return 0;
 	/* Another connector was faster. */
 	if (strcmp(source->sql.sqlstate, DUPLICATE_OBJECT) == 0 ||
 	    strcmp(source->sql.sqlstate, UNIQUE_VIOLATION) == 0)
@@ -113,8 +119,7 @@ static int warn_of_unpublished(struct cdc_source *source, const char *const para
 		return rc;
 	if (pg->lib->PQntuples(result) > 0)
 		say_warn("%s: the publication %s lacks %d captured table(s), such as %s: their "
-			 "changes "
-			 "are not streamed",
+			 "changes are not streamed",
 			 source->context->connector_name, params[0], pg->lib->PQntuples(result),
 			 pg->lib->PQgetvalue(result, 0, 0));
 	pg->lib->PQclear(result);
@@ -149,8 +154,10 @@ int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 
 	pg->lib->PQclear(result);
 	if (!exists)
-		return publication_create(source, mode, &listing, err);
-	if (mode == CDC_PUBLISH_FILTERED && (has_all_tables || !is_exact))
-		return publication_update(source, has_all_tables, &listing, err);
-	return warn_of_unpublished(source, params, err);
+		rc = publication_create(source, mode, &listing, err);
+	else if (mode == CDC_PUBLISH_FILTERED && (has_all_tables || !is_exact))
+		rc = publication_update(source, has_all_tables, &listing, err);
+	if (rc == 0)
+		rc = warn_of_unpublished(source, params, err);
+	return rc < 0 ? rc : !exists;
 }

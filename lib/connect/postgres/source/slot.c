@@ -87,6 +87,9 @@ static int open_sql(struct cdc_source *source, struct err *err)
 	for (const char *from = statements; *from; from += 1 + (from[0] == ';' && from[1] == ';'))
 		*to++ = *from;
 	*to = '\0';
+	/* An error instead of a snapshot that lacks rows. The statements may turn it on again. */
+	if (rc == 0)
+		rc = pg_query(&source->sql, "SET row_security = off", NULL, 0, NULL, err);
 	if (rc == 0 && *statements)
 		rc = pg_query(&source->sql, statements, NULL, 0, NULL, err);
 	if (rc == 0 && *statements)

@@ -14,7 +14,9 @@ static const char begin_sql[] =
 
 /* TRUNCATE and some forms of ALTER TABLE write new files, which an older snapshot sees as empty. */
 static const char rewritten_sql[] =
-	"SELECT relname FROM pg_class c JOIN unnest($1::oid[]) AS listed (id) ON c.oid = id"
+	"WITH RECURSIVE scanned (id) AS (SELECT unnest($1::oid[])"
+	"  UNION SELECT inhrelid FROM pg_inherits JOIN scanned ON inhparent = id)"
+	" SELECT relname FROM pg_class c JOIN scanned ON c.oid = id"
 	" WHERE relfilenode <> 0 AND relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid)";
 
 static const char *cursor_text(const struct cdc_source *source, size_t index)
@@ -194,6 +196,11 @@ static int lock_tables(struct cdc_source *source, struct err *err)
 		if (rc == E_INVALID && from == listed->quoted &&
 		    strcmp(source->sql.sqlstate, UNDEFINED_TABLE) == 0)
 			rc = E_AGAIN;
+		if (rc == E_AUTH)
+			return err_add(err, rc,
+				       "snapshot of %s (the role needs SELECT and, with row-level "
+				       "security, BYPASSRLS)",
+				       listed->id);
 		if (rc < 0)
 			return err_add(err, rc, "snapshot of %s", listed->id);
 		if (rc > 0)

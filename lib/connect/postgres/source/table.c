@@ -138,7 +138,7 @@ static const char *column_type_name(const struct builder *b, const struct cdc_co
 	return upper;
 }
 
-/* Applies the first of truncation, mask and propagation of the type whose rule matches. */
+/* Applies the first of mask, truncation and propagation of the type whose rule matches. */
 static void column_map(const struct builder *b, struct cdc_column *column, struct cdc_draft *draft)
 {
 	const char *id = column_id(b, column), *type = column_type_name(b, column);
@@ -148,17 +148,17 @@ static void column_map(const struct builder *b, struct cdc_column *column, struc
 	int32_t length, scale;
 
 	cdc_type_size(&column->value_codec, &length, &scale);
-	if (truncate) {
+	if (mask) {
+		char *stars = arena_alloc(&b->table->arena, (size_t)mask->length + 1);
+
+		column->mask = (struct str){memset(stars, '*', mask->length), mask->length};
+		cdc_draft_add(draft, "masked", "true");
+	} else if (truncate) {
 		if (length <= truncate->length)
 			return;
 		column->length_max = truncate->length;
 		cdc_draft_add(draft, "truncateLength",
 			      arena_printf(b->arena, "%d", truncate->length));
-	} else if (mask) {
-		char *stars = arena_alloc(&b->table->arena, (size_t)mask->length + 1);
-
-		column->mask = (struct str){memset(stars, '*', mask->length), mask->length};
-		cdc_draft_add(draft, "masked", "true");
 	} else if (cdc_config_match(b->config, CDC_PROPAGATE_COLUMN, id) ||
 		   cdc_config_match(b->config, CDC_PROPAGATE_TYPE, type_id)) {
 		cdc_draft_add(draft, SOURCE_COLUMN "type", type);
@@ -355,12 +355,15 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 	if (is_converted)
 		return 0;
 
-	const char *why =
-		cell->is_unchanged
-			? "an unchanged TOAST value, for which its type has no placeholder "
-			  "(use REPLICA IDENTITY FULL)"
-			: "a value that its schema cannot represent";
+	const char *why = "a value that its schema cannot represent";
 
+	/* A consumer would take null for the new value. */
+	if (cell->is_unchanged)
+		return err_set(err, E_MALFORMED,
+			       "column %s of type %s has an unchanged TOAST value, and no "
+			       "placeholder (set REPLICA IDENTITY FULL, and exclude the column "
+			       "until the connector has caught up)",
+			       column_id(b, column), column->type.name);
 	if (mode == CDC_FAILURE_FAIL || !column->is_optional || codec == &column->key_codec)
 		return err_set(err, E_MALFORMED, "column %s of type %s has %s",
 			       column_id(b, column), column->type.name, why);

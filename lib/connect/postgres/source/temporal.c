@@ -5,7 +5,8 @@
 
 #define TIME(name) "io.debezium.time." name
 #define NANOS_PER_SECOND 1000000000
-#define DAYS_PER_MONTH (365.25 / 12)
+/* A twelfth of 365.25 days. */
+#define MONTH_SECONDS 2629800
 /* The JDBC driver's stand-ins for infinity, and what becomes of them as 32-bit days. */
 #define INFINITY_MS INT64_C(9223372036825200000)
 #define MINUS_INFINITY_MS INT64_C(-9223372036832400000)
@@ -340,16 +341,12 @@ static bool interval_convert(struct cdc_converter *converter, UNUSED const struc
 		return true;
 	}
 
-	/* In floating point, as Debezium computes it, so that the last digits agree. */
-	double days = (double)(interval.years * 12 + interval.months) * DAYS_PER_MONTH +
-		      (double)interval.days;
-	double minutes = (days * 24 + (double)interval.hours) * 60 + (double)interval.minutes;
-	double micros = (minutes * 60 + (double)interval.micros / 1e6) * 1e6;
+	int64_t seconds = (interval.years * 12 + interval.months) * MONTH_SECONDS +
+			  interval.days * DATA_DAY_SECONDS +
+			  (interval.hours * 60 + interval.minutes) * 60 + interval.micros / 1000000;
 
-	if (micros >= 0x1p63 || micros <= -0x1p63)
-		return false;
-	*out = data_value_integer(schema, (int64_t)micros);
-	return true;
+	return count_value(schema, UNIT_MICROS, seconds,
+			   (int32_t)(interval.micros % 1000000 * 1000), out);
 }
 
 const struct cdc_mapping cdc_date_mapping = {date_schema, date_convert};

@@ -587,19 +587,21 @@ static bool placeholder_scalar(struct cdc_converter *converter, const struct cdc
 bool cdc_convert_unchanged(struct cdc_converter *converter, const struct cdc_codec *codec,
 			   struct data_value *out)
 {
-	if (!codec->type.is_array)
+	if (codec->schema->type != DATA_ARRAY)
 		return placeholder_scalar(converter, codec, codec->schema, out);
 
 	const struct data_schema *schema = codec->schema->value;
 	struct str text = converter->modes->placeholder;
 	struct data_value *items = arena_array(converter->arena, text.len + 1, sizeof(*items));
+	bool is_real = schema->type == DATA_FLOAT32 || schema->type == DATA_FLOAT64;
 
-	if (!data_type_is_integer(schema->type)) {
+	if (!is_real && !data_type_is_integer(schema->type)) {
 		*out = data_value_array(codec->schema, items, 1);
 		return placeholder_scalar(converter, codec, schema, items);
 	}
 	for (size_t i = 0; i < text.len; i++)
-		items[i] = data_value_integer(schema, (int8_t)text.data[i]);
+		items[i] = is_real ? data_value_real(schema, (int8_t)text.data[i])
+				   : data_value_integer(schema, (int8_t)text.data[i]);
 	*out = data_value_array(codec->schema, items, text.len);
 	return true;
 }

@@ -177,6 +177,7 @@ static void test_default_modes(UNUSED void **state)
 		{"timestamptz", 0, "0044-03-15 10:00:00+00 BC", "-0043-03-15T10:00:00Z"},
 		{"interval", -1, "1 year 2 mons 3 days 04:05:06.78", "37091106780000"},
 		{"interval", -1, "-1 mons +2 days -00:00:01.5", "-2457001500000"},
+		{"interval", -1, "00:00:01.000001", "1000001"},
 		{"interval", -1, "178000000 years", "none"},
 		{"hstore", -1, "\"b\"=>NULL, \"a\"=>\"\\\"\"", "{\"a\":\"\\\"\",\"b\":null}"},
 		{"_int4", -1, "[0:2]={1,NULL,-3}", "[1, null, -3]"},
@@ -240,6 +241,9 @@ static void test_defaults_and_placeholders(UNUSED void **state)
 	codec = codec_of("_int8", -1);
 	assert_string_equal(printed(cdc_convert_unchanged(&converter, &codec, &value), &value),
 			    "[97, 98]");
+	codec = codec_of("vector", -1);
+	assert_string_equal(printed(cdc_convert_unchanged(&converter, &codec, &value), &value),
+			    "[97.0, 98.0]");
 	codec = codec_of("_uuid", -1);
 	assert_string_equal(printed(cdc_convert_unchanged(&converter, &codec, &value), &value),
 			    "[187ef443-6122-31cc-af40-dc2b92f0eba0]");
