@@ -6,6 +6,15 @@
 
 #define MESSAGES_VERSION_MIN 140000
 
+/* From version 18, this is the only sign of changes skipped because the publication was missing. */
+static void on_notice(void *ctx, const char *text)
+{
+	const struct cdc_source *source = ctx;
+
+	say_warn("%s: PostgreSQL: %.*s", source->context->connector_name, (int)strcspn(text, "\n"),
+		 text);
+}
+
 int cdc_stream_start(struct cdc_source *source, uint64_t end_lsn, struct err *err)
 {
 	struct cdc_stream *stream = &source->stream;
@@ -13,6 +22,7 @@ int cdc_stream_start(struct cdc_source *source, uint64_t end_lsn, struct err *er
 	uint64_t lsn = source->position.resume_lsn;
 	struct out names;
 
+	pg->lib->PQsetNoticeProcessor(pg->conn, on_notice, source);
 	/* A list of identifiers within a literal, which this grammar has only without escapes. */
 	out_init(&names, SIZE_MAX);
 	for (const char *at = cdc_quote_identifier(&source->arena, source->config.publication); *at;

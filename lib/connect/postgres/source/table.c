@@ -289,7 +289,8 @@ static int build_key(const struct builder *b, struct err *err)
 		if (rc < 0)
 			return rc;
 		if (table->identity && !column->is_identity)
-			say_warn("key column %s is not in the replica identity, so deletes lack it",
+			say_warn("key column %s is not in the replica identity, so deletes have no "
+				 "key",
 				 column_id(b, column));
 	}
 	table->key_schema = NULL;
@@ -405,6 +406,10 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 	*row = (struct cdc_row){.value = data_value_null(table->value_schema)};
 	if (!tuple->cells)
 		return 0;
+	/* A key made up of defaults would be that of another row. */
+	for (size_t i = 0; tuple->is_partial && i < key_count; i++)
+		if (!table->columns[table->key_columns[i]].is_identity)
+			key_count = 0;
 
 	struct data_value *field = arena_alloc(
 		b->arena, (key_count + table->value_schema->field_count + 1) * sizeof(*field));
