@@ -22,7 +22,7 @@ enum part_state {
 	PART_RESET,		/* needs an offset from ListOffsets: reset_timestamp */
 	PART_ASKING,		/* one of both is on its way */
 	PART_READY,		/* position is known */
-	PART_STUCK,		/* no offset and auto.offset.reset=none, or not allowed: told */
+	PART_STUCK,		/* no offset and auto.offset.reset=none: told */
 };
 
 /* A partition that is assigned. */
@@ -351,6 +351,8 @@ MUST_USE int share_close(struct consumer *k, struct err *err);
 
 /* position.c */
 void position_pump(struct consumer *k, int64_t now, int64_t *wake_ms);
+/* Makes the next poll fail. The request is repeated after a backoff, for callers that poll on. */
+void position_refused(struct consumer *k, const struct kpart *part, int code);
 void position_fini(struct consumer *k);
 void position_reset(struct consumer *k, struct kpart *part);	/* by auto.offset.reset */
 /* After new metadata: gives up positions in topics that were deleted and created again. */

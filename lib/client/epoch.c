@@ -72,22 +72,16 @@ static void epoch_truncated(struct consumer *k, struct kpart *part, int64_t end_
 static void epoch_part_done(struct consumer *k, struct kpart *part, int32_t asked_epoch,
 			    const struct offset_for_leader_epoch_response_epoch_end_offset *r)
 {
-	struct err err = {0};
-
 	part->is_checking = false;
-	if (r->error_code && kafka_error_is_retriable(r->error_code)) {
+	if (r->error_code) {
 		epoch_retry(k, part);
+		if (!kafka_error_is_retriable(r->error_code))
+			position_refused(k, part, r->error_code);
 		return;
 	}
 	part->checked_epoch = asked_epoch;
 	part->fail_count = 0;
-	if (r->error_code) {
-		part->state = PART_STUCK;
-		err_set(&err, E_KAFKA, "%.*s-%d: %s", STR(part->topic), part->index,
-			kafka_error_text(r->error_code));
-		err.kafka_error = r->error_code;
-		consumer_error(k, E_KAFKA, &err);
-	} else if (r->end_offset < 0 || r->leader_epoch < 0) {
+	if (r->end_offset < 0 || r->leader_epoch < 0) {
 		/* The leader knows no epoch as old as ours. */
 		position_reset(k, part);
 	} else if (r->end_offset < part->fetch_offset) {

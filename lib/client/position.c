@@ -113,6 +113,16 @@ static void part_retry(struct consumer *k, struct kpart *part, enum part_state s
 			      client_backoff_ms(k->client, ++part->fail_count);
 }
 
+void position_refused(struct consumer *k, const struct kpart *part, int code)
+{
+	struct err err = {0};
+
+	err_set(&err, E_KAFKA, "%.*s-%d: %s", STR(part->topic), part->index,
+		kafka_error_text(code));
+	err.kafka_error = code;
+	consumer_error(k, E_KAFKA, &err);
+}
+
 static void part_begin(struct kpart *part, int64_t offset)
 {
 	part->state = PART_READY;
@@ -214,8 +224,6 @@ static void list_prepare(struct call *call, int16_t version)
 static void list_part_done(struct consumer *k, struct kpart *part,
 			   const struct list_offsets_response_partition_response *r)
 {
-	struct err err = {0};
-
 	if (r->error_code == 0 && r->offset >= 0) {
 		part_begin(part, r->offset);
 		return;
@@ -226,16 +234,11 @@ static void list_part_done(struct consumer *k, struct kpart *part,
 		part->reset_timestamp = OFFSET_END;
 		return;
 	}
-	if (kafka_error_is_retriable(r->error_code)) {
+	part_retry(k, part, PART_RESET);
+	if (kafka_error_is_retriable(r->error_code))
 		client_refresh(k->client);
-		part_retry(k, part, PART_RESET);
-		return;
-	}
-	part->state = PART_STUCK;
-	err_set(&err, E_KAFKA, "%.*s-%d: %s", STR(part->topic), part->index,
-		kafka_error_text(r->error_code));
-	err.kafka_error = r->error_code;
-	consumer_error(k, E_KAFKA, &err);
+	else
+		position_refused(k, part, r->error_code);
 }
 
 static void list_done(struct call *call)
@@ -321,7 +324,6 @@ static void committed_part(struct offset_call *oc, const struct position *p)
 {
 	struct consumer *k = oc->consumer;
 	struct kpart *part = offset_call_part(oc, p->topic, p->partition);
-	struct err err = {0};
 
 	if (!part)
 		return;
@@ -331,14 +333,10 @@ static void committed_part(struct offset_call *oc, const struct position *p)
 		part->position_epoch = part->fetched_epoch = p->leader_epoch;
 	} else if (p->error == 0) {
 		position_reset(k, part);
-	} else if (kafka_error_is_retriable(p->error)) {
-		part_retry(k, part, PART_NEW);
 	} else {
-		part->state = PART_STUCK;
-		err_set(&err, E_KAFKA, "%.*s-%d: %s", STR(p->topic), p->partition,
-			kafka_error_text(p->error));
-		err.kafka_error = p->error;
-		consumer_error(k, E_KAFKA, &err);
+		part_retry(k, part, PART_NEW);
+		if (!kafka_error_is_retriable(p->error))
+			position_refused(k, part, p->error);
 	}
 }
 

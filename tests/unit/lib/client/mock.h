@@ -382,7 +382,7 @@ static void *mock_fetch(struct mock *m, int32_t node_id, struct arena *a, int16_
 }
 
 static void *mock_list_offsets(struct mock *m, struct arena *a,
-			       const struct list_offsets_request *q)
+			       const struct list_offsets_request *q, int error)
 {
 	struct list_offsets_response *r = WIRE_NEW(a, list_offsets_response);
 	struct list_offsets_response_topic_response *t;
@@ -397,6 +397,7 @@ static void *mock_list_offsets(struct mock *m, struct arena *a,
 		const struct list_offsets_request_partition *p = &q->topics[0].partitions[j];
 
 		t->partitions[j].partition_index = p->partition_index;
+		t->partitions[j].error_code = (int16_t)error;
 		t->partitions[j].offset =
 			p->timestamp == -2 ? 0 : m->parts[p->partition_index].end_offset;
 	}
@@ -405,7 +406,7 @@ static void *mock_list_offsets(struct mock *m, struct arena *a,
 
 /* Where the epoch ended that is the last one not above the asked one. */
 static void *mock_epochs(struct mock *m, int32_t node_id, struct arena *a,
-			 const struct offset_for_leader_epoch_request *q)
+			 const struct offset_for_leader_epoch_request *q, int error)
 {
 	struct offset_for_leader_epoch_response *r = WIRE_NEW(a, offset_for_leader_epoch_response);
 	struct offset_for_leader_epoch_response_offset_for_leader_topic_result *t;
@@ -426,7 +427,9 @@ static void *mock_epochs(struct mock *m, int32_t node_id, struct arena *a,
 		struct batch b;
 
 		t->partitions[j].partition = p->partition;
-		if (part->leader != node_id)
+		if (error)
+			t->partitions[j].error_code = (int16_t)error;
+		else if (part->leader != node_id)
 			t->partitions[j].error_code = KERR_NOT_LEADER_OR_FOLLOWER;
 		else if (p->current_leader_epoch > part->leader_epoch)
 			t->partitions[j].error_code = KERR_UNKNOWN_LEADER_EPOCH;
@@ -700,9 +703,9 @@ static void *mock_body(struct mock *m, struct mock_conn *mc, struct arena *a, co
 	case API_FETCH:
 		return mock_fetch(m, mc->node->id, a, version, body, error);
 	case API_LIST_OFFSETS:
-		return mock_list_offsets(m, a, body);
+		return mock_list_offsets(m, a, body, error);
 	case API_OFFSET_FOR_LEADER_EPOCH:
-		return mock_epochs(m, mc->node->id, a, body);
+		return mock_epochs(m, mc->node->id, a, body, error);
 	case API_INIT_PRODUCER_ID: return mock_producer_id(m, a, body, error);
 	case API_ADD_PARTITIONS_TO_TXN: return mock_add_partitions(m, a, body, error);
 	case API_END_TXN: return mock_end(m, a, version, body, error);

@@ -606,6 +606,35 @@ static void records_that_a_new_leader_lacks_are_read_anew(void **state)
 	teardown(&f);
 }
 
+static void refuse_once(struct fixture *f, int api_key)
+{
+	struct consumer_batch b;
+	struct err err = {0};
+
+	f->m.scripts[api_key] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_TOPIC_AUTHORIZATION_FAILED, .count = 1};
+	assert_int_equal(consumer_poll(f->k, WAIT_MS, &b, &err), E_KAFKA);
+	assert_int_equal(err.kafka_error, KERR_TOPIC_AUTHORIZATION_FAILED);
+}
+
+static void a_refused_offset_lookup_is_reported_and_repeated(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "");
+	for (int i = 0; i < 5; i++)
+		put_as_leader(&f, 10);
+	assign(&f, 0, OFFSET_BEGINNING);
+	refuse_once(&f, API_LIST_OFFSETS);
+	assert_int_equal(read_some(&f, 0, 50, false), 50);
+	change_leader(&f, 30);
+	put_as_leader(&f, 10);
+	refuse_once(&f, API_OFFSET_FOR_LEADER_EPOCH);
+	assert_int_equal(read_some(&f, 30, 40, false), 40);
+	teardown(&f);
+}
+
 static void records_that_were_cut_off_are_told_where_no_reset_is_wanted(void **state)
 {
 	struct fixture f;
@@ -1210,6 +1239,7 @@ int main(void)
 		cmocka_unit_test(a_late_response_of_the_former_leader_skips_nothing),
 		cmocka_unit_test(a_moved_partition_leaves_the_former_session),
 		cmocka_unit_test(records_that_a_new_leader_lacks_are_read_anew),
+		cmocka_unit_test(a_refused_offset_lookup_is_reported_and_repeated),
 		cmocka_unit_test(records_that_were_cut_off_are_told_where_no_reset_is_wanted),
 		cmocka_unit_test(a_batch_that_the_broker_finds_corrupt_is_told),
 		cmocka_unit_test(a_committed_offset_is_checked_against_the_leader_of_now),
