@@ -41,6 +41,7 @@ setup()
 teardown()
 {
 	[ "${#pids[@]}" -eq 0 ] || kill -KILL "${pids[@]}" 2>/dev/null || true
+	[ ! -d lab ] || lab reset || true
 	[ ! -e log ] || tail -n 40 log
 	workers_stop
 }
@@ -54,6 +55,11 @@ a()
 b()
 {
 	BROKER=$OTHER a "$@"
+}
+
+lab()
+{
+	"$KAVKA_BIN" lab "$@" --dir lab 3>&-
 }
 
 # configure KEY=VALUE...: a flow from A to B, with Apache's sample file as the model.
@@ -214,6 +220,48 @@ has_ended_at()
 	wait_for 90 has_ended_at b "$A.$T" 3
 	stop
 	[ "$(values b "$A.$T")" = "1 2 3 4 5 6" ]
+	# This one ends at the stored offset.
+	a topics --delete --topic "$T"
+	a topics create "$T" -p 1
+	numbers a 7 10
+	start
+	wait_for 90 prints "1 2 3 4 5 6 7 8 9 10" values b "$A.$T"
+}
+
+@test "mirror-maker: an unclean election during a stop neither skips nor repeats records" {
+	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1
+	BROKER=$(lab ps --json | jq -rs 'map(select(.node == 1 or .node == 2).address) | join(",")')
+	a topics --create --topic "$T" --replica-assignment 1:2 --config min.insync.replicas=1
+	numbers a 1 2
+	lab stop 2
+	numbers a 3 4
+	configure
+	start
+	await_copy
+	stop
+	lab stop 1
+	lab start 2
+	wait_for 60 a elect --election-type unclean --topic "$T" --partition 0
+	numbers a 5 7
+	start
+	wait_for 90 has_ended_at b "$A.$T" 5
+	stop
+	[ "$(values b "$A.$T")" = "1 2 3 4 5 6 7" ]
+}
+
+@test "mirror-maker: records that were deleted before their replication are reported" {
+	a topics create "$T" -p 1
+	numbers a 0 1
+	configure
+	start
+	await_copy
+	stop
+	numbers a 2 5
+	echo "{\"partitions\":[{\"topic\":\"$T\",\"partition\":0,\"offset\":4}],\"version\":1}" >cut.json
+	a delete-records --offset-json-file cut.json
+	start
+	wait_for 90 prints "0 1 4 5" values b "$A.$T"
+	grep -q "WARN.*$T-0: offsets 2 to 3 were deleted before they were replicated" log
 }
 
 @test "mirror-maker: remote topics follow the partitions, configs and ACLs of the selected topics" {

@@ -2,8 +2,8 @@
  *
  * It reads committed batches as they are stored. If the worker would not change their records, they
  * are forwarded without decoding (transfer/relay.h); otherwise each record is emitted. The source
- * offset of a partition is the last one that was handed over, with the id of its topic, which
- * Apache's task ignores. Source: MirrorSourceTask.java. */
+ * offset of a partition is the last one that was handed over, with its leader epoch and the id of
+ * its topic, which Apache's task ignores. Source: MirrorSourceTask.java. */
 #define SAY_PLACE "connect/mirror"
 #include "base/mem.h"
 #include "base/say.h"
@@ -21,13 +21,14 @@
 #define POLL_BATCHES_MAX 4096
 /* Offset syncs are sent between polls. */
 #define POLL_WAIT_MS_MAX 250
-#define OFFSET_TEXT_BYTES_MAX 96
+#define OFFSET_TEXT_BYTES_MAX 128
 
 struct mirrored_partition {
 	struct str remote_topic;
 	struct str key; /* the source partition, as text */
 	/* The topic of the stored offset. Zero: not known, or checked already. */
 	struct uuid stored_id;
+	int64_t next_offset; /* where the next batch is expected; < 0: anywhere */
 };
 
 struct mirror_source {
@@ -37,6 +38,7 @@ struct mirror_source {
 	struct position *positions; /* where each partition has started */
 	struct mirrored_partition *partitions;
 	size_t count;
+	bool has_stored_ids; /* that are not checked yet */
 	struct partition_index by_source, by_remote;
 	struct sync_writer *syncs; /* NULL: emit.offset-syncs.enabled=false */
 	bool is_verbatim;
@@ -57,7 +59,7 @@ static int task_add_partition(struct mirror_source *t, size_t index, const char 
 	struct mirrored_partition *partition = &t->partitions[index];
 	struct position *at = &t->positions[index];
 	const char *dash = strrchr(name, '-');
-	json_t *stored, *last, *id;
+	json_t *stored, *last, *epoch, *id;
 	int64_t number;
 	int rc;
 
@@ -84,6 +86,12 @@ static int task_add_partition(struct mirror_source *t, size_t index, const char 
 		rc = err_set(err, E_INVALID, "the stored offset of %s is not an offset", name);
 	else if (json_is_integer(last) && json_integer_value(last) >= 0)
 		at->offset = json_integer_value(last) + 1;
+	epoch = json_object_get(stored, "leader_epoch");
+	if (json_is_integer(epoch) && json_integer_value(epoch) >= -1 &&
+	    json_integer_value(epoch) <= INT32_MAX)
+		at->leader_epoch = (int32_t)json_integer_value(epoch);
+	else if (rc == 0 && epoch)
+		rc = err_set(err, E_INVALID, "the stored leader_epoch of %s is not an epoch", name);
 	id = json_object_get(stored, "topic_id");
 	if (rc == 0 && json_is_string(id) &&
 	    uuid_parse(&partition->stored_id, str_of(json_string_value(id))) < 0)
@@ -104,7 +112,19 @@ static int task_assign(struct mirror_source *t, struct err *err)
 		for (size_t i = 0; i < t->count; i++)
 			if (t->positions[i].offset == OFFSET_BEGINNING)
 				t->positions[i].offset = OFFSET_END;
-	return rc < 0 ? rc : consumer_assign(t->consumer, t->positions, t->count, err);
+	if (rc == 0)
+		rc = consumer_assign(t->consumer, t->positions, t->count, err);
+	for (size_t i = 0; rc == 0 && i < t->count; i++) {
+		const struct position *at = &t->positions[i];
+
+		t->partitions[i].next_offset = at->offset;
+		/* With the epoch, the consumer detects a truncation that no task has seen. */
+		if (at->offset >= 0)
+			rc = consumer_resume_at(t->consumer, at->topic, at->partition, at->offset,
+						at->leader_epoch);
+	}
+	t->has_stored_ids = true;
+	return rc;
 }
 
 int mirror_source_start(void **self, const struct task_context *context, struct err *err)
@@ -206,22 +226,63 @@ static int task_emit_batch(struct mirror_source *t, int32_t partition, const str
 	return rc;
 }
 
-/* Whether the stored offset was of a topic that has been deleted since. From the first batch on,
- * the consumer follows the topic's id by itself. */
-static bool partition_is_recreated(struct mirrored_partition *partition, struct uuid id)
+/* Rewinds the partition, and returns true, if its stored offset was of a topic that has been
+ * deleted since. Once the topic's id is known, the consumer follows it by itself. */
+static bool task_check_id(struct mirror_source *t, size_t index)
 {
+	struct mirrored_partition *partition = &t->partitions[index];
+	const struct position *at = &t->positions[index];
 	struct uuid stored_id = partition->stored_id;
+	const struct client_topic *topic;
 
+	if (uuid_is_zero(stored_id))
+		return false;
+	topic = client_topic(t->client, at->topic);
+	if (!topic || uuid_is_zero(topic->id))
+		return false;
 	partition->stored_id = (struct uuid){0};
-	return !uuid_is_zero(stored_id) && !uuid_is_zero(id) && !uuid_eq(stored_id, id);
+	if (uuid_eq(stored_id, topic->id))
+		return false;
+	mirror_warn(&t->flow, "%.*s-%d: the topic was deleted and created again", STR(at->topic),
+		    at->partition);
+	partition->next_offset = -1;
+	return consumer_seek(t->consumer, at->topic, at->partition, OFFSET_BEGINNING) == 0;
 }
 
-static void task_checkpoint(const struct mirror_source *t, int64_t offset, struct uuid id)
+/* A new topic that ends at the stored offset yields no batch that would prompt the check. */
+static void task_check_ids(struct mirror_source *t)
+{
+	t->has_stored_ids = false;
+	for (size_t i = 0; i < t->count; i++) {
+		(void)task_check_id(t, i);
+		t->has_stored_ids |= !uuid_is_zero(t->partitions[i].stored_id);
+	}
+}
+
+/* Compaction and transactions leave gaps within a batch's range. One before it is a reset. */
+static void task_follow(const struct mirror_source *t, struct mirrored_partition *partition,
+			const struct consumer_batch *b)
+{
+	if (partition->next_offset >= 0 && b->position > partition->next_offset)
+		mirror_warn(&t->flow,
+			    "%.*s-%d: offsets %" PRId64 " to %" PRId64
+			    " were deleted before they were replicated",
+			    STR(b->topic), b->partition, partition->next_offset, b->position - 1);
+	else if (b->position < partition->next_offset)
+		mirror_warn(&t->flow,
+			    "%.*s-%d: replication goes back from offset %" PRId64 " to %" PRId64,
+			    STR(b->topic), b->partition, partition->next_offset, b->position);
+	partition->next_offset = b->next_offset;
+}
+
+static void task_checkpoint(const struct mirror_source *t, const struct consumer_batch *b,
+			    struct uuid id)
 {
 	char text[OFFSET_TEXT_BYTES_MAX], id_text[UUID_TEXT_LEN + 1];
 
-	(void)snprintf(text, sizeof(text), "{\"offset\":%" PRId64 ",\"topic_id\":\"%s\"}", offset,
-		       uuid_format(id, id_text));
+	(void)snprintf(text, sizeof(text),
+		       "{\"offset\":%" PRId64 ",\"leader_epoch\":%d,\"topic_id\":\"%s\"}",
+		       b->next_offset - 1, MAX(b->leader_epoch, -1), uuid_format(id, id_text));
 	source_checkpoint(t->flow.context->task, t->current->key, str_of(text));
 }
 
@@ -230,15 +291,15 @@ static int task_replicate(struct mirror_source *t, struct consumer_batch *b, str
 	const struct relay_bounds bounds = {b->position, INT64_MAX, INT64_MAX};
 	const struct uuid id = client_topic(t->client, b->topic)->id;
 	struct worker_task *task = t->flow.context->task;
+	size_t index;
 	int rc;
 
 	t->current = partition_index_find(&t->by_source, b->topic, b->partition);
 	assert(t->current);
-	if (partition_is_recreated(&t->partitions[t->current - t->partitions], id)) {
-		mirror_warn(&t->flow, "%.*s-%d: the topic was deleted and created again",
-			    STR(b->topic), b->partition);
-		return consumer_seek(t->consumer, b->topic, b->partition, OFFSET_BEGINNING);
-	}
+	index = (size_t)(t->current - t->partitions);
+	if (task_check_id(t, index))
+		return 0;
+	task_follow(t, &t->partitions[index], b);
 	rc = b->whole.data ? relay_select(&t->relay, &b->whole, &bounds, err) : 0;
 	if (rc <= 0)
 		return rc;
@@ -247,7 +308,7 @@ static int task_replicate(struct mirror_source *t, struct consumer_batch *b, str
 			    : task_emit_batch(t, b->partition, &b->whole, err);
 	if (rc < 0)
 		return rc;
-	task_checkpoint(t, b->next_offset - 1, id);
+	task_checkpoint(t, b, id);
 	return 0;
 }
 
@@ -268,6 +329,8 @@ int mirror_source_poll(void *self, int64_t timeout_ms, struct err *err)
 
 	if (t->syncs)
 		sync_writer_poll(t->syncs);
+	if (t->has_stored_ids)
+		task_check_ids(t);
 	for (unsigned i = 0; i < POLL_BATCHES_MAX && size_bytes < POLL_BYTES_MAX; i++) {
 		struct consumer_batch b;
 		int rc = consumer_poll(t->consumer, i ? 0 : MIN(timeout_ms, POLL_WAIT_MS_MAX), &b,
