@@ -94,11 +94,8 @@ struct connector {
 		 * them counts as written, and the worker repeats the call after a backoff. */
 		int (*put)(void *self, const struct data_record *records, size_t count,
 			   struct err *err);
-		/* No more records are at hand: the task should write what it has buffered. May be
-		 * NULL. */
-		int (*drain)(void *self, struct err *err);
 		/* Makes all records that were put durable; their offsets are committed next. After
-		 * E_AGAIN, this and drain() are repeated: the task keeps what it has buffered.
+		 * E_AGAIN, the call is repeated: the task keeps what it has buffered.
 		 * NULL: put() is durable. */
 		int (*flush)(void *self, struct err *err);
 	} sink;

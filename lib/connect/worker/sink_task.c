@@ -28,7 +28,7 @@ struct sink_task {
 
 	bool is_paused;
 	bool is_rebalancing; /* the group waits for a commit */
-	bool needs_drain, needs_commit;
+	bool needs_commit;
 	bool is_broken; /* records that were put may be lost: nothing more is committed */
 	int64_t committed_ms;
 };
@@ -92,20 +92,18 @@ static void sink_woken(struct worker_task *task)
 
 /* ---- Commits --------------------------------------------------------------------------------- */
 
-/* Calls drain() or flush() until it has no transient failure. */
-static int sink_write_out(struct sink_task *sink, int (*call)(void *self, struct err *err),
-			  struct err *err)
+/* Calls flush() until it has no transient failure. */
+static int sink_flush(struct sink_task *sink, struct err *err)
 {
-	int rc = call ? call(sink->self, err) : 0;
+	int (*flush)(void *self, struct err *err) = sink->connector->sink.flush;
+	int rc = flush ? flush(sink->self, err) : 0;
 
 	for (unsigned attempt = 1; rc == E_AGAIN; attempt++) {
 		task_warn(sink->task, "%s; retrying", err_message(err));
 		rc = task_backoff(sink->task, attempt, TASK_RETRY_MAX_MS);
 		if (rc == 0)
-			rc = call(sink->self, err);
+			rc = flush(sink->self, err);
 	}
-	sink->needs_drain = false;
-	sink->is_broken |= rc < 0;
 	return rc;
 }
 
@@ -117,7 +115,7 @@ static int sink_commit(struct sink_task *sink, struct err *err)
 	if (!sink->needs_commit)
 		return 0;
 
-	int rc = sink_write_out(sink, sink->connector->sink.flush, err);
+	int rc = sink_flush(sink, err);
 
 	if (rc == 0)
 		rc = sink_dlq_flush(&sink->dlq, err);
@@ -245,7 +243,6 @@ static int sink_put(struct sink_task *sink, const struct data_record *records, s
 
 		if (rc != E_AGAIN) {
 			sink->is_broken |= rc < 0;
-			sink->needs_drain = true;
 			return rc;
 		}
 		task_warn(sink->task, "%s; retrying", err_message(err));
@@ -314,13 +311,11 @@ static int sink_process(struct sink_task *sink, struct err *err)
 
 static int sink_poll(struct sink_task *sink, struct err *err)
 {
-	int (*drain)(void *self, struct err *err) = sink->connector->sink.drain;
 	int64_t left_ms =
 		sink->task->worker->flush_interval_ms - (clock_mono_ms() - sink->committed_ms);
 	int64_t timeout_ms = sink->needs_commit ? MIN(MAX(left_ms, 0), POLL_MS) : POLL_MS;
-	bool will_drain = drain && sink->needs_drain;
-	int rc = consumer_poll(sink->consumer, will_drain || sink->is_rebalancing ? 0 : timeout_ms,
-			       &sink->batch, err);
+	int rc = consumer_poll(sink->consumer, sink->is_rebalancing ? 0 : timeout_ms, &sink->batch,
+			       err);
 
 	if (rc > 0 && sink->batch.count > 0)
 		return sink_process(sink, err);
@@ -328,7 +323,7 @@ static int sink_poll(struct sink_task *sink, struct err *err)
 		task_warn(sink->task, "%s; retrying", err_message(err));
 		return task_backoff(sink->task, 1, TASK_RETRY_MAX_MS);
 	}
-	return rc == 0 && will_drain ? sink_write_out(sink, drain, err) : MIN(rc, 0);
+	return MIN(rc, 0);
 }
 
 /* ---- The task's life ------------------------------------------------------------------------- */
