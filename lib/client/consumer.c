@@ -573,10 +573,15 @@ int64_t consumer_done_position(const struct consumer *k, const struct kpart *par
 /* ---- Polling --------------------------------------------------------------------------------- */
 
 /* While the last offsets are committed before partitions are given up, nothing is handed out: what
- * is behind these offsets comes again, here or to the next owner. */
+ * is behind these offsets comes again, here or to the next owner. A caller that delays rebalances
+ * commits before the join, whereas a cooperative assignor revokes partitions only after it. */
 static bool poll_hands_out(const struct consumer *k)
 {
-	return !k->err.code && k->member.state != MEMBER_COMMITTING;
+	const struct member *m = &k->member;
+
+	if (k->options.delays_rebalance && !m->is_modern && m->state != MEMBER_STABLE)
+		return false;
+	return !k->err.code && m->state != MEMBER_COMMITTING;
 }
 
 static bool poll_is_over(void *ctx)

@@ -71,6 +71,12 @@ is_member()
 	k groups --describe --group "connect-$T" --members | grep "connector-consumer-$T-0"
 }
 
+# has_partition CONNECTOR: its first task has one in the group of $T.
+has_partition()
+{
+	k groups --describe --group "connect-$T" | grep "connector-consumer-$1-0"
+}
+
 # alter PARTITION OFFSET
 alter()
 {
@@ -217,6 +223,41 @@ properties()
 	wait_for "$CONNECT_WAIT_S" grep -qx 11 out
 	wait_for "$CONNECT_WAIT_S" grep -qx 12 out
 	cmp <(sort -n out) <(seq 12)
+}
+
+@test "sink: a cooperative rebalance repeats nothing that arrives while it lasts" {
+	local strategy=partition.assignment.strategy=cooperative-sticky slow
+
+	k topics --create --topic "$T" --partitions 2
+	echo ready | k producer --topic "$T-slow"
+	worker_start w standalone "offset.flush.interval.ms=$NEVER" "consumer.$strategy" \
+		consumer.heartbeat.interval.ms=100
+	file_sink
+	wait_for "$CONNECT_WAIT_S" is_member
+	# This member does not learn of the next rebalance, which therefore lasts until it leaves.
+	timeout 120 "$KAVKA_BIN" consumer -b "$BROKER" --topic "$T-slow" --from-beginning \
+		--group "connect-$T" --command-property "$strategy" \
+		--command-property heartbeat.interval.ms=200000 \
+		--command-property session.timeout.ms=300000 >slow 3>&- &
+	slow=$!
+	await_lines slow 1
+	echo 1 | k producer --topic "$T" -p 0
+	echo 2 | k producer --topic "$T" -p 1
+	await_lines out 2
+	connector_put "$T-second" connector.class=FileStreamSink "file=$PWD/out" "topics=$T" \
+		"consumer.override.group.id=connect-$T"
+	await_committed 2
+	echo 3 | k producer --topic "$T" -p 0
+	echo 4 | k producer --topic "$T" -p 1
+	connector_put "$T-witness" connector.class=FileStreamSink "file=$PWD/witness" "topics=$T"
+	await_lines witness 4
+	kill "$slow"
+	wait_for "$CONNECT_WAIT_S" has_partition "$T-second"
+	echo 5 | k producer --topic "$T" -p 0
+	echo 6 | k producer --topic "$T" -p 1
+	wait_for "$CONNECT_WAIT_S" grep -qx 5 out
+	wait_for "$CONNECT_WAIT_S" grep -qx 6 out
+	diff <(sort -n out) <(seq 6)
 }
 
 @test "sink: pause holds records back, and offsets are altered and reset" {
