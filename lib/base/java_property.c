@@ -22,3 +22,19 @@ const char *java_property(const char *name, struct arena *arena)
 	}
 	return value;
 }
+
+bool java_list_has(const char *names, struct str wanted)
+{
+	while (names && *names) {
+		size_t len = strcspn(names, ",");
+		const char *name = names + strspn(names, " \t");
+		size_t name_len = len - (size_t)(name - names);
+
+		while (name_len > 0 && strchr(" \t", name[name_len - 1]))
+			name_len--;
+		if (str_eq(wanted, (struct str){name, name_len}))
+			return true;
+		names += len + (names[len] == ',');
+	}
+	return false;
+}

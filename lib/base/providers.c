@@ -182,22 +182,6 @@ static int from_environment(const struct provider *p, const char **out, struct e
 
 /* ---- Resolving ------------------------------------------------------------------------------- */
 
-static bool list_has(const char *names, struct str wanted)
-{
-	while (names && *names) {
-		size_t len = strcspn(names, ",");
-		const char *name = names + strspn(names, " \t");
-		size_t name_len = len - (size_t)(name - names);
-
-		while (name_len > 0 && strchr(" \t", name[name_len - 1]))
-			name_len--;
-		if (str_eq(wanted, (struct str){name, name_len}))
-			return true;
-		names += len + (names[len] == ',');
-	}
-	return false;
-}
-
 static int look_up(const struct provider *p, const char **out, struct err *err)
 {
 	static const struct {
@@ -208,7 +192,7 @@ static int look_up(const struct provider *p, const char **out, struct err *err)
 		{"org.apache.kafka.common.config.provider.DirectoryConfigProvider", from_directory},
 		{"org.apache.kafka.common.config.provider.EnvVarConfigProvider", from_environment},
 	};
-	bool is_named = list_has(p->setting(p->ctx, "config.providers"), p->v->name);
+	bool is_named = java_list_has(p->setting(p->ctx, "config.providers"), p->v->name);
 	const char *class_name = is_named ? param(p, "class") : NULL;
 
 	if (!class_name)
@@ -216,7 +200,7 @@ static int look_up(const struct provider *p, const char **out, struct err *err)
 			       "%.*s: there is no provider of that name (config.providers, "
 			       "config.providers.%.*s.class)",
 			       STR(p->v->text), STR(p->v->name));
-	if (p->allowed_classes && !list_has(p->allowed_classes, str_of(class_name)))
+	if (p->allowed_classes && !java_list_has(p->allowed_classes, str_of(class_name)))
 		return err_set(err, E_INVALID,
 			       "%.*s: %s is not allowed (see -D" ALLOWED_CLASSES " in KAFKA_OPTS)",
 			       STR(p->v->text), class_name);

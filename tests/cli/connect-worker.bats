@@ -419,6 +419,20 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	[ -f hunter2/out ]
 }
 
+@test "a connector can name only the OAuth token URLs that the worker allows" {
+	local key=sasl.oauthbearer.token.endpoint.url url=file://$PWD/token
+
+	KAFKA_OPTS="-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=$url-a,$url-b" \
+		worker_start w standalone "producer.$key=$url-c"
+	run ! file_sink "consumer.override.$key=$url"
+	out_has "only the worker's file"
+	file_sink "consumer.override.$key=$url-b" "admin.override.$key=$url-c"
+	run ! connector_put "$T-mirror" connector.class=MirrorSourceConnector topics=none \
+		source.cluster.alias=a target.cluster.alias=b "source.cluster.bootstrap.servers=$BROKER" \
+		"target.cluster.bootstrap.servers=$BROKER" "source.cluster.$key=$url"
+	out_has "only the worker's file"
+}
+
 @test "distributed: a connector's own offsets topic takes over from the worker's, and is copied" {
 	worker_start w distributed "group.id=$T-group"
 	echo one >in

@@ -151,6 +151,10 @@ static void derive_worker(const struct props *file, struct maker_flow *flow)
 	for (const struct prop *p = file->items; p < file->items + file->count; p++)
 		if (has_any_prefix(p->key, worker_prefixes))
 			props_set(out, p->key, p->value);
+	/* Connectors may use the values that the worker's file has under any prefix. */
+	for (const struct prop *p = file->items; p < file->items + file->count; p++)
+		if (connector_config_is_restricted(p->key))
+			props_set(out, arena_printf(arena, "allowed.%s", p->key), p->value);
 	set_default(out, "client.id", arena_printf(arena, "%s->%s", flow->source, flow->target));
 	set_default(out, "group.id", arena_printf(arena, "%s-mm2", flow->source));
 	set_default(out, "offset.storage.topic",

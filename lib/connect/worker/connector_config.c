@@ -1,5 +1,6 @@
 #include "connect/worker/connector_config.h"
 
+#include "base/java_property.h"
 #include "base/java_regex.h"
 #include "base/providers.h"
 #include "base/text_list.h"
@@ -14,6 +15,8 @@
 #define PRODUCER_BUFFER_BYTES "8388608"
 #define FOREVER_MS "2147483647"
 #define KINIT_COMMAND "sasl.kerberos.kinit.cmd"
+#define TOKEN_URL "sasl.oauthbearer.token.endpoint.url"
+#define ALLOWED_URLS "org.apache.kafka.sasl.oauthbearer.allowed.urls"
 
 static const char *const converter_keys[] = {
 	[PART_KEY] = "key.converter",
@@ -198,16 +201,40 @@ void connector_config_client(const struct connector_config *config, enum client_
 		props_set(out, "buffer.memory", PRODUCER_BUFFER_BYTES);
 }
 
-int connector_config_check_command(const struct worker_config *worker, const char *key,
-				   const char *value, struct err *err)
+bool connector_config_is_restricted(const char *key)
 {
-	if (strcmp(key, KINIT_COMMAND) != 0)
+	return strstr(key, KINIT_COMMAND) || strstr(key, TOKEN_URL);
+}
+
+static bool token_url_is_listed(const char *url)
+{
+	struct arena arena;
+
+	arena_init(&arena);
+
+	bool is_listed = java_list_has(java_property(ALLOWED_URLS, &arena), str_of(url));
+
+	arena_fini(&arena);
+	return is_listed;
+}
+
+int connector_config_check_login(const struct worker_config *worker, const char *key,
+				 const char *value, struct err *err)
+{
+	if (!connector_config_is_restricted(key))
 		return 0;
 	for (size_t i = 0; i < worker->props.count; i++)
-		if (strstr(worker->props.items[i].key, KINIT_COMMAND) &&
+		if (strstr(worker->props.items[i].key, key) &&
 		    strcmp(worker->props.items[i].value, value) == 0)
 			return 0;
-	return err_set(err, E_INVALID, "%s names a command, which only the worker's file may do",
+	if (strstr(key, KINIT_COMMAND))
+		return err_set(err, E_INVALID,
+			       "%s names a command, which only the worker's file may do", key);
+	if (token_url_is_listed(value))
+		return 0;
+	return err_set(err, E_INVALID,
+		       "%s names a URL, which only the worker's file or -D" ALLOWED_URLS
+		       " in KAFKA_OPTS may do",
 		       key);
 }
 
@@ -244,7 +271,7 @@ static void config_check_overrides(const struct connector_config *config, enum c
 					     "The '%s' policy does not allow '%s' to be overridden "
 					     "in the connector configuration.",
 					     config->worker->policy_name, name);
-		else if (connector_config_check_command(config->worker, name, prop->value, &err) <
+		else if (connector_config_check_login(config->worker, name, prop->value, &err) <
 				 0 ||
 			 client_config_set(client, name, prop->value, &err) < 0)
 			connect_problems_add(problems, prop->key, "%s", err.text);

@@ -363,8 +363,8 @@ int task_client(struct worker_task *task, enum client_role role, const struct pr
 		struct client **out, struct err *err)
 {
 	for (size_t i = 0; i < props->count; i++) {
-		int rc = connector_config_check_command(task->worker, props->items[i].key,
-							props->items[i].value, err);
+		int rc = connector_config_check_login(task->worker, props->items[i].key,
+						      props->items[i].value, err);
 
 		if (rc < 0)
 			return rc;

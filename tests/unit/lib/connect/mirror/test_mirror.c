@@ -5,6 +5,7 @@
 #include "connect/mirror/policy.h"
 #include "connect/mirror/records.h"
 #include "connect/mirror/sync_index.h"
+#include "connect/worker/connector_config.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -234,6 +235,23 @@ static void test_configs_of_a_flow(void **state UNUSED)
 	json_decref(expected);
 }
 
+static void test_the_file_allows_the_logins_of_its_sources(void **state UNUSED)
+{
+	const char *key = "sasl.oauthbearer.token.endpoint.url";
+	struct worker_config *worker;
+	struct maker_config config;
+	struct err err;
+
+	assert_int_equal(derive(&config, "A.sasl.oauthbearer.token.endpoint.url=file:a", "B", &err),
+			 0);
+	assert_null(props_get(&config.flows[0].worker, key));
+	assert_int_equal(worker_config_new(&worker, &config.flows[0].worker, true, &err), 0);
+	assert_int_equal(connector_config_check_login(worker, key, "file:a", &err), 0);
+	assert_int_equal(connector_config_check_login(worker, key, "file:b", &err), E_INVALID);
+	worker_config_unref(worker);
+	maker_config_fini(&config);
+}
+
 static void test_which_flows_run(void **state UNUSED)
 {
 	static const struct {
@@ -273,6 +291,7 @@ int main(void)
 		cmocka_unit_test(test_the_error_follows_the_lag),
 		cmocka_unit_test(test_checkpoints_move_back_only_for_a_reason),
 		cmocka_unit_test(test_configs_of_a_flow),
+		cmocka_unit_test(test_the_file_allows_the_logins_of_its_sources),
 		cmocka_unit_test(test_which_flows_run),
 	};
 
