@@ -392,6 +392,23 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	[ "$(records "$T" --value-format avro --registry "$url")" = '"line"' ]
 }
 
+@test "errors: the headers of a record share one limit" {
+	local header
+
+	# 490,000 absent fields, which take 19 MiB.
+	header=$(jq -cn '{schema: {type: "array", items: {type: "struct",
+		fields: [range(700) | {type: "int8", optional: true, field: "f\(.)"}]}},
+		payload: [range(700) | {}]}')
+	echo one | k producer --topic "$T" -H "a=$header" -H "b=$header"
+	echo two | k producer --topic "$T" -H "a=$header" -H "b=$header" -H "c=$header" \
+		-H "d=$header"
+	echo three | k producer --topic "$T"
+	file_sink header.converter=JsonConverter errors.tolerance=all errors.log.enable=true
+	await_committed 3
+	[ "$(xargs <out)" = "one three" ]
+	await_log shared "the decoded headers take more than 64 MiB"
+}
+
 @test "errors: a record that the dead letter queue refuses is not skipped" {
 	k topics --create --topic "$T-dead" --config max.message.bytes=10
 	echo '{' | k producer --topic "$T"

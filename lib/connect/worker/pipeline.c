@@ -5,6 +5,9 @@
 #include "base/say.h"
 #include "connect/transform/chain.h"
 
+/* Of all headers of a record when decoded. A converter limits only one at a time. */
+#define HEADERS_BYTES_MAX ((size_t)64 << 20)
+
 static const char *const converter_stages[] = {
 	[PART_KEY] = "KEY_CONVERTER",
 	[PART_VALUE] = "VALUE_CONVERTER",
@@ -212,6 +215,15 @@ static int pipeline_decode_part(struct pipeline *pipeline, enum record_part part
 				&(struct conversion){part, topic, arena, NULL, &bytes, out}, err);
 }
 
+static int pipeline_refuse_headers(struct pipeline *pipeline, struct err *err)
+{
+	int rc = err_set(&pipeline->failure.err, E_MALFORMED,
+			 "the decoded headers take more than %zu MiB", HEADERS_BYTES_MAX >> 20);
+
+	return pipeline_classify(pipeline, rc, converter_stages[PART_HEADER],
+				 pipeline->converters[PART_HEADER].plugin->class_name, err);
+}
+
 int pipeline_decode(struct pipeline *pipeline, const struct consumer_batch *batch,
 		    const struct record *record, struct arena *arena, struct data_record *out,
 		    struct err *err)
@@ -236,12 +248,17 @@ int pipeline_decode(struct pipeline *pipeline, const struct consumer_batch *batc
 	if (rc == PIPELINE_PASSED)
 		rc = pipeline_decode_part(pipeline, PART_VALUE, topic, record->value, arena,
 					  &out->value, err);
+
+	size_t bytes_max = arena->total_bytes + HEADERS_BYTES_MAX;
+
 	while (rc == PIPELINE_PASSED && headers && record_header_next(record, &pos, &header)) {
 		struct data_header *decoded = &headers[out->header_count++];
 
 		decoded->key = header.key;
 		rc = pipeline_decode_part(pipeline, PART_HEADER, topic, header.value, arena,
 					  &decoded->value, err);
+		if (rc == PIPELINE_PASSED && arena->total_bytes > bytes_max)
+			rc = pipeline_refuse_headers(pipeline, err);
 	}
 	return rc == PIPELINE_PASSED ? pipeline_transform(pipeline, out, arena, err) : rc;
 }
