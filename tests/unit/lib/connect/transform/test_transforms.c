@@ -415,6 +415,15 @@ static void problems_are_named_by_full_keys(UNUSED void **state)
 		       "predicates.p.pattern", "Invalid regex");
 }
 
+static void the_number_of_aliases_is_limited(UNUSED void **state)
+{
+	const char *text = "transforms=a";
+
+	for (int i = 0; i < TRANSFORM_ALIASES_MAX; i++)
+		text = arena_printf(&arena, "%s,a%d", text, i);
+	expect_problem(text, "transforms", "At most 1000 aliases");
+}
+
 static void keys_are_listed_by_alias(UNUSED void **state)
 {
 	struct props props = props_of(ALIAS "RegexRouter\npredicates=p\npredicates.p.type=Unknown");
@@ -443,6 +452,7 @@ int main(void)
 		cmocka_unit_test(a_map_is_not_taken_for_a_struct_of_a_change_event),
 		cmocka_unit_test(listed_fields_leave_a_key_without_a_schema),
 		cmocka_unit_test(problems_are_named_by_full_keys),
+		cmocka_unit_test(the_number_of_aliases_is_limited),
 		cmocka_unit_test(keys_are_listed_by_alias),
 	};
 
