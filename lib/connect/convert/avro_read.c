@@ -99,22 +99,40 @@ static int read_union(struct avro_reader *r, const struct avro_type *t,
 			  &members[position]);
 }
 
+/* The member for each field, or NULL. Unlike a record, a default has them in any order. */
+static const struct json_node **default_members(struct avro_reader *r,
+						const struct data_schema *schema,
+						const struct json_node *json)
+{
+	const struct json_node **members = (const struct json_node **)arena_array(
+		r->call->arena, schema->field_count, sizeof(void *));
+
+	for (json = json->first; json; json = json->next) {
+		int position = data_schema_find(schema, json->key);
+
+		if (position >= 0)
+			members[position] = json;
+	}
+	return members;
+}
+
 static int read_record(struct avro_reader *r, const struct avro_type *t,
 		       const struct json_node *json, struct data_value *out)
 {
 	struct data_value *items = arena_array(r->call->arena, t->count, sizeof(*items));
-	const struct json_node *member = json->first;
+	const struct json_node *member = json->first, **members;
 
 	if (json->type != JSON_OBJECT)
 		return read_mismatch(r, t);
 	if (convert_count_values(&r->value_count, t->count, r->call->err) < 0)
 		return E_MALFORMED;
 	*out = data_value_struct(out->schema, items);
+	members = r->is_default ? default_members(r, out->schema, json) : NULL;
 	for (size_t i = 0; i < t->count; i++) {
 		const struct avro_field *field = &t->fields[i];
 
-		if (r->is_default)
-			member = json_node_get(json, field->name.data);
+		if (members)
+			member = members[i];
 		if (read_value(r, field->type, out->schema->fields[i].schema, member, &items[i]) <
 		    0)
 			return convert_in_field(r->call->err, E_MALFORMED, field->name);
@@ -293,15 +311,31 @@ static void add_number(struct avro_reader *r, struct data_schema *draft, const c
 				str_of(arena_printf(r->call->arena, "%lld", (long long)n)));
 }
 
-static void set_parameters(struct avro_reader *r, struct data_schema *draft,
+static void add_parameters(struct avro_reader *r, struct data_schema *draft,
 			   const struct json_node *object)
 {
 	if (!r->call->options->has_metadata || !json_node_is(object, JSON_OBJECT))
 		return;
 	for (const struct json_node *member = object->first; member; member = member->next) {
 		if (member->type == JSON_STRING)
-			confluent_set_parameter(r->call, draft, member->key, member->text);
+			confluent_add_parameter(r->call, draft, member->key, member->text);
 	}
+}
+
+/* A repeated key keeps its first position and takes its last value. */
+static void merge_parameters(struct avro_reader *r, struct data_schema *draft)
+{
+	size_t count = 2 * draft->parameter_count;
+	struct data_value *items = arena_array(r->call->arena, count, sizeof(*items));
+
+	for (size_t i = 0; i < count; i += 2) {
+		items[i] = data_value_string(NULL, draft->parameters[i / 2].key);
+		items[i + 1] = data_value_string(NULL, draft->parameters[i / 2].value);
+	}
+	count = data_value_sized_map(NULL, items, count, DATA_INSERTION_ORDER).count;
+	draft->parameter_count = 0;
+	for (size_t i = 0; i < count; i += 2)
+		confluent_add_parameter(r->call, draft, items[i].bytes, items[i + 1].bytes);
 }
 
 static void map_primitive(struct avro_reader *r, const struct avro_type *t,
@@ -430,14 +464,15 @@ static void map_metadata(struct avro_reader *r, const struct avro_type *t, struc
 		draft->has_version = attribute_int(t->json, "connect.version", &draft->version) ||
 				     usage.version > 0;
 	}
-	set_parameters(r, draft, json_node_get(t->json, "connect.parameters"));
+	add_parameters(r, draft, json_node_get(t->json, "connect.parameters"));
 	for (const struct json_node *a = t->json ? t->json->first : NULL; a; a = a->next) {
 		if (a->text.data && convert_has_prefix(a->key, STR_LIT("avro")))
-			confluent_set_parameter(r->call, draft, a->key, a->text);
+			confluent_add_parameter(r->call, draft, a->key, a->text);
 	}
 	if (usage.field_default && !json_node_get(t->json, "connect.default"))
 		add_metadata(r, draft, AVRO_DATA_FIELD_DEFAULT, STR_NULL, STR_LIT("true"));
-	set_parameters(r, draft, usage.field_parameters);
+	add_parameters(r, draft, usage.field_parameters);
+	merge_parameters(r, draft);
 	if (!name.data && (t->kind == AVRO_RECORD || t->kind == AVRO_ENUM || t->kind == AVRO_FIXED))
 		name = str_of(t->name);
 	if (!draft->name.data && !convert_has_prefix(name, STR_LIT(AVRO_DATA_UNNAMED)))
@@ -466,6 +501,36 @@ static int map_default(struct avro_reader *r, const struct avro_type *t,
 	return 0;
 }
 
+static size_t json_size(const struct json_node *json)
+{
+	size_t size = sizeof(struct data_value) + json->key.len + json->text.len;
+
+	for (json = json->first; json; json = json->next)
+		size += json_size(json);
+	return size;
+}
+
+/* Of the definition of a type or field, without the types in it. */
+static size_t definition_size(const struct json_node *json)
+{
+	size_t size = 0;
+
+	if (!json_node_is(json, JSON_OBJECT))
+		return 1;
+	for (json = json->first; json; json = json->next) {
+		bool is_type = str_is(json->key, "type") || str_is(json->key, "items") ||
+			       str_is(json->key, "values");
+
+		if (!str_is(json->key, "fields"))
+			size += is_type ? 0 : json_size(json);
+		else
+			for (const struct json_node *f = json->first; f; f = f->next)
+				size += 1 + definition_size(f);
+		size++;
+	}
+	return size;
+}
+
 static int map_type(struct avro_reader *r, const struct avro_type *t, struct usage usage,
 		    const struct data_schema **out)
 {
@@ -474,6 +539,7 @@ static int map_type(struct avro_reader *r, const struct avro_type *t, struct usa
 						 : json_node_get(t->json, "connect.default");
 	struct data_schema draft = {.type = type_of(t)};
 
+	r->types.read_bytes += definition_size(t->json);
 	if (confluent_types_check(r->call, &r->types) < 0)
 		return E_MALFORMED;
 	if (t->kind == AVRO_NULL)

@@ -82,11 +82,8 @@ struct str confluent_short_name(struct str name);
 /* A field of a struct, with its default in place of null unless the options say otherwise. */
 struct data_value confluent_field(const struct confluent_call *call, const struct data_value *value,
 				  size_t position);
-/* Appends a parameter to a draft, or replaces its value. Borrows both strings. */
-void confluent_set_parameter(const struct confluent_call *call, struct data_schema *draft,
-			     struct str key, struct str value);
-/* Appends a parameter whose key the draft does not have, in amortized constant time. The draft's
- * parameters must all come from these two functions. */
+/* Appends a parameter in amortized constant time, and borrows both strings. The draft's parameters
+ * must all come from this function. */
 void confluent_add_parameter(const struct confluent_call *call, struct data_schema *draft,
 			     struct str key, struct str value);
 
@@ -95,6 +92,7 @@ struct confluent_types {
 	struct map mapped;
 	unsigned depth, deepest;
 	size_t work_before; /* data_schema_pool_work() at the start */
+	size_t read_bytes;  /* of the definitions, added up over their uses */
 };
 
 struct confluent_type {

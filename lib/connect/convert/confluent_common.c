@@ -87,20 +87,6 @@ void confluent_add_parameter(const struct confluent_call *call, struct data_sche
 	parameters[count] = (struct data_parameter){key, value};
 }
 
-void confluent_set_parameter(const struct confluent_call *call, struct data_schema *draft,
-			     struct str key, struct str value)
-{
-	struct data_parameter *parameters = (struct data_parameter *)(uintptr_t)draft->parameters;
-
-	for (size_t i = 0; i < draft->parameter_count; i++) {
-		if (str_eq(parameters[i].key, key)) {
-			parameters[i].value = value;
-			return;
-		}
-	}
-	confluent_add_parameter(call, draft, key, value);
-}
-
 int confluent_type_enter(const struct confluent_call *call, struct confluent_types *types,
 			 const void *type, const char *name, struct confluent_type **out)
 {
@@ -134,7 +120,9 @@ void confluent_type_leave(struct confluent_types *types, struct confluent_type *
 
 int confluent_types_check(const struct confluent_call *call, const struct confluent_types *types)
 {
-	if (data_schema_pool_work(call->pool) - types->work_before > EXPANDED_BYTES_MAX)
+	size_t interned_bytes = data_schema_pool_work(call->pool) - types->work_before;
+
+	if (MAX(interned_bytes, types->read_bytes) > EXPANDED_BYTES_MAX)
 		return err_set(call->err, E_MALFORMED, "the schema expands to more than %zu MiB",
 			       EXPANDED_BYTES_MAX >> 20);
 	return 0;

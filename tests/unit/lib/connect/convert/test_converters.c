@@ -427,6 +427,49 @@ static void registered_schemas_cannot_expand_quadratically(void **state)
 	assert_refused(b, "%00%00%00%00%03%00", "the schema expands to more than");
 }
 
+/* Each use reads the default again, although it is invalid and does not reach the pool. */
+static void ignored_avro_attributes_count_for_each_use(void **state)
+{
+	struct bench *b = *state;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->writer, "StringConverter"), 0);
+	assert_int_equal(instance_init(b, &b->reader, "AvroConverter"), 0);
+	subject(b, arena_printf(&b->arena,
+				"uses AVRO {\"type\":\"record\",\"name\":\"R\",\"fields\":[%s"
+				"{\"name\":\"e\",\"type\":{\"type\":\"fixed\",\"name\":\"F\","
+				"\"size\":1,\"connect.default\":\"\\u20ac%s\"}}]}",
+				series(b, "{\"name\":\"f#\",\"type\":\"F\"},", 1000),
+				series(b, "0123456789", 10000)));
+	assert_refused(b, "%00%00%00%00%01", "the schema expands to more than");
+}
+
+static void avro_parameters_and_defaults_are_matched_by_name(void **state)
+{
+	struct bench *b = *state;
+	const size_t count = 1000;
+	struct data_value value;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->reader, "AvroConverter"), 0);
+	subject(b, arena_printf(&b->arena,
+				"wide AVRO {\"type\":\"record\",\"name\":\"R\",\"avro.x\":\"new\","
+				"\"connect.parameters\":{\"avro.x\":\"old\",%s\"p\":\"\"},"
+				"\"connect.default\":{\"last\":7,%s\"unknown\":0},"
+				"\"fields\":[%s{\"name\":\"last\",\"type\":\"int\"}]}",
+				series(b, "\"p#\":\"\",", count), series(b, "\"f#\":#,", count),
+				series(b, "{\"name\":\"f#\",\"type\":\"int\"},", count)));
+	assert_int_equal(decode(b,
+				unescape(b, arena_printf(&b->arena, "%%00%%00%%00%%00%%01%s",
+							 series(b, "%00", count + 1))),
+				&value),
+			 0);
+	assert_int_equal(value.schema->parameter_count, count + 2);
+	assert_true(str_is(value.schema->parameters[0].value, "new"));
+	assert_int_equal(value.schema->default_value->items[count - 1].integer, count);
+	assert_int_equal(value.schema->default_value->items[count].integer, 7);
+}
+
 /* Else one record with the next id would make all later ones of that schema unreadable. */
 static void an_unknown_schema_id_is_looked_up_again(void **state)
 {
@@ -534,6 +577,8 @@ int main(void)
 		TEST(short_numbers_cannot_become_many_long_decimals),
 		TEST(values_are_counted_before_json_becomes_a_tree),
 		TEST(registered_schemas_cannot_expand_quadratically),
+		TEST(ignored_avro_attributes_count_for_each_use),
+		TEST(avro_parameters_and_defaults_are_matched_by_name),
 		TEST(an_unknown_schema_id_is_looked_up_again),
 		TEST(a_header_that_only_begins_like_a_time_is_a_string),
 		TEST(decimals_are_rescaled_and_limited),
