@@ -207,17 +207,14 @@ static void real_write(const char *text, struct out *json)
 /* In the mapping the only value of google.protobuf.NullValue stands for null. */
 static void enum_write(struct printer *p, const struct protobuf_named *type, int32_t number)
 {
-	if (p->style == PROTOBUF_MAPPING && strcmp(type->name, PROTOBUF_NULL_VALUE) == 0) {
+	const struct protobuf_value *value = protobuf_value_find(type, number);
+
+	if (p->style == PROTOBUF_MAPPING && strcmp(type->name, PROTOBUF_NULL_VALUE) == 0)
 		out_text(p->json, "null");
-		return;
-	}
-	for (size_t i = 0; i < type->count; i++) {
-		if (type->values[i].number == number) {
-			json_text_string(p->json, str_of(type->values[i].name));
-			return;
-		}
-	}
-	out_printf(p->json, "%d", number);
+	else if (value)
+		json_text_string(p->json, str_of(value->name));
+	else
+		out_printf(p->json, "%d", number);
 }
 
 /* Few readers of JSON keep numbers of 64 bits: in the mapping these are strings, in the details

@@ -37,6 +37,8 @@ void protobuf_file_fini(struct protobuf_file *file)
 {
 	for (struct protobuf_named *n = &file->root; n; n = n->next) {
 		map_fini(&n->by_name);
+		map_fini(&n->by_number);
+		map_fini(&n->by_value_name);
 		free(n->fields);
 		free(n->oneof_names);
 		free(n->values);
@@ -506,6 +508,12 @@ static void file_link(struct protobuf_schema *s, struct protobuf_file *file, str
 struct field_name {
 	struct map_node node;
 	const struct protobuf_field *field;
+	const struct protobuf_field *declared; /* NULL: it is only a JSON name */
+};
+
+struct value_key {
+	struct map_node node;
+	const struct protobuf_value *value;
 };
 
 /* Puts the fields in their final order, and indexes them. JSON names take precedence. */
@@ -517,10 +525,30 @@ static void message_index(struct protobuf_schema *s, struct protobuf_named *mess
 	for (size_t i = 0; i < 2 * message->count; i++) {
 		const struct protobuf_field *f = &message->fields[i % message->count];
 		const char *name = i < message->count ? f->json_name : f->name;
+		struct map_node *node = map_get(&message->by_name, name, strlen(name));
 
-		names[i].field = f;
-		if (!map_get(&message->by_name, name, strlen(name)))
-			map_put(&message->by_name, &names[i].node, name, strlen(name));
+		if (!node) {
+			node = &names[i].node;
+			names[i].field = f;
+			map_put(&message->by_name, node, name, strlen(name));
+		}
+		if (i >= message->count)
+			CONTAINER_OF(node, struct field_name, node)->declared = f;
+	}
+}
+
+static void enum_index(struct protobuf_schema *s, struct protobuf_named *type)
+{
+	struct value_key *keys = arena_array(&s->arena, 2 * type->count, sizeof(*keys));
+
+	for (size_t i = 0; i < type->count; i++, keys += 2) {
+		const struct protobuf_value *v = &type->values[i];
+
+		keys[0].value = keys[1].value = v;
+		if (!protobuf_value_find(type, v->number))
+			map_put(&type->by_number, &keys[0].node, &v->number, sizeof(v->number));
+		if (!protobuf_value_named(type, str_of(v->name)))
+			map_put(&type->by_value_name, &keys[1].node, v->name, strlen(v->name));
 	}
 }
 
@@ -541,7 +569,9 @@ void protobuf_schema_link(struct protobuf_schema *s)
 	map_fini(&claims);
 	for (struct protobuf_file *file = s->file; file; file = file->previous) {
 		for (struct protobuf_named *n = file->root.next; n; n = n->next) {
-			if (!n->is_enum)
+			if (n->is_enum)
+				enum_index(s, n);
+			else
 				message_index(s, n);
 			n->form = n->is_enum ? PROTOBUF_FIELDS : message_form(n);
 		}
@@ -579,6 +609,29 @@ const struct protobuf_field *protobuf_field_named(const struct protobuf_named *t
 	struct map_node *node = map_get(&type->by_name, name.data, name.len);
 
 	return node ? CONTAINER_OF(node, struct field_name, node)->field : NULL;
+}
+
+const struct protobuf_field *protobuf_field_declared(const struct protobuf_named *type,
+						     struct str name)
+{
+	struct map_node *node = map_get(&type->by_name, name.data, name.len);
+
+	return node ? CONTAINER_OF(node, struct field_name, node)->declared : NULL;
+}
+
+const struct protobuf_value *protobuf_value_find(const struct protobuf_named *type, int32_t number)
+{
+	struct map_node *node = map_get(&type->by_number, &number, sizeof(number));
+
+	return node ? CONTAINER_OF(node, struct value_key, node)->value : NULL;
+}
+
+const struct protobuf_value *protobuf_value_named(const struct protobuf_named *type,
+						  struct str name)
+{
+	struct map_node *node = map_get(&type->by_value_name, name.data, name.len);
+
+	return node ? CONTAINER_OF(node, struct value_key, node)->value : NULL;
 }
 
 const struct protobuf_named *protobuf_schema_any(const struct protobuf_schema *s, struct str url)

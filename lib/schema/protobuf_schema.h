@@ -119,6 +119,8 @@ struct protobuf_named {
 	struct protobuf_field *fields;  /* by number; once linked, with extensions */
 	struct map by_name;             /* once linked: the fields under both of their names */
 	struct protobuf_value *values;  /* of enums */
+	struct map by_number;           /* once linked: the values */
+	struct map by_value_name;       /* the same */
 	size_t count, cap;              /* of fields or values */
 	struct protobuf_named **nested; /* by message index */
 	size_t nested_count, nested_cap;
@@ -149,6 +151,13 @@ const struct protobuf_field *protobuf_field_find(const struct protobuf_named *me
 						 uint32_t number);
 /* By JSON name, else by declared name; NULL. */
 const struct protobuf_field *protobuf_field_named(const struct protobuf_named *type,
+						  struct str name);
+/* Only by declared name; NULL. */
+const struct protobuf_field *protobuf_field_declared(const struct protobuf_named *type,
+						     struct str name);
+/* The first value of an enum with this number or name; NULL. */
+const struct protobuf_value *protobuf_value_find(const struct protobuf_named *type, int32_t number);
+const struct protobuf_value *protobuf_value_named(const struct protobuf_named *type,
 						  struct str name);
 
 static inline bool protobuf_field_is_message(const struct protobuf_field *field)

@@ -125,10 +125,10 @@ static int read_occurrences(struct protobuf_reader *r, const struct protobuf_nam
 static struct str enum_symbol(struct protobuf_reader *r, const struct protobuf_named *type,
 			      int32_t number)
 {
-	for (size_t i = 0; i < type->count; i++) {
-		if (type->values[i].number == number)
-			return str_of(type->values[i].name);
-	}
+	const struct protobuf_value *value = protobuf_value_find(type, number);
+
+	if (value)
+		return str_of(value->name);
 	return str_of(arena_printf(r->call->arena, "UNKNOWN_ENUM_VALUE_%.*s_%d",
 				   STR(confluent_short_name(str_of(type->name))), number));
 }

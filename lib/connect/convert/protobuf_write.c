@@ -47,13 +47,14 @@ static void write_length(struct protobuf_writer *w, size_t start)
 static int enum_bits(struct protobuf_writer *w, const struct protobuf_named *type,
 		     const struct data_value *value, uint64_t *out)
 {
+	const struct protobuf_value *found;
+
 	if (value->type != DATA_STRING)
 		return write_mismatch(w, type->name, value);
-	for (size_t i = 0; i < type->count; i++) {
-		if (str_is(value->bytes, type->values[i].name)) {
-			*out = (uint64_t)(int64_t)type->values[i].number;
-			return 0;
-		}
+	found = protobuf_value_named(type, value->bytes);
+	if (found) {
+		*out = (uint64_t)(int64_t)found->number;
+		return 0;
 	}
 	return err_set(w->call->err, E_MALFORMED, "'%.*s' is no value of %s", STR(value->bytes),
 		       type->name);
@@ -235,7 +236,7 @@ static int match_fields(struct protobuf_writer *w, const struct protobuf_named *
 		struct str name =
 			confluent_scrub(w->call, value->schema->fields[i].name, false, "_");
 		struct data_value item = confluent_field(w->call, value, i);
-		const struct protobuf_field *field = protobuf_field_named(type, name);
+		const struct protobuf_field *field = protobuf_field_declared(type, name);
 
 		if (item.type == DATA_NULL)
 			continue;

@@ -470,6 +470,43 @@ static void avro_parameters_and_defaults_are_matched_by_name(void **state)
 	assert_int_equal(value.schema->default_value->items[count].integer, 7);
 }
 
+static void protobuf_fields_are_not_matched_by_json_name(void **state)
+{
+	struct bench *b = *state;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->reader, "ProtobufConverter"), 0);
+	assert_int_equal(instance_init(b, &b->writer,
+				       "ProtobufConverter | auto.register.schemas=false | "
+				       "use.latest.version=true"),
+			 0);
+	subject(b, arena_strdup(&b->arena,
+				"orders-value PROTOBUF syntax = \"proto3\"; message M {"
+				"int32 a = 1 [json_name = \"b\"]; int32 b = 2 [json_name = \"c\"];"
+				"int32 user_id = 3; int32 userId = 4;}"));
+	assert_string_equal(convert(b, "%00%00%00%00%01%00%08%01%10%02%18%03 %04"),
+			    "%00%00%00%00%01%00%08%01%10%02%18%03 %04");
+}
+
+static void protobuf_enums_can_be_large_and_have_aliases(void **state)
+{
+	struct bench *b = *state;
+	struct data_value value;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->reader, "ProtobufConverter"), 0);
+	subject(b, arena_printf(&b->arena,
+				"m PROTOBUF syntax = \"proto3\"; message M {repeated E e = 1;} "
+				"enum E {option allow_alias = true; Z = 0; %s ALIAS = 16383;}",
+				series(b, "V# = #;", 16383)));
+	assert_int_equal(decode(b,
+				unescape(b, arena_printf(&b->arena, "%%00%%00%%00%%00%%01%%00%s",
+							 series(b, "%08%FF%7F", 1000))),
+				&value),
+			 0);
+	assert_true(str_is(value.items[0].items[0].bytes, "V16383"));
+}
+
 /* Else one record with the next id would make all later ones of that schema unreadable. */
 static void an_unknown_schema_id_is_looked_up_again(void **state)
 {
@@ -579,6 +616,8 @@ int main(void)
 		TEST(registered_schemas_cannot_expand_quadratically),
 		TEST(ignored_avro_attributes_count_for_each_use),
 		TEST(avro_parameters_and_defaults_are_matched_by_name),
+		TEST(protobuf_fields_are_not_matched_by_json_name),
+		TEST(protobuf_enums_can_be_large_and_have_aliases),
 		TEST(an_unknown_schema_id_is_looked_up_again),
 		TEST(a_header_that_only_begins_like_a_time_is_a_string),
 		TEST(decimals_are_rescaled_and_limited),
