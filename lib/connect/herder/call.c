@@ -141,8 +141,10 @@ void herder_call(struct herder *herder, const struct herder_request *request,
 		*reply = reply_unanswered(request->op, herder->is_ready, herder->is_stopping);
 	}
 
-	bool is_abandoned = is_sent && !call->is_replied;
+	bool is_abandoned = call->is_accepted && !call->is_replied;
 
+	if (is_sent && !call->is_accepted)
+		list_remove(&call->link);
 	call->is_abandoned = is_abandoned;
 	pthread_mutex_unlock(&herder->lock);
 	if (!is_abandoned)
@@ -282,6 +284,8 @@ static struct herder_call *calls_pop_incoming(struct herder *herder)
 
 	struct herder_call *call = calls_pop(&herder->incoming);
 
+	if (call)
+		call->is_accepted = true;
 	pthread_mutex_unlock(&herder->lock);
 	return call;
 }

@@ -172,8 +172,10 @@ struct herder_call {
 	json_t *body;
 	struct herder_reply reply;
 	herder_step *step;
-	herder_step *finish;           /* of an errand; NULL: a thread waits for the reply */
-	bool is_replied, is_abandoned; /* under the herder's lock */
+	herder_step *finish; /* of an errand; NULL: a thread waits for the reply */
+
+	/* Under the herder's lock. */
+	bool is_accepted, is_replied, is_abandoned;
 
 	/* For the steps. */
 	json_t *config;
