@@ -330,6 +330,37 @@ start_fails()
 	await_state lines RUNNING RUNNING
 }
 
+@test "a failed connector fails its restart, can be stopped, and starts when it is resumed" {
+	config=$(config_json name=lines connector.class=FileStreamSource "file=$PWD/lines.txt" \
+		"topic=\${file:$PWD/secrets:topic}")
+	echo "connector-lines|{\"properties\":$config}" | seed_configs
+	worker one config.providers=file \
+		config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
+	await_state lines FAILED
+	rest PUT /connectors/lines/stop
+	await_state lines STOPPED
+	rest PUT /connectors/lines/resume
+	await_state lines FAILED
+	request POST /connectors/lines/restart
+	[[ $code == 500 && $output == *secrets* ]]
+
+	rest PUT /connectors/lines/stop
+	await_state lines STOPPED
+	echo "topic=$T-lines" >secrets
+	rest PUT /connectors/lines/resume
+	await_state lines RUNNING RUNNING
+}
+
+@test "a standalone worker replies to a stop once the offsets are stored" {
+	echo a >lines.txt
+	worker_start one standalone offset.flush.interval.ms=600000
+	add_source lines
+	await_record "$T-lines" a
+	offsets=$(curl -sS -X PUT "$CONNECT/connectors/lines/stop" \
+		--next "$CONNECT/connectors/lines/offsets")
+	jq -e '.offsets[0].offset.position == 2' <<<"$offsets"
+}
+
 @test "a compacted config topic with half-written and damaged records loads" {
 	echo a >lines.txt
 	config=$(config_json name=lines connector.class=FileStreamSource "file=$PWD/lines.txt" \

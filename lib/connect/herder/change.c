@@ -35,24 +35,38 @@ static bool change_await_start(struct herder_call *call, struct job job)
 	return false;
 }
 
+/* False after it has deferred call->step, or replied that the connector has failed. */
+static bool change_await_connector(struct herder_call *call)
+{
+	const struct job job = {call->request.name, JOB_CONNECTOR};
+
+	if (!change_await_start(call, job))
+		return false;
+
+	const char *trace = reconcile_failure(call->herder, job);
+
+	if (trace)
+		herder_call_fail(call, 500, "Failed to start connector %s: %s", job.connector,
+				 trace);
+	return !trace;
+}
+
+/* A standalone worker replies once the tasks have ended, and so have stored their offsets. */
+static void change_reply_stopped(struct herder_call *call)
+{
+	call->step = change_reply_stopped;
+	if (call->herder->config->is_distributed ||
+	    change_await_start(call, (struct job){call->request.name, 0}))
+		herder_call_reply(call, 204, NULL);
+}
+
 /* ---- Configs --------------------------------------------------------------------------------- */
 
 /* A standalone worker replies once the connector has started and has its tasks. */
 static void config_reply(struct herder_call *call)
 {
-	const struct herder *herder = call->herder;
-	const struct job job = {call->request.name, JOB_CONNECTOR};
-	struct job_status status;
-
-	if (!herder->config->is_distributed) {
-		if (!change_await_start(call, job))
-			return;
-		if (status_state_get(&herder->statuses, job, &status) && status.trace) {
-			herder_call_fail(call, 500, "Failed to start connector %s: %s",
-					 job.connector, status.trace);
-			return;
-		}
-	}
+	if (!call->herder->config->is_distributed && !change_await_connector(call))
+		return;
 
 	const struct connector_state *connector =
 		herder_call_connector(call, "Connector ", " not found");
@@ -154,7 +168,7 @@ void change_delete(struct herder_call *call)
 		return;
 	config_records_delete(call->request.name, &call->arena, entries);
 	if (change_write(call, entries, ARRAY_LEN(entries)))
-		herder_call_reply(call, 204, NULL);
+		change_reply_stopped(call);
 }
 
 static bool tasks_are_valid(const json_t *tasks)
@@ -247,7 +261,7 @@ void change_stop(struct herder_call *call)
 	};
 
 	if (change_write(call, entries, ARRAY_LEN(entries)))
-		herder_call_reply(call, 204, NULL);
+		change_reply_stopped(call);
 }
 
 /* ---- Restarts -------------------------------------------------------------------------------- */
@@ -262,7 +276,10 @@ static struct job restart_job(const struct herder_call *call)
 
 static void restart_reply(struct herder_call *call)
 {
-	if (change_await_start(call, restart_job(call)))
+	const struct job job = restart_job(call);
+
+	if (job.task == JOB_CONNECTOR ? change_await_connector(call)
+				      : change_await_start(call, job))
 		herder_call_reply(call, 204, NULL);
 }
 

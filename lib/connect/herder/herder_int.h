@@ -136,6 +136,8 @@ void reconcile_confirm(struct herder *herder);
 bool reconcile_restart(struct herder *herder, struct job job, bool is_only_failed);
 /* Whether a job of this worker is yet to report its state, or a connector to store its tasks. */
 bool reconcile_is_starting(const struct herder *herder, struct job job);
+/* Why a job of this worker is FAILED, or NULL. */
+const char *reconcile_failure(const struct herder *herder, struct job job);
 /* Reports the tasks that wait for a connector's fencing as failed. They still start after it. */
 void reconcile_report_unfenced(struct herder *herder, const char *connector, const char *trace);
 

@@ -22,6 +22,7 @@ struct herder_run {
 	int64_t started_offset; /* of its connector's config or task commit; NOT_STARTED */
 	enum worker_target target;
 	enum worker_state state; /* WORKER_UNASSIGNED until it has reported one since its start */
+	char *trace;             /* NULL unless it has failed since then */
 	bool needs_restart;
 	uint64_t claim_number; /* 0: it awaits no confirmation */
 
@@ -50,13 +51,20 @@ static struct herder_run *run_find(const struct herder *herder, struct job job)
 	return node ? CONTAINER_OF(node, struct herder_run, node) : NULL;
 }
 
+static void run_set_state(struct herder_run *run, enum worker_state state, const char *trace)
+{
+	free(run->trace);
+	run->trace = trace ? xstrdup(trace) : NULL;
+	run->state = state;
+}
+
 static void run_stop(struct herder *herder, struct herder_run *run)
 {
 	worker_stop(herder->worker, run->job.connector, run->job.task);
 	json_decref(run->plan);
 	run->plan = NULL;
 	run->started_offset = run->stored_offset = NOT_STARTED;
-	run->state = WORKER_UNASSIGNED;
+	run_set_state(run, WORKER_UNASSIGNED, NULL);
 	run->needs_restart = false;
 	run->claim_number = 0;
 }
@@ -129,6 +137,24 @@ static void reconcile_report(struct herder *herder, struct job job, const char *
 	arena_fini(&arena);
 }
 
+/* A stopped connector is STOPPED even if it could not run. */
+static void run_report(struct herder *herder, struct herder_run *run, enum worker_state state,
+		       const char *trace)
+{
+	if (state == WORKER_FAILED && run->job.task == JOB_CONNECTOR &&
+	    run->target == WORKER_TARGET_STOPPED)
+		state = WORKER_STOPPED;
+	run_set_state(run, state, trace);
+	reconcile_report(herder, run->job, state_names[state], reconcile_failure(herder, run->job));
+}
+
+const char *reconcile_failure(const struct herder *herder, struct job job)
+{
+	const struct herder_run *run = run_find(herder, job);
+
+	return run && run->state == WORKER_FAILED ? run->trace : NULL;
+}
+
 /* Compaction keeps only the last record, so a former owner must not write after its successor. */
 static bool reconcile_is_taken_over(const struct herder *herder, struct job job)
 {
@@ -151,8 +177,9 @@ static void reconcile_on_status(void *ctx, const char *connector, int task, enum
 	    ((run && run->started_offset != NOT_STARTED) || reconcile_is_taken_over(herder, job)))
 		return;
 	if (run)
-		run->state = state;
-	reconcile_report(herder, job, state_names[state], trace);
+		run_report(herder, run, state, trace);
+	else
+		reconcile_report(herder, job, state_names[state], trace);
 }
 
 static void reconcile_on_topic(void *ctx, const char *connector, int task, const char *topic)
@@ -178,8 +205,7 @@ void reconcile_report_unfenced(struct herder *herder, const char *connector, con
 		if (run->started_offset != NOT_STARTED || run->job.task == JOB_CONNECTOR ||
 		    run->state == WORKER_FAILED || strcmp(run->job.connector, connector) != 0)
 			continue;
-		run->state = WORKER_FAILED;
-		reconcile_report(herder, run->job, state_names[run->state], trace);
+		run_report(herder, run, WORKER_FAILED, trace);
 	}
 }
 
@@ -256,7 +282,7 @@ static void run_start(struct herder *herder, struct herder_run *run,
 		     &task_config);
 	run->started_offset = run_wanted_offset(run, connector);
 	run->target = connector->target;
-	run->state = WORKER_UNASSIGNED;
+	run_set_state(run, WORKER_UNASSIGNED, NULL);
 	worker_start(herder->worker, connector->name, run->job.task, &connector_config,
 		     is_task ? &task_config : NULL, connector->target);
 	props_fini(&task_config);
@@ -273,12 +299,21 @@ static void run_clear_lost_tasks(struct herder *herder, const struct herder_run 
 		errand_clear_tasks(herder, connector->name);
 }
 
+/* A connector that has failed has no thread to follow its target, but a stop clears the failure. */
+static bool run_is_outdated(const struct herder_run *run, const struct connector_state *connector)
+{
+	if (run->needs_restart || run->started_offset != run_wanted_offset(run, connector))
+		return true;
+	return run->trace && run->job.task == JOB_CONNECTOR &&
+	       (run->target == WORKER_TARGET_STOPPED) !=
+		       (connector->target == WORKER_TARGET_STOPPED);
+}
+
 static void run_reconcile(struct herder *herder, struct herder_run *run)
 {
 	const struct connector_state *connector = config_state_job(&herder->configs, run->job);
 
-	if (run->started_offset != NOT_STARTED &&
-	    (run->needs_restart || run->started_offset != run_wanted_offset(run, connector)))
+	if (run->started_offset != NOT_STARTED && run_is_outdated(run, connector))
 		run_stop(herder, run);
 	if (!connector) {
 		run_clear_lost_tasks(herder, run);
@@ -325,8 +360,7 @@ bool reconcile_is_starting(const struct herder *herder, struct job job)
 
 	if (!connector || !run)
 		return false;
-	if (run->needs_restart || run->started_offset != run_wanted_offset(run, connector) ||
-	    run->state == WORKER_UNASSIGNED)
+	if (run->state == WORKER_UNASSIGNED || run_is_outdated(run, connector))
 		return true;
 	return job.task == JOB_CONNECTOR && run->state == WORKER_RUNNING &&
 	       !run_has_stored_plan(run, connector);
