@@ -107,9 +107,9 @@ static int session_read_response(struct rest_session *s, const struct http_excha
 	int rc;
 
 	s->status = x->status;
-	s->response = x->answer.len > 0
-			      ? json_loadb((const char *)x->answer.data, x->answer.len, 0, NULL)
-			      : NULL;
+	s->response = x->answer.len > 0 ? json_loadb((const char *)x->answer.data, x->answer.len,
+						     JSON_ALLOW_NUL, NULL)
+					: NULL;
 	if (x->status / 100 == 2 && (s->response || x->status == 202 || x->status == 204))
 		return 0;
 	message = member_text(s->response, "message");

@@ -361,6 +361,23 @@ start_fails()
 	jq -e '.offsets[0].offset.position == 2' <<<"$offsets"
 }
 
+@test "a stored config with U+0000 fails its connector, and does not yield to an older one" {
+	config=$(config_json name=lines connector.class=FileStreamSource "file=$PWD/lines.txt" \
+		"topic=$T-lines")
+	seed_configs <<-END
+		connector-lines|{"properties":$config}
+		connector-lines|{"properties":$(jq -c '.separator = "a\u0000"' <<<"$config")}
+	END
+	worker one
+	await_state lines FAILED
+	rest_holds /connectors/lines/status '.connector.trace | contains("separator")'
+	"$KAVKA_BIN" connectors list --connect "$CONNECT" | grep lines
+	request PATCH /connectors/lines/config '{"tasks.max": "2"}'
+	[[ $code == 400 && $output == *separator* ]]
+	rest PATCH /connectors/lines/config '{"separator": null}'
+	await_state lines RUNNING RUNNING
+}
+
 @test "a compacted config topic with half-written and damaged records loads" {
 	echo a >lines.txt
 	config=$(config_json name=lines connector.class=FileStreamSource "file=$PWD/lines.txt" \

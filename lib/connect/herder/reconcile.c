@@ -263,10 +263,27 @@ static int64_t run_wanted_offset(const struct herder_run *run,
 	return run->job.task == JOB_CONNECTOR ? connector->config_offset : connector->tasks_offset;
 }
 
+/* Whether it has failed the job. */
+static bool run_refuse_nul(struct herder *herder, struct herder_run *run, const json_t *config)
+{
+	const char *key = herder_find_nul(config);
+
+	if (!key)
+		return false;
+
+	char *trace = xasprintf(HERDER_NUL_MESSAGE, key);
+
+	run_report(herder, run, WORKER_FAILED, trace);
+	free(trace);
+	return true;
+}
+
 static void run_start(struct herder *herder, struct herder_run *run,
 		      const struct connector_state *connector)
 {
 	bool is_task = run->job.task != JOB_CONNECTOR;
+	const json_t *task =
+		is_task ? json_array_get(connector->tasks, (size_t)run->job.task) : NULL;
 	struct props connector_config, task_config;
 
 	if (herder->membership.is_behind ||
@@ -277,12 +294,13 @@ static void run_start(struct herder *herder, struct herder_run *run,
 		errand_start(herder, HERDER_FENCE, connector->name, NULL);
 		return;
 	}
-	herder_props(connector->config, &connector_config);
-	herder_props(is_task ? json_array_get(connector->tasks, (size_t)run->job.task) : NULL,
-		     &task_config);
 	run->started_offset = run_wanted_offset(run, connector);
 	run->target = connector->target;
 	run_set_state(run, WORKER_UNASSIGNED, NULL);
+	if (run_refuse_nul(herder, run, connector->config) || run_refuse_nul(herder, run, task))
+		return;
+	herder_props(connector->config, &connector_config);
+	herder_props(task, &task_config);
 	worker_start(herder->worker, connector->name, run->job.task, &connector_config,
 		     is_task ? &task_config : NULL, connector->target);
 	props_fini(&task_config);

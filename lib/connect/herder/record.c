@@ -25,7 +25,7 @@ int herder_record_parse(const struct topic_log_entry *entry, const char *const *
 	out->name = key + strlen(prefixes[kind]);
 	if (str_is_null(entry->value))
 		return 0;
-	out->value = json_loadb(entry->value.data, entry->value.len, 0, NULL);
+	out->value = json_loadb(entry->value.data, entry->value.len, JSON_ALLOW_NUL, NULL);
 	if (json_is_object(out->value))
 		return 0;
 	json_decref(out->value);
@@ -44,6 +44,20 @@ struct topic_log_entry herder_record_format(const char *prefix, const char *name
 	free(text);
 	json_decref(value);
 	return entry;
+}
+
+const char *herder_find_nul(const json_t *config)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach((json_t *)config, key, value)
+	{
+		if (json_is_string(value) &&
+		    strlen(json_string_value(value)) < json_string_length(value))
+			return key;
+	}
+	return NULL;
 }
 
 json_t *herder_json_text(const char *text)

@@ -24,4 +24,9 @@ struct topic_log_entry herder_record_format(const char *prefix, const char *name
 /* Gives a JSON string, with U+FFFD for what is not UTF-8; JSON's null for NULL. */
 json_t *herder_json_text(const char *text);
 
+/* The first key of a config whose value has U+0000, or NULL. Apache's workers store such values,
+ * which properties cannot hold. */
+const char *herder_find_nul(const json_t *config);
+#define HERDER_NUL_MESSAGE "The value of '%s' contains U+0000, which kavka does not support"
+
 #endif

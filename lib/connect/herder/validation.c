@@ -68,6 +68,9 @@ static void validation_probed(void *ctx, const struct worker_result *result)
 	json_t *value;
 
 	herder_call_resume(call, result);
+	key = herder_find_nul(call->config);
+	if (key)
+		connect_problems_add(&call->problems, key, HERDER_NUL_MESSAGE, key);
 	json_object_foreach(call->config, key, value)
 	{
 		if (json_is_null(value))

@@ -209,7 +209,9 @@ static json_t *call_parse_body(struct rest_call *call)
 	}
 	if (text.len >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0)
 		text = (struct str){text.data + 3, text.len - 3};
-	body = json_loadb(text.len > 0 ? text.data : "", text.len, 0, &why);
+	/* Task configs may be those of a connector that only Apache's workers can run. */
+	body = json_loadb(text.len > 0 ? text.data : "", text.len,
+			  call->is_internal ? JSON_ALLOW_NUL : 0, &why);
 	if (!body)
 		rest_call_fail(call, 400, "The request body is not valid JSON: %s",
 			       json_error_describe(&why, &call->arena));
