@@ -378,6 +378,18 @@ start_fails()
 	await_state lines RUNNING RUNNING
 }
 
+@test "statuses that the status topic has refused are written again" {
+	topics --create --topic "$T-status" --config cleanup.policy=compact \
+		--config max.message.bytes=100
+	worker one
+	add_source lines
+	await_log one 'Starting task'
+	await_log one "Failed to write to topic '$T-status'"
+	"$KAVKA_BIN" configs -b "$BROKER" --alter --topic "$T-status" \
+		--delete-config max.message.bytes
+	await_state lines RUNNING RUNNING
+}
+
 @test "a compacted config topic with half-written and damaged records loads" {
 	echo a >lines.txt
 	config=$(config_json name=lines connector.class=FileStreamSource "file=$PWD/lines.txt" \

@@ -179,6 +179,7 @@ static void herder_tick(struct herder *herder)
 	membership_tick(herder);
 	reconcile_jobs(herder);
 	reconcile_confirm(herder);
+	reconcile_repeat_statuses(herder);
 	leader_tick(herder);
 	herder_announce(herder);
 	herder_calls_run(herder);

@@ -91,6 +91,7 @@ struct herder {
 
 	struct map runs; /* the assignment: struct herder_run, by job */
 	bool needs_reconcile;
+	int64_t repeat_after_ms;               /* for statuses that could not be written */
 	uint64_t claim_count, confirmed_count; /* of exactly-once tasks that have started */
 
 	bool has_new_assignment, has_led; /* for the leader's duties */
@@ -132,6 +133,8 @@ struct job_list reconcile_assigned(const struct herder *herder, struct arena *ar
 void reconcile_jobs(struct herder *herder);
 /* Lets exactly-once tasks proceed whose configs are still current. */
 void reconcile_confirm(struct herder *herder);
+/* Writes this worker's statuses again if one has been lost. Does not wait. */
+void reconcile_repeat_statuses(struct herder *herder);
 /* False if the job is not assigned to this worker. */
 bool reconcile_restart(struct herder *herder, struct job job, bool is_only_failed);
 /* Whether a job of this worker is yet to report its state, or a connector to store its tasks. */

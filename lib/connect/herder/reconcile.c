@@ -14,6 +14,8 @@
 #include "connect/plugin.h"
 
 #define NOT_STARTED (-1)
+/* Between attempts to write statuses that the status topic has refused. */
+#define STATUS_BACKOFF_MS 5000
 
 struct herder_run {
 	struct map_node node;
@@ -206,6 +208,26 @@ void reconcile_report_unfenced(struct herder *herder, const char *connector, con
 		    run->state == WORKER_FAILED || strcmp(run->job.connector, connector) != 0)
 			continue;
 		run_report(herder, run, WORKER_FAILED, trace);
+	}
+}
+
+void reconcile_repeat_statuses(struct herder *herder)
+{
+	struct topic_log *log = herder->store.statuses;
+	int64_t now_ms = clock_mono_ms();
+	struct herder_run *run;
+
+	if (!log || now_ms < herder->repeat_after_ms || !membership_is_stable(herder) ||
+	    !topic_log_take_loss(log))
+		return;
+	herder->repeat_after_ms = now_ms + STATUS_BACKOFF_MS;
+	herder->has_new_assignment = true; /* a leader's tombstones may be lost, too */
+	MAP_FOREACH (&herder->runs, run, struct herder_run, node) {
+		if (run->state == WORKER_UNASSIGNED)
+			continue;
+		reconcile_report(herder, run->job, state_names[run->state],
+				 reconcile_failure(herder, run->job));
+		worker_forget_topics(herder->worker, run->job.connector);
 	}
 }
 

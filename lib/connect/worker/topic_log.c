@@ -20,6 +20,7 @@ struct topic_log {
 	uint64_t applied_bytes; /* the consumer's fetch_bytes when it last had nothing left */
 
 	struct producer *producer; /* NULL while a transactional log is not claimed */
+	bool has_loss;
 };
 
 struct metadata_wait {
@@ -75,8 +76,9 @@ static int log_start_reading(struct topic_log *log, struct err *err)
 
 static void log_delivered(void *ctx, const struct producer_report *report)
 {
-	const struct topic_log *log = ctx;
+	struct topic_log *log = ctx;
 
+	log->has_loss |= report->rc < 0;
 	if (report->rc < 0 && report->rc != E_INTERRUPTED)
 		say_error("Failed to write to topic '%s': %s", log->topic.data,
 			  err_message(report->err));
@@ -311,7 +313,19 @@ int topic_log_send(struct topic_log *log, const struct topic_log_entry *entry, s
 	const struct producer_record record = topic_log_record(log->topic.data, entry);
 
 	assert(!log->is_transactional);
-	return producer_send(log->producer, &record, err);
+
+	int rc = producer_send(log->producer, &record, err);
+
+	log->has_loss |= rc < 0;
+	return rc;
+}
+
+bool topic_log_take_loss(struct topic_log *log)
+{
+	bool has_loss = log->has_loss;
+
+	log->has_loss = false;
+	return has_loss;
 }
 
 int topic_log_flush(struct topic_log *log, int64_t timeout_ms, struct err *err)

@@ -55,6 +55,9 @@ MUST_USE int topic_log_send(struct topic_log *log, const struct topic_log_entry 
 			    struct err *err);
 MUST_USE int topic_log_flush(struct topic_log *log, int64_t timeout_ms, struct err *err);
 
+/* Whether an entry has been refused or not delivered since the last call. Also for callbacks. */
+bool topic_log_take_loss(struct topic_log *log);
+
 /* With transactional.id: starts a new producer, which fences all earlier ones. */
 MUST_USE int topic_log_claim(struct topic_log *log, struct err *err);
 /* Writes the entries and waits until they are acknowledged. With transactional.id they are one
