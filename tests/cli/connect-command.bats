@@ -309,3 +309,17 @@ is_gone()
 	grep -F "$T-0: stderr: red \\x1b[31m alert" "$LOG"
 	[ "$(grep -c 'stderr: flood' "$LOG")" -lt 20000 ]
 }
+
+@test "a standalone worker replies to a stop or a deletion once the task has ended" {
+	echo 'echo $$ >pid; exec sleep 600' >script
+	source_put
+	await_lines pid 1
+	rest PUT "/connectors/$T/stop"
+	run ! kill -0 "$(cat pid)"
+
+	rm pid
+	rest PUT "/connectors/$T/resume"
+	await_lines pid 1
+	rest DELETE "/connectors/$T"
+	run ! kill -0 "$(cat pid)"
+}

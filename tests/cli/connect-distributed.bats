@@ -351,16 +351,6 @@ start_fails()
 	await_state lines RUNNING RUNNING
 }
 
-@test "a standalone worker replies to a stop once the offsets are stored" {
-	echo a >lines.txt
-	worker_start one standalone offset.flush.interval.ms=600000
-	add_source lines
-	await_record "$T-lines" a
-	offsets=$(curl -sS -X PUT "$CONNECT/connectors/lines/stop" \
-		--next "$CONNECT/connectors/lines/offsets")
-	jq -e '.offsets[0].offset.position == 2' <<<"$offsets"
-}
-
 @test "a stored config with U+0000 fails its connector, and does not yield to an older one" {
 	config=$(config_json name=lines connector.class=FileStreamSource "file=$PWD/lines.txt" \
 		"topic=$T-lines")
