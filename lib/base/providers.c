@@ -3,6 +3,7 @@
 #include "java_property.h"
 #include "limits.h"
 #include "mem.h"
+#include "path_within.h"
 #include "props.h"
 
 #include <fcntl.h>
@@ -84,21 +85,16 @@ static const char *param(const struct provider *p, const char *name)
 static bool path_is_allowed(const struct provider *p, const char *path)
 {
 	const char *allowed = param(p, ALLOWED_PATHS);
-	char *real = allowed && *allowed ? realpath(path, NULL) : NULL;
 	bool found = !allowed || !*allowed;
 
-	while (real && !found && *allowed) {
+	while (!found && *allowed) {
 		size_t len = strcspn(allowed, ",");
-		char *part = xstrndup(allowed, len), *root = realpath(part, NULL);
-		size_t root_len = root ? strlen(root) : 0;
+		char *part = xstrndup(allowed, len);
 
-		found = root && strncmp(real, root, root_len) == 0 &&
-			(real[root_len] == '/' || !real[root_len] || root_len == 1);
-		free(root);
+		found = path_is_within(path, part);
 		free(part);
 		allowed += len + (allowed[len] == ',');
 	}
-	free(real);
 	return found;
 }
 

@@ -18,6 +18,9 @@
 
 #include <jansson.h>
 
+/* Begins the keys of the worker's file that define commands. */
+#define WORKER_COMMAND_PREFIX "kavka.command."
+
 struct batch;
 struct producer_record;
 struct producer_report;

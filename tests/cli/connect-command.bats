@@ -10,9 +10,10 @@ setup_file()
 {
 	suite_start group.min.session.timeout.ms=1000 group.initial.rebalance.delay.ms=0
 	export SCRIPTS=$BATS_FILE_TMPDIR/scripts
-	mkdir "$SCRIPTS"
+	export OUTPUT=$BATS_FILE_TMPDIR/output
+	mkdir "$SCRIPTS" "$OUTPUT" "$OUTPUT-other"
 	worker_start shared standalone "kavka.command.script=cd $SCRIPTS/current && exec sh script" \
-		offset.flush.interval.ms=100 9</dev/null
+		"kavka.file.sink.directories=$OUTPUT-missing, $OUTPUT" offset.flush.interval.ms=100 9</dev/null
 }
 
 teardown_file()
@@ -179,6 +180,31 @@ is_gone()
 	grep -x '0 arguments' process
 	run ! grep MARK process
 	[ ! -e ran ]
+}
+
+@test "command: FileStreamSink writes only below the worker's directories" {
+	local file
+
+	echo line | produce
+	touch script
+	mkdir "$OUTPUT/below"
+	ln -s "$PWD" "$OUTPUT/directory-link"
+	ln -s "$PWD/script" "$OUTPUT/link"
+	ln -s "$PWD/new" "$OUTPUT/dangling-link"
+	for file in "$PWD/script" worker.properties "$OUTPUT-other/new" \
+		"$OUTPUT"/{../scripts/new,directory-link/script,link,dangling-link}; do
+		connector_put "$T" connector.class=FileStreamSink "topics=$T" "file=$file" \
+			kavka.file.sink.directories=/
+		await_failure "'$file'"
+	done
+	[ ! -s script ]
+	[ ! -e new ]
+	connector_put "$T" connector.class=FileStreamSink "topics=$T" "file=$OUTPUT/below/new"
+	await_lines "$OUTPUT/below/new" 1
+
+	worker_start own standalone kavka.command.nothing=true
+	connector_put "$T" connector.class=FileStreamSink "topics=$T" file=out
+	await_failure "'out' is not in a directory of kavka.file.sink.directories"
 }
 
 @test "command: the process inherits no descriptor and no signal state" {

@@ -2,13 +2,12 @@
 
 #include "base/mem.h"
 
-#define WORKER_PREFIX "kavka.command."
 #define SETTINGS_PREFIX "settings."
 
 static int script_find(const struct task_context *context, const char **out, struct err *err)
 {
 	const char *name = connect_config_text(context->config, "command");
-	char *key = xasprintf(WORKER_PREFIX "%s", name);
+	char *key = xasprintf(WORKER_COMMAND_PREFIX "%s", name);
 
 	*out = props_get(context->worker, key);
 	free(key);
@@ -17,7 +16,7 @@ static int script_find(const struct task_context *context, const char **out, str
 	return err_set(err, E_NOT_FOUND,
 		       "the worker defines no command '%.200s': a connector can only name a "
 		       "%sNAME of the worker's file",
-		       name, WORKER_PREFIX);
+		       name, WORKER_COMMAND_PREFIX);
 }
 
 void command_task_probe(const struct task_context *context, struct connect_problems *problems)

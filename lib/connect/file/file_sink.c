@@ -1,14 +1,21 @@
 /* FileStreamSink: appends each value, as Java's toString() gives it, as a line to a file or to the
  * standard output. Tasks share the file; a write ends with a line, so theirs do not mix.
+ *
+ * A worker that defines commands confines it to the directories that the worker's file names:
+ * otherwise a connector could append to a command's script, or to that file.
  * Source: connect/file, FileStreamSinkTask.java. */
 #include "base/mem.h"
+#include "base/path_within.h"
 #include "connect/connector.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <limits.h>
 #include <sys/stat.h>
 #include <unistd.h>
+
+#define DIRECTORIES_KEY "kavka.file.sink.directories"
 
 struct file_sink {
 	struct worker_task *task;
@@ -24,10 +31,40 @@ static const struct connect_key file_sink_keys[] = {
 	{0},
 };
 
+static bool worker_confines_files(const struct props *worker)
+{
+	for (size_t i = 0; i < worker->count; i++)
+		if (strncmp(worker->items[i].key, WORKER_COMMAND_PREFIX,
+			    strlen(WORKER_COMMAND_PREFIX)) == 0)
+			return true;
+	return props_get(worker, DIRECTORIES_KEY) != NULL;
+}
+
+/* Checks only the file's directory, because the file need not exist yet. */
+static bool worker_allows_file(const struct props *worker, const char *path)
+{
+	const char *list = props_get(worker, DIRECTORIES_KEY);
+	bool is_allowed = false;
+	struct arena arena;
+
+	arena_init(&arena);
+
+	const char *directory = dirname(arena_strdup(&arena, path));
+
+	for (char *rest = list ? arena_strdup(&arena, list) : NULL; rest && !is_allowed;) {
+		struct str root = connect_trim(str_of(strsep(&rest, ",")));
+
+		is_allowed = path_is_within(directory, arena_strndup(&arena, root.data, root.len));
+	}
+	arena_fini(&arena);
+	return is_allowed;
+}
+
 static int file_sink_start(void **self, const struct task_context *context, struct err *err)
 {
 	struct file_sink *sink = xcalloc(1, sizeof(*sink));
 	const char *path = connect_config_text(context->config, "file");
+	int flags = O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK | O_NOCTTY;
 	struct stat status;
 
 	*self = sink;
@@ -35,11 +72,16 @@ static int file_sink_start(void **self, const struct task_context *context, stru
 	sink->owns_fd = path && *path;
 	sink->name = sink->owns_fd ? path : "standard output";
 	out_init(&sink->lines, SIZE_MAX);
-	sink->fd = STDOUT_FILENO;
-	if (sink->owns_fd)
-		sink->fd = open(sink->name,
-				O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC | O_NONBLOCK | O_NOCTTY,
-				0666);
+	sink->fd = -1;
+	if (sink->owns_fd && worker_confines_files(context->worker)) {
+		if (!worker_allows_file(context->worker, sink->name))
+			return err_set(err, E_INVALID,
+				       "'%s' is not in a directory of " DIRECTORIES_KEY
+				       " in the worker's file, which a worker with commands needs",
+				       sink->name);
+		flags |= O_NOFOLLOW;
+	}
+	sink->fd = sink->owns_fd ? open(sink->name, flags, 0666) : STDOUT_FILENO;
 	if (sink->fd < 0 || fstat(sink->fd, &status) < 0)
 		return err_sys(err, -errno,
 			       "Couldn't find or create file '%s' for FileStreamSinkTask",
