@@ -13,6 +13,14 @@ struct sql_builder {
 
 enum column_set { ALL_COLUMNS, KEY_COLUMNS, CHANGED_COLUMNS };
 
+/* The syntax of money depends on lc_monetary: in German, 12.34 is 1234 euros. */
+static const char *parameter_cast(const struct jdbc_column *c)
+{
+	if (c->target != JDBC_TARGET_MONEY)
+		return "";
+	return c->schema->type == DATA_ARRAY ? "::numeric[]::money[]" : "::numeric::money";
+}
+
 /* Lists a set of columns. In `pattern`, @ is the name of each and $ its parameter. */
 static void list_print(struct sql_builder *b, enum column_set set, const char *pattern,
 		       const char *separator)
@@ -31,7 +39,7 @@ static void list_print(struct sql_builder *b, enum column_set set, const char *p
 			if (*at == '@')
 				pg_quote_identifier(&b->sql, c->name);
 			else if (*at == '$')
-				out_printf(&b->sql, "$%zu", i + 1);
+				out_printf(&b->sql, "$%zu%s", i + 1, parameter_cast(c));
 			else
 				out_byte(&b->sql, *at);
 	}
@@ -45,7 +53,8 @@ static void where_print(struct sql_builder *b)
 
 static void insert_print(struct sql_builder *b, const char *before_values, const char *after_values)
 {
-	out_printf(&b->sql, "INSERT INTO %s (", b->table);
+	/* Without the alias, a table named "excluded" would be ambiguous in an upsert. */
+	out_printf(&b->sql, "INSERT INTO %s AS target (", b->table);
 	list_print(b, ALL_COLUMNS, "@", ", ");
 	out_text(&b->sql, b->overrides_identity ? ") OVERRIDING SYSTEM VALUE " : ") ");
 	out_text(&b->sql, before_values);
@@ -126,16 +135,21 @@ struct jdbc_statement jdbc_statement_build(const struct jdbc_change *change,
 /* In a new row, a placeholder shows that a value is missing. The server parses it even if the row
  * exists, so it must be valid for the column. */
 static struct data_value placeholder_adapt(const struct jdbc_column *c, struct data_value value,
-					   struct arena *arena)
+					   struct str placeholder, struct arena *arena)
 {
 	if (c->target == JDBC_TARGET_TEXT || c->target == JDBC_TARGET_BYTES)
 		return value;
-	if (c->target != JDBC_TARGET_JSON)
-		return c->schema->is_optional ? (struct data_value){0} : value;
+	if (c->target != JDBC_TARGET_JSON) {
+		/* As in an array of enums, addresses or ranges. */
+		bool is_invalid = value.type == DATA_ARRAY && value.items->type == DATA_STRING &&
+				  str_eq(value.items->bytes, placeholder);
+
+		return c->schema->is_optional || is_invalid ? (struct data_value){0} : value;
+	}
 	if (value.type == DATA_STRING) {
 		value.bytes = STR_LIT("\"__debezium_unavailable_value\"");
 	} else if (value.type == DATA_ARRAY && value.count == 1) {
-		struct data_value item = placeholder_adapt(c, value.items[0], arena);
+		struct data_value item = placeholder_adapt(c, value.items[0], placeholder, arena);
 
 		value.items = arena_memdup(arena, &item, sizeof(item));
 	}
@@ -159,7 +173,7 @@ int jdbc_statement_bind(const struct jdbc_statement *statement, const struct jdb
 		    (options->replaces_null || !c->schema->is_optional))
 			value = *c->schema->default_value;
 		if (c->is_unchanged)
-			value = placeholder_adapt(c, value, arena);
+			value = placeholder_adapt(c, value, options->placeholder, arena);
 		if (value.type == DATA_NULL)
 			continue;
 		value.schema = c->schema;

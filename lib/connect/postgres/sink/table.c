@@ -27,7 +27,7 @@ struct table_match {
 static enum jdbc_target target_of(char category, const char *type)
 {
 	if (category == 'N')
-		return JDBC_TARGET_NUMBER;
+		return strcmp(type, "money") == 0 ? JDBC_TARGET_MONEY : JDBC_TARGET_NUMBER;
 	if (category == 'S')
 		return JDBC_TARGET_TEXT;
 	if (category == 'V')
