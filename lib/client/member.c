@@ -260,6 +260,19 @@ static void member_take(struct consumer *k, const struct consumer_protocol_assig
 
 /* ---- Joining --------------------------------------------------------------------------------- */
 
+/* Also while the caller delays a rebalance: it must learn if the group goes on without it. */
+static bool member_is_beating(const struct member *m)
+{
+	return m->state == MEMBER_STABLE || (m->state == MEMBER_COMMITTING && m->is_delayed);
+}
+
+static void heartbeat_schedule(struct consumer *k)
+{
+	if (member_is_beating(&k->member))
+		client_timer_start(k->client, &k->member.timer,
+				   client_config_int(k->client->cfg, CC_HEARTBEAT_INTERVAL_MS));
+}
+
 /* Begins a rebalance: commits, gives up (eager), joins. */
 static void member_rejoin(struct consumer *k)
 {
@@ -272,8 +285,10 @@ static void member_rejoin(struct consumer *k)
 	if (m->join_began_ms == 0)
 		m->join_began_ms = client_now(k->client);
 	member_move(k, MEMBER_COMMITTING);
-	if (m->generation >= 0 && member_commit(k))
+	if (m->generation >= 0 && member_commit(k)) {
+		heartbeat_schedule(k);
 		return;		/* member_committed() goes on */
+	}
 	member_committed(k);
 }
 
@@ -637,8 +652,7 @@ static void sync_done(struct call *call)
 	    assign_is_outdated(k))
 		member_rejoin(k);
 	else
-		client_timer_start(k->client, &m->timer,
-				   client_config_int(k->client->cfg, CC_HEARTBEAT_INTERVAL_MS));
+		heartbeat_schedule(k);
 	consumer_pump(k);
 }
 
@@ -684,8 +698,10 @@ static void heartbeat_done(struct call *call)
 
 	m->in_heartbeat = false;
 	call_fini(call);
-	if (m->state != MEMBER_STABLE)
+	if (!member_is_beating(m))
 		return;
+	if (m->state == MEMBER_COMMITTING && code == KERR_REBALANCE_IN_PROGRESS)
+		code = KERR_NONE;
 	if (rc == E_AUTH) {
 		member_fatal(k, rc, 0, &err);
 		return;
@@ -696,9 +712,7 @@ static void heartbeat_done(struct call *call)
 		member_fatal(k, E_KAFKA, code, NULL);
 		return;
 	}
-	if (m->state == MEMBER_STABLE)
-		client_timer_start(k->client, &m->timer,
-				   client_config_int(k->client->cfg, CC_HEARTBEAT_INTERVAL_MS));
+	heartbeat_schedule(k);
 }
 
 static void member_heartbeat(struct consumer *k)
@@ -746,10 +760,9 @@ static void member_timer(struct timer *t)
 	case MEMBER_ASSIGNING:
 		member_assign(k);
 		return;
-	case MEMBER_STABLE:
-		break;
 	default:
-		return;
+		if (!member_is_beating(m))
+			return;
 	}
 	if (!k->in_poll && client_now(k->client) - m->last_poll_ms >
 				   client_config_int(k->client->cfg, CC_MAX_POLL_INTERVAL_MS)) {
