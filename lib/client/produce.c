@@ -114,7 +114,8 @@ static void request_send(struct producer *p, struct prequest *r)
 	r->call.owner = r;
 	r->sent_us = clock_mono_us();
 	list_push_back(&p->requests, &r->link);
-	r->node->in_flight_count++;
+	if (++r->node->in_flight_count == p->in_flight_max)
+		r->node->blocked_ms = client_now(p->client);
 	p->request_count++;
 	p->stats.request_count++;
 	client_request(p->client, &r->call);
@@ -189,11 +190,8 @@ void produce_pump(struct producer *p)
 			if (n->id < 0) {
 				is_missing = true;
 			} else if (n->in_flight_count < p->in_flight_max) {
-				n->blocked_ms = 0;
 				produce_to(p, n, now);
 				again = true;
-			} else if (!n->blocked_ms) {
-				n->blocked_ms = now;
 			}
 		}
 	} while (again);
@@ -600,6 +598,7 @@ static void produce_done(struct call *call)
 	int64_t us = clock_mono_us() - r->sent_us, now = client_now(p->client);
 
 	r->node->in_flight_count--;
+	r->node->blocked_ms = 0;
 	p->request_count--;
 	if (call->rc == 0) {
 		p->stats.latency_sum_us += us;

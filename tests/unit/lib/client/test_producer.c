@@ -311,6 +311,61 @@ static void one_request_in_flight_keeps_order_when_the_leader_changes(void **sta
 	teardown(&f);
 }
 
+/* Broker 1 leads all partitions but the last, and leaves its one request unanswered for longer than
+ * partitioner.availability.timeout.ms. Each of its partitions has been given a record. */
+static void setup_silent_leader(struct fixture *f, int32_t parts)
+{
+	int64_t until_ms;
+
+	setup(f, 2, parts,
+	      "linger.ms=0 enable.idempotence=false max.in.flight.requests.per.connection=1 "
+	      "partitioner.class=RoundRobinPartitioner partitioner.availability.timeout.ms=1");
+	for (int32_t i = 0; i < parts; i++)
+		f->m.parts[i].leader = i < parts - 1 ? 1 : 2;
+	f->m.scripts[API_PRODUCE] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1};
+	for (int32_t i = 0; i < parts - 1; i++)
+		send_some(f, 1, i);
+	while (f->m.scripts[API_PRODUCE].count > 0)
+		producer_poll(f->p, -1);
+	until_ms = client_now(f->c) + 1;
+	while (client_now(f->c) < until_ms)
+		producer_poll(f->p, 1);
+}
+
+static void the_partitioner_avoids_a_silent_leader(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup_silent_leader(&f, 2);
+	send_some(&f, 1, -1);
+	mock_kick(&f.m, 0);
+	flush(&f);
+	assert_int_equal(f.m.parts[1].end_offset, 1);
+	teardown(&f);
+}
+
+/* Its partitions fail over, so nothing is sent to it before it leads again. */
+static void the_partitioner_returns_to_a_leader_that_was_silent(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup_silent_leader(&f, 3);
+	for (int32_t i = 0; i < 2; i++) {
+		f.m.parts[i].leader = 2;
+		client_set_leader(f.c, STR_LIT("t"), i, 2, ++f.m.parts[i].leader_epoch);
+	}
+	mock_kick(&f.m, 0);
+	flush(&f);
+	f.m.parts[0].leader = 1;
+	client_set_leader(f.c, STR_LIT("t"), 0, 1, ++f.m.parts[0].leader_epoch);
+	send_some(&f, 1, -1);
+	flush(&f);
+	assert_int_equal(f.m.parts[0].end_offset, 2);
+	teardown(&f);
+}
+
 static void the_new_leader_gets_what_the_old_one_refuses(void **state)
 {
 	struct fixture f;
@@ -821,6 +876,8 @@ int main(void)
 		cmocka_unit_test(a_new_epoch_doubles_nothing_of_other_partitions),
 		cmocka_unit_test(one_request_in_flight_keeps_order_without_idempotence),
 		cmocka_unit_test(one_request_in_flight_keeps_order_when_the_leader_changes),
+		cmocka_unit_test(the_partitioner_avoids_a_silent_leader),
+		cmocka_unit_test(the_partitioner_returns_to_a_leader_that_was_silent),
 		cmocka_unit_test(the_new_leader_gets_what_the_old_one_refuses),
 		cmocka_unit_test(the_successor_of_a_leader_that_died_is_not_kept_waiting),
 		cmocka_unit_test(a_batch_too_large_is_split),
