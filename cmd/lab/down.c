@@ -64,6 +64,13 @@ int lab_remove_node(const struct lab *lab, int id, struct err *err)
 	return remove_tree(arena_printf(lab->arena, "%s/node-%d", lab->dir, id), err);
 }
 
+int lab_remove_connect(const struct lab *lab, struct err *err)
+{
+	if (access(lab_path(lab, LAB_CONNECT_DIR "/" LAB_CONNECT_MARK), F_OK) < 0)
+		return 0;
+	return remove_tree(lab_path(lab, LAB_CONNECT_DIR), err);
+}
+
 int lab_remove(const struct lab *lab, struct err *err)
 {
 	static const char *const files[] = {
@@ -75,6 +82,8 @@ int lab_remove(const struct lab *lab, struct err *err)
 		rc = lab_remove_node(lab, lab->nodes[i].id, err);
 	if (rc == 0 && lab->is_secure)
 		rc = remove_tree(lab_path(lab, "secure"), err);
+	if (rc == 0)
+		rc = lab_remove_connect(lab, err);
 	for (unsigned i = 0; i < ARRAY_LEN(files) && rc == 0; i++)
 		if (unlink(lab_path(lab, files[i])) < 0 && errno != ENOENT)
 			rc = err_sys(err, -errno, "%s", lab_path(lab, files[i]));

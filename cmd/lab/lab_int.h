@@ -35,6 +35,9 @@
 /* In the directory of an Apache Kafka. */
 #define APACHE_START "bin/kafka-server-start.sh"
 #define LAB_DELAY_MS_MAX 600000
+/* The directory of a lesson's database and worker, and the file that marks it as such. */
+#define LAB_CONNECT_DIR "connect"
+#define LAB_CONNECT_MARK ".kavka-lesson"
 
 struct client;
 struct metadata_response;
@@ -72,6 +75,8 @@ MUST_USE int setup_apache(struct lab *lab, const struct lab_args *args, uint64_t
 			  struct err *err);
 /* Brokers more, behind those that are there. */
 MUST_USE int setup_more(struct lab *lab, const struct lab_args *args, struct err *err);
+/* A random free port; 0: none. */
+int setup_any_port(const struct lab *lab);
 /* A free port for the schema registry: 8081, 8181 and so on, or with --port 0 any; 0: none. */
 int setup_registry_port(const struct lab *lab, const struct lab_args *args);
 
@@ -141,6 +146,8 @@ MUST_USE int agent_launch(const struct lab *lab, struct err *err);
 /* Deletes what belongs to the lab; a directory given by --dir may hold other things. */
 MUST_USE int lab_remove(const struct lab *lab, struct err *err);
 MUST_USE int lab_remove_node(const struct lab *lab, int id, struct err *err);
+/* Deletes LAB_CONNECT_DIR if a lesson created it. */
+MUST_USE int lab_remove_connect(const struct lab *lab, struct err *err);
 
 /* ---- The subcommands ---- */
 

@@ -423,14 +423,18 @@ static int lab_begin(struct run *run, struct lab *lab, const struct lab_args *ar
 static int run_talk(struct run *run, const struct lab *lab, const struct lesson *lesson,
 		    unsigned at)
 {
+	struct lesson_connect servers = {.lock_fd = -1};
+	struct err err = {0};
 	struct lesson next;
-	int code;
+	int code, rc;
 
 	if (lab->student && lab->registry_port)
 		output_say("Your own schema registry runs until you leave this lesson. In another "
 			   "terminal, first type:\n\n    export " REGISTRY_VARIABLE "=%s\n\n",
 			   lab_registry_url(lab));
-	code = lesson_talk(run, lab, lesson, at);
+	rc = lesson->needs_connect ? lesson_connect_start(&servers, lab, lesson, &err) : 0;
+	code = rc < 0 ? lab_end(run, rc, &err) : lesson_talk(run, lab, lesson, at);
+	lesson_connect_stop(&servers, lab);
 	if (code != EXIT_OK)
 		return code;
 	output_say("\nThat was the lesson %s. ", lesson->name);
@@ -486,6 +490,13 @@ int lab_lesson_run(struct run *run, void *data)
 	/* A line without a lesson is not held to what the next lesson needs. */
 	if (rc == 0 && args->typed && run->word_count == 0)
 		lesson = (struct lesson){.broker_count = lesson.broker_count};
+	/* Its database starts empty, so it cannot be resumed. */
+	if (rc == 0 && talks && lesson.needs_connect) {
+		const char *bin;
+
+		rc = lesson_connect_find(&run->arena, &bin, &err);
+		at = opt_given(run, "step") ? at : 0;
+	}
 	if (rc == 0)
 		rc = lab_begin(run, &lab, args, &lesson, talks, &err);
 	/* At later steps, the lesson itself may have broken the lab. */

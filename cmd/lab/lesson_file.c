@@ -258,8 +258,12 @@ static int read_needs(struct reader *r, const struct field *f, struct err *err)
 		r->lesson->needs_registry = true;
 		return 0;
 	}
+	if (strcmp(f->head, "connect") == 0) {
+		r->lesson->needs_connect = true;
+		return 0;
+	}
 	if (strcmp(f->head, "acls") != 0)
-		return fault(r, f->line, err, "needs: expected acls or registry");
+		return fault(r, f->line, err, "needs: expected acls, connect or registry");
 	r->lesson->user = "alice";
 	if (!*r->prefix)
 		r->prefix = "alice-";
@@ -451,6 +455,7 @@ int lesson_parse(struct lesson *out, struct arena *a, const char *path, struct s
 		rc = step_is_whole(&r, err);
 	if (rc == 0 && (!out->title || out->step_count == 0))
 		rc = fault(&r, r.line, err, "a lesson has a title, and at least one step");
+	out->prefix = r.prefix;
 	if (rc == 0 && student)
 		lesson_for_student(out, a);
 	return rc;

@@ -4,6 +4,7 @@
  *	lesson_file.c	a lesson's text
  *	lesson_class.c	a lesson as a student of a class takes it; the health of the lab
  *	lesson_registry.c a student's own schema registry
+ *	lesson_connect.c a private PostgreSQL and Connect worker
  *	lesson_line.c	a line that somebody types, or a lesson has run: what is allowed
  *	lesson_run.c	runs it
  *	lesson_check.c	has the student done what a step wants?
@@ -58,7 +59,8 @@ struct lesson {
 	const char *name, *title;
 	unsigned broker_count; /* of the lab that it wants; 0: any */
 	const char *user;      /* of a secure lab, who runs the commands; NULL: any lab, as admin */
-	bool needs_registry;
+	const char *prefix;    /* of its topics and groups */
+	bool needs_registry, needs_connect;
 	struct lesson_step *steps;
 	unsigned step_count;
 };
@@ -83,6 +85,34 @@ MUST_USE int lesson_health(struct run *run, const struct lab *lab, const struct 
 /* Starts a student's registry, which ends with this process, and sets `registry_port`. */
 MUST_USE int lesson_registry_start(struct lab *lab, struct err *err);
 
+/* ---- lesson_connect.c ---- */
+
+/* Files that a lesson may name. */
+#define LESSON_SOURCE_FILE "source.properties"
+#define LESSON_SINK_FILE "sink.properties"
+#define LESSON_CHANGES_FILE "changes.txt"
+/* How `kavka connectors` and psql reach the servers. */
+#define LESSON_CONNECT_CLIENT "connectors.properties"
+#define LESSON_SERVICE_FILE "pg_service.conf"
+#define LESSON_SERVICE "lesson"
+
+struct lesson_connect {
+	int lock_fd; /* a lab has one such lesson at a time; -1: not held */
+	bool has_dir;
+	pid_t postgres_pid, worker_pid; /* not positive: none */
+};
+
+/* The directory of PostgreSQL's programs. E_NOT_FOUND says what to install. */
+MUST_USE int lesson_connect_find(struct arena *a, const char **bin, struct err *err);
+/* The absolute path of one of the servers' files. */
+const char *lesson_connect_path(const struct lab *lab, const char *name);
+/* Starts an empty database and a worker without connectors, which end with this process at the
+ * latest. Must be followed by lesson_connect_stop(), also after an error. */
+MUST_USE int lesson_connect_start(struct lesson_connect *c, const struct lab *lab,
+				  const struct lesson *lesson, struct err *err);
+/* Stops them and deletes their files. */
+void lesson_connect_stop(struct lesson_connect *c, const struct lab *lab);
+
 /* ---- lesson_line.c ---- */
 
 struct lesson_line {
@@ -91,6 +121,10 @@ struct lesson_line {
 	bool is_beside;    /* "&": it goes on beside others */
 	bool reads_typed;  /* a producer without `input`: it reads what the student types */
 	bool is_teachers;  /* it acts on the lab or on the whole cluster */
+
+	bool is_foreign;      /* argv[0] is a program other than kavka */
+	const char *dir;      /* the working directory of a lesson on Connect; NULL: ours */
+	const char *variable; /* NAME=VALUE for its environment; NULL: none */
 };
 
 /* Takes a typed line apart: `kavka ...`, `printf '...' | kavka ...`, `kavka ... &`. Only commands
@@ -98,11 +132,15 @@ struct lesson_line {
  * is wrong, and what is near. `lab` NULL: only checks it. */
 MUST_USE int lesson_line_parse(struct lesson_line *out, struct arena *a, const struct lab *lab,
 			       const char *text, struct err *err);
+/* The file with the credentials for a lesson's commands; NULL: the lab needs none. */
+const char *lesson_client_config(const struct lab *lab, bool is_teachers);
 
 /* ---- lesson_run.c ---- */
 
 /* In a child: becomes the command. Without input of its own it reads `input_fd`. */
 _Noreturn void lesson_run_become(const struct lesson_line *line, int input_fd);
+/* A child's exit status, or 128 + signal; -errno. */
+int lesson_run_wait(pid_t pid);
 /* Runs it with our terminal as its own. Its exit status, or 128 + signal; -errno. */
 int lesson_run_here(const struct lesson_line *line);
 

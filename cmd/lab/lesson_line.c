@@ -6,6 +6,7 @@
 #include "base/near.h"
 
 #include <string.h>
+#include <unistd.h>
 
 #define WORDS_MAX 200
 
@@ -50,6 +51,14 @@ static const struct {
 	{"registry show", ""},
 	{"registry versions", ""},
 	{"registry register", ""},
+	{"connectors list", ""},
+	{"connectors status", ""},
+	{"connectors create", "wait"},
+	{"connectors pause", "wait"},
+	{"connectors resume", "wait"},
+	{"connectors restart", "only-failed"},
+	{"connectors offsets", ""},
+	{"connectors delete", ""},
 	{"lab ps", "draw"},
 	{"lab start", ""},
 	{"lab stop", ""},
@@ -200,6 +209,12 @@ static int command_unknown(const char *kind, const char *name, const struct comm
 	return err_set(err, E_USAGE, "%s has no '%s'", kind, name);
 }
 
+/* Any other connector could read and write the user's files. */
+static bool is_connector_file(const char *word)
+{
+	return strcmp(word, LESSON_SOURCE_FILE) == 0 || strcmp(word, LESSON_SINK_FILE) == 0;
+}
+
 /* Parses the options as the command itself will, and looks at which were given. */
 static int options_check(struct run *run, const char *name, int argc, const char **argv,
 			 struct err *err)
@@ -219,6 +234,10 @@ static int options_check(struct run *run, const char *name, int argc, const char
 		return err_set(err, E_USAGE,
 			       "lessons read no files: echo SCHEMA | kavka registry register "
 			       "SUBJECT -");
+	for (unsigned i = 0; strcmp(name, "connectors create") == 0 && i < run->word_count; i++)
+		if (!is_connector_file(run->words[i]))
+			return err_set(err, E_USAGE, "a lesson's connectors are %s and %s",
+				       LESSON_SOURCE_FILE, LESSON_SINK_FILE);
 	for (unsigned i = 0; run->command->opts[i].name; i++) {
 		const char *option = run->command->opts[i].name;
 
@@ -252,16 +271,31 @@ static const char *servers(const struct lab *lab)
 	return *text ? text : lab_bootstrap(lab);
 }
 
+const char *lesson_client_config(const struct lab *lab, bool is_teachers)
+{
+	const char *user = lab->lesson_user && !is_teachers ? lab->lesson_user : "admin";
+
+	if (lab->student)
+		return lab_path(lab, CLASS_CLIENT ".properties");
+	if (lab->is_secure)
+		return arena_printf(lab->arena, "%s/secure/%s.properties", lab->dir, user);
+	return NULL;
+}
+
 /* Which cluster it is; behind the command's name, where nothing that was typed can take it for a
  * value. */
 static unsigned cluster_put(const struct lab *lab, const struct run *run, const char *name,
 			    bool is_teachers, const char **argv)
 {
-	const char *user = lab->lesson_user && !is_teachers ? lab->lesson_user : "admin";
+	const char *config = lesson_client_config(lab, is_teachers);
 	unsigned count = 0;
 
 	if (strcmp(name, "lab") == 0) {
 		argv[count++] = arena_printf(lab->arena, "--dir=%s", lab->dir);
+		return count;
+	}
+	if (strcmp(name, "connectors") == 0) {
+		argv[count++] = "--command-config=" LESSON_CONNECT_CLIENT;
 		return count;
 	}
 	if (lab->registry_port && opt_find(run->command->opts, "registry", strlen("registry")))
@@ -269,13 +303,58 @@ static unsigned cluster_put(const struct lab *lab, const struct run *run, const 
 	if (strcmp(name, "registry") == 0)
 		return count;
 	argv[count++] = arena_printf(lab->arena, "--bootstrap-server=%s", servers(lab));
-	if (lab->student)
-		argv[count++] = arena_printf(lab->arena, "--command-config=%s",
-					     lab_path(lab, CLASS_CLIENT ".properties"));
-	else if (lab->is_secure)
-		argv[count++] = arena_printf(lab->arena, "--command-config=%s/secure/%s.properties",
-					     lab->dir, user);
+	if (config)
+		argv[count++] = arena_printf(lab->arena, "--command-config=%s", config);
 	return count;
+}
+
+/* Makes the line run in the directory of the lesson's database and worker. */
+static int connect_enter(struct lesson_line *out, const struct lab *lab, struct err *err)
+{
+	if (!lab)
+		return 0;
+	out->dir = lesson_connect_path(lab, "");
+	if (access(lesson_connect_path(lab, LESSON_SERVICE_FILE), F_OK) == 0)
+		return 0;
+	return err_set(err, E_NOT_FOUND,
+		       "the database and the worker run only while their lesson is open in a "
+		       "terminal (kavka lab lesson connect)");
+}
+
+/* psql sends the argument of -c to the server, unless it begins with a backslash. */
+static int psql_read(struct lesson_line *out, const struct words *w, const struct lab *lab,
+		     struct err *err)
+{
+	const char *bin = "";
+	int rc;
+
+	if (w->count != 3 || strcmp(w->items[1], "-c") != 0 || w->items[2][0] == '\\')
+		return err_set(err, E_USAGE, "in a lesson, psql runs only SQL: psql -c \"SQL\"");
+	rc = lab ? lesson_connect_find(w->a, &bin, err) : 0;
+	if (rc < 0)
+		return rc;
+	out->argv = arena_array(w->a, 5, sizeof(*out->argv));
+	out->argv[0] = arena_printf(w->a, "%s/psql", bin);
+	out->argv[1] = "--no-psqlrc";
+	out->argv[2] = "--dbname=service=" LESSON_SERVICE;
+	out->argv[3] = arena_printf(w->a, "--command=%s", w->items[2]);
+	out->variable = "PGSERVICEFILE=" LESSON_SERVICE_FILE;
+	out->is_foreign = true;
+	return connect_enter(out, lab, err);
+}
+
+static int cat_read(struct lesson_line *out, const struct words *w, const struct lab *lab,
+		    struct err *err)
+{
+	if (w->count != 2 ||
+	    (!is_connector_file(w->items[1]) && strcmp(w->items[1], LESSON_CHANGES_FILE) != 0))
+		return err_set(err, E_USAGE, "in a lesson, cat shows only %s, %s or %s",
+			       LESSON_SOURCE_FILE, LESSON_SINK_FILE, LESSON_CHANGES_FILE);
+	out->argv = arena_array(w->a, 3, sizeof(*out->argv));
+	out->argv[0] = "/bin/cat";
+	out->argv[1] = w->items[1];
+	out->is_foreign = true;
+	return connect_enter(out, lab, err);
 }
 
 static int command_read(struct lesson_line *out, struct words *w, const struct lab *lab,
@@ -288,6 +367,10 @@ static int command_read(struct lesson_line *out, struct words *w, const struct l
 	bool needs_registry;
 	int rc;
 
+	if (w->count > 0 && strcmp(w->items[0], "psql") == 0)
+		return psql_read(out, w, lab, err);
+	if (w->count > 0 && strcmp(w->items[0], "cat") == 0)
+		return cat_read(out, w, lab, err);
 	if (w->count == 0 || strcmp(w->items[0], "kavka") != 0)
 		return err_set(err, E_USAGE,
 			       "a command begins with kavka, such as: kavka topics list");
@@ -332,7 +415,7 @@ static int command_read(struct lesson_line *out, struct words *w, const struct l
 		count += cluster_put(lab, &run, command->name, out->is_teachers, out->argv + count);
 	for (; used < w->count; used++)
 		out->argv[count++] = w->items[used];
-	return 0;
+	return strcmp(command->name, "connectors") == 0 ? connect_enter(out, lab, err) : 0;
 }
 
 int lesson_line_parse(struct lesson_line *out, struct arena *a, const struct lab *lab,

@@ -2,11 +2,15 @@
  * would want somebody at its other end. */
 #include "cmd/lab/lesson_int.h"
 
+#include "output/print.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/close_range.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -14,6 +18,20 @@
 /* One that is collected must end by itself. */
 #define COLLECT_SECONDS_MAX 60
 #define COLLECT_BYTES_MAX (16 << 20)
+
+/* libpq's variables, such as PGHOSTADDR and PGSSLMODE, are meant for the user's own servers. */
+static void run_unset_libpq(void)
+{
+	for (size_t i = 0; environ[i];) {
+		const char *entry = environ[i];
+		char name[64];
+
+		snprintf(name, sizeof(name), "%.*s", (int)strcspn(entry, "="), entry);
+		if (strncmp(name, "PG", 2) == 0)
+			unsetenv(name);
+		i += environ[i] == entry;
+	}
+}
 
 void lesson_run_become(const struct lesson_line *line, int input_fd)
 {
@@ -25,6 +43,11 @@ void lesson_run_become(const struct lesson_line *line, int input_fd)
 	sigaction(SIGINT, &plain, NULL);
 	/* An HTTP proxy could not reach the lab's schema registry. */
 	setenv("no_proxy", LAB_HOST, 1);
+	if (line->dir)
+		run_unset_libpq();
+	if ((line->dir && chdir(line->dir) < 0) ||
+	    (line->variable && putenv((char *)line->variable) != 0))
+		_exit(EXIT_FAILED);
 	if (!str_is_null(line->input)) {
 		input_fd = memfd_create("input", MFD_CLOEXEC);
 		if (input_fd < 0 ||
@@ -35,12 +58,13 @@ void lesson_run_become(const struct lesson_line *line, int input_fd)
 	}
 	if (dup2(input_fd, STDIN_FILENO) >= 0) {
 		close_range(STDERR_FILENO + 1, ~0u, CLOSE_RANGE_CLOEXEC);
-		execv("/proc/self/exe", (char **)line->argv);
+		execv(line->is_foreign ? line->argv[0] : "/proc/self/exe", (char **)line->argv);
+		perror(line->argv[0]);
 	}
 	_exit(EXIT_FAILED);
 }
 
-static int run_wait(pid_t pid)
+int lesson_run_wait(pid_t pid)
 {
 	int status;
 
@@ -48,6 +72,27 @@ static int run_wait(pid_t pid)
 		if (errno != EINTR)
 			return -errno;
 	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
+/* Other programs do not escape what a lesson makes them print. */
+static int run_escaped(const struct lesson_line *line)
+{
+	struct lesson_output output;
+	struct err err = {0};
+	struct arena a;
+	int rc;
+
+	arena_init(&a);
+	rc = lesson_run_collect(line, &a, &output, &err);
+	if (rc < 0) {
+		print_error("%s\n", err_message(&err));
+	} else {
+		print_lines(output.text);
+		print_flush();
+		print_error_lines(output.error);
+	}
+	arena_fini(&a);
+	return rc < 0 ? EXIT_FAILED : output.exit;
 }
 
 int lesson_run_here(const struct lesson_line *line)
@@ -58,10 +103,14 @@ int lesson_run_here(const struct lesson_line *line)
 
 	/* Ctrl-C is for the command. */
 	sigaction(SIGINT, &ignored, &before);
-	pid = fork();
-	if (pid == 0)
-		lesson_run_become(line, STDIN_FILENO);
-	rc = pid < 0 ? -errno : run_wait(pid);
+	if (line->is_foreign) {
+		rc = run_escaped(line);
+	} else {
+		pid = fork();
+		if (pid == 0)
+			lesson_run_become(line, STDIN_FILENO);
+		rc = pid < 0 ? -errno : lesson_run_wait(pid);
+	}
 	sigaction(SIGINT, &before, NULL);
 	return rc;
 }
@@ -90,7 +139,7 @@ int lesson_run_collect(const struct lesson_line *line, struct arena *a, struct l
 			lesson_run_become(line, nothing);
 		_exit(EXIT_FAILED);
 	}
-	rc = pid < 0 ? -errno : run_wait(pid);
+	rc = pid < 0 ? -errno : lesson_run_wait(pid);
 	*out = (struct lesson_output){.exit = rc};
 	if (rc >= 0) {
 		out->text = file_text(text_fd, a);

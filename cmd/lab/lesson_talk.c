@@ -381,7 +381,8 @@ static void run_line(struct talk *t, const char *text)
 static bool is_command(const char *line)
 {
 	return strncmp(line, "kavka", 5) == 0 || strncmp(line, "printf ", 7) == 0 ||
-	       strncmp(line, "echo ", 5) == 0;
+	       strncmp(line, "echo ", 5) == 0 || strncmp(line, "psql ", 5) == 0 ||
+	       strncmp(line, "cat ", 4) == 0;
 }
 
 /* What was typed; returns whether the step is over. */

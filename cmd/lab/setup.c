@@ -57,8 +57,7 @@ static bool port_is_ours(const struct lab *lab, int port)
 	return false;
 }
 
-/* A free port that nobody is told but machines. 0: there is none. */
-static int port_any(const struct lab *lab)
+int setup_any_port(const struct lab *lab)
 {
 	uint8_t random[2];
 	int port;
@@ -111,14 +110,14 @@ int setup_registry_port(const struct lab *lab, const struct lab_args *args)
 		if (!port_is_ours(lab, port) && port_is_free(port))
 			return port;
 	}
-	return port_any(lab);
+	return setup_any_port(lab);
 }
 
 static int door_choose(const struct lab *lab, struct lab_door *door, int port, bool is_direct,
 		       struct err *err)
 {
-	door->port = port ? port : port_any(lab);
-	door->node_port = is_direct ? door->port : port_any(lab);
+	door->port = port ? port : setup_any_port(lab);
+	door->node_port = is_direct ? door->port : setup_any_port(lab);
 	if (!door->port || !door->node_port)
 		return err_set(err, -EADDRINUSE, "no free ports between %d and %d", PORT_LOW,
 			       PORT_HIGH);

@@ -301,6 +301,23 @@ leader()
 	ends
 }
 
+# tests/interop/connect/lesson takes it.
+@test "lesson connect: a missing PostgreSQL is reported before a lab is created" {
+	export XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config
+	KAVKA_POSTGRES_BIN=/nowhere run -5 --separate-stderr kavka lab lesson connect </dev/null
+	err 'kavka lab lesson: $KAVKA_POSTGRES_BIN: there is no /nowhere/initdb'
+	if ! compgen -G '/usr/lib/postgresql/*/bin/initdb'; then
+		run -5 --separate-stderr kavka lab lesson connect </dev/null
+		err "kavka lab lesson: this lesson needs PostgreSQL (apt install postgresql)"
+	fi
+	[ ! -e state/kavka/labs/lab ]
+}
+
+@test "lesson connect: its commands need the open lesson" {
+	run -5 --separate-stderr kavka lab lesson connect --run "kavka connectors list"
+	err_has "run only while their lesson is open in a terminal"
+}
+
 @test "lesson: a file of one's own, typed line by line, left, and gone on with" {
 	sed -n '/^\.Bd/,/^\.Ed/p' "$top_dir/man/kavka-lesson.5.in" | sed '/^\./d; s/\\e/\\/g' >tea.txt
 	run -7 kavka lab lesson ./tea.txt <<-'END'
@@ -381,6 +398,11 @@ refused()
 	refused "kavka producer a --command-property bootstrap.servers=b:1" "--command-property $others"
 	refused "kavka registry register a /etc/passwd" "lessons read no files: echo SCHEMA | kavka registry register SUBJECT -"
 	refused "kavka lab ps --name other" "--name $others"
+	refused "psql -c '\\! id'" 'in a lesson, psql runs only SQL: psql -c "SQL"'
+	refused "psql -c 'SELECT 1' -o x" 'in a lesson, psql runs only SQL: psql -c "SQL"'
+	refused "cat ../lab.properties" "in a lesson, cat shows only source.properties, sink.properties or changes.txt"
+	refused "kavka connectors create sink.properties -" "a lesson's connectors are source.properties and sink.properties"
+	refused "kavka connectors create sink.properties --config file=x" "--config $others"
 	refused "kavka lab reset" "kavka lab reset is not for lessons: use another terminal for it"
 	refused "kavka broker" "kavka broker is not for lessons: use another terminal for it"
 	refused "kavka topcs list" "kavka has no 'topcs'; did you mean topics?"

@@ -103,6 +103,7 @@ clients_lane()
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
 	isolated "Connect under chaos" 400 tests/chaos/connect --short
 	isolated "Connect's PostgreSQL sink" 300 tests/interop/connect/postgres-sink
+	isolated "the lesson on Connect" 300 tests/interop/connect/lesson
 	isolated "Connect's PostgreSQL source" 400 \
 		tests/interop/connect/postgres-source/run "${short[@]}"
 	! is_full || isolated "Connect's PostgreSQL source against Debezium" 400 \

@@ -1,0 +1,414 @@
+/* The servers of a lesson on Kafka Connect: a private PostgreSQL and a standalone worker. Both are
+ * children of the lesson's prompt. Their files are in DIR/connect, which only its owner can open,
+ * and which exists while they run. Other processes find the servers through those files.
+ *
+ * A lesson is untrusted, and the machine may have other users. So the database role is no
+ * superuser, the only connectors are those written here, and both servers require a password. */
+#include "cmd/lab/lesson_int.h"
+#include "cmd/lab/secure.h"
+
+#include "base/clock.h"
+#include "base/rng.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <glob.h>
+#include <grp.h>
+#include <inttypes.h>
+#include <pwd.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define POSTGRES_VARIABLE "KAVKA_POSTGRES_BIN"
+#define POSTGRES_DEBIAN "/usr/lib/postgresql/*/bin"
+/* PostgreSQL refuses to run as root, and the user that replaces root cannot traverse the lab's
+ * directory. It therefore gets its data directory as an open descriptor. */
+#define POSTGRES_USER "nobody"
+#define DATA_FD 3
+#define DATA_PATH "/proc/self/fd/3"
+
+#define ROLE "student"
+#define DATABASE "shop"
+#define START_TIMEOUT_MS 120000
+#define START_POLL_US 50000
+#define CONFIG_BYTES_MAX (1 << 20)
+
+struct setup {
+	const struct lab *lab;
+	struct arena *a;
+	const char *bin; /* PostgreSQL's programs */
+	const char *password;
+	int postgres_port;
+	uid_t uid; /* of PostgreSQL */
+	gid_t gid;
+};
+
+/* ---- Files -------------------------------------------------------------------------------- */
+
+const char *lesson_connect_path(const struct lab *lab, const char *name)
+{
+	return arena_printf(lab->arena, "%s/" LAB_CONNECT_DIR "/%s",
+			    lab_absolute(lab->arena, lab->dir), name);
+}
+
+int lesson_connect_find(struct arena *a, const char **bin, struct err *err)
+{
+	const char *chosen = getenv(POSTGRES_VARIABLE);
+	glob_t found = {0};
+
+	*bin = NULL;
+	if (chosen && *chosen) {
+		*bin = lab_absolute(a, chosen);
+		if (access(arena_printf(a, "%s/initdb", *bin), X_OK) == 0)
+			return 0;
+		return err_set(err, E_NOT_FOUND, "$" POSTGRES_VARIABLE ": there is no %s/initdb",
+			       *bin);
+	}
+	if (glob(POSTGRES_DEBIAN "/initdb", 0, NULL, &found) == 0) {
+		const char *newest = found.gl_pathv[0];
+
+		for (size_t i = 1; i < found.gl_pathc; i++)
+			if (strverscmp(found.gl_pathv[i], newest) > 0)
+				newest = found.gl_pathv[i];
+		*bin = arena_strndup(a, newest, strlen(newest) - strlen("/initdb"));
+	}
+	globfree(&found);
+	if (*bin)
+		return 0;
+	return err_set(err, E_NOT_FOUND, "this lesson needs PostgreSQL (apt install postgresql)");
+}
+
+static int setup_write(const struct setup *s, const char *name, const char *text, struct err *err)
+{
+	return secure_write(lesson_connect_path(s->lab, name), text, err);
+}
+
+/* ---- Processes ---------------------------------------------------------------------------- */
+
+/* Returns 0 in the child, whose output goes to `log`, and which Ctrl-C does not reach. */
+static pid_t setup_fork(const struct setup *s, const char *log)
+{
+	pid_t pid = fork();
+	int fd;
+
+	if (pid != 0)
+		return pid < 0 ? -errno : pid;
+	setpgid(0, 0);
+	fd = open(lesson_connect_path(s->lab, log), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC,
+		  0600);
+	if (fd < 0 || dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
+		_exit(EXIT_FAILED);
+	return 0;
+}
+
+/* The directory is about to be deleted, so the message quotes the log. */
+static int setup_failure(const struct setup *s, const char *server, const char *log,
+			 struct err *err)
+{
+	char tail[ERR_TEXT_MAX / 2] = "";
+	int fd = open(lesson_connect_path(s->lab, log), O_RDONLY | O_CLOEXEC);
+
+	if (fd >= 0) {
+		off_t from = lseek(fd, 0, SEEK_END) - (off_t)sizeof(tail) + 1;
+
+		(void)!pread(fd, tail, sizeof(tail) - 1, MAX(from, 0));
+		close(fd);
+	}
+	for (char *at = strchr(tail, '\n'); at; at = strchr(at, '\n'))
+		*at = ' ';
+	return err_set(err, E_CLOSED, "%s has not started: %s", server, tail);
+}
+
+/* Whether `probe`, a line of a lesson, succeeds before the server exits. */
+static bool setup_await(const struct setup *s, pid_t *pid, const char *probe)
+{
+	int64_t deadline_ms = clock_mono_ms() + START_TIMEOUT_MS;
+	struct lesson_output output;
+	struct lesson_line line;
+	struct err err = {0};
+
+	if (lesson_line_parse(&line, s->a, s->lab, probe, &err) < 0)
+		return false;
+	while (*pid > 0 && clock_mono_ms() < deadline_ms) {
+		usleep(START_POLL_US);
+		if (lesson_run_collect(&line, s->a, &output, NULL) == 0 && output.exit == EXIT_OK)
+			return true;
+		if (waitpid(*pid, NULL, WNOHANG) > 0)
+			*pid = 0;
+	}
+	return false;
+}
+
+/* ---- PostgreSQL --------------------------------------------------------------------------- */
+
+/* Runs one of its programs on the data directory. */
+static pid_t postgres_spawn(const struct setup *s, const char **argv, const char *input)
+{
+	pid_t parent = getpid(), pid = setup_fork(s, "postgres.log");
+	int input_fd, data_fd;
+
+	if (pid != 0)
+		return pid;
+	input_fd = open(input, O_RDONLY);
+	if (input_fd < 0 || dup2(input_fd, STDIN_FILENO) < 0)
+		_exit(EXIT_FAILED);
+	close_range(STDERR_FILENO + 1, ~0U, 0);
+	data_fd = open(lesson_connect_path(s->lab, "data"), O_RDONLY | O_DIRECTORY);
+	argv[0] = arena_printf(s->a, "%s/%s", s->bin, argv[0]);
+	/* A change of user clears the parent-death signal. SIGQUIT is an immediate shutdown. */
+	if (data_fd == DATA_FD && chdir("/") == 0 &&
+	    (geteuid() != 0 ||
+	     (setgroups(0, NULL) == 0 && setgid(s->gid) == 0 && setuid(s->uid) == 0)) &&
+	    prctl(PR_SET_PDEATHSIG, SIGQUIT) == 0 && getppid() == parent)
+		execve(argv[0], (char **)argv, (char *[]){"PGDATA=" DATA_PATH, "LC_ALL=C", NULL});
+	perror(argv[0]);
+	_exit(EXIT_FAILED);
+}
+
+static bool postgres_run(const struct setup *s, const char **argv, const char *input)
+{
+	pid_t pid = postgres_spawn(s, argv, input);
+
+	return pid > 0 && lesson_run_wait(pid) == EXIT_OK;
+}
+
+static int postgres_make_dir(struct setup *s, struct err *err)
+{
+	const char *path = lesson_connect_path(s->lab, "data");
+	const struct passwd *user;
+
+	if (mkdir(path, 0700) < 0)
+		return err_sys(err, -errno, "%s", path);
+	if (geteuid() != 0)
+		return 0;
+	user = getpwnam(POSTGRES_USER);
+	if (!user)
+		return err_set(err, E_NOT_FOUND,
+			       "PostgreSQL does not run as root, and there is no user %s",
+			       POSTGRES_USER);
+	s->uid = user->pw_uid;
+	s->gid = user->pw_gid;
+	return chown(path, s->uid, s->gid) < 0 ? err_sys(err, -errno, "%s", path) : 0;
+}
+
+/* The superuser has no password, so nobody can log in as it. */
+static int postgres_start(struct setup *s, pid_t *pid, struct err *err)
+{
+	const char *init[] = {"initdb",    "--auth-local=reject", "--auth-host=scram-sha-256",
+			      "--no-sync", "--encoding=UTF8",     "--username=postgres",
+			      NULL};
+	const char *create[] = {"postgres",           "--single", "-F",
+				"--exit_on_error=on", "postgres", NULL};
+	const char *serve[] = {"postgres",
+			       "-F",
+			       arena_printf(s->a, "--port=%d", s->postgres_port),
+			       arena_printf(s->a, "--listen_addresses=%s", LAB_HOST),
+			       "--unix_socket_directories=",
+			       "--dynamic_shared_memory_type=mmap",
+			       "--wal_level=logical",
+			       NULL};
+	const char *sql = arena_printf(s->a,
+				       "SET password_encryption = 'scram-sha-256'\n"
+				       "CREATE ROLE " ROLE " LOGIN REPLICATION PASSWORD '%s'\n"
+				       "CREATE DATABASE " DATABASE " OWNER " ROLE "\n",
+				       s->password);
+	const char *service = arena_printf(s->a,
+					   "[" LESSON_SERVICE "]\nhost=" LAB_HOST "\nport=%d\n"
+					   "dbname=" DATABASE "\nuser=" ROLE "\npassword=%s\n",
+					   s->postgres_port, s->password);
+	int rc = postgres_make_dir(s, err);
+
+	if (rc == 0)
+		rc = setup_write(s, "create.sql", sql, err);
+	if (rc == 0)
+		rc = setup_write(s, LESSON_SERVICE_FILE, service, err);
+	if (rc < 0)
+		return rc;
+	if (postgres_run(s, init, "/dev/null") &&
+	    postgres_run(s, create, lesson_connect_path(s->lab, "create.sql")))
+		*pid = postgres_spawn(s, serve, "/dev/null");
+	if (!setup_await(s, pid, "psql -c 'SELECT 1'"))
+		return setup_failure(s, "PostgreSQL", "postgres.log", err);
+	return 0;
+}
+
+/* ---- The worker --------------------------------------------------------------------------- */
+
+/* A connector's clients do not inherit the worker's credentials. */
+static int worker_add_login(const struct setup *s, struct out *text, struct err *err)
+{
+	static const char *const clients[] = {"", "producer.", "consumer.", "admin."};
+	const char *path = lesson_client_config(s->lab, false);
+	struct props login;
+	int rc;
+
+	props_init(&login);
+	rc = path ? props_read(&login, path, err) : 0;
+	for (size_t i = 0; rc == 0 && i < login.count; i++)
+		for (size_t c = 0; c < ARRAY_LEN(clients); c++) {
+			out_printf(text, "%s%s=", clients[c], login.items[i].key);
+			lab_write_value(text, login.items[i].value);
+		}
+	props_fini(&login);
+	return rc;
+}
+
+static int worker_write_config(const struct setup *s, int port, struct err *err)
+{
+	struct out text;
+	int rc;
+
+	out_init(&text, CONFIG_BYTES_MAX);
+	out_printf(&text,
+		   "bootstrap.servers=%s\n"
+		   "listeners=http://" LAB_HOST ":%d\n"
+		   "rest.extension.classes=org.apache.kafka.connect.rest.basic.auth.extension."
+		   "BasicAuthSecurityRestExtension\n"
+		   "key.converter=org.apache.kafka.connect.json.JsonConverter\n"
+		   "key.converter.schemas.enable=false\n"
+		   "value.converter=org.apache.kafka.connect.json.JsonConverter\n"
+		   "value.converter.schemas.enable=false\n"
+		   "offset.storage.file.filename=offsets\n"
+		   "offset.flush.interval.ms=1000\n",
+		   lab_bootstrap(s->lab), port);
+	rc = worker_add_login(s, &text, err);
+	out_byte(&text, '\0');
+	if (rc == 0)
+		rc = setup_write(s, "worker.properties", (const char *)text.data, err);
+	out_fini(&text);
+	return rc;
+}
+
+static int worker_write_files(const struct setup *s, const char *prefix, struct err *err)
+{
+	int port = setup_any_port(s->lab), rc = worker_write_config(s, port, err);
+	const struct {
+		const char *name, *text;
+	} files[] = {
+		{"jaas.conf", "KafkaConnect { org.apache.kafka.connect.rest.basic.auth.extension."
+			      "PropertyFileLoginModule required file=\"users\"; };\n"},
+		{"users", arena_printf(s->a, ROLE "=%s\n", s->password)},
+		{LESSON_CONNECT_CLIENT, arena_printf(s->a,
+						     "connect.url=http://" LAB_HOST ":%d\n"
+						     "connect.basic.auth.user.info=" ROLE ":%s\n",
+						     port, s->password)},
+		{LESSON_SOURCE_FILE,
+		 arena_printf(s->a,
+			      "name=source\n"
+			      "connector.class=io.debezium.connector.postgresql.PostgresConnector\n"
+			      "database.hostname=" LAB_HOST "\n"
+			      "database.port=%d\n"
+			      "database.user=" ROLE "\n"
+			      "database.password=%s\n"
+			      "database.dbname=" DATABASE "\n"
+			      "plugin.name=pgoutput\n"
+			      "publication.autocreate.mode=filtered\n"
+			      "table.include.list=public.customers\n"
+			      "topic.prefix=%s" DATABASE "\n",
+			      s->postgres_port, s->password, prefix)},
+		{LESSON_SINK_FILE,
+		 arena_printf(s->a,
+			      "name=sink\n"
+			      "connector.class=FileStreamSink\n"
+			      "topics=%s" DATABASE ".public.customers\n"
+			      "consumer.override.group.id=%sconnect-sink\n"
+			      "value.converter=org.apache.kafka.connect.storage.StringConverter\n"
+			      "file=" LESSON_CHANGES_FILE "\n",
+			      prefix, prefix)},
+		{LESSON_CHANGES_FILE, ""},
+	};
+
+	for (size_t i = 0; rc == 0 && i < ARRAY_LEN(files); i++)
+		rc = setup_write(s, files[i].name, files[i].text, err);
+	return rc;
+}
+
+static int worker_start(const struct setup *s, const char *prefix, pid_t *pid, struct err *err)
+{
+	struct lesson_line line = {
+		.argv = (const char *[]){"kavka", "connect", "standalone", "worker.properties",
+					 NULL},
+		.dir = lesson_connect_path(s->lab, ""),
+		.variable = "KAFKA_OPTS=-Djava.security.auth.login.config=jaas.conf",
+	};
+	pid_t parent = getpid();
+	int rc = worker_write_files(s, prefix, err);
+
+	if (rc < 0)
+		return rc;
+	*pid = setup_fork(s, "worker.log");
+	if (*pid == 0) {
+		if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent)
+			lesson_run_become(&line, open("/dev/null", O_RDONLY | O_CLOEXEC));
+		_exit(EXIT_FAILED);
+	}
+	if (!setup_await(s, pid, "kavka connectors list"))
+		return setup_failure(s, "the Connect worker", "worker.log", err);
+	return 0;
+}
+
+/* ---- Both --------------------------------------------------------------------------------- */
+
+static int connect_lock(struct lesson_connect *c, const struct lab *lab, struct err *err)
+{
+	int fd = open(lab->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
+
+	if (fd < 0)
+		return err_sys(err, -errno, "%s", lab->dir);
+	if (flock(fd, LOCK_EX | LOCK_NB) == 0) {
+		c->lock_fd = fd;
+		return 0;
+	}
+	rc = -errno;
+	close(fd);
+	if (rc == -EWOULDBLOCK)
+		return err_set(err, rc, "a lesson on Connect is open in another terminal");
+	return err_sys(err, rc, "%s", lab->dir);
+}
+
+int lesson_connect_start(struct lesson_connect *c, const struct lab *lab,
+			 const struct lesson *lesson, struct err *err)
+{
+	struct setup s = {.lab = lab, .a = lab->arena, .postgres_port = setup_any_port(lab)};
+	const char *dir = lab_path(lab, LAB_CONNECT_DIR);
+	uint64_t secret[2];
+	int rc;
+
+	*c = (struct lesson_connect){.lock_fd = -1};
+	rng_system(secret, sizeof(secret));
+	s.password = arena_printf(s.a, "%016" PRIx64 "%016" PRIx64, secret[0], secret[1]);
+	rc = lesson_connect_find(s.a, &s.bin, err);
+	if (rc == 0)
+		rc = connect_lock(c, lab, err);
+	if (rc == 0)
+		rc = lab_remove_connect(lab, err);
+	if (rc == 0 && mkdir(dir, 0700) < 0)
+		rc = err_sys(err, -errno, "%s", dir);
+	if (rc < 0)
+		return rc;
+	c->has_dir = true;
+	rc = setup_write(&s, LAB_CONNECT_MARK, "", err);
+	if (rc == 0)
+		rc = postgres_start(&s, &c->postgres_pid, err);
+	return rc < 0 ? rc : worker_start(&s, lesson->prefix, &c->worker_pid, err);
+}
+
+void lesson_connect_stop(struct lesson_connect *c, const struct lab *lab)
+{
+	/* Gracefully, so that the sink leaves its group. */
+	if (c->worker_pid > 0 && kill(c->worker_pid, SIGTERM) == 0)
+		lesson_run_wait(c->worker_pid);
+	if (c->postgres_pid > 0 && kill(c->postgres_pid, SIGQUIT) == 0)
+		lesson_run_wait(c->postgres_pid);
+	if (c->has_dir)
+		(void)!lab_remove_connect(lab, NULL);
+	if (c->lock_fd >= 0)
+		close(c->lock_fd);
+}
