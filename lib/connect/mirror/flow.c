@@ -41,6 +41,9 @@ void mirror_flow_fini(struct mirror_flow *flow)
 
 bool mirror_is_connection_key(const char *key)
 {
+	/* That is the REST server's. */
+	if (strcmp(key, "ssl.client.auth") == 0)
+		return false;
 	return strcmp(key, "bootstrap.servers") == 0 || strcmp(key, "security.protocol") == 0 ||
 	       strncmp(key, "ssl.", 4) == 0 || strncmp(key, "sasl.", 5) == 0;
 }

@@ -63,7 +63,7 @@ static const char *const worker_prefixes[] = {
 
 /* The same for the internal REST server. */
 static const char *const rest_prefixes[] = {
-	"access.control.", "listeners", "response.http.", "rest.", NULL,
+	"access.control.", "listeners", "response.http.", "rest.", "ssl.client.auth", NULL,
 };
 
 static const char *const client_prefixes[] = {"admin", "consumer", "producer", NULL};

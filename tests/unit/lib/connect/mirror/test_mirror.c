@@ -219,7 +219,7 @@ static void test_configs_of_a_flow(void **state UNUSED)
 	assert_int_equal(derive(&config,
 				"topics=x\nA->B.topics=t.*\ntasks.max=2\ngroups=g\n"
 				"A.consumer.bootstrap.servers=near:1\nB.session.timeout.ms=9000\n"
-				"offset.storage.partitions=1\n",
+				"offset.storage.partitions=1\nssl.client.auth=required\n",
 				"B", &err),
 			 0);
 	assert_int_equal(config.flow_count, 1);
