@@ -381,7 +381,7 @@ has_ended_at()
 }
 
 @test "MirrorSourceConnector: on a worker, records pass through transforms, and offsets are checked" {
-	local offsets
+	local offsets field
 
 	a topics create "$T" -p 1
 	numbers a 1 3
@@ -409,6 +409,11 @@ has_ended_at()
 	offsets='{"offsets":[{"partition":{"topic":"'$T'","cluster":"'$A'","partition":0},'
 	request PATCH /connectors/records/offsets "$offsets"'"offset":{"offset":-1}}]}'
 	[[ "$code" != 2* && "$output" == *"integer from 0"* ]]
+	for field in leader_epoch topic_id; do
+		request PATCH /connectors/records/offsets \
+			"$offsets"'"offset":{"offset":5,"'$field'":"0"}}]}'
+		[[ "$code" != 2* && "$output" == *"'$field' is not"* ]]
+	done
 	rest PATCH /connectors/records/offsets "$offsets"'"offset":{"offset":5}}]}'
 	rest PUT /connectors/records/resume
 	wait_for 90 prints "1 2 3 4 5 6 6" values b "$A.$T"

@@ -2,6 +2,7 @@
 #ifndef KAVKA_CONNECT_MIRROR_SOURCE_H
 #define KAVKA_CONNECT_MIRROR_SOURCE_H
 
+#include "client/consumer.h"
 #include "client/producer.h"
 #include "connect/mirror/flow.h"
 
@@ -34,7 +35,11 @@ MUST_USE int remote_topics_complete(struct source_planner *p, struct err *err);
 MUST_USE int remote_topics_sync_configs(struct source_planner *p, struct err *err);
 MUST_USE int remote_topics_sync_acls(struct source_planner *p, struct err *err);
 
-/* source_task.c: the functions of `struct connector`. */
+/* source_task.c */
+/* Where a task continues after a source offset. What that lacks stays as it is. E_INVALID. */
+MUST_USE int mirror_source_read_offset(const json_t *offset, struct position *at,
+				       struct uuid *topic_id, struct err *err);
+/* The functions of `struct connector`. */
 int mirror_source_start(void **self, const struct task_context *context, struct err *err);
 void mirror_source_stop(void *self);
 int mirror_source_poll(void *self, int64_t timeout_ms, struct err *err);

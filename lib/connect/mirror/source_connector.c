@@ -213,8 +213,11 @@ static int source_connector_check_offset(const struct connect_config *config UNU
 					 struct err *err)
 {
 	static const char *const strings[] = {"cluster", "topic", NULL};
+	struct position at;
+	struct uuid topic_id;
+	int rc = mirror_check_offset(partition, offset, strings, true, INT64_MAX - 1, err);
 
-	return mirror_check_offset(partition, offset, strings, true, INT64_MAX - 1, err);
+	return rc < 0 ? rc : mirror_source_read_offset(offset, &at, &topic_id, err);
 }
 
 static const struct connector source_connector = {

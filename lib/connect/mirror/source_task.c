@@ -52,6 +52,35 @@ struct mirror_source {
 
 /* ---- Starting -------------------------------------------------------------------------------- */
 
+/* NULL for a field that is null, too. */
+static const json_t *offset_field(const json_t *offset, const char *key)
+{
+	const json_t *value = json_object_get(offset, key);
+
+	return json_is_null(value) ? NULL : value;
+}
+
+int mirror_source_read_offset(const json_t *offset, struct position *at, struct uuid *topic_id,
+			      struct err *err)
+{
+	const json_t *last = offset_field(offset, "offset");
+	const json_t *epoch = offset_field(offset, "leader_epoch");
+	const json_t *id = offset_field(offset, "topic_id");
+
+	if (last && (!json_is_integer(last) || json_integer_value(last) == INT64_MAX))
+		return err_set(err, E_INVALID, "Source offset's 'offset' is not an offset");
+	if (epoch && (!json_is_integer(epoch) || json_integer_value(epoch) < -1 ||
+		      json_integer_value(epoch) > INT32_MAX))
+		return err_set(err, E_INVALID, "Source offset's 'leader_epoch' is not an epoch");
+	if (id && (!json_is_string(id) || uuid_parse(topic_id, str_of(json_string_value(id))) < 0))
+		return err_set(err, E_INVALID, "Source offset's 'topic_id' is not a topic id");
+	if (last && json_integer_value(last) >= 0)
+		at->offset = json_integer_value(last) + 1;
+	if (epoch)
+		at->leader_epoch = (int32_t)json_integer_value(epoch);
+	return 0;
+}
+
 /* `name` is "TOPIC-PARTITION". */
 static int task_add_partition(struct mirror_source *t, size_t index, const char *name,
 			      struct err *err)
@@ -59,7 +88,7 @@ static int task_add_partition(struct mirror_source *t, size_t index, const char 
 	struct mirrored_partition *partition = &t->partitions[index];
 	struct position *at = &t->positions[index];
 	const char *dash = strrchr(name, '-');
-	json_t *stored, *last, *epoch, *id;
+	json_t *stored;
 	int64_t number;
 	int rc;
 
@@ -80,24 +109,9 @@ static int task_add_partition(struct mirror_source *t, size_t index, const char 
 	rc = source_offset(t->flow.context->task, partition->key, &stored, err);
 	if (rc < 0 || !stored)
 		return rc;
-	last = json_object_get(stored, "offset");
-	if (last && !json_is_null(last) &&
-	    (!json_is_integer(last) || json_integer_value(last) == INT64_MAX))
-		rc = err_set(err, E_INVALID, "the stored offset of %s is not an offset", name);
-	else if (json_is_integer(last) && json_integer_value(last) >= 0)
-		at->offset = json_integer_value(last) + 1;
-	epoch = json_object_get(stored, "leader_epoch");
-	if (json_is_integer(epoch) && json_integer_value(epoch) >= -1 &&
-	    json_integer_value(epoch) <= INT32_MAX)
-		at->leader_epoch = (int32_t)json_integer_value(epoch);
-	else if (rc == 0 && epoch)
-		rc = err_set(err, E_INVALID, "the stored leader_epoch of %s is not an epoch", name);
-	id = json_object_get(stored, "topic_id");
-	if (rc == 0 && json_is_string(id) &&
-	    uuid_parse(&partition->stored_id, str_of(json_string_value(id))) < 0)
-		rc = err_set(err, E_INVALID, "the stored topic_id of %s is not a topic id", name);
+	rc = mirror_source_read_offset(stored, at, &partition->stored_id, err);
 	json_decref(stored);
-	return rc;
+	return rc < 0 ? err_add(err, rc, "%s", name) : 0;
 }
 
 static int task_assign(struct mirror_source *t, struct err *err)
