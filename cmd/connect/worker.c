@@ -7,6 +7,7 @@
 #include "base/say.h"
 #include "connect/rest/create_request.h"
 #include "connect/rest/server.h"
+#include "connect/worker/config.h"
 #include "output/print.h"
 
 #include <inttypes.h>
@@ -30,6 +31,17 @@ struct worker_run {
 #define AT(field) offsetof(struct worker_args, field)
 
 static const struct opt worker_opts[] = {OPTS_PROCESS, OPT_END};
+
+static int worker_check_config(const struct worker_run *w, bool is_distributed, struct err *err)
+{
+	struct worker_config *config;
+	int rc = worker_config_new(&config, &w->props, is_distributed, err);
+
+	if (rc < 0)
+		return err_add(err, rc, "%s", w->run->words[0]);
+	worker_config_unref(config);
+	return 0;
+}
 
 static int worker_read_connectors(struct worker_run *w, struct err *err)
 {
@@ -150,6 +162,8 @@ static int worker_main(struct run *run, void *data)
 		say_warn("%s is ignored: create connectors with kavka connectors", run->words[1]);
 	props_init(&w.props);
 	rc = props_read(&w.props, run->words[0], &err);
+	if (rc == 0 && args->process.daemon)
+		rc = worker_check_config(&w, is_distributed, &err);
 	if (rc == 0 && !is_distributed && worker_read_connectors(&w, &err) < 0) {
 		rc = err.code;
 		code = CONNECT_EXIT_START;

@@ -123,13 +123,19 @@ make_certificate()
 	wait_for 60 grep -q 'Kafka Connect started' out/connectStandalone.out
 }
 
+@test "distributed: -daemon does not detach with an invalid config" {
+	worker_file
+	run -2 --separate-stderr connect-distributed -daemon worker.properties 3>&-
+	err_has 'worker.properties: Missing required configuration "group.id"'
+}
+
 @test "a signal ends a worker that cannot reach its cluster" {
 	local pid
 
 	worker_file "bootstrap.servers=127.0.0.1:$(free_ports 1)"
 	connect-standalone worker.properties 2>log 3>&- &
 	pid=$!
-	wait_for 60 grep -q 'initialization took' log
+	wait_for 60 grep -q 'Connecting to the Kafka cluster at 127.0.0.1:' log
 	kill "$pid"
 	wait "$pid"
 }

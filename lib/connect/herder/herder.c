@@ -131,6 +131,8 @@ static int herder_find_cluster(struct herder *herder, struct err *err)
 	struct arena arena;
 	int rc;
 
+	say_info("Connecting to the Kafka cluster at %s",
+		 props_get(&herder->config->props, "bootstrap.servers"));
 	arena_init(&arena);
 	rc = admin_metadata(herder->client, &no_topic, 0, &arena, &metadata, err);
 	if (rc == 0)
