@@ -33,15 +33,32 @@ static const char *kinds_interface(unsigned kinds)
 	return type->interface;
 }
 
+static const char *plugin_simple_name(const struct plugin *plugin)
+{
+	const char *dot = strrchr(plugin->class_name, '.');
+
+	return dot ? dot + 1 : plugin->class_name;
+}
+
 /* The class name without its package, with or without the interface's name at its end. */
 static bool plugin_has_alias(const struct plugin *plugin, struct str name)
 {
-	const char *dot = strrchr(plugin->class_name, '.');
-	const char *simple = dot ? dot + 1 : plugin->class_name;
+	const char *simple = plugin_simple_name(plugin);
 
 	if (name.len == 0 || strncmp(simple, name.data, name.len) != 0)
 		return false;
 	return !simple[name.len] || strcmp(simple + name.len, kinds_interface(plugin->kinds)) == 0;
+}
+
+static void plugin_offer_names(const struct plugin *plugin, struct near *near, struct arena *arena)
+{
+	const char *simple = plugin_simple_name(plugin);
+	const char *suffix = strstr(simple, kinds_interface(plugin->kinds));
+
+	near_offer(near, plugin->class_name);
+	near_offer(near, simple);
+	if (suffix && plugin_has_alias(plugin, (struct str){simple, (size_t)(suffix - simple)}))
+		near_offer(near, arena_strndup(arena, simple, (size_t)(suffix - simple)));
 }
 
 static int plugin_not_found(struct str name, unsigned kinds, struct err *err)
@@ -62,7 +79,7 @@ static int plugin_not_found(struct str name, unsigned kinds, struct err *err)
 		if (strncmp(class_name, near.wanted, name.len) == 0 && class_name[name.len] == '$')
 			advice = "append $Key or $Value to the name";
 		else
-			near_offer(&near, class_name);
+			plugin_offer_names(*p, &near, &arena);
 	}
 	/* Names share long packages, so only a small distance suggests a typing error. */
 	if (near.best && near.best_distance <= 2)

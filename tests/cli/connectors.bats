@@ -123,6 +123,10 @@ use_replay()
 	[[ $stderr != *hunter2* ]]
 	printf 'name=a\ntopic=\xe9\n' >latin.properties
 	usage_error 'latin.properties: line 2 is not valid UTF-8' connectors create latin.properties
+	printf '// mine\n{"name": "a"}\n' >commented.json
+	usage_error 'remove the comment or other text before line 2' connectors create commented.json
+	usage_error 'did you mean FileStreamSource?' \
+		connectors create lines.properties --config connector.class=FileStreamSorce
 	usage_error 'error(s): Missing required configuration "topic"' \
 		connectors create --name a --config connector.class=FileStreamSource
 	config_json connector.class=FileStreamSink "topics=$T" | jq '{name: "a", config: .}' >good.json

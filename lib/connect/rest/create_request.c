@@ -106,7 +106,12 @@ static json_t *properties_parse(struct str text, struct err *err)
 	for (size_t i = 0; rc == 0 && i < props.count; i++) {
 		const struct prop *prop = &props.items[i];
 
-		if (json_object_set_new(config, prop->key, json_string(prop->value)) < 0)
+		if (prop->key[0] == '{')
+			rc = err_set(
+				err, E_MALFORMED,
+				"invalid JSON: remove the comment or other text before line %u",
+				prop->line);
+		else if (json_object_set_new(config, prop->key, json_string(prop->value)) < 0)
 			rc = err_set(err, E_MALFORMED, "line %u is not valid UTF-8", prop->line);
 	}
 	props_fini(&props);
