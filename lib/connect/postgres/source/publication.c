@@ -6,9 +6,13 @@
 #define DUPLICATE_OBJECT "42710"
 #define UNIQUE_VIOLATION "23505"
 
-/* No row if it does not exist; else whether it is for all tables, and whether it has exactly $2. */
+static const char *const operations[] = {"insert", "update", "delete", "truncate"};
+
+/* No row if it does not exist; else whether it is for all tables, whether it has exactly $2, and
+ * whether it publishes each of `operations`. */
 static const char publication_sql[] =
-	"SELECT puballtables, tables @> $2::oid[] AND tables <@ $2::oid[] FROM pg_publication p,"
+	"SELECT puballtables, tables @> $2::oid[] AND tables <@ $2::oid[],"
+	" pubinsert, pubupdate, pubdelete, pubtruncate FROM pg_publication p,"
 	" LATERAL (SELECT ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid))"
 	" AS listed (tables) WHERE pubname = $1";
 
@@ -37,7 +41,6 @@ static const char *table_names(const struct cdc_listing *listing, struct arena *
 /* " WITH (...)", or "". */
 static const char *publication_options(const struct cdc_config *config, struct arena *arena)
 {
-	static const char *const operations[] = {"insert", "update", "delete", "truncate"};
 	struct text_list options = text_list_of(arena, ", "), published = text_list_of(arena, ",");
 
 	if (connect_config_bool(config->keys, "publish.via.partition.root"))
@@ -152,6 +155,13 @@ int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 	bool has_all_tables = exists && *pg->lib->PQgetvalue(result, 0, 0) == 't';
 	bool is_exact = exists && *pg->lib->PQgetvalue(result, 0, 1) == 't';
 
+	for (int i = 0; exists && i < (int)ARRAY_LEN(operations); i++)
+		if (*pg->lib->PQgetvalue(result, 0, 2 + i) != 't' &&
+		    !strchr(source->config.skipped_ops, "cudt"[i]))
+			say_warn("%s: the publication %s does not publish '%s': such changes are "
+				 "not "
+				 "streamed",
+				 source->context->connector_name, params[0], operations[i]);
 	pg->lib->PQclear(result);
 	if (!exists)
 		rc = publication_create(source, mode, &listing, err);

@@ -11,11 +11,12 @@
 #define SERVER_VERSION_MIN 110000
 #define FAILOVER_VERSION_MIN 170000
 
-/* The forms of text that types.h expects, and no limits on a long snapshot. */
+/* The forms of text that types.h expects, pgoutput's warnings, and no limits on a long snapshot. */
 static const char session_sql[] =
 	"SELECT set_config(name, value, false) FROM (VALUES ('DateStyle', 'ISO'),"
 	" ('IntervalStyle', 'postgres'), ('TimeZone', 'UTC'), ('extra_float_digits', '3'),"
 	" ('bytea_output', 'hex'), ('standard_conforming_strings', 'on'),"
+	" ('client_min_messages', 'warning'),"
 	" ('statement_timeout', '0'), ('transaction_timeout', '0'), ('idle_session_timeout', '0'),"
 	" ('idle_in_transaction_session_timeout', '0')) AS wanted (name, value)"
 	" WHERE current_setting(name, true) IS NOT NULL";
@@ -334,8 +335,7 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 		rc = cdc_publication_prepare(source, err);
 	if (rc < 0)
 		return rc;
-	/* pgoutput cannot decode changes that are older than the publication. It fails on them,
-	 * or from PostgreSQL 18 skips them. */
+	/* pgoutput cannot decode changes that are older than the publication. */
 	if (rc > 0 && confirmed_lsn && source->position.resume_lsn)
 		say_warn("%s: the publication %s is new, so it lacks any change since the offset",
 			 source->context->connector_name, source->config.publication);

@@ -10,8 +10,8 @@
  * have emitted rows that have been deleted since.
  *
  * With exactly-once, a snapshot reads tables by name and rows by key, and the position has a
- *cursor. Catching up then emits only the changes of rows before the cursor; the others are read in
- *their new state. So neither a row nor a change appears twice.
+ * cursor. Catching up then emits only the changes of rows before the cursor; the others are read in
+ * their new state. So neither a row nor a change appears twice.
  *
  * The slot is told only positions that Kafka has stored. */
 #ifndef KAVKA_CONNECT_POSTGRES_SOURCE_SOURCE_INT_H
@@ -39,6 +39,7 @@ struct cdc_stream {
 	uint64_t end_lsn;  /* of catching up; 0: it has no end */
 	uint64_t received_lsn;
 	int64_t status_ms, heartbeat_ms; /* when the next one is due */
+	bool has_gap;                    /* the server has skipped a change */
 
 	/* Of the transaction that is being received. */
 	bool is_in_transaction;

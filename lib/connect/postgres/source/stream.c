@@ -5,12 +5,16 @@
 #include "base/mem.h"
 
 #define MESSAGES_VERSION_MIN 140000
+/* object_not_in_prerequisite_state, as a notice in verbose form has it in every language. */
+#define MISSING_PUBLICATION ":  55000: "
 
-/* From version 18, this is the only sign of changes skipped because the publication was missing. */
+/* From version 18, pgoutput only warns when it skips changes because the publication is missing.
+ * libpq delivers the warning before any message that follows it. */
 static void on_notice(void *ctx, const char *text)
 {
-	const struct cdc_source *source = ctx;
+	struct cdc_source *source = ctx;
 
+	source->stream.has_gap |= strstr(text, MISSING_PUBLICATION) != NULL;
 	say_warn("%s: PostgreSQL: %.*s", source->context->connector_name, (int)strcspn(text, "\n"),
 		 text);
 }
@@ -418,6 +422,12 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 		char *data;
 		int len = pg_copy_get(&source->replication, i == 0 ? timeout_ms : 0, &data, err);
 
+		if (source->stream.has_gap)
+			return err_set(err, E_NOT_FOUND,
+				       "the publication %s did not exist at the time of a change, "
+				       "which cannot be streamed (drop the slot %s and take a new "
+				       "snapshot)",
+				       source->config.publication, source->config.slot);
 		if (len <= 0)
 			return len < 0 ? len : err_set(err, E_AGAIN, "PostgreSQL ended the stream");
 		bytes += len;
