@@ -1,6 +1,8 @@
 #include "connect/postgres/source/position.h"
 
-/* Debezium ignores these two. */
+#include <stdlib.h>
+
+/* Debezium ignores these two. Connect allows only primitive values, so the cursor is JSON text. */
 #define KEY_COMMIT "kavka_last_commit"
 #define KEY_CURSOR "kavka_snapshot_cursor"
 
@@ -25,12 +27,25 @@ static bool offset_is(const json_t *offset, const char *key, const char *text)
 	return str_is(str_of(json_string_value(json_object_get(offset, key))), text);
 }
 
+/* Gives the cursor, or NULL if it is absent or no array of strings. */
+static json_t *offset_cursor(const json_t *offset)
+{
+	const char *text = json_string_value(json_object_get(offset, KEY_CURSOR));
+	json_t *cursor = text ? json_loads(text, 0, NULL) : NULL;
+	bool is_valid = json_array_size(cursor) > 0;
+
+	for (size_t i = 0; i < json_array_size(cursor); i++)
+		is_valid &= json_is_string(json_array_get(cursor, i));
+	if (is_valid)
+		return cursor;
+	json_decref(cursor);
+	return NULL;
+}
+
 static int offset_check(const json_t *offset, struct err *err)
 {
 	static const char *const numbers[] = {"lsn",  "lsn_proc", "lsn_commit",
 					      "txId", KEY_COMMIT, "lsn_events_processed"};
-	const json_t *cursor = json_object_get(offset, KEY_CURSOR);
-	bool is_cursor_valid = !cursor || json_array_size(cursor) > 0;
 
 	for (size_t i = 0; i < ARRAY_LEN(numbers); i++) {
 		const json_t *value = json_object_get(offset, numbers[i]);
@@ -42,11 +57,6 @@ static int offset_check(const json_t *offset, struct err *err)
 	}
 	if (offset_number(offset, "lsn", 0) == 0)
 		return err_set(err, E_INVALID, "the offset has no 'lsn'");
-	for (size_t i = 0; i < json_array_size(cursor); i++)
-		is_cursor_valid &= json_is_string(json_array_get(cursor, i));
-	if (!is_cursor_valid)
-		return err_set(err, E_INVALID,
-			       "the offset's '" KEY_CURSOR "' is not an array of strings");
 	return 0;
 }
 
@@ -89,8 +99,13 @@ int cdc_position_load(struct cdc_position *position, const json_t *offset, struc
 	/* Without a count, rows that share the LSN are repeated rather than lost. */
 	if (position->type != PGOUTPUT_MESSAGE)
 		position->event.ordinal = offset_number(offset, "lsn_events_processed", 1);
-	if (position->snapshot == CDC_SNAPSHOT_INCOMPLETE)
-		position->cursor = json_deep_copy(json_object_get(offset, KEY_CURSOR));
+	if (position->snapshot != CDC_SNAPSHOT_INCOMPLETE || !json_object_get(offset, KEY_CURSOR))
+		return 0;
+	position->cursor = offset_cursor(offset);
+	if (!position->cursor)
+		return err_set(err, E_INVALID,
+			       "the offset's '" KEY_CURSOR
+			       "' is not the text of an array of strings");
 	return 0;
 }
 
@@ -128,8 +143,12 @@ char *cdc_position_dump(const struct cdc_position *position)
 	}
 	if (position->type && position->commit_lsn != position->resume_lsn)
 		offset_set(offset, KEY_COMMIT, position->commit_lsn);
-	if (position->cursor)
-		json_object_set(offset, KEY_CURSOR, position->cursor);
+	if (position->cursor) {
+		char *cursor = json_dumps(position->cursor, JSON_COMPACT);
+
+		json_object_set_new(offset, KEY_CURSOR, json_string(cursor));
+		free(cursor);
+	}
 
 	char *text = json_dumps(offset, JSON_COMPACT);
 

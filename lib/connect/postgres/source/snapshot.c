@@ -75,11 +75,16 @@ static const char *order_names(struct cdc_source *source, const struct cdc_table
 	return names.text;
 }
 
-/* The condition that a row of the cursor's table comes after it. */
+/* The condition that a row of the cursor's table comes after it, in the order of ORDER BY.
+ *
+ * The operator ">" of a type such as citext is found only through search_path, or else that of text
+ * is taken. Arrays always compare in their elements' own order, but no index can seek by them.
+ * COALESCE gives both sides the column's base type. */
 static int after_cursor(struct cdc_source *source, const struct cdc_table *table, const char **out,
 			struct err *err)
 {
-	struct text_list values = text_list_of(&source->arena, ", ");
+	struct arena *arena = &source->arena;
+	struct text_list names = text_list_of(arena, ", "), values = text_list_of(arena, ", ");
 
 	if (json_array_size(source->position.cursor) != 1 + table->order_count)
 		return err_set(
@@ -87,11 +92,20 @@ static int after_cursor(struct cdc_source *source, const struct cdc_table *table
 			"the key of %s has changed during its snapshot (reset the connector's "
 			"offsets)",
 			table->id);
-	for (size_t i = 0; i < table->order_count; i++)
-		text_list_add(
-			&values, "%s",
-			cdc_quote_literal(&source->arena, str_of(cursor_text(source, 1 + i))));
-	*out = arena_printf(&source->arena, "(%s) > (%s)", order_names(source, table), values.text);
+	for (size_t i = 0; i < table->order_count; i++) {
+		const struct cdc_column *column = &table->columns[table->order_columns[i]];
+		const char *name = cdc_quote_identifier(arena, column->name);
+		const char *value = cdc_quote_literal(arena, str_of(cursor_text(source, 1 + i)));
+
+		if (cdc_type_builtin(column->type_oid)) {
+			text_list_add(&names, "%s", name);
+			text_list_add(&values, "%s", value);
+		} else {
+			text_list_add(&names, "ARRAY[COALESCE(%s, NULL)]", name);
+			text_list_add(&values, "ARRAY[COALESCE(%s, %s)]", value, name);
+		}
+	}
+	*out = arena_printf(arena, "(%s) > (%s)", names.text, values.text);
 	return 0;
 }
 

@@ -277,7 +277,7 @@ static void test_offsets_round_trip(UNUSED void **state)
 		"{\"last_snapshot_record\":false,\"lsn_proc\":9,\"messageType\":\"COMMIT\","
 		"\"lsn_commit\":9,\"lsn\":9,\"ts_usec\":1,\"snapshot\":\"INITIAL\","
 		"\"snapshot_completed\":false,\"kavka_last_commit\":0,"
-		"\"kavka_snapshot_cursor\":[\"s.t\",\"1\"]}",
+		"\"kavka_snapshot_cursor\":\"[\\\"s.t\\\",\\\"1\\\"]\"}",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(offsets); i++) {
@@ -292,7 +292,7 @@ static void test_offsets_round_trip(UNUSED void **state)
 			 CDC_SNAPSHOT_INCOMPLETE);
 	loaded("{}", E_INVALID);
 	loaded("{\"lsn\":5,\"lsn_commit\":\"9\"}", E_INVALID);
-	loaded("{\"lsn\":5,\"kavka_snapshot_cursor\":[1]}", E_INVALID);
+	loaded("{\"lsn\":5,\"snapshot\":true,\"kavka_snapshot_cursor\":\"[1]\"}", E_INVALID);
 }
 
 static void test_position_within_transaction(UNUSED void **state)
