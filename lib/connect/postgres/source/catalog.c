@@ -1,8 +1,11 @@
 #include "connect/postgres/source/catalog.h"
 
+#include "base/say.h"
 #include "base/text_list.h"
 
 #include <stdlib.h>
+
+#define SAY_PLACE "connect/postgres"
 
 static const char tables_sql[] =
 	"SELECT c.oid, nspname, relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
@@ -10,7 +13,8 @@ static const char tables_sql[] =
 	" AND nspname NOT IN ('pg_catalog', 'information_schema')";
 
 /* `key` is the index of the records' keys. `ordering` is one whose columns every change carries,
- * and that is unique among all rows of a SELECT, which with inheritance none is. */
+ * and that is unique among all rows of a SELECT, which with inheritance none is.
+ * PostgreSQL 11 has no column attgenerated. */
 static const char columns_sql[] =
 	"WITH candidate AS (SELECT (indkey::int2[])[0:indnkeyatts - 1] AS numbers, indisprimary,"
 	"  indisreplident, indimmediate, indexrelid::regclass::text AS name FROM pg_index"
@@ -23,8 +27,9 @@ static const char columns_sql[] =
 	"  AND (relkind = 'p' OR NOT relhassubclass) ORDER BY indisreplident DESC LIMIT 1)"
 	" SELECT attname, atttypid, atttypmod, attnotnull, pg_get_expr(adbin, adrelid),"
 	"  (SELECT array_position(numbers, attnum) FROM key),"
-	"  (SELECT array_position(numbers, attnum) FROM ordering)"
-	" FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum"
+	"  (SELECT array_position(numbers, attnum) FROM ordering),"
+	"  to_jsonb(a) ->> 'attgenerated'"
+	" FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum"
 	" WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
 enum {
 	COLUMN_NAME,
@@ -33,7 +38,8 @@ enum {
 	COLUMN_REQUIRED,
 	COLUMN_DEFAULT,
 	COLUMN_KEY,
-	COLUMN_ORDER
+	COLUMN_ORDER,
+	COLUMN_GENERATED
 };
 
 /* One row for the type, and one for each domain or array below it. */
@@ -186,6 +192,32 @@ static void describe_column(struct result_row row, struct arena *arena, struct c
 	column->order_rank = (int)row_number(row, COLUMN_ORDER);
 }
 
+/* A part of a key would be that of other rows too, so a table whose changes lack a key column has
+ * no key. Returns whether such a column is generated, in which case the identity lacks it too. */
+static bool drop_incomplete_key(struct result_row row, struct cdc_table *table)
+{
+	bool is_incomplete = false, is_generated = false;
+
+	for (row.index = 0; row.index < row.lib->PQntuples(row.result); row.index++) {
+		int64_t rank = row_number(row, COLUMN_KEY);
+		bool is_missing = rank > 0;
+
+		for (size_t i = 0; is_missing && i < table->column_count; i++)
+			is_missing = table->columns[i].key_rank != rank;
+		if (!is_missing)
+			continue;
+		say_warn("changes of %s lack the key column %s, which is generated or newer, and "
+			 "may "
+			 "have no key (see message.key.columns)",
+			 table->id, row_text(row, COLUMN_NAME));
+		is_incomplete = true;
+		is_generated |= *row_text(row, COLUMN_GENERATED) != '\0';
+	}
+	for (size_t i = 0; is_incomplete && i < table->column_count; i++)
+		table->columns[i].key_rank = 0;
+	return is_generated;
+}
+
 /* With the default identity, pgoutput marks the primary key as it was at the time of the change.
  * That also holds if the table has been altered or dropped since. */
 static void prefer_identity(struct cdc_table *table)
@@ -249,9 +281,13 @@ int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err
 
 	if (rc < 0)
 		return rc;
-	describe_columns((struct result_row){pg->lib, result, 0}, table);
+
+	const struct result_row first = {pg->lib, result, 0};
+
+	describe_columns(first, table);
+	if (!drop_incomplete_key(first, table))
+		prefer_identity(table);
 	pg->lib->PQclear(result);
-	prefer_identity(table);
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++)
 		rc = describe_type(pg, &table->arena, &table->columns[i], err);
 	return rc;

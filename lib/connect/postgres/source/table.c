@@ -406,9 +406,10 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 	*row = (struct cdc_row){.value = data_value_null(table->value_schema)};
 	if (!tuple->cells)
 		return 0;
-	/* A key made up of defaults would be that of another row. */
-	for (size_t i = 0; tuple->is_partial && i < key_count; i++)
-		if (!table->columns[table->key_columns[i]].is_identity)
+	/* A key made up of defaults or placeholders would be that of another row. */
+	for (size_t i = 0; i < key_count; i++)
+		if (tuple->cells[table->key_columns[i]].is_unchanged ||
+		    (tuple->is_partial && !table->columns[table->key_columns[i]].is_identity))
 			key_count = 0;
 
 	struct data_value *field = arena_alloc(

@@ -50,7 +50,7 @@ struct cdc_table {
 	size_t order_count;
 };
 
-/* A row; both values are null if the change has no such row. An old row that lacks a key column
+/* A row; both values are null if the change has no such row. A row that lacks a key column
  * has a null key. */
 struct cdc_row {
 	struct data_value key, value;
