@@ -19,11 +19,16 @@ static const char anything[] =
 		"{\"name\":\"value\",\"type\":\"Anything\"}]}}") "]}";
 /* clang-format on */
 
+struct definition {
+	struct map_node node;
+	const struct data_schema *shape;
+};
+
 struct describer {
 	const struct confluent_call *call;
 	struct out *out;
 	struct str space;               /* the enclosing namespace */
-	struct map defined;             /* of struct map_node, by full name */
+	struct map defined;             /* of struct definition, by full name */
 	struct data_schema_map unnamed; /* the names that were made up, terminated */
 	unsigned unnamed_count;
 };
@@ -180,19 +185,29 @@ static struct str name_of(struct describer *d, const struct data_schema *schema)
 
 /* Opens the definition of a named type and enters its namespace: 1. If it is defined already,
  * writes a reference to it: 0. */
-static int open_named(struct describer *d, const char *kind, struct str full_name)
+static int open_named(struct describer *d, const char *kind, struct str full_name,
+		      const struct data_schema *schema)
 {
 	struct str name = confluent_short_name(full_name);
 	struct str space = {full_name.data, full_name.len - MIN(name.len + 1, full_name.len)};
+	const struct data_schema *shape =
+		confluent_shape(d->call, schema,
+				schema->type == DATA_BYTES ? AVRO_DATA_FIXED_SIZE : AVRO_DATA_ENUM);
+	struct map_node *node = map_get(&d->defined, full_name.data, full_name.len);
+	struct definition *definition;
 
-	if (map_get(&d->defined, full_name.data, full_name.len)) {
+	if (node) {
+		if (CONTAINER_OF(node, struct definition, node)->shape != shape)
+			return err_set(d->call->err, E_MALFORMED,
+				       "two different types are named %.*s", STR(full_name));
 		json_text_string(d->out, str_eq(space, d->space) ? name : full_name);
 		return 0;
 	}
 	if (confluent_check_name(d->call, name) < 0)
 		return E_MALFORMED;
-	map_put(&d->defined, arena_zalloc(d->call->arena, sizeof(struct map_node)), full_name.data,
-		full_name.len);
+	definition = arena_zalloc(d->call->arena, sizeof(*definition));
+	definition->shape = shape;
+	map_put(&d->defined, &definition->node, full_name.data, full_name.len);
 	out_printf(d->out, "{\"type\":\"%s\"", kind);
 	write_attribute(d, "name", name);
 	if (!str_eq(space, d->space))
@@ -233,7 +248,7 @@ static int describe_field(struct describer *d, struct str name, const struct dat
 
 static int describe_record(struct describer *d, const struct data_schema *schema)
 {
-	int rc = open_named(d, "record", name_of(d, schema));
+	int rc = open_named(d, "record", name_of(d, schema), schema);
 
 	if (rc <= 0)
 		return rc;
@@ -258,7 +273,8 @@ static int describe_entries(struct describer *d, const struct data_schema *map)
 	int rc;
 
 	out_text(d->out, "{\"type\":\"array\",\"items\":");
-	rc = open_named(d, "record", is_named ? name_of(d, map) : STR_LIT(AVRO_DATA_MAP_ENTRY));
+	rc = open_named(d, "record", is_named ? name_of(d, map) : STR_LIT(AVRO_DATA_MAP_ENTRY),
+			map);
 	if (rc <= 0)
 		return rc < 0 ? rc : 1;
 	out_text(d->out, ",\"fields\":[");
@@ -274,7 +290,7 @@ static int describe_enum(struct describer *d, const struct data_schema *schema, 
 {
 	struct str own_name = confluent_short_name(schema->name);
 	size_t count = 0;
-	int rc = open_named(d, "enum", name);
+	int rc = open_named(d, "enum", name, schema);
 
 	if (rc <= 0)
 		return rc;
@@ -331,7 +347,7 @@ static int describe_base(struct describer *d, const struct data_schema *schema)
 		   /* All decimals have one name, so only the first can be a fixed. */
 		   !(schema->logical == DATA_DECIMAL &&
 		     map_get(&d->defined, schema->name.data, schema->name.len))) {
-		rc = open_named(d, "fixed", name_of(d, schema));
+		rc = open_named(d, "fixed", name_of(d, schema), schema);
 		if (rc > 0)
 			out_printf(d->out, ",\"size\":%lld", (long long)size);
 	} else {

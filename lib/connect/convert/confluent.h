@@ -86,6 +86,10 @@ struct data_value confluent_field(const struct confluent_call *call, const struc
  * must all come from this function. */
 void confluent_add_parameter(const struct confluent_call *call, struct data_schema *draft,
 			     struct str key, struct str value);
+/* What the definition of a named type says about `schema`: its parts, and the parameters that begin
+ * with `prefix`. Uses that can share a definition get the same pointer. */
+const struct data_schema *confluent_shape(const struct confluent_call *call,
+					  const struct data_schema *schema, const char *prefix);
 
 /* Structs are mapped once for each named type, whose uses share the result. */
 struct confluent_types {

@@ -87,6 +87,24 @@ void confluent_add_parameter(const struct confluent_call *call, struct data_sche
 	parameters[count] = (struct data_parameter){key, value};
 }
 
+const struct data_schema *confluent_shape(const struct confluent_call *call,
+					  const struct data_schema *schema, const char *prefix)
+{
+	struct data_schema draft = {.type = schema->type,
+				    .fields = schema->fields,
+				    .field_count = schema->field_count,
+				    .key = schema->key,
+				    .value = schema->value};
+
+	for (size_t i = 0; i < schema->parameter_count; i++) {
+		const struct data_parameter *p = &schema->parameters[i];
+
+		if (convert_has_prefix(p->key, str_of(prefix)))
+			confluent_add_parameter(call, &draft, p->key, p->value);
+	}
+	return data_schema_intern(call->pool, &draft);
+}
+
 int confluent_type_enter(const struct confluent_call *call, struct confluent_types *types,
 			 const void *type, const char *name, struct confluent_type **out)
 {

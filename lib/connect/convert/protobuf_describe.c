@@ -33,10 +33,17 @@ struct describer {
 	unsigned unnamed_count;
 };
 
+struct declaration {
+	struct map_node node;
+	struct str name;
+};
+
 /* The body of a message. */
 struct message {
 	struct out fields, oneofs, messages, enums;
-	struct map declared; /* of struct map_node, by the name of a nested type */
+	struct map names;    /* of struct map_node: fields, oneofs and nested types */
+	struct map declared; /* of struct declaration, by shape and preferred name */
+	unsigned renamed_count;
 	int indent;
 };
 
@@ -88,8 +95,8 @@ static struct str full_name_of(struct describer *d, const struct data_schema *sc
 	return str_of(arena_printf(d->call->arena, "ConnectDefault%u", ++d->unnamed_count));
 }
 
-/* "my_map" is "MyMapEntry". */
-static struct str entry_name_of(struct describer *d, const struct data_schema *map)
+/* "my_map" is "MyMap". */
+static struct str entry_stem_of(struct describer *d, const struct data_schema *map)
 {
 	struct str name = confluent_short_name(full_name_of(d, map));
 	char *text = arena_strndup(d->call->arena, name.data, name.len), *to = text;
@@ -102,8 +109,7 @@ static struct str entry_name_of(struct describer *d, const struct data_schema *m
 			*to++ = (char)(is_start ? toupper((uint8_t)*p) : tolower((uint8_t)*p));
 		is_start = is_underscore;
 	}
-	return str_of(arena_printf(d->call->arena, "%.*sEntry",
-				   (int)(to > text ? (size_t)(to - text) : name.len), text));
+	return (struct str){text, to > text ? (size_t)(to - text) : name.len};
 }
 
 /* That of the original field, if the schema comes from Protobuf. */
@@ -137,13 +143,54 @@ static const char *wrapper_of(struct describer *d, const struct data_schema *sch
 	return arena_printf(d->call->arena, WRAPPER_PREFIX "%s", wrappers[i].message);
 }
 
-/* True for the first declaration of a name in a message. */
-static bool declare(struct describer *d, struct message *m, struct str name)
+/* False if the message has that name already. */
+static bool take_name(struct describer *d, struct message *m, struct str name)
 {
-	if (map_get(&m->declared, name.data, name.len))
+	if (map_get(&m->names, name.data, name.len))
 		return false;
-	map_put(&m->declared, arena_zalloc(d->call->arena, sizeof(struct map_node)), name.data,
+	map_put(&m->names, arena_zalloc(d->call->arena, sizeof(struct map_node)), name.data,
 		name.len);
+	return true;
+}
+
+static void take_field_names(struct describer *d, struct message *m,
+			     const struct data_field *fields, size_t count)
+{
+	for (size_t i = 0; i < count; i++) {
+		const struct data_schema *schema = fields[i].schema;
+
+		if (protobuf_data_is_union(schema)) {
+			take_name(d, m, confluent_short_name(full_name_of(d, schema)));
+			take_field_names(d, m, schema->fields, schema->field_count);
+		} else {
+			take_name(d, m, confluent_scrub(d->call, fields[i].name, false, "_"));
+		}
+	}
+}
+
+/* Names a nested type after `stem`, with a number if a field or another type has that name. True
+ * for the first use of the type in the message. */
+static bool declare(struct describer *d, struct message *m, const struct data_schema *schema,
+		    struct str stem, struct str *out)
+{
+	struct arena *arena = d->call->arena;
+	const char *suffix = schema->type == DATA_MAP ? "Entry" : "";
+	const struct data_schema *shape = confluent_shape(d->call, schema, PROTOBUF_DATA_ENUM);
+	struct str key = str_of(arena_printf(arena, "%u %.*s", shape->index, STR(stem)));
+	struct map_node *node = map_get(&m->declared, key.data, key.len);
+	struct declaration *declaration;
+
+	if (node) {
+		*out = CONTAINER_OF(node, struct declaration, node)->name;
+		return false;
+	}
+	*out = str_of(arena_printf(arena, "%.*s%s", STR(stem), suffix));
+	while (!take_name(d, m, *out))
+		*out = str_of(
+			arena_printf(arena, "%.*s%u%s", STR(stem), ++m->renamed_count + 1, suffix));
+	declaration = arena_zalloc(arena, sizeof(*declaration));
+	declaration->name = *out;
+	map_put(&m->declared, &declaration->node, key.data, key.len);
 	return true;
 }
 
@@ -185,18 +232,17 @@ static int describe_type(struct describer *d, struct message *m, const struct da
 		const struct data_field parts[] = {{STR_LIT("key"), schema->key},
 						   {STR_LIT("value"), schema->value}};
 
-		*out = entry_name_of(d, schema);
-		if (declare(d, m, *out))
+		if (declare(d, m, schema, entry_stem_of(d, schema), out))
 			return describe_message(d, *out, parts, 2, m->indent, &m->messages);
 	} else if (schema->type == DATA_STRUCT) {
 		*out = confluent_short_name(full_name_of(d, schema));
 		if (str_eq(*out, field->name))
 			*out = str_of(arena_printf(d->call->arena, "%.*sMessage", STR(*out)));
-		if (declare(d, m, *out))
+		if (declare(d, m, schema, *out, out))
 			return describe_message(d, *out, schema->fields, schema->field_count,
 						m->indent, &m->messages);
 	} else if (out->data) {
-		return declare(d, m, *out) ? describe_enum(d, m, *out, schema) : 0;
+		return declare(d, m, schema, *out, out) ? describe_enum(d, m, *out, schema) : 0;
 	} else if (d->call->options->uses_wrappers && schema->is_optional &&
 		   (!is_member || data_schema_parameter(schema, PROTOBUF_DATA_WRAPPER).data)) {
 		add_import(d, WRAPPERS_FILE);
@@ -284,6 +330,7 @@ static int describe_message(struct describer *d, struct str name, const struct d
 		return rc;
 	for (size_t i = 0; i < ARRAY_LEN(sections); i++)
 		out_init(sections[i], out->max - out->len);
+	take_field_names(d, &m, fields, count);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = protobuf_data_is_union(fields[i].schema)
 			     ? describe_oneof(d, &m, fields[i].schema, &next_tag)
@@ -295,6 +342,7 @@ static int describe_message(struct describer *d, struct str name, const struct d
 		out_fini(sections[i]);
 	}
 	out_printf(out, "%*s}\n", indent, "");
+	map_fini(&m.names);
 	map_fini(&m.declared);
 	return rc;
 }
