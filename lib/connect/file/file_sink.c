@@ -111,10 +111,23 @@ static size_t pipe_portion(const uint8_t *data, size_t len)
 	return newline ? (size_t)(newline + 1 - data) : PIPE_BUF;
 }
 
+/* The records of a failed put come again, and would continue the partial line of a short write.
+ * That write is taken back, unless somebody has appended to it. */
+static void file_sink_undo(const struct file_sink *sink, ssize_t len)
+{
+	off_t end = lseek(sink->fd, 0, SEEK_CUR);
+	struct stat status;
+
+	if (len > 0 && sink->owns_fd && sink->is_regular && fstat(sink->fd, &status) == 0 &&
+	    status.st_size == end && ftruncate(sink->fd, end - len) < 0)
+		task_warn(sink->task, "%s ends with a partial line", sink->name);
+}
+
 static int file_sink_put(void *self, const struct data_record *records, size_t count,
 			 struct err *err)
 {
 	struct file_sink *sink = self;
+	ssize_t last_written = 0;
 
 	out_reset(&sink->lines);
 	for (size_t i = 0; i < count; i++) {
@@ -132,9 +145,14 @@ static int file_sink_put(void *self, const struct data_record *records, size_t c
 		ssize_t written =
 			write(sink->fd, data, sink->is_regular ? len : pipe_portion(data, len));
 
-		if (written < 0 && errno != EINTR && errno != EAGAIN)
-			return err_sys(err, -errno, "%s", sink->name);
-		pos += (size_t)MAX(written, 0);
+		if (written >= 0) {
+			last_written = written;
+			pos += (size_t)written;
+		} else if (errno != EINTR && errno != EAGAIN) {
+			rc = err_sys(err, -errno, "%s", sink->name);
+			file_sink_undo(sink, last_written);
+			return rc;
+		}
 	}
 	return 0;
 }
