@@ -80,16 +80,14 @@ static int source_check_format(json_t *object, struct err *err)
 
 	if (object && !json_is_object(object))
 		return err_set(err, E_INVALID, "Partitions and offsets must be JSON objects");
-	json_object_foreach(
-		object, name,
-		value) if (json_is_object(value) ||
-			   json_is_array(
-				   value)) return err_set(err, E_MALFORMED,
-							  "Offsets may only contain primitive "
-							  "types as values, but field "
-							  "%s contains %s",
-							  name,
-							  json_is_object(value) ? "MAP" : "ARRAY");
+	json_object_foreach(object, name, value)
+	{
+		if (json_is_object(value) || json_is_array(value))
+			return err_set(err, E_MALFORMED,
+				       "Offsets may only contain primitive types as values, but "
+				       "field %s contains %s",
+				       name, json_is_object(value) ? "MAP" : "ARRAY");
+	}
 	return 0;
 }
 
@@ -210,7 +208,7 @@ static int group_open(struct sink_group *group, struct worker_task *task, struct
 
 static int group_error(const struct sink_group *group, int code, struct err *err)
 {
-	if (code == KERR_NONE || code == KERR_GROUP_ID_NOT_FOUND)
+	if (code == KERR_NONE)
 		return 0;
 	if (code != KERR_UNKNOWN_MEMBER_ID && code != KERR_GROUP_SUBSCRIBED_TO_TOPIC &&
 	    code != KERR_NON_EMPTY_GROUP)
@@ -220,6 +218,12 @@ static int group_error(const struct sink_group *group, int code, struct err *err
 		       "tasks haven't stopped completely yet or the connector was resumed. If the "
 		       "connector is in a stopped state, this operation can be safely retried.",
 		       group->task->request.offsets ? "alter" : "reset", group->task->name);
+}
+
+/* A group that does not exist has no offsets to remove. */
+static int group_removal_error(const struct sink_group *group, int code, struct err *err)
+{
+	return code == KERR_GROUP_ID_NOT_FOUND ? 0 : group_error(group, code, err);
 }
 
 static int sink_read(struct worker_task *task, json_t **out, struct err *err)
@@ -350,7 +354,7 @@ static int group_remove(const struct sink_group *group, const struct position *p
 			     (void **)&response, NULL, err);
 
 	if (rc == 0)
-		rc = group_error(group, response->error_code, err);
+		rc = group_removal_error(group, response->error_code, err);
 	for (int32_t i = 0; rc == 0 && i < response->topics_count; i++)
 		for (int32_t j = 0; rc == 0 && j < response->topics[i].partitions_count; j++)
 			rc = group_error(group, response->topics[i].partitions[j].error_code, err);
@@ -369,7 +373,7 @@ static int group_delete(struct sink_group *group, struct err *err)
 		return rc;
 	if (response->results_count != 1)
 		return err_set(err, E_MALFORMED, "the response to DeleteGroups lacks the group");
-	return group_error(group, response->results[0].error_code, err);
+	return group_removal_error(group, response->results[0].error_code, err);
 }
 
 static int sink_alter(struct worker_task *task, struct err *err)
