@@ -9,7 +9,8 @@ NEVER=3600000 # milliseconds
 
 setup_file()
 {
-	suite_start group.min.session.timeout.ms=1000
+	suite_start group.min.session.timeout.ms=1000 group.consumer.min.session.timeout.ms=1000 \
+		group.consumer.min.heartbeat.interval.ms=100
 	worker_start shared standalone config.providers=file \
 		config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider
 }
@@ -288,6 +289,15 @@ properties()
 	await_committed null
 }
 
+@test "sink: altering offsets fails if its group is not a consumer group" {
+	echo 1 | k producer --topic "$T"
+	run k share-consumer --topic "$T" --group "connect-$T" --timeout-ms 500
+	file_sink
+	stop_connector
+	alter "{\"kafka_topic\":\"$T\",\"kafka_partition\":0}" '{"kafka_offset":1}'
+	[ "$code" = 500 ]
+}
+
 @test "sink: nothing is committed that could not be written" {
 	echo lost | k producer --topic "$T"
 	file_sink file=/dev/full
@@ -295,6 +305,79 @@ properties()
 	[[ $(trace) == *"/dev/full: "[Nn]"o space left"* ]]
 	file_sink
 	await_lines out 1
+}
+
+@test "sink: a write that is cut short leaves no partial line" {
+	seq -f '%0100g' 1000 >in
+	k producer --topic "$T" <in
+	trap '' XFSZ
+	worker_start w standalone
+	trap - XFSZ
+	prlimit --pid "$(cat "$(worker_dir w)/pid")" --fsize=50000:
+	file_sink
+	await_state "$T" RUNNING FAILED
+	[[ $(trace) == *"too large"* ]]
+	prlimit --pid "$(cat "$(worker_dir w)/pid")" --fsize=unlimited:
+	rest POST "/connectors/$T/tasks/0/restart"
+	await_committed 1000
+	cmp in <(sort -u out)
+}
+
+# blocked_in_rebalance PROTOCOL [worker setting...]: the sink has a session timeout of 1 second.
+blocked_in_rebalance()
+{
+	local reader second rc=0
+
+	mkfifo out
+	exec {reader}<>out
+	k topics --create --topic "$T" --partitions 2
+	seq -f '%0100g' 2000 | k producer --topic "$T" -p 0
+	worker_start w standalone task.shutdown.graceful.timeout.ms=500 \
+		"consumer.group.protocol=$1" "${@:2}"
+	file_sink
+	read -r -t "$CONNECT_WAIT_S" -u "$reader"
+	timeout 120 "$KAVKA_BIN" consumer -b "$BROKER" --topic "$T" --group "connect-$T" \
+		--command-property "group.protocol=$1" >/dev/null 2>&1 3>&- &
+	second=$!
+	# This waits for more than twice the session timeout.
+	run k consumer --topic "$T" --timeout-ms 2500
+	is_member || rc=$?
+	kill "$second"
+	return "$rc"
+}
+
+@test "sink: one that is blocked stays in a classic group that rebalances" {
+	blocked_in_rebalance classic consumer.heartbeat.interval.ms=100 \
+		consumer.session.timeout.ms=1000
+}
+
+@test "sink: one that is blocked stays in a consumer group that rebalances" {
+	k configs --alter --entity-type groups --entity-name "connect-$T" \
+		--add-config consumer.session.timeout.ms=1000,consumer.heartbeat.interval.ms=100
+	blocked_in_rebalance consumer
+}
+
+@test "sink: with group.protocol=consumer, partitions move and offsets are altered" {
+	k topics --create --topic "$T" --partitions 2
+	k configs --alter --entity-type groups --entity-name "connect-$T" \
+		--add-config consumer.heartbeat.interval.ms=100
+	worker_start w standalone "offset.flush.interval.ms=$NEVER" consumer.group.protocol=consumer
+	file_sink
+	seq 2 | k producer --topic "$T" -p 0
+	seq 3 4 | k producer --topic "$T" -p 1
+	await_lines out 4
+	connector_put "$T-second" connector.class=FileStreamSink "file=$PWD/out" "topics=$T" \
+		"consumer.override.group.id=connect-$T"
+	wait_for "$CONNECT_WAIT_S" has_partition "$T-second"
+	await_committed 4
+	rest DELETE "/connectors/$T-second"
+	stop_connector
+	wait_for "$CONNECT_WAIT_S" rest PATCH "/connectors/$T/offsets" \
+		"{\"offsets\":[{\"partition\":{\"kafka_topic\":\"$T\",\"kafka_partition\":1},
+		\"offset\":{\"kafka_offset\":1}}]}"
+	rest PUT "/connectors/$T/resume"
+	await_lines out 5
+	[ "$(sort -n out | xargs)" = "1 2 3 4 4" ]
 }
 
 @test "sink: one that is blocked stays in its group, and does not hold up a shutdown" {
