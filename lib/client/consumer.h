@@ -175,6 +175,9 @@ MUST_USE int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consum
 void consumer_wake(struct consumer *k);
 /* Continues the rebalance that options.delays_rebalance held up, if there is one. */
 void consumer_allow_rebalance(struct consumer *k);
+/* Leaves the group and calls options.lost if max.poll.interval.ms is exceeded. The loop checks this
+ * only before each heartbeat, when the group may have reassigned the partitions already. */
+void consumer_check_poll_interval(struct consumer *k);
 
 /* Partitions it has now: count, and up to `max` into `out` (offset: position of the next record
  * to be handed out, OFFSET_NONE if not known yet). Strings are borrowed until the next poll. */

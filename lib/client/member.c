@@ -734,11 +734,24 @@ static void member_heartbeat(struct consumer *k)
 	client_request(k->client, &m->heartbeat);
 }
 
+void consumer_check_poll_interval(struct consumer *k)
+{
+	struct member *m = &k->member;
+	int64_t max_ms = client_config_int(k->client->cfg, CC_MAX_POLL_INTERVAL_MS);
+	struct err err = {0};
+
+	if (!member_is_beating(m) || k->in_poll ||
+	    client_now(k->client) - m->last_poll_ms <= max_ms)
+		return;
+	say_warn("group %.*s: polled too rarely (max.poll.interval.ms), leaving", STR(m->group));
+	if (member_leave(k, &err) < 0)
+		say_debug("%s", err.text);
+}
+
 static void member_timer(struct timer *t)
 {
 	struct consumer *k = CONTAINER_OF(t, struct consumer, member.timer);
 	struct member *m = &k->member;
-	struct err err = {0};
 
 	switch (m->state) {
 	case MEMBER_START:
@@ -764,14 +777,9 @@ static void member_timer(struct timer *t)
 		if (!member_is_beating(m))
 			return;
 	}
-	if (!k->in_poll && client_now(k->client) - m->last_poll_ms >
-				   client_config_int(k->client->cfg, CC_MAX_POLL_INTERVAL_MS)) {
-		say_warn("group %.*s: polled too rarely (max.poll.interval.ms), leaving",
-			 STR(m->group));
-		if (member_leave(k, &err) < 0)
-			say_debug("%s", err.text);
+	consumer_check_poll_interval(k);
+	if (m->state == MEMBER_LEFT)
 		return;
-	}
 	if (m->is_modern)
 		modern_heartbeat(k);
 	else

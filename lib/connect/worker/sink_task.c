@@ -206,6 +206,7 @@ int sink_reject(struct worker_task *task, const struct data_record *record, cons
 
 bool sink_is_revoked(const struct worker_task *task)
 {
+	consumer_check_poll_interval(task->sink->consumer);
 	return task->sink->is_revoked;
 }
 
