@@ -91,6 +91,8 @@ int leave_send(struct consumer *k, bool is_waited, struct err *err)
 		.target = TO_GROUP(l->group),
 		.api_key = m->is_modern ? API_CONSUMER_GROUP_HEARTBEAT : API_LEAVE_GROUP,
 		.timeout_ms = CONSUMER_CLOSE_MS,
+		/* Ahead of the next heartbeat, which joins with the same member id. */
+		.is_group = m->is_modern,
 		.prepare = m->is_modern ? leave_prepare_modern : leave_prepare,
 		.done = leave_done,
 		.owner = l,

@@ -918,6 +918,42 @@ static void an_assignment_survives_a_lost_heartbeat_response(void **state)
 	teardown(&f);
 }
 
+static bool has_epoch(void *ctx)
+{
+	return consumer_generation(ctx) > 0;
+}
+
+static bool is_outside(void *ctx)
+{
+	return consumer_generation(ctx) < 0;
+}
+
+static bool has_new_epoch(void *ctx)
+{
+	return ((struct mock *)ctx)->generation > 0;
+}
+
+/* The member id stays the same, so a late leave request would remove the new membership. */
+static void a_join_does_not_overtake_the_leave_before_it(void **state)
+{
+	struct consumer_batch b;
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "group.id=g group.protocol=consumer max.poll.interval.ms=100");
+	/* Without partitions, only heartbeats open a connection to the coordinator. */
+	f.m.reported_count = -1;
+	subscribe(&f);
+	assert_true(has_reported(&f, 0));
+	assert_int_equal(client_wait(f.c, has_epoch, f.k, WAIT_MS), 0);
+	assert_int_equal(client_wait(f.c, is_outside, f.k, WAIT_MS), 0);
+	f.m.generation = 0;
+	assert_int_equal(consumer_poll(f.k, 0, &b, NULL), 0);
+	assert_int_equal(client_wait(f.c, has_new_epoch, &f.m, WAIT_MS), 0);
+	assert_true(f.m.left_count > 0);
+	teardown(&f);
+}
+
 static bool has_fetched(void *ctx)
 {
 	return ((struct mock *)ctx)->asked[API_FETCH] > 0;
@@ -1250,6 +1286,7 @@ int main(void)
 		cmocka_unit_test(a_leader_assigns_again_when_a_topic_of_others_grows),
 		cmocka_unit_test(a_member_of_the_new_protocol_moves_to_what_it_is_given),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
+		cmocka_unit_test(a_join_does_not_overtake_the_leave_before_it),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
 		cmocka_unit_test(a_stale_topic_id_does_not_repeat_records),
 		cmocka_unit_test(a_stale_topic_id_does_not_revoke_a_partition),
