@@ -166,7 +166,8 @@ static bool bits_convert(struct cdc_converter *converter, UNUSED const struct cd
 	*out = schema->type == DATA_BOOLEAN
 		       ? data_value_boolean(schema, len > 0)
 		       : data_value_bytes(schema, (struct str){(const char *)bytes, len});
-	return true;
+	/* CREATE TABLE AS can make a column of the type bit that has no length. */
+	return schema->type != DATA_BOOLEAN || text.len <= 1;
 }
 
 const struct cdc_mapping cdc_numeric_mapping = {numeric_schema, numeric_convert};
