@@ -192,24 +192,27 @@ static void describe_column(struct result_row row, struct arena *arena, struct c
 	column->order_rank = (int)row_number(row, COLUMN_ORDER);
 }
 
-/* A part of a key would be that of other rows too, so a table whose changes lack a key column has
- * no key. Returns whether such a column is generated, in which case the identity lacks it too. */
-static bool drop_incomplete_key(struct result_row row, struct cdc_table *table)
+/* Lists the columns that changes lack. A part of a key would be that of other rows too, so the
+ * table has no key if one of them is in it. Returns whether that one is generated, in which case
+ * the identity lacks it too. */
+static bool describe_absent(struct result_row row, const bool *is_present, struct cdc_table *table)
 {
+	int count = row.lib->PQntuples(row.result);
 	bool is_incomplete = false, is_generated = false;
 
-	for (row.index = 0; row.index < row.lib->PQntuples(row.result); row.index++) {
-		int64_t rank = row_number(row, COLUMN_KEY);
-		bool is_missing = rank > 0;
+	table->absent_names = arena_array(&table->arena, count + 1, sizeof(*table->absent_names));
+	table->absent_count = 0;
+	for (row.index = 0; row.index < count; row.index++) {
+		const char *name = row_text(row, COLUMN_NAME);
 
-		for (size_t i = 0; is_missing && i < table->column_count; i++)
-			is_missing = table->columns[i].key_rank != rank;
-		if (!is_missing)
+		if (is_present[row.index])
+			continue;
+		table->absent_names[table->absent_count++] = arena_strdup(&table->arena, name);
+		if (row_number(row, COLUMN_KEY) == 0)
 			continue;
 		say_warn("changes of %s lack the key column %s, which is generated or newer, and "
-			 "may "
-			 "have no key (see message.key.columns)",
-			 table->id, row_text(row, COLUMN_NAME));
+			 "may have no key (see message.key.columns)",
+			 table->id, name);
 		is_incomplete = true;
 		is_generated |= *row_text(row, COLUMN_GENERATED) != '\0';
 	}
@@ -246,6 +249,7 @@ static void prefer_identity(struct cdc_table *table)
 static void describe_columns(struct result_row row, struct cdc_table *table)
 {
 	int count = row.lib->PQntuples(row.result), next = 0;
+	bool *is_present = arena_zalloc(&table->arena, count + 1);
 
 	if (!table->columns) {
 		table->columns = arena_array(&table->arena, count + 1, sizeof(*table->columns));
@@ -267,10 +271,13 @@ static void describe_columns(struct result_row row, struct cdc_table *table)
 			row.index = next++ % count;
 			if (strcmp(row_text(row, COLUMN_NAME), column->name) == 0) {
 				describe_column(row, &table->arena, column);
+				is_present[row.index] = true;
 				break;
 			}
 		}
 	}
+	if (!describe_absent(row, is_present, table))
+		prefer_identity(table);
 }
 
 int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err)
@@ -281,12 +288,7 @@ int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err
 
 	if (rc < 0)
 		return rc;
-
-	const struct result_row first = {pg->lib, result, 0};
-
-	describe_columns(first, table);
-	if (!drop_incomplete_key(first, table))
-		prefer_identity(table);
+	describe_columns((struct result_row){pg->lib, result, 0}, table);
 	pg->lib->PQclear(result);
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++)
 		rc = describe_type(pg, &table->arena, &table->columns[i], err);

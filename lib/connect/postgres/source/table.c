@@ -269,13 +269,32 @@ static size_t configured_columns(const struct builder *b, size_t *out)
 	return count;
 }
 
+/* Whether message.key.columns names a column that changes lack. The others are no key. */
+static bool lacks_configured_column(const struct builder *b)
+{
+	for (size_t i = 0; i < b->table->absent_count; i++) {
+		const char *id =
+			arena_printf(b->arena, "%s.%s", b->table->id, b->table->absent_names[i]);
+
+		if (cdc_config_match(b->config, CDC_KEY_COLUMN, id)) {
+			say_warn("changes have no key: they lack %s of message.key.columns, which "
+				 "is generated, unpublished or newer",
+				 id);
+			return true;
+		}
+	}
+	return false;
+}
+
 static int build_key(const struct builder *b, struct err *err)
 {
 	struct cdc_table *table = b->table;
 	struct data_field *fields = arena_array(b->arena, table->column_count + 1, sizeof(*fields));
 	size_t count = configured_columns(b, table->key_columns);
 
-	if (count == 0)
+	if (lacks_configured_column(b))
+		count = 0;
+	else if (count == 0)
 		count = ranked_columns(table, false, table->key_columns);
 	for (size_t i = 0; i < count; i++) {
 		struct cdc_column *column = &table->columns[table->key_columns[i]];

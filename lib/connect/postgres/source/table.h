@@ -40,6 +40,8 @@ struct cdc_table {
 	char identity;                  /* pg_class.relreplident, from pgoutput; 0 in a snapshot */
 	struct cdc_column *columns;     /* NULL: not captured */
 	size_t column_count;
+	const char **absent_names; /* of the columns that the catalog has and changes lack */
+	size_t absent_count;
 
 	/* Derived. */
 	struct str topic;
