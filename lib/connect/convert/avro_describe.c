@@ -183,6 +183,34 @@ static struct str name_of(struct describer *d, const struct data_schema *schema)
 	return str_of(name);
 }
 
+static bool name_is_primitive(struct str name)
+{
+	for (enum data_type type = DATA_NULL; type <= DATA_BYTES; type++) {
+		if (str_is(name, avro_data_type_name(type)))
+			return true;
+	}
+	return false;
+}
+
+/* A short name means a primitive, else a type of the enclosing namespace, else one of none. */
+static int write_reference(struct describer *d, struct str space, struct str name,
+			   struct str full_name)
+{
+	bool is_local = str_eq(space, d->space);
+
+	if (space.len == 0 && !is_local) {
+		const char *other =
+			arena_printf(d->call->arena, "%.*s.%.*s", STR(d->space), STR(name));
+
+		if (map_get(&d->defined, other, strlen(other)))
+			return err_set(d->call->err, E_MALFORMED,
+				       "the type named %.*s needs a namespace, because %s hides it",
+				       STR(name), other);
+	}
+	json_text_string(d->out, is_local && !name_is_primitive(name) ? name : full_name);
+	return 0;
+}
+
 /* Opens the definition of a named type and enters its namespace: 1. If it is defined already,
  * writes a reference to it: 0. */
 static int open_named(struct describer *d, const char *kind, struct str full_name,
@@ -193,15 +221,20 @@ static int open_named(struct describer *d, const char *kind, struct str full_nam
 	const struct data_schema *shape =
 		confluent_shape(d->call, schema,
 				schema->type == DATA_BYTES ? AVRO_DATA_FIXED_SIZE : AVRO_DATA_ENUM);
-	struct map_node *node = map_get(&d->defined, full_name.data, full_name.len);
 	struct definition *definition;
+	struct map_node *node;
 
+	if (space.len == 0)
+		full_name = name; /* also of ".Name" */
+	if (name_is_primitive(full_name))
+		return err_set(d->call->err, E_MALFORMED, "a type cannot be named %.*s in Avro",
+			       STR(name));
+	node = map_get(&d->defined, full_name.data, full_name.len);
 	if (node) {
 		if (CONTAINER_OF(node, struct definition, node)->shape != shape)
 			return err_set(d->call->err, E_MALFORMED,
 				       "two different types are named %.*s", STR(full_name));
-		json_text_string(d->out, str_eq(space, d->space) ? name : full_name);
-		return 0;
+		return write_reference(d, space, name, full_name);
 	}
 	if (confluent_check_name(d->call, name) < 0)
 		return E_MALFORMED;

@@ -41,14 +41,16 @@ struct declaration {
 /* The body of a message. */
 struct message {
 	struct out fields, oneofs, messages, enums;
-	struct map names;    /* of struct map_node: fields, oneofs and nested types */
+	struct map names;    /* of struct map_node: fields, oneofs, nested types and tags */
 	struct map declared; /* of struct declaration, by shape and preferred name */
 	unsigned renamed_count;
+	int64_t last_tag; /* of those that were made up */
+	bool is_entry;    /* of a map: its tags are 1 and 2 */
 	int indent;
 };
 
-static int describe_message(struct describer *d, struct str name, const struct data_field *fields,
-			    size_t count, int indent, struct out *out);
+static int describe_message(struct describer *d, struct str name, const struct data_schema *schema,
+			    int indent, struct out *out);
 
 enum data_logical protobuf_data_logical(const struct protobuf_named *message)
 {
@@ -153,22 +155,73 @@ static bool take_name(struct describer *d, struct message *m, struct str name)
 	return true;
 }
 
-static void take_field_names(struct describer *d, struct message *m,
-			     const struct data_field *fields, size_t count)
+static bool take_tag(struct describer *d, struct message *m, int64_t tag)
+{
+	return take_name(d, m, str_of(arena_printf(d->call->arena, "=%lld", (long long)tag)));
+}
+
+/* That of the original field, if the schema comes from Protobuf. */
+static bool tag_of(const struct message *m, const struct data_schema *schema, int64_t *out)
+{
+	return !m->is_entry &&
+	       connect_parse_long(data_schema_parameter(schema, PROTOBUF_DATA_TAG), out);
+}
+
+/* Takes the names and tags that the fields have, so that those made up later avoid them. */
+static int take_fields(struct describer *d, struct message *m, const struct data_field *fields,
+		       size_t count)
 {
 	for (size_t i = 0; i < count; i++) {
 		const struct data_schema *schema = fields[i].schema;
+		int64_t tag;
 
 		if (protobuf_data_is_union(schema)) {
 			take_name(d, m, confluent_short_name(full_name_of(d, schema)));
-			take_field_names(d, m, schema->fields, schema->field_count);
-		} else {
-			take_name(d, m, confluent_scrub(d->call, fields[i].name, false, "_"));
+			if (take_fields(d, m, schema->fields, schema->field_count) < 0)
+				return E_MALFORMED;
+			continue;
 		}
+		take_name(d, m, confluent_scrub(d->call, fields[i].name, false, "_"));
+		if (tag_of(m, schema, &tag) && !take_tag(d, m, tag))
+			return err_set(d->call->err, E_MALFORMED,
+				       "%.*s and an earlier field both have the tag %lld",
+				       STR(fields[i].name), (long long)tag);
 	}
+	return 0;
 }
 
-/* Names a nested type after `stem`, with a number if a field or another type has that name. True
+/* Whether a type of this name would be taken for a keyword or a scalar, or hide an import. */
+static bool name_is_reserved(struct str name)
+{
+	static const char *const words[] = {
+		"confluent", "enum",     "export",   "extend",   "extensions", "google",
+		"group",     "local",    "map",      "message",  "oneof",      "option",
+		"optional",  "repeated", "required", "reserved",
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(words); i++) {
+		if (str_is(name, words[i]))
+			return true;
+	}
+	for (enum protobuf_type type = PROTOBUF_DOUBLE; type <= PROTOBUF_SINT64; type++) {
+		if (str_is(name, protobuf_type_word(type)))
+			return true;
+	}
+	return false;
+}
+
+/* Readers take an array of such messages for a map, and keep one element for each key. */
+static bool struct_resembles_entry(const struct data_schema *schema, struct str name)
+{
+	const struct str suffix = STR_LIT("Entry");
+
+	return name.len >= suffix.len &&
+	       memcmp(name.data + name.len - suffix.len, suffix.data, suffix.len) == 0 &&
+	       schema->field_count == 2 && data_schema_find(schema, STR_LIT("key")) >= 0 &&
+	       data_schema_find(schema, STR_LIT("value")) >= 0;
+}
+
+/* Names a nested type after `stem`, with a number if that name is reserved or taken. True
  * for the first use of the type in the message. */
 static bool declare(struct describer *d, struct message *m, const struct data_schema *schema,
 		    struct str stem, struct str *out)
@@ -185,7 +238,7 @@ static bool declare(struct describer *d, struct message *m, const struct data_sc
 		return false;
 	}
 	*out = str_of(arena_printf(arena, "%.*s%s", STR(stem), suffix));
-	while (!take_name(d, m, *out))
+	while (name_is_reserved(*out) || !take_name(d, m, *out))
 		*out = str_of(
 			arena_printf(arena, "%.*s%u%s", STR(stem), ++m->renamed_count + 1, suffix));
 	declaration = arena_zalloc(arena, sizeof(*declaration));
@@ -220,7 +273,8 @@ static int describe_enum(struct describer *d, struct message *m, struct str name
 static int describe_type(struct describer *d, struct message *m, const struct data_field *field,
 			 bool is_member, struct str *out)
 {
-	const struct data_schema *schema = field->schema;
+	bool is_array = field->schema->type == DATA_ARRAY;
+	const struct data_schema *schema = is_array ? field->schema->value : field->schema;
 
 	*out = data_schema_parameter(schema, PROTOBUF_DATA_ENUM);
 	if (schema->logical != DATA_LOGICAL_NONE) {
@@ -229,18 +283,14 @@ static int describe_type(struct describer *d, struct message *m, const struct da
 	} else if (schema->type == DATA_ARRAY) {
 		return err_set(d->call->err, E_MALFORMED, "Array cannot be nested");
 	} else if (schema->type == DATA_MAP) {
-		const struct data_field parts[] = {{STR_LIT("key"), schema->key},
-						   {STR_LIT("value"), schema->value}};
-
 		if (declare(d, m, schema, entry_stem_of(d, schema), out))
-			return describe_message(d, *out, parts, 2, m->indent, &m->messages);
+			return describe_message(d, *out, schema, m->indent, &m->messages);
 	} else if (schema->type == DATA_STRUCT) {
 		*out = confluent_short_name(full_name_of(d, schema));
-		if (str_eq(*out, field->name))
+		if (str_eq(*out, field->name) || (is_array && struct_resembles_entry(schema, *out)))
 			*out = str_of(arena_printf(d->call->arena, "%.*sMessage", STR(*out)));
 		if (declare(d, m, schema, *out, out))
-			return describe_message(d, *out, schema->fields, schema->field_count,
-						m->indent, &m->messages);
+			return describe_message(d, *out, schema, m->indent, &m->messages);
 	} else if (out->data) {
 		return declare(d, m, schema, *out, out) ? describe_enum(d, m, *out, schema) : 0;
 	} else if (d->call->options->uses_wrappers && schema->is_optional &&
@@ -271,27 +321,26 @@ static void describe_options(const struct data_schema *schema, struct out *out)
 	}
 }
 
-/* `next_tag` numbers the fields that have no tag yet. */
 static int describe_field(struct describer *d, struct message *m, struct data_field field,
-			  bool is_member, int64_t *next_tag)
+			  bool is_member)
 {
 	struct out *out = is_member ? &m->oneofs : &m->fields;
 	const char *label = "";
 	struct str type;
 	int64_t tag;
 
-	if (!connect_parse_long(data_schema_parameter(field.schema, PROTOBUF_DATA_TAG), &tag))
-		tag = (*next_tag)++;
+	if (!tag_of(m, field.schema, &tag)) {
+		do
+			tag = ++m->last_tag;
+		while (!take_tag(d, m, tag));
+	}
 	if (field.schema->type == DATA_ARRAY || field.schema->type == DATA_MAP)
 		label = "repeated ";
 	else if (d->call->options->uses_optional && field.schema->is_optional && !is_member)
 		label = "optional ";
-	if (field.schema->type == DATA_ARRAY) {
-		field.schema = field.schema->value;
-		if (field.schema->type == DATA_MAP)
-			return err_set(d->call->err, E_MALFORMED,
-				       "%.*s: an array cannot contain maps", STR(field.name));
-	}
+	if (field.schema->type == DATA_ARRAY && field.schema->value->type == DATA_MAP)
+		return err_set(d->call->err, E_MALFORMED, "%.*s: an array cannot contain maps",
+			       STR(field.name));
 	field.name = confluent_scrub(d->call, field.name, false, "_");
 	if (confluent_check_name(d->call, field.name) < 0)
 		return E_MALFORMED;
@@ -299,30 +348,33 @@ static int describe_field(struct describer *d, struct message *m, struct data_fi
 		return convert_in_field(d->call->err, E_MALFORMED, field.name);
 	out_printf(out, "%*s%s%.*s %.*s = %lld", m->indent + 2 * is_member, "", label, STR(type),
 		   STR(field.name), (long long)tag);
-	describe_options(field.schema, out);
+	describe_options(field.schema->type == DATA_ARRAY ? field.schema->value : field.schema,
+			 out);
 	out_text(out, ";\n");
 	return 0;
 }
 
-static int describe_oneof(struct describer *d, struct message *m, const struct data_schema *schema,
-			  int64_t *next_tag)
+static int describe_oneof(struct describer *d, struct message *m, const struct data_schema *schema)
 {
 	struct str name = confluent_short_name(full_name_of(d, schema));
 	int rc = confluent_check_name(d->call, name);
 
 	out_printf(&m->oneofs, "%*soneof %.*s {\n", m->indent, "", STR(name));
 	for (size_t i = 0; rc == 0 && i < schema->field_count; i++)
-		rc = describe_field(d, m, schema->fields[i], true, next_tag);
+		rc = describe_field(d, m, schema->fields[i], true);
 	out_printf(&m->oneofs, "%*s}\n", m->indent, "");
 	return rc;
 }
 
-static int describe_message(struct describer *d, struct str name, const struct data_field *fields,
-			    size_t count, int indent, struct out *out)
+static int describe_message(struct describer *d, struct str name, const struct data_schema *schema,
+			    int indent, struct out *out)
 {
-	struct message m = {.indent = indent + 2};
+	const struct data_field parts[] = {{STR_LIT("key"), schema->key},
+					   {STR_LIT("value"), schema->value}};
+	struct message m = {.is_entry = schema->type == DATA_MAP, .indent = indent + 2};
+	const struct data_field *fields = m.is_entry ? parts : schema->fields;
+	size_t count = m.is_entry ? ARRAY_LEN(parts) : schema->field_count;
 	struct out *const sections[] = {&m.fields, &m.oneofs, &m.messages, &m.enums};
-	int64_t next_tag = 1;
 	int rc = confluent_check_name(d->call, name);
 
 	/* Schemas share their parts, so the text can be exponentially larger. */
@@ -330,11 +382,12 @@ static int describe_message(struct describer *d, struct str name, const struct d
 		return rc;
 	for (size_t i = 0; i < ARRAY_LEN(sections); i++)
 		out_init(sections[i], out->max - out->len);
-	take_field_names(d, &m, fields, count);
+	if (rc == 0)
+		rc = take_fields(d, &m, fields, count);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		rc = protobuf_data_is_union(fields[i].schema)
-			     ? describe_oneof(d, &m, fields[i].schema, &next_tag)
-			     : describe_field(d, &m, fields[i], false, &next_tag);
+			     ? describe_oneof(d, &m, fields[i].schema)
+			     : describe_field(d, &m, fields[i], false);
 	out_printf(out, "%*smessage %.*s {\n", indent, "", STR(name));
 	for (size_t i = 0; i < ARRAY_LEN(sections); i++) {
 		out_bytes(out, sections[i]->data, sections[i]->len);
@@ -361,8 +414,8 @@ static int describe_file(struct describer *d, const struct data_schema *schema, 
 	}
 	out_init(&body, text->max);
 	if (rc == 0)
-		rc = describe_message(d, message, schema->fields, schema->field_count, 0, &body);
-	if (name.len > message.len)
+		rc = describe_message(d, message, schema, 0, &body);
+	if (name.len > message.len + 1)
 		out_printf(text, "package %.*s;\n", (int)(name.len - message.len - 1), name.data);
 	for (size_t i = 0; i < d->import_count; i++)
 		out_printf(text, "%simport \"%s\";\n", i == 0 ? "\n" : "", d->imports[i]);
