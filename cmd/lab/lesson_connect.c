@@ -1,9 +1,12 @@
 /* The servers of a lesson on Kafka Connect: a private PostgreSQL and a standalone worker. Both are
  * children of the lesson's prompt. Their files are in DIR/connect, which only its owner can open,
- * and which exists while they run. Other processes find the servers through those files.
+ * and through which other processes find them. A prompt that a signal ends leaves the directory to
+ * the next one.
  *
  * A lesson is untrusted, and the machine may have other users. So the database role is no
- * superuser, the only connectors are those written here, and both servers require a password. */
+ * superuser, the only connectors are those written here, and both servers require a password.
+ * A lesson can show or change the role's password, and a replication connection can make the server
+ * load any library: the database therefore listens only on a socket in that directory. */
 #include "cmd/lab/lesson_int.h"
 #include "cmd/lab/secure.h"
 
@@ -33,6 +36,9 @@
 #define POSTGRES_USER "nobody"
 #define DATA_FD 3
 #define DATA_PATH "/proc/self/fd/3"
+/* The socket's directory as clients see it. Its full path may be too long for a socket. */
+#define SOCKET_DIR "/proc/self/cwd/data"
+#define SOCKET_PORT "5432"
 
 #define ROLE "student"
 #define DATABASE "shop"
@@ -44,8 +50,7 @@ struct setup {
 	const struct lab *lab;
 	struct arena *a;
 	const char *bin; /* PostgreSQL's programs */
-	const char *password;
-	int postgres_port;
+	const char *postgres_password, *worker_password;
 	uid_t uid; /* of PostgreSQL */
 	gid_t gid;
 };
@@ -198,31 +203,42 @@ static int postgres_make_dir(struct setup *s, struct err *err)
 	return chown(path, s->uid, s->gid) < 0 ? err_sys(err, -errno, "%s", path) : 0;
 }
 
-/* The superuser has no password, so nobody can log in as it. */
+/* The superuser has no password, so nobody can log in as it. The functions that create a logical
+ * slot load the library that they are given, so the role must not call them. */
 static int postgres_start(struct setup *s, pid_t *pid, struct err *err)
 {
-	const char *init[] = {"initdb",    "--auth-local=reject", "--auth-host=scram-sha-256",
-			      "--no-sync", "--encoding=UTF8",     "--username=postgres",
+	const char *init[] = {"initdb",
+			      "--auth-local=scram-sha-256",
+			      "--auth-host=reject",
+			      "--no-sync",
+			      "--encoding=UTF8",
+			      "--username=postgres",
 			      NULL};
-	const char *create[] = {"postgres",           "--single", "-F",
-				"--exit_on_error=on", "postgres", NULL};
+	const char *create[] = {"postgres",           "--single",  "-F",
+				"--exit_on_error=on", "template1", NULL};
 	const char *serve[] = {"postgres",
 			       "-F",
-			       arena_printf(s->a, "--port=%d", s->postgres_port),
-			       arena_printf(s->a, "--listen_addresses=%s", LAB_HOST),
-			       "--unix_socket_directories=",
+			       arena_printf(s->a, "--port=%s", SOCKET_PORT),
+			       "--listen_addresses=",
+			       arena_printf(s->a, "--unix_socket_directories=%s", DATA_PATH),
 			       "--dynamic_shared_memory_type=mmap",
 			       "--wal_level=logical",
 			       NULL};
-	const char *sql = arena_printf(s->a,
-				       "SET password_encryption = 'scram-sha-256'\n"
-				       "CREATE ROLE " ROLE " LOGIN REPLICATION PASSWORD '%s'\n"
-				       "CREATE DATABASE " DATABASE " OWNER " ROLE "\n",
-				       s->password);
-	const char *service = arena_printf(s->a,
-					   "[" LESSON_SERVICE "]\nhost=" LAB_HOST "\nport=%d\n"
-					   "dbname=" DATABASE "\nuser=" ROLE "\npassword=%s\n",
-					   s->postgres_port, s->password);
+	const char *sql =
+		arena_printf(s->a,
+			     "SET password_encryption = 'scram-sha-256'\n"
+			     "CREATE ROLE " ROLE " LOGIN REPLICATION PASSWORD '%s'\n"
+			     "DO $$DECLARE f regprocedure; BEGIN FOR f IN SELECT oid FROM pg_proc "
+			     "WHERE proname ~ '^pg_(create|copy)_logical_replication_slot' LOOP "
+			     "EXECUTE 'REVOKE ALL ON FUNCTION ' || f || ' FROM PUBLIC'; "
+			     "END LOOP; END$$\n"
+			     "CREATE DATABASE " DATABASE " OWNER " ROLE "\n",
+			     s->postgres_password);
+	const char *service =
+		arena_printf(s->a,
+			     "[" LESSON_SERVICE "]\nhost=" SOCKET_DIR "\nport=" SOCKET_PORT "\n"
+			     "dbname=" DATABASE "\nuser=" ROLE "\npassword=%s\n",
+			     s->postgres_password);
 	int rc = postgres_make_dir(s, err);
 
 	if (rc == 0)
@@ -294,17 +310,17 @@ static int worker_write_files(const struct setup *s, const char *prefix, struct 
 	} files[] = {
 		{"jaas.conf", "KafkaConnect { org.apache.kafka.connect.rest.basic.auth.extension."
 			      "PropertyFileLoginModule required file=\"users\"; };\n"},
-		{"users", arena_printf(s->a, ROLE "=%s\n", s->password)},
+		{"users", arena_printf(s->a, ROLE "=%s\n", s->worker_password)},
 		{LESSON_CONNECT_CLIENT, arena_printf(s->a,
 						     "connect.url=http://" LAB_HOST ":%d\n"
 						     "connect.basic.auth.user.info=" ROLE ":%s\n",
-						     port, s->password)},
+						     port, s->worker_password)},
 		{LESSON_SOURCE_FILE,
 		 arena_printf(s->a,
 			      "name=source\n"
 			      "connector.class=io.debezium.connector.postgresql.PostgresConnector\n"
-			      "database.hostname=" LAB_HOST "\n"
-			      "database.port=%d\n"
+			      "database.hostname=" SOCKET_DIR "\n"
+			      "database.port=" SOCKET_PORT "\n"
 			      "database.user=" ROLE "\n"
 			      "database.password=%s\n"
 			      "database.dbname=" DATABASE "\n"
@@ -312,7 +328,7 @@ static int worker_write_files(const struct setup *s, const char *prefix, struct 
 			      "publication.autocreate.mode=filtered\n"
 			      "table.include.list=public.customers\n"
 			      "topic.prefix=%s" DATABASE "\n",
-			      s->postgres_port, s->password, prefix)},
+			      s->postgres_password, prefix)},
 		{LESSON_SINK_FILE,
 		 arena_printf(s->a,
 			      "name=sink\n"
@@ -373,17 +389,24 @@ static int connect_lock(struct lesson_connect *c, const struct lab *lab, struct 
 	return err_sys(err, rc, "%s", lab->dir);
 }
 
+static const char *password_new(struct arena *a)
+{
+	uint64_t secret[2];
+
+	rng_system(secret, sizeof(secret));
+	return arena_printf(a, "%016" PRIx64 "%016" PRIx64, secret[0], secret[1]);
+}
+
 int lesson_connect_start(struct lesson_connect *c, const struct lab *lab,
 			 const struct lesson *lesson, struct err *err)
 {
-	struct setup s = {.lab = lab, .a = lab->arena, .postgres_port = setup_any_port(lab)};
+	struct setup s = {.lab = lab, .a = lab->arena};
 	const char *dir = lab_path(lab, LAB_CONNECT_DIR);
-	uint64_t secret[2];
 	int rc;
 
 	*c = (struct lesson_connect){.lock_fd = -1};
-	rng_system(secret, sizeof(secret));
-	s.password = arena_printf(s.a, "%016" PRIx64 "%016" PRIx64, secret[0], secret[1]);
+	s.postgres_password = password_new(s.a);
+	s.worker_password = password_new(s.a);
 	rc = lesson_connect_find(s.a, &s.bin, err);
 	if (rc == 0)
 		rc = connect_lock(c, lab, err);
