@@ -25,22 +25,35 @@ static const char *const list_keys[] = {
 	[CDC_PROPAGATE_TYPE] = "datatype.propagate.source.type",
 };
 
-/* The next item of a list of regular expressions, within whose brackets nothing separates. */
+/* The next item of a list of regular expressions. Unlike in Debezium, the comma of a quantifier
+ * needs no escape, because PCRE2 would take both halves of `a{1,3}` for literal text. */
 static struct str take_item(const char **list, char separator)
 {
 	const char *start = *list, *at = start;
-	int depth = 0;
 
-	for (; *at && (*at != separator || depth > 0); at++) {
+	for (; *at && *at != separator; at++) {
 		if (*at == '\\' && at[1])
 			at++;
-		else if (strchr("([{", *at))
-			depth++;
-		else if (strchr(")]}", *at))
-			depth--;
+		else if (*at == '{')
+			at += strspn(at + 1, "0123456789,");
 	}
 	*list = at + (*at != '\0');
 	return connect_trim((struct str){start, (size_t)(at - start)});
+}
+
+/* Debezium's lists have `a{1\,3}` for `a{1,3}`. */
+static struct str unescape_commas(char *pattern)
+{
+	char *to = pattern;
+
+	for (const char *from = pattern; *from; from++) {
+		if (*from == '\\' && from[1] == ',')
+			from++;
+		else if (*from == '\\' && from[1])
+			*to++ = *from++;
+		*to++ = *from;
+	}
+	return (struct str){pattern, (size_t)(to - pattern)};
 }
 
 /* Adds a rule for each item of `list`, with `prefix` before it. */
@@ -54,9 +67,8 @@ static void rules_add(struct cdc_rules *rules, const char *key, const char *pref
 		if (item.len == 0)
 			continue;
 
-		pcre2_code *pattern = java_regex_new(
-			str_of(arena_printf(problems->arena, "(?i)%s%.*s", prefix, STR(item))),
-			&err);
+		char *text = arena_printf(problems->arena, "(?i)%s%.*s", prefix, STR(item));
+		pcre2_code *pattern = java_regex_new(unescape_commas(text), &err);
 
 		if (!pattern) {
 			connect_problems_add(problems, key,
