@@ -5,13 +5,11 @@
 
 #include <dirent.h>
 #include <errno.h>
-#include <ftw.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#define OPEN_DIRS_MAX 16
 
 /* Whether it was up. */
 static int down_do(struct lab *lab, bool *was_up, struct err *err)
@@ -42,21 +40,36 @@ int lab_down_run(struct run *run, void *args)
 
 /* ---- reset -------------------------------------------------------------------------------- */
 
-static int remove_entry(const char *path, const struct stat *st, int type, struct FTW *ftw)
+/* By descriptors, not by paths: the data of a lesson's database belong to another user, who could
+ * replace a directory with a symbolic link meanwhile. */
+static int remove_at(int parent_fd, const char *name)
 {
-	(void)st;
-	(void)type;
-	(void)ftw;
-	return remove(path) < 0 ? errno : 0;
+	int fd = openat(parent_fd, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC), rc = 0;
+	const struct dirent *entry;
+	DIR *dir;
+
+	if (fd < 0 && (errno == ENOTDIR || errno == ELOOP))
+		return unlinkat(parent_fd, name, 0) < 0 && errno != ENOENT ? -errno : 0;
+	if (fd < 0)
+		return errno == ENOENT ? 0 : -errno;
+	dir = fdopendir(fd);
+	if (!dir) {
+		rc = -errno;
+		close(fd);
+		return rc;
+	}
+	while (rc == 0 && (entry = readdir(dir)))
+		if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0)
+			rc = remove_at(fd, entry->d_name);
+	closedir(dir);
+	return rc == 0 && unlinkat(parent_fd, name, AT_REMOVEDIR) < 0 ? -errno : rc;
 }
 
 static int remove_tree(const char *path, struct err *err)
 {
-	int rc = nftw(path, remove_entry, OPEN_DIRS_MAX, FTW_DEPTH | FTW_PHYS);
+	int rc = remove_at(AT_FDCWD, path);
 
-	if (rc == 0 || (rc < 0 && errno == ENOENT))
-		return 0;
-	return err_sys(err, rc > 0 ? -rc : -errno, "%s", path);
+	return rc < 0 ? err_sys(err, rc, "%s", path) : 0;
 }
 
 int lab_remove_node(const struct lab *lab, int id, struct err *err)

@@ -97,7 +97,8 @@ static int setup_write(const struct setup *s, const char *name, const char *text
 
 /* ---- Processes ---------------------------------------------------------------------------- */
 
-/* Returns 0 in the child, whose output goes to `log`, and which Ctrl-C does not reach. */
+/* Returns 0 in the child, whose output goes to `log`. It has no controlling terminal: Ctrl-C does
+ * not reach it, and a server that runs as another user cannot open ours. */
 static pid_t setup_fork(const struct setup *s, const char *log)
 {
 	pid_t pid = fork();
@@ -105,7 +106,7 @@ static pid_t setup_fork(const struct setup *s, const char *log)
 
 	if (pid != 0)
 		return pid < 0 ? -errno : pid;
-	setpgid(0, 0);
+	setsid();
 	fd = open(lesson_connect_path(s->lab, log), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC,
 		  0600);
 	if (fd < 0 || dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
