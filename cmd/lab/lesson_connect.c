@@ -205,7 +205,8 @@ static int postgres_make_dir(struct setup *s, struct err *err)
 }
 
 /* The superuser has no password, so nobody can log in as it. The functions that create a logical
- * slot load the library that they are given, so the role must not call them. */
+ * slot load the library that they are given, so the role must not call them. The owner of a
+ * database could also install a trusted extension, whose script runs as the superuser. */
 static int postgres_start(struct setup *s, pid_t *pid, struct err *err)
 {
 	const char *init[] = {"initdb",
@@ -233,6 +234,11 @@ static int postgres_start(struct setup *s, pid_t *pid, struct err *err)
 			     "WHERE proname ~ '^pg_(create|copy)_logical_replication_slot' LOOP "
 			     "EXECUTE 'REVOKE ALL ON FUNCTION ' || f || ' FROM PUBLIC'; "
 			     "END LOOP; END$$\n"
+			     "CREATE FUNCTION pg_catalog.refuse() RETURNS event_trigger "
+			     "AS $$BEGIN RAISE 'extensions are not for lessons'; END$$ "
+			     "LANGUAGE plpgsql\n"
+			     "CREATE EVENT TRIGGER no_extensions ON ddl_command_start "
+			     "WHEN TAG IN ('CREATE EXTENSION') EXECUTE FUNCTION refuse()\n"
 			     "CREATE DATABASE " DATABASE " OWNER " ROLE "\n",
 			     s->postgres_password);
 	const char *service =
