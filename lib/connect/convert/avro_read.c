@@ -145,6 +145,8 @@ static int read_entry(struct avro_reader *r, const struct avro_type *t,
 		      const struct data_schema *map, const struct json_node *json,
 		      struct data_value items[2])
 {
+	if (json->type != JSON_OBJECT)
+		return read_mismatch(r, t);
 	for (int i = 0; i < 2; i++) {
 		const char *name = i == 0 ? "key" : "value";
 		const struct data_schema *schema = !map ? NULL : i == 0 ? map->key : map->value;

@@ -179,23 +179,27 @@ static enum fit fit_of(const struct avro_type *t, const struct data_value *value
 	}
 }
 
-/* `member` is the name of the value's field in a union struct, or null. */
+/* `member` is the name of the value's field in a union struct, or null. A branch of that name beats
+ * all others, and of several the best fit counts. */
 static int write_union(struct avro_writer *w, const struct avro_type *t,
 		       const struct data_value *value, struct str member)
 {
 	const struct avro_type *best = NULL;
-	enum fit best_fit = FIT_NONE;
+	unsigned best_score = FIT_NONE;
 	int rc;
 
+	member = confluent_scrub(w->call, member, true, "");
 	for (size_t i = 0; i < t->count; i++) {
 		const struct avro_type *branch = t->branches[i];
-		enum fit fit = fit_of(branch, value);
+		struct str name = str_of(branch->name);
+		unsigned score = fit_of(branch, value);
 
-		if (fit != FIT_NONE && str_eq(member, confluent_short_name(str_of(branch->name))))
-			fit = FIT_NAME;
-		if (fit > best_fit) {
+		if (score != FIT_NONE &&
+		    (str_eq(member, name) || str_eq(member, confluent_short_name(name))))
+			score += FIT_NAME;
+		if (score > best_score) {
 			best = branch;
-			best_fit = fit;
+			best_score = score;
 		}
 	}
 	if (!best)

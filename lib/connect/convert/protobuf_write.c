@@ -228,9 +228,9 @@ static int write_logical(struct protobuf_writer *w, const struct protobuf_named 
 	return write_fields(w, type, parts, count);
 }
 
-/* Puts the fields of a struct, and the member of each union in it, at their places in `values`. */
+/* Puts the fields of a struct in their places in `values`; of a oneof, the first that is set. */
 static int match_fields(struct protobuf_writer *w, const struct protobuf_named *type,
-			const struct data_value *value, struct data_value *values)
+			const struct data_value *value, bool is_oneof, struct data_value *values)
 {
 	for (size_t i = 0; i < value->count; i++) {
 		struct str name =
@@ -238,10 +238,10 @@ static int match_fields(struct protobuf_writer *w, const struct protobuf_named *
 		struct data_value item = confluent_field(w->call, value, i);
 		const struct protobuf_field *field = protobuf_field_declared(type, name);
 
-		if (item.type == DATA_NULL)
+		if (item.type == DATA_NULL || (is_oneof && value->items[i].type == DATA_NULL))
 			continue;
 		if (item.type == DATA_STRUCT && protobuf_data_is_union(item.schema)) {
-			if (match_fields(w, type, &item, values) < 0)
+			if (match_fields(w, type, &item, true, values) < 0)
 				return E_MALFORMED;
 		} else if (field) {
 			values[field - type->fields] = item;
@@ -249,6 +249,8 @@ static int match_fields(struct protobuf_writer *w, const struct protobuf_named *
 			return err_set(w->call->err, E_MALFORMED, "%s has no field %.*s",
 				       type->name, STR(name));
 		}
+		if (is_oneof)
+			break;
 	}
 	return 0;
 }
@@ -261,7 +263,7 @@ static int write_message(struct protobuf_writer *w, const struct protobuf_named 
 
 	if (value->type == DATA_STRUCT) {
 		values = arena_array(w->call->arena, type->count, sizeof(*values));
-		return match_fields(w, type, value, values) < 0
+		return match_fields(w, type, value, false, values) < 0
 			       ? E_MALFORMED
 			       : write_fields(w, type, values, type->count);
 	}
