@@ -740,7 +740,8 @@ void consumer_check_poll_interval(struct consumer *k)
 	int64_t max_ms = client_config_int(k->client->cfg, CC_MAX_POLL_INTERVAL_MS);
 	struct err err = {0};
 
-	if (!member_is_beating(m) || k->in_poll ||
+	/* consumer_close() leaves by itself, after its last commit. */
+	if (!member_is_beating(m) || k->in_poll || k->is_closing ||
 	    client_now(k->client) - m->last_poll_ms <= max_ms)
 		return;
 	say_warn("group %.*s: polled too rarely (max.poll.interval.ms), leaving", STR(m->group));

@@ -954,6 +954,34 @@ static void a_join_does_not_overtake_the_leave_before_it(void **state)
 	teardown(&f);
 }
 
+static void close_with_slow_commit(const char *protocol)
+{
+	struct fixture f;
+	char pairs[256];
+
+	snprintf(pairs, sizeof(pairs),
+		 "group.id=g group.protocol=%s auto.offset.reset=earliest heartbeat.interval.ms=20 "
+		 "max.poll.interval.ms=100 auto.commit.interval.ms=600000",
+		 protocol);
+	setup(&f, 1, pairs);
+	f.m.target_count = 1;
+	put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+	subscribe(&f);
+	read_count(&f, 10);
+	/* The backoffs add up to more than the poll interval. */
+	f.m.scripts[API_OFFSET_COMMIT] = (struct mock_script){.wrong = MOCK_CLOSE, .count = 6};
+	assert_int_equal(consumer_close(f.k, NULL), 0);
+	assert_int_equal(f.m.committed[0], 10);
+	teardown(&f);
+}
+
+static void the_poll_interval_does_not_fail_the_last_commit(void **state)
+{
+	(void)state;
+	close_with_slow_commit("classic");
+	close_with_slow_commit("consumer");
+}
+
 static bool has_fetched(void *ctx)
 {
 	return ((struct mock *)ctx)->asked[API_FETCH] > 0;
@@ -1287,6 +1315,7 @@ int main(void)
 		cmocka_unit_test(a_member_of_the_new_protocol_moves_to_what_it_is_given),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(a_join_does_not_overtake_the_leave_before_it),
+		cmocka_unit_test(the_poll_interval_does_not_fail_the_last_commit),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
 		cmocka_unit_test(a_stale_topic_id_does_not_repeat_records),
 		cmocka_unit_test(a_stale_topic_id_does_not_revoke_a_partition),
