@@ -152,11 +152,16 @@ static void commit_done(struct call *call)
 	member_committed(k);
 }
 
-void commit_fini(struct consumer *k)
+void commit_cancel(struct consumer *k)
 {
 	if (k->in_commit)
 		client_cancel(&k->commit_call);
-	k->in_commit = false;
+	k->in_commit = k->member.commits_again = false;
+}
+
+void commit_fini(struct consumer *k)
+{
+	commit_cancel(k);
 	arena_fini(&k->commit_arena);
 }
 
@@ -169,6 +174,7 @@ struct commit_wait {
 	const struct position *positions;
 	const struct uuid *topic_ids;
 	size_t count;
+	unsigned lost_count; /* the member's, at the start */
 	bool is_done;
 };
 
@@ -187,7 +193,9 @@ static void wait_done(struct call *call)
 
 static bool wait_is_done(void *ctx)
 {
-	return ((struct commit_wait *)ctx)->is_done;
+	const struct commit_wait *w = ctx;
+
+	return w->is_done || w->lost_count != w->consumer->member.lost_count;
 }
 
 static struct str wait_topic_name(struct commit_wait *w,
@@ -237,7 +245,7 @@ static int wait_result(struct consumer *k, struct commit_wait *w, struct err *er
 int consumer_commit_positions(struct consumer *k, const struct position *positions, size_t count,
 			      struct err *err)
 {
-	struct commit_wait w = {.consumer = k, .count = count};
+	struct commit_wait w = {.consumer = k, .count = count, .lost_count = k->member.lost_count};
 	struct position *copy;
 	int rc;
 
@@ -271,6 +279,12 @@ int consumer_commit_positions(struct consumer *k, const struct position *positio
 	if (rc < 0) {
 		client_cancel(&w.call);
 		err_set(err, rc, "%s", err_text(rc));
+	} else if (!w.is_done) {
+		client_cancel(&w.call);
+		rc = err_set(err, E_KAFKA, "committing offsets of group %.*s: %s",
+			     STR(k->member.group), kafka_error_text(KERR_UNKNOWN_MEMBER_ID));
+		if (err)
+			err->kafka_error = KERR_UNKNOWN_MEMBER_ID;
 	} else {
 		rc = w.call.rc;
 		if (rc < 0 && err)

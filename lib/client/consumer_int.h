@@ -200,6 +200,7 @@ struct member {
 	char *id;			/* "" at first */
 	const char *instance_id;	/* NULL: dynamic */
 	int32_t generation;
+	unsigned lost_count; /* calls of member_lost() */
 	bool is_leader, skips_assignment, needs_rejoin;
 	bool commits_again; /* see member_commit() */
 	bool is_delayed;    /* by options.delays_rebalance */
@@ -378,6 +379,7 @@ void commit_timer_fire(struct timer *t);
 void commit_start_timer(struct consumer *k);
 /* Commits all positions; `done` (member.c) when the answer is there. False: nothing to commit. */
 bool commit_all(struct consumer *k);
+void commit_cancel(struct consumer *k);
 void commit_fini(struct consumer *k);
 /* Builds the request for positions at a version. */
 

@@ -209,9 +209,12 @@ static void member_settle(struct consumer *k)
 		k->options.settle(k->options.ctx);
 }
 
-/* The group threw the member out: others may have its partitions already. */
+/* The group threw the member out: others may have its partitions already. Pending commits end here,
+ * since a retry under the next generation would overwrite the new owners' offsets. */
 void member_lost(struct consumer *k)
 {
+	k->member.lost_count++;
+	commit_cancel(k);
 	member_settle(k);
 	member_tell(k, k->options.lost ? k->options.lost : k->options.revoked, pick_all, true);
 	k->member.generation = -1;

@@ -982,6 +982,60 @@ static void the_poll_interval_does_not_fail_the_last_commit(void **state)
 	close_with_slow_commit("consumer");
 }
 
+static bool has_tried_commit(void *ctx)
+{
+	return ((struct mock *)ctx)->asked[API_OFFSET_COMMIT] > 0;
+}
+
+static bool has_offset(void *ctx)
+{
+	return ((struct mock *)ctx)->committed[0] >= 0;
+}
+
+static bool has_lost(void *ctx)
+{
+	return ((struct fixture *)ctx)->lost > 0;
+}
+
+/* Reads ten records, whose commit then fails often enough to be pending at the next heartbeat. */
+static void setup_failing_commit(struct fixture *f, const char *pairs)
+{
+	setup(f, 1, pairs);
+	f->m.target_count = 1;
+	f->m.scripts[API_OFFSET_COMMIT] = (struct mock_script){.wrong = MOCK_CLOSE, .count = 1000};
+	put(f, 0, 10, COMPRESSION_NONE, -1, false);
+	subscribe(f);
+	read_count(f, 10);
+}
+
+/* Retried under the next epoch, it would overwrite the offsets of the partition's new owner. */
+static void a_commit_ends_with_its_membership(void **state)
+{
+	const struct mock_script eviction = {
+		.wrong = MOCK_ERROR, .code = KERR_UNKNOWN_MEMBER_ID, .count = 1};
+	struct fixture f;
+	struct err err = {0};
+
+	(void)state;
+	setup_failing_commit(&f, "group.id=g group.protocol=consumer auto.offset.reset=earliest "
+				 "enable.auto.commit=false default.api.timeout.ms=10000");
+	f.m.scripts[API_CONSUMER_GROUP_HEARTBEAT] = eviction;
+	assert_int_equal(consumer_commit(f.k, &err), E_KAFKA);
+	assert_int_equal(err.kafka_error, KERR_UNKNOWN_MEMBER_ID);
+	teardown(&f);
+
+	setup_failing_commit(&f, "group.id=g group.protocol=consumer auto.offset.reset=earliest "
+				 "auto.commit.interval.ms=20");
+	assert_int_equal(client_wait(f.c, has_tried_commit, &f.m, WAIT_MS), 0);
+	f.m.scripts[API_CONSUMER_GROUP_HEARTBEAT] = eviction;
+	assert_int_equal(client_wait(f.c, has_lost, &f, WAIT_MS), 0);
+	assert_int_equal(client_wait(f.c, has_epoch, f.k, WAIT_MS), 0);
+	f.m.scripts[API_OFFSET_COMMIT].count = 0;
+	assert_int_equal(client_wait(f.c, has_offset, &f.m, WAIT_MS), 0);
+	assert_int_equal(f.m.committed[0], 0);
+	teardown(&f);
+}
+
 static bool has_fetched(void *ctx)
 {
 	return ((struct mock *)ctx)->asked[API_FETCH] > 0;
@@ -1316,6 +1370,7 @@ int main(void)
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(a_join_does_not_overtake_the_leave_before_it),
 		cmocka_unit_test(the_poll_interval_does_not_fail_the_last_commit),
+		cmocka_unit_test(a_commit_ends_with_its_membership),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
 		cmocka_unit_test(a_stale_topic_id_does_not_repeat_records),
 		cmocka_unit_test(a_stale_topic_id_does_not_revoke_a_partition),
