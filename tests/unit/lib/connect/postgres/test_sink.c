@@ -109,11 +109,13 @@ static void test_statements(void **state)
 {
 	static const char *const cases[][3] = {
 		{"", PLAIN,
-		 "INSERT INTO \"s\".\"T\" (\"Id\", \"a\", \"b\") VALUES ($1, $2, $3) | 1 | x | "
+		 "INSERT INTO \"s\".\"T\" AS target (\"Id\", \"a\", \"b\") VALUES ($1, $2, $3) | 1 "
+		 "| x | "
 		 "null"},
 		{BY_KEY "insert.mode=upsert\nfields.whitelist=a\nquote.sql.identifiers=never",
 		 PLAIN,
-		 "INSERT INTO \"s\".\"t\" (\"id\", \"a\") VALUES ($1, $2) ON CONFLICT (\"id\") "
+		 "INSERT INTO \"s\".\"t\" AS target (\"id\", \"a\") VALUES ($1, $2) ON CONFLICT "
+		 "(\"id\") "
 		 "DO UPDATE SET \"a\" = EXCLUDED.\"a\" | 1 | x"},
 		{BY_KEY "insert.mode=update", TOASTED,
 		 "UPDATE \"s\".\"T\" SET \"b\" = $2 WHERE \"Id\" = $1 | 1 | y"},
@@ -129,7 +131,7 @@ static void test_statements(void **state)
 		{"",
 		 TYPED(STRUCT(FIELD("op", "\"string\"") "," FIELD("after", "\"int8\"")),
 		       "{\"op\":\"d\",\"after\":1}"),
-		 "INSERT INTO \"s\".\"T\" (\"op\", \"after\") VALUES ($1, $2) | d | 1"},
+		 "INSERT INTO \"s\".\"T\" AS target (\"op\", \"after\") VALUES ($1, $2) | d | 1"},
 		{"fields.whitelist=c", PLAIN, "the record has no field to write"},
 		{"", TYPED(STRUCT(FIELD("a\\u0000", "\"int8\"")), "{}"),
 		 "a field name is empty or contains U+0000"},
