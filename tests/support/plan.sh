@@ -195,8 +195,9 @@ idle_lane()
 	is_full && compile tsan all && sanitized tsan
 }
 
-# sanitized PRESET: all unit tests, and the commands and the broker at work. The simulators and the
-# commands have one thread, so the thread sanitizer sees only commands that keep the broker busy.
+# sanitized PRESET: all unit tests, and the commands and the broker at work. The simulators and most
+# commands have one thread, so the thread sanitizer sees only Connect and the commands that
+# keep the broker busy.
 sanitized()
 {
 	local files unit=() reports=$top_dir/build/logs/$1-report
@@ -210,7 +211,8 @@ sanitized()
 	files=(tests/cli/{broker,topics,groups,producer,consumer,copy,perf,replication,voters}.bats)
 	if [ "$1" = tsan ]; then
 		unit=(--exclude-regex '^sim')
-		files+=(tests/cli/connect-worker.bats) # its tasks are threads
+		files+=(tests/cli/connect-*.bats) # tasks and REST requests are threads
+		TSAN_OPTIONS+=:suppressions=$support_dir/tsan-suppressions
 	elif is_full; then
 		# Lessons run commands that have tests of their own.
 		mapfile -t files < <(find tests/cli -name '*.bats' ! -name lesson.bats)
