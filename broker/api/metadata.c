@@ -14,28 +14,39 @@ static bool has_just_left(const struct control_wait *w, int32_t broker_id)
 	return false;
 }
 
+static void add_broker(const struct request *r, const struct image_broker *b,
+		       struct metadata_response *response)
+{
+	const struct image_endpoint *e = image_broker_endpoint(b, str_of(r->listener));
+	struct metadata_response_broker *out;
+
+	if (!e)
+		return;
+	out = &response->brokers[response->brokers_count++];
+	out->node_id = b->id;
+	out->host = e->host;
+	out->port = e->port;
+	out->rack = b->rack;
+}
+
 /* A broker that has just left is listed for some seconds more: when it is gone in the answer that
  * names its successor, librdkafka loses sight of the partition for a second. */
 static void metadata_brokers(struct request *r, const struct control_wait *w,
 			     struct metadata_response *response)
 {
 	const struct image *image = r->shard->image;
+	const struct image_broker *self = image_broker(image, r->shard->broker->node_id);
 
 	response->brokers =
 		WIRE_ARRAY(&r->arena, metadata_response_broker, image_broker_count(image));
 	for (const struct image_broker *b = image_broker_next(image, -1); b;
-	     b = image_broker_next(image, b->id)) {
-		const struct image_endpoint *e = image_broker_endpoint(b, str_of(r->listener));
-		struct metadata_response_broker *out;
-
-		if ((b->fenced && !has_just_left(w, b->id)) || !e)
-			continue;
-		out = &response->brokers[response->brokers_count++];
-		out->node_id = b->id;
-		out->host = e->host;
-		out->port = e->port;
-		out->rack = b->rack;
-	}
+	     b = image_broker_next(image, b->id))
+		if (!b->fenced || has_just_left(w, b->id))
+			add_broker(r, b, response);
+	/* The last broker is fenced shortly before it stops. librdkafka drops every broker that a
+	 * response omits, and with none left it may never connect again. */
+	if (response->brokers_count == 0 && self)
+		add_broker(r, self, response);
 }
 
 /* Leaves in the list the brokers that clients of this listener can reach. */
