@@ -291,17 +291,25 @@ export function recordsPart({ topic, home, query }) {
 	async function readArrived(ranges) {
 		const read = ({ partition, end, begin }) =>
 			run(order(topic, { ...now, from: "before", partition, at: end, limit: end - begin }));
-		const arrived = (await Promise.all(ranges.map(read))).flatMap(({ output }) => output);
+		const replies = await Promise.all(ranges.map(read));
+		/* The first read may have gone past the positions; what it has shown is not skipped. */
+		const shown = new Set(found.map(identity));
+		const arrived = replies
+			.flatMap(({ output }) => output)
+			.filter((record) => !shown.has(identity(record)));
 
 		for (const { partition, begin, end } of ranges) {
-			skipped += begin - (positions.get(partition) ?? begin);
+			const position = positions.get(partition) ?? begin;
+			const shownInGap = found.filter(
+				(one) => one.partition === partition && one.offset >= position && one.offset < begin,
+			);
+
+			skipped += begin - position - shownInGap.length;
 			positions.delete(partition);
 			positions.set(partition, end);
 		}
 		skipped += Math.max(0, arrived.length - now.limit);
-		/* The first read may have gone past the positions. */
-		found = [...new Map([...found, ...arrived].map((one) => [identity(one), one])).values()];
-		found = found.slice(-now.limit);
+		found = [...found, ...arrived].slice(-now.limit);
 	}
 
 	function follow() {
