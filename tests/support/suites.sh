@@ -21,6 +21,7 @@
 
 suites_logs=${top_dir:?}/build/logs
 suites_lanes=()
+failure_pattern='^ *not ok |\*\*\*Failed|^FAILED|\[  FAILED  \]|error:|ERROR: |ThreadSan'
 # One row for each suite: passed, failed, seconds, CPU seconds, name. Lanes append to it.
 suites_results=$suites_logs/results
 mkdir -p "$suites_logs"
@@ -56,10 +57,8 @@ figures()
 # What a reader of the failure needs: failed checks with what follows them, or else the end.
 show_failure()
 {
-	local telling='^ *not ok |\*\*\*Failed|^FAILED|\[  FAILED  \]|error:|ERROR: |ThreadSan'
-
-	if grep -qE "$telling" "$1"; then
-		grep -E -A 12 "$telling" "$1" | head -n 80
+	if grep -qE "$failure_pattern" "$1"; then
+		grep -E -A 12 "$failure_pattern" "$1" | head -n 80
 	else
 		tail -n 30 "$1"
 	fi | sed 's/^/    /'
@@ -150,6 +149,17 @@ build()
 	step "build $1" 1200 sh -ec "$configure"'; cmake --build --preset "$1"' sh "$@"
 }
 
+# The first failed checks of each suite again, for a log viewer that keeps only the end.
+repeat_failures()
+{
+	local failed name
+
+	while read -r _ failed _ _ name; do
+		[ "$failed" -eq 0 ] ||
+			grep -sE -m 5 "$failure_pattern" "$suites_logs/${name// /-}.log"
+	done <"$suites_results" | cut -c -300
+}
+
 suites_end()
 {
 	lanes_wait
@@ -166,6 +176,11 @@ suites_end()
 		}
 		END {
 			row(passed, failed, seconds, cpu, "in all")
+		}' "$suites_results"
+	repeat_failures
+	awk '
+		{ passed += $1; failed += $2 }
+		END {
 			printf "%d passed, %d failed\n", passed, failed
 			exit failed > 0
 		}' "$suites_results"
