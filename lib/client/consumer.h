@@ -99,7 +99,7 @@ struct consumer_batch {
 struct consumer_options {
 	/* The group's decisions, from the loop. Positions are the partitions only. `revoked` comes
 	 * before the partitions are given up (offsets may be committed); `lost` after the group
-	 * threw the member out. Any may be NULL. */
+	 * threw the member out, or an error ended its membership. Any may be NULL. */
 	void (*assigned)(void *ctx, const struct position *partitions, size_t count);
 	void (*revoked)(void *ctx, const struct position *partitions, size_t count);
 	void (*lost)(void *ctx, const struct position *partitions, size_t count);

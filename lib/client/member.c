@@ -142,6 +142,8 @@ void member_fatal(struct consumer *k, int rc, int code, const struct err *why)
 	}
 	member_move(k, MEMBER_FATAL);
 	client_timer_stop(k->client, &k->member.timer);
+	/* It sends no more heartbeats, so its partitions go to others, or have gone already. */
+	member_lost(k);
 	consumer_error(k, rc, &err);
 }
 

@@ -1036,6 +1036,38 @@ static void a_commit_ends_with_its_membership(void **state)
 	teardown(&f);
 }
 
+static void fail_heartbeat(const char *protocol, int16_t api_key)
+{
+	struct consumer_batch batch;
+	struct fixture f;
+	struct err err = {0};
+	char pairs[256];
+
+	snprintf(pairs, sizeof(pairs),
+		 "group.id=g group.protocol=%s auto.offset.reset=earliest heartbeat.interval.ms=20 "
+		 "enable.auto.commit=false",
+		 protocol);
+	setup(&f, 1, pairs);
+	f.m.target_count = 1;
+	put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+	subscribe(&f);
+	read_count(&f, 10);
+	f.m.scripts[api_key] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_FENCED_INSTANCE_ID, .count = 1};
+	assert_int_equal(consumer_poll(f.k, WAIT_MS, &batch, &err), E_KAFKA);
+	assert_int_equal(err.kafka_error, KERR_FENCED_INSTANCE_ID);
+	assert_int_equal(f.lost, 1);
+	teardown(&f);
+}
+
+/* A caller that is busy with a batch learns only from the callback that another member has it. */
+static void a_fenced_member_loses_its_partitions(void **state)
+{
+	(void)state;
+	fail_heartbeat("classic", API_HEARTBEAT);
+	fail_heartbeat("consumer", API_CONSUMER_GROUP_HEARTBEAT);
+}
+
 static bool has_fetched(void *ctx)
 {
 	return ((struct mock *)ctx)->asked[API_FETCH] > 0;
@@ -1371,6 +1403,7 @@ int main(void)
 		cmocka_unit_test(a_join_does_not_overtake_the_leave_before_it),
 		cmocka_unit_test(the_poll_interval_does_not_fail_the_last_commit),
 		cmocka_unit_test(a_commit_ends_with_its_membership),
+		cmocka_unit_test(a_fenced_member_loses_its_partitions),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
 		cmocka_unit_test(a_stale_topic_id_does_not_repeat_records),
 		cmocka_unit_test(a_stale_topic_id_does_not_revoke_a_partition),
