@@ -243,7 +243,8 @@ static int sink_put(struct sink_task *sink, const struct data_record *records, s
 		int rc = sink->connector->sink.put(sink->self, records, count, err);
 
 		if (rc != E_AGAIN) {
-			sink->is_broken |= rc < 0;
+			/* Without flush(), the earlier calls are durable and can be committed. */
+			sink->is_broken |= rc < 0 && sink->connector->sink.flush;
 			return rc;
 		}
 		task_warn(sink->task, "%s; retrying", err_message(err));
