@@ -142,8 +142,8 @@ void source_checkpoint(struct worker_task *task, struct str partition, struct st
 void source_request_commit(struct worker_task *task);
 
 /* Reports a record of the current put() that the task cannot write. 0: errors.tolerance allows to
- * skip it, and it has gone to the log and the dead letter queue. Else an error, which put()
- * returns. */
+ * skip it, and it has gone to the log and the dead letter queue; or its partition is revoked. Else
+ * an error, which put() returns. */
 MUST_USE int sink_reject(struct worker_task *task, const struct data_record *record,
 			 const struct err *cause, struct err *err);
 /* Whether the group has taken away the partition of the current put(). Its records are then

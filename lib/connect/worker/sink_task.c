@@ -196,6 +196,9 @@ int sink_reject(struct worker_task *task, const struct data_record *record, cons
 					       *cause};
 
 	assert(sink->undone_offset != INT64_MAX);
+	/* It is delivered again, and may have failed only because the new owner has written it. */
+	if (sink_is_revoked(task))
+		return 0;
 
 	const struct record *original = bsearch(&record->origin.offset, sink->batch.records,
 						sink->batch.count, sizeof(*original), record_order);
