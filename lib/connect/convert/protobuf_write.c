@@ -255,6 +255,30 @@ static int match_fields(struct protobuf_writer *w, const struct protobuf_named *
 	return 0;
 }
 
+/* A reader keeps only the last member of a oneof. */
+static int check_oneofs(struct protobuf_writer *w, const struct protobuf_named *type,
+			const struct data_value *values)
+{
+	const char **members;
+
+	if (type->oneof_count == 0)
+		return 0;
+	members = (const char **)arena_array(w->call->arena, type->oneof_count, sizeof(char *));
+	for (size_t i = 0; i < type->count; i++) {
+		const struct protobuf_field *field = &type->fields[i];
+
+		if (!field->oneof || values[i].type == DATA_NULL)
+			continue;
+		if (members[field->oneof - 1])
+			return err_set(w->call->err, E_MALFORMED,
+				       "%s and %s are both set, but belong to the oneof %s",
+				       members[field->oneof - 1], field->name,
+				       type->oneof_names[field->oneof - 1]);
+		members[field->oneof - 1] = field->name;
+	}
+	return 0;
+}
+
 static int write_message(struct protobuf_writer *w, const struct protobuf_named *type,
 			 const struct data_value *value)
 {
@@ -263,9 +287,10 @@ static int write_message(struct protobuf_writer *w, const struct protobuf_named 
 
 	if (value->type == DATA_STRUCT) {
 		values = arena_array(w->call->arena, type->count, sizeof(*values));
-		return match_fields(w, type, value, false, values) < 0
-			       ? E_MALFORMED
-			       : write_fields(w, type, values, type->count);
+		if (match_fields(w, type, value, false, values) < 0 ||
+		    check_oneofs(w, type, values) < 0)
+			return E_MALFORMED;
+		return write_fields(w, type, values, type->count);
 	}
 	if (value->type != DATA_NULL && protobuf_data_is_wrapper(type))
 		return write_fields(w, type, value, 1);
