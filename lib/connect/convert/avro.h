@@ -27,5 +27,9 @@ void avro_data_write_scalar(const struct data_value *value, struct out *json);
 const char *avro_data_type_name(enum data_type type);
 /* "date"; NULL for none. */
 const char *avro_data_logical_name(enum data_logical logical);
+/* A type's logicalType; NULL for none. */
+const char *avro_data_logical_of(const struct avro_type *t);
+/* Of a decimal. Unlike t->scale, it does not depend on a valid precision. */
+int32_t avro_data_scale_of(const struct avro_type *t);
 
 #endif

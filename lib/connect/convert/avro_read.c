@@ -18,6 +18,7 @@ struct avro_reader {
 	unsigned depth;
 	size_t value_count;
 	struct confluent_types types;
+	struct map defaulted; /* of struct map_node, by name: the types whose default was taken */
 };
 
 /* What a type takes from the place of its use. */
@@ -297,6 +298,23 @@ static bool attribute_int(const struct json_node *json, const char *key, int32_t
 	return true;
 }
 
+const char *avro_data_logical_of(const struct avro_type *t)
+{
+	return attribute_text(t->json, "logicalType").data;
+}
+
+int32_t avro_data_scale_of(const struct avro_type *t)
+{
+	int32_t scale;
+
+	return attribute_int(t->json, "scale", &scale) ? scale : 0;
+}
+
+static bool type_is_named(const struct avro_type *t)
+{
+	return t->kind == AVRO_RECORD || t->kind == AVRO_ENUM || t->kind == AVRO_FIXED;
+}
+
 /* The parameter PREFIX + NAME, if there is a value and metadata is kept. */
 static void add_metadata(struct avro_reader *r, struct data_schema *draft, const char *prefix,
 			 struct str name, struct str value)
@@ -343,9 +361,9 @@ static void merge_parameters(struct avro_reader *r, struct data_schema *draft)
 static void map_primitive(struct avro_reader *r, const struct avro_type *t,
 			  struct data_schema *draft)
 {
-	const char *logical_type = attribute_text(t->json, "logicalType").data;
+	const char *logical_type = avro_data_logical_of(t);
 	struct str connect_type = attribute_text(t->json, "connect.type");
-	int32_t scale = 0, precision = AVRO_DATA_PRECISION_DEFAULT;
+	int32_t precision = AVRO_DATA_PRECISION_DEFAULT;
 
 	for (enum data_logical i = DATA_DECIMAL; logical_type && i <= DATA_TIMESTAMP; i++) {
 		if (strcasecmp(logical_type, avro_data_logical_name(i)) != 0 ||
@@ -356,8 +374,7 @@ static void map_primitive(struct avro_reader *r, const struct avro_type *t,
 		draft->version = 1;
 		if (i != DATA_DECIMAL)
 			break;
-		attribute_int(t->json, "scale", &scale);
-		add_number(r, draft, "scale", scale);
+		add_number(r, draft, "scale", avro_data_scale_of(t));
 		attribute_int(t->json, "precision", &precision);
 		if (precision != AVRO_DATA_PRECISION_DEFAULT)
 			add_number(r, draft, CONFLUENT_PRECISION, precision);
@@ -475,7 +492,7 @@ static void map_metadata(struct avro_reader *r, const struct avro_type *t, struc
 		add_metadata(r, draft, AVRO_DATA_FIELD_DEFAULT, STR_NULL, STR_LIT("true"));
 	add_parameters(r, draft, usage.field_parameters);
 	merge_parameters(r, draft);
-	if (!name.data && (t->kind == AVRO_RECORD || t->kind == AVRO_ENUM || t->kind == AVRO_FIXED))
+	if (!name.data && type_is_named(t))
 		name = str_of(t->name);
 	if (!draft->name.data && !convert_has_prefix(name, STR_LIT(AVRO_DATA_UNNAMED)))
 		draft->name = name;
@@ -533,12 +550,24 @@ static size_t definition_size(const struct json_node *json)
 	return size;
 }
 
+/* A named type's definition has the default of its first use, which the others need not share. */
+static const struct json_node *take_default(struct avro_reader *r, const struct avro_type *t)
+{
+	const struct json_node *preset = json_node_get(t->json, "connect.default");
+
+	if (!preset || !type_is_named(t))
+		return preset;
+	if (map_get(&r->defaulted, t->name, strlen(t->name)))
+		return NULL;
+	map_put(&r->defaulted, arena_zalloc(r->call->arena, sizeof(struct map_node)), t->name,
+		strlen(t->name));
+	return preset;
+}
+
 static int map_type(struct avro_reader *r, const struct avro_type *t, struct usage usage,
 		    const struct data_schema **out)
 {
-	const struct json_node *preset = usage.field_default
-						 ? usage.field_default
-						 : json_node_get(t->json, "connect.default");
+	const struct json_node *preset = take_default(r, t);
 	struct data_schema draft = {.type = type_of(t)};
 
 	r->types.read_bytes += definition_size(t->json);
@@ -561,6 +590,8 @@ static int map_type(struct avro_reader *r, const struct avro_type *t, struct usa
 	map_metadata(r, t, usage, &draft);
 	if (convert_intern(r->call->pool, &draft, out, r->call->err) < 0)
 		return E_MALFORMED;
+	if (usage.field_default)
+		preset = usage.field_default;
 	return preset ? map_default(r, t, preset, out) : 0;
 }
 
@@ -576,6 +607,7 @@ int confluent_avro_plan(const struct confluent_call *call, struct confluent_root
 	if (t->kind != AVRO_RECORD || strcmp(t->name, AVRO_DATA_ANYTHING) != 0)
 		rc = map_type(&r, t, (struct usage){.version = version}, &plan->schema);
 	map_fini(&r.types.mapped);
+	map_fini(&r.defaulted);
 	*out = plan;
 	return rc;
 }

@@ -5,6 +5,7 @@
 #include "connect/data/decimal.h"
 
 #include <math.h>
+#include <strings.h>
 
 struct avro_writer {
 	const struct confluent_call *call;
@@ -43,6 +44,20 @@ static void write_key(struct avro_writer *w, size_t index, struct str key)
 	out_byte(&w->json, ':');
 }
 
+/* Under another logical type, the same number or bytes would mean something else. */
+static int check_logical(struct avro_writer *w, const struct avro_type *t,
+			 const struct data_value *value)
+{
+	const char *own = avro_data_logical_name(data_value_logical(value));
+	const char *wanted = own ? avro_data_logical_of(t) : NULL;
+
+	if (!wanted || strcasecmp(wanted, own) == 0 ||
+	    (data_value_logical(value) == DATA_TIMESTAMP &&
+	     strcmp(wanted, "local-timestamp-millis") == 0))
+		return 0;
+	return err_set(w->call->err, E_MALFORMED, "a %s does not fit a %s", own, wanted);
+}
+
 /* At the scale of the type, and sign-extended to the size of a fixed. */
 static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 			 const struct data_value *value)
@@ -50,8 +65,9 @@ static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 	struct data_decimal decimal = data_decimal_of(value);
 	struct str bytes;
 
-	if (t->precision > 0 && data_decimal_rescale(w->call->arena, &decimal, t->scale,
-						     DATA_ROUND_UNNECESSARY, w->call->err) < 0)
+	if (avro_data_logical_of(t) &&
+	    data_decimal_rescale(w->call->arena, &decimal, avro_data_scale_of(t),
+				 DATA_ROUND_UNNECESSARY, w->call->err) < 0)
 		return E_MALFORMED;
 	bytes = decimal.unscaled;
 	out_byte(&w->json, '"');
@@ -179,13 +195,14 @@ static enum fit fit_of(const struct avro_type *t, const struct data_value *value
 	}
 }
 
-/* `member` is the name of the value's field in a union struct, or null. A branch of that name beats
- * all others, and of several the best fit counts. */
+/* `member` and `position` are those of the value's field in a union struct, or null and 0. A branch
+ * of that name beats all others; then the best fit counts, and then the position. */
 static int write_union(struct avro_writer *w, const struct avro_type *t,
-		       const struct data_value *value, struct str member)
+		       const struct data_value *value, struct str member, size_t position)
 {
 	const struct avro_type *best = NULL;
 	unsigned best_score = FIT_NONE;
+	size_t branch_position = 0; /* without the null branch */
 	int rc;
 
 	member = confluent_scrub(w->call, member, true, "");
@@ -197,10 +214,12 @@ static int write_union(struct avro_writer *w, const struct avro_type *t,
 		if (score != FIT_NONE &&
 		    (str_eq(member, name) || str_eq(member, confluent_short_name(name))))
 			score += FIT_NAME;
-		if (score > best_score) {
+		if (score > best_score ||
+		    (best && score == best_score && branch_position == position)) {
 			best = branch;
 			best_score = score;
 		}
+		branch_position += branch->kind != AVRO_NULL;
 	}
 	if (!best)
 		return err_set(w->call->err, E_MALFORMED, "no branch of the union takes a %s",
@@ -218,9 +237,10 @@ static int write_member(struct avro_writer *w, const struct avro_type *t,
 {
 	for (size_t i = 0; i < value->count; i++) {
 		if (value->items[i].type != DATA_NULL)
-			return write_union(w, t, &value->items[i], value->schema->fields[i].name);
+			return write_union(w, t, &value->items[i], value->schema->fields[i].name,
+					   i);
 	}
-	return write_union(w, t, &(struct data_value){0}, STR_NULL);
+	return write_union(w, t, &(struct data_value){0}, STR_NULL, 0);
 }
 
 static int write_value(struct avro_writer *w, const struct avro_type *t,
@@ -229,7 +249,7 @@ static int write_value(struct avro_writer *w, const struct avro_type *t,
 	if (t->kind == AVRO_UNION)
 		return value->type == DATA_STRUCT && str_is(value->schema->name, AVRO_DATA_UNION)
 			       ? write_member(w, t, value)
-			       : write_union(w, t, value, STR_NULL);
+			       : write_union(w, t, value, STR_NULL, 0);
 	if (t->kind == AVRO_RECORD && strcmp(t->name, AVRO_DATA_ANYTHING) == 0)
 		return write_anything(w, t, value);
 	if (value->type == DATA_NULL && t->kind != AVRO_NULL)
@@ -238,6 +258,8 @@ static int write_value(struct avro_writer *w, const struct avro_type *t,
 	if (fit_of(t, value) == FIT_NONE)
 		return err_set(w->call->err, E_MALFORMED, "Invalid type for %s: %s", t->name,
 			       data_type_name(value->type));
+	if (check_logical(w, t, value) < 0)
+		return E_MALFORMED;
 	if (value->type == DATA_STRUCT)
 		return write_record(w, t, value);
 	if (data_type_is_container(value->type))
