@@ -12,12 +12,19 @@ static const char begin_sql[] =
 	"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s SET LOCAL lock_timeout = %lld;"
 	" SELECT txid_snapshot_xmax(txid_current_snapshot())";
 
-/* TRUNCATE and some forms of ALTER TABLE write new files, which an older snapshot sees as empty. */
-static const char rewritten_sql[] =
+/* Finds the tables that were altered between the snapshot and their locks, by comparing the catalog
+ * in the snapshot with functions that see its current state. TRUNCATE and some forms of ALTER TABLE
+ * write new files, which the snapshot sees as empty. After a rename, a query would read the table
+ * or column that has the name now. */
+static const char altered_sql[] =
 	"WITH RECURSIVE scanned (id) AS (SELECT unnest($1::oid[])"
 	"  UNION SELECT inhrelid FROM pg_inherits JOIN scanned ON inhparent = id)"
 	" SELECT relname FROM pg_class c JOIN scanned ON c.oid = id"
-	" WHERE relfilenode <> 0 AND relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid)";
+	" WHERE relfilenode <> 0 AND relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid)"
+	" UNION ALL SELECT relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+	" JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped"
+	" WHERE c.oid = ANY ($1) AND ARRAY[nspname, relname, attname]::text[] IS DISTINCT FROM"
+	"  (pg_identify_object_as_address(c.tableoid, c.oid, attnum)).object_names LIMIT 1";
 
 static const char *cursor_text(const struct cdc_source *source, size_t index)
 {
@@ -220,9 +227,9 @@ static int lock_tables(struct cdc_source *source, struct err *err)
 		if (rc > 0)
 			snapshot->last_index = i;
 	}
-	rc = count_rows(source, rewritten_sql, cdc_listing_oids(&snapshot->listing, &source->arena),
+	rc = count_rows(source, altered_sql, cdc_listing_oids(&snapshot->listing, &source->arena),
 			err);
-	return rc > 0 ? err_set(err, E_AGAIN, "a table was rewritten as the snapshot began") : rc;
+	return rc > 0 ? err_set(err, E_AGAIN, "a table was altered as the snapshot began") : rc;
 }
 
 int cdc_snapshot_open(struct cdc_source *source, const char *name, uint64_t lsn, struct err *err)
