@@ -72,18 +72,28 @@ static int cdc_poll(void *self, int64_t timeout_ms, struct err *err)
 
 		source_checkpoint(source->context->task, str_of(source->partition), str_of(offset));
 		source->has_moved = false;
+		source->awaits_commit = true;
 		free(offset);
 	}
 	return cdc_recover(source, rc, err);
 }
 
+static int cdc_report(struct cdc_source *source, struct err *err)
+{
+	if (source->phase != CDC_STREAMING)
+		return 0;
+	return cdc_recover(source, cdc_stream_report(source, err), err);
+}
+
+/* The task waits for Kafka or, with nothing to commit, is paused. A pause ends the stream, because
+ * PostgreSQL does not shut down until a client that sends status updates has read all of it. */
 static int cdc_idle(void *self, struct err *err)
 {
 	struct cdc_source *source = self;
 
-	if (source->phase != CDC_STREAMING)
-		return 0;
-	return cdc_recover(source, cdc_stream_report(source, err), err);
+	if (source->phase == CDC_STREAMING && !source->awaits_commit)
+		cdc_disconnect(source);
+	return cdc_report(source, err);
 }
 
 static int cdc_committed(void *self, UNUSED struct str partition, struct str text, struct err *err)
@@ -94,10 +104,11 @@ static int cdc_committed(void *self, UNUSED struct str partition, struct str tex
 	int rc = cdc_position_load(&stored, offset, err);
 
 	source->stored_lsn = stored.resume_lsn;
+	source->awaits_commit = false;
 	source->stream.status_ms = 0;
 	cdc_position_fini(&stored);
 	json_decref(offset);
-	return rc < 0 ? rc : cdc_idle(self, err);
+	return rc < 0 ? rc : cdc_report(source, err);
 }
 
 static int cdc_start(void **self, const struct task_context *context, struct err *err)

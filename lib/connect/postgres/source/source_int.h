@@ -77,6 +77,7 @@ struct cdc_source {
 
 	struct cdc_position position;
 	bool has_moved;      /* since the last checkpoint */
+	bool awaits_commit;  /* of the last checkpoint */
 	bool is_unresumable; /* the position cannot say which rows have been emitted */
 	uint64_t stored_lsn; /* the resume_lsn of the offset that Kafka has */
 	bool owes_snapshot;  /* snapshot.mode=always */
