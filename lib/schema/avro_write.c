@@ -30,6 +30,7 @@ struct writer {
 	enum avro_decimals decimals;
 	uint64_t defaults_left;
 	unsigned depth;
+	bool is_standard;  /* {"BRANCH":value} is never a plain value */
 	bool is_default;   /* the value is from the schema, where unions name no branch */
 	bool is_converted; /* a value was 1.0 for an integer, a number for a decimal or an alias */
 };
@@ -555,6 +556,8 @@ static int write_union(struct writer *w, const struct avro_type *t, const struct
 	struct trial trial;
 	int rc;
 
+	if (w->is_standard && named != NO_BRANCH)
+		return write_choice(w, t, json, (struct choice){named, NO_BRANCH, true});
 	if (union_is_obvious(t, json, named, &trial.choice))
 		return write_choice(w, t, json, trial.choice);
 	rc = union_trial(w, t, json, named, &trial);
@@ -640,17 +643,32 @@ bool avro_union_selects(const struct avro_type *t, size_t branch, struct str tex
 	       !trial.choice.is_named;
 }
 
-int avro_write(const struct avro_schema *s, enum avro_decimals decimals, struct str text,
-	       struct out *bytes, struct err *err)
+static int write_datum(struct writer w, const struct avro_schema *s, struct str text,
+		       struct out *bytes, struct err *err)
 {
-	struct writer w = {.out = bytes, .err = err, .limit_err = err, .decimals = decimals};
 	const struct json_node *json;
-	int rc = writer_start(&w, text, &json);
+	int rc;
 
+	w.out = bytes;
+	w.err = w.limit_err = err;
+	rc = writer_start(&w, text, &json);
 	if (rc == 0)
 		rc = write_value(&w, s->root, json);
 	writer_fini(&w);
 	if (rc == 0 && bytes->failed)
 		return err_set(err, E_TOO_LARGE, "is too large");
 	return rc;
+}
+
+int avro_write(const struct avro_schema *s, enum avro_decimals decimals, struct str text,
+	       struct out *bytes, struct err *err)
+{
+	return write_datum((struct writer){.decimals = decimals}, s, text, bytes, err);
+}
+
+int avro_write_standard(const struct avro_schema *s, struct str text, struct out *bytes,
+			struct err *err)
+{
+	return write_datum((struct writer){.decimals = AVRO_DECIMALS_BYTES, .is_standard = true}, s,
+			   text, bytes, err);
 }
