@@ -29,6 +29,8 @@ const char *avro_data_type_name(enum data_type type);
 const char *avro_data_logical_name(enum data_logical logical);
 /* A type's logicalType; NULL for none. */
 const char *avro_data_logical_of(const struct avro_type *t);
+/* The type of an int's values: DATA_INT32, unless its connect.type is narrower. */
+enum data_type avro_data_int_type(const struct avro_type *t);
 /* Of a decimal. Unlike t->scale, it does not depend on a valid precision. */
 int32_t avro_data_scale_of(const struct avro_type *t);
 

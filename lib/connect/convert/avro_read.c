@@ -303,6 +303,13 @@ const char *avro_data_logical_of(const struct avro_type *t)
 	return attribute_text(t->json, "logicalType").data;
 }
 
+enum data_type avro_data_int_type(const struct avro_type *t)
+{
+	return avro_data_logical_of(t)
+		       ? DATA_INT32
+		       : confluent_int_type(attribute_text(t->json, "connect.type"));
+}
+
 int32_t avro_data_scale_of(const struct avro_type *t)
 {
 	int32_t scale;
@@ -362,7 +369,6 @@ static void map_primitive(struct avro_reader *r, const struct avro_type *t,
 			  struct data_schema *draft)
 {
 	const char *logical_type = avro_data_logical_of(t);
-	struct str connect_type = attribute_text(t->json, "connect.type");
 	int32_t precision = AVRO_DATA_PRECISION_DEFAULT;
 
 	for (enum data_logical i = DATA_DECIMAL; logical_type && i <= DATA_TIMESTAMP; i++) {
@@ -381,10 +387,8 @@ static void map_primitive(struct avro_reader *r, const struct avro_type *t,
 	}
 	if (t->kind == AVRO_FIXED)
 		add_number(r, draft, AVRO_DATA_FIXED_SIZE, (int64_t)t->count);
-	if (t->kind == AVRO_INT && !logical_type && str_is(connect_type, "int8"))
-		draft->type = DATA_INT8;
-	if (t->kind == AVRO_INT && !logical_type && str_is(connect_type, "int16"))
-		draft->type = DATA_INT16;
+	if (t->kind == AVRO_INT)
+		draft->type = avro_data_int_type(t);
 }
 
 static void map_enum(struct avro_reader *r, const struct avro_type *t, struct data_schema *draft)

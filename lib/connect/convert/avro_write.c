@@ -2,6 +2,7 @@
  * is not the one derived from the value's; the codec rejects what does not fit it. */
 #include "connect/convert/avro.h"
 
+#include "connect/data/calendar.h"
 #include "connect/data/decimal.h"
 
 #include <math.h>
@@ -44,18 +45,46 @@ static void write_key(struct avro_writer *w, size_t index, struct str key)
 	out_byte(&w->json, ':');
 }
 
-/* Under another logical type, the same number or bytes would mean something else. */
-static int check_logical(struct avro_writer *w, const struct avro_type *t,
+/* What `t` would make of a number or decimal, if that has another unit or no scale; else NULL. A
+ * plain number fits any unit, and a number with a unit fits a plain type. */
+static const char *other_meaning(const struct avro_type *t, const struct data_value *value)
+{
+	enum data_logical logical = data_value_logical(value);
+	const char *wanted;
+
+	if (!value->schema || !value->schema->name.data)
+		return NULL;
+	wanted = logical != DATA_LOGICAL_NONE ? avro_data_logical_of(t) : NULL;
+	if (logical == DATA_TIMESTAMP && wanted && strcmp(wanted, "local-timestamp-millis") == 0)
+		return NULL;
+	if (wanted)
+		return strcasecmp(wanted, avro_data_logical_name(logical)) == 0 ? NULL : wanted;
+	if (logical == DATA_DECIMAL)
+		return "type without a scale";
+	if (!data_type_is_integer(value->type))
+		return NULL;
+	wanted = json_node_name(json_node_get(t->json, "connect.name"));
+	return wanted && !str_is(value->schema->name, wanted) ? wanted : NULL;
+}
+
+/* Whether readers of `t` get the value that was written. */
+static int check_meaning(struct avro_writer *w, const struct avro_type *t,
 			 const struct data_value *value)
 {
 	const char *own = avro_data_logical_name(data_value_logical(value));
-	const char *wanted = own ? avro_data_logical_of(t) : NULL;
+	const char *other = other_meaning(t, value), *logical;
 
-	if (!wanted || strcasecmp(wanted, own) == 0 ||
-	    (data_value_logical(value) == DATA_TIMESTAMP &&
-	     strcmp(wanted, "local-timestamp-millis") == 0))
+	if (other)
+		return err_set(w->call->err, E_MALFORMED, "a %.*s does not fit a %s",
+			       STR(own ? str_of(own) : value->schema->name), other);
+	if (t->kind != AVRO_INT || !t->json)
 		return 0;
-	return err_set(w->call->err, E_MALFORMED, "a %s does not fit a %s", own, wanted);
+	logical = avro_data_logical_of(t);
+	if (logical && strcasecmp(logical, avro_data_logical_name(DATA_TIME)) == 0 &&
+	    (value->integer < 0 || value->integer > DATA_DAY_MS))
+		return err_set(w->call->err, E_MALFORMED, "Invalid value for %s: %lld", logical,
+			       (long long)value->integer);
+	return confluent_check_range(w->call, avro_data_int_type(t), value->integer);
 }
 
 /* At the scale of the type, and sign-extended to the size of a fixed. */
@@ -65,8 +94,7 @@ static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 	struct data_decimal decimal = data_decimal_of(value);
 	struct str bytes;
 
-	if (avro_data_logical_of(t) &&
-	    data_decimal_rescale(w->call->arena, &decimal, avro_data_scale_of(t),
+	if (data_decimal_rescale(w->call->arena, &decimal, avro_data_scale_of(t),
 				 DATA_ROUND_UNNECESSARY, w->call->err) < 0)
 		return E_MALFORMED;
 	bytes = decimal.unscaled;
@@ -163,13 +191,11 @@ static int write_anything(struct avro_writer *w, const struct avro_type *t,
 	return rc;
 }
 
-enum fit { FIT_NONE, FIT_PROMOTED, FIT_TYPE, FIT_NAME };
+enum fit { FIT_NONE, FIT_OTHER_MEANING, FIT_PROMOTED, FIT_TYPE, FIT_SHORT_NAME, FIT_NAME };
 
 static enum fit fit_of(const struct avro_type *t, const struct data_value *value)
 {
-	struct str name = value->schema ? value->schema->name : STR_NULL;
 	enum data_type type = value->type;
-	bool is_named = name.data && str_is(name, t->name);
 
 	switch (t->kind) {
 	case AVRO_INT:
@@ -183,10 +209,9 @@ static enum fit fit_of(const struct avro_type *t, const struct data_value *value
 					      : FIT_NONE;
 	case AVRO_ENUM:
 	case AVRO_FIXED:
-		if (type != (t->kind == AVRO_ENUM ? DATA_STRING : DATA_BYTES))
-			return FIT_NONE;
-		return is_named ? FIT_NAME : FIT_PROMOTED;
-	case AVRO_RECORD: return type != DATA_STRUCT ? FIT_NONE : is_named ? FIT_NAME : FIT_TYPE;
+		return type == (t->kind == AVRO_ENUM ? DATA_STRING : DATA_BYTES) ? FIT_PROMOTED
+										 : FIT_NONE;
+	case AVRO_RECORD: return type == DATA_STRUCT ? FIT_TYPE : FIT_NONE;
 	case AVRO_ARRAY:
 		return type == DATA_ARRAY                       ? FIT_TYPE
 		       : type == DATA_MAP && type_is_entries(t) ? FIT_PROMOTED
@@ -195,25 +220,48 @@ static enum fit fit_of(const struct avro_type *t, const struct data_value *value
 	}
 }
 
+/* `name` is that of the value's schema, or null. */
+static enum fit branch_fit(const struct avro_type *t, const struct data_value *value,
+			   struct str name)
+{
+	enum fit fit = fit_of(t, value);
+
+	if (fit == FIT_NONE || name.len == 0)
+		return fit;
+	if (other_meaning(t, value))
+		return FIT_OTHER_MEANING;
+	if (str_is(name, t->name))
+		return FIT_NAME;
+	return str_eq(confluent_short_name(name), confluent_short_name(str_of(t->name)))
+		       ? FIT_SHORT_NAME
+		       : fit;
+}
+
 /* `member` and `position` are those of the value's field in a union struct, or null and 0. A branch
- * of that name beats all others; then the best fit counts, and then the position. */
+ * of that name beats all others; then the best fit counts, and then the position. Which record a
+ * struct is in has a meaning, so there the position decides only for a member without a name. */
 static int write_union(struct avro_writer *w, const struct avro_type *t,
 		       const struct data_value *value, struct str member, size_t position)
 {
+	struct str own_name =
+		value->schema ? confluent_scrub(w->call, value->schema->name, true, "") : STR_NULL;
 	const struct avro_type *best = NULL;
 	unsigned best_score = FIT_NONE;
 	size_t branch_position = 0; /* without the null branch */
+	bool is_tied = false;
 	int rc;
 
 	member = confluent_scrub(w->call, member, true, "");
 	for (size_t i = 0; i < t->count; i++) {
 		const struct avro_type *branch = t->branches[i];
 		struct str name = str_of(branch->name);
-		unsigned score = fit_of(branch, value);
+		unsigned score = branch_fit(branch, value, own_name);
 
 		if (score != FIT_NONE &&
 		    (str_eq(member, name) || str_eq(member, confluent_short_name(name))))
 			score += FIT_NAME;
+		if (score >= best_score)
+			is_tied = best && score == best_score;
 		if (score > best_score ||
 		    (best && score == best_score && branch_position == position)) {
 			best = branch;
@@ -224,6 +272,11 @@ static int write_union(struct avro_writer *w, const struct avro_type *t,
 	if (!best)
 		return err_set(w->call->err, E_MALFORMED, "no branch of the union takes a %s",
 			       data_type_name(value->type));
+	if (is_tied && value->type == DATA_STRUCT && (!member.data || own_name.len > 0))
+		return err_set(
+			w->call->err, E_MALFORMED,
+			"the union has several records: name the struct after one, such as %s",
+			best->name);
 	if (best->kind == AVRO_NULL)
 		return write_value(w, best, value);
 	write_key(w, 0, str_of(best->name));
@@ -235,12 +288,21 @@ static int write_union(struct avro_writer *w, const struct avro_type *t,
 static int write_member(struct avro_writer *w, const struct avro_type *t,
 			const struct data_value *value)
 {
+	const struct data_field *fields = value->schema->fields;
+	size_t set = value->count;
+
 	for (size_t i = 0; i < value->count; i++) {
-		if (value->items[i].type != DATA_NULL)
-			return write_union(w, t, &value->items[i], value->schema->fields[i].name,
-					   i);
+		if (value->items[i].type == DATA_NULL)
+			continue;
+		if (set < i)
+			return err_set(w->call->err, E_MALFORMED,
+				       "%.*s and %.*s are both set, but belong to one union",
+				       STR(fields[set].name), STR(fields[i].name));
+		set = i;
 	}
-	return write_union(w, t, &(struct data_value){0}, STR_NULL, 0);
+	if (set == value->count)
+		return write_union(w, t, &(struct data_value){0}, STR_NULL, 0);
+	return write_union(w, t, &value->items[set], fields[set].name, set);
 }
 
 static int write_value(struct avro_writer *w, const struct avro_type *t,
@@ -258,7 +320,7 @@ static int write_value(struct avro_writer *w, const struct avro_type *t,
 	if (fit_of(t, value) == FIT_NONE)
 		return err_set(w->call->err, E_MALFORMED, "Invalid type for %s: %s", t->name,
 			       data_type_name(value->type));
-	if (check_logical(w, t, value) < 0)
+	if (check_meaning(w, t, value) < 0)
 		return E_MALFORMED;
 	if (value->type == DATA_STRUCT)
 		return write_record(w, t, value);
@@ -284,8 +346,7 @@ int confluent_avro_write(const struct confluent_call *call, struct confluent_roo
 	rc = write_value(&w, root.avro->root, value);
 	out->failed |= w.json.failed;
 	if (rc == 0 && !out->failed)
-		rc = avro_write(root.avro, AVRO_DECIMALS_BYTES, convert_text_of(&w.json), out,
-				call->err);
+		rc = avro_write_standard(root.avro, convert_text_of(&w.json), out, call->err);
 	out_fini(&w.json);
 	return rc;
 }

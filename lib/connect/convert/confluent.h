@@ -79,6 +79,11 @@ struct str confluent_scrub(const struct confluent_call *call, struct str name, b
 MUST_USE int confluent_check_name(const struct confluent_call *call, struct str name);
 /* What follows the last dot. */
 struct str confluent_short_name(struct str name);
+/* The type of a 32-bit integer with this "connect.type", which may be null. */
+enum data_type confluent_int_type(struct str connect_type);
+/* E_MALFORMED if `n` is outside the range of an integer type. */
+MUST_USE int confluent_check_range(const struct confluent_call *call, enum data_type type,
+				   int64_t n);
 /* A field of a struct, with its default in place of null unless the options say otherwise. */
 struct data_value confluent_field(const struct confluent_call *call, const struct data_value *value,
 				  size_t position);

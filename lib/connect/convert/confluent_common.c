@@ -59,6 +59,21 @@ struct str confluent_short_name(struct str name)
 	return dot ? (struct str){dot + 1, name.len - (size_t)(dot + 1 - name.data)} : name;
 }
 
+enum data_type confluent_int_type(struct str connect_type)
+{
+	if (str_is(connect_type, "int8"))
+		return DATA_INT8;
+	return str_is(connect_type, "int16") ? DATA_INT16 : DATA_INT32;
+}
+
+int confluent_check_range(const struct confluent_call *call, enum data_type type, int64_t n)
+{
+	if (data_type_holds(type, n))
+		return 0;
+	return err_set(call->err, E_MALFORMED, "Invalid value for %s: %lld", data_type_name(type),
+		       (long long)n);
+}
+
 struct data_value confluent_field(const struct confluent_call *call, const struct data_value *value,
 				  size_t position)
 {
