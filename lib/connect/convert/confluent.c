@@ -173,6 +173,45 @@ static int confluent_select(struct confluent *c, const char *subject, const char
 	return rc;
 }
 
+/* Counts the messages with a short name within `outer`, and sets *out to the last. */
+static size_t messages_named(const struct protobuf_named *outer, struct str name,
+			     const struct protobuf_named **out)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < outer->nested_count; i++) {
+		const struct protobuf_named *message = outer->nested[i];
+
+		if (str_eq(confluent_short_name(str_of(message->name)), name)) {
+			*out = message;
+			count++;
+		}
+		count += messages_named(message, name, out);
+	}
+	return count;
+}
+
+/* By full name; else by short name, which is all that most structs have; else the first. */
+static int select_message(const struct protobuf_schema *protobuf, struct str name,
+			  const struct protobuf_named **out, struct err *err)
+{
+	const struct protobuf_named *file = protobuf_schema_find(protobuf, NULL, 0);
+
+	*out = protobuf_schema_own(protobuf, name);
+	if (*out)
+		return 0;
+	if (file->nested_count == 0)
+		return err_set(err, E_MALFORMED, "the schema has no message");
+	*out = file->nested[0];
+	name = confluent_short_name(name);
+	if (messages_named(file, name, out) > 1)
+		return err_set(
+			err, E_MALFORMED,
+			"several messages are named %.*s: give the struct a full name, such as %s",
+			STR(name), (*out)->name);
+	return 0;
+}
+
 static int writer_init(struct confluent *c, const struct confluent_call *call, struct str topic,
 		       const struct data_schema *schema, struct writer *w)
 {
@@ -202,10 +241,7 @@ static int writer_init(struct confluent *c, const struct confluent_call *call, s
 		rc = confluent_parse(c, w->schema, &w->root.avro, &protobuf, call->err);
 	if (rc < 0 || !protobuf)
 		return rc;
-	w->root.message = protobuf_schema_own(protobuf, str_of(name));
-	if (!w->root.message)
-		w->root.message = protobuf_schema_find(protobuf, (const int32_t[]){0}, 1);
-	return w->root.message ? 0 : err_set(call->err, E_MALFORMED, "the schema has no message");
+	return select_message(protobuf, str_of(name), &w->root.message, call->err);
 }
 
 static int confluent_writer(struct confluent *c, const struct confluent_call *call,

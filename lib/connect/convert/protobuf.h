@@ -22,6 +22,8 @@
 enum data_logical protobuf_data_logical(const struct protobuf_named *message);
 /* Whether a message is google.protobuf.Int32Value or one of its kind. */
 bool protobuf_data_is_wrapper(const struct protobuf_named *message);
+/* The type of a field's 32-bit integers, which its options may narrow. */
+enum data_type protobuf_data_int_type(const struct protobuf_field *field);
 /* Whether a field is repeated, and a message named ...Entry with only `key` and `value`. */
 bool protobuf_data_is_map(const struct protobuf_field *field);
 

@@ -31,6 +31,7 @@ struct describer {
 	const char *imports[IMPORTS_MAX];
 	size_t import_count;
 	unsigned unnamed_count;
+	bool hides_imports; /* the package or the message has a part named like that of an import */
 };
 
 struct declaration {
@@ -81,13 +82,16 @@ bool protobuf_data_is_map(const struct protobuf_field *field)
 	       !entry->fields[1].is_repeated && !entry->fields[1].oneof;
 }
 
-static void add_import(struct describer *d, const char *file)
+/* Returns the name by which fields refer to `message`. */
+static struct str add_import(struct describer *d, const char *file, const char *message)
 {
-	for (size_t i = 0; i < d->import_count; i++) {
-		if (strcmp(d->imports[i], file) == 0)
-			return;
-	}
-	d->imports[d->import_count++] = file;
+	size_t i = 0;
+
+	while (i < d->import_count && strcmp(d->imports[i], file) != 0)
+		i++;
+	if (i == d->import_count)
+		d->imports[d->import_count++] = file;
+	return str_of(d->hides_imports ? arena_printf(d->call->arena, ".%s", message) : message);
 }
 
 static struct str full_name_of(struct describer *d, const struct data_schema *schema)
@@ -269,6 +273,13 @@ static int describe_enum(struct describer *d, struct message *m, struct str name
 	return 0;
 }
 
+/* Whether it becomes one field that is not repeated. */
+static bool schema_is_single(const struct data_schema *schema)
+{
+	return schema->type != DATA_ARRAY && schema->type != DATA_MAP &&
+	       !protobuf_data_is_union(schema);
+}
+
 /* Gives the name of the type of a field, or of its elements, and declares or imports it. */
 static int describe_type(struct describer *d, struct message *m, const struct data_field *field,
 			 bool is_member, struct str *out)
@@ -278,11 +289,14 @@ static int describe_type(struct describer *d, struct message *m, const struct da
 
 	*out = data_schema_parameter(schema, PROTOBUF_DATA_ENUM);
 	if (schema->logical != DATA_LOGICAL_NONE) {
-		add_import(d, logicals[schema->logical].file);
-		*out = str_of(logicals[schema->logical].message);
+		*out = add_import(d, logicals[schema->logical].file,
+				  logicals[schema->logical].message);
 	} else if (schema->type == DATA_ARRAY) {
 		return err_set(d->call->err, E_MALFORMED, "Array cannot be nested");
 	} else if (schema->type == DATA_MAP) {
+		if (!schema_is_single(schema->key) || !schema_is_single(schema->value))
+			return err_set(d->call->err, E_MALFORMED,
+				       "a map cannot contain arrays, maps or oneofs");
 		if (declare(d, m, schema, entry_stem_of(d, schema), out))
 			return describe_message(d, *out, schema, m->indent, &m->messages);
 	} else if (schema->type == DATA_STRUCT) {
@@ -295,8 +309,7 @@ static int describe_type(struct describer *d, struct message *m, const struct da
 		return declare(d, m, schema, *out, out) ? describe_enum(d, m, *out, schema) : 0;
 	} else if (d->call->options->uses_wrappers && schema->is_optional &&
 		   (!is_member || data_schema_parameter(schema, PROTOBUF_DATA_WRAPPER).data)) {
-		add_import(d, WRAPPERS_FILE);
-		*out = str_of(wrapper_of(d, schema));
+		*out = add_import(d, WRAPPERS_FILE, wrapper_of(d, schema));
 	} else {
 		*out = str_of(scalar_of(schema));
 	}
@@ -411,6 +424,7 @@ static int describe_file(struct describer *d, const struct data_schema *schema, 
 	     rest.len -= MIN(part.len + 1, rest.len)) {
 		part = confluent_short_name(rest);
 		rc = confluent_check_name(d->call, part);
+		d->hides_imports |= str_is(part, "confluent") || str_is(part, "google");
 	}
 	out_init(&body, text->max);
 	if (rc == 0)

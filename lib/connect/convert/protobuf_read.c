@@ -224,10 +224,9 @@ static int read_element(struct protobuf_reader *r, const struct field_plan *f,
 		 (schema->type != DATA_STRUCT && read_unwrapped(r, f->message, schema, out) < 0))
 		return E_MALFORMED;
 	out->schema = schema;
-	if (data_type_is_integer(out->type) && !data_type_holds(out->type, out->integer))
-		return err_set(r->call->err, E_MALFORMED, "Invalid value for %s: %lld",
-			       data_type_name(out->type), (long long)out->integer);
-	return 0;
+	return data_type_is_integer(out->type)
+		       ? confluent_check_range(r->call, out->type, out->integer)
+		       : 0;
 }
 
 /* An entry's missing key or value is the zero of its type, unless the schema allows null. */
@@ -376,16 +375,18 @@ static void add_number(struct protobuf_reader *r, struct data_schema *draft, con
 				str_of(arena_printf(r->call->arena, "%lld", (long long)n)));
 }
 
+enum data_type protobuf_data_int_type(const struct protobuf_field *field)
+{
+	return confluent_int_type(param_of(field, "connect.type"));
+}
+
 /* `meta` is the field whose options narrow an int32. */
 static enum data_type scalar_type(enum protobuf_type type, const struct protobuf_field *meta)
 {
 	switch (type) {
 	case PROTOBUF_INT32:
 	case PROTOBUF_SINT32:
-	case PROTOBUF_SFIXED32:
-		return str_is(param_of(meta, "connect.type"), "int8")    ? DATA_INT8
-		       : str_is(param_of(meta, "connect.type"), "int16") ? DATA_INT16
-									 : DATA_INT32;
+	case PROTOBUF_SFIXED32: return protobuf_data_int_type(meta);
 	case PROTOBUF_FLOAT: return DATA_FLOAT32;
 	case PROTOBUF_DOUBLE: return DATA_FLOAT64;
 	case PROTOBUF_BOOL: return DATA_BOOLEAN;

@@ -21,7 +21,8 @@ static int write_mismatch(struct protobuf_writer *w, const char *wanted,
 			  const struct data_value *value)
 {
 	return err_set(w->call->err, E_MALFORMED, "Invalid type for %s: %s", wanted,
-		       data_type_name(value->type));
+		       data_value_logical(value) == DATA_DECIMAL ? "Decimal"
+								 : data_type_name(value->type));
 }
 
 static void write_tag(struct protobuf_writer *w, uint32_t number, enum wire_type wire)
@@ -67,11 +68,13 @@ static int integer_bits(struct protobuf_writer *w, enum protobuf_type type,
 	bool is_unsigned32 = type == PROTOBUF_UINT32 || type == PROTOBUF_FIXED32;
 	bool is_signed32 =
 		type == PROTOBUF_INT32 || type == PROTOBUF_SINT32 || type == PROTOBUF_SFIXED32;
+	bool is_unsigned64 = type == PROTOBUF_UINT64 || type == PROTOBUF_FIXED64;
 	int64_t n = value->integer;
 
 	if (!data_type_is_integer(value->type))
 		return write_mismatch(w, protobuf_type_word(type), value);
-	if ((is_unsigned32 && n != (uint32_t)n) || (is_signed32 && n != (int32_t)n))
+	if ((is_unsigned32 && n != (uint32_t)n) || (is_signed32 && n != (int32_t)n) ||
+	    (is_unsigned64 && n < 0 && value->type != DATA_INT64))
 		return err_set(w->call->err, E_MALFORMED, "Invalid value for %s: %lld",
 			       protobuf_type_word(type), (long long)n);
 	*out = type == PROTOBUF_SINT32 || type == PROTOBUF_SINT64 ? wire_zigzag(n) : (uint64_t)n;
@@ -121,6 +124,10 @@ static int write_element(struct protobuf_writer *w, const struct protobuf_field 
 	size_t start;
 	int rc;
 
+	if (!is_entry && data_type_is_integer(value->type) &&
+	    protobuf_data_int_type(field) != DATA_INT32 &&
+	    confluent_check_range(w->call, protobuf_data_int_type(field), value->integer) < 0)
+		return E_MALFORMED;
 	if (protobuf_is_packable(field->type)) {
 		rc = scalar_bits(w, field, value, &bits);
 		if (rc < 0 || (bits == 0 && omits_zero))
@@ -131,7 +138,7 @@ static int write_element(struct protobuf_writer *w, const struct protobuf_field 
 		return 0;
 	}
 	if (!protobuf_field_is_message(field)) {
-		if (field->type == PROTOBUF_UNKNOWN ||
+		if (field->type == PROTOBUF_UNKNOWN || data_value_logical(value) == DATA_DECIMAL ||
 		    value->type != (field->type == PROTOBUF_STRING ? DATA_STRING : DATA_BYTES))
 			return write_mismatch(w, protobuf_type_word(field->type), value);
 		if (value->bytes.len > 0 || !omits_zero) {
@@ -141,6 +148,10 @@ static int write_element(struct protobuf_writer *w, const struct protobuf_field 
 		}
 		return 0;
 	}
+	if (is_entry && value->type == DATA_NULL &&
+	    (field->named->is_map_entry || !field->named->fields[0].has_presence))
+		return err_set(w->call->err, E_MALFORMED,
+			       "a key is null, which readers would take for 0 or \"\"");
 	write_tag(w, field->number, wire);
 	start = w->out->len;
 	rc = is_entry ? write_fields(w, field->named, value, 2)
@@ -165,6 +176,9 @@ static int write_field(struct protobuf_writer *w, const struct protobuf_field *f
 			       : 0;
 	if (!field->is_repeated)
 		return write_element(w, field, value, false);
+	/* Readers would keep one element for each key. */
+	if (protobuf_field_is_map(field) && !is_map)
+		return write_mismatch(w, "a map", value);
 	if (value->type != DATA_ARRAY && !is_map)
 		return write_mismatch(w, "a repeated field", value);
 	if (value->count == 0)
@@ -228,7 +242,7 @@ static int write_logical(struct protobuf_writer *w, const struct protobuf_named 
 	return write_fields(w, type, parts, count);
 }
 
-/* Puts the fields of a struct in their places in `values`; of a oneof, the first that is set. */
+/* Puts the fields of a struct in their places in `values`. */
 static int match_fields(struct protobuf_writer *w, const struct protobuf_named *type,
 			const struct data_value *value, bool is_oneof, struct data_value *values)
 {
@@ -243,14 +257,15 @@ static int match_fields(struct protobuf_writer *w, const struct protobuf_named *
 		if (item.type == DATA_STRUCT && protobuf_data_is_union(item.schema)) {
 			if (match_fields(w, type, &item, true, values) < 0)
 				return E_MALFORMED;
-		} else if (field) {
-			values[field - type->fields] = item;
-		} else {
+			continue;
+		}
+		if (!field)
 			return err_set(w->call->err, E_MALFORMED, "%s has no field %.*s",
 				       type->name, STR(name));
-		}
-		if (is_oneof)
-			break;
+		if (values[field - type->fields].type != DATA_NULL)
+			return err_set(w->call->err, E_MALFORMED, "two fields are named %s",
+				       field->name);
+		values[field - type->fields] = item;
 	}
 	return 0;
 }
