@@ -218,6 +218,7 @@ static void group_assigned(void *ctx, const struct position *parts, size_t count
 static void group_revoked(void *ctx, const struct position *parts, size_t count)
 {
 	struct copying *c = ctx;
+	const struct err *fatal = consumer_fatal_error(c->consumer);
 
 	for (size_t i = 0; i < count; i++) {
 		struct copy_part *part = plan_part(c, parts[i].topic, parts[i].partition);
@@ -226,7 +227,10 @@ static void group_revoked(void *ctx, const struct position *parts, size_t count)
 			part->is_assigned = part->is_positioned = false;
 	}
 	c->assigned_count -= count;
-	if (c->is_busy || c->dirty_count > 0)
+	/* A fenced static member that joined again would fence its successor in turn. */
+	if (fatal)
+		copying_fail(c, fatal->code, "%s", err_message(fatal));
+	else if (c->is_busy || c->dirty_count > 0)
 		copying_fail(c, E_AGAIN, "the group has revoked the partitions");
 }
 

@@ -170,6 +170,8 @@ MUST_USE int consumer_assign(struct consumer *k, const struct position *position
  * waited for. */
 MUST_USE int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consumer_batch *out,
 			   struct err *err);
+/* The error that has ended the membership, until a poll has returned it; else NULL. */
+const struct err *consumer_fatal_error(const struct consumer *k);
 
 /* Makes the poll that waits, or the next one that would, return 0. From callbacks of the loop. */
 void consumer_wake(struct consumer *k);

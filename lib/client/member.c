@@ -142,9 +142,16 @@ void member_fatal(struct consumer *k, int rc, int code, const struct err *why)
 	}
 	member_move(k, MEMBER_FATAL);
 	client_timer_stop(k->client, &k->member.timer);
+	/* Replaces an unreported error, after which the caller might poll forever. */
+	k->err = err;
+	k->err.code = rc;
 	/* It sends no more heartbeats, so its partitions go to others, or have gone already. */
 	member_lost(k);
-	consumer_error(k, rc, &err);
+}
+
+const struct err *consumer_fatal_error(const struct consumer *k)
+{
+	return k->member.state == MEMBER_FATAL && k->err.code ? &k->err : NULL;
 }
 
 /* ---- Partitions given and taken -------------------------------------------------------------- */
