@@ -333,6 +333,16 @@ static bool is_ordered(const struct cdc_source *source)
 	       !props_get(&source->config.overrides, table->id);
 }
 
+/* A table's lock does not keep its schema from being renamed, nor another from taking that name. */
+static int check_name(struct cdc_source *source, const struct cdc_listed *listed, struct err *err)
+{
+	const char *sql = arena_printf(&source->arena, "SELECT WHERE to_regclass($1) = '%u'::oid",
+				       listed->oid);
+	int rc = count_rows(source, sql, listed->quoted, err);
+
+	return rc == 0 ? err_set(err, E_AGAIN, "its schema has been renamed") : MIN(rc, 0);
+}
+
 static int table_open(struct cdc_source *source, struct err *err)
 {
 	struct cdc_snapshot *snapshot = &source->snapshot;
@@ -354,6 +364,8 @@ static int table_open(struct cdc_source *source, struct err *err)
 		rc = select_list(source, from == listed->quoted ? NULL : from, &columns, err);
 	if (rc == 0 && cursor_compare(source, table->id) == 0)
 		rc = after_cursor(source, table, &condition, err);
+	if (rc == 0 && from == listed->quoted)
+		rc = check_name(source, listed, err);
 	if (rc < 0)
 		return rc;
 	snapshot->row = (struct cdc_tuple){
