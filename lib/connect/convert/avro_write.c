@@ -45,26 +45,51 @@ static void write_key(struct avro_writer *w, size_t index, struct str key)
 	out_byte(&w->json, ':');
 }
 
+/* Gives the scale that Connect's readers use. True if it comes from connect.parameters, which
+ * override the logical type. */
+static bool decimal_scale_of(const struct avro_type *t, int32_t *out)
+{
+	const struct json_node *parameters = json_node_get(t->json, "connect.parameters");
+	int64_t n;
+
+	*out = avro_data_scale_of(t);
+	if (!connect_parse_long(str_of(json_node_name(json_node_get(parameters, "scale"))), &n) ||
+	    !data_type_holds(DATA_INT32, n))
+		return false;
+	*out = (int32_t)n;
+	return true;
+}
+
 /* What `t` would make of a number or decimal, if that has another unit or no scale; else NULL. A
- * plain number fits any unit, and a number with a unit fits a plain type. */
+ * plain number fits any unit, and a number with a unit fits a plain type. Units are compared by
+ * short name, because Debezium's Date, Time and Timestamp count as Connect's do. */
 static const char *other_meaning(const struct avro_type *t, const struct data_value *value)
 {
 	enum data_logical logical = data_value_logical(value);
+	struct str name;
 	const char *wanted;
+	int32_t scale;
+	bool has_scale;
 
 	if (!value->schema || !value->schema->name.data)
 		return NULL;
 	wanted = logical != DATA_LOGICAL_NONE ? avro_data_logical_of(t) : NULL;
 	if (logical == DATA_TIMESTAMP && wanted && strcmp(wanted, "local-timestamp-millis") == 0)
 		return NULL;
-	if (wanted)
-		return strcasecmp(wanted, avro_data_logical_name(logical)) == 0 ? NULL : wanted;
-	if (logical == DATA_DECIMAL)
-		return "type without a scale";
-	if (!data_type_is_integer(value->type))
+	if (wanted && strcasecmp(wanted, avro_data_logical_name(logical)) != 0)
+		return wanted;
+	name = str_of(json_node_name(json_node_get(t->json, "connect.name")));
+	if (logical == DATA_DECIMAL) {
+		has_scale = decimal_scale_of(t, &scale);
+		if (wanted)
+			return scale == avro_data_scale_of(t) ? NULL : "type with two scales";
+		return has_scale && str_eq(name, value->schema->name) ? NULL
+								      : "type without a scale";
+	}
+	if (wanted || !data_type_is_integer(value->type) ||
+	    str_eq(confluent_short_name(name), confluent_short_name(value->schema->name)))
 		return NULL;
-	wanted = json_node_name(json_node_get(t->json, "connect.name"));
-	return wanted && !str_is(value->schema->name, wanted) ? wanted : NULL;
+	return name.data;
 }
 
 /* Whether readers of `t` get the value that was written. */
@@ -93,9 +118,11 @@ static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 {
 	struct data_decimal decimal = data_decimal_of(value);
 	struct str bytes;
+	int32_t scale;
 
-	if (data_decimal_rescale(w->call->arena, &decimal, avro_data_scale_of(t),
-				 DATA_ROUND_UNNECESSARY, w->call->err) < 0)
+	decimal_scale_of(t, &scale);
+	if (data_decimal_rescale(w->call->arena, &decimal, scale, DATA_ROUND_UNNECESSARY,
+				 w->call->err) < 0)
 		return E_MALFORMED;
 	bytes = decimal.unscaled;
 	out_byte(&w->json, '"');
@@ -237,9 +264,11 @@ static enum fit branch_fit(const struct avro_type *t, const struct data_value *v
 		       : fit;
 }
 
-/* `member` and `position` are those of the value's field in a union struct, or null and 0. A branch
- * of that name beats all others; then the best fit counts, and then the position. Which record a
- * struct is in has a meaning, so there the position decides only for a member without a name. */
+/* `member` and `position` are those of the value's field in a union struct, or null and 0. The
+ * member's own branch beats all others: in a selected schema the one of its name, in a derived one,
+ * which renumbers unnamed records, the one at its position. Then the best fit counts, and then the
+ * position. Which record a struct is in has a meaning, so there the position breaks a tie only for
+ * a member without a name. */
 static int write_union(struct avro_writer *w, const struct avro_type *t,
 		       const struct data_value *value, struct str member, size_t position)
 {
@@ -256,9 +285,11 @@ static int write_union(struct avro_writer *w, const struct avro_type *t,
 		const struct avro_type *branch = t->branches[i];
 		struct str name = str_of(branch->name);
 		unsigned score = branch_fit(branch, value, own_name);
+		bool is_own = member.data && branch_position == position;
 
-		if (score != FIT_NONE &&
-		    (str_eq(member, name) || str_eq(member, confluent_short_name(name))))
+		if (w->call->options->selects_schema)
+			is_own = str_eq(member, name) || str_eq(member, confluent_short_name(name));
+		if (score != FIT_NONE && is_own)
 			score += FIT_NAME;
 		if (score >= best_score)
 			is_tied = best && score == best_score;

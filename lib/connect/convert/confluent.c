@@ -420,6 +420,7 @@ static int confluent_create(void **self, const struct plugin_context *context,
 	c->registers = connect_config_bool(config, "auto.register.schemas");
 	c->uses_latest = connect_config_bool(config, "use.latest.version");
 	c->schema_id = (int32_t)connect_config_int(config, "use.schema.id");
+	c->options.selects_schema = !c->registers && (c->uses_latest || c->schema_id >= 0);
 	out_init(&c->out, CONVERT_BYTES_MAX);
 	arena_init(&c->arena);
 

@@ -16,6 +16,7 @@ struct confluent_options {
 	bool is_enhanced;       /* enhanced.*.schema.support: enums, and qualified names */
 	bool scrubs_names;      /* scrub.invalid.names */
 	bool ignores_defaults;  /* ignore.default.for.nullables */
+	bool selects_schema;    /* use.schema.id or use.latest.version is in effect */
 	bool has_metadata;      /* Avro: connect.meta.data */
 	bool uses_optional;     /* Protobuf: optional.for.nullables */
 	bool uses_wrappers;     /* Protobuf: wrapper.for.nullables */
