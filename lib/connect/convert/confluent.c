@@ -191,7 +191,8 @@ static size_t messages_named(const struct protobuf_named *outer, struct str name
 	return count;
 }
 
-/* By full name; else by short name, which is all that most structs have; else the first. */
+/* By full name; else a top-level message by short name; else a nested one, if the struct has only
+ * a short name, as after reading; else the first. */
 static int select_message(const struct protobuf_schema *protobuf, struct str name,
 			  const struct protobuf_named **out, struct err *err)
 {
@@ -202,8 +203,12 @@ static int select_message(const struct protobuf_schema *protobuf, struct str nam
 		return 0;
 	if (file->nested_count == 0)
 		return err_set(err, E_MALFORMED, "the schema has no message");
+	for (size_t i = 0; i < file->nested_count; i++) {
+		*out = file->nested[i];
+		if (str_eq(confluent_short_name(str_of((*out)->name)), confluent_short_name(name)))
+			return 0;
+	}
 	*out = file->nested[0];
-	name = confluent_short_name(name);
 	if (messages_named(file, name, out) > 1)
 		return err_set(
 			err, E_MALFORMED,

@@ -25,7 +25,7 @@ bool protobuf_data_is_wrapper(const struct protobuf_named *message);
 /* The type of a field's 32-bit integers, which its options may narrow. */
 enum data_type protobuf_data_int_type(const struct protobuf_field *field);
 /* Whether a field is repeated, and a message named ...Entry with only `key` and `value`. */
-bool protobuf_data_is_map(const struct protobuf_field *field);
+bool protobuf_data_has_entries(const struct protobuf_field *field);
 
 static inline bool protobuf_data_is_union(const struct data_schema *schema)
 {

@@ -70,7 +70,7 @@ bool protobuf_data_is_wrapper(const struct protobuf_named *message)
 	       !message->fields[0].is_extension;
 }
 
-bool protobuf_data_is_map(const struct protobuf_field *field)
+bool protobuf_data_has_entries(const struct protobuf_field *field)
 {
 	const struct protobuf_named *entry = field->named;
 	const char *suffix = entry ? strrchr(entry->name, 'E') : NULL;
@@ -79,7 +79,7 @@ bool protobuf_data_is_map(const struct protobuf_field *field)
 	       strcmp(suffix, "Entry") == 0 && entry->count == 2 &&
 	       strcmp(entry->fields[0].name, "key") == 0 && !entry->fields[0].is_repeated &&
 	       !entry->fields[0].oneof && strcmp(entry->fields[1].name, "value") == 0 &&
-	       !entry->fields[1].is_repeated && !entry->fields[1].oneof;
+	       !entry->fields[1].oneof;
 }
 
 /* Returns the name by which fields refer to `message`. */
@@ -273,13 +273,6 @@ static int describe_enum(struct describer *d, struct message *m, struct str name
 	return 0;
 }
 
-/* Whether it becomes one field that is not repeated. */
-static bool schema_is_single(const struct data_schema *schema)
-{
-	return schema->type != DATA_ARRAY && schema->type != DATA_MAP &&
-	       !protobuf_data_is_union(schema);
-}
-
 /* Gives the name of the type of a field, or of its elements, and declares or imports it. */
 static int describe_type(struct describer *d, struct message *m, const struct data_field *field,
 			 bool is_member, struct str *out)
@@ -294,9 +287,11 @@ static int describe_type(struct describer *d, struct message *m, const struct da
 	} else if (schema->type == DATA_ARRAY) {
 		return err_set(d->call->err, E_MALFORMED, "Array cannot be nested");
 	} else if (schema->type == DATA_MAP) {
-		if (!schema_is_single(schema->key) || !schema_is_single(schema->value))
+		if (protobuf_data_is_union(schema->key) || protobuf_data_is_union(schema->value))
+			return err_set(d->call->err, E_MALFORMED, "a map cannot contain oneofs");
+		if (schema->key->type == DATA_ARRAY || schema->key->type == DATA_MAP)
 			return err_set(d->call->err, E_MALFORMED,
-				       "a map cannot contain arrays, maps or oneofs");
+				       "a map cannot have arrays or maps as keys");
 		if (declare(d, m, schema, entry_stem_of(d, schema), out))
 			return describe_message(d, *out, schema, m->indent, &m->messages);
 	} else if (schema->type == DATA_STRUCT) {

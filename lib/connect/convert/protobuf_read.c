@@ -479,7 +479,7 @@ static void draft_message(struct protobuf_reader *r, const struct field_plan *f,
 		if (f->field->oneof)
 			confluent_add_parameter(r->call, draft, STR_LIT(PROTOBUF_DATA_WRAPPER),
 						STR_LIT("true"));
-	} else if (protobuf_data_is_map(f->field)) {
+	} else if (protobuf_data_has_entries(f->field) && !plan->type->fields[1].is_repeated) {
 		*draft = (struct data_schema){.type = DATA_MAP,
 					      .name = map_name_of(r, plan->type),
 					      .key = plan->fields[0].schema,

@@ -166,7 +166,7 @@ static int write_element(struct protobuf_writer *w, const struct protobuf_field 
 static int write_field(struct protobuf_writer *w, const struct protobuf_field *field,
 		       const struct data_value *value)
 {
-	bool is_map = value->type == DATA_MAP && protobuf_data_is_map(field);
+	bool is_map = value->type == DATA_MAP && protobuf_data_has_entries(field);
 	size_t start;
 	int rc = 0;
 
