@@ -582,6 +582,8 @@ int checkpoint_write(struct copying *c, struct err *err)
 		const struct producer_group group = {
 			.id = c->group,
 			.member_id = str_of(consumer_member_id(c->consumer)),
+			.instance_id =
+				str_of(client_config_str(c->source.config, CC_GROUP_INSTANCE_ID)),
 			.generation = consumer_generation(c->consumer),
 		};
 

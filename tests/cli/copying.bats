@@ -140,6 +140,25 @@ all_arrived()
 	[ "$(values "$T-to")" = "1 2 3 4 5 6 7 8 9" ]
 }
 
+@test "copying: a static member that is fenced at its commit does not join again" {
+	make "$T" 1
+	seq 1 9 | sed 's/.*/k&:&/' | put "$T"
+	printf '%s\n' group.instance.id=one heartbeat.interval.ms=40000 >static
+	mkfifo gate
+	timeout 60 "$KAVKA_BIN" copy -b "$BROKER" "$T" "$T-to" --command-config static \
+		--pipe 'touch busy; cat gate -' 2>errors 3>&- &
+	pid=$!
+	wait_for 60 test -e busy
+	run -0 --separate-stderr copy "$T" "$T-to" --command-config static --pipe cat
+	: >gate
+	status=0
+	wait "$pid" || status=$?
+	pid=
+	[ "$status" -eq 1 ]
+	grep -q 'taken over the group instance id' errors
+	[ "$(values "$T-to")" = "1 2 3 4 5 6 7 8 9" ]
+}
+
 @test "copying: by header, and through --jq" {
 	make "$T" 1
 	printf '{"value":"[%s]","headers":[{"key":"h","value":"%s"}]}\n' 1,2 a 3 b 4,5 a |
