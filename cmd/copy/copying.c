@@ -228,10 +228,12 @@ static void group_revoked(void *ctx, const struct position *parts, size_t count)
 	}
 	c->assigned_count -= count;
 	/* A fenced static member that joined again would fence its successor in turn. */
-	if (fatal)
+	if (fatal) {
 		copying_fail(c, fatal->code, "%s", err_message(fatal));
-	else if (c->is_busy || c->dirty_count > 0)
+		c->failure.kafka_error = fatal->kafka_error;
+	} else if (c->is_busy || c->dirty_count > 0) {
 		copying_fail(c, E_AGAIN, "the group has revoked the partitions");
+	}
 }
 
 static bool group_delays_rebalance(void *ctx)
@@ -654,14 +656,16 @@ static int session_run(struct copying *c, struct err *err)
 		rc = session_copy(c, err);
 		plan_unwatch(c);
 	}
-	if (c->is_stopping && c->dirty_count == 0)
+	if (c->is_stopping && c->dirty_count == 0) {
 		rc = STEP_DONE;
-	else if (c->failure.code)
-		rc = err_set(err, c->failure.code, "%s", c->failure.text);
-	else if (rc == E_INTERRUPTED)
+	} else if (c->failure.code) {
+		*err = c->failure;
+		rc = err->code;
+	} else if (rc == E_INTERRUPTED) {
 		rc = err_set(err, rc, "stopped before the last records could be committed");
-	else if (rc < 0)
+	} else if (rc < 0) {
 		err->code = rc;
+	}
 	session_end(c, rc == STEP_DONE);
 	return rc;
 }
