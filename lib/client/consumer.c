@@ -168,10 +168,16 @@ int consumer_close(struct consumer *k, struct err *err)
 		return 0;
 	k->is_closing = true;
 	client_timer_stop(k->client, &k->commit_timer);
-	if (k->options.is_share)
+	if (k->options.is_share) {
 		rc = share_close(k, err);
-	else if (k->auto_commit && (!is_member || k->member.generation >= 0))
+	} else if (k->auto_commit && consumer_fatal_error(k)) {
+		/* The last commit is impossible, and no poll has reported why. */
+		rc = k->err.code;
+		if (err)
+			*err = k->err;
+	} else if (k->auto_commit && (!is_member || k->member.generation >= 0)) {
 		rc = consumer_commit(k, err);
+	}
 	if (is_member && !str_is_null(k->member.group)) {
 		struct err second = {0};
 		int left = member_leave(k, &second);

@@ -1068,6 +1068,27 @@ static void a_fenced_member_loses_its_partitions(void **state)
 	fail_heartbeat("consumer", API_CONSUMER_GROUP_HEARTBEAT);
 }
 
+/* A caller that is done does not poll again, and would take its offsets for committed. */
+static void closing_reports_that_a_fenced_member_has_not_committed(void **state)
+{
+	struct fixture f;
+	struct err err = {0};
+
+	(void)state;
+	setup(&f, 1,
+	      "group.id=g group.protocol=classic auto.offset.reset=earliest "
+	      "heartbeat.interval.ms=20 auto.commit.interval.ms=600000");
+	put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+	subscribe(&f);
+	read_count(&f, 10);
+	f.m.scripts[API_HEARTBEAT] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_FENCED_INSTANCE_ID, .count = 1};
+	assert_int_equal(client_wait(f.c, has_lost, &f, WAIT_MS), 0);
+	assert_int_equal(consumer_close(f.k, &err), E_KAFKA);
+	assert_int_equal(err.kafka_error, KERR_FENCED_INSTANCE_ID);
+	teardown(&f);
+}
+
 static bool has_fetched(void *ctx)
 {
 	return ((struct mock *)ctx)->asked[API_FETCH] > 0;
@@ -1404,6 +1425,7 @@ int main(void)
 		cmocka_unit_test(the_poll_interval_does_not_fail_the_last_commit),
 		cmocka_unit_test(a_commit_ends_with_its_membership),
 		cmocka_unit_test(a_fenced_member_loses_its_partitions),
+		cmocka_unit_test(closing_reports_that_a_fenced_member_has_not_committed),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
 		cmocka_unit_test(a_stale_topic_id_does_not_repeat_records),
 		cmocka_unit_test(a_stale_topic_id_does_not_revoke_a_partition),
