@@ -164,9 +164,9 @@ void cdc_position_fini(struct cdc_position *position)
 
 struct cdc_event_id cdc_event_next(struct cdc_event_id last, const struct pgoutput_message *message)
 {
-	if (message->type == PGOUTPUT_MESSAGE)
-		return (struct cdc_event_id){message->lsn, 0};
-	return (struct cdc_event_id){message->lsn, message->lsn == last.lsn ? last.ordinal + 1 : 1};
+	if (message->lsn == last.lsn)
+		return (struct cdc_event_id){message->lsn, last.ordinal + 1};
+	return (struct cdc_event_id){message->lsn, message->type == PGOUTPUT_MESSAGE ? 0 : 1};
 }
 
 bool cdc_position_covers(const struct cdc_position *position, uint32_t xid,

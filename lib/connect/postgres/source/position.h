@@ -18,8 +18,9 @@ enum cdc_snapshot_state {
 	CDC_SNAPSHOT_COMPLETE, /* and nothing has been streamed since */
 };
 
-/* An event within a transaction. A logical message has the ordinal 0, because its LSN is the end of
- * its record, where the next change may begin. */
+/* An event within a transaction. The LSN of a logical message is the end of its record, where the
+ * next change may begin, so it has the ordinal 0. If that change is in another subtransaction, it
+ * can arrive first, and the message then counts as one more change. */
 struct cdc_event_id {
 	uint64_t lsn;
 	int64_t ordinal; /* among the changes with that LSN, from 1 */

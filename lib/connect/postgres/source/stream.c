@@ -286,8 +286,11 @@ static int on_logical_message(struct cdc_source *source, const struct pgoutput_m
 
 	if (rc == 0 && cdc_config_includes(&source->config, CDC_INCLUDE_PREFIX, message->name))
 		rc = cdc_emit_message(&source->events, message->name, message->content, err);
+	/* An offset's count holds only with the type of a change: Debezium leaves a stale one in
+	 * that of a message. */
 	if (rc == 0)
-		event_leave(source, message->type);
+		event_leave(source,
+			    source->stream.event.ordinal > 0 ? position->type : message->type);
 	return rc;
 }
 
