@@ -6,6 +6,8 @@
 #include <stdlib.h>
 
 #define UNDEFINED_TABLE "42P01"
+/* Before it, a partitioned table has no changes of its own. */
+#define PARTITION_ROOT_VERSION_MIN 130000
 
 /* txid_current() would make the creation of other slots wait for the end of the snapshot. */
 static const char begin_sql[] =
@@ -25,6 +27,11 @@ static const char altered_sql[] =
 	" JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped"
 	" WHERE c.oid = ANY ($1) AND ARRAY[nspname, relname, attname]::text[] IS DISTINCT FROM"
 	"  (pg_identify_object_as_address(c.tableoid, c.oid, attnum)).object_names LIMIT 1";
+
+/* Finds a current partition that in the snapshot is a table outside of this one. */
+static const char attached_sql[] =
+	"SELECT FROM pg_partition_tree($1) JOIN pg_class c ON c.oid = relid WHERE level > 0 AND NOT"
+	" EXISTS (SELECT FROM pg_inherits WHERE inhrelid = relid AND inhparent = parentrelid)";
 
 static const char *cursor_text(const struct cdc_source *source, size_t index)
 {
@@ -343,6 +350,19 @@ static int check_name(struct cdc_source *source, const struct cdc_listed *listed
 	return rc == 0 ? err_set(err, E_AGAIN, "its schema has been renamed") : MIN(rc, 0);
 }
 
+/* Nor does it block ATTACH PARTITION. The new partition would be read as of the snapshot, without
+ * the changes up to its attachment, which are not this table's. */
+static int check_partitions(struct cdc_source *source, const struct cdc_listed *listed,
+			    struct err *err)
+{
+	if (source->sql.lib->PQserverVersion(source->sql.conn) < PARTITION_ROOT_VERSION_MIN)
+		return 0;
+
+	int rc = count_rows(source, attached_sql, listed->quoted, err);
+
+	return rc > 0 ? err_set(err, E_AGAIN, "a partition has been attached") : rc;
+}
+
 static int table_open(struct cdc_source *source, struct err *err)
 {
 	struct cdc_snapshot *snapshot = &source->snapshot;
@@ -366,6 +386,8 @@ static int table_open(struct cdc_source *source, struct err *err)
 		rc = after_cursor(source, table, &condition, err);
 	if (rc == 0 && from == listed->quoted)
 		rc = check_name(source, listed, err);
+	if (rc == 0 && from == listed->quoted)
+		rc = check_partitions(source, listed, err);
 	if (rc < 0)
 		return rc;
 	snapshot->row = (struct cdc_tuple){
