@@ -74,7 +74,7 @@ struct connector {
 		 * With exactly-once, transactions end only between polls, and only after a poll
 		 * whose last record was followed by source_checkpoint(). */
 		int (*poll)(void *self, int64_t timeout_ms, struct err *err);
-		/* Called instead of poll() while the task is paused, every second. May be NULL. */
+		/* Called every second while paused or flushing for a commit. May be NULL. */
 		int (*idle)(void *self, struct err *err);
 		/* Kafka has acknowledged the records before this checkpoint, and the offset is
 		 * stored: no restart will ask for anything earlier. Between polls. May be NULL. */
