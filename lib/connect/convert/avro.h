@@ -27,6 +27,8 @@ void avro_data_write_scalar(const struct data_value *value, struct out *json);
 const char *avro_data_type_name(enum data_type type);
 /* "date"; NULL for none. */
 const char *avro_data_logical_name(enum data_logical logical);
+/* The branch of a union that stands for all of it: [T], ["null", T] or [T, "null"]; else NULL. */
+const struct avro_type *avro_data_sole_branch(const struct avro_type *t);
 /* A type's logicalType; NULL for none. */
 const char *avro_data_logical_of(const struct avro_type *t);
 /* The type of an int's values: DATA_INT32, unless its connect.type is narrower. */

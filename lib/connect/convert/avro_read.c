@@ -35,8 +35,7 @@ static int read_value(struct avro_reader *r, const struct avro_type *t,
 static int map_type(struct avro_reader *r, const struct avro_type *t, struct usage usage,
 		    const struct data_schema **out);
 
-/* The branch of a union that stands for all of it: [T], ["null", T] or [T, "null"]; else NULL. */
-static const struct avro_type *union_sole_branch(const struct avro_type *t)
+const struct avro_type *avro_data_sole_branch(const struct avro_type *t)
 {
 	if (t->count == 1)
 		return t->branches[0];
@@ -88,7 +87,7 @@ static int read_union(struct avro_reader *r, const struct avro_type *t,
 	if (t->count == 0 || t->branches[index]->kind == AVRO_NULL)
 		return read_mismatch(r, t);
 	json = r->is_default ? json : json->first;
-	if (!schema || union_sole_branch(t))
+	if (!schema || avro_data_sole_branch(t))
 		return read_value(r, t->branches[index], schema, json, out);
 	if (convert_count_values(&r->value_count, schema->field_count, r->call->err) < 0)
 		return E_MALFORMED;
@@ -580,9 +579,9 @@ static int map_type(struct avro_reader *r, const struct avro_type *t, struct usa
 	if (t->kind == AVRO_NULL)
 		return err_set(r->call->err, E_MALFORMED,
 			       "Standalone null schemas are not supported by this converter");
-	if (t->kind == AVRO_UNION && union_sole_branch(t))
+	if (t->kind == AVRO_UNION && avro_data_sole_branch(t))
 		return map_type(
-			r, union_sole_branch(t),
+			r, avro_data_sole_branch(t),
 			(struct usage){t->count == 2, .field_parameters = usage.field_parameters},
 			out);
 	if (t->kind == AVRO_ENUM)

@@ -45,19 +45,36 @@ static void write_key(struct avro_writer *w, size_t index, struct str key)
 	out_byte(&w->json, ':');
 }
 
-/* Gives the scale that Connect's readers use. True if it comes from connect.parameters, which
- * override the logical type. */
-static bool decimal_scale_of(const struct avro_type *t, int32_t *out)
+/* The scale in the connect.parameters of a type or field. If there is none, *out is unchanged. */
+static bool parameter_scale(const struct json_node *json, int32_t *out)
 {
-	const struct json_node *parameters = json_node_get(t->json, "connect.parameters");
+	const struct json_node *parameters = json_node_get(json, "connect.parameters");
 	int64_t n;
 
-	*out = avro_data_scale_of(t);
 	if (!connect_parse_long(str_of(json_node_name(json_node_get(parameters, "scale"))), &n) ||
 	    !data_type_holds(DATA_INT32, n))
 		return false;
 	*out = (int32_t)n;
 	return true;
+}
+
+/* The scale that Connect's readers use: connect.parameters override the logical type. */
+static int32_t decimal_scale_of(const struct avro_type *t)
+{
+	int32_t scale = avro_data_scale_of(t);
+
+	parameter_scale(t->json, &scale);
+	return scale;
+}
+
+/* Whether a field's connect.parameters override the scale of its type. */
+static bool field_has_other_scale(const struct avro_field *field)
+{
+	const struct avro_type *t =
+		field->type->kind == AVRO_UNION ? avro_data_sole_branch(field->type) : field->type;
+	int32_t scale;
+
+	return t && parameter_scale(field->json, &scale) && scale != decimal_scale_of(t);
 }
 
 /* What `t` would make of a number or decimal, if that has another unit or no scale; else NULL. A
@@ -69,7 +86,6 @@ static const char *other_meaning(const struct avro_type *t, const struct data_va
 	struct str name;
 	const char *wanted;
 	int32_t scale;
-	bool has_scale;
 
 	if (!value->schema || !value->schema->name.data)
 		return NULL;
@@ -80,11 +96,13 @@ static const char *other_meaning(const struct avro_type *t, const struct data_va
 		return wanted;
 	name = str_of(json_node_name(json_node_get(t->json, "connect.name")));
 	if (logical == DATA_DECIMAL) {
-		has_scale = decimal_scale_of(t, &scale);
 		if (wanted)
-			return scale == avro_data_scale_of(t) ? NULL : "type with two scales";
-		return has_scale && str_eq(name, value->schema->name) ? NULL
-								      : "type without a scale";
+			return decimal_scale_of(t) == avro_data_scale_of(t)
+				       ? NULL
+				       : "type with two scales";
+		return parameter_scale(t->json, &scale) && str_eq(name, value->schema->name)
+			       ? NULL
+			       : "type without a scale";
 	}
 	if (wanted || !data_type_is_integer(value->type) ||
 	    str_eq(confluent_short_name(name), confluent_short_name(value->schema->name)))
@@ -118,11 +136,9 @@ static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 {
 	struct data_decimal decimal = data_decimal_of(value);
 	struct str bytes;
-	int32_t scale;
 
-	decimal_scale_of(t, &scale);
-	if (data_decimal_rescale(w->call->arena, &decimal, scale, DATA_ROUND_UNNECESSARY,
-				 w->call->err) < 0)
+	if (data_decimal_rescale(w->call->arena, &decimal, decimal_scale_of(t),
+				 DATA_ROUND_UNNECESSARY, w->call->err) < 0)
 		return E_MALFORMED;
 	bytes = decimal.unscaled;
 	out_byte(&w->json, '"');
@@ -147,6 +163,11 @@ static int write_record(struct avro_writer *w, const struct avro_type *t,
 
 		if (!field)
 			return err_set(w->call->err, E_MALFORMED, "%s has no field %.*s", t->name,
+				       STR(name));
+		if (item.type == DATA_BYTES && data_value_logical(&item) == DATA_DECIMAL &&
+		    field_has_other_scale(field))
+			return err_set(w->call->err, E_MALFORMED,
+				       "%.*s: a decimal does not fit a field with two scales",
 				       STR(name));
 		write_key(w, i, field->name);
 		if (write_value(w, field->type, &item) < 0)
