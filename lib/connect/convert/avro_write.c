@@ -77,25 +77,49 @@ static bool field_has_other_scale(const struct avro_field *field)
 	return t && parameter_scale(field->json, &scale) && scale != decimal_scale_of(t);
 }
 
+/* The Avro logical type with the unit of a schema's values; NULL if that is unknown. */
+static const char *unit_of(const struct data_schema *schema)
+{
+	static const struct {
+		const char *name, *unit;
+	} debezium[] = {
+		{"Date", "date"},
+		{"Time", "time-millis"},
+		{"MicroTime", "time-micros"},
+		{"Timestamp", "timestamp-millis"},
+		{"MicroTimestamp", "timestamp-micros"},
+		{"NanoTimestamp", "timestamp-nanos"},
+	};
+	struct str name = schema->name;
+
+	if (!convert_skip(&name, STR_LIT("io.debezium.time.")))
+		return avro_data_logical_name(schema->logical);
+	for (size_t i = 0; i < ARRAY_LEN(debezium); i++) {
+		if (str_is(name, debezium[i].name))
+			return debezium[i].unit;
+	}
+	return NULL;
+}
+
 /* What `t` would make of a number or decimal, if that has another unit or no scale; else NULL. A
- * plain number fits any unit, and a number with a unit fits a plain type. Units are compared by
- * short name, because Debezium's Date, Time and Timestamp count as Connect's do. */
+ * plain number fits any unit, and a number with a unit fits a plain type. A connect.name is
+ * compared by short name, because Debezium's Date, Time and Timestamp count as Connect's do. */
 static const char *other_meaning(const struct avro_type *t, const struct data_value *value)
 {
-	enum data_logical logical = data_value_logical(value);
+	const char *unit, *wanted;
 	struct str name;
-	const char *wanted;
 	int32_t scale;
 
 	if (!value->schema || !value->schema->name.data)
 		return NULL;
-	wanted = logical != DATA_LOGICAL_NONE ? avro_data_logical_of(t) : NULL;
-	if (logical == DATA_TIMESTAMP && wanted && strcmp(wanted, "local-timestamp-millis") == 0)
-		return NULL;
-	if (wanted && strcasecmp(wanted, avro_data_logical_name(logical)) != 0)
+	unit = unit_of(value->schema);
+	wanted = unit ? avro_data_logical_of(t) : NULL;
+	if (wanted && convert_has_prefix(str_of(wanted), STR_LIT("local-timestamp-")))
+		return strcmp(wanted + strlen("local-"), unit) == 0 ? NULL : wanted;
+	if (wanted && strcasecmp(wanted, unit) != 0)
 		return wanted;
 	name = str_of(json_node_name(json_node_get(t->json, "connect.name")));
-	if (logical == DATA_DECIMAL) {
+	if (value->schema->logical == DATA_DECIMAL) {
 		if (wanted)
 			return decimal_scale_of(t) == avro_data_scale_of(t)
 				       ? NULL
