@@ -64,6 +64,9 @@ struct plugin {
 	/* Checks what the table cannot express, without I/O. Problems are named by the keys of the
 	 * table. Instances are created only from configs that pass. May be NULL. */
 	void (*validate)(const struct connect_config *config, struct connect_problems *problems);
+	/* Of a converter: a boolean key that only encode() implements, so sinks refuse it. May be
+	 * NULL. */
+	const char *source_only_key;
 
 	/* For all but connectors. `free` may be NULL if everything is in context->arena. */
 	int (*create)(void **self, const struct plugin_context *context, struct err *err);

@@ -406,6 +406,24 @@ static void config_check_group(const struct connector_config *config,
 				     config->name, workers);
 }
 
+static void config_check_sink_converters(const struct connector_config *config,
+					 struct connect_problems *problems)
+{
+	for (enum record_part part = PART_KEY; part <= PART_HEADER; part++) {
+		const struct converter_choice *choice = &config->converters[part];
+		const char *key = choice->config ? choice->plugin->source_only_key : NULL;
+
+		if (!key || !connect_config_bool(choice->config, key))
+			continue;
+		key = arena_printf(problems->arena, "%s.%s", converter_keys[part], key);
+		connect_problems_add(
+			problems, key,
+			"Invalid value true for configuration %s: kavka implements this "
+			"option only for sources; give the sink a %s without it, or, %s",
+			key, converter_keys[part], CONNECT_APACHE_HINT);
+	}
+}
+
 static const struct connect_key *config_kind_keys(const struct connector_config *config)
 {
 	return config->plugin->kinds & PLUGIN_SOURCE ? connector_source_keys : connector_sink_keys;
@@ -431,6 +449,7 @@ static void config_check_plugin(struct connector_config *config, struct connect_
 	} else {
 		config_check_topics(config, problems);
 		config_check_group(config, problems);
+		config_check_sink_converters(config, problems);
 	}
 }
 

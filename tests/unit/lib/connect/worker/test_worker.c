@@ -17,6 +17,9 @@
 
 #define SOURCE "name=s\nconnector.class=Scripted\n"
 #define SINK "name=s\nconnector.class=FileStreamSink\n"
+#define LATEST \
+	"value.converter=AvroConverter\nvalue.converter.schema.registry.url=r\n" \
+	"value.converter.use.latest.version=true"
 
 enum script { SCRIPT_CHECKPOINT, SCRIPT_EMIT, SCRIPT_BLOCK, SCRIPT_FAIL };
 
@@ -204,6 +207,9 @@ static void connector_problems_name_their_keys(void **state)
 		 "DLQ"},
 		{"", SINK "topics=a, d\nerrors.deadletterqueue.topic.name=d", "topics", "DLQ"},
 		{"", SINK "topics=a\nname=g", "name", "conflicts with Connect worker group"},
+		{"", SINK "topics=a\n" LATEST, "value.converter.use.latest.version",
+		 "only for sources"},
+		{LATEST, SINK "topics=a", "value.converter.use.latest.version", "only for sources"},
 		{"", SOURCE "name=a\\nb", "name", "control"},
 		{"", SOURCE "connector.class=Mongo", "connector.class", "Apache's Kafka Connect"},
 		{"", SOURCE "key.converter=Mine", "key.converter", "Failed to find"},
@@ -248,6 +254,26 @@ static void connector_problems_name_their_keys(void **state)
 		assert_true(problems.count > 0);
 		assert_string_equal(problems.items[0].key, cases[i].key);
 		assert_has(problems.items[0].message, cases[i].message);
+		props_fini(&props);
+	}
+}
+
+static void sink_replaces_a_converter_that_only_sources_can_use(void **state)
+{
+	static const char *const accepted[] = {
+		SOURCE,
+		SINK "topics=a\n" LATEST "\nvalue.converter.use.latest.version=false",
+	};
+	struct fixture *f = *state;
+
+	assert_int_equal(configure(f, true, LATEST, NULL), 0);
+	for (size_t i = 0; i < ARRAY_LEN(accepted); i++) {
+		struct connect_problems problems = {.arena = &f->arena};
+		struct props props = props_of(accepted[i]);
+		struct connector_config config;
+
+		connector_config_check(&config, f->config, &props, &problems);
+		assert_int_equal(problems.count, 0);
 		props_fini(&props);
 	}
 }
@@ -486,6 +512,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(worker_file_is_checked),
 		TEST(connector_problems_name_their_keys),
+		TEST(sink_replaces_a_converter_that_only_sources_can_use),
 		TEST(client_configs_are_layered),
 		TEST(offset_file_is_javas),
 		TEST(connector_plans_each_time_it_runs),
