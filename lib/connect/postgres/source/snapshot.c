@@ -28,10 +28,12 @@ static const char altered_sql[] =
 	" WHERE c.oid = ANY ($1) AND ARRAY[nspname, relname, attname]::text[] IS DISTINCT FROM"
 	"  (pg_identify_object_as_address(c.tableoid, c.oid, attnum)).object_names LIMIT 1";
 
-/* Finds a current partition that in the snapshot is a table outside of this one. */
+/* An array of the current partitions that in the snapshot are tables outside of this one. */
 static const char attached_sql[] =
-	"SELECT FROM pg_partition_tree($1) JOIN pg_class c ON c.oid = relid WHERE level > 0 AND NOT"
-	" EXISTS (SELECT FROM pg_inherits WHERE inhrelid = relid AND inhparent = parentrelid)";
+	"WITH RECURSIVE tree (id) AS (SELECT $1::regclass::oid"
+	"  UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id)"
+	" SELECT array_agg(c.oid) FROM pg_partition_tree($1) JOIN pg_class c ON c.oid = relid"
+	" WHERE level > 0 AND relid::oid NOT IN (TABLE tree)";
 
 static const char *cursor_text(const struct cdc_source *source, size_t index)
 {
@@ -351,16 +353,30 @@ static int check_name(struct cdc_source *source, const struct cdc_listed *listed
 }
 
 /* Nor does it block ATTACH PARTITION. The new partition would be read as of the snapshot, without
- * the changes up to its attachment, which are not this table's. */
-static int check_partitions(struct cdc_source *source, const struct cdc_listed *listed,
-			    struct err *err)
+ * the changes up to its attachment, which are not this table's. Returns 1 if it has extended the
+ * condition to omit such partitions. */
+static int omit_attached(struct cdc_source *source, const struct cdc_listed *listed,
+			 const char **condition, struct err *err)
 {
-	if (source->sql.lib->PQserverVersion(source->sql.conn) < PARTITION_ROOT_VERSION_MIN)
+	struct pg *pg = &source->sql;
+	PGresult *result;
+
+	if (pg->lib->PQserverVersion(pg->conn) < PARTITION_ROOT_VERSION_MIN)
 		return 0;
 
-	int rc = count_rows(source, attached_sql, listed->quoted, err);
+	int rc = pg_query(pg, attached_sql, &listed->quoted, 1, &result, err);
 
-	return rc > 0 ? err_set(err, E_AGAIN, "a partition has been attached") : rc;
+	if (rc < 0)
+		return rc;
+
+	const char *oids = pg->lib->PQgetvalue(result, 0, 0);
+
+	rc = *oids != '\0';
+	if (rc)
+		*condition = arena_printf(&source->arena, "%s AND tableoid <> ALL ('%s')",
+					  *condition, oids);
+	pg->lib->PQclear(result);
+	return rc;
 }
 
 static int table_open(struct cdc_source *source, struct err *err)
@@ -387,19 +403,24 @@ static int table_open(struct cdc_source *source, struct err *err)
 	if (rc == 0 && from == listed->quoted)
 		rc = check_name(source, listed, err);
 	if (rc == 0 && from == listed->quoted)
-		rc = check_partitions(source, listed, err);
+		rc = omit_attached(source, listed, &condition, err);
 	if (rc < 0)
 		return rc;
 	snapshot->row = (struct cdc_tuple){
 		arena_array(&table->arena, table->column_count + 1, sizeof(struct cdc_cell)),
 		.count = table->column_count};
 
+	bool has_attached = rc > 0;
 	const char *sql =
 		arena_printf(&source->arena, "COPY (SELECT %s FROM %s WHERE %s%s%s) TO STDOUT",
 			     columns, from, condition, is_ordered(source) ? " ORDER BY " : "",
 			     is_ordered(source) ? order_names(source, table) : "");
 
-	return pg_query(&source->sql, sql, NULL, 0, NULL, err);
+	rc = pg_query(&source->sql, sql, NULL, 0, NULL, err);
+	/* Privileges on columns do not include tableoid. A new snapshot does not need it. */
+	if (rc == E_AUTH && has_attached)
+		return err_set(err, E_AGAIN, "a partition has been attached");
+	return rc;
 }
 
 static void table_close(struct cdc_source *source)
