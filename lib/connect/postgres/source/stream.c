@@ -203,10 +203,16 @@ static int change_narrow(struct cdc_source *source, const struct cdc_table *tabl
 			 const struct pgoutput_message *message, char *op, struct err *err)
 {
 	const struct cdc_tuple *before = &message->before, *after = &message->after;
-	int had = cdc_snapshot_has_passed(source, table, before->cells ? before : after, err);
+	bool has_old_key = before->cells;
+
+	/* The identity of a partition may lack the key of its root. */
+	for (size_t i = 0; has_old_key && i < table->order_count; i++)
+		has_old_key = before->cells[table->order_columns[i]].text.data;
+
+	int had = cdc_snapshot_has_passed(source, table, has_old_key ? before : after, err);
 	int has = had;
 
-	if (had >= 0 && before->cells && after->cells)
+	if (had >= 0 && has_old_key && after->cells)
 		has = cdc_snapshot_has_passed(source, table, after, err);
 	if (has < 0)
 		return has;

@@ -308,8 +308,8 @@ static int build_key(const struct builder *b, struct err *err)
 		if (rc < 0)
 			return rc;
 		if (table->identity && !column->is_identity)
-			say_warn("key column %s is not in the replica identity, so deletes have no "
-				 "key",
+			say_warn("key column %s is not in the replica identity, so deletes may "
+				 "have no key",
 				 column_id(b, column));
 	}
 	table->key_schema = NULL;
@@ -425,11 +425,14 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 	*row = (struct cdc_row){.value = data_value_null(table->value_schema)};
 	if (!tuple->cells)
 		return 0;
-	/* A key made up of defaults or placeholders would be that of another row. */
-	for (size_t i = 0; i < key_count; i++)
-		if (tuple->cells[table->key_columns[i]].is_unchanged ||
-		    (tuple->is_partial && !table->columns[table->key_columns[i]].is_identity))
+	/* A key made up of defaults or placeholders would be that of another row. The identity of
+	 * the table says nothing here, because a partition's row has that of the partition. */
+	for (size_t i = 0; i < key_count; i++) {
+		const struct cdc_cell *cell = &tuple->cells[table->key_columns[i]];
+
+		if (cell->is_unchanged || (tuple->is_partial && !cell->text.data))
 			key_count = 0;
+	}
 
 	struct data_value *field = arena_alloc(
 		b->arena, (key_count + table->value_schema->field_count + 1) * sizeof(*field));
