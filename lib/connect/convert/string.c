@@ -9,12 +9,15 @@
 
 #define ENCODING_KEY "converter.encoding"
 #define CHUNK_BYTES 4096
+#define YEN_SIGN "\xc2\xa5"
+#define OVERLINE "\xe2\x80\xbe"
 
 struct string_converter {
 	struct out text;
 	bool is_utf8;
 	iconv_t encoder, decoder; /* unless is_utf8 */
 	size_t unit_len;          /* of the encoding's code unit */
+	bool is_jis_roman;        /* iconv decodes a backslash as YEN_SIGN */
 };
 
 static const struct connect_key string_keys[] = {
@@ -60,6 +63,24 @@ static void string_from_utf8(struct string_converter *c, struct str text)
 	charset_run(c->encoder, STR_NULL, &c->text);
 }
 
+/* In Shift_JIS, iconv takes the bytes 0x5C and 0x7E from JIS X 0201, and Java from ASCII. No other
+ * bytes give these two characters. */
+static void restore_ascii(struct out *text)
+{
+	struct str rest = convert_text_of(text);
+
+	for (text->len = 0; rest.len > 0; text->len++) {
+		if (convert_skip(&rest, STR_LIT(YEN_SIGN))) {
+			text->data[text->len] = '\\';
+		} else if (convert_skip(&rest, STR_LIT(OVERLINE))) {
+			text->data[text->len] = '~';
+		} else {
+			text->data[text->len] = (uint8_t)*rest.data++;
+			rest.len--;
+		}
+	}
+}
+
 static void string_to_utf8(struct string_converter *c, struct str bytes)
 {
 	for (bytes = charset_run(c->decoder, bytes, &c->text); bytes.len > 0;) {
@@ -70,6 +91,8 @@ static void string_to_utf8(struct string_converter *c, struct str bytes)
 				    &c->text);
 	}
 	charset_run(c->decoder, STR_NULL, &c->text);
+	if (c->is_jis_roman)
+		restore_ascii(&c->text);
 }
 
 static int string_encode(void *self, UNUSED struct str topic, const struct data_value *value,
@@ -146,6 +169,9 @@ static int string_create(void **self, const struct plugin_context *context, stru
 		}
 		string_from_utf8(c, STR_LIT("?"));
 		c->unit_len = MAX(c->text.len, 1);
+		out_reset(&c->text);
+		string_to_utf8(c, STR_LIT("\\"));
+		c->is_jis_roman = str_is(convert_text_of(&c->text), YEN_SIGN);
 		out_reset(&c->text);
 	}
 	*self = c;
