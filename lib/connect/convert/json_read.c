@@ -54,12 +54,26 @@ static int read_real(struct data_json_reader *r, const struct json_node *json,
 	return 0;
 }
 
+/* MIME encoders break base64 into lines. */
+static struct str without_whitespace(struct arena *arena, struct str text)
+{
+	char *copy = arena_alloc(arena, text.len + 1);
+	size_t len = 0;
+
+	for (size_t i = 0; i < text.len; i++) {
+		if ((uint8_t)text.data[i] > ' ')
+			copy[len++] = text.data[i];
+	}
+	return (struct str){copy, len};
+}
+
 static int read_bytes(struct data_json_reader *r, const struct json_node *json,
 		      struct data_value *out)
 {
 	bool is_decimal = data_value_logical(out) == DATA_DECIMAL;
 	struct data_decimal decimal;
 	struct slice bytes;
+	int rc;
 
 	if (is_decimal && json_is_numeric(json)) {
 		if (data_decimal_parse(r->arena, json->text, &decimal, r->err) < 0 ||
@@ -71,7 +85,10 @@ static int read_bytes(struct data_json_reader *r, const struct json_node *json,
 	}
 	if (json->type != JSON_STRING)
 		return read_mismatch(r, DATA_BYTES, json);
-	if (base64_decode(r->arena, json->text, &bytes) < 0 || (is_decimal && bytes.len == 0))
+	rc = base64_decode(r->arena, json->text, &bytes);
+	if (rc < 0)
+		rc = base64_decode(r->arena, without_whitespace(r->arena, json->text), &bytes);
+	if (rc < 0 || (is_decimal && bytes.len == 0))
 		return err_set(r->err, E_MALFORMED,
 			       is_decimal ? "Invalid bytes for Decimal field"
 					  : "Invalid bytes field");
