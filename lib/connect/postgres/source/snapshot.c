@@ -28,12 +28,15 @@ static const char altered_sql[] =
 	" WHERE c.oid = ANY ($1) AND ARRAY[nspname, relname, attname]::text[] IS DISTINCT FROM"
 	"  (pg_identify_object_as_address(c.tableoid, c.oid, attnum)).object_names LIMIT 1";
 
-/* An array of the current partitions that in the snapshot are tables outside of this one. */
+/* The current partitions that in the snapshot are outside of the table, or do not exist. */
 static const char attached_sql[] =
-	"WITH RECURSIVE tree (id) AS (SELECT $1::regclass::oid"
+	"WITH RECURSIVE tree (id) AS (SELECT '%u'::oid"
 	"  UNION SELECT inhrelid FROM pg_inherits JOIN tree ON inhparent = id)"
-	" SELECT array_agg(c.oid) FROM pg_partition_tree($1) JOIN pg_class c ON c.oid = relid"
-	" WHERE level > 0 AND relid::oid NOT IN (TABLE tree)";
+	" SELECT relid::oid FROM pg_partition_tree('%u') WHERE relid::oid NOT IN (TABLE tree)";
+
+/* No row unless the table is partitioned. Privileges on columns do not include tableoid. */
+static const char tableoid_sql[] = "SELECT has_column_privilege(oid, 'tableoid', 'SELECT')"
+				   " FROM pg_class WHERE oid = $1::regclass AND relkind = 'p'";
 
 static const char *cursor_text(const struct cdc_source *source, size_t index)
 {
@@ -353,30 +356,41 @@ static int check_name(struct cdc_source *source, const struct cdc_listed *listed
 }
 
 /* Nor does it block ATTACH PARTITION. The new partition would be read as of the snapshot, without
- * the changes up to its attachment, which are not this table's. Returns 1 if it has extended the
- * condition to omit such partitions. */
+ * the changes up to its attachment, which are not this table's. The extended condition finds such
+ * partitions itself, because one can be attached up to the moment that its query is planned. */
 static int omit_attached(struct cdc_source *source, const struct cdc_listed *listed,
 			 const char **condition, struct err *err)
 {
+	struct arena *arena = &source->arena;
 	struct pg *pg = &source->sql;
 	PGresult *result;
 
 	if (pg->lib->PQserverVersion(pg->conn) < PARTITION_ROOT_VERSION_MIN)
 		return 0;
 
-	int rc = pg_query(pg, attached_sql, &listed->quoted, 1, &result, err);
+	int rc = pg_query(pg, tableoid_sql, &listed->quoted, 1, &result, err);
 
 	if (rc < 0)
 		return rc;
 
-	const char *oids = pg->lib->PQgetvalue(result, 0, 0);
+	bool is_partitioned = pg->lib->PQntuples(result) > 0;
+	bool can_omit = is_partitioned && *pg->lib->PQgetvalue(result, 0, 0) == 't';
+	const char *attached = arena_printf(arena, attached_sql, listed->oid, listed->oid);
 
-	rc = *oids != '\0';
-	if (rc)
-		*condition = arena_printf(&source->arena, "%s AND tableoid <> ALL ('%s')",
-					  *condition, oids);
 	pg->lib->PQclear(result);
-	return rc;
+	if (can_omit) {
+		/* Without NULLIF the planner expects no rows, and sorts the table. */
+		*condition = arena_printf(
+			arena, "%s AND NULLIF(tableoid = ANY (ARRAY(%s)), true) IS NOT NULL",
+			*condition, attached);
+	} else if (is_partitioned) {
+		/* A table that is newer than the snapshot looks empty, except after COPY FREEZE. */
+		const char *sql =
+			arena_printf(arena, "SELECT FROM pg_class WHERE oid IN (%s)", attached);
+
+		rc = count_rows(source, sql, NULL, err);
+	}
+	return rc > 0 ? err_set(err, E_AGAIN, "a partition has been attached") : rc;
 }
 
 static int table_open(struct cdc_source *source, struct err *err)
@@ -410,17 +424,12 @@ static int table_open(struct cdc_source *source, struct err *err)
 		arena_array(&table->arena, table->column_count + 1, sizeof(struct cdc_cell)),
 		.count = table->column_count};
 
-	bool has_attached = rc > 0;
 	const char *sql =
 		arena_printf(&source->arena, "COPY (SELECT %s FROM %s WHERE %s%s%s) TO STDOUT",
 			     columns, from, condition, is_ordered(source) ? " ORDER BY " : "",
 			     is_ordered(source) ? order_names(source, table) : "");
 
-	rc = pg_query(&source->sql, sql, NULL, 0, NULL, err);
-	/* Privileges on columns do not include tableoid. A new snapshot does not need it. */
-	if (rc == E_AUTH && has_attached)
-		return err_set(err, E_AGAIN, "a partition has been attached");
-	return rc;
+	return pg_query(&source->sql, sql, NULL, 0, NULL, err);
 }
 
 static void table_close(struct cdc_source *source)
