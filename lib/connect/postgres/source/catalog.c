@@ -54,6 +54,14 @@ static const char type_sql[] =
 	" FROM chain JOIN pg_type t ON t.oid = type ORDER BY depth";
 enum { TYPE_OID, TYPE_NAME, TYPE_KIND, TYPE_TYPMOD, TYPE_REQUIRED, TYPE_LABELS };
 
+/* Finds a partition whose old rows lack columns. */
+static const char partial_sql[] =
+	"WITH RECURSIVE tree (id, kind, identity) AS ("
+	"  SELECT oid, relkind, relreplident FROM pg_class WHERE oid = $1 AND relkind = 'p'"
+	"  UNION ALL SELECT c.oid, relkind, relreplident FROM tree"
+	"  JOIN pg_inherits ON inhparent = id JOIN pg_class c ON c.oid = inhrelid WHERE kind = 'p')"
+	" SELECT FROM tree WHERE kind = 'r' AND identity <> 'f' LIMIT 1";
+
 /* A row of a result. NULL reads as "" and 0. */
 struct result_row {
 	const struct libpq *lib;
@@ -292,5 +300,12 @@ int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err
 	pg->lib->PQclear(result);
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++)
 		rc = describe_type(pg, &table->arena, &table->columns[i], err);
-	return rc;
+	if (rc < 0 || table->identity != 'f')
+		return rc;
+	rc = pg_query(pg, partial_sql, &oid, 1, &result, err);
+	if (rc < 0)
+		return rc;
+	table->has_partial_rows = pg->lib->PQntuples(result) > 0;
+	pg->lib->PQclear(result);
+	return 0;
 }
