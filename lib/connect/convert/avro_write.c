@@ -86,6 +86,7 @@ static const char *unit_of(const struct data_schema *schema)
 		{"Date", "date"},
 		{"Time", "time-millis"},
 		{"MicroTime", "time-micros"},
+		{"NanoTime", "time-nanos"}, /* which Avro lacks */
 		{"Timestamp", "timestamp-millis"},
 		{"MicroTimestamp", "timestamp-micros"},
 		{"NanoTimestamp", "timestamp-nanos"},
