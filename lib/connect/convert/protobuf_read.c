@@ -203,7 +203,9 @@ static int read_unwrapped(struct protobuf_reader *r, const struct message_plan *
 	case DATA_TIME:
 		*n = ((parts[0].integer * 60 + parts[1].integer) * 60 + parts[2].integer) * 1000 +
 		     parts[3].integer / PROTOBUF_DATA_NANOS_PER_MS;
-		is_valid = *n >= 0 && *n <= DATA_DAY_MS;
+		is_valid = *n >= 0 && *n <= DATA_DAY_MS && (uint64_t)parts[1].integer < 60 &&
+			   (uint64_t)parts[2].integer <= 60 && /* a leap second */
+			   (uint64_t)parts[3].integer / PROTOBUF_DATA_NANOS_PER_MS < 1000;
 		break;
 	case DATA_TIMESTAMP:
 		is_valid = !__builtin_mul_overflow(parts[0].integer, 1000, n) &&
