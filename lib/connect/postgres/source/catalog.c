@@ -54,13 +54,15 @@ static const char type_sql[] =
 	" FROM chain JOIN pg_type t ON t.oid = type ORDER BY depth";
 enum { TYPE_OID, TYPE_NAME, TYPE_KIND, TYPE_TYPMOD, TYPE_REQUIRED, TYPE_LABELS };
 
-/* Finds a partition whose old rows lack columns. */
+/* Finds a partition whose old rows lack columns. One without an identity has no old rows, because
+ * PostgreSQL rejects its updates and deletes. */
 static const char partial_sql[] =
 	"WITH RECURSIVE tree (id, kind, identity) AS ("
 	"  SELECT oid, relkind, relreplident FROM pg_class WHERE oid = $1 AND relkind = 'p'"
 	"  UNION ALL SELECT c.oid, relkind, relreplident FROM tree"
 	"  JOIN pg_inherits ON inhparent = id JOIN pg_class c ON c.oid = inhrelid WHERE kind = 'p')"
-	" SELECT FROM tree WHERE kind = 'r' AND identity <> 'f' LIMIT 1";
+	" SELECT FROM tree JOIN pg_index ON indrelid = id WHERE kind = 'r'"
+	" AND CASE identity WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END LIMIT 1";
 
 /* A row of a result. NULL reads as "" and 0. */
 struct result_row {

@@ -42,7 +42,7 @@ struct cdc_table {
 	size_t column_count;
 	const char **absent_names; /* of the columns that the catalog has and changes lack */
 	size_t absent_count;
-	bool has_partial_rows; /* its identity is FULL, but that of a partition is not */
+	bool has_partial_rows; /* its identity is FULL, but that of a partition is an index */
 
 	/* Derived. */
 	struct str topic;
