@@ -251,6 +251,7 @@ void cdc_config_init(struct cdc_config *config, const struct connect_config *key
 			       strcmp(mismatch, "trust_greater_lsn") == 0,
 		.heartbeat_interval_ms = connect_config_int(keys, "heartbeat.interval.ms"),
 		.status_interval_ms = connect_config_int(keys, "status.update.interval.ms"),
+		.retry_wait_ms = connect_config_int(keys, "retriable.restart.connector.wait.ms"),
 	};
 	props_init(&config->overrides);
 	check_names(config, problems);

@@ -66,7 +66,7 @@ struct cdc_config {
 	char skipped_ops[5]; /* letters of "cudt" */
 	bool has_tombstones, has_transactions, has_context_headers, skips_unchanged;
 	bool ignores_builtin, confirms, trusts_slot;
-	int64_t heartbeat_interval_ms, status_interval_ms;
+	int64_t heartbeat_interval_ms, status_interval_ms, retry_wait_ms;
 	struct props overrides; /* "schema.table" to the SELECT of its snapshot */
 	uint8_t *placeholder;   /* if it was given in hexadecimal */
 };

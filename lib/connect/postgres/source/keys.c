@@ -61,7 +61,7 @@ const struct connect_key cdc_keys[] = {
 	{"publish.via.partition.root", CONNECT_BOOLEAN, "false",
 	 .doc = "Whether a new publication reports partitions under their root table."},
 	{"errors.max.retries", CONNECT_INT, "-1", AT_LEAST(-1),
-	 .doc = "How many consecutive transient errors are retried; -1: any number."},
+	 .doc = "For how many times retriable.restart.connector.wait.ms to retry; -1: forever."},
 	{"retriable.restart.connector.wait.ms", CONNECT_LONG, "10000", AT_LEAST(1),
 	 .doc = "The longest wait before reconnecting."},
 

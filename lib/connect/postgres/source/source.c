@@ -4,7 +4,6 @@
 #include "base/mem.h"
 
 #define RETRY_MIN_MS 100
-#define RETRY_DOUBLINGS_MAX 20
 
 void cdc_disconnect(struct cdc_source *source)
 {
@@ -14,18 +13,17 @@ void cdc_disconnect(struct cdc_source *source)
 	source->phase = CDC_CONNECTING;
 }
 
-/* Schedules a reconnection if `rc` is transient. Returns what the task is to return. */
+/* Schedules a reconnection if `rc` is transient. Returns what the task is to return.
+ *
+ * The waits double up to Debezium's constant one, so errors.max.retries limits their sum: a count
+ * would be used up by an outage that Debezium survives. */
 static int cdc_recover(struct cdc_source *source, int rc, struct err *err)
 {
-	const struct connect_config *keys = source->config.keys;
-
 	if (rc != E_AGAIN)
 		return rc;
 
-	int64_t count_max = connect_config_int(keys, "errors.max.retries");
-	int64_t wait_ms =
-		MIN((int64_t)RETRY_MIN_MS << MIN(source->retry_count, RETRY_DOUBLINGS_MAX),
-		    connect_config_int(keys, "retriable.restart.connector.wait.ms"));
+	int64_t count_max = connect_config_int(source->config.keys, "errors.max.retries");
+	int64_t wait_ms = MIN(source->waited_ms + RETRY_MIN_MS, source->config.retry_wait_ms);
 
 	/* Only the task's failure aborts the transaction that holds these rows. */
 	if (source->is_unresumable)
@@ -33,11 +31,12 @@ static int cdc_recover(struct cdc_source *source, int rc, struct err *err)
 			       "the exactly-once snapshot of %s, which has no usable key, was "
 			       "interrupted (restart the task)",
 			       source->snapshot.table->id);
-	if (count_max >= 0 && source->retry_count >= count_max)
+	if (count_max >= 0 && source->waited_ms >= count_max * source->config.retry_wait_ms)
 		return err_add(err, E_UNREACHABLE, "errors.max.retries is exhausted");
-	task_warn(source->context->task, "%s; reconnecting", err_message(err));
+	task_warn(source->context->task, "%s; reconnecting in %lld ms", err_message(err),
+		  (long long)wait_ms);
 	cdc_disconnect(source);
-	source->retry_count++;
+	source->waited_ms += wait_ms;
 	source->retry_ms = clock_mono_ms() + wait_ms;
 	*err = (struct err){0};
 	return 0;
@@ -65,8 +64,10 @@ static int cdc_poll(void *self, int64_t timeout_ms, struct err *err)
 
 	if (rc == E_TIMEOUT)
 		rc = 0;
-	if (rc == 0 && was_connected)
-		source->retry_count = 0;
+	/* An error that recurs on every connection can follow successful polls. */
+	if (rc == 0 && was_connected &&
+	    clock_mono_ms() - source->retry_ms >= source->config.retry_wait_ms)
+		source->waited_ms = 0;
 	if (source->has_moved && !source->is_unresumable && !source->events.has_failed) {
 		char *offset = cdc_position_dump(&source->position);
 

@@ -88,7 +88,8 @@ struct cdc_source {
 	struct pg sql, replication;
 	struct cdc_stream stream;
 	struct cdc_snapshot snapshot;
-	int64_t retry_count, retry_ms;
+	int64_t retry_ms;         /* when the last reconnection was, or the next is, due */
+	int64_t waited_ms;        /* for reconnections, since a connection last held */
 	int64_t slot_deadline_ms; /* for a slot that another process holds; 0: none does */
 };
 
