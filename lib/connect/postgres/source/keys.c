@@ -133,6 +133,8 @@ const struct connect_key cdc_keys[] = {
 	{"column.mask.hash.*", REFUSED},
 	{"converters", REFUSED},
 	{"post.processors", REFUSED},
+	{"event.processing.failure.handling.mode", .preset = "fail",
+	 .choices = "fail|warn|skip|ignore", REFUSED},
 	{"include.schema.comments", CONNECT_BOOLEAN, "false", REFUSED},
 	{"replica.identity.autoset.values", REFUSED},
 	{"slot.stream.params", REFUSED},
