@@ -107,7 +107,9 @@ static bool posix_is_cached(struct env *env, int fd, int64_t pos, int64_t len)
 	if (posix_pread_cached(env, fd, &byte, 1, pos + len - 1) < 0)
 		return false;
 	pages = (uint64_t)((pos + len - 1) / page_bytes - pos / page_bytes + 1);
-	if (syscall(CACHESTAT_NUMBER, fd, &range, &stat, 0) == 0)
+	/* The last page is there, so a count of 0 means that the pages belong to another file, as
+	 * on overlayfs, or to another cache. */
+	if (syscall(CACHESTAT_NUMBER, fd, &range, &stat, 0) == 0 && stat.cached > 0)
 		return stat.cached >= pages;
 	for (int64_t at = 0; at < len; at += HOT_SAMPLE_BYTES)
 		if (posix_pread_cached(env, fd, &byte, 1, pos + at) < 0)

@@ -75,11 +75,25 @@ static void what_is_on_the_disk_only_is_cold(void **state)
 	env.ops->close(&env, fd);
 }
 
+/* As for a file on overlayfs, cachestat counts no pages although reads do not block. */
+static void a_file_without_pages_of_its_own_is_hot(void **state)
+{
+	int fd = open("/dev/zero", O_RDONLY | O_CLOEXEC);
+	struct env env;
+
+	(void)state;
+	assert_true(fd >= 0);
+	env_posix_init(&env);
+	assert_true(env_is_cached(&env, fd, 0, FILE_BYTES));
+	env.ops->close(&env, fd);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_was_written_is_hot),
 		cmocka_unit_test(what_is_on_the_disk_only_is_cold),
+		cmocka_unit_test(a_file_without_pages_of_its_own_is_hot),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
