@@ -40,6 +40,7 @@ struct cdc_stream {
 	uint64_t received_lsn;
 	int64_t status_ms, heartbeat_ms; /* when the next one is due */
 	bool has_gap;                    /* the server has skipped a change */
+	bool is_drained;                 /* the last poll received changes until none was left */
 
 	/* Of the transaction that is being received. */
 	bool is_in_transaction;

@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 
+#define LINGER_MS 1
 #define MESSAGES_VERSION_MIN 140000
 /* object_not_in_prerequisite_state, as a notice in verbose form has it in every language. */
 #define MISSING_PUBLICATION ":  55000: "
@@ -419,6 +420,16 @@ static int heartbeat(struct cdc_source *source, int64_t *timeout_ms, struct err 
 	return rc;
 }
 
+/* PostgreSQL sends each message by itself. Waking up for each one costs both sides more than the
+ * message does, so a busy stream is left to accumulate. Returns E_TIMEOUT after such a pause. */
+static int stream_linger(struct cdc_source *source, int64_t timeout_ms)
+{
+	if (!source->stream.is_drained)
+		return 0;
+	source->stream.is_drained = false;
+	return task_wait(source->context->task, -1, 0, MIN(timeout_ms, LINGER_MS));
+}
+
 int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *err)
 {
 	int rc = cdc_stream_report(source, err);
@@ -426,6 +437,8 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 
 	if (rc == 0)
 		rc = heartbeat(source, &timeout_ms, err);
+	if (rc == 0)
+		rc = stream_linger(source, timeout_ms);
 	for (int i = 0; rc == 0 && i < CDC_POLL_ROWS_MAX && bytes < CDC_POLL_BYTES_MAX; i++) {
 		struct pgoutput_message message;
 		char *data;
@@ -437,6 +450,7 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 				       "which cannot be streamed (drop the slot %s and take a new "
 				       "snapshot)",
 				       source->config.publication, source->config.slot);
+		source->stream.is_drained = len == E_TIMEOUT && i > 0;
 		if (len <= 0)
 			return len < 0 ? len : err_set(err, E_AGAIN, "PostgreSQL ended the stream");
 		bytes += len;
