@@ -197,9 +197,8 @@ static void version_set_guid(struct version *v)
 	} else if (!version_has_contract(v)) {
 		EVP_Digest(bytes.data, bytes.len, digest, &len, EVP_md5(), NULL);
 	}
-	for (size_t i = 0, pos = 0; i < len; i++)
-		pos += (size_t)snprintf(v->guid + pos, sizeof(v->guid) - pos, "%s%02x",
-					i >= 4 && i <= 10 && i % 2 == 0 ? "-" : "", digest[i]);
+	if (len == MD5_BYTES)
+		rfc_uuid_format(digest, v->guid);
 	out_fini(&bytes);
 	arena_fini(&arena);
 }

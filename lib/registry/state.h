@@ -17,9 +17,9 @@
 #ifndef KAVKA_REGISTRY_STATE_H
 #define KAVKA_REGISTRY_STATE_H
 
+#include "base/rfc_uuid.h"
 #include "schema/schemas.h"
 
-#define GUID_TEXT_LEN 36
 #define GLOBAL_SUBJECT ""
 
 /* One version of a subject. Its pointers are valid until the next state_apply(). */
@@ -30,7 +30,7 @@ struct version {
 	enum schema_kind kind; /* SCHEMA_KIND_COUNT: a type from a plugin */
 	json_t *references;    /* array, or NULL */
 	bool is_deleted;
-	char guid[GUID_TEXT_LEN + 1]; /* "": unknown */
+	char guid[RFC_UUID_TEXT_LEN + 1]; /* "": unknown */
 	struct group **groups;
 	size_t group_count, group_cap;
 };

@@ -1,6 +1,7 @@
 #include "schema/schemas.h"
 
 #include "base/mem.h"
+#include "base/rfc_uuid.h"
 #include "base/utf8.h"
 
 #include <stdio.h>
@@ -264,9 +265,7 @@ int schemas_by_frame(struct schemas *r, struct slice *bytes, const char *subject
 		snprintf(name, SCHEMA_FRAME_NAME_MAX, "%d", (int32_t)be32(id));
 		return schemas_by_id(r, (int32_t)be32(id), subject, out, err);
 	}
-	snprintf(name, SCHEMA_FRAME_NAME_MAX, "%08x-%04x-%04x-%04x-%04x%08x", be32(id),
-		 be16(id + 4), be16(id + 6), be16(id + 8), be16(id + 10), be32(id + 12));
-	return schemas_by_guid(r, name, out, err);
+	return schemas_by_guid(r, rfc_uuid_format(id, name), out, err);
 }
 
 void schema_write_frame(const struct schema *schema, struct out *out)

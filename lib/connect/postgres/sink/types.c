@@ -1,6 +1,6 @@
 #include "connect/postgres/sink/types.h"
 
-#include "base/openssl.h"
+#include "base/rfc_uuid.h"
 #include "connect/data/calendar.h"
 #include "connect/data/decimal.h"
 #include "output/number_text.h"
@@ -458,17 +458,11 @@ int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 /* Whether `text` is UUID.nameUUIDFromBytes(name), a UUID of version 3. */
 static bool is_name_uuid(struct str text, struct str name)
 {
-	enum { TEXT_LEN = 36, VERSION_POS = 14 };
-	uint8_t md5[EVP_MAX_MD_SIZE];
-	char expected[TEXT_LEN + 1];
+	enum { VERSION_POS = 14 };
+	char expected[RFC_UUID_TEXT_LEN + 1];
 
-	if (text.len != TEXT_LEN || text.data[VERSION_POS] != '3' || openssl_load(NULL) < 0 ||
-	    !EVP_Digest(name.data, name.len, md5, NULL, EVP_md5(), NULL))
-		return false;
-	snprintf(expected, sizeof(expected), "%08" PRIx32 "-%04x-3%03x-%04x-%04x%08" PRIx32,
-		 be32(md5), be16(md5 + 4), be16(md5 + 6) & 0xfffU,
-		 (be16(md5 + 8) & 0x3fffU) | 0x8000, be16(md5 + 10), be32(md5 + 12));
-	return str_is(text, expected);
+	return text.len == RFC_UUID_TEXT_LEN && text.data[VERSION_POS] == '3' &&
+	       rfc_uuid_of_name(name, expected) && str_is(text, expected);
 }
 
 /* An hstore as JSON: {"PLACEHOLDER":"PLACEHOLDER"}. */

@@ -1,6 +1,7 @@
 #include "connect/postgres/source/events.h"
 
 #include "base/clock.h"
+#include "base/rfc_uuid.h"
 #include "base/uuid.h"
 #include "connect/postgres/source/types_int.h"
 
@@ -179,8 +180,9 @@ void cdc_events_init(struct cdc_events *events, struct worker_task *task,
 		return;
 
 	const struct uuid run_id = uuid_random();
+	char text[RFC_UUID_TEXT_LEN + 1];
 
-	cdc_format_uuid(run_id.bytes, &converter->scratch);
+	out_text(&converter->scratch, rfc_uuid_format(run_id.bytes, text));
 	add_context(events, "connectorLogicalName", str_of(config->prefix));
 	add_context(events, "taskId", STR_LIT("0"));
 	add_context(events, "connectorName", STR_LIT("postgresql"));

@@ -1,6 +1,6 @@
 #include "connect/postgres/source/types_int.h"
 
-#include "base/openssl.h"
+#include "base/rfc_uuid.h"
 #include "connect/config.h"
 #include "connect/convert/json.h"
 #include "schema/plain.h"
@@ -544,25 +544,15 @@ bool cdc_convert_absent(struct cdc_converter *converter, const struct cdc_codec 
 			   str_of(codec->type.is_array ? "{}" : codec->scalar->zero), out);
 }
 
-/* Java's UUID.nameUUIDFromBytes(). Null without OpenSSL. */
+/* Null without OpenSSL. */
 static struct str placeholder_uuid(struct cdc_converter *converter)
 {
-	struct str name = converter->modes->placeholder;
-	uint8_t digest[EVP_MAX_MD_SIZE];
+	char text[RFC_UUID_TEXT_LEN + 1];
 
-	if (openssl_load(NULL) < 0 ||
-	    !EVP_Digest(name.data, name.len, digest, NULL, EVP_md5(), NULL))
+	if (!rfc_uuid_of_name(converter->modes->placeholder, text))
 		return STR_NULL;
-	digest[6] = (digest[6] & 0x0f) | 0x30;
-	digest[8] = (digest[8] & 0x3f) | 0x80;
-	cdc_format_uuid(digest, &converter->scratch);
+	out_text(&converter->scratch, text);
 	return cdc_scratch_take(converter);
-}
-
-void cdc_format_uuid(const uint8_t bytes[16], struct out *out)
-{
-	for (int i = 0; i < 16; i++)
-		out_printf(out, "%s%02x", i >= 4 && i <= 10 && i % 2 == 0 ? "-" : "", bytes[i]);
 }
 
 static bool placeholder_scalar(struct cdc_converter *converter, const struct cdc_codec *codec,

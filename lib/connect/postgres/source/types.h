@@ -90,7 +90,6 @@ MUST_USE bool cdc_convert_unchanged(struct cdc_converter *converter, const struc
 /* Bytes in the form of binary.handling.mode, for a schema that is bytes or a string accordingly. */
 struct data_value cdc_binary_value(struct cdc_converter *converter,
 				   const struct data_schema *schema, struct str bytes);
-void cdc_format_uuid(const uint8_t bytes[16], struct out *out);
 
 /* Begins a draft as a copy of `schema`. */
 void cdc_draft_init(struct cdc_draft *draft, const struct data_schema *schema);
