@@ -91,6 +91,11 @@ mixed_clusters()
 	isolated "mixed clusters, kavka and Apache" 900 tests/interop/mixed/run "${scenarios[@]}"
 }
 
+apache_suite()
+{
+	isolated "Apache integration tests" 900 tests/interop/apache-suite/run "$@"
+}
+
 # kavka's broker with the clients and tools of other projects.
 clients_lane()
 {
@@ -138,7 +143,7 @@ clients_lane()
 # kavka compared and combined with Apache Kafka's broker and tools.
 apache_lane()
 {
-	local apache_tools apache_broker directories=() short=()
+	local apache_tools apache_broker directories=()
 	# Some tests start a JVM broker several times.
 	local -x TEST_TIMEOUT_S=600
 
@@ -158,7 +163,6 @@ apache_lane()
 	else
 		apache_broker=(tests/cli/{consumer,groups,producer,topics}.bats)
 		directories=(kavka-first groups)
-		short=(--short)
 	fi
 	isolated "answers, kavka and Apache" 400 tests/interop/answers/run
 	is_full || mixed_clusters
@@ -168,7 +172,7 @@ apache_lane()
 		env KAVKA_BROKER=apache "${java_cli_tests[@]:?}" "${apache_broker[@]}"
 	isolated "Apache tools, kavka broker" 900 \
 		env KAVKA_TOOLS=apache "${java_cli_tests[@]}" "${apache_tools[@]}"
-	isolated "Apache integration tests" 900 tests/interop/apache-suite/run "${short[@]}"
+	is_full || apache_suite --short
 	isolated "older clusters" 600 tests/interop/older/run
 	isolated "configs, kavka and Apache" 300 tests/interop/configs/run
 	! is_full || isolated "Connect transforms against Java" 100 \
