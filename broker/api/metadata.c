@@ -14,39 +14,28 @@ static bool has_just_left(const struct control_wait *w, int32_t broker_id)
 	return false;
 }
 
-static void add_broker(const struct request *r, const struct image_broker *b,
-		       struct metadata_response *response)
-{
-	const struct image_endpoint *e = image_broker_endpoint(b, str_of(r->listener));
-	struct metadata_response_broker *out;
-
-	if (!e)
-		return;
-	out = &response->brokers[response->brokers_count++];
-	out->node_id = b->id;
-	out->host = e->host;
-	out->port = e->port;
-	out->rack = b->rack;
-}
-
 /* A broker that has just left is listed for some seconds more: when it is gone in the answer that
  * names its successor, librdkafka loses sight of the partition for a second. */
 static void metadata_brokers(struct request *r, const struct control_wait *w,
 			     struct metadata_response *response)
 {
 	const struct image *image = r->shard->image;
-	const struct image_broker *self = image_broker(image, r->shard->broker->node_id);
 
 	response->brokers =
 		WIRE_ARRAY(&r->arena, metadata_response_broker, image_broker_count(image));
 	for (const struct image_broker *b = image_broker_next(image, -1); b;
-	     b = image_broker_next(image, b->id))
-		if (!b->fenced || has_just_left(w, b->id))
-			add_broker(r, b, response);
-	/* The last broker is fenced shortly before it stops. librdkafka drops every broker that a
-	 * response omits, and with none left it may never connect again. */
-	if (response->brokers_count == 0 && self)
-		add_broker(r, self, response);
+	     b = image_broker_next(image, b->id)) {
+		const struct image_endpoint *e = image_broker_endpoint(b, str_of(r->listener));
+		struct metadata_response_broker *out;
+
+		if ((b->fenced && !has_just_left(w, b->id)) || !e)
+			continue;
+		out = &response->brokers[response->brokers_count++];
+		out->node_id = b->id;
+		out->host = e->host;
+		out->port = e->port;
+		out->rack = b->rack;
+	}
 }
 
 /* Leaves in the list the brokers that clients of this listener can reach. */
@@ -239,6 +228,13 @@ static void metadata_answer(struct request *r, const struct control_wait *w)
 	struct metadata_response *response = r->response;
 
 	metadata_brokers(r, w, response);
+	/* The last broker is fenced shortly before it stops. If librdkafka handles an empty list of
+	 * brokers after the connection has closed, it never connects again. */
+	if (response->brokers_count == 0 && atomic_load(&r->shard->broker->is_stopping)) {
+		r->no_response = r->close_after = true;
+		request_done(r);
+		return;
+	}
 	response->cluster_id = str_of(r->shard->broker->cluster_id_text);
 	response->controller_id = any_broker_id(r);
 	if (request->include_cluster_authorized_operations)

@@ -71,6 +71,8 @@ struct broker {
 	_Atomic uint32_t controller_versions[SHARD_APIS];
 	/* any thread, atomic: records that were copied for responses which have not left yet */
 	_Atomic size_t copied_bytes;
+	/* any thread, atomic: the shutdown has begun */
+	_Atomic bool is_stopping;
 };
 
 struct shard {

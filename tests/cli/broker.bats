@@ -227,32 +227,6 @@ is_without()
 	grep -q '^node.id=5$' two/meta.properties
 }
 
-@test "broker: Metadata lists the broker that answers while every broker is fenced" {
-	local controller epoch
-
-	controller=127.0.0.1:$(free_ports 1)
-	cat >server.properties <<-CONF
-	process.roles=broker,controller
-	node.id=5
-	controller.quorum.voters=5@$controller
-	listeners=PLAINTEXT://$BROKER,CONTROLLER://$controller
-	controller.listener.names=CONTROLLER
-	log.dirs=$PWD/data
-	CONF
-	start_broker server.properties
-	put "$T" <<<x
-	epoch=$(sed -n 's/.*broker 5 registered with epoch \([0-9]*\).*/\1/p' err)
-	# The broker's own next heartbeat unfences it.
-	is_leaderless()
-	{
-		"$KAVKA_BIN" api -b "$BROKER" --broker "$controller" BrokerHeartbeat \
-			"{\"brokerId\": 5, \"brokerEpoch\": $epoch, \"wantFence\": true}" &&
-			kcat -b "$BROKER" -L -t "$T" >listed && grep -q 'leader -1' listed
-	}
-	wait_for 20 is_leaderless
-	grep -q "broker 5 at $BROKER" listed
-}
-
 @test "broker: an unknown config is named with its near miss, the broker starts all the same" {
 	start_broker --listen "$BROKER" --data "$PWD/data" --override log.segment.byte=1048576
 	grep -q "unknown config 'log.segment.byte' (did you mean 'log.segment.bytes'?)" err

@@ -97,6 +97,34 @@ static void test_a_new_controller_has_no_cluster_to_describe(void **state)
 	}
 }
 
+static void test_the_last_broker_stops_without_an_empty_list(void **state)
+{
+	struct fence_broker_record fence = {.id = 1, .epoch = 1};
+	const struct metadata_response *response;
+	struct metadata_request body;
+	struct node *n = *state;
+	struct call *c;
+
+	WIRE_INIT(metadata_request, &body);
+	n->broker.is_stopping = true;
+	c = call_now(n, 1, API_METADATA, 12, &body);
+	assert_non_null(c->response);
+	call_free(c);
+
+	world_replay(&n->world, FENCE_BROKER_RECORD, &fence);
+	node_apply(n);
+	c = call_now(n, 1, API_METADATA, 12, &body);
+	assert_null(c->response);
+	assert_true(c->request.close_after);
+	call_free(c);
+
+	n->broker.is_stopping = false;
+	c = call_now(n, 1, API_METADATA, 12, &body);
+	response = c->response;
+	assert_int_equal(response->brokers_count, 0);
+	call_free(c);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -104,6 +132,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(test_has_the_versions_of_its_controller),
 		TEST(test_a_new_controller_has_no_cluster_to_describe),
+		TEST(test_the_last_broker_stops_without_an_empty_list),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
