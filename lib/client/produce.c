@@ -565,6 +565,18 @@ static void produce_match(struct producer *p, const struct call *call)
 	}
 }
 
+/* For a duplicate, a broker returns the stored batch's maximum timestamp as the append time, even
+ * if the topic has CreateTime. */
+static int64_t produce_append_time(const struct pbatch *b, int64_t in_response)
+{
+	struct batch sent;
+
+	if (b->attempt_count > 1 && batch_parse_header(&sent, b->data.data, b->data.len) == 0 &&
+	    sent.max_timestamp == in_response)
+		return -1;
+	return in_response;
+}
+
 static void produce_answered(struct producer *p, struct pbatch *b, const struct call *call)
 {
 	static const struct produce_response_partition_produce_response missing = {
@@ -588,7 +600,8 @@ static void produce_answered(struct producer *p, struct pbatch *b, const struct 
 	b->part->is_numbered |= b->producer_id == p->producer_id;
 	for (struct list_node *at = b->link.prev; at != &b->part->batches; at = at->prev)
 		LIST_ENTRY(at, struct pbatch, link)->overtaken_count++;
-	produce_report(b, 0, NULL, r->error_code ? -1 : r->base_offset, r->log_append_time_ms);
+	produce_report(b, 0, NULL, r->error_code ? -1 : r->base_offset,
+		       produce_append_time(b, r->log_append_time_ms));
 }
 
 static void produce_done(struct call *call)

@@ -72,6 +72,7 @@ struct mock {
 	int16_t txn_version, txn_epoch;
 	char txn_story[256]; /* what it was asked, a word each */
 	size_t batch_bytes_max;
+	int64_t append_time;	/* of every Produce response; 0: none */
 	struct fetch_response_aborted_transaction *aborted;
 	int32_t aborted_count;
 	int32_t follower;	/* whom leaders send consumers to; 0: nobody */
@@ -276,6 +277,8 @@ static void *mock_produce(struct mock *m, int32_t node_id, struct arena *a, int1
 
 			t->partition_responses[j].index = d->index;
 			t->partition_responses[j].base_offset = -1;
+			if (m->append_time)
+				t->partition_responses[j].log_append_time_ms = m->append_time;
 			t->partition_responses[j].error_code = (int16_t)error;
 			if (!error && !str_is_null(q->transactional_id))
 				t->partition_responses[j].error_code =

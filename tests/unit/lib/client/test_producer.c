@@ -18,6 +18,7 @@ struct fixture {
 	uint64_t acked, failed, tag_sum, reports, overtaking;
 	int failed_rc, failed_error;
 	bool may_be_written;
+	int64_t log_append_time;
 	uint64_t sent;
 };
 
@@ -35,6 +36,7 @@ static void delivered(void *ctx, const struct producer_report *r)
 		assert_true(r->err->text[0]);
 	} else {
 		f->acked += r->record_count;
+		f->log_append_time = r->log_append_time;
 	}
 	for (uint32_t i = 0; r->tags && i < r->record_count; i++)
 		f->tag_sum += r->tags[i];
@@ -690,6 +692,29 @@ static void a_failed_batch_tells_whether_it_may_be_written(void **state)
 	}
 }
 
+/* The record's own timestamp is 1000. */
+static int64_t reported_append_time(int64_t in_response, bool is_retried)
+{
+	struct fixture f;
+
+	setup(&f, 1, 1, "linger.ms=0");
+	f.m.append_time = in_response;
+	f.m.scripts[API_PRODUCE] =
+		(struct mock_script){.wrong = MOCK_CLOSE_AFTER, .count = is_retried};
+	send_some(&f, 1, 0);
+	flush(&f);
+	teardown(&f);
+	return f.log_append_time;
+}
+
+static void the_timestamp_of_a_duplicate_is_no_append_time(void **state)
+{
+	(void)state;
+	assert_int_equal(reported_append_time(1000, true), -1);
+	assert_int_equal(reported_append_time(2000, true), 2000);
+	assert_int_equal(reported_append_time(1000, false), 1000);
+}
+
 static void errors_that_can_follow_the_append_leave_the_outcome_open(void **state)
 {
 	static const int codes[] = {KERR_REQUEST_TIMED_OUT, KERR_NOT_ENOUGH_REPLICAS_AFTER_APPEND,
@@ -895,6 +920,7 @@ int main(void)
 		cmocka_unit_test(a_topic_that_does_not_come_is_named),
 		cmocka_unit_test(acks_0_is_done_when_sent),
 		cmocka_unit_test(a_failed_batch_tells_whether_it_may_be_written),
+		cmocka_unit_test(the_timestamp_of_a_duplicate_is_no_append_time),
 		cmocka_unit_test(a_refused_batch_leaves_the_sequences_of_earlier_ones_alone),
 		cmocka_unit_test(errors_that_can_follow_the_append_leave_the_outcome_open),
 		cmocka_unit_test(the_sequence_of_a_batch_that_a_former_leader_failed_is_not_reused),
