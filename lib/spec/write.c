@@ -9,6 +9,8 @@
 
 /* Longer integers are quoted, because tools that read numbers as doubles would round them. */
 #define WRITE_DIGITS_MAX 15
+/* YAML limits an implicit key to 1024 characters, and escaping makes up to six of one byte. */
+#define WRITE_IMPLICIT_KEY_BYTES_MAX ((1024 - 2) / 6)
 
 struct writer {
 	struct out *out;
@@ -108,11 +110,15 @@ static void write_key(struct writer *w, struct str key)
 		out_printf(w->out, "\n%*s", (int)(w->depth - 1) * 2, "");
 	w->is_first = false;
 	w->follows_dash = str_is_null(key);
-	if (!str_is_null(key)) {
+	if (str_is_null(key)) {
+		out_text(w->out, w->is_json ? "" : "- ");
+	} else if (w->is_json || key.len <= WRITE_IMPLICIT_KEY_BYTES_MAX) {
 		write_string(w, key);
 		out_byte(w->out, ':');
-	} else if (!w->is_json) {
-		out_text(w->out, "- ");
+	} else {
+		out_text(w->out, "? ");
+		write_string(w, key);
+		out_printf(w->out, "\n%*s:", (int)(w->depth - 1) * 2, "");
 	}
 }
 

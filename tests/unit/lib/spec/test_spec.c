@@ -115,6 +115,24 @@ static void test_any_name_reads_back(void **state)
 	}
 }
 
+static void test_long_config_names_read_back(void **state)
+{
+	char name[1100];
+
+	(void)state;
+	for (size_t len = 1; len < sizeof(name); len++) {
+		struct spec spec, again;
+
+		memset(name, len % 2 ? 'a' : '\1', len);
+		load(&spec, V1 "topics: [{name: t, config: {a: 1, z: 2}}]");
+		spec.topics->configs.items[0].name = (struct str){name, len};
+		load(&again, written(&spec, SPEC_YAML));
+		assert_string_equal(written(&again, SPEC_JSON), written(&spec, SPEC_JSON));
+		spec_fini(&spec);
+		spec_fini(&again);
+	}
+}
+
 static void test_anchors_merges_and_documents(void **state)
 {
 	(void)state;
@@ -515,6 +533,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_scalars_stay_text),
 		cmocka_unit_test(test_any_name_reads_back),
+		cmocka_unit_test(test_long_config_names_read_back),
 		cmocka_unit_test(test_anchors_merges_and_documents),
 		cmocka_unit_test(test_mistakes_name_their_line),
 		cmocka_unit_test(test_expansion_and_depth_are_bounded),
