@@ -71,29 +71,40 @@ const char *job_assignor_owner_url(const struct job_assignor *assignor, struct j
 	return owner && !owner->has_departed ? owner->url : NULL;
 }
 
+static const struct job *jobs_find(const struct job_list *sorted, struct job job)
+{
+	if (sorted->count == 0)
+		return NULL;
+	return bsearch(&job, sorted->items, sorted->count, sizeof(job), job_order);
+}
+
 static struct slot *round_slot(const struct round *round, struct job job)
 {
-	const struct job_list *jobs = round->jobs;
-	const struct job *found =
-		jobs->count > 0 ? bsearch(&job, jobs->items, jobs->count, sizeof(job), job_order)
-				: NULL;
+	const struct job *found = jobs_find(round->jobs, job);
 
-	return found ? &round->slots[found - jobs->items] : NULL;
+	return found ? &round->slots[found - round->jobs->items] : NULL;
 }
 
 /* Revokes deleted jobs, and those with several owners from all of them: with exactly-once, one of
- * these has fenced the others, and the leader cannot tell which. */
-static void round_check_claims(struct round *round)
+ * these has fenced the others, and the leader cannot tell which.
+ *
+ * A member misses its revocations if the next rebalance begins before its SyncGroup arrives, so
+ * they are repeated while it claims the job. */
+static void round_check_claims(struct round *round, const struct job_assignor *assignor)
 {
 	struct job_member *end = round->members + round->member_count;
 
 	for (struct job_member *member = round->members; member < end; member++) {
 		for (size_t i = 0; i < member->owned.count; i++) {
-			struct slot *slot = round_slot(round, member->owned.items[i]);
+			struct job job = member->owned.items[i];
+			struct slot *slot = round_slot(round, job);
 
 			if (!slot || slot->member == member)
 				continue;
-			slot->state = slot->member ? SLOT_REVOKED : SLOT_OWNED;
+			if (slot->member || jobs_find(&assignor->revoked, job))
+				slot->state = SLOT_REVOKED;
+			else
+				slot->state = SLOT_OWNED;
 			slot->member = member;
 		}
 	}
@@ -255,10 +266,13 @@ static void assignor_remember(struct job_assignor *assignor, const struct round 
 		bool is_held = slot->state == SLOT_HELD;
 		struct job job = round->jobs->items[i];
 
-		if (slot->state == SLOT_REVOKED)
+		job.connector = arena_strdup(&next.arena, job.connector);
+		if (slot->state == SLOT_REVOKED) {
+			job_list_add(&next.revoked, job, &next.arena);
 			continue;
+		}
 		next.owners[next.owner_count++] = (struct job_owner){
-			.job = {arena_strdup(&next.arena, job.connector), job.task},
+			.job = job,
 			.member_id = arena_strdup(&next.arena, is_held ? slot->previous->member_id
 								       : slot->member->id),
 			.url = arena_strdup(&next.arena,
@@ -284,7 +298,7 @@ int32_t job_assignor_run(struct job_assignor *assignor, const struct job_list *j
 	};
 
 	assert(member_count > 0);
-	round_check_claims(&round);
+	round_check_claims(&round, assignor);
 	round_find_lost(&round, assignor, now_ms < deadline_ms);
 	round_balance(&round, false);
 	round_balance(&round, true);

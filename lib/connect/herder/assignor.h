@@ -22,7 +22,8 @@ struct job_assignor {
 	struct arena arena;
 	struct job_owner *owners; /* sorted */
 	size_t owner_count;
-	int64_t deadline_ms; /* of the wait for departed workers; 0: none */
+	struct job_list revoked; /* sorted */
+	int64_t deadline_ms;     /* of the wait for departed workers; 0: none */
 };
 
 void job_assignor_init(struct job_assignor *assignor);

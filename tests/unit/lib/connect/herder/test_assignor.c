@@ -206,6 +206,26 @@ static void test_a_job_with_two_owners_is_revoked_from_both(void **state)
 	assert_balanced(c);
 }
 
+static void test_a_missed_revocation_is_repeated(void **state)
+{
+	struct cluster *c = *state;
+	const struct job job = {"a", 1};
+
+	add_connector(c, "a", 2);
+	join(c, "one");
+	join(c, "two");
+	rebalance(c);
+	job_list_add(&c->members[0].owned, job, &c->arena);
+	rebalance(c);
+	for (int missed = 0; missed < 2; missed++) {
+		job_list_add(&c->members[1].owned, job, &c->arena);
+		rebalance(c);
+		assert_int_equal(owner_count(c, job), 0);
+	}
+	rebalance(c);
+	assert_balanced(c);
+}
+
 static void change_at_random(struct cluster *c, struct rng *rng)
 {
 	switch (rng_below(rng, 5)) {
@@ -258,6 +278,7 @@ int main(void)
 		TEST(test_lost_jobs_wait_for_the_delay_but_new_ones_do_not),
 		TEST(test_a_restarted_worker_ends_the_delay),
 		TEST(test_a_job_with_two_owners_is_revoked_from_both),
+		TEST(test_a_missed_revocation_is_repeated),
 		TEST(test_any_change_settles_in_two_rebalances_after_the_delay),
 	};
 
