@@ -203,6 +203,7 @@ struct client_topic {
 	bool is_known;			/* an answer had it */
 	bool was_known;			/* at any time */
 	bool may_create;		/* the broker may make it when it is asked for */
+	bool is_expected;		/* see client_expect_topic() */
 	int32_t partition_count;
 	struct client_partition *partitions;
 	unsigned wanted_count;		/* who keeps it fresh */
@@ -219,6 +220,9 @@ struct client_broker {
 /* Have metadata kept up to date for a topic (counted), or for all topics; `allow_create` lets the
  * broker create it by its config. The answer comes as an event (client_watch) or is waited for. */
 void client_want_topic(struct client *c, struct str name, bool allow_create);
+/* The same for a topic that may just have been created: errors cause no warning until a broker has
+ * listed it. */
+void client_expect_topic(struct client *c, struct str name);
 void client_unwant_topic(struct client *c, struct str name);
 void client_want_all(struct client *c);
 /* Asks for metadata as soon as the backoff allows. */

@@ -116,6 +116,12 @@ void client_want_topic(struct client *c, struct str name, bool allow_create)
 		c->meta.only = t;
 }
 
+void client_expect_topic(struct client *c, struct str name)
+{
+	client_want_topic(c, name, false);
+	topic_find(c, name)->is_expected = true;
+}
+
 void client_unwant_topic(struct client *c, struct str name)
 {
 	struct client_topic *t = topic_find(c, name);
@@ -487,7 +493,7 @@ static bool topic_apply(struct client *c, struct client_topic *t,
 
 	t->error_count = r->error_code ? t->error_count + 1 : 0;
 	if (t->error_count == (is_producer ? META_PRODUCER_PATIENCE : 1) && t->wanted_count > 0 &&
-	    client_config_role(c->cfg) != CLIENT_ADMIN)
+	    client_config_role(c->cfg) != CLIENT_ADMIN && (t->was_known || !t->is_expected))
 		say_warn("topic %.*s: %s", STR(t->name), kafka_error_text(r->error_code));
 	t->error = r->error_code;
 	t->updated_ms = client_now(c);

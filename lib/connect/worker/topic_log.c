@@ -117,9 +117,9 @@ int topic_log_open(struct topic_log **out, const struct topic_log_options *optio
 	log->options = *options;
 	log->topic = str_of(xstrdup(options->topic));
 	if (options->reader)
-		client_want_topic(options->reader, log->topic, false);
+		client_expect_topic(options->reader, log->topic);
 	if (options->writer)
-		client_want_topic(options->writer, log->topic, false);
+		client_expect_topic(options->writer, log->topic);
 	if (options->reader)
 		rc = log_start_reading(log, err);
 	if (rc == 0 && options->writer)
