@@ -234,7 +234,7 @@ properties()
 	worker_start w standalone "offset.flush.interval.ms=$NEVER" "consumer.$strategy" \
 		consumer.heartbeat.interval.ms=100
 	file_sink
-	wait_for "$CONNECT_WAIT_S" is_member
+	wait_for "$CONNECT_WAIT_S" has_partition "$T"
 	# This member does not learn of the next rebalance, which therefore lasts until it leaves.
 	timeout 120 "$KAVKA_BIN" consumer -b "$BROKER" --topic "$T-slow" --from-beginning \
 		--group "connect-$T" --command-property "$strategy" \
