@@ -20,6 +20,7 @@ setup()
 teardown()
 {
 	[ -z "$PID" ] || kill -KILL "$PID" 2>/dev/null || true
+	[ -z "${CONTROLLER_PID:-}" ] || kill -KILL "$CONTROLLER_PID"
 }
 
 # start_broker ARGS...: in the background, until it says that it is ready.
@@ -225,6 +226,60 @@ is_without()
 	out_has "broker 5 at $BROKER"
 	grep -q '^node.id=5$' one/meta.properties
 	grep -q '^node.id=5$' two/meta.properties
+}
+
+# start_role ROLE NODE-ID LISTENER CONTROLLER: the broker sends no heartbeat once it is ready.
+start_role()
+{
+	cat >"$1.properties" <<-CONF
+	process.roles=$1
+	node.id=$2
+	listeners=$3
+	controller.quorum.voters=1@$4
+	controller.listener.names=CONTROLLER
+	log.dirs=$PWD/$1
+	broker.heartbeat.interval.ms=600000
+	broker.session.timeout.ms=1200000
+	CONF
+	kafka-storage format -c "$1.properties" -t b3RoZXItY2x1c3Rlci0wMQ
+	start_broker "$1.properties"
+}
+
+# Version 1, for no topics, on descriptor 8.
+send_metadata()
+{
+	printf '\0\0\0\016\0\3\0\1\0\0\0\1\377\377\0\0\0\0' >&8
+}
+
+lists_no_broker()
+{
+	local size
+
+	send_metadata
+	size=$(timeout 60 head -c 4 <&8 | od -An -td4 --endian=big)
+	[ "$(timeout 60 head -c $((size)) <&8 | od -An -td4 --endian=big -j4 -N4)" -eq 0 ]
+}
+
+@test "broker: a fenced broker that is stopping closes the connection instead of listing nobody" {
+	local controller epoch
+
+	controller=127.0.0.1:$(free_ports 1)
+	start_role controller 1 "CONTROLLER://$controller" "$controller"
+	CONTROLLER_PID=$PID
+	mv err controller.log
+	start_role broker 2 "PLAINTEXT://$BROKER" "$controller"
+	epoch=$(sed -n 's/.*broker 2 registered with epoch \([0-9]*\).*/\1/p' controller.log)
+	exec 8<>"/dev/tcp/127.0.0.1/$PORT"
+	"$KAVKA_BIN" api -b "$BROKER" --broker "$controller" BrokerHeartbeat \
+		"{\"brokerId\": 2, \"brokerEpoch\": $epoch, \"wantFence\": true}"
+	wait_for 20 lists_no_broker
+	# The controlled shutdown waits for the controller, with its connections open.
+	kill -STOP "$CONTROLLER_PID"
+	kill -TERM "$PID"
+	wait_for 20 bash -c "! : <>/dev/tcp/127.0.0.1/$PORT"
+	send_metadata
+	timeout 60 head -c 4 <&8 >response
+	[ ! -s response ]
 }
 
 @test "broker: an unknown config is named with its near miss, the broker starts all the same" {
