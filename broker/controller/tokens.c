@@ -172,7 +172,8 @@ void expire_token_run(struct change *ch, struct controller_op *op)
 		return;
 	assert(t);
 	if (request->expiry_time_period_ms < 0) {
-		response->expiry_timestamp_ms = now_ms;
+		/* A token is valid through its expiry time, so this one's lies in the past. */
+		response->expiry_timestamp_ms = now_ms - 1;
 		token_remove(ch, t->token_id);
 		return;
 	}
