@@ -20,7 +20,7 @@ setup()
 teardown()
 {
 	[ -z "$PID" ] || kill -KILL "$PID" 2>/dev/null || true
-	[ -z "${CONTROLLER_PID:-}" ] || kill -KILL "$CONTROLLER_PID"
+	[ -z "${CONTROLLER_PID:-}" ] || kill -KILL "$CONTROLLER_PID" 2>/dev/null || true
 }
 
 # start_broker ARGS...: in the background, until it says that it is ready.
