@@ -554,19 +554,21 @@ static size_t assign_topics(struct consumer *k, struct assign_topic **out, bool 
 }
 
 /* Numbers of partitions that the assignment was made from: a change calls for another. Also of
- * topics that only other members read. */
+ * topics that only other members read. Independent of the members' order, which assignor_run()
+ * changes. */
 static uint64_t assign_hash(struct consumer *k)
 {
 	const struct member *m = &k->member;
-	uint64_t hash = 14695981039346656037u;
+	uint64_t hash = 0;
 
 	for (size_t i = 0; i < m->member_count; i++)
 		for (size_t j = 0; j < m->members[i].topic_count; j++) {
 			const struct client_topic *t =
 				client_topic(k->client, m->members[i].topics[j]);
 
-			hash = (hash ^ (uint64_t)(t && t->is_known ? t->partition_count : 0)) *
-			       1099511628211u;
+			if (t && t->is_known)
+				hash += hash_bytes(t->name.data, t->name.len) *
+					(uint64_t)t->partition_count;
 		}
 	return hash;
 }

@@ -470,7 +470,7 @@ static void *mock_join(struct mock *m, struct arena *a, const struct join_group_
 	r->skip_assignment = m->skips_assignment;
 	r->members = WIRE_ARRAY(a, join_group_response_member, 2);
 	r->members_count = 1 + (m->other_part_count > 0);
-	r->members[1].member_id = STR_LIT("other");
+	r->members[1].member_id = STR_LIT("another");	/* listed last, sorted first */
 	r->members[1].metadata = (struct slice){.data = reads_u, .len = sizeof(reads_u)};
 	r->members[0].member_id = mock_member;
 	r->members[0].metadata = q->protocols[0].metadata;
@@ -483,8 +483,9 @@ static void *mock_sync(struct mock *m, struct arena *a, const struct sync_group_
 
 	if (q->generation_id != m->generation)
 		r->error_code = KERR_ILLEGAL_GENERATION;
-	else if (q->assignments_count > 0)
-		r->assignment = q->assignments[0].assignment;
+	for (int32_t i = 0; !r->error_code && i < q->assignments_count; i++)
+		if (str_eq(q->assignments[i].member_id, mock_member))
+			r->assignment = q->assignments[i].assignment;
 	return r;
 }
 

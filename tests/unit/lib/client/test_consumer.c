@@ -843,6 +843,26 @@ static void a_leader_assigns_again_when_a_topic_of_others_grows(void **state)
 	}
 }
 
+static bool has_heartbeat_or_rejoined(void *ctx)
+{
+	const struct mock *m = ctx;
+
+	return m->asked[API_HEARTBEAT] > 0 || m->generation > 1;
+}
+
+static void a_leader_of_members_with_different_topics_assigns_once(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "group.id=g heartbeat.interval.ms=20");
+	f.m.other_part_count = 2;
+	subscribe(&f);
+	assert_int_equal(client_wait(f.c, has_heartbeat_or_rejoined, &f.m, WAIT_MS), 0);
+	assert_int_equal(f.m.generation, 1);
+	teardown(&f);
+}
+
 /* Polls until the coordinator was told of so many partitions. */
 static bool has_reported(struct fixture *f, int32_t count)
 {
@@ -1419,6 +1439,7 @@ int main(void)
 		cmocka_unit_test(a_member_joins_commits_leaves_and_resumes),
 		cmocka_unit_test(a_rebalance_gives_up_joins_again_and_repeats_nothing),
 		cmocka_unit_test(a_leader_assigns_again_when_a_topic_of_others_grows),
+		cmocka_unit_test(a_leader_of_members_with_different_topics_assigns_once),
 		cmocka_unit_test(a_member_of_the_new_protocol_moves_to_what_it_is_given),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(a_join_does_not_overtake_the_leave_before_it),
