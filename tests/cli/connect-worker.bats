@@ -597,10 +597,14 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 }
 
 @test "an outage of the broker delays tasks, but neither fails them nor loses a line" {
-	local mode
+	local mode modes=(disabled enabled)
 
+	# Apache's broker, killed between PrepareCommit and the markers, takes the partitions for
+	# deleted when its old registration is fenced. It skips their markers, so the transaction
+	# hangs and blocks every read_committed consumer.
+	[ "$KAVKA_BROKER" = kavka ] || modes=(disabled)
 	BROKER=$("$support_dir/broker" start "$PWD/broker")
-	for mode in disabled enabled; do
+	for mode in "${modes[@]}"; do
 		worker_start "$mode" distributed "group.id=$mode" "exactly.once.source.support=$mode"
 		connector_put "source-$mode" connector.class=FileStreamSource "file=$PWD/in" \
 			"topic=$mode" batch.size=50
@@ -608,13 +612,13 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 			"topics=$mode" consumer.override.isolation.level=read_committed
 	done
 	seq 10000 >in
-	await_lines enabled 1
+	await_lines "${modes[-1]}" 1
 	"$support_dir/broker" kill "$PWD/broker"
 	seq 10001 20000 >>in
 	"$support_dir/broker" restart "$PWD/broker"
-	for mode in disabled enabled; do
+	for mode in "${modes[@]}"; do
 		wait_for "$CONNECT_WAIT_S" grep -qx 20000 "$mode"
 		cmp in <(sort -nu "$mode")
+		[ "$mode" = disabled ] || cmp in <(records "$mode")
 	done
-	cmp in <(records enabled)
 }
