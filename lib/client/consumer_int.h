@@ -220,8 +220,10 @@ struct member {
 	struct arena assign_arena;
 	struct assign_member *members;
 	size_t member_count;
+	struct str *group_topics;	/* sorted and distinct; each is wanted once */
+	size_t group_topic_count;
 	uint64_t topics_hash;		/* partition counts at the assignment */
-	int64_t topics_since_ms;
+	uint64_t refresh_number;	/* Metadata request that the assignment waits for */
 	/* what the subscription was when it joined */
 	uint64_t joined_subscription;
 };

@@ -77,10 +77,20 @@ void member_init(struct consumer *k)
 		modern_init(k);
 }
 
+static void group_topics_release(struct consumer *k)
+{
+	struct member *m = &k->member;
+
+	for (size_t i = 0; i < m->group_topic_count; i++)
+		client_unwant_topic(k->client, m->group_topics[i]);
+	m->group_topic_count = 0;
+}
+
 void member_fini(struct consumer *k)
 {
 	struct member *m = &k->member;
 
+	group_topics_release(k);
 	client_timer_stop(k->client, &m->timer);
 	if (m->in_call)
 		client_cancel(&m->call);
@@ -453,6 +463,43 @@ static int join_members(struct consumer *k, const struct join_group_response *r)
 	return 0;
 }
 
+/* Collects the topics that the members subscribe to, and keeps them in the metadata cache. */
+static void group_topics_acquire(struct consumer *k)
+{
+	struct member *m = &k->member;
+	size_t count = 0;
+	struct str *names;
+
+	for (size_t i = 0; i < m->member_count; i++)
+		count += m->members[i].topic_count;
+	names = m->group_topics = arena_array(&m->assign_arena, count + 1, sizeof(*names));
+	for (size_t i = 0, n = 0; i < m->member_count; i++)
+		for (size_t j = 0; j < m->members[i].topic_count; j++)
+			names[n++] = m->members[i].topics[j];
+	qsort(names, count, sizeof(*names), str_order);
+	for (size_t i = 0; i < count; i++) {
+		if (i > 0 && str_eq(names[i], names[m->group_topic_count - 1]))
+			continue;
+		names[m->group_topic_count++] = names[i];
+		client_want_topic(k->client, names[i], false);
+	}
+}
+
+/* True if the leader subscribes to every topic of the group, and has metadata for each. */
+static bool group_topics_are_current(const struct consumer *k)
+{
+	const struct member *m = &k->member;
+
+	for (size_t i = 0; i < m->group_topic_count; i++) {
+		const struct client_topic *t = client_topic(k->client, m->group_topics[i]);
+
+		if ((!t->is_known && !t->error) || k->topic_count == 0 ||
+		    !bsearch(&t->name, k->topics, k->topic_count, sizeof(*k->topics), str_order))
+			return false;
+	}
+	return true;
+}
+
 static void join_joined(struct consumer *k, const struct join_group_response *r)
 {
 	struct member *m = &k->member;
@@ -468,19 +515,23 @@ static void join_joined(struct consumer *k, const struct join_group_response *r)
 	m->is_leader = str_eq(r->leader, r->member_id);
 	m->fail_count = 0;
 	m->member_count = 0;
+	group_topics_release(k);
 	if (!m->is_leader) {
 		member_sync(k, NULL, 0);
 		return;
 	}
 	m->skips_assignment = r->skip_assignment;
 	(void)join_members(k, r);
-	for (size_t i = 0; i < m->member_count; i++)
-		for (size_t j = 0; j < m->members[i].topic_count; j++)
-			if (!client_topic(k->client, m->members[i].topics[j]))
-				client_want_topic(k->client, m->members[i].topics[j], false);
-	m->topics_since_ms = client_now(k->client);
+	group_topics_acquire(k);
 	member_move(k, MEMBER_ASSIGNING);
-	member_assign(k);
+	if (group_topics_are_current(k)) {
+		member_assign(k);
+		return;
+	}
+	/* Assign after the next Metadata response, or from the cache if none arrives in time. */
+	m->refresh_number = k->client->meta.begun_count + 1;
+	client_refresh(k->client);
+	client_timer_start(k->client, &m->timer, MEMBER_TOPICS_WAIT_MS);
 }
 
 static void join_done(struct call *call)
@@ -523,53 +574,36 @@ static void join_done(struct call *call)
 
 /* ---- Assigning ------------------------------------------------------------------------------- */
 
-/* Topics that some member wants, each once, with their partition counts. */
-static size_t assign_topics(struct consumer *k, struct assign_topic **out, bool *is_missing)
+/* The group's topics that exist, with their partition counts. */
+static size_t assign_topics(struct consumer *k, struct assign_topic **out)
 {
 	struct member *m = &k->member;
-	size_t count = 0, name_count = 0;
-	struct str *names;
+	size_t count = 0;
 
-	for (size_t i = 0; i < m->member_count; i++)
-		name_count += m->members[i].topic_count;
-	names = xcalloc(name_count + 1, sizeof(*names));
-	for (size_t i = 0, n = 0; i < m->member_count; i++)
-		for (size_t j = 0; j < m->members[i].topic_count; j++)
-			names[n++] = m->members[i].topics[j];
-	qsort(names, name_count, sizeof(*names), str_order);
-	*out = arena_array(&m->assign_arena, name_count + 1, sizeof(**out));
-	*is_missing = false;
-	for (size_t i = 0; i < name_count; i++) {
-		const struct client_topic *t = client_topic(k->client, names[i]);
+	*out = arena_array(&m->assign_arena, m->group_topic_count + 1, sizeof(**out));
+	for (size_t i = 0; i < m->group_topic_count; i++) {
+		struct str name = m->group_topics[i];
+		const struct client_topic *t = client_topic(k->client, name);
 
-		if (i > 0 && str_eq(names[i], names[i - 1]))
-			continue;
-		if (t && t->is_known)
-			(*out)[count++] = (struct assign_topic){names[i], t->partition_count};
-		else
-			*is_missing |= !t || !t->error;
+		if (t->is_known)
+			(*out)[count++] = (struct assign_topic){name, t->partition_count};
 	}
-	free(names);
 	return count;
 }
 
-/* Numbers of partitions that the assignment was made from: a change calls for another. Also of
- * topics that only other members read. Independent of the members' order, which assignor_run()
- * changes. */
+/* The partition counts of the group's topics: a change calls for a new assignment. */
 static uint64_t assign_hash(struct consumer *k)
 {
 	const struct member *m = &k->member;
 	uint64_t hash = 0;
 
-	for (size_t i = 0; i < m->member_count; i++)
-		for (size_t j = 0; j < m->members[i].topic_count; j++) {
-			const struct client_topic *t =
-				client_topic(k->client, m->members[i].topics[j]);
+	for (size_t i = 0; i < m->group_topic_count; i++) {
+		const struct client_topic *t = client_topic(k->client, m->group_topics[i]);
 
-			if (t && t->is_known)
-				hash += hash_bytes(t->name.data, t->name.len) *
-					(uint64_t)t->partition_count;
-		}
+		if (t->is_known)
+			hash += hash_bytes(t->name.data, t->name.len) *
+				(uint64_t)t->partition_count;
+	}
 	return hash;
 }
 
@@ -583,18 +617,12 @@ static void member_assign(struct consumer *k)
 	struct member *m = &k->member;
 	struct assign_topic *topics;
 	struct sync_group_request_assignment *assignments;
-	bool is_missing;
 	size_t count;
 
 	if (m->state != MEMBER_ASSIGNING)
 		return;
-	count = assign_topics(k, &topics, &is_missing);
-	if (is_missing &&
-	    client_now(k->client) - m->topics_since_ms < MEMBER_TOPICS_WAIT_MS) {
-		client_refresh(k->client);
-		client_timer_start(k->client, &m->timer, 100);
-		return;
-	}
+	client_timer_stop(k->client, &m->timer);
+	count = assign_topics(k, &topics);
 	m->topics_hash = assign_hash(k);
 	arena_reset(&m->arena);
 	/* A static member that was restarted leads its group again, and the assignment stays. */
@@ -826,7 +854,7 @@ void member_metadata(struct consumer *k)
 
 	if (m->is_modern)
 		modern_metadata(k);
-	else if (m->state == MEMBER_ASSIGNING)
+	else if (m->state == MEMBER_ASSIGNING && k->client->meta.answered >= m->refresh_number)
 		member_assign(k);
 	else if (m->state == MEMBER_STABLE && assign_is_outdated(k))
 		member_rejoin(k);

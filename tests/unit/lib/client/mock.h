@@ -83,6 +83,7 @@ struct mock {
 	struct uuid session_topic_ids[MOCK_NODES_MAX];
 	/* the group: one member, and another one that reads topic "u" if that is there */
 	int32_t other_part_count;
+	bool omits_other_topic;		/* from Metadata; the member still subscribes to it */
 	bool skips_assignment;
 	int32_t generation;
 	int64_t committed[MOCK_PARTITIONS_MAX];	/* -1: none */
@@ -177,7 +178,7 @@ static void *mock_metadata(struct mock *m, struct arena *a)
 	r->cluster_id = STR_LIT("mock");
 	r->controller_id = m->nodes[0].id;
 	r->topics = t = WIRE_ARRAY(a, metadata_response_topic, 2);
-	r->topics_count = 1 + (m->other_part_count > 0);
+	r->topics_count = 1 + (m->other_part_count > 0 && !m->omits_other_topic);
 	t[1].name = STR_LIT("u");
 	t[1].partitions = WIRE_ARRAY(a, metadata_response_partition, m->other_part_count);
 	t[1].partitions_count = m->other_part_count;

@@ -843,11 +843,32 @@ static void a_leader_assigns_again_when_a_topic_of_others_grows(void **state)
 	}
 }
 
-static bool has_heartbeat_or_rejoined(void *ctx)
+static bool has_heartbeat(void *ctx)
 {
 	const struct mock *m = ctx;
 
-	return m->asked[API_HEARTBEAT] > 0 || m->generation > 1;
+	return m->asked[API_HEARTBEAT] > 0;
+}
+
+/* Makes the fixture's consumer the leader of a group whose other member subscribes to "u". */
+static void setup_leader(struct fixture *f, int32_t other_part_count)
+{
+	setup(f, 1, "group.id=g heartbeat.interval.ms=20");
+	f->m.other_part_count = other_part_count;
+	subscribe(f);
+	assert_int_equal(client_wait(f->c, has_synced, f->k, WAIT_MS), 0);
+}
+
+static void rebalance(struct fixture *f)
+{
+	int64_t until = clock_mono_ms() + WAIT_MS;
+	struct consumer_batch b;
+
+	f->m.scripts[API_HEARTBEAT] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_REBALANCE_IN_PROGRESS, .count = 1};
+	while (consumer_stats(f->k)->rebalance_count < 2 && clock_mono_ms() < until)
+		assert_int_equal(consumer_poll(f->k, 10, &b, NULL), 0);
+	assert_int_equal(consumer_stats(f->k)->rebalance_count, 2);
 }
 
 static void a_leader_of_members_with_different_topics_assigns_once(void **state)
@@ -855,11 +876,68 @@ static void a_leader_of_members_with_different_topics_assigns_once(void **state)
 	struct fixture f;
 
 	(void)state;
-	setup(&f, 1, "group.id=g heartbeat.interval.ms=20");
-	f.m.other_part_count = 2;
-	subscribe(&f);
-	assert_int_equal(client_wait(f.c, has_heartbeat_or_rejoined, &f.m, WAIT_MS), 0);
+	setup_leader(&f, 2);
+	assert_int_equal(client_wait(f.c, has_heartbeat, &f.m, WAIT_MS), 0);
 	assert_int_equal(f.m.generation, 1);
+	teardown(&f);
+}
+
+static void a_leader_assigns_again_when_partition_counts_swap(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup_leader(&f, 2);
+	f.m.parts[1].leader = f.m.parts[0].leader;
+	f.m.part_count = 2;
+	f.m.other_part_count = 1;
+	assert_int_equal(client_refresh_wait(f.c, NULL), 0);
+	assert_true(has_joined(&f, 2));
+	teardown(&f);
+}
+
+static void a_leader_refreshes_topics_of_others_before_it_assigns(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup_leader(&f, 1);
+	client_want_topic(f.c, STR_LIT("u"), false);	/* the cache entry outlives the join */
+	f.m.other_part_count = 3;
+	rebalance(&f);
+	assert_int_equal(client_topic(f.c, STR_LIT("u"))->partition_count, 3);
+	f.m.asked[API_HEARTBEAT] = 0;
+	assert_int_equal(client_wait(f.c, has_heartbeat, &f.m, WAIT_MS), 0);
+	assert_int_equal(f.m.generation, 2);
+	teardown(&f);
+}
+
+static void a_leader_forgets_the_topics_of_a_member_that_left(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup_leader(&f, 1);
+	assert_non_null(client_topic(f.c, STR_LIT("u")));
+	f.m.other_part_count = 0;
+	rebalance(&f);
+	assert_null(client_topic(f.c, STR_LIT("u")));
+	teardown(&f);
+}
+
+static void a_leader_with_a_pattern_asks_once_for_a_missing_topic(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "group.id=g heartbeat.interval.ms=20");
+	f.m.other_part_count = 1;
+	f.m.omits_other_topic = true;
+	assert_int_equal(consumer_subscribe_pattern(f.k, "t", NULL), 0);
+	assert_int_equal(client_wait(f.c, has_synced, f.k, WAIT_MS), 0);
+	f.m.asked[API_METADATA] = 0;
+	rebalance(&f);
+	assert_int_equal(f.m.asked[API_METADATA], 1);
 	teardown(&f);
 }
 
@@ -1440,6 +1518,10 @@ int main(void)
 		cmocka_unit_test(a_rebalance_gives_up_joins_again_and_repeats_nothing),
 		cmocka_unit_test(a_leader_assigns_again_when_a_topic_of_others_grows),
 		cmocka_unit_test(a_leader_of_members_with_different_topics_assigns_once),
+		cmocka_unit_test(a_leader_assigns_again_when_partition_counts_swap),
+		cmocka_unit_test(a_leader_refreshes_topics_of_others_before_it_assigns),
+		cmocka_unit_test(a_leader_forgets_the_topics_of_a_member_that_left),
+		cmocka_unit_test(a_leader_with_a_pattern_asks_once_for_a_missing_topic),
 		cmocka_unit_test(a_member_of_the_new_protocol_moves_to_what_it_is_given),
 		cmocka_unit_test(an_assignment_survives_a_lost_heartbeat_response),
 		cmocka_unit_test(a_join_does_not_overtake_the_leave_before_it),
