@@ -73,6 +73,8 @@ struct meta {
 	int64_t not_before_ms;
 	uint64_t begun_count;		/* requests */
 	uint64_t answered;		/* number of the last one that was answered */
+	uint64_t answered_all;		/* and of the last such one that named every wanted topic */
+	bool omits_topics;		/* the request under way does not name them all */
 	int64_t updated_ms;
 	int32_t lost_id;                /* the broker whose connection broke last */
 	unsigned lost_count;            /* answers since then by which it still leads */

@@ -220,7 +220,7 @@ struct member {
 	struct arena assign_arena;
 	struct assign_member *members;
 	size_t member_count;
-	struct str *group_topics;	/* sorted and distinct; each is wanted once */
+	const struct client_topic **group_topics;	/* sorted; holds a reference to each */
 	size_t group_topic_count;
 	uint64_t topics_hash;		/* partition counts at the assignment */
 	uint64_t refresh_number;	/* Metadata request that the assignment waits for */

@@ -82,8 +82,16 @@ static void group_topics_release(struct consumer *k)
 	struct member *m = &k->member;
 
 	for (size_t i = 0; i < m->group_topic_count; i++)
-		client_unwant_topic(k->client, m->group_topics[i]);
+		client_unwant_topic(k->client, m->group_topics[i]->name);
+	free(m->group_topics);
+	m->group_topics = NULL;
 	m->group_topic_count = 0;
+}
+
+static void member_resign(struct consumer *k)
+{
+	k->member.is_leader = false;
+	group_topics_release(k);
 }
 
 void member_fini(struct consumer *k)
@@ -151,6 +159,7 @@ void member_fatal(struct consumer *k, int rc, int code, const struct err *why)
 		err.kafka_error = code;
 	}
 	member_move(k, MEMBER_FATAL);
+	member_resign(k);
 	client_timer_stop(k->client, &k->member.timer);
 	/* Replaces an unreported error, after which the caller might poll forever. */
 	k->err = err;
@@ -463,26 +472,33 @@ static int join_members(struct consumer *k, const struct join_group_response *r)
 	return 0;
 }
 
-/* Collects the topics that the members subscribe to, and keeps them in the metadata cache. */
-static void group_topics_acquire(struct consumer *k)
+/* Collects the topics that the members subscribe to, and keeps them in the metadata cache. The
+ * previous generation's are released last, so that topics in both keep their cached metadata. */
+static void group_topics_update(struct consumer *k)
 {
 	struct member *m = &k->member;
-	size_t count = 0;
+	const struct client_topic **topics;
+	size_t count = 0, name_count = 0;
 	struct str *names;
 
 	for (size_t i = 0; i < m->member_count; i++)
-		count += m->members[i].topic_count;
-	names = m->group_topics = arena_array(&m->assign_arena, count + 1, sizeof(*names));
+		name_count += m->members[i].topic_count;
+	names = xcalloc(name_count + 1, sizeof(*names));
 	for (size_t i = 0, n = 0; i < m->member_count; i++)
 		for (size_t j = 0; j < m->members[i].topic_count; j++)
 			names[n++] = m->members[i].topics[j];
-	qsort(names, count, sizeof(*names), str_order);
-	for (size_t i = 0; i < count; i++) {
-		if (i > 0 && str_eq(names[i], names[m->group_topic_count - 1]))
+	qsort(names, name_count, sizeof(*names), str_order);
+	topics = xcalloc(name_count + 1, sizeof(const struct client_topic *));
+	for (size_t i = 0; i < name_count; i++) {
+		if (i > 0 && str_eq(names[i], names[i - 1]))
 			continue;
-		names[m->group_topic_count++] = names[i];
 		client_want_topic(k->client, names[i], false);
+		topics[count++] = client_topic(k->client, names[i]);
 	}
+	free(names);
+	group_topics_release(k);
+	m->group_topics = topics;
+	m->group_topic_count = count;
 }
 
 /* True if the leader subscribes to every topic of the group, and has metadata for each. */
@@ -491,7 +507,7 @@ static bool group_topics_are_current(const struct consumer *k)
 	const struct member *m = &k->member;
 
 	for (size_t i = 0; i < m->group_topic_count; i++) {
-		const struct client_topic *t = client_topic(k->client, m->group_topics[i]);
+		const struct client_topic *t = m->group_topics[i];
 
 		if ((!t->is_known && !t->error) || k->topic_count == 0 ||
 		    !bsearch(&t->name, k->topics, k->topic_count, sizeof(*k->topics), str_order))
@@ -515,20 +531,20 @@ static void join_joined(struct consumer *k, const struct join_group_response *r)
 	m->is_leader = str_eq(r->leader, r->member_id);
 	m->fail_count = 0;
 	m->member_count = 0;
-	group_topics_release(k);
 	if (!m->is_leader) {
+		group_topics_release(k);
 		member_sync(k, NULL, 0);
 		return;
 	}
 	m->skips_assignment = r->skip_assignment;
 	(void)join_members(k, r);
-	group_topics_acquire(k);
+	group_topics_update(k);
 	member_move(k, MEMBER_ASSIGNING);
 	if (group_topics_are_current(k)) {
 		member_assign(k);
 		return;
 	}
-	/* Assign after the next Metadata response, or from the cache if none arrives in time. */
+	/* Assign when all of them are refreshed, or from the cache if that takes too long. */
 	m->refresh_number = k->client->meta.begun_count + 1;
 	client_refresh(k->client);
 	client_timer_start(k->client, &m->timer, MEMBER_TOPICS_WAIT_MS);
@@ -582,11 +598,10 @@ static size_t assign_topics(struct consumer *k, struct assign_topic **out)
 
 	*out = arena_array(&m->assign_arena, m->group_topic_count + 1, sizeof(**out));
 	for (size_t i = 0; i < m->group_topic_count; i++) {
-		struct str name = m->group_topics[i];
-		const struct client_topic *t = client_topic(k->client, name);
+		const struct client_topic *t = m->group_topics[i];
 
 		if (t->is_known)
-			(*out)[count++] = (struct assign_topic){name, t->partition_count};
+			(*out)[count++] = (struct assign_topic){t->name, t->partition_count};
 	}
 	return count;
 }
@@ -598,7 +613,7 @@ static uint64_t assign_hash(struct consumer *k)
 	uint64_t hash = 0;
 
 	for (size_t i = 0; i < m->group_topic_count; i++) {
-		const struct client_topic *t = client_topic(k->client, m->group_topics[i]);
+		const struct client_topic *t = m->group_topics[i];
 
 		if (t->is_known)
 			hash += hash_bytes(t->name.data, t->name.len) *
@@ -619,7 +634,7 @@ static void member_assign(struct consumer *k)
 	struct sync_group_request_assignment *assignments;
 	size_t count;
 
-	if (m->state != MEMBER_ASSIGNING)
+	if (m->state != MEMBER_ASSIGNING || !m->is_leader)
 		return;
 	client_timer_stop(k->client, &m->timer);
 	count = assign_topics(k, &topics);
@@ -854,7 +869,7 @@ void member_metadata(struct consumer *k)
 
 	if (m->is_modern)
 		modern_metadata(k);
-	else if (m->state == MEMBER_ASSIGNING && k->client->meta.answered >= m->refresh_number)
+	else if (m->state == MEMBER_ASSIGNING && k->client->meta.answered_all >= m->refresh_number)
 		member_assign(k);
 	else if (m->state == MEMBER_STABLE && assign_is_outdated(k))
 		member_rejoin(k);
@@ -886,6 +901,7 @@ int member_leave(struct consumer *k, struct err *err)
 	if (m->in_heartbeat)
 		client_cancel(&m->heartbeat);
 	m->in_call = m->in_heartbeat = false;
+	member_resign(k);	/* first: leave_send() runs the loop, which may deliver metadata */
 	if (is_dynamic)
 		rc = leave_send(k, k->is_closing, err);
 	if (k->is_closing) {

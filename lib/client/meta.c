@@ -308,6 +308,7 @@ static void meta_prepare(struct call *call, int16_t version)
 
 	arena_reset(&m->arena);
 	call->request = r = WIRE_NEW(&m->arena, metadata_request);
+	m->omits_topics = m->only != NULL;
 	if (m->only) {
 		r->allow_auto_topic_creation = true;
 		r->topics = WIRE_ARRAY(&m->arena, metadata_request_topic, 1);
@@ -325,7 +326,8 @@ static void meta_prepare(struct call *call, int16_t version)
 		if (creates ? topic_is_to_create(t) : t->wanted_count > 0)
 			r->topics[i++].name = t->name;
 		else
-			m->again |= t->wanted_count > 0;
+			m->omits_topics |= t->wanted_count > 0;
+	m->again |= m->omits_topics;
 	r->topics_count = m->want_all ? -1 : i;
 	if (m->want_all && version == 0)
 		r->topics_count = 0;
@@ -429,6 +431,8 @@ static void meta_done(struct call *call)
 		return;
 	}
 	m->answered = m->begun_count;
+	if (!m->omits_topics)
+		m->answered_all = m->answered;
 	m->updated_ms = client_now(c);
 	m->is_known = true;
 	m->fail_count = 0;

@@ -163,7 +163,16 @@ static void *mock_versions(struct mock *m, struct arena *a, int16_t version)
 	return r;
 }
 
-static void *mock_metadata(struct mock *m, struct arena *a)
+static bool mock_describes_other_topic(const struct mock *m, const struct metadata_request *q)
+{
+	bool is_requested = q->topics_count < 0;
+
+	for (int32_t i = 0; i < q->topics_count; i++)
+		is_requested |= str_is(q->topics[i].name, "u");
+	return is_requested && m->other_part_count > 0 && !m->omits_other_topic;
+}
+
+static void *mock_metadata(struct mock *m, struct arena *a, const struct metadata_request *q)
 {
 	struct metadata_response *r = WIRE_NEW(a, metadata_response);
 	struct metadata_response_topic *t;
@@ -178,7 +187,7 @@ static void *mock_metadata(struct mock *m, struct arena *a)
 	r->cluster_id = STR_LIT("mock");
 	r->controller_id = m->nodes[0].id;
 	r->topics = t = WIRE_ARRAY(a, metadata_response_topic, 2);
-	r->topics_count = 1 + (m->other_part_count > 0 && !m->omits_other_topic);
+	r->topics_count = 1 + mock_describes_other_topic(m, q);
 	t[1].name = STR_LIT("u");
 	t[1].partitions = WIRE_ARRAY(a, metadata_response_partition, m->other_part_count);
 	t[1].partitions_count = m->other_part_count;
@@ -702,7 +711,7 @@ static void *mock_body(struct mock *m, struct mock_conn *mc, struct arena *a, co
 	case API_API_VERSIONS:
 		return mock_versions(m, a, version);
 	case API_METADATA:
-		return mock_metadata(m, a);
+		return mock_metadata(m, a, body);
 	case API_PRODUCE:
 		return mock_produce(m, mc->node->id, a, version, body, error);
 	case API_FETCH:

@@ -862,13 +862,14 @@ static void setup_leader(struct fixture *f, int32_t other_part_count)
 static void rebalance(struct fixture *f)
 {
 	int64_t until = clock_mono_ms() + WAIT_MS;
+	uint64_t before = consumer_stats(f->k)->rebalance_count;
 	struct consumer_batch b;
 
 	f->m.scripts[API_HEARTBEAT] = (struct mock_script){
 		.wrong = MOCK_ERROR, .code = KERR_REBALANCE_IN_PROGRESS, .count = 1};
-	while (consumer_stats(f->k)->rebalance_count < 2 && clock_mono_ms() < until)
+	while (consumer_stats(f->k)->rebalance_count == before && clock_mono_ms() < until)
 		assert_int_equal(consumer_poll(f->k, 10, &b, NULL), 0);
-	assert_int_equal(consumer_stats(f->k)->rebalance_count, 2);
+	assert_int_equal(consumer_stats(f->k)->rebalance_count, before + 1);
 }
 
 static void a_leader_of_members_with_different_topics_assigns_once(void **state)
@@ -902,13 +903,54 @@ static void a_leader_refreshes_topics_of_others_before_it_assigns(void **state)
 
 	(void)state;
 	setup_leader(&f, 1);
-	client_want_topic(f.c, STR_LIT("u"), false);	/* the cache entry outlives the join */
 	f.m.other_part_count = 3;
 	rebalance(&f);
 	assert_int_equal(client_topic(f.c, STR_LIT("u"))->partition_count, 3);
 	f.m.asked[API_HEARTBEAT] = 0;
 	assert_int_equal(client_wait(f.c, has_heartbeat, &f.m, WAIT_MS), 0);
 	assert_int_equal(f.m.generation, 2);
+	teardown(&f);
+}
+
+/* Every other Metadata request names only the topics that may be created. */
+static void a_leader_does_not_assign_after_a_request_that_only_creates(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "group.id=g heartbeat.interval.ms=20 allow.auto.create.topics=true");
+	f.m.has_topic = false;
+	f.m.other_part_count = 1;
+	subscribe(&f);
+	assert_int_equal(client_wait(f.c, has_synced, f.k, WAIT_MS), 0);
+	assert_true(client_topic(f.c, STR_LIT("u"))->is_known);
+	/* The assignment followed a full request, so the next request is one that creates. */
+	f.m.other_part_count = 2;
+	rebalance(&f);
+	assert_int_equal(client_topic(f.c, STR_LIT("u"))->partition_count, 2);
+	teardown(&f);
+}
+
+static void a_leader_assigns_from_its_cache_when_metadata_is_late(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup_leader(&f, 2);
+	f.m.scripts[API_METADATA] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1000};
+	rebalance(&f);
+	assert_int_equal(client_topic(f.c, STR_LIT("u"))->partition_count, 2);
+	teardown(&f);
+}
+
+static void a_leader_that_leaves_forgets_the_topics_of_others(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup_leader(&f, 1);
+	assert_int_equal(consumer_close(f.k, NULL), 0);
+	assert_null(client_topic(f.c, STR_LIT("u")));
 	teardown(&f);
 }
 
@@ -1520,6 +1562,9 @@ int main(void)
 		cmocka_unit_test(a_leader_of_members_with_different_topics_assigns_once),
 		cmocka_unit_test(a_leader_assigns_again_when_partition_counts_swap),
 		cmocka_unit_test(a_leader_refreshes_topics_of_others_before_it_assigns),
+		cmocka_unit_test(a_leader_does_not_assign_after_a_request_that_only_creates),
+		cmocka_unit_test(a_leader_assigns_from_its_cache_when_metadata_is_late),
+		cmocka_unit_test(a_leader_that_leaves_forgets_the_topics_of_others),
 		cmocka_unit_test(a_leader_forgets_the_topics_of_a_member_that_left),
 		cmocka_unit_test(a_leader_with_a_pattern_asks_once_for_a_missing_topic),
 		cmocka_unit_test(a_member_of_the_new_protocol_moves_to_what_it_is_given),
