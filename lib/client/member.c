@@ -10,7 +10,7 @@
 
 #include <strings.h>
 
-/* How long the leader waits for metadata of topics that nobody knows. */
+/* How long the leader waits for fresh metadata of the group's topics. */
 #define MEMBER_TOPICS_WAIT_MS 3000
 
 static void member_join(struct consumer *k);

@@ -328,6 +328,7 @@ static void meta_prepare(struct call *call, int16_t version)
 		else
 			m->omits_topics |= t->wanted_count > 0;
 	m->again |= m->omits_topics;
+	m->omits_topics &= !m->want_all;
 	r->topics_count = m->want_all ? -1 : i;
 	if (m->want_all && version == 0)
 		r->topics_count = 0;

@@ -83,6 +83,8 @@ struct mock {
 	struct uuid session_topic_ids[MOCK_NODES_MAX];
 	/* the group: one member, and another one that reads topic "u" if that is there */
 	int32_t other_part_count;
+	bool has_described_other;	/* "u", since the last JoinGroup */
+	int stale_sync_count;		/* SyncGroup requests that came before that */
 	bool omits_other_topic;		/* from Metadata; the member still subscribes to it */
 	bool skips_assignment;
 	int32_t generation;
@@ -188,6 +190,7 @@ static void *mock_metadata(struct mock *m, struct arena *a, const struct metadat
 	r->controller_id = m->nodes[0].id;
 	r->topics = t = WIRE_ARRAY(a, metadata_response_topic, 2);
 	r->topics_count = 1 + mock_describes_other_topic(m, q);
+	m->has_described_other |= r->topics_count > 1;
 	t[1].name = STR_LIT("u");
 	t[1].partitions = WIRE_ARRAY(a, metadata_response_partition, m->other_part_count);
 	t[1].partitions_count = m->other_part_count;
@@ -474,6 +477,7 @@ static void *mock_join(struct mock *m, struct arena *a, const struct join_group_
 	if (r->error_code)
 		return r;
 	r->generation_id = ++m->generation;
+	m->has_described_other = false;
 	r->protocol_type = STR_LIT("consumer");
 	r->protocol_name = q->protocols[0].name;
 	r->leader = mock_member;
@@ -491,6 +495,7 @@ static void *mock_sync(struct mock *m, struct arena *a, const struct sync_group_
 {
 	struct sync_group_response *r = WIRE_NEW(a, sync_group_response);
 
+	m->stale_sync_count += !m->has_described_other;
 	if (q->generation_id != m->generation)
 		r->error_code = KERR_ILLEGAL_GENERATION;
 	for (int32_t i = 0; !r->error_code && i < q->assignments_count; i++)

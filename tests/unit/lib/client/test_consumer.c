@@ -918,16 +918,16 @@ static void a_leader_does_not_assign_after_a_request_that_only_creates(void **st
 	struct fixture f;
 
 	(void)state;
-	setup(&f, 1, "group.id=g heartbeat.interval.ms=20 allow.auto.create.topics=true");
+	setup(&f, 1,
+	      "group.id=g heartbeat.interval.ms=20 allow.auto.create.topics=true "
+	      "retry.backoff.max.ms=5");
 	f.m.has_topic = false;
 	f.m.other_part_count = 1;
 	subscribe(&f);
 	assert_int_equal(client_wait(f.c, has_synced, f.k, WAIT_MS), 0);
-	assert_true(client_topic(f.c, STR_LIT("u"))->is_known);
-	/* The assignment followed a full request, so the next request is one that creates. */
-	f.m.other_part_count = 2;
-	rebalance(&f);
-	assert_int_equal(client_topic(f.c, STR_LIT("u"))->partition_count, 2);
+	for (int i = 0; i < 20; i++)
+		rebalance(&f);
+	assert_int_equal(f.m.stale_sync_count, 0);
 	teardown(&f);
 }
 
@@ -940,6 +940,7 @@ static void a_leader_assigns_from_its_cache_when_metadata_is_late(void **state)
 	f.m.scripts[API_METADATA] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1000};
 	rebalance(&f);
 	assert_int_equal(client_topic(f.c, STR_LIT("u"))->partition_count, 2);
+	f.m.scripts[API_METADATA] = (struct mock_script){0};
 	teardown(&f);
 }
 
