@@ -869,7 +869,7 @@ void member_metadata(struct consumer *k)
 
 	if (m->is_modern)
 		modern_metadata(k);
-	else if (m->state == MEMBER_ASSIGNING && k->client->meta.answered_all >= m->refresh_number)
+	else if (m->state == MEMBER_ASSIGNING && k->client->meta.answered >= m->refresh_number)
 		member_assign(k);
 	else if (m->state == MEMBER_STABLE && assign_is_outdated(k))
 		member_rejoin(k);

@@ -431,9 +431,8 @@ static void meta_done(struct call *call)
 		meta_failed(c, &err);
 		return;
 	}
-	m->answered = m->begun_count;
 	if (!m->omits_topics)
-		m->answered_all = m->answered;
+		m->answered = m->begun_count;
 	m->updated_ms = client_now(c);
 	m->is_known = true;
 	m->fail_count = 0;

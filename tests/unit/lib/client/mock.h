@@ -194,8 +194,10 @@ static void *mock_metadata(struct mock *m, struct arena *a, const struct metadat
 	t[1].name = STR_LIT("u");
 	t[1].partitions = WIRE_ARRAY(a, metadata_response_partition, m->other_part_count);
 	t[1].partitions_count = m->other_part_count;
-	for (int32_t i = 0; i < m->other_part_count; i++)
+	for (int32_t i = 0; i < m->other_part_count; i++) {
 		t[1].partitions[i].partition_index = i;
+		t[1].partitions[i].leader_id = m->nodes[0].id;
+	}
 	t->name = STR_LIT("t");
 	if (!m->has_topic) {
 		t->error_code = KERR_UNKNOWN_TOPIC_OR_PARTITION;

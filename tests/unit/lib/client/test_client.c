@@ -594,6 +594,52 @@ static void offsets_follow_a_leader_that_has_left_the_cluster(void **state)
 	mock_fini(&m);
 }
 
+/* A Metadata request that creates topics names no others, so it says nothing about them. */
+static void a_refresh_covers_all_topics_while_one_is_being_created(void **state)
+{
+	struct mock m;
+	struct client_config *cfg;
+	struct client *c;
+
+	(void)state;
+	mock_init(&m, 1, 1);
+	m.has_topic = false;
+	c = mock_client(&m, CLIENT_PRODUCER, "retry.backoff.ms=1", &cfg);
+	client_want_topic(c, STR_LIT("t"), true);
+	client_want_topic(c, STR_LIT("u"), false);
+	for (m.other_part_count = 1; m.other_part_count <= 2; m.other_part_count++) {
+		assert_int_equal(client_refresh_wait(c, NULL), 0);
+		assert_int_equal(client_topic(c, STR_LIT("u"))->partition_count,
+				 m.other_part_count);
+	}
+	client_free(c);
+	client_config_free(cfg);
+	mock_fini(&m);
+}
+
+static void a_call_finds_its_leader_while_another_topic_is_being_created(void **state)
+{
+	struct mock m;
+	struct client_config *cfg;
+	struct client *c;
+	struct arena a;
+	void *r;
+
+	(void)state;
+	arena_init(&a);
+	mock_init(&m, 1, 1);
+	m.has_topic = false;
+	m.other_part_count = 1;
+	c = mock_client(&m, CLIENT_PRODUCER, "retry.backoff.ms=1", &cfg);
+	client_want_topic(c, STR_LIT("t"), true);
+	assert_int_equal(call(c, TO_LEADER(STR_LIT("u"), 0), API_DESCRIBE_PRODUCERS,
+			      WIRE_NEW(&a, describe_producers_request), &a, &r, NULL, NULL), 0);
+	client_free(c);
+	client_config_free(cfg);
+	mock_fini(&m);
+	arena_fini(&a);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -613,6 +659,8 @@ int main(void)
 		cmocka_unit_test(an_interrupt_ends_the_wait),
 		cmocka_unit_test(bootstrap_is_used_again_when_known_brokers_are_gone),
 		cmocka_unit_test(offsets_follow_a_leader_that_has_left_the_cluster),
+		cmocka_unit_test(a_refresh_covers_all_topics_while_one_is_being_created),
+		cmocka_unit_test(a_call_finds_its_leader_while_another_topic_is_being_created),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
