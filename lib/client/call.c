@@ -253,8 +253,8 @@ static struct node *call_pick_any(struct client *c)
 	return best;
 }
 
-/* What the call waits for was not in metadata: asks once for new metadata. Returns true while an
- * answer newer than the call's question is still to come. */
+/* What the call waits for was not in metadata: asks once for new metadata. Returns true until a
+ * later request for all wanted topics has its response. */
 static bool call_wants_metadata(struct call *call)
 {
 	struct client *c = call->client;

@@ -72,7 +72,7 @@ struct meta {
 	unsigned missing_count; /* answers in a row without a topic or leader that is wanted */
 	int64_t not_before_ms;
 	uint64_t begun_count;		/* requests */
-	uint64_t answered;		/* number of the last answered one for all wanted topics */
+	uint64_t answered;		/* number of the last successful one that omits no topic */
 	bool omits_topics;		/* the request under way does not name them all */
 	int64_t updated_ms;
 	int32_t lost_id;                /* the broker whose connection broke last */

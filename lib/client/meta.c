@@ -641,7 +641,6 @@ void client_set_leader(struct client *c, struct str topic, int32_t partition, in
 struct refresh_wait {
 	struct client *client;
 	uint64_t number;
-	unsigned fail_count;
 };
 
 static bool refresh_is_done(void *ctx)
@@ -649,13 +648,12 @@ static bool refresh_is_done(void *ctx)
 	struct refresh_wait *w = ctx;
 	struct meta *m = &w->client->meta;
 
-	return m->answered >= w->number ||
-	       (m->fail_count > w->fail_count && m->err.code);
+	return m->answered >= w->number || m->err.code;
 }
 
 int client_refresh_wait(struct client *c, struct err *err)
 {
-	struct refresh_wait w = {c, c->meta.begun_count + 1, c->meta.fail_count};
+	struct refresh_wait w = {c, c->meta.begun_count + 1};
 	int rc;
 
 	c->meta.err = (struct err){0};

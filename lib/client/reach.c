@@ -322,6 +322,6 @@ static void reach_advertised(struct timer *t)
 	LIST_FOREACH(&c->node_list, n, struct node, list_node)
 		node_fail(n, &err);
 	call_fail_routed(c, E_UNREACHABLE, &err);
-	/* A consumer's poll tells errors of metadata. */
+	/* Reported by a consumer's poll, a producer's send and client_refresh_wait(). */
 	c->meta.err = err;
 }

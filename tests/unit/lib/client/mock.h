@@ -174,7 +174,8 @@ static bool mock_describes_other_topic(const struct mock *m, const struct metada
 	return is_requested && m->other_part_count > 0 && !m->omits_other_topic;
 }
 
-static void *mock_metadata(struct mock *m, struct arena *a, const struct metadata_request *q)
+static void *mock_metadata(struct mock *m, struct arena *a, const struct metadata_request *q,
+			   int error)
 {
 	struct metadata_response *r = WIRE_NEW(a, metadata_response);
 	struct metadata_response_topic *t;
@@ -186,6 +187,7 @@ static void *mock_metadata(struct mock *m, struct arena *a, const struct metadat
 		r->brokers[i].host = STR_LIT("127.0.0.1");
 		r->brokers[i].port = m->nodes[i].port;
 	}
+	r->error_code = (int16_t)error;
 	r->cluster_id = STR_LIT("mock");
 	r->controller_id = m->nodes[0].id;
 	r->topics = t = WIRE_ARRAY(a, metadata_response_topic, 2);
@@ -718,7 +720,7 @@ static void *mock_body(struct mock *m, struct mock_conn *mc, struct arena *a, co
 	case API_API_VERSIONS:
 		return mock_versions(m, a, version);
 	case API_METADATA:
-		return mock_metadata(m, a, body);
+		return mock_metadata(m, a, body, error);
 	case API_PRODUCE:
 		return mock_produce(m, mc->node->id, a, version, body, error);
 	case API_FETCH:

@@ -640,6 +640,31 @@ static void a_call_finds_its_leader_while_another_topic_is_being_created(void **
 	arena_fini(&a);
 }
 
+static void a_refresh_reports_a_failure_that_follows_a_partial_response(void **state)
+{
+	struct mock_script failure = {
+		.wrong = MOCK_ERROR, .code = KERR_UNKNOWN_SERVER_ERROR, .count = 1};
+	struct mock m;
+	struct client_config *cfg;
+	struct client *c;
+
+	(void)state;
+	mock_init(&m, 1, 1);
+	c = mock_client(&m, CLIENT_PRODUCER, "", &cfg);
+	client_want_topic(c, STR_LIT("u"), false);
+	m.scripts[API_METADATA] = failure;
+	assert_int_equal(client_refresh_wait(c, NULL), E_KAFKA);
+	/* The request that creates the topic succeeds, and the complete one fails. */
+	client_want_topic(c, STR_LIT("t"), true);
+	failure.skip = 1;
+	m.scripts[API_METADATA] = failure;
+	assert_int_equal(client_refresh_wait(c, NULL), E_KAFKA);
+	assert_int_equal(m.asked[API_METADATA], 3);
+	client_free(c);
+	client_config_free(cfg);
+	mock_fini(&m);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -661,6 +686,7 @@ int main(void)
 		cmocka_unit_test(offsets_follow_a_leader_that_has_left_the_cluster),
 		cmocka_unit_test(a_refresh_covers_all_topics_while_one_is_being_created),
 		cmocka_unit_test(a_call_finds_its_leader_while_another_topic_is_being_created),
+		cmocka_unit_test(a_refresh_reports_a_failure_that_follows_a_partial_response),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
