@@ -124,6 +124,15 @@ static int json_encode(void *self, UNUSED struct str topic, const struct data_va
 	return 0;
 }
 
+static bool json_is_blank(struct str text)
+{
+	for (size_t i = 0; i < text.len; i++) {
+		if (!text.data[i] || !strchr(" \t\r\n", text.data[i]))
+			return false;
+	}
+	return true;
+}
+
 /* *out is NULL for a text that is empty or blank. */
 static int json_parse(struct arena *arena, struct str text, const struct json_node **out,
 		      struct err *err)
@@ -135,7 +144,7 @@ static int json_parse(struct arena *arena, struct str text, const struct json_no
 			       be16(text.data) == 0
 				       ? "binary: was it written with a schema registry?"
 				       : "UTF-16 or binary");
-	if (connect_trim(text).len > 0 &&
+	if (!json_is_blank(text) &&
 	    json_text_parse(arena, text, JSON_SYNTAX_LEADING_ZEROS, out, err) < 0)
 		return err_add(
 			err, E_MALFORMED,
@@ -227,6 +236,8 @@ static int json_decode(void *self, UNUSED struct str topic, struct str bytes, st
 		rc = json_open_envelope(c, &r, bytes, &schema, &payload);
 	else
 		rc = json_parse(arena, bytes, &payload, err);
+	if (rc == 0 && schema && !payload)
+		return err_set(err, E_MALFORMED, "the data is empty, which fits no schema");
 	return rc < 0 ? rc : data_json_read(&r, schema, payload, out);
 }
 
