@@ -67,6 +67,12 @@ static struct str without_whitespace(struct arena *arena, struct str text)
 	return (struct str){copy, len};
 }
 
+/* Padding is required, or a decimal given as "100" would pass for base64. */
+static int read_base64(struct arena *arena, struct str text, struct slice *out)
+{
+	return text.len % 4 == 0 ? base64_decode(arena, text, out) : E_MALFORMED;
+}
+
 static int read_bytes(struct data_json_reader *r, const struct json_node *json,
 		      struct data_value *out)
 {
@@ -85,9 +91,9 @@ static int read_bytes(struct data_json_reader *r, const struct json_node *json,
 	}
 	if (json->type != JSON_STRING)
 		return read_mismatch(r, DATA_BYTES, json);
-	rc = base64_decode(r->arena, json->text, &bytes);
+	rc = read_base64(r->arena, json->text, &bytes);
 	if (rc < 0)
-		rc = base64_decode(r->arena, without_whitespace(r->arena, json->text), &bytes);
+		rc = read_base64(r->arena, without_whitespace(r->arena, json->text), &bytes);
 	if (rc < 0 || (is_decimal && bytes.len == 0))
 		return err_set(r->err, E_MALFORMED,
 			       is_decimal ? "Invalid bytes for Decimal field"
