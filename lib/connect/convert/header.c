@@ -192,9 +192,10 @@ static struct str take_token(struct header_parser *p, const char *delimiters)
 	return (struct str){start, (size_t)(p->pos - start)};
 }
 
+/* Dates and times too. */
 static bool schema_is_number(const struct data_schema *schema)
 {
-	return schema->type <= DATA_FLOAT64 && schema->logical == DATA_LOGICAL_NONE;
+	return schema->type <= DATA_FLOAT64;
 }
 
 /* The schema that fits every `step`th item that is not null; NULL if there is none. */
@@ -216,14 +217,15 @@ static const struct data_schema *common_schema(const struct data_value *items, s
 	return common;
 }
 
-/* Widens numbers to their common schema, which is required: false if an item is null. */
+/* Widens numbers to their common schema, which is required. False if an item is null or has another
+ * logical type. */
 static bool align_items(struct data_value *items, size_t first, size_t count, size_t step,
 			const struct data_schema *schema)
 {
 	for (size_t i = first; i < count; i += step) {
 		struct data_value *item = &items[i];
 
-		if (item->type == DATA_NULL)
+		if (item->type == DATA_NULL || data_value_logical(item) != schema->logical)
 			return false;
 		if (data_type_is_integer(item->type) && schema->type == DATA_FLOAT32)
 			item->real = (double)(float)item->integer;
