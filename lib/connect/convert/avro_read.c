@@ -290,8 +290,8 @@ static bool attribute_int(const struct json_node *json, const char *key, int32_t
 	const struct json_node *node = json_node_get(json, key);
 	int64_t n;
 
-	if (!json_node_is(node, JSON_INTEGER) || !connect_parse_long(node->text, &n) ||
-	    !data_type_holds(DATA_INT32, n))
+	if ((!json_node_is(node, JSON_INTEGER) && !json_node_is(node, JSON_REAL)) ||
+	    avro_number_long(node->text, &n) < 0 || !data_type_holds(DATA_INT32, n))
 		return false;
 	*out = (int32_t)n;
 	return true;

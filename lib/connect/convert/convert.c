@@ -115,6 +115,9 @@ int convert_intern(struct data_schema_pool *pool, const struct data_schema *draf
 		   const struct data_schema **out, struct err *err)
 {
 	*out = data_schema_intern(pool, draft);
+	if (str_is(draft->name, data_logical_name(DATA_DECIMAL)) && (*out)->logical != DATA_DECIMAL)
+		return err_set(err, E_MALFORMED,
+			       "Invalid Decimal schema: it must be bytes with a scale parameter");
 	for (size_t i = 0; i < draft->field_count; i++) {
 		if (data_schema_find(*out, draft->fields[i].name) != (int)i)
 			return err_set(err, E_MALFORMED,

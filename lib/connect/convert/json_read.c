@@ -359,9 +359,6 @@ int data_json_read_schema(struct data_json_reader *r, const struct json_node *js
 	if (rc < 0 || read_metadata(r, json, &draft) < 0 ||
 	    convert_intern(r->pool, &draft, out, r->err) < 0)
 		return E_MALFORMED;
-	if (str_is(draft.name, data_logical_name(DATA_DECIMAL)) && (*out)->logical != DATA_DECIMAL)
-		return err_set(r->err, E_MALFORMED,
-			       "Invalid Decimal schema: it must be bytes with a scale parameter");
 	if (!preset)
 		return 0;
 	if (data_json_read(r, *out, preset, &value) < 0)
