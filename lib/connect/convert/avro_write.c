@@ -8,6 +8,9 @@
 #include <math.h>
 #include <strings.h>
 
+/* How well a value fits a type, from worst to best. */
+enum fit { FIT_NONE, FIT_OTHER_MEANING, FIT_PROMOTED, FIT_TYPE, FIT_SHORT_NAME, FIT_NAME };
+
 struct avro_writer {
 	const struct confluent_call *call;
 	struct out json;
@@ -77,6 +80,14 @@ static bool field_has_other_scale(const struct avro_field *field)
 	return t && parameter_scale(field->json, &scale) && scale != decimal_scale_of(t);
 }
 
+static enum fit name_fit(struct str name, const char *wanted)
+{
+	if (name.len == 0 ||
+	    !str_eq(confluent_short_name(name), confluent_short_name(str_of(wanted))))
+		return FIT_NONE;
+	return str_is(name, wanted) ? FIT_NAME : FIT_SHORT_NAME;
+}
+
 /* The Avro logical type with the unit of a schema's values; NULL if that is unknown. */
 static const char *unit_of(const struct data_schema *schema)
 {
@@ -102,37 +113,29 @@ static const char *unit_of(const struct data_schema *schema)
 	return NULL;
 }
 
-/* What `t` would make of a number or decimal, if that has another unit or no scale; else NULL. A
- * plain number fits any unit, and a number with a unit fits a plain type. A connect.name is
- * compared by short name, because Debezium's Date, Time and Timestamp count as Connect's do. */
+/* What `t` would make of a named integer or a decimal, if that is something else; else NULL. Units
+ * are compared if both have one, else names. Short names suffice, because Debezium's Date, Time and
+ * Timestamp count as Connect's do. */
 static const char *other_meaning(const struct avro_type *t, const struct data_value *value)
 {
-	const char *unit, *wanted;
-	struct str name;
-	int32_t scale;
+	bool is_decimal = value->type == DATA_BYTES && data_value_logical(value) == DATA_DECIMAL;
+	const char *unit, *logical, *name;
+	struct str wanted;
 
-	if (!value->schema || !value->schema->name.data)
+	if (!value->schema || !value->schema->name.data ||
+	    (!is_decimal && !data_type_is_integer(value->type)))
 		return NULL;
 	unit = unit_of(value->schema);
-	wanted = unit ? avro_data_logical_of(t) : NULL;
-	if (wanted && convert_has_prefix(str_of(wanted), STR_LIT("local-timestamp-")))
-		return strcmp(wanted + strlen("local-"), unit) == 0 ? NULL : wanted;
-	if (wanted && strcasecmp(wanted, unit) != 0)
-		return wanted;
-	name = str_of(json_node_name(json_node_get(t->json, "connect.name")));
-	if (value->schema->logical == DATA_DECIMAL) {
-		if (wanted)
-			return decimal_scale_of(t) == avro_data_scale_of(t)
-				       ? NULL
-				       : "type with two scales";
-		return parameter_scale(t->json, &scale) && str_eq(name, value->schema->name)
-			       ? NULL
-			       : "type without a scale";
+	logical = avro_data_logical_of(t);
+	if (unit && logical) {
+		wanted = str_of(logical);
+		convert_skip(&wanted, STR_LIT("local-"));
+		return strcasecmp(wanted.data, unit) == 0 ? NULL : logical;
 	}
-	if (wanted || !data_type_is_integer(value->type) ||
-	    str_eq(confluent_short_name(name), confluent_short_name(value->schema->name)))
-		return NULL;
-	return name.data;
+	name = json_node_name(json_node_get(t->json, "connect.name"));
+	if (name)
+		return name_fit(value->schema->name, name) != FIT_NONE ? NULL : name;
+	return is_decimal ? "type without a scale" : NULL;
 }
 
 /* Whether readers of `t` get the value that was written. */
@@ -160,10 +163,15 @@ static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 			 const struct data_value *value)
 {
 	struct data_decimal decimal = data_decimal_of(value);
+	int32_t scale = avro_data_scale_of(t);
+	bool has_parameter = parameter_scale(t->json, &scale);
 	struct str bytes;
 
-	if (data_decimal_rescale(w->call->arena, &decimal, decimal_scale_of(t),
-				 DATA_ROUND_UNNECESSARY, w->call->err) < 0)
+	if (avro_data_logical_of(t) ? scale != avro_data_scale_of(t) : !has_parameter)
+		return err_set(w->call->err, E_MALFORMED, "a decimal does not fit a type %s",
+			       has_parameter ? "with two scales" : "without a scale");
+	if (data_decimal_rescale(w->call->arena, &decimal, scale, DATA_ROUND_UNNECESSARY,
+				 w->call->err) < 0)
 		return E_MALFORMED;
 	bytes = decimal.unscaled;
 	out_byte(&w->json, '"');
@@ -264,8 +272,6 @@ static int write_anything(struct avro_writer *w, const struct avro_type *t,
 	return rc;
 }
 
-enum fit { FIT_NONE, FIT_OTHER_MEANING, FIT_PROMOTED, FIT_TYPE, FIT_SHORT_NAME, FIT_NAME };
-
 static enum fit fit_of(const struct avro_type *t, const struct data_value *value)
 {
 	enum data_type type = value->type;
@@ -293,73 +299,53 @@ static enum fit fit_of(const struct avro_type *t, const struct data_value *value
 	}
 }
 
-/* `name` is that of the value's schema, or null. */
-static enum fit branch_fit(const struct avro_type *t, const struct data_value *value,
-			   struct str name)
+static int write_branch(struct avro_writer *w, const struct avro_type *t,
+			const struct data_value *value)
 {
-	enum fit fit = fit_of(t, value);
-
-	if (fit == FIT_NONE || name.len == 0)
-		return fit;
-	if (other_meaning(t, value))
-		return FIT_OTHER_MEANING;
-	if (str_is(name, t->name))
-		return FIT_NAME;
-	return str_eq(confluent_short_name(name), confluent_short_name(str_of(t->name)))
-		       ? FIT_SHORT_NAME
-		       : fit;
-}
-
-/* `member` and `position` are those of the value's field in a union struct, or null and 0. The
- * member's own branch beats all others: in a selected schema the one of its name, in a derived one,
- * which renumbers unnamed records, the one at its position. Then the best fit counts, and then the
- * position. Which record a struct is in has a meaning, so there the position breaks a tie only for
- * a member without a name. */
-static int write_union(struct avro_writer *w, const struct avro_type *t,
-		       const struct data_value *value, struct str member, size_t position)
-{
-	struct str own_name =
-		value->schema ? confluent_scrub(w->call, value->schema->name, true, "") : STR_NULL;
-	const struct avro_type *best = NULL;
-	unsigned best_score = FIT_NONE;
-	size_t branch_position = 0; /* without the null branch */
-	bool is_tied = false;
 	int rc;
 
-	member = confluent_scrub(w->call, member, true, "");
+	if (t->kind == AVRO_NULL)
+		return write_value(w, t, value);
+	write_key(w, 0, str_of(t->name));
+	rc = write_value(w, t, value);
+	out_byte(&w->json, '}');
+	return rc;
+}
+
+/* Writes the branch that fits best; a tie is an error. A value has the name of its schema and, in a
+ * union struct, that of its `member`. */
+static int write_union(struct avro_writer *w, const struct avro_type *t,
+		       const struct data_value *value, struct str member)
+{
+	struct str name =
+		value->schema ? confluent_scrub(w->call, value->schema->name, true, "") : STR_NULL;
+	const struct avro_type *best = NULL, *rival = NULL;
+	enum fit best_fit = FIT_NONE;
+
 	for (size_t i = 0; i < t->count; i++) {
 		const struct avro_type *branch = t->branches[i];
-		struct str name = str_of(branch->name);
-		unsigned score = branch_fit(branch, value, own_name);
-		bool is_own = member.data && branch_position == position;
+		enum fit fit = fit_of(branch, value);
 
-		if (w->call->options->selects_schema)
-			is_own = str_eq(member, name) || str_eq(member, confluent_short_name(name));
-		if (score != FIT_NONE && is_own)
-			score += FIT_NAME;
-		if (score >= best_score)
-			is_tied = best && score == best_score;
-		if (score > best_score ||
-		    (best && score == best_score && branch_position == position)) {
+		if (fit == FIT_NONE)
+			continue;
+		fit = MAX(fit, name_fit(name, branch->name));
+		fit = MAX(fit, name_fit(member, branch->name));
+		if (other_meaning(branch, value))
+			fit = FIT_OTHER_MEANING;
+		if (fit >= best_fit) {
+			rival = fit == best_fit ? best : NULL;
 			best = branch;
-			best_score = score;
+			best_fit = fit;
 		}
-		branch_position += branch->kind != AVRO_NULL;
 	}
 	if (!best)
 		return err_set(w->call->err, E_MALFORMED, "no branch of the union takes a %s",
 			       data_type_name(value->type));
-	if (is_tied && value->type == DATA_STRUCT && (!member.data || own_name.len > 0))
-		return err_set(
-			w->call->err, E_MALFORMED,
-			"the union has several records: name the struct after one, such as %s",
-			best->name);
-	if (best->kind == AVRO_NULL)
-		return write_value(w, best, value);
-	write_key(w, 0, str_of(best->name));
-	rc = write_value(w, best, value);
-	out_byte(&w->json, '}');
-	return rc;
+	if (rival && best_fit != FIT_OTHER_MEANING)
+		return err_set(w->call->err, E_MALFORMED,
+			       "the value fits both %s and %s: name its schema after one",
+			       rival->name, best->name);
+	return write_branch(w, best, value);
 }
 
 static int write_member(struct avro_writer *w, const struct avro_type *t,
@@ -378,8 +364,14 @@ static int write_member(struct avro_writer *w, const struct avro_type *t,
 		set = i;
 	}
 	if (set == value->count)
-		return write_union(w, t, &(struct data_value){0}, STR_NULL, 0);
-	return write_union(w, t, &value->items[set], fields[set].name, set);
+		return write_union(w, t, &(struct data_value){0}, STR_NULL);
+	/* A derived union has the members in their order, after null, but renumbers unnamed ones.
+	 */
+	if (!w->call->options->selects_schema && t->count >= value->count)
+		return write_branch(w, t->branches[t->count - value->count + set],
+				    &value->items[set]);
+	return write_union(w, t, &value->items[set],
+			   confluent_scrub(w->call, fields[set].name, true, ""));
 }
 
 static int write_value(struct avro_writer *w, const struct avro_type *t,
@@ -388,7 +380,7 @@ static int write_value(struct avro_writer *w, const struct avro_type *t,
 	if (t->kind == AVRO_UNION)
 		return value->type == DATA_STRUCT && str_is(value->schema->name, AVRO_DATA_UNION)
 			       ? write_member(w, t, value)
-			       : write_union(w, t, value, STR_NULL, 0);
+			       : write_union(w, t, value, STR_NULL);
 	if (t->kind == AVRO_RECORD && strcmp(t->name, AVRO_DATA_ANYTHING) == 0)
 		return write_anything(w, t, value);
 	if (value->type == DATA_NULL && t->kind != AVRO_NULL)
