@@ -155,6 +155,58 @@ static int confluent_parse(struct confluent *c, const struct schema *schema,
 			       err);
 }
 
+/* The first enabled rule that applies in `mode`; else NULL. */
+static const json_t *rule_find(const json_t *rules, const char *mode)
+{
+	for (size_t i = 0; i < json_array_size(rules); i++) {
+		const json_t *rule = json_array_get(rules, i);
+		const char *modes = json_string_value(json_object_get(rule, "mode"));
+
+		if ((!modes || strstr(modes, mode)) &&
+		    !json_is_true(json_object_get(rule, "disabled")))
+			return rule;
+	}
+	return NULL;
+}
+
+/* Refuses a schema whose data contract has rules for `mode`, "WRITE" or "READ": without them, an
+ * encrypted field would be written as plain text, or read as its ciphertext. `id` may be a GUID. */
+static int confluent_check_rules(struct confluent *c, const char *id, const char *subject,
+				 const char *mode, struct err *err)
+{
+	const json_t *set, *rule;
+	struct err why = {0};
+	struct out path;
+	json_t *json;
+	int rc;
+
+	out_init(&path, SIZE_MAX / 2);
+	out_printf(&path, "/schemas/%s/%s?subject=", strchr(id, '-') ? "guids" : "ids", id);
+	http_escape(&path, subject);
+	out_byte(&path, '\0');
+	rc = http_ask(schemas_http(c->schemas), "GET", (const char *)path.data, NULL, &json, &why);
+	out_fini(&path);
+	/* Only registries without rules fail to find an id outside the subject. */
+	if (rc < 0)
+		return rc == E_NOT_FOUND
+			       ? 0
+			       : registry_result(c, err_set(err, rc, "%s", why.text), err);
+	set = json_object_get(json, "ruleSet");
+	rule = rule_find(json_object_get(set, "domainRules"), mode);
+	if (!rule)
+		rule = rule_find(json_object_get(set, "encodingRules"), mode);
+	if (rule) {
+		const char *name = json_string_value(json_object_get(rule, "name"));
+
+		rc = err_set(
+			err, E_UNSUPPORTED,
+			"the schema has the rule '%s', but data contract rules are not supported",
+			name ? name : "");
+	}
+	json_decref(json);
+	return rc;
+}
+
 static int confluent_select(struct confluent *c, const char *subject, const char *text,
 			    const struct schema **out, struct err *err)
 {
@@ -243,6 +295,9 @@ static int writer_init(struct confluent *c, const struct confluent_call *call, s
 				     call->err);
 	out_fini(&text);
 	if (rc == 0)
+		rc = confluent_check_rules(c, arena_printf(call->arena, "%d", w->schema->id),
+					   subject, "WRITE", call->err);
+	if (rc == 0)
 		rc = confluent_parse(c, w->schema, &w->root.avro, &protobuf, call->err);
 	if (rc < 0 || !protobuf)
 		return rc;
@@ -325,8 +380,8 @@ static int confluent_version(struct confluent *c, const struct confluent_call *c
 
 /* Reads the message indexes from *bytes, if the format has them. */
 static int confluent_reader(struct confluent *c, const struct confluent_call *call,
-			    struct str topic, const struct schema *schema, struct slice *bytes,
-			    const struct reader **out)
+			    struct str topic, const struct schema *schema, const char *id,
+			    struct slice *bytes, const struct reader **out)
 {
 	const struct protobuf_schema *protobuf = NULL;
 	struct confluent_root root = {0};
@@ -350,7 +405,11 @@ static int confluent_reader(struct confluent *c, const struct confluent_call *ca
 	if (!node) {
 		planning.arena = &(struct arena){0};
 		arena_init(planning.arena);
-		rc = confluent_version(c, call, topic, schema, root);
+		rc = confluent_check_rules(
+			c, id, arena_printf(call->arena, "%.*s-%s", STR(topic), c->part), "READ",
+			call->err);
+		if (rc == 0)
+			rc = confluent_version(c, call, topic, schema, root);
 		if (rc >= 0)
 			rc = c->format->plan(&planning, root, rc, &fresh.plan);
 		if (rc < 0) {
@@ -387,7 +446,7 @@ static int confluent_decode(void *self, struct str topic, struct str record, str
 		return err_add(err, rc, "the %s", c->part);
 	rc = registry_result(c, rc, err);
 	if (rc == 0)
-		rc = confluent_reader(c, &call, topic, schema, &bytes, &r);
+		rc = confluent_reader(c, &call, topic, schema, name, &bytes, &r);
 	if (rc == 0 && c->format->read(&call, r->plan, bytes, out) < 0)
 		rc = E_MALFORMED;
 	return rc < 0 ? err_add(err, rc, "schema %s", name) : 0;

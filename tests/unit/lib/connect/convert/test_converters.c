@@ -520,6 +520,57 @@ static void an_unknown_schema_id_is_looked_up_again(void **state)
 	assert_string_equal(convert(b, "%00%00%00%00%01%02"), "1");
 }
 
+static void schemas_with_rules_are_refused(void **state)
+{
+	static const struct {
+		const char *phase, *mode;
+		bool is_disabled;
+		int write_rc, read_rc;
+	} cases[] = {
+		{"domainRules", "WRITEREAD", false, E_UNSUPPORTED, E_UNSUPPORTED},
+		{"domainRules", "WRITEREAD", true, 0, 0},
+		{"domainRules", "WRITE", false, E_UNSUPPORTED, 0},
+		{"encodingRules", "READ", false, 0, E_UNSUPPORTED},
+		{"migrationRules", "UPGRADE", false, 0, 0},
+	};
+	struct bench *b = *state;
+	struct http_config config = {.urls = b->url, .timeout_ms = REGISTRY_START_MS};
+	struct schemas *schemas;
+
+	registry_start(b);
+	assert_int_equal(schemas_new(&schemas, &config, NULL), 0);
+	assert_int_equal(instance_init(b, &b->reader, "AvroConverter"), 0);
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		json_t *body = json_pack("{ss s{s[{ss ss sb}]}}", "schema", "\"long\"", "ruleSet",
+					 cases[i].phase, "name", "encrypt", "mode", cases[i].mode,
+					 "disabled", cases[i].is_disabled);
+		const char by_id[6] = {[4] = (char)(i + 1)},
+			   by_guid[18] = {1, [16] = (char)(i + 1)};
+		struct data_value value = data_value_integer(NULL, 1);
+		struct str bytes;
+		json_t *response;
+
+		assert_int_equal(http_ask(schemas_http(schemas), "POST",
+					  "/subjects/orders-value/versions", body, &response, NULL),
+				 0);
+		json_decref(body);
+		json_decref(response);
+		assert_int_equal(instance_init(b, &b->writer,
+					       "AvroConverter | auto.register.schemas=false | "
+					       "use.latest.version=true"),
+				 0);
+		assert_int_equal(b->writer.plugin->converter->encode(b->writer.self, b->topic,
+								     &value, &b->arena, &bytes,
+								     &b->err),
+				 cases[i].write_rc);
+		assert_int_equal(decode(b, (struct str){by_id, sizeof(by_id)}, &value),
+				 cases[i].read_rc);
+		assert_int_equal(decode(b, (struct str){by_guid, sizeof(by_guid)}, &value),
+				 cases[i].read_rc);
+	}
+	schemas_free(schemas);
+}
+
 static void a_header_that_only_begins_like_a_time_is_a_string(void **state)
 {
 	struct bench *b = *state;
@@ -619,6 +670,7 @@ int main(void)
 		TEST(protobuf_fields_are_not_matched_by_json_name),
 		TEST(protobuf_enums_can_be_large_and_have_aliases),
 		TEST(an_unknown_schema_id_is_looked_up_again),
+		TEST(schemas_with_rules_are_refused),
 		TEST(a_header_that_only_begins_like_a_time_is_a_string),
 		TEST(decimals_are_rescaled_and_limited),
 		TEST(calendar_agrees_with_the_c_library),
