@@ -62,7 +62,7 @@ size_t convert_decimal_weight(struct str unscaled);
  * thousands of digits, so the result's weight is added to *value_count. */
 MUST_USE int convert_rescale(struct arena *arena, struct data_decimal *decimal, int32_t scale,
 			     size_t *value_count, struct err *err);
-/* Interns a draft. E_MALFORMED: two fields have the same name. */
+/* Interns a draft. E_MALFORMED: two fields have the same name, or a Decimal is invalid. */
 MUST_USE int convert_intern(struct data_schema_pool *pool, const struct data_schema *draft,
 			    const struct data_schema **out, struct err *err);
 

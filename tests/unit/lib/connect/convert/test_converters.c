@@ -255,7 +255,7 @@ static void protobuf_converter(void **state)
 	replay(*state, TESTS_DIR "/unit/lib/connect/convert/protobuf.txt");
 }
 
-/* Else errors.tolerance would skip every record while the registry is down. */
+/* Else errors.retry.timeout would not apply while the registry is down. */
 static void unreachable_registry_is_not_the_fault_of_the_record(void **state)
 {
 	struct bench *b = *state;
