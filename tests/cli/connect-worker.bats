@@ -596,6 +596,22 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	await_position 6
 }
 
+@test "exactly-once: offsets are not copied to their own topic under another address" {
+	local servers count=0
+
+	worker_start w distributed "group.id=$T-group" exactly.once.source.support=enabled \
+		"bootstrap.servers=127.0.0.1:${BROKER##*:}"
+	echo one >in
+	for servers in "localhost:${BROKER##*:}"{,", 127.0.0.1:${BROKER##*:}"}; do
+		count=$((count + 1))
+		connector_put "source-$count" connector.class=FileStreamSource "file=$PWD/in" \
+			"topic=$T" "producer.override.bootstrap.servers=$servers"
+	done
+	await_records "$T" 2
+	worker_stop w
+	[ "$(isolation=read_uncommitted records "$T-group-offsets" | wc -l)" = 2 ]
+}
+
 @test "an outage of the broker delays tasks, but neither fails them nor loses a line" {
 	local mode modes=(disabled enabled)
 

@@ -1,5 +1,6 @@
 #include "connect/worker/offset_store.h"
 
+#include "base/java_property.h"
 #include "base/mem.h"
 #include "connect/worker/offset_file.h"
 
@@ -8,17 +9,19 @@ static const char *store_worker_topic(const struct offset_store *store)
 	return store->task->worker->topics[INTERNAL_OFFSETS].name;
 }
 
-/* Whether the connector's producer writes to the worker's cluster. */
+/* Whether the connector's producer has one of the worker's bootstrap servers. */
 static bool store_shares_cluster(const struct worker_task *task)
 {
+	const char *const *servers;
+	size_t count = connect_config_list(task->worker->common, "bootstrap.servers", &servers);
+	bool is_same = false;
 	struct props props;
 
 	props_init(&props);
 	connector_config_client(&task->config, CLIENT_PRODUCER, "", &props);
-
-	bool is_same = strcmp(props_get(&props, "bootstrap.servers"),
-			      props_get(&task->worker->props, "bootstrap.servers")) == 0;
-
+	for (size_t i = 0; i < count; i++)
+		is_same |= *servers[i] && java_list_has(props_get(&props, "bootstrap.servers"),
+							str_of(servers[i]));
 	props_fini(&props);
 	return is_same;
 }
@@ -203,6 +206,8 @@ static int store_open_worker_log(struct offset_store *store, struct err *err)
 	rc = topic_log_open(&store->worker_log, &options, err);
 	if (rc < 0)
 		task_close_client(store->task, options.writer);
+	else
+		store->worker_topic_id = client_topic(options.writer, str_of(options.topic))->id;
 	return rc;
 }
 
@@ -217,6 +222,15 @@ static int store_write_worker(struct offset_store *store, const struct topic_log
 	return rc < 0 ? rc : topic_log_write(store->worker_log, entries, count, timeout_ms, err);
 }
 
+/* Other addresses may lead to the worker's topic, too. A copy there could arrive after a newer
+ * offset and replace it. */
+static bool store_is_worker_topic(const struct offset_store *store)
+{
+	const struct client_topic *own = client_topic(store->own_client, str_of(store->own_topic));
+
+	return own && !uuid_is_zero(own->id) && uuid_eq(own->id, store->worker_topic_id);
+}
+
 /* Queues the tombstones, or else the other entries, for the worker's topic. */
 static int store_copy(struct offset_store *store, const struct topic_log_entry *entries,
 		      size_t count, bool wants_tombstones, struct err *err)
@@ -229,6 +243,8 @@ static int store_copy(struct offset_store *store, const struct topic_log_entry *
 
 		int rc = store_open_worker_log(store, err);
 
+		if (rc == 0 && store_is_worker_topic(store))
+			return 0;
 		if (rc == 0)
 			rc = topic_log_send(store->worker_log, &entries[i], err);
 		if (rc < 0)

@@ -14,11 +14,13 @@
 struct offset_store {
 	struct worker_task *task;
 	struct str prefix;
-	const char *own_topic; /* NULL: none */
+	const char *own_topic;     /* NULL: none */
+	struct client *own_client; /* of the producer that writes it; set by the store's owner */
 	bool uses_worker_store;
 	bool is_loaded;
 	struct map entries;
 	struct topic_log *worker_log; /* for writing; opened on demand */
+	struct uuid worker_topic_id;  /* once that is open */
 };
 
 void offset_store_init(struct offset_store *store, struct worker_task *task);

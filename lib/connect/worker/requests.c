@@ -156,7 +156,6 @@ static int source_alter_store(struct offset_store *store, struct err *err)
 	size_t count = changes ? json_array_size(changes) : store->entries.count;
 	struct topic_log_entry *entries = arena_array(&task->arena, count, sizeof(*entries));
 	struct producer *producer = NULL;
-	struct client *client;
 
 	if (rc == 0)
 		rc = changes ? source_parse_changes(task, entries, err)
@@ -164,7 +163,7 @@ static int source_alter_store(struct offset_store *store, struct err *err)
 	if (rc < 0 || count == 0)
 		return rc;
 	if (store->own_topic)
-		rc = request_producer(task, 0, &client, &producer, err);
+		rc = request_producer(task, 0, &store->own_client, &producer, err);
 	if (rc == 0)
 		rc = offset_store_write(store, producer, entries, count, -1, err);
 	producer_free(producer);

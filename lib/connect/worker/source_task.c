@@ -110,7 +110,7 @@ static int source_send_slowly(struct source_task *source, const struct producer_
 		if (rc == E_TOO_LARGE)
 			return source_refused(source, record->topic, 1, &why, err);
 		if (rc == E_INVALID && clock_mono_ms() - begun_ms < NEW_PARTITION_WAIT_MS)
-			client_refresh(source->client);
+			client_refresh(source->store.own_client);
 		else if (rc != E_AGAIN && rc != E_UNREACHABLE)
 			return err_set(err, rc, "Failed to send a record to topic '%.*s': %s",
 				       STR(record->topic), err_message(&why));
@@ -500,9 +500,9 @@ static int source_open(struct source_task *source, struct err *err)
 	if (rc == 0)
 		rc = task_await_start(task);
 	if (rc == 0)
-		rc = offset_store_client(task, task->index, &source->client, err);
+		rc = offset_store_client(task, task->index, &source->store.own_client, err);
 	if (rc == 0)
-		rc = producer_new(&source->producer, source->client, &options, err);
+		rc = producer_new(&source->producer, source->store.own_client, &options, err);
 	if (rc == 0 && topic_creation_is_enabled(&task->config))
 		rc = task_connector_client(task, CLIENT_ADMIN, "adminclient", NULL, &source->admin,
 					   err);

@@ -18,7 +18,6 @@ struct source_task {
 	struct pipeline pipeline;
 	struct arena record_arena;
 
-	struct client *client;
 	struct producer *producer;
 	struct client *admin; /* with topic.creation.* */
 	/* Code 0, or why the task cannot go on: a lost record, or a checkpoint that is not JSON. */
