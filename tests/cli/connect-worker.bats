@@ -136,6 +136,19 @@ properties()
 	[ "$(rest GET "/connectors/$T/offsets")" = '{"offsets":[]}' ]
 }
 
+@test "source: a misspelled field does not remove its offset" {
+	echo one >in
+	file_source
+	await_position 4
+	stop_connector
+	request PATCH "/connectors/$T/offsets" \
+		"{\"offsets\":[{\"partition\":{\"filename\":\"$PWD/in\"},\"position\":0}]}"
+	out_has 'Unrecognized field \"position'
+	request PATCH "/connectors/$T/offsets" '{"offsets":[0]}'
+	out_has "must be a JSON object"
+	await_position 4
+}
+
 @test "source: an offset is not stored behind a record that Kafka has refused" {
 	k topics --create --topic "$T" --config max.message.bytes=1000
 	echo first >in

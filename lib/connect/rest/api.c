@@ -218,6 +218,26 @@ static json_t *call_parse_body(struct rest_call *call)
 	return body;
 }
 
+/* A misspelled member must not count as absent, which would remove the offset. */
+static bool call_check_offsets(struct rest_call *call, json_t *body)
+{
+	json_t *offsets = json_object_get(body, "offsets"), *change, *value;
+	const char *key;
+	size_t i;
+
+	json_array_foreach(offsets, i, change)
+	{
+		if (!json_is_object(change))
+			return rest_call_fail(call, 400, "Each offset must be a JSON object");
+		json_object_foreach(change, key, value)
+		{
+			if (strcmp(key, "partition") != 0 && strcmp(key, "offset") != 0)
+				return rest_call_fail(call, 400, "Unrecognized field \"%s\"", key);
+		}
+	}
+	return true;
+}
+
 static bool call_prepare(struct rest_call *call, json_t *body)
 {
 	struct herder_request *request = &call->request;
@@ -237,6 +257,8 @@ static bool call_prepare(struct rest_call *call, json_t *body)
 		return rest_call_fail(call, 400, "The name in the URL is not valid UTF-8");
 	if (request->op == HERDER_PUT_CONFIG && create_config_name(body, request->name, &err) < 0)
 		return rest_call_fail(call, 400, "%s", err.text);
+	if (request->op == HERDER_ALTER_OFFSETS)
+		return call_check_offsets(call, body);
 	if (request->op != HERDER_CREATE)
 		return true;
 	if (create_request_parse(&create, body, &call->arena, &err) < 0)
