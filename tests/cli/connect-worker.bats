@@ -293,6 +293,9 @@ properties()
 	alter "{\"kafka_topic\":\"$T\",\"kafka_partition\":0}" null
 	await_committed null
 	alter "{\"kafka_topic\":\"$T\",\"kafka_partition\":\"0\"}" '{"kafka_offset":2}'
+	request PATCH "/connectors/$T/offsets" "$(rest GET "/connectors/$T/offsets" |
+		jq '.offsets |= [.[0] + {offset: null}, .[0]]')"
+	out_has "is both set and removed"
 	await_committed 2
 	rest PUT "/connectors/$T/resume"
 	await_committed 4

@@ -375,6 +375,16 @@ static int group_delete(struct sink_group *group, struct err *err)
 	return group_removal_error(group, response->results[0].error_code, err);
 }
 
+static bool position_is_among(const struct position *position, const struct position *others,
+			      size_t count)
+{
+	for (size_t i = 0; i < count; i++)
+		if (others[i].partition == position->partition &&
+		    str_eq(others[i].topic, position->topic))
+			return true;
+	return false;
+}
+
 static int sink_alter(struct worker_task *task, struct err *err)
 {
 	const json_t *changes = task->request.offsets;
@@ -395,6 +405,11 @@ static int sink_alter(struct worker_task *task, struct err *err)
 		else
 			set[set_count++] = position;
 	}
+	for (size_t i = 0; rc == 0 && i < removed_count; i++)
+		if (position_is_among(&removed[i], set, set_count))
+			rc = err_set(err, E_INVALID,
+				     "The offset of %.*s-%d is both set and removed",
+				     STR(removed[i].topic), removed[i].partition);
 	if (rc == 0 && set_count > 0)
 		rc = group_commit(&group, set, set_count, err);
 	if (rc == 0 && removed_count > 0)
