@@ -305,6 +305,29 @@ properties()
 	await_committed null
 }
 
+@test "sink: a task with an outdated config does not take the connector's new topics" {
+	echo 1 | k producer --topic "$T"
+	echo other | k producer --topic "$T-other"
+	file_sink
+	await_committed 1
+	run file_sink "topics=$T-other" "file=$PWD/other" tasks.max=1001
+	await_state "$T" FAILED RUNNING
+	rest POST "/connectors/$T/tasks/0/restart"
+	echo 2 | k producer --topic "$T"
+	await_lines out 2
+	cmp out <(seq 2)
+}
+
+@test "sink: the outdated config of a source's task is not used for it" {
+	echo 1 >in
+	file_source
+	await_position 2
+	run file_sink tasks.max=1001
+	rest POST "/connectors/$T/tasks/0/restart"
+	await_state "$T" FAILED FAILED
+	cmp in <(echo 1)
+}
+
 @test "sink: altering offsets fails if its group is not a consumer group" {
 	echo 1 | k producer --topic "$T"
 	run k share-consumer --topic "$T" --group "connect-$T" --timeout-ms 500

@@ -335,7 +335,7 @@ static int sink_poll(struct sink_task *sink, struct err *err)
 
 static int sink_subscribe(struct sink_task *sink, struct err *err)
 {
-	const struct connect_config *kind = sink->task->config.kind;
+	const struct connect_config *kind = sink->task->subscription;
 	const char *regex = connect_config_text(kind, "topics.regex");
 	const char *const *names;
 	size_t name_count = connect_config_list(kind, "topics", &names), count = 0;

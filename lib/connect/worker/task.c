@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "connect/worker/connector_keys.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -412,13 +413,27 @@ void task_close_clients(struct worker_task *task)
 
 /* ---- The thread ------------------------------------------------------------------------------ */
 
+/* The connector's config is newer than the task's until the connector has planned again, which a
+ * pause or a failure postpones. The task's config alone says what is copied where. */
 int task_run(struct worker_task *task, struct err *err)
 {
 	const struct plugin *plugin = task->config.plugin;
 	struct props props;
 
 	connector_config_resolve(&task->config, &task->task_props, &props, &task->problems);
+
+	const char *class_name = props_get(&props, "connector.class");
+	const struct plugin *planner;
+
+	if (class_name &&
+	    (plugin_find(class_name, plugin->kinds, &planner, NULL) < 0 || planner != plugin))
+		return err_set(err, E_INVALID,
+			       "the task's config is for the former connector.class, %s",
+			       class_name);
 	task->context.config = plugin_configure(plugin, &props, "", &task->problems);
+	if (plugin->kinds & PLUGIN_SINK)
+		task->subscription =
+			connect_config_check(connector_sink_keys, &props, "", &task->problems);
 
 	int rc = connect_problems_error(&task->problems, err);
 

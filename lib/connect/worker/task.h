@@ -107,6 +107,7 @@ struct worker_task {
 	struct arena arena;
 	struct connect_problems problems;
 	struct connector_config config;
+	const struct connect_config *subscription; /* a sink's keys in the task's config */
 	struct task_context context;
 	struct worker_result result; /* of a request; the herder reads it after the end */
 	struct source_task *source;
