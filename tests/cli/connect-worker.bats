@@ -119,6 +119,13 @@ properties()
 	[ "$(records "$T")" = $'żółć\n😀😀\nCR at the end\nlast' ]
 }
 
+@test "source: the key of an offset escapes characters as Apache's does" {
+	echo one >é😀
+	file_source "file=$PWD/é😀"
+	await_position 4
+	grep -aqF '/é\uD83D\uDE00"}]' "$(worker_dir shared)/offsets"
+}
+
 @test "source: offsets are altered and reset, and one inside a line does not split it" {
 	printf 'ééééé\n😀😀\nthird\n' >in
 	file_source

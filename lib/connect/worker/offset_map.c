@@ -53,8 +53,27 @@ struct str offset_text(const json_t *json, struct arena *arena)
 {
 	size_t len = json_dumpb(json, NULL, 0, DUMP_FLAGS);
 	char *text = arena_zalloc(arena, len + 1);
+	struct out out;
 
-	return (struct str){text, json_dumpb(json, text, len, DUMP_FLAGS)};
+	len = json_dumpb(json, text, len, DUMP_FLAGS);
+	out_init(&out, SIZE_MAX);
+	/* Keys are compared as bytes, and Jackson escapes the characters above U+FFFF. */
+	for (const uint8_t *p = (const uint8_t *)text; p < (const uint8_t *)text + len;) {
+		if (*p < 0xf0) {
+			out_byte(&out, *p++);
+			continue;
+		}
+		uint32_t code = (p[0] & 0x07U) << 18 | (p[1] & 0x3fU) << 12 | (p[2] & 0x3fU) << 6 |
+				(p[3] & 0x3fU);
+
+		out_printf(&out, "\\u%04X\\u%04X", 0xd800 | (code - 0x10000) >> 10,
+			   0xdc00 | (code & 0x3ff));
+		p += 4;
+	}
+	if (out.len > len)
+		text = arena_strndup(arena, (const char *)out.data, out.len);
+	out_fini(&out);
+	return str_of(text);
 }
 
 json_t *offset_parse(struct str text)
