@@ -335,6 +335,14 @@ properties()
 	cmp in <(echo 1)
 }
 
+@test "sink: a name with a leading blank has a group of its own" {
+	echo 1 | k producer --topic "$T"
+	file_sink
+	await_committed 1
+	connector_put "%20$T" connector.class=FileStreamSink "file=$PWD/second" "topics=$T"
+	await_lines second 1
+}
+
 @test "sink: altering offsets fails if its group is not a consumer group" {
 	echo 1 | k producer --topic "$T"
 	run k share-consumer --topic "$T" --group "connect-$T" --timeout-ms 500
