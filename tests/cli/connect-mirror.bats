@@ -41,6 +41,7 @@ setup()
 teardown()
 {
 	[ "${#pids[@]}" -eq 0 ] || kill -KILL "${pids[@]}" 2>/dev/null || true
+	[ ! -d source ] || "$support_dir/broker" stop "$PWD/source" || true
 	[ ! -d lab ] || lab reset || true
 	[ ! -e log ] || tail -n 40 log
 	workers_stop
@@ -417,6 +418,22 @@ has_ended_at()
 	rest PATCH /connectors/records/offsets "$offsets"'"offset":{"offset":5}}]}'
 	rest PUT /connectors/records/resume
 	wait_for 90 prints "1 2 3 4 5 6 6" values b "$A.$T"
+}
+
+@test "mirror-maker: the last checkpoints are committed on the target while the source is down" {
+	BROKER=$("$support_dir/broker" start "$PWD/source")
+	a topics create "$T" -p 1
+	numbers a 0 9
+	set_group a "$T" "$T" 0
+	configure sync.group.offsets.{enabled=true,interval.seconds=5} offset.lag.max=0 \
+		admin.timeout.ms=2000
+	start
+	wait_for 90 has_ended_at b "$A.checkpoints.internal" 1
+	wait_for 90 has_ended_at a "mm2-offset-syncs.$B.internal" 10
+	set_group a "$T" "$T" 7
+	wait_for 90 has_ended_at b "$A.checkpoints.internal" 2
+	"$support_dir/broker" kill "$PWD/source"
+	wait_for 60 prints 7 remote_offset "$T"
 }
 
 @test "mirror-maker: auto.offset.reset=latest starts at the end" {

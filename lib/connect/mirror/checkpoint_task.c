@@ -2,7 +2,8 @@
  *
  * A round reads the offsets, then the syncs up to their end, and emits the checkpoints that have
  * changed. The checkpoints of earlier tasks are read first, since compaction may have removed the
- * syncs that they were derived from. A cluster that fails a round only delays it.
+ * syncs that they were derived from. A cluster that fails a round only delays it, but offsets
+ * that were translated before are still committed on the target: a failover needs them.
  * Source: MirrorCheckpointTask.java, CheckpointStore.java. */
 #include "base/clock.h"
 #include "base/mem.h"
@@ -42,8 +43,10 @@ struct checkpoint_task {
 	struct mirror_flow flow;
 	struct client *source, *target;
 	struct mirror_filter topic_filter;
-	struct mirrored_group *groups; /* sorted by name */
+	/* Sorted by name, with the translated offsets that await sync.group.offsets. */
+	struct mirrored_group *groups;
 	size_t group_count;
+	struct arena groups_arena;
 	struct internal_log syncs_log, checkpoints_log;
 	bool has_read_checkpoints;
 	struct map partitions, checkpoints; /* elements in the flow's arena */
@@ -159,7 +162,8 @@ static int log_catch_up(struct checkpoint_task *t, struct internal_log *log, str
 	return MIN(rc, 0);
 }
 
-static int task_read(struct checkpoint_task *t, struct arena *arena, struct err *err)
+static int task_read(struct checkpoint_task *t, struct mirrored_group *groups, struct arena *arena,
+		     struct err *err)
 {
 	int rc = t->has_read_checkpoints ? 0 : log_catch_up(t, &t->checkpoints_log, err);
 
@@ -170,7 +174,7 @@ static int task_read(struct checkpoint_task *t, struct arena *arena, struct err 
 	else if (rc < 0)
 		return rc;
 	t->has_read_checkpoints = true;
-	rc = mirror_read_offsets(&t->flow, t->source, &t->topic_filter, t->groups, t->group_count,
+	rc = mirror_read_offsets(&t->flow, t->source, &t->topic_filter, groups, t->group_count,
 				 arena, err);
 	if (rc < 0)
 		return rc;
@@ -242,45 +246,70 @@ static int64_t task_postpone(const struct checkpoint_task *t, int64_t interval_m
 	return clock_mono_ms() + MIN(interval_ms, (int64_t)ROUND_RETRY_MS);
 }
 
-static int task_round(struct checkpoint_task *t, struct arena *arena, struct err *err)
+static int task_sync(struct checkpoint_task *t, struct err *err)
 {
-	int rc = task_read(t, arena, err);
+	struct arena arena;
+	int rc;
 
+	arena_init(&arena);
+	rc = mirror_sync_groups(&t->flow, t->target, t->groups, t->group_count, &arena, err);
+	arena_fini(&arena);
 	if (rc == E_INTERRUPTED)
 		return rc;
-	if (rc < 0) {
-		t->emit_due_ms = task_postpone(t, t->emit_interval_ms, "translating offsets", err);
-		t->sync_due_ms = MAX(t->sync_due_ms, t->emit_due_ms);
-		return 0;
-	}
+	/* While the source is down, a reset on the target must not be undone. */
 	for (size_t i = 0; rc == 0 && i < t->group_count; i++)
-		rc = task_translate(t, &t->groups[i], arena, err);
-	t->emit_due_ms = clock_mono_ms() + t->emit_interval_ms;
-	if (rc < 0 || clock_mono_ms() < t->sync_due_ms)
-		return rc;
-	rc = mirror_sync_groups(&t->flow, t->target, t->groups, t->group_count, arena, err);
-	if (rc == E_INTERRUPTED)
-		return rc;
+		t->groups[i].count = 0;
 	t->sync_due_ms = rc < 0 ? task_postpone(t, t->sync_interval_ms, "syncing groups", err)
 				: clock_mono_ms() + t->sync_interval_ms;
 	return 0;
+}
+
+static int task_read_failed(struct checkpoint_task *t, struct err *err)
+{
+	int rc;
+
+	t->emit_due_ms = task_postpone(t, t->emit_interval_ms, "translating offsets", err);
+	if (clock_mono_ms() < t->sync_due_ms)
+		return 0;
+	rc = task_sync(t, err);
+	t->sync_due_ms = t->emit_due_ms;
+	return rc;
+}
+
+static int task_round(struct checkpoint_task *t, struct err *err)
+{
+	struct mirrored_group *groups;
+	struct arena arena;
+	int rc;
+
+	arena_init(&arena);
+	groups = arena_array(&arena, t->group_count, sizeof(*groups));
+	for (size_t i = 0; i < t->group_count; i++)
+		groups[i].name = t->groups[i].name;
+	rc = task_read(t, groups, &arena, err);
+	if (rc < 0) {
+		arena_fini(&arena);
+		return rc == E_INTERRUPTED ? rc : task_read_failed(t, err);
+	}
+	arena_fini(&t->groups_arena);
+	t->groups_arena = arena;
+	t->groups = groups;
+	for (size_t i = 0; rc == 0 && i < t->group_count; i++)
+		rc = task_translate(t, &groups[i], &t->groups_arena, err);
+	t->emit_due_ms = clock_mono_ms() + t->emit_interval_ms;
+	return rc < 0 || clock_mono_ms() < t->sync_due_ms ? rc : task_sync(t, err);
 }
 
 int mirror_checkpoint_poll(void *self, int64_t timeout_ms, struct err *err)
 {
 	struct checkpoint_task *t = self;
 	int64_t wait_ms = MIN(t->emit_due_ms, t->sync_due_ms) - clock_mono_ms();
-	struct arena arena;
 	int rc;
 
-	if (wait_ms > 0) {
-		rc = task_wait(t->flow.context->task, -1, 0, MIN(timeout_ms, wait_ms));
-		return rc == E_INTERRUPTED ? rc : 0;
-	}
-	arena_init(&arena);
-	rc = task_round(t, &arena, err);
-	arena_fini(&arena);
-	return rc;
+	if (wait_ms <= 0)
+		return task_round(t, err);
+	rc = task_wait(t->flow.context->task, -1, 0, MIN(timeout_ms, wait_ms));
+	return rc == E_INTERRUPTED ? rc : 0;
 }
 
 static int task_connect(struct checkpoint_task *t, struct err *err)
@@ -318,6 +347,7 @@ int mirror_checkpoint_start(void **self, const struct task_context *context, str
 	*self = t;
 	mirror_flow_init(&t->flow, context);
 	mirror_filter_init(&t->topic_filter, context->config, "topics", "topics.exclude");
+	arena_init(&t->groups_arena);
 	map_init(&t->partitions);
 	map_init(&t->checkpoints);
 	relay_init(&t->relay);
@@ -330,7 +360,7 @@ int mirror_checkpoint_start(void **self, const struct task_context *context, str
 	rc = mirror_assigned(&t->flow, MIRROR_GROUPS_KEY, &names, &t->group_count, err);
 	if (rc < 0)
 		return rc;
-	t->groups = arena_array(&t->flow.arena, t->group_count, sizeof(*t->groups));
+	t->groups = arena_array(&t->groups_arena, t->group_count, sizeof(*t->groups));
 	for (size_t i = 0; i < t->group_count; i++)
 		t->groups[i].name = str_of(names[i]);
 	qsort(t->groups, t->group_count, sizeof(*t->groups), str_order);
@@ -344,6 +374,7 @@ void mirror_checkpoint_stop(void *self)
 
 	MAP_FOREACH (&t->partitions, partition, struct synced_partition, node)
 		sync_index_fini(&partition->index);
+	arena_fini(&t->groups_arena);
 	map_fini(&t->partitions);
 	map_fini(&t->checkpoints);
 	relay_fini(&t->relay);
