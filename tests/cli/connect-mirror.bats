@@ -436,6 +436,15 @@ has_ended_at()
 	wait_for 60 prints 7 remote_offset "$T"
 }
 
+@test "mirror-maker: the offset-syncs topic is reported only if it stays missing" {
+	a topics create "$T" -p 1
+	set_group a "$T" "$T" 0
+	configure offset-syncs.topic.replication.factor=2 admin.timeout.ms=2000
+	start
+	wait_for 60 grep "WARN.*translating offsets: mm2-offset-syncs" log
+	run -1 grep "WARN client/meta topic mm2-offset-syncs" log
+}
+
 @test "mirror-maker: auto.offset.reset=latest starts at the end" {
 	a topics create "$T" -p 1
 	echo old | a producer "$T" --quiet

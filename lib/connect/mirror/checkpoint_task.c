@@ -48,6 +48,7 @@ struct checkpoint_task {
 	size_t group_count;
 	struct arena groups_arena;
 	struct internal_log syncs_log, checkpoints_log;
+	int64_t topics_due_ms; /* until then, the connectors may still be creating those */
 	bool has_read_checkpoints;
 	struct map partitions, checkpoints; /* elements in the flow's arena */
 	int64_t emit_interval_ms, sync_interval_ms, emit_due_ms, sync_due_ms;
@@ -176,11 +177,7 @@ static int task_read(struct checkpoint_task *t, struct mirrored_group *groups, s
 	t->has_read_checkpoints = true;
 	rc = mirror_read_offsets(&t->flow, t->source, &t->topic_filter, groups, t->group_count,
 				 arena, err);
-	if (rc < 0)
-		return rc;
-	rc = log_catch_up(t, &t->syncs_log, err);
-	/* MirrorSourceConnector has yet to create it. */
-	return rc == E_KAFKA && err->kafka_error == KERR_UNKNOWN_TOPIC_OR_PARTITION ? 0 : rc;
+	return rc < 0 ? rc : log_catch_up(t, &t->syncs_log, err);
 }
 
 /* Emits the checkpoint whose key is in t->key. */
@@ -242,7 +239,9 @@ static int task_translate(struct checkpoint_task *t, struct mirrored_group *grou
 static int64_t task_postpone(const struct checkpoint_task *t, int64_t interval_ms,
 			     const char *action, const struct err *err)
 {
-	mirror_warn(&t->flow, "%s: %s", action, err_message(err));
+	if (err->code != E_KAFKA || err->kafka_error != KERR_UNKNOWN_TOPIC_OR_PARTITION ||
+	    clock_mono_ms() >= t->topics_due_ms)
+		mirror_warn(&t->flow, "%s: %s", action, err_message(err));
 	return clock_mono_ms() + MIN(interval_ms, (int64_t)ROUND_RETRY_MS);
 }
 
@@ -333,8 +332,9 @@ static int task_connect(struct checkpoint_task *t, struct err *err)
 	t->syncs_log.apply = task_apply_sync;
 	t->checkpoints_log.topic = mirror_checkpoints_topic(&flow->policy, &flow->arena);
 	t->checkpoints_log.apply = task_apply_checkpoint;
-	client_want_topic(t->syncs_log.client, t->syncs_log.topic, false);
-	client_want_topic(t->checkpoints_log.client, t->checkpoints_log.topic, false);
+	client_expect_topic(t->syncs_log.client, t->syncs_log.topic);
+	client_expect_topic(t->checkpoints_log.client, t->checkpoints_log.topic);
+	t->topics_due_ms = clock_mono_ms() + connect_config_int(flow->config, "admin.timeout.ms");
 	return 0;
 }
 
