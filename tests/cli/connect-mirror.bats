@@ -192,7 +192,7 @@ has_ended_at()
 	kill -KILL "${pids[-1]}"
 	exec 5>&-
 	numbers a 3011 3012 --transactional-id "$T"
-	configure tasks.max=2
+	configure tasks.max=2 "$A.consumer.enable.auto.commit=true"
 	start
 	await_copy
 	stop

@@ -49,11 +49,11 @@ bool mirror_is_connection_key(const char *key)
 }
 
 /* Not the connectors' own consumer.poll.timeout.ms and admin.timeout.ms, nor the overrides for the
- * worker's clients. */
+ * worker's clients. Consumers never commit. */
 static bool is_client_key(const char *key)
 {
 	return strcmp(key, "poll.timeout.ms") != 0 && strcmp(key, "timeout.ms") != 0 &&
-	       strncmp(key, "override.", 9) != 0;
+	       strncmp(key, "override.", 9) != 0 && strcmp(key, "enable.auto.commit") != 0;
 }
 
 static void export_some(const struct connect_config *config, const char *prefix,
