@@ -445,6 +445,15 @@ has_ended_at()
 	run -1 grep "WARN client/meta topic mm2-offset-syncs" log
 }
 
+@test "mirror-maker: an empty alias and separator keep the names of topics" {
+	a topics create "$T" -p 1
+	numbers a 1 5
+	configure replication.policy.separator= {source,target}.cluster.alias=
+	start
+	await_copy "$T"
+	has_topic a mm2-offset-syncsinternal
+}
+
 @test "mirror-maker: auto.offset.reset=latest starts at the end" {
 	a topics create "$T" -p 1
 	echo old | a producer "$T" --quiet

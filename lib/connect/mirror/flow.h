@@ -37,8 +37,8 @@
 	 .choices = MIRROR_PACKAGE "DefaultReplicationPolicy|" \
 		    MIRROR_PACKAGE "IdentityReplicationPolicy", \
 	 .importance = CONNECT_LOW, .doc = "How remote topics are named."}, \
-	{"replication.policy.separator", CONNECT_STRING, ".", .is_nonempty = true, \
-	 .importance = CONNECT_LOW, .doc = "Separates the alias from the name of a topic."}, \
+	{"replication.policy.separator", CONNECT_STRING, ".", .importance = CONNECT_LOW, \
+	 .doc = "Separates the alias from the name of a topic."}, \
 	{"replication.policy.internal.topic.separator.enabled", CONNECT_BOOLEAN, "true", \
 	 .importance = CONNECT_LOW, .doc = "Whether internal topics use that separator too."}, \
 	MIRROR_CLASS_KEY("forwarding.admin.class", "org.apache.kafka.clients.admin.ForwardingAdmin")

@@ -24,16 +24,20 @@ static bool policy_renames(const struct mirror_policy *policy, struct str topic)
 }
 
 /* Splits the name of a remote topic into a cluster alias and the name on that cluster. False if it
- * is not one: as for Java's String.split(), separators at the end do not count. */
+ * is not one: as for Java's String.split(), separators at the end do not count, and an empty one
+ * follows each character. */
 static bool policy_split(const struct mirror_policy *policy, struct str *topic, struct str *alias)
 {
 	size_t len = strlen(policy->separator);
 	struct str trimmed = *topic;
 	const char *at;
 
-	while (strip_suffix(&trimmed, policy->separator))
+	while (len > 0 && strip_suffix(&trimmed, policy->separator))
 		continue;
-	at = memmem(trimmed.data, trimmed.len, policy->separator, len);
+	if (len > 0)
+		at = memmem(trimmed.data, trimmed.len, policy->separator, len);
+	else
+		at = topic->len > 1 ? topic->data + 1 : NULL;
 	if (!at || !policy_renames(policy, *topic))
 		return false;
 	*alias = (struct str){topic->data, (size_t)(at - topic->data)};

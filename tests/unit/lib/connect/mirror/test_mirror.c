@@ -67,6 +67,15 @@ static void test_cycles(void **state UNUSED)
 	}
 }
 
+static void test_an_empty_separator_follows_each_character(void **state UNUSED)
+{
+	const struct mirror_policy joined = {"A", "B", false, "", ""};
+
+	assert_true(mirror_is_cycle(&joined, STR_LIT("CBt")));
+	assert_false(mirror_is_cycle(&joined, STR_LIT("tB")));
+	assert_true(mirror_is_internal(&joined, STR_LIT("Ccheckpointsinternal")));
+}
+
 static void test_record_formats(void **state UNUSED)
 {
 	struct offset_pair offsets = {258, 3};
@@ -286,6 +295,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_names_of_topics),
 		cmocka_unit_test(test_cycles),
+		cmocka_unit_test(test_an_empty_separator_follows_each_character),
 		cmocka_unit_test(test_record_formats),
 		cmocka_unit_test(test_no_checkpoint_skips_a_record),
 		cmocka_unit_test(test_the_error_follows_the_lag),
