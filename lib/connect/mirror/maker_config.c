@@ -205,6 +205,20 @@ static void derive_connector(const struct props *file, const struct maker_flow *
 	set_default(out, "enabled", "false");
 }
 
+/* Checkpoints need offset syncs. Unless the file asks for them, the flow runs without. */
+static void derive_checkpoints(const struct maker_flow *flow, struct props *connector)
+{
+	const char *syncs = props_get(connector, "emit.offset-syncs.enabled");
+
+	if (!syncs || strcmp(syncs, "false") != 0 ||
+	    strcmp(props_get(connector, "enabled"), "false") == 0 ||
+	    props_get(connector, "emit.checkpoints.enabled"))
+		return;
+	props_set(connector, "emit.checkpoints.enabled", "false");
+	say_warn("%s->%s: group offsets are not translated with emit.offset-syncs.enabled=false",
+		 flow->source, flow->target);
+}
+
 static int flow_add_connector(struct maker_flow *flow, const struct worker_config *worker,
 			      const struct plugin *plugin, const struct props *props,
 			      struct err *err)
@@ -242,6 +256,8 @@ static int flow_derive(struct maker_flow *flow, const struct props *file, struct
 
 		props_init(&props);
 		derive_connector(file, flow, maker_plugins[i], &props);
+		if (maker_plugins[i] == &plugin_mirror_checkpoint)
+			derive_checkpoints(flow, &props);
 		rc = flow_add_connector(flow, worker, maker_plugins[i], &props, err);
 		props_fini(&props);
 	}
