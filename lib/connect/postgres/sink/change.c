@@ -229,11 +229,14 @@ static int tombstone_read(struct jdbc_change *c, const struct jdbc_options *o, s
 {
 	if (!o->deletes && o->flavor == JDBC_CONFLUENT)
 		return err_set(err, E_MALFORMED, "the value is null, and delete.enabled is false");
-	/* Without a key or a table of its own, it only follows the event that deleted the row. */
-	c->action = o->deletes && o->key_mode == JDBC_KEY_RECORD_KEY &&
-				    !strstr(o->table_format, SOURCE_VARIABLE)
-			    ? JDBC_DELETE
-			    : JDBC_SKIP;
+
+	/* With the row's schema, it has replaced the delete event. Otherwise it follows that event,
+	 * and is skipped unless it has a key and a table of its own. */
+	bool is_event = c->row.schema && c->row.schema->type == DATA_STRUCT;
+	bool names_row =
+		o->key_mode == JDBC_KEY_RECORD_KEY && !strstr(o->table_format, SOURCE_VARIABLE);
+
+	c->action = o->deletes && (is_event || names_row) ? JDBC_DELETE : JDBC_SKIP;
 	return 0;
 }
 
@@ -271,6 +274,7 @@ int jdbc_change_read(struct jdbc_change *c, const struct jdbc_options *o,
 		struct data_header member = {str_of(o->string_column), *value};
 
 		member.value.schema = data_schema_primitive(DATA_STRING, true);
+		c->is_string = true;
 		rc = struct_build(&c->row, &member, 1, pool, arena, err);
 	}
 	if (rc < 0 || c->action == JDBC_SKIP)
@@ -328,8 +332,11 @@ static bool field_is_selected(const struct column_list *l, struct str field)
 	       !names_match(o->excluded, l->change->topic, field);
 }
 
-static struct str column_name(const struct column_list *l, struct str field)
+static struct str column_name(const struct column_list *l, const struct data_field *of)
 {
+	struct str source = data_schema_parameter(of->schema, "__debezium.source.column.name");
+	struct str field =
+		l->options->flavor == JDBC_DEBEZIUM && source.len > 0 ? source : of->name;
 	size_t len = MIN(field.len, (size_t)IDENTIFIER_BYTES_MAX);
 	char *name;
 
@@ -346,7 +353,7 @@ static int column_add(struct column_list *l, bool is_key, size_t index, struct e
 	const struct jdbc_change *c = l->change;
 	const struct data_field *field = &(is_key ? c->key : c->row).schema->fields[index];
 	struct jdbc_column column = {
-		.name = column_name(l, field->name),
+		.name = column_name(l, field),
 		.schema = field->schema,
 		.type = jdbc_type_find(field->schema),
 		.is_key = is_key,
@@ -359,13 +366,12 @@ static int column_add(struct column_list *l, bool is_key, size_t index, struct e
 	for (size_t i = 0; i < l->count; i++) {
 		const struct jdbc_column *other = &l->items[i];
 
-		if (!str_eq(other->name, column.name))
-			continue;
 		if (!is_key && other->is_key &&
 		    str_eq(c->key.schema->fields[other->index].name, field->name))
 			return 0;
-		return err_set(err, E_MALFORMED, "two fields have the column name '%s'",
-			       column.name.data);
+		if (str_eq(other->name, column.name))
+			return err_set(err, E_MALFORMED, "two fields have the column name '%s'",
+				       column.name.data);
 	}
 	if (!column.type)
 		return err_set(err, E_MALFORMED,
@@ -415,10 +421,15 @@ int jdbc_change_columns(const struct jdbc_change *c, const struct jdbc_options *
 	struct column_list l = {
 		c, o, arena, arena_array(arena, c->key.count + c->row.count, sizeof(*l.items)), 0};
 	int rc = c->key.schema ? key_columns_add(&l, err) : 0;
+	size_t key_count = l.count;
 
 	for (size_t i = 0; i < c->row.count && rc == 0; i++)
 		if (field_is_selected(&l, c->row.schema->fields[i].name))
 			rc = column_add(&l, false, i, err);
+	if (rc == 0 && c->is_string && o->key_mode != JDBC_KEY_RECORD_VALUE && l.count == key_count)
+		return err_set(err, E_MALFORMED,
+			       "the value is a string, whose column is in the key or not in "
+			       "fields.whitelist");
 	if (rc == 0 && l.count == 0 && c->action != JDBC_TRUNCATE)
 		return err_set(err, E_MALFORMED, "the record has no field to write");
 	*out = l.items;

@@ -14,6 +14,7 @@ struct jdbc_change {
 	const char *table; /* qualified and quoted */
 	/* Structs with schemas, whatever the key mode; zeroed if the action has no use for them. */
 	struct data_value key, row;
+	bool is_string; /* the only field of `row` is the whole value */
 	/* For each field of `row`: it is a TOAST placeholder. NULL: none is. */
 	const bool *is_unchanged;
 };

@@ -13,12 +13,17 @@ struct sql_builder {
 
 enum column_set { ALL_COLUMNS, KEY_COLUMNS, CHANGED_COLUMNS };
 
-/* The syntax of money depends on lc_monetary: in German, 12.34 is 1234 euros. */
 static const char *parameter_cast(const struct jdbc_column *c)
 {
-	if (c->target != JDBC_TARGET_MONEY)
-		return "";
-	return c->schema->type == DATA_ARRAY ? "::numeric[]::money[]" : "::numeric::money";
+	bool is_array = c->schema->type == DATA_ARRAY;
+
+	/* The syntax of money depends on lc_monetary: in German, 12.34 is 1234 euros. */
+	if (c->target == JDBC_TARGET_MONEY)
+		return is_array ? "::numeric[]::money[]" : "::numeric::money";
+	/* That of integers has no 1.0. Compared with a numeric, a key would not use its index. */
+	if (c->target == JDBC_TARGET_INTEGER && jdbc_type_has_fraction(c->type))
+		return is_array ? "::numeric[]::int8[]" : "::numeric::int8";
+	return "";
 }
 
 /* Lists a set of columns. In `pattern`, @ is the name of each and $ its parameter. */
@@ -139,6 +144,8 @@ static struct data_value placeholder_adapt(const struct jdbc_column *c, struct d
 {
 	if (c->target == JDBC_TARGET_TEXT || c->target == JDBC_TARGET_BYTES)
 		return value;
+	if (c->target == JDBC_TARGET_VECTOR)
+		return (struct data_value){0};
 	if (c->target != JDBC_TARGET_JSON) {
 		/* As in an array of enums, addresses or ranges. */
 		bool is_invalid = value.type == DATA_ARRAY && value.items->type == DATA_STRING &&

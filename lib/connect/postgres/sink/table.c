@@ -26,6 +26,8 @@ struct table_match {
 
 static enum jdbc_target target_of(char category, const char *type)
 {
+	if (strcmp(type, "int2") == 0 || strcmp(type, "int4") == 0 || strcmp(type, "int8") == 0)
+		return JDBC_TARGET_INTEGER;
 	if (category == 'N')
 		return strcmp(type, "money") == 0 ? JDBC_TARGET_MONEY : JDBC_TARGET_NUMBER;
 	if (category == 'S')
@@ -36,6 +38,8 @@ static enum jdbc_target target_of(char category, const char *type)
 		return JDBC_TARGET_BYTES;
 	if (strcmp(type, "json") == 0 || strcmp(type, "jsonb") == 0)
 		return JDBC_TARGET_JSON;
+	if (strcmp(type, "vector") == 0 || strcmp(type, "halfvec") == 0)
+		return JDBC_TARGET_VECTOR;
 	return strcmp(type, "hstore") == 0 ? JDBC_TARGET_HSTORE : JDBC_TARGET_OTHER;
 }
 

@@ -19,7 +19,8 @@
 /* Debezium encodes infinity as the JDBC driver's milliseconds, or as the largest number. */
 #define TIMESTAMP_INFINITY INT64_C(9223372036825200000)
 #define TIMESTAMP_MINUS_INFINITY INT64_C(-9223372036832400000)
-#define DATE_INFINITY (-2147472692)
+#define DATE_INFINITY 2146033979
+#define DATE_OLD_INFINITY (-2147472692) /* of earlier releases of Debezium */
 #define DATE_MINUS_INFINITY (-2147472691)
 /* The server's limits. */
 #define NUMERIC_PRECISION_MAX 1000
@@ -106,6 +107,17 @@ const struct jdbc_type *jdbc_type_find(const struct data_schema *schema)
 	    (schema->key->type >= DATA_ARRAY || schema->value->type >= DATA_ARRAY))
 		return NULL;
 	return base_types[schema->type].sql ? &base_types[schema->type] : NULL;
+}
+
+bool jdbc_type_has_fraction(const struct jdbc_type *type)
+{
+	return type == &base_types[DATA_FLOAT32] || type == &base_types[DATA_FLOAT64] ||
+	       type->form == FORM_DECIMAL || type->form == FORM_VARIABLE_DECIMAL;
+}
+
+static bool target_is_number(enum jdbc_target target)
+{
+	return target == JDBC_TARGET_INTEGER || target == JDBC_TARGET_NUMBER;
 }
 
 static bool type_is_debeziums(const struct jdbc_type *type)
@@ -218,7 +230,8 @@ static void temporal_format(const struct jdbc_type *type, int64_t number, struct
 		out_printf(out, "%s%02" PRIu64 ":%02" PRIu64 ":%02" PRIu64 ".%09" PRIu64,
 			   number < 0 ? "-" : "", seconds / 3600, seconds / 60 % 60, seconds % 60,
 			   size % (uint64_t)unit * (uint64_t)(NANOS / unit));
-	} else if (is_date ? number == DATE_INFINITY : number >= TIMESTAMP_INFINITY) {
+	} else if (is_date ? number == DATE_INFINITY || number == DATE_OLD_INFINITY
+			   : number >= TIMESTAMP_INFINITY) {
 		out_text(out, "infinity");
 	} else if (is_date ? number == DATE_MINUS_INFINITY : number <= TIMESTAMP_MINUS_INFINITY) {
 		out_text(out, "-infinity");
@@ -333,7 +346,7 @@ static int element_format(const struct jdbc_type *type, enum jdbc_target target,
 		out_text(out, "NULL");
 		return 0;
 	}
-	if (value->type == DATA_ARRAY)
+	if (value->type == DATA_ARRAY || target == JDBC_TARGET_VECTOR)
 		return jdbc_value_format(type, target, value, out, err);
 	out_init(&text, out->max);
 	rc = jdbc_value_format(type, target, value, &text, err);
@@ -347,7 +360,7 @@ static int array_format(const struct jdbc_type *type, enum jdbc_target target,
 {
 	int rc = 0;
 
-	out_byte(out, '{');
+	out_byte(out, target == JDBC_TARGET_VECTOR ? '[' : '{');
 	for (size_t i = 0; i < array->count && rc == 0; i++) {
 		struct data_value item = array->items[i];
 
@@ -356,7 +369,7 @@ static int array_format(const struct jdbc_type *type, enum jdbc_target target,
 			out_byte(out, ',');
 		rc = element_format(type, target, &item, out, err);
 	}
-	out_byte(out, '}');
+	out_byte(out, target == JDBC_TARGET_VECTOR ? ']' : '}');
 	return rc;
 }
 
@@ -407,7 +420,7 @@ static int plain_format(enum jdbc_target target, const struct data_value *value,
 	case DATA_FLOAT32:
 	case DATA_FLOAT64: real_format(value, out); break;
 	case DATA_BOOLEAN:
-		if (target == JDBC_TARGET_BITS || target == JDBC_TARGET_NUMBER)
+		if (target == JDBC_TARGET_BITS || target_is_number(target))
 			out_byte(out, value->boolean ? '1' : '0');
 		else
 			out_text(out, value->boolean ? "true" : "false");
@@ -438,7 +451,7 @@ int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 	if (value->type == DATA_STRING && memchr(value->bytes.data, '\0', value->bytes.len))
 		return err_set(err, E_MALFORMED, "PostgreSQL cannot store U+0000 in text");
 	/* These are the columns that Confluent's connector creates for them. */
-	if ((form >= FORM_DATE && target == JDBC_TARGET_NUMBER && type_is_debeziums(type)) ||
+	if ((form >= FORM_DATE && target_is_number(target) && type_is_debeziums(type)) ||
 	    (form == FORM_BITS && target == JDBC_TARGET_BYTES) ||
 	    (form == FORM_ZONED_TIMESTAMP && target == JDBC_TARGET_TEXT))
 		form = FORM_PLAIN;

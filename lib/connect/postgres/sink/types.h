@@ -14,19 +14,24 @@
  * describes its elements. */
 enum jdbc_target {
 	JDBC_TARGET_OTHER,
-	JDBC_TARGET_NUMBER,
+	JDBC_TARGET_INTEGER,
+	JDBC_TARGET_NUMBER, /* any other but money */
 	JDBC_TARGET_MONEY,
 	JDBC_TARGET_TEXT,
 	JDBC_TARGET_BYTES,
 	JDBC_TARGET_BITS,
 	JDBC_TARGET_JSON,
 	JDBC_TARGET_HSTORE,
+	JDBC_TARGET_VECTOR,
 };
 
 struct jdbc_type;
 
 /* Of a field, or of the innermost elements of an array. NULL: it fits in no column. */
 const struct jdbc_type *jdbc_type_find(const struct data_schema *schema);
+
+/* Whether it is a float or a decimal. */
+bool jdbc_type_has_fraction(const struct jdbc_type *type);
 
 /* Appends the type of a new column for a schema that has a jdbc_type, and its default, if any. */
 MUST_USE int jdbc_type_define(const struct data_schema *schema, enum jdbc_flavor flavor,

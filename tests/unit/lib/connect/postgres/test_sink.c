@@ -17,6 +17,8 @@
 #define PLAIN TYPED(ROW, "{\"Id\":1,\"a\":\"x\"}")
 #define TOASTED TYPED(ROW, "{\"Id\":1,\"a\":\"__debezium_unavailable_value\",\"b\":\"y\"}")
 #define BY_KEY "pk.mode=record_key\n"
+#define STRING_OMITTED \
+	"the value is a string, whose column is in the key or not in fields.whitelist"
 
 struct fixture {
 	struct arena arena;
@@ -132,6 +134,9 @@ static void test_statements(void **state)
 		 TYPED(STRUCT(FIELD("op", "\"string\"") "," FIELD("after", "\"int8\"")),
 		       "{\"op\":\"d\",\"after\":1}"),
 		 "INSERT INTO \"s\".\"T\" AS target (\"op\", \"after\") VALUES ($1, $2) | d | 1"},
+		{BY_KEY "fields.whitelist=a", TYPED("\"string\"", "\"x\""), STRING_OMITTED},
+		{BY_KEY "string.output.value.column.name=Id", TYPED("\"string\"", "\"x\""),
+		 STRING_OMITTED},
 		{"fields.whitelist=c", PLAIN, "the record has no field to write"},
 		{"", TYPED(STRUCT(FIELD("a\\u0000", "\"int8\"")), "{}"),
 		 "a field name is empty or contains U+0000"},
@@ -148,6 +153,7 @@ static void test_extreme_values(void **state)
 		 "| -2562047788:00:54.775808000"},
 		{ONE(NAMED("int64", "time.Timestamp"), "9223372036854775807"), "| infinity"},
 		{ONE(NAMED("int32", "time.Date"), "-719163"), "| 0001-12-31 BC"},
+		{ONE(NAMED("int32", "time.Date"), "2146033979"), "| infinity"},
 		{ONE(NAMED("bytes", "data.Bits"), "\"BQA=\""), "| 101"},
 		{ONE(NAMED("string", "time.Date"), "\"today\""), "| today"},
 		{ONE(NAMED("struct", "data.VariableScaleDecimal") ",\"fields\":[]", "{}"),
