@@ -102,10 +102,14 @@ static bool numeric_convert(struct cdc_converter *converter, const struct cdc_co
 		*out = data_value_string(schema, special_name(text));
 		return true;
 	}
+	/* The server's text is the result, however many digits it has. */
+	if (schema->type == DATA_STRING && codec->type.typmod < 0) {
+		*out = data_value_string(schema, str_dup(converter->arena, text));
+		return text.len > 0 && strspn(out->bytes.data, "-.0123456789") == text.len;
+	}
 	cdc_type_size(codec, &precision, &scale);
 	return data_decimal_parse(converter->arena, text, &decimal, NULL) == 0 &&
-	       decimal_value(converter, schema, decimal,
-			     codec->type.typmod < 0 ? decimal.scale : scale, out);
+	       decimal_value(converter, schema, decimal, scale, out);
 }
 
 static const struct data_schema *money_schema(struct cdc_converter *converter,

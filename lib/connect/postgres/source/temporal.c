@@ -7,10 +7,10 @@
 #define NANOS_PER_SECOND 1000000000
 /* A twelfth of 365.25 days. */
 #define MONTH_SECONDS 2629800
-/* The JDBC driver's stand-ins for infinity, and what becomes of them as 32-bit days. */
+/* The JDBC driver's stand-ins for infinity, and Debezium's as 32-bit days. */
 #define INFINITY_MS INT64_C(9223372036825200000)
 #define MINUS_INFINITY_MS INT64_C(-9223372036832400000)
-#define INFINITY_DAYS (-2147472692)
+#define INFINITY_DAYS 2146033979
 #define MINUS_INFINITY_DAYS (-2147472691)
 
 enum unit { UNIT_CONNECT, UNIT_ISO, UNIT_MILLIS, UNIT_MICROS, UNIT_NANOS };

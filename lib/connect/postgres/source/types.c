@@ -272,7 +272,7 @@ static bool plain_convert(UNUSED struct cdc_converter *converter,
 	switch (schema->type) {
 	case DATA_STRING: return true;
 	case DATA_BOOLEAN:
-		*out = data_value_boolean(schema, text.len > 0 && text.data[0] == 't');
+		*out = data_value_boolean(schema, str_is(text, "t") || str_is(text, "true"));
 		return true;
 	case DATA_FLOAT32:
 	case DATA_FLOAT64: return cdc_parse_real(text, schema->type, &out->real);
@@ -524,6 +524,9 @@ bool cdc_convert_default(struct cdc_converter *converter, const struct cdc_codec
 		text = str_of(codec->scalar->generated);
 	else if (quote)
 		text = take_literal(converter, quote);
+	/* The literal may be only a part of the expression. */
+	if (strcmp(type->base, "uuid") == 0 && text.len != RFC_UUID_TEXT_LEN)
+		return false;
 	return cdc_convert(converter, codec, text, out);
 }
 

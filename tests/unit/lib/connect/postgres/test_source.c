@@ -167,6 +167,8 @@ static void test_default_modes(UNUSED void **state)
 		{"bytea", -1, "\\x00fffe5c0a", "AP/+XAo="},
 		{"date", -1, "1969-12-31", "-1"},
 		{"date", -1, "0001-02-29 BC", "-719469"},
+		{"date", -1, "infinity", "2146033979"},
+		{"date", -1, "-infinity", "-2147472691"},
 		{"time", -1, "24:00:00", "86400000000"},
 		{"time", 3, "01:02:03.4", "3723400"},
 		{"timetz", -1, "23:30:00.12-02:30", "02:00:00.12Z"},
@@ -199,7 +201,10 @@ static void test_default_modes(UNUSED void **state)
 
 static void test_other_modes(UNUSED void **state)
 {
+	const char *huge = arena_printf(&arena, "-1%0*d.5", 30000, 0);
+
 	modes.decimal = CDC_DECIMAL_STRING;
+	assert_true(strcmp(converted("numeric", -1, huge), huge) == 0);
 	assert_string_equal(converted("numeric", -1, "0.00000001000"), "0.00000001000");
 	assert_string_equal(converted("numeric", -1, "-Infinity"), "NEGATIVE_INFINITY");
 	modes.decimal = CDC_DECIMAL_DOUBLE;
@@ -225,6 +230,10 @@ static void test_defaults_and_placeholders(UNUSED void **state)
 		{"int4", "'-5'::integer", "-5"},
 		{"int4", "(1 + 2)", "none"},
 		{"text", "'it''s'::text", "it's"},
+		{"uuid", "(('0'::text || f()))::uuid", "none"},
+		{"uuid", "gen_random_uuid()", "00000000-0000-0000-0000-000000000000"},
+		{"bool", "('test'::text = USER)", "false"},
+		{"bool", "true", "true"},
 		{"varchar", "NULL::character varying", "none"},
 		{"timestamptz", "CURRENT_TIMESTAMP", "1970-01-01T00:00:00.000000Z"},
 		{"_int4", "'{1}'::integer[]", "none"},
