@@ -3,6 +3,7 @@
 #include "base/say.h"
 #include "base/text_list.h"
 
+#include <jansson.h>
 #include <stdlib.h>
 
 #define SAY_PLACE "connect/postgres"
@@ -54,15 +55,17 @@ static const char type_sql[] =
 	" FROM chain JOIN pg_type t ON t.oid = type ORDER BY depth";
 enum { TYPE_OID, TYPE_NAME, TYPE_KIND, TYPE_TYPMOD, TYPE_REQUIRED, TYPE_LABELS };
 
-/* Finds a partition whose old rows lack columns. One without an identity has no old rows, because
- * PostgreSQL rejects its updates and deletes. */
-static const char partial_sql[] =
-	"WITH RECURSIVE tree (id, kind, identity) AS ("
-	"  SELECT oid, relkind, relreplident FROM pg_class WHERE oid = $1 AND relkind = 'p'"
-	"  UNION ALL SELECT c.oid, relkind, relreplident FROM tree"
-	"  JOIN pg_inherits ON inhparent = id JOIN pg_class c ON c.oid = inhrelid WHERE kind = 'p')"
-	" SELECT FROM tree JOIN pg_index ON indrelid = id WHERE kind = 'r'"
-	" AND CASE identity WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END LIMIT 1";
+/* Builds a query for whether the row $3 of the table $1 is within the bounds of a partition in $2.
+ * No row if all of them have been detached or dropped. */
+static const char bounds_sql[] =
+	"SELECT format('SELECT FROM (SELECT %s) AS one WHERE %s', string_agg("
+	"  format('%L::%s%s AS %I', $3::json ->> attname, format_type(atttypid, atttypmod),"
+	"  ' COLLATE ' || NULLIF(attcollation, 0)::regcollation, attname), ', '), bounds)"
+	" FROM pg_attribute, (SELECT string_agg(pg_get_partition_constraintdef(id), ' OR ')"
+	"  FROM unnest($2::oid[]) id WHERE pg_partition_root(id) = pg_partition_root($1::oid))"
+	"  AS partitions (bounds)"
+	" WHERE attrelid = $1::oid AND attnum > 0 AND strpos(bounds, quote_ident(attname)) > 0"
+	" GROUP BY bounds";
 
 /* A row of a result. NULL reads as "" and 0. */
 struct result_row {
@@ -302,12 +305,38 @@ int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err
 	pg->lib->PQclear(result);
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++)
 		rc = describe_type(pg, &table->arena, &table->columns[i], err);
-	if (rc < 0 || table->identity != 'f')
-		return rc;
-	rc = pg_query(pg, partial_sql, &oid, 1, &result, err);
+	return rc;
+}
+
+int cdc_catalog_is_in_partitions(struct pg *pg, const struct cdc_table *table,
+				 const struct cdc_tuple *row, const char *oids, struct arena *arena,
+				 struct err *err)
+{
+	json_t *values = json_object();
+	PGresult *query, *result = NULL;
+
+	for (size_t i = 0; i < row->count; i++) {
+		struct str text = row->cells[i].text;
+
+		if (text.data)
+			json_object_set_new(values, table->columns[i].name,
+					    json_stringn(text.data, text.len));
+	}
+
+	char *json = json_dumps(values, JSON_COMPACT);
+	const char *params[] = {arena_printf(arena, "%u", table->oid),
+				arena_printf(arena, "{%s}", oids), json};
+	int rc = pg_query(pg, bounds_sql, params, ARRAY_LEN(params), &query, err);
+
+	free(json);
+	json_decref(values);
 	if (rc < 0)
 		return rc;
-	table->has_partial_rows = pg->lib->PQntuples(result) > 0;
+	if (pg->lib->PQntuples(query) > 0)
+		rc = pg_query(pg, pg->lib->PQgetvalue(query, 0, 0), NULL, 0, &result, err);
+	if (result)
+		rc = pg->lib->PQntuples(result);
 	pg->lib->PQclear(result);
-	return 0;
+	pg->lib->PQclear(query);
+	return rc < 0 ? err_add(err, rc, "finding the partition of a row of %s", table->id) : rc;
 }

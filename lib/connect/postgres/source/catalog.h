@@ -28,6 +28,11 @@ const char *cdc_listing_oids(const struct cdc_listing *listing, struct arena *ar
  * since pgoutput described it: a column that is gone is optional and has no default. */
 MUST_USE int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err);
 
+/* 1 if a row of the table is within the bounds of one of the partitions "OID,OID", else 0. */
+MUST_USE int cdc_catalog_is_in_partitions(struct pg *pg, const struct cdc_table *table,
+					  const struct cdc_tuple *row, const char *oids,
+					  struct arena *arena, struct err *err);
+
 /* pg_quote_identifier() and pg_quote_literal() into an arena. */
 const char *cdc_quote_identifier(struct arena *arena, const char *name);
 const char *cdc_quote_literal(struct arena *arena, struct str text);

@@ -479,16 +479,13 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 		if (after->cells[i].is_unchanged && before->cells[i].text.data)
 			after->cells[i] = before->cells[i];
 
-	/* pgoutput marks a partition's old row as complete by the identity of the root. */
-	const struct cdc_tuple old = {before->cells, before->count,
-				      before->is_partial || table->has_partial_rows};
-	bool has_changed = admit_nulls(table, &old);
+	bool has_changed = admit_nulls(table, before);
 
 	has_changed |= admit_nulls(table, after);
 
 	int rc = has_changed ? cdc_table_build(table, config, converter, err) : 0;
 
 	if (rc == 0)
-		rc = row_convert(&b, &old, &rows[0], err);
+		rc = row_convert(&b, before, &rows[0], err);
 	return rc < 0 ? rc : row_convert(&b, after, &rows[1], err);
 }

@@ -32,6 +32,12 @@ struct cdc_column {
 	bool has_warned;
 };
 
+/* The replica identities of the partitions whose changes a table has had in this stream. */
+struct cdc_partitions {
+	bool has_full;
+	size_t identity_count_max;
+};
+
 struct cdc_table {
 	struct map_node node;
 	struct arena arena;
@@ -42,7 +48,11 @@ struct cdc_table {
 	size_t column_count;
 	const char **absent_names; /* of the columns that the catalog has and changes lack */
 	size_t absent_count;
-	bool has_partial_rows; /* its identity is FULL, but that of a partition is an index */
+
+	/* From pgoutput. */
+	size_t identity_count; /* of the columns of its identity, if that is an index */
+	uint32_t root_oid;     /* of the table that its changes are published as; 0: itself */
+	struct cdc_partitions partitions;
 
 	/* Derived. */
 	struct str topic;
