@@ -15,7 +15,7 @@ static const char tables_sql[] =
 
 /* `key` is the index of the records' keys. `ordering` is one whose columns every change carries,
  * and that is unique among all rows of a SELECT, which with inheritance none is.
- * PostgreSQL 11 has no column attgenerated. */
+ * PostgreSQL 11 has no column attgenerated, and 14 no prattrs. */
 static const char columns_sql[] =
 	"WITH candidate AS (SELECT (indkey::int2[])[0:indnkeyatts - 1] AS numbers, indisprimary,"
 	"  indisreplident, indimmediate, indexrelid::regclass::text AS name FROM pg_index"
@@ -29,7 +29,8 @@ static const char columns_sql[] =
 	" SELECT attname, atttypid, atttypmod, attnotnull, pg_get_expr(adbin, adrelid),"
 	"  (SELECT array_position(numbers, attnum) FROM key),"
 	"  (SELECT array_position(numbers, attnum) FROM ordering),"
-	"  to_jsonb(a) ->> 'attgenerated'"
+	"  to_jsonb(a) ->> 'attgenerated', EXISTS (SELECT FROM pg_publication_rel r"
+	"   WHERE prrelid = $1 AND to_jsonb(r) ->> 'prattrs' IS NOT NULL)"
 	" FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum"
 	" WHERE attrelid = $1 AND attnum > 0 AND NOT attisdropped ORDER BY attnum";
 enum {
@@ -40,7 +41,8 @@ enum {
 	COLUMN_DEFAULT,
 	COLUMN_KEY,
 	COLUMN_ORDER,
-	COLUMN_GENERATED
+	COLUMN_GENERATED,
+	COLUMN_HAS_LIST
 };
 
 /* One row for the type, and one for each domain or array below it. */
@@ -207,24 +209,31 @@ static void describe_column(struct result_row row, struct arena *arena, struct c
 
 /* Lists the columns that changes lack. A part of a key would be that of other rows too, so the
  * table has no key if one of them is in it. Returns whether that one is generated, in which case
- * the identity lacks it too. */
+ * the identity lacks it too.
+ *
+ * A column that has been added since was in no key at the time, and does not count. It comes after
+ * the last column of the changes, and would have been published. */
 static bool describe_absent(struct result_row row, const bool *is_present, struct cdc_table *table)
 {
 	int count = row.lib->PQntuples(row.result);
-	bool is_incomplete = false, is_generated = false;
+	bool is_incomplete = false, is_generated = false, is_past_last = false;
+	const char *last = table->column_count ? table->columns[table->column_count - 1].name : "";
 
 	table->absent_names = arena_array(&table->arena, count + 1, sizeof(*table->absent_names));
 	table->absent_count = 0;
 	for (row.index = 0; row.index < count; row.index++) {
 		const char *name = row_text(row, COLUMN_NAME);
+		bool is_newer = is_past_last && !*row_text(row, COLUMN_GENERATED) &&
+				*row_text(row, COLUMN_HAS_LIST) != 't';
 
-		if (is_present[row.index])
+		is_past_last |= strcmp(name, last) == 0;
+		if (is_present[row.index] || is_newer)
 			continue;
 		table->absent_names[table->absent_count++] = arena_strdup(&table->arena, name);
 		if (row_number(row, COLUMN_KEY) == 0)
 			continue;
-		say_warn("changes of %s lack the key column %s, which is generated or newer, and "
-			 "may have no key (see message.key.columns)",
+		say_warn("changes of %s lack the key column %s, which is generated, unpublished "
+			 "or renamed, and may have no key (see message.key.columns)",
 			 table->id, name);
 		is_incomplete = true;
 		is_generated |= *row_text(row, COLUMN_GENERATED) != '\0';

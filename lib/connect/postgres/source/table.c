@@ -278,7 +278,7 @@ static bool lacks_configured_column(const struct builder *b)
 
 		if (cdc_config_match(b->config, CDC_KEY_COLUMN, id)) {
 			say_warn("changes have no key: they lack %s of message.key.columns, which "
-				 "is generated, unpublished or newer",
+				 "is generated, unpublished or renamed",
 				 id);
 			return true;
 		}
@@ -309,7 +309,7 @@ static int build_key(const struct builder *b, struct err *err)
 			return rc;
 		if (table->identity && !column->is_identity)
 			say_warn("key column %s is not in the replica identity, so deletes may "
-				 "have no key",
+				 "lack it or have no key",
 				 column_id(b, column));
 	}
 	table->key_schema = NULL;
@@ -415,6 +415,21 @@ static void value_truncate(struct data_value *value, size_t length_max)
 	}
 }
 
+/* Whether the values that the tuple has for its key include those of a unique index. */
+static bool has_unique_key(const struct cdc_table *table, const struct cdc_tuple *tuple)
+{
+	bool has_index = false;
+
+	for (size_t i = 0; i < tuple->count; i++) {
+		if (table->columns[i].key_rank == 0)
+			continue;
+		if (!table->columns[i].key_codec.schema || !tuple->cells[i].text.data)
+			return false;
+		has_index = true;
+	}
+	return has_index;
+}
+
 static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, struct cdc_row *row,
 		       struct err *err)
 {
@@ -425,12 +440,13 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 	*row = (struct cdc_row){.value = data_value_null(table->value_schema)};
 	if (!tuple->cells)
 		return 0;
-	/* A key made up of defaults or placeholders would be that of another row. The identity of
+	/* A key made up of defaults or placeholders could be that of another row. The identity of
 	 * the table says nothing here, because a partition's row has that of the partition. */
 	for (size_t i = 0; i < key_count; i++) {
 		const struct cdc_cell *cell = &tuple->cells[table->key_columns[i]];
 
-		if (cell->is_unchanged || (tuple->is_partial && !cell->text.data))
+		if (cell->is_unchanged ||
+		    (tuple->is_partial && !cell->text.data && !has_unique_key(table, tuple)))
 			key_count = 0;
 	}
 

@@ -64,7 +64,7 @@ struct cdc_table {
 };
 
 /* A row; both values are null if the change has no such row. A row that lacks a key column
- * has a null key. */
+ * has a null key, unless it is an old row whose other key columns are unique. */
 struct cdc_row {
 	struct data_value key, value;
 };
