@@ -9,12 +9,15 @@
 static const char *const operations[] = {"insert", "update", "delete", "truncate"};
 
 /* No row if it does not exist; else whether it is for all tables, whether it has exactly $2, and
- * whether it publishes each of `operations`. */
+ * whether it publishes each of `operations`. It may have tables through their schema or their root;
+ * listing them instead would leave out those that are created later. */
 static const char publication_sql[] =
-	"SELECT puballtables, tables @> $2::oid[] AND tables <@ $2::oid[],"
-	" pubinsert, pubupdate, pubdelete, pubtruncate FROM pg_publication p,"
-	" LATERAL (SELECT ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid))"
-	" AS listed (tables) WHERE pubname = $1";
+	"SELECT puballtables, ARRAY(SELECT unnest($2::oid[]) ORDER BY 1) IN ("
+	"  ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid ORDER BY 1),"
+	"  ARRAY(SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+	"   WHERE (nspname, relname) IN (SELECT schemaname, tablename FROM pg_publication_tables"
+	"   WHERE pubname = $1) ORDER BY 1)),"
+	" pubinsert, pubupdate, pubdelete, pubtruncate FROM pg_publication p WHERE pubname = $1";
 
 /* The tables among $2 that it lacks. A captured parent stands for its partitions, and they stand
  * for it if all are captured. */
