@@ -5,7 +5,6 @@
 
 #include <stdlib.h>
 
-#define UNDEFINED_TABLE "42P01"
 /* Before it, a partitioned table has no changes of its own. */
 #define PARTITION_ROOT_VERSION_MIN 130000
 

@@ -23,6 +23,7 @@
 #include "connect/postgres/source/position.h"
 
 #define SAY_PLACE "connect/postgres"
+#define UNDEFINED_TABLE "42P01"
 /* A poll ends after either. */
 #define CDC_POLL_ROWS_MAX 8192
 #define CDC_POLL_BYTES_MAX (4 << 20)

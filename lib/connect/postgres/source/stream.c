@@ -459,6 +459,21 @@ static bool has_caught_up(const struct cdc_stream *stream, const struct pgoutput
 	return message->type == PGOUTPUT_KEEPALIVE && message->lsn >= stream->end_lsn;
 }
 
+/* As in Debezium, only a missing table or a lost connection interrupts the stream. */
+static int heartbeat_query(struct cdc_source *source, const char *query, struct err *err)
+{
+	struct pg *pg = &source->sql;
+	int rc = pg_query(pg, query, NULL, 0, NULL, err);
+
+	if (rc == 0 || rc == E_INTERRUPTED || !pg_is_connected(pg) ||
+	    strcmp(pg->sqlstate, UNDEFINED_TABLE) == 0)
+		return rc;
+	task_warn(source->context->task, "heartbeat.action.query: %s", err_message(err));
+	*err = (struct err){0};
+	/* The query may have begun a transaction. */
+	return pg_query(pg, "ROLLBACK", NULL, 0, NULL, err);
+}
+
 /* Shortens `timeout_ms` to when the next is due. */
 static int heartbeat(struct cdc_source *source, int64_t *timeout_ms, struct err *err)
 {
@@ -474,7 +489,7 @@ static int heartbeat(struct cdc_source *source, int64_t *timeout_ms, struct err 
 		const char *query = connect_config_text(config->keys, "heartbeat.action.query");
 
 		stream->heartbeat_ms = now_ms + config->heartbeat_interval_ms;
-		rc = query ? pg_query(&source->sql, query, NULL, 0, NULL, err) : 0;
+		rc = query ? heartbeat_query(source, query, err) : 0;
 		if (rc < 0)
 			return err_add(err, rc, "heartbeat.action.query");
 		arena_reset(&source->arena);
