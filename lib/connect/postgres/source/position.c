@@ -2,9 +2,12 @@
 
 #include <stdlib.h>
 
-/* Debezium ignores these two. Connect allows only primitive values, so the cursor is JSON text. */
+/* Debezium ignores these. Connect allows only primitive values, so the cursor is JSON text. */
 #define KEY_COMMIT "kavka_last_commit"
 #define KEY_CURSOR "kavka_snapshot_cursor"
+#define KEY_OID_MAX "kavka_snapshot_oid_max"
+#define KEY_TABLE_COUNT "kavka_snapshot_table_count"
+#define KEY_OID_SUM "kavka_snapshot_oid_sum"
 
 static const struct {
 	enum pgoutput_type type;
@@ -88,6 +91,9 @@ int cdc_position_load(struct cdc_position *position, const json_t *offset, struc
 		.xid = offset_number(offset, "txId", 0),
 		.time_us = offset_number(offset, "ts_usec", 0),
 		.snapshot = offset_snapshot(offset),
+		.passed = {offset_number(offset, KEY_OID_MAX, 0),
+			   offset_number(offset, KEY_TABLE_COUNT, 0),
+			   offset_number(offset, KEY_OID_SUM, 0)},
 	};
 	for (size_t i = 0; i < ARRAY_LEN(message_types); i++)
 		if (offset_is(offset, "messageType", message_types[i].name))
@@ -148,6 +154,11 @@ char *cdc_position_dump(const struct cdc_position *position)
 
 		json_object_set_new(offset, KEY_CURSOR, json_string(cursor));
 		free(cursor);
+	}
+	if (position->cursor && position->passed.oid_max) {
+		offset_set(offset, KEY_OID_MAX, position->passed.oid_max);
+		offset_set(offset, KEY_TABLE_COUNT, position->passed.count);
+		offset_set(offset, KEY_OID_SUM, position->passed.oid_sum);
 	}
 
 	char *text = json_dumps(offset, JSON_COMPACT);

@@ -11,7 +11,7 @@
 /* txid_current() would make the creation of other slots wait for the end of the snapshot. */
 static const char begin_sql[] =
 	"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s SET LOCAL lock_timeout = %lld;"
-	" SELECT txid_snapshot_xmax(txid_current_snapshot())";
+	" SELECT txid_snapshot_xmax(txid_current_snapshot()), max(oid) FROM pg_class";
 
 /* Finds the tables that were altered between the snapshot and their locks, by comparing the catalog
  * in the snapshot with functions that see its current state. TRUNCATE and some forms of ALTER TABLE
@@ -185,14 +185,51 @@ static int listed_order(const void *a, const void *b)
 				  : strcmp(x->id, y->id);
 }
 
+static void passed_add(struct cdc_passed_tables *passed, uint32_t oid)
+{
+	if (oid > passed->oid_max)
+		return;
+	passed->count++;
+	passed->oid_sum += oid;
+}
+
+/* Fails if an unread table has come to be before the cursor. A table that has been created since
+ * has all of its rows in the stream, and one that has been dropped needs none. */
+static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err *err)
+{
+	const struct cdc_listing *listing = &source->snapshot.listing;
+	struct cdc_passed_tables *stored = &source->position.passed;
+	struct cdc_passed_tables old = {.oid_max = stored->oid_max}, all = {.oid_max = oid_max};
+
+	for (size_t i = 0; i < listing->count; i++) {
+		const struct cdc_listed *listed = &listing->items[i];
+
+		if (cursor_compare(source, listed->id) < 0 &&
+		    cdc_config_snapshots(&source->config, listed->id)) {
+			passed_add(&old, listed->oid);
+			passed_add(&all, listed->oid);
+		}
+	}
+	if (old.count >= stored->count && old.oid_sum != stored->oid_sum && source->position.cursor)
+		return err_set(
+			err, E_INVALID,
+			"the snapshot cannot continue at %s: an unread table before it has "
+			"been renamed or included (undo that, or reset the connector's offsets)",
+			cursor_text(source, 0));
+	*stored = all;
+	return 0;
+}
+
 /* Those that remain to be read: in the order of table.include.list, or with a cursor by name. */
-static int list_tables(struct cdc_source *source, struct err *err)
+static int list_tables(struct cdc_source *source, uint64_t oid_max, struct err *err)
 {
 	const struct cdc_config *config = &source->config;
 	struct cdc_listing *listing = &source->snapshot.listing;
 	int rc = cdc_catalog_list(&source->sql, config, &source->snapshot.arena, listing, err);
 	size_t count = 0;
 
+	if (rc == 0)
+		rc = check_passed(source, oid_max, err);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < listing->count; i++) {
@@ -262,8 +299,11 @@ int cdc_snapshot_open(struct cdc_source *source, const char *name, uint64_t lsn,
 		.xid = strtoull(pg->lib->PQgetvalue(result, 0, 0), NULL, 10),
 		.lsn = lsn,
 	};
+
+	uint64_t oid_max = strtoull(pg->lib->PQgetvalue(result, 0, 1), NULL, 10);
+
 	pg->lib->PQclear(result);
-	rc = list_tables(source, err);
+	rc = list_tables(source, oid_max, err);
 	return rc < 0 ? rc : lock_tables(source, err);
 }
 
@@ -278,7 +318,8 @@ void cdc_snapshot_start(struct cdc_source *source)
 						 .xid = stamp->xid,
 						 .time_us = stamp->time_us,
 						 .snapshot = CDC_SNAPSHOT_INCOMPLETE,
-						 .cursor = cursor};
+						 .cursor = cursor,
+						 .passed = source->position.passed};
 	source->has_moved = true;
 	source->phase = CDC_SNAPSHOTTING;
 	say_info("%s: snapshot of %zu table(s) at " LSN_FORMAT, source->context->connector_name,
@@ -439,6 +480,7 @@ static void table_close(struct cdc_source *source)
 		 (long long)snapshot->row_count, snapshot->table->id);
 	if (source->has_cursor)
 		cursor_move(source, snapshot->table, NULL);
+	passed_add(&source->position.passed, snapshot->table->oid);
 	source->is_unresumable = false;
 	cdc_table_free(snapshot->table);
 	snapshot->table = NULL;

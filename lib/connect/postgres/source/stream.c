@@ -281,6 +281,14 @@ static int change_narrow(struct cdc_source *source, const struct cdc_table *tabl
 		*op = had ? 'd' : 'c';
 	else if (!had)
 		*op = 0;
+	/* No consumer has the value that the placeholder would stand for. */
+	for (size_t i = 0; *op == 'c' && i < after->count; i++)
+		if (!had && after->cells[i].is_unchanged && table->columns[i].value_codec.schema)
+			return err_set(err, E_INVALID,
+				       "the snapshot of %s cannot continue: an unread row with a "
+				       "TOAST value has got an earlier key (reset the connector's "
+				       "offsets)",
+				       table->id);
 	return 0;
 }
 
