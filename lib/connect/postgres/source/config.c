@@ -299,8 +299,16 @@ bool cdc_config_captures(const struct cdc_config *config, const char *schema, co
 	       cdc_config_includes(config, CDC_INCLUDE_TABLE, id);
 }
 
-bool cdc_config_snapshots(const struct cdc_config *config, const char *id)
+bool cdc_config_snapshots(const struct cdc_config *config, const char *schema, const char *id)
 {
-	return config->rules[CDC_SNAPSHOT_TABLE].count == 0 ||
-	       cdc_config_match(config, CDC_SNAPSHOT_TABLE, id);
+	if (config->rules[CDC_SNAPSHOT_TABLE].count == 0 ||
+	    cdc_config_match(config, CDC_SNAPSHOT_TABLE, id))
+		return true;
+
+	/* Only this list also matches names in quotes. */
+	char *quoted = xasprintf("\"%s\".\"%s\"", schema, id + strlen(schema) + 1);
+	bool matches = cdc_config_match(config, CDC_SNAPSHOT_TABLE, quoted);
+
+	free(quoted);
+	return matches;
 }

@@ -86,6 +86,6 @@ bool cdc_config_includes(const struct cdc_config *config, enum cdc_rule_kind inc
 			 const char *name);
 /* `id` is "schema.table". */
 bool cdc_config_captures(const struct cdc_config *config, const char *schema, const char *id);
-bool cdc_config_snapshots(const struct cdc_config *config, const char *id);
+bool cdc_config_snapshots(const struct cdc_config *config, const char *schema, const char *id);
 
 #endif

@@ -4,6 +4,7 @@
 #include "base/text_list.h"
 
 #include <stdlib.h>
+#include <strings.h>
 
 /* Before it, a partitioned table has no changes of its own. */
 #define PARTITION_ROOT_VERSION_MIN 130000
@@ -149,7 +150,8 @@ int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *t
 	int order = cursor_compare(source, table->id);
 	const char *condition;
 
-	if (!source->position.cursor || !cdc_config_snapshots(&source->config, table->id))
+	if (!source->position.cursor ||
+	    !cdc_config_snapshots(&source->config, table->schema, table->id))
 		return 1;
 	if (order != 0 || !row->cells)
 		return order <= 0;
@@ -205,7 +207,7 @@ static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err 
 		const struct cdc_listed *listed = &listing->items[i];
 
 		if (cursor_compare(source, listed->id) < 0 &&
-		    cdc_config_snapshots(&source->config, listed->id)) {
+		    cdc_config_snapshots(&source->config, listed->schema, listed->id)) {
 			passed_add(&old, listed->oid);
 			passed_add(&all, listed->oid);
 		}
@@ -239,7 +241,7 @@ static int list_tables(struct cdc_source *source, uint64_t oid_max, struct err *
 
 		if (rule && !source->has_cursor)
 			listed.rank = (size_t)(rule - config->rules[CDC_INCLUDE_TABLE].items);
-		if (cdc_config_snapshots(config, listed.id) &&
+		if (cdc_config_snapshots(config, listed.schema, listed.id) &&
 		    cursor_compare(source, listed.id) >= 0)
 			listing->items[count++] = listed;
 	}
@@ -338,12 +340,32 @@ void cdc_snapshot_close(struct cdc_source *source)
 
 /* ---- The rows -------------------------------------------------------------------------------- */
 
-static bool result_has_column(const struct pg *pg, const PGresult *result, const char *name)
+/* Sets the name that an override has for each column of the table, if any. Its case may differ. */
+static int override_names(struct cdc_source *source, const char *override, const char **names,
+			  struct err *err)
 {
-	for (int i = 0; i < pg->lib->PQnfields(result); i++)
-		if (strcmp(pg->lib->PQfname(result, i), name) == 0)
-			return true;
-	return false;
+	const struct cdc_table *table = source->snapshot.table;
+	const char *sql = arena_printf(&source->arena, "SELECT * FROM %s LIMIT 0", override);
+	struct pg *pg = &source->sql;
+	PGresult *result = NULL;
+	int rc = pg_query(pg, sql, NULL, 0, &result, err);
+
+	for (int field = 0; rc == 0 && field < pg->lib->PQnfields(result); field++) {
+		const char *name = pg->lib->PQfname(result, field), **found = NULL;
+
+		for (size_t i = 0; i < table->column_count; i++)
+			if (strcmp(name, table->columns[i].name) == 0 ||
+			    (!found && strcasecmp(name, table->columns[i].name) == 0))
+				found = &names[i];
+		if (found)
+			*found = arena_strdup(&source->arena, name);
+		else
+			rc = err_set(err, E_INVALID,
+				     "its override selects '%s', which is not one of its columns",
+				     name);
+	}
+	pg->lib->PQclear(result);
+	return rc;
 }
 
 /* All columns, with NULL for those that are not needed, which the role may be unable to read, and
@@ -353,25 +375,19 @@ static int select_list(struct cdc_source *source, const char *override, const ch
 {
 	const struct cdc_table *table = source->snapshot.table;
 	struct text_list columns = text_list_of(&source->arena, ", ");
-	PGresult *result = NULL;
-	int rc = 0;
+	const char **names = arena_array(&source->arena, table->column_count + 1, sizeof(*names));
+	int rc = override ? override_names(source, override, names, err) : 0;
 
-	if (override)
-		rc = pg_query(&source->sql,
-			      arena_printf(&source->arena, "SELECT * FROM %s LIMIT 0", override),
-			      NULL, 0, &result, err);
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++) {
 		const struct cdc_column *column = &table->columns[i];
+		const char *name = override ? names[i] : column->name;
 		bool is_read = column->value_codec.schema || column->key_codec.schema ||
 			       (source->has_cursor && column->order_rank);
 
-		if (result && !result_has_column(&source->sql, result, column->name))
-			is_read = false;
 		text_list_add(&columns, "%s",
-			      is_read ? cdc_quote_identifier(&source->arena, column->name)
-				      : "NULL");
+			      is_read && name ? cdc_quote_identifier(&source->arena, name)
+					      : "NULL");
 	}
-	source->sql.lib->PQclear(result);
 	*out = columns.text;
 	return rc;
 }
