@@ -93,7 +93,8 @@ struct cache_stat {
 /* Without cachestat, one byte in so many is looked at: what the disk reads ahead at once. */
 #define HOT_SAMPLE_BYTES (128 * 1024)
 
-/* One look counts the pages; one at the last byte tells whether they have arrived, too. */
+/* cachestat counts the pages, and a read of the last byte tells whether they have arrived. That
+ * read comes second: on a miss the kernel takes it for random access and stops reading ahead. */
 static bool posix_is_cached(struct env *env, int fd, int64_t pos, int64_t len)
 {
 	int64_t page_bytes = sysconf(_SC_PAGESIZE);
@@ -104,22 +105,32 @@ static bool posix_is_cached(struct env *env, int fd, int64_t pos, int64_t len)
 
 	if (len <= 0)
 		return true;
-	if (posix_pread_cached(env, fd, &byte, 1, pos + len - 1) < 0)
-		return false;
 	pages = (uint64_t)((pos + len - 1) / page_bytes - pos / page_bytes + 1);
-	/* The last page is there, so a count of 0 means that the pages belong to another file, as
-	 * on overlayfs, or to another cache. */
+	/* The count is also 0 if the pages belong to another file, as on overlayfs. */
 	if (syscall(CACHESTAT_NUMBER, fd, &range, &stat, 0) == 0 && stat.cached > 0)
-		return stat.cached >= pages;
+		return stat.cached >= pages &&
+		       posix_pread_cached(env, fd, &byte, 1, pos + len - 1) >= 0;
 	for (int64_t at = 0; at < len; at += HOT_SAMPLE_BYTES)
 		if (posix_pread_cached(env, fd, &byte, 1, pos + at) < 0)
 			return false;
-	return true;
+	return posix_pread_cached(env, fd, &byte, 1, pos + len - 1) >= 0;
 }
 
+/* A nonblocking read starts the kernel's sequential readahead, which uses large folios where
+ * POSIX_FADV_WILLNEED allocates single pages. The length of the read sizes that readahead, so one
+ * scratch buffer is listed many times. */
 static void posix_prefetch(struct env *env UNUSED, int fd, int64_t pos, int64_t len)
 {
-	(void)!posix_fadvise(fd, pos, len, POSIX_FADV_WILLNEED);
+	uint8_t scratch[32 * 1024];
+	struct iovec iov[128];
+	size_t count = 0;
+
+	for (size_t left = (size_t)len; left > 0 && count < ARRAY_LEN(iov); count++) {
+		iov[count] = (struct iovec){scratch, MIN(left, sizeof(scratch))};
+		left -= iov[count].iov_len;
+	}
+	if (preadv2(fd, iov, (int)count, pos, RWF_NOWAIT) < 0 && errno != EAGAIN)
+		(void)!posix_fadvise(fd, pos, len, POSIX_FADV_WILLNEED);
 }
 
 static ssize_t posix_pwrite(struct env *env UNUSED, int fd, const void *data, size_t len,

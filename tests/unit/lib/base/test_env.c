@@ -10,6 +10,7 @@
 
 #define FILE_BYTES (1024 * 1024)
 #define PAGE_BYTES 4096
+#define CACHESTAT_NUMBER 451
 
 static int file_new(struct env *env)
 {
@@ -75,6 +76,40 @@ static void what_is_on_the_disk_only_is_cold(void **state)
 	env.ops->close(&env, fd);
 }
 
+/* 0 without cachestat(2). */
+static uint64_t cached_bytes(int fd)
+{
+	uint64_t whole_file[2] = {0}, counts[5] = {0};
+
+	(void)syscall(CACHESTAT_NUMBER, fd, whole_file, counts, 0);
+	return counts[0] * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+static void only_prefetch_reads_the_rest_of_a_partly_cached_range(void **state)
+{
+	struct env env;
+	uint64_t before;
+	char byte;
+	int fd;
+
+	(void)state;
+	env_posix_init(&env);
+	fd = file_new(&env);
+	assert_int_equal(env.ops->fsync(&env, fd), 0);
+	assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
+	assert_int_equal(env_read(&env, fd, &byte, 1, 0), 1);
+	before = cached_bytes(fd);
+	if (before == 0 || before >= FILE_BYTES) {
+		env.ops->close(&env, fd);
+		skip(); /* the file system does not show its page cache */
+	}
+	assert_false(env_is_cached(&env, fd, 0, FILE_BYTES));
+	assert_int_equal(cached_bytes(fd), before);
+	env.ops->prefetch(&env, fd, 0, FILE_BYTES);
+	assert_true(cached_bytes(fd) > before);
+	env.ops->close(&env, fd);
+}
+
 /* As for a file on overlayfs, cachestat counts no pages although reads do not block. */
 static void a_file_without_pages_of_its_own_is_hot(void **state)
 {
@@ -93,6 +128,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_was_written_is_hot),
 		cmocka_unit_test(what_is_on_the_disk_only_is_cold),
+		cmocka_unit_test(only_prefetch_reads_the_rest_of_a_partly_cached_range),
 		cmocka_unit_test(a_file_without_pages_of_its_own_is_hot),
 	};
 
