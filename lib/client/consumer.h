@@ -27,8 +27,10 @@
  *	batch.deliveries[i].acknowledge = could_work_with(&batch.records[i]) ? ACKNOWLEDGE_ACCEPT
  *									      : ACKNOWLEDGE_REJECT;
  *
- * The next consumer_poll() tells that to the broker; consumer_close() does, too, and gives back the
- * rest. Assigning by hand, positions, seeking, pausing and committing are not for share groups.
+ * The next consumer_poll() queues the acknowledgements. They are sent when all fetched records are
+ * handed out, or from a few milliseconds after the fetch on. consumer_close() sends them, too, and
+ * releases the rest. Assigning by hand, positions, seeking, pausing and committing are not for
+ * share groups.
  *
  * Config role: CLIENT_CONSUMER. One thread, as the client. */
 #ifndef KAVKA_CLIENT_CONSUMER_H

@@ -140,6 +140,7 @@ struct fetcher {
 	size_t session_part_count, session_part_cap;
 	struct acknowledgement *acks; /* the first of them are on their way */
 	size_t ack_count, ack_cap, ack_sent_count;
+	int64_t ack_due_ms; /* until then they wait for the other records of their fetch */
 	int64_t asked_ms, lock_end_ms; /* the last records; the latest end of a lock */
 };
 

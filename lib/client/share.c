@@ -21,6 +21,10 @@
 #include "client/partition_index.h"
 #include "wire/old_batch.h"
 
+/* Each ShareAcknowledge costs the broker a state write. A caller that takes all records of a fetch
+ * within this time acknowledges them in one request. */
+#define ACK_LINGER_MS 5
+
 static void share_send(struct fetcher *f, int16_t api_key);
 
 /* ---- What is said of records ----------------------------------------------------------------- */
@@ -478,6 +482,7 @@ static void fetch_done(struct call *call)
 					f->asked_ms + f->consumer->max_wait_ms);
 
 		f->lock_end_ms = locked_ms + r->acquisition_lock_timeout_ms;
+		f->ack_due_ms = client_now(f->consumer->client) + ACK_LINGER_MS;
 		for (int32_t i = 0; i < r->responses_count; i++)
 			for (int32_t j = 0; j < r->responses[i].partitions_count; j++)
 				fetch_take(f, r->responses[i].topic_id,
@@ -583,20 +588,23 @@ static void share_send(struct fetcher *f, int16_t api_key)
 
 void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 {
+	bool has_records = k->current || !list_empty(&k->fetched) || k->delivery_count > 0;
 	struct fetcher *f;
 	struct kpart *part;
 
 	MAP_FOREACH (&k->fetchers, f, struct fetcher, map_node) {
+		int64_t due_ms = MAX(f->not_before_ms, has_records ? f->ack_due_ms : 0);
+
 		session_check(f);
 		if (f->in_flight || f->ack_count == 0)
 			continue;
-		if (f->not_before_ms > now)
-			*wake_ms = MIN(*wake_ms, f->not_before_ms);
+		if (due_ms > now)
+			*wake_ms = MIN(*wake_ms, due_ms);
 		else
 			share_send(f, API_SHARE_ACKNOWLEDGE);
 	}
 	/* Locks of records that wait here would run for nothing. */
-	if (k->current || !list_empty(&k->fetched) || k->delivery_count > 0)
+	if (has_records)
 		return;
 	if (k->is_record_limit && !share_is_idle(k))
 		return;

@@ -889,10 +889,57 @@ static void who_has_no_share_groups_is_named(void **state)
 	teardown(&f);
 }
 
+/* One fetch brings three partitions, and the caller has the second. The test then decides when the
+ * linger ends. */
+static struct fetcher *setup_lingering(struct fixture *f)
+{
+	struct fetcher *from;
+
+	setup(f, 3, "");
+	for (int32_t i = 0; i < 3; i++) {
+		f->m.parts[i].leader = f->m.parts[0].leader;
+		put(f, i, 1);
+	}
+	expect(f, 0, "0");
+	from = f->k->delivered.from;
+	assert_true(from->ack_due_ms > from->asked_ms);
+	from->ack_due_ms += 3600000;
+	expect(f, 1, "0");
+	assert_false(from->in_flight);
+	return from;
+}
+
+static void a_fetch_is_acknowledged_in_one_request(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup_lingering(&f);
+	expect(&f, 2, "0");
+	for (int32_t i = 0; i < 3; i++)
+		settle(&f, i, "a.");
+	assert_int_equal(f.m.asked[API_SHARE_ACKNOWLEDGE], 1);
+	teardown(&f);
+}
+
+static void a_slow_caller_acknowledges_before_the_fetch_is_consumed(void **state)
+{
+	struct fixture f;
+	struct fetcher *from = setup_lingering(&f);
+
+	(void)state;
+	from->ack_due_ms = client_now(f.c);
+	expect(&f, 2, "0");
+	assert_true(from->in_flight || f.s.states[1][0] == 'a');
+	teardown(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_next_poll_accepts_what_the_last_one_gave),
+		cmocka_unit_test(a_fetch_is_acknowledged_in_one_request),
+		cmocka_unit_test(a_slow_caller_acknowledges_before_the_fetch_is_consumed),
 		cmocka_unit_test(each_record_can_have_its_own_end),
 		cmocka_unit_test(only_what_was_acquired_is_handed_out),
 		cmocka_unit_test(max_poll_records_limits_what_is_acquired),
