@@ -372,10 +372,13 @@ static void meta_failed(struct client *c, const struct err *err)
 {
 	struct meta *m = &c->meta;
 
-	m->err = *err;
 	m->fail_count++;
 	m->not_before_ms = client_now(c) + client_backoff_ms(c, m->fail_count);
 	say_debug("metadata: %s", err->text);
+	if (err->kafka_error == KERR_REBOOTSTRAP_REQUIRED)
+		meta_forget_nodes(c); /* waiters get the response of a bootstrap server */
+	else
+		m->err = *err;
 	/* Nobody there, or not allowed: what waits has been told. Otherwise once more. */
 	if (err->code == E_UNREACHABLE || err->code == E_AUTH || err->code == E_INTERRUPTED ||
 	    err->code == E_UNSUPPORTED)
@@ -421,8 +424,6 @@ static void meta_done(struct call *call)
 	if (call->rc == 0 && r->error_code) {
 		err_set(&err, E_KAFKA, "metadata: %s", kafka_error_text(r->error_code));
 		err.kafka_error = r->error_code;
-		if (r->error_code == KERR_REBOOTSTRAP_REQUIRED)
-			meta_forget_nodes(c);
 	} else if (call->rc < 0) {
 		err = call->err;
 	}

@@ -665,6 +665,24 @@ static void a_refresh_reports_a_failure_that_follows_a_partial_response(void **s
 	mock_fini(&m);
 }
 
+static void a_refresh_continues_after_a_rebootstrap(void **state)
+{
+	struct mock m;
+	struct client_config *cfg;
+	struct client *c;
+
+	(void)state;
+	mock_init(&m, 1, 1);
+	c = mock_client(&m, CLIENT_ADMIN, "", &cfg);
+	m.scripts[API_METADATA] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_REBOOTSTRAP_REQUIRED, .count = 1};
+	assert_int_equal(client_refresh_wait(c, NULL), 0);
+	assert_int_equal(m.asked[API_METADATA], 2);
+	client_free(c);
+	client_config_free(cfg);
+	mock_fini(&m);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -687,6 +705,7 @@ int main(void)
 		cmocka_unit_test(a_refresh_covers_all_topics_while_one_is_being_created),
 		cmocka_unit_test(a_call_finds_its_leader_while_another_topic_is_being_created),
 		cmocka_unit_test(a_refresh_reports_a_failure_that_follows_a_partial_response),
+		cmocka_unit_test(a_refresh_continues_after_a_rebootstrap),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
