@@ -320,16 +320,15 @@ static int config_check_producer(struct client_config *cfg, struct err *err)
 	int64_t delivery = client_config_int(cfg, CC_DELIVERY_TIMEOUT_MS);
 	int64_t linger = client_config_int(cfg, CC_LINGER_MS);
 	int64_t request = client_config_int(cfg, CC_REQUEST_TIMEOUT_MS);
+	int64_t least = MIN(MIN(linger, INT32_MAX) + request, INT32_MAX);
 
-	if (linger > INT32_MAX)
-		linger = INT32_MAX;
-	if (delivery < linger + request) {
+	if (delivery < least) {
 		if (client_config_is_set(cfg, CC_DELIVERY_TIMEOUT_MS))
 			return err_set(err, E_INVALID,
 				       "delivery.timeout.ms=%lld: must be at least linger.ms + "
 				       "request.timeout.ms = %lld",
-				       (long long)delivery, (long long)(linger + request));
-		config_put_int(cfg, CC_DELIVERY_TIMEOUT_MS, MIN(linger + request, INT32_MAX));
+				       (long long)delivery, (long long)least);
+		config_put_int(cfg, CC_DELIVERY_TIMEOUT_MS, least);
 	}
 	return config_check_idempotence(cfg, err);
 }

@@ -161,6 +161,10 @@ static void timeouts_must_fit_together(void **state)
 	assert_int_equal(check(CLIENT_PRODUCER, "request.timeout.ms=200000", &cfg, &err), 0);
 	assert_int_equal(client_config_int(cfg, CC_DELIVERY_TIMEOUT_MS), 200005);
 	client_config_free(cfg);
+	assert_int_equal(check(CLIENT_PRODUCER,
+			       "request.timeout.ms=2147483647 delivery.timeout.ms=2147483647", NULL,
+			       &err),
+			 0);
 	assert_int_equal(check(CLIENT_CONSUMER, "group.id=g session.timeout.ms=3000", NULL, &err),
 			 E_INVALID);
 	assert_int_equal(check(CLIENT_ADMIN, "reconnect.backoff.ms=5000", &cfg, &err), 0);
