@@ -111,9 +111,11 @@ void peer_free(struct peer *p)
 
 static void peer_wake_at(struct peer *p, int64_t when_ms)
 {
+	int64_t delay_ms = MAX(when_ms - clock_mono_ms(), 0);
+
 	/* libuv counts from the time its loop last looked at. */
 	uv_update_time(p->timer.loop);
-	uv_timer_start(&p->timer, peer_timer_fired, (uint64_t)MAX(when_ms - clock_mono_ms(), 0), 0);
+	uv_timer_start(&p->timer, peer_timer_fired, (uint64_t)delay_ms, 0);
 }
 
 static int64_t doubled(int64_t ms, int64_t max_ms, unsigned times)
