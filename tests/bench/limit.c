@@ -12,6 +12,7 @@
 #include "base/mem.h"
 
 #include <fcntl.h>
+#include <libdeflate.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -26,6 +27,7 @@
 #define RECEIVE_BYTES (256 * 1024) /* stays in the processor's cache */
 #define EXTENT_BYTES (64 << 20)    /* a topic's files get their room in such pieces */
 #define EXTENT_BYTES_MIN (1 << 20) /* for less, a file is not preallocated */
+#define INFLATED_BYTES_MAX (1 << 20)
 #define TOPICS_MAX 10000
 
 struct position {
@@ -66,6 +68,8 @@ struct conn {
 	int fd;
 	struct ssl_st *ssl; /* NULL: plaintext */
 	struct compressor *compressor;
+	struct libdeflate_decompressor *inflater;
+	uint8_t *inflated;
 	uint8_t *data; /* received: frames, the last one perhaps not whole */
 	size_t len, cap;
 	/* of one request */
@@ -125,6 +129,20 @@ static struct partition *topic_partition(struct topic *t, int32_t index)
 
 /* ---- Produce ---- */
 
+/* Faster than a broker can be: libdeflate omits some of the checks that consumers make. */
+static bool batch_inflates(struct conn *c, const struct batch *batch)
+{
+	size_t len;
+
+	if (!c->inflater) {
+		c->inflater = libdeflate_alloc_decompressor();
+		c->inflated = xmalloc(INFLATED_BYTES_MAX);
+	}
+	return libdeflate_gzip_decompress(c->inflater, batch->data + BATCH_HEADER_BYTES,
+					  batch->size_bytes - BATCH_HEADER_BYTES, c->inflated,
+					  INFLATED_BYTES_MAX, &len) == LIBDEFLATE_SUCCESS;
+}
+
 /* A broker has to decompress a batch in order to validate its records. */
 static bool batch_is_intact(struct conn *c, const struct batch *batch)
 {
@@ -134,6 +152,8 @@ static bool batch_is_intact(struct conn *c, const struct batch *batch)
 		return false;
 	if (batch_codec(batch) == COMPRESSION_NONE)
 		return true;
+	if (batch_codec(batch) == COMPRESSION_GZIP)
+		return batch_inflates(c, batch);
 	if (!c->compressor)
 		c->compressor = compressor_new();
 	return record_iter_init(&records, batch, c->compressor, 0) == 0;
@@ -538,6 +558,8 @@ static void *conn_serve(void *arg)
 		limit_tls_close(c.ssl);
 	close(c.fd);
 	compressor_free(c.compressor);
+	libdeflate_free_decompressor(c.inflater);
+	free(c.inflated);
 	out_fini(&c.out);
 	arena_fini(&c.arena);
 	free(c.data);

@@ -532,6 +532,11 @@ class Bench:
         """Keyed JSON records of 500 B in 16 partitions, compressed with gzip at level 1."""
         self.workloads.throughput(codec="gzip", configs=["compression.gzip.level=1"])
 
+    def gzip_small(self):
+        """As gzip, with batches of at most 16 KiB before compression."""
+        self.workloads.throughput(codec="gzip",
+                                  configs=["compression.gzip.level=1", "batch.size=16384"])
+
     def tls(self):
         """Keyed JSON records of 500 B in 16 partitions, over TLS 1.3 with AES-256-GCM."""
         self.workloads.throughput(is_tls=True)
