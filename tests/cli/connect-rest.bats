@@ -193,6 +193,17 @@ make_certificate()
 		PUT /connectors/a/config '{"name": "b"}'
 }
 
+@test "REST: numbers and booleans of a config keep their spelling, also in a file" {
+	local config='{"connector.class": "FileStreamSource", "file": "in", "topic": 1.10 ,
+		"a": "\"1\\", "b":-1e3,"c": 123456789012345678901234, "d": false}'
+	local stored='"topic":"1.10","a":"\"1\\","b":"-1e3","c":"123456789012345678901234","d":"false"'
+
+	responds 201 "$stored" POST /connectors "{\"name\": 110, \"config\": $config}"
+	responds 200 '"topic":"2.50","b"' PATCH /connectors/110/config '{"a": null, "topic": 2.50}'
+	"$KAVKA_BIN" connectors create --connect "$CONNECT" --name "$T" - <<<"$config"
+	responds 200 "$stored" GET "/connectors/$T/config"
+}
+
 @test "REST: a body of more than 4 MiB is refused, with or without a length" {
 	head -c $((4 * 1024 * 1024 + 1)) /dev/zero >big
 	responds 413 '4 MiB' POST /connectors @big

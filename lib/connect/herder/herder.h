@@ -100,8 +100,7 @@ struct herder_request {
 	enum herder_op op;
 	const char *name;
 	int32_t task;
-	/* As the client sent it; the herder checks its shape. Numbers and booleans in a config
-	 * count as text. */
+	/* The herder checks its shape. The values of a config must be strings or null. */
 	const json_t *body;
 	const char *initial_state; /* HERDER_CREATE: "RUNNING", "PAUSED", "STOPPED" or NULL */
 	bool expands_status, expands_info;

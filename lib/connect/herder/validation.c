@@ -6,8 +6,6 @@
 #include "connect/herder/record.h"
 #include "connect/worker/connector_config.h"
 
-#include <stdlib.h>
-
 #define CONNECTOR_KINDS (PLUGIN_SOURCE | PLUGIN_SINK)
 /* Properties are searched linearly, on the thread that also sends the heartbeats. */
 #define CONFIG_KEYS_MAX 4096
@@ -24,17 +22,6 @@ static const char *const importance_names[] = {
 	[CONNECT_LOW] = "LOW",
 };
 
-/* Gives a number or a boolean as text. */
-static json_t *scalar_text(const json_t *value)
-{
-	/* As many digits as a double keeps of any decimal number, so that 0.1 stays 0.1. */
-	char *text = json_dumps(value, JSON_ENCODE_ANY | JSON_REAL_PRECISION(15));
-	json_t *string = json_string(text);
-
-	free(text);
-	return string;
-}
-
 bool validation_read_config(struct herder_call *call)
 {
 	const char *key;
@@ -44,19 +31,15 @@ bool validation_read_config(struct herder_call *call)
 		herder_call_fail(call, 400, "The connector's config must be a JSON object");
 		return false;
 	}
-	json_decref(call->config);
-	call->config = json_object();
 	json_object_foreach(call->body, key, value)
 	{
-		if (json_is_object(value) || json_is_array(value)) {
+		if (!json_is_string(value) && !json_is_null(value)) {
 			herder_call_fail(call, 400, "The value of '%s' must be a string", key);
 			return false;
 		}
-		json_object_set_new(call->config, key,
-				    json_is_string(value) || json_is_null(value)
-					    ? json_incref(value)
-					    : scalar_text(value));
 	}
+	json_decref(call->config);
+	call->config = json_copy(call->body);
 	return true;
 }
 

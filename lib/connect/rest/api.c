@@ -199,7 +199,7 @@ static bool type_is_json(const char *type)
 static json_t *call_parse_body(struct rest_call *call)
 {
 	const char *type = call->header(call->ctx, "Content-Type");
-	struct str text = call->body;
+	struct str text = call->body.len > 0 ? call->body : STR_LIT("");
 	json_error_t why;
 	json_t *body;
 
@@ -210,8 +210,12 @@ static json_t *call_parse_body(struct rest_call *call)
 	if (text.len >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0)
 		text = (struct str){text.data + 3, text.len - 3};
 	/* Task configs may be those of a connector that only Apache's workers can run. */
-	body = json_loadb(text.len > 0 ? text.data : "", text.len,
-			  call->is_internal ? JSON_ALLOW_NUL : 0, &why);
+	if (call->is_internal)
+		body = json_loadb(text.data, text.len, JSON_ALLOW_NUL, &why);
+	else if (call->request.op == HERDER_ALTER_OFFSETS)
+		body = json_loadb(text.data, text.len, 0, &why);
+	else
+		body = create_json_parse(text, &why);
 	if (!body)
 		rest_call_fail(call, 400, "The request body is not valid JSON: %s",
 			       json_error_describe(&why, &call->arena));

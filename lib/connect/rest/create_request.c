@@ -23,6 +23,33 @@ const char *json_error_describe(const json_error_t *error, struct arena *arena)
 		error->text, error->line, error->column);
 }
 
+json_t *create_json_parse(struct str text, json_error_t *error)
+{
+	/* Errors have their positions in the original text. */
+	json_t *json = json_loadb(text.data, text.len, JSON_DECODE_INT_AS_REAL, error);
+	bool is_in_string = false, is_escaped = false, is_in_scalar = false;
+	struct out quoted;
+
+	if (!json)
+		return NULL;
+	json_decref(json);
+	out_init(&quoted, SIZE_MAX);
+	for (size_t i = 0; i < text.len; i++) {
+		char c = text.data[i];
+
+		if (!is_in_string && strchr(is_in_scalar ? ",]} \t\r\n" : "-0123456789tf", c)) {
+			out_byte(&quoted, '"');
+			is_in_scalar = !is_in_scalar;
+		}
+		is_in_string ^= c == '"' && !is_escaped;
+		is_escaped = c == '\\' && !is_escaped;
+		out_byte(&quoted, (uint8_t)c);
+	}
+	json = json_loadb((const char *)quoted.data, quoted.len, 0, error);
+	out_fini(&quoted);
+	return json;
+}
+
 const char *create_error_line(struct arena *arena, const char *message)
 {
 	static const char trailer[] = "You can also find the above list of errors";
@@ -131,7 +158,7 @@ static json_t *file_parse(struct str text, struct arena *arena, struct err *err)
 	if (first != '{' && first != '[') {
 		json = properties_parse(text, err);
 	} else {
-		json = json_loadb(text.data, text.len, 0, &why);
+		json = create_json_parse(text, &why);
 		if (!json)
 			(void)err_set(err, E_MALFORMED, "invalid JSON: %s",
 				      json_error_describe(&why, arena));

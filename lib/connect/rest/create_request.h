@@ -4,6 +4,7 @@
 #define KAVKA_CONNECT_REST_CREATE_REQUEST_H
 
 #include "base/arena.h"
+#include "base/buf.h"
 #include "base/err.h"
 
 #include <jansson.h>
@@ -14,6 +15,9 @@ struct create_request {
 	const char *initial_state; /* "RUNNING", "PAUSED", "STOPPED" or NULL */
 };
 
+/* Gives the JSON of a config or a request, or NULL. Numbers and booleans become strings as they are
+ * spelled, so that 1.10 is not 1.1. */
+json_t *create_json_parse(struct str text, json_error_t *error);
 /* From {"name", "config", "initial_state"}. Borrows `body`, and adds the name to its config.
  * E_INVALID. */
 MUST_USE int create_request_parse(struct create_request *out, json_t *body, struct arena *arena,
