@@ -204,6 +204,14 @@ make_certificate()
 	responds 200 "$stored" GET "/connectors/$T/config"
 }
 
+@test "REST: a misspelled initial_state does not start the connector" {
+	local body
+
+	body="\"name\": \"$T\", \"config\": $(source_json)"
+	responds 400 initialState POST /connectors "{$body, \"initialState\": \"STOPPED\"}"
+	responds 201 '' POST /connectors "{$body, \"tasks\": [], \"type\": \"source\"}"
+}
+
 @test "REST: a body of more than 4 MiB is refused, with or without a length" {
 	head -c $((4 * 1024 * 1024 + 1)) /dev/zero >big
 	responds 413 '4 MiB' POST /connectors @big

@@ -222,28 +222,46 @@ static json_t *call_parse_body(struct rest_call *call)
 	return body;
 }
 
-/* A misspelled member must not count as absent, which would remove the offset. */
+/* A misspelled member must not count as absent, which would remove an offset or start a connector.
+ * `known` ends with NULL. */
+static bool call_check_members(struct rest_call *call, json_t *object, const char *const *known)
+{
+	const char *key;
+	json_t *value;
+
+	json_object_foreach(object, key, value)
+	{
+		const char *const *name = known;
+
+		while (*name && strcmp(*name, key) != 0)
+			name++;
+		if (!*name)
+			return rest_call_fail(call, 400, "Unrecognized field \"%s\"", key);
+	}
+	return true;
+}
+
 static bool call_check_offsets(struct rest_call *call, json_t *body)
 {
-	json_t *offsets = json_object_get(body, "offsets"), *change, *value;
-	const char *key;
+	static const char *const members[] = {"partition", "offset", NULL};
+	json_t *offsets = json_object_get(body, "offsets"), *change;
 	size_t i;
 
 	json_array_foreach(offsets, i, change)
 	{
 		if (!json_is_object(change))
 			return rest_call_fail(call, 400, "Each offset must be a JSON object");
-		json_object_foreach(change, key, value)
-		{
-			if (strcmp(key, "partition") != 0 && strcmp(key, "offset") != 0)
-				return rest_call_fail(call, 400, "Unrecognized field \"%s\"", key);
-		}
+		if (!call_check_members(call, change, members))
+			return false;
 	}
 	return true;
 }
 
 static bool call_prepare(struct rest_call *call, json_t *body)
 {
+	/* The last two admit the response to GET /connectors/NAME. */
+	static const char *const create_members[] = {"name",  "config", "initial_state",
+						     "tasks", "type",   NULL};
 	struct herder_request *request = &call->request;
 	struct create_request create;
 	struct err err = {0};
@@ -270,7 +288,7 @@ static bool call_prepare(struct rest_call *call, json_t *body)
 	request->name = create.name;
 	request->body = create.config;
 	request->initial_state = create.initial_state;
-	return true;
+	return call_check_members(call, body, create_members);
 }
 
 static void call_list_plugins(struct rest_call *call)
