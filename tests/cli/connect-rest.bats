@@ -212,6 +212,12 @@ make_certificate()
 	responds 201 '' POST /connectors "{$body, \"tasks\": [], \"type\": \"source\"}"
 }
 
+@test "REST: the root logger's name is case-insensitive" {
+	worker_start w standalone
+	responds 200 '["root"]' PUT /admin/loggers/ROOT '{"level": "WARN"}'
+	responds 200 WARN GET /admin/loggers/Root
+}
+
 @test "REST: a body of more than 4 MiB is refused, with or without a length" {
 	head -c $((4 * 1024 * 1024 + 1)) /dev/zero >big
 	responds 413 '4 MiB' POST /connectors @big

@@ -42,6 +42,11 @@ json_t *loggers_new(void)
 	return json_pack("{s:{s:s, s:n}}", ROOT_LOGGER, "level", current->name, "last_modified");
 }
 
+static const char *logger_name(const char *name)
+{
+	return strcasecmp(name, ROOT_LOGGER) == 0 ? ROOT_LOGGER : name;
+}
+
 static bool logger_is_within(const char *name, const char *ancestor)
 {
 	size_t len = strlen(ancestor);
@@ -59,6 +64,7 @@ json_t *loggers_set(struct herder *herder, const char *name, const char *level)
 
 	if (!wanted)
 		return NULL;
+	name = logger_name(name);
 	if (!json_object_get(herder->loggers, name) &&
 	    json_object_size(herder->loggers) < LOGGERS_MAX)
 		json_object_set_new(herder->loggers, name, json_object());
@@ -84,7 +90,8 @@ void loggers_list(struct herder_call *call)
 
 void loggers_get(struct herder_call *call)
 {
-	const json_t *logger = json_object_get(call->herder->loggers, call->request.name);
+	const json_t *logger =
+		json_object_get(call->herder->loggers, logger_name(call->request.name));
 
 	if (logger)
 		herder_call_reply(call, 200, json_deep_copy(logger));
