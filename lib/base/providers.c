@@ -14,6 +14,8 @@
 #define ALLOWED_CLASSES "org.apache.kafka.automatic.config.providers"
 #define ALLOWED_PATHS "param.allowed.paths"
 #define ALLOWED_NAMES "param.allowlist.pattern"
+/* How much a value may grow: it could name a large file many times. */
+#define EXPANSION_BYTES_MAX ((size_t)4 * PROPS_FILE_BYTES_MAX)
 
 /* ${name:path:key}, or without a path. */
 struct variable {
@@ -42,8 +44,10 @@ static bool variable_next(const char *at, const char *end, struct variable *v)
 		if (!close)
 			return false;
 		colon = memchr(at, ':', (size_t)(close - at));
-		if (!colon)
+		if (!colon) {
+			at = close;
 			continue;
+		}
 		second = memchr(colon + 1, ':', (size_t)(close - colon - 1));
 		v->text = (struct str){at, (size_t)(close + 1 - at)};
 		v->name = (struct str){at + 2, (size_t)(colon - at - 2)};
@@ -210,21 +214,30 @@ static int look_up(const struct provider *p, const char **out, struct err *err)
 static int resolve(struct provider p, const char *value, const char **out, struct err *err)
 {
 	const char *at = value, *end = value + strlen(value), *text;
-	const char *done = "";
 	struct variable v;
+	struct out done;
 	int rc = 0;
 
 	*out = value;
 	p.v = &v;
-	while (rc == 0 && variable_next(at, end, &v)) {
+	out_init(&done, (size_t)(end - at) + EXPANSION_BYTES_MAX);
+	while (!done.failed && variable_next(at, end, &v)) {
 		rc = look_up(&p, &text, err);
-		if (rc == 0)
-			done = arena_printf(p.arena, "%s%.*s%s", done, (int)(v.text.data - at), at,
-					    text);
+		if (rc < 0)
+			break;
+		out_bytes(&done, at, (size_t)(v.text.data - at));
+		out_bytes(&done, text, strlen(text));
 		at = v.text.data + v.text.len;
 	}
-	if (rc == 0 && at != value)
-		*out = arena_printf(p.arena, "%s%s", done, at);
+	if (rc == 0 && at != value) {
+		out_bytes(&done, at, (size_t)(end - at) + 1);
+		if (done.failed)
+			rc = err_set(err, E_INVALID, "its variables expand to more than %zu bytes",
+				     EXPANSION_BYTES_MAX);
+		else
+			*out = arena_memdup(p.arena, done.data, done.len);
+	}
+	out_fini(&done);
 	return rc;
 }
 

@@ -1,5 +1,6 @@
 /* Broken here: a password is the text ${file:...} itself, or a file is read that must not be. */
 #include "base/err.h"
+#include "base/limits.h"
 #include "base/mem.h"
 #include "base/props.h"
 #include "base/providers.h"
@@ -90,10 +91,35 @@ static void each_provider(void **state)
 	assert_int_equal(unlink("secrets") + unlink("word") + rmdir(dir), 0);
 }
 
+static void a_value_cannot_expand_without_limit(void **state)
+{
+	static const char variable[] = "${env:KAVKA_TEST_LARGE}";
+	size_t len = sizeof(variable) - 1, count = 5;
+	char *large = xcalloc(1, PROPS_FILE_BYTES_MAX + 1), *text = xcalloc(count + 1, len);
+	struct props p;
+
+	(void)state;
+	setenv("KAVKA_TEST_LARGE", memset(large, 'x', PROPS_FILE_BYTES_MAX), 1);
+	for (size_t i = 0; i < count; i++)
+		memcpy(text + i * len, variable, len);
+	props_init(&p);
+	props_set(&p, "config.providers", "env");
+	props_set(&p, "config.providers.env.class", CLASS "EnvVarConfigProvider");
+	resolves(&p, "", variable, large);
+	resolves(&p, "", text, "!expand to more than");
+	setenv("KAVKA_TEST_LARGE", "", 1);
+	resolves(&p, "", text, "");
+	resolves(&p, "", "${${a}${env:KAVKA_TEST_LARGE}b", "${${a}b");
+	props_fini(&p);
+	free(large);
+	free(text);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_provider),
+		cmocka_unit_test(a_value_cannot_expand_without_limit),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
