@@ -1,6 +1,5 @@
 #include "connect/postgres/sink/jdbc_url.h"
 
-#include "base/text_list.h"
 #include "connect/config.h"
 
 #include <ctype.h>
@@ -11,7 +10,7 @@
 #define WORD_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_"
 #define CONNECT_TIMEOUT_DEFAULT_MS 10000
 /* Those that do not come from parameters, and the end of the list. */
-#define FIXED_SETTINGS_MAX 10
+#define FIXED_SETTINGS_MAX 8
 
 /* The first row that matches counts. Without a keyword, the parameter only tunes the driver. */
 static const struct {
@@ -87,8 +86,11 @@ static int percent_decode(char *text, struct err *err)
 
 static int hosts_parse(struct jdbc_url *url, char *list, struct arena *arena, struct err *err)
 {
-	struct text_list hosts = text_list_of(arena, ","), ports = text_list_of(arena, ",");
+	size_t count = 1;
 
+	for (const char *at = list; *at; at++)
+		count += *at == ',';
+	url->hosts = arena_array(arena, count, sizeof(*url->hosts));
 	if (strchr(list, '@'))
 		return err_set(err, E_INVALID,
 			       "a JDBC URL has no user before the host: append ?user=NAME");
@@ -107,11 +109,9 @@ static int hosts_parse(struct jdbc_url *url, char *list, struct arena *arena, st
 			*bracket = '\0';
 			host++;
 		}
-		text_list_add(&hosts, "%s", *host ? host : "localhost");
-		text_list_add(&ports, "%d", (int)port);
+		url->hosts[url->host_count++] = (struct jdbc_host){
+			*host ? host : "localhost", arena_printf(arena, "%d", (int)port)};
 	}
-	setting_add(url, "host", hosts.text);
-	setting_add(url, "port", ports.text);
 	return 0;
 }
 

@@ -9,11 +9,17 @@
 
 #include "connect/postgres/libpq.h"
 
+struct jdbc_host {
+	const char *name, *port;
+};
+
 struct jdbc_url {
-	struct pg_setting *settings; /* for pg_open() */
+	struct jdbc_host *hosts;
+	size_t host_count;
+	struct pg_setting *settings; /* for pg_open(), without a host and port */
 	size_t setting_count;
 	const char *search_path;    /* NULL: the server's */
-	int64_t connect_timeout_ms; /* < 0: none */
+	int64_t connect_timeout_ms; /* for each host; < 0: none */
 };
 
 /* `user` and `password` may be NULL; those in the URL take precedence. E_UNSUPPORTED names another

@@ -1,12 +1,12 @@
 /* The PostgreSQL sink, under the class names of Debezium's and Confluent's JDBC sink connectors.
  *
  * Each put() is one transaction with a statement for each record, in their order. Tables are
- * matched and statements prepared first; then all are sent in one pipeline. The COMMIT is not part
- * of it: the server would run it even after the task has ended or lost its partition, and a delayed
- * batch could overwrite what the task's successor has written since.
+ * matched before it begins. Its statements are prepared, and then all are sent in one pipeline. The
+ * COMMIT is not part of that: the server would run it even after the task has ended or lost its
+ * partition, and a delayed batch could overwrite what the task's successor has written since.
  *
  * If the server refuses one, nothing was written. Either a record is at fault, or a table has
- * changed since its statement was prepared. So the batch is prepared anew and written again with a
+ * changed since it was matched. So the batch is prepared anew and written again with a
  * savepoint for each record, which finds the bad ones in linear time and keeps the others.
  *
  * A transient failure closes the connection, and the worker repeats the put(). */
@@ -14,29 +14,29 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "connect/connector.h"
+#include "connect/postgres/sink/session.h"
 #include "connect/postgres/sink/statement.h"
 #include "connect/postgres/sink/table.h"
 
 #include <inttypes.h>
 
-/* Checked between batches. Each statement takes memory on the server. */
+/* Checked between batches. */
 #define PREPARED_COUNT_MAX 1000
-/* A parameter keeps its type when its column is widened, and could round values without an error.
- */
+/* The text of a value depends on the type of its column, which others can change. */
 #define PREPARED_AGE_MS_MAX 60000
-#define BEGIN_STATEMENT "kavka_begin"
 
 struct prepared {
 	struct map_node node; /* by the signature of its changes */
 	const char *name;
 	struct jdbc_statement statement;
+	bool is_on_server; /* in the current transaction */
 };
 
 /* A record of the current put(). */
 struct write {
 	const struct data_record *record;
 	const char *table;
-	const struct prepared *prepared; /* NULL: there is nothing to send */
+	struct prepared *prepared; /* NULL: there is nothing to send */
 	const char **params;
 	bool is_rejected;
 };
@@ -61,33 +61,19 @@ struct jdbc_sink {
 	struct out signature;
 };
 
-static int prepared_reset(struct jdbc_sink *s, struct err *err)
+static void prepared_reset(struct jdbc_sink *s)
 {
-	int rc = pg_query(&s->pg, "DEALLOCATE ALL", NULL, 0, NULL, err);
-
 	map_fini(&s->prepared);
 	map_init(&s->prepared);
 	arena_reset(&s->prepared_arena);
 	s->prepare_count = 0;
 	s->prepared_since_ms = clock_mono_ms();
-	return rc < 0 ? rc : pg_prepare(&s->pg, BEGIN_STATEMENT, "BEGIN", err);
 }
 
-static int session_open(struct jdbc_sink *s, struct err *err)
+static int sink_connect(struct jdbc_sink *s, struct err *err)
 {
-	const struct jdbc_url *url = &s->options.url;
-	int rc = pg_open(&s->pg, s->context->task, url->settings, url->connect_timeout_ms, err);
-
-	if (rc == 0)
-		rc = prepared_reset(s, err);
-	if (rc == 0)
-		rc = pg_query(&s->pg, "SET TimeZone = 'UTC'", NULL, 0, NULL, err);
-	if (rc == 0 && url->search_path)
-		rc = pg_query(&s->pg, "SELECT pg_catalog.set_config('search_path', $1, false)",
-			      &url->search_path, 1, NULL, err);
-	if (rc < 0)
-		pg_close(&s->pg);
-	return rc;
+	prepared_reset(s);
+	return jdbc_session_open(&s->pg, s->context->task, &s->options.url, err);
 }
 
 static int sink_start(void **self, enum jdbc_flavor flavor, const struct task_context *context,
@@ -107,7 +93,7 @@ static int sink_start(void **self, enum jdbc_flavor flavor, const struct task_co
 	jdbc_options_read(&s->options, flavor, context->config, &problems);
 	rc = connect_problems_error(&problems, err);
 	if (rc == 0)
-		rc = session_open(s, err);
+		rc = sink_connect(s, err);
 	if (rc != E_AGAIN)
 		return rc;
 	task_warn(context->task, "%s; retrying with the first record", err_message(err));
@@ -129,7 +115,7 @@ static void sink_stop(void *self)
 
 /* Gives NULL for a change to a table that does not exist yet. */
 static int prepared_get(struct jdbc_sink *s, const struct jdbc_change *change,
-			const struct prepared **out, struct err *err)
+			struct prepared **out, struct err *err)
 {
 	struct arena *arena = &s->prepared_arena;
 	struct jdbc_column *columns;
@@ -154,13 +140,18 @@ static int prepared_get(struct jdbc_sink *s, const struct jdbc_change *change,
 	p = arena_zalloc(arena, sizeof(*p));
 	p->name = arena_printf(arena, "kavka_%zu", s->prepare_count);
 	p->statement = jdbc_statement_build(change, &s->options, columns, count, arena);
-	rc = p->statement.sql ? pg_prepare(&s->pg, p->name, p->statement.sql, err) : 0;
-	if (rc < 0)
-		return rc;
 	map_put(&s->prepared, &p->node, arena_memdup(arena, s->signature.data, s->signature.len),
 		s->signature.len);
 	*out = p;
 	return 0;
+}
+
+static int prepared_send(struct jdbc_sink *s, struct prepared *p, struct err *err)
+{
+	int rc = p->is_on_server ? 0 : pg_prepare(&s->pg, p->name, p->statement.sql, err);
+
+	p->is_on_server = rc == 0;
+	return rc;
 }
 
 /* Returns 0 if the record is at fault and may be skipped. */
@@ -217,6 +208,15 @@ static int write_queue(struct jdbc_sink *s, const struct write *w, struct err *e
 			       err);
 }
 
+static int batch_begin(struct jdbc_sink *s, struct err *err)
+{
+	struct prepared *p;
+
+	MAP_FOREACH (&s->prepared, p, struct prepared, node)
+		p->is_on_server = false;
+	return jdbc_session_begin(&s->pg, &s->options.url, err);
+}
+
 static int batch_end(struct jdbc_sink *s, struct err *err)
 {
 	const char *sql = sink_is_revoked(s->context->task) ? "ROLLBACK" : "COMMIT";
@@ -226,8 +226,11 @@ static int batch_end(struct jdbc_sink *s, struct err *err)
 
 static int batch_write_pipelined(struct jdbc_sink *s, struct err *err)
 {
-	int rc = pg_pipeline_add(&s->pg, BEGIN_STATEMENT, NULL, 0, err);
+	int rc = batch_begin(s, err);
 
+	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++)
+		if (w->prepared)
+			rc = prepared_send(s, w->prepared, err);
 	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++)
 		if (w->prepared)
 			rc = write_queue(s, w, err);
@@ -245,16 +248,20 @@ static bool is_row_error(const char *sqlstate)
 
 static int batch_write_singly(struct jdbc_sink *s, struct err *err)
 {
-	/* A deferred constraint would fail the commit, without naming a record. */
-	int rc = pg_query(&s->pg, "BEGIN; SET CONSTRAINTS ALL IMMEDIATE; SAVEPOINT record", NULL, 0,
-			  NULL, err);
+	int rc = batch_begin(s, err);
 
+	/* A deferred constraint would fail the commit, without naming a record. */
+	if (rc == 0)
+		rc = pg_query(&s->pg, "SET CONSTRAINTS ALL IMMEDIATE; SAVEPOINT record", NULL, 0,
+			      NULL, err);
 	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++) {
 		const char *next = "RELEASE record; SAVEPOINT record";
 
 		if (!w->prepared)
 			continue;
-		rc = write_queue(s, w, err);
+		rc = prepared_send(s, w->prepared, err);
+		if (rc == 0)
+			rc = write_queue(s, w, err);
 		if (rc == 0)
 			rc = pg_pipeline_finish(&s->pg, NULL, err);
 		if (rc == E_INVALID && is_row_error(s->pg.sqlstate))
@@ -274,10 +281,10 @@ static int batch_write(struct jdbc_sink *s, struct err *err)
 	int rc = 0;
 
 	if (!pg_is_connected(&s->pg))
-		rc = session_open(s, err);
+		rc = sink_connect(s, err);
 	else if (s->prepare_count > PREPARED_COUNT_MAX ||
 		 clock_mono_ms() - s->prepared_since_ms > PREPARED_AGE_MS_MAX)
-		rc = prepared_reset(s, err);
+		prepared_reset(s);
 	if (rc == 0)
 		rc = batch_prepare(s, err);
 	if (rc < 0)
@@ -286,8 +293,7 @@ static int batch_write(struct jdbc_sink *s, struct err *err)
 	if (rc != E_MALFORMED && rc != E_INVALID)
 		return rc;
 	rc = pg_query(&s->pg, "ROLLBACK", NULL, 0, NULL, err);
-	if (rc == 0)
-		rc = prepared_reset(s, err);
+	prepared_reset(s);
 	if (rc == 0)
 		rc = batch_prepare(s, err);
 	return rc < 0 ? rc : batch_write_singly(s, err);

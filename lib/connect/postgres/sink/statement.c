@@ -13,7 +13,7 @@ struct sql_builder {
 
 enum column_set { ALL_COLUMNS, KEY_COLUMNS, CHANGED_COLUMNS };
 
-static const char *parameter_cast(const struct jdbc_column *c)
+static const char *parameter_cast(const struct jdbc_column *c, bool is_compared)
 {
 	bool is_array = c->schema->type == DATA_ARRAY;
 
@@ -21,8 +21,11 @@ static const char *parameter_cast(const struct jdbc_column *c)
 	if (c->target == JDBC_TARGET_MONEY)
 		return is_array ? "::numeric[]::money[]" : "::numeric::money";
 	/* That of integers has no 1.0. Compared with a numeric, a key would not use its index. */
-	if (c->target == JDBC_TARGET_INTEGER && jdbc_type_has_fraction(c->type))
-		return is_array ? "::numeric[]::int8[]" : "::numeric::int8";
+	if (c->target == JDBC_TARGET_INTEGER && jdbc_type_has_fraction(c->type)) {
+		if (is_compared)
+			return is_array ? "::numeric[]::int8[]" : "::numeric::int8";
+		return is_array ? "::numeric[]" : "::numeric";
+	}
 	return "";
 }
 
@@ -44,7 +47,8 @@ static void list_print(struct sql_builder *b, enum column_set set, const char *p
 			if (*at == '@')
 				pg_quote_identifier(&b->sql, c->name);
 			else if (*at == '$')
-				out_printf(&b->sql, "$%zu%s", i + 1, parameter_cast(c));
+				out_printf(&b->sql, "$%zu%s", i + 1,
+					   parameter_cast(c, set == KEY_COLUMNS));
 			else
 				out_byte(&b->sql, *at);
 	}

@@ -1,6 +1,7 @@
 #include "connect/postgres/sink/table.h"
 
 #include "base/say.h"
+#include "connect/postgres/sink/session.h"
 
 #define SAY_PLACE "connect/postgres"
 
@@ -46,8 +47,9 @@ static enum jdbc_target target_of(char category, const char *type)
 static int catalog_read(struct table_match *m, struct err *err)
 {
 	const struct libpq *lib = m->pg->lib;
-	PGresult *result;
-	int rc = pg_query(m->pg, catalog_query, &m->change->table, 1, &result, err);
+	PGresult *result = NULL;
+	int rc = jdbc_session_query(m->pg, &m->options->url, catalog_query, &m->change->table, 1,
+				    &result, err);
 
 	if (rc < 0)
 		return rc;
@@ -134,7 +136,8 @@ static int table_extend(struct table_match *m, struct err *err)
 	rc = did_exist ? alter_build(m, &sql, err) : create_build(m, &sql, err);
 	out_byte(&sql, '\0');
 	if (rc == 0)
-		rc = pg_query(m->pg, (const char *)sql.data, NULL, 0, NULL, err);
+		rc = jdbc_session_query(m->pg, &m->options->url, (const char *)sql.data, NULL, 0,
+					NULL, err);
 	out_fini(&sql);
 	if (rc == 0) {
 		say_info("%s table %s", did_exist ? "added columns to" : "created",

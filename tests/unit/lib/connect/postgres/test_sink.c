@@ -187,7 +187,7 @@ static void test_urls(void **state)
 		{"db", "localhost 5432 db me prefer"},
 		{"/", "localhost 5432  me prefer"},
 		{"//h", "h 5432  me prefer"},
-		{"//a:1,[::1],[::2]:3/d%2Fb?user=a+%26", "a,::1,::2 1,5432,3 d/b a & prefer"},
+		{"//a:1,[::1],[::2]:3/d%2Fb?user=a+%26", "a 1 ::1 5432 ::2 3 d/b a & prefer"},
 		{"//h/d?ssl", "h 5432 d me verify-full"},
 		{"//h/d?sslmode=require&ssl=TRUE&&", "h 5432 d me require"},
 	};
@@ -207,11 +207,13 @@ static void test_urls(void **state)
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
 		const char *text = arena_printf(arena, "jdbc:postgresql:%s", cases[i][0]);
+		const char *hosts = "";
 
 		assert_int_equal(jdbc_url_parse(&url, text, "me", NULL, arena, NULL), 0);
+		for (const struct jdbc_host *h = url.hosts; h < url.hosts + url.host_count; h++)
+			hosts = arena_printf(arena, "%s%s %s ", hosts, h->name, h->port);
 		assert_string_equal(
-			arena_printf(arena, "%s %s %s %s %s", setting_of(&url, "host"),
-				     setting_of(&url, "port"), setting_of(&url, "dbname"),
+			arena_printf(arena, "%s%s %s %s", hosts, setting_of(&url, "dbname"),
 				     setting_of(&url, "user"), setting_of(&url, "sslmode")),
 			cases[i][1]);
 	}
