@@ -147,6 +147,32 @@ static bool answer_lasts(int rc)
 	return rc == E_NOT_FOUND || rc == E_INVALID || rc == E_AUTH || rc == E_MALFORMED;
 }
 
+/* The name of the first rule that a client applies in `mode`, "WRITE" or "READ"; else NULL.
+ * Source: Confluent's AbstractKafkaSchemaSerDe.executeRules(). */
+static const char *rule_find(const json_t *response, const char *mode)
+{
+	static const char *const phases[] = {"domainRules", "encodingRules"};
+	const json_t *set = json_object_get(response, "ruleSet");
+	const char *place = json_string_value(json_object_get(set, "enableAt"));
+
+	if (place && strcmp(place, "ALL") != 0 && strcmp(place, "CLIENT") != 0)
+		return NULL;
+	for (size_t phase = 0; phase < ARRAY_LEN(phases); phase++) {
+		const json_t *rules = json_object_get(set, phases[phase]);
+
+		for (size_t i = 0; i < json_array_size(rules); i++) {
+			const json_t *rule = json_array_get(rules, i);
+			const char *name = json_string_value(json_object_get(rule, "name"));
+			const char *modes = json_string_value(json_object_get(rule, "mode"));
+
+			if ((!modes || strstr(modes, mode)) &&
+			    !json_is_true(json_object_get(rule, "disabled")))
+				return name ? name : "";
+		}
+	}
+	return NULL;
+}
+
 /* Reads {"id":7,"version":1,"schemaType":"JSON","schema":"...","references":[]}. Takes `json`. */
 static int answer_read(struct answer *a, json_t *json, struct err *err)
 {
@@ -159,6 +185,8 @@ static int answer_read(struct answer *a, json_t *json, struct err *err)
 	a->schema.kind = word ? schema_kind_of(word) : SCHEMA_AVRO;
 	a->schema.references = json_array_size(references) > 0 ? references : NULL;
 	a->schema.version = (int)json_integer_value(json_object_get(json, "version"));
+	a->schema.write_rule = rule_find(json, "WRITE");
+	a->schema.read_rule = rule_find(json, "READ");
 	if (json_is_integer(id))
 		a->schema.id = (int32_t)json_integer_value(id);
 	if (!a->schema.text)
@@ -316,12 +344,12 @@ static json_t *register_body(enum schema_kind kind, const char *text, const json
 	return body;
 }
 
-/* POSTs to /subjects/SUBJECT (look up) or /subjects/SUBJECT/versions (register). */
+/* POSTs to /subjects/SUBJECT (look up) or /subjects/SUBJECT/versions (register), and gives the
+ * response, which has an id. */
 static int register_post(struct schemas *r, const char *subject, const char *rest,
-			 const json_t *body, int32_t *id, int *version, struct err *err)
+			 const json_t *body, json_t **out, struct err *err)
 {
 	struct out path;
-	json_t *json;
 	int rc;
 
 	out_init(&path, SIZE_MAX / 2);
@@ -329,19 +357,12 @@ static int register_post(struct schemas *r, const char *subject, const char *res
 	http_escape(&path, subject);
 	out_text(&path, rest);
 	out_byte(&path, '\0');
-	rc = http_ask(r->http, "POST", (const char *)path.data, body, &json, err);
+	rc = http_ask(r->http, "POST", (const char *)path.data, body, out, err);
 	out_fini(&path);
-	if (rc < 0)
+	if (rc < 0 || json_is_integer(json_object_get(*out, "id")))
 		return rc;
-	if (json_is_integer(json_object_get(json, "id"))) {
-		*id = (int32_t)json_integer_value(json_object_get(json, "id"));
-		*version = (int)json_integer_value(json_object_get(json, "version"));
-	} else {
-		rc = err_set(err, E_MALFORMED, "schema registry: no \"id\" for a schema of %s",
-			     subject);
-	}
-	json_decref(json);
-	return rc;
+	json_decref(*out);
+	return err_set(err, E_MALFORMED, "schema registry: no \"id\" for a schema of %s", subject);
 }
 
 static int schemas_by_text(struct schemas *r, const char *subject, enum schema_kind kind,
@@ -349,10 +370,9 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 			   const struct schema **out, struct err *err)
 {
 	struct answer *a;
-	json_t *body;
+	json_t *body, *json;
 	char *key;
-	int32_t id = -1;
-	int version = 0, rc;
+	int rc;
 
 	if (!utf8_is_valid(str_of(subject)))
 		return err_set(err, E_INVALID, "the subject is not valid UTF-8");
@@ -366,11 +386,11 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		return answer_give(a, out, err);
 	}
 	body = register_body(kind, text, references);
-	rc = register_post(r, subject, "", body, &id, &version, err);
+	rc = register_post(r, subject, "", body, &json, err);
 	if (rc == E_NOT_FOUND && may_register) {
 		if (err)
 			*err = (struct err){0};
-		rc = register_post(r, subject, "/versions", body, &id, &version, err);
+		rc = register_post(r, subject, "/versions", body, &json, err);
 	}
 	json_decref(body);
 	if (rc < 0) {
@@ -378,12 +398,16 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 		return rc == E_INVALID ? err_add(err, rc, "subject %s", subject) : rc;
 	}
 	a = answer_keep(r, key);
-	a->json = json_pack("[s,s]", text, subject);
-	a->schema = (struct schema){.id = id,
-				    .kind = kind,
-				    .version = version,
-				    .text = json_string_value(json_array_get(a->json, 0)),
-				    .subject = json_string_value(json_array_get(a->json, 1))};
+	a->json = json_pack("[s,s,o]", text, subject, json);
+	a->schema = (struct schema){
+		.id = (int32_t)json_integer_value(json_object_get(json, "id")),
+		.kind = kind,
+		.version = (int)json_integer_value(json_object_get(json, "version")),
+		.text = json_string_value(json_array_get(a->json, 0)),
+		.subject = json_string_value(json_array_get(a->json, 1)),
+		.write_rule = rule_find(json, "WRITE"),
+		.read_rule = rule_find(json, "READ"),
+	};
 	if (references) {
 		a->schema.references = json_deep_copy(references);
 		json_array_append_new(a->json, (json_t *)a->schema.references);
@@ -406,16 +430,18 @@ int schemas_look_up(struct schemas *r, const char *subject, enum schema_kind kin
 
 int schemas_version_of(struct schemas *r, const struct schema *schema)
 {
-	int version = schema->version, rc;
-	int32_t id;
-	json_t *body;
+	int version = schema->version;
+	json_t *body, *json;
 
 	if (version > 0)
 		return version;
 	body = register_body(schema->kind, schema->text, schema->references);
-	rc = register_post(r, schema->subject, "", body, &id, &version, NULL);
+	if (register_post(r, schema->subject, "", body, &json, NULL) == 0) {
+		version = (int)json_integer_value(json_object_get(json, "version"));
+		json_decref(json);
+	}
 	json_decref(body);
-	return rc == 0 ? version : 0;
+	return version;
 }
 
 /* ---- Parsed ------------------------------------------------------------------------------- */

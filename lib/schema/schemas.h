@@ -31,6 +31,9 @@ struct schema {
 	const json_t *references; /* array, or NULL */
 	const char *subject;      /* NULL: asked for by id */
 	int version;              /* of the subject; 0: not known */
+	/* The name of a data contract rule that clients must apply, such as field encryption;
+	 * NULL: none. Nothing here executes rules. */
+	const char *write_rule, *read_rule;
 };
 
 struct schemas;

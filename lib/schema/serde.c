@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/near.h"
+#include "base/say.h"
 #include "schema/config.h"
 #include "schema/json_text.h"
 #include "schema/plain.h"
@@ -13,6 +14,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#define SAY_PLACE "schema"
 #define SERDE_BYTES_MAX ((size_t)512 << 20)
 
 enum strategy { BY_TOPIC, BY_RECORD, BY_TOPIC_AND_RECORD, STRATEGY_COUNT };
@@ -41,6 +43,7 @@ struct part {
 	const struct json_node *json;
 	char *topic, *current_message; /* whose schema `current` is */
 	const struct schema *current;
+	struct map reported_rules; /* of struct map_node, by name */
 	/* of the last call */
 	struct out text, bytes;
 };
@@ -272,6 +275,7 @@ void serde_free(struct serde *s)
 		avro_schema_free(s->parts[i].avro);
 		protobuf_schema_free(s->parts[i].protobuf);
 		json_decref(s->parts[i].references);
+		map_fini(&s->parts[i].reported_rules);
 	}
 	schemas_free(s->schemas);
 	arena_fini(&s->arena);
@@ -291,6 +295,17 @@ static const char *part_header_key(const struct part *p)
 bool serde_header_conflicts(const struct serde *s, enum serde_part part, struct str key)
 {
 	return s && s->parts[part].is_framed && str_is(key, part_header_key(&s->parts[part]));
+}
+
+/* Warns once for each rule, which may be NULL. */
+static void part_report_rule(struct serde *s, struct part *p, const char *rule, const char *effect)
+{
+	if (!rule || map_get(&p->reported_rules, rule, strlen(rule)))
+		return;
+	map_put(&p->reported_rules, arena_zalloc(&s->arena, sizeof(struct map_node)), rule,
+		strlen(rule));
+	say_warn("the %s's schema has the data contract rule '%s', which is not applied: %s",
+		 p->word, rule, effect);
 }
 
 /* ---- Which schema to write with ----------------------------------------------------------- */
@@ -548,6 +563,7 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 		rc = schemas_protobuf(s->schemas, schema, &protobuf, err);
 	if (rc < 0)
 		return err_add(err, rc, "schema %d", schema->id);
+	part_report_rule(s, p, schema->write_rule, "nothing is encrypted, transformed or checked");
 	schema_write_frame(schema, &p->bytes);
 	if (avro)
 		return avro_write(avro, s->decimals, text, &p->bytes, err);
@@ -659,6 +675,7 @@ static int framed_decode(struct serde *s, struct part *p, struct str topic,
 	if (rc == 0)
 		rc = part_check_kind(p, schema, err);
 	if (rc == 0) {
+		part_report_rule(s, p, schema->read_rule, "data is shown as it is stored");
 		out->is_json = true;
 		out->schema_id = schema->id;
 		rc = payload_decode(s, p, schema, &place, header.data ? &bytes : &place, err);

@@ -10,6 +10,7 @@
  * one branch of a union fits, plain JSON is taken too. Protobuf's texts: see protobuf.h.
  * Schemas are asked for once and kept, by id and by subject; so are the answers that there is none.
  * The id may also stand in a header of the record, __key_schema_id or __value_schema_id.
+ * A schema's data contract rules are not applied; a warning is logged.
  *
  *	rc = serde_new(&s, &args, &env, &props, &err);	// NULL: no format
  *	if (serde_has(s, SERDE_VALUE))

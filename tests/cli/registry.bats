@@ -415,3 +415,18 @@ proto()
 		'{"name":"Ann","age":null}' ]
 	registry list --command-config - <<<"$config" | grep -Fx "$T-value"
 }
+
+@test "a data contract rule is reported once, and the records pass unchanged" {
+	local warning="rule 'encrypt', which is not applied"
+
+	python3 "$support_dir/../unit/lib/schema/registry_mock.py" url 3>&- &
+	proxy_pid=$!
+	wait_for 60 test -s url
+	KAVKA_REGISTRY_URL=$(cat url)
+	curl -fsS "$KAVKA_REGISTRY_URL/subjects/$T-value/versions" -d '{"schema":"\"int\"",
+		"ruleSet":{"domainRules":[{"name":"encrypt","mode":"WRITEREAD"}]}}'
+	seq 2 | produce --value-format avro 2>err
+	[ "$(grep -c "$warning" err)" = 1 ]
+	[ "$(consume 2 --value-format avro | sort)" = "$(seq 2)" ]
+	[ "$(grep -c "$warning" err)" = 1 ]
+}

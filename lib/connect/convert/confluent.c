@@ -84,7 +84,8 @@ struct confluent {
 	UNSUPPORTED("rule.executors*", CONNECT_PASSWORD, NULL), \
 	UNSUPPORTED("schema.backup.enabled", CONNECT_BOOLEAN, "false"), \
 	UNSUPPORTED("use.latest.with.metadata", CONNECT_STRING, NULL), \
-	UNSUPPORTED("use.schema.guid", CONNECT_STRING, NULL)
+	UNSUPPORTED("use.schema.guid", CONNECT_STRING, NULL), \
+	UNSUPPORTED("validation.rules.execution", CONNECT_STRING, "DISABLED")
 /* clang-format on */
 
 static const struct connect_key avro_keys[] = {
@@ -155,56 +156,12 @@ static int confluent_parse(struct confluent *c, const struct schema *schema,
 			       err);
 }
 
-/* The first enabled rule that applies in `mode`; else NULL. */
-static const json_t *rule_find(const json_t *rules, const char *mode)
+/* Without its rule, an encrypted field would be written as plain text, or read as ciphertext. */
+static int refuse_rule(const char *rule, struct err *err)
 {
-	for (size_t i = 0; i < json_array_size(rules); i++) {
-		const json_t *rule = json_array_get(rules, i);
-		const char *modes = json_string_value(json_object_get(rule, "mode"));
-
-		if ((!modes || strstr(modes, mode)) &&
-		    !json_is_true(json_object_get(rule, "disabled")))
-			return rule;
-	}
-	return NULL;
-}
-
-/* Refuses a schema whose data contract has rules for `mode`, "WRITE" or "READ": without them, an
- * encrypted field would be written as plain text, or read as its ciphertext. `id` may be a GUID. */
-static int confluent_check_rules(struct confluent *c, const char *id, const char *subject,
-				 const char *mode, struct err *err)
-{
-	const json_t *set, *rule;
-	struct err why = {0};
-	struct out path;
-	json_t *json;
-	int rc;
-
-	out_init(&path, SIZE_MAX / 2);
-	out_printf(&path, "/schemas/%s/%s?subject=", strchr(id, '-') ? "guids" : "ids", id);
-	http_escape(&path, subject);
-	out_byte(&path, '\0');
-	rc = http_ask(schemas_http(c->schemas), "GET", (const char *)path.data, NULL, &json, &why);
-	out_fini(&path);
-	/* Only registries without rules fail to find an id outside the subject. */
-	if (rc < 0)
-		return rc == E_NOT_FOUND
-			       ? 0
-			       : registry_result(c, err_set(err, rc, "%s", why.text), err);
-	set = json_object_get(json, "ruleSet");
-	rule = rule_find(json_object_get(set, "domainRules"), mode);
-	if (!rule)
-		rule = rule_find(json_object_get(set, "encodingRules"), mode);
-	if (rule) {
-		const char *name = json_string_value(json_object_get(rule, "name"));
-
-		rc = err_set(
-			err, E_UNSUPPORTED,
-			"the schema has the rule '%s', but data contract rules are not supported",
-			name ? name : "");
-	}
-	json_decref(json);
-	return rc;
+	return err_set(err, E_UNSUPPORTED,
+		       "the schema has the rule '%s', but data contract rules are not supported",
+		       rule);
 }
 
 static int confluent_select(struct confluent *c, const char *subject, const char *text,
@@ -294,9 +251,8 @@ static int writer_init(struct confluent *c, const struct confluent_call *call, s
 						      &w->schema, call->err),
 				     call->err);
 	out_fini(&text);
-	if (rc == 0)
-		rc = confluent_check_rules(c, arena_printf(call->arena, "%d", w->schema->id),
-					   subject, "WRITE", call->err);
+	if (rc == 0 && w->schema->write_rule)
+		rc = refuse_rule(w->schema->write_rule, call->err);
 	if (rc == 0)
 		rc = confluent_parse(c, w->schema, &w->root.avro, &protobuf, call->err);
 	if (rc < 0 || !protobuf)
@@ -380,8 +336,8 @@ static int confluent_version(struct confluent *c, const struct confluent_call *c
 
 /* Reads the message indexes from *bytes, if the format has them. */
 static int confluent_reader(struct confluent *c, const struct confluent_call *call,
-			    struct str topic, const struct schema *schema, const char *id,
-			    struct slice *bytes, const struct reader **out)
+			    struct str topic, const struct schema *schema, struct slice *bytes,
+			    const struct reader **out)
 {
 	const struct protobuf_schema *protobuf = NULL;
 	struct confluent_root root = {0};
@@ -405,11 +361,7 @@ static int confluent_reader(struct confluent *c, const struct confluent_call *ca
 	if (!node) {
 		planning.arena = &(struct arena){0};
 		arena_init(planning.arena);
-		rc = confluent_check_rules(
-			c, id, arena_printf(call->arena, "%.*s-%s", STR(topic), c->part), "READ",
-			call->err);
-		if (rc == 0)
-			rc = confluent_version(c, call, topic, schema, root);
+		rc = confluent_version(c, call, topic, schema, root);
 		if (rc >= 0)
 			rc = c->format->plan(&planning, root, rc, &fresh.plan);
 		if (rc < 0) {
@@ -445,8 +397,10 @@ static int confluent_decode(void *self, struct str topic, struct str record, str
 	if (rc < 0 && !name[0])
 		return err_add(err, rc, "the %s", c->part);
 	rc = registry_result(c, rc, err);
+	if (rc == 0 && schema->read_rule)
+		rc = refuse_rule(schema->read_rule, err);
 	if (rc == 0)
-		rc = confluent_reader(c, &call, topic, schema, name, &bytes, &r);
+		rc = confluent_reader(c, &call, topic, schema, &bytes, &r);
 	if (rc == 0 && c->format->read(&call, r->plan, bytes, out) < 0)
 		rc = E_MALFORMED;
 	return rc < 0 ? err_add(err, rc, "schema %s", name) : 0;

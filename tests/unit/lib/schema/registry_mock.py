@@ -4,6 +4,7 @@ deleting a subject that is referenced.
     registry_mock.py FILE     writes its address into FILE, serves until it is killed
 
 A schema with the word "invalid" in it is not valid. A schema's GUID is its id in 128 bits.
+A new version inherits the rules of the previous one.
 """
 
 import http.server
@@ -45,12 +46,15 @@ def version_of(subject, word, with_deleted=False):
 def register(subject, schema):
     if "invalid" in schema["schema"]:
         raise Problem(422, 42201, "Invalid schema")
+    latest = version_of(subject, "latest") if subject in subjects else {}
+    inherited = {"ruleSet": latest["ruleSet"]} if "ruleSet" in latest.keys() - schema else {}
+    schema = {**schema, **inherited}
     if schema not in schemas:
         schemas.append(schema)
     ids = subjects.setdefault(subject, [])
     if schemas.index(schema) + 1 not in ids:
         ids.append(schemas.index(schema) + 1)
-    return {"id": schemas.index(schema) + 1}
+    return {"id": schemas.index(schema) + 1, **inherited}
 
 
 def look_up(subject, schema):

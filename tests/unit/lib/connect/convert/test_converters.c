@@ -283,6 +283,9 @@ static void invalid_configs_are_refused_by_name(void **state)
 		{"StringConverter | converter.encoding=UTF-16", "UTF-16BE"},
 		{"JsonConverter | schema.content={\"type\":\"x\"}", "Unknown schema type: x"},
 		{"AvroConverter", "schema.registry.url"},
+		{"AvroConverter | schema.registry.url=r | "
+		 "validation.rules.execution=AFTER_DOMAIN_RULES",
+		 "validation.rules.execution"},
 		{"AvroConverter | schema.registry.url=r | use.schema.guid=1", "use.schema.guid"},
 		{"ProtobufConverter | schema.registry.url=r | flatten.unions=true",
 		 "flatten.unions"},
@@ -526,12 +529,15 @@ static void schemas_with_rules_are_refused(void **state)
 		const char *phase, *mode;
 		bool is_disabled;
 		int write_rc, read_rc;
+		const char *place;
 	} cases[] = {
-		{"domainRules", "WRITEREAD", false, E_UNSUPPORTED, E_UNSUPPORTED},
-		{"domainRules", "WRITEREAD", true, 0, 0},
-		{"domainRules", "WRITE", false, E_UNSUPPORTED, 0},
-		{"encodingRules", "READ", false, 0, E_UNSUPPORTED},
-		{"migrationRules", "UPGRADE", false, 0, 0},
+		{"domainRules", "WRITEREAD", false, E_UNSUPPORTED, E_UNSUPPORTED, NULL},
+		{"domainRules", "WRITEREAD", true, 0, 0, NULL},
+		{"domainRules", "WRITE", false, E_UNSUPPORTED, 0, NULL},
+		{"encodingRules", "READ", false, 0, E_UNSUPPORTED, NULL},
+		{"migrationRules", "UPGRADE", false, 0, 0, NULL},
+		{"domainRules", "WRITEREAD", false, 0, 0, "GATEWAY"},
+		{"domainRules", "WRITE", false, E_UNSUPPORTED, 0, "CLIENT"},
 	};
 	struct bench *b = *state;
 	struct http_config config = {.urls = b->url, .timeout_ms = REGISTRY_START_MS};
@@ -541,9 +547,10 @@ static void schemas_with_rules_are_refused(void **state)
 	assert_int_equal(schemas_new(&schemas, &config, NULL), 0);
 	assert_int_equal(instance_init(b, &b->reader, "AvroConverter"), 0);
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		json_t *body = json_pack("{ss s{s[{ss ss sb}]}}", "schema", "\"long\"", "ruleSet",
-					 cases[i].phase, "name", "encrypt", "mode", cases[i].mode,
-					 "disabled", cases[i].is_disabled);
+		json_t *body =
+			json_pack("{ss s{s[{ss ss sb}] ss*}}", "schema", "\"long\"", "ruleSet",
+				  cases[i].phase, "name", "encrypt", "mode", cases[i].mode,
+				  "disabled", cases[i].is_disabled, "enableAt", cases[i].place);
 		const char by_id[6] = {[4] = (char)(i + 1)},
 			   by_guid[18] = {1, [16] = (char)(i + 1)};
 		struct data_value value = data_value_integer(NULL, 1);
@@ -569,6 +576,13 @@ static void schemas_with_rules_are_refused(void **state)
 				 cases[i].read_rc);
 	}
 	schemas_free(schemas);
+
+	/* A schema that the converter registers inherits the last rule. */
+	assert_int_equal(instance_init(b, &b->writer, "AvroConverter"), 0);
+	assert_int_equal(b->writer.plugin->converter->encode(
+				 b->writer.self, b->topic, &(struct data_value){.type = DATA_INT32},
+				 &b->arena, &(struct str){0}, &b->err),
+			 E_UNSUPPORTED);
 }
 
 static void a_header_that_only_begins_like_a_time_is_a_string(void **state)
