@@ -102,6 +102,8 @@ int http_new(struct http **out, const struct http_config *config, struct err *er
 						    .chain = copy(h, config->stores.chain),
 						    .key = copy(h, config->stores.key)},
 					 .timeout_ms = config->timeout_ms,
+					 .is_patient = config->is_patient,
+					 .retry_ms = config->retry_ms,
 					 .is_interrupted = config->is_interrupted};
 	for (const char *p = at; *p; p++)
 		cap += *p == ',';
@@ -399,7 +401,7 @@ static int http_round(struct http *h, struct http_exchange *r, json_t **out, str
 		struct err why = {0};
 
 		rc = http_once(h, url, r, &why);
-		if (rc == 0 && r->status < 500 && r->status != 429) {
+		if (rc == 0 && r->status < 500 && r->status != 408 && r->status != 429) {
 			out_fini(&all);
 			return http_answer(h, r, out, err);
 		}
@@ -420,16 +422,25 @@ static int http_round(struct http *h, struct http_exchange *r, json_t **out, str
 /* Those who are up but not well may be in a moment. */
 static int http_rounds(struct http *h, struct http_exchange *r, json_t **out, struct err *err)
 {
-	const struct timespec pause = {.tv_nsec = HTTP_PAUSE_MS * 1000000L};
-	int rc = 0;
+	const struct http_config *c = &h->config;
+	int64_t start_ms = clock_mono_ms();
+	int rc;
 
-	for (unsigned round = 0; round < HTTP_ROUNDS; round++) {
-		if (round > 0)
-			nanosleep(&pause, NULL);
+	for (int64_t round = 1;; round++) {
+		int64_t pause_ms = MIN(round * HTTP_PAUSE_MS, HTTP_PAUSE_MS_MAX);
+
 		rc = http_round(h, r, out, err);
-		if (rc != E_AGAIN)
+		if (rc != E_AGAIN && !(c->is_patient && (rc == E_UNREACHABLE || rc == E_TIMEOUT)))
 			return rc;
+		if (c->is_patient ? clock_mono_ms() - start_ms >= c->retry_ms
+				  : round == HTTP_ROUNDS)
+			break;
+		nanosleep(&(struct timespec){.tv_nsec = pause_ms * 1000000}, NULL);
+		if (c->is_interrupted && c->is_interrupted())
+			return err_set(err, E_INTERRUPTED, "%s: interrupted", r->url);
 	}
+	if (rc != E_AGAIN)
+		return rc;
 	if (err)
 		err->code = E_UNREACHABLE;
 	return E_UNREACHABLE;
@@ -459,7 +470,7 @@ int http_ask(struct http *h, const char *method, const char *path, const json_t 
 	int rc;
 
 	*out = NULL;
-	if (h->down_ms && clock_mono_ms() - h->down_ms < HTTP_DOWN_MS)
+	if (!h->config.is_patient && h->down_ms && clock_mono_ms() - h->down_ms < HTTP_DOWN_MS)
 		return err_set(err, h->down.code, "%s %s", name, h->down.text);
 	rc = http_load(h, err);
 	if (rc < 0)

@@ -16,7 +16,8 @@
 #define HTTP_BODY_BYTES_MAX (16 * 1024 * 1024) /* of an answer */
 #define HTTP_CONNECT_MS 5000                   /* at most, to one address */
 #define HTTP_ROUNDS 2                          /* through all addresses */
-#define HTTP_PAUSE_MS 200                      /* between rounds */
+#define HTTP_PAUSE_MS 200                      /* between rounds, times their number */
+#define HTTP_PAUSE_MS_MAX 800                  /* an interruption waits for its end */
 #define HTTP_DOWN_MS 3000 /* while nobody could be reached, nobody is asked again */
 
 /* A kind of server, for requests and messages. */
@@ -38,6 +39,10 @@ struct http_config {
 	struct tls_pem stores;              /* for https */
 	int64_t timeout_ms;                 /* of one answer */
 	bool (*is_interrupted)(void);       /* NULL: a request is never abandoned */
+	/* For a service, whose records may be lost with a request: http_ask() repeats each one for
+	 * `retry_ms` during an outage, and neither HTTP_ROUNDS nor HTTP_DOWN_MS applies. */
+	bool is_patient;
+	int64_t retry_ms;
 };
 
 struct http;

@@ -67,6 +67,12 @@ struct confluent {
 	 .doc = "Where the credentials for basic authentication are."}, \
 	{"basic.auth.user.info", CONNECT_PASSWORD, .doc = "The credentials, as USER:PASSWORD."}, \
 	{"bearer.auth.token", CONNECT_PASSWORD, .doc = "A static bearer token."}, \
+	{"max.retries", CONNECT_INT, "3", .has_range = true, .max = INT32_MAX, \
+	 .doc = "A request is retried during an outage for the sum of this many waits."}, \
+	{"retries.wait.ms", CONNECT_INT, "1000", .has_range = true, .max = INT32_MAX, \
+	 .doc = "The first of these waits. Each later one is twice as long."}, \
+	{"retries.max.wait.ms", CONNECT_INT, "20000", .has_range = true, .max = INT32_MAX, \
+	 .doc = "The longest of these waits."}, \
 	FLAG("scrub.invalid.names", "false", "Replace characters that names must not have."), \
 	FLAG("ignore.default.for.nullables", "false", \
 	     "Write null, not the default, for an optional field that is null."), \
@@ -417,6 +423,19 @@ static void confluent_free(void *self)
 	out_fini(&c->out);
 }
 
+/* The longest time that Confluent's RetryExecutor waits for one request. */
+static int64_t confluent_retry_ms(const struct connect_config *config)
+{
+	int64_t count = connect_config_int(config, "max.retries");
+	int64_t wait_ms = connect_config_int(config, "retries.wait.ms");
+	int64_t wait_ms_max = connect_config_int(config, "retries.max.wait.ms");
+	int64_t total_ms = 0;
+
+	for (; count > 0 && wait_ms > 0 && wait_ms < wait_ms_max; count--, wait_ms *= 2)
+		total_ms += wait_ms;
+	return total_ms + count * MIN(wait_ms, wait_ms_max);
+}
+
 static int confluent_create(void **self, const struct plugin_context *context,
 			    const struct confluent_format *format, struct confluent_options options,
 			    struct err *err)
@@ -447,6 +466,8 @@ static int confluent_create(void **self, const struct plugin_context *context,
 	rc = config_read(&http, &(struct registry_args){0}, NULL, &props, context->arena, err);
 	props_fini(&props);
 	http.is_interrupted = context->is_interrupted;
+	http.is_patient = true;
+	http.retry_ms = confluent_retry_ms(config);
 	/* During a lookup, a missing library would pass for a missing schema. */
 	if (rc == 0 && !curl_load(err))
 		rc = err_add(err, E_UNSUPPORTED, "the schema registry");

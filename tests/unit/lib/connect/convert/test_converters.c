@@ -262,18 +262,44 @@ static void unreachable_registry_is_not_the_fault_of_the_record(void **state)
 	struct data_value value;
 
 	registry_start(b);
-	assert_int_equal(
-		instance_init(
-			b, &b->reader,
-			arena_printf(&b->arena,
-				     "AvroConverter | schema.registry.url=http://ann:hunter2@%s",
-				     strrchr(b->url, '/') + 1)),
-		0);
+	assert_int_equal(instance_init(b, &b->reader,
+				       arena_printf(&b->arena,
+						    "AvroConverter | max.retries=0 | "
+						    "schema.registry.url=http://ann:hunter2@%s",
+						    strrchr(b->url, '/') + 1)),
+			 0);
 	kill(b->registry, SIGKILL);
 	waitpid(b->registry, NULL, 0);
 	b->registry = 0;
 	assert_int_equal(decode(b, STR_LIT("\0\0\0\0\1\0"), &value), E_UNREACHABLE);
 	assert_null(strstr(b->err.text, "hunter2"));
+}
+
+/* Else errors.tolerance=all would skip records because of a short outage. */
+static void registry_requests_are_retried(void **state)
+{
+	struct bench *b = *state;
+
+	registry_start(b);
+	b->topic = STR_LIT("busy");
+	assert_int_equal(instance_init(b, &b->reader, "StringConverter"), 0);
+	assert_int_equal(instance_init(b, &b->writer, "AvroConverter | max.retries=9"), 0);
+	assert_string_equal(convert(b, "a"), "%00%00%00%00%01%02%02a");
+}
+
+static void an_outage_is_not_remembered(void **state)
+{
+	struct bench *b = *state;
+	struct data_value value = data_value_integer(NULL, 1);
+	struct str bytes;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->writer, "AvroConverter | max.retries=0"), 0);
+	for (int i = 0; i <= 3; i++)
+		assert_int_equal(b->writer.plugin->converter->encode(b->writer.self,
+								     STR_LIT("busy"), &value,
+								     &b->arena, &bytes, &b->err),
+				 i < 3 ? E_UNREACHABLE : 0);
 }
 
 static void invalid_configs_are_refused_by_name(void **state)
@@ -673,6 +699,8 @@ int main(void)
 		TEST(avro_converter),
 		TEST(protobuf_converter),
 		TEST(unreachable_registry_is_not_the_fault_of_the_record),
+		TEST(registry_requests_are_retried),
+		TEST(an_outage_is_not_remembered),
 		TEST(invalid_configs_are_refused_by_name),
 		TEST(depth_is_limited),
 		TEST(defaults_cannot_expand_exponentially),
