@@ -436,6 +436,7 @@ static void field_link(const struct protobuf_schema *s, const struct protobuf_na
 	f->is_required = !f->is_repeated && features.field_presence == PRESENCE_REQUIRED;
 	f->is_packed = f->is_repeated && features.repeated_field_encoding == REPEATED_PACKED &&
 		       protobuf_is_packable(f->type);
+	f->needs_utf8 = f->type == PROTOBUF_STRING && scope->file->edition != EDITION_PROTO2;
 	f->has_presence =
 		!f->is_repeated && (features.field_presence != PRESENCE_IMPLICIT || f->oneof ||
 				    f->is_extension || (f->type_name && f->type != PROTOBUF_ENUM));

@@ -90,6 +90,7 @@ struct protobuf_field {
 	bool is_required;
 	bool is_packed;    /* repeated numbers are written one after the other */
 	bool has_presence; /* 0 is not the same as none, which is not shown then */
+	bool needs_utf8;   /* a string outside proto2 */
 };
 
 /* "int32"; "message" for what has no word. */

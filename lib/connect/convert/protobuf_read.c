@@ -3,6 +3,7 @@
  * schema lacks are skipped. */
 #include "connect/convert/protobuf.h"
 
+#include "base/utf8.h"
 #include "connect/data/calendar.h"
 #include "connect/data/decimal.h"
 #include "schema/protobuf_wire.h"
@@ -142,7 +143,9 @@ static struct data_value read_scalar(struct protobuf_reader *r, const struct pro
 	uint64_t bits = wire->value;
 
 	switch (field->type) {
-	case PROTOBUF_STRING: return data_value_string(schema, convert_utf8(r->call->arena, bytes));
+	case PROTOBUF_STRING:
+		return data_value_string(
+			schema, field->needs_utf8 ? bytes : convert_utf8(r->call->arena, bytes));
 	case PROTOBUF_BYTES: return data_value_bytes(schema, bytes);
 	case PROTOBUF_ENUM:
 		return data_value_string(schema, enum_symbol(r, field->named, (int32_t)bits));
@@ -220,6 +223,9 @@ static int read_element(struct protobuf_reader *r, const struct field_plan *f,
 			const struct data_schema *schema, const struct wire_field *wire,
 			struct data_value *out)
 {
+	if (!f->message && f->field->needs_utf8 &&
+	    !utf8_is_valid((struct str){(const char *)wire->bytes.data, wire->bytes.len}))
+		return read_invalid(r, "UTF-8 string");
 	if (!f->message)
 		*out = read_scalar(r, f->field, schema, wire);
 	else if (read_message(r, f->message, wire->bytes, out) < 0 ||

@@ -536,6 +536,22 @@ static void protobuf_enums_can_be_large_and_have_aliases(void **state)
 	assert_true(str_is(value.items[0].items[0].bytes, "V16383"));
 }
 
+static void only_proto2_strings_may_be_invalid_utf8(void **state)
+{
+	struct bench *b = *state;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->reader, "ProtobufConverter"), 0);
+	assert_int_equal(instance_init(b, &b->writer, "StringConverter"), 0);
+	for (int syntax = 2; syntax <= 3; syntax++)
+		subject(b, arena_printf(&b->arena,
+					"orders-value PROTOBUF syntax = \"proto%d\"; "
+					"message M {optional string s = 1;}",
+					syntax));
+	assert_string_equal(convert(b, "%00%00%00%00%01%00%0A%01%E9"), "Struct{s=%EF%BF%BD}");
+	assert_refused(b, "%00%00%00%00%02%00%0A%01%E9", "UTF-8");
+}
+
 /* Else one record with the next id would make all later ones of that schema unreadable. */
 static void an_unknown_schema_id_is_looked_up_again(void **state)
 {
@@ -711,6 +727,7 @@ int main(void)
 		TEST(avro_parameters_and_defaults_are_matched_by_name),
 		TEST(protobuf_fields_are_not_matched_by_json_name),
 		TEST(protobuf_enums_can_be_large_and_have_aliases),
+		TEST(only_proto2_strings_may_be_invalid_utf8),
 		TEST(an_unknown_schema_id_is_looked_up_again),
 		TEST(schemas_with_rules_are_refused),
 		TEST(a_header_that_only_begins_like_a_time_is_a_string),
