@@ -364,6 +364,7 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 	enum cdc_failure_mode mode = b->config->conversion_failures;
 	bool is_converted = true;
 
+	b->converter->has_lost_element = false;
 	if (cell->text.data)
 		is_converted = cdc_convert(b->converter, codec, cell->text, out);
 	else if (cell->is_unchanged)
@@ -372,7 +373,7 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 		is_converted = cdc_convert_absent(b->converter, codec, out);
 	else
 		*out = data_value_null(codec->schema);
-	if (is_converted)
+	if (is_converted && !b->converter->has_lost_element)
 		return 0;
 
 	const char *why = "a value that its schema cannot represent";
@@ -384,14 +385,16 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 			       "placeholder (set REPLICA IDENTITY FULL, and exclude the column "
 			       "until the connector has caught up)",
 			       column_id(b, column), column->type.name);
-	if (mode == CDC_FAILURE_FAIL || !column->is_optional || codec == &column->key_codec)
+	if (mode == CDC_FAILURE_FAIL || (!is_converted && !column->is_optional) ||
+	    codec == &column->key_codec)
 		return err_set(err, E_MALFORMED, "column %s of type %s has %s",
 			       column_id(b, column), column->type.name, why);
 	if (mode == CDC_FAILURE_WARN && !column->has_warned)
 		say_warn("column %s of type %s has %s; such values become null",
 			 column_id(b, column), column->type.name, why);
 	column->has_warned = true;
-	*out = data_value_null(codec->schema);
+	if (!is_converted)
+		*out = data_value_null(codec->schema);
 	return 0;
 }
 

@@ -469,11 +469,12 @@ static bool array_convert(struct cdc_converter *converter, const struct cdc_code
 
 		struct data_value *item = append_item(converter->arena, &items, &count);
 
-		*item = data_value_null(schema);
-		if (str_is_null(element)
-			    ? !schema->is_optional
-			    : !mapping->convert(converter, codec, schema, element, item))
+		if (element.data && mapping->convert(converter, codec, schema, element, item))
+			continue;
+		if (!schema->is_optional)
 			return false;
+		*item = data_value_null(schema);
+		converter->has_lost_element |= element.data != NULL;
 	}
 	*out = data_value_array(codec->schema, items, count);
 	return true;

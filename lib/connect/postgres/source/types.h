@@ -48,6 +48,7 @@ struct cdc_converter {
 	struct out scratch;
 	int32_t server_money_scale; /* the fraction digits of the server's lc_monetary */
 	bool has_new_label;         /* set by a value that its enum's `labels` lack */
+	bool has_lost_element;      /* set by an array in which a value has become null */
 };
 
 /* How the values of one column are converted. */
