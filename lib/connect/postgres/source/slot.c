@@ -343,6 +343,9 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 		return connect_for_snapshot(source, confirmed_lsn != 0, rc ? 0 : confirmed_lsn,
 					    err);
 	rc = confirmed_lsn ? 0 : slot_create(source, false, &confirmed_lsn, &unused, err);
+	/* Policies apply to heartbeat.action.query as to any other client. */
+	if (rc == 0)
+		rc = pg_query(&source->sql, "SET row_security = on", NULL, 0, NULL, err);
 	if (rc < 0)
 		return rc;
 	position_prepare(source, confirmed_lsn, false);
