@@ -256,13 +256,8 @@ static void position_prepare(struct cdc_source *source, uint64_t start_lsn, bool
 		if (has_snapshot && source->has_cursor)
 			position->cursor = json_pack("[s]", "");
 	}
-	if (has_snapshot) {
+	if (has_snapshot)
 		position->snapshot = CDC_SNAPSHOT_INCOMPLETE;
-	} else if (position->snapshot == CDC_SNAPSHOT_INCOMPLETE) {
-		position->snapshot = CDC_SNAPSHOT_NONE;
-		json_decref(position->cursor);
-		position->cursor = NULL;
-	}
 }
 
 /* snapshot.mode=initial_only, which needs neither a slot nor a publication. */
@@ -322,6 +317,10 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 	arena_reset(&source->arena);
 	if (source->config.snapshot_mode == CDC_INITIAL_ONLY)
 		return connect_without_slot(source, err);
+	if (source->position.snapshot == CDC_SNAPSHOT_INCOMPLETE && !wants_snapshot(source))
+		return err_set(err, E_INVALID,
+			       "a snapshot is incomplete, and snapshot.mode allows none (change it "
+			       "back, or reset the connector's offsets)");
 
 	int rc = open_sql(source, err);
 
