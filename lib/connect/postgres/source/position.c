@@ -4,6 +4,7 @@
 
 /* Debezium ignores these. Connect allows only primitive values, so the cursor is JSON text. */
 #define KEY_COMMIT "kavka_last_commit"
+#define KEY_TIMELINE "kavka_timeline"
 #define KEY_CURSOR "kavka_snapshot_cursor"
 #define KEY_OID_MAX "kavka_snapshot_oid_max"
 #define KEY_TABLE_COUNT "kavka_snapshot_table_count"
@@ -87,6 +88,7 @@ int cdc_position_load(struct cdc_position *position, const json_t *offset, struc
 		/* Debezium has no lsn_commit until its first transaction has ended. That commits
 		 * after `lsn`, and Debezium confirms `lsn` to the slot. */
 		.resume_lsn = commit_lsn ? commit_lsn : lsn,
+		.timeline = offset_number(offset, KEY_TIMELINE, 0),
 		.commit_lsn = offset_number(offset, KEY_COMMIT, commit_lsn),
 		.xid = offset_number(offset, "txId", 0),
 		.time_us = offset_number(offset, "ts_usec", 0),
@@ -149,6 +151,8 @@ char *cdc_position_dump(const struct cdc_position *position)
 	}
 	if (position->type && position->commit_lsn != position->resume_lsn)
 		offset_set(offset, KEY_COMMIT, position->commit_lsn);
+	if (position->timeline)
+		offset_set(offset, KEY_TIMELINE, position->timeline);
 	if (position->cursor) {
 		char *cursor = json_dumps(position->cursor, JSON_COMPACT);
 

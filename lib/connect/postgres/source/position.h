@@ -36,6 +36,9 @@ struct cdc_passed_tables {
 struct cdc_position {
 	/* Every transaction whose commit record begins before this has been emitted. */
 	uint64_t resume_lsn;
+	/* The timeline of that LSN. 0: unknown, as on a standby, where it can change in a stream.
+	 */
+	uint32_t timeline;
 	/* The end of the last streamed transaction, for `source.sequence`; 0: there was none. On an
 	 * idle database only resume_lsn advances. */
 	uint64_t commit_lsn;

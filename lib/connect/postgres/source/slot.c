@@ -81,7 +81,7 @@ static int open_sql(struct cdc_source *source, struct err *err)
 {
 	const char *given = connect_config_text(source->config.keys, "database.initial.statements");
 	char *statements = arena_strdup(&source->arena, given ? given : ""), *to = statements;
-	const char *scale = NULL;
+	const char *row[2] = {0};
 	int rc = cdc_open(&source->sql, source->context, false, err);
 
 	/* Debezium splits them at single semicolons, so one within a statement is doubled. */
@@ -96,10 +96,12 @@ static int open_sql(struct cdc_source *source, struct err *err)
 	if (rc == 0 && *statements)
 		rc = pg_query(&source->sql, session_sql, NULL, 0, NULL, err);
 	if (rc == 0)
-		rc = query_row(source, &source->sql, "SELECT scale(0::money::numeric)", &scale, 1,
-			       err);
-	if (scale)
-		source->converter.server_money_scale = (int32_t)strtol(scale, NULL, 10);
+		rc = query_row(source, &source->sql,
+			       "SELECT scale(0::money::numeric), pg_is_in_recovery()", row,
+			       ARRAY_LEN(row), err);
+	if (row[0])
+		source->converter.server_money_scale = (int32_t)strtol(row[0], NULL, 10);
+	source->is_standby = str_is(str_of(row[1]), "t");
 	return rc;
 }
 
@@ -145,24 +147,66 @@ static int slot_read(struct cdc_source *source, uint64_t *confirmed_lsn, struct 
 	return 0;
 }
 
+/* The server's WAL. */
+struct wal {
+	uint32_t timeline;
+	uint64_t end_lsn;
+	uint64_t switch_lsn; /* where it left the position's timeline; 0: it has not, or unknown */
+};
+
+static int wal_read(struct cdc_source *source, struct wal *wal, struct err *err)
+{
+	uint32_t timeline = source->position.timeline;
+	const char *row[3];
+	int rc = query_row(source, &source->replication, "IDENTIFY_SYSTEM", row, 3, err);
+
+	if (rc < 0)
+		return rc;
+	*wal = (struct wal){row[1] ? strtoul(row[1], NULL, 10) : 0, .end_lsn = lsn_of(row[2])};
+	if (!timeline || wal->timeline <= timeline)
+		return 0;
+	rc = query_row(source, &source->replication,
+		       arena_printf(&source->arena, "TIMELINE_HISTORY %u", wal->timeline), row, 2,
+		       err);
+	/* A primary runs without its history file too. */
+	if (rc == E_INVALID) {
+		say_warn("%s: cannot check the offset against the server's timeline: %s",
+			 source->context->connector_name, err_message(err));
+		*err = (struct err){0};
+		return 0;
+	}
+	/* Each ancestor has a line of its number, its end and a reason, separated by tabs. */
+	for (const char *line = row[1]; rc == 0 && line && *line; line = strchr(line + 1, '\n')) {
+		char *tab;
+
+		if (strtoul(line, &tab, 10) == timeline && *tab == '\t')
+			wal->switch_lsn = lsn_of(
+				arena_strndup(&source->arena, tab + 1, strcspn(tab + 1, "\t\n")));
+	}
+	return rc;
+}
+
 /* Fails if streaming from the position would leave a gap, unless the config allows a way on. */
-static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, struct err *err)
+static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, const struct wal *wal,
+		      struct err *err)
 {
 	const struct cdc_config *config = &source->config;
 	struct cdc_position *position = &source->position;
-	const char *system[3], *gap, *name = source->context->connector_name;
-	int rc = query_row(source, &source->replication, "IDENTIFY_SYSTEM", system, 3, err);
+	const char *gap, *name = source->context->connector_name;
 
-	if (rc < 0 || !position->resume_lsn)
-		return rc;
+	if (!position->resume_lsn)
+		return 0;
 	if (!confirmed_lsn)
 		gap = "does not exist";
 	else if (confirmed_lsn > position->resume_lsn)
 		gap = arena_printf(&source->arena, "has advanced to " LSN_FORMAT,
 				   LSN(confirmed_lsn));
-	else if (lsn_of(system[2]) < position->resume_lsn)
-		gap = arena_printf(&source->arena, "is on a server whose WAL ends at %s",
-				   system[2]);
+	else if (wal->switch_lsn && wal->switch_lsn < position->resume_lsn)
+		gap = arena_printf(&source->arena, "is on a timeline that diverged at " LSN_FORMAT,
+				   LSN(wal->switch_lsn));
+	else if (wal->end_lsn < position->resume_lsn)
+		gap = arena_printf(&source->arena, "is on a server whose WAL ends at " LSN_FORMAT,
+				   LSN(wal->end_lsn));
 	else
 		return 0;
 	gap = arena_printf(&source->arena,
@@ -312,6 +356,7 @@ static int connect_for_snapshot(struct cdc_source *source, bool has_slot, uint64
 int cdc_connect(struct cdc_source *source, struct err *err)
 {
 	uint64_t confirmed_lsn = 0;
+	struct wal wal = {0};
 	const char *unused;
 
 	arena_reset(&source->arena);
@@ -329,9 +374,13 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 	if (rc == 0)
 		rc = slot_read(source, &confirmed_lsn, err);
 	if (rc == 0)
-		rc = slot_check(source, confirmed_lsn, err);
+		rc = wal_read(source, &wal, err);
 	if (rc == 0)
-		rc = cdc_publication_prepare(source, err);
+		rc = slot_check(source, confirmed_lsn, &wal, err);
+	if (rc < 0)
+		return rc;
+	source->position.timeline = source->is_standby ? 0 : wal.timeline;
+	rc = cdc_publication_prepare(source, err);
 	if (rc < 0)
 		return rc;
 	/* pgoutput cannot decode changes that are older than the publication. */

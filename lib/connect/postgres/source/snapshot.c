@@ -317,6 +317,7 @@ void cdc_snapshot_start(struct cdc_source *source)
 	if (source->has_cursor && !cursor)
 		cursor = json_pack("[s]", "");
 	source->position = (struct cdc_position){.resume_lsn = stamp->lsn,
+						 .timeline = source->position.timeline,
 						 .xid = stamp->xid,
 						 .time_us = stamp->time_us,
 						 .snapshot = CDC_SNAPSHOT_INCOMPLETE,

@@ -89,6 +89,7 @@ struct cdc_source {
 
 	enum cdc_phase phase;
 	struct pg sql, replication;
+	bool is_standby; /* when they were opened */
 	struct cdc_stream stream;
 	struct cdc_snapshot snapshot;
 	int64_t retry_ms;         /* when the last reconnection was, or the next is, due */

@@ -1,5 +1,6 @@
 """PostgreSQL, a broker and Connect workers for the tests of the PostgreSQL source."""
 
+import contextlib
 import json
 import subprocess
 import time
@@ -67,6 +68,27 @@ class Database:
         return int(self.sql(f"SELECT {expression} - '0/0' {source}") or 0)
 
 
+@contextlib.contextmanager
+def standby_of(database):
+    """The database on a streaming standby, which begins with the primary's slots."""
+    primary = database.postgres
+    standby = Server("postgres", primary.directory.with_name(database.name))
+    try:
+        copy, data = Database(standby, database.name), standby.directory / "data"
+        standby.do("stop")
+        primary.do("stop")
+        run("rm", "-r", data)
+        run("cp", "-a", primary.directory / "data", data)
+        (data / "standby.signal").touch()
+        primary.do("start")
+        login = f"host=127.0.0.1 port={primary.address} user=postgres password=postgres"
+        settings = [f"primary_conninfo={login}", "hot_standby_feedback=on"]
+        standby.do("start", f"port={standby.address}", *settings)
+        yield copy
+    finally:
+        standby.do("stop")
+
+
 class Worker(Server):
     def __init__(self, script, directory, mode, broker, *settings):
         self.broker = broker
@@ -128,6 +150,11 @@ class Source:
         response = self.rest("PUT", "/config", self.config)
         assert "error_code" not in response, response
         self.rest("PUT", "/resume")
+
+    def move_to(self, database, config=None):
+        self.stop()
+        self.database, self.sql = database, database.sql
+        self.start({"database.port": database.postgres.address} | (config or {}))
 
     def trace(self):
         tasks = self.rest("GET", "/status").get("tasks")
