@@ -103,7 +103,7 @@ static int publication_update(struct cdc_source *source, bool has_all_tables,
 			"the publication %s is for all tables, so publication.autocreate.mode "
 			"cannot be filtered",
 			name);
-	if (listing->count == 0)
+	if (listing->count == 0 || source->is_standby)
 		return 0;
 
 	const char *sql =

@@ -204,6 +204,9 @@ static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, const s
 	else if (wal->switch_lsn && wal->switch_lsn < position->resume_lsn)
 		gap = arena_printf(&source->arena, "is on a timeline that diverged at " LSN_FORMAT,
 				   LSN(wal->switch_lsn));
+	else if (wal->end_lsn < position->resume_lsn && source->is_standby)
+		return err_set(err, E_AGAIN, "the standby has not reached the offset " LSN_FORMAT,
+			       LSN(position->resume_lsn));
 	else if (wal->end_lsn < position->resume_lsn)
 		gap = arena_printf(&source->arena, "is on a server whose WAL ends at " LSN_FORMAT,
 				   LSN(wal->end_lsn));
@@ -238,6 +241,7 @@ static int slot_create(struct cdc_source *source, bool is_temporary, uint64_t *l
 	struct pg *pg = &source->replication;
 	const struct uuid id = uuid_random();
 	bool fails_over = connect_config_bool(source->config.keys, "slot.failover") &&
+			  !source->is_standby &&
 			  pg->lib->PQserverVersion(pg->conn) >= FAILOVER_VERSION_MIN;
 	const char *sql, *row[3];
 
