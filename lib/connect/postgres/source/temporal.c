@@ -221,6 +221,11 @@ static bool timestamp_convert(struct cdc_converter *converter, const struct cdc_
 		t = data_civil_from_ms(infinity > 0 ? INFINITY_MS : MINUS_INFINITY_MS);
 	else if (!parse_timestamp(text, &t))
 		return false;
+	/* PostgreSQL's last 30 years overflow, and are infinity for Debezium. */
+	if (unit == UNIT_MICROS && data_civil_seconds(&t) >= INT64_MAX / units[unit].per_second) {
+		*out = data_value_integer(schema, INT64_MAX);
+		return true;
+	}
 	if (unit != UNIT_ISO)
 		return count_value(schema, unit, data_civil_seconds(&t), t.nanos, out);
 	data_timestamp_format(&t, DATA_FRACTION_SHORTEST, &converter->scratch);
