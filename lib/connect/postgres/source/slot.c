@@ -201,7 +201,9 @@ static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, const s
 	else if (confirmed_lsn > position->resume_lsn)
 		gap = arena_printf(&source->arena, "has advanced to " LSN_FORMAT,
 				   LSN(confirmed_lsn));
-	else if (wal->switch_lsn && wal->switch_lsn < position->resume_lsn)
+	else if (wal->switch_lsn &&
+		 (wal->switch_lsn < position->resume_lsn ||
+		  (position->is_in_transaction && wal->switch_lsn <= position->event.lsn)))
 		gap = arena_printf(&source->arena, "is on a timeline that diverged at " LSN_FORMAT,
 				   LSN(wal->switch_lsn));
 	else if (wal->end_lsn < position->resume_lsn && source->is_standby)

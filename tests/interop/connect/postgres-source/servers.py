@@ -175,6 +175,12 @@ class Source:
         offsets = self.rest("GET", "/offsets").get("offsets")
         return offsets[0]["offset"] if offsets else {}
 
+    def set_offset(self, offset):
+        self.stop()
+        offsets = [{"partition": {"server": self.name}, "offset": offset}]
+        response = self.rest("PATCH", "/offsets", {"offsets": offsets})
+        assert "error_code" not in response, response
+
     def slot_column(self, column):
         return self.sql(f"SELECT {column} FROM pg_replication_slots WHERE slot_name='{self.slot}'")
 
