@@ -116,21 +116,21 @@ static bool posix_is_cached(struct env *env, int fd, int64_t pos, int64_t len)
 	return posix_pread_cached(env, fd, &byte, 1, pos + len - 1) >= 0;
 }
 
-/* A nonblocking read starts the kernel's sequential readahead, which uses large folios where
- * POSIX_FADV_WILLNEED allocates single pages. The length of the read sizes that readahead, so one
- * scratch buffer is listed many times. */
+/* Nonblocking reads drive the kernel's sequential readahead, whose large folios cost less than the
+ * single pages of POSIX_FADV_WILLNEED. The range is read in pieces, because a read stops at a page
+ * in flight. The advice submits whatever is left: older kernels start no I/O for such reads. */
 static void posix_prefetch(struct env *env UNUSED, int fd, int64_t pos, int64_t len)
 {
-	uint8_t scratch[32 * 1024];
-	struct iovec iov[128];
-	size_t count = 0;
+	uint8_t scratch[64 * 1024];
 
-	for (size_t left = (size_t)len; left > 0 && count < ARRAY_LEN(iov); count++) {
-		iov[count] = (struct iovec){scratch, MIN(left, sizeof(scratch))};
-		left -= iov[count].iov_len;
+	for (int64_t at = 0; at < len; at += (int64_t)sizeof(scratch)) {
+		struct iovec iov = {scratch, MIN((size_t)(len - at), sizeof(scratch))};
+		ssize_t n = preadv2(fd, &iov, 1, pos + at, RWF_NOWAIT);
+
+		if (n == 0 || (n < 0 && errno != EAGAIN))
+			break;
 	}
-	if (preadv2(fd, iov, (int)count, pos, RWF_NOWAIT) < 0 && errno != EAGAIN)
-		(void)!posix_fadvise(fd, pos, len, POSIX_FADV_WILLNEED);
+	(void)!posix_fadvise(fd, pos, len, POSIX_FADV_WILLNEED);
 }
 
 static ssize_t posix_pwrite(struct env *env UNUSED, int fd, const void *data, size_t len,

@@ -10,6 +10,7 @@
 
 #define FILE_BYTES (1024 * 1024)
 #define PAGE_BYTES 4096
+#define READAHEAD_BYTES (128 * 1024) /* the kernel's default */
 #define CACHESTAT_NUMBER 451
 
 static int file_new(struct env *env)
@@ -99,14 +100,16 @@ static void only_prefetch_reads_the_rest_of_a_partly_cached_range(void **state)
 	assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
 	assert_int_equal(env_read(&env, fd, &byte, 1, 0), 1);
 	before = cached_bytes(fd);
-	if (before == 0 || before >= FILE_BYTES) {
+	if (before == 0 || before > FILE_BYTES / 2) {
 		env.ops->close(&env, fd);
 		skip(); /* the file system does not show its page cache */
 	}
 	assert_false(env_is_cached(&env, fd, 0, FILE_BYTES));
 	assert_int_equal(cached_bytes(fd), before);
-	env.ops->prefetch(&env, fd, 0, FILE_BYTES);
-	assert_true(cached_bytes(fd) > before);
+	/* The probe of a cold range may leave its first page in flight. */
+	(void)env_is_cached(&env, fd, FILE_BYTES / 2, READAHEAD_BYTES);
+	env.ops->prefetch(&env, fd, FILE_BYTES / 2, READAHEAD_BYTES);
+	assert_true(cached_bytes(fd) >= before + READAHEAD_BYTES);
 	env.ops->close(&env, fd);
 }
 
