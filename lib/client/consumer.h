@@ -28,9 +28,9 @@
  *									      : ACKNOWLEDGE_REJECT;
  *
  * The next consumer_poll() queues the acknowledgements. They are sent when all fetched records are
- * handed out, or from a few milliseconds after the fetch on. consumer_close() sends them, too, and
- * releases the rest. Assigning by hand, positions, seeking, pausing and committing are not for
- * share groups.
+ * handed out, or by any poll or wait once the fetch is a few milliseconds old. consumer_close()
+ * sends them, too, and releases the rest. Assigning by hand, positions, seeking, pausing and
+ * committing are not for share groups.
  *
  * Config role: CLIENT_CONSUMER. One thread, as the client. */
 #ifndef KAVKA_CLIENT_CONSUMER_H
