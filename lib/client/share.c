@@ -11,6 +11,9 @@
  * connection broke or the broker forgot it, all that it had acquired for us is free again. Then the
  * next ShareFetch begins another session. It is not sent while the caller has records, so an
  * acknowledgement never meets a later session than its own.
+ *
+ * The last acknowledgements of a fetch usually travel with the next ShareFetch. That one does not
+ * wait for records, so their result is known as early as from a ShareAcknowledge.
  * Source: clients/.../consumer/internals/ShareConsumeRequestManager.java,
  * ShareSessionHandler.java */
 #define SAY_PLACE "client/share"
@@ -19,6 +22,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "client/partition_index.h"
+#include "wire/codec.h"
 #include "wire/old_batch.h"
 
 /* Each ShareAcknowledge costs the broker a state write. A caller that takes all records of a fetch
@@ -92,18 +96,6 @@ static struct str ack_topic_key(const struct uuid *topic_id)
 	return (struct str){(const char *)topic_id->bytes, sizeof(topic_id->bytes)};
 }
 
-/* The error codes of a response, by topic id and partition. */
-static void ack_codes_index(struct partition_index *codes,
-			    const struct share_acknowledge_response *r)
-{
-	for (int32_t i = 0; i < r->responses_count; i++)
-		for (int32_t j = 0; j < r->responses[i].partitions_count; j++)
-			partition_index_add(codes, ack_topic_key(&r->responses[i].topic_id),
-					    r->responses[i].partitions[j].partition_index,
-					    &r->responses[i].partitions[j].error_code);
-	partition_index_sort(codes);
-}
-
 static int ack_code(const struct partition_index *codes, const struct acknowledgement *a)
 {
 	const int16_t *code =
@@ -121,20 +113,19 @@ static bool ack_may_retry(const struct fetcher *f, int code)
 	       !k->is_closing && client_now(k->client) < f->lock_end_ms;
 }
 
-/* What was sent is answered: for each partition by `r`, or (NULL) for all of them by `code`. */
-static void acks_answered(struct fetcher *f, const struct share_acknowledge_response *r, int code)
+/* What was sent is answered: for each partition by `codes`, or (NULL) for all by `code`. */
+static void acks_answered(struct fetcher *f, struct partition_index *codes, int code)
 {
 	size_t sent = f->ack_sent_count, kept = 0, count;
-	struct partition_index codes = {.arena = &f->arena};
 
-	if (r)
-		ack_codes_index(&codes, r);
+	if (codes)
+		partition_index_sort(codes);
 	for (size_t i = 0; i < sent; i += count) {
 		for (count = 1; i + count < sent && ack_is_with(&f->acks[i], &f->acks[i + count]);)
 			count++;
-		if (r)
-			code = ack_code(&codes, &f->acks[i]);
-		if (r && ack_may_retry(f, code)) {
+		if (codes)
+			code = ack_code(codes, &f->acks[i]);
+		if (codes && ack_may_retry(f, code)) {
 			memmove(&f->acks[kept], &f->acks[i], count * sizeof(*f->acks));
 			kept += count;
 		} else {
@@ -313,6 +304,84 @@ static bool session_answered(struct fetcher *f, int code, struct str message)
 	return false;
 }
 
+/* ---- ShareAcknowledge ------------------------------------------------------------------------ */
+
+static struct share_acknowledge_request *acknowledge_request(struct fetcher *f)
+{
+	struct share_acknowledge_request *req;
+	struct share_acknowledge_request_acknowledge_topic *topic = NULL;
+	struct share_acknowledge_request_acknowledge_partition *parts, *part = NULL;
+	struct share_acknowledge_request_acknowledgement_batch *batches;
+	int8_t *types;
+
+	acks_take(f);
+	req = WIRE_NEW(&f->arena, share_acknowledge_request);
+	req->group_id = f->consumer->member.group;
+	req->member_id = str_of(f->consumer->member.id);
+	req->share_session_epoch = f->session_epoch;
+	req->topics = WIRE_ARRAY(&f->arena, share_acknowledge_request_acknowledge_topic,
+				 f->ack_count + 1);
+	parts = WIRE_ARRAY(&f->arena, share_acknowledge_request_acknowledge_partition,
+			   f->ack_count + 1);
+	batches = WIRE_ARRAY(&f->arena, share_acknowledge_request_acknowledgement_batch,
+			     f->ack_count + 1);
+	types = arena_alloc(&f->arena, f->ack_count + 1);
+	for (size_t i = 0; i < f->ack_count; i++) {
+		const struct acknowledgement *a = &f->acks[i];
+
+		if (!topic || !uuid_eq(topic->topic_id, a->topic_id)) {
+			topic = &req->topics[req->topics_count++];
+			topic->topic_id = a->topic_id;
+			topic->partitions = parts;
+		}
+		if (i == 0 || !ack_is_with(a, a - 1)) {
+			part = parts++;
+			topic->partitions_count++;
+			part->partition_index = a->partition;
+			part->acknowledgement_batches = &batches[i];
+		}
+		part->acknowledgement_batches_count++;
+		types[i] = (int8_t)a->type;
+		batches[i].first_offset = a->first_offset;
+		batches[i].last_offset = a->last_offset;
+		batches[i].acknowledge_types = &types[i];
+		batches[i].acknowledge_types_count = 1;
+	}
+	return req;
+}
+
+static void acknowledge_prepare(struct call *call, int16_t version)
+{
+	struct fetcher *f = call->owner;
+
+	(void)version;
+	arena_reset(&f->arena);
+	call->request = acknowledge_request(f);
+}
+
+static void acknowledge_answered(struct fetcher *f, const struct share_acknowledge_response *r)
+{
+	struct partition_index codes = {.arena = &f->arena};
+
+	for (int32_t i = 0; i < r->responses_count; i++)
+		for (int32_t j = 0; j < r->responses[i].partitions_count; j++)
+			partition_index_add(&codes, ack_topic_key(&r->responses[i].topic_id),
+					    r->responses[i].partitions[j].partition_index,
+					    &r->responses[i].partitions[j].error_code);
+	acks_answered(f, &codes, 0);
+}
+
+static void acknowledge_done(struct call *call)
+{
+	struct fetcher *f = call->owner;
+	const struct share_acknowledge_response *r = call->response;
+	bool goes_on = session_answered(f, r ? r->error_code : 0, r ? r->error_message : STR_NULL);
+
+	if (r && goes_on)
+		acknowledge_answered(f, r);
+	session_continue(f);
+}
+
 /* ---- ShareFetch ------------------------------------------------------------------------------ */
 
 static int session_part_order(const void *left, const void *right)
@@ -361,6 +430,42 @@ static void fetch_forget(struct fetcher *f, struct share_fetch_request *req,
 	}
 }
 
+static bool fetch_wants(const struct fetcher *f, struct kpart *part, int64_t now)
+{
+	return part->not_before_ms <= now && node_of_part(f->consumer, part, now) == f->node_id;
+}
+
+/* NULL: it is no longer assigned. */
+static struct kpart *fetch_find_part(struct consumer *k, struct session_part p)
+{
+	const struct client_topic *t = client_topic_by_id(k->client, p.topic_id);
+
+	return t ? consumer_part(k, t->name, p.index) : NULL;
+}
+
+/* Such a fetch cannot wait for fetch.min.bytes, and leaves the session's partitions as they are.
+ * Retries and releases are sent alone, so that they take effect before more is acquired. */
+static bool fetch_can_acknowledge(struct fetcher *f, int64_t now)
+{
+	struct consumer *k = f->consumer;
+	size_t wanted_count = 0;
+	struct kpart *part;
+
+	if (k->is_record_limit || k->min_bytes > 1 || f->fail_count > 0)
+		return false;
+	for (size_t i = 0; i < f->ack_count; i++)
+		if (f->acks[i].type == ACKNOWLEDGE_RELEASE)
+			return false;
+	for (size_t i = 0; i < f->session_part_count; i++) {
+		part = fetch_find_part(k, f->session_parts[i]);
+		if (!part || !fetch_wants(f, part, now))
+			return false;
+	}
+	LIST_FOREACH (&k->part_list, part, struct kpart, link)
+		wanted_count += fetch_wants(f, part, now);
+	return wanted_count == f->session_part_count;
+}
+
 /* The request names what came to the session's partitions, and what went. */
 static void fetch_session(struct fetcher *f, struct share_fetch_request *req)
 {
@@ -371,16 +476,14 @@ static void fetch_session(struct fetcher *f, struct share_fetch_request *req)
 	struct kpart *part;
 
 	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
-		part->is_wanted =
-			part->not_before_ms <= now && node_of_part(k, part, now) == f->node_id;
+		part->is_wanted = fetch_wants(f, part, now);
 		part->session = NULL;
 	}
 	f->session_part_count = 0;
 	for (size_t i = 0; i < old_count; i++) {
 		struct session_part old = f->session_parts[i];
-		const struct client_topic *t = client_topic_by_id(k->client, old.topic_id);
 
-		part = t ? consumer_part(k, t->name, old.index) : NULL;
+		part = fetch_find_part(k, old);
 		if (part && part->is_wanted) {
 			part->session = f;
 			f->session_parts[f->session_part_count++] = old;
@@ -412,15 +515,19 @@ static void fetch_prepare(struct call *call, int16_t version)
 	(void)version;
 	arena_reset(&f->arena);
 	req = WIRE_NEW(&f->arena, share_fetch_request);
+	if (f->ack_count > 0)
+		wire_convert(&share_fetch_request_struct, req, &share_acknowledge_request_struct,
+			     acknowledge_request(f), &f->arena);
+	else
+		fetch_session(f, req);
 	req->group_id = k->member.group;
 	req->member_id = str_of(k->member.id);
 	req->share_session_epoch = f->session_epoch;
-	req->max_wait_ms = k->max_wait_ms;
+	req->max_wait_ms = f->ack_count > 0 ? 0 : k->max_wait_ms;
 	req->min_bytes = k->min_bytes;
 	req->max_bytes = k->max_bytes;
 	req->max_records = req->batch_size = (int32_t)k->records_max;
 	req->share_acquire_mode = k->is_record_limit;
-	fetch_session(f, req);
 	call->request = req;
 	f->asked_ms = client_now(k->client);
 }
@@ -469,6 +576,18 @@ static void fetch_take(struct fetcher *f, struct uuid topic_id,
 		part->fail_count = 0;
 }
 
+static void fetch_acks_answered(struct fetcher *f, const struct share_fetch_response *r)
+{
+	struct partition_index codes = {.arena = &f->arena};
+
+	for (int32_t i = 0; i < r->responses_count; i++)
+		for (int32_t j = 0; j < r->responses[i].partitions_count; j++)
+			partition_index_add(&codes, ack_topic_key(&r->responses[i].topic_id),
+					    r->responses[i].partitions[j].partition_index,
+					    &r->responses[i].partitions[j].acknowledge_error_code);
+	acks_answered(f, &codes, 0);
+}
+
 static void fetch_done(struct call *call)
 {
 	struct fetcher *f = call->owner;
@@ -481,6 +600,7 @@ static void fetch_done(struct call *call)
 		int64_t locked_ms = MIN(client_now(f->consumer->client),
 					f->asked_ms + f->consumer->max_wait_ms);
 
+		fetch_acks_answered(f, r);
 		f->lock_end_ms = locked_ms + r->acquisition_lock_timeout_ms;
 		f->ack_due_ms = client_now(f->consumer->client) + ACK_LINGER_MS;
 		for (int32_t i = 0; i < r->responses_count; i++)
@@ -488,66 +608,6 @@ static void fetch_done(struct call *call)
 				fetch_take(f, r->responses[i].topic_id,
 					   &r->responses[i].partitions[j]);
 	}
-	session_continue(f);
-}
-
-/* ---- ShareAcknowledge ------------------------------------------------------------------------ */
-
-static void acknowledge_prepare(struct call *call, int16_t version)
-{
-	struct fetcher *f = call->owner;
-	struct share_acknowledge_request *req;
-	struct share_acknowledge_request_acknowledge_topic *topic = NULL;
-	struct share_acknowledge_request_acknowledge_partition *parts, *part = NULL;
-	struct share_acknowledge_request_acknowledgement_batch *batches;
-	int8_t *types;
-
-	(void)version;
-	acks_take(f);
-	arena_reset(&f->arena);
-	req = WIRE_NEW(&f->arena, share_acknowledge_request);
-	req->group_id = f->consumer->member.group;
-	req->member_id = str_of(f->consumer->member.id);
-	req->share_session_epoch = f->session_epoch;
-	req->topics = WIRE_ARRAY(&f->arena, share_acknowledge_request_acknowledge_topic,
-				 f->ack_count + 1);
-	parts = WIRE_ARRAY(&f->arena, share_acknowledge_request_acknowledge_partition,
-			   f->ack_count + 1);
-	batches = WIRE_ARRAY(&f->arena, share_acknowledge_request_acknowledgement_batch,
-			     f->ack_count + 1);
-	types = arena_alloc(&f->arena, f->ack_count + 1);
-	for (size_t i = 0; i < f->ack_count; i++) {
-		const struct acknowledgement *a = &f->acks[i];
-
-		if (!topic || !uuid_eq(topic->topic_id, a->topic_id)) {
-			topic = &req->topics[req->topics_count++];
-			topic->topic_id = a->topic_id;
-			topic->partitions = parts;
-		}
-		if (i == 0 || !ack_is_with(a, a - 1)) {
-			part = parts++;
-			topic->partitions_count++;
-			part->partition_index = a->partition;
-			part->acknowledgement_batches = &batches[i];
-		}
-		part->acknowledgement_batches_count++;
-		types[i] = (int8_t)a->type;
-		batches[i].first_offset = a->first_offset;
-		batches[i].last_offset = a->last_offset;
-		batches[i].acknowledge_types = &types[i];
-		batches[i].acknowledge_types_count = 1;
-	}
-	call->request = req;
-}
-
-static void acknowledge_done(struct call *call)
-{
-	struct fetcher *f = call->owner;
-	const struct share_acknowledge_response *r = call->response;
-	bool goes_on = session_answered(f, r ? r->error_code : 0, r ? r->error_message : STR_NULL);
-
-	if (r && goes_on)
-		acks_answered(f, r, 0);
 	session_continue(f);
 }
 
@@ -600,6 +660,8 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 			continue;
 		if (due_ms > now)
 			*wake_ms = MIN(*wake_ms, due_ms);
+		else if (!has_records && fetch_can_acknowledge(f, now))
+			share_send(f, API_SHARE_FETCH);
 		else
 			share_send(f, API_SHARE_ACKNOWLEDGE);
 	}
@@ -634,7 +696,7 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 
 /* A fetch that still waits for records is waited for: what it would acquire behind the session's
  * end would be locked for nobody. If it waits too long, its session is left to end with the
- * connection: it has no acknowledgements, since those are sent before a fetch. */
+ * connection, unless it carries acknowledgements. */
 int share_close(struct consumer *k, struct err *err)
 {
 	struct fetcher *f;
@@ -645,7 +707,7 @@ int share_close(struct consumer *k, struct err *err)
 		session_close(f);
 	rc = client_wait(k->client, share_is_idle, k, CONSUMER_CLOSE_MS);
 	MAP_FOREACH (&k->fetchers, f, struct fetcher, map_node) {
-		if (f->in_flight && f->call.api_key == API_SHARE_FETCH) {
+		if (f->in_flight && f->call.api_key == API_SHARE_FETCH && f->ack_count == 0) {
 			client_cancel(&f->call);
 			f->in_flight = false;
 		}

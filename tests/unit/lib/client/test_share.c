@@ -11,6 +11,7 @@
 #include "unit/lib/client/mock.h"
 
 #include "client/consumer_int.h"
+#include "wire/codec.h"
 
 #define OFFSETS_MAX 64
 
@@ -100,6 +101,45 @@ static void acquire(struct fixture *f, struct arena *a, int32_t max,
 	}
 }
 
+static int16_t acknowledge(struct fixture *f,
+			   const struct share_acknowledge_request_acknowledge_partition *p)
+{
+	int64_t next = 0;
+
+	if (f->s.ack_error_count > 0) {
+		f->s.ack_error_count--;
+		return f->s.ack_error;
+	}
+	for (int32_t i = 0; i < p->acknowledgement_batches_count; i++) {
+		const struct share_acknowledge_request_acknowledgement_batch *b =
+			&p->acknowledgement_batches[i];
+
+		assert_true(b->first_offset >= next);
+		for (next = b->first_offset; next <= b->last_offset; next++) {
+			assert_int_equal(f->s.states[p->partition_index][next], '!');
+			f->s.states[p->partition_index][next] = "ga.r"[b->acknowledge_types[0]];
+		}
+	}
+	return KERR_NONE;
+}
+
+static int16_t acknowledge_in_fetch(struct fixture *f, struct arena *a,
+				    const struct share_fetch_request *q, int32_t partition)
+{
+	for (int32_t i = 0; q->topics_count > 0 && i < q->topics->partitions_count; i++) {
+		struct share_acknowledge_request_acknowledge_partition p = {0};
+
+		wire_convert(&share_acknowledge_request_acknowledge_partition_struct, &p,
+			     &share_fetch_request_fetch_partition_struct, &q->topics->partitions[i],
+			     a);
+		if (p.partition_index != partition || p.acknowledgement_batches_count == 0)
+			continue;
+		assert_int_equal(q->max_wait_ms, 0);
+		return acknowledge(f, &p);
+	}
+	return KERR_NONE;
+}
+
 static void *answer_fetch(struct fixture *f, int32_t node, struct arena *a,
 			  const struct share_fetch_request *q, int error)
 {
@@ -135,6 +175,8 @@ static void *answer_fetch(struct fixture *f, int32_t node, struct arena *a,
 			d->current_leader.leader_id = f->m.parts[i].leader;
 			d->current_leader.leader_epoch = f->m.parts[i].leader_epoch;
 		}
+		/* As on a broker, they take effect only once they are written. */
+		d->acknowledge_error_code = acknowledge_in_fetch(f, a, q, i);
 	}
 	return r;
 }
@@ -160,25 +202,9 @@ static void *answer_acknowledge(struct fixture *f, int32_t node, struct arena *a
 	for (int32_t i = 0; i < t->partitions_count; i++) {
 		const struct share_acknowledge_request_acknowledge_partition *p =
 			&q->topics[0].partitions[i];
-		int64_t next = 0;
 
 		t->partitions[i].partition_index = p->partition_index;
-		if (f->s.ack_error_count > 0) {
-			f->s.ack_error_count--;
-			t->partitions[i].error_code = f->s.ack_error;
-			continue;
-		}
-		for (int32_t j = 0; j < p->acknowledgement_batches_count; j++) {
-			const struct share_acknowledge_request_acknowledgement_batch *b =
-				&p->acknowledgement_batches[j];
-
-			assert_true(b->first_offset >= next);
-			for (next = b->first_offset; next <= b->last_offset; next++) {
-				assert_int_equal(f->s.states[p->partition_index][next], '!');
-				f->s.states[p->partition_index][next] =
-					"ga.r"[b->acknowledge_types[0]];
-			}
-		}
+		t->partitions[i].error_code = acknowledge(f, p);
 	}
 	return r;
 }
@@ -460,6 +486,7 @@ static void accept_two(struct fixture *f, enum mock_wrong wrong)
 	put(f, 0, 1);
 	put(f, 1, 1);
 	expect(f, 0, "0");
+	f->k->delivered.from->ack_due_ms = 0;
 	f->m.scripts[API_SHARE_ACKNOWLEDGE] = (struct mock_script){.wrong = wrong, .count = 1};
 	expect(f, 1, "0").deliveries[0].acknowledge = ACKNOWLEDGE_ACCEPT;
 }
@@ -909,7 +936,7 @@ static struct fetcher *setup_lingering(struct fixture *f)
 	return from;
 }
 
-static void a_fetch_is_acknowledged_in_one_request(void **state)
+static void a_fetch_is_acknowledged_by_the_next(void **state)
 {
 	struct fixture f;
 
@@ -918,7 +945,49 @@ static void a_fetch_is_acknowledged_in_one_request(void **state)
 	expect(&f, 2, "0");
 	for (int32_t i = 0; i < 3; i++)
 		settle(&f, i, "a.");
-	assert_int_equal(f.m.asked[API_SHARE_ACKNOWLEDGE], 1);
+	assert_int_equal(f.m.asked[API_SHARE_ACKNOWLEDGE], 0);
+	teardown(&f);
+}
+
+static void released_records_come_again_before_new_ones(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "max.poll.records=1");
+	put(&f, 0, 2);
+	expect(&f, 0, "0").deliveries[0].acknowledge = ACKNOWLEDGE_RELEASE;
+	expect(&f, 0, "0");
+	teardown(&f);
+}
+
+static bool has_target_assignment(void *ctx)
+{
+	struct fixture *f = ctx;
+
+	return (consumer_part(f->k, STR_LIT("t"), 1) != NULL) == (f->s.target_count == 2);
+}
+
+/* With a backlog, every fetch could carry acknowledgements. */
+static void the_session_follows_the_assignment_during_a_backlog(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 2, "max.poll.records=1");
+	f.m.parts[1].leader = f.m.parts[0].leader;
+	f.s.target_count = 1;
+	put(&f, 0, 9);
+	put(&f, 1, 9);
+	expect(&f, 0, "0");
+	f.s.target_count = 2;
+	assert_int_equal(client_wait(f.c, has_target_assignment, &f, 5000), 0);
+	expect(&f, 0, "1");
+	expect(&f, 1, "0");
+	f.s.target_count = 1;
+	assert_int_equal(client_wait(f.c, has_target_assignment, &f, 5000), 0);
+	expect(&f, 0, "2");
+	expect(&f, 0, "3");
 	teardown(&f);
 }
 
@@ -938,7 +1007,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_next_poll_accepts_what_the_last_one_gave),
-		cmocka_unit_test(a_fetch_is_acknowledged_in_one_request),
+		cmocka_unit_test(a_fetch_is_acknowledged_by_the_next),
+		cmocka_unit_test(released_records_come_again_before_new_ones),
+		cmocka_unit_test(the_session_follows_the_assignment_during_a_backlog),
 		cmocka_unit_test(a_slow_caller_acknowledges_before_the_fetch_is_consumed),
 		cmocka_unit_test(each_record_can_have_its_own_end),
 		cmocka_unit_test(only_what_was_acquired_is_handed_out),
