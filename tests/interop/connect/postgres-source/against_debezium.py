@@ -154,6 +154,36 @@ def continue_each_other(database, ours, theirs):
     take_turn(100, ours)
 
 
+def continue_after_message(database, ours, theirs):
+    """The last record of each is a logical message in a transaction."""
+    message = "SELECT pg_logical_emit_message(true, '{}', '')".format
+    failures = "event.converting.failure.handling.mode"
+    database.sql("CREATE TABLE t (id int PRIMARY KEY, n numeric(5))")
+    source = Source(ours, database, "outbox")
+    source.start({"plugin.name": "pgoutput", failures: "fail"})
+    source.catch_up()
+    database.sql(f"BEGIN; {message('a')}; INSERT INTO t VALUES (1, 'NaN'); COMMIT")
+    source.fails_with("cannot represent")
+    source.stop()
+    hand_over(source, theirs)
+    source.start({failures: "warn"})
+    database.sql(f"BEGIN; INSERT INTO t VALUES (2); {message('b')}; COMMIT")
+
+    def prefixes():
+        return [record["key"]["payload"]["prefix"] for record in source.records("outbox.message")]
+
+    source.wait_for("the message", lambda: "b" in prefixes())
+    source.stop()
+    their_changes = source.changes("t")
+    hand_over(source, ours)
+    source.start()
+    source.catch_up()
+    equal(
+        (their_changes, source.changes("t"), prefixes()),
+        ([("c", 1, None), ("c", 2, None)], [], ["a"]),
+    )
+
+
 def against_debezium(directory, postgres, ours):
     os.environ["CONNECT_PEERS"] = "debezium"
     broker = Server("kavka-broker", directory / "other-broker")
@@ -162,6 +192,7 @@ def against_debezium(directory, postgres, ours):
         try:
             compare_records(Database(postgres, "compared"), ours, theirs)
             continue_each_other(Database(postgres, "relay"), ours, theirs)
+            continue_after_message(Database(postgres, "outbox"), ours, theirs)
         finally:
             theirs.do("stop")
     finally:
