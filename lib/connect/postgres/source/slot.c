@@ -186,6 +186,20 @@ static int wal_read(struct cdc_source *source, struct wal *wal, struct err *err)
 	return rc;
 }
 
+/* The position follows WAL that has no published changes. If a failover has lost only that, it
+ * returns to where the new timeline begins. Without a commit, the snapshot may be what is lost. */
+static void position_rewind(struct cdc_source *source, uint64_t switch_lsn)
+{
+	struct cdc_position *position = &source->position;
+
+	if (position->is_in_transaction || !position->commit_lsn ||
+	    position->commit_lsn > switch_lsn || position->resume_lsn <= switch_lsn)
+		return;
+	position->resume_lsn = switch_lsn;
+	source->stored_lsn = MIN(source->stored_lsn, switch_lsn);
+	source->has_moved = true;
+}
+
 /* Fails if streaming from the position would leave a gap, unless the config allows a way on. */
 static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, const struct wal *wal,
 		      struct err *err)
@@ -196,6 +210,8 @@ static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, const s
 
 	if (!position->resume_lsn)
 		return 0;
+	if (confirmed_lsn && confirmed_lsn <= wal->switch_lsn)
+		position_rewind(source, wal->switch_lsn);
 	if (!confirmed_lsn)
 		gap = "does not exist";
 	else if (confirmed_lsn > position->resume_lsn)
