@@ -9,6 +9,7 @@
 
 #define CONNECT_TIMEOUT_MS 30000
 #define SERVER_VERSION_MIN 110000
+#define STANDBY_VERSION_MIN 160000
 #define FAILOVER_VERSION_MIN 170000
 
 /* The forms of text that types.h expects, pgoutput's warnings, and no limits on a long snapshot. */
@@ -126,13 +127,19 @@ static int slot_read(struct cdc_source *source, uint64_t *confirmed_lsn, struct 
 {
 	const struct cdc_config *config = &source->config;
 	const char *sql = arena_printf(&source->arena,
-				       "SELECT plugin, database, active_pid, confirmed_flush_lsn"
-				       " FROM pg_replication_slots WHERE slot_name = '%s'",
+				       "SELECT plugin, database, active_pid, confirmed_flush_lsn,"
+				       " to_jsonb(s) ->> 'synced'"
+				       " FROM pg_replication_slots s WHERE slot_name = '%s'",
 				       config->slot);
-	const char *row[4];
+	const char *row[5];
 	int rc = query_row(source, &source->sql, sql, row, ARRAY_LEN(row), err);
 
 	*confirmed_lsn = 0;
+	/* During a switchover, the primary's address can lead to a standby. */
+	if (rc == 0 && source->is_standby &&
+	    (source->sql.lib->PQserverVersion(source->sql.conn) < STANDBY_VERSION_MIN ||
+	     str_is(str_of(row[4]), "true")))
+		return err_set(err, E_AGAIN, "the standby cannot stream until it is promoted");
 	if (rc < 0 || !row[0])
 		return rc;
 	if (strcmp(row[0], "pgoutput") != 0 || strcmp(row[1], config->database) != 0)
