@@ -10,13 +10,16 @@ static const char *const operations[] = {"insert", "update", "delete", "truncate
 
 /* No row if it does not exist; else whether it is for all tables, whether it has exactly $2, and
  * whether it publishes each of `operations`. It may have tables through their schema or their root;
- * listing them instead would leave out those that are created later. */
+ * listing them instead would leave out those that are created later.
+ *
+ * The tables are compared only if $3, because from PostgreSQL 16 pg_publication_tables waits for a
+ * lock on each of them. */
 static const char publication_sql[] =
-	"SELECT puballtables, ARRAY(SELECT unnest($2::oid[]) ORDER BY 1) IN ("
+	"SELECT puballtables, CASE WHEN $3 THEN ARRAY(SELECT unnest($2::oid[]) ORDER BY 1) IN ("
 	"  ARRAY(SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid ORDER BY 1),"
 	"  ARRAY(SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
 	"   WHERE (nspname, relname) IN (SELECT schemaname, tablename FROM pg_publication_tables"
-	"   WHERE pubname = $1) ORDER BY 1)),"
+	"   WHERE pubname = $1) ORDER BY 1)) END,"
 	" pubinsert, pubupdate, pubdelete, pubtruncate FROM pg_publication p WHERE pubname = $1";
 
 /* The tables among $2 that it lacks. A captured parent stands for its partitions, and they stand
@@ -114,22 +117,29 @@ static int publication_update(struct cdc_source *source, bool has_all_tables,
 	return rc < 0 ? err_add(err, rc, "updating the publication %s", name) : 0;
 }
 
+/* A table that is locked, or dropped meanwhile, must not keep the task from streaming. */
 static int warn_of_unpublished(struct cdc_source *source, const char *const params[2],
 			       struct err *err)
 {
 	struct pg *pg = &source->sql;
-	PGresult *result;
-	int rc = pg_query(pg, unpublished_sql, params, 2, &result, err);
+	PGresult *result = NULL;
+	int rc = pg_query(pg, "BEGIN; SET LOCAL lock_timeout = '1s'", NULL, 0, NULL, err);
 
-	if (rc < 0)
+	if (rc == 0)
+		rc = pg_query(pg, unpublished_sql, params, 2, &result, err);
+	if (rc == E_INTERRUPTED || (rc < 0 && !pg_is_connected(pg)))
 		return rc;
-	if (pg->lib->PQntuples(result) > 0)
+	if (rc < 0)
+		say_warn("%s: cannot check the tables of the publication %s: %s",
+			 source->context->connector_name, params[0], err_message(err));
+	else if (pg->lib->PQntuples(result) > 0)
 		say_warn("%s: the publication %s lacks %d captured table(s), such as %s: their "
 			 "changes are not streamed",
 			 source->context->connector_name, params[0], pg->lib->PQntuples(result),
 			 pg->lib->PQgetvalue(result, 0, 0));
 	pg->lib->PQclear(result);
-	return 0;
+	*err = (struct err){0};
+	return pg_query(pg, "ROLLBACK", NULL, 0, NULL, err);
 }
 
 int cdc_publication_prepare(struct cdc_source *source, struct err *err)
@@ -148,7 +158,8 @@ int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 			 source->context->connector_name);
 
 	const char *params[] = {source->config.publication,
-				cdc_listing_oids(&listing, &source->arena)};
+				cdc_listing_oids(&listing, &source->arena),
+				mode == CDC_PUBLISH_FILTERED ? "t" : "f"};
 
 	rc = pg_query(pg, publication_sql, params, ARRAY_LEN(params), &result, err);
 	if (rc < 0)
