@@ -42,7 +42,8 @@ struct plugin_context {
 	struct arena *arena;
 	/* Of a converter, or the $Key or $Value of a transform. */
 	enum record_part part;
-	/* For converters that wait for a registry: true once the task should stop. May be NULL. */
+	/* Converters call this regularly while they wait for a registry: it sends the task's
+	 * heartbeats, and is true once the task should stop. May be NULL. */
 	bool (*is_interrupted)(void);
 };
 

@@ -435,9 +435,11 @@ static int http_rounds(struct http *h, struct http_exchange *r, json_t **out, st
 		if (c->is_patient ? clock_mono_ms() - start_ms >= c->retry_ms
 				  : round == HTTP_ROUNDS)
 			break;
-		nanosleep(&(struct timespec){.tv_nsec = pause_ms * 1000000}, NULL);
-		if (c->is_interrupted && c->is_interrupted())
-			return err_set(err, E_INTERRUPTED, "%s: interrupted", r->url);
+		for (; pause_ms > 0; pause_ms -= HTTP_POLL_MS) {
+			nanosleep(&(struct timespec){.tv_nsec = HTTP_POLL_MS * 1000000L}, NULL);
+			if (c->is_interrupted && c->is_interrupted())
+				return err_set(err, E_INTERRUPTED, "%s: interrupted", r->url);
+		}
 	}
 	if (rc != E_AGAIN)
 		return rc;

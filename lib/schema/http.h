@@ -17,7 +17,8 @@
 #define HTTP_CONNECT_MS 5000                   /* at most, to one address */
 #define HTTP_ROUNDS 2                          /* through all addresses */
 #define HTTP_PAUSE_MS 200                      /* between rounds, times their number */
-#define HTTP_PAUSE_MS_MAX 800                  /* an interruption waits for its end */
+#define HTTP_PAUSE_MS_MAX 800                  /* however many rounds have failed */
+#define HTTP_POLL_MS 50                        /* between calls of is_interrupted() in a pause */
 #define HTTP_DOWN_MS 3000 /* while nobody could be reached, nobody is asked again */
 
 /* A kind of server, for requests and messages. */

@@ -517,7 +517,7 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	properties source "name=$T" connector.class=FileStreamSource "file=$PWD/in" "topic=$T" \
 		value.converter=io.confluent.connect.avro.AvroConverter \
 		"value.converter.schema.registry.url=$url" errors.tolerance=all \
-		errors.retry.timeout=-1 errors.retry.delay.max.ms=100
+		value.converter.max.retries=0 errors.retry.timeout=-1 errors.retry.delay.max.ms=100
 	worker_start w standalone source
 	await_log w "is the registry running?); retrying"
 	worker_stop w
@@ -527,6 +527,18 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 		--topic "$T-schemas"
 	await_position 5
 	[ "$(records "$T" --value-format avro --registry "$url")" = '"line"' ]
+}
+
+@test "errors: a sink stays in its group while a converter waits for its registry" {
+	local url
+
+	url=$("$support_dir/schema-registry" start "$PWD/registry" "$BROKER" --topic "$T-schemas")
+	"$support_dir/schema-registry" stop "$PWD/registry"
+	printf '\0\0\0\0\1\2a\n' | k producer --topic "$T"
+	file_sink value.converter=AvroConverter "value.converter.schema.registry.url=$url" \
+		value.converter.max.retries=2 errors.tolerance=all \
+		consumer.override.session.timeout.ms=2000 consumer.override.heartbeat.interval.ms=100
+	await_committed 1
 }
 
 @test "errors: the headers of a record share one limit" {

@@ -44,7 +44,7 @@ int pipeline_init(struct pipeline *pipeline, struct worker_task *task, struct er
 							     .pool = task->context.pool,
 							     .arena = &task->arena,
 							     .part = part,
-							     .is_interrupted = task_is_interrupted};
+							     .is_interrupted = task_poll_interrupt};
 
 		int rc = choice->plugin->create(&converter->self, &converter->context, err);
 

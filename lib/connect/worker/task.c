@@ -189,9 +189,10 @@ static bool task_should_interrupt(const struct worker_task *task, bool is_patien
 	return task->is_overdue || task->is_abandoned || (task->is_stopping && !is_patient);
 }
 
-bool task_is_interrupted(void)
+bool task_poll_interrupt(void)
 {
-	return current_task && current_task->is_stopping;
+	uv_run(&current_task->loop, UV_RUN_NOWAIT);
+	return current_task->is_stopping;
 }
 
 static bool never(void *ctx UNUSED)

@@ -146,8 +146,9 @@ void task_set_state(struct worker_task *task, enum worker_state state);
 /* Reports the result of `run`, or a failure that the thread outlives. */
 void task_report(struct worker_task *task, int rc, struct err *err);
 
-/* Whether the task of the calling thread should stop; for code that does not run the loop. */
-bool task_is_interrupted(void);
+/* For code that blocks outside the loop: runs the calling thread's loop once, so that heartbeats
+ * continue, and returns whether its task should stop. */
+bool task_poll_interrupt(void);
 static inline bool task_is_paused(const struct worker_task *task)
 {
 	return task->target != WORKER_TARGET_STARTED;
