@@ -103,6 +103,7 @@ int http_new(struct http **out, const struct http_config *config, struct err *er
 						    .key = copy(h, config->stores.key)},
 					 .timeout_ms = config->timeout_ms,
 					 .is_patient = config->is_patient,
+					 .retry_count = config->retry_count,
 					 .retry_ms = config->retry_ms,
 					 .is_interrupted = config->is_interrupted};
 	for (const char *p = at; *p; p++)
@@ -432,8 +433,9 @@ static int http_rounds(struct http *h, struct http_exchange *r, json_t **out, st
 		rc = http_round(h, r, out, err);
 		if (rc != E_AGAIN && !(c->is_patient && (rc == E_UNREACHABLE || rc == E_TIMEOUT)))
 			return rc;
-		if (c->is_patient ? clock_mono_ms() - start_ms >= c->retry_ms
-				  : round == HTTP_ROUNDS)
+		if (c->is_patient
+			    ? round > c->retry_count && clock_mono_ms() - start_ms >= c->retry_ms
+			    : round == HTTP_ROUNDS)
 			break;
 		for (; pause_ms > 0; pause_ms -= HTTP_POLL_MS) {
 			nanosleep(&(struct timespec){.tv_nsec = HTTP_POLL_MS * 1000000L}, NULL);

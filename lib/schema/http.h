@@ -40,10 +40,11 @@ struct http_config {
 	struct tls_pem stores;              /* for https */
 	int64_t timeout_ms;                 /* of one answer */
 	bool (*is_interrupted)(void);       /* NULL: a request is never abandoned */
-	/* For a service, whose records may be lost with a request: http_ask() repeats each one for
-	 * `retry_ms` during an outage, and neither HTTP_ROUNDS nor HTTP_DOWN_MS applies. */
+	/* For a service, whose records may be lost with a request: http_ask() repeats each one
+	 * during an outage until both `retry_count` and `retry_ms` are reached. Neither HTTP_ROUNDS
+	 * nor HTTP_DOWN_MS applies. */
 	bool is_patient;
-	int64_t retry_ms;
+	int64_t retry_count, retry_ms;
 };
 
 struct http;

@@ -67,8 +67,10 @@ struct confluent {
 	 .doc = "Where the credentials for basic authentication are."}, \
 	{"basic.auth.user.info", CONNECT_PASSWORD, .doc = "The credentials, as USER:PASSWORD."}, \
 	{"bearer.auth.token", CONNECT_PASSWORD, .doc = "A static bearer token."}, \
+	{"http.read.timeout.ms", CONNECT_INT, "60000", .has_range = true, .max = INT32_MAX, \
+	 .doc = "How long to wait for one response; 0 for no limit."}, \
 	{"max.retries", CONNECT_INT, "3", .has_range = true, .max = INT32_MAX, \
-	 .doc = "A request is retried during an outage for the sum of this many waits."}, \
+	 .doc = "A request is retried at least this often, and for the sum of as many waits."}, \
 	{"retries.wait.ms", CONNECT_INT, "1000", .has_range = true, .max = INT32_MAX, \
 	 .doc = "The first of these waits. Each later one is twice as long."}, \
 	{"retries.max.wait.ms", CONNECT_INT, "20000", .has_range = true, .max = INT32_MAX, \
@@ -467,6 +469,8 @@ static int confluent_create(void **self, const struct plugin_context *context,
 	props_fini(&props);
 	http.is_interrupted = context->is_interrupted;
 	http.is_patient = true;
+	http.timeout_ms = connect_config_int(config, "http.read.timeout.ms");
+	http.retry_count = connect_config_int(config, "max.retries");
 	http.retry_ms = confluent_retry_ms(config);
 	/* During a lookup, a missing library would pass for a missing schema. */
 	if (rc == 0 && !curl_load(err))

@@ -287,6 +287,29 @@ static void registry_requests_are_retried(void **state)
 	assert_string_equal(convert(b, "a"), "%00%00%00%00%01%02%02a");
 }
 
+static void a_request_that_times_out_is_retried(void **state)
+{
+	struct bench *b = *state;
+	struct data_value value = data_value_integer(NULL, 1);
+	struct str bytes;
+
+	registry_start(b);
+	assert_int_equal(
+		instance_init(b, &b->writer,
+			      "AvroConverter | http.read.timeout.ms=100 | retries.wait.ms=0"),
+		0);
+	kill(b->registry, SIGSTOP);
+
+	int64_t start_ms = clock_mono_ms();
+	int rc = b->writer.plugin->converter->encode(b->writer.self, STR_LIT("t"), &value,
+						     &b->arena, &bytes, &b->err);
+
+	kill(b->registry, SIGCONT);
+	assert_int_equal(rc, E_TIMEOUT);
+	assert_non_null(strstr(b->err.text, "within 100 ms"));
+	assert_true(clock_mono_ms() - start_ms >= 400);
+}
+
 static void an_outage_is_not_remembered(void **state)
 {
 	struct bench *b = *state;
@@ -716,6 +739,7 @@ int main(void)
 		TEST(protobuf_converter),
 		TEST(unreachable_registry_is_not_the_fault_of_the_record),
 		TEST(registry_requests_are_retried),
+		TEST(a_request_that_times_out_is_retried),
 		TEST(an_outage_is_not_remembered),
 		TEST(invalid_configs_are_refused_by_name),
 		TEST(depth_is_limited),
