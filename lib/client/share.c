@@ -276,6 +276,7 @@ static void session_continue(struct fetcher *f)
 static bool session_answered(struct fetcher *f, int code, struct str message)
 {
 	struct consumer *k = f->consumer;
+	bool was_open = f->session_epoch > 0;
 	struct err err = {0};
 
 	f->in_flight = false;
@@ -295,7 +296,8 @@ static bool session_answered(struct fetcher *f, int code, struct str message)
 		return false;
 	f->not_before_ms = client_now(k->client) + client_backoff_ms(k->client, ++f->fail_count);
 	client_refresh(k->client);
-	if (kafka_error_is_retriable(code))
+	/* Apache's broker with an authorizer fails a whole request that names a deleted topic. */
+	if (kafka_error_is_retriable(code) || (code == KERR_UNKNOWN_SERVER_ERROR && was_open))
 		return false;
 	err_set(&err, E_KAFKA, "group %.*s: %.*s", STR(k->member.group),
 		STR(message.len ? message : str_of(kafka_error_text(code))));
@@ -444,14 +446,16 @@ static struct kpart *fetch_find_part(struct consumer *k, struct session_part p)
 }
 
 /* Such a fetch cannot wait for fetch.min.bytes, and leaves the session's partitions as they are.
- * Retries and releases are sent alone, so that they take effect before more is acquired. */
+ * Retries and releases are sent alone, so that they take effect before more is acquired.
+ * So is everything for a caller that is told the results: it may stop at one, and records acquired
+ * by the same request would lose a delivery attempt. */
 static bool fetch_can_acknowledge(struct fetcher *f, int64_t now)
 {
 	struct consumer *k = f->consumer;
 	size_t wanted_count = 0;
 	struct kpart *part;
 
-	if (k->is_record_limit || k->min_bytes > 1 || f->fail_count > 0)
+	if (k->is_record_limit || k->min_bytes > 1 || f->fail_count > 0 || k->options.acknowledged)
 		return false;
 	for (size_t i = 0; i < f->ack_count; i++)
 		if (f->acks[i].type == ACKNOWLEDGE_RELEASE)
@@ -665,8 +669,9 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 		else
 			share_send(f, API_SHARE_ACKNOWLEDGE);
 	}
-	/* Locks of records that wait here would run for nothing. */
-	if (has_records)
+	/* Locks of records that wait here would run for nothing. A caller that was woken may not
+	 * poll again. */
+	if (has_records || k->is_woken)
 		return;
 	if (k->is_record_limit && !share_is_idle(k))
 		return;

@@ -235,8 +235,7 @@ static void acknowledged(void *ctx, struct str topic, const struct acknowledgeme
 
 static void setup(struct fixture *f, int32_t parts, const char *pairs)
 {
-	struct consumer_options options = {
-		.is_share = true, .acknowledged = acknowledged, .ctx = f};
+	struct consumer_options options = {.is_share = true, .ctx = f};
 	struct err err = {0};
 	char all[256];
 
@@ -482,6 +481,7 @@ static void a_redelivery_is_handed_out_after_its_lock_has_ended(void **state)
 static void accept_two(struct fixture *f, enum mock_wrong wrong)
 {
 	setup(f, 2, "");
+	f->k->options.acknowledged = acknowledged;
 	f->m.parts[1].leader = f->m.parts[0].leader;
 	put(f, 0, 1);
 	put(f, 1, 1);
@@ -564,6 +564,7 @@ static void a_session_that_was_forgotten_begins_anew(void **state)
 	setup(&f, 1, "");
 	put(&f, 0, 2);
 	expect(&f, 0, "0 1");
+	f.k->options.acknowledged = acknowledged;
 	/* The broker was restarted: what it had acquired is free. */
 	f.s.epochs[1] = 0;
 	memset(f.s.states[0], '.', 2);
@@ -571,6 +572,7 @@ static void a_session_that_was_forgotten_begins_anew(void **state)
 	assert_int_equal(f.refused, KERR_SHARE_SESSION_NOT_FOUND);
 	settle(&f, 0, "aa");
 	/* The same with the connection. */
+	f.k->options.acknowledged = NULL;
 	put(&f, 0, 1);
 	expect(&f, 0, "2");
 	mock_kick(&f.m, 0);
@@ -619,6 +621,8 @@ static void an_acknowledgement_is_repeated_while_that_makes_sense(void **state)
 	f.s.ack_error = KERR_COORDINATOR_NOT_AVAILABLE;
 	f.s.ack_error_count = 2;
 	expect(&f, 0, "0 1");
+	assert_int_equal(consumer_poll(f.k, 0, &(struct consumer_batch){0}, NULL), 0);
+	f.k->options.acknowledged = acknowledged;
 	settle(&f, 0, "aa");
 	assert_int_equal(f.refused, 0);
 	put(&f, 0, 1);
@@ -949,6 +953,49 @@ static void a_fetch_is_acknowledged_by_the_next(void **state)
 	teardown(&f);
 }
 
+static void wake(void *ctx, struct str topic, const struct acknowledgement *list, size_t count,
+		 int error)
+{
+	acknowledged(ctx, topic, list, count, error);
+	consumer_wake(((struct fixture *)ctx)->k);
+}
+
+static void stopping_at_an_acknowledgement_acquires_nothing_more(void **state)
+{
+	struct consumer_batch b;
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "max.poll.records=1");
+	f.k->options.acknowledged = wake;
+	put(&f, 0, 2);
+	expect(&f, 0, "0");
+	assert_int_equal(consumer_poll(f.k, 30000, &b, NULL), 0);
+	assert_int_equal(consumer_close(f.k, NULL), 0);
+	assert_int_equal(f.s.states[0][0], 'a');
+	assert_int_equal(f.s.counts[0][1], 0);
+	teardown(&f);
+}
+
+static void an_unexpected_error_is_fatal_only_in_a_new_session(void **state)
+{
+	struct mock_script script = {
+		.wrong = MOCK_ERROR, .code = KERR_UNKNOWN_SERVER_ERROR, .count = 1};
+	struct consumer_batch b;
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "max.poll.records=1");
+	put(&f, 0, 2);
+	expect(&f, 0, "0");
+	f.m.scripts[API_SHARE_FETCH] = script;
+	expect(&f, 0, "1");
+	script.count = 2;
+	f.m.scripts[API_SHARE_FETCH] = script;
+	assert_int_equal(consumer_poll(f.k, 30000, &b, NULL), E_KAFKA);
+	teardown(&f);
+}
+
 static void released_records_come_again_before_new_ones(void **state)
 {
 	struct fixture f;
@@ -1008,6 +1055,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_next_poll_accepts_what_the_last_one_gave),
 		cmocka_unit_test(a_fetch_is_acknowledged_by_the_next),
+		cmocka_unit_test(stopping_at_an_acknowledgement_acquires_nothing_more),
+		cmocka_unit_test(an_unexpected_error_is_fatal_only_in_a_new_session),
 		cmocka_unit_test(released_records_come_again_before_new_ones),
 		cmocka_unit_test(the_session_follows_the_assignment_during_a_backlog),
 		cmocka_unit_test(a_slow_caller_acknowledges_before_the_fetch_is_consumed),
