@@ -541,6 +541,23 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	await_committed 1
 }
 
+@test "errors: a sink that loses its partition in a converter sends no dead letters for it" {
+	local url
+
+	url=$("$support_dir/schema-registry" start "$PWD/registry" "$BROKER" --topic "$T-schemas")
+	printf '\0\0\0\0\1\2%s\n' a b | k producer --topic "$T"
+	"$support_dir/schema-registry" stop "$PWD/registry"
+	file_sink value.converter=AvroConverter "value.converter.schema.registry.url=$url" \
+		value.converter.max.retries=1 errors.tolerance=all \
+		"errors.deadletterqueue.topic.name=$T-dlq" errors.deadletterqueue.topic.replication.factor=1 \
+		consumer.override.max.poll.interval.ms=500 consumer.override.heartbeat.interval.ms=100
+	wait_for "$CONNECT_WAIT_S" awk "/connect-$T: polled too rarely/ { n++ } END { exit n < 2 }" \
+		"$(worker_dir shared)/log"
+	file_sink
+	await_committed 2
+	[ "$(records "$T-dlq" | wc -l)" -eq 0 ]
+}
+
 @test "errors: the headers of a record share one limit" {
 	local header
 

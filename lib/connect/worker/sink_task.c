@@ -166,6 +166,10 @@ static int sink_attend(struct sink_task *sink, struct err *err)
 static int sink_tolerate(struct sink_task *sink, const struct record *record,
 			 const struct record_failure *failure, struct err *err)
 {
+	/* It is delivered again, and may have failed only because the new owner has written it. */
+	if (sink_is_revoked(sink->task))
+		return 0;
+
 	const struct consumer_batch *batch = &sink->batch;
 	const char *where = arena_printf(&sink->arena, "offset %" PRId64 " of %.*s-%d",
 					 record->offset, STR(batch->topic), batch->partition);
@@ -196,9 +200,6 @@ int sink_reject(struct worker_task *task, const struct data_record *record, cons
 					       *cause};
 
 	assert(sink->undone_offset != INT64_MAX);
-	/* It is delivered again, and may have failed only because the new owner has written it. */
-	if (sink_is_revoked(task))
-		return 0;
 
 	const struct record *original = bsearch(&record->origin.offset, sink->batch.records,
 						sink->batch.count, sizeof(*original), record_order);
@@ -273,7 +274,8 @@ static int sink_process_part(struct sink_task *sink, size_t *next, struct err *e
 		arena_alloc(&sink->arena, (batch->count - *next) * sizeof(*records));
 	size_t bytes_max = sink->arena.total_bytes + PUT_BYTES_MAX;
 
-	while (*next < batch->count && stop_rc == 0 && sink->arena.total_bytes <= bytes_max) {
+	while (*next < batch->count && stop_rc == 0 && !sink->is_revoked &&
+	       sink->arena.total_bytes <= bytes_max) {
 		const struct record *record = &batch->records[*next];
 		int rc = pipeline_decode(&sink->pipeline, batch, record, &sink->arena,
 					 &records[count], &why);
