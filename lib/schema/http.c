@@ -339,7 +339,9 @@ static int http_once(struct http *h, const char *url, struct http_exchange *r, s
 	char why[CURL_ERROR_SIZE] = "";
 	char *address = xasprintf("%s%s", url, r->path);
 	struct curl_slist *headers;
-	long connect_ms = (long)MIN(h->config.timeout_ms, HTTP_CONNECT_MS);
+	/* This includes the TLS handshake, where a server that hangs makes a client wait. */
+	long connect_ms = (long)(h->config.is_patient ? h->config.timeout_ms
+						      : MIN(h->config.timeout_ms, HTTP_CONNECT_MS));
 	CURLcode rc;
 
 	lib->curl_easy_reset(h->curl);

@@ -41,8 +41,8 @@ struct http_config {
 	int64_t timeout_ms;                 /* of one answer */
 	bool (*is_interrupted)(void);       /* NULL: a request is never abandoned */
 	/* For a service, whose records may be lost with a request: http_ask() repeats each one
-	 * during an outage until both `retry_count` and `retry_ms` are reached. Neither HTTP_ROUNDS
-	 * nor HTTP_DOWN_MS applies. */
+	 * during an outage until both `retry_count` and `retry_ms` are reached. HTTP_CONNECT_MS,
+	 * HTTP_ROUNDS and HTTP_DOWN_MS do not apply. */
 	bool is_patient;
 	int64_t retry_count, retry_ms;
 };

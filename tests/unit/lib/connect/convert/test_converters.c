@@ -310,6 +310,27 @@ static void a_request_that_times_out_is_retried(void **state)
 	assert_true(clock_mono_ms() - start_ms >= 400);
 }
 
+static void a_tls_handshake_gets_the_whole_timeout(void **state)
+{
+	struct bench *b = *state;
+	struct data_value value;
+
+	registry_start(b);
+
+	const char *config =
+		arena_printf(&b->arena,
+			     "AvroConverter | max.retries=0 | http.read.timeout.ms=%d | "
+			     "schema.registry.url=https://%s",
+			     HTTP_CONNECT_MS + 500, strrchr(b->url, '/') + 1);
+	int64_t start_ms = clock_mono_ms();
+
+	assert_int_equal(instance_init(b, &b->reader, config), 0);
+	kill(b->registry, SIGSTOP);
+	waitpid(b->registry, NULL, WUNTRACED);
+	assert_int_equal(decode(b, STR_LIT("\0\0\0\0\1\0"), &value), E_TIMEOUT);
+	assert_true(clock_mono_ms() - start_ms >= HTTP_CONNECT_MS + 400);
+}
+
 static void an_outage_is_not_remembered(void **state)
 {
 	struct bench *b = *state;
@@ -740,6 +761,7 @@ int main(void)
 		TEST(unreachable_registry_is_not_the_fault_of_the_record),
 		TEST(registry_requests_are_retried),
 		TEST(a_request_that_times_out_is_retried),
+		TEST(a_tls_handshake_gets_the_whole_timeout),
 		TEST(an_outage_is_not_remembered),
 		TEST(invalid_configs_are_refused_by_name),
 		TEST(depth_is_limited),
