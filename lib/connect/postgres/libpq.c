@@ -78,6 +78,27 @@ static int pg_result_error(struct pg *pg, const PGresult *result, struct err *er
 	return err_set(err, pg_classify(state), "PostgreSQL: %s (SQLSTATE %s)", text, state);
 }
 
+/* An error that has ended the session, as a pooler's do, is not the statement's fault. */
+static int pg_classify_failure(const struct pg *pg, int rc)
+{
+	return rc == E_INVALID && !pg_is_connected(pg) ? E_AGAIN : rc;
+}
+
+/* PgBouncer reports a failed login as a protocol violation, even if it is full or its server is
+ * down. Only the text distinguishes a mistake in the config. */
+static int pg_classify_login(const char *sqlstate, const char *text)
+{
+	static const char *const permanent[] = {"authentication failed", "login rejected",
+						"no such ", "SSL required", "unsupported "};
+
+	if (strcmp(sqlstate, "08P01") != 0)
+		return pg_classify(sqlstate);
+	for (size_t i = 0; i < ARRAY_LEN(permanent); i++)
+		if (strstr(text, permanent[i]))
+			return E_INVALID;
+	return E_AGAIN;
+}
+
 /* libpq reports a rejected login only as text; in verbose form that is "FATAL:  28P01: why". */
 static int pg_connect_error(struct pg *pg, struct err *err)
 {
@@ -90,8 +111,9 @@ static int pg_connect_error(struct pg *pg, struct err *err)
 		    strncmp(why, ": ", 2) != 0)
 			continue;
 		snprintf(pg->sqlstate, sizeof(pg->sqlstate), "%.*s", SQLSTATE_LEN, state);
-		return err_set(err, pg_classify(pg->sqlstate), "PostgreSQL%.*s (SQLSTATE %s)",
-			       (int)strcspn(why, "\n"), why, pg->sqlstate);
+		return err_set(err, pg_classify_login(pg->sqlstate, why),
+			       "PostgreSQL%.*s (SQLSTATE %s)", (int)strcspn(why, "\n"), why,
+			       pg->sqlstate);
 	}
 	return err_set(err, pg->lib->PQconnectionNeedsPassword(pg->conn) ? E_AUTH : E_AGAIN,
 		       "PostgreSQL: %.*s", (int)strcspn(text, "\n"), text);
@@ -265,7 +287,7 @@ static int pg_finish(struct pg *pg, PGresult **out, struct err *err)
 			failure = pg_result_error(pg, result, err);
 	}
 	if (failure && rc != E_INTERRUPTED)
-		rc = failure;
+		rc = pg_classify_failure(pg, failure);
 	if (rc == 0 && out)
 		*out = last;
 	else
@@ -333,7 +355,7 @@ int pg_pipeline_finish(struct pg *pg, size_t *done_count, struct err *err)
 		*done_count = count;
 	if (rc == 0 && !pg->lib->PQexitPipelineMode(pg->conn))
 		return pg_client_error(pg, err);
-	return failure && rc != E_INTERRUPTED ? failure : rc;
+	return failure && rc != E_INTERRUPTED ? pg_classify_failure(pg, failure) : rc;
 }
 
 int pg_copy_put(struct pg *pg, const void *data, size_t len, struct err *err)

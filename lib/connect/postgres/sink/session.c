@@ -2,19 +2,6 @@
 
 #include "base/mem.h"
 
-/* PgBouncer reports a failed login as a protocol violation, even if it is full or its server is
- * down. Only the text distinguishes a mistake in the config. */
-static bool pooler_is_unavailable(const struct pg *pg, const struct err *err)
-{
-	static const char *const permanent[] = {"authentication failed", "login rejected",
-						"no such ", "SSL required", "unsupported "};
-
-	for (size_t i = 0; i < ARRAY_LEN(permanent); i++)
-		if (strstr(err_message(err), permanent[i]))
-			return false;
-	return strcmp(pg->sqlstate, "08P01") == 0;
-}
-
 /* libpq takes a list of hosts too, but unless it may block, it has no timeout for each. */
 int jdbc_session_open(struct pg *pg, struct worker_task *task, const struct jdbc_url *url,
 		      struct err *err)
@@ -27,8 +14,6 @@ int jdbc_session_open(struct pg *pg, struct worker_task *task, const struct jdbc
 		settings[0] = (struct pg_setting){"host", url->hosts[i].name};
 		settings[1] = (struct pg_setting){"port", url->hosts[i].port};
 		rc = pg_open(pg, task, settings, url->connect_timeout_ms, err);
-		if (rc == E_INVALID && pooler_is_unavailable(pg, err))
-			rc = E_AGAIN;
 	}
 	free(settings);
 	return rc;
@@ -60,16 +45,10 @@ int jdbc_session_query(struct pg *pg, const struct jdbc_url *url, const char *sq
 
 	if (rc == 0)
 		rc = pg_query(pg, sql, params, count, out, err);
-	rc = jdbc_session_classify(pg, rc);
 	if (rc == E_INTERRUPTED || rc == E_AGAIN)
 		return rc;
 	end_rc = pg_query(pg, rc < 0 ? "ROLLBACK" : "COMMIT", NULL, 0, NULL, err);
 	if (rc == 0 && end_rc < 0 && out)
 		pg->lib->PQclear(*out);
 	return end_rc < 0 ? end_rc : rc;
-}
-
-int jdbc_session_classify(const struct pg *pg, int rc)
-{
-	return rc == E_INVALID && pg->conn && !pg_is_connected(pg) ? E_AGAIN : rc;
 }

@@ -18,7 +18,4 @@ MUST_USE int jdbc_session_query(struct pg *pg, const struct jdbc_url *url, const
 				const char *const *params, size_t count, PGresult **out,
 				struct err *err);
 
-/* Returns `rc`, but E_AGAIN for an E_INVALID that has ended the session, as a pooler's do. */
-MUST_USE int jdbc_session_classify(const struct pg *pg, int rc);
-
 #endif

@@ -289,7 +289,7 @@ static int batch_write(struct jdbc_sink *s, struct err *err)
 		rc = batch_prepare(s, err);
 	if (rc < 0)
 		return rc;
-	rc = jdbc_session_classify(&s->pg, batch_write_pipelined(s, err));
+	rc = batch_write_pipelined(s, err);
 
 	/* A TRUNCATE fails like this on every retry if earlier records have deferred checks. */
 	bool is_in_use = rc == E_AGAIN && strcmp(s->pg.sqlstate, "55006") == 0;
@@ -317,7 +317,7 @@ static int sink_put(void *self, const struct data_record *records, size_t count,
 	s->write_count = count;
 	for (size_t i = 0; i < count; i++)
 		s->writes[i].record = &records[i];
-	rc = jdbc_session_classify(&s->pg, batch_write(s, err));
+	rc = batch_write(s, err);
 	if (rc < 0)
 		pg_close(&s->pg);
 	s->failure_count = rc == E_AGAIN ? s->failure_count + 1 : 0;
