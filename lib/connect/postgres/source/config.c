@@ -207,6 +207,32 @@ static void read_skipped_ops(struct cdc_config *config)
 	}
 }
 
+/* The lists of Debezium 1. To ignore them would capture what they exclude. */
+static void check_renamed_keys(const struct cdc_config *config, struct connect_problems *problems)
+{
+	static const char *const names[][2] = {
+		{"schema.whitelist", "schema.include.list"},
+		{"schema.blacklist", "schema.exclude.list"},
+		{"table.whitelist", "table.include.list"},
+		{"table.blacklist", "table.exclude.list"},
+		{"column.whitelist", "column.include.list"},
+		{"column.blacklist", "column.exclude.list"},
+	};
+	struct props given;
+
+	props_init(&given);
+	connect_config_export(config->keys, "", &given);
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		const char *value = props_get(&given, names[i][0]);
+
+		if (value && *value)
+			connect_problems_add(problems, names[i][1],
+					     "%s is an option of Debezium 1: rename it to %s",
+					     names[i][0], names[i][1]);
+	}
+	props_fini(&given);
+}
+
 static void check_names(const struct cdc_config *config, struct connect_problems *problems)
 {
 	size_t slot_len = strlen(config->slot);
@@ -255,6 +281,7 @@ void cdc_config_init(struct cdc_config *config, const struct connect_config *key
 	};
 	props_init(&config->overrides);
 	check_names(config, problems);
+	check_renamed_keys(config, problems);
 	read_modes(config, problems);
 	read_skipped_ops(config);
 	read_rules(config, problems);

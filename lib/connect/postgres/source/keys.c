@@ -159,8 +159,5 @@ const struct connect_key cdc_keys[] = {
 	{"database.channelBinding", REFUSED},
 	{"database.targetServerType", REFUSED},
 	{"driver.*", REFUSED},
-	/* From Debezium 1.x. To ignore them would capture what they exclude. */
-	{"*.whitelist", REFUSED},
-	{"*.blacklist", REFUSED},
 	{0},
 };
