@@ -196,7 +196,7 @@ static void passed_add(struct cdc_passed_tables *passed, uint32_t oid)
 }
 
 /* Fails if an unread table has come to be before the cursor. A table that has been created since
- * has all of its rows in the stream, and one that has been dropped needs none. */
+ * is left to the stream, as if there had been no interruption, and a dropped one needs no rows. */
 static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err *err)
 {
 	const struct cdc_listing *listing = &source->snapshot.listing;
@@ -210,6 +210,10 @@ static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err 
 		    cdc_config_snapshots(&source->config, listed->schema, listed->id)) {
 			passed_add(&old, listed->oid);
 			passed_add(&all, listed->oid);
+			if (stored->oid_max && listed->oid > stored->oid_max)
+				say_warn("%s: the resumed snapshot omits the new table %s: only "
+					 "changes published under that name are emitted",
+					 source->context->connector_name, listed->id);
 		}
 	}
 	if (old.count >= stored->count && old.oid_sum != stored->oid_sum && source->position.cursor)
