@@ -558,6 +558,18 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	[ "$(records "$T-dlq" | wc -l)" -eq 0 ]
 }
 
+@test "errors: without tolerance, retries that outlast max.poll.interval.ms still fail a sink" {
+	local url
+
+	url=$("$support_dir/schema-registry" start "$PWD/registry" "$BROKER" --topic "$T-schemas")
+	"$support_dir/schema-registry" stop "$PWD/registry"
+	printf '\0\0\0\0\1\2a\n' | k producer --topic "$T"
+	file_sink value.converter=AvroConverter "value.converter.schema.registry.url=$url" \
+		value.converter.max.retries=1 consumer.override.max.poll.interval.ms=500
+	await_state "$T" RUNNING FAILED
+	[[ "$(trace)" == *"is the registry running?"* ]]
+}
+
 @test "errors: the headers of a record share one limit" {
 	local header
 

@@ -166,8 +166,8 @@ static int sink_attend(struct sink_task *sink, struct err *err)
 static int sink_tolerate(struct sink_task *sink, const struct record *record,
 			 const struct record_failure *failure, struct err *err)
 {
-	/* It is delivered again, and may have failed only because the new owner has written it. */
-	if (sink_is_revoked(sink->task))
+	/* It is delivered again, so it is not reported as skipped. */
+	if (sink->pipeline.is_tolerant && sink_is_revoked(sink->task))
 		return 0;
 
 	const struct consumer_batch *batch = &sink->batch;
@@ -200,6 +200,9 @@ int sink_reject(struct worker_task *task, const struct data_record *record, cons
 					       *cause};
 
 	assert(sink->undone_offset != INT64_MAX);
+	/* It may have failed only because the new owner has written it. */
+	if (sink_is_revoked(task))
+		return 0;
 
 	const struct record *original = bsearch(&record->origin.offset, sink->batch.records,
 						sink->batch.count, sizeof(*original), record_order);
