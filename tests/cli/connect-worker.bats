@@ -570,6 +570,29 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	[[ "$(trace)" == *"is the registry running?"* ]]
 }
 
+# Nothing shows when a sink has found the end of its partition, so each call produces a record.
+overruns_poll_interval()
+{
+	printf '\0\0\0\0\1\2a\n' | k producer --topic "$T"
+	grep -q "connect-$T: polled too rarely" "$(worker_dir shared)/log"
+}
+
+@test "errors: auto.offset.reset=latest does not skip a first batch that was abandoned" {
+	local url
+
+	url=$("$support_dir/schema-registry" start "$PWD/registry" "$BROKER" --topic "$T-schemas")
+	echo '"old"' | k producer --topic "$T" --value-format avro --value-schema '"string"' --registry "$url"
+	"$support_dir/schema-registry" stop "$PWD/registry"
+	file_sink value.converter=AvroConverter "value.converter.schema.registry.url=$url" \
+		errors.retry.timeout=-1 consumer.override.auto.offset.reset=latest \
+		consumer.override.max.poll.interval.ms=500 consumer.override.heartbeat.interval.ms=100
+	wait_for "$CONNECT_WAIT_S" overruns_poll_interval
+	REGISTRY_LISTEN=${url#http://} "$support_dir/schema-registry" start "$PWD/registry" "$BROKER" \
+		--topic "$T-schemas"
+	await_committed "$(records "$T" | wc -l)"
+	[ "$(sort -u out)" = a ]
+}
+
 @test "errors: the headers of a record share one limit" {
 	local header
 

@@ -7,6 +7,7 @@
 #include "connect/worker/sink_dlq.h"
 
 #include <inttypes.h>
+#include <strings.h>
 
 #define POLL_MS 1000
 /* Of decoded records, beyond which they are put. A small record can decode to hundreds of MiB. */
@@ -19,6 +20,7 @@ struct sink_task {
 	struct pipeline pipeline;
 	struct sink_dlq dlq;
 	struct consumer *consumer;
+	bool resets_to_earliest; /* auto.offset.reset */
 
 	/* The batch at hand. Commits end before `undone_offset`, which is INT64_MAX without one. */
 	struct consumer_batch batch;
@@ -313,6 +315,12 @@ static int sink_process(struct sink_task *sink, struct err *err)
 	sink->undone_offset = batch->records[0].offset;
 	sink->is_revoked = false;
 	task_track_topic(sink->task, task_topic(sink->task, batch->topic));
+	/* Without a committed offset, the next owner would start after an abandoned batch. */
+	if (!sink->resets_to_earliest &&
+	    !consumer_has_committed(sink->consumer, batch->topic, batch->partition)) {
+		sink->needs_commit = true;
+		rc = sink_commit(sink, err);
+	}
 	for (size_t next = 0; rc == 0 && next < batch->count;)
 		rc = next > 0 && sink->task->is_stopping ? E_INTERRUPTED
 							 : sink_process_part(sink, &next, err);
@@ -365,7 +373,7 @@ static int sink_open(struct sink_task *sink, struct err *err)
 		.ctx = sink,
 	};
 	struct worker_task *task = sink->task;
-	struct client *client;
+	struct client *client = NULL;
 	int rc = pipeline_init(&sink->pipeline, task, err);
 
 	if (rc == 0)
@@ -378,7 +386,13 @@ static int sink_open(struct sink_task *sink, struct err *err)
 		rc = task_connector_client(task, CLIENT_CONSUMER, "consumer", NULL, &client, err);
 	if (rc == 0)
 		rc = consumer_new(&sink->consumer, client, &options, err);
-	return rc < 0 ? rc : sink_subscribe(sink, err);
+	if (rc < 0)
+		return rc;
+
+	const char *reset = client_config_str(client_config_of(client), CC_AUTO_OFFSET_RESET);
+
+	sink->resets_to_earliest = strcasecmp(reset, "earliest") == 0;
+	return sink_subscribe(sink, err);
 }
 
 static int sink_loop(struct sink_task *sink, struct err *err)
