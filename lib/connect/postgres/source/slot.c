@@ -369,8 +369,10 @@ static int connect_for_snapshot(struct cdc_source *source, bool has_slot, uint64
 
 	if (rc < 0)
 		return rc;
-	/* slot_check() has seen only how much WAL a standby has received. */
-	if (lsn < source->position.resume_lsn && source->is_standby)
+	/* slot_check() has seen only how much WAL a standby has received. A position within a
+	 * transaction is past its resume_lsn. */
+	if (lsn < source->position.resume_lsn + source->position.is_in_transaction &&
+	    source->is_standby)
 		return err_set(err, E_AGAIN, "the standby has not replayed the offset " LSN_FORMAT,
 			       LSN(source->position.resume_lsn));
 	position_prepare(source, start_lsn ? start_lsn : lsn, true);

@@ -545,6 +545,12 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 		arena_reset(&source->arena);
 		rc = pgoutput_decode((struct str){data, len}, &source->arena, &message, err);
 		if (rc == 0 && has_caught_up(&source->stream, &message)) {
+			/* Its first changes would be streamed again after the snapshot. */
+			if (source->position.is_in_transaction && source->is_standby)
+				return err_set(err, E_AGAIN,
+					       "the standby has not replayed the offset's "
+					       "transaction %u",
+					       source->position.xid);
 			cdc_stream_stop(source);
 			cdc_snapshot_start(source);
 			break;
