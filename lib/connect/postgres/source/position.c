@@ -6,6 +6,7 @@
 #define KEY_COMMIT "kavka_last_commit"
 #define KEY_TIMELINE "kavka_timeline"
 #define KEY_CURSOR "kavka_snapshot_cursor"
+#define KEY_ORDER "kavka_snapshot_order"
 #define KEY_OID_MAX "kavka_snapshot_oid_max"
 #define KEY_TABLE_COUNT "kavka_snapshot_table_count"
 #define KEY_OID_SUM "kavka_snapshot_oid_sum"
@@ -93,6 +94,7 @@ int cdc_position_load(struct cdc_position *position, const json_t *offset, struc
 		.xid = offset_number(offset, "txId", 0),
 		.time_us = offset_number(offset, "ts_usec", 0),
 		.snapshot = offset_snapshot(offset),
+		.order_hash = offset_number(offset, KEY_ORDER, 0),
 		.passed = {offset_number(offset, KEY_OID_MAX, 0),
 			   offset_number(offset, KEY_TABLE_COUNT, 0),
 			   offset_number(offset, KEY_OID_SUM, 0)},
@@ -159,6 +161,8 @@ char *cdc_position_dump(const struct cdc_position *position)
 		json_object_set_new(offset, KEY_CURSOR, json_string(cursor));
 		free(cursor);
 	}
+	if (position->cursor && position->order_hash)
+		offset_set(offset, KEY_ORDER, position->order_hash);
 	if (position->cursor && position->passed.oid_max) {
 		offset_set(offset, KEY_OID_MAX, position->passed.oid_max);
 		offset_set(offset, KEY_TABLE_COUNT, position->passed.count);

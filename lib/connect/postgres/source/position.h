@@ -52,6 +52,7 @@ struct cdc_position {
 	/* Where an incomplete snapshot continues: an array of the table's name and, unless the
 	 * table is complete, the values of the last key. NULL: at its beginning. Owned. */
 	json_t *cursor;
+	uint32_t order_hash;             /* of the table and columns of that key; 0: unknown */
 	struct cdc_passed_tables passed; /* with a cursor */
 };
 

@@ -1,6 +1,7 @@
 /* The snapshot: each table through COPY, in one REPEATABLE READ transaction. */
 #include "connect/postgres/source/source_int.h"
 
+#include "base/java_hash.h"
 #include "base/text_list.h"
 
 #include <stdlib.h>
@@ -54,6 +55,21 @@ static int cursor_compare(const struct cdc_source *source, const char *id)
 	return order == 0 && json_array_size(source->position.cursor) == 1 ? -1 : order;
 }
 
+/* Identifies a table and the order of its rows, which widening an integer preserves. */
+static uint32_t order_hash(struct cdc_source *source, const struct cdc_table *table)
+{
+	struct text_list parts = text_list_of(&source->arena, ",");
+
+	text_list_add(&parts, "%u", table->oid);
+	for (size_t i = 0; i < table->order_count; i++) {
+		const struct cdc_column *column = &table->columns[table->order_columns[i]];
+
+		text_list_add(&parts, "%s %s", column->name,
+			      strcmp(column->type.base, "int4") == 0 ? "int8" : column->type.base);
+	}
+	return (uint32_t)java_hash_code(str_of(parts.text));
+}
+
 /* Sets it to the last row that was emitted, or with NULL to the end of the table. */
 static void cursor_move(struct cdc_source *source, const struct cdc_table *table,
 			const struct cdc_tuple *row)
@@ -67,6 +83,7 @@ static void cursor_move(struct cdc_source *source, const struct cdc_table *table
 	}
 	json_decref(source->position.cursor);
 	source->position.cursor = cursor;
+	source->position.order_hash = row ? order_hash(source, table) : 0;
 }
 
 /* What a table's rows are selected from. */
@@ -105,12 +122,13 @@ static int after_cursor(struct cdc_source *source, const struct cdc_table *table
 	struct arena *arena = &source->arena;
 	struct text_list names = text_list_of(arena, ", "), values = text_list_of(arena, ", ");
 
-	if (json_array_size(source->position.cursor) != 1 + table->order_count)
-		return err_set(
-			err, E_INVALID,
-			"the key of %s has changed during its snapshot (reset the connector's "
-			"offsets)",
-			table->id);
+	if (json_array_size(source->position.cursor) != 1 + table->order_count ||
+	    (source->position.order_hash &&
+	     source->position.order_hash != order_hash(source, table)))
+		return err_set(err, E_INVALID,
+			       "%s has been replaced or its key has changed during its snapshot "
+			       "(reset the connector's offsets)",
+			       table->id);
 	for (size_t i = 0; i < table->order_count; i++) {
 		const struct cdc_column *column = &table->columns[table->order_columns[i]];
 		const char *name = cdc_quote_identifier(arena, column->name);
@@ -195,8 +213,28 @@ static void passed_add(struct cdc_passed_tables *passed, uint32_t oid)
 	passed->oid_sum += oid;
 }
 
-/* Fails if an unread table has come to be before the cursor. A table that has been created since
- * is left to the stream, as if there had been no interruption, and a dropped one needs no rows. */
+/* 1 or 0. Reading from a table takes the lock that keeps its definition until the snapshot ends. */
+static int table_has_rows(struct cdc_source *source, const struct cdc_listed *listed,
+			  struct err *err)
+{
+	const char *from = table_source(source, listed);
+	int rc = count_rows(source, arena_printf(&source->arena, "SELECT FROM %s LIMIT 1", from),
+			    NULL, err);
+
+	/* It has been dropped or renamed since the snapshot was taken. */
+	if (rc == E_INVALID && from == listed->quoted &&
+	    strcmp(source->sql.sqlstate, UNDEFINED_TABLE) == 0)
+		rc = E_AGAIN;
+	if (rc == E_AUTH)
+		return err_add(err, rc,
+			       "snapshot of %s (the role needs SELECT and, with row-level "
+			       "security, BYPASSRLS)",
+			       listed->id);
+	return rc < 0 ? err_add(err, rc, "snapshot of %s", listed->id) : rc;
+}
+
+/* Fails if an unread table has come to be before the cursor. A new one must be empty, because the
+ * stream lacks the rows that it got while unpublished or under another name. */
 static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err *err)
 {
 	const struct cdc_listing *listing = &source->snapshot.listing;
@@ -206,15 +244,23 @@ static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err 
 	for (size_t i = 0; i < listing->count; i++) {
 		const struct cdc_listed *listed = &listing->items[i];
 
-		if (cursor_compare(source, listed->id) < 0 &&
-		    cdc_config_snapshots(&source->config, listed->schema, listed->id)) {
-			passed_add(&old, listed->oid);
-			passed_add(&all, listed->oid);
-			if (stored->oid_max && listed->oid > stored->oid_max)
-				say_warn("%s: the resumed snapshot omits the new table %s: only "
-					 "changes published under that name are emitted",
-					 source->context->connector_name, listed->id);
-		}
+		if (cursor_compare(source, listed->id) >= 0 ||
+		    !cdc_config_snapshots(&source->config, listed->schema, listed->id))
+			continue;
+
+		bool is_new = stored->oid_max && listed->oid > stored->oid_max;
+		int rc = is_new ? table_has_rows(source, listed, err) : 0;
+
+		if (rc < 0)
+			return rc;
+		if (rc > 0)
+			return err_set(err, E_INVALID,
+				       "the resumed snapshot would omit the new table %s (reset "
+				       "the connector's offsets or, to only stream it, leave it "
+				       "out of snapshot.include.collection.list)",
+				       listed->id);
+		passed_add(&old, listed->oid);
+		passed_add(&all, listed->oid);
 	}
 	if (old.count >= stored->count && old.oid_sum != stored->oid_sum && source->position.cursor)
 		return err_set(
@@ -254,30 +300,15 @@ static int list_tables(struct cdc_source *source, uint64_t oid_max, struct err *
 	return 0;
 }
 
-/* Reading from a table takes the lock that keeps its definition until the snapshot ends. */
 static int lock_tables(struct cdc_source *source, struct err *err)
 {
 	struct cdc_snapshot *snapshot = &source->snapshot;
 	int rc;
 
 	for (size_t i = 0; i < snapshot->listing.count; i++) {
-		const struct cdc_listed *listed = &snapshot->listing.items[i];
-		const char *from = table_source(source, listed);
-
-		rc = count_rows(source,
-				arena_printf(&source->arena, "SELECT FROM %s LIMIT 1", from), NULL,
-				err);
-		/* It has been dropped or renamed since the snapshot was taken. */
-		if (rc == E_INVALID && from == listed->quoted &&
-		    strcmp(source->sql.sqlstate, UNDEFINED_TABLE) == 0)
-			rc = E_AGAIN;
-		if (rc == E_AUTH)
-			return err_add(err, rc,
-				       "snapshot of %s (the role needs SELECT and, with row-level "
-				       "security, BYPASSRLS)",
-				       listed->id);
+		rc = table_has_rows(source, &snapshot->listing.items[i], err);
 		if (rc < 0)
-			return err_add(err, rc, "snapshot of %s", listed->id);
+			return rc;
 		if (rc > 0)
 			snapshot->last_index = i;
 	}
@@ -326,6 +357,7 @@ void cdc_snapshot_start(struct cdc_source *source)
 						 .time_us = stamp->time_us,
 						 .snapshot = CDC_SNAPSHOT_INCOMPLETE,
 						 .cursor = cursor,
+						 .order_hash = source->position.order_hash,
 						 .passed = source->position.passed};
 	source->has_moved = true;
 	source->phase = CDC_SNAPSHOTTING;
