@@ -189,7 +189,8 @@ size_t consumer_assignment(const struct consumer *k, struct position *out, size_
 int64_t consumer_position(const struct consumer *k, struct str topic, int32_t partition);
 /* The leader epoch of the offset before the position; -1: not known. */
 int32_t consumer_position_epoch(const struct consumer *k, struct str topic, int32_t partition);
-/* Whether the group's offset is a position that this consumer has had in this assignment. */
+/* Whether the group's offset is a position that this consumer has had in this assignment, since
+ * the position was last reset. */
 bool consumer_has_committed(const struct consumer *k, struct str topic, int32_t partition);
 /* Next poll continues there; OFFSET_BEGINNING and OFFSET_END too. E_NOT_FOUND: not assigned. */
 MUST_USE int consumer_seek(struct consumer *k, struct str topic, int32_t partition, int64_t offset);

@@ -574,7 +574,7 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 overruns_poll_interval()
 {
 	printf '\0\0\0\0\1\2a\n' | k producer --topic "$T"
-	grep -q "connect-$T: polled too rarely" "$(worker_dir shared)/log"
+	grep -q "connect-$T: polled too rarely" "$(worker_dir "$1")/log"
 }
 
 @test "errors: auto.offset.reset=latest does not skip a first batch that was abandoned" {
@@ -586,11 +586,36 @@ overruns_poll_interval()
 	file_sink value.converter=AvroConverter "value.converter.schema.registry.url=$url" \
 		errors.retry.timeout=-1 consumer.override.auto.offset.reset=latest \
 		consumer.override.max.poll.interval.ms=500 consumer.override.heartbeat.interval.ms=100
-	wait_for "$CONNECT_WAIT_S" overruns_poll_interval
+	wait_for "$CONNECT_WAIT_S" overruns_poll_interval shared
 	REGISTRY_LISTEN=${url#http://} "$support_dir/schema-registry" start "$PWD/registry" "$BROKER" \
 		--topic "$T-schemas"
 	await_committed "$(records "$T" | wc -l)"
 	[ "$(sort -u out)" = a ]
+}
+
+@test "errors: auto.offset.reset=latest does not skip an abandoned batch after a later reset" {
+	local url
+
+	url=$("$support_dir/schema-registry" start "$PWD/registry" "$BROKER" --topic "$T-schemas")
+	"$support_dir/schema-registry" stop "$PWD/registry"
+	echo skipped | k producer --topic "$T"
+	k groups --reset-offsets --group "connect-$T" --topic "$T" --to-earliest --execute
+	worker_start w standalone "offset.flush.interval.ms=$NEVER"
+	file_sink value.converter=AvroConverter "value.converter.schema.registry.url=$url" \
+		errors.retry.timeout=-1 errors.tolerance=all errors.log.enable=true \
+		consumer.override.auto.offset.reset=latest \
+		consumer.override.max.poll.interval.ms=500 consumer.override.heartbeat.interval.ms=100
+	await_log w "Error encountered"
+	rest PUT "/connectors/$T/pause"
+	await_state "$T" PAUSED PAUSED
+	# A fetch that is in flight may still get the first of these.
+	echo skipped | k producer --topic "$T"
+	echo skipped | k producer --topic "$T"
+	echo "{\"version\":1,\"partitions\":[{\"topic\":\"$T\",\"partition\":0,\"offset\":3}]}" >delete
+	k delete-records --offset-json-file delete
+	rest PUT "/connectors/$T/resume"
+	wait_for "$CONNECT_WAIT_S" overruns_poll_interval w
+	rest_holds "/connectors/$T/offsets" '.offsets[0].offset.kafka_offset >= 3'
 }
 
 @test "errors: the headers of a record share one limit" {
