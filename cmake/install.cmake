@@ -119,7 +119,7 @@ set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, debconf, libssl3")
 # Loaded when they are needed: see lib/base/lazy.h.
 set(CPACK_DEBIAN_PACKAGE_RECOMMENDS
 	"libmicrohttpd12, libreadline8, libcurl4, libgssapi-krb5-2, libjq1")
-string(APPEND CPACK_DEBIAN_PACKAGE_RECOMMENDS ", libyaml-0-2, libpq5")
+string(APPEND CPACK_DEBIAN_PACKAGE_RECOMMENDS ", libyaml-0-2, libpq5, ca-certificates")
 set(CPACK_DEBIAN_PACKAGE_SUGGESTS bash-completion)
 # Packages that bring commands of the same names.
 set(CPACK_DEBIAN_PACKAGE_CONFLICTS "kafka, confluent-kafka, confluent-server")
