@@ -160,6 +160,20 @@ static int count_rows(struct cdc_source *source, const char *sql, const char *pa
 	return rc;
 }
 
+static int listed_compare(const void *id, const void *listed)
+{
+	return strcmp(id, ((const struct cdc_listed *)listed)->id);
+}
+
+/* Requires a cursor, with which the tables are sorted by name. */
+static bool is_listed(const struct cdc_source *source, const char *id)
+{
+	const struct cdc_listing *listing = &source->snapshot.listing;
+
+	return listing->count > 0 &&
+	       bsearch(id, listing->items, listing->count, sizeof(*listing->items), listed_compare);
+}
+
 int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *table,
 			    const struct cdc_tuple *row, struct err *err)
 {
@@ -168,8 +182,8 @@ int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *t
 	int order = cursor_compare(source, table->id);
 	const char *condition;
 
-	if (!source->position.cursor ||
-	    !cdc_config_snapshots(&source->config, table->schema, table->id))
+	/* It has been read, is exempt from snapshots, or has been renamed or dropped since. */
+	if (!source->position.cursor || !is_listed(source, table->id))
 		return 1;
 	if (order != 0 || !row->cells)
 		return order <= 0;

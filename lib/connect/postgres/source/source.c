@@ -132,7 +132,9 @@ static int cdc_start(void **self, const struct task_context *context, struct err
 	out_init(&source->snapshot.next_line, SIZE_MAX);
 	source->partition = xasprintf("{\"server\":\"%s\"}", source->config.prefix);
 	source->owes_snapshot = source->config.snapshot_mode == CDC_ALWAYS;
-	source->has_cursor = context->is_exactly_once && !source->owes_snapshot;
+	/* Only the stream shows a row whose key moves across the cursor. */
+	source->has_cursor = context->is_exactly_once && !source->owes_snapshot &&
+			     source->config.snapshot_mode != CDC_INITIAL_ONLY;
 
 	int rc = connect_problems_error(&problems, err);
 
