@@ -31,6 +31,8 @@ static enum jdbc_target target_of(char category, const char *type)
 		return JDBC_TARGET_INTEGER;
 	if (category == 'N')
 		return strcmp(type, "money") == 0 ? JDBC_TARGET_MONEY : JDBC_TARGET_NUMBER;
+	if (category == 'D' || category == 'T')
+		return JDBC_TARGET_TEMPORAL;
 	if (category == 'S')
 		return JDBC_TARGET_TEXT;
 	if (category == 'V')

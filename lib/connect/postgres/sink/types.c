@@ -450,6 +450,12 @@ int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 	/* A parameter ends at its first NUL. */
 	if (value->type == DATA_STRING && memchr(value->bytes.data, '\0', value->bytes.len))
 		return err_set(err, E_MALFORMED, "PostgreSQL cannot store U+0000 in text");
+	/* The server would read 120000 as noon, or as that many seconds. */
+	if (target == JDBC_TARGET_TEMPORAL && form < FORM_DATE &&
+	    (data_type_is_integer(value->type) || jdbc_type_has_fraction(type)))
+		return err_set(err, E_MALFORMED,
+			       "the number has no unit: a date, time or interval column needs a "
+			       "temporal logical type or a string");
 	/* These are the columns that Confluent's connector creates for them. */
 	if ((form >= FORM_DATE && target_is_number(target) && type_is_debeziums(type)) ||
 	    (form == FORM_BITS && target == JDBC_TARGET_BYTES) ||

@@ -17,6 +17,7 @@ enum jdbc_target {
 	JDBC_TARGET_INTEGER,
 	JDBC_TARGET_NUMBER, /* any other but money */
 	JDBC_TARGET_MONEY,
+	JDBC_TARGET_TEMPORAL, /* a date, time, timestamp or interval */
 	JDBC_TARGET_TEXT,
 	JDBC_TARGET_BYTES,
 	JDBC_TARGET_BITS,
