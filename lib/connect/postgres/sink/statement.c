@@ -29,6 +29,18 @@ static const char *parameter_cast(const struct jdbc_column *c, bool is_compared)
 	return "";
 }
 
+static void parameter_print(struct sql_builder *b, size_t index, bool is_compared)
+{
+	const struct jdbc_column *c = &b->columns[index];
+
+	/* In a subquery, a placeholder is checked against a length or domain only if it is used. */
+	if (c->is_unchanged && c->target == JDBC_TARGET_TEXT)
+		out_printf(&b->sql, "(SELECT $%zu::text%s)", index + 1,
+			   c->schema->type == DATA_ARRAY ? "[]" : "");
+	else
+		out_printf(&b->sql, "$%zu%s", index + 1, parameter_cast(c, is_compared));
+}
+
 /* Lists a set of columns. In `pattern`, @ is the name of each and $ its parameter. */
 static void list_print(struct sql_builder *b, enum column_set set, const char *pattern,
 		       const char *separator)
@@ -47,8 +59,7 @@ static void list_print(struct sql_builder *b, enum column_set set, const char *p
 			if (*at == '@')
 				pg_quote_identifier(&b->sql, c->name);
 			else if (*at == '$')
-				out_printf(&b->sql, "$%zu%s", i + 1,
-					   parameter_cast(c, set == KEY_COLUMNS));
+				parameter_print(b, i, set == KEY_COLUMNS);
 			else
 				out_byte(&b->sql, *at);
 	}
@@ -90,16 +101,16 @@ static void upsert_print(struct sql_builder *b)
  * table even if the row exists. */
 static void partial_upsert_print(struct sql_builder *b)
 {
-	out_text(&b->sql, "WITH \"existing row\" AS (");
 	if (b->changed_count > 0) {
+		out_text(&b->sql, "WITH \"existing row\" AS (");
 		update_print(b);
-		out_text(&b->sql, " RETURNING 1");
-	} else {
-		out_printf(&b->sql, "SELECT FROM %s", b->table);
-		where_print(b);
+		out_text(&b->sql, ") ");
 	}
-	out_text(&b->sql, ") ");
-	insert_print(b, "SELECT ", " WHERE NOT EXISTS (SELECT FROM \"existing row\")");
+	insert_print(b, "SELECT ", "");
+	/* The result of the update does not show a row that a trigger has skipped. */
+	out_printf(&b->sql, " WHERE NOT EXISTS (SELECT FROM %s", b->table);
+	where_print(b);
+	out_byte(&b->sql, ')');
 }
 
 struct jdbc_statement jdbc_statement_build(const struct jdbc_change *change,
