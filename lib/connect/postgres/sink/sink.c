@@ -239,11 +239,12 @@ static int batch_write_pipelined(struct jdbc_sink *s, struct err *err)
 	return rc < 0 ? rc : batch_end(s, err);
 }
 
-/* Beyond classes 22 and 23: a value too large for an index, a view's check option, a trigger. */
+/* Beyond classes 22 and 23: a value too large for an index, a view's check option, a trigger,
+ * a syntax error in an hstore, ltree or tsvector. */
 static bool is_row_error(const char *sqlstate)
 {
 	return strcmp(sqlstate, "54000") == 0 || strcmp(sqlstate, "44000") == 0 ||
-	       strcmp(sqlstate, "P0001") == 0;
+	       strcmp(sqlstate, "P0001") == 0 || strcmp(sqlstate, "42601") == 0;
 }
 
 static int batch_write_singly(struct jdbc_sink *s, struct err *err)
@@ -264,7 +265,7 @@ static int batch_write_singly(struct jdbc_sink *s, struct err *err)
 			rc = write_queue(s, w, err);
 		if (rc == 0)
 			rc = pg_pipeline_finish(&s->pg, NULL, err);
-		if (rc == E_INVALID && is_row_error(s->pg.sqlstate))
+		if (rc == E_INVALID && w->prepared->is_on_server && is_row_error(s->pg.sqlstate))
 			rc = E_MALFORMED;
 		if (rc < 0) {
 			rc = write_fail(s, w, rc, err);
