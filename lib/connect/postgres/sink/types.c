@@ -440,6 +440,26 @@ static int plain_format(enum jdbc_target target, const struct data_value *value,
 	return 0;
 }
 
+/* Rejects digits that the column would read in another unit or base: 120000 as noon, or the bits
+ * 101 as a hundred and one. */
+static int digits_check(const struct jdbc_type *type, enum jdbc_target target,
+			const struct data_value *value, struct err *err)
+{
+	bool is_numeric = type->form < FORM_DATE &&
+			  (data_type_is_integer(value->type) || jdbc_type_has_fraction(type));
+
+	if (is_numeric && target == JDBC_TARGET_TEMPORAL)
+		return err_set(err, E_MALFORMED,
+			       "the number has no unit: a date, time or interval column needs a "
+			       "temporal logical type or a string");
+	if (is_numeric && target == JDBC_TARGET_BITS)
+		return err_set(err, E_MALFORMED, "a number does not fit in a bit column");
+	if (type->form == FORM_BITS && (target_is_number(target) || target == JDBC_TARGET_MONEY ||
+					target == JDBC_TARGET_TEMPORAL))
+		return err_set(err, E_MALFORMED, "a bit string needs a bit, bytea or text column");
+	return 0;
+}
+
 int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 		      const struct data_value *value, struct out *out, struct err *err)
 {
@@ -450,12 +470,8 @@ int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 	/* A parameter ends at its first NUL. */
 	if (value->type == DATA_STRING && memchr(value->bytes.data, '\0', value->bytes.len))
 		return err_set(err, E_MALFORMED, "PostgreSQL cannot store U+0000 in text");
-	/* The server would read 120000 as noon, or as that many seconds. */
-	if (target == JDBC_TARGET_TEMPORAL && form < FORM_DATE &&
-	    (data_type_is_integer(value->type) || jdbc_type_has_fraction(type)))
-		return err_set(err, E_MALFORMED,
-			       "the number has no unit: a date, time or interval column needs a "
-			       "temporal logical type or a string");
+	if (digits_check(type, target, value, err) < 0)
+		return E_MALFORMED;
 	/* These are the columns that Confluent's connector creates for them. */
 	if ((form >= FORM_DATE && target_is_number(target) && type_is_debeziums(type)) ||
 	    (form == FORM_BITS && target == JDBC_TARGET_BYTES) ||
