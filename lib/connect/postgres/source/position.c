@@ -8,8 +8,7 @@
 #define KEY_CURSOR "kavka_snapshot_cursor"
 #define KEY_ORDER "kavka_snapshot_order"
 #define KEY_OID_MAX "kavka_snapshot_oid_max"
-#define KEY_TABLE_COUNT "kavka_snapshot_table_count"
-#define KEY_OID_SUM "kavka_snapshot_oid_sum"
+#define KEY_TABLES "kavka_snapshot_tables"
 
 static const struct {
 	enum pgoutput_type type;
@@ -96,8 +95,7 @@ int cdc_position_load(struct cdc_position *position, const json_t *offset, struc
 		.snapshot = offset_snapshot(offset),
 		.order_hash = offset_number(offset, KEY_ORDER, 0),
 		.passed = {offset_number(offset, KEY_OID_MAX, 0),
-			   offset_number(offset, KEY_TABLE_COUNT, 0),
-			   offset_number(offset, KEY_OID_SUM, 0)},
+			   offset_number(offset, KEY_TABLES, 0)},
 	};
 	for (size_t i = 0; i < ARRAY_LEN(message_types); i++)
 		if (offset_is(offset, "messageType", message_types[i].name))
@@ -165,8 +163,7 @@ char *cdc_position_dump(const struct cdc_position *position)
 		offset_set(offset, KEY_ORDER, position->order_hash);
 	if (position->cursor && position->passed.oid_max) {
 		offset_set(offset, KEY_OID_MAX, position->passed.oid_max);
-		offset_set(offset, KEY_TABLE_COUNT, position->passed.count);
-		offset_set(offset, KEY_OID_SUM, position->passed.oid_sum);
+		offset_set(offset, KEY_TABLES, position->passed.hash);
 	}
 
 	char *text = json_dumps(offset, JSON_COMPACT);

@@ -28,8 +28,8 @@ struct cdc_event_id {
 
 /* Identifies the tables that a cursor is past, among those that existed when it was set. */
 struct cdc_passed_tables {
-	uint64_t oid_max; /* of any table at that time */
-	uint64_t count, oid_sum;
+	uint64_t oid_max; /* of any table at that time; 0: unknown */
+	uint32_t hash;    /* of their OIDs, in any order */
 };
 
 /* Zeroed, it is unknown. */

@@ -3,6 +3,7 @@
 
 #include "base/java_hash.h"
 #include "base/text_list.h"
+#include "client/producer.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -55,18 +56,14 @@ static int cursor_compare(const struct cdc_source *source, const char *id)
 	return order == 0 && json_array_size(source->position.cursor) == 1 ? -1 : order;
 }
 
-/* Identifies a table and the order of its rows, which widening an integer preserves. */
+/* Identifies a table and the order of its rows. */
 static uint32_t order_hash(struct cdc_source *source, const struct cdc_table *table)
 {
 	struct text_list parts = text_list_of(&source->arena, ",");
 
-	text_list_add(&parts, "%u", table->oid);
-	for (size_t i = 0; i < table->order_count; i++) {
-		const struct cdc_column *column = &table->columns[table->order_columns[i]];
-
-		text_list_add(&parts, "%s %s", column->name,
-			      strcmp(column->type.base, "int4") == 0 ? "int8" : column->type.base);
-	}
+	text_list_add(&parts, "%u", table->order_oid);
+	for (size_t i = 0; i < table->order_count; i++)
+		text_list_add(&parts, "%s", table->columns[table->order_columns[i]].name);
 	return (uint32_t)java_hash_code(str_of(parts.text));
 }
 
@@ -219,12 +216,14 @@ static int listed_order(const void *a, const void *b)
 				  : strcmp(x->id, y->id);
 }
 
+/* Similar tables have evenly spaced OIDs, whose plain sums would collide. */
 static void passed_add(struct cdc_passed_tables *passed, uint32_t oid)
 {
-	if (oid > passed->oid_max)
-		return;
-	passed->count++;
-	passed->oid_sum += oid;
+	uint8_t bytes[sizeof(oid)];
+
+	put_be32(bytes, oid);
+	if (oid <= passed->oid_max)
+		passed->hash += murmur2(bytes, sizeof(bytes));
 }
 
 /* 1 or 0. Reading from a table takes the lock that keeps its definition until the snapshot ends. */
@@ -247,8 +246,8 @@ static int table_has_rows(struct cdc_source *source, const struct cdc_listed *li
 	return rc < 0 ? err_add(err, rc, "snapshot of %s", listed->id) : rc;
 }
 
-/* Fails if an unread table has come to be before the cursor. A new one must be empty, because the
- * stream lacks the rows that it got while unpublished or under another name. */
+/* Fails unless the tables before the cursor are those that were read. A new one may be among them
+ * if it is empty: the stream lacks the rows that it got while unpublished or under another name. */
 static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err *err)
 {
 	const struct cdc_listing *listing = &source->snapshot.listing;
@@ -276,11 +275,12 @@ static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err 
 		passed_add(&old, listed->oid);
 		passed_add(&all, listed->oid);
 	}
-	if (old.count >= stored->count && old.oid_sum != stored->oid_sum && source->position.cursor)
+	if (source->position.cursor && stored->oid_max && old.hash != stored->hash)
 		return err_set(
 			err, E_INVALID,
-			"the snapshot cannot continue at %s: an unread table before it has "
-			"been renamed or included (undo that, or reset the connector's offsets)",
+			"the snapshot cannot continue at %s: one of the tables before it has "
+			"been renamed, dropped, included or excluded (undo that, or reset "
+			"the connector's offsets)",
 			cursor_text(source, 0));
 	*stored = all;
 	return 0;

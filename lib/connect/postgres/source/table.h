@@ -48,6 +48,7 @@ struct cdc_table {
 	size_t column_count;
 	const char **absent_names; /* of the columns that the catalog has and changes lack */
 	size_t absent_count;
+	uint32_t order_oid; /* of the constraint or index that order_rank refers to */
 
 	/* From pgoutput. */
 	size_t identity_count; /* of the columns of its identity, if that is an index */
