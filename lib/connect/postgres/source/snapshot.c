@@ -163,12 +163,17 @@ static int listed_compare(const void *id, const void *listed)
 }
 
 /* Requires a cursor, with which the tables are sorted by name. */
-static bool is_listed(const struct cdc_source *source, const char *id)
+static bool is_listed(const struct cdc_source *source, const struct cdc_table *table)
 {
 	const struct cdc_listing *listing = &source->snapshot.listing;
 
-	return listing->count > 0 &&
-	       bsearch(id, listing->items, listing->count, sizeof(*listing->items), listed_compare);
+	if (listing->count == 0)
+		return false;
+
+	const struct cdc_listed *listed =
+		bsearch(table->id, listing->items, listing->count, sizeof(*listed), listed_compare);
+
+	return listed && listed->oid == table->oid;
 }
 
 int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *table,
@@ -180,7 +185,7 @@ int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *t
 	const char *condition;
 
 	/* It has been read, is exempt from snapshots, or has been renamed or dropped since. */
-	if (!source->position.cursor || !is_listed(source, table->id))
+	if (!source->position.cursor || !is_listed(source, table))
 		return 1;
 	if (order != 0 || !row->cells)
 		return order <= 0;
