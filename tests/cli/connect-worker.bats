@@ -352,6 +352,18 @@ properties()
 	[ "$code" = 500 ]
 }
 
+@test "sink: auto.offset.reset=latest commits its start without waiting for a record" {
+	echo old | k producer --topic "$T"
+	worker_start w standalone "offset.flush.interval.ms=$NEVER" consumer.auto.offset.reset=latest
+	file_sink
+	await_committed 1
+	stop_connector
+	echo new | k producer --topic "$T"
+	rest PUT "/connectors/$T/resume"
+	await_lines out 1
+	[ "$(cat out)" = new ]
+}
+
 @test "sink: nothing is committed that could not be written" {
 	echo lost | k producer --topic "$T"
 	file_sink file=/dev/full
@@ -570,7 +582,7 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 	[[ "$(trace)" == *"is the registry running?"* ]]
 }
 
-# Nothing shows when a sink has found the end of its partition, so each call produces a record.
+# The sink may not have found the end of its partition yet, so each call produces a record.
 overruns_poll_interval()
 {
 	printf '\0\0\0\0\1\2a\n' | k producer --topic "$T"

@@ -132,6 +132,26 @@ static int sink_commit(struct sink_task *sink, struct err *err)
 	return 0;
 }
 
+/* Without a committed offset, a partition's next owner would reset to a later one. This cannot wait
+ * for the first batch: by then the group may have evicted the task. */
+static int sink_commit_starts(struct sink_task *sink, struct err *err)
+{
+	if (sink->resets_to_earliest)
+		return 0;
+
+	size_t count = consumer_assignment(sink->consumer, NULL, 0);
+	struct position *partitions = xcalloc(count + 1, sizeof(*partitions));
+	bool is_due = false;
+
+	count = consumer_assignment(sink->consumer, partitions, count);
+	for (const struct position *p = partitions; p < partitions + count; p++)
+		is_due |= p->offset != OFFSET_NONE &&
+			  !consumer_has_committed(sink->consumer, p->topic, p->partition);
+	free(partitions);
+	sink->needs_commit |= is_due;
+	return is_due ? sink_commit(sink, err) : 0;
+}
+
 /* What is due between calls of put(): a pause, a rebalance, a commit. */
 static int sink_attend(struct sink_task *sink, struct err *err)
 {
@@ -315,12 +335,8 @@ static int sink_process(struct sink_task *sink, struct err *err)
 	sink->undone_offset = batch->records[0].offset;
 	sink->is_revoked = false;
 	task_track_topic(sink->task, task_topic(sink->task, batch->topic));
-	/* Without a committed offset, the next owner would start after an abandoned batch. */
-	if (!sink->resets_to_earliest &&
-	    !consumer_has_committed(sink->consumer, batch->topic, batch->partition)) {
-		sink->needs_commit = true;
-		rc = sink_commit(sink, err);
-	}
+	if (!consumer_has_committed(sink->consumer, batch->topic, batch->partition))
+		rc = sink_commit_starts(sink, err);
 	for (size_t next = 0; rc == 0 && next < batch->count;)
 		rc = next > 0 && sink->task->is_stopping ? E_INTERRUPTED
 							 : sink_process_part(sink, &next, err);
@@ -341,7 +357,7 @@ static int sink_poll(struct sink_task *sink, struct err *err)
 		task_warn(sink->task, "%s; retrying", err_message(err));
 		return task_backoff(sink->task, 1, TASK_RETRY_MAX_MS);
 	}
-	return MIN(rc, 0);
+	return rc < 0 ? rc : sink_commit_starts(sink, err);
 }
 
 /* ---- The task's life ------------------------------------------------------------------------- */
