@@ -256,7 +256,8 @@ properties()
 	file_sink
 	wait_for "$CONNECT_WAIT_S" has_partition "$T"
 	# This member does not learn of the next rebalance, which therefore lasts until it leaves.
-	timeout 120 "$KAVKA_BIN" consumer -b "$BROKER" --topic "$T-slow" --from-beginning \
+	# Without --foreground it would get the signal twice, and could exit without leaving.
+	timeout --foreground 120 "$KAVKA_BIN" consumer -b "$BROKER" --topic "$T-slow" --from-beginning \
 		--group "connect-$T" --command-property "$strategy" \
 		--command-property heartbeat.interval.ms=200000 \
 		--command-property session.timeout.ms=300000 >slow 3>&- &
