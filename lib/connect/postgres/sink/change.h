@@ -28,7 +28,7 @@ struct jdbc_column {
 	size_t index; /* in the change's `key` or `row` */
 
 	/* From the catalog. */
-	bool exists;
+	bool exists, is_array;
 	enum jdbc_target target;
 };
 

@@ -15,16 +15,14 @@ enum column_set { ALL_COLUMNS, KEY_COLUMNS, CHANGED_COLUMNS };
 
 static const char *parameter_cast(const struct jdbc_column *c, bool is_compared)
 {
-	bool is_array = c->schema->type == DATA_ARRAY;
-
 	/* The syntax of money depends on lc_monetary: in German, 12.34 is 1234 euros. */
 	if (c->target == JDBC_TARGET_MONEY)
-		return is_array ? "::numeric[]::money[]" : "::numeric::money";
+		return c->is_array ? "::numeric[]::money[]" : "::numeric::money";
 	/* That of integers has no 1.0. Compared with a numeric, a key would not use its index. */
 	if (c->target == JDBC_TARGET_INTEGER && jdbc_type_has_fraction(c->type)) {
 		if (is_compared)
-			return is_array ? "::numeric[]::int8[]" : "::numeric::int8";
-		return is_array ? "::numeric[]" : "::numeric";
+			return c->is_array ? "::numeric[]::int8[]" : "::numeric::int8";
+		return c->is_array ? "::numeric[]" : "::numeric";
 	}
 	return "";
 }
@@ -35,8 +33,7 @@ static void parameter_print(struct sql_builder *b, size_t index, bool is_compare
 
 	/* In a subquery, a placeholder is checked against a length or domain only if it is used. */
 	if (c->is_unchanged && c->target == JDBC_TARGET_TEXT)
-		out_printf(&b->sql, "(SELECT $%zu::text%s)", index + 1,
-			   c->schema->type == DATA_ARRAY ? "[]" : "");
+		out_printf(&b->sql, "(SELECT $%zu::text%s)", index + 1, c->is_array ? "[]" : "");
 	else
 		out_printf(&b->sql, "$%zu%s", index + 1, parameter_cast(c, is_compared));
 }

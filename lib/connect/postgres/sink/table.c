@@ -5,14 +5,20 @@
 
 #define SAY_PLACE "connect/postgres"
 
-/* No row: no table. For an array, the type is that of its elements; for a domain, its base type. */
+/* No row: no table. The type is what remains of the column's without domains and one array.
+ * The inner LIMIT keeps the planner from scanning pg_type for each column. */
 static const char catalog_query[] =
-	"SELECT a.attname, t.typcategory, t.typname FROM pg_catalog.pg_class c"
+	"SELECT a.attname, t.typcategory, t.typname, base.is_array FROM pg_catalog.pg_class c"
 	" LEFT JOIN pg_catalog.pg_attribute a"
 	"  ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
-	" LEFT JOIN pg_catalog.pg_type d ON d.oid = a.atttypid"
-	" LEFT JOIN pg_catalog.pg_type t ON t.oid = CASE WHEN d.typtype = 'd' THEN d.typbasetype"
-	"  WHEN d.typcategory = 'A' THEN d.typelem ELSE d.oid END"
+	" LEFT JOIN LATERAL (WITH RECURSIVE layer (id, is_array, depth) AS ("
+	"   SELECT a.atttypid, false, 0 UNION ALL"
+	"   SELECT CASE d.typtype WHEN 'd' THEN d.typbasetype ELSE d.typelem END,"
+	"    is_array OR d.typtype <> 'd', depth + 1"
+	"   FROM layer, LATERAL (SELECT * FROM pg_catalog.pg_type WHERE oid = id LIMIT 1) d"
+	"   WHERE d.typtype = 'd' OR (d.typcategory = 'A' AND NOT is_array))"
+	"  SELECT * FROM layer ORDER BY depth DESC LIMIT 1) base ON true"
+	" LEFT JOIN pg_catalog.pg_type t ON t.oid = base.id"
 	" WHERE c.oid = pg_catalog.to_regclass($1)";
 
 struct table_match {
@@ -61,9 +67,11 @@ static int catalog_read(struct table_match *m, struct err *err)
 		c->exists = false;
 		for (int row = 0; row < lib->PQntuples(result) && !c->exists; row++) {
 			c->exists = str_is(c->name, lib->PQgetvalue(result, row, 0));
-			if (c->exists)
-				c->target = target_of(*lib->PQgetvalue(result, row, 1),
-						      lib->PQgetvalue(result, row, 2));
+			if (!c->exists)
+				continue;
+			c->target = target_of(*lib->PQgetvalue(result, row, 1),
+					      lib->PQgetvalue(result, row, 2));
+			c->is_array = *lib->PQgetvalue(result, row, 3) == 't';
 		}
 		if (!c->exists && !m->missing)
 			m->missing = c;

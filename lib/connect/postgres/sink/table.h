@@ -5,8 +5,9 @@
 
 #include "connect/postgres/sink/change.h"
 
-/* Sets the `target` of each column. Returns 1, or 0 if the change removes rows from a table that
- * has yet to be created. E_MALFORMED: the record does not fit the table. Not in a transaction. */
+/* Sets the `target` and `is_array` of each column. Returns 1, or 0 if the change removes rows from
+ * a table that has yet to be created. E_MALFORMED: the record does not fit the table. Not in a
+ * transaction. */
 MUST_USE int jdbc_table_match(struct pg *pg, const struct jdbc_options *options,
 			      const struct jdbc_change *change, struct jdbc_column *columns,
 			      size_t count, struct err *err);
