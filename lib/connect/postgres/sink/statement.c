@@ -175,6 +175,14 @@ static struct data_value placeholder_adapt(const struct jdbc_column *c, struct d
 	return value;
 }
 
+static int column_check(const struct jdbc_column *c, struct err *err)
+{
+	if (c->schema->type == DATA_ARRAY && !c->is_array && c->target != JDBC_TARGET_TEXT &&
+	    c->target != JDBC_TARGET_VECTOR)
+		return err_set(err, E_MALFORMED, "an array needs an array, text or vector column");
+	return jdbc_type_check(c->type, c->target, err);
+}
+
 int jdbc_statement_bind(const struct jdbc_statement *statement, const struct jdbc_change *change,
 			const struct jdbc_options *options, struct arena *arena, const char ***out,
 			struct err *err)
@@ -197,7 +205,9 @@ int jdbc_statement_bind(const struct jdbc_statement *statement, const struct jdb
 			continue;
 		value.schema = c->schema;
 		out_reset(&text);
-		rc = jdbc_value_format(c->type, c->target, &value, &text, err);
+		rc = column_check(c, err);
+		if (rc == 0)
+			rc = jdbc_value_format(c->type, c->target, &value, &text, err);
 		out_byte(&text, '\0');
 		(*out)[i] = arena_memdup(arena, text.data, text.len);
 		if (rc < 0)

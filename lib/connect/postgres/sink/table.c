@@ -39,6 +39,8 @@ static enum jdbc_target target_of(char category, const char *type)
 		return strcmp(type, "money") == 0 ? JDBC_TARGET_MONEY : JDBC_TARGET_NUMBER;
 	if (category == 'D' || category == 'T')
 		return JDBC_TARGET_TEMPORAL;
+	if (category == 'B')
+		return JDBC_TARGET_BOOLEAN;
 	if (category == 'S')
 		return JDBC_TARGET_TEXT;
 	if (category == 'V')
@@ -47,6 +49,8 @@ static enum jdbc_target target_of(char category, const char *type)
 		return JDBC_TARGET_BYTES;
 	if (strcmp(type, "json") == 0 || strcmp(type, "jsonb") == 0)
 		return JDBC_TARGET_JSON;
+	if (strcmp(type, "point") == 0)
+		return JDBC_TARGET_POINT;
 	if (strcmp(type, "vector") == 0 || strcmp(type, "halfvec") == 0)
 		return JDBC_TARGET_VECTOR;
 	return strcmp(type, "hstore") == 0 ? JDBC_TARGET_HSTORE : JDBC_TARGET_OTHER;

@@ -76,16 +76,16 @@ static const struct jdbc_type named_types[] = {
 };
 
 static const struct jdbc_type base_types[DATA_STRUCT + 1] = {
-	[DATA_INT8] = {.sql = "smallint"},
-	[DATA_INT16] = {.sql = "smallint"},
-	[DATA_INT32] = {.sql = "integer"},
-	[DATA_INT64] = {.sql = "bigint"},
-	[DATA_FLOAT32] = {.sql = "real"},
-	[DATA_FLOAT64] = {.sql = "double precision"},
-	[DATA_BOOLEAN] = {.sql = "boolean"},
-	[DATA_STRING] = {.sql = "text"},
-	[DATA_BYTES] = {.sql = "bytea"},
-	[DATA_MAP] = {.sql = "hstore"},
+	[DATA_INT8] = {.base = DATA_INT8, .sql = "smallint"},
+	[DATA_INT16] = {.base = DATA_INT16, .sql = "smallint"},
+	[DATA_INT32] = {.base = DATA_INT32, .sql = "integer"},
+	[DATA_INT64] = {.base = DATA_INT64, .sql = "bigint"},
+	[DATA_FLOAT32] = {.base = DATA_FLOAT32, .sql = "real"},
+	[DATA_FLOAT64] = {.base = DATA_FLOAT64, .sql = "double precision"},
+	[DATA_BOOLEAN] = {.base = DATA_BOOLEAN, .sql = "boolean"},
+	[DATA_STRING] = {.base = DATA_STRING, .sql = "text"},
+	[DATA_BYTES] = {.base = DATA_BYTES, .sql = "bytea"},
+	[DATA_MAP] = {.base = DATA_MAP, .sql = "hstore"},
 };
 
 /* Types of string fields that a source with column.propagate.source.type can pass on. */
@@ -123,6 +123,53 @@ static bool target_is_number(enum jdbc_target target)
 static bool type_is_debeziums(const struct jdbc_type *type)
 {
 	return type->name && strncmp(type->name, DEBEZIUM, strlen(DEBEZIUM)) == 0;
+}
+
+static bool type_is_number(const struct jdbc_type *type)
+{
+	return (type->form == FORM_PLAIN && data_type_is_integer(type->base)) ||
+	       jdbc_type_has_fraction(type);
+}
+
+/* Parameters have no type, and input functions are lenient: they would read 120000 as noon, 10 as
+ * the network 10.0.0.0/8, and the bits 101 as a hundred and one. */
+static bool type_fits(const struct jdbc_type *type, enum jdbc_target target)
+{
+	bool is_boolean = type->base == DATA_BOOLEAN, is_temporal = type->form >= FORM_DATE;
+
+	/* A string is in the column's syntax, but nothing tells how it encodes bytes. */
+	if (type->base == DATA_STRING)
+		return target != JDBC_TARGET_BYTES;
+	switch (target) {
+	case JDBC_TARGET_TEXT: return true;
+	case JDBC_TARGET_INTEGER:
+	case JDBC_TARGET_NUMBER:
+		return type_is_number(type) || is_boolean ||
+		       (is_temporal && type_is_debeziums(type));
+	case JDBC_TARGET_BOOLEAN:
+	case JDBC_TARGET_JSON: return type_is_number(type) || is_boolean;
+	case JDBC_TARGET_MONEY:
+	case JDBC_TARGET_VECTOR: return type_is_number(type);
+	case JDBC_TARGET_TEMPORAL: return is_temporal;
+	case JDBC_TARGET_BYTES: return type->base == DATA_BYTES && type->form != FORM_DECIMAL;
+	case JDBC_TARGET_BITS: return type->form == FORM_BITS || is_boolean;
+	case JDBC_TARGET_HSTORE: return type->base == DATA_MAP;
+	case JDBC_TARGET_POINT: return type->form == FORM_POINT;
+	case JDBC_TARGET_OTHER: break;
+	}
+	return false;
+}
+
+int jdbc_type_check(const struct jdbc_type *type, enum jdbc_target target, struct err *err)
+{
+	if (type_fits(type, target))
+		return 0;
+	if (target == JDBC_TARGET_TEMPORAL && type_is_number(type))
+		return err_set(err, E_MALFORMED,
+			       "the number has no unit: a date, time or interval column needs a "
+			       "temporal logical type or a string");
+	return err_set(err, E_MALFORMED, "its type does not match the field's, which is %s",
+		       type->name ? type->name : data_type_name(type->base));
 }
 
 /* 0 unless it is a number from 1 to `max`. */
@@ -380,6 +427,8 @@ static int map_format(const struct data_value *map, struct out *out, struct err 
 	for (size_t i = 0; i < map->count && rc == 0; i++) {
 		struct data_value item = map->items[i];
 
+		if (i % 2 == 0 && item.type == DATA_NULL)
+			return err_set(err, E_MALFORMED, "an hstore cannot have a null key");
 		item.schema = i % 2 ? map->schema->value : map->schema->key;
 		if (i > 0)
 			out_text(out, i % 2 ? "=>" : ",");
@@ -440,26 +489,6 @@ static int plain_format(enum jdbc_target target, const struct data_value *value,
 	return 0;
 }
 
-/* Rejects digits that the column would read in another unit or base: 120000 as noon, or the bits
- * 101 as a hundred and one. */
-static int digits_check(const struct jdbc_type *type, enum jdbc_target target,
-			const struct data_value *value, struct err *err)
-{
-	bool is_numeric = type->form < FORM_DATE &&
-			  (data_type_is_integer(value->type) || jdbc_type_has_fraction(type));
-
-	if (is_numeric && target == JDBC_TARGET_TEMPORAL)
-		return err_set(err, E_MALFORMED,
-			       "the number has no unit: a date, time or interval column needs a "
-			       "temporal logical type or a string");
-	if (is_numeric && target == JDBC_TARGET_BITS)
-		return err_set(err, E_MALFORMED, "a number does not fit in a bit column");
-	if (type->form == FORM_BITS && (target_is_number(target) || target == JDBC_TARGET_MONEY ||
-					target == JDBC_TARGET_TEMPORAL))
-		return err_set(err, E_MALFORMED, "a bit string needs a bit, bytea or text column");
-	return 0;
-}
-
 int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 		      const struct data_value *value, struct out *out, struct err *err)
 {
@@ -470,10 +499,8 @@ int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 	/* A parameter ends at its first NUL. */
 	if (value->type == DATA_STRING && memchr(value->bytes.data, '\0', value->bytes.len))
 		return err_set(err, E_MALFORMED, "PostgreSQL cannot store U+0000 in text");
-	if (digits_check(type, target, value, err) < 0)
-		return E_MALFORMED;
 	/* These are the columns that Confluent's connector creates for them. */
-	if ((form >= FORM_DATE && target_is_number(target) && type_is_debeziums(type)) ||
+	if ((form >= FORM_DATE && target_is_number(target)) ||
 	    (form == FORM_BITS && target == JDBC_TARGET_BYTES) ||
 	    (form == FORM_ZONED_TIMESTAMP && target == JDBC_TARGET_TEXT))
 		form = FORM_PLAIN;

@@ -10,10 +10,11 @@
 #include "connect/data/value.h"
 #include "connect/postgres/sink/options.h"
 
-/* The kinds of column that need another text than a value has by itself. For an array this
- * describes its elements. */
+/* The kinds of column, which differ in the fields that they take and in the text that they need.
+ * For an array this describes its elements. */
 enum jdbc_target {
 	JDBC_TARGET_OTHER,
+	JDBC_TARGET_BOOLEAN,
 	JDBC_TARGET_INTEGER,
 	JDBC_TARGET_NUMBER, /* any other but money */
 	JDBC_TARGET_MONEY,
@@ -23,6 +24,7 @@ enum jdbc_target {
 	JDBC_TARGET_BITS,
 	JDBC_TARGET_JSON,
 	JDBC_TARGET_HSTORE,
+	JDBC_TARGET_POINT,
 	JDBC_TARGET_VECTOR,
 };
 
@@ -33,6 +35,10 @@ const struct jdbc_type *jdbc_type_find(const struct data_schema *schema);
 
 /* Whether it is a float or a decimal. */
 bool jdbc_type_has_fraction(const struct jdbc_type *type);
+
+/* E_MALFORMED unless such a column reads the text of this type as the same value. */
+MUST_USE int jdbc_type_check(const struct jdbc_type *type, enum jdbc_target target,
+			     struct err *err);
 
 /* Appends the type of a new column for a schema that has a jdbc_type, and its default, if any. */
 MUST_USE int jdbc_type_define(const struct data_schema *schema, enum jdbc_flavor flavor,

@@ -98,6 +98,8 @@ static const char *statement_of(struct fixture *f, const char *config, const cha
 	if (jdbc_change_read(&change, &options, &record, f->pool, &f->arena, &err) < 0 ||
 	    jdbc_change_columns(&change, &options, &f->arena, &columns, &count, &err) < 0)
 		return arena_strdup(&f->arena, err.text);
+	for (size_t i = 0; i < count; i++)
+		columns[i].target = JDBC_TARGET_TEXT;
 	statement = jdbc_statement_build(&change, &options, columns, count, &f->arena);
 	if (jdbc_statement_bind(&statement, &change, &options, &f->arena, &params, &err) < 0)
 		return arena_strdup(&f->arena, err.text);
