@@ -29,7 +29,8 @@ struct prepared {
 	struct map_node node; /* by the signature of its changes */
 	const char *name;
 	struct jdbc_statement statement;
-	bool is_on_server; /* in the current transaction */
+	uint64_t put_number; /* in which its table was matched */
+	bool is_on_server;   /* in the current transaction */
 };
 
 /* A record of the current put(). */
@@ -55,6 +56,7 @@ struct jdbc_sink {
 	int64_t prepared_since_ms;
 
 	/* These belong to the current put(). */
+	uint64_t put_number;
 	struct arena batch_arena;
 	struct write *writes;
 	size_t write_count;
@@ -139,6 +141,7 @@ static int prepared_get(struct jdbc_sink *s, const struct jdbc_change *change,
 		return rc;
 	p = arena_zalloc(arena, sizeof(*p));
 	p->name = arena_printf(arena, "kavka_%zu", s->prepare_count);
+	p->put_number = s->put_number;
 	p->statement = jdbc_statement_build(change, &s->options, columns, count, arena);
 	map_put(&s->prepared, &p->node, arena_memdup(arena, s->signature.data, s->signature.len),
 		s->signature.len);
@@ -194,10 +197,19 @@ static int batch_prepare(struct jdbc_sink *s, struct err *err)
 {
 	int rc = 0;
 
-	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++) {
+	for (size_t i = 0; i < s->write_count && rc == 0;) {
+		struct write *w = &s->writes[i++];
+
+		w->prepared = NULL;
 		rc = w->is_rejected ? 0 : write_prepare(s, w, err);
-		if (rc < 0)
+		if (rc < 0 && w->prepared && w->prepared->put_number != s->put_number) {
+			/* The column may have been altered to fit: start over. */
+			prepared_reset(s);
+			i = 0;
+			rc = 0;
+		} else if (rc < 0) {
 			rc = write_fail(s, w, rc, err);
+		}
 	}
 	return rc;
 }
@@ -316,6 +328,7 @@ static int sink_put(void *self, const struct data_record *records, size_t count,
 	arena_reset(&s->batch_arena);
 	s->writes = arena_array(&s->batch_arena, count, sizeof(*s->writes));
 	s->write_count = count;
+	s->put_number++;
 	for (size_t i = 0; i < count; i++)
 		s->writes[i].record = &records[i];
 	rc = batch_write(s, err);
