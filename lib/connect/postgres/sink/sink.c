@@ -10,7 +10,6 @@
  * savepoint for each record, which finds the bad ones in linear time and keeps the others.
  *
  * A transient failure closes the connection, and the worker repeats the put(). */
-#include "base/clock.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "connect/connector.h"
@@ -22,8 +21,6 @@
 
 /* Checked between batches. */
 #define PREPARED_COUNT_MAX 1000
-/* The text of a value depends on the type of its column, which others can change. */
-#define PREPARED_AGE_MS_MAX 60000
 
 struct prepared {
 	struct map_node node; /* by the signature of its changes */
@@ -53,7 +50,6 @@ struct jdbc_sink {
 	struct map prepared;
 	struct arena prepared_arena;
 	size_t prepare_count; /* also of those that failed */
-	int64_t prepared_since_ms;
 
 	/* These belong to the current put(). */
 	uint64_t put_number;
@@ -69,7 +65,6 @@ static void prepared_reset(struct jdbc_sink *s)
 	map_init(&s->prepared);
 	arena_reset(&s->prepared_arena);
 	s->prepare_count = 0;
-	s->prepared_since_ms = clock_mono_ms();
 }
 
 static int sink_connect(struct jdbc_sink *s, struct err *err)
@@ -149,10 +144,19 @@ static int prepared_get(struct jdbc_sink *s, const struct jdbc_change *change,
 	return 0;
 }
 
-static int prepared_send(struct jdbc_sink *s, struct prepared *p, struct err *err)
+/* Preparing a statement locks its table and fixes the types of its parameters. */
+static int prepared_send(struct jdbc_sink *s, const struct write *w, struct err *err)
 {
-	int rc = p->is_on_server ? 0 : pg_prepare(&s->pg, p->name, p->statement.sql, err);
+	struct prepared *p = w->prepared;
 
+	if (p->is_on_server)
+		return 0;
+
+	int rc = pg_prepare(&s->pg, p->name, p->statement.sql, err);
+
+	if (rc == 0)
+		rc = jdbc_table_verify(&s->pg, w->table, p->statement.columns, p->statement.count,
+				       err);
 	p->is_on_server = rc == 0;
 	return rc;
 }
@@ -242,7 +246,7 @@ static int batch_write_pipelined(struct jdbc_sink *s, struct err *err)
 
 	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++)
 		if (w->prepared)
-			rc = prepared_send(s, w->prepared, err);
+			rc = prepared_send(s, w, err);
 	for (struct write *w = s->writes; w < s->writes + s->write_count && rc == 0; w++)
 		if (w->prepared)
 			rc = write_queue(s, w, err);
@@ -272,7 +276,7 @@ static int batch_write_singly(struct jdbc_sink *s, struct err *err)
 
 		if (!w->prepared)
 			continue;
-		rc = prepared_send(s, w->prepared, err);
+		rc = prepared_send(s, w, err);
 		if (rc == 0)
 			rc = write_queue(s, w, err);
 		if (rc == 0)
@@ -295,8 +299,7 @@ static int batch_write(struct jdbc_sink *s, struct err *err)
 
 	if (!pg_is_connected(&s->pg))
 		rc = sink_connect(s, err);
-	else if (s->prepare_count > PREPARED_COUNT_MAX ||
-		 clock_mono_ms() - s->prepared_since_ms > PREPARED_AGE_MS_MAX)
+	else if (s->prepare_count > PREPARED_COUNT_MAX)
 		prepared_reset(s);
 	if (rc == 0)
 		rc = batch_prepare(s, err);

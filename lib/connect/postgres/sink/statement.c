@@ -24,10 +24,6 @@ static const char *parameter_cast(const struct jdbc_column *c, bool is_compared)
 			return c->is_array ? "::numeric[]::int8[]" : "::numeric::int8";
 		return c->is_array ? "::numeric[]" : "::numeric";
 	}
-	/* This fails if the column has since become an interval, which would read seconds. */
-	if (c->target == JDBC_TARGET_INTEGER && !c->is_array &&
-	    data_type_is_integer(c->schema->type))
-		return "::int8";
 	return "";
 }
 

@@ -56,6 +56,19 @@ static enum jdbc_target target_of(char category, const char *type)
 	return strcmp(type, "hstore") == 0 ? JDBC_TARGET_HSTORE : JDBC_TARGET_OTHER;
 }
 
+static void column_describe(struct jdbc_column *c, const struct libpq *lib, const PGresult *catalog)
+{
+	c->exists = false;
+	for (int row = 0; row < lib->PQntuples(catalog) && !c->exists; row++) {
+		c->exists = str_is(c->name, lib->PQgetvalue(catalog, row, 0));
+		if (!c->exists)
+			continue;
+		c->target = target_of(*lib->PQgetvalue(catalog, row, 1),
+				      lib->PQgetvalue(catalog, row, 2));
+		c->is_array = *lib->PQgetvalue(catalog, row, 3) == 't';
+	}
+}
+
 static int catalog_read(struct table_match *m, struct err *err)
 {
 	const struct libpq *lib = m->pg->lib;
@@ -68,15 +81,7 @@ static int catalog_read(struct table_match *m, struct err *err)
 	m->table_exists = lib->PQntuples(result) > 0;
 	m->missing = NULL;
 	for (struct jdbc_column *c = m->columns; c < m->columns + m->count; c++) {
-		c->exists = false;
-		for (int row = 0; row < lib->PQntuples(result) && !c->exists; row++) {
-			c->exists = str_is(c->name, lib->PQgetvalue(result, row, 0));
-			if (!c->exists)
-				continue;
-			c->target = target_of(*lib->PQgetvalue(result, row, 1),
-					      lib->PQgetvalue(result, row, 2));
-			c->is_array = *lib->PQgetvalue(result, row, 3) == 't';
-		}
+		column_describe(c, lib, result);
 		if (!c->exists && !m->missing)
 			m->missing = c;
 	}
@@ -186,4 +191,22 @@ int jdbc_table_match(struct pg *pg, const struct jdbc_options *options,
 	if (rc == 0 && m.missing)
 		rc = table_extend(&m, err);
 	return rc < 0 ? rc : 1;
+}
+
+int jdbc_table_verify(struct pg *pg, const char *table, const struct jdbc_column *columns,
+		      size_t count, struct err *err)
+{
+	PGresult *result = NULL;
+	int rc = pg_query(pg, catalog_query, &table, 1, &result, err);
+
+	for (size_t i = 0; i < count && rc == 0; i++) {
+		struct jdbc_column now = columns[i];
+
+		column_describe(&now, pg->lib, result);
+		if (now.target != columns[i].target || now.is_array != columns[i].is_array)
+			rc = err_set(err, E_AGAIN, "the type of column '%s' of %s has changed",
+				     now.name.data, table);
+	}
+	pg->lib->PQclear(result);
+	return rc;
 }
