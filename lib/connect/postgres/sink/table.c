@@ -6,15 +6,17 @@
 #define SAY_PLACE "connect/postgres"
 
 /* No row: no table. The type is what remains of the column's without domains and one array.
+ * Bits 26 to 28 of an interval's typmod are its hours, minutes and seconds.
  * The inner LIMIT keeps the planner from scanning pg_type for each column. */
 static const char catalog_query[] =
-	"SELECT a.attname, t.typcategory, t.typname, base.is_array FROM pg_catalog.pg_class c"
+	"SELECT a.attname, t.typcategory, t.typname, base.is_array, base.typmod & (7 << 26) = 0"
+	" FROM pg_catalog.pg_class c"
 	" LEFT JOIN pg_catalog.pg_attribute a"
 	"  ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
-	" LEFT JOIN LATERAL (WITH RECURSIVE layer (id, is_array, depth) AS ("
-	"   SELECT a.atttypid, false, 0 UNION ALL"
+	" LEFT JOIN LATERAL (WITH RECURSIVE layer (id, typmod, is_array, depth) AS ("
+	"   SELECT a.atttypid, a.atttypmod, false, 0 UNION ALL"
 	"   SELECT CASE d.typtype WHEN 'd' THEN d.typbasetype ELSE d.typelem END,"
-	"    is_array OR d.typtype <> 'd', depth + 1"
+	"    GREATEST(typmod, d.typtypmod), is_array OR d.typtype <> 'd', depth + 1"
 	"   FROM layer, LATERAL (SELECT * FROM pg_catalog.pg_type WHERE oid = id LIMIT 1) d"
 	"   WHERE d.typtype = 'd' OR (d.typcategory = 'A' AND NOT is_array))"
 	"  SELECT * FROM layer ORDER BY depth DESC LIMIT 1) base ON true"
@@ -31,12 +33,14 @@ struct table_match {
 	const struct jdbc_column *missing; /* the first column that does not exist */
 };
 
-static enum jdbc_target target_of(char category, const char *type)
+static enum jdbc_target target_of(char category, const char *type, bool lacks_time)
 {
 	if (strcmp(type, "int2") == 0 || strcmp(type, "int4") == 0 || strcmp(type, "int8") == 0)
 		return JDBC_TARGET_INTEGER;
 	if (category == 'N')
 		return strcmp(type, "money") == 0 ? JDBC_TARGET_MONEY : JDBC_TARGET_NUMBER;
+	if (category == 'T' && lacks_time)
+		return JDBC_TARGET_PERIOD;
 	if (category == 'D' || category == 'T')
 		return JDBC_TARGET_TEMPORAL;
 	if (category == 'B')
@@ -64,7 +68,8 @@ static void column_describe(struct jdbc_column *c, const struct libpq *lib, cons
 		if (!c->exists)
 			continue;
 		c->target = target_of(*lib->PQgetvalue(catalog, row, 1),
-				      lib->PQgetvalue(catalog, row, 2));
+				      lib->PQgetvalue(catalog, row, 2),
+				      *lib->PQgetvalue(catalog, row, 4) == 't');
 		c->is_array = *lib->PQgetvalue(catalog, row, 3) == 't';
 	}
 }

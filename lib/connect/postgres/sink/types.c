@@ -155,6 +155,7 @@ static bool type_fits(const struct jdbc_type *type, enum jdbc_target target)
 	case JDBC_TARGET_BITS: return type->form == FORM_BITS || is_boolean;
 	case JDBC_TARGET_HSTORE: return type->base == DATA_MAP;
 	case JDBC_TARGET_POINT: return type->form == FORM_POINT;
+	case JDBC_TARGET_PERIOD:
 	case JDBC_TARGET_OTHER: break;
 	}
 	return false;
@@ -164,6 +165,10 @@ int jdbc_type_check(const struct jdbc_type *type, enum jdbc_target target, struc
 {
 	if (type_fits(type, target))
 		return 0;
+	if (target == JDBC_TARGET_PERIOD)
+		return err_set(err, E_MALFORMED,
+			       "an interval of years, months or days needs a string: set the "
+			       "source's interval.handling.mode=string");
 	if (target == JDBC_TARGET_TEMPORAL && type_is_number(type))
 		return err_set(err, E_MALFORMED,
 			       "the number has no unit: a date, time or interval column needs a "

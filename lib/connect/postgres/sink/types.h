@@ -19,6 +19,7 @@ enum jdbc_target {
 	JDBC_TARGET_NUMBER, /* any other but money */
 	JDBC_TARGET_MONEY,
 	JDBC_TARGET_TEMPORAL, /* a date, time, timestamp or interval */
+	JDBC_TARGET_PERIOD,   /* an interval that is restricted to years, months or days */
 	JDBC_TARGET_TEXT,
 	JDBC_TARGET_BYTES,
 	JDBC_TARGET_BITS,
