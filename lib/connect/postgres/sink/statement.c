@@ -32,8 +32,10 @@ static void parameter_print(struct sql_builder *b, size_t index, bool is_compare
 	const struct jdbc_column *c = &b->columns[index];
 
 	/* In a subquery, a placeholder is checked against a length or domain only if it is used. */
-	if (c->is_unchanged && c->target == JDBC_TARGET_TEXT)
-		out_printf(&b->sql, "(SELECT $%zu::text%s)", index + 1, c->is_array ? "[]" : "");
+	if (c->is_unchanged && (c->target == JDBC_TARGET_TEXT || c->target == JDBC_TARGET_JSON))
+		out_printf(&b->sql, "(SELECT $%zu::%s%s)", index + 1,
+			   c->target == JDBC_TARGET_TEXT ? "text" : "json",
+			   c->is_array ? "[]" : "");
 	else
 		out_printf(&b->sql, "$%zu%s", index + 1, parameter_cast(c, is_compared));
 }
