@@ -30,6 +30,7 @@ struct jdbc_column {
 	/* From the catalog. */
 	bool exists, is_array;
 	enum jdbc_target target;
+	int64_t type_id; /* the OID and modifier of its declared type */
 };
 
 /* The change borrows the record; the rest is in `arena`. */

@@ -6,8 +6,8 @@
 #include "connect/postgres/sink/change.h"
 
 struct jdbc_statement {
-	const char *sql;                   /* NULL: there is nothing to do */
-	const struct jdbc_column *columns; /* one for each parameter */
+	const char *sql;             /* NULL: there is nothing to do */
+	struct jdbc_column *columns; /* one for each parameter */
 	size_t count;
 };
 

@@ -1,16 +1,18 @@
 #include "connect/postgres/sink/table.h"
 
 #include "base/say.h"
+#include "connect/config.h"
 #include "connect/postgres/sink/session.h"
 
 #define SAY_PLACE "connect/postgres"
+#define TYPE_ID "(a.atttypid::int8 << 32) + a.atttypmod"
 
 /* No row: no table. The type is what remains of the column's without domains and one array.
  * Bits 26 to 28 of an interval's typmod are its hours, minutes and seconds.
  * The inner LIMIT keeps the planner from scanning pg_type for each column. */
 static const char catalog_query[] =
-	"SELECT a.attname, t.typcategory, t.typname, base.is_array, base.typmod & (7 << 26) = 0"
-	" FROM pg_catalog.pg_class c"
+	"SELECT a.attname, " TYPE_ID ", t.typcategory, t.typname, base.is_array,"
+	"  base.typmod & (7 << 26) = 0 FROM pg_catalog.pg_class c"
 	" LEFT JOIN pg_catalog.pg_attribute a"
 	"  ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped"
 	" LEFT JOIN LATERAL (WITH RECURSIVE layer (id, typmod, is_array, depth) AS ("
@@ -22,6 +24,11 @@ static const char catalog_query[] =
 	"  SELECT * FROM layer ORDER BY depth DESC LIMIT 1) base ON true"
 	" LEFT JOIN pg_catalog.pg_type t ON t.oid = base.id"
 	" WHERE c.oid = pg_catalog.to_regclass($1)";
+
+/* The first two columns of the above, which take a fraction of the time to plan. */
+static const char type_ids_query[] =
+	"SELECT a.attname, " TYPE_ID " FROM pg_catalog.pg_attribute a"
+	" WHERE a.attrelid = pg_catalog.to_regclass($1) AND a.attnum > 0";
 
 struct table_match {
 	struct pg *pg;
@@ -60,18 +67,27 @@ static enum jdbc_target target_of(char category, const char *type, bool lacks_ti
 	return strcmp(type, "hstore") == 0 ? JDBC_TARGET_HSTORE : JDBC_TARGET_OTHER;
 }
 
+/* Returns its row in the result of either query, or -1. */
+static int column_find(struct str name, const struct libpq *lib, const PGresult *catalog,
+		       int64_t *type_id)
+{
+	for (int row = 0; row < lib->PQntuples(catalog); row++)
+		if (str_is(name, lib->PQgetvalue(catalog, row, 0)) &&
+		    connect_parse_long(str_of(lib->PQgetvalue(catalog, row, 1)), type_id))
+			return row;
+	return -1;
+}
+
 static void column_describe(struct jdbc_column *c, const struct libpq *lib, const PGresult *catalog)
 {
-	c->exists = false;
-	for (int row = 0; row < lib->PQntuples(catalog) && !c->exists; row++) {
-		c->exists = str_is(c->name, lib->PQgetvalue(catalog, row, 0));
-		if (!c->exists)
-			continue;
-		c->target = target_of(*lib->PQgetvalue(catalog, row, 1),
-				      lib->PQgetvalue(catalog, row, 2),
-				      *lib->PQgetvalue(catalog, row, 4) == 't');
-		c->is_array = *lib->PQgetvalue(catalog, row, 3) == 't';
-	}
+	int row = column_find(c->name, lib, catalog, &c->type_id);
+
+	c->exists = row >= 0;
+	if (!c->exists)
+		return;
+	c->target = target_of(*lib->PQgetvalue(catalog, row, 2), lib->PQgetvalue(catalog, row, 3),
+			      *lib->PQgetvalue(catalog, row, 5) == 't');
+	c->is_array = *lib->PQgetvalue(catalog, row, 4) == 't';
 }
 
 static int catalog_read(struct table_match *m, struct err *err)
@@ -198,8 +214,8 @@ int jdbc_table_match(struct pg *pg, const struct jdbc_options *options,
 	return rc < 0 ? rc : 1;
 }
 
-int jdbc_table_verify(struct pg *pg, const char *table, const struct jdbc_column *columns,
-		      size_t count, struct err *err)
+static int targets_verify(struct pg *pg, const char *table, struct jdbc_column *columns,
+			  size_t count, struct err *err)
 {
 	PGresult *result = NULL;
 	int rc = pg_query(pg, catalog_query, &table, 1, &result, err);
@@ -211,7 +227,28 @@ int jdbc_table_verify(struct pg *pg, const char *table, const struct jdbc_column
 		if (now.target != columns[i].target || now.is_array != columns[i].is_array)
 			rc = err_set(err, E_AGAIN, "the type of column '%s' of %s has changed",
 				     now.name.data, table);
+		else
+			columns[i].type_id = now.type_id;
 	}
 	pg->lib->PQclear(result);
 	return rc;
+}
+
+int jdbc_table_verify(struct pg *pg, const char *table, struct jdbc_column *columns, size_t count,
+		      struct err *err)
+{
+	PGresult *result = NULL;
+	int rc = pg_query(pg, type_ids_query, &table, 1, &result, err);
+	bool is_same = true;
+
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < count && is_same; i++) {
+		int64_t type_id;
+
+		is_same = column_find(columns[i].name, pg->lib, result, &type_id) >= 0 &&
+			  type_id == columns[i].type_id;
+	}
+	pg->lib->PQclear(result);
+	return is_same ? 0 : targets_verify(pg, table, columns, count, err);
 }

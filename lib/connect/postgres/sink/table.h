@@ -13,8 +13,8 @@ MUST_USE int jdbc_table_match(struct pg *pg, const struct jdbc_options *options,
 			      size_t count, struct err *err);
 
 /* E_AGAIN: a column's type has changed since it was matched, so that it could misread the text of a
- * value. In a transaction that has a lock on the table. */
-MUST_USE int jdbc_table_verify(struct pg *pg, const char *table, const struct jdbc_column *columns,
+ * value. A harmless change updates `type_id`. In a transaction that has a lock on the table. */
+MUST_USE int jdbc_table_verify(struct pg *pg, const char *table, struct jdbc_column *columns,
 			       size_t count, struct err *err);
 
 #endif
