@@ -162,7 +162,18 @@ static int listed_compare(const void *id, const void *listed)
 	return strcmp(id, ((const struct cdc_listed *)listed)->id);
 }
 
-/* Requires a cursor, with which the tables are sorted by name. */
+static bool was_read(const struct cdc_snapshot *snapshot, uint32_t oid)
+{
+	for (size_t i = 0; i < snapshot->read_count; i++)
+		if (snapshot->read_oids[i] == oid)
+			return true;
+	return false;
+}
+
+/* Requires a cursor, with which the tables are sorted by name.
+ *
+ * An unread table also stands for the unread ones that it has replaced. They share a topic, where
+ * their inserts must not appear without its deletes. */
 static bool is_listed(const struct cdc_source *source, const struct cdc_table *table)
 {
 	const struct cdc_listing *listing = &source->snapshot.listing;
@@ -173,7 +184,10 @@ static bool is_listed(const struct cdc_source *source, const struct cdc_table *t
 	const struct cdc_listed *listed =
 		bsearch(table->id, listing->items, listing->count, sizeof(*listed), listed_compare);
 
-	return listed && listed->oid == table->oid;
+	if (!listed)
+		return false;
+	return listed->oid == table->oid ||
+	       (cursor_compare(source, table->id) > 0 && !was_read(&source->snapshot, table->oid));
 }
 
 int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *table,
@@ -295,23 +309,29 @@ static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err 
 static int list_tables(struct cdc_source *source, uint64_t oid_max, struct err *err)
 {
 	const struct cdc_config *config = &source->config;
-	struct cdc_listing *listing = &source->snapshot.listing;
-	int rc = cdc_catalog_list(&source->sql, config, &source->snapshot.arena, listing, err);
+	struct cdc_snapshot *snapshot = &source->snapshot;
+	struct cdc_listing *listing = &snapshot->listing;
+	int rc = cdc_catalog_list(&source->sql, config, &snapshot->arena, listing, err);
 	size_t count = 0;
 
 	if (rc == 0)
 		rc = check_passed(source, oid_max, err);
 	if (rc < 0)
 		return rc;
+	snapshot->read_oids = arena_array(&snapshot->arena, listing->count + 1, sizeof(uint32_t));
 	for (size_t i = 0; i < listing->count; i++) {
 		struct cdc_listed listed = listing->items[i];
+		int order = cursor_compare(source, listed.id);
 		const struct cdc_rule *rule =
 			cdc_config_match(config, CDC_INCLUDE_TABLE, listed.id);
 
 		if (rule && !source->has_cursor)
 			listed.rank = (size_t)(rule - config->rules[CDC_INCLUDE_TABLE].items);
-		if (cdc_config_snapshots(config, listed.schema, listed.id) &&
-		    cursor_compare(source, listed.id) >= 0)
+		if (!cdc_config_snapshots(config, listed.schema, listed.id))
+			continue;
+		if (order <= 0)
+			snapshot->read_oids[snapshot->read_count++] = listed.oid;
+		if (order >= 0)
 			listing->items[count++] = listed;
 	}
 	listing->count = count;
@@ -390,7 +410,7 @@ void cdc_snapshot_close(struct cdc_source *source)
 
 	cdc_table_free(snapshot->table);
 	snapshot->table = NULL;
-	snapshot->listing.count = snapshot->index = snapshot->last_index = 0;
+	snapshot->listing.count = snapshot->read_count = snapshot->index = snapshot->last_index = 0;
 	arena_reset(&snapshot->arena);
 }
 

@@ -59,6 +59,8 @@ struct cdc_stream {
 struct cdc_snapshot {
 	struct arena arena;
 	struct cdc_listing listing;
+	uint32_t *read_oids; /* of the tables up to the cursor's, when it was opened */
+	size_t read_count;
 	size_t index;      /* of the table that is read, or next */
 	size_t last_index; /* of the last table that has rows */
 	struct cdc_stamp stamp;
