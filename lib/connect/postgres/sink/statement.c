@@ -100,16 +100,16 @@ static void upsert_print(struct sql_builder *b)
  * table even if the row exists. */
 static void partial_upsert_print(struct sql_builder *b)
 {
-	if (b->changed_count > 0) {
-		out_text(&b->sql, "WITH \"existing row\" AS (");
-		update_print(b);
-		out_text(&b->sql, ") ");
-	}
-	insert_print(b, "SELECT ", "");
-	/* The result of the update does not show a row that a trigger has skipped. */
-	out_printf(&b->sql, " WHERE NOT EXISTS (SELECT FROM %s", b->table);
+	/* The result of the update does not show a row that a trigger has skipped. The comparison
+	 * comes first to fix the types of its parameters: that of a varchar key is text. */
+	out_printf(&b->sql, "WITH \"existing row\" AS (SELECT FROM %s", b->table);
 	where_print(b);
-	out_byte(&b->sql, ')');
+	if (b->changed_count > 0) {
+		out_text(&b->sql, "), \"updated row\" AS (");
+		update_print(b);
+	}
+	out_text(&b->sql, ") ");
+	insert_print(b, "SELECT ", " WHERE NOT EXISTS (SELECT FROM \"existing row\")");
 }
 
 struct jdbc_statement jdbc_statement_build(const struct jdbc_change *change,
