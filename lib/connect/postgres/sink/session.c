@@ -25,7 +25,9 @@ int jdbc_session_begin(struct pg *pg, const struct jdbc_url *url, struct err *er
 	int rc;
 
 	out_init(&sql, SIZE_MAX / 2);
-	out_text(&sql, "BEGIN; DEALLOCATE ALL; SET LOCAL TimeZone = 'UTC'");
+	/* With one snapshot, the catalog would not show an ALTER that the batch has waited for. */
+	out_text(&sql, "BEGIN ISOLATION LEVEL READ COMMITTED");
+	out_text(&sql, "; DEALLOCATE ALL; SET LOCAL TimeZone = 'UTC'");
 	if (url->search_path) {
 		out_text(&sql, "; SELECT pg_catalog.set_config('search_path', ");
 		pg_quote_literal(&sql, str_of(url->search_path));
