@@ -319,6 +319,20 @@ static int build_key(const struct builder *b, struct err *err)
 			     &table->key_schema, err);
 }
 
+/* Their values in a copy of the table go stale after the snapshot. */
+static void warn_of_absent_columns(const struct builder *b)
+{
+	for (size_t i = 0; i < b->table->absent_count; i++) {
+		const char *id =
+			arena_printf(b->arena, "%s.%s", b->table->id, b->table->absent_names[i]);
+
+		if (cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, id))
+			say_warn("changes lack the column %s, which is generated, unpublished or "
+				 "renamed (see column.exclude.list)",
+				 id);
+	}
+}
+
 int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 		    struct cdc_converter *converter, struct err *err)
 {
@@ -332,6 +346,7 @@ int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 	table->order_columns = arena_array(&table->arena, table->column_count + 1, sizeof(size_t));
 	table->order_count = ranked_columns(table, true, table->order_columns);
 	table->envelope_schema = NULL;
+	warn_of_absent_columns(&b);
 
 	int rc = build_value(&b, err);
 
