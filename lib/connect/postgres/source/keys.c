@@ -153,8 +153,14 @@ const struct connect_key cdc_keys[] = {
 	{"transaction.metadata.factory",
 	 .preset = "io.debezium.pipeline.txmetadata.DefaultTransactionMetadataFactory", REFUSED},
 	{"database.connection.factory.class", REFUSED},
-	{"database.sslfactory", REFUSED},
-	{"database.ssl", REFUSED},
+	/* Debezium passes these to the driver. Ignoring them could weaken the connection's
+	 * security, or change which table a statement names. */
+	{"database.ssl*", CONNECT_PASSWORD, REFUSED},
+	{"database.gssEncMode", .preset = "disable", REFUSED},
+	{"database.requireAuth", REFUSED},
+	{"database.socketFactory", REFUSED},
+	{"database.authenticationPluginClassName", REFUSED},
+	{"database.currentSchema", REFUSED},
 	{"database.options", REFUSED},
 	{"database.channelBinding", REFUSED},
 	{"database.targetServerType", REFUSED},
