@@ -152,18 +152,21 @@ static PGconn *pg_connect_start(const struct libpq *lib, const struct pg_setting
 	while (settings[count].keyword)
 		count++;
 
-	const char **keywords = xcalloc(count + 3, sizeof(*keywords));
-	const char **values = xcalloc(count + 3, sizeof(*values));
+	const char **keywords = xcalloc(count + 4, sizeof(*keywords));
+	const char **values = xcalloc(count + 4, sizeof(*values));
 
 	/* By default, a user with a Kerberos ticket gets GSSAPI instead of what sslmode demands. */
 	keywords[0] = "gssencmode";
 	values[0] = "disable";
+	/* With none or an empty one, OpenSSL prompts on the terminal for an encrypted key's. */
+	keywords[1] = "sslpassword";
+	values[1] = " ";
 	for (size_t i = 0; i < count; i++) {
-		keywords[i + 1] = settings[i].keyword;
-		values[i + 1] = settings[i].value;
+		keywords[i + 2] = settings[i].keyword;
+		values[i + 2] = settings[i].value;
 	}
-	keywords[count + 1] = "client_encoding";
-	values[count + 1] = "UTF8";
+	keywords[count + 2] = "client_encoding";
+	values[count + 2] = "UTF8";
 
 	PGconn *conn = lib->PQconnectStartParams(keywords, values, 0);
 
