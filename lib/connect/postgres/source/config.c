@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #define OVERRIDES "snapshot.select.statement.overrides"
+#define AVRO_CONVERTER "io.confluent.connect.avro.AvroConverter"
 #define LOWER_AND_DIGITS "abcdefghijklmnopqrstuvwxyz0123456789"
 /* NAMEDATALEN, less the terminator. */
 #define SLOT_NAME_MAX 63
@@ -207,6 +208,21 @@ static void read_skipped_ops(struct cdc_config *config)
 	}
 }
 
+/* As in Debezium, the worker's converters and aliases of the class do not count. */
+static bool uses_avro_converter(const struct connect_config *keys)
+{
+	struct props given;
+
+	props_init(&given);
+	connect_config_export(keys, "", &given);
+
+	bool is_used = str_is(str_of(props_get(&given, "key.converter")), AVRO_CONVERTER) ||
+		       str_is(str_of(props_get(&given, "value.converter")), AVRO_CONVERTER);
+
+	props_fini(&given);
+	return is_used;
+}
+
 /* The lists of Debezium 1. To ignore them would capture what they exclude. */
 static void check_renamed_keys(const struct cdc_config *config, struct connect_problems *problems)
 {
@@ -279,6 +295,8 @@ void cdc_config_init(struct cdc_config *config, const struct connect_config *key
 		.status_interval_ms = connect_config_int(keys, "status.update.interval.ms"),
 		.retry_wait_ms = connect_config_int(keys, "retriable.restart.connector.wait.ms"),
 	};
+	if (config->field_adjustment == CDC_ADJUST_NONE && uses_avro_converter(keys))
+		config->field_adjustment = CDC_ADJUST_AVRO;
 	props_init(&config->overrides);
 	check_names(config, problems);
 	check_renamed_keys(config, problems);
