@@ -257,6 +257,10 @@ static void check_names(const struct cdc_config *config, struct connect_problems
 				  LOWER_AND_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._-")])
 		connect_problems_invalid(problems, config->keys, "topic.prefix",
 					 "only letters, digits, '.', '_' and '-' are allowed");
+	/* With libpq's list of hosts, a task's two connections could reach different servers. */
+	if (strchr(connect_config_text(config->keys, "database.hostname"), ','))
+		connect_problems_invalid(problems, config->keys, "database.hostname",
+					 "expected a single host");
 	if (slot_len == 0 || slot_len > SLOT_NAME_MAX ||
 	    config->slot[strspn(config->slot, LOWER_AND_DIGITS "_")])
 		connect_problems_invalid(problems, config->keys, "slot.name",
