@@ -140,6 +140,8 @@ static int slot_read(struct cdc_source *source, uint64_t *confirmed_lsn, struct 
 	    (source->sql.lib->PQserverVersion(source->sql.conn) < STANDBY_VERSION_MIN ||
 	     str_is(str_of(row[4]), "true")))
 		return err_set(err, E_AGAIN, "the standby cannot stream until it is promoted");
+	if (rc == 0 && !row[0])
+		source->slot_deadline_ms = 0;
 	if (rc < 0 || !row[0])
 		return rc;
 	if (strcmp(row[0], "pgoutput") != 0 || strcmp(row[1], config->database) != 0)
