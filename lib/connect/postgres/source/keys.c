@@ -164,6 +164,6 @@ const struct connect_key cdc_keys[] = {
 	{"database.options", REFUSED},
 	{"database.channelBinding", REFUSED},
 	{"database.targetServerType", REFUSED},
-	{"driver.*", REFUSED},
+	{"driver.*", CONNECT_PASSWORD, REFUSED},
 	{0},
 };
