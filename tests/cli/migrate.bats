@@ -452,7 +452,10 @@ limit_commits()
 	put 1 3
 	put 2 2
 	roll 600000
+	# After a roll, the broker renames and deletes files in the background.
+	"$support_dir/broker" kill "$dir"
 	cp -a "$dir/data/$T-0" replica
+	"$support_dir/broker" restart "$dir"
 	from configs --alter --topic "$T" --add-config cleanup.policy=compact
 	wait_for 60 has_at_most from 4
 	migrate
