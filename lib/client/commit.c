@@ -54,6 +54,26 @@ static struct offset_commit_request *commit_request(const struct consumer *k, st
 	return r;
 }
 
+void commit_invalidate(struct consumer *k, struct kpart *part)
+{
+	part->has_committed = false;
+	part->reset_serial = ++k->reset_count;
+}
+
+/* Records a successful commit that began when the consumer had `reset_count`. */
+static void commit_record(struct consumer *k, const struct position *positions, size_t count,
+			  uint64_t reset_count)
+{
+	for (const struct position *p = positions; p < positions + count; p++) {
+		struct kpart *part = consumer_part(k, p->topic, p->partition);
+
+		if (!part)
+			continue;
+		part->has_committed = part->reset_serial <= reset_count;
+		part->committed = part->has_committed ? p->offset : -1;
+	}
+}
+
 void commit_start_timer(struct consumer *k)
 {
 	if (k->auto_commit && !timer_is_pending(&k->commit_timer))
@@ -107,6 +127,7 @@ bool commit_all(struct consumer *k)
 		.done = commit_done,
 		.owner = k,
 	};
+	k->commit_reset_count = k->reset_count;
 	k->in_commit = true;
 	client_request(k->client, &k->commit_call);
 	return true;
@@ -131,15 +152,8 @@ static void commit_done(struct call *call)
 		for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
 			if (r->topics[i].partitions[j].error_code)
 				code = r->topics[i].partitions[j].error_code;
-	for (size_t i = 0; call->rc == 0 && !code && i < k->commit_count; i++) {
-		const struct position *p = &k->commit_positions[i];
-		struct kpart *part = consumer_part(k, p->topic, p->partition);
-
-		if (!part)
-			continue;
-		part->committed = p->offset;
-		part->has_committed = true;
-	}
+	if (call->rc == 0 && !code)
+		commit_record(k, k->commit_positions, k->commit_count, k->commit_reset_count);
 	if (call->rc < 0)
 		say_warn("committing offsets of group %.*s: %s", STR(k->member.group),
 			 call->err.text);
@@ -174,7 +188,8 @@ struct commit_wait {
 	const struct position *positions;
 	const struct uuid *topic_ids;
 	size_t count;
-	unsigned lost_count; /* the member's, at the start */
+	unsigned lost_count;  /* the member's, at the start */
+	uint64_t reset_count; /* the consumer's, at the start */
 	bool is_done;
 };
 
@@ -230,22 +245,17 @@ static int wait_result(struct consumer *k, struct commit_wait *w, struct err *er
 				err->kafka_error = code;
 			return E_KAFKA;
 		}
-	for (size_t i = 0; i < w->count; i++) {
-		struct kpart *part =
-			consumer_part(k, w->positions[i].topic, w->positions[i].partition);
-
-		if (!part)
-			continue;
-		part->committed = w->positions[i].offset;
-		part->has_committed = true;
-	}
+	commit_record(k, w->positions, w->count, w->reset_count);
 	return 0;
 }
 
 int consumer_commit_positions(struct consumer *k, const struct position *positions, size_t count,
 			      struct err *err)
 {
-	struct commit_wait w = {.consumer = k, .count = count, .lost_count = k->member.lost_count};
+	struct commit_wait w = {.consumer = k,
+				.count = count,
+				.lost_count = k->member.lost_count,
+				.reset_count = k->reset_count};
 	struct position *copy;
 	int rc;
 

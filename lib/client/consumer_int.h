@@ -68,6 +68,7 @@ struct kpart {
 	struct uuid session_topic_id;
 	bool is_wanted;
 	bool has_committed;		/* a commit of ours succeeded */
+	uint64_t reset_serial;          /* the consumer's reset_count after its last reset */
 	bool was_handed_out;		/* the caller has had records of it */
 };
 
@@ -290,6 +291,8 @@ struct consumer {
 	struct position *commit_positions;
 	struct uuid *commit_topic_ids;
 	size_t commit_count;
+	uint64_t commit_reset_count; /* when that commit began */
+	uint64_t reset_count;        /* of the positions of all partitions */
 };
 
 /* consumer.c */
@@ -382,6 +385,8 @@ void commit_timer_fire(struct timer *t);
 void commit_start_timer(struct consumer *k);
 /* Commits all positions; `done` (member.c) when the answer is there. False: nothing to commit. */
 bool commit_all(struct consumer *k);
+/* The group's offset, and any that is being committed, is no longer a position to resume at. */
+void commit_invalidate(struct consumer *k, struct kpart *part);
 void commit_cancel(struct consumer *k);
 void commit_fini(struct consumer *k);
 /* Builds the request for positions at a version. */

@@ -137,7 +137,8 @@ void position_reset(struct consumer *k, struct kpart *part)
 	struct err err = {0};
 
 	part->seek_count++;
-	part->is_checking = part->has_committed = false;
+	part->is_checking = false;
+	commit_invalidate(k, part);
 	decode_drop(k, part);
 	if (k->reset_is_none) {
 		part->state = PART_STUCK;
@@ -165,7 +166,7 @@ static void position_restart(struct consumer *k, struct kpart *part, struct uuid
 	part->former_position = part->state == PART_READY ? part->position : OFFSET_NONE;
 	part->committed = part->high_watermark = part->last_stable_offset = -1;
 	part->log_start_offset = part->preferred_node = -1;
-	part->has_committed = false;
+	commit_invalidate(k, part);
 	fetch_part_gone(k, part);
 	if (resumed != OFFSET_NONE) {
 		consumer_part_seek(k, part, resumed);

@@ -1177,6 +1177,47 @@ static void a_commit_ends_with_its_membership(void **state)
 	teardown(&f);
 }
 
+static bool holds_commit(void *ctx)
+{
+	return ((struct mock *)ctx)->nodes[1].held;
+}
+
+static bool has_committed(void *ctx)
+{
+	return consumer_has_committed(ctx, STR_LIT("t"), 0);
+}
+
+/* The group's offset is out of range, so the partition's next owner would reset again. */
+static void a_commit_from_before_a_reset_does_not_count(void **state)
+{
+	struct consumer_batch batch;
+	struct fixture f;
+	int64_t until_ms = clock_mono_ms() + WAIT_MS;
+
+	(void)state;
+	setup(&f, 1, "group.id=g auto.commit.interval.ms=20");
+	f.m.generation = -1;
+	f.m.scripts[API_OFFSET_COMMIT] = (struct mock_script){.wrong = MOCK_HOLD, .count = 2};
+	put(&f, 0, 10, COMPRESSION_NONE, -1, false);
+	assign(&f, 0, 0);
+	read_count(&f, 10);
+	assert_int_equal(client_wait(f.c, holds_commit, &f.m, WAIT_MS), 0);
+
+	f.m.scripts[API_FETCH] = (struct mock_script){
+		.wrong = MOCK_ERROR, .code = KERR_OFFSET_OUT_OF_RANGE, .count = 1};
+	put(&f, 0, 5, COMPRESSION_NONE, -1, false);
+	while (consumer_position(f.k, STR_LIT("t"), 0) != 15 && clock_mono_ms() < until_ms)
+		assert_int_equal(consumer_poll(f.k, 10, &batch, NULL), 0);
+	mock_release(&f.m.nodes[1]);
+	assert_int_equal(client_wait(f.c, holds_commit, &f.m, WAIT_MS), 0);
+	assert_false(has_committed(f.k));
+
+	mock_release(&f.m.nodes[1]);
+	assert_int_equal(client_wait(f.c, has_committed, f.k, WAIT_MS), 0);
+	assert_int_equal(f.m.committed[0], 15);
+	teardown(&f);
+}
+
 static void fail_heartbeat(const char *protocol, int16_t api_key)
 {
 	struct consumer_batch batch;
@@ -1573,6 +1614,7 @@ int main(void)
 		cmocka_unit_test(a_join_does_not_overtake_the_leave_before_it),
 		cmocka_unit_test(the_poll_interval_does_not_fail_the_last_commit),
 		cmocka_unit_test(a_commit_ends_with_its_membership),
+		cmocka_unit_test(a_commit_from_before_a_reset_does_not_count),
 		cmocka_unit_test(a_fenced_member_loses_its_partitions),
 		cmocka_unit_test(closing_reports_that_a_fenced_member_has_not_committed),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
