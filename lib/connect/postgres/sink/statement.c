@@ -40,9 +40,19 @@ static void parameter_print(struct sql_builder *b, size_t index, bool is_compare
 		out_printf(&b->sql, "$%zu%s", index + 1, parameter_cast(c, is_compared));
 }
 
-/* Lists a set of columns. In `pattern`, @ is the name of each and $ its parameter. */
-static void list_print(struct sql_builder *b, enum column_set set, const char *pattern,
-		       const char *separator)
+/* In `pattern`, @ is the name of the column and $ its parameter. */
+static void column_print(struct sql_builder *b, size_t index, const char *pattern, bool is_compared)
+{
+	for (const char *at = pattern; *at; at++)
+		if (*at == '@')
+			pg_quote_identifier(&b->sql, b->columns[index].name);
+		else if (*at == '$')
+			parameter_print(b, index, is_compared);
+		else
+			out_byte(&b->sql, *at);
+}
+
+static void list_print(struct sql_builder *b, enum column_set set, const char *pattern)
 {
 	const char *before = "";
 
@@ -53,47 +63,49 @@ static void list_print(struct sql_builder *b, enum column_set set, const char *p
 		    (set == CHANGED_COLUMNS && (c->is_key || c->is_unchanged)))
 			continue;
 		out_text(&b->sql, before);
-		before = separator;
-		for (const char *at = pattern; *at; at++)
-			if (*at == '@')
-				pg_quote_identifier(&b->sql, c->name);
-			else if (*at == '$')
-				parameter_print(b, i, set == KEY_COLUMNS);
-			else
-				out_byte(&b->sql, *at);
+		before = ", ";
+		column_print(b, i, pattern, false);
 	}
 }
 
 static void where_print(struct sql_builder *b)
 {
-	out_text(&b->sql, " WHERE ");
-	list_print(b, KEY_COLUMNS, "@ = $", " AND ");
+	/* A polymorphic = cannot infer a composite parameter, nor take a domain over an enum. CASE
+	 * gives both sides the base type without naming it, and the planner folds it away. */
+	const char *typed = "CASE WHEN true THEN @ END = CASE WHEN false THEN @ ELSE $ END";
+
+	for (size_t i = 0; i < b->count && b->columns[i].is_key; i++) {
+		out_text(&b->sql, i == 0 ? " WHERE " : " AND ");
+		column_print(b, i,
+			     b->columns[i].target == JDBC_TARGET_POLYMORPHIC ? typed : "@ = $",
+			     true);
+	}
 }
 
 static void insert_print(struct sql_builder *b, const char *before_values, const char *after_values)
 {
 	/* Without the alias, a table named "excluded" would be ambiguous in an upsert. */
 	out_printf(&b->sql, "INSERT INTO %s AS target (", b->table);
-	list_print(b, ALL_COLUMNS, "@", ", ");
+	list_print(b, ALL_COLUMNS, "@");
 	out_text(&b->sql, b->overrides_identity ? ") OVERRIDING SYSTEM VALUE " : ") ");
 	out_text(&b->sql, before_values);
-	list_print(b, ALL_COLUMNS, "$", ", ");
+	list_print(b, ALL_COLUMNS, "$");
 	out_text(&b->sql, after_values);
 }
 
 static void update_print(struct sql_builder *b)
 {
 	out_printf(&b->sql, "UPDATE %s SET ", b->table);
-	list_print(b, CHANGED_COLUMNS, "@ = $", ", ");
+	list_print(b, CHANGED_COLUMNS, "@ = $");
 	where_print(b);
 }
 
 static void upsert_print(struct sql_builder *b)
 {
 	insert_print(b, "VALUES (", ") ON CONFLICT (");
-	list_print(b, KEY_COLUMNS, "@", ", ");
+	list_print(b, KEY_COLUMNS, "@");
 	out_text(&b->sql, b->changed_count > 0 ? ") DO UPDATE SET " : ") DO NOTHING");
-	list_print(b, CHANGED_COLUMNS, "@ = EXCLUDED.@", ", ");
+	list_print(b, CHANGED_COLUMNS, "@ = EXCLUDED.@");
 }
 
 /* Only a new row gets the placeholder. ON CONFLICT would check it against the constraints of the

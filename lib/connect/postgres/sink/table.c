@@ -64,6 +64,8 @@ static enum jdbc_target target_of(char category, const char *type, bool lacks_ti
 		return JDBC_TARGET_POINT;
 	if (strcmp(type, "vector") == 0 || strcmp(type, "halfvec") == 0)
 		return JDBC_TARGET_VECTOR;
+	if (category == 'E' || category == 'C')
+		return JDBC_TARGET_POLYMORPHIC;
 	return strcmp(type, "hstore") == 0 ? JDBC_TARGET_HSTORE : JDBC_TARGET_OTHER;
 }
 

@@ -156,6 +156,7 @@ static bool type_fits(const struct jdbc_type *type, enum jdbc_target target)
 	case JDBC_TARGET_HSTORE: return type->base == DATA_MAP;
 	case JDBC_TARGET_POINT: return type->form == FORM_POINT;
 	case JDBC_TARGET_PERIOD:
+	case JDBC_TARGET_POLYMORPHIC:
 	case JDBC_TARGET_OTHER: break;
 	}
 	return false;

@@ -27,6 +27,7 @@ enum jdbc_target {
 	JDBC_TARGET_HSTORE,
 	JDBC_TARGET_POINT,
 	JDBC_TARGET_VECTOR,
+	JDBC_TARGET_POLYMORPHIC, /* an enum or composite: its operators take any such type */
 };
 
 struct jdbc_type;
