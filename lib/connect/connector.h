@@ -124,6 +124,8 @@ MUST_USE int source_offset(struct worker_task *task, struct str partition, json_
 /* Gives all stored offsets of the connector, an array of {"partition":...,"offset":...}. Both
  * functions see what was stored before their first call, and this task's own commits. */
 MUST_USE int source_offsets(struct worker_task *task, json_t **out, struct err *err);
+/* Lets their next call see what other tasks have stored since. */
+void source_refresh_offsets(struct worker_task *task);
 /* Transforms, converts and sends a record, which is borrowed for the call. Waits while the
  * producer's buffer is full. */
 MUST_USE int source_emit(struct worker_task *task, const struct data_record *record,

@@ -166,6 +166,13 @@ int offset_store_load(struct offset_store *store, struct err *err)
 	return rc < 0 ? err_add(err, rc, "reading offsets") : 0;
 }
 
+void offset_store_unload(struct offset_store *store)
+{
+	offset_map_fini(&store->entries);
+	map_init(&store->entries);
+	store->is_loaded = false;
+}
+
 json_t *offset_store_list(const struct offset_store *store)
 {
 	struct topic_log_entry *sorted = xcalloc(store->entries.count + 1, sizeof(*sorted));

@@ -263,6 +263,11 @@ int source_offsets(struct worker_task *task, json_t **out, struct err *err)
 	return rc;
 }
 
+void source_refresh_offsets(struct worker_task *task)
+{
+	offset_store_unload(&task->source->store);
+}
+
 /* NULL if the text is not valid. */
 static struct source_partition *source_partition(struct source_task *source, struct str text)
 {

@@ -399,10 +399,6 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 	arena_reset(&source->arena);
 	if (source->config.snapshot_mode == CDC_INITIAL_ONLY)
 		return connect_without_slot(source, err);
-	if (source->position.snapshot == CDC_SNAPSHOT_INCOMPLETE && !wants_snapshot(source))
-		return err_set(err, E_INVALID,
-			       "a snapshot is incomplete, and snapshot.mode allows none (change it "
-			       "back, or reset the connector's offsets)");
 
 	int rc = open_sql(source, err);
 
@@ -410,8 +406,16 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 		rc = cdc_open(&source->replication, source->context, true, err);
 	if (rc == 0)
 		rc = slot_read(source, &confirmed_lsn, err);
-	if (rc == 0)
-		rc = wal_read(source, &wal, err);
+	/* The previous task can store offsets, and confirm them, until it releases the slot. */
+	if (rc == 0 && !source->has_started && confirmed_lsn > source->position.resume_lsn)
+		rc = cdc_read_offset(source, err);
+	if (rc < 0)
+		return rc;
+	if (source->position.snapshot == CDC_SNAPSHOT_INCOMPLETE && !wants_snapshot(source))
+		return err_set(err, E_INVALID,
+			       "a snapshot is incomplete, and snapshot.mode allows none (change it "
+			       "back, or reset the connector's offsets)");
+	rc = wal_read(source, &wal, err);
 	if (rc == 0)
 		rc = slot_check(source, confirmed_lsn, &wal, err);
 	if (rc < 0)

@@ -62,6 +62,7 @@ static int cdc_poll(void *self, int64_t timeout_ms, struct err *err)
 	bool was_connected = source->phase != CDC_CONNECTING;
 	int rc = cdc_step(source, timeout_ms, err);
 
+	source->has_started |= source->phase != CDC_CONNECTING || source->has_moved;
 	if (rc == E_TIMEOUT)
 		rc = 0;
 	/* An error that recurs on every connection can follow successful polls. */
@@ -112,11 +113,33 @@ static int cdc_committed(void *self, UNUSED struct str partition, struct str tex
 	return rc < 0 ? rc : cdc_report(source, err);
 }
 
+int cdc_read_offset(struct cdc_source *source, struct err *err)
+{
+	struct worker_task *task = source->context->task;
+	json_t *offset = NULL;
+
+	source_refresh_offsets(task);
+
+	int rc = source_offset(task, str_of(source->partition), &offset, err);
+
+	if (rc < 0)
+		return rc;
+	cdc_position_fini(&source->position);
+	if (offset)
+		rc = cdc_position_load(&source->position, offset, err);
+	json_decref(offset);
+	source->stored_lsn = source->position.resume_lsn;
+	if (!source->has_cursor) {
+		json_decref(source->position.cursor);
+		source->position.cursor = NULL;
+	}
+	return rc;
+}
+
 static int cdc_start(void **self, const struct task_context *context, struct err *err)
 {
 	struct cdc_source *source = xcalloc(1, sizeof(*source));
 	struct connect_problems problems = {.arena = &source->arena};
-	json_t *offset = NULL;
 
 	*self = source;
 	source->context = context;
@@ -138,17 +161,7 @@ static int cdc_start(void **self, const struct task_context *context, struct err
 
 	int rc = connect_problems_error(&problems, err);
 
-	if (rc == 0)
-		rc = source_offset(context->task, str_of(source->partition), &offset, err);
-	if (rc == 0 && offset)
-		rc = cdc_position_load(&source->position, offset, err);
-	json_decref(offset);
-	source->stored_lsn = source->position.resume_lsn;
-	if (!source->has_cursor) {
-		json_decref(source->position.cursor);
-		source->position.cursor = NULL;
-	}
-	return rc;
+	return rc < 0 ? rc : cdc_read_offset(source, err);
 }
 
 static void cdc_stop(void *self)

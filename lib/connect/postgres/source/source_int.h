@@ -81,6 +81,7 @@ struct cdc_source {
 	char *partition;
 
 	struct cdc_position position;
+	bool has_started;    /* until then, the position follows the stored offset */
 	bool has_moved;      /* since the last checkpoint */
 	bool awaits_commit;  /* of the last checkpoint */
 	bool is_unresumable; /* the position cannot say which rows have been emitted */
@@ -132,6 +133,8 @@ MUST_USE int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc
 void cdc_snapshot_close(struct cdc_source *source);
 
 /* ---- source.c ---- */
+/* Sets the position to the offset that is stored now. */
+MUST_USE int cdc_read_offset(struct cdc_source *source, struct err *err);
 /* Closes both connections. The next poll connects again. */
 void cdc_disconnect(struct cdc_source *source);
 
