@@ -406,7 +406,9 @@ has_records_or_ended()
 	new_topic "$T" -p 1
 	new_topic "$T-short" -p 1
 	add 1 2
+	"$support_dir/broker" kill "$PWD/own"
 	cp -a "own/data/$T-0" "own/data/$T-short-0" .
+	"$support_dir/broker" restart "$PWD/own"
 	add 3 4
 	T=$T-short add 1 1
 	backup
