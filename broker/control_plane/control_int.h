@@ -179,6 +179,8 @@ int64_t lifecycle_deadline_us(const struct control *c);
 void departures_free(struct control *c);
 /* As control_node_left(), on shard 0. */
 void departure_suspect(struct control *c, int32_t node_id);
+/* The node has responded to a request that was sent at `sent_us`. */
+void departure_responded(struct control *c, int32_t node_id, int64_t sent_us);
 void departures_tick(struct control *c);
 /* When somebody will have waited long enough. */
 int64_t departures_deadline_us(const struct control *c);

@@ -75,6 +75,20 @@ void departure_suspect(struct control *c, int32_t node_id)
 	control_pump_soon(c);
 }
 
+/* A request that was sent before the suspicion proves nothing: its response may be the last thing
+ * that the process wrote. A fenced broker stays listed for LEFT_US. */
+void departure_responded(struct control *c, int32_t node_id, int64_t sent_us)
+{
+	const struct image_broker *b = broker_of(c, node_id);
+	struct departure *d;
+
+	if (b && b->fenced)
+		return;
+	LIST_FOREACH (&c->departures, d, struct departure, link)
+		if (d->node_id == node_id && sent_us > d->noticed_us)
+			departure_free(d);
+}
+
 struct node_left {
 	struct task task;
 	int32_t node_id;

@@ -30,6 +30,7 @@ struct raft_call {
 	struct control *control;
 	struct raft_way *way;
 	uint64_t id;
+	int64_t sent_us;
 };
 
 struct control_net {
@@ -96,7 +97,9 @@ static void raft_call_done(struct channel_request *rq, int rc, const struct err 
 		say_debug("%s: %s", api_by_key((int)rq->api)->name, err_message(err));
 	}
 	if (!c->net->is_closing) {
-		if ((rc == -ECONNREFUSED || rc == E_CLOSED) && call->way->node_id >= 0)
+		if (rc == 0)
+			departure_responded(c, call->way->node_id, call->sent_us);
+		else if ((rc == -ECONNREFUSED || rc == E_CLOSED) && call->way->node_id >= 0)
 			departure_suspect(c, call->way->node_id);
 		raft_responded(c->raft, call->id, rc < 0 ? NULL : rq->response, rc);
 		control_pump_soon(c);
@@ -113,7 +116,8 @@ static void control_raft_send(void *ctx, const struct raft_request *request)
 	call->id = request->id;
 	call->way = way_of(c, request);
 	call->way->call_count++;
-	call->way->used_us = env_mono_us(c->env);
+	call->sent_us = env_mono_us(c->env);
+	call->way->used_us = call->sent_us;
 	call->rq = (struct channel_request){
 		.api = request->api,
 		.body = request->body,

@@ -494,6 +494,28 @@ static void test_metadata_waits_for_who_leads_now(void **state)
 	cluster_fini();
 }
 
+/* A controller that refused connections because it started late is no longer suspected once it
+ * answers. Otherwise Metadata would wait for it, and its real exit would go unnoticed. */
+static void test_late_controller_is_cleared_of_suspicion(void **state)
+{
+	static const char *const roles[] = {"controller", "controller", "controller", "broker"};
+	struct node *broker = &the.nodes[4];
+	struct metadata_wait w;
+
+	(void)state;
+	cluster_init(4, roles, NULL);
+	node_start(broker);
+	cluster_run_for(300);
+	for (int i = 1; i <= 3; i++)
+		node_start(&the.nodes[i]);
+	UNTIL(10000, broker->ready);
+	metadata_ask(&w, broker);
+	UNTIL(10, w.is_over);
+	assert_int_equal(w.wait.left_count, 0);
+	arena_fini(&w.arena);
+	cluster_fini();
+}
+
 struct topic_ask {
 	struct topics_wait wait;
 	struct node *node;
@@ -772,6 +794,7 @@ int main(void)
 		cmocka_unit_test(test_ended_process_is_fenced_at_once),
 		cmocka_unit_test(test_unreachable_broker_keeps_its_session),
 		cmocka_unit_test(test_metadata_waits_for_who_leads_now),
+		cmocka_unit_test(test_late_controller_is_cleared_of_suspicion),
 		cmocka_unit_test(test_a_new_topic_is_known_where_it_was_asked_for),
 		cmocka_unit_test(test_auto_creation_uses_the_brokers_defaults),
 		cmocka_unit_test(test_stopped_voter_can_be_unregistered),
