@@ -516,6 +516,25 @@ static void test_late_controller_is_cleared_of_suspicion(void **state)
 	cluster_fini();
 }
 
+/* The responses of the new process say nothing about the registration of the old one. */
+static void test_restarted_leader_does_not_wait_for_its_old_session(void **state)
+{
+	struct node *restarted;
+
+	(void)state;
+	cluster_start(3, NULL);
+	cluster_run_for(1000);
+	restarted = leader();
+	node_kill(follower(follower(NULL)));
+	cluster_run_for(1000);
+	node_kill(restarted);
+	cluster_run_for(20);
+	restarted->is_behind_nat = true; /* models a client listener that is not open yet */
+	node_start(restarted);
+	UNTIL(2000, all_ready());
+	cluster_fini();
+}
+
 struct topic_ask {
 	struct topics_wait wait;
 	struct node *node;
@@ -795,6 +814,7 @@ int main(void)
 		cmocka_unit_test(test_unreachable_broker_keeps_its_session),
 		cmocka_unit_test(test_metadata_waits_for_who_leads_now),
 		cmocka_unit_test(test_late_controller_is_cleared_of_suspicion),
+		cmocka_unit_test(test_restarted_leader_does_not_wait_for_its_old_session),
 		cmocka_unit_test(test_a_new_topic_is_known_where_it_was_asked_for),
 		cmocka_unit_test(test_auto_creation_uses_the_brokers_defaults),
 		cmocka_unit_test(test_stopped_voter_can_be_unregistered),
