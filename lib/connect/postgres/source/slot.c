@@ -251,6 +251,7 @@ static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, const s
 		cdc_position_fini(position);
 		source->stored_lsn = 0;
 		source->has_moved = false;
+		source->has_started = true; /* a reconnect must not reread the rejected offset */
 	} else {
 		return err_set(err, E_OFFSET_RANGE,
 			       "%s: changes may be missing (reset the connector's offsets, or see "
