@@ -76,9 +76,9 @@ void departure_suspect(struct control *c, int32_t node_id)
 }
 
 /* A request that was sent before the suspicion proves nothing: its response may be the last thing
- * that the process wrote. The response may also come from a restarted process, so a registration
- * that a refusal would fence stays suspected until an election has had its time. A fenced broker
- * stays listed for LEFT_US. */
+ * that the process wrote. The response may also come from a restarted process, so a registered
+ * broker stays suspected until an election has had its time. A fenced one stays listed for
+ * LEFT_US. */
 void departure_responded(struct control *c, int32_t node_id, int64_t sent_us)
 {
 	const struct image_broker *b = broker_of(c, node_id);
@@ -87,8 +87,7 @@ void departure_responded(struct control *c, int32_t node_id, int64_t sent_us)
 	if (b && b->fenced)
 		return;
 	LIST_FOREACH (&c->departures, d, struct departure, link)
-		if (d->node_id == node_id &&
-		    sent_us - d->noticed_us > (d->was_reached ? SETTLED_US : 0))
+		if (d->node_id == node_id && sent_us - d->noticed_us > (b ? SETTLED_US : 0))
 			departure_free(d);
 }
 
