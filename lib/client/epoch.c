@@ -64,6 +64,8 @@ static void epoch_truncated(struct consumer *k, struct kpart *part, int64_t end_
 			 "leader: going on there, %lld had been read",
 			 STR(part->topic), part->index, (long long)end_offset,
 			 (long long)(part->position - end_offset));
+	if (end_offset < part->position)
+		commit_invalidate(k, part);
 	consumer_part_seek(k, part, position);
 	if (position == end_offset)
 		part->position_epoch = part->fetched_epoch = end_epoch;

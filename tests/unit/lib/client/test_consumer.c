@@ -1218,6 +1218,26 @@ static void a_commit_from_before_a_reset_does_not_count(void **state)
 	teardown(&f);
 }
 
+static void a_commit_beyond_a_truncation_does_not_count(void **state)
+{
+	struct fixture f;
+
+	(void)state;
+	setup(&f, 1, "group.id=g enable.auto.commit=false");
+	f.m.generation = -1;
+	for (int i = 0; i < 5; i++)
+		put_as_leader(&f, 10);
+	assign(&f, 0, 0);
+	assert_int_equal(read_some(&f, 0, 50, false), 50);
+	assert_int_equal(consumer_commit(f.k, NULL), 0);
+	assert_true(has_committed(f.k));
+	change_leader(&f, 30);
+	put_as_leader(&f, 10);
+	assert_int_equal(read_some(&f, 30, 40, false), 40);
+	assert_false(has_committed(f.k));
+	teardown(&f);
+}
+
 static void fail_heartbeat(const char *protocol, int16_t api_key)
 {
 	struct consumer_batch batch;
@@ -1615,6 +1635,7 @@ int main(void)
 		cmocka_unit_test(the_poll_interval_does_not_fail_the_last_commit),
 		cmocka_unit_test(a_commit_ends_with_its_membership),
 		cmocka_unit_test(a_commit_from_before_a_reset_does_not_count),
+		cmocka_unit_test(a_commit_beyond_a_truncation_does_not_count),
 		cmocka_unit_test(a_fenced_member_loses_its_partitions),
 		cmocka_unit_test(closing_reports_that_a_fenced_member_has_not_committed),
 		cmocka_unit_test(a_recreated_topic_is_read_from_its_beginning),
