@@ -248,10 +248,7 @@ static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, const s
 	} else if (config->snapshot_mode == CDC_WHEN_NEEDED ||
 		   config->snapshot_mode == CDC_ALWAYS) {
 		say_warn("%s: %s; taking a new snapshot", name, gap);
-		cdc_position_fini(position);
-		source->stored_lsn = 0;
-		source->has_moved = false;
-		source->has_started = true; /* a reconnect must not reread the rejected offset */
+		cdc_remove_offset(source);
 	} else {
 		return err_set(err, E_OFFSET_RANGE,
 			       "%s: changes may be missing (reset the connector's offsets, or see "
@@ -421,6 +418,10 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 		rc = slot_check(source, confirmed_lsn, &wal, err);
 	if (rc < 0)
 		return rc;
+	if (cdc_is_removing_offset(source)) {
+		cdc_disconnect(source);
+		return 0;
+	}
 	source->position.timeline = source->is_standby ? 0 : wal.timeline;
 	rc = cdc_publication_prepare(source, err);
 	if (rc < 0)

@@ -50,6 +50,8 @@ static int cdc_step(struct cdc_source *source, int64_t timeout_ms, struct err *e
 		return cdc_stream_poll(source, timeout_ms, err);
 	if (source->phase == CDC_SNAPSHOTTING)
 		return cdc_snapshot_poll(source, timeout_ms, err);
+	if (cdc_is_removing_offset(source))
+		return task_wait(source->context->task, -1, 0, timeout_ms);
 	if (source->phase == CDC_CONNECTING && wait_ms <= 0)
 		return cdc_connect(source, err);
 	return task_wait(source->context->task, -1, 0,
@@ -103,7 +105,7 @@ static int cdc_committed(void *self, UNUSED struct str partition, struct str tex
 	struct cdc_source *source = self;
 	struct cdc_position stored = {0};
 	json_t *offset = json_loadb(text.data, text.len, 0, NULL);
-	int rc = cdc_position_load(&stored, offset, err);
+	int rc = str_is_null(text) ? 0 : cdc_position_load(&stored, offset, err);
 
 	source->stored_lsn = stored.resume_lsn;
 	source->awaits_commit = false;
@@ -134,6 +136,21 @@ int cdc_read_offset(struct cdc_source *source, struct err *err)
 		source->position.cursor = NULL;
 	}
 	return rc;
+}
+
+void cdc_remove_offset(struct cdc_source *source)
+{
+	cdc_position_fini(&source->position);
+	source->stored_lsn = 0;
+	source->has_moved = false;
+	source->awaits_commit = true;
+	source_checkpoint(source->context->task, str_of(source->partition), STR_NULL);
+	source_request_commit(source->context->task);
+}
+
+bool cdc_is_removing_offset(const struct cdc_source *source)
+{
+	return source->awaits_commit && !source->position.resume_lsn;
 }
 
 static int cdc_start(void **self, const struct task_context *context, struct err *err)

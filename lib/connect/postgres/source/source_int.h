@@ -135,6 +135,10 @@ void cdc_snapshot_close(struct cdc_source *source);
 /* ---- source.c ---- */
 /* Sets the position to the offset that is stored now. */
 MUST_USE int cdc_read_offset(struct cdc_source *source, struct err *err);
+/* Discards the position, any pending checkpoint and the stored offset. The task must not connect
+ * until the removal is stored: a new slot or more WAL can make the old offset look valid again. */
+void cdc_remove_offset(struct cdc_source *source);
+bool cdc_is_removing_offset(const struct cdc_source *source);
 /* Closes both connections. The next poll connects again. */
 void cdc_disconnect(struct cdc_source *source);
 
