@@ -57,6 +57,7 @@ static struct offset_commit_request *commit_request(const struct consumer *k, st
 void commit_invalidate(struct consumer *k, struct kpart *part)
 {
 	part->has_committed = false;
+	part->committed = -1;
 	part->reset_serial = ++k->reset_count;
 }
 

@@ -1232,8 +1232,9 @@ static void a_commit_beyond_a_truncation_does_not_count(void **state)
 	assert_int_equal(consumer_commit(f.k, NULL), 0);
 	assert_true(has_committed(f.k));
 	change_leader(&f, 30);
-	put_as_leader(&f, 10);
-	assert_int_equal(read_some(&f, 30, 40, false), 40);
+	/* Other records bring the position back to the committed offset. */
+	put_as_leader(&f, 20);
+	assert_int_equal(read_some(&f, 30, 50, false), 50);
 	assert_false(has_committed(f.k));
 	teardown(&f);
 }
