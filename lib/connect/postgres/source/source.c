@@ -50,8 +50,10 @@ static int cdc_step(struct cdc_source *source, int64_t timeout_ms, struct err *e
 		return cdc_stream_poll(source, timeout_ms, err);
 	if (source->phase == CDC_SNAPSHOTTING)
 		return cdc_snapshot_poll(source, timeout_ms, err);
-	if (cdc_is_removing_offset(source))
+	if (cdc_is_removing_offset(source)) {
+		source_request_commit(source->context->task); /* the last attempt has failed */
 		return task_wait(source->context->task, -1, 0, timeout_ms);
+	}
 	if (source->phase == CDC_CONNECTING && wait_ms <= 0)
 		return cdc_connect(source, err);
 	return task_wait(source->context->task, -1, 0,
@@ -142,6 +144,8 @@ void cdc_remove_offset(struct cdc_source *source)
 {
 	cdc_position_fini(&source->position);
 	source->stored_lsn = 0;
+	/* A reread could find the offset again, in another partition than the tombstone. */
+	source->has_started = true;
 	source->has_moved = false;
 	source->awaits_commit = true;
 	source_checkpoint(source->context->task, str_of(source->partition), STR_NULL);
