@@ -164,7 +164,7 @@ static void position_restart(struct consumer *k, struct kpart *part, struct uuid
 
 	part->former_topic_id = part->topic_id;
 	part->former_position = part->state == PART_READY ? part->position : OFFSET_NONE;
-	part->committed = part->high_watermark = part->last_stable_offset = -1;
+	part->high_watermark = part->last_stable_offset = -1;
 	part->log_start_offset = part->preferred_node = -1;
 	commit_invalidate(k, part);
 	fetch_part_gone(k, part);
