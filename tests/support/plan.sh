@@ -205,6 +205,7 @@ idle_lane()
 sanitized()
 {
 	local files unit=() reports=$top_dir/build/logs/$1-report
+	local checked=(tests/support/no-reports "$reports" "$isolate")
 	local -x KAVKA_BIN=$top_dir/build/$1/kavka
 	# Some tests start hundreds of processes, and a sanitizer slows down each start.
 	local -x TEST_TIMEOUT_S=600
@@ -223,11 +224,12 @@ sanitized()
 	else
 		files+=(tests/cli/{acls,sasl,share-consumer,transactions}.bats)
 	fi
-	rm -f "$reports".*
-	isolated "$1 unit and wire tests" 1200 ctest --preset "$1" -j "$(nproc)" "${unit[@]}"
-	isolated "$1 command tests" 1200 "${cli_tests[@]:?}" "${files[@]}"
-	isolated "$1 interop" 300 env COUNT=2000 tests/interop/run kavka kcat librdkafka
-	suite "$1 reports" 60 tests/support/no-reports "$reports"
+	suite "$1 unit and wire tests" "$(pick 1200 14400)" "${checked[@]}" \
+		ctest --preset "$1" -j "$(nproc)" "${unit[@]}"
+	suite "$1 command tests" "$(pick 1200 14400)" "${checked[@]}" \
+		"${cli_tests[@]:?}" "${files[@]}"
+	suite "$1 interop" "$(pick 300 3600)" "${checked[@]}" \
+		env COUNT=2000 tests/interop/run kavka kcat librdkafka
 }
 
 # bare_debian RELEASE COMMAND: a suite. It downloads packages, so it has the machine's network,

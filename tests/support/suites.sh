@@ -10,6 +10,11 @@
 #
 # A suite's output goes to build/logs/NAME.log. When it fails, the lines that matter are shown.
 # A suite that crashes, hangs, or runs no test at all counts as failed.
+#
+# Two variables, both empty by default, make a run resumable. Steps always run.
+#
+#   suites_passed     a file that records each suite that passes; these are counted, not rerun
+#   suites_pattern    an extended regular expression; suites with other names are left for later
 
 # Files of command tests run side by side, each has a broker of its own. They wait more than they
 # work, unless Java starts at every step.
@@ -26,6 +31,10 @@ failure_pattern='^ *not ok |\*\*\*Failed|^FAILED|\[  FAILED  \]|error:|ERROR: |T
 suites_results=$suites_logs/results
 mkdir -p "$suites_logs"
 : >"$suites_results"
+suites_omitted=$suites_logs/omitted
+: >"$suites_omitted"
+suites_passed=
+suites_pattern=
 
 # figures LOG: "passed failed", from the closing line of a run script, ctest or unittest, or TAP.
 figures()
@@ -91,10 +100,27 @@ report()
 	printf '%d %d %d %d %s\n' "$2" "$3" "$wall_s" "$cpu_s" "$1" >>"$suites_results"
 }
 
+# row_of NAME FILE: prints the suite's row of results, or fails.
+row_of()
+{
+	[ -f "$2" ] && name=$1 awk '
+		{ row = $0; sub(/^[0-9]+ [0-9]+ [0-9]+ [0-9]+ /, "") }
+		$0 == ENVIRON["name"] { print row; found = 1; exit }
+		END { exit !found }' "$2"
+}
+
 suite()
 {
 	local log wall_s cpu_s rc passed failed
 
+	if row_of "$1" "$suites_passed" >>"$suites_results"; then
+		printf '==> %s: passed in an earlier run\n' "$1"
+		return
+	fi
+	if ! [[ $1 =~ $suites_pattern ]]; then
+		printf '%s\n' "$1" >>"$suites_omitted"
+		return
+	fi
 	run_logged "$@"
 	rc=$?
 	read -r passed failed <<<"$(figures "$log")"
@@ -106,6 +132,9 @@ suite()
 		printf 'suite %s: it ran no test\n' "$1" >>"$log"
 	fi
 	report "$1" "$passed" "$failed" "$passed passed, $failed failed"
+	if [ -n "$suites_passed" ] && [ "$failed" -eq 0 ]; then
+		row_of "$1" "$suites_results" >>"$suites_passed"
+	fi
 }
 
 step()
@@ -178,6 +207,9 @@ suites_end()
 			row(passed, failed, seconds, cpu, "in all")
 		}' "$suites_results"
 	repeat_failures
+	awk '
+		{ names = names (NR > 1 ? "; " : "") $0 }
+		END { if (NR) print NR " suites have not run: " names }' "$suites_omitted"
 	awk '
 		{ passed += $1; failed += $2 }
 		END {
