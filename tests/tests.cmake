@@ -30,6 +30,7 @@ target_sources(unit_lib_backup_test_store PRIVATE tests/sim/disk.c)
 foreach(folder tls auth net)
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_net PkgConfig::openssl)
 endforeach()
+target_link_options(unit_lib_net_test_dial PRIVATE LINKER:--wrap=uv_getaddrinfo)
 foreach(folder config metrics shard log metadata security replica coordinator raft controller
 	control_plane txn share group request api exporter server)
 	kavka_tests(tests/unit/broker/${folder}/test_*.c kavka_broker_${folder})
@@ -41,6 +42,7 @@ add_test(NAME wire.test_schema
 
 add_test(NAME support.install-packages
 	COMMAND ${CMAKE_SOURCE_DIR}/tests/support/test-install-packages)
+add_test(NAME support.suites COMMAND ${CMAKE_SOURCE_DIR}/tests/support/test-suites)
 
 if(KAVKA_FUZZ)
 	file(GLOB fuzz_sources CONFIGURE_DEPENDS tests/fuzz/fuzz_*.c)

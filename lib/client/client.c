@@ -62,6 +62,20 @@ static int client_add_bootstrap(struct client *c, const char *text, struct err *
 	return 0;
 }
 
+int client_tunnel(const struct client_config *cfg, struct arena *arena, struct tunnel *out,
+		  struct err *err)
+{
+	const char *map = client_config_str(cfg, CC_ADDRESS_MAP);
+	const char *proxy = client_config_str(cfg, CC_SOCKS5_PROXY);
+
+	*out = (struct tunnel){0};
+	if (map && tunnel_parse_map(out, map, arena, err) < 0)
+		return err_add(err, E_INVALID, "%s", client_config_rows[CC_ADDRESS_MAP].name);
+	if (proxy && tunnel_parse_proxy(out, proxy, arena, err) < 0)
+		return err_add(err, E_INVALID, "%s", client_config_rows[CC_SOCKS5_PROXY].name);
+	return 0;
+}
+
 static int client_bootstrap(struct client *c, struct err *err)
 {
 	const char *list = client_config_str(c->cfg, CC_BOOTSTRAP_SERVERS);
@@ -237,7 +251,9 @@ int client_new(struct client **out, struct client_config *cfg,
 		.api_versions_version = api_max_stable(api_by_key(API_API_VERSIONS)),
 	};
 	meta_init(c);
-	rc = client_bootstrap(c, err);
+	rc = client_tunnel(cfg, &c->arena, &c->peers.tunnel, err);
+	if (rc == 0)
+		rc = client_bootstrap(c, err);
 	if (rc == 0)
 		rc = client_security(c, err);
 	if (rc < 0) {

@@ -76,6 +76,10 @@ MUST_USE int client_tls_context(const struct client_config *cfg, struct tls_cont
 MUST_USE int client_kerberos(const struct client_config *cfg, struct kerberos_login *login,
 			     struct err *err);
 
+/* The address map and proxy of the configs, in `arena`. E_INVALID */
+MUST_USE int client_tunnel(const struct client_config *cfg, struct arena *arena, struct tunnel *out,
+			   struct err *err);
+
 uv_loop_t *client_loop(struct client *c);
 struct client_config *client_config_of(struct client *c);
 

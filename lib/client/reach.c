@@ -122,8 +122,8 @@ static const char *reach_hint(const struct peer *p)
 	case -ENETUNREACH:
 		return "a firewall in between, or the wrong address?";
 	case E_TIMEOUT:
-		return p->state == PEER_RESOLVING ? "is the name server reachable?"
-						  : "a firewall in between, or the wrong address?";
+		return peer_is_resolving(p) ? "is the name server reachable?"
+					    : "a firewall in between, or the wrong address?";
 	default:
 		return NULL;
 	}
@@ -267,7 +267,7 @@ static void reach_advertised_text(struct client *c, struct err *err)
 		reach_add(n, &text, &hint);
 	err_set(err, E_UNREACHABLE,
 		"%s:%d answers, but what the brokers advertise cannot be reached from here: %.*s "
-		"(check advertised.listeners of the brokers)",
+		"(check advertised.listeners of the brokers); for a tunnel, run kavka doctor",
 		b->host, b->port, (int)text.len, text.len ? (char *)text.data : "");
 	out_fini(&text);
 }

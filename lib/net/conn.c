@@ -85,9 +85,7 @@ static void conn_watch(struct conn_impl *ci)
 
 	if (ci->state == CONN_CLOSING)
 		return;
-	if (ci->state == CONN_CONNECTING) {
-		events = UV_WRITABLE;
-	} else if (ci->state == CONN_HANDSHAKE) {
+	if (ci->state == CONN_HANDSHAKE) {
 		events = tls_wants_write(ci->tls) ? UV_WRITABLE : UV_READABLE;
 	} else {
 		if (!ci->is_paused)
@@ -121,48 +119,28 @@ static void conn_addresses(struct conn *c)
 		c->peer.ss_family = AF_UNSPEC;
 }
 
-int conn_connect(struct conn *c, uv_loop_t *loop, const struct conn_ops *ops,
-		 const struct sockaddr *addr, struct tls_context *tls, const char *server_name,
-		 struct err *err)
-{
-	socklen_t len = addr->sa_family == AF_INET ? sizeof(struct sockaddr_in)
-						   : sizeof(struct sockaddr_in6);
-	int fd = socket(addr->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	int rc;
-
-	if (fd < 0)
-		return err_sys(err, -errno, "making a socket");
-	if (connect(fd, addr, len) < 0 && errno != EINPROGRESS) {
-		rc = -errno;
-		close(fd);
-		return err_set(err, rc, "%s", err_text(rc));
-	}
-	rc = conn_init(c, loop, ops, fd, tls, server_name, err);
-	if (rc < 0)
-		return rc;
-	memcpy(&c->peer, addr, len);
-	c->impl->state = CONN_CONNECTING;
-	conn_watch(c->impl);
-	return 0;
-}
-
-int conn_accept(struct conn *c, uv_loop_t *loop, const struct conn_ops *ops, int fd,
-		struct tls_context *tls, struct err *err)
+int conn_connect(struct conn *c, uv_loop_t *loop, const struct conn_ops *ops, int fd,
+		 struct tls_context *tls, const char *server_name, struct err *err)
 {
 	struct conn_impl *ci;
-	int rc = conn_init(c, loop, ops, fd, tls, NULL, err);
+	int rc = conn_init(c, loop, ops, fd, tls, server_name, err);
 
 	if (rc < 0)
 		return rc;
 	ci = c->impl;
 	conn_addresses(c);
 	ci->state = ci->tls ? CONN_HANDSHAKE : CONN_OPEN;
-	if (!ci->tls) {
-		ci->want_connected = true;
-		conn_next_turn(ci);
-	}
+	ci->want_connected = !ci->tls;
+	conn_next_turn(ci);
 	conn_watch(ci);
 	return 0;
+}
+
+/* The TLS context determines the side of the handshake. */
+int conn_accept(struct conn *c, uv_loop_t *loop, const struct conn_ops *ops, int fd,
+		struct tls_context *tls, struct err *err)
+{
+	return conn_connect(c, loop, ops, fd, tls, NULL, err);
 }
 
 /* Ends it all but for the handles, whose memory libuv still needs. */
@@ -350,27 +328,6 @@ static void conn_failed(struct conn_impl *ci)
 	conn_ended(ci, rc, &err);
 }
 
-static void conn_connected(struct conn_impl *ci)
-{
-	struct err err = {0};
-	int rc = conn_error(ci);
-
-	if (rc < 0) {
-		err_set(&err, rc, "%s", err_text(rc));
-		conn_ended(ci, rc, &err);
-		return;
-	}
-	conn_addresses(ci->conn);
-	if (ci->tls) {
-		ci->state = CONN_HANDSHAKE;
-		if (ci->conn->ops->handshaking)
-			ci->conn->ops->handshaking(ci->conn);
-		conn_handshake(ci);
-	} else {
-		conn_is_open(ci);
-	}
-}
-
 static void conn_poll_event(uv_poll_t *poll, int status, int events)
 {
 	struct conn_impl *ci = poll->data;
@@ -378,9 +335,7 @@ static void conn_poll_event(uv_poll_t *poll, int status, int events)
 	ci->in_event = true;
 	if (status < 0)
 		ci->events = 0;		/* libuv stops watching a socket that has an error */
-	if (ci->state == CONN_CONNECTING) {
-		conn_connected(ci);
-	} else if (ci->state == CONN_HANDSHAKE) {
+	if (ci->state == CONN_HANDSHAKE) {
 		conn_handshake(ci);
 	} else if (ci->want_connected) {
 		conn_is_open(ci);
@@ -403,7 +358,9 @@ static void conn_idle_event(uv_idle_t *idle)
 		conn_ended(ci, ci->rc, &ci->err);
 		return;
 	}
-	if (ci->want_connected)
+	if (ci->state == CONN_HANDSHAKE)
+		conn_handshake(ci);
+	else if (ci->want_connected)
 		conn_is_open(ci);
 	if (ci->state == CONN_OPEN && ci->want_read && !ci->is_paused)
 		conn_read(ci);
@@ -502,4 +459,10 @@ char *conn_addr_format(const struct sockaddr *addr, char text[CONN_ADDR_TEXT_MAX
 		snprintf(text, CONN_ADDR_TEXT_MAX, "(unknown address)");
 	}
 	return text;
+}
+
+void conn_reason_lower(char *text)
+{
+	if (text[0] >= 'A' && text[0] <= 'Z' && text[1] >= 'a' && text[1] <= 'z')
+		text[0] = (char)(text[0] - 'A' + 'a');
 }

@@ -37,9 +37,6 @@ struct conn;
 struct tls_context;
 
 struct conn_ops {
-	/* conn_connect() with TLS: TCP is connected, and the handshake begins. It must not close
-	 * the connection. NULL: not wanted. */
-	void (*handshaking)(struct conn *c);
 	/* Connected (and TLS handshake done). Accepted connections get it too. NULL: not wanted. */
 	void (*connected)(struct conn *c);
 	/* A whole frame, without its size. Takes `frame` (one reference, written by nobody else:
@@ -91,11 +88,10 @@ struct conn {
 	struct conn_impl *impl;
 };
 
-/* `tls`: NULL for plaintext; `server_name` for TLS verification (may be NULL).
- * Prepares `c` (zeroed by the owner); returns 0 or -errno before anything is started. */
-MUST_USE int conn_connect(struct conn *c, uv_loop_t *loop, const struct conn_ops *ops,
-			  const struct sockaddr *addr, struct tls_context *tls,
-			  const char *server_name, struct err *err);
+/* Takes the connected, non-blocking socket `fd` (dial.h), also when it fails. `tls`: NULL for
+ * plaintext; `server_name` for TLS verification (may be NULL). `c` is zeroed by the owner. */
+MUST_USE int conn_connect(struct conn *c, uv_loop_t *loop, const struct conn_ops *ops, int fd,
+			  struct tls_context *tls, const char *server_name, struct err *err);
 /* Takes the accepted, non-blocking socket `fd` (closed by conn also when this fails). */
 MUST_USE int conn_accept(struct conn *c, uv_loop_t *loop, const struct conn_ops *ops, int fd,
 			 struct tls_context *tls, struct err *err);
@@ -128,5 +124,7 @@ void conn_close(struct conn *c);
 /* "127.0.0.1:9092" or "[::1]:9092" into `text`; returns it. */
 #define CONN_ADDR_TEXT_MAX 64
 char *conn_addr_format(const struct sockaddr *addr, char text[CONN_ADDR_TEXT_MAX]);
+/* Lowers the initial capital of a system error message; acronyms such as TLS stay. */
+void conn_reason_lower(char *text);
 
 #endif

@@ -14,7 +14,6 @@
 #define CONN_TURN_BYTES (4 * 1024 * 1024)
 
 enum conn_state {
-	CONN_CONNECTING,
 	CONN_HANDSHAKE,	/* TLS */
 	CONN_OPEN,
 	CONN_CLOSING,	/* no callback but `freed` any more */

@@ -2,8 +2,8 @@
  * and the setup (peer_setup.c) is done. Then it is encoded in a version that both sides have, and
  * waits in `in_flight`. The node answers in order, so each answer belongs to the first one there.
  *
- * An address refuses, is closed during the setup, or does not answer in time: the next address of
- * the name is tried. The last one fails as well: peer_fail(), with what every address said.
+ * A connection that is closed during the setup is replaced by one to another address of the name
+ * (dial.h). When all have failed: peer_fail(), with the reason of each.
  * The connection breaks, or the owner gives it up: peer_fail(). All requests fail. The backoff is
  * the least time from one connection to the next, or from a failed attempt.
  * A request cannot be sent at all: it waits in `refused`, since its owner must not be called from
@@ -19,29 +19,19 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/say.h"
+#include "net/dial.h"
 #include "wire/header.h"
 
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netdb.h>
-#include <netinet/in.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <strings.h>
 
 #define PEER_MAGIC 0x70656572u
-/* How long one address of a name is waited for while there are others, at the first attempt. */
-#define PEER_ADDRESS_MS 1500
 
 struct peer_conn { /* outlives its peer until the handles are closed */
 	struct conn conn;
 	struct peer *peer; /* NULL: let go */
 	bool is_handshaking;
-};
-
-struct peer_lookup {
-	uv_getaddrinfo_t req;
-	struct peer *peer; /* NULL: let go */
 };
 
 /* A request on the wire: lives until it was sent and answered, or the connection is gone. */
@@ -55,7 +45,6 @@ struct peer_frame {
 	bool is_sending, is_waiting;
 };
 
-static void peer_connect(struct peer *p);
 static void peer_pump(struct peer *p);
 static void peer_timer_fired(uv_timer_t *timer);
 
@@ -73,12 +62,11 @@ struct peer *peer_new(struct peer_options *options, const struct peer_ops *ops, 
 	p->node_id = -1;
 	p->host = xstrndup(host.data, host.len);
 	p->port = port;
-	p->name = xasprintf(strchr(p->host, ':') ? "[%s]:%u" : "%s:%u", p->host, port);
+	p->name = tunnel_describe(&options->tunnel, (struct host_port){p->host, port});
 	list_init(&p->queue);
 	list_init(&p->in_flight);
 	list_init(&p->refused);
 	list_init(&p->failed);
-	out_init(&p->tried, ERR_TEXT_MAX * 2);
 	uv_timer_init(options->loop, &p->timer);
 	p->timer.data = p;
 	return p;
@@ -88,7 +76,6 @@ static void peer_timer_closed(uv_handle_t *timer)
 {
 	struct peer *p = CAST(peer, timer->data, PEER_MAGIC);
 
-	out_fini(&p->tried);
 	free(p->host);
 	free(p->name);
 	p->magic = 0;
@@ -175,7 +162,13 @@ static struct peer_request *frame_end(struct peer *p, struct peer_frame *f)
 	return rq;
 }
 
-/* Lets go of the connection and the lookup: they end by themselves. */
+static void peer_stop_dial(struct peer *p)
+{
+	dial_free(p->dial);
+	p->dial = NULL;
+}
+
+/* Lets go of the connection: it ends by itself. */
 static void peer_hang_up(struct peer *p)
 {
 	struct peer_conn *pc = p->conn;
@@ -187,11 +180,6 @@ static void peer_hang_up(struct peer *p)
 
 		if (rq)
 			list_push_back(&p->failed, &rq->link);
-	}
-	if (p->lookup) {
-		p->lookup->peer = NULL;
-		uv_cancel((uv_req_t *)&p->lookup->req);
-		p->lookup = NULL;
 	}
 	if (!pc)
 		return;
@@ -223,6 +211,7 @@ void peer_fail(struct peer *p, const struct err *err)
 	p->throttled_until_ms = 0;
 	/* A fifth more or less, so that not everybody comes back at once. */
 	peer_wake_at(p, from_ms + ms * 4 / 5 + peer_random_ms(ms * 2 / 5));
+	peer_stop_dial(p);
 	peer_hang_up(p);
 	requests_move(&p->refused, &p->failed);
 	requests_move(&p->queue, &p->failed);
@@ -244,35 +233,6 @@ void peer_fail_text(struct peer *p, int rc, const char *fmt, ...)
 	peer_fail(p, &err);
 }
 
-/* Remembers why an address failed. */
-static void peer_tried(struct peer *p, const char *reason)
-{
-	char ip[CONN_ADDR_TEXT_MAX];
-	char text[sizeof(p->first_reason)];
-
-	snprintf(text, sizeof(text), "%s", reason);
-	/* The system's messages begin with a capital; names such as TLS stay. */
-	if (text[0] >= 'A' && text[0] <= 'Z' && text[1] >= 'a' && text[1] <= 'z')
-		text[0] = (char)(text[0] - 'A' + 'a');
-	if (p->tried.len == 0) {
-		memcpy(p->first_reason, text, sizeof(text));
-		p->is_same_reason = true;
-	} else if (strcmp(text, p->first_reason) != 0) {
-		p->is_same_reason = false;
-	}
-	out_printf(&p->tried, "%s%s (%s)", p->tried.len ? ", " : "", text,
-		   conn_addr_format((struct sockaddr *)&p->addresses[p->address_at], ip));
-}
-
-/* "HOST:PORT: reason", with each address if their reasons differ. */
-static void peer_tried_text(struct peer *p, int rc, struct err *err)
-{
-	if (p->is_same_reason)
-		err_set(err, rc, "%s: %s", p->name, p->first_reason);
-	else
-		err_set(err, rc, "%s: %.*s", p->name, (int)p->tried.len, (char *)p->tried.data);
-}
-
 /* ---- The connection's callbacks -------------------------------------------------------------- */
 
 static struct peer *peer_of(struct conn *conn)
@@ -282,18 +242,6 @@ static struct peer *peer_of(struct conn *conn)
 	return pc->peer ? CAST(peer, pc->peer, PEER_MAGIC) : NULL;
 }
 
-/* The address is right. A busy node may still take long for the handshake. */
-static void peer_handshaking(struct conn *conn)
-{
-	struct peer *p = peer_of(conn);
-
-	if (!p)
-		return;
-	p->conn->is_handshaking = true;
-	p->state = PEER_SETUP;
-	peer_wake_at(p, p->setup_until_ms);
-}
-
 static void peer_connected(struct conn *conn)
 {
 	struct peer *p = peer_of(conn);
@@ -301,38 +249,40 @@ static void peer_connected(struct conn *conn)
 	if (!p)
 		return;
 	p->conn->is_handshaking = false;
-	p->state = PEER_SETUP;
-	peer_wake_at(p, p->setup_until_ms);
 	if (p->ops->connected)
 		p->ops->connected(p);
 	if (p->state == PEER_SETUP)
 		peer_setup_start(p);
 }
 
+static const char *peer_close_reason(const struct peer *p, int rc, const struct err *err)
+{
+	if (rc == 0 && p->state == PEER_READY && !p->options->was_answered)
+		return "closed by the broker at the first request (does it want SASL?)";
+	if ((rc == 0 || rc == -ECONNRESET) && p->state == PEER_SETUP && !p->conn->is_handshaking)
+		return p->options->tls ? "closed at the first request (is it a Kafka broker?)"
+				       : "closed at the first request (is it a Kafka broker, and "
+					 "does the listener want TLS?)";
+	return rc == 0 ? "closed by the broker" : err_message(err);
+}
+
 static void peer_closed(struct conn *conn, int rc, const struct err *err)
 {
 	struct peer *p = peer_of(conn);
-	struct err named = {0};
+	struct err why = {0};
 
 	if (!p)
 		return;
-	if (rc == 0 && p->state == PEER_READY && !p->options->was_answered)
-		peer_tried(p, "closed by the broker at the first request (does it want SASL?)");
-	else if ((rc == 0 || rc == -ECONNRESET) && p->state == PEER_SETUP &&
-		 !p->conn->is_handshaking)
-		peer_tried(p, p->options->tls
-				      ? "closed at the first request (is it a Kafka broker?)"
-				      : "closed at the first request (is it a Kafka broker, and "
-					"does the listener want TLS?)");
-	else
-		peer_tried(p, rc == 0 ? "closed by the broker" : err_message(err));
-	if (p->state != PEER_READY && rc != E_AUTH && p->address_at + 1 < p->address_count) {
-		p->address_at++;
-		peer_connect(p);
+	err_set(&why, rc ? rc : E_CLOSED, "%s", peer_close_reason(p, rc, err));
+	conn_reason_lower(why.text);
+	if (p->state == PEER_READY || rc == E_AUTH) {
+		peer_fail_text(p, why.code, "%s", why.text);
 		return;
 	}
-	peer_tried_text(p, rc ? rc : E_CLOSED, &named);
-	peer_fail(p, &named);
+	p->state = PEER_CONNECTING;
+	dial_next(p->dial, &why);
+	peer_hang_up(p);
+	peer_tell_failed(p, &why); /* the request of the setup */
 }
 
 static void peer_answered(struct conn *conn, struct slice frame)
@@ -371,7 +321,6 @@ static void peer_conn_freed(struct conn *conn)
 }
 
 static const struct conn_ops peer_conn_ops = {
-	.handshaking = peer_handshaking,
 	.connected = peer_connected,
 	.frame = peer_answered,
 	.closed = peer_closed,
@@ -380,79 +329,32 @@ static const struct conn_ops peer_conn_ops = {
 
 /* ---- Connecting ------------------------------------------------------------------------------ */
 
-static void peer_add_address(struct peer *p, const struct sockaddr *address)
+static void peer_dial_done(void *ctx, int fd, const struct err *why)
 {
-	size_t len = address->sa_family == AF_INET ? sizeof(struct sockaddr_in)
-						   : sizeof(struct sockaddr_in6);
-	struct sockaddr_in *out = (struct sockaddr_in *)&p->addresses[p->address_count];
+	struct peer *p = CAST(peer, ctx, PEER_MAGIC);
+	struct peer_conn *pc;
+	struct err err = {0};
 
-	if (p->address_count == PEER_ADDRESSES_MAX ||
-	    (address->sa_family != AF_INET && address->sa_family != AF_INET6))
-		return;
-	memcpy(out, address, len);
-	/* The port is at the same place in both families. */
-	out->sin_port = htons(p->port);
-	p->address_count++;
-}
-
-static void peer_resolved(uv_getaddrinfo_t *req, int status, struct addrinfo *list)
-{
-	struct peer_lookup *lookup = CONTAINER_OF(req, struct peer_lookup, req);
-	struct peer *p = lookup->peer;
-
-	free(lookup);
-	if (p) {
-		p->lookup = NULL;
-		for (struct addrinfo *at = list; status == 0 && at; at = at->ai_next)
-			peer_add_address(p, at->ai_addr);
-		if (p->address_count > 0)
-			peer_connect(p);
-		else
-			peer_fail_text(p, status < 0 ? status : E_UNREACHABLE, "%s",
-				       status == UV_EAI_NONAME  ? "unknown host name"
-				       : status == UV_EAI_AGAIN ? "the name cannot be looked up now"
-				       : status == 0 || status == UV_EAI_NODATA
-					       ? "the name has no address"
-					       : uv_strerror(status));
-	}
-	uv_freeaddrinfo(list);
-}
-
-/* Numbers need no lookup, and neither does "localhost" (RFC 6761). */
-static void peer_resolve(struct peer *p)
-{
-	struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
-	struct sockaddr_in in = {.sin_family = AF_INET};
-	struct sockaddr_in6 in6 = {.sin6_family = AF_INET6};
-	int rc;
-
-	if (inet_pton(AF_INET, p->host, &in.sin_addr) == 1) {
-		peer_add_address(p, (struct sockaddr *)&in);
-	} else if (inet_pton(AF_INET6, p->host, &in6.sin6_addr) == 1) {
-		peer_add_address(p, (struct sockaddr *)&in6);
-	} else if (strcasecmp(p->host, "localhost") == 0) {
-		in.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-		in6.sin6_addr = in6addr_loopback;
-		peer_add_address(p, (struct sockaddr *)&in);
-		peer_add_address(p, (struct sockaddr *)&in6);
-	}
-	if (p->address_count > 0) {
-		peer_connect(p);
+	if (fd < 0) {
+		peer_fail_text(p, fd, "%s", why->text);
 		return;
 	}
-	p->lookup = xcalloc(1, sizeof(*p->lookup));
-	p->lookup->peer = p;
-	rc = uv_getaddrinfo(p->timer.loop, &p->lookup->req, peer_resolved, p->host, NULL, &hints);
-	if (rc == 0)
+	pc = xcalloc(1, sizeof(*pc));
+	pc->peer = p;
+	pc->is_handshaking = p->options->tls != NULL;
+	pc->conn.owner = pc;
+	pc->conn.frame_bytes_max = RESPONSE_FRAME_BYTES_MAX;
+	if (conn_connect(&pc->conn, p->timer.loop, &peer_conn_ops, fd, p->options->tls, p->host,
+			 &err) < 0) {
+		free(pc);
+		peer_fail_text(p, err.code, "%s", err_message(&err));
 		return;
-	free(p->lookup);
-	p->lookup = NULL;
-	err_sys(&p->err, rc, "%s", p->name);
-	peer_wake_at(p, 0);
+	}
+	p->conn = pc;
+	p->state = PEER_SETUP;
 }
 
-/* Never fails inside the caller's call: then there is neither a lookup nor a connection, and the
- * timer finds that. */
+/* Never fails inside the caller's call: then there is no dial, and the timer finds that. */
 static void peer_begin(struct peer *p)
 {
 	const struct peer_options *o = p->options;
@@ -461,9 +363,7 @@ static void peer_begin(struct peer *p)
 
 	if (!peer_may_connect(p))
 		return;
-	p->state = PEER_RESOLVING;
-	p->address_count = p->address_at = 0;
-	out_reset(&p->tried);
+	p->state = PEER_CONNECTING;
 	rc = p->ops->before_connect ? p->ops->before_connect(p, &err) : 0;
 	if (rc < 0) {
 		err_set(&p->err, rc, "%s: %s", p->name, err_message(&err));
@@ -474,44 +374,8 @@ static void peer_begin(struct peer *p)
 		clock_mono_ms() + doubled(o->socket_connection_setup_timeout_ms,
 					  o->socket_connection_setup_timeout_max_ms, p->fail_count);
 	peer_wake_at(p, p->setup_until_ms);
-	peer_resolve(p);
-}
-
-/* Tries the addresses from address_at on. */
-static void peer_connect(struct peer *p)
-{
-	struct err lost = {.code = E_CLOSED};
-	int rc = E_UNREACHABLE;
-
-	p->state = PEER_CONNECTING;
-	/* A request of the setup may be under way to the address before. */
-	peer_hang_up(p);
-	peer_tell_failed(p, &lost);
-	for (; p->address_at < p->address_count; p->address_at++) {
-		struct peer_conn *pc = xcalloc(1, sizeof(*pc));
-		struct err err = {0};
-
-		pc->peer = p;
-		pc->conn.owner = pc;
-		pc->conn.frame_bytes_max = RESPONSE_FRAME_BYTES_MAX;
-		rc = conn_connect(&pc->conn, p->timer.loop, &peer_conn_ops,
-				  (struct sockaddr *)&p->addresses[p->address_at], p->options->tls,
-				  p->host, &err);
-		if (rc == 0) {
-			int64_t ms = (int64_t)PEER_ADDRESS_MS << MIN(p->fail_count, 3u);
-
-			p->conn = pc;
-			if (p->address_at + 1 < p->address_count)
-				peer_wake_at(p, MIN(clock_mono_ms() + ms, p->setup_until_ms));
-			else
-				peer_wake_at(p, p->setup_until_ms);
-			return;
-		}
-		free(pc);
-		peer_tried(p, err_message(&err));
-	}
-	peer_tried_text(p, rc, &p->err);
-	peer_wake_at(p, 0);
+	p->dial = dial_start(p->timer.loop, &o->tunnel, (struct host_port){p->host, p->port},
+			     p->setup_timeout_count, p, peer_dial_done);
 }
 
 void peer_ready(struct peer *p)
@@ -520,7 +384,7 @@ void peer_ready(struct peer *p)
 	p->state = PEER_READY;
 	p->fail_count = 0;
 	p->used_ms = p->ready_ms = clock_mono_ms();
-	out_reset(&p->tried);
+	peer_stop_dial(p);
 	peer_pump(p);
 	if (p->state == PEER_READY && p->ops->ready)
 		p->ops->ready(p);
@@ -544,15 +408,10 @@ static void peer_timer_fired(uv_timer_t *timer)
 		requests_move(&p->refused, &p->failed);
 		peer_tell_failed(p, NULL);
 		peer_pump(p);
-	} else if (!p->conn && !p->lookup) {
+	} else if (!p->dial) {
 		peer_fail(p, &p->err);
-	} else if (p->state == PEER_CONNECTING && p->address_at + 1 < p->address_count &&
-		   now_ms < p->setup_until_ms) {
-		/* The next address of the name may do better. */
-		peer_tried(p, "no connection in time");
-		p->address_at++;
-		peer_connect(p);
 	} else {
+		p->setup_timeout_count++;
 		err_set(&err, p->state == PEER_SETUP ? E_CLOSED : E_TIMEOUT, "%s: %s",
 			peer_address(p, address), peer_waits_for(p));
 		peer_fail(p, &err);
@@ -750,14 +609,19 @@ bool peer_may_connect(const struct peer *p)
 	return p->state == PEER_DOWN && !uv_is_active((const uv_handle_t *)&p->timer);
 }
 
+bool peer_is_resolving(const struct peer *p)
+{
+	return p->dial && dial_is_resolving(p->dial);
+}
+
 const char *peer_address(const struct peer *p, char text[PEER_ADDRESS_TEXT_MAX])
 {
+	const struct sockaddr *address = p->dial ? dial_address(p->dial) : NULL;
 	char ip[CONN_ADDR_TEXT_MAX];
 
-	if (p->address_count > 1 && p->address_at < p->address_count)
+	if (address)
 		snprintf(text, PEER_ADDRESS_TEXT_MAX, "%s (%s)", p->name,
-			 conn_addr_format((const struct sockaddr *)&p->addresses[p->address_at],
-					  ip));
+			 conn_addr_format(address, ip));
 	else
 		snprintf(text, PEER_ADDRESS_TEXT_MAX, "%s", p->name);
 	return text;
@@ -766,8 +630,9 @@ const char *peer_address(const struct peer *p, char text[PEER_ADDRESS_TEXT_MAX])
 const char *peer_waits_for(const struct peer *p)
 {
 	switch (p->state) {
-	case PEER_RESOLVING: return "looking up the name takes too long";
-	case PEER_CONNECTING: return "no connection in time";
+	case PEER_CONNECTING:
+		return peer_is_resolving(p) ? "looking up the name takes too long"
+					    : "no connection in time";
 	case PEER_SETUP:
 		return p->login_step ? "no answer from the KDC in time (see [realms] in krb5.conf)"
 				     : "connected, but no answer in time (is it a Kafka broker?)";

@@ -22,14 +22,12 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/list.h"
+#include "net/tunnel.h"
 #include "wire/api.h"
 
 #include <stdbool.h>
 #include <sys/socket.h>
 #include <uv.h>
-
-/* Addresses of one name that are tried. */
-#define PEER_ADDRESSES_MAX 16
 
 struct peer;
 struct tls_context;
@@ -41,6 +39,7 @@ struct peer_options {
 	const char *client_id;   /* in the header of each request */
 	struct tls_context *tls; /* NULL: plaintext */
 	struct sasl_login login;
+	struct tunnel tunnel;
 	unsigned in_flight_max; /* requests that were sent and wait for their answers */
 	/* Kafka's configs of these names. Each failure in a row doubles the time, up to the max. */
 	int64_t socket_connection_setup_timeout_ms, socket_connection_setup_timeout_max_ms;
@@ -65,9 +64,8 @@ struct peer_ops {
 };
 
 enum peer_state {
-	PEER_DOWN, /* nothing was asked for yet, or the backoff runs */
-	PEER_RESOLVING,
-	PEER_CONNECTING, /* TCP */
+	PEER_DOWN,       /* nothing was asked for yet, or the backoff runs */
+	PEER_CONNECTING, /* name resolution, TCP and the proxy */
 	PEER_SETUP,      /* TLS, ApiVersions and SASL */
 	PEER_READY,
 };
@@ -79,7 +77,7 @@ struct peer {
 	const struct peer_ops *ops;
 	void *owner;
 	int32_t node_id;   /* -1: not known */
-	char *host, *name; /* "HOST:PORT", with brackets around an IPv6 address */
+	char *host, *name; /* for messages: see tunnel_describe() */
 	uint16_t port;
 
 	enum peer_state state;
@@ -87,18 +85,14 @@ struct peer {
 	unsigned fail_count; /* in a row */
 	bool is_freed;
 	/* One timer. DOWN: end of the backoff. READY: end of the throttling. Else: end of the
-	 * setup, or time for the next address. In each state it also tells failures that
-	 * peer_send() met. */
+	 * setup. In each state it also tells failures that peer_send() met. */
 	uv_timer_t timer;
 	int64_t setup_until_ms, throttled_until_ms;
 	int64_t ready_ms; /* since when it is, or was last */
 	struct peer_conn *conn;
-	struct peer_lookup *lookup;
-	struct sockaddr_storage addresses[PEER_ADDRESSES_MAX];
-	unsigned address_count, address_at;
-	struct out tried; /* why addresses failed this time: "reason (address), ..." */
-	char first_reason[256];
-	bool is_same_reason;
+	struct dial *dial; /* until it is ready */
+	/* A frozen node accepts connections, so each timeout moves on to the next address. */
+	unsigned setup_timeout_count;
 
 	struct peer_setup *versions; /* the node's answer to ApiVersions */
 	struct sasl_client *sasl;
@@ -168,6 +162,7 @@ void peer_throttle(struct peer *p, int64_t ms);
 
 /* Down, and the backoff is over. */
 bool peer_may_connect(const struct peer *p);
+bool peer_is_resolving(const struct peer *p);
 /* The node's versions of an API; false: it does not have it, or the peer is not ready. */
 bool peer_api_versions(const struct peer *p, int api_key, int16_t *min, int16_t *max);
 /* "HOST:PORT", and which address of several it is about: "localhost:9092 ([::1]:9092)". */

@@ -578,46 +578,6 @@ static void corked_frames_leave_together(void **state)
 	side_fini(&s);
 }
 
-static void connecting_to_a_closed_port_names_the_reason(void **state)
-{
-	struct sockaddr_in in = {.sin_family = AF_INET};
-	socklen_t len = sizeof(in);
-	struct side s = {.loop = uv_default_loop(), .peer = -1};
-	struct err err = {0};
-	int fd = socket(AF_INET, SOCK_STREAM, 0);
-	int rc;
-
-	(void)state;
-	in.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
-	assert_int_equal(bind(fd, (struct sockaddr *)&in, sizeof(in)), 0);
-	assert_int_equal(getsockname(fd, (struct sockaddr *)&in, &len), 0);
-	s.conn.owner = &s;
-	s.conn.frame_bytes_max = 1024;
-	rc = conn_connect(&s.conn, s.loop, &side_ops, (struct sockaddr *)&in, NULL, NULL, &err);
-	if (rc == 0) {
-		uv_run(s.loop, UV_RUN_DEFAULT);
-		rc = s.closed_rc;
-		err = s.closed_err;
-		assert_int_equal(s.freed_count, 1);
-	}
-	assert_int_equal(rc, -ECONNREFUSED);
-	assert_string_equal(err.text, "Connection refused");
-
-	/* And to an open one. */
-	memset(&s.conn, 0, sizeof(s.conn));
-	s.conn.owner = &s;
-	s.conn.frame_bytes_max = 1024;
-	s.freed_count = 0;
-	assert_int_equal(listen(fd, 1), 0);
-	assert_int_equal(conn_connect(&s.conn, s.loop, &side_ops, (struct sockaddr *)&in, NULL,
-				      NULL, &err), 0);
-	s.peer = accept(fd, NULL, NULL);
-	while (!s.connected_count)
-		turns(&s, 1);
-	side_fini(&s);
-	close(fd);
-}
-
 static bool refuses_frames;
 
 static bool gate_reserve(struct conn *c UNUSED, size_t frame_bytes UNUSED)
@@ -714,7 +674,6 @@ int main(void)
 		cmocka_unit_test(large_frames_are_echoed_in_order),
 		cmocka_unit_test(a_connection_changes_its_loop),
 		cmocka_unit_test(corked_frames_leave_together),
-		cmocka_unit_test(connecting_to_a_closed_port_names_the_reason),
 		cmocka_unit_test(addresses_are_written_as_users_know_them),
 	};
 

@@ -300,8 +300,11 @@ static void pair_start(struct pair *p, const struct tls_options *client,
 	p->client.conn.frame_bytes_max = 1 << 27;
 	p->server.conn.owner = &p->server;
 	p->server.conn.frame_bytes_max = 1 << 27;
-	assert_int_equal(conn_connect(&p->client.conn, uv_default_loop(), &side_ops,
-				      (struct sockaddr *)&in, p->client_ctx, name, NULL), 0);
+	fd = socket(AF_INET, SOCK_STREAM, 0);
+	assert_int_equal(connect(fd, (struct sockaddr *)&in, sizeof(in)), 0);
+	assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
+	assert_int_equal(conn_connect(&p->client.conn, uv_default_loop(), &side_ops, fd,
+				      p->client_ctx, name, NULL), 0);
 	fd = accept4(p->fd, NULL, NULL, SOCK_NONBLOCK);
 	assert_int_equal(conn_accept(&p->server.conn, uv_default_loop(), &side_ops, fd,
 				     p->server_ctx, NULL), 0);
