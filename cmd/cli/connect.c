@@ -40,6 +40,48 @@ static bool connect_is_explicit(const struct cluster_args *args, const struct pr
 	return args->bootstrap_server || args->bootstrap_controller || props_name_servers(file);
 }
 
+/* Whether every address of `servers` is in `list`. */
+static bool servers_are_among(const char *servers, const char *list, struct arena *a)
+{
+	char *rest = arena_strdup(a, servers), *words = arena_strdup(a, list);
+
+	for (char *comma = strchr(words, ','); comma; comma = strchr(comma, ','))
+		*comma = ' ';
+	while (rest) {
+		const char *server = strsep(&rest, ", ");
+
+		if (*server && !word_in(words, server, strlen(server)))
+			return false;
+	}
+	return true;
+}
+
+/* Whether --command-property merely selects among the brokers of the default profile. The profile
+ * then applies, because its credentials go to no other cluster. */
+static bool connect_narrows_profile(const struct cluster_args *args, const struct props *file)
+{
+	const char *servers = NULL, *own = NULL, *name = connect_variable(PROFILE_VARIABLE);
+	struct profiles *profiles;
+	struct props profile;
+	bool is_narrowed;
+
+	for (unsigned i = 0; i < args->properties.count; i++)
+		if (strncmp(args->properties.items[i], "bootstrap.servers=", 18) == 0)
+			servers = props_get(file, "bootstrap.servers");
+	if (!servers || args->bootstrap_server || props_get(file, "security.protocol") ||
+	    profiles_open(&profiles, NULL) < 0)
+		return false;
+	if (!name)
+		name = profiles_current(profiles);
+	props_init(&profile);
+	if (name && profiles_read(profiles, name, &profile, NULL) == 0)
+		own = props_get(&profile, "bootstrap.servers");
+	is_narrowed = own && servers_are_among(servers, own, &profile.arena);
+	props_fini(&profile);
+	profiles_free(profiles);
+	return is_narrowed;
+}
+
 /* Opens the profiles and gives the name of the one in effect; both NULL: none is. */
 static int connect_profile(const struct cluster_args *args, const struct props *file,
 			   struct profiles **profiles, const char **name, struct err *err)
@@ -48,7 +90,9 @@ static int connect_profile(const struct cluster_args *args, const struct props *
 
 	*profiles = NULL;
 	*name = args->profile;
-	if (!*name && (connect_is_explicit(args, file) || connect_variable(BOOTSTRAP_VARIABLE)))
+	if (!*name && connect_variable(BOOTSTRAP_VARIABLE))
+		return 0;
+	if (!*name && connect_is_explicit(args, file) && !connect_narrows_profile(args, file))
 		return 0;
 	rc = profiles_open(profiles, err);
 	if (rc == 0 && !*name)
