@@ -1,5 +1,5 @@
-/* The cluster as its clients see it: brokers and their advertised listeners, controller, clocks,
- * partitions, replication factors, disks. */
+/* The cluster as its clients see it: brokers, controller, clocks, partitions, replication factors,
+ * disks. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/doctor/doctor_int.h"
 
@@ -75,87 +75,6 @@ bool doctor_metadata(struct doctor *d)
 			"brokers that are fenced or starting are not listed: see their logs",
 			"the cluster has no live broker");
 	return d->broker_count > 0;
-}
-
-/* ---- Listeners ---------------------------------------------------------------------------- */
-
-static bool is_loopback(const char *host)
-{
-	return strcasecmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
-	       strcmp(host, "::1") == 0;
-}
-
-static bool bootstrap_is_loopback(const struct doctor *d)
-{
-	const char *list = client_config_str(d->config, CC_BOOTSTRAP_SERVERS);
-
-	return list && (strncasecmp(list, "localhost", 9) == 0 || strncmp(list, "127.", 4) == 0 ||
-			strncmp(list, "[::1]", 5) == 0);
-}
-
-static void check_listener(struct doctor *d, struct doctor_broker *b)
-{
-	const char *subject = arena_printf(&d->run->arena, "broker %d", b->id);
-
-	finding_section(d, "broker %d, advertised as %s:%d", b->id, b->host, b->port);
-	b->is_reachable = doctor_server(d, b->host, b->port, b);
-	if (b->is_reachable && (!is_loopback(b->host) || bootstrap_is_loopback(d)))
-		return;
-	if (b->is_reachable)
-		finding(d, LEVEL_WARN, "listener", subject,
-			"set advertised.listeners to a name or address of the machine",
-			"it tells clients to connect to %s:%d, which is only right on its own "
-			"machine",
-			b->host, b->port);
-	else if (is_loopback(b->host))
-		finding(d, LEVEL_FAIL, "listener", subject,
-			"each client (and each container) looks for the broker on its own machine: "
-			"set advertised.listeners to a name or address that clients reach; with "
-			"docker, give it two listeners, one advertised as the service name for "
-			"containers and one as localhost for the host, on different ports",
-			"it tells clients to connect to %s:%d, where it is not", b->host, b->port);
-	else
-		finding(d, LEVEL_FAIL, "listener", subject,
-			"set advertised.listeners of this broker to a name and port that clients "
-			"can reach (listeners is only what it binds)",
-			"the bootstrap server answers, but then tells clients to connect to %s:%d, "
-			"which does not work from here",
-			b->host, b->port);
-}
-
-/* Brokers of different releases: fine while upgrading, a trap if forgotten. */
-static void check_mix(struct doctor *d)
-{
-	const struct doctor_broker *first = NULL;
-
-	for (unsigned i = 0; i < d->broker_count; i++) {
-		const struct doctor_broker *b = &d->brokers[i];
-
-		if (!b->has_versions)
-			continue;
-		if (!first)
-			first = b;
-		for (size_t key = 0; key < ARRAY_LEN(b->api_max); key++) {
-			const struct api *api = api_by_key((int)key);
-
-			if (b->api_max[key] == first->api_max[key])
-				continue;
-			finding(d, LEVEL_WARN, "versions",
-				arena_printf(&d->run->arena, "brokers %d and %d", first->id, b->id),
-				"finish the upgrade: clients get what the older one has",
-				"they run different releases (%s up to %d and %d)",
-				api ? api->name : "an unknown request", first->api_max[key],
-				b->api_max[key]);
-			return;
-		}
-	}
-}
-
-void doctor_listeners(struct doctor *d)
-{
-	for (unsigned i = 0; i < d->broker_count; i++)
-		check_listener(d, &d->brokers[i]);
-	check_mix(d);
 }
 
 /* ---- Configs ------------------------------------------------------------------------------ */

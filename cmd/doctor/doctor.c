@@ -114,8 +114,11 @@ static unsigned check_bootstrap(struct doctor *d)
 			continue;
 		finding_section(d, "bootstrap server %s", word);
 		host = server_parse(d, word, &port);
-		good += host && doctor_server(d, host, port, NULL);
 		count++;
+		if (!host || !doctor_server(d, host, port, NULL))
+			continue;
+		d->bootstrap = tunnel_map(&d->tunnel, (struct host_port){host, (uint16_t)port});
+		good++;
 	}
 	if (good > 0 && good < count)
 		finding(d, LEVEL_INFO, "bootstrap", list, NULL,
@@ -164,15 +167,15 @@ static int doctor_check(struct doctor *d, struct err *err)
 			"mend the ssl.* configs", "%s", err_message(err));
 		return 0;
 	}
-	if (check_bootstrap(d) == 0)
-		return 0;
+	rc = client_tunnel(d->config, &d->run->arena, &d->tunnel, err);
+	if (rc < 0 || check_bootstrap(d) == 0)
+		return rc;
 	rc = doctor_client(d, err);
 	if (rc < 0)
 		return rc;
 	finding_section(d, "cluster");
-	if (!doctor_metadata(d))
+	if (!doctor_metadata(d) || !doctor_listeners(d))
 		return 0;
-	doctor_listeners(d);
 	doctor_cluster(d);
 	if (d->args->topic)
 		doctor_topic(d, d->args->topic);

@@ -1,6 +1,6 @@
 /* Inside of `kavka doctor`: doctor.c (the command), report.c (findings), probe.c (one connection,
  * step by step), server.c (an address: DNS, TCP, TLS, SASL), cluster.c (controller, partitions,
- * disks), topic.c, group.c. */
+ * disks), listeners.c (advertised addresses), topic.c, group.c. */
 #ifndef KAVKA_CMD_DOCTOR_INT_H
 #define KAVKA_CMD_DOCTOR_INT_H
 
@@ -39,6 +39,8 @@ struct doctor {
 	struct client_config *config;
 	const char *protocol; /* security.protocol */
 	bool use_tls, use_sasl;
+	struct tunnel tunnel;
+	struct host_port bootstrap;         /* a working one, after the address map */
 	struct tls_context *tls;            /* NULL: plaintext */
 	struct client *client;              /* NULL until a server was found */
 	struct metadata_response *metadata; /* of all topics */
@@ -60,7 +62,10 @@ bool doctor_server(struct doctor *d, const char *host, int port, struct doctor_b
 
 /* With d->client. */
 bool doctor_metadata(struct doctor *d); /* false: the client cannot even do that */
-void doctor_listeners(struct doctor *d);
+/* False: an advertised address leads elsewhere, so further checks could reach another cluster. */
+bool doctor_listeners(struct doctor *d);
+/* The option that sets kavka.address.map, quoted for a shell. */
+const char *doctor_map_option(struct doctor *d, const char *map);
 void doctor_cluster(struct doctor *d);
 /* A part of it: judges the partitions of d->metadata. `min_isr`: min.insync.replicas of each of its
  * topics, 0 if not known. */

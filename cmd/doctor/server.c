@@ -10,6 +10,7 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
@@ -20,8 +21,8 @@
 struct server {
 	struct doctor *d;
 	const char *host;
-	int port;
 	const char *name; /* "host:port" */
+	struct host_port target, first_hop; /* after the address map; that, or the proxy */
 	struct doctor_broker *broker;
 	struct probe_addr addrs[PROBE_ADDRS_MAX];
 	unsigned addr_count;
@@ -51,7 +52,9 @@ static bool check_dns(struct server *s)
 {
 	struct doctor *d = s->d;
 	int64_t start_ms = clock_mono_ms();
-	int rc = probe_resolve(s->host, s->port, d->args->timeout_ms, s->addrs, &s->addr_count);
+	const char *host = s->first_hop.host;
+	int rc = probe_resolve(host, s->first_hop.port, d->args->timeout_ms, s->addrs,
+			       &s->addr_count);
 	int64_t took_ms = clock_mono_ms() - start_ms;
 
 	if (rc == E_NOT_FOUND) {
@@ -61,17 +64,17 @@ static bool check_dns(struct server *s)
 				    "/etc/hosts here"
 				  : "check the spelling; names of containers are known only inside "
 				    "their network",
-			"the name %s is unknown here", s->host);
+			"the name %s is unknown here", host);
 		return false;
 	}
 	if (rc < 0) {
 		finding(d, LEVEL_FAIL, "dns", s->name,
 			"check the name servers of this machine (/etc/resolv.conf)",
-			"%s cannot be looked up: %s", s->host,
+			"%s cannot be looked up: %s", host,
 			rc == E_TIMEOUT ? "no answer in time" : err_text(rc));
 		return false;
 	}
-	if (!is_number(s->host))
+	if (!is_number(host))
 		finding(d, LEVEL_OK, "dns", s->name, NULL, "%s (%lld ms)", addrs_text(s),
 			(long long)took_ms);
 	return true;
@@ -100,6 +103,8 @@ static bool check_tcp(struct server *s)
 	for (unsigned i = 0; i < s->addr_count; i++) {
 		struct probe_addr *a = &s->addrs[i];
 
+		if (d->tunnel.proxy.host)
+			a->socks_target = s->target;
 		if (probe_connect(&p, a, d->args->timeout_ms) < 0)
 			continue;
 		probe_close(&p);
@@ -120,7 +125,16 @@ static bool check_tcp(struct server *s)
 					  "first lose time or fail; use the IPv4 address, or bind "
 					  "both"
 					: "some clients try only the first address of a name",
-				"%s %s", s->host, err_text(a->rc));
+				"%s %s", s->first_hop.host, err_text(a->rc));
+		else if (a->socks_err.code)
+			finding(d, LEVEL_FAIL, "proxy", s->name,
+				"check kavka.socks5.proxy, and that the proxy's host can reach the "
+				"broker",
+				"%s", err_message(&a->socks_err));
+		else if (s->first_hop.host != s->host)
+			finding(d, LEVEL_FAIL, "tcp", a->text,
+				"check that the port forward or proxy is running", "%s",
+				err_text(a->rc));
 		else
 			finding(d, LEVEL_FAIL, "tcp", a->text, connect_remedy(a->rc), "%s",
 				err_text(a->rc));
@@ -173,6 +187,19 @@ static bool check_dates(struct server *s, const struct tls_peer *peer)
 	return is_good;
 }
 
+static const char *name_remedy(struct server *s)
+{
+	static const char remedy[] = "connect by a name that the certificate has, or issue one "
+				     "with this name (subjectAltName)";
+	struct arena *a = &s->d->run->arena;
+
+	if (s->broker || s->first_hop.host != s->host)
+		return remedy;
+	return arena_printf(a, "%s; through a port forward, use the broker's own address: -b "
+			    "BROKER:PORT %s", remedy,
+			    doctor_map_option(s->d, arena_printf(a, "BROKER:PORT=%s", s->name)));
+}
+
 static bool check_certificate(struct server *s, const struct tls_peer *peer)
 {
 	struct doctor *d = s->d;
@@ -192,8 +219,7 @@ static bool check_certificate(struct server *s, const struct tls_peer *peer)
 	}
 	if (c && !peer->has_name) {
 		finding(d, is_checked ? LEVEL_FAIL : LEVEL_WARN, "tls", s->name,
-			"connect by a name that the certificate has, or issue one with this name "
-			"(subjectAltName)",
+			name_remedy(s),
 			"the certificate is not for %s but for %s", s->host,
 			c->names[0] ? c->names : c->subject);
 		is_good = is_good && !is_checked;
@@ -458,11 +484,16 @@ static bool check_sasl(struct server *s, struct probe *p)
 
 bool doctor_server(struct doctor *d, const char *host, int port, struct doctor_broker *broker)
 {
-	struct server s = {.d = d, .host = host, .port = port, .broker = broker};
+	struct server s = {.d = d, .host = host, .broker = broker};
 	struct probe p = {.fd = -1};
+	struct host_port address = {host, (uint16_t)port};
+	char *name = tunnel_describe(&d->tunnel, address);
 	bool is_good;
 
-	s.name = arena_printf(&d->run->arena, strchr(host, ':') ? "[%s]:%d" : "%s:%d", host, port);
+	s.name = arena_strdup(&d->run->arena, name);
+	free(name);
+	s.target = tunnel_map(&d->tunnel, address);
+	s.first_hop = d->tunnel.proxy.host ? d->tunnel.proxy : s.target;
 	if (!check_dns(&s) || !check_tcp(&s))
 		return false;
 	if (probe_connect(&p, s.good, d->args->timeout_ms) < 0)

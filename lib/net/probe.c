@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "net/conn.h"
+#include "net/socks5.h"
 #include "wire/header.h"
 
 #include <ctype.h>
@@ -117,6 +118,22 @@ static int probe_wait(const struct probe *p, short events, int64_t until_ms)
 	return n < 0 ? -errno : 0;
 }
 
+static int probe_socks5(struct probe *p, struct probe_addr *addr)
+{
+	int64_t until_ms = clock_mono_ms() + p->timeout_ms;
+	struct socks5 socks5 = {0};
+
+	for (;;) {
+		int rc = socks5_handshake(&socks5, p->fd, addr->socks_target, &addr->socks_err);
+
+		if (rc != -EAGAIN)
+			return rc;
+		rc = probe_wait(p, POLLIN, until_ms);
+		if (rc < 0)
+			return err_set(&addr->socks_err, rc, "no reply from the proxy");
+	}
+}
+
 int probe_connect(struct probe *p, struct probe_addr *addr, int64_t timeout_ms)
 {
 	bool is_v6 = addr->addr.ss_family == AF_INET6;
@@ -139,6 +156,8 @@ int probe_connect(struct probe *p, struct probe_addr *addr, int64_t timeout_ms)
 				addr->rc = -failure;
 		}
 	}
+	if (addr->rc == 0 && addr->socks_target.host)
+		addr->rc = probe_socks5(p, addr);
 	addr->took_us = clock_mono_us() - start_us;
 	if (addr->rc < 0)
 		probe_close(p);

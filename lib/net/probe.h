@@ -6,6 +6,7 @@
 
 #include "base/arena.h"
 #include "base/err.h"
+#include "net/tunnel.h"
 #include "tls/tls.h"
 
 #include <stdbool.h>
@@ -20,6 +21,8 @@ struct probe_addr {
 	char text[64]; /* "127.0.0.1:9092" */
 	int rc;        /* of connecting: 0, E_TIMEOUT, -errno */
 	int64_t took_us;
+	struct host_port socks_target; /* if it has a host, `addr` is a SOCKS5 proxy */
+	struct err socks_err;          /* of the handshake with that proxy */
 };
 
 /* Looks the name up. Gives each address once. 0; E_NOT_FOUND: the name is unknown; E_TIMEOUT;
