@@ -6,6 +6,7 @@
 #include "base/near.h"
 #include "base/providers.h"
 #include "client/admin.h"
+#include "client/librdkafka.h"
 #include "schema/config.h"
 
 #include <errno.h>
@@ -113,7 +114,7 @@ int connect_read_props(const char *path, struct props *file, struct err *err)
 	struct stat st;
 
 	if (strcmp(path, "-") != 0 && (stat(path, &st) < 0 || S_ISREG(st.st_mode)))
-		return props_read(file, path, err);
+		return librdkafka_read(file, path, err);
 	if (!kept.path || strcmp(kept.path, path) != 0) {
 		if (kept.path)
 			props_fini(&kept.props);
@@ -121,7 +122,7 @@ int connect_read_props(const char *path, struct props *file, struct err *err)
 		kept.path = xstrdup(path);
 		kept.err = (struct err){0};
 		props_init(&kept.props);
-		kept.rc = props_read(&kept.props, path, &kept.err);
+		kept.rc = librdkafka_read(&kept.props, path, &kept.err);
 	}
 	if (kept.rc < 0)
 		return err_set(err, kept.rc, "%s", kept.err.text);
@@ -134,30 +135,20 @@ int connect_read_props(const char *path, struct props *file, struct err *err)
 	return 0;
 }
 
-static void props_drop(struct props *props, const char *key)
-{
-	size_t count = 0;
-
-	for (size_t i = 0; i < props->count; i++)
-		if (strcmp(props->items[i].key, key) != 0)
-			props->items[count++] = props->items[i];
-	props->count = count;
-}
-
 /* Removes from `lower` what `upper` overrides under a different key: the brokers, which a client
  * would prefer to controllers, and the credentials for another registry or Connect cluster. */
 static void connect_override(struct props *lower, const struct props *upper)
 {
 	if (props_get(upper, "bootstrap.controllers"))
-		props_drop(lower, "bootstrap.servers");
+		props_remove(lower, "bootstrap.servers");
 	if (config_urls_differ(props_get(lower, "schema.registry.url"),
 			       props_get(upper, "schema.registry.url"))) {
-		props_drop(lower, "basic.auth.user.info");
-		props_drop(lower, "schema.registry.basic.auth.user.info");
-		props_drop(lower, "bearer.auth.token");
+		props_remove(lower, "basic.auth.user.info");
+		props_remove(lower, "schema.registry.basic.auth.user.info");
+		props_remove(lower, "bearer.auth.token");
 	}
 	if (config_urls_differ(props_get(lower, "connect.url"), props_get(upper, "connect.url")))
-		props_drop(lower, "connect.basic.auth.user.info");
+		props_remove(lower, "connect.basic.auth.user.info");
 }
 
 /* The config file, and over it what the options say. */
@@ -170,8 +161,9 @@ static int connect_read_file(const struct cluster_args *args, struct props *file
 	props_init(&options);
 	for (unsigned i = 0; rc == 0 && i < args->properties.count; i++)
 		rc = props_set_pair(&options, args->properties.items[i], err);
+	librdkafka_translate(&options);
 	if (args->bootstrap_controller) {
-		props_drop(&options, "bootstrap.servers");
+		props_remove(&options, "bootstrap.servers");
 		props_set(&options, "bootstrap.controllers", args->bootstrap_controller);
 	}
 	connect_override(file, &options);
@@ -196,8 +188,11 @@ static int connect_read(const struct cluster_args *args, struct props *file, str
 
 	if (rc == 0)
 		rc = connect_profile(args, file, &profiles, &name, err);
-	if (rc == 0 && name)
+	if (rc == 0 && name) {
 		rc = profiles_read(profiles, name, profile, err);
+		librdkafka_translate(profile);
+		profile_resolve_paths(profile, profiles_path(profiles));
+	}
 	connect_override(profile, file);
 	profiles_free(profiles);
 	return rc;
@@ -207,7 +202,7 @@ void connect_take_properties(struct cluster_args *args, const char *const *pairs
 			     struct arena *a)
 {
 	static const char *const prefixes[] = {"bootstrap", "schema.registry.", "basic.auth.",
-					       "bearer.auth."};
+					       "bearer.auth.", "metadata.broker.list"};
 	struct opt_list *list = &args->properties;
 	const char **items = arena_array(a, list->count + count + 1, sizeof(*items));
 

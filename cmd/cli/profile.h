@@ -30,6 +30,7 @@
 
 #define PROFILE_VARIABLE "KAVKA_PROFILE"
 #define PROFILE_NAME_MAX 64
+#define PROFILE_NAME_PUNCTUATION "._-@+"
 
 struct profiles;
 
@@ -63,5 +64,9 @@ MUST_USE int profiles_save(struct profiles *p, struct err *err);
 /* The whole of it: profile `name` has exactly the keys of `props` afterwards, and is the current
  * one if `use`. */
 MUST_USE int profile_write(const char *name, const struct props *props, bool use, struct err *err);
+
+/* Makes the file names in client configs absolute and expands "~/". A relative name is looked up in
+ * the working directory, then beside `origin`, the file that the configs are from (may be NULL). */
+void profile_resolve_paths(struct props *props, const char *origin);
 
 #endif

@@ -344,7 +344,7 @@ static int profiles_check_name(const char *name, struct err *err)
 	size_t len = strlen(name);
 
 	for (size_t i = 0; i < len; i++)
-		if (!isalnum((unsigned char)name[i]) && !strchr("._-@+", name[i]))
+		if (!isalnum((unsigned char)name[i]) && !strchr(PROFILE_NAME_PUNCTUATION, name[i]))
 			return err_set(err, E_INVALID,
 				       "'%s' cannot be a profile's name: letters, digits and "
 				       "._-@+ can", name);

@@ -239,6 +239,12 @@ static bool check_tls(struct server *s, struct probe *p)
 	char banner[256];
 	int rc = probe_tls(p, d->tls, s->host, &err);
 
+	if (rc == 0 && !client_verifies_certificates(d->config)) {
+		finding(d, LEVEL_WARN, "tls", s->name,
+			"trust its issuer, and remove enable.ssl.certificate.verification=false",
+			"the certificate is not verified");
+		return true;
+	}
 	if (rc == 0) {
 		tls_peer_inspect(p->tls, s->host, &d->run->arena, &peer);
 		return check_certificate(s, &peer);
@@ -425,13 +431,15 @@ static bool check_ticket(struct server *s)
 {
 	struct doctor *d = s->d;
 	struct sasl_client *client = NULL;
-	struct sasl_login login;
+	struct sasl_login login = {0};
 	struct err err = {0};
 	struct out token;
-	int rc =
-		sasl_login_read(&login, "GSSAPI", client_config_str(d->config, CC_SASL_JAAS_CONFIG),
-				&d->run->arena, &err);
+	int rc = client_config_check(d->config, &err); /* finds the JAAS entry */
 
+	if (rc == 0)
+		rc = sasl_login_read(&login, "GSSAPI",
+				     client_config_str(d->config, CC_SASL_JAAS_CONFIG),
+				     &d->run->arena, &err);
 	if (rc == 0)
 		rc = client_kerberos(d->config, login.kerberos, &err);
 	if (rc == 0)

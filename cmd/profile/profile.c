@@ -1,19 +1,24 @@
 /* profile: clusters by name (kaf's config, rpk's profile). */
+#define SAY_PLACE "profile"
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 #include "cmd/cli/profile.h"
+#include "cmd/profile/import.h"
 
 #include "base/near.h"
+#include "base/say.h"
+#include "client/librdkafka.h"
 #include "output/json_out.h"
 #include "output/print.h"
 #include "output/redact.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 struct profile_args {
 	struct output_args output;
-	const char *bootstrap_server, *from;
+	const char *bootstrap_server, *from, *name;
 	bool use, secrets;
 };
 
@@ -22,6 +27,7 @@ struct profile_args {
 static int profile_list(struct run *run, void *args);
 static int profile_show(struct run *run, void *args);
 static int profile_add(struct run *run, void *args);
+static int profile_import(struct run *run, void *args);
 static int profile_set(struct run *run, void *args);
 static int profile_use(struct run *run, void *args);
 static int profile_current(struct run *run, void *args);
@@ -55,6 +61,21 @@ static const struct opt add_opts[] = {
 
 static const struct opt set_opts[] = {OPT_SERVER, OPT_END};
 
+static const struct opt import_opts[] = {
+	{"name", OPT_STRING, AT(name), .arg = "name",
+	 .help = "The profile's name, or a prefix for the names of a YAML file's clusters."},
+	{"bootstrap-server", OPT_STRING, AT(bootstrap_server), .arg = "servers", .brief = 'b',
+	 .help = "The bootstrap brokers (host:port), if the file names none."},
+	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only."},
+	OPT_END,
+};
+
+static const struct command profile_import_command = {
+	.name = "import", .words = "tool [file]", .complete_words = COMPLETE_FILE,
+	.summary = "import from kcat, librdkafka, java, rpk, kaf or kafkactl",
+	.opts = import_opts, .args_size = sizeof(struct profile_args), .run = profile_import,
+};
+
 #define PROFILE_SUB(id, text, usage, rows, others) \
 	static const struct command profile_##id##_command = { \
 		.name = #id, .also = others, .summary = text, .words = usage, \
@@ -74,7 +95,7 @@ PROFILE_SUB(remove, "remove profiles", "name ...", quiet_opts, "delete rm");
 static const struct command *const profile_subs[] = {
 	&profile_list_command, &profile_show_command,	 &profile_add_command,
 	&profile_set_command,  &profile_use_command,	 &profile_current_command,
-	&profile_remove_command, NULL,
+	&profile_remove_command, &profile_import_command, NULL,
 };
 
 static const struct opt profile_opts[] = {OPT_END};
@@ -124,11 +145,12 @@ static int profile_change(struct run *run, const struct profile_args *args,
 	return rc < 0 ? help_failure(run, &err) : EXIT_OK;
 }
 
-/* Of a schema registry or a Connect cluster. */
+/* Of a schema registry, a Connect cluster or a config provider. */
 static bool key_is_of_service(const char *key)
 {
 	return strncmp(key, "schema.registry.", 16) == 0 || strncmp(key, "basic.auth.", 11) == 0 ||
-	       strncmp(key, "bearer.auth.", 12) == 0 || strncmp(key, "connect.", 8) == 0;
+	       strncmp(key, "bearer.auth.", 12) == 0 || strncmp(key, "connect.", 8) == 0 ||
+	       strncmp(key, "config.providers.", 17) == 0;
 }
 
 static bool key_is_secret(const char *key)
@@ -168,7 +190,7 @@ static int key_check(const char *key, const char *value, struct err *err)
 static int profile_fill(struct run *run, const struct profile_args *args, struct profiles *p,
 			struct err *err)
 {
-	struct props props;
+	struct props props, pairs;
 	int rc = 0;
 
 	/* As from an unset variable: the profile would silently connect to the default server. */
@@ -177,9 +199,15 @@ static int profile_fill(struct run *run, const struct profile_args *args, struct
 			       "--bootstrap-server is empty (bootstrap.servers= removes the key)");
 	props_init(&props);
 	if (args->from)
-		rc = props_read(&props, args->from, err);
+		rc = librdkafka_read(&props, args->from, err);
+	props_init(&pairs);
 	for (unsigned i = 1; rc == 0 && i < run->word_count; i++)
-		rc = props_set_pair(&props, run->words[i], err);
+		rc = props_set_pair(&pairs, run->words[i], err);
+	librdkafka_translate(&pairs);
+	for (size_t i = 0; i < pairs.count; i++)
+		props_set(&props, pairs.items[i].key, pairs.items[i].value);
+	props_fini(&pairs);
+	profile_resolve_paths(&props, args->from);
 	if (args->bootstrap_server)
 		props_set(&props, "bootstrap.servers", args->bootstrap_server);
 	/* A client would prefer a new profile's default server to the controllers. */
@@ -229,6 +257,88 @@ static int profile_add(struct run *run, void *args)
 	if (profile_words(run, 1, UINT32_MAX, &err) < 0)
 		return help_usage(run, &err);
 	return profile_change(run, args, add_change);
+}
+
+struct import {
+	struct run *run;
+	const struct profile_args *args;
+	struct profiles *profiles;
+	bool is_first; /* there were no profiles before */
+	unsigned count;
+};
+
+static const char *import_name(const struct import *im, const struct imported_cluster *c)
+{
+	struct arena *a = &im->run->arena;
+	char *name = arena_strdup(a, c->name);
+
+	for (char *at = name; *at; at++)
+		if (!isalnum((unsigned char)*at) && !strchr(PROFILE_NAME_PUNCTUATION, *at))
+			*at = '_';
+	if (!im->args->name)
+		return name;
+	if (c->is_named_after_file)
+		return im->args->name;
+	return arena_printf(a, "%s-%s", im->args->name, name);
+}
+
+static int import_cluster(void *ctx, struct imported_cluster *c, struct err *err)
+{
+	struct import *im = ctx;
+	const char *name = import_name(im, c), *servers = props_get(&c->props, "bootstrap.servers");
+	bool use = im->is_first && c->is_current;
+	int rc;
+
+	if (!servers)
+		servers = im->args->bootstrap_server;
+	if (!servers || !*servers) {
+		say_warn("skipped %s: it names no brokers (add --bootstrap-server)", name);
+		return 0;
+	}
+	if (profiles_has(im->profiles, name)) {
+		say_warn("skipped %s: the profile exists (remove it, or add --name)", name);
+		return 0;
+	}
+	rc = profiles_set(im->profiles, name, "bootstrap.servers", servers, err);
+	for (size_t i = 0; rc == 0 && i < c->props.count; i++) {
+		const struct prop *prop = &c->props.items[i];
+
+		if (!key_is_of_service(prop->key) && client_config_find(prop->key) < 0)
+			say_warn("%s: skipped %s, which has no effect in kavka", name, prop->key);
+		else
+			rc = profiles_set(im->profiles, name, prop->key, prop->value, err);
+	}
+	if (rc == 0 && use)
+		rc = profiles_use(im->profiles, name, err);
+	if (rc < 0)
+		return rc;
+	if (c->unsupported)
+		say_warn("%s: its %s cannot be imported; complete it with kavka profile set", name,
+			 c->unsupported);
+	output_say("Imported profile %s%s.\n", name, use ? " and made it current" : "");
+	im->count++;
+	return 0;
+}
+
+static int import_change(struct run *run, const struct profile_args *args, struct profiles *p,
+			 struct err *err)
+{
+	struct import im = {run, args, p, .is_first = !profiles_name(p, 0)};
+	const char *path = run->word_count > 1 ? run->words[1] : NULL;
+	int rc = import_read(run->words[0], path, &run->arena, &im, import_cluster, err);
+
+	if (rc == 0 && im.count == 0)
+		return err_set(err, E_INVALID, "no profile was imported");
+	return rc;
+}
+
+static int profile_import(struct run *run, void *args)
+{
+	struct err err = {0};
+
+	if (profile_words(run, 1, 2, &err) < 0)
+		return help_usage(run, &err);
+	return profile_change(run, args, import_change);
 }
 
 static int set_change(struct run *run, const struct profile_args *args, struct profiles *p,

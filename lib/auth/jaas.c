@@ -77,6 +77,20 @@ static const char *jaas_word(const char *at, struct arena *arena, const char **w
 	return *at == quote ? at + 1 : NULL;
 }
 
+const char *jaas_quote(const char *value, struct arena *arena)
+{
+	char *quoted = arena_alloc(arena, 2 * strlen(value) + sizeof("\"\"")), *to = quoted;
+
+	*to++ = '"';
+	for (; *value; value++) {
+		if (*value == '"' || *value == '\\')
+			*to++ = '\\';
+		*to++ = *value;
+	}
+	memcpy(to, "\"", sizeof("\""));
+	return quoted;
+}
+
 static bool jaas_is_flag(const char *word)
 {
 	return strcasecmp(word, "required") == 0 || strcasecmp(word, "requisite") == 0 ||

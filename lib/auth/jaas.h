@@ -30,6 +30,9 @@ struct jaas {
  * secrets. */
 MUST_USE int jaas_parse(const char *text, struct arena *arena, struct jaas *out, struct err *err);
 
+/* `value` as a quoted string, in `arena`. */
+const char *jaas_quote(const char *value, struct arena *arena);
+
 /* The section's line for a SASL mechanism, in `arena`; its first one if none is for that alone.
  * NULL: there is no such section. E_INVALID as above. */
 MUST_USE int jaas_section(const char *text, const char *section, const char *mechanism,

@@ -64,7 +64,7 @@
 	X(OPENSSL_cipher_name) X(SSL_CIPHER_get_name) \
 	X(SSL_CTX_ctrl) X(SSL_CTX_free) X(SSL_CTX_get_cert_store) X(SSL_CTX_new) \
 	X(SSL_CTX_set_cipher_list) X(SSL_CTX_set_ciphersuites) \
-	X(SSL_CTX_set_default_verify_paths) X(SSL_CTX_set_options) \
+	X(SSL_CTX_load_verify_dir) X(SSL_CTX_set_default_verify_paths) X(SSL_CTX_set_options) \
 	X(SSL_CTX_set_session_id_context) X(SSL_CTX_set_verify) \
 	X(SSL_CTX_use_cert_and_key) X(SSL_ctrl) \
 	X(SSL_do_handshake) X(SSL_free) X(SSL_get0_param) X(SSL_get1_peer_certificate) \
@@ -204,6 +204,7 @@ const struct openssl *openssl_get(void);
 #define SSL_CTX_new (openssl_get()->SSL_CTX_new)
 #define SSL_CTX_set_cipher_list (openssl_get()->SSL_CTX_set_cipher_list)
 #define SSL_CTX_set_ciphersuites (openssl_get()->SSL_CTX_set_ciphersuites)
+#define SSL_CTX_load_verify_dir (openssl_get()->SSL_CTX_load_verify_dir)
 #define SSL_CTX_set_default_verify_paths (openssl_get()->SSL_CTX_set_default_verify_paths)
 #define SSL_CTX_set_options (openssl_get()->SSL_CTX_set_options)
 #define SSL_CTX_set_session_id_context (openssl_get()->SSL_CTX_set_session_id_context)

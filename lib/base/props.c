@@ -208,16 +208,35 @@ int props_parse(struct props *p, const char *text, size_t len, struct err *err)
 	return rc;
 }
 
+void props_remove(struct props *p, const char *key)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < p->count; i++)
+		if (strcmp(p->items[i].key, key) != 0)
+			p->items[count++] = p->items[i];
+	p->count = count;
+}
+
+int props_read_text(const char *path, char **text, size_t *len, struct err *err)
+{
+	int rc = text_file_read(path, PROPS_FILE_BYTES_MAX, text, len);
+
+	if (rc == E_TOO_LARGE)
+		err_set(err, rc, "%s: larger than 4 MiB: is it a properties file?", path);
+	else if (rc < 0)
+		err_sys(err, rc, "%s", path);
+	return rc;
+}
+
 int props_read(struct props *p, const char *path, struct err *err)
 {
 	char *text;
 	size_t len;
-	int rc = text_file_read(path, PROPS_FILE_BYTES_MAX, &text, &len);
+	int rc = props_read_text(path, &text, &len, err);
 
-	if (rc == E_TOO_LARGE)
-		return err_set(err, rc, "%s: larger than 4 MiB: is it a properties file?", path);
 	if (rc < 0)
-		return err_sys(err, rc, "%s", path);
+		return rc;
 	rc = props_parse(p, text, len, err);
 	if (rc < 0)
 		err_add(err, rc, "%s", path);

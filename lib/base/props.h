@@ -29,6 +29,9 @@ void props_fini(struct props *p);
 MUST_USE int props_parse(struct props *p, const char *text, size_t len, struct err *err);
 /* Adds what is in the file; -errno, E_TOO_LARGE or E_MALFORMED, message with path. */
 MUST_USE int props_read(struct props *p, const char *path, struct err *err);
+/* The file's text as props_read() sees it, malloc'ed and terminated. */
+MUST_USE int props_read_text(const char *path, char **text, size_t *len, struct err *err);
+void props_remove(struct props *p, const char *key);
 /* Sets or replaces one. Copies both. */
 void props_set(struct props *p, const char *key, const char *value);
 /* Parses "key=value" as given on a command line; E_USAGE if there is no '='. */

@@ -101,6 +101,11 @@ static int client_bootstrap(struct client *c, struct err *err)
 	return rc;
 }
 
+bool client_verifies_certificates(const struct client_config *cfg)
+{
+	return strcasecmp(client_config_str(cfg, CC_SSL_VERIFICATION), "false") != 0;
+}
+
 int client_tls_context(const struct client_config *cfg, struct tls_context **out, struct err *err)
 {
 	const char *check = client_config_str(cfg, CC_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM);
@@ -111,6 +116,7 @@ int client_tls_context(const struct client_config *cfg, struct tls_context **out
 		.keystore_key = client_config_str(cfg, CC_SSL_KEYSTORE_KEY),
 		.keystore_certificate_chain =
 			client_config_str(cfg, CC_SSL_KEYSTORE_CERTIFICATE_CHAIN),
+		.key_location = client_config_str(cfg, CC_SSL_KEY_LOCATION),
 		.key_password = client_config_str(cfg, CC_SSL_KEY_PASSWORD),
 		.truststore_type = client_config_str(cfg, CC_SSL_TRUSTSTORE_TYPE),
 		.truststore_location = client_config_str(cfg, CC_SSL_TRUSTSTORE_LOCATION),
@@ -120,6 +126,7 @@ int client_tls_context(const struct client_config *cfg, struct tls_context **out
 		.enabled_protocols = client_config_str(cfg, CC_SSL_ENABLED_PROTOCOLS),
 		.cipher_suites = client_config_str(cfg, CC_SSL_CIPHER_SUITES),
 		.verify_host = tls_algorithm_verifies_host(check),
+		.accepts_any_server = !client_verifies_certificates(cfg),
 	};
 
 	return tls_context_new(out, &o, err);

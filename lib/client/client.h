@@ -71,6 +71,7 @@ bool client_has_left(void);
  * reference. Errors: tls_context_new()'s. */
 MUST_USE int client_tls_context(const struct client_config *cfg, struct tls_context **out,
 				struct err *err);
+bool client_verifies_certificates(const struct client_config *cfg);
 /* The same of Kerberos: completes a login of kerberos_login_read(), which borrows from `cfg` then.
  * E_INVALID */
 MUST_USE int client_kerberos(const struct client_config *cfg, struct kerberos_login *login,

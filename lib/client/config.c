@@ -8,6 +8,7 @@
 #include "base/near.h"
 #include "base/providers.h"
 #include "base/say.h"
+#include "client/librdkafka.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -135,6 +136,13 @@ static int config_validate(const struct client_config_row *row, const char *valu
 	return 0;
 }
 
+bool client_config_accepts(const char *key, const char *value)
+{
+	int index = client_config_find(key);
+
+	return index >= 0 && config_validate(&client_config_rows[index], value, NULL) == 0;
+}
+
 static void config_warn_unknown(const char *key)
 {
 	struct near near;
@@ -204,14 +212,17 @@ int client_config_set(struct client_config *cfg, const char *key, const char *va
 int client_config_set_pair(struct client_config *cfg, const char *pair, struct err *err)
 {
 	const char *equals = strchr(pair, '=');
-	char *key;
-	int rc;
+	struct props props;
+	int rc = 0;
 
 	if (!equals || equals == pair)
 		return err_set(err, E_USAGE, "'%s': expected KEY=VALUE", pair);
-	key = xstrndup(pair, (size_t)(equals - pair));
-	rc = client_config_set(cfg, key, equals + 1, err);
-	free(key);
+	props_init(&props);
+	props_set(&props, arena_strndup(&props.arena, pair, (size_t)(equals - pair)), equals + 1);
+	librdkafka_translate(&props);
+	for (size_t i = 0; rc == 0 && i < props.count; i++)
+		rc = client_config_set(cfg, props.items[i].key, props.items[i].value, err);
+	props_fini(&props);
 	return rc;
 }
 
@@ -376,10 +387,14 @@ static int config_find_jaas(struct client_config *cfg, struct err *err)
 	arena_init(&arena);
 	rc = jaas_of_kafka_opts("KafkaClient", client_config_str(cfg, CC_SASL_MECHANISM), &arena,
 				&line, err);
+	if (rc == 0 && !line)
+		line = librdkafka_jaas(cfg, &arena);
 	if (rc == 0 && line)
 		config_put(cfg, CC_SASL_JAAS_CONFIG, line);
 	else if (rc == 0)
-		rc = err_set(err, E_INVALID, "security.protocol=%s needs sasl.jaas.config",
+		rc = err_set(err, E_INVALID,
+			     "security.protocol=%s needs sasl.jaas.config, or sasl.mechanism, "
+			     "sasl.username and sasl.password",
 			     client_config_str(cfg, CC_SECURITY_PROTOCOL));
 	arena_fini(&arena);
 	return rc;

@@ -86,6 +86,8 @@ bool client_config_bool(const struct client_config *cfg, enum client_config_key 
 /* NULL for null and for a value that is empty and unset. */
 const char *client_config_str(const struct client_config *cfg, enum client_config_key key);
 
+/* Whether the key is known and the value valid for it. */
+bool client_config_accepts(const char *key, const char *value);
 /* -1 if there is none of that name. */
 int client_config_find(const char *name);
 

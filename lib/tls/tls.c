@@ -5,6 +5,7 @@
 #include "base/openssl.h"
 
 #include <strings.h>
+#include <sys/stat.h>
 
 /* A CertificateRequest has 64 KiB for the names of CAs and its other extensions. */
 #define CA_NAMES_BYTES_MAX 60000
@@ -62,7 +63,7 @@ int tls_context_new(struct tls_context **out, const struct tls_options *o, struc
 		rc = context_trust(ctx, o, err);
 	if (rc < 0)
 		goto fail;
-	if (o->is_server && o->client_auth == TLS_CLIENT_AUTH_NONE)
+	if (o->is_server ? o->client_auth == TLS_CLIENT_AUTH_NONE : o->accepts_any_server)
 		mode = SSL_VERIFY_NONE;
 	if (o->is_server && o->client_auth == TLS_CLIENT_AUTH_REQUIRED)
 		mode |= SSL_VERIFY_FAIL_IF_NO_PEER_CERT;
@@ -214,10 +215,16 @@ static int context_trust(struct tls_context *ctx, const struct tls_options *o, s
 {
 	X509_STORE *anchors = SSL_CTX_get_cert_store(ctx->ssl_ctx);
 	struct tls_store store;
-	int rc = tls_truststore_read(o, &store, err);
+	struct stat st;
+	int rc;
 
 	/* A certificate that is trusted need not be a root. */
 	X509_STORE_set_flags(anchors, X509_V_FLAG_PARTIAL_CHAIN);
+	/* As with librdkafka, a client may name a hashed directory such as /etc/ssl/certs. */
+	if (!o->is_server && o->truststore_location && stat(o->truststore_location, &st) == 0 &&
+	    S_ISDIR(st.st_mode) && SSL_CTX_load_verify_dir(ctx->ssl_ctx, o->truststore_location))
+		return 0;
+	rc = tls_truststore_read(o, &store, err);
 	for (int i = 0; rc == 0 && i < sk_X509_num(store.trusted); i++)
 		X509_STORE_add_cert(anchors, sk_X509_value(store.trusted, i));
 	if (rc == 0 && o->is_server && o->client_auth != TLS_CLIENT_AUTH_NONE)

@@ -33,6 +33,7 @@ struct tls_options {
 	const char *enabled_protocols;		/* list with commas */
 	const char *cipher_suites;		/* list with commas, IANA names */
 	bool verify_host;			/* client: the name must be in the certificate */
+	bool accepts_any_server;		/* client: the certificate is not verified */
 	enum tls_client_auth client_auth;	/* server */
 };
 

@@ -1,0 +1,170 @@
+#include "client/librdkafka.h"
+
+#include "auth/jaas.h"
+#include "auth/kerberos.h"
+#include "base/buf.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#define KAFKA_SECURITY "org.apache.kafka.common.security."
+
+/* The first matching row applies. */
+static const struct translation {
+	const char *key, *value;       /* value NULL: any */
+	const char *to_key, *to_value; /* to_key NULL: it asks for what kavka does anyway */
+	const char *store_type_key;    /* set to PEM */
+} translations[] = {
+	{"metadata.broker.list", .to_key = "bootstrap.servers"},
+	{"sasl.mechanisms", .to_key = "sasl.mechanism"},
+	{"ssl.ca.location", "probe", .to_key = NULL},
+	{"ssl.ca.location", "", .to_key = NULL},
+	{"ssl.ca.location", NULL, "ssl.truststore.location", NULL, "ssl.truststore.type"},
+	{"ssl.ca.pem", NULL, "ssl.truststore.certificates", NULL, "ssl.truststore.type"},
+	{"ssl.certificate.location", "", .to_key = NULL},
+	{"ssl.certificate.location", NULL, "ssl.keystore.location", NULL, "ssl.keystore.type"},
+	{"ssl.certificate.pem", NULL, "ssl.keystore.certificate.chain", NULL, "ssl.keystore.type"},
+	{"ssl.key.pem", .to_key = "ssl.keystore.key"},
+	{"api.version.request", "true", .to_key = NULL},
+	{"api.version.fallback.ms", .to_key = NULL},
+	{"broker.version.fallback", .to_key = NULL},
+	{"socket.keepalive.enable", "true", .to_key = NULL},
+	{"socket.nagle.disable", "true", .to_key = NULL},
+
+	{"request.required.acks", .to_key = "acks"},
+	{"compression.codec", "inherit", .to_key = NULL},
+	{"compression.codec", .to_key = "compression.type"},
+	{"queue.buffering.max.ms", .to_key = "linger.ms"},
+	{"message.send.max.retries", .to_key = "retries"},
+	{"message.max.bytes", .to_key = "max.request.size"},
+	{"max.in.flight", .to_key = "max.in.flight.requests.per.connection"},
+	{"partitioner", "murmur2_random", .to_key = NULL},
+
+	{"fetch.wait.max.ms", .to_key = "fetch.max.wait.ms"},
+	{"fetch.message.max.bytes", .to_key = "max.partition.fetch.bytes"},
+	{"auto.offset.reset", "smallest", "auto.offset.reset", .to_value = "earliest"},
+	{"auto.offset.reset", "beginning", "auto.offset.reset", .to_value = "earliest"},
+	{"auto.offset.reset", "largest", "auto.offset.reset", .to_value = "latest"},
+	{"auto.offset.reset", "end", "auto.offset.reset", .to_value = "latest"},
+	{"auto.offset.reset", "error", "auto.offset.reset", .to_value = "none"},
+	{"auto.offset.reset", .to_key = "auto.offset.reset"},
+	{"acks", .to_key = "acks"},
+};
+
+static const struct translation *translation_find(const struct prop *prop)
+{
+	static const char topic_prefix[] = "topic."; /* kcat's, for topic-level configs */
+	const char *key = prop->key;
+
+	if (strncmp(key, topic_prefix, strlen(topic_prefix)) == 0)
+		key += strlen(topic_prefix);
+	for (size_t i = 0; i < ARRAY_LEN(translations); i++) {
+		const struct translation *t = &translations[i];
+
+		if (strcmp(t->key, key) == 0 && (!t->value || strcmp(t->value, prop->value) == 0))
+			return t;
+	}
+	return NULL;
+}
+
+void librdkafka_translate(struct props *props)
+{
+	for (size_t i = props->count; i-- > 0;) {
+		struct prop *prop = &props->items[i];
+		const struct translation *t = translation_find(prop);
+		const char *value;
+
+		if (!t)
+			continue;
+		if (!t->to_key ||
+		    (strcmp(t->to_key, prop->key) != 0 && props_get(props, t->to_key))) {
+			props_remove(props, prop->key);
+			continue;
+		}
+		/* With a value that Kafka lacks, the key stays unknown, which is only a warning. */
+		value = t->to_value ? t->to_value : prop->value;
+		if (*value && !client_config_accepts(t->to_key, value))
+			continue;
+		prop->key = t->to_key;
+		prop->value = value;
+		if (t->store_type_key)
+			props_set(props, t->store_type_key, "PEM");
+	}
+}
+
+/* Only kcat's exact syntax counts: "sasl.password = ..." is a Java property. */
+static bool line_is_kcat_credential(const char *line)
+{
+	static const char *const starts[] = {
+		"sasl.username=", "sasl.password=", "sasl.oauthbearer.client.secret="};
+
+	line += strspn(line, " \t");
+	for (size_t i = 0; i < ARRAY_LEN(starts); i++)
+		if (strncmp(line, starts[i], strlen(starts[i])) == 0)
+			return true;
+	return false;
+}
+
+int librdkafka_read(struct props *props, const char *path, struct err *err)
+{
+	bool is_literal = false;
+	struct out escaped;
+	char *text;
+	size_t len;
+	int rc = props_read_text(path, &text, &len, err);
+
+	if (rc < 0)
+		return rc;
+	/* For kcat, a backslash escapes only ':' and '='. */
+	out_init(&escaped, 2 * len + 1);
+	for (size_t i = 0; i < len; i++) {
+		if (i == 0 || text[i - 1] == '\n' || text[i - 1] == '\r')
+			is_literal = line_is_kcat_credential(text + i);
+		if (is_literal && text[i] == '\\' && text[i + 1] != ':' && text[i + 1] != '=')
+			out_byte(&escaped, '\\');
+		out_byte(&escaped, (uint8_t)text[i]);
+	}
+	rc = props_parse(props, (const char *)escaped.data, escaped.len, err);
+	out_fini(&escaped);
+	free(text);
+	if (rc < 0)
+		return err_add(err, rc, "%s", path);
+	librdkafka_translate(props);
+	return 0;
+}
+
+static const char *librdkafka_kerberos_jaas(const struct client_config *cfg, struct arena *a)
+{
+	const char *principal = client_config_str(cfg, CC_SASL_KERBEROS_PRINCIPAL);
+	const char *keytab = client_config_str(cfg, CC_SASL_KERBEROS_KEYTAB);
+	const char *service = client_config_str(cfg, CC_SASL_KERBEROS_SERVICE);
+	const char *source = "useTicketCache=true";
+
+	if (!principal && !keytab && !service)
+		return NULL;
+	if (keytab)
+		source = arena_printf(a, "useKeyTab=true keyTab=%s principal=%s",
+				      jaas_quote(keytab, a),
+				      jaas_quote(principal ? principal : "kafkaclient", a));
+	return arena_printf(a, KERBEROS_MODULE " required serviceName=%s %s;",
+			    jaas_quote(service ? service : "kafka", a), source);
+}
+
+const char *librdkafka_jaas(const struct client_config *cfg, struct arena *arena)
+{
+	const char *mechanism = client_config_str(cfg, CC_SASL_MECHANISM);
+	const char *username = client_config_str(cfg, CC_SASL_USERNAME);
+	const char *password = client_config_str(cfg, CC_SASL_PASSWORD);
+	const char *module = NULL;
+
+	if (strcmp(mechanism, "GSSAPI") == 0)
+		return librdkafka_kerberos_jaas(cfg, arena);
+	if (strcmp(mechanism, "PLAIN") == 0)
+		module = KAFKA_SECURITY "plain.PlainLoginModule";
+	else if (strncmp(mechanism, "SCRAM-", strlen("SCRAM-")) == 0)
+		module = KAFKA_SECURITY "scram.ScramLoginModule";
+	if (!module || !username || !password)
+		return NULL;
+	return arena_printf(arena, "%s required username=%s password=%s;", module,
+			    jaas_quote(username, arena), jaas_quote(password, arena));
+}

@@ -1,0 +1,22 @@
+/* Client configs in the dialect of librdkafka and kcat.
+ *
+ * A config that Kafka has under another name is translated. The others that matter, such as
+ * sasl.username, are rows of config.def.
+ * Source: librdkafka's CONFIGURATION.md; read_conf_file() in kcat.c. */
+#ifndef KAVKA_CLIENT_LIBRDKAFKA_H
+#define KAVKA_CLIENT_LIBRDKAFKA_H
+
+#include "client/config.h"
+
+/* Renames librdkafka's keys and values to Kafka's, in place. If both names of a config are present,
+ * Kafka's wins. */
+void librdkafka_translate(struct props *props);
+
+/* props_read() for a client's file in either dialect, translated. */
+MUST_USE int librdkafka_read(struct props *props, const char *path, struct err *err);
+
+/* The JAAS entry for librdkafka's credentials in `cfg`, in `arena`; NULL if there are none for the
+ * mechanism. */
+const char *librdkafka_jaas(const struct client_config *cfg, struct arena *arena);
+
+#endif

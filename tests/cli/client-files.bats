@@ -1,0 +1,149 @@
+#!/usr/bin/env bats
+# Other tools' config files, used directly and imported as profiles. The listener requires a client
+# certificate and a password, so every setting has to arrive.
+
+load common
+
+setup_file()
+{
+	local dir=$BATS_FILE_TMPDIR plain secure controller
+
+	use_tools
+	read -r plain secure controller <<<"$(free_ports 3)"
+	openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=localhost \
+		-addext subjectAltName=IP:127.0.0.1 -keyout "$dir/key.pem" -out "$dir/cert.pem" 2>/dev/null
+	cat "$dir/key.pem" "$dir/cert.pem" >"$dir/store.pem"
+	BROKER=$("$support_dir/broker" start "$dir/broker" "$plain" \
+		" listeners=PLAINTEXT://127.0.0.1:$plain,SASL_SSL://127.0.0.1:$secure,CONTROLLER://127.0.0.1:$controller" \
+		"advertised.listeners=PLAINTEXT://127.0.0.1:$plain,SASL_SSL://127.0.0.1:$secure" \
+		listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT \
+		"controller.quorum.voters=1@127.0.0.1:$controller" ssl.keystore.type=PEM "ssl.keystore.location=$dir/store.pem" \
+		ssl.truststore.type=PEM "ssl.truststore.location=$dir/cert.pem" listener.name.sasl_ssl.ssl.client.auth=required \
+		sasl.enabled.mechanisms=PLAIN \
+		'listener.name.sasl_ssl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_me="a\\"\\\\u b";' | tail -n 1)
+	export BROKER SECURE=127.0.0.1:$secure
+	topics --create --topic marker
+}
+
+teardown_file()
+{
+	"$support_dir/broker" stop "$BATS_FILE_TMPDIR/broker"
+}
+
+setup()
+{
+	fresh_name
+	export HOME=$PWD
+	unset KAVKA_BOOTSTRAP_SERVERS KAVKA_PROFILE KCAT_CONFIG KAFKA_CTL_CONFIG
+	cp "$BATS_FILE_TMPDIR"/{key,cert}.pem .
+	password='a"\u b'
+	cat >client.conf <<-END
+		metadata.broker.list=$SECURE
+		security.protocol=sasl_ssl
+		sasl.mechanisms=PLAIN
+		sasl.username=me
+		sasl.password=$password
+		ssl.ca.location=cert.pem
+		ssl.certificate.location=cert.pem
+		ssl.key.location=key.pem
+		topic.auto.offset.reset=smallest
+		api.version.request=true
+	END
+}
+
+connects()
+{
+	run --separate-stderr "$KAVKA_BIN" topics list "$@"
+	expect 0
+	out_has marker
+	err ""
+}
+
+@test "client files: a file that kcat accepts works unchanged" {
+	echo hello | timeout 60 kcat -F client.conf -P -t "$T"
+	connects --command-config client.conf
+	[ "$("$KAVKA_BIN" consumer "$T" --command-config client.conf --max-messages 1)" = hello ]
+	run ! "$KAVKA_BIN" topics list --command-config client.conf --command-property sasl.password=wrong
+}
+
+@test "client files: librdkafka's ways to trust a broker" {
+	mkdir trusted
+	sed -i s/ssl.ca.location=.*/ssl.ca.location=trusted/ client.conf
+	run ! "$KAVKA_BIN" topics list --command-config client.conf
+	connects --command-config client.conf --command-property enable.ssl.certificate.verification=false
+	cp cert.pem trusted
+	openssl rehash trusted
+	connects --command-config client.conf
+}
+
+@test "client files: Kafka's name wins over librdkafka's" {
+	printf '%s\n' "bootstrap.servers=$BROKER" metadata.broker.list=127.0.0.1:1 >both
+	connects --command-config both
+}
+
+@test "client files: a profile with relative paths works from any directory" {
+	"$KAVKA_BIN" profile add here --from client.conf
+	cd /
+	connects --profile here
+	"$KAVKA_BIN" profile add beside --from "$HOME/client.conf" "ssl.ca.location=~/cert.pem"
+	connects --profile beside
+}
+
+@test "client files: import from kcat, without replacing a profile or showing its password" {
+	mkdir .config
+	{ cat client.conf; echo queued.min.messages=5; } >.config/kcat.conf
+	run --separate-stderr "$KAVKA_BIN" profile import kcat
+	out "Imported profile kcat and made it current."
+	err_has "skipped queued.min.messages"
+	cd /
+	connects
+	run "$KAVKA_BIN" profile show kcat
+	[[ $output == *sasl.password=* && $output != *"u b"* ]]
+	run ! "$KAVKA_BIN" profile import kcat
+	out_has "the profile exists"
+}
+
+@test "client files: import from rpk, kaf and kafkactl" {
+	mkdir -p .config/{rpk,kafkactl} .kaf
+	cat >.config/rpk/rpk.yaml <<-END
+		current_profile: my prod
+		profiles:
+		- name: other
+		  kafka_api: {brokers: [other.invalid], tls: {}}
+		  schema_registry: {addresses: [registry.invalid], tls: {}}
+		- name: my prod
+		  kafka_api:
+		    brokers: ["$SECURE"]
+		    tls: {ca_file: cert.pem, cert_file: cert.pem, key_file: key.pem}
+		    sasl: {user: me, password: '$password', mechanism: plain}
+	END
+	cat >.kaf/config <<-END
+		clusters:
+		- {name: plain, brokers: ["$BROKER"], SASL: null, TLS: null, security-protocol: ""}
+		- name: prod
+		  brokers: ["$SECURE"]
+		  SASL: {mechanism: PLAIN, username: me, password: '$password'}
+		  TLS: {cafile: "", insecure: true, clientfile: cert.pem, clientkeyfile: key.pem}
+	END
+	cat >.config/kafkactl/config.yml <<-END
+		contexts:
+		  prod:
+		    brokers: ["$SECURE"]
+		    tls: {enabled: true, ca: cert.pem, cert: cert.pem, certkey: key.pem}
+		    sasl: {enabled: true, username: me, password: '$password'}
+		  pod: {brokers: ["pod.invalid:9092"], kubernetes: {enabled: true}}
+	END
+	"$KAVKA_BIN" profile import rpk
+	"$KAVKA_BIN" profile import kaf
+	run "$KAVKA_BIN" profile import kafkactl --name ctl
+	out_has "ctl-pod: its access through Kubernetes cannot be imported"
+	cd /
+	[ "$("$KAVKA_BIN" profile current)" = my_prod ]
+	for name in my_prod plain prod ctl-prod; do
+		connects --profile "$name"
+	done
+	run "$KAVKA_BIN" profile show other
+	out $'bootstrap.servers=other.invalid:9092\nsecurity.protocol=SSL\nschema.registry.url=https://registry.invalid:8081'
+	run ! "$KAVKA_BIN" profile import rpk "$HOME/.kaf/config"
+	out_has "has no profiles"
+}
