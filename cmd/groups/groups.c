@@ -256,6 +256,8 @@ static int groups_run(struct run *run, void *data)
 	if (rc < 0)
 		return groups_failure(run, &err);
 	g.client = connection.client;
+	g.allows_partial =
+		!run->is_apache && (args->list || args->describe) && !opt_given(run, "watch");
 	if (args->list)
 		rc = groups_run_list(&g, &err);
 	else if (opt_given(run, "watch"))
@@ -271,5 +273,7 @@ static int groups_run(struct run *run, void *data)
 	connect_close(&connection);
 	if (rc < 0)
 		return groups_failure(run, &err);
+	if (g.is_partial)
+		return EXIT_PARTIAL;
 	return run->is_apache && !args->topology ? EXIT_OK : code;
 }

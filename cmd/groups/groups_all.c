@@ -55,7 +55,7 @@ static int all_check(const struct run *run, const struct all_args *args, unsigne
 		return err_set(err, E_USAGE, "Missing required option(s) [bootstrap-server]");
 	if (!args->list)
 		return err_set(err, E_USAGE, "Command must include exactly one action: --list.");
-	if (args->group_type && groups_type_parse(str_of(args->group_type)) == GROUP_UNKNOWN)
+	if (args->group_type && group_type_parse(str_of(args->group_type)) == GROUP_UNKNOWN)
 		return err_set(err, E_USAGE, "--group-type must be a valid group type.");
 	rc = opt_conflict(run, "consumer", "group-type protocol share streams", err);
 	if (rc == 0)
@@ -63,7 +63,7 @@ static int all_check(const struct run *run, const struct all_args *args, unsigne
 	if (rc == 0)
 		rc = opt_conflict(run, "streams", "consumer group-type protocol share", err);
 	if (args->group_type)
-		*types = 1u << groups_type_parse(str_of(args->group_type));
+		*types = 1u << group_type_parse(str_of(args->group_type));
 	else if (args->share || args->streams)
 		*types = args->share ? GROUPS_SHARE : GROUPS_STREAMS;
 	return rc;

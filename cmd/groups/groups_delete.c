@@ -63,18 +63,59 @@ static void delete_all(struct groups *g, struct str *names, struct err *errors, 
 			errors[i] = err;
 }
 
-/* Only the group knows its internal topics. Returns whether it had any, and all are deleted. */
-static bool delete_with_topics(struct groups *g, struct str id, struct err *err)
+/* Finds the coordinators of all groups at once. Only a description has the internal topics. */
+static int delete_prepare(struct groups *g, struct group_view *views, struct err *errors,
+			  size_t count, struct err *err)
 {
-	struct group_view group;
-	struct str *topics;
-	size_t count;
+	const struct group_query query = {.types = g->args->all_internal_topics ? g->types : 0};
+	int rc = groups_query(g, query, views, count, err);
 
-	if (groups_read(g, id, &group, err) < 0 ||
-	    streams_internal_topics(g, &group, &topics, &count, err) < 0)
-		return false;
-	delete_all(g, &id, err, 1);
-	return err->code == 0 && count > 0 && streams_delete_topics(g, topics, count, err) == 0;
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct str *topics = NULL;
+		size_t topic_count = 0;
+
+		if (errors[i].code == 0 && views[i].error)
+			errors[i] = *views[i].error;
+		if (errors[i].code != 0 || !g->args->all_internal_topics ||
+		    streams_internal_topics(g, &views[i], &topics, &topic_count, &errors[i]) < 0)
+			continue;
+		views[i].internal_topics = topics;
+		views[i].internal_topic_count = (unsigned)topic_count;
+	}
+	return rc;
+}
+
+/* Deletes the internal topics of the deleted groups, in one request. */
+static void delete_internal_topics(struct groups *g, const struct group_view *views,
+				   struct err *errors, size_t count)
+{
+	size_t max = 1, topic_count = 0, *owners;
+	struct err why = {0};
+	struct str *topics;
+	int16_t *codes;
+
+	for (size_t i = 0; i < count; i++)
+		max += views[i].internal_topic_count;
+	topics = arena_array(g->arena, max, sizeof(*topics));
+	owners = arena_array(g->arena, max, sizeof(*owners));
+	codes = arena_array(g->arena, max, sizeof(*codes));
+	for (size_t i = 0; i < count; i++) {
+		for (unsigned n = 0; !errors[i].code && n < views[i].internal_topic_count; n++) {
+			owners[topic_count] = i;
+			topics[topic_count++] = views[i].internal_topics[n];
+		}
+	}
+	if (streams_delete_topics(g, topics, topic_count, codes, &why) == 0)
+		return;
+	for (size_t i = 0; i < topic_count; i++) {
+		struct err *to = &errors[owners[i]];
+
+		if (why.code != E_KAFKA)
+			*to = why;
+		else if (codes[i] != KERR_NONE)
+			err_add(to, kafka_error_set(to, codes[i], STR_NULL), "internal topic %.*s",
+				STR(topics[i]));
+	}
 }
 
 /* Apache's tools for share and streams groups look first themselves whether the groups are such,
@@ -195,21 +236,28 @@ int groups_delete(struct groups *g, int *code, struct err *err)
 	struct str *names, *cleaned; /* those whose internal topics are gone too */
 	size_t count, cleaned_count = 0, failed = 0, first = 0;
 	bool is_dry = g->args->dry_run && !g->run->is_apache;
-	int rc = groups_names(g, &names, &count, err);
+	struct group_view *views;
+	int rc = groups_selected(g, &views, &count, err);
 
 	if (rc < 0)
 		return rc;
 	errors = arena_array(g->arena, count + 1, sizeof(*errors));
+	names = arena_array(g->arena, count + 1, sizeof(*names));
+	for (size_t i = 0; i < count; i++)
+		names[i] = views[i].id;
 	cleaned = arena_array(g->arena, count + 1, sizeof(*cleaned));
 	if (is_dry || g->types != (g->run->is_apache ? GROUPS_CONSUMER : GROUPS_ALL))
 		rc = delete_check(g, names, errors, count, err);
+	if (rc == 0 && !is_dry)
+		rc = delete_prepare(g, views, errors, count, err);
 	if (rc < 0)
 		return rc;
-	if (!is_dry && !g->args->all_internal_topics)
+	if (!is_dry) {
 		delete_all(g, names, errors, count);
+		delete_internal_topics(g, views, errors, count);
+	}
 	for (size_t i = count; i-- > 0;) {
-		if (!is_dry && g->args->all_internal_topics && errors[i].code == 0 &&
-		    delete_with_topics(g, names[i], &errors[i]))
+		if (errors[i].code == 0 && views[i].internal_topic_count > 0)
 			cleaned[cleaned_count++] = names[i];
 		if (errors[i].code != 0) {
 			failed++;
@@ -423,7 +471,7 @@ int groups_delete_offsets(struct groups *g, int *code, struct err *err)
 	} else {
 		rc = groups_given(g->run, "all-input-topics")
 			     ? delete_all_topics(g, group, &items, &count, err)
-			     : groups_topic_args(g, &items, &count, err);
+			     : groups_topic_args(g, &items, &count, NULL, err);
 		if (rc == 0)
 			rc = delete_committed(g, group, items, count, &why, err);
 	}

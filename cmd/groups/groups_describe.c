@@ -7,21 +7,21 @@
 #include "output/print.h"
 #include "wire/errors.h"
 
-/* A group that is not there: under our own name told with the nearest one. */
-static void describe_none(struct groups *g, struct str id, struct err *err)
+/* A group that is not there: under our own name told with the nearest one of `all`, which is
+ * listed at its first use. */
+static void describe_none(struct groups *g, struct str id, struct group_listing *all,
+			  struct err *err)
 {
-	struct group_view *all;
 	struct err ignored = {0};
-	size_t count = 0;
 	struct near near;
 
 	if (g->run->is_apache || err->kafka_error != KERR_GROUP_ID_NOT_FOUND)
 		return;
 	near_init(&near, str_dup(g->arena, id).data);
-	if (groups_list(g, g->types, &all, &count, &ignored) < 0)
-		count = 0;
-	for (size_t i = 0; i < count; i++)
-		near_offer(&near, all[i].id.data);
+	if (!all->groups && groups_list(g, g->types, &all->groups, &all->count, &ignored) < 0)
+		all->count = 0;
+	for (size_t i = 0; i < all->count; i++)
+		near_offer(&near, all->groups[i].id.data);
 	err_set(err, E_KAFKA, "there is no group '%.*s'%s%s%s", STR(id),
 		near.best ? "; did you mean " : " (kavka groups --list tells which there are)",
 		near.best ? near.best : "", near.best ? "?" : "");
@@ -144,26 +144,25 @@ int groups_run_describe(struct groups *g, int *code, struct err *err)
 {
 	bool needs_offsets = g->format != OUTPUT_TEXT || describe_which(g) == GROUPS_TABLE_OFFSETS;
 	struct group_view *views;
+	struct group_listing all = {0};
 	size_t count, kept = 0;
-	struct err **errors;
-	struct str *names;
 	int rc;
 
 	if (g->args->topology)
 		return streams_describe_topologies(g, code, err);
-	rc = groups_names(g, &names, &count, err);
+	rc = groups_selected(g, &views, &count, err);
 	if (rc == 0)
-		rc = groups_read_all(g, names, count, needs_offsets, &views, &errors, err);
+		rc = groups_read_all(g, views, count, needs_offsets, err);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < count; i++) {
-		struct err *why = errors[i];
+		struct err *why = views[i].error;
 
 		if (!why) {
 			views[kept++] = views[i];
 			continue;
 		}
-		describe_none(g, names[i], why);
+		describe_none(g, views[i].id, &all, why);
 		if (g->run->is_apache || count == 1) {
 			*err = *why;
 			return why->code;

@@ -7,7 +7,8 @@
 #include "cmd/cli/output.h"
 #include "cmd/groups/groups_print.h"
 
-#include "client/consumer.h"
+#include "client/admin_group.h"
+#include "client/partition_index.h"
 
 struct groups_args {
 	struct cluster_args cluster;
@@ -42,13 +43,10 @@ struct groups {
 	struct arena *arena;
 	enum output_format format;
 	unsigned types; /* the groups it is about: bits 1 << enum group_type */
+	/* Brokers that fail are reported and skipped; `is_partial` is then set. */
+	bool allows_partial, is_partial;
+	struct reset_logs *logs; /* lookups that the groups of a reset share; may be NULL */
 };
-
-/* Consumer groups are of two types. */
-#define GROUPS_CONSUMER (1u << GROUP_CLASSIC | 1u << GROUP_CONSUMER)
-#define GROUPS_SHARE (1u << GROUP_SHARE)
-#define GROUPS_STREAMS (1u << GROUP_STREAMS)
-#define GROUPS_ALL (~0u) /* with those of Kafka Connect and the like */
 
 /* Was this option given? Not every tool has all of them. */
 bool groups_given(const struct run *run, const char *name);
@@ -57,12 +55,9 @@ MUST_USE int groups_check(const struct groups *g, struct err *err);
 /* "share" of "share group" in the words of Apache's tools. */
 const char *groups_noun(unsigned types);
 
-/* The groups that --group and --all-groups name, sorted. */
-MUST_USE int groups_names(struct groups *g, struct str **out, size_t *count, struct err *err);
-
-/* "consumer" as brokers say it, in any case. Those before 3.8 do not tell types (""): there was one
- * only. */
-enum group_type groups_type_parse(struct str name);
+/* The groups that --group and --all-groups name, sorted, as views to be read. */
+MUST_USE int groups_selected(struct groups *g, struct group_view **out, size_t *count,
+			     struct err *err);
 
 /* The groups of these types, as ListGroups tells them: id, type, protocol, state. */
 MUST_USE int groups_list(struct groups *g, unsigned types, struct group_view **out, size_t *count,
@@ -77,51 +72,22 @@ MUST_USE int groups_types_parse(const struct run *run, const char *list, unsigne
 /* One group with its members, without offsets, of whichever of the run's types it is. E_KAFKA with
  * GROUP_ID_NOT_FOUND if there is none; brokers before 4.0 say it with the state Dead. */
 MUST_USE int groups_read(struct groups *g, struct str id, struct group_view *out, struct err *err);
-/* The same for many groups, if `with_offsets` with their partitions and committed offsets. Gives
- * arrays of `count`, in the arena: (*errors)[i] is the E_KAFKA error of a group that has no view,
- * else NULL. Any other error fails the whole. */
-MUST_USE int groups_read_all(struct groups *g, const struct str *ids, size_t count,
-			     bool with_offsets, struct group_view **views, struct err ***errors,
-			     struct err *err);
+/* admin_groups_read() with the command's timeout and error messages. */
+MUST_USE int groups_query(struct groups *g, struct group_query query, struct group_view *views,
+			  size_t count, struct err *err);
+/* Describes the groups, if `with_offsets` with their partitions. Each has its own `error`. */
+MUST_USE int groups_read_all(struct groups *g, struct group_view *views, size_t count,
+			     bool with_offsets, struct err *err);
 /* Then adds end offsets and lags, for all groups at once; --lag-only keeps those that lag. */
 MUST_USE int groups_read_lags(struct groups *g, struct group_view *views, size_t count,
 			      struct err *err);
 
-/* All that the group has committed, sorted; of a streams group in its source topics only, as the
- * others are its own business. */
+/* A copy of the group's offsets, which are read unless the view has them. Those of a streams group
+ * are limited to its source topics. */
 MUST_USE int groups_committed(struct groups *g, const struct group_view *group,
 			      struct position **out, size_t *count, struct err *err);
 
-/* The partitions of a member, added topic after topic. */
-struct assignment_list {
-	struct group_assignment *items;
-	unsigned count, cap;
-};
-void groups_assignment_add(struct groups *g, struct assignment_list *to, struct str topic,
-			   const int32_t *partitions, int32_t count);
-void groups_assignment_sort(struct assignment_list *list); /* by topic, partition */
-
-/* Reads what the descriptions of consumer groups (KIP-848), share groups and streams groups have in
- * common from a response of that API. Gives the members, which are view->members. */
-MUST_USE int groups_describe(struct groups *g, enum api_key key, const void *response,
-			     struct group_view *view, struct group_member **members,
-			     struct err *err);
-
 /* ---- groups_share.c ------------------------------------------------------------------------- */
-
-MUST_USE int share_read(struct groups *g, const void *response, struct group_view *view,
-			struct err *err);
-/* The start offsets, which are to a share group what committed offsets are to a consumer group: all
- * records before them are done. Sorted; `error` in each. */
-MUST_USE int share_read_offsets(struct groups *g, struct str group, struct position **out,
-				size_t *count, struct err *err);
-/* The same in two steps, for admin_call_each(). */
-struct call share_offsets_call(struct groups *g, struct str group);
-MUST_USE int share_offsets_take(struct groups *g, const struct call *call,
-				struct group_partition **out, unsigned *count, struct err *err);
-/* Sets them, of sorted positions; `error` in each. */
-MUST_USE int share_alter_offsets(struct groups *g, struct str group, struct position *items,
-				 size_t count, struct err *err);
 
 /* Deletes the offsets of the topics that --topic names: each is one of `items`, with its `error`.
  * `why` is set when the whole failed. */
@@ -130,8 +96,6 @@ MUST_USE int share_delete_offsets(struct groups *g, struct str group, struct pos
 
 /* ---- groups_streams.c ----------------------------------------------------------------------- */
 
-MUST_USE int streams_read(struct groups *g, const void *response, struct group_view *view,
-			  struct err *err);
 /* Is it one that the application was given? */
 bool streams_reads_topic(const struct group_view *view, struct str topic);
 /* Does its name say that Kafka Streams made it for this application? Others are never deleted. */
@@ -140,16 +104,19 @@ bool streams_made_topic(struct arena *a, struct str application, struct str topi
  * the application has not made for itself. */
 MUST_USE int streams_internal_topics(struct groups *g, const struct group_view *view,
 				     struct str **names, size_t *count, struct err *err);
+/* Returns the first error. `codes`, which may be NULL, gets the outcome of each topic that the
+ * controller responded for. */
 MUST_USE int streams_delete_topics(struct groups *g, const struct str *names, size_t count,
-				   struct err *err);
+				   int16_t *codes, struct err *err);
 
 /* --describe --topology */
 MUST_USE int streams_describe_topologies(struct groups *g, int *code, struct err *err);
 
 /* The partitions that --topic names ("t", "t:0,1"), sorted, each once. A topic that cannot be
- * looked up has partition -1 and `error`. E_USAGE for a bad argument. */
+ * looked up has partition -1 and `error`. E_USAGE for a bad argument. `topics`, which may be NULL,
+ * gets their metadata. */
 MUST_USE int groups_topic_args(struct groups *g, struct position **out, size_t *count,
-			       struct err *err);
+			       struct metadata_index *topics, struct err *err);
 
 /* The actions set *code to the exit code under kavka's name when something failed for some. */
 MUST_USE int groups_run_list(struct groups *g, struct err *err);

@@ -63,7 +63,7 @@ int groups_types_parse(const struct run *run, const char *list, unsigned *types,
 		return 0;
 	*types = 0;
 	while (word_next(&rest, &word)) {
-		enum group_type type = word.len > 0 ? groups_type_parse(word) : GROUP_UNKNOWN;
+		enum group_type type = word.len > 0 ? group_type_parse(word) : GROUP_UNKNOWN;
 
 		if (type == GROUP_UNKNOWN || type > last)
 			return err_set(err, E_USAGE, "Invalid types list '%s'. Valid types are: %s",
@@ -108,20 +108,27 @@ static int check_states(const char *list, const char *valid, struct err *err)
 /* Brokers before 2.6 do not tell states in lists, but each group's when asked for it. */
 static int list_add_states(struct groups *g, struct group_view *all, size_t count, struct err *err)
 {
-	struct group_view view;
+	struct group_view *views = arena_array(g->arena, count + 1, sizeof(*views));
+	const struct group_query query = {.types = 1u << GROUP_CLASSIC};
+	size_t view_count = 0;
+	int rc;
 
-	for (size_t i = 0; i < count; i++) {
-		int rc;
-
+	for (size_t i = 0; i < count; i++)
+		if (str_is(all[i].state, "Unknown"))
+			views[view_count++] = all[i];
+	rc = admin_groups_read(g->client, &query, views, view_count, g->arena, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
 		if (!str_is(all[i].state, "Unknown"))
 			continue;
-		rc = groups_read(g, all[i].id, &view, err);
-		if (rc == 0)
-			all[i].state = view.state;
-		else if (err->kafka_error != KERR_GROUP_ID_NOT_FOUND) /* deleted meanwhile */
-			return rc;
+		/* It may have been deleted meanwhile. */
+		if (views->error && views->error->kafka_error != KERR_GROUP_ID_NOT_FOUND) {
+			*err = *views->error;
+			return err->code;
+		}
+		all[i].state = views->state;
+		views++;
 	}
-	return 0;
+	return rc;
 }
 
 int groups_run_list(struct groups *g, struct err *err)

@@ -6,17 +6,6 @@
 
 #include <inttypes.h>
 
-const char *group_type_name(enum group_type type)
-{
-	static const char *const names[GROUP_TYPE_COUNT] = {
-		[GROUP_UNKNOWN] = "Unknown",   [GROUP_CLASSIC] = "Classic",
-		[GROUP_CONSUMER] = "Consumer", [GROUP_SHARE] = "Share",
-		[GROUP_STREAMS] = "Streams",
-	};
-
-	return names[type];
-}
-
 const char *text_cell(struct arena *a, struct str s)
 {
 	return s.data ? escape_terminal_str(a, s) : "-";

@@ -1,4 +1,6 @@
-/* groups --reset-offsets. */
+/* groups --reset-offsets. Each stage handles all groups with the same requests: read the groups,
+ * select their partitions, compute the offsets, commit them. A group that fails before the last
+ * stage ends the plan, and the groups before it are still reset. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
 
@@ -47,7 +49,8 @@ static int topic_arg_parse(struct groups *g, const char *text, struct str *topic
 	}
 }
 
-int groups_topic_args(struct groups *g, struct position **out, size_t *count, struct err *err)
+int groups_topic_args(struct groups *g, struct position **out, size_t *count,
+		      struct metadata_index *topics, struct err *err)
 {
 	const struct opt_list *given = &g->args->topics;
 	struct str *names = arena_array(g->arena, given->count + 1, sizeof(*names));
@@ -69,6 +72,8 @@ int groups_topic_args(struct groups *g, struct position **out, size_t *count, st
 	if (rc < 0)
 		return rc;
 	index = metadata_index_of(g->arena, metadata);
+	if (topics)
+		*topics = index;
 	for (unsigned i = 0; i < given->count; i++) {
 		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
 
@@ -122,31 +127,17 @@ static int reset_check_topics(struct groups *g, const struct position *items, si
 }
 
 /* Partitions that do not exist, or have no leader, stop the reset before anything is done. */
-static int reset_check_partitions(struct groups *g, const struct position *items, size_t count,
-				  struct err *err)
+static int reset_check_partitions(const struct metadata_index *topics, const struct position *items,
+				  size_t count, struct err *err)
 {
-	struct str *names = arena_array(g->arena, count + 1, sizeof(*names));
-	struct metadata_response *metadata;
-	struct metadata_index index;
 	struct out missing, leaderless;
-	size_t name_count = 0;
-	int rc;
+	int rc = 0;
 
-	for (size_t i = 0; i < count; i++) {
-		if (name_count == 0 || !str_eq(names[name_count - 1], items[i].topic))
-			names[name_count++] = items[i].topic;
-	}
-	if (name_count == 0)
-		return 0;
-	rc = admin_metadata(g->client, names, name_count, g->arena, &metadata, err);
-	if (rc < 0)
-		return rc;
-	index = metadata_index_of(g->arena, metadata);
 	out_init(&missing, ERR_TEXT_MAX / 2);
 	out_init(&leaderless, ERR_TEXT_MAX / 2);
 	for (size_t i = 0; i < count; i++) {
 		const struct metadata_response_partition *found =
-			metadata_index_partition(&index, items[i].topic, items[i].partition);
+			metadata_index_partition(topics, items[i].topic, items[i].partition);
 		struct out *to = NULL;
 
 		if (!found)
@@ -170,14 +161,50 @@ static int reset_check_partitions(struct groups *g, const struct position *items
 
 /* ---- Where to ----------------------------------------------------------------------------- */
 
+/* The partitions of all groups, sorted, and their offsets, each kind looked up at its first use. */
+struct reset_logs {
+	struct position *partitions, *starts, *ends, *by_time;
+	size_t count;
+};
+
+static int reset_list_offsets(struct groups *g, struct position *items, size_t count, int64_t time,
+			      struct err *err)
+{
+	for (size_t i = 0; i < count; i++)
+		items[i].offset = time;
+	return admin_offsets(g->client, items, count, false, NULL, err);
+}
+
+static int reset_lookup_shared(struct groups *g, struct position *items, size_t count, int64_t time,
+			       struct err *err)
+{
+	struct reset_logs *logs = g->logs;
+	struct position **all = &logs->by_time;
+	int rc = 0;
+
+	if (time < 0)
+		all = time == OFFSET_END ? &logs->ends : &logs->starts;
+	if (!*all) {
+		*all = arena_memdup(g->arena, logs->partitions, logs->count * sizeof(**all));
+		rc = reset_list_offsets(g, *all, logs->count, time, err);
+	}
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		const struct position *found =
+			bsearch(&items[i], *all, logs->count, sizeof(*found), position_cmp);
+
+		items[i].offset = found->offset;
+		items[i].leader_epoch = found->leader_epoch;
+		items[i].error = found->error;
+	}
+	return rc;
+}
+
 static int reset_lookup(struct groups *g, struct position *items, size_t count, int64_t time,
 			struct err *err)
 {
-	int rc;
+	int rc = g->logs ? reset_lookup_shared(g, items, count, time, err)
+			 : reset_list_offsets(g, items, count, time, err);
 
-	for (size_t i = 0; i < count; i++)
-		items[i].offset = time;
-	rc = admin_offsets(g->client, items, count, false, NULL, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		if (items[i].error != 0)
 			rc = reset_refused(g, &items[i], err);
@@ -228,21 +255,13 @@ int reset_clamp(struct groups *g, struct position *items, size_t count, struct e
 	return rc;
 }
 
-/* Where the group is in all of its partitions, sorted; `error` in each. */
-static int reset_all(struct groups *g, const struct group_view *group, struct position **out,
-		     size_t *count, struct err *err)
-{
-	return group->type == GROUP_SHARE ? share_read_offsets(g, group->id, out, count, err)
-					  : groups_committed(g, group, out, count, err);
-}
-
 /* What the group has committed of these; OFFSET_NONE where it has nothing. */
 static int reset_committed(struct groups *g, const struct group_view *group, struct position *items,
 			   size_t count, struct err *err)
 {
 	struct position *committed;
 	size_t n;
-	int rc = reset_all(g, group, &committed, &n, err);
+	int rc = groups_committed(g, group, &committed, &n, err);
 
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct position *p = bsearch(&items[i], committed, n, sizeof(*p), position_cmp);
@@ -392,25 +411,16 @@ int reset_is_held(struct groups *g, const struct group_view *view, struct err *e
 		       view->member_count > HOLDERS_SHOWN_MAX ? ", ..." : "");
 }
 
-/* Reads what `group` is. 1: nobody is in it; 0: somebody is, told; < 0. */
-static int reset_is_inactive(struct groups *g, struct group_view *group, struct err *err)
+/* 1: the group has no members; 0: it has, which was reported; < 0. */
+static int reset_is_inactive(struct groups *g, const struct group_view *group, struct err *err)
 {
 	struct str id = group->id;
-	struct err why = {0};
-	int rc = groups_read(g, id, group, &why);
 
-	if (rc == E_KAFKA && why.kafka_error == KERR_GROUP_ID_NOT_FOUND &&
-	    g->types != GROUPS_STREAMS) {
-		/* It begins with these offsets. */
-		*group = (struct group_view){
-			.id = id, .type = g->types == GROUPS_SHARE ? GROUP_SHARE : GROUP_CLASSIC};
-		return 1;
+	if (group->error) {
+		*err = *group->error;
+		return err->code;
 	}
-	if (rc < 0) {
-		*err = why;
-		return rc;
-	}
-	if (str_is(group->state, "Empty") || str_is(group->state, "Dead"))
+	if (group->state.len == 0 || str_is(group->state, "Empty") || str_is(group->state, "Dead"))
 		return 1;
 	if (!g->run->is_apache)
 		return reset_is_held(g, group, err);
@@ -443,39 +453,52 @@ static int reset_check_sources(struct groups *g, const struct group_view *group,
 	return 0;
 }
 
-static int reset_partitions(struct groups *g, const struct group_view *group, struct position **out,
-			    size_t *count, struct err *err)
-{
-	int rc;
-
-	if (g->args->topics.count > 0) {
-		rc = groups_topic_args(g, out, count, err);
-		if (rc == 0)
-			rc = reset_check_topics(g, *out, *count, err);
-		if (rc == 0 && group->type == GROUP_STREAMS)
-			rc = reset_check_sources(g, group, *out, count, err);
-	} else if (group->state.len == 0 && !g->args->all_groups && !g->run->is_apache) {
-		/* Only a group that does not exist has no state. */
-		return err_set(err, E_NOT_FOUND, "group %.*s does not exist", STR(group->id));
-	} else if (g->args->all_topics || !g->run->is_apache) {
-		rc = reset_all(g, group, out, count, err);
-		/* Only the scenarios that start from the current offset need to read it. */
-		for (size_t i = 0; rc == 0 && i < *count; i++)
-			(*out)[i].error = 0;
-	} else {
-		return err_set(err, E_USAGE,
-			       "One of the reset scopes should be defined: --all-topics, --topic.");
-	}
-	return rc < 0 ? rc : reset_check_partitions(g, *out, *count, err);
-}
+struct reset_group {
+	const struct group_view *view;
+	struct position *items;
+	struct str *internal_topics;
+	size_t count, internal_count;
+};
 
 struct reset_plan {
-	struct reset_row *rows;
-	size_t count, cap;
+	struct reset_group *groups;
+	size_t group_count;
+	struct position *named; /* by --topic */
+	size_t named_count;
+	struct metadata_index topics;
 	/* The lines of --from-file for the groups that are still to come, by file_row_cmp(). */
 	const struct reset_row **file;
 	size_t file_count;
+	struct reset_row *rows; /* the result */
+	size_t count, cap;
 };
+
+static int reset_partitions(struct groups *g, const struct reset_plan *plan, struct reset_group *to,
+			    struct err *err)
+{
+	const struct group_view *group = to->view;
+	int rc;
+
+	if (g->args->topics.count > 0) {
+		to->count = plan->named_count;
+		to->items = arena_memdup(g->arena, plan->named, to->count * sizeof(*to->items));
+		rc = reset_check_topics(g, to->items, to->count, err);
+		if (rc == 0 && group->type == GROUP_STREAMS)
+			rc = reset_check_sources(g, group, to->items, &to->count, err);
+		return rc;
+	}
+	if (!g->args->all_topics && g->run->is_apache)
+		return err_set(err, E_USAGE,
+			       "One of the reset scopes should be defined: --all-topics, --topic.");
+	rc = groups_committed(g, group, &to->items, &to->count, err);
+	/* Only the scenarios that start from the current offset need to read it. */
+	for (size_t i = 0; i < to->count; i++)
+		to->items[i].error = 0;
+	if (rc == 0 && to->count == 0 && group->state.len == 0 && !g->run->is_apache)
+		print_error("%s: group %.*s does not exist: nothing to reset\n", g->run->name,
+			    STR(group->id));
+	return rc;
+}
 
 /* By group, topic, partition and line. */
 static int file_row_cmp(const void *a, const void *b)
@@ -491,7 +514,7 @@ static int file_row_cmp(const void *a, const void *b)
 	return order ? order : (x > y) - (x < y);
 }
 
-static int reset_load_file(struct groups *g, const struct str *names, size_t count,
+static int reset_load_file(struct groups *g, const struct group_view *views, size_t count,
 			   struct reset_plan *plan, struct err *err)
 {
 	struct reset_row *rows;
@@ -503,7 +526,7 @@ static int reset_load_file(struct groups *g, const struct str *names, size_t cou
 	plan->file = arena_array(g->arena, plan->file_count + 1, sizeof(const struct reset_row *));
 	for (size_t i = 0; i < plan->file_count; i++) {
 		if (str_is_null(rows[i].group))
-			rows[i].group = names[0];
+			rows[i].group = views[0].id;
 		plan->file[i] = &rows[i];
 	}
 	qsort(plan->file, plan->file_count, sizeof(const struct reset_row *), file_row_cmp);
@@ -512,8 +535,8 @@ static int reset_load_file(struct groups *g, const struct str *names, size_t cou
 
 /* For --all-groups: keeps the groups that the file has lines for, and reports the groups of the
  * file that do not exist, or that are left out although --type did not ask for that. */
-static int reset_select_by_file(struct groups *g, const struct reset_plan *plan, struct str *names,
-				size_t *count, int *code, struct err *err)
+static int reset_select_by_file(struct groups *g, const struct reset_plan *plan,
+				struct group_view *views, size_t *count, int *code, struct err *err)
 {
 	struct group_view *all;
 	size_t all_count, next = 0, kept = 0;
@@ -527,10 +550,10 @@ static int reset_select_by_file(struct groups *g, const struct reset_plan *plan,
 
 		if (i > 0 && str_eq(plan->file[i - 1]->group, id))
 			continue;
-		while (next < *count && str_cmp(names[next], id) < 0)
+		while (next < *count && str_cmp(views[next].id, id) < 0)
 			next++;
-		if (next < *count && str_eq(names[next], id)) {
-			names[kept++] = names[next++];
+		if (next < *count && str_eq(views[next].id, id)) {
+			views[kept++] = views[next++];
 		} else if (!bsearch(&id, all, all_count, sizeof(*all), str_order)) {
 			print_error("%s: group %.*s does not exist (--group creates it)\n",
 				    g->run->name, STR(id));
@@ -577,55 +600,210 @@ static int reset_from_file(struct groups *g, struct str group, struct reset_plan
 			return err_set(err, E_NOT_FOUND, "%s has nothing for group %.*s",
 				       g->args->from_file, STR(group));
 		print_text("\nError: No reset plan for group %.*s found\n", STR(group));
-		return 0;
 	}
-	return reset_clamp(g, items, *count, err);
+	return 0;
 }
 
-static int reset_one(struct groups *g, struct str id, bool is_only, struct reset_plan *plan,
-		     int *code, struct err *err)
-{
-	struct group_view group = {.id = id};
-	struct position *items;
-	struct str *internal_topics;
-	size_t count, internal_count;
-	int rc = reset_is_inactive(g, &group, err);
+/* ---- The stages --------------------------------------------------------------------------- */
 
-	/* One group in use does not keep the others from being reset. */
-	if (rc == E_INVALID && !is_only) {
-		print_error("%s: %s; it is left as it is\n", g->run->name, err_message(err));
-		rc = 0;
+/* A group that does not exist gets no state and no error: the reset creates it. */
+static int reset_read(struct groups *g, struct group_view *views, size_t count, struct err *err)
+{
+	const struct groups_args *args = g->args;
+	int rc = groups_read_all(g, views, count, false, err);
+
+	for (struct group_view *v = views; rc == 0 && v < views + count; v++) {
+		if (!v->error || v->error->kafka_error != KERR_GROUP_ID_NOT_FOUND ||
+		    g->types == GROUPS_STREAMS)
+			continue;
+		v->error = NULL;
+		v->state = STR_NULL;
+		v->type = g->types == GROUPS_SHARE ? GROUP_SHARE : GROUP_CLASSIC;
 	}
-	if (rc <= 0) {
-		*code = rc == 0 ? EXIT_FAILED : *code;
+	if (rc < 0 || args->from_file ||
+	    (args->topics.count > 0 && !args->to_current && !groups_given(g->run, "shift-by")))
 		return rc;
-	}
-	if (g->args->from_file) {
-		rc = reset_from_file(g, id, plan, &items, &count, err);
-	} else {
-		rc = reset_partitions(g, &group, &items, &count, err);
+	return groups_query(g, (struct group_query){.with_offsets = true}, views, count, err);
+}
+
+static int reset_select(struct groups *g, const struct group_view *views, size_t count,
+			struct reset_plan *plan, int *code, struct err *err)
+{
+	plan->groups = arena_array(g->arena, count + 1, sizeof(*plan->groups));
+	for (const struct group_view *view = views; view < views + count; view++) {
+		struct reset_group to = {.view = view};
+		int rc = reset_is_inactive(g, view, err);
+
+		/* One group in use does not keep the others from being reset. */
+		if (rc == E_INVALID && count > 1) {
+			print_error("%s: %s; it is left as it is\n", g->run->name,
+				    err_message(err));
+			rc = 0;
+		}
+		if (rc == 0) {
+			*code = EXIT_FAILED;
+			continue;
+		}
+		if (rc > 0 && g->args->from_file)
+			rc = reset_from_file(g, view->id, plan, &to.items, &to.count, err);
+		else if (rc > 0)
+			rc = reset_partitions(g, plan, &to, err);
 		if (rc == 0)
-			rc = reset_scenario(g, &group, items, count, err);
+			rc = streams_internal_topics(g, view, &to.internal_topics,
+						     &to.internal_count, err);
+		if (rc < 0)
+			return rc;
+		plan->groups[plan->group_count++] = to;
 	}
+	return 0;
+}
+
+static struct reset_logs reset_logs_of(struct groups *g, const struct reset_plan *plan)
+{
+	struct reset_logs logs = {0};
+	size_t max = 1;
+
+	for (size_t i = 0; i < plan->group_count; i++)
+		max += plan->groups[i].count;
+	logs.partitions = arena_array(g->arena, max, sizeof(*logs.partitions));
+	for (size_t i = 0; i < plan->group_count; i++)
+		for (size_t n = 0; n < plan->groups[i].count; n++)
+			logs.partitions[logs.count++] = plan->groups[i].items[n];
+	logs.count = positions_sort_unique(logs.partitions, logs.count);
+	return logs;
+}
+
+static int reset_read_topics(struct groups *g, struct reset_plan *plan, struct err *err)
+{
+	const struct reset_logs logs = reset_logs_of(g, plan);
+	struct str *names = arena_array(g->arena, logs.count + 1, sizeof(*names));
+	struct metadata_response *metadata;
+	size_t count = 0;
+	int rc;
+
+	for (size_t i = 0; i < logs.count; i++)
+		if (count == 0 || !str_eq(names[count - 1], logs.partitions[i].topic))
+			names[count++] = logs.partitions[i].topic;
+	rc = admin_metadata(g->client, names, count, g->arena, &metadata, err);
 	if (rc == 0)
-		rc = streams_internal_topics(g, &group, &internal_topics, &internal_count, err);
-	if (rc == 0 && g->args->execute && count > 0)
-		rc = group.type == GROUP_SHARE
-			     ? share_alter_offsets(g, id, items, count, err)
-			     : admin_group_commit(g->client, id, items, count, err);
-	for (size_t i = 0; rc == 0 && g->args->execute && i < count; i++)
-		if (items[i].error != 0)
-			rc = reset_refused(g, &items[i], err);
-	if (rc == 0 && g->args->execute)
-		rc = streams_delete_topics(g, internal_topics, internal_count, err);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (plan->count == plan->cap)
-			plan->rows = grow_array(plan->rows, plan->count, &plan->cap,
-						sizeof(*plan->rows));
-		plan->rows[plan->count++] =
-			(struct reset_row){id, items[i].topic, items[i].partition, items[i].offset};
+		plan->topics = metadata_index_of(g->arena, metadata);
+	return rc;
+}
+
+static int reset_check(struct groups *g, struct reset_plan *plan, struct err *err)
+{
+	size_t count = 0;
+	int rc;
+
+	if (g->args->from_file || plan->group_count == 0)
+		return 0;
+	rc = plan->named ? 0 : reset_read_topics(g, plan, err);
+	while (rc == 0 && count < plan->group_count) {
+		const struct reset_group *group = &plan->groups[count];
+
+		rc = reset_check_partitions(&plan->topics, group->items, group->count, err);
+		count += rc == 0;
+	}
+	plan->group_count = count;
+	return rc;
+}
+
+static int reset_compute(struct groups *g, struct reset_plan *plan, struct err *err)
+{
+	struct reset_logs logs = reset_logs_of(g, plan);
+	size_t count = 0;
+	int rc = 0;
+
+	g->logs = &logs;
+	while (rc == 0 && count < plan->group_count) {
+		const struct reset_group *group = &plan->groups[count];
+
+		if (g->args->from_file)
+			rc = reset_clamp(g, group->items, group->count, err);
+		else
+			rc = reset_scenario(g, group->view, group->items, group->count, err);
+		count += rc == 0;
+	}
+	g->logs = NULL;
+	plan->group_count = count;
+	return rc;
+}
+
+/* Keeps the groups whose offsets were accepted. Returns the first failure and reports the rest. */
+static int reset_commit(struct groups *g, struct reset_plan *plan, struct err *err)
+{
+	size_t count = plan->group_count;
+	struct group_commit *commits = arena_array(g->arena, count + 1, sizeof(*commits));
+	int rc;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct reset_group *group = &plan->groups[i];
+
+		commits[i] = (struct group_commit){.group = group->view->id,
+						   .is_share = group->view->type == GROUP_SHARE,
+						   .offsets = group->items,
+						   .count = group->count};
+	}
+	plan->group_count = 0;
+	rc = admin_groups_commit(g->client, commits, count, err);
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < count; i++) {
+		struct err *why = &commits[i].error;
+
+		for (size_t n = 0; !why->code && n < commits[i].count; n++)
+			if (commits[i].offsets[n].error != KERR_NONE)
+				reset_refused(g, &commits[i].offsets[n], why);
+		if (!why->code) {
+			plan->groups[plan->group_count++] = plan->groups[i];
+		} else if (rc == 0) {
+			*err = *why;
+			rc = why->code;
+		} else {
+			print_error("%s: group %.*s: %s\n", g->run->name, STR(commits[i].group),
+				    err_message(why));
+		}
 	}
 	return rc;
+}
+
+static int reset_delete_topics(struct groups *g, const struct reset_plan *plan, struct err *err)
+{
+	size_t max = 1, count = 0;
+	struct str *topics;
+
+	for (size_t i = 0; i < plan->group_count; i++)
+		max += plan->groups[i].internal_count;
+	topics = arena_array(g->arena, max, sizeof(*topics));
+	for (size_t i = 0; i < plan->group_count; i++)
+		for (size_t n = 0; n < plan->groups[i].internal_count; n++)
+			topics[count++] = plan->groups[i].internal_topics[n];
+	return streams_delete_topics(g, topics, count, NULL, err);
+}
+
+/* A later stage sees only the groups before a failed one, so its error takes precedence. */
+static int reset_run(struct groups *g, const struct group_view *views, size_t count,
+		     struct reset_plan *plan, int *code, struct err *err)
+{
+	bool has_failed = reset_select(g, views, count, plan, code, err) < 0;
+
+	has_failed |= reset_check(g, plan, err) < 0;
+	has_failed |= reset_compute(g, plan, err) < 0;
+	if (g->args->execute) {
+		has_failed |= reset_commit(g, plan, err) < 0;
+		has_failed |= reset_delete_topics(g, plan, err) < 0;
+	}
+	for (size_t i = 0; i < plan->group_count; i++) {
+		for (size_t n = 0; n < plan->groups[i].count; n++) {
+			const struct position *p = &plan->groups[i].items[n];
+
+			plan->rows = grow_array(plan->rows, plan->count, &plan->cap,
+						sizeof(*plan->rows));
+			plan->rows[plan->count++] = (struct reset_row){
+				plan->groups[i].view->id, p->topic, p->partition, p->offset};
+		}
+	}
+	return has_failed ? err->code : 0;
 }
 
 static void reset_print(struct groups *g, const struct reset_plan *plan, bool with_group)
@@ -647,17 +825,21 @@ static void reset_print(struct groups *g, const struct reset_plan *plan, bool wi
 int groups_reset(struct groups *g, int *code, struct err *err)
 {
 	struct reset_plan plan = {0};
-	struct str *names;
-	size_t count;
-	int rc = groups_names(g, &names, &count, err);
+	struct group_view *views;
+	size_t count = 0;
+	int rc = groups_selected(g, &views, &count, err);
 
 	if (rc == 0 && g->args->from_file)
-		rc = reset_load_file(g, names, count, &plan, err);
+		rc = reset_load_file(g, views, count, &plan, err);
 	if (rc == 0 && g->args->from_file && g->args->all_groups && !g->run->is_apache)
-		rc = reset_select_by_file(g, &plan, names, &count, code, err);
-	for (size_t i = 0; rc == 0 && i < count; i++)
-		rc = reset_one(g, names[i], count == 1, &plan, code, err);
-	/* The groups before the one that failed have been reset. */
+		rc = reset_select_by_file(g, &plan, views, &count, code, err);
+	if (rc == 0 && !g->args->from_file && g->args->topics.count > 0)
+		rc = groups_topic_args(g, &plan.named, &plan.named_count, &plan.topics, err);
+	if (rc == 0)
+		rc = reset_read(g, views, count, err);
+	if (rc == 0)
+		rc = reset_run(g, views, count, &plan, code, err);
+	/* After a failure, show the groups that have been reset. */
 	if (rc == 0 || (g->args->execute && plan.count > 0 && !g->run->is_apache))
 		reset_print(g, &plan, g->args->all_groups || count != 1);
 	free(plan.rows);

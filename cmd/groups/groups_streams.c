@@ -1,132 +1,11 @@
-/* Streams groups (KIP-1071): members of a Kafka Streams application share out tasks. A task is a
- * partition of a subtopology, and reads that partition of all the subtopology's topics: those that
- * the application was given (source topics) and those that it made for itself (internal topics). */
+/* The topics of streams groups (KIP-1071): those that the application was given (source topics) and
+ * those that it created for itself (internal topics). */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
 
 #include "base/mem.h"
 
 #include <string.h>
-
-static void tasks_add(struct group_task *to, unsigned *count, const char *role,
-		      const struct streams_group_describe_response_task_ids *from,
-		      int32_t from_count)
-{
-	for (int32_t i = 0; i < from_count; i++)
-		to[(*count)++] = (struct group_task){role, from[i].subtopology_id,
-						     from[i].partitions, from[i].partitions_count};
-}
-
-static const struct group_task *
-tasks_read(struct groups *g, const struct streams_group_describe_response_assignment *from,
-	   unsigned *count)
-{
-	struct group_task *tasks =
-		arena_array(g->arena,
-			    (size_t)from->active_tasks_count + (size_t)from->standby_tasks_count +
-				    (size_t)from->warmup_tasks_count + 1,
-			    sizeof(*tasks));
-
-	*count = 0;
-	tasks_add(tasks, count, "ACTIVE", from->active_tasks, from->active_tasks_count);
-	tasks_add(tasks, count, "STANDBY", from->standby_tasks, from->standby_tasks_count);
-	tasks_add(tasks, count, "WARMUP", from->warmup_tasks, from->warmup_tasks_count);
-	return tasks;
-}
-
-/* What these tasks read. */
-static struct assignment_list
-tasks_partitions(struct groups *g, const struct streams_group_describe_response_topology *topology,
-		 const struct streams_group_describe_response_assignment *from)
-{
-	struct assignment_list list = {0};
-
-	for (int32_t i = 0; topology && i < from->active_tasks_count; i++) {
-		const struct streams_group_describe_response_task_ids *task =
-			&from->active_tasks[i];
-
-		for (int32_t n = 0; n < topology->subtopologies_count; n++) {
-			const struct streams_group_describe_response_subtopology *s =
-				&topology->subtopologies[n];
-
-			if (!str_eq(s->subtopology_id, task->subtopology_id))
-				continue;
-			for (int32_t t = 0; t < s->source_topics_count; t++)
-				groups_assignment_add(g, &list, s->source_topics[t],
-						      task->partitions, task->partitions_count);
-			for (int32_t t = 0; t < s->repartition_source_topics_count; t++)
-				groups_assignment_add(g, &list,
-						      s->repartition_source_topics[t].name,
-						      task->partitions, task->partitions_count);
-		}
-	}
-	groups_assignment_sort(&list);
-	return list;
-}
-
-static void streams_read_topics(struct groups *g,
-				const struct streams_group_describe_response_topology *topology,
-				struct group_view *view)
-{
-	size_t source_max = 0, internal_max = 0;
-	struct str *sources, *internals;
-
-	for (int32_t i = 0; i < topology->subtopologies_count; i++) {
-		const struct streams_group_describe_response_subtopology *s =
-			&topology->subtopologies[i];
-
-		source_max += (size_t)s->source_topics_count;
-		internal_max += (size_t)s->repartition_source_topics_count +
-				(size_t)s->state_changelog_topics_count;
-	}
-	view->source_topics = sources = arena_array(g->arena, source_max + 1, sizeof(*sources));
-	view->internal_topics = internals =
-		arena_array(g->arena, internal_max + 1, sizeof(*internals));
-	for (int32_t i = 0; i < topology->subtopologies_count; i++) {
-		const struct streams_group_describe_response_subtopology *s =
-			&topology->subtopologies[i];
-
-		for (int32_t t = 0; t < s->source_topics_count; t++)
-			sources[view->source_topic_count++] = s->source_topics[t];
-		for (int32_t t = 0; t < s->repartition_source_topics_count; t++)
-			internals[view->internal_topic_count++] =
-				s->repartition_source_topics[t].name;
-		for (int32_t t = 0; t < s->state_changelog_topics_count; t++)
-			internals[view->internal_topic_count++] = s->state_changelog_topics[t].name;
-	}
-}
-
-int streams_read(struct groups *g, const void *response, struct group_view *view, struct err *err)
-{
-	const struct streams_group_describe_response_described_group *from;
-	struct group_member *members;
-	int rc = groups_describe(g, API_STREAMS_GROUP_DESCRIBE, response, view, &members, err);
-
-	if (rc < 0)
-		return rc;
-	from = &((const struct streams_group_describe_response *)response)->groups[0];
-	if (from->topology) {
-		view->topology_epoch = from->topology->epoch;
-		streams_read_topics(g, from->topology, view);
-	}
-	for (int32_t i = 0; i < from->members_count; i++) {
-		const struct streams_group_describe_response_member *m = &from->members[i];
-		struct assignment_list now = tasks_partitions(g, from->topology, &m->assignment);
-		struct assignment_list target =
-			tasks_partitions(g, from->topology, &m->target_assignment);
-		struct group_member *to = &members[i];
-
-		to->assignment = now.items;
-		to->assignment_count = now.count;
-		to->target = target.items;
-		to->target_count = target.count;
-		to->is_classic = m->is_classic;
-		to->process_id = m->process_id;
-		to->tasks = tasks_read(g, &m->assignment, &to->task_count);
-		to->target_tasks = tasks_read(g, &m->target_assignment, &to->target_task_count);
-	}
-	return 0;
-}
 
 static bool topic_is_in(struct str topic, const struct str *topics, size_t count)
 {
@@ -204,7 +83,8 @@ int streams_internal_topics(struct groups *g, const struct group_view *view, str
 	return 0;
 }
 
-int streams_delete_topics(struct groups *g, const struct str *names, size_t count, struct err *err)
+int streams_delete_topics(struct groups *g, const struct str *names, size_t count, int16_t *codes,
+			  struct err *err)
 {
 	struct delete_topics_request *request = WIRE_NEW(g->arena, delete_topics_request);
 	struct delete_topics_response *response;
@@ -219,11 +99,16 @@ int streams_delete_topics(struct groups *g, const struct str *names, size_t coun
 		request->topics[i].name = names[i];
 	rc = client_call(g->client, TO_CONTROLLER, API_DELETE_TOPICS, request, g->arena,
 			 (void **)&response, NULL, err);
-	for (int32_t i = 0; rc == 0 && i < response->responses_count; i++) {
+	if (rc < 0)
+		return rc;
+	for (int32_t i = 0; i < response->responses_count; i++) {
 		const struct delete_topics_response_deletable_topic_result *r =
 			&response->responses[i];
 
-		if (r->error_code != KERR_NONE)
+		for (size_t n = 0; codes && n < count; n++)
+			if (str_eq(names[n], r->name))
+				codes[n] = r->error_code;
+		if (rc == 0 && r->error_code != KERR_NONE)
 			rc = err_add(err, kafka_error_set(err, r->error_code, r->error_message),
 				     "internal topic %.*s", STR(r->name));
 	}

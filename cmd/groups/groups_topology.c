@@ -1,6 +1,5 @@
 /* groups --describe --topology: what a Kafka Streams application does inside, step by step, as the
  * application's own Topology.describe() prints it. */
-#include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
 
 #include "output/print.h"
@@ -99,27 +98,15 @@ print_topology(struct groups *g,
 	print_text("\n");
 }
 
-static int describe_one(struct groups *g, struct str id, int *code, struct err *err)
+static int describe_one(struct groups *g, const struct group_view *view, int *code, struct err *err)
 {
-	struct streams_group_describe_request *request =
-		WIRE_NEW(g->arena, streams_group_describe_request);
-	const struct streams_group_describe_response_described_group *from;
-	struct streams_group_describe_response *response;
+	const struct streams_group_describe_response_described_group *from = view->streams;
 	const char *why;
-	int rc;
 
-	request->group_ids = &id;
-	request->group_ids_count = 1;
-	request->include_topology_description = true;
-	rc = client_call(g->client, TO_GROUP(id), API_STREAMS_GROUP_DESCRIBE, request, g->arena,
-			 (void **)&response, NULL, err);
-	if (rc < 0)
-		return rc;
-	if (response->groups_count != 1)
-		return err_set(err, E_MALFORMED, "StreamsGroupDescribe answered without the group");
-	from = &response->groups[0];
-	if (from->error_code != KERR_NONE)
-		return kafka_error_set(err, from->error_code, from->error_message);
+	if (view->error) {
+		*err = *view->error;
+		return err->code;
+	}
 	if (from->topology_description_status == AVAILABLE && from->topology_description) {
 		print_topology(g, from->topology_description);
 		return 0;
@@ -129,7 +116,7 @@ static int describe_one(struct groups *g, struct str id, int *code, struct err *
 				   ? "The broker failed to fetch the topology description for "
 				     "streams group '%.*s'. See the broker logs for details."
 				   : "No topology description is stored for streams group '%.*s'.",
-			   STR(id));
+			   STR(view->id));
 	*code = g->run->is_apache ? EXIT_FAILED : EXIT_NOT_FOUND;
 	if (g->run->is_apache)
 		print_text("\nError: %s\n", why);
@@ -140,11 +127,14 @@ static int describe_one(struct groups *g, struct str id, int *code, struct err *
 
 int streams_describe_topologies(struct groups *g, int *code, struct err *err)
 {
-	struct str *names;
+	const struct group_query query = {.types = GROUPS_STREAMS, .with_topology = true};
+	struct group_view *views;
 	size_t count;
-	int rc = groups_names(g, &names, &count, err);
+	int rc = groups_selected(g, &views, &count, err);
 
-	for (size_t i = 0; i < count && rc == 0; i++)
-		rc = describe_one(g, names[i], code, err);
+	if (rc == 0)
+		rc = groups_query(g, query, views, count, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		rc = describe_one(g, &views[i], code, err);
 	return rc;
 }

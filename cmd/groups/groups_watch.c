@@ -51,20 +51,19 @@ struct watch {
 static int watch_read(struct watch *w, struct group_view **out, unsigned *out_count,
 		      struct err *err)
 {
-	struct err lag_err = {0}, **errors;
-	struct str *names;
+	struct err lag_err = {0};
 	size_t count;
 	int rc;
 
 	*out_count = 0;
-	rc = groups_names(w->g, &names, &count, err);
+	rc = groups_selected(w->g, out, &count, err);
 	if (rc == 0)
-		rc = groups_read_all(w->g, names, count, true, out, &errors, err);
+		rc = groups_read_all(w->g, *out, count, true, err);
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; i < count; i++) {
-		if (errors[i])
-			*err = *errors[i];
+		if ((*out)[i].error)
+			*err = *(*out)[i].error;
 		else
 			(*out)[(*out_count)++] = (*out)[i];
 	}

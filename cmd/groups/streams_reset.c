@@ -494,7 +494,7 @@ static int internal_topics_delete(struct groups *g, const struct opt_list *topic
 		   topics_text(g->arena, topics));
 	for (unsigned i = 0; i < topics->count; i++)
 		names[i] = str_of(topics->items[i]);
-	rc = g->args->dry_run ? 0 : streams_delete_topics(g, names, topics->count, err);
+	rc = g->args->dry_run ? 0 : streams_delete_topics(g, names, topics->count, NULL, err);
 	for (unsigned i = 0; rc == 0 && g->format == OUTPUT_JSON && i < topics->count; i++) {
 		struct json_out j = {0};
 

@@ -182,6 +182,10 @@ void meta_lost(struct client *c, int32_t id);
  * client's waiting calls when that ends. */
 struct node *coord_node(struct call *call);
 void coord_release_all(struct client *c);	/* returns all such calls now */
+/* Caches a coordinator that the caller has found. */
+void coord_set_group(struct client *c, struct str group, int32_t node_id);
+/* Warns, once, that the group has no coordinator. */
+void coord_warn_group(struct client *c, struct str group, const struct err *why);
 void coord_fini(struct client *c);
 /* E_UNREACHABLE if the group's coordinator cannot be connected to, or if there has been none for
  * CLIENT_SILENCE_MS: a new cluster has none until it has created the offsets topic. Else 0. */

@@ -268,6 +268,25 @@ void client_forget_coordinator(struct client *c, enum target_kind kind, struct s
 		co->node_id = -1;
 }
 
+void coord_warn_group(struct client *c, struct str group, const struct err *why)
+{
+	struct coordinator *co = coord_find(c, TARGET_GROUP, group);
+
+	if (!co)
+		co = coord_make(c, TARGET_GROUP, group);
+	if (!co->is_told)
+		coord_tell(co, why);
+}
+
+void coord_set_group(struct client *c, struct str group, int32_t node_id)
+{
+	struct coordinator *co = coord_find(c, TARGET_GROUP, group);
+
+	if (!co)
+		co = coord_make(c, TARGET_GROUP, group);
+	co->node_id = co->last_node_id = node_id;
+}
+
 int32_t client_coordinator(const struct client *c, enum target_kind kind, struct str key)
 {
 	struct coordinator *co = coord_find(c, kind, key);

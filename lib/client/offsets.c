@@ -58,32 +58,21 @@ struct offset_fetch_request *offsets_fetch(struct arena *arena, int16_t version,
 	return later;
 }
 
-int offsets_fetched(const struct call *call, struct arena *arena, struct position **out,
-		    size_t *count)
+size_t offsets_of_group(const struct offset_fetch_response_group *group, struct arena *arena,
+			struct position **out)
 {
-	const struct offset_fetch_response *r = call->response;
-	struct offset_fetch_response_group group = {0};
-	size_t max = 0;
+	size_t max = 0, count = 0;
 
-	/* Before version 8 the response is like one group of a later one. */
-	if (call->version < 8)
-		wire_convert(&offset_fetch_response_group_struct, &group,
-			     &offset_fetch_response_struct, r, arena);
-	else if (r->groups_count > 0)
-		group = r->groups[0];
-	else
-		group.error_code = KERR_UNKNOWN_SERVER_ERROR;
-	for (int32_t i = 0; i < group.topics_count; i++)
-		max += (size_t)group.topics[i].partitions_count;
+	for (int32_t i = 0; i < group->topics_count; i++)
+		max += (size_t)group->topics[i].partitions_count;
 	*out = arena_array(arena, max + 1, sizeof(**out));
-	*count = 0;
-	for (int32_t i = 0; i < group.topics_count; i++) {
-		for (int32_t j = 0; j < group.topics[i].partitions_count; j++) {
+	for (int32_t i = 0; i < group->topics_count; i++) {
+		for (int32_t j = 0; j < group->topics[i].partitions_count; j++) {
 			const struct offset_fetch_response_partitions *p =
-				&group.topics[i].partitions[j];
+				&group->topics[i].partitions[j];
 
-			(*out)[(*count)++] = (struct position){
-				.topic = str_dup(arena, group.topics[i].name),
+			(*out)[count++] = (struct position){
+				.topic = str_dup(arena, group->topics[i].name),
 				.partition = p->partition_index,
 				.offset =
 					p->committed_offset < 0 ? OFFSET_NONE : p->committed_offset,
@@ -93,6 +82,24 @@ int offsets_fetched(const struct call *call, struct arena *arena, struct positio
 			};
 		}
 	}
+	return count;
+}
+
+int offsets_fetched(const struct call *call, struct arena *arena, struct position **out,
+		    size_t *count)
+{
+	const struct offset_fetch_response *r = call->response;
+	struct offset_fetch_response_group group = {0};
+
+	/* Before version 8 the response is like one group of a later one. */
+	if (call->version < 8)
+		wire_convert(&offset_fetch_response_group_struct, &group,
+			     &offset_fetch_response_struct, r, arena);
+	else if (r->groups_count > 0)
+		group = r->groups[0];
+	else
+		group.error_code = KERR_UNKNOWN_SERVER_ERROR;
+	*count = offsets_of_group(&group, arena, out);
 	return group.error_code;
 }
 

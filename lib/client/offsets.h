@@ -16,6 +16,9 @@ struct offset_fetch_request *offsets_fetch(struct arena *arena, int16_t version,
 /* Its answer: `offset` is OFFSET_NONE where nothing was committed. Returns the group's error. */
 int offsets_fetched(const struct call *call, struct arena *arena, struct position **out,
 		    size_t *count);
+/* The same for one group of a response. Returns the number of positions. */
+size_t offsets_of_group(const struct offset_fetch_response_group *group, struct arena *arena,
+			struct position **out);
 
 /* OffsetCommit of versions 2 to 9, without a member; topics as positions_by_topic() orders them. */
 struct offset_commit_request *offsets_commit(struct arena *arena, int16_t version, struct str group,

@@ -116,11 +116,9 @@ static bool partition_needs_start(const struct backlog_partition *at)
 	return at->committed < at->target || at->committed > at->end;
 }
 
-static int survey_offsets(struct survey *s, const struct group_offset *offsets, size_t offset_count,
-			  struct err *err)
+static int survey_offsets(struct survey *s, const struct group_view *group, struct err *err)
 {
 	struct arena *a = &s->poller->arena;
-	struct partition_index commits = {.arena = a};
 	struct position *positions;
 	size_t start_count = 0;
 	int rc = poller_partitions(s->poller, s->view, &positions, &s->count, err);
@@ -129,19 +127,15 @@ static int survey_offsets(struct survey *s, const struct group_offset *offsets, 
 		rc = poller_offsets(s->poller, s->view, OFFSET_END, positions, s->count, err);
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < offset_count; i++)
-		partition_index_add(&commits, offsets[i].topic, offsets[i].partition, &offsets[i]);
-	partition_index_sort(&commits);
 	s->partitions = arena_array(a, s->count + 1, sizeof(struct backlog_partition *));
 	for (size_t i = 0; i < s->count; i++) {
 		struct backlog_partition *at = survey_partition(s, &positions[i]);
-		const struct group_offset *commit =
-			partition_index_find(&commits, at->topic, at->index);
-		int64_t committed = commit ? commit->committed : -1;
+		const struct position *commit = group_view_offset(group, at->topic, at->index);
+		int64_t committed = commit && commit->offset >= 0 ? commit->offset : -1;
 
 		at->is_moving = at->first >= 0 && committed != at->committed;
 		at->committed = committed;
-		at->share_lag = commit ? commit->share_lag : -1;
+		at->share_lag = group_view_share_lag(group, commit);
 		s->partitions[i] = at;
 		partition_index_add(&s->index, at->topic, at->index, &s->partitions[i]);
 		if (partition_needs_start(at))
@@ -308,13 +302,13 @@ static const char *partition_remark(struct arena *a, const struct backlog_partit
 	return "";
 }
 
-int backlog_check(struct backlog *b, struct poller *p, const struct view *view, struct str group,
-		  const struct group_offset *offsets, size_t offset_count, struct err *err)
+int backlog_check(struct backlog *b, struct poller *p, const struct view *view,
+		  const struct group_view *group, struct err *err)
 {
 	struct survey s = {.backlog = b, .poller = p, .view = view, .index.arena = &p->arena};
 	const struct backlog_partition *worst = NULL;
 	size_t behind_count = 0;
-	int rc = survey_offsets(&s, offsets, offset_count, err);
+	int rc = survey_offsets(&s, group, err);
 
 	if (rc == 0)
 		rc = survey_scan(&s, err);
@@ -332,7 +326,7 @@ int backlog_check(struct backlog *b, struct poller *p, const struct view *view, 
 	if (!worst || b->lag <= MAX(b->lag_max, (int64_t)0))
 		return 0;
 	return err_set(err, E_AGAIN, "group %.*s has a lag of %" PRId64 " in %s%.*s-%d%s",
-		       STR(group), b->lag,
+		       STR(group->id), b->lag,
 		       behind_count > 1
 			       ? arena_printf(&p->arena, "%zu partitions, most in ", behind_count)
 			       : "",

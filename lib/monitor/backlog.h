@@ -24,10 +24,9 @@ struct backlog {
 void backlog_init(struct backlog *b, int64_t lag_max);
 void backlog_fini(struct backlog *b);
 
-/* Succeeds if the group has caught up in all partitions of the view's topics. `offsets` must have
+/* Succeeds if the group has caught up in all partitions of the view's topics. Its offsets must have
  * been fetched before this call. Errors are those of poller.h. */
 MUST_USE int backlog_check(struct backlog *b, struct poller *p, const struct view *view,
-			   struct str group, const struct group_offset *offsets,
-			   size_t offset_count, struct err *err);
+			   const struct group_view *group, struct err *err);
 
 #endif

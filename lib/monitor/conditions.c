@@ -205,66 +205,62 @@ static int check_in_sync(struct poller *p, const struct view *view, struct err *
 
 /* ---- Groups ------------------------------------------------------------------------------- */
 
-static int check_stable(const struct group_summary *g, int64_t wanted, struct err *err)
+static int check_stable(struct poller *p, const struct group_view *g, int64_t wanted,
+			struct err *err)
 {
+	unsigned unassigned_count = group_poll_unassigned_count(g);
+
 	if (!str_is(g->state, "Stable"))
 		return err_set(err, E_AGAIN, "group %.*s is %.*s, not Stable", STR(g->id),
 			       STR(g->state));
 	if (g->member_count < wanted)
-		return err_set(err, E_AGAIN, "group %.*s has only %d of %" PRId64 " members",
+		return err_set(err, E_AGAIN, "group %.*s has only %u of %" PRId64 " members",
 			       STR(g->id), g->member_count, wanted);
-	if (g->is_revoking)
+	if (group_poll_is_revoking(p, g))
 		return err_set(err, E_AGAIN,
 			       "group %.*s is between the rounds of a cooperative rebalance",
 			       STR(g->id));
-	if (g->unassigned_count > 0)
-		return err_set(err, E_AGAIN, "%d of %d members of group %.*s await an assignment",
-			       g->unassigned_count, g->member_count, STR(g->id));
+	if (unassigned_count > 0)
+		return err_set(err, E_AGAIN, "%u of %u members of group %.*s await an assignment",
+			       unassigned_count, g->member_count, STR(g->id));
 	return 0;
 }
 
 static int check_caught_up(struct conditions *all, struct condition *c, const struct view *view,
-			   const struct group_summary *g, struct err *err)
+			   const struct group_view *g, struct err *err)
 {
 	struct poller *p = &all->poller;
-	struct group_offset *offsets;
-	size_t offset_count, count = 0;
 	struct str *topics;
 	struct view own;
-	int rc = group_poll_offsets(p, g, &offsets, &offset_count, err);
+	size_t count;
+	int rc;
 
-	if (rc < 0)
-		return rc;
 	if (all->topic_count > 0)
-		return backlog_check(&c->backlog, p, view, g->id, offsets, offset_count, err);
+		return backlog_check(&c->backlog, p, view, g, err);
 	/* A classic group reveals its subscriptions only when it is stable. */
 	if (g->member_count > 0 && !str_is(g->state, "Stable"))
-		return check_stable(g, 1, err);
-	topics = arena_array(&p->arena, g->topic_count + offset_count + 1, sizeof(*topics));
-	for (size_t i = 0; i < g->topic_count; i++)
-		topics[count++] = g->topics[i];
-	for (size_t i = 0; i < offset_count; i++)
-		topics[count++] = offsets[i].topic;
+		return check_stable(p, g, 1, err);
+	count = group_poll_topics(p, g, &topics);
 	if (count == 0)
 		return err_set(err, E_AGAIN, "group %.*s has neither offsets nor subscriptions",
 			       STR(g->id));
 	rc = poller_view(p, topics, names_distinct(topics, count), &own, err);
 	if (rc == 0)
-		rc = backlog_check(&c->backlog, p, &own, g->id, offsets, offset_count, err);
+		rc = backlog_check(&c->backlog, p, &own, g, err);
 	return rc < 0 ? rc : poller_confirm(p, &own, err);
 }
 
 static int check_group(struct conditions *all, struct condition *c, const struct view *view,
 		       struct err *err)
 {
-	struct group_summary group;
-	int rc = group_poll(&all->poller, view, c->group, c->group_kind, &group, err);
+	struct group_view group = {.id = c->group, .type = c->group_type};
+	int rc = group_poll(&all->poller, view, c->kind == CONDITION_CAUGHT_UP, &group, err);
 
 	if (rc < 0)
 		return rc;
-	c->group_kind = group.kind;
+	c->group_type = group.type;
 	if (c->kind == CONDITION_STABLE)
-		return check_stable(&group, c->bound, err);
+		return check_stable(&all->poller, &group, c->bound, err);
 	return check_caught_up(all, c, view, &group, err);
 }
 

@@ -32,7 +32,7 @@ struct condition {
 	struct backlog backlog;
 
 	/* private */
-	enum group_kind group_kind;
+	enum group_type group_type;
 };
 
 struct conditions {

@@ -9,9 +9,16 @@
 /* Beyond request.timeout.ms: for connecting, and so that a silent connection is closed first. */
 #define CALL_SLACK_MS 1000
 
-static int64_t poller_left_ms(const struct poller *p)
+int64_t poller_left_ms(const struct poller *p)
 {
 	return MAX(p->deadline_ms - clock_mono_ms(), (int64_t)0);
+}
+
+int64_t poller_call_ms(const struct poller *p)
+{
+	int64_t request_ms = client_config_int(client_config_of(p->client), CC_REQUEST_TIMEOUT_MS);
+
+	return MIN(request_ms + CALL_SLACK_MS, poller_left_ms(p));
 }
 
 bool poller_is_fatal(const struct err *err)
@@ -68,13 +75,12 @@ int poller_denied(struct poller *p, enum acl_resource type, struct str name, str
 /* The caller finishes the calls. */
 static int poller_send(struct poller *p, struct call *calls, size_t count, struct err *err)
 {
-	int64_t request_ms = client_config_int(client_config_of(p->client), CC_REQUEST_TIMEOUT_MS);
-	int64_t left_ms = poller_left_ms(p);
+	int64_t timeout_ms = poller_call_ms(p);
 
-	if (left_ms == 0)
+	if (timeout_ms == 0)
 		return err_set(err, E_TIMEOUT, "the time ran out during the check");
 	for (size_t i = 0; i < count; i++) {
-		calls[i].timeout_ms = MIN(request_ms + CALL_SLACK_MS, left_ms);
+		calls[i].timeout_ms = timeout_ms;
 		/* The next check is the retry, with newer metadata. */
 		calls[i].no_retry = calls[i].target.kind == TARGET_NODE;
 	}

@@ -31,6 +31,10 @@ struct view {
 	struct err difference;
 };
 
+/* The time until the deadline, and the time that one call may take. */
+int64_t poller_left_ms(const struct poller *p);
+int64_t poller_call_ms(const struct poller *p);
+
 /* Authentication, authorization, an invalid name, a broker that is too old, or an interruption. */
 bool poller_is_fatal(const struct err *err);
 

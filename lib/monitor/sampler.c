@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-static void sampler_finish(struct sampler *s);
 static void metadata_answer(struct sampler *s, struct ask *ask);
 static void cluster_answer(struct sampler *s, struct ask *ask);
 static void quorum_answer(struct sampler *s, struct ask *ask);
@@ -16,6 +15,7 @@ void sampler_init(struct sampler *s, struct client *client)
 	*s = (struct sampler){.client = client, .node_ms = SAMPLER_NODE_MS, .preferred_id = -1};
 	arena_init(&s->arena);
 	list_init(&s->asks);
+	list_init(&s->readers);
 }
 
 void sampler_fini(struct sampler *s)
@@ -24,10 +24,10 @@ void sampler_fini(struct sampler *s)
 
 	while ((node = list_pop_front(&s->asks)))
 		client_cancel(&LIST_ENTRY(node, struct ask, link)->call);
+	sampler_stop_groups(s);
 	arena_fini(&s->arena);
 	free(s->silent);
 	free(s->groups);
-	free(s->points);
 }
 
 /* ---- Requests ----------------------------------------------------------------------------- */
@@ -45,7 +45,7 @@ static void ask_judge(struct sampler *s, const struct ask *ask)
 {
 	struct top_broker *b = ask->node_id >= 0 ? snapshot_broker(s->into, ask->node_id) : NULL;
 
-	if (!b || (ask->asks_others && ask->call.rc == E_TIMEOUT))
+	if (!b)
 		return;
 	/* Not to have an API is an answer. */
 	b->state = ask->call.rc == 0 || ask->call.rc == E_UNSUPPORTED ? BROKER_UP : BROKER_SILENT;
@@ -63,8 +63,7 @@ static void ask_done(struct call *call)
 	ask_judge(s, ask);
 	ask->answer(s, ask);
 	call_fini(call);
-	if (list_empty(&s->asks))
-		sampler_finish(s);
+	sampler_check_done(s);
 }
 
 struct ask *sampler_ask(struct sampler *s, int32_t node_id, int16_t api_key, const void *request,
@@ -152,7 +151,7 @@ void sampler_start(struct sampler *s, struct snapshot *into)
 	s->is_running = true;
 	s->is_failed = false;
 	s->fenced_count = s->voter_count = 0;
-	s->group_count = s->point_count = 0;
+	s->group_count = 0;
 	into->at_us = clock_mono_us();
 	into->wall_ms = clock_wall_ms();
 	into->has_all_groups = true;
@@ -412,8 +411,10 @@ static void sampler_take_brokers(struct sampler *s)
 	}
 }
 
-static void sampler_finish(struct sampler *s)
+void sampler_check_done(struct sampler *s)
 {
+	if (!list_empty(&s->asks) || !list_empty(&s->readers))
+		return;
 	s->is_running = false;
 	if (!s->is_failed) {
 		sampler_take_brokers(s);

@@ -31,8 +31,6 @@
 #define SAMPLER_QUORUM_MS 1000
 #define SAMPLER_SLOW_MS 5000
 
-struct sampler_point;
-
 struct sampler {
 	struct client *client;
 	/* Has the snapshot been filled (rc 0)? Else s->err tells why. */
@@ -46,7 +44,7 @@ struct sampler {
 	/* inside */
 	struct arena arena; /* of the requests */
 	struct snapshot *into;
-	struct list_node asks; /* that are on their way */
+	struct list_node asks, readers; /* that are on their way */
 	bool is_running, was_reached, is_slow, is_failed;
 	bool lacks_cluster, lacks_quorum, lacks_detail, lacks_log_dirs;
 	int64_t slow_at_us;
@@ -61,8 +59,6 @@ struct sampler {
 	int32_t voter_count;
 	struct top_group *groups;
 	size_t group_count, group_cap;
-	struct sampler_point *points;
-	size_t point_count, point_cap;
 };
 
 void sampler_init(struct sampler *s, struct client *client);

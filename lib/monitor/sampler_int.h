@@ -13,24 +13,15 @@ struct ask {
 	/* rc < 0 in ask->call: no answer. May ask for more. */
 	void (*answer)(struct sampler *s, struct ask *ask);
 	int32_t node_id; /* -1: any broker */
-	/* of sampler_groups.c: those that it is about */
-	const size_t *groups;
-	size_t group_count;
 	bool is_first_offsets;
-	bool asks_others; /* the broker has to ask another one, which may be the one that is silent
-			   */
-};
-
-/* A committed offset of a group, or that one of its members reads the partition. */
-struct sampler_point {
-	size_t group;
-	struct top_group_partition at;
 };
 
 /* A request that sampler_send() will send; node_id -1: to any broker. */
 struct ask *sampler_ask(struct sampler *s, int32_t node_id, int16_t api_key, const void *request,
 			void (*answer)(struct sampler *s, struct ask *ask));
 void sampler_send(struct sampler *s, struct ask *ask);
+/* Finishes the sample unless a request or a reader is outstanding. */
+void sampler_check_done(struct sampler *s);
 
 /* sampler_offsets.c */
 void sampler_ask_offsets(struct sampler *s, int32_t node_id, bool is_first);
@@ -40,6 +31,7 @@ void sampler_ask_min_isr(struct sampler *s, int32_t node_id);
 
 /* sampler_groups.c */
 void sampler_ask_groups(struct sampler *s, int32_t node_id);
+void sampler_stop_groups(struct sampler *s);
 /* All is told: the groups go into the snapshot. */
 void sampler_take_groups(struct sampler *s);
 

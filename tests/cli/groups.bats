@@ -425,7 +425,7 @@ own()
 	[[ "$output" != *"$T-a"* ]] || { show; false; }
 }
 
-@test "groups: a missing group fails a dry run of --delete, and a reset without topics" {
+@test "groups: a missing group fails a dry run of --delete, but not a reset without topics" {
 	improvement
 	topics --create --topic "$T"
 	groups --reset-offsets --group "$T" --topic "$T" --to-earliest --execute
@@ -433,9 +433,11 @@ own()
 	expect 7
 	out "Would delete group $T."
 	own --reset-offsets --group "$T" --group "$T-missing" --to-earliest --execute --export
-	expect 5
+	expect 0
 	out "$T,$T,0,0"
-	err "kavka groups: group $T-missing does not exist"
+	err "kavka groups: group $T-missing does not exist: nothing to reset"
+	own --reset-offsets --group "$T-missing" --all-topics --to-earliest --execute
+	expect 0
 }
 
 @test "groups: an empty --type does not select every type for deletion" {

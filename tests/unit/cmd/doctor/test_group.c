@@ -3,22 +3,9 @@
 
 #include "unit/lib/output/capture.h"
 
-#define admin_group_offsets fake_admin_group_offsets
 #define admin_offsets fake_admin_offsets
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/doctor/group.c"
-
-int fake_admin_group_offsets(struct client *c UNUSED, struct str group UNUSED,
-			     const struct position *wanted UNUSED, size_t wanted_count UNUSED,
-			     struct arena *arena UNUSED, struct position **out, size_t *count,
-			     struct err *err UNUSED)
-{
-	static struct position committed = {.topic = {"t", 1}, .offset = 3};
-
-	*out = &committed;
-	*count = 1;
-	return 0;
-}
 
 int fake_admin_offsets(struct client *c UNUSED, struct position *positions, size_t count UNUSED,
 		       bool read_committed UNUSED, int64_t *timestamps UNUSED,
@@ -33,10 +20,13 @@ static void an_unknown_lag_is_a_warning(void **state)
 	struct run run = {.name = "doctor"};
 	struct doctor_args args = {0};
 	struct doctor d = {.run = &run, .args = &args};
+	struct position committed = {.topic = {"t", 1}, .offset = 3};
+	const struct group_view group = {
+		.member_count = 1, .offsets = &committed, .offset_count = 1};
 
 	(void)state;
 	capture_start();
-	check_lag(&d, "g", true);
+	check_lag(&d, "g", &group);
 	capture_stop();
 	assert_int_equal(d.counts[LEVEL_WARN], 1);
 	arena_fini(&run.arena);

@@ -1,43 +1,30 @@
-/* Fakes of a coordinator: the group is at offset 3 of t-0, and the lookup fails for t-1. Include it
- * before the source files under test. */
 #ifndef KAVKA_TESTS_GROUPS_FAILED_LOOKUP_H
 #define KAVKA_TESTS_GROUPS_FAILED_LOOKUP_H
 
-#include "client/admin.h"
+#include "client/admin_group_view.h"
 
-#define admin_group_offsets_take fake_admin_group_offsets_take
-#define admin_response fake_admin_response
-
-static inline int fake_admin_response(const struct call *call UNUSED, struct arena *arena UNUSED,
-				      void **out, struct err *err UNUSED)
+/* A group that is at offset 3 of t-0, and whose coordinator reports an error for t-1. */
+static inline struct group_view failed_lookup(struct arena *a, enum group_type type)
 {
-	static struct describe_share_group_offsets_response_partition partitions[] = {
+	struct describe_share_group_offsets_response_partition starts[] = {
 		{.start_offset = 3},
 		{.partition_index = 1, .error_code = KERR_NOT_COORDINATOR},
 	};
-	static struct describe_share_group_offsets_response_topic topic = {
-		.topic_name = {"t", 1}, .partitions = partitions, .partitions_count = 2};
-	static struct describe_share_group_offsets_response_group group = {.topics = &topic,
-									   .topics_count = 1};
-	static struct describe_share_group_offsets_response response = {.groups = &group,
-									.groups_count = 1};
-
-	*out = &response;
-	return 0;
-}
-
-static inline int fake_admin_group_offsets_take(const struct call *call UNUSED, struct arena *arena,
-						struct position **out, size_t *count,
-						struct err *err UNUSED)
-{
-	static const struct position committed[] = {
-		{.topic = {"t", 1}, .offset = 3},
-		{.topic = {"t", 1}, .partition = 1, .offset = -1, .error = KERR_NOT_COORDINATOR},
+	struct describe_share_group_offsets_response_topic share_topic = {
+		.topic_name = {"t", 1}, .partitions = starts, .partitions_count = 2};
+	const struct describe_share_group_offsets_response_group share = {.topics = &share_topic,
+									  .topics_count = 1};
+	struct offset_fetch_response_partitions commits[] = {
+		{.committed_offset = 3},
+		{.partition_index = 1, .committed_offset = -1, .error_code = KERR_NOT_COORDINATOR},
 	};
+	struct offset_fetch_response_topics topic = {
+		.name = {"t", 1}, .partitions = commits, .partitions_count = 2};
+	const struct offset_fetch_response_group consumer = {.topics = &topic, .topics_count = 1};
+	struct group_view view = {.id = STR_LIT("g"), .type = type};
 
-	*out = arena_memdup(arena, committed, sizeof(committed));
-	*count = ARRAY_LEN(committed);
-	return 0;
+	group_view_set_offsets(&view, a, type == GROUP_SHARE ? (const void *)&share : &consumer);
+	return view;
 }
 
 #endif

@@ -3,12 +3,9 @@
 #include "unit/support.h"
 
 #define admin_offsets fake_admin_offsets
-#define client_call_all fake_client_call_all
-#define groups_committed fake_groups_committed
 #include "unit/cmd/groups/failed_lookup.h"
 /* NOLINTBEGIN(bugprone-suspicious-include) */
 #include "cmd/groups/groups_reset.c"
-#include "cmd/groups/groups_share.c"
 /* NOLINTEND(bugprone-suspicious-include) */
 
 /* All partitions end at 10. */
@@ -20,24 +17,12 @@ int fake_admin_offsets(struct client *c UNUSED, struct position *positions, size
 	return 0;
 }
 
-int fake_client_call_all(struct client *c UNUSED, struct call *calls UNUSED, size_t count UNUSED,
-			 struct err *err UNUSED)
-{
-	return 0;
-}
-
-int fake_groups_committed(struct groups *g, const struct group_view *group UNUSED,
-			  struct position **out, size_t *count, struct err *err)
-{
-	return fake_admin_group_offsets_take(NULL, g->arena, out, count, err);
-}
-
 static void check_failed_lookup(enum group_type type)
 {
 	struct run run = {.name = "groups"};
 	struct groups_args args = {0};
 	struct groups g = {.run = &run, .args = &args, .arena = &run.arena};
-	const struct group_view group = {.id = STR_LIT("g"), .type = type};
+	const struct group_view group = failed_lookup(g.arena, type);
 	struct position at = {.topic = STR_LIT("t")}, *all;
 	struct err err = {0};
 	size_t count;
@@ -47,7 +32,7 @@ static void check_failed_lookup(enum group_type type)
 	at.partition = 1;
 	assert_int_equal(reset_current(&g, &group, &at, 1, &err), E_KAFKA);
 	assert_int_equal(err.kafka_error, KERR_NOT_COORDINATOR);
-	assert_int_equal(reset_all(&g, &group, &all, &count, &err), 0);
+	assert_int_equal(groups_committed(&g, &group, &all, &count, &err), 0);
 	assert_int_equal(count, 2);
 	arena_fini(&run.arena);
 }

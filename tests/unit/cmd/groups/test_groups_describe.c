@@ -9,7 +9,6 @@
 /* NOLINTBEGIN(bugprone-suspicious-include) */
 #include "cmd/groups/groups_describe.c"
 #include "cmd/groups/groups_read.c"
-#include "cmd/groups/groups_share.c"
 /* NOLINTEND(bugprone-suspicious-include) */
 
 static int16_t log_error;
@@ -27,15 +26,14 @@ static void check_failed_lookup(enum group_type type, unsigned member_count)
 {
 	const struct group_assignment assigned[] = {{STR_LIT("t"), 0}, {STR_LIT("t"), 1}};
 	const struct group_member member = {.assignment = assigned, .assignment_count = 2};
-	struct group_view view = {
-		.id = STR_LIT("g"), .type = type, .members = &member, .member_count = member_count};
 	struct run run = {.name = "groups"};
 	struct groups g = {.run = &run, .arena = &run.arena};
-	struct reading reading = {.g = &g, .views = &view};
-	struct err err = {0};
+	struct group_view view = failed_lookup(g.arena, type);
 	int code = EXIT_OK;
 
-	assert_int_equal(reading_take_offsets(&reading, 0, NULL, &err), 0);
+	view.members = &member;
+	view.member_count = member_count;
+	view_add_partitions(&g, &view);
 	assert_int_equal(view.partition_count, 2);
 	assert_int_equal(view.partitions[0].committed, 3);
 	assert_int_equal(view.partitions[1].committed, OFFSET_UNKNOWN);

@@ -3,8 +3,7 @@
 #include "unit/support.h"
 
 #define admin_offsets fake_admin_offsets
-#define admin_group_commit fake_admin_group_commit
-#define groups_read fake_groups_read
+#define admin_groups_commit fake_admin_groups_commit
 #define streams_delete_topics fake_streams_delete_topics
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/groups/groups_reset.c"
@@ -25,22 +24,15 @@ int fake_admin_offsets(struct client *c UNUSED, struct position *positions, size
 	return 0;
 }
 
-int fake_admin_group_commit(struct client *c UNUSED, struct str group UNUSED,
-			    struct position *positions, size_t count UNUSED, struct err *err UNUSED)
+int fake_admin_groups_commit(struct client *c UNUSED, struct group_commit *commits,
+			     size_t count UNUSED, struct err *err UNUSED)
 {
-	positions->error = commit_error;
-	return 0;
-}
-
-int fake_groups_read(struct groups *g UNUSED, struct str id, struct group_view *out,
-		     struct err *err UNUSED)
-{
-	*out = (struct group_view){.id = id, .type = GROUP_STREAMS, .state = STR_LIT("Empty")};
+	commits->offsets->error = commit_error;
 	return 0;
 }
 
 int fake_streams_delete_topics(struct groups *g UNUSED, const struct str *names UNUSED,
-			       size_t count, struct err *err UNUSED)
+			       size_t count, int16_t *codes UNUSED, struct err *err UNUSED)
 {
 	deleted_count += count;
 	return 0;
@@ -70,16 +62,17 @@ static void internal_topics_stay_if_the_offsets_are_refused(void **state)
 				   .internal_topics = {.items = &internal, .count = 1}};
 	struct groups g = {.run = &run, .args = &args, .arena = &run.arena};
 	const struct reset_row row = {.group = STR_LIT("app"), .topic = STR_LIT("t")}, *file = &row;
+	const struct group_view view = {.id = row.group, .type = GROUP_STREAMS};
 	struct reset_plan plan = {.file = &file, .file_count = 1};
 	struct err err = {0};
 	int code = EXIT_OK;
 
 	(void)state;
 	commit_error = KERR_UNKNOWN_MEMBER_ID;
-	assert_int_equal(reset_one(&g, row.group, true, &plan, &code, &err), E_KAFKA);
+	assert_int_equal(reset_run(&g, &view, 1, &plan, &code, &err), E_KAFKA);
 	assert_int_equal(deleted_count, 0);
 	commit_error = KERR_NONE;
-	assert_int_equal(reset_one(&g, row.group, true, &plan, &code, &err), 0);
+	assert_int_equal(reset_run(&g, &view, 1, &plan, &code, &err), 0);
 	assert_int_equal(deleted_count, 1);
 	free(plan.rows);
 	arena_fini(&run.arena);

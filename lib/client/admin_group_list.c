@@ -1,0 +1,82 @@
+#include "client/admin.h"
+#include "client/admin_group.h"
+
+/* While a coordinator moves, two brokers may list the same group; `seen` has the ids so far. */
+static void listing_add(struct group_listing *listing, const struct call *call, struct map *seen,
+			struct arena *arena)
+{
+	const struct list_groups_response *r = call->response;
+	const struct client_broker *broker = client_broker(call->client, call->node_id);
+	struct str host = broker ? str_dup(arena, str_of(broker->host)) : STR_NULL;
+
+	for (int32_t i = 0; i < r->groups_count; i++) {
+		const struct list_groups_response_listed_group *from = &r->groups[i];
+		struct str id = from->group_id;
+
+		if (map_get(seen, id.data, id.len))
+			continue;
+		map_put(seen, arena_zalloc(arena, sizeof(struct map_node)), id.data, id.len);
+		listing->groups[listing->count++] = (struct group_view){
+			.id = str_dup(arena, id),
+			.protocol = str_dup(arena, from->protocol_type),
+			.state = str_dup(arena, from->group_state),
+			.listed_type = str_dup(arena, from->group_type),
+			.type = group_type_parse(from->group_type),
+			.coordinator_id = call->node_id,
+			.coordinator_host = host,
+			.coordinator_port = broker ? broker->port : -1,
+		};
+	}
+}
+
+static void listing_fail(struct group_listing *listing, const struct call *call)
+{
+	const struct list_groups_response *r = call->response;
+	struct err *why = &listing->failures[listing->failure_count++];
+
+	*why = call->err;
+	if (call->rc == 0)
+		admin_error(why, r->error_code, STR_NULL, "ListGroups");
+	err_add(why, why->code, "cannot list the groups of broker %d", call->target.node_id);
+}
+
+struct group_listing group_listing_of(const struct call *calls, size_t count, struct arena *arena)
+{
+	struct group_listing listing = {0};
+	struct map seen;
+	size_t max = 1;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct list_groups_response *r = calls[i].response;
+
+		if (calls[i].rc == 0)
+			max += (size_t)r->groups_count;
+	}
+	listing.groups = arena_array(arena, max, sizeof(*listing.groups));
+	listing.failures = arena_array(arena, count + 1, sizeof(*listing.failures));
+	map_init(&seen);
+	for (size_t i = 0; i < count; i++) {
+		const struct list_groups_response *r = calls[i].response;
+
+		if (calls[i].rc == 0)
+			listing_add(&listing, &calls[i], &seen, arena);
+		if (calls[i].rc < 0 || r->error_code)
+			listing_fail(&listing, &calls[i]);
+	}
+	map_fini(&seen);
+	return listing;
+}
+
+int admin_groups_list(struct client *c, struct arena *arena, struct group_listing *out,
+		      struct err *err)
+{
+	struct call *calls;
+	size_t count;
+	int rc = admin_every_broker(c, API_LIST_GROUPS, WIRE_NEW(arena, list_groups_request), arena,
+				    &calls, &count, err);
+
+	*out = group_listing_of(calls, count, arena);
+	for (size_t i = 0; i < count; i++)
+		call_fini(&calls[i]);
+	return rc;
+}
