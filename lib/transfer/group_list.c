@@ -5,86 +5,63 @@
 #include "base/java_hash.h"
 #include "base/mem.h"
 #include "client/admin.h"
-#include "client/offsets.h"
 
 #include <strings.h>
 
 #define OFFSETS_TOPIC "__consumer_offsets"
-/* The first OffsetFetch with RequireStable, and the last one for a single group. */
-#define STABLE_VERSION 7
+/* Bounds the memory for responses that have every partition for every group. */
+#define NAMED_OFFSETS_MAX ((size_t)50000)
 
 static bool state_is(struct str state, const char *name)
 {
 	return state.len == strlen(name) && strncasecmp(state.data, name, state.len) == 0;
 }
 
-static int groups_take(const struct call *call, struct arena *arena, struct listed_group **groups,
-		       size_t *count, size_t *cap, struct err *err)
-{
-	const struct list_groups_response *r = call->response;
-
-	if (call->rc < 0) {
-		*err = call->err;
-		return call->rc;
-	}
-	if (r->error_code)
-		return admin_error(err, r->error_code, STR_NULL, "the groups of broker %d",
-				   call->node_id);
-	for (int32_t i = 0; i < r->groups_count; i++) {
-		struct str state = r->groups[i].group_state;
-
-		*groups = grow_array(*groups, *count, cap, sizeof(**groups));
-		(*groups)[(*count)++] = (struct listed_group){
-			.name = str_dup(arena, r->groups[i].group_id),
-			/* Brokers before Kafka 2.6 do not tell. */
-			.has_members = state.len > 0 && !state_is(state, "Empty") &&
-				       !state_is(state, "Dead"),
-			.is_share = state_is(r->groups[i].group_type, "share"),
-		};
-	}
-	return 0;
-}
-
 int group_list_add(struct group_list *list, struct client *client, struct arena *arena,
 		   struct err *err)
 {
-	size_t call_count = 0, listed_count = list->count, cap = list->count + 1;
-	struct listed_group *groups = xcalloc(cap, sizeof(*groups));
-	struct call *calls = NULL;
+	const struct group_list known = *list;
+	struct group_listing all;
 	/* A broker that has left would be waited for, and one that has come would be missed. */
 	int rc = client_refresh_wait(client, err);
 
-	for (size_t i = 0; i < list->count; i++)
-		groups[i] = list->items[i];
 	if (rc == 0)
-		rc = admin_every_broker(client, API_LIST_GROUPS,
-					WIRE_NEW(arena, list_groups_request), arena, &calls,
-					&call_count, err);
-	for (size_t i = 0; i < call_count; i++) {
-		if (rc == 0)
-			rc = groups_take(&calls[i], arena, &groups, &listed_count, &cap, err);
-		call_fini(&calls[i]);
+		rc = admin_groups_list(client, arena, &all, err);
+	if (rc != 0)
+		return rc;
+	if (all.failure_count > 0) {
+		*err = all.failures[0];
+		return err->code;
 	}
-	qsort(groups, listed_count, sizeof(*groups), str_order);
-	list->items = arena_array(arena, listed_count + 1, sizeof(*list->items));
-	list->count = 0;
-	for (size_t i = 0; i < listed_count; i++)
-		if (i == 0 || !str_eq(groups[i].name, groups[i - 1].name))
-			list->items[list->count++] = groups[i];
-	free(groups);
-	return rc;
+	list->items = arena_array(arena, known.count + all.count + 1, sizeof(*list->items));
+	for (size_t i = 0; i < known.count; i++)
+		list->items[i] = known.items[i];
+	for (const struct group_view *g = all.groups; g < all.groups + all.count; g++) {
+		if (bsearch(&g->id, list->items, known.count, sizeof(*list->items), str_order))
+			continue;
+		list->items[list->count++] = (struct listed_group){
+			.name = g->id,
+			/* Brokers before Kafka 2.6 list no state. */
+			.has_members = g->state.len > 0 && !state_is(g->state, "Empty") &&
+				       !state_is(g->state, "Dead"),
+			.is_share = g->type == GROUP_SHARE,
+		};
+	}
+	qsort(list->items, list->count, sizeof(*list->items), str_order);
+	return 0;
 }
 
-int group_offsets_take(const struct call *call, const struct transfer *only, struct arena *arena,
-		       struct position **out, size_t *count, struct err *err)
+int group_offsets_check(const struct group_view *group, const struct transfer *only,
+			struct err *err)
 {
-	int rc = admin_group_offsets_take(call, arena, out, count, err);
+	int rc = 0;
 
-	/* It was deleted since it was listed, or was never there. */
-	if (rc == E_KAFKA && err->kafka_error == KERR_GROUP_ID_NOT_FOUND)
-		return 0;
-	for (size_t i = 0; rc == 0 && i < *count; i++) {
-		const struct position *at = &(*out)[i];
+	if (group->error && group->error->kafka_error != KERR_GROUP_ID_NOT_FOUND) {
+		*err = *group->error;
+		return err->code;
+	}
+	for (size_t i = 0; rc == 0 && i < group->offset_count; i++) {
+		const struct position *at = &group->offsets[i];
 
 		if (!at->error || (only && !transfer_find(only, at->topic, at->partition)))
 			continue;
@@ -92,9 +69,9 @@ int group_offsets_take(const struct call *call, const struct transfer *only, str
 			return err_set(err, E_AGAIN,
 				       "group %.*s has an offset in %.*s-%d in an open transaction "
 				       "(see kavka transactions)",
-				       STR(call->target.key), STR(at->topic), at->partition);
+				       STR(group->id), STR(at->topic), at->partition);
 		rc = admin_error(err, at->error, STR_NULL, "the offset of group %.*s in %.*s-%d",
-				 STR(call->target.key), STR(at->topic), at->partition);
+				 STR(group->id), STR(at->topic), at->partition);
 	}
 	return rc;
 }
@@ -105,8 +82,8 @@ struct groups_reading {
 	struct group_list listed;
 	size_t partition_count; /* of OFFSETS_TOPIC; 0: not known */
 	/* With `last_run`: */
-	bool *has_transaction;                    /* of each of those partitions */
-	struct offset_fetch_request *all, *named; /* the second for the run's partitions */
+	bool *has_transaction;  /* of each of those partitions */
+	struct position *named; /* the run's partitions */
 	struct transfer_group *groups;
 	size_t count;
 };
@@ -185,8 +162,7 @@ static int reading_find_transactions(struct groups_reading *r, struct client *cl
 	for (size_t i = 0; i < t->part_count; i++)
 		named[i] = (struct position){.topic = t->parts[i]->pub.topic->name,
 					     .partition = t->parts[i]->pub.index};
-	r->named = offsets_fetch(r->arena, STABLE_VERSION, STR_NULL, named, t->part_count);
-	r->all = offsets_fetch(r->arena, STABLE_VERSION, STR_NULL, NULL, 0);
+	r->named = named;
 	for (size_t i = 0; i < count; i++)
 		high[i] = stable[i] =
 			(struct position){.topic = STR_LIT(OFFSETS_TOPIC), .partition = (int32_t)i};
@@ -199,34 +175,20 @@ static int reading_find_transactions(struct groups_reading *r, struct client *cl
 	return rc;
 }
 
-/* The calls share their request, which is encoded right after this. */
-static void reading_prepare_stable(struct call *call, int16_t version)
+enum fetch_kind { FETCH_ALL, FETCH_STABLE, FETCH_NAMED, FETCH_NONE };
+
+static enum fetch_kind reading_kind(const struct groups_reading *r,
+				    const struct listed_group *group)
 {
-	struct offset_fetch_request *request = (struct offset_fetch_request *)call->request;
-
-	request->group_id = call->target.key;
-	request->require_stable = version >= STABLE_VERSION;
-}
-
-static bool reading_may_be_pending(const struct groups_reading *r, struct str group)
-{
-	return r->partition_count == 0 ||
-	       r->has_transaction[(size_t)java_hash_abs(group) % r->partition_count];
-}
-
-static bool reading_make(void *ctx, size_t index, struct call *call)
-{
-	const struct groups_reading *r = ctx;
-	const struct listed_group *listed = &r->listed.items[index];
-
-	*call = admin_group_offsets_call(listed->name);
+	if (group->is_share)
+		return FETCH_NONE;
 	/* Members may always have a transaction open, and their offsets are not final anyway. */
-	if (r->last_run && !listed->has_members) {
-		call->request = reading_may_be_pending(r, listed->name) ? r->named : r->all;
-		call->version_max = STABLE_VERSION;
-		call->prepare = reading_prepare_stable;
-	}
-	return !listed->is_share;
+	if (!r->last_run || group->has_members)
+		return FETCH_ALL;
+	if (r->partition_count == 0 ||
+	    r->has_transaction[(size_t)java_hash_abs(group->name) % r->partition_count])
+		return FETCH_NAMED;
+	return FETCH_STABLE;
 }
 
 static struct position *offsets_dup(struct arena *arena, const struct position *from, size_t count)
@@ -241,23 +203,52 @@ static struct position *offsets_dup(struct arena *arena, const struct position *
 	return to;
 }
 
-static int reading_take(void *ctx, size_t index, const struct call *call, struct err *err)
+/* Adds those of the groups that have offsets. */
+static int reading_fetch(struct groups_reading *r, struct client *client,
+			 const struct group_query *query, struct group_view *views, size_t count,
+			 struct err *err)
 {
-	struct groups_reading *r = ctx;
-	const struct listed_group *listed = &r->listed.items[index];
-	struct transfer_group *group = &r->groups[r->count];
 	struct arena scratch;
 	int rc;
 
-	*group = (struct transfer_group){.name = listed->name, .has_members = listed->has_members};
-	/* The response has every partition that was named, mostly without an offset. */
 	arena_init(&scratch);
-	rc = group_offsets_take(call, r->last_run, &scratch, &group->offsets, &group->count, err);
-	if (rc == 0 && group->count > 0) {
-		group->offsets = offsets_dup(r->arena, group->offsets, group->count);
-		r->count++;
+	rc = admin_groups_read(client, query, views, count, &scratch, err);
+	for (const struct group_view *g = views; rc == 0 && g < views + count; g++) {
+		const struct listed_group *listed = bsearch(
+			&g->id, r->listed.items, r->listed.count, sizeof(*listed), str_order);
+
+		rc = group_offsets_check(g, r->last_run, err);
+		if (rc == 0 && g->offset_count > 0)
+			r->groups[r->count++] = (struct transfer_group){
+				.name = g->id,
+				.offsets = offsets_dup(r->arena, g->offsets, g->offset_count),
+				.count = g->offset_count,
+				.has_members = listed->has_members,
+			};
 	}
 	arena_fini(&scratch);
+	return rc;
+}
+
+static int reading_fetch_kind(struct groups_reading *r, struct client *client, enum fetch_kind kind,
+			      struct err *err)
+{
+	struct group_query query = {.with_offsets = true, .is_stable = kind != FETCH_ALL};
+	struct group_view *views = xcalloc(r->listed.count + 1, sizeof(*views));
+	size_t count = 0, step = r->listed.count;
+	int rc = 0;
+
+	for (size_t i = 0; i < r->listed.count; i++)
+		if (reading_kind(r, &r->listed.items[i]) == kind)
+			views[count++].id = r->listed.items[i].name;
+	if (kind == FETCH_NAMED && r->last_run) {
+		query.partitions = r->named;
+		query.partition_count = r->last_run->part_count;
+		step = NAMED_OFFSETS_MAX / (query.partition_count + 1) + 1;
+	}
+	for (size_t i = 0; rc == 0 && i < count; i += step)
+		rc = reading_fetch(r, client, &query, &views[i], MIN(step, count - i), err);
+	free(views);
 	return rc;
 }
 
@@ -267,18 +258,18 @@ int transfer_read_groups(struct client *client, const struct transfer *last_run,
 {
 	struct groups_reading r = {.arena = arena, .last_run = last_run};
 	int rc = reading_list(&r, client, err);
-	const struct admin_each each = {r.listed.count, reading_make, reading_take, &r};
 
-	r.groups = arena_array(arena, each.count + 1, sizeof(*r.groups));
+	r.groups = arena_array(arena, r.listed.count + 1, sizeof(*r.groups));
 	if (rc == 0 && last_run)
 		rc = reading_find_transactions(&r, client, err);
-	if (rc == 0)
-		rc = admin_call_each(client, &each, err);
+	for (enum fetch_kind kind = FETCH_ALL; rc == 0 && kind < FETCH_NONE; kind++)
+		rc = reading_fetch_kind(&r, client, kind, err);
+	qsort(r.groups, r.count, sizeof(*r.groups), str_order);
 	*groups = r.groups;
 	*count = r.count;
-	*share_groups = arena_array(arena, each.count + 1, sizeof(**share_groups));
+	*share_groups = arena_array(arena, r.listed.count + 1, sizeof(**share_groups));
 	*share_count = 0;
-	for (size_t i = 0; i < each.count; i++)
+	for (size_t i = 0; i < r.listed.count; i++)
 		if (r.listed.items[i].is_share)
 			(*share_groups)[(*share_count)++] = r.listed.items[i].name;
 	return rc;

@@ -2,6 +2,7 @@
 #ifndef KAVKA_TRANSFER_GROUP_LIST_H
 #define KAVKA_TRANSFER_GROUP_LIST_H
 
+#include "client/admin_group.h"
 #include "transfer/transfer.h"
 
 struct listed_group {
@@ -20,10 +21,9 @@ MUST_USE int group_list_add(struct group_list *list, struct client *client, stru
 /* All groups, also those whose coordinator is being elected or moves meanwhile. */
 MUST_USE int group_list_read(struct group_list *out, struct client *client, struct arena *arena,
 			     struct err *err);
-/* The result of admin_group_offsets_call(). Fails for an error in any partition or, with `only`, in
- * one of its source's; others then have no offset. */
-MUST_USE int group_offsets_take(const struct call *call, const struct transfer *only,
-				struct arena *arena, struct position **out, size_t *count,
-				struct err *err);
+/* Checks the offsets that admin_groups_read() gave. Fails for an error of the group, unless it does
+ * not exist, and for one in any partition or, with `only`, in one of its source's. */
+MUST_USE int group_offsets_check(const struct group_view *group, const struct transfer *only,
+				 struct err *err);
 
 #endif

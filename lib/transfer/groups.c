@@ -12,8 +12,6 @@
 
 #include "base/mem.h"
 #include "client/admin.h"
-#include "client/offsets.h"
-#include "client/positions.h"
 
 #include <stdlib.h>
 
@@ -187,37 +185,38 @@ static int moving_translate(struct moving *m, struct err *err)
 
 /* ---- Comparing ------------------------------------------------------------------------------- */
 
-static bool compare_make(void *ctx, size_t index, struct call *call)
+static void moving_compare_group(struct moving *m, size_t index, const struct group_view *present)
 {
-	const struct moving *m = ctx;
-
-	*call = admin_group_offsets_call(m->groups[index].name);
-	return m->groups[index].partition_count > 0;
-}
-
-static int compare_take(void *ctx, size_t index, const struct call *call, struct err *err)
-{
-	struct moving *m = ctx;
 	struct lookup *l = &m->lookups[m->firsts[index]];
-	struct position *offsets = NULL, **found;
-	struct position_index present;
-	struct arena arena;
-	size_t count;
-	int rc;
 
-	arena_init(&arena);
-	rc = group_offsets_take(call, NULL, &arena, &offsets, &count, err);
-	present = positions_index(&arena, offsets, rc == 0 ? count : 0);
-	for (size_t i = 0; rc == 0 && i < m->groups[index].partition_count; i++, l++) {
+	for (size_t i = 0; i < m->groups[index].partition_count; i++, l++) {
 		const struct transfer_part *part = &l->part->pub;
+		const struct position *found =
+			group_view_offset(present, part->topic->target_name, part->index);
 
-		l->present_offset = -1;
-		if (positions_find(&present, part->topic->target_name, part->index, &found) > 0)
-			l->present_offset = found[0]->offset;
+		l->present_offset = found ? found->offset : -1;
 		if (l->present_offset > l->window.high)
 			m->ahead[m->ahead_count++] = l;
 	}
-	arena_fini(&arena);
+}
+
+static int moving_read_present(struct moving *m, struct err *err)
+{
+	const struct group_query query = {.with_offsets = true, .caches_coordinators = true};
+	struct group_view *views = arena_array(&m->arena, m->group_count + 1, sizeof(*views));
+	size_t count = 0;
+	int rc;
+
+	for (size_t i = 0; i < m->group_count; i++)
+		if (m->groups[i].partition_count > 0)
+			views[count++].id = m->groups[i].name;
+	rc = admin_groups_read(m->transfer->options.to, &query, views, count, &m->arena, err);
+	for (size_t i = 0; rc == 0 && i < m->group_count; i++) {
+		if (m->groups[i].partition_count == 0)
+			continue;
+		rc = group_offsets_check(views, NULL, err);
+		moving_compare_group(m, i, views++);
+	}
 	return rc;
 }
 
@@ -246,11 +245,10 @@ static void ahead_visit(void *ctx, const struct placement *placement)
 static int moving_compare(struct moving *m, struct err *err)
 {
 	struct client *to = m->transfer->options.to;
-	struct admin_each compare = {m->group_count, compare_make, compare_take, m};
 	int rc = group_list_add(&m->listed, to, &m->arena, err);
 
 	if (rc == 0)
-		rc = admin_call_each(to, &compare, err);
+		rc = moving_read_present(m, err);
 	/* A store may just be older than its copy. */
 	if (rc < 0 || m->ahead_count == 0 || !m->transfer->options.from)
 		return rc;
@@ -344,52 +342,46 @@ static void moving_decide(struct moving *m, size_t index)
 	}
 }
 
-static bool commit_make(void *ctx, size_t index, struct call *call)
+static int commit_check(struct commit *commit, struct err *err)
 {
-	struct moving *m = ctx;
-	const struct commit *commit = &m->commits[index];
-
-	/* Without leader epochs, the request is the same in all versions. */
-	*call = (struct call){
-		.target = TO_GROUP(commit->group->name),
-		.api_key = API_OFFSET_COMMIT,
-		.version_min = 2,
-		.version_max = 9,
-		.request = offsets_commit(&m->arena, 2, commit->group->name, commit->offsets,
-					  commit->count),
-	};
-	return true;
-}
-
-static int commit_take(void *ctx, size_t index, const struct call *call, struct err *err)
-{
-	struct commit *commit = &((struct moving *)ctx)->commits[index];
 	struct transfer_group *group = commit->group;
-	const struct offset_commit_response *r = call->response;
 
-	if (call->rc < 0) {
-		*err = call->err;
-		return call->rc;
-	}
-	for (int32_t i = 0; i < r->topics_count; i++) {
-		for (int32_t j = 0; j < r->topics[i].partitions_count; j++) {
-			int code = r->topics[i].partitions[j].error_code;
-
-			/* A member has joined since the groups were listed. */
-			if (code == KERR_UNKNOWN_MEMBER_ID || code == KERR_ILLEGAL_GENERATION ||
-			    code == KERR_REBALANCE_IN_PROGRESS) {
-				group->outcome = TRANSFER_GROUP_ACTIVE;
-				group->is_behind |= commit->moves;
-				commit->is_refused = true;
-			} else if (code) {
-				return admin_error(err, code, STR_NULL,
-						   "committing the offset of group %.*s in %.*s-%d",
-						   STR(group->name), STR(r->topics[i].name),
-						   r->topics[i].partitions[j].partition_index);
-			}
+	for (const struct position *at = commit->offsets; at < commit->offsets + commit->count;
+	     at++) {
+		/* A member has joined since the groups were listed. */
+		if (at->error == KERR_UNKNOWN_MEMBER_ID || at->error == KERR_ILLEGAL_GENERATION ||
+		    at->error == KERR_REBALANCE_IN_PROGRESS) {
+			group->outcome = TRANSFER_GROUP_ACTIVE;
+			group->is_behind |= commit->moves;
+			commit->is_refused = true;
+		} else if (at->error) {
+			return admin_error(err, at->error, STR_NULL,
+					   "committing the offset of group %.*s in %.*s-%d",
+					   STR(group->name), STR(at->topic), at->partition);
 		}
 	}
 	return 0;
+}
+
+static int moving_commit(struct moving *m, struct err *err)
+{
+	struct group_commit *sent = arena_array(&m->arena, m->commit_count + 1, sizeof(*sent));
+	int rc;
+
+	for (size_t i = 0; i < m->commit_count; i++) {
+		sent[i].group = m->commits[i].group->name;
+		sent[i].offsets = m->commits[i].offsets;
+		sent[i].count = m->commits[i].count;
+	}
+	rc = admin_groups_commit(m->transfer->options.to, sent, m->commit_count, err);
+	for (size_t i = 0; rc == 0 && i < m->commit_count; i++) {
+		if (sent[i].error.code) {
+			*err = sent[i].error;
+			return err->code;
+		}
+		rc = commit_check(&m->commits[i], err);
+	}
+	return rc;
 }
 
 /* Saves the placements that have moved groups backward, or all others. */
@@ -411,7 +403,6 @@ static int moving_place(const struct moving *m, bool is_rewound, struct err *err
 
 static int moving_run(struct moving *m, struct err *err)
 {
-	struct admin_each commit = {.make = commit_make, .take = commit_take, .ctx = m};
 	int rc;
 
 	moving_collect(m);
@@ -424,12 +415,11 @@ static int moving_run(struct moving *m, struct err *err)
 		moving_decide(m, i);
 	if (rc < 0 || m->transfer->is_dry || m->placed_count == 0)
 		return rc;
-	commit.count = m->commit_count;
 	rc = moving_check_topics(m, err);
 	if (rc == 0)
 		rc = moving_place(m, false, err);
 	if (rc == 0)
-		rc = admin_call_each(m->transfer->options.to, &commit, err);
+		rc = moving_commit(m, err);
 	return rc < 0 ? rc : moving_place(m, true, err);
 }
 

@@ -11,13 +11,6 @@ struct checkpoint_planner {
 	struct mirror_filter topic_filter, group_filter;
 };
 
-struct offsets_reading {
-	const struct mirror_flow *flow;
-	const struct mirror_filter *topics;
-	struct mirrored_group *groups;
-	struct arena *arena;
-};
-
 static const struct connect_key checkpoint_keys[] = {
 	MIRROR_FLOW_KEYS,
 	MIRROR_TOPIC_KEYS,
@@ -35,39 +28,32 @@ static const struct connect_key checkpoint_keys[] = {
 	{0},
 };
 
-static bool reading_make(void *ctx, size_t index, struct call *call)
-{
-	const struct offsets_reading *r = ctx;
-
-	*call = admin_group_offsets_call(r->groups[index].name);
-	return true;
-}
-
-static int reading_take(void *ctx, size_t index, const struct call *call, struct err *err)
-{
-	const struct offsets_reading *r = ctx;
-	struct mirrored_group *group = &r->groups[index];
-	size_t count = 0;
-	int rc = group_offsets_take(call, NULL, r->arena, &group->offsets, &count, err);
-
-	group->count = 0;
-	for (size_t i = 0; rc == 0 && i < count; i++)
-		if (mirror_filter_accepts(r->topics, group->offsets[i].topic))
-			group->offsets[group->count++] = group->offsets[i];
-	if (rc != E_KAFKA || kafka_error_is_retriable(err->kafka_error))
-		return rc;
-	mirror_warn(r->flow, "%s", err->text);
-	return 0;
-}
-
 int mirror_read_offsets(const struct mirror_flow *flow, struct client *source,
 			const struct mirror_filter *topics, struct mirrored_group *groups,
 			size_t count, struct arena *arena, struct err *err)
 {
-	struct offsets_reading r = {flow, topics, groups, arena};
-	const struct admin_each each = {count, reading_make, reading_take, &r};
+	const struct group_query query = {.with_offsets = true};
+	struct group_view *views = arena_array(arena, count + 1, sizeof(*views));
+	int rc;
 
-	return admin_call_each(source, &each, err);
+	for (size_t i = 0; i < count; i++)
+		views[i].id = groups[i].name;
+	rc = admin_groups_read(source, &query, views, count, arena, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct mirrored_group *group = &groups[i];
+
+		rc = group_offsets_check(&views[i], NULL, err);
+		group->offsets = views[i].offsets;
+		group->count = 0;
+		for (size_t n = 0; rc == 0 && n < views[i].offset_count; n++)
+			if (mirror_filter_accepts(topics, group->offsets[n].topic))
+				group->offsets[group->count++] = group->offsets[n];
+		if (rc == E_KAFKA && !kafka_error_is_retriable(err->kafka_error)) {
+			mirror_warn(flow, "%s", err->text);
+			rc = 0;
+		}
+	}
+	return rc;
 }
 
 /* A task config is a list with commas, in which config providers resolve variables. */

@@ -104,31 +104,18 @@ static int group_sync_commit(const struct group_sync *s, struct mirrored_group *
 			   STR(group->name));
 }
 
-static bool group_sync_make(void *ctx, size_t index, struct call *call)
+static int group_sync_one(const struct group_sync *s, struct mirrored_group *group,
+			  const struct group_view *view, struct arena *arena, struct err *err)
 {
-	const struct group_sync *s = ctx;
+	int rc = group_offsets_check(view, NULL, err);
 
-	*call = admin_group_offsets_call(s->groups[index].name);
-	return s->groups[index].count > 0;
-}
-
-static int group_sync_take(void *ctx, size_t index, const struct call *call, struct err *err)
-{
-	const struct group_sync *s = ctx;
-	struct position *offsets = NULL;
-	struct arena arena;
-	size_t count = 0;
-	int rc;
-
-	arena_init(&arena);
-	rc = group_offsets_take(call, NULL, &arena, &offsets, &count, err);
 	if (rc == 0) {
-		const struct position_index present = positions_index(&arena, offsets, count);
+		const struct position_index present =
+			positions_index(arena, view->offsets, view->offset_count);
 
-		group_sync_select(s, &s->groups[index], &present);
-		rc = group_sync_commit(s, &s->groups[index], err);
+		group_sync_select(s, group, &present);
+		rc = group_sync_commit(s, group, err);
 	}
-	arena_fini(&arena);
 	if (rc != E_KAFKA)
 		return rc;
 	mirror_warn(s->flow, "on the target: %s", err->text);
@@ -140,8 +127,18 @@ int mirror_sync_groups(const struct mirror_flow *flow, struct client *target,
 		       struct err *err)
 {
 	struct group_sync s = {.flow = flow, .target = target, .groups = groups};
-	const struct admin_each each = {count, group_sync_make, group_sync_take, &s};
+	const struct group_query query = {.with_offsets = true, .caches_coordinators = true};
+	struct group_view *views = arena_array(arena, count + 1, sizeof(*views));
+	size_t view_count = 0;
 	int rc = group_sync_list_starts(&s, count, arena, err);
 
-	return rc < 0 ? rc : admin_call_each(target, &each, err);
+	for (size_t i = 0; i < count; i++)
+		if (groups[i].count > 0)
+			views[view_count++].id = groups[i].name;
+	if (rc == 0)
+		rc = admin_groups_read(target, &query, views, view_count, arena, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (groups[i].count > 0)
+			rc = group_sync_one(&s, &groups[i], views++, arena, err);
+	return rc;
 }
