@@ -25,6 +25,7 @@
 	X(rl_line_buffer) \
 	X(rl_point) \
 	X(rl_end) \
+	X(rl_mark) \
 	X(rl_last_func) \
 	X(rl_bind_key) \
 	X(rl_variable_value) \
@@ -321,6 +322,32 @@ int prompt_next(struct prompt *p, struct str *line)
 	return E_AGAIN;
 }
 
+/* Bracketed paste keeps TABs from completing, but also inserts newlines as text. Accepts the buffer
+ * up to its last newline, and leaves the remainder at a new prompt. */
+static void prompt_accept_pasted_lines(struct prompt *p)
+{
+	const char *newline = strrchr(*rl.rl_line_buffer, '\n');
+
+	if (!newline)
+		return;
+
+	int end = (int)(newline - *rl.rl_line_buffer);
+	char *lines = xstrndup(*rl.rl_line_buffer, (size_t)end + 1);
+	char *remainder = xstrdup(newline + 1);
+
+	rl.rl_delete_text(end, *rl.rl_end);
+	*rl.rl_point = *rl.rl_mark = end; /* an empty region removes the highlighting */
+	rl.rl_redisplay();
+	rl.rl_crlf();
+	prompt_remove(p);
+	prompt_install(p);
+	prompt_done(lines);
+	rl.using_history();
+	rl.rl_insert_text(remainder);
+	rl.rl_redisplay();
+	free(remainder);
+}
+
 static void prompt_polled(uv_poll_t *handle, int status, int events)
 {
 	struct prompt *p = handle->data;
@@ -328,9 +355,11 @@ static void prompt_polled(uv_poll_t *handle, int status, int events)
 
 	(void)status;
 	(void)events;
-	do
+	do {
 		rl.rl_callback_read_char();
-	while (p->is_installed && !p->rest && poll(&more, 1, 0) > 0);
+		if (p->options.accepts_pasted_lines && p->is_installed && !p->rest)
+			prompt_accept_pasted_lines(p);
+	} while (p->is_installed && !p->rest && poll(&more, 1, 0) > 0);
 }
 
 bool prompt_discard(struct prompt *p)

@@ -39,6 +39,8 @@ struct prompt_options {
 	/* Gets the lines of the history at the start, oldest first. May be NULL. */
 	void (*remember)(void *ctx, struct str line);
 	void *ctx;
+	/* Complete lines of a paste are returned at once instead of waiting for Enter. */
+	bool accepts_pasted_lines;
 };
 
 /* 0 or E_NOT_FOUND: no libreadline. */

@@ -227,6 +227,7 @@ void typing_records(struct producing *p)
 					       .history = "producer-history",
 					       .complete = completer_record,
 					       .remember = completer_learn,
+					       .accepts_pasted_lines = true,
 					       .ctx = &p->completer};
 
 	typing_prompt(p, &options);

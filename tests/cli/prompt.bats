@@ -258,13 +258,18 @@ screen_like()
 	improvement
 	own --topic "$T"
 	sees ">"
-	terminal set-buffer $'a\tb\nc\n'
+	terminal set-buffer $'a\tb\n\nc\nd'
 	terminal paste-buffer -p
-	sees_like '*c'
-	keys Enter C-d
+	sees_like $'*\nc\n>d'
+	terminal set-buffer $'e\nincomplete'
+	terminal paste-buffer -p
+	sees_like $'*\n>de\n>incomplete'
+	keys C-c
+	sees_like $'*\n>'
+	keys C-d
 	sees_like '*\[exit 0\]'
 	run -0 got "$T"
-	out $'a\tb\nc'
+	out $'a\tb\n\nc\nde'
 }
 
 @test "prompt: without readline it is a plain one" {
