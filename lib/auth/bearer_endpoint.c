@@ -1,105 +1,37 @@
-#include "auth/bearer.h"
+#include "auth/bearer_int.h"
 
-#include "auth/jwt.h"
-#include "auth/web.h"
-#include "base/clock.h"
-
-#include <ctype.h>
 #include <string.h>
 
-/* A token is not used any more so long before its end. */
-#define REFRESH_MS 30000
-
 struct endpoint {
-	struct bearer b;
-	struct arena *arena;
 	struct bearer_endpoint config;
 	struct jaas jaas;
-	const char *token;  /* NULL: there is none */
-	int64_t expires_ms; /* 0: nobody knows */
 };
 
-static void put_encoded(struct out *out, const char *text, bool urlencode)
+static const char *endpoint_encode(const struct endpoint *e, const char *text, struct arena *arena)
 {
-	for (; *text; text++) {
-		if (!urlencode || isalnum((unsigned char)*text) || strchr("-._*", *text))
-			out_byte(out, (uint8_t)*text);
-		else if (*text == ' ')
-			out_byte(out, '+');
-		else
-			out_printf(out, "%%%02X", (unsigned char)*text);
-	}
+	return e->config.urlencode ? web_form_encode(text, arena) : text;
 }
 
-/* {"access_token":"..."}, or the token itself in a file. */
-static int endpoint_take(struct endpoint *e, struct str answer, struct err *err)
+static int endpoint_fetch(void *ctx, struct arena *arena, struct bearer_token *token,
+			  struct err *err)
 {
-	json_t *json = json_loadb(answer.len ? answer.data : "", answer.len, 0, NULL);
-	const char *token = json_string_value(json_object_get(json, "access_token"));
-	struct jwt jwt;
-
-	if (!token)
-		token = json_string_value(json_object_get(json, "id_token"));
-	while (!json && answer.len && isspace((unsigned char)answer.data[answer.len - 1]))
-		answer.len--;
-	e->token = token  ? arena_strdup(e->arena, token)
-		   : json ? NULL
-			  : arena_strndup(e->arena, answer.len ? answer.data : "", answer.len);
-	json_decref(json);
-	/* Clients of Java's check the same. */
-	if (!e->token || jwt_parse(&jwt, str_of(e->token), e->arena, NULL) < 0) {
-		e->token = NULL;
-		return err_set(err, E_AUTH, "%s: the answer has no token", e->config.url);
-	}
-	e->expires_ms = (int64_t)(json_number_value(json_object_get(jwt.claims, "exp")) * 1000);
-	jwt_fini(&jwt);
-	return 0;
-}
-
-static int endpoint_ask(struct endpoint *e, struct err *err)
-{
+	const struct endpoint *e = ctx;
 	const struct bearer_endpoint *c = &e->config;
 	struct web_request request = {.url = c->url, .jaas = &e->jaas};
-	struct out user, form, answer;
-	int rc;
 
-	out_init(&user, 1 << 16);
-	out_init(&form, 1 << 16);
-	out_init(&answer, JWT_BYTES_MAX);
 	if (c->client_id) {
-		put_encoded(&user, c->client_id, c->urlencode);
-		out_byte(&user, ':');
-		put_encoded(&user, c->client_secret, c->urlencode);
-		out_byte(&user, '\0');
-		out_text(&form, "grant_type=client_credentials");
-		if (c->scope) {
-			out_text(&form, "&scope=");
-			put_encoded(&form, c->scope, c->urlencode);
-		}
-		out_byte(&form, '\0');
-		request.user = (const char *)user.data;
-		request.form = (const char *)form.data;
+		request.user = arena_printf(arena, "%s:%s", endpoint_encode(e, c->client_id, arena),
+					    endpoint_encode(e, c->client_secret, arena));
+		request.form = "grant_type=client_credentials";
+		if (c->scope)
+			request.form = arena_printf(arena, "%s&scope=%s", request.form,
+						    endpoint_encode(e, c->scope, arena));
 	}
-	rc = web_ask(&request, &answer, err);
-	if (rc == 0)
-		rc = endpoint_take(e, (struct str){(const char *)answer.data, answer.len}, err);
-	if (user.data)
-		explicit_bzero(user.data, user.len);
-	out_fini(&user);
-	out_fini(&form);
-	out_fini(&answer);
-	return rc < 0 ? err_add(err, rc, "no token") : 0;
-}
 
-static int endpoint_get(struct bearer *b, struct out *token, struct err *err)
-{
-	struct endpoint *e = CONTAINER_OF(b, struct endpoint, b);
-	int rc = 0;
+	int rc = bearer_token_request(token, &request, arena, err);
 
-	if (!e->token || e->expires_ms - REFRESH_MS <= clock_wall_ms())
-		rc = endpoint_ask(e, err);
-	if (rc == 0)
-		out_text(token, e->token);
+	if (rc == 0 && !token->is_jwt && !c->accepts_opaque)
+		return err_set(err, E_AUTH, "%s: the token is not a JWT", c->url);
 	return rc;
 }
 
@@ -124,11 +56,9 @@ int bearer_of_endpoint(struct bearer **out, const struct bearer_endpoint *endpoi
 		return err_set(err, E_INVALID,
 			       "sasl.oauthbearer.token.endpoint.url needs "
 			       "sasl.oauthbearer.client.credentials.client.id and .client.secret");
-	e->b = (struct bearer){.get = endpoint_get, .blocks = true};
-	e->arena = arena;
 	e->jaas = jaas;
 	if (is_file)
 		e->config.client_id = NULL;
-	*out = &e->b;
+	*out = bearer_cached(endpoint_fetch, e, arena);
 	return 0;
 }

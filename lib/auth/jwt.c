@@ -1,9 +1,12 @@
 #include "auth/jwt.h"
 
+#include "base/openssl.h"
 #include "wire/base64.h"
 
 #include <stdlib.h>
 #include <string.h>
+
+#define SIGNATURE_BYTES_MAX 2048 /* of an RSA key of 16384 bits */
 
 static void swap_digits(char *text, size_t len, const char *from, const char *to)
 {
@@ -25,10 +28,10 @@ int base64url_decode(struct arena *arena, struct str text, struct slice *out)
 	return base64_decode(arena, (struct str){copy, text.len}, out);
 }
 
-static char *base64url_encode(struct arena *arena, const char *text)
+char *base64url_encode(struct arena *arena, struct str bytes)
 {
 	size_t len;
-	char *encoded = base64_encode(arena, text, strlen(text), &len);
+	char *encoded = base64_encode(arena, bytes.data, bytes.len, &len);
 
 	while (len > 0 && encoded[len - 1] == '=')
 		len--;
@@ -84,14 +87,59 @@ void jwt_fini(struct jwt *jwt)
 	*jwt = (struct jwt){0};
 }
 
-char *jwt_unsigned(const json_t *claims, struct arena *arena)
+static const char *part_encode(const json_t *object, struct arena *arena)
 {
-	char *text = json_dumps(claims, JSON_COMPACT);
-	char *token;
+	char *text = json_dumps(object, JSON_COMPACT);
+	const char *part;
 
 	assert(text);
-	token = arena_printf(arena, "%s.%s.", base64url_encode(arena, "{\"alg\":\"none\"}"),
-			     base64url_encode(arena, text));
+	part = base64url_encode(arena, str_of(text));
 	free(text);
+	return part;
+}
+
+char *jwt_signed_part(const json_t *header, const json_t *claims, struct arena *arena)
+{
+	return arena_printf(arena, "%s.%s", part_encode(header, arena), part_encode(claims, arena));
+}
+
+char *jwt_unsigned(const json_t *claims, struct arena *arena)
+{
+	json_t *header = json_pack("{ss}", "alg", "none");
+	char *token = arena_printf(arena, "%s.", jwt_signed_part(header, claims, arena));
+
+	json_decref(header);
 	return token;
+}
+
+int jwt_sign_rs256(const json_t *claims, const char *key_pem, const char *key_id,
+		   struct arena *arena, const char **token, struct err *err)
+{
+	int rc = openssl_load(err);
+
+	if (rc < 0)
+		return rc;
+
+	json_t *header = json_pack("{ss ss ss*}", "alg", "RS256", "typ", "JWT", "kid", key_id);
+	const char *part = jwt_signed_part(header, claims, arena);
+	BIO *pem = BIO_new_mem_buf(key_pem, -1);
+	/* The empty passphrase keeps OpenSSL from prompting for one. */
+	EVP_PKEY *key = PEM_read_bio_PrivateKey(pem, NULL, NULL, "");
+	EVP_MD_CTX *ctx = EVP_MD_CTX_new();
+	uint8_t signature[SIGNATURE_BYTES_MAX];
+	size_t len = sizeof(signature);
+
+	if (key && EVP_DigestSignInit(ctx, NULL, EVP_sha256(), NULL, key) == 1 &&
+	    EVP_DigestSign(ctx, signature, &len, (const uint8_t *)part, strlen(part)) == 1)
+		*token =
+			arena_printf(arena, "%s.%s", part,
+				     base64url_encode(arena, (struct str){(char *)signature, len}));
+	else
+		rc = err_set(err, E_INVALID, "the private key is not an RSA key in PEM format");
+	ERR_clear_error();
+	EVP_MD_CTX_free(ctx);
+	EVP_PKEY_free(key);
+	BIO_free(pem);
+	json_decref(header);
+	return rc;
 }

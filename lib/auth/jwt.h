@@ -24,7 +24,15 @@ void jwt_fini(struct jwt *jwt); /* all zeroes are fine */
 /* A token that nobody signs, for development. */
 char *jwt_unsigned(const json_t *claims, struct arena *arena);
 
+/* HEADER.CLAIMS, to which a dot and the signature are appended. */
+char *jwt_signed_part(const json_t *header, const json_t *claims, struct arena *arena);
+
+/* Signs with an unencrypted RSA key. `key_id` may be NULL. E_INVALID, or E_NOT_FOUND (OpenSSL). */
+MUST_USE int jwt_sign_rs256(const json_t *claims, const char *key_pem, const char *key_id,
+			    struct arena *arena, const char **token, struct err *err);
+
 /* Base64 of RFC 4648 section 5, without padding. */
+char *base64url_encode(struct arena *arena, struct str bytes);
 MUST_USE int base64url_decode(struct arena *arena, struct str text, struct slice *out);
 
 #endif

@@ -122,7 +122,10 @@ int oauth_step(struct sasl_client *s, struct slice server, struct out *token, st
 	if (s->step++ == 0) {
 		out_printf(token, "n,,%cauth=Bearer ", SEPARATOR);
 		rc = s->bearer->get(s->bearer, token, err);
-		out_printf(token, "%c%c", SEPARATOR, SEPARATOR);
+		out_byte(token, SEPARATOR);
+		if (s->bearer->extensions)
+			out_text(token, s->bearer->extensions);
+		out_byte(token, SEPARATOR);
 		return rc;
 	}
 	if (server.len == 0)

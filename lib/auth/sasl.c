@@ -17,6 +17,7 @@ static const struct sasl_kind kinds[] = {
 	{"SCRAM-SHA-512", scram_step, scram_server_step},
 	{"OAUTHBEARER", oauth_step, oauth_server_step},
 	{"GSSAPI", gssapi_step, gssapi_server_step},
+	{SASL_MSK_IAM, msk_step, NULL},
 };
 
 const struct sasl_kind *sasl_kind(const char *mechanism)
@@ -86,7 +87,7 @@ int sasl_client_new(struct sasl_client **out, const struct sasl_login *login, co
 		return rc;
 	if (login->kerberos && !gssapi_load(err))
 		return E_NOT_FOUND;
-	if (!kind)
+	if (!kind || (kind->client == msk_step && !login->aws))
 		return err_set(err, E_UNSUPPORTED, "SASL mechanism %s is not supported",
 			       login->mechanism);
 	s = xcalloc(1, sizeof(*s));
@@ -95,6 +96,8 @@ int sasl_client_new(struct sasl_client **out, const struct sasl_login *login, co
 	s->password = xstrdup(login->password);
 	s->is_token = login->is_token;
 	s->bearer = login->bearer;
+	s->aws = login->aws;
+	s->host = xstrdup(host);
 	s->kind = kind;
 	if (login->kerberos)
 		gssapi_client_init(s, login->kerberos, host);
@@ -110,6 +113,7 @@ void sasl_client_free(struct sasl_client *s)
 	free(s->mechanism);
 	free(s->user);
 	free(s->password);
+	free(s->host);
 	scram_fini(&s->scram);
 	gssapi_client_fini(s);
 	free(s);

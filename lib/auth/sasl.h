@@ -18,10 +18,12 @@
 #include <stdbool.h>
 
 struct sasl_client;
+struct aws_chain;      /* auth/aws.h */
 struct bearer;         /* auth/bearer.h */
 struct kerberos_login; /* auth/kerberos.h */
 
 #define SASL_KNOWN "PLAIN, SCRAM-SHA-256, SCRAM-SHA-512, OAUTHBEARER, GSSAPI"
+#define SASL_MSK_IAM "AWS_MSK_IAM" /* for clients only: auth/msk.h */
 bool sasl_is_known(const char *mechanism);
 
 /* What a client logs in with. */
@@ -31,13 +33,14 @@ struct sasl_login {
 	bool is_token;         /* a delegation token's id and hmac (SCRAM only) */
 	struct bearer *bearer; /* OAUTHBEARER only; borrowed while clients log in */
 	struct kerberos_login *kerberos; /* GSSAPI only */
+	struct aws_chain *aws;           /* Amazon MSK only; borrowed like `bearer` */
 };
 
 /* Out of a line of sasl.jaas.config; gives texts in `arena`, borrows `mechanism`. E_INVALID. */
 MUST_USE int sasl_login_read(struct sasl_login *out, const char *mechanism, const char *jaas_line,
 			     struct arena *arena, struct err *err);
 
-/* Copies all but `bearer`. `host`: the server's, as the user calls it.
+/* Copies all but `bearer` and `aws`. `host`: the server's, as the user calls it.
  * 0, E_UNSUPPORTED (mechanism) or E_NOT_FOUND (its library). */
 MUST_USE int sasl_client_new(struct sasl_client **out, const struct sasl_login *login,
 			     const char *host, struct err *err);

@@ -29,8 +29,9 @@ struct scram {
 
 struct sasl_client {
 	const struct sasl_kind *kind;
-	char *mechanism, *user, *password;
+	char *mechanism, *user, *password, *host;
 	struct bearer *bearer;
+	struct aws_chain *aws;
 	bool is_token;
 	bool is_done;
 	unsigned step;
@@ -45,6 +46,8 @@ MUST_USE int oauth_step(struct sasl_client *s, struct slice server, struct out *
 			struct err *err);
 MUST_USE int gssapi_step(struct sasl_client *s, struct slice server, struct out *token,
 			 struct err *err);
+MUST_USE int msk_step(struct sasl_client *s, struct slice server, struct out *token,
+		      struct err *err);
 void scram_fini(struct scram *scram);
 /* Copies both. */
 void gssapi_client_init(struct sasl_client *s, const struct kerberos_login *login,

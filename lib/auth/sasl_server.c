@@ -12,7 +12,7 @@ int sasl_server_new(struct sasl_server **out, const char *mechanism,
 	struct sasl_server *s;
 	int rc;
 
-	if (!kind)
+	if (!kind || !kind->server)
 		return err_set(err, E_UNSUPPORTED,
 			       "SASL mechanism %s is not supported (" SASL_KNOWN " are)",
 			       mechanism);

@@ -1,8 +1,10 @@
 #include "auth/web.h"
 
 #include "base/curl.h"
+#include "base/mem.h"
 #include "base/text_file.h"
 
+#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -36,6 +38,8 @@ static int web_explain(const struct web_request *r, CURLcode rc, long status, co
 		return err_set(err, E_TOO_LARGE, "%s: the answer is too long", r->url);
 	if (rc != CURLE_OK)
 		return err_set(err, E_UNREACHABLE, "%s: %s", r->url, why);
+	if ((status == 401 || status == 403) && !r->user)
+		return err_set(err, E_AUTH, "%s: access denied (HTTP %ld)", r->url, status);
 	if (status == 401 || status == 403)
 		return err_set(err, E_AUTH, "%s: refuses this user and password (HTTP %ld)", r->url,
 			       status);
@@ -87,6 +91,23 @@ static int web_secure(const struct curl_library *lib, CURL *curl, const struct w
 	return rc;
 }
 
+static struct curl_slist *web_headers(const struct curl_library *lib, const struct web_request *r)
+{
+	char *line = xasprintf("Accept: %s", r->accept ? r->accept : "application/json");
+	struct curl_slist *list = lib->curl_slist_append(NULL, line);
+
+	free(line);
+	for (const struct web_field *f = r->headers; f && f->name; f++) {
+		if (!f->value)
+			continue;
+		/* A line break would start another header. */
+		line = xasprintf("%s: %.*s", f->name, (int)strcspn(f->value, "\r\n"), f->value);
+		list = lib->curl_slist_append(list, line);
+		free(line);
+	}
+	return list;
+}
+
 int web_ask(const struct web_request *r, struct out *out, struct err *err)
 {
 	const struct curl_library *lib;
@@ -112,7 +133,7 @@ int web_ask(const struct web_request *r, struct out *out, struct err *err)
 		lib->curl_easy_cleanup(curl);
 		return secured;
 	}
-	headers = lib->curl_slist_append(NULL, "Accept: application/json");
+	headers = web_headers(lib, r);
 	lib->curl_easy_setopt(curl, CURLOPT_URL, r->url);
 	lib->curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, "http,https");
 	lib->curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
@@ -127,6 +148,12 @@ int web_ask(const struct web_request *r, struct out *out, struct err *err)
 		lib->curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BASIC);
 		lib->curl_easy_setopt(curl, CURLOPT_USERPWD, r->user);
 	}
+	if (r->method)
+		lib->curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, r->method);
+	if (r->bypasses_proxy)
+		lib->curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
+	if (r->skips_host_check)
+		lib->curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
 	if (r->form)
 		lib->curl_easy_setopt(curl, CURLOPT_POSTFIELDS, r->form);
 	rc = lib->curl_easy_perform(curl);
@@ -137,4 +164,46 @@ int web_ask(const struct web_request *r, struct out *out, struct err *err)
 	if (rc == CURLE_OK && status == 200)
 		return 0;
 	return web_explain(r, rc, status, why[0] ? why : lib->curl_easy_strerror(rc), err);
+}
+
+int web_text(const struct web_request *r, struct arena *arena, const char **body, struct err *err)
+{
+	struct out out;
+
+	out_init(&out, WEB_TEXT_BYTES_MAX);
+
+	int rc = web_ask(r, &out, err);
+
+	*body = out.len ? arena_strndup(arena, (const char *)out.data, out.len) : "";
+	out_fini(&out);
+	return rc;
+}
+
+char *web_percent_encode(const char *text, const char *unreserved, struct arena *arena)
+{
+	struct text_list encoded = text_list_of(arena, "");
+
+	for (const unsigned char *c = (const unsigned char *)text; *c; c++) {
+		if ((isascii(*c) && isalnum(*c)) || strchr(unreserved, *c))
+			text_list_add(&encoded, "%c", *c);
+		else
+			text_list_add(&encoded, "%%%02X", *c);
+	}
+	return encoded.text;
+}
+
+char *web_form_encode(const char *text, struct arena *arena)
+{
+	char *encoded = web_percent_encode(text, "-._* ", arena);
+
+	for (char *c = encoded; *c; c++)
+		if (*c == ' ')
+			*c = '+';
+	return encoded;
+}
+
+void web_form_add(struct text_list *form, const char *name, const char *value)
+{
+	if (value)
+		text_list_add(form, "%s=%s", name, web_form_encode(value, form->arena));
 }

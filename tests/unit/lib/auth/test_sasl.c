@@ -14,8 +14,8 @@ static struct slice borrow(const char *text)
 	return (struct slice){NULL, (const uint8_t *)text, strlen(text)};
 }
 
-static const struct sasl_login tim = {"PLAIN", "tim", "tanstaaftanstaaf", false, NULL, NULL};
-static const struct sasl_login pencil = {"SCRAM-SHA-256", "user", "pencil", false, NULL, NULL};
+static const struct sasl_login tim = {"PLAIN", "tim", .password = "tanstaaftanstaaf"};
+static const struct sasl_login pencil = {"SCRAM-SHA-256", "user", .password = "pencil"};
 
 static void plain_sends_name_and_password_once(void **state)
 {

@@ -151,23 +151,22 @@ static void scram_lets_in_who_knows_the_password(void **state)
 
 	(void)state;
 	for (int i = 0; i < 2; i++) {
-		struct sasl_login login = {mechanisms[i], "us,er=", "pencil", false, NULL, NULL};
+		struct sasl_login login = {mechanisms[i], "us,er=", .password = "pencil"};
 
 		assert_int_equal(scram(&login, &err), 0);
 		login.password = "pencil2";
 		assert_int_equal(scram(&login, &err), E_MALFORMED);
 		assert_string_equal(err.text, "Invalid client credentials");
-		login = (struct sasl_login){mechanisms[i], "nobody", "pencil", false, NULL, NULL};
+		login = (struct sasl_login){mechanisms[i], "nobody", .password = "pencil"};
 		assert_int_equal(scram(&login, &err), E_MALFORMED);
-		login = (struct sasl_login){mechanisms[i], "token-id", "pencil", true, NULL, NULL};
+		login = (struct sasl_login){mechanisms[i], "token-id", "pencil", .is_token = true};
 		assert_int_equal(scram(&login, &err), 0);
 		login.is_token = false;
 		assert_int_equal(scram(&login, &err), E_MALFORMED);
 	}
 	iterations = 4095;
 	assert_int_equal(
-		scram(&(struct sasl_login){mechanisms[0], "us,er=", "pencil", false, NULL, NULL},
-		      &err),
+		scram(&(struct sasl_login){mechanisms[0], "us,er=", .password = "pencil"}, &err),
 		E_MALFORMED);
 	iterations = 4096;
 }

@@ -1,0 +1,225 @@
+#define SAY_PLACE "auth/aws"
+#include "auth/aws_int.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "base/openssl.h"
+#include "base/say.h"
+
+/* Ends a cycle of source_profile settings. */
+#define PROFILE_DEPTH_MAX 8
+
+struct aws_chain {
+	struct aws_options options;
+	struct aws_credentials credentials;
+	struct arena arena; /* of the credentials */
+	int64_t refresh_ms;
+};
+
+/* One pass through the sources. */
+struct lookup {
+	struct arena arena;
+	const char *sts_region;
+	unsigned profile_depth;
+	struct aws_credentials found;
+};
+
+static int lookup_profile(struct lookup *l, const char *name, struct err *err);
+
+static const char *default_profile(void)
+{
+	const char *name = credential_env("AWS_PROFILE");
+
+	return name ? name : "default";
+}
+
+static int lookup_keys(struct lookup *l, const struct aws_credentials *keys)
+{
+	if (!keys->access_key_id || !keys->secret_access_key)
+		return AWS_ABSENT;
+	l->found = *keys;
+	return 0;
+}
+
+/* The credentials with which a profile assumes its role. */
+static int lookup_role_source(struct lookup *l, const char *name, const struct aws_profile *profile,
+			      struct err *err)
+{
+	const char *source = profile->credential_source;
+
+	if (profile->source_profile && strcmp(profile->source_profile, name) == 0)
+		return lookup_keys(l, &profile->keys);
+	if (profile->source_profile)
+		return lookup_profile(l, profile->source_profile, err);
+	if (!source)
+		return AWS_ABSENT;
+	if (strcasecmp(source, "Environment") == 0)
+		return aws_from_environment(&l->found);
+	if (strcasecmp(source, "EcsContainer") == 0)
+		return aws_from_container(&l->arena, &l->found, err);
+	if (strcasecmp(source, "Ec2InstanceMetadata") == 0)
+		return aws_from_instance(&l->arena, &l->found, err);
+	return err_set(err, E_INVALID, "unknown credential_source '%s'", source);
+}
+
+static int lookup_profile_role(struct lookup *l, const char *name,
+			       const struct aws_profile *profile, struct err *err)
+{
+	if (profile->web_identity_token_file)
+		return aws_from_web_identity(&profile->role, profile->web_identity_token_file,
+					     l->sts_region, &l->arena, &l->found, err);
+
+	int rc = lookup_role_source(l, name, profile, err);
+
+	if (rc < 0)
+		return rc;
+	if (rc == AWS_ABSENT)
+		return err_set(
+			err, E_INVALID,
+			"role_arn needs a source_profile or credential_source with credentials");
+	return aws_assume_role(&profile->role, l->sts_region, &l->arena, &l->found, err);
+}
+
+static int lookup_profile(struct lookup *l, const char *name, struct err *err)
+{
+	struct aws_profile profile;
+
+	if (++l->profile_depth > PROFILE_DEPTH_MAX)
+		return err_set(err, E_INVALID, "source_profile forms a cycle");
+
+	int rc = aws_profile_read(&profile, name, &l->arena, err);
+
+	if (rc < 0)
+		return rc;
+	if (profile.role.arn)
+		rc = lookup_profile_role(l, name, &profile, err);
+	else if (profile.credential_process)
+		rc = aws_from_process(profile.credential_process, &l->arena, &l->found, err);
+	else
+		rc = lookup_keys(l, &profile.keys);
+	if (rc == AWS_ABSENT && profile.sso_account_id)
+		rc = err_set(err, E_UNSUPPORTED,
+			     "SSO is not supported; use another profile with credential_process = "
+			     "aws configure export-credentials --profile %s",
+			     name);
+	return rc < 0 ? err_add(err, rc, "AWS profile %s", name) : rc;
+}
+
+static int lookup_defaults(struct lookup *l, bool uses_instance_metadata, struct err *err)
+{
+	const char *token_path = credential_env("AWS_WEB_IDENTITY_TOKEN_FILE");
+	const struct aws_role role = {
+		.arn = credential_env("AWS_ROLE_ARN"),
+		.session_name = credential_env("AWS_ROLE_SESSION_NAME"),
+	};
+	int rc = aws_from_environment(&l->found);
+
+	if (rc == AWS_ABSENT && token_path && role.arn)
+		rc = aws_from_web_identity(&role, token_path, l->sts_region, &l->arena, &l->found,
+					   err);
+	if (rc == AWS_ABSENT)
+		rc = lookup_profile(l, default_profile(), err);
+	if (rc == AWS_ABSENT)
+		rc = aws_from_container(&l->arena, &l->found, err);
+	if (rc == AWS_ABSENT && uses_instance_metadata)
+		rc = aws_from_instance(&l->arena, &l->found, err);
+	if (rc == AWS_ABSENT)
+		return err_set(err, E_NOT_FOUND,
+			       "no AWS credentials in the environment or in profile %s",
+			       default_profile());
+	return rc;
+}
+
+static int lookup_run(struct lookup *l, const struct aws_options *options, struct err *err)
+{
+	int rc = openssl_load(err);
+
+	if (rc < 0)
+		return rc;
+	if (options->profile) {
+		rc = lookup_profile(l, options->profile, err);
+		if (rc != AWS_ABSENT)
+			return rc;
+		if (options->requires_profile)
+			return err_set(err, E_INVALID, "AWS profile %s has no credentials",
+				       options->profile);
+		say_warn("AWS profile %s has no credentials; trying the other sources",
+			 options->profile);
+	}
+	if (!options->role.arn)
+		return lookup_defaults(l, options->uses_instance_metadata, err);
+
+	rc = lookup_keys(l, &options->role_keys);
+	if (rc == AWS_ABSENT)
+		rc = lookup_defaults(l, options->uses_instance_metadata, err);
+	if (rc < 0)
+		return rc;
+	return aws_assume_role(&options->role, l->sts_region, &l->arena, &l->found, err);
+}
+
+static int chain_refresh(struct aws_chain *chain, struct err *err)
+{
+	struct lookup l = {.sts_region = chain->options.sts_region};
+
+	arena_init(&l.arena);
+	if (!l.sts_region)
+		l.sts_region = aws_chain_region(chain, &l.arena);
+
+	int rc = lookup_run(&l, &chain->options, err);
+
+	if (rc < 0) {
+		arena_fini(&l.arena);
+		return rc;
+	}
+	arena_fini(&chain->arena);
+	chain->arena = l.arena;
+	chain->credentials = l.found;
+	return 0;
+}
+
+struct aws_chain *aws_chain_new(const struct aws_options *options)
+{
+	struct aws_chain *chain = xcalloc(1, sizeof(*chain));
+
+	chain->options = *options;
+	arena_init(&chain->arena);
+	return chain;
+}
+
+void aws_chain_free(struct aws_chain *chain)
+{
+	if (!chain)
+		return;
+	arena_fini(&chain->arena);
+	free(chain);
+}
+
+int aws_chain_get(struct aws_chain *chain, struct aws_credentials *out, struct err *err)
+{
+	if (clock_wall_ms() >= chain->refresh_ms) {
+		struct err why = {0};
+		int rc = chain_refresh(chain, &why);
+
+		if (rc < 0 && clock_wall_ms() >= chain->credentials.expires_ms)
+			return err_set(err, rc, "%s", err_message(&why));
+		if (rc < 0)
+			say_warn("cannot refresh the AWS credentials: %s", err_message(&why));
+		chain->refresh_ms = credential_refresh_ms(chain->credentials.expires_ms);
+	}
+	*out = chain->credentials;
+	return 0;
+}
+
+const char *aws_chain_region(const struct aws_chain *chain, struct arena *arena)
+{
+	const char *names[] = {chain->options.profile, default_profile()};
+	const char *region = credential_env("AWS_REGION");
+	struct aws_profile profile;
+
+	if (!region)
+		region = credential_env("AWS_DEFAULT_REGION");
+	for (size_t i = 0; !region && i < ARRAY_LEN(names); i++)
+		if (names[i] && aws_profile_read(&profile, names[i], arena, NULL) == 0)
+			region = profile.region;
+	return region;
+}

@@ -1,0 +1,161 @@
+/* AWS credentials from the environment, a program, or the container's or instance's endpoint. */
+#include "auth/aws_int.h"
+
+#include "auth/program.h"
+#include "base/units.h"
+
+#include <arpa/inet.h>
+
+#define ECS_HOST "169.254.170.2"
+#define INSTANCE_URL "http://169.254.169.254"
+
+static int credentials_parse(const char *json, const char *token_member, struct arena *arena,
+			     struct aws_credentials *out, struct err *err)
+{
+	const char *expiry = credential_member(json, "Expiration", arena);
+
+	*out = (struct aws_credentials){
+		.access_key_id = credential_member(json, "AccessKeyId", arena),
+		.secret_access_key = credential_member(json, "SecretAccessKey", arena),
+		.session_token = credential_member(json, token_member, arena),
+	};
+	if (!out->access_key_id || !out->secret_access_key)
+		return err_set(err, E_AUTH, "expected JSON with AccessKeyId and SecretAccessKey");
+	return expiry ? java_time_parse(expiry, &out->expires_ms, err) : 0;
+}
+
+static int credentials_request(const struct web_request *request, struct arena *arena,
+			       struct aws_credentials *out, struct err *err)
+{
+	const char *json;
+	int rc = web_text(request, arena, &json, err);
+
+	if (rc < 0)
+		return rc;
+	return credentials_parse(json, "Token", arena, out, err);
+}
+
+int aws_from_environment(struct aws_credentials *out)
+{
+	*out = (struct aws_credentials){
+		.access_key_id = credential_env("AWS_ACCESS_KEY_ID"),
+		.secret_access_key = credential_env("AWS_SECRET_ACCESS_KEY"),
+		.session_token = credential_env("AWS_SESSION_TOKEN"),
+	};
+	return out->access_key_id && out->secret_access_key ? 0 : AWS_ABSENT;
+}
+
+int aws_from_process(const char *command, struct arena *arena, struct aws_credentials *out,
+		     struct err *err)
+{
+	const char *json;
+	int rc = program_output(command, arena, &json, err);
+
+	if (rc == 0 && !str_is(str_of(credential_member(json, "Version", arena)), "1"))
+		rc = err_set(err, E_AUTH, "expected JSON with Version 1");
+	if (rc == 0)
+		rc = credentials_parse(json, "SessionToken", arena, out, err);
+	return rc < 0 ? err_add(err, rc, "credential_process") : 0;
+}
+
+/* As in AWS's SDKs, the authorization token leaves this machine only over TLS. */
+static bool container_url_is_allowed(const char *url, struct arena *arena)
+{
+	static const char *const hosts[] = {"localhost", "[::1]", ECS_HOST, "169.254.170.23",
+					    "[fd00:ec2::23]"};
+	struct in_addr address;
+
+	if (strncmp(url, "https://", 8) == 0)
+		return true;
+	if (strncmp(url, "http://", 7) != 0)
+		return false;
+
+	char *host = arena_strndup(arena, url + 7, strcspn(url + 7, "/"));
+	char *colon = strrchr(host, ':');
+
+	if (colon && colon[1 + strspn(colon + 1, "0123456789")] == '\0')
+		*colon = '\0';
+	for (size_t i = 0; i < ARRAY_LEN(hosts); i++)
+		if (strcmp(hosts[i], host) == 0)
+			return true;
+	return inet_pton(AF_INET, host, &address) == 1 &&
+	       ntohl(address.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+}
+
+int aws_from_container(struct arena *arena, struct aws_credentials *out, struct err *err)
+{
+	const char *relative = credential_env("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
+	const char *token_path = credential_env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
+	struct web_field headers[] = {
+		{"Authorization", credential_env("AWS_CONTAINER_AUTHORIZATION_TOKEN")},
+		{0},
+	};
+	struct web_request request = {
+		.url = credential_env("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
+		.headers = headers,
+		.bypasses_proxy = true,
+	};
+	int rc = 0;
+
+	if (relative)
+		request.url = arena_printf(arena, "http://" ECS_HOST "%s", relative);
+	if (!request.url)
+		return AWS_ABSENT;
+	if (!container_url_is_allowed(request.url, arena))
+		rc = err_set(err, E_INVALID, "%s: must use https or a local address", request.url);
+	if (rc == 0 && token_path)
+		rc = credential_file(token_path, arena, &headers[0].value, err);
+	if (rc == 0)
+		rc = credentials_request(&request, arena, out, err);
+	return rc < 0 ? err_add(err, rc, "AWS container credentials") : 0;
+}
+
+/* IMDSv2: a session token, then the name of the instance's role, then its credentials. */
+static int instance_request(const char *base, struct arena *arena, struct aws_credentials *out,
+			    struct err *err)
+{
+	static const struct web_field ttl[] = {{"X-aws-ec2-metadata-token-ttl-seconds", "300"},
+					       {0}};
+	struct web_field session[] = {{"X-aws-ec2-metadata-token", NULL}, {0}};
+	const struct web_request put = {
+		.method = "PUT",
+		.url = arena_printf(arena, "%s/latest/api/token", base),
+		.headers = ttl,
+		.form = "",
+		.accept = "*/*",
+		.bypasses_proxy = true,
+	};
+	struct web_request get = {
+		.url = arena_printf(arena, "%s/latest/meta-data/iam/security-credentials/", base),
+		.headers = session,
+		.accept = "*/*",
+		.bypasses_proxy = true,
+	};
+	const char *role;
+	int rc = web_text(&put, arena, &session[0].value, err);
+
+	if (rc < 0)
+		return rc;
+	rc = web_text(&get, arena, &role, err);
+	if (rc < 0)
+		return rc;
+	get.url = arena_printf(arena, "%s%s", get.url, credential_trim(role, arena));
+	return credentials_request(&get, arena, out, err);
+}
+
+int aws_from_instance(struct arena *arena, struct aws_credentials *out, struct err *err)
+{
+	const char *disabled = credential_env("AWS_EC2_METADATA_DISABLED");
+	const char *base = credential_env("AWS_EC2_METADATA_SERVICE_ENDPOINT");
+
+	if (disabled && strcasecmp(disabled, "true") == 0)
+		return AWS_ABSENT;
+	if (!base)
+		base = INSTANCE_URL;
+	else if (base[strlen(base) - 1] == '/')
+		base = arena_strndup(arena, base, strlen(base) - 1);
+
+	int rc = instance_request(base, arena, out, err);
+
+	return rc < 0 ? err_add(err, rc, "AWS instance metadata") : 0;
+}

@@ -1,0 +1,116 @@
+/* AWS's shared files. A profile is the section [profile NAME] of ~/.aws/config, overridden by the
+ * section [NAME] of ~/.aws/credentials. */
+#include "auth/aws_int.h"
+
+#include <ctype.h>
+#include <errno.h>
+
+static void profile_set(struct aws_profile *profile, const char *name, const char *value)
+{
+	const struct {
+		const char *name;
+		const char **field;
+	} settings[] = {
+		{"aws_access_key_id", &profile->keys.access_key_id},
+		{"aws_secret_access_key", &profile->keys.secret_access_key},
+		{"aws_session_token", &profile->keys.session_token},
+		{"credential_process", &profile->credential_process},
+		{"credential_source", &profile->credential_source},
+		{"duration_seconds", &profile->role.duration_s},
+		{"external_id", &profile->role.external_id},
+		{"region", &profile->region},
+		{"role_arn", &profile->role.arn},
+		{"role_session_name", &profile->role.session_name},
+		{"source_profile", &profile->source_profile},
+		{"sso_account_id", &profile->sso_account_id},
+		{"web_identity_token_file", &profile->web_identity_token_file},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(settings); i++)
+		if (strcasecmp(settings[i].name, name) == 0)
+			*settings[i].field = *value ? value : NULL;
+}
+
+/* A comment starts with # or ; at the start of a line or after a blank. */
+static void strip_comment(char *line)
+{
+	for (char *c = line; *c; c++)
+		if ((*c == '#' || *c == ';') && (c == line || isblank((unsigned char)c[-1]))) {
+			*c = '\0';
+			return;
+		}
+}
+
+/* `header` is the text after the opening bracket. */
+static bool section_matches(char *header, const char *name, bool is_config, struct arena *arena)
+{
+	const char *section = credential_trim(strsep(&header, "]"), arena);
+
+	if (is_config && strcmp(section, "default") != 0) {
+		if (strncmp(section, "profile", 7) != 0 || !isblank((unsigned char)section[7]))
+			return false;
+		section = credential_trim(section + 7, arena);
+	}
+	return strcmp(section, name) == 0;
+}
+
+static void profile_parse(struct aws_profile *profile, const char *name, const char *text,
+			  bool is_config, struct arena *arena)
+{
+	size_t setting_indent = SIZE_MAX;
+	bool is_selected = false;
+
+	for (char *rest = arena_strdup(arena, text); rest;) {
+		char *line = strsep(&rest, "\n");
+		size_t indent = strspn(line, " \t");
+
+		strip_comment(line);
+		if (line[indent] == '[') {
+			is_selected = section_matches(line + indent + 1, name, is_config, arena);
+			setting_indent = SIZE_MAX;
+			continue;
+		}
+
+		const char *key = strsep(&line, "=");
+
+		/* A line with deeper indentation is nested in the previous setting, such as s3. */
+		if (!is_selected || !line || indent > setting_indent)
+			continue;
+		setting_indent = indent;
+		profile_set(profile, credential_trim(key, arena), credential_trim(line, arena));
+	}
+}
+
+int aws_profile_read(struct aws_profile *out, const char *name, struct arena *arena,
+		     struct err *err)
+{
+	static const struct {
+		const char *variable, *path;
+		bool is_config;
+	} files[] = {
+		{"AWS_CONFIG_FILE", "~/.aws/config", true},
+		{"AWS_SHARED_CREDENTIALS_FILE", "~/.aws/credentials", false},
+	};
+	const char *home = credential_env("HOME");
+
+	*out = (struct aws_profile){0};
+	for (size_t i = 0; i < ARRAY_LEN(files); i++) {
+		const char *path = credential_env(files[i].variable), *text;
+
+		if (!path)
+			path = files[i].path;
+		if (strncmp(path, "~/", 2) == 0) {
+			if (!home)
+				continue;
+			path = arena_printf(arena, "%s%s", home, path + 1);
+		}
+
+		int rc = credential_file(path, arena, &text, NULL);
+
+		if (rc == 0)
+			profile_parse(out, name, text, files[i].is_config, arena);
+		else if (rc != -ENOENT && rc != -ENOTDIR)
+			return err_sys(err, rc, "%s", path);
+	}
+	return 0;
+}

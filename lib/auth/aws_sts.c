@@ -1,0 +1,134 @@
+/* AssumeRole and AssumeRoleWithWebIdentity of AWS's Security Token Service. */
+#include "auth/aws_int.h"
+
+#include "base/clock.h"
+#include "base/units.h"
+
+/* Constant, because MSK refuses a re-authentication under another session name. */
+#define SESSION_NAME "kavka"
+#define GLOBAL_SIGNING_REGION "us-east-1"
+
+static bool sts_is_global(const char *region)
+{
+	return !region || strcmp(region, "aws-global") == 0;
+}
+
+static const char *sts_url(const char *region, struct arena *arena)
+{
+	const char *url = credential_env("AWS_ENDPOINT_URL_STS");
+
+	if (!url)
+		url = credential_env("AWS_ENDPOINT_URL");
+	if (url)
+		return url;
+	if (sts_is_global(region))
+		return "https://sts.amazonaws.com/";
+	if (strncmp(region, "cn-", 3) == 0)
+		return arena_printf(arena, "https://sts.%s.amazonaws.com.cn/", region);
+	return arena_printf(arena, "https://sts.%s.amazonaws.com/", region);
+}
+
+/* The text of the first element of that name, or NULL. Credentials contain no XML entities. */
+static const char *sts_element(const char *xml, const char *name, struct arena *arena)
+{
+	const char *tag = arena_printf(arena, "<%s>", name);
+	const char *text = strstr(xml, tag);
+
+	if (!text)
+		return NULL;
+	text += strlen(tag);
+	return credential_trim(arena_strndup(arena, text, strcspn(text, "<")), arena);
+}
+
+static struct text_list sts_form(const char *action, const struct aws_role *role,
+				 struct arena *arena)
+{
+	struct text_list form = text_list_of(arena, "&");
+
+	web_form_add(&form, "Action", action);
+	web_form_add(&form, "Version", "2011-06-15");
+	web_form_add(&form, "RoleArn", role->arn);
+	web_form_add(&form, "RoleSessionName",
+		     role->session_name ? role->session_name : SESSION_NAME);
+	web_form_add(&form, "DurationSeconds", role->duration_s);
+	return form;
+}
+
+static int sts_call(const char *url, const struct web_field *headers, const char *form,
+		    struct arena *arena, struct aws_credentials *out, struct err *err)
+{
+	const struct web_request request = {
+		.url = url,
+		.headers = headers,
+		.form = form,
+		.accept = "text/xml",
+	};
+	const char *xml;
+	int rc = web_text(&request, arena, &xml, err);
+
+	if (rc < 0) {
+		const char *code = sts_element(xml, "Code", arena);
+		const char *message = sts_element(xml, "Message", arena);
+
+		/* Later lines may quote the request with its session token. */
+		if (code && message)
+			err_set(err, rc, "%s: %.*s", code, (int)strcspn(message, "\r\n"), message);
+		return rc;
+	}
+
+	const char *expiry = sts_element(xml, "Expiration", arena);
+
+	out->access_key_id = sts_element(xml, "AccessKeyId", arena);
+	out->secret_access_key = sts_element(xml, "SecretAccessKey", arena);
+	out->session_token = sts_element(xml, "SessionToken", arena);
+	if (!out->access_key_id || !out->secret_access_key || !out->session_token || !expiry)
+		return err_set(err, E_AUTH, "%s: the response has no credentials", url);
+	return java_time_parse(expiry, &out->expires_ms, err);
+}
+
+int aws_assume_role(const struct aws_role *role, const char *region, struct arena *arena,
+		    struct aws_credentials *credentials, struct err *err)
+{
+	static const struct web_field headers[] = {
+		{"content-type", "application/x-www-form-urlencoded"},
+		{0},
+	};
+	struct text_list form = sts_form("AssumeRole", role, arena);
+	const char *url = sts_url(region, arena);
+	const char *host = strstr(url, "://");
+
+	if (!host)
+		return err_set(err, E_INVALID, "invalid STS endpoint '%s'", url);
+	host += strlen("://");
+	web_form_add(&form, "ExternalId", role->external_id);
+
+	const char *path = strchr(host, '/');
+	const struct sigv4_request request = {
+		.service = "sts",
+		.region = sts_is_global(region) ? GLOBAL_SIGNING_REGION : region,
+		.time_ms = clock_wall_ms(),
+		.method = "POST",
+		.host = arena_strndup(arena, host, strcspn(host, "/")),
+		.path = path ? path : "/",
+		.headers = headers,
+		.body = str_of(form.text),
+	};
+	int rc = sts_call(url, sigv4_sign(&request, credentials, arena), form.text, arena,
+			  credentials, err);
+
+	return rc < 0 ? err_add(err, rc, "assuming %s", role->arn) : 0;
+}
+
+int aws_from_web_identity(const struct aws_role *role, const char *token_path, const char *region,
+			  struct arena *arena, struct aws_credentials *out, struct err *err)
+{
+	struct text_list form = sts_form("AssumeRoleWithWebIdentity", role, arena);
+	const char *token;
+	int rc = credential_file(token_path, arena, &token, err);
+
+	if (rc == 0) {
+		web_form_add(&form, "WebIdentityToken", token);
+		rc = sts_call(sts_url(region, arena), NULL, form.text, arena, out, err);
+	}
+	return rc < 0 ? err_add(err, rc, "assuming %s", role->arn) : 0;
+}

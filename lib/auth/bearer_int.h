@@ -1,0 +1,32 @@
+/* The base of the token sources that depend on a server, a file or a program. */
+#ifndef KAVKA_AUTH_BEARER_INT_H
+#define KAVKA_AUTH_BEARER_INT_H
+
+#include "auth/bearer.h"
+#include "auth/credential.h"
+#include "auth/web.h"
+
+struct bearer_token {
+	const char *text;
+	int64_t expires_ms; /* wall clock; 0: unknown */
+	bool is_jwt;
+	const char *id_token; /* OpenID Connect's, or NULL */
+};
+
+/* Gives a new token in `arena`, which lasts for this call. */
+typedef int bearer_fetch_fn(void *ctx, struct arena *arena, struct bearer_token *token,
+			    struct err *err);
+
+/* A source that reuses a fetched token until credential_refresh_ms(), and until its expiry if the
+ * refresh fails. Gives it in `arena`, which it goes on using. */
+struct bearer *bearer_cached(bearer_fetch_fn *fetch, void *ctx, struct arena *arena);
+
+/* Parses a token response (RFC 6749, section 5.1) or a bare token. E_AUTH, without quoting it. */
+MUST_USE int bearer_token_parse(struct bearer_token *token, const char *text, struct arena *arena,
+				struct err *err);
+
+/* Sends a token request and parses the response. The errors of web_ask(). */
+MUST_USE int bearer_token_request(struct bearer_token *token, const struct web_request *request,
+				  struct arena *arena, struct err *err);
+
+#endif

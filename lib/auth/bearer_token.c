@@ -1,0 +1,139 @@
+/* Requesting, parsing and caching access tokens. */
+#define SAY_PLACE "auth/oauth"
+#include "auth/bearer_int.h"
+
+#include "auth/jwt.h"
+#include "base/clock.h"
+#include "base/say.h"
+
+#include <stdlib.h>
+
+/* Keeps the conversion to milliseconds from overflowing. */
+#define SECONDS_MAX 1e12
+
+struct bearer_cache {
+	struct bearer bearer;
+	bearer_fetch_fn *fetch;
+	void *ctx;
+	struct arena *arena;
+	char *text; /* reused, so that the arena does not grow with each refresh */
+	size_t text_cap;
+	int64_t refresh_ms, expires_ms;
+};
+
+static int64_t seconds_to_ms(double seconds)
+{
+	return seconds > 0 ? (int64_t)(MIN(seconds, SECONDS_MAX) * 1000) : 0;
+}
+
+/* Wider than RFC 6750's b64token, which some issuers exceed. */
+static bool token_is_valid(const char *text)
+{
+	for (const char *c = text; *c; c++)
+		if (*c <= ' ' || *c > '~')
+			return false;
+	return *text != '\0';
+}
+
+int bearer_token_parse(struct bearer_token *token, const char *text, struct arena *arena,
+		       struct err *err)
+{
+	const char *lifetime = NULL;
+	struct jwt jwt;
+
+	*token = (struct bearer_token){.text = credential_trim(text, arena)};
+	if (token->text[0] == '{') {
+		lifetime = credential_member(text, "expires_in", arena);
+		token->id_token = credential_member(text, "id_token", arena);
+		token->text = credential_member(text, "access_token", arena);
+		if (!token->text)
+			token->text = token->id_token;
+	}
+	if (!token->text || !token_is_valid(token->text))
+		return err_set(err, E_AUTH, "expected a token, or JSON with an access_token");
+
+	token->is_jwt = jwt_parse(&jwt, str_of(token->text), arena, NULL) == 0;
+	token->expires_ms = seconds_to_ms(json_number_value(json_object_get(jwt.claims, "exp")));
+	jwt_fini(&jwt);
+	if (token->expires_ms == 0 && lifetime)
+		token->expires_ms = clock_wall_ms() + seconds_to_ms(strtod(lifetime, NULL));
+	return 0;
+}
+
+int bearer_token_request(struct bearer_token *token, const struct web_request *request,
+			 struct arena *arena, struct err *err)
+{
+	const char *body;
+	int rc = web_text(request, arena, &body, err);
+
+	if (rc == 0) {
+		rc = bearer_token_parse(token, body, arena, err);
+		return rc < 0 ? err_add(err, rc, "%s", request->url) : 0;
+	}
+
+	/* RFC 6749, section 5.2: these errors come with status 400, and a retry cannot succeed. */
+	const char *code = credential_member(body, "error", arena);
+	const char *description = credential_member(body, "error_description", arena);
+
+	if (rc != E_INVALID || !code ||
+	    (strncmp(code, "invalid_", 8) != 0 && strcmp(code, "unauthorized_client") != 0 &&
+	     strcmp(code, "unsupported_grant_type") != 0))
+		return rc;
+	if (!description)
+		return err_set(err, E_AUTH, "%s: %s", request->url, code);
+	return err_set(err, E_AUTH, "%s: %s: %s", request->url, code, description);
+}
+
+static int cache_refresh(struct bearer_cache *cache, struct err *err)
+{
+	struct bearer_token token;
+	struct arena scratch;
+
+	arena_init(&scratch);
+
+	int rc = cache->fetch(cache->ctx, &scratch, &token, err);
+
+	if (rc == 0) {
+		size_t size = strlen(token.text) + 1;
+
+		if (size > cache->text_cap) {
+			cache->text_cap = 2 * size;
+			cache->text = arena_alloc(cache->arena, cache->text_cap);
+		}
+		memcpy(cache->text, token.text, size);
+		cache->expires_ms = token.expires_ms;
+	}
+	arena_fini(&scratch);
+	return rc;
+}
+
+static int cache_get(struct bearer *bearer, struct out *token, struct err *err)
+{
+	struct bearer_cache *cache = CONTAINER_OF(bearer, struct bearer_cache, bearer);
+
+	if (clock_wall_ms() >= cache->refresh_ms) {
+		struct err why = {0};
+		int rc = cache_refresh(cache, &why);
+
+		if (rc < 0 && clock_wall_ms() >= cache->expires_ms)
+			return err_set(err, rc, "no token: %s", err_message(&why));
+		if (rc < 0)
+			say_warn("cannot refresh the token: %s", err_message(&why));
+		cache->refresh_ms = credential_refresh_ms(cache->expires_ms);
+	}
+	out_text(token, cache->text);
+	return 0;
+}
+
+struct bearer *bearer_cached(bearer_fetch_fn *fetch, void *ctx, struct arena *arena)
+{
+	struct bearer_cache *cache = arena_alloc(arena, sizeof(*cache));
+
+	*cache = (struct bearer_cache){
+		.bearer = {.get = cache_get, .blocks = true},
+		.fetch = fetch,
+		.ctx = ctx,
+		.arena = arena,
+	};
+	return &cache->bearer;
+}

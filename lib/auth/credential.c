@@ -1,0 +1,73 @@
+#include "auth/credential.h"
+
+#include "base/clock.h"
+#include "base/text_file.h"
+
+#include <ctype.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The default of sasl.login.refresh.window.factor. */
+#define REFRESH_PERCENT 80
+/* A credential without a known expiry serves the connections that are opened together. */
+#define REUSE_MS 30000
+
+const char *credential_env(const char *name)
+{
+	const char *value = getenv(name);
+
+	return value && *value ? value : NULL;
+}
+
+char *credential_trim(const char *text, struct arena *arena)
+{
+	while (isspace((unsigned char)*text))
+		text++;
+
+	size_t len = strlen(text);
+
+	while (len > 0 && isspace((unsigned char)text[len - 1]))
+		len--;
+	return arena_strndup(arena, text, len);
+}
+
+int credential_file(const char *path, struct arena *arena, const char **text, struct err *err)
+{
+	char *content;
+	size_t len;
+	int rc = text_file_read(path, CREDENTIAL_BYTES_MAX, &content, &len);
+
+	if (rc < 0)
+		return err_sys(err, rc, "%s", path);
+	*text = credential_trim(content, arena);
+	free(content);
+	return 0;
+}
+
+const char *credential_member(const char *json, const char *name, struct arena *arena)
+{
+	json_t *object = json_loads(json, 0, NULL);
+	const json_t *member = json_object_get(object, name);
+	const char *value = "";
+
+	if (json_is_string(member)) {
+		value = arena_strdup(arena, json_string_value(member));
+	} else if (member && !json_is_null(member)) {
+		char *text = json_dumps(member, JSON_ENCODE_ANY);
+
+		value = arena_strdup(arena, text);
+		free(text);
+	}
+	json_decref(object);
+	return *value ? value : NULL;
+}
+
+int64_t credential_refresh_ms(int64_t expires_ms)
+{
+	int64_t now_ms = clock_wall_ms();
+
+	if (expires_ms == 0)
+		return now_ms + REUSE_MS;
+	return now_ms + (expires_ms - now_ms) / 100 * REFRESH_PERCENT;
+}

@@ -1,0 +1,31 @@
+/* What all sources of credentials share: reading variables, files and JSON, and the time of a
+ * refresh. Strings are given in `arena`. */
+#ifndef KAVKA_AUTH_CREDENTIAL_H
+#define KAVKA_AUTH_CREDENTIAL_H
+
+#include "base/arena.h"
+#include "base/err.h"
+
+#include <stdint.h>
+
+#define CREDENTIAL_BYTES_MAX (4 << 20)
+
+/* An environment variable; NULL if it is unset or empty. */
+const char *credential_env(const char *name);
+
+/* A copy without leading and trailing white space. */
+char *credential_trim(const char *text, struct arena *arena);
+
+/* The trimmed content of a file. The errors of text_file_read(), with the path. */
+MUST_USE int credential_file(const char *path, struct arena *arena, const char **text,
+			     struct err *err);
+
+/* A member of a JSON object: a string's value, or else its JSON text. NULL if it is absent, null or
+ * the empty string, or if `json` is not an object. */
+const char *credential_member(const char *json, const char *name, struct arena *arena);
+
+/* When to replace a credential that was just obtained. Both are wall clock times, and `expires_ms`
+ * is 0 if it is unknown. */
+int64_t credential_refresh_ms(int64_t expires_ms);
+
+#endif
