@@ -300,6 +300,7 @@ static struct client_config *connect_load(const struct cluster_args *args, enum 
 	struct client_config *config = client_config_new(role);
 	int rc = 0;
 
+	client_config_trust(config);
 	if (!props_name_servers(file) && connect_check_names(args, profile, err) < 0)
 		rc = err_add(err, E_INVALID, "profile");
 	if (rc == 0)

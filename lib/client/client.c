@@ -1,12 +1,11 @@
 #define SAY_PLACE "client"
 #include "client/client_int.h"
 
-#include "auth/bearer.h"
 #include "auth/kerberos.h"
-#include "auth/sasl.h"
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "client/login.h"
 
 #include <stdio.h>
 #include <strings.h>
@@ -132,24 +131,6 @@ int client_tls_context(const struct client_config *cfg, struct tls_context **out
 	return tls_context_new(out, &o, err);
 }
 
-/* Tokens come from where the configs say; without that, the client makes them itself. */
-static int client_bearer(struct client *c, struct err *err)
-{
-	struct sasl_login *login = &c->peers.login;
-	struct bearer_endpoint endpoint = {
-		.url = client_config_str(c->cfg, CC_OAUTH_TOKEN_URL),
-		.client_id = client_config_str(c->cfg, CC_OAUTH_CLIENT_ID),
-		.client_secret = client_config_str(c->cfg, CC_OAUTH_CLIENT_SECRET),
-		.scope = client_config_str(c->cfg, CC_OAUTH_SCOPE),
-		.urlencode = client_config_bool(c->cfg, CC_OAUTH_HEADER_URLENCODE),
-	};
-
-	if (!endpoint.url || strcmp(login->mechanism, "OAUTHBEARER") != 0)
-		return 0;
-	return bearer_of_endpoint(&login->bearer, &endpoint,
-				  client_config_str(c->cfg, CC_SASL_JAAS_CONFIG), &c->arena, err);
-}
-
 int client_kerberos(const struct client_config *cfg, struct kerberos_login *l, struct err *err)
 {
 	l->kinit_cmd = client_config_str(cfg, CC_SASL_KERBEROS_KINIT);
@@ -167,11 +148,7 @@ static int client_security(struct client *c, struct err *err)
 	int rc = 0;
 
 	if (strncasecmp(protocol, "SASL", 4) == 0)
-		rc = sasl_login_read(&o->login, client_config_str(c->cfg, CC_SASL_MECHANISM),
-				     client_config_str(c->cfg, CC_SASL_JAAS_CONFIG), &c->arena,
-				     err);
-	if (rc == 0 && o->login.mechanism)
-		rc = client_bearer(c, err);
+		rc = client_login_init(&o->login, c->cfg, c->bootstrap[0]->host, &c->arena, err);
 	if (rc == 0 && o->login.kerberos)
 		rc = client_kerberos(c->cfg, o->login.kerberos, err);
 	if (rc == 0 && (strcasecmp(protocol, "SSL") == 0 || strcasecmp(protocol, "SASL_SSL") == 0))
@@ -318,6 +295,7 @@ void client_free(struct client *c)
 			return;
 		}
 	}
+	client_login_fini(&c->peers.login);
 	tls_context_unref(c->peers.tls);
 	map_fini(&c->nodes);
 	map_fini(&c->coordinators);

@@ -37,6 +37,7 @@ struct client_config {
 	enum client_role role;
 	char *values[CC_COUNT]; /* NULL: not set */
 	bool is_checked;
+	bool is_trusted;
 };
 
 struct client_config *client_config_new(enum client_role role)
@@ -54,6 +55,16 @@ void client_config_free(struct client_config *cfg)
 	for (int i = 0; i < CC_COUNT; i++)
 		free(cfg->values[i]);
 	free(cfg);
+}
+
+void client_config_trust(struct client_config *cfg)
+{
+	cfg->is_trusted = true;
+}
+
+bool client_config_is_trusted(const struct client_config *cfg)
+{
+	return cfg->is_trusted;
 }
 
 int client_config_find(const char *name)
@@ -377,6 +388,14 @@ static int config_check_consumer(struct client_config *cfg, struct err *err)
 	return config_check_reset(cfg, err);
 }
 
+/* Whether the other keys describe an OAUTHBEARER login that needs no JAAS options. */
+static bool config_has_token_source(const struct client_config *cfg)
+{
+	return strcmp(client_config_str(cfg, CC_SASL_MECHANISM), "OAUTHBEARER") == 0 &&
+	       (cfg->values[CC_OAUTH_TOKEN_URL] || cfg->values[CC_SASL_TOKEN_COMMAND] ||
+		strcasecmp(client_config_str(cfg, CC_OIDC_METHOD), "oidc") == 0);
+}
+
 /* Without a line of its own the client has the one in the file that KAFKA_OPTS names. */
 static int config_find_jaas(struct client_config *cfg, struct err *err)
 {
@@ -391,6 +410,8 @@ static int config_find_jaas(struct client_config *cfg, struct err *err)
 		line = librdkafka_jaas(cfg, &arena);
 	if (rc == 0 && line)
 		config_put(cfg, CC_SASL_JAAS_CONFIG, line);
+	else if (rc == 0 && config_has_token_source(cfg))
+		config_put(cfg, CC_SASL_JAAS_CONFIG, "OAuthBearerLoginModule required;");
 	else if (rc == 0)
 		rc = err_set(err, E_INVALID,
 			     "security.protocol=%s needs sasl.jaas.config, or sasl.mechanism, "
@@ -412,7 +433,8 @@ static int config_check_security(struct client_config *cfg, struct err *err)
 			       protocol);
 	if (!sasl_is_known(mechanism))
 		return err_set(err, E_INVALID,
-			       "sasl.mechanism=%s is not supported (" SASL_KNOWN " are)",
+			       "sasl.mechanism=%s is not supported (" SASL_KNOWN ", " SASL_MSK_IAM
+			       " are)",
 			       mechanism);
 	return client_config_str(cfg, CC_SASL_JAAS_CONFIG) ? 0 : config_find_jaas(cfg, err);
 }

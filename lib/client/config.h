@@ -66,6 +66,11 @@ struct client_config;
 struct client_config *client_config_new(enum client_role role);
 void client_config_free(struct client_config *cfg);
 
+/* Declares that the connection settings come from the user's own files and options, not from the
+ * network. Only then may a login run a program or use the process's cloud credentials. */
+void client_config_trust(struct client_config *cfg);
+bool client_config_is_trusted(const struct client_config *cfg);
+
 /* Sets one. 0, or E_INVALID with the key, the value and what would be right. An unknown key is
  * warned of and gives 0. */
 MUST_USE int client_config_set(struct client_config *cfg, const char *key, const char *value,
