@@ -302,7 +302,7 @@ static int herder_open_loop(struct herder *herder, struct err *err)
 	herder->doorbell.data = herder;
 	props_init(&props);
 	worker_config_client(herder->config, CLIENT_ADMIN, herder->client_id, &props);
-	rc = worker_client_new(&herder->client, CLIENT_ADMIN, &props, &herder->loop, err);
+	rc = worker_client_new(&herder->client, CLIENT_ADMIN, &props, true, &herder->loop, err);
 	props_fini(&props);
 	if (rc < 0)
 		herder_close_loop(herder);

@@ -45,7 +45,7 @@ static int store_new_client(struct herder_store *store, enum store_client which,
 			&props, "transactional.id",
 			arena_printf(&props.arena, "connect-cluster-%s", store->config->group_id));
 	}
-	rc = worker_client_new(&store->clients[which], role, &props, loop, err);
+	rc = worker_client_new(&store->clients[which], role, &props, true, loop, err);
 	props_fini(&props);
 	return rc;
 }
@@ -220,7 +220,7 @@ int herder_create_topics(const struct props *props,
 		return rc;
 	props_init(&client_props);
 	worker_config_client(config, CLIENT_ADMIN, "connect-internal-topics", &client_props);
-	rc = worker_client_new(&client, CLIENT_ADMIN, &client_props, NULL, err);
+	rc = worker_client_new(&client, CLIENT_ADMIN, &client_props, true, NULL, err);
 	for (enum internal_topic topic = 0; rc >= 0 && topic < INTERNAL_TOPIC_COUNT; topic++) {
 		struct topic_spec spec = config->topics[topic];
 

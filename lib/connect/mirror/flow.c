@@ -45,7 +45,8 @@ bool mirror_is_connection_key(const char *key)
 	if (strcmp(key, "ssl.client.auth") == 0)
 		return false;
 	return strcmp(key, "bootstrap.servers") == 0 || strcmp(key, "security.protocol") == 0 ||
-	       strncmp(key, "ssl.", 4) == 0 || strncmp(key, "sasl.", 5) == 0;
+	       strncmp(key, "ssl.", 4) == 0 || strncmp(key, "sasl.", 5) == 0 ||
+	       strncmp(key, "kavka.sasl.", 11) == 0;
 }
 
 /* Not the connectors' own consumer.poll.timeout.ms and admin.timeout.ms, nor the overrides for the

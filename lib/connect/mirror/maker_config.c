@@ -5,6 +5,7 @@
 #include "base/say.h"
 #include "connect/mirror/flow.h"
 #include "connect/worker/connector_config.h"
+#include "connect/worker/trust.h"
 
 #include <strings.h>
 
@@ -151,10 +152,6 @@ static void derive_worker(const struct props *file, struct maker_flow *flow)
 	for (const struct prop *p = file->items; p < file->items + file->count; p++)
 		if (has_any_prefix(p->key, worker_prefixes))
 			props_set(out, p->key, p->value);
-	/* Connectors may use the values that the worker's file has under any prefix. */
-	for (const struct prop *p = file->items; p < file->items + file->count; p++)
-		if (connector_config_is_restricted(p->key))
-			props_set(out, arena_printf(arena, "allowed.%s", p->key), p->value);
 	set_default(out, "client.id", arena_printf(arena, "%s->%s", flow->source, flow->target));
 	set_default(out, "group.id", arena_printf(arena, "%s-mm2", flow->source));
 	set_default(out, "offset.storage.topic",
@@ -240,7 +237,19 @@ static int flow_add_connector(struct maker_flow *flow, const struct worker_confi
 	return rc;
 }
 
-static int flow_derive(struct maker_flow *flow, const struct props *file, struct err *err)
+/* The connectors' configs come from the operator's file, so they may use all of its values. */
+static void derive_allowed(const struct props *resolved, struct props *worker)
+{
+	for (const struct prop *p = resolved->items; p < resolved->items + resolved->count; p++) {
+		const char *key = arena_printf(&worker->arena, TRUST_ALLOWED_PREFIX "%s", p->key);
+
+		if (!providers_has_variable(str_of(p->value)))
+			props_set(worker, key, p->value);
+	}
+}
+
+static int flow_derive(struct maker_flow *flow, const struct props *file,
+		       const struct props *resolved, struct err *err)
 {
 	struct worker_config *worker;
 	int rc;
@@ -248,6 +257,7 @@ static int flow_derive(struct maker_flow *flow, const struct props *file, struct
 	props_init(&flow->worker);
 	flow->connectors = json_object();
 	derive_worker(file, flow);
+	derive_allowed(resolved, &flow->worker);
 	rc = worker_config_new(&worker, &flow->worker, true, err);
 	if (rc < 0)
 		return rc;
@@ -377,7 +387,7 @@ int maker_config_init(struct maker_config *config, const struct props *file,
 		config->flow_count++;
 		flow->source = source;
 		flow->target = target;
-		rc = flow_derive(flow, file, err);
+		rc = flow_derive(flow, file, &config->resolved, err);
 		if (rc < 0)
 			return err_add(err, rc, "%s->%s", source, target);
 	}

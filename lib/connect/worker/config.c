@@ -279,12 +279,14 @@ void worker_config_client(const struct worker_config *config, enum client_role r
 }
 
 int worker_client_new(struct client **out, enum client_role role, const struct props *props,
-		      uv_loop_t *loop, struct err *err)
+		      bool is_trusted, uv_loop_t *loop, struct err *err)
 {
 	const struct client_options options = {.loop = loop, .unreachable_ms = -1};
 	struct client_config *config = client_config_new(role);
 	int rc = 0;
 
+	if (is_trusted)
+		client_config_trust(config);
 	for (size_t i = 0; rc == 0 && i < props->count; i++)
 		rc = client_config_set(config, props->items[i].key, props->items[i].value, err);
 	if (rc == 0)

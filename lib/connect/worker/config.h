@@ -79,9 +79,11 @@ void worker_config_client(const struct worker_config *config, enum client_role r
 			  const char *client_id, struct props *out);
 
 /* A client on `loop` that owns its config and never gives up on unreachable brokers before a
- * call's own deadline. Variables in `props` are not resolved. Neither is for callbacks. */
+ * call's own deadline. Variables in `props` are not resolved. Neither is for callbacks.
+ * `is_trusted`: see trust.h. */
 MUST_USE int worker_client_new(struct client **out, enum client_role role,
-			       const struct props *props, uv_loop_t *loop, struct err *err);
+			       const struct props *props, bool is_trusted, uv_loop_t *loop,
+			       struct err *err);
 void worker_client_free(struct client *client);
 
 /* Whether a call that has failed like this may succeed when it is repeated. */

@@ -8,6 +8,7 @@
 #include "connect/transform/chain.h"
 #include "connect/worker/connector_keys.h"
 #include "connect/worker/topic_creation.h"
+#include "connect/worker/trust.h"
 
 /* Shorter values of variables would garble messages wherever they occur by chance. */
 #define SECRET_LEN_MIN 4
@@ -204,11 +205,6 @@ void connector_config_client(const struct connector_config *config, enum client_
 		props_set(out, "buffer.memory", PRODUCER_BUFFER_BYTES);
 }
 
-bool connector_config_is_restricted(const char *key)
-{
-	return strstr(key, KINIT_COMMAND) || strstr(key, TOKEN_URL);
-}
-
 static bool token_url_is_listed(const char *url)
 {
 	struct arena arena;
@@ -224,7 +220,11 @@ static bool token_url_is_listed(const char *url)
 int connector_config_check_login(const struct worker_config *worker, const char *key,
 				 const char *value, struct err *err)
 {
-	if (!connector_config_is_restricted(key))
+	if (client_config_find(key) == CC_SASL_TOKEN_COMMAND &&
+	    !trust_is_allowed(&worker->props, key, value))
+		return err_set(err, E_INVALID,
+			       "%s names a command, which only the worker's file may do", key);
+	if (!strstr(key, KINIT_COMMAND) && !strstr(key, TOKEN_URL))
 		return 0;
 	for (size_t i = 0; i < worker->props.count; i++)
 		if (strstr(worker->props.items[i].key, key) &&

@@ -70,10 +70,8 @@ const char *connector_config_redact(const struct connector_config *config, const
 void connector_config_client(const struct connector_config *config, enum client_role role,
 			     const char *client_id, struct props *out);
 
-/* Whether a client key, with any prefix, makes a login run a command, read a file or send
- * credentials to a URL. */
-bool connector_config_is_restricted(const char *key);
-/* E_INVALID if such a key has a value that the worker's operator has not named. */
+/* E_INVALID if a client key makes a login run a command, read a file or send credentials to a URL,
+ * and has a value that the worker's operator has not named. */
 MUST_USE int connector_config_check_login(const struct worker_config *worker, const char *key,
 					  const char *value, struct err *err);
 

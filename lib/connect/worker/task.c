@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "connect/worker/connector_keys.h"
+#include "connect/worker/trust.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -351,7 +352,8 @@ int task_open_client(struct worker_task *task, enum client_role role, const stru
 	if (task_should_interrupt(task, is_patient || task->is_patient))
 		return err_set(err, E_INTERRUPTED, "the task is stopping");
 
-	int rc = worker_client_new(out, role, props, &task->loop, err);
+	bool is_trusted = trust_client(&task->worker->props, props);
+	int rc = worker_client_new(out, role, props, is_trusted, &task->loop, err);
 
 	if (rc < 0)
 		return rc;
