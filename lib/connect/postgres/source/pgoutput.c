@@ -185,6 +185,13 @@ void pgoutput_status(uint8_t out[PGOUTPUT_STATUS_BYTES], uint64_t received_lsn,
 	out[33] = 0; /* no reply is wanted */
 }
 
+/* Only the SQLSTATE and the source location are the same in every language. The SQLSTATE alone,
+ * object_not_in_prerequisite_state, is also that of a WAL sender that waits for a standby. */
+bool pgoutput_is_missing_publication(const char *notice)
+{
+	return strstr(notice, ":  55000: ") && strstr(notice, " pgoutput.c:");
+}
+
 uint64_t pgoutput_parse_lsn(const char *text)
 {
 	char *end;

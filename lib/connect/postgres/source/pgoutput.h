@@ -80,6 +80,8 @@ void pgoutput_status(uint8_t out[PGOUTPUT_STATUS_BYTES], uint64_t received_lsn,
 		     uint64_t flushed_lsn, int64_t now_us);
 /* "16/B374D848"; 0, which is no valid position, for anything else. */
 uint64_t pgoutput_parse_lsn(const char *text);
+/* Whether a notice, in libpq's verbose form, is the warning that a publication does not exist. */
+bool pgoutput_is_missing_publication(const char *notice);
 
 /* Splits a line of COPY TO into the row's `count` cells, unescaping it in place. 0 or E_CORRUPT. */
 MUST_USE int cdc_copy_split(char *line, size_t len, struct cdc_tuple *row, struct err *err);

@@ -35,6 +35,31 @@ static const char unpublished_sql[] =
 	" AND (nspname, relname) NOT IN"
 	" (SELECT schemaname, tablename FROM pg_publication_tables WHERE pubname = $1)";
 
+/* The tables `c` on which PostgreSQL rejects UPDATE and DELETE once a publication `p` has them, as
+ * in its CheckCmdReplicaIdentity(): they have no replica identity or, from version 18, one with an
+ * unpublished generated column. `p` is named $1, and null if it does not exist. Locks no table. */
+#define WITHOUT_IDENTITY_SQL \
+	"SELECT c.oid::regclass FROM pg_class c LEFT JOIN pg_publication p ON pubname = $1" \
+	" LEFT JOIN pg_index ON indrelid = c.oid AND indisvalid AND indimmediate" \
+	"  AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END" \
+	" WHERE relkind = 'r' AND relpersistence = 'p' AND c.oid >= 16384" \
+	" AND (relreplident <> 'f' AND indrelid IS NULL" \
+	"  OR current_setting('server_version_num')::int >= 180000 AND EXISTS (" \
+	"   SELECT FROM pg_attribute a WHERE attrelid = c.oid AND atthasdef" \
+	"   AND (relreplident = 'f' OR attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1]))" \
+	"   AND to_jsonb(a) ->> 'attgenerated'" \
+	"    NOT IN ('', COALESCE(to_jsonb(p) ->> 'pubgencols', ''))))"
+
+/* Those that it has. */
+static const char blocked_sql[] = WITHOUT_IDENTITY_SQL
+	" AND (pubupdate OR pubdelete) AND (puballtables OR c.oid IN"
+	"  (SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid)) ORDER BY relname";
+
+/* All of them, except for captured ones ($2) that are append-only according to the statistics. */
+static const char endangered_sql[] = WITHOUT_IDENTITY_SQL
+	" AND (c.oid <> ALL ($2::oid[]) OR pg_stat_get_tuples_updated(c.oid) > 0"
+	"  OR pg_stat_get_tuples_deleted(c.oid) > 0) ORDER BY relname";
+
 static const char *table_names(const struct cdc_listing *listing, struct arena *arena)
 {
 	struct text_list names = text_list_of(arena, ", ");
@@ -58,6 +83,43 @@ static const char *publication_options(const struct cdc_config *config, struct a
 	if (strcmp(config->skipped_ops, "t") != 0 && published.count < ARRAY_LEN(operations))
 		text_list_add(&options, "publish = '%s'", published.text);
 	return options.count ? arena_printf(arena, " WITH (%s)", options.text) : "";
+}
+
+/* Debezium's default plugin needs no publication, so the author of such a config expects none. */
+static bool publication_is_requested(const struct cdc_config *config)
+{
+	return str_is(str_of(connect_config_text(config->keys, "plugin.name")), "pgoutput") ||
+	       connect_config_is_set(config->keys, "publication.autocreate.mode");
+}
+
+/* Fails if a publication for all tables would block the application's writes. Publishing fewer
+ * tables instead would silently lose the changes of those that are created later. */
+static int check_unrequested(struct cdc_source *source, const char *const params[2],
+			     struct err *err)
+{
+	struct pg *pg = &source->sql;
+	PGresult *result;
+
+	if (strchr(source->config.skipped_ops, 'u') && strchr(source->config.skipped_ops, 'd'))
+		return 0;
+
+	int rc = pg_query(pg, endangered_sql, params, 2, &result, err);
+
+	if (rc < 0)
+		return rc;
+	if (pg->lib->PQntuples(result) > 0)
+		rc = err_set(err, E_INVALID,
+			     "a publication for all tables would block UPDATE and DELETE on %d "
+			     "table(s) without a usable replica identity, such as %s (give them "
+			     "one, or set publication.autocreate.mode to filtered for only the "
+			     "captured tables, or to all_tables to accept that)",
+			     pg->lib->PQntuples(result), pg->lib->PQgetvalue(result, 0, 0));
+	else
+		say_warn("%s: using pgoutput with the publication %s for all tables: a table now "
+			 "needs a primary key or other replica identity for UPDATE and DELETE",
+			 source->context->connector_name, params[0]);
+	pg->lib->PQclear(result);
+	return rc;
 }
 
 static int publication_create(struct cdc_source *source, enum cdc_publication_mode mode,
@@ -142,6 +204,25 @@ static int warn_of_unpublished(struct cdc_source *source, const char *const para
 	return pg_query(pg, "ROLLBACK", NULL, 0, NULL, err);
 }
 
+static int warn_of_blocked(struct cdc_source *source, struct err *err)
+{
+	const char *name = source->config.publication;
+	struct pg *pg = &source->sql;
+	PGresult *result;
+	int rc = pg_query(pg, blocked_sql, &name, 1, &result, err);
+
+	if (rc < 0)
+		return rc;
+	if (pg->lib->PQntuples(result) > 0)
+		say_warn(
+			"%s: PostgreSQL rejects UPDATE or DELETE on %d table(s) of the publication "
+			"%s without a usable replica identity, such as %s",
+			source->context->connector_name, pg->lib->PQntuples(result), name,
+			pg->lib->PQgetvalue(result, 0, 0));
+	pg->lib->PQclear(result);
+	return 0;
+}
+
 int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 {
 	enum cdc_publication_mode mode =
@@ -177,11 +258,17 @@ int cdc_publication_prepare(struct cdc_source *source, struct err *err)
 				 "streamed",
 				 source->context->connector_name, params[0], operations[i]);
 	pg->lib->PQclear(result);
+	if (!exists && !publication_is_requested(&source->config))
+		rc = check_unrequested(source, params, err);
+	if (rc < 0)
+		return rc;
 	if (!exists)
 		rc = publication_create(source, mode, &listing, err);
 	else if (mode == CDC_PUBLISH_FILTERED && (has_all_tables || !is_exact))
 		rc = publication_update(source, has_all_tables, &listing, err);
 	if (rc == 0)
 		rc = warn_of_unpublished(source, params, err);
+	if (rc == 0)
+		rc = warn_of_blocked(source, err);
 	return rc < 0 ? rc : !exists;
 }

@@ -7,8 +7,6 @@
 
 #define LINGER_MS 1
 #define MESSAGES_VERSION_MIN 140000
-/* object_not_in_prerequisite_state, as a notice in verbose form has it in every language. */
-#define MISSING_PUBLICATION ":  55000: "
 
 /* From version 18, pgoutput only warns when it skips changes because the publication is missing.
  * libpq delivers the warning before any message that follows it. */
@@ -16,7 +14,7 @@ static void on_notice(void *ctx, const char *text)
 {
 	struct cdc_source *source = ctx;
 
-	source->stream.has_gap |= strstr(text, MISSING_PUBLICATION) != NULL;
+	source->stream.has_gap |= pgoutput_is_missing_publication(text);
 	say_warn("%s: PostgreSQL: %.*s", source->context->connector_name, (int)strcspn(text, "\n"),
 		 text);
 }
@@ -535,9 +533,9 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 		if (source->stream.has_gap)
 			return err_set(err, E_NOT_FOUND,
 				       "the publication %s did not exist at the time of a change, "
-				       "which cannot be streamed (drop the slot %s and take a new "
-				       "snapshot)",
-				       source->config.publication, source->config.slot);
+				       "which cannot be streamed with it (if publication.name "
+				       "was changed, change it back)",
+				       source->config.publication);
 		source->stream.is_drained = len == E_TIMEOUT && i > 0;
 		if (len <= 0)
 			return len < 0 ? len : err_set(err, E_AGAIN, "PostgreSQL ended the stream");

@@ -123,6 +123,7 @@ class Source:
             "database.user": "postgres",
             "database.password": "postgres",
             "database.dbname": database.name,
+            "plugin.name": "pgoutput",
             "topic.prefix": name,
         }
 

@@ -328,15 +328,30 @@ static void test_position_within_transaction(UNUSED void **state)
 	assert_false(cdc_position_covers(&at, 7, (struct cdc_event_id){5, 1}));
 }
 
+static void test_notices(UNUSED void **state)
+{
+	assert_true(pgoutput_is_missing_publication(
+		"WARNING:  55000: skipped loading publication \"p\"\n"
+		"LOCATION:  LoadPublications, pgoutput.c:1800\n"));
+	assert_false(pgoutput_is_missing_publication(
+		"WARNING:  55000: replication slot \"s\" does not have active_pid\n"
+		"LOCATION:  StandbySlotsHaveCaughtup, slot.c:2900\n"));
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		TEST(test_transaction_messages), TEST(test_table_messages),
-		TEST(test_copy_lines),           TEST(test_default_modes),
-		TEST(test_other_modes),          TEST(test_defaults_and_placeholders),
-		TEST(test_offsets_round_trip),   TEST(test_position_within_transaction),
+		TEST(test_transaction_messages),
+		TEST(test_table_messages),
+		TEST(test_copy_lines),
+		TEST(test_default_modes),
+		TEST(test_other_modes),
+		TEST(test_defaults_and_placeholders),
+		TEST(test_offsets_round_trip),
+		TEST(test_position_within_transaction),
+		TEST(test_notices),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
