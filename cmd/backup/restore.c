@@ -40,6 +40,9 @@ static const struct opt restore_opts[] = {
 	 .words = "configs acls quotas brokers groups",
 	 .help = "Leave out configs (of topics), acls, quotas, brokers (their dynamic configs) or "
 		 "groups; comma-separated."},
+	{"cluster-wide", OPT_FLAG, AT_OWN(cluster_wide),
+	 .help = "Apply broker defaults, default quotas and ACLs even if they affect topics that "
+		 "are not restored."},
 	{"keep-retention", OPT_FLAG, AT_OWN(keep_retention),
 	 .help = "Keep retention.ms and retention.bytes even if they delete restored records."},
 	{"dry-run", OPT_FLAG, AT(dry_run),
@@ -58,7 +61,8 @@ static const struct example restore_examples[] = {
 };
 
 static const struct opt_group restore_opt_groups[] = {
-	{"Restore", "topic as until generation exclude keep-retention dry-run checkpoint-ms"},
+	{"Restore",
+	 "topic as until generation exclude cluster-wide keep-retention dry-run checkpoint-ms"},
 	{0},
 };
 
@@ -357,6 +361,9 @@ static int restore_run(struct run *run, void *data)
 	bool is_partial = false;
 	int rc = job_init(&r.job, run, &r.args->job, &err), code;
 
+	if (rc == 0 && r.args->cluster_wide && (r.job.filter || r.args->as))
+		rc = err_set(&err, E_USAGE,
+			     "--cluster-wide cannot be combined with --topic or --as");
 	if (rc == 0)
 		rc = restore_parse_until(&r, &err);
 	if (rc < 0)

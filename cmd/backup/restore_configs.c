@@ -28,7 +28,7 @@ struct configuring {
 	struct arena *arena;
 	int32_t broker_count;
 	struct rights *rights;
-	struct topic_configs defaults; /* the vital ones that the restored broker configs set */
+	struct topic_configs defaults; /* those that the restored broker configs set */
 };
 
 /* The limit for timestamps in the future applies from the start: records that met it once still
@@ -85,7 +85,7 @@ static void configs_merge(const struct configuring *c, struct topic_configs *wan
 	for (size_t i = 0; i < present->count; i++) {
 		struct transfer_config theirs = present->items[i];
 
-		if (!topic_config_is_vital(theirs.name) ||
+		if (!topic_config_is_preserved(theirs.name) ||
 		    config_prevails(topic_configs_find(wanted, theirs.name), &theirs))
 			continue;
 		theirs.name = str_dup(c->arena, theirs.name);
@@ -112,6 +112,16 @@ static void configs_fit_brokers(const struct configuring *c, const struct report
 	struct transfer_config *min_isr = topic_configs_find(wanted, STR_LIT(MIN_ISR));
 
 	if (min_isr && !min_isr_fits(c, row->target.data, min_isr->value))
+		*min_isr = wanted->items[--wanted->count];
+}
+
+/* Such a default cannot have held for the topic, and older brokers would refuse its records. */
+static void configs_fit_replicas(struct topic_configs *wanted, int16_t replication_factor)
+{
+	struct transfer_config *min_isr = topic_configs_find(wanted, STR_LIT(MIN_ISR));
+
+	if (min_isr && min_isr->is_inherited &&
+	    topic_configs_limit(wanted, MIN_ISR) > replication_factor)
 		*min_isr = wanted->items[--wanted->count];
 }
 
@@ -218,8 +228,8 @@ static bool default_will_differ(const struct configuring *c, const struct transf
 	return config->is_inherited && restored && !str_eq(restored->value, config->value);
 }
 
-/* `loaded`: the configs of a target that exists and gets records, or NULL. What it is given before
- * them is repeated here, since this is the plan that is shown. */
+/* `loaded`: the configs of a target that exists and gets records or is empty, or NULL. What it is
+ * given before them is repeated here, since this is the plan that is shown. */
 static void spec_add_final(const struct configuring *c, const struct report_row *row,
 			   const struct topic_configs *wanted, const struct topic_configs *loaded)
 {
@@ -253,7 +263,8 @@ static void spec_fit_brokers(const struct configuring *c, struct spec *spec)
 	}
 }
 
-static void defaults_take(struct configuring *c, const struct spec *spec)
+void restore_add_defaults(struct topic_configs *defaults, const struct spec *spec,
+			  struct arena *arena)
 {
 	if (spec->broker_count == 0 || spec->brokers[0].id != SPEC_BROKER_DEFAULT)
 		return;
@@ -261,9 +272,14 @@ static void defaults_take(struct configuring *c, const struct spec *spec)
 		const struct spec_config *config = &spec->brokers[0].configs.items[i];
 		const char *name = config_of_topics(config->name);
 
-		if (name && topic_config_is_vital(str_of(name)))
-			config_override(c, &c->defaults, name,
-					str_dup(c->arena, config->value).data);
+		if (!name || !backup_state_keeps_default(str_of(name)) ||
+		    topic_configs_find(defaults, str_of(name)))
+			continue;
+		topic_configs_set(defaults,
+				  (struct transfer_config){.name = str_of(name),
+							   .value = str_dup(arena, config->value),
+							   .is_inherited = true},
+				  arena);
 	}
 }
 
@@ -315,6 +331,9 @@ static int configure_topic(const struct configuring *c, size_t index,
 	struct topic_configs *wanted = &r->configs[index];
 	const struct report_row *row = &r->rows[index];
 	struct topic_configs source = *wanted;
+	/* Otherwise it may be in use, and the source's defaults could delete its records. */
+	bool is_loaded =
+		row->copied_count > 0 || transfer_target_is_empty(restore_transfer_topic(r, index));
 	int rc;
 
 	source.items = arena_array(c->arena, wanted->count, sizeof(*source.items));
@@ -322,10 +341,11 @@ static int configure_topic(const struct configuring *c, size_t index,
 		source.items[i] = wanted->items[i];
 	if (present)
 		configs_merge(c, wanted, present);
+	configs_fit_replicas(wanted, r->source.topics[index].listing.replication_factor);
 	configs_fit_brokers(c, row, wanted);
 	configs_keep_records(c, row, wanted);
 	listing_configure(c, &r->source.topics[index].listing, wanted);
-	spec_add_final(c, row, wanted, row->copied_count > 0 ? present : NULL);
+	spec_add_final(c, row, wanted, is_loaded ? present : NULL);
 	if (!present || row->copied_count == 0)
 		return 0;
 	rc = configs_check_conflict(c, row, &source, *wanted, err);
@@ -377,7 +397,7 @@ int restore_configure(struct restore *r, struct err *err)
 	rights_init(&rights, c.arena);
 	for (size_t i = 0; i < r->other_count; i++) {
 		spec_fit_brokers(&c, &r->others[i]);
-		defaults_take(&c, &r->others[i]);
+		restore_add_defaults(&c.defaults, &r->others[i], c.arena);
 	}
 	r->loading.sections = r->topics.sections = SPEC_TOPICS;
 	r->loading.topics = arena_array(c.arena, count, sizeof(struct spec_topic));

@@ -12,7 +12,7 @@ struct restore_args {
 	struct job_args job;
 	const char *until, *as;
 	int64_t generation;
-	bool keep_retention;
+	bool keep_retention, cluster_wide;
 };
 
 struct restore {
@@ -46,6 +46,9 @@ MUST_USE int restore_read_runs(struct restore *r, struct err *err);
 /* Limits the ACLs of `others`, which have only their selected topics, and renames them. `whole` is
  * the one among them that is restored cluster-wide, or NULL. Waits. */
 MUST_USE int restore_limit_acls(struct restore *r, struct spec *whole, struct err *err);
+/* Adds the topic defaults that the spec's broker configs set and `defaults` lacks, in `arena`. */
+void restore_add_defaults(struct topic_configs *defaults, const struct spec *spec,
+			  struct arena *arena);
 /* After transfer_plan(): adapts `configs` to the cluster, and builds `loading` and `topics`. */
 MUST_USE int restore_configure(struct restore *r, struct err *err);
 

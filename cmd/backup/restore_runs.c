@@ -3,6 +3,7 @@
 #include "cmd/backup/restore_int.h"
 
 #include "base/mem.h"
+#include "spec/confine.h"
 
 /* The selected topic of this name, if it comes from this run. */
 static struct source_topic *topic_of_run(const struct restore *r, const struct backup_run *run,
@@ -61,6 +62,8 @@ static int run_read(struct restore *r, const struct backup_run *run, struct err 
 	rc = job_load_run(&r->job, &r->store, run, spec, &state, err);
 	if (rc < 0)
 		return rc;
+	/* Older backups have some defaults only among their broker configs. */
+	restore_add_defaults(&state.defaults, spec, &r->job.run->arena);
 	run_take_topics(r, run, spec, &state);
 	if (r->job.sections & JOB_GROUPS)
 		run_take_groups(r, run, &state);
@@ -100,6 +103,27 @@ static bool run_is_selected(const struct restore *r, const struct backup_run *ru
 	return false;
 }
 
+static int confine_settings(struct restore *r, struct err *err)
+{
+	struct str *names = arena_array(&r->job.run->arena, r->source.topic_count, sizeof(*names));
+	const struct str state_topic = STR_LIT(TRANSFER_STATE_TOPIC);
+	const struct spec_confinement to = {
+		.own = names,
+		.own_count = r->source.topic_count,
+		.related = &state_topic,
+		.related_count = 1,
+	};
+	int rc = 0;
+
+	for (size_t i = 0; i < r->source.topic_count; i++)
+		names[i] = r->rows[i].target;
+	for (size_t i = 0; i < r->other_count && rc == 0; i++) {
+		rc = spec_confine(&r->others[i], r->job.connection.client, &to, err);
+		spec_print_messages(r->job.run->name, &r->others[i].notes);
+	}
+	return rc;
+}
+
 int restore_read_runs(struct restore *r, struct err *err)
 {
 	const struct manifest *m = &r->store.manifest;
@@ -124,6 +148,8 @@ int restore_read_runs(struct restore *r, struct err *err)
 
 		rc = spec_select(&r->others[i], sections, NULL, err);
 	}
+	if (rc == 0 && whole && !r->args->cluster_wide)
+		rc = confine_settings(r, err);
 	merge_groups(r);
 	return rc;
 }

@@ -38,6 +38,9 @@ static const struct opt migrate_opts[] = {
 	{"exclude", OPT_LIST, AT(exclude), .arg = "parts", .complete = COMPLETE_WORDS,
 	 .words = "acls quotas groups",
 	 .help = "Leave out acls, quotas or groups; comma-separated."},
+	{"cluster-wide", OPT_FLAG, AT(cluster_wide),
+	 .help = "Apply default quotas and ACLs even if they affect topics that only the target "
+		 "has."},
 	{"follow", OPT_FLAG, AT(follow), .brief = 'f',
 	 .help = "Keep up with new records, topics, partitions and group offsets until "
 		 "interrupted."},
@@ -63,7 +66,7 @@ static const struct example migrate_examples[] = {
 };
 
 static const struct opt_group migrate_opt_groups[] = {
-	{"Migration", "to follow verify dry-run topic exclude-topic exclude"},
+	{"Migration", "to follow verify dry-run topic exclude-topic exclude cluster-wide"},
 	{"Target cluster", "to-config to-profile transactional-id checkpoint-ms"},
 	{0},
 };

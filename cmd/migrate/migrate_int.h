@@ -21,7 +21,7 @@ struct migrate_args {
 	const char *to, *topic, *exclude_topic, *transactional_id;
 	struct opt_list exclude;
 	int64_t checkpoint_ms;
-	bool follow, verify, dry_run;
+	bool follow, verify, dry_run, cluster_wide;
 };
 
 struct migrate {

@@ -2,7 +2,30 @@
  * machines and stay there; topics get what they inherited from them (transfer/targets.h). */
 #include "cmd/migrate/migrate_int.h"
 
-#include "spec/spec.h"
+#include "client/admin.h"
+#include "spec/confine.h"
+
+/* All of the source's topics count as related, since other runs may have migrated them. */
+static int settings_confine(struct migrate *m, struct spec *spec, struct err *err)
+{
+	struct transfer_topic *const *topics;
+	struct spec_confinement to = {.own_count = transfer_topics(m->transfer, &topics)};
+	struct metadata_response *source;
+	struct str *own, *related;
+	int rc = admin_metadata(m->source.client, NULL, 0, &spec->arena, &source, err);
+
+	if (rc < 0)
+		return rc;
+	to.own = own = arena_array(&spec->arena, to.own_count, sizeof(*own));
+	for (size_t i = 0; i < to.own_count; i++)
+		own[i] = topics[i]->target_name;
+	to.related = related =
+		arena_array(&spec->arena, source->topics_count + 1, sizeof(*related));
+	for (int32_t i = 0; i < source->topics_count; i++)
+		related[to.related_count++] = source->topics[i].name;
+	related[to.related_count++] = STR_LIT(TRANSFER_STATE_TOPIC);
+	return spec_confine(spec, m->target.client, &to, err);
+}
 
 static int settings_plan(struct migrate *m, const struct spec *spec, enum settings_step step,
 			 struct err *err)
@@ -37,7 +60,9 @@ int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 		return 0;
 	spec_init(&spec);
 	rc = spec_read(&spec, m->source.client, &query, err);
-	if (rc == 0 && step != SETTINGS_APPLY && !output_is_quiet())
+	if (rc == 0 && spec.acl_count + spec.quota_count > 0 && !m->args->cluster_wide)
+		rc = settings_confine(m, &spec, err);
+	if (rc == 0 && step != SETTINGS_APPLY)
 		spec_print_messages(m->run->name, &spec.notes);
 	if (rc == 0 && spec.acl_count + spec.quota_count > 0)
 		rc = settings_plan(m, &spec, step, err);

@@ -89,10 +89,11 @@ int backup_state_parse(struct backup_state *out, struct str text, struct arena *
 
 /* ---- Defaults -------------------------------------------------------------------------------- */
 
-static bool is_stored_default(struct str name)
+bool backup_state_keeps_default(struct str name)
 {
-	return topic_config_is_vital(name) || str_is(name, "message.timestamp.type") ||
-	       str_is(name, FUTURE_LIMIT) || str_is(name, DIFFERENCE_LIMIT);
+	return topic_config_is_preserved(name) || str_is(name, "message.timestamp.type") ||
+	       str_is(name, "message.timestamp.before.max.ms") || str_is(name, FUTURE_LIMIT) ||
+	       str_is(name, DIFFERENCE_LIMIT);
 }
 
 /* The index of the first topic that inherits the config; 0 if none does. */
@@ -114,7 +115,8 @@ static int read_inherited(struct backup_state *state, struct client *client, str
 	if (rc == 0)
 		rc = topic_configs_check(&configs, err);
 	for (size_t i = 0; i < configs.count && rc == 0; i++) {
-		if (configs.items[i].is_inherited && is_stored_default(configs.items[i].name))
+		if (configs.items[i].is_inherited &&
+		    backup_state_keeps_default(configs.items[i].name))
 			topic_configs_set(&state->defaults, configs.items[i], arena);
 	}
 	return rc;
@@ -131,7 +133,7 @@ int backup_state_read_defaults(struct backup_state *state, struct client *client
 	rc = read_inherited(state, client, first->name, arena, err);
 	for (size_t i = 0; i < first->configs.count && rc == 0; i++) {
 		struct str name = first->configs.items[i].name;
-		size_t other = is_stored_default(name) ? first_inheriting(spec, name) : 0;
+		size_t other = backup_state_keeps_default(name) ? first_inheriting(spec, name) : 0;
 
 		if (other > 0)
 			rc = read_inherited(state, client, spec->topics[other].name, arena, err);

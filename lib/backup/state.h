@@ -18,8 +18,11 @@ void backup_state_write(const struct backup_state *state, struct out *out);
 MUST_USE int backup_state_parse(struct backup_state *out, struct str text, struct arena *arena,
 				struct err *err);
 
-/* Reads the defaults that decide which records a topic accepts and keeps and how they are stamped,
- * as far as some topic of `spec`, which is of the same cluster, does not override them. Waits. */
+/* Whether the default of this topic config is stored: it decides which records a topic accepts and
+ * keeps, how durably, or how they are stamped. */
+bool backup_state_keeps_default(struct str name);
+/* Reads those defaults, as far as some topic of `spec`, which is of the same cluster, does not
+ * override them. Waits. */
 MUST_USE int backup_state_read_defaults(struct backup_state *state, struct client *client,
 					const struct spec *spec, struct arena *arena,
 					struct err *err);

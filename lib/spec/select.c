@@ -6,7 +6,7 @@
 
 #include <stdlib.h>
 
-static int select_prefix_order(const void *key, const void *element)
+int spec_prefix_order(const void *key, const void *element)
 {
 	const struct str *prefix = key, *name = element;
 
@@ -16,7 +16,7 @@ static int select_prefix_order(const void *key, const void *element)
 /* Whether one of the sorted names begins with `prefix`. */
 static bool select_has_prefix(const struct str *names, size_t count, struct str prefix)
 {
-	return bsearch(&prefix, names, count, sizeof(*names), select_prefix_order);
+	return bsearch(&prefix, names, count, sizeof(*names), spec_prefix_order);
 }
 
 bool spec_acl_is_for_one_topic(const struct acl *acl)

@@ -26,6 +26,8 @@ void spec_sort_configs(struct spec_configs *configs);
 int spec_acl_order(const void *a, const void *b);
 int spec_quota_order(const void *a, const void *b);
 int spec_broker_order(const void *a, const void *b);
+/* For bsearch() among names or topics: 0 if the element begins with `key`, a struct str. */
+int spec_prefix_order(const void *key, const void *element);
 
 /* Copies the strings. */
 struct acl spec_acl_dup(struct arena *arena, const struct acl *acl);

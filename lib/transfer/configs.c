@@ -18,9 +18,10 @@ static void configs_note_differences(const struct transfer *t, const struct topi
 	for (size_t i = 0; i < target->count; i++) {
 		const struct transfer_config *ours = &target->items[i];
 		const struct transfer_config *theirs = topic_configs_find(source, ours->name);
+		bool matters = topic_config_is_preserved(ours->name) ||
+			       str_is(ours->name, "message.timestamp.type");
 
-		if (topic_config_is_vital(ours->name) && theirs &&
-		    !str_eq(theirs->value, ours->value))
+		if (matters && theirs && !str_eq(theirs->value, ours->value))
 			transfer_note(t,
 				      "%.*s has %.*s=%.*s on the target and %.*s on the source; "
 				      "the configs of existing topics are not changed",

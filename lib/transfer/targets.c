@@ -68,6 +68,12 @@ bool topic_config_is_vital(struct str name)
 	return config_is_among(name, vital_configs);
 }
 
+bool topic_config_is_preserved(struct str name)
+{
+	return topic_config_is_vital(name) || str_is(name, "min.insync.replicas") ||
+	       str_is(name, "unclean.leader.election.enable");
+}
+
 static void configs_take(struct topic_configs *configs,
 			 const struct describe_configs_response_result *result, struct arena *arena)
 {
@@ -298,7 +304,7 @@ static bool config_is_carried(const struct target_topic *topic,
 	    topic_configs_limit(&topic->source, "min.insync.replicas") > topic->replication_factor)
 		return false;
 	return !config->is_inherited ||
-	       (topic_config_is_vital(config->name) &&
+	       (topic_config_is_preserved(config->name) &&
 		defaults_may_differ(defaults, config->name, config->value));
 }
 

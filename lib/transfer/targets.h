@@ -81,5 +81,8 @@ int64_t topic_configs_limit(const struct topic_configs *configs, const char *nam
 bool topic_configs_has_policy(const struct topic_configs *configs, const char *policy);
 /* Whether the config decides which records a topic accepts and keeps. */
 bool topic_config_is_vital(struct str name);
+/* Whether a target that replaces its source gets the source's value even if that is inherited: the
+ * vital configs, and those that decide whether acknowledged records survive a failure. */
+bool topic_config_is_preserved(struct str name);
 
 #endif

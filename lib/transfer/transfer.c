@@ -144,6 +144,17 @@ void transfer_stop(struct transfer *t)
 		client_interrupt(t->options.to);
 }
 
+bool transfer_target_is_empty(const struct transfer_topic *topic)
+{
+	for (int32_t i = 0; i < topic->part_count; i++) {
+		const struct target_part *target = &part_of(topic->parts[i])->target;
+
+		if (target->next_offset > target->start_offset)
+			return false;
+	}
+	return true;
+}
+
 bool transfer_is_complete(const struct transfer *t)
 {
 	return t->is_complete;

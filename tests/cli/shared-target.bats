@@ -1,0 +1,137 @@
+#!/usr/bin/env bats
+# restore and migrate leave the other topics of their target alone, and their own topics keep what
+# they inherited on the source.
+# shellcheck disable=SC2154  # common sets support_dir, and run sets stderr
+
+load common
+
+setup_file()
+{
+	use_tools
+}
+
+setup()
+{
+	local settings=(allow.everyone.if.no.acl.found=true
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
+
+	improvement
+	cd "$BATS_TEST_TMPDIR" || return
+	SOURCE=$("$support_dir/kavka-broker" start "$PWD/source" "${settings[@]}" \
+		super.users=User:ANONYMOUS unclean.leader.election.enable=true)
+	TARGET=$("$support_dir/kavka-broker" start "$PWD/target" "${settings[@]}" \
+		min.insync.replicas=2)
+	from topics create clicks -p 1 --wait
+	seq 3 | from producer clicks
+	from apply - --yes <<<'{"version": 1, "brokers": [{"id": "default", "config":
+		{"log.retention.ms": 3600000, "log.message.timestamp.type": "LogAppendTime"}}]}'
+}
+
+teardown()
+{
+	[ -z "${SOURCE:-}" ] || "$support_dir/kavka-broker" stop "$PWD/source"
+	[ -z "${TARGET:-}" ] || "$support_dir/kavka-broker" stop "$PWD/target"
+}
+
+from()
+{
+	timeout 120 "$KAVKA_BIN" "$@" -b "$SOURCE"
+}
+
+to()
+{
+	timeout 120 "$KAVKA_BIN" "$@" -b "$TARGET"
+}
+
+restore()
+{
+	from backup b --quiet && to restore b "$@"
+}
+
+migrate()
+{
+	from migrate --to "$TARGET" "$@"
+}
+
+# has TOPIC NAME=VALUE: on the target, whether set or inherited.
+has()
+{
+	to configs --describe --topic "$1" --all | grep -F " $2 sensitive"
+}
+
+# acls_of USER: the target's, as sorted words NAME:PATTERN.
+acls_of()
+{
+	to acls --list --json | jq -r --arg user "User:$1" \
+		'select(.principal == $user) | "\(.name):\(.patternType)"' | LC_ALL=C sort | xargs
+}
+
+# withholds_settings COMMAND
+withholds_settings()
+{
+	to topics create ledger -p 1 --wait
+	from configs --alter --entity-type clients --entity-default \
+		--add-config consumer_byte_rate=9000000
+	from acls --add --allow-principal User:ANONYMOUS --operation All --topic '*'
+	from acls --add --allow-principal User:ann --operation Read --topic ledger
+	from acls --add --allow-principal 'User:*' --operation Read --topic cl --topic le \
+		--resource-pattern-type prefixed
+	from acls --add --deny-principal User:eve --operation Read --topic '*'
+	wait_for 60 eval 'from acls --list | grep -q User:eve'
+
+	run -0 --separate-stderr "$1"
+	err_has "consumer_byte_rate=9000000 could affect other topics"
+	err_has "acl deny User:eve Read on Topic * could affect other topics"
+	[[ "$(to export --only quotas)" != *consumer_byte_rate* ]]
+	[ -z "$(acls_of ann)" ]
+	[ "$(acls_of '*')" = cl:PREFIXED ]
+	[ "$(acls_of eve)" = "cl:PREFIXED clicks:LITERAL" ]
+	has ledger retention.ms=604800000
+	has clicks retention.ms=3600000
+	has clicks min.insync.replicas=1
+	has clicks unclean.leader.election.enable=true
+
+	"$1" --cluster-wide
+	to export --only quotas | grep consumer_byte_rate
+	[ "$(acls_of ann)" = ledger:LITERAL ]
+	run -0 "$1"
+	[[ "$output" != *--cluster-wide* ]]
+}
+
+@test "restore: settings that affect other topics need --cluster-wide" {
+	withholds_settings restore
+	has ledger retention.ms=3600000
+}
+
+@test "migrate: settings that affect other topics need --cluster-wide" {
+	withholds_settings migrate
+	run -0 migrate --verify
+	[[ "$output" == *"message.timestamp.type=CreateTime on the target and LogAppendTime"* ]]
+}
+
+@test "restore: withholds broker defaults if a topic is hidden, and overrides them in its own" {
+	to topics create clicks -p 1 --wait
+	to topics create ledger -p 1 --wait
+	to acls --add --allow-principal User:ann --operation All --topic ledger
+	wait_for 60 eval '! to topics --list | grep -q ledger'
+	run -0 --separate-stderr restore --quiet
+	err_has "log.retention.ms=3600000 could affect other topics"
+	[[ "$(to export --only brokers)" != *log.retention.ms* ]]
+	has clicks retention.ms=3600000
+	has clicks min.insync.replicas=1
+	has clicks message.timestamp.type=LogAppendTime
+}
+
+@test "restore: an existing topic gets the source's defaults even without records" {
+	from topics create idle -p 1 --wait
+	to topics create idle -p 1 --wait
+	to topics create ledger -p 1 --wait
+	restore
+	has idle retention.ms=3600000
+}
+
+@test "restore: a cluster without other topics gets the broker defaults, also in a second run" {
+	restore --exclude brokers
+	restore
+	to export --only brokers | grep log.retention.ms
+}
