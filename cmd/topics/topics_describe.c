@@ -200,7 +200,8 @@ static int describe_lacks_configs(struct description *d,
 		return why.code;
 	}
 	print_error("%s: %s\n", d->run->name, err_message(&why));
-	d->t->is_partial = true;
+	/* The usual ACLs of a producer or consumer do not include DescribeConfigs. */
+	d->t->is_partial |= why.kafka_error != KERR_TOPIC_AUTHORIZATION_FAILED;
 	return 0;
 }
 

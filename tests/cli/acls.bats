@@ -223,10 +223,10 @@ describes_application()
 	is_partial()
 	{
 		run "${k[@]}"
-		[ "$status" -eq 7 ]
+		[[ "$output" == *"cannot read the configs"* ]]
 	}
 	wait_for 20 is_partial
-	run -7 --separate-stderr "${k[@]}"
+	run -0 --separate-stderr "${k[@]}"
 	[[ "$output" == *"Partition: 0"* ]]
 	err_has "cannot read the configs of topic $T"
 	run -4 "${k[@]}" --under-min-isr-partitions
