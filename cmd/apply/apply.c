@@ -72,24 +72,13 @@ struct apply {
 
 /* ---- The files ------------------------------------------------------------------------------- */
 
-/* A guess at these could delete records: "1.5" would be one byte, and a retention of "1M" one
- * minute. Unconverted, they are refused by the cluster. */
-static bool apply_is_ambiguous(const struct spec_config *config)
-{
-	const char *unit = config->value.data + strspn(config->value.data, "0123456789.");
-
-	return !*unit || (strcmp(unit, "M") == 0 && strstr(config->name.data, ".ms"));
-}
-
 /* "7d" and "10MB", as kavka topics and kavka configs take them. */
 static void apply_convert_units(struct spec *spec, enum config_resource resource,
 				const struct spec_configs *configs)
 {
 	for (size_t i = 0; i < configs->count; i++)
-		if (!apply_is_ambiguous(&configs->items[i]))
-			configs->items[i].value =
-				config_number(&spec->arena, resource, configs->items[i].name,
-					      configs->items[i].value);
+		configs->items[i].value = config_number(
+			&spec->arena, resource, configs->items[i].name, configs->items[i].value);
 }
 
 static int apply_load(struct apply *a, struct err *err)

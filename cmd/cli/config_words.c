@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 const char *config_of_topics(struct str broker_config)
@@ -50,17 +51,27 @@ struct str config_number(struct arena *a, enum config_resource resource, struct 
 {
 	const struct config_def *def = config_def_find(resource, name);
 	const char *text = arena_strndup(a, value.data, value.len);
+	const char *unit = text + strspn(text, "0123456789.");
 	int64_t number;
 
 	if (!def || (def->type != CONFIG_TYPE_INT && def->type != CONFIG_TYPE_LONG) ||
 	    value.len == 0 || text[strspn(text, "-0123456789")] == '\0')
 		return value;
 	if (name.len > 3 && memcmp(name.data + name.len - 3, ".ms", 3) == 0) {
+		if (unit != text && strcmp(unit, "M") == 0) {
+			print_error("kavka: %s=%s is ambiguous: write min for minutes, d for days, "
+				    "or milliseconds in digits\n",
+				    def->name, text);
+			return value;
+		}
 		if (duration_parse(text, &number, NULL) < 0)
 			return value;
 	} else if (!strstr(def->name, "bytes") || size_parse(text, &number, NULL) < 0) {
 		return value;
 	}
+	/* A fraction of a byte means that the unit was forgotten. */
+	if (!*unit && strtod(text, NULL) > (double)number)
+		return value;
 	return str_of(arena_printf(a, "%" PRId64, number));
 }
 

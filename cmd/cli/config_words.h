@@ -13,7 +13,8 @@ const char *config_of_topics(struct str broker_config);
 const char *config_meant(enum config_resource resource, struct str name);
 
 /* "7d" for milliseconds and "10MB" for bytes as the number that brokers take; any other value is
- * given back. */
+ * given back, for the broker to refuse. That includes "6M" as a time and "1.5" as a size, since a
+ * wrong guess at a retention deletes records. */
 struct str config_number(struct arena *a, enum config_resource resource, struct str name,
 			 struct str value);
 

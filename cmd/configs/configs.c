@@ -208,7 +208,8 @@ static bool configs_has_pattern(const struct configs *c)
 static int configs_act_on_topics(struct configs *c, struct err *err)
 {
 	const char *pattern = c->entities.names[0].data;
-	struct filter *filter = filter_new(pattern, err);
+	struct filter *filter =
+		filter_new(c->args->alter ? filter_quote_names(c->arena, pattern) : pattern, err);
 	struct str *names;
 	size_t count, found = 0;
 	int rc = filter ? resource_list(c, c->entities.types[0], &names, &count, err) : E_INVALID;

@@ -7,6 +7,7 @@
 #include "client/admin.h"
 #include "client/partition_index.h"
 #include "format/filter.h"
+#include "output/print.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -61,13 +62,40 @@ static int match_exists(struct topics *t, struct str name, struct err *err)
 	return 0;
 }
 
+/* Under kavka's name, a valid topic name never alters or deletes another topic. */
+static struct filter *match_filter(struct topics *t, const char *wanted, struct err *err)
+{
+	if (!t->run->is_apache && (t->args->alter || t->args->delete))
+		wanted = filter_quote_names(t->arena, wanted);
+	return filter_new(wanted, err);
+}
+
+/* For a user who did mean the periods of `wanted` as wildcards. */
+static void match_warn_of_periods(const struct topics *t, const char *wanted,
+				  const struct filter *used, const struct metadata_response *all)
+{
+	struct filter *pattern = filter_new(wanted, NULL);
+
+	for (int32_t i = 0; pattern && i < all->topics_count; i++) {
+		struct str name = all->topics[i].name;
+
+		if (filter_matches(pattern, name) && !filter_matches(used, name)) {
+			print_error("%s: warning: '%s' is taken literally and does not select "
+				    "%.*s; as a pattern, write '(%s)'\n",
+				    t->run->name, wanted, STR(name), wanted);
+			break;
+		}
+	}
+	filter_free(pattern);
+}
+
 /* Sets is_chosen[i] for each topic of `all` that one --topic means; NULL: everything. */
 static int match_one(struct topics *t, const char *wanted, bool is_error,
 		     const struct metadata_index *all, bool *is_chosen, bool *by_pattern,
 		     struct err *err)
 {
 	const struct metadata_response_topic *topics = all->response->topics, *named = NULL;
-	struct filter *filter = wanted ? filter_new(wanted, err) : NULL;
+	struct filter *filter = wanted ? match_filter(t, wanted, err) : NULL;
 	int32_t begin = 0, end = all->response->topics_count;
 	bool is_exact, is_found = false;
 
@@ -98,6 +126,8 @@ static int match_one(struct topics *t, const char *wanted, bool is_error,
 			continue;
 		is_chosen[i] = is_found = true;
 	}
+	if (wanted && !is_exact)
+		match_warn_of_periods(t, wanted, filter, all->response);
 	*by_pattern |= !is_exact && wanted && !filter_literal(filter);
 	filter_free(filter);
 	return is_found ? 0 : match_none(t, wanted, is_error, err);

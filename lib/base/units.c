@@ -185,6 +185,15 @@ static const struct unit time_units[] = {
 	{"h", 3.6e6}, {"d", 8.64e7}, {"w", 7 * 8.64e7}, {NULL, 0},
 };
 
+static bool take_duration(const char *text, int64_t *ms)
+{
+	if (!take_amount(text, time_units, ms))
+		return false;
+	if (text[strlen(text) - 1] == 'M')
+		say_warn("%s is taken as minutes, not months; write min or d", text);
+	return true;
+}
+
 static bool take_milliseconds(const char *text, int64_t *out)
 {
 	char *end;
@@ -217,7 +226,7 @@ int time_parse(const char *text, int64_t now_ms, int64_t *ms, struct err *err)
 		*ms = now_ms;
 		return 0;
 	}
-	if (*text == '-' && take_amount(text + 1, time_units, &back)) {
+	if (*text == '-' && take_duration(text + 1, &back)) {
 		*ms = now_ms - back;
 		return *ms >= 0 ? 0 : err_set(err, E_INVALID, "'%s' is before 1970", text);
 	}
@@ -235,7 +244,7 @@ int time_parse(const char *text, int64_t now_ms, int64_t *ms, struct err *err)
 
 int duration_parse(const char *text, int64_t *ms, struct err *err)
 {
-	if (take_milliseconds(text, ms) || take_amount(text, time_units, ms) ||
+	if (take_milliseconds(text, ms) || take_duration(text, ms) ||
 	    java_duration_parse(text, ms, NULL) == 0)
 		return 0;
 	return err_set(err, E_INVALID,

@@ -60,6 +60,26 @@ struct filter *filter_new(const char *text, struct err *err)
 	return f;
 }
 
+const char *filter_quote_names(struct arena *arena, const char *text)
+{
+	char *quoted = arena_zalloc(arena, 2 * strlen(text) + 1), *to = quoted;
+
+	while (*text) {
+		const char *end = text + strcspn(text, ",");
+		bool is_name = true;
+
+		for (const char *p = text; p < end; p++)
+			is_name &= strchr(name_bytes, *p) || strchr(". '\"", *p);
+		end += *end == ',';
+		for (; text < end; text++) {
+			if (is_name && *text == '.')
+				*to++ = '\\';
+			*to++ = *text;
+		}
+	}
+	return quoted;
+}
+
 void filter_free(struct filter *f)
 {
 	if (!f)

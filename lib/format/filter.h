@@ -3,6 +3,7 @@
 #ifndef KAVKA_FORMAT_FILTER_H
 #define KAVKA_FORMAT_FILTER_H
 
+#include "base/arena.h"
 #include "base/buf.h"
 #include "base/err.h"
 
@@ -16,6 +17,10 @@ void filter_free(struct filter *f);
 bool filter_matches(const struct filter *f, struct str name);
 /* The one name that this filter can match, or NULL: the cluster must be asked for all names. */
 const char *filter_literal(const struct filter *f);
+
+/* Escapes the periods in those items of the list that are valid topic names, so that "pay.eu" does
+ * not match "pay-eu". For commands that change or delete what matches. */
+const char *filter_quote_names(struct arena *arena, const char *text);
 
 bool filter_is_internal(struct str name);
 
