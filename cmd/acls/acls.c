@@ -349,8 +349,13 @@ static int acls_list(struct acls *c, const struct wanted_list *wanted, struct er
 	size_t kept = 0;
 	int rc = 0;
 
-	for (unsigned i = 0; rc == 0 && i < principals->count; i++)
-		rc = acls_principal(principals->items[i], &names[i], err);
+	for (unsigned i = 0; rc == 0 && i < principals->count; i++) {
+		if (c->run->is_apache)
+			rc = acls_principal(principals->items[i], &names[i], err);
+		else if (acls_principal(principals->items[i], &names[i], NULL) < 0)
+			output_note(c->run, "warning: principal '%s' lacks a type such as User:",
+				    principals->items[i]);
+	}
 	if (rc == 0 && wanted->count == 0)
 		rc = describe(c, &any, &all, err);
 	for (size_t i = 0; rc == 0 && i < wanted->count; i++)

@@ -125,7 +125,7 @@ static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
 	const struct opt_list hosts = given_hosts->count > 0 ? *given_hosts : ANY_HOST;
 	size_t max = (size_t)principals->count * hosts.count * ACL_OPERATION_COUNT;
 	struct acl *all = arena_array(&run->arena, w->entry_count + max, sizeof(*all));
-	bool is_strict = !run->is_apache && opt_given(run, "add");
+	bool should_warn = !run->is_apache && opt_given(run, "add");
 
 	if (w->entry_count > 0)
 		memcpy(all, w->entries, w->entry_count * sizeof(*all));
@@ -137,9 +137,10 @@ static int add_entries(struct run *run, struct wanted *w, uint32_t operations,
 		if (rc < 0)
 			return rc;
 		/* As from User:$unset. Such an ACL applies to nobody, but can still be removed. */
-		if (is_strict && strchr(principal.data, ':') == &principal.data[principal.len - 1])
-			return err_set(err, E_USAGE, "the principal '%.*s' has no name",
-				       STR(principal));
+		if (should_warn &&
+		    strchr(principal.data, ':') == &principal.data[principal.len - 1])
+			output_note(run, "warning: the principal '%.*s' has no name",
+				    STR(principal));
 		for (int operation = ACL_ALL; operation < ACL_OPERATION_COUNT; operation++)
 			for (unsigned h = 0; operations & 1u << operation && h < hosts.count; h++) {
 				struct acl *acl = &all[w->entry_count++];
@@ -198,19 +199,17 @@ static int check_removal(const struct run *run, const struct acls_args *args, st
 		       "--deny-principal");
 }
 
-/* Apache's tool ignores these options, and so grants or removes other ACLs than were named. */
-static int check_ignored(const struct run *run, const struct acls_args *args, int8_t pattern,
-			 struct err *err)
+/* These options are ignored, as by Apache's tool, so the ACLs differ from those named. */
+static void warn_ignored(const struct run *run, const struct acls_args *args, int8_t pattern)
 {
 	if (run->is_apache || args->list)
-		return 0;
+		return;
 	if (args->allow_hosts.count > 0 && args->allow_principals.count == 0)
-		return err_set(err, E_USAGE, "--allow-host requires --allow-principal");
+		output_note(run, "warning: --allow-host is ignored without --allow-principal");
 	if (args->deny_hosts.count > 0 && args->deny_principals.count == 0)
-		return err_set(err, E_USAGE, "--deny-host requires --deny-principal");
+		output_note(run, "warning: --deny-host is ignored without --deny-principal");
 	if (args->of_cluster && pattern != ACL_LITERAL && !args->producer)
-		return err_set(err, E_USAGE, "--cluster requires --resource-pattern-type literal");
-	return 0;
+		output_note(run, "warning: --cluster is ignored for a non-literal pattern type");
 }
 
 int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_list *out,
@@ -235,7 +234,7 @@ int acls_wanted(struct run *run, const struct acls_args *args, struct wanted_lis
 	if (rc == 0)
 		rc = check_removal(run, args, err);
 	if (rc == 0)
-		rc = check_ignored(run, args, resource.pattern_type, err);
+		warn_ignored(run, args, resource.pattern_type);
 	for (size_t i = 0; i < ARRAY_LEN(given); i++)
 		max += given[i].names->count;
 	*out = (struct wanted_list){.items = arena_array(&run->arena, max, sizeof(*out->items))};

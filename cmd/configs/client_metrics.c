@@ -152,7 +152,7 @@ static int subscription_alter(struct configs *c, const struct client_metrics_arg
 	return rc;
 }
 
-static int subscription_require(struct configs *c, struct str name, struct err *err)
+static int subscription_warn_missing(struct configs *c, struct str name, struct err *err)
 {
 	struct str *names;
 	size_t count;
@@ -163,17 +163,18 @@ static int subscription_require(struct configs *c, struct str name, struct err *
 	for (size_t i = 0; i < count; i++)
 		if (str_eq(names[i], name))
 			return 0;
-	return err_set(err, E_NOT_FOUND, "there is no subscription %.*s", STR(name));
+	output_note(c->run, "warning: there is no subscription %.*s", STR(name));
+	return 0;
 }
 
-/* A subscription without configs is none. Apache's tool reports a missing one as deleted. */
+/* A subscription without configs is none. Deleting a missing one succeeds. */
 static int subscription_delete(struct configs *c, struct err *err)
 {
 	struct change items[] = {{STR_LIT("interval.ms"), STR_NULL, true},
 				 {STR_LIT("match"), STR_NULL, true},
 				 {STR_LIT("metrics"), STR_NULL, true}};
 	struct changes changes = {items, ARRAY_LEN(items)};
-	int rc = c->run->is_apache ? 0 : subscription_require(c, c->entities.names[0], err);
+	int rc = c->run->is_apache ? 0 : subscription_warn_missing(c, c->entities.names[0], err);
 
 	if (rc == 0)
 		rc = resource_alter(c, &changes, err);

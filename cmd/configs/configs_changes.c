@@ -149,7 +149,8 @@ int configs_changes(struct run *run, const struct configs_args *args, struct cha
 	props_fini(&added);
 	if (rc < 0 || out->count > 0 || args->add_config_file)
 		return rc;
-	if (args->add_config)
-		return err_set(err, E_INVALID, "%s", BAD_PAIR);
-	return run->is_apache ? 0 : err_set(err, E_INVALID, "--delete-config: the list is empty");
+	if (run->is_apache)
+		return args->add_config ? err_set(err, E_INVALID, "%s", BAD_PAIR) : 0;
+	output_note(run, "warning: the list of configs is empty; nothing changes");
+	return 0;
 }

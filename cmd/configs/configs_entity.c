@@ -287,10 +287,9 @@ int entities_read(const struct run *run, const struct configs_args *args, struct
 	/* Apache's tool ignores the surplus names. */
 	if (!run->is_apache && out->name_count > out->type_count)
 		return err_set(err, E_INVALID, "only one entity name can be given for each type");
-	/* An empty name, as from an unset variable, would alter the default of all entities. */
+	/* The protocol names the default entity "", but so does an unset variable. */
 	if (!run->is_apache && args->alter && entities_have_empty_name(args))
-		return err_set(err, E_USAGE,
-			       "the entity name is empty (--entity-default selects the default)");
+		output_note(run, "warning: an empty name alters the default of all entities");
 	rc = entities_check_names(out, err);
 	return rc < 0 ? rc : entities_check_action(args, out, err);
 }

@@ -171,8 +171,8 @@ static int check_type(const struct groups *g, struct err *err)
 		return err_set(err, E_USAGE,
 			       "Option(s) [type] are unavailable given other options on the "
 			       "command line");
-	/* An empty type, as from an unset variable, would change groups of every type. */
-	return g->args->type && (*g->args->type || g->args->describe)
+	/* An empty type, as from an unset variable, must not change all groups of every type. */
+	return g->args->type && (*g->args->type || g->args->describe || !g->args->all_groups)
 		       ? 0
 		       : err_set(err, E_USAGE, "--type: which? classic, consumer, share, streams");
 }

@@ -589,7 +589,7 @@ static int streams_reset_run(struct run *run, void *data)
 
 	if (output_format(&args->output, &g.format, &err) < 0 ||
 	    streams_reset_check(run, args, &err) < 0 ||
-	    topics_split(run, "input-topics", &args->topics, &err) < 0 ||
+	    topics_split(run, NULL, &args->topics, &err) < 0 ||
 	    topics_split(run, NULL, &args->intermediate_topics, &err) < 0 ||
 	    topics_split(run, "internal-topics", &args->internal_topics, &err) < 0)
 		return help_usage(run, &err);

@@ -195,8 +195,7 @@ static int profile_fill(struct run *run, const struct profile_args *args, struct
 
 	/* As from an unset variable: the profile would silently connect to the default server. */
 	if (args->bootstrap_server && !*args->bootstrap_server)
-		return err_set(err, E_USAGE,
-			       "--bootstrap-server is empty (bootstrap.servers= removes the key)");
+		output_note(run, "warning: --bootstrap-server is empty; the default applies");
 	props_init(&props);
 	if (args->from)
 		rc = librdkafka_read(&props, args->from, err);

@@ -273,27 +273,29 @@ describes_application()
 	out "Removed 1 ACL."
 }
 
-@test "acls: a host or resource that would be ignored is refused" {
+@test "acls: a host or resource that is ignored causes a warning" {
 	improvement
 	local k=("$KAVKA_BIN" acls -b "$BROKER" --topic "$T")
 
-	run -2 --separate-stderr "${k[@]}" --add --allow-principal User:a --deny-host 10.0.0.1
-	err_has "--deny-host requires --deny-principal"
-	run -2 --separate-stderr "${k[@]}" --remove --force --deny-principal User:a --allow-host 10.0.0.1
-	err_has "--allow-host requires --allow-principal"
-	run -2 --separate-stderr "${k[@]}" --remove --force --allow-principal User:a --cluster \
+	run -0 --separate-stderr "${k[@]}" --add --allow-principal User:a --deny-host 10.0.0.1
+	err_has "--deny-host is ignored without --deny-principal"
+	run -0 --separate-stderr "${k[@]}" --remove --force --deny-principal User:a --allow-host 10.0.0.1
+	err_has "--allow-host is ignored without --allow-principal"
+	run -0 --separate-stderr "${k[@]}" --remove --force --allow-principal User:a --cluster \
 		--resource-pattern-type any
-	err_has "--cluster requires --resource-pattern-type literal"
+	err_has "--cluster is ignored"
 }
 
-@test "acls: an empty name neither removes wildcard ACLs nor denies nobody" {
+@test "acls: an empty name removes no wildcard ACLs; an incomplete principal causes a warning" {
 	improvement
 	local k=("$KAVKA_BIN" acls -b "$BROKER")
 
 	run -2 --separate-stderr "${k[@]}" remove '' --resource-pattern-type match --force
 	err_has "the resource name is empty"
-	run -2 --separate-stderr "${k[@]}" add "$T" --deny-principal User:
+	run -0 --separate-stderr "${k[@]}" add "$T" --deny-principal User:
 	err_has "the principal 'User:' has no name"
+	run -0 --separate-stderr "${k[@]}" list --principal alice
+	err_has "lacks a type"
 	"${k[@]}" remove "$T" --deny-principal User: --force
 }
 

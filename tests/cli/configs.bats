@@ -229,8 +229,8 @@ own()
 		"The client metric resource $name doesn't exist and doesn't have dynamic config." || { show; false; }
 	run -5 --separate-stderr "$KAVKA_BIN" client-metrics describe "$name" -b "$BROKER"
 	err "kavka client-metrics: there is no subscription $name"
-	run -5 --separate-stderr "$KAVKA_BIN" client-metrics delete "$name" -b "$BROKER"
-	err "kavka client-metrics: there is no subscription $name"
+	run -0 --separate-stderr "$KAVKA_BIN" client-metrics delete "$name" -b "$BROKER"
+	err "kavka client-metrics: warning: there is no subscription $name"
 	client_metrics -0 --delete --name "$name"
 	client_metrics -1 --alter --interval 5
 }
@@ -255,7 +255,7 @@ own()
 		--add-config 'SCRAM-SHA-256=,SCRAM-SHA-512='
 }
 
-@test "configs: an empty list of changes and a surplus entity name are refused" {
+@test "configs: an empty list of changes causes a warning; a surplus entity name is refused" {
 	improvement
 	local k=("$KAVKA_BIN" configs -b "$BROKER" --alter --entity-type topics --entity-name "$T")
 
@@ -263,18 +263,20 @@ own()
 	run --separate-stderr configs --alter --topic "$T" --add-config ''
 	expect 1
 	err_has "Invalid entity config"
-	run ! "${k[@]}" --add-config ''
-	run ! "${k[@]}" --delete-config ''
+	for empty in --add-config= --delete-config= '--delete-config= ,'; do
+		run -0 --separate-stderr "${k[@]}" "$empty"
+		err_has "the list of configs is empty"
+	done
 	run ! "${k[@]}" --entity-name other --add-config retention.ms=1
-	run ! "${k[@]}" --delete-config ' ,'
 	"${k[@]}" --add-config '' --delete-config retention.ms
 }
 
-@test "configs: an empty entity name does not alter the default of all entities" {
+@test "configs: an empty entity name alters the default entity, with a warning" {
 	improvement
 	local k=("$KAVKA_BIN" configs -b "$BROKER" --alter)
 
-	run -2 --separate-stderr "${k[@]}" --user '' --add-config producer_byte_rate=1000000000
-	err_has "the entity name is empty"
-	run -2 "${k[@]}" --entity-type brokers --entity-name '' --delete-config log.retention.ms
+	run -0 --separate-stderr "${k[@]}" --user '' --add-config producer_byte_rate=1000000000
+	err_has "an empty name alters the default"
+	wait_for 20 "${k[@]}" --user-defaults --delete-config producer_byte_rate
+	run -0 "${k[@]}" --entity-type brokers --entity-name '' --delete-config log.retention.ms
 }

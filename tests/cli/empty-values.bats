@@ -8,9 +8,9 @@ setup()
 	fresh_name
 }
 
-@test "profile: an empty -b does not make a profile of the default server" {
+@test "profile: an empty -b causes a warning" {
 	export XDG_CONFIG_HOME=$PWD/config
-	run -2 --separate-stderr "$KAVKA_BIN" profile add lab -b ''
+	run -0 --separate-stderr "$KAVKA_BIN" profile add lab -b ''
 	err_has "--bootstrap-server is empty"
 }
 

@@ -223,13 +223,13 @@ own()
 	err_has "--internal-topics: the list is empty"
 }
 
-@test "streams-reset: nothing is changed if an input topic is mistyped or empty" {
+@test "streams-reset: nothing is changed if an input topic is mistyped" {
 	improvement
 	stopped_application
 	own "$T" --input-topics "$T-in,nosuch"
 	expect 5
-	own "$T" --input-topics ''
-	expect 2
+	own "$T" --input-topics '' --dry-run
+	expect 0
 	# Most applications have no intermediate topics.
 	own "$T" --input-topics "$T-in" --intermediate-topics '' --dry-run
 	expect 0
