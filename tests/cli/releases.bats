@@ -1,0 +1,33 @@
+#!/usr/bin/env bats
+# Command lines keep the output and exit status that the releases gave (golden/releases/*.txt).
+
+load common
+
+setup_file()
+{
+	use_tools
+}
+
+setup()
+{
+	BROKER=$("$support_dir/kavka-broker" start "$BATS_TEST_TMPDIR/broker")
+	export BROKER KAVKA_BIN
+}
+
+teardown()
+{
+	"$support_dir/kavka-broker" stop "$BATS_TEST_TMPDIR/broker"
+}
+
+replay()
+{
+	"$BATS_TEST_DIRNAME/golden/transcript" check "$BATS_TEST_DIRNAME/golden/releases/$1.txt"
+}
+
+@test "releases: the command lines of 6ca9c02" {
+	replay 6ca9c02
+}
+
+@test "releases: the command lines that 61c00a1a added" {
+	replay 61c00a1a
+}
