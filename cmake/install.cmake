@@ -42,10 +42,8 @@ set(completion_dir ${CMAKE_BINARY_DIR}/completions)
 file(MAKE_DIRECTORY ${completion_dir})
 foreach(shell bash zsh fish)
 	add_custom_command(OUTPUT ${completion_dir}/${shell}
-		COMMAND $<TARGET_FILE:kavka> help --completion ${shell}
-			--template ${CMAKE_SOURCE_DIR}/completions/${shell}.in
-			> ${completion_dir}/${shell}
-		DEPENDS kavka ${CMAKE_SOURCE_DIR}/completions/${shell}.in VERBATIM)
+		COMMAND $<TARGET_FILE:kavka> completion ${shell} > ${completion_dir}/${shell}
+		DEPENDS kavka VERBATIM)
 endforeach()
 add_custom_target(docs ALL DEPENDS ${man_pages} ${completion_dir}/bash ${completion_dir}/zsh
 	${completion_dir}/fish)

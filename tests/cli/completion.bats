@@ -14,7 +14,7 @@ setup_file()
 	ln -sf "$KAVKA_BIN" "$HERE/bin/kavka"
 	export PATH=$HERE/bin:$PATH
 	for shell in bash zsh fish; do
-		kavka help --completion "$shell" --template "$top_dir/completions/$shell.in" >"$HERE/$shell.completion"
+		kavka completion "$shell" >"$HERE/$shell.completion"
 	done
 	cp "$HERE/zsh.completion" "$HERE/zsh/_kavka"
 	kavka topics --create --topic lecture.one --partitions 2
@@ -105,9 +105,8 @@ in_zsh()
 	out_has "1,cleanup.policy="
 	run -0 in_bash "kavka producer -b $BROKER --compression-codec z"
 	out zstd
-	touch a.properties
 	run -0 in_bash "kavka topics --command-config a.p"
-	out $'a.properties\ncompopt -o filenames'
+	out_has 'compopt -o bashdefault -o default'
 }
 
 @test "completion: verbs, and topics and groups as words" {
@@ -167,7 +166,7 @@ typed()
 		shell, text = sys.argv[1:]
 		argv, setup = {
 		    "bash": (["--norc"], 'source $HERE/bash.completion; kavka() { printf "%s\\n" "${@:3}" >got; exit; }'),
-		    "zsh": (["-f"], 'fpath=($HERE/zsh $fpath); autoload -U compinit; compinit -u -D; '
+		    "zsh": (["-f"], 'autoload -U compinit; compinit -u -D; source $HERE/zsh.completion; '
 		            'kavka() { print -rl -- "${@:3}" >got; exit; }'),
 		    "fish": (["--no-config"], 'source $HERE/fish.completion; '
 		             'function kavka; printf "%s\\n" $argv[3..] >got; exec true; end'),
@@ -206,6 +205,41 @@ typed()
 	out ""
 	run -0 in_bash "kavka groups --group 'bil"
 	out ""
+}
+
+@test "completion: ~ and variables select the cluster, and nothing is evaluated" {
+	local shell options
+
+	export KAVKA_BOOTSTRAP_SERVERS=127.0.0.1:1
+	echo "bootstrap.servers=$BROKER" >~/client
+	completes()
+	{
+		run "in_$1" "kavka consumer $2 lecture.o"
+		[[ $output == *lecture.one* ]]
+	}
+	for shell in bash zsh fish; do
+		for options in '--command-config ~/client' '--command-config="$HOME/client"' \
+			'-b $BROKER --group "$(touch ran)"'; do
+			wait_for 40 completes "$shell" "$options" || { show; false; }
+		done
+	done
+	for shell in bash zsh; do
+		wait_for 40 completes "$shell" '-b ${BROKER} --group "${x[`>ran`]}" 2> log' ||
+			{ show; false; }
+	done
+	OPTIONS="-b $BROKER" wait_for 40 completes bash '$OPTIONS' || { show; false; }
+	[ ! -e ran ]
+}
+
+@test "completion: bash: files after a redirection, ~ and a variable" {
+	touch ~/plan.csv output.txt
+	for directory in \~ '$HOME'; do
+		run -0 typed bash "g --from-file $directory/pla"
+		out_has "$HOME/plan.csv"
+	done
+	# The line runs only if its input exists.
+	run -0 typed bash "redirected < outp"
+	out redirected
 }
 
 @test "completion: every command that takes an option offers it" {
