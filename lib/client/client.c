@@ -216,6 +216,7 @@ int client_new(struct client **out, struct client_config *cfg,
 	c->client_id = id && *id ? xstrdup(id) : client_default_id(cfg);
 	c->unreachable_ms = options && options->unreachable_ms ? options->unreachable_ms
 							       : CLIENT_UNREACHABLE_MS;
+	c->waits_for_bootstrap = options && options->waits_for_bootstrap;
 	reach_init(c);
 	c->sweep_timer.fire = client_sweep;
 	c->retire_timer.fire = client_free_retired;

@@ -53,6 +53,9 @@ struct client_options {
 	uv_loop_t *loop;		/* NULL: its own */
 	int64_t unreachable_ms;		/* 0: CLIENT_UNREACHABLE_MS; < 0: never give up */
 	const char *name;		/* client.id when the config has none; NULL: none */
+	/* If no bootstrap server is reachable after unreachable_ms, warn and let calls run to their
+	 * own deadlines, as Apache's clients do. Names that do not resolve still fail. */
+	bool waits_for_bootstrap;
 };
 
 /* Takes nothing: `cfg` is borrowed until client_free(), and checked (client_config_check).

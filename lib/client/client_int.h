@@ -111,6 +111,7 @@ struct client {
 	struct timer fail_timer, route_timer, sweep_timer;
 	int64_t trying_ms;		/* since when none was reached; 0: not trying */
 	int64_t unreachable_ms;
+	bool waits_for_bootstrap;
 	struct timer unreachable_timer, late_timer;
 	bool is_slow_told;
 	bool had_quarter, had_advertised_quarter; /* the last bit of time for a connection */

@@ -172,13 +172,30 @@ int client_unreachable(struct client *c, struct err *err)
 	return E_UNREACHABLE;
 }
 
-/* Fails what waits for a broker; connections that are still being made are given up. */
+static bool reach_has_resolvable_bootstrap(const struct client *c)
+{
+	for (unsigned i = 0; i < c->bootstrap_count; i++) {
+		const struct peer *p = c->bootstrap[i]->peers[LANE_MAIN];
+		int rc = p ? p->err.code : 0;
+
+		if (rc != UV_EAI_NONAME && rc != UV_EAI_NODATA && rc != UV_EAI_AGAIN)
+			return true;
+	}
+	return false;
+}
+
+/* Fails what waits for a broker; connections that are still being made are given up. A client that
+ * waits for its bootstrap servers only warns, once. */
 static void reach_give_up(struct client *c)
 {
 	struct err err = {0};
 
-	c->trying_ms = 0;
 	client_unreachable(c, &err);
+	if (c->waits_for_bootstrap && reach_has_resolvable_bootstrap(c)) {
+		say_warn("%s; retrying", err.text);
+		return;
+	}
+	c->trying_ms = 0;
 	for (unsigned i = 0; i < c->bootstrap_count; i++)
 		node_fail(c->bootstrap[i], &err);
 	call_fail_all(c, E_UNREACHABLE, &err);
