@@ -30,6 +30,7 @@ static const struct example api_versions_examples[] = {
 const struct command cmd_api_versions = {
 	.name = "api-versions",
 	.alias = "kafka-broker-api-versions",
+	.fails_fast = true,
 	.java_class = "BrokerApiVersionsCommand",
 	.dialect = JOPT,
 	.summary = "show the API versions that brokers support",

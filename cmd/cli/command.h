@@ -131,6 +131,7 @@ struct command {
 	const char *also;         /* its other names behind `kavka`, separated by blanks */
 	const struct verb *verbs; /* ended by a row of zeros; NULL: none */
 	enum dialect dialect;
+	bool fails_fast;     /* Apache's tool does not wait for a broker to start */
 	const char *summary; /* one line, lower case */
 	enum section section;
 	const struct example *examples; /* NULL: none */
@@ -181,6 +182,10 @@ struct run {
 	unsigned word_count;
 	unsigned *given; /* how often each row of the table was given */
 	bool wants_help, wants_version;
+	bool wants_short_help; /* -h rather than --help */
+	bool is_quiet;
+	int64_t timeout_ms;   /* of the common --timeout; 0: not given */
+	bool is_verb_implied; /* no action was given, so the parser chose `list` */
 	bool is_advised;   /* the error says what to write instead */
 	bool is_bad_value; /* the error is in a value, not in an option's name */
 };
@@ -230,9 +235,22 @@ MUST_USE int opt_conflict(const struct run *run, const char *name, const char *o
  * missing ...), 0 or E_INVALID. */
 MUST_USE int opt_check(const struct command *command, struct err *err);
 
-/* Rows that every command has: --help, --version; unless its table has that name. */
-extern const struct opt opt_frame_rows[];
+/* Does the command's own table have this option? */
 bool opt_has(const struct command *command, const char *name);
+
+/* ---- common_opts.c ------------------------------------------------------------------------ */
+
+enum common_opt { COMMON_QUIET, COMMON_TIMEOUT, COMMON_HELP, COMMON_VERSION, COMMON_COUNT };
+
+/* Options that need no row in a command's table. The parser stores them in `struct run`. */
+extern const struct opt common_opts[COMMON_COUNT + 1];
+
+/* What a row of common_opts means for a command: the row of its table that overrides it, else
+ * `common` itself, or NULL for the --timeout of a command that connects to nothing. */
+const struct opt *common_opt_resolve(const struct command *command, const struct opt *common);
+
+/* A row's one-letter name, which it inherits if it overrides a common option; 0: none. */
+char opt_brief(const struct opt *row);
 
 /* ---- help.c, help_text.c, overview.c ------------------------------------------------------ */
 
@@ -253,12 +271,23 @@ void help_write(struct out *out, const struct command *command, bool is_apache, 
 /* The same, of a command called `name`: "kavka storage format". */
 void help_write_as(struct out *out, const char *name, const struct command *command,
 		   unsigned width);
-/* Prints it; at a terminal the first screen, or all of it in a pager. */
-void help_print(const char *name, const struct command *command, bool is_all);
+
+enum help_length {
+	HELP_SHORT, /* one screen */
+	HELP_AUTO,  /* one screen on a terminal, otherwise everything */
+	HELP_FULL,  /* everything, on a terminal in a pager */
+};
+
+/* Prints it. The help of an Apache name is always complete. */
+void help_print(const char *name, const struct command *command, enum help_length length);
+/* Is this one of the connection and output options that many commands share? */
+bool help_is_shared(const char *option);
 /* A line for each subcommand. */
 void help_write_subs(struct out *out, const struct command *command);
 /* `kavka help`: what commands there are. */
 void help_write_overview(struct out *out);
+/* `kavka -h`: prints only their names, on one screen. */
+void help_print_short_overview(void);
 /* Writes `text` in lines from column `at` to `width`; the first line starts where we are. */
 void help_wrap(struct out *out, const char *text, unsigned at, unsigned width);
 /* The option's name in help: "-b, --bootstrap-server <server>". */

@@ -65,12 +65,16 @@ static void complete_words(struct completion *c, const char *words)
 	}
 }
 
+static void complete_option(struct completion *c, const struct opt *o)
+{
+	if (o->type != OPT_GONE && !(o->flags & OPT_OLD))
+		complete_offer(c, arena_printf(&c->run->arena, "--%s", o->name), o->help);
+}
+
 static void complete_options(struct completion *c, const struct opt *rows)
 {
-	for (const struct opt *o = rows; o->name; o++) {
-		if (o->type != OPT_GONE && !(o->flags & OPT_OLD))
-			complete_offer(c, arena_printf(&c->run->arena, "--%s", o->name), o->help);
-	}
+	for (const struct opt *o = rows; o->name; o++)
+		complete_option(c, o);
 }
 
 /* The value given to an option earlier on the line, by its name or its letter (0: none). NULL:
@@ -261,13 +265,11 @@ static void *complete_parse(const struct completion *c, const struct command *co
 static void complete_verb_or_object(struct completion *c, const struct command *command)
 {
 	struct run before;
-	int count = (int)(c->run->word_count - 1 - c->first);
 	const struct verb *verb;
 	const struct opt *object;
 
 	complete_parse(c, command, &before);
-	/* Without arguments, the parser assumes `list`. */
-	verb = count == 0 && command->verbs->action ? NULL : verb_given(&before);
+	verb = before.is_verb_implied ? NULL : verb_given(&before);
 	object = verb ? opt_find(command->opts, verb->object, strlen(verb->object)) : NULL;
 	if (!verb)
 		complete_verbs(c, command);
@@ -336,7 +338,9 @@ static void complete_line(struct completion *c, const struct command *command)
 	}
 	if (word[0] == '-') {
 		complete_options(c, command->opts);
-		complete_options(c, opt_frame_rows);
+		for (o = common_opts; o->name; o++)
+			if (common_opt_resolve(command, o) == o)
+				complete_option(c, o);
 		return;
 	}
 	complete_word(c, command);

@@ -22,6 +22,17 @@
 #define KEPT_BYTES (32 * 1024 * 1024)
 #define KEPT_STEP_BYTES (1024 * 1024)
 
+static struct {
+	int64_t timeout_ms;
+	bool waits_for_bootstrap;
+} defaults;
+
+void connect_set_defaults(const struct run *run)
+{
+	defaults.timeout_ms = run->timeout_ms;
+	defaults.waits_for_bootstrap = run->is_apache && !run->command->fails_fast;
+}
+
 /* ---- Where the servers come from ---------------------------------------------------------- */
 
 static const char *connect_variable(const char *name)
@@ -156,6 +167,7 @@ static int connect_read_file(const struct cluster_args *args, struct props *file
 {
 	int rc = args->command_config ? connect_read_props(args->command_config, file, err) : 0;
 	struct props options;
+	int64_t timeout_ms = args->timeout_ms > 0 ? args->timeout_ms : defaults.timeout_ms;
 	char ms[24];
 
 	props_init(&options);
@@ -170,8 +182,8 @@ static int connect_read_file(const struct cluster_args *args, struct props *file
 	for (size_t i = 0; i < options.count; i++)
 		props_set(file, options.items[i].key, options.items[i].value);
 	props_fini(&options);
-	if (args->timeout_ms > 0) {
-		snprintf(ms, sizeof(ms), "%" PRId64, args->timeout_ms);
+	if (timeout_ms > 0) {
+		snprintf(ms, sizeof(ms), "%" PRId64, timeout_ms);
 		props_set(file, "default.api.timeout.ms", ms);
 		props_set(file, "request.timeout.ms", ms);
 	}
@@ -476,7 +488,8 @@ static void connect_keep_memory(void)
 int connect_open(struct connection *out, struct client_config *config, const char *name,
 		 struct err *err)
 {
-	struct client_options options = {.name = name};
+	struct client_options options = {.name = name,
+					 .waits_for_bootstrap = defaults.waits_for_bootstrap};
 	int rc = client_new(&out->client, config, &options, err);
 
 	if (rc < 0) {

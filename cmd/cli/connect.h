@@ -72,6 +72,10 @@ struct connection {
 	struct client *client;
 };
 
+/* Called by the frame before a command runs. Applies the common --timeout to all connections, and
+ * under Apache's names makes them wait for a broker that is still starting. */
+void connect_set_defaults(const struct run *run);
+
 /* Is a server named by option, environment or profile? Apache's tools insist on it. */
 bool connect_has_server(const struct run *run);
 

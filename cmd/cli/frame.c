@@ -1,5 +1,6 @@
 /* From argv to a running command. */
 #include "cmd/cli/command.h"
+#include "cmd/cli/connect.h"
 #include "cmd/cli/old_names.h"
 #include "cmd/cli/output.h"
 
@@ -152,7 +153,7 @@ static int frame_help(const struct run *run)
 	struct out text;
 
 	if (!to_stderr) {
-		help_print(run->name, run->command, false);
+		help_print(run->name, run->command, run->wants_short_help ? HELP_SHORT : HELP_AUTO);
 		return EXIT_OK;
 	}
 	out_init(&text, 1 << 20);
@@ -164,16 +165,6 @@ static int frame_help(const struct run *run)
 	print_error_bytes(text.data, text.len);
 	out_fini(&text);
 	return EXIT_FAILED;
-}
-
-/* --quiet, where a command has it. */
-static void frame_quiet(const struct run *run)
-{
-	const struct opt *rows = run->command->opts;
-
-	for (unsigned i = 0; rows[i].name; i++)
-		if (strcmp(rows[i].name, "quiet") == 0 && rows[i].type == OPT_FLAG)
-			output_set_quiet(run->given[i] > 0);
 }
 
 static int frame_refuse(const struct run *run, const struct err *err)
@@ -250,7 +241,8 @@ static int frame_run(struct run *run, int argc, char **argv)
 	if (run->wants_help || (run->is_apache && argc == 0 && run->command->intro) ||
 	    !run->command->run)
 		return frame_help(run);
-	frame_quiet(run);
+	output_set_quiet(run->is_quiet);
+	connect_set_defaults(run);
 	return run->command->run(run, args);
 }
 
@@ -309,14 +301,18 @@ static void frame_handle_as_init(void)
 	signal(SIGINT, frame_signalled);
 }
 
-/* Options that say which cluster may stand in front, each with its value: `kavka --profile lab
- * topics` is `kavka topics --profile lab`. */
+/* Shared options may precede the command: `kavka -q --profile lab topics` is
+ * `kavka topics -q --profile lab`. */
 static void frame_options_last(int argc, char **argv)
 {
 	int count = 0;
 
-	while (count + 1 < argc && argv[count + 1][0] == '-')
-		count += strchr(argv[count + 1], '=') ? 1 : 2;
+	while (count + 1 < argc && argv[count + 1][0] == '-') {
+		const char *option = argv[++count];
+
+		if (!strchr(option, '=') && !word_in("-q --quiet --json", option, strlen(option)))
+			count++; /* its value */
+	}
 	for (count = count + 1 < argc ? count : 0; count > 0; count--) {
 		char *first = argv[1];
 
@@ -356,6 +352,10 @@ int frame_main(const struct command *const *table, int argc, char **argv)
 	if (strcmp(name, "--version") == 0 || strcmp(name, "-V") == 0 ||
 	    strcmp(name, "version") == 0) {
 		print_text("kavka %s (speaks Kafka %s)\n", KAVKA_VERSION, KAFKA_VERSION);
+		return print_flush() < 0 ? EXIT_FAILED : EXIT_OK;
+	}
+	if (strcmp(name, "-h") == 0 && argc == 2) {
+		help_print_short_overview();
 		return print_flush() < 0 ? EXIT_FAILED : EXIT_OK;
 	}
 	if (strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0)

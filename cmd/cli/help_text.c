@@ -15,11 +15,12 @@
 #define HELP_INDENT 2
 #define HELP_HEAD_MAX 34 /* longer option names get a line of their own */
 #define HELP_OWN_HEAD_MAX 26
+#define HELP_COLUMNS 80
 #define HELP_LINES 24 /* of the first screen, with the shell's next line */
 
 const char *help_opt_head(struct arena *a, const struct opt *o)
 {
-	const char *brief = o->brief ? arena_printf(a, "-%c, ", o->brief) : "";
+	const char *brief = opt_brief(o) ? arena_printf(a, "-%c, ", opt_brief(o)) : "";
 
 	if (!o->arg)
 		return arena_printf(a, "%s--%s", brief, o->name);
@@ -87,7 +88,7 @@ static bool help_shows(const struct opt *o)
 /* How wide the column of names is. */
 static unsigned help_head_width(const struct command *c, unsigned max)
 {
-	unsigned width = (unsigned)strlen("-h, --help");
+	unsigned width = (unsigned)strlen("-q, --quiet");
 	struct arena a;
 
 	arena_init(&a);
@@ -104,8 +105,8 @@ static unsigned help_head_width(const struct command *c, unsigned max)
 static void help_write_frame_rows(struct out *out, const struct command *c, unsigned head_width,
 				  unsigned width)
 {
-	for (const struct opt *o = opt_frame_rows; o->name; o++)
-		if (!opt_has(c, o->name))
+	for (const struct opt *o = common_opts; o->name; o++)
+		if (common_opt_resolve(c, o) == o)
 			help_write_row(out, o, head_width, width);
 }
 
@@ -147,6 +148,11 @@ static bool help_is_in(const struct opt_group *groups, const char *name)
 		if (word_in(groups->options, name, strlen(name)))
 			return true;
 	return false;
+}
+
+bool help_is_shared(const char *option)
+{
+	return help_is_in(shared_groups, option);
 }
 
 static void help_write_title(struct out *out, const char *title, bool *is_begun)
@@ -193,7 +199,7 @@ static void help_write_groups(struct out *out, const struct command *c, unsigned
 	}
 	for (const struct opt_group *g = shared_groups; g->title; g++)
 		help_write_group(out, c, g, head_width, width);
-	out_text(out, "\nHelp:\n");
+	out_text(out, "\nGeneral:\n");
 	help_write_frame_rows(out, c, head_width, width);
 }
 
@@ -299,13 +305,41 @@ static void help_write_foot(struct out *out, const char *name, const struct comm
 		   opt_has(c, "bootstrap-server") ? "   Connect with: -b host:port" : "");
 }
 
+/* The screen lines that `text` occupies; long lines wrap. */
+static unsigned help_height(const char *text, size_t len)
+{
+	unsigned height = 0, column = 0;
+
+	for (size_t i = 0; i < len; i++) {
+		if (text[i] == '\n' || column == HELP_COLUMNS) {
+			height++;
+			column = 0;
+		}
+		column += text[i] != '\n';
+	}
+	return height;
+}
+
+/* Lists as many subcommands with their summaries as fit above the foot and the shell's line. */
+static void help_cut_subs(struct out *out, const char *name, const struct command *c)
+{
+	for (unsigned line_count = HELP_LINES; line_count > 0; line_count--) {
+		out->len = 0;
+		help_write_head(out, name, c);
+		out_byte(out, '\n');
+		help_write_subs_within(out, c, line_count);
+		if (help_height((const char *)out->data, out->len) <= HELP_LINES - 2)
+			return;
+	}
+}
+
 /* As many whole rows as the first screen takes. */
 static void help_cut(struct out *out, const char *text, size_t len)
 {
 	const char *line = text, *cut = text, *end = text + len;
 	bool is_behind_title = false;
 
-	for (int i = 0; i < HELP_LINES - 3 && line < end; i++) {
+	while (line < end && help_height(text, (size_t)(line - text)) < HELP_LINES - 3) {
 		const char *next = (const char *)memchr(line, '\n', (size_t)(end - line)) + 1;
 
 		if (*line == '\n' || (strncmp(line, "  -", 3) == 0 && !is_behind_title))
@@ -313,7 +347,7 @@ static void help_cut(struct out *out, const char *text, size_t len)
 		is_behind_title = *line != ' ' && *line != '\n';
 		line = next;
 	}
-	out_bytes(out, text, (size_t)(cut - text));
+	out_bytes(out, text, line == end ? len : (size_t)(cut - text));
 }
 
 /* By the program that people have for it; without any, as it is. */
@@ -333,30 +367,23 @@ static void help_page(const struct out *text)
 	pclose(pager);
 }
 
-void help_print(const char *name, const struct command *c, bool is_all)
+void help_print(const char *name, const struct command *c, enum help_length length)
 {
 	struct out text, first;
-	bool is_screen = help_is_own(name) && isatty(STDOUT_FILENO);
+	bool is_screen = help_is_own(name) && (length == HELP_SHORT || isatty(STDOUT_FILENO));
 
 	out_init(&text, 1 << 20);
 	out_init(&first, 1 << 20);
-	help_write_as(&text, name, c, 80);
+	help_write_as(&text, name, c, HELP_COLUMNS);
 	if (!is_screen) {
 		print_bytes(text.data, text.len);
-	} else if (is_all) {
+	} else if (length == HELP_FULL) {
 		help_page(&text);
 	} else {
-		if (c->subs) {
-			unsigned left_count = HELP_LINES - 2; /* the foot, and the shell's line */
-
-			help_write_head(&first, name, c);
-			out_byte(&first, '\n');
-			for (size_t i = 0; i < first.len; i++)
-				left_count -= first.data[i] == '\n';
-			help_write_subs_within(&first, c, left_count);
-		} else {
+		if (c->subs)
+			help_cut_subs(&first, name, c);
+		else
 			help_cut(&first, (const char *)text.data, text.len);
-		}
 		help_write_foot(&first, name, c);
 		print_bytes(first.data, first.len);
 	}

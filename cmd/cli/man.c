@@ -46,8 +46,8 @@ static void man_sentences(struct out *out, const char *text)
 static void man_row(struct out *out, const struct opt *o, bool has_apache)
 {
 	out_text(out, ".It");
-	if (o->brief)
-		out_printf(out, " Fl %c ,", o->brief);
+	if (opt_brief(o))
+		out_printf(out, " Fl %c ,", opt_brief(o));
 	out_printf(out, " Fl -%s", o->name);
 	if (o->arg && o->type == OPT_OPTIONAL)
 		out_printf(out, " Op Ar %s", o->arg);
@@ -88,8 +88,8 @@ static void man_rows(struct out *out, const struct command *c, bool has_apache)
 		if (o->type != OPT_GONE && !(o->flags & OPT_OLD))
 			man_row(out, o, has_apache);
 	}
-	for (const struct opt *o = opt_frame_rows; o->name; o++) {
-		if (!opt_has(c, o->name))
+	for (const struct opt *o = common_opts; o->name; o++) {
+		if (common_opt_resolve(c, o) == o)
 			man_row(out, o, has_apache);
 	}
 	out_text(out, ".El\n");

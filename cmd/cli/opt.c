@@ -11,11 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-const struct opt opt_frame_rows[] = {
-	{"help", .type = OPT_FLAG, .brief = 'h', .help = "Print this help and exit."},
-	{"version", .type = OPT_FLAG, .help = "Print the version and exit."},
-	OPT_END,
-};
+/* The only options of kavka's own that the argparse dialect abbreviates. The list is closed: a new
+ * option must not make a released abbreviation ambiguous. */
+#define ABBREVIATED_OWN_OPTS "command-property json output profile quiet timeout"
 
 struct parse {
 	struct run *run;
@@ -81,6 +79,8 @@ static const struct opt *opt_find_prefix(const struct opt *rows, const char *nam
 
 		if (strncmp(o->name, name, len) != 0)
 			continue;
+		if (is_own && !word_in(ABBREVIATED_OWN_OPTS, o->name, strlen(o->name)))
+			continue;
 		found[is_own] = o;
 		counts[is_own]++;
 	}
@@ -95,9 +95,23 @@ static const struct opt *parse_find(const struct parse *p, const char *name, siz
 
 	if (!o && p->command->dialect == ARGPARSE && len > 0)
 		o = opt_find_prefix(p->command->opts, name, len);
-	if (!o)
-		o = opt_find(opt_frame_rows, name, len);
-	return o;
+	if (o)
+		return o;
+	o = opt_find(common_opts, name, len);
+	return o ? common_opt_resolve(p->command, o) : NULL;
+}
+
+static const struct opt *parse_find_brief(const struct parse *p, char letter)
+{
+	const struct opt *o = opt_find_brief(p->command->opts, letter);
+
+	if (o)
+		return o;
+	/* Apache's jopt-simple tools have no -h. */
+	if (letter == 'h' && p->run->is_apache && p->command->dialect == JOPT)
+		return NULL;
+	o = opt_find_brief(common_opts, letter);
+	return o ? common_opt_resolve(p->command, o) : NULL;
 }
 
 bool opt_has(const struct command *c, const char *name)
@@ -177,11 +191,19 @@ static int parse_missing(const struct parse *p, const struct opt *o, struct err 
 	return err_set(err, E_USAGE, "Option %s requires an argument", o->name);
 }
 
-/* "5s" for an option in milliseconds, "10MB" for a size: where the unit is clear, and only under
- * kavka's own names. */
+static bool opt_is_in_ms(const struct opt *o)
+{
+	const char *suffix = strrchr(o->name, '-');
+
+	return strcmp(o->name, "timeout") == 0 || (suffix && strcmp(suffix, "-ms") == 0) ||
+	       word_in("ms interval_ms", o->arg, strlen(o->arg));
+}
+
+/* "5s" for an option in milliseconds, "10MB" for a size: where the unit is clear, and only for
+ * kavka's own names or options. */
 static bool parse_with_unit(const struct opt *o, const char *text, int64_t *out)
 {
-	if (strcmp(o->arg, "ms") == 0)
+	if (opt_is_in_ms(o))
 		return duration_parse(text, out, NULL) == 0;
 	return (strcmp(o->arg, "size") == 0 || strcmp(o->arg, "bytes") == 0) &&
 	       size_parse(text, out, NULL) == 0;
@@ -197,7 +219,8 @@ static int parse_int(const struct parse *p, const struct opt *o, const char *tex
 
 	errno = 0;
 	v = strtoll(text, &end, 10);
-	if (!is_apache && *end != '\0' && parse_with_unit(o, text, &with_unit)) {
+	if ((!is_apache || (o->flags & OPT_OWN)) && *end != '\0' &&
+	    parse_with_unit(o, text, &with_unit)) {
 		v = with_unit;
 		end = "";
 	}
@@ -269,14 +292,25 @@ static int parse_store(struct parse *p, const struct opt *o, const char *value, 
 		       o->name, o->help);
 }
 
+/* An option is never the optional value of the preceding one. */
+static bool parse_is_option(const struct parse *p, const char *token)
+{
+	const char *name = token + strspn(token, "-");
+
+	if (name == token || *name == '\0')
+		return false;
+	return parse_find(p, name, strcspn(name, "=")) ||
+	       (token[2] == '\0' && parse_find_brief(p, *name));
+}
+
 /* One option with its value (NULL: none behind '='). */
 static int parse_option(struct parse *p, const struct opt *o, const char *value, struct err *err)
 {
 	struct run *run = p->run;
 
-	if (o == &opt_frame_rows[0] || o == &opt_frame_rows[1]) {
-		run->wants_help |= o == &opt_frame_rows[0];
-		run->wants_version |= o == &opt_frame_rows[1];
+	if (o == &common_opts[COMMON_HELP] || o == &common_opts[COMMON_VERSION]) {
+		run->wants_help |= o == &common_opts[COMMON_HELP];
+		run->wants_version |= o == &common_opts[COMMON_VERSION];
 		return 0;
 	}
 	/* Apache's tools ignore the value, so that --execute=false executes. */
@@ -288,11 +322,7 @@ static int parse_option(struct parse *p, const struct opt *o, const char *value,
 		const char *next = p->at < p->argc ? p->argv[p->at] : NULL;
 
 		if (o->type == OPT_OPTIONAL) {
-			/* A token that is an option itself is not its value. */
-			bool is_option = next && next[0] == '-' && next[1] != '\0' &&
-				parse_find(p, next + strspn(next, "-"),
-					   strcspn(next + strspn(next, "-"), "="));
-			if (next && !is_option)
+			if (next && !parse_is_option(p, next))
 				value = p->argv[p->at++];
 		} else if (!next) {
 			return parse_missing(p, o, err);
@@ -300,6 +330,11 @@ static int parse_option(struct parse *p, const struct opt *o, const char *value,
 			value = p->argv[p->at++];
 		}
 	}
+	run->is_quiet |= strcmp(o->name, "quiet") == 0;
+	if (o == &common_opts[COMMON_QUIET])
+		return 0;
+	if (o == &common_opts[COMMON_TIMEOUT])
+		return parse_int(p, o, value, &run->timeout_ms, err);
 	run->given[o - p->command->opts]++;
 	if (run->given[o - p->command->opts] > 1 && o->type != OPT_FLAG && o->type != OPT_LIST) {
 		run->is_bad_value = true;
@@ -311,20 +346,34 @@ static int parse_option(struct parse *p, const struct opt *o, const char *value,
 	return parse_store(p, o, value, err);
 }
 
-/* -c VALUE, -cVALUE, -c=VALUE, -g. Returns false if no such letter is declared. */
-static bool parse_brief(struct parse *p, const char *token, int *rc, struct err *err)
+/* Is each letter an option, up to the first that takes a value? */
+static bool parse_has_briefs(const struct parse *p, const char *letters)
 {
-	const struct opt *o = opt_find_brief(p->command->opts, token[1]);
-	const char *rest = token + 2;
+	for (; *letters; letters++) {
+		const struct opt *o = parse_find_brief(p, *letters);
 
-	if (!o && !(p->run->is_apache && p->command->dialect == JOPT))
-		o = opt_find_brief(opt_frame_rows, token[1]);
-	if (!o)
-		return false;
-	if (!opt_takes_value(o) && *rest)
-		return false;
-	*rc = parse_option(p, o, *rest ? (*rest == '=' ? rest + 1 : rest) : NULL, err);
+		if (!o)
+			return false;
+		if (opt_takes_value(o))
+			break;
+	}
 	return true;
+}
+
+/* -e, -c VALUE, -cVALUE and -c=VALUE, also joined as for getopt(3): -eqc5. */
+static int parse_briefs(struct parse *p, const char *letters, struct err *err)
+{
+	int rc = 0;
+
+	while (rc == 0 && *letters) {
+		const struct opt *o = parse_find_brief(p, *letters++);
+
+		if (opt_takes_value(o) && *letters)
+			return parse_option(p, o, letters + (*letters == '='), err);
+		p->run->wants_short_help |= o == &common_opts[COMMON_HELP];
+		rc = parse_option(p, o, NULL, err);
+	}
+	return rc;
 }
 
 /* Apache's tools pass over words that belong to nothing; "topics list" is a mistake to be told. */
@@ -411,15 +460,15 @@ static int parse_token(struct parse *p, const char *token, struct err *err)
 	char *unknown;
 	int rc;
 
-	if (p->command->dialect == ARGPARSE && token[1] != '-' && parse_brief(p, token, &rc, err))
-		return rc;
+	if (p->command->dialect == ARGPARSE && token[1] != '-' && parse_has_briefs(p, name))
+		return parse_briefs(p, name, err);
 	/* jopt-simple takes one dash for a long name. */
 	if (token[1] == '-' || p->command->dialect == JOPT)
 		o = parse_find(p, name, len);
 	if (o)
 		return parse_option(p, o, value, err);
-	if (token[1] != '-' && parse_brief(p, token, &rc, err))
-		return rc;
+	if (token[1] != '-' && parse_has_briefs(p, name))
+		return parse_briefs(p, name, err);
 	unknown = arena_strndup(&p->run->arena, name, len);
 	rc = parse_unknown(p, (int)(name - token), unknown, err);
 	if (token[1] != '-' && p->run->is_apache && p->command->dialect == JOPT &&
@@ -482,6 +531,21 @@ static int parse_defaults(struct parse *p, struct err *err)
 	return 0;
 }
 
+/* `kavka topics` lists topics, also with connection and output options. Any other option suggests
+ * that the action was forgotten. */
+static bool parse_implies_list(const struct parse *p)
+{
+	const struct opt *opts = p->command->opts;
+
+	if (p->run->is_apache || p->run->word_count > 0 || !verb_find(p->command, "list"))
+		return false;
+	for (unsigned i = 0; opts[i].name; i++)
+		if (p->run->given[i] > 0 && !help_is_shared(opts[i].name) &&
+		    strcmp(opts[i].name, "timeout") != 0)
+			return false;
+	return true;
+}
+
 int opt_parse(struct run *run, int argc, char **argv, void *args, struct err *err)
 {
 	struct parse p = {.run = run, .command = run->command, .args = args, .argv = argv,
@@ -491,9 +555,6 @@ int opt_parse(struct run *run, int argc, char **argv, void *args, struct err *er
 	run->given = arena_array(&run->arena, (size_t)opt_count(run->command->opts) + 1,
 				 sizeof(*run->given));
 	rc = parse_defaults(&p, err);
-	/* `kavka topics` alone asks which there are. */
-	if (rc == 0 && argc == 0 && !run->is_apache && verb_find(run->command, "list"))
-		rc = parse_spoken(&p, "list", err);
 	while (rc == 0 && p.at < argc) {
 		const char *token = argv[p.at++];
 
@@ -506,6 +567,9 @@ int opt_parse(struct run *run, int argc, char **argv, void *args, struct err *er
 			rc = parse_spoken(&p, token, err);
 		}
 	}
+	run->is_verb_implied = rc == 0 && parse_implies_list(&p);
+	if (run->is_verb_implied)
+		rc = parse_spoken(&p, "list", err);
 	if (rc == 0 && !run->wants_help && !run->wants_version) {
 		rc = parse_needs(&p, err);
 		if (rc == 0)
@@ -595,7 +659,7 @@ static int opt_check_row(const struct command *c, const struct opt *o, struct er
 	if (o->name[0] == '-' || strchr(o->name, ' ') || strchr(o->name, '='))
 		return err_set(err, E_INVALID, "%s '%s': bad name", c->name, o->name);
 	/* `api` has a --version with a value, which cannot be meant for the frame's. */
-	if (opt_find(opt_frame_rows, o->name, strlen(o->name)) && !opt_takes_value(o))
+	if (word_in("help version", o->name, strlen(o->name)) && !opt_takes_value(o))
 		return err_set(err, E_INVALID, "%s --%s: belongs to the frame", c->name, o->name);
 	for (const struct opt *other = c->opts; other < o; other++) {
 		if (strcmp(other->name, o->name) == 0 ||

@@ -50,7 +50,7 @@ MUST_USE int output_format(const struct output_args *args, enum output_format *o
 void output_for_reader(const struct run *run, const struct output_args *args,
 		       enum output_format *format);
 
-/* Set by the frame when a row "quiet" was given. */
+/* Set by the frame for --quiet. */
 void output_set_quiet(bool is_quiet);
 bool output_is_quiet(void);
 /* "Created topic a.": to stdout. As print_text(); the format brings the newline. */

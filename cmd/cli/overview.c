@@ -13,6 +13,7 @@
 #include <string.h>
 
 #define HELP_TEMPLATE_BYTES_MAX (1 << 20)
+#define SECTION_TITLE_WIDTH 28
 
 static const char *const section_titles[SECTION_COUNT] = {
 	[SECTION_RECORDS] = "Records",
@@ -68,6 +69,29 @@ void help_write_overview(struct out *out)
 		 "its manual.\nThe bootstrap servers come from -b (--bootstrap-server), then\n"
 		 "$KAVKA_BOOTSTRAP_SERVERS, then the current profile (kavka profile), then\n"
 		 "localhost:9092.\n");
+}
+
+void help_print_short_overview(void)
+{
+	struct arena arena;
+	struct out text;
+
+	arena_init(&arena);
+	out_init(&text, 1 << 20);
+	out_text(&text, "Usage: kavka <command> [options]\n\n");
+	for (enum section s = SECTION_NONE + 1; s < SECTION_COUNT; s++) {
+		const char *names = "";
+
+		for (unsigned i = 0; commands[i]; i++)
+			if (commands[i]->section == s)
+				names = arena_printf(&arena, "%s%s ", names, commands[i]->name);
+		out_printf(&text, "%-*s", SECTION_TITLE_WIDTH, section_titles[s]);
+		help_wrap(&text, names, SECTION_TITLE_WIDTH, 80);
+	}
+	out_text(&text, "\nMore: kavka help, kavka <command> -h   Connect with: -b host:port\n");
+	print_bytes(text.data, text.len);
+	out_fini(&text);
+	arena_fini(&arena);
 }
 
 struct help_args {
@@ -190,7 +214,7 @@ static int help_show(struct run *run, struct out *text, bool is_all)
 		full = arena_printf(&run->arena, "%s %s", full, sub->name);
 		c = sub;
 	}
-	help_print(full, c, is_all);
+	help_print(full, c, is_all ? HELP_FULL : HELP_AUTO);
 	return EXIT_OK;
 }
 

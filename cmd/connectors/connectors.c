@@ -32,7 +32,7 @@
 	 .help = "Wait until the connector and its tasks are in the new state; fail if one fails."}
 /* clang-format on */
 
-static const struct opt common_opts[] = {OPTS_CONNECT, OPT_END};
+static const struct opt plain_opts[] = {OPTS_CONNECT, OPT_END};
 static const struct opt transition_opts[] = {OPT_WAIT, OPTS_CONNECT, OPT_END};
 
 static const struct opt create_opts[] = {
@@ -80,10 +80,10 @@ static const struct opt plugins_opts[] = {
 #define NAMES(usage) .words = (usage), .offer_names = connectors_offer_names
 
 static const struct command *const connectors_subs[] = {
-	SUB("list", common_opts, connectors_list, .also = "ls", .summary = "list the connectors"),
-	SUB("status", common_opts, connectors_status, NAMES("[name ...]"), .also = "describe",
+	SUB("list", plain_opts, connectors_list, .also = "ls", .summary = "list the connectors"),
+	SUB("status", plain_opts, connectors_status, NAMES("[name ...]"), .also = "describe",
 	    .summary = "show the state of connectors and their tasks"),
-	SUB("show", common_opts, connectors_show, NAMES("name"), .also = "config",
+	SUB("show", plain_opts, connectors_show, NAMES("name"), .also = "config",
 	    .summary = "print a connector's config, as create reads it"),
 	SUB("create", create_opts, connectors_create, .words = "[file ...]",
 	    .complete_words = COMPLETE_FILE,
@@ -98,7 +98,7 @@ static const struct command *const connectors_subs[] = {
 	    .summary = "restart connectors and their tasks"),
 	SUB("offsets", offsets_opts, connectors_offsets, NAMES("name"),
 	    .summary = "show, alter or reset a connector's offsets"),
-	SUB("delete", common_opts, connectors_transition, NAMES("name ..."), .also = "rm",
+	SUB("delete", plain_opts, connectors_transition, NAMES("name ..."), .also = "rm",
 	    .summary = "delete connectors, but not their offsets"),
 	SUB("plugins", plugins_opts, connectors_plugins,
 	    .summary = "list the connector classes that the worker has"),

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/java_date.h"
 #include "base/rng.h"
+#include "base/units.h"
 #include "client/consumer.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -190,7 +191,8 @@ static int consume_check(struct consuming *c, struct err *err)
 				: "say --topic or --include");
 	errno = 0;
 	args->timeout_ms = strtoll(args->timeout ? args->timeout : "10000", &end, 10);
-	if (*end != '\0' || errno)
+	if ((*end != '\0' || errno) &&
+	    (c->run->is_apache || duration_parse(args->timeout, &args->timeout_ms, NULL) < 0))
 		return err_set(err, E_USAGE, "Cannot parse argument '%s' of option timeout",
 			       args->timeout);
 	rc = check_old(c, err);

@@ -155,6 +155,54 @@ static void check_example(const char *line)
 	wordfree(&words);
 }
 
+/* `option` parses and sets the row `name`, if the table has one. -h waives required options. */
+static void check_accepts(const struct command *c, const char *option, const char *name)
+{
+	char *argv[] = {(char *)option, "-h"};
+	struct run run = {.command = c, .name = c->name};
+	struct err err = {0};
+
+	arena_init(&run.arena);
+	if (opt_parse(&run, 2, argv, arena_zalloc(&run.arena, c->args_size + 1), &err) < 0)
+		fail_msg("%s %s: %s", c->name, option, err.text);
+	if (!run.wants_short_help || run.is_quiet != (option[1] == 'q') ||
+	    (opt_has(c, name) && !opt_given(&run, name)))
+		fail_msg("%s %s has another meaning", c->name, option);
+	arena_fini(&run.arena);
+}
+
+static void check_common_options(const struct command *const *tools)
+{
+	for (unsigned i = 0; tools && tools[i]; i++) {
+		const struct command *c = tools[i];
+		char option[128];
+
+		check_accepts(c, "-q", "quiet");
+		if (opt_has(c, "bootstrap-server"))
+			check_accepts(c, "-bhost:1", "bootstrap-server");
+		if (opt_has(c, "profile"))
+			check_accepts(c, "--timeout=5s", "timeout-ms");
+		for (const struct opt *o = c->opts; o->name; o++) {
+			snprintf(option, sizeof(option), "-q%c%s", o->brief, o->arg ? "1" : "");
+			if (o->brief)
+				check_accepts(c, option, o->name);
+			snprintf(option, sizeof(option), "--%s=5s", o->name);
+			if (o->type == OPT_INT &&
+			    (strstr(option, "-ms=") || strstr(o->help, "milliseconds")))
+				check_accepts(c, option, o->name);
+		}
+		check_common_options(c->subs);
+		check_common_options(c->aliases);
+	}
+}
+
+static void test_every_command_has_the_common_options(void **state)
+{
+	(void)state;
+	commands = table;
+	check_common_options(table);
+}
+
 static void test_every_command_is_in_the_overview(void **state)
 {
 	(void)state;
@@ -266,6 +314,7 @@ int main(void)
 		cmocka_unit_test(test_names_are_found),
 		cmocka_unit_test(test_every_command_is_in_the_overview),
 		cmocka_unit_test(test_examples_parse),
+		cmocka_unit_test(test_every_command_has_the_common_options),
 		cmocka_unit_test(test_groups_name_existing_options),
 		cmocka_unit_test(test_apache_tools_are_found_by_class),
 		cmocka_unit_test(test_what_pages_may_run),

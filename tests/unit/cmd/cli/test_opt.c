@@ -84,6 +84,44 @@ static int parse_as(const struct command *command, bool is_apache, void *to, int
 	(args = (struct test_args){0}, \
 	 parse_as(&jopt, (is_apache), &args, COUNT(__VA_ARGS__), WORDS(__VA_ARGS__)))
 
+static void test_joined_letters(void **state)
+{
+	(void)state;
+	assert_int_equal(parse(false, "-qb", "host:1"), 0);
+	assert_true(run.is_quiet);
+	assert_string_equal(args.server, "host:1");
+	assert_int_equal(parse(false, "-bq"), 0);
+	assert_false(run.is_quiet);
+	assert_string_equal(args.server, "q");
+	assert_int_equal(parse(false, "-qb"), E_USAGE);
+	assert_int_equal(parse(false, "-qx"), E_USAGE);
+	assert_string_equal(err.text, "unknown option -qx");
+}
+
+static void test_letter_is_no_optional_value(void **state)
+{
+	(void)state;
+	assert_int_equal(parse(false, "--list", "--state", "-b", "host:1"), 0);
+	assert_null(args.state);
+	assert_string_equal(args.server, "host:1");
+}
+
+static void test_new_option_keeps_abbreviations(void **state)
+{
+	static const struct opt grown_rows[] = {
+		{"proxy", OPT_STRING, AT(server), .arg = "url", .flags = OPT_OWN},
+		{"profile", OPT_STRING, AT(topic), .arg = "name", .flags = OPT_OWN},
+		{"queue", OPT_FLAG, AT(list), .help = "Queue."},
+		OPT_END,
+	};
+	static const struct command grown = {.dialect = ARGPARSE, .opts = grown_rows};
+
+	(void)state;
+	assert_int_equal(parse_as(&grown, false, &args, 2, WORDS("--pro=a", "--qu")), 0);
+	assert_true(opt_given(&run, "profile"));
+	assert_true(opt_given(&run, "queue"));
+}
+
 static void test_forms(void **state)
 {
 	(void)state;
@@ -285,6 +323,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_forms),
+		cmocka_unit_test(test_joined_letters),
+		cmocka_unit_test(test_letter_is_no_optional_value),
+		cmocka_unit_test(test_new_option_keeps_abbreviations),
 		cmocka_unit_test(test_letters),
 		cmocka_unit_test(test_advice),
 		cmocka_unit_test(test_values_that_look_like_options),
