@@ -3,10 +3,10 @@
  * unfinished (perhaps empty). The answer is one candidate a line, a TAB and a description behind it
  * where there is one; behind one that ends in '=' comes no blank. ":files" alone asks the shell for
  * file names. Topics and groups come from the
- * cluster, with a short limit of time and without any complaint. Words and candidates are unquoted:
+ * cluster, through complete_cluster.h. Words and candidates are unquoted:
  * quoting is the shell's part. */
 #include "cmd/cli/command.h"
-#include "cmd/cli/connect.h"
+#include "cmd/cli/complete_cluster.h"
 
 #include "base/buf.h"
 #include "config/config.h"
@@ -107,6 +107,7 @@ static void complete_offer_name(void *ctx, const char *name, const char *text)
 		complete_offer(c, name, text);
 }
 
+/* --command-property is ignored: it can hold a token command, and TAB runs no typed text. */
 static void complete_from_cluster(struct completion *c, enum complete what)
 {
 	struct cluster_args args = {
@@ -115,7 +116,7 @@ static void complete_from_cluster(struct completion *c, enum complete what)
 		.profile = complete_given(c->run, "profile", 0),
 	};
 
-	connect_complete(what, &args, complete_offer_name, c);
+	complete_cluster(what, &args, complete_offer_name, c);
 }
 
 static void complete_from_lab(struct completion *c, enum complete what)
@@ -194,8 +195,8 @@ static void complete_value(struct completion *c, enum complete what, const char 
 	case COMPLETE_FILE: print_text(":files\n"); break;
 	case COMPLETE_WORDS: complete_words(c, words); break;
 	case COMPLETE_TOPIC:
-	case COMPLETE_GROUP:
-	case COMPLETE_PROFILE: complete_from_cluster(c, what); break;
+	case COMPLETE_GROUP: complete_from_cluster(c, what); break;
+	case COMPLETE_PROFILE: complete_profiles(complete_offer_name, c); break;
 	case COMPLETE_LAB:
 	case COMPLETE_NODE: complete_from_lab(c, what); break;
 	case COMPLETE_CONFIG: complete_configs(c); break;

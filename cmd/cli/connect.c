@@ -5,7 +5,6 @@
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/providers.h"
-#include "client/admin.h"
 #include "client/librdkafka.h"
 #include "schema/config.h"
 
@@ -17,7 +16,6 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#define COMPLETE_TIMEOUT_MS "800"
 /* The largest that M_MMAP_THRESHOLD takes, and as much as a producer's buffer.memory. */
 #define KEPT_BYTES (32 * 1024 * 1024)
 #define KEPT_STEP_BYTES (1024 * 1024)
@@ -539,102 +537,4 @@ int connect_check_bootstrap(const char *servers, struct err *err)
 		servers += *servers == ',';
 	}
 	return 0;
-}
-
-/* ---- The TAB key -------------------------------------------------------------------------- */
-
-static void complete_topics(struct client *c, struct arena *a,
-			    void (*offer)(void *ctx, const char *word, const char *text), void *ctx)
-{
-	struct metadata_response *response;
-	struct err err = {0};
-
-	if (admin_metadata(c, NULL, 0, a, &response, &err) < 0)
-		return;
-	for (int32_t i = 0; i < response->topics_count; i++) {
-		const struct metadata_response_topic *t = &response->topics[i];
-
-		offer(ctx, arena_strndup(a, t->name.data, t->name.len),
-		      arena_printf(a, "%d partition%s", t->partitions_count,
-				   t->partitions_count == 1 ? "" : "s"));
-	}
-}
-
-static void complete_groups(struct client *c, struct arena *a,
-			    void (*offer)(void *ctx, const char *word, const char *text), void *ctx)
-{
-	struct list_groups_request *request = WIRE_NEW(a, list_groups_request);
-	struct call *calls;
-	struct err err = {0};
-	size_t count;
-
-	if (admin_every_broker(c, API_LIST_GROUPS, request, a, &calls, &count, &err) < 0)
-		return;
-	for (size_t i = 0; i < count; i++) {
-		const struct list_groups_response *response = calls[i].response;
-
-		for (int32_t g = 0; calls[i].rc == 0 && g < response->groups_count; g++) {
-			struct str id = response->groups[g].group_id;
-
-			/* No command line can name a group with a NUL. */
-			if (id.len > 0 && !memchr(id.data, '\0', id.len))
-				offer(ctx, arena_strndup(a, id.data, id.len), NULL);
-		}
-		call_fini(&calls[i]);
-	}
-}
-
-static void complete_profiles(struct arena *a,
-			      void (*offer)(void *ctx, const char *word, const char *text),
-			      void *ctx)
-{
-	struct profiles *p;
-	const char *name;
-
-	if (profiles_open(&p, NULL) < 0)
-		return;
-	for (size_t i = 0; (name = profiles_name(p, i)); i++) {
-		struct props props;
-		const char *servers = NULL;
-
-		props_init(&props);
-		if (profiles_read(p, name, &props, NULL) == 0)
-			servers = props_get(&props, "bootstrap.servers");
-		offer(ctx, name, servers ? arena_strdup(a, servers) : NULL);
-		props_fini(&props);
-	}
-	profiles_free(p);
-}
-
-void connect_complete(enum complete what, const struct cluster_args *args,
-		      void (*offer)(void *ctx, const char *word, const char *text), void *ctx)
-{
-	struct client_config *config;
-	struct connection c;
-	struct err err = {0};
-	struct arena a;
-
-	if (what == COMPLETE_PROFILE) {
-		arena_init(&a);
-		complete_profiles(&a, offer, ctx);
-		arena_fini(&a);
-		return;
-	}
-	config = connect_config(args, CLIENT_ADMIN, &err);
-	if (!config)
-		return;
-	if (client_config_set(config, "default.api.timeout.ms", COMPLETE_TIMEOUT_MS, &err) < 0 ||
-	    client_config_set(config, "request.timeout.ms", COMPLETE_TIMEOUT_MS, &err) < 0) {
-		client_config_free(config);
-		return;
-	}
-	if (connect_open(&c, config, NULL, &err) < 0)
-		return;
-	arena_init(&a);
-	if (what == COMPLETE_TOPIC)
-		complete_topics(c.client, &a, offer, ctx);
-	else
-		complete_groups(c.client, &a, offer, ctx);
-	arena_fini(&a);
-	connect_close(&c);
 }

@@ -122,10 +122,6 @@ const char *connect_setting(const struct cluster_args *args, const char *key, st
 /* The profile in effect; NULL: none. */
 const char *connect_profile_name(const struct cluster_args *args, struct arena *a);
 
-/* For the TAB key: offers the cluster's topics or groups; silent if that takes too long. */
-void connect_complete(enum complete what, const struct cluster_args *args,
-		      void (*offer)(void *ctx, const char *word, const char *text), void *ctx);
-
 /* Apache's check of addresses: "" and entries without a port. 0 or E_USAGE with its text. */
 MUST_USE int connect_check_bootstrap(const char *servers, struct err *err);
 

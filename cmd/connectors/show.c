@@ -7,7 +7,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
-#define COMPLETE_TIMEOUT_MS 800
+#define COMPLETE_TIMEOUT_MS 3000 /* four round trips of 600 ms for HTTPS */
 
 static int name_order(const void *a, const void *b)
 {

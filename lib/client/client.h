@@ -182,6 +182,8 @@ MUST_USE int client_wait(struct client *c, bool (*done)(void *ctx), void *ctx,
 /* Makes the waiting function that runs, or the next one, return E_INTERRUPTED. From callbacks of
  * the loop (a signal's). */
 void client_interrupt(struct client *c);
+/* The latest peer_last_active_ms() of all connections; -1 if none is open or being opened. */
+int64_t client_last_active_ms(struct client *c);
 
 /* Highest version of the API that both sides have, on the connection to the node (-1: any broker
  * connected); -1 if not known yet or not supported. */

@@ -124,6 +124,28 @@ static void node_backoff_over(struct peer *p)
 	call_route_all(n->client);
 }
 
+static int64_t node_last_active_ms(const struct node *n)
+{
+	int64_t last_ms = -1;
+
+	for (int i = 0; i < LANE_COUNT; i++)
+		if (n->peers[i])
+			last_ms = MAX(last_ms, peer_last_active_ms(n->peers[i]));
+	return last_ms;
+}
+
+int64_t client_last_active_ms(struct client *c)
+{
+	int64_t last_ms = -1;
+	struct node *n;
+
+	LIST_FOREACH (&c->node_list, n, struct node, list_node)
+		last_ms = MAX(last_ms, node_last_active_ms(n));
+	for (unsigned i = 0; i < c->bootstrap_count; i++)
+		last_ms = MAX(last_ms, node_last_active_ms(c->bootstrap[i]));
+	return last_ms;
+}
+
 /* ---- What brokers can do --------------------------------------------------------------------- */
 
 static const struct peer *node_ready_peer(struct client *c, int32_t node_id)

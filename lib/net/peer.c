@@ -604,6 +604,13 @@ void peer_throttle(struct peer *p, int64_t ms)
 
 /* ---- What is known --------------------------------------------------------------------------- */
 
+int64_t peer_last_active_ms(const struct peer *p)
+{
+	if (p->state == PEER_DOWN)
+		return -1;
+	return p->conn ? p->conn->conn.last_active_ms : 0;
+}
+
 bool peer_may_connect(const struct peer *p)
 {
 	return p->state == PEER_DOWN && !uv_is_active((const uv_handle_t *)&p->timer);

@@ -160,6 +160,8 @@ void peer_close_idle(struct peer *p, int64_t idle_ms);
 /* The node asks for a pause: no request leaves before it is over. */
 void peer_throttle(struct peer *p, int64_t ms);
 
+/* When the connection was established or last moved bytes (monotonic); 0: connecting; -1: down. */
+int64_t peer_last_active_ms(const struct peer *p);
 /* Down, and the backoff is over. */
 bool peer_may_connect(const struct peer *p);
 bool peer_is_resolving(const struct peer *p);
