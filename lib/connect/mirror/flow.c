@@ -46,7 +46,9 @@ bool mirror_is_connection_key(const char *key)
 		return false;
 	return strcmp(key, "bootstrap.servers") == 0 || strcmp(key, "security.protocol") == 0 ||
 	       strncmp(key, "ssl.", 4) == 0 || strncmp(key, "sasl.", 5) == 0 ||
-	       strncmp(key, "kavka.sasl.", 11) == 0;
+	       strncmp(key, "kavka.sasl.", 11) == 0 || strcmp(key, "kavka.address.map") == 0 ||
+	       strcmp(key, "kavka.socks5.proxy") == 0 ||
+	       strcmp(key, "enable.ssl.certificate.verification") == 0;
 }
 
 /* Not the connectors' own consumer.poll.timeout.ms and admin.timeout.ms, nor the overrides for the
