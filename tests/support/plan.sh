@@ -116,6 +116,7 @@ clients_lane()
 	isolated "transactions" 600 tests/interop/transactions/run "${short[@]}"
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
 	isolated "SASL" 300 tests/interop/sasl/run kavka
+	isolated "cloud logins" 300 tests/interop/cloud/run
 	isolated "schema registry" 300 tests/interop/registry/run
 	isolated "examples in help and docs" 600 tests/examples/run
 	isolated "Avro against Java" 300 tests/interop/avro/run
@@ -222,12 +223,13 @@ sanitized()
 		# Lessons run commands that have tests of their own.
 		mapfile -t files < <(find tests/cli -name '*.bats' ! -name lesson.bats)
 	else
-		files+=(tests/cli/{acls,sasl,share-consumer,transactions}.bats)
+		files+=(tests/cli/{acls,client-files,sasl,share-consumer,transactions,tunnels}.bats)
 	fi
 	suite "$1 unit and wire tests" "$(pick 1200 14400)" "${checked[@]}" \
 		ctest --preset "$1" -j "$(nproc)" "${unit[@]}"
 	suite "$1 command tests" "$(pick 1200 14400)" "${checked[@]}" \
 		"${cli_tests[@]:?}" "${files[@]}"
+	suite "$1 cloud logins" "$(pick 300 3600)" "${checked[@]}" tests/interop/cloud/run
 	suite "$1 interop" "$(pick 300 3600)" "${checked[@]}" \
 		env COUNT=2000 tests/interop/run kavka kcat librdkafka
 }
