@@ -331,21 +331,24 @@ static void prompt_accept_pasted_lines(struct prompt *p)
 	if (!newline)
 		return;
 
-	int end = (int)(newline - *rl.rl_line_buffer);
-	char *lines = xstrndup(*rl.rl_line_buffer, (size_t)end + 1);
-	char *remainder = xstrdup(newline + 1);
+	char *lines = xstrndup(*rl.rl_line_buffer, (size_t)(newline - *rl.rl_line_buffer) + 1);
+	char *buffer = xstrdup(*rl.rl_line_buffer), *rest = buffer;
 
-	rl.rl_delete_text(end, *rl.rl_end);
-	*rl.rl_point = *rl.rl_mark = end; /* an empty region removes the highlighting */
-	rl.rl_redisplay();
-	rl.rl_crlf();
+	/* Echo the lines one by one: readline cannot draw a buffer taller than the screen. */
+	rl.rl_clear_visible_line();
+	while (strchr(rest, '\n')) {
+		rl.rl_replace_line(strsep(&rest, "\n"), 1);
+		*rl.rl_point = *rl.rl_mark = *rl.rl_end; /* no highlighted region */
+		rl.rl_forced_update_display();
+		rl.rl_crlf();
+	}
 	prompt_remove(p);
 	prompt_install(p);
 	prompt_done(lines);
 	rl.using_history();
-	rl.rl_insert_text(remainder);
+	rl.rl_insert_text(rest);
 	rl.rl_redisplay();
-	free(remainder);
+	free(buffer);
 }
 
 static void prompt_polled(uv_poll_t *handle, int status, int events)

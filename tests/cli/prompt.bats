@@ -260,7 +260,7 @@ screen_like()
 	sees ">"
 	terminal set-buffer $'a\tb\n\nc\nd'
 	terminal paste-buffer -p
-	sees_like $'*\nc\n>d'
+	sees_like $'*\n>\n>c\n>d'
 	terminal set-buffer $'e\nincomplete'
 	terminal paste-buffer -p
 	sees_like $'*\n>de\n>incomplete'
