@@ -135,6 +135,7 @@ int jq_program_new(struct jq_program **out, const struct jq_options *options, st
 	p->uses_key = strstr(expression, "key") != NULL;
 	p->uses_headers = strstr(expression, "headers") != NULL;
 	p->values.wants_exact = options->is_stored;
+	p->values.keeps_escapes = options->serde != NULL;
 	arena_init(&p->arena);
 	out_init(&p->text, BATCH_DECOMPRESSED_BYTES_MAX);
 	p->state = libjq.jq_init();

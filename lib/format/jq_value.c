@@ -39,6 +39,7 @@ int jq_library_load(struct err *err)
 
 void jq_values_fini(struct jq_values *v)
 {
+	map_fini(&v->escaped);
 	arena_fini(&v->arena);
 	free(v->literals);
 	free(v->large);
@@ -46,6 +47,8 @@ void jq_values_fini(struct jq_values *v)
 
 void jq_values_reset(struct jq_values *v)
 {
+	map_fini(&v->escaped);
+	map_init(&v->escaped);
 	arena_reset(&v->arena);
 	v->literal_count = v->large_count = 0;
 	v->is_sorted = false;
@@ -107,7 +110,12 @@ static jv jq_parse_node(struct jq_values *v, const struct json_node *node)
 		for (const struct json_node *n = node->first; n; n = n->next)
 			value = libjq.jv_array_append(value, jq_parse_node(v, n));
 		return value;
-	case JSON_STRING: return jq_value_of_text(node->text);
+	case JSON_STRING:
+		if (v->keeps_escapes && node->has_escaped_alnum &&
+		    !map_get(&v->escaped, node->text.data, node->text.len))
+			map_put(&v->escaped, arena_zalloc(&v->arena, sizeof(struct map_node)),
+				node->text.data, node->text.len);
+		return jq_value_of_text(node->text);
 	case JSON_INTEGER:
 	case JSON_REAL: return jq_parse_number(v, node->text);
 	case JSON_NULL: return libjq.jv_null();
@@ -196,6 +204,30 @@ static int jq_write_number(const struct jq_values *v, jv number, struct out *out
 	return rc;
 }
 
+static void jq_write_string(const struct jq_values *v, struct str text, struct out *out)
+{
+	bool needs_escape = true;
+
+	if (v->escaped.count == 0 || !map_get(&v->escaped, text.data, text.len)) {
+		json_text_string(out, text);
+		return;
+	}
+	out_byte(out, '"');
+	for (size_t i = 0; i < text.len; i++) {
+		uint8_t c = (uint8_t)text.data[i];
+
+		if (c >= 0x80) {
+			out_byte(out, c);
+		} else if (needs_escape && isalnum(c)) {
+			out_printf(out, "\\u%04X", c);
+			needs_escape = false;
+		} else {
+			json_text_latin1(out, c);
+		}
+	}
+	out_byte(out, '"');
+}
+
 /* Takes `value`. */
 static int jq_write_json(struct jq_values *v, jv value, unsigned depth, struct out *out,
 			 struct err *err)
@@ -234,7 +266,7 @@ static int jq_write_json(struct jq_values *v, jv value, unsigned depth, struct o
 		out_byte(out, ']');
 		break;
 	case JV_KIND_STRING:
-		json_text_string(out, jq_value_text(value));
+		jq_write_string(v, jq_value_text(value), out);
 		rc = jq_check_string(v, jq_value_text(value), err);
 		break;
 	case JV_KIND_NUMBER: rc = jq_write_number(v, value, out, err); break;

@@ -9,6 +9,7 @@
 #include "base/arena.h"
 #include "base/buf.h"
 #include "base/lazy.h"
+#include "base/map.h"
 
 #include <jq.h>
 
@@ -43,6 +44,10 @@ struct jq_values {
 	size_t large_count, large_cap;
 	bool is_sorted;
 	bool wants_exact; /* set by the caller: writing a rounded number is an error */
+	/* Set by the caller: a string that had an escaped letter or digit is written with one,
+	 * which is how the bytes of an Avro decimal are told from a quoted number. */
+	bool keeps_escapes;
+	struct map escaped; /* those strings */
 };
 
 void jq_values_fini(struct jq_values *v);

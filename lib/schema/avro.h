@@ -120,7 +120,7 @@ MUST_USE int avro_read(const struct avro_schema *s, enum avro_style style, struc
 
 /* What the writer does with a decimal's string that is text and has no escaped letter or digit. */
 enum avro_decimals {
-	AVRO_DECIMALS_CHECKED, /* refuses it */
+	AVRO_DECIMALS_CHECKED, /* refuses it, or warns once: see avro_decimal_classify() */
 	AVRO_DECIMALS_BYTES,   /* takes it as bytes, as Java does */
 };
 

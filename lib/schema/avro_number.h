@@ -37,4 +37,12 @@ MUST_USE int avro_decimal_decode(const struct avro_type *t, struct str bytes, st
  * the precision are excepted, because real values often look like that: 0.53 at scale 2 is "5". */
 bool avro_decimal_is_text(const struct avro_type *t, struct str bytes);
 
+enum avro_decimal_string {
+	AVRO_DECIMAL_BINARY,    /* also for a type that is not a decimal */
+	AVRO_DECIMAL_AMBIGUOUS, /* "123" is a number, and the bytes of 32241.15 at scale 2 */
+	AVRO_DECIMAL_TEXT,      /* a number with a decimal point, or text beyond the precision */
+};
+
+enum avro_decimal_string avro_decimal_classify(const struct avro_type *t, struct str bytes);
+
 #endif

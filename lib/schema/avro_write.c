@@ -4,6 +4,7 @@
  * candidate. Otherwise each is tried by a dry run of the same functions, and the choice is cached
  * for that pair of value and union, so that nested unions do not multiply the work. */
 #include "base/mem.h"
+#include "base/say.h"
 #include "base/near.h"
 #include "base/utf8.h"
 #include "schema/avro.h"
@@ -14,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define SAY_PLACE "schema"
 #define NO_BRANCH SIZE_MAX
 /* Defaults that contain defaults can expand exponentially. They are limited to AVRO_VALUES_FREE
  * values, plus this many for each byte of input. */
@@ -208,12 +210,28 @@ static int write_decimal(struct writer *w, const struct avro_type *t, const stru
 	return 0;
 }
 
+static void warn_ambiguous_decimal(struct writer *w, struct str text)
+{
+	static _Thread_local bool has_warned;
+
+	if (has_warned)
+		return;
+	has_warned = true;
+	say_warn("the string \"%.40s\" is stored as the bytes of a decimal, not as that number: "
+		 "write numbers without quotes (--decimal-bytes silences this warning)",
+		 write_printable(w, text));
+}
+
 static int blob_check(struct writer *w, const struct avro_type *t, const struct json_node *json,
 		      struct str bytes)
 {
+	enum avro_decimal_string kind = AVRO_DECIMAL_BINARY;
+
 	/* Not in a dry run, where a refusal would send the value to another branch. */
 	if (w->out && w->decimals == AVRO_DECIMALS_CHECKED && !w->is_default &&
-	    !json->has_escaped_alnum && avro_decimal_is_text(t, bytes))
+	    !json->has_escaped_alnum)
+		kind = avro_decimal_classify(t, bytes);
+	if (kind == AVRO_DECIMAL_TEXT)
 		return err_set(w->err, E_MALFORMED,
 			       "the string \"%.40s\" would be stored as the bytes of a decimal: "
 			       "give --decimal-bytes if it comes from a consumer%s",
@@ -222,6 +240,8 @@ static int blob_check(struct writer *w, const struct avro_type *t, const struct 
 	if (t->kind == AVRO_FIXED && bytes.len != t->count)
 		return err_set(w->err, E_MALFORMED, "wants the %zu bytes of %s, has %zu", t->count,
 			       t->name, bytes.len);
+	if (kind == AVRO_DECIMAL_AMBIGUOUS)
+		warn_ambiguous_decimal(w, json->text);
 	return 0;
 }
 

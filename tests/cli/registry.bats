@@ -219,6 +219,17 @@ consume()
 	[ "$(consume 3 --value-format hex | cut -c 11- | xargs)" = "312e35 312e35 312e35" ]
 }
 
+@test "avro: decimals of digits are bytes with one warning, and --jq keeps all decimals" {
+	schema='{"type":"array","items":{"type":"bytes","logicalType":"decimal","precision":9}}'
+	printf '%s\n' '["123"]' '["2",3223093]' |
+		produce --value-format avro --value-schema "$schema" 2>warnings
+	[ "$(grep -c 'bytes of a decimal' warnings)" -eq 1 ]
+	consume 2 --value-format avro --jq 'map(.)' >filtered
+	produce --value-format avro <filtered
+	[ "$(consume 4 --value-format hex | cut -c 11- | xargs)" = \
+		"020631323300 04023206312e3500 020631323300 04023206312e3500" ]
+}
+
 @test "json-schema: the title is found and numbers are shown whatever the schema contains" {
 	printf '%s' '{"title":"P","const":"\u0000","maximum":18446744073709551615}' >p.json
 	echo 1 | produce --value-format json-schema --value-schema p.json \

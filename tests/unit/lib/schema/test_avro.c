@@ -402,7 +402,9 @@ static void decimals(void **state)
 					 "{\"type\":\"map\",\"values\":\"string\"}]",
 					 "{\"bytes\":\"1.5\"}"),
 			       "would be stored as the bytes"));
-	assert_non_null(strstr(write_hex(fixed, "\"100\""), "would be stored as the bytes"));
+	assert_string_equal(write_hex(fixed, "\"100\""), "313030");
+	assert_string_equal(write_hex(bytes, "\"1e2\""), "316532");
+	assert_non_null(strstr(write_hex(bytes, "\"12345\""), "would be stored as the bytes"));
 	/* Bytes that happen to spell a number survive a round trip, and a default is bytes. */
 	assert_both(bytes, "\"\\u0031.5\"", "312e35");
 	assert_both(bytes, "\"5\"", "35");
@@ -412,9 +414,8 @@ static void decimals(void **state)
 static void text_is_not_taken_for_a_decimal(void **state)
 {
 	static const char *const texts[] = {
-		"\"1,234.50\"", "\"$12.34\"",    "\" 12.34\"",  "\"1e2\"",          "\"1 234,50\"",
-		"\"12.\"",      "\"12.34\\n\"",  "\"(12.34)\"", "\"\\u00a312.34\"", "\"12.5%\"",
-		"\"5EUR\"",     "\"USD 12.34\"", "\"1'234\"",   "\"\\u002B12\""};
+		"\"1,234.50\"", "\"$12.34\"",       "\" 12.34\"", "\"12.\"",       "\"12.34\\n\"",
+		"\"(12.34)\"",  "\"\\u00a312.34\"", "\"12.5%\"",  "\"USD 12.34\"", "\".25\""};
 	const char *wide = "{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":38}";
 	const char *narrow = "{\"type\":\"bytes\",\"logicalType\":\"decimal\",\"precision\":9}";
 
