@@ -7,11 +7,14 @@
 #include "cmd/copy/copying.h"
 
 #include "base/clock.h"
+#include "client/admin.h"
 #include "format/template.h"
 #include "output/json_out.h"
 #include "output/print.h"
+#include "wire/errors.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 
 struct copy_args {
@@ -259,21 +262,61 @@ static void copy_print(struct copy *c)
 
 /* ---- The run --------------------------------------------------------------------------------- */
 
+static int copy_source_lacks_target(struct copy *c, bool *lacks, struct err *err)
+{
+	struct str topic = str_of(c->options.to);
+	struct metadata_response *metadata;
+	struct connection source;
+	int rc = connect_admin(&source, &c->args->cluster, err);
+
+	if (rc < 0)
+		return rc;
+	rc = admin_metadata(source.client, &topic, 1, &c->run->arena, &metadata, err);
+	*lacks = rc == 0 && metadata->topics_count > 0 &&
+		 metadata->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
+	connect_close(&source);
+	return rc;
+}
+
+/* Chooses the cluster of a target that names no servers. Released versions disagree: scripts rely
+ * on both the default cluster and the source. It is the source, unless the topic would be copied
+ * to itself, or the environment names another cluster and no copy exists in the source yet. */
+static int copy_choose_target(struct copy *c, const char *source_servers, struct cluster_args *to,
+			      struct err *err)
+{
+	const char *topic = c->options.to, *variable = getenv(BOOTSTRAP_VARIABLE);
+	bool is_default = strcmp(topic, c->options.from) == 0 || strcmp(topic, "%t") == 0;
+	bool has_other =
+		variable && *variable && source_servers && strcmp(variable, source_servers) != 0;
+
+	if (!is_default && has_other && !strstr(topic, "%t") &&
+	    copy_source_lacks_target(c, &is_default, err) < 0)
+		return err->code;
+	output_note(c->run,
+		    "the target names no servers: writing to the %s cluster (select one with "
+		    "--to-bootstrap-server)",
+		    is_default ? "default" : "source");
+	if (is_default)
+		return 0;
+	to->bootstrap_server = source_servers;
+	if (!to->profile)
+		to->profile = connect_profile_name(&c->args->cluster, &c->run->arena);
+	return 0;
+}
+
 static int copy_open(struct copy *c, struct err *err)
 {
 	const struct copy_args *args = c->args;
 	struct client_config *source = connect_config(&args->cluster, CLIENT_CONSUMER, err),
 			     *target;
 	struct cluster_args to = c->options.is_one_cluster ? args->cluster : args->to;
-	const char *profile;
 
 	if (!source)
 		return err->code;
-	/* A target without servers is the source cluster, not the default one. */
-	profile = connect_profile_name(&args->cluster, &c->run->arena);
-	if (!c->options.is_one_cluster && !connect_names_servers(&to)) {
-		to.bootstrap_server = client_config_str(source, CC_BOOTSTRAP_SERVERS);
-		to.profile = to.profile ? to.profile : profile;
+	if (!c->options.is_one_cluster && !connect_names_servers(&to) &&
+	    copy_choose_target(c, client_config_str(source, CC_BOOTSTRAP_SERVERS), &to, err) < 0) {
+		client_config_free(source);
+		return err->code;
 	}
 	target = connect_config(&to, CLIENT_PRODUCER, err);
 	if (target)
