@@ -11,8 +11,9 @@
 static const struct opt consumer_opts[] = {
 	OPTS_CLUSTER,
 	OPTS_ZOOKEEPER,
-	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "The topic to consume from."},
+	{"topic", OPT_LIST, AT(topic_names), .arg = "topic", .brief = 't',
+	 .complete = COMPLETE_TOPIC,
+	 .help = "The topic to consume from; kavka consumer takes several."},
 	{"include", OPT_STRING, AT(include), .arg = "Java regex (String)", .old = "whitelist",
 	 .help = "A regular expression for the topics to consume; it must match the whole name."},
 	{"partition", OPT_STRING, AT(partition), .arg = "partition", .brief = 'p',
@@ -33,6 +34,8 @@ static const struct opt consumer_opts[] = {
 	{"tail", OPT_INT, AT(tail), .arg = "count", .min = 0, .max = 1000000, .flags = OPT_OWN,
 	 .help = "Print this many of the newest records across all partitions, in timestamp order, "
 		 "and exit."},
+	{"follow", OPT_FLAG, AT(follows), .flags = OPT_OWN, .needs = "tail",
+	 .help = "After --tail, continue with new records instead of exiting."},
 	{"max-messages", OPT_INT, AT(max_messages), .arg = "num_messages", .brief = 'c',
 	 .old = "count", .min = -1, .max = INT32_MAX, .help = "Stop after this many records."},
 	{"timeout-ms", OPT_INT, AT(timeout_ms), .arg = "timeout_ms", .min = INT64_MIN,
@@ -77,7 +80,8 @@ static const struct example consumer_examples[] = {
 
 static const struct opt_group consumer_opt_groups[] = {
 	{"Record selection",
-	 "topic from-beginning offset partition tail max-messages until exit " SELECTION_OPT_NAMES
+	 "topic from-beginning offset partition tail follow max-messages until exit "
+	 SELECTION_OPT_NAMES
 	 " group include timeout-ms isolation-level skip-message-on-error"},
 	{"Record formatting", "json format pretty output null"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},

@@ -89,6 +89,8 @@ static int check_range(const struct run *run, struct consumer_args *args, struct
 		return err_set(err, E_USAGE,
 			       "--tail goes without --offset, --from-beginning and "
 			       "--group");
+	if (args->follows && args->stop_ms >= 0)
+		return err_set(err, E_USAGE, "--follow cannot be combined with --offset");
 	if (is_tail)
 		args->from = (struct place){.kind = PLACE_BEFORE_END, .value = args->tail};
 	/* Apache's tool does not ask auto.offset.reset then. */
@@ -160,7 +162,11 @@ static int check_apache(const struct run *run, const struct consumer_args *args,
 				? "Exactly one of the following arguments is required: [topic], "
 				  "[include]"
 				: "say --topic or --include");
-	if (args->partition && !args->topic)
+	if (run->is_apache && args->topic_names.count > 1)
+		return err_set(err, E_USAGE,
+			       "Found multiple arguments for option topic, but you "
+			       "asked for only one");
+	if (args->partition && args->include)
 		return err_set(err, E_USAGE, "The topic is required when partition is specified.");
 	if (args->from_beginning && args->offsets.count > 0)
 		return err_set(err, E_USAGE,
@@ -186,7 +192,7 @@ static int check_forms(const struct run *run, const struct consumer_args *args, 
 static int check_share(const struct run *run, struct consumer_args *args, struct err *err)
 {
 	args->stop_ms = -1;
-	if (!args->topic)
+	if (!args->share_topic)
 		return err_set(err, E_USAGE,
 			       run->is_apache ? "--topic is a required argument" : "say --topic");
 	if (args->is_rejected && args->is_released)
@@ -206,12 +212,30 @@ static int check_places(struct run *run, struct consumer_args *args, struct err 
 	return rc < 0 ? rc : check_range(run, args, err);
 }
 
+static void collect_topics(struct run *run, struct consumer_args *args)
+{
+	struct opt_list names = args->topic_names;
+
+	if (args->is_share)
+		names = (struct opt_list){&args->share_topic, 1};
+	args->topics = arena_array(&run->arena, names.count + 1, sizeof(*args->topics));
+	for (unsigned i = 0; i < names.count; i++) {
+		unsigned first = 0;
+
+		while (strcmp(names.items[first], names.items[i]) != 0)
+			first++;
+		if (first == i)
+			args->topics[args->topic_count++] = str_of(names.items[i]);
+	}
+}
+
 int consumer_check(struct run *run, struct consumer_args *args, struct err *err)
 {
 	int rc = args->is_share ? check_share(run, args, err) : check_apache(run, args, err);
 
 	if (rc < 0)
 		return rc;
+	collect_topics(run, args);
 	if (!connect_has_server(run))
 		return opt_require(run, "bootstrap-server", err);
 	rc = check_pairs(run, args, err);
@@ -307,7 +331,8 @@ static int config_group(const struct run *run, struct consumer_args *args,
 	 * at once, while Apache's tool makes up a group and waits for its rebalance. A
 	 * pattern needs a group only to find topics that are created later. */
 	args->assigns = args->partition ||
-			(!run->is_apache && !group && (args->topic || consumer_is_snapshot(args)));
+			(!run->is_apache && !group &&
+			 (!args->include || consumer_is_snapshot(args)));
 	if (args->from.kind == PLACE_STORED && !group)
 		return err_set(err, E_USAGE, "--offset stored needs a --group");
 	if (args->group)
@@ -371,7 +396,7 @@ static int config_consumer(const struct run *run, struct consumer_args *args,
 		rc = client_config_set(config, "auto.offset.reset",
 				       args->from_beginning || reads_old ? "earliest" : "latest",
 				       err);
-	if (rc == 0 && opt_given(run, "tail") &&
+	if (rc == 0 && opt_given(run, "tail") && !args->follows &&
 	    !client_config_is_set(config, CC_FETCH_MAX_WAIT_MS))
 		rc = client_config_set(config, "fetch.max.wait.ms", TAIL_FETCH_WAIT_MS, err);
 	if (rc == 0 && (opt_given(run, "isolation-level") ||

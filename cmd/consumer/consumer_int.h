@@ -24,9 +24,9 @@ struct consumer_args {
 	struct cluster_args cluster;
 	struct output_args output;
 	struct registry_args registry;
-	const char *topic, *include, *partition;
-	struct opt_list offsets;
-	bool from_beginning, exit_at_end;
+	const char *share_topic, *include, *partition;
+	struct opt_list topic_names, offsets;
+	bool from_beginning, exit_at_end, follows;
 	const char *until;
 	int64_t tail, max_messages, timeout_ms;
 	const char *group, *isolation_level;
@@ -42,6 +42,8 @@ struct consumer_args {
 	bool is_rejected, is_released; /* share-consumer: records that were printed */
 
 	/* what follows from them */
+	struct str *topics;     /* distinct and terminated; none with --include */
+	size_t topic_count;
 	struct place from, end; /* of --offset, --tail; of --until, --exit */
 	int64_t stop_ms;        /* of -o e@TIME; -1 */
 	int32_t *partitions;    /* in the run's arena */
@@ -149,8 +151,10 @@ struct consuming {
 	bool is_half_closed; /* stdout is a socket whose peer sends no more */
 	bool hinted;
 	const char *exception; /* Java's class of what ended the run, if it has one */
-	/* By hand: the partitions that we took. */
-	int32_t part_count;
+	/* Manual assignment: the partition count of each of args->topics. NULL otherwise. */
+	int32_t *part_counts;
+	struct position *tail_ends; /* where --follow continues */
+	size_t tail_end_count;
 	struct client_watcher watcher; /* of metadata, from taking_begin() on */
 };
 

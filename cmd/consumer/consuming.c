@@ -519,6 +519,17 @@ static int consuming_print_tail(struct consuming *k, struct err *err)
 	return MIN(rc, 0);
 }
 
+static int consuming_follow(struct consuming *k, struct err *err)
+{
+	int rc = taking_follow(k, err);
+
+	tail_free(k->tail);
+	k->tail = NULL;
+	k->was_there = true;
+	k->is_done = k->count >= k->count_max;
+	return rc < 0 ? rc : consuming_loop(k, err);
+}
+
 /* --timeout-ms is a success only if there was nothing to read. Else an error. */
 static int consuming_check_idle(struct consuming *k, struct err *err)
 {
@@ -672,12 +683,14 @@ int consuming_run(struct consuming *k)
 	k->has_begun = rc == 0;
 	if (rc == 0)
 		rc = consuming_loop(k, &err);
+	if (rc == 0 && k->tail)
+		rc = consuming_print_tail(k, &err);
+	if (rc == 0 && k->args->follows)
+		rc = consuming_follow(k, &err);
 	if (k->is_idle && !k->run->is_apache && consuming_check_idle(k, &err) < 0) {
 		k->is_idle = false;
 		rc = err.code;
 	}
-	if (rc == 0 && k->tail)
-		rc = consuming_print_tail(k, &err);
 	if (rc == 0)
 		rc = output_wait(k, 0, &err);
 	else if (rc != E_INTERRUPTED)

@@ -6,8 +6,8 @@
 
 static const struct opt share_opts[] = {
 	OPTS_CLUSTER,
-	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "The topic to consume from."},
+	{"topic", OPT_STRING, AT(share_topic), .arg = "topic", .brief = 't',
+	 .complete = COMPLETE_TOPIC, .help = "The topic to consume from."},
 	{"group", OPT_STRING, AT(group), .arg = "share group id", .brief = 'G',
 	 .complete = COMPLETE_GROUP,
 	 .help = "The share group to join; defaults to console-share-consumer."},

@@ -51,21 +51,36 @@ int taking_idle(struct consuming *k, struct err *err)
 
 /* ---- By hand ------------------------------------------------------------------------------ */
 
-static const struct client_topic *taking_topic(const struct consuming *k)
+static const struct client_topic *taking_topic(const struct consuming *k, size_t index)
 {
-	return client_topic(k->connection.client, str_of(k->args->topic));
+	return client_topic(k->connection.client, k->args->topics[index]);
 }
 
-static bool topic_is_known(void *ctx)
+static bool topic_is_known(const struct client_topic *t)
 {
-	const struct client_topic *t = taking_topic(ctx);
-
 	return t && t->is_known && (t->error == 0 || t->partition_count > 0);
 }
 
-static int topic_refused(const struct consuming *k, int16_t error, struct err *err)
+/* Whether taking_grow() adds the partitions that appear later. */
+static bool taking_may_grow(const struct consuming *k)
 {
-	err_set(err, E_KAFKA, "topic '%s': %s", k->args->topic, kafka_error_text(error));
+	return k->args->partition_count == 0 && !range_has_end(&k->range);
+}
+
+/* A missing topic does not hold up the others if it can be added later. */
+static bool topics_are_ready(void *ctx)
+{
+	const struct consuming *k = ctx;
+	size_t known = 0;
+
+	for (size_t i = 0; i < k->args->topic_count; i++)
+		known += topic_is_known(taking_topic(k, i));
+	return known == k->args->topic_count || (known > 0 && taking_may_grow(k));
+}
+
+static int topic_refused(struct str topic, int16_t error, struct err *err)
+{
+	err_set(err, E_KAFKA, "topic '%.*s': %s", STR(topic), kafka_error_text(error));
 	if (err)
 		err->kafka_error = error;
 	return E_KAFKA;
@@ -80,7 +95,7 @@ static int topic_wait_once(struct consuming *k, int64_t began_ms, struct err *er
 
 	if (left <= 0)
 		return taking_idle(k, err);
-	rc = client_wait(k->connection.client, topic_is_known, k,
+	rc = client_wait(k->connection.client, topics_are_ready, k,
 			 MIN(left, (int64_t)TOPIC_WAIT_MS));
 	if (rc == E_TIMEOUT)
 		return 0;
@@ -89,85 +104,111 @@ static int topic_wait_once(struct consuming *k, int64_t began_ms, struct err *er
 
 /* A topic that does not exist is an error for a run that is to end by itself. Otherwise it is
  * reported here, since the broker may create it, and nothing would show a typo. */
-static int topic_check(struct consuming *k, struct err *err)
+static int topic_check(struct consuming *k, struct str topic, int16_t error, struct err *err)
 {
-	struct str name = str_of(k->args->topic);
-	struct metadata_response *r;
-	struct arena arena;
-	int16_t error = 0;
-	int rc;
-
-	arena_init(&arena);
-	rc = admin_metadata(k->connection.client, &name, 1, &arena, &r, err);
-	if (rc == 0)
-		error = r->topics_count > 0 ? r->topics[0].error_code
-					    : KERR_UNKNOWN_TOPIC_OR_PARTITION;
-	arena_fini(&arena);
 	if (error && !kafka_error_is_retriable(error))
-		return topic_refused(k, error, err);
+		return topic_refused(topic, error, err);
 	if (error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
-		return rc;
+		return 0;
 	if (range_has_end(&k->range))
-		return err_set(err, E_NOT_FOUND, "topic '%s' does not exist", k->args->topic);
+		return err_set(err, E_NOT_FOUND, "topic '%.*s' does not exist", STR(topic));
 	if (client_config_bool(k->connection.config, CC_ALLOW_AUTO_CREATE_TOPICS))
 		output_note(k->run,
-			    "topic '%s' does not exist; asking the broker to create it "
+			    "topic '%.*s' does not exist; asking the broker to create it "
 			    "(--command-property allow.auto.create.topics=false prevents that)",
-			    k->args->topic);
+			    STR(topic));
 	return 0;
 }
 
-/* Waits for the topic's metadata; the client warns while the topic does not exist. */
-static int topic_wait(struct consuming *k, struct err *err)
+static int topics_check(struct consuming *k, struct err *err)
 {
+	struct metadata_response *r;
+	int rc = admin_metadata(k->connection.client, k->args->topics, k->args->topic_count,
+				&k->run->arena, &r, err);
+
+	for (int32_t i = 0; rc == 0 && i < r->topics_count; i++)
+		rc = topic_check(k, r->topics[i].name, r->topics[i].error_code, err);
+	return rc;
+}
+
+/* Waits for metadata; the client warns while a topic does not exist. */
+static int topics_wait(struct consuming *k, struct err *err)
+{
+	bool creates = client_config_bool(k->connection.config, CC_ALLOW_AUTO_CREATE_TOPICS);
 	struct client *c = k->connection.client;
 	int64_t began_ms = clock_mono_ms();
 	int rc;
 
-	client_want_topic(c, str_of(k->args->topic),
-			  client_config_bool(k->connection.config, CC_ALLOW_AUTO_CREATE_TOPICS));
+	for (size_t i = 0; i < k->args->topic_count; i++)
+		client_want_topic(c, k->args->topics[i], creates);
 	for (;;) {
-		const struct client_topic *t;
-
 		rc = client_refresh_wait(c, err);
-		if (rc < 0)
+		if (rc < 0 || topics_are_ready(k))
 			return rc;
-		t = taking_topic(k);
-		if (topic_is_known(k))
-			return 0;
-		if (t && t->error && !kafka_error_is_retriable(t->error))
-			return topic_refused(k, t->error, err);
+		for (size_t i = 0; i < k->args->topic_count; i++) {
+			const struct client_topic *t = taking_topic(k, i);
+
+			if (t && t->error && !kafka_error_is_retriable(t->error))
+				return topic_refused(k->args->topics[i], t->error, err);
+		}
 		rc = topic_wait_once(k, began_ms, err);
 		if (rc < 0)
 			return rc;
 	}
 }
 
-/* Positions of the partitions that were asked for, or of all, in *out (free()). */
-static int taking_list(struct consuming *k, int32_t first, struct position **out, size_t *count,
-		       struct err *err)
+struct part_list {
+	struct position *items; /* free() */
+	size_t count, cap;
+};
+
+static void part_list_add(struct part_list *list, struct str topic, int32_t partition,
+			  int64_t offset)
+{
+	list->items = grow_array(list->items, list->count, &list->cap, sizeof(*list->items));
+	list->items[list->count++] = (struct position){
+		.topic = topic, .partition = partition, .offset = offset, .leader_epoch = -1};
+}
+
+/* 0 for a topic without metadata. */
+static int32_t topic_partition_count(const struct consuming *k, struct str topic)
+{
+	const struct client_topic *t = client_topic(k->connection.client, topic);
+
+	return t ? t->partition_count : 0;
+}
+
+/* Appends the partitions that --partition selects, or all, of these topics. */
+static int taking_list(struct consuming *k, const struct str *topics, size_t topic_count,
+		       struct part_list *list, struct err *err)
 {
 	const struct consumer_args *args = k->args;
-	size_t all =
-		args->partition_count ? args->partition_count : (size_t)(k->part_count - first);
 
-	*out = xcalloc(all + 1, sizeof(**out));
-	*count = all;
-	for (size_t i = 0; i < all; i++) {
-		int32_t index = args->partition_count ? args->partitions[i] : first + (int32_t)i;
+	for (size_t t = 0; t < topic_count; t++) {
+		struct str name = str_dup(&k->run->arena, topics[t]);
+		int32_t count = topic_partition_count(k, name);
 
-		(*out)[i] = (struct position){.topic = str_of(args->topic),
-					      .partition = index,
-					      .offset = OFFSET_COMMITTED,
-					      .leader_epoch = -1};
-		if (index < k->part_count || k->run->is_apache)
-			continue;
-		free(*out);
-		*out = NULL;
-		return err_set(err, E_NOT_FOUND, "topic '%s' has no partition %d: it has 0 to %d",
-			       args->topic, index, k->part_count - 1);
+		for (int32_t i = 0; args->partition_count == 0 && i < count; i++)
+			part_list_add(list, name, i, OFFSET_COMMITTED);
+		for (size_t i = 0; i < args->partition_count; i++) {
+			if (args->partitions[i] >= count && !k->run->is_apache)
+				return err_set(err, E_NOT_FOUND,
+					       "topic '%.*s' has no partition %d: it has 0 to %d",
+					       STR(name), args->partitions[i], count - 1);
+			part_list_add(list, name, args->partitions[i], OFFSET_COMMITTED);
+		}
 	}
 	return 0;
+}
+
+/* The range moves its ends while it searches backwards for the tail, so they are saved first. */
+static void taking_save_tail_ends(struct consuming *k, const struct position *parts, size_t count)
+{
+	k->tail_ends = arena_memdup(&k->run->arena, parts, count * sizeof(*parts));
+	k->tail_end_count = count;
+	for (size_t i = 0; i < count; i++)
+		k->tail_ends[i].offset =
+			range_part(&k->range, parts[i].topic, parts[i].partition)->end_offset;
 }
 
 static int taking_assign(struct consuming *k, struct position *parts, size_t count, struct err *err)
@@ -177,6 +218,8 @@ static int taking_assign(struct consuming *k, struct position *parts, size_t cou
 	if (range_is_asking(&k->range))
 		rc = range_resolve(&k->range, k->connection.client, parts, count, clock_wall_ms(),
 				   err);
+	if (rc == 0 && k->args->follows)
+		taking_save_tail_ends(k, parts, count);
 	if (rc == 0)
 		rc = consumer_assign(k->consumer, parts, count, err);
 	if (rc == 0)
@@ -184,57 +227,49 @@ static int taking_assign(struct consuming *k, struct position *parts, size_t cou
 	return rc;
 }
 
+static bool taking_has_grown(const struct consuming *k)
+{
+	if (!k->part_counts || !taking_may_grow(k))
+		return false;
+	for (size_t i = 0; i < k->args->topic_count; i++)
+		if (topic_partition_count(k, k->args->topics[i]) > k->part_counts[i])
+			return true;
+	return false;
+}
+
 static void taking_changed(struct client_watcher *w)
 {
 	struct consuming *k = CONTAINER_OF(w, struct consuming, watcher);
-	const struct client_topic *t = k->part_count > 0 ? taking_topic(k) : NULL;
 
 	/* taking_step() looks for new partitions, and for deleted topics. */
-	if ((t && t->partition_count > k->part_count) || range_has_end(&k->range))
+	if (taking_has_grown(k) || range_has_end(&k->range))
 		consumer_wake(k->consumer);
+}
+
+static int taking_topics(struct consuming *k, const struct str *topics, size_t topic_count,
+			 struct err *err)
+{
+	struct part_list parts = {0};
+	int rc = taking_list(k, topics, topic_count, &parts, err);
+
+	if (rc == 0)
+		rc = taking_assign(k, parts.items, parts.count, err);
+	free(parts.items);
+	return rc;
 }
 
 static int taking_by_hand(struct consuming *k, struct err *err)
 {
-	struct position *parts;
-	size_t count;
-	int rc = 0;
-
+	const struct consumer_args *args = k->args;
 	/* Apache's tool takes a partition that it was told whether it is there or not. */
-	if (!k->run->is_apache) {
-		rc = topic_wait(k, err);
-		if (rc < 0)
-			return rc;
-		k->part_count = taking_topic(k)->partition_count;
-	}
-	rc = taking_list(k, 0, &parts, &count, err);
+	int rc = k->run->is_apache ? 0 : topics_wait(k, err);
+
 	if (rc < 0)
 		return rc;
-	rc = taking_assign(k, parts, count, err);
-	free(parts);
-	return rc;
-}
-
-/* All partitions of these topics. */
-static int taking_topics(struct consuming *k, const struct str *topics, size_t topic_count,
-			 struct err *err)
-{
-	struct position *parts = NULL;
-	size_t count = 0, cap = 0;
-	int rc;
-
-	for (size_t i = 0; i < topic_count; i++) {
-		struct str name = str_dup(&k->run->arena, topics[i]);
-		const struct client_topic *t = client_topic(k->connection.client, name);
-
-		for (int32_t index = 0; index < t->partition_count; index++) {
-			parts = grow_array(parts, count, &cap, sizeof(*parts));
-			parts[count++] = (struct position){.topic = name, .partition = index};
-		}
-	}
-	rc = taking_assign(k, parts, count, err);
-	free(parts);
-	return rc;
+	k->part_counts = arena_array(&k->run->arena, args->topic_count, sizeof(*k->part_counts));
+	for (size_t i = 0; i < args->topic_count; i++)
+		k->part_counts[i] = topic_partition_count(k, args->topics[i]);
+	return taking_topics(k, args->topics, args->topic_count, err);
 }
 
 static int taking_pattern(struct consuming *k, struct err *err)
@@ -258,27 +293,29 @@ static int taking_pattern(struct consuming *k, struct err *err)
 	return rc;
 }
 
-/* The topic has more partitions than we took: theirs are new, and read from their beginning. */
+/* Adds the partitions that have appeared since the assignment, from their beginning. */
 static int taking_grow(struct consuming *k, struct err *err)
 {
-	const struct client_topic *t = k->part_count > 0 ? taking_topic(k) : NULL;
-	size_t old_count = (size_t)k->part_count, count;
-	struct position *parts;
+	struct part_list parts = {0};
 	int rc;
 
-	if (k->args->partition_count > 0 || !t || t->partition_count <= k->part_count ||
-	    range_has_end(&k->range))
+	if (!taking_has_grown(k))
 		return 0;
-	k->part_count = t->partition_count;
-	rc = taking_list(k, 0, &parts, &count, err);
-	if (rc < 0)
-		return rc;
-	for (size_t i = 0; i < count; i++)
-		parts[i].offset = i < old_count ? OFFSET_NONE : OFFSET_BEGINNING;
-	rc = consumer_assign(k->consumer, parts, count, err);
-	if (rc == 0)
-		taking_tell(k, "reading also", parts + old_count, count - old_count);
-	free(parts);
+	for (size_t t = 0; t < k->args->topic_count; t++) {
+		struct str topic = k->args->topics[t];
+		int32_t count = topic_partition_count(k, topic);
+		size_t first_new = parts.count + (size_t)k->part_counts[t];
+
+		for (int32_t i = 0; i < k->part_counts[t]; i++)
+			part_list_add(&parts, topic, i, OFFSET_NONE);
+		while (k->part_counts[t] < count)
+			part_list_add(&parts, topic, k->part_counts[t]++, OFFSET_BEGINNING);
+		if (parts.count > first_new)
+			taking_tell(k, "reading also", parts.items + first_new,
+				    parts.count - first_new);
+	}
+	rc = consumer_assign(k->consumer, parts.items, parts.count, err);
+	free(parts.items);
 	return rc;
 }
 
@@ -330,22 +367,44 @@ int taking_begin(struct consuming *k, struct err *err)
 	}
 	k->watcher.metadata_changed = taking_changed;
 	client_watch(k->connection.client, &k->watcher);
-	if (args->topic && !*args->topic)
+	for (size_t i = 0; i < args->topic_count; i++) {
+		if (args->topics[i].len > 0)
+			continue;
 		return err_set(
 			err, E_INVALID,
 			k->run->is_apache
 				? "Topic collection to subscribe to cannot contain null or empty "
 				  "topic"
 				: "--topic is empty");
+	}
 	if (args->include)
 		return taking_pattern(k, err);
-	rc = k->run->is_apache ? 0 : topic_check(k, err);
+	rc = k->run->is_apache ? 0 : topics_check(k, err);
 	if (rc < 0)
 		return rc;
 	if (args->assigns)
 		return taking_by_hand(k, err);
-	return consumer_subscribe(k->consumer, &(struct str){args->topic, strlen(args->topic)}, 1,
-				  err);
+	return consumer_subscribe(k->consumer, args->topics, args->topic_count, err);
+}
+
+int taking_follow(struct consuming *k, struct err *err)
+{
+	const struct place none = {.kind = PLACE_NONE};
+	bool read_committed = k->range.read_committed;
+
+	for (size_t i = 0; i < k->tail_end_count; i++) {
+		const struct position *end = &k->tail_ends[i];
+		int rc = range_seek(&k->range, k->consumer, end->topic, end->partition,
+				    end->offset);
+
+		if (rc < 0)
+			return err_set(err, rc, "%.*s-%d: %s", STR(end->topic), end->partition,
+				       err_text(rc));
+	}
+	k->args->end = none;
+	range_fini(&k->range);
+	range_init(&k->range, none, none, -1, read_committed);
+	return 0;
 }
 
 /* ---- By a group --------------------------------------------------------------------------- */

@@ -48,3 +48,37 @@ start_consumer()
 	err_has "writing to the source cluster"
 	[ "$(k consumer -b "$BROKER" "$T-copy" --from-beginning --exit)" = one ]
 }
+
+@test "consumer: several topics are each read once, with or without a group" {
+	k producer "$T-a" <<<a
+	k producer "$T-b" <<<b
+	for option in --quiet --partition=0 "--group=$T"; do
+		[ "$(k consumer "$T"-{a,b,a} --from-beginning -e "$option" | sort | xargs)" = "a b" ]
+	done
+	run --separate-stderr -5 k consumer "$T"-{a,missing} --exit
+	err_has "topic '$T-missing' does not exist"
+	run --separate-stderr -1 consumer --topic "$T-a" --topic "$T-b"
+	err_has "Found multiple arguments for option topic"
+}
+
+@test "consumer: a missing topic does not hold up the others, and is read once it exists" {
+	k producer "$T-a" <<<a
+	start_consumer "$T"-{b,a} --from-beginning --command-property allow.auto.create.topics=false
+	wait_for 60 grep -qx a printed
+	k producer "$T-b" <<<b
+	wait_for 60 grep -qx b printed
+}
+
+@test "consumer: --follow continues where --tail ended, also after a search backwards" {
+	seq 39 | k producer "$T"
+	k topics create "$T-empty" --partitions 2 --wait
+	start_consumer "$T" "$T-empty" --tail 2 --follow --grep 0 --max-messages 4
+	wait_for 60 grep -qx 30 printed
+	seq 40 41 | k producer "$T"
+	wait_for 60 grep -qx 40 printed
+	k producer "$T-empty" <<<50
+	wait "$pid"
+	[ "$(xargs <printed)" = "20 30 40 50" ]
+	run --separate-stderr -0 k consumer "$T" --tail 1 --follow --timeout-ms 100
+	out 41
+}
