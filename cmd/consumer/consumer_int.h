@@ -143,6 +143,9 @@ struct consuming {
 	int64_t last_ms; /* when the last record came, or the start */
 	bool has_begun, is_done, is_ending;
 	bool is_idle;     /* ended by --timeout-ms, not by the timeout of a request */
+	/* After --timeout-ms, in a rebalance: when to check the group's lag; 0: not scheduled. */
+	int64_t backlog_check_ms;
+	bool is_group_drained; /* the result: there is no lag, so the rebalance is not awaited */
 	bool was_there;   /* a broker gave us something */
 	bool is_away;     /* no broker answers; told */
 	uv_poll_t output; /* stdout: has its reader room, or did it go away? */

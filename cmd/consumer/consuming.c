@@ -22,6 +22,8 @@
 #define HINT_MS 3000 /* without a record, before somebody wonders */
 #define HINT_PARTITIONS_MAX 256
 #define CATCH_UP_POLL_MS 100 /* between checks of whether the consumer has caught up */
+/* Covers an ordinary rebalance: group.initial.rebalance.delay.ms and heartbeats default to 3 s. */
+#define REBALANCE_GRACE_MS 5000
 
 /* ---- stdout ------------------------------------------------------------------------------- */
 
@@ -411,8 +413,34 @@ static bool consuming_is_catching_up(struct consuming *k)
 	struct err ignored = {0};
 
 	return !k->run->is_apache && consuming_timeout_left_ms(k) > -catch_up_ms &&
-	       !consumer_is_caught_up(k->consumer) &&
+	       !consumer_is_caught_up(k->consumer) && !k->is_group_drained &&
 	       consumer_check_reachable(k->consumer, &ignored) == 0;
+}
+
+/* Whether the coordinator has been reached, and has yet to assign partitions. */
+static bool consuming_awaits_assignment(const struct consuming *k)
+{
+	return !k->args->assigns && *consumer_member_id(k->consumer) &&
+	       consumer_assignment(k->consumer, NULL, 0) == 0;
+}
+
+/* Polls beyond --timeout-ms. A rebalance can last for the session timeout of a dead member, which
+ * is worth waiting for only if the group has records to read. */
+static int consuming_catch_up(struct consuming *k, struct consumer_batch *batch, struct err *err)
+{
+	if (!consuming_awaits_assignment(k)) {
+		k->backlog_check_ms = 0;
+	} else if (k->backlog_check_ms == 0) {
+		k->backlog_check_ms = clock_mono_ms() + REBALANCE_GRACE_MS;
+	} else if (clock_mono_ms() >= k->backlog_check_ms) {
+		int rc = taking_has_backlog(k);
+
+		if (rc < 0)
+			return err_set(err, rc, "%s", err_text(rc));
+		k->backlog_check_ms = 0;
+		k->is_group_drained = rc == 0 && consuming_awaits_assignment(k);
+	}
+	return consumer_poll(k->consumer, CATCH_UP_POLL_MS, batch, err);
 }
 
 /* No broker answers. At the start that is the end; later they may come back. */
@@ -458,7 +486,7 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 	if (consuming_wait_ms(k, &wait_ms)) {
 		rc = consumer_poll(k->consumer, wait_ms, batch, err);
 	} else if (consuming_is_catching_up(k)) {
-		rc = consumer_poll(k->consumer, CATCH_UP_POLL_MS, batch, err);
+		rc = consuming_catch_up(k, batch, err);
 	} else if (k->watches_output && print_held() > 0) {
 		/* Not left to consuming_end(), which sends no heartbeats while it writes. */
 		return consuming_write(k, true, err);
@@ -496,6 +524,8 @@ static int consuming_loop(struct consuming *k, struct err *err)
 		if (rc == 0)
 			continue;
 		k->was_there = true;
+		k->is_group_drained = false;
+		k->backlog_check_ms = 0;
 		rc = consuming_batch(k, &k->batch, err);
 		k->last_ms = clock_mono_ms();
 		if (rc < 0)
@@ -538,6 +568,8 @@ static int consuming_check_idle(struct consuming *k, struct err *err)
 
 	if (rc < 0)
 		return err_add(err, rc, "no record came for %" PRId64 " ms", k->args->timeout_ms);
+	if (k->is_group_drained)
+		return 0;
 	if (!consumer_is_caught_up(k->consumer) || (consumer_is_snapshot(k->args) && !is_surplus))
 		return err_set(err, E_TIMEOUT,
 			       "no record came for %" PRId64 " ms, and the end was not reached",

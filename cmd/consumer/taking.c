@@ -409,6 +409,57 @@ int taking_follow(struct consuming *k, struct err *err)
 
 /* ---- By a group --------------------------------------------------------------------------- */
 
+/* As taking_has_backlog(), or any error. */
+static int parts_have_backlog(struct consuming *k, const struct position *parts, size_t count)
+{
+	const struct client_config *config = k->connection.config;
+	bool skips_old = strcasecmp(client_config_str(config, CC_AUTO_OFFSET_RESET), "latest") == 0;
+	struct client *c = k->connection.client;
+	struct position *committed;
+	int rc = admin_group_offsets(c, str_of(client_config_str(config, CC_GROUP_ID)), parts,
+				     count, &k->run->arena, &committed, &count, NULL);
+
+	if (rc < 0)
+		return rc;
+
+	struct position *ends = arena_memdup(&k->run->arena, committed, count * sizeof(*ends));
+
+	for (size_t i = 0; i < count; i++)
+		ends[i].offset = OFFSET_END;
+	rc = admin_offsets(c, ends, count, k->range.read_committed, NULL, NULL);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		if (committed[i].error || ends[i].error)
+			return 1;
+		if (committed[i].offset >= 0)
+			rc = committed[i].offset != ends[i].offset;
+		else
+			rc = !skips_old && ends[i].offset > 0;
+	}
+	return rc;
+}
+
+int taking_has_backlog(struct consuming *k)
+{
+	const struct consumer_args *args = k->args;
+	size_t topic_count = args->topic_count;
+	struct part_list parts = {0};
+	struct str *matches = NULL;
+	struct err err = {0};
+	int rc = 0;
+
+	if (args->from.kind != PLACE_NONE && args->from.kind != PLACE_STORED)
+		return 1;
+	if (args->include)
+		rc = consumer_find_topics(k->consumer, args->include, &matches, &topic_count, &err);
+	if (rc == 0)
+		rc = taking_list(k, matches ? matches : args->topics, topic_count, &parts, &err);
+	if (rc == 0 && parts.count > 0)
+		rc = parts_have_backlog(k, parts.items, parts.count);
+	free(parts.items);
+	free(matches);
+	return rc == E_INTERRUPTED ? rc : rc != 0;
+}
+
 void taking_fini(struct consuming *k)
 {
 	client_unwatch(&k->watcher);

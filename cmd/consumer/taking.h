@@ -22,4 +22,8 @@ void taking_at_end(void *ctx, struct str topic, int32_t partition, int64_t offse
 /* After --tail: continues without an end, at the offsets where the tail ended. */
 MUST_USE int taking_follow(struct consuming *k, struct err *err);
 
+/* Whether a member of the group could have records to read now: 1, also if that cannot be
+ * determined, 0, or E_INTERRUPTED. Waits for the brokers, and needs no assignment. */
+MUST_USE int taking_has_backlog(struct consuming *k);
+
 #endif

@@ -82,3 +82,15 @@ start_consumer()
 	run --separate-stderr -0 k consumer "$T" --tail 1 --follow --timeout-ms 100
 	out 41
 }
+
+@test "consumer: --timeout-ms waits for a dead member only if there are records to read" {
+	k producer "$T" <<<one
+	start_consumer "$T" --group "$T" --from-beginning \
+		--command-property enable.auto.commit=false --command-property session.timeout.ms=600000
+	wait_for 60 grep -qx one printed
+	kill -KILL "$pid"
+	start_consumer "$T" --group "$T" --timeout-ms 100 --from-beginning \
+		--command-property default.api.timeout.ms=600000
+	k consumer "$T" --group "$T" --timeout-ms 1000
+	kill -0 "$pid"
+}
