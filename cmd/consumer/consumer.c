@@ -1,4 +1,5 @@
 /* consumer: records of topics become lines of standard output (kafka-console-consumer). */
+#include "cmd/cli/confluent.h"
 #include "cmd/cli/notice.h"
 #include "cmd/consumer/consumer_int.h"
 
@@ -93,16 +94,39 @@ static const struct opt_group consumer_opt_groups[] = {
 	{0},
 };
 
+static const char consumer_intro[] =
+	"This tool helps to read data from Kafka topics and outputs it to standard output.";
+
+#define CONFLUENT_TOOL(tool) \
+	(&(const struct command){ \
+		.name = "consumer", \
+		.alias = (tool), \
+		.dialect = JOPT, \
+		.summary = "consume records with a schema", \
+		.intro = consumer_intro, \
+		.opts = consumer_opts, \
+		.args_size = sizeof(struct consumer_args), \
+		.run = consumer_run, \
+		.opt_groups = consumer_opt_groups, \
+	})
+
+static const struct command *const consumer_aliases[] = {
+	CONFLUENT_TOOL("kafka-avro-console-consumer"),
+	CONFLUENT_TOOL("kafka-protobuf-console-consumer"),
+	CONFLUENT_TOOL("kafka-json-schema-console-consumer"),
+	NULL,
+};
+
 const struct command cmd_consumer = {
 	.name = "consumer",
 	.alias = "kafka-console-consumer",
 	.java_class = "ConsoleConsumer",
+	.aliases = consumer_aliases,
 	.also = "consume",
 	.verbs = consumer_verbs,
 	.dialect = JOPT,
 	.summary = "consume and print the records of topics",
-	.intro =
-		"This tool helps to read data from Kafka topics and outputs it to standard output.",
+	.intro = consumer_intro,
 	.opts = consumer_opts,
 	.args_size = sizeof(struct consumer_args),
 	.run = consumer_run,
@@ -136,6 +160,8 @@ static int consumer_formatter(struct consuming *k, struct props *props, struct e
 	k->formatter.ends_lines = !k->run->is_apache;
 	k->formatter.decodes_null = k->run->is_apache;
 	k->formatter.is_pretty = args->is_pretty;
+	if (args->confluent_format)
+		formatter_use_confluent(&k->formatter, props);
 	if (!args->format)
 		return 0;
 	k->template = template_new(args->format, err);
@@ -164,6 +190,8 @@ static int consumer_prepare(struct consuming *k, struct props *props, struct cli
 	const struct registry_env env = registry_env_of(&k->args->cluster);
 	int rc = consumer_formatter_props(k->run, k->args, props, err);
 
+	if (rc == 0 && k->args->confluent_format)
+		confluent_formatter_args(k->args->confluent_format, props, &k->args->registry);
 	if (rc == 0)
 		rc = consumer_formatter(k, props, err);
 	if (rc == 0)

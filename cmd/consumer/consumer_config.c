@@ -1,4 +1,5 @@
 /* The console consumer's options: rules, formatter properties, consumer configs. */
+#include "cmd/cli/confluent.h"
 #include "cmd/cli/notice.h"
 #include "cmd/cli/properties.h"
 #include "cmd/consumer/consumer_int.h"
@@ -148,7 +149,8 @@ static void check_old(const struct run *run, struct consumer_args *args)
 		args->cluster.command_config = args->old_config;
 	}
 	if (args->old_formatter_properties.count > 0) {
-		notice_old(run, text, "property", "formatter-property");
+		if (!args->confluent_format)
+			notice_old(run, text, "property", "formatter-property");
 		args->formatter_properties = args->old_formatter_properties;
 	}
 }
@@ -236,6 +238,10 @@ int consumer_check(struct run *run, struct consumer_args *args, struct err *err)
 	if (rc < 0)
 		return rc;
 	collect_topics(run, args);
+	args->confluent_format = confluent_format(
+		run, opt_given(run, "formatter") ? args->formatter : NULL, "Formatter");
+	if (args->confluent_format)
+		args->formatter = NULL;
 	if (!connect_has_server(run))
 		return opt_require(run, "bootstrap-server", err);
 	rc = check_pairs(run, args, err);

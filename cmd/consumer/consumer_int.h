@@ -51,6 +51,7 @@ struct consumer_args {
 	bool has_group;         /* the user named one */
 	bool assigns;           /* takes the partitions itself, joins no group */
 	bool is_share;          /* share-consumer */
+	const char *confluent_format; /* NULL: the formatter is not one of Confluent's */
 };
 
 /* The run ends with the records that exist at its start, at the latest. */

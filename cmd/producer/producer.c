@@ -1,4 +1,5 @@
 /* producer: lines of standard input, or files, become records (kafka-console-producer). */
+#include "cmd/cli/confluent.h"
 #include "cmd/cli/connect.h"
 #include "cmd/producer/failure.h"
 #include "cmd/producer/producing.h"
@@ -52,7 +53,7 @@ static const struct opt producer_opts[] = {
 	 .help = "Ignored; the operating system sizes socket buffers."},
 	{"line-reader", OPT_STRING, AT(line_reader), .arg = "reader_class",
 	 .value = "org.apache.kafka.tools.LineMessageReader",
-	 .help = "The record reader class; only the default reader is supported."},
+	 .help = "The record reader class: the default reader or one of Confluent's."},
 	{"reader-property", OPT_LIST, AT(reader_properties), .arg = "prop",
 	 .help = "A reader property (key=value): parse.key, key.separator, parse.headers, "
 		 "headers.delimiter, headers.separator, headers.key.separator, ignore.error, "
@@ -188,15 +189,39 @@ static const struct opt_group producer_opt_groups[] = {
 	{0},
 };
 
+static const char producer_intro[] =
+	"This tool helps to read data from standard input and publish it to Kafka.";
+
+#define CONFLUENT_TOOL(tool) \
+	(&(const struct command){ \
+		.name = "producer", \
+		.alias = (tool), \
+		.dialect = JOPT, \
+		.summary = "produce records with a schema", \
+		.intro = producer_intro, \
+		.opts = producer_opts, \
+		.args_size = sizeof(struct producer_args), \
+		.run = producer_run, \
+		.opt_groups = producer_opt_groups, \
+	})
+
+static const struct command *const producer_aliases[] = {
+	CONFLUENT_TOOL("kafka-avro-console-producer"),
+	CONFLUENT_TOOL("kafka-protobuf-console-producer"),
+	CONFLUENT_TOOL("kafka-json-schema-console-producer"),
+	NULL,
+};
+
 const struct command cmd_producer = {
 	.name = "producer",
 	.alias = "kafka-console-producer",
 	.java_class = "ConsoleProducer",
+	.aliases = producer_aliases,
 	.also = "produce",
 	.verbs = producer_verbs,
 	.dialect = JOPT,
 	.summary = "produce records from standard input or files",
-	.intro = "This tool helps to read data from standard input and publish it to Kafka.",
+	.intro = producer_intro,
 	.opts = producer_opts,
 	.args_size = sizeof(struct producer_args),
 	.run = producer_run,
@@ -223,6 +248,9 @@ static int producer_run(struct run *run, void *data)
 	stage = FAILURE_READER;
 	props_init(&reader_props);
 	rc = producer_reader_props(run, p.args, &reader_props, &err);
+	if (rc == 0 && p.args->confluent_format)
+		rc = confluent_reader_args(p.args->confluent_format, &reader_props,
+					   &p.args->registry, &err);
 	if (rc == 0)
 		rc = record_maker_init(&p.maker, p.args, &reader_props, run->is_apache, &err);
 	if (rc == 0)

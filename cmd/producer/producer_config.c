@@ -1,4 +1,5 @@
 /* The console producer's options: rules, reader properties, producer configs. */
+#include "cmd/cli/confluent.h"
 #include "cmd/cli/notice.h"
 #include "cmd/cli/properties.h"
 #include "cmd/producer/producer_int.h"
@@ -99,8 +100,10 @@ static int check_own(const struct run *run, struct producer_args *args, struct e
 
 int producer_check(struct run *run, struct producer_args *args, struct err *err)
 {
+	const char *reader = opt_given(run, "line-reader") ? args->line_reader : NULL;
 	int rc = check_topic(run, args, err);
 
+	args->confluent_format = confluent_format(run, reader, "Reader");
 	if (rc == 0)
 		rc = check_own(run, args, err);
 	if (rc == 0)
@@ -125,8 +128,9 @@ int producer_check(struct run *run, struct producer_args *args, struct err *err)
 		args->cluster.command_config = args->old_config;
 	}
 	if (args->old_reader_properties.count > 0) {
-		notice_old(run, "Warning: --property is deprecated and will be removed in a future "
-				"version. Use --reader-property instead.");
+		if (!args->confluent_format)
+			notice_old(run, "Warning: --property is deprecated and will be removed in "
+					"a future version. Use --reader-property instead.");
 		args->reader_properties = args->old_reader_properties;
 	}
 	if (opt_given(run, "max-partition-memory-bytes"))
@@ -134,7 +138,9 @@ int producer_check(struct run *run, struct producer_args *args, struct err *err)
 				"removed in Apache Kafka 5.0. Use --batch-size instead.");
 	if (args->cluster.bootstrap_server || !connect_has_server(run))
 		rc = connect_check_bootstrap(args->cluster.bootstrap_server, err);
-	return rc < 0 ? rc : check_line_reader(run, args->line_reader, err);
+	if (rc < 0 || args->confluent_format)
+		return rc;
+	return check_line_reader(run, args->line_reader, err);
 }
 
 /* "a\\tb" -> a, TAB, b: in the arena. */

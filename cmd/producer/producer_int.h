@@ -45,6 +45,7 @@ struct producer_args {
 	/* --generate */
 	const char *generate, *rate;
 	int64_t count, seed;
+	const char *confluent_format; /* NULL: the reader is not one of Confluent's */
 };
 
 #define CSV_INPUT_OPT_NAMES                                                                       \

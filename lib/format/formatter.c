@@ -126,6 +126,14 @@ int formatter_use_csv(struct formatter *f, const struct csv_format_options *opti
 	return f->csv ? 0 : E_USAGE;
 }
 
+void formatter_use_confluent(struct formatter *f, struct props *props)
+{
+	f->print_value = true;
+	f->print_delivery = f->print_epoch = f->decodes_null = false;
+	if (formatter_true(props, "print.schema.ids"))
+		f->schema_id_separator = formatter_text(props, "schema.id.separator", "\t");
+}
+
 void formatter_fini(struct formatter *f)
 {
 	csv_format_free(f->csv);
@@ -168,6 +176,7 @@ int formatter_part(struct formatter *f, const struct record_view *v, enum serde_
 	int rc;
 
 	*out = STR_NULL;
+	f->schema_id = -1;
 	if (part == SERDE_VALUE && v->value_form != VALUE_STORED) {
 		*out = formatter_pretty(f, (struct str){(const char *)bytes.data, bytes.len});
 		return 0;
@@ -176,6 +185,7 @@ int formatter_part(struct formatter *f, const struct record_view *v, enum serde_
 		struct serde_text text;
 
 		rc = serde_decode(f->serde, part, v->topic, v->record, &text, err);
+		f->schema_id = text.schema_id;
 		if (rc == 0)
 			*out = formatter_pretty(f, text.text);
 		return rc;
@@ -252,6 +262,17 @@ static void format_number(const struct formatter *f, const char *label, int64_t 
 	column_end(f, has_more);
 }
 
+static void format_schema_id(const struct formatter *f, enum serde_part part, int32_t id)
+{
+	if (str_is_null(f->schema_id_separator) || !serde_has(f->serde, part))
+		return;
+	print_str(f->schema_id_separator);
+	if (id >= 0)
+		print_int(id);
+	else
+		print_str(part == SERDE_KEY ? f->null_literal : STR_LIT("null"));
+}
+
 static int format_default(struct formatter *f, const struct record_view *v, struct err *err)
 {
 	const struct record *r = v->record;
@@ -259,6 +280,7 @@ static int format_default(struct formatter *f, const struct record_view *v, stru
 	unsigned left = (unsigned)f->print_timestamp + f->print_partition + f->print_offset +
 			f->print_delivery + f->print_epoch + f->print_headers + f->print_key +
 			f->print_value;
+	int32_t key_schema_id;
 	int rc = 0;
 
 	/* All that can fail comes first: a bad record prints nothing. */
@@ -266,6 +288,7 @@ static int format_default(struct formatter *f, const struct record_view *v, stru
 		rc = format_headers(f, r, &headers, err);
 	if (rc == 0 && f->print_key)
 		rc = formatter_column(f, v, SERDE_KEY, &key, err);
+	key_schema_id = f->schema_id;
 	if (rc == 0 && f->print_value)
 		rc = formatter_column(f, v, SERDE_VALUE, &value, err);
 	if (rc < 0)
@@ -297,10 +320,12 @@ static int format_default(struct formatter *f, const struct record_view *v, stru
 	}
 	if (f->print_key) {
 		print_data(key);
+		format_schema_id(f, SERDE_KEY, key_schema_id);
 		column_end(f, --left > 0);
 	}
 	if (f->print_value) {
 		print_data(value);
+		format_schema_id(f, SERDE_VALUE, f->schema_id);
 		column_end(f, false);
 	}
 	return 0;

@@ -48,6 +48,8 @@ struct formatter {
 	enum formatter_kind kind;
 	bool print_timestamp, print_partition, print_offset, print_delivery, print_epoch;
 	bool print_headers, print_key, print_value;
+	struct str schema_id_separator; /* before the id of a key or value; null: no ids */
+	int32_t schema_id;              /* of the part that was decoded last; -1: none */
 	bool has_null_literal; /* somebody named one: templates print it too */
 	struct str key_separator, line_separator, headers_separator, null_literal;
 	/* Records of internal topics: a newline behind each, states of transactions by name. */
@@ -85,6 +87,8 @@ MUST_USE int formatter_init(struct formatter *f, const char *class_name, struct 
  * 0, or E_USAGE: a bad option, or one without --output csv. */
 MUST_USE int formatter_use_csv(struct formatter *f, const struct csv_format_options *options,
 			       struct registry_args *formats, struct err *err);
+/* After formatter_init(): switches to the columns of Confluent's formatters. */
+void formatter_use_confluent(struct formatter *f, struct props *props);
 void formatter_fini(struct formatter *f);
 
 /* Prints one record. 0, or E_MALFORMED: its bytes do not fit the deserializer or record type; or

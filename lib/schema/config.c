@@ -57,7 +57,8 @@ bool config_urls_differ(const char *configured, const char *given)
 }
 
 /* The URL from the properties or settings, if any, and the credentials that go with it. */
-static int configured_read(struct sources s, struct http_config *out, struct err *err)
+static int configured_read(struct sources s, bool has_default, struct http_config *out,
+			   struct err *err)
 {
 	const char *url = s.props ? props_get(s.props, "schema.registry.url") : NULL;
 
@@ -67,7 +68,10 @@ static int configured_read(struct sources s, struct http_config *out, struct err
 	if (!url && s.env && s.env->check(s.env->ctx, err) < 0)
 		return err->code;
 	out->urls = setting(&s, "schema.registry.url");
-	if (!out->urls || out->user)
+	/* Properties given with the command also apply to its default registry. */
+	if (!out->urls && has_default)
+		s.env = NULL;
+	if ((!out->urls && !has_default) || out->user)
 		return 0;
 	/* Credentials of a file or profile are for the registry that it names, not for another. */
 	if (url && s.env &&
@@ -92,10 +96,12 @@ int config_read(struct http_config *out, const struct registry_args *args,
 				    .is_interrupted = env ? env->is_interrupted : NULL,
 				    .timeout_ms = args->timeout_ms ? args->timeout_ms
 								   : REGISTRY_TIMEOUT_MS};
-	if (!out->urls && configured_read(s, out, err) < 0)
+	if (!out->urls && configured_read(s, args->default_url != NULL, out, err) < 0)
 		return err->code;
 	if (!out->urls && variable && *variable)
 		out->urls = variable;
+	if (!out->urls)
+		out->urls = args->default_url;
 	if (!out->urls)
 		return err_set(err, E_USAGE,
 			       "no schema registry is named: give --registry URL or "

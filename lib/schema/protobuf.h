@@ -46,6 +46,10 @@ enum protobuf_style {
 	/* Only for protobuf_read(): the mapping, with null for each unset field of the outermost
 	 * message, so that all records of a type have the same members. */
 	PROTOBUF_ROW,
+	/* Only for protobuf_read(): the mapping without "@type" in the outermost message, as
+	 * Confluent's console consumer prints it; the same with the names of the .proto file. */
+	PROTOBUF_UNTYPED,
+	PROTOBUF_UNTYPED_NAMES,
 };
 
 /* Which message of its schema a record has: the place of the outermost one first. */

@@ -18,6 +18,7 @@ struct printer {
 	enum protobuf_style style;
 	struct out *json;
 	bool is_row; /* PROTOBUF_ROW; `style` is then the mapping */
+	bool keeps_names; /* of the .proto file */
 };
 
 static void message_write(struct printer *p, const struct protobuf_named *type,
@@ -533,7 +534,7 @@ static void fields_write(struct printer *p, const struct protobuf_named *type,
 		const char *name = field->json_name;
 		size_t next;
 
-		if (p->style == PROTOBUF_DETAILS || (is_typed && strcmp(name, "@type") == 0))
+		if (p->keeps_names || (is_typed && strcmp(name, "@type") == 0))
 			name = field->name;
 		first = strangers_write(p, c, first, field->number, depth);
 		next = content_skip(c, first, field->number);
@@ -747,8 +748,14 @@ int protobuf_read(const struct protobuf_schema *schema, enum protobuf_style styl
 {
 	const struct protobuf_named *type =
 		protobuf_schema_find(schema, indexes->at, indexes->count);
-	bool is_row = style == PROTOBUF_ROW;
-	struct printer p = {schema, is_row ? PROTOBUF_MAPPING : style, json, is_row};
+	bool is_typed = style == PROTOBUF_MAPPING || style == PROTOBUF_ROW;
+	struct printer p = {
+		.schema = schema,
+		.style = style == PROTOBUF_DETAILS ? style : PROTOBUF_MAPPING,
+		.json = json,
+		.is_row = style == PROTOBUF_ROW,
+		.keeps_names = style == PROTOBUF_DETAILS || style == PROTOBUF_UNTYPED_NAMES,
+	};
 
 	if (style == PROTOBUF_DETAILS) {
 		details_write(&p, type, subject, indexes, bytes);
@@ -757,7 +764,7 @@ int protobuf_read(const struct protobuf_schema *schema, enum protobuf_style styl
 	if (!message_is_good(bytes, 0))
 		return err_set(err, E_MALFORMED, "is no message%s%s", type ? " " : "",
 			       type ? type->name : "");
-	if (type && type != protobuf_schema_find(schema, (const int32_t[]){0}, 1))
+	if (is_typed && type && type != protobuf_schema_find(schema, (const int32_t[]){0}, 1))
 		typed_write(&p, str_of(type->name), type, bytes, 0);
 	else
 		message_write(&p, type, &(struct wire_field){.bytes = bytes}, 1, 0);

@@ -37,6 +37,7 @@ struct part {
 	json_t *references;      /* of schema_text; NULL: none */
 	const char *message;     /* Protobuf; NULL: the first */
 	const char *subject;     /* NULL: by strategy */
+	enum strategy strategy;
 	/* schema_text without its references, if it is of that kind; NULL until it is needed */
 	struct avro_schema *avro;
 	struct protobuf_schema *protobuf; /* empty without a schema_text */
@@ -51,7 +52,8 @@ struct part {
 struct serde {
 	struct arena arena;
 	struct part parts[2];
-	enum strategy strategy;
+	enum schema_use schema_use;
+	enum protobuf_style mapping; /* the variant of PROTOBUF_MAPPING that is shown */
 	enum avro_decimals decimals;
 	bool is_plain;
 	struct schemas *schemas; /* NULL: no format needs them */
@@ -199,12 +201,12 @@ static int part_init(struct serde *s, struct part *p, const char *format, int64_
 	return rc < 0 ? rc : part_schema(s, p, schema, err);
 }
 
-static int serde_strategy(struct serde *s, const char *word, struct err *err)
+static int part_strategy(struct part *p, const char *word, struct err *err)
 {
 	if (!word)
 		return 0;
-	for (s->strategy = 0; s->strategy < STRATEGY_COUNT; s->strategy++) {
-		const char *name = strategy_words[s->strategy];
+	for (p->strategy = 0; p->strategy < STRATEGY_COUNT; p->strategy++) {
+		const char *name = strategy_words[p->strategy];
 
 		/* Confluent's classes are called so, with "Strategy" behind. */
 		if (strcasecmp(word, name) == 0 ||
@@ -231,7 +233,10 @@ static int serde_init(struct serde *s, const struct registry_args *args,
 		rc = part_init(s, value, args->value_format, args->value_schema_id,
 			       args->value_schema, args->value_subject, props, err);
 	if (rc == 0)
-		rc = serde_strategy(s, args->strategy, err);
+		rc = part_strategy(key, args->strategy ? args->strategy : args->key_strategy, err);
+	if (rc == 0)
+		rc = part_strategy(value, args->strategy ? args->strategy : args->value_strategy,
+				   err);
 	if (rc < 0 || (!key->is_framed && !value->is_framed))
 		return rc;
 	rc = config_read(&config, args, env, props, &s->arena, err);
@@ -247,6 +252,10 @@ int serde_new(struct serde **out, const struct registry_args *args,
 	*out = NULL;
 	arena_init(&s->arena);
 	s->decimals = args->decimal_bytes ? AVRO_DECIMALS_BYTES : AVRO_DECIMALS_CHECKED;
+	s->schema_use = args->schema_use;
+	s->mapping = PROTOBUF_MAPPING;
+	if (args->is_confluent)
+		s->mapping = args->keeps_field_names ? PROTOBUF_UNTYPED_NAMES : PROTOBUF_UNTYPED;
 	s->is_plain = args->is_plain;
 	if (s->is_plain)
 		s->parts[SERDE_KEY].style = s->parts[SERDE_VALUE].style = PROTOBUF_MAPPING;
@@ -371,19 +380,19 @@ static int part_subject(struct serde *s, struct part *p, struct str topic, const
 
 	if (p->subject) {
 		out_text(subject, p->subject);
-	} else if (s->strategy == BY_TOPIC) {
+	} else if (p->strategy == BY_TOPIC) {
 		out_printf(subject, "%.*s-%s", STR(topic), p->word);
 	} else if (!p->schema_text && message) {
-		if (s->strategy == BY_TOPIC_AND_RECORD)
+		if (p->strategy == BY_TOPIC_AND_RECORD)
 			out_printf(subject, "%.*s-", STR(topic));
 		out_text(subject, message);
 	} else if (!p->schema_text) {
 		rc = err_set(err, E_USAGE,
 			     "--subject-strategy %s needs a schema to name the "
 			     "subject after: give --%s-schema, --%s-schema-id or --%s-subject",
-			     strategy_words[s->strategy], p->word, p->word, p->word);
+			     strategy_words[p->strategy], p->word, p->word, p->word);
 	} else {
-		if (s->strategy == BY_TOPIC_AND_RECORD)
+		if (p->strategy == BY_TOPIC_AND_RECORD)
 			out_printf(subject, "%.*s-", STR(topic));
 		rc = part_record_name(s, p, message, subject, err);
 	}
@@ -412,12 +421,15 @@ static int part_find_schema(struct serde *s, struct part *p, struct str topic, c
 		return part_schema_by_id(s, p, topic, p->schema_id, out, err);
 	out_init(&subject, SERDE_BYTES_MAX);
 	rc = part_subject(s, p, topic, message, &subject, err);
-	if (rc == 0 && p->schema_text)
+	if (rc == 0 && p->schema_text && s->schema_use == SCHEMA_LOOK_UP)
+		rc = schemas_look_up(s->schemas, (const char *)subject.data, p->kind,
+				     p->schema_text, p->references, out, err);
+	else if (rc == 0 && p->schema_text && s->schema_use == SCHEMA_REGISTER)
 		rc = schemas_register(s->schemas, (const char *)subject.data, p->kind,
 				      p->schema_text, p->references, out, err);
 	else if (rc == 0)
 		rc = schemas_by_subject(s->schemas, (const char *)subject.data, "latest", out, err);
-	if (rc == E_NOT_FOUND)
+	if (rc == E_NOT_FOUND && s->schema_use == SCHEMA_REGISTER)
 		err_add(err, rc, "no schema to write with (--%s-schema FILE registers one)",
 			p->word);
 	out_fini(&subject);
@@ -487,7 +499,7 @@ static int part_schema_for(struct serde *s, struct part *p, struct str topic, st
 	struct arena scratch;
 	int rc;
 
-	if (p->kind != SCHEMA_PROTOBUF || s->strategy == BY_TOPIC || p->subject || p->schema_id)
+	if (p->kind != SCHEMA_PROTOBUF || p->strategy == BY_TOPIC || p->subject || p->schema_id)
 		return part_schema_of(s, p, topic, p->message, out, err);
 	rc = part_protobuf(s, p, topic, &protobuf, err);
 	if (rc < 0)
@@ -631,6 +643,7 @@ static int protobuf_decode(struct serde *s, struct part *p, const struct schema 
 	const struct protobuf_schema *protobuf;
 	struct protobuf_indexes indexes;
 	const char *subject = NULL;
+	enum protobuf_style style = p->style == PROTOBUF_MAPPING ? s->mapping : p->style;
 	bool is_row = s->is_plain && p == &s->parts[SERDE_VALUE];
 	int rc = schemas_protobuf(s->schemas, schema, &protobuf, err);
 
@@ -640,7 +653,7 @@ static int protobuf_decode(struct serde *s, struct part *p, const struct schema 
 		return rc;
 	if (p->style == PROTOBUF_DETAILS)
 		subject = schemas_subject_of(s->schemas, schema);
-	return protobuf_read(protobuf, is_row ? PROTOBUF_ROW : p->style, subject, &indexes,
+	return protobuf_read(protobuf, is_row ? PROTOBUF_ROW : style, subject, &indexes,
 			     *payload, &p->text, err);
 }
 

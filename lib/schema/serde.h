@@ -47,6 +47,13 @@ struct registry_env {
 	bool (*is_interrupted)(void);
 };
 
+/* What a writer does with a schema that is given as text. */
+enum schema_use {
+	SCHEMA_REGISTER,
+	SCHEMA_LOOK_UP,    /* it must be registered already */
+	SCHEMA_USE_LATEST, /* it only names the subject, whose latest version is used */
+};
+
 struct registry_args {
 	const char *url;             /* several: separated by commas */
 	const char *user;            /* NAME:PASSWORD */
@@ -60,6 +67,12 @@ struct registry_args {
 	const char *strategy;
 	bool decimal_bytes;
 	bool is_plain; /* for CSV: AVRO_STYLE_PLAIN, and Protobuf as protobuf-json */
+	/* Confluent's console tools */
+	bool is_confluent;                         /* Protobuf is shown without "@type" */
+	bool keeps_field_names;                    /* and with the names of the .proto file */
+	const char *default_url;                   /* if no registry is named anywhere */
+	const char *key_strategy, *value_strategy; /* unless `strategy` is set */
+	enum schema_use schema_use;
 };
 
 #define SERDE_FORMATS                                                                             \

@@ -245,8 +245,11 @@ static void check_classes(const struct command *const *tools)
 	for (unsigned i = 0; tools && tools[i]; i++) {
 		const struct command *c = tools[i];
 
-		/* kafka-server-stop is a shell script without a class. */
-		if (c->alias && c != &cmd_stop && !c->java_class)
+		/* kafka-server-stop and Confluent's tools have no class of their own. */
+		bool is_script = c == &cmd_stop || c->opts == cmd_producer.opts ||
+				 c->opts == cmd_consumer.opts;
+
+		if (c->alias && !is_script && !c->java_class)
 			fail_msg("%s has no Java class", c->alias);
 		if (c->java_class) {
 			assert_non_null(c->alias);

@@ -1,0 +1,90 @@
+#!/usr/bin/env bats
+# kafka-avro-console-producer and its siblings, with the properties of Confluent's tools.
+
+# shellcheck disable=SC2154  # support_dir is set by env.sh
+load common
+
+setup_file()
+{
+	suite_start
+	REGISTRY=$("$support_dir/schema-registry" start "$BATS_FILE_TMPDIR/registry" "$BROKER" \
+		--topic "schemas-$$")
+	export REGISTRY
+}
+
+teardown_file()
+{
+	"$support_dir/schema-registry" stop "$BATS_FILE_TMPDIR/registry"
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	user='{"type":"record","name":"User","fields":[{"name":"age","type":["null","int"]}]}'
+}
+
+# tool NAME PROPERTY|OPTION...
+tool()
+{
+	local word words=()
+
+	for word in "schema.registry.url=$REGISTRY" "${@:2}"; do
+		[[ $word == --* ]] || words+=(--property)
+		words+=("$word")
+	done
+	timeout 60 "$1" --bootstrap-server "$BROKER" --topic "$T" "${words[@]}"
+}
+
+produce() { tool "kafka-$1-console-producer" "${@:2}"; }
+consume() { tool "kafka-$1-console-consumer" --partition=0 --from-beginning --exit "${@:2}"; }
+schema_id() { "$KAVKA_BIN" registry show --registry "$REGISTRY" "$1" --json | jq -e .id; }
+
+@test "confluent: Avro keys and values, with nulls, schema ids and a subject strategy" {
+	run -0 produce avro "value.schema=$user" 'key.schema="string"' parse.key=true \
+		'key.separator=|' null.marker=- \
+		value.subject.name.strategy=io.confluent.kafka.serializers.subject.TopicRecordNameStrategy \
+		<<<$'"a"|{"age":{"int":7}}\n-|-'
+	[[ $output != *propert* ]]
+	run --separate-stderr -0 consume avro
+	out $'{"age":{"int":7}}\nnull'
+	run --separate-stderr -0 consume avro print.key=true print.schema.ids=true \
+		schema.id.separator=@ 'key.separator=|' null.literal=-
+	out "\"a\"@$(schema_id "$T-key")|{\"age\":{\"int\":7}}@$(schema_id "$T-User")"$'\n-@-|-@null'
+}
+
+@test "confluent: the classes work with Apache's tools, and keys need no schema" {
+	tool kafka-console-producer --line-reader=io.confluent.kafka.formatter.AvroMessageReader \
+		'value.schema="int"' parse.key=true null.marker=- \
+		key.serializer=org.apache.kafka.common.serialization.LongSerializer <<<$'5\t6\n-\t7'
+	run --separate-stderr -0 tool kafka-console-consumer --partition=0 --from-beginning --exit \
+		--formatter=io.confluent.kafka.formatter.AvroMessageFormatter print.key=true \
+		key.deserializer=org.apache.kafka.common.serialization.LongDeserializer
+	out $'5\t6\nnull\t7'
+}
+
+@test "confluent: auto.register.schemas=false registers nothing" {
+	produce avro 'value.schema="int"' <<<1
+	id=$(schema_id "$T-value")
+	produce avro 'value.schema="int"' auto.register=false <<<2
+	set -- avro 'value.schema="long"' auto.register.schemas=false
+	run -1 produce "$@" <<<0
+	produce "$@" use.latest.version=true <<<3
+	produce "$@" "use.schema.id=$id" <<<4
+	[ "$(schema_id "$T-value")" = "$id" ]
+	[ "$(consume avro print.schema.ids=true | xargs)" = "1 $id 2 $id 3 $id 4 $id" ]
+}
+
+@test "confluent: Protobuf is printed with defaults and without its type" {
+	echo 'syntax = "proto3"; message A {} message B { int64 order_id = 1; string s = 2; }' >b.proto
+	produce protobuf value.schema.file=b.proto value.schema.full.name=B <<<'{"order_id":5}'
+	[ "$(consume protobuf)" = '{"orderId":"5","s":""}' ]
+	[ "$(consume protobuf preserve.json.field.name=true)" = '{"order_id":"5","s":""}' ]
+}
+
+@test "confluent: JSON Schema records are copied, with a warning that they are not validated" {
+	run --separate-stderr -0 produce json-schema 'value.schema={"type":"object"}' <<<'{"a": 1}'
+	err_has "not validated"
+	[ "$(consume json-schema)" = '{"a":1}' ]
+}
