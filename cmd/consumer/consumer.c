@@ -1,5 +1,6 @@
 /* consumer: records of topics become lines of standard output (kafka-console-consumer). */
 #include "cmd/cli/confluent.h"
+#include "cmd/cli/console_props.h"
 #include "cmd/cli/notice.h"
 #include "cmd/consumer/consumer_int.h"
 
@@ -201,6 +202,9 @@ static int consumer_prepare(struct consuming *k, struct props *props, struct cli
 	*config = consumer_config(k->run, k->args, err);
 	if (!*config)
 		return err->code;
+	console_props_check_formatter(props, &k->formatter, &k->args->registry,
+				      k->args->selection.jq != NULL);
+	console_props_check_client(k->run, k->args->properties, *config);
 	rc = serde_new(&k->serde, &k->args->registry, &env, props, err);
 	k->formatter.serde = k->serde;
 	return rc < 0 ? rc : consumer_selector(k, err);

@@ -1,7 +1,6 @@
 /* The console consumer's options: rules, formatter properties, consumer configs. */
 #include "cmd/cli/confluent.h"
 #include "cmd/cli/notice.h"
-#include "cmd/cli/properties.h"
 #include "cmd/consumer/consumer_int.h"
 
 #include "base/clock.h"
@@ -283,8 +282,6 @@ int consumer_formatter_props(const struct run *run, const struct consumer_args *
 		props_set(props, "key.deserializer", args->key_deserializer);
 	if (args->value_deserializer)
 		props_set(props, "value.deserializer", args->value_deserializer);
-	if (rc == 0 && !run->is_apache)
-		properties_check(props, FORMATTER_PROPERTIES);
 	return rc;
 }
 

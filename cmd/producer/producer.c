@@ -1,6 +1,7 @@
 /* producer: lines of standard input, or files, become records (kafka-console-producer). */
 #include "cmd/cli/confluent.h"
 #include "cmd/cli/connect.h"
+#include "cmd/cli/console_props.h"
 #include "cmd/producer/failure.h"
 #include "cmd/producer/producing.h"
 
@@ -232,6 +233,16 @@ const struct command cmd_producer = {
 
 /* ---- One run ------------------------------------------------------------------------------ */
 
+static void producer_check_props(const struct producing *p, const struct props *props,
+				 const struct client_config *config)
+{
+	const struct producer_args *args = p->args;
+	bool is_text = p->maker.format == INPUT_TEXT && args->files.count == 0 && !args->generate;
+
+	console_props_check_reader(props, is_text ? &p->maker.reader : NULL, &args->registry);
+	console_props_check_client(p->run, args->properties, config);
+}
+
 static int producer_run(struct run *run, void *data)
 {
 	struct producing p = {.run = run, .args = data};
@@ -262,6 +273,8 @@ static int producer_run(struct run *run, void *data)
 		stage = FAILURE_CONFIG;
 		config = producer_config(run, p.args, &err);
 	}
+	if (config)
+		producer_check_props(&p, &reader_props, config);
 	if (config && connect_open(&p.connection, config, "console-producer", &err) == 0) {
 		code = producing_run(&p);
 		connect_close(&p.connection);

@@ -1,10 +1,8 @@
 /* The console producer's options: rules, reader properties, producer configs. */
 #include "cmd/cli/confluent.h"
 #include "cmd/cli/notice.h"
-#include "cmd/cli/properties.h"
 #include "cmd/producer/producer_int.h"
 
-#include "format/record_reader.h"
 #include "output/print.h"
 
 #include <inttypes.h>
@@ -185,8 +183,6 @@ int producer_reader_props(struct run *run, const struct producer_args *args, str
 	}
 	if (args->null_marker)
 		props_set(props, "null.marker", args->null_marker);
-	if (rc == 0 && !run->is_apache)
-		properties_check(props, "topic key.refs value.refs " READER_PROPERTIES);
 	return rc;
 }
 

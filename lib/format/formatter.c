@@ -273,13 +273,18 @@ static void format_schema_id(const struct formatter *f, enum serde_part part, in
 		print_str(part == SERDE_KEY ? f->null_literal : STR_LIT("null"));
 }
 
+unsigned formatter_column_count(const struct formatter *f)
+{
+	return (unsigned)f->print_timestamp + f->print_partition + f->print_offset +
+	       f->print_delivery + f->print_epoch + f->print_headers + f->print_key +
+	       f->print_value;
+}
+
 static int format_default(struct formatter *f, const struct record_view *v, struct err *err)
 {
 	const struct record *r = v->record;
 	struct str headers = STR_NULL, key = STR_NULL, value = STR_NULL;
-	unsigned left = (unsigned)f->print_timestamp + f->print_partition + f->print_offset +
-			f->print_delivery + f->print_epoch + f->print_headers + f->print_key +
-			f->print_value;
+	unsigned left = formatter_column_count(f);
 	int32_t key_schema_id;
 	int rc = 0;
 

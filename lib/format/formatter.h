@@ -38,12 +38,6 @@ struct csv_format;
 struct csv_format_options;
 struct template;
 
-/* What formatter_init() reads, as properties_check() wants it. */
-#define FORMATTER_PROPERTIES                                                                      \
-	"print.timestamp? print.partition? print.offset? print.delivery? print.epoch? "           \
-	"print.headers? print.key? print.value? key.separator line.separator headers.separator "  \
-	"null.literal key.deserializer value.deserializer headers.deserializer"
-
 struct formatter {
 	enum formatter_kind kind;
 	bool print_timestamp, print_partition, print_offset, print_delivery, print_epoch;
@@ -90,6 +84,9 @@ MUST_USE int formatter_use_csv(struct formatter *f, const struct csv_format_opti
 /* After formatter_init(): switches to the columns of Confluent's formatters. */
 void formatter_use_confluent(struct formatter *f, struct props *props);
 void formatter_fini(struct formatter *f);
+
+/* How many columns FORMAT_DEFAULT prints. */
+unsigned formatter_column_count(const struct formatter *f);
 
 /* Prints one record. 0, or E_MALFORMED: its bytes do not fit the deserializer or record type; or
  * what serde_decode() failed with. Nothing was printed then. */

@@ -13,11 +13,6 @@
 
 #include <stdbool.h>
 
-/* What record_reader_init() reads, as properties_check() wants it. */
-#define READER_PROPERTIES                                                                         \
-	"parse.key? parse.headers? ignore.error? key.separator headers.delimiter "                \
-	"headers.separator headers.key.separator null.marker"
-
 struct record_reader {
 	bool parse_key, parse_headers, ignore_error;
 	struct str key_separator, headers_delimiter, headers_key_separator;

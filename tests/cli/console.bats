@@ -94,3 +94,39 @@ start_consumer()
 	k consumer "$T" --group "$T" --timeout-ms 1000
 	kill -0 "$pid"
 }
+
+@test "console: a property without effect gets a warning, also under Apache's names" {
+	k topics create "$T" --wait
+	while read -r tool option property warning; do
+		set -- "--$option-property" "$property"
+		[ "$tool" = producer ] || set -- "$@" --partition 0 --max-messages 0
+		run --separate-stderr -0 "$tool" --topic "$T" "$@" </dev/null
+		err_has "$warning"
+		out ""
+	done <<-'ROWS'
+		producer reader key.separator=: key.separator has no effect without parse.key=true
+		producer reader acks=1 acks has no effect here: give it with --command-property
+		producer reader print.key=true it is a property of the consumer
+		producer reader value.schema.fiel=a did you mean 'value.schema.file'
+		producer reader value.schema="int" without a --value-format
+		producer command parse.key=true give it with --reader-property
+		producer command group.id=g it is a config of the consumer
+		producer command compression.type=lz4 use --compression-codec
+		producer command value.serializer=LongSerializer see --key-format
+		producer command sasl.mechanism=PLAIN with security.protocol=PLAINTEXT
+		producer command acks without a value
+		consumer formatter key.separator=: without a second column
+		consumer formatter group.id=g give it with --command-property
+		consumer formatter print.schema.ids=true outside Confluent's tools
+		consumer command value.deserializer=LongDeserializer give it with --formatter-property
+	ROWS
+}
+
+@test "console: effective properties and shared config files get no warning" {
+	printf '%s\n' acks=all fetch.min.bytes=1 >shared
+	run -0 k producer "$T" -K : --command-config shared --command-property linger.ms=0 <<<a:b
+	[[ $output != *"no effect"* ]]
+	run -0 k consumer "$T" --exit --command-config shared \
+		--formatter-property={print.offset=true,key.separator=:}
+	[[ $output != *"no effect"* ]]
+}

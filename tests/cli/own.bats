@@ -225,7 +225,7 @@ asks()
 	run --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --reader-property parse.key=yes <<<a
 	err_has "parse.key=yes counts as false: write true or false"
 	run --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --reader-property value.refs=[] <<<a
-	err ""
+	err_has "value.refs has no effect without"
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" --topic "$T" --exit --formatter-property print.keys=true
 	err_has "did you mean 'print.key'?"
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" --topic "$T" --exit --formatter-property print.key=true
