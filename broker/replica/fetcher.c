@@ -38,6 +38,7 @@ static struct fetcher *fetcher_new(struct replica_set *set, int32_t leader_id, u
 	f->set = set;
 	f->leader_id = leader_id;
 	f->number = number;
+	window_init(&f->window, WINDOW_FETCH_MS);
 	list_init(&f->partitions);
 	list_init(&f->changed);
 	f->timer.fire = fetcher_timer;
@@ -311,6 +312,7 @@ static void fetcher_answered(struct channel_request *rq, int rc, const struct er
 		fetcher_end_session(f, false);
 		fetcher_failed(f);
 	} else if (is_fetch) {
+		window_update(&f->window, rq->frame.len, replica_now_ms(set) - f->sent_ms);
 		if (fetcher_take_fetch(f, rq->response))
 			f->failure_count = 0;
 		else

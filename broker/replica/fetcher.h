@@ -22,6 +22,7 @@
 #ifndef KAVKA_BROKER_REPLICA_FETCHER_H
 #define KAVKA_BROKER_REPLICA_FETCHER_H
 
+#include "base/window.h"
 #include "base/arena.h"
 #include "replica/replica_int.h"
 #include "shard/channel.h"
@@ -59,6 +60,7 @@ struct fetcher {
 	bool has_news;       /* partitions came that it does not ask for */
 	int64_t replaced_ms; /* when one was given up for their sake */
 
+	struct window window; /* of one response: the fetchers of all shards share the link */
 	struct timer timer;
 	int64_t quiet_until_ms; /* after a failure of the whole request */
 	unsigned failure_count; /* in a row */

@@ -178,7 +178,8 @@ static struct fetch_request *fetch_new(struct fetcher *f)
 	}
 	request->max_wait_ms = config_i32(c, CONFIG_REPLICA_FETCH_WAIT_MAX_MS);
 	request->min_bytes = config_i32(c, CONFIG_REPLICA_FETCH_MIN_BYTES);
-	request->max_bytes = config_i32(c, CONFIG_REPLICA_FETCH_RESPONSE_MAX_BYTES);
+	request->max_bytes = (int32_t)MIN((int64_t)f->window.bytes + MAX(request->min_bytes, 0),
+					  config_i64(c, CONFIG_REPLICA_FETCH_RESPONSE_MAX_BYTES));
 	request->session_id = f->session_id;
 	request->session_epoch = f->session_epoch;
 	return request;

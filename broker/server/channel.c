@@ -2,6 +2,7 @@
  * each of its requests has a deadline. */
 #include "shard/channel.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "config/config.h"
@@ -241,8 +242,13 @@ static void call_expired(struct timer *timer)
 {
 	struct channel_call *call = CONTAINER_OF(timer, struct channel_call, timer);
 	struct peer *p = call->request.peer;
+	int64_t left_ms = peer_progress_ms(p) + call->rq->timeout_ms - clock_mono_ms();
 	struct err err = {0};
 
+	if (call->request.was_sent && left_ms > 0) {
+		shard_timer_start(&call->rq->channel->shard->shard, timer, left_ms);
+		return;
+	}
 	call->is_late = true;
 	if (call->request.was_sent) {
 		/* Answers come in order: those behind it do not come either. */

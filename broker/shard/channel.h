@@ -54,7 +54,7 @@ struct channel_request {
 	const void *body; /* borrowed until channel_send() returns */
 	/* What may be used; 0, 0: all. -1 as version_max: all from version_min on. */
 	int16_t version_min, version_max;
-	int64_t timeout_ms; /* from channel_send() to the answer; > 0 */
+	int64_t timeout_ms; /* from channel_send(), or the connection's last progress; > 0 */
 	/* 0 and the answer; else why there is none: E_UNSUPPORTED (the other node has no such
 	 * version), E_TIMEOUT (the connection is given up too, as its answers come in order),
 	 * E_CLOSED, -ECONNREFUSED (no address of the host accepted), other -errno, E_MALFORMED,

@@ -8,6 +8,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stdio.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 static void conn_poll_event(uv_poll_t *poll, int status, int events);
@@ -415,6 +416,33 @@ char *conn_peer_subject(struct conn *c)
 	struct conn_impl *ci = CAST(conn, c, CONN_MAGIC)->impl;
 
 	return ci->tls ? tls_peer_subject(ci->tls) : NULL;
+}
+
+bool conn_awaits_loop(const struct conn *c)
+{
+	int bytes = 0;
+
+	if (ioctl(c->impl->fd, FIONREAD, &bytes) == 0 && bytes > 0)
+		return true;
+	return c->out_bytes > 0 && ioctl(c->impl->fd, TIOCOUTQ, &bytes) == 0 && bytes == 0;
+}
+
+uint64_t conn_acknowledged_bytes(const struct conn *c, int64_t *when_ms)
+{
+	struct tcp_info info = {0};
+	socklen_t len = sizeof(info);
+	int queued_bytes = 0;
+
+	if (ioctl(c->impl->fd, TIOCOUTQ, &queued_bytes) < 0 ||
+	    getsockopt(c->impl->fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0)
+		return 0;
+	*when_ms = clock_mono_ms() - info.tcpi_last_ack_recv;
+	return c->bytes_out - MIN(c->bytes_out, (uint64_t)queued_bytes);
+}
+
+bool conn_is_receiving(const struct conn *c)
+{
+	return c->impl->head_len > 0;
 }
 
 void conn_pause(struct conn *c)

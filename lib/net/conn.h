@@ -84,6 +84,7 @@ struct conn {
 	uint64_t bytes_in, bytes_out;
 	int64_t last_active_ms;			/* monotonic clock: bytes came or left */
 	int64_t last_sent_ms;			/* bytes left; 0: none yet */
+	int64_t last_received_ms;		/* bytes came; 0: none yet */
 	size_t out_bytes;			/* queued and not yet sent */
 	struct conn_impl *impl;
 };
@@ -113,6 +114,16 @@ MUST_USE int conn_join(struct conn *c, uv_loop_t *loop, struct err *err);
 
 /* tls_peer_subject() of the peer, once connected; NULL also without TLS. malloc'ed. */
 char *conn_peer_subject(struct conn *c);
+
+/* The next two query the kernel: they are for expired timers, not for each frame. */
+/* Whether the connection waits for this process, which has not run its loop: bytes are unread, or
+ * unwritten although the send queue is empty. */
+bool conn_awaits_loop(const struct conn *c);
+/* How many of `bytes_out` the peer's TCP has acknowledged (a lower bound with TLS), and in *when_ms
+ * the time of its last acknowledgment. 0 if that is unknown. */
+uint64_t conn_acknowledged_bytes(const struct conn *c, int64_t *when_ms);
+/* Whether a part of a frame has arrived. */
+bool conn_is_receiving(const struct conn *c);
 
 void conn_pause(struct conn *c);
 void conn_resume(struct conn *c);

@@ -367,7 +367,7 @@ int conn_in_read(struct conn_impl *ci, struct err *err)
 			return err_set(err, -ECONNRESET, "closed by the peer inside a frame");
 		if (n < 0)
 			return (int)n;
-		ci->conn->last_active_ms = clock_mono_ms();
+		ci->conn->last_active_ms = ci->conn->last_received_ms = clock_mono_ms();
 		turn += (size_t)n;
 		rc = conn_in_take(ci, (size_t)n, iov[0].iov_len, err);
 		if (rc < 0 || ci->state == CONN_CLOSING)

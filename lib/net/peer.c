@@ -27,6 +27,9 @@
 #include <stdio.h>
 
 #define PEER_MAGIC 0x70656572u
+/* A few packets, whose transmission time is negligible on any link. */
+#define PEER_SMALL_BYTES 4096
+#define PEER_DISTANT_MS 20
 
 struct peer_conn { /* outlives its peer until the handles are closed */
 	struct conn conn;
@@ -43,6 +46,8 @@ struct peer_frame {
 	struct peer_request *request; /* NULL: cancelled */
 	int32_t correlation_id;
 	bool is_sending, is_waiting;
+	int64_t sent_ms;
+	uint64_t end_pos; /* in the bytes that the connection sends */
 };
 
 static void peer_pump(struct peer *p);
@@ -60,6 +65,7 @@ struct peer *peer_new(struct peer_options *options, const struct peer_ops *ops, 
 	p->ops = ops;
 	p->owner = owner;
 	p->node_id = -1;
+	p->round_trip_ms = -1;
 	p->host = xstrndup(host.data, host.len);
 	p->port = port;
 	p->name = tunnel_describe(&options->tunnel, (struct host_port){p->host, port});
@@ -301,6 +307,9 @@ static void peer_answered(struct conn *conn, struct slice frame)
 		return;
 	}
 	p->used_ms = clock_mono_ms();
+	p->delivered_bytes = f->end_pos;
+	if (p->round_trip_ms < 0 || p->used_ms - f->sent_ms < p->round_trip_ms)
+		p->round_trip_ms = p->used_ms - f->sent_ms;
 	p->options->was_answered |= p->state == PEER_READY;
 	rq = frame_end(p, f);
 	if (rq) {
@@ -423,7 +432,7 @@ void peer_close_idle(struct peer *p, int64_t idle_ms)
 	int64_t now_ms = clock_mono_ms();
 
 	if (p->state != PEER_READY || p->in_flight_count > 0 || !list_empty(&p->queue) ||
-	    !list_empty(&p->refused))
+	    !list_empty(&p->refused) || p->conn->conn.out_bytes > 0)
 		return;
 	if ((idle_ms > 0 && now_ms - p->used_ms > idle_ms) ||
 	    (p->sasl_until_ms && now_ms >= p->sasl_until_ms)) {
@@ -532,7 +541,10 @@ int peer_send_now(struct peer *p, struct peer_request *rq, struct err *err)
 	}
 	/* The highest numbers are SASL's. */
 	p->correlation_id = p->correlation_id >= INT32_MAX - 16 ? 0 : p->correlation_id + 1;
-	p->used_ms = clock_mono_ms();
+	p->used_ms = f->sent_ms = clock_mono_ms();
+	f->end_pos = p->conn->conn.bytes_out + p->conn->conn.out_bytes;
+	for (unsigned i = 0; i < f->frame.piece_count; i++)
+		f->end_pos += f->pieces[i].bytes.len;
 	conn_send(&p->conn->conn, &f->frame);
 	return 0;
 }
@@ -568,6 +580,11 @@ static void peer_pump(struct peer *p)
 		list_push_back(&p->refused, node);
 		peer_wake_at(p, 0);
 	}
+}
+
+void peer_open(struct peer *p)
+{
+	peer_begin(p);
 }
 
 void peer_send(struct peer *p, struct peer_request *rq)
@@ -609,6 +626,53 @@ int64_t peer_last_active_ms(const struct peer *p)
 	if (p->state == PEER_DOWN)
 		return -1;
 	return p->conn ? p->conn->conn.last_active_ms : 0;
+}
+
+struct peer_request *peer_oldest_request(struct peer *p)
+{
+	const struct peer_frame *oldest = LIST_FIRST(&p->in_flight, struct peer_frame, link);
+
+	return oldest ? oldest->request : NULL;
+}
+
+int64_t peer_progress_ms(struct peer *p)
+{
+	const struct peer_frame *oldest = LIST_FIRST(&p->in_flight, struct peer_frame, link);
+	const struct conn *conn;
+
+	if (p->state != PEER_READY)
+		return 0;
+	conn = &p->conn->conn;
+	/* Once the oldest request has arrived, acknowledgments prove nothing: the kernel of a hung
+	 * node keeps accepting the requests behind it. */
+	if (oldest && oldest->end_pos > p->delivered_bytes + PEER_SMALL_BYTES) {
+		int64_t when_ms = 0;
+		uint64_t bytes = conn_acknowledged_bytes(conn, &when_ms);
+
+		if (bytes > p->delivered_bytes) {
+			p->delivered_bytes = bytes;
+			p->progress_ms = MAX(p->progress_ms, when_ms);
+		}
+	}
+	if (conn_awaits_loop(conn))
+		p->progress_ms = clock_mono_ms();
+	return MAX(MAX(p->progress_ms, conn->last_received_ms), p->throttled_until_ms);
+}
+
+bool peer_is_receiving(const struct peer *p)
+{
+	return p->state == PEER_READY &&
+	       (conn_is_receiving(&p->conn->conn) || p->throttled_until_ms > clock_mono_ms());
+}
+
+bool peer_is_distant(const struct peer *p)
+{
+	return p->round_trip_ms >= PEER_DISTANT_MS;
+}
+
+int64_t peer_transfer_ms(const struct peer *p, int64_t response_ms)
+{
+	return response_ms - p->round_trip_ms * 7 / 8;
 }
 
 bool peer_may_connect(const struct peer *p)

@@ -12,6 +12,7 @@
  * `was_sent` tells those that the node may have carried out. The owner may send them again: they
  * wait until the backoff is over. Deadlines of requests are the owner's matter as well: the node
  * answers in order, so whoever gives up on an answer gives up the connection, by peer_fail().
+ * A deadline measures silence: when its timer expires, the owner consults peer_progress_ms().
  *
  * One thread: that of the loop. */
 #ifndef KAVKA_NET_PEER_H
@@ -106,6 +107,9 @@ struct peer {
 	unsigned in_flight_count;
 	int32_t correlation_id;
 	int64_t used_ms;
+	int64_t round_trip_ms;    /* the shortest response time so far; -1: no response yet */
+	uint64_t delivered_bytes; /* of the connection, known to have reached the node */
+	int64_t progress_ms;      /* the last that the kernel reported */
 };
 
 /* Copies `host`. */
@@ -146,6 +150,8 @@ struct peer_request {
 	struct err *why; /* in `refused` */
 };
 
+/* Connects ahead of the first request. */
+void peer_open(struct peer *p);
 /* Borrows rq until `done`. */
 void peer_send(struct peer *p, struct peer_request *rq);
 /* `done` will not come. A request that was sent may be carried out all the same. Fine for one that
@@ -162,6 +168,20 @@ void peer_throttle(struct peer *p, int64_t ms);
 
 /* When the connection was established or last moved bytes (monotonic); 0: connecting; -1: down. */
 int64_t peer_last_active_ms(const struct peer *p);
+/* The request that the next response belongs to; NULL if there is none, or it was cancelled. */
+struct peer_request *peer_oldest_request(struct peer *p);
+/* When the oldest request in flight, and thus each one behind it, last made progress: the node
+ * acknowledged some of its bytes, or sent bytes. While a quota delays the connection, it is the end
+ * of the delay, which is in the future. 0 unless the peer is ready. Costs system calls. */
+int64_t peer_progress_ms(struct peer *p);
+/* Whether a response is arriving, or a quota delays the next one. */
+bool peer_is_receiving(const struct peer *p);
+/* Whether round trips take long enough to limit the throughput of default-sized requests. */
+bool peer_is_distant(const struct peer *p);
+/* The part of a response time that is due to the link's rate rather than its round trip. Errs on
+ * the long side, since a short burst can pass faster than the sustained rate. */
+int64_t peer_transfer_ms(const struct peer *p, int64_t response_ms);
+
 /* Down, and the backoff is over. */
 bool peer_may_connect(const struct peer *p);
 bool peer_is_resolving(const struct peer *p);

@@ -266,6 +266,7 @@ static void test_fetches_as_the_leader_has_it(void **state)
 	assert_int_equal(asked(c)->current_leader_epoch, 0);
 	assert_int_equal(asked(c)->last_fetched_epoch, -1);
 	assert_int_equal(asked(c)->partition_max_bytes, 1048576);
+	assert_in_range(request->max_bytes, 1, 1048576); /* until the link's rate is known */
 	assert_int_equal(request->session_id, 0);
 	assert_int_equal(request->session_epoch, 0);
 	assert_int_equal(request->replica_id, 1); /* metadata.version 0 here: Fetch v13 */

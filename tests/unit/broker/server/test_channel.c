@@ -260,6 +260,37 @@ static void test_timeout(void **state)
 	node_join(&node);
 }
 
+static void script_slow_answer(struct node *p)
+{
+	node_accept(p);
+	assert(node_next(p));
+	node_answer_versions(p, 2);
+	assert(node_next(p));
+	node_answer_vote(p);
+	assert(node_next(p));
+	assert(write(p->fd, "", 1) == 1); /* the first byte of the size */
+}
+
+static void test_timeout_follows_progress(void **state)
+{
+	struct node node = {0};
+	struct channel *c;
+	struct timer *timer;
+	struct ask a;
+
+	(void)state;
+	node_start(&node, script_slow_answer);
+	c = channel_to(node.port);
+	ask(&a, c, "answered", 60000);
+	wait_for(&a);
+	ask(&a, c, "slow", 60000);
+	node_join(&node);
+	timer = CONTAINER_OF(heap_top(&shard.shard.timers.heap), struct timer, node);
+	timer->fire(timer);
+	assert_false(a.is_done);
+	channel_free(c);
+}
+
 static void script_hang_up(struct node *p)
 {
 	node_accept(p);
@@ -403,6 +434,7 @@ int main(void)
 		cmocka_unit_test(test_older_node),
 		cmocka_unit_test(test_unsupported),
 		cmocka_unit_test(test_timeout),
+		cmocka_unit_test(test_timeout_follows_progress),
 		cmocka_unit_test(test_lost),
 		cmocka_unit_test(test_refused_then_there),
 		cmocka_unit_test(test_only_connects),
