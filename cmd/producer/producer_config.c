@@ -232,6 +232,8 @@ static int config_options(const struct run *run, const struct producer_args *arg
 		if (!given && options[i].key == CC_LINGER_MS && args->generate)
 			number = GENERATE_LINGER_MS;
 		rc = config_number(config, options[i].key, number, err);
+		if (!given)
+			client_config_mark_default(config, options[i].key);
 	}
 	if (rc == 0 && opt_given(run, "max-partition-memory-bytes"))
 		rc = config_number(config, CC_BATCH_SIZE, args->max_partition_memory_bytes, err);

@@ -47,6 +47,12 @@ const char *call_target_text(const struct call *call, char text[256])
 
 /* ---- Life ------------------------------------------------------------------------------------ */
 
+static enum client_config_key call_timeout_key(const struct client *c)
+{
+	return client_config_role(c->cfg) == CLIENT_PRODUCER ? CC_MAX_BLOCK_MS
+							     : CC_DEFAULT_API_TIMEOUT_MS;
+}
+
 void client_request(struct client *c, struct call *call)
 {
 	int64_t timeout = call->timeout_ms;
@@ -54,9 +60,7 @@ void client_request(struct client *c, struct call *call)
 	assert(call->state == CALL_NEW || call->state == CALL_DONE);
 	assert(call->done);
 	if (!timeout)
-		timeout = client_config_int(c->cfg, client_config_role(c->cfg) == CLIENT_PRODUCER
-							    ? CC_MAX_BLOCK_MS
-							    : CC_DEFAULT_API_TIMEOUT_MS);
+		timeout = client_config_int(c->cfg, call_timeout_key(c));
 	call->client = c;
 	call->wake.fire = call_wake;
 	call->deadline.fire = call_deadline;
@@ -67,6 +71,7 @@ void client_request(struct client *c, struct call *call)
 	call->frame = SLICE_NULL;
 	call->node_id = -1;
 	call->attempt_count = 0;
+	call->is_overdue = false;
 	call->refreshed = false;
 	call->attempt = (struct peer_request){0};
 	call->link = (struct list_node){0};
@@ -238,6 +243,14 @@ static struct node *call_pick_any(struct client *c)
 
 	LIST_FOREACH (&c->node_list, n, struct node, list_node)
 		best = pick_from(n, best, &rank);
+	/* A bootstrap address that no broker advertises, such as a load balancer's, stays in use
+	 * until there is another connection. */
+	for (unsigned i = 0; i < c->bootstrap_count && !c->is_routed; i++) {
+		const struct peer *p = c->bootstrap[i]->peers[LANE_MAIN];
+
+		if (p && p->state == PEER_READY)
+			best = pick_from(c->bootstrap[i], best, &rank);
+	}
 	/* Nobody that is known answers: begin again with the addresses of old. */
 	if (rank < RANK_NOT_FAILING &&
 	    strcmp(client_config_str(c->cfg, CC_METADATA_RECOVERY_STRATEGY), "none") != 0)
@@ -346,12 +359,24 @@ static void call_before_send(struct peer_request *rq, int16_t version)
 	struct client *c = call->client;
 
 	call->state = CALL_SENT;
+	call->sent_ms = client_now(c);
 	if (call->prepare)
 		call->prepare(call, version);
 	rq->body = call->request;
 	if (call->no_response)
 		return;
 	timer_start(&c->timers, &call->wake, call_attempt_ms(call));
+}
+
+/* A consumer sets up its connections to a broker in parallel: Fetch follows ListOffsets, and
+ * OffsetFetch follows joining the group. */
+static void call_preconnect(const struct call *call, struct node *n)
+{
+	if (call->api_key == API_JOIN_GROUP || call->api_key == API_CONSUMER_GROUP_HEARTBEAT)
+		node_preconnect(n, LANE_MAIN);
+	else if (call->api_key == API_LIST_OFFSETS &&
+		 client_config_role(call->client->cfg) == CLIENT_CONSUMER)
+		node_preconnect(n, LANE_FETCH);
 }
 
 /* Gives a waiting call to a connection, if it can be told which. */
@@ -364,8 +389,8 @@ static void call_route(struct call *call)
 	int rc = 0;
 
 	assert(call->state == CALL_WAITING);
-	if (timer_is_pending(&call->wake))
-		return; /* backing off */
+	if (timer_is_pending(&call->wake) || call->is_overdue)
+		return; /* backing off, or about to time out */
 	reach_begin(c);
 	n = call_target_node(call, &err, &rc);
 	if (rc < 0) {
@@ -392,6 +417,7 @@ static void call_route(struct call *call)
 		.done = call_attempt_done,
 	};
 	peer_send(p, &call->attempt);
+	call_preconnect(call, n);
 }
 
 void call_route_all(struct client *c)
@@ -469,6 +495,9 @@ void call_retry(struct call *call, int rc, const struct err *err, bool was_sent)
 static void call_wake(struct timer *timer)
 {
 	struct call *call = CONTAINER_OF(timer, struct call, wake);
+	struct client *c = call->client;
+	int64_t silence_ms = call_attempt_ms(call), now_ms = client_now(c), until_ms;
+	struct peer_request *ahead;
 	struct err err = {0};
 
 	if (call->state == CALL_WAITING) {
@@ -476,10 +505,34 @@ static void call_wake(struct timer *timer)
 		return;
 	}
 	assert(call->state == CALL_SENT);
+	until_ms = peer_progress_ms(call->attempt.peer) + silence_ms;
+	/* A producer's Metadata request may be behind a Produce request that is allowed longer. */
+	ahead = peer_oldest_request(call->attempt.peer);
+	if (ahead && ahead->api->key == API_PRODUCE)
+		until_ms +=
+			MAX(CONTAINER_OF(ahead, struct call, attempt)->attempt_ms - silence_ms, 0);
+	if (call->extend_until_ms)
+		until_ms = MIN(until_ms, call->extend_until_ms);
+	if (until_ms > now_ms) {
+		timer_start(&c->timers, &call->wake, until_ms - now_ms);
+		return;
+	}
 	err_set(&err, E_TIMEOUT, "%s: no answer to %s within %lld ms", call->attempt.peer->name,
-		call->attempt.api->name, (long long)call_attempt_ms(call));
+		call->attempt.api->name, (long long)silence_ms);
 	/* What comes later on this connection would be behind it: begin a new one. */
 	peer_fail(call->attempt.peer, &err);
+	/* The others may have worked for a while after this one's last bytes. */
+	node_suspect_all(c, silence_ms / 2);
+}
+
+static bool call_may_overrun(const struct call *call)
+{
+	struct client *c = call->client;
+
+	if (call->timeout_ms || client_config_is_set(c->cfg, call_timeout_key(c)))
+		return false;
+	return (call->state == CALL_QUEUED || call->state == CALL_SENT) &&
+	       client_now(c) - peer_progress_ms(call->attempt.peer) < CLIENT_SILENCE_MS;
 }
 
 static void call_deadline(struct timer *timer)
@@ -488,6 +541,11 @@ static void call_deadline(struct timer *timer)
 	char text[256];
 	struct err err = {0};
 
+	if (call_may_overrun(call)) {
+		call->is_overdue = true;
+		timer_start(&call->client->timers, timer, CLIENT_SILENCE_MS);
+		return;
+	}
 	if (call->err.text[0]) {
 		err = call->err;
 		err_add(&err, E_TIMEOUT, "timed out");

@@ -2,6 +2,8 @@
 
 /* The coordinator holds a JoinGroup or SyncGroup for up to the rebalance timeout. */
 #define CLASSIC_RESPONSE_MARGIN_MS 5000
+/* A shorter silence is more likely a busy coordinator than a dead connection. */
+#define CLASSIC_HEARTBEAT_TIMEOUT_MIN_MS 2000
 
 /* A request, and the instance id that only its later versions can carry. */
 struct classic_join {
@@ -94,6 +96,12 @@ struct heartbeat_request *classic_heartbeat_request(const struct classic_member 
 	if (version >= 3)
 		request->group_instance_id = member->instance_id;
 	return request;
+}
+
+int64_t classic_heartbeat_timeout_ms(int64_t session_timeout_ms, int64_t request_timeout_ms)
+{
+	return MIN(MAX(session_timeout_ms / 3, CLASSIC_HEARTBEAT_TIMEOUT_MIN_MS),
+		   request_timeout_ms);
 }
 
 struct leave_group_request *classic_leave_request(const struct classic_member *member,

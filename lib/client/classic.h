@@ -48,4 +48,8 @@ enum classic_outcome {
 
 enum classic_outcome classic_outcome_of(int kafka_error);
 
+/* How long to wait for a heartbeat's response, so that a retry on a new connection can still save
+ * the session. */
+int64_t classic_heartbeat_timeout_ms(int64_t session_timeout_ms, int64_t request_timeout_ms);
+
 #endif

@@ -123,8 +123,11 @@ struct call {
 	const void *request;
 	/* Versions that will do, both inclusive; max 0: no bound. */
 	int16_t version_min, version_max;
-	int64_t timeout_ms;		/* in all; 0: default.api.timeout.ms; < 0: no end */
-	int64_t attempt_ms;		/* one answer; 0: request.timeout.ms */
+	/* In all; < 0: no end. 0: default.api.timeout.ms, which lets an attempt that is making
+	 * progress complete unless the user has set it. */
+	int64_t timeout_ms;
+	int64_t attempt_ms;		/* of silence in one attempt; 0: request.timeout.ms */
+	int64_t extend_until_ms;	/* progress extends no attempt beyond this time; 0: none */
 	bool is_fetch, is_group;	/* on the connection for long polls, or a group's calls */
 	bool no_retry;			/* one attempt; the first failure ends it */
 	bool no_response;		/* Produce with acks=0: done when sent */
@@ -144,6 +147,7 @@ struct call {
 	int16_t version;
 	int32_t node_id;		/* who answered, or was tried last */
 	int32_t correlation_id;		/* of the last attempt that was sent */
+	int64_t sent_ms;		/* likewise */
 	void *response;
 	struct arena arena;
 	struct slice frame;
@@ -156,6 +160,7 @@ struct call {
 	struct peer_request attempt;	/* on a connection, or of the last one */
 	unsigned attempt_count;
 	int state;
+	bool is_overdue;		/* past its deadline: this attempt is the last */
 	bool refreshed;			/* metadata was asked for on its behalf */
 	uint64_t refresh_number;	/* of the metadata request that will tell */
 };

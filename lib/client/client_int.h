@@ -150,6 +150,11 @@ void node_fail(struct node *n, const struct err *err);	/* closes its connections
 /* Why the last connection failed; NULL if one is ready, or none has failed. */
 const struct err *node_failure(const struct node *n);
 struct peer *node_peer(struct node *n, enum lane lane);
+/* Opens a connection that will be needed soon, unless it has been used before. */
+void node_preconnect(struct node *n, enum lane lane);
+/* A connection has timed out. A VPN or NAT drops all connections at once, so those that have been
+ * silent for `silence_ms` are replaced now rather than after one timeout each. */
+void node_suspect_all(struct client *c, int64_t silence_ms);
 
 /* reach.c */
 void reach_init(struct client *c);

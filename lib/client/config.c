@@ -36,6 +36,7 @@ const struct client_config_row client_config_rows[CC_COUNT] = {
 struct client_config {
 	enum client_role role;
 	char *values[CC_COUNT]; /* NULL: not set */
+	bool is_default[CC_COUNT];
 	bool is_checked;
 	bool is_trusted;
 };
@@ -268,7 +269,12 @@ enum client_role client_config_role(const struct client_config *cfg)
 
 bool client_config_is_set(const struct client_config *cfg, enum client_config_key key)
 {
-	return cfg->values[key] != NULL;
+	return cfg->values[key] && !cfg->is_default[key];
+}
+
+void client_config_mark_default(struct client_config *cfg, enum client_config_key key)
+{
+	cfg->is_default[key] = true;
 }
 
 const char *client_config_str(const struct client_config *cfg, enum client_config_key key)
@@ -351,6 +357,7 @@ static int config_check_producer(struct client_config *cfg, struct err *err)
 				       "request.timeout.ms = %lld",
 				       (long long)delivery, (long long)least);
 		config_put_int(cfg, CC_DELIVERY_TIMEOUT_MS, least);
+		client_config_mark_default(cfg, CC_DELIVERY_TIMEOUT_MS);
 	}
 	return config_check_idempotence(cfg, err);
 }

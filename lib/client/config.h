@@ -86,6 +86,8 @@ MUST_USE int client_config_check(struct client_config *cfg, struct err *err);
 
 enum client_role client_config_role(const struct client_config *cfg);
 bool client_config_is_set(const struct client_config *cfg, enum client_config_key key);
+/* The key's final value is not the user's choice, so it does not count as set. */
+void client_config_mark_default(struct client_config *cfg, enum client_config_key key);
 int64_t client_config_int(const struct client_config *cfg, enum client_config_key key);
 bool client_config_bool(const struct client_config *cfg, enum client_config_key key);
 /* NULL for null and for a value that is empty and unset. */

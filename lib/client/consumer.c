@@ -581,13 +581,13 @@ int64_t consumer_done_position(const struct consumer *k, const struct kpart *par
 /* While the last offsets are committed before partitions are given up, nothing is handed out: what
  * is behind these offsets comes again, here or to the next owner. A caller that delays rebalances
  * commits before the join, whereas a cooperative assignor revokes partitions only after it. */
-static bool poll_hands_out(const struct consumer *k)
+static bool poll_hands_out(struct consumer *k)
 {
 	const struct member *m = &k->member;
 
 	if (k->options.delays_rebalance && !m->is_modern && m->state != MEMBER_STABLE)
 		return false;
-	return !k->err.code && m->state != MEMBER_COMMITTING;
+	return !k->err.code && m->state != MEMBER_COMMITTING && member_check_session(k);
 }
 
 static bool poll_is_over(void *ctx)

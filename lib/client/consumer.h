@@ -213,6 +213,8 @@ MUST_USE int consumer_check_reachable(struct consumer *k, struct err *err);
 /* Whether no rebalance is under way, and each partition that is not paused has been handed out up
  * to the end that its broker last reported. Always true in a share group, where nobody knows. */
 bool consumer_is_caught_up(const struct consumer *k);
+/* Whether a fetch response is arriving, or a quota delays one. */
+bool consumer_is_receiving(const struct consumer *k);
 
 /* Commits the positions (what was handed out by polls before), or the given ones; waits. */
 MUST_USE int consumer_commit(struct consumer *k, struct err *err);

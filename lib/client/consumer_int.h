@@ -5,6 +5,7 @@
 #ifndef KAVKA_CLIENT_CONSUMER_INT_H
 #define KAVKA_CLIENT_CONSUMER_INT_H
 
+#include "base/window.h"
 #include "client/assignor.h"
 #include "client/client_int.h"
 #include "client/consumer.h"
@@ -129,6 +130,7 @@ struct fetcher {
 	struct call call;
 	struct arena arena;
 	bool in_flight;
+	struct window window;		/* of one response */
 	bool has_session_api;
 	bool is_session_stale;		/* has a partition that is gone or fetched elsewhere */
 	int32_t session_id, session_epoch;
@@ -218,6 +220,10 @@ struct member {
 	struct timer timer;		/* heartbeat interval, backoff */
 	unsigned fail_count;
 	int64_t joined_ms, join_began_ms, last_poll_ms;
+	/* The earliest end of the session, by the wall clock: the monotonic one stops while a
+	 * laptop is suspended. */
+	int64_t session_end_ms;
+	bool has_warned_of_session;
 	/* leader */
 	struct arena assign_arena;
 	struct assign_member *members;
@@ -328,7 +334,7 @@ static inline bool fetch_buffer_is_full(const struct consumer *k)
 }
 /* Whether fetch_pump() would send a request for the partition now. */
 bool fetch_is_due(struct consumer *k, struct kpart *part);
-void fetch_close(struct consumer *k);	/* ends the sessions; waits for at most half a second */
+void fetch_close(struct consumer *k);	/* ends the sessions, without waiting */
 void fetch_fini(struct consumer *k);
 void fetch_part_gone(struct consumer *k, struct kpart *part);
 struct fetcher *fetcher_of(struct consumer *k, int32_t node_id);
@@ -337,6 +343,8 @@ int32_t node_of_part(struct consumer *k, struct kpart *part, int64_t now);
 /* The call of the fetcher was not answered: when it may try again, and what people are told. */
 void fetcher_failed(struct fetcher *f);
 void fetcher_back(struct fetcher *f);
+/* MaxBytes of its next request. */
+int32_t fetcher_max_bytes(const struct fetcher *f);
 /* The broker answered with an error for the partition, and perhaps with its leader (-1). */
 void fetch_part_failed(struct consumer *k, struct kpart *part, int code, int32_t leader,
 		       int32_t leader_epoch);
@@ -413,6 +421,12 @@ void member_tell_assigned(struct consumer *k);	/* parts that are new */
 void member_tell_revoked(struct consumer *k);	/* removes parts that are not kept */
 void member_metadata(struct consumer *k);
 void member_poll(struct consumer *k);
+int64_t member_heartbeat_timeout_ms(const struct consumer *k);
+/* The coordinator has confirmed the membership, no earlier than `confirmed_ms` of client_now(). */
+void member_renew_session(struct consumer *k, int64_t confirmed_ms);
+/* False once the session may have expired, until the coordinator confirms or denies that. The
+ * partitions are kept meanwhile, since a coordinator that was down restarts all sessions. */
+bool member_check_session(struct consumer *k);
 void member_committed(struct consumer *k);	/* the commit before a rebalance is answered */
 /* The coordinator answered a commit with an error about the member. */
 void member_error(struct consumer *k, int code);

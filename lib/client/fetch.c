@@ -8,6 +8,9 @@
 #include "base/say.h"
 #include "wire/old_batch.h"
 
+/* The most that the default max.partition.fetch.bytes grows to with a distant broker. */
+#define FETCH_DISTANT_PARTITION_BYTES (16 * 1024 * 1024)
+
 static void fetch_done(struct call *call);
 static void fetch_prepare(struct call *call, int16_t version);
 
@@ -23,6 +26,7 @@ struct fetcher *fetcher_of(struct consumer *k, int32_t node_id)
 	f = xcalloc(1, sizeof(*f));
 	f->node_id = node_id;
 	f->consumer = k;
+	window_init(&f->window, WINDOW_FETCH_MS);
 	arena_init(&f->arena);
 	map_put(&k->fetchers, &f->map_node, &f->node_id, sizeof(f->node_id));
 	return f;
@@ -43,6 +47,17 @@ void fetch_fini(struct consumer *k)
 		free(f);
 	}
 	map_fini(&k->fetchers);
+}
+
+bool consumer_is_receiving(const struct consumer *k)
+{
+	const struct fetcher *f;
+
+	MAP_FOREACH (&k->fetchers, f, struct fetcher, map_node)
+		if ((f->call.state == CALL_QUEUED || f->call.state == CALL_SENT) &&
+		    peer_is_receiving(f->call.attempt.peer))
+			return true;
+	return false;
 }
 
 /* The session is over: the next request is a full one. */
@@ -180,15 +195,29 @@ static int32_t part_leader_epoch(const struct kpart *part)
 	return part->index < t->partition_count ? t->partitions[part->index].leader_epoch : -1;
 }
 
-static int32_t request_max_bytes(const struct consumer *k)
+int32_t fetcher_max_bytes(const struct fetcher *f)
 {
+	const struct consumer *k = f->consumer;
 	const struct client_broker *brokers;
 	size_t count = MIN(client_brokers(k->client, &brokers), k->parts.count);
+	size_t bytes = MIN(f->window.bytes + (size_t)k->min_bytes, (size_t)k->max_bytes);
 
-	if (k->options.buffer_bytes == 0)
-		return k->max_bytes;
-	return (int32_t)MIN(k->options.buffer_bytes / 2 / MAX(count, (size_t)1),
-			    (size_t)k->max_bytes);
+	if (k->options.buffer_bytes > 0)
+		bytes = MIN(bytes, k->options.buffer_bytes / 2 / MAX(count, (size_t)1));
+	return (int32_t)bytes;
+}
+
+static int32_t fetcher_partition_bytes(const struct fetcher *f, int32_t max_bytes)
+{
+	const struct consumer *k = f->consumer;
+	int32_t share = max_bytes / (int32_t)k->parts.count;
+
+	if (k->options.buffer_bytes > 0)
+		return MAX(k->partition_bytes, share);
+	if (peer_is_distant(f->call.attempt.peer) &&
+	    !client_config_is_set(k->client->cfg, CC_MAX_PARTITION_FETCH_BYTES))
+		return MAX(k->partition_bytes, MIN(share, FETCH_DISTANT_PARTITION_BYTES));
+	return k->partition_bytes;
 }
 
 /* The unused rest of the arrays of partitions that the topics of a request share. Consecutive
@@ -221,10 +250,7 @@ static void request_add_part(struct fetcher *f, struct fetch_request *req, struc
 	p->current_leader_epoch = part_leader_epoch(part);
 	p->fetch_offset = part->fetch_offset;
 	p->last_fetched_epoch = -1;
-	p->partition_max_bytes = f->consumer->partition_bytes;
-	if (f->consumer->options.buffer_bytes > 0)
-		p->partition_max_bytes = MAX(p->partition_max_bytes,
-					     req->max_bytes / (int32_t)f->consumer->parts.count);
+	p->partition_max_bytes = fetcher_partition_bytes(f, req->max_bytes);
 	if (part->session != f)
 		fetch_part_gone(f->consumer, part);
 	part->session_offset = part->fetch_offset;
@@ -273,7 +299,7 @@ static void fetch_prepare(struct call *call, int16_t version)
 	req = WIRE_NEW(&f->arena, fetch_request);
 	req->max_wait_ms = k->max_wait_ms;
 	req->min_bytes = k->min_bytes;
-	req->max_bytes = request_max_bytes(k);
+	req->max_bytes = fetcher_max_bytes(f);
 	req->isolation_level = k->is_committed_only;
 	req->session_id = f->session_id;
 	req->session_epoch = f->has_session_api ? f->session_epoch : -1;
@@ -522,10 +548,14 @@ void fetcher_failed(struct fetcher *f)
 
 void fetcher_back(struct fetcher *f)
 {
+	int64_t response_ms = client_now(f->consumer->client) - f->call.sent_ms;
+
 	if (f->is_away_told)
 		say_warn("broker %d is back", f->node_id);
 	f->is_away_told = false;
 	f->away_since_ms = 0;
+	window_update(&f->window, f->call.frame.len,
+		      peer_transfer_ms(f->call.attempt.peer, response_ms));
 }
 
 /* Returns false if the answer has no partitions to look at. */
@@ -602,44 +632,42 @@ static void fetch_done(struct call *call)
 
 /* ---- The end --------------------------------------------------------------------------------- */
 
-/* Tells each broker that keeps a session that it is over. Not behind the fetch that waits there
- * for records: over the other connection. */
+static void session_close_done(struct call *call UNUSED)
+{
+}
+
+/* Uses the main connection, since a fetch may be waiting for records on the other one. This is a
+ * courtesy to the broker, and worth neither a new connection nor the wait for the response. */
+static void session_close(struct fetcher *f)
+{
+	struct client *c = f->consumer->client;
+	struct fetch_request req;
+	struct call call = {
+		.target = TO_NODE(f->node_id),
+		.api_key = API_FETCH,
+		.request = &req,
+		.version_min = 7,
+		.done = session_close_done,
+	};
+
+	if (f->session_id == 0 || client_api_version(c, f->node_id, API_FETCH) < 7)
+		return;
+	WIRE_INIT(fetch_request, &req);
+	req.session_id = f->session_id;
+	req.session_epoch = -1;
+	client_request(c, &call); /* a connection that is ready writes it at once */
+	client_cancel(&call);
+	session_end(f, 0);
+}
+
 void fetch_close(struct consumer *k)
 {
 	struct fetcher *f;
-	struct arena arena;
-	struct call *calls;
-	size_t count = 0;
-	struct err err = {0};
 
-	arena_init(&arena);
-	calls = arena_array(&arena, k->fetchers.count + 1, sizeof(*calls));
-	MAP_FOREACH(&k->fetchers, f, struct fetcher, map_node)
-	{
-		struct fetch_request *req;
-
+	MAP_FOREACH (&k->fetchers, f, struct fetcher, map_node) {
 		if (f->in_flight)
 			client_cancel(&f->call);
 		f->in_flight = false;
-		/* Only where that costs no connecting. */
-		if (f->session_id == 0 || client_api_version(k->client, f->node_id, API_FETCH) < 7)
-			continue;
-		req = WIRE_NEW(&arena, fetch_request);
-		req->session_id = f->session_id;
-		req->session_epoch = -1;
-		calls[count++] = (struct call){
-			.target = TO_NODE(f->node_id),
-			.api_key = API_FETCH,
-			.request = req,
-			.version_min = 7,
-			.timeout_ms = CONSUMER_CLOSE_MS / 10,
-			.no_retry = true,
-		};
-		session_end(f, 0);
+		session_close(f);
 	}
-	if (client_call_all(k->client, calls, count, &err) < 0)
-		say_debug("closing fetch sessions: %s", err.text);
-	for (size_t i = 0; i < count; i++)
-		call_fini(&calls[i]);
-	arena_fini(&arena);
 }

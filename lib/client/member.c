@@ -4,6 +4,7 @@
 #define SAY_PLACE "client/member"
 #include "client/consumer_int.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "client/classic.h"
@@ -378,6 +379,12 @@ static void member_join(struct consumer *k)
 
 	if (m->in_call)
 		return;
+	/* A heartbeat sent after the JoinGroup would time out and close their connection. */
+	m->heartbeat.no_retry = true;
+	if (m->in_heartbeat && m->heartbeat.state == CALL_WAITING) {
+		client_cancel(&m->heartbeat);
+		m->in_heartbeat = false;
+	}
 	arena_reset(&m->arena);
 	protocols = WIRE_ARRAY(&m->arena, join_group_request_protocol, m->assignor_count);
 	for (size_t i = 0; i < m->assignor_count; i++) {
@@ -702,6 +709,7 @@ static void sync_done(struct call *call)
 	k->stats.join_ms += client_now(k->client) - m->join_began_ms;
 	m->join_began_ms = 0;
 	m->joined_ms = client_now(k->client);
+	member_renew_session(k, m->joined_ms);
 	member_take(k, &a);
 	call_fini(call);
 	commit_start_timer(k);
@@ -734,6 +742,43 @@ static void member_sync(struct consumer *k, struct sync_group_request_assignment
 
 /* ---- Heartbeats ------------------------------------------------------------------------------ */
 
+/* The newer protocols do not tell a member its session timeout. The client's default equals the
+ * brokers', and a longer session shows in the heartbeat interval. */
+static int64_t member_session_timeout_ms(const struct consumer *k)
+{
+	return MAX(client_config_int(k->client->cfg, CC_SESSION_TIMEOUT_MS),
+		   3 * k->member.modern.interval_ms);
+}
+
+int64_t member_heartbeat_timeout_ms(const struct consumer *k)
+{
+	int64_t request_timeout_ms = client_config_int(k->client->cfg, CC_REQUEST_TIMEOUT_MS);
+
+	return classic_heartbeat_timeout_ms(member_session_timeout_ms(k), request_timeout_ms);
+}
+
+void member_renew_session(struct consumer *k, int64_t confirmed_ms)
+{
+	int64_t age_ms = client_now(k->client) - confirmed_ms;
+
+	k->member.session_end_ms = clock_wall_ms() - age_ms + member_session_timeout_ms(k);
+	k->member.has_warned_of_session = false;
+}
+
+bool member_check_session(struct consumer *k)
+{
+	struct member *m = &k->member;
+
+	if (m->state != MEMBER_STABLE || clock_wall_ms() < m->session_end_ms)
+		return true;
+	if (m->heartbeat.err.code && !m->has_warned_of_session) {
+		m->has_warned_of_session = true;
+		say_warn("group %.*s: session expired, pausing until the coordinator responds: %s",
+			 STR(m->group), m->heartbeat.err.text);
+	}
+	return false;
+}
+
 static void heartbeat_prepare(struct call *call, int16_t version)
 {
 	struct consumer *k = call->owner;
@@ -765,6 +810,8 @@ static void heartbeat_done(struct call *call)
 	}
 	if (rc < 0)
 		client_forget_coordinator(k->client, TARGET_GROUP, m->group);
+	else if (code == KERR_NONE)
+		member_renew_session(k, call->sent_ms);
 	if (code && code != KERR_NONE && !member_handle(k, code)) {
 		member_fatal(k, E_KAFKA, code, NULL);
 		return;
@@ -781,7 +828,8 @@ static void member_heartbeat(struct consumer *k)
 	m->heartbeat = (struct call){
 		.target = TO_GROUP(m->group),
 		.api_key = API_HEARTBEAT,
-		.timeout_ms = client_config_int(k->client->cfg, CC_SESSION_TIMEOUT_MS),
+		.timeout_ms = -1,
+		.attempt_ms = member_heartbeat_timeout_ms(k),
 		.is_group = true,
 		.prepare = heartbeat_prepare,
 		.done = heartbeat_done,

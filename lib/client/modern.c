@@ -147,6 +147,7 @@ void modern_heartbeat(struct consumer *k)
 		.api_key = k->options.is_share ? API_SHARE_GROUP_HEARTBEAT
 					       : API_CONSUMER_GROUP_HEARTBEAT,
 		.timeout_ms = -1,
+		.attempt_ms = member_heartbeat_timeout_ms(k),
 		.is_group = true,
 		.prepare = k->options.is_share ? modern_prepare_share : modern_prepare,
 		.done = modern_done,
@@ -296,6 +297,7 @@ static void modern_done(struct call *call)
 	m->modern.is_unanswered = false;
 	m->generation = r->member_epoch;
 	m->modern.interval_ms = r->heartbeat_interval_ms;
+	member_renew_session(k, call->sent_ms);
 	if (m->state != MEMBER_COMMITTING)
 		m->state = MEMBER_STABLE;
 	if (r->assignment)

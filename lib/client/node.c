@@ -68,6 +68,47 @@ struct peer *node_peer(struct node *n, enum lane lane)
 	return n->peers[lane];
 }
 
+void node_preconnect(struct node *n, enum lane lane)
+{
+	if (!n->peers[lane])
+		peer_open(node_peer(n, lane));
+}
+
+static void node_suspect(struct node *n, int64_t silence_ms)
+{
+	struct client *c = n->client;
+
+	for (int lane = 0; lane < LANE_COUNT; lane++) {
+		struct peer *p = n->peers[lane];
+		struct err err = {0};
+
+		if (!p || p->state != PEER_READY ||
+		    client_now(c) - peer_progress_ms(p) < silence_ms)
+			continue;
+		if (p->in_flight_count == 0) {
+			/* A share session would end with its connection. */
+			if (lane != LANE_FETCH)
+				peer_close_idle(p, silence_ms);
+		} else if (client_config_role(c->cfg) == CLIENT_CONSUMER && lane != LANE_GROUP) {
+			/* Only a consumer's requests are all safe to repeat. A JoinGroup is silent
+			 * for as long as the rebalance takes. */
+			err_set(&err, E_TIMEOUT, "%s: silent while another connection timed out",
+				p->name);
+			peer_fail(p, &err);
+		}
+	}
+}
+
+void node_suspect_all(struct client *c, int64_t silence_ms)
+{
+	struct node *n;
+
+	LIST_FOREACH (&c->node_list, n, struct node, list_node)
+		node_suspect(n, silence_ms);
+	for (unsigned i = 0; i < c->bootstrap_count; i++)
+		node_suspect(c->bootstrap[i], silence_ms);
+}
+
 const struct err *node_failure(const struct node *n)
 {
 	const struct err *why = NULL;

@@ -113,6 +113,7 @@ static void request_send(struct producer *p, struct prequest *r)
 	r->call.done = produce_done;
 	r->call.owner = r;
 	r->sent_us = clock_mono_us();
+	producer_flow_send(p, r);
 	list_push_back(&p->requests, &r->link);
 	if (++r->node->in_flight_count == p->in_flight_max)
 		r->node->blocked_ms = client_now(p->client);
@@ -131,7 +132,7 @@ static void produce_to(struct producer *p, struct pnode *n, int64_t now)
 	for (b = schedule_next(p, n, now); b; b = schedule_next(p, n, now)) {
 		size_t bytes = b->is_finished ? b->data.len : batch_builder_bytes(&b->builder);
 
-		if (r && r->bytes + bytes > p->request_bytes)
+		if (r && r->bytes + bytes > p->flow.request_bytes)
 			break;
 		rc = produce_finish(p, b);
 		if (rc < 0)
@@ -248,7 +249,7 @@ static void produce_prepare(struct call *call, int16_t version)
 	req = WIRE_NEW(&r->arena, produce_request);
 	req->transactional_id = p->txn.id;
 	req->acks = p->acks;
-	req->timeout_ms = (int32_t)client_config_int(p->client->cfg, CC_REQUEST_TIMEOUT_MS);
+	req->timeout_ms = (int32_t)p->flow.request_timeout_ms;
 	req->topic_data =
 		WIRE_ARRAY(&r->arena, produce_request_topic_produce_data, r->batch_count);
 	partitions = WIRE_ARRAY(&r->arena, produce_request_partition_produce_data, r->batch_count);
@@ -422,7 +423,7 @@ static bool produce_may_retry(struct producer *p, const struct pbatch *b)
 {
 	return !p->client->is_freeing &&
 	       (int64_t)b->attempt_count <= client_config_int(p->client->cfg, CC_RETRIES) &&
-	       client_now(p->client) - b->begun_ms < p->delivery_ms;
+	       client_now(p->client) < producer_flow_expiry_ms(p, b);
 }
 
 /* No answer: the connection broke, or there was none. */
@@ -592,7 +593,8 @@ static void produce_answered(struct producer *p, struct pbatch *b, const struct 
 		return;
 	}
 	r = b->part->response ? b->part->response : &missing;
-	if (r->error_code && r->error_code != KERR_DUPLICATE_SEQUENCE_NUMBER) {
+	b->part->was_refused = r->error_code && r->error_code != KERR_DUPLICATE_SEQUENCE_NUMBER;
+	if (b->part->was_refused) {
 		produce_refused(p, b, r);
 		return;
 	}
@@ -613,6 +615,7 @@ static void produce_done(struct call *call)
 	r->node->in_flight_count--;
 	r->node->blocked_ms = 0;
 	p->request_count--;
+	producer_flow_done(p, r, now);
 	if (call->rc == 0) {
 		p->stats.latency_sum_us += us;
 		p->stats.latency_count++;
@@ -653,10 +656,12 @@ void produce_expire(struct timer *t)
 	struct err err = {0};
 
 	assert_slow(schedule_is_complete(p));
+	LIST_FOREACH (&p->active, part, struct ppart, active)
+		producer_flow_note_progress(part);
 	LIST_FOREACH(&p->active, part, struct ppart, active)
 		LIST_FOREACH(&part->batches, b, struct pbatch, link)
 		{
-			if (now - b->begun_ms < p->delivery_ms)
+			if (now < producer_flow_expiry_ms(p, b))
 				break;
 			if (b->in_flight)
 				continue;

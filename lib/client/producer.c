@@ -17,10 +17,6 @@ static void producer_configure(struct producer *p)
 
 	p->batch_bytes = (size_t)MAX(client_config_int(cfg, CC_BATCH_SIZE), 1);
 	p->request_bytes = (size_t)client_config_int(cfg, CC_MAX_REQUEST_SIZE);
-	p->grow_bytes = p->batch_bytes;
-	if (!client_config_is_set(cfg, CC_BATCH_SIZE))
-		p->grow_bytes = MAX(p->grow_bytes,
-				    MIN(p->request_bytes, (size_t)PRODUCER_BATCH_GROW_BYTES));
 	p->memory_bytes = (size_t)client_config_int(cfg, CC_BUFFER_MEMORY);
 	p->linger_ms = client_config_int(cfg, CC_LINGER_MS);
 	p->delivery_ms = client_config_int(cfg, CC_DELIVERY_TIMEOUT_MS);
@@ -74,6 +70,7 @@ int producer_new(struct producer **out, struct client *client,
 	list_init(&p->active);
 	list_init(&p->sequenced);
 	list_init(&p->requests);
+	producer_flow_init(p);
 	p->linger_timer.fire = produce_linger;
 	p->expire_timer.fire = produce_expire;
 	p->watcher.metadata_changed = produce_metadata;
@@ -274,7 +271,7 @@ static size_t producer_batch_room(const struct producer *p, const struct ppart *
 		room = MIN(room, 2 * part->batch_bytes);
 	/* Spare room does not count against buffer.memory: the more batches, the less of it. */
 	room = MIN(room, p->memory_bytes / (p->pending_batch_count + 1) / 4);
-	return MIN(MAX(room, size), (size_t)PRODUCER_BATCH_GROW_BYTES) + BATCH_HEADER_BYTES;
+	return MIN(MAX(room, size), PRODUCER_BATCH_GROW_BYTES) + BATCH_HEADER_BYTES;
 }
 
 static struct pbatch *producer_batch(struct producer *p, struct ppart *part, enum compression codec,
@@ -285,14 +282,16 @@ static struct pbatch *producer_batch(struct producer *p, struct ppart *part, enu
 
 	options.codec = codec;
 	options.level = p->level;
-	options.max_bytes = MAX(p->grow_bytes, size) + BATCH_HEADER_BYTES;
+	/* Not grow_bytes, which may rise while the batch is open. */
+	options.max_bytes = MAX(MAX(p->batch_bytes, p->request_bytes), size) + BATCH_HEADER_BYTES;
 	options.size_hint = producer_batch_room(p, part, size);
 	batch_builder_init(&b->builder, &options);
 	b->part = part;
 	b->begun_ms = client_now(p->client);
 	list_push_back(&part->batches, &b->link);
 	part->batch_count++;
-	p->pending_batch_count++;
+	if (p->pending_batch_count++ == 0)
+		p->flow.progress_ms = MAX(p->flow.progress_ms, b->begun_ms);
 	if (!list_linked(&part->active))
 		list_push_back(&p->active, &part->active);
 	produce_start_expire(p);
@@ -432,7 +431,8 @@ int producer_send(struct producer *p, const struct producer_record *r, struct er
 		if (rc < 0)
 			return rc;
 	}
-	if (p->pending_count > 0 && p->stats.buffered_bytes + size > p->memory_bytes) {
+	if ((p->pending_count > 0 && p->stats.buffered_bytes + size > p->memory_bytes) ||
+	    (p->stats.buffered_bytes > p->flow.backlog_bytes && producer_flow_is_draining(p))) {
 		produce_pump(p);
 		return err_set(err, E_AGAIN, "no room in buffer.memory");
 	}
@@ -469,6 +469,8 @@ int producer_send_wait(struct producer *p, const struct producer_record *r, stru
 			*err = why;
 		if (rc != E_AGAIN)
 			return rc;
+		if (p->flow.extends_block && !p->trouble.code)
+			until = MAX(until, p->flow.progress_ms + p->block_ms);
 		if (client_now(p->client) >= until)
 			return err_set(err, E_TIMEOUT, "%s after %lld ms", why.text,
 				       (long long)p->block_ms);

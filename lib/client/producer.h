@@ -9,12 +9,14 @@
  *
  * producer_send() costs a memcpy: batches are complete when batch.size is reached or linger.ms is
  * over, and leave from producer_send() itself or from the loop. Memory is bounded by
- * buffer.memory; when it is used up, or a topic's metadata is still on its way, producer_send()
- * gives E_AGAIN. The order of records of a partition is kept, also through retries, with
- * idempotence (the default) or with one request in flight.
+ * buffer.memory, and by default to what the link carries in a few seconds; when it is used up,
+ * or a topic's metadata is still on its way, producer_send() gives E_AGAIN. The order of records of
+ * a partition is kept, also through retries, with idempotence (the default) or with one request in
+ * flight.
  *
  * Delivery is told once for each batch, with the tags of its records. A batch that cannot be
  * delivered within delivery.timeout.ms, or that is refused for good, is reported with the error.
+ * Unless they are set, that timeout and max.block.ms count from the last progress.
  *
  * With transactional.id all records belong to transactions:
  *

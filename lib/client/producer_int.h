@@ -1,6 +1,6 @@
 /* Inside of the producer: producer.c (life, records in), partitioner.c (which partition),
  * schedule.c (which batch is next), produce.c (batches out, their answers), idempotence.c (producer
- * id, sequences), txn.c (transactions).
+ * id, sequences), txn.c (transactions), producer_flow.c (sizes and deadlines).
  *
  * Batches of a partition wait in one queue, oldest first: those in flight stay at its front until
  * they are answered, so that a retry keeps its place. The last one may still grow. */
@@ -8,6 +8,7 @@
 #define KAVKA_CLIENT_PRODUCER_INT_H
 
 #include "base/heap.h"
+#include "base/window.h"
 #include "client/client_int.h"
 #include "client/producer.h"
 
@@ -17,8 +18,8 @@
  * producer takes it that they are lost. */
 #define PRODUCER_MISSED_MAX 5
 /* While a partition's last batch has no answer, the next one grows beyond batch.size up to this,
- * unless batch.size is set. */
-#define PRODUCER_BATCH_GROW_BYTES (256 * 1024)
+ * unless batch.size is set or the broker is distant. */
+#define PRODUCER_BATCH_GROW_BYTES ((size_t)256 * 1024)
 /* How often batches that are too old are looked for. */
 #define PRODUCER_EXPIRE_MS 200
 
@@ -58,6 +59,8 @@ struct ppart {
 	uint64_t txn_number;            /* of the last transaction that it was added to */
 	struct list_node active;	/* of the producer, while it has batches */
 	int64_t sent_ms;                /* when its last batch was sent */
+	int64_t progress_ms;            /* when its batches last advanced at their leader */
+	bool was_refused;               /* its last response was an error */
 	/* schedule.c's */
 	struct heap *heap; /* that `due` is in; NULL: none */
 	struct heap_node due;
@@ -91,6 +94,7 @@ struct prequest {
 	struct pbatch **batches;
 	size_t batch_count, batch_cap;
 	size_t bytes;
+	size_t pipeline_bytes; /* of all requests in flight when it was sent, including its own */
 	int64_t sent_us;
 };
 
@@ -101,6 +105,18 @@ struct pnode {
 	struct heap parts; /* struct ppart: see schedule.c */
 	unsigned in_flight_count;
 	int64_t blocked_ms;		/* since when it takes nothing; 0: it does */
+	int64_t progress_ms;		/* its last response, or the end of its throttle time */
+};
+
+struct producer_flow {
+	bool adapts_batches, adapts_backlog, adapts_in_flight;
+	bool extends_request, extends_delivery, extends_block;
+	int64_t request_timeout_ms;
+	struct window window; /* of the requests in flight to all brokers, which share the link */
+	size_t in_flight_bytes;
+	size_t request_bytes; /* a request takes no further batch beyond this */
+	size_t backlog_bytes; /* a buffer that is draining takes no record beyond this */
+	int64_t progress_ms;  /* the latest of any broker, or when the buffer was last empty */
 };
 
 struct txn {
@@ -138,6 +154,7 @@ struct producer {
 	bool is_idempotent, ignore_keys, round_robin, adaptive, rack_aware;
 	int64_t availability_ms;
 
+	struct producer_flow flow;
 	struct compressor *compressor;
 	struct map topics, nodes;
 	struct list_node node_list; /* `nodes` again: it may grow while it is traversed */
@@ -186,6 +203,19 @@ static inline const struct client_partition *ppart_metadata(const struct ppart *
 
 /* producer.c: takes over the numbers of partitions from metadata. */
 void producer_resize(struct producer *p);
+
+/* producer_flow.c */
+void producer_flow_init(struct producer *p);
+/* Sets the timeouts of a request that is about to be sent. */
+void producer_flow_send(struct producer *p, struct prequest *r);
+/* Measures a request that has ended, and adjusts the sizes. */
+void producer_flow_done(struct producer *p, const struct prequest *r, int64_t now_ms);
+/* Whether a response that makes room in the buffer can be expected soon. */
+bool producer_flow_is_draining(const struct producer *p);
+/* Credits the partition with its leader's progress, if the leader is all that it waits for. */
+void producer_flow_note_progress(struct ppart *part);
+/* When the batch exceeds delivery.timeout.ms. */
+int64_t producer_flow_expiry_ms(const struct producer *p, const struct pbatch *b);
 
 /* schedule.c */
 /* Puts the partition into the heap in which its next batch has to wait, if any. Starts no timer. */

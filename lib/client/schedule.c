@@ -132,7 +132,10 @@ void schedule_end_backoffs(struct producer *p, int64_t now_ms)
 
 bool schedule_is_due(const struct producer *p, const struct ppart *part, int64_t now_ms)
 {
-	bool skips_linger = p->is_flushing || p->stats.buffered_bytes > p->memory_bytes / 2;
+	/* A batch cannot fill while the buffer takes no records. */
+	bool skips_linger = p->is_flushing || p->stats.buffered_bytes > p->memory_bytes / 2 ||
+			    (p->stats.buffered_bytes > p->flow.backlog_bytes &&
+			     p->request_count > 0 && p->flow.adapts_batches);
 
 	return part->heap && part->heap != &p->backoffs &&
 	       (part->due.when <= now_ms || skips_linger);

@@ -529,7 +529,7 @@ static void fetch_prepare(struct call *call, int16_t version)
 	req->share_session_epoch = f->session_epoch;
 	req->max_wait_ms = f->ack_count > 0 ? 0 : k->max_wait_ms;
 	req->min_bytes = k->min_bytes;
-	req->max_bytes = k->max_bytes;
+	req->max_bytes = fetcher_max_bytes(f);
 	req->max_records = req->batch_size = (int32_t)k->records_max;
 	req->share_acquire_mode = k->is_record_limit;
 	call->request = req;

@@ -217,7 +217,8 @@ int reader_next(struct reader *r, int64_t timeout_ms, struct reading *out, struc
 	if (rc < 0)
 		return rc;
 	if (rc == 0) {
-		r->waited_ms += clock_mono_ms() - begun_ms;
+		if (!consumer_is_receiving(r->consumer))
+			r->waited_ms += clock_mono_ms() - begun_ms;
 		return reader_idle(r, out, err);
 	}
 	*out = (struct reading){

@@ -191,7 +191,10 @@ static void heartbeat_send(struct timer *timer)
 	m->heartbeat = (struct call){
 		.target = TO_GROUP(m->member.group),
 		.api_key = API_HEARTBEAT,
-		.timeout_ms = m->member.session_timeout_ms,
+		.timeout_ms = -1,
+		.attempt_ms = classic_heartbeat_timeout_ms(
+			m->member.session_timeout_ms,
+			client_config_int(client_config_of(herder->client), CC_REQUEST_TIMEOUT_MS)),
 		.prepare = heartbeat_prepare,
 		.done = heartbeat_done,
 		.owner = herder,

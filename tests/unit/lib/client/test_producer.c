@@ -135,7 +135,7 @@ static void batches_grow_while_the_one_before_has_no_answer(void **state)
 	send_some(&f, 10000, 0);
 	flush(&f);
 	check_log(&f, 0, 10000);
-	assert_in_range(f.reports, 1, 2);
+	assert_in_range(f.reports, 1, 3);
 	teardown(&f);
 	setup(&f, 1, 1, "linger.ms=60000 batch.size=16384");
 	send_some(&f, 10000, 0);
