@@ -122,7 +122,9 @@ in_zsh()
 	done
 	wait_for 40 offers students in_bash "kavka groups describe s" || { show; false; }
 	run -0 in_bash "kavka consumer lecture.one "
-	out_has --from-beginning
+	out_has lecture.two
+	run -0 in_bash "kavka producer lecture.one "
+	out_has --key
 	run -0 in_bash "kafka-topics desc"
 	out ""
 }

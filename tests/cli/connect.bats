@@ -130,7 +130,7 @@ web_run()
 	k profile show token | grep -Fx 'bearer.auth.token=[hidden]'
 	run -0 k producer --profile token --topic "$T" --reader-property bearer.auth.token=abc \
 		</dev/null
-	[[ "$output" != *bearer* ]]
+	[[ "$output" != *unknown* ]]
 }
 
 @test "profile: a duplicate section is reported" {
