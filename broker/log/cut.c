@@ -96,7 +96,7 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 	if (index < 0)
 		return log_truncate_fully(log, offset, err);
 	s = log->segments[index];
-	found = offset == s->base_offset ? s->size_bytes > 0
+	found = offset == s->base_offset ? s->size_bytes > 0 || s->is_damaged
 					 : segment_find(s, offset, &pos, &b, NULL);
 	/* No checksum covers the base offset: the batch may be one that has to stay. */
 	if (found == 1 && offset > s->base_offset &&

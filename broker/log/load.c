@@ -6,6 +6,7 @@
  *			not those at or above the smallest .cleaned: their group was unfinished
  *	X.unsynced.deleted	segment X may have lost its end with the power: see segment_mark()
  *	X.reindex.deleted	the indexes of segment X are half-built
+ *	incomplete.deleted	see log_set_incomplete()
  * Source: LogLoader.java. */
 #include "base/err.h"
 #include "base/mem.h"
@@ -48,6 +49,7 @@ struct found {
 struct found_list {
 	struct found *items;
 	size_t count, cap;
+	bool has_incomplete_file;
 };
 
 static bool found_parse(const char *name, struct found *out)
@@ -83,6 +85,7 @@ static int found_entry(void *ctx, const char *name, bool is_dir)
 	struct found_list *list = ctx;
 	struct found found;
 
+	list->has_incomplete_file |= strcmp(name, LOG_INCOMPLETE_FILE) == 0;
 	if (is_dir || !found_parse(name, &found))
 		return 0;
 	list->items = grow_array(list->items, list->count, &list->cap, sizeof(found));
@@ -315,6 +318,7 @@ int log_load_segments(struct log *log, int64_t *recover_from, struct err *err)
 	struct found_list list = {0};
 	int rc = log_env(log)->ops->list(log_env(log), log->path, found_entry, &list);
 
+	log->is_incomplete = list.has_incomplete_file;
 	if (rc == 0)
 		rc = remove_leftovers(log, &list);
 	if (rc == 0)

@@ -323,6 +323,7 @@ static int open_topic_id(struct log *log, bool is_made, struct err *err)
 	if (rc == -ENOENT || (rc == E_MALFORMED && !uuid_is_zero(log->topic_id))) {
 		if (uuid_is_zero(log->topic_id))
 			return 0;
+		log->recovery.lacked_topic_id = !is_made;
 		return partition_metadata_write(log_env(log), log->path, log->topic_id,
 						!log->is_new_name, err);
 	}
@@ -503,6 +504,8 @@ int log_open(struct log **out, struct log_pool *pool, const char *path,
 		goto fail;
 	}
 	rc = open_directory(log, &is_made, err);
+	if (rc == 0 && options->is_incomplete)
+		rc = log_set_incomplete(log, true, err);
 	if (rc == 0)
 		rc = open_topic_id(log, is_made, err);
 	if (rc == 0 && !is_made)
@@ -513,6 +516,8 @@ int log_open(struct log **out, struct log_pool *pool, const char *path,
 		rc = create_first(log, MAX(options->log_start_offset, (int64_t)0), err);
 	if (rc == 0)
 		rc = refuse_remote(log, err);
+	if (rc == 0 && options->is_replicated)
+		rc = log_find_lost_segments(log, err);
 	if (rc == 0)
 		rc = open_offsets(log, recover_from, err);
 	if (rc == 0)

@@ -143,6 +143,10 @@ struct log_options {
 	 * made, and E_INVALID as well. */
 	bool is_new;
 	bool is_tiered;			/* remote.storage.enable */
+	/* Other replicas may have what this one has lost: missing first segments and emptied ones
+	 * count as damage. Reads skip their offsets. */
+	bool is_replicated;
+	bool is_incomplete;		/* log_set_incomplete() before any other file is written */
 	/* The owner flushes after each roll: recovery takes the closed segments for flushed. */
 	bool is_flushed_on_roll;
 	/* The log went offline; called inside any call or from a background flush. Unless
@@ -198,6 +202,7 @@ bool log_is_busy(const struct log *log);
 /* What recovery did, for the one line at start. */
 struct log_recovery {
 	bool was_scanned;
+	bool lacked_topic_id;	/* the directory existed without a valid partition.metadata */
 	int64_t scanned_bytes, truncated_bytes;
 	unsigned deleted_segment_count;
 	/* If scanned: the recovery point that applied. The checkpointed one may be outdated. */
@@ -207,6 +212,10 @@ const struct log_recovery *log_get_recovery(const struct log *log);
 /* The base offset of the first segment in which recovery or a read found damage; -1: none.
  * Truncating the log to it removes all known damage. */
 int64_t log_damaged_offset(const struct log *log);
+/* A durable flag for the owner: the log lacks committed records at its end. Once recovered, such a
+ * log looks like any shorter one. Setting the current value costs nothing. */
+bool log_is_incomplete(const struct log *log);
+MUST_USE int log_set_incomplete(struct log *log, bool is_incomplete, struct err *err);
 
 /* ---- Offsets --------------------------------------------------------------------------------- */
 

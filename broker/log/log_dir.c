@@ -400,6 +400,24 @@ int64_t log_dir_offset(const struct log_dir *dir, enum log_dir_checkpoint which,
 	return node ? CONTAINER_OF(node, struct loaded_entry, node)->offset : otherwise;
 }
 
+/* -1: unknown. */
+static int64_t entry_mtime_ms(const struct log_dir *dir, const char *name)
+{
+	char *path = xasprintf("%s/%s", dir->path, name);
+	struct env_stat st;
+	int rc = dir->env->ops->stat(dir->env, path, &st);
+
+	free(path);
+	return rc < 0 ? -1 : st.mtime_ms;
+}
+
+bool log_dir_left_since_checkpoint(const struct log_dir *dir, const char *name)
+{
+	int64_t written_ms = entry_mtime_ms(dir, checkpoint_files[LOG_DIR_HIGH_WATERMARK]);
+
+	return written_ms >= 0 && entry_mtime_ms(dir, name) >= written_ms;
+}
+
 int log_dir_write_checkpoint(struct log_dir *dir, enum log_dir_checkpoint which,
 			     const struct checkpoint_entry *entries, size_t count, struct err *err)
 {

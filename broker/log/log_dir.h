@@ -93,6 +93,10 @@ int64_t log_dirs_broker_epoch(struct log_dir *const *dirs, unsigned count);
 int64_t log_dir_offset(const struct log_dir *dir, enum log_dir_checkpoint which, struct str topic,
 		       int32_t partition, int64_t otherwise);
 
+/* Whether the -delete or -stray directory `name` was renamed after the high watermarks were last
+ * checkpointed, so that the file still has its line. False if that cannot be determined. */
+bool log_dir_left_since_checkpoint(const struct log_dir *dir, const char *name);
+
 /* Loaded offsets are forgotten when the last who uses them has said that he needs them no more. All
  * begin to before the first does that. */
 void log_dir_use_offsets(struct log_dir *dir);

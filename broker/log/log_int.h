@@ -386,6 +386,7 @@ struct log {
 	void *ctx;
 	bool is_open, is_offline, is_closed;
 	bool has_disk_failed;		/* that is why it is offline */
+	bool is_incomplete;		/* LOG_INCOMPLETE_FILE exists */
 	bool has_new_files;		/* the directory wants an fsync */
 	bool is_new_name;		/* and so does the one above it */
 	struct segment **segments;	/* by base offset; at least one when open */
@@ -458,6 +459,14 @@ MUST_USE int log_load_segments(struct log *log, int64_t *recover_from, struct er
 MUST_USE int log_set_start(struct log *log, int64_t offset, struct err *err);
 /* Renames a file to *.deleted and notes it for log_tick. -errno. */
 MUST_USE int log_doom_file(struct log *log, const char *path);
+
+/* ---- Lost segments (loss.c) ------------------------------------------------------------------ */
+
+/* An empty file in the partition's directory. Because of its suffix, Kafka removes it at start. */
+#define LOG_INCOMPLETE_FILE "incomplete.deleted"
+/* Before recovery: replaces missing first segments by an empty one, and notes it and other closed
+ * segments that have lost their contents as damaged. */
+MUST_USE int log_find_lost_segments(struct log *log, struct err *err);
 
 /* ---- Checking what a leader appends (validate.c) --------------------------------------------- */
 

@@ -148,10 +148,12 @@ static int recover_reset(struct segment *s)
 		rc = index_truncate(s, &s->times, 0);
 	if (rc == 0)
 		rc = txn_index_reset(s);
+	/* The entry that segment_seal() writes is the only evidence of lost contents (loss.c). */
+	if (s->size_bytes > 0 || !s->is_damaged)
+		s->max_timestamp = NO_TIMESTAMP;
 	s->size_bytes = 0;
 	s->unindexed_bytes = 0;
 	s->has_max_timestamp = true;
-	s->max_timestamp = NO_TIMESTAMP;
 	s->max_timestamp_offset = s->base_offset;
 	s->first_timestamp = NO_TIMESTAMP;
 	return rc;

@@ -24,6 +24,11 @@ struct found {
 	int64_t missing_end_offset; /* an unfinished copy: the log went at least to here; else 0 */
 };
 
+struct recreated {
+	struct map_node node;
+	struct partition_key key;
+};
+
 struct preferred {
 	struct map_node node;
 	unsigned dir;
@@ -241,6 +246,30 @@ static void scan_keep(const struct scan *scan, struct partition_key key, struct 
 	free(copy.future);
 }
 
+static bool is_recreated(const struct replica_set *set, struct partition_key key)
+{
+	return set->recreated.count > 0 && map_get(&set->recreated, &key, sizeof(key)) != NULL;
+}
+
+/* Checkpoints identify a partition by name. A crash just after the deletion of a topic leaves lines
+ * that say nothing about the `topic` that has the name now. */
+static void scan_deleted(const struct scan *scan, const struct log_dir_entry *entry,
+			 const struct image_topic *topic)
+{
+	struct replica_set *set = scan->set;
+	struct partition_key key = {topic->id, entry->partition};
+	struct recreated *recreated;
+
+	if (!set->options.owns(set->options.ctx, key.topic_id, key.index) ||
+	    is_recreated(set, key) ||
+	    !log_dir_left_since_checkpoint(set->dirs[scan->dir].log_dir, entry->name) ||
+	    !is_of_another(scan, scan->dir, entry, topic))
+		return;
+	recreated = xcalloc(1, sizeof(*recreated));
+	recreated->key = key;
+	map_put(&set->recreated, &recreated->node, &recreated->key, sizeof(recreated->key));
+}
+
 static int scan_entry(void *ctx, const struct log_dir_entry *entry)
 {
 	struct scan *scan = ctx;
@@ -252,6 +281,8 @@ static int scan_entry(void *ctx, const struct log_dir_entry *entry)
 	bool is_ours;
 
 	scan->stray_count += entry->kind == LOG_DIR_STRAY;
+	if ((entry->kind == LOG_DIR_DELETED || entry->kind == LOG_DIR_STRAY) && topic)
+		scan_deleted(scan, entry, topic);
 	if (str_is(entry->topic, "__cluster_metadata") ||
 	    (entry->kind != LOG_DIR_PARTITION && !is_future))
 		return 0;
@@ -337,8 +368,14 @@ int found_scan(struct replica_set *set, const struct image *image, struct err *s
 void found_free(struct replica_set *set)
 {
 	struct preferred *preferred;
+	struct recreated *recreated;
 	struct found *found;
 
+	MAP_FOREACH (&set->recreated, recreated, struct recreated, node) {
+		map_remove(&set->recreated, &recreated->node);
+		free(recreated);
+	}
+	map_fini(&set->recreated);
 	MAP_FOREACH (&set->preferred, preferred, struct preferred, node) {
 		map_remove(&set->preferred, &preferred->node);
 		free(preferred);
@@ -406,14 +443,18 @@ bool found_recover(struct replica_set *set, unsigned dir)
 	return is_whole;
 }
 
-void found_options(const struct log_dir *dir, struct str topic, int32_t index,
-		   struct log_options *out)
+void found_options(const struct replica_set *set, const struct log_dir *dir, struct str topic,
+		   struct partition_key key, struct log_options *out)
 {
+	int32_t index = key.index;
+
 	out->recovery_point = log_dir_offset(dir, LOG_DIR_RECOVERY_POINT, topic, index, 0);
 	out->log_start_offset = log_dir_offset(dir, LOG_DIR_LOG_START, topic, index, 0);
 	out->high_watermark = log_dir_offset(dir, LOG_DIR_HIGH_WATERMARK, topic, index, 0);
 	out->cleaner_offset = log_dir_offset(dir, LOG_DIR_CLEANER, topic, index, -1);
 	out->was_clean = dir->was_clean;
+	if (!dir->was_clean && is_recreated(set, key))
+		out->high_watermark = 0;
 }
 
 void found_report(const struct replica_set *set,
@@ -426,7 +467,7 @@ void found_report(const struct replica_set *set,
 		struct str topic = image_topic_by_id(set->image, key.topic_id)->name;
 		struct log_options known;
 
-		found_options(set->dirs[found->copy.dir].log_dir, topic, key.index, &known);
+		found_options(set, set->dirs[found->copy.dir].log_dir, topic, key, &known);
 		line(ctx, &(struct replica_report){
 				  .topic = topic,
 				  .index = key.index,
@@ -455,11 +496,13 @@ int64_t found_missing_end(const struct partition *p, const struct image_partitio
 		return found->missing_end_offset;
 	for (unsigned i = 0; i < set->dir_count; i++) {
 		const struct log_dir *dir = set->dirs[i].log_dir;
+		struct log_options known;
 
 		is_dir_known |= uuid_eq(assigned, dir->meta.directory_id);
-		if (dir->was_clean)
-			end_offset = MAX(end_offset, log_dir_offset(dir, LOG_DIR_HIGH_WATERMARK,
-								    p->topic, p->index, 0));
+		/* Writing a checkpoint syncs the log directory, so not even a power loss removes
+		 * the directory of a partition that it lists. */
+		found_options(set, dir, p->topic, p->key, &known);
+		end_offset = MAX(end_offset, known.high_watermark);
 	}
 	if (is_dir_known)
 		return end_offset;

@@ -30,8 +30,8 @@ void found_set_aside(const struct partition *p);
  * could be. */
 bool found_recover(struct replica_set *set, unsigned dir);
 /* What the checkpoint files said of a partition at the start. */
-void found_options(const struct log_dir *dir, struct str topic, int32_t index,
-		   struct log_options *out);
+void found_options(const struct replica_set *set, const struct log_dir *dir, struct str topic,
+		   struct partition_key key, struct log_options *out);
 /* As replica_set_report(): that still holds. */
 void found_report(const struct replica_set *set,
 		  void (*line)(void *ctx, const struct replica_report *report), void *ctx);

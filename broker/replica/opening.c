@@ -65,6 +65,15 @@ struct opening_job {
 
 /* ---- One partition --------------------------------------------------------------------------- */
 
+/* Only a replica that can be elected, now or when its withdrawal ends, endangers the others. */
+static bool may_be_elected(const struct replica_set *set, const struct image_partition *from)
+{
+	int32_t self = set->options.node_id;
+
+	return node_list_has(from->isr, self) || node_list_has(from->elr, self) ||
+	       node_list_has(from->last_known_elr, self) || replica_has_withdrawn(from, self);
+}
+
 static void opened_init(struct opened *o, const struct apply *a, const struct image_topic *topic,
 			const struct image_partition *from)
 {
@@ -91,10 +100,13 @@ static void opened_init(struct opened *o, const struct apply *a, const struct im
 	o->options.is_new = set->image && !o->is_found;
 	/* Checkpoints tell of what was there at start; a partition made later is another one. */
 	if (o->is_found)
-		found_options(o->log_dir, p->topic, p->index, &o->options);
+		found_options(set, o->log_dir, p->topic, p->key, &o->options);
 	if (o->is_found || !set->image)
 		o->missing_end_offset = found_missing_end(p, from);
 	o->options.is_tiered = p->is_tiered;
+	o->options.is_replicated = from->replicas.count > 1;
+	o->options.is_incomplete =
+		o->options.is_replicated && o->missing_end_offset > 0 && may_be_elected(set, from);
 }
 
 static void opened_run(struct opened *o, struct log_pool *pool)
@@ -166,25 +178,24 @@ static int64_t opened_expected_end(const struct opened *o)
 	const struct log *log = o->p->log;
 	int64_t flushed_offset = options->recovery_point;
 
+	/* The checkpoint may not have been written since the loss was detected. */
+	if (log && log_is_incomplete(log))
+		return MAX(options->high_watermark, MAX(o->missing_end_offset, 1));
 	if (options->was_clean || uuid_eq(o->p->assigned_dir, DIRECTORY_LOST))
 		return MAX(options->high_watermark, o->missing_end_offset);
-	/* The checkpoints may predate a truncation, or be those of a deleted topic. */
-	if (log && log_get_recovery(log)->was_scanned)
+	/* The checkpoints may predate a truncation, or be those of a deleted topic. Recovery
+	 * infers that from the log's other files, which prove nothing if they are lost too. */
+	if (log && log_get_recovery(log)->was_scanned && !log_get_recovery(log)->lacked_topic_id)
 		flushed_offset = log_get_recovery(log)->recovery_point;
 	return MAX(MIN(options->high_watermark, flushed_offset), o->missing_end_offset);
 }
 
-/* Only a replica that can be elected is a danger to the others. */
 static void opened_check_end(const struct opened *o, const struct image_partition *from)
 {
 	struct partition *p = o->p;
-	int32_t self = p->set->options.node_id;
 	int64_t expected = opened_expected_end(o);
 
-	if (MAX(partition_log_end_offset(p), 0) >= expected ||
-	    !(node_list_has(from->isr, self) || node_list_has(from->elr, self) ||
-	      node_list_has(from->last_known_elr, self) ||
-	      uuid_eq(p->assigned_dir, DIRECTORY_LOST)))
+	if (MAX(partition_log_end_offset(p), 0) >= expected || !may_be_elected(p->set, from))
 		return;
 	if (p->log)
 		say_error("%.*s-%d: committed records from offset %" PRId64 " on are missing%s",
@@ -192,8 +203,9 @@ static void opened_check_end(const struct opened *o, const struct image_partitio
 			  from->replicas.count == 1
 				  ? ""
 				  : ": this replica does not lead until it has caught up (if no "
-				    "other one is eligible, accept the loss with the topic config "
-				    "unclean.leader.election.enable=true)");
+				    "other one is eligible, run kavka elect --election-type "
+				    "unclean; if none is intact, accept the loss with the topic "
+				    "config unclean.leader.election.enable=true)");
 	withdrawal_note_incomplete(p, expected);
 }
 
@@ -290,6 +302,7 @@ void partition_reopen(struct partition *p, const struct image_partition *metadat
 	memcpy(o.future_name, p->withdrawal->future_name, sizeof(o.future_name));
 	partition_take_configs(p, set->image, &o.config);
 	o.options.is_tiered = p->is_tiered;
+	o.options.is_replicated = metadata->replicas.count > 1;
 	opened_run(&o, set->pool);
 	if (o.rc == E_INVALID && o.is_found)
 		opened_replace(&o);

@@ -29,6 +29,7 @@ struct replica_set {
 	struct list_node list;    /* partition.link */
 	struct list_node woken;   /* partition.woken: waiters want to be called */
 	struct map found;         /* found.h: here since the start, and not open yet */
+	struct map recreated;     /* found.c: checkpointed as an earlier topic's, by key */
 	struct map preferred;     /* found.c: directories for replicas to come, by TOPIC-N */
 	unsigned recovered_count; /* of these, by recovery */
 	bool is_all_opened;       /* none is left, nobody asks for their offsets any more */

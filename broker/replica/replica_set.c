@@ -53,6 +53,7 @@ struct replica_set *replica_set_new(const struct replica_options *options)
 	}
 	map_init(&set->partitions);
 	map_init(&set->found);
+	map_init(&set->recreated);
 	map_init(&set->preferred);
 	map_init(&set->openings);
 	list_init(&set->list);

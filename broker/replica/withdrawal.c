@@ -95,6 +95,24 @@ static bool has_caught_up(const struct partition *p)
 	       (p->follow && p->follow->lag == 0);
 }
 
+/* Whether an unclean election can choose another replica. Assumed during the first image. */
+static bool has_other_candidate(const struct partition *p, const struct image_partition *metadata)
+{
+	if (!p->set->image)
+		return true;
+	for (uint32_t i = 0; i < metadata->replicas.count; i++) {
+		int32_t id = metadata->replicas.ids[i];
+		const struct image_broker *broker = image_broker(p->set->image, id);
+
+		if (id == p->set->options.node_id || !image_broker_is_active(broker))
+			continue;
+		if (!metadata->directories ||
+		    image_broker_dir_online(broker, metadata->directories[i]))
+			return true;
+	}
+	return false;
+}
+
 /* Whether an incomplete replica may lead. That the others have withdrawn too is no reason: they may
  * be intact, and only short of space or descriptors. */
 static bool may_lead_again(const struct partition *p, const struct image_partition *metadata,
@@ -104,8 +122,18 @@ static bool may_lead_again(const struct partition *p, const struct image_partiti
 		return true;
 	if (!is_acknowledged(p))
 		return false;
-	return (is_in_sync && has_caught_up(p)) ||
-	       (metadata->leader == NO_LEADER && p->allows_unclean_election);
+	if (is_in_sync && has_caught_up(p))
+		return true;
+	/* As the last known leader, it would be preferred to replicas that have lost nothing. */
+	return metadata->leader == NO_LEADER && p->allows_unclean_election &&
+	       !has_other_candidate(p, metadata);
+}
+
+/* After a shortage the next review tries again; a disk failure takes the partition offline. */
+static void withdrawal_persist(struct partition *p)
+{
+	if (p->log)
+		(void)!log_set_incomplete(p->log, partition_is_incomplete(p), NULL);
 }
 
 static void withdrawal_announce(struct partition *p, bool withdraws, bool is_in_sync)
@@ -138,13 +166,16 @@ void withdrawal_review(struct partition *p, const struct image_partition *metada
 	struct withdrawal *w = p->withdrawal;
 	bool is_in_sync;
 
-	if (!w)
+	if (!w) {
+		withdrawal_persist(p); /* clears the flag of an earlier run */
 		return;
+	}
 	is_in_sync = node_list_has(metadata->isr, p->set->options.node_id);
 	if (p->log && w->is_damaged)
 		w->is_damaged = log_damaged_offset(p->log) >= 0; /* retention may have taken it */
 	if (p->log && may_lead_again(p, metadata, is_in_sync))
 		w->committed_end_offset = 0;
+	withdrawal_persist(p);
 	withdrawal_announce(p,
 			    w->is_closed || partition_is_incomplete(p) ||
 				    ((w->is_full || w->is_damaged) && has_successor(p, metadata)),

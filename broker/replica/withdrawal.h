@@ -13,9 +13,9 @@
  *			nothing shows that the successor's copy is intact.
  *	incomplete	Its log ends before offsets that it had committed. As leader it would make
  *			intact replicas truncate, so it refuses to lead until it has rejoined the
- *			ISR, unless it is the only replica, or there is no leader and the topic
- *			allows unclean elections. The checkpointed high watermark carries this state
- *			over a restart.
+ *			ISR, unless it is the only replica, or the only candidate for an unclean
+ *			election that the topic allows. log_set_incomplete() carries this state over
+ *			a restart, and the checkpointed high watermark the offset to reach.
  *
  * Before metadata.version 3.7 the controller cannot be told: logs are still reopened, and an
  * incomplete replica still refuses to lead. */

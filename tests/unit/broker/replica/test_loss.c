@@ -1,0 +1,307 @@
+/* If these fail, a replica that has lost files makes intact ones delete records, or a partition
+ * that has lost nothing stays without a leader. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "unit/broker/replica/controlled.h"
+
+#include <glob.h>
+#include <utime.h>
+
+#define END_OFFSET 3
+
+static int setup(void **state)
+{
+	return world_setup(state, 2);
+}
+
+static int remove_tree(const char *path)
+{
+	return nftw(path, world_unlink_one, 4, FTW_DEPTH | FTW_PHYS);
+}
+
+static int make_empty(const char *path)
+{
+	return truncate(path, 0);
+}
+
+/* The kernel stamps files with the real time, not with the world's. */
+static int touch(const char *path)
+{
+	time_t now = world_wall_ms(NULL) / 1000;
+
+	return utime(path, &(struct utimbuf){now, now});
+}
+
+/* The pattern applies to both log directories, and must match. */
+static void for_files(struct world *w, const char *pattern, int (*action)(const char *path))
+{
+	glob_t files;
+
+	assert_int_equal(
+		glob(arena_printf(&w->arena, "%s/*/%s", w->root, pattern), 0, NULL, &files), 0);
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		assert_int_equal(action(files.gl_pathv[i]), 0);
+	globfree(&files);
+}
+
+static void restart(struct world *w, bool is_clean)
+{
+	world_stop(w, is_clean);
+	world_start(w);
+}
+
+/* One committed record per segment, all flushed and checkpointed. */
+static void fill(struct world *w, struct partition *p)
+{
+	for (int i = 0; i < END_OFFSET; i++) {
+		assert_int_equal(log_roll(p->log, NULL), 0);
+		assert_int_equal(world_append(w, p, 1, 1).error, KERR_NONE);
+	}
+	log_set_high_watermark(p->log, END_OFFSET);
+	restart(w, true);
+	world_now_ms += 1000;
+	for_files(w, "*-checkpoint", touch);
+	world_now_ms += 1000;
+}
+
+static void create(struct world *w, int replica_count)
+{
+	controlled_topic(w, replica_count);
+	world_apply(w);
+	pass_seconds(w, 1);
+	fill(w, replica(w));
+}
+
+static void crash_and_lose(struct world *w, const char *pattern, int (*action)(const char *path))
+{
+	world_stop(w, false);
+	for_files(w, pattern, action);
+	world_start(w);
+}
+
+/* The controller never learns of the withdrawal, and still names this replica as the leader. */
+static void assert_never_leads(struct world *w)
+{
+	for (int i = 0; i < 4; i++) {
+		assert_false(partition_is_leader(replica(w)));
+		assert_true(is_withdrawn(w));
+		restart(w, i == 1);
+	}
+}
+
+static void test_a_lost_directory_is_remembered(void **state)
+{
+	create(*state, 3);
+	crash_and_lose(*state, "t-0", remove_tree);
+	assert_never_leads(*state);
+}
+
+static void test_an_emptied_directory_is_remembered(void **state)
+{
+	create(*state, 3);
+	crash_and_lose(*state, "t-0/*", unlink);
+	assert_never_leads(*state);
+}
+
+static void test_emptied_files_are_remembered(void **state)
+{
+	create(*state, 3);
+	for_files(*state, "t-0/*3.snapshot", unlink); /* only a clean shutdown writes it */
+	crash_and_lose(*state, "t-0/*", make_empty);
+	assert_never_leads(*state);
+}
+
+static void test_a_lost_last_segment_is_remembered(void **state)
+{
+	create(*state, 3);
+	crash_and_lose(*state, "t-0/*2.*", unlink);
+	assert_never_leads(*state);
+}
+
+static void test_the_only_replica_leads_without_its_directory(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 1);
+	crash_and_lose(w, "t-0", remove_tree);
+	assert_true(partition_is_leader(replica(w)));
+	restart(w, false);
+	assert_int_equal(world_append(w, replica(w), 1, -1).error, KERR_NONE);
+}
+
+/* The new topic is left for the caller to apply. */
+static void recreate(struct world *w)
+{
+	world_remove_topic(w, TOPIC_ID);
+	world_apply(w);
+	world_topic(w, "t", world_id(2));
+	world_partition(w, world_id(2), 0, WORLD_NODE, 3);
+}
+
+static void test_a_recreated_topic_leads_despite_stale_checkpoints(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	recreate(w);
+	for (int i = 0; i < 2; i++) {
+		restart(w, false);
+		assert_true(partition_is_leader(replica_set_find(w->set, world_id(2), 0)));
+	}
+}
+
+static void test_a_recreated_topic_is_protected_by_its_own_checkpoints(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	recreate(w);
+	world_apply(w);
+	fill(w, replica_set_find(w->set, world_id(2), 0));
+	crash_and_lose(w, "t-0", remove_tree);
+	assert_false(partition_is_leader(replica_set_find(w->set, world_id(2), 0)));
+}
+
+static void test_a_moved_replica_leads_despite_stale_checkpoints(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	assert_int_equal(partition_move(replica(w), 1), KERR_NONE);
+	pass_seconds(w, 10);
+	restart(w, false);
+	assert_int_equal(replica(w)->dir, 1);
+	assert_true(partition_is_leader(replica(w)));
+}
+
+/* It was the last in-sync replica, and the operator allows an unclean election. */
+static void lose_and_allow_unclean_election(struct world *w)
+{
+	world_isr(w, TOPIC_ID, 0, (int32_t[]){WORLD_NODE}, 1);
+	crash_and_lose(w, "t-0", remove_tree);
+	pass_seconds(w, 1);
+	assert_int_equal(replica(w)->leader_id, NO_LEADER);
+	world_topic_config(w, "t", "unclean.leader.election.enable", "true");
+	world_apply(w);
+	pass_seconds(w, 2);
+}
+
+static void test_an_unclean_election_is_left_to_intact_replicas(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	world_broker(w, 2, 1, 9093);
+	lose_and_allow_unclean_election(w);
+	assert_true(is_withdrawn(w));
+	restart(w, false);
+	assert_true(is_withdrawn(w));
+}
+
+static void test_an_accepted_loss_is_forgotten(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	lose_and_allow_unclean_election(w);
+	assert_true(partition_is_leader(replica(w)));
+	restart(w, false);
+	assert_true(partition_is_leader(replica(w)));
+}
+
+/* Followers delete their records below the leader's log start offset. */
+static void test_lost_first_segments_do_not_advance_the_log_start(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	crash_and_lose(w, "t-0/*[01].*", unlink);
+	for (int i = 0; i < 4; i++) {
+		struct log *log = replica(w)->log;
+		struct slice bytes;
+
+		assert_int_equal(log_retain(log, NULL, NULL), 0);
+		assert_int_equal(log_start_offset(log), 0);
+		assert_true(is_withdrawn(w));
+		assert_int_equal(log_read_copy(log, 0, 1, END_OFFSET, NULL, &bytes, NULL), 0);
+		assert_int_equal(be64(bytes.data), 2);
+		slice_unref(&bytes);
+		restart(w, i == 0);
+		if (i == 0) /* from now on recovery rebuilds all indexes */
+			for_files(w, "recovery-point-*", unlink);
+	}
+	world_now_ms += log_get_config(replica(w)->log)->retention_ms;
+	pass_seconds(w, 3);
+	assert_int_equal(partition_log_start_offset(replica(w)), END_OFFSET);
+	assert_false(is_withdrawn(w));
+}
+
+static void test_deleted_first_segments_are_no_damage(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	assert_int_equal(log_move_start(replica(w)->log, 2, NULL), 0);
+	assert_int_equal(log_retain(replica(w)->log, NULL, NULL), 0);
+	restart(w, false);
+	assert_int_equal(partition_log_start_offset(replica(w)), 2);
+	assert_false(is_withdrawn(w));
+}
+
+static void test_an_emptied_segment_is_damage_until_it_is_truncated(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	crash_and_lose(w, "t-0/*1.log", make_empty);
+	assert_true(is_withdrawn(w));
+	restart(w, true);
+	assert_int_equal(log_damaged_offset(replica(w)->log), 1);
+	assert_int_equal(log_truncate_to(replica(w)->log, 1, NULL), 0);
+	assert_int_equal(log_damaged_offset(replica(w)->log), -1);
+}
+
+static void test_a_segment_that_compaction_emptied_is_no_damage(void **state)
+{
+	struct world *w = *state;
+	struct stat st;
+
+	create(w, 3);
+	world_topic_config(w, "t", "cleanup.policy", "compact");
+	world_topic_config(w, "t", "segment.index.bytes", "12"); /* keeps the segments apart */
+	world_apply(w);
+	pass_seconds(w, 20);
+	assert_int_equal(stat(arena_printf(&w->arena, "%s/t-0/%020d.log", w->paths[0], 0), &st), 0);
+	assert_int_equal(st.st_size, 0);
+	restart(w, false);
+	assert_false(is_withdrawn(w));
+}
+
+#define ONE(test) cmocka_unit_test_setup_teardown(test, setup, world_teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		ONE(test_a_lost_directory_is_remembered),
+		ONE(test_an_emptied_directory_is_remembered),
+		ONE(test_emptied_files_are_remembered),
+		ONE(test_a_lost_last_segment_is_remembered),
+		ONE(test_the_only_replica_leads_without_its_directory),
+		ONE(test_a_recreated_topic_leads_despite_stale_checkpoints),
+		ONE(test_a_recreated_topic_is_protected_by_its_own_checkpoints),
+		ONE(test_a_moved_replica_leads_despite_stale_checkpoints),
+		ONE(test_an_unclean_election_is_left_to_intact_replicas),
+		ONE(test_an_accepted_loss_is_forgotten),
+		ONE(test_lost_first_segments_do_not_advance_the_log_start),
+		ONE(test_deleted_first_segments_are_no_damage),
+		ONE(test_an_emptied_segment_is_damage_until_it_is_truncated),
+		ONE(test_a_segment_that_compaction_emptied_is_no_damage),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
