@@ -2,7 +2,10 @@
  *
  * All shards together clean log.cleaner.threads logs at a time. Each log is cleaned by the shard
  * that owns it, and a shard may clean several. Who finds that others clean enough looks again soon;
- * who has just cleaned a log then lets it go first. */
+ * who has just cleaned a log then lets it go first.
+ *
+ * The rounds share options.cleaner_memory_max equally. A round whose key map fills up compacts the
+ * log up to that offset, and the next one continues from there. */
 #include "base/mem.h"
 #include "base/say.h"
 #include "replica/withdrawal.h"
@@ -14,6 +17,9 @@
 #define STEP_PART 10
 #define STEP_BYTES_MIN (256 * 1024)
 #define STEP_BYTES_MAX (16 * 1024 * 1024)
+/* A round's allowance for reading, decompressing and rebuilding batches of the default size. */
+#define ROUND_BUFFER_BYTES ((int64_t)4 * 1024 * 1024)
+#define KEY_MAP_BYTES_MIN ((int64_t)1024 * 1024)
 
 /* A log that is being cleaned. */
 struct cleaning {
@@ -22,6 +28,31 @@ struct cleaning {
 	struct cleaner *cleaner;
 	int64_t paid_bytes; /* of what it has read and written */
 };
+
+/* ---- Memory ---------------------------------------------------------------------------------- */
+
+static int64_t clean_memory_max(const struct replica_set *set)
+{
+	return set->options.cleaner_memory_max > 0 ? set->options.cleaner_memory_max : INT64_MAX;
+}
+
+/* How many rounds may run at a time, on all shards together. */
+static int64_t clean_rounds_max(const struct replica_set *set)
+{
+	int64_t affordable = clean_memory_max(set) / (ROUND_BUFFER_BYTES + KEY_MAP_BYTES_MIN);
+
+	return MIN(config_i64(set->config, CONFIG_LOG_CLEANER_THREADS), MAX(affordable, 1));
+}
+
+/* The size of one round's key map. */
+static size_t clean_key_map_bytes(const struct replica_set *set)
+{
+	int64_t rounds = clean_rounds_max(set);
+	int64_t wanted = config_i64(set->config, CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) / rounds;
+	int64_t affordable = clean_memory_max(set) / rounds - ROUND_BUFFER_BYTES;
+
+	return (size_t)MIN(wanted, MAX(affordable, KEY_MAP_BYTES_MIN));
+}
 
 /* ---- Whose turn it is ------------------------------------------------------------------------ */
 
@@ -35,7 +66,7 @@ static void turn_wait(struct replica_set *set, bool waits)
 
 static bool turn_take(struct replica_set *set)
 {
-	int64_t most = config_i64(set->config, CONFIG_LOG_CLEANER_THREADS);
+	int64_t most = clean_rounds_max(set);
 	int count = atomic_load(&set->throttles->cleaning.count);
 	bool is_taken = false;
 
@@ -135,8 +166,7 @@ static void cleaning_begin(struct replica_set *set, struct partition *p, int64_t
 {
 	const struct config *config = set->config;
 	struct cleaner_options options = {
-		.dedupe_bytes = (size_t)(config_i64(config, CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) /
-					 config_i64(config, CONFIG_LOG_CLEANER_THREADS)),
+		.dedupe_bytes = clean_key_map_bytes(set),
 		.load_factor = config_double(config, CONFIG_LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
 	};
 	struct cleaning *c = xcalloc(1, sizeof(*c));

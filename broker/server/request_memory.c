@@ -15,6 +15,8 @@
 #define REQUEST_SHARE 8
 /* Connections themselves may take this fraction, which limits their number. */
 #define CONN_SHARE 4
+/* Compaction may take this fraction. */
+#define CLEANER_SHARE 8
 
 /* INT64_MAX if the file is missing or says "max". */
 static int64_t limit_read(const char *path)
@@ -111,6 +113,7 @@ void request_memory_init(struct server *server)
 	server->memory_max = configured > 0 ? configured : (int64_t)(bytes / BUDGET_SHARE);
 	server->request_memory_max = (size_t)MIN(bytes / REQUEST_SHARE, SIZE_MAX);
 	server->conn_memory_max = (int64_t)(bytes / CONN_SHARE);
+	server->cleaner_memory_max = (int64_t)(bytes / CLEANER_SHARE);
 }
 
 static void memory_freed(struct task *task, struct shard *on)

@@ -11,9 +11,9 @@
 
 #include "server/server_int.h"
 
-/* Sets the budget, the limit for a single request and that for connections, before threads start.
- * The budget is queued.max.request.bytes; by default a quarter of the memory that the process may
- * use. */
+/* Sets the budget, and the limits for a single request, for connections and for compaction, before
+ * threads start. The budget is queued.max.request.bytes; by default a quarter of the memory that
+ * the process may use. */
 void request_memory_init(struct server *server);
 
 /* The lowest memory limit in bytes of this process's cgroup (v1 or v2) and its ancestors; INT64_MAX

@@ -291,6 +291,7 @@ static void shard_open(struct server_shard *s, struct server *server)
 		.has_moved = &server->has_moved,
 		.cleaned = server_replica_cleaned,
 		.set_count = server->broker.shard_count - 1,
+		.cleaner_memory_max = server->cleaner_memory_max,
 		.open_files_max = server_log_files_max(server),
 	};
 

@@ -48,6 +48,7 @@ struct server {
 	int64_t memory_max; /* request_memory.h */
 	size_t request_memory_max; /* of one request; 0: no limit */
 	int64_t conn_memory_max;   /* for connections, apart from their requests */
+	int64_t cleaner_memory_max; /* for compaction, on all shards together */
 	struct http *http;  /* NULL: no HTTP port */
 
 	/* any thread, atomic */

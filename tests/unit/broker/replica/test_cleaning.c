@@ -11,6 +11,7 @@
 #include "unit/broker/replica/world.h"
 
 #define LOGS 4
+#define MIB ((int64_t)1024 * 1024)
 
 /* Steps of cleaners wait until the test lets them run. */
 static struct env_work *works[LOGS];
@@ -130,6 +131,52 @@ static void test_shards_take_turns(void **state)
 	world_fini(&other);
 }
 
+/* Gives every log a closed segment with each of `count` keys twice. */
+static void many_keys(struct world *w, int count)
+{
+	world_ops.work = env_posix_ops.work;
+	for (int32_t i = 0; i < LOGS; i++) {
+		struct partition *p = replica_set_find(w->set, world_id(1), i);
+
+		for (int copy = 0; copy < 2; copy++)
+			assert_int_equal(world_append(w, p, count, 1).error, KERR_NONE);
+		assert_int_equal(log_roll(p->log, NULL), 0);
+	}
+	world_ops.work = work_later;
+}
+
+static void test_rounds_share_the_memory_and_still_finish(void **state)
+{
+	const int key_count = 40000; /* more than a map of 1 MiB holds */
+	struct world *w = *state;
+
+	dirty_logs(w);
+	world_topic_config(w, "keyed", "segment.bytes", "8000000");
+	world_topic_config(w, "keyed", "max.message.bytes", "2000000");
+	world_topic_config(w, "keyed", "min.cleanable.dirty.ratio", "0");
+	world_apply(w);
+	many_keys(w, key_count);
+	w->set->options.cleaner_memory_max = 10 * MIB;
+	set_threads(w, "log.cleaner.threads=4");
+	tick(w, 10);
+	assert_int_equal(work_count, 2);
+	while (work_count > 0) {
+		works_run();
+		tick(w, 10);
+	}
+	assert_int_equal(w->cleaned_count, 3 * LOGS);
+	REPLICA_SET_FOREACH (w->set, p) {
+		struct slice bytes;
+		struct batch b;
+
+		assert_int_equal(log_read_copy(p->log, 0, 1, INT64_MAX, NULL, &bytes, NULL), 0);
+		assert_int_equal(batch_parse(&b, bytes.data, bytes.len), 0);
+		assert_int_equal(b.base_offset, log_end_offset(p->log) - key_count);
+		assert_int_equal(b.record_count, key_count);
+		slice_unref(&bytes);
+	}
+}
+
 static int setup(void **state)
 {
 	work_count = 0;
@@ -147,6 +194,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_so_many_logs_at_a_time, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_shards_take_turns, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_rounds_share_the_memory_and_still_finish,
+						setup, teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
