@@ -33,6 +33,9 @@ struct subscriber {
 	bool has_to_tell;     /* what it has */
 	int64_t position[SIM_PARTITIONS];
 	int64_t heard_us; /* a heartbeat that was answered well was sent then */
+	/* It has outstayed a session since it joined. A deposed coordinator may hold its removal,
+	 * uncommitted, which takes effect if that node is elected again. */
+	bool has_lapsed;
 	int64_t silent_until_us;
 	/* for a commit that was held up somewhere */
 	char old_id[24];
@@ -116,6 +119,7 @@ static void subscriber_out(struct subscriber *m)
 		m->old_owned = m->owned;
 	}
 	m->epoch = 0;
+	m->has_lapsed = false;
 	m->owned = m->pending = 0;
 }
 
@@ -138,7 +142,7 @@ static void check_expelled(struct subscriber *m)
 	struct sim *s = m->client.sim;
 	int64_t silent_us = sim_now_us(s) - m->heard_us;
 
-	if (m->epoch > 0 && silent_us < SESSION_MS * 1000 &&
+	if (m->epoch > 0 && !m->has_lapsed && silent_us < SESSION_MS * 1000 &&
 	    checks_is_coordinator(s, m->coordinator, GROUP))
 		sim_fail(s, "node %d does not know subscriber %s of epoch %d, heard %d ms ago",
 			 m->coordinator, m->id, m->epoch, (int)(silent_us / 1000));
@@ -391,6 +395,8 @@ static void member_heard(struct subscriber *m, const struct turn *t, const struc
 		subscriber_failed(m, h->error);
 		return;
 	}
+	if (m->epoch > 0 && sim_now_us(m->client.sim) - m->heard_us >= SESSION_MS * 1000)
+		m->has_lapsed = true;
 	if (checks_is_coordinator(m->client.sim, m->coordinator, GROUP))
 		m->heard_us = t->began_us;
 	m->epoch = h->epoch;
