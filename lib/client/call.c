@@ -340,6 +340,11 @@ static struct node *call_target_node(struct call *call, struct err *err, int *rc
 	case TARGET_ANY: return call_pick_any(c);
 	case TARGET_NODE: return call_node_by_id(call, call->target.node_id, err, rc);
 	case TARGET_CONTROLLER:
+		/* Every KRaft broker forwards to the controller, and its Metadata names a random
+		 * broker (KIP-590). Only they have DescribeQuorum. */
+		if (!c->is_controllers && call->attempt_count == 0 &&
+		    client_api_version(c, -1, API_DESCRIBE_QUORUM) >= 0)
+			return call_pick_any(c);
 		if (c->meta.controller_id >= 0)
 			return call_node_by_id(call, c->meta.controller_id, err, rc);
 		if (call_wants_metadata(call))
