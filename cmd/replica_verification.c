@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "client/admin_configs.h"
 #include "client/partition_index.h"
 #include "config/config.h"
 #include "format/filter.h"
@@ -209,31 +210,24 @@ static int drop_compacted(const struct verification *v, struct metadata_response
 			  struct err *err)
 {
 	struct arena *a = &v->run->arena;
-	struct describe_configs_request *request = WIRE_NEW(a, describe_configs_request);
-	struct describe_configs_response *response;
-	struct str key = STR_LIT("cleanup.policy");
-	struct metadata_index index = metadata_index_of(a, metadata);
-	int32_t topic_count = metadata->topics_count;
+	size_t count = (size_t)metadata->topics_count;
+	struct str *names = arena_array(a, count, sizeof(*names));
+	const struct config_query query = {.type = CONFIG_RESOURCE_TOPIC,
+					   .names = names,
+					   .count = count,
+					   .keys = &STR_LIT("cleanup.policy"),
+					   .key_count = 1};
+	struct describe_configs_response_result *results;
 	int rc;
 
-	request->resources = arena_array(a, (size_t)topic_count, sizeof(*request->resources));
-	request->resources_count = topic_count;
-	for (int32_t i = 0; i < topic_count; i++)
-		request->resources[i] = (struct describe_configs_request_resource){
-			.resource_type = CONFIG_RESOURCE_TOPIC,
-			.resource_name = metadata->topics[i].name,
-			.configuration_keys = &key,
-			.configuration_keys_count = 1};
-	rc = client_call(v->client, TO_ANY, API_DESCRIBE_CONFIGS, request, a, (void **)&response,
-			 NULL, err);
-	for (int32_t i = 0; rc == 0 && i < response->results_count; i++) {
-		const struct describe_configs_response_result *r = &response->results[i];
-		const struct metadata_response_topic *topic =
-			metadata_index_topic(&index, r->resource_name);
+	for (size_t i = 0; i < count; i++)
+		names[i] = metadata->topics[i].name;
+	rc = admin_configs_read(v->client, &query, a, &results, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct str policy = admin_configs_value(&results[i], *query.keys);
 
-		if (topic && r->configs_count == 1 &&
-		    memmem(r->configs[0].value.data, r->configs[0].value.len, "compact", 7))
-			metadata->topics[topic - metadata->topics].partitions_count = 0;
+		if (policy.data && memmem(policy.data, policy.len, "compact", 7))
+			metadata->topics[i].partitions_count = 0;
 	}
 	return rc;
 }

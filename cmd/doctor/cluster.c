@@ -4,6 +4,8 @@
 #include "cmd/doctor/doctor_int.h"
 
 #include "base/clock.h"
+#include "client/admin_configs.h"
+#include "client/admin_log_dirs.h"
 #include "monitor/quorum_faults.h"
 
 #include <arpa/inet.h>
@@ -12,8 +14,6 @@
 #include <string.h>
 #include <strings.h>
 
-/* Configs of so many topics are asked for at once. */
-#define CONFIGS_AT_ONCE 200
 /* Names in one line; the rest is counted. */
 #define NAMES_SHOWN 5
 /* Apart from the time a request takes. Kafka itself refuses records only from an hour on, but
@@ -25,9 +25,6 @@
 
 /* Brokers that are not there are named up to this many. */
 #define ABSENT_MAX 16
-
-#define RESOURCE_TOPIC 2
-#define RESOURCE_BROKER 4
 
 /* ---- Metadata ----------------------------------------------------------------------------- */
 
@@ -79,48 +76,27 @@ bool doctor_metadata(struct doctor *d)
 
 /* ---- Configs ------------------------------------------------------------------------------ */
 
-static struct describe_configs_response *configs_ask(struct doctor *d, struct target target,
-						     int8_t type, const struct str *names,
-						     size_t count, const char *const *keys,
-						     size_t key_count, struct err *err)
-{
-	struct arena *a = &d->run->arena;
-	struct describe_configs_request *request = WIRE_NEW(a, describe_configs_request);
-	struct describe_configs_response *response;
-	struct str *wanted = arena_array(a, key_count, sizeof(*wanted));
-
-	for (size_t i = 0; i < key_count; i++)
-		wanted[i] = str_of(keys[i]);
-	request->resources = WIRE_ARRAY(a, describe_configs_request_resource, count);
-	request->resources_count = (int32_t)count;
-	for (size_t i = 0; i < count; i++) {
-		request->resources[i].resource_type = type;
-		request->resources[i].resource_name = names[i];
-		request->resources[i].configuration_keys = wanted;
-		request->resources[i].configuration_keys_count = (int32_t)key_count;
-	}
-	if (client_call(d->client, target, API_DESCRIBE_CONFIGS, request, a, (void **)&response,
-			NULL, err) < 0)
-		return NULL;
-	return response;
-}
-
 const struct describe_configs_response_result *doctor_configs(struct doctor *d, int8_t type,
 							      const char *name,
 							      const char *const *keys,
 							      size_t key_count, struct err *err)
 {
-	struct str names[1] = {str_of(name)};
-	struct target target =
-		type == RESOURCE_BROKER ? TO_NODE((int32_t)strtol(name, NULL, 10)) : TO_ANY;
-	struct describe_configs_response *r =
-		configs_ask(d, target, type, names, 1, keys, key_count, err);
+	struct str *wanted = arena_array(&d->run->arena, key_count, sizeof(*wanted));
+	struct str resource = str_of(name);
+	const struct config_query query = {.type = (enum config_resource)type,
+					   .names = &resource,
+					   .count = 1,
+					   .keys = wanted,
+					   .key_count = key_count};
+	struct describe_configs_response_result *result;
 
-	if (!r || r->results_count < 1)
+	for (size_t i = 0; i < key_count; i++)
+		wanted[i] = str_of(keys[i]);
+	if (admin_configs_read(d->client, &query, &d->run->arena, &result, err) < 0)
 		return NULL;
-	if (r->results[0].error_code == 0)
-		return &r->results[0];
-	kafka_error_set(err, r->results[0].error_code, r->results[0].error_message);
+	if (result->error_code == 0)
+		return result;
+	kafka_error_set(err, result->error_code, result->error_message);
 	return NULL;
 }
 
@@ -247,26 +223,23 @@ static void tally_add(struct doctor *d, struct tally *t,
 /* Of each topic of the metadata; 0: not known. */
 static const int64_t *min_isr_read(struct doctor *d)
 {
-	static const char *const keys[] = {"min.insync.replicas"};
-	struct metadata_response *md = d->metadata;
-	struct str names[CONFIGS_AT_ONCE];
-	struct err err = {0};
-	int64_t *of;
+	struct arena *a = &d->run->arena;
+	size_t count = (size_t)d->metadata->topics_count;
+	struct str *names = arena_array(a, count + 1, sizeof(*names));
+	int64_t *of = arena_array(a, count + 1, sizeof(*of));
+	const struct config_query query = {.type = CONFIG_RESOURCE_TOPIC,
+					   .names = names,
+					   .count = count,
+					   .keys = &STR_LIT("min.insync.replicas"),
+					   .key_count = 1};
+	struct describe_configs_response_result *results;
 
-	of = arena_array(&d->run->arena, (size_t)md->topics_count + 1, sizeof(*of));
-	for (int32_t from = 0; from < md->topics_count; from += CONFIGS_AT_ONCE) {
-		int32_t count = MIN(md->topics_count - from, CONFIGS_AT_ONCE);
-		struct describe_configs_response *r;
-
-		for (int32_t i = 0; i < count; i++)
-			names[i] = md->topics[from + i].name;
-		r = configs_ask(d, TO_ANY, RESOURCE_TOPIC, names, (size_t)count, keys, 1, &err);
-		/* In the order that was asked. */
-		for (int32_t i = 0; r && i < MIN(count, r->results_count); i++) {
-			if (str_eq(r->results[i].resource_name, names[i]))
-				of[from + i] = doctor_number(&r->results[i], keys[0], 0);
-		}
-	}
+	for (size_t i = 0; i < count; i++)
+		names[i] = d->metadata->topics[i].name;
+	if (admin_configs_read(d->client, &query, a, &results, NULL) < 0)
+		return of;
+	for (size_t i = 0; i < count; i++)
+		of[i] = doctor_number(&results[i], query.keys->data, 0);
 	return of;
 }
 
@@ -413,8 +386,9 @@ static void check_factors(struct doctor *d)
 	struct err err = {0};
 	int64_t factor;
 
-	r = doctor_configs(d, RESOURCE_BROKER, arena_printf(&d->run->arena, "%d", d->brokers[0].id),
-			   keys, ARRAY_LEN(keys), &err);
+	r = doctor_configs(d, CONFIG_RESOURCE_BROKER,
+			   arena_printf(&d->run->arena, "%d", d->brokers[0].id), keys,
+			   ARRAY_LEN(keys), &err);
 	if (!r) {
 		finding(d, LEVEL_INFO, "configs", "brokers", NULL, "cannot be read: %s",
 			err_message(&err));
@@ -482,7 +456,7 @@ static void check_dir(struct doctor *d, int32_t broker,
 static void check_disks(struct doctor *d)
 {
 	struct arena *a = &d->run->arena;
-	struct describe_log_dirs_request *request = WIRE_NEW(a, describe_log_dirs_request);
+	const struct describe_log_dirs_request *request = admin_log_dirs_request(a, NULL, 0);
 	struct call *calls;
 	struct err err = {0};
 	size_t count;

@@ -3,6 +3,7 @@
 #include "cmd/reassign/reassign_int.h"
 
 #include "client/admin.h"
+#include "client/admin_log_dirs.h"
 
 #include <string.h>
 
@@ -237,18 +238,14 @@ static void dirs_index(struct reassign *r, const struct describe_log_dirs_respon
 
 int ask_dirs(struct reassign *r, struct ids brokers, struct dirs *out, struct err *err)
 {
-	struct describe_log_dirs_request *request = WIRE_NEW(r->arena, describe_log_dirs_request);
 	int rc;
 
 	*out = (struct dirs){0};
 	out->calls = arena_array(r->arena, (size_t)brokers.count + 1, sizeof(*out->calls));
-	request->topics_count = -1;
 	for (int32_t i = 0; i < brokers.count; i++) {
 		if (!ids_have(r->live, brokers.items[i]))
 			continue;
-		out->calls[out->count++] = (struct call){.target = TO_NODE(brokers.items[i]),
-							 .api_key = API_DESCRIBE_LOG_DIRS,
-							 .request = request};
+		out->calls[out->count++] = admin_log_dirs_call(brokers.items[i]);
 	}
 	rc = client_call_all(r->client, out->calls, out->count, err);
 	for (size_t i = 0; rc == 0 && i < out->count; i++) {

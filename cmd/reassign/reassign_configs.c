@@ -3,6 +3,7 @@
 #include "cmd/reassign/reassign_int.h"
 
 #include "client/admin.h"
+#include "client/admin_configs.h"
 
 /* Resources in one request; the controller takes 10,000 changed values. */
 #define RESOURCES_MAX 1000
@@ -16,7 +17,7 @@ struct chunk {
 	struct target target;
 };
 
-/* Only a broker itself describes its configs, and before KRaft only it accepts changes to them. */
+/* Before KRaft, only a broker itself accepts changes to its configs. */
 static struct chunk *chunks_of(struct reassign *r, const struct config_change *changes,
 			       size_t count, size_t *chunk_count)
 {
@@ -38,32 +39,6 @@ static struct chunk *chunks_of(struct reassign *r, const struct config_change *c
 		}
 	}
 	return chunks;
-}
-
-/* Sends a request for each chunk and passes each response to `take`. Returns the first failure. */
-static int chunks_call(struct reassign *r, const struct config_change *changes, size_t count,
-		       struct call (*make)(struct reassign *, const struct chunk *),
-		       int (*take)(struct reassign *, const struct call *, void *, struct err *),
-		       void *ctx, struct err *err)
-{
-	size_t chunk_count;
-	const struct chunk *chunks = chunks_of(r, changes, count, &chunk_count);
-	struct call *calls = arena_array(r->arena, chunk_count + 1, sizeof(*calls));
-	int rc;
-
-	for (size_t i = 0; i < chunk_count; i++)
-		calls[i] = make(r, &chunks[i]);
-	rc = client_call_all(r->client, calls, chunk_count, err);
-	for (size_t i = 0; i < chunk_count; i++) {
-		if (rc == 0 && calls[i].rc < 0) {
-			*err = calls[i].err;
-			rc = calls[i].rc;
-		}
-		if (rc == 0)
-			rc = take(r, &calls[i], ctx, err);
-		call_fini(&calls[i]);
-	}
-	return rc;
 }
 
 /* ---- Changing ---- */
@@ -100,11 +75,10 @@ static struct call alter_make(struct reassign *r, const struct chunk *chunk)
 			     .request = request};
 }
 
-static int alter_take(struct reassign *r, const struct call *call, void *ctx, struct err *err)
+static int alter_take(struct reassign *r, const struct call *call, struct err *err)
 {
 	const struct incremental_alter_configs_response *response = call->response;
 
-	(void)ctx;
 	for (int32_t i = 0; i < response->responses_count; i++) {
 		int code = response->responses[i].error_code;
 
@@ -118,34 +92,53 @@ static int alter_take(struct reassign *r, const struct call *call, void *ctx, st
 int ask_configs(struct reassign *r, const struct config_change *changes, size_t count,
 		struct err *err)
 {
-	return chunks_call(r, changes, count, alter_make, alter_take, NULL, err);
+	size_t chunk_count;
+	const struct chunk *chunks = chunks_of(r, changes, count, &chunk_count);
+	struct call *calls = arena_array(r->arena, chunk_count + 1, sizeof(*calls));
+	int rc;
+
+	for (size_t i = 0; i < chunk_count; i++)
+		calls[i] = alter_make(r, &chunks[i]);
+	rc = client_call_all(r->client, calls, chunk_count, err);
+	for (size_t i = 0; i < chunk_count; i++) {
+		if (rc == 0 && calls[i].rc < 0) {
+			*err = calls[i].err;
+			rc = calls[i].rc;
+		}
+		if (rc == 0)
+			rc = alter_take(r, &calls[i], err);
+		call_fini(&calls[i]);
+	}
+	return rc;
 }
 
 /* ---- Reading ---- */
 
-struct reading {
-	struct config_change *changes;
-	struct partition_index index; /* by resource name and type */
-	bool is_effective;
-};
-
-static struct call describe_make(struct reassign *r, const struct chunk *chunk)
+/* The resources of this type among the changes, with every config that any of them names. */
+static struct config_query describe_query(struct reassign *r, enum config_resource type,
+					  const struct config_change *changes, size_t count)
 {
-	struct describe_configs_request *request = WIRE_NEW(r->arena, describe_configs_request);
+	struct str *names = arena_array(r->arena, count + 1, sizeof(*names));
+	struct str *keys = arena_array(r->arena, count * CHANGES_EACH_MAX + 1, sizeof(*keys));
+	struct config_query query = {.type = type,
+				     .names = names,
+				     .keys = keys,
+				     .target = argparse_target(&r->args->cluster)};
 
-	request->resources = WIRE_ARRAY(r->arena, describe_configs_request_resource, chunk->count);
-	request->resources_count = (int32_t)chunk->count;
-	for (size_t i = 0; i < chunk->count; i++) {
-		const struct config_change *change = &chunk->changes[i];
-		struct str *keys = arena_array(r->arena, CHANGES_EACH_MAX, sizeof(*keys));
+	for (size_t i = 0; i < count; i++) {
+		if (changes[i].type != (int8_t)type)
+			continue;
+		names[query.count++] = changes[i].resource;
+		for (int32_t n = 0; n < changes[i].count; n++) {
+			size_t k = 0;
 
-		for (int32_t n = 0; n < change->count; n++)
-			keys[n] = str_of(change->items[n].name);
-		request->resources[i] = (struct describe_configs_request_resource){
-			change->type, change->resource, keys, change->count};
+			while (k < query.key_count && !str_is(keys[k], changes[i].items[n].name))
+				k++;
+			if (k == query.key_count)
+				keys[query.key_count++] = str_of(changes[i].items[n].name);
+		}
 	}
-	return (struct call){
-		.target = chunk->target, .api_key = API_DESCRIBE_CONFIGS, .request = request};
+	return query;
 }
 
 static void describe_values(struct reassign *r, const struct describe_configs_response_result *from,
@@ -167,43 +160,37 @@ static void describe_values(struct reassign *r, const struct describe_configs_re
 	}
 }
 
-static int describe_take(struct reassign *r, const struct call *call, void *ctx, struct err *err)
-{
-	const struct describe_configs_response *response = call->response;
-	struct reading *reading = ctx;
-
-	for (int32_t i = 0; i < response->results_count; i++) {
-		const struct describe_configs_response_result *result = &response->results[i];
-		const struct config_change *found = partition_index_find(
-			&reading->index, result->resource_name, result->resource_type);
-
-		if (!found || result->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-			continue;
-		if (result->error_code != KERR_NONE)
-			return admin_error(err, result->error_code, result->error_message,
-					   "configs of %s %.*s",
-					   found->type == CONFIG_RESOURCE_TOPIC ? "topic"
-										: "broker",
-					   STR(found->resource));
-		describe_values(r, result, reading->is_effective,
-				&reading->changes[found - reading->changes]);
-	}
-	return 0;
-}
-
 static int configs_read(struct reassign *r, struct config_change *changes, size_t count,
 			bool is_effective, struct err *err)
 {
-	struct reading reading = {changes, {.arena = r->arena}, is_effective};
+	struct config_query query = describe_query(r, CONFIG_RESOURCE_TOPIC, changes, count);
+	struct config_stream topics, brokers;
+	struct admin_batch batch;
+	int rc = 0;
 
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < count; i++)
 		for (int32_t n = 0; n < changes[i].count; n++)
 			changes[i].items[n].value = NULL;
-		partition_index_add(&reading.index, changes[i].resource, changes[i].type,
-				    &changes[i]);
+	admin_batch_init(&batch, r->client, false);
+	admin_configs_start(&topics, &batch, &query);
+	query = describe_query(r, CONFIG_RESOURCE_BROKER, changes, count);
+	admin_configs_start(&brokers, &batch, &query);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		bool is_topic = changes[i].type == CONFIG_RESOURCE_TOPIC;
+		struct describe_configs_response_result *result;
+
+		rc = admin_configs_next(is_topic ? &topics : &brokers, &result, err);
+		if (rc < 0 || result->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+			continue;
+		if (result->error_code == KERR_NONE)
+			describe_values(r, result, is_effective, &changes[i]);
+		else
+			rc = admin_error(err, result->error_code, result->error_message,
+					 "configs of %s %.*s", is_topic ? "topic" : "broker",
+					 STR(changes[i].resource));
 	}
-	partition_index_sort(&reading.index);
-	return chunks_call(r, changes, count, describe_make, describe_take, &reading, err);
+	admin_batch_fini(&batch);
+	return rc;
 }
 
 int ask_config_values(struct reassign *r, struct config_change *changes, size_t count,

@@ -15,6 +15,7 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "client/admin_log_dirs.h"
 #include "output/print.h"
 
 #include <stdio.h>
@@ -359,32 +360,21 @@ static int waiter_poll(struct waiter *w, struct err *err)
 static bool sizes_make(void *ctx, size_t index, struct call *call)
 {
 	struct waiter *w = ctx;
-	struct describe_log_dirs_request *request =
-		WIRE_NEW(&w->poll_arena, describe_log_dirs_request);
-	struct describe_log_dirs_request_describable_log_dir_topic *topic = NULL;
-	int32_t *partitions = arena_array(&w->poll_arena, w->active_count + 1, sizeof(int32_t));
+	struct position *copied = arena_array(&w->poll_arena, w->active_count + 1, sizeof(*copied));
 	int32_t broker = w->poll.live.items[index];
+	size_t count = 0;
 
-	request->topics =
-		WIRE_ARRAY(&w->poll_arena, describe_log_dirs_request_describable_log_dir_topic,
-			   w->active_count);
 	for (size_t i = 0; i < w->active_count; i++) {
 		const struct step *step = w->active[i];
 
-		if (step->state != STEP_MOVING || !ids_have(step->adding, broker))
-			continue;
-		if (!topic || !str_eq(topic->topic, step->part->topic)) {
-			topic = &request->topics[request->topics_count++];
-			topic->topic = step->part->topic;
-			topic->partitions = &partitions[i];
-		}
-		topic->partitions[topic->partitions_count++] = step->part->partition;
+		if (step->state == STEP_MOVING && ids_have(step->adding, broker))
+			copied[count++] = (struct position){.topic = step->part->topic,
+							    .partition = step->part->partition};
 	}
-	*call = (struct call){.target = TO_NODE(broker),
-			      .api_key = API_DESCRIBE_LOG_DIRS,
-			      .request = request,
-			      .timeout_ms = SIZES_TIMEOUT_MS};
-	return topic != NULL;
+	*call = admin_log_dirs_call(broker);
+	call->request = admin_log_dirs_request(&w->poll_arena, copied, count);
+	call->timeout_ms = SIZES_TIMEOUT_MS;
+	return count > 0;
 }
 
 static int sizes_take(void *ctx, size_t index, const struct call *call, struct err *err)

@@ -132,6 +132,7 @@ struct offsets_part {
 	struct arena *arena;
 	struct position *positions;
 	const int64_t *wanted;		/* timestamps, as given */
+	struct call *call;
 	size_t *indexes;
 	size_t count, cap;
 	bool read_committed;
@@ -149,6 +150,7 @@ static struct list_offsets_request *offsets_request(struct offsets_part *part)
 }
 
 struct offsets_run {
+	struct admin_batch *batch;
 	struct client *client;
 	struct position *positions;
 	struct position_index index;
@@ -218,6 +220,29 @@ static int32_t offsets_leader(struct offsets_run *run, size_t i, int *code)
 	return t->partitions[run->positions[i].partition].leader;
 }
 
+static int offsets_await(struct offsets_run *run, const struct offsets_part *part, struct err *err)
+{
+	struct err why = {0};
+	int rc = admin_batch_await(run->batch, part->call, &why);
+
+	if (rc == 0) {
+		offsets_answers(run, part->call->response);
+		return 0;
+	}
+	/* A leader that has left the cluster has a successor in the next round. */
+	if (rc == E_NOT_FOUND)
+		return 0;
+	if (rc == E_TIMEOUT && run->batch->fails_fast) {
+		for (size_t i = 0; i < part->count; i++)
+			offsets_set(run, part->indexes[i], KERR_BROKER_NOT_AVAILABLE, OFFSET_NONE,
+				    -1, -1);
+		return 0;
+	}
+	if (err)
+		*err = why;
+	return rc;
+}
+
 /* One round: what is not done yet is asked of its leader. Returns how many are left, or < 0. */
 static int offsets_round(struct offsets_run *run, struct err *err)
 {
@@ -225,7 +250,7 @@ static int offsets_round(struct offsets_run *run, struct err *err)
 	struct offsets_part *parts = NULL;
 	size_t call_count = 0, call_cap = 0, part_cap = 0;
 	struct arena arena;
-	int left = 0, code, rc;
+	int left = 0, code, rc = 0;
 
 	arena_init(&arena);
 	for (size_t i = 0; i < run->count; i++) {
@@ -267,19 +292,14 @@ static int offsets_round(struct offsets_run *run, struct err *err)
 				MAX(calls[n].version_min,
 				    (int16_t)(run->wanted[i] < -5 ? 11 : 4 - run->wanted[i]));
 	}
-	for (size_t n = 0; n < call_count; n++)
-		calls[n].request = offsets_request(&parts[n]);
-	rc = client_call_all(run->client, calls, call_count, err);
 	for (size_t n = 0; n < call_count; n++) {
-		if (calls[n].rc == 0 && rc == 0)
-			offsets_answers(run, calls[n].response);
-		/* A leader that has left the cluster has a successor in the next round. */
-		else if (rc == 0 && calls[n].rc != E_NOT_FOUND) {
-			rc = calls[n].rc;
-			if (err)
-				*err = calls[n].err;
-		}
-		call_fini(&calls[n]);
+		calls[n].request = offsets_request(&parts[n]);
+		parts[n].call = admin_batch_add(run->batch, calls[n]);
+	}
+	for (size_t n = 0; n < call_count; n++) {
+		if (rc == 0)
+			rc = offsets_await(run, &parts[n], err);
+		client_cancel(parts[n].call);
 		free(parts[n].indexes);
 	}
 	free(calls);
@@ -301,8 +321,24 @@ static bool offsets_never(void *ctx)
 int admin_offsets(struct client *c, struct position *positions, size_t count, bool read_committed,
 		  int64_t *timestamps, struct err *err)
 {
-	int64_t until = client_now(c) + client_config_int(c->cfg, CC_DEFAULT_API_TIMEOUT_MS);
+	struct admin_batch batch;
+	int rc;
+
+	for (size_t i = 0; i < count; i++)
+		positions[i].error = 0;
+	admin_batch_init(&batch, c, false);
+	rc = admin_batch_offsets(&batch, positions, count, read_committed, timestamps, err);
+	admin_batch_fini(&batch);
+	return rc;
+}
+
+int admin_batch_offsets(struct admin_batch *b, struct position *positions, size_t count,
+			bool read_committed, int64_t *timestamps, struct err *err)
+{
+	struct client *c = b->client;
+	int64_t until = client_now(c) + admin_batch_patience_ms(b);
 	struct offsets_run run = {
+		.batch = b,
 		.client = c,
 		.positions = positions,
 		.timestamps = timestamps,
@@ -318,7 +354,7 @@ int admin_offsets(struct client *c, struct position *positions, size_t count, bo
 	run.is_done = arena_array(&run.arena, count + 1, sizeof(bool));
 	for (size_t i = 0; i < count; i++) {
 		wanted[i] = positions[i].offset;
-		positions[i].error = 0;
+		run.is_done[i] = positions[i].error != 0;
 		client_want_topic(c, positions[i].topic, false);
 	}
 	run.wanted = wanted;

@@ -3,7 +3,7 @@
 #ifndef KAVKA_CLIENT_ADMIN_H
 #define KAVKA_CLIENT_ADMIN_H
 
-#include "client/client.h"
+#include "client/admin_batch.h"
 #include "client/consumer.h"
 
 /* Metadata of the topics (count 0 with names NULL: of all), fresh, without creating any. At
@@ -41,6 +41,10 @@ MUST_USE int admin_call_each(struct client *c, const struct admin_each *each, st
  * OFFSET_NONE). `timestamps` (may be NULL) gets those of the records found, or -1. */
 MUST_USE int admin_offsets(struct client *c, struct position *positions, size_t count,
 			   bool read_committed, int64_t *timestamps, struct err *err);
+/* The same with the patience of a batch, skipping positions that have an `error`. If the batch
+ * fails fast, an unavailable leader is an error of its partitions only. */
+MUST_USE int admin_batch_offsets(struct admin_batch *b, struct position *positions, size_t count,
+				 bool read_committed, int64_t *timestamps, struct err *err);
 
 /* Committed offsets of a group: of the given partitions, or (NULL) of all that it has.
  * Partitions without one are left out (all), or have OFFSET_NONE. E_KAFKA for the group's error. */

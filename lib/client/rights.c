@@ -8,6 +8,7 @@
 #include "client/admin.h"
 
 #include "auth/jaas.h"
+#include "client/admin_configs.h"
 #include "output/escape.h"
 #include "wire/config_resource.h"
 
@@ -248,14 +249,16 @@ static struct str config_name(const struct right *right)
 static void *probe_describe_configs(struct arena *a, struct span s)
 {
 	static struct str key = {"retention.ms", sizeof("retention.ms") - 1};
-	struct describe_configs_request *q = WIRE_NEW(a, describe_configs_request);
+	struct str *names = arena_array(a, s.count, sizeof(*names));
+	const struct config_query query = {.type = (enum config_resource)config_type(s.items),
+					   .names = names,
+					   .count = s.count,
+					   .keys = &key,
+					   .key_count = 1};
 
-	q->resources = WIRE_ARRAY(a, describe_configs_request_resource, s.count);
-	q->resources_count = (int32_t)s.count;
 	for (size_t i = 0; i < s.count; i++)
-		q->resources[i] = (struct describe_configs_request_resource){
-			config_type(&s.items[i]), config_name(&s.items[i]), &key, 1};
-	return q;
+		names[i] = config_name(&s.items[i]);
+	return admin_configs_request(a, &query);
 }
 
 static void *probe_alter_configs(struct arena *a, struct span s)

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "client/admin_log_dirs.h"
 #include "client/offsets.h"
 #include "client/positions.h"
 #include "client/rights.h"
@@ -307,7 +308,6 @@ static int stored_take(struct poller *p, void *ctx, const struct call *call, str
  * so the principal must also be allowed to describe an arbitrary name. */
 int poller_sees_all_topics(struct poller *p, const struct view *view, struct err *err)
 {
-	struct describe_log_dirs_request *request = WIRE_NEW(&p->arena, describe_log_dirs_request);
 	size_t call_count = (size_t)view->metadata->brokers_count, count = 0;
 	struct call *calls = arena_array(&p->arena, call_count + 1, sizeof(*calls));
 	struct stored_topics stored = {.arena = &p->arena};
@@ -316,13 +316,8 @@ int poller_sees_all_topics(struct poller *p, const struct view *view, struct err
 	struct view all;
 	int rc;
 
-	request->topics_count = -1;
 	for (size_t i = 0; i < call_count; i++)
-		calls[i] = (struct call){
-			.target = TO_NODE(view->metadata->brokers[i].node_id),
-			.api_key = API_DESCRIBE_LOG_DIRS,
-			.request = request,
-		};
+		calls[i] = admin_log_dirs_call(view->metadata->brokers[i].node_id);
 	map_init(&stored.names);
 	stored_add(&stored, STR_LIT(PROBE_TOPIC));
 	rc = poller_each(p, calls, call_count, stored_take, &stored, err);

@@ -4,6 +4,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "client/admin_configs.h"
+#include "client/admin_log_dirs.h"
 #include "client/consumer.h"
 #include "wire/config_resource.h"
 
@@ -136,10 +138,9 @@ static void log_dirs_answer(struct sampler *s, struct ask *ask)
 
 void sampler_ask_log_dirs(struct sampler *s, int32_t node_id)
 {
-	struct describe_log_dirs_request *request = WIRE_NEW(&s->arena, describe_log_dirs_request);
+	struct call call = admin_log_dirs_call(node_id);
 
-	request->topics_count = -1;
-	sampler_send(s, sampler_ask(s, node_id, API_DESCRIBE_LOG_DIRS, request, log_dirs_answer));
+	sampler_send(s, sampler_ask(s, node_id, call.api_key, call.request, log_dirs_answer));
 }
 
 /* ---- min.insync.replicas ------------------------------------------------------------------ */
@@ -175,22 +176,20 @@ static bool topic_is_under_replicated(const struct top_topic *t)
 
 void sampler_ask_min_isr(struct sampler *s, int32_t node_id)
 {
-	struct describe_configs_request *request = WIRE_NEW(&s->arena, describe_configs_request);
-	struct str *key = arena_memdup(&s->arena, &STR_LIT(MIN_ISR_CONFIG), sizeof(*key));
+	static const struct str key = {MIN_ISR_CONFIG, sizeof(MIN_ISR_CONFIG) - 1};
+	size_t topic_count = (size_t)s->into->topic_count;
+	struct str *names = arena_array(&s->arena, topic_count + 1, sizeof(*names));
+	struct config_query query = {
+		.type = CONFIG_RESOURCE_TOPIC, .names = names, .keys = &key, .key_count = 1};
+	struct describe_configs_request *request;
 
-	request->resources = WIRE_ARRAY(&s->arena, describe_configs_request_resource,
-					(size_t)s->into->topic_count);
-	for (int32_t i = 0; i < s->into->topic_count; i++)
+	for (size_t i = 0; i < topic_count; i++)
 		if (topic_is_under_replicated(&s->into->topics[i]))
-			request->resources[request->resources_count++] =
-				(struct describe_configs_request_resource){
-					.resource_type = CONFIG_RESOURCE_TOPIC,
-					.resource_name = s->into->topics[i].name,
-					.configuration_keys = key,
-					.configuration_keys_count = 1};
-	if (request->resources_count > 0)
-		sampler_send(
-			s, sampler_ask(s, node_id, API_DESCRIBE_CONFIGS, request, min_isr_answer));
+			names[query.count++] = s->into->topics[i].name;
+	if (query.count == 0)
+		return;
+	request = admin_configs_request(&s->arena, &query);
+	sampler_send(s, sampler_ask(s, node_id, API_DESCRIBE_CONFIGS, request, min_isr_answer));
 }
 
 /* ---- Eligible leaders of one topic -------------------------------------------------------- */

@@ -3,10 +3,10 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "client/admin_configs.h"
 #include "client/topics.h"
 
 #define REPLICATION_FACTOR_MAX 3
-#define RESOURCE_TOPIC 2
 
 static int topic_create(struct journal *s, int32_t broker_count, struct err *err)
 {
@@ -24,24 +24,22 @@ static int topic_create(struct journal *s, int32_t broker_count, struct err *err
 
 static int topic_check_policy(struct journal *s, struct arena *arena, struct err *err)
 {
-	struct str key = STR_LIT("cleanup.policy"), policy = STR_NULL;
-	struct describe_configs_request_resource resource = {RESOURCE_TOPIC, s->topic, &key, 1};
-	struct describe_configs_request request = {.resources = &resource, .resources_count = 1};
-	struct describe_configs_response *r;
-	int rc = client_call(s->client, TO_LEADER(s->topic, 0), API_DESCRIBE_CONFIGS, &request,
-			     arena, (void **)&r, NULL, err);
+	const struct config_query query = {.type = CONFIG_RESOURCE_TOPIC,
+					   .names = &s->topic,
+					   .count = 1,
+					   .keys = &STR_LIT("cleanup.policy"),
+					   .key_count = 1,
+					   .target = TO_LEADER(s->topic, 0)};
+	struct describe_configs_response_result *result;
+	struct str policy;
+	int rc = admin_configs_read(s->client, &query, arena, &result, err);
 
 	if (rc < 0)
 		return rc;
-	for (int32_t i = 0; i < r->results_count; i++) {
-		if (r->results[i].error_code)
-			return admin_error(err, r->results[i].error_code,
-					   r->results[i].error_message,
-					   "describing the configs of %.*s", STR(s->topic));
-		for (int32_t k = 0; k < r->results[i].configs_count; k++)
-			if (str_eq(r->results[i].configs[k].name, key))
-				policy = r->results[i].configs[k].value;
-	}
+	if (result->error_code)
+		return admin_error(err, result->error_code, result->error_message,
+				   "describing the configs of %.*s", STR(s->topic));
+	policy = admin_configs_value(result, *query.keys);
 	if (str_is(policy, "compact"))
 		return 0;
 	return err_set(err, E_INVALID,

@@ -1,6 +1,7 @@
 #include "transfer/targets.h"
 
 #include "client/admin.h"
+#include "client/admin_configs.h"
 #include "client/topics.h"
 #include "wire/config_resource.h"
 
@@ -97,33 +98,18 @@ static void configs_take(struct topic_configs *configs,
 int topic_configs_read(struct client *client, struct topic_configs *topics, size_t count,
 		       struct arena *arena, struct err *err)
 {
-	struct describe_configs_request *r = WIRE_NEW(arena, describe_configs_request);
-	struct describe_configs_response *response;
+	struct str *names = arena_array(arena, count + 1, sizeof(*names));
+	const struct config_query query = {
+		.type = CONFIG_RESOURCE_TOPIC, .names = names, .count = count};
+	struct describe_configs_response_result *results;
 	int rc;
 
 	assert(count <= TARGETS_CHUNK_MAX);
-	if (count == 0)
-		return 0;
-	r->resources = WIRE_ARRAY(arena, describe_configs_request_resource, count);
-	r->resources_count = (int32_t)count;
-	for (size_t i = 0; i < count; i++) {
-		r->resources[i].resource_type = CONFIG_RESOURCE_TOPIC;
-		r->resources[i].resource_name = topics[i].topic;
-		r->resources[i].configuration_keys_count = -1;
-	}
-	rc = client_call(client, TO_ANY, API_DESCRIBE_CONFIGS, r, arena, (void **)&response, NULL,
-			 err);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		int32_t j = 0;
-
-		while (j < response->results_count &&
-		       !str_eq(response->results[j].resource_name, topics[i].topic))
-			j++;
-		if (j == response->results_count)
-			return err_set(err, E_MALFORMED, "the response lacks the configs of '%.*s'",
-				       STR(topics[i].topic));
-		configs_take(&topics[i], &response->results[j], arena);
-	}
+	for (size_t i = 0; i < count; i++)
+		names[i] = topics[i].topic;
+	rc = admin_configs_read(client, &query, arena, &results, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		configs_take(&topics[i], &results[i], arena);
 	return rc;
 }
 
@@ -232,22 +218,18 @@ static struct str inherited_value(const struct describe_configs_response_resourc
 static int defaults_correct(struct defaults *defaults, struct client *client, struct str sample,
 			    struct arena *arena, struct err *err)
 {
-	struct describe_configs_request_resource resource = {.resource_type = CONFIG_RESOURCE_TOPIC,
-							     .resource_name = sample,
-							     .configuration_keys_count = -1};
-	const struct describe_configs_request request = {
-		.resources = &resource, .resources_count = 1, .include_synonyms = true};
+	const struct config_query query = {
+		.type = CONFIG_RESOURCE_TOPIC, .names = &sample, .count = 1, .with_synonyms = true};
 	struct describe_configs_response_result shown = {0};
 
 	if (sample.len > 0) {
-		struct describe_configs_response *r;
-		int rc = client_call(client, TO_ANY, API_DESCRIBE_CONFIGS, &request, arena,
-				     (void **)&r, NULL, err);
+		struct describe_configs_response_result *result;
+		int rc = admin_configs_read(client, &query, arena, &result, err);
 
 		if (rc != 0 && rc != E_UNSUPPORTED)
 			return rc;
-		if (rc == 0 && r->results_count == 1)
-			shown = r->results[0];
+		if (rc == 0)
+			shown = *result;
 	}
 	for (int32_t i = 0; i < defaults->topic.configs_count; i++) {
 		struct create_topics_response_creatable_topic_configs *preset =

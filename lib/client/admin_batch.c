@@ -1,0 +1,140 @@
+#include "client/admin_batch.h"
+
+#include "base/mem.h"
+#include "client/client_int.h"
+
+/* Covers a controller election, or two retransmitted SYNs. */
+#define PATIENCE_MS 5000
+#define CHECK_INTERVAL_MS 250
+
+void admin_batch_init(struct admin_batch *b, struct client *client, bool fails_fast)
+{
+	*b = (struct admin_batch){
+		.client = client,
+		.fails_fast =
+			fails_fast && !client_config_is_set(client->cfg, CC_DEFAULT_API_TIMEOUT_MS),
+	};
+	arena_init(&b->arena);
+}
+
+void admin_batch_fini(struct admin_batch *b)
+{
+	for (size_t i = 0; i < b->count; i++)
+		client_cancel(b->calls[i]);
+	free(b->calls);
+	arena_fini(&b->arena);
+}
+
+static void batch_call_done(struct call *call)
+{
+	struct admin_batch *b = call->owner;
+
+	b->progress_ms = client_now(b->client);
+}
+
+struct call *admin_batch_add(struct admin_batch *b, struct call call)
+{
+	struct call *added = arena_alloc(&b->arena, sizeof(*added));
+
+	*added = call;
+	added->done = batch_call_done;
+	added->owner = b;
+	b->calls = grow_array(b->calls, b->count, &b->cap, sizeof(struct call *));
+	b->calls[b->count++] = added;
+	b->progress_ms = client_now(b->client);
+	client_request(b->client, added);
+	return added;
+}
+
+static int64_t batch_ready_ms(const struct node *n)
+{
+	const struct peer *p = n->peers[LANE_MAIN];
+
+	return p && p->ready_ms > 0 ? p->ready_ms : INT64_MAX;
+}
+
+/* The client's first connection shows how long one takes on this link and with this login. */
+int64_t admin_batch_patience_ms(const struct admin_batch *b)
+{
+	struct client *c = b->client;
+	int64_t timeout_ms = client_config_int(c->cfg, CC_DEFAULT_API_TIMEOUT_MS);
+	int64_t ready_ms = client_now(c);
+	struct node *n;
+
+	if (!b->fails_fast)
+		return timeout_ms;
+	LIST_FOREACH (&c->node_list, n, struct node, list_node)
+		ready_ms = MIN(ready_ms, batch_ready_ms(n));
+	for (unsigned i = 0; i < c->bootstrap_count; i++)
+		ready_ms = MIN(ready_ms, batch_ready_ms(c->bootstrap[i]));
+	return MIN(PATIENCE_MS + 2 * MAX(ready_ms - c->trying_ms, (int64_t)0), timeout_ms);
+}
+
+static void batch_abandon(struct call *call)
+{
+	struct peer *blocked = call->state == CALL_SENT ? call->attempt.peer : NULL;
+	struct err err = call->err;
+	char text[256];
+
+	if (err.text[0])
+		err_add(&err, E_TIMEOUT, "%s is unavailable", call_target_text(call, text));
+	else
+		err_set(&err, E_TIMEOUT, "%s does not respond", call_target_text(call, text));
+	call_finish(call, E_TIMEOUT, &err);
+	/* Later requests on this connection would wait behind the missing response. */
+	if (blocked)
+		peer_fail(blocked, &err);
+}
+
+/* Whether a broker is working on a request that it can serve by itself. */
+static bool batch_is_being_served(const struct admin_batch *b)
+{
+	const struct peer *forwarding = NULL;
+
+	for (size_t i = 0; i < b->count; i++) {
+		const struct call *call = b->calls[i];
+
+		if (call->state != CALL_SENT)
+			continue;
+		if (call->target.kind == TARGET_CONTROLLER)
+			forwarding = call->attempt.peer;
+		else if (call->attempt.peer != forwarding)
+			return true;
+	}
+	return false;
+}
+
+static void batch_check_outage(struct admin_batch *b)
+{
+	if (client_now(b->client) - b->progress_ms < admin_batch_patience_ms(b) ||
+	    batch_is_being_served(b))
+		return;
+	for (size_t i = 0; i < b->count; i++)
+		if (b->calls[i]->state != CALL_DONE && b->calls[i]->target.kind != TARGET_ANY)
+			batch_abandon(b->calls[i]);
+}
+
+static bool batch_call_is_done(void *ctx)
+{
+	const struct call *call = ctx;
+
+	return call->state == CALL_DONE;
+}
+
+int admin_batch_await(struct admin_batch *b, struct call *call, struct err *err)
+{
+	/* The loop has not run since the last wait: the caller may have been blocked on output. */
+	b->progress_ms = client_now(b->client);
+	while (call->state != CALL_DONE) {
+		int rc = client_wait(b->client, batch_call_is_done, call,
+				     b->fails_fast ? CHECK_INTERVAL_MS : -1);
+
+		if (rc == E_TIMEOUT)
+			batch_check_outage(b);
+		else if (rc < 0)
+			return err_set(err, rc, "%s", err_text(rc));
+	}
+	if (call->rc < 0 && err)
+		*err = call->err;
+	return call->rc;
+}
