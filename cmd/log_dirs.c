@@ -6,6 +6,7 @@
 #include "base/buf.h"
 #include "base/text_list.h"
 #include "client/admin.h"
+#include "client/admin_log_dirs.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -142,6 +143,8 @@ static int brokers_find(struct run *run, struct client *c, const char *list, int
 
 	if (rc < 0)
 		return rc;
+	/* The client needs the brokers' addresses next: both requests share a round trip. */
+	client_refresh(c);
 	rc = admin_metadata(c, none, 0, a, &metadata, err);
 	if (rc < 0)
 		return rc;
@@ -360,27 +363,7 @@ static void broker_print(struct log_dirs *d, int32_t broker,
 
 /* ---- The run ------------------------------------------------------------------------------ */
 
-/* The first of the failures: of the calls, or told in a response. */
-static int calls_check(const struct call *calls, size_t count, struct err *err)
-{
-	for (size_t i = 0; i < count; i++) {
-		const struct describe_log_dirs_response *r = calls[i].response;
-
-		if (calls[i].rc < 0) {
-			*err = calls[i].err;
-			return calls[i].rc;
-		}
-		/* Before version 3 the answer of a broker that denies it is empty. */
-		if (r->error_code != KERR_NONE || (calls[i].version < 3 && r->results_count == 0))
-			return kafka_error_set(err,
-					       r->error_code ? r->error_code
-							     : KERR_CLUSTER_AUTHORIZATION_FAILED,
-					       STR_NULL);
-	}
-	return 0;
-}
-
-static void calls_print(struct log_dirs *d, const struct call *calls, const int32_t *ids,
+static void calls_print(struct log_dirs *d, struct call *const *calls, const int32_t *ids,
 			size_t count)
 {
 	static const char *const titles[] = {"BROKER", "LOG-DIR",     "TOPIC", ">PARTITION",
@@ -395,7 +378,7 @@ static void calls_print(struct log_dirs *d, const struct call *calls, const int3
 		json_out_open(&d->json, "brokers", '[');
 	}
 	for (size_t i = 0; i < count; i++)
-		broker_print(d, ids[i], calls[i].response);
+		broker_print(d, ids[i], calls[i]->response);
 	if (is_text) {
 		json_out_close(&d->json, ']');
 		json_out_int(&d->json, "version", 1);
@@ -406,28 +389,40 @@ static void calls_print(struct log_dirs *d, const struct call *calls, const int3
 	}
 }
 
-static int log_dirs_ask(struct log_dirs *d, struct client *c, const int32_t *ids, size_t count,
+/* Unavailable brokers are named and left out, where Apache's tool fails. */
+static int log_dirs_ask(struct log_dirs *d, struct client *c, int32_t *ids, size_t count,
 			struct err *err)
 {
-	struct describe_log_dirs_request *request =
-		WIRE_NEW(&d->run->arena, describe_log_dirs_request);
-	struct call *calls = arena_array(&d->run->arena, count + 1, sizeof(*calls));
-	int rc;
+	struct call **calls = arena_array(&d->run->arena, count + 1, sizeof(struct call *));
+	struct admin_batch batch;
+	size_t kept = 0;
+	int rc = 0;
 
-	request->topics_count = -1;
-	for (size_t i = 0; i < count; i++)
-		calls[i] = (struct call){.target = TO_NODE(ids[i]),
-					 .api_key = API_DESCRIBE_LOG_DIRS,
-					 .request = request};
 	if (d->format == OUTPUT_TEXT)
 		output_say("Querying brokers for log directories information\n");
-	rc = client_call_all(c, calls, count, err);
-	if (rc == 0)
-		rc = calls_check(calls, count, err);
-	if (rc == 0)
-		calls_print(d, calls, ids, count);
+	admin_batch_init(&batch, c, !d->run->is_apache);
 	for (size_t i = 0; i < count; i++)
-		call_fini(&calls[i]);
+		calls[i] = admin_batch_add(&batch, admin_log_dirs_call(ids[i]));
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		bool has_others = kept > 0 || i + 1 < count;
+
+		rc = admin_log_dirs_await(&batch, calls[i], err);
+		if (rc == 0) {
+			ids[kept] = ids[i];
+			calls[kept++] = calls[i];
+		} else if (rc == E_KAFKA) {
+			kafka_error_set(err, err->kafka_error, STR_NULL);
+		} else if ((rc == E_TIMEOUT || rc == E_NOT_FOUND) && has_others &&
+			   !d->run->is_apache) {
+			print_error("%s: omitting broker %d: %s\n", d->run->name, ids[i],
+				    err_message(err));
+			d->failed++;
+			rc = 0;
+		}
+	}
+	if (rc == 0)
+		calls_print(d, calls, ids, kept);
+	admin_batch_fini(&batch);
 	return rc;
 }
 

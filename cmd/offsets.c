@@ -403,6 +403,7 @@ static int offsets_get(struct offsets *o, const struct wanted *w, struct err *er
 						   ">COUNT"};
 	struct arena *a = &o->run->arena;
 	struct position *items = NULL, *firsts = NULL;
+	struct admin_batch batch;
 	int64_t *times;
 	size_t count = 0;
 	int rc = offsets_select(o, w, &items, &count, err), code = EXIT_OK;
@@ -410,6 +411,7 @@ static int offsets_get(struct offsets *o, const struct wanted *w, struct err *er
 	if (rc < 0)
 		return rc;
 	times = arena_array(a, count, sizeof(*times));
+	admin_batch_init(&batch, o->client, !o->run->is_apache);
 	if (o->args->count) {
 		firsts = arena_array(a, count, sizeof(*firsts));
 		for (size_t i = 0; i < count; i++) {
@@ -417,10 +419,13 @@ static int offsets_get(struct offsets *o, const struct wanted *w, struct err *er
 			firsts[i].offset = OFFSET_BEGINNING;
 			items[i].offset = OFFSET_END;
 		}
-		rc = admin_offsets(o->client, firsts, count, false, NULL, err);
+		rc = admin_batch_offsets(&batch, firsts, count, false, NULL, err);
+		for (size_t i = 0; i < count; i++)
+			items[i].error = firsts[i].error;
 	}
 	if (rc == 0)
-		rc = admin_offsets(o->client, items, count, false, times, err);
+		rc = admin_batch_offsets(&batch, items, count, false, times, err);
+	admin_batch_fini(&batch);
 	if (o->args->count)
 		grid_init(&o->grid, a, count_titles, ARRAY_LEN(count_titles));
 	else
@@ -429,8 +434,6 @@ static int offsets_get(struct offsets *o, const struct wanted *w, struct err *er
 		struct offset_row row = {
 			.at = &items[i], .timestamp = times[i], .end = items[i].offset};
 
-		if (firsts && items[i].error == 0)
-			items[i].error = firsts[i].error;
 		if (items[i].error != 0) {
 			offsets_skip(o, &items[i]);
 			code = EXIT_PARTIAL;

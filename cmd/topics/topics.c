@@ -315,7 +315,12 @@ static int topics_run(struct run *run, void *data)
 	if (rc < 0)
 		return topics_failure(&t, &err);
 	t.client = connection.client;
+	/* The brokers' addresses, in the same round trip as the topics. */
+	if (args->sizes)
+		client_refresh(t.client);
+	admin_batch_init(&t.batch, t.client, !run->is_apache);
 	rc = topics_act(&t, &err);
+	admin_batch_fini(&t.batch);
 	connect_close(&connection);
 	return rc < 0 ? topics_failure(&t, &err) : topics_exit_code(&t);
 }

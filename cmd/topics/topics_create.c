@@ -290,17 +290,12 @@ int topics_create(struct topics *t, struct err *err)
 static int alter_assignment(struct topics *t, struct create_partitions_request_topic *to,
 			    struct err *err)
 {
-	struct metadata_response *response;
 	struct assignment *assigned;
-	int32_t count, there = 0;
+	int32_t count, there = metadata_index_topic(&t->metadata, to->name)->partitions_count;
 	int rc = assignment_parse(t->arena, t->args->replica_assignment, &assigned, &count, err);
 
-	if (rc == 0)
-		rc = admin_metadata(t->client, &to->name, 1, t->arena, &response, err);
 	if (rc < 0)
 		return rc;
-	if (response->topics_count == 1)
-		there = response->topics[0].partitions_count;
 	count = MAX(count - there, 0);
 	to->assignments = WIRE_ARRAY(t->arena, create_partitions_request_assignment, count);
 	to->assignments_count = count;

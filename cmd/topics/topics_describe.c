@@ -1,4 +1,4 @@
-/* topics --describe: what the cluster says of topics, gathered from four requests. */
+/* topics --describe: Metadata selects the topics, and all other requests go out together. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 #include "cmd/topics/topics_print.h"
@@ -6,22 +6,22 @@
 #include "base/mem.h"
 #include "base/uuid.h"
 #include "client/admin.h"
+#include "client/admin_configs.h"
 #include "config/config.h"
 #include "output/print.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-/* Topics in one DescribeConfigs. A response has all configs of each, of which few are kept. */
-#define CONFIGS_TOPICS_MAX 1000
-
 struct description {
 	struct topics *t;
 	struct run *run;
-	struct client *client;
+	struct admin_batch *batch;
 	struct topic_view *topics; /* sorted by name */
 	size_t count;
 	struct topics_report report;
+	struct call **pages; /* DescribeTopicPartitions */
+	size_t page_count;
 };
 
 static struct topic_view *description_find(struct description *d, struct str name)
@@ -59,16 +59,9 @@ static int partition_cmp(const void *a, const void *b)
 static int describe_metadata(struct description *d, struct err *err)
 {
 	struct arena *a = &d->run->arena;
-	struct str *names = arena_array(a, d->count + 1, sizeof(*names));
-	struct metadata_response *response;
+	const struct metadata_response *response = d->t->metadata.response;
 	int32_t *live;
-	int rc;
 
-	for (size_t i = 0; i < d->count; i++)
-		names[i] = d->topics[i].name;
-	rc = admin_metadata(d->client, names, d->count, a, &response, err);
-	if (rc < 0)
-		return rc;
 	live = arena_array(a, (size_t)response->brokers_count + 1, sizeof(*live));
 	for (int32_t i = 0; i < response->brokers_count; i++)
 		live[i] = response->brokers[i].node_id;
@@ -132,52 +125,72 @@ static void describe_take_page(struct description *d,
 	}
 }
 
-/* Brokers since 3.8 know eligible leader replicas; from others this call is not had. */
-static int describe_pages(struct description *d, int32_t limit, struct err *err)
+static struct call *describe_send_page(struct description *d,
+				       const struct describe_topic_partitions_request *request)
 {
-	struct describe_topic_partitions_request *request;
+	struct call call = {.api_key = API_DESCRIBE_TOPIC_PARTITIONS, .request = request};
+
+	return admin_batch_add(d->batch, call);
+}
+
+/* The partition counts are known, so the topics are split into pages without waiting for cursors.
+ */
+static void describe_start_pages(struct description *d)
+{
 	struct describe_topic_partitions_request_topic_request *topics;
-	struct describe_topic_partitions_response *response;
+	int64_t limit = d->t->args->partition_limit;
 	struct arena *a = &d->run->arena;
-	size_t first = 0;
 
-	if (client_api_version(d->client, -1, API_DESCRIBE_TOPIC_PARTITIONS) < 0)
-		return 0;
-	request = WIRE_NEW(a, describe_topic_partitions_request);
 	topics = WIRE_ARRAY(a, describe_topic_partitions_request_topic_request, d->count);
-	for (size_t i = 0; i < d->count; i++)
-		topics[i].name = d->topics[i].name;
-	request->response_partition_limit = limit;
-	while (first < d->count) {
-		const struct describe_topic_partitions_response_cursor *next;
-		/* A page has at most `limit` topics: naming all others again would be quadratic. */
-		size_t end = first + MIN(d->count - first, (size_t)MAX(limit, 1));
-		int rc;
+	d->pages = arena_array(a, d->count, sizeof(struct call *));
+	for (size_t i = 0; i < d->count;) {
+		struct describe_topic_partitions_request *request =
+			WIRE_NEW(a, describe_topic_partitions_request);
+		int64_t partition_count = 0;
 
-		request->topics = &topics[first];
-		request->topics_count = (int32_t)(end - first);
-		rc = client_call(d->client, TO_ANY, API_DESCRIBE_TOPIC_PARTITIONS, request, a,
-				 (void **)&response, NULL, err);
-		if (rc == E_UNSUPPORTED)
-			return 0;
-		if (rc < 0)
-			return rc;
-		describe_take_page(d, response);
-		next = response->next_cursor;
-		request->cursor = NULL;
-		/* Topics before the cursor are done. */
-		while (first < end && (!next || str_cmp(topics[first].name, next->topic_name) < 0))
-			first++;
-		if (!next)
-			continue;
-		request->cursor = WIRE_NEW(a, describe_topic_partitions_request_cursor);
-		request->cursor->topic_name = next->topic_name;
-		request->cursor->partition_index = next->partition_index;
+		request->response_partition_limit = (int32_t)limit;
+		request->topics = &topics[i];
+		do {
+			topics[i].name = d->topics[i].name;
+			partition_count += d->topics[i++].partition_count;
+			request->topics_count++;
+		} while (i < d->count && partition_count + d->topics[i].partition_count <= limit);
+		d->pages[d->page_count++] = describe_send_page(d, request);
 	}
-	return 0;
+}
+
+/* A page has a cursor if one topic exceeds the limit, or if the broker's limit is lower. Brokers
+ * before 3.8 lack the API, and eligible leader replicas. */
+static int describe_page(struct description *d, struct call *call, struct err *err)
+{
+	struct arena *a = &d->run->arena;
+
+	for (;;) {
+		struct describe_topic_partitions_request *rest;
+		const struct describe_topic_partitions_response *response;
+		int rc = admin_batch_await(d->batch, call, err);
+
+		if (rc < 0)
+			return rc == E_UNSUPPORTED ? 0 : rc;
+		response = call->response;
+		describe_take_page(d, response);
+		if (!response->next_cursor)
+			return 0;
+		rest = WIRE_NEW(a, describe_topic_partitions_request);
+		*rest = *(const struct describe_topic_partitions_request *)call->request;
+		rest->cursor = WIRE_NEW(a, describe_topic_partitions_request_cursor);
+		rest->cursor->topic_name = response->next_cursor->topic_name;
+		rest->cursor->partition_index = response->next_cursor->partition_index;
+		call = describe_send_page(d, rest);
+	}
 }
 
 /* ---- Configs, reassignments --------------------------------------------------------------- */
+
+static bool describe_needs_configs(const struct description *d)
+{
+	return d->report.under_min_isr || d->report.at_min_isr || d->report.overrides_only;
+}
 
 /* A filter that depends on the configs would select the wrong rows. A full description is still
  * useful without them, but Apache's tool fails. */
@@ -186,7 +199,7 @@ static int describe_lacks_configs(struct description *d,
 				  struct err *err)
 {
 	const struct topics_report *r = &d->report;
-	bool is_needed = r->under_min_isr || r->at_min_isr || r->overrides_only;
+	bool is_needed = describe_needs_configs(d);
 	struct err why = {0};
 
 	if (!is_needed && topics_report_filters(r))
@@ -231,34 +244,23 @@ static void describe_take_configs(struct description *d,
 	}
 }
 
-static int describe_configs(struct description *d, const struct topic_view *topics, size_t count,
-			    struct err *err)
+static int describe_configs(struct description *d, struct config_stream *configs, struct err *err)
 {
-	struct describe_configs_request *request;
-	struct describe_configs_response *response;
-	struct arena a;
-	int rc;
+	int rc = 0;
 
-	arena_init(&a);
-	request = WIRE_NEW(&a, describe_configs_request);
-	request->resources = WIRE_ARRAY(&a, describe_configs_request_resource, count);
-	request->resources_count = (int32_t)count;
-	for (size_t i = 0; i < count; i++) {
-		request->resources[i].resource_type = CONFIG_RESOURCE_TOPIC;
-		request->resources[i].resource_name = topics[i].name;
-		request->resources[i].configuration_keys = NULL;
-		request->resources[i].configuration_keys_count = -1;
+	for (size_t i = 0; rc == 0 && i < d->count; i++) {
+		struct describe_configs_response_result *result;
+
+		rc = admin_configs_next(configs, &result, err);
+		if (rc == 0 && result->error_code == KERR_NONE)
+			describe_take_configs(d, result);
+		else if (rc == 0)
+			rc = describe_lacks_configs(d, result, err);
 	}
-	rc = client_call(d->client, TO_ANY, API_DESCRIBE_CONFIGS, request, &a, (void **)&response,
-			 NULL, err);
-	for (int32_t i = 0; rc == 0 && i < response->results_count; i++) {
-		if (response->results[i].error_code == KERR_NONE)
-			describe_take_configs(d, &response->results[i]);
-		else
-			rc = describe_lacks_configs(d, &response->results[i], err);
-	}
-	arena_fini(&a);
-	return rc;
+	if (rc != E_UNSUPPORTED || d->run->is_apache || describe_needs_configs(d))
+		return rc;
+	print_error("%s: cannot read the configs: %s\n", d->run->name, err_message(err));
+	return 0;
 }
 
 /* Not allowed or not supported counts as "none are under way". After any other error Apache's tool
@@ -278,19 +280,23 @@ static int describe_lacks_reassignments(struct description *d, const struct err 
 	return 0;
 }
 
-static int describe_reassignments(struct description *d, struct err *err)
+static struct call *describe_start_reassignments(struct description *d)
 {
-	struct arena *a = &d->run->arena;
 	struct list_partition_reassignments_request *request =
-		WIRE_NEW(a, list_partition_reassignments_request);
-	struct list_partition_reassignments_response *response;
-	struct err why = {0};
-	int rc;
+		WIRE_NEW(&d->run->arena, list_partition_reassignments_request);
 
-	request->topics = NULL;
 	request->topics_count = -1;
-	rc = client_call(d->client, TO_CONTROLLER, API_LIST_PARTITION_REASSIGNMENTS, request, a,
-			 (void **)&response, NULL, &why);
+	return admin_batch_add(d->batch, (struct call){.target = TO_CONTROLLER,
+						       .api_key = API_LIST_PARTITION_REASSIGNMENTS,
+						       .request = request});
+}
+
+static int describe_reassignments(struct description *d, struct call *call, struct err *err)
+{
+	struct err why = {0};
+	int rc = admin_batch_await(d->batch, call, &why);
+	const struct list_partition_reassignments_response *response = call->response;
+
 	if (rc == 0 && response->error_code != KERR_NONE)
 		rc = kafka_error_set(&why, response->error_code, response->error_message);
 	if (rc < 0)
@@ -333,6 +339,7 @@ static int describe_find_id(struct topics *t, struct topic_names *names, struct 
 	rc = admin_metadata(t->client, NULL, 0, &run->arena, &response, err);
 	if (rc < 0)
 		return rc;
+	t->metadata = metadata_index_of(t->arena, response);
 	names->items = arena_array(&run->arena, 1, sizeof(*names->items));
 	for (int32_t i = 0; i < response->topics_count; i++) {
 		if (uuid_eq(response->topics[i].topic_id, id)) {
@@ -354,10 +361,9 @@ static bool args_has_id(const struct topics_args *args)
 }
 
 /* Sizes of the partitions, for --sizes. */
-static int describe_sizes(struct description *d, struct err *err)
+static int describe_sizes(struct description *d, struct topic_sizes *sizes, struct err *err)
 {
-	struct topic_sizes *sizes;
-	int rc = topics_sizes_read(d->t, &sizes, err);
+	int rc = topics_sizes_read(d->t, sizes, err);
 
 	for (size_t i = 0; rc == 0 && i < d->count; i++) {
 		struct topic_view *t = &d->topics[i];
@@ -372,19 +378,31 @@ static int describe_sizes(struct description *d, struct err *err)
 	return rc;
 }
 
-static int describe_read(struct description *d, struct err *err)
+static int describe_read(struct description *d, const struct str *names, struct err *err)
 {
+	const struct config_query query = {
+		.type = CONFIG_RESOURCE_TOPIC, .names = names, .count = d->count};
+	struct topic_sizes *sizes = NULL;
+	struct config_stream configs;
+	struct call *reassignments;
 	int rc = describe_metadata(d, err);
 
+	if (rc < 0)
+		return rc;
+	describe_start_pages(d);
+	admin_configs_start(&configs, d->batch, &query);
+	if (d->t->args->sizes)
+		sizes = topics_sizes_start(d->t);
+	reassignments = describe_start_reassignments(d);
+
+	for (size_t i = 0; rc == 0 && i < d->page_count; i++)
+		rc = describe_page(d, d->pages[i], err);
 	if (rc == 0)
-		rc = describe_pages(d, (int32_t)d->t->args->partition_limit, err);
-	for (size_t i = 0; rc == 0 && i < d->count; i += CONFIGS_TOPICS_MAX)
-		rc = describe_configs(d, &d->topics[i],
-				      MIN(d->count - i, (size_t)CONFIGS_TOPICS_MAX), err);
-	if (rc == 0 && d->t->args->sizes)
-		rc = describe_sizes(d, err);
+		rc = describe_configs(d, &configs, err);
+	if (rc == 0 && sizes)
+		rc = describe_sizes(d, sizes, err);
 	if (rc == 0)
-		rc = describe_reassignments(d, err);
+		rc = describe_reassignments(d, reassignments, err);
 	return rc;
 }
 
@@ -393,7 +411,7 @@ int topics_describe(struct topics *t, struct err *err)
 	const struct topics_args *args = t->args;
 	struct description d = {.t = t,
 				.run = t->run,
-				.client = t->client,
+				.batch = &t->batch,
 				.report = {.under_replicated = args->under_replicated,
 					   .unavailable = args->unavailable,
 					   .under_min_isr = args->under_min_isr,
@@ -413,7 +431,7 @@ int topics_describe(struct topics *t, struct err *err)
 	d.topics = arena_array(t->arena, d.count, sizeof(*d.topics));
 	for (size_t i = 0; i < d.count; i++)
 		d.topics[i] = (struct topic_view){.name = names.items[i], .min_insync_replicas = 1};
-	rc = describe_read(&d, err);
+	rc = describe_read(&d, names.items, err);
 	if (rc < 0)
 		return rc;
 	topics_grid_init(&grid, t->arena, args->sizes);

@@ -6,6 +6,9 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 
+#include "client/admin_batch.h"
+#include "client/partition_index.h"
+
 #include <stdbool.h>
 
 struct topics_args {
@@ -30,6 +33,8 @@ struct topics {
 	struct client *client;
 	struct arena *arena;
 	enum output_format format;
+	struct admin_batch batch;       /* of --list and --describe */
+	struct metadata_index metadata; /* has every topic that was matched */
 	/* Actions on several topics: how many went well, how many did not and why the first. */
 	unsigned done_count, failed_count;
 	struct err failed;
@@ -92,9 +97,11 @@ MUST_USE int topics_outcome(struct topics *t, struct err *err);
 
 struct topic_sizes;
 
+/* Asks every broker, after the topics were matched. */
+struct topic_sizes *topics_sizes_start(struct topics *t);
 /* What partitions take on the disks of all brokers together. E_* when no broker could tell;
  * otherwise each broker or directory that failed is reported, and sets `is_partial`. */
-MUST_USE int topics_sizes_read(struct topics *t, struct topic_sizes **out, struct err *err);
+MUST_USE int topics_sizes_read(struct topics *t, struct topic_sizes *s, struct err *err);
 /* -1: not known. `partition` -1: of the whole topic. */
 int64_t topics_sizes_of(const struct topic_sizes *s, struct str topic, int32_t partition);
 

@@ -3,7 +3,6 @@
 
 #include "base/mem.h"
 #include "base/uuid.h"
-#include "client/admin.h"
 #include "client/partition_index.h"
 #include "format/filter.h"
 #include "output/json_out.h"
@@ -57,26 +56,20 @@ static int list_details(struct topics *t, const struct topic_names *names, struc
 {
 	static const char *const titles[] = {"TOPIC", ">PARTITIONS", ">REPLICAS", "STATE", ">SIZE"};
 	struct topic_sizes *sizes = NULL;
-	struct metadata_response *m;
-	struct metadata_index index = {0};
 	struct grid grid;
 	int rc = 0;
 
-	if (names->count > 0)
-		rc = admin_metadata(t->client, names->items, names->count, t->arena, &m, err);
-	if (rc == 0 && t->args->sizes)
-		rc = topics_sizes_read(t, &sizes, err);
+	if (t->args->sizes) {
+		sizes = topics_sizes_start(t);
+		rc = topics_sizes_read(t, sizes, err);
+	}
 	if (rc < 0 || (names->count == 0 && t->format == OUTPUT_JSON))
 		return rc;
-	if (names->count > 0)
-		index = metadata_index_of(t->arena, m);
 	grid_init(&grid, t->arena, titles, ARRAY_LEN(titles) - !sizes);
 	for (size_t i = 0; i < names->count; i++) {
 		const struct metadata_response_topic *topic =
-			metadata_index_topic(&index, names->items[i]);
+			metadata_index_topic(&t->metadata, names->items[i]);
 
-		if (!topic)
-			continue;
 		if (t->format == OUTPUT_JSON)
 			list_json(topic, sizes);
 		else

@@ -45,6 +45,7 @@ static int match_exists(struct topics *t, struct str name, struct err *err)
 
 	if (rc < 0)
 		return rc;
+	t->metadata = metadata_index_of(t->arena, response);
 	for (int32_t i = 0; i < response->topics_count; i++) {
 		const struct metadata_response_topic *topic = &response->topics[i];
 
@@ -90,10 +91,10 @@ static void match_warn_of_periods(const struct topics *t, const char *wanted,
 }
 
 /* Sets is_chosen[i] for each topic of `all` that one --topic means; NULL: everything. */
-static int match_one(struct topics *t, const char *wanted, bool is_error,
-		     const struct metadata_index *all, bool *is_chosen, bool *by_pattern,
-		     struct err *err)
+static int match_one(struct topics *t, const char *wanted, bool is_error, bool *is_chosen,
+		     bool *by_pattern, struct err *err)
 {
+	const struct metadata_index *all = &t->metadata;
 	const struct metadata_response_topic *topics = all->response->topics, *named = NULL;
 	struct filter *filter = wanted ? match_filter(t, wanted, err) : NULL;
 	int32_t begin = 0, end = all->response->topics_count;
@@ -165,7 +166,6 @@ static int match_all(struct topics *t, bool is_error, struct topic_names *out, b
 {
 	const struct opt_list *wanted = &t->args->topics;
 	struct metadata_response *all;
-	struct metadata_index index;
 	bool *is_chosen;
 	int rc;
 
@@ -178,12 +178,12 @@ static int match_all(struct topics *t, bool is_error, struct topic_names *out, b
 	rc = admin_metadata(t->client, NULL, 0, t->arena, &all, err);
 	if (rc < 0)
 		return rc;
-	index = metadata_index_of(t->arena, all);
+	t->metadata = metadata_index_of(t->arena, all);
 	is_chosen = arena_array(t->arena, (size_t)all->topics_count + 1, sizeof(*is_chosen));
 	if (wanted->count == 0)
-		rc = match_one(t, NULL, is_error, &index, is_chosen, by_pattern, err);
+		rc = match_one(t, NULL, is_error, is_chosen, by_pattern, err);
 	for (unsigned i = 0; rc == 0 && i < wanted->count; i++)
-		rc = match_one(t, wanted->items[i], is_error, &index, is_chosen, by_pattern, err);
+		rc = match_one(t, wanted->items[i], is_error, is_chosen, by_pattern, err);
 	out->items = arena_array(t->arena, (size_t)all->topics_count + 1, sizeof(*out->items));
 	for (int32_t i = 0; i < all->topics_count; i++)
 		if (is_chosen[i])

@@ -1,9 +1,8 @@
 /* How much topics take on disk: DescribeLogDirs of every broker, added up. */
-#include "cmd/cli/kafka_error.h"
 #include "cmd/topics/topics_int.h"
 
 #include "base/mem.h"
-#include "client/admin.h"
+#include "client/admin_log_dirs.h"
 #include "output/print.h"
 
 #include <stdio.h>
@@ -16,6 +15,7 @@ struct topic_size {
 };
 
 struct topic_sizes {
+	struct call **calls;      /* one for each broker */
 	struct topic_size *items; /* sorted, one for each partition */
 	size_t count, cap;
 };
@@ -70,53 +70,46 @@ static void sizes_merge(struct topic_sizes *s)
 	s->count = kept;
 }
 
-static int sizes_check(const struct call *call, struct err *err)
+struct topic_sizes *topics_sizes_start(struct topics *t)
 {
-	const struct describe_log_dirs_response *response = call->response;
+	const struct metadata_response *m = t->metadata.response;
+	struct topic_sizes *s = arena_zalloc(t->arena, sizeof(*s));
 
-	if (call->rc < 0) {
-		*err = call->err;
-		return call->rc;
-	}
-	return response->error_code ? kafka_error_set(err, response->error_code, STR_NULL) : 0;
+	s->calls = arena_array(t->arena, (size_t)m->brokers_count + 1, sizeof(struct call *));
+	for (int32_t i = 0; i < m->brokers_count; i++)
+		s->calls[i] =
+			admin_batch_add(&t->batch, admin_log_dirs_call(m->brokers[i].node_id));
+	return s;
 }
 
-int topics_sizes_read(struct topics *t, struct topic_sizes **out, struct err *err)
+int topics_sizes_read(struct topics *t, struct topic_sizes *s, struct err *err)
 {
-	struct describe_log_dirs_request *request = WIRE_NEW(t->arena, describe_log_dirs_request);
-	struct topic_sizes *s = arena_zalloc(t->arena, sizeof(*s));
+	int32_t call_count = t->metadata.response->brokers_count, answered = 0;
 	struct topic_size *grown;
-	struct call *calls;
-	size_t call_count, answered = 0;
-	int rc;
+	int rc = 0;
 
-	request->topics = NULL;
-	request->topics_count = -1;
-	rc = admin_every_broker(t->client, API_DESCRIBE_LOG_DIRS, request, t->arena, &calls,
-				&call_count, err);
-	if (rc < 0)
-		return rc;
-	for (size_t i = 0; i < call_count; i++) {
-		rc = sizes_check(&calls[i], err);
+	for (int32_t i = 0; i < call_count; i++) {
+		rc = admin_log_dirs_await(&t->batch, s->calls[i], err);
+		if (rc == E_INTERRUPTED)
+			return rc;
 		answered += rc == 0;
 	}
-	for (size_t i = 0; i < call_count; i++) {
-		const struct describe_log_dirs_response *response = calls[i].response;
-		int32_t broker = calls[i].target.node_id;
+	for (int32_t i = 0; i < call_count; i++) {
+		const struct describe_log_dirs_response *response = s->calls[i]->response;
+		int32_t broker = s->calls[i]->target.node_id;
 		struct err why = {0};
 
-		if (sizes_check(&calls[i], &why) == 0)
+		if (admin_log_dirs_await(&t->batch, s->calls[i], &why) == 0)
 			for (int32_t d = 0; d < response->results_count; d++)
 				sizes_add(t, s, broker, &response->results[d]);
 		else if (answered > 0)
 			sizes_omit(t, broker, err_message(&why));
-		call_fini(&calls[i]);
+		call_fini(s->calls[i]);
 	}
 	sizes_merge(s);
 	grown = s->items;
 	s->items = arena_memdup(t->arena, grown, s->count * sizeof(*grown));
 	free(grown);
-	*out = s;
 	return answered > 0 ? 0 : rc;
 }
 
