@@ -4,6 +4,7 @@
 #include "cmd/configs/configs_int.h"
 
 #include "base/uuid.h"
+#include "client/admin_configs.h"
 #include "output/escape.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -144,7 +145,7 @@ static int subscription_alter(struct configs *c, const struct client_metrics_arg
 	change_add(&changes, "interval.ms", args->interval);
 	change_add(&changes, "match", args->match);
 	change_add(&changes, "metrics", args->metrics);
-	rc = resource_alter(c, &changes, err);
+	rc = resource_alter(c, c->entities.names, 1, &changes, NULL, err);
 	if (rc == 0 && c->format == OUTPUT_JSON)
 		subscription_json(c->entities.names[0], "altered");
 	else if (rc == 0)
@@ -177,7 +178,7 @@ static int subscription_delete(struct configs *c, struct err *err)
 	int rc = c->run->is_apache ? 0 : subscription_warn_missing(c, c->entities.names[0], err);
 
 	if (rc == 0)
-		rc = resource_alter(c, &changes, err);
+		rc = resource_alter(c, c->entities.names, 1, &changes, NULL, err);
 	if (rc == 0 && c->format == OUTPUT_JSON)
 		subscription_json(c->entities.names[0], "deleted");
 	else if (rc == 0)
@@ -215,32 +216,23 @@ static void subscription_print(struct configs *c, struct str name,
 	}
 }
 
-static int subscription_describe(struct configs *c, struct str name, struct err *err)
+static int subscriptions_describe(struct configs *c, const struct str *names, size_t count,
+				  struct err *err)
 {
-	struct describe_configs_request *request = WIRE_NEW(c->arena, describe_configs_request);
-	struct describe_configs_response_resource_result *configs;
-	struct describe_configs_response *response;
-	int rc;
+	const struct config_query query = {
+		.type = CONFIG_RESOURCE_CLIENT_METRICS, .names = names, .count = count};
+	struct describe_configs_response_result *results;
+	int rc = admin_configs_read(c->client, &query, c->arena, &results, err);
 
-	request->resources = WIRE_ARRAY(c->arena, describe_configs_request_resource, 1);
-	request->resources_count = 1;
-	request->resources[0].resource_type = CONFIG_RESOURCE_CLIENT_METRICS;
-	request->resources[0].resource_name = name;
-	request->resources[0].configuration_keys_count = -1;
-	rc = client_call(c->client, TO_ANY, API_DESCRIBE_CONFIGS, request, c->arena,
-			 (void **)&response, NULL, err);
-	if (rc < 0)
-		return rc;
-	if (response->results_count != 1)
-		return err_set(err, E_MALFORMED, "DescribeConfigs answered for %d resources",
-			       response->results_count);
-	if (response->results[0].error_code != KERR_NONE)
-		return kafka_error_set(err, response->results[0].error_code,
-				       response->results[0].error_message);
-	configs = response->results[0].configs;
-	qsort(configs, (size_t)response->results[0].configs_count, sizeof(*configs), str_order);
-	subscription_print(c, name, &response->results[0]);
-	return 0;
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		const struct describe_configs_response_result *r = &results[i];
+
+		if (r->error_code != KERR_NONE)
+			return kafka_error_set(err, r->error_code, r->error_message);
+		qsort(r->configs, (size_t)r->configs_count, sizeof(*r->configs), str_order);
+		subscription_print(c, names[i], r);
+	}
+	return rc;
 }
 
 static int subscriptions_show(struct configs *c, const struct client_metrics_args *args,
@@ -248,7 +240,7 @@ static int subscriptions_show(struct configs *c, const struct client_metrics_arg
 {
 	static const char *const titles[] = {"NAME", "CONFIG", "VALUE"};
 	struct str *names;
-	size_t count;
+	size_t count, described_count = 0;
 	bool is_there = !args->name;
 	int rc = resource_list(c, c->entities.types[0], &names, &count, err);
 
@@ -258,7 +250,7 @@ static int subscriptions_show(struct configs *c, const struct client_metrics_arg
 			continue;
 		is_there = true;
 		if (args->describe)
-			rc = subscription_describe(c, names[i], err);
+			names[described_count++] = names[i];
 		else if (c->format == OUTPUT_JSON)
 			subscription_json(names[i], NULL);
 		else if (c->format == OUTPUT_TABLE)
@@ -266,6 +258,8 @@ static int subscriptions_show(struct configs *c, const struct client_metrics_arg
 		else
 			print_text("%.*s\n", STR(names[i]));
 	}
+	if (described_count > 0)
+		rc = subscriptions_describe(c, names, described_count, err);
 	if (rc == 0 && is_there && c->format == OUTPUT_TABLE)
 		grid_print(&c->grid);
 	if (rc == 0 && args->list && count == 0 && c->run->is_apache && c->format == OUTPUT_TEXT)

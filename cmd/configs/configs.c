@@ -39,8 +39,8 @@ static const struct opt configs_opts[] = {
 	 .help = "The entity name; one per entity type, in the same order."},
 	{"entity-default", OPT_FLAG, AT(entity_default),
 	 .help = "The default entity of clients, users, brokers or ips, in place of a name."},
-	{"topic", OPT_STRING, AT(topic), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
-	 .help = "The topic, or a regular expression such as 'web-.*'."},
+	{"topic", OPT_LIST, AT(topics), .arg = "topic", .brief = 't', .complete = COMPLETE_TOPIC,
+	 .help = "The topic, or a regular expression such as 'web-.*'; may be repeated."},
 	{"client", OPT_STRING, AT(client), .arg = "client id", .help = "The client id."},
 	{"user", OPT_STRING, AT(user), .arg = "user", .help = "The user's principal name."},
 	{"broker", OPT_STRING, AT(broker), .arg = "broker id", .help = "The broker id."},
@@ -64,6 +64,8 @@ static const struct opt configs_opts[] = {
 	 .complete = COMPLETE_FILE, .help = "A properties file of configs to set."},
 	{"delete-config", OPT_LIST, AT(delete_config), .arg = "k1,k2", .complete = COMPLETE_CONFIG,
 	 .help = "Configs to reset to their defaults; may be repeated."},
+	{"dry-run", OPT_FLAG, AT(dry_run), .flags = OPT_OWN, .needs = "alter",
+	 .help = "Only validate the change and list the entities that it would alter."},
 	{"password-file", OPT_STRING, AT(password_file), .arg = "file", .flags = OPT_OWN,
 	 .complete = COMPLETE_FILE, .needs = "add-config",
 	 .help = "Read the SCRAM password from the first line of this file; - for stdin."},
@@ -78,7 +80,7 @@ static const struct verb configs_verbs[] = {
 
 static const struct example configs_examples[] = {
 	{"kavka configs describe orders", "show a topic's config overrides"},
-	{"kavka configs alter orders --add-config retention.ms=7d", "retain records for a week"},
+	{"kavka configs set orders retention.ms=7d", "retain records for a week"},
 	{"kavka configs alter --user alice --add-config producer_byte_rate=1MB", "set a quota"},
 	{0},
 };
@@ -88,7 +90,8 @@ static const struct opt_group configs_opt_groups[] = {
 	 "topic broker broker-defaults group user user-defaults client client-defaults ip "
 	 "ip-defaults client-metrics broker-logger entity-type entity-name entity-default"},
 	{"Describing and altering",
-	 "describe all non-default alter add-config delete-config add-config-file password-file"},
+	 "describe all non-default alter add-config delete-config add-config-file dry-run "
+	 "password-file"},
 	{0},
 };
 
@@ -111,6 +114,22 @@ const struct command cmd_configs = {
 	.opt_groups = configs_opt_groups,
 };
 
+/* The operands of `configs set orders retention.ms=7d` all arrive as topics. */
+static void configs_split_operands(struct run *run, struct configs_args *args)
+{
+	struct opt_list operands = args->topics;
+
+	args->assignments.items = arena_array(&run->arena, operands.count + 1, sizeof(char *));
+	args->topics.count = 0;
+	for (unsigned i = 0; i < operands.count; i++) {
+		const char *word = operands.items[i];
+		bool is_assignment = word[strspn(word, TOPIC_BYTES)] == '=';
+		struct opt_list *to = is_assignment ? &args->assignments : &args->topics;
+
+		to->items[to->count++] = word;
+	}
+}
+
 static int configs_check(const struct run *run, struct configs_args *args, struct err *err)
 {
 	if (args->alter == args->describe)
@@ -126,34 +145,31 @@ static int configs_check(const struct run *run, struct configs_args *args, struc
 
 /* ---- Describe and alter ------------------------------------------------------------------- */
 
-static int configs_describe(struct configs *c, struct err *err)
+static int configs_describe(struct configs *c, struct str *names, size_t count, struct err *err)
 {
 	const struct entities *e = &c->entities;
 	int rc;
 
 	if (e->types[0]->resource)
-		rc = resource_describe(c, err);
-	else
-		rc = quota_describe(c, err);
+		return resource_describe(c, names, count, err);
+	rc = quota_describe(c, err);
 	if (rc == 0 && entities_have_type(e, "users") && !entities_have_type(e, "clients") &&
 	    !entities_have_default(e))
 		rc = scram_describe(c, err);
 	return rc;
 }
 
-static void configs_said(const struct configs *c, const struct changes *changes)
+static void configs_said(const struct configs *c, struct str name, const struct changes *changes)
 {
 	const struct entity_type *type = c->entities.types[0];
-	struct str name = c->entities.names[0];
+	const char *verb = c->args->dry_run ? "Would update" : "Completed updating";
 	int singular = entity_singular_len(type);
 	struct json_out j = {0};
 
 	if (c->format == OUTPUT_TEXT && name.len == 0) {
-		output_say("Completed updating default config for %s in the cluster.\n",
-			   type->plural);
+		output_say("%s default config for %s in the cluster.\n", verb, type->plural);
 	} else if (c->format == OUTPUT_TEXT) {
-		output_say("Completed updating config for %.*s %.*s.\n", singular, type->plural,
-			   STR(name));
+		output_say("%s config for %.*s %.*s.\n", verb, singular, type->plural, STR(name));
 	} else if (c->format == OUTPUT_JSON) {
 		json_out_open(&j, NULL, '{');
 		json_out_str(&j, "entityType", (struct str){type->plural, (size_t)singular});
@@ -171,7 +187,7 @@ static void configs_said(const struct configs *c, const struct changes *changes)
 	}
 }
 
-static int configs_alter(struct configs *c, struct err *err)
+static int configs_alter(struct configs *c, const struct str *names, size_t count, struct err *err)
 {
 	struct changes changes;
 	int rc = configs_changes(c->run, c->args, &changes, err);
@@ -182,58 +198,80 @@ static int configs_alter(struct configs *c, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (c->entities.types[0]->resource)
-		rc = resource_alter(c, &changes, err);
-	else
-		rc = quota_alter(c, &changes, err);
+		return resource_alter(c, names, count, &changes, configs_said, err);
+	if (c->args->dry_run)
+		return err_set(err, E_USAGE, "--dry-run does not apply to quotas and credentials");
+	rc = quota_alter(c, &changes, err);
 	if (rc == 0)
-		configs_said(c, &changes);
+		configs_said(c, names[0], &changes);
 	return rc;
 }
 
-/* What is meant is in c->entities. */
-static int configs_act(struct configs *c, struct err *err)
+/* A name with characters that no topic has is a pattern. */
+static bool topic_is_pattern(const char *text)
 {
-	return c->args->describe ? configs_describe(c, err) : configs_alter(c, err);
+	return text[strspn(text, TOPIC_BYTES)] != '\0';
 }
 
-/* A name with characters that no topic has is a pattern of topics, but not under Apache's name. */
-static bool configs_has_pattern(const struct configs *c)
+/* Sets is_selected[i] for the topics that a name or pattern selects; there must be one. */
+static int configs_match_topics(struct configs *c, const char *text, const struct str *topics,
+				size_t count, bool *is_selected, struct err *err)
 {
-	const struct entities *e = &c->entities;
+	bool is_pattern = topic_is_pattern(text), is_found = false;
+	bool quotes = c->args->alter || !is_pattern;
+	struct filter *filter = filter_new(quotes ? filter_quote_names(c->arena, text) : text, err);
 
-	return !c->run->is_apache && e->types[0]->resource == CONFIG_RESOURCE_TOPIC &&
-	       entities_have_name(e) && e->names[0].data[strspn(e->names[0].data, TOPIC_BYTES)];
-}
-
-static int configs_act_on_topics(struct configs *c, struct err *err)
-{
-	const char *pattern = c->entities.names[0].data;
-	struct filter *filter =
-		filter_new(c->args->alter ? filter_quote_names(c->arena, pattern) : pattern, err);
-	struct str *names;
-	size_t count, found = 0;
-	int rc = filter ? resource_list(c, c->entities.types[0], &names, &count, err) : E_INVALID;
-
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (!filter_matches(filter, names[i]) || filter_is_internal(names[i]))
+	if (!filter)
+		return E_INVALID;
+	for (size_t i = 0; i < count; i++) {
+		if (is_pattern && filter_is_internal(topics[i]))
 			continue;
-		found++;
-		c->entities.names[0] = names[i];
-		rc = configs_act(c, err);
+		if (filter_matches(filter, topics[i]))
+			is_selected[i] = is_found = true;
 	}
 	filter_free(filter);
-	if (rc == 0 && found == 0)
-		rc = err_set(err, E_NOT_FOUND, "no topic matches '%s'", pattern);
+	return is_found ? 0 : err_set(err, E_NOT_FOUND, "no topic matches '%s'", text);
+}
+
+/* Replaces the first topic operand, in *names, by the topics that all of them select. */
+static int configs_select_topics(struct configs *c, struct str **names, size_t *count,
+				 struct err *err)
+{
+	const char *first = (*names)[0].data;
+	struct opt_list wanted = c->args->topics;
+	size_t all_count;
+	bool *is_selected;
+	int rc;
+
+	if (wanted.count <= 1 && !topic_is_pattern(first))
+		return 0;
+	if (wanted.count == 0) /* --entity-name */
+		wanted = (struct opt_list){&first, 1};
+	rc = resource_list(c, c->entities.types[0], names, &all_count, err);
+	is_selected = arena_array(c->arena, all_count + 1, sizeof(*is_selected));
+	for (unsigned i = 0; rc == 0 && i < wanted.count; i++)
+		rc = configs_match_topics(c, wanted.items[i], *names, all_count, is_selected, err);
+	*count = 0;
+	for (size_t i = 0; i < all_count; i++)
+		if (is_selected[i])
+			(*names)[(*count)++] = (*names)[i];
 	return rc;
 }
 
 static int configs_act_on_all(struct configs *c, struct err *err)
 {
 	static const char *const titles[] = {"TYPE", "ENTITY", "CONFIG", "VALUE", "SOURCE"};
-	int rc;
+	struct str *names = c->entities.names;
+	size_t count = MIN(c->entities.name_count, 1u);
+	int rc = 0;
 
 	grid_init(&c->grid, c->arena, titles, ARRAY_LEN(titles));
-	rc = configs_has_pattern(c) ? configs_act_on_topics(c, err) : configs_act(c, err);
+	if (count > 0 && !c->run->is_apache && entities_have_type(&c->entities, "topics"))
+		rc = configs_select_topics(c, &names, &count, err);
+	if (rc == 0 && c->args->describe)
+		rc = configs_describe(c, count > 0 ? names : NULL, count, err);
+	else if (rc == 0)
+		rc = configs_alter(c, names, count, err);
 	if (c->format == OUTPUT_TABLE && c->args->describe && rc == 0)
 		grid_print(&c->grid);
 	return rc;
@@ -310,6 +348,12 @@ static int configs_run(struct run *run, void *data)
 		rc = err_set(
 			&err, E_INVALID,
 			"Either --bootstrap-server or --bootstrap-controller must be specified.");
+	if (run->is_apache && args->topics.count > 1)
+		rc = err_set(
+			&err, E_INVALID,
+			"Found multiple arguments for option topic, but you asked for only one");
+	if (args->alter && !run->is_apache)
+		configs_split_operands(run, args);
 	if (rc == 0)
 		rc = entities_read(run, args, &c.entities, &err);
 	if (rc == 0)
@@ -319,5 +363,7 @@ static int configs_run(struct run *run, void *data)
 	c.client = connection.client;
 	rc = configs_act_on_all(&c, &err);
 	connect_close(&connection);
-	return rc < 0 ? configs_failure(run, &err) : EXIT_OK;
+	if (rc < 0)
+		return configs_failure(run, &err);
+	return c.is_partial ? EXIT_PARTIAL : EXIT_OK;
 }

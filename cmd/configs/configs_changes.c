@@ -88,19 +88,37 @@ static int addition_parse(struct arena *a, const char *text, size_t len, struct 
 	return 0;
 }
 
+static int additions_parse(struct arena *a, const char *list, struct props *out, struct err *err)
+{
+	int rc = 0;
+
+	for (const char *p = list; rc == 0 && *p;) {
+		size_t len = part_len(p);
+
+		rc = addition_parse(a, p, len, out, err);
+		p += len;
+		p += *p == ',';
+	}
+	return rc;
+}
+
 static int additions_read(struct arena *a, const struct configs_args *args, struct props *out,
 			  struct err *err)
 {
 	int rc = 0;
 
 	if (args->add_config_file)
-		return props_read(out, args->add_config_file, err);
-	for (const char *p = args->add_config; rc == 0 && p && *p;) {
-		size_t len = part_len(p);
+		rc = props_read(out, args->add_config_file, err);
+	else if (args->add_config)
+		rc = additions_parse(a, args->add_config, out, err);
+	for (unsigned i = 0; rc == 0 && i < args->assignments.count; i++) {
+		const char *text = args->assignments.items[i];
 
-		rc = addition_parse(a, p, len, out, err);
-		p += len;
-		p += *p == ',';
+		/* A single pair needs no brackets around a value with commas. */
+		if (part_equals(text, strlen(text)))
+			rc = addition_parse(a, text, strlen(text), out, err);
+		else
+			rc = additions_parse(a, text, out, err);
 	}
 	return rc;
 }

@@ -134,7 +134,7 @@ static int entities_read_flags(const struct configs_args *args, struct entities 
 	const struct {
 		const char *name, *plural;
 	} flags[] = {
-		{args->topic, "topics"},
+		{args->topics.count > 0 ? args->topics.items[0] : NULL, "topics"},
 		{args->client, "clients"},
 		{args->user, "users"},
 		{args->broker, "brokers"},
@@ -247,7 +247,8 @@ static int entities_check_action(const struct configs_args *args, const struct e
 	if (args->add_config && args->add_config_file)
 		return err_set(err, E_INVALID,
 			       "Only one of --add-config or --add-config-file must be specified");
-	if (!args->add_config && !args->add_config_file && args->delete_config.count == 0)
+	if (!args->add_config && !args->add_config_file && args->delete_config.count == 0 &&
+	    args->assignments.count == 0)
 		return err_set(err, E_INVALID,
 			       "At least one of --add-config, --add-config-file, or "
 			       "--delete-config must be specified with --alter");

@@ -11,10 +11,12 @@
 struct configs_args {
 	struct cluster_args cluster;
 	struct output_args output;
-	bool alter, describe, all, non_default;
+	bool alter, describe, all, non_default, dry_run;
+	struct opt_list topics;
+	struct opt_list assignments; /* the NAME=VALUE operands */
 	struct opt_list entity_types, entity_names;
 	bool entity_default, broker_defaults, client_defaults, user_defaults, ip_defaults;
-	const char *topic, *broker, *broker_logger, *group, *client_metrics, *client, *user, *ip;
+	const char *broker, *broker_logger, *group, *client_metrics, *client, *user, *ip;
 	const char *add_config, *add_config_file, *password_file;
 	struct opt_list delete_config;
 };
@@ -58,6 +60,7 @@ struct configs {
 	struct entities entities;
 	struct grid grid;     /* --output table */
 	const char *password; /* of --password-file, once read: stdin cannot be read twice */
+	bool is_partial;      /* something could not be described, and was reported */
 };
 
 /* ---- configs_entity.c --------------------------------------------------------------------- */
@@ -84,7 +87,7 @@ bool entities_have_default(const struct entities *e);
 MUST_USE int configs_changes(struct run *run, const struct configs_args *args, struct changes *out,
 			     struct err *err);
 
-/* ---- configs_resource.c, configs_quota.c, configs_scram.c ---------------------------------- */
+/* ---- configs_resource.c, configs_alter.c, configs_quota.c, configs_scram.c ----------------- */
 
 /* The name of a config source in the protocol: "DYNAMIC_TOPIC_CONFIG". */
 const char *config_source_name(int8_t source);
@@ -92,8 +95,16 @@ const char *config_source_name(int8_t source);
 /* All entities of the type, sorted; of brokers also their defaults, last. */
 MUST_USE int resource_list(struct configs *c, const struct entity_type *type, struct str **out,
 			   size_t *count, struct err *err);
-MUST_USE int resource_describe(struct configs *c, struct err *err);
-MUST_USE int resource_alter(struct configs *c, const struct changes *changes, struct err *err);
+/* Sets `err` for the error code of a resource. */
+int resource_refused(const struct entity_type *type, int code, struct str message, struct err *err);
+/* `names` NULL: all entities of the type. */
+MUST_USE int resource_describe(struct configs *c, struct str *names, size_t count, struct err *err);
+/* Calls `done` (may be NULL) for each entity that was altered. Returns the first failure, and
+ * prints any others. */
+typedef void resource_done_fn(const struct configs *c, struct str name,
+			      const struct changes *changes);
+MUST_USE int resource_alter(struct configs *c, const struct str *names, size_t count,
+			    const struct changes *changes, resource_done_fn *done, struct err *err);
 MUST_USE int quota_describe(struct configs *c, struct err *err);
 MUST_USE int quota_alter(struct configs *c, const struct changes *changes, struct err *err);
 MUST_USE int scram_describe(struct configs *c, struct err *err);

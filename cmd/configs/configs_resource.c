@@ -1,10 +1,10 @@
-/* Configs of topics, brokers, loggers, groups and client-metrics subscriptions. */
-#include "cmd/cli/config_words.h"
+/* Lists and describes topics, brokers, loggers, groups and client-metrics subscriptions. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/configs/configs_int.h"
 
 #include "base/mem.h"
 #include "client/admin.h"
+#include "client/admin_configs.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -28,28 +28,8 @@ const char *config_source_name(int8_t source)
 	return source > 0 && (size_t)source < ARRAY_LEN(names) ? names[source] : names[0];
 }
 
-/* A broker answers for itself; anybody for the rest. */
-static struct target resource_target(const struct entity_type *type, struct str name)
-{
-	bool is_broker = type->resource == CONFIG_RESOURCE_BROKER ||
-			 type->resource == CONFIG_RESOURCE_BROKER_LOGGER;
-
-	return is_broker && name.len > 0 ? TO_NODE((int32_t)strtol(name.data, NULL, 10)) : TO_ANY;
-}
-
-/* Among controllers only the active one changes anything, but for the loggers of a node. */
-static struct target alter_target(const struct configs *c, const struct entity_type *type,
-				  struct str name)
-{
-	if (c->args->cluster.bootstrap_controller &&
-	    type->resource != CONFIG_RESOURCE_BROKER_LOGGER)
-		return TO_CONTROLLER;
-	return resource_target(type, name);
-}
-
 /* An error of the broker. Of a kind of resource that it does not know it gives the number only. */
-static int resource_refused(const struct entity_type *type, int code, struct str message,
-			    struct err *err)
+int resource_refused(const struct entity_type *type, int code, struct str message, struct err *err)
 {
 	const char *release = type->resource == CONFIG_RESOURCE_GROUP            ? "4.0"
 			      : type->resource == CONFIG_RESOURCE_CLIENT_METRICS ? "3.7"
@@ -307,7 +287,7 @@ static void describe_print(struct configs *c, const struct entity_type *type, st
 			grid_add(&c->grid,
 				 arena_printf(c->arena, "%.*s", entity_singular_len(type),
 					      type->plural),
-				 name.len ? name.data : "(default)",
+				 name.len ? str_dup(c->arena, name).data : "(default)",
 				 str_dup(c->arena, config->name).data,
 				 str_dup(c->arena, value_text(config->value)).data,
 				 config_source_name(config->config_source));
@@ -352,187 +332,58 @@ static int describe_is_known(struct configs *c, const struct entity_type *type, 
 	return rc < 0 ? rc : is_known;
 }
 
-static int describe_one(struct configs *c, const struct entity_type *type, struct str name,
-			bool is_asked_for, struct err *err)
+static int describe_next(struct configs *c, struct config_stream *stream, struct str name,
+			 struct err *err)
 {
-	struct describe_configs_request *request = WIRE_NEW(c->arena, describe_configs_request);
-	struct describe_configs_response *response;
-	int rc = is_asked_for && !c->args->all ? describe_is_known(c, type, name, err) : 1;
+	const struct entity_type *type = c->entities.types[0];
+	struct describe_configs_response_result *result;
+	int rc = admin_configs_next(stream, &result, err);
 
-	if (rc <= 0)
-		return rc < 0 ? rc : describe_none(c, type, name, err);
-	request->resources = WIRE_ARRAY(c->arena, describe_configs_request_resource, 1);
-	request->resources_count = 1;
-	request->resources[0].resource_type = (int8_t)type->resource;
-	request->resources[0].resource_name = name;
-	request->resources[0].configuration_keys = NULL;
-	request->resources[0].configuration_keys_count = -1;
-	request->include_synonyms = true;
-	request->include_documentation = c->format == OUTPUT_JSON;
-	rc = client_call(c->client, resource_target(type, name), API_DESCRIBE_CONFIGS, request,
-			 c->arena, (void **)&response, NULL, err);
+	if ((rc == E_TIMEOUT || rc == E_NOT_FOUND) && stream->call->target.kind == TARGET_NODE &&
+	    stream->query.count > 1 && !c->run->is_apache) {
+		print_error("%s: omitting broker %.*s: %s\n", c->run->name, STR(name),
+			    err_message(err));
+		c->is_partial = true;
+		return 0;
+	}
 	if (rc == E_NOT_FOUND && !c->args->all)
 		return describe_none(c, type, name, err);
 	if (rc < 0)
 		return rc;
-	if (response->results_count != 1)
-		return err_set(err, E_MALFORMED, "DescribeConfigs answered for %d resources",
-			       response->results_count);
-	if (response->results[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION &&
+	if (result->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION &&
 	    (!c->args->all || !c->run->is_apache))
 		return describe_none(c, type, name, err);
-	if (response->results[0].error_code != KERR_NONE)
-		return resource_refused(type, response->results[0].error_code,
-					response->results[0].error_message, err);
-	describe_print(c, type, name, &response->results[0]);
+	if (result->error_code != KERR_NONE)
+		return resource_refused(type, result->error_code, result->error_message, err);
+	describe_print(c, type, name, result);
 	return 0;
 }
 
-int resource_describe(struct configs *c, struct err *err)
+int resource_describe(struct configs *c, struct str *names, size_t count, struct err *err)
 {
 	const struct entity_type *type = c->entities.types[0];
-	struct str *names;
-	size_t count;
-	int rc;
-
-	if (c->entities.name_count > 0)
-		return describe_one(c, type, c->entities.names[0], true, err);
-	rc = resource_list(c, type, &names, &count, err);
-	for (size_t i = 0; rc == 0 && i < count; i++)
-		rc = describe_one(c, type, names[i], false, err);
-	return rc;
-}
-
-/* ---- Alter -------------------------------------------------------------------------------- */
-
-#define NO_INCREMENTAL \
-	"The INCREMENTAL_ALTER_CONFIGS API is not supported by the cluster. The API is supported " \
-	"starting from version 2.3.0. You may want to use an older version of this tool to " \
-	"interact with your cluster, or upgrade your brokers to version 2.3.0 or newer to avoid " \
-	"this error."
-
-/* What was meant by the first name that the broker does not know, or NULL. */
-static const char *change_meant(const struct entity_type *type, const struct changes *changes)
-{
-	for (size_t i = 0; i < changes->count; i++)
-		if (!config_def_find(type->resource, changes->items[i].name))
-			return config_meant(type->resource, changes->items[i].name);
-	return NULL;
-}
-
-/* Loggers that the broker does not have are refused before anything is sent. */
-static int alter_check_loggers(struct configs *c, const struct entity_type *type, struct str name,
-			       const struct changes *changes, struct err *err)
-{
-	struct describe_configs_request *request = WIRE_NEW(c->arena, describe_configs_request);
-	struct describe_configs_response *response;
-	struct out unknown;
-	int rc;
-
-	request->resources = WIRE_ARRAY(c->arena, describe_configs_request_resource, 1);
-	request->resources_count = 1;
-	request->resources[0].resource_type = (int8_t)type->resource;
-	request->resources[0].resource_name = name;
-	request->resources[0].configuration_keys = NULL;
-	request->resources[0].configuration_keys_count = -1;
-	rc = client_call(c->client, resource_target(type, name), API_DESCRIBE_CONFIGS, request,
-			 c->arena, (void **)&response, NULL, err);
-	if (rc < 0)
-		return rc;
-	if (response->results_count != 1 || response->results[0].error_code != KERR_NONE)
-		return kafka_error_set(err,
-				       response->results_count ? response->results[0].error_code
-							       : KERR_UNKNOWN_SERVER_ERROR,
-				       STR_NULL);
-	out_init(&unknown, ERR_TEXT_MAX / 2);
-	for (size_t i = 0; i < changes->count; i++) {
-		bool found = false;
-
-		for (int32_t n = 0; !found && n < response->results[0].configs_count; n++)
-			found = str_eq(response->results[0].configs[n].name,
-				       changes->items[i].name);
-		if (!found)
-			out_printf(&unknown, "%s%.*s", unknown.len ? "," : "",
-				   STR(changes->items[i].name));
-	}
-	if (unknown.len > 0)
-		rc = err_set(err, E_INVALID, "Invalid broker logger(s): %.*s", (int)unknown.len,
-			     (const char *)unknown.data);
-	out_fini(&unknown);
-	return rc;
-}
-
-/* Writes with acks=all are refused from now on. */
-static void alter_warn_min_isr(struct configs *c, struct str topic, const struct changes *changes)
-{
-	struct metadata_response *response;
-	struct err ignored = {0};
-	long long min_isr = 0;
-
-	for (size_t i = 0; i < changes->count; i++) {
-		struct str value = changes->items[i].value;
-
-		if (str_is(changes->items[i].name, "min.insync.replicas") &&
-		    !changes->items[i].is_delete)
-			min_isr = atoll(arena_strndup(c->arena, value.data, value.len));
-	}
-	if (c->run->is_apache || min_isr <= 1 ||
-	    admin_metadata(c->client, &topic, 1, c->arena, &response, &ignored) < 0 ||
-	    response->topics_count != 1 || response->topics[0].partitions_count == 0)
-		return;
-	config_warn_min_isr(c->run->name, topic,
-			    response->topics[0].partitions[0].replica_nodes_count, min_isr);
-}
-
-int resource_alter(struct configs *c, const struct changes *changes, struct err *err)
-{
-	struct incremental_alter_configs_request *request =
-		WIRE_NEW(c->arena, incremental_alter_configs_request);
-	struct incremental_alter_configs_request_alter_configs_resource *to;
-	struct incremental_alter_configs_response *response;
-	const struct entity_type *type = c->entities.types[0];
-	struct str name = c->entities.names[0];
-	const char *meant;
+	struct config_query query = {.type = type->resource,
+				     .with_synonyms = true,
+				     .with_documentation = c->format == OUTPUT_JSON};
+	struct config_stream stream;
+	struct admin_batch batch;
 	int rc = 0;
 
-	if (type->resource == CONFIG_RESOURCE_BROKER_LOGGER)
-		rc = alter_check_loggers(c, type, name, changes, err);
+	if (!names) {
+		rc = resource_list(c, type, &names, &count, err);
+	} else if (!c->args->all) {
+		rc = describe_is_known(c, type, names[0], err);
+		if (rc == 0)
+			return describe_none(c, type, names[0], err);
+	}
 	if (rc < 0)
 		return rc;
-	to = WIRE_ARRAY(c->arena, incremental_alter_configs_request_alter_configs_resource, 1);
-	request->resources = to;
-	request->resources_count = 1;
-	to->resource_type = (int8_t)type->resource;
-	to->resource_name = name;
-	to->configs = WIRE_ARRAY(c->arena, incremental_alter_configs_request_alterable_config,
-				 changes->count);
-	to->configs_count = (int32_t)changes->count;
-	for (size_t i = 0; i < changes->count; i++) {
-		const struct change *change = &changes->items[i];
-
-		to->configs[i].name = change->name;
-		to->configs[i].config_operation = change->is_delete ? 1 : 0;
-		to->configs[i].value = change->is_delete ? STR_LIT("") : change->value;
-		if (!change->is_delete && !c->run->is_apache)
-			to->configs[i].value = config_number(c->arena, type->resource, change->name,
-							     change->value);
-	}
-	rc = client_call(c->client, alter_target(c, type, name), API_INCREMENTAL_ALTER_CONFIGS,
-			 request, c->arena, (void **)&response, NULL, err);
-	if (rc == E_UNSUPPORTED)
-		return err_set(err, rc, "%s", NO_INCREMENTAL);
-	for (int32_t i = 0; rc == 0 && i < response->responses_count; i++) {
-		if (response->responses[i].error_code != KERR_NONE)
-			rc = resource_refused(type, response->responses[i].error_code,
-					      response->responses[i].error_message, err);
-	}
-	if (rc == 0 && type->resource == CONFIG_RESOURCE_TOPIC)
-		alter_warn_min_isr(c, name, changes);
-	meant = rc < 0 && !c->run->is_apache ? change_meant(type, changes) : NULL;
-	if (meant) {
-		size_t len = strlen(err->text);
-
-		snprintf(err->text + len, sizeof(err->text) - len, "; did you mean %s?", meant);
-	}
+	query.names = names;
+	query.count = count;
+	admin_batch_init(&batch, c->client, !c->run->is_apache);
+	admin_configs_start(&stream, &batch, &query);
+	for (size_t i = 0; rc >= 0 && i < count; i++)
+		rc = describe_next(c, &stream, names[i], err);
+	admin_batch_fini(&batch);
 	return rc;
 }

@@ -51,3 +51,30 @@ has_overrides()
 	k configs alter "$T-eu" --add-config retention.ms=6m,retention.bytes=6M
 	wait_for 20 has_overrides "$T-eu" "retention.bytes=6291456 retention.ms=360000"
 }
+
+@test "configs set: takes several topics and pairs as operands" {
+	run -5 k configs set "$T-eu" "$T-us" segment.ms=1h
+	k configs set "$T-eu" "$T.eu" retention.ms=1s cleanup.policy=compact,delete
+	wait_for 20 has_overrides "$T-eu" "cleanup.policy=compact,delete retention.ms=1000"
+	wait_for 20 has_overrides "$T.eu" "cleanup.policy=compact,delete retention.ms=1000"
+}
+
+@test "configs --dry-run: validates, lists the topics of a pattern and changes none" {
+	run -0 k configs set "$T.*" retention.ms=1s --dry-run
+	out "$(printf 'Would update config for topic %s.\n' "$T-eu" "$T.eu")"
+	run ! k configs set "$T.*" retention.ms=soon --dry-run
+	out_has "$T-eu: "
+	out_has "$T.eu: "
+	run -2 k configs set --user alice producer_byte_rate=1MB --dry-run
+	k configs set "$T-eu" segment.ms=1h
+	wait_for 20 has_overrides "$T-eu" segment.ms=3600000
+}
+
+@test "topics: every action takes several topics as operands" {
+	k topics alter "$T-eu" "$T.eu" -p 3 --wait
+	run -0 k topics describe "$T-eu" "$T.eu" --json --partition-size-limit-per-response 2
+	[ "$(jq -sc '[.[].partitions[].elr]' <<<"$output")" = '[[],[],[],[],[],[]]' ]
+	k topics delete "$T-eu" "$T.eu" --wait
+	run -0 k topics list "$T-eu" "$T.eu"
+	out ""
+}
