@@ -1,6 +1,9 @@
 /* The mapping is read in waves of bounded size. For each wave, the partitions that it touches are
  * compared one after the other, with a cursor on each side. Orphans are settled as the cursors
- * move on; when there are too many, or the wave ends, the cursors read ahead and come back. */
+ * move on; when there are too many, or the wave ends, the cursors read ahead and come back.
+ *
+ * Small partitions would cost a round trip each, so many are prefetched together. A cursor replays
+ * what was prefetched for its partition, and fetches the rest itself. */
 #include "transfer/verify.h"
 
 #include "base/clock.h"
@@ -12,6 +15,20 @@
 /* About 60 bytes each. */
 #define ORPHANS_MAX 500000
 #define LAG "min.compaction.lag.ms"
+/* On each side. Partitions are chosen to fill half of it, by the record sizes seen so far. */
+#define PREFETCH_BYTES_MAX ((size_t)8 * 1024 * 1024)
+#define PREFETCH_PARTS_MAX ((size_t)1000)
+#define RECORD_BYTES_GUESS 256
+
+struct prefetched {
+	struct prefetched *next;
+	struct reading reading;
+	int64_t next_offset;
+};
+
+struct prefetch_queue {
+	struct prefetched *first, *last;
+};
 
 /* The committed records of a range of one partition. */
 struct cursor {
@@ -25,6 +42,7 @@ struct cursor {
 	struct record record;     /* its offset is INT64_MAX at the end */
 	struct map orphans;
 	bool is_ahead;
+	const struct prefetched *replay; /* while there is any, the reader is unassigned */
 };
 
 /* A record that the other side lacks, which is a difference unless its key comes again. */
@@ -51,11 +69,13 @@ struct part_check {
 	struct held_chunk *first, *last; /* of this wave */
 	int64_t next_number;             /* of the chunk that must come next */
 	struct offset_pair done;         /* everything before it is compared */
+	struct prefetch_queue source, target;
 };
 
 struct verifying {
 	struct transfer *transfer;
-	struct arena arena, wave;
+	struct arena arena, wave, prefetch;
+	int64_t record_bytes;      /* the average in the last prefetch */
 	struct part_check *checks; /* by part->number */
 	int64_t *target_ends;
 	struct cursor source, target;
@@ -65,11 +85,24 @@ struct verifying {
 
 /* ---- Cursors --------------------------------------------------------------------------------- */
 
+/* As reader_next(). */
+static int cursor_replay(struct cursor *c, struct reading *out, struct err *err)
+{
+	int rc = 0;
+
+	*out = c->replay->reading;
+	c->span.offset = c->replay->next_offset;
+	c->replay = c->replay->next;
+	if (!c->replay)
+		rc = reader_assign(&c->reader, &c->span, 1, err);
+	return rc < 0 ? rc : 1;
+}
+
 static int cursor_read(struct verifying *v, struct cursor *c, struct err *err)
 {
 	const struct transfer_options *options = &v->transfer->options;
 	struct reading r;
-	int rc = reader_next(&c->reader, 200, &r, err);
+	int rc = c->replay ? cursor_replay(c, &r, err) : reader_next(&c->reader, 200, &r, err);
 
 	if (rc > 0 && c == &v->source && !c->is_ahead)
 		v->totals.done_offsets += c->span.offset - r.first_offset;
@@ -87,7 +120,7 @@ static int cursor_next(struct verifying *v, struct cursor *c, struct err *err)
 {
 	int rc = 0;
 
-	while (rc >= 0 && (c->in_batch || c->reader.left_count > 0)) {
+	while (rc >= 0 && (c->in_batch || c->replay || c->reader.left_count > 0)) {
 		if (!c->in_batch) {
 			rc = cursor_read(v, c, err);
 			continue;
@@ -101,9 +134,10 @@ static int cursor_next(struct verifying *v, struct cursor *c, struct err *err)
 	return MIN(rc, 0);
 }
 
-/* Moves to the first record of another range of the same partition. */
+/* Moves to the first record of another range of the same partition. `replay` is NULL, or was
+ * prefetched from the start of this range. */
 static int cursor_move(struct verifying *v, struct cursor *c, struct transfer_range range,
-		       struct err *err)
+		       const struct prefetched *replay, struct err *err)
 {
 	int rc;
 
@@ -111,7 +145,8 @@ static int cursor_move(struct verifying *v, struct cursor *c, struct transfer_ra
 	c->span.offset = MAX(range.first_offset, c->log_start_offset);
 	c->span.end_offset = range.end_offset;
 	c->in_batch = false;
-	rc = reader_assign(&c->reader, &c->span, 1, err);
+	c->replay = replay;
+	rc = reader_assign(&c->reader, &c->span, replay ? 0 : 1, err);
 	return rc < 0 ? rc : cursor_next(v, c, err);
 }
 
@@ -172,13 +207,13 @@ static int verify_read_ahead(struct verifying *v, struct cursor *c, int64_t end_
 	if (c == &v->source)
 		v->totals.done_offsets -= c->span.offset - rest.first_offset;
 	c->is_ahead = true;
-	rc = cursor_move(v, c, (struct transfer_range){rest.first_offset, end_offset}, err);
+	rc = cursor_move(v, c, (struct transfer_range){rest.first_offset, end_offset}, NULL, err);
 	while (rc == 0 && c->orphans.count > 0 && c->record.offset < end_offset) {
 		verify_supersede(v, c);
 		rc = cursor_next(v, c, err);
 	}
 	c->is_ahead = false;
-	return rc < 0 ? rc : cursor_move(v, c, rest, err);
+	return rc < 0 ? rc : cursor_move(v, c, rest, NULL, err);
 }
 
 static void verify_count_orphans(const struct verifying *v, struct cursor *c, enum verify_kind kind)
@@ -321,29 +356,126 @@ static int verify_run(struct verifying *v, const struct offset_run *run, struct 
 	return rc;
 }
 
+/* ---- Prefetching ----------------------------------------------------------------------------- */
+
+/* What is left to compare of a partition's source. The owner is its queue. */
+static struct span verify_source_span(struct verifying *v, const struct part *part)
+{
+	const struct topic *topic = topic_of(part->pub.topic);
+	struct part_check *check = &v->checks[part->number];
+
+	return (struct span){
+		.topic = topic->pub.name,
+		.topic_id = topic->pub.id,
+		.partition = part->pub.index,
+		.leader_epoch = -1,
+		.offset = MAX(check->done.source, part->pub.first_offset),
+		.end_offset = part->known_end_offset,
+		.owner = &check->source,
+	};
+}
+
+static struct span verify_target_span(struct verifying *v, const struct part *part)
+{
+	const struct topic *topic = topic_of(part->pub.topic);
+	struct part_check *check = &v->checks[part->number];
+
+	return (struct span){
+		.topic = topic->pub.target_name,
+		.topic_id = topic->target_id,
+		.partition = part->pub.index,
+		.leader_epoch = -1,
+		.offset = MAX(check->done.target, part->target.start_offset),
+		.end_offset = v->target_ends[part->number],
+		.owner = &check->target,
+	};
+}
+
+static void prefetch_append(struct verifying *v, const struct reading *r)
+{
+	struct prefetched *item = arena_alloc(&v->prefetch, sizeof(*item));
+	struct prefetch_queue *queue = r->span->owner;
+
+	*item = (struct prefetched){.reading = *r, .next_offset = r->span->offset};
+	if (r->batch.data)
+		item->reading.batch.data =
+			arena_memdup(&v->prefetch, r->batch.data, r->batch.size_bytes);
+	*(queue->last ? &queue->last->next : &queue->first) = item;
+	queue->last = item;
+}
+
+/* Fills the queues of the spans until all are read or the memory is used up. */
+static int prefetch_spans(struct verifying *v, struct reader *reader, struct span *spans,
+			  size_t count, struct err *err)
+{
+	const struct transfer_options *options = &v->transfer->options;
+	int64_t offset_count = 0;
+	size_t bytes = 0;
+	int rc = reader_assign(reader, spans, count, err);
+
+	while (rc >= 0 && reader->left_count > 0 && bytes < PREFETCH_BYTES_MAX) {
+		struct reading r;
+
+		rc = reader_next(reader, 200, &r, err);
+		if (options->progress)
+			options->progress(options->ctx, &v->totals);
+		if (rc <= 0)
+			continue;
+		prefetch_append(v, &r);
+		bytes += sizeof(struct prefetched) + r.batch.size_bytes;
+		offset_count += r.span->offset - r.first_offset;
+	}
+	if (offset_count > 0)
+		v->record_bytes = (int64_t)bytes / offset_count + 1;
+	return rc < 0 ? rc : reader_assign(reader, spans, 0, err);
+}
+
+/* Prefetches the partitions from *index on that are expected to fit, and advances it by at least
+ * one. Frees the previous prefetch. */
+static int verify_prefetch(struct verifying *v, size_t *index, struct err *err)
+{
+	size_t count = 0, count_max = MIN(v->transfer->part_count - *index, PREFETCH_PARTS_MAX);
+	int64_t offsets_left = (int64_t)PREFETCH_BYTES_MAX / 2 / v->record_bytes;
+	struct span *sources, *targets;
+	int rc;
+
+	arena_reset(&v->prefetch);
+	sources = arena_array(&v->prefetch, count_max, sizeof(*sources));
+	targets = arena_array(&v->prefetch, count_max, sizeof(*targets));
+	for (; count < count_max; count++) {
+		sources[count] = verify_source_span(v, v->transfer->parts[*index + count]);
+		targets[count] = verify_target_span(v, v->transfer->parts[*index + count]);
+		offsets_left -= targets[count].end_offset - targets[count].offset;
+		if (offsets_left < 0)
+			break;
+	}
+	*index += MAX(count, (size_t)1);
+	if (count == 0)
+		return 0;
+	rc = prefetch_spans(v, &v->source.reader, sources, count, err);
+	return rc < 0 ? rc : prefetch_spans(v, &v->target.reader, targets, count, err);
+}
+
 /* ---- Waves ----------------------------------------------------------------------------------- */
 
 /* Compares a partition up to `end`, by the chunks that are held. */
 static int verify_part(struct verifying *v, struct part *part, struct offset_pair end,
 		       struct err *err)
 {
-	const struct topic *topic = topic_of(part->pub.topic);
 	struct part_check *check = &v->checks[part->number];
 	int rc;
 
 	v->part = part;
-	v->source.span = (struct span){
-		.topic = topic->pub.name, .topic_id = topic->pub.id, .partition = part->pub.index};
-	v->target.span = (struct span){.topic = topic->pub.target_name,
-				       .topic_id = topic->target_id,
-				       .partition = part->pub.index};
+	v->source.span = verify_source_span(v, part);
+	v->target.span = verify_target_span(v, part);
 	v->source.log_start_offset = part->pub.first_offset;
 	v->target.log_start_offset = part->target.start_offset;
 	rc = cursor_move(v, &v->source, (struct transfer_range){check->done.source, end.source},
-			 err);
+			 check->source.first, err);
 	if (rc == 0)
 		rc = cursor_move(v, &v->target,
-				 (struct transfer_range){check->done.target, end.target}, err);
+				 (struct transfer_range){check->done.target, end.target},
+				 check->target.first, err);
 	for (const struct held_chunk *held = check->first; rc == 0 && held; held = held->next) {
 		struct offset_walk walk = {.chunk = &held->chunk};
 		struct offset_run run;
@@ -476,13 +608,14 @@ static int verify_prepare(struct verifying *v, struct verify_result *results, st
 
 int transfer_verify(struct transfer *t, struct verify_result *results, struct err *err)
 {
-	struct verifying v = {.transfer = t};
+	struct verifying v = {.transfer = t, .record_bytes = RECORD_BYTES_GUESS};
 	int rc;
 
 	assert(t->is_dry);
 	assert(t->is_settled);
 	arena_init(&v.arena);
 	arena_init(&v.wave);
+	arena_init(&v.prefetch);
 	relay_init(&v.source.relay);
 	relay_init(&v.target.relay);
 	map_init(&v.source.orphans);
@@ -494,12 +627,17 @@ int transfer_verify(struct transfer *t, struct verify_result *results, struct er
 		rc = reader_init(&v.target.reader, t->options.to, err);
 	if (rc == 0)
 		rc = state_scan(t, verify_visit, &v, err);
-	for (size_t i = 0; rc == 0 && i < t->part_count; i++)
-		rc = verify_end(&v, t->parts[i], err);
+	for (size_t i = 0, end = 0; rc == 0 && i < t->part_count; i++) {
+		if (i == end)
+			rc = verify_prefetch(&v, &end, err);
+		if (rc == 0)
+			rc = verify_end(&v, t->parts[i], err);
+	}
 	reader_fini(&v.source.reader);
 	reader_fini(&v.target.reader);
 	relay_fini(&v.source.relay);
 	relay_fini(&v.target.relay);
+	arena_fini(&v.prefetch);
 	arena_fini(&v.wave);
 	arena_fini(&v.arena);
 	return rc;
