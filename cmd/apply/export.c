@@ -100,7 +100,8 @@ static int export_print(const struct spec *spec, enum spec_syntax syntax, struct
 static int export_run(struct run *run, void *data)
 {
 	const struct export_args *args = data;
-	struct spec_query query = {.is_for_pruning = true};
+	struct spec_query query = {.is_for_pruning = true,
+				   .skips_unsupported = args->selection.sections.count == 0};
 	struct err err = {0};
 	struct spec spec;
 	int rc = selection_parse(&args->selection, &run->arena, &query, &err);

@@ -1,6 +1,8 @@
+#define SAY_PLACE "monitor"
 #include "monitor/conditions.h"
 
 #include "base/mem.h"
+#include "base/say.h"
 #include "client/admin.h"
 #include "monitor/quorum_faults.h"
 #include "monitor/snapshot.h"
@@ -134,11 +136,13 @@ static int check_ready(struct conditions *all, struct view *view, struct err *er
 
 	if (rc < 0)
 		return rc;
-	if (!all->is_create_denied) {
+	if (!all->cannot_create) {
 		rc = controller_validates(&all->poller, view, err);
-		if (rc != E_KAFKA)
+		if (rc == E_UNSUPPORTED)
+			say_warn("not checking that topics can be created: %s", err_message(err));
+		else if (rc != E_KAFKA)
 			return rc;
-		all->is_create_denied = true;
+		all->cannot_create = true;
 	}
 	return quorum_has_leader(&all->poller, err);
 }
@@ -298,6 +302,11 @@ static int conditions_check_hidden(struct conditions *all, const struct view *vi
 	if (!is_needed || (all->has_seen_all_topics && !conditions_are_met(all)))
 		return 0;
 	rc = poller_sees_all_topics(&all->poller, view, err);
+	if (rc == E_UNSUPPORTED) {
+		if (!all->has_seen_all_topics)
+			say_warn("not checking for topics that ACLs hide: %s", err_message(err));
+		rc = 0;
+	}
 	all->has_seen_all_topics |= rc == 0;
 	if (rc == 0)
 		return 0;

@@ -44,7 +44,7 @@ struct conditions {
 	struct poller poller;
 	const struct str *topics;
 	size_t topic_count;
-	bool is_create_denied, has_seen_all_topics;
+	bool cannot_create, has_seen_all_topics;
 };
 
 /* Borrows the client, and the topics, which it sorts and which may be none. */

@@ -118,12 +118,26 @@ static int read_section(struct reader *r, const struct spec_query *query, enum s
 		rc = section == SPEC_QUOTAS ? reader_quotas(r, err) : reader_brokers(r, err);
 	if (rc == 0)
 		return 0;
-	if (query->skips_unreadable && reader_is_refused(err))
+	if ((query->skips_unreadable && reader_is_refused(err)) ||
+	    (query->skips_unsupported && rc == E_UNSUPPORTED))
 		spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0}, "left out: %s",
 				 err_message(err));
 	else if (rc != E_KAFKA || err->kafka_error != KERR_SECURITY_DISABLED)
 		return rc;
 	*sections &= ~(unsigned)section;
+	*err = (struct err){0};
+	return 0;
+}
+
+static int read_topic_configs(struct reader *r, const struct spec_query *query, struct err *err)
+{
+	int rc = reader_topic_configs(r, NULL, err);
+
+	if (rc != E_UNSUPPORTED || !query->skips_unsupported)
+		return rc;
+	spec_message_add(&r->into->notes, &r->into->arena, (struct spec_place){0},
+			 "left out: topic configs, which apply --prune would reset: %s",
+			 err_message(err));
 	*err = (struct err){0};
 	return 0;
 }
@@ -134,23 +148,36 @@ int spec_read(struct spec *spec, struct client *client, const struct spec_query 
 	const char *pattern = query->topic_pattern;
 	unsigned sections = query->sections & (pattern ? SPEC_TOPICS | SPEC_ACLS : SPEC_ALL);
 	struct reader r = {.into = spec, .client = client, .progress = query->progress};
-	unsigned complete = SPEC_ALL;
+	unsigned complete = SPEC_ALL, prefetched = sections;
+	struct admin_batch batch;
 	/* Checks the pattern before the first request. */
 	int rc = spec_select(spec, sections, pattern, err);
 
-	if (rc == 0 && (pattern || sections & (SPEC_TOPICS | SPEC_BROKERS)))
+	if (rc < 0)
+		return rc;
+	if (pattern || sections & SPEC_BROKERS)
+		prefetched |= SPEC_TOPICS;
+	if (sections & SPEC_TOPICS)
+		prefetched |= SPEC_ACLS; /* for read_check_visibility() */
+	admin_batch_init(&batch, client, false);
+	reader_prefetch(&r, &batch, prefetched);
+	if (prefetched & SPEC_TOPICS)
 		rc = reader_topics(&r, STR_NULL, err);
 	for (unsigned section = SPEC_ACLS; rc == 0 && section <= SPEC_BROKERS; section *= 2)
 		rc = read_section(&r, query, section, &sections, err);
 	if (rc == 0 && sections & SPEC_TOPICS)
 		rc = read_check_topics(&r, query, &complete, err);
 	if (rc < 0)
-		return rc;
+		goto done;
 	if (sections & SPEC_BROKERS && r.misses_broker)
 		read_mark_partial(spec, SPEC_BROKERS, &complete,
 				  "broker configs may be missing: a broker seems to be down");
 	spec_add_scope(spec, sections & complete, NULL);
 	spec->sections = sections;
 	rc = spec_select(spec, sections, pattern, err);
-	return rc < 0 || query->skips_topic_configs ? rc : reader_topic_configs(&r, NULL, err);
+	if (rc == 0 && !query->skips_topic_configs)
+		rc = read_topic_configs(&r, query, err);
+done:
+	admin_batch_fini(&batch);
+	return rc;
 }

@@ -3,17 +3,88 @@
 
 #include "client/acls.h"
 #include "client/admin.h"
+#include "client/admin_configs.h"
 #include "client/rights.h"
 #include "format/filter.h"
 
-/* Topics in one DescribeConfigs. The response has every config of each, 2 kB per topic. */
-#define READER_BATCH_MAX 500
+static void reader_send_ahead(struct reader *r, struct call call)
+{
+	assert(r->prefetched_count < ARRAY_LEN(r->prefetched));
+	r->prefetched[r->prefetched_count++] = admin_batch_add(r->batch, call);
+}
+
+/* A `topic_count` of -1 asks for all topics. */
+static struct call reader_metadata_call(struct reader *r, struct str name, int32_t topic_count)
+{
+	struct metadata_request *request = WIRE_NEW(&r->into->arena, metadata_request);
+
+	request->allow_auto_topic_creation = false;
+	request->topics = WIRE_ARRAY(&r->into->arena, metadata_request_topic, 1);
+	request->topics->name = name;
+	request->topics_count = topic_count;
+	return (struct call){.api_key = API_METADATA, .request = request, .version_min = 4};
+}
+
+static struct call reader_reassignments_call(struct reader *r)
+{
+	return (struct call){
+		.target = TO_CONTROLLER,
+		.api_key = API_LIST_PARTITION_REASSIGNMENTS,
+		.request = WIRE_NEW(&r->into->arena, list_partition_reassignments_request),
+	};
+}
+
+static struct call reader_acls_call(struct reader *r, const struct acl *filter)
+{
+	return (struct call){
+		.api_key = API_DESCRIBE_ACLS,
+		.request = acls_describe_request(&r->into->arena, filter),
+	};
+}
+
+/* No component and not strict: every entity. */
+static struct call reader_quotas_call(struct reader *r)
+{
+	return (struct call){
+		.api_key = API_DESCRIBE_CLIENT_QUOTAS,
+		.request = WIRE_NEW(&r->into->arena, describe_client_quotas_request),
+	};
+}
+
+void reader_prefetch(struct reader *r, struct admin_batch *batch, unsigned sections)
+{
+	r->batch = batch;
+	if (sections & SPEC_ACLS)
+		reader_send_ahead(r, reader_acls_call(r, &ACL_FILTER_ALL));
+	if (sections & SPEC_QUOTAS)
+		reader_send_ahead(r, reader_quotas_call(r));
+	if (sections & SPEC_TOPICS) {
+		reader_send_ahead(r, reader_metadata_call(r, STR_NULL, -1));
+		reader_send_ahead(r, reader_reassignments_call(r));
+	}
+}
+
+/* Later requests go to the broker that has responded to this one. */
+static void reader_pin(struct reader *r, const struct call *call)
+{
+	if (r->target.kind == TARGET_ANY && client_broker(r->client, call->node_id))
+		r->target = TO_NODE(call->node_id);
+}
 
 /* The caller runs call_fini(), whatever the result. */
 static int reader_call(struct reader *r, struct call *call, struct err *err)
 {
 	int rc;
 
+	for (size_t i = 0; i < r->prefetched_count; i++) {
+		if (r->prefetched[i]->api_key != call->api_key)
+			continue;
+		rc = admin_batch_await(r->batch, r->prefetched[i], err);
+		call->response = r->prefetched[i]->response;
+		if (rc == 0)
+			reader_pin(r, r->prefetched[i]);
+		return rc;
+	}
 	if (call->target.kind == TARGET_ANY)
 		call->target = r->target;
 	call->timeout_ms = r->timeout_ms;
@@ -22,8 +93,8 @@ static int reader_call(struct reader *r, struct call *call, struct err *err)
 		*err = call->err;
 		rc = call->rc;
 	}
-	if (rc == 0 && r->target.kind == TARGET_ANY && client_broker(r->client, call->node_id))
-		r->target = TO_NODE(call->node_id);
+	if (rc == 0)
+		reader_pin(r, call);
 	return rc;
 }
 
@@ -90,19 +161,11 @@ static int reader_take_topics(struct reader *r, const struct metadata_response *
 	return spec_sort(r->into, err);
 }
 
-/* A `topic_count` of -1 asks for all topics. */
 static int reader_metadata(struct reader *r, struct str name, int32_t topic_count, struct err *err)
 {
-	struct metadata_request_topic topic = {.name = name};
-	struct metadata_request request;
-	struct call call = {.api_key = API_METADATA, .request = &request, .version_min = 4};
-	int rc;
+	struct call call = reader_metadata_call(r, name, topic_count);
+	int rc = reader_call(r, &call, err);
 
-	WIRE_INIT(metadata_request, &request);
-	request.allow_auto_topic_creation = false;
-	request.topics = &topic;
-	request.topics_count = topic_count;
-	rc = reader_call(r, &call, err);
 	if (rc == 0)
 		rc = reader_take_topics(r, call.response, err);
 	call_fini(&call);
@@ -118,14 +181,10 @@ int reader_broker_ids(struct reader *r, struct err *err)
  * the cluster that cannot be corrected. */
 static void reader_subtract_reassignments(struct reader *r)
 {
-	struct list_partition_reassignments_request request;
-	struct call call = {.target = TO_CONTROLLER,
-			    .api_key = API_LIST_PARTITION_REASSIGNMENTS,
-			    .request = &request};
+	struct call call = reader_reassignments_call(r);
 	const struct list_partition_reassignments_response *response = NULL;
 	struct err ignored = {0};
 
-	WIRE_INIT(list_partition_reassignments_request, &request);
 	if (reader_call(r, &call, &ignored) == 0)
 		response = call.response;
 	for (int32_t i = 0; response && i < response->topics_count; i++) {
@@ -207,68 +266,67 @@ static struct spec_configs reader_configs(const struct reader *r,
 }
 
 /* A topic that was deleted meanwhile gets a partition count of 0. Denials are added to `denied`. */
-static int reader_describe_topics(struct reader *r, const struct describe_configs_request *request,
-				  struct rights *denied, struct err *err)
+static int reader_next_topic(struct reader *r, struct config_stream *stream, struct rights *denied,
+			     struct err *err)
 {
-	struct call call = {.api_key = API_DESCRIBE_CONFIGS, .request = request};
-	int rc = reader_call(r, &call, err);
-	const struct describe_configs_response *response = call.response;
+	struct describe_configs_response_result *result;
+	struct spec_topic *topic;
+	int rc = admin_configs_next(stream, &result, err);
 
-	if (rc == 0 && response->results_count != request->resources_count)
-		rc = err_set(err, E_MALFORMED, "the broker described %d of %d topics",
-			     response->results_count, request->resources_count);
-	for (int32_t i = 0; rc == 0 && i < response->results_count; i++) {
-		const struct describe_configs_response_result *result = &response->results[i];
-		struct spec_topic *topic = spec_find_topic(r->into, result->resource_name);
-
-		if (!topic)
-			rc = err_set(err, E_MALFORMED, "the broker described an unknown topic");
-		else if (result->error_code == KERR_NONE)
-			topic->configs = reader_configs(r, result, CONFIG_SOURCE_TOPIC);
-		else if (result->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-			topic->partition_count = 0;
-		else if (result->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
-			rights_need(denied, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS);
-		else
-			rc = admin_error(err, result->error_code, result->error_message,
-					 "reading the configs of %.*s", STR(topic->name));
-	}
-	call_fini(&call);
+	if (rc < 0)
+		return rc;
+	topic = spec_find_topic(r->into, result->resource_name);
+	if (result->error_code == KERR_NONE)
+		topic->configs = reader_configs(r, result, CONFIG_SOURCE_TOPIC);
+	else if (result->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+		topic->partition_count = 0;
+	else if (result->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+		rights_need(denied, ACL_TOPIC, topic->name, ACL_DESCRIBE_CONFIGS);
+	else
+		rc = admin_error(err, result->error_code, result->error_message,
+				 "reading the configs of %.*s", STR(topic->name));
 	return rc;
+}
+
+static struct config_query reader_query(const struct reader *r, enum config_resource type,
+					const struct str *names, size_t count)
+{
+	return (struct config_query){
+		.type = type,
+		.names = names,
+		.count = count,
+		.with_synonyms = type == CONFIG_RESOURCE_BROKER,
+		.target = r->target,
+		.timeout_ms = r->timeout_ms,
+	};
 }
 
 int reader_topic_configs(struct reader *r, const struct spec *wanted, struct err *err)
 {
-	struct describe_configs_request *request =
-		WIRE_NEW(&r->into->arena, describe_configs_request);
 	struct spec *spec = r->into;
+	struct str *names = arena_array(&spec->arena, spec->topic_count + 1, sizeof(*names));
+	struct config_query query = reader_query(r, CONFIG_RESOURCE_TOPIC, names, 0);
+	struct config_stream stream;
+	struct admin_batch batch;
 	struct rights denied;
 	size_t kept = 0;
 	int rc = 0;
 
-	rights_init(&denied, &spec->arena);
-	request->resources = WIRE_ARRAY(&spec->arena, describe_configs_request_resource,
-					MIN(spec->topic_count, (size_t)READER_BATCH_MAX));
-	for (size_t next = 0; rc == 0 && next < spec->topic_count;) {
-		spec_report(r->progress, "reading topics", next, spec->topic_count);
-		request->resources_count = 0;
-		for (; next < spec->topic_count && request->resources_count < READER_BATCH_MAX;
-		     next++) {
-			struct str name = spec->topics[next].name;
-			const struct spec_topic *listed =
-				wanted ? spec_find_topic(wanted, name) : NULL;
+	for (size_t i = 0; i < spec->topic_count; i++) {
+		struct str name = spec->topics[i].name;
+		const struct spec_topic *listed = wanted ? spec_find_topic(wanted, name) : NULL;
 
-			if (!wanted || (listed && !listed->is_ignored))
-				request->resources[request->resources_count++] =
-					(struct describe_configs_request_resource){
-						.resource_type = CONFIG_RESOURCE_TOPIC,
-						.resource_name = name,
-						.configuration_keys_count = -1,
-					};
-		}
-		if (request->resources_count > 0)
-			rc = reader_describe_topics(r, request, &denied, err);
+		if (!wanted || (listed && !listed->is_ignored))
+			names[query.count++] = name;
 	}
+	rights_init(&denied, &spec->arena);
+	admin_batch_init(&batch, r->client, false);
+	admin_configs_start(&stream, &batch, &query);
+	for (size_t i = 0; rc == 0 && i < query.count; i++) {
+		spec_report(r->progress, "reading topics", i, query.count);
+		rc = reader_next_topic(r, &stream, &denied, err);
+	}
+	admin_batch_fini(&batch);
 	for (size_t i = 0; i < spec->topic_count; i++)
 		if (spec->topics[i].partition_count > 0)
 			spec->topics[kept++] = spec->topics[i];
@@ -281,56 +339,91 @@ int reader_topic_configs(struct reader *r, const struct spec *wanted, struct err
 				    "reading the configs of topics");
 }
 
-static int reader_describe_broker(struct reader *r, int32_t id, enum config_source source,
-				  struct spec_configs *out, struct err *err)
+static struct str reader_broker_name(struct reader *r, int32_t id)
 {
-	bool is_default = id == SPEC_BROKER_DEFAULT;
-	struct describe_configs_request_resource resource = {
-		.resource_type = CONFIG_RESOURCE_BROKER,
-		.resource_name = str_of(is_default ? "" : arena_printf(&r->into->arena, "%d", id)),
-		.configuration_keys_count = -1,
-	};
-	struct describe_configs_request request = {
-		.resources = &resource, .resources_count = 1, .include_synonyms = true};
-	struct call call = {.target = is_default ? TO_ANY : TO_NODE(id),
-			    .api_key = API_DESCRIBE_CONFIGS,
-			    .request = &request};
-	int rc = reader_call(r, &call, err);
-	const struct describe_configs_response *response = call.response;
+	return str_of(id == SPEC_BROKER_DEFAULT ? "" : arena_printf(&r->into->arena, "%d", id));
+}
 
-	if (rc == 0 && response->results_count != 1)
-		rc = err_set(err, E_MALFORMED, "the broker did not describe its configs");
-	if (rc == 0)
-		rc = reader_cluster_error(r, response->results->error_code,
-					  response->results->error_message, ACL_DESCRIBE_CONFIGS,
-					  "reading broker configs", err);
-	if (rc == 0)
-		*out = reader_configs(r, response->results, source);
-	call_fini(&call);
+static int reader_check_broker(struct reader *r,
+			       const struct describe_configs_response_result *result,
+			       struct err *err)
+{
+	int rc = reader_cluster_error(r, result->error_code, result->error_message,
+				      ACL_DESCRIBE_CONFIGS, "reading broker configs", err);
+
+	/* A service without the cluster-wide defaults has no dynamic broker configs (KIP-226). */
+	if (result->error_code == KERR_INVALID_REQUEST && result->resource_name.len == 0)
+		rc = err->code = E_UNSUPPORTED;
 	return rc;
+}
+
+static int reader_describe_broker(struct reader *r, int32_t id,
+				  struct describe_configs_response_result **out, struct err *err)
+{
+	struct str name = reader_broker_name(r, id);
+	struct config_query query = reader_query(r, CONFIG_RESOURCE_BROKER, &name, 1);
+	int rc = admin_configs_read(r->client, &query, &r->into->arena, out, err);
+
+	return rc < 0 ? rc : reader_check_broker(r, *out, err);
+}
+
+static void reader_take_broker(struct reader *r, int32_t id,
+			       const struct describe_configs_response_result *result)
+{
+	enum config_source source = id == SPEC_BROKER_DEFAULT ? CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER
+							      : CONFIG_SOURCE_DYNAMIC_BROKER;
+	struct spec_configs configs = reader_configs(r, result, source);
+
+	if (configs.count > 0)
+		*spec_add_broker(r->into) = (struct spec_broker){.id = id, .configs = configs};
 }
 
 int reader_broker(struct reader *r, int32_t id, struct err *err)
 {
-	struct spec_configs configs = {0};
-	enum config_source source = id == SPEC_BROKER_DEFAULT ? CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER
-							      : CONFIG_SOURCE_DYNAMIC_BROKER;
-	int rc = reader_describe_broker(r, id, source, &configs, err);
+	struct describe_configs_response_result *result;
+	int rc = reader_describe_broker(r, id, &result, err);
 
-	if (rc == 0 && configs.count > 0)
-		*spec_add_broker(r->into) = (struct spec_broker){.id = id, .configs = configs};
+	if (rc == 0)
+		reader_take_broker(r, id, result);
+	return rc;
+}
+
+static int reader_next_broker(struct reader *r, struct config_stream *stream, int32_t id,
+			      struct err *err)
+{
+	struct describe_configs_response_result *result;
+	int rc = admin_configs_next(stream, &result, err);
+
+	if (rc < 0)
+		return rc;
+	reader_pin(r, stream->call);
+	rc = reader_check_broker(r, result, err);
+	if (rc == 0)
+		reader_take_broker(r, id, result);
 	return rc;
 }
 
 int reader_brokers(struct reader *r, struct err *err)
 {
+	struct config_stream stream;
+	struct config_query query;
+	struct admin_batch batch;
+	struct str *names;
 	size_t live_count = 0;
 	int rc = reader_broker_ids(r, err);
 
-	if (rc == 0)
-		rc = reader_broker(r, SPEC_BROKER_DEFAULT, err);
+	if (rc < 0)
+		return rc;
+	names = arena_array(&r->into->arena, r->broker_count + 1, sizeof(*names));
+	names[0] = reader_broker_name(r, SPEC_BROKER_DEFAULT);
+	for (size_t i = 0; i < r->broker_count; i++)
+		names[i + 1] = reader_broker_name(r, r->broker_ids[i]);
+	query = reader_query(r, CONFIG_RESOURCE_BROKER, names, r->broker_count + 1);
+	admin_batch_init(&batch, r->client, false);
+	admin_configs_start(&stream, &batch, &query);
+	rc = reader_next_broker(r, &stream, SPEC_BROKER_DEFAULT, err);
 	for (size_t i = 0; rc == 0 && i < r->broker_count; i++) {
-		rc = reader_broker(r, r->broker_ids[i], err);
+		rc = reader_next_broker(r, &stream, r->broker_ids[i], err);
 		/* A broker that has failed is listed until it is fenced. */
 		if (rc == E_NOT_FOUND) {
 			r->misses_broker = true;
@@ -340,6 +433,7 @@ int reader_brokers(struct reader *r, struct err *err)
 			r->broker_ids[live_count++] = r->broker_ids[i];
 		}
 	}
+	admin_batch_fini(&batch);
 	if (rc == 0)
 		r->broker_count = live_count;
 	return rc < 0 ? rc : spec_sort(r->into, err);
@@ -347,13 +441,16 @@ int reader_brokers(struct reader *r, struct err *err)
 
 int reader_broker_catalog(struct reader *r, struct spec_configs *out, struct err *err)
 {
+	struct describe_configs_response_result *result;
 	int rc = reader_broker_ids(r, err);
 
 	if (rc == 0 && r->broker_count == 0)
 		rc = err_set(err, E_NOT_FOUND, "the cluster has no live broker");
-	return rc < 0 ? rc
-		      : reader_describe_broker(r, r->broker_ids[0], CONFIG_SOURCE_UNKNOWN, out,
-					       err);
+	if (rc == 0)
+		rc = reader_describe_broker(r, r->broker_ids[0], &result, err);
+	if (rc == 0)
+		*out = reader_configs(r, result, CONFIG_SOURCE_UNKNOWN);
+	return rc;
 }
 
 /* ---- ACLs and quotas ------------------------------------------------------------------------- */
@@ -384,8 +481,7 @@ static void reader_take_acls(struct reader *r, const struct describe_acls_respon
 
 int reader_acls(struct reader *r, const struct acl *filter, struct err *err)
 {
-	struct call call = {.api_key = API_DESCRIBE_ACLS,
-			    .request = acls_describe_request(&r->into->arena, filter)};
+	struct call call = reader_acls_call(r, filter);
 	int rc = reader_call(r, &call, err);
 	const struct describe_acls_response *response = call.response;
 
@@ -431,9 +527,7 @@ static void reader_take_quota(struct spec *spec,
 
 int reader_quotas(struct reader *r, struct err *err)
 {
-	/* No component and not strict: every entity. */
-	struct call call = {.api_key = API_DESCRIBE_CLIENT_QUOTAS,
-			    .request = WIRE_NEW(&r->into->arena, describe_client_quotas_request)};
+	struct call call = reader_quotas_call(r);
 	int rc = reader_call(r, &call, err);
 	const struct describe_client_quotas_response *response = call.response;
 

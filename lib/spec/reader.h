@@ -3,6 +3,7 @@
 #ifndef KAVKA_SPEC_READER_H
 #define KAVKA_SPEC_READER_H
 
+#include "client/admin_batch.h"
 #include "spec/spec_int.h"
 
 struct reader {
@@ -16,7 +17,15 @@ struct reader {
 	int32_t *broker_ids;
 	size_t broker_count;
 	bool misses_broker; /* replicas are offline, or a broker left during reader_brokers() */
+	struct call *prefetched[4];
+	size_t prefetched_count;
+	struct admin_batch *batch; /* of these calls */
 };
+
+/* Sends the requests for all topics, ACLs or quotas together, as far as `sections` has them. The
+ * functions below then use these responses, so they must not be given a name or a narrower filter.
+ * Borrows the batch for as long as the reader is used. */
+void reader_prefetch(struct reader *r, struct admin_batch *batch, unsigned sections);
 
 MUST_USE int reader_broker_ids(struct reader *r, struct err *err);
 /* Adds the topics without their configs: all that are visible, or the one with a non-null `name`.

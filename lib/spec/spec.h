@@ -162,6 +162,7 @@ struct spec_query {
 	/* ACLs, quotas and broker configs that the principal may not read, or that the cluster is
 	 * too old for, are left out with a note instead of failing the call. */
 	bool skips_unreadable;
+	bool skips_unsupported; /* the same, but only for APIs that the cluster lacks */
 	/* The topics count as partial unless hidden ones are ruled out, not only if there is a sign
 	 * of one. */
 	bool is_for_pruning;

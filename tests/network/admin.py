@@ -1,0 +1,245 @@
+#!/usr/bin/env python3
+"""Admin commands from afar, during an outage, and against a service that lacks admin APIs.
+
+KAVKA_BIN=build/debug/kavka tests/network/admin.py [unittest's arguments]
+"""
+
+import contextlib
+import json
+import os
+import signal
+import socket
+import socketserver
+import struct
+import subprocess
+import sys
+import tempfile
+import threading
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+SUPPORT = Path(__file__).resolve().parents[1] / "support"
+sys.path.insert(0, str(SUPPORT))
+from slow_link import HOST, SlowLink  # noqa: E402
+
+KAVKA = os.environ["KAVKA_BIN"]
+API_VERSIONS, DESCRIBE_CONFIGS, ALTER_CONFIGS = 18, 32, 33
+CLIENT_APIS = frozenset(range(API_VERSIONS + 1))
+PARTIAL = 7
+
+
+def free_ports(count):
+    output = subprocess.check_output([SUPPORT / "free-ports", str(count)])
+    return [int(port) for port in output.split()]
+
+
+class ApiFilter(socketserver.ThreadingTCPServer):
+    """A proxy whose ApiVersions responses list only the keys in `apis`."""
+
+    daemon_threads = True
+
+    def __init__(self, broker_port):
+        super().__init__((HOST, 0), None)
+        self.broker_port, self.apis = broker_port, CLIENT_APIS
+        threading.Thread(target=self.serve_forever, daemon=True).start()
+
+    def finish_request(self, client, _address):
+        with (
+            contextlib.suppress(OSError),
+            socket.create_connection((HOST, self.broker_port)) as broker,
+        ):
+            while request := self.receive(client):
+                broker.sendall(struct.pack(">i", len(request)) + request)
+                response = self.receive(broker)
+                if response and struct.unpack_from(">h", request)[0] == API_VERSIONS:
+                    response = self.restrict(response)
+                client.sendall(struct.pack(">i", len(response)) + response)
+
+    @staticmethod
+    def receive(sock):
+        size = int.from_bytes(sock.recv(4, socket.MSG_WAITALL), "big")
+        return sock.recv(size, socket.MSG_WAITALL)
+
+    def restrict(self, response):
+        """The correlation id and error code precede a compact array of 7-byte entries."""
+        end = 7 * response[6]
+        entries = [response[pos : pos + 7] for pos in range(7, end, 7)]
+        kept = [entry for entry in entries if struct.unpack_from(">h", entry)[0] in self.apis]
+        return response[:6] + bytes([len(kept) + 1]) + b"".join(kept) + response[end:]
+
+
+class ClusterTest(unittest.TestCase):
+    def setUp(self):
+        self.home = self.enterContext(tempfile.TemporaryDirectory())
+        self.link = self.enterContext(SlowLink())
+
+    def start_cluster(self, broker_count, forward):
+        """Node 0 is the controller, and fences no broker during a test. Clients reach a broker at
+        the port that `forward` returns for its own."""
+        directory = Path(tempfile.mkdtemp(dir=self.home))
+        cluster_id = subprocess.check_output([KAVKA, "storage", "random-uuid"], text=True).strip()
+        voter, *ports = free_ports(1 + 2 * broker_count)
+        roles = [f"process.roles=controller\nlisteners=CONTROLLER://{HOST}:{voter}"]
+        addresses = []
+        for near, far in zip(ports[::2], ports[1::2], strict=True):
+            addresses.append(f"{HOST}:{forward(far)}")
+            roles.append(f"""
+                process.roles=broker
+                listeners=NEAR://{HOST}:{near},FAR://{HOST}:{far}
+                advertised.listeners=NEAR://{HOST}:{near},FAR://{addresses[-1]}
+                inter.broker.listener.name=NEAR""")
+        self.near, self.far, self.nodes = f"{HOST}:{ports[0]}", addresses[0], []
+        for node_id, role in enumerate(roles):
+            config = directory / f"{node_id}.properties"
+            config.write_text(f"""{role}
+                node.id={node_id}
+                log.dirs={directory}/{node_id}
+                listener.security.protocol.map=NEAR:PLAINTEXT,FAR:PLAINTEXT,CONTROLLER:PLAINTEXT
+                controller.listener.names=CONTROLLER
+                controller.quorum.voters=0@{HOST}:{voter}
+                offsets.topic.replication.factor=1
+                transaction.state.log.replication.factor=1
+                transaction.state.log.min.isr=1
+                broker.session.timeout.ms=600000\n""")
+            subprocess.check_output([KAVKA, "storage", "format", "-c", config, "-t", cluster_id])
+            node = subprocess.Popen(
+                [KAVKA, "broker", config], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
+            )
+            self.addCleanup(node.wait)
+            self.addCleanup(node.kill)
+            self.nodes.append(node)
+        self.kavka(f"wait --brokers {broker_count}", server=self.near)
+
+    def kavka(self, line, status=0, server=None, stdin=""):
+        done = subprocess.run(
+            [KAVKA, *line.split(), "-b", server or self.far],
+            input=stdin,
+            env={**os.environ, "HOME": self.home, "XDG_CONFIG_HOME": self.home},
+            capture_output=True,
+            text=True,
+            timeout=120,
+            check=False,
+        )
+        self.assertEqual(done.returncode, status, f"{line}: {done.stderr}")
+        return done
+
+    def create(self, topics, options):
+        self.kavka(f"topics create {' '.join(topics)} {options}", server=self.near)
+        self.kavka("wait" + "".join(f" --topic {topic}" for topic in topics), server=self.near)
+
+
+class RoundTrips(ClusterTest):
+    """The bounds separate a constant from a count per topic; tests/bench has the exact figures."""
+
+    def assert_round_trips(self, line, limit, server=None):
+        self.link.rtt_ms = 20
+        self.link.reset_round_trips()
+        output = self.kavka(line, server=server).stdout
+        self.assertLessEqual(self.link.round_trips, limit, line)
+        return output
+
+    def test_topics_share_requests(self):
+        self.start_cluster(2, self.link.forward)
+        topics = [f"t{i:03}" for i in range(260)]  # more than fit into one request
+        self.create(topics, "-p 1 -r 1")
+        for line, key in [
+            ("configs set t.* retention.ms=1d", "entityName"),
+            ("configs describe t.*", "entityName"),
+            ("topics describe --sizes --partition-size-limit-per-response 5", "topic"),
+            ("topics alter t.* -p 2 --replica-assignment 1,2 --dry-run", "topic"),
+        ]:
+            with self.subTest(line):
+                output = self.assert_round_trips(f"{line} --json", 12)
+                self.assertCountEqual([json.loads(row)[key] for row in output.splitlines()], topics)
+
+    def test_verify_fetches_partitions_together(self):
+        self.start_cluster(1, self.link.forward)
+        source = self.near
+        self.create(["t"], "-p 100 -r 1")
+        lines = "".join(f"{i}\tv\n" for i in range(1000))
+        self.kavka("producer t --reader-property parse.key=true", stdin=lines)
+        # This one exceeds the memory for prefetching, so its cursors fetch the rest themselves.
+        self.create(["wide"], "-p 1 -r 1")
+        self.kavka("producer wide", server=source, stdin=("x" * 100_000 + "\n") * 100)
+        self.start_cluster(1, self.link.forward)
+        self.kavka(f"migrate --to {self.near}", server=source)
+        self.assert_round_trips(f"migrate --to {self.far} --topic t --verify", 60, server=source)
+        self.kavka(f"migrate --to {self.near} --verify", server=source)
+
+
+class Outage(ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.start_cluster(3, self.link.forward)
+        self.create(["t"], "--replica-assignment 1,2,3")
+
+    def describe_all(self, status):
+        lines = [
+            "topics describe t --sizes",
+            "configs describe --entity-type brokers",
+            "log-dirs --json",
+            "offsets --topic t --count",
+        ]
+        with ThreadPoolExecutor(len(lines)) as pool:
+            return list(pool.map(lambda line: self.kavka(line, status), lines))
+
+    def test_a_distant_cluster_is_no_outage(self):
+        self.link.rtt_ms = 600
+        self.assertEqual([done.stderr for done in self.describe_all(0)], [""] * 4)
+
+    def test_describes_print_what_is_known(self):
+        self.nodes[0].send_signal(signal.SIGSTOP)
+        self.nodes[2].send_signal(signal.SIGSTOP)
+        self.nodes[3].kill()
+        topics, configs, log_dirs, offsets = self.describe_all(PARTIAL)
+        self.assertIn("Partition: 2", topics.stdout)
+        self.assertIn("cannot list the reassignments", topics.stderr)
+        self.assertIn("configs for broker 1", configs.stdout)
+        self.assertEqual(json.loads(log_dirs.stdout)["broker"], 1)
+        for done in (topics, configs, log_dirs):
+            self.assertRegex(done.stderr, "broker 2 (does not respond|is unavailable)")
+            self.assertIn("broker 3 is unavailable", done.stderr)
+        self.assertEqual(offsets.stdout, "t:0:0:0:0\n")
+        self.assertRegex(offsets.stderr, "t-1: .*\n.*t-2: ")
+
+
+class MissingApis(ClusterTest):
+    def setUp(self):
+        super().setUp()
+        self.start_cluster(1, self.start_filter)
+        self.create(["t"], "-p 1 -r 1 --config segment.ms=7000000 --config flush.ms=5")
+
+    def start_filter(self, port):
+        self.service = self.enterContext(ApiFilter(port))
+        self.addCleanup(self.service.shutdown)
+        return self.service.server_address[1]
+
+    def test_reading_names_what_is_left_out(self):
+        self.assertIn("CreateTopics", self.kavka("wait").stderr)
+        self.assertIn("DescribeLogDirs", self.kavka("wait --in-sync").stderr)
+        self.assertIn("DescribeConfigs", self.kavka("topics describe t").stderr)
+        self.assertIn("DescribeConfigs", self.kavka("configs describe t", 1).stderr)
+        self.assertIn("left out: topic configs", self.kavka("export").stderr)
+        self.service.apis |= {DESCRIBE_CONFIGS}
+        export = self.kavka("export")
+        self.assertIn("segment.ms", export.stdout)
+        self.assertNotIn("quotas", export.stdout)
+        self.assertIn("DescribeAcls", export.stderr)
+        self.assertIn("DescribeClientQuotas", export.stderr)
+        self.kavka("export --only quotas", 1)
+
+    def test_altering_keeps_the_other_overrides(self):
+        self.service.apis |= {DESCRIBE_CONFIGS, ALTER_CONFIGS}
+        self.kavka("configs set t segment.ms=1h --dry-run")
+        self.kavka("configs set t retention.ms=1s --delete-config flush.ms")
+        self.create(["later"], "-p 1 -r 1")  # the broker applies metadata in order
+        configs = json.loads(self.kavka("configs describe t --json").stdout)["configs"]
+        self.assertEqual(
+            {config["name"]: config["value"] for config in configs},
+            {"retention.ms": "1000", "segment.ms": "7000000"},
+        )
+
+
+if __name__ == "__main__":
+    unittest.main()
