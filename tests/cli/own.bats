@@ -326,7 +326,8 @@ peer()
 	local broker
 
 	broker=$("$support_dir/broker" start "$PWD/away" advertised.listeners=PLAINTEXT://127.0.0.1:1)
-	run --separate-stderr timeout 60 "$KAVKA_BIN" topics -b "$broker" --create --topic a
+	timeout 60 "$KAVKA_BIN" topics -b "$broker" --create --topic a --wait
+	run --separate-stderr timeout 60 "$KAVKA_BIN" topics -b "$broker" --list --sizes
 	expect 3
 	err "kavka topics: $broker answers, but what the brokers advertise cannot be reached from here: broker 1: 127.0.0.1:1: connection refused (check advertised.listeners of the brokers); for a tunnel, run kavka doctor"
 	run --separate-stderr timeout 60 kafka-consumer-groups --bootstrap-server "$broker" --list
