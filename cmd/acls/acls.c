@@ -5,6 +5,7 @@
 
 #include "base/mem.h"
 #include "client/acls.h"
+#include "client/admin_batch.h"
 #include "client/client.h"
 #include "output/escape.h"
 #include "output/json_out.h"
@@ -116,7 +117,7 @@ const struct command cmd_acls = {
 struct acls {
 	struct run *run;
 	const struct acls_args *args;
-	struct client *client;
+	struct admin_batch batch;
 	enum output_format format;
 	struct grid grid;
 };
@@ -314,13 +315,28 @@ struct acl_list {
 };
 
 /* Appends the ACLs that the filter's resource has. */
-static int describe(struct acls *c, const struct acl *resource, struct acl_list *list,
-		    struct err *err)
+static struct call *describe_start(struct acls *c, const struct acl *resource)
 {
-	struct arena *a = &c->run->arena;
-	struct describe_acls_response *response;
-	int rc = client_call(c->client, TO_ANY, API_DESCRIBE_ACLS,
-			     acls_describe_request(a, resource), a, (void **)&response, NULL, err);
+	struct call call = {.api_key = API_DESCRIBE_ACLS,
+			    .request = acls_describe_request(&c->run->arena, resource)};
+
+	return admin_batch_add(&c->batch, call);
+}
+
+/* One call for each resource. */
+static struct call **describe_start_all(struct acls *c, const struct wanted_list *wanted)
+{
+	struct call **calls = arena_array(&c->run->arena, wanted->count + 1, sizeof(struct call *));
+
+	for (size_t i = 0; i < wanted->count; i++)
+		calls[i] = describe_start(c, &wanted->items[i].resource);
+	return calls;
+}
+
+static int describe_await(struct acls *c, struct call *call, struct acl_list *list, struct err *err)
+{
+	int rc = admin_batch_await(&c->batch, call, err);
+	const struct describe_acls_response *response = call->response;
 
 	if (rc == 0 && response->error_code != KERR_NONE)
 		rc = kafka_error_set(err, response->error_code, response->error_message);
@@ -345,6 +361,7 @@ static int acls_list(struct acls *c, const struct wanted_list *wanted, struct er
 	const struct acl any = ACL_FILTER_ALL;
 	const struct opt_list *principals = &c->args->principals;
 	struct str *names = arena_array(&c->run->arena, principals->count + 1, sizeof(*names));
+	struct call **calls = describe_start_all(c, wanted);
 	struct acl_list all = {0};
 	size_t kept = 0;
 	int rc = 0;
@@ -357,9 +374,9 @@ static int acls_list(struct acls *c, const struct wanted_list *wanted, struct er
 				    principals->items[i]);
 	}
 	if (rc == 0 && wanted->count == 0)
-		rc = describe(c, &any, &all, err);
+		rc = describe_await(c, describe_start(c, &any), &all, err);
 	for (size_t i = 0; rc == 0 && i < wanted->count; i++)
-		rc = describe(c, &wanted->items[i].resource, &all, err);
+		rc = describe_await(c, calls[i], &all, err);
 	if (rc < 0) {
 		free(all.items);
 		return rc;
@@ -383,15 +400,18 @@ static int acls_list(struct acls *c, const struct wanted_list *wanted, struct er
 
 /* ---- Add ------------------------------------------------------------------------------------- */
 
-static int create(struct acls *c, const struct acl *all, size_t count, struct err *err)
-{
-	struct arena *a = &c->run->arena;
-	struct create_acls_request *request = acls_create_request(a, all, count);
-	struct create_acls_response *response;
-	int rc;
+/* The entries of one resource. */
+struct addition {
+	struct acl *fresh, *existing;
+	size_t fresh_count, existing_count;
+	struct call *call; /* that creates the fresh ones */
+};
 
-	rc = client_call(c->client, TO_CONTROLLER, API_CREATE_ACLS, request, a, (void **)&response,
-			 NULL, err);
+static int create_await(struct acls *c, struct call *call, struct err *err)
+{
+	int rc = admin_batch_await(&c->batch, call, err);
+	const struct create_acls_response *response = call->response;
+
 	for (int32_t i = 0; rc == 0 && i < response->results_count; i++)
 		if (response->results[i].error_code != KERR_NONE)
 			rc = kafka_error_set(err, response->results[i].error_code,
@@ -405,31 +425,51 @@ static bool has_acl(const struct acl_list *sorted, const struct acl *acl)
 	       bsearch(acl, sorted->items, sorted->count, sizeof(*acl), acl_order);
 }
 
-/* Those that are there already are named, the others added. */
-static int add_one(struct acls *c, const struct wanted *w, struct err *err)
+static int add_start(struct acls *c, const struct wanted *w, struct call *described,
+		     struct addition *add, struct err *err)
 {
-	struct acl *fresh = arena_array(&c->run->arena, w->entry_count, sizeof(*fresh));
+	struct call call = {.target = TO_CONTROLLER, .api_key = API_CREATE_ACLS};
+	struct arena *a = &c->run->arena;
 	struct acl_list known = {0};
-	size_t count = 0;
-	int rc = describe(c, &w->resource, &known, err);
+	int rc = describe_await(c, described, &known, err);
 
+	add->fresh = arena_array(a, w->entry_count, sizeof(*add->fresh));
+	add->existing = arena_array(a, w->entry_count, sizeof(*add->existing));
 	if (known.count > 1)
 		qsort(known.items, known.count, sizeof(*known.items), acl_order);
 	for (size_t i = 0; rc == 0 && i < w->entry_count; i++) {
-		const struct acl *acl = &w->entries[i];
+		if (has_acl(&known, &w->entries[i]))
+			add->existing[add->existing_count++] = w->entries[i];
+		else
+			add->fresh[add->fresh_count++] = w->entries[i];
+	}
+	free(known.items);
+	if (add->fresh_count == 0)
+		return rc;
+	call.request = acls_create_request(a, add->fresh, add->fresh_count);
+	add->call = admin_batch_add(&c->batch, call);
+	return 0;
+}
 
-		if (!has_acl(&known, acl))
-			fresh[count++] = *acl;
-		else if (c->format == OUTPUT_JSON)
+static int add_report(struct acls *c, const struct wanted *w, const struct addition *add,
+		      struct err *err)
+{
+	const struct acl *fresh = add->fresh;
+	size_t count = add->fresh_count;
+	int rc;
+
+	for (size_t i = 0; i < add->existing_count; i++) {
+		const struct acl *acl = &add->existing[i];
+
+		if (c->format == OUTPUT_JSON)
 			print_json(acl, "exists");
 		else
 			output_say("Acl (pattern=ResourcePattern" RESOURCE_FORMAT
 				   ", entry=" ENTRY_FORMAT ") already exists.\n",
 				   RESOURCE_ARGS(acl), ENTRY_ARGS(acl));
 	}
-	free(known.items);
-	if (rc < 0 || count == 0)
-		return rc;
+	if (count == 0)
+		return 0;
 	if (c->format != OUTPUT_JSON) {
 		output_say("Adding ACLs for resource `ResourcePattern" RESOURCE_FORMAT "`: \n ",
 			   RESOURCE_ARGS(&w->resource));
@@ -437,9 +477,29 @@ static int add_one(struct acls *c, const struct wanted *w, struct err *err)
 			output_say("\t" ENTRY_FORMAT "\n", ENTRY_ARGS(&fresh[i]));
 		output_say("\n");
 	}
-	rc = create(c, fresh, count, err);
+	rc = create_await(c, add->call, err);
 	for (size_t i = 0; rc == 0 && c->format == OUTPUT_JSON && i < count; i++)
 		print_json(&fresh[i], "added");
+	return rc;
+}
+
+/* Every request that was sent is reported, also after a failure. Returns the first error. */
+static int acls_add(struct acls *c, const struct wanted_list *wanted, struct err *err)
+{
+	struct addition *adds = arena_array(&c->run->arena, wanted->count + 1, sizeof(*adds));
+	struct call **described = describe_start_all(c, wanted);
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < wanted->count; i++)
+		rc = add_start(c, &wanted->items[i], described[i], &adds[i], err);
+	for (size_t i = 0; i < wanted->count; i++) {
+		struct err why = {0};
+
+		if (add_report(c, &wanted->items[i], &adds[i], &why) < 0 && rc == 0) {
+			*err = why;
+			rc = why.code;
+		}
+	}
 	return rc;
 }
 
@@ -461,11 +521,9 @@ static void print_question(const struct wanted *w)
 		   RESOURCE_ARGS(&w->resource));
 }
 
-/* 1: yes, 0: no. Scripts say --force; under kavka's name they are not asked. */
-static int remove_ask(const struct acls *c, const struct wanted *w, struct err *err)
+/* 1: yes, 0: no. */
+static int remove_ask(const struct wanted *w, struct err *err)
 {
-	if (c->args->force || (!c->run->is_apache && !isatty(STDIN_FILENO)))
-		return 1;
 	print_question(w);
 	if (!isatty(STDIN_FILENO))
 		return err_set(err, E_INVALID, "nobody is there to answer: say --force");
@@ -512,20 +570,47 @@ static int remove_take(const struct acls *c, const struct delete_acls_response *
 	return rc;
 }
 
-static int remove_one(struct acls *c, const struct wanted *w, struct err *err)
+/* Returns the first error. */
+static int remove_all(struct acls *c, const struct wanted *items, size_t count, struct err *err)
 {
 	struct arena *a = &c->run->arena;
-	struct delete_acls_request *request;
-	struct delete_acls_response *response;
-	int rc = remove_ask(c, w, err);
+	struct call **calls = arena_array(a, count + 1, sizeof(struct call *));
+	int rc = 0;
 
-	if (rc <= 0)
-		return rc;
-	request = acls_delete_request(a, w->entry_count ? w->entries : &w->resource,
-				      MAX(w->entry_count, 1));
-	rc = client_call(c->client, TO_CONTROLLER, API_DELETE_ACLS, request, a, (void **)&response,
-			 NULL, err);
-	return rc < 0 ? rc : remove_take(c, response, err);
+	for (size_t i = 0; i < count; i++) {
+		struct call call = {.target = TO_CONTROLLER, .api_key = API_DELETE_ACLS};
+		const struct wanted *w = &items[i];
+
+		call.request = acls_delete_request(a, w->entry_count ? w->entries : &w->resource,
+						   MAX(w->entry_count, 1));
+		calls[i] = admin_batch_add(&c->batch, call);
+	}
+	for (size_t i = 0; i < count; i++) {
+		struct err why = {0};
+		bool has_failed = admin_batch_await(&c->batch, calls[i], &why) < 0 ||
+				  remove_take(c, calls[i]->response, &why) < 0;
+
+		if (has_failed && rc == 0) {
+			*err = why;
+			rc = why.code;
+		}
+	}
+	return rc;
+}
+
+/* Scripts say --force; under kavka's name they are not asked. */
+static int acls_remove(struct acls *c, const struct wanted_list *wanted, struct err *err)
+{
+	int rc = 0;
+
+	if (c->args->force || (!c->run->is_apache && !isatty(STDIN_FILENO)))
+		return remove_all(c, wanted->items, wanted->count, err);
+	for (size_t i = 0; rc == 0 && i < wanted->count; i++) {
+		rc = remove_ask(&wanted->items[i], err);
+		if (rc > 0)
+			rc = remove_all(c, &wanted->items[i], 1, err);
+	}
+	return rc;
 }
 
 /* ---- The run --------------------------------------------------------------------------------- */
@@ -572,12 +657,14 @@ static int acls_run(struct run *run, void *data)
 		rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc < 0)
 		return acls_failure(run, &err);
-	c.client = connection.client;
+	admin_batch_init(&c.batch, connection.client, false);
 	if (args->list)
 		rc = acls_list(&c, &wanted, &err);
-	for (size_t i = 0; rc == 0 && !args->list && i < wanted.count; i++)
-		rc = args->add ? add_one(&c, &wanted.items[i], &err)
-			       : remove_one(&c, &wanted.items[i], &err);
+	else if (args->add)
+		rc = acls_add(&c, &wanted, &err);
+	else
+		rc = acls_remove(&c, &wanted, &err);
+	admin_batch_fini(&c.batch);
 	connect_close(&connection);
 	return rc < 0 ? acls_failure(run, &err) : EXIT_OK;
 }

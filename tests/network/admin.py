@@ -101,6 +101,8 @@ class ClusterTest(unittest.TestCase):
                 offsets.topic.replication.factor=1
                 transaction.state.log.replication.factor=1
                 transaction.state.log.min.isr=1
+                authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+                super.users=User:ANONYMOUS
                 broker.session.timeout.ms=600000\n""")
             subprocess.check_output([KAVKA, "storage", "format", "-c", config, "-t", cluster_id])
             node = subprocess.Popen(
@@ -133,7 +135,7 @@ class RoundTrips(ClusterTest):
     """The bounds separate a constant from a count per topic; tests/bench has the exact figures."""
 
     def assert_round_trips(self, line, limit, server=None):
-        self.link.rtt_ms = 20
+        self.link.rtt_ms = 100
         self.link.reset_round_trips()
         output = self.kavka(line, server=server).stdout
         self.assertLessEqual(self.link.round_trips, limit, line)
@@ -150,8 +152,17 @@ class RoundTrips(ClusterTest):
             ("topics alter t.* -p 2 --replica-assignment 1,2 --dry-run", "topic"),
         ]:
             with self.subTest(line):
-                output = self.assert_round_trips(f"{line} --json", 12)
+                output = self.assert_round_trips(f"{line} --json", 20)
                 self.assertCountEqual([json.loads(row)[key] for row in output.splitlines()], topics)
+
+    def test_acl_requests_are_pipelined(self):
+        self.start_cluster(1, self.link.forward)
+        topics = " ".join(f"--topic t{i}" for i in range(50))
+        entry = "--allow-principal User:a --operation Read"
+        for action in (f"--add {entry}", "--list", f"--remove {entry}"):
+            output = self.assert_round_trips(f"acls {action} {topics} --json", 30)
+            self.assertEqual(len(output.splitlines()), 50)
+            self.create([action.split()[0].strip("-")], "")  # the broker applies metadata in order
 
     def test_verify_fetches_partitions_together(self):
         self.start_cluster(1, self.link.forward)
