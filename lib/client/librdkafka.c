@@ -3,11 +3,13 @@
 #include "auth/jaas.h"
 #include "auth/kerberos.h"
 #include "base/buf.h"
+#include "base/text_list.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #define KAFKA_SECURITY "org.apache.kafka.common.security."
+#define DEFAULT_PORT ":9092"
 
 /* The first matching row applies. */
 static const struct translation {
@@ -67,8 +69,34 @@ static const struct translation *translation_find(const struct prop *prop)
 	return NULL;
 }
 
+const char *librdkafka_kafka_key(const char *key)
+{
+	for (size_t i = 0; i < ARRAY_LEN(translations); i++)
+		if (translations[i].to_key && strcmp(translations[i].key, key) == 0)
+			return translations[i].to_key;
+	return key;
+}
+
+/* A store that is described in both dialects is taken from Kafka's keys as a whole. */
+static void remove_duplicate_stores(struct props *p)
+{
+	if (props_get(p, "ssl.truststore.location") ||
+	    props_get(p, "ssl.truststore.certificates")) {
+		props_remove(p, "ssl.ca.location");
+		props_remove(p, "ssl.ca.pem");
+	}
+	if ((props_get(p, "ssl.keystore.location") || props_get(p, "ssl.keystore.key")) &&
+	    (props_get(p, "ssl.certificate.location") || props_get(p, "ssl.certificate.pem"))) {
+		props_remove(p, "ssl.certificate.location");
+		props_remove(p, "ssl.certificate.pem");
+		props_remove(p, "ssl.key.location");
+		props_remove(p, "ssl.key.pem");
+	}
+}
+
 void librdkafka_translate(struct props *props)
 {
+	remove_duplicate_stores(props);
 	for (size_t i = props->count; i-- > 0;) {
 		struct prop *prop = &props->items[i];
 		const struct translation *t = translation_find(prop);
@@ -105,6 +133,28 @@ static bool line_is_kcat_credential(const char *line)
 	return false;
 }
 
+/* librdkafka accepts a broker without a port. */
+static void add_default_ports(struct props *props)
+{
+	const char *servers = props_get(props, "bootstrap.servers");
+	struct text_list list = text_list_of(&props->arena, ",");
+	bool is_changed = false;
+
+	if (!servers || strchr(servers, '$')) /* a config provider's variable */
+		return;
+	for (char *rest = arena_strdup(&props->arena, servers); rest;) {
+		const char *server = strsep(&rest, ", \t"), *colon = strrchr(server, ':');
+		bool has_port = colon && colon[1] != '/' && !strchr(colon, ']');
+
+		if (!*server)
+			continue;
+		text_list_add(&list, "%s%s", server, has_port ? "" : DEFAULT_PORT);
+		is_changed |= !has_port;
+	}
+	if (is_changed)
+		props_set(props, "bootstrap.servers", list.text);
+}
+
 int librdkafka_read(struct props *props, const char *path, struct err *err)
 {
 	bool is_literal = false;
@@ -130,6 +180,7 @@ int librdkafka_read(struct props *props, const char *path, struct err *err)
 	if (rc < 0)
 		return err_add(err, rc, "%s", path);
 	librdkafka_translate(props);
+	add_default_ports(props);
 	return 0;
 }
 

@@ -12,6 +12,9 @@
  * Kafka's wins. */
 void librdkafka_translate(struct props *props);
 
+/* Kafka's name for a config; `key` itself if it has no other. */
+const char *librdkafka_kafka_key(const char *key);
+
 /* props_read() for a client's file in either dialect, translated. */
 MUST_USE int librdkafka_read(struct props *props, const char *path, struct err *err);
 

@@ -50,6 +50,19 @@ static void login_warn_unused(const struct login_setup *s, enum client_config_ke
 		say_warn("%s has no effect on this login", client_config_rows[key].name);
 }
 
+/* A file for both dialects may repeat the JAAS config's credentials; only a difference matters. */
+static void login_warn_overridden(const struct login_setup *s, enum client_config_key key,
+				  const char *used)
+{
+	const char *value = login_text(s, key);
+
+	if (!used || !*used)
+		login_warn_unused(s, key);
+	else if (value && strcmp(value, used) != 0)
+		say_warn("%s is ignored: the JAAS config takes precedence",
+			 client_config_rows[key].name);
+}
+
 static int login_check_trust(const struct login_setup *s, enum client_config_key key,
 			     struct err *err)
 {
@@ -233,6 +246,8 @@ int client_login_init(struct sasl_login *out, const struct client_config *cfg, c
 	if (rc < 0)
 		return rc;
 
+	login_warn_overridden(&s, CC_SASL_USERNAME, out->user);
+	login_warn_overridden(&s, CC_SASL_PASSWORD, out->password);
 	if (out->bearer) {
 		rc = login_oauth(&s, err);
 	} else {
