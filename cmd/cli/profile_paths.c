@@ -1,6 +1,8 @@
 /* Makes the file names in client configs absolute, so that a profile works from any directory. */
 #include "cmd/cli/profile.h"
 
+#include "output/escape.h"
+
 #include <libgen.h>
 #include <limits.h>
 #include <stdlib.h>
@@ -46,6 +48,22 @@ static const char *paths_resolve_within(const char *value, const char *open, cha
 	return arena_printf(a, "%s%s", head, value);
 }
 
+/* Resolves the program of a shell command, if it is a plain relative path such as ./get-token. */
+static const char *command_resolve(const char *command, const char *origin, struct arena *a)
+{
+	size_t len = strcspn(command, " \t;&|<>");
+	const char *program = arena_strndup(a, command, len);
+	struct out word;
+
+	if (*program == '/' || !strchr(program, '/') || strpbrk(program, "\"'\\$`=~*?[("))
+		return command;
+	out_init(&word, SIZE_MAX / 2);
+	escape_shell(&word, str_of(path_resolve(program, origin, a)));
+	command = arena_printf(a, "%.*s%s", (int)word.len, (char *)word.data, command + len);
+	out_fini(&word);
+	return command;
+}
+
 static bool key_names_file(const char *key)
 {
 	const char *last = strrchr(key, '.');
@@ -62,6 +80,8 @@ void profile_resolve_paths(struct props *props, const char *origin)
 
 		if (key_names_file(key))
 			value = path_resolve(value, origin, a);
+		if (strcmp(key, "kavka.sasl.token.command") == 0)
+			value = command_resolve(value, origin, a);
 		if (strcmp(key, "sasl.jaas.config") == 0) {
 			value = paths_resolve_within(value, "keyTab=\"", '"', origin, a);
 			value = paths_resolve_within(value, ".location=\"", '"', origin, a);

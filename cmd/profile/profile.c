@@ -186,11 +186,37 @@ static int key_check(const char *key, const char *value, struct err *err)
 	return rc;
 }
 
+/* Applies KEY=VALUE operands to `props`. An empty value clears the config under both its names. */
+static int profile_read_pairs(const struct run *run, struct props *props, struct err *err)
+{
+	struct props pairs;
+	int rc = 0;
+
+	props_init(&pairs);
+	for (unsigned i = 1; rc == 0 && i < run->word_count; i++)
+		rc = props_set_pair(&pairs, run->words[i], err);
+	for (size_t i = pairs.count; i-- > 0;) {
+		const char *key = pairs.items[i].key;
+
+		if (*pairs.items[i].value)
+			continue;
+		props_set(props, key, "");
+		props_set(props, librdkafka_kafka_key(key), "");
+		props_remove(&pairs, key);
+	}
+	librdkafka_translate(&pairs);
+	for (size_t i = 0; i < pairs.count; i++)
+		props_set(props, pairs.items[i].key, pairs.items[i].value);
+	props_fini(&pairs);
+	return rc;
+}
+
 /* What the options and the words behind the name say, put into the profile. */
 static int profile_fill(struct run *run, const struct profile_args *args, struct profiles *p,
 			struct err *err)
 {
-	struct props props, pairs;
+	const char *host_check = client_config_rows[CC_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM].name;
+	struct props props;
 	int rc = 0;
 
 	/* As from an unset variable: the profile would silently connect to the default server. */
@@ -199,13 +225,11 @@ static int profile_fill(struct run *run, const struct profile_args *args, struct
 	props_init(&props);
 	if (args->from)
 		rc = librdkafka_read(&props, args->from, err);
-	props_init(&pairs);
-	for (unsigned i = 1; rc == 0 && i < run->word_count; i++)
-		rc = props_set_pair(&pairs, run->words[i], err);
-	librdkafka_translate(&pairs);
-	for (size_t i = 0; i < pairs.count; i++)
-		props_set(&props, pairs.items[i].key, pairs.items[i].value);
-	props_fini(&pairs);
+	/* In a file, the empty value disables the check; below, it would remove the key. */
+	if (props_get(&props, host_check) && !*props_get(&props, host_check))
+		props_set(&props, host_check, "none");
+	if (rc == 0)
+		rc = profile_read_pairs(run, &props, err);
 	profile_resolve_paths(&props, args->from);
 	if (args->bootstrap_server)
 		props_set(&props, "bootstrap.servers", args->bootstrap_server);

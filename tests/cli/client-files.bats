@@ -81,6 +81,45 @@ connects()
 	connects --command-config both
 }
 
+@test "client files: a store in both dialects is taken from Kafka's keys" {
+	printf '%s\n' ssl.{key,trust}store.type=PEM "ssl.keystore.location=$BATS_FILE_TMPDIR/store.pem" \
+		"ssl.truststore.certificates=$(tr '\n' ' ' <cert.pem)" >>client.conf
+	rm key.pem cert.pem
+	connects --command-config client.conf
+}
+
+@test "client files: a broker without a port is at 9092" {
+	echo 'metadata.broker.list=a, b:1,ssl://c,[::1]' >ports
+	"$KAVKA_BIN" profile import kcat ports
+	run "$KAVKA_BIN" profile show ports
+	out 'bootstrap.servers=a:9092,b:1,ssl://c:9092,[::1]:9092'
+}
+
+@test "client files: credentials that the JAAS config overrides get a warning" {
+	local jaas='sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required username="me" password="a\"\\u b";'
+
+	connects --command-config client.conf --command-property "$jaas"
+	echo sasl.username=other >>client.conf
+	run -0 "$KAVKA_BIN" topics list --command-config client.conf --command-property "$jaas"
+	out_has "sasl.username is ignored"
+}
+
+@test "client files: profile set removes a config by librdkafka's name" {
+	"$KAVKA_BIN" profile add here --from client.conf
+	"$KAVKA_BIN" profile set here ssl.{ca,certificate,key}.location=
+	run -0 "$KAVKA_BIN" profile show here
+	[[ $output != *location* ]]
+}
+
+@test "client files: a profile keeps a file's disabled host name check" {
+	printf '%s\n' bootstrap.servers=other.invalid:1 "kavka.address.map=other.invalid=$SECURE" \
+		ssl.endpoint.identification.algorithm= >>client.conf
+	"$KAVKA_BIN" profile add here --from client.conf
+	connects --profile here
+	"$KAVKA_BIN" profile set here ssl.endpoint.identification.algorithm=
+	run -4 "$KAVKA_BIN" topics list --profile here
+}
+
 @test "client files: a profile with relative paths works from any directory" {
 	"$KAVKA_BIN" profile add here --from client.conf
 	cd /
