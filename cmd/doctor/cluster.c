@@ -28,6 +28,21 @@
 
 /* ---- Metadata ----------------------------------------------------------------------------- */
 
+static const char *login_remedy(const char *mechanism)
+{
+	if (strcmp(mechanism, "GSSAPI") == 0)
+		return "the broker's log says why; its keytab may be older than its key in "
+		       "Kerberos";
+	if (strcmp(mechanism, "OAUTHBEARER") == 0)
+		return "check the credentials that obtain the token, and that the broker accepts "
+		       "its issuer, audience, scope and SASL extensions";
+	if (strcmp(mechanism, "AWS_MSK_IAM") == 0)
+		return "check the AWS identity (aws sts get-caller-identity), the region, and that "
+		       "a policy allows kafka-cluster:Connect";
+	return "check user name and password in sasl.jaas.config, or sasl.username and "
+	       "sasl.password (and, for SCRAM, that the user exists on the broker)";
+}
+
 bool doctor_metadata(struct doctor *d)
 {
 	struct err err = {0};
@@ -37,13 +52,8 @@ bool doctor_metadata(struct doctor *d)
 	if (rc == E_AUTH) {
 		const char *mechanism = client_config_str(d->config, CC_SASL_MECHANISM);
 
-		finding(d, LEVEL_FAIL, "auth", mechanism,
-			strcmp(mechanism, "GSSAPI") == 0
-				? "the broker's log says why; its keytab may be older than its key "
-				  "in Kerberos"
-				: "check user name and password in sasl.jaas.config (and, for "
-				  "SCRAM, that the user was made on the broker)",
-			"%s", err_message(&err));
+		finding(d, LEVEL_FAIL, "auth", mechanism, login_remedy(mechanism), "%s",
+			err_message(&err));
 		return false;
 	}
 	if (rc < 0) {

@@ -120,6 +120,10 @@ static unsigned check_bootstrap(struct doctor *d)
 		d->bootstrap = tunnel_map(&d->tunnel, (struct host_port){host, (uint16_t)port});
 		good++;
 	}
+	if (count == 0)
+		finding(d, LEVEL_FAIL, "bootstrap", "bootstrap.servers",
+			"specify a broker with --bootstrap-server HOST:PORT",
+			"no broker is configured");
 	if (good > 0 && good < count)
 		finding(d, LEVEL_INFO, "bootstrap", list, NULL,
 			"%u of %u servers will do; clients need one", good, count);
@@ -171,6 +175,12 @@ static int doctor_check(struct doctor *d, struct err *err)
 	if (rc < 0 || check_bootstrap(d) == 0)
 		return rc;
 	rc = doctor_client(d, err);
+	if (rc == E_AUTH || rc == E_UNREACHABLE) {
+		finding(d, LEVEL_FAIL, "auth", client_config_str(d->config, CC_SASL_MECHANISM),
+			"check the source of the credentials; no login was attempted", "%s",
+			err_message(err));
+		return 0;
+	}
 	if (rc < 0)
 		return rc;
 	finding_section(d, "cluster");

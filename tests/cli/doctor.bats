@@ -208,3 +208,9 @@ is_left()
 	run --separate-stderr doctor "$BROKER" --group "$T.nosuch"
 	finds "there is no such group" "check group.id"
 }
+
+@test "doctor: an empty list of bootstrap servers is a problem" {
+	run --separate-stderr "$KAVKA_BIN" doctor --command-property bootstrap.servers=
+	expect 1
+	finds "no broker is configured" "specify a broker"
+}
