@@ -55,10 +55,13 @@ static const char blocked_sql[] = WITHOUT_IDENTITY_SQL
 	" AND (pubupdate OR pubdelete) AND (puballtables OR c.oid IN"
 	"  (SELECT prrelid FROM pg_publication_rel WHERE prpubid = p.oid)) ORDER BY relname";
 
-/* All of them, except for captured ones ($2) that are append-only according to the statistics. */
+/* All of them, except for captured ones ($2, and their partitions) that are append-only according
+ * to the statistics. */
 static const char endangered_sql[] = WITHOUT_IDENTITY_SQL
-	" AND (c.oid <> ALL ($2::oid[]) OR pg_stat_get_tuples_updated(c.oid) > 0"
-	"  OR pg_stat_get_tuples_deleted(c.oid) > 0) ORDER BY relname";
+	" AND (c.oid <> ALL ($2::oid[]) AND NOT (relispartition AND c.oid IN"
+	"   (SELECT inhrelid FROM pg_inherits WHERE inhparent = ANY ($2::oid[])))"
+	"  OR pg_stat_get_tuples_updated(c.oid) > 0 OR pg_stat_get_tuples_deleted(c.oid) > 0)"
+	" ORDER BY relname";
 
 static const char *table_names(const struct cdc_listing *listing, struct arena *arena)
 {
