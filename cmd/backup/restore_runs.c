@@ -106,13 +106,7 @@ static bool run_is_selected(const struct restore *r, const struct backup_run *ru
 static int confine_settings(struct restore *r, struct err *err)
 {
 	struct str *names = arena_array(&r->job.run->arena, r->source.topic_count, sizeof(*names));
-	const struct str state_topic = STR_LIT(TRANSFER_STATE_TOPIC);
-	const struct spec_confinement to = {
-		.own = names,
-		.own_count = r->source.topic_count,
-		.related = &state_topic,
-		.related_count = 1,
-	};
+	const struct spec_confinement to = {.own = names, .own_count = r->source.topic_count};
 	int rc = 0;
 
 	for (size_t i = 0; i < r->source.topic_count; i++)

@@ -226,9 +226,8 @@ static int migrate_follow_up(void *ctx, struct err *err)
 
 	if (rc == 0)
 		rc = transfer_move_groups(m->transfer, m->groups, m->group_count, err);
-	if (rc == 0 && !m->has_applied_settings)
-		rc = settings_run(m, SETTINGS_APPLY, err);
-	m->has_applied_settings |= rc >= 0;
+	if (rc == 0)
+		rc = settings_update(m, err);
 	return MIN(rc, 0);
 }
 

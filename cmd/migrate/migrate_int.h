@@ -36,7 +36,8 @@ struct migrate {
 	struct transfer *transfer;
 	struct signals signals;
 	struct progress progress;
-	bool has_applied_settings;
+	uint64_t topics_hash; /* of the topic names when the settings were last applied */
+	bool has_applied_settings, has_confined_settings;
 	bool may_miss_topics; /* the source's ACLs seem to hide some */
 
 	struct arena group_arena;
@@ -59,6 +60,9 @@ MUST_USE int checks_rights(struct migrate *m, struct err *err);
 enum settings_step { SETTINGS_CHECK, SETTINGS_SHOW, SETTINGS_APPLY };
 /* Returns the number of ACLs and quotas that differ, or an error. */
 MUST_USE int settings_run(struct migrate *m, enum settings_step step, struct err *err);
+/* Applies them once. If they were confined, it does so again whenever the set of topics changes,
+ * since a narrowed ACL does not cover new ones. */
+MUST_USE int settings_update(struct migrate *m, struct err *err);
 
 /* report.c; these return whether all is as it should be. */
 bool report_migration(struct migrate *m);

@@ -2,6 +2,7 @@
  * machines and stay there; topics get what they inherited from them (transfer/targets.h). */
 #include "cmd/migrate/migrate_int.h"
 
+#include "base/map.h"
 #include "client/admin.h"
 #include "spec/confine.h"
 
@@ -19,12 +20,15 @@ static int settings_confine(struct migrate *m, struct spec *spec, struct err *er
 	to.own = own = arena_array(&spec->arena, to.own_count, sizeof(*own));
 	for (size_t i = 0; i < to.own_count; i++)
 		own[i] = topics[i]->target_name;
-	to.related = related =
-		arena_array(&spec->arena, source->topics_count + 1, sizeof(*related));
+	to.related = related = arena_array(&spec->arena, source->topics_count, sizeof(*related));
 	for (int32_t i = 0; i < source->topics_count; i++)
 		related[to.related_count++] = source->topics[i].name;
-	related[to.related_count++] = STR_LIT(TRANSFER_STATE_TOPIC);
-	return spec_confine(spec, m->target.client, &to, err);
+
+	size_t note_count = spec->notes.count;
+
+	rc = spec_confine(spec, m->target.client, &to, err);
+	m->has_confined_settings |= spec->notes.count > note_count;
+	return rc;
 }
 
 static int settings_plan(struct migrate *m, const struct spec *spec, enum settings_step step,
@@ -70,4 +74,24 @@ int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 	if (rc < 0 && rc != E_INTERRUPTED)
 		return err_add(err, rc, "ACLs and quotas (--exclude acls,quotas leaves them out)");
 	return rc;
+}
+
+int settings_update(struct migrate *m, struct err *err)
+{
+	struct transfer_topic *const *topics;
+	size_t count = transfer_topics(m->transfer, &topics);
+	uint64_t hash = 0;
+
+	for (size_t i = 0; i < count; i++)
+		hash ^= hash_bytes(topics[i]->name.data, topics[i]->name.len);
+	if (m->has_applied_settings && (!m->has_confined_settings || hash == m->topics_hash))
+		return 0;
+
+	int rc = settings_run(m, SETTINGS_APPLY, err);
+
+	if (rc < 0)
+		return rc;
+	m->has_applied_settings = true;
+	m->topics_hash = hash;
+	return 0;
 }

@@ -127,6 +127,24 @@ static void add_narrowed(struct spec *spec, struct spec_acl broad, int8_t patter
 	*spec_add_acl(spec) = broad;
 }
 
+/* These cannot be narrowed: the group and transactional ids that clients will use are unknown. */
+static void note_other_wildcards(struct confining *c)
+{
+	struct spec *spec = c->spec;
+
+	for (size_t i = 0; i < spec->acl_count; i++) {
+		const struct acl *acl = &spec->acls[i].acl;
+		const struct spec_change change = {.section = SPEC_ACLS, .acl = acl};
+
+		if (acl->resource_type == ACL_TOPIC || !str_is(acl->name, ACL_ANYTHING) ||
+		    has_acl(&c->target, &spec->acls[i]))
+			continue;
+		spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0},
+				 "%s also affects the clients of other topics (see --exclude acls)",
+				 spec_change_text(&c->target.arena, &change));
+	}
+}
+
 static void confine_acls(struct confining *c, const struct spec_confinement *to)
 {
 	struct arena *arena = &c->target.arena;
@@ -141,6 +159,7 @@ static void confine_acls(struct confining *c, const struct spec_confinement *to)
 			withheld[withheld_count++] = spec->acls[i];
 	}
 	spec->acl_count = kept;
+	note_other_wildcards(c);
 	for (size_t i = 0; i < withheld_count; i++) {
 		const struct spec_change change = {.section = SPEC_ACLS, .acl = &withheld[i].acl};
 
@@ -148,7 +167,7 @@ static void confine_acls(struct confining *c, const struct spec_confinement *to)
 			note_withheld(c, spec_change_text(arena, &change), "not applied");
 			continue;
 		}
-		note_withheld(c, spec_change_text(arena, &change), "narrowed to the source's");
+		note_withheld(c, spec_change_text(arena, &change), "narrowed to the copied ones");
 		for (size_t j = 0; j < to->own_count; j++)
 			add_narrowed(spec, withheld[i], ACL_LITERAL, to->own[j]);
 		for (size_t j = 0; j < kept; j++) {
@@ -172,6 +191,12 @@ static void ignore_topics(struct spec *spec, const struct str *names, size_t cou
 	}
 }
 
+/* A managed cluster has such topics from the start, and Metadata does not mark them as internal. */
+static bool is_system_topic(struct str name)
+{
+	return name.len >= 2 && memcmp(name.data, "__", 2) == 0;
+}
+
 static int target_read(struct confining *c, struct client *client,
 		       const struct spec_confinement *to, struct err *err)
 {
@@ -192,7 +217,7 @@ static int target_read(struct confining *c, struct client *client,
 	ignore_topics(target, to->own, to->own_count);
 	ignore_topics(target, to->related, to->related_count);
 	for (size_t i = 0; i < target->topic_count; i++)
-		if (!target->topics[i].is_ignored)
+		if (!target->topics[i].is_ignored && !is_system_topic(target->topics[i].name))
 			target->topics[kept++] = target->topics[i];
 	target->topic_count = kept;
 	return 0;

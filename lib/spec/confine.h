@@ -7,13 +7,15 @@
  *	- the ACLs that match such a topic. A wildcard or prefixed one is repeated for the job's own
  *	  topics and for each remaining pattern within it, so no Allow loses a Deny that limits it.
  *
+ * Wildcard ACLs on other resources are kept, with a note.
  * A setting that the target has already is not reported. */
 #ifndef KAVKA_SPEC_CONFINE_H
 #define KAVKA_SPEC_CONFINE_H
 
 #include "spec/spec.h"
 
-/* Borrows the names, which may be in any order. Every other topic is unrelated. */
+/* Borrows the names, which may be in any order. Every other topic is unrelated, unless its name
+ * begins with two underscores. */
 struct spec_confinement {
 	const struct str *own;     /* the topics that the job writes, whether or not they exist */
 	const struct str *related; /* further topics that the settings may affect */

@@ -146,6 +146,9 @@ void transfer_stop(struct transfer *t)
 
 bool transfer_target_is_empty(const struct transfer_topic *topic)
 {
+	/* The offsets of additional partitions are not known. */
+	if (CONTAINER_OF(topic, const struct topic, pub)->target_part_count > topic->part_count)
+		return false;
 	for (int32_t i = 0; i < topic->part_count; i++) {
 		const struct target_part *target = &part_of(topic->parts[i])->target;
 

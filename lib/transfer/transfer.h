@@ -209,7 +209,7 @@ const struct transfer_totals *transfer_totals(const struct transfer *t);
 size_t transfer_topics(const struct transfer *t, struct transfer_topic *const **out);
 /* One of their partitions, by the source's name; NULL: there is none. */
 struct transfer_part *transfer_find(const struct transfer *t, struct str topic, int32_t index);
-/* Whether the partitions that one of them has in the target cluster hold no records. */
+/* Whether a topic's target in a cluster is known to hold no records. */
 bool transfer_target_is_empty(const struct transfer_topic *topic);
 
 /* What the source cluster has removed before this run or an earlier one came to it. */

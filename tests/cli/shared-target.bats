@@ -29,6 +29,7 @@ setup()
 
 teardown()
 {
+	[ -z "${follower:-}" ] || kill -KILL "$follower" || true
 	[ -z "${SOURCE:-}" ] || "$support_dir/kavka-broker" stop "$PWD/source"
 	[ -z "${TARGET:-}" ] || "$support_dir/kavka-broker" stop "$PWD/target"
 }
@@ -72,7 +73,7 @@ withholds_settings()
 	to topics create ledger -p 1 --wait
 	from configs --alter --entity-type clients --entity-default \
 		--add-config consumer_byte_rate=9000000
-	from acls --add --allow-principal User:ANONYMOUS --operation All --topic '*'
+	from acls --add --allow-principal User:ANONYMOUS --operation All --topic '*' --group '*'
 	from acls --add --allow-principal User:ann --operation Read --topic ledger
 	from acls --add --allow-principal 'User:*' --operation Read --topic cl --topic le \
 		--resource-pattern-type prefixed
@@ -82,6 +83,7 @@ withholds_settings()
 	run -0 --separate-stderr "$1"
 	err_has "consumer_byte_rate=9000000 could affect other topics"
 	err_has "acl deny User:eve Read on Topic * could affect other topics"
+	err_has "on Group * also affects the clients of other topics"
 	[[ "$(to export --only quotas)" != *consumer_byte_rate* ]]
 	[ -z "$(acls_of ann)" ]
 	[ "$(acls_of '*')" = cl:PREFIXED ]
@@ -130,7 +132,28 @@ withholds_settings()
 	has idle retention.ms=3600000
 }
 
+@test "restore: an empty backup does not shorten the retention of additional partitions" {
+	from topics create idle -p 1 --wait
+	to topics create idle -p 2 --wait
+	seq 3 | to producer idle --partition 1
+	restore --topic idle
+	has idle retention.ms=604800000
+}
+
+@test "migrate: --follow extends narrowed ACLs to new topics" {
+	to topics create ledger -p 1 --wait
+	from acls --add --deny-principal User:eve --operation Read --topic '*'
+	to acls --add --allow-principal 'User:*' --operation All --topic '*'
+	wait_for 60 eval 'from acls --list | grep -q User:eve'
+	"$KAVKA_BIN" migrate -b "$SOURCE" --to "$TARGET" --follow --checkpoint-ms 50 3>&- &
+	follower=$!
+	wait_for 60 eval 'acls_of eve | grep -q clicks:LITERAL'
+	from topics create later -p 1
+	wait_for 60 eval 'acls_of eve | grep -q later:LITERAL'
+}
+
 @test "restore: a cluster without other topics gets the broker defaults, also in a second run" {
+	to topics create __amazon_msk_canary -p 1 --wait
 	restore --exclude brokers
 	restore
 	to export --only brokers | grep log.retention.ms
