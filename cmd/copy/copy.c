@@ -7,11 +7,9 @@
 #include "cmd/copy/copying.h"
 
 #include "base/clock.h"
-#include "client/admin.h"
 #include "format/template.h"
 #include "output/json_out.h"
 #include "output/print.h"
-#include "wire/errors.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -262,46 +260,30 @@ static void copy_print(struct copy *c)
 
 /* ---- The run --------------------------------------------------------------------------------- */
 
-static int copy_source_lacks_target(struct copy *c, bool *lacks, struct err *err)
-{
-	struct str topic = str_of(c->options.to);
-	struct metadata_response *metadata;
-	struct connection source;
-	int rc = connect_admin(&source, &c->args->cluster, err);
-
-	if (rc < 0)
-		return rc;
-	rc = admin_metadata(source.client, &topic, 1, &c->run->arena, &metadata, err);
-	*lacks = rc == 0 && metadata->topics_count > 0 &&
-		 metadata->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION;
-	connect_close(&source);
-	return rc;
-}
-
-/* Chooses the cluster of a target that names no servers. Released versions disagree: scripts rely
- * on both the default cluster and the source. It is the source, unless the topic would be copied
- * to itself, or the environment names another cluster and no copy exists in the source yet. */
-static int copy_choose_target(struct copy *c, const char *source_servers, struct cluster_args *to,
-			      struct err *err)
+/* The configs of a target that names no servers. Scripts rely on both the default cluster and the
+ * source, so the choice depends on no cluster's state and is reported even with --quiet. */
+static struct client_config *copy_implied_target(struct copy *c, const char *source_servers,
+						 struct err *err)
 {
 	const char *topic = c->options.to, *variable = getenv(BOOTSTRAP_VARIABLE);
-	bool is_default = strcmp(topic, c->options.from) == 0 || strcmp(topic, "%t") == 0;
-	bool has_other =
-		variable && *variable && source_servers && strcmp(variable, source_servers) != 0;
+	bool keeps_name = strcmp(topic, c->options.from) == 0 || strcmp(topic, "%t") == 0;
+	bool has_variable = variable && *variable;
+	bool is_unambiguous = has_variable && str_eq(str_of(variable), str_of(source_servers));
+	bool is_source = is_unambiguous || (!has_variable && !keeps_name);
+	struct cluster_args to = c->args->to;
+	struct client_config *target;
 
-	if (!is_default && has_other && !strstr(topic, "%t") &&
-	    copy_source_lacks_target(c, &is_default, err) < 0)
-		return err->code;
-	output_note(c->run,
-		    "the target names no servers: writing to the %s cluster (select one with "
-		    "--to-bootstrap-server)",
-		    is_default ? "default" : "source");
-	if (is_default)
-		return 0;
-	to->bootstrap_server = source_servers;
-	if (!to->profile)
-		to->profile = connect_profile_name(&c->args->cluster, &c->run->arena);
-	return 0;
+	if (is_source)
+		to.bootstrap_server = source_servers;
+	if (is_source && !to.profile)
+		to.profile = connect_profile_name(&c->args->cluster, &c->run->arena);
+	target = connect_config(&to, CLIENT_PRODUCER, err);
+	if (target && !is_unambiguous)
+		print_error("%s: warning: the target names no servers: writing to the %s cluster, "
+			    "%.*s (select one with --to-bootstrap-server)\n",
+			    c->run->name, is_source ? "source" : "default",
+			    STR(str_of(client_config_str(target, CC_BOOTSTRAP_SERVERS))));
+	return target;
 }
 
 static int copy_open(struct copy *c, struct err *err)
@@ -309,16 +291,16 @@ static int copy_open(struct copy *c, struct err *err)
 	const struct copy_args *args = c->args;
 	struct client_config *source = connect_config(&args->cluster, CLIENT_CONSUMER, err),
 			     *target;
-	struct cluster_args to = c->options.is_one_cluster ? args->cluster : args->to;
 
 	if (!source)
 		return err->code;
-	if (!c->options.is_one_cluster && !connect_names_servers(&to) &&
-	    copy_choose_target(c, client_config_str(source, CC_BOOTSTRAP_SERVERS), &to, err) < 0) {
-		client_config_free(source);
-		return err->code;
-	}
-	target = connect_config(&to, CLIENT_PRODUCER, err);
+	if (c->options.is_one_cluster)
+		target = connect_config(&args->cluster, CLIENT_PRODUCER, err);
+	else if (connect_names_servers(&args->to))
+		target = connect_config(&args->to, CLIENT_PRODUCER, err);
+	else
+		target = copy_implied_target(c, client_config_str(source, CC_BOOTSTRAP_SERVERS),
+					     err);
 	if (target)
 		return copying_new(&c->copying, &c->options, source, target, err);
 	client_config_free(source);

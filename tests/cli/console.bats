@@ -36,16 +36,16 @@ start_consumer()
 	pid=$!
 }
 
-@test "copy: a target without servers is the environment's cluster, unless the source has it" {
+@test "copy: a target without servers is the environment's cluster, else the source" {
 	k producer "$T" <<<one
 	echo compression.type=gzip >target
-	export KAVKA_BOOTSTRAP_SERVERS=no-port
-	run --separate-stderr ! k copy -b "$BROKER" "$T" "$T-copy" --to-config target
-	err_has "writing to the default cluster"
-	err_has no-port
-	k topics create -b "$BROKER" "$T-copy" --wait
-	run --separate-stderr -0 k copy -b "$BROKER" "$T" "$T-copy" --to-config target
-	err_has "writing to the source cluster"
+	set -- k copy --quiet -b "$BROKER" "$T" "$T-copy" --to-config target
+	run -0 "$@"
+	[[ $output != *"names no servers"* ]]
+	KAVKA_BOOTSTRAP_SERVERS=no-port run --separate-stderr ! "$@"
+	err_has "writing to the default cluster, no-port"
+	KAVKA_BOOTSTRAP_SERVERS='' run --separate-stderr -0 "$@"
+	err_has "writing to the source cluster, $BROKER"
 	[ "$(k consumer -b "$BROKER" "$T-copy" --from-beginning --exit)" = one ]
 }
 
