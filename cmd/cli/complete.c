@@ -86,7 +86,8 @@ static const char *complete_given(const struct run *run, const char *name, char 
 	for (unsigned i = 0; i + 1 < run->word_count; i++) {
 		const char *word = run->words[i];
 
-		if (brief && word[0] == '-' && word[1] == brief && i + 2 < run->word_count)
+		if (brief && word[0] == '-' && word[1] == brief &&
+		    (word[2] != '\0' || i + 2 < run->word_count))
 			return word[2] == '\0' ? run->words[i + 1] : word + 2 + (word[2] == '=');
 		if (strncmp(word, "--", 2) != 0 || strncmp(word + 2, name, len) != 0)
 			continue;

@@ -244,6 +244,21 @@ typed()
 	out redirected
 }
 
+@test "completion: zsh and fish: files after ~, a variable and an equals sign" {
+	touch ~/plan.csv plan.csv
+	for start in ' ~/' ' $HOME/' =; do
+		for shell in zsh fish; do
+			run -0 "in_$shell" "kavka groups --from-file${start}pla"
+			out_has "${start# }plan.csv"
+		done
+	done
+}
+
+@test "completion: -bSERVER selects the cluster" {
+	KAVKA_BOOTSTRAP_SERVERS=127.0.0.1:1 wait_for 40 \
+		offers lecture.one in_bash "kavka consumer -b$BROKER lecture.o" || { show; false; }
+}
+
 @test "completion: every command that takes an option offers it" {
 	for name in $(kavka complete -- kavka "" | cut -f 1); do
 		run -0 kavka complete -- kavka "$name" --hel
