@@ -534,7 +534,8 @@ static bool call_may_overrun(const struct call *call)
 {
 	struct client *c = call->client;
 
-	if (call->timeout_ms || client_config_is_set(c->cfg, call_timeout_key(c)))
+	if (call->timeout_ms ? !call->may_overrun
+			     : client_config_is_set(c->cfg, call_timeout_key(c)))
 		return false;
 	return (call->state == CALL_QUEUED || call->state == CALL_SENT) &&
 	       client_now(c) - peer_progress_ms(call->attempt.peer) < CLIENT_SILENCE_MS;

@@ -128,6 +128,7 @@ struct call {
 	int64_t timeout_ms;
 	int64_t attempt_ms;		/* of silence in one attempt; 0: request.timeout.ms */
 	int64_t extend_until_ms;	/* progress extends no attempt beyond this time; 0: none */
+	bool may_overrun;		/* progress also extends a nonzero timeout_ms */
 	bool is_fetch, is_group;	/* on the connection for long polls, or a group's calls */
 	bool no_retry;			/* one attempt; the first failure ends it */
 	bool no_response;		/* Produce with acks=0: done when sent */
@@ -189,6 +190,14 @@ MUST_USE int client_wait(struct client *c, bool (*done)(void *ctx), void *ctx,
 void client_interrupt(struct client *c);
 /* The latest peer_last_active_ms() of all connections; -1 if none is open or being opened. */
 int64_t client_last_active_ms(struct client *c);
+
+/* The round-trip time to the most distant broker that has responded; 0 before the first. */
+int64_t client_round_trip_ms(struct client *c);
+/* Bounds the round trips until the first response on a new connection with TLS and SCRAM. */
+#define CLIENT_CONNECT_TRIPS 10
+/* Connects to all brokers of a small, distant cluster in the background, for a caller that would
+ * otherwise learn one after another which of them it needs. */
+void client_preconnect(struct client *c);
 
 /* Highest version of the API that both sides have, on the connection to the node (-1: any broker
  * connected); -1 if not known yet or not supported. */

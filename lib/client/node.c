@@ -4,6 +4,10 @@
 
 #include "base/mem.h"
 
+/* Beyond these limits, speculative connections cost more than they save. */
+#define PRECONNECT_BROKERS_MAX 16
+#define PRECONNECT_ROUND_TRIP_MS_MIN 10
+
 static void node_connected(struct peer *p);
 static void node_ready(struct peer *p);
 static void node_failed(struct peer *p);
@@ -72,6 +76,34 @@ void node_preconnect(struct node *n, enum lane lane)
 {
 	if (!n->peers[lane])
 		peer_open(node_peer(n, lane));
+}
+
+static int64_t node_round_trip_ms(const struct node *n)
+{
+	return n->peers[LANE_MAIN] ? n->peers[LANE_MAIN]->round_trip_ms : -1;
+}
+
+int64_t client_round_trip_ms(struct client *c)
+{
+	int64_t ms = 0;
+	struct node *n;
+
+	LIST_FOREACH (&c->node_list, n, struct node, list_node)
+		ms = MAX(ms, node_round_trip_ms(n));
+	for (unsigned i = 0; i < c->bootstrap_count; i++)
+		ms = MAX(ms, node_round_trip_ms(c->bootstrap[i]));
+	return ms;
+}
+
+void client_preconnect(struct client *c)
+{
+	struct node *n;
+
+	if (c->broker_count > PRECONNECT_BROKERS_MAX ||
+	    client_round_trip_ms(c) < PRECONNECT_ROUND_TRIP_MS_MIN)
+		return;
+	LIST_FOREACH (&c->node_list, n, struct node, list_node)
+		node_preconnect(n, LANE_MAIN);
 }
 
 static void node_suspect(struct node *n, int64_t silence_ms)

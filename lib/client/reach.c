@@ -233,7 +233,8 @@ static void reach_unreachable(struct timer *t)
 		    (p->state == PEER_SETUP && spent_ms < setup_ms))
 			slow = p;
 	}
-	if (slow && spent_ms >= c->unreachable_ms * 5 / 4)
+	if (slow && spent_ms >= c->unreachable_ms * 5 / 4 +
+					CLIENT_CONNECT_TRIPS * client_round_trip_ms(c))
 		reach_tell_slow(c, slow);
 	if (!slow && (!is_busy || c->had_quarter)) {
 		reach_give_up(c);
