@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin.h"
+#include "client/admin_group.h"
 #include "output/print.h"
 #include "wire/errors.h"
 

@@ -208,9 +208,10 @@ static int groups_failure(const struct run *run, const struct err *err)
 	return groups_say(run, exception, err_message(err));
 }
 
-static int groups_open(const struct run *run, const struct groups_args *args, struct connection *c,
-		       struct err *err)
+static int groups_open(const struct groups *g, struct connection *c, struct err *err)
 {
+	const struct groups_args *args = g->args;
+	const struct run *run = g->run;
 	struct client_config *config = connect_config(&args->cluster, CLIENT_ADMIN, err);
 	/* Who watches wants to hear soon that the cluster is away. */
 	bool is_short = opt_given(run, "watch") && !opt_given(run, "timeout");
@@ -219,8 +220,9 @@ static int groups_open(const struct run *run, const struct groups_args *args, st
 
 	if (!config)
 		return err->code;
-	/* The option's default yields to a configured timeout. */
-	if (!opt_given(run, "timeout") && client_config_is_set(config, CC_DEFAULT_API_TIMEOUT_MS))
+	/* The option's default yields to a configured timeout, and to failing fast. */
+	if (!opt_given(run, "timeout") &&
+	    (g->allows_partial || client_config_is_set(config, CC_DEFAULT_API_TIMEOUT_MS)))
 		return connect_open(c, config, NULL, err);
 	snprintf(timeout, sizeof(timeout), "%lld",
 		 is_short ? WATCH_TIMEOUT_MS : (long long)args->timeout_ms);
@@ -232,6 +234,15 @@ static int groups_open(const struct run *run, const struct groups_args *args, st
 		return rc;
 	}
 	return connect_open(c, config, NULL, err);
+}
+
+/* The connections to the partitions' leaders are set up while the coordinators are queried. */
+static void groups_preconnect(struct client_watcher *w)
+{
+	const struct groups *g = CONTAINER_OF(w, struct groups, watcher);
+
+	if (g->args->describe || g->args->reset_offsets)
+		client_preconnect(g->client);
 }
 
 static int groups_run(struct run *run, void *data)
@@ -252,12 +263,14 @@ static int groups_run(struct run *run, void *data)
 	}
 	if (args->list || args->describe)
 		output_for_reader(run, &args->output, &g.format);
-	rc = groups_open(run, args, &connection, &err);
+	g.allows_partial =
+		!run->is_apache && (args->list || args->describe) && !opt_given(run, "watch");
+	rc = groups_open(&g, &connection, &err);
 	if (rc < 0)
 		return groups_failure(run, &err);
 	g.client = connection.client;
-	g.allows_partial =
-		!run->is_apache && (args->list || args->describe) && !opt_given(run, "watch");
+	g.watcher.metadata_changed = groups_preconnect;
+	client_watch(g.client, &g.watcher);
 	if (args->list)
 		rc = groups_run_list(&g, &err);
 	else if (opt_given(run, "watch"))
@@ -270,6 +283,7 @@ static int groups_run(struct run *run, void *data)
 		rc = groups_reset(&g, &code, &err);
 	else
 		rc = groups_delete_offsets(&g, &code, &err);
+	client_unwatch(&g.watcher);
 	connect_close(&connection);
 	if (rc < 0)
 		return groups_failure(run, &err);

@@ -45,6 +45,7 @@ struct groups {
 	unsigned types; /* the groups it is about: bits 1 << enum group_type */
 	/* Brokers that fail are reported and skipped; `is_partial` is then set. */
 	bool allows_partial, is_partial;
+	struct client_watcher watcher;
 	struct reset_logs *logs; /* lookups that the groups of a reset share; may be NULL */
 };
 

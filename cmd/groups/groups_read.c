@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#define OFFSETS_TOPIC "__consumer_offsets"
+
 /* ---- Listing ------------------------------------------------------------------------------ */
 
 static bool list_wants(const struct group_view *view, unsigned types)
@@ -16,11 +18,37 @@ static bool list_wants(const struct group_view *view, unsigned types)
 	return types == GROUPS_ALL || (group_view_reads_topics(view) && types & 1u << view->type);
 }
 
+/* No broker lists the groups of a partition that has no leader, and none reports an error. */
+static void list_warn_offline(const struct groups *g)
+{
+	const struct client_topic *t = client_topic(g->client, STR_LIT(OFFSETS_TOPIC));
+	int32_t count = 0;
+
+	for (int32_t i = 0; i < t->partition_count; i++)
+		count += t->partitions[i].leader < 0;
+	if (count > 0)
+		print_error("%s: groups may be missing: no leader for %d of %d partitions of %s\n",
+			    g->run->name, count, t->partition_count, OFFSETS_TOPIC);
+}
+
+static int list_all(struct groups *g, struct group_listing *all, struct err *err)
+{
+	int rc;
+
+	if (!g->allows_partial)
+		return admin_groups_list(g->client, false, g->arena, all, err);
+	client_want_topic(g->client, STR_LIT(OFFSETS_TOPIC), false);
+	rc = admin_groups_list(g->client, true, g->arena, all, err);
+	list_warn_offline(g);
+	client_unwant_topic(g->client, STR_LIT(OFFSETS_TOPIC));
+	return rc;
+}
+
 int groups_list(struct groups *g, unsigned types, struct group_view **out, size_t *count,
 		struct err *err)
 {
 	struct group_listing all;
-	int rc = admin_groups_list(g->client, g->arena, &all, err);
+	int rc = list_all(g, &all, err);
 
 	*out = all.groups;
 	*count = 0;
@@ -106,6 +134,7 @@ int groups_query(struct groups *g, struct group_query query, struct group_view *
 {
 	int rc;
 
+	query.fails_fast = g->allows_partial;
 	query.caches_coordinators = !g->args->describe;
 	rc = admin_groups_read(g->client, &query, views, count, g->arena, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
@@ -176,6 +205,36 @@ struct bounds {
 	size_t count;
 };
 
+static bool partition_is_offline(const struct client *c, const struct position *p)
+{
+	const struct client_topic *t = client_topic(c, p->topic);
+
+	return p->partition >= 0 && p->partition < t->partition_count &&
+	       t->partitions[p->partition].leader < 0;
+}
+
+/* Partitions without a leader are not waited for, except by Apache's tool for streams groups. */
+static int bounds_look_up(struct groups *g, struct bounds *b, struct err *err)
+{
+	bool awaits_leaders = g->run->is_apache && g->types == GROUPS_STREAMS;
+	struct admin_batch batch;
+	int rc;
+
+	for (size_t i = 0; i < b->count; i++)
+		client_want_topic(g->client, b->items[i].topic, false);
+	rc = client_refresh_wait(g->client, err);
+	for (size_t i = 0; i < b->count; i++)
+		if (!awaits_leaders && partition_is_offline(g->client, &b->items[i]))
+			b->items[i].error = KERR_LEADER_NOT_AVAILABLE;
+	admin_batch_init(&batch, g->client, g->allows_partial);
+	if (rc == 0)
+		rc = admin_batch_offsets(&batch, b->items, b->count, false, NULL, err);
+	admin_batch_fini(&batch);
+	for (size_t i = 0; i < b->count; i++)
+		client_unwant_topic(g->client, b->items[i].topic);
+	return rc;
+}
+
 /* Of the partitions of the groups of these types: `offset` is OFFSET_BEGINNING or OFFSET_END. */
 static int bounds_read(struct groups *g, const struct group_view *views, size_t count,
 		       unsigned types, int64_t offset, struct bounds *out, struct err *err)
@@ -194,7 +253,7 @@ static int bounds_read(struct groups *g, const struct group_view *views, size_t 
 						  .offset = offset,
 						  .leader_epoch = -1};
 	out->count = positions_sort_unique(out->items, out->count);
-	return admin_offsets(g->client, out->items, out->count, false, NULL, err);
+	return out->count > 0 ? bounds_look_up(g, out, err) : 0;
 }
 
 /* A failed lookup sets p->log_error. */

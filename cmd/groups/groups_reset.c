@@ -49,6 +49,21 @@ static int topic_arg_parse(struct groups *g, const char *text, struct str *topic
 	}
 }
 
+/* The client caches the leaders in the same round trip, for the ListOffsets that follow. */
+static int topics_read(struct groups *g, const struct str *names, size_t count,
+		       struct metadata_index *out, struct err *err)
+{
+	struct metadata_response *metadata;
+	int rc;
+
+	for (size_t i = 0; i < count; i++)
+		client_want_topic(g->client, names[i], false);
+	rc = admin_metadata(g->client, names, count, g->arena, &metadata, err);
+	if (rc == 0)
+		*out = metadata_index_of(g->arena, metadata);
+	return rc;
+}
+
 int groups_topic_args(struct groups *g, struct position **out, size_t *count,
 		      struct metadata_index *topics, struct err *err)
 {
@@ -56,8 +71,7 @@ int groups_topic_args(struct groups *g, struct position **out, size_t *count,
 	struct str *names = arena_array(g->arena, given->count + 1, sizeof(*names));
 	int32_t **parts = arena_array(g->arena, given->count + 1, sizeof(*parts));
 	size_t *part_counts = arena_array(g->arena, given->count + 1, sizeof(*part_counts));
-	struct metadata_response *metadata;
-	struct metadata_index index;
+	struct metadata_index index = {0};
 	struct position *items;
 	size_t max = 0;
 	int rc = 0;
@@ -68,10 +82,9 @@ int groups_topic_args(struct groups *g, struct position **out, size_t *count,
 		if (rc < 0)
 			return rc;
 	}
-	rc = admin_metadata(g->client, names, given->count, g->arena, &metadata, err);
+	rc = topics_read(g, names, given->count, &index, err);
 	if (rc < 0)
 		return rc;
-	index = metadata_index_of(g->arena, metadata);
 	if (topics)
 		*topics = index;
 	for (unsigned i = 0; i < given->count; i++) {
@@ -677,17 +690,12 @@ static int reset_read_topics(struct groups *g, struct reset_plan *plan, struct e
 {
 	const struct reset_logs logs = reset_logs_of(g, plan);
 	struct str *names = arena_array(g->arena, logs.count + 1, sizeof(*names));
-	struct metadata_response *metadata;
 	size_t count = 0;
-	int rc;
 
 	for (size_t i = 0; i < logs.count; i++)
 		if (count == 0 || !str_eq(names[count - 1], logs.partitions[i].topic))
 			names[count++] = logs.partitions[i].topic;
-	rc = admin_metadata(g->client, names, count, g->arena, &metadata, err);
-	if (rc == 0)
-		plan->topics = metadata_index_of(g->arena, metadata);
-	return rc;
+	return topics_read(g, names, count, &plan->topics, err);
 }
 
 static int reset_check(struct groups *g, struct reset_plan *plan, struct err *err)

@@ -4,6 +4,7 @@
 #include "cmd/lab/class_int.h"
 
 #include "client/admin.h"
+#include "client/admin_group.h"
 
 #include <stdlib.h>
 #include <string.h>

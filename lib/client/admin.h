@@ -46,24 +46,6 @@ MUST_USE int admin_offsets(struct client *c, struct position *positions, size_t 
 MUST_USE int admin_batch_offsets(struct admin_batch *b, struct position *positions, size_t count,
 				 bool read_committed, int64_t *timestamps, struct err *err);
 
-/* Committed offsets of a group: of the given partitions, or (NULL) of all that it has.
- * Partitions without one are left out (all), or have OFFSET_NONE. E_KAFKA for the group's error. */
-MUST_USE int admin_group_offsets(struct client *c, struct str group, const struct position *wanted,
-				 size_t wanted_count, struct arena *arena, struct position **out,
-				 size_t *count, struct err *err);
-/* The same for all partitions, in two steps, for admin_call_each(). */
-struct call admin_group_offsets_call(struct str group);
-MUST_USE int admin_group_offsets_take(const struct call *call, struct arena *arena,
-				      struct position **out, size_t *count, struct err *err);
-/* Sets offsets of a group that has no members (or fails with its error); `error` in each. */
-MUST_USE int admin_group_commit(struct client *c, struct str group, struct position *positions,
-				size_t count, struct err *err);
-
-/* The members' assignments in DescribeGroups, as partitions; 0 or E_MALFORMED. Offsets are
- * OFFSET_NONE. */
-MUST_USE int admin_assignment_parse(struct slice assignment, struct arena *arena,
-				    struct position **out, size_t *count);
-
 /* Sets "DOING: NAME: text" for a code from a response, E_KAFKA, err->kafka_error. `message` is the
  * broker's own text (null: the table's). */
 int admin_error(struct err *err, int kafka_error, struct str message, const char *fmt, ...)

@@ -51,6 +51,7 @@ void group_reader_start(struct group_reader *r)
 	/* Metadata for the coordinators' addresses shares the round trip of FindCoordinator. */
 	if (!r->client->meta.is_known)
 		meta_refresh_missing(r->client);
+	r->timeout_ms = r->query.timeout_ms;
 	r->begun_ms = client_now(r->client);
 	r->timer.fire = reader_locate;
 	client_timer_start(r->client, &r->timer, 0);
@@ -93,17 +94,52 @@ int admin_groups_read(struct client *c, const struct group_query *query, struct 
 	return rc < 0 ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }
 
-static int64_t reader_timeout_ms(const struct group_reader *r)
+int admin_group_offsets(struct client *c, struct str group, const struct position *wanted,
+			size_t wanted_count, struct arena *arena, struct position **out,
+			size_t *count, struct err *err)
 {
-	if (r->query.timeout_ms > 0)
-		return r->query.timeout_ms;
-	return client_config_int(r->client->cfg, CC_DEFAULT_API_TIMEOUT_MS);
+	const struct group_query query = {
+		.with_offsets = true, .partitions = wanted, .partition_count = wanted_count};
+	struct group_view view = {.id = group};
+	int rc = admin_groups_read(c, &query, &view, 1, arena, err);
+
+	*out = view.offsets;
+	*count = view.offset_count;
+	if (rc == 0 && view.error) {
+		rc = view.error->code;
+		if (err)
+			*err = *view.error;
+	}
+	if (rc < 0 || !wanted)
+		return rc;
+	*out = arena_array(arena, wanted_count + 1, sizeof(**out));
+	*count = wanted_count;
+	for (size_t i = 0; i < wanted_count; i++) {
+		const struct position none = {wanted[i].topic, wanted[i].partition, OFFSET_NONE,
+					      .leader_epoch = -1};
+		const struct position *found = group_view_offset(&view, none.topic, none.partition);
+
+		(*out)[i] = found ? *found : none;
+	}
+	return 0;
+}
+
+static void reader_set_timeout(struct group_reader *r)
+{
+	struct admin_batch batch;
+
+	admin_batch_init(&batch, r->client, r->query.fails_fast);
+	if (!r->timeout_ms && batch.fails_fast)
+		r->timeout_ms = admin_batch_patience_ms(&batch);
+	admin_batch_fini(&batch);
 }
 
 /* The time that is left for retries. */
 static int64_t reader_left_ms(const struct group_reader *r)
 {
-	return r->begun_ms + reader_timeout_ms(r) - client_now(r->client);
+	int64_t default_ms = client_config_int(r->client->cfg, CC_DEFAULT_API_TIMEOUT_MS);
+
+	return r->begun_ms + (r->timeout_ms ? r->timeout_ms : default_ms) - client_now(r->client);
 }
 
 /* ---- Batches ------------------------------------------------------------------------------ */
@@ -135,18 +171,23 @@ static void batch_send(struct group_reader *r, enum group_step step, struct grou
 		.api_key = api->key,
 		.version_min = api->version_min,
 		.version_max = api->version_max,
-		.timeout_ms = r->retry_count > 0 ? MAX(reader_left_ms(r), (int64_t)1)
-						 : r->query.timeout_ms,
+		.timeout_ms = r->timeout_ms,
+		.may_overrun = r->timeout_ms > 0,
 		.prepare = batch_prepare,
 		.done = batch_done,
 		.owner = b,
 	};
+	if (r->retry_count > 0)
+		b->call.timeout_ms = MAX(reader_left_ms(r), (int64_t)1);
 	if (count > 1)
 		b->call.version_min = MAX(api->version_min, api->batch_version);
 	/* The next round is the retry: by then the groups may have different coordinators. */
 	if (step != STEP_COORDINATOR) {
 		b->call.target = TO_NODE(groups[0]->view->coordinator_id);
 		b->call.no_retry = true;
+		/* This expires first and closes the connection, which would block later requests.
+		 */
+		b->call.attempt_ms = r->timeout_ms * 9 / 10;
 	}
 	list_push_back(&r->batches, &b->link);
 	client_request(r->client, &b->call);
@@ -412,6 +453,7 @@ static void reader_read(struct group_reader *r)
 		if (!g->is_finished && g->outcomes[STEP_COORDINATOR].call)
 			group_take_coordinator(r, g);
 	r->is_locating = false;
+	reader_set_timeout(r);
 	for (enum group_step step = STEP_COORDINATOR + 1; step < STEP_COUNT; step++)
 		reader_send(r, step);
 	reader_check_phase(r);
@@ -433,7 +475,7 @@ static void reader_evaluate(struct group_reader *r)
 			retries = may_retry;
 			g->is_finished = !may_retry;
 			if (!may_retry)
-				err_add(view->error, E_TIMEOUT, "timed out");
+				view->error->code = E_TIMEOUT;
 		}
 		is_complete &= g->is_finished;
 	}

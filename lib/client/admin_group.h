@@ -23,11 +23,12 @@ struct group_listing {
 	size_t failure_count;
 };
 
-/* Lists the groups of all brokers. Reading these views needs no FindCoordinator. */
-MUST_USE int admin_groups_list(struct client *c, struct arena *arena, struct group_listing *out,
-			       struct err *err);
+/* Lists the groups of all brokers. Reading these views needs no FindCoordinator.
+ * `fails_fast` is as in admin_batch.h. */
+MUST_USE int admin_groups_list(struct client *c, bool fails_fast, struct arena *arena,
+			       struct group_listing *out, struct err *err);
 /* The same from finished ListGroups calls. */
-struct group_listing group_listing_of(const struct call *calls, size_t count, struct arena *arena);
+struct group_listing group_listing_of(struct call *const *calls, size_t count, struct arena *arena);
 
 /* ---- Reading ------------------------------------------------------------------------------ */
 
@@ -44,7 +45,10 @@ struct group_query {
 	const struct position *partitions; /* NULL: all that have an offset */
 	size_t partition_count;
 
-	int64_t timeout_ms; /* for a request and its retries; 0: default.api.timeout.ms */
+	/* How long a broker may be silent or failing. 0: default.api.timeout.ms or, with
+	 * `fails_fast`, the few seconds of admin_batch.h. */
+	int64_t timeout_ms;
+	bool fails_fast;
 	bool no_retry;
 	bool caches_coordinators; /* for calls to TO_GROUP() that follow, such as commits */
 };
@@ -56,8 +60,14 @@ MUST_USE int admin_groups_read(struct client *c, const struct group_query *query
 			       struct group_view *views, size_t count, struct arena *arena,
 			       struct err *err);
 
-/* The same without waiting. The caller zeroes it, fills the first part, and keeps everything until
- * `done`, which is called once, from the loop. */
+/* The committed offsets of one group: all (NULL), or one for each wanted partition, with
+ * OFFSET_NONE where there is none. Returns the group's error. */
+MUST_USE int admin_group_offsets(struct client *c, struct str group, const struct position *wanted,
+				 size_t wanted_count, struct arena *arena, struct position **out,
+				 size_t *count, struct err *err);
+
+/* admin_groups_read() without waiting. The caller zeroes it, fills the first part, and keeps
+ * everything until `done`, which is called once, from the loop. */
 struct group_reader {
 	struct client *client;
 	struct group_query query;
@@ -77,6 +87,7 @@ struct group_reader {
 	bool is_locating, has_warned;
 	unsigned retry_count;
 	int64_t begun_ms;
+	int64_t timeout_ms; /* of the query, once a broker has responded; 0: the default */
 };
 
 void group_reader_start(struct group_reader *r);
@@ -100,5 +111,8 @@ struct group_commit {
  * group; they are pipelined. 0 or E_INTERRUPTED. */
 MUST_USE int admin_groups_commit(struct client *c, struct group_commit *commits, size_t count,
 				 struct err *err);
+/* The same for one consumer group. Returns the error of the request. */
+MUST_USE int admin_group_commit(struct client *c, struct str group, struct position *offsets,
+				size_t count, struct err *err);
 
 #endif

@@ -126,3 +126,16 @@ int admin_groups_commit(struct client *c, struct group_commit *commits, size_t c
 	arena_fini(&all.arena);
 	return rc;
 }
+
+int admin_group_commit(struct client *c, struct str group, struct position *offsets, size_t count,
+		       struct err *err)
+{
+	struct group_commit commit = {.group = group, .offsets = offsets, .count = count};
+	int rc = admin_groups_commit(c, &commit, 1, err);
+
+	if (rc < 0 || !commit.error.code)
+		return rc;
+	if (err)
+		*err = commit.error;
+	return commit.error.code;
+}

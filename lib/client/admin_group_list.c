@@ -40,43 +40,53 @@ static void listing_fail(struct group_listing *listing, const struct call *call)
 	err_add(why, why->code, "cannot list the groups of broker %d", call->target.node_id);
 }
 
-struct group_listing group_listing_of(const struct call *calls, size_t count, struct arena *arena)
+struct group_listing group_listing_of(struct call *const *calls, size_t count, struct arena *arena)
 {
 	struct group_listing listing = {0};
 	struct map seen;
 	size_t max = 1;
 
 	for (size_t i = 0; i < count; i++) {
-		const struct list_groups_response *r = calls[i].response;
+		const struct list_groups_response *r = calls[i]->response;
 
-		if (calls[i].rc == 0)
+		if (calls[i]->rc == 0)
 			max += (size_t)r->groups_count;
 	}
 	listing.groups = arena_array(arena, max, sizeof(*listing.groups));
 	listing.failures = arena_array(arena, count + 1, sizeof(*listing.failures));
 	map_init(&seen);
 	for (size_t i = 0; i < count; i++) {
-		const struct list_groups_response *r = calls[i].response;
+		const struct list_groups_response *r = calls[i]->response;
 
-		if (calls[i].rc == 0)
-			listing_add(&listing, &calls[i], &seen, arena);
-		if (calls[i].rc < 0 || r->error_code)
-			listing_fail(&listing, &calls[i]);
+		if (calls[i]->rc == 0)
+			listing_add(&listing, calls[i], &seen, arena);
+		if (calls[i]->rc < 0 || r->error_code)
+			listing_fail(&listing, calls[i]);
 	}
 	map_fini(&seen);
 	return listing;
 }
 
-int admin_groups_list(struct client *c, struct arena *arena, struct group_listing *out,
-		      struct err *err)
+int admin_groups_list(struct client *c, bool fails_fast, struct arena *arena,
+		      struct group_listing *out, struct err *err)
 {
-	struct call *calls;
-	size_t count;
-	int rc = admin_every_broker(c, API_LIST_GROUPS, WIRE_NEW(arena, list_groups_request), arena,
-				    &calls, &count, err);
+	struct call call = {.api_key = API_LIST_GROUPS,
+			    .request = WIRE_NEW(arena, list_groups_request)};
+	const struct client_broker *brokers;
+	int rc = client_brokers(c, &brokers) > 0 ? 0 : client_refresh_wait(c, err);
+	size_t count = client_brokers(c, &brokers);
+	struct call **calls = arena_array(arena, count + 1, sizeof(struct call *));
+	struct admin_batch batch;
 
-	*out = group_listing_of(calls, count, arena);
-	for (size_t i = 0; i < count; i++)
-		call_fini(&calls[i]);
+	admin_batch_init(&batch, c, fails_fast);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		call.target = TO_NODE(brokers[i].id);
+		calls[i] = admin_batch_add(&batch, call);
+	}
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		if (admin_batch_await(&batch, calls[i], NULL) == E_INTERRUPTED)
+			rc = err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
+	*out = group_listing_of(calls, rc == 0 ? count : 0, arena);
+	admin_batch_fini(&batch);
 	return rc;
 }

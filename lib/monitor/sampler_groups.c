@@ -124,7 +124,8 @@ static void groups_read_done(struct group_reader *r)
 
 static void groups_answer(struct sampler *s, struct ask *ask)
 {
-	struct group_listing listing = group_listing_of(&ask->call, 1, &s->arena);
+	struct call *call = &ask->call;
+	struct group_listing listing = group_listing_of(&call, 1, &s->arena);
 	struct broker_groups *b = arena_zalloc(&s->arena, sizeof(*b));
 	size_t count = 0;
 

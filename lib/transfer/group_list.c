@@ -26,7 +26,7 @@ int group_list_add(struct group_list *list, struct client *client, struct arena 
 	int rc = client_refresh_wait(client, err);
 
 	if (rc == 0)
-		rc = admin_groups_list(client, arena, &all, err);
+		rc = admin_groups_list(client, false, arena, &all, err);
 	if (rc != 0)
 		return rc;
 	if (all.failure_count > 0) {

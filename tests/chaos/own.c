@@ -4,6 +4,7 @@
 #include "base/arena.h"
 #include "base/say.h"
 #include "client/admin.h"
+#include "client/admin_group.h"
 #include "client/consumer.h"
 #include "client/producer.h"
 

@@ -1,6 +1,7 @@
 /* What the herder asks of the worker about a connector, each on a thread of its own: probes,
  * fencing, and the REST API's offsets (KIP-875). Source: Worker.java, SinkUtils.java. */
 #include "client/admin.h"
+#include "client/admin_group.h"
 #include "client/positions.h"
 #include "connect/worker/offset_store.h"
 

@@ -4,23 +4,11 @@
 
 #include "unit/lib/output/capture.h"
 
-#define admin_offsets fake_admin_offsets
 #include "unit/cmd/groups/failed_lookup.h"
 /* NOLINTBEGIN(bugprone-suspicious-include) */
 #include "cmd/groups/groups_describe.c"
 #include "cmd/groups/groups_read.c"
 /* NOLINTEND(bugprone-suspicious-include) */
-
-static int16_t log_error;
-
-int fake_admin_offsets(struct client *c UNUSED, struct position *positions, size_t count,
-		       bool read_committed UNUSED, int64_t *timestamps UNUSED,
-		       struct err *err UNUSED)
-{
-	for (size_t i = 0; i < count; i++)
-		positions[i].error = log_error;
-	return 0;
-}
 
 static void check_failed_lookup(enum group_type type, unsigned member_count)
 {
@@ -64,9 +52,10 @@ static void check_failed_end(enum group_type type, int16_t error, bool fails)
 	struct groups g = {.run = &run, .args = &args, .arena = &run.arena, .format = OUTPUT_JSON};
 	struct err err = {0};
 	int code = EXIT_OK;
+	struct position end = {.topic = STR_LIT("t"), .error = error};
+	const struct bounds ends = {&end, 1};
 
-	log_error = error;
-	assert_int_equal(groups_read_lags(&g, &view, 1, &err), 0);
+	view_add_lags(&g, &view, NULL, &ends);
 	capture_start();
 	describe_failures(&g, &view, &code);
 	assert_non_null(strstr(capture_text(&captured_errors), "log offsets of t-0"));

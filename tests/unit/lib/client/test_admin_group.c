@@ -73,7 +73,7 @@ static struct group_listing read_all(void)
 	const struct group_query query = {.types = GROUPS_ALL, .no_retry = true};
 	struct group_listing all;
 
-	assert_int_equal(admin_groups_list(f.client, &f.arena, &all, NULL), 0);
+	assert_int_equal(admin_groups_list(f.client, false, &f.arena, &all, NULL), 0);
 	assert_int_equal(all.count, 2 * GROUPS_PER_BROKER);
 	assert_int_equal(admin_groups_read(f.client, &query, all.groups, all.count, &f.arena, NULL),
 			 0);
@@ -138,6 +138,18 @@ static void a_dead_group_does_not_exist(void **state UNUSED)
 	assert_int_equal(view.error->kafka_error, KERR_GROUP_ID_NOT_FOUND);
 }
 
+static void a_wanted_partition_without_a_commit_is_reported(void **state UNUSED)
+{
+	struct position wanted = {.topic = STR_LIT("t")}, *found;
+	size_t count;
+
+	assert_int_equal(admin_group_offsets(f.client, STR_LIT("g"), &wanted, 1, &f.arena, &found,
+					     &count, NULL),
+			 0);
+	assert_int_equal(count, 1);
+	assert_int_equal(found->offset, OFFSET_NONE);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -148,6 +160,7 @@ int main(void)
 		TEST(a_coordinator_that_has_moved_is_looked_up_again),
 		TEST(a_group_is_found_although_its_type_has_changed),
 		TEST(a_dead_group_does_not_exist),
+		TEST(a_wanted_partition_without_a_commit_is_reported),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
