@@ -127,7 +127,7 @@ static void draw_figures(struct screen *s, const struct view *v, int64_t waits_m
 	if (v->is_paused)
 		put_text(s, &x, 1, (struct style){.tone = TONE_YELLOW, .is_reversed = true},
 			 "  PAUSED ");
-	else if (waits_ms > DRAW_PATIENCE_MS)
+	else if (waits_ms > DRAW_PATIENCE_MS + now->took_us / 1000)
 		put_text(s, &x, 1, STYLE(TONE_YELLOW), "  waiting for answers, %" PRId64 " s",
 			 waits_ms / 1000);
 	else if (now->quorum_fault.data)

@@ -7,7 +7,7 @@
 #include "client/positions.h"
 #include "client/rights.h"
 
-/* Beyond request.timeout.ms: for connecting, and so that a silent connection is closed first. */
+/* Beyond request.timeout.ms: so that a silent connection is closed first. */
 #define CALL_SLACK_MS 1000
 
 int64_t poller_left_ms(const struct poller *p)
@@ -18,8 +18,9 @@ int64_t poller_left_ms(const struct poller *p)
 int64_t poller_call_ms(const struct poller *p)
 {
 	int64_t request_ms = client_config_int(client_config_of(p->client), CC_REQUEST_TIMEOUT_MS);
+	int64_t connect_ms = CLIENT_CONNECT_TRIPS * client_round_trip_ms(p->client);
 
-	return MIN(request_ms + CALL_SLACK_MS, poller_left_ms(p));
+	return MIN(request_ms + connect_ms + CALL_SLACK_MS, poller_left_ms(p));
 }
 
 bool poller_is_fatal(const struct err *err)

@@ -66,6 +66,15 @@ static void ask_done(struct call *call)
 	sampler_check_done(s);
 }
 
+/* Gives the broker `ms` to respond, beyond what the link takes for that and for a connection. */
+static void ask_allow(struct ask *ask, int64_t ms)
+{
+	int64_t round_trip_ms = client_round_trip_ms(ask->sampler->client);
+
+	ask->call.attempt_ms = ms + 2 * round_trip_ms;
+	ask->call.timeout_ms = ms + 100 + CLIENT_CONNECT_TRIPS * round_trip_ms;
+}
+
 struct ask *sampler_ask(struct sampler *s, int32_t node_id, int16_t api_key, const void *request,
 			void (*answer)(struct sampler *s, struct ask *ask))
 {
@@ -80,11 +89,11 @@ struct ask *sampler_ask(struct sampler *s, int32_t node_id, int16_t api_key, con
 	ask->call = (struct call){.target = node_id < 0 ? TO_ANY : TO_NODE(node_id),
 				  .api_key = api_key,
 				  .request = request,
-				  .timeout_ms = ms + 100,
-				  .attempt_ms = ms,
+				  .may_overrun = true,
 				  .no_retry = true,
 				  .done = ask_done,
 				  .owner = ask};
+	ask_allow(ask, ms);
 	return ask;
 }
 
@@ -123,8 +132,7 @@ static void sampler_ask_quorum(struct sampler *s)
 
 	/* On a connection of its own: it may hang while there is no leader. */
 	ask->call.is_group = true;
-	ask->call.attempt_ms = SAMPLER_QUORUM_MS;
-	ask->call.timeout_ms = SAMPLER_QUORUM_MS + 100;
+	ask_allow(ask, SAMPLER_QUORUM_MS);
 	sampler_send(s, ask);
 }
 
@@ -137,9 +145,11 @@ static void sampler_ask_metadata(struct sampler *s, int32_t node_id)
 	request->allow_auto_topic_creation = false;
 	ask->call.version_min = 4;
 	ask->call.no_retry = node_id >= 0;
+	ask_allow(ask, MIN(s->node_ms, SAMPLER_METADATA_MS));
+	ask->call.timeout_ms += MAX(s->node_ms - SAMPLER_METADATA_MS, (int64_t)0); /* for a retry */
 	/* The first time is for finding the cluster: with the client's own patience and words. */
-	ask->call.attempt_ms = s->was_reached ? MIN(s->node_ms, SAMPLER_METADATA_MS) : 0;
-	ask->call.timeout_ms = s->was_reached ? s->node_ms : 0;
+	if (!s->was_reached)
+		ask->call.attempt_ms = ask->call.timeout_ms = 0;
 	sampler_send(s, ask);
 }
 

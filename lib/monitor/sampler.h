@@ -21,8 +21,8 @@
 #include "client/client.h"
 #include "monitor/snapshot.h"
 
-/* How long a broker may take. One that was silent the last time gets less, so that it does not
- * hold up the others. */
+/* How long a broker may take, in addition to the measured round trips. One that was silent the last
+ * time gets less, so that it does not hold up the others. */
 #define SAMPLER_NODE_MS 3000
 #define SAMPLER_SILENT_MS 700
 /* Metadata of one broker, before any other is asked. */

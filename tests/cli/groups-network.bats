@@ -1,0 +1,35 @@
+#!/usr/bin/env bats
+# groups, top and wait over a slow link and during outages. The cases are in groups_network.py.
+
+load common
+
+setup_file()
+{
+	use_tools
+}
+
+setup()
+{
+	improvement
+}
+
+scenario()
+{
+	python3 -B "$BATS_TEST_DIRNAME/groups_network.py" "Groups.test_$1" 3>&-
+}
+
+@test "groups: round trips do not grow with each group" {
+	scenario round_trips
+}
+
+@test "groups, top and wait find no fault in a healthy cluster 600 ms away" {
+	scenario distant
+}
+
+@test "groups: a frozen broker hides only its own groups and partitions" {
+	scenario frozen_broker
+}
+
+@test "groups: a partition without a leader is not waited for" {
+	scenario offline_partition
+}

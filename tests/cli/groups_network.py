@@ -1,0 +1,92 @@
+"""Group commands and monitors over a slow link and during outages; run by groups-network.bats."""
+
+import json
+import os
+import signal
+import sys
+import tempfile
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+sys.path.insert(0, str(Path(__file__).resolve().parents[1] / "support"))
+from distant_cluster import DistantCluster
+from slow_link import SlowLink
+
+NAMES = [f"g{i}" for i in range(60)]
+GROUPS = " ".join(f"--group {name}" for name in NAMES)
+PARTIAL = 7
+# A frozen broker stays in the metadata.
+CONFIGS = ["broker.session.timeout.ms=600000", "offsets.topic.replication.factor=1"]
+
+
+def objects(done):
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+class Groups(unittest.TestCase):
+    def setUp(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        self.link = self.enterContext(SlowLink())
+        self.cluster = self.enterContext(
+            DistantCluster(os.environ["KAVKA_BIN"], self.link, directory, CONFIGS))
+        self.cluster.near("topics create t --replica-assignment 1,2,3 --wait")
+        self.cluster.near(f"groups reset {GROUPS} --topic t --to-earliest --execute")
+
+    def run_all(self, commands, protocol="PLAINTEXT", status=0):
+        def run(command):
+            return self.cluster.run(f"{command} {self.cluster.options(protocol)}", status=status)
+
+        with ThreadPoolExecutor(len(commands)) as pool:
+            return list(pool.map(run, commands))
+
+    def groups_without(self, node):
+        groups = objects(self.cluster.near("groups describe --all-groups --json --timeout 60000"))
+        return sorted(group["group"] for group in groups if group["coordinator"] != node)
+
+    def test_round_trips(self):
+        self.link.rtt_ms = 30
+        for command in ("describe", "reset --shift-by 1 --execute", "delete"):
+            self.link.reset_round_trips()
+            self.run_all([f"groups {command} {GROUPS}"])
+            self.assertLess(self.link.round_trips, len(NAMES), command)
+
+    def test_distant(self):
+        self.link.rtt_ms = 600
+        top, groups, _ = self.run_all(
+            ["top --json --samples 1", "groups describe --all-groups --json",
+             "wait --once --ready --in-sync --group g0 --caught-up"], "SASL_SSL")
+        sample = objects(top)[0]
+        self.assertIsNone(sample["quorumFault"])
+        self.assertEqual([broker["state"] for broker in sample["brokers"]], ["up"] * 3)
+        self.assertEqual([group["totalLag"] for group in sample["groups"]], [0] * len(NAMES))
+        self.assertEqual((len(objects(groups)), groups.stderr), (len(NAMES), ""))
+
+    def test_frozen_broker(self):
+        known = self.groups_without(3)
+        self.cluster.brokers[3].send_signal(signal.SIGSTOP)
+        listed, every, named = self.run_all(
+            ["groups list --json", "groups describe --all-groups --json",
+             f"groups describe {GROUPS} --json"], status=PARTIAL)
+        for done in listed, every, named:
+            self.assertEqual(sorted(group["group"] for group in objects(done)), known)
+        self.assertIn("cannot list the groups of broker 3", listed.stderr)
+        self.assertIn("log offsets of t-2", every.stderr)
+        for name in set(NAMES) - set(known):
+            self.assertIn(f"group {name}:", named.stderr)
+
+    def test_offline_partition(self):
+        known = self.groups_without(3)
+        self.cluster.brokers[3].terminate()
+        self.cluster.brokers[3].wait()
+        self.cluster.near("wait --ready")
+        # Waiting for a leader would outlast the test.
+        done, listed = self.run_all([f"groups describe {known[0]} --json --timeout 3600000",
+                                     "groups list"])
+        self.assertIn("log offsets of t-2", done.stderr)
+        self.assertEqual(len(objects(done)), 1)
+        self.assertIn("groups may be missing", listed.stderr)
+
+
+if __name__ == "__main__":
+    unittest.main()
