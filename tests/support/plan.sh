@@ -117,6 +117,8 @@ clients_lane()
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
 	isolated "SASL" 300 tests/interop/sasl/run kavka
 	isolated "cloud logins" 300 tests/interop/cloud/run
+	isolated "slow networks" 600 tests/interop/network/run "${short[@]}" kavka
+	isolated "admin commands over a network" 400 tests/network/admin.py
 	isolated "schema registry" 300 tests/interop/registry/run
 	isolated "examples in help and docs" 600 tests/examples/run
 	isolated "Avro against Java" 300 tests/interop/avro/run
@@ -174,6 +176,7 @@ apache_lane()
 	isolated "Apache tools, kavka broker" 900 \
 		env KAVKA_TOOLS=apache "${java_cli_tests[@]}" "${apache_tools[@]}"
 	is_full || apache_suite --short
+	! is_full || isolated "slow networks, Apache" 300 tests/interop/network/run apache
 	isolated "older clusters" 600 tests/interop/older/run
 	isolated "configs, kavka and Apache" 300 tests/interop/configs/run
 	! is_full || isolated "Connect transforms against Java" 100 \
