@@ -313,6 +313,23 @@ static int recovery_need(struct log *log, int64_t *recover_from)
 	return 0;
 }
 
+/* Retention does not wait for the leader epochs to be written if the disk is full, and Kafka always
+ * writes them in the background. */
+static bool epochs_predate_retention(const struct log *log, const struct found_list *list)
+{
+	if (!log->config->cleanup_delete || log->epochs.count == 0)
+		return false;
+	for (size_t i = 0; i < list->count; i++) {
+		const struct found *f = &list->items[i];
+
+		if (f->kind == FILE_LOG && f->state == FILE_DELETED &&
+		    f->base >= log->epochs.entries[0].start_offset &&
+		    log_segment_index(log, f->base) < 0)
+			return true;
+	}
+	return false;
+}
+
 int log_load_segments(struct log *log, int64_t *recover_from, struct err *err)
 {
 	struct found_list list = {0};
@@ -329,6 +346,7 @@ int log_load_segments(struct log *log, int64_t *recover_from, struct err *err)
 		rc = recovery_need(log, recover_from);
 	if (log->segment_count == 0)
 		*recover_from = INT64_MAX;
+	log->epochs.predates_retention = epochs_predate_retention(log, &list);
 	free(list.items);
 	return rc < 0 ? err_sys(err, rc, "%s", log->path) : 0;
 }

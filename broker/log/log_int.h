@@ -261,6 +261,7 @@ struct epochs {
 	bool is_start_unwritten;	/* the file begins below the log start */
 	bool is_stored_empty;		/* the file exists and has no entry */
 	bool is_lost;			/* the file was missing or malformed */
+	bool predates_retention;	/* it began in segments that were found as .deleted */
 };
 void epochs_fini(struct epochs *e);
 MUST_USE int epochs_load(struct log *log, struct err *err);

@@ -302,7 +302,9 @@ void partition_reopen(struct partition *p, const struct image_partition *metadat
 	memcpy(o.future_name, p->withdrawal->future_name, sizeof(o.future_name));
 	partition_take_configs(p, set->image, &o.config);
 	o.options.is_tiered = p->is_tiered;
-	o.options.is_replicated = metadata->replicas.count > 1;
+	/* Remote segments that the operator has given up are not lost ones. */
+	o.options.is_replicated =
+		metadata->replicas.count > 1 && p->withdrawal->last_rc != E_UNSUPPORTED;
 	opened_run(&o, set->pool);
 	if (o.rc == E_INVALID && o.is_found)
 		opened_replace(&o);

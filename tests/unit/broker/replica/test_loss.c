@@ -253,6 +253,53 @@ static void test_deleted_first_segments_are_no_damage(void **state)
 	assert_false(is_withdrawn(w));
 }
 
+/* The leader epochs cannot be rewritten, and still begin at the old log start offset. */
+static void test_retention_on_a_full_disk_is_no_damage(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	world_topic_config(w, "t", "retention.bytes", "1");
+	world_apply(w);
+	world_broken = w->root;
+	world_broken_errno = ENOSPC;
+	assert_int_equal(log_retain(replica(w)->log, NULL, NULL), 0);
+	world_stop(w, false);
+	world_broken = NULL;
+	world_start(w);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(partition_log_start_offset(replica(w)), 2);
+		assert_false(is_withdrawn(w));
+		restart(w, false);
+	}
+}
+
+static void test_a_loss_after_retention_is_damage(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	assert_int_equal(log_move_start(replica(w)->log, 1, NULL), 0);
+	assert_int_equal(log_retain(replica(w)->log, NULL, NULL), 0);
+	crash_and_lose(w, "t-0/*1.log", unlink);
+	assert_int_equal(log_damaged_offset(replica(w)->log), 1);
+}
+
+static void test_abandoned_remote_segments_are_no_damage(void **state)
+{
+	struct world *w = *state;
+
+	create(w, 3);
+	world_topic_config(w, "t", "remote.storage.enable", "true");
+	crash_and_lose(w, "t-0/*0.*", unlink);
+	world_topic_config(w, "t", "remote.storage.enable", "false");
+	world_apply(w);
+	pass_seconds(w, 10);
+	restart(w, false);
+	assert_int_equal(partition_log_start_offset(replica(w)), 1);
+	assert_false(is_withdrawn(w));
+}
+
 static void test_an_emptied_segment_is_damage_until_it_is_truncated(void **state)
 {
 	struct world *w = *state;
@@ -299,6 +346,9 @@ int main(void)
 		ONE(test_an_accepted_loss_is_forgotten),
 		ONE(test_lost_first_segments_do_not_advance_the_log_start),
 		ONE(test_deleted_first_segments_are_no_damage),
+		ONE(test_retention_on_a_full_disk_is_no_damage),
+		ONE(test_a_loss_after_retention_is_damage),
+		ONE(test_abandoned_remote_segments_are_no_damage),
 		ONE(test_an_emptied_segment_is_damage_until_it_is_truncated),
 		ONE(test_a_segment_that_compaction_emptied_is_no_damage),
 	};
