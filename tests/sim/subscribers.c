@@ -32,7 +32,8 @@ struct subscriber {
 	unsigned pending;     /* it may have them, and does not know from where on */
 	bool has_to_tell;     /* what it has */
 	int64_t position[SIM_PARTITIONS];
-	int64_t heard_us; /* a heartbeat that was answered well was sent then */
+	int64_t heard_us;           /* a heartbeat that was answered well was sent then */
+	int32_t heard_leader_epoch; /* of the coordinator that answered it */
 	/* It has outstayed a session since it joined. A deposed coordinator may hold its removal,
 	 * uncommitted, which takes effect if that node is elected again. */
 	bool has_lapsed;
@@ -136,13 +137,22 @@ static void subscriber_dies(struct subscriber *m, int64_t away_ms)
 	subscriber_later(m, away_ms);
 }
 
+static int32_t coordinator_leader_epoch(const struct sim *s)
+{
+	return checks_epoch(s, OFFSETS_TOPIC,
+			    coordinator_partition(str_of(GROUP), SIM_OFFSETS_PARTITIONS));
+}
+
 /* Nobody who is heard of in time is thrown out. */
 static void check_expelled(struct subscriber *m)
 {
 	struct sim *s = m->client.sim;
 	int64_t silent_us = sim_now_us(s) - m->heard_us;
 
-	if (m->epoch > 0 && !m->has_lapsed && silent_us < SESSION_MS * 1000 &&
+	/* Only a coordinator that has loaded the group since can have found an old removal. */
+	if (m->has_lapsed && m->heard_leader_epoch != coordinator_leader_epoch(s))
+		return;
+	if (m->epoch > 0 && silent_us < SESSION_MS * 1000 &&
 	    checks_is_coordinator(s, m->coordinator, GROUP))
 		sim_fail(s, "node %d does not know subscriber %s of epoch %d, heard %d ms ago",
 			 m->coordinator, m->id, m->epoch, (int)(silent_us / 1000));
@@ -397,8 +407,10 @@ static void member_heard(struct subscriber *m, const struct turn *t, const struc
 	}
 	if (m->epoch > 0 && sim_now_us(m->client.sim) - m->heard_us >= SESSION_MS * 1000)
 		m->has_lapsed = true;
-	if (checks_is_coordinator(m->client.sim, m->coordinator, GROUP))
+	if (checks_is_coordinator(m->client.sim, m->coordinator, GROUP)) {
 		m->heard_us = t->began_us;
+		m->heard_leader_epoch = coordinator_leader_epoch(m->client.sim);
+	}
 	m->epoch = h->epoch;
 	if (!h->has_assignment) {
 		subscriber_later(m, m->pending ? 1 : HEARTBEAT_MS);
