@@ -118,7 +118,7 @@ clients_lane()
 	isolated "SASL" 300 tests/interop/sasl/run kavka
 	isolated "cloud logins" 300 tests/interop/cloud/run
 	isolated "slow networks" 600 tests/interop/network/run "${short[@]}" kavka
-	isolated "admin commands over a network" 400 tests/network/admin.py
+	isolated "admin commands over a network" 400 tests/interop/network/admin.py
 	isolated "schema registry" 300 tests/interop/registry/run
 	isolated "examples in help and docs" 600 tests/examples/run
 	isolated "Avro against Java" 300 tests/interop/avro/run

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Admin commands from afar, during an outage, and against a service that lacks admin APIs.
 
-KAVKA_BIN=build/debug/kavka tests/network/admin.py [unittest's arguments]
+KAVKA_BIN=build/debug/kavka tests/interop/network/admin.py [unittest's arguments]
 """
 
 import contextlib
@@ -19,7 +19,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-SUPPORT = Path(__file__).resolve().parents[1] / "support"
+SUPPORT = Path(__file__).resolve().parents[2] / "support"
 sys.path.insert(0, str(SUPPORT))
 from slow_link import HOST, SlowLink  # noqa: E402
 
