@@ -200,6 +200,10 @@ static int topics_before(struct client *c, const char *before, struct position *
 	}
 	if (strcmp(before, "latest") == 0)
 		return topics_lookup(c, items, count, OFFSET_END, err);
+	if (*before == '-' && before[strlen(before) - 1] == 'M')
+		return err_set(err, E_USAGE,
+			       "--before %s is ambiguous: write min for minutes or d for days",
+			       before);
 	if (time_parse(before, clock_wall_ms(), &time, err) < 0)
 		return err_add(err, E_INVALID, "--before is an offset, latest, or a time");
 	/* A partition without a record of that time is deleted up to its end. That is looked up

@@ -5,6 +5,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 
+#include "format/filter.h"
 #include "output/print.h"
 
 #include <stdlib.h>
@@ -88,6 +89,8 @@ static int apply_load(struct apply *a, struct err *err)
 	struct spec_query query = {0};
 	int rc = selection_parse(&a->args->selection, &a->run->arena, &query, err);
 
+	if (query.topic_pattern)
+		query.topic_pattern = filter_quote_names(&a->run->arena, query.topic_pattern);
 	if (rc == 0 && files->count == 0)
 		rc = err_set(err, E_USAGE, "name a file, a directory, or - for stdin");
 	if (rc == 0)

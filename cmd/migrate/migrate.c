@@ -126,8 +126,10 @@ static int migrate_options(struct migrate *m, struct err *err)
 		rc = opt_conflict(m->run, "verify", "follow dry-run", err);
 	if (rc == 0)
 		rc = migrate_filter("topic", args->topic, &m->included, err);
-	if (rc == 0)
-		rc = migrate_filter("exclude-topic", args->exclude_topic, &m->excluded, err);
+	if (rc == 0 && args->exclude_topic)
+		rc = migrate_filter("exclude-topic",
+				    filter_quote_names(&m->run->arena, args->exclude_topic),
+				    &m->excluded, err);
 	if (rc == 0 && args->transactional_id && !*args->transactional_id)
 		rc = err_set(err, E_USAGE, "--transactional-id is empty");
 	return rc;

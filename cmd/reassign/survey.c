@@ -30,15 +30,20 @@ static void metadata_sort(struct metadata_response *m)
 			      sizeof(*m->topics[t].partitions), partition_order);
 }
 
-static int topics_select(struct survey *s, const struct opt_list *patterns, bool *is_selected,
-			 struct err *err)
+static struct filter *survey_filter(struct reassign *r, const char *pattern, struct err *err)
 {
+	return filter_new(filter_quote_names(r->arena, pattern), err);
+}
+
+static int topics_select(struct reassign *r, struct survey *s, bool *is_selected, struct err *err)
+{
+	const struct opt_list *patterns = &r->args->topics;
 	const struct metadata_response *m = s->metadata.response;
 
 	for (int32_t t = 0; t < m->topics_count; t++)
 		is_selected[t] = patterns->count == 0;
 	for (unsigned i = 0; i < patterns->count; i++) {
-		struct filter *filter = filter_new(patterns->items[i], err);
+		struct filter *filter = survey_filter(r, patterns->items[i], err);
 		bool is_found = false;
 
 		if (!filter)
@@ -250,7 +255,7 @@ static int survey_check_hidden(struct reassign *r, const struct survey *s, const
 		struct filter *filter = NULL;
 
 		if (patterns->count) {
-			filter = filter_new(patterns->items[i], err);
+			filter = survey_filter(r, patterns->items[i], err);
 			if (!filter)
 				return err->code;
 		}
@@ -311,7 +316,7 @@ int survey_take(struct reassign *r, struct survey *out, struct err *err)
 	out->metadata = metadata_index_of(r->arena, metadata);
 	r->live = live_brokers(r->arena, metadata);
 	is_selected = arena_array(r->arena, (size_t)metadata->topics_count + 1, sizeof(bool));
-	rc = topics_select(out, &r->args->topics, is_selected, err);
+	rc = topics_select(r, out, is_selected, err);
 	if (rc < 0)
 		return rc;
 	survey_brokers(r, out, is_selected);

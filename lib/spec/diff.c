@@ -490,9 +490,12 @@ void diff_specs(struct spec_plan *plan, const struct spec *wanted,
 	struct diff d = {plan, wanted, cluster, options, NULL};
 
 	d.filters = arena_array(&plan->arena, wanted->scope_count + 1, sizeof(*d.filters));
-	for (size_t i = 0; i < wanted->scope_count; i++)
-		if (wanted->scopes[i].topic_pattern)
-			d.filters[i] = filter_new(wanted->scopes[i].topic_pattern, NULL);
+	for (size_t i = 0; i < wanted->scope_count; i++) {
+		const char *pattern = wanted->scopes[i].topic_pattern;
+
+		if (pattern)
+			d.filters[i] = filter_new(filter_quote_names(&plan->arena, pattern), NULL);
+	}
 	if (cluster->sections & SPEC_TOPICS)
 		diff_topics(&d);
 	if (cluster->sections & SPEC_ACLS)

@@ -91,7 +91,9 @@ static int select_topics(struct spec *spec, const char *pattern, struct err *err
 
 		/* With the lookahead, a name has to match both patterns. */
 		spec->scopes[i].topic_pattern =
-			old ? arena_printf(&spec->arena, "(?=(?:%s)$)(?:%s)", old, pattern)
+			old ? arena_printf(&spec->arena, "(?=(?:%s)$)(?:%s)",
+					   filter_quote_names(&spec->arena, old),
+					   filter_quote_names(&spec->arena, pattern))
 			    : arena_strdup(&spec->arena, pattern);
 	}
 	return 0;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# kavka topics and kavka configs change the topics that were named, to the values that were meant.
+# kavka's commands change the topics that were named, to the values that were meant.
 
 load common
 
@@ -41,6 +41,31 @@ has_overrides()
 	run -5 k configs alter "$T.eu,$T.us" --add-config retention.ms=1
 	run -0 k topics delete "($T.eu)" --yes
 	out "Deleted topic $T-eu."
+}
+
+@test "apply takes a topic name literally, in --topic and in topicPattern" {
+	local plan="- topic $T.eu"$'\n'"Plan: 0 to create, 0 to update, 1 to delete."
+	local scoped="{version: 1, topicPattern: $T.eu, topics: []}"
+
+	run -8 --separate-stderr k apply - --topic "$T.eu" --prune --dry-run \
+		<<<"{version: 1, topics: [{name: $T-eu, config: {retention.ms: 1}}]}"
+	out "$plan"
+	run -8 --separate-stderr k apply - --prune --dry-run <<<"$scoped"
+	out "$plan"
+	run -8 --separate-stderr k apply - --topic '.*' --prune --dry-run <<<"$scoped"
+	out "$plan"
+}
+
+@test "reassign takes a topic name literally" {
+	k topics delete "$T.eu" --wait
+	run -5 k reassign --topic "$T.eu" --replication-factor 1 --dry-run
+	k reassign --topic "($T.eu)" --replication-factor 1 --dry-run
+}
+
+@test "delete-records refuses an ambiguous age" {
+	run ! k delete-records -t "$T-eu" --before -6M
+	out_has "-6M is ambiguous"
+	k delete-records -t "$T-eu" --before -6m
 }
 
 @test "an ambiguous retention is refused" {

@@ -179,6 +179,16 @@ class RoundTrips(ClusterTest):
         self.kavka(f"migrate --to {self.near} --verify", server=source)
 
 
+class Selection(ClusterTest):
+    def test_migrate_excludes_a_topic_name_literally(self):
+        self.start_cluster(1, self.link.forward)
+        source = self.near
+        self.create(["pay.eu", "pay-eu"], "-p 1 -r 1")
+        self.start_cluster(1, self.link.forward)
+        self.kavka(f"migrate --to {self.near} --exclude-topic pay.eu", server=source)
+        self.assertEqual(self.kavka("topics list pay.*").stdout, "pay-eu\n")
+
+
 class Outage(ClusterTest):
     def setUp(self):
         super().setUp()

@@ -403,7 +403,7 @@ static void test_pruning_stays_in_scope(void **state)
 	assert_plan(present, V1 "topics: []", NULL, prune, "- topic a1\n- topic a2\n- topic b1\n");
 	assert_plan(present, V1 "acls: []", NULL, prune, "");
 	assert_plan(present, V1 "partial: topics\ntopics: []", NULL, prune, "");
-	assert_plan(present, V1 "topicPattern: a.\ntopics: []", ".1", prune, "- topic a1\n");
+	assert_plan(present, V1 "topicPattern: a.*\ntopics: []", ".*1", prune, "- topic a1\n");
 	assert_plan(present,
 		    V1 "topicPattern: a2\ntopics: []\n---\n" V1 "acls: []\n---\n" V1
 		       "topicPattern: b.*, c\ntopics: []",
