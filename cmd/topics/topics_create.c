@@ -339,7 +339,10 @@ int topics_alter(struct topics *t, struct err *err)
 		struct err why = {0};
 
 		if (r->error_code == KERR_NONE) {
-			topics_done(t, r->name, NULL);
+			const char *preview =
+				arena_printf(t->arena, "Would alter topic %.*s.", STR(r->name));
+
+			topics_done(t, r->name, t->args->dry_run ? preview : NULL);
 			continue;
 		}
 		kafka_error_set(&why, r->error_code, r->error_message);

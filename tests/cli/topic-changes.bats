@@ -68,6 +68,11 @@ has_overrides()
 	k delete-records -t "$T-eu" --before -6m
 }
 
+@test "a dry run of topics alter lists the topics" {
+	run -0 k topics alter "$T-e.*" -p 2 --dry-run
+	out "Would alter topic $T-eu."
+}
+
 @test "an ambiguous retention is refused" {
 	run ! k configs alter "$T-eu" --add-config retention.ms=6M
 	out_has "retention.ms=6M is ambiguous"
