@@ -168,8 +168,9 @@ MUST_USE int targets_create_missing(struct copying *c, struct copy_topic *const 
 MUST_USE int targets_compare_configs(struct copying *c, struct err *err);
 /* Reports if the target's retention has already passed for a record of this timestamp. */
 void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp);
-/* Gives the target as many partitions as `t` has, or sets its `cannot_grow`. */
-MUST_USE int targets_try_grow(struct copying *c, const struct copy_topic *t, struct err *err);
+/* Gives each topic's target as many partitions as the topic has, or sets its `cannot_grow`. */
+MUST_USE int targets_try_grow(struct copying *c, struct copy_topic *const *topics, size_t count,
+			      struct err *err);
 
 /* checkpoint.c */
 /* Names the group. */

@@ -327,28 +327,36 @@ static enum copy_layout plan_layout(const struct copying *c, const struct copy_t
 	return t->target->is_created ? LAYOUT_MIRRORED : LAYOUT_KEPT;
 }
 
+/* Adding partitions to a shared target would move the keys of the other sources. */
+static bool plan_must_grow(const struct copy_topic *t)
+{
+	return t->layout == LAYOUT_MIRRORED && t->target->partition_count < t->part_count &&
+	       !t->target->is_shared && !t->target->cannot_grow;
+}
+
 int plan_grow_targets(struct copying *c, struct err *err)
 {
+	struct copy_topic **growing = xcalloc(c->plan_count + 1, sizeof(struct copy_topic *));
+	size_t count = 0;
 	int rc = 0;
 
+	for (size_t i = 0; i < c->plan_count; i++)
+		if (plan_must_grow(c->plan[i]))
+			growing[count++] = c->plan[i];
+	if (count > 0)
+		rc = targets_try_grow(c, growing, count, err);
+	if (count > 0 && rc == 0)
+		rc = plan_look_up(c, growing, count, err);
+	free(growing);
 	for (size_t i = 0; rc == 0 && i < c->plan_count; i++) {
 		struct copy_topic *t = c->plan[i];
 		const struct copy_target *target = t->target;
 
-		if (t->layout == LAYOUT_BY_KEY || target->partition_count >= t->part_count)
-			continue;
-		/* Adding partitions would move the keys of the other sources. */
-		if (t->layout == LAYOUT_MIRRORED && !target->is_shared && !target->cannot_grow) {
-			rc = targets_try_grow(c, t, err);
-			if (rc == 0)
-				rc = plan_look_up(c, &t, 1, err);
-			if (rc == 0 && !target->cannot_grow &&
-			    target->partition_count < t->part_count)
-				rc = err_set(err, E_AGAIN,
-					     "the new partitions of '%.*s' are not ready",
-					     STR(target->name));
-		}
-		if (rc < 0 || target->partition_count >= t->part_count || t->is_growth_noted)
+		if (plan_must_grow(t))
+			return err_set(err, E_AGAIN, "the new partitions of '%.*s' are not ready",
+				       STR(target->name));
+		if (t->layout == LAYOUT_BY_KEY || target->partition_count >= t->part_count ||
+		    t->is_growth_noted)
 			continue;
 		t->is_growth_noted = true;
 		copying_note(

@@ -230,9 +230,10 @@ void targets_note_expiry(const struct copying *c, struct copy_target *target, in
 		     STR(target->name), target->retention_ms);
 }
 
-int targets_try_grow(struct copying *c, const struct copy_topic *t, struct err *err)
+static int target_grown(void *ctx, void *owner, int rc, struct err *err)
 {
-	int rc = targets_grow(c->target.client, t->target->name, t->part_count, err);
+	const struct copying *c = ctx;
+	const struct copy_topic *t = owner;
 	int code = rc == E_KAFKA ? err->kafka_error : KERR_NONE;
 
 	if (rc == 0)
@@ -242,4 +243,15 @@ int targets_try_grow(struct copying *c, const struct copy_topic *t, struct err *
 		code == KERR_TOPIC_AUTHORIZATION_FAILED || code == KERR_POLICY_VIOLATION;
 	/* INVALID_PARTITIONS: another run has added them. */
 	return t->target->cannot_grow || code == KERR_INVALID_PARTITIONS ? 0 : rc;
+}
+
+int targets_try_grow(struct copying *c, struct copy_topic *const *topics, size_t count,
+		     struct err *err)
+{
+	struct target_growth *growths = arena_array(&c->session_arena, count, sizeof(*growths));
+
+	for (size_t i = 0; i < count; i++)
+		growths[i] = (struct target_growth){topics[i]->target->name, topics[i]->part_count,
+						    topics[i]};
+	return targets_grow(c->target.client, growths, count, c, target_grown, err);
 }

@@ -224,9 +224,19 @@ int transfer_validate(struct transfer *t, struct err *err)
 	return rc < 0 ? rc : sink_create_topics(t, &t->session_arena, err);
 }
 
+static int sink_grown(void *ctx UNUSED, void *owner, int rc, struct err *err)
+{
+	struct topic *topic = owner;
+
+	topic->pub.is_grown |= rc == 0;
+	return rc < 0 && err->kafka_error == KERR_INVALID_PARTITIONS ? E_AGAIN : rc;
+}
+
 /* Creates the topics and partitions that are missing; a dry run only marks them. */
 static int sink_complete_topics(struct transfer *t, struct arena *arena, struct err *err)
 {
+	struct target_growth *growths = arena_array(arena, t->topic_count + 1, sizeof(*growths));
+	size_t growth_count = 0;
 	int rc = t->is_dry ? 0 : sink_create_topics(t, arena, err);
 
 	for (size_t i = 0; rc == 0 && i < t->topic_count; i++) {
@@ -242,14 +252,14 @@ static int sink_complete_topics(struct transfer *t, struct arena *arena, struct 
 		topic->is_surplus_noted |= count > topic->pub.part_count;
 		if (count == 0 || count >= topic->pub.part_count)
 			continue;
-		if (!t->is_dry)
-			rc = targets_grow(t->options.to, topic->pub.target_name,
-					  topic->pub.part_count, err);
-		if (rc == E_KAFKA && err->kafka_error == KERR_INVALID_PARTITIONS)
-			rc = E_AGAIN;
-		topic->pub.is_grown |= rc == 0;
+		topic->pub.is_grown |= t->is_dry;
+		growths[growth_count++] = (struct target_growth){topic->pub.target_name,
+								 topic->pub.part_count, topic};
 	}
-	return rc < 0 || t->is_dry ? rc : sink_await_topics(t, true, err);
+	if (rc < 0 || t->is_dry)
+		return rc;
+	rc = targets_grow(t->options.to, growths, growth_count, NULL, sink_grown, err);
+	return rc < 0 ? rc : sink_await_topics(t, true, err);
 }
 
 /* Has the client keep the metadata of the targets that exist, which are all in a run. */

@@ -420,28 +420,61 @@ int targets_create(const struct targets_creation *how, struct target_topic *topi
 	return rc;
 }
 
-int targets_grow(struct client *client, struct str topic, int32_t partition_count, struct err *err)
-{
-	struct create_partitions_request_topic entry = {
-		.name = topic, .count = partition_count, .assignments_count = -1};
-	const struct create_partitions_request request = {
-		.topics = &entry,
-		.topics_count = 1,
-		.timeout_ms =
-			(int32_t)client_config_int(client_config_of(client), CC_REQUEST_TIMEOUT_MS),
-	};
-	struct create_partitions_response *r;
+/* ---- Growing --------------------------------------------------------------------------------- */
+
+struct growing {
+	const struct target_growth *topics;
+	int32_t timeout_ms;
 	struct arena arena;
+	void *ctx;
+	target_grown_fn *grown;
+};
+
+static bool growing_make(void *ctx, size_t index, struct call *call)
+{
+	struct growing *g = ctx;
+	struct create_partitions_request *request = WIRE_NEW(&g->arena, create_partitions_request);
+
+	request->timeout_ms = g->timeout_ms;
+	request->topics = WIRE_ARRAY(&g->arena, create_partitions_request_topic, 1);
+	request->topics_count = 1;
+	request->topics->name = g->topics[index].name;
+	request->topics->count = g->topics[index].partition_count;
+	request->topics->assignments_count = -1;
+	*call = (struct call){
+		.target = TO_CONTROLLER, .api_key = API_CREATE_PARTITIONS, .request = request};
+	return true;
+}
+
+static int growing_take(void *ctx, size_t index, const struct call *call, struct err *err)
+{
+	struct growing *g = ctx;
+	const struct create_partitions_response *r = call->response;
+	struct str name = g->topics[index].name;
+	int rc = call->rc;
+
+	if (rc < 0) {
+		*err = call->err;
+		return rc;
+	}
+	if (r->results_count != 1)
+		return err_set(err, E_MALFORMED, "the response lacks topic '%.*s'", STR(name));
+	if (r->results[0].error_code)
+		rc = admin_error(err, r->results[0].error_code, r->results[0].error_message,
+				 "partitions cannot be added to topic '%.*s'", STR(name));
+	return g->grown(g->ctx, g->topics[index].owner, rc, err);
+}
+
+int targets_grow(struct client *client, const struct target_growth *topics, size_t count, void *ctx,
+		 target_grown_fn *grown, struct err *err)
+{
+	struct growing g = {.topics = topics, .ctx = ctx, .grown = grown};
+	const struct admin_each each = {count, growing_make, growing_take, &g};
 	int rc;
 
-	arena_init(&arena);
-	rc = client_call(client, TO_CONTROLLER, API_CREATE_PARTITIONS, &request, &arena,
-			 (void **)&r, NULL, err);
-	if (rc == 0 && r->results_count != 1)
-		rc = err_set(err, E_MALFORMED, "the response lacks topic '%.*s'", STR(topic));
-	else if (rc == 0 && r->results[0].error_code)
-		rc = admin_error(err, r->results[0].error_code, r->results[0].error_message,
-				 "partitions cannot be added to topic '%.*s'", STR(topic));
-	arena_fini(&arena);
+	g.timeout_ms = (int32_t)client_config_int(client_config_of(client), CC_REQUEST_TIMEOUT_MS);
+	arena_init(&g.arena);
+	rc = admin_call_each(client, &each, err);
+	arena_fini(&g.arena);
 	return rc;
 }

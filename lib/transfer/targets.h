@@ -59,9 +59,20 @@ struct targets_creation {
 
 MUST_USE int targets_create(const struct targets_creation *how, struct target_topic *topics,
 			    size_t count, struct err *err);
-/* E_KAFKA with INVALID_PARTITIONS if it has that many already. */
-MUST_USE int targets_grow(struct client *client, struct str topic, int32_t partition_count,
-			  struct err *err);
+
+struct target_growth {
+	struct str name;
+	int32_t partition_count;
+	void *owner;
+};
+
+/* `rc` is 0, or E_KAFKA with `err` set: INVALID_PARTITIONS if the topic has that many already.
+ * Returning an error ends targets_grow(), though later topics may have grown. */
+typedef int target_grown_fn(void *ctx, void *owner, int rc, struct err *err);
+
+/* Adds partitions to the topics, in pipelined requests. */
+MUST_USE int targets_grow(struct client *client, const struct target_growth *topics, size_t count,
+			  void *ctx, target_grown_fn *grown, struct err *err);
 
 /* Fills in each of at most TARGETS_CHUNK_MAX, by its `topic`, in `arena`. */
 MUST_USE int topic_configs_read(struct client *client, struct topic_configs *topics, size_t count,

@@ -242,8 +242,37 @@ static int part_truncated(const struct transfer *t, const struct part *part, int
 		       part->committed_offset - 1);
 }
 
+/* Whether the copy is beyond the end that the plan has seen. That alone is no truncation: a store
+ * may be older than its copy, and a plan may run beside a transfer. */
+static bool part_is_ahead(const struct part *part)
+{
+	return part->pub.next_offset > part->known_end_offset;
+}
+
+/* Compares the partitions that are ahead with the current ends of the source cluster. */
+static int parts_check_truncation(struct transfer *t, struct err *err)
+{
+	struct position *ends = xcalloc(t->part_count + 1, sizeof(*ends));
+	size_t count = 0;
+	int rc;
+
+	for (size_t i = 0; i < t->part_count; i++)
+		if (part_is_ahead(t->parts[i]))
+			ends[count++] = (struct position){.topic = t->parts[i]->pub.topic->name,
+							  .partition = t->parts[i]->pub.index};
+	rc = reader_list_offsets(t->options.from, OFFSET_END, false, ends, count, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct transfer_part *p = transfer_find(t, ends[i].topic, ends[i].partition);
+
+		if (p->next_offset > ends[i].offset)
+			rc = part_truncated(t, part_of(p), ends[i].offset, err);
+	}
+	free(ends);
+	return rc;
+}
+
 /* The sink has set `next_offset`. */
-static int part_resume(struct transfer *t, struct part *part, struct err *err)
+static void part_note_committed(struct transfer *t, struct part *part)
 {
 	struct transfer_part *p = &part->pub;
 
@@ -252,16 +281,12 @@ static int part_resume(struct transfer *t, struct part *part, struct err *err)
 		part_count_taken(t, part);
 	part->taken_count = part->taken_bytes = 0;
 	part->committed_offset = p->next_offset;
-	/* A store may be older than its copy, and a plan may run beside a transfer. */
-	if (p->next_offset > part->known_end_offset && t->options.from) {
-		struct position end = {.topic = p->topic->name, .partition = p->index};
-		int rc = reader_list_offsets(t->options.from, OFFSET_END, false, &end, 1, err);
+}
 
-		if (rc < 0)
-			return rc;
-		if (p->next_offset > end.offset)
-			return part_truncated(t, part, end.offset, err);
-	}
+static void part_resume(struct transfer *t, struct part *part)
+{
+	struct transfer_part *p = &part->pub;
+
 	if (p->next_offset >= 0 && p->next_offset < p->first_offset)
 		part_note_gap(t, part, p->first_offset);
 	if (p->next_offset < p->first_offset)
@@ -271,7 +296,6 @@ static int part_resume(struct transfer *t, struct part *part, struct err *err)
 	part->known_end_offset = MAX(MIN(part->known_end_offset, p->end_offset), p->next_offset);
 	t->totals.done_offsets += p->next_offset - part->start_offset;
 	t->totals.total_offsets += part->known_end_offset - part->start_offset;
-	return 0;
 }
 
 /* Writes the batch's records below `end_offset`, and moves the partition there. */
@@ -419,8 +443,12 @@ static int session_open(struct transfer *t, struct err *err)
 	if (rc < 0)
 		return rc;
 	t->totals.done_offsets = t->totals.total_offsets = 0;
+	for (size_t i = 0; i < t->part_count; i++)
+		part_note_committed(t, t->parts[i]);
+	if (t->options.from)
+		rc = parts_check_truncation(t, err);
 	for (size_t i = 0; rc == 0 && i < t->part_count; i++)
-		rc = part_resume(t, t->parts[i], err);
+		part_resume(t, t->parts[i]);
 	if (rc == 0 && !store && !t->is_dry)
 		rc = losses_open(t, err);
 	t->retry.has_started = true;

@@ -3,6 +3,7 @@
  * Unlike targets_create(), which adapts a topic to its new cluster, this follows MirrorMaker's
  * rules exactly, since either implementation may sync the configs next. */
 #define SAY_PLACE "connect/mirror"
+#include "base/mem.h"
 #include "base/say.h"
 #include "client/acls.h"
 #include "client/admin.h"
@@ -235,25 +236,36 @@ static int topics_create_chunk(struct pass *pass, struct err *err)
 	return rc;
 }
 
+static int topic_grown(void *ctx, void *owner, int rc, struct err *err)
+{
+	struct pass *pass = ctx;
+	struct mirrored_topic *t = owner;
+
+	if (rc == 0 || err->kafka_error == KERR_INVALID_PARTITIONS) {
+		t->remote_count = t->partition_count;
+		say_info("%s: topic %.*s has grown to %d partitions", pass->planner->flow.name,
+			 STR(t->remote_name), t->remote_count);
+	} else {
+		mirror_warn(&pass->planner->flow, "%s", err->text);
+		pass->refused_count++;
+	}
+	return 0;
+}
+
 int remote_topics_complete(struct source_planner *p, struct err *err)
 {
+	struct target_growth *growths = xcalloc(p->topic_count + 1, sizeof(*growths));
 	struct pass pass = {.planner = p};
+	size_t count = 0;
 	int rc = pass_run(&pass, true, topics_create_chunk, err);
 
-	for (struct mirrored_topic *t = p->topics; rc == 0 && t < p->topics + p->topic_count; t++) {
-		if (t->remote_count == 0 || t->remote_count >= t->partition_count)
-			continue;
-		rc = targets_grow(p->target, t->remote_name, t->partition_count, err);
-		if (rc == 0 || (rc == E_KAFKA && err->kafka_error == KERR_INVALID_PARTITIONS)) {
-			t->remote_count = t->partition_count;
-			say_info("%s: topic %.*s has grown to %d partitions", p->flow.name,
-				 STR(t->remote_name), t->remote_count);
-		} else if (rc == E_KAFKA) {
-			mirror_warn(&p->flow, "%s", err->text);
-			pass.refused_count++;
-		}
-		rc = rc == E_KAFKA ? 0 : rc;
-	}
+	for (struct mirrored_topic *t = p->topics; t < p->topics + p->topic_count; t++)
+		if (t->remote_count > 0 && t->remote_count < t->partition_count)
+			growths[count++] =
+				(struct target_growth){t->remote_name, t->partition_count, t};
+	if (rc == 0)
+		rc = targets_grow(p->target, growths, count, &pass, topic_grown, err);
+	free(growths);
 	return pass_result(&pass, rc, err);
 }
 

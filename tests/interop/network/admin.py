@@ -164,6 +164,18 @@ class RoundTrips(ClusterTest):
             self.assertEqual(len(output.splitlines()), 50)
             self.create([action.split()[0].strip("-")], "")  # the broker applies metadata in order
 
+    def test_targets_grow_together(self):
+        self.start_cluster(1, self.link.forward)
+        source = self.near
+        self.create([f"t{i}" for i in range(100)], "-p 1 -r 1")
+        self.start_cluster(1, self.link.forward)
+        line = f"copy t.* %t --to {self.far}"
+        self.kavka(line, server=source)
+        self.kavka("topics alter t.* -p 2 --wait", server=source)
+        # One topic at a time would take 200. The margin is for polling a busy target.
+        self.assert_round_trips(line, 180, server=source)
+        self.assertEqual(self.kavka("topics describe t.*").stdout.count("Partition: 1"), 100)
+
     def test_verify_fetches_partitions_together(self):
         self.start_cluster(1, self.link.forward)
         source = self.near
