@@ -345,19 +345,29 @@ static void search_take(struct search *s, struct str topic, const partition_stat
 static int search_open(struct search *s, struct err *err)
 {
 	struct transactions *t = s->t;
-	size_t count;
+	struct {
+		struct call *call;
+		size_t partition_count;
+	} *sent = arena_array(t->arena, s->place_count + 1, sizeof(*sent));
+	size_t sent_count = 0;
 
-	for (size_t at = 0; at < s->place_count; at += count) {
+	for (size_t at = 0, count; at < s->place_count; at += count) {
 		struct describe_producers_request *request =
 			WIRE_NEW(t->arena, describe_producers_request);
-		struct describe_producers_response *r;
-		int rc;
+		struct call call = {.target = TO_NODE(s->places[at].node),
+				    .api_key = API_DESCRIBE_PRODUCERS,
+				    .request = request};
 
 		count = search_request(s, at, request);
 		if (s->places[at].node < 0)
 			continue; /* reported after the results */
-		rc = client_call(t->client, TO_NODE(s->places[at].node), API_DESCRIBE_PRODUCERS,
-				 request, t->arena, (void **)&r, NULL, err);
+		sent[sent_count].call = admin_batch_add(&t->batch, call);
+		sent[sent_count++].partition_count = count;
+	}
+	for (size_t n = 0; n < sent_count; n++) {
+		int rc = admin_batch_await(&t->batch, sent[n].call, err);
+		const struct describe_producers_response *r = sent[n].call->response;
+
 		for (int32_t i = 0; rc == 0 && i < r->topics_count; i++)
 			for (int32_t j = 0; rc == 0 && j < r->topics[i].partitions_count; j++) {
 				const partition_state *p = &r->topics[i].partitions[j];
@@ -371,7 +381,8 @@ static int search_open(struct search *s, struct err *err)
 			return transactions_failed(t, err,
 						   "describe producers for %zu partitions on "
 						   "broker %d",
-						   count, s->places[at].node);
+						   sent[n].partition_count,
+						   sent[n].call->target.node_id);
 	}
 	return 0;
 }
@@ -403,12 +414,11 @@ static void search_expect(struct search *s, int64_t producer_id, struct str topi
 }
 
 /* What one coordinator says of the producer with this transactional id. */
-static int search_expected(struct search *s,
-			   const struct list_transactions_response_transaction_state *listed,
+static int search_expected(struct search *s, int64_t producer_id, struct call *call,
 			   struct err *err)
 {
 	const struct describe_transactions_response_transaction_state *state;
-	int rc = transactions_ask_one(s->t, listed->transactional_id, &state, err);
+	int rc = transactions_describe_await(s->t, call, &state, err);
 
 	if (rc == E_NOT_FOUND)
 		return 0;
@@ -416,9 +426,25 @@ static int search_expected(struct search *s,
 		return transactions_failed(s->t, err, "describe %d transactions", s->open_count);
 	for (int32_t i = 0; i < state->topics_count; i++)
 		for (int32_t j = 0; j < state->topics[i].partitions_count; j++)
-			search_expect(s, listed->producer_id, state->topics[i].topic,
+			search_expect(s, producer_id, state->topics[i].topic,
 				      state->topics[i].partitions[j]);
 	return 0;
+}
+
+/* Describes the transactions that one broker has listed. */
+static int search_listed(struct search *s, const struct list_transactions_response *r,
+			 struct err *err)
+{
+	size_t count = (size_t)r->transaction_states_count;
+	struct call **calls = arena_array(s->t->arena, count + 1, sizeof(struct call *));
+	int rc = 0;
+
+	for (size_t i = 0; i < count; i++)
+		calls[i] = transactions_describe_start(s->t,
+						       r->transaction_states[i].transactional_id);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		rc = search_expected(s, r->transaction_states[i].producer_id, calls[i], err);
+	return rc;
 }
 
 static int search_coordinators(struct search *s, struct err *err)
@@ -444,12 +470,8 @@ static int search_coordinators(struct search *s, struct err *err)
 	if (rc < 0)
 		return transactions_failed(t, err, "list transactions for %d producers",
 					   s->open_count);
-	for (size_t i = 0; i < t->call_count; i++) {
-		const struct list_transactions_response *r = t->calls[i].response;
-
-		for (int32_t j = 0; rc == 0 && j < r->transaction_states_count; j++)
-			rc = search_expected(s, &r->transaction_states[j], err);
-	}
+	for (size_t i = 0; rc == 0 && i < t->call_count; i++)
+		rc = search_listed(s, t->calls[i].response, err);
 	return rc;
 }
 

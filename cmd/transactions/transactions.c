@@ -188,7 +188,9 @@ static int transactions_run(struct run *run, struct transactions_args *args,
 	rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc == 0) {
 		t.client = connection.client;
+		admin_batch_init(&t.batch, t.client, false);
 		rc = work(&t, &err);
+		admin_batch_fini(&t.batch);
 		for (size_t i = 0; i < t.call_count; i++)
 			call_fini(&t.calls[i]);
 		connect_close(&connection);
@@ -322,19 +324,25 @@ static int list_all(struct transactions *t, struct err *err)
 
 /* ---- describe ---------------------------------------------------------------------------- */
 
-int transactions_ask_one(struct transactions *t, struct str id,
-			 const struct describe_transactions_response_transaction_state **out,
-			 struct err *err)
+struct call *transactions_describe_start(struct transactions *t, struct str id)
 {
 	struct describe_transactions_request *request =
 		WIRE_NEW(t->arena, describe_transactions_request);
-	struct describe_transactions_response *r;
-	int rc;
+	struct call call = {
+		.target = TO_TXN(id), .api_key = API_DESCRIBE_TRANSACTIONS, .request = request};
 
-	request->transactional_ids = &id;
+	request->transactional_ids = arena_memdup(t->arena, &id, sizeof(id));
 	request->transactional_ids_count = 1;
-	rc = client_call(t->client, TO_TXN(id), API_DESCRIBE_TRANSACTIONS, request, t->arena,
-			 (void **)&r, NULL, err);
+	return admin_batch_add(&t->batch, call);
+}
+
+int transactions_describe_await(struct transactions *t, struct call *call,
+				const struct describe_transactions_response_transaction_state **out,
+				struct err *err)
+{
+	int rc = admin_batch_await(&t->batch, call, err);
+	const struct describe_transactions_response *r = call->response;
+
 	if (rc < 0)
 		return rc;
 	if (r->transaction_states_count != 1)
@@ -344,7 +352,7 @@ int transactions_ask_one(struct transactions *t, struct str id,
 		return err_set(err, E_NOT_FOUND,
 			       "DescribeTransactions request for transactionalId `%.*s` failed "
 			       "because the ID could not be found",
-			       STR(id));
+			       STR((*out)->transactional_id));
 	if ((*out)->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND)
 		return err_set(err, E_NOT_FOUND, "there is no such transactional id");
 	return (*out)->error_code ? kafka_error_set(err, (*out)->error_code, STR_NULL) : 0;
@@ -417,7 +425,7 @@ static int describe_one(struct transactions *t, struct err *err)
 	const struct listing listing = {titles, people_titles, ARRAY_LEN(titles)};
 	const struct describe_transactions_response_transaction_state *s;
 	struct str id = str_of(t->args->id);
-	int rc = transactions_ask_one(t, id, &s, err);
+	int rc = transactions_describe_await(t, transactions_describe_start(t, id), &s, err);
 	int32_t coordinator;
 	int64_t duration_ms;
 	struct grid grid;

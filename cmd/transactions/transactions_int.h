@@ -5,6 +5,8 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 
+#include "client/admin_batch.h"
+
 struct transactions_args {
 	struct cluster_args cluster;
 	struct output_args output;
@@ -21,6 +23,7 @@ struct transactions {
 	struct arena *arena;
 	enum output_format format;
 	struct client *client;
+	struct admin_batch batch;
 	struct call *calls; /* of transactions_ask_all(), until the end of the run */
 	size_t call_count;
 };
@@ -37,11 +40,12 @@ int transactions_failed(const struct transactions *t, struct err *err, const cha
 /* ListTransactions of every broker: t->calls have the answers, none with an error. */
 MUST_USE int transactions_ask_all(struct transactions *t,
 				  const struct list_transactions_request *request, struct err *err);
-/* DescribeTransactions of one. E_NOT_FOUND: there is no such id. */
+/* DescribeTransactions of one id, in t->batch. E_NOT_FOUND: there is no such id. */
+struct call *transactions_describe_start(struct transactions *t, struct str id);
 MUST_USE int
-transactions_ask_one(struct transactions *t, struct str id,
-		     const struct describe_transactions_response_transaction_state **out,
-		     struct err *err);
+transactions_describe_await(struct transactions *t, struct call *call,
+			    const struct describe_transactions_response_transaction_state **out,
+			    struct err *err);
 
 /* What is listed: under Apache's titles with a TAB behind each cell, or as a table for people. */
 struct listing {

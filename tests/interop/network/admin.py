@@ -176,6 +176,20 @@ class RoundTrips(ClusterTest):
         self.assert_round_trips(line, 180, server=source)
         self.assertEqual(self.kavka("topics describe t.*").stdout.count("Partition: 1"), 100)
 
+    def test_open_transactions_are_described_together(self):
+        self.start_cluster(1, self.link.forward)
+        self.create(["t"], "-p 1 -r 1")
+        for i in range(20):
+            line = f"producer t -b {self.near} --transactional-id p{i}"
+            producer = self.enterContext(
+                subprocess.Popen([KAVKA, *line.split()], stdin=subprocess.PIPE, bufsize=0)
+            )
+            self.addCleanup(producer.kill)
+            producer.stdin.write(b"open\n")
+        self.kavka("consumer t --from-beginning -c 20 --isolation-level read_uncommitted")
+        line = "transactions find-hanging t --max-transaction-timeout 0 --json"
+        self.assertEqual(self.assert_round_trips(line, 30), "")
+
     def test_verify_fetches_partitions_together(self):
         self.start_cluster(1, self.link.forward)
         source = self.near
