@@ -7,6 +7,12 @@
 #define PATIENCE_MS 5000
 #define CHECK_INTERVAL_MS 250
 
+struct batch_call {
+	struct call call;
+	struct admin_batch *batch;
+	void (*done)(struct call *call); /* the caller's; may be NULL */
+};
+
 void admin_batch_init(struct admin_batch *b, struct client *client, bool fails_fast)
 {
 	*b = (struct admin_batch){
@@ -27,18 +33,20 @@ void admin_batch_fini(struct admin_batch *b)
 
 static void batch_call_done(struct call *call)
 {
-	struct admin_batch *b = call->owner;
+	const struct batch_call *entry = CONTAINER_OF(call, struct batch_call, call);
 
-	b->progress_ms = client_now(b->client);
+	entry->batch->progress_ms = client_now(call->client);
+	if (entry->done)
+		entry->done(call);
 }
 
 struct call *admin_batch_add(struct admin_batch *b, struct call call)
 {
-	struct call *added = arena_alloc(&b->arena, sizeof(*added));
+	struct batch_call *entry = arena_alloc(&b->arena, sizeof(*entry));
+	struct call *added = &entry->call;
 
-	*added = call;
+	*entry = (struct batch_call){call, b, call.done};
 	added->done = batch_call_done;
-	added->owner = b;
 	b->calls = grow_array(b->calls, b->count, &b->cap, sizeof(struct call *));
 	b->calls[b->count++] = added;
 	b->progress_ms = client_now(b->client);
@@ -121,19 +129,25 @@ static bool batch_call_is_done(void *ctx)
 	return call->state == CALL_DONE;
 }
 
-int admin_batch_await(struct admin_batch *b, struct call *call, struct err *err)
+int admin_batch_wait(struct admin_batch *b, bool (*done)(void *ctx), void *ctx)
 {
 	/* The loop has not run since the last wait: the caller may have been blocked on output. */
 	b->progress_ms = client_now(b->client);
-	while (call->state != CALL_DONE) {
-		int rc = client_wait(b->client, batch_call_is_done, call,
-				     b->fails_fast ? CHECK_INTERVAL_MS : -1);
+	for (;;) {
+		int rc = client_wait(b->client, done, ctx, b->fails_fast ? CHECK_INTERVAL_MS : -1);
 
-		if (rc == E_TIMEOUT)
-			batch_check_outage(b);
-		else if (rc < 0)
-			return err_set(err, rc, "%s", err_text(rc));
+		if (rc != E_TIMEOUT)
+			return rc;
+		batch_check_outage(b);
 	}
+}
+
+int admin_batch_await(struct admin_batch *b, struct call *call, struct err *err)
+{
+	int rc = admin_batch_wait(b, batch_call_is_done, call);
+
+	if (rc < 0)
+		return err_set(err, rc, "%s", err_text(rc));
 	if (call->rc < 0 && err)
 		*err = call->err;
 	return call->rc;

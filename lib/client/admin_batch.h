@@ -34,10 +34,12 @@ void admin_batch_init(struct admin_batch *b, struct client *client, bool fails_f
 void admin_batch_fini(struct admin_batch *b);
 
 /* Starts a call that is filled in as for client_call_all(). The result belongs to the batch, but
- * call_fini() may free its response early. */
+ * call_fini() may free its response early. `done` is optional. */
 struct call *admin_batch_add(struct admin_batch *b, struct call call);
 /* Waits until the call has finished. 0, its error, or E_INTERRUPTED. */
 MUST_USE int admin_batch_await(struct admin_batch *b, struct call *call, struct err *err);
+/* Waits until `done` holds; callbacks may add calls meanwhile. 0 or E_INTERRUPTED. */
+MUST_USE int admin_batch_wait(struct admin_batch *b, bool (*done)(void *ctx), void *ctx);
 
 /* How long the batch waits for an unavailable broker or partition. */
 int64_t admin_batch_patience_ms(const struct admin_batch *b);

@@ -27,8 +27,6 @@ struct group_progress {
 };
 
 struct group_batch {
-	struct list_node link;
-	struct call call;
 	struct group_reader *reader;
 	enum group_step step;
 	struct group_progress **groups; /* sorted by id */
@@ -42,8 +40,7 @@ static void batch_done(struct call *call);
 
 void group_reader_start(struct group_reader *r)
 {
-	arena_init(&r->scratch);
-	list_init(&r->batches);
+	admin_batch_init(&r->round, r->client, r->query.fails_fast);
 	r->groups = arena_array(r->arena, r->count + 1, sizeof(*r->groups));
 	for (size_t i = 0; i < r->count; i++)
 		r->groups[i] = (struct group_progress){&r->views[i],
@@ -51,20 +48,21 @@ void group_reader_start(struct group_reader *r)
 	/* Metadata for the coordinators' addresses shares the round trip of FindCoordinator. */
 	if (!r->client->meta.is_known)
 		meta_refresh_missing(r->client);
-	r->timeout_ms = r->query.timeout_ms;
 	r->begun_ms = client_now(r->client);
 	r->timer.fire = reader_locate;
 	client_timer_start(r->client, &r->timer, 0);
 }
 
+static void reader_clear_round(struct group_reader *r)
+{
+	admin_batch_fini(&r->round);
+	admin_batch_init(&r->round, r->client, r->query.fails_fast);
+}
+
 void group_reader_stop(struct group_reader *r)
 {
-	struct list_node *node;
-
-	while ((node = list_pop_front(&r->batches)))
-		client_cancel(&LIST_ENTRY(node, struct group_batch, link)->call);
 	client_timer_stop(r->client, &r->timer);
-	arena_fini(&r->scratch);
+	reader_clear_round(r);
 }
 
 static bool reader_is_done(void *ctx)
@@ -90,7 +88,8 @@ int admin_groups_read(struct client *c, const struct group_query *query, struct 
 	int rc;
 
 	group_reader_start(&r);
-	rc = group_reader_wait(&r, -1);
+	rc = admin_batch_wait(&r.round, reader_is_done, &r);
+	group_reader_stop(&r);
 	return rc < 0 ? err_set(err, rc, "%s", err_text(rc)) : 0;
 }
 
@@ -124,22 +123,14 @@ int admin_group_offsets(struct client *c, struct str group, const struct positio
 	return 0;
 }
 
-static void reader_set_timeout(struct group_reader *r)
-{
-	struct admin_batch batch;
-
-	admin_batch_init(&batch, r->client, r->query.fails_fast);
-	if (!r->timeout_ms && batch.fails_fast)
-		r->timeout_ms = admin_batch_patience_ms(&batch);
-	admin_batch_fini(&batch);
-}
-
 /* The time that is left for retries. */
 static int64_t reader_left_ms(const struct group_reader *r)
 {
-	int64_t default_ms = client_config_int(r->client->cfg, CC_DEFAULT_API_TIMEOUT_MS);
+	int64_t timeout_ms = r->query.timeout_ms;
 
-	return r->begun_ms + (r->timeout_ms ? r->timeout_ms : default_ms) - client_now(r->client);
+	if (!timeout_ms)
+		timeout_ms = admin_batch_patience_ms(&r->round);
+	return r->begun_ms + timeout_ms - client_now(r->client);
 }
 
 /* ---- Batches ------------------------------------------------------------------------------ */
@@ -157,43 +148,46 @@ static void batch_send(struct group_reader *r, enum group_step step, struct grou
 		       size_t count)
 {
 	const struct group_api *api = &group_apis[step];
-	struct group_batch *b = arena_alloc(&r->scratch, sizeof(*b));
-	struct str *ids = arena_array(&r->scratch, count, sizeof(*ids));
+	struct group_batch *b = arena_alloc(&r->round.arena, sizeof(*b));
+	struct str *ids = arena_array(&r->round.arena, count, sizeof(*ids));
+	const struct call *sent;
+	struct call call;
 
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < count; i++)
 		ids[i] = groups[i]->view->id;
-		groups[i]->outcomes[step].call = &b->call;
-	}
 	*b = (struct group_batch){.reader = r, .step = step, .groups = groups};
 	b->request = (struct group_request){&r->query, ids, .count = (int32_t)count};
-	b->call = (struct call){
+	call = (struct call){
 		.target = TO_ANY,
 		.api_key = api->key,
 		.version_min = api->version_min,
 		.version_max = api->version_max,
-		.timeout_ms = r->timeout_ms,
-		.may_overrun = r->timeout_ms > 0,
+		.timeout_ms = r->query.timeout_ms,
+		.may_overrun = r->query.timeout_ms > 0,
 		.prepare = batch_prepare,
 		.done = batch_done,
 		.owner = b,
 	};
-	if (r->retry_count > 0)
-		b->call.timeout_ms = MAX(reader_left_ms(r), (int64_t)1);
+	/* A batch that fails fast ends by itself. */
+	if (r->retry_count > 0 && !r->round.fails_fast)
+		call.timeout_ms = MAX(reader_left_ms(r), (int64_t)1);
 	if (count > 1)
-		b->call.version_min = MAX(api->version_min, api->batch_version);
+		call.version_min = MAX(api->version_min, api->batch_version);
 	/* The next round is the retry: by then the groups may have different coordinators. */
 	if (step != STEP_COORDINATOR) {
-		b->call.target = TO_NODE(groups[0]->view->coordinator_id);
-		b->call.no_retry = true;
+		call.target = TO_NODE(groups[0]->view->coordinator_id);
+		call.no_retry = true;
 		/* This expires first and closes the connection, which would block later requests.
 		 */
-		b->call.attempt_ms = r->timeout_ms * 9 / 10;
+		call.attempt_ms = r->query.timeout_ms * 9 / 10;
 	}
-	list_push_back(&r->batches, &b->link);
-	client_request(r->client, &b->call);
+	r->pending_count++;
+	sent = admin_batch_add(&r->round, call);
+	for (size_t i = 0; i < count; i++)
+		groups[i]->outcomes[step].call = sent;
 }
 
-static void batch_store(struct group_batch *b)
+static void batch_store(struct group_batch *b, struct call *call)
 {
 	const struct group_request *q = &b->request;
 	struct arena *arena = b->reader->arena;
@@ -201,8 +195,8 @@ static void batch_store(struct group_batch *b)
 	void *response;
 
 	b->reader->request_count++;
-	b->call.rc = admin_response(&b->call, arena, &response, &b->call.err);
-	if (b->call.rc < 0)
+	call->rc = admin_response(call, arena, &response, &call->err);
+	if (call->rc < 0)
 		return;
 	for (int32_t i = 0; group_apis[b->step].entry(arena, response, q->version, i, &entry);
 	     i++) {
@@ -228,7 +222,7 @@ static void reader_continue(struct timer *t)
 /* The next phase starts from a timer, because it may free the call that has just finished. */
 static void reader_check_phase(struct group_reader *r)
 {
-	if (!list_empty(&r->batches))
+	if (r->pending_count > 0)
 		return;
 	r->timer.fire = reader_continue;
 	client_timer_start(r->client, &r->timer, 0);
@@ -239,9 +233,9 @@ static void batch_done(struct call *call)
 	struct group_batch *b = call->owner;
 	struct group_reader *r = b->reader;
 
-	list_remove(&b->link);
+	r->pending_count--;
 	if (call->rc == 0) {
-		batch_store(b);
+		batch_store(b, call);
 	} else if (call->rc == E_UNSUPPORTED &&
 		   call->version_min > group_apis[b->step].version_min) {
 		/* The broker is too old for a batch, which therefore was never sent. */
@@ -418,7 +412,7 @@ static int group_order(const void *a, const void *b)
 static void reader_send(struct group_reader *r, enum group_step step)
 {
 	struct group_progress **groups =
-		arena_array(&r->scratch, r->count + 1, sizeof(struct group_progress *));
+		arena_array(&r->round.arena, r->count + 1, sizeof(struct group_progress *));
 	size_t count = 0, first = 0;
 
 	for (struct group_progress *g = r->groups; g < r->groups + r->count; g++)
@@ -438,10 +432,11 @@ static void reader_locate(struct timer *t)
 {
 	struct group_reader *r = CONTAINER_OF(t, struct group_reader, timer);
 
-	arena_reset(&r->scratch);
+	reader_clear_round(r);
 	for (struct group_progress *g = r->groups; g < r->groups + r->count; g++)
 		if (!g->is_finished)
-			g->outcomes = arena_array(&r->scratch, STEP_COUNT, sizeof(*g->outcomes));
+			g->outcomes =
+				arena_array(&r->round.arena, STEP_COUNT, sizeof(*g->outcomes));
 	r->is_locating = true;
 	reader_send(r, STEP_COORDINATOR);
 	reader_check_phase(r);
@@ -453,7 +448,6 @@ static void reader_read(struct group_reader *r)
 		if (!g->is_finished && g->outcomes[STEP_COORDINATOR].call)
 			group_take_coordinator(r, g);
 	r->is_locating = false;
-	reader_set_timeout(r);
 	for (enum group_step step = STEP_COORDINATOR + 1; step < STEP_COUNT; step++)
 		reader_send(r, step);
 	reader_check_phase(r);

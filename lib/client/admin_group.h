@@ -10,6 +10,7 @@
 #ifndef KAVKA_CLIENT_ADMIN_GROUP_H
 #define KAVKA_CLIENT_ADMIN_GROUP_H
 
+#include "client/admin_batch.h"
 #include "client/admin_group_view.h"
 
 /* ---- Listing ------------------------------------------------------------------------------ */
@@ -45,10 +46,9 @@ struct group_query {
 	const struct position *partitions; /* NULL: all that have an offset */
 	size_t partition_count;
 
-	/* How long a broker may be silent or failing. 0: default.api.timeout.ms or, with
-	 * `fails_fast`, the few seconds of admin_batch.h. */
+	/* How long a broker may be silent or failing. 0: default.api.timeout.ms. */
 	int64_t timeout_ms;
-	bool fails_fast;
+	bool fails_fast; /* as in admin_batch.h; admin_groups_read() only */
 	bool no_retry;
 	bool caches_coordinators; /* for calls to TO_GROUP() that follow, such as commits */
 };
@@ -80,14 +80,13 @@ struct group_reader {
 	unsigned request_count;
 
 	/* private */
-	struct arena scratch; /* of one round */
+	struct admin_batch round;
 	struct group_progress *groups;
-	struct list_node batches; /* outstanding */
+	size_t pending_count; /* requests of the current phase */
 	struct timer timer;
 	bool is_locating, has_warned;
 	unsigned retry_count;
 	int64_t begun_ms;
-	int64_t timeout_ms; /* of the query, once a broker has responded; 0: the default */
 };
 
 void group_reader_start(struct group_reader *r);

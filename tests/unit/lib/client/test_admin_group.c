@@ -150,6 +150,28 @@ static void a_wanted_partition_without_a_commit_is_reported(void **state UNUSED)
 	assert_int_equal(found->offset, OFFSET_NONE);
 }
 
+static void release_response(struct timer *t)
+{
+	if (f.mock.nodes[1].held)
+		mock_release(&f.mock.nodes[1]);
+	else
+		client_timer_start(f.client, t, 100);
+}
+
+static void failing_fast_waits_for_a_coordinator_that_is_only_slow(void **state UNUSED)
+{
+	const struct group_query query = {.types = 1u << GROUP_CLASSIC, .fails_fast = true};
+	struct group_view view = read_one("g", GROUP_CLASSIC);
+	struct timer timer = {.fire = release_response};
+
+	f.mock.scripts[API_DESCRIBE_GROUPS] = (struct mock_script){MOCK_HOLD, .count = 1};
+	client_timer_start(f.client, &timer, 6000);
+	assert_int_equal(admin_groups_read(f.client, &query, &view, 1, &f.arena, NULL), 0);
+	client_timer_stop(f.client, &timer);
+	assert_null(view.error);
+	assert_int_equal(f.mock.asked[API_DESCRIBE_GROUPS], 2);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 
 int main(void)
@@ -161,6 +183,7 @@ int main(void)
 		TEST(a_group_is_found_although_its_type_has_changed),
 		TEST(a_dead_group_does_not_exist),
 		TEST(a_wanted_partition_without_a_commit_is_reported),
+		TEST(failing_fast_waits_for_a_coordinator_that_is_only_slow),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
