@@ -63,6 +63,9 @@ MUST_USE int groups_selected(struct groups *g, struct group_view **out, size_t *
 /* The groups of these types, as ListGroups tells them: id, type, protocol, state. */
 MUST_USE int groups_list(struct groups *g, unsigned types, struct group_view **out, size_t *count,
 			 struct err *err);
+/* The same, with a warning if groups have no coordinator. A reset or deletion is then partial. */
+MUST_USE int groups_list_checked(struct groups *g, unsigned types, struct group_view **out,
+				 size_t *count, struct err *err);
 /* What --list and --all-groups stand for: consumer groups, unless the command or --type says
  * otherwise. */
 unsigned groups_types_listed(const struct groups *g);

@@ -146,7 +146,7 @@ int groups_run_list(struct groups *g, struct err *err)
 	if (states)
 		rc = check_states(states, states_valid(g), err);
 	if (rc == 0)
-		rc = groups_list(g, types, &all, &count, err);
+		rc = groups_list_checked(g, types, &all, &count, err);
 	if (rc == 0 && (columns.state || g->format != OUTPUT_TEXT))
 		rc = list_add_states(g, all, count, err);
 	if (rc < 0)

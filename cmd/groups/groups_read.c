@@ -18,37 +18,11 @@ static bool list_wants(const struct group_view *view, unsigned types)
 	return types == GROUPS_ALL || (group_view_reads_topics(view) && types & 1u << view->type);
 }
 
-/* No broker lists the groups of a partition that has no leader, and none reports an error. */
-static void list_warn_offline(const struct groups *g)
-{
-	const struct client_topic *t = client_topic(g->client, STR_LIT(OFFSETS_TOPIC));
-	int32_t count = 0;
-
-	for (int32_t i = 0; i < t->partition_count; i++)
-		count += t->partitions[i].leader < 0;
-	if (count > 0)
-		print_error("%s: groups may be missing: no leader for %d of %d partitions of %s\n",
-			    g->run->name, count, t->partition_count, OFFSETS_TOPIC);
-}
-
-static int list_all(struct groups *g, struct group_listing *all, struct err *err)
-{
-	int rc;
-
-	if (!g->allows_partial)
-		return admin_groups_list(g->client, false, g->arena, all, err);
-	client_want_topic(g->client, STR_LIT(OFFSETS_TOPIC), false);
-	rc = admin_groups_list(g->client, true, g->arena, all, err);
-	list_warn_offline(g);
-	client_unwant_topic(g->client, STR_LIT(OFFSETS_TOPIC));
-	return rc;
-}
-
 int groups_list(struct groups *g, unsigned types, struct group_view **out, size_t *count,
 		struct err *err)
 {
 	struct group_listing all;
-	int rc = list_all(g, &all, err);
+	int rc = admin_groups_list(g->client, g->allows_partial, g->arena, &all, err);
 
 	*out = all.groups;
 	*count = 0;
@@ -77,6 +51,36 @@ int groups_list(struct groups *g, unsigned types, struct group_view **out, size_
 	return 0;
 }
 
+/* No broker lists the groups of a partition that has no leader, and none reports an error. */
+static bool list_warn_offline(const struct groups *g)
+{
+	const struct client_topic *t = client_topic(g->client, STR_LIT(OFFSETS_TOPIC));
+	int32_t count = 0;
+
+	for (int32_t i = 0; i < t->partition_count; i++)
+		count += t->partitions[i].leader < 0;
+	if (count > 0)
+		print_error("%s: groups may be missing: no leader for %d of %d partitions of %s\n",
+			    g->run->name, count, t->partition_count, OFFSETS_TOPIC);
+	return count > 0;
+}
+
+int groups_list_checked(struct groups *g, unsigned types, struct group_view **out, size_t *count,
+			struct err *err)
+{
+	bool changes_groups = g->args->reset_offsets || g->args->delete;
+	int rc;
+
+	if (!g->allows_partial && !changes_groups)
+		return groups_list(g, types, out, count, err);
+	client_want_topic(g->client, STR_LIT(OFFSETS_TOPIC), false);
+	rc = groups_list(g, types, out, count, err);
+	if (list_warn_offline(g) && changes_groups && !g->run->is_apache)
+		g->is_partial = true;
+	client_unwant_topic(g->client, STR_LIT(OFFSETS_TOPIC));
+	return rc;
+}
+
 int groups_selected(struct groups *g, struct group_view **out, size_t *count, struct err *err)
 {
 	const struct opt_list *given = &g->args->groups;
@@ -84,7 +88,7 @@ int groups_selected(struct groups *g, struct group_view **out, size_t *count, st
 	size_t view_count = given->count;
 
 	if (g->args->all_groups) {
-		int rc = groups_list(g, groups_types_listed(g), &views, &view_count, err);
+		int rc = groups_list_checked(g, groups_types_listed(g), &views, &view_count, err);
 
 		if (rc < 0)
 			return rc;

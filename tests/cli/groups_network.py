@@ -86,6 +86,9 @@ class Groups(unittest.TestCase):
         self.assertIn("log offsets of t-2", done.stderr)
         self.assertEqual(len(objects(done)), 1)
         self.assertIn("groups may be missing", listed.stderr)
+        for command in "reset --topic t:0 --to-latest --execute", "delete":
+            done = self.cluster.near(f"groups {command} --all-groups", status=PARTIAL)
+            self.assertIn("groups may be missing", done.stderr)
 
 
 if __name__ == "__main__":
