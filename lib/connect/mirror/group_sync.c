@@ -18,6 +18,10 @@ struct group_sync {
 	struct client *target;
 	struct mirrored_group *groups;
 	struct position_index starts; /* the log start offset of each remote partition */
+	struct group_commit *commits;
+	int64_t ***placements; /* of each commit's offsets */
+	size_t commit_count;
+	struct err error; /* the first one that fails the sync */
 };
 
 static int partition_order(const void *a, const void *b)
@@ -53,21 +57,21 @@ static int group_sync_list_starts(struct group_sync *s, size_t group_count, stru
 
 /* Keeps those of the group's offsets that have to be committed. */
 static void group_sync_select(const struct group_sync *s, struct mirrored_group *group,
-			      const struct position_index *present)
+			      const struct group_view *view)
 {
 	size_t count = 0;
 
 	for (size_t i = 0; i < group->count; i++) {
 		struct position at = group->offsets[i], **found;
-		int64_t *placement = group->placements[i], present_offset = -1;
+		const struct position *present = group_view_offset(view, at.topic, at.partition);
+		int64_t *placement = group->placements[i];
+		int64_t present_offset = present ? present->offset : -1;
 
 		if (positions_find(&s->starts, at.topic, at.partition, &found) == 0 ||
 		    found[0]->error)
 			continue;
 		/* Below the log start offset, auto.offset.reset could skip all records. */
 		at.offset = MAX(at.offset, found[0]->offset);
-		if (positions_find(present, at.topic, at.partition, &found) > 0)
-			present_offset = found[0]->offset;
 		if (present_offset == at.offset) {
 			*placement = at.offset;
 		} else if (present_offset < at.offset || present_offset == *placement) {
@@ -78,48 +82,66 @@ static void group_sync_select(const struct group_sync *s, struct mirrored_group 
 	group->count = count;
 }
 
-static int group_sync_commit(const struct group_sync *s, struct mirrored_group *group,
-			     struct err *err)
+/* A group that fails does not stop the others. One that the target refuses is only logged. */
+static void group_sync_fail(struct group_sync *s, const struct err *why)
+{
+	if (why->code == E_KAFKA)
+		mirror_warn(s->flow, "on the target: %s", why->text);
+	else if (!s->error.code)
+		s->error = *why;
+}
+
+static void group_sync_plan(struct group_sync *s, struct mirrored_group *group,
+			    const struct group_view *view)
+{
+	struct err why = {0};
+
+	if (group_offsets_check(view, NULL, &why) < 0) {
+		group_sync_fail(s, &why);
+		return;
+	}
+	group_sync_select(s, group, view);
+	for (size_t first = 0; first < group->count; first += COMMIT_OFFSETS_MAX) {
+		s->placements[s->commit_count] = group->placements + first;
+		s->commits[s->commit_count++] = (struct group_commit){
+			.group = group->name,
+			.offsets = group->offsets + first,
+			.count = MIN(group->count - first, (size_t)COMMIT_OFFSETS_MAX),
+		};
+	}
+}
+
+/* Records the accepted offsets. Returns the code of commit->error. */
+static int commit_record(struct group_commit *commit, int64_t **placements)
 {
 	int error = 0;
 
-	for (size_t first = 0; first < group->count; first += COMMIT_OFFSETS_MAX) {
-		size_t count = MIN(group->count - first, (size_t)COMMIT_OFFSETS_MAX);
-		int rc = admin_group_commit(s->target, group->name, group->offsets + first, count,
-					    err);
-
-		if (rc < 0)
-			return rc;
-		for (size_t i = first; i < first + count; i++) {
-			if (group->offsets[i].error)
-				error = group->offsets[i].error;
-			else
-				*group->placements[i] = group->offsets[i].offset;
-		}
+	if (commit->error.code)
+		return commit->error.code;
+	for (size_t i = 0; i < commit->count; i++) {
+		if (commit->offsets[i].error)
+			error = commit->offsets[i].error;
+		else
+			*placements[i] = commit->offsets[i].offset;
 	}
 	if (!error || error == KERR_UNKNOWN_MEMBER_ID || error == KERR_ILLEGAL_GENERATION ||
 	    error == KERR_REBALANCE_IN_PROGRESS)
 		return 0;
-	return admin_error(err, error, STR_NULL, "committing the offsets of group %.*s",
-			   STR(group->name));
+	return admin_error(&commit->error, error, STR_NULL, "committing the offsets of group %.*s",
+			   STR(commit->group));
 }
 
-static int group_sync_one(const struct group_sync *s, struct mirrored_group *group,
-			  const struct group_view *view, struct arena *arena, struct err *err)
+static int group_sync_commit(struct group_sync *s, struct err *err)
 {
-	int rc = group_offsets_check(view, NULL, err);
+	int rc = admin_groups_commit(s->target, s->commits, s->commit_count, err);
 
-	if (rc == 0) {
-		const struct position_index present =
-			positions_index(arena, view->offsets, view->offset_count);
-
-		group_sync_select(s, group, &present);
-		rc = group_sync_commit(s, group, err);
-	}
-	if (rc != E_KAFKA)
+	if (rc < 0)
 		return rc;
-	mirror_warn(s->flow, "on the target: %s", err->text);
-	return 0;
+	for (size_t i = 0; i < s->commit_count; i++)
+		if (commit_record(&s->commits[i], s->placements[i]) < 0)
+			group_sync_fail(s, &s->commits[i].error);
+	*err = s->error;
+	return err->code;
 }
 
 int mirror_sync_groups(const struct mirror_flow *flow, struct client *target,
@@ -129,16 +151,20 @@ int mirror_sync_groups(const struct mirror_flow *flow, struct client *target,
 	struct group_sync s = {.flow = flow, .target = target, .groups = groups};
 	const struct group_query query = {.with_offsets = true, .caches_coordinators = true};
 	struct group_view *views = arena_array(arena, count + 1, sizeof(*views));
-	size_t view_count = 0;
+	size_t view_count = 0, commit_max = count + 1;
 	int rc = group_sync_list_starts(&s, count, arena, err);
 
-	for (size_t i = 0; i < count; i++)
+	for (size_t i = 0; i < count; i++) {
+		commit_max += groups[i].count / COMMIT_OFFSETS_MAX;
 		if (groups[i].count > 0)
 			views[view_count++].id = groups[i].name;
+	}
+	s.commits = arena_array(arena, commit_max, sizeof(*s.commits));
+	s.placements = arena_array(arena, commit_max, sizeof(*s.placements));
 	if (rc == 0)
 		rc = admin_groups_read(target, &query, views, view_count, arena, err);
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		if (groups[i].count > 0)
-			rc = group_sync_one(&s, &groups[i], views++, arena, err);
-	return rc;
+			group_sync_plan(&s, &groups[i], views++);
+	return rc < 0 ? rc : group_sync_commit(&s, err);
 }
