@@ -5,6 +5,7 @@
 
 #include "base/clock.h"
 #include "client/admin.h"
+#include "client/admin_group.h"
 
 #include <string.h>
 
@@ -62,7 +63,6 @@ static void lookup_topics(struct lookup *lookup)
 /* Offers the groups of the brokers that respond, even if the watchdog gives up on others. */
 static void lookup_groups(struct lookup *lookup)
 {
-	const struct list_groups_request *request = WIRE_NEW(&lookup->arena, list_groups_request);
 	const struct client_broker *brokers;
 	struct err err = {0};
 
@@ -71,22 +71,20 @@ static void lookup_groups(struct lookup *lookup)
 
 	size_t count = client_brokers(lookup->client, &brokers);
 	struct call *calls = arena_array(&lookup->arena, count + 1, sizeof(*calls));
+	struct call **finished = arena_array(&lookup->arena, count + 1, sizeof(struct call *));
+	struct group_listing all;
 
-	for (size_t i = 0; i < count; i++)
-		calls[i] = (struct call){
-			.target = TO_NODE(brokers[i].id),
-			.api_key = API_LIST_GROUPS,
-			.request = request,
-			.no_retry = true,
-		};
-	(void)!client_call_all(lookup->client, calls, count, &err);
 	for (size_t i = 0; i < count; i++) {
-		const struct list_groups_response *response = calls[i].response;
-
-		for (int32_t g = 0; calls[i].rc == 0 && g < response->groups_count; g++)
-			lookup_offer(lookup, response->groups[g].group_id, NULL);
-		call_fini(&calls[i]);
+		calls[i] = admin_groups_list_call(brokers[i].id);
+		calls[i].no_retry = true;
+		finished[i] = &calls[i];
 	}
+	(void)!client_call_all(lookup->client, calls, count, &err);
+	all = group_listing_of(finished, count, &lookup->arena);
+	for (size_t i = 0; i < all.count; i++)
+		lookup_offer(lookup, all.groups[i].id, NULL);
+	for (size_t i = 0; i < count; i++)
+		call_fini(&calls[i]);
 }
 
 void complete_cluster(enum complete what, const struct cluster_args *args, complete_offer_fn *offer,

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "client/admin.h"
 #include "client/admin_configs.h"
+#include "client/admin_group.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -97,28 +98,18 @@ static int list_configured(struct configs *c, const struct entity_type *type, st
 
 static int list_groups(struct configs *c, struct names *out, struct err *err)
 {
-	struct list_groups_request *request = WIRE_NEW(c->arena, list_groups_request);
-	struct call *calls;
-	size_t call_count;
-	int rc = admin_every_broker(c->client, API_LIST_GROUPS, request, c->arena, &calls,
-				    &call_count, err);
+	struct group_listing all;
+	int rc = admin_groups_list(c->client, false, c->arena, &all, err);
 
 	if (rc < 0)
 		return rc;
-	for (size_t i = 0; i < call_count; i++) {
-		const struct list_groups_response *response = calls[i].response;
-
-		if (rc == 0 && calls[i].rc < 0) {
-			*err = calls[i].err;
-			rc = calls[i].rc;
-		} else if (rc == 0 && response->error_code != KERR_NONE) {
-			rc = kafka_error_set(err, response->error_code, STR_NULL);
-		}
-		for (int32_t n = 0; rc == 0 && n < response->groups_count; n++)
-			names_add(out, str_dup(c->arena, response->groups[n].group_id));
-		call_fini(&calls[i]);
+	if (all.failure_count > 0) {
+		*err = all.failures[0];
+		return err->code;
 	}
-	return rc;
+	for (size_t i = 0; i < all.count; i++)
+		names_add(out, all.groups[i].id);
+	return 0;
 }
 
 /* Groups or subscriptions, in any order and with duplicates. Gives all->items, also on failure. */

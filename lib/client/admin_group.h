@@ -28,7 +28,9 @@ struct group_listing {
  * `fails_fast` is as in admin_batch.h. */
 MUST_USE int admin_groups_list(struct client *c, bool fails_fast, struct arena *arena,
 			       struct group_listing *out, struct err *err);
-/* The same from finished ListGroups calls. */
+/* For callers with their own deadlines: the call to one broker, and the result of finished calls.
+ */
+struct call admin_groups_list_call(int32_t node_id);
 struct group_listing group_listing_of(struct call *const *calls, size_t count, struct arena *arena);
 
 /* ---- Reading ------------------------------------------------------------------------------ */

@@ -1,6 +1,14 @@
 #include "client/admin.h"
 #include "client/admin_group.h"
 
+struct call admin_groups_list_call(int32_t node_id)
+{
+	static const struct list_groups_request unfiltered;
+
+	return (struct call){
+		.target = TO_NODE(node_id), .api_key = API_LIST_GROUPS, .request = &unfiltered};
+}
+
 /* While a coordinator moves, two brokers may list the same group; `seen` has the ids so far. */
 static void listing_add(struct group_listing *listing, const struct call *call, struct map *seen,
 			struct arena *arena)
@@ -35,6 +43,7 @@ static void listing_fail(struct group_listing *listing, const struct call *call)
 	struct err *why = &listing->failures[listing->failure_count++];
 
 	*why = call->err;
+	why->code = call->rc; /* an interrupted call has no `err` */
 	if (call->rc == 0)
 		admin_error(why, r->error_code, STR_NULL, "ListGroups");
 	err_add(why, why->code, "cannot list the groups of broker %d", call->target.node_id);
@@ -70,8 +79,6 @@ struct group_listing group_listing_of(struct call *const *calls, size_t count, s
 int admin_groups_list(struct client *c, bool fails_fast, struct arena *arena,
 		      struct group_listing *out, struct err *err)
 {
-	struct call call = {.api_key = API_LIST_GROUPS,
-			    .request = WIRE_NEW(arena, list_groups_request)};
 	const struct client_broker *brokers;
 	int rc = client_brokers(c, &brokers) > 0 ? 0 : client_refresh_wait(c, err);
 	size_t count = client_brokers(c, &brokers);
@@ -79,10 +86,8 @@ int admin_groups_list(struct client *c, bool fails_fast, struct arena *arena,
 	struct admin_batch batch;
 
 	admin_batch_init(&batch, c, fails_fast);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		call.target = TO_NODE(brokers[i].id);
-		calls[i] = admin_batch_add(&batch, call);
-	}
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		calls[i] = admin_batch_add(&batch, admin_groups_list_call(brokers[i].id));
 	for (size_t i = 0; rc == 0 && i < count; i++)
 		if (admin_batch_await(&batch, calls[i], NULL) == E_INTERRUPTED)
 			rc = err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
