@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# groups, top and wait over a slow link and during outages. The cases are in groups_network.py.
+# groups and wait over a slow link and during outages. The cases are in groups_network.py.
 
 load common
 
@@ -22,7 +22,7 @@ scenario()
 	scenario round_trips
 }
 
-@test "groups, top and wait find no fault in a healthy cluster 600 ms away" {
+@test "groups and wait find no fault in a healthy cluster 600 ms away" {
 	scenario distant
 }
 

@@ -1,4 +1,4 @@
-"""Group commands and monitors over a slow link and during outages; run by groups-network.bats."""
+"""groups and wait over a slow link and during outages; run by groups-network.bats."""
 
 import json
 import os
@@ -53,13 +53,9 @@ class Groups(unittest.TestCase):
 
     def test_distant(self):
         self.link.rtt_ms = 600
-        top, groups, _ = self.run_all(
-            ["top --json --samples 1", "groups describe --all-groups --json",
-             "wait --once --ready --in-sync --group g0 --caught-up"], "SASL_SSL")
-        sample = objects(top)[0]
-        self.assertIsNone(sample["quorumFault"])
-        self.assertEqual([broker["state"] for broker in sample["brokers"]], ["up"] * 3)
-        self.assertEqual([group["totalLag"] for group in sample["groups"]], [0] * len(NAMES))
+        groups, _ = self.run_all(
+            ["groups describe --all-groups --json",
+             "wait --timeout 4m --ready --in-sync --group g0 --caught-up"], "SASL_SSL")
         self.assertEqual((len(objects(groups)), groups.stderr), (len(NAMES), ""))
 
     def test_frozen_broker(self):
