@@ -29,6 +29,7 @@ static void *answer(struct mock *m UNUSED, int32_t node_id UNUSED, struct arena 
 	groups->error_code = resources->error_code = (int16_t)error;
 	configs->results = WIRE_ARRAY(a, describe_configs_response_result, 1);
 	configs->results_count = 1;
+	configs->results[0].resource_name = STR_LIT("g");
 	switch (api->key) {
 	case API_LIST_GROUPS: return groups;
 	case API_LIST_CONFIG_RESOURCES: return resources;
@@ -68,10 +69,10 @@ static void a_broker_that_cannot_list_its_groups_is_an_error(void **state)
 
 	(void)state;
 	setup(&f);
-	assert_int_equal(resource_describe(&f.c, &err), 0);
+	assert_int_equal(resource_describe(&f.c, NULL, 0, &err), 0);
 	f.m.scripts[API_LIST_GROUPS] = (struct mock_script){
 		.wrong = MOCK_ERROR, .code = KERR_UNKNOWN_SERVER_ERROR, .count = 1, .node = 2};
-	assert_int_equal(resource_describe(&f.c, &err), E_KAFKA);
+	assert_int_equal(resource_describe(&f.c, NULL, 0, &err), E_KAFKA);
 	teardown(&f);
 }
 
@@ -88,7 +89,7 @@ static void a_group_is_described_if_configured_groups_cannot_be_listed(void **st
 			f.m.versions_max[API_LIST_CONFIG_RESOURCES] = 0;
 		f.m.scripts[API_LIST_CONFIG_RESOURCES] = (struct mock_script){
 			.wrong = MOCK_ERROR, .code = KERR_CLUSTER_AUTHORIZATION_FAILED, .count = 1};
-		assert_int_equal(resource_describe(&f.c, &err), 0);
+		assert_int_equal(resource_describe(&f.c, f.c.entities.names, 1, &err), 0);
 		assert_int_equal(f.m.asked[API_DESCRIBE_CONFIGS], 1);
 		teardown(&f);
 	}
