@@ -30,8 +30,12 @@ static void flow_resize(struct producer *p, bool is_distant)
 {
 	struct producer_flow *f = &p->flow;
 	size_t node_bytes = f->window.bytes / MAX(p->nodes.count, (size_t)1);
-	size_t batch_bytes = is_distant ? FLOW_DISTANT_BATCH_BYTES : PRODUCER_BATCH_GROW_BYTES;
+	size_t batch_bytes = PRODUCER_BATCH_GROW_BYTES;
 
+	/* A batch above the topic's max.message.bytes is split and sent again. Without idempotence
+	 * that reorders records, and with acks=0 they are lost. */
+	if (is_distant && p->is_idempotent)
+		batch_bytes = FLOW_DISTANT_BATCH_BYTES;
 	f->request_bytes = MAX(node_bytes / PRODUCER_IN_FLIGHT_MAX, FLOW_REQUEST_BYTES_MIN);
 	f->request_bytes = MIN(f->request_bytes, p->request_bytes);
 	if (f->adapts_batches)

@@ -277,6 +277,27 @@ static void batches_and_backlog_start_small_but_an_outage_fills_the_buffer(void 
 	stop();
 }
 
+static size_t distant_batch_bytes(const char *pairs)
+{
+	struct prequest fast = {.pipeline_bytes = 1024 * MIB};
+	size_t bytes;
+
+	start(CLIENT_PRODUCER, pairs);
+	fast.node = produce_node(producer, 1);
+	fast.call.attempt.peer = node_peer(meta_node(client, 1), LANE_MAIN);
+	fast.call.attempt.peer->round_trip_ms = 100;
+	producer_flow_done(producer, &fast, 1000);
+	bytes = producer->grow_bytes;
+	stop();
+	return bytes;
+}
+
+static void only_idempotent_batches_grow_for_a_distant_broker(void **state UNUSED)
+{
+	assert_int_equal(distant_batch_bytes(""), 1000000);
+	assert_int_equal(distant_batch_bytes("acks=1"), PRODUCER_BATCH_GROW_BYTES);
+}
+
 static void a_batch_stops_lingering_when_the_batch_size_shrinks_below_it(void **state UNUSED)
 {
 	struct prequest throttled = {0};
@@ -402,6 +423,7 @@ int main(void)
 		cmocka_unit_test(a_timeout_closes_other_silent_connections_if_that_is_safe),
 		cmocka_unit_test(the_window_follows_the_rate),
 		cmocka_unit_test(batches_and_backlog_start_small_but_an_outage_fills_the_buffer),
+		cmocka_unit_test(only_idempotent_batches_grow_for_a_distant_broker),
 		cmocka_unit_test(a_batch_stops_lingering_when_the_batch_size_shrinks_below_it),
 		cmocka_unit_test(the_default_delivery_timeout_counts_from_the_last_progress),
 		cmocka_unit_test(fetches_start_small_and_grow_up_to_the_configured_limit),
