@@ -483,6 +483,9 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 		return rc;
 	if (k->is_done)
 		return 0;
+	/* On a slow link, one response can take longer than --timeout-ms to arrive. */
+	if (consumer_is_receiving(k->consumer))
+		k->last_ms = clock_mono_ms();
 	if (consuming_wait_ms(k, &wait_ms)) {
 		rc = consumer_poll(k->consumer, wait_ms, batch, err);
 	} else if (consuming_is_catching_up(k)) {

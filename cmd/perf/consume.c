@@ -459,6 +459,8 @@ static int consume_records(struct consuming *c, struct err *err)
 		if (rc < 0)
 			return rc;
 		now_ms = clock_wall_ms();
+		if (consumer_is_receiving(c->consumer))
+			last_ms = now_ms;
 		if (rc == 0)
 			continue;
 		last_ms = now_ms;
