@@ -1,6 +1,6 @@
 #include "client/classic.h"
 
-/* The coordinator holds a JoinGroup or SyncGroup for up to the rebalance timeout. */
+/* The coordinator holds a JoinGroup for up to the rebalance timeout. */
 #define CLASSIC_RESPONSE_MARGIN_MS 5000
 /* A shorter silence is more likely a busy coordinator than a dead connection. */
 #define CLASSIC_HEARTBEAT_TIMEOUT_MIN_MS 2000
@@ -16,11 +16,22 @@ struct classic_sync {
 	struct str instance_id;
 };
 
+/* A held request is as silent as a dropped connection. So it is repeated on a new connection, where
+ * it replaces the first, in time to save the session. */
+static int64_t classic_held_timeout_ms(const struct classic_member *member)
+{
+	return MAX(member->session_timeout_ms * 2 / 3, member->request_timeout_ms);
+}
+
 static void classic_join_prepare(struct call *call, int16_t version)
 {
 	struct classic_join *join = (void *)(uintptr_t)call->request;
 
 	join->request.group_instance_id = version >= 5 ? join->instance_id : STR_NULL;
+	/* Before KIP-394, each repetition without a member id would add a member. */
+	if (version < 4 && join->request.member_id.len == 0)
+		call->attempt_ms =
+			(int64_t)join->request.rebalance_timeout_ms + CLASSIC_RESPONSE_MARGIN_MS;
 }
 
 struct call classic_join_call(const struct classic_member *member,
@@ -44,8 +55,7 @@ struct call classic_join_call(const struct classic_member *member,
 		.api_key = API_JOIN_GROUP,
 		.request = request,
 		.timeout_ms = -1,
-		.attempt_ms = MAX(member->rebalance_timeout_ms + CLASSIC_RESPONSE_MARGIN_MS,
-				  member->request_timeout_ms),
+		.attempt_ms = classic_held_timeout_ms(member),
 		.is_group = true,
 		.prepare = classic_join_prepare,
 	};
@@ -79,7 +89,7 @@ struct call classic_sync_call(const struct classic_member *member,
 		.api_key = API_SYNC_GROUP,
 		.request = request,
 		.timeout_ms = -1,
-		.attempt_ms = member->rebalance_timeout_ms + CLASSIC_RESPONSE_MARGIN_MS,
+		.attempt_ms = classic_held_timeout_ms(member),
 		.is_group = true,
 		.prepare = classic_sync_prepare,
 	};

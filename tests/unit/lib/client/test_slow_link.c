@@ -365,6 +365,25 @@ static void append_record(void)
 	slice_unref(&batch);
 }
 
+static void check_repeated(enum api_key key)
+{
+	start(CLIENT_CONSUMER, "group.id=g");
+	mock.scripts[key] = (struct mock_script){.wrong = MOCK_SILENT, .count = 1};
+	assert_int_equal(consumer_subscribe(consumer, &STR_LIT("t"), 1, NULL), 0);
+	RUN_UNTIL(mock.asked[key] > 0);
+	assert_int_equal(consumer->member.call.attempt_ms, 30000);
+	time_out(&consumer->member.call);
+	consumer->member.call.attempt_ms = 30000;
+	RUN_UNTIL(consumer->member.state == MEMBER_STABLE);
+	stop();
+}
+
+static void a_dropped_join_or_sync_is_repeated_within_the_session(void **state UNUSED)
+{
+	check_repeated(API_JOIN_GROUP);
+	check_repeated(API_SYNC_GROUP);
+}
+
 static void fetches_start_small_and_grow_up_to_the_configured_limit(void **state UNUSED)
 {
 	struct position first = {.topic = STR_LIT("t")};
@@ -426,6 +445,7 @@ int main(void)
 		cmocka_unit_test(only_idempotent_batches_grow_for_a_distant_broker),
 		cmocka_unit_test(a_batch_stops_lingering_when_the_batch_size_shrinks_below_it),
 		cmocka_unit_test(the_default_delivery_timeout_counts_from_the_last_progress),
+		cmocka_unit_test(a_dropped_join_or_sync_is_repeated_within_the_session),
 		cmocka_unit_test(fetches_start_small_and_grow_up_to_the_configured_limit),
 		cmocka_unit_test(a_member_withholds_records_while_its_session_is_in_doubt),
 	};
