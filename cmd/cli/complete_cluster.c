@@ -27,7 +27,7 @@ struct lookup {
 static void lookup_watch(struct timer *timer)
 {
 	struct lookup *lookup = CONTAINER_OF(timer, struct lookup, watchdog);
-	int64_t active_ms = client_last_active_ms(lookup->client);
+	int64_t active_ms = client_progress_ms(lookup->client);
 	int64_t now_ms = clock_mono_ms();
 
 	if (active_ms < 0 || now_ms - MAX(active_ms, lookup->started_ms) >= SILENCE_MS_MAX ||

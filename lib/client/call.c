@@ -538,6 +538,7 @@ static bool call_may_overrun(const struct call *call)
 			     : client_config_is_set(c->cfg, call_timeout_key(c)))
 		return false;
 	return (call->state == CALL_QUEUED || call->state == CALL_SENT) &&
+	       call->attempt.peer->state == PEER_READY &&
 	       client_now(c) - peer_progress_ms(call->attempt.peer) < CLIENT_SILENCE_MS;
 }
 

@@ -188,8 +188,8 @@ MUST_USE int client_wait(struct client *c, bool (*done)(void *ctx), void *ctx,
 /* Makes the waiting function that runs, or the next one, return E_INTERRUPTED. From callbacks of
  * the loop (a signal's). */
 void client_interrupt(struct client *c);
-/* The latest peer_last_active_ms() of all connections; -1 if none is open or being opened. */
-int64_t client_last_active_ms(struct client *c);
+/* The latest peer_progress_ms() of all connections; -1 if none is open or being opened. */
+int64_t client_progress_ms(struct client *c);
 
 /* The round-trip time to the most distant broker that has responded; 0 before the first. */
 int64_t client_round_trip_ms(struct client *c);

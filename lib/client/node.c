@@ -4,9 +4,8 @@
 
 #include "base/mem.h"
 
-/* Beyond these limits, speculative connections cost more than they save. */
+/* Beyond this, speculative connections cost more than they save. */
 #define PRECONNECT_BROKERS_MAX 16
-#define PRECONNECT_ROUND_TRIP_MS_MIN 10
 
 static void node_connected(struct peer *p);
 static void node_ready(struct peer *p);
@@ -78,29 +77,50 @@ void node_preconnect(struct node *n, enum lane lane)
 		peer_open(node_peer(n, lane));
 }
 
-static int64_t node_round_trip_ms(const struct node *n)
+typedef int64_t peer_measure_fn(struct peer *p);
+
+static int64_t node_max(const struct node *n, peer_measure_fn *measure, int64_t max)
 {
-	return n->peers[LANE_MAIN] ? n->peers[LANE_MAIN]->round_trip_ms : -1;
+	for (int lane = 0; lane < LANE_COUNT; lane++) {
+		int64_t value = n->peers[lane] ? measure(n->peers[lane]) : max;
+
+		max = MAX(max, value);
+	}
+	return max;
+}
+
+/* The greatest measure of any connection, but at least `max`. */
+static int64_t node_max_all(struct client *c, peer_measure_fn *measure, int64_t max)
+{
+	struct node *n;
+
+	LIST_FOREACH (&c->node_list, n, struct node, list_node)
+		max = node_max(n, measure, max);
+	for (unsigned i = 0; i < c->bootstrap_count; i++)
+		max = node_max(c->bootstrap[i], measure, max);
+	return max;
+}
+
+static int64_t measure_round_trip_ms(struct peer *p)
+{
+	return p->round_trip_ms;
 }
 
 int64_t client_round_trip_ms(struct client *c)
 {
-	int64_t ms = 0;
-	struct node *n;
+	return node_max_all(c, measure_round_trip_ms, 0);
+}
 
-	LIST_FOREACH (&c->node_list, n, struct node, list_node)
-		ms = MAX(ms, node_round_trip_ms(n));
-	for (unsigned i = 0; i < c->bootstrap_count; i++)
-		ms = MAX(ms, node_round_trip_ms(c->bootstrap[i]));
-	return ms;
+int64_t client_progress_ms(struct client *c)
+{
+	return node_max_all(c, peer_progress_ms, -1);
 }
 
 void client_preconnect(struct client *c)
 {
 	struct node *n;
 
-	if (c->broker_count > PRECONNECT_BROKERS_MAX ||
-	    client_round_trip_ms(c) < PRECONNECT_ROUND_TRIP_MS_MIN)
+	if (c->broker_count > PRECONNECT_BROKERS_MAX || client_round_trip_ms(c) < PEER_DISTANT_MS)
 		return;
 	LIST_FOREACH (&c->node_list, n, struct node, list_node)
 		node_preconnect(n, LANE_MAIN);
@@ -195,28 +215,6 @@ static void node_backoff_over(struct peer *p)
 	struct node *n = p->owner;
 
 	call_route_all(n->client);
-}
-
-static int64_t node_last_active_ms(const struct node *n)
-{
-	int64_t last_ms = -1;
-
-	for (int i = 0; i < LANE_COUNT; i++)
-		if (n->peers[i])
-			last_ms = MAX(last_ms, peer_last_active_ms(n->peers[i]));
-	return last_ms;
-}
-
-int64_t client_last_active_ms(struct client *c)
-{
-	int64_t last_ms = -1;
-	struct node *n;
-
-	LIST_FOREACH (&c->node_list, n, struct node, list_node)
-		last_ms = MAX(last_ms, node_last_active_ms(n));
-	for (unsigned i = 0; i < c->bootstrap_count; i++)
-		last_ms = MAX(last_ms, node_last_active_ms(c->bootstrap[i]));
-	return last_ms;
 }
 
 /* ---- What brokers can do --------------------------------------------------------------------- */

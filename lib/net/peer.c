@@ -29,7 +29,6 @@
 #define PEER_MAGIC 0x70656572u
 /* A few packets, whose transmission time is negligible on any link. */
 #define PEER_SMALL_BYTES 4096
-#define PEER_DISTANT_MS 20
 
 struct peer_conn { /* outlives its peer until the handles are closed */
 	struct conn conn;
@@ -621,13 +620,6 @@ void peer_throttle(struct peer *p, int64_t ms)
 
 /* ---- What is known --------------------------------------------------------------------------- */
 
-int64_t peer_last_active_ms(const struct peer *p)
-{
-	if (p->state == PEER_DOWN)
-		return -1;
-	return p->conn ? p->conn->conn.last_active_ms : 0;
-}
-
 struct peer_request *peer_oldest_request(struct peer *p)
 {
 	const struct peer_frame *oldest = LIST_FIRST(&p->in_flight, struct peer_frame, link);
@@ -640,9 +632,13 @@ int64_t peer_progress_ms(struct peer *p)
 	const struct peer_frame *oldest = LIST_FIRST(&p->in_flight, struct peer_frame, link);
 	const struct conn *conn;
 
-	if (p->state != PEER_READY)
+	if (p->state == PEER_DOWN)
+		return -1;
+	if (p->state == PEER_CONNECTING)
 		return 0;
 	conn = &p->conn->conn;
+	if (p->state == PEER_SETUP)
+		return conn->last_active_ms;
 	/* Once the oldest request has arrived, acknowledgments prove nothing: the kernel of a hung
 	 * node keeps accepting the requests behind it. */
 	if (oldest && oldest->end_pos > p->delivered_bytes + PEER_SMALL_BYTES) {

@@ -166,17 +166,17 @@ void peer_close_idle(struct peer *p, int64_t idle_ms);
 /* The node asks for a pause: no request leaves before it is over. */
 void peer_throttle(struct peer *p, int64_t ms);
 
-/* When the connection was established or last moved bytes (monotonic); 0: connecting; -1: down. */
-int64_t peer_last_active_ms(const struct peer *p);
 /* The request that the next response belongs to; NULL if there is none, or it was cancelled. */
 struct peer_request *peer_oldest_request(struct peer *p);
 /* When the oldest request in flight, and thus each one behind it, last made progress: the node
  * acknowledged some of its bytes, or sent bytes. While a quota delays the connection, it is the end
- * of the delay, which is in the future. 0 unless the peer is ready. Costs system calls. */
+ * of the delay, which is in the future. Each step of the setup counts too; 0 before the first, and
+ * -1 while the peer is down. Costs system calls. */
 int64_t peer_progress_ms(struct peer *p);
 /* Whether a response is arriving, or a quota delays the next one. */
 bool peer_is_receiving(const struct peer *p);
 /* Whether round trips take long enough to limit the throughput of default-sized requests. */
+#define PEER_DISTANT_MS 20
 bool peer_is_distant(const struct peer *p);
 /* The part of a response time that is due to the link's rate rather than its round trip. Errs on
  * the long side, since a short burst can pass faster than the sustained rate. */
