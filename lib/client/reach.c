@@ -111,6 +111,8 @@ static const char *reach_hint(const struct peer *p)
 		return NULL;
 	switch (p->err.code ? p->err.code : E_TIMEOUT) {
 	case -ECONNREFUSED:
+		if (!tunnel_is_direct(&p->options->tunnel, (struct host_port){p->host, p->port}))
+			return "is the proxy or port forward running?";
 		return "is a broker running there? see kavka help broker";
 	case UV_EAI_NONAME:
 	case UV_EAI_NODATA:

@@ -123,6 +123,13 @@ struct host_port tunnel_map(const struct tunnel *t, struct host_port address)
 	return address;
 }
 
+bool tunnel_is_direct(const struct tunnel *t, struct host_port address)
+{
+	struct host_port to = tunnel_map(t, address);
+
+	return !t->proxy.host && to.port == address.port && strcmp(to.host, address.host) == 0;
+}
+
 char *tunnel_describe(const struct tunnel *t, struct host_port address)
 {
 	char name[HOST_PORT_TEXT_MAX], via[HOST_PORT_TEXT_MAX];
@@ -130,7 +137,7 @@ char *tunnel_describe(const struct tunnel *t, struct host_port address)
 	host_port_format(address, name);
 	if (t->proxy.host)
 		return xasprintf("%s via proxy %s", name, host_port_format(t->proxy, via));
-	if (strcmp(name, host_port_format(tunnel_map(t, address), via)) != 0)
-		return xasprintf("%s via %s", name, via);
+	if (!tunnel_is_direct(t, address))
+		return xasprintf("%s via %s", name, host_port_format(tunnel_map(t, address), via));
 	return xstrdup(name);
 }

@@ -8,6 +8,7 @@
 #include "base/arena.h"
 #include "base/err.h"
 
+#include <stdbool.h>
 #include <stdint.h>
 
 /* The limit of a DNS name, and of a name in a SOCKS5 request. */
@@ -39,6 +40,8 @@ MUST_USE int tunnel_parse_proxy(struct tunnel *t, const char *text, struct arena
 
 /* The result of the first rule that matches, else `address`. */
 struct host_port tunnel_map(const struct tunnel *t, struct host_port address);
+/* Whether TCP connects to `address` itself. */
+bool tunnel_is_direct(const struct tunnel *t, struct host_port address);
 /* Gives a name for messages, to be freed: "kafka:9092", or "kafka:9092 via localhost:19092". */
 char *tunnel_describe(const struct tunnel *t, struct host_port address);
 

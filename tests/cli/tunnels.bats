@@ -71,6 +71,14 @@ doctor_accepts()
 	out_has "wrong.invalid:9093 via proxy $PROXY: the proxy cannot connect: host unreachable"
 }
 
+@test "tunnels: a refused connection is blamed on the tunnel, not on the broker" {
+	for property in kavka.socks5.proxy 'kavka.address.map=*'; do
+		run "$KAVKA_BIN" topics list -b kafka.invalid:9093 --command-property "$property=127.0.0.1:1"
+		expect 3
+		out_has "127.0.0.1:1: connection refused (is the proxy or port forward running?)"
+	done
+}
+
 @test "tunnels: doctor finds that an address leads to another cluster, and prints the cure" {
 	run "$KAVKA_BIN" doctor --timeout 30000 -b "$SHADOWED"
 	expect 1
