@@ -421,8 +421,9 @@ static void produce_again(struct producer *p, struct pbatch *b)
 
 static bool produce_may_retry(struct producer *p, const struct pbatch *b)
 {
-	return !p->client->is_freeing &&
-	       (int64_t)b->attempt_count <= client_config_int(p->client->cfg, CC_RETRIES) &&
+	int64_t counted = (int64_t)b->attempt_count - b->exempt_count;
+
+	return !p->client->is_freeing && counted <= client_config_int(p->client->cfg, CC_RETRIES) &&
 	       client_now(p->client) < producer_flow_expiry_ms(p, b);
 }
 
@@ -470,6 +471,13 @@ static bool produce_error_is_ambiguous(int code)
 	}
 }
 
+/* The broker does not lead the partition yet, or no longer does. */
+static bool produce_error_is_leadership(int code)
+{
+	return code == KERR_NOT_LEADER_OR_FOLLOWER || code == KERR_LEADER_NOT_AVAILABLE ||
+	       code == KERR_UNKNOWN_TOPIC_OR_PARTITION || code == KERR_UNKNOWN_TOPIC_ID;
+}
+
 /* For max.message.bytes, or for segment.bytes. */
 static bool produce_error_is_size(int code)
 {
@@ -508,6 +516,10 @@ static void produce_refused(struct producer *p, struct pbatch *b,
 	/* Refused because of an earlier batch: that does not use up one of its own retries. */
 	if (code == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER && !is_first)
 		b->attempt_count--;
+	/* The console producer's default retries last under a second, and a new leader can take
+	 * longer to open its log. */
+	if (produce_error_is_leadership(code) && !client_config_is_set(p->client->cfg, CC_RETRIES))
+		b->exempt_count++;
 	if (p->is_idempotent && produce_may_retry(p, b)) {
 		/* One before it is missing: that comes first. Else who answers led long ago and
 		 * does not know better yet, or the broker knows the producer no more. */

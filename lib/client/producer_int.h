@@ -36,6 +36,7 @@ struct pbatch {
 	int64_t not_before_ms; /* backoff, unless another leader is known by now */
 	int32_t leader_epoch;  /* of the last attempt */
 	unsigned attempt_count;
+	unsigned exempt_count;		/* attempts that do not count against `retries` */
 	unsigned missed_count;		/* a broker missed the number below its own */
 	unsigned overtaken_count;	/* later batches that were acknowledged before it */
 	bool is_closed;			/* grows no more */

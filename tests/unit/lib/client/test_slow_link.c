@@ -349,6 +349,31 @@ static void the_default_delivery_timeout_counts_from_the_last_progress(void **st
 	assert_true(old_batch_expires("delivery.timeout.ms=120000", false));
 }
 
+/* Whether a record is delivered after ten errors, with the console producer's three retries. */
+static bool outlasts_errors(int code, bool is_default)
+{
+	bool is_delivered;
+
+	start(CLIENT_PRODUCER, "retries=3 retry.backoff.ms=1 retry.backoff.max.ms=1");
+	if (is_default)
+		client_config_mark_default(client_cfg, CC_RETRIES);
+	mock.scripts[API_PRODUCE] = (struct mock_script){MOCK_ERROR, code, .count = 10};
+	produce(0);
+	RUN_UNTIL(producer->stats.buffered_bytes == 0);
+	is_delivered = producer->stats.failed_count == 0;
+	assert_int_equal(mock.asked[API_PRODUCE], is_delivered ? 11 : 4);
+	stop();
+	return is_delivered;
+}
+
+static void a_default_retry_limit_does_not_end_the_wait_for_a_leader(void **state UNUSED)
+{
+	assert_true(outlasts_errors(KERR_NOT_LEADER_OR_FOLLOWER, true));
+	assert_true(outlasts_errors(KERR_UNKNOWN_TOPIC_ID, true));
+	assert_false(outlasts_errors(KERR_NOT_LEADER_OR_FOLLOWER, false));
+	assert_false(outlasts_errors(KERR_NOT_ENOUGH_REPLICAS, true));
+}
+
 /* ---- Consumer -------------------------------------------------------------------------------- */
 
 static void append_record(void)
@@ -445,6 +470,7 @@ int main(void)
 		cmocka_unit_test(only_idempotent_batches_grow_for_a_distant_broker),
 		cmocka_unit_test(a_batch_stops_lingering_when_the_batch_size_shrinks_below_it),
 		cmocka_unit_test(the_default_delivery_timeout_counts_from_the_last_progress),
+		cmocka_unit_test(a_default_retry_limit_does_not_end_the_wait_for_a_leader),
 		cmocka_unit_test(a_dropped_join_or_sync_is_repeated_within_the_session),
 		cmocka_unit_test(fetches_start_small_and_grow_up_to_the_configured_limit),
 		cmocka_unit_test(a_member_withholds_records_while_its_session_is_in_doubt),
