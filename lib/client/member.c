@@ -768,8 +768,10 @@ void member_renew_session(struct consumer *k, int64_t confirmed_ms)
 bool member_check_session(struct consumer *k)
 {
 	struct member *m = &k->member;
+	/* A cooperative member keeps its partitions during a rebalance. */
+	bool owns_partitions = m->generation > 0 && k->parts.count > 0;
 
-	if (m->state != MEMBER_STABLE || clock_wall_ms() < m->session_end_ms)
+	if (!owns_partitions || clock_wall_ms() < m->session_end_ms)
 		return true;
 	if (m->heartbeat.err.code && !m->has_warned_of_session) {
 		m->has_warned_of_session = true;

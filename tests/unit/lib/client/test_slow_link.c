@@ -457,6 +457,29 @@ static void a_member_withholds_records_while_its_session_is_in_doubt(void **stat
 	check_session_end("group.id=g group.protocol=consumer", API_CONSUMER_GROUP_HEARTBEAT);
 }
 
+static void a_cooperative_member_checks_its_session_during_a_rebalance(void **state UNUSED)
+{
+	struct mock_node *coordinator;
+	struct consumer_batch batch;
+
+	start(CLIENT_CONSUMER, "group.id=g partition.assignment.strategy=cooperative-sticky");
+	mock.committed[0] = 0;
+	append_record();
+	assert_int_equal(consumer_subscribe(consumer, &STR_LIT("t"), 1, NULL), 0);
+	RUN_UNTIL(consumer->fetched_bytes > 0);
+	coordinator = &mock.nodes[client_coordinator(client, TARGET_GROUP, STR_LIT("g")) - 1];
+	mock.scripts[API_JOIN_GROUP] = (struct mock_script){.wrong = MOCK_HOLD, .count = 1};
+	member_error(consumer, KERR_REBALANCE_IN_PROGRESS);
+	RUN_UNTIL(coordinator->held);
+	assert_true(member_check_session(consumer));
+
+	consumer->member.session_end_ms -= HOUR_MS;
+	assert_int_equal(consumer_poll(consumer, 0, &batch, NULL), 0);
+	mock_release(coordinator);
+	assert_int_equal(consumer_poll(consumer, WAIT_MS, &batch, NULL), 1);
+	stop();
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -474,6 +497,7 @@ int main(void)
 		cmocka_unit_test(a_dropped_join_or_sync_is_repeated_within_the_session),
 		cmocka_unit_test(fetches_start_small_and_grow_up_to_the_configured_limit),
 		cmocka_unit_test(a_member_withholds_records_while_its_session_is_in_doubt),
+		cmocka_unit_test(a_cooperative_member_checks_its_session_during_a_rebalance),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
