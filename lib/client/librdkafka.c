@@ -7,6 +7,7 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #define KAFKA_SECURITY "org.apache.kafka.common.security."
 #define DEFAULT_PORT ":9092"
@@ -94,6 +95,30 @@ static void remove_duplicate_stores(struct props *p)
 	}
 }
 
+/* librdkafka also spells booleans 1, t, 0 and f, and lingers for fractions of a millisecond. */
+static const char *value_translate(const char *key, const char *value, struct arena *arena)
+{
+	static const char digits[] = "0123456789";
+	int index = client_config_find(key);
+
+	if (index < 0)
+		return value;
+	if (client_config_rows[index].type == CLIENT_CONFIG_BOOL || index == CC_SSL_VERIFICATION) {
+		if (strcmp(value, "1") == 0 || strcasecmp(value, "t") == 0)
+			return "true";
+		if (strcmp(value, "0") == 0 || strcasecmp(value, "f") == 0)
+			return "false";
+	}
+	if (index == CC_LINGER_MS) {
+		size_t whole_len = strspn(value, digits);
+		const char *rest = value + whole_len;
+
+		if (whole_len > 0 && *rest == '.' && rest[1 + strspn(rest + 1, digits)] == '\0')
+			return arena_strndup(arena, value, whole_len);
+	}
+	return value;
+}
+
 void librdkafka_translate(struct props *props)
 {
 	remove_duplicate_stores(props);
@@ -102,6 +127,8 @@ void librdkafka_translate(struct props *props)
 		const struct translation *t = translation_find(prop);
 		const char *value;
 
+		prop->value = value_translate(librdkafka_kafka_key(prop->key), prop->value,
+					      &props->arena);
 		if (!t)
 			continue;
 		if (!t->to_key ||

@@ -142,6 +142,17 @@ connects()
 	out_has "the profile exists"
 }
 
+@test "client files: librdkafka's booleans and fractional linger times" {
+	for key in linger.ms queue.buffering.max.ms; do
+		printf '%s\n' "bootstrap.servers=$BROKER" enable.idempotence=1 check.crcs=F acks=1 \
+			"$key=0.5" enable.ssl.certificate.verification=0 >values
+		"$KAVKA_BIN" profile import librdkafka values --name "${key%%.*}"
+		run "$KAVKA_BIN" profile show "${key%%.*}"
+		out_has $'enable.idempotence=true\ncheck.crcs=false\nacks=1\nlinger.ms=0\n'
+		out_has enable.ssl.certificate.verification=false
+	done
+}
+
 @test "client files: import from rpk, kaf and kafkactl" {
 	mkdir -p .config/{rpk,kafkactl} .kaf
 	cat >.config/rpk/rpk.yaml <<-END
