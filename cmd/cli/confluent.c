@@ -111,7 +111,6 @@ int confluent_reader_args(const char *format, const struct props *props, struct 
 	const char *key_serializer = class_property(props, "key.serializer");
 
 	set_common_args(format, args);
-	args->decimal_bytes = true;
 	args->key_strategy = class_property(props, "key.subject.name.strategy");
 	args->value_strategy = class_property(props, "value.subject.name.strategy");
 	if (!args->key_format && props_true(props, "parse.key")) {

@@ -122,6 +122,7 @@ MUST_USE int avro_read(const struct avro_schema *s, enum avro_style style, struc
 enum avro_decimals {
 	AVRO_DECIMALS_CHECKED, /* refuses it, or warns once: see avro_decimal_classify() */
 	AVRO_DECIMALS_BYTES,   /* takes it as bytes, as Java does */
+	AVRO_DECIMALS_WARNED,  /* the same, but warns once */
 };
 
 /* Appends the binary form of a JSON text. E_MALFORMED with the place and what it wants;

@@ -228,10 +228,10 @@ static int blob_check(struct writer *w, const struct avro_type *t, const struct 
 	enum avro_decimal_string kind = AVRO_DECIMAL_BINARY;
 
 	/* Not in a dry run, where a refusal would send the value to another branch. */
-	if (w->out && w->decimals == AVRO_DECIMALS_CHECKED && !w->is_default &&
+	if (w->out && w->decimals != AVRO_DECIMALS_BYTES && !w->is_default &&
 	    !json->has_escaped_alnum)
 		kind = avro_decimal_classify(t, bytes);
-	if (kind == AVRO_DECIMAL_TEXT)
+	if (kind == AVRO_DECIMAL_TEXT && w->decimals == AVRO_DECIMALS_CHECKED)
 		return err_set(w->err, E_MALFORMED,
 			       "the string \"%.40s\" would be stored as the bytes of a decimal: "
 			       "give --decimal-bytes if it comes from a consumer%s",
@@ -240,7 +240,7 @@ static int blob_check(struct writer *w, const struct avro_type *t, const struct 
 	if (t->kind == AVRO_FIXED && bytes.len != t->count)
 		return err_set(w->err, E_MALFORMED, "wants the %zu bytes of %s, has %zu", t->count,
 			       t->name, bytes.len);
-	if (kind == AVRO_DECIMAL_AMBIGUOUS)
+	if (kind != AVRO_DECIMAL_BINARY)
 		warn_ambiguous_decimal(w, json->text);
 	return 0;
 }

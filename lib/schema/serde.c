@@ -251,7 +251,9 @@ int serde_new(struct serde **out, const struct registry_args *args,
 
 	*out = NULL;
 	arena_init(&s->arena);
-	s->decimals = args->decimal_bytes ? AVRO_DECIMALS_BYTES : AVRO_DECIMALS_CHECKED;
+	s->decimals = args->is_confluent ? AVRO_DECIMALS_WARNED : AVRO_DECIMALS_CHECKED;
+	if (args->decimal_bytes)
+		s->decimals = AVRO_DECIMALS_BYTES;
 	s->schema_use = args->schema_use;
 	s->mapping = PROTOBUF_MAPPING;
 	if (args->is_confluent)

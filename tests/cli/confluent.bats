@@ -54,6 +54,16 @@ schema_id() { "$KAVKA_BIN" registry show --registry "$REGISTRY" "$1" --json | jq
 	out "\"a\"@$(schema_id "$T-key")|{\"age\":{\"int\":7}}@$(schema_id "$T-User")"$'\n-@-|-@null'
 }
 
+@test "confluent: a quoted decimal is stored as bytes, with one warning" {
+	local schema='value.schema={"type":"bytes","logicalType":"decimal","precision":20,"scale":2}'
+
+	run -0 produce avro "$schema" <<<$'"12.50"\n"13.50"'
+	[ "$(grep -c 'stored as the bytes of a decimal' <<<"$output")" -eq 1 ]
+	run -0 produce avro "$schema" --decimal-bytes <<<'"14.50"'
+	[[ $output != *decimal* ]]
+	[ "$(consume avro | jq -r .)" = $'12.50\n13.50\n14.50' ]
+}
+
 @test "confluent: the classes work with Apache's tools, and keys need no schema" {
 	tool kafka-console-producer --line-reader=io.confluent.kafka.formatter.AvroMessageReader \
 		'value.schema="int"' parse.key=true null.marker=- \
