@@ -233,6 +233,9 @@ static void diff_new_topic(struct diff *d, const struct spec_topic *want)
 		     "brokers",
 		     STR(want->name), broker_count, want->replication_factor);
 	}
+	if (want->has_unknown_configs)
+		NOTE(d, want->place, "the configs of topic %.*s are unknown: it gets the defaults",
+		     STR(want->name));
 	diff_configs(d, &change, want->configs, (struct spec_configs){0});
 	diff_add(d, &change);
 }
@@ -265,7 +268,8 @@ static void diff_topic(struct diff *d, const struct spec_topic *want, const stru
 			want->replication_factor);
 	if (want->partition_count > have->partition_count)
 		change.partitions_before = have->partition_count;
-	diff_configs(d, &change, want->configs, have->configs);
+	if (!want->has_unknown_configs)
+		diff_configs(d, &change, want->configs, have->configs);
 	if (change.partitions_before > 0 || change.config_count > 0)
 		diff_add(d, &change);
 }

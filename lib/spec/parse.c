@@ -191,6 +191,7 @@ int parse_topic(const struct parser *p, struct str name, unsigned line, const st
 {
 	const struct tree *partitions = tree_get(map, "partitions");
 	const struct tree *replicas = tree_get(map, replication_key);
+	const struct tree *config = tree_get(map, "config");
 	const char *fault = spec_topic_name_fault(name);
 	struct spec_topic *topic;
 	int rc = 0;
@@ -202,6 +203,7 @@ int parse_topic(const struct parser *p, struct str name, unsigned line, const st
 		.name = name,
 		.partition_count = SPEC_UNSET,
 		.replication_factor = SPEC_UNSET,
+		.has_unknown_configs = config && str_is(config->text, "unknown"),
 		.place = parse_place(p, line),
 		.partitions_place = parse_place(p, partitions ? partitions->line : line),
 		.replication_place = parse_place(p, replicas ? replicas->line : line),
@@ -211,7 +213,9 @@ int parse_topic(const struct parser *p, struct str name, unsigned line, const st
 	if (rc == 0 && replicas)
 		rc = parse_int(p, replicas, replication_key, 1, INT16_MAX,
 			       &topic->replication_factor);
-	return rc < 0 ? rc : parse_configs(p, map, &topic->configs);
+	if (rc == 0 && !topic->has_unknown_configs)
+		rc = parse_configs(p, map, &topic->configs);
+	return rc;
 }
 
 static int parse_topic_item(const struct parser *p, const struct tree *item)

@@ -135,9 +135,10 @@ static int read_topic_configs(struct reader *r, const struct spec_query *query, 
 
 	if (rc != E_UNSUPPORTED || !query->skips_unsupported)
 		return rc;
+	for (size_t i = 0; i < r->into->topic_count; i++)
+		r->into->topics[i].has_unknown_configs = true;
 	spec_message_add(&r->into->notes, &r->into->arena, (struct spec_place){0},
-			 "left out: topic configs, which apply --prune would reset: %s",
-			 err_message(err));
+			 "left out: topic configs: %s", err_message(err));
 	*err = (struct err){0};
 	return 0;
 }

@@ -63,8 +63,9 @@ struct spec_topic {
 	struct str name;
 	int32_t partition_count, replication_factor; /* or SPEC_UNSET */
 	struct spec_configs configs;
-	struct uuid id;  /* from a cluster that has topic ids, else zero; not written */
-	bool is_ignored; /* an unmanaged Strimzi resource: neither changed nor pruned */
+	struct uuid id;           /* from a cluster that has topic ids, else zero; not written */
+	bool is_ignored;          /* an unmanaged Strimzi resource: neither changed nor pruned */
+	bool has_unknown_configs; /* they could not be read, and so are not compared */
 	struct spec_place place, partitions_place, replication_place;
 };
 

@@ -203,7 +203,10 @@ static void write_topics(struct writer *w, const struct spec *spec)
 			write_int(w, "partitions", topic->partition_count);
 		if (topic->replication_factor != SPEC_UNSET)
 			write_int(w, "replicationFactor", topic->replication_factor);
-		write_configs(w, &topic->configs, false);
+		if (topic->has_unknown_configs)
+			write_text(w, "config", STR_LIT("unknown"));
+		else
+			write_configs(w, &topic->configs, false);
 		write_close(w, '}');
 	}
 }

@@ -276,6 +276,15 @@ class MissingApis(ClusterTest):
         self.assertIn("DescribeClientQuotas", export.stderr)
         self.kavka("export --only quotas", 1)
 
+    def test_pruning_keeps_what_an_export_left_out(self):
+        acl = "--topic t --allow-principal User:a --operation Read"
+        self.kavka(f"acls --add {acl}", server=self.near)
+        self.create(["later"], "-p 1 -r 1")  # the broker applies metadata in order
+        before = self.kavka("export", server=self.near).stdout
+        for line in ("export -q", "export -q --json"):
+            self.kavka("apply - --prune --yes", server=self.near, stdin=self.kavka(line).stdout)
+            self.assertEqual(self.kavka("export", server=self.near).stdout, before)
+
     def test_altering_keeps_the_other_overrides(self):
         self.service.apis |= {DESCRIBE_CONFIGS, ALTER_CONFIGS}
         self.kavka("configs set t segment.ms=1h --dry-run")
