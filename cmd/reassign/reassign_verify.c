@@ -3,6 +3,7 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/reassign/reassign_int.h"
 
+#include "client/admin_batch.h"
 #include "output/print.h"
 
 #include <stdlib.h>
@@ -429,17 +430,11 @@ static int topic_cmp(const void *a, const void *b)
 	return str_cmp(x->name, y->name);
 }
 
-int reassign_list(struct reassign *r, struct err *err)
+static void list_print(struct reassign *r, struct list_partition_reassignments_response *current)
 {
 	static const char *const titles[] = {"TOPIC", ">PARTITION", "REPLICAS", "ADDING",
 					     "REMOVING"};
-	struct list_partition_reassignments_response *current;
-	struct ongoing ongoing;
-	int rc = ask_current(r, &ongoing, err);
 
-	if (rc < 0)
-		return rc;
-	current = ongoing.response;
 	grid_init(&r->grid, r->arena, titles, ARRAY_LEN(titles));
 	if (r->format == OUTPUT_TEXT)
 		print_text(current->topics_count ? "Current partition reassignments:\n"
@@ -455,5 +450,28 @@ int reassign_list(struct reassign *r, struct err *err)
 		for (int32_t i = 0; i < current->topics[t].partitions_count; i++)
 			list_one(r, current->topics[t].name, &current->topics[t].partitions[i]);
 	}
-	return 0;
+}
+
+/* Unlike ask_current(), this does not wait out an outage of the controller. */
+int reassign_list(struct reassign *r, struct err *err)
+{
+	const struct call list = {
+		.target = TO_CONTROLLER,
+		.api_key = API_LIST_PARTITION_REASSIGNMENTS,
+		.request = WIRE_NEW(r->arena, list_partition_reassignments_request),
+	};
+	struct admin_batch batch;
+
+	admin_batch_init(&batch, r->client, !r->run->is_apache);
+
+	struct call *call = admin_batch_add(&batch, list);
+	int rc = admin_batch_await(&batch, call, err);
+	struct list_partition_reassignments_response *response = call->response;
+
+	if (rc == 0 && response->error_code != KERR_NONE)
+		rc = kafka_error_set(err, response->error_code, response->error_message);
+	if (rc == 0)
+		list_print(r, response);
+	admin_batch_fini(&batch);
+	return rc;
 }

@@ -471,7 +471,7 @@ static int search_coordinators(struct search *s, struct err *err)
 		return transactions_failed(t, err, "list transactions for %d producers",
 					   s->open_count);
 	for (size_t i = 0; rc == 0 && i < t->call_count; i++)
-		rc = search_listed(s, t->calls[i].response, err);
+		rc = search_listed(s, t->calls[i]->response, err);
 	return rc;
 }
 

@@ -188,14 +188,16 @@ static int transactions_run(struct run *run, struct transactions_args *args,
 	rc = connect_admin(&connection, &args->cluster, &err);
 	if (rc == 0) {
 		t.client = connection.client;
-		admin_batch_init(&t.batch, t.client, false);
+		/* find-hanging would report a missing coordinator's transactions as hanging. */
+		t.allows_partial = work == list_all && !run->is_apache;
+		admin_batch_init(&t.batch, t.client, t.allows_partial);
 		rc = work(&t, &err);
 		admin_batch_fini(&t.batch);
-		for (size_t i = 0; i < t.call_count; i++)
-			call_fini(&t.calls[i]);
 		connect_close(&connection);
 	}
-	return rc < 0 ? transactions_tell(run, &err) : EXIT_OK;
+	if (rc < 0)
+		return transactions_tell(run, &err);
+	return t.is_partial ? EXIT_PARTIAL : EXIT_OK;
 }
 
 int transactions_failed(const struct transactions *t, struct err *err, const char *fmt, ...)
@@ -255,23 +257,44 @@ void listing_print(const struct transactions *t, const struct grid *g)
 
 /* ---- list -------------------------------------------------------------------------------- */
 
+static int list_await(struct transactions *t, struct call *call, struct err *err)
+{
+	int rc = admin_batch_await(&t->batch, call, err);
+	const struct list_transactions_response *r = call->response;
+
+	if (rc == 0 && r->error_code)
+		rc = kafka_error_set(err, r->error_code, STR_NULL);
+	return rc;
+}
+
 int transactions_ask_all(struct transactions *t, const struct list_transactions_request *request,
 			 struct err *err)
 {
-	int rc = admin_every_broker(t->client, API_LIST_TRANSACTIONS, request, t->arena, &t->calls,
-				    &t->call_count, err);
+	const struct client_broker *brokers;
+	int rc = client_brokers(t->client, &brokers) > 0 ? 0 : client_refresh_wait(t->client, err);
+	size_t count = client_brokers(t->client, &brokers);
+	struct call call = {.api_key = API_LIST_TRANSACTIONS, .request = request};
 
-	for (size_t i = 0; rc == 0 && i < t->call_count; i++) {
-		const struct list_transactions_response *r = t->calls[i].response;
-
-		if (t->calls[i].rc < 0) {
-			*err = t->calls[i].err;
-			rc = t->calls[i].rc;
-		} else if (r->error_code) {
-			rc = kafka_error_set(err, r->error_code, STR_NULL);
-		}
+	if (rc < 0)
+		return rc;
+	t->calls = arena_array(t->arena, count + 1, sizeof(struct call *));
+	for (size_t i = 0; i < count; i++) {
+		call.target = TO_NODE(brokers[i].id);
+		t->calls[i] = admin_batch_add(&t->batch, call);
 	}
-	return rc;
+	for (size_t i = 0; i < count; i++) {
+		rc = list_await(t, t->calls[i], err);
+		if (rc == 0) {
+			t->calls[t->call_count++] = t->calls[i];
+			continue;
+		}
+		if (!t->allows_partial || (rc != E_TIMEOUT && rc != E_NOT_FOUND))
+			return rc;
+		print_error("%s: the transactions of broker %d are missing: %s\n", t->run->name,
+			    t->calls[i]->target.node_id, err_message(err));
+		t->is_partial = true;
+	}
+	return t->call_count > 0 ? 0 : rc;
 }
 
 static const char *text_of(const struct transactions *t, struct str s)
@@ -297,7 +320,7 @@ static int list_all(struct transactions *t, struct err *err)
 		return transactions_failed(t, err, "list transactions");
 	listing_init(t, &listing, &grid);
 	for (size_t i = 0; i < t->call_count; i++) {
-		const struct list_transactions_response *r = t->calls[i].response;
+		const struct list_transactions_response *r = t->calls[i]->response;
 
 		for (int32_t j = 0; j < r->transaction_states_count; j++) {
 			const struct list_transactions_response_transaction_state *s =
@@ -305,13 +328,13 @@ static int list_all(struct transactions *t, struct err *err)
 			struct json_out json = {0};
 
 			grid_add(&grid, text_of(t, s->transactional_id),
-				 grid_int(&grid, t->calls[i].node_id),
+				 grid_int(&grid, t->calls[i]->node_id),
 				 grid_int(&grid, s->producer_id), text_of(t, s->transaction_state));
 			if (t->format != OUTPUT_JSON)
 				continue;
 			json_out_open(&json, NULL, '{');
 			json_out_str(&json, "transactionalId", s->transactional_id);
-			json_out_int(&json, "coordinator", t->calls[i].node_id);
+			json_out_int(&json, "coordinator", t->calls[i]->node_id);
 			json_out_int(&json, "producerId", s->producer_id);
 			json_out_str(&json, "state", s->transaction_state);
 			json_out_close(&json, '}');

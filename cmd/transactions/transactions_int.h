@@ -24,8 +24,9 @@ struct transactions {
 	enum output_format format;
 	struct client *client;
 	struct admin_batch batch;
-	struct call *calls; /* of transactions_ask_all(), until the end of the run */
+	struct call **calls; /* of transactions_ask_all(), in the batch */
 	size_t call_count;
+	bool allows_partial, is_partial; /* results that lack some brokers */
 };
 
 /* 0, or an error that is told as it is. */
@@ -37,7 +38,8 @@ transactions_work producers_describe, producers_find_hanging, producers_abort;
 int transactions_failed(const struct transactions *t, struct err *err, const char *fmt, ...)
 	PRINTF_LIKE(3, 4);
 
-/* ListTransactions of every broker: t->calls have the answers, none with an error. */
+/* ListTransactions of every broker: t->calls have the answers, none with an error. With
+ * `allows_partial`, unavailable brokers are reported and left out. */
 MUST_USE int transactions_ask_all(struct transactions *t,
 				  const struct list_transactions_request *request, struct err *err);
 /* DescribeTransactions of one id, in t->batch. E_NOT_FOUND: there is no such id. */

@@ -26,7 +26,7 @@ from slow_link import HOST, SlowLink  # noqa: E402
 KAVKA = os.environ["KAVKA_BIN"]
 API_VERSIONS, DESCRIBE_CONFIGS, ALTER_CONFIGS = 18, 32, 33
 CLIENT_APIS = frozenset(range(API_VERSIONS + 1))
-PARTIAL = 7
+TIMED_OUT, PARTIAL = 6, 7
 
 
 def free_ports(count):
@@ -227,28 +227,33 @@ class Outage(ClusterTest):
             "configs describe --entity-type brokers",
             "log-dirs --json",
             "offsets --topic t --count",
+            "transactions list",
         ]
         with ThreadPoolExecutor(len(lines)) as pool:
             return list(pool.map(lambda line: self.kavka(line, status), lines))
 
     def test_a_distant_cluster_is_no_outage(self):
         self.link.rtt_ms = 600
-        self.assertEqual([done.stderr for done in self.describe_all(0)], [""] * 4)
+        self.assertEqual([done.stderr for done in self.describe_all(0)], [""] * 5)
 
     def test_describes_print_what_is_known(self):
         self.nodes[0].send_signal(signal.SIGSTOP)
         self.nodes[2].send_signal(signal.SIGSTOP)
         self.nodes[3].kill()
-        topics, configs, log_dirs, offsets = self.describe_all(PARTIAL)
+        topics, configs, log_dirs, offsets, transactions = self.describe_all(PARTIAL)
         self.assertIn("Partition: 2", topics.stdout)
         self.assertIn("cannot list the reassignments", topics.stderr)
         self.assertIn("configs for broker 1", configs.stdout)
         self.assertEqual(json.loads(log_dirs.stdout)["broker"], 1)
-        for done in (topics, configs, log_dirs):
+        for done in (topics, configs, log_dirs, transactions):
             self.assertRegex(done.stderr, "broker 2 (does not respond|is unavailable)")
             self.assertIn("broker 3 is unavailable", done.stderr)
         self.assertEqual(offsets.stdout, "t:0:0:0:0\n")
         self.assertRegex(offsets.stderr, "t-1: .*\n.*t-2: ")
+        self.assertIn("TransactionalId", transactions.stdout)
+        self.assertIn(
+            "the controller does not respond", self.kavka("reassign --list", TIMED_OUT).stderr
+        )
 
 
 class MissingApis(ClusterTest):
