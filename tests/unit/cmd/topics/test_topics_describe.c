@@ -3,17 +3,15 @@
 
 #include "unit/lib/output/capture.h"
 
-#define client_call fake_client_call
+#define admin_batch_await fake_admin_batch_await
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/topics/topics_describe.c"
 
 static struct list_partition_reassignments_response listed;
 
-int fake_client_call(struct client *c UNUSED, struct target target UNUSED, int16_t api_key UNUSED,
-		     const void *request UNUSED, struct arena *arena UNUSED, void **response,
-		     int16_t *version UNUSED, struct err *err UNUSED)
+int fake_admin_batch_await(struct admin_batch *b UNUSED, struct call *call UNUSED,
+			   struct err *err UNUSED)
 {
-	*response = &listed;
 	return 0;
 }
 
@@ -22,11 +20,12 @@ static void check_error(int16_t error, bool is_apache, int rc, bool is_partial)
 	struct run run = {.name = "topics", .is_apache = is_apache};
 	struct topics t = {.run = &run};
 	struct description d = {.t = &t, .run = &run};
+	struct call call = {.response = &listed};
 	struct err err = {0};
 
 	listed.error_code = error;
 	capture_start();
-	assert_int_equal(describe_reassignments(&d, &err), rc);
+	assert_int_equal(describe_reassignments(&d, &call, &err), rc);
 	assert_int_equal(t.is_partial, is_partial);
 	assert_int_equal(*capture_text(&captured_errors) != '\0', is_partial);
 	capture_stop();

@@ -3,21 +3,18 @@
 
 #include "unit/lib/output/capture.h"
 
-#define admin_every_broker fake_admin_every_broker
+#define admin_batch_await fake_admin_batch_await
 #define call_fini fake_call_fini
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/topics/topics_sizes.c"
+/* NOLINTNEXTLINE(bugprone-suspicious-include) */
+#include "client/admin_log_dirs.c"
 
 static struct describe_log_dirs_response responses[2];
 
-int fake_admin_every_broker(struct client *c UNUSED, int16_t api_key UNUSED,
-			    const void *request UNUSED, struct arena *arena, struct call **calls,
-			    size_t *count, struct err *err UNUSED)
+int fake_admin_batch_await(struct admin_batch *b UNUSED, struct call *call UNUSED,
+			   struct err *err UNUSED)
 {
-	*count = ARRAY_LEN(responses);
-	*calls = arena_array(arena, *count, sizeof(**calls));
-	for (size_t i = 0; i < *count; i++)
-		(*calls)[i].response = &responses[i];
 	return 0;
 }
 
@@ -28,8 +25,11 @@ void fake_call_fini(struct call *call UNUSED)
 static void check_sizes(int rc, bool is_partial)
 {
 	struct run run = {.name = "topics"};
-	struct topics t = {.run = &run, .arena = &run.arena};
-	struct topic_sizes *sizes;
+	struct metadata_response metadata = {.brokers_count = ARRAY_LEN(responses)};
+	struct topics t = {.run = &run, .arena = &run.arena, .metadata.response = &metadata};
+	struct call first = {.version = 4, .response = &responses[0]};
+	struct call second = {.version = 4, .response = &responses[1]};
+	struct topic_sizes sizes = {.calls = (struct call *[]){&first, &second}};
 	struct err err = {0};
 
 	capture_start();
