@@ -76,20 +76,6 @@ const struct command *command_find_sub(const struct command *command, const char
 	return NULL;
 }
 
-#ifdef KAVKA_SLOW_CHECKS
-static void frame_check(void)
-{
-	struct err err = {0};
-
-	for (unsigned i = 0; commands[i]; i++) {
-		if (opt_check(commands[i], &err) < 0) {
-			print_error("kavka: bad option table: %s\n", err.text);
-			abort();
-		}
-	}
-}
-#endif
-
 /* The verb stands first: `kavka get topics`, as kubectl has taught people, is `kavka topics get`,
  * and `kavka ls` lists topics. *at: where the command's arguments begin. */
 static const struct command *frame_verb_first(int argc, char **argv, int *at)
@@ -331,9 +317,6 @@ int frame_main(const struct command *const *table, int argc, char **argv)
 	open_missing_streams();
 	frame_handle_as_init();
 	commands = table;
-#ifdef KAVKA_SLOW_CHECKS
-	frame_check();
-#endif
 	say_setup(&(struct say_options){.level = SAY_WARN, .plain = true});
 	signal(SIGPIPE, SIG_IGN);	/* peers and readers that go away are write errors */
 	name = slash ? slash + 1 : name;
