@@ -4,7 +4,9 @@
 #include "unit/lib/output/capture.h"
 
 #define admin_metadata fake_admin_metadata
-#define admin_offsets fake_admin_offsets
+#define admin_batch_init fake_admin_batch_init
+#define admin_batch_fini fake_admin_batch_fini
+#define admin_batch_offsets fake_admin_batch_offsets
 /* NOLINTNEXTLINE(bugprone-suspicious-include) */
 #include "cmd/offsets.c"
 
@@ -21,14 +23,25 @@ int fake_admin_metadata(struct client *c UNUSED, const struct str *names UNUSED,
 	return 0;
 }
 
+void fake_admin_batch_init(struct admin_batch *b UNUSED, struct client *c UNUSED,
+			   bool fails_fast UNUSED)
+{
+}
+
+void fake_admin_batch_fini(struct admin_batch *b UNUSED)
+{
+}
+
 /* Both partitions span offsets 3 to 10, but the lookup of the start of t-1 fails. */
-int fake_admin_offsets(struct client *c UNUSED, struct position *positions, size_t count UNUSED,
-		       bool read_committed UNUSED, int64_t *timestamps UNUSED,
-		       struct err *err UNUSED)
+int fake_admin_batch_offsets(struct admin_batch *b UNUSED, struct position *positions,
+			     size_t count UNUSED, bool read_committed UNUSED,
+			     int64_t *timestamps UNUSED, struct err *err UNUSED)
 {
 	bool is_end = positions->offset == OFFSET_END;
 
 	positions[0].offset = is_end ? 10 : 3;
+	if (positions[1].error)
+		return 0;
 	positions[1].offset = is_end ? 10 : OFFSET_NONE;
 	positions[1].error = is_end ? KERR_NONE : KERR_LEADER_NOT_AVAILABLE;
 	return 0;
