@@ -17,7 +17,7 @@ struct printer {
 	const struct protobuf_schema *schema;
 	enum protobuf_style style;
 	struct out *json;
-	bool is_row; /* PROTOBUF_ROW; `style` is then the mapping */
+	bool is_row;      /* PROTOBUF_ROW; `style` is then the mapping */
 	bool keeps_names; /* of the .proto file */
 };
 
