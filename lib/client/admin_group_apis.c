@@ -164,5 +164,5 @@ const struct group_api group_apis[STEP_COUNT] = {
 	[STEP_OFFSETS] = {API_OFFSET_FETCH, committed_request, committed_entry, .version_min = 2,
 			  .version_max = 9, .batch_version = OFFSET_FETCH_BATCH_VERSION},
 	[STEP_SHARE_OFFSETS] = {API_DESCRIBE_SHARE_GROUP_OFFSETS, share_offsets_request,
-				share_offsets_entry},
+				.entry = share_offsets_entry},
 };
