@@ -611,6 +611,7 @@ static void produce_answered(struct producer *p, struct pbatch *b, const struct 
 		return;
 	}
 	b->part->is_retrying = b->part->in_flight_count > 0 && b->part->is_retrying;
+	b->part->accepted_bytes = MAX(b->part->accepted_bytes, b->data.len);
 	b->part->is_numbered |= b->producer_id == p->producer_id;
 	for (struct list_node *at = b->link.prev; at != &b->part->batches; at = at->prev)
 		LIST_ENTRY(at, struct pbatch, link)->overtaken_count++;

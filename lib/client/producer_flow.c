@@ -32,8 +32,7 @@ static void flow_resize(struct producer *p, bool is_distant)
 	size_t node_bytes = f->window.bytes / MAX(p->nodes.count, (size_t)1);
 	size_t batch_bytes = PRODUCER_BATCH_GROW_BYTES;
 
-	/* A batch above the topic's max.message.bytes is split and sent again. Without idempotence
-	 * that reorders records, and with acks=0 they are lost. */
+	/* Without idempotence each increase in size costs a round trip: see part_risks_split(). */
 	if (is_distant && p->is_idempotent)
 		batch_bytes = FLOW_DISTANT_BATCH_BYTES;
 	f->request_bytes = MAX(node_bytes / PRODUCER_IN_FLIGHT_MAX, FLOW_REQUEST_BYTES_MIN);
@@ -57,7 +56,8 @@ void producer_flow_init(struct producer *p)
 	const struct client_config *cfg = p->client->cfg;
 
 	p->flow = (struct producer_flow){
-		.adapts_batches = !client_config_is_set(cfg, CC_BATCH_SIZE),
+		/* With acks=0, a batch above the topic's max.message.bytes is lost unnoticed. */
+		.adapts_batches = !client_config_is_set(cfg, CC_BATCH_SIZE) && p->acks != 0,
 		.adapts_backlog = !client_config_is_set(cfg, CC_BUFFER_MEMORY) &&
 				  p->block_ms > FLOW_OUTAGE_MS,
 		.adapts_in_flight = !client_config_is_set(cfg, CC_MAX_IN_FLIGHT),

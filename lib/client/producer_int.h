@@ -53,6 +53,7 @@ struct ppart {
 	struct list_node batches;
 	unsigned batch_count, in_flight_count;
 	size_t batch_bytes;		/* of the last batch that was sent */
+	size_t accepted_bytes;		/* of the largest batch that was acknowledged */
 	bool is_retrying;		/* nothing new before what failed is through */
 	bool is_numbered;		/* the broker has a number of this epoch */
 	int32_t next_sequence;

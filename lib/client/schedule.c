@@ -43,6 +43,24 @@ static unsigned part_window(struct ppart *part)
 	return part->in_flight_count + (first ? first->overtaken_count : 0);
 }
 
+/* Whether a batch in flight may have grown beyond the topic's max.message.bytes. It would be split
+ * and resent, and only sequence numbers could keep later batches from overtaking it. */
+static bool part_risks_split(const struct producer *p, struct ppart *part)
+{
+	size_t safe_bytes = MAX(part->accepted_bytes, p->batch_bytes + BATCH_HEADER_BYTES);
+	unsigned left = part->in_flight_count;
+	struct pbatch *b;
+
+	LIST_FOREACH (&part->batches, b, struct pbatch, link) {
+		if (left == 0)
+			break;
+		if (b->in_flight && b->record_count > 1 && b->data.len > safe_bytes)
+			return true;
+		left -= b->in_flight;
+	}
+	return false;
+}
+
 /* The partition's next batch, unless ordering or the transaction holds it back. */
 static struct pbatch *part_sendable(struct producer *p, struct ppart *part)
 {
@@ -53,7 +71,7 @@ static struct pbatch *part_sendable(struct producer *p, struct ppart *part)
 		return NULL;
 	if (part->in_flight_count > 0 && (part->is_retrying || p->pid_state == PID_WAIT))
 		return NULL;
-	if (!txn_has(p, part))
+	if (!txn_has(p, part) || (!p->is_idempotent && part_risks_split(p, part)))
 		return NULL;
 	/* Brokers take any number from a producer that they do not know: if the first batch is
 	 * refused while others are on their way behind it, it would come after them. */

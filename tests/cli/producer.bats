@@ -183,6 +183,18 @@ keyed()
 	out ""
 }
 
+@test "producer: without idempotence, a small max.message.bytes loses and reorders nothing" {
+	local acks name=$T
+
+	for acks in 0 1; do
+		T=$name-$acks
+		create --config max.message.bytes=20000
+		seq 100000 | producer --topic "$T" --request-required-acks "$acks"
+		consumer --topic "$T" --partition 0 --offset earliest --max-messages 100000 \
+			--timeout-ms 30000 | cmp - <(seq 100000)
+	done
+}
+
 @test "producer: what cannot be understood is told on stderr, exit 1" {
 	usage_error 'Missing required argument "[topic]"' producer
 	usage_error "topc is not a recognized option" producer --topc x
