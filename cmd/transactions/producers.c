@@ -36,15 +36,19 @@ static int producers_ask(struct transactions *t, struct target target, const par
 		.partition_indexes = &(int32_t){(int32_t)t->args->partition},
 		.partition_indexes_count = 1,
 	};
-	struct describe_producers_response *r;
+	const struct describe_producers_response *r;
+	struct call *call;
 	int rc;
 
 	request->topics = &topic;
 	request->topics_count = 1;
-	rc = client_call(t->client, target, API_DESCRIBE_PRODUCERS, request, t->arena, (void **)&r,
-			 NULL, err);
+	call = admin_batch_add(&t->batch, (struct call){.target = target,
+							.api_key = API_DESCRIBE_PRODUCERS,
+							.request = request});
+	rc = admin_batch_await(&t->batch, call, err);
 	if (rc < 0)
 		return rc;
+	r = call->response;
 	if (r->topics_count != 1 || r->topics[0].partitions_count != 1)
 		return err_set(err, E_MALFORMED, "the broker's answer is of another partition");
 	*out = &r->topics[0].partitions[0];

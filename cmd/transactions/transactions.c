@@ -178,6 +178,7 @@ static int transactions_run(struct run *run, struct transactions_args *args,
 			    transactions_work *work)
 {
 	struct transactions t = {.run = run, .args = args, .arena = &run->arena};
+	bool describes = work == describe_one || work == producers_describe;
 	struct connection connection;
 	struct err err = {0};
 	int rc = transactions_check(&t, &err);
@@ -190,7 +191,8 @@ static int transactions_run(struct run *run, struct transactions_args *args,
 		t.client = connection.client;
 		/* find-hanging would report a missing coordinator's transactions as hanging. */
 		t.allows_partial = work == list_all && !run->is_apache;
-		admin_batch_init(&t.batch, t.client, t.allows_partial);
+		admin_batch_init(&t.batch, t.client,
+				 t.allows_partial || (describes && !run->is_apache));
 		rc = work(&t, &err);
 		admin_batch_fini(&t.batch);
 		connect_close(&connection);

@@ -254,6 +254,8 @@ class Outage(ClusterTest):
         self.assertIn(
             "the controller does not respond", self.kavka("reassign --list", TIMED_OUT).stderr
         )
+        producers = self.kavka("transactions describe-producers t --partition 2", TIMED_OUT)
+        self.assertIn("the leader of t-2 is unavailable", producers.stderr)
 
 
 class MissingApis(ClusterTest):
