@@ -318,7 +318,7 @@ static int read_tagged(struct reader *r, const struct wire_struct *s, void *ptr)
 	if (size > reader_left(r))
 		return reader_short(r);
 	end = r->pos + size;
-	f = tag < s->tagged_count ? &s->fields[s->tagged[tag]] : NULL;
+	f = wire_field_by_tag(s, tag);
 	if (!f || !wire_field_in(f, r->version) || r->version < f->tagged_since) {
 		/* Unknown here: not ours to judge. (Apache refuses a tag of a later version; others
 		 * send such.) */

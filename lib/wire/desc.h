@@ -56,7 +56,7 @@ struct wire_field {
 struct wire_struct {
 	const char *name;
 	const struct wire_field *fields;
-	const uint8_t *tagged;			/* index of the field with tag 0, 1, 2, ... */
+	const uint8_t *tagged;			/* indexes of the tagged fields, by tag */
 	uint16_t field_count, tagged_count;
 	uint16_t size;				/* of the C struct */
 };
@@ -70,6 +70,14 @@ struct message_desc {
 	int16_t flexible_since;			/* WIRE_VERSION_MAX: never */
 };
 
+/* NULL: the struct has no such tag. */
+static inline const struct wire_field *wire_field_by_tag(const struct wire_struct *s, uint32_t tag)
+{
+	for (uint16_t i = 0; i < s->tagged_count; i++)
+		if ((uint32_t)s->fields[s->tagged[i]].tag == tag)
+			return &s->fields[s->tagged[i]];
+	return NULL;
+}
 static inline bool wire_field_in(const struct wire_field *f, int16_t version)
 {
 	return version >= f->since && version <= f->until;

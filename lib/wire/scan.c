@@ -219,7 +219,7 @@ static int scan_tag(struct wire_scan *s, struct window *w, struct scan_level *l,
 		return rc;
 	if (size > w->left - w->pos)
 		return E_SHORT;
-	f = tag < l->s->tagged_count ? &l->s->fields[l->s->tagged[tag]] : NULL;
+	f = wire_field_by_tag(l->s, tag);
 	item->number = tag;
 	l->tags_left--;
 	if (!f || !wire_field_in(f, s->version) || s->version < f->tagged_since) {

@@ -19,6 +19,7 @@ SCALARS = {
     "records",
 }
 NULLABLE_SCALARS = {"string", "bytes", "records"}
+OWN_TAG_MIN = 27000  # kavka's extensions, far from the tags that Apache Kafka will assign
 KINDS = {
     "request",
     "response",
@@ -159,7 +160,9 @@ class Struct:
         ]
         if len(set(members)) != len(members):
             raise SchemaError(f"{self.name}: two fields of one name")
-        if [f.tag for f in self.tagged] != list(range(len(self.tagged))):
+        tags = [f.tag for f in self.tagged]
+        own_count = sum(tag >= OWN_TAG_MIN for tag in tags)
+        if tags != [*range(len(tags) - own_count), *range(OWN_TAG_MIN, OWN_TAG_MIN + own_count)]:
             raise SchemaError(f"{self.name}: tags are not 0, 1, 2, ...")
         for field in self.fields:
             field.check()
