@@ -23,7 +23,11 @@ enum env_open_flag {
 	ENV_CREATE = 2,		/* make it if missing */
 	ENV_EXCLUSIVE = 4,	/* with ENV_CREATE: fail if it exists */
 	ENV_TRUNCATE = 8,
+	/* Bypasses the page cache. Buffers, positions and lengths must be multiples of
+	 * ENV_DIRECT_ALIGNMENT. -EINVAL, also from a read: the file system cannot do that. */
+	ENV_DIRECT = 16,
 };
+#define ENV_DIRECT_ALIGNMENT 4096
 
 struct env_stat {
 	int64_t size_bytes;

@@ -47,6 +47,7 @@ static int posix_open(struct env *env UNUSED, const char *path, unsigned flags)
 	mode |= flags & ENV_CREATE ? O_CREAT : 0;
 	mode |= flags & ENV_EXCLUSIVE ? O_EXCL : 0;
 	mode |= flags & ENV_TRUNCATE ? O_TRUNC : 0;
+	mode |= flags & ENV_DIRECT ? O_DIRECT : 0;
 	return result(open(path, mode, 0644));
 }
 
