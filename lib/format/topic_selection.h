@@ -1,0 +1,32 @@
+/* The topics that --topic and --exclude-topic select for `backup`, `restore` and `migrate`.
+ *
+ * Both are lists of names and regular expressions (filter.h). A period in a name is literal, so
+ * "pay.eu" does not select "pay-eu". An item of --topic such as "shard-." could be either: it is
+ * a regular expression if it names no topic and matches some. */
+#ifndef KAVKA_FORMAT_TOPIC_SELECTION_H
+#define KAVKA_FORMAT_TOPIC_SELECTION_H
+
+#include "format/filter.h"
+
+struct topic_selection {
+	struct arena *arena;
+	const char *text;        /* --topic as given, or NULL */
+	const char *pattern;     /* the same with its names quoted, for a spec_query */
+	struct filter *included; /* NULL: all topics */
+	struct filter *excluded; /* NULL: none */
+	/* After topic_selection_resolve(): the items of --topic that match no topic. */
+	const char **unmatched;
+	size_t unmatched_count;
+};
+
+/* Borrows the texts, which may be NULL. E_USAGE. Call topic_selection_fini() in any case. */
+MUST_USE int topic_selection_init(struct topic_selection *s, const char *included,
+				  const char *excluded, struct arena *arena, struct err *err);
+void topic_selection_fini(struct topic_selection *s);
+
+/* Compares --topic with all topics of the source. Replaces `pattern` and `included`. */
+void topic_selection_resolve(struct topic_selection *s, const struct str *names, size_t count);
+
+bool topic_selection_has(const struct topic_selection *s, struct str name);
+
+#endif

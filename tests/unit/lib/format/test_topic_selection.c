@@ -1,0 +1,53 @@
+/* --topic selects what it names and no more, and its misspelled items are found. */
+#include "unit/support.h"
+
+#include "base/check.h"
+#include "format/topic_selection.h"
+
+static void expect(const char *included, const char *excluded, const char *selected,
+		   const char *unmatched)
+{
+	const struct str names[] = {STR_LIT("pay.eu"), STR_LIT("pay-eu"), STR_LIT("shard-1")};
+	const char *found = "", *missed = "";
+	struct topic_selection s;
+	struct arena arena;
+
+	arena_init(&arena);
+	assert_int_equal(topic_selection_init(&s, included, excluded, &arena, NULL), 0);
+	topic_selection_resolve(&s, names, ARRAY_LEN(names));
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		if (topic_selection_has(&s, names[i]))
+			found = arena_printf(&arena, "%s%s;", found, names[i].data);
+	}
+	for (size_t i = 0; i < s.unmatched_count; i++)
+		missed = arena_printf(&arena, "%s%s;", missed, s.unmatched[i]);
+	assert_string_equal(found, selected);
+	assert_string_equal(missed, unmatched);
+	topic_selection_fini(&s);
+	arena_fini(&arena);
+}
+
+static void a_period_in_a_name_is_literal(void **state UNUSED)
+{
+	expect("pay.eu", NULL, "pay.eu;", "");
+	expect(NULL, "pay.eu", "pay-eu;shard-1;", "");
+	expect("pay.*", "pay.eu", "pay-eu;", "");
+	expect("pay.eu,shard-.", NULL, "pay.eu;shard-1;", "");
+}
+
+static void finds_unmatched_items(void **state UNUSED)
+{
+	expect("pay-eu, shrad-1,x.*,", NULL, "pay-eu;", "shrad-1;x.*;");
+	expect("pay-(eu,us)", NULL, "pay-eu;", "");
+	expect("'pay-eu,shard-1'", "shard-1", "pay-eu;", "");
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_period_in_a_name_is_literal),
+		cmocka_unit_test(finds_unmatched_items),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
