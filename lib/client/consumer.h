@@ -123,6 +123,9 @@ struct consumer_options {
 	/* A new leader lacks the offsets from `end_offset` on, which were fetched before. NULL:
 	 * that is warned of. */
 	void (*truncated)(void *ctx, struct str topic, int32_t partition, int64_t end_offset);
+	/* A partition cannot be read at its position; it is fetched again. NULL: a poll returns the
+	 * error. */
+	void (*failed)(void *ctx, struct str topic, int32_t partition, const struct err *err);
 	/* Hands out committed batches as they are stored, without decompressing them. Whatever the
 	 * config says, it checks CRCs, resets to the earliest offset, and neither commits by itself
 	 * nor creates topics. The client may have any role. */

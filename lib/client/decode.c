@@ -393,7 +393,10 @@ int decode_next(struct consumer *k, struct consumer_batch *out, struct err *err)
 			part->fetched_epoch = part->position_epoch;
 			part->is_checking = false;
 			part->seek_count++;
-			return rc;
+			if (!k->options.failed || !err)
+				return rc;
+			err->code = rc;
+			k->options.failed(k->options.ctx, part->topic, part->index, err);
 		}
 	}
 }

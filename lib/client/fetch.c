@@ -344,6 +344,15 @@ static void part_backoff(struct consumer *k, struct kpart *part)
 			      client_backoff_ms(k->client, ++part->fail_count);
 }
 
+static void part_fail(struct consumer *k, struct kpart *part, const struct err *err)
+{
+	if (!k->options.failed)
+		consumer_error(k, err->code, err);
+	else if (part->fetched_count == 0) /* else it recurs after those are handed out */
+		k->options.failed(k->options.ctx, part->topic, part->index, err);
+	part_backoff(k, part);
+}
+
 static int aborted_cmp(const void *a, const void *b)
 {
 	int64_t x = ((const struct fetch_response_aborted_transaction *)a)->first_offset;
@@ -392,8 +401,7 @@ static void part_data(struct consumer *k, struct kpart *part, const struct call 
 				"%.*s-%d: the record at offset %lld is larger than "
 				"max.partition.fetch.bytes",
 				STR(part->topic), part->index, (long long)part->fetch_offset);
-			consumer_error(k, E_TOO_LARGE, &err);
-			part_backoff(k, part);
+			part_fail(k, part, &err);
 		}
 		if (part->fetched_count == 0 && part->fetch_offset >= end && !part->is_at_end &&
 		    part->position >= end) {
@@ -444,8 +452,7 @@ void fetch_part_failed(struct consumer *k, struct kpart *part, int code, int32_t
 		err_set(&err, E_KAFKA, "%.*s-%d: %s", STR(part->topic), part->index,
 			kafka_error_text(code));
 	err.kafka_error = code;
-	consumer_error(k, E_KAFKA, &err);
-	part_backoff(k, part);
+	part_fail(k, part, &err);
 }
 
 static void part_error(struct consumer *k, struct kpart *part, int32_t node_id,
