@@ -61,7 +61,8 @@ static int configs_compare_chunk(struct transfer *t, size_t *next, bool will_wri
 		struct transfer_topic *topic = t->topics[*next];
 		const struct transfer_listing *listing = topic_of(topic)->listing;
 
-		if (t->is_dry ? topic->is_created : !topic_has_pending(topic))
+		if (topic_is_skipped(topic) ||
+		    (t->is_dry ? topic->is_created : !topic_has_pending(topic)))
 			continue;
 		/* A store's configs are only read. */
 		sources[count] = (struct topic_configs){
@@ -81,6 +82,7 @@ static int configs_compare_chunk(struct transfer *t, size_t *next, bool will_wri
 			rc = configs_check(t, topics[i], &sources[i], &targets[i], arena, err);
 		if (rc == 0 && t->is_dry)
 			configs_note_differences(t, &sources[i], &targets[i]);
+		rc = topic_fail(t, topics[i], rc, err);
 	}
 	return rc;
 }
@@ -96,5 +98,5 @@ int transfer_compare_configs(struct transfer *t, bool will_write, struct err *er
 		arena_reset(&arena);
 	}
 	arena_fini(&arena);
-	return rc;
+	return rc == 0 && t->is_dry ? failures_check(t, err) : rc;
 }

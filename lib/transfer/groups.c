@@ -120,7 +120,7 @@ static void moving_collect(struct moving *m)
 			struct transfer_part *part =
 				transfer_find(m->transfer, at->topic, at->partition);
 
-			if (!part || at->offset < 0)
+			if (!part || part->is_skipped || at->offset < 0)
 				continue;
 			group->is_beyond |= at->offset > part->next_offset;
 			m->lookups[m->lookup_count++] = (struct lookup){

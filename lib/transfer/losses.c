@@ -27,7 +27,8 @@ static int losses_read_windows(struct transfer *t, struct err *err)
 			configs[i] = (struct topic_configs){.topic = t->topics[first + i]->name};
 		rc = topic_configs_read(t->options.from, configs, count, &arena, err);
 		for (size_t i = 0; rc == 0 && i < count; i++) {
-			rc = topic_configs_check(&configs[i], err);
+			rc = topic_fail(t, t->topics[first + i],
+					topic_configs_check(&configs[i], err), err);
 			topic_of(t->topics[first + i])->window_ms = lateness_window_ms(&configs[i]);
 		}
 		arena_reset(&arena);
@@ -56,6 +57,8 @@ int losses_open(struct transfer *t, struct err *err)
 		struct part *part = t->parts[i];
 		const struct transfer_listing *listing = topic_of(part->pub.topic)->listing;
 
+		if (part->pub.is_skipped)
+			continue;
 		/* A run with an end does not reach the marks of its later sessions. */
 		if (t->options.follows || part->mark_ms == 0) {
 			part->mark_offset = listing->ranges[part->pub.index].end_offset;
@@ -80,7 +83,7 @@ void losses_pass_gap(struct part *part)
 
 static bool mark_is_due(const struct part *part, int64_t now_ms)
 {
-	return part->pub.next_offset >= part->mark_offset &&
+	return !part->pub.is_skipped && part->pub.next_offset >= part->mark_offset &&
 	       now_ms - part->mark_ms > topic_of(part->pub.topic)->window_ms / MARKS_PER_WINDOW;
 }
 
@@ -96,11 +99,12 @@ int losses_renew_marks(struct transfer *t, struct err *err)
 			ends[count++] = (struct position){.topic = t->parts[i]->pub.topic->name,
 							  .partition = t->parts[i]->pub.index};
 	/* Nothing is compacted at or after the last stable offset. */
-	rc = count > 0 ? reader_list_offsets(t->options.from, OFFSET_END, true, ends, count, err)
-		       : 0;
+	rc = planner_list_offsets(t->options.from, OFFSET_END, true, true, ends, count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct part *part = part_of(transfer_find(t, ends[i].topic, ends[i].partition));
 
+		if (ends[i].error)
+			continue;
 		part->mark_offset = ends[i].offset;
 		part->mark_ms = now_ms;
 		losses_reach_mark(t, part);
@@ -131,6 +135,8 @@ int transfer_acknowledge_losses(struct transfer *t, struct err *err)
 	for (size_t i = 0; i < t->part_count; i++) {
 		struct offset_losses *losses = &t->parts[i]->target.state.losses;
 
+		if (t->parts[i]->pub.is_skipped)
+			continue;
 		if (losses->deleted_count > 0 || losses->reported_late_ms < losses->late_ms)
 			part_touch(t, t->parts[i]);
 		losses->deleted_count = 0;

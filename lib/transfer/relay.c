@@ -29,6 +29,25 @@ int relay_producer_new(struct producer **out, struct client *client,
 	return producer_new(out, client, &options, err);
 }
 
+bool relay_error_blames_topic(const struct err *err)
+{
+	if (err->code != E_KAFKA)
+		return err->code == E_TOO_LARGE || err->code == E_CORRUPT;
+	return producer_error_blames_record(err->kafka_error) ||
+	       err->kafka_error == KERR_TOPIC_AUTHORIZATION_FAILED ||
+	       err->kafka_error == KERR_INVALID_TOPIC_EXCEPTION ||
+	       err->kafka_error == KERR_NOT_ENOUGH_REPLICAS;
+}
+
+bool relay_report_blames_topic(const struct producer_report *report, struct err *why)
+{
+	if (report->rc == 0)
+		return false;
+	*why = *report->err;
+	why->code = report->rc;
+	return report->rc == E_TIMEOUT || relay_error_blames_topic(why);
+}
+
 int relay_open(struct relay *r, const struct batch *batch, struct record_iter *it, struct err *err)
 {
 	int rc = record_iter_init(it, batch, r->compressor, 0);

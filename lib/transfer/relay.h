@@ -48,6 +48,11 @@ MUST_USE int relay_producer_new(struct producer **out, struct client *client,
 				void (*delivered)(void *ctx, const struct producer_report *),
 				void *ctx, struct err *err);
 
+/* Whether a failure to send concerns the target topic, rather than the producer or the cluster. */
+bool relay_error_blames_topic(const struct err *err);
+/* The same for a batch, which may also have expired. If so, `why` is its error. */
+bool relay_report_blames_topic(const struct producer_report *report, struct err *why);
+
 /* Narrows *batch to the records within the bounds, at their offsets. If any is left out, the new
  * batch is borrowed until the next call. 1: it has records, 0: none, or an error. */
 MUST_USE int relay_select(struct relay *r, struct batch *batch, const struct relay_bounds *bounds,

@@ -60,9 +60,12 @@ static int sink_take_topic(struct transfer *t, const struct metadata_response_to
 
 	if (m->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
 		return 0;
-	if (m->error_code)
-		return admin_error(err, m->error_code, STR_NULL, "topic '%.*s' on the target",
-				   STR(m->name));
+	if (m->error_code) {
+		int rc = admin_error(err, m->error_code, STR_NULL, "topic '%.*s' on the target",
+				     STR(m->name));
+
+		return topic ? topic_fail(t, &topic->pub, rc, err) : rc;
+	}
 	if (str_is(m->name, TRANSFER_STATE_TOPIC)) {
 		if (!uuid_eq(s->state_id, m->topic_id))
 			s->state_end_offset = 0;
@@ -114,7 +117,8 @@ static int sink_look_up(struct transfer *t, bool has_targets, struct err *err)
 	if (rc < 0)
 		return rc;
 	for (size_t i = 0; has_targets && i < t->topic_count; i++)
-		rc += topic_of(t->topics[i])->target_part_count < t->topics[i]->part_count;
+		rc += !topic_is_skipped(t->topics[i]) &&
+		      topic_of(t->topics[i])->target_part_count < t->topics[i]->part_count;
 	return rc + !t->sink.has_state_topic;
 }
 
@@ -174,6 +178,11 @@ static void sink_created(void *ctx, const struct target_topic *created, const ch
 			      STR(created->name), omitted);
 }
 
+static int sink_refused(void *ctx, const struct target_topic *refused, struct err *err)
+{
+	return topic_fail(ctx, refused->owner, err->code, err);
+}
+
 static int sink_create_topics(struct transfer *t, struct arena *arena, struct err *err)
 {
 	const struct targets_creation how = {
@@ -183,6 +192,7 @@ static int sink_create_topics(struct transfer *t, struct arena *arena, struct er
 		.sample = STR_LIT(TRANSFER_STATE_TOPIC),
 		.validates_only = t->is_dry,
 		.created = sink_created,
+		.refused = sink_refused,
 		.ctx = t,
 	};
 	struct target_topic *missing = arena_array(arena, t->topic_count + 1, sizeof(*missing));
@@ -193,7 +203,7 @@ static int sink_create_topics(struct transfer *t, struct arena *arena, struct er
 		const struct topic *topic = topic_of(t->topics[i]);
 		const struct transfer_listing *listing = topic->listing;
 
-		if (topic->target_part_count > 0)
+		if (topic->target_part_count > 0 || topic_is_skipped(&topic->pub))
 			continue;
 		missing[count++] = (struct target_topic){
 			.name = topic->pub.target_name,
@@ -209,7 +219,7 @@ static int sink_create_topics(struct transfer *t, struct arena *arena, struct er
 	rc = targets_create(&how, missing, count, err);
 	/* It was taken for empty, but the metadata was stale. */
 	for (size_t i = 0; rc == 0 && i < count; i++)
-		if (!missing[i].is_created)
+		if (!missing[i].is_created && !topic_is_skipped(missing[i].owner))
 			rc = err_set(err, E_AGAIN, "topic '%.*s' has appeared on the target",
 				     STR(missing[i].name));
 	return rc;
@@ -221,15 +231,19 @@ int transfer_validate(struct transfer *t, struct err *err)
 
 	assert(t->is_dry);
 	rc = t->sink.has_state_topic ? 0 : sink_create_state_topic(t, err);
-	return rc < 0 ? rc : sink_create_topics(t, &t->session_arena, err);
+	if (rc == 0)
+		rc = sink_create_topics(t, &t->session_arena, err);
+	return rc < 0 ? rc : failures_check(t, err);
 }
 
-static int sink_grown(void *ctx UNUSED, void *owner, int rc, struct err *err)
+static int sink_grown(void *ctx, void *owner, int rc, struct err *err)
 {
 	struct topic *topic = owner;
 
 	topic->pub.is_grown |= rc == 0;
-	return rc < 0 && err->kafka_error == KERR_INVALID_PARTITIONS ? E_AGAIN : rc;
+	if (rc < 0 && err->kafka_error == KERR_INVALID_PARTITIONS)
+		return E_AGAIN;
+	return topic_fail(ctx, &topic->pub, rc, err);
 }
 
 /* Creates the topics and partitions that are missing; a dry run only marks them. */
@@ -243,6 +257,8 @@ static int sink_complete_topics(struct transfer *t, struct arena *arena, struct 
 		struct topic *topic = topic_of(t->topics[i]);
 		int32_t count = topic->target_part_count;
 
+		if (topic_is_skipped(&topic->pub))
+			continue;
 		topic->pub.is_created |= count == 0;
 		if (count > topic->pub.part_count && !topic->is_surplus_noted)
 			transfer_note(t,
@@ -258,7 +274,7 @@ static int sink_complete_topics(struct transfer *t, struct arena *arena, struct 
 	}
 	if (rc < 0 || t->is_dry)
 		return rc;
-	rc = targets_grow(t->options.to, growths, growth_count, NULL, sink_grown, err);
+	rc = targets_grow(t->options.to, growths, growth_count, t, sink_grown, err);
 	return rc < 0 ? rc : sink_await_topics(t, true, err);
 }
 
@@ -280,45 +296,65 @@ static void sink_want_topics(struct transfer *t)
 
 /* ---- Where the partitions stand -------------------------------------------------------------- */
 
+static bool sink_lists_part(const struct part *part)
+{
+	return sink_has_part(part) && !part->pub.is_skipped;
+}
+
+static int sink_unavailable(const struct part *part, int16_t error, struct err *err)
+{
+	return admin_error(err, error, STR_NULL, "%.*s-%d on the target",
+			   STR(part->pub.topic->target_name), part->pub.index);
+}
+
 int sink_list_offsets(struct transfer *t, int64_t timestamp, bool read_committed,
 		      struct arena *arena, int64_t **out, struct err *err)
 {
 	struct position *at = xcalloc(t->part_count + 1, sizeof(*at));
+	/* After the last session, no round would try a skipped partition again. */
+	bool skips = t->options.failed && (t->is_running || !t->is_settled);
 	size_t count = 0;
 	int rc;
 
 	for (size_t i = 0; i < t->part_count; i++)
-		if (sink_has_part(t->parts[i]))
+		if (sink_lists_part(t->parts[i]))
 			at[count++] =
 				(struct position){.topic = t->parts[i]->pub.topic->target_name,
 						  .partition = t->parts[i]->pub.index};
-	rc = reader_list_offsets(t->options.to, timestamp, read_committed, at, count, err);
+	rc = planner_list_offsets(t->options.to, timestamp, read_committed, skips, at, count, err);
 	*out = arena_array(arena, t->part_count + 1, sizeof(**out));
 	count = 0;
-	for (size_t i = 0; i < t->part_count; i++)
-		if (sink_has_part(t->parts[i]))
-			(*out)[i] = at[count++].offset;
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
+		const struct position *listed = &at[count];
+
+		if (!sink_lists_part(t->parts[i]))
+			continue;
+		count++;
+		if (listed->error) {
+			sink_unavailable(t->parts[i], listed->error, err);
+			rc = part_skip(t, t->parts[i], err);
+		} else {
+			(*out)[i] = listed->offset;
+		}
+	}
 	free(at);
 	return rc;
 }
 
+/* Only the last state counts: the partition may have started over since the others. */
 static int sink_recall(void *ctx, struct part *part, const struct offset_state *state,
-		       struct str origin, struct err *err)
+		       struct str origin, struct err *err UNUSED)
 {
-	const struct transfer_topic *topic = part->pub.topic;
+	struct transfer *t = ctx;
 	struct target_part *target = &part->target;
+	int64_t first_offset = part->pub.first_offset;
 
-	if (!str_eq(origin, topic->origin))
-		return err_set(err, E_EXISTS,
-			       "topic '%.*s' on the target is the copy of another topic (%.*s, not "
-			       "%.*s); delete it there, or leave it out",
-			       STR(topic->target_name), STR(origin), STR(topic->origin));
-	if (state->last_timestamp != transfer_last_timestamp(ctx))
-		return err_set(
-			err, E_EXISTS,
-			"topic '%.*s' on the target was written up to another point in time; "
-			"delete it there, or leave it out",
-			STR(topic->target_name));
+	if (str_eq(origin, part->pub.topic->origin))
+		target->other_origin = STR_NULL;
+	else if (!str_eq(origin, target->other_origin))
+		target->other_origin = str_dup(&t->session_arena, origin);
+	if (first_offset >= state->chunk.base.source && first_offset < state->chunk.end.source)
+		target->oldest_offset = offset_chunk_translate(&state->chunk, first_offset).high;
 	if (state->is_sealed && state->chunk.end.target <= target->start_offset) {
 		target->needed_number = state->chunk.number + 1;
 		target->needed_floor = state->chunk.end;
@@ -340,6 +376,10 @@ static int sink_inspect_tails(struct transfer *t, struct span *spans, size_t cou
 		struct reading r;
 
 		rc = reader_next(&reader, 1000, &r, err);
+		if (rc < 0 && reader.failed) {
+			reader_finish(&reader, reader.failed);
+			rc = part_skip(t, reader.failed->owner, err);
+		}
 		if (rc <= 0 || r.batch.record_count == 0 || r.batch.base_offset >= r.span->offset)
 			continue;
 		((struct part *)r.span->owner)->target.is_foreign = true;
@@ -349,14 +389,13 @@ static int sink_inspect_tails(struct transfer *t, struct span *spans, size_t cou
 	return MIN(rc, 0);
 }
 
-/* Positions a partition, and gives the offsets behind our records that must be inspected. */
-static int sink_position(struct transfer *t, struct part *part, int64_t high_watermark,
-			 int64_t stable_offset, struct span *tail, struct err *err)
+/* Notes where a target partition ends. Returns the offsets behind our records, to be inspected. */
+static struct span sink_tail(const struct transfer *t, struct part *part, int64_t high_watermark,
+			     int64_t stable_offset)
 {
 	struct target_part *target = &part->target;
 	const struct offset_chunk *head = &target->state.chunk;
-
-	*tail = (struct span){
+	struct span tail = {
 		.topic = part->pub.topic->target_name,
 		.topic_id = topic_of(part->pub.topic)->target_id,
 		.partition = part->pub.index,
@@ -365,26 +404,112 @@ static int sink_position(struct transfer *t, struct part *part, int64_t high_wat
 		.end_offset = stable_offset,
 		.owner = part,
 	};
-	target->next_offset = target->begun_offset = target->written_offset = high_watermark;
-	target->is_foreign = stable_offset < high_watermark && !t->is_dry;
-	if (!target->has_state) {
-		const struct offset_pair start = {0, high_watermark};
 
-		target->state = (struct offset_state){.last_timestamp = transfer_last_timestamp(t),
-						      .floor = start,
-						      .chunk = {.base = start, .end = start}};
-		return 0;
+	target->next_offset = target->begun_offset = target->written_offset = high_watermark;
+	target->is_foreign = stable_offset < high_watermark && !t->is_dry && !t->options.appends;
+	/* A single offset can only be our marker. */
+	if (t->options.appends || (head->len > 0 && stable_offset == head->end.target + 1))
+		tail.offset = stable_offset;
+	return tail;
+}
+
+/* Begins a mapping at the end of the target. The next commit deletes the chunks of an old one. */
+static void sink_start_over(const struct transfer *t, struct target_part *target)
+{
+	const struct offset_pair start = {0, target->next_offset};
+	int64_t number = target->has_state ? target->state.chunk.number + 1 : 0;
+
+	target->state = (struct offset_state){
+		.last_timestamp = transfer_last_timestamp(t),
+		.first_number = t->is_dry ? number : target->state.first_number,
+		.floor = start,
+		.chunk = {.number = number, .base = start, .end = start},
+	};
+	target->needed_number = number;
+	target->needed_floor = start;
+	target->has_state = false;
+}
+
+/* Whether the stored progress is that of this source, up to this point in time. */
+static int sink_check_origin(const struct transfer *t, const struct part *part, struct err *err)
+{
+	const struct transfer_topic *topic = part->pub.topic;
+
+	if (!str_is_null(part->target.other_origin))
+		return err_set(err, E_EXISTS,
+			       "topic '%.*s' on the target is the copy of another topic (%.*s, not "
+			       "%.*s); delete it there, or leave it out",
+			       STR(topic->target_name), STR(part->target.other_origin),
+			       STR(topic->origin));
+	if (part->target.state.last_timestamp != transfer_last_timestamp(t))
+		return err_set(
+			err, E_EXISTS,
+			"topic '%.*s' on the target was written up to another point in time; "
+			"delete it there, or leave it out",
+			STR(topic->target_name));
+	return 0;
+}
+
+static bool target_is_empty(const struct target_part *target)
+{
+	const struct offset_pair end = target->state.chunk.end;
+
+	return !target->is_foreign && (end.source == 0 || end.target <= target->start_offset);
+}
+
+/* Whether the target has deleted copies of records that the source still has. */
+static bool target_has_deleted(const struct part *part)
+{
+	const struct target_part *target = &part->target;
+
+	return part->pub.first_offset <
+		       MIN(target->state.chunk.end.source, part->known_end_offset) &&
+	       (part->pub.first_offset < target->state.floor.source ||
+		target->oldest_offset < target->start_offset);
+}
+
+/* Decides where a partition begins, by its progress and by what its target holds. */
+static int sink_position(struct transfer *t, struct part *part, struct err *err)
+{
+	struct topic *topic = topic_of(part->pub.topic);
+	struct target_part *target = &part->target;
+
+	if (!target->has_state) {
+		sink_start_over(t, target);
+		return target->is_foreign ? sink_foreign(part, err) : 0;
 	}
+	if (!sink_has_part(part))
+		return err_set(err, E_AGAIN, "the target's metadata of topic '%.*s' is stale",
+			       STR(topic->pub.target_name));
 	if (target->state.is_sealed)
 		return state_missing(part, err);
-	if (high_watermark < head->end.target)
+
+	/* Another source's progress is in the way only as long as its records are. */
+	if (sink_check_origin(t, part, NULL) < 0) {
+		if (!target_is_empty(target) && !t->options.appends)
+			return sink_check_origin(t, part, err);
+		sink_start_over(t, target);
+		return 0;
+	}
+	if (target->next_offset < target->state.chunk.end.target)
 		return err_set(err, E_OFFSET_RANGE,
 			       "%.*s-%d on the target has lost its records from offset %" PRId64
 			       " on; delete the topic there to start over",
-			       STR(tail->topic), tail->partition, high_watermark);
-	/* That can only be our marker. */
-	if (head->len > 0 && stable_offset == head->end.target + 1)
-		tail->offset = stable_offset;
+			       STR(topic->pub.target_name), part->pub.index, target->next_offset);
+
+	/* Deleted records can be put back in order only if no others are left. */
+	if (target_has_deleted(part) && target_is_empty(target)) {
+		if (!topic->is_refill_noted)
+			transfer_note(t, "%.*s-%d was emptied on the target, so it starts over",
+				      STR(topic->pub.target_name), part->pub.index);
+		topic->is_refill_noted = true;
+		sink_start_over(t, target);
+		return 0;
+	}
+	topic->pub.is_trimmed |= target_has_deleted(part);
+
+	/* Records behind ours are those of clients that have switched. They matter only if the
+	 * source has more. */
 	part->pub.next_offset = target->state.next_offset;
 	part->pub.leader_epoch = target->state.leader_epoch;
 	return 0;
@@ -404,21 +529,16 @@ static int sink_inspect(struct transfer *t, struct arena *arena, struct err *err
 		rc = sink_list_offsets(t, OFFSET_END, false, arena, &highs, err);
 	if (rc == 0)
 		rc = sink_list_offsets(t, OFFSET_END, true, arena, &stables, err);
-	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
-		if (t->parts[i]->target.has_state && !sink_has_part(t->parts[i]))
-			return err_set(err, E_AGAIN,
-				       "the target's metadata of topic '%.*s' is stale",
-				       STR(t->parts[i]->pub.topic->target_name));
-		rc = sink_position(t, t->parts[i], highs[i], MIN(stables[i], highs[i]), &tails[i],
-				   err);
-	}
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++)
+		tails[i] = sink_tail(t, t->parts[i], highs[i], MIN(stables[i], highs[i]));
 	if (rc == 0)
 		rc = sink_inspect_tails(t, tails, t->part_count, err);
-	/* Records behind ours are those of clients that have switched. They matter only if the
-	 * source has more. */
-	for (size_t i = 0; rc == 0 && i < t->part_count; i++)
-		if (t->parts[i]->target.is_foreign && !t->parts[i]->target.has_state)
-			rc = sink_foreign(t->parts[i], err);
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
+		struct part *part = t->parts[i];
+
+		if (!part->pub.is_skipped)
+			rc = topic_fail(t, part->pub.topic, sink_position(t, part, err), err);
+	}
 	return rc;
 }
 
@@ -430,7 +550,10 @@ static void sink_delivered(void *ctx, const struct producer_report *report)
 	const struct topic *topic = sink_topic(t, report->topic);
 	int64_t end_offset = report->base_offset + report->record_count;
 	struct target_part *target;
+	struct err why;
 
+	if (topic && relay_report_blames_topic(report, &why))
+		topic_abort(t, &topic->pub, &why);
 	if (report->rc < 0)
 		return;
 	t->sink.is_misplaced |= report->base_offset < 0;
@@ -519,8 +642,10 @@ int sink_open(struct transfer *t, struct err *err)
 	map_init(&s->by_identity);
 	s->has_state_topic = s->is_misplaced = false;
 	s->written_state_offset = 0;
-	for (size_t i = 0; i < t->topic_count; i++)
+	for (size_t i = 0; i < t->topic_count; i++) {
 		topic_of(t->topics[i])->target_part_count = 0;
+		t->topics[i]->is_trimmed = false;
+	}
 	rc = sink_look_up(t, true, err);
 	if (rc < 0)
 		return rc;
@@ -561,6 +686,17 @@ static int sink_taken(void *ctx, int64_t offset, int32_t count, struct err *err)
 	return rc;
 }
 
+int sink_check_writable(const struct transfer *t, const struct part *part, struct err *err)
+{
+	if (part->target.is_foreign)
+		return sink_foreign(part, err);
+	/* A transaction that includes an offline partition cannot end, not even by an abort. */
+	if (t->options.failed &&
+	    planner_is_offline(t->options.to, part->pub.topic->target_name, part->pub.index))
+		return sink_unavailable(part, KERR_LEADER_NOT_AVAILABLE, err);
+	return 0;
+}
+
 int sink_write(struct transfer *t, struct part *part, const struct batch *batch, struct err *err)
 {
 	struct writing writing = {t, part};
@@ -571,9 +707,14 @@ int sink_write(struct transfer *t, struct part *part, const struct batch *batch,
 		.taken = sink_taken,
 		.ctx = &writing,
 	};
-	int rc = part->target.is_foreign ? sink_foreign(part, err) : sink_begin(&t->sink, err);
+	int rc = sink_begin(&t->sink, err);
 
-	return rc < 0 ? rc : relay_batch(&t->relay, batch, &to, err);
+	if (rc < 0)
+		return rc;
+	rc = relay_batch(&t->relay, batch, &to, err);
+	if (rc < 0 && relay_error_blames_topic(err))
+		return topic_abort(t, part->pub.topic, err);
+	return rc;
 }
 
 int sink_check_topic(const struct transfer *t, struct transfer_topic *topic, struct err *err)
@@ -584,20 +725,21 @@ int sink_check_topic(const struct transfer *t, struct transfer_topic *topic, str
 	return 0;
 }
 
-static int sink_check_written(const struct transfer *t, const struct part *part, struct err *err)
+static int sink_check_written(struct transfer *t, const struct part *part, struct err *err)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
 	int rc = sink_check_topic(t, part->pub.topic, err);
 
 	if (rc < 0)
 		return rc;
-	if (part->target.is_restamped)
-		return err_set(
-			err, E_INVALID,
+	if (part->target.is_restamped) {
+		err_set(err, E_INVALID,
 			"topic '%.*s' on the target would overwrite the timestamps; set "
 			"message.timestamp.type=CreateTime there until all records have arrived",
 			STR(topic->pub.target_name));
-	if (part->target.written_offset != part->target.next_offset)
+		return topic_abort(t, &topic->pub, err);
+	}
+	if (part->target.written_offset != part->target.next_offset && !t->options.appends)
 		return err_set(err, E_AGAIN,
 			       "%.*s-%d on the target has grown by more than was written",
 			       STR(topic->pub.target_name), part->pub.index);
@@ -619,7 +761,9 @@ int sink_commit(struct transfer *t, struct err *err)
 	for (size_t i = 0; rc == 0 && i < t->dirty_count; i++) {
 		struct target_part *target = &part_of(t->dirty[i])->target;
 
-		target->next_offset += target->next_offset > target->begun_offset;
+		/* Behind the marker. */
+		target->next_offset =
+			target->written_offset + (target->written_offset > target->begun_offset);
 		target->begun_offset = target->written_offset = target->next_offset;
 	}
 	return rc;

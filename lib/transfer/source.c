@@ -14,20 +14,8 @@ struct choice {
 	const struct transfer_listing *listing;
 	struct str target_name;
 	struct uuid id;
+	const struct planned_part *parts; /* in a cluster; else NULL */
 };
-
-struct str topic_identity(struct arena *arena, const struct str *cluster_id, struct str name,
-			  struct uuid id)
-{
-	char text[UUID_TEXT_LEN + 1];
-
-	/* Brokers before Kafka 2.8 have no topic ids: there the name must do. */
-	if (!uuid_is_zero(id))
-		name = str_of(uuid_format(id, text));
-	if (!cluster_id)
-		return str_dup(arena, name);
-	return str_of(arena_printf(arena, "%.*s/%.*s", STR(*cluster_id), STR(name)));
-}
 
 static struct topic *source_topic(const struct transfer *t, struct str name)
 {
@@ -55,132 +43,126 @@ static struct str source_select(const struct transfer *t, struct str name, struc
 
 /* ---- A cluster ------------------------------------------------------------------------------- */
 
-static struct str cluster_select(const struct transfer *t, const struct metadata_response_topic *m,
+static struct str cluster_select(const struct transfer *t, const struct planned_topic *topic,
 				 struct arena *arena)
 {
-	if (m->is_internal || m->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-		return STR_NULL;
-	return source_select(t, m->name, arena);
+	return topic->is_internal ? STR_NULL : source_select(t, topic->name, arena);
 }
 
 int source_has_grown(struct transfer *t, struct err *err)
 {
-	struct metadata_response *m;
 	struct arena arena;
+	struct plan plan;
 	int rc;
 
 	arena_init(&arena);
-	rc = admin_metadata(t->options.from, NULL, 0, &arena, &m, err);
-	for (int32_t i = 0; rc == 0 && i < m->topics_count; i++) {
-		const struct metadata_response_topic *now = &m->topics[i];
+	rc = planner_list(t->options.from, NULL, &arena, &plan, err);
+	for (size_t i = 0; rc == 0 && i < plan.count; i++) {
+		const struct planned_topic *now = &plan.topics[i];
 
-		if (!now->error_code && !str_is_null(cluster_select(t, now, &arena)))
-			rc = !transfer_find(t, now->name, now->partitions_count - 1);
+		if (!now->error && !str_is_null(cluster_select(t, now, &arena)))
+			rc = !transfer_find(t, now->name, now->partition_count - 1);
 	}
 	arena_fini(&arena);
 	return rc;
 }
 
-static void cluster_note_open(struct transfer *t, const struct position *stable,
-			      const struct position *high, size_t count)
+static void cluster_note_open(struct transfer *t, const struct plan *plan)
 {
-	size_t open_count = 0, first = 0;
+	const struct planned_topic *first = NULL;
+	size_t open_count = 0;
+	int32_t index = 0;
 
-	for (size_t i = 0; i < count; i++)
-		if (stable[i].offset < high[i].offset && open_count++ == 0)
-			first = i;
-	if (open_count > 0 && !t->is_open_noted && !t->options.follows && !t->is_dry)
+	if (t->is_open_noted || t->options.follows || t->is_dry)
+		return;
+	t->is_open_noted = true;
+	for (size_t i = 0; i < plan->count; i++) {
+		for (int32_t j = 0; j < plan->topics[i].partition_count; j++) {
+			if (planner_held_count(&plan->topics[i].parts[j]) > 0 &&
+			    open_count++ == 0) {
+				first = &plan->topics[i];
+				index = j;
+			}
+		}
+	}
+	if (first)
 		transfer_note(t, "%.*s-%d has an open transaction at offset %" PRId64 "%s: %s",
-			      STR(stable[first].topic), stable[first].partition,
-			      stable[first].offset,
+			      STR(first->name), index, first->parts[index].last_stable_offset,
 			      open_count > 1 ? ", as have other partitions" : "",
 			      t->options.awaits_transactions
 				      ? "waiting for its end"
 				      : "the records from there on are left to the next run");
-	t->is_open_noted |= !t->is_dry;
 }
 
-/* `at` has `count` partitions, and room for twice as many more. */
-static int cluster_ranges(struct transfer *t, struct position *at, struct transfer_range *ranges,
-			  size_t count, struct err *err)
+static const struct transfer_listing *
+cluster_listing(struct transfer *t, const struct planned_topic *topic, int64_t time_ms)
 {
-	struct position *high = at + count, *stable = high + count;
-	struct client *from = t->options.from;
-	int rc;
+	struct arena *arena = &t->session_arena;
+	struct transfer_listing *listing = arena_alloc(arena, sizeof(*listing));
+	struct transfer_range *ranges =
+		arena_array(arena, (size_t)topic->partition_count + 1, sizeof(*ranges));
 
-	memcpy(high, at, count * sizeof(*at));
-	memcpy(stable, at, count * sizeof(*at));
-	rc = reader_list_offsets(from, OFFSET_BEGINNING, true, at, count, err);
-	/* In this order, so that records appended in between do not look like a transaction. */
-	if (rc == 0)
-		rc = reader_list_offsets(from, OFFSET_END, false, high, count, err);
-	if (rc == 0)
-		rc = reader_list_offsets(from, OFFSET_END, true, stable, count, err);
-	if (rc < 0)
-		return rc;
-	cluster_note_open(t, stable, high, count);
-	for (size_t i = 0; i < count; i++) {
-		int64_t end = t->options.awaits_transactions ? high[i].offset : stable[i].offset;
+	for (int32_t i = 0; i < topic->partition_count; i++) {
+		const struct planned_part *part = &topic->parts[i];
 
-		ranges[i] = (struct transfer_range){at[i].offset, MAX(end, at[i].offset)};
+		ranges[i] =
+			(struct transfer_range){part->log_start_offset, part->last_stable_offset};
+		if (t->options.awaits_transactions)
+			ranges[i].end_offset = MAX(part->high_watermark, part->log_start_offset);
 	}
-	return 0;
+	*listing = (struct transfer_listing){
+		.name = topic->name,
+		.origin = topic->origin,
+		.partition_count = topic->partition_count,
+		.replication_factor = topic->replication_factor,
+		.ranges = ranges,
+		.time_ms = time_ms,
+	};
+	return listing;
 }
 
 static int cluster_list(struct transfer *t, struct arena *scratch, struct choice **out,
 			size_t *count, struct err *err)
 {
-	struct arena *arena = &t->session_arena;
-	struct transfer_range *ranges;
-	struct metadata_response *m;
-	struct position *at;
+	const struct planner_options options = {
+		.skips_unavailable = t->options.failed != NULL,
+		.awaits_short_transactions = t->options.writer && !t->is_open_noted,
+	};
 	int64_t time_ms = clock_wall_ms();
-	size_t part_count = 0;
-	int rc = admin_metadata(t->options.from, NULL, 0, scratch, &m, err);
+	size_t selected_count = 0;
+	struct plan plan;
+	int rc = planner_list(t->options.from, NULL, &t->session_arena, &plan, err);
 
 	if (rc < 0)
 		return rc;
-	for (int32_t i = 0; i < m->topics_count; i++)
-		part_count += (size_t)m->topics[i].partitions_count;
-	*out = arena_array(scratch, (size_t)m->topics_count + 1, sizeof(**out));
-	t->wanted_sources = arena_array(arena, (size_t)m->topics_count + 1, sizeof(struct str));
-	at = arena_array(scratch, 3 * part_count + 1, sizeof(*at));
-	ranges = arena_array(arena, part_count + 1, sizeof(*ranges));
-	part_count = 0;
-	for (int32_t i = 0; i < m->topics_count; i++) {
-		const struct metadata_response_topic *topic = &m->topics[i];
-		struct str target_name = cluster_select(t, topic, scratch);
-		struct transfer_listing *listing;
+	*out = arena_array(scratch, plan.count + 1, sizeof(**out));
+	t->wanted_sources = arena_array(&t->session_arena, plan.count + 1, sizeof(struct str));
+	for (size_t i = 0; i < plan.count; i++) {
+		const struct planned_topic topic = plan.topics[i];
+		struct str target_name = cluster_select(t, &topic, scratch);
 
 		if (str_is_null(target_name))
 			continue;
-		if (topic->error_code)
-			return admin_error(err, topic->error_code, STR_NULL, "topic '%.*s'",
-					   STR(topic->name));
-		listing = arena_zalloc(arena, sizeof(*listing));
-		*listing = (struct transfer_listing){
-			.name = str_dup(arena, topic->name),
-			.origin =
-				topic_identity(arena, &m->cluster_id, topic->name, topic->topic_id),
-			.partition_count = topic->partitions_count,
-			.replication_factor = INT16_MAX,
-			.ranges = ranges + part_count,
-			.time_ms = time_ms,
-		};
-		for (int32_t j = 0; j < topic->partitions_count; j++) {
-			/* A partition that is being reassigned has more. */
-			listing->replication_factor =
-				(int16_t)MIN((int32_t)listing->replication_factor,
-					     topic->partitions[j].replica_nodes_count);
-			at[part_count++] = (struct position){.topic = topic->name, .partition = j};
-		}
-		(*out)[(*count)++] = (struct choice){listing, target_name, topic->topic_id};
-		t->wanted_sources[t->wanted_source_count++] = listing->name;
-		client_want_topic(t->options.from, listing->name, false);
+		if (topic.error)
+			return admin_error(err, topic.error, STR_NULL, "topic '%.*s'",
+					   STR(topic.name));
+		(*out)[selected_count] =
+			(struct choice){.target_name = target_name, .id = topic.id};
+		plan.topics[selected_count++] = topic;
+		t->wanted_sources[t->wanted_source_count++] = topic.name;
+		client_want_topic(t->options.from, topic.name, false);
 	}
-	/* What the client knows may be of a topic that was deleted since. */
-	rc = client_refresh_wait(t->options.from, err);
-	return rc < 0 ? rc : cluster_ranges(t, at, ranges, part_count, err);
+	plan.count = selected_count;
+	rc = planner_measure(t->options.from, &plan, &options, scratch, err);
+	if (rc < 0)
+		return rc;
+	cluster_note_open(t, &plan);
+	for (size_t i = 0; i < plan.count; i++) {
+		(*out)[i].listing = cluster_listing(t, &plan.topics[i], time_ms);
+		(*out)[i].parts = plan.topics[i].parts;
+	}
+	*count = plan.count;
+	return 0;
 }
 
 /* ---- A store --------------------------------------------------------------------------------- */
@@ -219,13 +201,43 @@ static void topic_grow(struct transfer *t, struct transfer_topic *topic, int32_t
 			continue;
 		}
 		part = arena_zalloc(&t->arena, sizeof(*part));
-		part->pub =
-			(struct transfer_part){.topic = topic, .index = i, .end_offset = INT64_MAX};
+		part->pub = (struct transfer_part){.topic = topic, .index = i};
 		part->start_offset = OFFSET_NONE;
 		parts[i] = &part->pub;
 	}
 	topic->parts = parts;
 	topic->part_count = count;
+}
+
+static int source_add_part(struct transfer *t, struct part *part, const struct choice *choice,
+			   struct err *err)
+{
+	struct transfer_part *p = &part->pub;
+	const struct transfer_range *range = &choice->listing->ranges[p->index];
+	const struct planned_part *planned = choice->parts ? &choice->parts[p->index] : NULL;
+
+	part->number = t->part_count;
+	t->parts[t->part_count++] = part;
+	part->is_dirty = false;
+	p->next_offset = OFFSET_NONE;
+	p->leader_epoch = -1;
+	if (planned && planned->error) {
+		planner_part_error(p->topic->name, p->index, planned->error, err);
+		return part_skip(t, part, err);
+	}
+	part->known_end_offset = range->end_offset;
+	p->first_offset = range->first_offset;
+	if (t->options.follows) {
+		p->end_offset = INT64_MAX;
+	} else if (part->has_range) {
+		p->end_offset = MIN(p->end_offset, range->end_offset);
+	} else {
+		p->end_offset = range->end_offset;
+		if (planned && t->options.writer)
+			p->held_count = MAX(planned->high_watermark - p->end_offset, (int64_t)0);
+	}
+	part->has_range = true;
+	return 0;
 }
 
 static int source_add(struct transfer *t, const struct choice *choice, struct err *err)
@@ -266,17 +278,10 @@ static int source_add(struct transfer *t, const struct choice *choice, struct er
 		topic->pub.target_name.len);
 	t->topics[t->topic_count++] = &topic->pub;
 	for (int32_t i = 0; i < listing->partition_count; i++) {
-		struct part *part = part_of(topic->pub.parts[i]);
+		int rc = source_add_part(t, part_of(topic->pub.parts[i]), choice, err);
 
-		part->number = t->part_count;
-		t->parts[t->part_count++] = part;
-		part->known_end_offset = listing->ranges[i].end_offset;
-		part->pub.first_offset = listing->ranges[i].first_offset;
-		if (!t->options.follows)
-			part->pub.end_offset = MIN(part->pub.end_offset, part->known_end_offset);
-		part->pub.next_offset = OFFSET_NONE;
-		part->pub.leader_epoch = -1;
-		part->is_dirty = false;
+		if (rc < 0)
+			return rc;
 	}
 	return 0;
 }

@@ -97,6 +97,7 @@ static int scan_record(struct scan *scan, const struct record *r, struct err *er
 	struct str target = offset_state_target(r->key), origin;
 	const struct topic *topic;
 	struct offset_state state;
+	struct part *part;
 	int rc;
 
 	if (is_our_claim_key(scan->transfer, r->key))
@@ -118,8 +119,11 @@ static int scan_record(struct scan *scan, const struct record *r, struct err *er
 						   : "is corrupt");
 	if (state.partition >= topic->pub.part_count)
 		return 0;
-	return scan->visit(scan->ctx, part_of(topic->pub.parts[state.partition]), &state, origin,
-			   err);
+	part = part_of(topic->pub.parts[state.partition]);
+	/* Until compaction removes them, the chunks from before a restart are still there. */
+	if (state.chunk.number < part->target.state.first_number)
+		return 0;
+	return scan->visit(scan->ctx, part, &state, origin, err);
 }
 
 static int scan_span(struct scan *scan, struct span *span, struct err *err)

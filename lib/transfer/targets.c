@@ -349,6 +349,12 @@ static int targets_describe_sources(struct client *from, struct target_topic *to
 	return rc;
 }
 
+static int target_refuse(const struct targets_creation *how, const struct target_topic *topic,
+			 struct err *err)
+{
+	return how->refused ? how->refused(how->ctx, topic, err) : err->code;
+}
+
 static int targets_create_chunk(const struct targets_creation *how, struct target_topic *topics,
 				size_t count, struct arena *arena, struct err *err)
 {
@@ -357,6 +363,7 @@ static int targets_create_chunk(const struct targets_creation *how, struct targe
 	const char **omitted = arena_array(arena, count, sizeof(*omitted));
 	struct create_topics_response *response;
 	struct defaults defaults = {0};
+	size_t entry_count = 0;
 	int rc = how->from ? targets_describe_sources(how->from, topics, count, arena, err) : 0;
 
 	if (rc == 0)
@@ -372,28 +379,34 @@ static int targets_create_chunk(const struct targets_creation *how, struct targe
 				(int16_t)MAX(possible, (int32_t)defaults.topic.replication_factor);
 		if (how->adjust)
 			rc = how->adjust(how->ctx, topic, arena, err);
-		if (rc == 0)
-			rc = topic_configs_check(&topic->source, err);
-		omitted[i] = target_request(&entries[i], topic, &defaults, arena);
+		if (rc == 0 && topic_configs_check(&topic->source, err) < 0)
+			rc = target_refuse(how, topic, err);
+		else
+			omitted[i] =
+				target_request(&entries[entry_count++], topic, &defaults, arena);
 	}
-	if (rc == 0)
-		rc = client_create_topics(how->to, entries, count, how->validates_only, arena,
-					  &response, err);
+	if (rc != 0 || entry_count == 0)
+		return rc;
+	rc = client_create_topics(how->to, entries, entry_count, how->validates_only, arena,
+				  &response, err);
 	if (rc != 0)
 		return rc;
 	for (int32_t i = 0; i < response->topics_count; i++) {
 		const struct create_topics_response_creatable_topic_result *result =
 			&response->topics[i];
 
-		if (result->error_code && result->error_code != KERR_TOPIC_ALREADY_EXISTS)
-			rc = admin_error(err, result->error_code, result->error_message,
-					 "topic '%.*s' cannot be created", STR(result->name));
-		for (size_t j = 0; j < count && !result->error_code; j++) {
+		for (size_t j = 0; j < count; j++) {
 			if (!str_eq(topics[j].name, result->name))
 				continue;
-			topics[j].is_created = true;
-			if (how->created)
+			topics[j].is_created = !result->error_code;
+			if (topics[j].is_created && how->created)
 				how->created(how->ctx, &topics[j], omitted[j]);
+			if (rc < 0 || !result->error_code ||
+			    result->error_code == KERR_TOPIC_ALREADY_EXISTS)
+				continue;
+			admin_error(err, result->error_code, result->error_message,
+				    "topic '%.*s' cannot be created", STR(result->name));
+			rc = target_refuse(how, &topics[j], err);
 		}
 	}
 	return rc;

@@ -54,6 +54,8 @@ struct targets_creation {
 	/* `omitted` names the configs that are set on the source but not on the target, or is "".
 	 * May be NULL. */
 	void (*created)(void *ctx, const struct target_topic *topic, const char *omitted);
+	/* The topic cannot be created. Returns 0 to go on with the others. NULL: the call fails. */
+	int (*refused)(void *ctx, const struct target_topic *topic, struct err *err);
 	void *ctx;
 };
 

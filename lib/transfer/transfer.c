@@ -73,10 +73,11 @@ int transfer_plan(struct transfer *t, struct err *err)
 	int rc;
 
 	t->is_dry = true;
+	failures_clear(t, false);
 	rc = session_open(t, err);
 	t->is_settled = rc == 0;
 	t->dirty_count = 0;
-	return rc;
+	return rc < 0 ? rc : failures_check(t, err);
 }
 
 /* Consumes the interrupts of transfer_stop() that no wait has seen. */
@@ -104,6 +105,8 @@ static int session_run(struct transfer *t, struct err *err)
 		rc = STEP_DONE;
 	else if (t->is_stopping && rc == E_INTERRUPTED)
 		err_set(err, rc, "stopped before the last records could be committed");
+	else if (rc < 0 && t->is_aborted_by_topic && !t->is_stopping)
+		rc = STEP_REPLAN;
 	if (t->is_stopping)
 		transfer_clear_interrupts(t);
 	session_close(t, rc == STEP_DONE && t->is_settled);
@@ -117,8 +120,15 @@ int transfer_run(struct transfer *t, struct err *err)
 	for (size_t i = 0; t->is_dry && i < t->topic_count; i++)
 		t->topics[i]->is_created = t->topics[i]->is_grown = false;
 	t->is_dry = false;
+	failures_clear(t, false);
 	while (rc != STEP_DONE && !t->is_stopping) {
 		rc = session_run(t, err);
+		if (rc == STEP_DONE && !t->is_stopping && failures_are_retriable(t) &&
+		    retry_await_round(&t->retry, t->client)) {
+			failures_clear(t, true);
+			t->is_complete = false;
+			rc = STEP_REPLAN;
+		}
 		if (rc >= 0)
 			continue;
 		if (t->is_stopping || !retry_allows(&t->retry, err))
@@ -129,7 +139,14 @@ int transfer_run(struct transfer *t, struct err *err)
 	}
 	if (t->is_stopping)
 		transfer_clear_interrupts(t);
-	return 0;
+	rc = t->is_stopping ? 0 : failures_check(t, err);
+	if (rc < 0) {
+		/* The caller reports that one. */
+		topic_of(t->topics[0])->is_failure_reported = true;
+		t->is_complete = false;
+	}
+	failures_report(t);
+	return rc;
 }
 
 void transfer_stop(struct transfer *t)
@@ -152,7 +169,7 @@ bool transfer_target_is_empty(const struct transfer_topic *topic)
 	for (int32_t i = 0; i < topic->part_count; i++) {
 		const struct target_part *target = &part_of(topic->parts[i])->target;
 
-		if (target->next_offset > target->start_offset)
+		if (topic->parts[i]->is_skipped || target->next_offset > target->start_offset)
 			return false;
 	}
 	return true;
@@ -226,7 +243,7 @@ static void part_note_gap(struct transfer *t, struct part *part, int64_t log_sta
 	topic->is_gap_noted = true;
 }
 
-static int part_truncated(const struct transfer *t, const struct part *part, int64_t end_offset,
+static int part_truncated(struct transfer *t, struct part *part, int64_t end_offset,
 			  struct err *err)
 {
 	if (t->options.writer) {
@@ -234,19 +251,20 @@ static int part_truncated(const struct transfer *t, const struct part *part, int
 		return err_set(err, E_AGAIN, "%.*s-%d was truncated to offset %" PRId64,
 			       STR(part->pub.topic->name), part->pub.index, end_offset);
 	}
-	return err_set(err, E_OFFSET_RANGE,
-		       "%.*s-%d: the source has lost its records from offset %" PRId64
-		       " on, but those up to %" PRId64
-		       " are copied; delete the copy of this topic to start over",
-		       STR(part->pub.topic->name), part->pub.index, end_offset,
-		       part->committed_offset - 1);
+	err_set(err, E_OFFSET_RANGE,
+		"%.*s-%d: the source has lost its records from offset %" PRId64
+		" on, but those up to %" PRId64
+		" are copied; delete the copy of this topic to start over",
+		STR(part->pub.topic->name), part->pub.index, end_offset,
+		part->committed_offset - 1);
+	return part_skip(t, part, err);
 }
 
 /* Whether the copy is beyond the end that the plan has seen. That alone is no truncation: a store
  * may be older than its copy, and a plan may run beside a transfer. */
 static bool part_is_ahead(const struct part *part)
 {
-	return part->pub.next_offset > part->known_end_offset;
+	return !part->pub.is_skipped && part->pub.next_offset > part->known_end_offset;
 }
 
 /* Compares the partitions that are ahead with the current ends of the source cluster. */
@@ -276,6 +294,8 @@ static void part_note_committed(struct transfer *t, struct part *part)
 {
 	struct transfer_part *p = &part->pub;
 
+	if (p->is_skipped)
+		return;
 	/* The last commit may have been done although it seemed to fail. */
 	if (p->next_offset >= part->taken_offset)
 		part_count_taken(t, part);
@@ -287,6 +307,10 @@ static void part_resume(struct transfer *t, struct part *part)
 {
 	struct transfer_part *p = &part->pub;
 
+	if (p->is_skipped) {
+		p->next_offset = MAX(p->next_offset, p->first_offset);
+		return;
+	}
 	if (p->next_offset >= 0 && p->next_offset < p->first_offset)
 		part_note_gap(t, part, p->first_offset);
 	if (p->next_offset < p->first_offset)
@@ -307,10 +331,12 @@ static int part_take(struct transfer *t, struct part *part, struct batch *batch,
 	const struct transfer_writer *store = t->options.writer;
 	int rc = relay_select(&t->relay, batch, &bounds, err);
 
+	if (rc < 0)
+		err_add(err, rc, "%.*s-%d", STR(part->pub.topic->name), part->pub.index);
+	if (rc < 0 || (rc > 0 && !store && sink_check_writable(t, part, err) < 0))
+		return part_skip(t, part, err);
 	/* From here on a stop waits for the commit. */
 	part_touch(t, part);
-	if (rc < 0)
-		return err_add(err, rc, "%.*s-%d", STR(part->pub.topic->name), part->pub.index);
 	if (rc > 0) {
 		pace_add(&t->pace, (int64_t)batch->size_bytes, clock_mono_ms());
 		rc = store ? store->write(store->ctx, &part->pub, batch, err)
@@ -343,11 +369,24 @@ static int cluster_start(struct transfer *t, struct err *err)
 			.partition = p->index,
 			.leader_epoch = p->leader_epoch,
 			.offset = p->next_offset,
-			.end_offset = p->end_offset,
+			.end_offset = p->is_skipped ? p->next_offset : p->end_offset,
 			.owner = t->parts[i],
 		};
 	}
 	return rc < 0 ? rc : reader_assign(&t->reader, spans, t->part_count, err);
+}
+
+/* The reader has failed for one partition. */
+static int cluster_fail(struct transfer *t, struct span *span, struct err *err)
+{
+	struct part *part = span->owner;
+
+	reader_finish(&t->reader, span);
+	if (err->code != E_OFFSET_RANGE)
+		return part_skip(t, part, err);
+	if (t->reader.truncated_offset >= part->committed_offset)
+		return E_AGAIN;
+	return part_truncated(t, part, t->reader.truncated_offset, err);
 }
 
 static int cluster_step(struct transfer *t, int64_t timeout_ms, struct err *err)
@@ -357,19 +396,18 @@ static int cluster_step(struct transfer *t, int64_t timeout_ms, struct err *err)
 	int64_t end_offset;
 	int rc = reader_next(&t->reader, timeout_ms, &r, err);
 
-	if (rc == E_OFFSET_RANGE) {
-		part = t->reader.truncated->owner;
-		if (t->reader.truncated_offset >= part->committed_offset)
-			return E_AGAIN;
-		return part_truncated(t, part, t->reader.truncated_offset, err);
-	}
+	if (rc < 0 && t->reader.failed)
+		return cluster_fail(t, t->reader.failed, err);
 	/* The stop may have interrupted the clients, if nothing was left to commit. */
 	if (rc <= 0 || t->is_stopping)
 		return MIN(rc, 0);
 	part = r.span->owner;
-	if (r.log_start_offset > r.first_offset &&
-	    (!r.batch.data || r.batch.base_offset > r.first_offset))
-		part_note_gap(t, part, MIN(r.log_start_offset, r.span->offset));
+	if (part->pub.is_skipped) {
+		reader_finish(&t->reader, r.span);
+		return 0;
+	}
+	if (r.deleted_count > 0)
+		part_note_gap(t, part, r.first_offset + r.deleted_count);
 	end_offset = MIN(MAX(r.last_stable_offset, r.span->offset), part->pub.end_offset);
 	if (end_offset > part->known_end_offset) {
 		t->totals.total_offsets += end_offset - part->known_end_offset;
@@ -388,18 +426,20 @@ static int store_step(struct transfer *t, struct err *err)
 	struct batch batch;
 	int rc;
 
-	if (p->next_offset >= p->end_offset) {
+	if (p->is_skipped || p->next_offset >= p->end_offset) {
 		t->store_index++;
 		return 0;
 	}
 	rc = store->read(store->ctx, p, &batch, err);
-	if (rc <= 0)
-		return rc < 0 ? rc : part_take(t, part, &(struct batch){0}, p->end_offset, -1, err);
-	if (batch_check(&batch) < 0 || !batch_crc_ok(&batch) || batch_is_control(&batch) ||
-	    batch_next_offset(&batch) <= p->next_offset)
-		return err_set(err, E_CORRUPT,
-			       "%.*s-%d: the stored batch at offset %" PRId64 " is corrupt",
-			       STR(p->topic->name), p->index, batch.base_offset);
+	if (rc == 0)
+		return part_take(t, part, &(struct batch){0}, p->end_offset, -1, err);
+	if (rc > 0 && (batch_check(&batch) < 0 || !batch_crc_ok(&batch) ||
+		       batch_is_control(&batch) || batch_next_offset(&batch) <= p->next_offset))
+		rc = err_set(err, E_CORRUPT,
+			     "%.*s-%d: the stored batch at offset %" PRId64 " is corrupt",
+			     STR(p->topic->name), p->index, batch.base_offset);
+	if (rc < 0)
+		return rc == E_CORRUPT ? topic_fail(t, p->topic, rc, err) : rc;
 	return part_take(t, part, &batch, MIN(batch_next_offset(&batch), p->end_offset),
 			 batch.partition_leader_epoch, err);
 }
@@ -425,7 +465,7 @@ static void session_forget(struct transfer *t)
 	map_init(&t->by_target);
 	t->wanted_source_count = t->wanted_target_count = 0;
 	t->topic_count = t->part_count = t->dirty_count = t->store_index = 0;
-	t->is_settled = t->is_complete = t->has_moved_groups = false;
+	t->is_settled = t->is_complete = t->has_moved_groups = t->is_aborted_by_topic = false;
 	arena_reset(&t->session_arena);
 }
 
@@ -438,8 +478,11 @@ static int session_open(struct transfer *t, struct err *err)
 	rc = source_plan(t, err);
 	if (rc == 0 && !store)
 		rc = sink_open(t, err);
-	for (size_t i = 0; store && rc == 0 && i < t->topic_count; i++)
+	for (size_t i = 0; store && rc == 0 && i < t->topic_count; i++) {
 		rc = store->resume(store->ctx, t->topics[i], err);
+		if (rc == E_EXISTS || rc == E_INVALID)
+			rc = topic_fail(t, t->topics[i], rc, err);
+	}
 	if (rc < 0)
 		return rc;
 	t->totals.done_offsets = t->totals.total_offsets = 0;
@@ -505,7 +548,8 @@ static int session_tick(struct transfer *t, struct schedule *due, struct err *er
 	if (rc == 0 && t->options.to)
 		rc = client_refresh_wait(t->options.to, err);
 	for (size_t i = 0; rc == 0 && t->options.to && i < t->topic_count; i++)
-		rc = sink_check_topic(t, t->topics[i], err);
+		if (!topic_is_skipped(t->topics[i]))
+			rc = sink_check_topic(t, t->topics[i], err);
 	t->is_settled = true;
 	if (rc == 0 && t->options.tick)
 		rc = t->options.tick(t->options.ctx, err);
@@ -522,6 +566,11 @@ static int session_tick(struct transfer *t, struct schedule *due, struct err *er
 	}
 	if (rc < 0)
 		return rc;
+	failures_report(t);
+	if (!t->is_stopping && failures_are_retriable(t) && retry_round_is_due(&t->retry, now_ms)) {
+		failures_clear(t, true);
+		return STEP_REPLAN;
+	}
 	return rc > 0 || now_ms >= due->end_ms ? STEP_REPLAN : STEP_AGAIN;
 }
 
@@ -553,6 +602,19 @@ static int session_step(struct transfer *t, struct schedule *due, struct err *er
 	return t->options.from ? cluster_step(t, PROGRESS_MS, err) : store_step(t, err);
 }
 
+/* New partitions are committed before their first record. That marks a target as ours, so those
+ * that were refused since they were positioned are left out. */
+static int session_commit_starts(struct transfer *t, struct err *err)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < t->dirty_count; i++)
+		if (!t->dirty[i]->is_skipped)
+			t->dirty[count++] = t->dirty[i];
+	t->dirty_count = count;
+	return session_commit(t, err);
+}
+
 static int session_move(struct transfer *t, struct err *err)
 {
 	int64_t now_ms = clock_mono_ms();
@@ -560,8 +622,7 @@ static int session_move(struct transfer *t, struct err *err)
 		.tick_ms = t->options.follows ? now_ms + t->options.commit_ms : INT64_MAX,
 		.end_ms = now_ms + SESSION_MS_MAX,
 	};
-	/* New partitions are committed before their first record: that marks a target as ours. */
-	int rc = session_commit(t, err);
+	int rc = session_commit_starts(t, err);
 
 	if (rc == 0 && t->options.from)
 		rc = cluster_start(t, err);
@@ -570,8 +631,11 @@ static int session_move(struct transfer *t, struct err *err)
 		rc = session_step(t, &due, err);
 	t->is_running = false;
 	t->is_complete = rc == STEP_DONE && !t->options.follows;
-	for (size_t i = 0; i < t->part_count; i++)
-		t->is_complete &= t->parts[i]->pub.next_offset >= t->parts[i]->pub.end_offset;
+	for (size_t i = 0; i < t->part_count; i++) {
+		const struct transfer_part *p = &t->parts[i]->pub;
+
+		t->is_complete &= p->is_skipped || p->next_offset >= p->end_offset;
+	}
 	return rc;
 }
 

@@ -1,6 +1,7 @@
 /* The engine of `backup`, `restore` and `migrate`: moves the committed records of topics, partition
  * for partition and exactly once, from a cluster or a store to a cluster or a store. `copy` shares
- * its data path (relay.h), its target topics (targets.h) and its retry rule (retry.h).
+ * its planner (planner.h), its reader (reader.h), its data path (relay.h), its target topics
+ * (targets.h) and its retry rule (retry.h).
  *
  *	t = transfer_new(&options);
  *	rc = transfer_run(t, &err);
@@ -8,14 +9,16 @@
  *	transfer_free(t);
  *
  * A run is a series of sessions. A session lists the source, asks the sink where each partition
- * stands, and moves batches from there, with a commit every few seconds. Any failure ends the
- * session and drops what is not committed, so a retry resumes exactly as a new process would.
+ * stands, and moves batches from there, with a commit every few seconds. A failure ends the
+ * session and drops what is not committed, so a retry resumes exactly as a new process would. One
+ * that concerns a single topic or partition only has that skipped, if there is options.failed.
  *
  * The sink keeps the progress. A store does so in its own way. A cluster keeps it in the topic
  * TRANSFER_STATE_TOPIC, written in the same transaction as the records, together with the mapping
  * from source offsets to target offsets (offset_map.h). Missing target topics are created, and
  * grown with their sources. A target partition that has records of another origin is refused, and
  * so is a topic whose configs would remove or alter the records that are left to move (conflict.h).
+ * A target partition that holds no records starts over, whatever its progress says.
  *
  * One thread. Two clients must share one loop. The engine prints nothing. */
 #ifndef KAVKA_TRANSFER_TRANSFER_H
@@ -71,7 +74,10 @@ struct transfer_part {
 	int64_t next_offset;
 	int32_t leader_epoch; /* of the offset before `next_offset`; -1: not known */
 	int64_t copied_count; /* records that this run has committed */
-	void *owner;          /* the store's; NULL at first, and kept from session to session */
+	/* With a writer: the offsets from `end_offset` on that an open transaction holds back. */
+	int64_t held_count;
+	bool is_skipped; /* it has failed, alone or with its topic; its offsets mean nothing */
+	void *owner;     /* the store's; NULL at first, and kept from session to session */
 };
 
 /* Topics and partitions keep their addresses until transfer_free(). A topic that was deleted and
@@ -88,13 +94,27 @@ struct transfer_topic {
 	/* For a writer's resume(), which must clear it: the source has lost records that the store
 	 * has, and may have others at their offsets. */
 	bool is_truncated;
-	void *owner; /* as that of a partition */
+	/* The target has deleted records that the source still has. It holds later ones, so they
+	 * cannot be put back in order. */
+	bool is_trimmed;
+	const struct err *failure; /* why partitions are skipped; NULL: none is */
+	void *owner;               /* as that of a partition */
 };
+
+enum transfer_status {
+	TRANSFER_TOPIC_OK,
+	TRANSFER_TOPIC_HELD, /* an open transaction holds records back */
+	TRANSFER_TOPIC_FAILED,
+};
+
+enum transfer_status transfer_topic_status(const struct transfer_topic *topic);
+/* "ok", "held" or "failed". */
+const char *transfer_status_name(enum transfer_status status);
 
 /* ---- Stores ---------------------------------------------------------------------------------- */
 
 /* An error of a store ends the run, unless retry.h takes it for transient (E_AGAIN, E_TIMEOUT...).
- */
+ * E_CORRUPT from read(), and E_EXISTS or E_INVALID from resume(), are failures of their topic. */
 
 /* A store as the source. Its batches hold committed records only, at their original offsets. */
 struct transfer_reader {
@@ -113,7 +133,7 @@ struct transfer_writer {
 	/* At the start of each session, for each topic, before any write(). Drops whatever was
 	 * written but not committed, and sets each partition's `next_offset` and `leader_epoch` to
 	 * the committed ones; they come as OFFSET_NONE and -1. The store decides what an `origin`
-	 * other than the stored one means. */
+	 * other than the stored one means. Skipped partitions are to be left as they are. */
 	int (*resume)(void *ctx, struct transfer_topic *topic, struct err *err);
 	/* Borrows a batch of magic 2 with a verified CRC and at least one record, all committed and
 	 * at or after part->next_offset. It is as the source has it: offsets, gaps, compression,
@@ -162,11 +182,18 @@ struct transfer_options {
 	/* With `to`: the caller sets the topics' configs after the run, so there is no note about
 	 * those that a new target lacks until then. */
 	bool sets_configs;
+	/* With `to`: the targets may have other records, and other producers at the same time. The
+	 * offset mapping is then only a lower bound, by which groups should not be moved. */
+	bool appends;
 	bool follows;      /* with `from`: no end; new topics and partitions are taken up */
 	int64_t commit_ms; /* between commits; 0: a default */
 
 	/* Any of these may be NULL. One line about something that the user should know: */
 	void (*note)(void *ctx, const char *text);
+	/* A topic has a `failure`: with `follows` when that is new, else at the end of the run.
+	 * With this callback the other topics go on, and a call fails only if all topics have; a
+	 * run that follows does not even then. Without it, the first failure fails the call. */
+	void (*failed)(void *ctx, const struct transfer_topic *topic);
 	/* Several times a second. */
 	void (*progress)(void *ctx, const struct transfer_totals *totals);
 	/* With `follows`, at most once in `commit_ms`, when all is committed. It may wait for
@@ -201,7 +228,7 @@ MUST_USE int transfer_run(struct transfer *t, struct err *err);
 /* From a callback of the loop: the run commits what it has read and returns. A caller that must
  * not wait for brokers interrupts the clients some time later (cmd/cli/grace.h). */
 void transfer_stop(struct transfer *t);
-/* After transfer_run() has returned 0: whether every partition has reached its end. */
+/* After transfer_run() has returned 0: whether every partition is at its end, or skipped. */
 bool transfer_is_complete(const struct transfer *t);
 
 const struct transfer_totals *transfer_totals(const struct transfer *t);

@@ -5,6 +5,7 @@
  *	sink.c		a cluster as the sink: its topics, its transactions
  *	configs.c	whether its topics keep what their sources keep
  *	state.c		that cluster's state topic
+ *	failures.c	topics and partitions that fail while the others go on
  *	losses.c	what the source has removed before its turn
  *	group_list.c	listing groups and reading their offsets
  *	groups.c	translating and committing the offsets of groups
@@ -15,6 +16,7 @@
 #include "transfer/group_list.h"
 #include "transfer/offset_map.h"
 #include "transfer/pace.h"
+#include "transfer/planner.h"
 #include "transfer/reader.h"
 #include "transfer/relay.h"
 #include "transfer/retry.h"
@@ -24,12 +26,14 @@
 struct target_part {
 	struct offset_state state; /* of the head, with what is not committed yet */
 	bool has_state;
-	bool is_foreign;        /* other records follow ours */
-	bool is_restamped;      /* with LogAppendTime */
-	int64_t start_offset;   /* the log start offset */
-	int64_t next_offset;    /* that our next record will get */
-	int64_t begun_offset;   /* `next_offset` when the transaction began */
-	int64_t written_offset; /* behind the last acknowledged record */
+	struct str other_origin; /* of the state, if that is not the source's; else null */
+	int64_t oldest_offset;   /* of the copy of the source's first record, if it has one */
+	bool is_foreign;         /* other records follow ours */
+	bool is_restamped;       /* with LogAppendTime */
+	int64_t start_offset;    /* the log start offset */
+	int64_t next_offset;     /* that our next record will get */
+	int64_t begun_offset;    /* `next_offset` when the transaction began */
+	int64_t written_offset;  /* behind the last acknowledged record */
 	/* The first chunk that has records which the target has not deleted, and its base. */
 	int64_t needed_number;
 	struct offset_pair needed_floor;
@@ -42,6 +46,7 @@ struct part {
 	int64_t known_end_offset; /* of the source, as last seen */
 	int64_t committed_offset;
 	bool is_dirty;
+	bool has_range; /* the source has listed its offsets in this run */
 	/* Written since the last commit that is known to be done, and up to where. */
 	int64_t taken_count, taken_bytes, taken_offset;
 	int64_t mark_offset, mark_ms; /* see losses.c; 0: none yet */
@@ -57,7 +62,9 @@ struct topic {
 	struct uuid target_id;
 	struct str identity; /* in the keys of the state topic */
 	int32_t target_part_count;
-	bool is_gap_noted, is_surplus_noted;
+	bool is_gap_noted, is_surplus_noted, is_refill_noted;
+	struct err *last_failure; /* NULL until it has had one */
+	bool is_failure_reported;
 };
 
 /* The offset that a run has committed for a group in a partition's target. */
@@ -111,6 +118,7 @@ struct transfer {
 	struct transfer_part **dirty;
 	size_t dirty_count;
 	bool has_moved_groups;
+	bool is_aborted_by_topic; /* see topic_abort() */
 	struct sink sink;
 };
 
@@ -134,6 +142,25 @@ void transfer_note(const struct transfer *t, const char *fmt, ...) PRINTF_LIKE(2
 /* Has the next commit include the partition. */
 void part_touch(struct transfer *t, struct part *part);
 
+/* failures.c. Without options.failed nothing is skipped, and the error is returned. */
+/* Skips the partition from now on, and returns 0. What it has written may still be committed. */
+MUST_USE int part_skip(struct transfer *t, struct part *part, const struct err *why);
+/* The same for all of a topic if `rc` is a permanent error. Any other `rc` is returned. */
+MUST_USE int topic_fail(struct transfer *t, const struct transfer_topic *topic, int rc,
+			struct err *err);
+/* For a topic that has spoiled the transaction: returns the error, which must end the session. The
+ * next one follows at once, and skips the topic. */
+int topic_abort(struct transfer *t, const struct transfer_topic *topic, const struct err *why);
+/* Whether all of its partitions are. */
+bool topic_is_skipped(const struct transfer_topic *topic);
+bool failures_are_retriable(const struct transfer *t);
+/* Before a session: forgets all failures, or the retriable ones. */
+void failures_clear(struct transfer *t, bool is_retry);
+/* Calls options.failed for those that are new. */
+void failures_report(struct transfer *t);
+/* If no topic is left to move, the failure of the first one. */
+MUST_USE int failures_check(const struct transfer *t, struct err *err);
+
 /* losses.c */
 /* With a cluster as the sink, when the partitions have their positions. */
 MUST_USE int losses_open(struct transfer *t, struct err *err);
@@ -147,9 +174,6 @@ MUST_USE int losses_renew_marks(struct transfer *t, struct err *err);
 MUST_USE int source_plan(struct transfer *t, struct err *err);
 /* 1 if the source cluster has topics or partitions that the plan lacks, 0, or an error. */
 MUST_USE int source_has_grown(struct transfer *t, struct err *err);
-/* "CLUSTER-ID/TOPIC-ID", or only the second part if `cluster_id` is NULL. */
-struct str topic_identity(struct arena *arena, const struct str *cluster_id, struct str name,
-			  struct uuid id);
 
 /* sink.c */
 void sink_init(struct sink *s);
@@ -157,6 +181,9 @@ void sink_fini(struct sink *s);
 /* Sets where each partition stands. Unless t->is_dry, it first fences earlier runs, and creates
  * what is missing. */
 MUST_USE int sink_open(struct transfer *t, struct err *err);
+/* Fails if the target is known not to take records. */
+MUST_USE int sink_check_writable(const struct transfer *t, const struct part *part,
+				 struct err *err);
 MUST_USE int sink_write(struct transfer *t, struct part *part, const struct batch *batch,
 			struct err *err);
 /* Commits the records and the progress of t->dirty. */
@@ -172,7 +199,7 @@ MUST_USE int sink_check_topic(const struct transfer *t, struct transfer_topic *t
 /* Aborts what is not committed. */
 void sink_close(struct transfer *t, bool is_done);
 /* Lists the offsets at `timestamp` of the target partitions that exist, by part->number; 0 for
- * others. */
+ * others, and for skipped ones. In a session, those that are unavailable become skipped. */
 MUST_USE int sink_list_offsets(struct transfer *t, int64_t timestamp, bool read_committed,
 			       struct arena *arena, int64_t **out, struct err *err);
 static inline bool sink_has_part(const struct part *part)
