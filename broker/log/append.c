@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "base/fault.h"
 #include "base/mem.h"
+#include "log/disk_reserve.h"
 #include "log/log_int.h"
 #include "wire/old_batch.h"
 
@@ -47,59 +48,6 @@ static int roll_is_due(struct log *log, const struct incoming *in, bool *due)
 	if (waited_ms < 0)
 		waited_ms = env_wall_ms(log_env(log)) - s->created_ms;
 	*due = waited_ms > limit_ms - log->roll_jitter_ms;
-	return 0;
-}
-
-/* The disk is asked after this many bytes, or sooner when it gets full: other logs write, too. */
-#define ROOM_BYTES_MAX ((int64_t)1024 * 1024)
-#define ROOM_SHARE 64
-
-/* What is free on the disk beyond `percent` of the part that is kept free. 1; 0: unknown. */
-static int disk_room(struct log *log, int percent, int64_t *free_bytes, int64_t *room_bytes)
-{
-	struct env *env = log_env(log);
-	int64_t spare = log->pool->options.spare_bytes, total_bytes;
-	int fd;
-
-	if (spare == 0 || !env->ops->space)
-		return 0;
-	fd = segment_fd(log_active(log));
-	if (fd < 0)
-		return fd;
-	if (env->ops->space(env, fd, free_bytes, &total_bytes) < 0)
-		return 0;
-	*room_bytes = *free_bytes - MIN(spare, total_bytes / 20) * percent / 100;
-	return 1;
-}
-
-bool log_has_room(struct log *log)
-{
-	int64_t free_bytes, room;
-	int rc = disk_room(log, 125, &free_bytes, &room);
-
-	return rc == 0 || (rc == 1 && room > 0);
-}
-
-/* -ENOSPC: an append would take what the disk keeps free. Half of that is for what is no client's:
- * offsets of consumers, and what leaders have taken already. */
-static int check_room(struct log *log, size_t len, enum log_origin origin, struct err *err)
-{
-	int64_t free_bytes, room;
-	int rc;
-
-	log->room_bytes -= (int64_t)len;
-	if (log->room_bytes >= 0)
-		return 0;
-	rc = disk_room(log, origin == LOG_ORIGIN_CLIENT ? 100 : 50, &free_bytes, &room);
-	if (rc <= 0)
-		return rc < 0 ? log_error(log, rc, err, "opening the active segment") : 0;
-	room -= (int64_t)len;
-	if (room < 0)
-		return err_set(err, -ENOSPC,
-			       "%s: the disk is full: %" PRId64 " MiB are free, and kept for the "
-			       "metadata (delete something, or lower the retention)",
-			       log->path, free_bytes >> 20);
-	log->room_bytes = MIN(room / ROOM_SHARE, ROOM_BYTES_MAX);
 	return 0;
 }
 
@@ -217,19 +165,16 @@ static int mark_if_rewritten(struct log *log)
 	return segment_mark_durably(s);
 }
 
-/* Writes batches that were checked behind the active segment, and everything learns of them. What a
- * failed write left is cut off again. */
-static int write_batches(struct log *log, const uint8_t *data, size_t len, enum log_origin origin,
-			 struct log_append_info *info, struct err *err)
+/* Writes the bytes at the end of the log, in a new segment if one is due. A partial write is
+ * truncated. */
+static int write_at_end(struct log *log, const uint8_t *data, size_t len,
+			struct log_append_info *info, struct err *err)
 {
 	struct incoming in = incoming_of(data, len);
 	struct env *env = log_env(log);
 	struct segment *s;
-	int fd, rc = check_room(log, len, origin, err);
+	int fd, rc = roll_if_due(log, &in, info, err);
 
-	if (rc < 0)
-		return rc;
-	rc = roll_if_due(log, &in, info, err);
 	if (rc < 0)
 		return rc;
 	rc = mark_if_rewritten(log);
@@ -248,6 +193,26 @@ static int write_batches(struct log *log, const uint8_t *data, size_t len, enum 
 		return log_fail(log, rc, err, "writing %zu bytes", len);
 	}
 	s->mtime_ms = env_wall_ms(env);
+	return 0;
+}
+
+/* Appends validated batches, and updates the indexes, producers and epochs. */
+static int write_batches(struct log *log, const uint8_t *data, size_t len, enum disk_use use,
+			 struct log_append_info *info, struct err *err)
+{
+	int rc = disk_reserve_claim(log_active(log), use, len);
+
+	if (rc == -ENOSPC)
+		return err_set(err, rc,
+			       "%s: the disk is full, except for the broker's reserve (delete "
+			       "records, or lower the retention)",
+			       log->path);
+	if (rc < 0)
+		return log_error(log, rc, err, "opening the active segment");
+	rc = write_at_end(log, data, len, info, err);
+	disk_reserve_release(len);
+	if (rc < 0)
+		return rc;
 	note_epochs(log, data, len);
 	rc = note_written(log, data, len, info);
 	if (rc < 0)
@@ -274,6 +239,8 @@ static void info_refuse(struct log_append_info *info)
 int log_append_leader(struct log *log, const struct log_append *request,
 		      struct log_append_info *info, struct err *err)
 {
+	enum disk_use use =
+		request->origin == LOG_ORIGIN_CLIENT ? DISK_USE_RECORDS : DISK_USE_COORDINATOR;
 	struct slice owned = SLICE_NULL;
 	uint8_t *data;
 	size_t len;
@@ -288,7 +255,7 @@ int log_append_leader(struct log *log, const struct log_append *request,
 		goto done;
 	if (check_producers(log, request, data, len, info) != KERR_NONE || info->is_duplicate)
 		goto done;
-	rc = write_batches(log, data, len, request->origin, info, err);
+	rc = write_batches(log, data, len, use, info, err);
 done:
 	slice_unref(&owned);
 	if (rc < 0 || info->error != KERR_NONE)
@@ -350,6 +317,18 @@ static int check_fetched(const struct log *log, const uint8_t *data, size_t *len
 	return 0;
 }
 
+static enum disk_use follower_disk_use(const struct log *log)
+{
+	const char *suffix = strrchr(log->name, '-');
+
+	if (suffix && strcmp(suffix, "-future") == 0)
+		return DISK_USE_RECORDS;
+	/* A coordinator's write to an internal topic completes only when its followers have it. */
+	if (strncmp(log->name, "__", 2) == 0)
+		return DISK_USE_COORDINATOR;
+	return DISK_USE_REPLICATION;
+}
+
 int log_append_follower(struct log *log, uint8_t *data, size_t len, int32_t leader_epoch,
 			struct log_append_info *info, struct err *err)
 {
@@ -374,7 +353,7 @@ int log_append_follower(struct log *log, uint8_t *data, size_t len, int32_t lead
 	}
 	if (len == 0)
 		return 0;
-	rc = write_batches(log, data, len, LOG_ORIGIN_COORDINATOR, info, err);
+	rc = write_batches(log, data, len, follower_disk_use(log), info, err);
 	if (FAULT(producers_forgotten))
 		producers_clear(&log->producers);
 	if (rc < 0)

@@ -3,6 +3,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "log/cleaner_int.h"
+#include "log/disk_reserve.h"
 #include "wire/old_batch.h"
 
 #include <errno.h>
@@ -260,7 +261,11 @@ static int write_pending(struct cleaner *c)
 	fd = segment_fd(c->out);
 	if (fd < 0)
 		return fd;
+	rc = disk_reserve_claim(c->out, DISK_USE_COMPACTION, c->pending.len);
+	if (rc < 0)
+		return rc;
 	rc = env_write(c->pool->env, fd, c->pending.data, c->pending.len, c->pending_pos);
+	disk_reserve_release(c->pending.len);
 	c->pending_pos += (int64_t)c->pending.len;
 	c->step_stats.written_bytes += (int64_t)c->pending.len;
 	out_reset(&c->pending);

@@ -223,7 +223,10 @@ void cleaner_start(struct cleaner *c, struct log *log)
 		.bytes = c->options.dedupe_bytes,
 		.load_factor = c->options.load_factor,
 	};
-	struct log_pool_options pool = {.open_files_max = OPEN_FILES_MAX};
+	struct log_pool_options pool = {
+		.open_files_max = OPEN_FILES_MAX,
+		.spare_bytes = log->pool->options.spare_bytes,
+	};
 
 	assert(cleaner_is_idle(c) && !log->cleaner);
 	c->env->ops->random(c->env, keys.seed, sizeof(keys.seed));

@@ -197,7 +197,10 @@ static int segment_has_expired(struct log *log, const struct retention *r, size_
 		return 0;
 	if (index + 1 == log->segment_count && s->size_bytes == 0)
 		return 0;
-	if (index + 1 < log->segment_count && end_offset <= log->start_offset)
+	/* Kafka keeps an active segment whose records are deleted, but on a full disk no append
+	 * would ever roll it. */
+	if (end_offset <= log->start_offset &&
+	    (index + 1 < log->segment_count || !log_has_room(log)))
 		return 1;
 	if (r->by_size && r->surplus_bytes >= s->size_bytes)
 		return 1;
@@ -304,7 +307,8 @@ static int64_t tick_doomed(struct log *log, int64_t now_ms)
 	LIST_FOREACH(&log->doomed, file, struct doomed_file, link) {
 		int rc;
 
-		if (file->due_ms > now_ms)
+		/* A full disk ends the delay, unless only these files show that the start moved. */
+		if (file->due_ms > now_ms && (log->epochs.is_start_unwritten || log_has_room(log)))
 			return file->due_ms - now_ms;
 		rc = log_env(log)->ops->unlink(log_env(log), file->path);
 		list_remove(&file->link);
@@ -333,12 +337,11 @@ static int64_t interval_left(int64_t *last_ms, int64_t interval_ms, int64_t now_
 int64_t log_tick(struct log *log)
 {
 	const struct log_pool_options *o = &log->pool->options;
-	int64_t now_ms = env_wall_ms(log_env(log)), wait_ms, left;
+	int64_t now_ms = env_wall_ms(log_env(log)), wait_ms = TICK_MS_MAX, left;
 
 	if (log->is_offline)
 		return TICK_MS_MAX;
-	wait_ms = tick_doomed(log, now_ms);
-	if (!log->is_offline && log->flush_wanted >= 0)
+	if (log->flush_wanted >= 0)
 		log_flush_later(log, log->flush_wanted);
 	if (log->config->flush_ms != INT64_MAX) /* an append does not ask for a tick */
 		wait_ms = MIN(wait_ms, o->flush_check_interval_ms);
@@ -354,10 +357,15 @@ int64_t log_tick(struct log *log)
 	}
 	if (log->is_offline)
 		return TICK_MS_MAX;
+	if (log->size_bytes > 0 && log_segment_end(log, 0) <= log->start_offset &&
+	    !log_has_room(log))
+		log->retained_ms = 0; /* deleted records give up their space at once */
 	left = interval_left(&log->retained_ms, o->retention_check_interval_ms, now_ms);
 	wait_ms = MIN(wait_ms, left ? left : o->retention_check_interval_ms);
 	if (left == 0 && log_retain(log, NULL, NULL) == E_OFFLINE)
 		return TICK_MS_MAX;
+	left = tick_doomed(log, now_ms);
+	wait_ms = MIN(wait_ms, left);
 	left = interval_left(&log->expired_ms, o->producer_check_interval_ms, now_ms);
 	wait_ms = MIN(wait_ms, left ? left : o->producer_check_interval_ms);
 	if (left == 0)

@@ -20,6 +20,8 @@
 #define META_FILE "meta.properties"
 #define CLEAN_FILE ".kafka_cleanshutdown"
 #define CLEAN_FILE_BYTES_MAX 4096
+/* Room for a start, its checkpoints and the deletions that follow. */
+#define BALLAST_BYTES ((int64_t)2 * 1024 * 1024)
 
 static const char *const checkpoint_files[LOG_DIR_CHECKPOINTS] = {
 	[LOG_DIR_RECOVERY_POINT] = "recovery-point-offset-checkpoint",
@@ -194,19 +196,42 @@ int log_dir_open(struct log_dir **out, struct env *env, const char *path, struct
 	return 0;
 }
 
-int log_dir_make_room(struct log_dir *dir, int64_t bytes, struct err *err)
+/* INT64_MAX: unknown. */
+static int64_t log_dir_free_bytes(const struct log_dir *dir)
 {
 	struct env *env = dir->env;
 	int64_t free_bytes, total_bytes;
 
-	for (int try = 0; try < 2; try++) {
-		if (!env->ops->space ||
-		    env->ops->space(env, dir->lock_fd, &free_bytes, &total_bytes) < 0 ||
-		    free_bytes >= bytes)
-			return 0;
-		if (try == 0)
-			(void)!log_dir_sweep(dir, 0, INT_MAX, NULL);
+	if (!env->ops->space || env->ops->space(env, dir->lock_fd, &free_bytes, &total_bytes) < 0)
+		return INT64_MAX;
+	return free_bytes;
+}
+
+/* The blocks lie beyond the end of the lock file, which stays empty, as Kafka's is. */
+void log_dir_allocate_ballast(const struct log_dir *dir)
+{
+	int64_t free_bytes = log_dir_free_bytes(dir);
+
+	if (free_bytes != INT64_MAX && free_bytes >= 8 * BALLAST_BYTES)
+		(void)dir->env->ops->allocate(dir->env, dir->lock_fd, 0, BALLAST_BYTES);
+}
+
+int log_dir_make_room(struct log_dir *dir, int64_t bytes, struct err *err)
+{
+	struct env *env = dir->env;
+	int64_t free_bytes;
+
+	if (log_dir_free_bytes(dir) < BALLAST_BYTES)
+		(void)!log_dir_sweep(dir, 0, INT_MAX, NULL);
+	if (log_dir_free_bytes(dir) < BALLAST_BYTES) {
+		say_warn("%s: the disk is full: delete records or topics", dir->path);
+		/* A journaling file system reuses the blocks only after a commit. */
+		if (env->ops->truncate(env, dir->lock_fd, 0) == 0)
+			(void)env->ops->fsync(env, dir->lock_fd);
 	}
+	free_bytes = log_dir_free_bytes(dir);
+	if (free_bytes >= bytes)
+		return 0;
 	return err_set(err, -ENOSPC,
 		       "%s: the disk is full: %" PRId64 " KiB more have to be free for a start "
 		       "(of the directories in it, those named *-stray may be removed: they belong "

@@ -73,8 +73,11 @@ struct log_dir *log_dir_new_offline(struct env *env, const char *path);
  * when something is deleted, open files are the process's affair, and a name that is taken
  * concerns one partition. */
 bool log_dir_is_failure(int rc);
-/* Before a start: on a nearly full disk removes what was deleted, delay or not. -ENOSPC: that is
- * not enough to have `bytes` free; `err` says how many are missing, and what else may go. */
+/* Allocates disk space that no other program can take, for a later start on a full disk. Does
+ * nothing if it is allocated already, or if the disk is nearly full. Any thread. */
+void log_dir_allocate_ballast(const struct log_dir *dir);
+/* Before a start: on a nearly full disk, removes deleted partitions without their delay, then frees
+ * the ballast. -ENOSPC: fewer than `bytes` are free even so. */
 MUST_USE int log_dir_make_room(struct log_dir *dir, int64_t bytes, struct err *err);
 /* Releases the lock; NULL is fine. */
 void log_dir_close(struct log_dir *dir);

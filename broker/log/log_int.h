@@ -411,7 +411,8 @@ struct log {
 	bool is_uncleanable;
 	int64_t clean_retry_ms;		/* not before */
 	uint64_t truncations;		/* counts; for the cleaner's view */
-	int64_t room_bytes;		/* to be appended before the disk is asked again */
+	int64_t measured_us;		/* disk_reserve.c: when it measured the free space, */
+	int64_t claim_limit_bytes;	/* and up to which sum of claims that is valid */
 	struct log_recovery recovery;
 };
 

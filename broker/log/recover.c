@@ -358,7 +358,9 @@ int log_recover(struct log *log, int64_t from_offset, struct err *err)
 		return rc;
 	log->producers.end_offset = log->end_offset;
 	rc = snapshot_remove(log, log->end_offset + 1, INT64_MAX);
-	if (rc == 0 && r.epochs_changed)
+	/* A full disk must not prevent opening: then the file waits for the next flush. */
+	log->epochs.is_unwritten |= r.epochs_changed;
+	if (rc == 0 && r.epochs_changed && log_has_room(log))
 		rc = epochs_store(log);
 	return rc < 0 ? log_fail(log, rc, err, "ending the recovery") : 0;
 }

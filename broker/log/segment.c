@@ -1,6 +1,7 @@
 /* One segment: its file, what its indexes know, and finding batches in it. */
 #include "base/err.h"
 #include "base/mem.h"
+#include "log/disk_reserve.h"
 #include "log/log_int.h"
 #include "wire/old_batch.h"
 
@@ -60,6 +61,20 @@ int segment_fd(struct segment *s)
 	return rc < 0 ? rc : s->file.ref->fd;
 }
 
+/* Best effort: appends work without it, so a failure is not retried before `end_pos`. */
+static void segment_preallocate(struct segment *s, int64_t end_pos)
+{
+	struct env *env = log_env(s->log);
+	int64_t len = end_pos - s->size_bytes;
+	int fd = segment_fd(s);
+
+	s->allocated_bytes = end_pos;
+	if (fd < 0 || disk_reserve_claim(s, DISK_USE_PREALLOCATION, (size_t)len) < 0)
+		return;
+	(void)env->ops->allocate(env, fd, s->size_bytes, len);
+	disk_reserve_release((size_t)len);
+}
+
 int segment_create(struct segment *s)
 {
 	struct log *log = s->log;
@@ -68,10 +83,8 @@ int segment_create(struct segment *s)
 
 	if (rc < 0)
 		return rc;
-	if (log->config->preallocate && !s->is_cleaned &&
-	    log_env(log)->ops->allocate(log_env(log), s->file.ref->fd, 0,
-					log->config->segment_bytes) == 0)
-		s->allocated_bytes = log->config->segment_bytes;
+	if (log->config->preallocate && !s->is_cleaned)
+		segment_preallocate(s, log->config->segment_bytes);
 	s->created_ms = env_wall_ms(log_env(log));
 	s->offsets.is_loaded = s->times.is_loaded = true;
 	s->has_max_timestamp = true;
@@ -409,25 +422,17 @@ bool segment_index_is_full(const struct segment *s)
 
 void segment_allocate(struct segment *s, size_t len)
 {
-	struct env *env = log_env(s->log);
 	int64_t end = s->size_bytes + (int64_t)len;
-	int64_t ahead = MIN(s->size_bytes / 8, (int64_t)ALLOCATE_BYTES_MAX);
-	int fd;
 
-	if (end <= s->allocated_bytes || s->size_bytes < ALLOCATE_FROM_BYTES)
-		return;
-	fd = segment_fd(s);
-	if (fd >= 0 && env->ops->allocate(env, fd, s->size_bytes, (int64_t)len + ahead) == 0)
-		s->allocated_bytes = end + ahead;
-	else	/* a file system without it is no worse off */
-		s->allocated_bytes = INT64_MAX;
+	if (end > s->allocated_bytes && s->size_bytes >= ALLOCATE_FROM_BYTES)
+		segment_preallocate(s, end + MIN(s->size_bytes / 8, (int64_t)ALLOCATE_BYTES_MAX));
 }
 
 int segment_trim(struct segment *s)
 {
 	int fd;
 
-	if (s->allocated_bytes <= s->size_bytes || s->allocated_bytes == INT64_MAX)
+	if (s->allocated_bytes <= s->size_bytes)
 		return 0;
 	fd = segment_fd(s);
 	if (fd < 0)

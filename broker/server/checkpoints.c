@@ -124,6 +124,8 @@ static int round_write(struct checkpoint_round *round)
 	for (unsigned dir = 0; dir < server->dir_count; dir++) {
 		if (atomic_load(&server->dirs_offline) & 1u << dir)
 			continue;
+		if (round->kinds & CHECKPOINT_OFFSETS) /* the start may have freed it */
+			log_dir_allocate_ballast(server->dirs[dir]);
 		for (size_t i = 0; i < ARRAY_LEN(checkpoint_files); i++) {
 			enum log_dir_checkpoint which = checkpoint_files[i].file;
 			struct checkpoint_list *list = &round->lists[dir][which];

@@ -29,7 +29,7 @@
 #define IDLE_CHECK_MS_MAX 1000
 
 /* Free on the disk of the metadata log, at a start. */
-#define START_BYTES ((int64_t)1024 * 1024)
+#define START_BYTES ((int64_t)64 * 1024)
 
 /* libuv's own limit. */
 #define POOL_THREADS_MAX 1024
@@ -180,6 +180,8 @@ static int server_make_room(struct server *server, struct err *err)
 			return rc;
 		if (rc < 0)
 			say_warn("%s", err_message(err));
+		else if (!dir->is_offline)
+			log_dir_allocate_ballast(dir);
 	}
 	return 0;
 }

@@ -21,6 +21,7 @@ teardown()
 {
 	[ -z "$PID" ] || kill -KILL "$PID" 2>/dev/null || true
 	[ -z "${CONTROLLER_PID:-}" ] || kill -KILL "$CONTROLLER_PID" 2>/dev/null || true
+	[ -z "${MOUNT_PID:-}" ] || kill -KILL "$MOUNT_PID" 2>/dev/null || true
 }
 
 # start_broker ARGS...: in the background, until it says that it is ready.
@@ -52,6 +53,25 @@ stopped()
 	start_broker --listen "$BROKER" --data "$PWD/data"
 	[[ "$(cat out)" =~ ^"kavka broker 1 is ready on $BROKER, data in $PWD/data, cluster id "[A-Za-z0-9_-]{22}", started in "[0-9]+" ms"$ ]] || { cat out; false; }
 	grep -q '^node.id=1$' data/meta.properties
+}
+
+@test "broker: starts on a disk without a free block, and delete-records frees it" {
+	mkdir disk
+	unshare -rm mount -t tmpfs none disk 2>/dev/null || skip "no mount namespaces here"
+	unshare -rm sh -c 'mount -t tmpfs -o size=24m none disk && touch mounted && exec sleep 600' 3>&- &
+	MOUNT_PID=$!
+	wait_for 20 test -e mounted
+	local disk=/proc/$MOUNT_PID/cwd/disk
+	start_broker --listen "$BROKER" --data "$disk/data"
+	seq -f %01000g 5000 | "$KAVKA_BIN" producer events -b "$BROKER"
+	stopped KILL
+	run ! cp /dev/zero "$disk/filler"
+	start_broker --listen "$BROKER" --data "$disk/data"
+	run ! cp /dev/zero "$disk/filler2"
+	truncate -s -256K "$disk/filler2"
+	echo '{"partitions":[{"topic":"events","partition":0,"offset":-1}],"version":1}' >offsets.json
+	kafka-delete-records --bootstrap-server "$BROKER" --offset-json-file offsets.json
+	echo again | "$KAVKA_BIN" producer events -b "$BROKER"
 }
 
 @test "broker: a streams topology with very many invalid topic names gets a bounded error" {

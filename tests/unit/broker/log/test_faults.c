@@ -36,43 +36,6 @@ static void test_no_space_leaves_the_log_as_it_was(void **state UNUSED)
 	fixture_fini(&f);
 }
 
-static int64_t free_bytes;
-
-static int disk_space(struct env *env UNUSED, int fd UNUSED, int64_t *free, int64_t *total)
-{
-	*free = free_bytes;
-	*total = 1000000000;
-	return 0;
-}
-
-/* The metadata, the checkpoints and the next start need a little of it, too. */
-static void test_appends_leave_some_of_the_disk(void **state UNUSED)
-{
-	struct batch_spec spec = {.count = 1, .value_len = 900};
-	struct log_append_info info;
-	struct fixture f;
-
-	fixture_init(&f);
-	log_pool_free(f.pool);
-	f.pool = log_pool_new(&f.env, &(struct log_pool_options){.spare_bytes = 10000000});
-	f.ops.space = disk_space;
-	free_bytes = 10010000;
-	fixture_open_log(&f);
-	append_ok(&f, spec);
-	free_bytes = 9999999;
-	assert_int_equal(append_as(&f, &spec, 1, LOG_ORIGIN_CLIENT, &info), -ENOSPC);
-	free_bytes = 5002000;
-	assert_int_equal(append_as(&f, &spec, 1, LOG_ORIGIN_COORDINATOR, &info), 0);
-	free_bytes = 4999999;
-	assert_int_equal(append_as(&f, &spec, 1, LOG_ORIGIN_COORDINATOR, &info), -ENOSPC);
-	assert_int_equal(read_all(&f, 0), 2);
-	free_bytes = 500000000;
-	append_ok(&f, spec);
-	assert_int_equal(read_all(&f, 0), 3);
-	fixture_close_log(&f);
-	fixture_fini(&f);
-}
-
 static bool is_index_full;
 
 static ssize_t pwrite_but_indexes(struct env *env, int fd, const void *data, size_t len,
@@ -479,7 +442,6 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_no_space_leaves_the_log_as_it_was),
-		cmocka_unit_test(test_appends_leave_some_of_the_disk),
 		cmocka_unit_test(test_no_space_for_an_index),
 		cmocka_unit_test(test_no_space_at_the_end),
 		cmocka_unit_test(test_no_space_for_a_segment),
