@@ -260,6 +260,13 @@ static bool is_left_out(const struct fetch_part *part, const struct fetch_read *
 		       read->partition->asked.fetch_offset;
 }
 
+/* A read never crosses the end of a segment, so appends cannot add to it. */
+static bool is_from_closed_segment(const struct fetch_read *read, const struct partition *p)
+{
+	return fetch_read_bytes(read) > 0 && p && p->log &&
+	       read->partition->asked.fetch_offset < log_active_base_offset(p->log);
+}
+
 static void read_partition(struct fetch_part *part, struct fetch_read *read, size_t bytes_max,
 			   bool whole_first_batch)
 {
@@ -284,7 +291,7 @@ static void read_partition(struct fetch_part *part, struct fetch_read *read, siz
 	if (read->result.error == KERR_NOT_LEADER_OR_FOLLOWER ||
 	    read->result.error == KERR_FENCED_LEADER_EPOCH)
 		read->leader = leader_hint_of(part->on, fp->topic_id, fp->asked.partition);
-	part->is_over |= is_left_out(part, read, p);
+	part->is_over |= is_left_out(part, read, p) || is_from_closed_segment(read, p);
 	if (is_settled(part, read, p)) {
 		fp->is_settled = part->replica_id >= 0;
 		list_remove(&fp->changed);

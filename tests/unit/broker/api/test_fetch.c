@@ -245,6 +245,29 @@ static void test_enough_together_is_answered_at_once(void **state)
 	}
 }
 
+static void test_a_fetch_from_a_closed_segment_does_not_wait(void **state)
+{
+	struct node *n = *state;
+	struct fetch_call f;
+	struct call *c;
+
+	append(n, 0, 1, 100);
+	fetch_init(&f, 5000, 50000);
+	f.body.session_epoch = -1;
+	for (int32_t i = 0; i < PARTITIONS; i++)
+		fetch_add(&f, i, 0);
+	c = call_start(n, 1, API_FETCH, 12, &f.body);
+	assert_false(c->is_done);
+	assert_int_equal(log_roll(node_partition(n, ORDERS, 0)->log, NULL), 0);
+	append(n, 0, 1, 100);
+	assert_int_equal(count_records(answer(c, 0), 0), 1);
+	call_free(c);
+
+	c = call_now(n, 1, API_FETCH, 12, &f.body);
+	assert_int_equal(count_records(answer(c, 0), 0), 1);
+	call_free(c);
+}
+
 /* The next batch does not fit any more: waiting would bring nothing. */
 static void test_a_full_answer_does_not_wait(void **state)
 {
@@ -840,6 +863,7 @@ int main(void)
 		ONE(test_waits_no_longer_than_asked),
 		ONE(test_min_bytes_are_summed_over_shards),
 		ONE(test_enough_together_is_answered_at_once),
+		ONE(test_a_fetch_from_a_closed_segment_does_not_wait),
 		ONE(test_a_full_answer_does_not_wait),
 		ONE(test_records_come_in_between),
 		ONE(test_a_waiting_fetch_is_told_of_losses),
