@@ -239,19 +239,22 @@ static void fetcher_locate(struct fetcher *f)
 }
 
 /* The request that waits at the leader does not ask for what came since: another one does, after a
- * while. The session goes with the connection, as its answer is not waited for. */
+ * while. The session goes with the connection, as its answer is not waited for.
+ * A replacement is never replaced: on a slow link, continual metadata changes would discard every
+ * response. */
 static void fetcher_replace_request(struct fetcher *f)
 {
 	int64_t now_ms = replica_now_ms(f->set);
 	int64_t due_ms = MAX(f->sent_ms + BACKOFF_MS_MIN, f->replaced_ms + REPLACE_MS_MIN);
 
-	if (!f->is_busy || !f->has_news)
+	if (!f->is_busy || !f->has_news || f->is_replacement)
 		return;
 	if (now_ms < due_ms) {
 		shard_timer_start(f->set->options.shard, &f->timer, due_ms - now_ms);
 		return;
 	}
 	f->replaced_ms = now_ms;
+	f->is_replacement = true;
 	fetcher_disconnect(f);
 	fetcher_locate(f);
 	fetcher_turn(f);
@@ -312,6 +315,7 @@ static void fetcher_answered(struct channel_request *rq, int rc, const struct er
 		fetcher_end_session(f, false);
 		fetcher_failed(f);
 	} else if (is_fetch) {
+		f->is_replacement = false;
 		window_update(&f->window, rq->frame.len, replica_now_ms(set) - f->sent_ms);
 		if (fetcher_take_fetch(f, rq->response))
 			f->failure_count = 0;

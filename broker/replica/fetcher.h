@@ -59,6 +59,7 @@ struct fetcher {
 	double interval_ms;  /* between requests: the average of about the last eight */
 	bool has_news;       /* partitions came that it does not ask for */
 	int64_t replaced_ms; /* when one was given up for their sake */
+	bool is_replacement; /* no Fetch response has arrived since */
 
 	struct window window; /* of one response: the fetchers of all shards share the link */
 	struct timer timer;

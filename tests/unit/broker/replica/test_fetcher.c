@@ -662,6 +662,29 @@ static void test_new_partitions_do_not_wait(void **state)
 	assert_int_equal(request->session_epoch, 0);
 }
 
+static void test_new_partitions_do_not_discard_every_response(void **state)
+{
+	struct world *w = *state;
+	struct partition *p = orders(w, 1);
+	const struct fetch_request *request;
+
+	for (int32_t i = 1; i <= 4; i++) {
+		world_partition(w, world_id(1), i, 2, 3);
+		world_apply(w);
+		let_time_pass(w, 2000);
+	}
+	request = channel_to(LEADER_2)->body;
+	assert_int_equal(request->topics[0].partitions_count, 2);
+	reply_records(channel_to(LEADER_2), batch_at(0, 0, 5), 5);
+	assert_int_equal(partition_log_end_offset(p), 5);
+
+	world_partition(w, world_id(1), 5, 2, 3);
+	world_apply(w);
+	let_time_pass(w, 100);
+	request = channel_to(LEADER_2)->body;
+	assert_int_equal(request->topics[0].partitions_count, 6);
+}
+
 static void test_a_leader_that_moved(void **state)
 {
 	struct world *w = *state;
@@ -1079,6 +1102,7 @@ int main(void)
 		T(test_what_leaves_is_forgotten),
 		T(test_what_is_back_at_once_is_not_forgotten),
 		T(test_new_partitions_do_not_wait),
+		T(test_new_partitions_do_not_discard_every_response),
 		T(test_a_leader_that_moved),
 		T(test_no_leader),
 		T(test_a_failed_disk_ends_it),
