@@ -10,6 +10,7 @@
  * A step is env_work: a thread of the pool reads and writes, with files of its own, and the shard
  * only takes over what is finished. Reads and appends go on meanwhile. A log that is truncated,
  * closed or deleted during its round ends the round by itself (the log calls cleaner_forget).
+ * Retention is suspended during a round: the caller runs log_retain() before it starts the next.
  * Source: Cleaner.java, LogCleanerManager.java, SkimpyOffsetMap.java. */
 #ifndef KAVKA_BROKER_LOG_CLEANER_H
 #define KAVKA_BROKER_LOG_CLEANER_H

@@ -245,7 +245,7 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 
 	if (deleted_count)
 		*deleted_count = 0;
-	if (rc < 0)
+	if (rc < 0 || log->cleaner)
 		return rc;
 	log->retained_ms = env_wall_ms(log_env(log));
 	rc = count_expired(log, &count);
@@ -253,8 +253,6 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 		return log_error(log, rc, err, "checking retention");
 	if (count == 0)
 		return 0;
-	if (log->cleaner)
-		cleaner_forget(log->cleaner, log);
 	if (count == log->segment_count) {
 		rc = log_roll_to(log, log->end_offset, err);
 		if (log_is_shortage(rc) && count > 1) /* the others make room for that */

@@ -154,8 +154,11 @@ static void cleaning_go_on(struct replica_set *set, struct cleaning *c, int64_t 
 	if (set->options.cleaned && cleaner_get_stats(c->cleaner)->rounds > 0)
 		set->options.cleaned(set->options.ctx);
 	p = replica_set_get(set, c->key.topic_id, c->key.index);
-	if (p)
+	if (p && p->log) {
+		(void)!log_retain(p->log, NULL, NULL); /* the log reports a disk failure itself */
+		partition_tick_soon(p);
 		withdrawal_note_damage(p);
+	}
 	cleaning_end(set, c);
 	set->clean_scan_at_ms = now_ms;
 	if (atomic_load(&set->throttles->cleaning.waiting_count) > 0)
@@ -202,8 +205,10 @@ int64_t replica_set_clean(struct replica_set *set, int64_t now_ms)
 	struct cleaning *c;
 
 	if (!config_bool(set->config, CONFIG_LOG_CLEANER_ENABLE) ||
-	    config_i64(set->config, CONFIG_LOG_CLEANER_THREADS) == 0)
+	    config_i64(set->config, CONFIG_LOG_CLEANER_THREADS) == 0) {
+		replica_set_stop_cleaning(set); /* a paused round would block retention */
 		return LOOK_MS_MAX;
+	}
 	LIST_FOREACH (&set->cleanings, c, struct cleaning, link)
 		cleaning_go_on(set, c, now_ms);
 	if (now_ms >= set->clean_scan_at_ms && clean_rest_ms(set) == 0)

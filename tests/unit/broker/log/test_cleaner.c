@@ -973,14 +973,13 @@ static struct cleaner *cleaner_in_a_step(struct fixture *f, int steps)
 	return c;
 }
 
-/* With cleanup.policy=compact,delete, a round must not bring back an expired segment. */
+/* With cleanup.policy=compact,delete, retention neither cancels a round nor is undone by it. */
 static void test_retention_during_a_round(void **state UNUSED)
 {
 	for (int steps = 0; steps < 16; steps++) {
 		struct model m = {0};
 		struct fixture f;
 		struct cleaner *c;
-		unsigned deleted;
 
 		fixture_compacted(&f);
 		f.config.cleanup_delete = true;
@@ -990,10 +989,12 @@ static void test_retention_during_a_round(void **state UNUSED)
 		f.now_ms += 1001;
 		put_many(&f, &m, 20);
 		c = cleaner_in_a_step(&f, steps);
-		assert_int_equal(log_retain(f.log, &deleted, NULL), 0);
-		assert_true(deleted > 0);
+		assert_int_equal(log_retain(f.log, NULL, NULL), 0);
 		fixture_run_works(&f);
-		assert_true(cleaner_is_idle(c));
+		while (!cleaner_is_idle(c))
+			assert_true(cleaner_step(c, 4096) >= 0);
+		assert_int_equal(cleaner_get_stats(c)->rounds, 1);
+		assert_int_equal(log_retain(f.log, NULL, NULL), 0);
 		log_check(f.log);
 		fixture_crash(&f);
 		fixture_open_log(&f);

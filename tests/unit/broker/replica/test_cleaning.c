@@ -11,6 +11,7 @@
 #include "unit/broker/replica/world.h"
 
 #define LOGS 4
+#define RETENTION_CHECK_MS 300000
 #define MIB ((int64_t)1024 * 1024)
 
 /* Steps of cleaners wait until the test lets them run. */
@@ -177,6 +178,45 @@ static void test_rounds_share_the_memory_and_still_finish(void **state)
 	}
 }
 
+/* Starts a round on every log, then lets all their records expire. */
+static void expire_during_rounds(struct world *w)
+{
+	dirty_logs(w);
+	set_threads(w, "log.cleaner.threads=4");
+	tick(w, 10);
+	world_topic_config(w, "keyed", "cleanup.policy", "compact,delete");
+	world_topic_config(w, "keyed", "retention.bytes", "0");
+	world_apply(w);
+	world_ops.work = env_posix_ops.work;
+	world_now_ms += RETENTION_CHECK_MS;
+	tick(w, 1);
+	works_run();
+}
+
+static void test_retention_runs_after_a_round(void **state)
+{
+	struct world *w = *state;
+
+	expire_during_rounds(w);
+	tick(w, 10);
+	assert_int_equal(w->cleaned_count, LOGS);
+	REPLICA_SET_FOREACH (w->set, p)
+		assert_int_equal(log_size_bytes(p->log), 0);
+}
+
+static void test_a_disabled_cleaner_does_not_block_retention(void **state)
+{
+	struct world *w = *state;
+
+	expire_during_rounds(w);
+	set_threads(w, "log.cleaner.threads=0");
+	tick(w, 1);
+	world_now_ms += RETENTION_CHECK_MS;
+	tick(w, 1);
+	REPLICA_SET_FOREACH (w->set, p)
+		assert_int_equal(log_size_bytes(p->log), 0);
+}
+
 static int setup(void **state)
 {
 	work_count = 0;
@@ -193,6 +233,9 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_so_many_logs_at_a_time, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_retention_runs_after_a_round, setup, teardown),
+		cmocka_unit_test_setup_teardown(test_a_disabled_cleaner_does_not_block_retention,
+						setup, teardown),
 		cmocka_unit_test_setup_teardown(test_shards_take_turns, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_rounds_share_the_memory_and_still_finish,
 						setup, teardown),
