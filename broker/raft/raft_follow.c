@@ -8,6 +8,30 @@
 #include <inttypes.h>
 
 #define SAY_PLACE "broker/raft"
+/* The default of 1 MiB becomes 32 KiB: a quarter of a second at 1 Mbit/s. */
+#define FETCH_HALVINGS_MAX 5
+
+/* ---- Fetch size ------------------------------------------------------------------------------ */
+
+/* Elections depend on Raft's timeouts, so a response that is still arriving does not extend them.
+ * Instead, each unanswered fetch halves the next, until responses arrive in time. */
+static int32_t fetch_size_next(struct raft *r, int32_t configured_bytes)
+{
+	if (r->is_fetch_unanswered && r->fetch_halvings < FETCH_HALVINGS_MAX)
+		r->fetch_halvings++;
+	r->is_fetch_unanswered = true;
+	return MAX(configured_bytes >> r->fetch_halvings, 1);
+}
+
+/* Doubles the size if twice the leader's response would have been in time, with a margin. */
+static void fetch_size_update(struct raft *r, size_t received_bytes)
+{
+	int64_t timeout_ms = MIN(r->options.request_timeout_ms, r->options.fetch_timeout_ms);
+	int64_t elapsed_ms = (raft_now_us(r) - r->leader.sent_us) / 1000;
+
+	if (r->fetch_halvings > 0 && received_bytes > 0 && elapsed_ms < timeout_ms / 3)
+		r->fetch_halvings--;
+}
 
 /* ---- Asking ---------------------------------------------------------------------------------- */
 
@@ -19,7 +43,7 @@ static void send_fetch(struct raft *r, struct raft_link *link)
 	m->cluster_id = r->cluster_id;
 	m->replica_state.replica_id = r->options.node_id;
 	m->max_wait_ms = FETCH_WAIT_MAX_MS;
-	m->max_bytes = r->options.fetch_max_bytes;
+	m->max_bytes = fetch_size_next(r, r->options.fetch_max_bytes);
 	m->topics = WIRE_ARRAY(&r->scratch, fetch_request_topic, 1);
 	m->topics_count = 1;
 	m->topics[0].topic_id = METADATA_TOPIC_ID;
@@ -40,7 +64,7 @@ static void send_fetch_snapshot(struct raft *r, struct raft_link *link)
 
 	m->cluster_id = r->cluster_id;
 	m->replica_id = r->options.node_id;
-	m->max_bytes = r->options.fetch_snapshot_max_bytes;
+	m->max_bytes = fetch_size_next(r, r->options.fetch_snapshot_max_bytes);
 	m->topics = WIRE_ARRAY(&r->scratch, fetch_snapshot_request_topic_snapshot, 1);
 	m->topics_count = 1;
 	m->topics[0].name = STR_LIT(METADATA_TOPIC);
@@ -200,6 +224,7 @@ int raft_on_fetch_response(struct raft *r, struct raft_link *link, const struct 
 	bool counts;
 	int rc;
 
+	r->is_fetch_unanswered = false;
 	raft_read_fetch_response(m, &reply);
 	rc = raft_weigh(r, link, &reply, &counts, err);
 	/* an address without a name that turns out to be the leader's is asked again as such */
@@ -209,6 +234,7 @@ int raft_on_fetch_response(struct raft *r, struct raft_link *link, const struct 
 	r->led_us = raft_now_us(r);
 	r->deadline_us = raft_now_us(r) + r->options.fetch_timeout_ms * 1000;
 	p = &m->responses[0].partitions[0];
+	fetch_size_update(r, p->records.len);
 	if (p->diverging_epoch.epoch >= 0 && p->diverging_epoch.end_offset >= 0)
 		return follow_divergence(r, &p->diverging_epoch, err);
 	if (p->snapshot_id.end_offset >= 0 && p->snapshot_id.epoch >= 0) {
@@ -286,6 +312,7 @@ int raft_on_fetch_snapshot_response(struct raft *r, struct raft_link *link,
 	bool counts;
 	int rc;
 
+	r->is_fetch_unanswered = false;
 	raft_read_fetch_snapshot_response(m, &reply);
 	rc = raft_weigh(r, link, &reply, &counts, err);
 	if (rc < 0)
@@ -299,6 +326,7 @@ int raft_on_fetch_snapshot_response(struct raft *r, struct raft_link *link,
 	if (d->id.end_offset < 0 || link != &r->leader)
 		return 0;
 	p = &m->topics[0].partitions[0];
+	fetch_size_update(r, p->unaligned_records.len);
 	r->has_fetched = true;
 	r->led_us = raft_now_us(r);
 	r->deadline_us = raft_now_us(r) + r->options.fetch_timeout_ms * 1000;

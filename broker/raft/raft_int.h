@@ -128,6 +128,8 @@ struct raft {
 	struct raft_observer *observers;
 	size_t observer_count, observer_cap;
 	int64_t begin_us; /* leader: when to look for voters that do not fetch */
+	unsigned fetch_halvings;  /* of the configured fetch sizes, on a slow link */
+	bool is_fetch_unanswered; /* the last Fetch or FetchSnapshot */
 	struct raft_download download;
 	struct raft_change change;
 	int64_t update_us; /* follower: when to look whether its own entry is true */

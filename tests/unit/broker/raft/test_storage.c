@@ -42,6 +42,8 @@ static struct world {
 	uint64_t request_id;
 	bool is_sent;
 	const void *response;
+	int32_t link_bytes_max; /* the response to a larger Fetch is too late; 0: no limit */
+	int32_t fetch_bytes;    /* of the last Fetch */
 } w;
 
 static bool is_short(void)
@@ -106,6 +108,8 @@ static void world_send(void *ctx UNUSED, const struct raft_request *request)
 		.arena = &w.arena,
 		.answer = world_answer,
 	};
+	if (request->api == API_FETCH)
+		w.fetch_bytes = ((const struct fetch_request *)request->body)->max_bytes;
 	w.request_id = request->id;
 	w.is_sent = true;
 	w.response = NULL;
@@ -252,7 +256,7 @@ static void world_step(void)
 		w.is_sent = false;
 		raft_receive(w.voter.raft, &w.request);
 	}
-	if (w.response) {
+	if (w.response && (w.link_bytes_max == 0 || w.fetch_bytes <= w.link_bytes_max)) {
 		const void *response = w.response;
 
 		w.request.body = w.response = NULL;
@@ -288,6 +292,18 @@ static int64_t replicate(int count)
 	assert_int_equal(count, 0);
 	assert_int_equal(raft_high_watermark(w.broker.raft), raft_log_end(w.voter.raft));
 	return raft_log_end(w.voter.raft);
+}
+
+static void test_the_fetch_size_adapts_to_a_slow_link(void **state UNUSED)
+{
+	world_begin(1 << 20);
+	replicate(1);
+	w.link_bytes_max = 100000;
+	replicate(2);
+	w.link_bytes_max = 0;
+	replicate(20);
+	assert_int_equal(w.fetch_bytes, 1 << 20);
+	world_end();
 }
 
 /* From the election on, with rolls: a shortage begins at each call in turn. */
@@ -471,6 +487,7 @@ static void test_a_snapshot_replaces_damaged_records(void **state UNUSED)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(test_the_fetch_size_adapts_to_a_slow_link),
 		cmocka_unit_test(test_a_shortage_passes),
 		cmocka_unit_test(test_a_shortage_during_a_truncation_passes),
 		cmocka_unit_test(test_nothing_is_committed_in_a_segment_whose_name_is_not_durable),
