@@ -189,6 +189,9 @@ double cleaner_ratio(struct log *log)
 
 	if (!log->config->cleanup_compact || log->is_offline || log->is_uncleanable || log->cleaner)
 		return -1;
+	/* A round would fail at damaged bytes, and would conceal an emptied segment. */
+	if (log_damaged_offset(log) >= 0)
+		return -1;
 	now_ms = env_wall_ms(log_env(log));
 	/* Further away than that: the clock was set back. */
 	if (log->clean_retry_ms > now_ms && log->clean_retry_ms - now_ms <= RETRY_MS)
@@ -342,10 +345,11 @@ static int step_take_over(struct cleaner *c, enum cleaner_phase before)
 static int round_failed(struct cleaner *c, int rc)
 {
 	const struct segment *scanned = c->is_scanning ? c->scan.segment : NULL;
+	bool is_damaged = scanned && scanned->is_damaged;
 	struct log *log = c->log;
 
 	/* The thread has noted it in the view. */
-	if (scanned && scanned->is_damaged)
+	if (is_damaged)
 		segment_note_damage(log->segments[log_segment_index(log, scanned->base_offset)],
 				    scanned->damaged_pos);
 	round_end(c);
@@ -357,8 +361,9 @@ static int round_failed(struct cleaner *c, int rc)
 	if (rc != E_CORRUPT && rc != E_MALFORMED && rc != E_SHORT && rc != E_UNSUPPORTED &&
 	    rc != E_TOO_LARGE)
 		return log_fail(log, rc, NULL, "cleaning");
-	say_error("%s: cannot be cleaned (%s), left alone from now on", log->name, err_text(rc));
-	log->is_uncleanable = true;
+	say_error("%s: cannot be cleaned (%s) until the affected segment is replaced or deleted",
+		  log->name, err_text(rc));
+	log->is_uncleanable = !is_damaged; /* damage is tracked by its segment */
 	c->stats.uncleanable_logs++;
 	return 0;
 }

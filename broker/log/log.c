@@ -164,6 +164,7 @@ int log_segments_drop(struct log *log, size_t first, size_t count, bool delayed,
 	memmove(log->segments + first, log->segments + first + count,
 		(log->segment_count - first - count) * sizeof(struct segment *));
 	log->segment_count -= count;
+	log->is_uncleanable = false; /* the cause may be gone */
 	log_places_clear(log);
 	return rc < 0 ? log_fail(log, rc, err, "deleting segments") : 0;
 }

@@ -852,6 +852,44 @@ static void test_a_damaged_log_is_left_as_it_is(void **state UNUSED)
 	}
 }
 
+/* Overwrites a byte in one of the first segment's files. */
+static void check_cleaning_resumes(const char *suffix, off_t pos)
+{
+	struct model m = {0};
+	struct fixture f;
+	struct cleaner *c;
+	char path[sizeof(f.path) + 32];
+	int fd;
+
+	fixture_compacted(&f);
+	c = cleaner_new(&f.env, NULL);
+	put(&f, NULL, &(int){1}, &(int32_t){1}, 1, COMPRESSION_NONE, 7, 0);
+	end_txn(&f, 7, 0, false);
+	all_committed(&f);
+	put_many(&f, &m, 100);
+	snprintf(path, sizeof(path), "%s/%020d.%s", f.path, 0, suffix);
+	fd = open(path, O_WRONLY);
+	assert_int_equal(pwrite(fd, "X", 1, pos), 1);
+	close(fd);
+	clean(&f, c, 1 << 20);
+	assert_int_equal(cleaner_get_stats(c)->rounds, 0);
+	assert_true(cleaner_ratio(f.log) < 0);
+
+	assert_int_equal(log_move_start(f.log, 2, NULL), 0);
+	assert_int_equal(log_retain(f.log, NULL, NULL), 0);
+	clean(&f, c, 1 << 20);
+	assert_int_equal(cleaner_get_stats(c)->rounds, 1);
+	check_model(&f, &m, false);
+	cleaner_free(c);
+	fixture_fini(&f);
+}
+
+static void test_cleaning_resumes_when_the_bad_segment_is_deleted(void **state UNUSED)
+{
+	check_cleaning_resumes("log", BATCH_HEADER_BYTES + 9);
+	check_cleaning_resumes("txnindex", 0);
+}
+
 /* Also after a start, when nothing of the log is in memory. */
 static void test_a_cold_log_does_not_stop_the_shard(void **state UNUSED)
 {
@@ -1045,6 +1083,7 @@ int main(void)
 		cmocka_unit_test(test_a_full_disk),
 		cmocka_unit_test(test_every_fault),
 		cmocka_unit_test(test_a_damaged_log_is_left_as_it_is),
+		cmocka_unit_test(test_cleaning_resumes_when_the_bad_segment_is_deleted),
 		cmocka_unit_test(test_small_map_takes_more_rounds),
 		cmocka_unit_test(test_a_cold_log_does_not_stop_the_shard),
 		cmocka_unit_test(test_a_batch_with_more_keys_than_the_map),
