@@ -307,7 +307,8 @@ static int64_t horizon_of(const struct batch *b)
 
 static bool horizon_passed(const struct cleaner *c, const struct batch *b)
 {
-	return horizon_of(b) != NO_TIMESTAMP && horizon_of(b) <= c->now_ms;
+	return !c->options.keeps_markers && horizon_of(b) != NO_TIMESTAMP &&
+	       horizon_of(b) <= c->now_ms;
 }
 
 /* Records below the log start are dropped. Markers and producers' last batches are kept there as
@@ -467,7 +468,7 @@ static int copy_batch(struct cleaner *c, const struct batch *b, const struct bat
 	    !(b->record_count == 0 && b->base_offset >= c->mapped_end))
 		return 0;
 	if ((kept.has_tombstone || v.wants_horizon) && horizon == NO_TIMESTAMP && kept.count > 0 &&
-	    retention_ms <= INT64_MAX - c->now_ms)
+	    !c->options.keeps_markers && retention_ms <= INT64_MAX - c->now_ms)
 		horizon = c->now_ms + retention_ms;
 	else if (kept.count == b->record_count)
 		return keep_batch(c, original->data, original->size_bytes);

@@ -26,6 +26,8 @@ struct log;
 struct cleaner_options {
 	size_t dedupe_bytes;	/* memory of the key map, kept during a round only; 0: 8 MiB */
 	double load_factor;	/* of it; 0: 0.9 */
+	/* Tombstones and transaction markers neither expire nor get a delete horizon. */
+	bool keeps_markers;
 };
 
 struct cleaner *cleaner_new(struct env *env, const struct cleaner_options *options);

@@ -165,12 +165,33 @@ static void cleaning_go_on(struct replica_set *set, struct cleaning *c, int64_t 
 		set->clean_scan_at_ms += 2 * TURN_LOOK_MS;
 }
 
+/* Whether another replica may have a record without the tombstone or transaction marker that
+ * follows it. Were those removed, it would serve deleted keys and aborted records for good.
+ * Followers apply the rule too, since any of them may be the leader when that replica returns.
+ * A follower's metadata may lag, but a removal takes two rounds that both saw a full ISR,
+ * delete.retention.ms apart. */
+static bool has_lagging_replica(const struct partition *p)
+{
+	const struct image_partition *metadata =
+		image_partition(image_topic_by_id(p->set->image, p->topic_id), p->index);
+
+	for (uint32_t i = 0; i < metadata->replicas.count; i++) {
+		int32_t id = metadata->replicas.ids[i];
+
+		if (id != p->set->options.node_id &&
+		    (!node_list_has(metadata->isr, id) || replica_has_withdrawn(metadata, id)))
+			return true;
+	}
+	return false;
+}
+
 static void cleaning_begin(struct replica_set *set, struct partition *p, int64_t now_ms)
 {
 	const struct config *config = set->config;
 	struct cleaner_options options = {
 		.dedupe_bytes = clean_key_map_bytes(set),
 		.load_factor = config_double(config, CONFIG_LOG_CLEANER_IO_BUFFER_LOAD_FACTOR),
+		.keeps_markers = has_lagging_replica(p),
 	};
 	struct cleaning *c = xcalloc(1, sizeof(*c));
 

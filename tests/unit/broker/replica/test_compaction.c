@@ -1,5 +1,5 @@
-/* If these fail, compaction brings deleted keys back in a replica that moves, or finds damage
- * without the replica handing over. */
+/* If these fail, compaction brings deleted keys back in a replica that moves or lags, or finds
+ * damage without the replica handing over. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -108,6 +108,60 @@ static void test_a_slow_move_misses_no_tombstone(void **state)
 	assert_true(log_cleaner_offset(replica(w)->log) > 0);
 }
 
+static bool has_batch_at(struct world *w, int64_t offset)
+{
+	struct log_read_result read;
+
+	assert_int_equal(log_read(replica(w)->log, offset, 1, true, INT64_MAX, NULL, &read, NULL),
+			 0);
+	file_unref(read.records.file);
+	return read.first_offset == offset;
+}
+
+/* Runs one round under that leader, with the first `isr_count` replicas in sync. */
+static void compact(struct world *w, int32_t leader, int isr_count)
+{
+	world_lead(w, TOPIC_ID, 0, WORLD_NODE);
+	world_apply(w);
+	put(w, "b", "kept");
+	world_lead(w, TOPIC_ID, 0, leader);
+	world_isr(w, TOPIC_ID, 0, (int32_t[]){1, 2, 3}, isr_count);
+	world_apply(w);
+	pass_seconds(w, 17);
+	assert_int_equal(log_cleaner_offset(replica(w)->log), log_end_offset(replica(w)->log));
+}
+
+static void test_markers_wait_for_every_replica(void **state)
+{
+	enum { VALUE, TOMBSTONE, ABORT };
+	static const struct {
+		int32_t leader;
+		int isr_count;
+		bool are_kept;
+	} rounds[] = {
+		{1, 2, true}, {1, 2, true}, {2, 2, true}, {2, 2, true},
+		{1, 3, true}, {1, 2, true}, {2, 2, true}, {2, 3, false},
+	};
+	struct world *w = *state;
+
+	create(w, 3);
+	put(w, "a", "deleted");
+	put(w, "a", NULL);
+	/* The producer's last batch always stays, so a second marker follows. */
+	for (int16_t epoch = 0; epoch < 2; epoch++) {
+		struct log_marker marker = {.producer_id = 7, .producer_epoch = epoch};
+		struct log_append_info info;
+
+		assert_int_equal(log_append_marker(replica(w)->log, &marker, &info, NULL), 0);
+	}
+	for (size_t i = 0; i < ARRAY_LEN(rounds); i++) {
+		compact(w, rounds[i].leader, rounds[i].isr_count);
+		assert_false(has_batch_at(w, VALUE));
+		assert_int_equal(has_batch_at(w, TOMBSTONE), rounds[i].are_kept);
+		assert_int_equal(has_batch_at(w, ABORT), rounds[i].are_kept);
+	}
+}
+
 /* A truncation can leave a log's end among offsets that compaction has removed. */
 static void check_move_of_gap(struct world *w, bool has_record)
 {
@@ -175,6 +229,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_a_slow_move_misses_no_tombstone),
+		TEST(test_markers_wait_for_every_replica),
 		TEST(test_a_log_that_ends_in_a_gap_moves),
 		TEST(test_a_log_that_is_only_a_gap_moves),
 		TEST(test_damage_hands_the_partition_over),
