@@ -143,6 +143,16 @@ static int read_topic_configs(struct reader *r, const struct spec_query *query, 
 	return 0;
 }
 
+static void read_drop_topics(struct spec *spec, const struct spec_query *query)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < spec->topic_count; i++)
+		if (query->keeps_topic(query->ctx, spec->topics[i].name))
+			spec->topics[kept++] = spec->topics[i];
+	spec->topic_count = kept;
+}
+
 int spec_read(struct spec *spec, struct client *client, const struct spec_query *query,
 	      struct err *err)
 {
@@ -176,6 +186,8 @@ int spec_read(struct spec *spec, struct client *client, const struct spec_query 
 	spec_add_scope(spec, sections & complete, NULL);
 	spec->sections = sections;
 	rc = spec_select(spec, sections, pattern, err);
+	if (rc == 0 && query->keeps_topic)
+		read_drop_topics(spec, query);
 	if (rc == 0 && !query->skips_topic_configs)
 		rc = read_topic_configs(&r, query, err);
 done:

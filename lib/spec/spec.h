@@ -170,6 +170,9 @@ struct spec_query {
 	bool skips_topic_configs;
 	const struct filter *ignored;         /* topics that may well be hidden; may be NULL */
 	const struct spec_progress *progress; /* may be NULL */
+	/* Drops other topics before their configs are read, but not their ACLs; may be NULL. */
+	bool (*keeps_topic)(void *ctx, struct str name);
+	void *ctx;
 };
 
 /* Fills an empty spec. Left out: Kafka's internal topics, sensitive configs, reassignment
