@@ -195,7 +195,11 @@ static void moving_compare_group(struct moving *m, size_t index, const struct gr
 			group_view_offset(present, part->topic->target_name, part->index);
 
 		l->present_offset = found ? found->offset : -1;
-		if (l->present_offset > l->window.high)
+		if (l->present_offset <= l->window.high)
+			continue;
+		if (l->group->may_rewind)
+			l->is_rewound = true;
+		else
 			m->ahead[m->ahead_count++] = l;
 	}
 }
@@ -416,6 +420,9 @@ static int moving_run(struct moving *m, struct err *err)
 	if (rc < 0 || m->transfer->is_dry || m->placed_count == 0)
 		return rc;
 	rc = moving_check_topics(m, err);
+	/* Placements would take the state topic and a transactional id. */
+	if (rc == 0 && m->transfer->options.is_for_groups)
+		return moving_commit(m, err);
 	if (rc == 0)
 		rc = moving_place(m, false, err);
 	if (rc == 0)
@@ -449,4 +456,12 @@ int transfer_move_groups(struct transfer *t, struct transfer_group *groups, size
 		if (retry_wait(&retry, t->options.to) < 0)
 			return err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 	}
+}
+
+int transfer_commit_groups(struct transfer *t, struct transfer_group *groups, size_t count,
+			   struct err *err)
+{
+	assert(t->options.is_for_groups);
+	t->is_dry = false;
+	return transfer_move_groups(t, groups, count, err);
 }

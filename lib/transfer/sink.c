@@ -468,12 +468,43 @@ static bool target_has_deleted(const struct part *part)
 		target->oldest_offset < target->start_offset);
 }
 
+/* Finds the mapping for groups. One that follows other records would make them skip those. */
+static int sink_position_groups(struct transfer *t, struct part *part, struct err *err)
+{
+	struct target_part *target = &part->target;
+	struct offset_state *state = &target->state;
+	bool is_original = topic_of(part->pub.topic)->listing->is_target;
+	bool is_copy = target->has_state && sink_check_origin(t, part, NULL) == 0 &&
+		       state->floor.target <= target->start_offset;
+
+	if (!is_copy && !is_original)
+		return err_set(
+			err, E_NOT_FOUND,
+			"topic '%.*s' is neither the original nor its copy, so the offsets do "
+			"not apply; restore its records first",
+			STR(part->pub.topic->target_name));
+	if (is_original && (!is_copy || state->chunk.end.source == 0)) {
+		const struct offset_run all = {.count = target->next_offset};
+
+		*state = (struct offset_state){.next_offset = all.count};
+		if (all.count > 0)
+			offset_chunk_add(&state->chunk, &all);
+		target->is_foreign = false;
+	}
+	part->pub.next_offset = state->next_offset;
+	return 0;
+}
+
 /* Decides where a partition begins, by its progress and by what its target holds. */
 static int sink_position(struct transfer *t, struct part *part, struct err *err)
 {
 	struct topic *topic = topic_of(part->pub.topic);
 	struct target_part *target = &part->target;
 
+	if (t->options.is_for_groups)
+		return sink_position_groups(t, part, err);
+	if (t->options.appends && topic->listing->is_target)
+		part->pub.end_offset = MIN(part->pub.end_offset, target->start_offset);
 	if (!target->has_state) {
 		sink_start_over(t, target);
 		return target->is_foreign ? sink_foreign(part, err) : 0;

@@ -54,7 +54,7 @@ int state_missing(const struct part *part, struct err *err)
 
 static bool is_our_claim_key(const struct transfer *t, struct slice key)
 {
-	return key.len > 0 && key.data[0] == CLAIM_TAG &&
+	return t->options.to && key.len > 0 && key.data[0] == CLAIM_TAG &&
 	       str_is((struct str){(const char *)key.data + 1, key.len - 1},
 		      t->options.transactional_id);
 }
@@ -126,11 +126,16 @@ static int scan_record(struct scan *scan, const struct record *r, struct err *er
 	return scan->visit(scan->ctx, part, &state, origin, err);
 }
 
+static struct client *scan_client(const struct transfer *t)
+{
+	return t->options.to ? t->options.to : t->options.from;
+}
+
 static int scan_span(struct scan *scan, struct span *span, struct err *err)
 {
 	struct reader reader;
 	struct relay relay;
-	int rc = reader_init(&reader, scan->transfer->options.to, err);
+	int rc = reader_init(&reader, scan_client(scan->transfer), err);
 
 	relay_init(&relay);
 	if (rc == 0)
@@ -170,7 +175,7 @@ static int scan_from(struct scan *scan, int64_t offset, struct err *err)
 
 	if (!t->sink.has_state_topic)
 		return 0;
-	rc = reader_list_offsets(t->options.to, OFFSET_END, true, &end, 1, err);
+	rc = reader_list_offsets(scan_client(t), OFFSET_END, true, &end, 1, err);
 	/* Our last commit may not be visible yet: its marker follows, or another transaction. */
 	span.end_offset = MAX(end.offset, t->sink.state_end_offset);
 	/* A claim takes two offsets, with its marker. */
@@ -203,6 +208,56 @@ int state_check_claim(struct transfer *t, struct err *err)
 		return 0;
 	/* Nothing of ours was committed after another run had fenced us. */
 	return scan_from(&(struct scan){.transfer = t}, t->sink.state_end_offset, err);
+}
+
+static int load_visit(void *ctx UNUSED, struct part *part, const struct offset_state *state,
+		      struct str origin UNUSED, struct err *err UNUSED)
+{
+	struct offset_walk walk = {.chunk = &state->chunk};
+	struct offset_run run;
+
+	/* Only the first chunk of a mapping has this base. */
+	if (state->chunk.base.source == 0 && offset_walk_next(&walk, &run))
+		part->pub.loaded_offset = run.first.target;
+	return 0;
+}
+
+/* Scans as if the source's topics were the targets, which they have been for those runs. */
+static int loads_scan(struct transfer *t, struct uuid state_id, struct err *err)
+{
+	struct sink *s = &t->sink;
+
+	s->has_state_topic = true;
+	s->state_id = state_id;
+	map_fini(&s->by_identity);
+	map_init(&s->by_identity);
+	for (size_t i = 0; i < t->topic_count; i++) {
+		struct topic *topic = topic_of(t->topics[i]);
+		struct str key =
+			topic_identity(&t->session_arena, NULL, topic->pub.name, topic->pub.id);
+
+		map_put(&s->by_identity, &topic->by_identity, key.data, key.len);
+	}
+	return state_scan(t, load_visit, NULL, err);
+}
+
+int state_find_loads(struct transfer *t, struct err *err)
+{
+	const struct str name = STR_LIT(TRANSFER_STATE_TOPIC);
+	struct metadata_response *m;
+	int rc = admin_metadata(t->options.from, &name, 1, &t->session_arena, &m, err);
+
+	for (size_t i = 0; i < t->part_count; i++)
+		t->parts[i]->pub.loaded_offset = -1;
+	if (rc < 0 || m->topics_count != 1 || m->topics[0].error_code)
+		return rc;
+	rc = loads_scan(t, m->topics[0].topic_id, err);
+	if (rc == 0 || rc == E_INTERRUPTED)
+		return rc;
+	/* Saving some records twice is better than saving none. */
+	transfer_note(t, "cannot detect topics that were restored in place: %s", err_message(err));
+	*err = (struct err){0};
+	return 0;
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */

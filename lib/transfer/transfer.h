@@ -62,6 +62,7 @@ struct transfer_listing {
 	size_t config_count;
 	const struct transfer_range *ranges; /* of each partition */
 	int64_t time_ms; /* the ranges hold all that was committed at this time */
+	bool is_target;  /* a store's: the target is the very log that it was read from */
 };
 
 struct transfer_part {
@@ -76,6 +77,9 @@ struct transfer_part {
 	int64_t copied_count; /* records that this run has committed */
 	/* With a writer: the offsets from `end_offset` on that an open transaction holds back. */
 	int64_t held_count;
+	/* With a writer: the offset at which the last restore or migration into the source
+	 * partition began to write records; -1: none has. */
+	int64_t loaded_offset;
 	bool is_skipped; /* it has failed, alone or with its topic; its offsets mean nothing */
 	void *owner;     /* the store's; NULL at first, and kept from session to session */
 };
@@ -183,8 +187,12 @@ struct transfer_options {
 	 * those that a new target lacks until then. */
 	bool sets_configs;
 	/* With `to`: the targets may have other records, and other producers at the same time. The
-	 * offset mapping is then only a lower bound, by which groups should not be moved. */
+	 * offset mapping is then only a lower bound, by which groups should not be moved. A listing
+	 * with `is_target` ends at the target's log start offset. */
 	bool appends;
+	/* Only for transfer_plan() and the groups. A topic fails unless its target is its copy, or
+	 * its listing has `is_target`, in which case offsets map to themselves. */
+	bool is_for_groups;
 	bool follows;      /* with `from`: no end; new topics and partitions are taken up */
 	int64_t commit_ms; /* between commits; 0: a default */
 
@@ -267,6 +275,7 @@ struct transfer_group {
 	struct position *offsets; /* in the source's topics, with their metadata */
 	size_t count;
 	bool has_members; /* on the source */
+	bool may_rewind;  /* even if it has read on in the target */
 
 	/* Set by transfer_move_groups(). */
 	enum transfer_outcome outcome;
@@ -289,5 +298,8 @@ MUST_USE int transfer_read_groups(struct client *client, const struct transfer *
  * by what is transferred so far. Outside of a tick, transient failures are retried. */
 MUST_USE int transfer_move_groups(struct transfer *t, struct transfer_group *groups, size_t count,
 				  struct err *err);
+/* The same after transfer_plan() with options.is_for_groups, but it commits the offsets. */
+MUST_USE int transfer_commit_groups(struct transfer *t, struct transfer_group *groups, size_t count,
+				    struct err *err);
 
 #endif

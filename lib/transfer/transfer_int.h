@@ -220,6 +220,8 @@ MUST_USE int state_scan_placements(struct transfer *t,
 				   struct err *err);
 /* Only that error, without reading all of the topic. */
 MUST_USE int state_check_claim(struct transfer *t, struct err *err);
+/* With a writer: sets `loaded_offset` of the partitions, from the source cluster's state topic. */
+MUST_USE int state_find_loads(struct transfer *t, struct err *err);
 /* These write into the open transaction. */
 MUST_USE int state_claim(struct transfer *t, struct err *err);
 MUST_USE int state_place(struct transfer *t, const struct placement *placement, struct err *err);
