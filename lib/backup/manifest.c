@@ -19,15 +19,18 @@ void manifest_init(struct manifest *m)
 	map_init(&m->newest);
 }
 
+static void topic_free_partitions(struct backup_topic *t)
+{
+	while (t->partition_count > 0)
+		free(t->partitions[--t->partition_count]->segments);
+	free(t->partitions);
+	t->partitions = NULL;
+}
+
 void manifest_fini(struct manifest *m)
 {
-	for (size_t i = 0; i < m->topic_count; i++) {
-		struct backup_topic *t = m->topics[i];
-
-		for (size_t j = 0; j < t->partition_count; j++)
-			free(t->partitions[j]->segments);
-		free(t->partitions);
-	}
+	for (size_t i = 0; i < m->topic_count; i++)
+		topic_free_partitions(m->topics[i]);
 	free(m->topics);
 	free(m->runs);
 	map_fini(&m->newest);
@@ -138,6 +141,23 @@ struct backup_topic *manifest_topic_before(const struct backup_topic *t)
 	return first_named(t->older, t->name);
 }
 
+struct backup_topic *manifest_generation(const struct manifest *m, struct str name,
+					 int64_t generation)
+{
+	struct backup_topic *t = newest_in_any_case(m, name);
+
+	while (t && t->generation != generation)
+		t = t->older;
+	return t;
+}
+
+bool manifest_topic_shares_id(const struct backup_topic *t)
+{
+	const struct backup_topic *before = manifest_topic_before(t);
+
+	return t->shares_expired_id || (before && uuid_eq(before->id, t->id));
+}
+
 /* A generation began after its predecessor was last seen, and no later than its oldest batch. */
 struct backup_topic *manifest_topic_at(struct backup_topic *newest, int64_t time_ms)
 {
@@ -154,10 +174,17 @@ struct backup_topic *manifest_topic_at(struct backup_topic *newest, int64_t time
 	return t;
 }
 
+static void put_newest(struct manifest *m, struct backup_topic *t)
+{
+	char *key = arena_alloc(&m->arena, t->name.len);
+
+	fold_case(t->name, key);
+	map_put(&m->newest, &t->node, key, t->name.len);
+}
+
 struct backup_topic *manifest_add_topic(struct manifest *m, struct str name, struct uuid id)
 {
 	struct backup_topic *t;
-	char *key;
 
 	assert(m->run_count > 0);
 	if (!topic_name_is_valid(name))
@@ -172,12 +199,34 @@ struct backup_topic *manifest_add_topic(struct manifest *m, struct str name, str
 	t->generation = t->older ? t->older->generation + 1 : 1;
 	if (t->older)
 		map_remove(&m->newest, &t->older->node);
-	key = arena_alloc(&m->arena, name.len);
-	fold_case(name, key);
-	map_put(&m->newest, &t->node, key, name.len);
+	put_newest(m, t);
 	m->topics = grow_array(m->topics, m->topic_count, &m->topic_cap, sizeof(*m->topics));
 	m->topics[m->topic_count++] = t;
 	return t;
+}
+
+void manifest_remove_topic(struct manifest *m, struct backup_topic *t)
+{
+	struct backup_topic *newer = newest_in_any_case(m, t->name);
+	size_t index = 0;
+
+	if (newer == t) {
+		map_remove(&m->newest, &t->node);
+		if (t->older)
+			put_newest(m, t->older);
+	}
+	for (; newer; newer = newer->older) {
+		if (manifest_topic_before(newer) == t)
+			newer->shares_expired_id = manifest_topic_shares_id(newer);
+		if (newer->older == t)
+			newer->older = t->older;
+	}
+	while (m->topics[index] != t)
+		index++;
+	m->topic_count--;
+	memmove(m->topics + index, m->topics + index + 1,
+		(m->topic_count - index) * sizeof(*m->topics));
+	topic_free_partitions(t);
 }
 
 struct backup_partition *manifest_add_partition(struct manifest *m, struct backup_topic *t)
@@ -201,7 +250,8 @@ struct backup_segment *manifest_add_segment(struct backup_partition *p, int64_t 
 {
 	p->segments =
 		grow_array(p->segments, p->segment_count, &p->segment_cap, sizeof(*p->segments));
-	p->segments[p->segment_count] = (struct backup_segment){.base_offset = base_offset};
+	p->segments[p->segment_count] =
+		(struct backup_segment){.base_offset = base_offset, .gone_ms = -1};
 	return &p->segments[p->segment_count++];
 }
 
@@ -249,7 +299,26 @@ static void write_partition(struct out *out, const struct backup_partition *p)
 		out_printf(out, "segment %" PRId64, p->segments[i].base_offset);
 		write_checksum(out, p->segments[i].file);
 		out_byte(out, '\n');
+		if (p->segments[i].gone_ms >= 0)
+			out_printf(out, "gone %" PRId64 "\n", p->segments[i].gone_ms);
 	}
+}
+
+static int lowest_version(const struct manifest *m)
+{
+	for (size_t i = 0; i < m->topic_count; i++) {
+		const struct backup_topic *t = m->topics[i];
+
+		if (t->shares_expired_id)
+			return 2;
+		for (size_t j = 0; j < t->partition_count; j++) {
+			const struct backup_partition *p = t->partitions[j];
+
+			if (p->segment_count > 0 && p->segments[0].gone_ms >= 0)
+				return 2;
+		}
+	}
+	return 1;
 }
 
 void manifest_write(const struct manifest *m, struct out *out)
@@ -257,7 +326,7 @@ void manifest_write(const struct manifest *m, struct out *out)
 	char id[UUID_TEXT_LEN + 1];
 
 	assert(out->len == 0);
-	out_printf(out, MAGIC " %d\nbackup %s", BACKUP_FORMAT_VERSION, uuid_format(m->id, id));
+	out_printf(out, MAGIC " %d\nbackup %s", lowest_version(m), uuid_format(m->id, id));
 	text_rows_put_str(out, m->cluster_id);
 	out_byte(out, '\n');
 	for (size_t i = 0; i < m->run_count; i++) {
@@ -273,6 +342,8 @@ void manifest_write(const struct manifest *m, struct out *out)
 		out_printf(out, "topic %s %s %" PRId64 " %" PRId64 " %" PRId64, t->name.data,
 			   uuid_format(t->id, id), t->generation, t->run->number, t->first_seen_ms);
 		out_printf(out, " %" PRId64 " %" PRId64 "\n", t->gone_ms, t->late_ms);
+		if (t->shares_expired_id)
+			out_text(out, "shared-id\n");
 		for (size_t j = 0; j < t->partition_count; j++)
 			write_partition(out, t->partitions[j]);
 	}
@@ -360,6 +431,10 @@ static void parse_body(struct manifest *m, struct text_rows *r)
 			p = parse_partition(m, t, r);
 		} else if (text_rows_is(r, "segment") && p) {
 			parse_segment(p, r);
+		} else if (text_rows_is(r, "shared-id") && t) {
+			t->shares_expired_id = true;
+		} else if (text_rows_is(r, "gone") && p && p->segment_count > 0) {
+			p->segments[p->segment_count - 1].gone_ms = text_rows_int(r, 0, NUMBER_MAX);
 		} else {
 			r->is_bad = true;
 		}

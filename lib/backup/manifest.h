@@ -11,7 +11,8 @@
 #include "base/map.h"
 #include "base/uuid.h"
 
-#define BACKUP_FORMAT_VERSION 1
+/* Version 2 adds the rows that expiry needs. A manifest without them is written as version 1. */
+#define BACKUP_FORMAT_VERSION 2
 /* Of the manifest and of a run's files: room for several million partitions or group offsets. */
 #define BACKUP_TEXT_BYTES_MAX ((size_t)1 << 30)
 
@@ -37,6 +38,7 @@ struct backup_run {
 struct backup_segment {
 	int64_t base_offset;
 	struct backup_checksum file;
+	int64_t gone_ms; /* when a run found it below the log start offset (expiry.h), or -1 */
 };
 
 struct backup_partition {
@@ -47,17 +49,22 @@ struct backup_partition {
 	int32_t leader_epoch; /* of the last batch; -1: unknown */
 	int64_t record_count;
 	int64_t missed_count; /* offsets that the cluster deleted before they were backed up */
-	int64_t oldest_ms;    /* the lowest maxTimestamp of a batch; -1: none */
+	int64_t oldest_ms;    /* no batch has a lower maxTimestamp; -1: none */
 	struct backup_segment *segments;
 	size_t segment_count, segment_cap;
-	int fd; /* the writer's, of the last segment; -1: closed and synced */
+
+	/* Not stored. */
+	int64_t log_start_offset; /* in the cluster, if this run has seen it; else 0 */
+	int fd;                   /* the writer's, of the last segment; -1: closed and synced */
 };
 
-/* One generation of a topic. A topic that was recreated or truncated continues as a new one. */
+/* One generation of a topic. A topic that was recreated, truncated or restored in place continues
+ * as a new one. */
 struct backup_topic {
-	struct str name;    /* terminated */
-	int64_t generation; /* counts the names that are equal but for letter case, from 1 */
-	struct uuid id;     /* zero: the cluster has no topic ids */
+	struct str name;        /* terminated */
+	int64_t generation;     /* counts the names that are equal but for letter case, from 1 */
+	struct uuid id;         /* zero: the cluster has no topic ids */
+	bool shares_expired_id; /* its predecessor had the same id, and has been removed */
 	const struct backup_run *run; /* the last one that saw it */
 	int64_t first_seen_ms;
 	int64_t gone_ms; /* when a run found it deleted or replaced; -1: it was not */
@@ -77,7 +84,7 @@ struct manifest {
 	struct str cluster_id;
 	struct backup_run **runs; /* in ascending order */
 	size_t run_count, run_cap;
-	struct backup_topic **topics; /* only appended to, so older generations come first */
+	struct backup_topic **topics; /* older generations come first */
 	size_t topic_count, topic_cap;
 	struct map newest; /* by lower-case name */
 };
@@ -104,9 +111,16 @@ void manifest_prune_runs(struct manifest *m);
 struct backup_topic *manifest_add_topic(struct manifest *m, struct str name, struct uuid id);
 struct backup_partition *manifest_add_partition(struct manifest *m, struct backup_topic *t);
 struct backup_segment *manifest_add_segment(struct backup_partition *p, int64_t base_offset);
+/* The generation stays valid until manifest_fini(), without its partitions. */
+void manifest_remove_topic(struct manifest *m, struct backup_topic *t);
 
 /* The newest generation of a topic, or NULL. */
 struct backup_topic *manifest_topic(const struct manifest *m, struct str name);
+/* This generation of a name in any letter case, or NULL. */
+struct backup_topic *manifest_generation(const struct manifest *m, struct str name,
+					 int64_t generation);
+/* Whether the generation has the topic id of its predecessor, even an expired one. */
+bool manifest_topic_shares_id(const struct backup_topic *t);
 /* The generation of the same topic before `t`, or NULL. */
 struct backup_topic *manifest_topic_before(const struct backup_topic *t);
 /* The generation, from `newest` back, that was current just before `time_ms`. */

@@ -8,7 +8,7 @@
  * All topics depend on the manifest and on the files of a run, so each has a copy, NAME.copy.
  *
  * Segments are only appended to, and a reader stops at the size in the manifest, so it needs no
- * lock and works on read-only media. One thread. */
+ * lock and works on read-only media. It fails if a segment expires meanwhile. One thread. */
 #ifndef KAVKA_BACKUP_STORE_H
 #define KAVKA_BACKUP_STORE_H
 

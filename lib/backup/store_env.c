@@ -52,6 +52,11 @@ static int private_unlink(struct env *env, const char *path)
 	return is_behind_link(env, path) ? -ELOOP : env_posix_ops.unlink(env, path);
 }
 
+static int private_rmdir(struct env *env, const char *path)
+{
+	return is_behind_link(env, path) ? -ELOOP : env_posix_ops.rmdir(env, path);
+}
+
 /* The disk works while the next records are fetched, and fsync finds little left to do. */
 static ssize_t eager_pwrite(struct env *env, int fd, const void *data, size_t len, int64_t pos)
 {
@@ -71,6 +76,7 @@ void store_env_init(struct env *env, const char *dir)
 	ops.open = private_open;
 	ops.mkdir = private_mkdir;
 	ops.unlink = private_unlink;
+	ops.rmdir = private_rmdir;
 	ops.pwrite = eager_pwrite;
 	*env = (struct env){.ops = &ops, .impl = (void *)dir};
 }

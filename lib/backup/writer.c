@@ -268,13 +268,16 @@ static int make_dirs(struct env *env, const char *path, unsigned depth)
 	return rc == -EEXIST ? 0 : rc;
 }
 
-/* Kafka's indexes hold offsets relative to the segment's base offset, in 32 bits. */
 static bool needs_roll(const struct backup_writer *w, const struct backup_partition *p,
 		       const struct batch *b)
 {
 	const struct backup_segment *last = last_segment(p);
 
-	return !last || batch_last_offset(b) - last->base_offset > INT32_MAX ||
+	/* A segment that kept growing could never expire. */
+	if (!last || last->gone_ms >= 0 || (w->expires && last->base_offset < p->log_start_offset))
+		return true;
+	/* Kafka's indexes hold offsets relative to the segment's base offset, in 32 bits. */
+	return batch_last_offset(b) - last->base_offset > INT32_MAX ||
 	       last->file.size_bytes + (int64_t)(w->buffer.len + b->size_bytes) > w->segment_bytes;
 }
 

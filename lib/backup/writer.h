@@ -21,6 +21,7 @@
 
 struct backup_writer {
 	struct store store;
+	bool expires; /* roll a segment once the cluster has begun to delete its records */
 	/* Tests lower these. */
 	int64_t segment_bytes;
 	size_t sync_thread_count;
