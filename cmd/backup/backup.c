@@ -3,8 +3,10 @@
  * Group offsets are read before the end offsets are, so they lie within the stored records. */
 #include "cmd/backup/backup_int.h"
 
+#include "backup/expiry.h"
 #include "backup/sink.h"
 #include "base/clock.h"
+#include "base/units.h"
 #include "client/admin.h"
 #include "client/rights.h"
 #include "output/print.h"
@@ -14,7 +16,13 @@
 
 struct backup_args {
 	struct job_args job;
+	const char *retention;
 	bool verify;
+};
+
+struct expired {
+	struct backup_topic *topic;
+	int64_t record_count;
 };
 
 struct backup {
@@ -24,7 +32,10 @@ struct backup {
 	struct store previous; /* the last complete backup; empty if there is none */
 	struct spec spec;
 	struct backup_state state;
-	bool is_partial;
+	bool may_miss_topics; /* ACLs hide some */
+	int64_t retention_ms; /* -1: nothing expires */
+	struct expired *expired;
+	size_t expired_count;
 };
 
 static int backup_run(struct run *run, void *data);
@@ -38,10 +49,17 @@ static const struct opt backup_opts[] = {
 	{"topic", OPT_STRING, AT(topic), .arg = "pattern", .brief = 't', .complete = COMPLETE_TOPIC,
 	 .help = "Only the topics that match this regular expression or comma-separated list, with "
 		 "their ACLs and group offsets."},
+	{"exclude-topic", OPT_STRING, AT(exclude_topic), .arg = "pattern",
+	 .complete = COMPLETE_TOPIC,
+	 .help = "Leave out the topics that match this regular expression or comma-separated "
+		 "list."},
 	{"exclude", OPT_LIST, AT(exclude), .arg = "parts", .complete = COMPLETE_WORDS,
 	 .words = "acls quotas brokers groups",
 	 .help = "Leave out acls, quotas, brokers (their dynamic configs) or groups; "
 		 "comma-separated."},
+	{"retention", OPT_STRING, offsetof(struct backup_args, retention), .arg = "duration",
+	 .help = "Remove the records and topics that the cluster deleted at least this long ago, "
+		 "such as 30d."},
 	{"dry-run", OPT_FLAG, AT(dry_run),
 	 .help = "Show what would be backed up, and write nothing."},
 	{"verify", OPT_FLAG, offsetof(struct backup_args, verify),
@@ -55,12 +73,13 @@ static const struct opt backup_opts[] = {
 static const struct example backup_examples[] = {
 	{"kavka backup nightly", "back up the cluster; incremental the next time"},
 	{"kavka backup shop --topic 'orders.*'", "only some topics"},
+	{"kavka backup nightly --retention 30d", "keep deleted records for 30 days"},
 	{"kavka backup nightly --verify", "check a backup, without a cluster"},
 	{0},
 };
 
 static const struct opt_group backup_opt_groups[] = {
-	{"Backup", "topic exclude dry-run verify checkpoint-ms"},
+	{"Backup", "topic exclude-topic exclude retention dry-run verify checkpoint-ms"},
 	{0},
 };
 
@@ -80,12 +99,34 @@ const struct command cmd_backup = {
 
 /* ---- Before the records ---------------------------------------------------------------------- */
 
+static int backup_select_topics(struct backup *b, const struct metadata_response *metadata,
+				struct err *err)
+{
+	struct job *job = &b->job;
+	struct str *names =
+		arena_array(&job->run->arena, (size_t)metadata->topics_count, sizeof(*names));
+	size_t count = 0, selected_count = 0;
+
+	for (int32_t i = 0; i < metadata->topics_count; i++) {
+		const struct metadata_response_topic *t = &metadata->topics[i];
+
+		if (!t->is_internal && !str_is(t->name, TRANSFER_STATE_TOPIC))
+			names[count++] = t->name;
+	}
+	selection_resolve(job, &b->writer.store.manifest, names, count);
+	for (size_t i = 0; i < count; i++) {
+		if (selection_has(job, names[i]))
+			names[selected_count++] = names[i];
+	}
+	return selection_drop_denied(job, names, NULL, selected_count, err);
+}
+
 static int backup_identify(struct backup *b, struct err *err)
 {
 	struct manifest *m = &b->writer.store.manifest;
 	struct metadata_response *metadata;
-	int rc = admin_metadata(b->job.connection.client, &STR_NULL, 0, &b->job.run->arena,
-				&metadata, err);
+	int rc = admin_metadata(b->job.connection.client, NULL, 0, &b->job.run->arena, &metadata,
+				err);
 
 	if (rc < 0)
 		return rc;
@@ -98,29 +139,37 @@ static int backup_identify(struct backup *b, struct err *err)
 			       "new directory",
 			       b->job.dir, STR(m->cluster_id), STR(metadata->cluster_id));
 	}
-	manifest_add_run(m, clock_wall_ms())->is_cluster_wide = !b->job.filter;
-	return 0;
+	manifest_add_run(m, clock_wall_ms())->is_cluster_wide = !b->job.topics.included;
+	return backup_select_topics(b, metadata, err);
 }
 
 static int backup_read_spec(struct backup *b, struct err *err)
 {
 	struct job *job = &b->job;
 	const struct spec_query query = {.sections = job->sections & SPEC_ALL,
-					 .topic_pattern = job->args->topic};
+					 .topic_pattern = job->topics.pattern,
+					 .ignored = job->topics.excluded,
+					 .keeps_topic = selection_has,
+					 .ctx = job};
 	struct rights rights;
 	int rc = spec_read(&b->spec, job->connection.client, &query, err);
 
 	if (rc < 0)
 		return rc;
 	/* A note says that ACLs hide some topics. */
-	b->is_partial = b->spec.scope_count == 0 || !(b->spec.scopes[0].sections & SPEC_TOPICS);
-	if (b->is_partial || !output_is_quiet())
+	b->may_miss_topics =
+		b->spec.scope_count == 0 || !(b->spec.scopes[0].sections & SPEC_TOPICS);
+	job->is_partial |= b->may_miss_topics;
+	/* `kavka apply --prune` of the stored definition must not delete the omitted topics. */
+	if (!b->may_miss_topics && (job->topics.excluded || job->dropped.count > 0))
+		b->spec.scopes[0].sections &= ~(unsigned)SPEC_TOPICS;
+	if (b->may_miss_topics || !output_is_quiet())
 		spec_print_messages(job->run->name, &b->spec.notes);
-	if (job->filter && b->spec.topic_count == 0)
+	if (job->topics.included && b->spec.topic_count == 0)
 		return err_set(err, E_NOT_FOUND, "no topic matches '%s'", job->args->topic);
 	rights_init(&rights, &job->run->arena);
 	/* Without it, the list of groups would silently be incomplete. */
-	if (!job->filter && job->sections & JOB_GROUPS)
+	if (!job->topics.included && job->sections & JOB_GROUPS)
 		rights_need_cluster(&rights, ACL_DESCRIBE);
 	for (size_t i = 0; i < b->spec.topic_count; i++)
 		rights_need(&rights, ACL_TOPIC, b->spec.topics[i].name, ACL_READ);
@@ -132,7 +181,7 @@ static unsigned backup_replaced_sections(const struct backup *b, const struct ba
 {
 	const struct manifest *m = &b->previous.manifest;
 
-	if (!b->job.filter && run == manifest_cluster_run(m))
+	if (!b->job.topics.included && run == manifest_cluster_run(m))
 		return SPEC_ALL | JOB_GROUPS;
 	for (size_t i = 0; i < m->topic_count; i++) {
 		const struct backup_topic *t = m->topics[i];
@@ -236,16 +285,22 @@ static int64_t backup_tombstone_window_ms(struct backup *b, struct str name)
 	return lateness_window_ms(&configs);
 }
 
+static const char *const backup_statuses[] = {
+	[SINK_CONTINUED] = "continued", [SINK_NEW] = "new",
+	[SINK_RECREATED] = "recreated", [SINK_TRUNCATED] = "truncated",
+	[SINK_RESTORED] = "restored",   [SINK_DELETED] = "deleted",
+};
+
 static void backup_note_topic(struct backup *b, const struct sink_topic *t)
 {
 	const struct run *run = b->job.run;
 	const char *name = t->stored->name.data;
 
-	if (t->change == SINK_RECREATED || t->change == SINK_TRUNCATED)
+	if (t->change == SINK_RECREATED || t->change == SINK_TRUNCATED ||
+	    t->change == SINK_RESTORED)
 		output_note(run,
 			    "%s was %s: it starts generation %" PRId64 ", and the old one is kept",
-			    name, t->change == SINK_RECREATED ? "recreated" : "truncated",
-			    t->stored->generation);
+			    name, backup_statuses[t->change], t->stored->generation);
 	if (t->change == SINK_DELETED)
 		output_note(run, "%s no longer exists, or is not visible; its backup is kept",
 			    name);
@@ -282,7 +337,7 @@ static void backup_check_tombstones(struct backup *b, struct backup_topic *t,
 	late_ms = lateness_ms(window_ms, elapsed_ms);
 	if (late_ms == 0)
 		return;
-	b->is_partial |= lateness_fails(window_ms, t->late_ms, late_ms);
+	b->job.is_partial |= lateness_fails(window_ms, t->late_ms, late_ms);
 	t->late_ms = MAX(t->late_ms, late_ms);
 	if (!lateness_is_tolerated(window_ms, late_ms) || !output_is_quiet())
 		verify_note_lateness(&b->job, t, late_ms);
@@ -294,11 +349,9 @@ static void backup_note_missed(struct backup *b, const struct backup_topic *t,
 	int64_t count = manifest_count_topic(t).missed_count -
 			(before ? manifest_count_topic(before).missed_count : 0);
 
-	if (count <= 0)
-		return;
-	print_error("%s: %s: the cluster deleted %s before they were backed up\n", b->job.run->name,
-		    t->name.data, job_count_text(&b->job, count, "offset"));
-	b->is_partial = true;
+	if (count > 0)
+		job_warn(&b->job, "%s: the cluster deleted %s before they were backed up",
+			 t->name.data, job_count_text(&b->job, count, "offset"));
 }
 
 static int64_t backup_pending_count(const struct backup *b, const struct backup_topic *t)
@@ -308,33 +361,55 @@ static int64_t backup_pending_count(const struct backup *b, const struct backup_
 	for (size_t i = 0; i < t->partition_count && t->gone_ms < 0; i++) {
 		const struct transfer_part *part = transfer_find(b->job.transfer, t->name, (int)i);
 
-		count += MAX(0, part->end_offset - MAX(part->first_offset, part->next_offset));
+		if (!part->is_skipped)
+			count += MAX(0,
+				     part->end_offset - MAX(part->first_offset, part->next_offset));
 	}
 	return count;
 }
 
+static void backup_report_problems(struct backup *b)
+{
+	struct transfer_topic *const *topics;
+	size_t count = transfer_topics(b->job.transfer, &topics);
+
+	report_unmatched(&b->job);
+	report_outcomes(&b->job);
+	for (size_t i = 0; i < count; i++) {
+		if (topics[i]->failure && !topics[i]->owner)
+			report_failure(&b->job, topics[i]->name, topics[i]->failure);
+	}
+}
+
+static void backup_report_expired(const struct backup *b)
+{
+	int64_t count = 0;
+
+	for (const struct expired *e = b->expired; e < b->expired + b->expired_count; e++) {
+		if (e->record_count > 0)
+			report_expired(&b->job, e->topic, e->record_count);
+		count += e->record_count;
+	}
+	if (count > 0 && b->job.format == OUTPUT_TEXT)
+		output_say("%s %s.\n", b->job.args->dry_run ? "Would remove" : "Removed",
+			   job_count_text(&b->job, count, "expired record"));
+}
+
 static void backup_report(struct backup *b)
 {
-	static const char *const statuses[] = {
-		[SINK_CONTINUED] = "continued", [SINK_NEW] = "new",
-		[SINK_RECREATED] = "recreated", [SINK_TRUNCATED] = "truncated",
-		[SINK_DELETED] = "deleted",
-	};
 	struct job *job = &b->job;
 	struct report_row *rows = arena_array(&job->run->arena, b->sink.topic_count, sizeof(*rows));
-	const struct manifest *now = &b->writer.store.manifest;
 	bool is_dry = job->args->dry_run;
 	int64_t copied_count = 0, topic_count = 0;
 
-	for (size_t i = 0; i < now->topic_count; i++)
-		backup_note_missed(b, now->topics[i], backup_previous_topic(b, i));
+	backup_report_problems(b);
 	for (size_t i = 0; i < b->sink.topic_count; i++) {
 		const struct sink_topic *t = b->sink.topics[i];
 
 		backup_note_topic(b, t);
 		rows[i] = (struct report_row){
 			.topic = t->stored,
-			.status = statuses[t->change],
+			.status = backup_statuses[t->change],
 			.copied_count =
 				is_dry ? backup_pending_count(b, t->stored) : t->copied_count,
 		};
@@ -350,6 +425,8 @@ static void backup_report(struct backup *b)
 			   job_count_text(job, copied_count, "new record"),
 			   job_count_text(job, topic_count, "topic"),
 			   job_count_text(job, (int64_t)b->state.group_count, "group"));
+	if (b->expired)
+		backup_report_expired(b);
 }
 
 /* ---- The run --------------------------------------------------------------------------------- */
@@ -362,11 +439,32 @@ static struct str backup_select(void *ctx, struct str name, struct arena *arena 
 	return spec_find_topic(&b->spec, name) ? name : STR_NULL;
 }
 
-static bool backup_is_selected(void *ctx, struct str name)
+/* The old records of a topic stay as long as its new ones cannot be saved. */
+static void backup_expire(struct backup *b)
 {
-	const struct job *job = ctx;
+	struct store *store = &b->writer.store;
+	const struct manifest *m = &store->manifest;
+	int64_t deadline_ms = manifest_last_run(m)->time_ms - b->retention_ms;
 
-	return !job->filter || filter_matches(job->filter, name);
+	b->expired = arena_array(&b->job.run->arena, m->topic_count, sizeof(*b->expired));
+	for (size_t i = 0; i < m->topic_count; i++) {
+		struct backup_topic *t = m->topics[i];
+		const struct transfer_part *part = transfer_find(b->job.transfer, t->name, 0);
+
+		if (selection_has(&b->job, t->name) && !(part && part->topic->failure))
+			b->expired[b->expired_count++].topic = t;
+	}
+	for (size_t i = 0; i < b->expired_count; i++)
+		b->expired[i].record_count = expiry_apply(store, b->expired[i].topic, deadline_ms);
+}
+
+static int backup_commit(struct backup *b, struct err *err)
+{
+	int rc = backup_writer_commit(&b->writer, err);
+
+	if (rc == 0 && b->writer.expires && expiry_remove_files(&b->writer.store, err) < 0)
+		job_warn(&b->job, "%s", err_message(err));
+	return rc;
 }
 
 static int backup_records(struct backup *b, struct err *err)
@@ -389,11 +487,15 @@ static int backup_records(struct backup *b, struct err *err)
 	}
 	if (rc < 0)
 		return rc;
-	if (!b->is_partial)
-		backup_sink_mark_deleted(&b->sink, job->transfer, job, backup_is_selected);
-	for (size_t i = 0; i < m->topic_count; i++)
+	if (!b->may_miss_topics)
+		backup_sink_mark_deleted(&b->sink, job->transfer, job, selection_has);
+	for (size_t i = 0; i < m->topic_count; i++) {
 		backup_check_tombstones(b, m->topics[i], backup_previous_topic(b, i));
-	return job->args->dry_run ? 0 : backup_writer_commit(&b->writer, err);
+		backup_note_missed(b, m->topics[i], backup_previous_topic(b, i));
+	}
+	if (b->writer.expires)
+		backup_expire(b);
+	return job->args->dry_run ? 0 : backup_commit(b, err);
 }
 
 static int backup_cluster(struct backup *b, struct err *err)
@@ -437,6 +539,7 @@ static int backup_write(struct backup *b, struct err *err)
 	if (rc == E_CORRUPT)
 		err_add(err, rc, "cannot continue this backup; use a new directory");
 	if (rc == 0) {
+		b->writer.expires = b->retention_ms >= 0;
 		/* The writer has read it too, so it can only be missing. */
 		(void)!store_open(&b->previous, &job->env, job->dir, NULL);
 		rc = backup_cluster(b, err);
@@ -448,17 +551,30 @@ static int backup_write(struct backup *b, struct err *err)
 	return rc;
 }
 
+static int backup_parse_retention(struct backup *b, const char *text, struct err *err)
+{
+	if (duration_parse(text, &b->retention_ms, err) < 0)
+		return err_add(err, E_USAGE, "--retention");
+	/* "30" would be milliseconds, and remove what was meant to be kept for a month. */
+	if (b->retention_ms < 0 || !text[strspn(text, "0123456789.")])
+		return err_set(err, E_USAGE,
+			       "--retention needs a duration with a unit, such as 30d");
+	return 0;
+}
+
 static int backup_run(struct run *run, void *data)
 {
 	const struct backup_args *args = data;
-	struct backup b = {0};
+	struct backup b = {.retention_ms = -1};
 	struct err err = {0};
 	int rc = job_init(&b.job, run, &args->job, &err);
 
 	if (rc == 0)
-		rc = opt_conflict(run, "verify", "exclude dry-run checkpoint-ms", &err);
+		rc = opt_conflict(run, "verify", "exclude retention dry-run checkpoint-ms", &err);
+	if (rc == 0 && args->retention)
+		rc = backup_parse_retention(&b, args->retention, &err);
 	if (rc == 0)
-		rc = args->verify ? verify_backup(&b.job, &b.is_partial, &err)
-				  : backup_write(&b, &err);
-	return job_finish(&b.job, rc, &err, rc == 0 && b.is_partial);
+		rc = args->verify ? verify_backup(&b.job, &err) : backup_write(&b, &err);
+	b.job.is_partial &= rc == 0;
+	return job_finish(&b.job, rc, &err);
 }

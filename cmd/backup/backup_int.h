@@ -1,5 +1,5 @@
-/* What `backup` and `restore` share: the frame of a run (job.c), its report (report.c), and the
- * verification of a backup's files (verify.c). */
+/* What `backup` and `restore` share: the frame of a run (job.c), its topics (selection.c), its
+ * report (report.c), and the verification of a backup's files (verify.c). */
 #ifndef KAVKA_CMD_BACKUP_INT_H
 #define KAVKA_CMD_BACKUP_INT_H
 
@@ -10,7 +10,7 @@
 
 #include "backup/state.h"
 #include "backup/store.h"
-#include "format/filter.h"
+#include "format/topic_selection.h"
 #include "spec/spec.h"
 #include "transfer/transfer.h"
 
@@ -20,7 +20,7 @@
 struct job_args {
 	struct cluster_args cluster;
 	struct output_args output;
-	const char *topic;
+	const char *topic, *exclude_topic;
 	struct opt_list exclude;
 	int64_t commit_ms;
 	bool dry_run;
@@ -31,20 +31,24 @@ struct job {
 	const struct job_args *args;
 	const char *dir;
 	enum output_format format;
-	struct filter *filter; /* NULL: all topics */
-	unsigned sections;     /* enum spec_section and JOB_GROUPS, less --exclude */
+	struct topic_selection topics;
+	struct map dropped; /* the names of selected topics that have failed a check */
+	unsigned sections;  /* enum spec_section and JOB_GROUPS, less --exclude */
 	struct env env;
 	struct connection connection;
 	struct transfer *transfer;
 	struct signals signals;
 	struct progress progress;
+	bool is_partial; /* some of the request was not done: EXIT_PARTIAL */
 };
 
 /* Checks the command line. E_USAGE. Call job_finish() in any case. */
 MUST_USE int job_init(struct job *job, struct run *run, const struct job_args *args,
 		      struct err *err);
 /* Prints `err` if `rc` is an error, frees the job, and returns the exit code. */
-int job_finish(struct job *job, int rc, const struct err *err, bool is_partial);
+int job_finish(struct job *job, int rc, const struct err *err);
+/* Reports, even with --quiet, a part of the request that is not done. Sets `is_partial`. */
+void job_warn(struct job *job, const char *fmt, ...) PRINTF_LIKE(2, 3);
 MUST_USE int job_connect(struct job *job, enum client_role role, struct err *err);
 /* What --exclude calls the first of these sections. */
 const char *job_section_name(unsigned sections);
@@ -62,6 +66,18 @@ const char *job_time_text(const struct job *job, int64_t time_ms);
 /* "1 topic", "2 topics" */
 const char *job_count_text(const struct job *job, int64_t count, const char *noun);
 
+/* Resolves --topic against the topics of the manifest and these others. */
+void selection_resolve(struct job *job, const struct manifest *m, const struct str *others,
+		       size_t count);
+/* `ctx` is the job. */
+bool selection_has(void *ctx, struct str name);
+/* Reports a selected topic as failed, and continues without it. */
+void selection_drop(struct job *job, struct str name, const struct err *why);
+/* Drops the topics that the principal may not back up, or restore into `targets` if that is not
+ * NULL; but none if all are denied. Waits. */
+MUST_USE int selection_drop_denied(struct job *job, const struct str *names,
+				   const struct str *targets, size_t count, struct err *err);
+
 /* One line of --json or row of the table. */
 struct report_row {
 	const struct backup_topic *topic;
@@ -69,11 +85,19 @@ struct report_row {
 	struct str target; /* null except in a restore */
 	/* The records that this run copied, or in a dry run the offsets that it would read. */
 	int64_t copied_count;
+	int64_t older_generation; /* that has records which a restore passes over; 0: none */
 };
 
 /* The text format has the rows only if `is_listing`. */
 void report_topics(const struct job *job, const struct report_row *rows, size_t count,
 		   bool is_listing);
+/* The JSON of a topic that has no row. */
+void report_failure(const struct job *job, struct str name, const struct err *why);
+/* Warns of the items of --topic that match nothing. */
+void report_unmatched(struct job *job);
+/* Warns of the transfer's topics that have failed or are held back by a transaction. */
+void report_outcomes(struct job *job);
+void report_expired(const struct job *job, const struct backup_topic *t, int64_t record_count);
 void report_group(const struct job *job, const struct transfer_group *group, const char *status);
 
 /* Verifies the segments of the rows' topics and reports each damaged one. Sets the status of their
@@ -82,10 +106,10 @@ size_t verify_segments(struct job *job, const struct store *store, struct report
 		       size_t count);
 /* Warns that the topic may lack tombstones. */
 void verify_note_lateness(const struct job *job, const struct backup_topic *t, int64_t late_ms);
-/* Warns of an unfinished run and of records that the topics lack. True if a topic is incomplete. */
-bool verify_note_gaps(const struct job *job, const struct store *store,
-		      const struct report_row *rows, size_t count);
+/* Warns of an unfinished run and of records that the topics lack. */
+void verify_note_gaps(struct job *job, const struct store *store, const struct report_row *rows,
+		      size_t count);
 /* `kavka backup --verify`. */
-MUST_USE int verify_backup(struct job *job, bool *is_partial, struct err *err);
+MUST_USE int verify_backup(struct job *job, struct err *err);
 
 #endif

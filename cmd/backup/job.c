@@ -3,6 +3,8 @@
 #include "output/print.h"
 
 #include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <time.h>
@@ -50,22 +52,20 @@ int job_init(struct job *job, struct run *run, const struct job_args *args, stru
 	int rc;
 
 	*job = (struct job){.run = run, .args = args, .sections = SPEC_ALL | JOB_GROUPS};
+	map_init(&job->dropped);
 	if (run->word_count != 1 || !*run->words[0])
 		return err_set(err, E_USAGE, "name one directory: %s DIR", run->name);
 	job->dir = run->words[0];
 	store_env_init(&job->env, job->dir);
-	if (args->topic) {
-		job->filter = filter_new(args->topic, err);
-		if (!job->filter)
-			return err_add(err, E_USAGE, "--topic");
-	}
-	rc = output_format(&args->output, &job->format, err);
+	rc = topic_selection_init(&job->topics, args->topic, args->exclude_topic, &run->arena, err);
+	if (rc == 0)
+		rc = output_format(&args->output, &job->format, err);
 	for (unsigned i = 0; i < args->exclude.count && rc == 0; i++)
 		rc = job_exclude(job, args->exclude.items[i], err);
 	return rc;
 }
 
-int job_finish(struct job *job, int rc, const struct err *err, bool is_partial)
+int job_finish(struct job *job, int rc, const struct err *err)
 {
 	int code = EXIT_OK;
 
@@ -78,8 +78,21 @@ int job_finish(struct job *job, int rc, const struct err *err, bool is_partial)
 		signals_stop(&job->signals);
 	if (job->connection.client)
 		connect_close(&job->connection);
-	filter_free(job->filter);
-	return signals_exit_code(&job->signals, is_partial ? EXIT_PARTIAL : code);
+	topic_selection_fini(&job->topics);
+	map_fini(&job->dropped);
+	return signals_exit_code(&job->signals, job->is_partial ? EXIT_PARTIAL : code);
+}
+
+void job_warn(struct job *job, const char *fmt, ...)
+{
+	char text[2 * ERR_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	vsnprintf(text, sizeof(text), fmt, args);
+	va_end(args);
+	print_error("%s: %s\n", job->run->name, text);
+	job->is_partial = true;
 }
 
 int job_connect(struct job *job, enum client_role role, struct err *err)
@@ -127,12 +140,21 @@ static void job_progress(void *ctx, const struct transfer_totals *totals)
 	progress_at(&job->progress, totals->done_offsets);
 }
 
+/* The other topics continue, and report_outcomes() names this one. */
+static void job_failed(void *ctx, const struct transfer_topic *topic UNUSED)
+{
+	struct job *job = ctx;
+
+	job->is_partial = true;
+}
+
 struct transfer_options job_transfer_options(struct job *job)
 {
 	return (struct transfer_options){
 		.commit_ms = job->args->commit_ms,
 		.note = job_note,
 		.progress = job_progress,
+		.failed = job_failed,
 		.ctx = job,
 	};
 }

@@ -5,6 +5,31 @@
 #include "output/print.h"
 #include "output/size_text.h"
 
+static int64_t held_count(const struct transfer_topic *topic)
+{
+	int64_t count = 0;
+
+	for (int32_t i = 0; i < topic->part_count; i++)
+		count += topic->parts[i]->held_count;
+	return count;
+}
+
+static void report_json_outcome(struct json_out *j, const struct job *job,
+				const struct report_row *row)
+{
+	const struct transfer_part *part = transfer_find(job->transfer, row->topic->name, 0);
+	enum transfer_status status = part ? transfer_topic_status(part->topic) : TRANSFER_TOPIC_OK;
+
+	json_out_int(j, job->args->dry_run ? "pendingOffsets" : "copied", row->copied_count);
+	json_out_text(j, "outcome", transfer_status_name(status));
+	if (part && part->topic->is_trimmed)
+		json_out_bool(j, "trimmed", true);
+	if (status == TRANSFER_TOPIC_HELD)
+		json_out_int(j, "heldOffsets", held_count(part->topic));
+	if (status == TRANSFER_TOPIC_FAILED)
+		json_out_text(j, "error", err_message(part->topic->failure));
+}
+
 static void report_json(const struct job *job, const struct report_row *row)
 {
 	struct backup_totals totals = manifest_count_topic(row->topic);
@@ -16,6 +41,8 @@ static void report_json(const struct job *job, const struct report_row *row)
 	if (!str_is_null(row->target))
 		json_out_str(&j, "target", row->target);
 	json_out_int(&j, "generation", row->topic->generation);
+	if (row->older_generation > 0)
+		json_out_int(&j, "olderGeneration", row->older_generation);
 	json_out_text(&j, "status", row->status);
 	json_out_int(&j, "partitions", totals.partition_count);
 	json_out_int(&j, "records", totals.record_count);
@@ -24,8 +51,7 @@ static void report_json(const struct job *job, const struct report_row *row)
 	json_out_int(&j, "lateMs", row->topic->late_ms);
 	json_out_int(&j, "backupTimeMs", row->topic->run->time_ms);
 	if (job->transfer)
-		json_out_int(&j, job->args->dry_run ? "pendingOffsets" : "copied",
-			     row->copied_count);
+		report_json_outcome(&j, job, row);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -66,6 +92,70 @@ void report_topics(const struct job *job, const struct report_row *rows, size_t 
 		   (job->format == OUTPUT_TABLE || (is_listing && !output_is_quiet()))) {
 		report_table(job, rows, count);
 	}
+}
+
+void report_failure(const struct job *job, struct str name, const struct err *why)
+{
+	struct json_out j = {0};
+
+	if (job->format != OUTPUT_JSON)
+		return;
+	json_out_open(&j, NULL, '{');
+	json_out_text(&j, "kind", "topic");
+	json_out_str(&j, "topic", name);
+	json_out_text(&j, "status", "skipped");
+	json_out_text(&j, "outcome", transfer_status_name(TRANSFER_TOPIC_FAILED));
+	json_out_text(&j, "error", err_message(why));
+	json_out_close(&j, '}');
+	print_byte('\n');
+}
+
+void report_unmatched(struct job *job)
+{
+	for (size_t i = 0; i < job->topics.unmatched_count; i++) {
+		struct json_out j = {0};
+
+		job_warn(job, "no topic matches '%s'", job->topics.unmatched[i]);
+		if (job->format != OUTPUT_JSON)
+			continue;
+		json_out_open(&j, NULL, '{');
+		json_out_text(&j, "kind", "unmatched");
+		json_out_text(&j, "pattern", job->topics.unmatched[i]);
+		json_out_close(&j, '}');
+		print_byte('\n');
+	}
+}
+
+void report_outcomes(struct job *job)
+{
+	struct transfer_topic *const *topics;
+	size_t count = transfer_topics(job->transfer, &topics);
+
+	for (size_t i = 0; i < count; i++) {
+		const struct transfer_topic *t = topics[i];
+
+		if (t->failure)
+			job_warn(job, "%s", err_message(t->failure));
+		else if (transfer_topic_status(t) == TRANSFER_TOPIC_HELD)
+			job_warn(job,
+				 "%.*s: an open transaction holds back %s (see kavka transactions)",
+				 STR(t->name), job_count_text(job, held_count(t), "offset"));
+	}
+}
+
+void report_expired(const struct job *job, const struct backup_topic *t, int64_t record_count)
+{
+	struct json_out j = {0};
+
+	if (job->format != OUTPUT_JSON)
+		return;
+	json_out_open(&j, NULL, '{');
+	json_out_text(&j, "kind", "expired");
+	json_out_str(&j, "topic", t->name);
+	json_out_int(&j, "generation", t->generation);
+	json_out_int(&j, "records", record_count);
+	json_out_close(&j, '}');
+	print_byte('\n');
 }
 
 void report_group(const struct job *job, const struct transfer_group *group, const char *status)

@@ -12,7 +12,6 @@
 #include "client/rights.h"
 #include "output/print.h"
 #include "wire/crc32c.h"
-#include "wire/topic_name.h"
 
 #include <inttypes.h>
 
@@ -28,6 +27,9 @@ static const struct opt restore_opts[] = {
 	{"topic", OPT_STRING, AT(topic), .arg = "pattern", .brief = 't',
 	 .help = "Only the backup's topics that match this regular expression or comma-separated "
 		 "list, deleted ones too, with their ACLs and group offsets."},
+	{"exclude-topic", OPT_STRING, AT(exclude_topic), .arg = "pattern",
+	 .help = "Leave out the topics that match this regular expression or comma-separated "
+		 "list."},
 	{"as", OPT_STRING, AT_OWN(as), .arg = "name",
 	 .help = "Restore under this name, in which %t stands for the original one."},
 	{"until", OPT_STRING, AT_OWN(until), .arg = "time",
@@ -40,6 +42,14 @@ static const struct opt restore_opts[] = {
 	 .words = "configs acls quotas brokers groups",
 	 .help = "Leave out configs (of topics), acls, quotas, brokers (their dynamic configs) or "
 		 "groups; comma-separated."},
+	{"append", OPT_FLAG, AT_OWN(append), .needs = "topic",
+	 .help = "Append the records to topics that are in use; implies --exclude "
+		 "configs,acls,groups."},
+	{"offsets-only", OPT_FLAG, AT_OWN(offsets_only),
+	 .help = "Restore only group offsets, in the original topics or in restored ones."},
+	{"group", OPT_LIST, AT_OWN(groups), .arg = "group", .complete = COMPLETE_GROUP,
+	 .help = "Restore the offsets of only this group, even if that moves it backward; may be "
+		 "repeated."},
 	{"cluster-wide", OPT_FLAG, AT_OWN(cluster_wide),
 	 .help = "Apply broker defaults, default quotas and ACLs even if they affect topics that "
 		 "are not restored."},
@@ -61,8 +71,8 @@ static const struct example restore_examples[] = {
 };
 
 static const struct opt_group restore_opt_groups[] = {
-	{"Restore",
-	 "topic as until generation exclude cluster-wide keep-retention dry-run checkpoint-ms"},
+	{"Selection", "topic exclude-topic group until generation exclude offsets-only"},
+	{"Restore", "as append cluster-wide keep-retention dry-run checkpoint-ms"},
 	{0},
 };
 
@@ -80,51 +90,9 @@ const struct command cmd_restore = {
 	.opt_groups = restore_opt_groups,
 };
 
-/* ---- Selection ------------------------------------------------------------------------------- */
-
-struct str restore_target_name(void *ctx, struct str name, struct arena *arena)
-{
-	const struct restore *r = CONTAINER_OF(ctx, struct restore, job);
-	const char *rest = r->args->as ? r->args->as : "%t", *head = "", *mark;
-
-	for (; (mark = strstr(rest, "%t")); rest = mark + 2)
-		head = arena_printf(arena, "%s%.*s%.*s", head, (int)(mark - rest), rest, STR(name));
-	return str_of(arena_printf(arena, "%s%s", head, rest));
-}
-
 const struct transfer_topic *restore_transfer_topic(const struct restore *r, size_t index)
 {
 	return transfer_find(r->job.transfer, r->source.topics[index].name, 0)->topic;
-}
-
-static int restore_select(struct restore *r, struct err *err)
-{
-	struct job *job = &r->job;
-	const struct source_query query = {
-		.filter = job->filter, .until_ms = r->until_ms, .generation = r->args->generation};
-	size_t count;
-
-	backup_source_init(&r->source, &r->store, &query, &job->run->arena);
-	count = r->source.topic_count;
-	if (job->filter && count == 0)
-		return err_set(err, E_NOT_FOUND, "no topic in the backup matches '%s'%s",
-			       job->args->topic, query.generation ? " in this generation" : "");
-	if (r->args->as && !strstr(r->args->as, "%t") && count > 1)
-		return err_set(err, E_USAGE, "--as: for several topics the name must contain %%t");
-	r->rows = arena_array(&job->run->arena, count, sizeof(*r->rows));
-	for (size_t i = 0; i < count; i++) {
-		struct report_row *row = &r->rows[i];
-
-		row->topic = r->source.topics[i].stored;
-		row->target = restore_target_name(job, row->topic->name, &job->run->arena);
-		if (!topic_name_is_valid(row->target) || filter_is_internal(row->target))
-			return err_set(err, E_USAGE, "--as: '%s' is not a legal topic name",
-				       row->target.data);
-	}
-	if (r->source.deleted_count > 0)
-		output_note(job->run, "leaving out %s; --topic selects deleted topics too",
-			    job_count_text(job, (int64_t)r->source.deleted_count, "deleted topic"));
-	return 0;
 }
 
 /* ---- Checks ---------------------------------------------------------------------------------- */
@@ -154,28 +122,67 @@ static int restore_check_rights(struct restore *r, struct err *err)
 	}
 	for (size_t i = 0; i < r->group_count; i++)
 		rights_need(&rights, ACL_GROUP, r->groups[i].name, ACL_READ);
-	rc = transfer_need_rights(&rights, client, restore_transactional_id(r), err);
+	rc = transfer_need_rights(&rights, client, r->transactional_id, err);
 	return rc < 0 ? rc : rights_check(&rights, client, err);
+}
+
+static struct transfer_options restore_transfer_options(struct restore *r)
+{
+	struct job *job = &r->job;
+	struct transfer_options options = job_transfer_options(job);
+
+	options.reader = &r->source.ops;
+	options.to = job->connection.client;
+	options.transactional_id = r->transactional_id;
+	options.select = restore_target_name;
+	options.sets_configs = job->sections & SPEC_TOPICS;
+	options.has_until = r->args->until != NULL;
+	options.until_ms = r->until_ms - 1;
+	options.appends = r->args->append;
+	options.is_for_groups = r->args->offsets_only;
+	return options;
+}
+
+/* Drops the topics whose targets are unusable, before anything is derived from the selection. If
+ * all are, or the plan fails otherwise, the later checks give the error. */
+static void restore_drop_refused(struct restore *r)
+{
+	struct transfer_options options = restore_transfer_options(r);
+	struct transfer_topic *const *topics;
+	struct err err = {0};
+	size_t count = 0, failed_count = 0;
+
+	options.note = NULL;
+
+	struct transfer *trial = transfer_new(&options);
+
+	if (transfer_plan(trial, &err) == 0)
+		count = transfer_topics(trial, &topics);
+	for (size_t i = 0; i < count; i++)
+		failed_count += topics[i]->failure != NULL;
+	for (size_t i = 0; i < count && failed_count < count; i++) {
+		if (topics[i]->failure)
+			selection_drop(&r->job, topics[i]->name, topics[i]->failure);
+	}
+	transfer_free(trial);
+	restore_forget_dropped(r);
 }
 
 static int restore_plan_records(struct restore *r, struct err *err)
 {
 	struct job *job = &r->job;
-	struct transfer_options options = job_transfer_options(job);
+	const struct transfer_options options = restore_transfer_options(r);
 	int rc;
 
-	options.reader = &r->source.ops;
-	options.to = job->connection.client;
-	options.transactional_id = restore_transactional_id(r);
-	options.select = restore_target_name;
-	options.sets_configs = job->sections & SPEC_TOPICS;
-	options.has_until = r->args->until != NULL;
-	options.until_ms = r->until_ms - 1;
 	job->transfer = transfer_new(&options);
 	rc = transfer_plan(job->transfer, err);
 	for (size_t i = 0; i < r->source.topic_count && rc == 0; i++) {
 		const struct transfer_topic *t = restore_transfer_topic(r, i);
 
+		if (t->failure && !r->args->offsets_only) {
+			*err = *t->failure;
+			return err->code;
+		}
 		r->rows[i].status = t->is_created ? "new" : "existing";
 		for (int32_t j = 0; j < t->part_count; j++) {
 			const struct transfer_part *p = t->parts[j];
@@ -232,13 +239,27 @@ static int restore_validate(struct job *job, struct err *err)
 	return rc < 0 ? rc : transfer_validate(job->transfer, err);
 }
 
+static int restore_check_append(const struct restore *r, struct err *err)
+{
+	for (size_t i = 0; i < r->source.topic_count; i++) {
+		if (topic_configs_has_policy(&r->configs[i], "compact"))
+			return err_set(err, E_INVALID,
+				       "--append: %s is compacted, so old values would replace "
+				       "newer ones; restore it with --as instead",
+				       r->rows[i].target.data);
+	}
+	return 0;
+}
+
 static int restore_check(struct restore *r, struct err *err)
 {
 	struct job *job = &r->job;
-	int rc = restore_select(r, err);
+	int rc = restore_drop_denied(r, err);
 
-	if (rc == 0)
-		rc = job_connect(job, CLIENT_PRODUCER, err);
+	for (size_t i = 0; i < r->source.topic_count; i++)
+		restore_note_generations(r, &r->rows[i]);
+	if (rc == 0 && r->source.topic_count > 1)
+		restore_drop_refused(r);
 	if (rc == 0)
 		rc = restore_read_runs(r, err);
 	if (rc == 0)
@@ -247,21 +268,23 @@ static int restore_check(struct restore *r, struct err *err)
 		rc = restore_plan_records(r, err);
 	if (rc == 0)
 		rc = restore_configure(r, err);
+	if (rc == 0 && r->args->append)
+		rc = restore_check_append(r, err);
 	if (rc == 0)
 		rc = restore_specs(r, job->args->dry_run ? STEP_SHOW : STEP_CHECK, err);
 	if (rc == 0 && job->args->dry_run)
 		rc = restore_validate(job, err);
 	if (rc == 0 && verify_segments(job, &r->store, r->rows, r->source.topic_count) > 0)
 		return err_set(err, E_CORRUPT,
-			       "the backup is damaged, and nothing was restored (--topic selects "
-			       "the intact topics)");
+			       "the backup is damaged, and nothing was restored (--exclude-topic "
+			       "leaves the damaged topics out)");
 	return rc;
 }
 
 /* ---- The run --------------------------------------------------------------------------------- */
 
-/* Returns false if a group was left alone. */
-static bool restore_report(struct restore *r)
+/* Returns the number of groups that are restored. */
+static int64_t restore_report_groups(struct restore *r)
 {
 	static const char *const statuses[] = {
 		[TRANSFER_GROUP_UNRELATED] = "unrelated", [TRANSFER_GROUP_IN_PLACE] = "unchanged",
@@ -269,12 +292,44 @@ static bool restore_report(struct restore *r)
 		[TRANSFER_GROUP_ACTIVE] = "active",
 	};
 	struct job *job = &r->job;
-	bool is_dry = job->args->dry_run;
-	int64_t record_count = 0, active_count = 0;
+	int64_t count = 0;
 
+	for (const struct transfer_group *g = r->groups; g < r->groups + r->group_count; g++) {
+		report_group(job, g, statuses[g->outcome]);
+		if (g->outcome == TRANSFER_GROUP_AHEAD)
+			output_note(job->run,
+				    "group %.*s has read further already, and stays there unless "
+				    "--group names it",
+				    STR(g->name));
+		if (g->is_beyond && r->args->offsets_only)
+			job_warn(job, "group %.*s had read records that the cluster lacks",
+				 STR(g->name));
+		if (g->outcome == TRANSFER_GROUP_ACTIVE)
+			job_warn(job,
+				 "group %.*s has members, so its offsets cannot be set; stop them "
+				 "and restore again",
+				 STR(g->name));
+		else if (g->outcome != TRANSFER_GROUP_UNRELATED)
+			count++;
+	}
+	return count;
+}
+
+static void restore_report(struct restore *r)
+{
+	struct job *job = &r->job;
+	bool is_dry = job->args->dry_run;
+	int64_t record_count = 0;
+
+	report_outcomes(job);
 	for (size_t i = 0; i < r->source.topic_count; i++) {
 		const struct transfer_topic *t = restore_transfer_topic(r, i);
 
+		if (t->is_trimmed)
+			job_warn(job,
+				 "%s lacks older records of the backup, but has later ones; --as "
+				 "restores them to another topic",
+				 r->rows[i].target.data);
 		if (!is_dry)
 			r->rows[i].copied_count = 0;
 		for (int32_t j = 0; j < t->part_count; j++)
@@ -282,26 +337,30 @@ static bool restore_report(struct restore *r)
 		record_count += r->rows[i].copied_count;
 	}
 	report_topics(job, r->rows, r->source.topic_count, is_dry);
-	for (const struct transfer_group *g = r->groups; g < r->groups + r->group_count; g++) {
-		report_group(job, g, statuses[g->outcome]);
-		if (g->outcome == TRANSFER_GROUP_AHEAD)
-			output_note(job->run,
-				    "group %.*s has read further already, and stays there",
-				    STR(g->name));
-		if (g->outcome != TRANSFER_GROUP_ACTIVE)
-			continue;
-		print_error("%s: group %.*s has members, so its offsets cannot be set; stop them "
-			    "and restore again\n",
-			    job->run->name, STR(g->name));
-		active_count++;
-	}
+
+	int64_t group_count = restore_report_groups(r);
+
 	if (job->format == OUTPUT_TEXT)
 		output_say("%s %s of %s, and the offsets of %s.\n",
 			   is_dry ? "Would restore at most" : "Restored",
 			   job_count_text(job, record_count, "record"),
 			   job_count_text(job, (int64_t)r->source.topic_count, "topic"),
-			   job_count_text(job, (int64_t)r->group_count - active_count, "group"));
-	return active_count == 0;
+			   job_count_text(job, group_count, "group"));
+}
+
+/* Their final configs could refuse the records that the next run has to add. */
+static void restore_skip_failed_configs(struct restore *r)
+{
+	struct spec *spec = &r->topics;
+
+	for (size_t i = 0; i < r->source.topic_count; i++) {
+		struct spec_topic *t = spec_find_topic(spec, r->rows[i].target);
+
+		if (!t || !restore_transfer_topic(r, i)->failure)
+			continue;
+		spec->topic_count--;
+		memmove(t, t + 1, (size_t)(spec->topics + spec->topic_count - t) * sizeof(*t));
+	}
 }
 
 static int restore_write(struct restore *r, struct err *err)
@@ -312,31 +371,84 @@ static int restore_write(struct restore *r, struct err *err)
 		rc = job_transfer(&r->job, "restoring", err);
 	if (rc == 0)
 		rc = transfer_move_groups(r->job.transfer, r->groups, r->group_count, err);
-	if (rc == 0)
+	if (rc == 0) {
+		restore_skip_failed_configs(r);
 		rc = restore_specs(r, STEP_APPLY, err);
+	}
 	return rc < 0 ? err_add(err, rc, "the restore is incomplete; run it again to continue") : 0;
 }
 
-static int restore_store(struct restore *r, bool *is_partial, struct err *err)
+static int restore_records(struct restore *r, struct err *err)
 {
 	struct job *job = &r->job;
 	int rc = restore_check(r, err);
-	bool is_incomplete;
 
 	if (rc < 0)
 		return rc;
-	if (r->store.damage.code < 0)
-		print_error("%s: %s; using the other copy of the manifest\n", job->run->name,
-			    err_message(&r->store.damage));
-	is_incomplete = verify_note_gaps(job, &r->store, r->rows, r->source.topic_count);
+	verify_note_gaps(job, &r->store, r->rows, r->source.topic_count);
 	if (job->args->dry_run)
 		rc = transfer_move_groups(job->transfer, r->groups, r->group_count, err);
 	else
 		rc = restore_write(r, err);
+	if (rc == 0)
+		restore_report(r);
+	return rc;
+}
+
+static int restore_offsets(struct restore *r, struct err *err)
+{
+	struct job *job = &r->job;
+	int rc = restore_read_runs(r, err);
+
 	if (rc < 0)
-		*is_partial = transfer_totals(job->transfer)->record_count > 0;
+		return rc;
+	if (r->group_count == 0)
+		return err_set(err, E_NOT_FOUND, "the backup has no such group offsets");
+	restore_forget_unread(r);
+	rc = restore_plan_records(r, err);
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < r->source.topic_count; i++) {
+		const struct transfer_topic *t = restore_transfer_topic(r, i);
+
+		if (t->failure)
+			selection_drop(job, t->name, t->failure);
+	}
+	if (job->args->dry_run)
+		rc = transfer_move_groups(job->transfer, r->groups, r->group_count, err);
 	else
-		*is_partial = !restore_report(r) || is_incomplete;
+		rc = transfer_commit_groups(job->transfer, r->groups, r->group_count, err);
+	if (rc < 0)
+		return rc;
+
+	int64_t count = restore_report_groups(r);
+
+	if (job->format == OUTPUT_TEXT)
+		output_say("%s the offsets of %s.\n",
+			   job->args->dry_run ? "Would restore" : "Restored",
+			   job_count_text(job, count, "group"));
+	return 0;
+}
+
+static int restore_store(struct restore *r, struct err *err)
+{
+	struct job *job = &r->job;
+	int rc = restore_select(r, err);
+
+	if (rc < 0)
+		return rc;
+	report_unmatched(job);
+	if (r->store.damage.code < 0)
+		print_error("%s: %s; using the other copy of the manifest\n", job->run->name,
+			    err_message(&r->store.damage));
+	r->transactional_id = restore_transactional_id(r);
+	rc = job_connect(job, CLIENT_PRODUCER, err);
+	if (rc == 0 && (r->args->append || r->args->offsets_only))
+		rc = restore_find_originals(r, err);
+	if (rc == 0)
+		rc = r->args->offsets_only ? restore_offsets(r, err) : restore_records(r, err);
+	if (rc < 0)
+		job->is_partial = job->transfer && transfer_totals(job->transfer)->record_count > 0;
 	return rc;
 }
 
@@ -354,26 +466,43 @@ static int restore_parse_until(struct restore *r, struct err *err)
 	return 0;
 }
 
+static int restore_parse_options(struct restore *r, struct err *err)
+{
+	const struct restore_args *args = r->args;
+	struct job *job = &r->job;
+	int rc = opt_conflict(job->run, "offsets-only", "append exclude cluster-wide", err);
+
+	if (rc < 0)
+		return rc;
+	if (args->cluster_wide && (args->job.topic || args->as))
+		return err_set(err, E_USAGE,
+			       "--cluster-wide cannot be combined with --topic or --as");
+	if (args->append)
+		job->sections = 0;
+	if (args->offsets_only)
+		job->sections = JOB_GROUPS;
+	if (args->groups.count > 0 && !(job->sections & JOB_GROUPS))
+		return err_set(err, E_USAGE,
+			       "--group cannot be combined with --append or --exclude groups");
+	return restore_parse_until(r, err);
+}
+
 static int restore_run(struct run *run, void *data)
 {
 	struct restore r = {.args = data};
 	struct err err = {0};
-	bool is_partial = false;
 	int rc = job_init(&r.job, run, &r.args->job, &err), code;
 
-	if (rc == 0 && r.args->cluster_wide && (r.job.filter || r.args->as))
-		rc = err_set(&err, E_USAGE,
-			     "--cluster-wide cannot be combined with --topic or --as");
 	if (rc == 0)
-		rc = restore_parse_until(&r, &err);
+		rc = restore_parse_options(&r, &err);
 	if (rc < 0)
-		return job_finish(&r.job, rc, &err, false);
+		return job_finish(&r.job, rc, &err);
 	rc = store_open(&r.store, &r.job.env, r.job.dir, &err);
 	if (rc == 0) {
-		rc = restore_store(&r, &is_partial, &err);
+		rc = restore_store(&r, &err);
 		backup_source_fini(&r.source);
 	}
-	code = job_finish(&r.job, rc, &err, is_partial);
+	code = job_finish(&r.job, rc, &err);
 	for (size_t i = 0; i < r.other_count; i++)
 		spec_fini(&r.others[i]);
 	free(r.groups);

@@ -1,6 +1,6 @@
-/* Inside `restore`: its steps (restore.c), the configs of its topics (restore_configs.c), the runs
- * that it takes ACLs, quotas, broker configs and group offsets from (restore_runs.c), and the reach
- * of those ACLs (restore_acls.c). */
+/* Inside `restore`: its steps (restore.c), its topics (restore_select.c), their configs
+ * (restore_configs.c), the runs that it takes ACLs, quotas, broker configs and group offsets from
+ * (restore_runs.c), and the reach of those ACLs (restore_acls.c). */
 #ifndef KAVKA_CMD_RESTORE_INT_H
 #define KAVKA_CMD_RESTORE_INT_H
 
@@ -12,13 +12,15 @@ struct restore_args {
 	struct job_args job;
 	const char *until, *as;
 	int64_t generation;
-	bool keep_retention, cluster_wide;
+	struct opt_list groups;
+	bool keep_retention, cluster_wide, append, offsets_only;
 };
 
 struct restore {
 	struct job job;
 	const struct restore_args *args;
 	int64_t until_ms; /* exclusive; INT64_MAX: none */
+	const char *transactional_id;
 	struct store store;
 	struct backup_source source;
 
@@ -37,6 +39,18 @@ struct restore {
 
 /* The name that --as gives a topic. `ctx` is the job. */
 struct str restore_target_name(void *ctx, struct str name, struct arena *arena);
+
+/* Fills `source` and `rows`. */
+MUST_USE int restore_select(struct restore *r, struct err *err);
+/* Before the transfer exists, these remove topics from both: those given to selection_drop(), those
+ * without an offset in `groups`, and those that the principal may not write, which waits. */
+void restore_forget_dropped(struct restore *r);
+void restore_forget_unread(struct restore *r);
+MUST_USE int restore_drop_denied(struct restore *r, struct err *err);
+/* Sets `is_target` in the listings. Waits. */
+MUST_USE int restore_find_originals(struct restore *r, struct err *err);
+/* Warns if an older generation has records. */
+void restore_note_generations(struct restore *r, struct report_row *row);
 
 /* The engine's view of source.topics[index], once it has planned. */
 const struct transfer_topic *restore_transfer_topic(const struct restore *r, size_t index);

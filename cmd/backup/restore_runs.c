@@ -94,6 +94,30 @@ static void merge_groups(struct restore *r)
 	r->group_count = count;
 }
 
+static void keep_named_groups(struct restore *r)
+{
+	size_t kept = 0;
+
+	for (unsigned i = 0; i < r->args->groups.count; i++) {
+		const char *name = r->args->groups.items[i];
+		size_t index = 0;
+
+		while (index < r->group_count && !str_is(r->groups[index].name, name))
+			index++;
+		if (index < r->group_count) {
+			r->groups[index].may_rewind = true;
+			continue;
+		}
+		job_warn(&r->job, "group %s has no saved offsets in the selected topics", name);
+		report_group(&r->job, &(struct transfer_group){.name = str_of(name)}, "missing");
+	}
+	for (size_t i = 0; i < r->group_count; i++) {
+		if (r->groups[i].may_rewind)
+			r->groups[kept++] = r->groups[i];
+	}
+	r->group_count = kept;
+}
+
 static bool run_is_selected(const struct restore *r, const struct backup_run *run)
 {
 	for (size_t i = 0; i < r->source.topic_count; i++) {
@@ -121,8 +145,8 @@ static int confine_settings(struct restore *r, struct err *err)
 int restore_read_runs(struct restore *r, struct err *err)
 {
 	const struct manifest *m = &r->store.manifest;
-	const struct backup_run *cluster_run =
-		r->job.filter || r->args->as ? NULL : manifest_cluster_run(m);
+	bool is_whole = !r->job.args->topic && !r->args->as && r->job.dropped.count == 0;
+	const struct backup_run *cluster_run = is_whole ? manifest_cluster_run(m) : NULL;
 	struct arena *arena = &r->job.run->arena;
 	struct spec *whole = NULL;
 	int rc = 0;
@@ -145,5 +169,7 @@ int restore_read_runs(struct restore *r, struct err *err)
 	if (rc == 0 && whole && !r->args->cluster_wide)
 		rc = confine_settings(r, err);
 	merge_groups(r);
+	if (rc == 0 && r->args->groups.count > 0)
+		keep_named_groups(r);
 	return rc;
 }

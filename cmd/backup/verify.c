@@ -75,11 +75,9 @@ void verify_note_lateness(const struct job *job, const struct backup_topic *t, i
 		    job_count_text(job, (late_ms + 999) / 1000, "second"));
 }
 
-bool verify_note_gaps(const struct job *job, const struct store *store,
-		      const struct report_row *rows, size_t count)
+void verify_note_gaps(struct job *job, const struct store *store, const struct report_row *rows,
+		      size_t count)
 {
-	bool is_incomplete = false;
-
 	if (store->is_unfinished)
 		print_error(
 			"%s: a later run of kavka backup has not finished; this is the complete "
@@ -98,13 +96,9 @@ bool verify_note_gaps(const struct job *job, const struct store *store,
 		if (row->topic->late_ms > 0)
 			verify_note_lateness(job, row->topic, row->topic->late_ms);
 		if (totals.pending_count > 0)
-			print_error(
-				"%s: %s is incomplete: its run was interrupted, and no later one "
-				"has selected it\n",
-				job->run->name, row->topic->name.data);
-		is_incomplete |= totals.pending_count > 0;
+			job_warn(job, "%s is incomplete: its last backup failed or was interrupted",
+				 row->topic->name.data);
 	}
-	return is_incomplete;
 }
 
 static size_t verify_metadata(const struct job *job, const struct store *store)
@@ -145,31 +139,31 @@ static int row_order(const void *a, const void *b)
 	return order ? order : (x->generation > y->generation) - (x->generation < y->generation);
 }
 
-static int verify_store(struct job *job, const struct store *store, bool *is_partial,
-			struct err *err)
+static int verify_store(struct job *job, const struct store *store, struct err *err)
 {
 	const struct manifest *m = &store->manifest;
 	struct report_row *rows = arena_array(&job->run->arena, m->topic_count, sizeof(*rows));
 	size_t count = 0, damaged_count;
 	struct backup_totals totals;
-	bool is_incomplete;
 
+	selection_resolve(job, m, NULL, 0);
 	for (size_t i = 0; i < m->topic_count; i++) {
-		if (!job->filter || filter_matches(job->filter, m->topics[i]->name))
+		if (selection_has(job, m->topics[i]->name))
 			rows[count++] = (struct report_row){
 				.topic = m->topics[i], .status = verify_status(m, m->topics[i])};
 	}
-	if (job->filter && count == 0)
+	if (job->topics.included && count == 0)
 		return err_set(err, E_NOT_FOUND, "no topic in the backup matches '%s'",
 			       job->args->topic);
 	qsort(rows, count, sizeof(*rows), row_order);
 	damaged_count = verify_metadata(job, store) + verify_segments(job, store, rows, count);
-	is_incomplete = verify_note_gaps(job, store, rows, count);
+	report_unmatched(job);
+	verify_note_gaps(job, store, rows, count);
 	report_topics(job, rows, count, true);
 	if (damaged_count > 0)
 		return err_set(err, E_CORRUPT, "%s: %s failed verification", job->dir,
 			       job_count_text(job, (int64_t)damaged_count, "file"));
-	*is_partial = is_incomplete || store->is_unfinished;
+	job->is_partial |= store->is_unfinished;
 	totals = verify_totals(rows, count);
 	if (job->format == OUTPUT_TEXT)
 		output_say("Verified the backup of %s: %s, %s.\n",
@@ -179,13 +173,13 @@ static int verify_store(struct job *job, const struct store *store, bool *is_par
 	return 0;
 }
 
-int verify_backup(struct job *job, bool *is_partial, struct err *err)
+int verify_backup(struct job *job, struct err *err)
 {
 	struct store store;
 	int rc = store_open(&store, &job->env, job->dir, err);
 
 	if (rc == 0)
-		rc = verify_store(job, &store, is_partial, err);
+		rc = verify_store(job, &store, err);
 	store_close(&store);
 	return rc;
 }

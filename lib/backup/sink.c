@@ -24,7 +24,7 @@ static void sink_skip_to(struct backup_partition *p, int64_t offset)
 	p->leader_epoch = -1;
 }
 
-/* Ends a generation. What a run has left unread is lost, unless the topic was only truncated: then
+/* Ends a generation. What a run has left unread is lost, unless the topic still exists: then
  * the next generation reads it. */
 static void sink_retire(struct backup_sink *s, struct backup_topic *stored, enum sink_change change)
 {
@@ -34,7 +34,7 @@ static void sink_retire(struct backup_sink *s, struct backup_topic *stored, enum
 	for (size_t i = 0; i < stored->partition_count; i++) {
 		struct backup_partition *p = stored->partitions[i];
 
-		if (change == SINK_TRUNCATED)
+		if (change == SINK_TRUNCATED || change == SINK_RESTORED)
 			p->end_offset = p->next_offset;
 		else
 			sink_skip_to(p, p->end_offset);
@@ -61,9 +61,17 @@ static enum sink_change sink_compare(const struct backup_topic *stored,
 	for (size_t i = 0; i < stored->partition_count; i++) {
 		if (i == (size_t)topic->part_count)
 			return SINK_RECREATED;
-		if (topic->is_truncated ||
-		    topic->parts[i]->end_offset < stored->partitions[i]->next_offset)
+
+		const struct backup_partition *p = stored->partitions[i];
+		const struct transfer_part *part = topic->parts[i];
+
+		if (part->is_skipped)
+			continue;
+		if (topic->is_truncated || part->end_offset < p->next_offset)
 			return SINK_TRUNCATED;
+		if (p->record_count > 0 && part->loaded_offset >= p->next_offset &&
+		    part->loaded_offset < part->end_offset)
+			return SINK_RESTORED;
 	}
 	return SINK_CONTINUED;
 }
@@ -97,11 +105,25 @@ static int sink_adopt(struct backup_sink *s, struct transfer_topic *topic, struc
 	return 0;
 }
 
+static bool is_unreadable(const struct transfer_topic *topic)
+{
+	for (int32_t i = 0; i < topic->part_count; i++) {
+		if (!topic->parts[i]->is_skipped)
+			return false;
+	}
+	return true;
+}
+
 /* Batches that a failed session wrote are committed records like any other: they are kept, and the
  * next checkpoint covers them. */
 static int sink_resume(void *ctx, struct transfer_topic *topic, struct err *err)
 {
 	struct backup_sink *s = ctx;
+
+	/* It stays as its last run has saved it, with that run's group offsets. */
+	if (is_unreadable(topic))
+		return 0;
+
 	int rc = topic->owner && !topic->is_truncated ? 0 : sink_adopt(s, topic, err);
 	struct sink_topic *t = topic->owner;
 
@@ -114,7 +136,13 @@ static int sink_resume(void *ctx, struct transfer_topic *topic, struct err *err)
 			s->needs_checkpoint = true;
 		}
 		part->owner = p = t->stored->partitions[i];
+		if (part->is_skipped) {
+			/* Its end is unknown, and any pending offset marks it incomplete. */
+			p->end_offset = MAX(p->end_offset, MAX(p->next_offset, 0) + 1);
+			continue;
+		}
 		p->end_offset = part->end_offset;
+		p->log_start_offset = part->first_offset;
 		sink_skip_to(p, part->first_offset);
 		part->next_offset = p->next_offset;
 		part->leader_epoch = p->leader_epoch;

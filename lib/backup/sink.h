@@ -15,6 +15,7 @@ enum sink_change {
 	SINK_NEW,
 	SINK_RECREATED,
 	SINK_TRUNCATED,
+	SINK_RESTORED, /* in place: stored records have returned at new offsets */
 	SINK_DELETED,
 };
 

@@ -35,13 +35,12 @@ static int source_read(void *ctx, struct transfer_part *part, struct batch *out,
 static struct str source_origin(const struct manifest *m, const struct backup_topic *t,
 				struct arena *arena)
 {
-	const struct backup_topic *before = manifest_topic_before(t);
 	char id[UUID_TEXT_LEN + 1];
 	const char *origin =
 		arena_printf(arena, "%.*s/%s", STR(m->cluster_id),
 			     uuid_is_zero(t->id) ? t->name.data : uuid_format(t->id, id));
 
-	if (before && uuid_eq(before->id, t->id))
+	if (manifest_topic_shares_id(t))
 		origin = arena_printf(arena, "%s/%" PRId64, origin, t->first_seen_ms);
 	return str_of(origin);
 }
@@ -84,11 +83,11 @@ void backup_source_init(struct backup_source *s, const struct store *store,
 		if (query->generation > 0 ? t->generation != query->generation
 					  : manifest_topic(m, t->name) != t)
 			continue;
-		if (query->filter && !filter_matches(query->filter, t->name))
+		if (!query->selects(query->ctx, t->name))
 			continue;
 		if (query->generation == 0)
 			t = manifest_topic_at(t, query->until_ms);
-		if (!query->filter && t->gone_ms >= 0 && t->gone_ms < query->until_ms)
+		if (!query->with_deleted && t->gone_ms >= 0 && t->gone_ms < query->until_ms)
 			s->deleted_count++;
 		else
 			source_add(s, t, arena);

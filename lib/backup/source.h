@@ -3,12 +3,12 @@
 #define KAVKA_BACKUP_SOURCE_H
 
 #include "backup/reader.h"
-#include "format/filter.h"
 #include "transfer/transfer.h"
 
 struct source_query {
-	/* NULL: every topic that was not known to be deleted at `until_ms`. */
-	const struct filter *filter;
+	bool (*selects)(void *ctx, struct str name);
+	void *ctx;
+	bool with_deleted;  /* also the topics that were known to be deleted at `until_ms` */
 	int64_t until_ms;   /* selects the generation; INT64_MAX: the newest */
 	int64_t generation; /* instead of the time; 0: none */
 };

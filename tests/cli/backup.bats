@@ -192,9 +192,10 @@ add_bulk()
 	exec 4>input
 	echo aborted >&4
 	eventually has_records from 5
-	backup
-	expect 0
+	backup --quiet --json
+	expect 7
 	err_has "open transaction"
+	out_has '"outcome":"held","heldOffsets":1'
 	kill "$child"
 	wait "$child" || true
 	exec 4>&-

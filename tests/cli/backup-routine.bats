@@ -1,0 +1,293 @@
+#!/usr/bin/env bats
+# kavka backup and kavka restore on one cluster that is in use: selection, exit status, expiry, and
+# restoring in place.
+# shellcheck disable=SC2030,SC2031,SC2154  # each test is a subshell; run sets stderr
+
+load common
+
+setup_file()
+{
+	suite_start allow.everyone.if.no.acl.found=true \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+}
+
+teardown_file()
+{
+	suite_stop
+}
+
+setup()
+{
+	improvement
+	fresh_name
+	new_topic "$T"
+	add 1 4
+}
+
+teardown()
+{
+	[ -z "${child:-}" ] || kill -9 "$child" 2>/dev/null || true
+	[ ! -d lab ] || "$KAVKA_BIN" lab reset --dir lab --quiet
+}
+
+k()
+{
+	KAVKA_BOOTSTRAP_SERVERS=$BROKER timeout 100 "$KAVKA_BIN" "$@"
+}
+
+backup()
+{
+	run --separate-stderr k backup b --topic "$T.*" "$@"
+}
+
+restore()
+{
+	run --separate-stderr k restore b "$@"
+}
+
+new_topic()
+{
+	k topics create "$@" -p 1 --wait --quiet
+}
+
+add()
+{
+	seq "$1" "$2" | k producer "$T" --quiet
+}
+
+trim()
+{
+	k delete-records -t "$T" --before "$1" >/dev/null
+}
+
+values()
+{
+	k consumer "$1" --from-beginning --exit --quiet --isolation-level read_committed | xargs
+}
+
+commit()
+{
+	k groups --reset-offsets --group "$1" --topic "$T" --to-offset "$2" --execute >/dev/null
+}
+
+# unread GROUP TOPIC
+unread()
+{
+	k consumer "$2" --group "$1" --exit --quiet --isolation-level read_committed | xargs
+}
+
+# json FILTER VALUES: what the filter finds in the last output.
+json()
+{
+	diff <(jq -r "$1 // empty" <<<"$output" | xargs) - <<<"$2"
+}
+
+delete_topic()
+{
+	k topics delete "$1" --yes
+	while k topics list | grep -qx "$1"; do sleep 0.02; done
+}
+
+@test "backup, restore: a misspelled topic is in the status and the JSON" {
+	for command in backup "backup --verify" "restore --as %t.old"; do
+		# shellcheck disable=SC2086  # several words
+		run --separate-stderr k $command b --topic "$T,paymnets" --json --quiet
+		expect 7
+		err_has "no topic matches 'paymnets'"
+		json .pattern paymnets
+	done
+	[ "$(values "$T.old")" = "1 2 3 4" ]
+}
+
+@test "backup, restore: --topic and --exclude-topic take a period in a name literally" {
+	new_topic "$T.eu"
+	new_topic "$T-eu"
+	backup
+	backup --exclude-topic "$T.eu" --json
+	json .topic "$T $T-eu"
+	restore --topic "$T.eu" --as a.%t --json
+	json .topic "$T.eu"
+	restore --exclude-topic "$T-eu" --as b.%t --json
+	json .topic "$T $T.eu"
+}
+
+@test "backup: saves the other topics if one is denied, which stays in the backup" {
+	new_topic "$T-secret"
+	backup
+	k acls add --topic "$T-secret" --allow-principal User:ANONYMOUS --operation describe
+	while k configs describe "$T-secret"; do sleep 0.02; done
+	add 5 5
+	backup --json --retention 0s
+	expect 7
+	json .outcome "failed ok"
+	[ "$(k cat b | xargs)" = "1 2 3 4 5" ]
+	backup --exclude-topic "$T-secret"
+	expect 0
+	backup --verify --json
+	json .status "current current"
+}
+
+@test "restore: restores the other topics if one is refused, which stays unchanged" {
+	new_topic "$T-lost"
+	T=$T-lost add 1 2
+	k configs alter "$T" --add-config retention.ms=3600000
+	backup
+	k configs alter "$T" --add-config retention.ms=7200000
+	delete_topic "$T-lost"
+	restore --json
+	expect 7
+	json .outcome "failed ok"
+	[ "$(values "$T-lost")" = "1 2" ]
+	k configs describe "$T" | grep -q retention.ms=7200000
+}
+
+@test "backup: --retention removes only what the cluster deleted that long ago" {
+	backup --retention 0s
+	trim 2
+	add 5 6
+	backup --retention 0s
+	[ "$(head -n 1 b/manifest)" = "kavka-backup 1" ]
+	trim 5
+	backup --retention 1d
+	backup --retention 0s --dry-run
+	out_has "Would remove 4 expired records."
+	backup
+	[ "$(k cat b | xargs)" = "1 2 3 4 5 6" ]
+
+	# The time counts from the earlier run.
+	cp -a b/records before
+	backup --retention 1ms --json
+	expect 0
+	json .records "2 4"
+	k backup b --verify
+	restore --as "$T.old"
+	[ "$(values "$T.old")" = "5 6" ]
+
+	# As if the run had been killed after its commit.
+	cp -a before/1 b/records
+	touch "b/records/1/$T-0/notes"
+	backup --retention 1d
+	[ "$(cd "b/records/1/$T-0" && echo *)" = "00000000000000000004.log notes" ]
+	backup --retention 30
+	expect 2
+}
+
+@test "backup: --retention removes deleted topics that are selected" {
+	new_topic "$T-kept"
+	backup
+	delete_topic "$T"
+	backup --retention 1d
+	backup --retention 0s --exclude-topic "$T"
+	[ "$(k cat b | xargs)" = "1 2 3 4" ]
+	backup --retention 0s
+	out_has "Removed 4 expired records."
+	[ ! -e b/records/1 ]
+	new_topic "$T"
+	add 5 5
+	backup
+	[ "$(k cat b | xargs)" = 5 ]
+}
+
+@test "backup: a topic that was restored in place is not saved twice" {
+	backup
+	trim latest
+	restore
+	add 5 5
+	backup --json
+	expect 0
+	json .status restored
+	restore --as "old.$T"
+	add 6 6
+	# The restore continues although the first generation has expired.
+	backup --retention 0s --json
+	json .status continued
+	restore --as "old.$T"
+	expect 0
+	[ "$(values "old.$T")" = "1 2 3 4 5 6" ]
+}
+
+@test "restore: points to the older generation of a topic that came back empty" {
+	backup
+	delete_topic "$T"
+	new_topic "$T"
+	backup
+	restore --topic "$T" --quiet --json
+	expect 7
+	err_has "--generation 1 selects the 4 records"
+	json .olderGeneration 1
+	restore --topic "$T" --generation 1
+	expect 0
+	[ "$(values "$T")" = "1 2 3 4" ]
+}
+
+@test "restore: --append adds what the original topic has deleted, once" {
+	backup
+	trim 2
+	add 5 5
+	for _ in 1 2; do
+		restore --topic "$T" --append
+		expect 0
+		[ "$(values "$T")" = "3 4 5 1 2" ]
+	done
+	backup
+	[ "$(k cat b | xargs)" = "3 4 5 1 2" ]
+	restore --topic "$T" --append
+	[ "$(values "$T")" = "3 4 5 1 2" ]
+}
+
+@test "restore: --append writes beside a producer, but not into a compacted topic" {
+	add 5 3000
+	backup
+	new_topic "live.$T"
+	while echo live; do sleep 0.002; done 3>&- |
+		"$KAVKA_BIN" producer -b "$BROKER" "live.$T" --quiet 3>&- &
+	child=$!
+	k consumer "live.$T" --from-beginning -c 1
+	restore --topic "$T" --as live.%t --append --checkpoint-ms 1
+	expect 0
+	values "live.$T" | tr ' ' '\n' | grep -v live | cmp - <(seq 3000)
+
+	new_topic "$T-table" --config cleanup.policy=compact
+	backup
+	restore --topic "$T-table" --append
+	expect 1
+	err_has "old values would replace newer ones"
+}
+
+@test "restore: --offsets-only in the original topic rewinds only named groups" {
+	commit "$T-lost" 1
+	commit "$T-skipped" 2
+	commit "$T-other" 2
+	backup
+	add 5 5
+	k groups delete "$T-lost"
+	commit "$T-skipped" 5
+	commit "$T-other" 4
+	restore --offsets-only --group "$T-other" --dry-run
+	out "Would restore the offsets of 1 group."
+	restore --offsets-only --json
+	expect 0
+	json .status "restored ahead ahead"
+	restore --offsets-only --group "$T-skipped" --group nobody --json
+	expect 7
+	json .status "missing restored"
+	[ "$(unread "$T-lost" "$T")" = "2 3 4 5" ]
+	[ "$(unread "$T-skipped" "$T")" = "3 4 5" ]
+	[ "$(unread "$T-other" "$T")" = 5 ]
+}
+
+@test "restore: --offsets-only translates into a restored topic, and refuses any other" {
+	trim 1
+	commit "$T" 3
+	backup
+	delete_topic "$T"
+	new_topic "$T"
+	restore --offsets-only
+	expect 5
+	err_has "restore its records first"
+	restore --exclude groups
+	add 5 5
+	restore --offsets-only
+	expect 0
+	[ "$(unread "$T" "$T")" = "4 5" ]
+}
