@@ -312,6 +312,47 @@ static void diff_check_collisions(struct diff *d)
 	}
 }
 
+/* Whether a scope's pattern spells out the name, rather than just matching it. */
+static bool diff_is_named(const struct diff *d, struct str topic)
+{
+	static const char delimiters[] = ",|():'\" ";
+	struct arena *arena = &d->plan->arena;
+	const char *quoted = filter_quote_names(arena, str_dup(arena, topic).data);
+
+	for (size_t i = 0; i < d->wanted->scope_count; i++) {
+		const char *rest = d->wanted->scopes[i].topic_pattern;
+
+		for (; rest && *rest; rest += strspn(rest, delimiters)) {
+			struct str item = {rest, strcspn(rest, delimiters)};
+
+			if (str_eq(item, topic) || str_is(item, quoted))
+				return true;
+			rest += item.len;
+		}
+	}
+	return false;
+}
+
+static void diff_unlisted_topic(struct diff *d, const struct spec_topic *have)
+{
+	/* By convention, a leading underscore marks infrastructure such as _schemas. */
+	if (have->name.data[0] == '_' || !diff_is_in_scope(d, SPEC_TOPICS, have->name))
+		return;
+
+	const char *owner = spec_topic_owner(&d->plan->present, have->name);
+
+	if (owner && !diff_is_named(d, have->name)) {
+		if (d->options->prunes)
+			NOTE(d, (struct spec_place){0},
+			     "keeping topic %.*s, which seems to belong to %s (to prune it, name "
+			     "it with --topic)",
+			     STR(have->name), owner);
+	} else if (diff_prunes(d)) {
+		diff_add(d, &(struct spec_change){
+				    .section = SPEC_TOPICS, .action = SPEC_DELETE, .topic = have});
+	}
+}
+
 static void diff_topics(struct diff *d)
 {
 	const struct spec *present = &d->plan->present;
@@ -328,12 +369,8 @@ static void diff_topics(struct diff *d)
 			diff_topic(d, want, have);
 		else if (want)
 			diff_new_topic(d, want);
-		/* By convention, a leading underscore marks infrastructure such as _schemas. */
-		else if (have->name.data[0] != '_' &&
-			 diff_is_in_scope(d, SPEC_TOPICS, have->name) && diff_prunes(d))
-			diff_add(d, &(struct spec_change){.section = SPEC_TOPICS,
-							  .action = SPEC_DELETE,
-							  .topic = have});
+		else
+			diff_unlisted_topic(d, have);
 	}
 	diff_check_collisions(d);
 }
