@@ -9,6 +9,7 @@
 #include <strings.h>
 
 #define LISTENER_PREFIX "listener.name."
+#define SEGMENT_BYTES_MIN 1048576 /* since Kafka 4.0 */
 
 struct diff {
 	struct spec_plan *plan;
@@ -190,6 +191,47 @@ static bool diff_config_is_kept(const struct spec_change *change, struct str nam
 	       (change->section == SPEC_BROKERS && str_is(name, "min.insync.replicas"));
 }
 
+/* Whether Kafka 4.0 has removed this config of topics or brokers. */
+static bool diff_config_is_obsolete(struct str name)
+{
+	static const char *const names[][2] = {
+		{"message.downconversion.enable", "log.message.downconversion.enable"},
+		{"message.format.version", "log.message.format.version"},
+		{"message.timestamp.difference.max.ms", "log.message.timestamp.difference.max.ms"},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (str_is(name, names[i][0]) || str_is(name, names[i][1]))
+			return true;
+	return false;
+}
+
+/* Returns what a config from an older release becomes in Kafka 4; NULL: it is skipped. */
+static const struct spec_config *diff_upgrade_config(struct diff *d,
+						     const struct spec_change *change,
+						     const struct spec_config *want)
+{
+	struct arena *arena = &d->plan->arena;
+	long double bytes;
+
+	if (diff_config_is_obsolete(want->name)) {
+		NOTE(d, want->place, "%s: skipping %.*s, which was removed in Kafka 4.0",
+		     spec_change_text(arena, change), STR(want->name));
+		return NULL;
+	}
+	if (!d->options->adapts ||
+	    !(str_is(want->name, "segment.bytes") || str_is(want->name, "log.segment.bytes")) ||
+	    !diff_number(want->value, true, &bytes) || bytes >= SEGMENT_BYTES_MIN)
+		return want;
+
+	struct spec_config *raised = arena_memdup(arena, want, sizeof(*want));
+
+	raised->value = str_of(arena_printf(arena, "%d", SEGMENT_BYTES_MIN));
+	NOTE(d, want->place, "%s: raising %.*s to the minimum of Kafka 4.0",
+	     spec_change_text(arena, change), STR(want->name));
+	return raised;
+}
+
 static void diff_configs(struct diff *d, struct spec_change *change, struct spec_configs wanted,
 			 struct spec_configs present)
 {
@@ -200,6 +242,11 @@ static void diff_configs(struct diff *d, struct spec_change *change, struct spec
 	while (merge_next(&m, &left, &right)) {
 		const struct spec_config *want = left, *have = right;
 
+		if (want && d->cluster->is_kafka_4) {
+			want = diff_upgrade_config(d, change, want);
+			if (!want)
+				continue;
+		}
 		if (want ? have && diff_value_equals(have, want->value)
 			 : diff_config_is_kept(change, have->name) || !diff_prunes(d))
 			continue;
@@ -221,18 +268,7 @@ static void diff_new_topic(struct diff *d, const struct spec_topic *want)
 {
 	struct spec_change change = {
 		.section = SPEC_TOPICS, .action = SPEC_CREATE, .topic = want, .place = want->place};
-	int32_t broker_count = (int32_t)d->cluster->broker_count;
 
-	if (d->options->adapts && broker_count > 0 && want->replication_factor > broker_count) {
-		struct spec_topic *lowered = arena_memdup(&d->plan->arena, want, sizeof(*want));
-
-		lowered->replication_factor = broker_count;
-		change.topic = lowered;
-		NOTE(d, want->replication_place,
-		     "topic %.*s gets a replication factor of %d instead of %d, for lack of "
-		     "brokers",
-		     STR(want->name), broker_count, want->replication_factor);
-	}
 	if (want->has_unknown_configs)
 		NOTE(d, want->place, "the configs of topic %.*s are unknown: it gets the defaults",
 		     STR(want->name));

@@ -9,6 +9,8 @@
 
 /* The level of metadata.version 4.4-IV1. */
 #define PLAN_CIDR_METADATA_LEVEL 32
+/* The version of Metadata that Kafka 4.0 has added (KIP-1102). */
+#define PLAN_KAFKA_4_METADATA_VERSION 13
 
 struct planner {
 	struct spec_plan *plan;
@@ -74,6 +76,8 @@ static int plan_read(struct planner *p, struct err *err)
 		rc = plan_read_section(p, SPEC_QUOTAS, wanted->quota_count, err);
 	if (rc == 0)
 		rc = plan_read_section(p, SPEC_BROKERS, wanted->broker_count, err);
+	p->cluster.is_kafka_4 = rc == 0 && client_api_version(p->reader.client, -1, API_METADATA) >=
+						   PLAN_KAFKA_4_METADATA_VERSION;
 	p->cluster.broker_ids = p->reader.broker_ids;
 	p->cluster.broker_count = p->reader.broker_count;
 	return rc;

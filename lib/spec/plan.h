@@ -12,6 +12,7 @@ struct diff_cluster {
 	unsigned sections; /* those that were read */
 	const int32_t *broker_ids;
 	size_t broker_count;
+	bool is_kafka_4;             /* or later */
 	struct spec_configs catalog; /* a broker's visible configs; empty: unknown */
 };
 

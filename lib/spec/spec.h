@@ -230,10 +230,10 @@ struct spec_plan_options {
 	/* Also deletes what is in the spec's scopes but not in the spec, and removes the configs
 	 * that a listed resource does not have. */
 	bool prunes;
-	/* The spec describes another cluster. Instead of being problems, these become notes: a
-	 * replication factor above the broker count is lowered, an existing topic keeps its
-	 * replication factor and surplus partitions, and ACLs without an authorizer and the configs
-	 * of single brokers are skipped. */
+	/* The spec describes another cluster. Instead of being problems, these become notes: an
+	 * existing topic keeps its replication factor and surplus partitions, segment.bytes is
+	 * raised to the cluster's minimum, and ACLs without an authorizer and the configs of single
+	 * brokers are skipped. */
 	bool adapts;
 	/* Suggests a config for an unknown name, or returns NULL. May be NULL. */
 	const char *(*config_meant)(enum config_resource resource, struct str name);

@@ -674,3 +674,15 @@ last_records()
 	expect 2
 	[ "$(topic_names)" = a ]
 }
+
+@test "apply: configs that Kafka 4.0 has removed are skipped, and are not drift" {
+	spec old.yaml <<-'END'
+	topics: [{name: old, config: {message.format.version: 2.8-IV1, retention.ms: 5000}}]
+	brokers: [{id: default, config: {log.message.downconversion.enable: false}}]
+	END
+	run --separate-stderr -0 kavka apply old.yaml
+	err_has "old.yaml:2: topic old: skipping message.format.version"
+	err_has "skipping log.message.downconversion.enable"
+	[ "$(overrides_of old)" = retention.ms=5000 ]
+	kavka apply old.yaml --dry-run
+}

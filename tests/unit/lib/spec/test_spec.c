@@ -378,6 +378,7 @@ static void assert_plan(const char *present, const char *wanted, const char *pat
 	load(&spec, wanted);
 	assert_int_equal(spec_select(&spec, SPEC_ALL, pattern, NULL), 0);
 	cluster.sections = spec.sections;
+	cluster.is_kafka_4 = true;
 	diff_specs(&plan, &spec, &cluster, &options);
 	out_init(&out, SPEC_FILE_BYTES_MAX);
 	print_capture(&out, &out);
@@ -484,15 +485,14 @@ static void test_adapting_to_a_smaller_cluster(void **state)
 	assert_plan(V1 "topics: [{name: a, partitions: 4, replicationFactor: 1}]",
 		    V1 "topics:\n"
 		       "- {name: a, partitions: 2, replicationFactor: 3}\n"
-		       "- {name: b, replicationFactor: 3}\n"
+		       "- {name: b, config: {segment.bytes: 20000}}\n"
 		       "brokers: [{id: 2, config: {x: 1}}]",
 		    NULL, (struct spec_plan_options){.adapts = true},
 		    "+ topic b\n"
-		    "+     replicationFactor: 1\n"
+		    "+     segment.bytes: 1048576\n"
 		    "note: f:3: topic a keeps its 4 partitions instead of 2\n"
 		    "note: f:3: topic a keeps its replication factor of 1 instead of 3\n"
-		    "note: f:4: topic b gets a replication factor of 1 instead of 3, for lack of "
-		    "brokers\n"
+		    "note: f:4: topic b: raising segment.bytes to the minimum of Kafka 4.0\n"
 		    "note: f:5: skipping the configs of broker 2\n");
 }
 
