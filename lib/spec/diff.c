@@ -529,6 +529,32 @@ static bool diff_broker_is_live(const struct diff *d, int32_t id)
 	return false;
 }
 
+static bool diff_lists_all_topics(const struct diff *d)
+{
+	const struct spec *present = &d->plan->present;
+
+	for (size_t i = 0; i < present->topic_count; i++)
+		if (!spec_find_topic(d->wanted, present->topics[i].name))
+			return false;
+	return d->cluster->sections & SPEC_TOPICS;
+}
+
+static void diff_note_inheritance(struct diff *d, const struct spec_change *change)
+{
+	if (!d->options->config_of_topics || diff_lists_all_topics(d))
+		return;
+	for (size_t i = 0; i < change->config_count; i++) {
+		const struct spec_config_change *config = &change->configs[i];
+		const char *inherited = d->options->config_of_topics(config->name);
+
+		if (inherited)
+			NOTE(d, config->place,
+			     "%.*s also affects topics that are not in the input, unless they "
+			     "override %s",
+			     STR(config->name), inherited);
+	}
+}
+
 static void diff_brokers(struct diff *d)
 {
 	const struct spec *present = &d->plan->present;
@@ -555,6 +581,7 @@ static void diff_brokers(struct diff *d)
 			diff_configs(d, &change, want ? want->configs : none,
 				     have ? have->configs : none);
 			diff_drop_hidden(d, &change);
+			diff_note_inheritance(d, &change);
 			if (change.config_count > 0)
 				diff_add(d, &change);
 		}

@@ -686,3 +686,10 @@ last_records()
 	[ "$(overrides_of old)" = retention.ms=5000 ]
 	kavka apply old.yaml --dry-run
 }
+
+@test "apply: the plan notes a broker default that unlisted topics inherit" {
+	given <<<'topics: [{name: ledger}]'
+	spec short.yaml <<<'brokers: [{id: default, config: {log.retention.ms: 1h}}]'
+	run --separate-stderr -8 kavka apply short.yaml --dry-run
+	err_has "log.retention.ms also affects topics that are not in the input"
+}
