@@ -97,10 +97,27 @@ static int export_print(const struct spec *spec, enum spec_syntax syntax, struct
 	return rc;
 }
 
+/* Reports what the output lacks, and returns the exit code. */
+static int export_report(const struct run *run, const struct spec *spec)
+{
+	bool lacks_brokers = spec->sections & ~spec->scopes[0].sections & SPEC_BROKERS;
+	/* A broker that is down is routine, but not together with the controller. */
+	bool is_outage = spec->may_be_stale && lacks_brokers;
+
+	if (is_outage || !output_is_quiet())
+		spec_print_messages(run->name, &spec->notes);
+	if (spec->may_be_stale)
+		print_error("%s: the controller does not respond: recent changes may be missing, "
+			    "and a reassignment may inflate a replication factor\n",
+			    run->name);
+	return is_outage ? EXIT_PARTIAL : EXIT_OK;
+}
+
 static int export_run(struct run *run, void *data)
 {
 	const struct export_args *args = data;
 	struct spec_query query = {.is_for_pruning = true,
+				   .fails_fast = true,
 				   .skips_unsupported = args->selection.sections.count == 0};
 	struct err err = {0};
 	struct spec spec;
@@ -111,10 +128,10 @@ static int export_run(struct run *run, void *data)
 		rc = export_read(args, &query, &spec, &err);
 	if (rc == 0)
 		rc = export_print(&spec, args->json ? SPEC_JSON : SPEC_YAML, &err);
-	if (rc == 0 && !output_is_quiet())
-		spec_print_messages(run->name, &spec.notes);
+	if (rc == 0)
+		rc = export_report(run, &spec);
 	spec_fini(&spec);
 	if (rc == E_USAGE)
 		return help_usage(run, &err);
-	return rc < 0 ? help_failure(run, &err) : EXIT_OK;
+	return rc < 0 ? help_failure(run, &err) : rc;
 }

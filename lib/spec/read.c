@@ -153,12 +153,28 @@ static void read_drop_topics(struct spec *spec, const struct spec_query *query)
 	spec->topic_count = kept;
 }
 
+static void read_note_outage(const struct reader *r, unsigned sections, unsigned *complete)
+{
+	struct spec *spec = r->into;
+
+	for (size_t i = 0; sections & SPEC_BROKERS && i < r->missing_count; i++)
+		read_mark_partial(
+			spec, SPEC_BROKERS, complete,
+			arena_printf(&spec->arena,
+				     "broker configs may be missing: broker %d seems to be down",
+				     r->missing_ids[i]));
+	spec->may_be_stale = r->misses_controller;
+}
+
 int spec_read(struct spec *spec, struct client *client, const struct spec_query *query,
 	      struct err *err)
 {
 	const char *pattern = query->topic_pattern;
 	unsigned sections = query->sections & (pattern ? SPEC_TOPICS | SPEC_ACLS : SPEC_ALL);
-	struct reader r = {.into = spec, .client = client, .progress = query->progress};
+	struct reader r = {.into = spec,
+			   .client = client,
+			   .progress = query->progress,
+			   .fails_fast = query->fails_fast};
 	unsigned complete = SPEC_ALL, prefetched = sections;
 	struct admin_batch batch;
 	/* Checks the pattern before the first request. */
@@ -170,7 +186,7 @@ int spec_read(struct spec *spec, struct client *client, const struct spec_query 
 		prefetched |= SPEC_TOPICS;
 	if (sections & SPEC_TOPICS)
 		prefetched |= SPEC_ACLS; /* for read_check_visibility() */
-	admin_batch_init(&batch, client, false);
+	admin_batch_init(&batch, client, query->fails_fast);
 	reader_prefetch(&r, &batch, prefetched);
 	if (prefetched & SPEC_TOPICS)
 		rc = reader_topics(&r, STR_NULL, err);
@@ -180,9 +196,7 @@ int spec_read(struct spec *spec, struct client *client, const struct spec_query 
 		rc = read_check_topics(&r, query, &complete, err);
 	if (rc < 0)
 		goto done;
-	if (sections & SPEC_BROKERS && r.misses_broker)
-		read_mark_partial(spec, SPEC_BROKERS, &complete,
-				  "broker configs may be missing: a broker seems to be down");
+	read_note_outage(&r, sections, &complete);
 	spec_add_scope(spec, sections & complete, NULL);
 	spec->sections = sections;
 	rc = spec_select(spec, sections, pattern, err);

@@ -119,6 +119,20 @@ bool reader_is_refused(const struct err *err)
 	       (err->code == E_KAFKA && err->kafka_error == KERR_CLUSTER_AUTHORIZATION_FAILED);
 }
 
+static void reader_add_missing(struct reader *r, int32_t id)
+{
+	for (size_t i = 0; i < r->missing_count; i++)
+		if (r->missing_ids[i] == id)
+			return;
+
+	int32_t *ids = arena_array(&r->into->arena, r->missing_count + 1, sizeof(*ids));
+
+	for (size_t i = 0; i < r->missing_count; i++)
+		ids[i] = r->missing_ids[i];
+	ids[r->missing_count++] = id;
+	r->missing_ids = ids;
+}
+
 /* ---- Topics ---------------------------------------------------------------------------------- */
 
 /* The smallest replica count, which a reassignment of some partitions does not inflate. */
@@ -142,7 +156,8 @@ static int reader_take_topics(struct reader *r, const struct metadata_response *
 		const struct metadata_response_topic *topic = &response->topics[i];
 
 		for (int32_t k = 0; k < topic->partitions_count; k++)
-			r->misses_broker |= topic->partitions[k].offline_replicas_count > 0;
+			for (int32_t n = 0; n < topic->partitions[k].offline_replicas_count; n++)
+				reader_add_missing(r, topic->partitions[k].offline_replicas[n]);
 		if (topic->is_internal || filter_is_internal(topic->name) ||
 		    topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
 			continue;
@@ -184,8 +199,10 @@ static void reader_subtract_reassignments(struct reader *r)
 	struct call call = reader_reassignments_call(r);
 	const struct list_partition_reassignments_response *response = NULL;
 	struct err ignored = {0};
+	int rc = reader_call(r, &call, &ignored);
 
-	if (reader_call(r, &call, &ignored) == 0)
+	r->misses_controller = rc == E_TIMEOUT;
+	if (rc == 0)
 		response = call.response;
 	for (int32_t i = 0; response && i < response->topics_count; i++) {
 		const struct list_partition_reassignments_response_ongoing_topic_reassignment *t =
@@ -419,14 +436,15 @@ int reader_brokers(struct reader *r, struct err *err)
 	for (size_t i = 0; i < r->broker_count; i++)
 		names[i + 1] = reader_broker_name(r, r->broker_ids[i]);
 	query = reader_query(r, CONFIG_RESOURCE_BROKER, names, r->broker_count + 1);
-	admin_batch_init(&batch, r->client, false);
+	admin_batch_init(&batch, r->client, r->fails_fast);
 	admin_configs_start(&stream, &batch, &query);
 	rc = reader_next_broker(r, &stream, SPEC_BROKER_DEFAULT, err);
 	for (size_t i = 0; rc == 0 && i < r->broker_count; i++) {
 		rc = reader_next_broker(r, &stream, r->broker_ids[i], err);
 		/* A broker that has failed is listed until it is fenced. */
-		if (rc == E_NOT_FOUND) {
-			r->misses_broker = true;
+		if (rc == E_NOT_FOUND ||
+		    (r->fails_fast && (rc == E_TIMEOUT || rc == E_UNREACHABLE))) {
+			reader_add_missing(r, r->broker_ids[i]);
 			*err = (struct err){0};
 			rc = 0;
 		} else {

@@ -16,7 +16,11 @@ struct reader {
 	/* The live brokers, after reader_topics() or reader_broker_ids(). */
 	int32_t *broker_ids;
 	size_t broker_count;
-	bool misses_broker; /* replicas are offline, or a broker left during reader_brokers() */
+	/* Brokers that have offline replicas, or that reader_brokers() could not reach. */
+	int32_t *missing_ids;
+	size_t missing_count;
+	bool misses_controller;
+	bool fails_fast; /* as in admin_batch.h */
 	struct call *prefetched[4];
 	size_t prefetched_count;
 	struct admin_batch *batch; /* of these calls */

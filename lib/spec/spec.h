@@ -117,6 +117,7 @@ struct spec {
 	size_t topic_count, acl_count, quota_count, broker_count, scope_count;
 	size_t topic_cap, acl_cap, quota_cap, broker_cap, scope_cap;
 	struct spec_messages notes; /* what was left out while reading, and why */
+	bool may_be_stale;          /* the controller did not respond while it was read */
 	/* The strimzi.io/cluster label of the resources so far, which must all agree. */
 	struct spec_config strimzi_cluster;
 };
@@ -168,6 +169,7 @@ struct spec_query {
 	 * of one. */
 	bool is_for_pruning;
 	bool skips_topic_configs;
+	bool fails_fast; /* unavailable brokers are left out, as in client/admin_batch.h */
 	const struct filter *ignored;         /* topics that may well be hidden; may be NULL */
 	const struct spec_progress *progress; /* may be NULL */
 	/* Drops other topics before their configs are read, but not their ACLs; may be NULL. */

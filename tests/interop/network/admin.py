@@ -228,19 +228,23 @@ class Outage(ClusterTest):
             "log-dirs --json",
             "offsets --topic t --count",
             "transactions list",
+            "export",
         ]
         with ThreadPoolExecutor(len(lines)) as pool:
             return list(pool.map(lambda line: self.kavka(line, status), lines))
 
     def test_a_distant_cluster_is_no_outage(self):
         self.link.rtt_ms = 600
-        self.assertEqual([done.stderr for done in self.describe_all(0)], [""] * 5)
+        self.assertEqual([done.stderr for done in self.describe_all(0)], [""] * 6)
 
     def test_describes_print_what_is_known(self):
         self.nodes[0].send_signal(signal.SIGSTOP)
         self.nodes[2].send_signal(signal.SIGSTOP)
         self.nodes[3].kill()
-        topics, configs, log_dirs, offsets, transactions = self.describe_all(PARTIAL)
+        topics, configs, log_dirs, offsets, transactions, export = self.describe_all(PARTIAL)
+        self.assertRegex(export.stdout, r"(?s)partial: \[brokers\].*name: t\n")
+        for missing in ("broker 2", "broker 3", "the controller"):
+            self.assertIn(missing, export.stderr)
         self.assertIn("Partition: 2", topics.stdout)
         self.assertIn("cannot list the reassignments", topics.stderr)
         self.assertIn("configs for broker 1", configs.stdout)
