@@ -130,9 +130,17 @@ static bool run_is_selected(const struct restore *r, const struct backup_run *ru
 static int confine_settings(struct restore *r, struct err *err)
 {
 	struct str *names = arena_array(&r->job.run->arena, r->source.topic_count, sizeof(*names));
-	const struct spec_confinement to = {.own = names, .own_count = r->source.topic_count};
+	struct str *groups = arena_array(&r->job.run->arena, r->group_count, sizeof(*groups));
+	const struct spec_confinement to = {
+		.own = names,
+		.own_count = r->source.topic_count,
+		.groups = groups,
+		.group_count = r->group_count,
+	};
 	int rc = 0;
 
+	for (size_t i = 0; i < r->group_count; i++)
+		groups[i] = r->groups[i].name;
 	for (size_t i = 0; i < r->source.topic_count; i++)
 		names[i] = r->rows[i].target;
 	for (size_t i = 0; i < r->other_count && rc == 0; i++) {

@@ -36,7 +36,7 @@ struct migrate {
 	struct transfer *transfer;
 	struct signals signals;
 	struct progress progress;
-	uint64_t topics_hash; /* of the topic names when the settings were last applied */
+	uint64_t names_hash; /* of the topics and groups when the settings were last applied */
 	bool has_applied_settings, has_confined_settings;
 	bool may_miss_topics; /* the source's ACLs seem to hide some */
 
@@ -60,7 +60,7 @@ MUST_USE int checks_rights(struct migrate *m, struct err *err);
 enum settings_step { SETTINGS_CHECK, SETTINGS_SHOW, SETTINGS_APPLY };
 /* Returns the number of ACLs and quotas that differ, or an error. */
 MUST_USE int settings_run(struct migrate *m, enum settings_step step, struct err *err);
-/* Applies them once. If they were confined, it does so again whenever the set of topics changes,
+/* Applies them once. If they were confined, it does so again whenever topics or groups appear,
  * since a narrowed ACL does not cover new ones. */
 MUST_USE int settings_update(struct migrate *m, struct err *err);
 

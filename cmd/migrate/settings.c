@@ -12,7 +12,7 @@ static int settings_confine(struct migrate *m, struct spec *spec, struct err *er
 	struct transfer_topic *const *topics;
 	struct spec_confinement to = {.own_count = transfer_topics(m->transfer, &topics)};
 	struct metadata_response *source;
-	struct str *own, *related;
+	struct str *own, *related, *groups;
 	int rc = admin_metadata(m->source.client, NULL, 0, &spec->arena, &source, err);
 
 	if (rc < 0)
@@ -23,6 +23,9 @@ static int settings_confine(struct migrate *m, struct spec *spec, struct err *er
 	to.related = related = arena_array(&spec->arena, source->topics_count, sizeof(*related));
 	for (int32_t i = 0; i < source->topics_count; i++)
 		related[to.related_count++] = source->topics[i].name;
+	to.groups = groups = arena_array(&spec->arena, m->group_count, sizeof(*groups));
+	for (size_t i = 0; i < m->group_count; i++)
+		groups[to.group_count++] = m->groups[i].name;
 
 	size_t note_count = spec->notes.count;
 
@@ -83,8 +86,10 @@ int settings_update(struct migrate *m, struct err *err)
 	uint64_t hash = 0;
 
 	for (size_t i = 0; i < count; i++)
-		hash ^= hash_bytes(topics[i]->name.data, topics[i]->name.len);
-	if (m->has_applied_settings && (!m->has_confined_settings || hash == m->topics_hash))
+		hash += hash_bytes(topics[i]->name.data, topics[i]->name.len);
+	for (size_t i = 0; i < m->group_count; i++)
+		hash += hash_bytes(m->groups[i].name.data, m->groups[i].name.len);
+	if (m->has_applied_settings && (!m->has_confined_settings || hash == m->names_hash))
 		return 0;
 
 	int rc = settings_run(m, SETTINGS_APPLY, err);
@@ -92,6 +97,6 @@ int settings_update(struct migrate *m, struct err *err)
 	if (rc < 0)
 		return rc;
 	m->has_applied_settings = true;
-	m->topics_hash = hash;
+	m->names_hash = hash;
 	return 0;
 }

@@ -1,14 +1,47 @@
 #include "spec/confine.h"
 
-#include "spec/plan.h"
+#include "client/admin_group.h"
+#include "spec/spec_int.h"
 
 #include <stdlib.h>
 
+/* Sorted. */
+struct names {
+	struct str *items;
+	size_t count;
+};
+
+/* The resources of one type. Only topics and groups have names here. */
+struct resources {
+	struct names own, related, unrelated;
+	bool may_be_hidden; /* the target may have more unrelated ones */
+};
+
 struct confining {
 	struct spec *spec;
-	struct spec target; /* of its topics, only the unrelated ones */
-	bool may_hide_topics;
+	struct spec target;
+	struct resources resources[ACL_RESOURCE_COUNT];
 };
+
+static struct names names_of(const struct str *items, size_t count, struct arena *arena)
+{
+	struct names names = {arena_array(arena, count + 1, sizeof(*items)), count};
+
+	for (size_t i = 0; i < count; i++)
+		names.items[i] = items[i];
+	qsort(names.items, count, sizeof(*items), str_order);
+	return names;
+}
+
+static bool names_have(struct names names, struct str name)
+{
+	return names.count > 0 && bsearch(&name, names.items, names.count, sizeof(name), str_order);
+}
+
+static bool is_related(const struct resources *resources, struct str name)
+{
+	return names_have(resources->own, name) || names_have(resources->related, name);
+}
 
 static void note_withheld(struct confining *c, const char *setting, const char *result)
 {
@@ -93,19 +126,30 @@ static struct str prefix_of(const struct acl *acl)
 	return acl->pattern_type == ACL_PREFIXED ? acl->name : STR_LIT("");
 }
 
-static bool matches_unrelated(const struct confining *c, const struct acl *acl)
+static bool is_broad(const struct acl *acl)
 {
-	const struct spec *target = &c->target;
+	return acl->pattern_type == ACL_PREFIXED || str_is(acl->name, ACL_ANYTHING);
+}
+
+static bool matches_any(const struct acl *acl, struct names names)
+{
 	struct str prefix = prefix_of(acl);
 
-	if (acl->resource_type != ACL_TOPIC)
-		return false;
-	if (spec_acl_is_for_one_topic(acl))
-		return spec_find_topic(target, acl->name);
-	if (prefix.len == 0 && c->may_hide_topics)
+	if (!is_broad(acl))
+		return names_have(names, acl->name);
+	return names.count > 0 &&
+	       bsearch(&prefix, names.items, names.count, sizeof(prefix), spec_prefix_order);
+}
+
+static bool matches_unrelated(const struct confining *c, const struct acl *acl)
+{
+	const struct resources *resources = &c->resources[acl->resource_type];
+
+	if (acl->resource_type == ACL_CLUSTER || str_is(acl->name, ACL_ANYTHING))
 		return true;
-	return target->topic_count > 0 && bsearch(&prefix, target->topics, target->topic_count,
-						  sizeof(*target->topics), spec_prefix_order);
+	if (resources->may_be_hidden)
+		return is_broad(acl) || !is_related(resources, acl->name);
+	return matches_any(acl, resources->unrelated);
 }
 
 static bool has_acl(const struct spec *spec, const struct spec_acl *acl)
@@ -120,32 +164,30 @@ static void add_narrowed(struct spec *spec, struct spec_acl broad, int8_t patter
 {
 	struct str prefix = prefix_of(&broad.acl);
 
-	if (spec_prefix_order(&prefix, &name) != 0)
+	/* No literal ACL can stand for the group ids "" and "*". */
+	if (name.len == 0 || str_is(name, ACL_ANYTHING) || spec_prefix_order(&prefix, &name) != 0)
 		return;
 	broad.acl.pattern_type = pattern_type;
 	broad.acl.name = str_dup(&spec->arena, name);
 	*spec_add_acl(spec) = broad;
 }
 
-/* These cannot be narrowed: the group and transactional ids that clients will use are unknown. */
-static void note_other_wildcards(struct confining *c)
+/* The first `kept_count` ACLs of the spec are those that remain as they are. */
+static void narrow(struct confining *c, const struct spec_acl *broad, size_t kept_count)
 {
-	struct spec *spec = c->spec;
+	struct names own = c->resources[broad->acl.resource_type].own;
 
-	for (size_t i = 0; i < spec->acl_count; i++) {
-		const struct acl *acl = &spec->acls[i].acl;
-		const struct spec_change change = {.section = SPEC_ACLS, .acl = acl};
+	for (size_t i = 0; i < own.count; i++)
+		add_narrowed(c->spec, *broad, ACL_LITERAL, own.items[i]);
+	for (size_t i = 0; i < kept_count; i++) {
+		const struct acl inner = c->spec->acls[i].acl;
 
-		if (acl->resource_type == ACL_TOPIC || !str_is(acl->name, ACL_ANYTHING) ||
-		    has_acl(&c->target, &spec->acls[i]))
-			continue;
-		spec_message_add(&spec->notes, &spec->arena, (struct spec_place){0},
-				 "%s also affects the clients of other topics (see --exclude acls)",
-				 spec_change_text(&c->target.arena, &change));
+		if (inner.resource_type == broad->acl.resource_type)
+			add_narrowed(c->spec, *broad, inner.pattern_type, inner.name);
 	}
 }
 
-static void confine_acls(struct confining *c, const struct spec_confinement *to)
+static void confine_acls(struct confining *c)
 {
 	struct arena *arena = &c->target.arena;
 	struct spec *spec = c->spec;
@@ -159,42 +201,69 @@ static void confine_acls(struct confining *c, const struct spec_confinement *to)
 			withheld[withheld_count++] = spec->acls[i];
 	}
 	spec->acl_count = kept;
-	note_other_wildcards(c);
 	for (size_t i = 0; i < withheld_count; i++) {
 		const struct spec_change change = {.section = SPEC_ACLS, .acl = &withheld[i].acl};
+		size_t count = spec->acl_count;
 
-		if (spec_acl_is_for_one_topic(change.acl)) {
-			note_withheld(c, spec_change_text(arena, &change), "not applied");
-			continue;
-		}
-		note_withheld(c, spec_change_text(arena, &change), "narrowed to the copied ones");
-		for (size_t j = 0; j < to->own_count; j++)
-			add_narrowed(spec, withheld[i], ACL_LITERAL, to->own[j]);
-		for (size_t j = 0; j < kept; j++) {
-			const struct acl inner = spec->acls[j].acl;
-
-			if (inner.resource_type == ACL_TOPIC)
-				add_narrowed(spec, withheld[i], inner.pattern_type, inner.name);
-		}
+		if (is_broad(change.acl))
+			narrow(c, &withheld[i], kept);
+		note_withheld(c, spec_change_text(arena, &change),
+			      spec->acl_count > count ? "narrowed to the copied ones"
+						      : "not applied");
 	}
 }
 
 /* ---- The target ------------------------------------------------------------------------------ */
 
-static void ignore_topics(struct spec *spec, const struct str *names, size_t count)
-{
-	for (size_t i = 0; i < count; i++) {
-		struct spec_topic *topic = spec_find_topic(spec, names[i]);
-
-		if (topic)
-			topic->is_ignored = true;
-	}
-}
-
 /* A managed cluster has such topics from the start, and Metadata does not mark them as internal. */
 static bool is_system_topic(struct str name)
 {
 	return name.len >= 2 && memcmp(name.data, "__", 2) == 0;
+}
+
+static void target_take_topics(struct confining *c, const struct spec_confinement *to)
+{
+	struct resources *topics = &c->resources[ACL_TOPIC];
+	struct spec *target = &c->target;
+
+	topics->own = names_of(to->own, to->own_count, &target->arena);
+	topics->related = names_of(to->related, to->related_count, &target->arena);
+	topics->may_be_hidden =
+		target->scope_count == 0 || !(target->scopes[0].sections & SPEC_TOPICS);
+	topics->unrelated.items =
+		arena_array(&target->arena, target->topic_count + 1, sizeof(struct str));
+	for (size_t i = 0; i < target->topic_count; i++) {
+		struct str name = target->topics[i].name;
+
+		if (!is_related(topics, name) && !is_system_topic(name))
+			topics->unrelated.items[topics->unrelated.count++] = name;
+	}
+}
+
+static bool target_is_shared(const struct confining *c)
+{
+	return c->resources[ACL_TOPIC].unrelated.count > 0 || c->resources[ACL_TOPIC].may_be_hidden;
+}
+
+/* A principal that may read the ACLs may also list all groups. */
+static int target_read_groups(struct confining *c, struct client *client,
+			      const struct spec_confinement *to, struct err *err)
+{
+	struct resources *groups = &c->resources[ACL_GROUP];
+	struct arena *arena = &c->target.arena;
+	struct group_listing all;
+	int rc = admin_groups_list(client, false, arena, &all, err);
+
+	if (rc < 0)
+		return rc;
+	groups->own = names_of(to->groups, to->group_count, arena);
+	groups->may_be_hidden = all.failure_count > 0;
+	groups->unrelated.items = arena_array(arena, all.count + 1, sizeof(struct str));
+	for (size_t i = 0; i < all.count; i++)
+		if (!is_related(groups, all.groups[i].id))
+			groups->unrelated.items[groups->unrelated.count++] = all.groups[i].id;
+	qsort(groups->unrelated.items, groups->unrelated.count, sizeof(struct str), str_order);
+	return 0;
 }
 
 static int target_read(struct confining *c, struct client *client,
@@ -206,21 +275,14 @@ static int target_read(struct confining *c, struct client *client,
 		.is_for_pruning = true,
 		.skips_topic_configs = true,
 	};
-	struct spec *target = &c->target;
-	size_t kept = 0;
-	int rc = spec_read(target, client, &query, err);
+	int rc = spec_read(&c->target, client, &query, err);
 
 	if (rc < 0)
 		return rc;
-	c->may_hide_topics =
-		target->scope_count == 0 || !(target->scopes[0].sections & SPEC_TOPICS);
-	ignore_topics(target, to->own, to->own_count);
-	ignore_topics(target, to->related, to->related_count);
-	for (size_t i = 0; i < target->topic_count; i++)
-		if (!target->topics[i].is_ignored && !is_system_topic(target->topics[i].name))
-			target->topics[kept++] = target->topics[i];
-	target->topic_count = kept;
-	return 0;
+	target_take_topics(c, to);
+	if (!target_is_shared(c) || !(c->target.sections & SPEC_ACLS))
+		return 0;
+	return target_read_groups(c, client, to, err);
 }
 
 int spec_confine(struct spec *spec, struct client *target, const struct spec_confinement *to,
@@ -233,12 +295,12 @@ int spec_confine(struct spec *spec, struct client *target, const struct spec_con
 		return 0;
 	spec_init(&c.target);
 	rc = target_read(&c, target, to, err);
-	if (rc == 0 && (c.target.topic_count > 0 || c.may_hide_topics)) {
+	if (rc == 0 && target_is_shared(&c)) {
 		confine_brokers(&c);
 		confine_quotas(&c);
 		/* Otherwise the plan skips or refuses them all. */
 		if (c.target.sections & SPEC_ACLS)
-			confine_acls(&c, to);
+			confine_acls(&c);
 		rc = spec_sort(spec, err);
 	}
 	spec_fini(&c.target);

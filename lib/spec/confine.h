@@ -4,22 +4,24 @@
  *
  *	- the default configs of its brokers;
  *	- the quotas of default entities, which limit every client;
- *	- the ACLs that match such a topic. A wildcard or prefixed one is repeated for the job's own
- *	  topics and for each remaining pattern within it, so no Allow loses a Deny that limits it.
+ *	- the ACLs that may match an unrelated topic or group, wildcards, and the ACLs on the
+ *	  cluster. Even an Allow locks others out under allow.everyone.if.no.acl.found.
  *
- * Wildcard ACLs on other resources are kept, with a note.
+ * A wildcard or prefixed ACL is repeated for the job's own topics or groups and for each remaining
+ * pattern within it, so no Allow loses a Deny that limits it.
  * A setting that the target has already is not reported. */
 #ifndef KAVKA_SPEC_CONFINE_H
 #define KAVKA_SPEC_CONFINE_H
 
 #include "spec/spec.h"
 
-/* Borrows the names, which may be in any order. Every other topic is unrelated, unless its name
- * begins with two underscores. */
+/* Borrows the names, which may be in any order. Every other group is unrelated, and so is every
+ * other topic unless its name begins with two underscores. */
 struct spec_confinement {
 	const struct str *own;     /* the topics that the job writes, whether or not they exist */
 	const struct str *related; /* further topics that the settings may affect */
-	size_t own_count, related_count;
+	const struct str *groups;  /* those that the job moves */
+	size_t own_count, related_count, group_count;
 };
 
 /* Adds a line to spec->notes for each withheld setting, which names the option --cluster-wide.

@@ -19,8 +19,6 @@ struct diff_cluster {
 /* Fills the plan's changes, problems and notes. No I/O. */
 void diff_specs(struct spec_plan *plan, const struct spec *wanted,
 		const struct diff_cluster *cluster, const struct spec_plan_options *options);
-/* Whether the broker parses `wanted` to the value that it has. */
-bool diff_value_equals(const struct spec_config *present, struct str wanted);
 
 /* ---- order.c --------------------------------------------------------------------------------- */
 
@@ -89,10 +87,5 @@ MUST_USE int batch_run_step(struct batch_run *run, const struct step *step, stru
 /* Waits until every broker reports the changes in run->last; adds a note if one does not.
  * 0 or E_INTERRUPTED. */
 MUST_USE int settle_changes(const struct batch_run *run, struct err *err);
-
-/* ---- print.c --------------------------------------------------------------------------------- */
-
-/* "topic orders", "acl allow User:alice Read on Topic orders" */
-const char *spec_change_text(struct arena *arena, const struct spec_change *change);
 
 #endif

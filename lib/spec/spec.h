@@ -272,6 +272,8 @@ void spec_plan_fini(struct spec_plan *plan);
 MUST_USE int spec_apply(struct spec_plan *plan, struct client *client,
 			const struct spec_progress *progress, struct err *err);
 
+/* "topic orders", "acl allow User:alice Read on Topic orders" */
+const char *spec_change_text(struct arena *arena, const struct spec_change *change);
 /* Prints the changes to stdout like a diff; nothing if there are none. */
 void spec_plan_print(const struct spec_plan *plan);
 /* Prints one JSON object per change; `has_results` after spec_apply(). */

@@ -56,6 +56,8 @@ const char *spec_topic_name_fault(struct str name);
 const char *spec_topic_owner(const struct spec *cluster, struct str topic);
 /* Whether a reassignment sets and removes this config. */
 bool spec_config_is_throttle(struct str name);
+/* Whether the broker parses `wanted` to the value that it has. */
+bool diff_value_equals(const struct spec_config *present, struct str wanted);
 /* The one spelling of a quota's value. */
 struct str spec_quota_value(struct arena *arena, double value);
 

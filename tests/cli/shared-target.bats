@@ -83,7 +83,7 @@ withholds_settings()
 	run -0 --separate-stderr "$1"
 	err_has "consumer_byte_rate=9000000 could affect other topics"
 	err_has "acl deny User:eve Read on Topic * could affect other topics"
-	err_has "on Group * also affects the clients of other topics"
+	err_has "on Group * could affect other topics"
 	[[ "$(to export --only quotas)" != *consumer_byte_rate* ]]
 	[ -z "$(acls_of ann)" ]
 	[ "$(acls_of '*')" = cl:PREFIXED ]
@@ -157,4 +157,31 @@ withholds_settings()
 	restore --exclude brokers
 	restore
 	to export --only brokers | grep log.retention.ms
+}
+
+# keeps_others_in COMMAND
+keeps_others_in()
+{
+	local ann=(acls --add --allow-principal User:ann --operation All)
+
+	to topics create ledger -p 1 --wait
+	to topics create wages -p 1 --wait
+	to groups reset audit --topic ledger --to-earliest --execute
+	to acls --add --allow-principal User:hr --operation All --topic wages
+	from groups reset web --topic clicks --to-earliest --execute
+	from "${ann[@]}" --group '*' --group audit --transactional-id '*' --cluster --topic wages
+	from "${ann[@]}" --group au --group new --topic wa --resource-pattern-type prefixed
+	wait_for 60 eval '! to topics --list | grep -q wages'
+	wait_for 60 eval 'from acls --list | grep -q name=wa,'
+	"$1"
+	[ "$(acls_of ann)" = "new:PREFIXED web:LITERAL" ]
+	to groups reset audit --topic ledger --to-latest --execute
+}
+
+@test "restore: ACLs reach neither other groups nor hidden topics" {
+	keeps_others_in restore
+}
+
+@test "migrate: ACLs reach neither other groups nor hidden topics" {
+	keeps_others_in migrate
 }
