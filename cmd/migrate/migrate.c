@@ -137,7 +137,7 @@ static int migrate_options(struct migrate *m, struct err *err)
 
 static int migrate_connect(struct migrate *m, struct err *err)
 {
-	struct client_options shared = {.name = "kavka-migrate"};
+	struct client_options shared = {.name = MIGRATE_CLIENT_ID};
 	struct cluster_args target = m->args->target;
 	const char *to = m->args->to && *m->args->to ? m->args->to : NULL;
 	struct client_config *config;

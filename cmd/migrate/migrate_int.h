@@ -15,6 +15,8 @@
 #include "format/filter.h"
 #include "transfer/verify.h"
 
+#define MIGRATE_CLIENT_ID "kavka-migrate"
+
 struct migrate_args {
 	struct cluster_args cluster, target;
 	struct output_args output;

@@ -4,6 +4,7 @@
 
 #include "base/map.h"
 #include "client/admin.h"
+#include "client/rights.h"
 #include "spec/confine.h"
 
 /* All of the source's topics count as related, since other runs may have migrated them. */
@@ -32,6 +33,36 @@ static int settings_confine(struct migrate *m, struct spec *spec, struct err *er
 	rc = spec_confine(spec, m->target.client, &to, err);
 	m->has_confined_settings |= spec->notes.count > note_count;
 	return rc;
+}
+
+static bool quota_may_match(const struct spec_quota *quota, enum spec_entity entity,
+			    const char *name)
+{
+	struct str wanted = quota->names[entity];
+
+	return !quota->has[entity] || str_is_null(wanted) || !name || str_is(wanted, name);
+}
+
+/* Drops the quotas that may apply to our own client, and returns their number. */
+static size_t settings_defer_quotas(const struct migrate *m, struct spec *spec)
+{
+	const char *client_id = client_config_str(m->target.config, CC_CLIENT_ID);
+	const char *user = rights_user(m->target.config, &spec->arena);
+	size_t count = spec->quota_count;
+
+	if (!client_id || !*client_id)
+		client_id = MIGRATE_CLIENT_ID;
+	if (strcmp(user, "NAME") == 0)
+		user = NULL; /* only the broker knows it */
+	spec->quota_count = 0;
+	for (size_t i = 0; i < count; i++) {
+		const struct spec_quota quota = spec->quotas[i];
+
+		if (quota.has[SPEC_IP] || !quota_may_match(&quota, SPEC_USER, user) ||
+		    !quota_may_match(&quota, SPEC_CLIENT_ID, client_id))
+			spec->quotas[spec->quota_count++] = quota;
+	}
+	return count - spec->quota_count;
 }
 
 static int settings_plan(struct migrate *m, const struct spec *spec, enum settings_step step,
@@ -69,6 +100,10 @@ int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 	rc = spec_read(&spec, m->source.client, &query, err);
 	if (rc == 0 && spec.acl_count + spec.quota_count > 0 && !m->args->cluster_wide)
 		rc = settings_confine(m, &spec, err);
+	if (rc == 0 && m->args->follow && settings_defer_quotas(m, &spec) > 0 &&
+	    step != SETTINGS_APPLY)
+		migrate_note(m, "quotas that could throttle the migration are left to a run "
+				"without --follow");
 	if (rc == 0 && step != SETTINGS_APPLY)
 		spec_print_messages(m->run->name, &spec.notes);
 	if (rc == 0 && spec.acl_count + spec.quota_count > 0)

@@ -185,3 +185,20 @@ keeps_others_in()
 @test "migrate: ACLs reach neither other groups nor hidden topics" {
 	keeps_others_in migrate
 }
+
+@test "migrate: --follow leaves the quotas that would throttle it to the last run" {
+	from apply - <<-'END'
+		version: 1
+		quotas:
+		  - {defaultClientId: true, config: {producer_byte_rate: 7000000}}
+		  - {clientId: kavka-migrate, config: {producer_byte_rate: 7000000}}
+		  - {user: ANONYMOUS, config: {producer_byte_rate: 7000000}}
+		  - {user: ann, config: {producer_byte_rate: 8000000}}
+	END
+	"$KAVKA_BIN" migrate -b "$SOURCE" --to "$TARGET" --follow --checkpoint-ms 50 3>&- &
+	follower=$!
+	wait_for 60 eval 'to export --only quotas | grep -q 8000000'
+	[[ "$(to export --only quotas)" != *7000000* ]]
+	migrate
+	[ "$(to export --only quotas | grep -c 7000000)" -eq 3 ]
+}
