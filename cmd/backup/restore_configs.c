@@ -382,18 +382,56 @@ static int configure_chunk(const struct configuring *c, size_t *next, struct are
 	return rc;
 }
 
+/* Includes the brokers that are restarting, as far as the targets have or get replicas there. */
+static int cluster_count_brokers(struct configuring *c, const struct metadata_response *targets,
+				 struct err *err)
+{
+	const struct restore *r = c->restore;
+	struct str widest = STR_NULL;
+	int16_t factor = 0;
+
+	c->broker_count = targets->brokers_count;
+	for (int32_t i = 0; i < targets->topics_count; i++)
+		if (targets->topics[i].partitions_count > 0)
+			c->broker_count = MAX(c->broker_count,
+					      targets->topics[i].partitions->replica_nodes_count);
+	for (size_t i = 0; i < r->source.topic_count; i++) {
+		int16_t wanted = r->source.topics[i].listing.replication_factor;
+
+		if (restore_transfer_topic(r, i)->is_created && wanted > factor) {
+			widest = r->rows[i].target;
+			factor = wanted;
+		}
+	}
+	return targets_count_brokers(r->job.connection.client, widest, factor, &c->broker_count,
+				     c->arena, err);
+}
+
+static int cluster_inspect(struct configuring *c, struct err *err)
+{
+	const struct restore *r = c->restore;
+	struct str *names = arena_array(c->arena, r->source.topic_count + 1, sizeof(*names));
+	struct metadata_response *targets;
+
+	for (size_t i = 0; i < r->source.topic_count; i++)
+		names[i] = r->rows[i].target;
+
+	int rc = admin_metadata(r->job.connection.client, names, r->source.topic_count, c->arena,
+				&targets, err);
+
+	return rc < 0 ? rc : cluster_count_brokers(c, targets, err);
+}
+
 int restore_configure(struct restore *r, struct err *err)
 {
 	struct rights rights;
 	struct configuring c = {.restore = r, .arena = &r->job.run->arena, .rights = &rights};
 	size_t count = r->source.topic_count;
-	struct metadata_response *metadata;
 	struct arena scratch;
-	int rc = admin_metadata(r->job.connection.client, &STR_NULL, 0, c.arena, &metadata, err);
+	int rc = cluster_inspect(&c, err);
 
 	if (rc < 0)
 		return rc;
-	c.broker_count = metadata->brokers_count;
 	rights_init(&rights, c.arena);
 	for (size_t i = 0; i < r->other_count; i++) {
 		spec_fit_brokers(&c, &r->others[i]);

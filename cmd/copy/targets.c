@@ -119,7 +119,7 @@ static int target_adjust(void *ctx, struct target_topic *topic, struct arena *ar
 	return 0;
 }
 
-static void target_created(void *ctx, const struct target_topic *topic, const char *omitted UNUSED)
+static void target_created(void *ctx, const struct target_topic *topic, const char *omitted)
 {
 	struct copying *c = ctx;
 	struct copy_topic *t = topic->owner;
@@ -131,6 +131,8 @@ static void target_created(void *ctx, const struct target_topic *topic, const ch
 		c->plan[i]->is_model = true;
 	copying_note(c, "made topic %.*s with %d partition%s", STR(topic->name), t->part_count,
 		     t->part_count == 1 ? "" : "s");
+	if (*omitted)
+		copying_note(c, "%.*s is created without %s", STR(topic->name), omitted);
 }
 
 int targets_create_missing(struct copying *c, struct copy_topic *const *topics, size_t count,

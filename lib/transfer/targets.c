@@ -36,7 +36,6 @@ static const char *const local_configs[] = {
 /* These are carried only to a target that replaces its source. */
 static const char *const replacement_configs[] = {
 	FUTURE_LIMIT,
-	"min.insync.replicas",
 	"unclean.leader.election.enable",
 	NULL,
 };
@@ -204,6 +203,23 @@ static int defaults_read(struct defaults *out, struct client *client, struct str
 	return rc;
 }
 
+int targets_count_brokers(struct client *client, struct str name, int16_t wanted, int32_t *count,
+			  struct arena *arena, struct err *err)
+{
+	for (int16_t factor = wanted; factor > *count; factor--) {
+		const struct create_topics_request_creatable_topic topic = {
+			.name = name, .num_partitions = 1, .replication_factor = factor};
+		struct create_topics_response *response;
+		int rc = client_create_topics(client, &topic, 1, true, arena, &response, err);
+
+		if (rc < 0)
+			return rc;
+		if (response->topics_count == 1 && !response->topics->error_code)
+			*count = factor;
+	}
+	return 0;
+}
+
 /* The value without the topic's override, which is the first synonym. The second may have another
  * unit, as log.retention.hours has: that costs only a needless override. */
 static struct str inherited_value(const struct describe_configs_response_resource_result *config)
@@ -270,6 +286,15 @@ static bool config_is_too_small(const struct transfer_config *config,
 	       str_is_null(defaults_get(defaults, STR_LIT("message.format.version")));
 }
 
+/* A plain copy keeps the source's guarantee, but does not go down to a single replica. */
+static bool min_isr_fits(const struct target_topic *topic, int64_t min_isr,
+			 const struct defaults *defaults)
+{
+	if (topic->replication_factor > 0)
+		return min_isr <= topic->replication_factor;
+	return min_isr > 1 && min_isr <= defaults->topic.replication_factor;
+}
+
 static bool config_is_carried(const struct target_topic *topic,
 			      const struct transfer_config *config, const struct defaults *defaults)
 {
@@ -283,7 +308,7 @@ static bool config_is_carried(const struct target_topic *topic,
 	     str_is_null(defaults_get(defaults, config->name))))
 		return false;
 	if (str_is(config->name, "min.insync.replicas") &&
-	    topic_configs_limit(&topic->source, "min.insync.replicas") > topic->replication_factor)
+	    !min_isr_fits(topic, limit_of(config->value), defaults))
 		return false;
 	return !config->is_inherited ||
 	       (topic_config_is_preserved(config->name) &&
@@ -355,6 +380,30 @@ static int target_refuse(const struct targets_creation *how, const struct target
 	return how->refused ? how->refused(how->ctx, topic, err) : err->code;
 }
 
+static int targets_fit_factors(const struct targets_creation *how, struct target_topic *topics,
+			       size_t count, const struct defaults *defaults, struct arena *arena,
+			       struct err *err)
+{
+	const struct target_topic *widest = topics;
+	int32_t broker_count = how->broker_count;
+
+	for (size_t i = 1; i < count; i++)
+		if (topics[i].replication_factor > widest->replication_factor)
+			widest = &topics[i];
+
+	int rc = targets_count_brokers(how->to, widest->name, widest->replication_factor,
+				       &broker_count, arena, err);
+
+	for (size_t i = 0; i < count; i++) {
+		int32_t possible = MIN((int32_t)topics[i].replication_factor, broker_count);
+
+		if (topics[i].replication_factor > 0)
+			topics[i].replication_factor =
+				(int16_t)MAX(possible, (int32_t)defaults->topic.replication_factor);
+	}
+	return rc;
+}
+
 static int targets_create_chunk(const struct targets_creation *how, struct target_topic *topics,
 				size_t count, struct arena *arena, struct err *err)
 {
@@ -370,13 +419,11 @@ static int targets_create_chunk(const struct targets_creation *how, struct targe
 		rc = defaults_read(&defaults, how->to, topics[0].name, arena, err);
 	if (rc == 0)
 		rc = defaults_correct(&defaults, how->to, how->sample, arena, err);
+	if (rc == 0)
+		rc = targets_fit_factors(how, topics, count, &defaults, arena, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		struct target_topic *topic = &topics[i];
-		int32_t possible = MIN((int32_t)topic->replication_factor, how->broker_count);
 
-		if (topic->replication_factor > 0)
-			topic->replication_factor =
-				(int16_t)MAX(possible, (int32_t)defaults.topic.replication_factor);
 		if (how->adjust)
 			rc = how->adjust(how->ctx, topic, arena, err);
 		if (rc == 0 && topic_configs_check(&topic->source, err) < 0)

@@ -43,7 +43,7 @@ struct targets_creation {
 	struct client
 		*from; /* is asked for the configs of each source.topic; NULL: they are given */
 	struct client *to;
-	int32_t broker_count; /* of `to`; needed for replication factors */
+	int32_t broker_count; /* the live ones of `to`; needed for replication factors */
 	/* A topic of `to` that shows its brokers' defaults. If it is empty, missing or hidden, the
 	 * targets get an override wherever a default could lose their records. */
 	struct str sample;
@@ -61,6 +61,12 @@ struct targets_creation {
 
 MUST_USE int targets_create(const struct targets_creation *how, struct target_topic *topics,
 			    size_t count, struct err *err);
+
+/* Raises *count, at first the number of live brokers, to the highest replication factor up to
+ * `wanted` that the cluster accepts for the missing topic `name`. Metadata omits a broker that is
+ * restarting, but a KRaft controller still assigns replicas to it. Changes nothing. */
+MUST_USE int targets_count_brokers(struct client *client, struct str name, int16_t wanted,
+				   int32_t *count, struct arena *arena, struct err *err);
 
 struct target_growth {
 	struct str name;
