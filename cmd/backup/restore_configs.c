@@ -14,6 +14,7 @@
 #include "client/rights.h"
 #include "output/print.h"
 #include "transfer/conflict.h"
+#include "transfer/survey.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -158,6 +159,32 @@ static void configs_keep_records(const struct configuring *c, const struct repor
 	if (oldest_ms >= 0)
 		configs_lift(c, row, wanted, "retention.ms", clock_wall_ms() - oldest_ms);
 	configs_lift(c, row, wanted, "retention.bytes", largest_bytes);
+}
+
+/* Records in partitions that the backup lacks are not ours to expire or compact sooner. */
+static int configs_keep_others(const struct configuring *c, size_t index,
+			       const struct topic_configs *present, struct err *err)
+{
+	static const char *const names[] = {"cleanup.policy", "retention.ms", "retention.bytes",
+					    "min.compaction.lag.ms", "delete.retention.ms"};
+	const struct restore *r = c->restore;
+	struct topic_configs *wanted = &r->configs[index];
+	int rc = survey_extra_partitions(r->job.transfer, restore_transfer_topic(r, index), err);
+
+	for (size_t i = 0; rc > 0 && i < ARRAY_LEN(names); i++) {
+		struct transfer_config *ours = topic_configs_find(wanted, str_of(names[i]));
+		struct str value = topic_configs_get(present, names[i]);
+
+		if (!ours || str_is_null(value) || str_eq(ours->value, value) ||
+		    topic_configs_limit(wanted, names[i]) > topic_configs_limit(present, names[i]))
+			continue;
+		print_error("%s: %s keeps %s=%.*s instead of %.*s: it has records in partitions "
+			    "that the backup lacks\n",
+			    r->job.run->name, r->rows[index].target.data, names[i], STR(value),
+			    STR(ours->value));
+		ours->value = str_dup(c->arena, value);
+	}
+	return MIN(rc, 0);
 }
 
 /* ---- Specs ----------------------------------------------------------------------------------- */
@@ -339,8 +366,12 @@ static int configure_topic(const struct configuring *c, size_t index,
 	source.items = arena_array(c->arena, wanted->count, sizeof(*source.items));
 	for (size_t i = 0; i < wanted->count; i++)
 		source.items[i] = wanted->items[i];
-	if (present)
+	if (present) {
 		configs_merge(c, wanted, present);
+		rc = configs_keep_others(c, index, present, err);
+		if (rc < 0)
+			return rc;
+	}
 	configs_fit_replicas(wanted, r->source.topics[index].listing.replication_factor);
 	configs_fit_brokers(c, row, wanted);
 	configs_keep_records(c, row, wanted);

@@ -202,3 +202,13 @@ keeps_others_in()
 	migrate
 	[ "$(to export --only quotas | grep -c 7000000)" -eq 3 ]
 }
+
+@test "restore: a backup with records does not expire those of additional partitions" {
+	from configs --alter --topic clicks --add-config retention.bytes=5000000
+	wait_for 60 eval 'from export clicks | grep -q retention.bytes'
+	to topics create clicks -p 2 --wait
+	seq 3 | to producer clicks --partition 1
+	restore
+	has clicks retention.ms=604800000
+	has clicks retention.bytes=-1
+}
