@@ -246,7 +246,13 @@ static int apply_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = connect_admin(&connection, &a.args->cluster, &err);
 	if (rc == 0) {
+		/* For pruning, a name that the files lack is one to delete. */
+		bool is_matched = a.args->prune ||
+				  selection_check(&a.args->selection, run, &a.spec, a.args->json);
+
 		code = apply_execute(&a, connection.client);
+		if (code == EXIT_OK && !is_matched)
+			code = EXIT_PARTIAL;
 		spec_plan_fini(&a.plan);
 		connect_close(&connection);
 	} else {

@@ -98,11 +98,12 @@ static int export_print(const struct spec *spec, enum spec_syntax syntax, struct
 }
 
 /* Reports what the output lacks, and returns the exit code. */
-static int export_report(const struct run *run, const struct spec *spec)
+static int export_report(struct run *run, const struct export_args *args, const struct spec *spec)
 {
 	bool lacks_brokers = spec->sections & ~spec->scopes[0].sections & SPEC_BROKERS;
 	/* A broker that is down is routine, but not together with the controller. */
 	bool is_outage = spec->may_be_stale && lacks_brokers;
+	bool is_matched = selection_check(&args->selection, run, spec, false);
 
 	if (is_outage || !output_is_quiet())
 		spec_print_messages(run->name, &spec->notes);
@@ -110,7 +111,7 @@ static int export_report(const struct run *run, const struct spec *spec)
 		print_error("%s: the controller does not respond: recent changes may be missing, "
 			    "and a reassignment may inflate a replication factor\n",
 			    run->name);
-	return is_outage ? EXIT_PARTIAL : EXIT_OK;
+	return is_outage || !is_matched ? EXIT_PARTIAL : EXIT_OK;
 }
 
 static int export_run(struct run *run, void *data)
@@ -129,7 +130,7 @@ static int export_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = export_print(&spec, args->json ? SPEC_JSON : SPEC_YAML, &err);
 	if (rc == 0)
-		rc = export_report(run, &spec);
+		rc = export_report(run, args, &spec);
 	spec_fini(&spec);
 	if (rc == E_USAGE)
 		return help_usage(run, &err);

@@ -1,6 +1,9 @@
 #include "cmd/apply/apply_int.h"
 
 #include "base/text_list.h"
+#include "format/topic_selection.h"
+#include "output/json_out.h"
+#include "output/print.h"
 
 static const char *selection_join(const struct opt_list *list, struct arena *arena)
 {
@@ -28,6 +31,43 @@ int selection_parse(const struct selection_args *args, struct arena *arena,
 		return err_set(err, E_USAGE,
 			       "--topic selects topics and ACLs, not quotas or brokers");
 	return 0;
+}
+
+bool selection_check(const struct selection_args *args, struct run *run, const struct spec *spec,
+		     bool has_json)
+{
+	struct str *names =
+		arena_array(&run->arena, spec->topic_count + spec->acl_count, sizeof(*names));
+	const char *pattern = selection_join(&args->topics, &run->arena);
+	struct topic_selection selection;
+	size_t count = 0;
+
+	/* Without the topics, a name that matches nothing may just have no ACLs. */
+	if (!(spec->sections & SPEC_TOPICS))
+		return true;
+	for (size_t i = 0; i < spec->topic_count; i++)
+		names[count++] = spec->topics[i].name;
+	for (size_t i = 0; i < spec->acl_count; i++)
+		names[count++] = spec->acls[i].acl.name;
+	if (topic_selection_init(&selection, pattern, NULL, &run->arena, NULL) == 0)
+		topic_selection_resolve(&selection, names, count);
+	for (size_t i = 0; i < selection.unmatched_count; i++) {
+		struct json_out j = {0};
+
+		print_error("%s: no topic matches '%s'\n", run->name, selection.unmatched[i]);
+		if (!has_json)
+			continue;
+		json_out_open(&j, NULL, '{');
+		json_out_text(&j, "kind", "unmatched");
+		json_out_text(&j, "pattern", selection.unmatched[i]);
+		json_out_close(&j, '}');
+		print_byte('\n');
+	}
+
+	bool is_matched = selection.unmatched_count == 0;
+
+	topic_selection_fini(&selection);
+	return is_matched;
 }
 
 static void step_line_report(void *ctx, const char *what, size_t done, size_t total)

@@ -7,9 +7,9 @@
 int checks_visibility(struct migrate *m, struct err *err)
 {
 	const struct spec_query query = {.sections = SPEC_TOPICS,
-					 .topic_pattern = m->args->topic,
+					 .topic_pattern = m->selection.pattern,
 					 .skips_topic_configs = true,
-					 .ignored = m->excluded};
+					 .ignored = m->selection.excluded};
 	struct spec spec;
 	int rc;
 

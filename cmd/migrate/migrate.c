@@ -105,13 +105,6 @@ static int migrate_exclude(struct migrate *m, const char *list, struct err *err)
 	return 0;
 }
 
-static int migrate_filter(const char *option, const char *pattern, struct filter **out,
-			  struct err *err)
-{
-	*out = pattern ? filter_new(pattern, err) : NULL;
-	return pattern && !*out ? err_add(err, E_USAGE, "--%s", option) : 0;
-}
-
 static int migrate_options(struct migrate *m, struct err *err)
 {
 	const struct migrate_args *args = m->args;
@@ -125,11 +118,8 @@ static int migrate_options(struct migrate *m, struct err *err)
 	if (rc == 0)
 		rc = opt_conflict(m->run, "verify", "follow dry-run", err);
 	if (rc == 0)
-		rc = migrate_filter("topic", args->topic, &m->included, err);
-	if (rc == 0 && args->exclude_topic)
-		rc = migrate_filter("exclude-topic",
-				    filter_quote_names(&m->run->arena, args->exclude_topic),
-				    &m->excluded, err);
+		rc = topic_selection_init(&m->selection, args->topic, args->exclude_topic,
+					  &m->run->arena, err);
 	if (rc == 0 && args->transactional_id && !*args->transactional_id)
 		rc = err_set(err, E_USAGE, "--transactional-id is empty");
 	return rc;
@@ -188,11 +178,10 @@ static struct str migrate_select(void *ctx, struct str name, struct arena *arena
 {
 	const struct migrate *m = ctx;
 
-	if ((m->included && !filter_matches(m->included, name)) ||
-	    (m->excluded && filter_matches(m->excluded, name)))
+	if (!topic_selection_has(&m->selection, name))
 		return STR_NULL;
 	/* Such topics are a cluster's own, though Metadata does not mark all of them. */
-	if (!m->included && name.len >= 2 && memcmp(name.data, "__", 2) == 0)
+	if (!m->args->topic && name.len >= 2 && memcmp(name.data, "__", 2) == 0)
 		return STR_NULL;
 	return name;
 }
@@ -270,10 +259,16 @@ static int migrate_create_transfer(struct migrate *m, struct err *err)
 {
 	const struct migrate_args *args = m->args;
 	struct metadata_response *source;
-	int rc = admin_metadata(m->source.client, &STR_NULL, 0, &m->run->arena, &source, err);
+	int rc = admin_metadata(m->source.client, NULL, 0, &m->run->arena, &source, err);
 
 	if (rc < 0)
 		return rc;
+
+	struct str *names = arena_array(&m->run->arena, source->topics_count, sizeof(*names));
+
+	for (int32_t i = 0; i < source->topics_count; i++)
+		names[i] = source->topics[i].name;
+	topic_selection_resolve(&m->selection, names, source->topics_count);
 	m->transactional_id = args->transactional_id
 				      ? args->transactional_id
 				      : arena_printf(&m->run->arena, "kavka-migrate.%.*s",
@@ -287,6 +282,7 @@ static int migrate_create_transfer(struct migrate *m, struct err *err)
 		.follows = args->follow && !args->dry_run,
 		.commit_ms = args->checkpoint_ms,
 		.note = migrate_pass_note,
+		.failed = args->verify ? NULL : report_failure,
 		.progress = migrate_progress,
 		.tick = migrate_follow_up,
 		.ctx = m,
@@ -320,7 +316,7 @@ static int migrate_check(void *ctx, struct err *err)
 		rc = checks_rights(m, err);
 	if (rc == 0)
 		rc = checks_visibility(m, err);
-	if (rc == 0 && m->included && !m->args->follow &&
+	if (rc == 0 && m->args->topic && !m->args->follow &&
 	    transfer_topics(m->transfer, &topics) == 0)
 		return err_set(err, E_NOT_FOUND, "no topic matches '%s'", m->args->topic);
 	if (rc == 0)
@@ -391,11 +387,14 @@ static int migrate_clusters(struct migrate *m)
 	m->signals.taken = migrate_signalled;
 	m->signals.ctx = m;
 	rc = migrate_retry(m, migrate_check, false, &err);
+	if (rc == 0)
+		report_unmatched(m);
 	if (rc == 0 && m->args->verify)
 		rc = migrate_verify(m, &err);
 	else if (rc == 0)
 		rc = m->args->dry_run ? migrate_show(m, &err) : migrate_write(m, &err);
-	if (rc == EXIT_OK && m->may_miss_topics)
+	if (rc == EXIT_OK &&
+	    (m->may_miss_topics || (m->selection.unmatched_count > 0 && !m->args->follow)))
 		rc = EXIT_PARTIAL;
 	if (rc < 0) {
 		err.code = rc;
@@ -422,8 +421,7 @@ static int migrate_run(struct run *run, void *data)
 	transfer_free(m.transfer);
 	connect_close(&m.target);
 	connect_close(&m.source);
-	filter_free(m.included);
-	filter_free(m.excluded);
+	topic_selection_fini(&m.selection);
 	arena_fini(&m.group_arena);
 	return code;
 }

@@ -12,7 +12,7 @@
 #include "cmd/cli/progress.h"
 #include "cmd/cli/signals.h"
 
-#include "format/filter.h"
+#include "format/topic_selection.h"
 #include "transfer/verify.h"
 
 #define MIGRATE_CLIENT_ID "kavka-migrate"
@@ -30,7 +30,7 @@ struct migrate {
 	struct run *run;
 	const struct migrate_args *args;
 	enum output_format format;
-	struct filter *included, *excluded; /* NULL: all topics, and none */
+	struct topic_selection selection;
 	bool has_groups;
 	unsigned sections; /* enum spec_section: those that are carried over */
 	struct connection source, target;
@@ -66,7 +66,10 @@ MUST_USE int settings_run(struct migrate *m, enum settings_step step, struct err
  * since a narrowed ACL does not cover new ones. */
 MUST_USE int settings_update(struct migrate *m, struct err *err);
 
-/* report.c; these return whether all is as it should be. */
+/* report.c */
+void report_failure(void *ctx, const struct transfer_topic *topic);
+void report_unmatched(const struct migrate *m);
+/* These return whether all is as it should be. */
 bool report_migration(struct migrate *m);
 bool report_losses(struct migrate *m);
 bool report_verification(struct migrate *m, const struct verify_result *results, int setting_count);

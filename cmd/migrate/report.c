@@ -113,8 +113,34 @@ static struct group_counts report_groups(struct migrate *m)
 
 /* ---- A migration ----------------------------------------------------------------------------- */
 
+void report_failure(void *ctx, const struct transfer_topic *topic)
+{
+	struct migrate *m = ctx;
+
+	progress_hide(&m->progress);
+	print_error("%s: %s\n", m->run->name, err_message(topic->failure));
+}
+
+void report_unmatched(const struct migrate *m)
+{
+	for (size_t i = 0; i < m->selection.unmatched_count; i++) {
+		struct json_out j = {0};
+
+		print_error("%s: no topic matches '%s'\n", m->run->name, m->selection.unmatched[i]);
+		if (m->format != OUTPUT_JSON)
+			continue;
+		json_out_open(&j, NULL, '{');
+		json_out_text(&j, "type", "unmatched");
+		json_out_text(&j, "pattern", m->selection.unmatched[i]);
+		json_out_close(&j, '}');
+		print_byte('\n');
+	}
+}
+
 static const char *topic_status(const struct transfer_topic *topic)
 {
+	if (topic->failure)
+		return "failed";
 	if (topic->is_created)
 		return "new";
 	return topic->is_grown ? "grown" : "existing";
@@ -128,8 +154,10 @@ static int64_t topic_amount(const struct migrate *m, const struct transfer_topic
 	for (int32_t i = 0; i < topic->part_count; i++) {
 		const struct transfer_part *part = topic->parts[i];
 
-		amount += m->args->dry_run ? MAX(part->end_offset - part->next_offset, (int64_t)0)
-					   : part->copied_count;
+		if (!m->args->dry_run)
+			amount += part->copied_count;
+		else if (!part->is_skipped)
+			amount += MAX(part->end_offset - part->next_offset, (int64_t)0);
 	}
 	return amount;
 }
@@ -151,6 +179,7 @@ bool report_migration(struct migrate *m)
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(m->transfer, &topics);
 	struct group_counts groups;
+	struct name_list failed = {0};
 	int64_t total = 0;
 	struct grid grid;
 
@@ -160,12 +189,20 @@ bool report_migration(struct migrate *m)
 		struct json_out j = {0};
 
 		total += amount;
+		if (topics[i]->failure)
+			names_add(m, &failed, topics[i]->name);
+		if (topics[i]->failure && is_dry)
+			report_failure(m, topics[i]);
 		grid_add(&grid, topics[i]->name.data, topic_status(topics[i]),
 			 grid_int(&grid, topics[i]->part_count), grid_int(&grid, amount));
 		if (m->format != OUTPUT_JSON)
 			continue;
 		topic_open_json(&j, topics[i], topic_status(topics[i]));
 		json_out_int(&j, is_dry ? "pendingOffsets" : "copied", amount);
+		json_out_text(&j, "outcome",
+			      transfer_status_name(transfer_topic_status(topics[i])));
+		if (topics[i]->failure)
+			json_out_text(&j, "error", err_message(topics[i]->failure));
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
@@ -180,7 +217,8 @@ bool report_migration(struct migrate *m)
 			   is_dry ? "Would migrate at most" : "Migrated",
 			   count_text(m, total, "record"), count_text(m, (int64_t)count, "topic"),
 			   count_text(m, groups.related - groups.stuck, "group"));
-	return groups.stuck == 0;
+	names_print(m, &failed, true, "topics that failed");
+	return groups.stuck + failed.count == 0;
 }
 
 bool report_losses(struct migrate *m)

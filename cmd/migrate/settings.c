@@ -7,7 +7,8 @@
 #include "client/rights.h"
 #include "spec/confine.h"
 
-/* All of the source's topics count as related, since other runs may have migrated them. */
+/* The source's other topics count as related unless they are excluded, since other runs may have
+ * migrated them. */
 static int settings_confine(struct migrate *m, struct spec *spec, struct err *err)
 {
 	struct transfer_topic *const *topics;
@@ -23,7 +24,9 @@ static int settings_confine(struct migrate *m, struct spec *spec, struct err *er
 		own[i] = topics[i]->target_name;
 	to.related = related = arena_array(&spec->arena, source->topics_count, sizeof(*related));
 	for (int32_t i = 0; i < source->topics_count; i++)
-		related[to.related_count++] = source->topics[i].name;
+		if (!m->selection.excluded ||
+		    !filter_matches(m->selection.excluded, source->topics[i].name))
+			related[to.related_count++] = source->topics[i].name;
 	to.groups = groups = arena_array(&spec->arena, m->group_count, sizeof(*groups));
 	for (size_t i = 0; i < m->group_count; i++)
 		groups[to.group_count++] = m->groups[i].name;
@@ -90,7 +93,8 @@ static int settings_plan(struct migrate *m, const struct spec *spec, enum settin
 
 int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 {
-	const struct spec_query query = {.sections = m->sections, .topic_pattern = m->args->topic};
+	const struct spec_query query = {.sections = m->sections,
+					 .topic_pattern = m->selection.pattern};
 	struct spec spec;
 	int rc;
 

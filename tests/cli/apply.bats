@@ -693,3 +693,12 @@ last_records()
 	run --separate-stderr -8 kavka apply short.yaml --dry-run
 	err_has "log.retention.ms also affects topics that are not in the input"
 }
+
+@test "apply, export: a misspelt topic among others makes the run partial" {
+	spec two.yaml <<<'topics: [{name: orders}, {name: wages}]'
+	run --separate-stderr -7 kavka apply two.yaml --topic orders,wgaes --json
+	out_has '{"kind":"unmatched","pattern":"wgaes"}'
+	run --separate-stderr -7 kavka export orders wgaes
+	out_has "name: orders"
+	err_has "no topic matches 'wgaes'"
+}

@@ -521,8 +521,8 @@ limit_commits()
 	from topics create "$T.new" -p 1
 	T=$T.new put 1 3
 	wait_for 60 grep -q 'cleanup.policy=compact on the target, which would remove records' log
-	wait "${pids[0]}" || status=$?
-	[ "$status" -eq 7 ]
+	put 4 6
+	wait_for 60 is_same
 	[ "$(T=$T.new end_offset to)" -eq 0 ]
 }
 

@@ -212,3 +212,25 @@ keeps_others_in()
 	has clicks retention.ms=604800000
 	has clicks retention.bytes=-1
 }
+
+@test "migrate: a failed or misspelt topic shows in the status, and the others are migrated" {
+	from topics create blocked -p 1 --wait
+	seq 3 | from producer blocked
+	seq 3 | to producer blocked
+	run -7 migrate --dry-run
+	run -7 --separate-stderr migrate --json
+	[ "$(jq -sc 'map([.outcome, .copied, has("error")])' <<<"$output")" = \
+		'[["failed",0,true],["ok",3,false]]' ]
+	run -7 --separate-stderr migrate --topic clicks,odrers --json
+	out_has '{"type":"unmatched","pattern":"odrers"}'
+	run -7 migrate --topic clicks,odrers --verify
+}
+
+@test "migrate: an excluded topic on the target keeps its ACLs" {
+	from topics create ledger -p 1 --wait
+	to topics create ledger -p 1 --wait
+	from acls --add --allow-principal User:ann --operation Read --topic ledger
+	wait_for 60 eval 'from acls --list | grep -q User:ann'
+	migrate --exclude-topic ledger
+	[ -z "$(acls_of ann)" ]
+}
