@@ -21,8 +21,6 @@
 
 #define MIN_ISR "min.insync.replicas"
 #define TIMESTAMP_PREFIX "message.timestamp."
-#define TIMESTAMP_TYPE TIMESTAMP_PREFIX "type"
-#define NO_LIMIT "9223372036854775807"
 
 struct configuring {
 	struct restore *restore;
@@ -40,20 +38,6 @@ static bool is_deferred(struct str name)
 	       memcmp(name.data, TIMESTAMP_PREFIX, strlen(TIMESTAMP_PREFIX)) == 0;
 }
 
-/* The value that lets old records in with their timestamps, if the config has another; else NULL.
- * Kafka 3.6 has added before.max.ms, and 4.0 has removed difference.max.ms. */
-static const char *loading_value(const struct transfer_config *config)
-{
-	const char *value = NULL;
-
-	if (str_is(config->name, TIMESTAMP_TYPE))
-		value = "CreateTime";
-	else if (str_is(config->name, TIMESTAMP_PREFIX "before.max.ms") ||
-		 str_is(config->name, DIFFERENCE_LIMIT))
-		value = NO_LIMIT;
-	return value && !str_is(config->value, value) ? value : NULL;
-}
-
 static void config_override(const struct configuring *c, struct topic_configs *configs,
 			    const char *name, const char *value)
 {
@@ -66,7 +50,8 @@ static void config_override(const struct configuring *c, struct topic_configs *c
 static bool config_prevails(const struct transfer_config *ours,
 			    const struct transfer_config *theirs)
 {
-	return ours && (!ours->is_inherited || theirs->is_inherited || loading_value(ours));
+	return ours &&
+	       (!ours->is_inherited || theirs->is_inherited || topic_config_loading_value(ours));
 }
 
 static void configs_merge(const struct configuring *c, struct topic_configs *wanted,
@@ -230,7 +215,7 @@ static int spec_add_loading(const struct configuring *c, const struct report_row
 	for (size_t i = 0; i < present->count; i++) {
 		const struct transfer_config *theirs = &present->items[i];
 		const struct transfer_config *ours = topic_configs_find(wanted, theirs->name);
-		const char *value = loading_value(theirs);
+		const char *value = topic_config_loading_value(theirs);
 
 		if (!value)
 			continue;
@@ -268,7 +253,8 @@ static void spec_add_final(const struct configuring *c, const struct report_row 
 		bool is_pinned = default_will_differ(c, config) ||
 				 (loaded && config_is_preset(config, loaded));
 
-		if (!is_pinned && (!sets_all || (config->is_inherited && !loading_value(config))))
+		if (!is_pinned &&
+		    (!sets_all || (config->is_inherited && !topic_config_loading_value(config))))
 			continue;
 		spec_topic_set(t, config->name, config->value);
 		if (is_pinned || is_deferred(config->name))

@@ -45,8 +45,11 @@ static const struct opt migrate_opts[] = {
 	 .help = "Keep up with new records, topics, partitions and group offsets until "
 		 "interrupted."},
 	{"verify", OPT_FLAG, AT(verify),
-	 .help = "Compare the records, group offsets, ACLs and quotas of both clusters; change "
-		 "nothing."},
+	 .help = "Compare the records, group offsets, configs, ACLs and quotas of both clusters, "
+		 "and list the source's active clients; change nothing."},
+	{"strict", OPT_FLAG, AT(strict), .needs = "verify",
+	 .help = "Fail on the warnings of --verify too: active clients, different configs, and "
+		 "ACLs and quotas that only the target has."},
 	{"dry-run", OPT_FLAG, AT(dry_run),
 	 .help = "Run all checks and show what would be migrated, but change nothing."},
 	{"checkpoint-ms", OPT_INT, AT(checkpoint_ms), .arg = "ms", .value = "2000", .min = 1,
@@ -66,7 +69,7 @@ static const struct example migrate_examples[] = {
 };
 
 static const struct opt_group migrate_opt_groups[] = {
-	{"Migration", "to follow verify dry-run topic exclude-topic exclude cluster-wide"},
+	{"Migration", "to follow verify strict dry-run topic exclude-topic exclude cluster-wide"},
 	{"Target cluster", "to-config to-profile transactional-id checkpoint-ms"},
 	{0},
 };
@@ -209,6 +212,13 @@ static int migrate_read_groups(struct migrate *m, struct err *err)
 				    &m->group_count, &m->share_groups, &m->share_count, err);
 }
 
+static int migrate_complete(struct migrate *m, struct err *err)
+{
+	int rc = timestamps_restore(m, err);
+
+	return rc < 0 ? rc : cutover_survey(m, err);
+}
+
 /* All that follows the records. */
 static int migrate_follow_up(void *ctx, struct err *err)
 {
@@ -217,6 +227,8 @@ static int migrate_follow_up(void *ctx, struct err *err)
 
 	if (rc == 0)
 		rc = transfer_move_groups(m->transfer, m->groups, m->group_count, err);
+	if (rc == 0 && transfer_is_complete(m->transfer))
+		rc = migrate_complete(m, err);
 	if (rc == 0)
 		rc = settings_update(m, err);
 	return MIN(rc, 0);
@@ -319,8 +331,8 @@ static int migrate_check(void *ctx, struct err *err)
 	if (rc == 0 && m->args->topic && !m->args->follow &&
 	    transfer_topics(m->transfer, &topics) == 0)
 		return err_set(err, E_NOT_FOUND, "no topic matches '%s'", m->args->topic);
-	if (rc == 0)
-		rc = transfer_compare_configs(m->transfer, !m->args->verify, err);
+	if (rc == 0 && !m->args->verify)
+		rc = transfer_compare_configs(m->transfer, err);
 	if (rc == 0 && m->args->dry_run)
 		rc = transfer_validate(m->transfer, err);
 	if (rc == 0 && !m->args->verify && !m->args->dry_run)
@@ -341,6 +353,8 @@ static int migrate_verify(struct migrate *m, struct err *err)
 		rc = transfer_verify(m->transfer, results, err);
 	progress_end(&m->progress);
 	if (rc == 0)
+		rc = cutover_check(m, err);
+	if (rc == 0)
 		rc = settings_run(m, SETTINGS_SHOW, err);
 	if (rc < 0)
 		return rc;
@@ -352,17 +366,36 @@ static int migrate_show(struct migrate *m, struct err *err)
 	int rc = transfer_move_groups(m->transfer, m->groups, m->group_count, err);
 
 	if (rc == 0)
+		rc = cutover_survey(m, err);
+	if (rc == 0)
 		rc = settings_run(m, SETTINGS_SHOW, err);
 	if (rc < 0)
 		return rc;
 	return report_migration(m) ? EXIT_OK : EXIT_PARTIAL;
 }
 
+static int migrate_prepare(void *ctx, struct err *err)
+{
+	struct migrate *m = ctx;
+	int rc = timestamps_suspend(m, err);
+
+	/* A run that follows has no end at which it could warn. */
+	if (rc < 0 || !m->args->follow)
+		return rc;
+	rc = cutover_survey(m, err);
+	if (rc == 0)
+		report_hazards(m);
+	m->findings = NULL; /* the topics will change */
+	return rc;
+}
+
 static int migrate_write(struct migrate *m, struct err *err)
 {
 	bool is_whole;
-	int rc;
+	int rc = migrate_retry(m, migrate_prepare, true, err);
 
+	if (rc < 0)
+		return rc;
 	progress_start(&m->progress, "migrating", "offsets", 0);
 	rc = transfer_run(m->transfer, err);
 	progress_end(&m->progress);

@@ -3,6 +3,8 @@
  *	migrate.c	the command line, and the order of the steps
  *	checks.c	the rights that are needed on both clusters
  *	settings.c	ACLs and quotas
+ *	timestamps.c	the configs that must wait for the last record
+ *	cutover.c	what else matters when the clients switch
  *	report.c	the output */
 #ifndef KAVKA_CMD_MIGRATE_INT_H
 #define KAVKA_CMD_MIGRATE_INT_H
@@ -13,6 +15,8 @@
 #include "cmd/cli/signals.h"
 
 #include "format/topic_selection.h"
+#include "spec/spec.h"
+#include "transfer/survey.h"
 #include "transfer/verify.h"
 
 #define MIGRATE_CLIENT_ID "kavka-migrate"
@@ -23,7 +27,17 @@ struct migrate_args {
 	const char *to, *topic, *exclude_topic, *transactional_id;
 	struct opt_list exclude;
 	int64_t checkpoint_ms;
-	bool follow, verify, dry_run, cluster_wide;
+	bool follow, verify, strict, dry_run, cluster_wide;
+};
+
+struct config_difference {
+	struct config_difference *next;
+	struct str name, source, target;
+};
+
+struct topic_findings {
+	struct survey survey;
+	struct config_difference *configs; /* with --verify */
 };
 
 struct migrate {
@@ -41,6 +55,10 @@ struct migrate {
 	uint64_t names_hash; /* of the topics and groups when the settings were last applied */
 	bool has_applied_settings, has_confined_settings;
 	bool may_miss_topics; /* the source's ACLs seem to hide some */
+
+	struct topic_findings *findings; /* for each of transfer_topics(); NULL: not known */
+	bool is_renumbered;              /* any of them */
+	int64_t warning_count;           /* of --verify */
 
 	struct arena group_arena;
 	struct transfer_group *groups; /* as last read */
@@ -66,7 +84,23 @@ MUST_USE int settings_run(struct migrate *m, enum settings_step step, struct err
  * since a narrowed ACL does not cover new ones. */
 MUST_USE int settings_update(struct migrate *m, struct err *err);
 
+/* timestamps.c: between the plan and the run, and after a complete run. */
+MUST_USE int timestamps_suspend(struct migrate *m, struct err *err);
+MUST_USE int timestamps_restore(struct migrate *m, struct err *err);
+
+/* cutover.c */
+/* Sets m->findings, after the plan or a complete run. */
+MUST_USE int cutover_survey(struct migrate *m, struct err *err);
+/* The same for --verify, with warnings about configs and consumers. */
+MUST_USE int cutover_check(struct migrate *m, struct err *err);
+/* Prints and counts a reason not to switch yet. */
+void cutover_warn(struct migrate *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
+/* Whether the group is a Kafka Streams application whose local state must be deleted. */
+bool cutover_invalidates_state(const struct migrate *m, const struct transfer_group *group);
+
 /* report.c */
+/* What clients must do on the target, by m->findings. */
+void report_hazards(struct migrate *m);
 void report_failure(void *ctx, const struct transfer_topic *topic);
 void report_unmatched(const struct migrate *m);
 /* These return whether all is as it should be. */

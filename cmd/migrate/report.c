@@ -3,6 +3,7 @@
 #include "output/json_out.h"
 #include "output/print.h"
 
+#include <fnmatch.h>
 #include <inttypes.h>
 
 /* Names in a note; the rest are counted. */
@@ -60,6 +61,8 @@ static void group_print_json(const struct migrate *m, const struct transfer_grou
 	json_out_int(&j, "partitions", (int64_t)group->partition_count);
 	json_out_bool(&j, "behind", group->is_behind);
 	json_out_bool(&j, "activeOnSource", group->has_members);
+	if (cutover_invalidates_state(m, group))
+		json_out_bool(&j, "deleteLocalState", true);
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -109,6 +112,56 @@ static struct group_counts report_groups(struct migrate *m)
 		names_print(m, &behind, true, "groups that are behind on the target");
 	counts.stuck = stuck.count;
 	return counts;
+}
+
+/* ---- Findings -------------------------------------------------------------------------------- */
+
+void report_hazards(struct migrate *m)
+{
+	struct name_list aborted = {0}, changelogs = {0}, applications = {0};
+	struct transfer_topic *const *topics;
+	size_t count = transfer_topics(m->transfer, &topics);
+
+	if (!m->findings)
+		return;
+	for (size_t i = 0; i < count; i++) {
+		const struct survey *survey = &m->findings[i].survey;
+
+		if (survey->aborted_count > 0)
+			names_add(m, &aborted, topics[i]->name);
+		if (survey->is_renumbered && fnmatch("*-changelog", topics[i]->name.data, 0) == 0)
+			names_add(m, &changelogs, topics[i]->name);
+	}
+	for (size_t i = 0; i < m->group_count; i++)
+		if (cutover_invalidates_state(m, &m->groups[i]))
+			names_add(m, &applications, m->groups[i].name);
+	names_print(m, &aborted, true,
+		    "topics with aborted duplicates from an interrupted run, which "
+		    "read_uncommitted consumers would see (set isolation.level=read_committed)");
+	names_print(m, &applications, true,
+		    "Kafka Streams applications whose local state (state.dir) must be deleted "
+		    "before they start on the target, since offsets change");
+	names_print(m, &changelogs, true,
+		    "changelogs whose offsets change, which invalidates their local state stores");
+}
+
+static void findings_print_json(struct json_out *j, const struct topic_findings *findings)
+{
+	if (findings->survey.aborted_count > 0)
+		json_out_int(j, "aborted", findings->survey.aborted_count);
+	if (findings->survey.is_renumbered)
+		json_out_bool(j, "renumbered", true);
+	if (!findings->configs)
+		return;
+	json_out_open(j, "configs", '[');
+	for (const struct config_difference *d = findings->configs; d; d = d->next) {
+		json_out_open(j, NULL, '{');
+		json_out_str(j, "name", d->name);
+		json_out_str(j, "source", d->source);
+		json_out_str(j, "target", d->target);
+		json_out_close(j, '}');
+	}
+	json_out_close(j, ']');
 }
 
 /* ---- A migration ----------------------------------------------------------------------------- */
@@ -203,12 +256,15 @@ bool report_migration(struct migrate *m)
 			      transfer_status_name(transfer_topic_status(topics[i])));
 		if (topics[i]->failure)
 			json_out_text(&j, "error", err_message(topics[i]->failure));
+		if (m->findings)
+			findings_print_json(&j, &m->findings[i]);
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
 	if (count > 0 && (m->format == OUTPUT_TABLE || (m->format == OUTPUT_TEXT && is_dry)))
 		grid_print(&grid);
 	groups = report_groups(m);
+	report_hazards(m);
 	if (m->format == OUTPUT_TEXT && m->signals.caught)
 		output_say("Stopped after %s; the next run continues.\n",
 			   count_text(m, total, "record"));
@@ -262,13 +318,17 @@ static const struct {
 
 /* Returns whether the topic is the same on both sides. */
 static bool report_compared(struct migrate *m, const struct transfer_topic *topic,
-			    const struct verify_result *result, struct grid *grid)
+			    const struct verify_result *result,
+			    const struct topic_findings *findings, struct grid *grid)
 {
 	bool lacks_partitions = topic->is_created || topic->is_grown;
 	bool is_same = !lacks_partitions && result->first_kind == VERIFY_EQUAL;
 	const char *cells[VERIFY_KIND_COUNT + 1] = {topic->name.data};
 	struct json_out j = {0};
 
+	if (result->has_producers)
+		cutover_warn(m, "producers have just written to %.*s on the source",
+			     STR(topic->name));
 	if (lacks_partitions)
 		print_error("%s: the target lacks %stopic %.*s\n", m->run->name,
 			    topic->is_created ? "" : "partitions of ", STR(topic->name));
@@ -285,6 +345,8 @@ static bool report_compared(struct migrate *m, const struct transfer_topic *topi
 	topic_open_json(&j, topic, is_same ? "same" : "different");
 	for (size_t i = 0; i < VERIFY_KIND_COUNT; i++)
 		json_out_int(&j, kinds[i].name, result->counts[i]);
+	json_out_bool(&j, "activeOnSource", result->has_producers);
+	findings_print_json(&j, findings);
 	json_out_close(&j, '}');
 	print_byte('\n');
 	return is_same;
@@ -303,13 +365,15 @@ bool report_verification(struct migrate *m, const struct verify_result *results,
 		titles[i + 1] = kinds[i].title;
 	grid_init(&grid, &m->run->arena, titles, ARRAY_LEN(titles));
 	for (size_t i = 0; i < count; i++) {
-		different_count += !report_compared(m, topics[i], &results[i], &grid);
+		different_count +=
+			!report_compared(m, topics[i], &results[i], &m->findings[i], &grid);
 		equal_count += results[i].counts[VERIFY_EQUAL];
 		removed_count += results[i].counts[VERIFY_REMOVED];
 	}
 	if (m->format != OUTPUT_JSON && grid.row_count > 0)
 		grid_print(&grid);
 	groups = report_groups(m);
+	report_hazards(m);
 	if (removed_count > 0)
 		migrate_note(m, "compaction or retention has removed %s from one side only",
 			     count_text(m, removed_count, "record"));
@@ -324,5 +388,9 @@ bool report_verification(struct migrate *m, const struct verify_result *results,
 			   count_text(m, equal_count, "record"),
 			   count_text(m, (int64_t)count, "topic"),
 			   count_text(m, groups.related, "group"));
-	return true;
+	if (m->warning_count == 0)
+		return true;
+	print_error("%s: not ready to switch: review the %s above\n", m->run->name,
+		    count_text(m, m->warning_count, "warning"));
+	return !m->args->strict;
 }

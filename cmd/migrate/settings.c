@@ -9,32 +9,59 @@
 
 /* The source's other topics count as related unless they are excluded, since other runs may have
  * migrated them. */
-static int settings_confine(struct migrate *m, struct spec *spec, struct err *err)
+static int settings_scope(const struct migrate *m, struct spec_confinement *to, struct arena *arena,
+			  struct err *err)
 {
+	const struct filter *excluded = m->selection.excluded;
 	struct transfer_topic *const *topics;
-	struct spec_confinement to = {.own_count = transfer_topics(m->transfer, &topics)};
 	struct metadata_response *source;
 	struct str *own, *related, *groups;
-	int rc = admin_metadata(m->source.client, NULL, 0, &spec->arena, &source, err);
+	int rc = admin_metadata(m->source.client, NULL, 0, arena, &source, err);
 
 	if (rc < 0)
 		return rc;
-	to.own = own = arena_array(&spec->arena, to.own_count, sizeof(*own));
-	for (size_t i = 0; i < to.own_count; i++)
+	*to = (struct spec_confinement){.own_count = transfer_topics(m->transfer, &topics)};
+	to->own = own = arena_array(arena, to->own_count, sizeof(*own));
+	for (size_t i = 0; i < to->own_count; i++)
 		own[i] = topics[i]->target_name;
-	to.related = related = arena_array(&spec->arena, source->topics_count, sizeof(*related));
+	to->related = related = arena_array(arena, source->topics_count, sizeof(*related));
 	for (int32_t i = 0; i < source->topics_count; i++)
-		if (!m->selection.excluded ||
-		    !filter_matches(m->selection.excluded, source->topics[i].name))
-			related[to.related_count++] = source->topics[i].name;
-	to.groups = groups = arena_array(&spec->arena, m->group_count, sizeof(*groups));
+		if (!excluded || !filter_matches(excluded, source->topics[i].name))
+			related[to->related_count++] = source->topics[i].name;
+	to->groups = groups = arena_array(arena, m->group_count, sizeof(*groups));
 	for (size_t i = 0; i < m->group_count; i++)
-		groups[to.group_count++] = m->groups[i].name;
+		groups[to->group_count++] = m->groups[i].name;
+	return 0;
+}
 
+static int settings_confine(struct migrate *m, struct spec *spec, struct err *err)
+{
 	size_t note_count = spec->notes.count;
+	struct spec_confinement to;
+	int rc = settings_scope(m, &to, &spec->arena, err);
 
-	rc = spec_confine(spec, m->target.client, &to, err);
+	if (rc == 0)
+		rc = spec_confine(spec, m->target.client, &to, err);
 	m->has_confined_settings |= spec->notes.count > note_count;
+	return rc;
+}
+
+/* They may have been revoked on the source, or be meant for the target. */
+static int settings_report_surplus(struct migrate *m, struct spec *spec, struct err *err)
+{
+	struct spec_confinement to;
+	struct spec_plan surplus;
+	int rc = settings_scope(m, &to, &spec->arena, err);
+
+	if (rc < 0)
+		return rc;
+	rc = spec_find_surplus(&surplus, spec, m->target.client, &to, err);
+	for (size_t i = 0; i < surplus.change_count; i++)
+		cutover_warn(m, "only the target has %s",
+			     spec_change_text(&surplus.arena, &surplus.changes[i]));
+	if (m->format == OUTPUT_JSON)
+		spec_plan_print_json(&surplus, false);
+	spec_plan_fini(&surplus);
 	return rc;
 }
 
@@ -84,6 +111,8 @@ static int settings_plan(struct migrate *m, const struct spec *spec, enum settin
 		spec_plan_print_json(&plan, step == SETTINGS_APPLY);
 	else if (rc == 0 && step != SETTINGS_CHECK && !output_is_quiet())
 		spec_plan_print(&plan);
+	if (rc == 0 && m->args->verify && plan.lacks_authorizer)
+		cutover_warn(m, "the target does not enforce the source's ACLs");
 	spec_print_messages(m->run->name, &plan.problems);
 	if (rc == 0)
 		rc = (int)MIN(plan.change_count, (size_t)INT32_MAX);
@@ -102,6 +131,8 @@ int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 		return 0;
 	spec_init(&spec);
 	rc = spec_read(&spec, m->source.client, &query, err);
+	if (rc == 0 && m->args->verify && spec.sections != 0)
+		rc = settings_report_surplus(m, &spec, err);
 	if (rc == 0 && spec.acl_count + spec.quota_count > 0 && !m->args->cluster_wide)
 		rc = settings_confine(m, &spec, err);
 	if (rc == 0 && m->args->follow && settings_defer_quotas(m, &spec) > 0 &&

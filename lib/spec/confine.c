@@ -1,6 +1,8 @@
 #include "spec/confine.h"
 
+#include "base/mem.h"
 #include "client/admin_group.h"
+#include "client/rights.h"
 #include "spec/spec_int.h"
 
 #include <stdlib.h>
@@ -305,4 +307,86 @@ int spec_confine(struct spec *spec, struct client *target, const struct spec_con
 	}
 	spec_fini(&c.target);
 	return rc;
+}
+
+/* ---- What only the target has ---------------------------------------------------------------- */
+
+/* Whether the spec has the ACL, or the same for a wider pattern. */
+static bool covers_acl(const struct spec *spec, struct spec_acl acl)
+{
+	if (has_acl(spec, &acl))
+		return true;
+	for (acl.acl.pattern_type = ACL_PREFIXED; acl.acl.name.len > 0; acl.acl.name.len--)
+		if (has_acl(spec, &acl))
+			return true;
+	acl.acl.pattern_type = ACL_LITERAL;
+	acl.acl.name = str_of(ACL_ANYTHING);
+	return has_acl(spec, &acl);
+}
+
+static bool concerns_job(const struct confining *c, const struct acl *acl)
+{
+	const struct resources *resources = &c->resources[acl->resource_type];
+
+	if (c->spec->scopes[0].topic_pattern)
+		return acl->resource_type == ACL_TOPIC && matches_any(acl, resources->own);
+	return matches_any(acl, resources->own) || !matches_any(acl, resources->unrelated);
+}
+
+static void surplus_add_acls(struct spec_plan *plan, const struct confining *c, const char *user)
+{
+	const char *principal = arena_printf(&plan->arena, "User:%s", user);
+
+	for (size_t i = 0; i < c->target.acl_count; i++) {
+		const struct spec_acl *have = &c->target.acls[i];
+
+		if (str_is(have->acl.principal, principal) || !concerns_job(c, &have->acl) ||
+		    covers_acl(c->spec, *have))
+			continue;
+		plan->changes[plan->change_count++] = (struct spec_change){
+			.section = SPEC_ACLS, .action = SPEC_DELETE, .acl = &have->acl};
+	}
+}
+
+static void surplus_add_quota(struct spec_plan *plan, const struct spec *spec,
+			      const struct spec_quota *have)
+{
+	struct spec_change change = {.section = SPEC_QUOTAS, .action = SPEC_DELETE, .quota = have};
+	const struct spec_quota *want = NULL;
+
+	if (spec->quota_count > 0)
+		want = bsearch(have, spec->quotas, spec->quota_count, sizeof(*have),
+			       spec_quota_order);
+	change.configs = arena_array(&plan->arena, have->configs.count, sizeof(*change.configs));
+	for (size_t i = 0; i < have->configs.count; i++) {
+		const struct spec_config *config = &have->configs.items[i];
+
+		if (!want || !spec_find_config(&want->configs, config->name))
+			change.configs[change.config_count++] = (struct spec_config_change){
+				.name = config->name, .before = config->value};
+	}
+	if (change.config_count > 0)
+		plan->changes[plan->change_count++] = change;
+}
+
+int spec_find_surplus(struct spec_plan *out, struct spec *spec, struct client *target,
+		      const struct spec_confinement *to, struct err *err)
+{
+	struct confining c = {.spec = spec};
+
+	*out = (struct spec_plan){0};
+	arena_init(&out->arena);
+	spec_init(&c.target);
+
+	int rc = target_read(&c, target, to, err);
+
+	out->present = c.target; /* the plan takes it */
+	if (rc < 0)
+		return rc;
+	out->changes =
+		xcalloc(c.target.acl_count + c.target.quota_count + 1, sizeof(*out->changes));
+	surplus_add_acls(out, &c, rights_user(client_config_of(target), &out->arena));
+	for (size_t i = 0; i < c.target.quota_count; i++)
+		surplus_add_quota(out, spec, &c.target.quotas[i]);
+	return 0;
 }

@@ -26,6 +26,7 @@ static void plan_lacks_authorizer(struct planner *p)
 
 	if (p->wanted->acl_count == 0)
 		return;
+	plan->lacks_authorizer = true;
 	spec_message_add(p->options->adapts ? &plan->notes : &plan->problems, &plan->arena,
 			 p->wanted->acls[0].place,
 			 "%s: the cluster has no authorizer (authorizer.class.name)",

@@ -125,8 +125,11 @@ struct spec {
 void spec_init(struct spec *spec);
 void spec_fini(struct spec *spec);
 
-/* Appends a zeroed ACL, which is valid until the next one is added. spec_sort() must follow. */
+/* Each appends a zeroed element, which is valid until the next one is added. Unless they are added
+ * in order, spec_sort() must follow. */
+struct spec_topic *spec_add_topic(struct spec *spec);
 struct spec_acl *spec_add_acl(struct spec *spec);
+void spec_sort_configs(struct spec_configs *configs);
 /* Sorts everything and merges equal ACLs. E_INVALID: another resource occurs twice. */
 MUST_USE int spec_sort(struct spec *spec, struct err *err);
 
@@ -254,8 +257,9 @@ struct spec_plan {
 	size_t surplus_count;
 	struct spec_messages problems; /* why the plan cannot be applied, or what failed */
 	struct spec_messages notes;
-	int problem_error;    /* the Kafka error of the first problem, or 0 */
-	size_t applied_count; /* changes that spec_apply() made, wholly or in part */
+	bool lacks_authorizer; /* and the spec has ACLs */
+	int problem_error;     /* the Kafka error of the first problem, or 0 */
+	size_t applied_count;  /* changes that spec_apply() made, wholly or in part */
 };
 
 /* Compares `spec` (borrowed until spec_plan_fini()) with the cluster, checks the principal's

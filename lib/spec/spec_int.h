@@ -15,13 +15,11 @@ extern const struct spec_entity_name {
 } spec_entity_names[SPEC_ENTITY_COUNT];
 
 /* Each appends a zeroed element, which is valid until the next one is added. */
-struct spec_topic *spec_add_topic(struct spec *spec);
 struct spec_quota *spec_add_quota(struct spec *spec);
 struct spec_broker *spec_add_broker(struct spec *spec);
 /* Also marks the sections as present. Copies the pattern. */
 void spec_add_scope(struct spec *spec, unsigned sections, const char *topic_pattern);
 
-void spec_sort_configs(struct spec_configs *configs);
 /* For qsort() and bsearch(). Topics and configs use str_order(). */
 int spec_acl_order(const void *a, const void *b);
 int spec_quota_order(const void *a, const void *b);

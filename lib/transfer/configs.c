@@ -1,10 +1,12 @@
 /* Compares the configs of the targets in a cluster with those of their sources. That is done in
  * each session and repeated while it follows: either side may change after a plan, and a client may
  * create a target that the plan has found missing. */
+#include "transfer/configs.h"
+
 #include "transfer/conflict.h"
 #include "transfer/transfer_int.h"
 
-static bool topic_has_pending(const struct transfer_topic *topic)
+bool transfer_has_pending(const struct transfer_topic *topic)
 {
 	for (int32_t i = 0; i < topic->part_count; i++)
 		if (topic->parts[i]->next_offset < topic->parts[i]->end_offset)
@@ -18,8 +20,9 @@ static void configs_note_differences(const struct transfer *t, const struct topi
 	for (size_t i = 0; i < target->count; i++) {
 		const struct transfer_config *ours = &target->items[i];
 		const struct transfer_config *theirs = topic_configs_find(source, ours->name);
-		bool matters = topic_config_is_preserved(ours->name) ||
-			       str_is(ours->name, "message.timestamp.type");
+		bool matters =
+			topic_config_is_preserved(ours->name) ||
+			(str_is(ours->name, TIMESTAMP_TYPE) && !topic_config_is_suspended(ours));
 
 		if (matters && theirs && !str_eq(theirs->value, ours->value))
 			transfer_note(t,
@@ -42,27 +45,45 @@ static int configs_check(const struct transfer *t, const struct transfer_topic *
 	    (t->is_running && (source->error == KERR_UNKNOWN_TOPIC_OR_PARTITION ||
 			       target->error == KERR_UNKNOWN_TOPIC_OR_PARTITION)))
 		return 0;
+	/* A migration suspends the source's own LogAppendTime between its plan and its run. */
+	if (conflict.kind == CONFLICT_TIMESTAMPS && t->is_dry &&
+	    str_is(topic_configs_get(source, TIMESTAMP_TYPE), "LogAppendTime"))
+		return 0;
 	rc = topic_configs_check(source, err);
 	if (rc == 0)
 		rc = topic_configs_check(target, err);
 	return rc == 0 && conflict.kind != CONFLICT_NONE ? conflict_refuse(&conflict, err) : rc;
 }
 
-/* Takes a request's worth of topics from *next on. */
-static int configs_compare_chunk(struct transfer *t, size_t *next, bool will_write,
-				 struct arena *arena, struct err *err)
+struct config_walk {
+	struct transfer *transfer;
+	bool skips_complete; /* topics with nothing left to write */
+	void *ctx;
+	config_pair_fn *visit;
+	size_t next_index;
+	struct arena arena; /* of one chunk */
+};
+
+static bool walk_skips(const struct config_walk *walk, const struct transfer_topic *topic)
+{
+	return topic_is_skipped(topic) || (walk->transfer->is_dry && topic->is_created) ||
+	       (walk->skips_complete && !transfer_has_pending(topic));
+}
+
+/* Takes a request's worth of topics. */
+static int walk_chunk(struct config_walk *walk, struct err *err)
 {
 	struct topic_configs sources[TARGETS_CHUNK_MAX], targets[TARGETS_CHUNK_MAX];
-	const struct transfer_topic *topics[TARGETS_CHUNK_MAX];
+	struct config_pair pairs[TARGETS_CHUNK_MAX];
+	const struct transfer *t = walk->transfer;
 	size_t count = 0;
 	int rc = 0;
 
-	for (; *next < t->topic_count && count < TARGETS_CHUNK_MAX; (*next)++) {
-		struct transfer_topic *topic = t->topics[*next];
+	for (; walk->next_index < t->topic_count && count < TARGETS_CHUNK_MAX; walk->next_index++) {
+		struct transfer_topic *topic = t->topics[walk->next_index];
 		const struct transfer_listing *listing = topic_of(topic)->listing;
 
-		if (topic_is_skipped(topic) ||
-		    (t->is_dry ? topic->is_created : !topic_has_pending(topic)))
+		if (walk_skips(walk, topic))
 			continue;
 		/* A store's configs are only read. */
 		sources[count] = (struct topic_configs){
@@ -71,32 +92,57 @@ static int configs_compare_chunk(struct transfer *t, size_t *next, bool will_wri
 			.count = listing->config_count,
 		};
 		targets[count] = (struct topic_configs){.topic = topic->target_name};
-		topics[count++] = topic;
+		pairs[count] = (struct config_pair){topic, walk->next_index, &sources[count],
+						    &targets[count]};
+		count++;
 	}
 	if (t->options.from)
-		rc = topic_configs_read(t->options.from, sources, count, arena, err);
+		rc = topic_configs_read(t->options.from, sources, count, &walk->arena, err);
 	if (rc == 0)
-		rc = topic_configs_read(t->options.to, targets, count, arena, err);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		if (will_write && topic_has_pending(topics[i]))
-			rc = configs_check(t, topics[i], &sources[i], &targets[i], arena, err);
-		if (rc == 0 && t->is_dry)
-			configs_note_differences(t, &sources[i], &targets[i]);
-		rc = topic_fail(t, topics[i], rc, err);
-	}
+		rc = topic_configs_read(t->options.to, targets, count, &walk->arena, err);
+	for (size_t i = 0; rc == 0 && i < count; i++)
+		rc = walk->visit(walk->ctx, &pairs[i], err);
 	return rc;
 }
 
-int transfer_compare_configs(struct transfer *t, bool will_write, struct err *err)
+static int walk_run(struct config_walk *walk, struct err *err)
 {
-	struct arena arena;
 	int rc = 0;
 
-	arena_init(&arena);
-	for (size_t next = 0; rc == 0 && next < t->topic_count;) {
-		rc = configs_compare_chunk(t, &next, will_write, &arena, err);
-		arena_reset(&arena);
+	arena_init(&walk->arena);
+	while (rc == 0 && walk->next_index < walk->transfer->topic_count) {
+		rc = walk_chunk(walk, err);
+		arena_reset(&walk->arena);
 	}
-	arena_fini(&arena);
+	arena_fini(&walk->arena);
+	return rc;
+}
+
+int transfer_visit_configs(struct transfer *t, void *ctx, config_pair_fn *visit, struct err *err)
+{
+	return walk_run(&(struct config_walk){.transfer = t, .ctx = ctx, .visit = visit}, err);
+}
+
+static int configs_compare(void *ctx, const struct config_pair *pair, struct err *err)
+{
+	struct config_walk *walk = ctx;
+	struct transfer *t = walk->transfer;
+	int rc = 0;
+
+	if (transfer_has_pending(pair->topic))
+		rc = configs_check(t, pair->topic, pair->source, pair->target, &walk->arena, err);
+	if (rc == 0 && t->is_dry)
+		configs_note_differences(t, pair->source, pair->target);
+	return topic_fail(t, pair->topic, rc, err);
+}
+
+int transfer_compare_configs(struct transfer *t, struct err *err)
+{
+	struct config_walk walk = {.transfer = t,
+				   .skips_complete = !t->is_dry,
+				   .ctx = &walk,
+				   .visit = configs_compare};
+	int rc = walk_run(&walk, err);
+
 	return rc == 0 && t->is_dry ? failures_check(t, err) : rc;
 }

@@ -2,7 +2,6 @@
 
 #define POLICY "cleanup.policy"
 #define COMPRESSION "compression.type"
-#define TIMESTAMP_TYPE "message.timestamp.type"
 
 static bool both_have(const struct topic_configs *source, const struct topic_configs *target,
 		      const char *name)

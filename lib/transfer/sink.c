@@ -172,10 +172,7 @@ static void sink_created(void *ctx, const struct target_topic *created, const ch
 			      STR(created->name), created->replication_factor,
 			      topic->replication_factor);
 	if (*omitted && !t->options.sets_configs)
-		transfer_note(ctx,
-			      "%.*s is created without %s; set that when all records are there, if "
-			      "it applies",
-			      STR(created->name), omitted);
+		transfer_note(ctx, "%.*s is created without %s", STR(created->name), omitted);
 }
 
 static int sink_refused(void *ctx, const struct target_topic *refused, struct err *err)

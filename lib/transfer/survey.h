@@ -5,6 +5,17 @@
 
 #include "transfer/transfer.h"
 
+struct survey {
+	/* Records of interrupted runs, which read_uncommitted consumers see as duplicates. An upper
+	 * bound: it includes some markers, and records that compaction has removed since. */
+	int64_t aborted_count;
+	bool is_renumbered; /* an offset from the source may mean another position on the target */
+};
+
+/* Fills in a zeroed survey for each of transfer_topics(). */
+MUST_USE int survey_topics(struct transfer *t, struct survey *out, struct err *err);
+/* Whether other producers have written behind the transferred records. */
+bool survey_has_producers(const struct transfer_topic *topic);
 /* 1 if the target has records in partitions that its source lacks, 0, or an error. */
 MUST_USE int survey_extra_partitions(const struct transfer *t, const struct transfer_topic *topic,
 				     struct err *err);

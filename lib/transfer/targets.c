@@ -1,5 +1,6 @@
 #include "transfer/targets.h"
 
+#include "base/text_list.h"
 #include "client/admin.h"
 #include "client/admin_configs.h"
 #include "client/topics.h"
@@ -25,9 +26,6 @@ static const char *const local_configs[] = {
 	"leader.replication.throttled.replicas",
 	"local.retention.",
 	"message.format.version", /* old formats cannot hold transactions or sequences */
-	"message.timestamp.before.max.ms",
-	DIFFERENCE_LIMIT,
-	"message.timestamp.type",
 	"redpanda.",
 	"remote.",
 	NULL,
@@ -40,10 +38,14 @@ static const char *const replacement_configs[] = {
 	NULL,
 };
 
-/* These refuse old records. Kafka 3.6 has added the first, and 4.0 has removed the second. */
-static const char *const age_limits[] = {
-	"message.timestamp.before.max.ms",
-	DIFFERENCE_LIMIT,
+/* Any other value refuses old records or overwrites their timestamps. Kafka 3.6 has added the
+ * second config, and 4.0 has removed the third. */
+static const struct {
+	const char *name, *value;
+} loading_configs[] = {
+	{TIMESTAMP_TYPE, "CreateTime"},
+	{"message.timestamp.before.max.ms", "9223372036854775807"},
+	{DIFFERENCE_LIMIT, "9223372036854775807"},
 };
 
 /* The limits on size apply after recompression, so compression.type is among them. */
@@ -72,6 +74,33 @@ bool topic_config_is_preserved(struct str name)
 {
 	return topic_config_is_vital(name) || str_is(name, "min.insync.replicas") ||
 	       str_is(name, "unclean.leader.election.enable");
+}
+
+bool topic_config_is_local(struct str name)
+{
+	return config_is_among(name, local_configs);
+}
+
+static const char *loading_value_of(struct str name)
+{
+	for (size_t i = 0; i < ARRAY_LEN(loading_configs); i++)
+		if (str_is(name, loading_configs[i].name))
+			return loading_configs[i].value;
+	return NULL;
+}
+
+const char *topic_config_loading_value(const struct transfer_config *config)
+{
+	const char *value = loading_value_of(config->name);
+
+	return value && !str_is(config->value, value) ? value : NULL;
+}
+
+bool topic_config_is_suspended(const struct transfer_config *config)
+{
+	const char *value = loading_value_of(config->name);
+
+	return value && !config->is_inherited && str_is(config->value, value);
 }
 
 static void configs_take(struct topic_configs *configs,
@@ -301,7 +330,7 @@ static bool config_is_carried(const struct target_topic *topic,
 	if (str_is(config->name, FUTURE_LIMIT) &&
 	    limit_of(config->value) > limit_of(defaults_get(defaults, config->name)))
 		return true;
-	if (config_is_among(config->name, local_configs) ||
+	if (topic_config_is_local(config->name) || loading_value_of(config->name) ||
 	    (topic->replication_factor == 0 &&
 	     config_is_among(config->name, replacement_configs)) ||
 	    (defaults->topic.configs_count > 0 &&
@@ -315,14 +344,39 @@ static bool config_is_carried(const struct target_topic *topic,
 		defaults_may_differ(defaults, config->name, config->value));
 }
 
+/* Of the loading configs, only the timestamp type exists in every release. */
+static bool defaults_have(const struct defaults *defaults, struct str name)
+{
+	return str_is(name, TIMESTAMP_TYPE) || !str_is_null(defaults_get(defaults, name));
+}
+
+/* `config` is the source's, or NULL. */
+static bool config_is_deferred(const struct target_topic *topic,
+			       const struct transfer_config *config,
+			       const struct defaults *defaults)
+{
+	return config && topic->replication_factor > 0 && topic_config_loading_value(config) &&
+	       defaults_have(defaults, config->name);
+}
+
+/* Whether the user should know that the config is not carried. */
+static bool config_is_missed(const struct transfer_config *config, const struct defaults *defaults)
+{
+	if (loading_value_of(config->name))
+		return topic_config_loading_value(config) != NULL;
+	if (str_is(config->name, "min.insync.replicas"))
+		return limit_of(config->value) > 1 &&
+		       defaults_may_differ(defaults, config->name, config->value);
+	return !config->is_inherited;
+}
+
 /* Fills in the request's entry, and returns the list of omitted configs. */
 static const char *target_request(struct create_topics_request_creatable_topic *out,
 				  const struct target_topic *topic, const struct defaults *defaults,
 				  struct arena *arena)
 {
-	const struct str type = STR_LIT("message.timestamp.type"), keeps = STR_LIT("CreateTime");
 	struct topic_configs source = topic->source;
-	const char *omitted = "";
+	struct text_list omitted = text_list_of(arena, ", ");
 
 	topic_configs_add_future_limit(&source, arena);
 	out->name = topic->name;
@@ -330,7 +384,7 @@ static const char *target_request(struct create_topics_request_creatable_topic *
 	out->replication_factor =
 		(int16_t)(topic->replication_factor ? topic->replication_factor : -1);
 	out->configs = WIRE_ARRAY(arena, create_topics_request_creatable_topic_config,
-				  source.count + 1 + ARRAY_LEN(age_limits));
+				  source.count + ARRAY_LEN(loading_configs));
 	for (size_t i = 0; i < source.count; i++) {
 		const struct transfer_config *config = &source.items[i];
 
@@ -340,24 +394,25 @@ static const char *target_request(struct create_topics_request_creatable_topic *
 				config_is_too_small(config, defaults)
 					? str_of(arena_printf(arena, "%d", SEGMENT_BYTES_MIN))
 					: config->value;
-		} else if (str_eq(config->name, type) ? !str_eq(config->value, keeps)
-						      : !config->is_inherited) {
-			omitted =
-				arena_printf(arena, "%s%s%.*s=%.*s", omitted, *omitted ? ", " : "",
-					     STR(config->name), STR(config->value));
+		} else if (config_is_missed(config, defaults)) {
+			text_list_add(&omitted, "%.*s=%.*s%s", STR(config->name),
+				      STR(config->value),
+				      config_is_deferred(topic, config, defaults)
+					      ? " (until a run completes)"
+					      : "");
 		}
 	}
-	if (defaults_may_differ(defaults, type, keeps)) {
-		out->configs[out->configs_count].name = type;
-		out->configs[out->configs_count++].value = keeps;
+	for (size_t i = 0; i < ARRAY_LEN(loading_configs); i++) {
+		struct str name = str_of(loading_configs[i].name);
+		struct str value = str_of(loading_configs[i].value);
+
+		if (config_is_deferred(topic, topic_configs_find(&source, name), defaults) ||
+		    (defaults_have(defaults, name) && defaults_may_differ(defaults, name, value))) {
+			out->configs[out->configs_count].name = name;
+			out->configs[out->configs_count++].value = value;
+		}
 	}
-	for (size_t i = 0; i < ARRAY_LEN(age_limits); i++) {
-		if (limit_of(defaults_get(defaults, str_of(age_limits[i]))) == INT64_MAX)
-			continue;
-		out->configs[out->configs_count].name = str_of(age_limits[i]);
-		out->configs[out->configs_count++].value = STR_LIT("9223372036854775807");
-	}
-	return omitted;
+	return omitted.text;
 }
 
 static int targets_describe_sources(struct client *from, struct target_topic *topics, size_t count,

@@ -14,6 +14,7 @@
 #define TARGETS_CHUNK_MAX 200
 #define TARGETS_CHUNK_PARTITIONS_MAX 2000
 
+#define TIMESTAMP_TYPE "message.timestamp.type"
 /* A target gets its source's value if that is above the target cluster's default. */
 #define FUTURE_LIMIT "message.timestamp.after.max.ms"
 /* Before Kafka 3.6 only this limits timestamps, in both directions. Kafka 4.0 has removed it. */
@@ -103,5 +104,13 @@ bool topic_config_is_vital(struct str name);
 /* Whether a target that replaces its source gets the source's value even if that is inherited: the
  * vital configs, and those that decide whether acknowledged records survive a failure. */
 bool topic_config_is_preserved(struct str name);
+/* Whether the config describes the brokers or the storage of one cluster, and is never carried. */
+bool topic_config_is_local(struct str name);
+/* The value that lets old records in with their timestamps, if the config has another; else NULL.
+ */
+const char *topic_config_loading_value(const struct transfer_config *config);
+/* Whether the topic overrides the config with that value. A target that replaces its source is
+ * created so where the source has another, which marks the config as one to set afterwards. */
+bool topic_config_is_suspended(const struct transfer_config *config);
 
 #endif

@@ -95,7 +95,7 @@ static int session_run(struct transfer *t, struct err *err)
 	int rc = session_open(t, err);
 
 	if (rc == 0 && t->options.to)
-		rc = transfer_compare_configs(t, true, err);
+		rc = transfer_compare_configs(t, err);
 	if (rc == 0)
 		rc = session_move(t, err);
 	if (rc < 0)
@@ -561,7 +561,7 @@ static int session_tick(struct transfer *t, struct schedule *due, struct err *er
 	now_ms = clock_mono_ms();
 	due->tick_ms = now_ms + MAX(t->options.commit_ms, TICK_SHARE * (now_ms - begun_ms));
 	if (rc == 0 && t->options.to && now_ms >= due->compare_ms) {
-		rc = transfer_compare_configs(t, true, err);
+		rc = transfer_compare_configs(t, err);
 		due->compare_ms = now_ms + COMPARE_SHARE * (clock_mono_ms() - now_ms);
 	}
 	if (rc < 0)

@@ -227,8 +227,8 @@ MUST_USE int transfer_plan(struct transfer *t, struct err *err);
  * create, and gives the notes about them. */
 MUST_USE int transfer_validate(struct transfer *t, struct err *err);
 /* After transfer_plan(), with options.to: gives notes about the existing targets whose configs
- * differ from their sources'. With `will_write`, refuses those that a run would refuse. */
-MUST_USE int transfer_compare_configs(struct transfer *t, bool will_write, struct err *err);
+ * differ from their sources', and refuses those that a run would refuse. */
+MUST_USE int transfer_compare_configs(struct transfer *t, struct err *err);
 /* 0: every partition is committed up to its end offset, which is fixed when the run first sees the
  * partition; or transfer_stop() was called. No topic at all is not an error. Transient failures
  * are retried: with options.follows forever, else a few times. */

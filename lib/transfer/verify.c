@@ -19,6 +19,7 @@
 #define PREFETCH_BYTES_MAX ((size_t)8 * 1024 * 1024)
 #define PREFETCH_PARTS_MAX ((size_t)1000)
 #define RECORD_BYTES_GUESS 256
+#define RECENT_MS 60000
 
 struct prefetched {
 	struct prefetched *next;
@@ -306,6 +307,13 @@ static int verify_target_only(struct verifying *v, int64_t source_offset, struct
 					  : verify_count(v, &v->target, VERIFY_EXTRA, err);
 }
 
+static int verify_pending(struct verifying *v, struct err *err)
+{
+	if (v->source.record.timestamp > topic_of(v->part->pub.topic)->listing->time_ms - RECENT_MS)
+		v->checks[v->part->number].topic->result->has_producers = true;
+	return verify_count(v, &v->source, VERIFY_PENDING, err);
+}
+
 /* Counts the records before `end`, which the mapping does not have. Replicas are compacted
  * separately, so the one that was copied may have lacked records that this one has. A tombstone
  * among those is a difference, since the target may still have its key. */
@@ -316,7 +324,7 @@ static int verify_gap(struct verifying *v, struct offset_pair end, struct err *e
 
 	while (rc == 0 && v->source.record.offset < end.source) {
 		if (v->source.record.offset >= v->part->pub.next_offset)
-			rc = verify_count(v, &v->source, VERIFY_PENDING, err);
+			rc = verify_pending(v, err);
 		else if (v->source.record.offset < v->part->target.state.floor.source)
 			rc = verify_source_only(v, -1, err);
 		else if (topic->is_source_compacted && v->source.record.value.data)
@@ -606,6 +614,23 @@ static int verify_prepare(struct verifying *v, struct verify_result *results, st
 	return rc;
 }
 
+static int verify_growth(struct verifying *v, struct err *err)
+{
+	const struct transfer *t = v->transfer;
+	struct position *ends = arena_array(&v->arena, t->part_count + 1, sizeof(*ends));
+
+	for (size_t i = 0; i < t->part_count; i++)
+		ends[i] = (struct position){.topic = t->parts[i]->pub.topic->name,
+					    .partition = t->parts[i]->pub.index};
+
+	int rc = reader_list_offsets(t->options.from, OFFSET_END, false, ends, t->part_count, err);
+
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++)
+		if (ends[i].offset > t->parts[i]->known_end_offset)
+			v->checks[i].topic->result->has_producers = true;
+	return rc;
+}
+
 int transfer_verify(struct transfer *t, struct verify_result *results, struct err *err)
 {
 	struct verifying v = {.transfer = t, .record_bytes = RECORD_BYTES_GUESS};
@@ -633,6 +658,8 @@ int transfer_verify(struct transfer *t, struct verify_result *results, struct er
 		if (rc == 0)
 			rc = verify_end(&v, t->parts[i], err);
 	}
+	if (rc == 0)
+		rc = verify_growth(&v, err);
 	reader_fini(&v.source.reader);
 	reader_fini(&v.target.reader);
 	relay_fini(&v.source.relay);

@@ -28,6 +28,8 @@ struct verify_result {
 	enum verify_kind first_kind; /* VERIFY_EQUAL: there is none */
 	int32_t first_partition;
 	int64_t first_offset;
+	/* The source has grown since the plan, or has a pending record from the last minute. */
+	bool has_producers;
 };
 
 /* After transfer_plan(), with options.from and options.to. Fills in a result for each of

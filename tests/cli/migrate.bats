@@ -801,13 +801,12 @@ begin_offset()
 	[ "$(records to | wc -l)" -eq 3 ]
 }
 
-@test "migrate: LogAppendTime timestamps are kept, and a target that replaces them is refused" {
+@test "migrate: LogAppendTime timestamps are kept, in an existing target and in a new one" {
 	from topics create "$T" -p 1 --config message.timestamp.type=LogAppendTime
 	echo '{"value":"a","timestamp":5}' | from producer --topic "$T" --input json --quiet
 	to topics create "$T" -p 1 --config message.timestamp.type=LogAppendTime
-	run -1 migrate
-	[[ "$output" == *"would overwrite the timestamps"* ]]
-	[ -z "$(records to)" ]
+	migrate
+	is_same
 	delete to
 	run -0 migrate
 	[[ "$output" == *"$T is created without message.timestamp.type=LogAppendTime"* ]]

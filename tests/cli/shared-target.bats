@@ -107,8 +107,7 @@ withholds_settings()
 
 @test "migrate: settings that affect other topics need --cluster-wide" {
 	withholds_settings migrate
-	run -0 migrate --verify
-	[[ "$output" == *"message.timestamp.type=CreateTime on the target and LogAppendTime"* ]]
+	migrate --verify --strict
 }
 
 @test "restore: withholds broker defaults if a topic is hidden, and overrides them in its own" {
@@ -233,4 +232,78 @@ keeps_others_in()
 	wait_for 60 eval 'from acls --list | grep -q User:ann'
 	migrate --exclude-topic ledger
 	[ -z "$(acls_of ann)" ]
+}
+
+@test "migrate: inherited timestamp configs hold after each run, and spare its records" {
+	migrate
+	has clicks message.timestamp.type=LogAppendTime
+	seq 3 | from producer clicks
+	migrate
+	has clicks message.timestamp.type=LogAppendTime
+	migrate --verify --strict
+}
+
+@test "migrate --verify: reports configs, ACLs and quotas that only the target has" {
+	local leaver=(--allow-principal User:leaver --operation Read --topic clicks)
+
+	to topics create ledger -p 1 --wait
+	to acls --add --allow-principal User:ANONYMOUS --operation All --topic '*'
+	to acls --add --allow-principal User:audit --operation Read --topic ledger
+	from acls --add --deny-principal User:eve --operation Read --topic '*'
+	from acls --add "${leaver[@]}"
+	wait_for 60 eval 'from acls --list | grep -q User:leaver'
+	migrate
+	migrate --verify --strict
+	from acls --remove --force "${leaver[@]}"
+	wait_for 60 eval '! from acls --list | grep -q User:leaver'
+	to apply - <<<'{"version": 1, "topics": [{"name": "clicks", "config": {"segment.ms": 5000}}],
+		"quotas": [{"user": "ann", "config": {"producer_byte_rate": 5}}]}'
+	run -0 --separate-stderr migrate --verify
+	err_has "only the target has acl allow User:leaver Read on Topic clicks"
+	err_has "only the target has quota user ann"
+	err_has "review the 3 warnings"
+	run -1 --separate-stderr migrate --verify --strict --json
+	out_has '"configs":[{"name":"segment.ms","source":"604800000","target":"5000"}]'
+}
+
+@test "migrate --verify: reports producers, and consumers that commit nothing" {
+	migrate
+	"$KAVKA_BIN" consumer -b "$SOURCE" clicks --group web --from-beginning \
+		--command-property enable.auto.commit=false --command-property client.id=web-1 >seen 3>&- &
+	follower=$!
+	wait_for 60 test -s seen
+	run -1 --separate-stderr migrate --verify --strict --topic clicks --json
+	out_has '"memberOf":"web","clientId":"web-1"'
+	echo '{"value":"a"}' | from producer clicks
+	run -1 --separate-stderr migrate --verify
+	err_has "producers have just written to clicks"
+}
+
+@test "migrate: warns of Streams state once offsets have changed" {
+	from api OffsetCommit --version 8 --coordinator shop '{"groupId": "shop", "topics": [{"name":
+		"clicks", "partitions": [{"committedOffset": 3, "committedMetadata": "AgAAAZQKq1Yx"}]}]}'
+	run -0 migrate --checkpoint-ms 30000
+	[[ "$output" != *"local state"* ]]
+	from topics create rates -p 1 --wait
+	seq 3 | from producer rates
+	from delete-records --topic rates:0 --before 2
+	run -0 --separate-stderr migrate --quiet
+	err_has "since offsets change: shop"
+	run -0 --separate-stderr migrate --verify --json
+	out_has '"deleteLocalState":true'
+}
+
+@test "migrate: warns of the aborted records of an interrupted run" {
+	migrate
+	seq 3 | from producer clicks
+	run -0 migrate
+	[[ "$output" != *aborted* ]]
+	seq 5 | from producer clicks
+	"$KAVKA_BIN" migrate -b "$SOURCE" --to "$TARGET" --follow --checkpoint-ms 30000 3>&- &
+	follower=$!
+	wait_for 60 eval "to offsets --topic clicks --json | jq -e '.offset >= 13'"
+	kill -KILL "$follower"
+	run -0 --separate-stderr migrate
+	err_has "read_committed): clicks"
+	[ "$(migrate --verify --json | jq .aborted)" -eq 5 ]
 }
