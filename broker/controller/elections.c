@@ -296,6 +296,13 @@ static enum kafka_error assign_one(struct change *ch, const struct image_broker 
 		change.barred_leader = b->id;
 	}
 	partition_change_add(&change);
+	/* A reassignment may have been waiting for this replica to come back online. */
+	t = image_topic_by_id(uncommitted(ch), topic_id);
+	p = image_partition(t, index);
+	if (p->adding.count > 0 || p->removing.count > 0) {
+		partition_change_init(&change, ch, t, p);
+		partition_change_add(&change);
+	}
 	return KERR_NONE;
 }
 

@@ -136,18 +136,30 @@ struct outcome {
 	bool elr_enabled;
 };
 
+/* A replica that has reported itself offline, as a damaged one does, may still be in the ISR. */
+static struct node_list without_offline(const struct partition_change *p, struct node_list list)
+{
+	const struct image_partition *old = p->partition;
+
+	for (uint32_t i = 0; i < old->replicas.count; i++)
+		if (uuid_eq(old->directories[i], DIRECTORY_LOST))
+			list = node_list_without(p->ch->arena, list, old->replicas.ids[i]);
+	return list;
+}
+
 /* Every replica that is to stay in sync is there: the reassignment is over. */
 static void complete_reassignment(struct partition_change *p)
 {
 	struct arena *a = p->ch->arena;
 	struct node_list isr = node_list_minus(a, p->isr, p->removing);
 	struct node_list replicas = node_list_minus(a, p->replicas, p->removing);
+	struct node_list healthy = without_offline(p, isr);
 
 	if (p->adding.count == 0 && p->removing.count == 0)
 		return;
-	if (isr.count == 0 || replicas.count == 0 || !node_list_has_all(isr, p->adding))
+	if (healthy.count == 0 || replicas.count == 0 || !node_list_has_all(healthy, p->adding))
 		return;
-	if (p->adding.count < p->removing.count && !node_list_has_all(isr, replicas))
+	if (p->adding.count < p->removing.count && !node_list_has_all(healthy, replicas))
 		return;
 	p->isr = isr;
 	p->replicas = replicas;

@@ -159,6 +159,43 @@ static void test_reassignment(void **state)
 	assert_int_equal(reassign((int32_t[]){7}, 1), KERR_INVALID_REPLICA_ASSIGNMENT);
 }
 
+static void assign_dir(int32_t broker_id, struct uuid dir)
+{
+	struct assign_replicas_to_dirs_request_partition_data index = {0};
+	struct assign_replicas_to_dirs_request_topic_data topic = {
+		.topic_id = image_topic_by_name(w.image, STR_LIT("t"))->id,
+		.partitions = &index,
+		.partitions_count = 1,
+	};
+	struct assign_replicas_to_dirs_request_directory_data directory = {
+		.id = dir, .topics = &topic, .topics_count = 1};
+	struct assign_replicas_to_dirs_request request = {
+		.broker_id = broker_id,
+		.broker_epoch = epochs[broker_id],
+		.directories = &directory,
+		.directories_count = 1,
+	};
+	struct call call;
+
+	call_run(&w, &call, API_ASSIGN_REPLICAS_TO_DIRS, 0, &request,
+		 WIRE_NEW(&w.arena, assign_replicas_to_dirs_response));
+}
+
+/* Completing it would delete the only intact copy. */
+static void test_reassignment_waits_for_a_damaged_replica(void **state)
+{
+	(void)state;
+	three_brokers();
+	assert_int_equal(create_manual("t", (int32_t[]){2, 3}, 2), 0);
+	assign_dir(3, DIRECTORY_LOST);
+	assert_int_equal(alter_isr(2, 0, (int32_t[]){2, 3}, 2), 0);
+	assert_int_equal(reassign((int32_t[]){3}, 1), 0);
+	assert_list(partition("t", 0)->removing, 1, 2);
+	assign_dir(3, image_broker(w.image, 3)->log_dirs[0]);
+	assert_list(partition("t", 0)->replicas, 1, 3);
+	assert_int_equal(partition("t", 0)->leader, 3);
+}
+
 /* A broker that is being emptied gets nothing new, neither by a plan. */
 static void test_reassignment_to_cordoned_dirs(void **state)
 {
@@ -416,6 +453,7 @@ int main(void)
 		TEST(test_unclean_election_on_request),
 		TEST(test_alter_partition),
 		TEST(test_reassignment),
+		TEST(test_reassignment_waits_for_a_damaged_replica),
 		TEST(test_reassignment_to_cordoned_dirs),
 		TEST(test_reassignment_during_another),
 		TEST(test_way_back_to_the_eligible),
