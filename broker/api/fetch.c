@@ -172,6 +172,10 @@ static enum kafka_error fetch_refusal(const struct fetch *f, struct str topic)
 		return request_may_on_cluster(f->request, ACL_CLUSTER_ACTION)
 			       ? KERR_NONE
 			       : KERR_TOPIC_AUTHORIZATION_FAILED;
+	/* A broker that repairs its replica need not have READ. */
+	if (f->replica_id == REPLICA_DEBUG &&
+	    request_may_on_cluster(f->request, ACL_CLUSTER_ACTION))
+		return KERR_NONE;
 	if (str_is_null(topic))
 		return KERR_UNKNOWN_TOPIC_OR_PARTITION;
 	return request_check(f->request, ACL_READ, ACL_TOPIC, topic);

@@ -8,7 +8,6 @@
 #include "wire/codec.h"
 
 #define REPLICA_CONSUMER (-1)
-#define REPLICA_DEBUG (-2)
 
 /* ---- ListOffsets --------------------------------------------------------------------------- */
 

@@ -190,7 +190,7 @@ double cleaner_ratio(struct log *log)
 	if (!log->config->cleanup_compact || log->is_offline || log->is_uncleanable || log->cleaner)
 		return -1;
 	/* A round would fail at damaged bytes, and would conceal an emptied segment. */
-	if (log_damaged_offset(log) >= 0)
+	if (log_damaged_offset(log) >= 0 || log->patch)
 		return -1;
 	now_ms = env_wall_ms(log_env(log));
 	/* Further away than that: the clock was set back. */
@@ -253,36 +253,13 @@ void cleaner_start(struct cleaner *c, struct log *log)
 
 /* ---- Taking the place of the group: on the shard --------------------------------------------- */
 
-/* From one suffix behind the plain name to another; NULL: they go. */
-static int rename_files(struct log *log, int64_t base_offset, const char *from, const char *to)
-{
-	static const char *const plain[SEGMENT_FILES] = {".log", ".index", ".timeindex",
-							 ".txnindex"};
-	struct env *env = log_env(log);
-
-	for (int i = 0; i < SEGMENT_FILES; i++) {
-		char old_path[LOG_PATH_MAX], new_path[LOG_PATH_MAX], suffix[32];
-		int rc;
-
-		snprintf(suffix, sizeof(suffix), "%s%s", plain[i], from);
-		file_path(old_path, log->path, base_offset, suffix);
-		snprintf(suffix, sizeof(suffix), "%s%s", plain[i], to ? to : "");
-		file_path(new_path, log->path, base_offset, suffix);
-		rc = to ? env->ops->rename(env, old_path, new_path)
-			: env->ops->unlink(env, old_path);
-		if (rc < 0 && (rc != -ENOENT || (to && i == SEGMENT_LOG)))
-			return rc;
-	}
-	return 0;
-}
-
 /* Before the log changes: a start after a crash would take these files for its segments. */
 static void swap_undo(struct cleaner *c)
 {
 	if (!c->is_named)
 		return;
 	c->is_named = false;
-	(void)!rename_files(c->log, c->out->base_offset, ".swap", NULL);
+	(void)!log_segment_rename(c->log, c->out->base_offset, ".swap", NULL);
 	(void)!c->env->ops->fsync_dir(c->env, c->log->path);
 }
 
@@ -290,25 +267,11 @@ static int group_swap(struct cleaner *c)
 {
 	struct log *log = c->log;
 	struct segment *s = c->out;
-	size_t count = c->group_limit - c->group_first;
-	size_t first = (size_t)log_segment_index(log, s->base_offset);
-	int64_t end_offset;
 	int rc;
 
-	assert(log->segments[first]->base_offset == s->base_offset);
-	assert(first + count < log->segment_count);
-	end_offset = log_segment_end(log, first + count - 1);
 	c->out = NULL;	/* from here on it is the log's */
 	c->is_named = false;
-	s->is_cleaned = false;
-	s->log = log;
-	rc = log_segments_drop(log, first, count, true, NULL);
-	if (rc == 0)
-		rc = rename_files(log, s->base_offset, ".swap", "");
-	if (rc == 0)	/* those of segments that are no more */
-		rc = snapshot_remove(log, s->base_offset + 1, end_offset);
-	log_segment_insert(log, s);
-	log->size_bytes += s->size_bytes;
+	rc = log_segments_replace(log, c->group_limit - c->group_first, s);
 	c->phase = CLEANER_REPLACED;
 	/* The log is half the old one, half the new one: not even a full disk is forgiven here. */
 	return rc < 0 ? log_fail(log, rc, NULL, "replacing cleaned segments") : 0;
@@ -331,7 +294,7 @@ static int step_take_over(struct cleaner *c, enum cleaner_phase before)
 	if (c->phase == CLEANER_WRITTEN) {
 		c->phase = CLEANER_NAMED;
 		c->is_named = true;
-		return rename_files(log, c->out->base_offset, ".cleaned", ".swap");
+		return log_segment_rename(log, c->out->base_offset, ".cleaned", ".swap");
 	}
 	if (c->phase == CLEANER_OVER) {
 		log->cleaner_offset = c->mapped_end;

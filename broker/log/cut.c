@@ -102,6 +102,9 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 	if (found == 1 && offset > s->base_offset &&
 	    batch_next_offset(&b) > log_segment_end(log, (size_t)index))
 		found = E_CORRUPT;
+	/* Appends to a placeholder would hide that records are missing. */
+	if (found == 0 && s->is_placeholder)
+		found = E_CORRUPT;
 	if (found == E_CORRUPT)
 		segment_note_damage(s, pos);
 	if (found < 0)
@@ -113,6 +116,7 @@ int log_truncate_to(struct log *log, int64_t offset, struct err *err)
 		return log_error(log, rc, err, "truncating");
 	say_info("%s: truncating to offset %" PRId64, log->name, offset);
 	truncation_begins(log);
+	log_cancel_patch(log, s);
 	rc = remove_snapshots_above(log, offset);
 	if (rc == 0)
 		rc = log_segments_drop(log, (size_t)index + 1,

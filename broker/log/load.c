@@ -6,6 +6,8 @@
  *			not those at or above the smallest .cleaned: their group was unfinished
  *	X.unsynced.deleted	segment X may have lost its end with the power: see segment_mark()
  *	X.reindex.deleted	the indexes of segment X are half-built
+ *	X.damaged.deleted	segment X awaits repair
+ *	X.missing.deleted	segment X is a placeholder for missing ones
  *	incomplete.deleted	see log_set_incomplete()
  * Source: LogLoader.java. */
 #include "base/err.h"
@@ -29,13 +31,15 @@ enum file_kind {
 	FILE_SNAPSHOT,
 	FILE_MARK,
 	FILE_REINDEX,
+	FILE_DAMAGED,
+	FILE_PLACEHOLDER,
 	FILE_KINDS
 };
 enum file_state { FILE_PLAIN, FILE_DELETED, FILE_CLEANED, FILE_SWAP, FILE_STATES };
 
 static const char *const kind_suffixes[FILE_KINDS] = {
 	".log", ".index", ".timeindex", ".txnindex", ".snapshot", SEGMENT_MARK_SUFFIX,
-	SEGMENT_REINDEX_SUFFIX,
+	SEGMENT_REINDEX_SUFFIX, SEGMENT_DAMAGED_SUFFIX, SEGMENT_PLACEHOLDER_SUFFIX,
 };
 static const char *const state_suffixes[FILE_STATES] = {"", ".deleted", ".cleaned", ".swap"};
 
@@ -50,6 +54,7 @@ struct found_list {
 	struct found *items;
 	size_t count, cap;
 	bool has_incomplete_file;
+	bool has_swap_file;
 };
 
 static bool found_parse(const char *name, struct found *out)
@@ -88,6 +93,7 @@ static int found_entry(void *ctx, const char *name, bool is_dir)
 	list->has_incomplete_file |= strcmp(name, LOG_INCOMPLETE_FILE) == 0;
 	if (is_dir || !found_parse(name, &found))
 		return 0;
+	list->has_swap_file |= found.state == FILE_SWAP;
 	list->items = grow_array(list->items, list->count, &list->cap, sizeof(found));
 	list->items[list->count++] = found;
 	return 0;
@@ -233,6 +239,21 @@ static struct segment *segment_by_base(const struct log *log, int64_t base)
 	return at >= 0 && log->segments[at]->base_offset == base ? log->segments[at] : NULL;
 }
 
+static int remove_orphan(struct log *log, const struct found_list *list, struct found *f)
+{
+	ssize_t previous = log_segment_index(log, f->base);
+	char path[LOG_PATH_MAX];
+
+	if (f->kind == FILE_INDEX || f->kind == FILE_TIMEINDEX || f->kind == FILE_TXNINDEX) {
+		found_path(log, f, path);
+		say_warn("%s: removing an index without its log", path);
+		/* An interrupted swap leaves orphans too. */
+		if (previous >= 0 && !list->has_swap_file)
+			log->segments[previous]->precedes_orphan = true;
+	}
+	return found_remove(log, f);
+}
+
 /* Segments for the .log files, then what belongs to them. */
 static int make_segments(struct log *log, struct found_list *list)
 {
@@ -268,11 +289,8 @@ static int make_segments(struct log *log, struct found_list *list)
 			snapshots_add(&log->snapshots, f->base);
 			continue;
 		}
-		if (!s) {
-			found_path(log, f, path);
-			if (f->kind != FILE_MARK && f->kind != FILE_REINDEX)
-				say_warn("%s: removing an index without its log", path);
-			rc = found_remove(log, f);
+		if (!s || (f->kind == FILE_PLACEHOLDER && s->size_bytes > 0)) {
+			rc = remove_orphan(log, list, f);
 			if (rc < 0)
 				return rc;
 			continue;
@@ -282,6 +300,11 @@ static int make_segments(struct log *log, struct found_list *list)
 		s->has_txn_index |= f->kind == FILE_TXNINDEX;
 		s->is_marked |= f->kind == FILE_MARK;
 		s->is_reindexing |= f->kind == FILE_REINDEX;
+		s->is_placeholder |= f->kind == FILE_PLACEHOLDER;
+		if (f->kind == FILE_DAMAGED || f->kind == FILE_PLACEHOLDER) {
+			s->has_damage_file = true;
+			segment_note_damage(s, 0);
+		}
 	}
 	return 0;
 }

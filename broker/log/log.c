@@ -153,6 +153,7 @@ int log_segments_drop(struct log *log, size_t first, size_t count, bool delayed,
 	for (size_t i = 0; i < count; i++) {
 		struct segment *s = log->segments[delayed ? first + i : first + count - 1 - i];
 
+		log_cancel_patch(log, s);
 		log->size_bytes -= s->size_bytes;
 		if (rc == 0)
 			rc = segment_delete(s, delayed);
@@ -167,6 +168,49 @@ int log_segments_drop(struct log *log, size_t first, size_t count, bool delayed,
 	log->is_uncleanable = false; /* the cause may be gone */
 	log_places_clear(log);
 	return rc < 0 ? log_fail(log, rc, err, "deleting segments") : 0;
+}
+
+int log_segment_rename(struct log *log, int64_t base_offset, const char *from, const char *to)
+{
+	static const char *const plain[SEGMENT_FILES] = {".log", ".index", ".timeindex",
+							 ".txnindex"};
+	struct env *env = log_env(log);
+
+	for (int i = 0; i < SEGMENT_FILES; i++) {
+		char old_path[LOG_PATH_MAX], new_path[LOG_PATH_MAX], suffix[32];
+		int rc;
+
+		snprintf(suffix, sizeof(suffix), "%s%s", plain[i], from);
+		file_path(old_path, log->path, base_offset, suffix);
+		snprintf(suffix, sizeof(suffix), "%s%s", plain[i], to ? to : "");
+		file_path(new_path, log->path, base_offset, suffix);
+		rc = to ? env->ops->rename(env, old_path, new_path)
+			: env->ops->unlink(env, old_path);
+		if (rc < 0 && (rc != -ENOENT || (to && i == SEGMENT_LOG)))
+			return rc;
+	}
+	return 0;
+}
+
+int log_segments_replace(struct log *log, size_t count, struct segment *s)
+{
+	size_t first = (size_t)log_segment_index(log, s->base_offset);
+	int64_t end_offset;
+	int rc;
+
+	assert(log->segments[first]->base_offset == s->base_offset);
+	assert(first + count < log->segment_count);
+	end_offset = log_segment_end(log, first + count - 1);
+	s->is_cleaned = false;
+	s->log = log;
+	rc = log_segments_drop(log, first, count, true, NULL);
+	if (rc == 0)
+		rc = log_segment_rename(log, s->base_offset, ".swap", "");
+	if (rc == 0)	/* those of segments that are no more */
+		rc = snapshot_remove(log, s->base_offset + 1, end_offset);
+	log_segment_insert(log, s);
+	log->size_bytes += s->size_bytes;
+	return rc;
 }
 
 int log_segment_create(struct log *log, int64_t base_offset)
@@ -554,6 +598,7 @@ struct log_options log_reopen_options(const struct log *log)
 static void log_close_now(struct log *log)
 {
 	log->is_closed = true;
+	log_cancel_patch(log, NULL);
 	list_remove(&log->flush_link);
 	if (log->cleaner)
 		cleaner_forget(log->cleaner, log);

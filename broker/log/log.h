@@ -143,8 +143,8 @@ struct log_options {
 	 * made, and E_INVALID as well. */
 	bool is_new;
 	bool is_tiered;			/* remote.storage.enable */
-	/* Other replicas may have what this one has lost: missing first segments and emptied ones
-	 * count as damage. Reads skip their offsets. */
+	/* Other replicas may have what this one has lost: missing and emptied segments count as
+	 * damage. */
 	bool is_replicated;
 	bool is_incomplete;		/* log_set_incomplete() before any other file is written */
 	/* The owner flushes after each roll: recovery takes the closed segments for flushed. */
@@ -212,6 +212,8 @@ const struct log_recovery *log_get_recovery(const struct log *log);
 /* The base offset of the first segment in which recovery or a read found damage; -1: none.
  * Truncating the log to it removes all known damage. */
 int64_t log_damaged_offset(const struct log *log);
+/* Makes the known damage survive a restart, until it is repaired (patch.h) or removed. */
+MUST_USE int log_store_damage(struct log *log, struct err *err);
 /* A durable flag for the owner: the log lacks committed records at its end. Once recovered, such a
  * log looks like any shorter one. Setting the current value costs nothing. */
 bool log_is_incomplete(const struct log *log);

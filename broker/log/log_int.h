@@ -29,6 +29,7 @@ struct shared_config {
 
 struct cleaner;
 struct lent_files;
+struct patch;
 
 struct log_pool {
 	struct env *env;
@@ -125,6 +126,7 @@ struct segment {
 	bool is_cleaned;		/* the cleaner's: files end in .cleaned */
 	bool is_marked;			/* segment_mark() */
 	bool is_reindexing;		/* segment_reindex_begin() */
+	bool precedes_orphan;		/* at startup, an index without its .log followed it */
 	bool has_max_timestamp;		/* the three below are known */
 	int64_t max_timestamp;		/* -1: none */
 	int64_t max_timestamp_offset;	/* last offset of the batch that has it */
@@ -133,8 +135,11 @@ struct segment {
 	int64_t mtime_ms;		/* of the last append or the roll; 0: none yet */
 	uint32_t unindexed_bytes;
 	bool is_damaged;		/* found by recovery or by a read */
+	bool is_placeholder;		/* if is_damaged: see log_placeholder_create() */
+	bool has_damage_file;		/* segment_store_damage() */
+	bool is_surveyed;		/* `damages` has all known damage */
 	int64_t damaged_pos;		/* if is_damaged: the lowest such position */
-	struct damage *damages;		/* the ranges that recovery found, ascending */
+	struct damage *damages;		/* found by recovery or a survey; ascending */
 	size_t damage_count;
 };
 
@@ -162,6 +167,13 @@ MUST_USE int segment_prepare(struct segment *s);
 MUST_USE int segment_note(struct segment *s, const struct batch *b, int64_t pos);
 /* The batch at `pos` is damaged. */
 void segment_note_damage(struct segment *s, int64_t pos);
+/* Replaces `damages` by a complete list of at least one range. Reads of these offsets fail. */
+void segment_set_damages(struct segment *s, const struct damage *damages, size_t count);
+/* An empty file beside the segment carries is_damaged over a restart; Kafka removes it at start. */
+#define SEGMENT_DAMAGED_SUFFIX ".damaged.deleted"
+#define SEGMENT_PLACEHOLDER_SUFFIX ".missing.deleted"
+MUST_USE int segment_store_damage(struct segment *s);
+MUST_USE int segment_clear_damage(struct segment *s);
 /* Loads max_timestamp and its offset. */
 MUST_USE int segment_max_timestamp(struct segment *s, struct file_range *uncached);
 /* Compares max_timestamp with the batch that should have it, as the time index has no checksum, and
@@ -407,6 +419,7 @@ struct log {
 	struct list_node flush_link;	/* of the pool's flush_queue */
 	int64_t flushed_ms, retained_ms, expired_ms;	/* when that ran last */
 	int64_t roll_jitter_ms;
+	struct patch *patch;		/* patch.h; NULL: none */
 	struct cleaner *cleaner;	/* while it works on this log */
 	bool is_uncleanable;
 	int64_t clean_retry_ms;		/* not before */
@@ -443,6 +456,14 @@ void log_segment_insert(struct log *log, struct segment *s);
 /* Takes the segments [first, first + count) out of the log and deletes their files. */
 MUST_USE int log_segments_drop(struct log *log, size_t first, size_t count, bool delayed,
 			       struct err *err);
+/* Changes the suffix that follows the plain names of a segment's files; to NULL: unlinks them. */
+MUST_USE int log_segment_rename(struct log *log, int64_t base_offset, const char *from,
+				const char *to);
+/* Takes `s`, whose files end in .swap, in place of `count` closed segments from its base offset on.
+ * An error leaves the files half replaced: the caller must log_fail(). */
+MUST_USE int log_segments_replace(struct log *log, size_t count, struct segment *s);
+/* Before `s` is truncated or deleted; NULL: any segment. */
+void log_cancel_patch(struct log *log, const struct segment *s);
 /* Creates an empty segment behind the last one. -errno. */
 MUST_USE int log_segment_create(struct log *log, int64_t base_offset);
 /* Begins a segment at `base_offset` >= log end, which becomes the log end. E_OFFLINE; a shortage:
@@ -466,9 +487,27 @@ MUST_USE int log_doom_file(struct log *log, const char *path);
 
 /* An empty file in the partition's directory. Because of its suffix, Kafka removes it at start. */
 #define LOG_INCOMPLETE_FILE "incomplete.deleted"
-/* Before recovery: replaces missing first segments by an empty one, and notes it and other closed
- * segments that have lost their contents as damaged. */
+/* Before recovery: notes emptied segments as damaged, and creates placeholders for missing ones. */
 MUST_USE int log_find_lost_segments(struct log *log, struct err *err);
+/* An empty, damaged segment before an existing one, for offsets whose files are missing. Reads skip
+ * it, as only the other replicas can tell whether there should be records. */
+MUST_USE int log_placeholder_create(struct log *log, int64_t base_offset);
+
+/* ---- The extent of damage (survey.c) --------------------------------------------------------- */
+
+/* A scan of a closed segment that verifies every batch. It is complete when `pos` is the size. */
+struct survey {
+	struct segment *segment;
+	int64_t end_offset;		/* of the segment */
+	int64_t pos, next_offset;
+	struct damage *damages;		/* ascending; the caller frees them */
+	size_t damage_count, damage_cap;
+};
+struct survey survey_of(struct segment *s);
+/* Scans at least `bytes` more, or the rest. */
+MUST_USE int survey_advance(struct survey *v, int64_t bytes);
+/* Whether its header and checksum are valid, and it lies within [offset, end_offset). */
+bool batch_is_intact(const struct batch *b, int64_t offset, int64_t end_offset);
 
 /* ---- Checking what a leader appends (validate.c) --------------------------------------------- */
 

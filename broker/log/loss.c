@@ -1,8 +1,8 @@
 /* Segments that were removed or emptied behind the broker's back.
  *
  * Followers adopt both ends of their leader's log, so a loss at either end would spread to intact
- * replicas. A lost tail is detected by the log's owner, which has it recorded here. A lost head is
- * replaced by an empty segment, which keeps the log start offset in place. */
+ * replicas. A lost tail is detected by the log's owner, which has it recorded here. Other missing
+ * segments get a placeholder, which keeps the log start offset in place until it is repaired. */
 #include "base/mem.h"
 #include "base/say.h"
 #include "log/log_int.h"
@@ -44,22 +44,39 @@ int log_set_incomplete(struct log *log, bool is_incomplete, struct err *err)
 	return 0;
 }
 
-/* Its time index gets one entry, just before the oldest record that is left. The entry tells
- * retention when to delete the segment, and makes it count as emptied at every start. */
-static int placeholder_create(struct log *log, int64_t base_offset)
+int log_store_damage(struct log *log, struct err *err)
 {
-	struct segment *next = log->segments[0];
+	int rc = 0;
+
+	for (size_t i = 0; rc == 0 && i < log->segment_count; i++)
+		rc = segment_store_damage(log->segments[i]);
+	return rc < 0 ? log_error(log, rc, err, "recording damage") : 0;
+}
+
+int log_placeholder_create(struct log *log, int64_t base_offset)
+{
+	struct segment *next = log->segments[log_segment_index(log, base_offset) + 1];
+	struct segment *s = segment_new(log, base_offset);
 	int64_t timestamp;
 	int rc = segment_first_timestamp(next, &timestamp);
 
+	/* The flag file comes first: without it, an empty segment is one that compaction left. */
+	s->is_damaged = s->is_placeholder = true;
 	if (rc == 0)
-		rc = log_segment_create(log, base_offset);
-	if (rc < 0)
+		rc = segment_store_damage(s);
+	if (rc == 0)
+		rc = segment_create(s);
+	if (rc < 0) {
+		segment_free(s);
 		return rc;
+	}
+	log->has_new_files = true;
+	log_segment_insert(log, s);
+	/* One entry in the time index tells retention when to delete it. */
 	if (timestamp <= 0)
 		timestamp = next->mtime_ms;
-	log->segments[0]->max_timestamp = timestamp - 1;
-	return segment_seal(log->segments[0]);
+	s->max_timestamp = timestamp - 1;
+	return segment_seal(s);
 }
 
 static int restore_start(struct log *log)
@@ -73,25 +90,58 @@ static int restore_start(struct log *log)
 		return 0;
 	/* Otherwise retention advances the first leader epoch before it deletes a segment. */
 	start_offset = MAX(log->epochs.entries[0].start_offset, log->options->log_start_offset);
-	return start_offset < first_offset ? placeholder_create(log, start_offset) : 0;
+	return start_offset < first_offset ? log_placeholder_create(log, start_offset) : 0;
+}
+
+static int check_empty_segment(struct segment *s, int64_t end_offset)
+{
+	int rc = segment_max_timestamp(s, NULL);
+
+	/* Compaction leaves empty segments too, but with empty indexes. */
+	if (rc < 0 || (s->max_timestamp <= 0 && !s->is_damaged))
+		return rc;
+	say_error("%s: the records at offsets [%" PRId64 ", %" PRId64 ") are missing", s->log->name,
+		  s->base_offset, end_offset);
+	if (!s->is_placeholder)
+		segment_set_damages(s, &(struct damage){0, 0, s->base_offset, end_offset}, 1);
+	return 0;
+}
+
+/* Unless it was compacted, a segment ends where the next one begins. */
+static int check_segment_end(struct segment *s, int64_t end_offset)
+{
+	struct log *log = s->log;
+	struct survey survey = survey_of(s);
+	struct batch b;
+	int64_t pos;
+	int rc;
+
+	if (!s->precedes_orphan &&
+	    (log->config->cleanup_compact || s->base_offset < log->options->cleaner_offset))
+		return 0;
+	rc = segment_find(s, end_offset - 1, &pos, &b, NULL);
+	if (rc != 0 && rc != E_CORRUPT)
+		return MIN(rc, 0);
+	rc = survey_advance(&survey, s->size_bytes);
+	if (rc == 0 && survey.damage_count > 0)
+		segment_note_damage(s, survey.damages[0].pos);
+	if (rc == 0 && survey.next_offset < end_offset)
+		rc = log_placeholder_create(log, survey.next_offset);
+	free(survey.damages);
+	return rc;
 }
 
 static int check_closed_segment(struct log *log, size_t index)
 {
 	struct segment *s = log->segments[index];
-	int rc;
+	int64_t end_offset = log_segment_end(log, index);
 
 	/* A marked segment was not flushed: recovery ends the log there. */
-	if (s->size_bytes > 0 || s->is_marked)
+	if (s->is_marked)
 		return 0;
-	rc = segment_max_timestamp(s, NULL);
-	/* Compaction leaves empty segments too, but with empty indexes. */
-	if (rc < 0 || s->max_timestamp <= 0)
-		return rc;
-	say_error("%s: the records at offsets [%" PRId64 ", %" PRId64 ") are missing", log->name,
-		  s->base_offset, log_segment_end(log, index));
-	segment_note_damage(s, 0);
-	return 0;
+	if (s->size_bytes == 0)
+		return check_empty_segment(s, end_offset);
+	return check_segment_end(s, end_offset);
 }
 
 int log_find_lost_segments(struct log *log, struct err *err)

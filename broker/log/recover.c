@@ -32,6 +32,7 @@ struct recovery {
 	/* of the segment that is being scanned */
 	struct batch_scan scan;
 	int64_t limit_offset;		/* the next segment's base; INT64_MAX: none */
+	bool follows_damage;		/* an earlier segment is damaged */
 	bool is_flushed;		/* it is closed, and below flushed_offset */
 	struct aborted_txn *old_txns;	/* what its transaction index said */
 	size_t old_txn_count;
@@ -105,17 +106,18 @@ static void recover_epoch(struct recovery *r, const struct batch *b)
 		r->epochs_changed |= epochs_assign(&log->epochs, epoch, b->base_offset);
 }
 
-/* Behind damage, the scan may have missed the commit marker of the producer's previous transaction.
- * The old index knows where this one began. */
-static void recover_txn_start(struct recovery *r, struct aborted_txn *txn)
+/* Behind damage, the scan may have missed a transaction's records, or the commit marker of the
+ * producer's previous one. The old index knows whether `marker` aborted one, and where it began. */
+static void recover_old_txn(struct recovery *r, const struct batch *marker, struct aborted_txn *txn)
 {
 	for (; r->old_txn_next < r->old_txn_count; r->old_txn_next++) {
 		const struct aborted_txn *old = &r->old_txns[r->old_txn_next];
 
-		if (old->last_offset > txn->last_offset)
+		if (old->last_offset > marker->base_offset)
 			return;
-		if (old->last_offset == txn->last_offset && old->producer_id == txn->producer_id)
-			txn->first_offset = old->first_offset;
+		if (old->last_offset == marker->base_offset &&
+		    old->producer_id == marker->producer_id)
+			*txn = *old;
 	}
 }
 
@@ -126,17 +128,17 @@ static int recover_note(struct recovery *r, struct segment *s, const struct batc
 	int rc = segment_note(s, b, s->size_bytes);
 
 	recover_epoch(r, b);
-	if (rc == 0)
-		(void)!producers_note(&log->producers, b, &aborted);
-	if (rc < 0 || aborted.first_offset < 0)
+	if (rc < 0)
 		return rc;
-	if (s->damage_count > 0 && b->base_offset < r->flushed_offset)
-		recover_txn_start(r, &aborted);
-	return txn_index_add(s, &aborted);
+	(void)!producers_note(&log->producers, b, &aborted);
+	if ((s->is_damaged || r->follows_damage) && batch_is_control(b) &&
+	    b->base_offset < r->flushed_offset)
+		recover_old_txn(r, b, &aborted);
+	return aborted.first_offset < 0 ? 0 : txn_index_add(s, &aborted);
 }
 
 /* Forgets what the indexes said. */
-static int recover_reset(struct segment *s)
+static int recover_reset(struct segment *s, bool has_txns)
 {
 	int rc = index_load(s, &s->offsets, NULL);
 
@@ -146,7 +148,8 @@ static int recover_reset(struct segment *s)
 		rc = index_truncate(s, &s->offsets, 0);
 	if (rc == 0)
 		rc = index_truncate(s, &s->times, 0);
-	if (rc == 0)
+	/* No scan can rebuild the transaction index of an emptied segment. */
+	if (rc == 0 && (s->size_bytes > 0 || !s->is_damaged || !has_txns))
 		rc = txn_index_reset(s);
 	/* The entry that segment_seal() writes is the only evidence of lost contents (loss.c). */
 	if (s->size_bytes > 0 || !s->is_damaged)
@@ -255,7 +258,7 @@ static int recover_segment(struct recovery *r, struct segment *s)
 	log->end_offset = s->base_offset;
 	rc = batch_scan_start(&r->scan, s, 0);
 	if (rc == 0)
-		rc = recover_reset(s);
+		rc = recover_reset(s, r->old_txn_count > 0);
 	if (rc == 0)
 		rc = recover_batches(r, s);
 	batch_scan_end(&r->scan);
@@ -312,6 +315,7 @@ static int recover_index(struct recovery *r, size_t index, struct err *err)
 
 	r->limit_offset = later_count ? log->segments[index + 1]->base_offset : INT64_MAX;
 	r->is_flushed = later_count && r->limit_offset <= r->flushed_offset;
+	r->follows_damage |= index > 0 && log->segments[index - 1]->is_damaged;
 	/* Should this be interrupted, the next start must not trust the half-built indexes. */
 	rc = r->is_flushed ? segment_reindex_begin(s) : 0;
 	if (rc == 0)

@@ -215,6 +215,7 @@ int segment_find(struct segment *s, int64_t offset, int64_t *pos, struct batch *
 	int64_t intact_pos = 0, next_offset = s->base_offset;
 	int rc;
 
+	offset = MAX(offset, s->base_offset);
 	for (size_t i = 0; i < s->damage_count && s->damages[i].offset <= offset; i++) {
 		*pos = s->damages[i].pos;
 		if (offset < s->damages[i].end_offset)
@@ -411,6 +412,21 @@ void segment_note_damage(struct segment *s, int64_t pos)
 {
 	s->damaged_pos = s->is_damaged ? MIN(s->damaged_pos, pos) : pos;
 	s->is_damaged = true;
+	for (size_t i = 0; i < s->damage_count; i++)
+		if (s->damages[i].pos <= pos && pos < s->damages[i].end_pos)
+			return;
+	s->is_surveyed = false;
+}
+
+void segment_set_damages(struct segment *s, const struct damage *damages, size_t count)
+{
+	assert(count > 0);
+	free(s->damages);
+	s->damages = xmemdup(damages, count * sizeof(*damages));
+	s->damage_count = count;
+	s->damaged_pos = damages[0].pos;
+	s->is_damaged = s->is_surveyed = true;
+	log_places_clear(s->log);
 }
 
 bool segment_index_is_full(const struct segment *s)
@@ -492,10 +508,10 @@ int segment_truncate(struct segment *s, int64_t offset, int64_t pos)
 	s->max_timestamp_offset = s->base_offset;
 	while (s->damage_count > 0 && s->damages[s->damage_count - 1].pos >= pos)
 		s->damage_count--;
-	s->is_damaged &= s->damaged_pos < pos;
+	s->is_surveyed = false;
 	if (pos == 0)
 		s->first_timestamp = NO_TIMESTAMP;
-	return 0;
+	return s->damaged_pos < pos ? 0 : segment_clear_damage(s);
 }
 
 static int flag_file_create(struct segment *s, const char *suffix, bool *exists)
@@ -558,21 +574,45 @@ int segment_reindex_end(struct segment *s)
 	return flag_file_remove(s, SEGMENT_REINDEX_SUFFIX, &s->is_reindexing);
 }
 
+static const char *segment_damage_suffix(const struct segment *s)
+{
+	return s->is_placeholder ? SEGMENT_PLACEHOLDER_SUFFIX : SEGMENT_DAMAGED_SUFFIX;
+}
+
+int segment_store_damage(struct segment *s)
+{
+	int rc;
+
+	if (!s->is_damaged || s->has_damage_file)
+		return 0;
+	rc = flag_file_create(s, segment_damage_suffix(s), &s->has_damage_file);
+	return rc < 0 ? rc : log_env(s->log)->ops->fsync_dir(log_env(s->log), s->log->path);
+}
+
+int segment_clear_damage(struct segment *s)
+{
+	int rc = flag_file_remove(s, segment_damage_suffix(s), &s->has_damage_file);
+
+	s->is_damaged = s->is_placeholder = s->is_surveyed = false;
+	s->damage_count = 0;
+	return rc;
+}
+
 int segment_delete(struct segment *s, bool delayed)
 {
 	struct env *env = log_env(s->log);
 	char path[LOG_PATH_MAX];
+	int rc;
 
 	file_drop(s->log->pool, &s->file);
 	index_fini(s->log->pool, &s->offsets);
 	index_fini(s->log->pool, &s->times);
 	for (int i = 0; i < SEGMENT_FILES; i++) {
-		int rc;
-
 		segment_path(s, (enum segment_file)i, path);
 		rc = delayed ? log_doom_file(s->log, path) : env->ops->unlink(env, path);
 		if (rc < 0 && rc != -ENOENT)
 			return rc;
 	}
-	return segment_unmark(s);
+	rc = segment_clear_damage(s);
+	return rc < 0 ? rc : segment_unmark(s);
 }

@@ -19,6 +19,8 @@
 #define MOVE_AHEAD_BYTES (4 * 1024 * 1024)
 /* How often to look for what was appended while the controller is asked. */
 #define MOVE_ASKED_MS 10
+/* How often to check whether the log has been repaired. */
+#define MOVE_REPAIR_MS 1000
 
 static int move_open_future(struct partition *p, unsigned dir, struct err *err)
 {
@@ -239,6 +241,9 @@ int64_t partition_move_step(struct partition *p)
 		partition_cancel_move(p);
 		return -1;
 	}
+	/* The copy would not show that a segment was missing. */
+	if (p->repair)
+		return MOVE_REPAIR_MS;
 	if (log_reader_is_waiting(p->future_reader) ||
 	    throttle_wait_us(&set->throttles->move, env_mono_us(set->options.env)) > 0)
 		return move_wait_ms(p);

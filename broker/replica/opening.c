@@ -70,8 +70,7 @@ static bool may_be_elected(const struct replica_set *set, const struct image_par
 {
 	int32_t self = set->options.node_id;
 
-	return node_list_has(from->isr, self) || node_list_has(from->elr, self) ||
-	       node_list_has(from->last_known_elr, self) || replica_has_withdrawn(from, self);
+	return replica_is_eligible(from, self) || replica_has_withdrawn(from, self);
 }
 
 static void opened_init(struct opened *o, const struct apply *a, const struct image_topic *topic,

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "replica/fetcher.h"
+#include "replica/repair.h"
 #include "replica/withdrawal.h"
 
 #include <stdio.h>
@@ -34,6 +35,7 @@ void partition_free(struct partition *p)
 	assert(list_empty(&p->commit_waiters));
 	assert(list_empty(&p->fetch_waiters));
 	assert(!p->follow);
+	assert(!p->repair);
 	list_remove(&p->woken);
 	isr_fini(&p->isr);
 	free(p->withdrawal);
@@ -229,6 +231,7 @@ void partition_set_metadata(struct partition *p, const struct image_partition *t
 		return;
 	}
 	withdrawal_review(p, to);
+	repair_retry_soon(p);
 	leads = to->leader == p->set->options.node_id && !partition_is_incomplete(p);
 	p->leader_id = to->leader;
 	p->leader_epoch = to->leader_epoch;
@@ -290,6 +293,7 @@ static void follower_look_up(const struct replica_set *set, struct follower *f)
 
 void partition_brokers_changed(struct partition *p)
 {
+	repair_retry_soon(p);
 	if (p->role != PARTITION_LEADER)
 		return;
 	for (unsigned i = 0; i < p->isr.follower_count; i++)

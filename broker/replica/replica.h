@@ -36,6 +36,7 @@
 
 struct image;
 struct partition;
+struct repair;
 struct shard;
 struct withdrawal;
 
@@ -82,8 +83,9 @@ struct replica_options {
 	 * controller (partition_wanted_dir()). A move is over only when an image says so. NULL: not
 	 * wanted. */
 	void (*dir_chosen)(void *ctx, struct partition *p);
-	/* The log of `p` is open again after a shortage, perhaps in the same leader epoch. It may
-	 * hold records whose append was reported as failed. NULL: not wanted. */
+	/* The log of `p` is open again after a shortage, or repaired, perhaps in the same leader
+	 * epoch. It may hold records that could not be read, or whose append was reported as
+	 * failed. NULL: not wanted. */
 	void (*reopened)(void *ctx, struct partition *p);
 	/* The connection to a leader broke, or was refused. NULL: not wanted. */
 	void (*leader_lost)(void *ctx, int32_t leader_id);
@@ -174,6 +176,7 @@ void replica_set_report(struct replica_set *set,
 struct replica_stats {
 	uint64_t isr_shrink_count, isr_expand_count, isr_refused_count;
 	uint64_t fetched_bytes, served_bytes; /* by our followers, to others */
+	uint64_t repaired_segment_count;
 	int64_t lag_max;                      /* offsets that the slowest of our followers lacks */
 	unsigned failed_count;                /* followers that have given up */
 	/* Requests a second to the leader that is asked least often; INFINITY: to none. */
@@ -238,6 +241,7 @@ struct partition {
 	unsigned dir;             /* of the set's dirs */
 	struct log *log;          /* NULL when offline */
 	struct withdrawal *withdrawal; /* withdrawal.h; NULL: nothing is wrong */
+	struct repair *repair;         /* repair.h; NULL: no damage */
 	struct log *future;       /* while it moves to another directory; else NULL */
 	unsigned future_dir;
 	struct log_reader *future_reader;
@@ -339,6 +343,9 @@ void partition_wait_committed(struct partition *p, struct commit_waiter *w,
 void commit_waiter_cancel(struct commit_waiter *w);
 
 /* ---- Reading ------------------------------------------------------------------------------- */
+
+/* The replica id of a debugging consumer, which followers serve too. */
+#define REPLICA_DEBUG (-2)
 
 enum read_isolation {
 	READ_UNCOMMITTED, /* up to the high watermark */

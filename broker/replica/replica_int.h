@@ -54,9 +54,11 @@ struct replica_set {
 	unsigned changed_count; /* partitions opened and deleted since the last trim */
 	bool isr_check_waited; /* the next one was put off */
 	struct list_node fetchers; /* fetcher.h */
+	struct repair_attempt *repair_attempt; /* repair.c; NULL: none is under way */
 	struct replica_throttles *throttles, own_throttles;
 	/* for metrics */
 	uint64_t fetched_bytes, served_bytes, isr_shrink_count, isr_expand_count, isr_refused_count;
+	uint64_t repaired_segment_count;
 };
 
 /* What other threads do for the set; every job begins with this. */

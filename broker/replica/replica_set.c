@@ -4,6 +4,7 @@
 #include "metadata/features.h"
 #include "replica/fetcher.h"
 #include "replica/found.h"
+#include "replica/repair.h"
 #include "replica/withdrawal.h"
 
 #define TICK_MS_MAX 1000
@@ -137,6 +138,7 @@ void replica_set_add(struct replica_set *set, struct partition *p)
 
 void replica_set_remove(struct replica_set *set, struct partition *p)
 {
+	repair_stop(p);
 	map_remove(&set->partitions, &p->by_id);
 	list_remove(&p->link);
 	list_remove(&p->woken);
@@ -371,7 +373,7 @@ static int64_t replica_set_walk(struct replica_set *set, int64_t now_ms, bool ch
 
 	set->walk_at_ms = INT64_MAX;
 	REPLICA_SET_FOREACH (set, p) {
-		int64_t move_ms, retry_ms;
+		int64_t move_ms, retry_ms, repair_ms;
 
 		/* Its flush may yet find that the disk has failed. */
 		if (p->dead_log && !(partition_is_closed(p) && log_is_busy(p->dead_log)))
@@ -384,6 +386,9 @@ static int64_t replica_set_walk(struct replica_set *set, int64_t now_ms, bool ch
 			set->walk_at_ms = 0;
 		}
 		retry_ms = withdrawal_tick(p, now_ms);
+		repair_ms = repair_tick(p, now_ms);
+		if (repair_ms >= 0 && (retry_ms < 0 || repair_ms < retry_ms))
+			retry_ms = repair_ms;
 		if (retry_ms >= 0) {
 			wait_ms = MIN(wait_ms, retry_ms);
 			set->walk_at_ms = MIN(set->walk_at_ms, now_ms + retry_ms);
@@ -447,6 +452,7 @@ void replica_set_stats(struct replica_set *set, struct replica_stats *out)
 		.isr_refused_count = set->isr_refused_count,
 		.fetched_bytes = set->fetched_bytes,
 		.served_bytes = set->served_bytes,
+		.repaired_segment_count = set->repaired_segment_count,
 		.fetch_rate_min = fetchers_rate_min(set),
 		.flush_times = log_pool_flush_times(set->pool),
 	};
@@ -478,6 +484,7 @@ static int partition_close(struct partition *p)
 	int rc;
 
 	replica_set_free_dead(p);
+	repair_stop(p);
 	partition_leave_move(p);
 	if (!log)
 		return partition_is_closed(p) && p->withdrawal->options.was_clean ? 0 : E_OFFLINE;

@@ -42,8 +42,7 @@ void withdrawal_note_full(struct partition *p)
 
 void withdrawal_note_damage(struct partition *p)
 {
-	if (p->log && !(p->withdrawal && p->withdrawal->is_damaged) &&
-	    log_damaged_offset(p->log) >= 0)
+	if (p->log && log_damaged_offset(p->log) >= 0)
 		withdrawal_of(p)->is_damaged = true;
 }
 
@@ -61,6 +60,25 @@ bool replica_has_withdrawn(const struct image_partition *metadata, int32_t id)
 	for (uint32_t i = 0; metadata->directories && i < metadata->replicas.count; i++)
 		if (metadata->replicas.ids[i] == id)
 			return uuid_eq(metadata->directories[i], DIRECTORY_LOST);
+	return false;
+}
+
+bool replica_is_eligible(const struct image_partition *metadata, int32_t id)
+{
+	return node_list_has(metadata->isr, id) || node_list_has(metadata->elr, id) ||
+	       node_list_has(metadata->last_known_elr, id);
+}
+
+/* Whether it has no records, and only an unclean election may give the partition a leader. */
+static bool is_empty_candidate(const struct partition *p, const struct image_partition *metadata)
+{
+	if (metadata->leader != NO_LEADER || !p->log || log_size_bytes(p->log) > 0 ||
+	    replica_is_eligible(metadata, p->set->options.node_id))
+		return false;
+	for (uint32_t i = 0; i < metadata->replicas.count; i++)
+		if (replica_is_eligible(metadata, metadata->replicas.ids[i]) &&
+		    replica_has_withdrawn(metadata, metadata->replicas.ids[i]))
+			return true;
 	return false;
 }
 
@@ -95,15 +113,19 @@ static bool has_caught_up(const struct partition *p)
 	       (p->follow && p->follow->lag == 0);
 }
 
-/* Whether an unclean election can choose another replica. Assumed during the first image. */
-static bool has_other_candidate(const struct partition *p, const struct image_partition *metadata)
+/* Whether an unclean election can choose another replica, or one that follows this one in the
+ * assignment. Assumed during the first image. */
+static bool has_other_candidate(const struct partition *p, const struct image_partition *metadata,
+				bool must_follow)
 {
 	if (!p->set->image)
 		return true;
-	for (uint32_t i = 0; i < metadata->replicas.count; i++) {
+	for (uint32_t i = metadata->replicas.count; i-- > 0;) {
 		int32_t id = metadata->replicas.ids[i];
 		const struct image_broker *broker = image_broker(p->set->image, id);
 
+		if (id == p->set->options.node_id && must_follow)
+			break;
 		if (id == p->set->options.node_id || !image_broker_is_active(broker))
 			continue;
 		if (!metadata->directories ||
@@ -126,7 +148,7 @@ static bool may_lead_again(const struct partition *p, const struct image_partiti
 		return true;
 	/* As the last known leader, it would be preferred to replicas that have lost nothing. */
 	return metadata->leader == NO_LEADER && p->allows_unclean_election &&
-	       !has_other_candidate(p, metadata);
+	       !has_other_candidate(p, metadata, false);
 }
 
 /* After a shortage the next review tries again; a disk failure takes the partition offline. */
@@ -134,6 +156,8 @@ static void withdrawal_persist(struct partition *p)
 {
 	if (p->log)
 		(void)!log_set_incomplete(p->log, partition_is_incomplete(p), NULL);
+	if (p->log && p->withdrawal && p->withdrawal->is_damaged)
+		(void)!log_store_damage(p->log, NULL);
 }
 
 static void withdrawal_announce(struct partition *p, bool withdraws, bool is_in_sync)
@@ -164,23 +188,28 @@ static void withdrawal_announce(struct partition *p, bool withdraws, bool is_in_
 void withdrawal_review(struct partition *p, const struct image_partition *metadata)
 {
 	struct withdrawal *w = p->withdrawal;
+	bool is_empty = is_empty_candidate(p, metadata);
 	bool is_in_sync;
 
+	if (!w && is_empty)
+		w = withdrawal_of(p);
 	if (!w) {
 		withdrawal_persist(p); /* clears the flag of an earlier run */
 		return;
 	}
+	w->is_empty = is_empty;
 	is_in_sync = node_list_has(metadata->isr, p->set->options.node_id);
 	if (p->log && w->is_damaged)
-		w->is_damaged = log_damaged_offset(p->log) >= 0; /* retention may have taken it */
+		w->is_damaged = log_damaged_offset(p->log) >= 0; /* repaired, or deleted */
 	if (p->log && may_lead_again(p, metadata, is_in_sync))
 		w->committed_end_offset = 0;
 	withdrawal_persist(p);
 	withdrawal_announce(p,
 			    w->is_closed || partition_is_incomplete(p) ||
-				    ((w->is_full || w->is_damaged) && has_successor(p, metadata)),
+				    ((w->is_full || w->is_damaged) && has_successor(p, metadata)) ||
+				    (is_empty && has_other_candidate(p, metadata, true)),
 			    is_in_sync);
-	if (w->is_announced || w->is_closed || w->is_full || w->is_damaged ||
+	if (w->is_announced || w->is_closed || w->is_full || w->is_damaged || w->is_empty ||
 	    partition_is_incomplete(p))
 		return;
 	free(w);
@@ -210,7 +239,7 @@ int64_t withdrawal_tick(struct partition *p, int64_t now_ms)
 	}
 	withdrawal_review(p, metadata);
 	w = p->withdrawal;
-	if (!w || !(w->is_closed || w->is_full || partition_is_incomplete(p)))
+	if (!w || !(w->is_closed || w->is_full || w->is_empty || partition_is_incomplete(p)))
 		return -1;
 	return MAX(w->retry_at_ms - now_ms, RETRY_MS_MIN);
 }

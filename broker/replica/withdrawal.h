@@ -9,13 +9,16 @@
  *	full		An append found no space. It withdraws only in favour of another in-sync
  *			replica, goes on fetching, and returns when there is room or no leader.
  *	damaged		Its log has unreadable ranges. It withdraws like a full one, and returns
- *			when retention has removed them or there is no leader. The log is kept:
- *			nothing shows that the successor's copy is intact.
+ *			when they are repaired (repair.h) or deleted, or there is no leader.
+ *			log_store_damage() carries this state over a restart.
  *	incomplete	Its log ends before offsets that it had committed. As leader it would make
  *			intact replicas truncate, so it refuses to lead until it has rejoined the
  *			ISR, unless it is the only replica, or the only candidate for an unclean
  *			election that the topic allows. log_set_incomplete() carries this state over
  *			a restart, and the checkpointed high watermark the offset to reach.
+ *	empty		It has no records, and an unclean election is due because an eligible
+ *			replica has withdrawn. That election takes the first online replica of the
+ *			assignment, so it withdraws in favour of any later one.
  *
  * Before metadata.version 3.7 the controller cannot be told: logs are still reopened, and an
  * incomplete replica still refuses to lead. */
@@ -27,7 +30,7 @@
 /* partition.withdrawal; NULL while nothing is wrong. */
 struct withdrawal {
 	bool is_announced; /* the metadata should name DIRECTORY_LOST */
-	bool is_closed, is_full, is_damaged;
+	bool is_closed, is_full, is_damaged, is_empty;
 	bool has_failed_append;       /* since the last review */
 	int64_t committed_end_offset; /* incomplete: what the log must reach; else 0 */
 	int64_t retry_at_ms;
@@ -51,6 +54,8 @@ void withdrawal_review(struct partition *p, const struct image_partition *metada
 /* Retries what is due. The milliseconds until the next call; -1: none is needed. */
 int64_t withdrawal_tick(struct partition *p, int64_t now_ms);
 
+/* Whether a clean election can choose the replica on broker `id` once it is online. */
+bool replica_is_eligible(const struct image_partition *metadata, int32_t id);
 /* Whether the replica on broker `id` is withdrawn. It may have rejoined the ISR all the same. */
 bool replica_has_withdrawn(const struct image_partition *metadata, int32_t id);
 

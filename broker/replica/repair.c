@@ -1,0 +1,556 @@
+#include "replica/repair.h"
+
+#include "base/mem.h"
+#include "base/say.h"
+#include "replica/withdrawal.h"
+#include "shard/channel.h"
+#include "wire/codec.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+/* The wait between attempts doubles. */
+#define RETRY_MS_MIN 250
+#define RETRY_MS_MAX 300000
+#define STEP_MS 1
+/* The first version with topic ids. */
+#define FETCH_VERSION 13
+#define FETCH_BYTES (1 << 20)
+/* An error does not tell where a replica's damage ends. The search tries each offset at first, then
+ * advances by this fraction of the distance covered: 2400 requests for a million offsets. */
+#define SEARCH_STRIDE_DIVISOR 256
+
+struct range_list {
+	struct offset_range *items;
+	size_t count, cap;
+};
+
+struct peer {
+	int32_t id;
+	struct channel *channel; /* NULL: not needed yet */
+	bool has_failed;         /* it is not consulted again in this attempt */
+};
+
+/* One offset, requested from each peer in turn. */
+struct round {
+	int64_t offset;
+	unsigned peer_index;
+	int64_t absent_end_offset; /* the peers so far have nothing from `offset` up to here */
+	int64_t gap_end_offset;    /* the shortest gap among them; INT64_MAX: none */
+	bool is_gap_trusted;       /* a healthy replica has one */
+	int32_t awaited_id;        /* a peer that may have the offset; -1: none */
+};
+
+/* The search for the first offset of the hole that any peer has. */
+struct search {
+	int64_t low_offset;  /* it is not below this */
+	int64_t high_offset; /* nor above this; 0: no search is under way */
+};
+
+/* One pass over a log's damaged segments. */
+struct repair_attempt {
+	struct partition *partition;
+	struct timer timer;
+	struct channel_request request;
+	struct peer peers[REPLICAS_MAX];
+	unsigned peer_count;
+	struct range_list lost;
+	int32_t awaited_id;
+	int64_t next_base_offset; /* the segments below have had their turn */
+	/* the current segment */
+	struct patch *patch;
+	bool is_writing;
+	bool has_loss; /* that was not given up */
+	struct search search;
+	struct round round;
+};
+
+/* partition.repair; NULL while the log has no damage. */
+struct repair {
+	struct range_list lost, skipped;
+	int32_t awaited_id;
+	int64_t retry_at_ms;
+	unsigned attempt_count; /* since repair_retry_soon() */
+};
+
+static void attempt_start(struct partition *p);
+static void attempt_free(struct repair_attempt *a);
+static void attempt_schedule(struct repair_attempt *a, int rc, const struct err *err);
+static void round_continue(struct repair_attempt *a);
+
+static void range_list_add(struct range_list *list, struct offset_range range)
+{
+	list->items = grow_array(list->items, list->count, &list->cap, sizeof(range));
+	list->items[list->count++] = range;
+}
+
+static bool range_contains(struct offset_range outer, struct offset_range inner)
+{
+	return outer.offset <= inner.offset && inner.end_offset <= outer.end_offset;
+}
+
+static bool range_list_contains(const struct range_list *list, struct offset_range range)
+{
+	for (size_t i = 0; i < list->count; i++)
+		if (range_contains(list->items[i], range))
+			return true;
+	return false;
+}
+
+/* ---- A partition ----------------------------------------------------------------------------- */
+
+struct repair_status repair_status(const struct partition *p)
+{
+	struct repair_status status = {.awaited_id = -1};
+
+	status.is_damaged = p->log && log_damaged_offset(p->log) >= 0;
+	if (status.is_damaged && p->repair) {
+		status.awaited_id = p->repair->awaited_id;
+		status.lost = p->repair->lost.items;
+		status.lost_count = p->repair->lost.count;
+	}
+	return status;
+}
+
+bool repair_skip(struct partition *p, struct offset_range range)
+{
+	struct repair_status status = repair_status(p);
+	bool is_found = false;
+
+	for (size_t i = 0; i < status.lost_count; i++) {
+		if (!range_contains(range, status.lost[i]))
+			continue;
+		is_found = true;
+		if (!range_list_contains(&p->repair->skipped, status.lost[i]))
+			range_list_add(&p->repair->skipped, status.lost[i]);
+	}
+	repair_retry_soon(p);
+	return is_found;
+}
+
+int64_t repair_tick(struct partition *p, int64_t now_ms)
+{
+	if (!p->log || !p->withdrawal || !p->withdrawal->is_damaged || !p->set->options.shard) {
+		repair_stop(p);
+		return -1;
+	}
+	if (!p->repair) {
+		p->repair = xcalloc(1, sizeof(*p->repair));
+		p->repair->awaited_id = -1;
+	}
+	if (now_ms >= p->repair->retry_at_ms && !p->set->repair_attempt)
+		attempt_start(p);
+	return MAX(p->repair->retry_at_ms - now_ms, RETRY_MS_MIN);
+}
+
+void repair_retry_soon(struct partition *p)
+{
+	if (!p->repair)
+		return;
+	p->repair->attempt_count = 0;
+	p->repair->retry_at_ms = 0;
+	partition_tick_soon(p);
+}
+
+void repair_stop(struct partition *p)
+{
+	if (!p->repair)
+		return;
+	if (p->set->repair_attempt && p->set->repair_attempt->partition == p)
+		attempt_free(p->set->repair_attempt);
+	free(p->repair->lost.items);
+	free(p->repair->skipped.items);
+	free(p->repair);
+	p->repair = NULL;
+}
+
+/* ---- Searching a hole ------------------------------------------------------------------------ */
+
+static void attempt_leave_segment(struct repair_attempt *a)
+{
+	patch_free(a->patch);
+	a->patch = NULL;
+	a->is_writing = a->has_loss = false;
+	a->search = (struct search){0};
+}
+
+/* No replica has the hole's offsets below `end_offset`, of which there may be none. */
+static int search_end(struct repair_attempt *a, int64_t end_offset, struct err *err)
+{
+	struct offset_range range = {patch_hole(a->patch).offset, end_offset};
+	const struct partition *p = a->partition;
+	bool is_skipped = range_list_contains(&p->repair->skipped, range);
+
+	a->search = (struct search){0};
+	if (range.offset >= end_offset)
+		return 0;
+	if (a->is_writing && (is_skipped || patch_is_placeholder(a->patch)))
+		say_warn("%.*s-%d: skipping offsets [%" PRId64 ", %" PRId64
+			 "), which no replica has",
+			 STR(p->topic), p->index, range.offset, end_offset);
+	if (is_skipped)
+		return patch_skip(a->patch, end_offset, err);
+	patch_leave_gap(a->patch, end_offset);
+	if (patch_is_placeholder(a->patch))
+		return 0;
+	if (!range_list_contains(&p->repair->lost, range))
+		say_error("%.*s-%d: no replica has offsets [%" PRId64 ", %" PRId64
+			  ") (see kavka help repair)",
+			  STR(p->topic), p->index, range.offset, end_offset);
+	range_list_add(&a->lost, range);
+	a->has_loss = true;
+	return 0;
+}
+
+static void search_continue(struct repair_attempt *a)
+{
+	struct offset_range hole = patch_hole(a->patch);
+	struct search *s = &a->search;
+	int64_t stride;
+
+	s->low_offset = MAX(s->low_offset, hole.offset);
+	if (s->high_offset == 0 || s->high_offset < s->low_offset)
+		s->high_offset = hole.end_offset;
+	stride = MIN((s->low_offset - hole.offset) / SEARCH_STRIDE_DIVISOR,
+		     (s->high_offset - s->low_offset) / 2);
+	a->round = (struct round){
+		.offset = s->low_offset + stride,
+		.absent_end_offset = hole.end_offset,
+		.gap_end_offset = INT64_MAX,
+		.awaited_id = -1,
+	};
+	round_continue(a);
+}
+
+/* No peer has supplied the round's offset. */
+static int search_missed(struct repair_attempt *a, struct err *err)
+{
+	const struct round *round = &a->round;
+	bool is_compacted_away = a->partition->is_compacted && round->gap_end_offset < INT64_MAX &&
+				 (round->is_gap_trusted || round->awaited_id < 0);
+	int rc = 0;
+
+	if (is_compacted_away && round->offset > a->search.low_offset) {
+		a->search.high_offset = round->offset;
+	} else if (is_compacted_away) {
+		rc = search_end(a, round->offset, err);
+		patch_leave_gap(a->patch, round->gap_end_offset);
+	} else if (round->awaited_id >= 0) {
+		a->awaited_id = round->awaited_id;
+		attempt_leave_segment(a);
+	} else if (round->absent_end_offset == patch_hole(a->patch).end_offset) {
+		rc = search_end(a, round->absent_end_offset, err);
+	} else {
+		a->search.low_offset = round->absent_end_offset;
+	}
+	return rc;
+}
+
+/* A peer has supplied the round's offset, in records that begin at `offset`. */
+static int search_hit(struct repair_attempt *a, int64_t offset,
+		      const struct fetch_response_partition_data *in, struct err *err)
+{
+	struct patch_source source = {
+		.records = in->records,
+		.aborted_count = (size_t)MAX(in->aborted_transactions_count, 0),
+	};
+	int rc;
+
+	if (offset > a->search.low_offset) {
+		a->search.high_offset = offset;
+		return 0;
+	}
+	rc = search_end(a, offset, err);
+	if (rc < 0)
+		return rc;
+	source.aborted = xcalloc(source.aborted_count, sizeof(*source.aborted));
+	for (size_t i = 0; i < source.aborted_count; i++) {
+		source.aborted[i].producer_id = in->aborted_transactions[i].producer_id;
+		source.aborted[i].first_offset = in->aborted_transactions[i].first_offset;
+	}
+	rc = patch_fill(a->patch, &source, err);
+	free(source.aborted);
+	return rc;
+}
+
+/* ---- Consulting the peers -------------------------------------------------------------------- */
+
+static void peer_fail(const struct partition *p, struct peer *peer, const char *reason)
+{
+	say_info("%.*s-%d: cannot repair from broker %d: %s", STR(p->topic), p->index, peer->id,
+		 reason);
+	peer->has_failed = true;
+}
+
+static void peer_connect(const struct partition *p, struct peer *peer)
+{
+	const struct replica_set *set = p->set;
+	const struct image_broker *broker = image_broker(set->image, peer->id);
+	struct str listener = str_of(config_inter_broker_listener(set->config));
+	const struct image_endpoint *endpoint = NULL;
+	char client_id[32];
+
+	if (broker && !broker->fenced)
+		endpoint = image_broker_endpoint(broker, listener);
+	if (!endpoint) {
+		peer_fail(p, peer, "it is not available");
+		return;
+	}
+	snprintf(client_id, sizeof(client_id), "broker-%d-repair", set->options.node_id);
+	peer->channel = channel_new(&(struct channel_options){
+		.shard = set->options.shard,
+		.host = endpoint->host,
+		.port = endpoint->port,
+		.listener = listener,
+		.security_protocol = endpoint->security_protocol,
+		.client_id = client_id,
+	});
+}
+
+/* Whether a response without usable records shows that the peer does not have the offset. It may be
+ * withholding records that it does not know to be committed. */
+static bool peer_lacks(const struct partition *p, const struct peer *peer, int64_t offset,
+		       const struct fetch_response_partition_data *in)
+{
+	if (in->error_code != KERR_NONE)
+		return in->error_code == KERR_CORRUPT_MESSAGE ||
+		       in->error_code == KERR_OFFSET_OUT_OF_RANGE;
+	if (in->records.len > 0)
+		return true;
+	return offset >= in->high_watermark && p->leader_id != NO_LEADER &&
+	       !isr_is_member(&p->isr, peer->id);
+}
+
+static void round_take(struct repair_attempt *a, struct peer *peer,
+		       const struct fetch_response_partition_data *in)
+{
+	const struct partition *p = a->partition;
+	struct round *round = &a->round;
+	struct err err = {0};
+	int64_t offset = -1;
+
+	if (in->error_code == KERR_NONE && in->records.len > 0)
+		offset = patch_source_offset(a->patch, in->records);
+	if (offset >= 0 && offset <= round->offset) {
+		attempt_schedule(a, search_hit(a, offset, in, &err), &err);
+		return;
+	}
+	if (offset >= 0) {
+		round->absent_end_offset = MIN(round->absent_end_offset, offset);
+		round->gap_end_offset = MIN(round->gap_end_offset, offset);
+		round->is_gap_trusted |= !replica_has_withdrawn(
+			image_partition(image_topic_by_id(p->set->image, p->topic_id), p->index),
+			peer->id);
+	} else if (peer_lacks(p, peer, round->offset, in)) {
+		round->absent_end_offset = round->offset + 1;
+	} else {
+		if (in->error_code != KERR_NONE)
+			peer_fail(p, peer, kafka_error_name(in->error_code));
+		round->awaited_id = peer->id;
+	}
+	round->peer_index++;
+	round_continue(a);
+}
+
+static void round_fetch_done(struct channel_request *request, int rc, const struct err *err)
+{
+	struct repair_attempt *a = CONTAINER_OF(request, struct repair_attempt, request);
+	const struct fetch_response *response = request->response;
+	struct peer *peer = &a->peers[a->round.peer_index];
+	struct replica_set *set = a->partition->set;
+
+	replica_set_enter(set);
+	if (!a->partition->log || patch_is_cancelled(a->patch)) {
+		attempt_schedule(a, 0, NULL);
+	} else if (rc < 0 || response->responses_count != 1 ||
+		   response->responses->partitions_count != 1) {
+		peer_fail(a->partition, peer, rc < 0 ? err_message(err) : "empty response");
+		round_continue(a);
+	} else {
+		if (a->partition->is_follower_throttled)
+			throttle_pay(
+				&set->throttles->follower, (int64_t)request->frame.len,
+				config_i64(set->config, CONFIG_FOLLOWER_REPLICATION_THROTTLED_RATE),
+				env_mono_us(set->options.env));
+		round_take(a, peer, response->responses->partitions);
+	}
+	replica_set_leave(set);
+}
+
+static void round_fetch(struct repair_attempt *a, struct peer *peer)
+{
+	const struct partition *p = a->partition;
+	struct fetch_request_partition partition;
+	struct fetch_request_topic topic;
+	struct fetch_request body;
+
+	WIRE_INIT(fetch_request_partition, &partition);
+	partition.partition = p->index;
+	partition.fetch_offset = a->round.offset;
+	/* While searching, the first batch is enough; it is always returned whole. */
+	partition.partition_max_bytes =
+		a->round.offset == patch_hole(a->patch).offset ? FETCH_BYTES : 1;
+	WIRE_INIT(fetch_request_topic, &topic);
+	topic.topic_id = p->topic_id;
+	topic.partitions = &partition;
+	topic.partitions_count = 1;
+	WIRE_INIT(fetch_request, &body);
+	body.replica_id = REPLICA_DEBUG;
+	body.isolation_level = READ_COMMITTED;
+	body.topics = &topic;
+	body.topics_count = 1;
+	a->request = (struct channel_request){
+		.api = API_FETCH,
+		.body = &body,
+		.version_min = FETCH_VERSION,
+		.version_max = FETCH_VERSION,
+		.timeout_ms = config_i64(p->set->config, CONFIG_REPLICA_SOCKET_TIMEOUT_MS),
+		.done = round_fetch_done,
+	};
+	channel_send(peer->channel, &a->request);
+	a->request.body = NULL;
+}
+
+static void round_continue(struct repair_attempt *a)
+{
+	struct err err = {0};
+
+	for (; a->round.peer_index < a->peer_count; a->round.peer_index++) {
+		struct peer *peer = &a->peers[a->round.peer_index];
+
+		if (!peer->channel && !peer->has_failed)
+			peer_connect(a->partition, peer);
+		if (!peer->has_failed) {
+			round_fetch(a, peer);
+			return;
+		}
+		a->round.awaited_id = peer->id;
+	}
+	attempt_schedule(a, search_missed(a, &err), &err);
+}
+
+/* ---- An attempt ------------------------------------------------------------------------------ */
+
+static void attempt_free(struct repair_attempt *a)
+{
+	struct replica_set *set = a->partition->set;
+
+	shard_timer_stop(set->options.shard, &a->timer);
+	if (a->request.channel)
+		channel_cancel(&a->request);
+	for (unsigned i = 0; i < a->peer_count; i++)
+		channel_free(a->peers[i].channel);
+	patch_free(a->patch);
+	free(a->lost.items);
+	free(a);
+	set->repair_attempt = NULL;
+}
+
+static void attempt_end(struct repair_attempt *a)
+{
+	struct partition *p = a->partition;
+	struct repair *r = p->repair;
+	int64_t wait_ms = (int64_t)RETRY_MS_MIN << MIN(r->attempt_count, 20u);
+
+	free(r->lost.items);
+	r->lost = a->lost;
+	a->lost = (struct range_list){0};
+	r->awaited_id = a->awaited_id;
+	r->retry_at_ms = replica_now_ms(p->set) + MIN(wait_ms, RETRY_MS_MAX);
+	attempt_free(a);
+	partition_tick_soon(p);
+}
+
+/* Schedules the next step. After an error, that begins with the next segment. */
+static void attempt_schedule(struct repair_attempt *a, int rc, const struct err *err)
+{
+	struct partition *p = a->partition;
+	struct replica_set *set = p->set;
+	int64_t wait_us = 0;
+
+	if (rc < 0)
+		(void)partition_log_error(p, rc, err);
+	/* A peer may have lost records since the dry run. */
+	if (rc < 0 || (a->is_writing && a->has_loss))
+		attempt_leave_segment(a);
+	if (p->is_follower_throttled)
+		wait_us =
+			throttle_wait_us(&set->throttles->follower, env_mono_us(set->options.env));
+	shard_timer_start(set->options.shard, &a->timer, STEP_MS + wait_us / 1000);
+}
+
+static void attempt_segment_done(struct repair_attempt *a)
+{
+	struct partition *p = a->partition;
+	const struct replica_options *options = &p->set->options;
+
+	p->set->repaired_segment_count += a->is_writing;
+	attempt_leave_segment(a);
+	partition_wake(p);
+	if (p->is_compacted && options->cleaned)
+		options->cleaned(options->ctx);
+	/* A coordinator cannot have loaded the damaged records. */
+	if (log_damaged_offset(p->log) < 0 && options->reopened)
+		options->reopened(options->ctx, p);
+}
+
+static void attempt_step(struct repair_attempt *a)
+{
+	struct log *log = a->partition->log;
+	struct err err = {0};
+	int rc;
+
+	if (a->patch && (!log || patch_is_cancelled(a->patch)))
+		attempt_leave_segment(a);
+	if (!a->patch && log)
+		a->patch = patch_new(log, a->next_base_offset);
+	if (!a->patch) {
+		attempt_end(a);
+		return;
+	}
+	a->next_base_offset = patch_base_offset(a->patch) + 1;
+	rc = patch_step(a->patch, &err);
+	if (rc == PATCH_AT_HOLE) {
+		search_continue(a);
+		return;
+	}
+	a->search = (struct search){0};
+	if (rc == PATCH_DONE) {
+		attempt_segment_done(a);
+	} else if (rc == PATCH_DRY_RUN_DONE && a->has_loss) {
+		attempt_leave_segment(a);
+	} else if (rc == PATCH_DRY_RUN_DONE) {
+		a->is_writing = true;
+		rc = patch_write(a->patch, &err);
+	}
+	attempt_schedule(a, rc, &err);
+}
+
+static void attempt_timer(struct timer *timer)
+{
+	struct repair_attempt *a = CONTAINER_OF(timer, struct repair_attempt, timer);
+	struct replica_set *set = a->partition->set;
+
+	replica_set_enter(set);
+	attempt_step(a);
+	replica_set_leave(set);
+}
+
+static void attempt_start(struct partition *p)
+{
+	struct repair_attempt *a = xcalloc(1, sizeof(*a));
+
+	a->partition = p;
+	a->timer.fire = attempt_timer;
+	a->awaited_id = -1;
+	/* In-sync replicas first: one that was away may still have keys that are deleted by now. */
+	for (unsigned i = 0; i < p->isr.follower_count; i++)
+		if (isr_is_member(&p->isr, p->isr.followers[i].id))
+			a->peers[a->peer_count++].id = p->isr.followers[i].id;
+	for (unsigned i = 0; i < p->isr.follower_count; i++)
+		if (!isr_is_member(&p->isr, p->isr.followers[i].id))
+			a->peers[a->peer_count++].id = p->isr.followers[i].id;
+	p->repair->attempt_count++;
+	p->set->repair_attempt = a;
+	attempt_schedule(a, 0, NULL);
+}

@@ -1,0 +1,559 @@
+/* If these fail, a damaged replica stays damaged, or its repair loses or invents records. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#define WORLD_HAS_CHANNELS
+#include "replica/repair.h"
+#include "unit/broker/replica/controlled.h"
+#include "wire/codec.h"
+
+#include <fcntl.h>
+#include <glob.h>
+
+#define NODE_COUNT 3
+#define PRODUCER_ID 7
+#define BATCH_BYTES 80 /* of one record */
+
+/* Three replicas of one partition. Only the first is repaired; the others serve it. */
+static struct world nodes[NODE_COUNT];
+static struct world *const self = nodes;
+static struct shard shard;
+
+/* ---- The network ----------------------------------------------------------------------------- */
+
+struct channel {
+	struct world *node;
+};
+
+static struct channel_request *pending;
+static struct fetch_request_partition requested;
+static unsigned request_count;
+
+struct channel *channel_new(const struct channel_options *options)
+{
+	return xmemdup(&(struct channel){&nodes[options->port - 1]}, sizeof(struct channel));
+}
+
+void channel_free(struct channel *c)
+{
+	free(c);
+}
+
+void channel_send(struct channel *c, struct channel_request *rq)
+{
+	assert_null(pending);
+	pending = rq;
+	rq->channel = c;
+	requested = *((const struct fetch_request *)rq->body)->topics->partitions;
+	request_count++;
+}
+
+void channel_cancel(struct channel_request *rq)
+{
+	rq->channel = NULL;
+	pending = NULL;
+}
+
+static struct fetch_response_partition_data fetch(struct world *w, int64_t offset, size_t bytes_max)
+{
+	struct read_options options = {.offset = offset,
+				       .bytes_max = bytes_max,
+				       .whole_first_batch = true,
+				       .isolation = READ_COMMITTED,
+				       .leader_epoch = -1,
+				       .last_fetched_epoch = -1};
+	struct fetch_response_partition_data out = {0};
+	struct read_result result;
+	struct slice bytes;
+
+	partition_read(replica(w), &options, &w->arena, &result);
+	if (partition_read_bytes(replica(w), &result, NULL, &bytes) == 0 && bytes.len > 0) {
+		out.records.data = arena_memdup(&w->arena, bytes.data, bytes.len);
+		out.records.len = bytes.len;
+	}
+	slice_unref(&bytes);
+	out.error_code = (int16_t)result.error;
+	out.high_watermark = result.high_watermark;
+	out.aborted_transactions_count = (int32_t)result.aborted_count;
+	out.aborted_transactions =
+		arena_array(&w->arena, result.aborted_count + 1, sizeof(*out.aborted_transactions));
+	for (unsigned i = 0; i < result.aborted_count; i++) {
+		out.aborted_transactions[i].producer_id = result.aborted[i].producer_id;
+		out.aborted_transactions[i].first_offset = result.aborted[i].first_offset;
+	}
+	return out;
+}
+
+static void respond(void)
+{
+	struct channel_request *rq = pending;
+	struct world *node = rq->channel->node;
+	struct fetch_response_partition_data data;
+	struct fetch_response_fetchable_topic_response topic = {.partitions = &data,
+								.partitions_count = 1};
+	struct fetch_response response = {.responses = &topic, .responses_count = 1};
+	struct err err = {0};
+
+	channel_cancel(rq);
+	if (node->set)
+		data = fetch(node, requested.fetch_offset, (size_t)requested.partition_max_bytes);
+	else
+		err_set(&err, -ECONNREFUSED, "connection refused");
+	rq->response = &response;
+	rq->done(rq, err.code, &err);
+}
+
+static void step(void)
+{
+	world_now_ms++;
+	if (pending)
+		respond();
+	else
+		timers_run(&shard.timers);
+}
+
+static bool is_repairing(void)
+{
+	return pending || timers_next(&shard.timers) < INT64_MAX;
+}
+
+static struct repair_status attempt(void)
+{
+	world_now_ms += 5000;
+	replica_set_tick(self->set);
+	while (is_repairing())
+		step();
+	return repair_status(replica(self));
+}
+
+/* ---- The logs -------------------------------------------------------------------------------- */
+
+static int64_t now_ms(struct timers *timers UNUSED)
+{
+	return world_now_ms;
+}
+
+static int setup(void **state UNUSED)
+{
+	timers_init(&shard.timers, now_ms, NULL);
+	request_count = 0;
+	for (struct world *w = nodes; w < nodes + NODE_COUNT; w++) {
+		world_init(w, 1, NULL, 0);
+		controlled_topic(w, NODE_COUNT);
+		for (uint16_t id = 1; id <= NODE_COUNT; id++)
+			world_broker(w, id, id, id);
+		world_apply(w);
+	}
+	self->shard = &shard;
+	return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+	for (struct world *w = nodes; w < nodes + NODE_COUNT; w++)
+		world_fini(w);
+	assert_false(is_repairing());
+	timers_fini(&shard.timers);
+	return 0;
+}
+
+/* Writes a log and stops the node. Each character but '|', which rolls, stands for one offset:
+ * r a record, x one of a later leader epoch, t one in a transaction, A and C markers, _ a gap. */
+static void write_log(struct world *w, const char *layout)
+{
+	struct log *log = replica(w)->log;
+	int64_t offset = 0;
+
+	for (const char *c = layout; *c; offset += *c++ != '|') {
+		struct slice batch = world_batch(1, 10, world_wall_ms(NULL));
+		uint8_t *data = (uint8_t *)(uintptr_t)batch.data;
+		struct log_append_info info;
+
+		assert_int_equal(batch.len, BATCH_BYTES);
+		if (*c == 't')
+			batch_set_producer(data, PRODUCER_ID, 0, (int32_t)offset, true);
+		if (*c == 'A' || *c == 'C') {
+			batch_write_marker(data, PRODUCER_ID, 0, 0, *c == 'C', world_wall_ms(NULL),
+					   0);
+			batch.len = BATCH_MARKER_BYTES;
+		}
+		batch_set_base_offset(data, offset);
+		batch_set_leader_epoch(data, *c == 'x');
+		if (*c == '|')
+			assert_int_equal(log_skip_to(log, offset, NULL), 0);
+		else if (*c != '_')
+			assert_int_equal(log_append_follower(log, data, batch.len, 1, &info, NULL),
+					 0);
+		slice_unref(&batch);
+	}
+	log_set_high_watermark(log, offset);
+	world_stop(w, true);
+}
+
+static void write_logs(const char *layout)
+{
+	for (int i = 0; i < NODE_COUNT; i++)
+		write_log(&nodes[i], layout);
+}
+
+static void start_all(void)
+{
+	for (int i = 0; i < NODE_COUNT; i++)
+		world_start(&nodes[i]);
+}
+
+static char batch_symbol(const struct batch *b)
+{
+	struct record_iter it;
+	struct record r;
+
+	assert_true(batch_crc_ok(b));
+	if (b->record_count == 0)
+		return '-';
+	if (!batch_is_control(b))
+		return batch_is_transactional(b) ? 't' : 'r';
+	assert_int_equal(record_iter_init(&it, b, NULL, 0), 0);
+	assert_int_equal(record_next(&it, &r), 1);
+	return control_record_type(&r) == CONTROL_ABORT ? 'A' : 'C';
+}
+
+/* What a read_committed consumer gets at each offset, as in write_log(), and: a an aborted record,
+ * - an empty batch, ! an error, ? nothing. */
+static const char *read_log(void)
+{
+	int64_t end_offset = partition_log_end_offset(replica(self));
+	char *text = arena_zalloc(&self->arena, (size_t)end_offset + 1);
+
+	for (int64_t offset = 0; offset < end_offset; offset++) {
+		struct fetch_response_partition_data in = fetch(self, offset, 1);
+		struct batch b;
+
+		if (in.records.len == 0 || batch_parse(&b, in.records.data, in.records.len) < 0)
+			text[offset] = in.error_code ? '!' : '?';
+		else if (b.base_offset > offset)
+			text[offset] = '_';
+		else
+			text[offset] = batch_symbol(&b);
+		for (int i = 0; text[offset] == 't' && i < in.aborted_transactions_count; i++)
+			if (in.aborted_transactions[i].first_offset <= offset)
+				text[offset] = 'a';
+	}
+	return text;
+}
+
+static const char *path_of(struct world *w, int base_offset, const char *suffix)
+{
+	return arena_printf(&w->arena, "%s/t-0/%020d%s", w->paths[0], base_offset, suffix);
+}
+
+static void remove_files(struct world *w, int base_offset, const char *pattern)
+{
+	glob_t files;
+
+	assert_int_equal(glob(path_of(w, base_offset, pattern), 0, NULL, &files), 0);
+	for (size_t i = 0; i < files.gl_pathc; i++)
+		assert_int_equal(unlink(files.gl_pathv[i]), 0);
+	globfree(&files);
+}
+
+static void flip_byte(struct world *w, int base_offset, int pos)
+{
+	int fd = open(path_of(w, base_offset, ".log"), O_RDWR);
+	uint8_t byte;
+
+	assert_int_equal(pread(fd, &byte, 1, pos), 1);
+	byte ^= 2;
+	assert_int_equal(pwrite(fd, &byte, 1, pos), 1);
+	close(fd);
+}
+
+/* In the first segment. The next start finds it, as it has to rebuild the index. */
+static void damage(struct world *w, int batch_index)
+{
+	flip_byte(w, 0, (batch_index * BATCH_BYTES) + 70);
+	unlink(path_of(w, 0, ".index"));
+}
+
+static void restart(bool is_clean)
+{
+	world_stop(self, is_clean);
+	world_start(self);
+}
+
+static void expect_repair(const char *expected)
+{
+	assert_true(repair_status(replica(self)).is_damaged);
+	assert_false(attempt().is_damaged);
+	assert_string_equal(read_log(), expected);
+	restart(true);
+	assert_false(is_withdrawn(self));
+	assert_string_equal(read_log(), expected);
+}
+
+static struct offset_range expect_loss(int64_t offset, int64_t end_offset)
+{
+	struct repair_status status = attempt();
+
+	assert_int_equal(status.lost_count, 1);
+	assert_int_equal(status.lost->offset, offset);
+	assert_int_equal(status.lost->end_offset, end_offset);
+	return *status.lost;
+}
+
+/* ---- Tests ----------------------------------------------------------------------------------- */
+
+static void test_damage_survives_restarts(void **state UNUSED)
+{
+	write_logs("rrr|r");
+	damage(self, 1);
+	start_all();
+	restart(true);
+	restart(false);
+	assert_true(is_withdrawn(self));
+	expect_repair("rrrr");
+}
+
+static void test_each_record_needs_only_one_intact_copy(void **state UNUSED)
+{
+	write_logs("rrrrr");
+	for (int i = 0; i < NODE_COUNT; i++)
+		for (int batch = 0; batch < 5; batch++)
+			if (batch % NODE_COUNT != i)
+				damage(&nodes[i], batch);
+	start_all();
+	expect_repair("rrrrr");
+}
+
+/* The first peer has the same damage, and does not know. */
+static void test_any_flipped_byte_is_repaired(void **state UNUSED)
+{
+	write_logs("rrrrr|r");
+	start_all();
+	for (int pos = BATCH_BYTES; pos < 2 * BATCH_BYTES; pos++) {
+		if ((pos - BATCH_BYTES) / 4 == 3) /* nothing protects the leader epoch */
+			continue;
+		world_stop(self, true);
+		flip_byte(self, 0, pos);
+		flip_byte(&nodes[1], 0, pos);
+		remove_files(self, 0, ".index");
+		world_start(self);
+		expect_repair("rrrrrr");
+		flip_byte(&nodes[1], 0, pos);
+	}
+}
+
+static void test_nothing_is_lost_while_a_replica_is_down(void **state UNUSED)
+{
+	write_logs("rrr|r");
+	damage(self, 1);
+	damage(&nodes[1], 1);
+	world_start(self);
+	world_start(&nodes[1]);
+	assert_int_equal(attempt().awaited_id, 3);
+	assert_false(repair_skip(replica(self), (struct offset_range){0, 4}));
+	world_start(&nodes[2]);
+	expect_repair("rrrr");
+}
+
+static void test_a_diverged_replica_is_no_source(void **state UNUSED)
+{
+	write_log(self, "rrr|r");
+	write_log(&nodes[1], "rxx");
+	write_log(&nodes[2], "r_r");
+	damage(self, 1);
+	start_all();
+	expect_loss(1, 2);
+}
+
+static void test_lost_offsets_are_skipped_only_on_request(void **state UNUSED)
+{
+	write_logs("rtAtC|r");
+	for (int i = 0; i < NODE_COUNT; i++)
+		for (int batch = 0; batch < 3; batch++)
+			damage(&nodes[i], batch);
+	damage(self, 3);
+	start_all();
+	expect_loss(0, 3);
+	assert_false(repair_skip(replica(self), (struct offset_range){0, 2}));
+	assert_string_equal(read_log(), "!!!!Cr");
+	assert_true(repair_skip(replica(self), expect_loss(0, 3)));
+	expect_repair("--AtCr");
+}
+
+static void test_the_end_of_a_long_loss_is_found(void **state UNUSED)
+{
+	enum { LOST_COUNT = 4000 };
+	char layout[LOST_COUNT + 64] = "r";
+
+	memset(layout + 1, '_', LOST_COUNT - 1);
+	snprintf(layout + LOST_COUNT, 64, "rrr|r");
+	write_logs(layout);
+	assert_int_equal(truncate(path_of(self, 0, ".log"), 0), 0);
+	damage(&nodes[1], 0);
+	damage(&nodes[2], 0);
+	start_all();
+	expect_loss(0, LOST_COUNT);
+	assert_in_range(request_count, 1, LOST_COUNT);
+}
+
+static void test_missing_emptied_and_shortened_segments(void **state UNUSED)
+{
+	write_logs("r|t|tAtCA|r|rr|rr|r");
+	remove_files(self, 0, ".*");
+	remove_files(self, 2, ".*");
+	assert_int_equal(truncate(path_of(self, 8, ".log"), 0), 0);
+	assert_int_equal(truncate(path_of(self, 10, ".log"), BATCH_BYTES), 0);
+	start_all();
+	expect_repair("raaAtCArrrrrr");
+}
+
+static void test_missing_segments_are_not_merged_into_one(void **state UNUSED)
+{
+	struct log_config config;
+
+	write_logs("rr|rr|r");
+	remove_files(self, 0, ".*");
+	remove_files(self, 2, ".*");
+	start_all();
+	config = *log_get_config(replica(self)->log);
+	config.segment_bytes = 2 * BATCH_BYTES;
+	log_configure(replica(self)->log, &config);
+	expect_repair("rrrrr");
+	assert_int_equal(log_segment_count(replica(self)->log), 3);
+}
+
+/* The topic may once have been compacted. */
+static void test_a_gap_that_all_replicas_have_is_no_loss(void **state UNUSED)
+{
+	write_logs("r__|r");
+	start_all();
+	assert_string_equal(read_log(), "r__r");
+	expect_repair("r__r");
+}
+
+static void test_recovery_keeps_a_damaged_transaction_aborted(void **state UNUSED)
+{
+	write_logs("rtA|r");
+	damage(self, 1);
+	start_all();
+	expect_repair("raAr");
+}
+
+static void test_a_repaired_marker_ends_its_transaction(void **state UNUSED)
+{
+	write_logs("tCr");
+	damage(self, 1);
+	remove_files(self, 3, ".snapshot");
+	start_all();
+	assert_int_equal(log_last_stable_offset(replica(self)->log), 0);
+	expect_repair("tCr");
+}
+
+/* We have removed the aborted record, the peer another one. The third replica is down. */
+static void test_replicas_that_are_compacted_differently(void **state UNUSED)
+{
+	write_log(self, "r|rr_|Ar");
+	write_log(&nodes[1], "r|_rt|Ar");
+	world_stop(&nodes[2], true);
+	world_topic_config(self, "t", "cleanup.policy", "compact");
+	remove_files(self, 1, ".log");
+	world_start(self);
+	world_start(&nodes[1]);
+	expect_repair("r_r_Ar");
+}
+
+static void test_truncation_at_each_step(void **state)
+{
+	for (int step_count = 0;; step_count++) {
+		write_logs("rrr|r");
+		damage(self, 1);
+		start_all();
+		replica_set_tick(self->set);
+		assert_true(is_repairing());
+		for (int i = 0; i < step_count; i++)
+			step();
+		if (!is_repairing())
+			return;
+		assert_int_equal(log_truncate_to(replica(self)->log, 0, NULL), 0);
+		assert_false(attempt().is_damaged);
+		restart(false);
+		assert_int_equal(log_size_bytes(replica(self)->log), 0);
+		assert_false(repair_status(replica(self)).is_damaged);
+		teardown(state);
+		setup(state);
+	}
+}
+
+static int changes_left;
+
+static int failing_rename(struct env *env, const char *from, const char *to)
+{
+	return changes_left-- > 0 ? env_posix_ops.rename(env, from, to) : -EIO;
+}
+
+static int failing_unlink(struct env *env, const char *path)
+{
+	return changes_left-- > 0 ? env_posix_ops.unlink(env, path) : -EIO;
+}
+
+static ssize_t failing_pwrite(struct env *env, int fd, const void *data, size_t len, int64_t pos)
+{
+	return changes_left-- > 0 ? env_posix_ops.pwrite(env, fd, data, len, pos) : -EIO;
+}
+
+/* The damaged segment has the only copy of offset 0. */
+static void test_a_crash_at_each_change_to_the_disk(void **state)
+{
+	for (int change_count = 0;; change_count++) {
+		struct env_ops working = world_ops;
+
+		write_logs("rtA|r");
+		damage(self, 1);
+		damage(&nodes[1], 0);
+		damage(&nodes[2], 0);
+		start_all();
+		changes_left = change_count;
+		world_ops.rename = failing_rename;
+		world_ops.unlink = failing_unlink;
+		world_ops.pwrite = failing_pwrite;
+		attempt();
+		world_stop(self, false);
+		world_ops = working;
+		world_start(self);
+		assert_false(attempt().is_damaged);
+		assert_string_equal(read_log(), "raAr");
+		if (changes_left >= 0)
+			return;
+		teardown(state);
+		setup(state);
+	}
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		TEST(test_damage_survives_restarts),
+		TEST(test_each_record_needs_only_one_intact_copy),
+		TEST(test_any_flipped_byte_is_repaired),
+		TEST(test_nothing_is_lost_while_a_replica_is_down),
+		TEST(test_a_diverged_replica_is_no_source),
+		TEST(test_lost_offsets_are_skipped_only_on_request),
+		TEST(test_the_end_of_a_long_loss_is_found),
+		TEST(test_missing_emptied_and_shortened_segments),
+		TEST(test_missing_segments_are_not_merged_into_one),
+		TEST(test_a_gap_that_all_replicas_have_is_no_loss),
+		TEST(test_recovery_keeps_a_damaged_transaction_aborted),
+		TEST(test_a_repaired_marker_ends_its_transaction),
+		TEST(test_replicas_that_are_compacted_differently),
+		TEST(test_truncation_at_each_step),
+		TEST(test_a_crash_at_each_change_to_the_disk),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
