@@ -294,7 +294,7 @@ static int migrate_create_transfer(struct migrate *m, struct err *err)
 		.follows = args->follow && !args->dry_run,
 		.commit_ms = args->checkpoint_ms,
 		.note = migrate_pass_note,
-		.failed = args->verify ? NULL : report_failure,
+		.failed = args->verify ? NULL : report_failed_topic,
 		.progress = migrate_progress,
 		.tick = migrate_follow_up,
 		.ctx = m,
@@ -421,7 +421,7 @@ static int migrate_clusters(struct migrate *m)
 	m->signals.ctx = m;
 	rc = migrate_retry(m, migrate_check, false, &err);
 	if (rc == 0)
-		report_unmatched(m);
+		report_selection(m);
 	if (rc == 0 && m->args->verify)
 		rc = migrate_verify(m, &err);
 	else if (rc == 0)

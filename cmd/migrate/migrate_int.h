@@ -101,8 +101,8 @@ bool cutover_invalidates_state(const struct migrate *m, const struct transfer_gr
 /* report.c */
 /* What clients must do on the target, by m->findings. */
 void report_hazards(struct migrate *m);
-void report_failure(void *ctx, const struct transfer_topic *topic);
-void report_unmatched(const struct migrate *m);
+void report_failed_topic(void *ctx, const struct transfer_topic *topic);
+void report_selection(const struct migrate *m);
 /* These return whether all is as it should be. */
 bool report_migration(struct migrate *m);
 bool report_losses(struct migrate *m);

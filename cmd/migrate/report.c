@@ -166,7 +166,7 @@ static void findings_print_json(struct json_out *j, const struct topic_findings 
 
 /* ---- A migration ----------------------------------------------------------------------------- */
 
-void report_failure(void *ctx, const struct transfer_topic *topic)
+void report_failed_topic(void *ctx, const struct transfer_topic *topic)
 {
 	struct migrate *m = ctx;
 
@@ -174,7 +174,7 @@ void report_failure(void *ctx, const struct transfer_topic *topic)
 	print_error("%s: %s\n", m->run->name, err_message(topic->failure));
 }
 
-void report_unmatched(const struct migrate *m)
+void report_selection(const struct migrate *m)
 {
 	for (size_t i = 0; i < m->selection.unmatched_count; i++) {
 		struct json_out j = {0};
@@ -245,7 +245,7 @@ bool report_migration(struct migrate *m)
 		if (topics[i]->failure)
 			names_add(m, &failed, topics[i]->name);
 		if (topics[i]->failure && is_dry)
-			report_failure(m, topics[i]);
+			report_failed_topic(m, topics[i]);
 		grid_add(&grid, topics[i]->name.data, topic_status(topics[i]),
 			 grid_int(&grid, topics[i]->part_count), grid_int(&grid, amount));
 		if (m->format != OUTPUT_JSON)
