@@ -296,10 +296,14 @@ static int64_t restore_report_groups(struct restore *r)
 
 	for (const struct transfer_group *g = r->groups; g < r->groups + r->group_count; g++) {
 		report_group(job, g, statuses[g->outcome]);
+		if (g->outcome == TRANSFER_GROUP_AHEAD && r->args->offsets_only) {
+			job_warn(job, "group %.*s is ahead of the backup; --group moves it back",
+				 STR(g->name));
+			continue;
+		}
 		if (g->outcome == TRANSFER_GROUP_AHEAD)
 			output_note(job->run,
-				    "group %.*s has read further already, and stays there unless "
-				    "--group names it",
+				    "group %.*s has read further already, and stays there",
 				    STR(g->name));
 		if (g->is_beyond && r->args->offsets_only)
 			job_warn(job, "group %.*s had read records that the cluster lacks",
@@ -363,6 +367,29 @@ static void restore_skip_failed_configs(struct restore *r)
 	}
 }
 
+/* Records may expire from the backup between two restores. Each loss is reported once. */
+static int restore_report_losses(struct restore *r, struct err *err)
+{
+	struct job *job = &r->job;
+	struct transfer_topic *const *topics;
+	size_t count = transfer_topics(job->transfer, &topics);
+	bool has_losses = false;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct backup_topic *stored =
+			backup_source_find(&r->source, topics[i]->name)->stored;
+		int64_t lost_count = transfer_losses(topics[i]).deleted_count;
+
+		/* Otherwise they are aborted, compacted or missed records. */
+		if (lost_count == 0 || !manifest_count_topic(stored).has_expired_records)
+			continue;
+		job_warn(job, "%.*s lacks %s that have expired from the backup",
+			 STR(topics[i]->target_name), job_count_text(job, lost_count, "offset"));
+		has_losses = true;
+	}
+	return has_losses ? transfer_acknowledge_losses(job->transfer, err) : 0;
+}
+
 static int restore_write(struct restore *r, struct err *err)
 {
 	int rc = restore_spec(r, &r->loading, STEP_APPLY, err);
@@ -371,6 +398,8 @@ static int restore_write(struct restore *r, struct err *err)
 		rc = job_transfer(&r->job, "restoring", err);
 	if (rc == 0)
 		rc = transfer_move_groups(r->job.transfer, r->groups, r->group_count, err);
+	if (rc == 0)
+		rc = restore_report_losses(r, err);
 	if (rc == 0) {
 		restore_skip_failed_configs(r);
 		rc = restore_specs(r, STEP_APPLY, err);

@@ -17,8 +17,7 @@ static int64_t segment_end_offset(const struct backup_partition *p, size_t index
 }
 
 /* The manifest counts records only by partition. Damage ends the count but not the expiry. */
-static int64_t count_records_before(const struct store *s, const struct backup_partition *p,
-				    int64_t end_offset)
+static int64_t expire_records(const struct store *s, struct backup_partition *p, int64_t end_offset)
 {
 	struct backup_reader reader;
 	struct batch batch;
@@ -27,8 +26,10 @@ static int64_t count_records_before(const struct store *s, const struct backup_p
 
 	backup_reader_init(&reader, s);
 	while (backup_reader_read(&reader, p, reader.next_offset, &batch, &err) > 0 &&
-	       batch_next_offset(&batch) <= end_offset)
+	       batch_next_offset(&batch) <= end_offset) {
 		count += batch.record_count;
+		p->expired_offset = batch_next_offset(&batch);
+	}
 	backup_reader_fini(&reader);
 	return MIN(count, p->record_count);
 }
@@ -36,7 +37,6 @@ static int64_t count_records_before(const struct store *s, const struct backup_p
 static int64_t expire_partition(const struct store *s, struct backup_partition *p,
 				int64_t deadline_ms)
 {
-	int64_t record_count = p->record_count;
 	size_t count = 0;
 
 	for (size_t i = 0; i < p->segment_count; i++) {
@@ -49,10 +49,13 @@ static int64_t expire_partition(const struct store *s, struct backup_partition *
 	}
 	if (count == 0)
 		return 0;
-	if (count < p->segment_count)
-		record_count = count_records_before(s, p, p->segments[count].base_offset);
-	else
+
+	int64_t record_count = expire_records(s, p, segment_end_offset(p, count - 1));
+
+	if (count == p->segment_count) {
+		record_count = p->record_count;
 		p->oldest_ms = -1;
+	}
 	p->record_count -= record_count;
 	p->segment_count -= count;
 	memmove(p->segments, p->segments + count, p->segment_count * sizeof(*p->segments));

@@ -263,6 +263,7 @@ static void add_capped(int64_t *sum, int64_t value)
 void manifest_count_partition(const struct backup_partition *p, struct backup_totals *sum)
 {
 	sum->partition_count++;
+	sum->has_expired_records |= p->expired_offset > 0;
 	add_capped(&sum->record_count, p->record_count);
 	add_capped(&sum->missed_count, p->missed_count);
 	add_capped(&sum->offset_count, MAX(p->next_offset, 0));
@@ -295,6 +296,8 @@ static void write_partition(struct out *out, const struct backup_partition *p)
 		   p->end_offset, p->leader_epoch);
 	out_printf(out, " %" PRId64 " %" PRId64 " %" PRId64 "\n", p->record_count, p->missed_count,
 		   p->oldest_ms);
+	if (p->expired_offset > 0)
+		out_printf(out, "expired %" PRId64 "\n", p->expired_offset);
 	for (size_t i = 0; i < p->segment_count; i++) {
 		out_printf(out, "segment %" PRId64, p->segments[i].base_offset);
 		write_checksum(out, p->segments[i].file);
@@ -309,7 +312,7 @@ static int lowest_version(const struct manifest *m)
 	for (size_t i = 0; i < m->topic_count; i++) {
 		const struct backup_topic *t = m->topics[i];
 
-		if (t->shares_expired_id)
+		if (t->shares_expired_id || manifest_count_topic(t).has_expired_records)
 			return 2;
 		for (size_t j = 0; j < t->partition_count; j++) {
 			const struct backup_partition *p = t->partitions[j];
@@ -433,6 +436,8 @@ static void parse_body(struct manifest *m, struct text_rows *r)
 			parse_segment(p, r);
 		} else if (text_rows_is(r, "shared-id") && t) {
 			t->shares_expired_id = true;
+		} else if (text_rows_is(r, "expired") && p) {
+			p->expired_offset = text_rows_int(r, 1, p->next_offset);
 		} else if (text_rows_is(r, "gone") && p && p->segment_count > 0) {
 			p->segments[p->segment_count - 1].gone_ms = text_rows_int(r, 0, NUMBER_MAX);
 		} else {

@@ -48,8 +48,9 @@ struct backup_partition {
 	int64_t end_offset;   /* what the topic's last run set out to reach */
 	int32_t leader_epoch; /* of the last batch; -1: unknown */
 	int64_t record_count;
-	int64_t missed_count; /* offsets that the cluster deleted before they were backed up */
-	int64_t oldest_ms;    /* no batch has a lower maxTimestamp; -1: none */
+	int64_t missed_count;   /* offsets that the cluster deleted before they were backed up */
+	int64_t oldest_ms;      /* no batch has a lower maxTimestamp; -1: none */
+	int64_t expired_offset; /* after the last record that has expired; 0: none has */
 	struct backup_segment *segments;
 	size_t segment_count, segment_cap;
 
@@ -131,6 +132,7 @@ struct backup_totals {
 	int64_t offset_count;  /* passed by a run: records, missed offsets, markers and gaps */
 	int64_t pending_count; /* offsets that the topic's last run has not reached */
 	int64_t oldest_ms;     /* -1: no record has a timestamp */
+	bool has_expired_records;
 };
 
 #define BACKUP_TOTALS_EMPTY ((struct backup_totals){.oldest_ms = -1})

@@ -46,6 +46,14 @@ static bool ids_differ(struct uuid a, struct uuid b)
 	return !uuid_is_zero(a) && !uuid_is_zero(b) && !uuid_eq(a, b);
 }
 
+/* An interrupted run that set out beyond the first restored record and its marker has started the
+ * new generation already. */
+static bool is_restored(const struct backup_partition *p, const struct transfer_part *part)
+{
+	return p->record_count > 0 && part->loaded_offset < part->end_offset &&
+	       part->loaded_offset >= MAX(p->next_offset, p->end_offset - 1);
+}
+
 static enum sink_change sink_compare(const struct backup_topic *stored,
 				     const struct transfer_topic *topic)
 {
@@ -69,8 +77,7 @@ static enum sink_change sink_compare(const struct backup_topic *stored,
 			continue;
 		if (topic->is_truncated || part->end_offset < p->next_offset)
 			return SINK_TRUNCATED;
-		if (p->record_count > 0 && part->loaded_offset >= p->next_offset &&
-		    part->loaded_offset < part->end_offset)
+		if (is_restored(p, part))
 			return SINK_RESTORED;
 	}
 	return SINK_CONTINUED;

@@ -55,6 +55,8 @@ static void source_add(struct backup_source *s, const struct backup_topic *t, st
 		ranges[i].end_offset = MAX(p->next_offset, 0);
 		ranges[i].first_offset =
 			p->segment_count > 0 ? p->segments[0].base_offset : ranges[i].end_offset;
+		if (p->expired_offset > 0)
+			ranges[i].first_offset = p->expired_offset;
 	}
 	s->topics[s->topic_count++] = (struct source_topic){
 		.name = t->name,

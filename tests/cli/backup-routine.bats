@@ -27,7 +27,6 @@ setup()
 teardown()
 {
 	[ -z "${child:-}" ] || kill -9 "$child" 2>/dev/null || true
-	[ ! -d lab ] || "$KAVKA_BIN" lab reset --dir lab --quiet
 }
 
 k()
@@ -188,6 +187,22 @@ delete_topic()
 	[ "$(k cat b | xargs)" = 5 ]
 }
 
+@test "restore: reports records that expired from the backup since the last restore" {
+	backup
+	restore --as "old.$T"
+	add 5 6
+	backup
+	trim latest
+	add 7 7
+	backup --retention 0s
+	restore --as "old.$T" --quiet
+	expect 7
+	err_has "lacks 2 offsets"
+	restore --as "old.$T"
+	expect 0
+	[ "$(values "old.$T")" = "1 2 3 4 7" ]
+}
+
 @test "backup: a topic that was restored in place is not saved twice" {
 	backup
 	trim latest
@@ -266,7 +281,7 @@ delete_topic()
 	restore --offsets-only --group "$T-other" --dry-run
 	out "Would restore the offsets of 1 group."
 	restore --offsets-only --json
-	expect 0
+	expect 7
 	json .status "restored ahead ahead"
 	restore --offsets-only --group "$T-skipped" --group nobody --json
 	expect 7

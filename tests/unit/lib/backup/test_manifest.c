@@ -166,9 +166,40 @@ static void test_future_limit_of_an_old_cluster(void **state UNUSED)
 	arena_fini(&arena);
 }
 
+static void removes_generations_in_any_order(void **state UNUSED)
+{
+	const struct str names[] = {STR_LIT("t"), STR_LIT("T"), STR_LIT("t"), STR_LIT("T")};
+	struct backup_topic *topics[ARRAY_LEN(names)];
+	struct manifest m, parsed;
+	struct out text;
+
+	manifest_init(&m);
+	manifest_add_run(&m, 1);
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		topics[i] = manifest_add_topic(&m, names[i], (struct uuid){0});
+		manifest_add_partition(&m, topics[i]);
+	}
+	manifest_remove_topic(&m, topics[3]);
+	manifest_remove_topic(&m, topics[0]);
+	assert_ptr_equal(manifest_topic(&m, names[1]), topics[1]);
+	assert_null(manifest_generation(&m, names[0], 1));
+
+	out_init(&text, BACKUP_TEXT_BYTES_MAX);
+	manifest_write(&m, &text);
+	manifest_init(&parsed);
+	assert_int_equal(manifest_parse(&parsed, (struct str){(char *)text.data, text.len}, NULL),
+			 0);
+	assert_false(manifest_topic_shares_id(manifest_generation(&parsed, names[1], 2)));
+	assert_true(manifest_topic_shares_id(manifest_generation(&parsed, names[2], 3)));
+	manifest_fini(&parsed);
+	out_fini(&text);
+	manifest_fini(&m);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(removes_generations_in_any_order),
 		cmocka_unit_test(test_malformed_manifests_are_refused),
 		cmocka_unit_test(test_generations),
 		cmocka_unit_test(test_state_keeps_any_bytes),
