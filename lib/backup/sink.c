@@ -118,7 +118,7 @@ static bool is_unreadable(const struct transfer_topic *topic)
 		if (!topic->parts[i]->is_skipped)
 			return false;
 	}
-	return true;
+	return topic->failure != NULL;
 }
 
 /* Batches that a failed session wrote are committed records like any other: they are kept, and the

@@ -257,6 +257,7 @@ delete_topic()
 	while echo live; do sleep 0.002; done 3>&- |
 		"$KAVKA_BIN" producer -b "$BROKER" "live.$T" --quiet 3>&- &
 	child=$!
+	disown
 	k consumer "live.$T" --from-beginning -c 1
 	restore --topic "$T" --as live.%t --append --checkpoint-ms 1
 	expect 0

@@ -334,6 +334,47 @@ static void test_sink_refuses_another_topic_than_the_defined_one(void **state UN
 	sim_disk_free(f.disk);
 }
 
+/* Starts a run in which the first partition is as given. Returns the generation that it writes. */
+static struct backup_topic *resume_with(struct backup_writer *w, struct transfer_part first)
+{
+	struct spec_topic defined = {.name = STR_LIT("t")};
+	struct spec spec = {.topics = &defined, .topic_count = 1};
+	struct transfer_part second = {.index = 1, .end_offset = 4, .loaded_offset = -1};
+	struct transfer_part *parts[] = {&first, &second};
+	struct transfer_topic listed = {.name = defined.name, .parts = parts, .part_count = 2};
+	struct backup_sink sink;
+
+	manifest_add_run(&w->store.manifest, 6000);
+	backup_sink_init(&sink, w, &spec);
+	assert_int_equal(sink.ops.resume(&sink, &listed, NULL), 0);
+	backup_sink_fini(&sink);
+	return manifest_topic(&w->store.manifest, defined.name);
+}
+
+static void test_sink_starts_one_generation_for_a_restore(void **state UNUSED)
+{
+	const struct transfer_part offline = {.is_skipped = true};
+	const struct transfer_part restored = {.end_offset = 6, .loaded_offset = 4};
+	struct backup_topic *t;
+	struct backup_writer w;
+	struct err err = {0};
+	struct fixture f;
+
+	model_init(&f, 1);
+	assert_int_equal(back_up(&f, 4, true), 0);
+	assert_int_equal(backup_writer_open(&w, &f.env, f.dir, &err), 0);
+	t = resume_with(&w, offline);
+	assert_int_equal(t->generation, 1);
+	assert_true(manifest_count_topic(t).pending_count > 0);
+	t = resume_with(&w, restored);
+	assert_int_equal(t->generation, 2);
+	/* That run is interrupted before it reaches the restored records. */
+	assert_int_equal(append(&w, t->partitions[0], 0, &err), 0);
+	assert_ptr_equal(resume_with(&w, restored), t);
+	backup_writer_close(&w);
+	sim_disk_free(f.disk);
+}
+
 /* ---- The real disk --------------------------------------------------------------------------- */
 
 static int real_setup(void **state)
@@ -428,6 +469,7 @@ int main(void)
 		cmocka_unit_test(test_damaged_backup_is_not_continued),
 		cmocka_unit_test(test_uncheckpointed_data_and_old_runs_are_removed),
 		cmocka_unit_test(test_sink_refuses_another_topic_than_the_defined_one),
+		cmocka_unit_test(test_sink_starts_one_generation_for_a_restore),
 		cmocka_unit_test_setup_teardown(test_second_writer_is_refused, real_setup,
 						real_teardown),
 		cmocka_unit_test_setup_teardown(test_reader_stops_at_the_complete_backup,
