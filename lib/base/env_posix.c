@@ -43,12 +43,17 @@ static void posix_work(struct env *env UNUSED, struct env_work *work)
 static int posix_open(struct env *env UNUSED, const char *path, unsigned flags)
 {
 	int mode = O_CLOEXEC | (flags & ENV_WRITE ? O_RDWR : O_RDONLY);
+	int fd;
 
 	mode |= flags & ENV_CREATE ? O_CREAT : 0;
 	mode |= flags & ENV_EXCLUSIVE ? O_EXCL : 0;
 	mode |= flags & ENV_TRUNCATE ? O_TRUNC : 0;
 	mode |= flags & ENV_DIRECT ? O_DIRECT : 0;
-	return result(open(path, mode, 0644));
+	/* Even with relatime, the first read after each append would update the inode. */
+	fd = result(open(path, mode | O_NOATIME, 0644));
+	if (fd == -EPERM) /* the flag is for the file's owner only */
+		fd = result(open(path, mode, 0644));
+	return fd;
 }
 
 static void posix_close(struct env *env UNUSED, int fd)

@@ -6,9 +6,11 @@
 #include "base/err.h"
 
 #include <fcntl.h>
+#include <sys/fsuid.h>
 #include <unistd.h>
 
 #define FILE_BYTES (1024 * 1024)
+#define NOBODY_UID 65534
 #define PAGE_BYTES 4096
 #define READAHEAD_BYTES (128 * 1024) /* the kernel's default */
 #define CACHESTAT_NUMBER 451
@@ -25,6 +27,27 @@ static int file_new(struct env *env)
 		bytes[i] = (char)(i / PAGE_BYTES);
 	assert_int_equal(env_write(env, fd, bytes, sizeof(bytes), 0), 0);
 	return fd;
+}
+
+static void files_are_opened_without_atime_where_permitted(void **state UNUSED)
+{
+	char path[] = "/tmp/kavka-env-XXXXXX";
+	struct env env;
+	int fd;
+
+	env_posix_init(&env);
+	close(mkstemp(path));
+	fd = env.ops->open(&env, path, 0);
+	assert_int_equal(unlink(path), 0);
+	assert_true(fd >= 0);
+	assert_true(fcntl(fd, F_GETFL) & O_NOATIME);
+	env.ops->close(&env, fd);
+
+	setfsuid(NOBODY_UID); /* root counts as the owner of every file */
+	fd = env.ops->open(&env, "/dev/null", 0);
+	setfsuid(geteuid());
+	assert_true(fd >= 0);
+	env.ops->close(&env, fd);
 }
 
 static void what_was_written_is_hot(void **state)
@@ -129,6 +152,7 @@ static void a_file_without_pages_of_its_own_is_hot(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(files_are_opened_without_atime_where_permitted),
 		cmocka_unit_test(what_was_written_is_hot),
 		cmocka_unit_test(what_is_on_the_disk_only_is_cold),
 		cmocka_unit_test(only_prefetch_reads_the_rest_of_a_partly_cached_range),
