@@ -1,11 +1,12 @@
-/* Checks the header of a deflate block, then has libdeflate inflate it.
+/* Checks the header of a deflate block, then has libdeflate or zlib inflate the stream.
  * Source: RFC 1951 (3.2.7), RFC 1952; libdeflate's deflate_decompress.c */
 #include "wire/gzip_fast.h"
 
 #include <endian.h>
+#include <limits.h>
+#include <zlib.h>
 
 #define GZIP_HEADER_BYTES 10
-#define GZIP_TRAILER_BYTES 8 /* CRC-32 and length of the contents */
 
 #define BLOCK_FINAL_DYNAMIC 5 /* BFINAL = 1, BTYPE = 2 */
 #define END_OF_BLOCK 256
@@ -16,6 +17,11 @@
 #define PRECODE_COUNT 19
 #define PRECODE_BITS_MAX 7
 #define PRECODE_REPEAT 16
+
+/* Of the uncompressed contents; little-endian. */
+struct gzip_trailer {
+	uint32_t crc, size;
+};
 
 struct bits {
 	const uint8_t *data;
@@ -128,30 +134,61 @@ static bool block_is_eligible(const uint8_t *data, size_t len)
 	       code_is_complete(lengths + litlen_count, distance_count);
 }
 
+/* Both inflaters succeed only if they consume all of `body` and fill all of `room`. */
+static bool inflate_libdeflate(struct libdeflate_decompressor **state, struct slice body,
+			       uint8_t *room, uint32_t size)
+{
+	size_t read_len;
+
+	if (!*state)
+		*state = libdeflate_alloc_decompressor();
+	return *state &&
+	       libdeflate_deflate_decompress_ex(*state, body.data, body.len, room, size, &read_len,
+						NULL) == LIBDEFLATE_SUCCESS &&
+	       read_len == body.len;
+}
+
+/* A raw stream in a single call: zlib computes no checksum and keeps no window. */
+static bool inflate_zlib(struct slice body, uint8_t *room, uint32_t size)
+{
+	z_stream z = {.next_in = (Bytef *)(uintptr_t)body.data, .avail_in = (uInt)body.len};
+	int rc;
+
+	z.next_out = room;
+	z.avail_out = size;
+	if (body.len > UINT_MAX || inflateInit2(&z, -MAX_WBITS) != Z_OK)
+		return false;
+	rc = inflate(&z, Z_FINISH);
+	inflateEnd(&z);
+	return rc == Z_STREAM_END && z.avail_in == 0 && z.avail_out == 0;
+}
+
 bool gzip_fast_read(struct libdeflate_decompressor **state, const uint8_t *data, size_t len,
 		    size_t max_bytes, struct out *out)
 {
 	static const uint8_t start[] = {0x1f, 0x8b, 8, 0}; /* magic, deflate, no flags */
-	size_t read_len;
+	struct gzip_trailer trailer;
+	struct slice body;
+	bool is_inflated;
 	uint8_t *room;
 	uint32_t size;
 
-	if (len <= GZIP_HEADER_BYTES + GZIP_TRAILER_BYTES ||
-	    memcmp(data, start, sizeof(start)) != 0)
+	if (len <= GZIP_HEADER_BYTES + sizeof(trailer) || memcmp(data, start, sizeof(start)) != 0)
 		return false;
-	memcpy(&size, data + len - sizeof(size), sizeof(size));
-	size = le32toh(size);
-	if (size == 0 || size > MIN(max_bytes, out->max - out->len) ||
-	    !block_is_eligible(data + GZIP_HEADER_BYTES,
-			       len - GZIP_HEADER_BYTES - GZIP_TRAILER_BYTES))
+	body = (struct slice){.data = data + GZIP_HEADER_BYTES,
+			      .len = len - GZIP_HEADER_BYTES - sizeof(trailer)};
+	memcpy(&trailer, body.data + body.len, sizeof(trailer));
+	size = le32toh(trailer.size);
+	if (size == 0 || size > MIN(max_bytes, out->max - out->len))
 		return false;
-	if (!*state)
-		*state = libdeflate_alloc_decompressor();
 	room = out_reserve(out, size);
-	if (!*state || !room ||
-	    libdeflate_gzip_decompress_ex(*state, data, len, room, size, &read_len, NULL) !=
-		    LIBDEFLATE_SUCCESS ||
-	    read_len != len)
+	if (!room)
+		return false;
+	if (block_is_eligible(body.data, body.len))
+		is_inflated = inflate_libdeflate(state, body, room, size);
+	else
+		is_inflated = inflate_zlib(body, room, size);
+	if (!is_inflated || libdeflate_crc32(0, room, size) != le32toh(trailer.crc))
 		return false;
 	out->len += size;
 	return true;

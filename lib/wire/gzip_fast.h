@@ -1,10 +1,10 @@
-/* The fast path for reading gzip, with libdeflate; for compress.c only.
+/* The fast path for reading one gzip member without optional fields; for compress.c only.
  *
  * zlib decides which streams are valid, because Java's and librdkafka's consumers read with it.
  * libdeflate accepts some block headers that zlib refuses, so a broker that trusted it would store
  * batches that no consumer can read. It also cannot stop between blocks to have their headers
- * checked. Therefore it only gets the usual form of a batch of up to about 100 KB: one member
- * without optional fields, whose only block has complete dynamic codes. */
+ * checked. Therefore it only gets the usual form of a batch of up to about 100 KB: a single block
+ * with complete dynamic codes. zlib inflates the others, and libdeflate computes the CRC of all. */
 #ifndef KAVKA_WIRE_GZIP_FAST_H
 #define KAVKA_WIRE_GZIP_FAST_H
 

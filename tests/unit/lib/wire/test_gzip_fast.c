@@ -261,7 +261,7 @@ static void valid_codes_are_read_as_zlib_reads_them(void **state)
 	fast_count = 0;
 	for (unsigned round = 0; round < round_count; round++) {
 		out_reset(&w->stream);
-		put_member(w, 1, DEFECT_NONE);
+		put_member(w, 1 + round % 2, DEFECT_NONE);
 		assert_true(compare(&w->stream));
 	}
 	assert_true(fast_count > round_count * 3 / 4);
@@ -291,7 +291,7 @@ static void mutated_streams_get_the_verdict_of_zlib(void **state)
 		size_t len;
 
 		out_reset(s);
-		put_member(w, 1, DEFECT_NONE);
+		put_member(w, 1 + round % 2, DEFECT_NONE);
 		len = s->len;
 		for (unsigned i = 0; i < 12; i++) {
 			size_t edge = MIN(len, (size_t)12);
