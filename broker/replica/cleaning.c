@@ -139,6 +139,18 @@ static void cleaning_end(struct replica_set *set, struct cleaning *c)
 	turn_end(set);
 }
 
+/* While a step is running, the round keeps its log, so that no other round writes the same files.
+ * A later call ends it then. */
+static void cleaning_cancel(struct replica_set *set, struct cleaning *c)
+{
+	const struct partition *p = replica_set_get(set, c->key.topic_id, c->key.index);
+
+	if (p && p->log)
+		cleaner_forget(c->cleaner, p->log);
+	if (cleaner_is_idle(c->cleaner))
+		cleaning_end(set, c);
+}
+
 static void cleaning_go_on(struct replica_set *set, struct cleaning *c, int64_t now_ms)
 {
 	size_t step_bytes =
@@ -227,7 +239,10 @@ int64_t replica_set_clean(struct replica_set *set, int64_t now_ms)
 
 	if (!config_bool(set->config, CONFIG_LOG_CLEANER_ENABLE) ||
 	    config_i64(set->config, CONFIG_LOG_CLEANER_THREADS) == 0) {
-		replica_set_stop_cleaning(set); /* a paused round would block retention */
+		/* A paused round would block retention. */
+		LIST_FOREACH (&set->cleanings, c, struct cleaning, link)
+			cleaning_cancel(set, c);
+		turn_wait(set, false);
 		return LOOK_MS_MAX;
 	}
 	LIST_FOREACH (&set->cleanings, c, struct cleaning, link)

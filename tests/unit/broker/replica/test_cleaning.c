@@ -217,6 +217,22 @@ static void test_a_disabled_cleaner_does_not_block_retention(void **state)
 		assert_int_equal(log_size_bytes(p->log), 0);
 }
 
+static void test_a_reenabled_cleaner_waits_for_the_cancelled_step(void **state)
+{
+	struct world *w = *state;
+
+	dirty_logs(w);
+	tick(w, 10);
+	set_threads(w, "log.cleaner.threads=0");
+	tick(w, 10);
+	set_threads(w, "log.cleaner.threads=1");
+	tick(w, 10);
+	assert_int_equal(work_count, 1);
+	works_run();
+	tick(w, 10);
+	assert_int_equal(work_count, 1);
+}
+
 static int setup(void **state)
 {
 	work_count = 0;
@@ -236,6 +252,8 @@ int main(void)
 		cmocka_unit_test_setup_teardown(test_retention_runs_after_a_round, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_a_disabled_cleaner_does_not_block_retention,
 						setup, teardown),
+		cmocka_unit_test_setup_teardown(
+			test_a_reenabled_cleaner_waits_for_the_cancelled_step, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_shards_take_turns, setup, teardown),
 		cmocka_unit_test_setup_teardown(test_rounds_share_the_memory_and_still_finish,
 						setup, teardown),
