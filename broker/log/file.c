@@ -211,6 +211,14 @@ void log_pool_close_files(struct log_pool *pool)
 		file_drop_oldest(pool);
 }
 
+void log_pool_limit_files(struct log_pool *pool, unsigned open_files_max)
+{
+	assert(open_files_max > 0);
+	pool->options.open_files_max = open_files_max;
+	while (pool->open_count > open_files_max)
+		file_drop_oldest(pool);
+}
+
 void log_move_to_pool(struct log *log, struct log_pool *pool)
 {
 	assert(log->pool->open_count == 0);

@@ -83,6 +83,8 @@ const struct log_pool_options *log_pool_get_options(const struct log_pool *pool)
 bool log_pool_can_lend(const struct log_pool *pool);
 /* Closes the files that nobody is reading; they are reopened on demand. */
 void log_pool_close_files(struct log_pool *pool);
+/* Changes open_files_max, and closes the files that exceed it. */
+void log_pool_limit_files(struct log_pool *pool, unsigned open_files_max);
 /* producer.id.expiration.ms; holds at the next look at idle producers. */
 void log_pool_set_producer_id_expiration(struct log_pool *pool, int64_t ms);
 /* All logs were closed before, no flush is under way (see log_is_busy); NULL is fine. */

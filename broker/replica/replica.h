@@ -54,8 +54,6 @@ struct replica_options {
 	unsigned set_count;
 	/* The memory that all sets together may use for compaction; 0: no limit. */
 	int64_t cleaner_memory_max;
-	/* How many descriptors its logs may use; 0: there are plenty. */
-	unsigned open_files_max;
 	/* How many new partitions are opened together; 0: as many as seems right. */
 	unsigned opened_at_once;
 	/* One shard removes the directories of deleted partitions when their delay is over. */
@@ -96,6 +94,8 @@ struct replica_options {
 struct replica_set;
 
 struct replica_set *replica_set_new(const struct replica_options *options);
+/* How many descriptors its logs may use from now on. At first there are plenty. */
+void replica_set_limit_files(struct replica_set *set, unsigned descriptor_count);
 /* Closes without flushing what replica_set_close has not closed; NULL is fine. */
 void replica_set_free(struct replica_set *set);
 

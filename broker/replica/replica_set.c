@@ -24,11 +24,8 @@ struct replica_set *replica_set_new(const struct replica_options *options)
 {
 	struct replica_set *set = xcalloc(1, sizeof(*set));
 	const struct config *c = options->config;
-	unsigned open_files = options->open_files_max
-				      ? options->open_files_max / LOG_POOL_FILES_FACTOR
-				      : OPEN_FILES_MAX;
 	struct log_pool_options pool = {
-		.open_files_max = MAX(MIN(open_files, OPEN_FILES_MAX), OPEN_FILES_MIN),
+		.open_files_max = OPEN_FILES_MAX,
 		.spare_bytes = SPARE_BYTES,
 		.producer_id_expiration_ms = config_i64(c, CONFIG_PRODUCER_ID_EXPIRATION_MS),
 		.producer_check_interval_ms =
@@ -66,6 +63,13 @@ struct replica_set *replica_set_new(const struct replica_options *options)
 	list_init(&set->fetchers);
 	set->throttles = options->throttles ? options->throttles : &set->own_throttles;
 	return set;
+}
+
+void replica_set_limit_files(struct replica_set *set, unsigned descriptor_count)
+{
+	unsigned count = descriptor_count / LOG_POOL_FILES_FACTOR;
+
+	log_pool_limit_files(set->pool, MAX(MIN(count, OPEN_FILES_MAX), OPEN_FILES_MIN));
 }
 
 void set_job_start(struct set_job *job, struct replica_set *set, void (*run)(struct env_work *work),

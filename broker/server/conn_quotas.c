@@ -193,43 +193,6 @@ void conn_quotas_apply(struct conn_quotas *q, const struct image *before, const 
 
 /* ---- Room ------------------------------------------------------------------------------------ */
 
-struct shed {
-	struct task task;
-	enum conn_shortage shortage;
-	unsigned left; /* shards to be asked after this one */
-};
-
-static void shed_run(struct task *task, struct shard *on)
-{
-	struct shed *shed = CONTAINER_OF(task, struct shed, task);
-	unsigned count = on->broker->shard_count;
-
-	if (server_conn_close_unused(shard_impl(on), shed->shortage) || shed->left == 0) {
-		free(shed);
-		return;
-	}
-	shed->left--;
-	shard_post(on->broker->shards[on->index % (count - 1) + 1], task);
-}
-
-/* Closes a connection that may give way, if there is one. */
-static void conn_quotas_shed(struct conn_quotas *q, enum conn_shortage shortage)
-{
-	const struct broker *broker = q->shard->shard.broker;
-	unsigned count = broker->shard_count - 1;
-	struct shed *shed = xcalloc(1, sizeof(*shed));
-
-	shed->task.run = shed_run;
-	shed->shortage = shortage;
-	if (q->is_controllers) {
-		shard_post(&q->shard->shard, &shed->task);
-		return;
-	}
-	shed->left = count - 1;
-	q->next_shed = q->next_shed % count + 1;
-	shard_post(broker->shards[q->next_shed], &shed->task);
-}
-
 void conn_quotas_limit_memory(struct conn_quotas *q, int64_t bytes, bool has_tls)
 {
 	int64_t count = bytes / (has_tls ? TLS_CONN_BYTES : PLAINTEXT_CONN_BYTES);
@@ -269,7 +232,7 @@ int conn_quotas_configure(struct conn_quotas *q, const struct config *config, bo
 		l->rate_max = listener_number(config, l->name, "max.connection.creation.rate");
 	}
 	for (int64_t more = excess(q) - excess_before; more > 0; more--)
-		conn_quotas_shed(q, SHORTAGE_MAX_CONNECTIONS);
+		conn_evict(q, SHORTAGE_MAX_CONNECTIONS);
 	return per_ip_configure(q, config_str(config, CONFIG_MAX_CONNECTIONS_PER_IP_OVERRIDES),
 				may_wait, err);
 }
@@ -365,15 +328,16 @@ struct admission *conn_quotas_admit(struct conn_quotas *q, struct listener_quota
 	ip->conn_count++;
 	l->conn_count++;
 	q->conn_count++;
-	/* The last eighth of the descriptors is for accepting while others are being closed. */
+	/* The last few descriptors are for accepting while others are being closed. */
 	if (excess(q) > 0)
-		conn_quotas_shed(q, SHORTAGE_MAX_CONNECTIONS);
-	else if (conn_quotas_capacity_left(q) <= q->capacity / 8)
-		conn_quotas_shed(q, q->is_memory_bound ? SHORTAGE_MEMORY : SHORTAGE_FILES);
+		conn_evict(q, SHORTAGE_MAX_CONNECTIONS);
+	else if (conn_quotas_capacity_left(q) <= MIN(q->capacity / 8, CONN_EVICT_BATCH_MAX))
+		conn_evict(q, q->is_memory_bound ? SHORTAGE_MEMORY : SHORTAGE_FILES);
 	admission = xcalloc(1, sizeof(*admission));
 	admission->quotas = q;
 	admission->listener = l;
 	admission->ip = ip;
+	admission->serial = q->admitted_count++;
 	return admission;
 }
 

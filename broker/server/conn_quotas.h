@@ -20,14 +20,13 @@
 
 #include "base/map.h"
 #include "config/config.h"
+#include "server/conn_evict.h"
 #include "server/host_numbers.h"
 #include "server/shard_int.h"
 
 #define LISTENERS_MAX 16
 
 struct image;
-
-enum conn_shortage { SHORTAGE_MAX_CONNECTIONS, SHORTAGE_FILES, SHORTAGE_MEMORY };
 
 struct listener_quota {
 	const char *name;
@@ -57,8 +56,9 @@ struct conn_quotas {
 	int64_t per_ip_max;
 	char *per_ip_text; /* that the overrides were made of */
 	struct host_limits per_ip, ip_rates;
-	struct map ips; /* struct conn_ip: those that have connections */
-	unsigned next_shed;
+	struct map ips;         /* struct conn_ip: those that have connections */
+	int64_t admitted_count; /* since the start */
+	struct conn_evictions evictions;
 	void (*released)(void *ctx); /* there may be room again */
 	void *ctx;
 };
@@ -69,6 +69,7 @@ struct admission {
 	struct conn_quotas *quotas;
 	struct listener_quota *listener;
 	struct conn_ip *ip;
+	int64_t serial;  /* in the order of admission */
 	bool is_of_node; /* shard 0 only */
 };
 

@@ -1,38 +1,11 @@
 /* Reclaims the file descriptors and request memory that connections hold: closes those that are
- * idle, stalled or least recently used, and ends long polls early. */
+ * idle or stalled, and ends long polls early. */
 #include "base/say.h"
 #include "server/request_memory.h"
 #include "server/server_int.h"
 #include "server/server_request.h"
 
 #define SAY_PLACE "broker/conn"
-
-bool server_conn_close_unused(struct server_shard *s, enum conn_shortage shortage)
-{
-	struct server_conn *sc;
-
-	LIST_FOREACH (&s->conns, sc, struct server_conn, link) {
-		if (!sc->admission)
-			continue;
-		if (shortage == SHORTAGE_MAX_CONNECTIONS &&
-		    !sc->admission->listener->is_inter_broker)
-			say_info("max.connections is exceeded: closing the connection of %s",
-				 sc->client_host);
-		else if (shortage == SHORTAGE_FILES && sc->peer != CONN_PEER_NODE)
-			say_warn("too many connections for %u open files (raise ulimit -n): "
-				 "closing the least recently used one, of %s",
-				 listener_file_limit(), sc->client_host);
-		else if (shortage == SHORTAGE_MEMORY && sc->peer != CONN_PEER_NODE)
-			say_warn("too many connections for the memory limit: closing the least "
-				 "recently used one, of %s",
-				 sc->client_host);
-		else
-			continue;
-		server_conn_close(sc);
-		return true;
-	}
-	return false;
-}
 
 /* For how long the connection has held memory or files without progress; -1: it holds none. A
  * response may also be stuck behind one that is not ready. */

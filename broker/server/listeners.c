@@ -3,6 +3,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "server/descriptors.h"
 #include "server/listener_tls.h"
 
 #include <errno.h>
@@ -160,16 +161,13 @@ static void listeners_tell_controllers(struct server *server, const struct liste
 	}
 }
 
-/* Half of the file descriptors are for the logs. Of the other half, an eighth is left for
- * connections between nodes and for the event loops. Clients of the controllers' listeners get
- * another eighth, or all the rest if the node is no broker. */
 static void listeners_share_files(struct server *server)
 {
-	int64_t eighth = listener_file_limit() / 2 / 8;
+	int64_t count = descriptors_for_clients(&server->broker);
 
-	server->listener_set.quotas.capacity = 6 * eighth;
+	server->listener_set.quotas.capacity = count;
 	server->controller_set.quotas.capacity =
-		config_is_broker(server->config) ? eighth : 7 * eighth;
+		config_is_broker(server->config) ? descriptors_for_controller_clients() : count;
 	server->controller_set.quotas.is_controllers = true;
 }
 
@@ -182,7 +180,6 @@ static bool listeners_have_tls(const struct server *server, bool of_controllers)
 	return false;
 }
 
-/* In the same proportion as the descriptors. */
 static void listeners_share_memory(struct server *server)
 {
 	int64_t bytes = server->conn_memory_max;

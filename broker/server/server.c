@@ -12,6 +12,7 @@
 #include "request/quotas.h"
 #include "security/authorizer.h"
 #include "security/login_tokens.h"
+#include "server/descriptors.h"
 #include "server/request_memory.h"
 #include "share/coordinator.h"
 #include "txn/txn.h"
@@ -254,16 +255,10 @@ static void shard_idle(struct timer *timer)
 	if (idle_ms < 0)
 		idle_ms = INT64_MAX;
 	server_conn_close_idle(s, clock_mono_ms(), idle_ms);
+	replica_set_limit_files(s->shard.replicas, descriptors_for_logs(s->shard.broker));
 	say_tick(clock_mono_ms());
 	shard_timer_start(&s->shard, timer,
 			  MIN(MAX(idle_ms / 4, IDLE_CHECK_MS_MIN), IDLE_CHECK_MS_MAX));
-}
-
-/* Half of what the process may have open is for the files of partitions, which are opened when they
- * are used. The share of the control plane's shard, which has none, is the metadata log's. */
-static unsigned server_log_files_max(const struct server *server)
-{
-	return MAX(listener_file_limit() / 2 / server->broker.shard_count, 1u);
 }
 
 static void server_replica_leader_lost(void *ctx, int32_t leader_id)
@@ -294,7 +289,6 @@ static void shard_open(struct server_shard *s, struct server *server)
 		.cleaned = server_replica_cleaned,
 		.set_count = server->broker.shard_count - 1,
 		.cleaner_memory_max = server->cleaner_memory_max,
-		.open_files_max = server_log_files_max(server),
 	};
 
 	s->shard.config = config_ref(server->config);

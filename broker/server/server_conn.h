@@ -108,10 +108,6 @@ void server_conn_free(struct server_conn *sc);
  * transfers. */
 void server_conn_close_idle(struct server_shard *s, int64_t now_ms, int64_t idle_ms);
 
-/* Closes the least recently used connection that may give way for that shortage. False: there is
- * none. */
-bool server_conn_close_unused(struct server_shard *s, enum conn_shortage shortage);
-
 /* ---- conn_peer.c ----------------------------------------------------------------------------- */
 
 /* What a decoded request says about its sender. */

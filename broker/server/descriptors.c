@@ -1,0 +1,31 @@
+#include "server/descriptors.h"
+
+#include "server/listener.h"
+
+/* Its event loop, and a few connections to other brokers. */
+#define DESCRIPTORS_PER_SHARD INT64_C(8)
+
+int64_t descriptors_for_clients(const struct broker *broker)
+{
+	int64_t share = (int64_t)listener_file_limit() * 3 / 4;
+
+	return MAX(share - DESCRIPTORS_PER_SHARD * broker->shard_count, share / 2);
+}
+
+int64_t descriptors_for_controller_clients(void)
+{
+	return listener_file_limit() / 16;
+}
+
+unsigned descriptors_for_logs(const struct broker *broker)
+{
+	int64_t limit = listener_file_limit();
+	int64_t unused = descriptors_for_clients(broker);
+
+	assert(broker->shard_count > 0);
+	for (unsigned i = 1; i < broker->shard_count; i++)
+		unused -= atomic_load(&broker->shards[i]->conn_count);
+	int64_t share = MIN(limit / 8 + MAX(unused, 0), limit / 2);
+
+	return (unsigned)MAX(share / broker->shard_count, 1);
+}
