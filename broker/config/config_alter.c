@@ -129,8 +129,19 @@ static int new_value(struct arena *arena, enum config_resource resource,
 	return rc;
 }
 
-static void apply_changes(const struct config_entry *old, size_t old_count, bool replaces,
-			  const struct map *names, struct config_changes *out)
+/* An older Kafka may have stored a key that was removed since, or a value outside today's range.
+ * Neither takes effect, so neither may fail the validation of another change. */
+static bool is_obsolete(enum config_resource resource, const struct config_entry *stored)
+{
+	struct err err = {0};
+
+	return resource != CONFIG_RESOURCE_BROKER &&
+	       config_check(resource, stored->name, stored->value, &err) < 0;
+}
+
+static void apply_changes(enum config_resource resource, const struct config_entry *old,
+			  size_t old_count, bool replaces, const struct map *names,
+			  struct config_changes *out)
 {
 	for (size_t i = 0; i < old_count; i++) {
 		struct map_node *node = map_get(names, old[i].name.data, old[i].name.len);
@@ -140,7 +151,7 @@ static void apply_changes(const struct config_entry *old, size_t old_count, bool
 		else if (replaces)
 			out->changed[out->changed_count++] =
 				(struct config_entry){old[i].name, STR_NULL};
-		else
+		else if (!is_obsolete(resource, &old[i]))
 			out->all[out->all_count++] = old[i];
 	}
 }
@@ -161,7 +172,7 @@ int config_alter(struct arena *arena, enum config_resource resource, const struc
 	map_init(&names);
 	rc = note_changes(&names, nodes, changes, count, err);
 	if (rc == 0)
-		apply_changes(old, old_count, replaces, &names, out);
+		apply_changes(resource, old, old_count, replaces, &names, out);
 	map_fini(&names);
 	for (size_t i = 0; i < count && rc == 0; i++) {
 		struct config_entry *to = &out->changed[i];

@@ -89,6 +89,29 @@ static void what_goes_together(void **state)
 	config_unref(c);
 }
 
+static void configs_of_kafka_3_do_not_block_a_change(void **state UNUSED)
+{
+	const struct config_entry stored[] = {E("message.format.version", "2.8-IV1"),
+					      E("segment.bytes", "1000"), E("segment.ms", "5")};
+	const struct config_alteration change = {
+		.name = STR_LIT("retention.ms"), .value = STR_LIT("1"), .op = CONFIG_SET};
+	struct config *c = load(NULL, NULL);
+	struct config_changes out;
+	struct err err = {0};
+	struct arena arena;
+
+	arena_init(&arena);
+	assert_int_equal(config_alter(&arena, CONFIG_RESOURCE_TOPIC, stored, ARRAY_LEN(stored),
+				      &change, 1, false, &out, &err),
+			 0);
+	assert_int_equal(out.changed_count, 1);
+	assert_int_equal(out.all_count, 2);
+	assert_int_equal(
+		config_check_overrides(c, CONFIG_RESOURCE_TOPIC, out.all, out.all_count, &err), 0);
+	arena_fini(&arena);
+	config_unref(c);
+}
+
 static void normal_form(void **state)
 {
 	static const struct {
@@ -328,6 +351,7 @@ int main(void)
 		cmocka_unit_test(every_way_in),
 		cmocka_unit_test(what_goes_together),
 		cmocka_unit_test(normal_form),
+		cmocka_unit_test(configs_of_kafka_3_do_not_block_a_change),
 		cmocka_unit_test(changes),
 		cmocka_unit_test(many_names),
 		cmocka_unit_test(groups_and_client_metrics),
