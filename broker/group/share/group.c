@@ -112,6 +112,18 @@ static struct assignment job_partitions(struct share_job *job, enum kafka_error 
 	return a;
 }
 
+/* The topics of which any partition has failed, each as its partition 0. */
+static struct assignment job_failed_topics(struct share_job *job)
+{
+	struct assignment failed = {0};
+
+	for (size_t i = 0; i < job->count; i++)
+		if (job->items[i].error != KERR_NONE)
+			assignment_add(&failed, &job->arena, job->items[i].question.topic_id, 0, 0);
+	assignment_sort(&failed);
+	return failed;
+}
+
 void share_jobs_cancel(struct group_partition *gp)
 {
 	struct list_node *node;
@@ -443,6 +455,22 @@ enum kafka_error share_job_initialized(struct share_job *job, struct group *g)
 	return done.count > 0 ? write_states_now(g, &next) : KERR_NONE;
 }
 
+/* A topic that is new to the group is initialized as a whole or not at all. A partition that was
+ * left over would be taken for one added later, and be read from its beginning. */
+static void job_fail_partial_topics(struct share_job *job, const struct share_states *known)
+{
+	struct assignment failed = job_failed_topics(job);
+
+	for (size_t i = 0; i < job->count; i++) {
+		struct share_job_item *item = &job->items[i];
+		struct uuid topic_id = item->question.topic_id;
+
+		if (item->error == KERR_NONE && assignment_first_of(&failed, topic_id) &&
+		    !assignment_first_of(&known->initialized, topic_id))
+			item->error = KERR_OPERATION_NOT_ATTEMPTED;
+	}
+}
+
 static void initialized(struct share_job *job)
 {
 	struct group *g = share_job_group(job);
@@ -456,6 +484,7 @@ static void initialized(struct share_job *job)
 			 STR(g->id), kafka_error_name(job->items[i].error));
 		break;
 	}
+	job_fail_partial_topics(job, share_states_of(g));
 	/* What has failed is still being initialized: the next heartbeat asks again. */
 	(void)!share_job_initialized(job, g);
 }
@@ -557,13 +586,9 @@ void share_delete_topics(struct group *g, const struct assignment *topics,
 
 enum kafka_error share_job_deleted(struct share_job *job, struct group *g)
 {
-	struct assignment failed = {0}, done = job_partitions(job, KERR_NONE);
+	struct assignment failed = job_failed_topics(job), done = job_partitions(job, KERR_NONE);
 	struct share_states next = *share_states_of(g);
 
-	for (size_t i = 0; i < job->count; i++)
-		if (job->items[i].error != KERR_NONE)
-			assignment_add(&failed, &job->arena, job->items[i].question.topic_id, 0, 0);
-	assignment_sort(&failed);
 	done = without_topics(&done, &failed, &job->arena);
 	next.deleting = without_topics(&next.deleting, &done, &job->arena);
 	return done.count > 0 ? write_states_now(g, &next) : KERR_NONE;

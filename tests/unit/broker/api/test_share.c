@@ -913,6 +913,13 @@ static void state_of_an_earlier_group_does_not_block_its_name(void **state UNUSE
 	assert_int_not_equal(summary()->start_offset, 3);
 }
 
+static void retried_initialization_does_not_start_at_the_beginning(void **state UNUSED)
+{
+	initialize_state(1000, 3); /* fences the first attempt, for partition 0 only */
+	visit();
+	assert_int_equal(summary()->start_offset, -1);
+}
+
 static void offsets_change_one_job_at_a_time(void **state UNUSED)
 {
 	holds_answers = true;
@@ -1306,6 +1313,7 @@ int main(void)
 		TEST(missing_topic_has_no_start_offset),
 		TEST(failed_deletion_is_finished_by_the_next),
 		TEST(state_of_an_earlier_group_does_not_block_its_name),
+		TEST(retried_initialization_does_not_start_at_the_beginning),
 		TEST(offsets_change_one_job_at_a_time),
 		TEST(deleted_topic_ends_its_share_partition),
 		TEST(refused_write_is_retried_with_backoff),
