@@ -123,6 +123,9 @@ void handle_describe_cluster(struct request *r)
 		request_done(r);
 		return;
 	}
+	/* For kavka doctor. Other clients ignore a message without an error code. */
+	if (atomic_load(&r->shard->broker->has_login_failure))
+		response->error_message = STR_LIT("cannot log in to its inter-broker listener");
 	response->controller_id = any_broker_id(r);
 	if (request->include_cluster_authorized_operations)
 		response->cluster_authorized_operations = request_cluster_operations(r);

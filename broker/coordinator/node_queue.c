@@ -1,11 +1,14 @@
 #include "coordinator/node_queue.h"
 
 #include "base/mem.h"
+#include "base/say.h"
 #include "config/config.h"
 #include "metadata/image.h"
 
 #include <stdio.h>
 #include <stdlib.h>
+
+#define SAY_PLACE "broker/channel"
 
 struct node_queue {
 	struct map_node by_id;
@@ -18,6 +21,7 @@ struct node_queue {
 	struct channel *channel;
 	char *host; /* that the channel leads to */
 	uint16_t port;
+	bool is_failing; /* and that was logged */
 };
 
 static void queue_give_back(struct node_queue *q, int rc, const void *response)
@@ -29,9 +33,20 @@ static void queue_give_back(struct node_queue *q, int rc, const void *response)
 		shard_timer_start(q->queues->shard, &q->timer, 0);
 }
 
-static void queue_answered(struct channel_request *rq, int rc, const struct err *err UNUSED)
+static void queue_answered(struct channel_request *rq, int rc, const struct err *err)
 {
-	queue_give_back(rq->owner, rc, rc < 0 ? NULL : rq->response);
+	struct node_queue *q = rq->owner;
+	const struct broker *broker = q->queues->shard->broker;
+	/* Other brokers restart, and idle connections are closed. */
+	bool is_expected = rc == E_CLOSED || (q->node_id != broker->node_id && rc != E_AUTH) ||
+			   atomic_load(&broker->is_stopping);
+
+	if (rc < 0 && !is_expected && !q->is_failing)
+		say_warn("cannot send %s to broker %d on the inter-broker listener: %s",
+			 api_by_key((int)rq->api)->name, q->node_id,
+			 err ? err_message(err) : err_text(rc));
+	q->is_failing = rc < 0 && !is_expected;
+	queue_give_back(q, rc, rc < 0 ? NULL : rq->response);
 }
 
 /* A broker that has started anew may listen elsewhere. */

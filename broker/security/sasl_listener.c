@@ -63,6 +63,17 @@ static const char **words_split(const char *text, struct arena *arena, size_t *c
 	return words;
 }
 
+static bool words_have(const char *text, const char *word, struct arena *arena)
+{
+	size_t count;
+	const char **words = words_split(text, arena, &count);
+
+	for (size_t i = 0; i < count; i++)
+		if (strcmp(words[i], word) == 0)
+			return true;
+	return false;
+}
+
 /* ---- OAUTHBEARER ----------------------------------------------------------------------------- */
 
 struct oauth_source {
@@ -325,21 +336,15 @@ const struct sasl_mechanism *sasl_listener_mechanism(const struct sasl_listener 
 	return NULL;
 }
 
-int sasl_listener_login(struct sasl_login *out, const struct config *config, const char *listener,
-			struct arena *arena, struct err *err)
-{
-	const char *key = "sasl.mechanism.inter.broker.protocol", *jaas;
-	size_t count;
-	const char *const *controllers =
-		config_list(config, CONFIG_CONTROLLER_LISTENER_NAMES, &count);
-	const char *mechanism;
-	int rc;
+/* ---- This node's own login ------------------------------------------------------------------- */
 
-	for (size_t i = 0; i < count; i++)
-		if (strcasecmp(controllers[i], listener) == 0)
-			key = "sasl.mechanism.controller.protocol";
-	mechanism = arena_strdup(arena, config_listener_text(config, listener, key));
-	rc = mechanism_jaas(config, listener, mechanism, arena, &jaas, err);
+/* `key`: the config that chose the mechanism. */
+static int login_read(struct sasl_login *out, const struct config *config, const char *listener,
+		      const char *key, const char *mechanism, struct arena *arena, struct err *err)
+{
+	const char *jaas;
+	int rc = mechanism_jaas(config, listener, mechanism, arena, &jaas, err);
+
 	if (rc < 0)
 		return rc;
 	if (!jaas)
@@ -353,6 +358,77 @@ int sasl_listener_login(struct sasl_login *out, const struct config *config, con
 	if (rc == 0 && out->kerberos)
 		rc = kerberos_configure(out->kerberos, config, listener, arena, err);
 	return rc < 0 ? err_add(err, rc, "listener %s", listener) : 0;
+}
+
+static bool login_as_first_user(struct sasl_login *out, const struct config *config,
+				const char *listener, struct arena *arena)
+{
+	const char *line;
+	struct jaas jaas;
+
+	if (mechanism_jaas(config, listener, "PLAIN", arena, &line, NULL) < 0 || !line ||
+	    jaas_parse(line, arena, &jaas, NULL) < 0)
+		return false;
+	for (size_t i = 0; i < jaas.option_count; i++) {
+		const char *name = jaas.options[i].name;
+
+		if (strncmp(name, "user_", strlen("user_")) != 0)
+			continue;
+		*out = (struct sasl_login){.mechanism = "PLAIN",
+					   .user = name + strlen("user_"),
+					   .password = jaas_option(&jaas, str_of(name))};
+		return true;
+	}
+	return false;
+}
+
+/* The default mechanism, GSSAPI, is rarely enabled. Kafka refuses to start then; this takes the
+ * first enabled mechanism that has credentials, or else the first user of PLAIN. */
+static bool login_infer(struct sasl_login *out, const struct config *config, const char *listener,
+			struct arena *arena)
+{
+	const char *key = "sasl.enabled.mechanisms";
+	size_t count;
+	const char **names =
+		words_split(config_listener_text(config, listener, key), arena, &count);
+	bool has_plain = false;
+
+	for (size_t i = 0; i < count; i++) {
+		if (login_read(out, config, listener, key, names[i], arena, NULL) == 0)
+			return true;
+		has_plain |= strcmp(names[i], "PLAIN") == 0;
+	}
+	return has_plain && login_as_first_user(out, config, listener, arena);
+}
+
+int sasl_listener_login(struct sasl_login *out, const struct config *config, const char *listener,
+			struct arena *arena, struct err *err)
+{
+	const char *key = "sasl.mechanism.inter.broker.protocol", *mechanism;
+	const char *enabled = config_listener_text(config, listener, "sasl.enabled.mechanisms");
+	bool may_infer = config_source_of(config, CONFIG_SASL_MECHANISM_INTER_BROKER_PROTOCOL) ==
+			 CONFIG_SOURCE_DEFAULT;
+	size_t count;
+	const char *const *controllers =
+		config_list(config, CONFIG_CONTROLLER_LISTENER_NAMES, &count);
+	int rc;
+
+	for (size_t i = 0; i < count; i++) {
+		if (strcasecmp(controllers[i], listener) == 0) {
+			key = "sasl.mechanism.controller.protocol";
+			may_infer = false;
+		}
+	}
+	mechanism = arena_strdup(arena, config_listener_text(config, listener, key));
+	rc = login_read(out, config, listener, key, mechanism, arena, err);
+	if (rc == 0 || !may_infer || words_have(enabled, mechanism, arena))
+		return rc;
+	if (login_infer(out, config, listener, arena))
+		return 0;
+	return err_set(err, E_INVALID,
+		       "this node has nothing to log in with: set %s to one of %s, with a username "
+		       "and password in its sasl.jaas.config",
+		       key, enabled);
 }
 
 /* ---- Dynamic configs ------------------------------------------------------------------------- */
@@ -369,17 +445,6 @@ static const char *changed_text(const char *listener, const char *name, const st
 	old = config_text(now, key);
 	text = config_text(next, key);
 	return text && (!old || strcmp(old, text) != 0) ? text : NULL;
-}
-
-static bool words_have(const char *text, const char *word, struct arena *arena)
-{
-	size_t count;
-	const char **words = words_split(text, arena, &count);
-
-	for (size_t i = 0; i < count; i++)
-		if (strcmp(words[i], word) == 0)
-			return true;
-	return false;
 }
 
 static bool drops_mechanism(const struct sasl_listener *l, const char *text, struct arena *arena)

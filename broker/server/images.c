@@ -251,6 +251,7 @@ void images_open_doors(struct server *server)
 		return;
 	server->is_open = true;
 	listener_set_start(&server->listener_set);
+	server->login_probe = login_probe_start(server);
 	/* Kafka's words: who starts it in a container may wait for them. */
 	say_info("the broker has been unfenced. Transitioning from RECOVERY to RUNNING.");
 	stop_tell_ready(server);

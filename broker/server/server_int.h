@@ -11,6 +11,7 @@
 #include "request/request.h"
 #include "server/listener.h"
 #include "server/listener_tls.h"
+#include "server/login_probe.h"
 #include "server/server.h"
 #include "server/server_conn.h"
 #include "server/shard_int.h"
@@ -65,6 +66,7 @@ struct server {
 	struct listener_set listener_set;   /* for clients and brokers; each set has its limits */
 	struct listener_set controller_set; /* for the quorum, and for brokers of its cluster */
 	unsigned next_shard; /* for the next connection */
+	struct login_probe *login_probe;
 	struct control *control;
 	const struct image *latest; /* newest image given by control, before the shards */
 	const struct acls *acls;    /* of `acls_image`, the last one that was given out */

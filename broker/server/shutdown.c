@@ -33,6 +33,7 @@ static void stop_listening(struct server_shard *s, void *arg UNUSED)
 	atomic_store(&s->server->state, SERVER_CONTROLLED_SHUTDOWN);
 	atomic_store(&s->server->broker.is_stopping, true);
 	checkpoints_stop(s->server);
+	login_probe_stop(s->server->login_probe);
 	if (s->server->listener_set.started)
 		listener_set_stop(&s->server->listener_set);
 }

@@ -73,6 +73,8 @@ struct broker {
 	_Atomic size_t copied_bytes;
 	/* any thread, atomic: the shutdown has begun */
 	_Atomic bool is_stopping;
+	/* any thread, atomic: see server/login_probe.h */
+	_Atomic bool has_login_failure;
 };
 
 struct shard {

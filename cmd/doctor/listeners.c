@@ -116,6 +116,29 @@ static bool check_misrouted(struct doctor *d, struct doctor_broker *b)
 	return true;
 }
 
+/* A kavka broker reports this failure as a message without an error code. */
+static void check_inter_broker_login(struct doctor *d, const struct doctor_broker *b)
+{
+	struct call call = {
+		.target = TO_NODE(b->id),
+		.api_key = API_DESCRIBE_CLUSTER,
+		.request = WIRE_NEW(&d->run->arena, describe_cluster_request),
+		.no_retry = true,
+	};
+	const char *failure = "cannot log in to its inter-broker listener";
+	const struct describe_cluster_response *response;
+
+	if (client_call_all(d->client, &call, 1, NULL) < 0)
+		return;
+	response = call.response;
+	if (call.rc == 0 && str_is(response->error_message, failure))
+		finding(d, LEVEL_WARN, "listener", arena_printf(&d->run->arena, "broker %d", b->id),
+			"its log has the reason; check sasl.mechanism.inter.broker.protocol and "
+			"the listener's credentials, truststore and advertised address",
+			"it %s, which transactions, share groups and replication need", failure);
+	call_fini(&call);
+}
+
 /* Containers usually publish each broker's own port on the host of the bootstrap server. */
 static bool ports_are_published(const struct doctor *d)
 {
@@ -185,6 +208,8 @@ bool doctor_listeners(struct doctor *d)
 		check_listener(d, b);
 		if (b->is_reachable && check_misrouted(d, b))
 			is_misrouted = true;
+		if (b->is_reachable)
+			check_inter_broker_login(d, b);
 		is_any_reachable |= b->is_reachable;
 	}
 	if (is_misrouted || !is_any_reachable)

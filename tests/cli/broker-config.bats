@@ -1,0 +1,58 @@
+#!/usr/bin/env bats
+# kavka broker: its login to its own inter-broker listener, and --check.
+
+load common
+
+PLAIN="org.apache.kafka.common.security.plain.PlainLoginModule required"
+
+setup_file()
+{
+	use_tools
+}
+
+setup()
+{
+	[ "$KAVKA_BROKER" = kavka ] || skip "of kavka's own broker"
+	cd "$BATS_TEST_TMPDIR" || return
+	BROKER=127.0.0.1:$(free_ports 1)
+	PID=
+	printf '%s\n' security.protocol=SASL_PLAINTEXT sasl.mechanism=PLAIN \
+		"sasl.jaas.config=$PLAIN username=\"app\" password=\"secret\";" >app.properties
+}
+
+teardown()
+{
+	[ -z "${PID:-}" ] || { kill "$PID" && wait "$PID"; }
+}
+
+# start_broker JAAS_OPTIONS
+start_broker()
+{
+	"$KAVKA_BIN" broker --listen "SASL_PLAINTEXT://$BROKER" --data "$PWD/data" \
+		--override transaction.state.log.num.partitions=1 \
+		--override sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN \
+		--override "listener.name.sasl_plaintext.plain.sasl.jaas.config=$PLAIN $1;" \
+		>out 2>err 3>&- &
+	PID=$!
+	wait_for 60 grep -qs 'is ready on' out
+}
+
+as_app()
+{
+	"$KAVKA_BIN" "$@" -b "$BROKER" --command-config app.properties
+}
+
+@test "broker: a single SASL listener serves transactions without inter-broker settings" {
+	start_broker 'user_app="secret"'
+	echo atomic | as_app producer orders --transactional-id loader
+	run ! grep inter-broker err
+	run -0 as_app doctor
+	[[ "$output" != *inter-broker* ]]
+}
+
+@test "broker: a failed inter-broker login is logged at startup, and doctor reports it" {
+	start_broker 'username="app" password="wrong" user_app="secret"'
+	wait_for 60 grep -q 'cannot log in to its inter-broker listener SASL_PLAINTEXT' err
+	run -0 as_app doctor
+	[[ "$output" == *"cannot log in to its inter-broker listener"* ]]
+}
