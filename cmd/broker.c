@@ -22,7 +22,7 @@ static int broker_run(struct run *run, void *args);
 struct broker_args {
 	struct opt_list overrides;
 	const char *listen, *advertise, *data, *node_id, *metrics, *log_format, *registry;
-	bool daemon;
+	bool daemon, check;
 };
 
 #define AT(field) offsetof(struct broker_args, field)
@@ -48,6 +48,8 @@ static const struct opt broker_opts[] = {
 	 .help = "The format of log lines."},
 	{"daemon", OPT_FLAG, AT(daemon),
 	 .help = "Run in the background, with output redirected to $LOG_DIR/kafkaServer.out."},
+	{"check", OPT_FLAG, AT(check), .flags = OPT_OWN,
+	 .help = "Validate the configuration and exit without starting."},
 	OPT_END,
 };
 
@@ -60,7 +62,7 @@ static const struct example broker_examples[] = {
 
 static const struct opt_group broker_opt_groups[] = {
 	{"Node", "listen advertise data node-id registry"},
-	{"Configuration and monitoring", "override daemon metrics log-format"},
+	{"Configuration and monitoring", "override check daemon metrics log-format"},
 	{0},
 };
 
@@ -228,6 +230,12 @@ static int broker_run(struct run *run, void *data)
 	options.json_log = strcmp(args->log_format, "json") == 0;
 	broker_overrides(run, args, &options);
 	say_setup(&(struct say_options){.level = SAY_INFO, .json = options.json_log});
+	if (args->check) {
+		if (server_config_check(&options, &err) < 0)
+			return help_failure(run, &err);
+		print_text("The configuration is valid.\n");
+		return EXIT_OK;
+	}
 	broker_give_memory_back();
 	rc = args->daemon ? daemon_start(run, "kafkaServer", &err) : 0;
 	if (rc == 0 && args->registry)

@@ -431,6 +431,35 @@ int sasl_listener_login(struct sasl_login *out, const struct config *config, con
 		       key, enabled);
 }
 
+int sasl_listener_check_login(const struct sasl_listener *l, const struct config *config,
+			      const char *listener, struct err *err)
+{
+	const struct sasl_mechanism *m;
+	struct sasl_login login;
+	struct arena arena;
+	int rc;
+
+	arena_init(&arena);
+	rc = sasl_listener_login(&login, config, listener, &arena, err);
+	if (rc < 0 || !l)
+		goto done;
+	m = sasl_listener_mechanism(l, str_of(login.mechanism));
+	if (!m) {
+		rc = err_set(err, E_INVALID, "%s is not in sasl.enabled.mechanisms",
+			     login.mechanism);
+	} else if (strcmp(m->name, "PLAIN") == 0) {
+		const char *option = arena_printf(&arena, "user_%s", login.user);
+		const char *password = jaas_option(&m->jaas, str_of(option));
+
+		if (!password || strcmp(password, login.password) != 0)
+			rc = err_set(err, E_INVALID,
+				     "plain.sasl.jaas.config: password does not match %s", option);
+	}
+done:
+	arena_fini(&arena);
+	return rc < 0 ? err_add(err, rc, "cannot log in to listener %s", listener) : 0;
+}
+
 /* ---- Dynamic configs ------------------------------------------------------------------------- */
 
 /* listener.name.LISTENER.NAME in `next`, if that is a new dynamic value; else NULL. */

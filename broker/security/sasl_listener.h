@@ -59,5 +59,9 @@ const struct sasl_mechanism *sasl_listener_mechanism(const struct sasl_listener 
  * may block: login_tokens.h. E_INVALID, E_UNSUPPORTED */
 MUST_USE int sasl_listener_login(struct sasl_login *out, const struct config *config,
 				 const char *listener, struct arena *arena, struct err *err);
+/* Whether this node has such a login, and whether `l` would accept it, as far as the configs show.
+ * `l` is NULL if only other nodes have the listener. E_INVALID, E_UNSUPPORTED */
+MUST_USE int sasl_listener_check_login(const struct sasl_listener *l, const struct config *config,
+				       const char *listener, struct err *err);
 
 #endif

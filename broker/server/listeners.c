@@ -67,6 +67,26 @@ static void listeners_accepted(void *ctx, const char *listener_name, int fd,
 
 /* ---- Binding --------------------------------------------------------------------------------- */
 
+int listener_ctx_init(struct listener_ctx *ctx, const struct config *config,
+		      const struct listener *l, struct err *err)
+{
+	int rc = 0;
+
+	*ctx = (struct listener_ctx){.name = l->name, .is_controller = l->is_controller};
+	if (security_has_sasl(l->protocol))
+		rc = sasl_listener_new(&ctx->sasl, config, ctx->name, err);
+	if (rc < 0 || !security_has_tls(l->protocol))
+		return rc;
+	rc = listener_tls_new(&ctx->tls, config, ctx->name, err);
+	return rc < 0 ? err_add(err, rc, "listener %s", ctx->name) : 0;
+}
+
+void listener_ctx_fini(struct listener_ctx *ctx)
+{
+	listener_tls_unref(ctx->tls);
+	sasl_listener_free(ctx->sasl);
+}
+
 static int listeners_listen(struct server *server, const struct listener *l, int *port,
 			    struct err *err)
 {
@@ -80,19 +100,10 @@ static int listeners_listen(struct server *server, const struct listener *l, int
 	struct listener_ctx *ctx = &server->listeners[server->listener_count++];
 	struct listener_set *set =
 		l->is_controller ? &server->controller_set : &server->listener_set;
-	int rc;
+	int rc = listener_ctx_init(ctx, server->config, l, err);
 
-	*ctx = (struct listener_ctx){.name = l->name, .is_controller = l->is_controller};
-	if (security_has_sasl(l->protocol)) {
-		rc = sasl_listener_new(&ctx->sasl, server->config, ctx->name, err);
-		if (rc < 0)
-			return rc;
-	}
-	if (security_has_tls(l->protocol)) {
-		rc = listener_tls_new(&ctx->tls, server->config, ctx->name, err);
-		if (rc < 0)
-			return err_add(err, rc, "listener %s", ctx->name);
-	}
+	if (rc < 0)
+		return rc;
 	rc = listener_add(set, l->name, l->host, l->port, backlog, receive_bytes, port, err);
 	if (rc == -EADDRINUSE && l->port_optional)
 		rc = listener_add(set, l->name, l->host, 0, backlog, receive_bytes, port, err);
@@ -203,9 +214,7 @@ int listeners_bind(struct server *server, struct err *err)
 	listener_set_init(&server->listener_set, &server->shards[0], listeners_accepted, server);
 	listener_set_init(&server->controller_set, &server->shards[0], listeners_accepted, server);
 	listeners_share_files(server);
-	if (count > SERVER_LISTENERS_MAX)
-		return err_set(err, E_INVALID, "listeners: %zu, %d at most", count,
-			       SERVER_LISTENERS_MAX);
+	assert(count <= SERVER_LISTENERS_MAX);
 	for (size_t i = 0; i < count; i++) {
 		rc = listeners_listen(server, &listeners[i], &ports[i], err);
 		if (rc < 0)

@@ -208,8 +208,7 @@ static int server_open_dirs(struct server *server, const char *config_file, stru
 	const char *const *paths = config_list(server->config, CONFIG_LOG_DIRS, &count);
 	int rc = 0;
 
-	if (count > 32)
-		return err_set(err, E_INVALID, "log.dirs: %zu directories, 32 at most", count);
+	assert(count <= SERVER_DIRS_MAX);
 	server->dirs = xcalloc(count + 1, sizeof(*server->dirs));
 	for (size_t i = 0; i < count && rc == 0; i++)
 		rc = server_open_dir(server, paths[i], err);
@@ -482,10 +481,8 @@ static void server_fini(struct server *server)
 	}
 	listener_set_fini(&server->listener_set);
 	listener_set_fini(&server->controller_set);
-	for (unsigned i = 0; i < server->listener_count; i++) {
-		listener_tls_unref(server->listeners[i].tls);
-		sasl_listener_free(server->listeners[i].sasl);
-	}
+	for (unsigned i = 0; i < server->listener_count; i++)
+		listener_ctx_fini(&server->listeners[i]);
 	image_unref(server->latest);
 	image_unref(server->acls_image);
 	acls_unref(server->acls);
@@ -504,18 +501,13 @@ static void server_fini(struct server *server)
 
 int server_run(const struct server_options *options, struct err *err)
 {
-	struct config_load_options load = {
-		.path = options->config_file,
-		.overrides = options->overrides,
-		.override_count = options->override_count,
-	};
 	struct server server = {.started_ms = clock_mono_ms()};
 	int rc;
 
 	stop_take_signals();
 	if (options->json_log)
 		say_setup(&(struct say_options){.level = SAY_INFO, .json = true});
-	rc = config_load(&server.config, &load, err);
+	rc = server_config_load(&server.config, options, err);
 	if (rc < 0)
 		return rc;
 	signal(SIGPIPE, SIG_IGN);

@@ -23,4 +23,8 @@ struct server_options {
 /* Runs until it is told to stop: 0, or an error with its line before it was ready. */
 MUST_USE int server_run(const struct server_options *options, struct err *err);
 
+/* Validates the configuration and the keys and credentials that it names. It binds no port and does
+ * not touch the log directories, so the broker may be running. Warnings are logged. */
+MUST_USE int server_config_check(const struct server_options *options, struct err *err);
+
 #endif

@@ -19,6 +19,7 @@
 struct http;
 
 #define SERVER_LISTENERS_MAX 16
+#define SERVER_DIRS_MAX 32 /* the bits of server.dirs_offline */
 
 enum server_state { /* BrokerState.java's numbers, for the metric */
 		    SERVER_STARTING = 1,
@@ -93,8 +94,19 @@ struct server {
 /* Takes a log directory offline on every shard, once; the last one ends the process. Any shard. */
 void server_dir_failed(struct server_shard *s, unsigned dir, const char *why);
 
+/* ---- server_config.c ------------------------------------------------------------------------- */
+
+/* Loads the configuration and checks it against the server's fixed bounds. Gives a reference. */
+MUST_USE int server_config_load(struct config **out, const struct server_options *options,
+				struct err *err);
+
 /* ---- listeners.c -------------------------------------------------------------------------------
  */
+
+/* Loads a listener's keys and SASL mechanisms. Needs listener_ctx_fini() also after a failure. */
+MUST_USE int listener_ctx_init(struct listener_ctx *ctx, const struct config *config,
+			       const struct listener *l, struct err *err);
+void listener_ctx_fini(struct listener_ctx *ctx);
 
 /* Binds every listener and learns the ports; connections are still refused. */
 MUST_USE int listeners_bind(struct server *server, struct err *err);

@@ -56,3 +56,34 @@ as_app()
 	run -0 as_app doctor
 	[[ "$output" == *"cannot log in to its inter-broker listener"* ]]
 }
+
+# check LINE...: of a valid file with these lines added.
+check()
+{
+	printf '%s\n' node.id=1 process.roles=broker "log.dirs=$PWD/unused" "listeners=B://$BROKER" \
+		inter.broker.listener.name=B controller.listener.names=C \
+		controller.quorum.voters=2@127.0.0.1:1 sasl.enabled.mechanisms=PLAIN \
+		listener.security.protocol.map=B:PLAINTEXT,C:PLAINTEXT "$@" >server.properties
+	"$KAVKA_BIN" broker --check server.properties
+}
+
+@test "broker --check: prints warnings, needs no free port and creates nothing" {
+	start_broker 'user_app="secret"'
+	run -0 check num.partitons=3
+	[[ "$output" == *"did you mean 'num.partitions'"*"The configuration is valid." ]]
+	[ ! -e unused ]
+}
+
+@test "broker --check: rejects invalid values, keystores and logins" {
+	local map=listener.security.protocol.map
+
+	run -1 check num.partitions=many
+	[[ "$output" == *server.properties:10*num.partitions* ]]
+	run -1 check "$map=B:SSL,C:PLAINTEXT" ssl.keystore.type=PEM ssl.keystore.location=missing.pem
+	[[ "$output" == *"listener B"*missing.pem* ]]
+	run -1 check "$map=B:SASL_PLAINTEXT,C:PLAINTEXT" \
+		"listener.name.b.plain.sasl.jaas.config=$PLAIN username=\"a\" password=\"x\" user_a=\"y\";"
+	[[ "$output" == *"password does not match user_a"* ]]
+	run -1 check "$map=B:PLAINTEXT,C:SASL_PLAINTEXT"
+	[[ "$output" == *sasl.mechanism.controller.protocol* ]]
+}
