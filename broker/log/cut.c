@@ -241,6 +241,18 @@ static int count_expired(struct log *log, size_t *count)
 	return 0;
 }
 
+/* Without a free block, the only segment is rolled without its indexes and the producer snapshot:
+ * deleting it is the only way to get one. The next roll or shutdown writes the snapshot. */
+static int roll_for_deletion(struct log *log, struct err *err)
+{
+	int rc = log_roll_to(log, log->end_offset, err);
+
+	if (!log_no_space(rc) || log->segment_count > 1)
+		return rc;
+	rc = log_segment_create(log, log->end_offset);
+	return rc < 0 ? log_error(log, rc, err, "creating a segment") : 0;
+}
+
 int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 {
 	int64_t before;
@@ -258,7 +270,7 @@ int log_retain(struct log *log, unsigned *deleted_count, struct err *err)
 	if (count == 0)
 		return 0;
 	if (count == log->segment_count) {
-		rc = log_roll_to(log, log->end_offset, err);
+		rc = roll_for_deletion(log, err);
 		if (log_is_shortage(rc) && count > 1) /* the others make room for that */
 			count--;
 		else if (rc < 0)

@@ -71,6 +71,8 @@ stopped()
 	truncate -s -256K "$disk/filler2"
 	echo '{"partitions":[{"topic":"events","partition":0,"offset":-1}],"version":1}' >offsets.json
 	kafka-delete-records --bootstrap-server "$BROKER" --offset-json-file offsets.json
+	wait_for 60 test ! -e "$disk/data/events-0/00000000000000000000.log"
+	wait_for 60 test ! -e "$disk/data/events-0/00000000000000000000.log.deleted"
 	echo again | "$KAVKA_BIN" producer events -b "$BROKER"
 }
 

@@ -203,6 +203,25 @@ static void test_a_full_log_recovers_and_deletes_at_once(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+static void test_deletion_needs_no_free_block(void **state UNUSED)
+{
+	struct fixture f;
+
+	disk_init(&f);
+	fixture_open_log(&f);
+	append_ok(&f, record);
+	free_bytes = 0;
+	log_set_high_watermark(f.log, 1);
+	assert_int_equal(log_move_start(f.log, 1, NULL), 0);
+	(void)log_tick(f.log);
+	assert_int_equal(log_size_bytes(f.log), 0);
+	fixture_crash(&f);
+	fixture_open_log(&f);
+	assert_int_equal(log_start_offset(f.log), 1);
+	assert_int_equal(log_end_offset(f.log), 1);
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -212,6 +231,7 @@ int main(void)
 		cmocka_unit_test(test_copies_leave_room_for_coordinators),
 		cmocka_unit_test(test_compaction_borrows_half_of_the_reserve),
 		cmocka_unit_test(test_a_full_log_recovers_and_deletes_at_once),
+		cmocka_unit_test(test_deletion_needs_no_free_block),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
