@@ -250,6 +250,25 @@ has_ended_at()
 	[ "$(values b "$A.$T")" = "1 2 3 4 5 6 7" ]
 }
 
+@test "mirror-maker: an offline partition of the target does not hold up other topics" {
+	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1 \
+		--config min.insync.replicas=1
+	OTHER=$(lab ps --json | jq -r 'select(.node == 1).address')
+	a topics create "$T" -p 1
+	a topics create "$T-offline" -p 1
+	b topics create "$A.$T" --replica-assignment 1 --wait
+	b topics create "$A.$T-offline" --replica-assignment 2 --wait
+	numbers a 1 2
+	configure {offset,status,config}.storage.replication.factor=2
+	start
+	await_copy
+	lab stop 2
+	T=$T-offline numbers a 1 1
+	wait_for 90 grep -q 'offsets wait for' log
+	numbers a 3 4
+	await_copy
+}
+
 @test "mirror-maker: records that were deleted before their replication are reported" {
 	a topics create "$T" -p 1
 	numbers a 0 1

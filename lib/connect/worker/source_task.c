@@ -382,14 +382,32 @@ static int source_idle(struct source_task *source, struct err *err)
 					      : 0;
 }
 
+/* Whether the unacknowledged records wait for a partition, rather than for a slow broker. */
+static bool source_is_stalled(struct source_task *source)
+{
+	return producer_trouble(source->producer)->code ||
+	       producer_stats(source->producer)->in_flight_count == 0;
+}
+
+static void source_warn_unacknowledged(struct source_task *source)
+{
+	if (clock_mono_ms() < source->next_warning_ms)
+		return;
+	source->next_warning_ms = clock_mono_ms() + 10 * POLL_MS;
+	task_warn(source->task, "offsets wait for %llu unacknowledged record(s): %s",
+		  (unsigned long long)producer_pending(source->producer),
+		  producer_trouble(source->producer)->text);
+}
+
 /* Waits until every record is acknowledged, or skipped by errors.tolerance. A task that is closing
- * gives up after offset.flush.timeout.ms. */
+ * gives up after offset.flush.timeout.ms. One that is running returns 1 if the rest is stalled. */
 static int source_flush(struct source_task *source, struct err *err)
 {
 	struct worker_task *task = source->task;
 	int64_t deadline_ms = clock_mono_ms() + task->worker->flush_timeout_ms;
 
 	for (;;) {
+		uint64_t before = producer_pending(source->producer);
 		/* source_delivered() has seen the failures that this returns. */
 		int rc = producer_flush(source->producer, POLL_MS, NULL);
 		uint64_t left = producer_pending(source->producer);
@@ -398,13 +416,15 @@ static int source_flush(struct source_task *source, struct err *err)
 			return source_check(source, err);
 		if (rc == E_INTERRUPTED || (task->is_stopping && !task->is_patient))
 			return err_set(err, E_INTERRUPTED, "records are not acknowledged yet");
+		if (left == before && !task->is_patient && !task_is_paused(task) &&
+		    source_is_stalled(source)) {
+			source_warn_unacknowledged(source);
+			return 1;
+		}
 		if (clock_mono_ms() >= deadline_ms) {
 			if (task->is_patient)
 				return err_set(err, E_TIMEOUT, "records are not acknowledged yet");
-			task_warn(task, "offsets wait for %llu unacknowledged record(s): %s",
-				  (unsigned long long)left,
-				  producer_trouble(source->producer)->text);
-			deadline_ms = clock_mono_ms() + 10 * POLL_MS;
+			source_warn_unacknowledged(source);
 		}
 		rc = task->is_patient ? 0 : source_idle(source, err);
 		if (rc < 0)
@@ -426,6 +446,7 @@ static bool source_has_uncommitted(const struct source_task *source)
 static int source_commit(struct source_task *source, struct err *err)
 {
 	bool is_exactly_once = source->task->context.is_exactly_once;
+	bool was_requested = source->is_commit_requested;
 	struct err why = {0};
 
 	source->is_commit_requested = false;
@@ -438,6 +459,11 @@ static int source_commit(struct source_task *source, struct err *err)
 
 	if (rc < 0)
 		return rc;
+	if (rc > 0) {
+		source->is_commit_requested = was_requested;
+		source->committed_ms = clock_mono_ms();
+		return 0;
+	}
 	rc = source_store(source, &why);
 	if (rc == 0) {
 		source->has_records = false;

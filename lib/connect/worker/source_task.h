@@ -2,9 +2,10 @@
  *
  * Checkpoints only replace the pending offset of their partition. To commit, the task stops
  * polling until the producer has delivered everything, and then stores the pending offsets. That
- * costs one round trip per commit, and nothing per record. With exactly-once, records and offsets
- * are one transaction instead, and a transaction is open at all times.
- * Source: AbstractWorkerSourceTask.java and its subclasses. */
+ * costs one round trip per commit, and nothing per record. If records wait for an unavailable
+ * partition, the commit is postponed, so that the others get records while the producer has room.
+ * With exactly-once, records and offsets are one transaction instead, and a transaction is open at
+ * all times. Source: AbstractWorkerSourceTask.java and its subclasses. */
 #ifndef KAVKA_CONNECT_WORKER_SOURCE_TASK_H
 #define KAVKA_CONNECT_WORKER_SOURCE_TASK_H
 
@@ -32,6 +33,7 @@ struct source_task {
 	bool is_commit_requested;
 	bool has_failed; /* the connector is not called any more, except to stop */
 	int64_t commit_interval_ms, committed_ms;
+	int64_t next_warning_ms; /* about unacknowledged records */
 };
 
 /* Sends a record that is in Kafka's form already, creating and tracking its topic. Waits while the
