@@ -345,11 +345,15 @@ static int sink_recall(void *ctx, struct part *part, const struct offset_state *
 	struct transfer *t = ctx;
 	struct target_part *target = &part->target;
 	int64_t first_offset = part->pub.first_offset;
+	struct offset_walk walk = {.chunk = &state->chunk};
+	struct offset_run run;
 
 	if (str_eq(origin, part->pub.topic->origin))
 		target->other_origin = STR_NULL;
 	else if (!str_eq(origin, target->other_origin))
 		target->other_origin = str_dup(&t->session_arena, origin);
+	if (state->chunk.base.source == 0 && offset_walk_next(&walk, &run))
+		target->first_source_offset = run.first.source;
 	if (first_offset >= state->chunk.base.source && first_offset < state->chunk.end.source)
 		target->oldest_offset = offset_chunk_translate(&state->chunk, first_offset).high;
 	if (state->is_sealed && state->chunk.end.target <= target->start_offset) {
@@ -492,11 +496,33 @@ static int sink_position_groups(struct transfer *t, struct part *part, struct er
 	return 0;
 }
 
+/* Whether a store begins with records that the progress has passed without copying them: a
+ * migration has begun the target after the source had deleted them. */
+static bool target_has_missed(struct transfer *t, const struct part *part)
+{
+	const struct transfer_reader *store = t->options.reader;
+	const struct offset_state *state = &part->target.state;
+	struct relay_bounds bounds = {part->pub.first_offset, state->next_offset,
+				      state->last_timestamp};
+	struct transfer_part probe = part->pub;
+	struct err ignored = {0};
+	struct batch batch;
+
+	if (state->chunk.end.source > 0)
+		bounds.end_offset = part->target.first_source_offset;
+	if (!store || bounds.first_offset >= bounds.end_offset)
+		return false;
+	probe.next_offset = bounds.first_offset;
+	return store->read(store->ctx, &probe, &batch, &ignored) > 0 && batch_check(&batch) == 0 &&
+	       batch_crc_ok(&batch) && relay_select(&t->relay, &batch, &bounds, &ignored) > 0;
+}
+
 /* Decides where a partition begins, by its progress and by what its target holds. */
 static int sink_position(struct transfer *t, struct part *part, struct err *err)
 {
 	struct topic *topic = topic_of(part->pub.topic);
 	struct target_part *target = &part->target;
+	bool lacks_records;
 
 	if (t->options.is_for_groups)
 		return sink_position_groups(t, part, err);
@@ -525,16 +551,17 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 			       " on; delete the topic there to start over",
 			       STR(topic->pub.target_name), part->pub.index, target->next_offset);
 
-	/* Deleted records can be put back in order only if no others are left. */
-	if (target_has_deleted(part) && target_is_empty(target)) {
+	/* Earlier records can be written in order only if the target holds no later ones. */
+	lacks_records = target_has_deleted(part) || target_has_missed(t, part);
+	if (lacks_records && target_is_empty(target)) {
 		if (!topic->is_refill_noted)
-			transfer_note(t, "%.*s-%d was emptied on the target, so it starts over",
+			transfer_note(t, "%.*s-%d is empty on the target, so it starts over",
 				      STR(topic->pub.target_name), part->pub.index);
 		topic->is_refill_noted = true;
 		sink_start_over(t, target);
 		return 0;
 	}
-	topic->pub.is_trimmed |= target_has_deleted(part);
+	topic->pub.is_trimmed |= lacks_records;
 
 	/* Records behind ours are those of clients that have switched. They matter only if the
 	 * source has more. */

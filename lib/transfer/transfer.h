@@ -98,7 +98,7 @@ struct transfer_topic {
 	/* For a writer's resume(), which must clear it: the source has lost records that the store
 	 * has, and may have others at their offsets. */
 	bool is_truncated;
-	/* The target has deleted records that the source still has. It holds later ones, so they
+	/* The target lacks the first records that the source has. It holds later ones, so they
 	 * cannot be put back in order. */
 	bool is_trimmed;
 	const struct err *failure; /* why partitions are skipped; NULL: none is */

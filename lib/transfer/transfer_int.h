@@ -26,14 +26,15 @@
 struct target_part {
 	struct offset_state state; /* of the head, with what is not committed yet */
 	bool has_state;
-	struct str other_origin; /* of the state, if that is not the source's; else null */
-	int64_t oldest_offset;   /* of the copy of the source's first record, if it has one */
-	bool is_foreign;         /* other records follow ours */
-	bool is_restamped;       /* with LogAppendTime */
-	int64_t start_offset;    /* the log start offset */
-	int64_t next_offset;     /* that our next record will get */
-	int64_t begun_offset;    /* `next_offset` when the transaction began */
-	int64_t written_offset;  /* behind the last acknowledged record */
+	struct str other_origin;     /* of the state, if that is not the source's; else null */
+	int64_t oldest_offset;       /* of the copy of the source's first record, if it has one */
+	int64_t first_source_offset; /* of the first record that was copied; 0: not known */
+	bool is_foreign;             /* other records follow ours */
+	bool is_restamped;           /* with LogAppendTime */
+	int64_t start_offset;        /* the log start offset */
+	int64_t next_offset;         /* that our next record will get */
+	int64_t begun_offset;        /* `next_offset` when the transaction began */
+	int64_t written_offset;      /* behind the last acknowledged record */
 	/* The first chunk that has records which the target has not deleted, and its base. */
 	int64_t needed_number;
 	struct offset_pair needed_floor;
