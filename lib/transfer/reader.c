@@ -254,13 +254,15 @@ static bool reader_advance(struct reader *r, struct span *span, const struct con
 		.span = span,
 		.batch = b->whole,
 		.first_offset = MIN(expected, b->position),
+		.end_offset = MIN(b->next_offset, span->end_offset),
+		.leader_epoch = b->leader_epoch,
 		.deleted_count = MAX(MIN(b->position, span->end_offset) - expected, (int64_t)0),
 		.rewound_count = MAX(expected - b->position, (int64_t)0),
 		.log_start_offset = b->log_start_offset,
 		.last_stable_offset = b->last_stable_offset,
 		.is_compacted = b->is_compacted,
 	};
-	span->offset = MIN(b->next_offset, span->end_offset);
+	span->offset = out->end_offset;
 	span->leader_epoch = b->leader_epoch;
 	r->left_count -= span_has_ended(span);
 	r->waited_ms = 0;

@@ -30,10 +30,11 @@ struct span {
 
 struct reading {
 	struct span *span; /* its `offset` is behind the batch by now */
-	/* Its records from `first_offset` to span->offset are meant; it may have none of them.
+	/* Its records from `first_offset` to `end_offset` are meant; it may have none of them.
 	 * Borrowed until the next call. */
 	struct batch batch;
-	int64_t first_offset;
+	int64_t first_offset, end_offset;
+	int32_t leader_epoch;  /* of the offset before `end_offset` */
 	int64_t deleted_count; /* offsets from `first_offset` on that the log no longer has */
 	int64_t rewound_count; /* offsets from there on that were read before, and truncated */
 	int64_t log_start_offset, last_stable_offset;

@@ -1,8 +1,8 @@
 /* MirrorSourceConnector: selects the topics, keeps their remote topics in shape, and divides the
  * partitions that exist on both sides among its tasks.
  * Source: MirrorSourceConnector.java, MirrorSourceConfig.java. */
-#include "client/admin.h"
 #include "connect/mirror/source.h"
+#include "transfer/planner.h"
 
 #include <stdlib.h>
 
@@ -41,54 +41,34 @@ bool source_planner_selects(const struct source_planner *p, struct str topic)
 	       !mirror_is_internal(policy, topic) && !mirror_is_cycle(policy, topic);
 }
 
-static int metadata_topic_order(const void *a, const void *b)
-{
-	return str_cmp(((const struct metadata_response_topic *)a)->name,
-		       ((const struct metadata_response_topic *)b)->name);
-}
-
-/* All topics of a cluster, sorted by name. */
-static int read_topics(struct client *client, struct arena *arena, struct metadata_response **out,
-		       struct err *err)
-{
-	int rc = admin_metadata(client, NULL, 0, arena, out, err);
-
-	if (rc == 0 && (*out)->topics_count > 0)
-		qsort((*out)->topics, (size_t)(*out)->topics_count, sizeof(*(*out)->topics),
-		      metadata_topic_order);
-	return rc;
-}
-
-static int planner_list(struct source_planner *p, struct err *err)
+static int source_planner_list(struct source_planner *p, struct err *err)
 {
 	struct arena *arena = &p->flow.arena;
-	struct metadata_response *source, *target;
+	struct plan source, target;
 	int rc;
 
 	if (p->topics)
 		return 0;
-	rc = read_topics(p->source, arena, &source, err);
+	rc = planner_list(p->source, NULL, arena, &source, err);
 	if (rc == 0)
-		rc = read_topics(p->target, arena, &target, err);
+		rc = planner_list(p->target, NULL, arena, &target, err);
 	if (rc != 0)
 		return rc;
-	p->topics = arena_array(arena, (size_t)source->topics_count + 1, sizeof(*p->topics));
-	for (int32_t i = 0; i < source->topics_count; i++) {
-		const struct metadata_response_topic *topic = &source->topics[i], *remote = NULL;
-		struct metadata_response_topic key;
+	p->topics = arena_array(arena, source.count + 1, sizeof(*p->topics));
+	for (size_t i = 0; i < source.count; i++) {
+		const struct planned_topic *topic = &source.topics[i], *remote;
+		struct str name;
 
-		if (topic->is_internal || topic->partitions_count <= 0 ||
+		if (topic->is_internal || topic->partition_count <= 0 ||
 		    !source_planner_selects(p, topic->name))
 			continue;
-		key.name = mirror_remote_topic(&p->flow.policy, topic->name, arena);
-		if (target->topics_count > 0)
-			remote = bsearch(&key, target->topics, (size_t)target->topics_count,
-					 sizeof(key), metadata_topic_order);
+		name = mirror_remote_topic(&p->flow.policy, topic->name, arena);
+		remote = bsearch(&name, target.topics, target.count, sizeof(*remote), str_order);
 		p->topics[p->topic_count++] = (struct mirrored_topic){
 			.name = topic->name,
-			.remote_name = key.name,
-			.partition_count = topic->partitions_count,
-			.remote_count = remote ? remote->partitions_count : 0,
+			.remote_name = name,
+			.partition_count = topic->partition_count,
+			.remote_count = remote ? remote->partition_count : 0,
 		};
 	}
 	return 0;
@@ -113,7 +93,7 @@ static void planner_assign(struct source_planner *p)
 static int planner_refresh(void *ctx, struct err *err)
 {
 	struct source_planner *p = ctx;
-	int rc = planner_list(p, err);
+	int rc = source_planner_list(p, err);
 
 	if (rc < 0)
 		return rc;
@@ -136,7 +116,7 @@ static int planner_create_syncs_topic(void *ctx, struct err *err)
 
 static int planner_sync_configs(void *ctx, struct err *err)
 {
-	int rc = planner_list(ctx, err);
+	int rc = source_planner_list(ctx, err);
 
 	return rc < 0 ? rc : remote_topics_sync_configs(ctx, err);
 }

@@ -10,12 +10,12 @@
 #include "client/partition_index.h"
 #include "connect/mirror/source.h"
 #include "connect/mirror/sync_writer.h"
+#include "transfer/reader.h"
 #include "transfer/relay.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
-#define FETCH_BUFFER_BYTES ((size_t)12 * 1024 * 1024)
 /* What one poll hands over before the worker gets its turn. */
 #define POLL_BYTES_MAX ((size_t)4 * 1024 * 1024)
 #define POLL_BATCHES_MAX 4096
@@ -26,20 +26,17 @@
 struct mirrored_partition {
 	struct str remote_topic;
 	struct str key; /* the source partition, as text */
-	/* The topic of the stored offset. Zero: not known, or checked already. */
-	struct uuid stored_id;
-	int64_t next_offset; /* where the next batch is expected; < 0: anywhere */
 };
 
 struct mirror_source {
 	struct mirror_flow flow;
 	struct client *client;
-	struct consumer *consumer;
+	struct reader reader;
+	struct span *spans;
 	struct position *positions; /* where each partition has started */
 	struct mirrored_partition *partitions;
 	size_t count;
-	bool has_stored_ids; /* that are not checked yet */
-	struct partition_index by_source, by_remote;
+	struct partition_index by_remote;
 	struct sync_writer *syncs; /* NULL: emit.offset-syncs.enabled=false */
 	bool is_verbatim;
 	struct relay relay;
@@ -104,41 +101,47 @@ static int task_add_partition(struct mirror_source *t, size_t index, const char 
 		json_pack("{s:s,s:i,s:s%}", "cluster", t->flow.policy.source, "partition",
 			  at->partition, "topic", at->topic.data, at->topic.len),
 		&t->flow.arena);
-	partition_index_add(&t->by_source, at->topic, at->partition, partition);
 	partition_index_add(&t->by_remote, partition->remote_topic, at->partition, partition);
 	rc = source_offset(t->flow.context->task, partition->key, &stored, err);
 	if (rc < 0 || !stored)
 		return rc;
-	rc = mirror_source_read_offset(stored, at, &partition->stored_id, err);
+	rc = mirror_source_read_offset(stored, at, &t->spans[index].topic_id, err);
 	json_decref(stored);
 	return rc < 0 ? err_add(err, rc, "%s", name) : 0;
 }
 
+static void task_recreated(struct reader *reader, const struct span *span)
+{
+	const struct mirror_source *t = CONTAINER_OF(reader, struct mirror_source, reader);
+
+	mirror_warn(&t->flow, "%.*s-%d: the topic was deleted and created again", STR(span->topic),
+		    span->partition);
+}
+
 static int task_assign(struct mirror_source *t, struct err *err)
 {
-	const struct consumer_options options = {.whole_batches = true,
-						 .buffer_bytes = FETCH_BUFFER_BYTES};
+	const struct reader_options options = {.rewinds = true, .recreated = task_recreated};
 	const struct client_config *config = client_config_of(t->client);
-	int rc = consumer_new(&t->consumer, t->client, &options, err);
+	bool starts_at_end = client_config_is_set(config, CC_AUTO_OFFSET_RESET) &&
+			     strcmp(client_config_str(config, CC_AUTO_OFFSET_RESET), "latest") == 0;
+	int rc = reader_init_with(&t->reader, t->client, &options, err);
 
-	if (client_config_is_set(config, CC_AUTO_OFFSET_RESET) &&
-	    strcmp(client_config_str(config, CC_AUTO_OFFSET_RESET), "latest") == 0)
-		for (size_t i = 0; i < t->count; i++)
-			if (t->positions[i].offset == OFFSET_BEGINNING)
-				t->positions[i].offset = OFFSET_END;
-	if (rc == 0)
-		rc = consumer_assign(t->consumer, t->positions, t->count, err);
-	for (size_t i = 0; rc == 0 && i < t->count; i++) {
-		const struct position *at = &t->positions[i];
+	for (size_t i = 0; i < t->count; i++) {
+		struct position *at = &t->positions[i];
 
-		t->partitions[i].next_offset = at->offset;
-		/* With the epoch, the consumer detects a truncation that no task has seen. */
-		if (at->offset >= 0)
-			rc = consumer_resume_at(t->consumer, at->topic, at->partition, at->offset,
-						at->leader_epoch);
+		if (starts_at_end && at->offset == OFFSET_BEGINNING)
+			at->offset = OFFSET_END;
+		t->spans[i] = (struct span){
+			.topic = at->topic,
+			.topic_id = t->spans[i].topic_id,
+			.partition = at->partition,
+			.leader_epoch = at->offset < 0 ? -1 : at->leader_epoch,
+			.offset = at->offset,
+			.end_offset = INT64_MAX,
+			.owner = &t->partitions[i],
+		};
 	}
-	t->has_stored_ids = true;
-	return rc;
+	return rc < 0 ? rc : reader_assign(&t->reader, t->spans, t->count, err);
 }
 
 int mirror_source_start(void **self, const struct task_context *context, struct err *err)
@@ -151,16 +154,16 @@ int mirror_source_start(void **self, const struct task_context *context, struct 
 	*self = t;
 	mirror_flow_init(&t->flow, context);
 	relay_init(&t->relay);
-	t->by_source.arena = t->by_remote.arena = arena;
+	t->by_remote.arena = arena;
 	t->is_verbatim = source_is_verbatim(context->task);
 	rc = mirror_assigned(&t->flow, MIRROR_PARTITIONS_KEY, &names, &t->count, err);
 	if (rc < 0)
 		return rc;
 	t->positions = arena_array(arena, t->count, sizeof(*t->positions));
+	t->spans = arena_array(arena, t->count, sizeof(*t->spans));
 	t->partitions = arena_array(arena, t->count, sizeof(*t->partitions));
 	for (size_t i = 0; rc == 0 && i < t->count; i++)
 		rc = task_add_partition(t, i, names[i], err);
-	partition_index_sort(&t->by_source);
 	partition_index_sort(&t->by_remote);
 	if (rc == 0 && connect_config_bool(context->config, "emit.offset-syncs.enabled"))
 		rc = sync_writer_new(&t->syncs, &t->flow, t->positions, t->count, err);
@@ -180,7 +183,7 @@ void mirror_source_stop(void *self)
 	struct mirror_source *t = self;
 
 	/* The broker evicts the fetch session, so a source that is down does not delay this. */
-	consumer_free(t->consumer);
+	reader_abandon(&t->reader);
 	sync_writer_free(t->syncs);
 	relay_fini(&t->relay);
 	free(t->headers);
@@ -240,89 +243,52 @@ static int task_emit_batch(struct mirror_source *t, int32_t partition, const str
 	return rc;
 }
 
-/* Rewinds the partition, and returns true, if its stored offset was of a topic that has been
- * deleted since. Once the topic's id is known, the consumer follows it by itself. */
-static bool task_check_id(struct mirror_source *t, size_t index)
+static void task_report_jump(const struct mirror_source *t, const struct reading *r)
 {
-	struct mirrored_partition *partition = &t->partitions[index];
-	const struct position *at = &t->positions[index];
-	struct uuid stored_id = partition->stored_id;
-	const struct client_topic *topic;
-
-	if (uuid_is_zero(stored_id))
-		return false;
-	topic = client_topic(t->client, at->topic);
-	if (!topic || uuid_is_zero(topic->id))
-		return false;
-	partition->stored_id = (struct uuid){0};
-	if (uuid_eq(stored_id, topic->id))
-		return false;
-	mirror_warn(&t->flow, "%.*s-%d: the topic was deleted and created again", STR(at->topic),
-		    at->partition);
-	partition->next_offset = -1;
-	return consumer_seek(t->consumer, at->topic, at->partition, OFFSET_BEGINNING) == 0;
-}
-
-/* A new topic that ends at the stored offset yields no batch that would prompt the check. */
-static void task_check_ids(struct mirror_source *t)
-{
-	t->has_stored_ids = false;
-	for (size_t i = 0; i < t->count; i++) {
-		(void)task_check_id(t, i);
-		t->has_stored_ids |= !uuid_is_zero(t->partitions[i].stored_id);
-	}
-}
-
-/* Compaction and transactions leave gaps within a batch's range. One before it is a reset. */
-static void task_follow(const struct mirror_source *t, struct mirrored_partition *partition,
-			const struct consumer_batch *b)
-{
-	if (partition->next_offset >= 0 && b->position > partition->next_offset)
+	if (r->deleted_count > 0)
 		mirror_warn(&t->flow,
 			    "%.*s-%d: offsets %" PRId64 " to %" PRId64
 			    " were deleted before they were replicated",
-			    STR(b->topic), b->partition, partition->next_offset, b->position - 1);
-	else if (b->position < partition->next_offset)
+			    STR(r->span->topic), r->span->partition, r->first_offset,
+			    r->first_offset + r->deleted_count - 1);
+	if (r->rewound_count > 0)
 		mirror_warn(&t->flow,
 			    "%.*s-%d: replication goes back from offset %" PRId64 " to %" PRId64,
-			    STR(b->topic), b->partition, partition->next_offset, b->position);
-	partition->next_offset = b->next_offset;
+			    STR(r->span->topic), r->span->partition,
+			    r->first_offset + r->rewound_count, r->first_offset);
 }
 
-static void task_checkpoint(const struct mirror_source *t, const struct consumer_batch *b,
-			    struct uuid id)
+static void task_checkpoint(const struct mirror_source *t, const struct reading *r, struct uuid id)
 {
 	char text[OFFSET_TEXT_BYTES_MAX], id_text[UUID_TEXT_LEN + 1];
 
 	(void)snprintf(text, sizeof(text),
 		       "{\"offset\":%" PRId64 ",\"leader_epoch\":%d,\"topic_id\":\"%s\"}",
-		       b->next_offset - 1, MAX(b->leader_epoch, -1), uuid_format(id, id_text));
+		       r->end_offset - 1, MAX(r->leader_epoch, -1), uuid_format(id, id_text));
 	source_checkpoint(t->flow.context->task, t->current->key, str_of(text));
 }
 
-static int task_replicate(struct mirror_source *t, struct consumer_batch *b, struct err *err)
+static int task_replicate(struct mirror_source *t, struct reading *r, struct err *err)
 {
-	const struct relay_bounds bounds = {b->position, INT64_MAX, INT64_MAX};
-	const struct uuid id = client_topic(t->client, b->topic)->id;
+	const struct relay_bounds bounds = {r->first_offset + r->deleted_count, INT64_MAX,
+					    INT64_MAX};
+	/* The topic may be recreated while the batch waits for the producer. */
+	const struct uuid id = r->span->topic_id;
 	struct worker_task *task = t->flow.context->task;
-	size_t index;
+	int32_t partition = r->span->partition;
 	int rc;
 
-	t->current = partition_index_find(&t->by_source, b->topic, b->partition);
-	assert(t->current);
-	index = (size_t)(t->current - t->partitions);
-	if (task_check_id(t, index))
-		return 0;
-	task_follow(t, &t->partitions[index], b);
-	rc = b->whole.data ? relay_select(&t->relay, &b->whole, &bounds, err) : 0;
+	t->current = r->span->owner;
+	task_report_jump(t, r);
+	rc = r->batch.data ? relay_select(&t->relay, &r->batch, &bounds, err) : 0;
 	if (rc <= 0)
 		return rc;
-	rc = t->is_verbatim ? source_forward(task, t->current->remote_topic, b->partition,
-					     &b->whole, &t->relay, err)
-			    : task_emit_batch(t, b->partition, &b->whole, err);
+	rc = t->is_verbatim ? source_forward(task, t->current->remote_topic, partition, &r->batch,
+					     &t->relay, err)
+			    : task_emit_batch(t, partition, &r->batch, err);
 	if (rc < 0)
 		return rc;
-	task_checkpoint(t, b, id);
+	task_checkpoint(t, r, id);
 	return 0;
 }
 
@@ -332,6 +298,9 @@ static int task_poll_failed(const struct mirror_source *t, int rc, struct err *e
 	if (rc == E_INTERRUPTED || rc == E_CORRUPT || rc == E_UNSUPPORTED || rc == E_TOO_LARGE)
 		return rc;
 	mirror_warn(&t->flow, "reading the source: %s", err_message(err));
+	/* The consumer backs off for that partition alone. */
+	if (t->reader.failed)
+		return 0;
 	rc = task_wait(t->flow.context->task, -1, 0, client_backoff_ms(t->client, 1));
 	return rc == E_INTERRUPTED ? rc : 0;
 }
@@ -343,21 +312,19 @@ int mirror_source_poll(void *self, int64_t timeout_ms, struct err *err)
 
 	if (t->syncs)
 		sync_writer_poll(t->syncs);
-	if (t->has_stored_ids)
-		task_check_ids(t);
 	for (unsigned i = 0; i < POLL_BATCHES_MAX && size_bytes < POLL_BYTES_MAX; i++) {
-		struct consumer_batch b;
-		int rc = consumer_poll(t->consumer, i ? 0 : MIN(timeout_ms, POLL_WAIT_MS_MAX), &b,
-				       err);
+		struct reading r;
+		int rc =
+			reader_next(&t->reader, i ? 0 : MIN(timeout_ms, POLL_WAIT_MS_MAX), &r, err);
 
 		if (rc <= 0)
 			return rc < 0 ? task_poll_failed(t, rc, err) : 0;
-		size_bytes += b.whole.size_bytes;
-		rc = task_replicate(t, &b, err);
+		size_bytes += r.batch.size_bytes;
+		rc = task_replicate(t, &r, err);
 		if (rc < 0)
-			return rc == E_INTERRUPTED
-				       ? rc
-				       : err_add(err, rc, "%.*s-%d", STR(b.topic), b.partition);
+			return rc == E_INTERRUPTED ? rc
+						   : err_add(err, rc, "%.*s-%d", STR(r.span->topic),
+							     r.span->partition);
 	}
 	return 0;
 }
