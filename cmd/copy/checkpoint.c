@@ -8,6 +8,10 @@
  * counts that lies beyond the end of its partition: the log was truncated, nobody knows where. Any
  * other is committed with its leader epoch, by which the consumer detects a truncation (KIP-320).
  *
+ * `migrate` and `restore` translate the offsets of groups and keep their metadata. Such an offset
+ * has the stamp of another source, and no leader epoch. It counts if the target is the same, or has
+ * moved along with the source.
+ *
  * Wherever a partition begins, that is committed with the stamp before its first record is sent. So
  * the decision is made once, while the target is still as it was found. That also renews an offset
  * that has not moved, as does a long run from time to time: under group.protocol=consumer, or in a
@@ -64,25 +68,14 @@ void checkpoint_init(struct copying *c)
 							      c->options.from, c->options.to));
 }
 
-/* Brokers before Kafka 2.8 have no topic ids: there the name must do. */
-static const char *stamp_topic(struct arena *arena, struct str cluster_id, struct str name,
-			       struct uuid id)
-{
-	char text[UUID_TEXT_LEN + 1];
-
-	if (!uuid_is_zero(id))
-		name = str_of(uuid_format(id, text));
-	return arena_printf(arena, "%.*s/%.*s", (int)cluster_id.len,
-			    cluster_id.data ? cluster_id.data : "", STR(name));
-}
-
-void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id)
+void checkpoint_stamp(struct copying *c, struct copy_topic *t)
 {
 	struct arena *arena = &c->session_arena;
+	struct str target =
+		topic_identity(arena, &c->target_cluster_id, t->target->name, t->target->id);
 
-	t->stamp = str_of(arena_printf(
-		arena, STAMP_PREFIX "%s %s", stamp_topic(arena, source_cluster_id, t->name, t->id),
-		stamp_topic(arena, c->target_cluster_id, t->target->name, t->target->id)));
+	t->stamp =
+		str_of(arena_printf(arena, STAMP_PREFIX "%.*s %.*s", STR(t->origin), STR(target)));
 }
 
 static bool is_stamp(struct str metadata)
@@ -91,15 +84,69 @@ static bool is_stamp(struct str metadata)
 	       memcmp(metadata.data, STAMP_PREFIX, strlen(STAMP_PREFIX)) == 0;
 }
 
+/* The enum copy_layout that this suffix stands for, or -1. */
+static int layout_parse(struct str suffix)
+{
+	for (size_t i = 0; i < ARRAY_LEN(layout_suffixes); i++)
+		if (str_is(suffix, layout_suffixes[i]))
+			return (int)i;
+	return -1;
+}
+
 /* The enum copy_layout in an offset's metadata; -1 if it lacks the topic's stamp. */
 static int stamp_layout(const struct copy_topic *t, struct str metadata)
 {
 	if (metadata.len < t->stamp.len || memcmp(metadata.data, t->stamp.data, t->stamp.len) != 0)
 		return -1;
-	metadata = (struct str){metadata.data + t->stamp.len, metadata.len - t->stamp.len};
-	for (size_t i = 0; i < ARRAY_LEN(layout_suffixes); i++)
-		if (str_is(metadata, layout_suffixes[i]))
-			return (int)i;
+	return layout_parse(
+		(struct str){metadata.data + t->stamp.len, metadata.len - t->stamp.len});
+}
+
+struct stamp {
+	struct str source, target, suffix;
+};
+
+static struct str text_before(struct str text, char separator)
+{
+	const char *end = memchr(text.data, separator, text.len);
+
+	return end ? (struct str){text.data, (size_t)(end - text.data)} : text;
+}
+
+static struct str text_from(struct str text, size_t pos)
+{
+	pos = MIN(pos, text.len);
+	return (struct str){text.data + pos, text.len - pos};
+}
+
+static struct stamp stamp_parse(struct str text)
+{
+	struct stamp stamp;
+
+	text = text_from(text, strlen(STAMP_PREFIX));
+	stamp.source = text_before(text, ' ');
+	text = text_from(text, stamp.source.len + 1);
+	stamp.target = text_before(text, ' ');
+	stamp.suffix = text_from(text, stamp.target.len);
+	return stamp;
+}
+
+/* The layout of an offset that was translated for this copy's source and counts; else -1. */
+static int translated_layout(const struct copying *c, const struct copy_topic *t,
+			     const struct position *at)
+{
+	struct stamp old;
+	bool was_same_cluster;
+
+	if (!is_stamp(at->metadata) || at->leader_epoch >= 0)
+		return -1;
+	old = stamp_parse(at->metadata);
+	if (str_eq(old.source, t->origin))
+		return -1;
+	was_same_cluster = str_eq(text_before(old.source, '/'), text_before(old.target, '/'));
+	if (str_eq(old.target, stamp_parse(t->stamp).target) ||
+	    (was_same_cluster && c->is_same_cluster && t->target->had_records))
+		return layout_parse(old.suffix);
 	return -1;
 }
 
@@ -122,25 +169,33 @@ static void part_count_copied(struct copying *c, struct copy_part *part, int64_t
 {
 	part->topic->copied_count += count;
 	c->copied_count += count;
+	if (count > 0 && !part->topic->failure.code)
+		part->topic->is_failure_reported = false;
 }
 
-static void part_check_done(struct copying *c, struct copy_part *part, int64_t offset)
+void checkpoint_end_part(struct copying *c, struct copy_part *part)
 {
-	if (part->is_done || offset < part->end_offset)
+	if (part->is_done)
 		return;
 	part->is_done = true;
 	c->left_count--;
 	/* It fails for the partitions of other members. */
-	(void)!consumer_pause(c->consumer, part->topic->name, part->index, true);
+	(void)!consumer_pause(c->reader.consumer, part->topic->name, part->index, true);
+}
+
+static void part_check_done(struct copying *c, struct copy_part *part, int64_t offset)
+{
+	if (offset >= part->end_offset)
+		checkpoint_end_part(c, part);
 }
 
 void checkpoint_note_gap(struct copying *c, struct copy_part *part, int64_t offset,
 			 int64_t log_start_offset)
 {
-	if (offset >= log_start_offset || part->topic->is_gap_noted)
+	if (offset >= MIN(log_start_offset, part->end_offset) || part->topic->is_gap_noted)
 		return;
 	part->topic->is_gap_noted = true;
-	copying_note(c,
+	outcome_warn(c, part->topic, COPY_INCOMPLETE,
 		     "%.*s-%d: offsets %" PRId64 " to %" PRId64
 		     " were deleted before they were copied",
 		     STR(part->topic->name), part->index, offset, log_start_offset - 1);
@@ -224,7 +279,7 @@ static int checkpoint_fetch(struct copying *c, struct str group, bool is_stable,
 enum owner {
 	OWNER_NONE,
 	OWNER_LIKELY_OTHER, /* no stamp, and beyond what the target can hold */
-	OWNER_LIKELY_US,    /* no stamp */
+	OWNER_LIKELY_US,    /* no stamp, or translated */
 	OWNER_US,
 	OWNER_OTHER, /* another target cluster */
 };
@@ -235,6 +290,8 @@ static enum owner offset_owner(const struct copying *c, const struct position *a
 
 	if (!part || at->offset < 0)
 		return OWNER_NONE;
+	if (translated_layout(c, part->topic, at) >= 0)
+		return OWNER_LIKELY_US;
 	if (is_stamp(at->metadata))
 		return stamp_has_target_cluster(at->metadata, c->target_cluster_id) ? OWNER_US
 										    : OWNER_OTHER;
@@ -317,6 +374,42 @@ int checkpoint_choose_group(struct copying *c, struct err *err)
 	return 0;
 }
 
+/* The source timestamp from which the target's retention keeps the copies; -1: not known. */
+static int64_t target_horizon_ms(const struct copying *c, const struct copy_target *target)
+{
+	if (target->retention_ms == INT64_MAX ||
+	    (target->retention_ms == 0 && target->is_compacted))
+		return 0;
+	/* A filter may have dropped all recent records. */
+	if (target->retention_ms == 0 || c->options.selector || c->options.pipe)
+		return -1;
+	return MAX(clock_wall_ms() - target->retention_ms, (int64_t)0);
+}
+
+/* Reports an empty target whose retention would have kept a copied record that the source still
+ * has. It is not filled again unasked: its consumers may have processed those records. */
+static int part_check_emptied(struct copying *c, const struct copy_part *part,
+			      const struct position *at, struct err *err)
+{
+	struct copy_topic *t = part->topic;
+	struct position kept = {.topic = t->name, .partition = part->index};
+	int64_t horizon_ms = target_horizon_ms(c, t->target);
+	int rc;
+
+	if (!t->target->had_records || !t->target->is_emptied || horizon_ms < 0 ||
+	    part->must_seek || part->is_skipped || at->offset <= part->listed.log_start_offset)
+		return 0;
+	rc = reader_list_offsets(c->source.client, horizon_ms, true, &kept, 1, err);
+	if (rc < 0 || kept.offset < 0 || kept.offset >= at->offset)
+		return rc;
+	t->target->is_emptied = false;
+	outcome_warn(c, t, COPY_INCOMPLETE,
+		     "%.*s was emptied, and lacks the records that earlier runs copied from %.*s; "
+		     "--offset beginning copies them again",
+		     STR(t->target->name), STR(t->name));
+	return 0;
+}
+
 int checkpoint_recall(struct copying *c, struct err *err)
 {
 	struct position *at;
@@ -330,11 +423,19 @@ int checkpoint_recall(struct copying *c, struct err *err)
 	rc = group_offsets(c, c->group, &arena, &at, &count, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		const struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
-		int layout = part ? stamp_layout(part->topic, at[i].metadata) : -1;
+		int layout;
 
-		if (part && layout > (int)part->topic->layout)
+		if (!part)
+			continue;
+		layout = MAX(stamp_layout(part->topic, at[i].metadata),
+			     translated_layout(c, part->topic, &at[i]));
+		if (layout > (int)part->topic->layout)
 			part->topic->layout = (enum copy_layout)layout;
+		if (layout >= 0)
+			rc = part_check_emptied(c, part, &at[i], err);
 	}
+	for (size_t i = 0; rc == 0 && i < c->plan_count; i++)
+		c->plan[i]->target->is_emptied = false;
 	arena_fini(&arena);
 	return rc;
 }
@@ -362,17 +463,26 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 
 	if (part->must_seek || at->offset < 0)
 		return part->start_offset;
-	if (at->offset > part->high_watermark) {
+	if (at->offset > part->listed.high_watermark) {
 		copying_note(c,
 			     "%.*s-%d ends at offset %" PRId64
 			     ", before the committed offset %" PRId64
 			     ": starting over, which may repeat records in %.*s",
-			     STR(t->name), part->index, part->high_watermark, at->offset,
+			     STR(t->name), part->index, part->listed.high_watermark, at->offset,
 			     STR(t->target->name));
-		return part->first_offset;
+		return part->listed.log_start_offset;
 	}
 	if (stamp_layout(t, at->metadata) >= 0)
 		return at->offset;
+	if (translated_layout(c, t, at) >= 0) {
+		if (!t->is_adoption_noted)
+			copying_note(c,
+				     "%.*s was migrated or restored: continuing at the translated "
+				     "offsets",
+				     STR(t->name));
+		t->is_adoption_noted = true;
+		return at->offset;
+	}
 	if (!is_stamp(at->metadata) && t->target->had_records) {
 		if (!t->is_adoption_noted)
 			copying_note(
@@ -391,12 +501,12 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 	return part->start_offset;
 }
 
-static void part_position(struct copying *c, struct copy_part *part, const struct position *at)
+/* The same within the log, with notes on what that means for the target. */
+static int64_t part_begin_offset(struct copying *c, struct copy_part *part,
+				 const struct position *at)
 {
 	struct copy_topic *t = part->topic;
 	int64_t offset = part_resume_offset(c, part, at);
-	int layout = stamp_layout(t, at->metadata);
-	int32_t leader_epoch = -1;
 
 	if (at->offset < 0 && part->index == 0 && t->target->is_shared && !t->is_model)
 		copying_note(c,
@@ -408,18 +518,52 @@ static void part_position(struct copying *c, struct copy_part *part, const struc
 			     "%.*s has no committed offsets, but %.*s has had records: if an "
 			     "earlier copy wrote them, they are repeated",
 			     STR(t->name), STR(t->target->name));
-	checkpoint_note_gap(c, part, offset, part->first_offset);
-	offset = MAX(offset, part->first_offset);
+	checkpoint_note_gap(c, part, offset, part->listed.log_start_offset);
+	return MAX(offset, part->listed.log_start_offset);
+}
+
+int checkpoint_preview(struct copying *c, struct err *err)
+{
+	struct position *at;
+	size_t count;
+	int rc;
+
+	if (c->plan_count == 0)
+		return 0;
+	rc = group_offsets(c, c->group, &c->session_arena, &at, &count, err);
+	if (rc == 0)
+		rc = plan_update_ends(c, at, count, err);
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
+		int64_t left_count;
+
+		if (!part || part->is_skipped || part->topic->is_skipped)
+			continue;
+		left_count = MIN(part->end_offset, part->listed.last_stable_offset) -
+			     part_begin_offset(c, part, &at[i]);
+		if (c->options.records_max >= 0)
+			left_count = MIN(left_count, c->options.records_max - c->copied_count);
+		part_count_copied(c, part, MAX(left_count, (int64_t)0));
+	}
+	return rc;
+}
+
+static void part_position(struct copying *c, struct copy_part *part, const struct position *at)
+{
+	struct copy_topic *t = part->topic;
+	int64_t offset = part_begin_offset(c, part, at);
+	int layout = stamp_layout(t, at->metadata);
+	int32_t leader_epoch = -1;
+
 	if (layout >= 0 && offset == at->offset && !part->must_seek)
 		leader_epoch = at->leader_epoch;
 	part->is_positioned = true;
-	/* Neither fails: the partition is assigned. */
-	(void)!consumer_resume_at(c->consumer, t->name, part->index, offset, leader_epoch);
-	(void)!consumer_pause(c->consumer, t->name, part->index, false);
+	reader_resume(&c->reader, part->span, offset, leader_epoch);
 	t->layout = (enum copy_layout)MAX((int)t->layout, layout);
 	part_move(c, part, offset, leader_epoch);
 	/* After a leader change the same end may follow other records: the consumer checks. */
-	if (offset != part->end_offset || leader_epoch < 0 || leader_epoch >= part->leader_epoch)
+	if (offset != part->end_offset || leader_epoch < 0 ||
+	    leader_epoch >= part->listed.leader_epoch)
 		part_check_done(c, part, offset);
 }
 
@@ -453,14 +597,14 @@ static void part_load(struct copying *c, struct copy_part *part, const struct po
 	part->doubt_count = 0;
 	if (part->is_assigned)
 		part_position(c, part, at);
-	else if (is_ours && !part->must_seek && at->offset <= part->high_watermark)
+	else if (is_ours && !part->must_seek && at->offset <= part->listed.high_watermark)
 		part_check_done(c, part, at->offset);
 }
 
 /* Whether the group has assigned this member its share, which may be empty. */
 static bool group_has_assigned(const struct copying *c)
 {
-	return consumer_stats(c->consumer)->rebalance_count > 0 || c->assignment_number > 0;
+	return consumer_stats(c->reader.consumer)->rebalance_count > 0 || c->assignment_number > 0;
 }
 
 static bool
@@ -485,14 +629,15 @@ static int group_leaves_out(struct copying *c, struct arena *arena, struct err *
 	int rc;
 
 	if (strcasecmp(client_config_str(c->source.config, CC_GROUP_PROTOCOL), "consumer") != 0 ||
-	    consumer_generation(c->consumer) <= 0)
+	    consumer_generation(c->reader.consumer) <= 0)
 		return 0;
 	rc = client_call(c->source.client, TO_GROUP(c->group), API_CONSUMER_GROUP_DESCRIBE,
 			 &request, arena, (void **)&response, NULL, err);
 	if (rc < 0)
 		return rc;
 	return response->groups_count == 1 &&
-	       described_leaves_out(response->groups, str_of(consumer_member_id(c->consumer)));
+	       described_leaves_out(response->groups,
+				    str_of(consumer_member_id(c->reader.consumer)));
 }
 
 static int checkpoint_load_in(struct copying *c, struct arena *arena, struct err *err)
@@ -581,10 +726,10 @@ int checkpoint_write(struct copying *c, struct err *err)
 		size_t count = MIN(c->dirty_count - i, (size_t)COMMIT_OFFSETS_MAX);
 		const struct producer_group group = {
 			.id = c->group,
-			.member_id = str_of(consumer_member_id(c->consumer)),
+			.member_id = str_of(consumer_member_id(c->reader.consumer)),
 			.instance_id =
 				str_of(client_config_str(c->source.config, CC_GROUP_INSTANCE_ID)),
-			.generation = consumer_generation(c->consumer),
+			.generation = consumer_generation(c->reader.consumer),
 		};
 
 		/* Once the partitions are lost, the member's id and generation fence nothing. */
@@ -593,7 +738,7 @@ int checkpoint_write(struct copying *c, struct err *err)
 		else if (c->in_transaction)
 			rc = producer_send_offsets(c->producer, &group, at + i, count, err);
 		else
-			rc = consumer_commit_positions(c->consumer, at + i, count, err);
+			rc = consumer_commit_positions(c->reader.consumer, at + i, count, err);
 	}
 	arena_fini(&arena);
 	free(at);

@@ -21,7 +21,7 @@ struct copy_args {
 	struct selection_args selection;
 	const char *group, *offset, *until, *pipe, *format;
 	int64_t max_messages, transaction_records;
-	bool follow, json;
+	bool follow, json, dry_run;
 };
 
 struct copy {
@@ -52,6 +52,8 @@ static const struct opt copy_opts[] = {
 	 .help = "The connection profile of the target cluster."},
 	{"follow", OPT_FLAG, AT(follow), .brief = 'f',
 	 .help = "Keep copying new records until interrupted."},
+	{"dry-run", OPT_FLAG, AT(dry_run),
+	 .help = "Run all checks and show what would be copied, but change nothing."},
 	{"pipe", OPT_STRING, AT(pipe), .arg = "command",
 	 .help = "Transform records with this shell command: it reads one value per line, and each "
 		 "line that it prints becomes a value."},
@@ -93,7 +95,7 @@ static const struct opt_group copy_opt_groups[] = {
 	{"Record selection", "offset until follow max-messages " SELECTION_OPT_NAMES},
 	{"Transformation", "pipe json format"},
 	{"Target cluster", "to-bootstrap-server to-config to-profile"},
-	{"Progress and transactions", "group transaction-records"},
+	{"Progress and transactions", "group transaction-records dry-run"},
 	{0},
 };
 
@@ -152,6 +154,14 @@ static void copy_note(void *ctx, const char *text)
 	output_note(c->run, "%s", text);
 }
 
+static void copy_warn(void *ctx, const char *text)
+{
+	struct copy *c = ctx;
+
+	progress_hide(&c->progress);
+	print_error("%s: %s\n", c->run->name, text);
+}
+
 static void copy_progress(void *ctx, int64_t copied_count)
 {
 	struct copy *c = ctx;
@@ -175,12 +185,14 @@ static int copy_options(struct copy *c, struct err *err)
 		.is_one_cluster =
 			opt_given_count(run, "to-bootstrap-server to-config to-profile") == 0,
 		.follows = args->follow,
+		.is_dry = args->dry_run,
 		.records_max = args->max_messages,
 		.transaction_records = args->transaction_records,
 		.pipe = args->pipe,
 		.formatter = &c->formatter,
 		.is_pipe_json = args->json,
 		.note = copy_note,
+		.warn = copy_warn,
 		.progress = copy_progress,
 		.ctx = c,
 	};
@@ -205,11 +217,17 @@ static int copy_options(struct copy *c, struct err *err)
 /* Whether the number of records written may differ from that of the selected ones. */
 static bool copy_transforms(const struct copy *c)
 {
-	return c->options.pipe || c->args->selection.jq;
+	return (c->options.pipe || c->args->selection.jq) && !c->options.is_dry;
 }
 
 static void copy_print_json(void *ctx, const struct copy_result *r)
 {
+	static const char *const outcomes[] = {
+		[COPY_OK] = "ok",
+		[COPY_HELD] = "held",
+		[COPY_INCOMPLETE] = "incomplete",
+		[COPY_FAILED] = "failed",
+	};
 	struct json_out j = {0};
 
 	json_out_open(&j, NULL, '{');
@@ -220,6 +238,9 @@ static void copy_print_json(void *ctx, const struct copy_result *r)
 	json_out_str(&j, "group", r->group);
 	if (copy_transforms(ctx))
 		json_out_int(&j, "written", r->written_count);
+	json_out_str(&j, "outcome", str_of(outcomes[r->outcome]));
+	if (r->error)
+		json_out_str(&j, "error", str_of(r->error));
 	json_out_close(&j, '}');
 	print_byte('\n');
 }
@@ -245,6 +266,9 @@ static void copy_print(struct copy *c)
 		grid_init(&grid, &c->run->arena, titles, ARRAY_LEN(titles) - !copy_transforms(c));
 		copying_each_topic(c->copying, copy_add_row, &grid);
 		grid_print(&grid);
+	} else if (!c->args->output.quiet && c->options.is_dry) {
+		print_error("Would copy at most %" PRId64 " record%s\n", count,
+			    count == 1 ? "" : "s");
 	} else if (!c->args->output.quiet) {
 		if (c->options.pipe && count > 0)
 			print_error("Records piped to the command: %" PRId64
@@ -335,7 +359,7 @@ static int copy_until_done(struct copy *c)
 	signals_stop(&c->signals);
 	if (rc < 0)
 		code = help_failure(c->run, &err);
-	if (rc < 0 && copying_count(c->copying) > 0)
+	if (rc < 0 ? copying_count(c->copying) > 0 : copying_is_partial(c->copying))
 		code = EXIT_PARTIAL;
 	copy_print(c);
 	return signals_exit_code(&c->signals, code);

@@ -1,9 +1,11 @@
-/* Inside `copy`. The data path, the creation of targets and the retry rule are lib/transfer's.
+/* Inside `copy`. The planner, the reader, the data path, the creation of targets and the retry
+ * rule are lib/transfer's.
  *
  *	copying.c	sessions: joining the group, moving records, recovering from failures
  *	plan.c		which topics are copied to which, from where to where
  *	targets.c	the configs of new target topics, and checks of existing ones
  *	checkpoint.c	the committed offsets: reading, validating and writing them
+ *	outcome.c	topics that fail or stay incomplete while the others go on
  *	piping.c	passing records through a command */
 #ifndef KAVKA_CMD_COPY_INT_H
 #define KAVKA_CMD_COPY_INT_H
@@ -14,6 +16,8 @@
 
 #include "format/grep.h"
 #include "format/json_record.h"
+#include "transfer/planner.h"
+#include "transfer/reader.h"
 #include "transfer/relay.h"
 #include "transfer/retry.h"
 
@@ -37,6 +41,7 @@ struct copy_target {
 	bool cannot_grow;        /* the cluster has refused to add partitions */
 	bool is_inspected;       /* `had_records` is known */
 	bool had_records;        /* when this run first saw the topic of this id */
+	bool is_emptied;         /* then it had deleted all of them; until that is examined */
 	int64_t retention_ms;    /* by the timestamps that are sent; 0: none, or not known */
 	bool is_compacted;       /* as far as it is known */
 	bool is_expiry_noted;
@@ -45,17 +50,16 @@ struct copy_target {
 struct copy_part {
 	struct copy_topic *topic;
 	int32_t index;
-	int64_t first_offset;   /* the log start offset, when it was planned */
-	int64_t high_watermark; /* as last listed */
-	int64_t stable_offset;  /* the last stable offset, when it was planned */
-	int32_t leader_epoch;   /* when it was planned; -1: not known */
-	int64_t start_offset;   /* where to begin if the group has no progress for it */
-	int64_t end_offset;     /* COPY_NO_END: none, or not known yet */
+	struct planned_part listed; /* as planned; the high watermark may be listed again */
+	int64_t start_offset;       /* where to begin if the group has no progress for it */
+	int64_t end_offset;         /* COPY_NO_END: none, or not known yet */
 	bool must_seek; /* options.offset overrides the group's progress, and is not committed */
 	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */
 	int64_t doubt_offset, doubt_count;
+	bool is_skipped;
 
 	/* of the session */
+	struct span *span;
 	bool is_assigned;
 	bool is_positioned; /* at the committed offset or later; until then it is paused */
 	bool is_done;       /* `end_offset` is reached */
@@ -69,6 +73,7 @@ struct copy_topic {
 	struct map_node node;
 	struct str name;
 	struct uuid id;
+	struct str origin; /* in this session: see topic_identity() */
 	struct copy_target *target;
 	struct str stamp; /* identifies its offsets: see checkpoint.c */
 	enum copy_layout layout;
@@ -79,6 +84,14 @@ struct copy_topic {
 	bool is_compared; /* its configs with those of the target */
 	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted, is_seek_noted;
 	int64_t copied_count;
+
+	/* see outcome.c */
+	enum copy_outcome outcome; /* apart from `failure` */
+	const char *warning;       /* its cause */
+	struct err failure;        /* why the topic or a partition is skipped; code 0: none is */
+	bool is_skipped;
+	bool is_abandoned; /* it is not tried again in this run */
+	bool is_failure_reported;
 };
 
 struct copying {
@@ -109,11 +122,12 @@ struct copying {
 	struct copy_topic **plan; /* sorted by name */
 	size_t plan_count;
 	size_t left_count; /* partitions that are not done */
-	struct consumer *consumer;
+	struct reader reader;
 	struct producer *producer;
 	struct client_watcher source_watcher, target_watcher;
 	struct err failure;  /* seen by a callback */
 	bool is_outdated;    /* the plan: there are new topics or partitions, or a shorter log */
+	bool has_skipped;    /* a topic that is still in the plan */
 	bool is_busy;        /* with a batch or with offsets: partitions must not be revoked */
 	bool is_rebalancing; /* the group waits for our commit */
 	uint64_t assignment_number; /* of the newest, from 1 */
@@ -177,9 +191,12 @@ MUST_USE int targets_try_grow(struct copying *c, struct copy_topic *const *topic
 void checkpoint_init(struct copying *c);
 /* After plan_make(): changes to another group if the default one is another target cluster's. */
 MUST_USE int checkpoint_choose_group(struct copying *c, struct err *err);
-/* After checkpoint_choose_group(): raises the topics' layouts to those of their offsets. */
+/* After checkpoint_choose_group(): raises the topics' layouts to those of their offsets, and
+ * reports the targets that have lost what these offsets count as copied. */
 MUST_USE int checkpoint_recall(struct copying *c, struct err *err);
-void checkpoint_stamp(struct copying *c, struct copy_topic *t, struct str source_cluster_id);
+void checkpoint_stamp(struct copying *c, struct copy_topic *t);
+/* Instead of a session: counts as copied the offsets that a run would read. */
+MUST_USE int checkpoint_preview(struct copying *c, struct err *err);
 /* Positions the partitions that were assigned, and finds out which ones other runs have finished.
  * What it leaves dirty must be committed before the next record is sent. */
 MUST_USE int checkpoint_load(struct copying *c, struct err *err);
@@ -189,11 +206,34 @@ void checkpoint_note_gap(struct copying *c, struct copy_part *part, int64_t offs
 /* Everything below `offset` is sent or filtered out. */
 void checkpoint_advance(struct copying *c, struct copy_part *part, int64_t offset,
 			int32_t leader_epoch);
+/* The session reads no more of the partition. */
+void checkpoint_end_part(struct copying *c, struct copy_part *part);
 /* Commits the dirty partitions: as part of the transaction, if one is open. */
 MUST_USE int checkpoint_write(struct copying *c, struct err *err);
 enum commit_outcome { COMMIT_DONE, COMMIT_FAILED, COMMIT_UNKNOWN };
 /* Nothing is dirty afterwards. */
 void checkpoint_finish(struct copying *c, enum commit_outcome outcome);
+
+/* outcome.c */
+void outcome_warn(struct copying *c, struct copy_topic *t, enum copy_outcome outcome,
+		  const char *fmt, ...) PRINTF_LIKE(4, 5);
+void outcome_skip_part(struct copy_part *part, const struct err *why);
+/* These return 0, or the error if it leaves no other topic to go on with. */
+int outcome_skip_topic(struct copying *c, struct copy_topic *t, const struct err *why);
+int outcome_skip_target(struct copying *c, struct str name, const struct err *why);
+/* Whether there may be several targets. */
+bool outcome_isolates_targets(const struct copying *c);
+/* Skips the topics that ACLs deny, with two requests for each topic. */
+MUST_USE int outcome_check_rights(struct copying *c, struct err *err);
+bool outcome_is_retriable(const struct copying *c);
+/* Has the next plan include what is retriable. */
+void outcome_retry(struct copying *c);
+/* Warns of the failures that are new. */
+void outcome_report(struct copying *c);
+/* The same at the end of the run. If everything has failed, the first failure is returned. */
+MUST_USE int outcome_conclude(struct copying *c, struct err *err);
+/* Instead, if the run as a whole has failed: so have all topics. */
+void outcome_abort(struct copying *c, const struct err *why);
 
 /* piping.c */
 /* Keeps a record for the command. */

@@ -23,6 +23,7 @@
 enum step { STEP_AGAIN, STEP_DONE, STEP_REPLAN };
 
 static int session_run(struct copying *c, struct err *err);
+static bool copying_is_full(const struct copying *c);
 
 /* ---- The run --------------------------------------------------------------------------------- */
 
@@ -74,7 +75,7 @@ int copying_new(struct copying **out, const struct copy_options *options,
 	out_init(&c->input, SIZE_MAX / 2);
 	json_reader_init(&c->json);
 	relay_init(&c->relay);
-	c->retry.is_endless = options->follows;
+	c->retry.is_endless = options->follows && !options->is_dry;
 	checkpoint_init(c);
 	rc = plan_init(c, err);
 	if (rc == 0)
@@ -112,22 +113,37 @@ void copying_free(struct copying *c)
 	free(c);
 }
 
+/* When all else is copied: whether to try again what is skipped. */
+static bool copying_await_round(struct copying *c)
+{
+	if (c->is_stopping || c->options.is_dry || copying_is_full(c) || !outcome_is_retriable(c))
+		return false;
+	if (c->options.follows)
+		outcome_report(c);
+	if (!retry_await_round(&c->retry, c->source.client))
+		return false;
+	outcome_retry(c);
+	return true;
+}
+
 int copying_run(struct copying *c, struct err *err)
 {
 	while (!c->is_stopping) {
 		int rc = session_run(c, err);
 
-		if (rc == STEP_DONE)
+		if (rc == STEP_DONE && !copying_await_round(c))
 			break;
-		if (rc == STEP_REPLAN)
+		if (rc >= 0)
 			continue;
-		if (c->is_stopping || !retry_allows(&c->retry, err))
+		if (c->is_stopping || !retry_allows(&c->retry, err)) {
+			outcome_abort(c, err);
 			return rc;
+		}
 		copying_note(c, "%s; resuming from the committed offsets", err_message(err));
 		/* Only copying_stop() interrupts this. */
 		retry_wait(&c->retry, c->source.client);
 	}
-	return 0;
+	return outcome_conclude(c, err);
 }
 
 void copying_stop(struct copying *c)
@@ -135,7 +151,7 @@ void copying_stop(struct copying *c)
 	c->is_stopping = true;
 	grace_start(&c->grace, c->source.client, c->target.client);
 	if (c->dirty_count > 0)
-		consumer_wake(c->consumer);
+		consumer_wake(c->reader.consumer);
 	else
 		copying_fail(c, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 }
@@ -155,18 +171,37 @@ int64_t copying_written_count(const struct copying *c)
 	return c->written_count;
 }
 
+static enum copy_outcome topic_outcome(const struct copy_topic *t)
+{
+	return t->failure.code ? COPY_FAILED : t->outcome;
+}
+
+bool copying_is_partial(const struct copying *c)
+{
+	for (size_t i = 0; i < c->known_count; i++)
+		if (topic_outcome(c->known[i]) != COPY_OK)
+			return true;
+	return false;
+}
+
 void copying_each_topic(const struct copying *c,
 			void (*each)(void *ctx, const struct copy_result *), void *ctx)
 {
-	for (size_t i = 0; i < c->known_count; i++)
-		each(ctx, &(struct copy_result){
-				  .from = c->known[i]->name,
-				  .to = c->known[i]->target->name,
-				  .group = c->group,
-				  .is_created = c->known[i]->target->is_created,
-				  .copied_count = c->known[i]->copied_count,
-				  .written_count = c->written_count,
-			  });
+	for (size_t i = 0; i < c->known_count; i++) {
+		const struct copy_topic *t = c->known[i];
+		const struct copy_result result = {
+			.from = t->name,
+			.to = t->target->name,
+			.group = c->group,
+			.outcome = topic_outcome(t),
+			.error = t->failure.code ? err_message(&t->failure) : t->warning,
+			.is_created = t->target->is_created,
+			.copied_count = t->copied_count,
+			.written_count = c->written_count,
+		};
+
+		each(ctx, &result);
+	}
 }
 
 void copying_note(const struct copying *c, const char *fmt, ...)
@@ -196,14 +231,19 @@ void copying_fail(struct copying *c, int code, const char *fmt, ...)
 
 /* ---- The group ------------------------------------------------------------------------------- */
 
+static struct copying *copying_of(struct reader *reader)
+{
+	return CONTAINER_OF(reader, struct copying, reader);
+}
+
 static void group_assigned(void *ctx, const struct position *parts, size_t count)
 {
-	struct copying *c = ctx;
+	struct copying *c = copying_of(ctx);
 
 	for (size_t i = 0; i < count; i++) {
 		struct copy_part *part = plan_part(c, parts[i].topic, parts[i].partition);
 
-		(void)!consumer_pause(c->consumer, parts[i].topic, parts[i].partition, true);
+		(void)!consumer_pause(c->reader.consumer, parts[i].topic, parts[i].partition, true);
 		if (part)
 			part->is_assigned = true;
 		else
@@ -212,19 +252,21 @@ static void group_assigned(void *ctx, const struct position *parts, size_t count
 	c->assigned_count += count;
 	c->assignment_number++;
 	c->load_ms = 0;
-	consumer_wake(c->consumer);
+	consumer_wake(c->reader.consumer);
 }
 
 static void group_revoked(void *ctx, const struct position *parts, size_t count)
 {
-	struct copying *c = ctx;
-	const struct err *fatal = consumer_fatal_error(c->consumer);
+	struct copying *c = copying_of(ctx);
+	const struct err *fatal = consumer_fatal_error(c->reader.consumer);
 
 	for (size_t i = 0; i < count; i++) {
 		struct copy_part *part = plan_part(c, parts[i].topic, parts[i].partition);
 
-		if (part)
-			part->is_assigned = part->is_positioned = false;
+		if (!part)
+			continue;
+		part->is_assigned = part->is_positioned = false;
+		part->span->offset = OFFSET_NONE;
 	}
 	c->assigned_count -= count;
 	/* A fenced static member that joined again would fence its successor in turn. */
@@ -238,45 +280,68 @@ static void group_revoked(void *ctx, const struct position *parts, size_t count)
 
 static bool group_delays_rebalance(void *ctx)
 {
-	struct copying *c = ctx;
+	struct copying *c = copying_of(ctx);
 
 	c->is_rebalancing = true;
-	consumer_wake(c->consumer);
+	consumer_wake(c->reader.consumer);
 	return true;
 }
 
 static void group_at_end(void *ctx, struct str topic, int32_t partition, int64_t offset)
 {
-	struct copying *c = ctx;
+	struct copying *c = copying_of(ctx);
 	struct copy_part *part = plan_part(c, topic, partition);
 
 	if (!part)
 		return;
 	/* Truncated: the planned end may never come. */
-	c->is_outdated |= part->end_offset != COPY_NO_END && offset < part->stable_offset;
+	c->is_outdated |=
+		part->end_offset != COPY_NO_END && offset < part->listed.last_stable_offset;
 	c->ended = grow_array(c->ended, c->ended_count, &c->ended_cap, sizeof(struct copy_part *));
 	c->ended[c->ended_count++] = part;
-	consumer_wake(c->consumer);
+	consumer_wake(c->reader.consumer);
+}
+
+static void group_topic_deleted(struct reader *reader, const struct err *err)
+{
+	copying_fail(copying_of(reader), err->code, "%s", err->text);
 }
 
 static int group_join(struct copying *c, struct err *err)
 {
-	const struct consumer_options options = {
+	static const struct consumer_options group = {
 		.assigned = group_assigned,
 		.revoked = group_revoked,
 		.delays_rebalance = group_delays_rebalance,
 		.at_end = group_at_end,
-		.whole_batches = true,
-		.ctx = c,
 	};
-	struct str *names = arena_array(&c->session_arena, c->plan_count, sizeof(*names));
+	const struct reader_options options = {
+		.rewinds = true, .deleted = group_topic_deleted, .group = &group};
+	struct span *spans, *next;
+	size_t count = 0;
 	int rc = client_config_set(c->source.config, "group.id", c->group.data, err);
 
 	for (size_t i = 0; i < c->plan_count; i++)
-		names[i] = c->plan[i]->name;
+		count += (size_t)c->plan[i]->part_count;
+	next = spans = arena_array(&c->session_arena, count + 1, sizeof(*spans));
+	for (size_t i = 0; i < c->plan_count; i++) {
+		struct copy_topic *t = c->plan[i];
+
+		for (int32_t j = 0; j < t->part_count; j++) {
+			t->parts[j].span = next;
+			*next++ = (struct span){
+				.topic = t->name,
+				.topic_id = t->id,
+				.partition = j,
+				.offset = OFFSET_NONE,
+				.end_offset = INT64_MAX,
+				.owner = &t->parts[j],
+			};
+		}
+	}
 	if (rc == 0)
-		rc = consumer_new(&c->consumer, c->source.client, &options, err);
-	return rc < 0 ? rc : consumer_subscribe(c->consumer, names, c->plan_count, err);
+		rc = reader_init_with(&c->reader, c->source.client, &options, err);
+	return rc < 0 ? rc : reader_subscribe(&c->reader, spans, count, err);
 }
 
 /* ---- Records --------------------------------------------------------------------------------- */
@@ -334,6 +399,34 @@ static struct relay_target copy_target_of(const struct copying *c, const struct 
 				     .partition = keeps_partition ? part->index : -1};
 }
 
+static bool is_denial(const struct err *err)
+{
+	return err->code == E_KAFKA && err->kafka_error == KERR_TOPIC_AUTHORIZATION_FAILED;
+}
+
+/* The first failure causes the others. A denial may be reported for any topic of a transaction. */
+static void copy_refused(struct copying *c, struct str target, const struct err *why)
+{
+	if (!c->has_skipped && !is_denial(why))
+		outcome_skip_target(c, target, why);
+}
+
+static void copy_delivered(void *ctx, const struct producer_report *report)
+{
+	struct err why;
+
+	if (relay_report_blames_topic(report, &why))
+		copy_refused(ctx, report->topic, &why);
+}
+
+static int copy_check_sent(struct copying *c, const struct copy_part *part, int rc,
+			   const struct err *err)
+{
+	if (rc < 0 && relay_error_blames_topic(err))
+		copy_refused(c, part->topic->target->name, err);
+	return rc;
+}
+
 static int copy_result(struct copying *c, const struct copy_part *part, const struct batch *batch,
 		       const struct record_view *view, struct err *err)
 {
@@ -348,7 +441,7 @@ static int copy_result(struct copying *c, const struct copy_part *part, const st
 	targets_note_expiry(c, part->topic->target, record.timestamp);
 	c->printed_count++;
 	rc = copying_begin(c, err);
-	return rc < 0 ? rc : relay_record(batch, &record, &to, err);
+	return rc < 0 ? rc : copy_check_sent(c, part, relay_record(batch, &record, &to, err), err);
 }
 
 /* 0, an error, or 1: a signal has halted --jq, and nothing of the record was sent. */
@@ -385,24 +478,24 @@ static int copy_record(struct copying *c, struct copy_part *part, const struct b
 	return rc;
 }
 
-static int copy_records(struct copying *c, struct copy_part *part, const struct consumer_batch *b,
+static int copy_records(struct copying *c, struct copy_part *part, const struct reading *b,
 			struct err *err)
 {
 	struct record_iter it;
 	struct record r;
-	int rc = relay_open(&c->relay, &b->whole, &it, err);
+	int rc = relay_open(&c->relay, &b->batch, &it, err);
 
 	while (rc == 0 && copying_may_take(c, part)) {
 		rc = relay_next(&it, &r, err);
 		if (rc <= 0)
 			break;
 		rc = 0;
-		if (r.offset < b->position)
+		if (r.offset < b->first_offset)
 			continue;
 		if (c->is_until_future && r.timestamp >= c->options.until.value)
 			part->end_offset = r.offset;
 		if (r.offset < part->end_offset)
-			rc = copy_record(c, part, &b->whole, &r, err);
+			rc = copy_record(c, part, &b->batch, &r, err);
 		if (rc != 0)
 			return MIN(rc, 0);
 		checkpoint_advance(c, part, MIN(r.offset + 1, part->end_offset), b->leader_epoch);
@@ -414,18 +507,18 @@ static int copy_records(struct copying *c, struct copy_part *part, const struct 
 				return rc;
 		}
 	}
-	return rc < 0 ? err_add(err, rc, "%.*s-%d", STR(b->topic), b->partition) : 0;
+	return rc < 0 ? err_add(err, rc, "%.*s-%d", STR(part->topic->name), part->index) : 0;
 }
 
 /* Whether all of the batch goes to one partition in one transaction, unseen. */
 static bool copy_takes_whole(const struct copying *c, const struct copy_part *part,
-			     const struct consumer_batch *b)
+			     const struct reading *b)
 {
 	const struct copy_options *o = &c->options;
-	const struct batch *batch = &b->whole;
+	const struct batch *batch = &b->batch;
 
 	return !o->selector && !o->pipe && copy_target_of(c, part).partition >= 0 &&
-	       batch->base_offset >= b->position && b->next_offset <= part->end_offset &&
+	       batch->base_offset >= b->first_offset && b->end_offset <= part->end_offset &&
 	       batch->max_timestamp != NO_TIMESTAMP &&
 	       (!c->is_until_future || batch->max_timestamp < o->until.value) &&
 	       batch->record_count <= o->transaction_records &&
@@ -433,11 +526,11 @@ static bool copy_takes_whole(const struct copying *c, const struct copy_part *pa
 		c->copied_count + c->taken_count + batch->record_count <= o->records_max);
 }
 
-static int copy_whole(struct copying *c, struct copy_part *part, const struct consumer_batch *b,
+static int copy_whole(struct copying *c, struct copy_part *part, const struct reading *b,
 		      struct err *err)
 {
 	const struct relay_target to = copy_target_of(c, part);
-	const struct batch *batch = &b->whole;
+	const struct batch *batch = &b->batch;
 	bool has_first_timestamp = batch_is_producible(batch);
 	int rc = 0;
 
@@ -449,31 +542,31 @@ static int copy_whole(struct copying *c, struct copy_part *part, const struct co
 			    has_first_timestamp ? batch->base_timestamp : batch->max_timestamp);
 	rc = copying_begin(c, err);
 	if (rc == 0)
-		rc = relay_batch(&c->relay, batch, &to, err);
+		rc = copy_check_sent(c, part, relay_batch(&c->relay, batch, &to, err), err);
 	if (rc < 0)
 		return rc;
 	part->taken_count += batch->record_count;
 	c->taken_count += batch->record_count;
 	c->printed_count += batch->record_count;
 	c->record_count += batch->record_count;
-	checkpoint_advance(c, part, b->next_offset, b->leader_epoch);
+	checkpoint_advance(c, part, b->end_offset, b->leader_epoch);
 	return c->record_count >= c->options.transaction_records ? copying_commit(c, err) : 0;
 }
 
 /* Unless it fails or the run is to end, the whole batch is taken: the consumer is past it. */
-static int copy_batch(struct copying *c, const struct consumer_batch *b, struct err *err)
+static int copy_batch(struct copying *c, const struct reading *b, struct err *err)
 {
-	struct copy_part *part = plan_part(c, b->topic, b->partition);
+	struct copy_part *part = b->span->owner;
 	int64_t end_offset;
 	int rc = 0;
 
-	assert(part && part->is_positioned);
-	checkpoint_note_gap(c, part, part->next_offset, b->log_start_offset);
-	if (b->whole.record_count > 0 && copying_may_take(c, part))
+	assert(part->is_positioned);
+	checkpoint_note_gap(c, part, b->first_offset, b->first_offset + b->deleted_count);
+	if (b->batch.record_count > 0 && copying_may_take(c, part))
 		rc = copy_takes_whole(c, part, b) ? copy_whole(c, part, b, err)
 						  : copy_records(c, part, b, err);
 	/* Over markers, aborted records and what compaction has removed. */
-	end_offset = MIN(b->next_offset, part->end_offset);
+	end_offset = MIN(b->end_offset, part->end_offset);
 	if (rc == 0 && copying_may_take(c, part) && end_offset != part->next_offset)
 		checkpoint_advance(c, part, end_offset, b->leader_epoch);
 	return rc;
@@ -490,24 +583,37 @@ static enum step session_next(const struct copying *c)
 	return STEP_AGAIN;
 }
 
-/* The last offsets of a partition may be transaction markers or aborted records, or may have been
- * truncated. */
+/* A partition may reach its end without a batch: it was truncated, or resumed at its end to have
+ * its leader epoch checked. */
 static void session_pass_gaps(struct copying *c)
 {
-	/* Otherwise the consumer may be past records that were not taken. */
-	for (size_t i = 0; i < c->ended_count && !c->is_stopping && !copying_is_full(c); i++) {
+	for (size_t i = 0; i < c->ended_count; i++) {
 		struct copy_part *part = c->ended[i];
-		struct str topic = part->topic->name;
-		int64_t offset = consumer_position(c->consumer, topic, part->index);
+		const struct span *span = part->span;
+		struct reading r;
 
-		if (!part->is_positioned || part->is_done || offset < 0)
+		/* Otherwise the reader may be past records that were not taken. */
+		if (!part->is_positioned || !copying_may_take(c, part))
 			continue;
-		if (offset != part->next_offset || offset == part->end_offset)
-			checkpoint_advance(
-				c, part, MIN(offset, part->end_offset),
-				consumer_position_epoch(c->consumer, topic, part->index));
+		if (reader_catch_up(&c->reader, part->span, &r))
+			checkpoint_note_gap(c, part, r.first_offset,
+					    r.first_offset + r.deleted_count);
+		if (span->offset != part->next_offset || span->offset == part->end_offset)
+			checkpoint_advance(c, part, MIN(span->offset, part->end_offset),
+					   span->leader_epoch);
 	}
 	c->ended_count = 0;
+}
+
+/* For a run that follows. A round rejoins the group, so its backoff starts with the assignment. */
+static void session_check_failures(struct copying *c, int64_t now_ms)
+{
+	outcome_report(c);
+	if (c->assignment_number > 0 && outcome_is_retriable(c) &&
+	    retry_round_is_due(&c->retry, now_ms)) {
+		outcome_retry(c);
+		c->is_outdated = true;
+	}
 }
 
 /* Commits if that is due, and then reads offsets if that is due. */
@@ -520,6 +626,8 @@ static int session_checkpoint(struct copying *c, struct err *err)
 	if (rc < 0 || c->dirty_count > 0 || now_ms < c->load_ms || session_next(c) != STEP_AGAIN)
 		return rc;
 	c->load_ms = now_ms + LOAD_MS;
+	if (c->options.follows)
+		session_check_failures(c, now_ms);
 	rc = checkpoint_load(c, err);
 	return rc == 0 && c->dirty_count > 0 ? copying_commit(c, err) : rc;
 }
@@ -533,13 +641,13 @@ static int session_check_source(struct copying *c, struct err *err)
 	    idle_ms < client_config_int(c->source.config, CC_DEFAULT_API_TIMEOUT_MS))
 		return 0;
 	c->reached_ms += idle_ms;
-	return consumer_check_reachable(c->consumer, err);
+	return consumer_check_reachable(c->reader.consumer, err);
 }
 
 /* An enum step, or an error. */
 static int session_step(struct copying *c, struct err *err)
 {
-	struct consumer_batch batch;
+	struct reading batch;
 	int64_t wake_ms;
 	int rc;
 
@@ -554,10 +662,15 @@ static int session_step(struct copying *c, struct err *err)
 		return c->dirty_count > 0 || c->failure.code ? STEP_AGAIN : (int)session_next(c);
 	if (c->is_rebalancing && c->dirty_count == 0) {
 		c->is_rebalancing = false;
-		consumer_allow_rebalance(c->consumer);
+		consumer_allow_rebalance(c->reader.consumer);
 	}
 	wake_ms = c->dirty_count > 0 ? c->commit_ms : c->load_ms;
-	rc = consumer_poll(c->consumer, MAX(wake_ms - clock_mono_ms(), 0), &batch, err);
+	rc = reader_next(&c->reader, MAX(wake_ms - clock_mono_ms(), 0), &batch, err);
+	if (rc < 0 && c->reader.failed && !is_denial(err)) {
+		outcome_skip_part(c->reader.failed->owner, err);
+		checkpoint_end_part(c, c->reader.failed->owner);
+		return STEP_AGAIN;
+	}
 	if (rc <= 0)
 		return rc < 0 ? rc : session_check_source(c, err);
 	c->is_busy = true;
@@ -567,16 +680,36 @@ static int session_step(struct copying *c, struct err *err)
 	return rc;
 }
 
+static bool copying_has_failures(const struct copying *c)
+{
+	for (size_t i = 0; i < c->known_count; i++)
+		if (c->known[i]->failure.code)
+			return true;
+	return false;
+}
+
+static int session_preview(struct copying *c, struct err *err)
+{
+	int rc = outcome_check_rights(c, err);
+
+	if (rc == 0)
+		rc = checkpoint_preview(c, err);
+	return rc < 0 ? rc : STEP_DONE;
+}
+
 static int session_copy(struct copying *c, struct err *err)
 {
 	int rc;
 
+	/* Everything is skipped. */
+	if (c->left_count == 0 && copying_has_failures(c))
+		return STEP_DONE;
 	while (c->plan_count == 0 && session_next(c) == STEP_AGAIN)
 		if (retry_sleep(c->source.client, LOAD_MS) < 0)
 			return E_INTERRUPTED;
 	if (c->plan_count == 0)
 		return c->is_outdated ? STEP_REPLAN : STEP_DONE;
-	rc = relay_producer_new(&c->producer, c->target.client, NULL, NULL, err);
+	rc = relay_producer_new(&c->producer, c->target.client, copy_delivered, c, err);
 	/* A new epoch ends the old transaction, whose offsets are undecided until then. */
 	if (rc == 0 && c->must_fence) {
 		rc = producer_begin(c->producer, err);
@@ -625,15 +758,11 @@ static void session_end(struct copying *c, bool is_done)
 	else if (is_done && c->producer)
 		/* So that readers find all of the copy at once; if it fails, a moment later. */
 		(void)!producer_settle(c->producer, NULL);
-	/* If it fails, the member's session expires. */
-	if (c->consumer)
-		(void)!consumer_close(c->consumer, NULL);
-	consumer_free(c->consumer);
+	reader_fini(&c->reader);
 	producer_free(c->producer);
-	c->consumer = NULL;
 	c->producer = NULL;
 	c->plan_count = c->left_count = c->assigned_count = c->ended_count = 0;
-	c->is_outdated = c->is_rebalancing = false;
+	c->is_outdated = c->is_rebalancing = c->has_skipped = false;
 	c->assignment_number = 0;
 	c->load_ms = 0;
 	c->failure = (struct err){0};
@@ -651,7 +780,9 @@ static int session_run(struct copying *c, struct err *err)
 		rc = checkpoint_recall(c, err);
 	if (rc == 0)
 		rc = plan_grow_targets(c, err);
-	if (rc == 0) {
+	if (rc == 0 && c->options.is_dry) {
+		rc = session_preview(c, err);
+	} else if (rc == 0) {
 		plan_watch(c);
 		rc = session_copy(c, err);
 		plan_unwatch(c);
@@ -665,6 +796,11 @@ static int session_run(struct copying *c, struct err *err)
 		rc = err_set(err, rc, "stopped before the last records could be committed");
 	} else if (rc < 0) {
 		err->code = rc;
+		/* A commit is denied as a whole. If no topic is found at fault, `err` stands. */
+		if (c->pattern && is_denial(err))
+			(void)!outcome_check_rights(c, &(struct err){0});
+		if (c->has_skipped && !c->is_stopping)
+			rc = STEP_REPLAN;
 	}
 	session_end(c, rc == STEP_DONE);
 	return rc;

@@ -27,6 +27,7 @@ struct copy_options {
 	const char *group;   /* NULL: named after source and target */
 	bool is_one_cluster; /* both configs are for the same one */
 	bool follows;        /* topics and partitions that appear later are copied too */
+	bool is_dry;         /* nothing is changed; the counts are upper bounds of those of a run */
 	/* Where the run begins (PLACE_NONE: at the committed offsets) and ends (PLACE_NONE: never).
 	 * Neither is PLACE_STORED or PLACE_STOP_TIME. */
 	struct place offset, until;
@@ -39,14 +40,26 @@ struct copy_options {
 
 	/* One line about something that the user should know. */
 	void (*note)(void *ctx, const char *text);
+	/* The same for the cause of an outcome other than COPY_OK. */
+	void (*warn)(void *ctx, const char *text);
 	/* After each commit: the records copied so far. */
 	void (*progress)(void *ctx, int64_t copied_count);
 	void *ctx;
 };
 
+/* Of several that apply to a topic, the last in this order. */
+enum copy_outcome {
+	COPY_OK,
+	COPY_HELD,       /* an open transaction holds records back */
+	COPY_INCOMPLETE, /* the target lacks records that the next run will not bring */
+	COPY_FAILED,
+};
+
 struct copy_result {
 	struct str from, to, group;
-	bool is_created; /* the target, by this run */
+	enum copy_outcome outcome;
+	const char *error; /* NULL with COPY_OK */
+	bool is_created;   /* the target, by this run */
 	int64_t copied_count;
 	int64_t written_count; /* copying_written_count(), of all topics */
 };
@@ -60,7 +73,8 @@ void copying_free(struct copying *c); /* NULL is fine */
 
 /* 0: everything up to options.until is copied, by this run or others of its group; or
  * options.records_max is reached; or it was stopped. Failures that may pass are retried: with
- * options.follows forever, else a few times. E_NOT_FOUND: no topic matches. */
+ * options.follows forever, else a few times. E_NOT_FOUND: no topic matches.
+ * A failure of only some topics or partitions is no error, but their outcome. */
 MUST_USE int copying_run(struct copying *c, struct err *err);
 /* From a callback of the loop: commits what was read and ends the run, within seconds. */
 void copying_stop(struct copying *c);
@@ -71,6 +85,8 @@ struct client *copying_client(struct copying *c);
 int64_t copying_count(const struct copying *c);
 /* The records in the targets whose commit is confirmed; a command or --jq may change the number. */
 int64_t copying_written_count(const struct copying *c);
+/* Whether any topic has an outcome other than COPY_OK. */
+bool copying_is_partial(const struct copying *c);
 void copying_each_topic(const struct copying *c,
 			void (*each)(void *ctx, const struct copy_result *), void *ctx);
 

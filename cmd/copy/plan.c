@@ -10,7 +10,6 @@
 #include "client/admin.h"
 #include "format/filter.h"
 #include "format/range.h"
-#include "transfer/reader.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -18,7 +17,7 @@
 /* So many Metadata responses may lack a topic that was just created. */
 #define PLAN_LOOKUPS_MAX 10
 
-static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err);
+static int plan_sources(struct copying *c, struct err *err);
 static int plan_targets(struct copying *c, struct err *err);
 static int plan_inspect_targets(struct copying *c, struct err *err);
 static int plan_ranges(struct copying *c, struct err *err);
@@ -52,11 +51,10 @@ void plan_fini(struct copying *c)
 
 int plan_make(struct copying *c, struct err *err)
 {
-	struct str source_id = STR_NULL;
 	int rc = plan_target_cluster(c, err);
 
 	if (rc == 0)
-		rc = plan_sources(c, &source_id, err);
+		rc = plan_sources(c, err);
 	if (rc == 0)
 		rc = plan_targets(c, err);
 	if (rc == 0)
@@ -69,7 +67,7 @@ int plan_make(struct copying *c, struct err *err)
 		return rc;
 	for (size_t i = 0; i < c->plan_count; i++) {
 		c->plan[i]->layout = plan_layout(c, c->plan[i]);
-		checkpoint_stamp(c, c->plan[i], source_id);
+		checkpoint_stamp(c, c->plan[i]);
 	}
 	c->retry.has_started = true;
 	return 0;
@@ -134,8 +132,10 @@ static struct copy_target *plan_target(struct copying *c, struct str name)
 	return target;
 }
 
-static void plan_add(struct copying *c, const struct metadata_response_topic *m)
+static void plan_add(struct copying *c, const struct planned_topic *m)
 {
+	/* Partitions that appear later are copied from their beginning. */
+	bool seeks = c->options.offset.kind != PLACE_NONE && !c->retry.has_started;
 	struct copy_topic *t = plan_topic(c, m->name);
 
 	if (!t) {
@@ -148,33 +148,42 @@ static void plan_add(struct copying *c, const struct metadata_response_topic *m)
 				      sizeof(struct copy_topic *));
 		c->known[c->known_count++] = t;
 	}
-	if (!uuid_eq(t->id, m->topic_id))
+	if (!uuid_eq(t->id, m->id))
 		t->part_count = 0;
-	t->id = m->topic_id;
-	if (m->partitions_count > t->part_count)
-		t->parts = xreallocarray(t->parts, (size_t)m->partitions_count, sizeof(*t->parts));
-	for (; t->part_count < m->partitions_count; t->part_count++)
+	t->id = m->id;
+	t->origin = m->origin;
+	if (m->partition_count > t->part_count)
+		t->parts = xreallocarray(t->parts, (size_t)m->partition_count, sizeof(*t->parts));
+	for (; t->part_count < m->partition_count; t->part_count++)
 		t->parts[t->part_count] = (struct copy_part){.topic = t,
 							     .index = t->part_count,
 							     .start_offset = OFFSET_NONE,
-							     .end_offset = COPY_NO_END};
+							     .end_offset = COPY_NO_END,
+							     .must_seek = seeks};
 	t->is_planned = true;
 	c->plan[c->plan_count++] = t;
 }
 
-static int plan_name_order(const void *a, const void *b)
+static void plan_drop_skipped(struct copying *c)
 {
-	return str_cmp(((const struct metadata_response_topic *)a)->name,
-		       ((const struct metadata_response_topic *)b)->name);
+	size_t count = 0;
+
+	for (size_t i = 0; i < c->plan_count; i++) {
+		c->plan[i]->is_planned = !c->plan[i]->is_skipped;
+		if (c->plan[i]->is_planned)
+			c->plan[count++] = c->plan[i];
+	}
+	c->plan_count = count;
+	c->has_skipped = false;
 }
 
 /* A dot makes a name a pattern, but the name of an existing topic means that topic alone. */
-static void plan_prefer_name(struct copying *c, const struct metadata_response *m)
+static void plan_prefer_name(struct copying *c, const struct plan *m)
 {
 	struct str name = str_of(c->options.from), other = STR_NULL;
 	bool exists = false;
 
-	for (int32_t i = 0; i < m->topics_count; i++) {
+	for (size_t i = 0; i < m->count; i++) {
 		if (str_eq(m->topics[i].name, name))
 			exists = true;
 		else if (plan_matches(c, m->topics[i].name, m->topics[i].is_internal))
@@ -191,45 +200,41 @@ static void plan_prefer_name(struct copying *c, const struct metadata_response *
 	c->pattern = NULL;
 }
 
-static int plan_sources(struct copying *c, struct str *cluster_id, struct err *err)
+static int plan_sources(struct copying *c, struct err *err)
 {
-	struct metadata_response *m;
+	struct plan all;
 	size_t count = 0;
-	int rc = admin_metadata(c->source.client, c->pattern ? NULL : &c->name, !c->pattern,
-				&c->session_arena, &m, err);
+	int rc = planner_list(c->source.client, c->pattern ? NULL : &c->name, &c->session_arena,
+			      &all, err);
 
 	if (rc < 0)
 		return rc;
 	c->is_same_cluster =
-		c->options.is_one_cluster || str_eq(m->cluster_id, c->target_cluster_id);
-	*cluster_id = m->cluster_id;
+		c->options.is_one_cluster || str_eq(all.cluster_id, c->target_cluster_id);
 	if (c->pattern)
-		plan_prefer_name(c, m);
-	for (int32_t i = 0; i < m->topics_count; i++) {
-		const struct metadata_response_topic *t = &m->topics[i];
+		plan_prefer_name(c, &all);
+	for (size_t i = 0; i < all.count; i++) {
+		const struct planned_topic *t = &all.topics[i];
 		struct str to;
 
-		if (!plan_matches(c, t->name, t->is_internal) ||
-		    t->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+		if (!plan_matches(c, t->name, t->is_internal))
 			continue;
-		if (t->error_code)
-			return admin_error(err, t->error_code, STR_NULL, "topic '%.*s'",
-					   STR(t->name));
+		if (t->error)
+			return admin_error(err, t->error, STR_NULL, "topic '%.*s'", STR(t->name));
 		to = plan_target_name(c, t->name);
 		if (!str_eq(to, t->name))
 			(void)plan_target(c, to);
-		m->topics[count++] = *t;
+		all.topics[count++] = *t;
 	}
-	if (count > 0)
-		qsort(m->topics, count, sizeof(*m->topics), plan_name_order);
 	for (size_t i = 0; i < c->known_count; i++)
 		c->known[i]->is_planned = false;
 	c->plan = arena_array(&c->session_arena, count + 1, sizeof(struct copy_topic *));
 	for (size_t i = 0; i < count; i++)
-		if (plan_topic(c, m->topics[i].name) || !plan_is_target(c, m->topics[i].name))
-			plan_add(c, &m->topics[i]);
+		if (plan_topic(c, all.topics[i].name) || !plan_is_target(c, all.topics[i].name))
+			plan_add(c, &all.topics[i]);
 	if (c->plan_count == 0 && !c->options.follows)
 		return err_set(err, E_NOT_FOUND, "there is no topic '%s'", c->options.from);
+	plan_drop_skipped(c);
 	return 0;
 }
 
@@ -250,6 +255,7 @@ static size_t plan_missing(struct copying *c, struct copy_topic **topics)
 {
 	size_t count = 0;
 
+	plan_drop_skipped(c);
 	/* Without %t all have the same target, with it no two. */
 	for (size_t i = 0; i < c->plan_count; i++)
 		if (c->plan[i]->target->partition_count == 0 &&
@@ -274,9 +280,11 @@ static int plan_look_up(struct copying *c, struct copy_topic *const *topics, siz
 
 		if (t->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
 			continue;
-		if (t->error_code)
-			return admin_error(err, t->error_code, STR_NULL, "topic '%.*s'",
-					   STR(t->name));
+		if (t->error_code) {
+			admin_error(err, t->error_code, STR_NULL, "topic '%.*s'", STR(t->name));
+			rc = outcome_skip_target(c, t->name, err);
+			continue;
+		}
 		if (!uuid_eq(target->id, t->topic_id))
 			target->is_inspected = false;
 		target->id = t->topic_id;
@@ -341,7 +349,7 @@ int plan_grow_targets(struct copying *c, struct err *err)
 	int rc = 0;
 
 	for (size_t i = 0; i < c->plan_count; i++)
-		if (plan_must_grow(c->plan[i]))
+		if (plan_must_grow(c->plan[i]) && !c->options.is_dry)
 			growing[count++] = c->plan[i];
 	if (count > 0)
 		rc = targets_try_grow(c, growing, count, err);
@@ -352,6 +360,11 @@ int plan_grow_targets(struct copying *c, struct err *err)
 		struct copy_topic *t = c->plan[i];
 		const struct copy_target *target = t->target;
 
+		if (plan_must_grow(t) && c->options.is_dry) {
+			copying_note(c, "would increase topic %.*s to %d partitions",
+				     STR(target->name), t->part_count);
+			continue;
+		}
 		if (plan_must_grow(t))
 			return err_set(err, E_AGAIN, "the new partitions of '%.*s' are not ready",
 				       STR(target->name));
@@ -369,27 +382,34 @@ int plan_grow_targets(struct copying *c, struct err *err)
 	return rc;
 }
 
-/* Resolves a place to an offset in each of the partitions. */
-static int plan_offsets(struct client *client, struct place place, bool read_committed,
-			struct position *at, size_t count, struct err *err)
+/* Takes the offsets of target partitions, whose `error` is that of `ends`. */
+static int plan_take_contents(struct copying *c, const struct position *starts,
+			      const struct position *ends, size_t count, struct err *err)
 {
-	struct range range;
-	int rc;
+	int rc = 0;
 
-	if (place.kind != PLACE_BEGINNING && place.kind != PLACE_END) {
-		range_init(&range, place, (struct place){0}, -1, read_committed);
-		rc = range_resolve(&range, client, at, count, clock_wall_ms(), err);
-		range_fini(&range);
-		return rc;
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		struct copy_target *target = plan_target(c, ends[i].topic);
+
+		if (ends[i].partition == 0)
+			target->is_inspected = target->is_emptied = true;
+		target->had_records |= ends[i].offset > 0;
+		target->is_emptied &= starts[i].offset >= ends[i].offset;
+		if (ends[i].error) {
+			target->is_inspected = false;
+			planner_part_error(ends[i].topic, ends[i].partition, ends[i].error, err);
+			rc = outcome_skip_target(c, target->name, err);
+		}
 	}
-	return reader_list_offsets(client, place.kind == PLACE_END ? OFFSET_END : OFFSET_BEGINNING,
-				   read_committed, at, count, err);
+	plan_drop_skipped(c);
+	return rc;
 }
 
-/* Finds out which targets have ever had records. */
+/* Finds out which targets have ever had records, and which still have some. */
 static int plan_inspect_targets(struct copying *c, struct err *err)
 {
-	struct position *at = NULL;
+	bool skips = outcome_isolates_targets(c);
+	struct position *at = NULL, *starts;
 	size_t count = 0, cap = 0;
 	int rc;
 
@@ -404,100 +424,137 @@ static int plan_inspect_targets(struct copying *c, struct err *err)
 			at[count++] = (struct position){.topic = target->name, .partition = j};
 		}
 	}
-	rc = plan_offsets(c->target.client, (struct place){.kind = PLACE_END}, false, at, count,
-			  err);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		struct copy_target *target = plan_target(c, at[i].topic);
-
-		target->is_inspected = true;
-		target->had_records |= at[i].offset > 0;
-	}
+	if (count == 0)
+		return 0;
+	rc = planner_list_offsets(c->target.client, OFFSET_BEGINNING, false, skips, at, count, err);
+	starts = arena_memdup(&c->session_arena, at, count * sizeof(*at));
+	if (rc == 0)
+		rc = planner_list_offsets(c->target.client, OFFSET_END, false, skips, at, count,
+					  err);
+	if (rc == 0)
+		rc = plan_take_contents(c, starts, at, count, err);
 	free(at);
 	return rc;
 }
 
 /* ---- Ranges ---------------------------------------------------------------------------------- */
 
-/* The source partitions in the order of the plan, at this place; NULL with `err` set. */
-static struct position *plan_place(struct copying *c, struct place place, bool read_committed,
-				   struct err *err)
+/* Lists the offsets of the source partitions, and counts those that are not skipped. */
+static int plan_measure(struct copying *c, bool has_end, struct err *err)
+{
+	const struct planner_options options = {
+		.skips_unavailable = true,
+		.awaits_short_transactions = has_end && !c->retry.has_started,
+	};
+	struct plan plan = {.count = c->plan_count};
+	int rc;
+
+	plan.topics = arena_array(&c->session_arena, plan.count + 1, sizeof(*plan.topics));
+	for (size_t i = 0; i < plan.count; i++) {
+		plan.topics[i].name = c->plan[i]->name;
+		plan.topics[i].partition_count = c->plan[i]->part_count;
+	}
+	rc = planner_measure(c->source.client, &plan, &options, &c->session_arena, err);
+	for (size_t i = 0; rc == 0 && i < plan.count; i++) {
+		for (int32_t j = 0; j < c->plan[i]->part_count; j++) {
+			struct copy_part *part = &c->plan[i]->parts[j];
+
+			part->listed = plan.topics[i].parts[j];
+			if (part->listed.error) {
+				planner_part_error(c->plan[i]->name, j, part->listed.error, err);
+				outcome_skip_part(part, err);
+			}
+			part->is_assigned = part->is_positioned = false;
+			part->is_done = part->is_skipped;
+			c->left_count += !part->is_done;
+		}
+	}
+	return rc;
+}
+
+/* Those partitions in the order of the plan, at this place; NULL with `err` set. */
+static struct position *plan_place(struct copying *c, struct place place, struct err *err)
 {
 	struct position *at = arena_array(&c->session_arena, c->left_count + 1, sizeof(*at));
+	struct range range;
 	size_t count = 0;
+	int rc;
 
-	for (size_t i = 0; i < c->plan_count; i++)
-		for (int32_t j = 0; j < c->plan[i]->part_count; j++)
-			at[count++] = (struct position){.topic = c->plan[i]->name, .partition = j};
-	if (plan_offsets(c->source.client, place, read_committed, at, count, err) < 0)
-		return NULL;
-	return at;
+	for (size_t i = 0; i < c->plan_count; i++) {
+		for (int32_t j = 0; j < c->plan[i]->part_count; j++) {
+			const struct copy_part *part = &c->plan[i]->parts[j];
+
+			if (part->is_done)
+				continue;
+			at[count] = (struct position){.topic = c->plan[i]->name, .partition = j};
+			at[count++].offset = place.kind == PLACE_END
+						     ? part->listed.last_stable_offset
+						     : part->listed.log_start_offset;
+		}
+	}
+	if (place.kind == PLACE_NONE || place.kind == PLACE_BEGINNING || place.kind == PLACE_END)
+		return at;
+	range_init(&range, place, (struct place){0}, -1, true);
+	rc = range_resolve(&range, c->source.client, at, count, clock_wall_ms(), err);
+	range_fini(&range);
+	return rc < 0 ? NULL : at;
 }
 
 /* Committed records behind an open transaction cannot be read, so the copy ends before them. */
-static void plan_note_open(const struct copying *c, const struct position *high,
-			   const struct position *end, const struct position *stable)
+static void plan_check_held(struct copying *c, const struct copy_part *part)
 {
-	size_t count = 0, first = 0;
+	if (part->end_offset != part->listed.last_stable_offset ||
+	    planner_held_count(&part->listed) == 0 || part->topic->outcome != COPY_OK)
+		return;
+	outcome_warn(c, part->topic, COPY_HELD,
+		     "%.*s-%d has an open transaction at offset %" PRId64
+		     ": the records from there on are left to the next run",
+		     STR(part->topic->name), part->index, part->end_offset);
+}
 
-	for (size_t i = 0; i < c->left_count; i++)
-		if (end[i].offset == stable[i].offset && stable[i].offset < high[i].offset &&
-		    count++ == 0)
-			first = i;
-	if (count > 0)
-		copying_note(c,
-			     "%.*s-%d has an open transaction at offset %" PRId64
-			     "%s: the records from there on are left to the next run",
-			     STR(stable[first].topic), stable[first].partition,
-			     stable[first].offset, count > 1 ? ", as have other partitions" : "");
+static bool plan_has_unresolved_seek(const struct copying *c)
+{
+	for (size_t i = 0; i < c->plan_count; i++)
+		for (int32_t j = 0; j < c->plan[i]->part_count; j++)
+			if (c->plan[i]->parts[j].must_seek &&
+			    c->plan[i]->parts[j].start_offset == OFFSET_NONE)
+				return true;
+	return false;
 }
 
 static int plan_ranges(struct copying *c, struct err *err)
 {
-	const struct place offset = c->options.offset, until = c->options.until;
-	/* Partitions that appear later are copied from their beginning. */
-	bool seeks = offset.kind != PLACE_NONE && !c->retry.has_started;
+	const struct place none = {.kind = PLACE_NONE}, until = c->options.until;
 	bool is_future = until.kind == PLACE_TIME && until.value > clock_wall_ms();
 	bool has_end = until.kind != PLACE_NONE && !is_future;
-	struct position *first, *start, *high = NULL, *end = NULL, *last = NULL;
 	bool is_wait_noted = c->retry.has_started;
+	struct position *start, *end;
+	int rc = plan_measure(c, has_end, err);
 
-	for (size_t i = 0; i < c->plan_count; i++)
-		c->left_count += (size_t)c->plan[i]->part_count;
-	first = plan_place(c, (struct place){.kind = PLACE_BEGINNING}, true, err);
-	start = first && seeks ? plan_place(c, offset, true, err) : first;
-	/* In this order, so that records appended in between do not look like a transaction. */
-	if (start)
-		high = plan_place(c, (struct place){.kind = PLACE_END}, false, err);
-	if (high)
-		last = plan_place(c, (struct place){.kind = PLACE_END}, true, err);
-	if (last)
-		end = has_end && until.kind != PLACE_END ? plan_place(c, until, true, err) : last;
+	if (rc < 0)
+		return rc;
+	start = plan_place(c, plan_has_unresolved_seek(c) ? c->options.offset : none, err);
+	end = start ? plan_place(c, has_end ? until : none, err) : NULL;
 	if (!end)
 		return err->code;
-	if (has_end && !c->retry.has_started)
-		plan_note_open(c, high, end, last);
 	c->is_until_future = is_future;
 	for (size_t i = 0; i < c->left_count; i++) {
-		struct copy_part *part = plan_part(c, first[i].topic, first[i].partition);
+		struct copy_part *part = plan_part(c, start[i].topic, start[i].partition);
+		int64_t stable_offset = part->listed.last_stable_offset;
 
-		if (part->start_offset == OFFSET_NONE) {
-			/* Beyond the end, the consumer would reset to the beginning. */
-			part->start_offset =
-				MAX(MIN(start[i].offset, last[i].offset), first[i].offset);
-			part->must_seek = seeks;
-		}
 		if (has_end)
 			part->end_offset = MIN(part->end_offset, end[i].offset);
-		part->first_offset = first[i].offset;
-		part->high_watermark = high[i].offset;
-		part->stable_offset = last[i].offset;
-		part->leader_epoch = high[i].leader_epoch;
-		part->is_assigned = part->is_positioned = part->is_done = false;
-		if (end[i].offset > last[i].offset && until.kind != PLACE_TIME && !is_wait_noted) {
+		if (part->start_offset == OFFSET_NONE) {
+			/* Beyond the end, the consumer would reset to the beginning. */
+			int64_t wanted = part->must_seek ? MIN(start[i].offset, stable_offset) : 0;
+
+			part->start_offset = MAX(wanted, part->listed.log_start_offset);
+			plan_check_held(c, part);
+		}
+		if (end[i].offset > stable_offset && until.kind != PLACE_TIME && !is_wait_noted) {
 			is_wait_noted = true;
 			copying_note(c, "%.*s-%d ends at offset %" PRId64 ": waiting for %" PRId64,
-				     STR(first[i].topic), part->index, last[i].offset,
-				     end[i].offset);
+				     STR(end[i].topic), part->index, stable_offset, end[i].offset);
 		}
 	}
 	return 0;
@@ -513,19 +570,19 @@ int plan_update_ends(struct copying *c, const struct position *offsets, size_t c
 	for (size_t i = 0; i < count; i++) {
 		const struct copy_part *part = plan_part(c, offsets[i].topic, offsets[i].partition);
 
-		if (part && (offsets[i].offset > part->high_watermark ||
-			     (!part->is_assigned && offsets[i].offset < part->end_offset)))
+		if (part && !part->is_skipped &&
+		    (offsets[i].offset > part->listed.high_watermark ||
+		     (!part->is_assigned && offsets[i].offset < part->end_offset)))
 			at[asked_count++] = (struct position){.topic = part->topic->name,
 							      .partition = part->index};
 	}
 	if (asked_count > 0)
-		rc = plan_offsets(c->source.client, (struct place){.kind = PLACE_END}, false, at,
-				  asked_count, err);
+		rc = reader_list_offsets(c->source.client, OFFSET_END, false, at, asked_count, err);
 	for (size_t i = 0; rc == 0 && i < asked_count; i++) {
 		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
 
-		part->high_watermark = at[i].offset;
-		c->is_outdated |= at[i].offset < part->stable_offset;
+		part->listed.high_watermark = at[i].offset;
+		c->is_outdated |= at[i].offset < part->listed.last_stable_offset;
 	}
 	free(at);
 	return rc;
@@ -538,6 +595,8 @@ static bool plan_check_news(void *ctx, const struct client_topic *now)
 	struct copying *c = ctx;
 	const struct copy_topic *t = plan_topic(c, now->name);
 
+	if (t && t->is_skipped)
+		return true;
 	if (t)
 		c->is_outdated |= !t->is_planned || now->partition_count > t->part_count;
 	else
@@ -550,9 +609,6 @@ static void plan_source_changed(struct client_watcher *w)
 {
 	struct copying *c = CONTAINER_OF(w, struct copying, source_watcher);
 
-	for (size_t i = 0; i < c->plan_count; i++)
-		if (reader_topic_is_gone(c->source.client, c->plan[i]->name, c->plan[i]->id))
-			copying_fail(c, E_AGAIN, "topic '%.*s' was deleted", STR(c->plan[i]->name));
 	if (c->options.follows)
 		client_each_topic(c->source.client, plan_check_news, c);
 }

@@ -129,10 +129,20 @@ static void target_created(void *ctx, const struct target_topic *topic, const ch
 	t->is_model = true;
 	for (size_t i = 0; t->target->is_shared && i < c->plan_count; i++)
 		c->plan[i]->is_model = true;
-	copying_note(c, "made topic %.*s with %d partition%s", STR(topic->name), t->part_count,
+	if (c->options.is_dry) {
+		t->target->partition_count = t->part_count;
+		t->target->is_inspected = true;
+	}
+	copying_note(c, "%s topic %.*s with %d partition%s",
+		     c->options.is_dry ? "would create" : "made", STR(topic->name), t->part_count,
 		     t->part_count == 1 ? "" : "s");
 	if (*omitted)
 		copying_note(c, "%.*s is created without %s", STR(topic->name), omitted);
+}
+
+static int target_refused(void *ctx, const struct target_topic *topic, struct err *err)
+{
+	return outcome_skip_target(ctx, topic->name, err);
 }
 
 int targets_create_missing(struct copying *c, struct copy_topic *const *topics, size_t count,
@@ -144,6 +154,8 @@ int targets_create_missing(struct copying *c, struct copy_topic *const *topics, 
 		.sample = topics[0]->name, /* another cluster seldom has it */
 		.adjust = target_adjust,
 		.created = target_created,
+		.refused = target_refused,
+		.validates_only = c->options.is_dry,
 		.ctx = c,
 	};
 	struct target_topic *missing = arena_array(&c->session_arena, count, sizeof(*missing));

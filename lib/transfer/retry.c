@@ -78,6 +78,10 @@ bool retry_await_round(struct retry *r, struct client *client)
 	int64_t timeout_ms = client_config_int(client_config_of(client), CC_DEFAULT_API_TIMEOUT_MS);
 	int64_t backoff_ms = MIN(round_backoff_ms(r), ROUND_IDLE_MS_MAX);
 
+	if (r->is_endless) {
+		r->round_count++;
+		return retry_sleep(client, round_backoff_ms(r)) == 0;
+	}
 	if (r->round_count++ == 0)
 		r->first_round_ms = clock_mono_ms();
 	if (r->round_count >= RETRY_FAILURES_MAX &&

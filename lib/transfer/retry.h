@@ -32,7 +32,8 @@ int retry_wait(const struct retry *r, struct client *client);
 /* For an endless run, again and again while it skips something: whether a round begins now. */
 bool retry_round_is_due(struct retry *r, int64_t now_ms);
 /* For a run that has only skipped partitions left: waits for the next round. False if it is
- * interrupted, or after several rounds that have taken default.api.timeout.ms. */
+ * interrupted or, unless it is endless, after several rounds that have taken
+ * default.api.timeout.ms. */
 bool retry_await_round(struct retry *r, struct client *client);
 
 /* Lets the loop run. 0 or E_INTERRUPTED. */

@@ -470,7 +470,7 @@ grow()
 	echo 2 >&5
 	wait_for 30 test -s sent
 	echo 3 | put "$T"
-	run -0 --separate-stderr k copy "$T" "$T-to"
+	run -7 --separate-stderr k copy "$T" "$T-to"
 	err_has "$T-0 has an open transaction at offset 1"
 	err_has "Copied 1 record"
 	exec 5>&-
