@@ -1,0 +1,133 @@
+#!/usr/bin/env bats
+# A topic or partition that fails is reported, and neither stops the others nor ends --follow.
+
+# shellcheck disable=SC2154,SC2030,SC2031,SC2034  # variables are shared with transfer.bash
+load common
+load transfer
+
+# Two brokers. Prints the address of the first.
+start_lab()
+{
+	# While a leader is missing, each listing of offsets waits for this backoff.
+	echo retry.backoff.max.ms=100 >quick
+	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1 \
+		--config transaction.state.log.min.isr=1 --config min.insync.replicas=1 \
+		--config group.initial.rebalance.delay.ms=0 >&2
+	lab ps --json | jq -r 'select(.node == 1).address'
+}
+
+# As `create a`, with keys that do not compress to 200 bytes.
+create_large()
+{
+	a topics create "$1" -p 1 --wait
+	add a "$1" 1 3 --key "$(seq -s, 1 7 5000)"
+}
+
+is_offline()
+{
+	"$1" topics --describe --unavailable-partitions | grep -qF "$2"
+}
+
+@test "copy, backup, migrate: an offline source partition is skipped until it is back" {
+	BROKER=$(start_lab)
+	a topics create "$T" --replica-assignment 1,2 --wait
+	add a "$T" 1 2 --partition 0
+	add a "$T" 3 4 --partition 1
+	a copy "$T" "$T-first" --to "$OTHER"
+	lab stop 2
+	wait_for 60 is_offline a "$T"
+
+	follow copy "$T" "$T-to" --to "$OTHER" --offset 1 --command-config quick
+	follow migrate --command-config quick --to "$OTHER" --topic "$T" --checkpoint-ms 50
+	run -7 --separate-stderr a backup backup --topic "$T" --timeout 5000 --json \
+		--command-config quick
+	[ "$(outcomes)" = failed ]
+	[ "$("$KAVKA_BIN" cat backup | xargs)" = "1 2" ]
+	wait_for 60 has b "$T-to" 2
+	wait_for 60 has b "$T" "1 2"
+	wait_for 60 grep -q "$T-1: " copy.log
+	wait_for 60 grep -q "$T-1: " migrate.log
+
+	lab start 2
+	a backup backup --topic "$T"
+	[ "$("$KAVKA_BIN" cat backup | sort | xargs)" = "1 2 3 4" ]
+	wait_for 120 has b "$T-to" "2 4"
+	wait_for 120 has b "$T" "1 2 3 4"
+}
+
+@test "migrate: an offline target partition is skipped until it is back" {
+	OTHER=$(start_lab)
+	a topics create "$T" -p 2 --wait
+	b topics create "$T" --replica-assignment 1,2 --wait
+	a migrate --to "$OTHER" --topic "$T"
+	lab stop 2
+	wait_for 60 is_offline b "$T"
+	add a "$T" 1 2 --partition 0
+	add a "$T" 3 4 --partition 1
+	follow migrate --to-config quick --to "$OTHER" --topic "$T" --checkpoint-ms 50
+	wait_for 60 has b "$T" "1 2" --partition 0
+	wait_for 60 grep -q "$T-1 on the target: " migrate.log
+	lab start 2
+	wait_for 120 has b "$T" "1 2 3 4"
+}
+
+@test "migrate: targets that refuse records or have others fail alone, and --follow retries" {
+	create a "$T-foreign"
+	create b "$T-foreign"
+	create a "$T-good"
+	create_large "$T-small"
+	b topics create "$T-small" -p 1 --config max.message.bytes=200 --wait
+	run -7 --separate-stderr a migrate --to "$OTHER" --topic "$T-.*" --json
+	[ "$(outcomes)" = "failed ok failed" ]
+	has b "$T-good" "1 2 3"
+
+	follow migrate --to "$OTHER" --topic "$T-.*" --checkpoint-ms 50
+	wait_for 60 grep -q "$T-small" migrate.log
+	add a "$T-good" 4 4
+	wait_for 60 has b "$T-good" "1 2 3 4"
+	b configs alter "$T-small" --add-config max.message.bytes=100000
+	wait_for 120 has b "$T-small" "1 2 3"
+}
+
+is_denied()
+{
+	! a copy "$1" "to-$1" --dry-run
+}
+
+@test "copy: a denied source and a refused or invalid target fail alone, and --follow retries" {
+	create a "$T-denied"
+	a acls --add --allow-principal User:ANONYMOUS --operation Describe \
+		--operation DescribeConfigs --topic "$T-denied"
+	wait_for 60 is_denied "$T-denied"
+	create a "$T-good"
+	create a "$(printf '%s-long%0249d' "$T" 0 | head -c 249)"
+	create_large "$T-small"
+	a topics create "to-$T-small" -p 1 --config max.message.bytes=200 --wait
+	run -7 --separate-stderr a copy "$T-.*" to-%t --output json
+	[ "$(outcomes)" = "failed ok failed failed" ]
+	has a "to-$T-good" "1 2 3"
+
+	follow copy "$T-.*" to-%t
+	wait_for 60 grep -q "$T-small" copy.log
+	add a "$T-good" 4 4
+	wait_for 60 has a "to-$T-good" "1 2 3 4"
+	a configs alter "to-$T-small" --add-config max.message.bytes=100000
+	wait_for 120 has a "to-$T-small" "1 2 3"
+}
+
+@test "copy, migrate: a corrupt batch stops only its partition" {
+	unset KAFKA_CLUSTER_ID
+	BROKER=$("$support_dir/kavka-broker" start a)
+	create a "$T-bad"
+	add a "$T-bad" 4 4
+	create a "$T-good"
+	segment=a/data/$T-bad-0/00000000000000000000.log
+	printf x | dd of="$segment" bs=1 seek=$(($(stat -c %s "$segment") - 2)) conv=notrunc
+	echo default.api.timeout.ms=5000 >short
+	run -7 --separate-stderr a copy "$T-.*" to-%t --output json --command-config short
+	[ "$(outcomes)" = "failed ok" ]
+	has a "to-$T-good" "1 2 3"
+	run -7 --separate-stderr a migrate --to "$OTHER" --topic "$T-.*" --json --command-config short
+	[ "$(outcomes)" = "failed ok" ]
+	has b "$T-good" "1 2 3"
+}

@@ -1,0 +1,168 @@
+#!/usr/bin/env bats
+# copy, restore and migrate go by what the target holds, not only by their stored progress.
+
+# shellcheck disable=SC2154,SC2030,SC2031,SC2034  # variables are shared with transfer.bash
+load common
+load transfer
+
+# empty SIDE TOPIC
+empty()
+{
+	"$1" delete-records --topic "$2:0" --before "$("$1" offsets --topic "$2" --json | jq .offset)"
+}
+
+migrate()
+{
+	a migrate --to "$OTHER" --topic "$T.*" "$@"
+}
+
+is_gone()
+{
+	! a topics --list | grep -qxF "$1"
+}
+
+delete()
+{
+	a topics delete "$1" --yes
+	wait_for 60 is_gone "$1"
+}
+
+@test "transfer: the progress of releases 6ca9c02 and 61c00a1a is continued" {
+	local keep=(log.retention.ms=-1 offsets.retention.minutes=2147483647)
+
+	tar -xf "$BATS_TEST_DIRNAME/old-data/progress.tar.xz"
+	unset KAFKA_CLUSTER_ID
+	BROKER=$("$support_dir/kavka-broker" start a "${keep[@]}")
+	OTHER=$("$support_dir/kavka-broker" start b "${keep[@]}")
+	add a raw 6 7
+	for target in unstamped stamped; do
+		a copy raw "$target"
+		has a "$target" "1 2 3 4 5 6 7"
+	done
+	a copy raw remote --to "$OTHER"
+	a migrate --to "$OTHER" --topic raw --exclude groups
+	a backup backup --topic raw --exclude groups
+	b restore backup --as restored
+	for target in remote raw restored; do
+		has b "$target" "1 2 3 4 5 6 7"
+	done
+}
+
+@test "migrate: an emptied target is filled again, once, and its groups follow" {
+	create a "$T"
+	a groups --reset-offsets --group "$T" --topic "$T" --to-offset 2 --execute
+	migrate
+	empty b "$T"
+	add a "$T" 4 4
+	run -1 migrate --verify
+	run -0 migrate
+	out_has "$T-0 is empty on the target"
+	migrate
+	migrate --verify
+	has b "$T" "1 2 3 4"
+	[ "$(b consumer --topic "$T" --group "$T" -e -q | xargs)" = "3 4" ]
+}
+
+@test "migrate: an emptied target takes the records of a recreated source" {
+	create a "$T"
+	migrate
+	delete "$T"
+	a topics create "$T" -p 1 --wait
+	add a "$T" 8 9
+	run -1 migrate
+	empty b "$T"
+	migrate
+	migrate
+	has b "$T" "8 9"
+}
+
+@test "restore: a topic that is emptied twice is restored twice" {
+	create a "$T"
+	a backup backup --topic "$T"
+	for _ in 1 2; do
+		empty a "$T"
+		a restore backup
+		a restore backup
+		has a "$T" "1 2 3"
+	done
+}
+
+@test "restore: records from before the start of a migration arrive, or are reported" {
+	create a "$T-all"
+	create a "$T-some"
+	a backup backup --topic "$T.*"
+	empty a "$T-all"
+	a delete-records --topic "$T-some:0" --before 2
+	migrate
+	b restore backup --topic "$T-all"
+	has b "$T-all" "1 2 3"
+	run -7 b restore backup --topic "$T-some"
+	has b "$T-some" 3
+}
+
+@test "copy: it continues after its cluster was migrated, and after its source was restored" {
+	create a "$T"
+	a copy "$T" "$T-to"
+	add a "$T" 4 5
+	migrate
+	b copy "$T" "$T-to"
+	b copy "$T" "$T-to"
+	has b "$T-to" "1 2 3 4 5"
+
+	a backup backup --topic "$T"
+	delete "$T"
+	a restore backup
+	a copy "$T" "$T-to"
+	has a "$T-to" "1 2 3 4 5"
+}
+
+@test "copy: it starts over if its target was not migrated with its source" {
+	create a "$T"
+	a copy "$T" "$T-to"
+	migrate --exclude-topic "$T-to"
+	b copy "$T" "$T-to"
+	has b "$T-to" "1 2 3"
+}
+
+@test "copy: an emptied target is reported, unless its retention explains that" {
+	create a "$T"
+	a copy "$T" "$T-to"
+	empty a "$T-to"
+	run -7 --separate-stderr a copy "$T" "$T-to" --quiet --output json
+	err_has "$T-to was emptied"
+	[ "$(outcomes)" = incomplete ]
+	a copy "$T" "$T-to" --offset beginning
+	has a "$T-to" "1 2 3"
+
+	empty a "$T-to"
+	a configs alter "$T-to" --add-config retention.ms=1
+	wait_for 60 a copy "$T" "$T-to"
+}
+
+@test "copy: records that were deleted before their turn make one run partial" {
+	create a "$T"
+	a copy "$T" "$T-to"
+	add a "$T" 4 6
+	a delete-records --topic "$T:0" --before 5
+	run -7 a copy "$T" "$T-to" --quiet
+	out_has "$T-0: offsets 3 to 4 were deleted"
+	a copy "$T" "$T-to"
+	has a "$T-to" "1 2 3 6"
+}
+
+@test "copy: --dry-run counts from the committed offsets, and changes nothing" {
+	create a "$T"
+	run -0 a copy "$T" "$T-to" --dry-run --follow --pipe 'touch ran'
+	out_has "would create topic $T-to with 1 partition"
+	out_has "Would copy at most 3 records"
+	is_gone "$T-to"
+	[ ! -e ran ]
+	[[ "$(a groups --list)" != *"$T-to"* ]]
+	run ! a copy "$T" 'no name' --dry-run
+
+	a copy "$T" "$T-to"
+	add a "$T" 4 5
+	a copy "$T" "$T-to" --dry-run --offset 1 --output json | jq -e '.records == 4'
+	a copy "$T" "$T-to" --dry-run --output json | jq -e '.records == 2 and (.created | not)'
+	has a "$T-to" "1 2 3"
+}
