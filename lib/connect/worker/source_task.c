@@ -391,12 +391,14 @@ static bool source_is_stalled(struct source_task *source)
 
 static void source_warn_unacknowledged(struct source_task *source)
 {
+	const struct err *trouble = producer_trouble(source->producer);
+
 	if (clock_mono_ms() < source->next_warning_ms)
 		return;
 	source->next_warning_ms = clock_mono_ms() + 10 * POLL_MS;
 	task_warn(source->task, "offsets wait for %llu unacknowledged record(s): %s",
 		  (unsigned long long)producer_pending(source->producer),
-		  producer_trouble(source->producer)->text);
+		  trouble->code ? trouble->text : "no leader has responded");
 }
 
 /* Waits until every record is acknowledged, or skipped by errors.tolerance. A task that is closing
