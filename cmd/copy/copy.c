@@ -239,7 +239,7 @@ static void copy_print_json(void *ctx, const struct copy_result *r)
 	if (copy_transforms(ctx))
 		json_out_int(&j, "written", r->written_count);
 	json_out_str(&j, "outcome", str_of(outcomes[r->outcome]));
-	if (r->error)
+	if (r->outcome != COPY_OK)
 		json_out_str(&j, "error", str_of(r->error));
 	json_out_close(&j, '}');
 	print_byte('\n');

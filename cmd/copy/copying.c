@@ -171,15 +171,17 @@ int64_t copying_written_count(const struct copying *c)
 	return c->written_count;
 }
 
-static enum copy_outcome topic_outcome(const struct copy_topic *t)
+static enum copy_outcome topic_outcome(const struct copying *c, const struct copy_topic *t)
 {
-	return t->failure.code ? COPY_FAILED : t->outcome;
+	if (t->failure.code)
+		return COPY_FAILED;
+	return t->outcome == COPY_HELD && copying_is_full(c) ? COPY_OK : t->outcome;
 }
 
 bool copying_is_partial(const struct copying *c)
 {
 	for (size_t i = 0; i < c->known_count; i++)
-		if (topic_outcome(c->known[i]) != COPY_OK)
+		if (topic_outcome(c, c->known[i]) != COPY_OK)
 			return true;
 	return false;
 }
@@ -193,7 +195,7 @@ void copying_each_topic(const struct copying *c,
 			.from = t->name,
 			.to = t->target->name,
 			.group = c->group,
-			.outcome = topic_outcome(t),
+			.outcome = topic_outcome(c, t),
 			.error = t->failure.code ? err_message(&t->failure) : t->warning,
 			.is_created = t->target->is_created,
 			.copied_count = t->copied_count,
@@ -372,7 +374,7 @@ static int copying_commit(struct copying *c, struct err *err)
 		return rc;
 	c->in_transaction = false;
 	if (c->record_count > 0)
-		c->retry.failure_count = 0;
+		retry_note_progress(&c->retry);
 	checkpoint_finish(c, COMMIT_DONE);
 	return 0;
 }
@@ -628,6 +630,8 @@ static int session_checkpoint(struct copying *c, struct err *err)
 	c->load_ms = now_ms + LOAD_MS;
 	if (c->options.follows)
 		session_check_failures(c, now_ms);
+	if (c->is_outdated)
+		return 0;
 	rc = checkpoint_load(c, err);
 	return rc == 0 && c->dirty_count > 0 ? copying_commit(c, err) : rc;
 }

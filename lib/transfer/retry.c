@@ -39,6 +39,14 @@ bool retry_is_transient(const struct err *err)
 	}
 }
 
+void retry_note_progress(struct retry *r)
+{
+	r->failure_count = 0;
+	/* In an endless run, the other topics would keep the rounds from backing off. */
+	if (!r->is_endless)
+		r->round_count = 0;
+}
+
 bool retry_allows(struct retry *r, const struct err *err)
 {
 	bool is_absent =

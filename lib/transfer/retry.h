@@ -15,7 +15,7 @@ struct retry {
 	bool is_endless;
 	/* The clusters and topics were found once: their absence is not a mistake of the user. */
 	bool has_started;
-	unsigned failure_count; /* the caller resets it when records are committed */
+	unsigned failure_count;
 	unsigned round_count;
 	int64_t first_round_ms, next_round_ms; /* monotonic */
 	bool is_round_scheduled;
@@ -24,6 +24,8 @@ struct retry {
 /* Whether the cause may pass, in a run that has started. */
 bool retry_is_transient(const struct err *err);
 
+/* Records were committed: a run does not give up as long as that happens. */
+void retry_note_progress(struct retry *r);
 /* Counts a failure, and tells whether another session is to follow. */
 bool retry_allows(struct retry *r, const struct err *err);
 /* Lets the loop run for the backoff before that session. 0 or E_INTERRUPTED. */

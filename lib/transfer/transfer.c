@@ -529,7 +529,7 @@ static int session_commit(struct transfer *t, struct err *err)
 		struct part *part = part_of(t->dirty[i]);
 
 		if (part->taken_count > 0)
-			t->retry.failure_count = 0;
+			retry_note_progress(&t->retry);
 		part_count_taken(t, part);
 		part->committed_offset = part->pub.next_offset;
 		part->is_dirty = false;

@@ -473,6 +473,7 @@ grow()
 	run -7 --separate-stderr k copy "$T" "$T-to"
 	err_has "$T-0 has an open transaction at offset 1"
 	err_has "Copied 1 record"
+	k copy "$T" "$T-first" --max-messages 1
 	exec 5>&-
 	wait "$pid"
 	pid=

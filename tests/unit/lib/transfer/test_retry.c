@@ -9,6 +9,7 @@ static int64_t await_round(struct retry *r, int64_t *now_ms)
 {
 	int64_t begun_ms = *now_ms;
 
+	retry_note_progress(r); /* of the other topics */
 	while (!retry_round_is_due(r, *now_ms))
 		*now_ms += TICK_MS;
 	return *now_ms - begun_ms;
