@@ -3,6 +3,7 @@
  *	transfer.c	sessions: moving batches, committing, retrying
  *	source.c	the source's topics and the range of each partition
  *	sink.c		a cluster as the sink: its topics, its transactions
+ *	sink_position.c	where its partitions begin
  *	configs.c	whether its topics keep what their sources keep
  *	state.c		that cluster's state topic
  *	failures.c	topics and partitions that fail while the others go on
@@ -182,9 +183,6 @@ void sink_fini(struct sink *s);
 /* Sets where each partition stands. Unless t->is_dry, it first fences earlier runs, and creates
  * what is missing. */
 MUST_USE int sink_open(struct transfer *t, struct err *err);
-/* Fails if the target is known not to take records. */
-MUST_USE int sink_check_writable(const struct transfer *t, const struct part *part,
-				 struct err *err);
 MUST_USE int sink_write(struct transfer *t, struct part *part, const struct batch *batch,
 			struct err *err);
 /* Commits the records and the progress of t->dirty. */
@@ -199,6 +197,13 @@ MUST_USE int sink_check_topic(const struct transfer *t, struct transfer_topic *t
 			      struct err *err);
 /* Aborts what is not committed. */
 void sink_close(struct transfer *t, bool is_done);
+
+/* sink_position.c */
+/* Fills in each partition's `target`, and its `next_offset` unless it starts over. */
+MUST_USE int sink_inspect(struct transfer *t, struct arena *arena, struct err *err);
+/* Fails if the target is known not to take records. */
+MUST_USE int sink_check_writable(const struct transfer *t, const struct part *part,
+				 struct err *err);
 /* Lists the offsets at `timestamp` of the target partitions that exist, by part->number; 0 for
  * others, and for skipped ones. In a session, those that are unavailable become skipped. */
 MUST_USE int sink_list_offsets(struct transfer *t, int64_t timestamp, bool read_committed,

@@ -1,0 +1,340 @@
+/* Where each partition begins in a target cluster. The stored progress says what was written, and
+ * the target says what is left of it:
+ *
+ *	progress		the target holds	the partition
+ *	none, another source's	no records		starts over
+ *	none, another source's	records			is refused, unless the run appends
+ *	this source's		all that was written	resumes
+ *	this source's		no records		starts over if the source has them
+ *	this source's		only later records	resumes, and its topic `is_trimmed`
+ *	this source's		a shorter log		is refused */
+#include "transfer/transfer_int.h"
+
+#include "base/mem.h"
+#include "client/admin.h"
+
+#include <inttypes.h>
+
+static int sink_foreign(const struct part *part, struct err *err)
+{
+	return err_set(
+		err, E_EXISTS,
+		"%.*s-%d on the target has records that do not come from this source; delete "
+		"the topic there, or leave it out",
+		STR(part->pub.topic->target_name), part->pub.index);
+}
+
+static bool sink_lists_part(const struct part *part)
+{
+	return sink_has_part(part) && !part->pub.is_skipped;
+}
+
+static int sink_unavailable(const struct part *part, int16_t error, struct err *err)
+{
+	return admin_error(err, error, STR_NULL, "%.*s-%d on the target",
+			   STR(part->pub.topic->target_name), part->pub.index);
+}
+
+int sink_list_offsets(struct transfer *t, int64_t timestamp, bool read_committed,
+		      struct arena *arena, int64_t **out, struct err *err)
+{
+	struct position *at = xcalloc(t->part_count + 1, sizeof(*at));
+	/* After the last session, no round would try a skipped partition again. */
+	bool skips = t->options.failed && (t->is_running || !t->is_settled);
+	size_t count = 0;
+	int rc;
+
+	for (size_t i = 0; i < t->part_count; i++)
+		if (sink_lists_part(t->parts[i]))
+			at[count++] =
+				(struct position){.topic = t->parts[i]->pub.topic->target_name,
+						  .partition = t->parts[i]->pub.index};
+	rc = planner_list_offsets(t->options.to, timestamp, read_committed, skips, at, count, err);
+	*out = arena_array(arena, t->part_count + 1, sizeof(**out));
+	count = 0;
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
+		const struct position *listed = &at[count];
+
+		if (!sink_lists_part(t->parts[i]))
+			continue;
+		count++;
+		if (listed->error) {
+			sink_unavailable(t->parts[i], listed->error, err);
+			rc = part_skip(t, t->parts[i], err);
+		} else {
+			(*out)[i] = listed->offset;
+		}
+	}
+	free(at);
+	return rc;
+}
+
+/* Only the last state counts: the partition may have started over since the others. */
+static int sink_recall(void *ctx, struct part *part, const struct offset_state *state,
+		       struct str origin, struct err *err UNUSED)
+{
+	struct transfer *t = ctx;
+	struct target_part *target = &part->target;
+	int64_t first_offset = part->pub.first_offset;
+	struct offset_walk walk = {.chunk = &state->chunk};
+	struct offset_run run;
+
+	if (str_eq(origin, part->pub.topic->origin))
+		target->other_origin = STR_NULL;
+	else if (!str_eq(origin, target->other_origin))
+		target->other_origin = str_dup(&t->session_arena, origin);
+	if (state->chunk.base.source == 0 && offset_walk_next(&walk, &run))
+		target->first_source_offset = run.first.source;
+	if (first_offset >= state->chunk.base.source && first_offset < state->chunk.end.source)
+		target->oldest_offset = offset_chunk_translate(&state->chunk, first_offset).high;
+	if (state->is_sealed && state->chunk.end.target <= target->start_offset) {
+		target->needed_number = state->chunk.number + 1;
+		target->needed_floor = state->chunk.end;
+	}
+	target->state = *state;
+	target->has_state = true;
+	return 0;
+}
+
+/* Finds out which of these ends of partitions have committed records. */
+static int sink_inspect_tails(struct transfer *t, struct span *spans, size_t count, struct err *err)
+{
+	struct reader reader;
+	int rc = reader_init(&reader, t->options.to, err);
+
+	if (rc == 0)
+		rc = reader_assign(&reader, spans, count, err);
+	while (rc >= 0 && reader.left_count > 0) {
+		struct reading r;
+
+		rc = reader_next(&reader, 1000, &r, err);
+		if (rc < 0 && reader.failed) {
+			reader_finish(&reader, reader.failed);
+			rc = part_skip(t, reader.failed->owner, err);
+		}
+		if (rc <= 0 || r.batch.record_count == 0 || r.batch.base_offset >= r.span->offset)
+			continue;
+		((struct part *)r.span->owner)->target.is_foreign = true;
+		reader_finish(&reader, r.span);
+	}
+	reader_fini(&reader);
+	return MIN(rc, 0);
+}
+
+/* Notes where a target partition ends. Returns the offsets behind our records, to be inspected. */
+static struct span sink_tail(const struct transfer *t, struct part *part, int64_t high_watermark,
+			     int64_t stable_offset)
+{
+	struct target_part *target = &part->target;
+	const struct offset_chunk *head = &target->state.chunk;
+	struct span tail = {
+		.topic = part->pub.topic->target_name,
+		.topic_id = topic_of(part->pub.topic)->target_id,
+		.partition = part->pub.index,
+		.leader_epoch = -1,
+		.offset = MAX(head->end.target, target->start_offset),
+		.end_offset = stable_offset,
+		.owner = part,
+	};
+
+	target->next_offset = target->begun_offset = target->written_offset = high_watermark;
+	target->is_foreign = stable_offset < high_watermark && !t->is_dry && !t->options.appends;
+	/* A single offset can only be our marker. */
+	if (t->options.appends || (head->len > 0 && stable_offset == head->end.target + 1))
+		tail.offset = stable_offset;
+	return tail;
+}
+
+/* Begins a mapping at the end of the target. The next commit deletes the chunks of an old one. */
+static void sink_start_over(const struct transfer *t, struct target_part *target)
+{
+	const struct offset_pair start = {0, target->next_offset};
+	int64_t number = target->has_state ? target->state.chunk.number + 1 : 0;
+
+	target->state = (struct offset_state){
+		.last_timestamp = transfer_last_timestamp(t),
+		.first_number = t->is_dry ? number : target->state.first_number,
+		.floor = start,
+		.chunk = {.number = number, .base = start, .end = start},
+	};
+	target->needed_number = number;
+	target->needed_floor = start;
+	target->has_state = false;
+}
+
+/* Whether the stored progress is that of this source, up to this point in time. */
+static int sink_check_origin(const struct transfer *t, const struct part *part, struct err *err)
+{
+	const struct transfer_topic *topic = part->pub.topic;
+
+	if (!str_is_null(part->target.other_origin))
+		return err_set(err, E_EXISTS,
+			       "topic '%.*s' on the target is the copy of another topic (%.*s, not "
+			       "%.*s); delete it there, or leave it out",
+			       STR(topic->target_name), STR(part->target.other_origin),
+			       STR(topic->origin));
+	if (part->target.state.last_timestamp != transfer_last_timestamp(t))
+		return err_set(
+			err, E_EXISTS,
+			"topic '%.*s' on the target was written up to another point in time; "
+			"delete it there, or leave it out",
+			STR(topic->target_name));
+	return 0;
+}
+
+static bool target_is_empty(const struct target_part *target)
+{
+	const struct offset_pair end = target->state.chunk.end;
+
+	return !target->is_foreign && (end.source == 0 || end.target <= target->start_offset);
+}
+
+/* Whether the target has deleted copies of records that the source still has. */
+static bool target_has_deleted(const struct part *part)
+{
+	const struct target_part *target = &part->target;
+
+	return part->pub.first_offset <
+		       MIN(target->state.chunk.end.source, part->known_end_offset) &&
+	       (part->pub.first_offset < target->state.floor.source ||
+		target->oldest_offset < target->start_offset);
+}
+
+/* Finds the mapping for groups. One that follows other records would make them skip those. */
+static int sink_position_groups(struct transfer *t, struct part *part, struct err *err)
+{
+	struct target_part *target = &part->target;
+	struct offset_state *state = &target->state;
+	bool is_original = topic_of(part->pub.topic)->listing->is_target;
+	bool is_copy = target->has_state && sink_check_origin(t, part, NULL) == 0 &&
+		       state->floor.target <= target->start_offset;
+
+	if (!is_copy && !is_original)
+		return err_set(
+			err, E_NOT_FOUND,
+			"topic '%.*s' is neither the original nor its copy, so the offsets do "
+			"not apply; restore its records first",
+			STR(part->pub.topic->target_name));
+	if (is_original && (!is_copy || state->chunk.end.source == 0)) {
+		const struct offset_run all = {.count = target->next_offset};
+
+		*state = (struct offset_state){.next_offset = all.count};
+		if (all.count > 0)
+			offset_chunk_add(&state->chunk, &all);
+		target->is_foreign = false;
+	}
+	part->pub.next_offset = state->next_offset;
+	return 0;
+}
+
+/* Whether a store begins with records that the progress has passed without copying them: a
+ * migration has begun the target after the source had deleted them. */
+static bool target_has_missed(struct transfer *t, const struct part *part)
+{
+	const struct transfer_reader *store = t->options.reader;
+	const struct offset_state *state = &part->target.state;
+	struct relay_bounds bounds = {part->pub.first_offset, state->next_offset,
+				      state->last_timestamp};
+	struct transfer_part probe = part->pub;
+	struct err ignored = {0};
+	struct batch batch;
+
+	if (state->chunk.end.source > 0)
+		bounds.end_offset = part->target.first_source_offset;
+	if (!store || bounds.first_offset >= bounds.end_offset)
+		return false;
+	probe.next_offset = bounds.first_offset;
+	return store->read(store->ctx, &probe, &batch, &ignored) > 0 && batch_check(&batch) == 0 &&
+	       batch_crc_ok(&batch) && relay_select(&t->relay, &batch, &bounds, &ignored) > 0;
+}
+
+/* Decides where a partition begins, by its progress and by what its target holds. */
+static int sink_position(struct transfer *t, struct part *part, struct err *err)
+{
+	struct topic *topic = topic_of(part->pub.topic);
+	struct target_part *target = &part->target;
+	bool lacks_records;
+
+	if (t->options.is_for_groups)
+		return sink_position_groups(t, part, err);
+	if (t->options.appends && topic->listing->is_target)
+		part->pub.end_offset = MIN(part->pub.end_offset, target->start_offset);
+	if (!target->has_state) {
+		sink_start_over(t, target);
+		return target->is_foreign ? sink_foreign(part, err) : 0;
+	}
+	if (!sink_has_part(part))
+		return err_set(err, E_AGAIN, "the target's metadata of topic '%.*s' is stale",
+			       STR(topic->pub.target_name));
+	if (target->state.is_sealed)
+		return state_missing(part, err);
+
+	/* Another source's progress is in the way only as long as its records are. */
+	if (sink_check_origin(t, part, NULL) < 0) {
+		if (!target_is_empty(target) && !t->options.appends)
+			return sink_check_origin(t, part, err);
+		sink_start_over(t, target);
+		return 0;
+	}
+	if (target->next_offset < target->state.chunk.end.target)
+		return err_set(err, E_OFFSET_RANGE,
+			       "%.*s-%d on the target has lost its records from offset %" PRId64
+			       " on; delete the topic there to start over",
+			       STR(topic->pub.target_name), part->pub.index, target->next_offset);
+
+	/* Earlier records can be written in order only if the target holds no later ones. */
+	lacks_records = target_has_deleted(part) || target_has_missed(t, part);
+	if (lacks_records && target_is_empty(target)) {
+		if (!topic->is_refill_noted)
+			transfer_note(t, "%.*s-%d is empty on the target, so it starts over",
+				      STR(topic->pub.target_name), part->pub.index);
+		topic->is_refill_noted = true;
+		sink_start_over(t, target);
+		return 0;
+	}
+	topic->pub.is_trimmed |= lacks_records;
+
+	/* Records behind ours are those of clients that have switched. They matter only if the
+	 * source has more. */
+	part->pub.next_offset = target->state.next_offset;
+	part->pub.leader_epoch = target->state.leader_epoch;
+	return 0;
+}
+
+int sink_inspect(struct transfer *t, struct arena *arena, struct err *err)
+{
+	struct span *tails = arena_array(arena, t->part_count + 1, sizeof(*tails));
+	int64_t *starts, *highs = NULL, *stables = NULL;
+	int rc = sink_list_offsets(t, OFFSET_BEGINNING, false, arena, &starts, err);
+
+	for (size_t i = 0; i < t->part_count; i++)
+		t->parts[i]->target = (struct target_part){.start_offset = starts[i]};
+	if (rc == 0)
+		rc = state_scan(t, sink_recall, t, err);
+	if (rc == 0)
+		rc = sink_list_offsets(t, OFFSET_END, false, arena, &highs, err);
+	if (rc == 0)
+		rc = sink_list_offsets(t, OFFSET_END, true, arena, &stables, err);
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++)
+		tails[i] = sink_tail(t, t->parts[i], highs[i], MIN(stables[i], highs[i]));
+	if (rc == 0)
+		rc = sink_inspect_tails(t, tails, t->part_count, err);
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++) {
+		struct part *part = t->parts[i];
+
+		if (!part->pub.is_skipped)
+			rc = topic_fail(t, part->pub.topic, sink_position(t, part, err), err);
+	}
+	return rc;
+}
+
+int sink_check_writable(const struct transfer *t, const struct part *part, struct err *err)
+{
+	if (part->target.is_foreign)
+		return sink_foreign(part, err);
+	/* A transaction that includes an offline partition cannot end, not even by an abort. */
+	if (t->options.failed &&
+	    planner_is_offline(t->options.to, part->pub.topic->target_name, part->pub.index))
+		return sink_unavailable(part, KERR_LEADER_NOT_AVAILABLE, err);
+	return 0;
+}
