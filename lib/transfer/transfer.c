@@ -113,6 +113,22 @@ static int session_run(struct transfer *t, struct err *err)
 	return rc;
 }
 
+/* Retention does this routinely to a migrated topic, since its segments roll at other offsets. */
+static void transfer_note_trimmed(const struct transfer *t)
+{
+	const struct transfer_topic *first = NULL;
+	size_t count = 0;
+
+	for (size_t i = 0; i < t->topic_count; i++)
+		if (t->topics[i]->is_trimmed && count++ == 0)
+			first = t->topics[i];
+	if (first)
+		transfer_note(t,
+			      "the target has deleted records of %.*s%s that the source still has; "
+			      "--verify shows whether they had expired",
+			      STR(first->name), count > 1 ? " and other topics" : "");
+}
+
 int transfer_run(struct transfer *t, struct err *err)
 {
 	int rc = STEP_REPLAN;
@@ -146,6 +162,8 @@ int transfer_run(struct transfer *t, struct err *err)
 		t->is_complete = false;
 	}
 	failures_report(t);
+	if (t->options.from)
+		transfer_note_trimmed(t);
 	return rc;
 }
 

@@ -63,6 +63,15 @@ delete()
 	[ "$(b consumer --topic "$T" --group "$T" -e -q | xargs)" = "3 4" ]
 }
 
+@test "migrate: a target that lacks only its first records is reported, and not refilled" {
+	create a "$T"
+	migrate
+	b delete-records --topic "$T:0" --before 1
+	run -0 migrate
+	out_has "the target has deleted records of $T that"
+	has b "$T" "2 3"
+}
+
 @test "migrate: an emptied target takes the records of a recreated source" {
 	create a "$T"
 	migrate
