@@ -536,6 +536,19 @@ static void attempt_timer(struct timer *timer)
 	replica_set_leave(set);
 }
 
+/* Unregistering a broker declares it gone for good: nothing waits for its replica. */
+static void attempt_add_peers(struct repair_attempt *a, bool in_sync)
+{
+	const struct partition *p = a->partition;
+
+	for (unsigned i = 0; i < p->isr.follower_count; i++) {
+		int32_t id = p->isr.followers[i].id;
+
+		if (isr_is_member(&p->isr, id) == in_sync && image_broker(p->set->image, id))
+			a->peers[a->peer_count++].id = id;
+	}
+}
+
 static void attempt_start(struct partition *p)
 {
 	struct repair_attempt *a = xcalloc(1, sizeof(*a));
@@ -544,12 +557,8 @@ static void attempt_start(struct partition *p)
 	a->timer.fire = attempt_timer;
 	a->awaited_id = -1;
 	/* In-sync replicas first: one that was away may still have keys that are deleted by now. */
-	for (unsigned i = 0; i < p->isr.follower_count; i++)
-		if (isr_is_member(&p->isr, p->isr.followers[i].id))
-			a->peers[a->peer_count++].id = p->isr.followers[i].id;
-	for (unsigned i = 0; i < p->isr.follower_count; i++)
-		if (!isr_is_member(&p->isr, p->isr.followers[i].id))
-			a->peers[a->peer_count++].id = p->isr.followers[i].id;
+	attempt_add_peers(a, true);
+	attempt_add_peers(a, false);
 	p->repair->attempt_count++;
 	p->set->repair_attempt = a;
 	attempt_schedule(a, 0, NULL);

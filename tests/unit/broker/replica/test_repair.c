@@ -359,6 +359,18 @@ static void test_nothing_is_lost_while_a_replica_is_down(void **state UNUSED)
 	expect_repair("rrrr");
 }
 
+static void test_an_unregistered_broker_is_not_awaited(void **state UNUSED)
+{
+	write_logs("rrr|r");
+	damage(self, 1);
+	damage(&nodes[1], 1);
+	world_replay(self, UNREGISTER_BROKER_RECORD,
+		     &(struct unregister_broker_record){.broker_id = 3, .broker_epoch = 3});
+	world_start(self);
+	world_start(&nodes[1]);
+	expect_loss(1, 2);
+}
+
 static void test_a_diverged_replica_is_no_source(void **state UNUSED)
 {
 	write_log(self, "rrr|r");
@@ -542,6 +554,7 @@ int main(void)
 		TEST(test_each_record_needs_only_one_intact_copy),
 		TEST(test_any_flipped_byte_is_repaired),
 		TEST(test_nothing_is_lost_while_a_replica_is_down),
+		TEST(test_an_unregistered_broker_is_not_awaited),
 		TEST(test_a_diverged_replica_is_no_source),
 		TEST(test_lost_offsets_are_skipped_only_on_request),
 		TEST(test_the_end_of_a_long_loss_is_found),
