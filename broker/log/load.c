@@ -239,19 +239,44 @@ static struct segment *segment_by_base(const struct log *log, int64_t base)
 	return at >= 0 && log->segments[at]->base_offset == base ? log->segments[at] : NULL;
 }
 
-static int remove_orphan(struct log *log, const struct found_list *list, struct found *f)
+/* `f` belongs to no segment. An index may be the evidence of a lost one, unless an interrupted swap
+ * has left it. */
+static int handle_orphan(struct log *log, const struct found_list *list, struct found *f)
 {
 	ssize_t previous = log_segment_index(log, f->base);
 	char path[LOG_PATH_MAX];
 
-	if (f->kind == FILE_INDEX || f->kind == FILE_TIMEINDEX || f->kind == FILE_TXNINDEX) {
-		found_path(log, f, path);
-		say_warn("%s: removing an index without its log", path);
-		/* An interrupted swap leaves orphans too. */
-		if (previous >= 0 && !list->has_swap_file)
-			log->segments[previous]->precedes_orphan = true;
+	if (f->kind != FILE_INDEX && f->kind != FILE_TIMEINDEX && f->kind != FILE_TXNINDEX)
+		return found_remove(log, f);
+	if (log->options->is_replicated && !list->has_swap_file && previous >= 0 &&
+	    log->segments[previous] != log_active(log)) {
+		log->segments[previous]->precedes_orphan = true;
+		if (f->kind == FILE_TXNINDEX) /* see log_adopt_txn_indexes() */
+			return 0;
 	}
+	found_path(log, f, path);
+	say_warn("%s: removing an index without its log", path);
 	return found_remove(log, f);
+}
+
+int log_adopt_txn_indexes(struct log *log)
+{
+	struct found_list list = {0};
+	int rc = log_env(log)->ops->list(log_env(log), log->path, found_entry, &list);
+
+	for (size_t i = 0; rc == 0 && i < list.count; i++) {
+		struct found *f = &list.items[i];
+		struct segment *s = segment_by_base(log, f->base);
+
+		if (f->kind != FILE_TXNINDEX || f->state != FILE_PLAIN)
+			continue;
+		if (s)
+			s->has_txn_index = true;
+		else
+			rc = found_remove(log, f);
+	}
+	free(list.items);
+	return rc;
 }
 
 /* Segments for the .log files, then what belongs to them. */
@@ -290,7 +315,7 @@ static int make_segments(struct log *log, struct found_list *list)
 			continue;
 		}
 		if (!s || (f->kind == FILE_PLACEHOLDER && s->size_bytes > 0)) {
-			rc = remove_orphan(log, list, f);
+			rc = handle_orphan(log, list, f);
 			if (rc < 0)
 				return rc;
 			continue;

@@ -479,6 +479,9 @@ void log_flush_later(struct log *log, int64_t offset);
 MUST_USE int log_rebuild_producers(struct log *log, struct err *err);
 MUST_USE int log_recover(struct log *log, int64_t from_offset, struct err *err);
 MUST_USE int log_load_segments(struct log *log, int64_t *recover_from, struct err *err);
+/* Gives the transaction indexes of missing segments to their placeholders, and removes the other
+ * orphans. Replicas that are compacted further no longer know those aborted transactions. */
+MUST_USE int log_adopt_txn_indexes(struct log *log);
 MUST_USE int log_set_start(struct log *log, int64_t offset, struct err *err);
 /* Renames a file to *.deleted and notes it for log_tick. -errno. */
 MUST_USE int log_doom_file(struct log *log, const char *path);

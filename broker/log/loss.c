@@ -146,9 +146,14 @@ static int check_closed_segment(struct log *log, size_t index)
 
 int log_find_lost_segments(struct log *log, struct err *err)
 {
+	bool has_orphans = false;
 	int rc = restore_start(log);
 
-	for (size_t i = 0; rc == 0 && i + 1 < log->segment_count; i++)
+	for (size_t i = 0; rc == 0 && i + 1 < log->segment_count; i++) {
+		has_orphans |= log->segments[i]->precedes_orphan;
 		rc = check_closed_segment(log, i);
+	}
+	if (rc == 0 && has_orphans)
+		rc = log_adopt_txn_indexes(log);
 	return rc < 0 ? log_fail(log, rc, err, "checking for lost segments") : 0;
 }

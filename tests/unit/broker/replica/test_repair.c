@@ -478,6 +478,18 @@ static void test_replicas_that_are_compacted_differently(void **state UNUSED)
 	expect_repair("r_r_Ar");
 }
 
+/* The peer has compacted the transaction away, and no longer reports it as aborted. */
+static void test_the_index_of_a_missing_segment_keeps_records_aborted(void **state UNUSED)
+{
+	write_log(self, "t|Ar|r");
+	write_log(&nodes[1], "_Ar|r");
+	write_log(&nodes[2], "_Ar|r");
+	world_topic_config(self, "t", "cleanup.policy", "compact");
+	remove_files(self, 1, ".log");
+	start_all();
+	expect_repair("aArr");
+}
+
 static void test_truncation_at_each_step(void **state)
 {
 	for (int step_count = 0;; step_count++) {
@@ -564,6 +576,7 @@ int main(void)
 		TEST(test_recovery_keeps_a_damaged_transaction_aborted),
 		TEST(test_a_repaired_marker_ends_its_transaction),
 		TEST(test_replicas_that_are_compacted_differently),
+		TEST(test_the_index_of_a_missing_segment_keeps_records_aborted),
 		TEST(test_truncation_at_each_step),
 		TEST(test_a_crash_at_each_change_to_the_disk),
 	};
