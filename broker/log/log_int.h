@@ -123,6 +123,7 @@ struct segment {
 	struct log_file file;
 	struct index offsets, times;
 	bool has_txn_index;
+	bool was_scrubbed;		/* scrub_begin() has opened its file */
 	bool is_cleaned;		/* the cleaner's: files end in .cleaned */
 	bool is_marked;			/* segment_mark() */
 	bool is_reindexing;		/* segment_reindex_begin() */

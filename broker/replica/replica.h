@@ -182,6 +182,7 @@ struct replica_stats {
 	/* Requests a second to the leader that is asked least often; INFINITY: to none. */
 	double fetch_rate_min;
 	const struct histogram *flush_times; /* of logs; borrowed from the set */
+	uint64_t scrubbed_bytes;
 };
 void replica_set_stats(struct replica_set *set, struct replica_stats *out);
 

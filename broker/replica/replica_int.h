@@ -23,6 +23,7 @@ struct replica_set {
 	const struct image *image;   /* the last applied, one reference; NULL: none */
 	bool has_directories;        /* its metadata.version assigns replicas to directories */
 	struct log_pool *pool;
+	struct scrubber *scrubber;
 	struct replica_dir *dirs;
 	unsigned dir_count;
 	struct map partitions;    /* by topic id and index */

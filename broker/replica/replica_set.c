@@ -5,6 +5,7 @@
 #include "replica/fetcher.h"
 #include "replica/found.h"
 #include "replica/repair.h"
+#include "replica/scrubbing.h"
 #include "replica/withdrawal.h"
 
 #define TICK_MS_MAX 1000
@@ -41,6 +42,7 @@ struct replica_set *replica_set_new(const struct replica_options *options)
 	set->config = config_ref(c);
 	set->ticked_at_ms = replica_now_ms(set);
 	set->pool = log_pool_new(options->env, &pool);
+	set->scrubber = scrubber_new(set);
 	set->dirs = xcalloc(options->dir_count, sizeof(*set->dirs));
 	set->dir_count = options->dir_count;
 	for (unsigned i = 0; i < set->dir_count; i++) {
@@ -93,6 +95,7 @@ void replica_set_free(struct replica_set *set)
 	replica_set_stop_cleaning(set);
 	fetchers_free(set);
 	replica_set_stop_opening(set);
+	scrubber_free(set->scrubber);
 	LIST_FOREACH (&set->jobs, job, struct set_job, link) { /* they go on without it */
 		list_remove(&job->link);
 		job->set = NULL;
@@ -412,6 +415,7 @@ int64_t replica_set_tick(struct replica_set *set)
 	int64_t now_ms = replica_now_ms(set);
 	int64_t wait_ms = TICK_MS_MAX;
 	int64_t lag_max_ms = config_i64(set->config, CONFIG_REPLICA_LAG_TIME_MAX_MS);
+	int64_t scrub_ms;
 	bool checks_isr;
 
 	if (set->is_closed)
@@ -439,6 +443,8 @@ int64_t replica_set_tick(struct replica_set *set)
 	removal_retry(set, now_ms);
 	if (set->options.sweeps_dirs)
 		wait_ms = MIN(wait_ms, removal_sweep(set, now_ms));
+	scrub_ms = scrubber_tick(set->scrubber);
+	wait_ms = MIN(wait_ms, scrub_ms);
 	if (set->changed_count >= TRIM_PARTITIONS && !replica_set_is_opening(set) &&
 	    list_empty(&set->jobs))
 		trim_start(set);
@@ -459,6 +465,7 @@ void replica_set_stats(struct replica_set *set, struct replica_stats *out)
 		.repaired_segment_count = set->repaired_segment_count,
 		.fetch_rate_min = fetchers_rate_min(set),
 		.flush_times = log_pool_flush_times(set->pool),
+		.scrubbed_bytes = scrubber_read_bytes(set->scrubber),
 	};
 	REPLICA_SET_FOREACH (set, p) {
 		if (!p->follow)
@@ -547,6 +554,8 @@ void replica_set_configure(struct replica_set *set, const struct config *config)
 				&set->throttles->follower);
 	replica_set_change_rate(old, config, CONFIG_REPLICA_ALTER_LOG_DIRS_IO_MAX_BYTES_PER_SECOND,
 				&set->throttles->move);
+	replica_set_change_rate(old, config, CONFIG_KAVKA_LOG_SCRUB_IO_MAX_BYTES_PER_SECOND,
+				&set->throttles->scrub);
 	if (config_double(old, CONFIG_LOG_CLEANER_IO_MAX_BYTES_PER_SECOND) !=
 	    config_double(config, CONFIG_LOG_CLEANER_IO_MAX_BYTES_PER_SECOND))
 		throttle_forgive(&set->throttles->clean);

@@ -24,6 +24,7 @@ struct cleaning_turns {
 };
 
 struct replica_throttles {
+	struct throttle scrub;    /* kavka.log.scrub.io.max.bytes.per.second */
 	struct throttle leader;   /* leader.replication.throttled.rate */
 	struct throttle follower; /* follower.replication.throttled.rate */
 	struct throttle move;     /* replica.alter.log.dirs.io.max.bytes.per.second */
