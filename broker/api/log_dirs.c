@@ -1,6 +1,7 @@
 /* DescribeLogDirs and AlterReplicaLogDirs: where replicas lie on this node's disks.
  * Source: ReplicaManager.describeLogDirs, alterReplicaLogDirs. */
 #include "api/handlers.h"
+#include "api/log_dirs_damage.h"
 #include "request/authorize.h"
 #include "request/fanout.h"
 #include "request/partitions.h"
@@ -32,10 +33,12 @@ struct dir_item {
 	unsigned dir, future_dir;
 	int64_t size_bytes, offset_lag;
 	int64_t future_size_bytes, future_offset_lag;
+	struct describe_log_dirs_response_partition damage; /* only its tagged fields */
 };
 
 static void describe_visit(struct fanout_item *at)
 {
+	const struct describe_log_dirs_request *body = at->part->fanout->request->body;
 	struct dir_item *item = at->out;
 	struct partition *p = replica_set_find(at->part->on->replicas, at->topic_id, at->index);
 
@@ -45,6 +48,9 @@ static void describe_visit(struct fanout_item *at)
 	item->dir = p->dir;
 	item->size_bytes = log_size_bytes(p->log);
 	item->offset_lag = MAX(partition_high_watermark(p) - partition_log_end_offset(p), 0);
+	WIRE_INIT(describe_log_dirs_response_partition, &item->damage);
+	if (body->include_damage)
+		describe_damage(p, &at->part->call.arena, &item->damage);
 	if (!p->future)
 		return;
 	item->has_future = true;
@@ -77,6 +83,8 @@ static void describe_fill_topics(struct fanout *f, unsigned dir,
 			topic->name = item->topic;
 			topic->partitions = p;
 		}
+		if (!is_future)
+			*p = item->damage;
 		p->partition_index = item->index;
 		p->is_future_key = is_future;
 		p->partition_size = is_future ? item->future_size_bytes : item->size_bytes;
@@ -358,6 +366,10 @@ void handle_alter_replica_log_dirs(struct request *r)
 	struct move_topic *topics;
 	struct fanout *f;
 
+	if (body->dirs_count == 0 && body->skipped_ranges_count > 0) {
+		skip_lost_ranges(r, refused);
+		return;
+	}
 	for (int32_t i = 0; i < body->dirs_count; i++) {
 		topic_count += (unsigned)body->dirs[i].topics_count;
 		for (int32_t j = 0; j < body->dirs[i].topics_count; j++)

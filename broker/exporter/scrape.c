@@ -5,6 +5,7 @@
 #include "exporter/scrape_int.h"
 #include "log/log.h"
 #include "metrics/text.h"
+#include "replica/repair.h"
 #include "replica/replica.h"
 
 #include <math.h>
@@ -53,12 +54,22 @@ static void scrape_connection(void *ctx, const struct scrape_conn *sc)
 		scrape_software(scrape, sc);
 }
 
+static void scrape_damage(struct scrape *scrape, const struct partition *p)
+{
+	struct repair_status status = repair_status(p);
+
+	scrape->damaged_count += status.is_damaged;
+	for (size_t i = 0; i < status.lost_count; i++)
+		scrape->lost_offset_count += status.lost[i].end_offset - status.lost[i].offset;
+}
+
 static void scrape_partition(struct scrape *scrape, const struct partition *p)
 {
 	if (p->role == PARTITION_OFFLINE) {
 		scrape->offline_count++;
 		return;
 	}
+	scrape_damage(scrape, p);
 	if (scrape->partition_count == scrape->partition_cap) {
 		scrape->partition_cap = MAX(scrape->partition_cap * 2, (size_t)64);
 		scrape->partitions = xreallocarray(scrape->partitions, scrape->partition_cap,
@@ -93,6 +104,8 @@ static void scrape_replicas(struct scrape *scrape, struct replica_set *set)
 	sum->isr_refused_count += stats.isr_refused_count;
 	sum->fetched_bytes += stats.fetched_bytes;
 	sum->served_bytes += stats.served_bytes;
+	sum->repaired_segment_count += stats.repaired_segment_count;
+	sum->scrubbed_bytes += stats.scrubbed_bytes;
 	sum->lag_max = MAX(sum->lag_max, stats.lag_max);
 	sum->failed_count += stats.failed_count;
 	sum->fetch_rate_min = MIN(sum->fetch_rate_min, stats.fetch_rate_min);

@@ -47,6 +47,8 @@ struct scrape {
 	const struct scrape_source *source;
 	struct scrape_process process;
 	struct arena arena;
+	unsigned damaged_count;
+	int64_t lost_offset_count;
 	int64_t now_us, idle_us; /* monotonic; of all shards that serve clients */
 	struct metrics *metrics; /* of all shards, with connections that are open */
 	uint64_t open_connections[METRICS_LISTENER_COUNT];

@@ -158,6 +158,10 @@ static void print_replicas(const struct scrape *scrape, struct out *out)
 	metric_alone(out, METRIC_UNDER_MIN_ISR, under_min_isr);
 	metric_alone(out, METRIC_AT_MIN_ISR, at_min_isr);
 	metric_alone(out, METRIC_LATE_TXNS, late);
+	metric_alone(out, METRIC_DAMAGED_REPLICAS, scrape->damaged_count);
+	metric_alone(out, METRIC_LOST_OFFSETS, (double)scrape->lost_offset_count);
+	metric_alone(out, METRIC_REPAIRED_SEGMENTS, (double)r->repaired_segment_count);
+	metric_alone(out, METRIC_SCRUBBED_BYTES, (double)r->scrubbed_bytes);
 	metric_alone(out, METRIC_ISR_SHRINKS, (double)r->isr_shrink_count);
 	metric_alone(out, METRIC_ISR_EXPANDS, (double)r->isr_expand_count);
 	metric_alone(out, METRIC_ISR_FAILURES, (double)r->isr_refused_count);

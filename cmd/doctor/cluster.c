@@ -5,7 +5,7 @@
 
 #include "base/clock.h"
 #include "client/admin_configs.h"
-#include "client/admin_log_dirs.h"
+#include "monitor/damage.h"
 #include "monitor/quorum_faults.h"
 
 #include <arpa/inet.h>
@@ -340,7 +340,7 @@ void doctor_partitions(struct doctor *d, const int64_t *min_isr)
 	tally_report(d, &t.behind, LEVEL_WARN, "replicas are not in sync",
 		     "is a broker down, slow, or catching up?");
 	tally_report(d, &t.offline, LEVEL_WARN, "replicas are offline",
-		     "their brokers or disks are down");
+		     "their brokers or disks are down, or they are damaged");
 	if (!t.leaderless.count && !t.impossible.count && !t.under_min.count && !t.behind.count &&
 	    !t.offline.count)
 		finding(d, LEVEL_OK, "partitions", "cluster", NULL,
@@ -463,10 +463,29 @@ static void check_dir(struct doctor *d, int32_t broker,
 		bytes_text(d, dir->total_bytes));
 }
 
+static void report_damage(struct doctor *d, const struct damage_replica *r)
+{
+	const char *subject = arena_printf(&d->run->arena, "%.*s-%d", STR(r->topic), r->partition);
+
+	if (r->lost_count > 0)
+		finding(d, LEVEL_FAIL, "damage", subject,
+			"kavka repair lists the lost offsets, and --skip-lost lets consumers pass",
+			"damaged on broker %d, and no replica has offset %" PRId64, r->broker_id,
+			r->lost[0].offset);
+	else if (r->awaited_id >= 0)
+		finding(d, LEVEL_FAIL, "damage", subject, "start that broker, or see its log",
+			"damaged on broker %d; the repair is waiting for broker %d", r->broker_id,
+			r->awaited_id);
+	else
+		finding(d, LEVEL_WARN, "damage", subject, "check that broker's disk",
+			"damaged on broker %d, which is repairing it", r->broker_id);
+}
+
 static void check_disks(struct doctor *d)
 {
 	struct arena *a = &d->run->arena;
-	const struct describe_log_dirs_request *request = admin_log_dirs_request(a, NULL, 0);
+	const void *request = damage_call(-1).request;
+	struct damage_report damage = damage_report_of(a);
 	struct call *calls;
 	struct err err = {0};
 	size_t count;
@@ -486,10 +505,16 @@ static void check_disks(struct doctor *d)
 		else if (r->error_code)
 			finding(d, LEVEL_INFO, "disk", subject, NULL, "%s",
 				kafka_error_text(r->error_code));
+		else
+			damage_report_add(&damage, calls[i].target.node_id, r);
 		for (int32_t n = 0; calls[i].rc == 0 && n < r->results_count; n++)
 			check_dir(d, calls[i].target.node_id, &r->results[n]);
 		call_fini(&calls[i]);
 	}
+	damage_report_sort(&damage);
+	for (size_t i = 0; i < damage.count; i++)
+		if (damage.replicas[i].is_damaged)
+			report_damage(d, &damage.replicas[i]);
 }
 
 void doctor_cluster(struct doctor *d)

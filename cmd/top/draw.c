@@ -84,6 +84,9 @@ static void draw_summary(struct screen *s, const struct view *v, int64_t now_ms)
 		put_text(s, &x, 0, alarm_style(1, TONE_RED), "  %s under min ISR", count);
 	figure_count(count, now->offline_count);
 	put_text(s, &x, 0, alarm_style(now->offline_count, TONE_RED), "  %s offline", count);
+	figure_count(count, now->damaged_count);
+	if (now->damaged_count > 0)
+		put_text(s, &x, 0, alarm_style(1, TONE_RED), "  %s damaged", count);
 	figure_count(count, now->partition_count);
 	put_text(s, &x, 0, STYLE(TONE_PLAIN), "  %d topic%s  %s partition%s", now->topic_count,
 		 now->topic_count == 1 ? "" : "s", count, now->partition_count == 1 ? "" : "s");

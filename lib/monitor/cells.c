@@ -285,9 +285,9 @@ static void topic_cell(const struct rows *r, const struct top_topic *t, unsigned
 	switch (column) {
 	case TOPIC_NAME:
 		out->text = t->name;
-		out->tone = t->offline_count > 0 || t->under_min_isr_count > 0 ? TONE_RED
-			    : t->under_replicated_count > 0                    ? TONE_YELLOW
-									       : TONE_PLAIN;
+		out->tone = t->under_replicated_count > 0 ? TONE_YELLOW : TONE_PLAIN;
+		if (t->offline_count > 0 || t->under_min_isr_count > 0 || t->damaged_count > 0)
+			out->tone = TONE_RED;
 		break;
 	case TOPIC_PARTITIONS: out->number = t->partition_count; break;
 	case TOPIC_FACTOR: out->number = t->replication_factor; break;
@@ -374,6 +374,9 @@ static void partition_state(const struct top_topic *t, const struct top_partitio
 		out->tone = TONE_RED;
 	} else if (partition_is_under_min_isr(t, p)) {
 		out->text = STR_LIT("under-min");
+		out->tone = TONE_RED;
+	} else if (p->is_damaged) {
+		out->text = STR_LIT("damaged");
 		out->tone = TONE_RED;
 	} else if (partition_is_under_replicated(p)) {
 		out->text = STR_LIT("under-repl");

@@ -199,8 +199,9 @@ static int check_in_sync(struct poller *p, const struct view *view, struct err *
 			first_id = id;
 		}
 	}
+	/* A damaged replica stays in the ISR if no other can take over. */
 	if (!first)
-		return rc;
+		return rc < 0 ? rc : poller_check_damage(p, view, err);
 	return err_set(err, E_AGAIN,
 		       "replicas are out of sync in %zu of %zu partitions, such as %.*s-%d on "
 		       "broker %d",

@@ -130,12 +130,14 @@ static void quorum_compare(struct comparison *c)
 /* ---- Partitions --------------------------------------------------------------------------- */
 
 enum change {
+	CHANGE_DAMAGED,
 	CHANGE_OFFLINE,
 	CHANGE_ONLINE,
 	CHANGE_LEADER,
 	CHANGE_SHRINK,
 	CHANGE_GROW,
 	CHANGE_REPLICAS,
+	CHANGE_INTACT,
 	CHANGE_COUNT
 };
 
@@ -180,6 +182,12 @@ static unsigned partition_changes(const struct top_partition *was, const struct 
 {
 	unsigned changes = 0;
 
+	if (was->is_damaged != p->is_damaged) {
+		enum change change = p->is_damaged ? CHANGE_DAMAGED : CHANGE_INTACT;
+
+		changes |= 1u << change;
+		brokers[change] = p->damaged_broker;
+	}
 	if (was->leader != p->leader) {
 		enum change change = p->leader < 0     ? CHANGE_OFFLINE
 				     : was->leader < 0 ? CHANGE_ONLINE
@@ -239,6 +247,14 @@ static void partition_tell(struct comparison *c, const struct top_topic *t,
 			   p->index, ids_text(from, was->replicas, was->replica_count),
 			   ids_text(to, p->replicas, p->replica_count));
 		break;
+	case CHANGE_DAMAGED:
+		events_add(c->events, at, TONE_RED, "%.*s-%d: damaged on broker %d", STR(t->name),
+			   p->index, p->damaged_broker);
+		break;
+	case CHANGE_INTACT:
+		events_add(c->events, at, TONE_GREEN, "%.*s-%d: no longer damaged", STR(t->name),
+			   p->index);
+		break;
 	case CHANGE_COUNT: break;
 	}
 }
@@ -276,6 +292,14 @@ static void tally_tell(struct comparison *c, const struct tally *t, enum change 
 		break;
 	case CHANGE_REPLICAS:
 		events_add(c->events, at, TONE_PLAIN, "%d %s have other replicas", t->count, kind);
+		break;
+	case CHANGE_DAMAGED:
+		events_add(c->events, at, TONE_RED, "%d %s are damaged%s%s", t->count, kind,
+			   t->broker >= 0 ? " on broker" : "", who);
+		break;
+	case CHANGE_INTACT:
+		events_add(c->events, at, TONE_GREEN, "%d %s are no longer damaged", t->count,
+			   kind);
 		break;
 	case CHANGE_COUNT: break;
 	}

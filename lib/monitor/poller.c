@@ -6,6 +6,7 @@
 #include "client/offsets.h"
 #include "client/positions.h"
 #include "client/rights.h"
+#include "monitor/damage.h"
 
 /* Beyond request.timeout.ms: so that a silent connection is closed first. */
 #define CALL_SLACK_MS 1000
@@ -336,6 +337,36 @@ int poller_sees_all_topics(struct poller *p, const struct view *view, struct err
 			rc = poller_denied(p, ACL_TOPIC, needed, err);
 	}
 	return rc;
+}
+
+/* ---- Damage ------------------------------------------------------------------------------- */
+
+static int damage_take(struct poller *p UNUSED, void *ctx, const struct call *call,
+		       struct err *err UNUSED)
+{
+	damage_report_add(ctx, call->target.node_id, call->response);
+	return 0;
+}
+
+int poller_check_damage(struct poller *p, const struct view *view, struct err *err)
+{
+	size_t call_count = (size_t)view->metadata->brokers_count;
+	struct call *calls = arena_array(&p->arena, call_count + 1, sizeof(*calls));
+	struct damage_report report = damage_report_of(&p->arena);
+	int rc;
+
+	for (size_t i = 0; i < call_count; i++)
+		calls[i] = damage_call(view->metadata->brokers[i].node_id);
+	rc = poller_each(p, calls, call_count, damage_take, &report, err);
+	for (size_t i = 0; rc == 0 && i < report.count; i++) {
+		const struct damage_replica *r = &report.replicas[i];
+
+		if (r->is_damaged && metadata_index_topic(&view->index, r->topic))
+			rc = err_set(err, E_AGAIN,
+				     "%.*s-%d is damaged on broker %d (see kavka repair)",
+				     STR(r->topic), r->partition, r->broker_id);
+	}
+	return rc == E_UNSUPPORTED ? 0 : rc;
 }
 
 /* ---- Partitions --------------------------------------------------------------------------- */

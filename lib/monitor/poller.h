@@ -56,6 +56,9 @@ MUST_USE int poller_confirm(struct poller *p, struct view *view, struct err *err
 /* Succeeds if ACLs hide no topic from the principal: brokers silently omit such topics from "all
  * topics" and "all offsets of a group". */
 MUST_USE int poller_sees_all_topics(struct poller *p, const struct view *view, struct err *err);
+/* Succeeds unless a broker reports a replica of the view's topics as damaged. Brokers that deny or
+ * lack DescribeLogDirs report nothing. */
+MUST_USE int poller_check_damage(struct poller *p, const struct view *view, struct err *err);
 
 bool view_has_broker(const struct view *view, int32_t id);
 /* Gives all partitions of the view's topics, which must exist (else E_NOT_FOUND) and have live

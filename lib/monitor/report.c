@@ -79,6 +79,9 @@ static void text_head(struct top_model *m)
 			   now->under_min_isr_count, tone_off());
 	print_text("%s%" PRId64 " offline%s, ", now->offline_count ? tone_on(TONE_RED) : "",
 		   now->offline_count, now->offline_count ? tone_off() : "");
+	if (now->damaged_count > 0)
+		print_text("%s%" PRId64 " damaged%s, ", tone_on(TONE_RED), now->damaged_count,
+			   tone_off());
 	print_text("%s messages/s, lag %s\n", rate, lag);
 }
 
@@ -202,6 +205,7 @@ static void json_partitions(struct json_out *j, const struct top_topic *t)
 		json_ids(j, "replicas", p->replicas, p->replica_count);
 		json_ids(j, "isr", p->isr, p->isr_count);
 		json_ids(j, "elr", p->elr, p->elr_count);
+		json_out_bool(j, "damaged", p->is_damaged);
 		json_known(j, "logStartOffset", p->start);
 		json_known(j, "logEndOffset", p->end);
 		json_known(j, "records", partition_record_count(p));
@@ -227,6 +231,7 @@ static void json_topics(struct json_out *j, const struct snapshot *now,
 		json_out_int(j, "underReplicated", t->under_replicated_count);
 		json_known(j, "underMinIsr", t->under_min_isr_count);
 		json_out_int(j, "offline", t->offline_count);
+		json_out_int(j, "damaged", t->damaged_count);
 		json_known(j, "records", t->record_count);
 		json_known(j, "bytes", t->bytes);
 		json_known(j, "allReplicasBytes", t->all_bytes);
@@ -321,6 +326,7 @@ void report_json(struct top_model *m, const struct report_options *options)
 		json_out_int(&j, "underReplicated", now->under_replicated_count);
 		json_known(&j, "underMinIsr", now->under_min_isr_count);
 		json_out_int(&j, "offline", now->offline_count);
+		json_out_int(&j, "damaged", now->damaged_count);
 		json_out_int(&j, "requests", now->request_count);
 		json_rate(&j, "milliseconds", (double)now->took_us / 1000);
 		json_brokers(&j, now);

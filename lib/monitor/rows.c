@@ -51,7 +51,7 @@ static bool topic_is_shown(const struct top_topic *t, bool shows_internal)
 	return shows_internal ||
 	       !(t->is_internal ||
 		 (t->name.len > 2 && t->name.data[0] == '_' && t->name.data[1] == '_')) ||
-	       t->offline_count > 0 || t->under_replicated_count > 0;
+	       t->offline_count > 0 || t->under_replicated_count > 0 || t->damaged_count > 0;
 }
 
 static void rows_add_partitions(struct rows *r, const struct top_topic *t, int32_t broker,

@@ -1,11 +1,11 @@
 /* What brokers tell of partitions: first and end offsets, sizes, eligible leaders,
  * min.insync.replicas. */
+#include "monitor/damage.h"
 #include "monitor/sampler_int.h"
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin_configs.h"
-#include "client/admin_log_dirs.h"
 #include "client/consumer.h"
 #include "wire/config_resource.h"
 
@@ -110,6 +110,10 @@ static void log_dir_topic(struct sampler *s, struct top_broker *b,
 		p->all_bytes = add_known(p->all_bytes, bytes);
 		if (p->leader == b->id)
 			p->bytes = bytes;
+		if (from->partitions[i].damage > 0) {
+			p->is_damaged = true;
+			p->damaged_broker = b->id;
+		}
 	}
 }
 
@@ -124,6 +128,7 @@ static void log_dirs_answer(struct sampler *s, struct ask *ask)
 	if (ask->call.rc < 0 || r->error_code || r->results_count == 0 || !b)
 		return;
 	b->log_bytes = 0;
+	b->has_log_dirs = true;
 	for (int32_t i = 0; i < r->results_count; i++) {
 		const struct describe_log_dirs_response_result *dir = &r->results[i];
 
@@ -138,7 +143,7 @@ static void log_dirs_answer(struct sampler *s, struct ask *ask)
 
 void sampler_ask_log_dirs(struct sampler *s, int32_t node_id)
 {
-	struct call call = admin_log_dirs_call(node_id);
+	struct call call = damage_call(node_id);
 
 	sampler_send(s, sampler_ask(s, node_id, call.api_key, call.request, log_dirs_answer));
 }

@@ -215,6 +215,17 @@ static void partition_settle(struct top_partition *p, const struct top_partition
 					      (double)(p->end_at_us - was->end_at_us);
 }
 
+/* Damage counts until its broker reports otherwise, or no longer has the replica. */
+static void partition_carry_damage(const struct snapshot *now, struct top_partition *p,
+				   const struct top_partition *was)
+{
+	if (p->is_damaged || !was || !was->is_damaged)
+		return;
+	p->damaged_broker = was->damaged_broker;
+	p->is_damaged = id_is_among(p->replicas, p->replica_count, p->damaged_broker) &&
+			!snapshot_broker(now, p->damaged_broker)->has_log_dirs;
+}
+
 static void partition_count(struct snapshot *s, struct top_topic *t, const struct top_partition *p)
 {
 	bool is_under = partition_is_under_replicated(p), is_offline = partition_is_offline(p);
@@ -223,6 +234,7 @@ static void partition_count(struct snapshot *s, struct top_topic *t, const struc
 	t->replication_factor = MAX(t->replication_factor, p->replica_count);
 	t->under_replicated_count += is_under;
 	t->offline_count += is_offline;
+	t->damaged_count += p->is_damaged;
 	t->under_min_isr_count += partition_is_under_min_isr(t, p);
 	t->bytes = sum_known(t->bytes, p->bytes);
 	t->all_bytes = sum_known(t->all_bytes, p->all_bytes);
@@ -263,11 +275,13 @@ static void topics_settle(struct snapshot *now, const struct snapshot *before)
 			if (!old && before->at_us)
 				old = &began;
 			partition_settle(&t->partitions[n], old);
+			partition_carry_damage(now, &t->partitions[n], old);
 			partition_count(now, t, &t->partitions[n]);
 		}
 		now->partition_count += t->partition_count;
 		now->under_replicated_count += t->under_replicated_count;
 		now->offline_count += t->offline_count;
+		now->damaged_count += t->damaged_count;
 		now->under_min_isr_count += t->under_min_isr_count;
 		now->rate = sum_rate(now->rate, t->rate);
 		if (t->under_replicated_count > 0 && t->min_isr == 0) {

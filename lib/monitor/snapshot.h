@@ -34,6 +34,7 @@ struct top_broker {
 	struct str reason; /* BROKER_SILENT: why; null else */
 	bool is_fenced;    /* registered, but not counted on */
 	bool is_voter;
+	bool has_log_dirs;                /* it described them in this sample */
 	int64_t log_bytes;                /* of all its replicas */
 	int64_t disk_bytes, usable_bytes; /* of the file systems they are on */
 	/* settled */
@@ -51,6 +52,8 @@ struct top_partition {
 	int64_t end_at_us;                           /* monotonic, when `end` was told */
 	int64_t bytes;                               /* of the leader's replica */
 	int64_t all_bytes;                           /* of all replicas */
+	bool is_damaged;
+	int32_t damaged_broker; /* if is_damaged: one whose replica is */
 	/* settled */
 	double rate;
 	struct history *history;
@@ -64,7 +67,7 @@ struct top_topic {
 	int32_t partition_count;
 	int32_t min_isr; /* min.insync.replicas, while it is under-replicated; 0: not known */
 	/* settled */
-	int32_t replication_factor, under_replicated_count, offline_count;
+	int32_t replication_factor, under_replicated_count, offline_count, damaged_count;
 	int32_t under_min_isr_count; /* NOT_KNOWN: under-replicated, and min_isr is not known */
 	int64_t record_count, bytes, all_bytes;
 	double rate;
@@ -137,7 +140,7 @@ struct snapshot {
 	int64_t took_us;
 	/* settled */
 	int32_t up_count, gone_count;
-	int64_t partition_count, under_replicated_count, offline_count;
+	int64_t partition_count, under_replicated_count, offline_count, damaged_count;
 	int64_t under_min_isr_count; /* NOT_KNOWN: none is known to be, but some may be */
 	int64_t lag;
 	double rate;

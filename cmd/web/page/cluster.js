@@ -43,6 +43,8 @@ function health() {
 		cluster.underMinIsr > 0 &&
 			`${some(cluster.underMinIsr, "partition")} cannot be written with acks=all: ` +
 				"fewer replicas are in sync than min.insync.replicas.",
+		cluster.damaged > 0 &&
+			`Replicas of ${some(cluster.damaged, "partition")} are damaged.`,
 	].filter(Boolean);
 
 	if (faults.length > 0) return ["bad", missing + faults.join(" ")];

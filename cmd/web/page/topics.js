@@ -8,9 +8,10 @@ import { topicView } from "./topic.js";
 import { bytes, count, rate } from "./words.js";
 
 /* How its replicas are, in words. */
-function topicState({ offline, underMinIsr, underReplicated }) {
+function topicState({ offline, underMinIsr, damaged, underReplicated }) {
 	if (offline > 0) return `${count(offline)} without a leader`;
 	if (underMinIsr > 0) return `${count(underMinIsr)} under min ISR`;
+	if (damaged > 0) return `${count(damaged)} damaged`;
 	return underReplicated > 0 ? `${count(underReplicated)} behind` : "in sync";
 }
 

@@ -214,9 +214,31 @@ static void test_internal_partitions_share_a_line(void **state)
 				    "2 internal partitions have other leaders than 1\n");
 }
 
+static void test_damage_lasts_until_its_broker_reports_none(void **state)
+{
+	struct top_partition *p;
+
+	(void)state;
+	moment(BROKER_UP, "1:1,2:1,2:0");
+	model_take(&m);
+	p = moment(BROKER_UP, "1:1,2:1,2:0")->topics->partitions;
+	p->is_damaged = true;
+	p->damaged_broker = 2;
+	model_take(&m);
+	assert_string_equal(told(), "t-0: damaged on broker 2\n");
+	snapshot_broker(moment(BROKER_UP, "1:1,2:1,2:0"), 1)->has_log_dirs = true;
+	model_take(&m);
+	assert_int_equal(model_now(&m)->damaged_count, 1);
+	snapshot_broker(moment(BROKER_UP, "1:1,2:1,2:0"), 2)->has_log_dirs = true;
+	model_take(&m);
+	assert_string_equal(told(), "t-0: no longer damaged\n");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test_setup_teardown(test_damage_lasts_until_its_broker_reports_none,
+						begin, end),
 		cmocka_unit_test_setup_teardown(test_internal_partitions_share_a_line, begin, end),
 		cmocka_unit_test_setup_teardown(test_coordinator_moves_share_a_line, begin, end),
 		cmocka_unit_test_setup_teardown(test_a_broker_dies_and_comes_back, begin, end),

@@ -1,0 +1,85 @@
+#include "monitor/damage.h"
+
+#include "base/mem.h"
+#include "client/admin_log_dirs.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+struct call damage_call(int32_t broker_id)
+{
+	static const struct describe_log_dirs_request all = {.topics_count = -1,
+							     .include_damage = true};
+	struct call call = admin_log_dirs_call(broker_id);
+
+	call.request = &all;
+	return call;
+}
+
+struct damage_report damage_report_of(struct arena *arena)
+{
+	struct damage_report report = {.arena = arena, .cap = 16};
+
+	report.replicas = arena_array(arena, report.cap, sizeof(*report.replicas));
+	return report;
+}
+
+static struct damage_replica *report_append(struct damage_report *report)
+{
+	const struct damage_replica *old = report->replicas;
+
+	if (report->count == report->cap) {
+		report->cap *= 2;
+		report->replicas = arena_array(report->arena, report->cap, sizeof(*old));
+		memcpy(report->replicas, old, report->count * sizeof(*old));
+	}
+	return &report->replicas[report->count++];
+}
+
+static void report_add_topic(struct damage_report *report, int32_t broker_id,
+			     const struct describe_log_dirs_response_topic *topic)
+{
+	struct str name = str_dup(report->arena, topic->name);
+
+	for (int32_t i = 0; i < topic->partitions_count; i++) {
+		const struct describe_log_dirs_response_partition *p = &topic->partitions[i];
+		size_t lost_len = (size_t)p->lost_ranges_count * sizeof(*p->lost_ranges);
+
+		if (p->damage < 0)
+			continue;
+		*report_append(report) = (struct damage_replica){
+			.topic = name,
+			.partition = p->partition_index,
+			.broker_id = broker_id,
+			.is_damaged = p->damage > 0,
+			.awaited_id = p->awaited_replica_id,
+			.lost = arena_memdup(report->arena, p->lost_ranges, lost_len),
+			.lost_count = p->lost_ranges_count,
+		};
+	}
+}
+
+void damage_report_add(struct damage_report *report, int32_t broker_id,
+		       const struct describe_log_dirs_response *response)
+{
+	for (int32_t dir = 0; dir < response->results_count; dir++)
+		for (int32_t i = 0; i < response->results[dir].topics_count; i++)
+			report_add_topic(report, broker_id, &response->results[dir].topics[i]);
+}
+
+static int replica_cmp(const void *a, const void *b)
+{
+	const struct damage_replica *x = a, *y = b;
+	int order = str_cmp(x->topic, y->topic);
+
+	if (order == 0)
+		order = (x->partition > y->partition) - (x->partition < y->partition);
+	if (order == 0)
+		order = (x->broker_id > y->broker_id) - (x->broker_id < y->broker_id);
+	return order;
+}
+
+void damage_report_sort(struct damage_report *report)
+{
+	qsort(report->replicas, report->count, sizeof(*report->replicas), replica_cmp);
+}
