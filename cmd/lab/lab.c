@@ -148,6 +148,8 @@ LAB_SUB(partition, "partition the network between groups of nodes", "group [grou
 	quiet_opts, "cut split");
 LAB_SUB(heal, "remove all network partitions and delays", NULL, NONE, quiet_opts, NULL);
 LAB_SUB(slow, "add network latency to nodes", "node ... time", NODE, quiet_opts, "delay");
+LAB_SUB(damage, "flip a byte in a replica, to watch its repair", "node ... topic[:partition]", NODE,
+	quiet_opts, "corrupt");
 LAB_SUB(log, "show the log output of nodes", "[node ...]", NODE, log_opts, "logs");
 LAB_SUB(add, "add brokers", NULL, NONE, add_opts, NULL);
 LAB_SUB(down, "stop all nodes and keep their data", NULL, NONE, quiet_opts, NULL);
@@ -187,7 +189,7 @@ static const struct command *const lab_subs[] = {
 	&lab_add_command,   &lab_down_command,   &lab_reset_command,
 	&lab_lesson_command, &lab_list_command,  &lab_traffic_command,
 	&lab_invite_command, &lab_join_command,  &lab_students_command,
-	NULL,
+	&lab_damage_command, NULL,
 };
 
 static const struct opt lab_opts[] = {OPT_END};

@@ -6,6 +6,7 @@
  *	down.c		down, reset
  *	steps.c		start, stop, kill, restart, pause, resume
  *	network.c	partition, heal, slow
+ *	damage.c	damage
  *	ps.c		ps, list
  *	draw.c		ps --draw
  *	follow.c	log
@@ -113,6 +114,9 @@ void probe_node(const struct lab *lab, const struct lab_node *node, int64_t time
 /* All topics as this broker knows them, in the arena; NULL: no answer. */
 struct metadata_response *probe_topics(const struct lab *lab, const struct lab_node *node,
 				       int64_t timeout_ms, struct arena *a);
+/* Sets a dynamic config of that broker. */
+MUST_USE int probe_configure(const struct lab *lab, const struct lab_node *node, const char *key,
+			     const char *value, struct err *err);
 /* Waits until each of `nodes` serves, and sees all brokers of `brokers`. E_TIMEOUT says what is
  * missing and where to look; E_CLOSED: a process ended. */
 MUST_USE int probe_until_ready(const struct lab *lab, uint64_t nodes, uint64_t brokers,
@@ -164,6 +168,7 @@ int lab_resume_run(struct run *run, void *args);
 int lab_partition_run(struct run *run, void *args);
 int lab_heal_run(struct run *run, void *args);
 int lab_slow_run(struct run *run, void *args);
+int lab_damage_run(struct run *run, void *args);
 int lab_ps_run(struct run *run, void *args);
 int lab_list_run(struct run *run, void *args);
 int lab_traffic_run(struct run *run, void *args);

@@ -7,6 +7,7 @@
 #include "net/probe.h"
 #include "wire/api.h"
 #include "wire/codec.h"
+#include "wire/config_resource.h"
 #include "wire/errors.h"
 #include "wire/messages.h"
 
@@ -24,6 +25,7 @@
 #define IN_SYNC_MS 30000
 #define METADATA_VERSION 9
 #define QUORUM_VERSION 2
+#define ALTER_CONFIGS_VERSION 1
 
 /* Connects as another node would. */
 static int probe_door(struct probe *p, const struct lab *lab, const struct lab_door *door,
@@ -176,6 +178,33 @@ struct metadata_response *probe_topics(const struct lab *lab, const struct lab_n
 		response = NULL;
 	probe_close(&p);
 	return response;
+}
+
+int probe_configure(const struct lab *lab, const struct lab_node *node, const char *key,
+		    const char *value, struct err *err)
+{
+	struct incremental_alter_configs_request_alterable_config config = {.name = str_of(key),
+									    .value = str_of(value)};
+	struct incremental_alter_configs_request_alter_configs_resource resource = {
+		.resource_type = CONFIG_RESOURCE_BROKER,
+		.resource_name = str_of(arena_printf(lab->arena, "%d", node->id)),
+		.configs = &config,
+		.configs_count = 1,
+	};
+	const struct incremental_alter_configs_request request = {.resources = &resource,
+								  .resources_count = 1};
+	struct incremental_alter_configs_response *response;
+	struct probe p;
+	int rc = probe_door(&p, lab, &node->doors[DOOR_INTERNAL], READY_MS);
+
+	if (rc < 0)
+		return err_set(err, E_UNREACHABLE, "node %d is not running", node->id);
+	rc = probe_call(&p, API_INCREMENTAL_ALTER_CONFIGS, ALTER_CONFIGS_VERSION, &request,
+			lab->arena, (void **)&response, err);
+	probe_close(&p);
+	if (rc == 0 && response->responses_count == 1 && response->responses->error_code)
+		rc = err_set(err, E_KAFKA, "%s", kafka_error_text(response->responses->error_code));
+	return rc < 0 ? err_add(err, rc, "setting %s on node %d", key, node->id) : 0;
 }
 
 /* How many partitions lack a replica; -1: no answer. */
