@@ -13,6 +13,7 @@ import time
 
 import checker
 import clients
+import damage
 import faults
 import net
 import nodes
@@ -93,7 +94,7 @@ class Test:
                     time.sleep(0.5)
                     node.start()
 
-    def finish(self):
+    def finish(self, compares_replicas=False):
         """Faults are over: does everything come back, and is everything there?"""
         if not nodes.wait_for(120, self.cluster.is_in_sync, 0.3):
             self.bad.append(("in-sync", f"after 120 s: {self.cluster.ask(nodes.wire.metadata)}"))
@@ -112,6 +113,10 @@ class Test:
             self.clients.stop(role)
         if not self.clients.final():
             self.bad.append(("final", "the last reading did not come to the end"))
+        if compares_replicas and not nodes.wait_for(
+                30, lambda: not damage.unequal(self.cluster, self.o.partitions)):
+            self.bad.append(("replicas-equal", "the files differ in partitions "
+                             f"{damage.unequal(self.cluster, self.o.partitions)}"))
         self.log.add("end")
         self.cluster.end()
 

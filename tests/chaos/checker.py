@@ -312,6 +312,7 @@ ANOMALIES = {
 BAD_EVENTS = {"node-died": "a node ended by itself", "client-died": "a client ended by itself",
               "client-ended-badly": "a client did not end when told to",
               "stop-took-too-long": "a node did not end within a minute of SIGTERM",
+              "not-repaired": "a damaged replica was not repaired within 90 s",
               "rolling-not-in-sync": "a node restarted and was not in sync for 90 s"}
 
 

@@ -12,6 +12,7 @@ import signal
 import threading
 import time
 
+import damage
 import wire
 from nodes import wait_for
 
@@ -29,6 +30,8 @@ KINDS = {
     "cut-pair": (2, 2, 12, ("any",)),
     "cut-ring": (1, 2, 12, ("all",)),
     "disk-full": (2, 2, 6, ("any",)),
+    "flip": (5, 0, 0, ("all",)),
+    "remove": (5, 0, 0, ("all",)),
     "limp": (1, 3, 10, ("leader", "any")),
     "slow-net": (1, 3, 10, ("leader", "any")),
     "member-kill": (2, 0, 0, ("client",)),
@@ -98,7 +101,7 @@ class Faults:
             thread = threading.Thread(target=self.one, args=(fault,), daemon=True)
             thread.start()
             self.threads.append(thread)
-            if fault["kind"] in ("rolling", "swap"):    # takes as long as it takes
+            if fault["kind"] in ("rolling", "swap", *damage.KINDS):    # takes as long as it takes
                 begun = time.monotonic()
                 thread.join()
                 start += time.monotonic() - begun
@@ -292,6 +295,33 @@ class Faults:
                 self.log.add("stop-took-too-long", node=node.number)
             node.start()
         self.log.add("started", node=nodes)
+
+    def flip(self, fault, nodes):
+        self.damage_replicas(fault, damage.flip, stops=False)
+
+    def remove(self, fault, nodes):
+        self.damage_replicas(fault, damage.remove, stops=True)
+
+    def damage_replicas(self, fault, harm, stops):
+        """Damages each replica of one partition, as soon as the one before has been repaired."""
+        rng = random.Random(fault["pick"])
+        wait_for(90, self.cluster.is_in_sync)
+        partition = rng.choice(sorted(self.cluster.leaders()) or [0])
+        self.begin(fault, self.cluster.numbers, partition=partition)
+        for node in damage.replicas(self.cluster, partition):
+            if stops and not node.stop():
+                self.log.add("stop-took-too-long", node=node.number)
+            # The newest segment may end in records that a new leader truncates.
+            closed = [path for path in damage.segments(node, partition)[:-1] if damage.read(path)]
+            before = b"".join(map(damage.read, closed))
+            if closed:
+                path = rng.choice(closed)
+                self.log.add("damaged", node=node.number, path=path, part=harm(path, rng))
+            node.start()
+            if not wait_for(90, lambda node=node, before=before: self.cluster.is_in_sync() and
+                            damage.contents(node, partition).startswith(before)):
+                self.log.add("not-repaired", node=node.number, partition=partition)
+                return
 
     # ---- Clients -------------------------------------------------------------------------------
 

@@ -224,9 +224,9 @@ class Broken(unittest.TestCase):
 class Plan(unittest.TestCase):
     def test_seed(self):
         kinds = set(faults.KINDS)
-        one = faults.plan(7, 1800, kinds, 15)
-        self.assertEqual(one, faults.plan(7, 1800, kinds, 15))
-        self.assertNotEqual(one, faults.plan(8, 1800, kinds, 15))
+        one = faults.plan(7, 18000, kinds, 15)
+        self.assertEqual(one, faults.plan(7, 18000, kinds, 15))
+        self.assertNotEqual(one, faults.plan(8, 18000, kinds, 15))
         self.assertGreater(len(one), 60)
         self.assertEqual({f["kind"] for f in one}, kinds)
 

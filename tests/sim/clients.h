@@ -12,6 +12,8 @@
 /* Records with keys, compacted now and then: one partition. */
 #define KEYS_TOPIC "keys"
 #define KEYS_COUNT 8
+/* Its files are damaged: the checks after each step leave its logs alone. */
+#define DAMAGED_TOPIC "damaged"
 /* It begins with three partitions and grows. */
 #define SIM_PARTITIONS 5
 #define SIM_PARTITIONS_FIRST 3
@@ -172,6 +174,9 @@ void scenario_first_offsets(struct sim *s);
 /* In a settled cluster: a coordinator with lagging metadata is deposed, has its marker fenced, and
  * is elected again. It must complete the transaction. */
 void scenario_fenced_marker(struct sim *s);
+
+/* damage.c: in a settled cluster; advances the simulation */
+void scenario_damage(struct sim *s);
 
 /* promises.c: what producers without sequences may count on */
 void promises_start(struct sim *s);

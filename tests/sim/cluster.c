@@ -193,6 +193,7 @@ static void sim_init(struct sim *s, uint64_t seed)
 	s->reset = (uint32_t)world_below(w, 3000);
 	s->work_us_max = world_below(w, 3) ? 5000 : 100000;
 	sim_choose_faults(s);
+	s->ends_with_damage = seed % 5 == 1 && !s->shares_records;
 	s->begins_with_txn = seed % 10 == 0 && s->power != POWER_ANY && !s->shares_records;
 	for (unsigned i = 0; i < s->nodes; i++)
 		sim_node_init(s, i, is_combined || i >= 2, is_combined ? i < 3 : i < 2 || i == 4);
@@ -292,6 +293,8 @@ static void run_seed(uint64_t seed, int64_t seconds, uint64_t *trace)
 	peace_us = sim_now_us(&s) - end_us;
 	if (s.has_lag && s.power != POWER_ANY)
 		scenario_fenced_marker(&s);
+	if (s.ends_with_damage)
+		scenario_damage(&s);
 	*trace = s.world.trace;
 	if (run_is_verbose())
 		printf("seed %" PRIu64 ": %u nodes of %u shards: %" PRIu64 " written, %" PRIu64

@@ -13,6 +13,7 @@
  *	members.c	a group of several; team.c: what they may count on
  *	transfers.h	transactions on a compacted topic; committers.c: committed offsets
  *	scenarios.c	scripted sequences before and after the random workload
+ *	damage.c	the scenario in which replicas are damaged and repaired
  *	promises.c	what producers without sequences may count on
  *	committed.c	what is committed: the same everywhere, for ever
  *	checks.c	what else must hold after every step, and in the end
@@ -151,6 +152,7 @@ struct sim {
 	bool opens_slowly;       /* new partitions, one at a time */
 	bool has_lag;            /* of single brokers' metadata, and of verifications */
 	bool begins_with_txn;    /* scenario_first_offsets() */
+	bool ends_with_damage;   /* scenario_damage(); its brokers scrub throughout */
 	bool has_litter;         /* in the log directories: what is no partition */
 	bool has_elr;            /* eligible leader replicas, all the time */
 	bool switches_elr;       /* an operator does */

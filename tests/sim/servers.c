@@ -110,7 +110,9 @@ static void node_configure(struct sim_node *n)
 		 : s->power == POWER_ANY   ? 20
 					   : 1000000000);
 	snprintf(text[6], sizeof(text[6]), "log.dirs=%s", s->dirs > 1 ? "/data0,/data1" : "/data0");
-	for (size_t i = 0; i < 7; i++)
+	snprintf(text[7], sizeof(text[7]), "kavka.log.scrub.interval.ms=%d",
+		 s->ends_with_damage ? 2000 : 0);
+	for (size_t i = 0; i < ARRAY_LEN(text); i++)
 		overrides[load.override_count++] = text[i];
 	load.overrides = overrides;
 	if (config_load(&n->config, &load, &err) < 0)
