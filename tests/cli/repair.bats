@@ -1,0 +1,160 @@
+#!/usr/bin/env bats
+# Scrubbing finds damage, every diagnostic shows it, and brokers or kavka repair remove it.
+# shellcheck disable=SC2030,SC2031  # teardown runs in the subshell of its test
+
+load common
+
+setup_file()
+{
+	use_tools
+	export XDG_STATE_HOME=$BATS_FILE_TMPDIR/state XDG_CONFIG_HOME=$BATS_FILE_TMPDIR/config
+	unset KAVKA_BOOTSTRAP_SERVERS KAVKA_PROFILE
+}
+
+setup()
+{
+	improvement
+	[ "$KAVKA_BROKER" = kavka ] || skip "only kavka repairs replicas"
+}
+
+teardown()
+{
+	suite_stop
+	[ "$TOOLS" != kavka ] || kavka lab reset --quiet || true
+}
+
+kavka()
+{
+	timeout 100 "$KAVKA_BIN" "$@" 3>&-
+}
+
+# start BROKERS [OPTION...]: a lab whose topic t has the records a, b and c, a batch each.
+start()
+{
+	kavka lab up "$@" --port 0 --direct --config kavka.shards=2 \
+		--config broker.session.timeout.ms=9000 --config replica.lag.time.max.ms=30000
+	kavka topics create t --partitions 1 --replication-factor "$1" --wait
+	for value in a b c; do
+		kavka producer t <<<"$value"
+	done
+}
+
+records()
+{
+	kavka consumer t --partition 0 --offset earliest --exit --quiet | xargs
+}
+
+# states STATE...: of the damaged replicas.
+states()
+{
+	[ "$(kavka repair --json | jq -r .state | xargs)" = "$*" ]
+}
+
+# files_are_intact NODE
+files_are_intact()
+{
+	kavka cat "$XDG_STATE_HOME/kavka/labs/lab/node-$1/data/t-0" >/dev/null
+}
+
+@test "repair: replicas heal each other, and wait for the one that has the records" {
+	start 3
+	run -0 kavka lab damage 2 t
+	out "offsets 0 to 0 of t-0 are damaged on node 2"
+	wait_for 60 files_are_intact 2
+	kavka wait --in-sync
+
+	kavka lab stop 3
+	kavka lab damage 1 2 t:0
+	wait_for 60 states waiting waiting
+	run -7 kavka repair --skip-lost --yes
+	out_has "for broker 3"
+	out_has "nothing was skipped"
+	out_has "1 of 3 replicas were not checked"
+	kavka lab start 3
+	kavka wait --in-sync
+	files_are_intact 1
+	files_are_intact 2
+	[ "$(records)" = "a b c" ]
+
+	kavka lab damage all t
+	wait_for 60 states lost lost lost
+	kavka repair --skip-lost --yes
+	kavka wait --in-sync
+	[ "$(records)" = "b c" ]
+}
+
+@test "repair: damage in the only replica is visible until its loss is confirmed" {
+	start 1
+	kavka topics create empty --wait
+	run -5 kavka lab damage 1 empty
+	run -5 kavka lab damage 1 t:1
+	run -2 kavka lab damage 1 ../t
+	run -5 kavka repair --topic nosuch
+	kavka lab damage 1 t
+	wait_for 60 states lost
+
+	[ "$(kavka repair --json | jq -c .lost)" = '[{"firstOffset":0,"lastOffset":0}]' ]
+	run -1 kavka wait --once --in-sync
+	out_has "t-0 is damaged on broker 1"
+	kavka wait --in-sync --topic empty
+	run -1 kavka doctor
+	out_has "no replica has offset 0"
+	[ "$(kavka top --once --json | jq .damaged)" = 1 ]
+	# Other clients get no tagged fields.
+	run -0 kavka api DescribeLogDirs '{"topics":null}'
+	[[ $output == *partitionSize* && $output != *lostRanges* ]]
+
+	run -1 kavka repair --skip-lost </dev/null
+	out_has "add --yes"
+	run ! script -qec "'$KAVKA_BIN' repair --skip-lost" /dev/null <<<n
+	out_has "nothing was changed"
+	run -0 kavka repair --topic empty --skip-lost --yes
+	out "No replica is known to be damaged."
+	states lost
+	run -0 script -qec "'$KAVKA_BIN' repair --skip-lost" /dev/null <<<y
+	[[ $output == *"offsets 0 to 0"*"[y/N]"*"Skipping"* ]]
+	kavka wait --in-sync
+	[ "$(records)" = "b c" ]
+}
+
+@test "repair: the metrics count damage, lost offsets and repairs" {
+	[ -z "${BROKER:-}" ] || skip "needs a broker of its own"
+	METRICS=127.0.0.1:$(free_ports 1)
+	KAVKA_METRICS=$METRICS suite_start kavka.log.scrub.interval.ms=500
+	export KAVKA_BOOTSTRAP_SERVERS=$BROKER
+	kavka topics create t --partitions 1 --wait
+	kavka producer t <<<value
+	dd of="$BATS_FILE_TMPDIR/broker/data/t-0/00000000000000000000.log" bs=1 seek=68 \
+		conv=notrunc <<<x
+	wait_for 60 states lost
+	[ "$(counted kavka_log_damaged_replicas)" = 1 ]
+	[ "$(counted kavka_log_lost_offsets)" = 1 ]
+	[ "$(counted kavka_log_scrubbed_bytes_total)" -gt 0 ]
+	kavka repair --skip-lost --yes
+	kavka wait --in-sync
+	[ "$(counted kavka_log_damaged_replicas)" = 0 ]
+	[ "$(counted kavka_log_repaired_segments_total)" = 1 ]
+}
+
+# skip_is_denied TEXT
+skip_is_denied()
+{
+	run kavka repair --profile lab-bob --skip-lost --yes
+	[[ $status -eq 4 && $output == *"t-0 on broker 1: "*"$1"* ]]
+}
+
+@test "repair: skipping needs Alter on the cluster and Delete on the topic" {
+	start 1 --secure
+	kavka lab damage 1 t
+	kavka acls add --allow-principal User:bob --topic t --operation Describe
+	wait_for 60 kavka wait --profile lab-bob --in-sync --topic t
+	run -4 kavka repair --profile lab-bob
+	kavka acls add --allow-principal User:bob --cluster --operation Describe
+	wait_for 60 skip_is_denied "on the cluster"
+	kavka acls add --allow-principal User:bob --cluster --operation Alter
+	wait_for 60 skip_is_denied "this topic"
+	states lost
+	kavka acls add --allow-principal User:bob --topic t --operation Delete
+	wait_for 60 kavka repair --profile lab-bob --skip-lost --yes
+	kavka wait --in-sync
+}
