@@ -8,8 +8,9 @@ import struct
 from nodes import TOPIC
 
 KINDS = {"flip", "remove"}
-# Frequent scrubbing, and enough segments to choose from.
-SETTINGS = ["kavka.log.scrub.interval.ms=2000", "log.roll.ms=2000"]
+# Frequent scrubbing, and enough segments to choose from. While a repair's .deleted file remains,
+# removing the first segment looks like retention.
+SETTINGS = ["kavka.log.scrub.interval.ms=2000", "log.roll.ms=2000", "log.segment.delete.delay.ms=0"]
 LEADER_EPOCH_BYTES = range(12, 16)  # of a batch; no checksum covers them
 
 

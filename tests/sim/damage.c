@@ -374,14 +374,18 @@ static void create_done(void *owner UNUSED, const void *response UNUSED)
 
 static struct damage *damage_new(struct sim *s)
 {
-	struct create_topics_request_creatable_topic_config config = {
-		STR_LIT("internal.segment.bytes"), STR_LIT(SEGMENT_BYTES)};
+	struct create_topics_request_creatable_topic_config configs[] = {
+		{STR_LIT("internal.segment.bytes"), STR_LIT(SEGMENT_BYTES)},
+		/* While a repair's .deleted file remains, removing the first segment looks like
+		 * retention. */
+		{STR_LIT("file.delete.delay.ms"), STR_LIT("0")},
+	};
 	const struct create_topics_request_creatable_topic topic = {
 		.name = STR_LIT(DAMAGED_TOPIC),
 		.num_partitions = 1,
 		.replication_factor = REPLICAS,
-		.configs = &config,
-		.configs_count = 1,
+		.configs = configs,
+		.configs_count = ARRAY_LEN(configs),
 	};
 	const struct slice value = {.data = (const uint8_t *)VALUE, .len = strlen(VALUE)};
 	struct batch_options options = BATCH_OPTIONS_DEFAULT;
