@@ -82,17 +82,33 @@ static bool is_empty_candidate(const struct partition *p, const struct image_par
 	return false;
 }
 
-/* The partition has a leader, and another in-sync replica that has not withdrawn. */
-static bool has_successor(const struct partition *p, const struct image_partition *metadata)
+/* The other in-sync replicas that have not withdrawn; 0 if the partition has no leader. */
+static unsigned successor_count(const struct partition *p, const struct image_partition *metadata)
 {
+	unsigned count = 0;
+
 	for (uint32_t i = 0; metadata->leader != NO_LEADER && i < metadata->replicas.count; i++) {
 		int32_t id = metadata->replicas.ids[i];
 
 		if (id != p->set->options.node_id && node_list_has(metadata->isr, id) &&
 		    !replica_has_withdrawn(metadata, id))
-			return true;
+			count++;
 	}
-	return false;
+	return count;
+}
+
+/* Whether a full or damaged replica leaves the partition to the others. */
+static bool defers_to_successors(const struct partition *p, const struct image_partition *metadata,
+				 bool is_in_sync)
+{
+	const struct withdrawal *w = p->withdrawal;
+	unsigned count = successor_count(p, metadata);
+
+	/* A damaged replica still stores new records. Taking the ISR below its minimum would stop
+	 * writes, and could leave the unflushed ones to a single broker. */
+	if (!w->is_full && is_in_sync && !w->is_announced && count < p->min_insync)
+		return false;
+	return (w->is_full || w->is_damaged) && count > 0;
 }
 
 static bool can_announce(const struct replica_set *set)
@@ -206,7 +222,7 @@ void withdrawal_review(struct partition *p, const struct image_partition *metada
 	withdrawal_persist(p);
 	withdrawal_announce(p,
 			    w->is_closed || partition_is_incomplete(p) ||
-				    ((w->is_full || w->is_damaged) && has_successor(p, metadata)) ||
+				    defers_to_successors(p, metadata, is_in_sync) ||
 				    (is_empty && has_other_candidate(p, metadata, true)),
 			    is_in_sync);
 	if (w->is_announced || w->is_closed || w->is_full || w->is_damaged || w->is_empty ||

@@ -8,7 +8,8 @@
  *			is opened again, with backoff. The partition may be leaderless meanwhile.
  *	full		An append found no space. It withdraws only in favour of another in-sync
  *			replica, goes on fetching, and returns when there is room or no leader.
- *	damaged		Its log has unreadable ranges. It withdraws like a full one, and returns
+ *	damaged		Its log has unreadable ranges. It withdraws like a full one, unless that
+ *			would take the ISR below min.insync.replicas. It returns
  *			when they are repaired (repair.h) or deleted, or there is no leader.
  *			log_store_damage() carries this state over a restart.
  *	incomplete	Its log ends before offsets that it had committed. As leader it would make
