@@ -20,7 +20,54 @@ struct server_request {
 	int64_t ready_us, left_us; /* when that began; the second one only if r.is_timed */
 };
 
+static inline struct server_request *request_impl(struct request *r)
+{
+	return CONTAINER_OF(r, struct server_request, r);
+}
+
+/* ---- server_request.c ------------------------------------------------------------------------ */
+
+/* conn_ops.frame: decodes the request and calls its handler. */
+void server_conn_frame(struct conn *c, struct slice frame);
 /* Ends the wait of a long poll. */
 void request_abandon(struct server_request *sr);
+void request_free(struct server_request *sr);
+
+/* ---- server_response.c ----------------------------------------------------------------------- */
+
+void request_encode_response(struct server_request *sr);
+/* Responses may be ready: they are sent by the end of this turn of the loop. */
+void server_conn_answer(struct server_conn *sc, int64_t now_us);
+
+/* ---- conn_login.c ---------------------------------------------------------------------------- */
+
+void conn_login_start(struct server_conn *sc);
+void conn_login_stop(struct server_conn *sc);
+/* conn_ops.connected: takes the principal from the client's certificate, if it has one. */
+void server_conn_connected(struct conn *c);
+/* Lifts the limits of an unauthenticated connection if its SASL exchange is complete. */
+void server_conn_logged_in(struct server_conn *sc);
+/* Whether the SASL state admits the request. 0: it may be handled; 1: it has its response; < 0: the
+ * connection must be closed. */
+MUST_USE int request_check_login(struct server_request *sr, struct err *err);
+/* Handles a bare SASL token as a SaslAuthenticate request. Returns 1 or < 0, as above. */
+MUST_USE int request_handle_token(struct server_request *sr, struct err *err);
+
+/* ---- conn_throttle.c ------------------------------------------------------------------------- */
+
+/* Counts the request against its quotas; sets throttle_ms, also in the response. */
+void request_note_quotas(struct server_request *sr);
+/* Reads nothing from the connection for that long. */
+void server_conn_throttle(struct server_conn *sc, int64_t throttle_ms);
+
+/* ---- conn_memory.c --------------------------------------------------------------------------- */
+
+void request_charge(struct server_request *sr);
+void request_set_aside(struct server_request *sr);
+void request_frame_released(struct request *r);
+size_t server_frame_bytes_max(const struct server_shard *s);
+void server_conn_unreserve(struct server_conn *sc);
+bool server_conn_is_short_of_memory(struct conn *c);
+bool server_conn_may_overdraw(const struct server_conn *sc, size_t frame_bytes);
 
 #endif
