@@ -13,12 +13,16 @@
  * Source: FetchManager, DelayedFetch, ReplicaManager.fetchMessages. */
 #include "api/fetch_int.h"
 #include "api/handlers.h"
+#include "base/budget.h"
 #include "config/config.h"
 #include "request/authorize.h"
 #include "request/quotas.h"
 #include "request/topic_list.h"
 
 #include <stdatomic.h>
+
+/* A response with this many bytes of records usually fits into the socket buffers. */
+#define FETCH_PROMPT_BYTES ((size_t)64 * 1024)
 
 static void fetch_begin(struct fetch *f);
 static void fetch_call_parts(struct fetch *f);
@@ -35,6 +39,9 @@ size_t fetch_limit(const struct request *r)
 	if (quotas &&
 	    quota_find(on->image, quota_user(r->principal), r->client_id, QUOTA_FETCH, &quota))
 		limit = MIN(limit, quotas_burst_bytes(quotas, &quota));
+	/* The last fifth of the account is for responses that leave at once. */
+	if (budget_room(BUDGET_CONSUMERS) < budget_held(BUDGET_CONSUMERS) / 4)
+		limit = MIN(limit, FETCH_PROMPT_BYTES);
 	return limit;
 }
 

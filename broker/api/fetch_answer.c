@@ -240,7 +240,6 @@ void fetch_answer(struct fetch *f)
 			request_keep_file(r, read->result.records.file);
 		if (read->copy.buf)
 			request_keep_buf(r, read->copy.buf);
-		fetch_read_uncount_copy(read);
 		if (!session_has_news(s, read) && !fetch_is_full(f->body))
 			continue;
 		if (!previous || !is_same_topic(s, previous, read->partition)) {

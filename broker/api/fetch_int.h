@@ -22,6 +22,7 @@ struct fetch {
 
 	/* any thread: what all parts have found. The wait is over when it reaches `bytes_min`. */
 	_Atomic int64_t bytes_found;
+	_Atomic size_t copied_bytes; /* any thread: of all parts */
 
 	/* the connection's shard */
 	unsigned calls_out;
@@ -55,17 +56,8 @@ static inline size_t fetch_read_bytes(const struct fetch_read *read)
 	return read->copy.data ? read->copy.len : read->result.records.len;
 }
 
-/* The copy no longer counts as the read's. */
-static inline void fetch_read_uncount_copy(const struct fetch_read *read)
-{
-	if (read->copy.buf)
-		atomic_fetch_sub(&read->partition->part->on->broker->copied_bytes,
-				 read->copy.buf->size);
-}
-
 static inline void fetch_read_drop_records(struct fetch_read *read)
 {
-	fetch_read_uncount_copy(read);
 	file_unref(read->result.records.file);
 	slice_unref(&read->copy);
 	read->result.records = (struct file_range){0};

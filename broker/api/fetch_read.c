@@ -16,6 +16,7 @@
  * this shard waits for the disk. Then they are read again from here. */
 #include "api/fetch_int.h"
 #include "api/handlers.h"
+#include "base/budget.h"
 #include "metrics/metrics.h"
 
 #include <stdatomic.h>
@@ -27,6 +28,9 @@
 #define FETCH_COPY_BYTES_MAX (64 * 1024)
 /* unless there is so little of a partition that the system calls are what takes long. */
 #define FETCH_FILE_BYTES_MIN (8 * 1024)
+
+/* One response takes this fraction of the room for copies, since its reader may be slow. */
+#define FETCH_COPY_FRACTION 4
 
 /* With a range that is not cached as much behind it is asked for, up to this: a consumer reads that
  * next. */
@@ -113,16 +117,24 @@ static void read_ahead(struct fetch_part *part, struct fetch_read *read, struct 
 	log_readahead_add(&part->readahead, range, ahead_bytes);
 }
 
-/* The request memory counts a copy only once its response is built, when thousands of other
- * requests may have been read. So copies have a limit of their own, the default budget's size. */
-bool fetch_may_copy(const struct request *r)
+/* How many more bytes of records may be copied for the response. */
+static size_t fetch_copy_allowance(const struct fetch *f)
 {
-	return r->memory_max == 0 ||
-	       atomic_load(&r->shard->broker->copied_bytes) / 2 < r->memory_max;
+	size_t share = budget_room(BUDGET_COPIES) / FETCH_COPY_FRACTION;
+	size_t copied = atomic_load(&f->copied_bytes);
+
+	return share > copied ? share - copied : 0;
+}
+
+/* A part's first batch is copied regardless of the allowance, so that its reader makes progress.
+ * Only consumers wait while the account is exhausted: producers depend on followers. */
+static bool part_may_exceed_allowance(const struct fetch_part *part)
+{
+	return part->bytes == 0 && (part->replica_id >= 0 || budget_room(BUDGET_COPIES) > 0);
 }
 
 /* Few records are copied, many go out from their file, as long as the budgets of memory and of open
- * files allow. If both are used up, a consumer gets no records this time. Records for a stuck
+ * files allow. If both are used up, the response has fewer records. Records for a stuck
  * follower are copied and verified: it has no way to report that they are damaged.
  * False: they are not cached. */
 static bool take_records(struct fetch_part *part, struct fetch_read *read, struct partition *p,
@@ -132,7 +144,8 @@ static bool take_records(struct fetch_part *part, struct fetch_read *read, struc
 	struct file_range range = result->records, uncached = {0};
 	bool is_large =
 		range.len > FETCH_FILE_BYTES_MIN && part->bytes + range.len > FETCH_COPY_BYTES_MAX;
-	bool has_memory = fetch_may_copy(part->session->fetch->request);
+	size_t allowance = fetch_copy_allowance(part->session->fetch);
+	bool has_memory = range.len <= allowance;
 	int rc;
 
 	result->verify_crc = partition_follower_is_stuck(p, part->replica_id,
@@ -145,13 +158,13 @@ static bool take_records(struct fetch_part *part, struct fetch_read *read, struc
 		read_ahead(part, read, &range, MIN(range.len, FETCH_AHEAD_BYTES_MAX));
 		return false;
 	}
-	if (!has_memory && part->replica_id < 0) {
+	if (result->first_batch_bytes > allowance && !part_may_exceed_allowance(part)) {
 		fetch_read_drop_records(read);
 		return true;
 	}
+	result->records.len = MIN(range.len, MAX(allowance, result->first_batch_bytes));
 	rc = partition_read_bytes(p, result, may_block ? NULL : &uncached, &read->copy);
-	if (read->copy.buf)
-		atomic_fetch_add(&part->on->broker->copied_bytes, read->copy.buf->size);
+	atomic_fetch_add(&part->session->fetch->copied_bytes, read->copy.len);
 	if (uncached.file)
 		read_ahead(part, read, &uncached, uncached.len);
 	if (rc < 0)

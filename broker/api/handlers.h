@@ -19,10 +19,8 @@ MUST_USE int request_handle(struct request *r, size_t header_bytes, struct err *
 #include "shard/apis.def"
 
 void handle_fetch(struct request *r);
-/* The most bytes in one answer to this consumer: by fetch.max.bytes, and by its quota. */
+/* The most bytes in one response to this consumer: by fetch.max.bytes, its quota and memory. */
 size_t fetch_limit(const struct request *r);
-/* Whether broker.copied_bytes leaves room to copy records for its response. Any shard. */
-bool fetch_may_copy(const struct request *r);
 void handle_raft(struct request *r); /* api/raft_rpcs.c */
 
 #endif

@@ -15,6 +15,7 @@
  * copies is exhausted, nothing is taken, and the shard tries again after max.wait.ms.
  * Source: SharePartitionManager.java, DelayedShareFetch.java, KafkaApis.scala; KIP-932 */
 #include "api/handlers.h"
+#include "base/budget.h"
 #include "metadata/image.h"
 #include "metrics/metrics.h"
 #include "request/authorize.h"
@@ -230,8 +231,6 @@ static bool item_take(struct share_item *item, int64_t records_max, size_t bytes
 	take->is_unfinished = false;
 	take->uncached = (struct file_range){0};
 	share_partition_take(sp, take);
-	if (take->records.buf)
-		atomic_fetch_add(&part->on->broker->copied_bytes, take->records.buf->size);
 	if (take->uncached.file) {
 		log_attempts_note(&take->attempts, &take->uncached);
 		log_readahead_add(&part->readahead, &take->uncached, 0);
@@ -273,10 +272,11 @@ static bool has_enough(const struct share_part *part)
 static bool part_take(struct share_part *part)
 {
 	int64_t records_left = part->records_max;
-	size_t bytes_left = part->bytes_max;
+	size_t bytes_left =
+		budget_fit(BUDGET_COPIES, part->bytes_max, 1, 2 * part->on->broker->shard_count);
 	bool has_some = false;
 
-	if (!fetch_may_copy(part->fetch->request))
+	if (budget_room(BUDGET_COPIES) == 0)
 		return false;
 	if (part->records_max == 0) {
 		part->sees_records = has_enough(part);
@@ -291,7 +291,7 @@ static bool part_take(struct share_part *part)
 		has_some |= item_take(item, records_left, bytes_left);
 		records_left -= item->take.record_count;
 		bytes_left -= MIN(bytes_left, item->take.records.len);
-		if (has_some && !fetch_may_copy(part->fetch->request))
+		if (has_some && budget_room(BUDGET_COPIES) == 0)
 			break;
 	}
 	return has_some;
@@ -515,10 +515,8 @@ static void share_back(struct shard_call *call)
 	for (struct share_item *item = part->first; item; item = item->next) {
 		struct buf *copy = item->take.records.buf;
 
-		if (!copy)
-			continue;
-		request_keep_buf(f->request, copy); /* which counts it from here on */
-		atomic_fetch_sub(&part->on->broker->copied_bytes, copy->size);
+		if (copy)
+			request_keep_buf(f->request, copy);
 	}
 	if (part->is_fetching)
 		share_stop(f);

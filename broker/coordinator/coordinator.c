@@ -10,6 +10,7 @@
  * long, or when the partition is unloaded, whatever comes first. */
 #include "coordinator/coordinator.h"
 
+#include "base/budget.h"
 #include "base/fault.h"
 #include "base/java_hash.h"
 #include "base/mem.h"
@@ -19,6 +20,9 @@
 #define SAY_PLACE "broker/coordinator"
 /* After a read that failed for lack of descriptors or memory. */
 #define LOAD_RETRY_MS 500
+/* A piece takes this fraction of the room for copies: all shards may load at once. */
+#define LOAD_FRACTION 16
+#define LOAD_BYTES_MIN ((size_t)64 * 1024)
 
 int32_t coordinator_partition(struct str id, int32_t count)
 {
@@ -71,7 +75,8 @@ static int load_piece(struct coordinator_partition *p, struct err *err)
 	struct coordinator *c = p->coordinator;
 	struct partition *replica = coordinator_replica(p);
 	struct read_options options = {
-		.bytes_max = c->settings.load_bytes,
+		.bytes_max = budget_fit(BUDGET_COPIES, c->settings.load_bytes, LOAD_BYTES_MIN,
+					LOAD_FRACTION),
 		.whole_first_batch = true,
 		.isolation = READ_LOG_END,
 		.leader_epoch = -1,

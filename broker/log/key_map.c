@@ -1,5 +1,6 @@
 #include "key_map.h"
 
+#include "base/budget.h"
 #include "base/mem.h"
 
 #define SLOTS_MIN 16
@@ -15,6 +16,7 @@ void key_map_init(struct key_map *m, const struct key_map_options *options)
 	};
 	m->count_max =
 		MIN((size_t)((double)m->slot_count * options->load_factor), m->slot_count - 1);
+	budget_charge(BUDGET_BACKGROUND, m->slot_count * sizeof(*m->slots));
 	m->slots = xcalloc(m->slot_count, sizeof(*m->slots));
 	memcpy(m->seed, options->seed, sizeof(m->seed));
 }
@@ -22,6 +24,7 @@ void key_map_init(struct key_map *m, const struct key_map_options *options)
 void key_map_fini(struct key_map *m)
 {
 	free(m->slots);
+	budget_release(BUDGET_BACKGROUND, m->slot_count * sizeof(*m->slots));
 	*m = (struct key_map){0};
 }
 

@@ -1,4 +1,5 @@
 /* Reading: from an offset to a range of a segment's file, without touching the records. */
+#include "base/budget.h"
 #include "base/err.h"
 #include "base/fault.h"
 #include "base/mem.h"
@@ -172,6 +173,22 @@ static int range_damaged(struct log *log, const struct file_range *range, struct
 	return err_set(err, E_CORRUPT, "%s: a segment is damaged", log->name);
 }
 
+static void copy_free(struct buf *copy)
+{
+	budget_release(BUDGET_COPIES, copy->size);
+	free(copy);
+}
+
+/* A buffer that is charged to the memory budget for as long as it is referenced. */
+static struct buf *copy_new(size_t len)
+{
+	struct buf *copy = buf_new(len);
+
+	budget_charge(BUDGET_COPIES, len);
+	copy->release = copy_free;
+	return copy;
+}
+
 static int read_range(struct log *log, struct file_range *range, bool verify_crc,
 		      struct file_range *uncached, struct slice *out, struct err *err)
 {
@@ -186,7 +203,7 @@ static int read_range(struct log *log, struct file_range *range, bool verify_crc
 	/* At the end of the log there is none. */
 	if (!log->is_offline && range->file == log_active(log)->file.ref)
 		len = MIN(len, (size_t)(log_active(log)->size_bytes - range->pos));
-	buf = buf_new(len);
+	buf = copy_new(len);
 	n = pool_read(log->pool, range->file, buf->data, len, range->pos, uncached);
 	if (n >= 0) {
 		*out = slice_of(buf, 0, MIN((size_t)n, range->len));

@@ -4,8 +4,9 @@
  * that owns it, and a shard may clean several. Who finds that others clean enough looks again soon;
  * who has just cleaned a log then lets it go first.
  *
- * The rounds share options.cleaner_memory_max equally. A round whose key map fills up compacts the
- * log up to that offset, and the next one continues from there. */
+ * A round's key map is sized by the room in the memory budget. If it fills up, the round compacts
+ * the log up to that offset, and the next one continues from there. */
+#include "base/budget.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "replica/withdrawal.h"
@@ -17,9 +18,9 @@
 #define STEP_PART 10
 #define STEP_BYTES_MIN (256 * 1024)
 #define STEP_BYTES_MAX (16 * 1024 * 1024)
-/* A round's allowance for reading, decompressing and rebuilding batches of the default size. */
-#define ROUND_BUFFER_BYTES ((int64_t)4 * 1024 * 1024)
-#define KEY_MAP_BYTES_MIN ((int64_t)1024 * 1024)
+/* A second round starts only with this much room, for its key map and its batches. */
+#define ROUND_ROOM_BYTES ((size_t)4 * 1024 * 1024)
+#define KEY_MAP_BYTES_MIN ((size_t)1024 * 1024)
 
 /* A log that is being cleaned. */
 struct cleaning {
@@ -31,27 +32,22 @@ struct cleaning {
 
 /* ---- Memory ---------------------------------------------------------------------------------- */
 
-static int64_t clean_memory_max(const struct replica_set *set)
-{
-	return set->options.cleaner_memory_max > 0 ? set->options.cleaner_memory_max : INT64_MAX;
-}
-
 /* How many rounds may run at a time, on all shards together. */
 static int64_t clean_rounds_max(const struct replica_set *set)
 {
-	int64_t affordable = clean_memory_max(set) / (ROUND_BUFFER_BYTES + KEY_MAP_BYTES_MIN);
-
-	return MIN(config_i64(set->config, CONFIG_LOG_CLEANER_THREADS), MAX(affordable, 1));
+	if (budget_room(BUDGET_BACKGROUND) < ROUND_ROOM_BYTES)
+		return 1;
+	return config_i64(set->config, CONFIG_LOG_CLEANER_THREADS);
 }
 
-/* The size of one round's key map. */
+/* The size of one round's key map. It is held for long, so the maps leave some of the room. */
 static size_t clean_key_map_bytes(const struct replica_set *set)
 {
-	int64_t rounds = clean_rounds_max(set);
+	int64_t rounds = config_i64(set->config, CONFIG_LOG_CLEANER_THREADS);
 	int64_t wanted = config_i64(set->config, CONFIG_LOG_CLEANER_DEDUPE_BUFFER_SIZE) / rounds;
-	int64_t affordable = clean_memory_max(set) / rounds - ROUND_BUFFER_BYTES;
 
-	return (size_t)MIN(wanted, MAX(affordable, KEY_MAP_BYTES_MIN));
+	return budget_fit(BUDGET_BACKGROUND, (size_t)wanted, KEY_MAP_BYTES_MIN,
+			  (unsigned)rounds + 1);
 }
 
 /* ---- Whose turn it is ------------------------------------------------------------------------ */

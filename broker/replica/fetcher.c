@@ -53,6 +53,7 @@ static void fetcher_disconnect(struct fetcher *f)
 	if (f->is_busy)
 		channel_cancel(&f->request);
 	f->is_busy = false;
+	fetcher_unreserve(f);
 	channel_free(f->channel);
 	f->channel = NULL;
 	free(f->host);
@@ -325,6 +326,7 @@ static void fetcher_answered(struct channel_request *rq, int rc, const struct er
 		fetcher_take_list_offsets(f, rq->response);
 	}
 	replica_set_leave(set);
+	fetcher_unreserve(f);
 	fetcher_turn(f);
 }
 

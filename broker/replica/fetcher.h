@@ -55,6 +55,7 @@ struct fetcher {
 	struct channel_request request;
 	bool is_busy;
 	struct arena arena; /* of its body */
+	size_t reserved_bytes; /* of the memory budget, for its response */
 	int64_t sent_ms;
 	double interval_ms;  /* between requests: the average of about the last eight */
 	bool has_news;       /* partitions came that it does not ask for */
@@ -97,6 +98,8 @@ void follow_delay(struct partition *p);
 /* The body of the next Fetch in f->arena, or NULL if there is nothing to ask; then *wait_ms is set
  * to when there may be (INT64_MAX: when somebody says so). */
 struct fetch_request *fetcher_fetch(struct fetcher *f, int64_t *wait_ms);
+/* Releases the memory that fetcher_fetch() has reserved for the response. */
+void fetcher_unreserve(struct fetcher *f);
 /* ListOffsets for those out of range, or NULL: there are none. */
 struct list_offsets_request *fetcher_list_offsets(struct fetcher *f);
 /* The versions that the finalized metadata.version allows. */

@@ -1,8 +1,12 @@
 /* What a fetcher asks its leader for. */
+#include "base/budget.h"
 #include "base/mem.h"
 #include "metadata/features.h"
 #include "replica/fetcher.h"
 #include "wire/codec.h"
+
+/* A follower never waits for memory: it would drop out of the ISR. */
+#define RESPONSE_BYTES_MIN ((size_t)64 * 1024)
 
 /* ---- Versions: the finalized metadata.version says them, not what the two nodes could do -------
  */
@@ -207,6 +211,31 @@ static unsigned fetcher_changed_count(const struct fetcher *f)
 	return count;
 }
 
+/* Lowers the request's max_bytes to this fetcher's share of the memory budget. */
+static void fetcher_reserve(struct fetcher *f, struct fetch_request *request)
+{
+	const struct replica_set *set = f->set;
+	size_t partition_bytes = (size_t)config_i32(set->config, CONFIG_REPLICA_FETCH_MAX_BYTES);
+	unsigned sharer_count = 1; /* leaves room for another one */
+	size_t bytes;
+
+	assert(f->reserved_bytes == 0);
+	/* Other shards follow about as many leaders. */
+	for (const struct list_node *n = set->fetchers.next; n != &set->fetchers; n = n->next)
+		sharer_count += MAX(set->options.set_count, 1u);
+	bytes = budget_fit(BUDGET_FETCHERS, (size_t)request->max_bytes, RESPONSE_BYTES_MIN,
+			   sharer_count);
+	request->max_bytes = (int32_t)bytes;
+	f->reserved_bytes = MIN(bytes, f->asked_count * partition_bytes);
+	budget_charge(BUDGET_FETCHERS, f->reserved_bytes);
+}
+
+void fetcher_unreserve(struct fetcher *f)
+{
+	budget_release(BUDGET_FETCHERS, f->reserved_bytes);
+	f->reserved_bytes = 0;
+}
+
 struct fetch_request *fetcher_fetch(struct fetcher *f, int64_t *wait_ms)
 {
 	struct fetch_request *request = fetch_new(f);
@@ -238,6 +267,7 @@ struct fetch_request *fetcher_fetch(struct fetcher *f, int64_t *wait_ms)
 	if (f->session_epoch != 0)
 		fetch_forget(f, request);
 	f->forgotten_count = 0;
+	fetcher_reserve(f, request);
 	return request;
 }
 

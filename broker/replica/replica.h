@@ -52,8 +52,6 @@ struct replica_options {
 	const struct config *config; /* takes its own reference */
 	/* How many sets share what the configs give to the log cleaner; 0: it is this one's. */
 	unsigned set_count;
-	/* The memory that all sets together may use for compaction; 0: no limit. */
-	int64_t cleaner_memory_max;
 	/* How many new partitions are opened together; 0: as many as seems right. */
 	unsigned opened_at_once;
 	/* One shard removes the directories of deleted partitions when their delay is over. */

@@ -84,7 +84,6 @@ void request_keep_buf(struct request *r, struct buf *buf)
 {
 	request_keep(r)->buf = buf;
 	r->kept_bytes += buf->size;
-	atomic_fetch_add(&r->shard->broker->copied_bytes, buf->size);
 }
 
 void request_release_frame(struct request *r)
@@ -103,8 +102,6 @@ void request_release_kept(struct request *r)
 		file_unref(keep->file);
 		buf_unref(keep->buf);
 	}
-	if (r->kept_bytes > 0)
-		atomic_fetch_sub(&r->shard->broker->copied_bytes, r->kept_bytes);
 	r->keeps = NULL;
 	r->kept_bytes = 0;
 }

@@ -127,7 +127,7 @@ bool request_is_too_large(struct request *r, size_t bytes);
 
 /* Keeps `file` (takes one reference) until the response has left: for file ranges in it. */
 void request_keep_file(struct request *r, struct file_ref *file);
-/* Keeps a buffer (takes one reference) until the response has left; it counts as copied_bytes. */
+/* Keeps a buffer (takes one reference) until the response has left. */
 void request_keep_buf(struct request *r, struct buf *buf);
 
 /* Frees the received bytes before the response is ready. No shard may read strings or records of

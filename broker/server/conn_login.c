@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "server/conn_count.h"
+#include "server/conn_memory.h"
 #include "server/server_int.h"
 #include "server/server_request.h"
 
@@ -145,6 +146,6 @@ void server_conn_logged_in(struct server_conn *sc)
 	sc->principal = sasl_session_principal(sc->sasl);
 	if (!sc->principal)
 		return;
-	sc->conn.frame_bytes_max = server_frame_bytes_max(sc->shard);
+	sc->conn.frame_bytes_max = conn_memory_frame_bytes_max(sc->shard);
 	shard_timer_stop(&sc->shard->shard, &sc->login_timer);
 }

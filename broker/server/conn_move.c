@@ -9,7 +9,7 @@
 
 #include "base/say.h"
 #include "server/conn_count.h"
-#include "server/request_memory.h"
+#include "server/conn_memory.h"
 
 #define SAY_PLACE "broker/conn"
 
@@ -51,7 +51,7 @@ static void conn_moved(struct task *task, struct shard *on)
 	sc->move.to = NULL;
 	if (conn_join(&sc->conn, &s->loop, &err) < 0) {
 		say_warn("connection of %s lost: %s", sc->client_host, err_message(&err));
-		request_memory_give_back(s->server, sc->reserved_bytes);
+		conn_memory_unreserve(sc);
 		conn_count_closed(sc);
 		server_conn_free(sc);
 		return;

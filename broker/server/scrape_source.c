@@ -1,4 +1,5 @@
 /* Shows the server's connections, shards and state to the metrics exporter. */
+#include "base/budget.h"
 #include "exporter/scrape.h"
 #include "server/server_int.h"
 
@@ -16,8 +17,8 @@ static struct scrape_process process(const struct broker *broker)
 	return (struct scrape_process){
 		.state = atomic_load(&server->state),
 		.offline_dir_count = __builtin_popcount(atomic_load(&server->dirs_offline)),
-		.memory_bytes = atomic_load(&server->memory_bytes),
-		.memory_max = server->memory_max,
+		.memory_bytes = (int64_t)budget_held(BUDGET_CLIENTS),
+		.memory_max = (int64_t)(budget_held(BUDGET_CLIENTS) + budget_room(BUDGET_CLIENTS)),
 	};
 }
 

@@ -13,7 +13,7 @@
 #include "security/authorizer.h"
 #include "security/login_tokens.h"
 #include "server/descriptors.h"
-#include "server/request_memory.h"
+#include "server/memory_limit.h"
 #include "share/coordinator.h"
 #include "txn/txn.h"
 
@@ -287,7 +287,6 @@ static void shard_open(struct server_shard *s, struct server *server)
 		.has_moved = &server->has_moved,
 		.cleaned = server_replica_cleaned,
 		.set_count = server->broker.shard_count - 1,
-		.cleaner_memory_max = server->cleaner_memory_max,
 	};
 
 	s->shard.config = config_ref(server->config);
@@ -312,7 +311,7 @@ static int server_init_shards(struct server *server, struct err *err)
 	unsigned count = (unsigned)config_i64(server->config, CONFIG_KAVKA_SHARDS);
 
 	if (count == 0)
-		count = uv_available_parallelism();
+		count = memory_limit_shard_count(uv_available_parallelism());
 	count++; /* and the control plane's */
 	server->broker.quotas =
 		quotas_new((unsigned)config_i64(server->config, CONFIG_QUOTA_WINDOW_NUM),
@@ -518,7 +517,7 @@ int server_run(const struct server_options *options, struct err *err)
 	atomic_store(&server.state, SERVER_STARTING);
 	server.broker.node_id = config_node_id(server.config);
 	server.broker.started_ms = clock_wall_ms();
-	request_memory_init(&server);
+	memory_limit_apply(&server);
 	rc = server_start(&server, options, err);
 	if (rc == 0 && !stop_is_asked())
 		server_ready_line(&server);

@@ -5,17 +5,13 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "server/conn_count.h"
-#include "server/request_memory.h"
+#include "server/conn_memory.h"
 #include "server/server_int.h"
 #include "server/server_request.h"
 
 #include <stdio.h>
 
 #define SAY_PLACE "broker/conn"
-
-/* Request memory that is reserved beside each frame. Most requests and their responses fit, and
- * need no second access to the shared counter. */
-#define REQUEST_OVERHEAD_BYTES 8192
 
 unsigned server_conn_ready_count(const struct server_conn *sc)
 {
@@ -109,7 +105,7 @@ void server_conn_close(struct server_conn *sc)
 
 		w->closed(w);
 	}
-	server_conn_unreserve(sc);
+	conn_memory_unreserve(sc);
 	list_remove(&sc->link);
 	sc->shard->shard.conn_count--;
 	conn_count_closed(sc);
@@ -141,23 +137,17 @@ static bool server_conn_reserve(struct conn *c, size_t frame_bytes)
 {
 	struct server_conn *sc = c->owner;
 
-	assert(sc->reserved_bytes == 0);
-	if (server_conn_is_busy(sc) || (request_memory_is_short(sc->shard->server) &&
-					!server_conn_may_overdraw(sc, frame_bytes))) {
-		sc->is_paused = true;
-		return false;
-	}
-	sc->reserved_bytes = frame_bytes + REQUEST_OVERHEAD_BYTES;
-	sc->reserved_ms = c->last_active_ms;
-	request_memory_take(sc->shard->server, sc->reserved_bytes);
-	return true;
+	if (!server_conn_is_busy(sc) && conn_memory_reserve(sc, frame_bytes))
+		return true;
+	sc->is_paused = true;
+	return false;
 }
 
 static const struct conn_ops server_conn_ops = {
 	.connected = server_conn_connected,
 	.frame = server_conn_frame,
 	.reserve = server_conn_reserve,
-	.is_short_of_memory = server_conn_is_short_of_memory,
+	.is_short_of_memory = conn_memory_is_short,
 	.drained = server_conn_drained,
 	.closed = server_conn_closed,
 	.freed = server_conn_freed,
@@ -178,7 +168,7 @@ void server_conn_accept(struct server_shard *s, const struct listener_ctx *liste
 	sc->admission = admission;
 	arena_init(&sc->arena);
 	sc->conn.owner = sc;
-	sc->conn.frame_bytes_max = server_frame_bytes_max(s);
+	sc->conn.frame_bytes_max = conn_memory_frame_bytes_max(s);
 	if (listener->sasl) {
 		sc->sasl = sasl_session_new(listener->sasl);
 		sc->conn.frame_bytes_max =

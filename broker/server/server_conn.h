@@ -3,6 +3,7 @@
 #ifndef KAVKA_BROKER_SERVER_SERVER_CONN_H
 #define KAVKA_BROKER_SERVER_SERVER_CONN_H
 
+#include "base/budget.h"
 #include "net/conn.h"
 #include "request/request.h"
 #include "security/sasl_session.h"
@@ -16,18 +17,19 @@
 /* Response bytes queued for a peer that does not read; no further request is read above. */
 #define CONN_OUT_BYTES_MAX (64 * 1024 * 1024)
 
-/* While request memory is short, a peer that holds some and makes no progress is closed after this
+/* A peer that holds memory of an exhausted account and makes no progress is closed after this
  * time instead of connections.max.idle.ms. */
 #define CONN_STALL_MS 10000
-/* A request or response that holds more than this must then be transferred whole in that time. */
+/* A request or response that holds more than this must then be transferred whole in that time;
+ * of a Fetch response, this many bytes in each such period. */
 #define CONN_SLOW_BYTES_MAX ((size_t)256 * 1024)
 
 /* Who is at the other end, judging by the first request after ApiVersions and SASL. */
 enum conn_peer {
 	CONN_PEER_UNKNOWN,
 	CONN_PEER_CLIENT,
-	/* A broker or controller. Clients wait for its requests, so it may overdraw the request
-	 * memory, and is never closed for file descriptors. */
+	/* A broker or controller. Clients wait for its requests, so it has its own memory
+	 * account, and is never closed for file descriptors. */
 	CONN_PEER_NODE,
 };
 
@@ -56,7 +58,10 @@ struct server_conn {
 	struct list_node watchers; /* struct conn_watcher: told when it closes */
 	unsigned request_count;
 	enum conn_peer peer;
-	size_t reserved_bytes; /* request memory held for the frame that is being received */
+	bool has_produced;
+	bool is_consuming; /* its last request was a fetch, and it has never produced */
+	enum budget_account reserved_account;
+	size_t reserved_bytes; /* charged for the frame that is being received */
 	int64_t reserved_ms;   /* since when it has been received without a pause */
 	bool is_paused;
 	bool is_throttled;           /* by a quota: nothing is read until the timer fires */
@@ -129,8 +134,5 @@ bool conn_may_move(const struct server_conn *sc);
 void conn_move_decide(struct server_conn *sc, const struct request *r);
 /* It goes if it is quiet; then it is another shard's. */
 void conn_move_now(struct server_conn *sc);
-
-/* Goes on reading on connections that waited for request memory. */
-void server_conn_memory_freed(struct server_shard *s);
 
 #endif

@@ -47,15 +47,11 @@ struct server {
 	unsigned controller_endpoint_count;
 	struct arena arena; /* what the fixed part points to */
 	int64_t started_ms;
-	int64_t memory_max; /* request_memory.h */
 	size_t request_memory_max; /* of one request; 0: no limit */
 	int64_t conn_memory_max;   /* for connections, apart from their requests */
-	int64_t cleaner_memory_max; /* for compaction, on all shards together */
 	struct http *http;  /* NULL: no HTTP port */
 
 	/* any thread, atomic */
-	_Atomic int64_t memory_bytes;
-	_Atomic size_t set_aside_bytes;
 	_Atomic int state;             /* enum server_state; shard 0 changes it */
 	_Atomic bool is_ready;
 	_Atomic unsigned dirs_offline; /* a bit for each log directory */

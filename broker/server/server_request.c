@@ -7,7 +7,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "server/conn_count.h"
-#include "server/request_memory.h"
+#include "server/conn_memory.h"
 #include "server/server_int.h"
 
 #define SAY_PLACE "broker/conn"
@@ -31,7 +31,7 @@ void request_free(struct server_request *sr)
 
 	list_remove(&sr->link);
 	atomic_fetch_sub(&shard_impl(sr->r.shard)->server->requests_live, 1);
-	request_memory_give_back(shard_impl(sr->r.shard)->server, sr->memory_bytes);
+	budget_release(sr->account, sr->memory_bytes);
 	request_release_kept(&sr->r);
 	out_fini(&sr->out);
 	slice_unref(&sr->r.frame);
@@ -65,8 +65,6 @@ static void request_finished(struct request *r)
 	struct server_request *sr = request_impl(r);
 
 	sr->is_finished = true;
-	if (sr->is_set_aside)
-		request_memory_put_back(shard_impl(r->shard)->server, sr->memory_bytes);
 	sr->ready_us = clock_mono_us();
 	request_count(r, sr->ready_us);
 	request_note_quotas(sr);
@@ -83,7 +81,7 @@ static void request_finished(struct request *r)
 	/* Its frame may pin a whole read buffer for as long as the response is unsent. */
 	if (r->api->key == API_PRODUCE && r->frame.buf && r->frame.len >= CONN_COPY_BYTES)
 		request_release_frame(r);
-	request_charge(sr);
+	conn_memory_request_finished(sr);
 	if (r->delay_ms > 0)
 		sr->conn->holds_answers = true;
 	if (MAX(sr->throttle_ms, r->delay_ms) > 0)
@@ -164,7 +162,8 @@ static struct server_request *request_new(struct server_conn *sc, struct slice f
 	sr->r.received_us = clock_mono_us();
 	sr->conn = sc;
 	sr->r.finished = request_finished;
-	sr->r.frame_released = request_frame_released;
+	sr->r.frame_released = conn_memory_frame_released;
+	sr->account = sc->reserved_account;
 	sr->memory_bytes = sc->reserved_bytes;
 	sc->reserved_bytes = 0;
 	atomic_fetch_add(&sc->shard->server->requests_live, 1);
@@ -189,7 +188,7 @@ void server_conn_frame(struct conn *c, struct slice frame)
 
 	if (sc->holds_answers) {
 		slice_unref(&frame); /* behind a login that has failed */
-		server_conn_unreserve(sc);
+		conn_memory_unreserve(sc);
 		return;
 	}
 	/* A request that waits must not pin a much larger buffer. A Produce releases its frame. */
@@ -211,13 +210,12 @@ void server_conn_frame(struct conn *c, struct slice frame)
 		server_conn_close(sc);
 		return;
 	}
-	request_charge(sr);
-	request_set_aside(sr);
 	if (sc->peer == CONN_PEER_UNKNOWN && sr->r.body) {
 		sc->peer = conn_peer_of(&sr->r);
 		if (sc->peer == CONN_PEER_NODE)
 			admission_note_node(sc->admission);
 	}
+	conn_memory_request_started(sr);
 	if (sc->sasl && !sc->principal)
 		server_conn_logged_in(sc);
 }

@@ -11,11 +11,12 @@ struct server_request {
 	struct out out;           /* the encoded response, without the external parts */
 	struct frame_out frame_out;
 	bool is_bare_token;  /* of SASL: no request is around it, nor a response */
-	size_t memory_bytes; /* what it holds of the broker's request memory */
+	size_t memory_bytes; /* charged to `account` */
+	enum budget_account account;
+	uint64_t ready_bytes_out; /* the connection's bytes_out when the response was ready */
 	int64_t throttle_ms; /* what the answer says */
 	bool is_finished;    /* encoded (or there is nothing to send) */
 	bool is_sending;
-	bool is_set_aside;         /* memory_bytes are outside the budget until it is finished */
 	bool is_abandoned;         /* r.abandoned was called */
 	int64_t ready_us, left_us; /* when that began; the second one only if r.is_timed */
 };
@@ -59,15 +60,5 @@ MUST_USE int request_handle_token(struct server_request *sr, struct err *err);
 void request_note_quotas(struct server_request *sr);
 /* Reads nothing from the connection for that long. */
 void server_conn_throttle(struct server_conn *sc, int64_t throttle_ms);
-
-/* ---- conn_memory.c --------------------------------------------------------------------------- */
-
-void request_charge(struct server_request *sr);
-void request_set_aside(struct server_request *sr);
-void request_frame_released(struct request *r);
-size_t server_frame_bytes_max(const struct server_shard *s);
-void server_conn_unreserve(struct server_conn *sc);
-bool server_conn_is_short_of_memory(struct conn *c);
-bool server_conn_may_overdraw(const struct server_conn *sc, size_t frame_bytes);
 
 #endif

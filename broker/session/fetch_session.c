@@ -1,5 +1,6 @@
 #include "session/fetch_session.h"
 
+#include "base/budget.h"
 #include "base/mem.h"
 
 struct fetch_sessions {
@@ -203,6 +204,7 @@ static void session_forget(struct fetch_session *s, struct fetch_partition *p)
 	list_push_back(&p->part->forgotten, &p->update);
 	p->part->partition_count--;
 	s->bytes -= p->bytes;
+	budget_release(BUDGET_CACHES, p->bytes);
 }
 
 struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid topic_id,
@@ -226,6 +228,7 @@ struct fetch_partition *fetch_session_ask(struct fetch_session *s, struct uuid t
 		p = xcalloc(1, bytes);
 		p->bytes = (uint32_t)bytes;
 		s->bytes += bytes;
+		budget_charge(BUDGET_CACHES, bytes);
 		memcpy(p->key, key, key_len);
 		p->topic_id = topic_id;
 		p->index = asked->partition;
@@ -284,6 +287,7 @@ static void session_free(struct fetch_session *s)
 			fetch_part_free_forgotten(s->parts[i]);
 		free(s->parts[i]);
 	}
+	budget_release(BUDGET_CACHES, s->bytes);
 	free(s->parts);
 	map_fini(&s->partitions);
 	free(s);

@@ -69,8 +69,6 @@ struct broker {
 	_Atomic int16_t kraft_version;
 	/* any thread, atomic: what the active controller supports, see control_versions() */
 	_Atomic uint32_t controller_versions[SHARD_APIS];
-	/* any thread, atomic: records that were copied for responses which have not left yet */
-	_Atomic size_t copied_bytes;
 	/* any thread, atomic: the shutdown has begun */
 	_Atomic bool is_stopping;
 	/* any thread, atomic: see server/login_probe.h */

@@ -4,10 +4,11 @@
  * that waits for the rest of a frame holds no more than about what it has sent.
  *
  * When the owner refuses a frame, the bytes from there on become the backlog, which is sliced
- * before anything else is read. The owner does not account for it and may refuse the frame for
- * long, so reads become small when the backlogs of all connections hold too much. */
+ * before anything else is read. The owner may refuse the frame for long, so backlogs are charged to
+ * the memory budget, and reads become small while their account is exhausted. */
 #include "net/conn_int.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/mem.h"
 
@@ -25,11 +26,6 @@
  * have up to 1 MiB. */
 #define SPARE_COUNT 4
 #define SPARE_BYTES_MAX (1100 * 1024)
-/* Once all backlogs together hold this much, a new one has about CONN_COPY_BYTES at most. */
-#define BACKLOG_BYTES_MAX ((size_t)8 * 1024 * 1024)
-
-/* Of the whole process, because a connection takes its backlog along to another thread. */
-static atomic_size_t backlog_bytes;
 
 static _Thread_local struct {
 	struct buf *buf;
@@ -41,17 +37,25 @@ static _Thread_local struct {
 /* ---- Buffers of large frames: to map and clear one costs as much as to receive the frame ------
  */
 
+static void spare_free(struct buf *b)
+{
+	if (b)
+		budget_release(BUDGET_CACHES, b->size);
+	free(b);
+}
+
 /* The last reference of one is gone. The smallest makes room for it. */
 static void spare_put(struct buf *b)
 {
 	unsigned at = 0;
 
 	b->release = NULL;
-	if (shared.conn_count == 0 || (shared.spares[0] && shared.spares[0]->size >= b->size)) {
+	if (shared.conn_count == 0 || (shared.spares[0] && shared.spares[0]->size >= b->size) ||
+	    !budget_try_cache(b->size)) {
 		free(b);
 		return;
 	}
-	free(shared.spares[0]);
+	spare_free(shared.spares[0]);
 	for (; at + 1 < SPARE_COUNT; at++) {
 		if (shared.spares[at + 1] && shared.spares[at + 1]->size >= b->size)
 			break;
@@ -69,6 +73,7 @@ static struct buf *spare_take(size_t size)
 		return NULL;
 	memmove(shared.spares + 1, shared.spares, (SPARE_COUNT - 1) * sizeof(struct buf *));
 	shared.spares[0] = NULL;
+	budget_release(BUDGET_CACHES, b->size);
 	atomic_store_explicit(&b->ref_count, 1, memory_order_relaxed);
 	return b;
 }
@@ -76,7 +81,7 @@ static struct buf *spare_take(size_t size)
 static void spares_free(void)
 {
 	for (unsigned i = 0; i < SPARE_COUNT; i++) {
-		free(shared.spares[i]);
+		spare_free(shared.spares[i]);
 		shared.spares[i] = NULL;
 	}
 }
@@ -85,7 +90,7 @@ static void spares_free(void)
 
 static void backlog_free(struct buf *b)
 {
-	atomic_fetch_sub_explicit(&backlog_bytes, b->size, memory_order_relaxed);
+	budget_release(BUDGET_WAITING, b->size);
 	free(b);
 }
 
@@ -94,13 +99,8 @@ static struct slice backlog_new(const uint8_t *data, size_t len)
 	struct slice backlog = slice_copy(data, len);
 
 	backlog.buf->release = backlog_free;
-	atomic_fetch_add_explicit(&backlog_bytes, backlog.buf->size, memory_order_relaxed);
+	budget_charge(BUDGET_WAITING, backlog.buf->size);
 	return backlog;
-}
-
-static bool backlogs_are_full(void)
-{
-	return atomic_load_explicit(&backlog_bytes, memory_order_relaxed) >= BACKLOG_BYTES_MAX;
 }
 
 /* ---- Life ------------------------------------------------------------------------------------ */
@@ -330,7 +330,7 @@ static struct iovec conn_in_shared_room(struct conn_impl *ci, size_t frame_room)
 	/* What follows a large frame is the start of another, which would be copied. */
 	if (frame_room && ci->frame_size > FRAME_LARGE_BYTES)
 		len = FRAME_START_BYTES;
-	if ((ops->reserve && backlogs_are_full()) ||
+	if ((ops->reserve && budget_room(BUDGET_WAITING) == 0) ||
 	    (ops->is_short_of_memory && ops->is_short_of_memory(ci->conn)))
 		len = CONN_COPY_BYTES;
 	return (struct iovec){shared.buf->data + pos, len};

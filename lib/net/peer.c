@@ -14,6 +14,7 @@
 #define SAY_PLACE "net/peer"
 #include "net/peer_int.h"
 
+#include "base/budget.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/mem.h"
@@ -351,7 +352,7 @@ static void peer_dial_done(void *ctx, int fd, const struct err *why)
 	pc->peer = p;
 	pc->is_handshaking = p->options->tls != NULL;
 	pc->conn.owner = pc;
-	pc->conn.frame_bytes_max = RESPONSE_FRAME_BYTES_MAX;
+	pc->conn.frame_bytes_max = MIN((size_t)RESPONSE_FRAME_BYTES_MAX, budget_size());
 	if (conn_connect(&pc->conn, p->timer.loop, &peer_conn_ops, fd, p->options->tls, p->host,
 			 &err) < 0) {
 		free(pc);

@@ -6,6 +6,7 @@
 
 #include <cmocka.h>
 
+#include "base/budget.h"
 #include "unit/broker/api/fetches.h"
 
 static void test_every_version_and_shard(void **state)
@@ -126,20 +127,21 @@ static void test_copies_of_waiting_fetches_are_limited(void **state)
 	struct call *calls[20];
 	struct fetch_call f;
 
-	n->request_memory_max = 50000;
+	budget_init(&(struct budget_options){.bytes = 480000});
 	append(n, 0, 1, 30000);
 	fetch_init(&f, 500, 1 << 20);
 	f.body.session_epoch = -1;
 	fetch_add(&f, 0, 0);
 	for (unsigned i = 0; i < ARRAY_LEN(calls); i++)
 		calls[i] = call_start(n, i % 3, API_FETCH, 12, &f.body);
-	assert_in_range(n->broker.copied_bytes, 100000, 140000);
+	assert_in_range(budget_held(BUDGET_COPIES), 100000, 140000);
 	node_wait(n, 1000);
 	for (unsigned i = 0; i < ARRAY_LEN(calls); i++) {
 		assert_int_equal(count_records(answer(calls[i], 0), 0), 1);
 		call_free(calls[i]);
 	}
-	assert_int_equal(n->broker.copied_bytes, 0);
+	assert_int_equal(budget_held(BUDGET_COPIES), 0);
+	budget_init(&(struct budget_options){0});
 }
 
 /* ---- Waiting ------------------------------------------------------------------------------- */

@@ -10,6 +10,7 @@
 #define WORLD_HAS_CHANNELS
 #include "unit/broker/api/node.h"
 
+#include "base/budget.h"
 #include "session/share_session.h"
 #include "share/coordinator.h"
 #include "share/dead_letters.h"
@@ -204,7 +205,7 @@ static int teardown(void **state UNUSED)
 	}
 	while (call_count > 0)
 		call_free(calls[--call_count]);
-	assert_int_equal(node.broker.copied_bytes, 0);
+	assert_int_equal(budget_held(BUDGET_COPIES), 0);
 	node_fini(&node);
 	return 0;
 }
@@ -1103,13 +1104,11 @@ static void no_records_are_acquired_while_copies_fill_the_memory(void **state UN
 
 	start_from_earliest(&s);
 	produce(0, 3);
-	node.request_memory_max = 1 << 20;
-	node.broker.copied_bytes = 2 << 20;
+	budget_charge(BUDGET_COPIES, budget_size());
 	assert_string_equal(fetch(&s), "");
 	assert_int_equal(s.error, KERR_NONE);
-	node.broker.copied_bytes = 0;
+	budget_release(BUDGET_COPIES, budget_size());
 	assert_string_equal(fetch(&s), "0:0-2");
-	node.request_memory_max = 0;
 }
 
 static void delayed_refusal_ends_with_its_connection(void **state UNUSED)

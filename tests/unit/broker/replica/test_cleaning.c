@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "base/budget.h"
 #include "replica/replica_int.h"
 #include "unit/broker/replica/world.h"
 
@@ -157,7 +158,7 @@ static void test_rounds_share_the_memory_and_still_finish(void **state)
 	world_topic_config(w, "keyed", "min.cleanable.dirty.ratio", "0");
 	world_apply(w);
 	many_keys(w, key_count);
-	w->set->options.cleaner_memory_max = 10 * MIB;
+	budget_init(&(struct budget_options){.bytes = 21 * MIB / 2});
 	set_threads(w, "log.cleaner.threads=4");
 	tick(w, 10);
 	assert_int_equal(work_count, 2);
@@ -165,6 +166,8 @@ static void test_rounds_share_the_memory_and_still_finish(void **state)
 		works_run();
 		tick(w, 10);
 	}
+	assert_int_equal(budget_held(BUDGET_BACKGROUND), 0);
+	budget_init(&(struct budget_options){0});
 	assert_int_equal(w->cleaned_count, 3 * LOGS);
 	REPLICA_SET_FOREACH (w->set, p) {
 		struct slice bytes;

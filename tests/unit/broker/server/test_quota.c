@@ -51,7 +51,7 @@ static int setup(void **state)
 	struct err err = {0};
 
 	(void)state;
-	server = (struct server){.memory_max = 1 << 30};
+	server = (struct server){0};
 	server.broker.shards = shard_list;
 	server.broker.shard_count = 1;
 	server.broker.quotas = quotas_new(11, SAMPLE_MS);

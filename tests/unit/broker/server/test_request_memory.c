@@ -5,8 +5,8 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "metadata/image.h"
-#include "server/request_memory.h"
-#include "server/server_request.h"
+#include "server/conn_memory.h"
+#include "server/memory_limit.h"
 #include "session/fetch_session.h"
 #include "wire/codec.h"
 #include "wire/header.h"
@@ -15,7 +15,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#define BUDGET_BYTES (1 << 20)
+#define BUDGET_BYTES (1 << 20) /* what one account can hold */
 #define DEADLINE_MS 120000
 #define IDLE_MS 600000
 
@@ -33,7 +33,8 @@ static int setup(void **state UNUSED)
 {
 	struct config_load_options load = {0};
 
-	server = (struct server){.memory_max = BUDGET_BYTES};
+	server = (struct server){0};
+	budget_init(&(struct budget_options){.bytes = (size_t)2 * BUDGET_BYTES, .has_room = conn_memory_has_room, .ctx = &server});
 	server.broker.shards = shard_list;
 	server.broker.shard_count = 1;
 	server.broker.node_id = 1;
@@ -54,8 +55,6 @@ static int teardown(void **state UNUSED)
 
 	LIST_FOREACH (&shard.conns, sc, struct server_conn, link)
 		server_conn_close(sc);
-	assert_int_equal(request_memory_used(&server), 0);
-	assert_int_equal(server.set_aside_bytes, 0);
 	shard_stop(&shard);
 	shard_join(&shard);
 	fetch_sessions_free(shard.shard.fetch_sessions);
@@ -63,6 +62,8 @@ static int teardown(void **state UNUSED)
 	image_unref(shard.shard.image);
 	shard_fini(&shard);
 	config_unref(server.config);
+	for (enum budget_account account = 0; account < BUDGET_ACCOUNT_COUNT; account++)
+		assert_int_equal(budget_held(account), 0);
 	return 0;
 }
 
@@ -119,6 +120,11 @@ static void send_fetch(struct client *c, int32_t replica_id)
 	client_send(c, API_FETCH, 12, &body, 1);
 }
 
+static void send_produce(struct client *c)
+{
+	client_send(c, API_PRODUCE, 9, &(struct produce_request){.acks = 1}, 1);
+}
+
 static bool client_has_response(struct client *c)
 {
 	size_t wanted = c->len < 4 ? 4 : 4 + be32(c->bytes);
@@ -139,50 +145,65 @@ static int32_t client_receive(struct client *c)
 
 static void test_followers_are_served_while_clients_wait(void **state UNUSED)
 {
-	struct client consumer = client_connect(), follower = client_connect();
+	struct client producer = client_connect(), follower = client_connect();
 
-	request_memory_take(&server, BUDGET_BYTES);
+	budget_charge(BUDGET_CLIENTS, BUDGET_BYTES);
 	send_api_versions(&follower, 1);
 	client_receive(&follower);
 	send_fetch(&follower, 2);
 	client_receive(&follower);
-	send_fetch(&consumer, -1);
-	client_receive(&consumer);
+	send_produce(&producer);
+	client_receive(&producer);
 
-	send_fetch(&consumer, -1);
-	UNTIL(consumer.conn->is_paused);
-	request_memory_take(&server, BUDGET_BYTES);
+	send_produce(&producer);
+	UNTIL(producer.conn->is_paused);
+	budget_charge(BUDGET_CLIENTS, BUDGET_BYTES);
 	send_fetch(&follower, 2);
 	client_receive(&follower);
-	assert_false(client_has_response(&consumer));
-	request_memory_give_back(&server, (size_t)2 * BUDGET_BYTES);
-	client_receive(&consumer);
-	close(consumer.fd);
+	assert_false(client_has_response(&producer));
+	budget_release(BUDGET_CLIENTS, (size_t)2 * BUDGET_BYTES);
+	client_receive(&producer);
+	close(producer.fd);
 	close(follower.fd);
 }
 
-static void test_a_new_follower_is_served_once_it_may_overdraw(void **state UNUSED)
+static void test_new_connections_have_a_limit_too(void **state UNUSED)
 {
 	struct client follower = client_connect();
 
-	request_memory_take(&server, (size_t)2 * BUDGET_BYTES);
+	budget_charge(BUDGET_CLIENTS, BUDGET_BYTES);
+	budget_charge(BUDGET_NEW_CONNS, BUDGET_BYTES);
 	send_fetch(&follower, 2);
 	UNTIL(follower.conn->is_paused);
-	request_memory_give_back(&server, BUDGET_BYTES);
+	budget_release(BUDGET_NEW_CONNS, BUDGET_BYTES);
 	client_receive(&follower);
-	request_memory_give_back(&server, BUDGET_BYTES);
+	budget_release(BUDGET_CLIENTS, BUDGET_BYTES);
 	close(follower.fd);
 }
 
-static void test_memory_is_set_aside_up_to_a_limit(void **state UNUSED)
+/* The producer has also fetched on its connection. */
+static void test_consumers_do_not_pause_producers(void **state UNUSED)
 {
-	server.request_memory_max = 1000;
-	request_memory_take(&server, 1200);
-	assert_true(request_memory_set_aside(&server, 600));
-	assert_false(request_memory_set_aside(&server, 600));
-	assert_int_equal(request_memory_used(&server), 600);
-	request_memory_put_back(&server, 600);
-	request_memory_give_back(&server, 1200);
+	struct client consumer = client_connect(), producer = client_connect();
+
+	send_produce(&producer);
+	client_receive(&producer);
+	budget_charge(BUDGET_CONSUMERS, BUDGET_BYTES);
+	budget_charge(BUDGET_COPIES, BUDGET_BYTES);
+	send_fetch(&consumer, -1);
+	client_receive(&consumer);
+	send_fetch(&consumer, -1);
+	UNTIL(consumer.conn->is_paused);
+	send_fetch(&producer, -1);
+	client_receive(&producer);
+	send_produce(&producer);
+	client_receive(&producer);
+	assert_false(client_has_response(&consumer));
+	budget_release(BUDGET_COPIES, BUDGET_BYTES);
+	budget_release(BUDGET_CONSUMERS, BUDGET_BYTES);
+	client_receive(&consumer);
+	close(consumer.fd);
+	close(producer.fd);
 }
 
 /* They all arrive in one read, and each response is much larger than its request. */
@@ -193,7 +214,7 @@ static void test_pipelined_requests_stay_within_the_budget(void **state UNUSED)
 	send_api_versions(&c, 2000);
 	UNTIL(c.conn->is_paused);
 	for (int32_t i = 0; i < 2000; i++) {
-		assert_in_range(request_memory_used(&server), 0, BUDGET_BYTES + 65536);
+		assert_in_range(budget_held(BUDGET_CLIENTS), 0, BUDGET_BYTES + 65536);
 		assert_int_equal(client_receive(&c), i);
 	}
 	close(c.fd);
@@ -204,7 +225,7 @@ static void test_one_read_does_not_exceed_the_request_limit(void **state UNUSED)
 {
 	struct client c = client_connect();
 
-	server.memory_max = INT64_MAX;
+	budget_init(&(struct budget_options){0});
 	send_api_versions(&c, 500);
 	UNTIL(c.conn->is_paused);
 	for (int32_t i = 0; i < 500; i++) {
@@ -262,10 +283,10 @@ static void test_an_unfinished_frame_gives_way_in_a_shortage(void **state UNUSED
 
 	put_be32(size, BUDGET_BYTES);
 	assert_int_equal(write(c.fd, size, sizeof(size)), sizeof(size));
-	UNTIL(request_memory_is_short(&server));
+	UNTIL(budget_room(BUDGET_CLIENTS) == 0);
 	server_conn_close_idle(&shard, clock_mono_ms() + CONN_STALL_MS, IDLE_MS);
 	assert_int_equal(shard.shard.conn_count, 1);
-	assert_int_equal(request_memory_used(&server), 0);
+	assert_int_equal(budget_held(BUDGET_CLIENTS), 0);
 	close(idle.fd);
 	close(c.fd);
 }
@@ -280,13 +301,13 @@ static void test_a_trickled_frame_gives_way_in_a_shortage(void **state UNUSED)
 	put_be32(size, BUDGET_BYTES / 2);
 	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
 		assert_int_equal(write(clients[i].fd, size, sizeof(size)), sizeof(size));
-	UNTIL(request_memory_is_short(&server));
+	UNTIL(budget_room(BUDGET_CLIENTS) == 0);
 	later_ms = clock_mono_ms() + CONN_STALL_MS;
 	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
 		clients[i].conn->conn.last_active_ms = later_ms;
 	server_conn_close_idle(&shard, later_ms, IDLE_MS);
 	assert_int_equal(shard.shard.conn_count, 1);
-	assert_false(request_memory_is_short(&server));
+	assert_false(budget_room(BUDGET_CLIENTS) == 0);
 	for (size_t i = 0; i < ARRAY_LEN(clients); i++)
 		close(clients[i].fd);
 }
@@ -306,7 +327,7 @@ static void test_a_slowly_read_response_gives_way_in_a_shortage(void **state UNU
 								   .configuration_keys_count = -1};
 	client_send(&c, API_DESCRIBE_CONFIGS, 4, &body, 1);
 	UNTIL(c.conn->conn.out_bytes > 0);
-	assert_true(request_memory_is_short(&server));
+	assert_true(budget_room(BUDGET_CLIENTS) == 0);
 	c.conn->conn.last_sent_ms = later_ms = clock_mono_ms() + CONN_STALL_MS;
 	server_conn_close_idle(&shard, later_ms, IDLE_MS);
 	assert_int_equal(shard.shard.conn_count, 0);
@@ -314,35 +335,11 @@ static void test_a_slowly_read_response_gives_way_in_a_shortage(void **state UNU
 }
 
 /* Without an authorizer, any client can pass for a follower. */
-static void test_a_follower_cannot_overdraw_without_limit(void **state UNUSED)
-{
-	struct client follower = client_connect();
-	uint8_t size[4];
-
-	send_fetch(&follower, 2);
-	client_receive(&follower);
-	request_memory_take(&server, (size_t)2 * BUDGET_BYTES);
-	send_api_versions(&follower, 100);
-	for (int32_t i = 0; i < 100; i++) {
-		assert_int_equal(client_receive(&follower), i);
-		assert_in_range(follower.conn->request_count, 0, 1);
-	}
-	put_be32(size, BUDGET_BYTES);
-	assert_int_equal(write(follower.fd, size, sizeof(size)), sizeof(size));
-	UNTIL(follower.conn->is_paused || follower.conn->reserved_bytes > 0);
-	assert_int_equal(follower.conn->reserved_bytes, 0);
-	request_memory_give_back(&server, BUDGET_BYTES);
-	UNTIL(follower.conn->reserved_bytes > 0);
-	request_memory_give_back(&server, BUDGET_BYTES);
-	close(follower.fd);
-}
-
-static void test_many_followers_cannot_overdraw_without_limit(void **state UNUSED)
+static void test_many_followers_stay_within_their_account(void **state UNUSED)
 {
 	struct client followers[16];
 	uint8_t size[4];
 
-	server.request_memory_max = BUDGET_BYTES / 2;
 	for (size_t i = 0; i < ARRAY_LEN(followers); i++) {
 		followers[i] = client_connect();
 		send_fetch(&followers[i], 2);
@@ -353,32 +350,31 @@ static void test_many_followers_cannot_overdraw_without_limit(void **state UNUSE
 		assert_int_equal(write(followers[i].fd, size, sizeof(size)), sizeof(size));
 		UNTIL(followers[i].conn->is_paused || followers[i].conn->reserved_bytes > 0);
 	}
-	assert_in_range(request_memory_used(&server), 0, 5 * BUDGET_BYTES / 2);
+	assert_in_range(budget_held(BUDGET_NODES), 0, 5 * BUDGET_BYTES / 4);
 	close(followers[0].fd);
 	UNTIL(shard.shard.conn_count < ARRAY_LEN(followers) &&
-	      request_memory_used(&server) >= (int64_t)2 * BUDGET_BYTES);
+	      budget_room(BUDGET_NODES) == 0);
 	for (size_t i = 1; i < ARRAY_LEN(followers); i++)
 		close(followers[i].fd);
 }
 
-static void test_a_controller_takes_only_small_frames_when_memory_is_critical(void **state UNUSED)
+static void test_a_controller_takes_only_small_frames_in_a_shortage(void **state UNUSED)
 {
 	struct client c;
 	uint8_t size[4];
 
-	server.request_memory_max = BUDGET_BYTES / 2;
 	server.listeners[0].is_controller = true;
 	c = client_connect();
-	request_memory_take(&server, (size_t)2 * BUDGET_BYTES);
+	budget_charge(BUDGET_NODES, BUDGET_BYTES);
 	send_api_versions(&c, 1);
 	client_receive(&c);
 	put_be32(size, BUDGET_BYTES);
 	assert_int_equal(write(c.fd, size, sizeof(size)), sizeof(size));
 	UNTIL(c.conn->is_paused || c.conn->reserved_bytes > 0);
 	assert_int_equal(c.conn->reserved_bytes, 0);
-	request_memory_give_back(&server, BUDGET_BYTES / 2);
+	budget_release(BUDGET_NODES, BUDGET_BYTES / 2);
 	UNTIL(c.conn->reserved_bytes > 0);
-	request_memory_give_back(&server, (size_t)3 * BUDGET_BYTES / 2);
+	budget_release(BUDGET_NODES, BUDGET_BYTES / 2);
 	close(c.fd);
 }
 
@@ -514,29 +510,32 @@ static void test_a_long_software_name_is_truncated(void **state UNUSED)
 static void test_the_budget_respects_resource_limits(void **state UNUSED)
 {
 	struct rlimit before, limit;
-	int64_t budget;
+	size_t budget;
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 	skip(); /* their shadow memory exceeds any limit */
 #endif
-	request_memory_init(&server);
-	budget = server.memory_max;
+	memory_limit_apply(&server);
+	budget = budget_size();
 	assert_int_equal(getrlimit(RLIMIT_AS, &before), 0);
-	limit = (struct rlimit){(rlim_t)budget * 2, before.rlim_max};
+	limit = (struct rlimit){budget, before.rlim_max};
 	assert_int_equal(setrlimit(RLIMIT_AS, &limit), 0);
-	request_memory_init(&server);
+	memory_limit_apply(&server);
 	assert_int_equal(setrlimit(RLIMIT_AS, &before), 0);
-	assert_int_equal(server.memory_max, budget / 2);
-	assert_int_equal(server.conn_memory_max, budget / 2);
+	assert_int_equal(budget_size(), budget / 2);
+	assert_int_equal(server.conn_memory_max, budget / 4);
+	budget_init(&(struct budget_options){.bytes = 32 << 20});
+	assert_int_equal(memory_limit_shard_count(2), 2);
+	assert_int_equal(memory_limit_shard_count(64), 4);
 }
 
 static void test_the_lowest_cgroup_limit_counts(void **state UNUSED)
 {
-	assert_int_equal(request_memory_cgroup_limit(TESTS_DIR "/unit/broker/server/cgroup/v2"),
+	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup/v2"),
 			 256 << 20);
-	assert_int_equal(request_memory_cgroup_limit(TESTS_DIR "/unit/broker/server/cgroup/v1"),
+	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup/v1"),
 			 128 << 20);
-	assert_int_equal(request_memory_cgroup_limit(TESTS_DIR "/unit/broker/server/cgroup"),
+	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup"),
 			 INT64_MAX);
 }
 
@@ -545,8 +544,8 @@ int main(void)
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 		TEST(test_followers_are_served_while_clients_wait),
-		TEST(test_a_new_follower_is_served_once_it_may_overdraw),
-		TEST(test_memory_is_set_aside_up_to_a_limit),
+		TEST(test_new_connections_have_a_limit_too),
+		TEST(test_consumers_do_not_pause_producers),
 		TEST(test_pipelined_requests_stay_within_the_budget),
 		TEST(test_one_read_does_not_exceed_the_request_limit),
 		TEST(test_a_client_that_stops_reading_is_closed),
@@ -554,9 +553,8 @@ int main(void)
 		TEST(test_an_unfinished_frame_gives_way_in_a_shortage),
 		TEST(test_a_trickled_frame_gives_way_in_a_shortage),
 		TEST(test_a_slowly_read_response_gives_way_in_a_shortage),
-		TEST(test_a_follower_cannot_overdraw_without_limit),
-		TEST(test_many_followers_cannot_overdraw_without_limit),
-		TEST(test_a_controller_takes_only_small_frames_when_memory_is_critical),
+		TEST(test_many_followers_stay_within_their_account),
+		TEST(test_a_controller_takes_only_small_frames_in_a_shortage),
 		TEST(test_a_request_that_needs_too_much_is_refused),
 		TEST(test_a_fetch_with_a_huge_topic_name_is_refused),
 		TEST(test_too_many_groups_or_share_partitions_are_refused),

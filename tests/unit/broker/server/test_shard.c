@@ -333,7 +333,6 @@ static void a_connection_goes_to_the_partitions_that_it_is_for(void **state)
 	for (unsigned i = 1; i < SHARDS; i++)
 		shard_run(&shards[i], shard_furnish, config);
 	atomic_store(&server.state, SERVER_RUNNING);
-	server.memory_max = INT64_MAX;
 	assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, fds), 0);
 	shard_run(&shards[1], take_conn, &fds[0]);
 	shard_run(&shards[1], has_asked_elsewhere, NULL);

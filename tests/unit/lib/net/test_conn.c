@@ -2,6 +2,7 @@
  * end is told once. The peer is a plain socket. */
 #include "net/conn.h"
 
+#include "base/budget.h"
 #include "base/mem.h"
 
 #include <errno.h>
@@ -619,6 +620,7 @@ static void refused_frames_of_all_connections_hold_bounded_memory(void **state)
 	struct out o;
 
 	(void)state;
+	budget_init(&(struct budget_options){.bytes = 16 << 20});
 	out_init(&o, CONN_READ_BYTES);
 	for (int i = 0; i < FRAME_COUNT; i++)
 		put_frame(&o, FRAME_BYTES, 0);
@@ -641,6 +643,7 @@ static void refused_frames_of_all_connections_hold_bounded_memory(void **state)
 		assert_int_equal(s.freed_count, round * COUNT);
 		assert_int_equal(s.frame_bytes, round * COUNT * FRAME_COUNT * FRAME_BYTES);
 	}
+	budget_init(&(struct budget_options){0});
 	out_fini(&o);
 	free(conns);
 }

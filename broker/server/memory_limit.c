@@ -1,6 +1,8 @@
-#include "server/request_memory.h"
+#include "server/memory_limit.h"
 
+#include "base/budget.h"
 #include "base/mem.h"
+#include "server/conn_memory.h"
 
 #include <limits.h>
 #include <malloc.h>
@@ -8,15 +10,15 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
-/* The default budget is this fraction of the memory limit. The rest is for what exceeds the budget,
- * for the broker's own state, and for the page cache. */
-#define BUDGET_SHARE 4
+/* The budget is this fraction of the memory limit. The rest is for steps that exceed the budget, for
+ * the broker's own state, and for the page cache. */
+#define BUDGET_SHARE 2
 /* A single request may take this fraction to be decoded and handled, and again to be encoded. */
 #define REQUEST_SHARE 8
 /* Connections themselves may take this fraction, which limits their number. */
 #define CONN_SHARE 4
-/* Compaction may take this fraction. */
-#define CLEANER_SHARE 8
+/* Each shard has a stack, a heap and a batch in progress whatever the budget says. */
+#define SHARD_BUDGET_BYTES ((size_t)8 * 1024 * 1024)
 
 /* INT64_MAX if the file is missing or says "max". */
 static int64_t limit_read(const char *path)
@@ -52,7 +54,7 @@ static int64_t limit_of_hierarchy(const char *root, const char *mount, char *gro
 	}
 }
 
-int64_t request_memory_cgroup_limit(const char *root)
+int64_t memory_limit_of_cgroup(const char *root)
 {
 	char *path = xasprintf("%s/proc/self/cgroup", root);
 	FILE *file = fopen(path, "re");
@@ -95,10 +97,10 @@ static void limit_heaps(rlim_t address_bytes UNUSED)
 #endif
 }
 
-void request_memory_init(struct server *server)
+void memory_limit_apply(struct server *server)
 {
 	int64_t configured = config_i64(server->config, CONFIG_QUEUED_MAX_REQUEST_BYTES);
-	uint64_t bytes = (uint64_t)request_memory_cgroup_limit("");
+	uint64_t bytes = (uint64_t)memory_limit_of_cgroup("");
 	uint64_t total = uv_get_total_memory();
 	struct rlimit limit;
 
@@ -110,61 +112,17 @@ void request_memory_init(struct server *server)
 		bytes = MIN(bytes, limit.rlim_cur);
 		limit_heaps(limit.rlim_cur);
 	}
-	server->memory_max = configured > 0 ? configured : (int64_t)(bytes / BUDGET_SHARE);
+	budget_init(&(struct budget_options){
+		.bytes = (size_t)MIN(bytes, SIZE_MAX) / BUDGET_SHARE,
+		.fixed_bytes[BUDGET_CLIENTS] = (size_t)MAX(configured, 0),
+		.has_room = conn_memory_has_room,
+		.ctx = server,
+	});
 	server->request_memory_max = (size_t)MIN(bytes / REQUEST_SHARE, SIZE_MAX);
 	server->conn_memory_max = (int64_t)(bytes / CONN_SHARE);
-	server->cleaner_memory_max = (int64_t)(bytes / CLEANER_SHARE);
 }
 
-static void memory_freed(struct task *task, struct shard *on)
+unsigned memory_limit_shard_count(unsigned processor_count)
 {
-	free(task);
-	server_conn_memory_freed(shard_impl(on));
-}
-
-/* Whether connections that were refused at `before` may be served at `after`. */
-static bool lets_connections_resume(const struct server *server, int64_t before, int64_t after)
-{
-	return (before >= server->memory_max && after < server->memory_max) ||
-	       (!request_memory_may_overdraw(server, before) &&
-		request_memory_may_overdraw(server, after)) ||
-	       (request_memory_is_critical(server, before) &&
-		!request_memory_is_critical(server, after));
-}
-
-void request_memory_give_back(struct server *server, size_t bytes)
-{
-	int64_t before;
-
-	if (!bytes)
-		return;
-	before = atomic_fetch_sub_explicit(&server->memory_bytes, (int64_t)bytes,
-					   memory_order_relaxed);
-	if (!lets_connections_resume(server, before, before - (int64_t)bytes))
-		return;
-	for (unsigned i = 0; i < server->broker.shard_count; i++) {
-		struct task *task = xcalloc(1, sizeof(*task));
-
-		task->run = memory_freed;
-		shard_post(server->broker.shards[i], task);
-	}
-}
-
-bool request_memory_set_aside(struct server *server, size_t bytes)
-{
-	size_t before =
-		atomic_fetch_add_explicit(&server->set_aside_bytes, bytes, memory_order_relaxed);
-
-	if (server->request_memory_max > 0 && before + bytes > server->request_memory_max) {
-		atomic_fetch_sub_explicit(&server->set_aside_bytes, bytes, memory_order_relaxed);
-		return false;
-	}
-	request_memory_give_back(server, bytes);
-	return true;
-}
-
-void request_memory_put_back(struct server *server, size_t bytes)
-{
-	request_memory_take(server, bytes);
-	atomic_fetch_sub_explicit(&server->set_aside_bytes, bytes, memory_order_relaxed);
+	return (unsigned)MIN(processor_count, MAX(budget_size() / SHARD_BUDGET_BYTES, 1));
 }
