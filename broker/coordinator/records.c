@@ -17,7 +17,7 @@ static struct compressor *compressor_of(struct coordinator_partition *p)
 	struct coordinator *c = p->coordinator;
 
 	if (!c->compressor)
-		c->compressor = compressor_new();
+		c->compressor = compressor_new_budgeted();
 	return c->compressor;
 }
 
@@ -127,6 +127,7 @@ int coordinator_replay(struct coordinator_partition *p, const void *batches, siz
 	while ((rc = batch_next_any(&b, &data, &len)) == 1) {
 		rc = b.magic < BATCH_MAGIC ? replay_old_batch(p, &b, err)
 					   : replay_batch(p, &b, err);
+		compressor_release(p->coordinator->compressor);
 		if (rc < 0)
 			return err_add(err, rc, "batch at offset %lld", (long long)b.base_offset);
 		p->next_offset = MAX(p->next_offset, batch_next_offset(&b));
@@ -154,12 +155,15 @@ void coordinator_write_begin(struct coordinator_write *w, struct coordinator_par
 static void write_batch(struct coordinator_write *w)
 {
 	bool is_compressed = w->builder.options.codec != COMPRESSION_NONE;
+	struct compressor *compressor = is_compressed ? compressor_of(w->partition) : NULL;
 	struct slice batch;
+	int rc;
 
 	if (w->builder.record_count == 0)
 		return;
-	if (batch_builder_finish(&w->builder, is_compressed ? compressor_of(w->partition) : NULL,
-				 &batch) < 0) {
+	rc = batch_builder_finish(&w->builder, compressor, &batch);
+	compressor_release(compressor);
+	if (rc < 0) {
 		w->error = KERR_MESSAGE_TOO_LARGE;
 		return;
 	}

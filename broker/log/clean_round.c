@@ -128,6 +128,7 @@ static int map_records(struct cleaner *c, const struct batch *b)
 	if (rc == 0)
 		rc = map_batch(c, &v2);
 	slice_unref(&upgraded);
+	compressor_release(c->pool->codecs);
 	return rc;
 }
 
@@ -384,6 +385,8 @@ static int rebuild(struct cleaner *c, const struct batch *b, const struct verdic
 		/* Under LogAppendTime the record's own time is in its delta. */
 		r.timestamp = (int64_t)((uint64_t)b->base_timestamp + (uint64_t)r.timestamp_delta);
 		rc = batch_builder_add_at(&bb, r.offset_delta, &r);
+		if (rc == 0)
+			rc = batch_builder_spill(&bb, log_pool_compressor(c->pool));
 	}
 	*any = bb.record_count > 0;
 	if (!*any) {
@@ -489,6 +492,7 @@ static int copy_any(struct cleaner *c, const struct batch *b)
 	if (rc == 0)
 		rc = copy_batch(c, &v2, b);
 	slice_unref(&upgraded);
+	compressor_release(c->pool->codecs);
 	return rc;
 }
 

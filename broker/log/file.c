@@ -120,7 +120,7 @@ const struct histogram *log_pool_flush_times(const struct log_pool *pool)
 struct compressor *log_pool_compressor(struct log_pool *pool)
 {
 	if (!pool->codecs)
-		pool->codecs = compressor_new();
+		pool->codecs = compressor_new_budgeted();
 	return pool->codecs;
 }
 

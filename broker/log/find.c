@@ -4,6 +4,7 @@
 #include "log/log_int.h"
 #include "wire/old_batch.h"
 
+#include <errno.h>
 #include <inttypes.h>
 
 /* Reads the whole batch at `pos` into the pool's scratch. */
@@ -58,7 +59,10 @@ static int find_in_batch(struct segment *s, int64_t pos, const struct batch *hea
 	if (rc == 0)
 		rc = find_record(s, &b, timestamp, from_offset, out);
 	slice_unref(&upgraded);
-	return rc == E_MALFORMED || rc == E_TOO_LARGE ? E_CORRUPT : rc;
+	compressor_release(s->log->pool->codecs);
+	if (rc == E_TOO_LARGE)
+		return -ENOMEM; /* a broker with more memory has accepted it */
+	return rc == E_MALFORMED ? E_CORRUPT : rc;
 }
 
 /* The position from which batches may have `timestamp` or later, at `from_offset` or later. */

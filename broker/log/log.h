@@ -91,7 +91,7 @@ void log_pool_set_producer_id_expiration(struct log_pool *pool, int64_t ms);
 void log_pool_free(struct log_pool *pool);
 /* How long it took to bring logs to the disk. */
 const struct histogram *log_pool_flush_times(const struct log_pool *pool);
-/* The shard's codecs, for any use that ends before the next call of a log function. */
+/* The shard's codecs, for a use that ends with compressor_release() before the next log call. */
 struct compressor *log_pool_compressor(struct log_pool *pool);
 
 /* ---- Configuration --------------------------------------------------------------------------- */

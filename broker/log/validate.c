@@ -220,15 +220,15 @@ static int rebuild(struct log *log, struct log_append_info *info, const struct b
 		   struct slice *owned)
 {
 	int rc = batch_recompress(b, (enum compression)codec, level_of(log->config, codec),
-				  log_pool_compressor(log->pool), BATCH_DECOMPRESSED_BYTES_MAX,
-				  owned);
+				  log_pool_compressor(log->pool),
+				  (size_t)log->config->max_message_bytes, owned);
 
+	if (rc == E_TOO_LARGE)
+		return refuse(info, KERR_MESSAGE_TOO_LARGE,
+			      "the batch is larger than max.message.bytes when recompressed");
 	if (rc < 0)
 		return refuse(info, KERR_CORRUPT_MESSAGE, "the batch cannot be recompressed");
 	info->was_rebuilt = true;
-	if (owned->len > (size_t)log->config->max_message_bytes)
-		return refuse(info, KERR_MESSAGE_TOO_LARGE,
-			      "the batch is larger than max.message.bytes when recompressed");
 	return 0;
 }
 
@@ -289,6 +289,7 @@ int validate_append(struct log *log, const struct log_append *request,
 			return refuse(info, KERR_INVALID_RECORD, "more than one batch");
 		if (request->origin != LOG_ORIGIN_RAFT) {
 			rc = validate_batch(log, request, info, &b, &bytes, owned);
+			compressor_release(log->pool->codecs);
 			if (rc < 0 || info->error != KERR_NONE)
 				return rc;
 		} else if (batch_check(&b) < 0) {

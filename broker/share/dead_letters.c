@@ -167,6 +167,7 @@ static void add_batches(struct dead_letters *l, struct str topic, struct batch_b
 		     batch_parse(&b, upgraded.data, upgraded.len) == 0))
 			has_room = add_batch(l, topic, out, &b);
 		slice_unref(&upgraded);
+		compressor_release(l->sender->compressor);
 	}
 }
 
@@ -382,7 +383,7 @@ void dead_letters_send(struct shard *on, struct dead_letters *l)
 	if (!on->dead_letter_sender) {
 		on->dead_letter_sender = xcalloc(1, sizeof(*on->dead_letter_sender));
 		on->dead_letter_sender->shard = on;
-		on->dead_letter_sender->compressor = compressor_new();
+		on->dead_letter_sender->compressor = compressor_new_budgeted();
 		node_queues_init(&on->dead_letter_sender->nodes, on, &produce_ops);
 	}
 	l->sender = on->dead_letter_sender;

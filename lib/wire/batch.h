@@ -146,6 +146,7 @@ struct record {
 struct record_iter {
 	const uint8_t *pos, *end;
 	int32_t left_count;
+	struct compressor *stream; /* has more after `end`; NULL: all records are at hand */
 	struct batch batch;
 };
 
@@ -160,7 +161,8 @@ MUST_USE int record_iter_init(struct record_iter *it, const struct batch *b, str
 void record_iter_init_bytes(struct record_iter *it, const struct batch *b, const void *data,
 			    size_t len);
 
-/* The next record. 1; 0 at the end; E_MALFORMED (also when bytes are left behind the last). */
+/* The next record. 1; 0 at the end; E_MALFORMED (also when bytes are left behind the last).
+ * With a budgeted compressor, it invalidates the previous record and may return E_TOO_LARGE. */
 MUST_USE int record_next(struct record_iter *it, struct record *out);
 
 /* Header by header; false behind the last. *pos is NULL at first; it borrows from the record.
@@ -235,6 +237,7 @@ struct batch_builder {
 	struct batch_options options;
 	struct buf *buf;		/* header gap, then records; NULL before the first record */
 	size_t len;
+	struct out packed;		/* header gap, then records that are compressed already */
 	int32_t record_count;
 	int32_t last_offset_delta;	/* -1: empty */
 	int64_t base_timestamp, max_timestamp;
@@ -257,6 +260,11 @@ MUST_USE int batch_builder_add_at(struct batch_builder *bb, int32_t offset_delta
 MUST_USE int batch_builder_add_control(struct batch_builder *bb, enum control_type type,
 				       int64_t timestamp, struct slice value);
 
+/* Compresses the records so far if they exceed COMPRESS_PART_BYTES, so that a large batch is never
+ * in memory uncompressed. They no longer count for max_bytes and batch_builder_bytes(). `c` must
+ * compress nothing else until batch_builder_finish(). 0, E_TOO_LARGE. */
+MUST_USE int batch_builder_spill(struct batch_builder *bb, struct compressor *c);
+
 /* Bytes of the batch so far (uncompressed; the header alone when empty). */
 size_t batch_builder_bytes(const struct batch_builder *bb);
 /* Upper bound of what one more record adds. */
@@ -277,7 +285,7 @@ void batch_write_marker(uint8_t out[BATCH_MARKER_BYTES], int64_t producer_id,
 
 /* Builds the same records again with another codec: ids, sequence, attributes, timestamps and
  * leader epoch stay, offset deltas become 0, 1, 2, ... Gives the batch with a reference.
- * 0, E_MALFORMED, E_TOO_LARGE, E_UNSUPPORTED. */
+ * 0, E_MALFORMED, E_UNSUPPORTED; E_TOO_LARGE if the result exceeds `max_bytes` (0: no limit). */
 MUST_USE int batch_recompress(const struct batch *b, enum compression codec, int level,
 			      struct compressor *c, size_t max_bytes, struct slice *out);
 

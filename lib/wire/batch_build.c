@@ -29,6 +29,7 @@ void batch_builder_fini(struct batch_builder *bb)
 {
 	buf_unref(bb->buf);
 	bb->buf = NULL;
+	out_fini(&bb->packed);
 }
 
 static void batch_builder_reset(struct batch_builder *bb)
@@ -209,6 +210,31 @@ static void header_write(const struct batch_builder *bb, uint8_t *p, size_t size
 	batch_update_crc(p);
 }
 
+/* Moves the uncompressed records to bb->packed. */
+static int batch_builder_pack(struct batch_builder *bb, struct compressor *c, unsigned ends)
+{
+	size_t len = bb->len - BATCH_HEADER_BYTES;
+
+	assert(c != NULL);
+	if (bb->packed.len == 0) {
+		/* Incompressible records grow a little. */
+		out_init(&bb->packed, BUILDER_BYTES_MAX + BUILDER_BYTES_MAX / 8);
+		(void)out_reserve(&bb->packed, BATCH_HEADER_BYTES);
+		bb->packed.len = BATCH_HEADER_BYTES;
+		ends |= COMPRESS_FIRST;
+	}
+	bb->len = BATCH_HEADER_BYTES;
+	return compress_part(c, bb->options.codec, bb->options.level,
+			     bb->buf->data + BATCH_HEADER_BYTES, len, ends, &bb->packed);
+}
+
+int batch_builder_spill(struct batch_builder *bb, struct compressor *c)
+{
+	if (bb->options.codec == COMPRESSION_NONE || bb->len <= COMPRESS_PART_BYTES)
+		return 0;
+	return batch_builder_pack(bb, c, 0);
+}
+
 int batch_builder_finish(struct batch_builder *bb, struct compressor *c, struct slice *out)
 {
 	struct buf *b;
@@ -216,24 +242,12 @@ int batch_builder_finish(struct batch_builder *bb, struct compressor *c, struct 
 	bool is_compressed = bb->options.codec != COMPRESSION_NONE && bb->record_count > 0;
 
 	if (is_compressed) {
-		struct out packed;
-		int rc;
+		int rc = batch_builder_pack(bb, c, COMPRESS_LAST);
 
-		assert(c != NULL);
-		/* Incompressible records grow a little. */
-		out_init(&packed, BUILDER_BYTES_MAX + BUILDER_BYTES_MAX / 8);
-		(void)out_reserve(&packed, BATCH_HEADER_BYTES);
-		packed.len = BATCH_HEADER_BYTES;
-		rc = compress_bytes(c, bb->options.codec, bb->options.level,
-				    bb->buf->data + BATCH_HEADER_BYTES,
-				    size_bytes - BATCH_HEADER_BYTES, &packed);
-		if (rc < 0) {
-			out_fini(&packed);
+		if (rc < 0)
 			return rc;
-		}
-		size_bytes = packed.len;
-		b = out_to_buf(&packed);
-		out_fini(&packed);
+		size_bytes = bb->packed.len;
+		b = out_to_buf(&bb->packed);
 	} else if (bb->buf) {
 		b = buf_ref(bb->buf);
 	} else {
@@ -288,26 +302,34 @@ int batch_recompress(const struct batch *b, enum compression codec, int level,
 		.is_control = batch_is_control(b),
 		.log_append_time = batch_is_log_append_time(b),
 		.append_timestamp = b->max_timestamp,
-		.max_bytes = max_bytes,
 	};
 	struct batch_builder bb;
 	struct record_iter it;
 	struct record r;
+	size_t result_max = max_bytes ? max_bytes : SIZE_MAX;
 	int rc;
 
 	batch_builder_init(&bb, &options);
-	rc = record_iter_init(&it, b, c, max_bytes);
+	rc = record_iter_init(&it, b, c, 0);
 	if (rc < 0)
 		goto done;
 	for (rc = record_next(&it, &r); rc > 0; rc = record_next(&it, &r)) {
 		/* Not r.timestamp: under LogAppendTime that is the batch's. */
 		r.timestamp = (int64_t)((uint64_t)b->base_timestamp + (uint64_t)r.timestamp_delta);
 		rc = batch_builder_add_at(&bb, bb.last_offset_delta + 1, &r);
+		if (rc == 0)
+			rc = batch_builder_spill(&bb, c);
+		if ((codec == COMPRESSION_NONE ? bb.len : bb.packed.len) > result_max)
+			rc = E_TOO_LARGE;
 		if (rc < 0)
 			goto done;
 	}
 	if (rc == 0)
 		rc = batch_builder_finish(&bb, c, out);
+	if (rc == 0 && out->len > result_max) {
+		slice_unref(out);
+		rc = E_TOO_LARGE;
+	}
 done:
 	batch_builder_fini(&bb);
 	return rc;

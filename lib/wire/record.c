@@ -67,14 +67,47 @@ int record_iter_init(struct record_iter *it, const struct batch *b, struct compr
 	if (batch_codec(b) != COMPRESSION_NONE && b->record_count > 0) {
 		if (!c)
 			return E_MALFORMED;
-		rc = decompress_bytes(c, batch_codec(b), records.data, records.len,
+		rc = decompress_first(c, batch_codec(b), records.data, records.len,
 				      max_bytes ? max_bytes : BATCH_DECOMPRESSED_BYTES_MAX,
 				      &records);
 		if (rc < 0)
 			return rc;
 	}
 	record_iter_init_bytes(it, b, records.data, records.len);
+	if (rc == 1)
+		it->stream = c;
 	return 0;
+}
+
+/* Decompresses until `len` bytes are at hand or the stream ends. */
+static int stream_fill(struct record_iter *it, size_t len)
+{
+	size_t kept_len = (size_t)(it->end - it->pos);
+	struct slice part;
+	int rc;
+
+	if (!it->stream || kept_len >= len)
+		return 0;
+	rc = decompress_more(it->stream, kept_len, len, &part);
+	if (rc < 0)
+		return rc;
+	if (rc == 0)
+		it->stream = NULL;
+	it->pos = part.data;
+	it->end = part.data + part.len;
+	return 0;
+}
+
+/* Makes the next record contiguous. After the last one, it reads the stream's trailer. */
+static int stream_fill_record(struct record_iter *it)
+{
+	int rc = stream_fill(it, UVARINT_BYTES_MAX);
+	const uint8_t *pos = it->pos;
+	int32_t len;
+
+	if (rc < 0 || it->left_count <= 0 || !read_int(&pos, it->end, &len) || len < 0)
+		return rc;
+	return stream_fill(it, (size_t)(pos - it->pos) + (size_t)len);
 }
 
 static bool read_headers(const uint8_t *pos, const uint8_t *end, uint32_t count)
@@ -92,9 +125,12 @@ static bool read_headers(const uint8_t *pos, const uint8_t *end, uint32_t count)
 
 int record_next(struct record_iter *it, struct record *out)
 {
+	int rc = it->stream ? stream_fill_record(it) : 0;
 	const uint8_t *pos = it->pos, *end = it->end;
 	int32_t len, header_count;
 
+	if (rc < 0)
+		return rc;
 	if (it->left_count <= 0)
 		return pos == end || it->batch.record_count == 0 ? 0 : E_MALFORMED;
 	if (!read_int(&pos, end, &len) || len < RECORD_BYTES_MIN - 1 || len > end - pos)
