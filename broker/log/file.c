@@ -3,6 +3,7 @@
  * The descriptor budget, with N = open_files_max: N files are in the LRU list. A file that leaves
  * it stays open while it is referenced, so no more ranges are lent once N/2 are in that state; the
  * N in the list may have been lent before. Background flushes hold another N/2. */
+#include "base/budget.h"
 #include "base/mem.h"
 #include "log/log_int.h"
 
@@ -108,7 +109,7 @@ void log_pool_free(struct log_pool *pool)
 	lent_files_unref(pool->lent);
 	shared_config_unref(pool->config);
 	compressor_free(pool->codecs);
-	free(pool->scratch);
+	pool_scratch_free(pool);
 	free(pool);
 }
 
@@ -127,11 +128,20 @@ struct compressor *log_pool_compressor(struct log_pool *pool)
 uint8_t *pool_scratch(struct log_pool *pool, size_t len)
 {
 	if (pool->scratch_len < len) {
-		pool->scratch_len = MAX(len, (size_t)LOG_SCAN_BYTES);
-		free(pool->scratch);
+		pool_scratch_free(pool);
+		pool->scratch_len = len;
+		budget_charge(BUDGET_BATCHES, len);
 		pool->scratch = xmalloc(pool->scratch_len);
 	}
 	return pool->scratch;
+}
+
+void pool_scratch_free(struct log_pool *pool)
+{
+	free(pool->scratch);
+	budget_release(BUDGET_BATCHES, pool->scratch_len);
+	pool->scratch = NULL;
+	pool->scratch_len = 0;
 }
 
 void file_path(char path[LOG_PATH_MAX], const char *dir, int64_t base, const char *suffix)

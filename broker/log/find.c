@@ -12,10 +12,17 @@ static int read_batch(struct segment *s, int64_t pos, size_t size_bytes, struct 
 		      struct file_range *uncached)
 {
 	struct log_pool *pool = s->log->pool;
-	uint8_t *bytes = pool_scratch(pool, size_bytes);
-	int fd = segment_fd(s);
-	ssize_t n = fd < 0 ? fd : pool_read(pool, s->file.ref, bytes, size_bytes, pos, uncached);
+	int rc = segment_fd(s);
+	uint8_t *bytes;
+	ssize_t n;
 
+	if (rc >= 0)
+		rc = batch_length_check(s->log, (struct file_range){s->file.ref, pos, size_bytes},
+					uncached);
+	if (rc < 0)
+		return rc;
+	bytes = pool_scratch(pool, size_bytes);
+	n = pool_read(pool, s->file.ref, bytes, size_bytes, pos, uncached);
 	if (n < 0)
 		return (int)n;
 	if ((size_t)n < size_bytes || batch_parse_any(out, bytes, size_bytes) < 0)
@@ -60,6 +67,7 @@ static int find_in_batch(struct segment *s, int64_t pos, const struct batch *hea
 		rc = find_record(s, &b, timestamp, from_offset, out);
 	slice_unref(&upgraded);
 	compressor_release(s->log->pool->codecs);
+	pool_scratch_free(s->log->pool);
 	if (rc == E_TOO_LARGE)
 		return -ENOMEM; /* a broker with more memory has accepted it */
 	return rc == E_MALFORMED ? E_CORRUPT : rc;

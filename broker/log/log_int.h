@@ -42,7 +42,7 @@ struct log_pool {
 	unsigned flushing_count;	/* files that background flushes hold */
 	struct list_node flush_queue;	/* log.flush_link: waiting for those to end */
 	struct histogram flush_times;
-	uint8_t *scratch;		/* LOG_SCAN_BYTES or more, for one call */
+	uint8_t *scratch;		/* for one scan or lookup */
 	size_t scratch_len;
 	uint64_t headers_serial;	/* of the walk whose window `headers` is */
 	uint8_t headers[LOG_HEADERS_BYTES];
@@ -56,6 +56,7 @@ void file_drop(struct log_pool *pool, struct log_file *file);
 /* "DIR/00000000000000000000SUFFIX" into `path`. */
 void file_path(char path[LOG_PATH_MAX], const char *dir, int64_t base, const char *suffix);
 uint8_t *pool_scratch(struct log_pool *pool, size_t len);
+void pool_scratch_free(struct log_pool *pool);
 /* From now on the log has that config (a copy of it), and lets go of the one before; NULL: none. */
 void log_take_config(struct log *log, const struct log_config *config);
 /* A reference that closes `fd` with the env. */
@@ -206,6 +207,10 @@ struct header_walk {
 	uint64_t serial;
 };
 MUST_USE int header_walk_next(struct header_walk *w, struct batch *out);
+/* Call before allocating by a stored length field; borrows the range that it claims for its batch.
+ * 0: the length is harmless or right; E_CORRUPT, E_UNCACHED, -errno. */
+MUST_USE int batch_length_check(struct log *log, struct file_range batch,
+				struct file_range *uncached);
 /* Reads whole batches, in large pieces, through the pool's scratch. */
 struct batch_scan {
 	struct segment *segment;

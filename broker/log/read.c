@@ -91,6 +91,9 @@ int log_read(struct log *log, int64_t offset, size_t bytes_max, bool whole_first
 		rc = read_limit(log, (size_t)index - 1, pos, bound_offset, &limit, uncached);
 	if (rc == 0)
 		rc = segment_fd(s);
+	if (rc >= 0 && (whole_first || b.size_bytes <= bytes_max))
+		rc = batch_length_check(log, (struct file_range){s->file.ref, pos, b.size_bytes},
+					uncached);
 	if (rc == E_CORRUPT)
 		return read_damaged(s, pos, err);
 	if (rc < 0)

@@ -4,7 +4,6 @@
 #include "log/log_int.h"
 #include "wire/old_batch.h"
 
-#define SCRATCH_KEPT_BYTES (4 * 1024 * 1024)
 #define MAGIC_POS (BATCH_PREFIX_BYTES - 1)
 
 int batch_scan_start(struct batch_scan *scan, struct segment *s, int64_t pos)
@@ -20,14 +19,8 @@ int batch_scan_start(struct batch_scan *scan, struct segment *s, int64_t pos)
 
 void batch_scan_end(struct batch_scan *scan)
 {
-	struct log_pool *pool = scan->segment->log->pool;
-
 	file_unref(scan->file);
-	if (pool->scratch_len > SCRATCH_KEPT_BYTES) {	/* a damaged length may have asked for it */
-		free(pool->scratch);
-		pool->scratch = NULL;
-		pool->scratch_len = 0;
-	}
+	pool_scratch_free(scan->segment->log->pool);
 }
 
 int batch_scan_next(struct batch_scan *scan, struct batch *out)
@@ -54,7 +47,10 @@ int batch_scan_next(struct batch_scan *scan, struct batch *out)
 			need = out->size_bytes;
 		if ((int64_t)need > scan->end_pos - scan->pos)
 			return E_SHORT;
-		/* Nothing of this size was seen before: it is no more than the file has. */
+		rc = batch_length_check(scan->segment->log,
+					(struct file_range){scan->file, scan->pos, need}, NULL);
+		if (rc < 0)
+			return rc;
 		want = (size_t)MIN((int64_t)MAX(need, (size_t)LOG_SCAN_BYTES),
 				   scan->end_pos - scan->pos);
 		scan->window_pos = -1;
