@@ -37,30 +37,30 @@ struct conn_watcher {
 struct sasl_session;
 
 struct request {
-	struct shard *shard;		/* the connection's */
+	struct shard *shard;             /* the connection's */
 	struct list_node *conn_watchers; /* of the connection; valid while the handler runs */
 	struct arena arena;
 	struct slice frame; /* bytes as received: what is decoded points into it; ours to write */
 	const struct api *api;
 	int16_t version;
 	int32_t correlation_id;
-	struct str client_id;		/* "" if null */
-	const char *listener;		/* name of the listener, upper case */
-	uint8_t listener_type;		/* LISTENER_BROKER or LISTENER_CONTROLLER */
-	const char *principal;		/* "User:ANONYMOUS" without authentication */
-	struct sasl_session *sasl;	/* of the connection; valid while the handler runs; NULL:
-					 * this listener knows no SASL */
-	const char *client_host;	/* "/127.0.0.1", as Kafka prints it */
-	void *body;			/* the decoded request struct */
-	size_t body_bytes;              /* that it takes in the arena */
-	void *response;			/* the response struct, in arena */
-	unsigned pending_count;		/* parts still owed; the response leaves at 0 */
-	bool no_response;		/* acks=0: nothing is sent */
-	bool close_after;		/* close the connection instead of (or after) answering */
-	int64_t delay_ms;		/* the answer is held back, and nothing is read meanwhile */
-	int32_t throttle_ms;		/* how long the answer tells the client to be quiet */
-	int64_t received_us;		/* monotonic */
-	struct call_times times;        /* of the shards that work for it, if is_timed */
+	struct str client_id;      /* "" if null */
+	const char *listener;      /* name of the listener, upper case */
+	uint8_t listener_type;     /* LISTENER_BROKER or LISTENER_CONTROLLER */
+	const char *principal;     /* "User:ANONYMOUS" without authentication */
+	struct sasl_session *sasl; /* of the connection; valid while the handler runs; NULL:
+				    * this listener knows no SASL */
+	const char *client_host;   /* "/127.0.0.1", as Kafka prints it */
+	void *body;                /* the decoded request struct */
+	size_t body_bytes;         /* that it takes in the arena */
+	void *response;            /* the response struct, in arena */
+	unsigned pending_count;    /* parts still owed; the response leaves at 0 */
+	bool no_response;          /* acks=0: nothing is sent */
+	bool close_after;          /* close the connection instead of (or after) answering */
+	int64_t delay_ms;          /* the answer is held back, and nothing is read meanwhile */
+	int32_t throttle_ms;       /* how long the answer tells the client to be quiet */
+	int64_t received_us;       /* monotonic */
+	struct call_times times;   /* of the shards that work for it, if is_timed */
 	bool is_timed;
 	bool is_tls_repair; /* admitted by an outdated truststore: may alter only ssl.* configs */
 	/* The handler's: the shard that has all that the request is for; NULL: there are several.
@@ -68,19 +68,19 @@ struct request {
 	struct shard *home;
 	bool may_move; /* server's: the connection can go there when it has its answer... */
 	bool moves;    /* the handler's: ... and it is to do so at once */
-	struct request_keep *keeps;	/* released when the response has left */
-	size_t kept_bytes;              /* of the buffers among them */
+	struct request_keep *keeps; /* released when the response has left */
+	size_t kept_bytes;          /* of the buffers among them */
 	/* server's: what this request alone may make the broker allocate; 0: no limit */
 	size_t memory_max;
 	size_t expected_bytes; /* the handler's estimate of its state: request_is_too_large() */
 	/* server's, NULL: not of interest. request_release_frame() was called. */
 	void (*frame_released)(struct request *r);
-	void (*finished)(struct request *r);	/* server's: nothing is owed any more */
+	void (*finished)(struct request *r); /* server's: nothing is owed any more */
 	/* The handler's, NULL: not of interest. The connection is gone and nobody waits for the
 	 * answer, or its memory is needed: it is not to wait any longer. What is owed is owed all
 	 * the same. Called at most once. */
 	void (*abandoned)(struct request *r);
-	void *state;			/* the handler's */
+	void *state; /* the handler's */
 };
 
 typedef void (*api_handler)(struct request *r);

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
-/* The budget is this fraction of the memory limit. The rest is for steps that exceed the budget, for
- * the broker's own state, and for the page cache. */
+/* The budget is this fraction of the memory limit. The rest is for steps that exceed the budget,
+ * for the broker's own state, and for the page cache. */
 #define BUDGET_SHARE 2
 /* A single request may take this fraction to be decoded and handled, and again to be encoded. */
 #define REQUEST_SHARE 8

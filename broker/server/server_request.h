@@ -14,8 +14,8 @@ struct server_request {
 	size_t memory_bytes; /* charged to `account` */
 	enum budget_account account;
 	uint64_t ready_bytes_out; /* the connection's bytes_out when the response was ready */
-	int64_t throttle_ms; /* what the answer says */
-	bool is_finished;    /* encoded (or there is nothing to send) */
+	int64_t throttle_ms;      /* what the answer says */
+	bool is_finished;         /* encoded (or there is nothing to send) */
 	bool is_sending;
 	bool is_abandoned;         /* r.abandoned was called */
 	int64_t ready_us, left_us; /* when that began; the second one only if r.is_timed */

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #include "base/budget.h"
+#include "replica/replica_int.h"
 #include "unit/broker/api/fetches.h"
 
 static void test_every_version_and_shard(void **state)
@@ -142,6 +143,34 @@ static void test_copies_of_waiting_fetches_are_limited(void **state)
 	}
 	assert_int_equal(budget_held(BUDGET_COPIES), 0);
 	budget_init(&(struct budget_options){0});
+}
+
+static void test_responses_shrink_when_files_and_memory_are_short(void **state)
+{
+	struct node *n = *state;
+	struct fetch_call f;
+	int copied_count = 0;
+	struct call *c;
+
+	fetch_init(&f, 500, 1);
+	f.body.session_epoch = -1;
+	for (int32_t i = 0; i < PARTITIONS; i++) {
+		struct log_pool *pool = node_partition(n, ORDERS, i)->set->pool;
+
+		for (int j = 0; j < 10; j++)
+			append(n, i, 1, 20000);
+		((struct log_pool_options *)log_pool_get_options(pool))->open_files_max = 1;
+		log_pool_close_files(pool);
+		fetch_add(&f, i, 0);
+	}
+	budget_init(&(struct budget_options){.bytes = 400000});
+	c = call_now(n, 1, API_FETCH, 12, &f.body);
+	budget_init(&(struct budget_options){0});
+	/* Each shard sends one partition whole, from its file. 50,000 bytes may be copied. */
+	for (int32_t i = 0; i < PARTITIONS; i++)
+		copied_count += count_records(answer(c, i), 0) % 10;
+	assert_int_equal(copied_count, 2);
+	call_free(c);
 }
 
 /* ---- Waiting ------------------------------------------------------------------------------- */
@@ -861,6 +890,7 @@ int main(void)
 		ONE(test_sizes),
 		ONE(test_few_batches_are_whole),
 		ONE(test_copies_of_waiting_fetches_are_limited),
+		ONE(test_responses_shrink_when_files_and_memory_are_short),
 		ONE(test_waits_for_records_of_any_shard),
 		ONE(test_waits_no_longer_than_asked),
 		ONE(test_min_bytes_are_summed_over_shards),

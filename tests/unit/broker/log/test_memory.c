@@ -16,6 +16,7 @@ static int setup(void **state UNUSED)
 {
 	budget_init(&(struct budget_options){.bytes = BUDGET_BYTES});
 	fixture_init(&f);
+	f.config.segment_bytes = INT32_MAX;
 	return 0;
 }
 
@@ -99,13 +100,14 @@ static void test_batches_beyond_the_budget_are_searched_and_compacted(void **sta
 	struct cleaner *cleaner = cleaner_new(&f.env, &options);
 	struct log_timestamp found;
 
-	f.options.config.cleanup_compact = true;
+	f.config.cleanup_compact = true;
 	fixture_open_log(&f);
 	for (enum compression codec = COMPRESSION_GZIP; codec < COMPRESSION_COUNT; codec++) {
 		assert_int_equal(append_large(codec, 1), KERR_CORRUPT_MESSAGE);
 		assert_int_equal(append_large(codec, 0), KERR_NONE);
 	}
-	assert_int_equal(log_find_timestamp(f.log, f.now_ms + 99, INT64_MAX, NULL, &found, NULL), 0);
+	assert_int_equal(log_find_timestamp(f.log, f.now_ms + 99, INT64_MAX, NULL, &found, NULL),
+			 0);
 	assert_int_equal(found.offset, 99);
 	assert_int_equal(log_roll(f.log, NULL), 0);
 	log_set_high_watermark(f.log, log_end_offset(f.log));
@@ -120,7 +122,7 @@ static void test_batches_beyond_the_budget_are_searched_and_compacted(void **sta
 
 static void test_a_batch_beyond_the_budget_is_recompressed(void **state UNUSED)
 {
-	f.options.config.compression = COMPRESSION_ZSTD;
+	f.config.compression = COMPRESSION_ZSTD;
 	fixture_open_log(&f);
 	assert_int_equal(append_large(COMPRESSION_LZ4, 0), KERR_NONE);
 	expect_large(0, COMPRESSION_ZSTD, 0);
@@ -144,7 +146,7 @@ static void test_a_damaged_length_is_not_allocated(void **state UNUSED)
 	uint8_t length[4];
 	struct batch b;
 
-	f.options.config.max_message_bytes = INT32_MAX;
+	f.config.max_message_bytes = INT32_MAX;
 	fixture_open_log(&f);
 	append_ok(&f, (struct batch_spec){.value_len = 100});
 	append_ok(&f, (struct batch_spec){.value_len = 3 * MIB});

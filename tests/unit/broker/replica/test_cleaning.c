@@ -158,7 +158,7 @@ static void test_rounds_share_the_memory_and_still_finish(void **state)
 	world_topic_config(w, "keyed", "min.cleanable.dirty.ratio", "0");
 	world_apply(w);
 	many_keys(w, key_count);
-	budget_init(&(struct budget_options){.bytes = 21 * MIB / 2});
+	budget_init(&(struct budget_options){.bytes = 10 * MIB});
 	set_threads(w, "log.cleaner.threads=4");
 	tick(w, 10);
 	assert_int_equal(work_count, 2);

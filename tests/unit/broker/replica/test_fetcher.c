@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #define WORLD_HAS_CHANNELS
+#include "base/budget.h"
 #include "replica/fetcher.h"
 #include "replica/withdrawal.h"
 #include "unit/broker/replica/world.h"
@@ -250,6 +251,22 @@ static void lead(struct world *w, int32_t leader)
 }
 
 /* ---- Fetching -------------------------------------------------------------------------------- */
+
+static void test_fetches_less_when_memory_is_short(void **state)
+{
+	struct world *w = *state;
+	const struct fetch_request *request;
+
+	/* No fetcher of an earlier test has kept its reservation. */
+	assert_int_equal(budget_held(BUDGET_FETCHERS), 0);
+	budget_init(&(struct budget_options){.bytes = 400000});
+	orders(w, 1);
+	reply_records(channel_to(LEADER_2), batch_at(0, 0, 5), 3);
+	budget_init(&(struct budget_options){0});
+	request = channel_to(LEADER_2)->body;
+	assert_in_range(request->max_bytes, 65536, 100000);
+	assert_int_equal(budget_held(BUDGET_FETCHERS), request->max_bytes);
+}
 
 static void test_fetches_as_the_leader_has_it(void **state)
 {
@@ -1073,6 +1090,7 @@ int main(void)
 #define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
 	const struct CMUnitTest tests[] = {
 		T(test_fetches_as_the_leader_has_it),
+		T(test_fetches_less_when_memory_is_short),
 		T(test_keeps_what_is_committed),
 		T(test_follows_the_log_start),
 		T(test_waits_for_metadata_of_newer_records),

@@ -34,7 +34,9 @@ static int setup(void **state UNUSED)
 	struct config_load_options load = {0};
 
 	server = (struct server){0};
-	budget_init(&(struct budget_options){.bytes = (size_t)2 * BUDGET_BYTES, .has_room = conn_memory_has_room, .ctx = &server});
+	budget_init(&(struct budget_options){.bytes = (size_t)2 * BUDGET_BYTES,
+					     .has_room = conn_memory_has_room,
+					     .ctx = &server});
 	server.broker.shards = shard_list;
 	server.broker.shard_count = 1;
 	server.broker.node_id = 1;
@@ -352,8 +354,7 @@ static void test_many_followers_stay_within_their_account(void **state UNUSED)
 	}
 	assert_in_range(budget_held(BUDGET_NODES), 0, 5 * BUDGET_BYTES / 4);
 	close(followers[0].fd);
-	UNTIL(shard.shard.conn_count < ARRAY_LEN(followers) &&
-	      budget_room(BUDGET_NODES) == 0);
+	UNTIL(shard.shard.conn_count < ARRAY_LEN(followers) && budget_room(BUDGET_NODES) == 0);
 	for (size_t i = 1; i < ARRAY_LEN(followers); i++)
 		close(followers[i].fd);
 }
@@ -535,8 +536,7 @@ static void test_the_lowest_cgroup_limit_counts(void **state UNUSED)
 			 256 << 20);
 	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup/v1"),
 			 128 << 20);
-	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup"),
-			 INT64_MAX);
+	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup"), INT64_MAX);
 }
 
 int main(void)
