@@ -309,6 +309,7 @@ static void fetcher_answered(struct channel_request *rq, int rc, const struct er
 	bool is_fetch = rq->api == API_FETCH;
 
 	f->is_busy = false;
+	fetcher_unreserve(f);
 	replica_set_enter(set);
 	if (rc < 0) {
 		if (f->failure_count == 0)
@@ -326,7 +327,6 @@ static void fetcher_answered(struct channel_request *rq, int rc, const struct er
 		fetcher_take_list_offsets(f, rq->response);
 	}
 	replica_set_leave(set);
-	fetcher_unreserve(f);
 	fetcher_turn(f);
 }
 
