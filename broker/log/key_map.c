@@ -51,6 +51,12 @@ static void take_words(const uint8_t *p, size_t len, uint64_t words[2])
 	}
 }
 
+/* The slot where the search for a hash begins. */
+static size_t key_map_home(const struct key_map *m, const uint64_t words[2])
+{
+	return (size_t)(((__uint128_t)words[1] * m->slot_count) >> 64);
+}
+
 /* Two lanes with seeds of their own go over the same words. */
 struct key_hash key_map_hash(const struct key_map *m, struct slice key)
 {
@@ -72,39 +78,59 @@ struct key_hash key_map_hash(const struct key_map *m, struct slice key)
 	} while (left > 0);
 	hash.words[0] = mix(a ^ m->seed[0], 0x9e3779b97f4a7c15 ^ m->seed[1]) | 1; /* never 0 */
 	hash.words[1] = mix(b ^ m->seed[2], 0x9e3779b97f4a7c15 ^ m->seed[3]);
-	hash.slot = (size_t)(((__uint128_t)hash.words[1] * m->slot_count) >> 64);
+	hash.slot = key_map_home(m, hash.words);
 	__builtin_prefetch(&m->slots[hash.slot]);
 	return hash;
 }
 
-/* The slot that holds the key, or the free one where it belongs. */
-static struct key_slot *key_map_slot(const struct key_map *m, const struct key_hash *hash)
+static size_t key_map_next(const struct key_map *m, size_t at)
 {
-	size_t at = hash->slot;
+	return at + 1 == m->slot_count ? 0 : at + 1;
+}
 
-	while (m->slots[at].hash[0] &&
-	       (m->slots[at].hash[0] != hash->words[0] || m->slots[at].hash[1] != hash->words[1]))
-		at = at + 1 == m->slot_count ? 0 : at + 1;
-	return &m->slots[at];
+/* Whether the key is there. *index is its slot, or the one where it belongs.
+ *
+ * A run of used slots is ordered by home (Robin Hood hashing), so a search for a missing key ends
+ * early. With little memory, that is the usual search, and the map is full. */
+static bool key_map_find(const struct key_map *m, const struct key_hash *hash, size_t *index)
+{
+	for (size_t at = hash->slot, distance = 0;; at = key_map_next(m, at), distance++) {
+		const uint64_t *words = m->slots[at].hash;
+		size_t home = key_map_home(m, words);
+
+		*index = at;
+		if (words[0] == hash->words[0] && words[1] == hash->words[1])
+			return true;
+		if (!words[0] || (at >= home ? at - home : at + m->slot_count - home) < distance)
+			return false;
+	}
 }
 
 bool key_map_put(struct key_map *m, const struct key_hash *hash, int64_t offset)
 {
-	struct key_slot *slot = key_map_slot(m, hash);
+	struct key_slot entry = {{hash->words[0], hash->words[1]}, offset};
+	size_t at;
 
-	if (!slot->hash[0]) {
-		if (m->count >= m->count_max)
-			return false;
-		m->count++;
-		memcpy(slot->hash, hash->words, sizeof(slot->hash));
+	if (key_map_find(m, hash, &at)) {
+		m->slots[at].offset = offset;
+		return true;
 	}
-	slot->offset = offset;
+	if (m->count >= m->count_max)
+		return false;
+	m->count++;
+	/* The rest of the run moves up by one slot. */
+	for (; entry.hash[0]; at = key_map_next(m, at)) {
+		struct key_slot displaced = m->slots[at];
+
+		m->slots[at] = entry;
+		entry = displaced;
+	}
 	return true;
 }
 
 int64_t key_map_get(const struct key_map *m, const struct key_hash *hash)
 {
-	const struct key_slot *slot = key_map_slot(m, hash);
+	size_t at;
 
-	return slot->hash[0] ? slot->offset : -1;
+	return key_map_find(m, hash, &at) ? m->slots[at].offset : -1;
 }

@@ -4,6 +4,7 @@
 
 #include "base/budget.h"
 #include "log/cleaner.h"
+#include "log/key_map.h"
 #include "log/log_int.h"
 
 #define MIB ((size_t)1024 * 1024)
@@ -163,6 +164,37 @@ static void test_a_damaged_length_is_not_allocated(void **state UNUSED)
 	assert_int_equal(log_read(f.log, 0, 1, true, INT64_MAX, NULL, &result, NULL), E_CORRUPT);
 }
 
+static struct key_hash hash_of(const struct key_map *m, int64_t key)
+{
+	return key_map_hash(m, (struct slice){NULL, (const uint8_t *)&key, sizeof(key)});
+}
+
+/* With one free slot, runs are long and wrap around. */
+static void test_a_full_key_map_finds_exactly_its_keys(void **state UNUSED)
+{
+	for (int round = 0; round < 50; round++) {
+		struct key_map_options options = {
+			.bytes = 101 * sizeof(struct key_slot),
+			.load_factor = 1,
+			.key_count = 200,
+		};
+		struct key_hash hash;
+		struct key_map m;
+
+		fixture_random(&f.env, options.seed, sizeof(options.seed));
+		key_map_init(&m, &options);
+		for (int64_t offset = 0; offset < 400; offset++) {
+			hash = hash_of(&m, offset % 200);
+			assert_int_equal(key_map_put(&m, &hash, offset), offset % 200 < 100);
+		}
+		for (int64_t key = 0; key < 200; key++) {
+			hash = hash_of(&m, key);
+			assert_int_equal(key_map_get(&m, &hash), key < 100 ? key + 200 : -1);
+		}
+		key_map_fini(&m);
+	}
+}
+
 int main(void)
 {
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -171,6 +203,7 @@ int main(void)
 		TEST(test_a_batch_beyond_the_budget_is_recompressed),
 		TEST(test_a_record_beyond_the_budget_is_refused),
 		TEST(test_a_damaged_length_is_not_allocated),
+		TEST(test_a_full_key_map_finds_exactly_its_keys),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
