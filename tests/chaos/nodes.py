@@ -90,8 +90,8 @@ class Node:
             "listeners": f"PLAINTEXT://{self.host}:9092,CONTROLLER://{self.host}:9093",
             "advertised.listeners":
                 f"PLAINTEXT://{self.host}:9092,CONTROLLER://{self.host}:9093",
-            "log.dirs": f"{self.dir}/data,{self.small}/data",
-            "metadata.log.dir": f"{self.dir}/data",
+            "log.dirs": ",".join(self.cluster.log_dirs(self)),
+            "metadata.log.dir": self.cluster.log_dirs(self)[0],
         })
         if self.cluster.quorum == "static":
             settings["controller.quorum.voters"] = ",".join(
@@ -224,6 +224,10 @@ class Cluster:
         return JAVA + ["-Dlog4j2.configurationFile=" +
                        os.path.join(SUPPORT, "apache", "server-log4j2.properties"),
                        "-cp", jars, main]
+
+    def log_dirs(self, node):
+        """The first one holds the metadata log."""
+        return [f"{node.dir}/data", f"{node.small}/data"]
 
     def program(self, kind, config):
         if kind == "kavka":
