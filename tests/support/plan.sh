@@ -105,6 +105,10 @@ clients_lane()
 	isolated "interop with all clients" 900 \
 		env COUNT="$(pick 5000 100000)" LIMIT_S="$(pick 300 1800)" tests/interop/run kavka
 	isolated "chaos" 400 tests/chaos/run --short
+	isolated "damaged replicas under chaos" 400 tests/chaos/run --seed 7 --every 3 \
+		--faults "$(pick flip,remove flip,remove,kill)" --seconds "$(pick 6 30)"
+	isolated "a broker in 64 MiB" 400 tests/chaos/limits "${short[@]}"
+	isolated "jobs against a model" 400 tests/chaos/jobs --short
 	isolated "migrate under chaos" 400 tests/chaos/migrate --short
 	isolated "Connect under chaos" 400 tests/chaos/connect --short
 	isolated "Connect's PostgreSQL sink" 300 tests/interop/connect/postgres-sink
@@ -131,6 +135,8 @@ clients_lane()
 	isolated "dashboards" 300 tests/interop/dashboards/run
 	is_full || return
 	isolated "long chaos" 400 tests/chaos/run
+	isolated "16 shards in 256 MiB" 400 tests/chaos/limits --memory 256 --shards 16
+	isolated "long jobs against a model" 400 tests/chaos/jobs --seed 1 --rounds 30
 	isolated "copy under chaos" 100 tests/chaos/copy --nodes 3 --seconds 120 --seed 7
 	isolated "migrate under chaos, Apache to kavka and back" 100 \
 		tests/chaos/migrate --kinds apache,kavka,apache --nodes 3 --seconds 120 --seed 7
@@ -226,7 +232,8 @@ sanitized()
 		# Lessons run commands that have tests of their own.
 		mapfile -t files < <(find tests/cli -name '*.bats' ! -name lesson.bats)
 	else
-		files+=(tests/cli/{acls,client-files,sasl,share-consumer,transactions,tunnels}.bats)
+		files+=(tests/cli/{acls,client-files,sasl,share-consumer,transactions,tunnels}.bats
+			tests/cli/{backup-routine,repair,transfer-lifecycle}.bats)
 	fi
 	suite "$1 unit and wire tests" "$(pick 1200 14400)" "${checked[@]}" \
 		ctest --preset "$1" -j "$(nproc)" "${unit[@]}"
