@@ -4,18 +4,12 @@
 #include "base/budget.h"
 #include "base/mem.h"
 #include "log/log_int.h"
-#include "wire/crc32c.h"
 #include "wire/old_batch.h"
-
-#include <zlib.h>
 
 #define PIECE_BYTES ((size_t)64 * 1024)
 /* Lengths up to max.message.bytes are usual, within these bounds. */
 #define USUAL_BYTES_MIN ((size_t)1024 * 1024)
 #define USUAL_BUDGET_FRACTION 16
-/* Where the checksummed bytes begin. */
-#define CHECKED_POS 21
-#define OLD_CHECKED_POS 16
 
 static bool length_is_usual(const struct log *log, size_t size_bytes)
 {
@@ -31,7 +25,7 @@ static int batch_verify(struct log_pool *pool, struct file_range range, struct f
 	uint32_t crc = 0;
 
 	for (size_t done = 0; done < range.len; done += sizeof(piece)) {
-		size_t len = MIN(range.len - done, sizeof(piece)), skip = 0;
+		size_t len = MIN(range.len - done, sizeof(piece));
 		ssize_t n = pool_read(pool, range.file, piece, len, range.pos + (int64_t)done,
 				      uncached);
 
@@ -41,12 +35,7 @@ static int batch_verify(struct log_pool *pool, struct file_range range, struct f
 			return (int)n;
 		if ((size_t)n < len || (done == 0 && batch_parse_header_any(&b, piece, len) < 0))
 			return E_CORRUPT;
-		if (done == 0)
-			skip = b.magic == BATCH_MAGIC ? CHECKED_POS : OLD_CHECKED_POS;
-		if (b.magic == BATCH_MAGIC)
-			crc = crc32c_more(crc, piece + skip, len - skip);
-		else
-			crc = (uint32_t)crc32_z(crc, piece + skip, len - skip);
+		crc = batch_any_crc_more(&b, crc, done, piece, len);
 	}
 	return crc == b.crc ? 0 : E_CORRUPT;
 }

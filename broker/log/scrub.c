@@ -3,12 +3,10 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "log/log_int.h"
-#include "wire/crc32c.h"
 #include "wire/old_batch.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <zlib.h>
 
 #define SAY_PLACE "broker/log"
 #define STEP_BYTES (256 * 1024)
@@ -16,9 +14,6 @@
  * therefore scrubbed only if it is small or idle; the others will roll. */
 #define ACTIVE_BYTES_MAX ((int64_t)16 * 1024 * 1024)
 #define ACTIVE_IDLE_MS 60000
-/* Where the bytes begin that a batch's checksum covers. */
-#define CHECKED_POS 21
-#define OLD_CHECKED_POS 16
 
 struct scrub {
 	/* fixed */
@@ -139,7 +134,6 @@ static int scrub_header(struct scrub *scrub, const uint8_t *data, size_t len)
 	}
 	scrub->follows_gap = b->base_offset > scrub->next_offset;
 	scrub->next_offset = batch_next_offset(b);
-	scrub->pos += b->magic == BATCH_MAGIC ? CHECKED_POS : OLD_CHECKED_POS;
 	scrub->crc = 0;
 	return 0;
 }
@@ -147,10 +141,8 @@ static int scrub_header(struct scrub *scrub, const uint8_t *data, size_t len)
 static int scrub_contents(struct scrub *scrub, const uint8_t *data, size_t len)
 {
 	len = MIN(len, scrub_batch_left(scrub));
-	if (scrub->batch.magic == BATCH_MAGIC)
-		scrub->crc = crc32c_more(scrub->crc, data, len);
-	else
-		scrub->crc = (uint32_t)crc32_z(scrub->crc, data, len);
+	scrub->crc = batch_any_crc_more(&scrub->batch, scrub->crc,
+					(size_t)(scrub->pos - scrub->batch_pos), data, len);
 	scrub->pos += (int64_t)len;
 	return scrub_batch_left(scrub) == 0 && scrub->crc != scrub->batch.crc ? E_CORRUPT : 0;
 }

@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "crc32c.h"
 
 #include <zlib.h>
 
@@ -9,6 +10,7 @@
 #define AT_MAGIC 16
 #define AT_ATTRIBUTES 17
 #define AT_TIMESTAMP 18
+#define AT_V2_ATTRIBUTES 21
 
 /* With both lengths, but without key and value. */
 static size_t old_head_bytes(int magic)
@@ -82,6 +84,17 @@ int batch_next_any(struct batch *out, const uint8_t **data, size_t *len)
 bool batch_any_crc_ok(const struct batch *b)
 {
 	return b->magic < BATCH_MAGIC ? old_batch_is_valid(b) : batch_crc_ok(b);
+}
+
+uint32_t batch_any_crc_more(const struct batch *b, uint32_t crc, size_t pos, const uint8_t *data,
+			    size_t len)
+{
+	size_t covered_pos = b->magic < BATCH_MAGIC ? AT_MAGIC : AT_V2_ATTRIBUTES;
+	size_t skip = pos < covered_pos ? MIN(covered_pos - pos, len) : 0;
+
+	if (b->magic < BATCH_MAGIC)
+		return (uint32_t)crc32_z(crc, data + skip, len - skip);
+	return crc32c_more(crc, data + skip, len - skip);
 }
 
 bool old_batch_is_valid(const struct batch *b)

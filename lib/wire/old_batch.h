@@ -27,6 +27,10 @@ MUST_USE int batch_parse_header_any(struct batch *out, const void *data, size_t 
 MUST_USE int batch_next_any(struct batch *out, const uint8_t **data, size_t *len);
 /* The CRC of either kind. */
 bool batch_any_crc_ok(const struct batch *b);
+/* Computes it in pieces, from `crc` 0: adds the batch's bytes [pos, pos + len), as far as the CRC
+ * covers them. `b` needs only its header. */
+uint32_t batch_any_crc_more(const struct batch *b, uint32_t crc, size_t pos, const uint8_t *data,
+			    size_t len);
 
 /* Gives the set as a batch of version 2, not compressed, with the same records at the same offsets
  * (one reference). E_MALFORMED, E_TOO_LARGE, E_UNSUPPORTED. */
