@@ -1,5 +1,6 @@
 #include "log/scrub.h"
 
+#include "base/budget.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "log/log_int.h"
@@ -178,6 +179,7 @@ void scrub_step(struct scrub *scrub)
 	ssize_t n = -EINVAL;
 
 	assert(len > 0);
+	budget_charge(BUDGET_BACKGROUND, len + ENV_DIRECT_ALIGNMENT);
 	if (scrub->direct_fd >= 0)
 		n = env->ops->pread(env, scrub->direct_fd, window, len, window_pos);
 	if (n == -EINVAL)
@@ -192,4 +194,5 @@ void scrub_step(struct scrub *scrub)
 			scrub->batch_pos = scrub->pos;
 	}
 	free(memory);
+	budget_release(BUDGET_BACKGROUND, len + ENV_DIRECT_ALIGNMENT);
 }

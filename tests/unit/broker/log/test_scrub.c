@@ -1,6 +1,7 @@
 /* If these fail, scrubbing overlooks damage or reports an intact segment. */
 #include "log_fixture.h"
 
+#include "base/budget.h"
 #include "log/scrub.h"
 
 #include <fcntl.h>
@@ -137,6 +138,24 @@ static void test_a_shortage_is_no_damage(void **state)
 	assert_false(finds_damage(f));
 }
 
+static ssize_t pread_charged(struct env *env, int fd, void *data, size_t len, int64_t pos)
+{
+	assert_true(budget_held(BUDGET_BACKGROUND) >= len);
+	return env_posix_ops.pread(env, fd, data, len, pos);
+}
+
+static void test_a_step_is_charged_to_the_budget(void **state)
+{
+	struct fixture *f = *state;
+	struct env_ops ops = f->ops;
+
+	fill(f, 4);
+	f->ops.pread = pread_charged;
+	assert_false(finds_damage(f));
+	f->ops = ops;
+	assert_int_equal(budget_held(BUDGET_BACKGROUND), 0);
+}
+
 static int setup(void **state)
 {
 	static struct fixture f;
@@ -165,6 +184,7 @@ int main(void)
 		TEST(test_a_truncation_meanwhile_is_no_damage),
 		TEST(test_direct_io_is_optional),
 		TEST(test_a_shortage_is_no_damage),
+		TEST(test_a_step_is_charged_to_the_budget),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
