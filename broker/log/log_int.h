@@ -424,6 +424,7 @@ struct log {
 	int64_t flush_wanted;		/* flush to here as soon as possible; -1: no */
 	struct list_node flush_link;	/* of the pool's flush_queue */
 	int64_t flushed_ms, retained_ms, expired_ms;	/* when that ran last */
+	int64_t scrubbed_ms;		/* scrub_last_ms(); 0: not read yet */
 	int64_t roll_jitter_ms;
 	struct patch *patch;		/* patch.h; NULL: none */
 	struct cleaner *cleaner;	/* while it works on this log */

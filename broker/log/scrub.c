@@ -3,6 +3,7 @@
 #include "base/budget.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "log/log_dir.h"
 #include "log/log_int.h"
 #include "wire/old_batch.h"
 
@@ -93,6 +94,34 @@ void scrub_end(struct scrub *scrub, struct log *log)
 	if (scrub->direct_fd >= 0)
 		env->ops->close(env, scrub->direct_fd);
 	free(scrub);
+}
+
+int64_t scrub_last_ms(struct log *log)
+{
+	if (log->scrubbed_ms == 0) {
+		struct env *env = log_env(log);
+		char *path = xasprintf("%s/" PARTITION_METADATA, log->path);
+		struct env_stat st;
+		int rc = env->ops->stat(env, path, &st);
+
+		log->scrubbed_ms = rc == 0 ? st.mtime_ms : env_wall_ms(env);
+		free(path);
+	}
+	return log->scrubbed_ms;
+}
+
+void scrub_set_last_ms(struct log *log, int64_t wall_ms)
+{
+	struct env *env = log_env(log);
+	char *path = xasprintf("%s/" PARTITION_METADATA, log->path);
+	int fd = env->ops->open(env, path, ENV_READ);
+
+	if (fd >= 0) {
+		(void)env->ops->set_mtime(env, fd, wall_ms);
+		env->ops->close(env, fd);
+	}
+	free(path);
+	log->scrubbed_ms = wall_ms;
 }
 
 /* ---- Steps ----------------------------------------------------------------------------------- */

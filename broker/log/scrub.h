@@ -27,4 +27,10 @@ void scrub_step(struct scrub *scrub);
  * `log` may be NULL. */
 void scrub_end(struct scrub *scrub, struct log *log);
 
+/* The wall-clock time of the log's last complete pass, or else of its creation. It is stored as the
+ * modification time of partition.metadata, which needs no free space and means nothing to Apache
+ * Kafka. It is not synced: losing it only repeats a pass. */
+int64_t scrub_last_ms(struct log *log);
+void scrub_set_last_ms(struct log *log, int64_t wall_ms);
+
 #endif

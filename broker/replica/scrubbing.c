@@ -79,8 +79,14 @@ static void scrubber_plan(struct scrubber *s, int64_t interval_ms)
 	if (now_ms - s->planned_ms < MIN(interval_ms / 10, (int64_t)PLAN_MS_MAX))
 		return;
 	REPLICA_SET_FOREACH (s->set, p) {
-		if (!p->log || turn_number(p, now_ms, interval_ms) ==
-				       turn_number(p, s->planned_ms, interval_ms))
+		int64_t last_ms;
+
+		if (!p->log || log_size_bytes(p->log) == 0)
+			continue;
+		last_ms = scrub_last_ms(p->log);
+		if (last_ms > now_ms) /* the clock was set back */
+			last_ms = s->planned_ms;
+		if (turn_number(p, last_ms, interval_ms) == turn_number(p, now_ms, interval_ms))
 			continue;
 		s->turns = grow_array(s->turns, s->turn_count, &s->turn_cap, sizeof(*s->turns));
 		s->turns[s->turn_count++] = (struct scrub_turn){p->key, log_start_offset(p->log),
@@ -111,6 +117,8 @@ static bool scrubber_advance(struct scrubber *s)
 			rc = scrub_begin(&s->scrub, log, &turn->offset);
 		if (rc < 0)
 			return false; /* a shortage: the next tick tries again */
+		if (rc == 0 && log)
+			scrub_set_last_ms(log, s->planned_ms);
 		if (rc == 0)
 			s->turn_count--;
 	}

@@ -1,8 +1,8 @@
 /* When logs are scrubbed (log/scrub.h), and how fast.
  *
  * A replica is due once per kavka.log.scrub.interval.ms, at a wall-clock time that follows from its
- * topic id, partition and broker. This spreads the work evenly and needs no stored state: a restart
- * neither repeats the pass nor postpones it. A turn that falls into downtime is missed.
+ * topic id, partition and broker. This spreads the work evenly. It stays due until a pass over it
+ * is complete, also across restarts.
  *
  * A shard scrubs one segment at a time, on worker threads. All shards share one throttle. */
 #ifndef KAVKA_BROKER_REPLICA_SCRUBBING_H

@@ -65,6 +65,19 @@ static void test_a_restart_neither_repeats_nor_postpones_turns(void **state UNUS
 	world_fini(&w);
 }
 
+static void test_turns_during_downtime_are_made_up_once(void **state UNUSED)
+{
+	struct world w;
+
+	start(&w, NULL);
+	assert_int_equal(run(&w, INTERVAL_MS + 1000), PARTITIONS);
+	world_stop(&w, true);
+	world_now_ms += (int64_t)3 * INTERVAL_MS;
+	world_start(&w);
+	assert_int_equal(run(&w, INTERVAL_MS / 10 + 1000), PARTITIONS);
+	world_fini(&w);
+}
+
 static void test_the_throttle_spaces_the_steps(void **state UNUSED)
 {
 	struct world w;
@@ -110,6 +123,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(test_each_replica_is_scrubbed_once_per_interval),
 		cmocka_unit_test(test_a_restart_neither_repeats_nor_postpones_turns),
+		cmocka_unit_test(test_turns_during_downtime_are_made_up_once),
 		cmocka_unit_test(test_the_throttle_spaces_the_steps),
 		cmocka_unit_test(test_interval_zero_disables_it),
 		cmocka_unit_test(test_a_step_may_outlive_the_set),
