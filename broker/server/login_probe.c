@@ -5,6 +5,8 @@
 #include "server/server_int.h"
 #include "shard/channel.h"
 
+#include <errno.h>
+
 #define SAY_PLACE "broker/server"
 
 #define TIMEOUT_MS 30000
@@ -24,6 +26,15 @@ struct login_probe {
 static void login_probe_done(struct channel_request *rq, int rc, const struct err *err)
 {
 	struct login_probe *probe = rq->owner;
+	const struct add_partitions_to_txn_response *response = rq->response;
+	struct err denied = {0};
+
+	if (rc == 0 && response->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED) {
+		rc = err_set(&denied, -EACCES,
+			     "its principal lacks ClusterAction (give the broker its own "
+			     "credentials, and list them in super.users)");
+		err = &denied;
+	}
 	/* The first OAuth token is fetched in the background. */
 	bool is_early = rc == E_AGAIN && probe->backoff_ms == BACKOFF_MS_MIN;
 
@@ -50,9 +61,10 @@ static void login_probe_send(struct timer *timer)
 {
 	struct login_probe *probe = CONTAINER_OF(timer, struct login_probe, timer);
 	const struct image_endpoint *e = probe->endpoint;
-	struct describe_cluster_request body;
+	struct add_partitions_to_txn_request body;
 
-	WIRE_INIT(describe_cluster_request, &body);
+	/* Empty, so that it only tests the authorization. */
+	WIRE_INIT(add_partitions_to_txn_request, &body);
 	probe->channel = channel_new(&(struct channel_options){
 		.shard = probe->shard,
 		.host = e->host,
@@ -62,8 +74,10 @@ static void login_probe_send(struct timer *timer)
 		.client_id = "broker-login-probe",
 	});
 	probe->request = (struct channel_request){
-		.api = API_DESCRIBE_CLUSTER,
+		.api = API_ADD_PARTITIONS_TO_TXN,
 		.body = &body,
+		.version_min = 4, /* the first for brokers */
+		.version_max = -1,
 		.timeout_ms = TIMEOUT_MS,
 		.done = login_probe_done,
 		.owner = probe,

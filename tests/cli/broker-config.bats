@@ -25,14 +25,14 @@ teardown()
 	[ -z "${PID:-}" ] || { kill "$PID" && wait "$PID"; }
 }
 
-# start_broker JAAS_OPTIONS
+# start_broker JAAS_OPTIONS [OPTION...]
 start_broker()
 {
 	"$KAVKA_BIN" broker --listen "SASL_PLAINTEXT://$BROKER" --data "$PWD/data" \
 		--override transaction.state.log.num.partitions=1 \
 		--override sasl.enabled.mechanisms=SCRAM-SHA-256,PLAIN \
 		--override "listener.name.sasl_plaintext.plain.sasl.jaas.config=$PLAIN $1;" \
-		>out 2>err 3>&- &
+		"${@:2}" >out 2>err 3>&- &
 	PID=$!
 	wait_for 60 grep -qs 'is ready on' out
 }
@@ -53,6 +53,14 @@ as_app()
 @test "broker: a failed inter-broker login is logged at startup, and doctor reports it" {
 	start_broker 'username="app" password="wrong" user_app="secret"'
 	wait_for 60 grep -q 'cannot log in to its inter-broker listener SASL_PLAINTEXT' err
+	run -0 as_app doctor
+	[[ "$output" == *"cannot log in to its inter-broker listener"* ]]
+}
+
+@test "broker: an inter-broker principal without ClusterAction is reported" {
+	start_broker 'user_guest="guest" user_app="secret"' --override super.users=User:app \
+		--override authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
+	wait_for 60 grep -q 'its principal lacks ClusterAction' err
 	run -0 as_app doctor
 	[[ "$output" == *"cannot log in to its inter-broker listener"* ]]
 }
