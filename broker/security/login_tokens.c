@@ -39,7 +39,7 @@ static int token_fetch(struct login_token *t, char **text, int64_t *expires_ms, 
 
 	arena_init(&arena);
 	out_init(&out, JWT_BYTES_MAX);
-	rc = sasl_listener_login(&login, t->config, t->listener, &arena, err);
+	rc = sasl_listener_login(&login, t->config, t->listener, false, &arena, err);
 	if (rc == 0)
 		rc = login.bearer->get(login.bearer, &out, err);
 	if (rc == 0)
@@ -105,8 +105,8 @@ static int token_start(struct login_token *t, const struct config *config, const
 		return 0;
 	arena_init(&arena);
 	/* What is wrong with it is told when a connection needs it. */
-	if (sasl_listener_login(&login, config, listener, &arena, NULL) == 0 && login.bearer &&
-	    login.bearer->blocks) {
+	if (sasl_listener_login(&login, config, listener, false, &arena, NULL) == 0 &&
+	    login.bearer && login.bearer->blocks) {
 		t->bearer.get = token_get;
 		t->config = config;
 		t->listener = listener;

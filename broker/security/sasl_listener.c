@@ -360,12 +360,19 @@ static int login_read(struct sasl_login *out, const struct config *config, const
 	return rc < 0 ? err_add(err, rc, "listener %s", listener) : 0;
 }
 
+/* Only for a standalone node: in a cluster, this would hide that the nodes have no login. */
 static bool login_as_first_user(struct sasl_login *out, const struct config *config,
 				const char *listener, struct arena *arena)
 {
+	const char *enabled = config_listener_text(config, listener, "sasl.enabled.mechanisms");
 	const char *line;
 	struct jaas jaas;
+	size_t voter_count;
 
+	(void)config_quorum(config, &voter_count);
+	if (!config_is_controller(config) || voter_count > 1 ||
+	    !words_have(enabled, "PLAIN", arena))
+		return false;
 	if (mechanism_jaas(config, listener, "PLAIN", arena, &line, NULL) < 0 || !line ||
 	    jaas_parse(line, arena, &jaas, NULL) < 0)
 		return false;
@@ -383,7 +390,7 @@ static bool login_as_first_user(struct sasl_login *out, const struct config *con
 }
 
 /* The default mechanism, GSSAPI, is rarely enabled. Kafka refuses to start then; this takes the
- * first enabled mechanism that has credentials, or else the first user of PLAIN. */
+ * first enabled mechanism that has credentials. */
 static bool login_infer(struct sasl_login *out, const struct config *config, const char *listener,
 			struct arena *arena)
 {
@@ -391,18 +398,15 @@ static bool login_infer(struct sasl_login *out, const struct config *config, con
 	size_t count;
 	const char **names =
 		words_split(config_listener_text(config, listener, key), arena, &count);
-	bool has_plain = false;
 
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; i < count; i++)
 		if (login_read(out, config, listener, key, names[i], arena, NULL) == 0)
 			return true;
-		has_plain |= strcmp(names[i], "PLAIN") == 0;
-	}
-	return has_plain && login_as_first_user(out, config, listener, arena);
+	return false;
 }
 
 int sasl_listener_login(struct sasl_login *out, const struct config *config, const char *listener,
-			struct arena *arena, struct err *err)
+			bool is_to_self, struct arena *arena, struct err *err)
 {
 	const char *key = "sasl.mechanism.inter.broker.protocol", *mechanism;
 	const char *enabled = config_listener_text(config, listener, "sasl.enabled.mechanisms");
@@ -425,6 +429,8 @@ int sasl_listener_login(struct sasl_login *out, const struct config *config, con
 		return rc;
 	if (login_infer(out, config, listener, arena))
 		return 0;
+	if (is_to_self && login_as_first_user(out, config, listener, arena))
+		return 0;
 	return err_set(err, E_INVALID,
 		       "this node has nothing to log in with: set %s to one of %s, with a username "
 		       "and password in its sasl.jaas.config",
@@ -440,7 +446,7 @@ int sasl_listener_check_login(const struct sasl_listener *l, const struct config
 	int rc;
 
 	arena_init(&arena);
-	rc = sasl_listener_login(&login, config, listener, &arena, err);
+	rc = sasl_listener_login(&login, config, listener, l != NULL, &arena, err);
 	if (rc < 0 || !l)
 		goto done;
 	m = sasl_listener_mechanism(l, str_of(login.mechanism));

@@ -56,9 +56,11 @@ const struct sasl_mechanism *sasl_listener_mechanism(const struct sasl_listener 
 						     struct str name);
 
 /* What this node logs in with at other nodes' listeners of that name; texts in `arena`. Its bearer
- * may block: login_tokens.h. E_INVALID, E_UNSUPPORTED */
+ * may block: login_tokens.h. `is_to_self`: the address is this node's own, the only one that may
+ * be sent a client's password. E_INVALID, E_UNSUPPORTED */
 MUST_USE int sasl_listener_login(struct sasl_login *out, const struct config *config,
-				 const char *listener, struct arena *arena, struct err *err);
+				 const char *listener, bool is_to_self, struct arena *arena,
+				 struct err *err);
 /* Whether this node has such a login, and whether `l` would accept it, as far as the configs show.
  * `l` is NULL if only other nodes have the listener. E_INVALID, E_UNSUPPORTED */
 MUST_USE int sasl_listener_check_login(const struct sasl_listener *l, const struct config *config,

@@ -35,6 +35,7 @@ struct channel {
 	const struct config *config; /* that options.tls and login were made of; a reference */
 	struct arena login_arena;
 	bool only_connects;
+	bool is_to_self;
 	bool was_accepted; /* by an address of the host, in the current attempt */
 };
 
@@ -57,6 +58,18 @@ static const struct peer_ops channel_ops = {
 	.ready = channel_ready,
 };
 
+static bool is_own_endpoint(const struct server *server, const struct channel_options *to)
+{
+	for (unsigned i = 0; i < server->endpoint_count; i++) {
+		const struct image_endpoint *e = &server->endpoints[i];
+
+		if (str_eq(e->host, to->host) && e->port == to->port &&
+		    e->security_protocol == to->security_protocol)
+			return true;
+	}
+	return false;
+}
+
 struct channel *channel_new(const struct channel_options *options)
 {
 	struct channel *c = xcalloc(1, sizeof(*c));
@@ -68,6 +81,7 @@ struct channel *channel_new(const struct channel_options *options)
 	c->client_id = xstrdup(options->client_id ? options->client_id : "kavka");
 	c->security_protocol = (enum security_protocol)options->security_protocol;
 	c->only_connects = options->only_connects;
+	c->is_to_self = is_own_endpoint(c->shard->server, options);
 	arena_init(&c->login_arena);
 	c->options = (struct peer_options){
 		.loop = &c->shard->loop,
@@ -117,7 +131,7 @@ static int channel_keys(struct channel *c, const struct config *config, struct t
 
 	arena_init(&arena);
 	if (security_has_sasl(c->security_protocol))
-		rc = sasl_listener_login(&login, config, c->listener, &arena, err);
+		rc = sasl_listener_login(&login, config, c->listener, c->is_to_self, &arena, err);
 	if (tokens)
 		login.bearer = tokens;
 	if (rc == 0 && security_has_tls(c->security_protocol)) {

@@ -92,6 +92,9 @@ check()
 	run -1 check "$map=B:SASL_PLAINTEXT,C:PLAINTEXT" \
 		"listener.name.b.plain.sasl.jaas.config=$PLAIN username=\"a\" password=\"x\" user_a=\"y\";"
 	[[ "$output" == *"password does not match user_a"* ]]
+	run -1 check "$map=B:SASL_PLAINTEXT,C:PLAINTEXT" \
+		"listener.name.b.plain.sasl.jaas.config=$PLAIN user_a=\"y\";"
+	[[ "$output" == *"nothing to log in with"* ]]
 	run -1 check "$map=B:PLAINTEXT,C:SASL_PLAINTEXT"
 	[[ "$output" == *sasl.mechanism.controller.protocol* ]]
 }

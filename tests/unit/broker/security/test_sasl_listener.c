@@ -187,11 +187,30 @@ static void controllers_have_their_own_login(void **state UNUSED)
 	LOAD("sasl.mechanism.controller.protocol=SCRAM-SHA-512",
 	     "listener.name.controller.scram-sha-512.sasl.jaas.config=" MODULES
 	     "scram.ScramLoginModule required username=node password=secret;");
-	assert_int_equal(sasl_listener_login(&login, config, "CONTROLLER", &arena, &err), 0);
+	assert_int_equal(sasl_listener_login(&login, config, "CONTROLLER", false, &arena, &err), 0);
 	assert_string_equal(login.mechanism, "SCRAM-SHA-512");
 	assert_string_equal(login.user, "node");
-	assert_int_equal(sasl_listener_login(&login, config, "INNER", &arena, &err), E_INVALID);
+	assert_int_equal(sasl_listener_login(&login, config, "INNER", false, &arena, &err),
+			 E_INVALID);
 	assert_error("is PLAIN: this node has nothing to log in with");
+}
+
+static void a_clients_password_is_not_sent_to_other_brokers(void **state UNUSED)
+{
+	const char *jaas =
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config=" PLAIN "user_alice=secret;";
+	const char *overrides[] = {"log.dir=/x", "listeners=SASL_PLAINTEXT://localhost:0",
+				   "sasl.enabled.mechanisms=PLAIN", jaas};
+	struct config_load_options options = {.overrides = overrides,
+					      .override_count = ARRAY_LEN(overrides)};
+	const char *listener = "SASL_PLAINTEXT";
+	struct sasl_login login;
+
+	assert_int_equal(config_load(&config, &options, &err), 0);
+	assert_int_equal(sasl_listener_login(&login, config, listener, true, &arena, &err), 0);
+	assert_string_equal(login.user, "alice");
+	assert_int_equal(sasl_listener_login(&login, config, listener, false, &arena, &err),
+			 E_INVALID);
 }
 
 static void a_node_keeps_the_token_of_its_issuer(void **state UNUSED)
@@ -251,6 +270,7 @@ int main(void)
 		TEST(dynamic_configs_cannot_pretend_to_revoke_a_login),
 		TEST(stored_configs_remove_mechanisms_and_add_none),
 		TEST(controllers_have_their_own_login),
+		TEST(a_clients_password_is_not_sent_to_other_brokers),
 		TEST(a_node_keeps_the_token_of_its_issuer),
 		TEST(a_node_starts_without_a_token),
 	};
