@@ -23,6 +23,8 @@ static const struct {
 	{"mm2-*internal", CONNECT},
 	{"*.checkpoints.internal", CONNECT},
 	{"*schema*history*", CONNECT}, /* Debezium */
+	{"*schema?changes*", CONNECT},
+	{"*dbhistory*", CONNECT},
 	{"*schemas", REGISTRY},
 	{"kafkasql-*", REGISTRY}, /* Apicurio */
 };

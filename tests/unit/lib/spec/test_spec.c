@@ -515,7 +515,12 @@ static void test_pruning_keeps_the_topics_of_frameworks(void **state)
 static void test_topic_owners(void **state)
 {
 	static const char *const owned[] = {
-		"cdc_offsets_eu", "connect-cluster-status", "mm2-configs.a.internal", "schemas",
+		"cdc_offsets_eu",
+		"connect-cluster-status",
+		"mm2-configs.a.internal",
+		"schemas",
+		"schema-changes.inventory",
+		"dbhistory.demo",
 		"a-KTABLE-FK-JOIN-SUBSCRIPTION-RESPONSE-0000000014-topic"};
 	static const char *const ordinary[] = {"connection-status", "order-status", "connect-test"};
 	struct spec cluster;
