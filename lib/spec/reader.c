@@ -427,6 +427,8 @@ int reader_brokers(struct reader *r, struct err *err)
 	struct admin_batch batch;
 	struct str *names;
 	size_t live_count = 0;
+	/* A controller soon fences a broker that is down. Any other must not be left out. */
+	bool fails_fast = r->fails_fast && r->misses_controller;
 	int rc = reader_broker_ids(r, err);
 
 	if (rc < 0)
@@ -436,14 +438,13 @@ int reader_brokers(struct reader *r, struct err *err)
 	for (size_t i = 0; i < r->broker_count; i++)
 		names[i + 1] = reader_broker_name(r, r->broker_ids[i]);
 	query = reader_query(r, CONFIG_RESOURCE_BROKER, names, r->broker_count + 1);
-	admin_batch_init(&batch, r->client, r->fails_fast);
+	admin_batch_init(&batch, r->client, fails_fast);
 	admin_configs_start(&stream, &batch, &query);
 	rc = reader_next_broker(r, &stream, SPEC_BROKER_DEFAULT, err);
 	for (size_t i = 0; rc == 0 && i < r->broker_count; i++) {
 		rc = reader_next_broker(r, &stream, r->broker_ids[i], err);
 		/* A broker that has failed is listed until it is fenced. */
-		if (rc == E_NOT_FOUND ||
-		    (r->fails_fast && (rc == E_TIMEOUT || rc == E_UNREACHABLE))) {
+		if (rc == E_NOT_FOUND || (fails_fast && (rc == E_TIMEOUT || rc == E_UNREACHABLE))) {
 			reader_add_missing(r, r->broker_ids[i]);
 			*err = (struct err){0};
 			rc = 0;

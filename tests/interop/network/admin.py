@@ -237,6 +237,10 @@ class Outage(ClusterTest):
         self.link.rtt_ms = 600
         self.assertEqual([done.stderr for done in self.describe_all(0)], [""] * 6)
 
+    def test_export_does_not_omit_an_unfenced_broker(self):
+        self.nodes[3].kill()
+        self.kavka("export --timeout 2s", TIMED_OUT)
+
     def test_describes_print_what_is_known(self):
         self.nodes[0].send_signal(signal.SIGSTOP)
         self.nodes[2].send_signal(signal.SIGSTOP)
