@@ -11,7 +11,7 @@
 
 #define STREAMS_METADATA_LEN_MIN 12
 
-void cutover_warn(struct migrate *m, const char *fmt, ...)
+void cutover_report(struct migrate *m, bool is_error, const char *fmt, ...)
 {
 	char text[2 * ERR_TEXT_MAX];
 	va_list args;
@@ -19,8 +19,9 @@ void cutover_warn(struct migrate *m, const char *fmt, ...)
 	va_start(args, fmt);
 	vsnprintf(text, sizeof(text), fmt, args);
 	va_end(args);
-	print_error("%s: %s\n", m->run->name, text);
-	m->warning_count++;
+	print_error("%s: %s%s\n", m->run->name, is_error ? "" : "warning: ", text);
+	m->error_count += is_error;
+	m->warning_count += !is_error;
 }
 
 /* ---- Offsets --------------------------------------------------------------------------------- */
@@ -70,6 +71,19 @@ bool cutover_invalidates_state(const struct migrate *m, const struct transfer_gr
 
 /* ---- Configs --------------------------------------------------------------------------------- */
 
+/* Whether a difference in this config affects the records or their durability. The others are
+ * tuning, in which two clusters routinely differ. */
+static bool config_must_agree(const struct config_pair *pair, struct str name)
+{
+	if (!str_is(name, "cleanup.policy"))
+		return topic_config_is_preserved(name) || str_is(name, TIMESTAMP_TYPE);
+	/* Its words may be in either order. */
+	return topic_configs_has_policy(pair->source, "compact") !=
+		       topic_configs_has_policy(pair->target, "compact") ||
+	       topic_configs_has_policy(pair->source, "delete") !=
+		       topic_configs_has_policy(pair->target, "delete");
+}
+
 static int cutover_visit_configs(void *ctx, const struct config_pair *pair, struct err *err)
 {
 	struct migrate *m = ctx;
@@ -87,9 +101,10 @@ static int cutover_visit_configs(void *ctx, const struct config_pair *pair, stru
 		if (!source || str_eq(source->value, target->value) ||
 		    topic_config_is_local(target->name))
 			continue;
-		cutover_warn(m, "%.*s has %.*s=%.*s on the target and %.*s on the source",
-			     STR(pair->topic->name), STR(target->name), STR(target->value),
-			     STR(source->value));
+		cutover_report(m, config_must_agree(pair, target->name),
+			       "%.*s has %.*s=%.*s on the target and %.*s on the source",
+			       STR(pair->topic->name), STR(target->name), STR(target->value),
+			       STR(source->value));
 		*end = arena_alloc(arena, sizeof(**end));
 		**end = (struct config_difference){
 			.name = str_dup(arena, target->name),

@@ -48,8 +48,8 @@ static const struct opt migrate_opts[] = {
 	 .help = "Compare the records, group offsets, configs, ACLs and quotas of both clusters, "
 		 "and list the source's active clients; change nothing."},
 	{"strict", OPT_FLAG, AT(strict), .needs = "verify",
-	 .help = "Fail on the warnings of --verify too: active clients, different configs, and "
-		 "ACLs and quotas that only the target has."},
+	 .help = "Fail on the warnings of --verify too, such as clients that are still active on "
+		 "the source."},
 	{"dry-run", OPT_FLAG, AT(dry_run),
 	 .help = "Run all checks and show what would be migrated, but change nothing."},
 	{"checkpoint-ms", OPT_INT, AT(checkpoint_ms), .arg = "ms", .value = "2000", .min = 1,

@@ -59,6 +59,7 @@ struct migrate {
 	struct topic_findings *findings; /* for each of transfer_topics(); NULL: not known */
 	bool is_renumbered;              /* any of them */
 	int64_t warning_count;           /* of --verify */
+	int64_t error_count;             /* its findings that fail without --strict too */
 
 	struct arena group_arena;
 	struct transfer_group *groups; /* as last read */
@@ -94,7 +95,8 @@ MUST_USE int cutover_survey(struct migrate *m, struct err *err);
 /* The same for --verify, with warnings about configs and consumers. */
 MUST_USE int cutover_check(struct migrate *m, struct err *err);
 /* Prints and counts a reason not to switch yet. */
-void cutover_warn(struct migrate *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
+void cutover_report(struct migrate *m, bool is_error, const char *fmt, ...) PRINTF_LIKE(3, 4);
+#define cutover_warn(m, ...) cutover_report(m, false, __VA_ARGS__)
 /* Whether the group is a Kafka Streams application whose local state must be deleted. */
 bool cutover_invalidates_state(const struct migrate *m, const struct transfer_group *group);
 

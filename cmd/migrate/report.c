@@ -383,14 +383,21 @@ bool report_verification(struct migrate *m, const struct verify_result *results,
 			    count_text(m, groups.different, "group"), setting_count);
 		return false;
 	}
+
+	int64_t problem_count = m->error_count + (m->args->strict ? m->warning_count : 0);
+
+	if (problem_count > 0) {
+		print_error("%s: not ready to switch: see the %s above\n", m->run->name,
+			    count_text(m, problem_count, "problem"));
+		return false;
+	}
 	if (m->format == OUTPUT_TEXT)
 		output_say("The clusters agree in %s of %s, and in the offsets of %s.\n",
 			   count_text(m, equal_count, "record"),
 			   count_text(m, (int64_t)count, "topic"),
 			   count_text(m, groups.related, "group"));
-	if (m->warning_count == 0)
-		return true;
-	print_error("%s: not ready to switch: review the %s above\n", m->run->name,
-		    count_text(m, m->warning_count, "warning"));
-	return !m->args->strict;
+	if (m->warning_count > 0)
+		print_error("%s: review the %s above before switching\n", m->run->name,
+			    count_text(m, m->warning_count, "warning"));
+	return true;
 }

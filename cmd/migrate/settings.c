@@ -57,8 +57,8 @@ static int settings_report_surplus(struct migrate *m, struct spec *spec, struct 
 		return rc;
 	rc = spec_find_surplus(&surplus, spec, m->target.client, &to, err);
 	for (size_t i = 0; i < surplus.change_count; i++)
-		cutover_warn(m, "only the target has %s",
-			     spec_change_text(&surplus.arena, &surplus.changes[i]));
+		cutover_report(m, surplus.changes[i].seems_revoked, "only the target has %s",
+			       spec_change_text(&surplus.arena, &surplus.changes[i]));
 	if (m->format == OUTPUT_JSON)
 		spec_plan_print_json(&surplus, false);
 	spec_plan_fini(&surplus);
@@ -141,6 +141,8 @@ int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 				"without --follow");
 	if (rc == 0 && step != SETTINGS_APPLY)
 		spec_print_messages(m->run->name, &spec.notes);
+	if (rc == 0 && m->args->verify && m->has_confined_settings)
+		cutover_warn(m, "the target lacks the withheld ACLs or quotas above");
 	if (rc == 0 && spec.acl_count + spec.quota_count > 0)
 		rc = settings_plan(m, &spec, step, err);
 	spec_fini(&spec);

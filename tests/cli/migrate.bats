@@ -257,7 +257,8 @@ delete()
 	[[ "$(unread to "$T-gap")" == "202 204 "* ]]
 	[[ "$(unread to "$T-at")" == "202 204 "* ]]
 	[[ "$(unread to "$T-late")" == "502 504 "* ]]
-	run -0 migrate --verify
+	run -1 migrate --verify
+	[[ "$output" == *"cleanup.policy=delete on the target"*"see the 2 problems above" ]]
 	[[ "$output" == *"has removed "*" from one side only"* ]]
 	# The mapping goes with the target's records.
 	to delete-records --topic "$T:0" --before 200

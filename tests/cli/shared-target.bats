@@ -253,16 +253,19 @@ keeps_others_in()
 	from acls --add "${leaver[@]}"
 	wait_for 60 eval 'from acls --list | grep -q User:leaver'
 	migrate
-	migrate --verify --strict
-	from acls --remove --force "${leaver[@]}"
-	wait_for 60 eval '! from acls --list | grep -q User:leaver'
+	run -1 --separate-stderr migrate --verify --strict
+	err_has "lacks the withheld ACLs"
+	to acls --add --allow-principal User:ops --operation Describe --topic '*'
+	wait_for 60 eval 'to acls --list | grep -q User:ops'
 	to apply - <<<'{"version": 1, "topics": [{"name": "clicks", "config": {"segment.ms": 5000}}],
 		"quotas": [{"user": "ann", "config": {"producer_byte_rate": 5}}]}'
 	run -0 --separate-stderr migrate --verify
-	err_has "only the target has acl allow User:leaver Read on Topic clicks"
 	err_has "only the target has quota user ann"
-	err_has "review the 3 warnings"
-	run -1 --separate-stderr migrate --verify --strict --json
+	err_has "review the 4 warnings"
+	from acls --remove --force "${leaver[@]}"
+	wait_for 60 eval '! from acls --list | grep -q User:leaver'
+	run -1 --separate-stderr migrate --verify --json
+	err_has "only the target has acl allow User:leaver Read on Topic clicks"
 	out_has '"configs":[{"name":"segment.ms","source":"604800000","target":"5000"}]'
 }
 
