@@ -24,7 +24,8 @@ int checks_visibility(struct migrate *m, struct err *err)
 	return rc < 0 ? err_add(err, rc, "the source") : 0;
 }
 
-static int checks_source_rights(struct migrate *m, struct arena *arena, struct err *err)
+static int checks_source_rights(struct migrate *m, bool wants_all, struct arena *arena,
+				struct err *err)
 {
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(m->transfer, &topics);
@@ -35,7 +36,7 @@ static int checks_source_rights(struct migrate *m, struct arena *arena, struct e
 	/* Without it, the list of groups would silently be incomplete. */
 	if (m->has_groups)
 		rights_need_cluster(&rights, ACL_DESCRIBE);
-	for (size_t i = 0; i < count; i++) {
+	for (size_t i = 0; wants_all && i < count; i++) {
 		rights_need(&rights, ACL_TOPIC, topics[i]->name, ACL_READ);
 		rights_need(&rights, ACL_TOPIC, topics[i]->name, ACL_DESCRIBE_CONFIGS);
 	}
@@ -52,7 +53,8 @@ static bool group_is_related(const struct migrate *m, const struct transfer_grou
 	return false;
 }
 
-static int checks_target_rights(struct migrate *m, struct arena *arena, struct err *err)
+static int checks_target_rights(struct migrate *m, bool wants_all, struct arena *arena,
+				struct err *err)
 {
 	struct transfer_topic *const *topics;
 	size_t count = transfer_topics(m->transfer, &topics);
@@ -68,8 +70,14 @@ static int checks_target_rights(struct migrate *m, struct arena *arena, struct e
 	for (size_t i = 0; i < count; i++) {
 		struct str name = topics[i]->target_name;
 
+		if (!wants_all && topics[i]->failure)
+			continue;
+		/* A denied write would leave aborted duplicates in the other topics, and a denied
+		 * offset commit would hold up their groups. */
 		rights_need(&rights, ACL_TOPIC, name, ACL_READ);
 		rights_need(&rights, ACL_TOPIC, name, writes ? ACL_WRITE : ACL_DESCRIBE_CONFIGS);
+		if (!wants_all)
+			continue;
 		if (writes && !topics[i]->is_created)
 			rights_need(&rights, ACL_TOPIC, name, ACL_DESCRIBE_CONFIGS);
 		if (writes && (topics[i]->is_created || topics[i]->is_grown))
@@ -84,15 +92,35 @@ static int checks_target_rights(struct migrate *m, struct arena *arena, struct e
 	return rc < 0 ? err_add(err, rc, "the target") : 0;
 }
 
-int checks_rights(struct migrate *m, struct err *err)
+/* Without `wants_all`, leaves out the rights whose lack fails only one topic. */
+static int checks_both(struct migrate *m, bool wants_all, struct err *err)
 {
 	struct arena arena;
 	int rc;
 
 	arena_init(&arena);
-	rc = checks_source_rights(m, &arena, err);
+	rc = checks_source_rights(m, wants_all, &arena, err);
 	if (rc == 0)
-		rc = checks_target_rights(m, &arena, err);
+		rc = checks_target_rights(m, wants_all, &arena, err);
 	arena_fini(&arena);
 	return rc;
+}
+
+int checks_rights(struct migrate *m, struct err *err)
+{
+	return checks_both(m, true, err);
+}
+
+int checks_rights_to_start(struct migrate *m, struct err *err)
+{
+	struct transfer_topic *const *topics;
+	struct err other = {0};
+	int rc = checks_rights(m, err);
+
+	if (rc != E_KAFKA || m->args->verify || m->args->dry_run ||
+	    transfer_topics(m->transfer, &topics) < 2 || checks_both(m, false, &other) < 0)
+		return rc;
+	print_error("%s: %s\n", m->run->name, err_message(err));
+	*err = (struct err){0};
+	return 0;
 }

@@ -325,7 +325,7 @@ static int migrate_check(void *ctx, struct err *err)
 	if (rc == 0)
 		rc = transfer_plan(m->transfer, err);
 	if (rc == 0)
-		rc = checks_rights(m, err);
+		rc = checks_rights_to_start(m, err);
 	if (rc == 0)
 		rc = checks_visibility(m, err);
 	if (rc == 0 && m->args->topic && !m->args->follow &&

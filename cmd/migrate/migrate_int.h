@@ -76,6 +76,8 @@ void migrate_note(struct migrate *m, const char *fmt, ...) PRINTF_LIKE(2, 3);
 MUST_USE int checks_visibility(struct migrate *m, struct err *err);
 /* After transfer_plan(), also if that has failed. */
 MUST_USE int checks_rights(struct migrate *m, struct err *err);
+/* The same, but a run only prints the ACLs whose lack fails single topics. */
+MUST_USE int checks_rights_to_start(struct migrate *m, struct err *err);
 
 /* settings.c */
 enum settings_step { SETTINGS_CHECK, SETTINGS_SHOW, SETTINGS_APPLY };

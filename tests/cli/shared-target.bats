@@ -225,6 +225,17 @@ keeps_others_in()
 	run -7 migrate --topic clicks,odrers --verify
 }
 
+@test "migrate: a topic that lacks an ACL does not stop the others" {
+	from topics create wages -p 1 --wait
+	seq 3 | from producer wages
+	to acls --add --allow-principal User:hr --operation All --topic wages
+	wait_for 60 eval 'to acls --list | grep -q User:hr'
+	run -4 migrate --dry-run
+	run -7 --separate-stderr migrate --json
+	err_has "Write on topic wages"
+	[ "$(jq -sc 'map([.outcome, .copied])' <<<"$output")" = '[["ok",3],["failed",0]]' ]
+}
+
 @test "migrate: an excluded topic on the target keeps its ACLs" {
 	from topics create ledger -p 1 --wait
 	to topics create ledger -p 1 --wait
