@@ -14,19 +14,22 @@ static int settings_scope(const struct migrate *m, struct spec_confinement *to, 
 {
 	const struct filter *excluded = m->selection.excluded;
 	struct transfer_topic *const *topics;
+	size_t count = transfer_topics(m->transfer, &topics);
 	struct metadata_response *source;
 	struct str *own, *related, *groups;
 	int rc = admin_metadata(m->source.client, NULL, 0, arena, &source, err);
 
 	if (rc < 0)
 		return rc;
-	*to = (struct spec_confinement){.own_count = transfer_topics(m->transfer, &topics)};
-	to->own = own = arena_array(arena, to->own_count, sizeof(*own));
-	for (size_t i = 0; i < to->own_count; i++)
-		own[i] = topics[i]->target_name;
+	*to = (struct spec_confinement){0};
+	to->own = own = arena_array(arena, count, sizeof(*own));
+	for (size_t i = 0; i < count; i++)
+		if (survey_owns_target(topics[i]))
+			own[to->own_count++] = topics[i]->target_name;
 	to->related = related = arena_array(arena, source->topics_count, sizeof(*related));
 	for (int32_t i = 0; i < source->topics_count; i++)
-		if (!excluded || !filter_matches(excluded, source->topics[i].name))
+		if (!transfer_find(m->transfer, source->topics[i].name, 0) &&
+		    (!excluded || !filter_matches(excluded, source->topics[i].name)))
 			related[to->related_count++] = source->topics[i].name;
 	to->groups = groups = arena_array(arena, m->group_count, sizeof(*groups));
 	for (size_t i = 0; i < m->group_count; i++)
@@ -158,7 +161,8 @@ int settings_update(struct migrate *m, struct err *err)
 	uint64_t hash = 0;
 
 	for (size_t i = 0; i < count; i++)
-		hash += hash_bytes(topics[i]->name.data, topics[i]->name.len);
+		if (survey_owns_target(topics[i]))
+			hash += hash_bytes(topics[i]->name.data, topics[i]->name.len);
 	for (size_t i = 0; i < m->group_count; i++)
 		hash += hash_bytes(m->groups[i].name.data, m->groups[i].name.len);
 	if (m->has_applied_settings && (!m->has_confined_settings || hash == m->names_hash))

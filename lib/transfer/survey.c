@@ -80,6 +80,16 @@ bool survey_has_producers(const struct transfer_topic *topic)
 	return false;
 }
 
+bool survey_owns_target(const struct transfer_topic *topic)
+{
+	for (int32_t i = 0; i < topic->part_count; i++)
+		if (part_of(topic->parts[i])->target.state.chunk.end.source > 0)
+			return true;
+	return !topic->failure ||
+	       (topic->is_created &&
+		CONTAINER_OF(topic, const struct topic, pub)->target_part_count > 0);
+}
+
 int survey_extra_partitions(const struct transfer *t, const struct transfer_topic *topic,
 			    struct err *err)
 {

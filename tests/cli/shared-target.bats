@@ -216,8 +216,11 @@ keeps_others_in()
 	from topics create blocked -p 1 --wait
 	seq 3 | from producer blocked
 	seq 3 | to producer blocked
+	from acls --add --allow-principal User:ann --operation Read --topic blocked
+	wait_for 60 eval 'from acls --list | grep -q User:ann'
 	run -7 migrate --dry-run
 	run -7 --separate-stderr migrate --json
+	[ -z "$(acls_of ann)" ]
 	[ "$(jq -sc 'map([.outcome, .copied, has("error")])' <<<"$output")" = \
 		'[["failed",0,true],["ok",3,false]]' ]
 	run -7 --separate-stderr migrate --topic clicks,odrers --json
