@@ -59,13 +59,9 @@ static bool metadata_is_from_streams(struct str metadata)
 /* Any topic may be one of its global tables, for which it commits no offsets. */
 bool cutover_invalidates_state(const struct migrate *m, const struct transfer_group *group)
 {
-	for (size_t i = 0; m->is_renumbered && i < group->count; i++) {
-		const struct position *at = &group->offsets[i];
-
-		if (metadata_is_from_streams(at->metadata) &&
-		    transfer_find(m->transfer, at->topic, at->partition))
+	for (size_t i = 0; m->is_renumbered && i < group->count; i++)
+		if (metadata_is_from_streams(group->offsets[i].metadata))
 			return true;
-	}
 	return false;
 }
 

@@ -304,7 +304,7 @@ keeps_others_in()
 	from topics create rates -p 1 --wait
 	seq 3 | from producer rates
 	from delete-records --topic rates:0 --before 2
-	run -0 --separate-stderr migrate --quiet
+	run -0 --separate-stderr migrate --quiet --topic rates
 	err_has "since offsets change: shop"
 	run -0 --separate-stderr migrate --verify --json
 	out_has '"deleteLocalState":true'
