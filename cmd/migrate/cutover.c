@@ -69,8 +69,13 @@ bool cutover_invalidates_state(const struct migrate *m, const struct transfer_gr
 
 /* Whether a difference in this config affects the records or their durability. The others are
  * tuning, in which two clusters routinely differ. */
-static bool config_must_agree(const struct config_pair *pair, struct str name)
+static bool config_must_agree(const struct migrate *m, const struct config_pair *pair,
+			      struct str name)
 {
+	/* A target with too few replicas cannot have the source's value. */
+	if (str_is(name, "min.insync.replicas"))
+		return topic_configs_limit(pair->source, "min.insync.replicas") <=
+		       survey_replica_limit(m->transfer, pair->topic);
 	if (!str_is(name, "cleanup.policy"))
 		return topic_config_is_preserved(name) || str_is(name, TIMESTAMP_TYPE);
 	/* Its words may be in either order. */
@@ -97,7 +102,7 @@ static int cutover_visit_configs(void *ctx, const struct config_pair *pair, stru
 		if (!source || str_eq(source->value, target->value) ||
 		    topic_config_is_local(target->name))
 			continue;
-		cutover_report(m, config_must_agree(pair, target->name),
+		cutover_report(m, config_must_agree(m, pair, target->name),
 			       "%.*s has %.*s=%.*s on the target and %.*s on the source",
 			       STR(pair->topic->name), STR(target->name), STR(target->value),
 			       STR(source->value));

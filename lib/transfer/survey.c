@@ -90,6 +90,11 @@ bool survey_owns_target(const struct transfer_topic *topic)
 		CONTAINER_OF(topic, const struct topic, pub)->target_part_count > 0);
 }
 
+int32_t survey_replica_limit(const struct transfer *t, const struct transfer_topic *topic)
+{
+	return MIN((int32_t)topic->replication_factor, t->sink.broker_count);
+}
+
 int survey_extra_partitions(const struct transfer *t, const struct transfer_topic *topic,
 			    struct err *err)
 {

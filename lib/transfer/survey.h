@@ -16,6 +16,8 @@ struct survey {
 MUST_USE int survey_topics(struct transfer *t, struct survey *out, struct err *err);
 /* Whether other producers have written behind the transferred records. */
 bool survey_has_producers(const struct transfer_topic *topic);
+/* The source's replication factor, as far as the target has live brokers. */
+int32_t survey_replica_limit(const struct transfer *t, const struct transfer_topic *topic);
 /* False for a topic that has failed before its target was created or written to: that may be
  * somebody else's topic of the same name. */
 bool survey_owns_target(const struct transfer_topic *topic);

@@ -283,6 +283,15 @@ keeps_others_in()
 	out_has '"configs":[{"name":"segment.ms","source":"604800000","target":"5000"}]'
 }
 
+@test "migrate --verify: min.insync.replicas must agree only if there are enough replicas" {
+	migrate
+	to apply - --yes <<<'{"version": 1, "topics": [{"name": "clicks", "config":
+		{"min.insync.replicas": 2}}]}'
+	run -1 migrate --verify
+	from configs --alter --topic clicks --add-config min.insync.replicas=3
+	wait_for 60 migrate --verify
+}
+
 @test "migrate --verify: reports producers, and consumers that commit nothing" {
 	migrate
 	"$KAVKA_BIN" consumer -b "$SOURCE" clicks --group web --from-beginning \
