@@ -143,6 +143,41 @@ static int backup_identify(struct backup *b, struct err *err)
 	return backup_select_topics(b, metadata, err);
 }
 
+/* A listing omits hidden topics as it does deleted ones. Only a request by name tells them apart.
+ */
+static int backup_drop_hidden(struct backup *b, struct err *err)
+{
+	struct job *job = &b->job;
+	const struct manifest *m = &b->writer.store.manifest;
+	struct str *names = arena_array(&job->run->arena, m->topic_count, sizeof(*names));
+	struct metadata_response *response;
+	size_t count = 0;
+
+	for (size_t i = 0; i < m->topic_count; i++) {
+		const struct backup_topic *t = m->topics[i];
+
+		if (t == manifest_topic(m, t->name) && (t->gone_ms < 0 || b->writer.expires) &&
+		    selection_has(job, t->name) && !spec_find_topic(&b->spec, t->name))
+			names[count++] = t->name;
+	}
+	if (count == 0)
+		return 0;
+
+	int rc = admin_metadata(job->connection.client, names, count, &job->run->arena, &response,
+				err);
+
+	for (int32_t i = 0; rc == 0 && i < response->topics_count; i++) {
+		struct err why = {0};
+
+		if (response->topics[i].error_code != KERR_TOPIC_AUTHORIZATION_FAILED)
+			continue;
+		err_set(&why, E_KAFKA,
+			"ACLs hide it; allow Describe on it, or use --exclude-topic");
+		selection_drop(job, response->topics[i].name, &why);
+	}
+	return rc;
+}
+
 static int backup_read_spec(struct backup *b, struct err *err)
 {
 	struct job *job = &b->job;
@@ -154,6 +189,8 @@ static int backup_read_spec(struct backup *b, struct err *err)
 	struct rights rights;
 	int rc = spec_read(&b->spec, job->connection.client, &query, err);
 
+	if (rc == 0)
+		rc = backup_drop_hidden(b, err);
 	if (rc < 0)
 		return rc;
 	/* A note says that ACLs hide some topics. */
@@ -302,8 +339,7 @@ static void backup_note_topic(struct backup *b, const struct sink_topic *t)
 			    "%s was %s: it starts generation %" PRId64 ", and the old one is kept",
 			    name, backup_statuses[t->change], t->stored->generation);
 	if (t->change == SINK_DELETED)
-		output_note(run, "%s no longer exists, or is not visible; its backup is kept",
-			    name);
+		output_note(run, "%s no longer exists; its backup is kept", name);
 }
 
 /* Offsets without a record that are not known as missed: markers, aborted or compacted records. */

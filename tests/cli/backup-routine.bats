@@ -307,3 +307,15 @@ delete_topic()
 	expect 0
 	[ "$(unread "$T" "$T")" = "4 5" ]
 }
+
+@test "backup: --retention does not take a hidden topic for a deleted one" {
+	new_topic "hidden-$T-table"
+	k backup b --topic "$T,hidden-$T-table"
+	k acls add --topic "hidden-$T" --resource-pattern-type prefixed \
+		--allow-principal User:other --operation read
+	while k topics list | grep -q "hidden-$T"; do sleep 0.02; done
+	run -7 --separate-stderr k backup b --topic "$T,hidden-$T-table" --retention 0s --json
+	json .outcome "failed ok"
+	run -0 k backup b --verify --json
+	json .status "current current"
+}
