@@ -475,13 +475,19 @@ static struct str backup_select(void *ctx, struct str name, struct arena *arena 
 	return spec_find_topic(&b->spec, name) ? name : STR_NULL;
 }
 
-/* The old records of a topic stay as long as its new ones cannot be saved. */
+/* The old records of a topic stay as long as its new ones cannot be saved. The times are bounded by
+ * that of the previous run, so that one run with a wrong clock cannot shorten the retention. */
 static void backup_expire(struct backup *b)
 {
 	struct store *store = &b->writer.store;
 	const struct manifest *m = &store->manifest;
-	int64_t deadline_ms = manifest_last_run(m)->time_ms - b->retention_ms;
+	const struct backup_run *previous = manifest_last_run(&b->previous.manifest);
+	int64_t now_ms = manifest_last_run(m)->time_ms;
+	int64_t previous_ms = previous ? previous->time_ms : now_ms;
+	int64_t deadline_ms = INT64_MAX;
 
+	if (b->retention_ms > 0)
+		deadline_ms = MIN(now_ms, previous_ms) - b->retention_ms;
 	b->expired = arena_array(&b->job.run->arena, m->topic_count, sizeof(*b->expired));
 	for (size_t i = 0; i < m->topic_count; i++) {
 		struct backup_topic *t = m->topics[i];
@@ -491,7 +497,8 @@ static void backup_expire(struct backup *b)
 			b->expired[b->expired_count++].topic = t;
 	}
 	for (size_t i = 0; i < b->expired_count; i++)
-		b->expired[i].record_count = expiry_apply(store, b->expired[i].topic, deadline_ms);
+		b->expired[i].record_count = expiry_apply(store, b->expired[i].topic,
+							  MAX(now_ms, previous_ms), deadline_ms);
 }
 
 static int backup_commit(struct backup *b, struct err *err)
@@ -595,6 +602,10 @@ static int backup_parse_retention(struct backup *b, const char *text, struct err
 	if (b->retention_ms < 0 || !text[strspn(text, "0123456789.")])
 		return err_set(err, E_USAGE,
 			       "--retention needs a duration with a unit, such as 30d");
+	if (strchr("mM", text[strlen(text) - 1]))
+		return err_set(err, E_USAGE,
+			       "--retention: '%s' could mean minutes or months; use min or d",
+			       text);
 	return 0;
 }
 

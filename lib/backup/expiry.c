@@ -34,7 +34,7 @@ static int64_t expire_records(const struct store *s, struct backup_partition *p,
 	return MIN(count, p->record_count);
 }
 
-static int64_t expire_partition(const struct store *s, struct backup_partition *p,
+static int64_t expire_partition(const struct store *s, struct backup_partition *p, int64_t now_ms,
 				int64_t deadline_ms)
 {
 	size_t count = 0;
@@ -43,7 +43,7 @@ static int64_t expire_partition(const struct store *s, struct backup_partition *
 		struct backup_segment *segment = &p->segments[i];
 
 		if (segment->gone_ms < 0 && segment_end_offset(p, i) <= p->log_start_offset)
-			segment->gone_ms = manifest_last_run(&s->manifest)->time_ms;
+			segment->gone_ms = now_ms;
 		if (i == count && segment->gone_ms >= 0 && segment->gone_ms <= deadline_ms)
 			count++;
 	}
@@ -62,16 +62,16 @@ static int64_t expire_partition(const struct store *s, struct backup_partition *
 	return record_count;
 }
 
-int64_t expiry_apply(struct store *s, struct backup_topic *t, int64_t deadline_ms)
+int64_t expiry_apply(struct store *s, struct backup_topic *t, int64_t now_ms, int64_t deadline_ms)
 {
 	int64_t count = 0;
 
-	if (t->gone_ms >= 0 && t->gone_ms <= deadline_ms) {
+	if (t->gone_ms >= 0 && MAX(t->gone_ms, t->run->time_ms) <= deadline_ms) {
 		count = manifest_count_topic(t).record_count;
 		manifest_remove_topic(&s->manifest, t);
 	}
 	for (size_t i = 0; i < t->partition_count; i++)
-		count += expire_partition(s, t->partitions[i], deadline_ms);
+		count += expire_partition(s, t->partitions[i], now_ms, deadline_ms);
 	return count;
 }
 

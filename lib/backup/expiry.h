@@ -10,10 +10,10 @@
 
 #include "backup/store.h"
 
-/* Marks the segments that the last run has found deleted, and drops those that were marked at or
- * before `deadline_ms`. Returns the number of dropped records. A generation that had ended by then
- * is removed from the manifest. Changes no file. */
-int64_t expiry_apply(struct store *s, struct backup_topic *t, int64_t deadline_ms);
+/* Marks with `now_ms` the segments that the last run has found deleted, and drops those that were
+ * marked at or before `deadline_ms`. Returns the number of dropped records. A generation that had
+ * ended by then is removed from the manifest. Changes no file. */
+int64_t expiry_apply(struct store *s, struct backup_topic *t, int64_t now_ms, int64_t deadline_ms);
 
 /* After a commit, under the writer's lock: removes the segment files that the manifest lacks,
  * including those that a killed run has left, and the directories that become empty. */

@@ -167,8 +167,20 @@ delete_topic()
 	touch "b/records/1/$T-0/notes"
 	backup --retention 1d
 	[ "$(cd "b/records/1/$T-0" && echo *)" = "00000000000000000004.log notes" ]
-	backup --retention 30
-	expect 2
+	for ambiguous in 30 6M; do
+		backup --retention "$ambiguous"
+		expect 2
+	done
+}
+
+@test "backup: --retention does not rely on the clock of a single run" {
+	backup
+	trim latest
+	backup --retention 1d
+	backup --retention 1ms
+	[ "$(k cat b | xargs)" = "1 2 3 4" ]
+	backup --retention 1ms
+	out_has "Removed 4 expired records."
 }
 
 @test "backup: --retention removes deleted topics that are selected" {
