@@ -252,36 +252,6 @@ static int backup_check_excluded(struct backup *b, const struct backup_run *run,
 		       job_section_name(dropped), b->job.dir);
 }
 
-/* Keeps the offsets in the topics of this run. */
-static int backup_read_groups(struct backup *b, struct err *err)
-{
-	struct backup_state *state = &b->state;
-	struct str *share_groups;
-	size_t count, share_count;
-	int rc = transfer_read_groups(b->job.connection.client, NULL, &b->job.run->arena,
-				      &state->groups, &count, &share_groups, &share_count, err);
-
-	if (rc < 0)
-		return rc;
-	for (size_t i = 0; i < count; i++) {
-		struct transfer_group group = state->groups[i];
-		size_t kept = 0;
-
-		for (size_t j = 0; j < group.count; j++) {
-			if (group.offsets[j].offset >= 0 &&
-			    spec_find_topic(&b->spec, group.offsets[j].topic))
-				group.offsets[kept++] = group.offsets[j];
-		}
-		group.count = kept;
-		if (kept > 0)
-			state->groups[state->group_count++] = group;
-	}
-	if (share_count > 0)
-		output_note(b->job.run, "the state of %s is not backed up",
-			    job_count_text(&b->job, (int64_t)share_count, "share group"));
-	return 0;
-}
-
 static int backup_begin(struct backup *b, struct err *err)
 {
 	struct out texts[BACKUP_RUN_FILE_COUNT];
@@ -437,6 +407,7 @@ static void backup_report(struct backup *b)
 	struct report_row *rows = arena_array(&job->run->arena, b->sink.topic_count, sizeof(*rows));
 	bool is_dry = job->args->dry_run;
 	int64_t copied_count = 0, topic_count = 0;
+	size_t group_count = job->has_stale_groups ? 0 : b->state.group_count;
 
 	backup_report_problems(b);
 	for (size_t i = 0; i < b->sink.topic_count; i++) {
@@ -453,14 +424,14 @@ static void backup_report(struct backup *b)
 		topic_count += t->stored->gone_ms < 0;
 	}
 	report_topics(job, rows, b->sink.topic_count, is_dry);
-	for (size_t i = 0; i < b->state.group_count; i++)
+	for (size_t i = 0; i < group_count; i++)
 		report_group(job, &b->state.groups[i], "saved");
 	if (job->format == OUTPUT_TEXT)
 		output_say("%s %s of %s, and the offsets of %s.\n",
 			   is_dry ? "Would back up at most" : "Backed up",
 			   job_count_text(job, copied_count, "new record"),
 			   job_count_text(job, topic_count, "topic"),
-			   job_count_text(job, (int64_t)b->state.group_count, "group"));
+			   job_count_text(job, (int64_t)group_count, "group"));
 	if (b->expired)
 		backup_report_expired(b);
 }
@@ -554,7 +525,7 @@ static int backup_cluster(struct backup *b, struct err *err)
 		rc = backup_state_read_defaults(&b->state, job->connection.client, &b->spec,
 						&job->run->arena, err);
 	if (rc == 0 && job->sections & JOB_GROUPS)
-		rc = backup_read_groups(b, err);
+		rc = backup_groups_read(job, &b->writer.store, &b->spec, &b->state, err);
 	if (rc < 0)
 		return rc;
 	rc = backup_records(b, err);

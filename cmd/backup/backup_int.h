@@ -39,7 +39,8 @@ struct job {
 	struct transfer *transfer;
 	struct signals signals;
 	struct progress progress;
-	bool is_partial; /* some of the request was not done: EXIT_PARTIAL */
+	bool is_partial;       /* some of the request was not done: EXIT_PARTIAL */
+	bool has_stale_groups; /* a backup has kept the offsets of earlier runs */
 };
 
 /* Checks the command line. E_USAGE. Call job_finish() in any case. */
@@ -78,6 +79,11 @@ void selection_drop(struct job *job, struct str name, const struct err *why);
 MUST_USE int selection_drop_denied(struct job *job, const struct str *names,
 				   const struct str *targets, size_t count, struct err *err);
 
+/* Fills `state` with the group offsets in the topics of `spec`. If a coordinator is unavailable, it
+ * reports that and takes those of the store's earlier runs. Waits. */
+MUST_USE int backup_groups_read(struct job *job, const struct store *store, const struct spec *spec,
+				struct backup_state *state, struct err *err);
+
 /* One line of --json or row of the table. */
 struct report_row {
 	const struct backup_topic *topic;
@@ -98,6 +104,7 @@ void report_unmatched(struct job *job);
 /* Warns of the transfer's topics that have failed or are held back by a transaction. */
 void report_outcomes(struct job *job);
 void report_expired(const struct job *job, const struct backup_topic *t, int64_t record_count);
+void report_stale_groups(struct job *job, const struct err *why);
 void report_group(const struct job *job, const struct transfer_group *group, const char *status);
 
 /* Verifies the segments of the rows' topics and reports each damaged one. Sets the status of their

@@ -158,6 +158,21 @@ void report_expired(const struct job *job, const struct backup_topic *t, int64_t
 	print_byte('\n');
 }
 
+void report_stale_groups(struct job *job, const struct err *why)
+{
+	struct json_out j = {0};
+
+	job_warn(job, "group offsets are not updated: %s", err_message(why));
+	if (job->format != OUTPUT_JSON)
+		return;
+	json_out_open(&j, NULL, '{');
+	json_out_text(&j, "kind", "groups");
+	json_out_text(&j, "outcome", transfer_status_name(TRANSFER_TOPIC_FAILED));
+	json_out_text(&j, "error", err_message(why));
+	json_out_close(&j, '}');
+	print_byte('\n');
+}
+
 void report_group(const struct job *job, const struct transfer_group *group, const char *status)
 {
 	struct json_out j = {0};

@@ -258,17 +258,29 @@ connections_to()
 	out_has "the offsets of 1 group"
 }
 
-@test "backup: waits for a group coordinator, and fails with a timeout without one" {
+@test "backup: waits for a group coordinator, and keeps the saved offsets without one" {
 	lab() { k lab "$@" --dir lab 3>&-; }
-	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1
+	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1 \
+		--config allow.everyone.if.no.acl.found=true --config \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
 	BROKER=$(lab ps --json | jq -r 'select(.node == 1).address')
 	new_topic __consumer_offsets --replica-assignment 2
 	new_topic "$T" --replica-assignment 1
 	commit "$T" 0
+	backup
 	lab stop 2
-	run "$KAVKA_BIN" backup b --topic "$T" -b "$BROKER" --timeout 3000
-	[ "$status" -eq 6 ]
+	add 1 2
+	run -7 "$KAVKA_BIN" backup b --topic "$T" -b "$BROKER" --timeout 3000
 	out_has "the groups of __consumer_offsets-0 have no coordinator"
+
+	# The outage is also noticed if the offsets topic is hidden.
+	from acls add --topic __consumer_offsets --allow-principal User:other --operation read
+	while from topics describe __consumer_offsets; do sleep 0.02; done
+	run -7 "$KAVKA_BIN" backup b --topic "$T" -b "$BROKER" --timeout 3000 --json
+	out_has '"kind":"groups","outcome":"failed"'
+	restore
+	out_has "Restored 2 records of 1 topic, and the offsets of 1 group."
+
 	"$KAVKA_BIN" backup b --topic "$T" -b "$BROKER" --timeout 100000 >report 3>&- &
 	child=$!
 	lab start 2
