@@ -239,16 +239,60 @@ static int restore_validate(struct job *job, struct err *err)
 	return rc < 0 ? rc : transfer_validate(job->transfer, err);
 }
 
-static int restore_check_append(const struct restore *r, struct err *err)
+static int restore_drop_damaged(struct restore *r, struct err *err)
 {
-	for (size_t i = 0; i < r->source.topic_count; i++) {
-		if (topic_configs_has_policy(&r->configs[i], "compact"))
-			return err_set(err, E_INVALID,
-				       "--append: %s is compacted, so old values would replace "
-				       "newer ones; restore it with --as instead",
-				       r->rows[i].target.data);
+	size_t count = r->source.topic_count, damaged_count = 0;
+	struct err why = {0};
+
+	if (verify_segments(&r->job, &r->store, r->rows, count) == 0)
+		return 0;
+	/* So far, only damaged topics have a status. */
+	for (size_t i = 0; i < count; i++)
+		damaged_count += r->rows[i].status != NULL;
+	if (damaged_count == count)
+		return err_set(err, E_CORRUPT, "the backup is damaged, and nothing was restored");
+	err_set(&why, E_CORRUPT, "its backup is damaged");
+	for (size_t i = 0; i < count; i++) {
+		if (r->rows[i].status)
+			selection_drop(&r->job, r->source.topics[i].name, &why);
 	}
+	restore_forget_dropped(r);
 	return 0;
+}
+
+static void restore_reset_plan(struct restore *r)
+{
+	transfer_free(r->job.transfer);
+	r->job.transfer = NULL;
+	while (r->other_count > 0)
+		spec_fini(&r->others[--r->other_count]);
+	r->group_count = r->loading.topic_count = r->topics.topic_count = 0;
+	for (size_t i = 0; i < r->source.topic_count; i++) {
+		r->rows[i].copied_count = 0;
+		r->source.topics[i].listing.config_count = 0;
+	}
+}
+
+/* Groups, ACLs and cluster-wide settings depend on the selection, so the plan starts over if a
+ * topic's configs are refused. */
+static int restore_plan(struct restore *r, struct err *err)
+{
+	for (;;) {
+		size_t dropped_count = r->job.dropped.count;
+		int rc = restore_read_runs(r, err);
+
+		if (rc == 0)
+			rc = restore_check_rights(r, err);
+		if (rc == 0)
+			rc = restore_plan_records(r, err);
+		if (rc == 0)
+			rc = restore_configure(r, err);
+		if (rc < 0 || r->job.dropped.count == dropped_count)
+			return rc;
+		output_note(r->job.run, "planning again without the skipped topics");
+		restore_reset_plan(r);
+		restore_forget_dropped(r);
+	}
 }
 
 static int restore_check(struct restore *r, struct err *err)
@@ -261,23 +305,13 @@ static int restore_check(struct restore *r, struct err *err)
 	if (rc == 0 && r->source.topic_count > 1)
 		restore_drop_refused(r);
 	if (rc == 0)
-		rc = restore_read_runs(r, err);
+		rc = restore_drop_damaged(r, err);
 	if (rc == 0)
-		rc = restore_check_rights(r, err);
-	if (rc == 0)
-		rc = restore_plan_records(r, err);
-	if (rc == 0)
-		rc = restore_configure(r, err);
-	if (rc == 0 && r->args->append)
-		rc = restore_check_append(r, err);
+		rc = restore_plan(r, err);
 	if (rc == 0)
 		rc = restore_specs(r, job->args->dry_run ? STEP_SHOW : STEP_CHECK, err);
 	if (rc == 0 && job->args->dry_run)
 		rc = restore_validate(job, err);
-	if (rc == 0 && verify_segments(job, &r->store, r->rows, r->source.topic_count) > 0)
-		return err_set(err, E_CORRUPT,
-			       "the backup is damaged, and nothing was restored (--exclude-topic "
-			       "leaves the damaged topics out)");
 	return rc;
 }
 

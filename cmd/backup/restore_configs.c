@@ -26,6 +26,7 @@ struct configuring {
 	struct restore *restore;
 	struct arena *arena;
 	int32_t broker_count;
+	size_t dropped_count_max; /* of the job, so that one topic remains */
 	struct rights *rights;
 	struct topic_configs defaults; /* those that the restored broker configs set */
 };
@@ -336,6 +337,18 @@ static int configs_check_conflict(const struct configuring *c, const struct repo
 	return 0;
 }
 
+/* Drops a topic because of `err`. For the last one, that is the error of the job. */
+static int refuse_topic(const struct configuring *c, const struct report_row *row, struct err *err)
+{
+	struct job *job = &c->restore->job;
+
+	if (job->dropped.count == c->dropped_count_max)
+		return err->code;
+	selection_drop(job, row->topic->name, err);
+	*err = (struct err){0};
+	return 0;
+}
+
 /* `present`: the configs of the target, or NULL if it is missing. */
 static int configure_topic(const struct configuring *c, size_t index,
 			   const struct topic_configs *present, struct err *err)
@@ -358,6 +371,13 @@ static int configure_topic(const struct configuring *c, size_t index,
 		if (rc < 0)
 			return rc;
 	}
+	if (r->args->append && topic_configs_has_policy(wanted, "compact")) {
+		err_set(err, E_INVALID,
+			"--append: %s is compacted, so old values would replace newer ones; "
+			"restore it with --as instead",
+			row->target.data);
+		return refuse_topic(c, row, err);
+	}
 	configs_fit_replicas(wanted, r->source.topics[index].listing.replication_factor);
 	configs_fit_brokers(c, row, wanted);
 	configs_keep_records(c, row, wanted);
@@ -366,7 +386,9 @@ static int configure_topic(const struct configuring *c, size_t index,
 	if (!present || row->copied_count == 0)
 		return 0;
 	rc = configs_check_conflict(c, row, &source, *wanted, err);
-	return rc < 0 ? rc : spec_add_loading(c, row, wanted, present, err);
+	if (rc == 0)
+		rc = spec_add_loading(c, row, wanted, present, err);
+	return rc < 0 ? refuse_topic(c, row, err) : 0;
 }
 
 /* Takes topics from *next on, until it has a request's worth that exist. */
@@ -443,12 +465,13 @@ int restore_configure(struct restore *r, struct err *err)
 {
 	struct rights rights;
 	struct configuring c = {.restore = r, .arena = &r->job.run->arena, .rights = &rights};
-	size_t count = r->source.topic_count;
+	size_t count = r->source.topic_count, dropped_count = r->job.dropped.count;
 	struct arena scratch;
 	int rc = cluster_inspect(&c, err);
 
 	if (rc < 0)
 		return rc;
+	c.dropped_count_max = dropped_count + count - 1;
 	rights_init(&rights, c.arena);
 	for (size_t i = 0; i < r->other_count; i++) {
 		spec_fit_brokers(&c, &r->others[i]);
@@ -465,5 +488,7 @@ int restore_configure(struct restore *r, struct err *err)
 	arena_fini(&scratch);
 	spec_order(&r->loading);
 	spec_order(&r->topics);
-	return rc < 0 ? rc : rights_check(&rights, r->job.connection.client, err);
+	if (rc < 0 || r->job.dropped.count > dropped_count)
+		return rc;
+	return rights_check(&rights, r->job.connection.client, err);
 }

@@ -63,7 +63,8 @@ MUST_USE int restore_limit_acls(struct restore *r, struct spec *whole, struct er
 /* Adds the topic defaults that the spec's broker configs set and `defaults` lacks, in `arena`. */
 void restore_add_defaults(struct topic_configs *defaults, const struct spec *spec,
 			  struct arena *arena);
-/* After transfer_plan(): adapts `configs` to the cluster, and builds `loading` and `topics`. */
+/* After transfer_plan(): adapts `configs` to the cluster, and builds `loading` and `topics`.
+ * If it gives a topic to selection_drop(), they are void. */
 MUST_USE int restore_configure(struct restore *r, struct err *err);
 
 #endif

@@ -331,3 +331,21 @@ delete_topic()
 	run -0 k backup b --verify --json
 	json .status "current current"
 }
+
+@test "restore: restores the other topics if one is damaged or has a conflicting config" {
+	for name in "$T-conflict" "$T-damaged" "$T-last"; do
+		new_topic "$name"
+		T=$name add 1 2
+	done
+	commit "$T" 2
+	backup
+	truncate -s 9 "b/records/1/$T-damaged-0/"*.log
+	new_topic "old.$T-conflict" --config cleanup.policy=compact
+	restore --as old.%t --json
+	expect 7
+	json .outcome "failed failed ok ok"
+	[ "$(unread "$T" "old.$T")" = "3 4" ]
+	[ "$(values "old.$T-last")" = "1 2" ]
+	[ -z "$(values "old.$T-conflict")" ]
+	run ! k topics describe "old.$T-damaged"
+}
