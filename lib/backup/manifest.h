@@ -41,6 +41,11 @@ struct backup_segment {
 	int64_t gone_ms; /* when a run found it below the log start offset (expiry.h), or -1 */
 };
 
+struct record_digest {
+	int64_t timestamp; /* not positive: the record cannot be recognized */
+	uint32_t crc;      /* of the key and the value */
+};
+
 struct backup_partition {
 	struct backup_topic *topic;
 	int32_t index;
@@ -56,7 +61,10 @@ struct backup_partition {
 
 	/* Not stored. */
 	int64_t log_start_offset; /* in the cluster, if this run has seen it; else 0 */
-	int fd;                   /* the writer's, of the last segment; -1: closed and synced */
+	/* The sink's, of the first stored record. */
+	struct record_digest first;
+	bool is_first_read;
+	int fd; /* the writer's, of the last segment; -1: closed and synced */
 };
 
 /* One generation of a topic. A topic that was recreated, truncated or restored in place continues

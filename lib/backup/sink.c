@@ -1,6 +1,8 @@
 #include "backup/sink.h"
 
+#include "backup/reader.h"
 #include "base/mem.h"
+#include "wire/crc32c.h"
 
 static struct sink_topic *sink_add(struct backup_sink *s, struct backup_topic *stored,
 				   enum sink_change change)
@@ -88,7 +90,9 @@ static int sink_adopt(struct backup_sink *s, struct transfer_topic *topic, struc
 	struct manifest *m = &s->writer->store.manifest;
 	struct backup_topic *before = manifest_topic(m, topic->name), *stored = before;
 	const struct spec_topic *defined = spec_find_topic(s->spec, topic->name);
-	enum sink_change change = sink_compare(before, topic);
+	const struct sink_topic *owner = topic->owner;
+	enum sink_change change =
+		owner && owner->has_repetition ? SINK_RESTORED : sink_compare(before, topic);
 
 	/* The run's configs and group offsets are those of the old topic. */
 	if (ids_differ(defined->id, topic->id) ||
@@ -163,6 +167,41 @@ static int sink_checkpoint(struct backup_sink *s, struct err *err)
 	return backup_writer_checkpoint(s->writer, err);
 }
 
+static struct record_digest sink_digest_first(struct backup_sink *s, const struct batch *batch)
+{
+	struct record_iter it;
+	struct record r;
+	struct err err = {0};
+
+	if (relay_open(&s->relay, batch, &it, &err) < 0 || relay_next(&it, &r, &err) <= 0)
+		return (struct record_digest){0};
+	return (struct record_digest){
+		r.timestamp, crc32c_more(crc32c(r.key.data, r.key.len), r.value.data, r.value.len)};
+}
+
+/* Recognizes a restore in place without its progress: a transaction begins with the first stored
+ * record, which the cluster has deleted. */
+static bool sink_is_repetition(struct backup_sink *s, struct backup_partition *p,
+			       const struct batch *batch)
+{
+	if (!batch_is_transactional(batch) || p->segment_count == 0 ||
+	    p->segments[0].base_offset >= p->log_start_offset)
+		return false;
+	if (!p->is_first_read) {
+		struct backup_reader reader;
+		struct batch stored;
+		struct err err = {0};
+
+		backup_reader_init(&reader, &s->writer->store);
+		if (backup_reader_read(&reader, p, 0, &stored, &err) > 0)
+			p->first = sink_digest_first(s, &stored);
+		backup_reader_fini(&reader);
+		p->is_first_read = true;
+	}
+	return p->first.timestamp > 0 && batch->base_timestamp == p->first.timestamp &&
+	       sink_digest_first(s, batch).crc == p->first.crc;
+}
+
 static int sink_write(void *ctx, struct transfer_part *part, const struct batch *batch,
 		      struct err *err)
 {
@@ -170,6 +209,10 @@ static int sink_write(void *ctx, struct transfer_part *part, const struct batch 
 	struct sink_topic *t = part->topic->owner;
 	int rc = s->needs_checkpoint ? sink_checkpoint(s, err) : 0;
 
+	if (rc == 0 && part->is_load_unknown && sink_is_repetition(s, part->owner, batch)) {
+		t->has_repetition = part->topic->is_truncated = true;
+		return err_set(err, E_AGAIN, "%s was restored in place", t->stored->name.data);
+	}
 	sink_skip_to(part->owner, MIN(part->first_offset, batch->base_offset));
 	if (rc == 0)
 		rc = backup_writer_append(s->writer, part->owner, batch, err);
@@ -200,10 +243,12 @@ void backup_sink_init(struct backup_sink *s, struct backup_writer *writer, const
 		.writer = writer,
 		.spec = spec,
 	};
+	relay_init(&s->relay);
 }
 
 void backup_sink_fini(struct backup_sink *s)
 {
+	relay_fini(&s->relay);
 	free(s->topics);
 }
 

@@ -8,6 +8,7 @@
 
 #include "backup/writer.h"
 #include "spec/spec.h"
+#include "transfer/relay.h"
 #include "transfer/transfer.h"
 
 enum sink_change {
@@ -24,12 +25,14 @@ struct sink_topic {
 	struct backup_topic *stored;
 	enum sink_change change;
 	int64_t copied_count;
+	bool has_repetition; /* a stored record has arrived again */
 };
 
 struct backup_sink {
 	struct transfer_writer ops; /* for the engine */
 	struct backup_writer *writer;
 	const struct spec *spec;
+	struct relay relay;         /* decompresses */
 	struct sink_topic **topics; /* in the order of their discovery */
 	size_t topic_count, topic_cap;
 	/* Files may be written only for partitions that a checkpoint names, or a killed run would

@@ -249,13 +249,14 @@ int state_find_loads(struct transfer *t, struct err *err)
 
 	for (size_t i = 0; i < t->part_count; i++)
 		t->parts[i]->pub.loaded_offset = -1;
-	if (rc < 0 || m->topics_count != 1 || m->topics[0].error_code)
+	if (rc < 0 || m->topics_count != 1 ||
+	    m->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
 		return rc;
-	rc = loads_scan(t, m->topics[0].topic_id, err);
+	rc = m->topics[0].error_code ? E_KAFKA : loads_scan(t, m->topics[0].topic_id, err);
 	if (rc == 0 || rc == E_INTERRUPTED)
 		return rc;
-	/* Saving some records twice is better than saving none. */
-	transfer_note(t, "cannot detect topics that were restored in place: %s", err_message(err));
+	for (size_t i = 0; i < t->part_count; i++)
+		t->parts[i]->pub.is_load_unknown = true;
 	*err = (struct err){0};
 	return 0;
 }

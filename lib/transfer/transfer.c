@@ -359,6 +359,7 @@ static int part_take(struct transfer *t, struct part *part, struct batch *batch,
 		pace_add(&t->pace, (int64_t)batch->size_bytes, clock_mono_ms());
 		rc = store ? store->write(store->ctx, &part->pub, batch, err)
 			   : sink_write(t, part, batch, err);
+		t->is_aborted_by_topic |= part->pub.topic->is_truncated;
 		if (rc < 0)
 			return rc;
 		part->taken_count += batch->record_count;

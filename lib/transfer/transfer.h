@@ -80,8 +80,9 @@ struct transfer_part {
 	/* With a writer: the offset at which the last restore or migration into the source
 	 * partition began to write records; -1: none has. */
 	int64_t loaded_offset;
-	bool is_skipped; /* it has failed, alone or with its topic; its offsets mean nothing */
-	void *owner;     /* the store's; NULL at first, and kept from session to session */
+	bool is_load_unknown; /* TRANSFER_STATE_TOPIC cannot be read */
+	bool is_skipped;      /* it has failed, alone or with its topic; its offsets mean nothing */
+	void *owner;          /* the store's; NULL at first, and kept from session to session */
 };
 
 /* Topics and partitions keep their addresses until transfer_free(). A topic that was deleted and
@@ -142,7 +143,7 @@ struct transfer_writer {
 	/* Borrows a batch of magic 2 with a verified CRC and at least one record, all committed and
 	 * at or after part->next_offset. It is as the source has it: offsets, gaps, compression,
 	 * producer id and the transactional flag too, although no marker will follow. Partitions
-	 * come interleaved. */
+	 * come interleaved. To have resume() called again, it sets `is_truncated` and fails. */
 	int (*write)(void *ctx, struct transfer_part *part, const struct batch *batch,
 		     struct err *err);
 	/* Makes all writes durable, with `next_offset` and `leader_epoch` of these partitions: the

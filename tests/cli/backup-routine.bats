@@ -349,3 +349,21 @@ delete_topic()
 	[ -z "$(values "old.$T-conflict")" ]
 	run ! k topics describe "old.$T-damaged"
 }
+
+@test "backup: recognizes a restore in place without access to its progress" {
+	local acl=(--topic __kavka_transfer --allow-principal User:other --operation read)
+
+	add 5 5
+	backup
+	trim latest
+	restore
+	k acls add "${acl[@]}"
+	while k topics describe __kavka_transfer; do sleep 0.02; done
+	backup
+	k acls remove "${acl[@]}" --force
+	wait_for 60 k topics describe __kavka_transfer
+	expect 0
+	err_has "was restored"
+	backup
+	[ "$(k cat b | xargs)" = "1 2 3 4 5" ]
+}
