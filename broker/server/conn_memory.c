@@ -14,6 +14,12 @@ static bool is_exhausted(enum budget_account account)
 	return budget_room(account) == 0;
 }
 
+size_t conn_memory_held(void)
+{
+	return budget_held(BUDGET_CLIENTS) + budget_held(BUDGET_CONSUMERS) +
+	       budget_held(BUDGET_NODES) + budget_held(BUDGET_NEW_CONNS);
+}
+
 /* ---- Admitting frames ------------------------------------------------------------------------ */
 
 size_t conn_memory_frame_bytes_max(const struct server_shard *s)

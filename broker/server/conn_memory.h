@@ -12,6 +12,10 @@
 
 #include "server/server_request.h"
 
+/* The bytes of requests and unsent responses, in the accounts that pause connections.
+ * Any thread. */
+size_t conn_memory_held(void);
+
 /* The largest frame that a logged-in peer may send. */
 size_t conn_memory_frame_bytes_max(const struct server_shard *s);
 

@@ -1,6 +1,7 @@
 /* Shows the server's connections, shards and state to the metrics exporter. */
 #include "base/budget.h"
 #include "exporter/scrape.h"
+#include "server/conn_memory.h"
 #include "server/server_int.h"
 
 _Static_assert(SERVER_LISTENERS_MAX <= METRICS_LISTENER_COUNT, "every listener has its metrics");
@@ -13,12 +14,13 @@ struct visit {
 static struct scrape_process process(const struct broker *broker)
 {
 	const struct server *server = shard_impl(broker->shards[0])->server;
+	size_t request_bytes = conn_memory_held();
 
 	return (struct scrape_process){
 		.state = atomic_load(&server->state),
 		.offline_dir_count = __builtin_popcount(atomic_load(&server->dirs_offline)),
-		.memory_bytes = (int64_t)budget_held(BUDGET_CLIENTS),
-		.memory_max = (int64_t)(budget_held(BUDGET_CLIENTS) + budget_room(BUDGET_CLIENTS)),
+		.memory_bytes = (int64_t)request_bytes,
+		.memory_max = (int64_t)(request_bytes + budget_room(BUDGET_CLIENTS)),
 	};
 }
 

@@ -353,6 +353,7 @@ static void test_many_followers_stay_within_their_account(void **state UNUSED)
 		UNTIL(followers[i].conn->is_paused || followers[i].conn->reserved_bytes > 0);
 	}
 	assert_in_range(budget_held(BUDGET_NODES), 0, 5 * BUDGET_BYTES / 4);
+	assert_true(conn_memory_held() >= BUDGET_BYTES / 4);
 	close(followers[0].fd);
 	UNTIL(shard.shard.conn_count < ARRAY_LEN(followers) && budget_room(BUDGET_NODES) == 0);
 	for (size_t i = 1; i < ARRAY_LEN(followers); i++)
