@@ -3,6 +3,8 @@
  * Followers adopt both ends of their leader's log, so a loss at either end would spread to intact
  * replicas. A lost tail is detected by the log's owner, which has it recorded here. Other missing
  * segments get a placeholder, which keeps the log start offset in place until it is repaired. */
+#include "log/loss.h"
+
 #include "base/mem.h"
 #include "base/say.h"
 #include "log/log_int.h"
@@ -51,6 +53,25 @@ int log_store_damage(struct log *log, struct err *err)
 	for (size_t i = 0; rc == 0 && i < log->segment_count; i++)
 		rc = segment_store_damage(log->segments[i]);
 	return rc < 0 ? log_error(log, rc, err, "recording damage") : 0;
+}
+
+int64_t log_missing_end_offset(const struct log *log, int64_t offset, int64_t last_offset)
+{
+	for (size_t i = (size_t)log_segment_index(log, offset);
+	     i < log->segment_count && log->segments[i]->base_offset <= last_offset; i++)
+		if (log->segments[i]->is_placeholder)
+			return log_segment_end(log, i);
+	return -1;
+}
+
+int64_t log_damage_end_offset(const struct log *log, int64_t offset)
+{
+	const struct segment *s = log->segments[log_segment_index(log, offset)];
+
+	for (size_t i = 0; i < s->damage_count; i++)
+		if (s->damages[i].offset <= offset && offset < s->damages[i].end_offset)
+			return s->damages[i].end_offset;
+	return -1;
 }
 
 int log_placeholder_create(struct log *log, int64_t base_offset)

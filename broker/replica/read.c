@@ -2,6 +2,7 @@
 #include "replica/replica_int.h"
 
 #include "base/fault.h"
+#include "log/loss.h"
 
 int64_t partition_read_bound(const struct partition *p, enum read_isolation isolation)
 {
@@ -40,6 +41,7 @@ static enum kafka_error read_check_divergence(const struct partition *p,
 	return KERR_NONE;
 }
 
+/* At damaged or missing records, out->log_start_offset tells where they end (see repair.h). */
 static enum kafka_error read_records(struct partition *p, const struct read_options *options,
 				     struct arena *arena, struct read_result *out)
 {
@@ -55,6 +57,19 @@ static enum kafka_error read_records(struct partition *p, const struct read_opti
 		return KERR_NONE;
 	rc = log_read(p->log, options->offset, options->bytes_max, options->whole_first_batch,
 		      bound, options->uncached, &read, &err);
+	if (rc == E_CORRUPT)
+		out->log_start_offset = log_damage_end_offset(p->log, options->offset);
+	if (rc == 0 && p->withdrawal) {
+		int64_t end_offset = log_missing_end_offset(
+			p->log, options->offset, MAX(options->offset, read.first_offset));
+
+		/* The error is retriable: the gap may turn out to be one that all replicas have. */
+		if (end_offset >= 0) {
+			file_unref(read.records.file);
+			out->log_start_offset = end_offset;
+			return KERR_OFFSET_NOT_AVAILABLE;
+		}
+	}
 	if (rc == 0 && read.records.file && options->isolation == READ_COMMITTED)
 		rc = log_aborted_txns(p->log, options->offset, &read, options->uncached, arena,
 				      &aborted, &out->aborted_count, &err);

@@ -16,7 +16,7 @@
 /* The first version with topic ids. */
 #define FETCH_VERSION 13
 #define FETCH_BYTES (1 << 20)
-/* An error does not tell where a replica's damage ends. The search tries each offset at first, then
+/* If a peer does not report where its damage ends, the search tries each offset at first, then
  * advances by this fraction of the distance covered: 2400 requests for a million offsets. */
 #define SEARCH_STRIDE_DIVISOR 256
 
@@ -38,6 +38,7 @@ struct round {
 	int64_t absent_end_offset; /* the peers so far have nothing from `offset` up to here */
 	int64_t gap_end_offset;    /* the shortest gap among them; INT64_MAX: none */
 	bool is_gap_trusted;       /* a healthy replica has one */
+	bool has_unknown_extent;   /* a peer lacks `offset`, and perhaps any number after it */
 	int32_t awaited_id;        /* a peer that may have the offset; -1: none */
 };
 
@@ -45,6 +46,7 @@ struct round {
 struct search {
 	int64_t low_offset;  /* it is not below this */
 	int64_t high_offset; /* nor above this; 0: no search is under way */
+	bool is_striding;
 };
 
 /* One pass over a log's damaged segments. */
@@ -206,13 +208,14 @@ static void search_continue(struct repair_attempt *a)
 {
 	struct offset_range hole = patch_hole(a->patch);
 	struct search *s = &a->search;
-	int64_t stride;
+	int64_t stride = 0;
 
 	s->low_offset = MAX(s->low_offset, hole.offset);
 	if (s->high_offset == 0 || s->high_offset < s->low_offset)
 		s->high_offset = hole.end_offset;
-	stride = MIN((s->low_offset - hole.offset) / SEARCH_STRIDE_DIVISOR,
-		     (s->high_offset - s->low_offset) / 2);
+	if (s->is_striding)
+		stride = MIN((s->low_offset - hole.offset) / SEARCH_STRIDE_DIVISOR,
+			     (s->high_offset - s->low_offset) / 2);
 	a->round = (struct round){
 		.offset = s->low_offset + stride,
 		.absent_end_offset = hole.end_offset,
@@ -242,6 +245,7 @@ static int search_missed(struct repair_attempt *a, struct err *err)
 		rc = search_end(a, round->absent_end_offset, err);
 	} else {
 		a->search.low_offset = round->absent_end_offset;
+		a->search.is_striding = round->has_unknown_extent;
 	}
 	return rc;
 }
@@ -314,6 +318,7 @@ static bool peer_lacks(const struct partition *p, const struct peer *peer, int64
 {
 	if (in->error_code != KERR_NONE)
 		return in->error_code == KERR_CORRUPT_MESSAGE ||
+		       in->error_code == KERR_OFFSET_NOT_AVAILABLE ||
 		       in->error_code == KERR_OFFSET_OUT_OF_RANGE;
 	if (in->records.len > 0)
 		return true;
@@ -341,12 +346,15 @@ static void round_take(struct repair_attempt *a, struct peer *peer,
 		round->is_gap_trusted |= !replica_has_withdrawn(
 			image_partition(image_topic_by_id(p->set->image, p->topic_id), p->index),
 			peer->id);
-	} else if (peer_lacks(p, peer, round->offset, in)) {
-		round->absent_end_offset = round->offset + 1;
-	} else {
+	} else if (!peer_lacks(p, peer, round->offset, in)) {
 		if (in->error_code != KERR_NONE)
 			peer_fail(p, peer, kafka_error_name(in->error_code));
 		round->awaited_id = peer->id;
+	} else if (in->log_start_offset > round->offset) {
+		round->absent_end_offset = MIN(round->absent_end_offset, in->log_start_offset);
+	} else {
+		round->absent_end_offset = round->offset + 1;
+		round->has_unknown_extent = true;
 	}
 	round->peer_index++;
 	round_continue(a);

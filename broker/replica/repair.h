@@ -10,6 +10,10 @@
  *	none has it			the offset is lost, and the segment stays damaged until
  *					repair_skip(); a mere placeholder is dropped at once
  *
+ * A replica responds with CORRUPT_MESSAGE at its own damage, and with OFFSET_NOT_AVAILABLE at a
+ * missing segment. If it knows where those offsets end, it sends that as the log start offset,
+ * which is otherwise -1 with an error.
+ *
  * Shard: the partition's. A shard repairs one partition at a time. */
 #ifndef KAVKA_BROKER_REPLICA_REPAIR_H
 #define KAVKA_BROKER_REPLICA_REPAIR_H

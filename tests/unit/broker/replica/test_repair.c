@@ -32,6 +32,7 @@ struct channel {
 static struct channel_request *pending;
 static struct fetch_request_partition requested;
 static unsigned request_count;
+static bool peers_report_extent; /* Apache Kafka does not */
 
 struct channel *channel_new(const struct channel_options *options)
 {
@@ -78,6 +79,7 @@ static struct fetch_response_partition_data fetch(struct world *w, int64_t offse
 	slice_unref(&bytes);
 	out.error_code = (int16_t)result.error;
 	out.high_watermark = result.high_watermark;
+	out.log_start_offset = peers_report_extent ? result.log_start_offset : -1;
 	out.aborted_transactions_count = (int32_t)result.aborted_count;
 	out.aborted_transactions =
 		arena_array(&w->arena, result.aborted_count + 1, sizeof(*out.aborted_transactions));
@@ -141,6 +143,7 @@ static int setup(void **state UNUSED)
 {
 	timers_init(&shard.timers, now_ms, NULL);
 	request_count = 0;
+	peers_report_extent = true;
 	for (struct world *w = nodes; w < nodes + NODE_COUNT; w++) {
 		world_init(w, 1, NULL, 0);
 		controlled_topic(w, NODE_COUNT);
@@ -408,8 +411,43 @@ static void test_the_end_of_a_long_loss_is_found(void **state UNUSED)
 	damage(&nodes[1], 0);
 	damage(&nodes[2], 0);
 	start_all();
+	peers_report_extent = false;
 	expect_loss(0, LOST_COUNT);
 	assert_in_range(request_count, 1, LOST_COUNT);
+}
+
+static void test_one_intact_record_within_a_long_loss_is_found(void **state UNUSED)
+{
+	enum { INTACT_OFFSET = 4000, END_OFFSET = 5000 };
+	char layout[END_OFFSET + 3] = {[END_OFFSET] = '|', 'r'};
+	struct repair_status status;
+
+	memset(layout, '_', END_OFFSET);
+	layout[0] = layout[INTACT_OFFSET] = layout[END_OFFSET - 1] = 'r';
+	write_logs(layout);
+	assert_int_equal(truncate(path_of(self, 0, ".log"), 0), 0);
+	assert_int_equal(truncate(path_of(&nodes[1], 0, ".log"), 0), 0);
+	damage(&nodes[2], 0);
+	damage(&nodes[2], 2);
+	start_all();
+	status = attempt();
+	assert_int_equal(status.lost_count, 2);
+	assert_int_equal(status.lost[0].end_offset, INTACT_OFFSET);
+	assert_int_equal(status.lost[1].offset, INTACT_OFFSET + 1);
+}
+
+static void test_a_peers_missing_segment_is_not_taken_for_compaction(void **state UNUSED)
+{
+	write_logs("r|rr|r");
+	for (int i = 0; i < 2; i++) {
+		world_topic_config(&nodes[i], "t", "cleanup.policy", "compact");
+		remove_files(&nodes[i], 1, ".log");
+		world_start(&nodes[i]);
+	}
+	assert_int_equal(attempt().awaited_id, 3);
+	assert_int_equal(fetch(self, 1, 1).error_code, KERR_OFFSET_NOT_AVAILABLE);
+	world_start(&nodes[2]);
+	expect_repair("rrrr");
 }
 
 static void test_missing_emptied_and_shortened_segments(void **state UNUSED)
@@ -443,7 +481,7 @@ static void test_a_gap_that_all_replicas_have_is_no_loss(void **state UNUSED)
 {
 	write_logs("r__|r");
 	start_all();
-	assert_string_equal(read_log(), "r__r");
+	assert_string_equal(read_log(), "r!!r");
 	expect_repair("r__r");
 }
 
@@ -570,6 +608,8 @@ int main(void)
 		TEST(test_a_diverged_replica_is_no_source),
 		TEST(test_lost_offsets_are_skipped_only_on_request),
 		TEST(test_the_end_of_a_long_loss_is_found),
+		TEST(test_one_intact_record_within_a_long_loss_is_found),
+		TEST(test_a_peers_missing_segment_is_not_taken_for_compaction),
 		TEST(test_missing_emptied_and_shortened_segments),
 		TEST(test_missing_segments_are_not_merged_into_one),
 		TEST(test_a_gap_that_all_replicas_have_is_no_loss),

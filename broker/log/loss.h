@@ -1,0 +1,13 @@
+/* The offsets that a log is known to lack until it is repaired. Shard: the log's. */
+#ifndef KAVKA_BROKER_LOG_LOSS_H
+#define KAVKA_BROKER_LOG_LOSS_H
+
+#include "log/log.h"
+
+/* The end of the first missing segment that overlaps [offset, last_offset], which must be in the
+ * log; -1: there is none. log_read() passes over such a segment. */
+int64_t log_missing_end_offset(const struct log *log, int64_t offset, int64_t last_offset);
+/* The end of the damaged range that contains `offset`; -1: unknown. */
+int64_t log_damage_end_offset(const struct log *log, int64_t offset);
+
+#endif
