@@ -1,6 +1,7 @@
 /* ElectLeaders; AlterPartition, which leaders send; reassignments; directories of replicas. */
 #include "base/fault.h"
 #include "controller/controller_int.h"
+#include "metadata/directory.h"
 
 #define ELECTION_PREFERRED 0
 #define ELECTION_UNCLEAN 1
@@ -277,6 +278,7 @@ static enum kafka_error assign_one(struct change *ch, const struct image_broker 
 	const struct image_topic *t = image_topic_by_id(uncommitted(ch), topic_id);
 	const struct image_partition *p = image_partition(t, index);
 	struct partition_change change;
+	bool is_damaged = uuid_eq(dir, DIRECTORY_DAMAGED);
 	struct uuid *dirs;
 
 	if (!t)
@@ -291,15 +293,16 @@ static enum kafka_error assign_one(struct change *ch, const struct image_broker 
 		if (p->replicas.ids[i] == b->id)
 			dirs[i] = dir;
 	change.directories = dirs;
-	if (!image_broker_dir_online(b, dir) || uuid_eq(dir, DIRECTORY_LOST)) {
+	if (!image_broker_dir_online(b, dir) && !is_damaged) {
 		change.isr = node_list_without(ch->arena, p->isr, b->id);
 		change.barred_leader = b->id;
 	}
 	partition_change_add(&change);
-	/* A reassignment may have been waiting for this replica to come back online. */
+	/* With the new directory in place, a damaged leader hands over, and a reassignment that
+	 * was waiting for this replica completes. */
 	t = image_topic_by_id(uncommitted(ch), topic_id);
 	p = image_partition(t, index);
-	if (p->adding.count > 0 || p->removing.count > 0) {
+	if (is_damaged || p->adding.count > 0 || p->removing.count > 0) {
 		partition_change_init(&change, ch, t, p);
 		partition_change_add(&change);
 	}

@@ -3,6 +3,7 @@
 
 #include "base/fault.h"
 #include "base/mem.h"
+#include "metadata/directory.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -142,7 +143,7 @@ static struct node_list without_offline(const struct partition_change *p, struct
 	const struct image_partition *old = p->partition;
 
 	for (uint32_t i = 0; i < old->replicas.count; i++)
-		if (uuid_eq(old->directories[i], DIRECTORY_LOST))
+		if (directory_is_withdrawn(old->directories[i]))
 			list = node_list_without(p->ch->arena, list, old->replicas.ids[i]);
 	return list;
 }
@@ -200,6 +201,23 @@ static bool first_valid(const struct partition_change *p, struct outcome *o)
 	return false;
 }
 
+/* All in-sync replicas may report damage at once. The leader then stays. */
+static bool keep_damaged_leader(const struct partition_change *p, struct outcome *o)
+{
+	const struct image_partition *old = p->partition;
+
+	if (!node_list_has(p->isr, old->leader) || !node_list_has(p->replicas, old->leader))
+		return false;
+	for (uint32_t i = 0; i < old->replicas.count; i++) {
+		if (old->replicas.ids[i] == old->leader &&
+		    uuid_eq(old->directories[i], DIRECTORY_DAMAGED)) {
+			o->leader = old->leader;
+			return true;
+		}
+	}
+	return false;
+}
+
 static bool last_known(const struct partition_change *p, struct outcome *o)
 {
 	struct node_list last = p->partition->last_known_elr;
@@ -225,7 +243,7 @@ static void elect(const struct partition_change *p, struct outcome *o)
 		o->leader = leader;
 		return;
 	}
-	if (first_valid(p, o) || last_known(p, o))
+	if (first_valid(p, o) || keep_damaged_leader(p, o) || last_known(p, o))
 		return;
 	for (uint32_t i = 0; p->election == ELECT_UNCLEAN && i < p->replicas.count; i++) {
 		if (!is_acceptable(p, p->replicas.ids[i]))

@@ -1,6 +1,7 @@
 #include "metadata/image.h"
 
 #include "base/mem.h"
+#include "metadata/directory.h"
 #include "metadata/image_int.h"
 
 #include <strings.h>
@@ -230,7 +231,7 @@ bool image_broker_is_active(const struct image_broker *broker)
 
 bool image_broker_dir_online(const struct image_broker *broker, struct uuid directory)
 {
-	if (uuid_eq(directory, DIRECTORY_LOST))
+	if (directory_is_withdrawn(directory))
 		return false;
 	if (broker->log_dir_count == 0 || uuid_eq(directory, DIRECTORY_UNASSIGNED) ||
 	    uuid_eq(directory, DIRECTORY_MIGRATING))

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "metadata/directory.h"
 #include "replica/withdrawal.h"
 
 #include <stdio.h>
@@ -93,7 +94,7 @@ void partition_leave_move(struct partition *p)
 struct uuid partition_wanted_dir(const struct partition *p)
 {
 	if (p->withdrawal && p->withdrawal->is_announced)
-		return DIRECTORY_LOST;
+		return p->withdrawal->leaves_isr ? DIRECTORY_LOST : DIRECTORY_DAMAGED;
 	return replica_set_dir_id(p->set, p->is_move_asked ? p->future_dir : p->dir);
 }
 

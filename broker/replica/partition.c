@@ -2,6 +2,7 @@
 #include "base/fault.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "metadata/directory.h"
 #include "replica/fetcher.h"
 #include "replica/repair.h"
 #include "replica/withdrawal.h"
@@ -202,7 +203,7 @@ static void partition_set_assigned(struct partition *p, const struct image_parti
 {
 	const struct replica_options *options = &p->set->options;
 	struct uuid dir = partition_assigned_dir(p->set, to);
-	bool wants_election = uuid_eq(p->assigned_dir, DIRECTORY_LOST) && to->leader == NO_LEADER;
+	bool wants_election = directory_is_withdrawn(p->assigned_dir) && to->leader == NO_LEADER;
 
 	if (uuid_eq(dir, p->assigned_dir))
 		return;

@@ -2,6 +2,7 @@
 
 #include "base/mem.h"
 #include "base/say.h"
+#include "metadata/directory.h"
 #include "replica/fetcher.h"
 
 /* The wait before a log is reopened doubles with each failure. */
@@ -59,7 +60,7 @@ bool replica_has_withdrawn(const struct image_partition *metadata, int32_t id)
 {
 	for (uint32_t i = 0; metadata->directories && i < metadata->replicas.count; i++)
 		if (metadata->replicas.ids[i] == id)
-			return uuid_eq(metadata->directories[i], DIRECTORY_LOST);
+			return directory_is_withdrawn(metadata->directories[i]);
 	return false;
 }
 
@@ -82,33 +83,25 @@ static bool is_empty_candidate(const struct partition *p, const struct image_par
 	return false;
 }
 
-/* The other in-sync replicas that have not withdrawn; 0 if the partition has no leader. */
-static unsigned successor_count(const struct partition *p, const struct image_partition *metadata)
+/* The partition has a leader, and another in-sync replica that has not withdrawn. */
+static bool has_successor(const struct partition *p, const struct image_partition *metadata)
 {
-	unsigned count = 0;
-
 	for (uint32_t i = 0; metadata->leader != NO_LEADER && i < metadata->replicas.count; i++) {
 		int32_t id = metadata->replicas.ids[i];
 
 		if (id != p->set->options.node_id && node_list_has(metadata->isr, id) &&
 		    !replica_has_withdrawn(metadata, id))
-			count++;
+			return true;
 	}
-	return count;
+	return false;
 }
 
-/* Whether a full or damaged replica leaves the partition to the others. */
-static bool defers_to_successors(const struct partition *p, const struct image_partition *metadata,
-				 bool is_in_sync)
+/* If all replicas are damaged, only the leader returns: otherwise they would all withdraw again. */
+static bool reports_damage(const struct partition *p, const struct image_partition *metadata)
 {
-	const struct withdrawal *w = p->withdrawal;
-	unsigned count = successor_count(p, metadata);
-
-	/* A damaged replica still stores new records. Taking the ISR below its minimum would stop
-	 * writes, and could leave the unflushed ones to a single broker. */
-	if (!w->is_full && is_in_sync && !w->is_announced && count < p->min_insync)
+	if (!p->withdrawal->is_damaged || metadata->leader == NO_LEADER)
 		return false;
-	return (w->is_full || w->is_damaged) && count > 0;
+	return metadata->leader != p->set->options.node_id || has_successor(p, metadata);
 }
 
 static bool can_announce(const struct replica_set *set)
@@ -176,17 +169,22 @@ static void withdrawal_persist(struct partition *p)
 		(void)!log_store_damage(p->log, NULL);
 }
 
-static void withdrawal_announce(struct partition *p, bool withdraws, bool is_in_sync)
+static void withdrawal_announce(struct partition *p, bool leaves_isr, bool is_damaged,
+				bool is_in_sync)
 {
 	struct withdrawal *w = p->withdrawal;
 	/* A full follower that has rejoined the ISR would hold up every write. */
-	bool is_repeated = withdraws && is_in_sync && w->has_failed_append;
+	bool is_repeated = leaves_isr && is_in_sync && w->has_failed_append;
+	bool is_pending = w->is_announced && !uuid_eq(p->assigned_dir, partition_wanted_dir(p));
+	bool withdraws;
 
 	w->has_failed_append = false;
 	/* An image with both the withdrawal and the return would show no change of directory, and
 	 * partition_set_metadata() would not ask for an election. */
-	withdraws |= w->is_announced && !is_acknowledged(p);
-	if (!can_announce(p->set) || (withdraws == w->is_announced && !is_repeated))
+	leaves_isr |= is_pending && w->leaves_isr;
+	withdraws = leaves_isr || is_damaged || is_pending;
+	if (!can_announce(p->set) ||
+	    (withdraws == w->is_announced && leaves_isr == w->leaves_isr && !is_repeated))
 		return;
 	if (!withdraws)
 		say_info("%.*s-%d: may lead again", STR(p->topic), p->index);
@@ -198,6 +196,7 @@ static void withdrawal_announce(struct partition *p, bool withdraws, bool is_in_
 			 : w->is_damaged ? "its log is damaged"
 					 : "its log lacks committed records");
 	w->is_announced = withdraws;
+	w->leaves_isr = leaves_isr;
 	p->set->options.dir_chosen(p->set->options.ctx, p);
 }
 
@@ -222,9 +221,9 @@ void withdrawal_review(struct partition *p, const struct image_partition *metada
 	withdrawal_persist(p);
 	withdrawal_announce(p,
 			    w->is_closed || partition_is_incomplete(p) ||
-				    defers_to_successors(p, metadata, is_in_sync) ||
+				    (w->is_full && has_successor(p, metadata)) ||
 				    (is_empty && has_other_candidate(p, metadata, true)),
-			    is_in_sync);
+			    reports_damage(p, metadata), is_in_sync);
 	if (w->is_announced || w->is_closed || w->is_full || w->is_damaged || w->is_empty ||
 	    partition_is_incomplete(p))
 		return;

@@ -8,9 +8,9 @@
  *			is opened again, with backoff. The partition may be leaderless meanwhile.
  *	full		An append found no space. It withdraws only in favour of another in-sync
  *			replica, goes on fetching, and returns when there is room or no leader.
- *	damaged		Its log has unreadable ranges. It withdraws like a full one, unless that
- *			would take the ISR below min.insync.replicas. It returns
- *			when they are repaired (repair.h) or deleted, or there is no leader.
+ *	damaged		Its log has unreadable ranges. It withdraws like a full one, but to
+ *			DIRECTORY_DAMAGED, which keeps it in the ISR. It returns when they are
+ *			repaired (repair.h) or deleted, or no other replica can lead.
  *			log_store_damage() carries this state over a restart.
  *	incomplete	Its log ends before offsets that it had committed. As leader it would make
  *			intact replicas truncate, so it refuses to lead until it has rejoined the
@@ -30,7 +30,8 @@
 
 /* partition.withdrawal; NULL while nothing is wrong. */
 struct withdrawal {
-	bool is_announced; /* the metadata should name DIRECTORY_LOST */
+	bool is_announced; /* the metadata should show it as withdrawn */
+	bool leaves_isr;   /* by DIRECTORY_LOST rather than DIRECTORY_DAMAGED */
 	bool is_closed, is_full, is_damaged, is_empty;
 	bool has_failed_append;       /* since the last review */
 	int64_t committed_end_offset; /* incomplete: what the log must reach; else 0 */

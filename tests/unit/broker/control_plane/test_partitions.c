@@ -1,6 +1,7 @@
 /* Who leads a partition and who is in sync: a wrong answer here is a lost replica or two leaders.
  */
 #include "operations.h"
+#include "metadata/directory.h"
 
 /* ---- ELR ------------------------------------------------------------------------------------- */
 
@@ -181,14 +182,27 @@ static void assign_dir(int32_t broker_id, struct uuid dir)
 		 WIRE_NEW(&w.arena, assign_replicas_to_dirs_response));
 }
 
+static void test_damaged_replicas_hand_over_but_stay_in_the_isr(void **state)
+{
+	(void)state;
+	three_brokers();
+	assert_int_equal(create_manual("t", (int32_t[]){2, 3}, 2), 0);
+	assign_dir(2, DIRECTORY_DAMAGED);
+	assert_int_equal(partition("t", 0)->leader, 3);
+	assign_dir(3, DIRECTORY_DAMAGED);
+	assert_int_equal(partition("t", 0)->leader, 3);
+	assert_list(partition("t", 0)->isr, 2, 2, 3);
+	assign_dir(3, DIRECTORY_LOST);
+	assert_int_equal(partition("t", 0)->leader, NO_LEADER);
+}
+
 /* Completing it would delete the only intact copy. */
 static void test_reassignment_waits_for_a_damaged_replica(void **state)
 {
 	(void)state;
 	three_brokers();
 	assert_int_equal(create_manual("t", (int32_t[]){2, 3}, 2), 0);
-	assign_dir(3, DIRECTORY_LOST);
-	assert_int_equal(alter_isr(2, 0, (int32_t[]){2, 3}, 2), 0);
+	assign_dir(3, DIRECTORY_DAMAGED);
 	assert_int_equal(reassign((int32_t[]){3}, 1), 0);
 	assert_list(partition("t", 0)->removing, 1, 2);
 	assign_dir(3, image_broker(w.image, 3)->log_dirs[0]);
@@ -453,6 +467,7 @@ int main(void)
 		TEST(test_unclean_election_on_request),
 		TEST(test_alter_partition),
 		TEST(test_reassignment),
+		TEST(test_damaged_replicas_hand_over_but_stay_in_the_isr),
 		TEST(test_reassignment_waits_for_a_damaged_replica),
 		TEST(test_reassignment_to_cordoned_dirs),
 		TEST(test_reassignment_during_another),

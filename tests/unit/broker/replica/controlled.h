@@ -2,6 +2,7 @@
 #ifndef KAVKA_TESTS_UNIT_REPLICA_CONTROLLED_H
 #define KAVKA_TESTS_UNIT_REPLICA_CONTROLLED_H
 
+#include "metadata/directory.h"
 #include "metadata/features.h"
 #include "unit/broker/replica/world.h"
 
@@ -35,7 +36,7 @@ static inline struct partition *replica(struct world *w)
 
 static inline bool is_withdrawn(struct world *w)
 {
-	return uuid_eq(partition_wanted_dir(replica(w)), DIRECTORY_LOST);
+	return directory_is_withdrawn(partition_wanted_dir(replica(w)));
 }
 
 /* A replica that withdraws leaves the ISR, unless it is the last. As in Apache Kafka, one that
@@ -62,7 +63,7 @@ static inline void controller_answer(struct world *w)
 	if (is_withdrawn(w) && old->leader == WORLD_NODE)
 		r.leader = old->isr.count > 1 ? 2 : NO_LEADER;
 	if (!is_withdrawn(w) && old->leader == NO_LEADER &&
-	    !uuid_eq(old->directories[0], DIRECTORY_LOST))
+	    !directory_is_withdrawn(old->directories[0]))
 		r.leader = WORLD_NODE;
 	world_replay(w, PARTITION_CHANGE_RECORD, &r);
 	world_apply(w);

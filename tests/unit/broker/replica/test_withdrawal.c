@@ -356,7 +356,7 @@ static void test_a_damaged_leader_does_not_wait_for_stopped_replicas(void **stat
 	assert_true(partition_is_leader(replica(w)));
 }
 
-static void test_damage_does_not_take_the_isr_below_its_minimum(void **state)
+static void test_damage_is_reported_in_an_isr_at_its_minimum(void **state)
 {
 	struct world *w = *state;
 
@@ -365,11 +365,7 @@ static void test_damage_does_not_take_the_isr_below_its_minimum(void **state)
 	world_isr(w, TOPIC_ID, 0, (int32_t[]){WORLD_NODE, 2}, 2);
 	world_apply(w);
 	damage_and_read(w);
-	assert_false(is_withdrawn(w));
-	world_isr(w, TOPIC_ID, 0, (int32_t[]){WORLD_NODE, 2, 3}, 3);
-	world_apply(w);
-	pass_seconds(w, 1);
-	assert_true(is_withdrawn(w));
+	assert_true(uuid_eq(partition_wanted_dir(replica(w)), DIRECTORY_DAMAGED));
 }
 
 static void test_the_only_replica_keeps_its_damage(void **state)
@@ -508,7 +504,7 @@ int main(void)
 		ONE(test_a_replica_whose_log_directory_is_gone_does_not_lead),
 		ONE(test_a_damaged_leader_hands_over_and_keeps_its_records),
 		ONE(test_a_damaged_leader_does_not_wait_for_stopped_replicas),
-		ONE(test_damage_does_not_take_the_isr_below_its_minimum),
+		ONE(test_damage_is_reported_in_an_isr_at_its_minimum),
 		ONE(test_the_only_replica_keeps_its_damage),
 		ONE(test_writes_do_not_wait_for_a_follower_that_has_withdrawn),
 		cmocka_unit_test_setup_teardown(
