@@ -158,3 +158,17 @@ skip_is_denied()
 	wait_for 60 kavka repair --profile lab-bob --skip-lost --yes
 	kavka wait --in-sync
 }
+
+# debug_fetch [OPTION...]: reads t as a repairing broker does, and prints the error.
+debug_fetch()
+{
+	kavka api "$@" --version 12 Fetch '{"replicaId":-2,"topics":
+		[{"topic":"t","partitions":[{"partition":0,"partitionMaxBytes":1000}]}]}' |
+		jq -r '.responses[0].partitions[0].errorCode'
+}
+
+@test "repair: its fetch does not bypass ACLs" {
+	start 1 --secure
+	[ "$(debug_fetch)" = 0 ]
+	[ "$(debug_fetch --profile lab-bob)" = 29 ]
+}
