@@ -5,13 +5,15 @@
  *	none, another source's	no records		starts over
  *	none, another source's	records			is refused, unless the run appends
  *	this source's		all that was written	resumes
- *	this source's		no records		starts over if the source has them
+ *	this source's		no records		see sink_refill()
  *	this source's		only later records	resumes, and its topic `is_trimmed`
  *	this source's		a shorter log		is refused */
 #include "transfer/transfer_int.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin.h"
+#include "transfer/targets.h"
 
 #include <inttypes.h>
 
@@ -248,6 +250,60 @@ static bool target_has_missed(struct transfer *t, const struct part *part)
 	       batch_crc_ok(&batch) && relay_select(&t->relay, &batch, &bounds, &ignored) > 0;
 }
 
+/* 1 if the target's retention would keep a copied record that the source cluster still has, 0, or
+ * an error. A size limit never empties a partition. */
+static int target_would_retain(struct transfer *t, const struct part *part, struct err *err)
+{
+	struct topic_configs configs = {.topic = part->pub.topic->target_name};
+	struct position kept = {.topic = part->pub.topic->name, .partition = part->pub.index};
+	int64_t horizon_ms = 0;
+	struct arena arena;
+	int rc;
+
+	arena_init(&arena);
+	rc = topic_configs_read(t->options.to, &configs, 1, &arena, err);
+	if (rc == 0 && topic_configs_has_policy(&configs, "delete"))
+		horizon_ms = clock_wall_ms() - topic_configs_limit(&configs, "retention.ms");
+	arena_fini(&arena);
+	if (rc < 0)
+		return rc;
+	if (horizon_ms <= 0)
+		return 1;
+	rc = reader_list_offsets(t->options.from, horizon_ms, true, &kept, 1, err);
+	if (rc < 0)
+		return rc;
+	return kept.offset >= 0 && kept.offset < part->target.state.chunk.end.source;
+}
+
+/* For an empty target that lacks records of the source. 1: it starts over, 0: it resumes, or an
+ * error. Consumers may read a refill as new records, so a migration repeats neither what has
+ * expired, nor what was followed by the records of producers that have switched. */
+static int sink_refill(struct transfer *t, struct part *part, struct err *err)
+{
+	struct topic *topic = topic_of(part->pub.topic);
+	struct target_part *target = &part->target;
+
+	if (t->options.from) {
+		int rc = target_would_retain(t, part, err);
+
+		if (rc <= 0)
+			return rc;
+		/* More than our marker. */
+		if (target->start_offset > target->state.chunk.end.target + 1)
+			return err_set(
+				err, E_EXISTS,
+				"%.*s-%d on the target was emptied after further writes; leave "
+				"the topic out if clients have switched, or else delete it there",
+				STR(topic->pub.target_name), part->pub.index);
+	}
+	if (!topic->is_refill_noted)
+		transfer_note(t, "%.*s-%d is empty on the target, so it starts over",
+			      STR(topic->pub.target_name), part->pub.index);
+	topic->is_refill_noted = true;
+	sink_start_over(t, target);
+	return 1;
+}
+
 /* Decides where a partition begins, by its progress and by what its target holds. */
 static int sink_position(struct transfer *t, struct part *part, struct err *err)
 {
@@ -285,12 +341,10 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 	/* Earlier records can be written in order only if the target holds no later ones. */
 	lacks_records = target_has_deleted(part) || target_has_missed(t, part);
 	if (lacks_records && target_is_empty(target)) {
-		if (!topic->is_refill_noted)
-			transfer_note(t, "%.*s-%d is empty on the target, so it starts over",
-				      STR(topic->pub.target_name), part->pub.index);
-		topic->is_refill_noted = true;
-		sink_start_over(t, target);
-		return 0;
+		int rc = sink_refill(t, part, err);
+
+		if (rc != 0)
+			return MIN(rc, 0);
 	}
 	topic->pub.is_trimmed |= lacks_records;
 

@@ -63,6 +63,26 @@ delete()
 	[ "$(b consumer --topic "$T" --group "$T" -e -q | xargs)" = "3 4" ]
 }
 
+@test "migrate: records that have expired on the target are not repeated" {
+	create a "$T"
+	migrate
+	b configs alter "$T" --add-config retention.ms=1
+	empty b "$T"
+	end=$(b offsets --topic "$T")
+	migrate
+	[ "$(b offsets --topic "$T")" = "$end" ]
+}
+
+@test "migrate: a target that is emptied after the switch is not refilled" {
+	create a "$T"
+	migrate
+	add b "$T" 4 4
+	empty b "$T"
+	run -1 migrate
+	out_has "$T-0 on the target was emptied after further writes"
+	has b "$T" ""
+}
+
 @test "migrate: a target that lacks only its first records is reported, and not refilled" {
 	create a "$T"
 	migrate
