@@ -16,6 +16,7 @@
 #include "transfer/targets.h"
 
 #include <inttypes.h>
+#include <string.h>
 
 static int sink_foreign(const struct part *part, struct err *err)
 {
@@ -71,6 +72,40 @@ int sink_list_offsets(struct transfer *t, int64_t timestamp, bool read_committed
 	return rc;
 }
 
+static void target_drop_narrowest_gap(struct target_part *target)
+{
+	struct transfer_range *narrowest = target->gaps, *last = &target->gaps[--target->gap_count];
+
+	for (struct transfer_range *gap = target->gaps; gap <= last; gap++)
+		if (gap->end_offset - gap->first_offset <=
+		    narrowest->end_offset - narrowest->first_offset)
+			narrowest = gap;
+	memmove(narrowest, narrowest + 1, (size_t)(last - narrowest) * sizeof(*last));
+}
+
+/* Each version of a chunk repeats the runs of the one before. */
+static void target_collect_gaps(struct part *part, const struct offset_chunk *chunk)
+{
+	struct target_part *target = &part->target;
+	struct offset_walk walk = {.chunk = chunk};
+	struct offset_run run;
+
+	if (chunk->base.source == 0) {
+		target->gap_count = 0;
+		target->scanned_offset = 0;
+	}
+	while (offset_walk_next(&walk, &run)) {
+		struct transfer_range gap = {MAX(target->scanned_offset, part->pub.first_offset),
+					     MIN(run.first.source, part->known_end_offset)};
+
+		if (gap.first_offset < gap.end_offset)
+			target->gaps[target->gap_count++] = gap;
+		if (target->gap_count > TARGET_GAPS_MAX)
+			target_drop_narrowest_gap(target);
+		target->scanned_offset = MAX(target->scanned_offset, walk.end.source);
+	}
+}
+
 /* Only the last state counts: the partition may have started over since the others. */
 static int sink_recall(void *ctx, struct part *part, const struct offset_state *state,
 		       struct str origin, struct err *err UNUSED)
@@ -78,15 +113,13 @@ static int sink_recall(void *ctx, struct part *part, const struct offset_state *
 	struct transfer *t = ctx;
 	struct target_part *target = &part->target;
 	int64_t first_offset = part->pub.first_offset;
-	struct offset_walk walk = {.chunk = &state->chunk};
-	struct offset_run run;
 
 	if (str_eq(origin, part->pub.topic->origin))
 		target->other_origin = STR_NULL;
 	else if (!str_eq(origin, target->other_origin))
 		target->other_origin = str_dup(&t->session_arena, origin);
-	if (state->chunk.base.source == 0 && offset_walk_next(&walk, &run))
-		target->first_source_offset = run.first.source;
+	if (t->options.reader)
+		target_collect_gaps(part, &state->chunk);
 	if (first_offset >= state->chunk.base.source && first_offset < state->chunk.end.source)
 		target->oldest_offset = offset_chunk_translate(&state->chunk, first_offset).high;
 	if (state->is_sealed && state->chunk.end.target <= target->start_offset) {
@@ -229,25 +262,32 @@ static int sink_position_groups(struct transfer *t, struct part *part, struct er
 	return 0;
 }
 
-/* Whether a store begins with records that the progress has passed without copying them: a
- * migration has begun the target after the source had deleted them. */
-static bool target_has_missed(struct transfer *t, const struct part *part)
+/* Whether the source is a store with records in this range. */
+static bool store_has_records(struct transfer *t, const struct part *part,
+			      struct transfer_range range)
 {
 	const struct transfer_reader *store = t->options.reader;
-	const struct offset_state *state = &part->target.state;
-	struct relay_bounds bounds = {part->pub.first_offset, state->next_offset,
-				      state->last_timestamp};
+	const struct relay_bounds bounds = {range.first_offset, range.end_offset,
+					    transfer_last_timestamp(t)};
 	struct transfer_part probe = part->pub;
 	struct err ignored = {0};
 	struct batch batch;
 
-	if (state->chunk.end.source > 0)
-		bounds.end_offset = part->target.first_source_offset;
 	if (!store || bounds.first_offset >= bounds.end_offset)
 		return false;
 	probe.next_offset = bounds.first_offset;
 	return store->read(store->ctx, &probe, &batch, &ignored) > 0 && batch_check(&batch) == 0 &&
 	       batch_crc_ok(&batch) && relay_select(&t->relay, &batch, &bounds, &ignored) > 0;
+}
+
+/* Whether a store has records that a migration passed over, since its source had deleted them. */
+static bool target_has_missed(struct transfer *t, const struct part *part)
+{
+	/* Backward, so that the store seeks instead of reading all that lies between. */
+	for (size_t i = part->target.gap_count; i > 0; i--)
+		if (store_has_records(t, part, part->target.gaps[i - 1]))
+			return true;
+	return false;
 }
 
 /* 1 if the target's retention would keep a copied record that the source cluster still has, 0, or
@@ -309,6 +349,7 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 {
 	struct topic *topic = topic_of(part->pub.topic);
 	struct target_part *target = &part->target;
+	struct transfer_range passed;
 	bool lacks_records;
 
 	if (t->options.is_for_groups)
@@ -352,6 +393,12 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 	 * source has more. */
 	part->pub.next_offset = target->state.next_offset;
 	part->pub.leader_epoch = target->state.leader_epoch;
+
+	/* A gap that no copy follows can still be filled. */
+	passed.first_offset = MAX(target->state.chunk.end.source, part->pub.first_offset);
+	passed.end_offset = MIN(target->state.next_offset, part->pub.end_offset);
+	if (store_has_records(t, part, passed))
+		part->pub.next_offset = passed.first_offset;
 	return 0;
 }
 

@@ -23,22 +23,29 @@
 #include "transfer/retry.h"
 #include "transfer/transfer.h"
 
+/* Looking for a gap in a store may read a segment, and each transaction marker leaves a gap. So
+ * only the widest are looked for: those are the ones that deletions leave. */
+#define TARGET_GAPS_MAX 8
+
 /* A partition's target in a cluster, as of this session. */
 struct target_part {
 	struct offset_state state; /* of the head, with what is not committed yet */
 	bool has_state;
-	struct str other_origin;     /* of the state, if that is not the source's; else null */
-	int64_t oldest_offset;       /* of the copy of the source's first record, if it has one */
-	int64_t first_source_offset; /* of the first record that was copied; 0: not known */
-	bool is_foreign;             /* other records follow ours */
-	bool is_restamped;           /* with LogAppendTime */
-	int64_t start_offset;        /* the log start offset */
-	int64_t next_offset;         /* that our next record will get */
-	int64_t begun_offset;        /* `next_offset` when the transaction began */
-	int64_t written_offset;      /* behind the last acknowledged record */
+	struct str other_origin; /* of the state, if that is not the source's; else null */
+	int64_t oldest_offset;   /* of the copy of the source's first record, if it has one */
+	bool is_foreign;         /* other records follow ours */
+	bool is_restamped;       /* with LogAppendTime */
+	int64_t start_offset;    /* the log start offset */
+	int64_t next_offset;     /* that our next record will get */
+	int64_t begun_offset;    /* `next_offset` when the transaction began */
+	int64_t written_offset;  /* behind the last acknowledged record */
 	/* The first chunk that has records which the target has not deleted, and its base. */
 	int64_t needed_number;
 	struct offset_pair needed_floor;
+	/* Source offsets below `scanned_offset` that have no copy, in ascending order. */
+	struct transfer_range gaps[TARGET_GAPS_MAX + 1];
+	size_t gap_count;
+	int64_t scanned_offset;
 };
 
 struct part {

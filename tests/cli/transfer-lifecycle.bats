@@ -129,6 +129,23 @@ delete()
 	has b "$T-some" 3
 }
 
+@test "restore: a gap that a migration has passed over is filled, or reported" {
+	create a "$T-end"
+	create a "$T-middle"
+	migrate
+	add a "$T-end" 4 4
+	add a "$T-middle" 4 5
+	a backup backup --topic "$T.*"
+	empty a "$T-end"
+	a delete-records --topic "$T-middle:0" --before 4
+	run -7 migrate
+	run -7 b restore backup --topic "$T-middle"
+	has b "$T-middle" "1 2 3 5"
+	b restore backup --topic "$T-end"
+	b restore backup --topic "$T-end"
+	has b "$T-end" "1 2 3 4"
+}
+
 @test "copy: it continues after its cluster was migrated, and after its source was restored" {
 	create a "$T"
 	a copy "$T" "$T-to"
