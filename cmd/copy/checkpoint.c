@@ -30,6 +30,7 @@
 #include "base/mem.h"
 #include "client/admin.h"
 #include "client/offsets.h"
+#include "transfer/group_list.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -386,6 +387,45 @@ static int64_t target_horizon_ms(const struct copying *c, const struct copy_targ
 	return MAX(clock_wall_ms() - target->retention_ms, (int64_t)0);
 }
 
+static bool group_has_consumed(const struct group_view *group, const struct copy_target *target)
+{
+	int64_t sum = 0;
+
+	for (int32_t i = 0; i < target->partition_count; i++) {
+		const struct position *at = group_view_offset(group, target->name, i);
+
+		/* It need not have passed the last transaction marker. */
+		if (at && at->offset > 0)
+			sum += at->offset + 1;
+	}
+	return sum >= target->end_offset_sum;
+}
+
+/* Whether a group is known to have read all of the target. */
+static bool target_is_consumed(struct copying *c, const struct copy_target *target)
+{
+	const struct group_query query = {.with_offsets = true};
+	struct group_list list = {0};
+	struct group_view *groups;
+	struct err ignored = {0};
+	bool is_consumed = false;
+	struct arena arena;
+	int rc;
+
+	arena_init(&arena);
+	rc = group_list_add(&list, c->target.client, &arena, &ignored);
+	groups = arena_array(&arena, list.count + 1, sizeof(*groups));
+	for (size_t i = 0; i < list.count; i++)
+		groups[i].id = list.items[i].name;
+	if (rc == 0)
+		rc = admin_groups_read(c->target.client, &query, groups, list.count, &arena,
+				       &ignored);
+	for (size_t i = 0; rc == 0 && i < list.count; i++)
+		is_consumed |= group_has_consumed(&groups[i], target);
+	arena_fini(&arena);
+	return is_consumed;
+}
+
 /* Reports an empty target whose retention would have kept a copied record that the source still
  * has. It is not filled again unasked: its consumers may have processed those records. */
 static int part_check_emptied(struct copying *c, const struct copy_part *part,
@@ -403,7 +443,8 @@ static int part_check_emptied(struct copying *c, const struct copy_part *part,
 	if (rc < 0 || kept.offset < 0 || kept.offset >= at->offset)
 		return rc;
 	t->target->is_emptied = false;
-	outcome_warn(c, t, COPY_INCOMPLETE,
+	/* A queue is purged routinely once it is consumed, which must not fail every run. */
+	outcome_warn(c, t, target_is_consumed(c, t->target) ? COPY_OK : COPY_INCOMPLETE,
 		     "%.*s was emptied, and lacks the records that earlier runs copied from %.*s; "
 		     "--offset beginning copies them again",
 		     STR(t->target->name), STR(t->name));

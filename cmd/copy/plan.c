@@ -394,6 +394,7 @@ static int plan_take_contents(struct copying *c, const struct position *starts,
 		if (ends[i].partition == 0)
 			target->is_inspected = target->is_emptied = true;
 		target->had_records |= ends[i].offset > 0;
+		target->end_offset_sum += ends[i].offset;
 		target->is_emptied &= starts[i].offset >= ends[i].offset;
 		if (ends[i].error) {
 			target->is_inspected = false;
@@ -419,6 +420,7 @@ static int plan_inspect_targets(struct copying *c, struct err *err)
 		if (target->is_inspected || (i > 0 && target == c->plan[0]->target))
 			continue;
 		target->had_records = false;
+		target->end_offset_sum = 0;
 		for (int32_t j = 0; j < target->partition_count; j++) {
 			at = grow_array(at, count, &cap, sizeof(*at));
 			at[count++] = (struct position){.topic = target->name, .partition = j};

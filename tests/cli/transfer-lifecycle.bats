@@ -185,6 +185,16 @@ delete()
 	wait_for 60 a copy "$T" "$T-to"
 }
 
+@test "copy: a target that is purged after it was consumed does not fail the run" {
+	create a "$T"
+	a copy "$T" "$T-to"
+	a consumer --topic "$T-to" --group "$T" --from-beginning -e -q
+	empty a "$T-to"
+	add a "$T" 4 4
+	a copy "$T" "$T-to"
+	has a "$T-to" 4
+}
+
 @test "copy: records that were deleted before their turn make one run partial" {
 	create a "$T"
 	a copy "$T" "$T-to"
