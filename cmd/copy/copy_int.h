@@ -107,6 +107,8 @@ struct copying {
 	struct map topics, targets;
 	struct copy_topic **known; /* all of `topics`, in the order of their discovery */
 	size_t known_count, known_cap;
+	struct str *missing; /* names in options.from of topics that do not exist */
+	size_t missing_count;
 	struct retry retry; /* has started once it has planned */
 	struct relay relay;
 	bool is_until_future; /* options.until is a time that had not come when it was planned */

@@ -183,7 +183,7 @@ bool copying_is_partial(const struct copying *c)
 	for (size_t i = 0; i < c->known_count; i++)
 		if (topic_outcome(c, c->known[i]) != COPY_OK)
 			return true;
-	return false;
+	return c->missing_count > 0;
 }
 
 void copying_each_topic(const struct copying *c,
@@ -204,6 +204,12 @@ void copying_each_topic(const struct copying *c,
 
 		each(ctx, &result);
 	}
+	for (size_t i = 0; i < c->missing_count; i++)
+		each(ctx, &(struct copy_result){.from = c->missing[i],
+						.to = str_of(c->options.to),
+						.group = c->group,
+						.outcome = COPY_FAILED,
+						.error = "no such topic"});
 }
 
 void copying_note(const struct copying *c, const char *fmt, ...)

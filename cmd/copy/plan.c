@@ -200,6 +200,31 @@ static void plan_prefer_name(struct copying *c, const struct plan *m)
 	c->pattern = NULL;
 }
 
+/* In a list of names, such as "a|b", one that matches no topic is probably misspelt. */
+static void plan_find_missing(struct copying *c, const struct planned_topic *topics, size_t count)
+{
+	char *names = arena_strdup(&c->arena, c->options.from), *rest;
+
+	c->missing = arena_array(&c->arena, strlen(names), sizeof(*c->missing));
+	if (!strchr(names, '|') || strpbrk(names, "(["))
+		return;
+	for (char *name = strtok_r(names, "|", &rest); name; name = strtok_r(NULL, "|", &rest)) {
+		struct filter *filter = strpbrk(name, "*+?{") ? NULL : filter_new(name, NULL);
+		bool is_missing = filter != NULL;
+
+		for (size_t i = 0; is_missing && i < count; i++)
+			is_missing = !filter_matches(filter, topics[i].name);
+		filter_free(filter);
+		if (!is_missing)
+			continue;
+		c->options.warn(c->options.ctx,
+				arena_printf(&c->arena, "no topic matches '%s'", name));
+		/* A run that follows waits for it. */
+		if (!c->options.follows)
+			c->missing[c->missing_count++] = str_of(name);
+	}
+}
+
 static int plan_sources(struct copying *c, struct err *err)
 {
 	struct plan all;
@@ -234,6 +259,8 @@ static int plan_sources(struct copying *c, struct err *err)
 			plan_add(c, &all.topics[i]);
 	if (c->plan_count == 0 && !c->options.follows)
 		return err_set(err, E_NOT_FOUND, "there is no topic '%s'", c->options.from);
+	if (!c->missing)
+		plan_find_missing(c, all.topics, count);
 	plan_drop_skipped(c);
 	return 0;
 }

@@ -115,6 +115,15 @@ is_denied()
 	wait_for 120 has a "to-$T-small" "1 2 3"
 }
 
+@test "copy: a misspelt name in a list fails, but a wildcard may match nothing" {
+	create a "$T"
+	run -7 --separate-stderr a copy "$T|$T-typo" to-%t --output json
+	err_has "no topic matches '$T-typo'"
+	[ "$(outcomes)" = "ok failed" ]
+	has a "to-$T" "1 2 3"
+	a copy "$T|$T-later.*" other-%t
+}
+
 @test "copy, migrate: a corrupt batch stops only its partition" {
 	unset KAFKA_CLUSTER_ID
 	BROKER=$("$support_dir/kavka-broker" start a)
