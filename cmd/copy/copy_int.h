@@ -57,6 +57,7 @@ struct copy_part {
 	bool must_seek; /* options.offset overrides the group's progress, and is not committed */
 	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */
 	int64_t doubt_offset, doubt_count;
+	int64_t refused_end_offset; /* see outcome.c */
 	bool is_skipped;
 
 	/* of the session */
@@ -91,7 +92,7 @@ struct copy_topic {
 	const char *warning;       /* its cause */
 	struct err failure;        /* why the topic or a partition is skipped; code 0: none is */
 	bool is_skipped;
-	bool is_abandoned; /* it is not tried again in this run */
+	bool was_denied; /* by ACLs: each plan checks them again */
 	bool is_failure_reported;
 };
 
@@ -227,7 +228,7 @@ int outcome_skip_target(struct copying *c, struct str name, const struct err *wh
 /* Whether there may be several targets. */
 bool outcome_isolates_targets(const struct copying *c);
 /* Skips the topics that ACLs deny, with two requests for each topic. */
-MUST_USE int outcome_check_rights(struct copying *c, struct err *err);
+MUST_USE int outcome_check_rights(struct copying *c, bool only_denied, struct err *err);
 bool outcome_is_retriable(const struct copying *c);
 /* Has the next plan include what is retriable. */
 void outcome_retry(struct copying *c);

@@ -509,6 +509,7 @@ static int copy_records(struct copying *c, struct copy_part *part, const struct 
 		checkpoint_advance(c, part, MIN(r.offset + 1, part->end_offset), b->leader_epoch);
 		/* Under a slow filter one batch may outlast the session and the transaction. */
 		if (++c->record_count >= c->options.transaction_records ||
+		    r.offset < part->refused_end_offset ||
 		    (c->options.selector && clock_mono_ms() >= c->commit_ms)) {
 			rc = copying_commit(c, err);
 			if (rc < 0)
@@ -528,6 +529,7 @@ static bool copy_takes_whole(const struct copying *c, const struct copy_part *pa
 	return !o->selector && !o->pipe && copy_target_of(c, part).partition >= 0 &&
 	       batch->base_offset >= b->first_offset && b->end_offset <= part->end_offset &&
 	       batch->max_timestamp != NO_TIMESTAMP &&
+	       b->first_offset >= part->refused_end_offset &&
 	       (!c->is_until_future || batch->max_timestamp < o->until.value) &&
 	       batch->record_count <= o->transaction_records &&
 	       (o->records_max < 0 ||
@@ -570,7 +572,9 @@ static int copy_batch(struct copying *c, const struct reading *b, struct err *er
 
 	assert(part->is_positioned);
 	checkpoint_note_gap(c, part, b->first_offset, b->first_offset + b->deleted_count);
-	if (b->batch.record_count > 0 && copying_may_take(c, part))
+	if (b->first_offset < part->refused_end_offset && c->dirty_count > 0)
+		rc = copying_commit(c, err);
+	if (rc == 0 && b->batch.record_count > 0 && copying_may_take(c, part))
 		rc = copy_takes_whole(c, part, b) ? copy_whole(c, part, b, err)
 						  : copy_records(c, part, b, err);
 	/* Over markers, aborted records and what compaction has removed. */
@@ -700,7 +704,7 @@ static bool copying_has_failures(const struct copying *c)
 
 static int session_preview(struct copying *c, struct err *err)
 {
-	int rc = outcome_check_rights(c, err);
+	int rc = outcome_check_rights(c, false, err);
 
 	if (rc == 0)
 		rc = checkpoint_preview(c, err);
@@ -808,7 +812,7 @@ static int session_run(struct copying *c, struct err *err)
 		err->code = rc;
 		/* A commit is denied as a whole. If no topic is found at fault, `err` stands. */
 		if (c->pattern && is_denial(err))
-			(void)!outcome_check_rights(c, &(struct err){0});
+			(void)!outcome_check_rights(c, false, &(struct err){0});
 		if (c->has_skipped && !c->is_stopping)
 			rc = STEP_REPLAN;
 	}

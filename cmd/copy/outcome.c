@@ -1,7 +1,11 @@
 /* What keeps a topic from being copied completely, while the others go on.
  *
  * A topic that has failed is dropped from the plan, and a partition that has failed counts as done.
- * Their committed offsets stay, and they are tried again in rounds (transfer/retry.h). */
+ * Their committed offsets stay, and they are tried again in rounds (transfer/retry.h).
+ *
+ * Between clusters there is no transaction, so a round that fails again would repeat all
+ * uncommitted records. Therefore ACLs are checked before it, and the records among which one was
+ * refused, those below `refused_end_offset`, are committed one by one. */
 #include "cmd/copy/copy_int.h"
 
 #include "client/rights.h"
@@ -50,6 +54,12 @@ bool outcome_isolates_targets(const struct copying *c)
 	return c->pattern && strstr(c->options.to, "%t");
 }
 
+static void topic_mark_refused(struct copy_topic *t)
+{
+	for (struct copy_part *part = t->parts; part < t->parts + t->part_count; part++)
+		part->refused_end_offset = MAX(part->refused_end_offset, part->span->offset);
+}
+
 int outcome_skip_target(struct copying *c, struct str name, const struct err *why)
 {
 	for (size_t i = 0; outcome_isolates_targets(c) && i < c->plan_count; i++) {
@@ -57,9 +67,8 @@ int outcome_skip_target(struct copying *c, struct str name, const struct err *wh
 
 		if (!str_eq(t->target->name, name))
 			continue;
-		/* Without a transaction, each attempt would repeat the records of other topics. */
-		t->is_abandoned =
-			c->producer && !c->options.is_one_cluster && !retry_is_transient(why);
+		if (c->producer && !c->options.is_one_cluster && !retry_is_transient(why))
+			topic_mark_refused(t);
 		return outcome_skip_topic(c, t, why);
 	}
 	return why->code;
@@ -75,20 +84,22 @@ static int topic_check_right(struct copying *c, struct client *client, struct st
 	return rights_check(&rights, client, err);
 }
 
-int outcome_check_rights(struct copying *c, struct err *err)
+int outcome_check_rights(struct copying *c, bool only_denied, struct err *err)
 {
 	int rc = 0;
 
 	for (size_t i = 0; rc == 0 && i < c->plan_count; i++) {
 		struct copy_topic *t = c->plan[i];
 
+		if (only_denied && !t->was_denied)
+			continue;
 		rc = topic_check_right(c, c->source.client, t->name, ACL_READ, err);
 		if (rc == 0)
 			rc = topic_check_right(c, c->target.client, t->target->name, ACL_WRITE,
 					       err);
 		if (rc != E_KAFKA)
 			continue;
-		t->is_abandoned = c->taken_count > 0 && !c->options.is_one_cluster;
+		t->was_denied = true;
 		rc = outcome_skip_topic(c, t, err);
 	}
 	return rc;
@@ -109,7 +120,7 @@ static bool outcome_is_hopeless(const struct copying *c)
 /* While a run follows, an administrator may remove the cause of any failure. */
 static bool topic_is_retriable(const struct copy_topic *t, bool follows)
 {
-	return t->failure.code && !t->is_abandoned && (follows || retry_is_transient(&t->failure));
+	return t->failure.code && (follows || retry_is_transient(&t->failure));
 }
 
 bool outcome_is_retriable(const struct copying *c)

@@ -56,6 +56,8 @@ int plan_make(struct copying *c, struct err *err)
 	if (rc == 0)
 		rc = plan_sources(c, err);
 	if (rc == 0)
+		rc = outcome_check_rights(c, true, err);
+	if (rc == 0)
 		rc = plan_targets(c, err);
 	if (rc == 0)
 		rc = targets_compare_configs(c, err);

@@ -115,6 +115,26 @@ is_denied()
 	wait_for 120 has a "to-$T-small" "1 2 3"
 }
 
+@test "copy: --follow between clusters retries a refused and a denied target" {
+	local deny=(--deny-principal User:ANONYMOUS --operation Write --topic "$T-denied")
+
+	create a "$T-denied"
+	b acls --add --allow-principal User:ANONYMOUS --operation All --topic "$T-denied"
+	b acls --add "${deny[@]}"
+	a topics create "$T-good" -p 1 --wait
+	create_large "$T-small"
+	b topics create "$T-small" -p 1 --config max.message.bytes=200 --wait
+	follow copy "$T-.*" %t --to "$OTHER"
+	wait_for 60 grep -q "$T-small" copy.log
+	wait_for 60 grep -q "$T-denied" copy.log
+	add a "$T-good" 1 3
+	b configs alter "$T-small" --add-config max.message.bytes=100000
+	b acls --remove --force "${deny[@]}"
+	for name in small denied good; do
+		wait_for 120 has b "$T-$name" "1 2 3"
+	done
+}
+
 @test "copy: a misspelt name in a list fails, but a wildcard may match nothing" {
 	create a "$T"
 	run -7 --separate-stderr a copy "$T|$T-typo" to-%t --output json
