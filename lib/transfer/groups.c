@@ -465,3 +465,57 @@ int transfer_commit_groups(struct transfer *t, struct transfer_group *groups, si
 	t->is_dry = false;
 	return transfer_move_groups(t, groups, count, err);
 }
+
+/* ---- Consumers that have switched ------------------------------------------------------------ */
+
+/* Adds the group's offsets in the targets to m->lookups, which is on the heap. */
+static void switched_collect(struct moving *m, size_t *cap, const struct group_view *view,
+			     const struct transfer_group *group)
+{
+	for (size_t i = 0; i < m->transfer->part_count; i++) {
+		struct part *part = m->transfer->parts[i];
+		const struct position *at =
+			group_view_offset(view, part->pub.topic->target_name, part->pub.index);
+
+		if (!at || at->offset < 0)
+			continue;
+		m->lookups = grow_array(m->lookups, m->lookup_count, cap, sizeof(*m->lookups));
+		m->lookups[m->lookup_count++] =
+			(struct lookup){.part = part, .group = group, .present_offset = at->offset};
+	}
+}
+
+int groups_find_switched(struct transfer *t, struct err *err)
+{
+	const struct group_query query = {.with_offsets = true};
+	struct moving m = {.transfer = t};
+	struct group_view *views;
+	size_t cap = 0;
+	int rc;
+
+	arena_init(&m.arena);
+	rc = group_list_add(&m.listed, t->options.to, &m.arena, err);
+	views = arena_array(&m.arena, m.listed.count + 1, sizeof(*views));
+	m.groups = arena_array(&m.arena, m.listed.count + 1, sizeof(*m.groups));
+	for (size_t i = 0; i < m.listed.count; i++)
+		views[i].id = m.groups[i].name = m.listed.items[i].name;
+	if (rc == 0)
+		rc = admin_groups_read(t->options.to, &query, views, m.listed.count, &m.arena, err);
+	for (size_t i = 0; rc == 0 && i < m.listed.count; i++)
+		switched_collect(&m, &cap, &views[i], &m.groups[i]);
+
+	/* A group has switched if it has members, or is beyond its placement. */
+	m.ahead = arena_array(&m.arena, m.lookup_count + 1, sizeof(struct lookup *));
+	for (size_t i = 0; i < m.lookup_count; i++)
+		if (!m.listed.items[m.lookups[i].group - m.groups].has_members)
+			m.ahead[m.ahead_count++] = &m.lookups[i];
+	qsort(m.ahead, m.ahead_count, sizeof(struct lookup *), ahead_order);
+	if (rc == 0 && m.ahead_count > 0)
+		rc = state_scan_placements(t, ahead_visit, &m, err);
+	for (size_t i = 0; rc == 0 && i < m.lookup_count; i++)
+		m.lookups[i].part->target.has_consumers |= !m.lookups[i].is_rewound;
+	t->sink.knows_consumers = rc == 0;
+	free(m.lookups);
+	arena_fini(&m.arena);
+	return rc;
+}

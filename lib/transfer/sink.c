@@ -379,7 +379,7 @@ int sink_open(struct transfer *t, struct err *err)
 
 	map_fini(&s->by_identity);
 	map_init(&s->by_identity);
-	s->has_state_topic = s->is_misplaced = false;
+	s->has_state_topic = s->is_misplaced = s->knows_consumers = false;
 	s->written_state_offset = 0;
 	for (size_t i = 0; i < t->topic_count; i++) {
 		topic_of(t->topics[i])->target_part_count = 0;

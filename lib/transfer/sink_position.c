@@ -317,7 +317,7 @@ static int target_would_retain(struct transfer *t, const struct part *part, stru
 
 /* For an empty target that lacks records of the source. 1: it starts over, 0: it resumes, or an
  * error. Consumers may read a refill as new records, so a migration repeats neither what has
- * expired, nor what was followed by the records of producers that have switched. */
+ * expired, nor what was deleted after clients had switched. */
 static int sink_refill(struct transfer *t, struct part *part, struct err *err)
 {
 	struct topic *topic = topic_of(part->pub.topic);
@@ -328,13 +328,16 @@ static int sink_refill(struct transfer *t, struct part *part, struct err *err)
 
 		if (rc <= 0)
 			return rc;
-		/* More than our marker. */
-		if (target->start_offset > target->state.chunk.end.target + 1)
-			return err_set(
-				err, E_EXISTS,
-				"%.*s-%d on the target was emptied after further writes; leave "
-				"the topic out if clients have switched, or else delete it there",
-				STR(topic->pub.target_name), part->pub.index);
+		rc = t->sink.knows_consumers ? 0 : groups_find_switched(t, err);
+		if (rc < 0)
+			return rc;
+		/* One offset after our records is our marker. */
+		if (target->has_consumers ||
+		    target->start_offset > target->state.chunk.end.target + 1)
+			return err_set(err, E_EXISTS,
+				       "%.*s-%d on the target was emptied after it was used; leave "
+				       "the topic out if clients have switched, or delete it there",
+				       STR(topic->pub.target_name), part->pub.index);
 	}
 	if (!topic->is_refill_noted)
 		transfer_note(t, "%.*s-%d is empty on the target, so it starts over",

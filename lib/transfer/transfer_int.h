@@ -34,6 +34,7 @@ struct target_part {
 	struct str other_origin; /* of the state, if that is not the source's; else null */
 	int64_t oldest_offset;   /* of the copy of the source's first record, if it has one */
 	bool is_foreign;         /* other records follow ours */
+	bool has_consumers;      /* see groups_find_switched() */
 	bool is_restamped;       /* with LogAppendTime */
 	int64_t start_offset;    /* the log start offset */
 	int64_t next_offset;     /* that our next record will get */
@@ -91,6 +92,7 @@ struct sink {
 	int32_t broker_count;
 	struct str cluster_id;
 	bool has_state_topic;
+	bool knows_consumers; /* groups_find_switched() has run in this session */
 	struct uuid state_id;
 	/* Behind our last committed record in it, and the last acknowledged one. */
 	int64_t state_end_offset, written_state_offset;
@@ -169,6 +171,10 @@ void failures_clear(struct transfer *t, bool is_retry);
 void failures_report(struct transfer *t);
 /* If no topic is left to move, the failure of the first one. */
 MUST_USE int failures_check(const struct transfer *t, struct err *err);
+
+/* groups.c */
+/* Sets `has_consumers` of the target partitions that a group reads or has read there. */
+MUST_USE int groups_find_switched(struct transfer *t, struct err *err);
 
 /* losses.c */
 /* With a cluster as the sink, when the partitions have their positions. */

@@ -74,13 +74,18 @@ delete()
 }
 
 @test "migrate: a target that is emptied after the switch is not refilled" {
-	create a "$T"
+	create a "$T-read"
+	create a "$T-written"
+	a groups --reset-offsets --group "$T" --topic "$T-read" --to-offset 1 --execute
 	migrate
-	add b "$T" 4 4
-	empty b "$T"
-	run -1 migrate
-	out_has "$T-0 on the target was emptied after further writes"
-	has b "$T" ""
+	b consumer --topic "$T-read" --group "$T" -e -q
+	add b "$T-written" 4 4
+	for name in read written; do
+		empty b "$T-$name"
+		run -1 a migrate --to "$OTHER" --topic "$T-$name"
+		out_has "$T-$name-0 on the target was emptied after it was used"
+		has b "$T-$name" ""
+	done
 }
 
 @test "migrate: a target that lacks only its first records is reported, and not refilled" {
