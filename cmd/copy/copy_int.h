@@ -43,7 +43,8 @@ struct copy_target {
 	bool had_records;        /* when this run first saw the topic of this id */
 	bool is_emptied;         /* then it had deleted all of them; until that is examined */
 	int64_t end_offset_sum;  /* of its partitions, then */
-	int64_t retention_ms;    /* by the timestamps that are sent; 0: none, or not known */
+	int64_t retention_ms;    /* 0: none, or not known */
+	bool is_restamped;       /* with LogAppendTime */
 	bool is_compacted;       /* as far as it is known */
 	bool is_expiry_noted;
 };

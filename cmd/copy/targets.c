@@ -177,12 +177,12 @@ static void target_compare(struct copying *c, struct copy_topic *t,
 {
 	struct conflict conflict = conflict_find(source, configs, arena);
 	struct copy_target *target = t->target;
-	bool expires =
-		!target->is_created && topic_configs_has_policy(configs, "delete") &&
-		!str_is(topic_configs_get(configs, "message.timestamp.type"), "LogAppendTime");
+	bool expires = !target->is_created && topic_configs_has_policy(configs, "delete");
 
 	t->is_compared = true;
 	target->retention_ms = expires ? topic_configs_limit(configs, "retention.ms") : 0;
+	target->is_restamped =
+		str_is(topic_configs_get(configs, "message.timestamp.type"), "LogAppendTime");
 	if (!configs->error)
 		target->is_compacted = topic_configs_has_policy(configs, "compact");
 	if (conflict.kind != CONFLICT_NONE)
@@ -234,8 +234,8 @@ int targets_compare_configs(struct copying *c, struct err *err)
 
 void targets_note_expiry(const struct copying *c, struct copy_target *target, int64_t timestamp)
 {
-	if (target->retention_ms == 0 || target->is_expiry_noted || timestamp < 0 ||
-	    clock_wall_ms() - timestamp <= target->retention_ms)
+	if (target->retention_ms == 0 || target->is_restamped || target->is_expiry_noted ||
+	    timestamp < 0 || clock_wall_ms() - timestamp <= target->retention_ms)
 		return;
 	target->is_expiry_noted = true;
 	copying_note(c,

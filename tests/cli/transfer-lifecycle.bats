@@ -185,7 +185,9 @@ delete()
 	a copy "$T" "$T-to" --offset beginning
 	has a "$T-to" "1 2 3"
 
+	a configs alter "$T-to" --add-config message.timestamp.type=LogAppendTime
 	empty a "$T-to"
+	run -7 a copy "$T" "$T-to"
 	a configs alter "$T-to" --add-config retention.ms=1
 	wait_for 60 a copy "$T" "$T-to"
 }
