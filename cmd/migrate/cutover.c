@@ -102,10 +102,13 @@ static int cutover_visit_configs(void *ctx, const struct config_pair *pair, stru
 		if (!source || str_eq(source->value, target->value) ||
 		    topic_config_is_local(target->name))
 			continue;
-		cutover_report(m, config_must_agree(m, pair, target->name),
-			       "%.*s has %.*s=%.*s on the target and %.*s on the source",
+
+		bool is_deferred = topic_config_is_suspended(target);
+
+		cutover_report(m, !is_deferred && config_must_agree(m, pair, target->name),
+			       "%.*s has %.*s=%.*s on the target and %.*s on the source%s",
 			       STR(pair->topic->name), STR(target->name), STR(target->value),
-			       STR(source->value));
+			       STR(source->value), is_deferred ? DEFERRED_HINT : "");
 		*end = arena_alloc(arena, sizeof(**end));
 		**end = (struct config_difference){
 			.name = str_dup(arena, target->name),

@@ -20,6 +20,7 @@
 #include "transfer/verify.h"
 
 #define MIGRATE_CLIENT_ID "kavka-migrate"
+#define DEFERRED_HINT " (a run without --follow sets it)"
 
 struct migrate_args {
 	struct cluster_args cluster, target;
@@ -81,7 +82,7 @@ MUST_USE int checks_rights_to_start(struct migrate *m, struct err *err);
 
 /* settings.c */
 enum settings_step { SETTINGS_CHECK, SETTINGS_SHOW, SETTINGS_APPLY };
-/* Returns the number of ACLs and quotas that differ, or an error. */
+/* Returns the number of ACLs and quotas that fail --verify, or an error. */
 MUST_USE int settings_run(struct migrate *m, enum settings_step step, struct err *err);
 /* Applies them once. If they were confined, it does so again whenever topics or groups appear,
  * since a narrowed ACL does not cover new ones. */

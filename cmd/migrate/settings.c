@@ -60,8 +60,8 @@ static int settings_report_surplus(struct migrate *m, struct spec *spec, struct 
 		return rc;
 	rc = spec_find_surplus(&surplus, spec, m->target.client, &to, err);
 	for (size_t i = 0; i < surplus.change_count; i++)
-		cutover_report(m, surplus.changes[i].seems_revoked, "only the target has %s",
-			       spec_change_text(&surplus.arena, &surplus.changes[i]));
+		cutover_warn(m, "only the target has %s",
+			     spec_change_text(&surplus.arena, &surplus.changes[i]));
 	if (m->format == OUTPUT_JSON)
 		spec_plan_print_json(&surplus, false);
 	spec_plan_fini(&surplus);
@@ -76,26 +76,51 @@ static bool quota_may_match(const struct spec_quota *quota, enum spec_entity ent
 	return !quota->has[entity] || str_is_null(wanted) || !name || str_is(wanted, name);
 }
 
-/* Drops the quotas that may apply to our own client, and returns their number. */
-static size_t settings_defer_quotas(const struct migrate *m, struct spec *spec)
+/* Whether it may apply to our own client. */
+static bool quota_may_throttle(const struct migrate *m, const struct spec_quota *quota,
+			       struct arena *arena)
 {
 	const char *client_id = client_config_str(m->target.config, CC_CLIENT_ID);
-	const char *user = rights_user(m->target.config, &spec->arena);
-	size_t count = spec->quota_count;
+	const char *user = rights_user(m->target.config, arena);
 
 	if (!client_id || !*client_id)
 		client_id = MIGRATE_CLIENT_ID;
 	if (strcmp(user, "NAME") == 0)
 		user = NULL; /* only the broker knows it */
-	spec->quota_count = 0;
-	for (size_t i = 0; i < count; i++) {
-		const struct spec_quota quota = spec->quotas[i];
+	return !quota->has[SPEC_IP] && quota_may_match(quota, SPEC_USER, user) &&
+	       quota_may_match(quota, SPEC_CLIENT_ID, client_id);
+}
 
-		if (quota.has[SPEC_IP] || !quota_may_match(&quota, SPEC_USER, user) ||
-		    !quota_may_match(&quota, SPEC_CLIENT_ID, client_id))
-			spec->quotas[spec->quota_count++] = quota;
-	}
+/* Drops such quotas, and returns their number. */
+static size_t settings_defer_quotas(const struct migrate *m, struct spec *spec)
+{
+	size_t count = spec->quota_count;
+
+	spec->quota_count = 0;
+	for (size_t i = 0; i < count; i++)
+		if (!quota_may_throttle(m, &spec->quotas[i], &spec->arena))
+			spec->quotas[spec->quota_count++] = spec->quotas[i];
 	return count - spec->quota_count;
+}
+
+/* Returns the number of changes that fail --verify, and warns of those that --follow defers. */
+static int settings_verify(struct migrate *m, struct spec_plan *plan)
+{
+	int count = 0;
+
+	if (plan->lacks_authorizer)
+		cutover_warn(m, "the target does not enforce the source's ACLs");
+	for (size_t i = 0; i < plan->change_count; i++) {
+		const struct spec_change *change = &plan->changes[i];
+
+		if (change->section == SPEC_QUOTAS &&
+		    quota_may_throttle(m, change->quota, &plan->arena))
+			cutover_warn(m, "%s differs" DEFERRED_HINT,
+				     spec_change_text(&plan->arena, change));
+		else
+			count++;
+	}
+	return count;
 }
 
 static int settings_plan(struct migrate *m, const struct spec *spec, enum settings_step step,
@@ -114,11 +139,9 @@ static int settings_plan(struct migrate *m, const struct spec *spec, enum settin
 		spec_plan_print_json(&plan, step == SETTINGS_APPLY);
 	else if (rc == 0 && step != SETTINGS_CHECK && !output_is_quiet())
 		spec_plan_print(&plan);
-	if (rc == 0 && m->args->verify && plan.lacks_authorizer)
-		cutover_warn(m, "the target does not enforce the source's ACLs");
+	if (rc == 0 && m->args->verify)
+		rc = settings_verify(m, &plan);
 	spec_print_messages(m->run->name, &plan.problems);
-	if (rc == 0)
-		rc = (int)MIN(plan.change_count, (size_t)INT32_MAX);
 	spec_plan_fini(&plan);
 	return rc;
 }

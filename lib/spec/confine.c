@@ -248,7 +248,8 @@ static bool target_is_shared(const struct confining *c)
 }
 
 /* A principal that may read the ACLs may also list all groups. */
-static int target_read_groups(struct confining *c, struct client *client, struct err *err)
+static int target_read_groups(struct confining *c, struct client *client,
+			      const struct spec_confinement *to, struct err *err)
 {
 	struct resources *groups = &c->resources[ACL_GROUP];
 	struct arena *arena = &c->target.arena;
@@ -257,6 +258,7 @@ static int target_read_groups(struct confining *c, struct client *client, struct
 
 	if (rc < 0)
 		return rc;
+	groups->own = names_of(to->groups, to->group_count, arena);
 	groups->may_be_hidden = all.failure_count > 0;
 	groups->unrelated.items = arena_array(arena, all.count + 1, sizeof(struct str));
 	for (size_t i = 0; i < all.count; i++)
@@ -280,10 +282,9 @@ static int target_read(struct confining *c, struct client *client,
 	if (rc < 0)
 		return rc;
 	target_take_topics(c, to);
-	c->resources[ACL_GROUP].own = names_of(to->groups, to->group_count, &c->target.arena);
 	if (!target_is_shared(c) || !(c->target.sections & SPEC_ACLS))
 		return 0;
-	return target_read_groups(c, client, err);
+	return target_read_groups(c, client, to, err);
 }
 
 int spec_confine(struct spec *spec, struct client *target, const struct spec_confinement *to,
@@ -332,17 +333,9 @@ static bool concerns_job(const struct confining *c, const struct acl *acl)
 	return matches_any(acl, resources->own) || !matches_any(acl, resources->unrelated);
 }
 
-static bool concerns_only_job(const struct confining *c, const struct acl *acl)
-{
-	return matches_any(acl, c->resources[acl->resource_type].own) &&
-	       !(target_is_shared(c) && matches_unrelated(c, acl));
-}
-
 static void surplus_add_acls(struct spec_plan *plan, const struct confining *c, const char *user)
 {
 	const char *principal = arena_printf(&plan->arena, "User:%s", user);
-	/* Otherwise any ACL may be one that the job itself needs. */
-	bool knows_user = strcmp(user, "NAME") != 0;
 
 	for (size_t i = 0; i < c->target.acl_count; i++) {
 		const struct spec_acl *have = &c->target.acls[i];
@@ -351,11 +344,7 @@ static void surplus_add_acls(struct spec_plan *plan, const struct confining *c, 
 		    covers_acl(c->spec, *have))
 			continue;
 		plan->changes[plan->change_count++] = (struct spec_change){
-			.section = SPEC_ACLS,
-			.action = SPEC_DELETE,
-			.acl = &have->acl,
-			.seems_revoked = knows_user && concerns_only_job(c, &have->acl),
-		};
+			.section = SPEC_ACLS, .action = SPEC_DELETE, .acl = &have->acl};
 	}
 }
 

@@ -32,8 +32,7 @@ MUST_USE int spec_confine(struct spec *spec, struct client *target,
 /* The other direction: gives the target's ACLs and quotas that the unconfined `spec` lacks, as a
  * plan of deletions that is only meant to be shown. Left out are narrowed copies, the ACLs of the
  * client's own principal, and those that concern only unrelated resources or, if the spec has a
- * topic pattern, none of the job's topics. Sets `seems_revoked`. Call spec_plan_fini() whatever the
- * result. Waits. */
+ * topic pattern, none of the job's topics. Call spec_plan_fini() whatever the result. Waits. */
 MUST_USE int spec_find_surplus(struct spec_plan *out, struct spec *spec, struct client *target,
 			       const struct spec_confinement *to, struct err *err);
 

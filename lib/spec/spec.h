@@ -221,8 +221,6 @@ struct spec_change {
 		const struct spec_quota *quota;
 		const struct spec_broker *broker;
 	};
-	/* From spec_find_surplus(): the ACL applies to the job's topics or groups alone. */
-	bool seems_revoked;
 	struct spec_place place;
 	int32_t partitions_before; /* of a topic that grows, else 0 */
 	struct spec_config_change *configs;

@@ -198,6 +198,10 @@ keeps_others_in()
 	follower=$!
 	wait_for 60 eval 'to export --only quotas | grep -q 8000000'
 	[[ "$(to export --only quotas)" != *7000000* ]]
+	wait_for 60 migrate --verify
+	run -1 --separate-stderr migrate --verify --strict
+	err_has "LogAppendTime on the source (a run without --follow sets it)"
+	err_has "quota user ANONYMOUS differs"
 	migrate
 	[ "$(to export --only quotas | grep -c 7000000)" -eq 3 ]
 }
@@ -278,7 +282,7 @@ keeps_others_in()
 	err_has "review the 4 warnings"
 	from acls --remove --force "${leaver[@]}"
 	wait_for 60 eval '! from acls --list | grep -q User:leaver'
-	run -1 --separate-stderr migrate --verify --json
+	run -0 --separate-stderr migrate --verify --json
 	err_has "only the target has acl allow User:leaver Read on Topic clicks"
 	out_has '"configs":[{"name":"segment.ms","source":"604800000","target":"5000"}]'
 }
