@@ -1,9 +1,10 @@
 /* restore: a backup into a cluster.
  *
  * Everything that can be checked is checked first: the target topics, the rights, the cluster's
- * acceptance of every config, and the checksums. Then come the records, the group offsets, the
- * configs, and last the ACLs, which may deny the principal the other steps. Each step can be
- * repeated, so a second run continues the first. */
+ * acceptance of every config, and the checksums. Then come the ACLs that protect the records
+ * (spec/protect.h), the records, the group offsets, the configs, and last the other ACLs, which may
+ * deny the principal the other steps. Each step can be repeated, so a second run continues the
+ * first. */
 #include "cmd/backup/restore_int.h"
 
 #include "base/clock.h"
@@ -11,6 +12,7 @@
 #include "base/units.h"
 #include "client/rights.h"
 #include "output/print.h"
+#include "spec/protect.h"
 #include "wire/crc32c.h"
 
 #include <inttypes.h>
@@ -424,6 +426,24 @@ static int restore_report_losses(struct restore *r, struct err *err)
 	return has_losses ? transfer_acknowledge_losses(job->transfer, err) : 0;
 }
 
+/* A dry run only warns. */
+static int restore_protect(struct restore *r, struct err *err)
+{
+	struct spec first;
+	int rc;
+
+	if (r->other_count == 0)
+		return 0;
+	spec_init(&first);
+	rc = spec_select_protective(&first, &r->others[r->other_count - 1], !r->args->cluster_wide,
+				    r->job.connection.client, err);
+	spec_print_messages(r->job.run->name, &first.notes);
+	if (rc == 0 && !r->job.args->dry_run)
+		rc = restore_spec(r, &first, STEP_APPLY, err);
+	spec_fini(&first);
+	return rc;
+}
+
 static int restore_write(struct restore *r, struct err *err)
 {
 	int rc = restore_spec(r, &r->loading, STEP_APPLY, err);
@@ -446,6 +466,8 @@ static int restore_records(struct restore *r, struct err *err)
 	struct job *job = &r->job;
 	int rc = restore_check(r, err);
 
+	if (rc == 0)
+		rc = restore_protect(r, err);
 	if (rc < 0)
 		return rc;
 	verify_note_gaps(job, &r->store, r->rows, r->source.topic_count);

@@ -1,8 +1,8 @@
 /* migrate: topics, group offsets, ACLs and quotas from one cluster to another.
  *
- * All checks come first. Then the records, the group offsets, and last the ACLs and quotas, which
- * could deny or throttle the other steps. Each step can be repeated, so a run continues the one
- * before. */
+ * All checks come first. Then the ACLs that protect the records (spec/protect.h), the records, the
+ * group offsets, and last the other ACLs and the quotas, which could deny or throttle the other
+ * steps. Each step can be repeated, so a run continues the one before. */
 #include "cmd/migrate/migrate_int.h"
 
 #include "client/admin.h"
@@ -336,7 +336,7 @@ static int migrate_check(void *ctx, struct err *err)
 	if (rc == 0 && m->args->dry_run)
 		rc = transfer_validate(m->transfer, err);
 	if (rc == 0 && !m->args->verify && !m->args->dry_run)
-		rc = settings_run(m, SETTINGS_CHECK, err);
+		rc = settings_run(m, SETTINGS_PREPARE, err);
 	return MIN(rc, 0);
 }
 

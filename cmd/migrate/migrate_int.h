@@ -81,7 +81,8 @@ MUST_USE int checks_rights(struct migrate *m, struct err *err);
 MUST_USE int checks_rights_to_start(struct migrate *m, struct err *err);
 
 /* settings.c */
-enum settings_step { SETTINGS_CHECK, SETTINGS_SHOW, SETTINGS_APPLY };
+/* SETTINGS_PREPARE is the last check, and then creates the ACLs that precede the records. */
+enum settings_step { SETTINGS_PREPARE, SETTINGS_SHOW, SETTINGS_APPLY };
 /* Returns the number of ACLs and quotas that fail --verify, or an error. */
 MUST_USE int settings_run(struct migrate *m, enum settings_step step, struct err *err);
 /* Applies them once. If they were confined, it does so again whenever topics or groups appear,

@@ -6,6 +6,7 @@
 #include "client/admin.h"
 #include "client/rights.h"
 #include "spec/confine.h"
+#include "spec/protect.h"
 
 /* The source's other topics count as related unless they are excluded, since other runs may have
  * migrated them. */
@@ -135,14 +136,29 @@ static int settings_plan(struct migrate *m, const struct spec *spec, enum settin
 		spec_print_messages(m->run->name, &plan.notes);
 	if (rc == 0 && step == SETTINGS_APPLY)
 		rc = spec_apply(&plan, m->target.client, NULL, err);
-	if (rc == 0 && step != SETTINGS_CHECK && m->format == OUTPUT_JSON)
+	if (rc == 0 && step != SETTINGS_PREPARE && m->format == OUTPUT_JSON)
 		spec_plan_print_json(&plan, step == SETTINGS_APPLY);
-	else if (rc == 0 && step != SETTINGS_CHECK && !output_is_quiet())
+	else if (rc == 0 && step != SETTINGS_PREPARE && !output_is_quiet())
 		spec_plan_print(&plan);
 	if (rc == 0 && m->args->verify)
 		rc = settings_verify(m, &plan);
 	spec_print_messages(m->run->name, &plan.problems);
 	spec_plan_fini(&plan);
+	return rc;
+}
+
+/* A dry run only warns. */
+static int settings_protect(struct migrate *m, const struct spec *spec, struct err *err)
+{
+	struct spec first;
+	int rc;
+
+	spec_init(&first);
+	rc = spec_select_protective(&first, spec, !m->args->cluster_wide, m->target.client, err);
+	spec_print_messages(m->run->name, &first.notes);
+	if (rc == 0 && first.acl_count > 0 && !m->args->dry_run)
+		rc = settings_plan(m, &first, SETTINGS_APPLY, err);
+	spec_fini(&first);
 	return rc;
 }
 
@@ -171,6 +187,8 @@ int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 		cutover_warn(m, "the target lacks the withheld ACLs or quotas above");
 	if (rc == 0 && spec.acl_count + spec.quota_count > 0)
 		rc = settings_plan(m, &spec, step, err);
+	if (rc == 0 && step != SETTINGS_APPLY && !m->args->verify)
+		rc = settings_protect(m, &spec, err);
 	spec_fini(&spec);
 	if (rc < 0 && rc != E_INTERRUPTED)
 		return err_add(err, rc, "ACLs and quotas (--exclude acls,quotas leaves them out)");

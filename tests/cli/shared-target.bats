@@ -185,6 +185,44 @@ keeps_others_in()
 	keeps_others_in migrate
 }
 
+# protects_records COMMAND...: each run fails at a record that is too large.
+protects_records()
+{
+	to topics create clicks -p 1 --config max.message.bytes=100 --wait
+	seq -s, 500 | from producer clicks
+	from acls --add --allow-principal User:ann --deny-principal User:eve --operation Read \
+		--topic clicks
+	wait_for 60 eval 'from acls --list | grep -q User:eve'
+	run ! --separate-stderr "$@"
+	err_has "and 1 more could lock this run out"
+	[ -z "$(acls_of eve)" ]
+
+	from acls --add --allow-principal User:ANONYMOUS --operation All --topic clicks
+	wait_for 60 eval 'from acls --list | grep -q User:ANONYMOUS'
+	"$@" --dry-run 2>notes
+	[[ "$(<notes)" != *"lock this run out"* ]]
+	[ -z "$(acls_of eve)" ]
+	run ! "$@"
+	[ "$(acls_of ANONYMOUS) $(acls_of eve)" = "clicks:LITERAL clicks:LITERAL" ]
+	[ -z "$(acls_of ann)" ]
+
+	to acls --add --allow-principal 'User:*' --operation All --topic '*'
+	from acls --add --deny-principal 'User:*' --deny-principal User:joe --operation Write \
+		--topic cl --resource-pattern-type prefixed
+	wait_for 60 eval 'from acls --list | grep -q User:joe && acls_of "*" | grep -q LITERAL'
+	run ! --separate-stderr "$@"
+	err_has "warning: acl deny User:* Write"
+	[ "$(acls_of joe) $(acls_of '*')" = "cl:PREFIXED *:LITERAL" ]
+}
+
+@test "restore: protective ACLs precede the records unless they could lock it out" {
+	protects_records restore --exclude configs
+}
+
+@test "migrate: protective ACLs precede the records unless they could lock it out" {
+	protects_records migrate
+}
+
 @test "migrate: --follow leaves the quotas that would throttle it to the last run" {
 	from apply - <<-'END'
 		version: 1
