@@ -54,27 +54,15 @@ struct call *admin_batch_add(struct admin_batch *b, struct call call)
 	return added;
 }
 
-static int64_t batch_ready_ms(const struct node *n)
-{
-	const struct peer *p = n->peers[LANE_MAIN];
-
-	return p && p->ready_ms > 0 ? p->ready_ms : INT64_MAX;
-}
-
 /* The client's first connection shows how long one takes on this link and with this login. */
 int64_t admin_batch_patience_ms(const struct admin_batch *b)
 {
 	struct client *c = b->client;
 	int64_t timeout_ms = client_config_int(c->cfg, CC_DEFAULT_API_TIMEOUT_MS);
-	int64_t ready_ms = client_now(c);
-	struct node *n;
+	int64_t ready_ms = c->first_ready_ms > 0 ? c->first_ready_ms : client_now(c);
 
 	if (!b->fails_fast)
 		return timeout_ms;
-	LIST_FOREACH (&c->node_list, n, struct node, list_node)
-		ready_ms = MIN(ready_ms, batch_ready_ms(n));
-	for (unsigned i = 0; i < c->bootstrap_count; i++)
-		ready_ms = MIN(ready_ms, batch_ready_ms(c->bootstrap[i]));
 	return MIN(PATIENCE_MS + 2 * MAX(ready_ms - c->trying_ms, (int64_t)0), timeout_ms);
 }
 
@@ -89,9 +77,10 @@ static void batch_abandon(struct call *call)
 	else
 		err_set(&err, E_TIMEOUT, "%s does not respond", call_target_text(call, text));
 	call_finish(call, E_TIMEOUT, &err);
-	/* Later requests on this connection would wait behind the missing response. */
+	/* Later requests on this connection would wait behind the missing response. The broker only
+	 * forwarded the request: reconnecting keeps it ahead of untried ones, which may hang. */
 	if (blocked)
-		peer_fail(blocked, &err);
+		peer_reconnect(blocked, &err);
 }
 
 /* Whether a broker is working on a request that it can serve by itself. */

@@ -110,6 +110,7 @@ struct client {
 	struct list_node failed;	/* struct call, to be told from the loop */
 	struct timer fail_timer, route_timer, sweep_timer;
 	int64_t trying_ms;		/* since when none was reached; 0: not trying */
+	int64_t first_ready_ms;		/* when the first connection was ready; 0: none yet */
 	int64_t unreachable_ms;
 	bool waits_for_bootstrap;
 	struct timer unreachable_timer, late_timer;

@@ -98,6 +98,8 @@ static void reach_late(struct timer *t)
 
 void reach_ready(struct client *c)
 {
+	if (c->first_ready_ms == 0)
+		c->first_ready_ms = client_now(c);
 	if (!c->peers.was_answered && c->bootstrap_count > 1)
 		reach_requeue(c);
 }

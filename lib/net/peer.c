@@ -587,6 +587,15 @@ void peer_open(struct peer *p)
 	peer_begin(p);
 }
 
+void peer_reconnect(struct peer *p, const struct err *err)
+{
+	peer_fail(p, err);
+	if (p->is_freed)
+		return;
+	uv_timer_stop(&p->timer);
+	peer_begin(p);
+}
+
 void peer_send(struct peer *p, struct peer_request *rq)
 {
 	assert(!p->is_freed);

@@ -160,6 +160,8 @@ void peer_cancel(struct peer_request *rq);
 
 /* Closes the connection: every request fails with err->code. */
 void peer_fail(struct peer *p, const struct err *err);
+/* The same, but connects again without a backoff. */
+void peer_reconnect(struct peer *p, const struct err *err);
 /* Closes a connection that nobody has used for `idle_ms` (<= 0: any time will do), or whose
  * authentication has ended. */
 void peer_close_idle(struct peer *p, int64_t idle_ms);

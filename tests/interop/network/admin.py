@@ -241,6 +241,18 @@ class Outage(ClusterTest):
         self.nodes[3].kill()
         self.kavka("export --timeout 2s", TIMED_OUT)
 
+    def test_export_stays_with_the_broker_that_responds(self):
+        """A request to any other broker would wait for its connection until it times out."""
+        config = Path(self.home, "client.properties")
+        config.write_text(
+            "socket.connection.setup.timeout.ms=600000\n"
+            "socket.connection.setup.timeout.max.ms=600000\n"
+        )
+        for node_id in (0, 2, 3):
+            self.nodes[node_id].send_signal(signal.SIGSTOP)
+        export = self.kavka(f"export --only topics --command-config {config}")
+        self.assertIn("name: t\n", export.stdout)
+
     def test_describes_print_what_is_known(self):
         self.nodes[0].send_signal(signal.SIGSTOP)
         self.nodes[2].send_signal(signal.SIGSTOP)
