@@ -1,5 +1,6 @@
 #include "replica/repair.h"
 
+#include "base/budget.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "replica/withdrawal.h"
@@ -15,7 +16,8 @@
 #define STEP_MS 1
 /* The first version with topic ids. */
 #define FETCH_VERSION 13
-#define FETCH_BYTES (1 << 20)
+#define FETCH_BYTES_MIN (16 << 10)
+#define FETCH_BYTES_MAX (1 << 20)
 /* If a peer does not report where its damage ends, the search tries each offset at first, then
  * advances by this fraction of the distance covered: 2400 requests for a million offsets. */
 #define SEARCH_STRIDE_DIVISOR 256
@@ -54,6 +56,7 @@ struct repair_attempt {
 	struct partition *partition;
 	struct timer timer;
 	struct channel_request request;
+	size_t reserved_bytes; /* of BUDGET_BACKGROUND, for the response */
 	struct peer peers[REPLICAS_MAX];
 	unsigned peer_count;
 	struct range_list lost;
@@ -385,6 +388,15 @@ static void round_fetch_done(struct channel_request *request, int rc, const stru
 	replica_set_leave(set);
 }
 
+/* Replaces the previous reservation. */
+static void attempt_reserve(struct repair_attempt *a)
+{
+	budget_release(BUDGET_BACKGROUND, a->reserved_bytes);
+	a->reserved_bytes = budget_fit(BUDGET_BACKGROUND, FETCH_BYTES_MAX, FETCH_BYTES_MIN,
+				       MAX(a->partition->set->options.set_count, 1u));
+	budget_charge(BUDGET_BACKGROUND, a->reserved_bytes);
+}
+
 static void round_fetch(struct repair_attempt *a, struct peer *peer)
 {
 	const struct partition *p = a->partition;
@@ -392,12 +404,13 @@ static void round_fetch(struct repair_attempt *a, struct peer *peer)
 	struct fetch_request_topic topic;
 	struct fetch_request body;
 
+	attempt_reserve(a);
 	WIRE_INIT(fetch_request_partition, &partition);
 	partition.partition = p->index;
 	partition.fetch_offset = a->round.offset;
 	/* While searching, the first batch is enough; it is always returned whole. */
 	partition.partition_max_bytes =
-		a->round.offset == patch_hole(a->patch).offset ? FETCH_BYTES : 1;
+		a->round.offset == patch_hole(a->patch).offset ? (int32_t)a->reserved_bytes : 1;
 	WIRE_INIT(fetch_request_topic, &topic);
 	topic.topic_id = p->topic_id;
 	topic.partitions = &partition;
@@ -449,6 +462,7 @@ static void attempt_free(struct repair_attempt *a)
 	for (unsigned i = 0; i < a->peer_count; i++)
 		channel_free(a->peers[i].channel);
 	patch_free(a->patch);
+	budget_release(BUDGET_BACKGROUND, a->reserved_bytes);
 	free(a->lost.items);
 	free(a);
 	set->repair_attempt = NULL;
