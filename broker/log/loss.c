@@ -128,6 +128,27 @@ static int check_empty_segment(struct segment *s, int64_t end_offset)
 	return 0;
 }
 
+/* Neither the cleanup policy nor the checkpoint shows this for a replica that was created after the
+ * policy had changed. */
+static bool segment_was_compacted(struct segment *s, int64_t end_offset)
+{
+	int64_t next_offset = s->base_offset;
+	bool has_gap = false;
+	struct batch_scan scan;
+	struct batch b;
+	int rc = batch_scan_start(&scan, s, 0);
+
+	while (rc == 0 && !has_gap && batch_scan_next(&scan, &b) == 1 &&
+	       batch_is_intact(&b, next_offset, end_offset)) {
+		/* An empty batch may stand for skipped offsets. */
+		has_gap = b.magic == BATCH_MAGIC && b.record_count > 0 &&
+			  next_offset + b.record_count < batch_next_offset(&b);
+		next_offset = batch_next_offset(&b);
+	}
+	batch_scan_end(&scan);
+	return has_gap;
+}
+
 /* Unless it was compacted, a segment ends where the next one begins. */
 static int check_segment_end(struct segment *s, int64_t end_offset)
 {
@@ -143,6 +164,8 @@ static int check_segment_end(struct segment *s, int64_t end_offset)
 	rc = segment_find(s, end_offset - 1, &pos, &b, NULL);
 	if (rc != 0 && rc != E_CORRUPT)
 		return MIN(rc, 0);
+	if (rc == 0 && !s->precedes_orphan && segment_was_compacted(s, end_offset))
+		return 0;
 	rc = survey_advance(&survey, s->size_bytes);
 	if (rc == 0 && survey.damage_count > 0)
 		segment_note_damage(s, survey.damages[0].pos);
