@@ -149,6 +149,8 @@ static const char *replica_state(const struct damage_replica *replica)
 {
 	if (replica->lost_count > 0)
 		return "lost";
+	if (replica->awaited_id == replica->broker_id)
+		return "blocked";
 	return replica->awaited_id >= 0 ? "waiting" : "repairing";
 }
 
@@ -176,7 +178,7 @@ static void replica_print_json(const struct damage_replica *replica)
 	json_out_int(&j, "partition", replica->partition);
 	json_out_int(&j, "broker", replica->broker_id);
 	json_out_text(&j, "state", replica_state(replica));
-	if (replica->awaited_id < 0)
+	if (replica->awaited_id < 0 || replica->awaited_id == replica->broker_id)
 		json_out_null(&j, "awaitedBroker");
 	else
 		json_out_int(&j, "awaitedBroker", replica->awaited_id);
@@ -205,6 +207,8 @@ static void repair_print_table(const struct repair *r)
 
 		if (replica->lost_count > 0)
 			detail = replica_lost_text(replica, arena);
+		else if (replica->awaited_id == replica->broker_id)
+			detail = "deleted keys could return";
 		else if (replica->awaited_id >= 0)
 			detail = arena_printf(arena, "for broker %d", replica->awaited_id);
 		grid_add(&g, replica->topic.data, grid_int(&g, replica->partition),
@@ -301,6 +305,12 @@ static int repair_skip_lost(struct repair *r)
 		else
 			skipped_count++;
 	}
+	if (skipped_count > 0)
+		output_note(
+			r->run,
+			"a skipped commit marker can leave its transaction open: find it with "
+			"'kavka transactions find-hanging TOPIC', and discard its records with "
+			"'kavka transactions abort -t TOPIC -p PARTITION --start-offset OFFSET'");
 	if (lost_count == 0 && r->damaged_count > 0)
 		output_note(r->run, "nothing was skipped: no offset is known to be lost");
 	return code != EXIT_OK && skipped_count > 0 ? EXIT_PARTIAL : code;

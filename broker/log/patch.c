@@ -16,6 +16,13 @@
 
 enum patch_phase { PHASE_PREPARING, PHASE_SURVEYING, PHASE_FILLING, PHASE_SYNCING };
 
+/* What other replicas have supplied for one hole. */
+struct filling {
+	int64_t size_bytes;
+	int64_t first_timestamp; /* of the first batch, if any */
+	bool is_compacted;       /* some offsets have no record */
+};
+
 struct patch {
 	struct env *env;
 	struct log *log; /* NULL: cancelled */
@@ -26,6 +33,7 @@ struct patch {
 
 	/* one visit of the holes */
 	size_t hole_index;
+	struct filling filling;
 	int64_t pos;         /* in the old segment */
 	int64_t next_offset; /* follows the last batch of the copy */
 	int64_t size_bytes;  /* of the copy; in the dry run, of the supplied batches */
@@ -315,10 +323,21 @@ static bool patch_producers_lack(const struct patch *patch, const struct batch *
 	return producer->batches[producer->batch_count - 1].last_offset < b->base_offset;
 }
 
+static void filling_add(struct filling *f, const struct batch *b)
+{
+	if (b->record_count == 0 && b->max_timestamp == NO_TIMESTAMP) /* from patch_skip() */
+		return;
+	if (f->size_bytes == 0)
+		f->first_timestamp = b->max_timestamp;
+	f->size_bytes += (int64_t)b->size_bytes;
+	f->is_compacted |= b->record_count <= b->last_offset_delta;
+}
+
 static int patch_take(struct patch *patch, const struct patch_source *source, const struct batch *b)
 {
 	struct log_aborted_txn *txn = source_find_txn(source, b);
 
+	filling_add(&patch->filling, b);
 	if (txn && batch_is_control(b)) {
 		if (patch->copy)
 			patch_index_abort(patch, txn, b->base_offset);
@@ -359,6 +378,7 @@ int patch_fill(struct patch *patch, const struct patch_source *source, struct er
 		if (offset < 0 || offset == hole.end_offset ||
 		    (offset > hole.offset && !config->cleanup_compact))
 			break;
+		patch->filling.is_compacted |= offset > hole.offset;
 		if (patch->old->size_bytes == 0 && offset > patch->old->base_offset &&
 		    !patch_has_room(patch, &b, config->segment_bytes))
 			rc = patch_split(patch, offset);
@@ -366,6 +386,12 @@ int patch_fill(struct patch *patch, const struct patch_source *source, struct er
 			rc = patch_take(patch, source, &b);
 	}
 	return patch_error(patch->log, rc, err);
+}
+
+void patch_copy_gap(struct patch *patch, int64_t end_offset)
+{
+	patch->filling.is_compacted = true;
+	patch_leave_gap(patch, end_offset);
 }
 
 void patch_leave_gap(struct patch *patch, int64_t end_offset)
@@ -444,6 +470,51 @@ int patch_skip(struct patch *patch, int64_t end_offset, struct err *err)
 			rc = patch_append_abort(patch, &patch->txns[i]);
 	}
 	return patch_error(patch->log, rc, err);
+}
+
+/* ---- Expired tombstones ---------------------------------------------------------------------- */
+
+/* The timestamp of the batch before the hole. INT64_MAX: there is none; NO_TIMESTAMP: unknown. */
+static int64_t patch_timestamp_before(const struct patch *patch, const struct damage *hole)
+{
+	const struct log *log = patch->log;
+	struct segment *s;
+	struct batch b;
+	int64_t pos;
+
+	if (hole->offset <= MAX(log->start_offset, log->segments[0]->base_offset))
+		return INT64_MAX;
+	s = log->segments[log_segment_index(log, hole->offset - 1)];
+	if (s != patch->old && segment_max_timestamp(s, NULL) == 0)
+		return segment_newest_ms(s);
+	if (segment_find(s, hole->offset - 1, &pos, &b, NULL) == 1)
+		return b.max_timestamp;
+	return NO_TIMESTAMP;
+}
+
+/* Replicas are compacted independently, so a log spliced from two can have a record without the
+ * tombstone that deleted it. Whether that is ruled out for the hole that was just filled. */
+static bool patch_keeps_deletions(const struct patch *patch, const struct damage *hole)
+{
+	const struct log *log = patch->log;
+	const struct filling *f = &patch->filling;
+	int64_t hole_bytes = hole->end_pos - hole->pos, timestamp;
+
+	if (!log->config->cleanup_compact)
+		return true;
+	/* The source has what we had. */
+	if (f->size_bytes == hole_bytes && hole_bytes > 0)
+		return true;
+	/* If it has more, we may have expired the tombstones of the surplus. If it has less, it may
+	 * have expired tombstones, which we need until our cleaner has applied them. */
+	if (f->size_bytes <= hole_bytes &&
+	    (!f->is_compacted || hole->end_offset <= log->cleaner_offset))
+		return true;
+	/* Neither happens before tombstones in or after the hole are old enough to expire. */
+	timestamp = patch_timestamp_before(patch, hole);
+	if (f->size_bytes > 0)
+		timestamp = MIN(timestamp, f->first_timestamp);
+	return timestamp > env_wall_ms(patch->env) - log->config->delete_retention_ms;
 }
 
 /* ---- Swapping -------------------------------------------------------------------------------- */
@@ -610,6 +681,9 @@ static int patch_advance(struct patch *patch)
 		patch->next_offset = MAX(patch->next_offset, hole->offset);
 		if (patch_hole(patch).offset < hole->end_offset)
 			return PATCH_AT_HOLE;
+		if (!patch_keeps_deletions(patch, hole))
+			return PATCH_UNSAFE;
+		patch->filling = (struct filling){0};
 	}
 	if (!patch->copy)
 		return PATCH_DRY_RUN_DONE;

@@ -32,6 +32,7 @@ bool patch_is_placeholder(const struct patch *patch);
 enum patch_result {
 	PATCH_AGAIN,        /* call patch_step() again shortly */
 	PATCH_AT_HOLE,      /* see patch_hole() */
+	PATCH_UNSAFE,       /* the supplied batches could bring back a deleted key: patch_free() */
 	PATCH_DRY_RUN_DONE, /* patch_write() or patch_free() */
 	PATCH_DONE,         /* the segment is intact: patch_free() */
 };
@@ -55,7 +56,9 @@ struct offset_range patch_hole(const struct patch *patch);
 int64_t patch_source_offset(const struct patch *patch, struct slice records);
 /* Takes the leading batches that are intact and fit the hole. */
 MUST_USE int patch_fill(struct patch *patch, const struct patch_source *source, struct err *err);
-/* The hole has no records below `end_offset`. */
+/* The source has compacted away the records below `end_offset`. */
+void patch_copy_gap(struct patch *patch, int64_t end_offset);
+/* No replica has records below `end_offset`. */
 void patch_leave_gap(struct patch *patch, int64_t end_offset);
 /* The records below `end_offset` are lost. Empty batches take their place, so that consumers and
  * followers advance even if nothing follows. */

@@ -240,7 +240,7 @@ static int search_missed(struct repair_attempt *a, struct err *err)
 		a->search.high_offset = round->offset;
 	} else if (is_compacted_away) {
 		rc = search_end(a, round->offset, err);
-		patch_leave_gap(a->patch, round->gap_end_offset);
+		patch_copy_gap(a->patch, round->gap_end_offset);
 	} else if (round->awaited_id >= 0) {
 		a->awaited_id = round->awaited_id;
 		attempt_leave_segment(a);
@@ -516,6 +516,18 @@ static void attempt_segment_done(struct repair_attempt *a)
 		options->reopened(options->ctx, p);
 }
 
+static void attempt_segment_unsafe(struct repair_attempt *a)
+{
+	const struct partition *p = a->partition;
+
+	a->awaited_id = p->set->options.node_id;
+	if (p->repair->awaited_id != a->awaited_id)
+		say_error("%.*s-%d: not repairing segment %" PRId64
+			  ": deleted keys could return (see kavka help repair)",
+			  STR(p->topic), p->index, patch_base_offset(a->patch));
+	attempt_leave_segment(a);
+}
+
 static void attempt_step(struct repair_attempt *a)
 {
 	struct log *log = a->partition->log;
@@ -539,6 +551,8 @@ static void attempt_step(struct repair_attempt *a)
 	a->search = (struct search){0};
 	if (rc == PATCH_DONE) {
 		attempt_segment_done(a);
+	} else if (rc == PATCH_UNSAFE) {
+		attempt_segment_unsafe(a);
 	} else if (rc == PATCH_DRY_RUN_DONE && a->has_loss) {
 		attempt_leave_segment(a);
 	} else if (rc == PATCH_DRY_RUN_DONE) {

@@ -24,7 +24,9 @@
 /* The outcome of the last attempt. */
 struct repair_status {
 	bool is_damaged;
-	int32_t awaited_id; /* a replica that could not be consulted; -1: none */
+	/* A replica that could not be consulted; -1: none. This replica itself: it has to be
+	 * rebuilt, because a patch could bring back deleted keys. */
+	int32_t awaited_id;
 	/* Offsets that no replica has, ascending. Borrowed until the shard's next event. */
 	const struct offset_range *lost;
 	size_t lost_count;

@@ -472,6 +472,10 @@ static void report_damage(struct doctor *d, const struct damage_replica *r)
 			"kavka repair lists the lost offsets, and --skip-lost lets consumers pass",
 			"damaged on broker %d, and no replica has offset %" PRId64, r->broker_id,
 			r->lost[0].offset);
+	else if (r->awaited_id == r->broker_id)
+		finding(d, LEVEL_FAIL, "damage", subject, "rebuild it: see kavka help repair",
+			"damaged on broker %d; a repair could bring back deleted keys",
+			r->broker_id);
 	else if (r->awaited_id >= 0)
 		finding(d, LEVEL_FAIL, "damage", subject, "start that broker, or see its log",
 			"damaged on broker %d; the repair is waiting for broker %d", r->broker_id,

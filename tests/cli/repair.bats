@@ -44,6 +44,12 @@ records()
 	kavka consumer t --partition 0 --offset earliest --exit --quiet | xargs
 }
 
+committed_records_are()
+{
+	[ "$(kavka consumer t --partition 0 --offset earliest --exit --quiet \
+		--isolation-level read_committed | xargs)" = "$*" ]
+}
+
 # states STATE...: of the damaged replicas.
 states()
 {
@@ -115,6 +121,46 @@ files_are_intact()
 	[[ $output == *"offsets 0 to 0"*"[y/N]"*"Skipping"* ]]
 	kavka wait --in-sync
 	[ "$(records)" = "b c" ]
+}
+
+@test "repair: the transaction of a skipped commit marker can be ended" {
+	local dir=$XDG_STATE_HOME/kavka/labs/lab/node-1/data/t-0
+	local segment=$dir/00000000000000000000.log size
+
+	start 1 --config kavka.log.scrub.interval.ms=500
+	kavka producer t --transactional-id x <<<d
+	wait_for 60 committed_records_are a b c d
+	size=$(stat -c %s "$segment")
+	kavka producer t <<<e
+	kavka lab stop 1
+	printf x | dd of="$segment" bs=1 seek=$((size - 1)) conv=notrunc
+	rm -f "$dir"/*.snapshot "$dir"/*.index
+	kavka lab start 1
+	wait_for 60 states lost
+	run -0 kavka repair --skip-lost --yes
+	out_has "kavka transactions abort -t TOPIC -p PARTITION --start-offset OFFSET"
+	kavka wait --in-sync
+	run -0 kavka transactions find-hanging t --max-transaction-timeout 0 --json
+	kavka transactions abort -t t -p 0 --start-offset "$(jq .startOffset <<<"$output")"
+	wait_for 60 committed_records_are a b c e
+}
+
+@test "repair: a replica whose deleted keys could return is blocked until it is rebuilt" {
+	local dir=$XDG_STATE_HOME/kavka/labs/lab/node-2/data/t-0
+
+	start 3 --config log.roll.ms=1 --config log.cleaner.min.compaction.lag.ms=86400000
+	kavka configs --alter --topic t --add-config cleanup.policy=compact,delete.retention.ms=0
+	kavka lab stop 2
+	: >"$dir/00000000000000000001.log"
+	kavka lab start 2
+	wait_for 60 states blocked
+	run -1 kavka doctor
+	out_has "deleted keys"
+	kavka lab stop 2
+	rm -r "$dir"
+	kavka lab start 2
+	kavka wait --in-sync
+	states
 }
 
 @test "repair: the metrics count damage, lost offsets and repairs" {

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 #define WORLD_HAS_CHANNELS
+#include "base/budget.h"
 #include "replica/repair.h"
 #include "unit/broker/replica/controlled.h"
 #include "wire/codec.h"
@@ -100,6 +101,7 @@ static void respond(void)
 	struct fetch_response response = {.responses = &topic, .responses_count = 1};
 	struct err err = {0};
 
+	assert_true(budget_held(BUDGET_BACKGROUND) >= (size_t)requested.partition_max_bytes);
 	channel_cancel(rq);
 	if (node->set)
 		data = fetch(node, requested.fetch_offset, (size_t)requested.partition_max_bytes);
@@ -160,6 +162,7 @@ static int teardown(void **state UNUSED)
 	for (struct world *w = nodes; w < nodes + NODE_COUNT; w++)
 		world_fini(w);
 	assert_false(is_repairing());
+	assert_int_equal(budget_held(BUDGET_BACKGROUND), 0);
 	timers_fini(&shard.timers);
 	return 0;
 }
@@ -528,6 +531,83 @@ static void test_the_index_of_a_missing_segment_keeps_records_aborted(void **sta
 	expect_repair("aArr");
 }
 
+static void test_a_formerly_compacted_log_is_readable_without_peers(void **state UNUSED)
+{
+	write_logs("r_r_|r");
+	world_start(self);
+	assert_false(repair_status(replica(self)).is_damaged);
+	assert_string_equal(read_log(), "r_r_r");
+}
+
+/* Any tombstone may have expired, and our second batch is damaged. */
+static void start_compacted(const char *own, const char *second, const char *third)
+{
+	write_log(self, own);
+	write_log(&nodes[1], second);
+	write_log(&nodes[2], third);
+	world_topic_config(self, "t", "cleanup.policy", "compact");
+	world_topic_config(self, "t", "delete.retention.ms", "0");
+	damage(self, 1);
+	start_all();
+}
+
+/* Offset 4 may have been the tombstone of offset 2. */
+static void test_a_record_that_we_compacted_away_does_not_return(void **state UNUSED)
+{
+	start_compacted("rr_r_|r", "rrrrr|r", "rr_rr|r");
+	assert_int_equal(attempt().awaited_id, 1);
+	assert_string_equal(read_log(), "r!!r_r");
+	world_stop(&nodes[1], true);
+	expect_repair("rr_r_r"); /* from the third replica */
+}
+
+/* Offset 1 may be the tombstone of offset 0. */
+static void test_a_tombstone_that_the_peers_expired_blocks_the_repair(void **state UNUSED)
+{
+	start_compacted("rrr|r", "__r|r", "__r|r");
+	assert_int_equal(attempt().awaited_id, 1);
+	assert_int_equal(attempt().lost_count, 0);
+	assert_string_equal(read_log(), "r!rr");
+	world_topic_config(self, "t", "delete.retention.ms", "9223372036854775807");
+	world_apply(self);
+	expect_repair("r_rr");
+}
+
+static void test_a_tombstone_that_we_have_applied_is_not_needed(void **state UNUSED)
+{
+	FILE *f;
+
+	start_compacted("rrr|r", "__r|r", "__r|r");
+	world_stop(self, true);
+	f = fopen(arena_printf(&self->arena, "%s/cleaner-offset-checkpoint", self->paths[0]), "w");
+	fputs("0\n1\nt 0 3\n", f);
+	assert_int_equal(fclose(f), 0);
+	world_start(self);
+	expect_repair("r_rr");
+}
+
+static void test_a_peers_skipped_offsets_are_not_taken_for_compaction(void **state UNUSED)
+{
+	struct world *peer = &nodes[1];
+
+	start_compacted("rrr|r", "rrr|r", "rrr|r");
+	flip_byte(peer, 0, BATCH_BYTES + 70);
+	flip_byte(&nodes[2], 0, BATCH_BYTES + 70);
+	assert_true(repair_skip(replica(self), expect_loss(1, 2)));
+	expect_repair("r-rr");
+
+	/* The two exchange their segments. */
+	world_stop(self, true);
+	world_stop(peer, true);
+	assert_int_equal(rename(path_of(self, 0, ".log"), path_of(peer, 0, ".tmp")), 0);
+	assert_int_equal(rename(path_of(peer, 0, ".log"), path_of(self, 0, ".log")), 0);
+	assert_int_equal(rename(path_of(peer, 0, ".tmp"), path_of(peer, 0, ".log")), 0);
+	remove_files(self, 0, ".index");
+	world_start(self);
+	world_start(peer);
+	expect_repair("r-rr");
+}
+
 static void test_truncation_at_each_step(void **state)
 {
 	for (int step_count = 0;; step_count++) {
@@ -617,6 +697,11 @@ int main(void)
 		TEST(test_a_repaired_marker_ends_its_transaction),
 		TEST(test_replicas_that_are_compacted_differently),
 		TEST(test_the_index_of_a_missing_segment_keeps_records_aborted),
+		TEST(test_a_formerly_compacted_log_is_readable_without_peers),
+		TEST(test_a_record_that_we_compacted_away_does_not_return),
+		TEST(test_a_tombstone_that_the_peers_expired_blocks_the_repair),
+		TEST(test_a_tombstone_that_we_have_applied_is_not_needed),
+		TEST(test_a_peers_skipped_offsets_are_not_taken_for_compaction),
 		TEST(test_truncation_at_each_step),
 		TEST(test_a_crash_at_each_change_to_the_disk),
 	};
