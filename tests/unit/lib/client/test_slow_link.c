@@ -308,6 +308,7 @@ static void a_batch_stops_lingering_when_the_batch_size_shrinks_below_it(void **
 	producer->flow.window.bytes = 10 * MIB;
 	producer->grow_bytes = MIB;
 	part = produce(0);
+	part->accepted_bytes = MIB;
 	for (int i = 0; i < 100; i++)
 		produce(0);
 	assert_false(schedule_is_due(producer, part, clock_mono_ms()));
@@ -317,6 +318,19 @@ static void a_batch_stops_lingering_when_the_batch_size_shrinks_below_it(void **
 	peer_throttle(throttled.call.attempt.peer, HOUR_MS);
 	producer_flow_done(producer, &throttled, clock_mono_ms());
 	assert_true(schedule_is_due(producer, part, clock_mono_ms()));
+	stop();
+}
+
+static void without_idempotence_nothing_follows_a_batch_of_untried_size(void **state UNUSED)
+{
+	struct ppart *part;
+
+	start(CLIENT_PRODUCER, "acks=1");
+	script(API_PRODUCE, MOCK_SILENT);
+	part = produce(0);
+	fill_buffer();
+	assert_in_range(part->in_flight_count, 1, 2);
+	assert_false(schedule_is_due(producer, part, clock_mono_ms()));
 	stop();
 }
 
@@ -491,6 +505,7 @@ int main(void)
 		cmocka_unit_test(the_window_follows_the_rate),
 		cmocka_unit_test(batches_and_backlog_start_small_but_an_outage_fills_the_buffer),
 		cmocka_unit_test(only_idempotent_batches_grow_for_a_distant_broker),
+		cmocka_unit_test(without_idempotence_nothing_follows_a_batch_of_untried_size),
 		cmocka_unit_test(a_batch_stops_lingering_when_the_batch_size_shrinks_below_it),
 		cmocka_unit_test(the_default_delivery_timeout_counts_from_the_last_progress),
 		cmocka_unit_test(a_default_retry_limit_does_not_end_the_wait_for_a_leader),
