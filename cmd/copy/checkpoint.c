@@ -30,6 +30,7 @@
 #include "base/mem.h"
 #include "client/admin.h"
 #include "client/offsets.h"
+#include "transfer/continuity.h"
 #include "transfer/group_list.h"
 
 #include <inttypes.h>
@@ -193,13 +194,14 @@ static void part_check_done(struct copying *c, struct copy_part *part, int64_t o
 void checkpoint_note_gap(struct copying *c, struct copy_part *part, int64_t offset,
 			 int64_t log_start_offset)
 {
-	if (offset >= MIN(log_start_offset, part->end_offset) || part->topic->is_gap_noted)
+	const struct resume_point at = {part->topic->name, part->index, offset};
+	struct err why;
+
+	if (offset >= part->end_offset || part->topic->is_gap_noted ||
+	    continuity_gap(at, log_start_offset, &why) == 0)
 		return;
 	part->topic->is_gap_noted = true;
-	outcome_warn(c, part->topic, COPY_INCOMPLETE,
-		     "%.*s-%d: offsets %" PRId64 " to %" PRId64
-		     " were deleted before they were copied",
-		     STR(part->topic->name), part->index, offset, log_start_offset - 1);
+	outcome_warn(c, part->topic, COPY_INCOMPLETE, "%s", err_message(&why));
 }
 
 static void part_move(struct copying *c, struct copy_part *part, int64_t offset,
@@ -375,16 +377,16 @@ int checkpoint_choose_group(struct copying *c, struct err *err)
 	return 0;
 }
 
-/* The source timestamp from which the target's retention keeps the copies; -1: not known. */
-static int64_t target_horizon_ms(const struct copying *c, const struct copy_target *target)
+/* How long the target keeps the copy of a source record; 0: not known. */
+static int64_t target_retention_ms(const struct copying *c, const struct copy_target *target)
 {
 	if (target->retention_ms == INT64_MAX ||
 	    (target->retention_ms == 0 && target->is_compacted))
-		return 0;
+		return INT64_MAX;
 	/* A filter may have dropped all recent records. */
-	if (target->retention_ms == 0 || c->options.selector || c->options.pipe)
-		return -1;
-	return MAX(clock_wall_ms() - target->retention_ms, (int64_t)0);
+	if (c->options.selector || c->options.pipe)
+		return 0;
+	return target->retention_ms;
 }
 
 static bool group_has_consumed(const struct group_view *group, const struct copy_target *target)
@@ -432,15 +434,15 @@ static int part_check_emptied(struct copying *c, const struct copy_part *part,
 			      const struct position *at, struct err *err)
 {
 	struct copy_topic *t = part->topic;
-	struct position kept = {.topic = t->name, .partition = part->index};
-	int64_t horizon_ms = target_horizon_ms(c, t->target);
+	const struct resume_point point = {t->name, part->index, at->offset};
+	int64_t retention_ms = target_retention_ms(c, t->target);
 	int rc;
 
-	if (!t->target->had_records || !t->target->is_emptied || horizon_ms < 0 ||
+	if (!t->target->had_records || !t->target->is_emptied || retention_ms == 0 ||
 	    part->must_seek || part->is_skipped || at->offset <= part->listed.log_start_offset)
 		return 0;
-	rc = reader_list_offsets(c->source.client, horizon_ms, true, &kept, 1, err);
-	if (rc < 0 || kept.offset < 0 || kept.offset >= at->offset)
+	rc = continuity_would_retain(c->source.client, point, retention_ms, err);
+	if (rc <= 0)
 		return rc;
 	t->target->is_emptied = false;
 	/* A queue is purged routinely once it is consumed, which must not fail every run. */
@@ -504,7 +506,7 @@ static int64_t part_resume_offset(struct copying *c, struct copy_part *part,
 
 	if (part->must_seek || at->offset < 0)
 		return part->start_offset;
-	if (at->offset > part->listed.high_watermark) {
+	if (part->is_truncated) {
 		copying_note(c,
 			     "%.*s-%d ends at offset %" PRId64
 			     ", before the committed offset %" PRId64
@@ -638,7 +640,7 @@ static void part_load(struct copying *c, struct copy_part *part, const struct po
 	part->doubt_count = 0;
 	if (part->is_assigned)
 		part_position(c, part, at);
-	else if (is_ours && !part->must_seek && at->offset <= part->listed.high_watermark)
+	else if (is_ours && !part->must_seek && !part->is_truncated)
 		part_check_done(c, part, at->offset);
 }
 

@@ -59,6 +59,7 @@ struct copy_part {
 	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */
 	int64_t doubt_offset, doubt_count;
 	int64_t refused_end_offset; /* see outcome.c */
+	bool is_truncated;          /* below its committed offset, as of plan_update_ends() */
 	bool is_skipped;
 
 	/* of the session */

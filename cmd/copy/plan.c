@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin.h"
+#include "transfer/continuity.h"
 #include "format/filter.h"
 #include "format/range.h"
 
@@ -594,28 +595,33 @@ static int plan_ranges(struct copying *c, struct err *err)
 int plan_update_ends(struct copying *c, const struct position *offsets, size_t count,
 		     struct err *err)
 {
-	struct position *at = xcalloc(count + 1, sizeof(*at));
-	size_t asked_count = 0;
-	int rc = 0;
+	struct truncation_check *checks = xcalloc(count + 1, sizeof(*checks));
+	size_t check_count = 0;
+	int rc;
 
 	for (size_t i = 0; i < count; i++) {
 		const struct copy_part *part = plan_part(c, offsets[i].topic, offsets[i].partition);
+		bool is_awaited;
 
-		if (part && !part->is_skipped &&
-		    (offsets[i].offset > part->listed.high_watermark ||
-		     (!part->is_assigned && offsets[i].offset < part->end_offset)))
-			at[asked_count++] = (struct position){.topic = part->topic->name,
-							      .partition = part->index};
+		if (!part || part->is_skipped)
+			continue;
+		is_awaited = !part->is_assigned && offsets[i].offset < part->end_offset;
+		checks[check_count++] = (struct truncation_check){
+			.at = {part->topic->name, part->index, offsets[i].offset},
+			.end_offset = is_awaited ? -1 : part->listed.high_watermark,
+		};
 	}
-	if (asked_count > 0)
-		rc = reader_list_offsets(c->source.client, OFFSET_END, false, at, asked_count, err);
-	for (size_t i = 0; rc == 0 && i < asked_count; i++) {
-		struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
+	rc = continuity_find_truncated(c->source.client, checks, check_count, err);
+	for (size_t i = 0; rc == 0 && i < check_count; i++) {
+		struct copy_part *part = plan_part(c, checks[i].at.topic, checks[i].at.partition);
 
-		part->listed.high_watermark = at[i].offset;
-		c->is_outdated |= at[i].offset < part->listed.last_stable_offset;
+		part->is_truncated = checks[i].is_truncated;
+		if (!checks[i].is_listed)
+			continue;
+		part->listed.high_watermark = checks[i].end_offset;
+		c->is_outdated |= checks[i].end_offset < part->listed.last_stable_offset;
 	}
-	free(at);
+	free(checks);
 	return rc;
 }
 

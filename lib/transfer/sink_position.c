@@ -10,9 +10,9 @@
  *	this source's		a shorter log		is refused */
 #include "transfer/transfer_int.h"
 
-#include "base/clock.h"
 #include "base/mem.h"
 #include "client/admin.h"
+#include "transfer/continuity.h"
 #include "transfer/targets.h"
 
 #include <inttypes.h>
@@ -290,29 +290,26 @@ static bool target_has_missed(struct transfer *t, const struct part *part)
 	return false;
 }
 
-/* 1 if the target's retention would keep a copied record that the source cluster still has, 0, or
- * an error. A size limit never empties a partition. */
+/* continuity_would_retain() for a target that is known to lack records of the source cluster. */
 static int target_would_retain(struct transfer *t, const struct part *part, struct err *err)
 {
 	struct topic_configs configs = {.topic = part->pub.topic->target_name};
-	struct position kept = {.topic = part->pub.topic->name, .partition = part->pub.index};
-	int64_t horizon_ms = 0;
+	const struct resume_point at = {part->pub.topic->name, part->pub.index,
+					part->target.state.chunk.end.source};
+	int64_t retention_ms = INT64_MAX;
 	struct arena arena;
 	int rc;
 
 	arena_init(&arena);
 	rc = topic_configs_read(t->options.to, &configs, 1, &arena, err);
 	if (rc == 0 && topic_configs_has_policy(&configs, "delete"))
-		horizon_ms = clock_wall_ms() - topic_configs_limit(&configs, "retention.ms");
+		retention_ms = topic_configs_limit(&configs, "retention.ms");
 	arena_fini(&arena);
 	if (rc < 0)
 		return rc;
-	if (horizon_ms <= 0)
+	if (retention_ms == INT64_MAX)
 		return 1;
-	rc = reader_list_offsets(t->options.from, horizon_ms, true, &kept, 1, err);
-	if (rc < 0)
-		return rc;
-	return kept.offset >= 0 && kept.offset < part->target.state.chunk.end.source;
+	return continuity_would_retain(t->options.from, at, retention_ms, err);
 }
 
 /* For an empty target that lacks records of the source. 1: it starts over, 0: it resumes, or an

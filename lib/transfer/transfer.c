@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "transfer/continuity.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -246,18 +247,23 @@ static void part_count_taken(struct transfer *t, struct part *part)
 	part->taken_count = part->taken_bytes = 0;
 }
 
+static struct resume_point part_resume_point(const struct part *part)
+{
+	return (struct resume_point){part->pub.topic->name, part->pub.index, part->pub.next_offset};
+}
+
 static void part_note_gap(struct transfer *t, struct part *part, int64_t log_start_offset)
 {
 	struct topic *topic = topic_of(part->pub.topic);
+	struct err why;
+	int64_t deleted_count = continuity_gap(part_resume_point(part), log_start_offset, &why);
 
+	if (deleted_count == 0)
+		return;
 	part->pub.first_offset = log_start_offset;
-	part->target.state.losses.deleted_count += log_start_offset - part->pub.next_offset;
+	part->target.state.losses.deleted_count += deleted_count;
 	if (!topic->is_gap_noted)
-		transfer_note(t,
-			      "%.*s-%d: offsets %" PRId64 " to %" PRId64
-			      " were deleted before they were copied",
-			      STR(topic->pub.name), part->pub.index, part->pub.next_offset,
-			      log_start_offset - 1);
+		transfer_note(t, "%s", err_message(&why));
 	topic->is_gap_noted = true;
 }
 
@@ -278,32 +284,23 @@ static int part_truncated(struct transfer *t, struct part *part, int64_t end_off
 	return part_skip(t, part, err);
 }
 
-/* Whether the copy is beyond the end that the plan has seen. That alone is no truncation: a store
- * may be older than its copy, and a plan may run beside a transfer. */
-static bool part_is_ahead(const struct part *part)
-{
-	return !part->pub.is_skipped && part->pub.next_offset > part->known_end_offset;
-}
-
-/* Compares the partitions that are ahead with the current ends of the source cluster. */
+/* Only for a cluster as the source: a store may be older than its copy. */
 static int parts_check_truncation(struct transfer *t, struct err *err)
 {
-	struct position *ends = xcalloc(t->part_count + 1, sizeof(*ends));
-	size_t count = 0;
+	struct truncation_check *checks = xcalloc(t->part_count + 1, sizeof(*checks));
 	int rc;
 
-	for (size_t i = 0; i < t->part_count; i++)
-		if (part_is_ahead(t->parts[i]))
-			ends[count++] = (struct position){.topic = t->parts[i]->pub.topic->name,
-							  .partition = t->parts[i]->pub.index};
-	rc = reader_list_offsets(t->options.from, OFFSET_END, false, ends, count, err);
-	for (size_t i = 0; rc == 0 && i < count; i++) {
-		struct transfer_part *p = transfer_find(t, ends[i].topic, ends[i].partition);
+	for (size_t i = 0; i < t->part_count; i++) {
+		const struct part *part = t->parts[i];
 
-		if (p->next_offset > ends[i].offset)
-			rc = part_truncated(t, part_of(p), ends[i].offset, err);
+		checks[i].at = part_resume_point(part);
+		checks[i].end_offset = part->pub.is_skipped ? INT64_MAX : part->known_end_offset;
 	}
-	free(ends);
+	rc = continuity_find_truncated(t->options.from, checks, t->part_count, err);
+	for (size_t i = 0; rc == 0 && i < t->part_count; i++)
+		if (checks[i].is_truncated)
+			rc = part_truncated(t, t->parts[i], checks[i].end_offset, err);
+	free(checks);
 	return rc;
 }
 
@@ -329,8 +326,7 @@ static void part_resume(struct transfer *t, struct part *part)
 		p->next_offset = MAX(p->next_offset, p->first_offset);
 		return;
 	}
-	if (p->next_offset >= 0 && p->next_offset < p->first_offset)
-		part_note_gap(t, part, p->first_offset);
+	part_note_gap(t, part, p->first_offset);
 	if (p->next_offset < p->first_offset)
 		part_move(t, part, p->first_offset, -1);
 	if (part->start_offset == OFFSET_NONE || part->start_offset > p->next_offset)
