@@ -196,6 +196,36 @@ static int restore_plan_records(struct restore *r, struct err *err)
 	return rc;
 }
 
+static const char *plan_rejection(const struct spec_plan *plan, struct str topic)
+{
+	for (const struct spec_change *c = plan->changes; c < plan->changes + plan->change_count;
+	     c++)
+		if (c->error && c->section == SPEC_TOPICS && str_eq(c->topic->name, topic))
+			return c->error;
+	return NULL;
+}
+
+/* Drops the topics that the cluster has rejected, unless none would remain. True if it has. */
+static bool restore_drop_rejected(struct restore *r, const struct spec_plan *plan)
+{
+	size_t count = 0;
+
+	for (size_t i = 0; i < plan->change_count; i++)
+		count += plan->changes[i].section == SPEC_TOPICS && plan->changes[i].error;
+	if (count == 0 || count >= r->source.topic_count)
+		return false;
+	for (size_t i = 0; i < r->source.topic_count; i++) {
+		const char *rejection = plan_rejection(plan, r->rows[i].target);
+		struct err why = {0};
+
+		if (!rejection)
+			continue;
+		err_set(&why, E_INVALID, "the cluster rejects it: %s", rejection);
+		selection_drop(&r->job, r->source.topics[i].name, &why);
+	}
+	return true;
+}
+
 enum spec_step { STEP_CHECK, STEP_SHOW, STEP_APPLY };
 
 static int restore_spec(struct restore *r, const struct spec *spec, enum spec_step step,
@@ -209,6 +239,11 @@ static int restore_spec(struct restore *r, const struct spec *spec, enum spec_st
 	if (spec->topic_count + spec->acl_count + spec->quota_count + spec->broker_count == 0)
 		return 0;
 	rc = spec_plan(&plan, spec, job->connection.client, &options, err);
+	if (step != STEP_APPLY && rc != E_INTERRUPTED && restore_drop_rejected(r, &plan)) {
+		*err = (struct err){0};
+		spec_plan_fini(&plan);
+		return 0;
+	}
 	if (step != STEP_APPLY && !output_is_quiet())
 		spec_print_messages(job->run->name, &plan.notes);
 	if (rc == 0 && step == STEP_APPLY)
@@ -224,9 +259,9 @@ static int restore_spec(struct restore *r, const struct spec *spec, enum spec_st
 	return rc;
 }
 
-static int restore_specs(struct restore *r, enum spec_step step, struct err *err)
+static int restore_other_specs(struct restore *r, enum spec_step step, struct err *err)
 {
-	int rc = restore_spec(r, &r->topics, step, err);
+	int rc = 0;
 
 	for (size_t i = 0; i < r->other_count && rc == 0; i++)
 		rc = restore_spec(r, &r->others[i], step, err);
@@ -277,7 +312,7 @@ static void restore_reset_plan(struct restore *r)
 
 /* Groups, ACLs and cluster-wide settings depend on the selection, so the plan starts over if a
  * topic's configs are refused. */
-static int restore_plan(struct restore *r, struct err *err)
+static int restore_plan(struct restore *r, enum spec_step step, struct err *err)
 {
 	for (;;) {
 		size_t dropped_count = r->job.dropped.count;
@@ -289,6 +324,8 @@ static int restore_plan(struct restore *r, struct err *err)
 			rc = restore_plan_records(r, err);
 		if (rc == 0)
 			rc = restore_configure(r, err);
+		if (rc == 0 && r->job.dropped.count == dropped_count)
+			rc = restore_spec(r, &r->topics, step, err);
 		if (rc < 0 || r->job.dropped.count == dropped_count)
 			return rc;
 		output_note(r->job.run, "planning again without the skipped topics");
@@ -300,6 +337,7 @@ static int restore_plan(struct restore *r, struct err *err)
 static int restore_check(struct restore *r, struct err *err)
 {
 	struct job *job = &r->job;
+	enum spec_step step = job->args->dry_run ? STEP_SHOW : STEP_CHECK;
 	int rc = restore_drop_denied(r, err);
 
 	for (size_t i = 0; i < r->source.topic_count; i++)
@@ -309,9 +347,9 @@ static int restore_check(struct restore *r, struct err *err)
 	if (rc == 0)
 		rc = restore_drop_damaged(r, err);
 	if (rc == 0)
-		rc = restore_plan(r, err);
+		rc = restore_plan(r, step, err);
 	if (rc == 0)
-		rc = restore_specs(r, job->args->dry_run ? STEP_SHOW : STEP_CHECK, err);
+		rc = restore_other_specs(r, step, err);
 	if (rc == 0 && job->args->dry_run)
 		rc = restore_validate(job, err);
 	return rc;
@@ -456,8 +494,10 @@ static int restore_write(struct restore *r, struct err *err)
 		rc = restore_report_losses(r, err);
 	if (rc == 0) {
 		restore_skip_failed_configs(r);
-		rc = restore_specs(r, STEP_APPLY, err);
+		rc = restore_spec(r, &r->topics, STEP_APPLY, err);
 	}
+	if (rc == 0)
+		rc = restore_other_specs(r, STEP_APPLY, err);
 	return rc < 0 ? err_add(err, rc, "the restore is incomplete; run it again to continue") : 0;
 }
 

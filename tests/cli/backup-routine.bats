@@ -350,6 +350,23 @@ delete_topic()
 	run ! k topics describe "old.$T-damaged"
 }
 
+@test "restore: restores the other topics if the cluster rejects the configs of one" {
+	new_topic "$T-lag" --config max.compaction.lag.ms=1000
+	T=$T-lag add 1 2
+	backup
+	new_topic "old.$T-lag" --config min.compaction.lag.ms=5000
+	restore --as old.%t --topic "$T-lag"
+	err_has "nothing was restored"
+	restore --as old.%t --dry-run
+	expect 7
+	restore --as old.%t --json
+	expect 7
+	err_has "skipping $T-lag: the cluster rejects it"
+	json .outcome "failed ok"
+	[ "$(values "old.$T")" = "1 2 3 4" ]
+	[ -z "$(values "old.$T-lag")" ]
+}
+
 @test "backup: recognizes a restore in place without access to its progress" {
 	local acl=(--topic __kavka_transfer --allow-principal User:other --operation read)
 
