@@ -65,10 +65,24 @@ int job_init(struct job *job, struct run *run, const struct job_args *args, stru
 	return rc;
 }
 
+/* If all topics have failed, `err` has the failure of only one. */
+static void job_report_other_failures(const struct job *job, const struct err *err)
+{
+	struct transfer_topic *const *topics;
+	size_t count = transfer_topics(job->transfer, &topics);
+
+	for (size_t i = 0; i < count; i++)
+		if (topics[i]->failure &&
+		    !strstr(err_message(err), err_message(topics[i]->failure)))
+			print_error("%s: %s\n", job->run->name, err_message(topics[i]->failure));
+}
+
 int job_finish(struct job *job, int rc, const struct err *err)
 {
 	int code = EXIT_OK;
 
+	if (rc < 0 && job->transfer)
+		job_report_other_failures(job, err);
 	if (rc == E_USAGE)
 		code = help_usage(job->run, err);
 	else if (rc < 0)

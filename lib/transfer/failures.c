@@ -122,7 +122,7 @@ void failures_report(struct transfer *t)
 	}
 }
 
-int failures_check(const struct transfer *t, struct err *err)
+int failures_check(struct transfer *t, struct err *err)
 {
 	for (size_t i = 0; i < t->topic_count; i++) {
 		if (!topic_is_skipped(t->topics[i]))
@@ -133,6 +133,8 @@ int failures_check(const struct transfer *t, struct err *err)
 	}
 	if (t->topic_count == 0)
 		return 0;
+	topic_of(t->topics[0])->is_failure_reported = true;
+	failures_report(t);
 	*err = *t->topics[0]->failure;
 	return err->code;
 }

@@ -157,11 +157,8 @@ int transfer_run(struct transfer *t, struct err *err)
 	if (t->is_stopping)
 		transfer_clear_interrupts(t);
 	rc = t->is_stopping ? 0 : failures_check(t, err);
-	if (rc < 0) {
-		/* The caller reports that one. */
-		topic_of(t->topics[0])->is_failure_reported = true;
+	if (rc < 0)
 		t->is_complete = false;
-	}
 	failures_report(t);
 	if (t->options.from)
 		transfer_note_trimmed(t);

@@ -169,8 +169,8 @@ bool failures_are_retriable(const struct transfer *t);
 void failures_clear(struct transfer *t, bool is_retry);
 /* Calls options.failed for those that are new. */
 void failures_report(struct transfer *t);
-/* If no topic is left to move, the failure of the first one. */
-MUST_USE int failures_check(const struct transfer *t, struct err *err);
+/* If no topic is left to move, the failure of the first one; the others are reported. */
+MUST_USE int failures_check(struct transfer *t, struct err *err);
 
 /* groups.c */
 /* Sets `has_consumers` of the target partitions that a group reads or has read there. */
