@@ -348,6 +348,23 @@ static int sink_configure(struct transfer *t, struct err *err)
 	return rc;
 }
 
+/* The coordinator completes a transaction only when all its partitions have taken their markers,
+ * and its error does not tell which one has not. */
+static void sink_blame_offline(const struct transfer *t, struct err *err)
+{
+	if (client_refresh_wait(t->options.to, &(struct err){0}) < 0)
+		return;
+	for (size_t i = 0; i < t->part_count; i++) {
+		const struct transfer_part *p = &t->parts[i]->pub;
+
+		if (planner_is_offline(t->options.to, p->topic->target_name, p->index)) {
+			err_add(err, err->code, "%.*s-%d is offline on the target",
+				STR(p->topic->target_name), p->index);
+			return;
+		}
+	}
+}
+
 /* Fences whoever had the transactional id, unless that is a run which has taken over from us. */
 static int sink_claim(struct transfer *t, struct err *err)
 {
@@ -367,6 +384,8 @@ static int sink_claim(struct transfer *t, struct err *err)
 		rc = state_claim(t, err);
 	if (rc == 0)
 		rc = sink_end(s, err);
+	if (rc == E_TIMEOUT)
+		sink_blame_offline(t, err);
 	s->has_claimed |= rc == 0;
 	return rc;
 }
