@@ -4,12 +4,18 @@
 #include "output/print.h"
 #include "spec/spec.h"
 
+static bool topic_is_transferable(void *ctx UNUSED, struct str name)
+{
+	return !str_is(name, TRANSFER_STATE_TOPIC);
+}
+
 int checks_visibility(struct migrate *m, struct err *err)
 {
 	const struct spec_query query = {.sections = SPEC_TOPICS,
 					 .topic_pattern = m->selection.pattern,
 					 .skips_topic_configs = true,
-					 .ignored = m->selection.excluded};
+					 .ignored = m->selection.excluded,
+					 .keeps_topic = topic_is_transferable};
 	struct spec spec;
 	int rc;
 

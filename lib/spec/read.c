@@ -18,10 +18,15 @@ static void read_mark_partial(struct spec *spec, enum spec_section section, unsi
 }
 
 /* A prefix counts if the filter has both it and a longer name. */
-static bool read_is_ignored(struct spec *spec, const struct filter *ignored, const struct acl *acl)
+static bool read_is_ignored(struct spec *spec, const struct spec_query *query,
+			    const struct acl *acl)
 {
+	const struct filter *ignored = query->ignored;
 	const char *longer;
 
+	if (query->keeps_topic && acl->pattern_type == ACL_LITERAL &&
+	    !query->keeps_topic(query->ctx, acl->name))
+		return true;
 	if (!ignored || !filter_matches(ignored, acl->name))
 		return false;
 	longer = arena_printf(&spec->arena, "%.*s" READ_PROBE_TOPIC, STR(acl->name));
@@ -31,7 +36,7 @@ static bool read_is_ignored(struct spec *spec, const struct filter *ignored, con
 /* Gives the names that a hidden topic could have: those in topic ACLs, and without a filter any
  * other. */
 static size_t read_suspects(struct spec *spec, const struct filter *filter,
-			    const struct filter *ignored, struct str **out)
+			    const struct spec_query *query, struct str **out)
 {
 	struct str *names = arena_array(&spec->arena, spec->acl_count + 1, sizeof(*names));
 	size_t count = 0;
@@ -45,7 +50,7 @@ static size_t read_suspects(struct spec *spec, const struct filter *filter,
 		    !filter_is_internal(acl->name) && !spec_find_topic(spec, acl->name) &&
 		    (count == 0 || !str_eq(names[count - 1], acl->name)) &&
 		    (!filter || filter_matches(filter, acl->name)) &&
-		    !read_is_ignored(spec, ignored, acl))
+		    !read_is_ignored(spec, query, acl))
 			names[count++] = acl->name;
 	}
 	*out = names;
@@ -66,8 +71,7 @@ static int read_check_visibility(struct reader *r, const struct filter *filter,
 			why.code != E_UNSUPPORTED && why.kafka_error != KERR_SECURITY_DISABLED;
 	bool may_hide = query->is_for_pruning && is_blind;
 	struct str *names;
-	size_t count =
-		read_suspects(spec, query->is_for_pruning ? NULL : filter, query->ignored, &names);
+	size_t count = read_suspects(spec, query->is_for_pruning ? NULL : filter, query, &names);
 	int rc;
 
 	if (why.code == E_INTERRUPTED)
