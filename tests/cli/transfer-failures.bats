@@ -71,6 +71,58 @@ is_offline()
 	wait_for 120 has b "$T" "1 2 3 4"
 }
 
+is_written()
+{
+	[ -n "$(b consumer --topic "$T" --from-beginning -e -q --isolation-level read_uncommitted)" ]
+}
+
+@test "migrate: names an offline target partition that holds up its transaction" {
+	OTHER=$(start_lab)
+	create a "$T"
+	b topics create "$T" --replica-assignment 2 --wait
+	# The transaction of a killed run.
+	mkfifo input
+	"$KAVKA_BIN" producer "$T" -b "$OTHER" --transactional-id "$T" <>input 3>&- &
+	pids+=($!)
+	echo 1 >input
+	wait_for 60 is_written
+	kill -KILL "${pids[@]}"
+	lab stop 2
+	wait_for 60 is_offline b "$T"
+	echo max.block.ms=500 >>quick
+	run ! --separate-stderr a migrate --to-config quick --to "$OTHER" --topic "$T" \
+		--transactional-id "$T"
+	err_has "$T-0 is offline on the target"
+}
+
+@test "migrate, restore: name each topic if all of them fail" {
+	for name in one two; do
+		create a "$T-$name"
+		create b "$T-$name"
+	done
+	a backup backup --topic "$T-.*"
+	for command in "a migrate --to $OTHER" "b restore backup"; do
+		# shellcheck disable=SC2086
+		run ! $command --topic "$T-.*"
+		[ "$(grep -c "$T-one" <<<"$output")" = 1 ]
+		[ "$(grep -c "$T-two" <<<"$output")" = 1 ]
+	done
+}
+
+@test "backup, migrate: are complete although an ACL hides __kavka_transfer" {
+	BROKER=$(KAFKA_CLUSTER_ID='' "$support_dir/kavka-broker" start a \
+		allow.everyone.if.no.acl.found=true \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
+	a acls add --topic __kavka_transfer --allow-principal User:other --operation read
+	create a "$T"
+	a backup backup
+	a migrate --to "$OTHER" --dry-run
+	a acls add --topic __kavka_transfer --allow-principal User:ANONYMOUS --operation create \
+		--operation describe
+	wait_for 60 a topics create __kavka_transfer
+	a backup backup
+}
+
 @test "migrate: targets that refuse records or have others fail alone, and --follow retries" {
 	create a "$T-foreign"
 	create b "$T-foreign"
