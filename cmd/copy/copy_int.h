@@ -59,6 +59,7 @@ struct copy_part {
 	/* A commit whose outcome is unknown; the next committed offset tells whether it counts. */
 	int64_t doubt_offset, doubt_count;
 	int64_t refused_end_offset; /* see outcome.c */
+	size_t suspect_len_min;     /* smaller records below that offset are not suspect */
 	bool is_truncated;          /* below its committed offset, as of plan_update_ends() */
 	bool is_skipped;
 
@@ -94,7 +95,8 @@ struct copy_topic {
 	const char *warning;       /* its cause */
 	struct err failure;        /* why the topic or a partition is skipped; code 0: none is */
 	bool is_skipped;
-	bool was_denied; /* by ACLs: each plan checks them again */
+	bool was_too_large; /* the last record that its target refused */
+	bool was_denied;    /* by ACLs: each plan checks them again */
 	bool is_failure_reported;
 };
 
@@ -227,6 +229,8 @@ void outcome_skip_part(struct copy_part *part, const struct err *why);
 /* These return 0, or the error if it leaves no other topic to go on with. */
 int outcome_skip_topic(struct copying *c, struct copy_topic *t, const struct err *why);
 int outcome_skip_target(struct copying *c, struct str name, const struct err *why);
+/* Whether the record, which is about to be sent, must be committed by itself. */
+bool outcome_take_suspect(struct copy_part *part, const struct record *r);
 /* Whether there may be several targets. */
 bool outcome_isolates_targets(const struct copying *c);
 /* Skips the topics that ACLs deny, with two requests for each topic. */

@@ -500,6 +500,13 @@ static int copy_records(struct copying *c, struct copy_part *part, const struct 
 		rc = 0;
 		if (r.offset < b->first_offset)
 			continue;
+
+		bool is_suspect = outcome_take_suspect(part, &r);
+
+		if (is_suspect && c->dirty_count > 0)
+			rc = copying_commit(c, err);
+		if (rc < 0 || !copying_may_take(c, part))
+			return rc;
 		if (c->is_until_future && r.timestamp >= c->options.until.value)
 			part->end_offset = r.offset;
 		if (r.offset < part->end_offset)
@@ -508,8 +515,7 @@ static int copy_records(struct copying *c, struct copy_part *part, const struct 
 			return MIN(rc, 0);
 		checkpoint_advance(c, part, MIN(r.offset + 1, part->end_offset), b->leader_epoch);
 		/* Under a slow filter one batch may outlast the session and the transaction. */
-		if (++c->record_count >= c->options.transaction_records ||
-		    r.offset < part->refused_end_offset ||
+		if (++c->record_count >= c->options.transaction_records || is_suspect ||
 		    (c->options.selector && clock_mono_ms() >= c->commit_ms)) {
 			rc = copying_commit(c, err);
 			if (rc < 0)
@@ -572,9 +578,7 @@ static int copy_batch(struct copying *c, const struct reading *b, struct err *er
 
 	assert(part->is_positioned);
 	checkpoint_note_gap(c, part, b->first_offset, b->first_offset + b->deleted_count);
-	if (b->first_offset < part->refused_end_offset && c->dirty_count > 0)
-		rc = copying_commit(c, err);
-	if (rc == 0 && b->batch.record_count > 0 && copying_may_take(c, part))
+	if (b->batch.record_count > 0 && copying_may_take(c, part))
 		rc = copy_takes_whole(c, part, b) ? copy_whole(c, part, b, err)
 						  : copy_records(c, part, b, err);
 	/* Over markers, aborted records and what compaction has removed. */

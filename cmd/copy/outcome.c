@@ -5,7 +5,8 @@
  *
  * Between clusters there is no transaction, so a round that fails again would repeat all
  * uncommitted records. Therefore ACLs are checked before it, and the records among which one was
- * refused, those below `refused_end_offset`, are committed one by one. */
+ * refused, those below `refused_end_offset`, are committed one by one. That costs round
+ * trips, so if the cause was size, it is done only for a record larger than all before it. */
 #include "cmd/copy/copy_int.h"
 
 #include "client/rights.h"
@@ -54,10 +55,25 @@ bool outcome_isolates_targets(const struct copying *c)
 	return c->pattern && strstr(c->options.to, "%t");
 }
 
-static void topic_mark_refused(struct copy_topic *t)
+static void topic_mark_refused(struct copy_topic *t, const struct err *why)
 {
-	for (struct copy_part *part = t->parts; part < t->parts + t->part_count; part++)
+	t->was_too_large = why->code == E_TOO_LARGE || why->kafka_error == KERR_MESSAGE_TOO_LARGE ||
+			   why->kafka_error == KERR_RECORD_LIST_TOO_LARGE;
+	for (struct copy_part *part = t->parts; part < t->parts + t->part_count; part++) {
 		part->refused_end_offset = MAX(part->refused_end_offset, part->span->offset);
+		part->suspect_len_min = 0;
+	}
+}
+
+bool outcome_take_suspect(struct copy_part *part, const struct record *r)
+{
+	size_t len = r->key.len + r->value.len + r->headers_len;
+
+	if (r->offset >= part->refused_end_offset || len < part->suspect_len_min)
+		return false;
+	if (part->topic->was_too_large)
+		part->suspect_len_min = len + 1;
+	return true;
 }
 
 int outcome_skip_target(struct copying *c, struct str name, const struct err *why)
@@ -68,7 +84,7 @@ int outcome_skip_target(struct copying *c, struct str name, const struct err *wh
 		if (!str_eq(t->target->name, name))
 			continue;
 		if (c->producer && !c->options.is_one_cluster && !retry_is_transient(why))
-			topic_mark_refused(t);
+			topic_mark_refused(t, why);
 		return outcome_skip_topic(c, t, why);
 	}
 	return why->code;

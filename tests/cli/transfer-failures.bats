@@ -187,6 +187,28 @@ is_denied()
 	done
 }
 
+commit_count()
+{
+	a offsets | awk -F: '$1 == "__consumer_offsets" { n += $3 } END { print n + 0 }'
+}
+
+@test "copy: the small records after an oversized one are not committed one by one" {
+	a topics create "$T" -p 1 --wait
+	{
+		echo "$(seq -s, 1 7 5000):1"
+		seq -f k:%g 2 500
+	} | a producer "$T" --property parse.key=true --property key.separator=:
+	a topics create "$T-idle" -p 1 --wait
+	b topics create "$T" -p 1 --config max.message.bytes=200 --wait
+	before=$(commit_count)
+	follow copy "$T.*" %t --to "$OTHER"
+	wait_for 60 grep -q "$T-0" copy.log
+	b configs alter "$T" --add-config max.message.bytes=100000
+	wait_for 120 has b "$T" "$(seq -s ' ' 500)"
+	count=$(($(commit_count) - before))
+	((count > 0 && count < 250))
+}
+
 @test "copy: a misspelt name in a list fails, but a wildcard may match nothing" {
 	create a "$T"
 	run -7 --separate-stderr a copy "$T|$T-typo" to-%t --output json
