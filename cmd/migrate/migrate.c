@@ -11,8 +11,11 @@
 
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 static int migrate_run(struct run *run, void *data);
+static int migrate_retry(struct migrate *m, int (*step)(void *ctx, struct err *), bool has_started,
+			 struct err *err);
 
 #define AT(field) offsetof(struct migrate_args, field)
 
@@ -193,6 +196,10 @@ static void migrate_progress(void *ctx, const struct transfer_totals *totals)
 {
 	struct migrate *m = ctx;
 
+	/* Only this callback comes between a session's plan and its first record. The retries end
+	 * with success or with a signal, which stops the transfer. */
+	if (m->args->follow && settings_find_late_topics(m))
+		migrate_retry(m, settings_protect_late_topics, true, &(struct err){0});
 	m->progress.total = totals->total_offsets;
 	m->progress.bytes = totals->byte_count;
 	m->progress.note = m->args->follow && totals->done_offsets >= totals->total_offsets
@@ -223,8 +230,11 @@ static int migrate_complete(struct migrate *m, struct err *err)
 static int migrate_follow_up(void *ctx, struct err *err)
 {
 	struct migrate *m = ctx;
-	int rc = migrate_read_groups(m, err);
+	/* A topic's ACLs are often created after it. */
+	int rc = settings_protect_late_topics(m, err);
 
+	if (rc == 0)
+		rc = migrate_read_groups(m, err);
 	if (rc == 0)
 		rc = transfer_move_groups(m->transfer, m->groups, m->group_count, err);
 	if (rc == 0 && transfer_is_complete(m->transfer))
@@ -456,5 +466,6 @@ static int migrate_run(struct run *run, void *data)
 	connect_close(&m.source);
 	topic_selection_fini(&m.selection);
 	arena_fini(&m.group_arena);
+	free(m.late_topics);
 	return code;
 }

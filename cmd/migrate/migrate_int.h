@@ -55,6 +55,10 @@ struct migrate {
 	struct progress progress;
 	uint64_t names_hash; /* of the topics and groups when the settings were last applied */
 	bool has_applied_settings, has_confined_settings;
+	struct str *late_topics; /* the targets that SETTINGS_PREPARE did not cover */
+	size_t late_count;
+	uint64_t late_acls_hash; /* of their ACLs when they were last protected */
+	bool has_protection_failed;
 	bool may_miss_topics; /* the source's ACLs seem to hide some */
 
 	struct topic_findings *findings; /* for each of transfer_topics(); NULL: not known */
@@ -88,6 +92,11 @@ MUST_USE int settings_run(struct migrate *m, enum settings_step step, struct err
 /* Applies them once. If they were confined, it does so again whenever topics or groups appear,
  * since a narrowed ACL does not cover new ones. */
 MUST_USE int settings_update(struct migrate *m, struct err *err);
+/* Adds to m->late_topics, and returns whether it has. */
+bool settings_find_late_topics(struct migrate *m);
+/* Protects them as SETTINGS_PREPARE does, if their ACLs on the source have changed. A permanent
+ * failure is only a warning, so that the other topics keep up. `ctx` is the migration. */
+MUST_USE int settings_protect_late_topics(void *ctx, struct err *err);
 
 /* timestamps.c: between the plan and the run, and after a complete run. */
 MUST_USE int timestamps_suspend(struct migrate *m, struct err *err);

@@ -3,10 +3,13 @@
 #include "cmd/migrate/migrate_int.h"
 
 #include "base/map.h"
+#include "base/mem.h"
 #include "client/admin.h"
 #include "client/rights.h"
+#include "output/print.h"
 #include "spec/confine.h"
 #include "spec/protect.h"
+#include "transfer/retry.h"
 
 /* The source's other topics count as related unless they are excluded, since other runs may have
  * migrated them. */
@@ -162,6 +165,108 @@ static int settings_protect(struct migrate *m, const struct spec *spec, struct e
 	return rc;
 }
 
+/* A topic's `owner` marks it as seen. */
+bool settings_find_late_topics(struct migrate *m)
+{
+	struct transfer_topic *const *topics;
+	size_t count = transfer_topics(m->transfer, &topics);
+	size_t known_count = m->late_count;
+
+	for (size_t i = 0; i < count; i++) {
+		if (topics[i]->owner || !survey_owns_target(topics[i]))
+			continue;
+		topics[i]->owner = m;
+		m->late_topics = xrealloc(m->late_topics, (m->late_count + 1) * sizeof(struct str));
+		m->late_topics[m->late_count++] = str_dup(&m->run->arena, topics[i]->target_name);
+	}
+	return m->late_count > known_count;
+}
+
+static bool concerns_late_topic(const struct migrate *m, const struct acl *acl)
+{
+	struct acl filter = *acl;
+
+	filter.resource_type = ACL_TOPIC;
+	filter.pattern_type = ACL_MATCH;
+	for (size_t i = 0; i < m->late_count; i++) {
+		filter.name = m->late_topics[i];
+		if (acl_filter_matches(&filter, acl))
+			return true;
+	}
+	return false;
+}
+
+/* Drops the other ACLs. Returns a hash of the rest and of the number of topics. */
+static uint64_t settings_keep_late_acls(const struct migrate *m, struct spec *spec)
+{
+	size_t count = spec->acl_count;
+	uint64_t hash = m->late_count;
+
+	spec->acl_count = 0;
+	for (size_t i = 0; i < count; i++) {
+		const struct spec_change change = {.section = SPEC_ACLS, .acl = &spec->acls[i].acl};
+
+		if (!concerns_late_topic(m, change.acl))
+			continue;
+
+		const char *text = spec_change_text(&spec->arena, &change);
+
+		hash += hash_bytes(text, strlen(text));
+		spec->acls[spec->acl_count++] = spec->acls[i];
+	}
+	return hash;
+}
+
+static int settings_protect_changed(struct migrate *m, struct spec *spec, struct err *err)
+{
+	uint64_t hash = settings_keep_late_acls(m, spec);
+	int rc = 0;
+
+	if (spec->acl_count == 0 || hash == m->late_acls_hash)
+		return 0;
+	if (!m->args->cluster_wide) {
+		struct spec_confinement to;
+
+		rc = settings_scope(m, &to, &spec->arena, err);
+		if (rc == 0)
+			rc = spec_confine(spec, m->target.client, &to, err);
+	}
+	progress_hide(&m->progress);
+	spec_print_messages(m->run->name, &spec->notes);
+	if (rc == 0)
+		rc = settings_protect(m, spec, err);
+	if (rc == 0 || !retry_is_transient(err))
+		m->late_acls_hash = hash;
+	m->has_protection_failed = false;
+	return rc;
+}
+
+int settings_protect_late_topics(void *ctx, struct err *err)
+{
+	struct migrate *m = ctx;
+	const struct spec_query query = {.sections = SPEC_ACLS,
+					 .topic_pattern = m->selection.pattern};
+	struct spec spec;
+	int rc;
+
+	if (m->late_count == 0 || !(m->sections & SPEC_ACLS))
+		return 0;
+	spec_init(&spec);
+	rc = spec_read(&spec, m->source.client, &query, err);
+	if (rc == 0)
+		rc = settings_protect_changed(m, &spec, err);
+	spec_fini(&spec);
+	if (rc == 0 || rc == E_INTERRUPTED || retry_is_transient(err))
+		return rc;
+	progress_hide(&m->progress);
+	if (!m->has_protection_failed)
+		print_error("%s: warning: new topics may be exposed without their ACLs: %s\n",
+			    m->run->name, err_message(err));
+	m->has_protection_failed = true;
+	*err = (struct err){0};
+	return 0;
+}
+
 int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 {
 	const struct spec_query query = {.sections = m->sections,
@@ -189,6 +294,8 @@ int settings_run(struct migrate *m, enum settings_step step, struct err *err)
 		rc = settings_plan(m, &spec, step, err);
 	if (rc == 0 && step != SETTINGS_APPLY && !m->args->verify)
 		rc = settings_protect(m, &spec, err);
+	if (rc == 0 && step == SETTINGS_PREPARE && settings_find_late_topics(m))
+		m->late_count = 0; /* these are covered */
 	spec_fini(&spec);
 	if (rc < 0 && rc != E_INTERRUPTED)
 		return err_add(err, rc, "ACLs and quotas (--exclude acls,quotas leaves them out)");

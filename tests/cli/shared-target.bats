@@ -223,6 +223,32 @@ protects_records()
 	protects_records migrate
 }
 
+@test "migrate: --follow protects a new topic, or warns if that could lock it out" {
+	from acls --add --allow-principal User:joe --operation Read --group first
+	wait_for 60 eval 'from acls --list | grep -q User:joe'
+	"$KAVKA_BIN" migrate -b "$SOURCE" --to "$TARGET" --follow --checkpoint-ms 200 2>notes 3>&- &
+	follower=$!
+	wait_for 60 eval 'acls_of joe | grep -q first'
+
+	from acls --add --allow-principal User:ANONYMOUS --allow-principal User:ann \
+		--deny-principal User:eve --operation All --topic wages
+	wait_for 60 eval 'from acls --list | grep -q User:eve'
+	from topics create wages -p 1 --wait
+	seq 3 | from producer wages
+	wait_for 60 eval 'to offsets --topic wages | grep -q "wages:0:[1-9]"'
+	[ "$(acls_of ANONYMOUS) $(acls_of eve)" = "wages:LITERAL wages:LITERAL" ]
+
+	from topics create bonus -p 1 --wait
+	seq 3 | from producer bonus
+	wait_for 60 eval 'to offsets --topic bonus | grep -q "bonus:0:[1-9]"'
+	from acls --add --allow-principal User:ann --operation Read --topic bonus
+	wait_for 60 grep -q "bonus.* could lock this run out" notes
+	from acls --add --allow-principal User:ANONYMOUS --operation All --topic bonus
+	wait_for 60 eval 'acls_of ANONYMOUS | grep -q bonus'
+	[ "$(grep -c "lock this run out" notes)" -eq 1 ]
+	[ -z "$(acls_of ann)" ]
+}
+
 @test "migrate: --follow leaves the quotas that would throttle it to the last run" {
 	from apply - <<-'END'
 		version: 1
