@@ -556,12 +556,6 @@ static bool is_finished(const struct verification *v)
 	return !v->is_broken;
 }
 
-static bool never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* Until a signal comes, or --once has what it wants. Returns the exit code, or an error. */
 static int compare_rounds(struct verification *v, struct err *err)
 {
@@ -586,8 +580,7 @@ static int compare_rounds(struct verification *v, struct err *err)
 			return v->difference_count > 0 ? EXIT_FAILED : EXIT_PARTIAL;
 		} else if (rc == 0) {
 			/* A broker that is down, or a replica that lags, answers at once. */
-			rc = client_wait(v->client, never, NULL, PAUSE_MS);
-			rc = rc == E_TIMEOUT ? 0 : rc;
+			rc = client_sleep(v->client, PAUSE_MS);
 		}
 		print_flush();
 	}

@@ -239,12 +239,6 @@ static void wait_show_progress(struct waiting *w)
 	progress_at(p, lag > 0 ? p->total - lag : w->check_count);
 }
 
-static bool wait_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* Returns 0 when the outcomes are final, met or not. */
 static int wait_loop(struct waiting *w, struct err *err)
 {
@@ -272,7 +266,7 @@ static int wait_loop(struct waiting *w, struct err *err)
 		/* Leave time for a last check, so that a change during the last pause counts. */
 		if (deadline_ms - now_ms > CHECK_MS_MIN / 2)
 			pause_ms = MIN(pause_ms, deadline_ms - now_ms - CHECK_MS_MIN / 4);
-		rc = client_wait(w->client, wait_never, NULL, MIN(pause_ms, deadline_ms - now_ms));
+		rc = client_sleep(w->client, MIN(pause_ms, deadline_ms - now_ms));
 		if (rc == E_INTERRUPTED)
 			return err_set(err, rc, "%s", err_text(rc));
 		if (clock_mono_ms() >= deadline_ms)

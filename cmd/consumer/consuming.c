@@ -617,12 +617,6 @@ static void consuming_tell_unknown(const struct consuming *k, const struct err *
 		    err_message(err));
 }
 
-static bool consuming_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* Writes out what is held. What cannot be written, nobody has seen: the group gets it back. */
 static int consuming_flush(struct consuming *k)
 {
@@ -655,8 +649,7 @@ static int consuming_end(struct consuming *k, int rc, const struct err *err)
 	/* A signal that came during a write or a jq expression has not been seen by the loop: it
 	 * shall not interrupt the commit. */
 	if (print_failed() == -EINTR || (signals_came() && !k->signals.caught)) {
-		if (client_wait(k->connection.client, consuming_never, NULL, 0) == 0)
-			k->is_done = true;
+		client_sleep(k->connection.client, 0);
 		print_forget();
 	}
 	if (warning)

@@ -723,7 +723,7 @@ static int session_copy(struct copying *c, struct err *err)
 	if (c->left_count == 0 && copying_has_failures(c))
 		return STEP_DONE;
 	while (c->plan_count == 0 && session_next(c) == STEP_AGAIN)
-		if (retry_sleep(c->source.client, LOAD_MS) < 0)
+		if (client_sleep(c->source.client, LOAD_MS) < 0)
 			return E_INTERRUPTED;
 	if (c->plan_count == 0)
 		return c->is_outdated ? STEP_REPLAN : STEP_DONE;
@@ -762,8 +762,8 @@ static void session_abort(struct copying *c)
 /* Consumes the interrupts of copying_fail() that no wait has seen. */
 static void session_clear_interrupts(struct copying *c)
 {
-	retry_sleep(c->source.client, 0);
-	retry_sleep(c->target.client, 0);
+	client_sleep(c->source.client, 0);
+	client_sleep(c->target.client, 0);
 }
 
 static void session_end(struct copying *c, bool is_done)

@@ -340,8 +340,8 @@ static int plan_targets(struct copying *c, struct err *err)
 		if (lookups == 1)
 			rc = targets_create_missing(c, missing, count, err);
 		else if (lookups > 1)
-			rc = retry_sleep(c->target.client,
-					 client_backoff_ms(c->target.client, lookups - 1));
+			rc = client_sleep(c->target.client,
+					  client_backoff_ms(c->target.client, lookups - 1));
 		if (rc == 0)
 			rc = plan_look_up(c, missing, count, err);
 		count = plan_missing(c, missing);

@@ -301,12 +301,6 @@ static int watch_period(const struct groups *g, int64_t *period_ms, struct err *
 	return 0;
 }
 
-static bool watch_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* Is it over? Then *rc and `err` tell why. While the cluster is away the last look stays. */
 static bool watch_look(struct watch *w, bool is_first, int *rc, struct err *err)
 {
@@ -348,7 +342,7 @@ int groups_run_watch(struct groups *g, struct err *err)
 	for (bool is_first = true;; is_first = false) {
 		if (watch_look(w, is_first, &rc, err))
 			break;
-		rc = client_wait(g->client, watch_never, NULL, w->period_ms);
+		rc = client_sleep(g->client, w->period_ms);
 		if (rc == E_INTERRUPTED)
 			break;
 	}

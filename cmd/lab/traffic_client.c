@@ -133,16 +133,10 @@ static int sample_consume(struct sample *s, int64_t timeout_ms, struct err *err)
 	return MIN(rc, 0);
 }
 
-static bool never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* Runs the loop, so that a slow consumer keeps sending heartbeats. A signal ends the wait. */
 static void sample_wait(struct sample *s, int64_t timeout_ms)
 {
-	(void)!client_wait(s->connection.client, never, NULL, timeout_ms);
+	client_sleep(s->connection.client, timeout_ms);
 }
 
 /* Handles the next record if it is due; otherwise waits, for at most `timeout_ms`. */

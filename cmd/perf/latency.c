@@ -107,12 +107,6 @@ static int topic_create(struct measuring *m, struct err *err)
 	return rc;
 }
 
-static bool is_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* Not every broker knows at once of a topic that was created a moment ago. */
 static int topic_wait(struct measuring *m, struct metadata_response **metadata, struct err *err)
 {
@@ -125,8 +119,8 @@ static int topic_wait(struct measuring *m, struct metadata_response **metadata, 
 		if (rc < 0 || (*metadata)->topics_count != 1 ||
 		    (*metadata)->topics[0].error_code == KERR_NONE || clock_mono_ms() > until_ms)
 			return rc;
-		rc = client_wait(m->in.client, is_never, NULL, TOPIC_WAIT_STEP_MS);
-		if (rc != E_TIMEOUT)
+		rc = client_sleep(m->in.client, TOPIC_WAIT_STEP_MS);
+		if (rc < 0)
 			return rc;
 	}
 }

@@ -107,12 +107,6 @@ static int generating_send(struct producing *p, struct err *err)
 	return rc < 0 ? rc : producing_send(p, &record, err);
 }
 
-static bool generating_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* Waits until the next record is due at *due_us, and schedules the one after it. 0 or
  * E_INTERRUPTED. */
 static int generating_pace(struct producing *p, double *due_us)
@@ -123,11 +117,10 @@ static int generating_pace(struct producing *p, double *due_us)
 	if (*due_us > now_us) {
 		print_flush();
 		progress_at(&p->delivery.progress, p->maker.line_number);
-		rc = client_wait(p->connection.client, generating_never, NULL,
-				 (int64_t)((*due_us - now_us) / 1000) + 1);
+		rc = client_sleep(p->connection.client, (int64_t)((*due_us - now_us) / 1000) + 1);
 	}
 	*due_us = MAX(*due_us, now_us - BACKLOG_US_MAX) + 1e6 / p->generating.rate;
-	return rc == E_INTERRUPTED ? rc : 0;
+	return rc;
 }
 
 int generating_run(struct producing *p, struct err *err)

@@ -157,12 +157,6 @@ static int moves_late(struct moving *m, struct err *err)
 		       m->r->run->is_apache ? "T" : "t", m->left_count == 1 ? "" : "s", late.text);
 }
 
-static bool moves_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 int moves_start(struct reassign *r, struct replica_move *moves, size_t count, struct err *err)
 {
 	struct moving m = {.r = r, .moves = moves, .count = count, .left_count = count};
@@ -181,8 +175,8 @@ int moves_start(struct reassign *r, struct replica_move *moves, size_t count, st
 			return rc;
 		if (clock_mono_ms() >= end_ms)
 			return moves_late(&m, err);
-		rc = client_wait(r->client, moves_never, NULL, MOVES_RETRY_MS);
-		if (rc < 0 && rc != E_TIMEOUT)
+		rc = client_sleep(r->client, MOVES_RETRY_MS);
+		if (rc < 0)
 			return err_set(err, rc, "%s", err_text(rc));
 	}
 }

@@ -434,12 +434,6 @@ static int waiter_show(struct waiter *w, struct err *err)
 
 /* ---- The run ---- */
 
-static bool never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 static int waiter_run(struct waiter *w, struct err *err)
 {
 	int64_t delay_ms = POLL_MS_MIN;
@@ -466,7 +460,7 @@ static int waiter_run(struct waiter *w, struct err *err)
 				   ? POLL_MS_MIN
 				   : MIN(2 * delay_ms, (int64_t)POLL_MS_MAX);
 		if (w->finished_count < w->r->plan.part_count &&
-		    client_wait(w->r->client, never, NULL, delay_ms) == E_INTERRUPTED)
+		    client_sleep(w->r->client, delay_ms) == E_INTERRUPTED)
 			return err_set(err, E_INTERRUPTED, "interrupted");
 	}
 	return 0;

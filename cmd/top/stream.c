@@ -27,12 +27,6 @@ static bool stream_is_over(void *ctx)
 	return ((struct stream *)ctx)->is_over;
 }
 
-static bool stream_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* One sample into the model. E_INTERRUPTED; other failures are the model's, but the first. */
 static int stream_sample(struct top *t, struct stream *st, struct err *err)
 {
@@ -96,9 +90,7 @@ static int stream_run(struct top *t, struct stream *st, struct err *err)
 		left = began + t->interval_ms - clock_mono_ms();
 		if (t->sample_max && count >= t->sample_max)
 			break;
-		rc = client_wait(t->client, stream_never, NULL, left > 0 ? left : 0);
-		if (rc == E_TIMEOUT)
-			rc = 0;
+		rc = client_sleep(t->client, left > 0 ? left : 0);
 	}
 	return rc;
 }

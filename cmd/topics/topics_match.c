@@ -210,12 +210,6 @@ int topics_match_any(struct topics *t, struct topic_names *out, struct err *err)
 
 #define WAIT_STEP_MS 50
 
-static bool wait_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* Is it as it is waited for? */
 static bool wait_is_over(const struct topics *t, const struct metadata_response_topic *topic,
 			 bool gone)
@@ -271,8 +265,8 @@ int topics_wait(struct topics *t, const struct topic_names *names, bool gone, in
 				       gone ? "%d topics are still there after %d s"
 					    : "%d topics lack leaders after %d s",
 				       open, (int)(limit_ms / 1000));
-		rc = client_wait(t->client, wait_never, NULL, WAIT_STEP_MS);
-		if (rc < 0 && rc != E_TIMEOUT)
+		rc = client_sleep(t->client, WAIT_STEP_MS);
+		if (rc < 0)
 			return err_set(err, rc, "%s", err_text(rc));
 	}
 }

@@ -51,11 +51,6 @@ const struct command cmd_web = {
 	.opt_groups = web_opt_groups,
 };
 
-static bool web_never(void *ctx UNUSED)
-{
-	return false;
-}
-
 static void web_tell(const struct run *run, const struct web *w)
 {
 	const char *listen = w->args->listen, *colon = strrchr(listen, ':');
@@ -85,7 +80,7 @@ static int web_serve(const struct run *run, struct web *w, int *code, struct err
 		return rc;
 	signals_start(signals, w->client);
 	web_tell(run, w);
-	rc = client_wait(w->client, web_never, NULL, -1);
+	rc = client_sleep(w->client, -1);
 	*code = signals_exit_code(signals, EXIT_OK);
 	signals_stop(signals);
 	site_stop(w);

@@ -312,12 +312,6 @@ static int offsets_round(struct offsets_run *run, struct err *err)
 	return left;
 }
 
-static bool offsets_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 int admin_offsets(struct client *c, struct position *positions, size_t count, bool read_committed,
 		  int64_t *timestamps, struct err *err)
 {
@@ -378,10 +372,9 @@ int admin_batch_offsets(struct admin_batch *b, struct position *positions, size_
 			rc = 0;
 			break;
 		}
-		rc = client_wait(c, offsets_never, NULL, client_backoff_ms(c, ++attempt));
+		rc = client_sleep(c, client_backoff_ms(c, ++attempt));
 		if (rc == E_INTERRUPTED)
 			break;
-		rc = 0;
 	}
 	for (size_t i = 0; i < count; i++)
 		client_unwant_topic(c, positions[i].topic);

@@ -400,7 +400,7 @@ int client_wait(struct client *c, bool (*done)(void *ctx), void *ctx, int64_t ti
 	c->is_waiting = true;
 	if (timeout_ms >= 0)
 		client_timer_start(c, &wait.timer, timeout_ms);
-	while (rc == 0 && !done(ctx)) {
+	while (rc == 0 && !(done && done(ctx))) {
 		if (c->is_interrupted)
 			rc = E_INTERRUPTED;
 		else if (wait.is_over)
@@ -413,6 +413,13 @@ int client_wait(struct client *c, bool (*done)(void *ctx), void *ctx, int64_t ti
 	if (rc == E_INTERRUPTED)
 		c->is_interrupted = false;
 	return rc;
+}
+
+int client_sleep(struct client *c, int64_t duration_ms)
+{
+	int rc = client_wait(c, NULL, NULL, duration_ms);
+
+	return rc == E_TIMEOUT ? 0 : rc;
 }
 
 void client_interrupt(struct client *c)

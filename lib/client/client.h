@@ -181,10 +181,13 @@ MUST_USE int client_call(struct client *c, struct target target, int16_t api_key
  * has its own rc and err. Returns 0, or E_INTERRUPTED. The caller does call_fini(). */
 MUST_USE int client_call_all(struct client *c, struct call *calls, size_t count, struct err *err);
 
-/* Runs the loop until `done(ctx)` or `timeout_ms` (< 0: no end) is over.
+/* Runs the loop until `done(ctx)` (NULL: never) or `timeout_ms` (< 0: no end) is over.
  * 0, E_TIMEOUT, E_INTERRUPTED. */
 MUST_USE int client_wait(struct client *c, bool (*done)(void *ctx), void *ctx,
 			 int64_t timeout_ms);
+/* Runs the loop for `duration_ms` (< 0: until interrupted). 0 or E_INTERRUPTED. A sleep of 0 ms
+ * consumes a pending interrupt, which would otherwise end the next wait. */
+int client_sleep(struct client *c, int64_t duration_ms);
 /* Makes the waiting function that runs, or the next one, return E_INTERRUPTED. From callbacks of
  * the loop (a signal's). */
 void client_interrupt(struct client *c);

@@ -658,12 +658,6 @@ static void poll_pump(struct consumer *k)
 		consumer_pump_now(k);
 }
 
-static bool poll_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consumer_batch *out,
 		  struct err *err)
 {
@@ -675,7 +669,7 @@ int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consumer_batch 
 	poll_pump(k);
 	/* Also while records are there without waiting, heartbeats and commits go out. */
 	if (client_now(k->client) - k->looped_ms >= LOOP_EVERY_MS) {
-		rc = client_wait(k->client, poll_never, NULL, 0);
+		rc = client_sleep(k->client, 0);
 		k->looped_ms = client_now(k->client);
 		if (rc == E_INTERRUPTED)
 			return err_set(err, rc, "%s", err_text(rc));

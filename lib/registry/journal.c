@@ -37,14 +37,9 @@ int64_t journal_deadline_ms(const struct journal *s)
 	       client_config_int(client_config_of(s->client), CC_DEFAULT_API_TIMEOUT_MS);
 }
 
-static bool never(void *ctx UNUSED)
-{
-	return false;
-}
-
 int journal_backoff(struct journal *s, unsigned attempt, struct err *err)
 {
-	if (client_wait(s->client, never, NULL, client_backoff_ms(s->client, attempt)) == E_TIMEOUT)
+	if (client_sleep(s->client, client_backoff_ms(s->client, attempt)) == 0)
 		return 0;
 	s->is_interrupted = true;
 	return err_set(err, E_INTERRUPTED, "the registry is shutting down");

@@ -156,7 +156,8 @@ static int batch_send(struct batch_run *run, const struct step *step, struct bat
 		if (batch_is_oversized(&batch))
 			queue->batch_max = batch.count / 2;
 		else if (batch_finish(run, step, queue, &batch) > 0)
-			rc = spec_pause(run->client, MAX(batch.throttle_ms, BATCH_THROTTLE_MS_MIN));
+			rc = client_sleep(run->client,
+					  MAX(batch.throttle_ms, BATCH_THROTTLE_MS_MIN));
 	}
 	call_fini(&batch.call);
 	arena_fini(&batch.arena);

@@ -103,7 +103,7 @@ static int settle_on_broker(const struct batch_run *run, int32_t broker_id, int6
 		       (rc = settle_look(run->client, broker_id, run->last[i])) == 0) {
 			if (clock_mono_ms() >= deadline_ms)
 				return E_TIMEOUT;
-			if (spec_pause(run->client, SETTLE_POLL_MS) < 0)
+			if (client_sleep(run->client, SETTLE_POLL_MS) < 0)
 				return E_INTERRUPTED;
 		}
 		if (rc < 0 && rc != E_KAFKA)

@@ -324,14 +324,3 @@ void spec_report(const struct spec_progress *progress, const char *what, size_t 
 	if (progress)
 		progress->report(progress->ctx, what, done, total);
 }
-
-static bool spec_never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
-int spec_pause(struct client *client, int64_t delay_ms)
-{
-	return client_wait(client, spec_never, NULL, delay_ms) == E_INTERRUPTED ? E_INTERRUPTED : 0;
-}

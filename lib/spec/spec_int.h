@@ -67,7 +67,5 @@ void spec_message_add(struct spec_messages *messages, struct arena *arena, struc
 		      const char *fmt, ...) PRINTF_LIKE(4, 5);
 /* `progress` may be NULL. */
 void spec_report(const struct spec_progress *progress, const char *what, size_t done, size_t total);
-/* Runs the client's loop for that long. 0 or E_INTERRUPTED. */
-MUST_USE int spec_pause(struct client *client, int64_t delay_ms);
 
 #endif

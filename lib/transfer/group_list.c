@@ -120,7 +120,7 @@ static int reading_await_coordinators(struct groups_reading *r, struct client *c
 
 		if (rc != E_TIMEOUT || clock_mono_ms() >= deadline_ms)
 			return rc;
-		if (retry_sleep(client, client_backoff_ms(client, attempt)) < 0)
+		if (client_sleep(client, client_backoff_ms(client, attempt)) < 0)
 			return err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 	}
 }

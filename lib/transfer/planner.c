@@ -185,7 +185,7 @@ static int measure_parts(struct client *client, const struct planner_options *op
 		if (rc <= 0 || !options->awaits_short_transactions ||
 		    clock_mono_ms() >= deadline_ms)
 			return MIN(rc, 0);
-		if (retry_sleep(client, client_backoff_ms(client, attempt)) < 0)
+		if (client_sleep(client, client_backoff_ms(client, attempt)) < 0)
 			return err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 	}
 }

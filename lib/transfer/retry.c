@@ -60,7 +60,7 @@ bool retry_allows(struct retry *r, const struct err *err)
 
 int retry_wait(const struct retry *r, struct client *client)
 {
-	return retry_sleep(client, client_backoff_ms(client, r->failure_count));
+	return client_sleep(client, client_backoff_ms(client, r->failure_count));
 }
 
 static int64_t round_backoff_ms(const struct retry *r)
@@ -88,23 +88,12 @@ bool retry_await_round(struct retry *r, struct client *client)
 
 	if (r->is_endless) {
 		r->round_count++;
-		return retry_sleep(client, round_backoff_ms(r)) == 0;
+		return client_sleep(client, round_backoff_ms(r)) == 0;
 	}
 	if (r->round_count++ == 0)
 		r->first_round_ms = clock_mono_ms();
 	if (r->round_count >= RETRY_FAILURES_MAX &&
 	    clock_mono_ms() - r->first_round_ms >= timeout_ms)
 		return false;
-	return retry_sleep(client, MIN(backoff_ms, timeout_ms)) == 0;
-}
-
-static bool is_never(void *ctx UNUSED)
-{
-	return false;
-}
-
-int retry_sleep(struct client *client, int64_t duration_ms)
-{
-	return client_wait(client, is_never, NULL, duration_ms) == E_INTERRUPTED ? E_INTERRUPTED
-										 : 0;
+	return client_sleep(client, MIN(backoff_ms, timeout_ms)) == 0;
 }

@@ -38,7 +38,4 @@ bool retry_round_is_due(struct retry *r, int64_t now_ms);
  * default.api.timeout.ms. */
 bool retry_await_round(struct retry *r, struct client *client);
 
-/* Lets the loop run. 0 or E_INTERRUPTED. */
-int retry_sleep(struct client *client, int64_t duration_ms);
-
 #endif

@@ -119,7 +119,7 @@ static int sink_await_topics(struct transfer *t, bool has_targets, struct err *e
 
 		if (rc <= 0)
 			return rc;
-		if (retry_sleep(t->options.to, client_backoff_ms(t->options.to, attempt)) < 0)
+		if (client_sleep(t->options.to, client_backoff_ms(t->options.to, attempt)) < 0)
 			return err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 	}
 	return err_set(err, E_AGAIN, "the new topics do not appear in the target's metadata");

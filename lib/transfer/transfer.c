@@ -85,9 +85,9 @@ int transfer_plan(struct transfer *t, struct err *err)
 static void transfer_clear_interrupts(struct transfer *t)
 {
 	if (t->options.from)
-		retry_sleep(t->options.from, 0);
+		client_sleep(t->options.from, 0);
 	if (t->options.to)
-		retry_sleep(t->options.to, 0);
+		client_sleep(t->options.to, 0);
 }
 
 /* STEP_DONE, STEP_REPLAN, or an error. */
@@ -607,7 +607,7 @@ static int session_step(struct transfer *t, struct schedule *due, struct err *er
 		if (t->options.progress)
 			t->options.progress(t->options.ctx, &t->totals);
 		/* A store's records may be filtered out for long; signals need the loop. */
-		if (retry_sleep(t->client, 0) < 0)
+		if (client_sleep(t->client, 0) < 0)
 			return err_set(err, E_INTERRUPTED, "%s", err_text(E_INTERRUPTED));
 		return STEP_AGAIN;
 	}

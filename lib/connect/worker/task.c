@@ -196,20 +196,12 @@ bool task_poll_interrupt(void)
 	return current_task->is_stopping;
 }
 
-static bool never(void *ctx UNUSED)
-{
-	return false;
-}
-
 void task_begin_closing(struct worker_task *task)
 {
 	task->is_patient = true;
 	/* An interrupt that no wait has consumed would end the next one. */
-	for (size_t i = 0; i < task->client_count && task->has_seen_stop; i++) {
-		int consumed = client_wait(task->clients[i].client, never, NULL, 0);
-
-		(void)consumed;
-	}
+	for (size_t i = 0; i < task->client_count && task->has_seen_stop; i++)
+		client_sleep(task->clients[i].client, 0);
 }
 
 /* ---- Waiting --------------------------------------------------------------------------------- */
@@ -230,7 +222,7 @@ int task_wait_until(struct worker_task *task, bool (*done)(void *ctx), void *ctx
 	uv_update_time(&task->loop);
 	if (timeout_ms >= 0)
 		uv_timer_start(&task->wait_timer, task_wait_expired, (uint64_t)timeout_ms, 0);
-	while (rc == 0 && !done(ctx)) {
+	while (rc == 0 && !(done && done(ctx))) {
 		if (task_should_interrupt(task, task->is_patient))
 			rc = E_INTERRUPTED;
 		else if (has_expired)
@@ -266,7 +258,7 @@ static void fd_wait_closed(uv_handle_t *handle)
 int task_wait(struct worker_task *task, int fd, int events, int64_t timeout_ms)
 {
 	if (fd < 0)
-		return task_wait_until(task, never, NULL, timeout_ms);
+		return task_wait_until(task, NULL, NULL, timeout_ms);
 
 	struct fd_wait *wait = xcalloc(1, sizeof(*wait));
 	int flags = fcntl(fd, F_GETFL);

@@ -153,7 +153,7 @@ static inline bool task_is_paused(const struct worker_task *task)
 {
 	return task->target != WORKER_TARGET_STARTED;
 }
-/* Runs the loop until `done(ctx)`. Results as task_wait(). */
+/* Runs the loop until `done(ctx)` (NULL: never). Results as task_wait(). */
 MUST_USE int task_wait_until(struct worker_task *task, bool (*done)(void *ctx), void *ctx,
 			     int64_t timeout_ms);
 /* The delay before retry number `attempt` (from 1). */

@@ -247,11 +247,6 @@ static void deadline_start(struct log_deadline *deadline, struct client *client,
 		client_timer_start(client, &deadline->timer, timeout_ms);
 }
 
-static bool deadline_never(void *ctx UNUSED)
-{
-	return false;
-}
-
 /* `rc` is the result of what was done meanwhile. */
 static int deadline_stop(struct log_deadline *deadline, int rc)
 {
@@ -262,9 +257,7 @@ static int deadline_stop(struct log_deadline *deadline, int rc)
 		return E_TIMEOUT;
 
 	/* The interrupt has come too late, and must not end the next wait. */
-	int consumed = client_wait(deadline->client, deadline_never, NULL, 0);
-
-	(void)consumed;
+	client_sleep(deadline->client, 0);
 	return rc;
 }
 
@@ -282,8 +275,7 @@ int topic_log_read_to_end(struct topic_log *log, int64_t timeout_ms, struct err 
 		if (worker_error_is_transient(rc, &why)) {
 			say_warn("Reading topic '%s': %s; retrying", log->topic.data,
 				 err_message(&why));
-			rc = client_wait(deadline.client, deadline_never, NULL, POSITION_CHECK_MS);
-			rc = rc == E_TIMEOUT ? 0 : rc;
+			rc = client_sleep(deadline.client, POSITION_CHECK_MS);
 		}
 	}
 	rc = deadline_stop(&deadline, MIN(rc, 0));

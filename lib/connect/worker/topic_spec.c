@@ -171,11 +171,6 @@ static int spec_attempt(struct client *client, const struct topic_spec *spec, st
 	return spec->key ? spec_verify_policy(client, spec, arena, err) : 0;
 }
 
-static bool spec_never(void *ctx UNUSED)
-{
-	return false;
-}
-
 int topic_spec_ensure(struct client *client, const struct topic_spec *spec, struct err *err)
 {
 	int64_t deadline_ms = clock_mono_ms() + client_config_int(client_config_of(client),
@@ -204,7 +199,7 @@ int topic_spec_ensure(struct client *client, const struct topic_spec *spec, stru
 		}
 		if (lacks_brokers && attempt == 1)
 			say_warn("%s; waiting for more brokers", why.text);
-		rc = client_wait(client, spec_never, NULL, client_backoff_ms(client, attempt));
+		rc = client_sleep(client, client_backoff_ms(client, attempt));
 		if (rc == E_INTERRUPTED)
 			return err_sys(err, rc, "topic '%s'", spec->name);
 	}

@@ -245,12 +245,6 @@ static void unreachable_advertised_addresses_are_named(void **state)
 	close(fd);
 }
 
-static bool never(void *ctx)
-{
-	(void)ctx;
-	return false;
-}
-
 /* The next timer of the client itself is many seconds away. */
 static void a_wait_ends_when_its_time_is_over(void **state)
 {
@@ -264,7 +258,7 @@ static void a_wait_ends_when_its_time_is_over(void **state)
 	c = mock_client(&m, CLIENT_ADMIN, "", &cfg);
 	began = clock_mono_ms();
 	for (int i = 0; i < 20; i++)
-		assert_int_equal(client_wait(c, never, NULL, i % 2), E_TIMEOUT);
+		assert_int_equal(client_sleep(c, i % 2), 0);
 	assert_true(clock_mono_ms() - began < 30000);
 	client_free(c);
 	client_config_free(cfg);

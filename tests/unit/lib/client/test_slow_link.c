@@ -23,14 +23,9 @@ static struct producer *producer;
 static struct consumer *consumer;
 static struct arena arena;
 
-static bool never(void *ctx UNUSED)
-{
-	return false;
-}
-
 static void run_for(int64_t ms)
 {
-	assert_int_equal(client_wait(client, never, NULL, ms), E_TIMEOUT);
+	assert_int_equal(client_sleep(client, ms), 0);
 }
 
 static void start(enum client_role role, const char *pairs)
