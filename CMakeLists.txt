@@ -87,13 +87,14 @@ kavka_folder(wire lib/wire kavka_base library::zlib library::liblz4 library::lib
 include(lib/wire/gen/generate.cmake)
 kavka_wire_generate(kavka_wire)
 kavka_folder(tls lib/tls kavka_base)
-kavka_folder(auth lib/auth kavka_tls kavka_wire)
-kavka_folder(net lib/net kavka_auth library::libuv)
 kavka_folder(output lib/output kavka_wire)
+kavka_folder(http lib/http kavka_tls kavka_output)
+kavka_folder(auth lib/auth kavka_http)
+kavka_folder(net lib/net kavka_auth library::libuv)
 kavka_folder(client lib/client kavka_net kavka_output library::libpcre2-8)
 
 # ---- lib: what several commands share --------------------------------------------------------
-kavka_folder(schema lib/schema kavka_auth kavka_output)
+kavka_folder(schema lib/schema kavka_http)
 kavka_folder(format lib/format kavka_client kavka_schema)
 kavka_folder(spec lib/spec kavka_format)
 kavka_folder(monitor lib/monitor kavka_client kavka_output)

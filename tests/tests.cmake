@@ -22,7 +22,7 @@ function(kavka_tests pattern)
 endfunction()
 
 foreach(folder base wire client output schema format spec monitor transfer lab registry backup
-	connect)
+	connect http)
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_${folder})
 endforeach()
 target_sources(unit_lib_backup_test_store PRIVATE tests/sim/disk.c)

@@ -1,6 +1,6 @@
 #include "security/jwks.h"
 
-#include "auth/web.h"
+#include "auth/credential.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "security/refresh.h"
@@ -17,13 +17,18 @@ struct jwks {
 
 static int jwks_fetch(struct jwks *j, struct err *err)
 {
-	const struct web_request request = {.url = j->config.url, .jaas = j->config.jaas};
+	struct http_request request = {.url = j->config.url};
 	struct jwk_set *keys = NULL, *old;
+	struct arena scratch;
 	struct out text;
 	int rc;
 
 	out_init(&text, JWK_SET_BYTES_MAX);
-	rc = web_ask(&request, &text, err);
+	arena_init(&scratch);
+	rc = credential_stores(j->config.jaas, &request, &scratch, err);
+	if (rc == 0)
+		rc = http_fetch(&request, &text, err);
+	arena_fini(&scratch);
 	if (rc == 0)
 		rc = jwk_set_parse(&keys, (struct str){(char *)text.data, text.len}, err);
 	out_fini(&text);

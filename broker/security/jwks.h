@@ -9,14 +9,15 @@
 
 struct jwks_config {
 	const char *url;         /* https, http or file */
-	const struct jaas *jaas; /* as web_request.jaas; borrowed until jwks_free() */
+	const struct jaas *jaas; /* for credential_stores(); borrowed until jwks_free() */
 	int64_t refresh_ms;
 	int64_t retry_backoff_ms, retry_backoff_max_ms;
 };
 
 struct jwks;
 
-/* Copies the config, and asks once before it returns. Errors of web_ask() and jwk_set_parse(). */
+/* Copies the config, and asks once before it returns. Errors of http_fetch() and jwk_set_parse().
+ */
 MUST_USE int jwks_new(struct jwks **out, const struct jwks_config *config, struct err *err);
 void jwks_free(struct jwks *j); /* NULL is fine; waits for a request under way */
 

@@ -7,7 +7,7 @@
 #include "base/uuid.h"
 #include "connect/mirror/maker_config.h"
 #include "connect/rest/server.h"
-#include "schema/http.h"
+#include "http/session.h"
 
 #include <limits.h>
 #include <unistd.h>

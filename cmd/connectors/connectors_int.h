@@ -5,7 +5,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/cli/output.h"
 
-#include "schema/http.h"
+#include "http/session.h"
 
 #define CONNECT_URL_VARIABLE "KAVKA_CONNECT_URL"
 #define CONNECT_URL_DEFAULT "http://localhost:8083"
@@ -26,7 +26,7 @@ struct rest_session {
 	struct run *run;
 	const struct connectors_args *args;
 	enum output_format format;
-	struct http *http;
+	struct http_session *http;
 	long status;      /* of the last response */
 	json_t *response; /* its body; NULL: none */
 	struct err err;
@@ -41,7 +41,7 @@ MUST_USE int rest_session_open(struct rest_session *s, struct run *run,
 /* Reports `rc` and returns the exit code. */
 int rest_session_close(struct rest_session *s, int rc);
 /* Sets s->response. Retries while the cluster rebalances or the worker starts. E_EXISTS, and the
- * errors of http_ask(). */
+ * errors of http_session_call(). */
 MUST_USE int rest_session_request(struct rest_session *s, const char *method, const char *path,
 				  const json_t *body);
 /* The same for /connectors/NAME followed by `suffix`. */

@@ -13,8 +13,8 @@ static const struct http_service connect_service = {
 	.short_name = "Connect worker",
 	.example_url = "http://host:8083",
 	.option = "--connect",
-	.accept = "Accept: application/json",
-	.content_type = "Content-Type: application/json",
+	.accept = "application/json",
+	.content_type = "application/json",
 };
 
 static const char *session_setting(const void *ctx, const char *name)
@@ -80,13 +80,13 @@ int rest_session_open(struct rest_session *s, struct run *run, const struct conn
 	if (rc == 0)
 		rc = http_stores_read(session_setting, s, args->ca, args->cert, args->key,
 				      &run->arena, &config.stores, &s->err);
-	return rc < 0 ? rc : http_new(&s->http, &config, &s->err);
+	return rc < 0 ? rc : http_session_new(&s->http, &config, &s->err);
 }
 
 int rest_session_close(struct rest_session *s, int rc)
 {
 	json_decref(s->response);
-	http_free(s->http);
+	http_session_free(s->http);
 	if (rc == E_USAGE)
 		return help_usage(s->run, &s->err);
 	return rc < 0 ? help_failure(s->run, &s->err) : EXIT_OK;
@@ -107,16 +107,16 @@ static int session_read_response(struct rest_session *s, const struct http_excha
 	int rc;
 
 	s->status = x->status;
-	s->response = x->answer.len > 0 ? json_loadb((const char *)x->answer.data, x->answer.len,
-						     JSON_ALLOW_NUL, NULL)
-					: NULL;
+	s->response = x->response.len > 0 ? json_loadb((const char *)x->response.data,
+						       x->response.len, JSON_ALLOW_NUL, NULL)
+					  : NULL;
 	if (x->status / 100 == 2 && (s->response || x->status == 202 || x->status == 204))
 		return 0;
 	message = member_text(s->response, "message");
 	if (!message || x->status == 401) {
 		json_t *other = NULL;
 
-		rc = http_answer(s->http, x, &other, &s->err);
+		rc = http_session_parse(s->http, x, &other, &s->err);
 		json_decref(other);
 		return rc < 0 ? rc
 			      : err_set(&s->err, E_MALFORMED, "%s: unexpected response", x->url);
@@ -150,15 +150,15 @@ int rest_session_request(struct rest_session *s, const char *method, const char 
 	/* Proxies require a Content-Length with these methods. */
 	if (!text && (strcmp(method, "PUT") == 0 || strcmp(method, "POST") == 0))
 		x.body = STR_LIT("");
-	out_init(&x.answer, HTTP_BODY_BYTES_MAX);
+	out_init(&x.response, HTTP_BODY_BYTES_MAX);
 	do {
 		json_decref(s->response);
 		s->response = NULL;
-		rc = http_send(s->http, &x, &s->err);
+		rc = http_session_send(s->http, &x, &s->err);
 		if (rc == 0)
 			rc = session_read_response(s, &x);
 	} while (rc == E_AGAIN && rest_session_pause(deadline_ms));
-	out_fini(&x.answer);
+	out_fini(&x.response);
 	free(text);
 	return rc == E_AGAIN ? err_add(&s->err, E_TIMEOUT, "timed out") : rc;
 }

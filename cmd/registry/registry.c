@@ -141,7 +141,7 @@ int session_ask(struct session *s, const char *method, const char *path, const j
 
 	if (s->answer_count == SESSION_ANSWERS_MAX)
 		json_decref(s->answers[--s->answer_count]);
-	rc = http_ask(schemas_http(s->schemas), method, path, body, out, err);
+	rc = http_session_call(schemas_http(s->schemas), method, path, body, out, err);
 	if (rc == 0)
 		s->answers[s->answer_count++] = *out;
 	return rc;

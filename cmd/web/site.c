@@ -8,7 +8,7 @@
 #include "base/text_file.h"
 #include "base/version.h"
 #include "lab/lab.h"
-#include "net/http_guard.h"
+#include "http/guard.h"
 #include "net/whose.h"
 #include "output/json_out.h"
 #include "output/print.h"

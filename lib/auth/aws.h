@@ -16,6 +16,7 @@
 #define KAVKA_AUTH_AWS_H
 
 #include "auth/sigv4.h"
+#include "base/err.h"
 
 struct aws_role {
 	const char *arn;

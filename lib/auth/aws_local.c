@@ -24,11 +24,11 @@ static int credentials_parse(const char *json, const char *token_member, struct 
 	return expiry ? java_time_parse(expiry, &out->expires_ms, err) : 0;
 }
 
-static int credentials_request(const struct web_request *request, struct arena *arena,
+static int credentials_request(const struct http_request *request, struct arena *arena,
 			       struct aws_credentials *out, struct err *err)
 {
 	const char *json;
-	int rc = web_text(request, arena, &json, err);
+	int rc = http_fetch_text(request, arena, &json, err);
 
 	if (rc < 0)
 		return rc;
@@ -86,11 +86,11 @@ int aws_from_container(struct arena *arena, struct aws_credentials *out, struct 
 {
 	const char *relative = credential_env("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI");
 	const char *token_path = credential_env("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
-	struct web_field headers[] = {
+	struct http_field headers[] = {
 		{"Authorization", credential_env("AWS_CONTAINER_AUTHORIZATION_TOKEN")},
 		{0},
 	};
-	struct web_request request = {
+	struct http_request request = {
 		.url = credential_env("AWS_CONTAINER_CREDENTIALS_FULL_URI"),
 		.headers = headers,
 		.bypasses_proxy = true,
@@ -114,29 +114,29 @@ int aws_from_container(struct arena *arena, struct aws_credentials *out, struct 
 static int instance_request(const char *base, struct arena *arena, struct aws_credentials *out,
 			    struct err *err)
 {
-	static const struct web_field ttl[] = {{"X-aws-ec2-metadata-token-ttl-seconds", "300"},
-					       {0}};
-	struct web_field session[] = {{"X-aws-ec2-metadata-token", NULL}, {0}};
-	const struct web_request put = {
+	static const struct http_field ttl[] = {{"X-aws-ec2-metadata-token-ttl-seconds", "300"},
+						{0}};
+	struct http_field session[] = {{"X-aws-ec2-metadata-token", NULL}, {0}};
+	const struct http_request put = {
 		.method = "PUT",
 		.url = arena_printf(arena, "%s/latest/api/token", base),
 		.headers = ttl,
-		.form = "",
+		.body = STR_LIT(""),
 		.accept = "*/*",
 		.bypasses_proxy = true,
 	};
-	struct web_request get = {
+	struct http_request get = {
 		.url = arena_printf(arena, "%s/latest/meta-data/iam/security-credentials/", base),
 		.headers = session,
 		.accept = "*/*",
 		.bypasses_proxy = true,
 	};
 	const char *role;
-	int rc = web_text(&put, arena, &session[0].value, err);
+	int rc = http_fetch_text(&put, arena, &session[0].value, err);
 
 	if (rc < 0)
 		return rc;
-	rc = web_text(&get, arena, &role, err);
+	rc = http_fetch_text(&get, arena, &role, err);
 	if (rc < 0)
 		return rc;
 	get.url = arena_printf(arena, "%s%s", get.url, credential_trim(role, arena));

@@ -45,26 +45,26 @@ static struct text_list sts_form(const char *action, const struct aws_role *role
 {
 	struct text_list form = text_list_of(arena, "&");
 
-	web_form_add(&form, "Action", action);
-	web_form_add(&form, "Version", "2011-06-15");
-	web_form_add(&form, "RoleArn", role->arn);
-	web_form_add(&form, "RoleSessionName",
-		     role->session_name ? role->session_name : SESSION_NAME);
-	web_form_add(&form, "DurationSeconds", role->duration_s);
+	http_form_add(&form, "Action", action);
+	http_form_add(&form, "Version", "2011-06-15");
+	http_form_add(&form, "RoleArn", role->arn);
+	http_form_add(&form, "RoleSessionName",
+		      role->session_name ? role->session_name : SESSION_NAME);
+	http_form_add(&form, "DurationSeconds", role->duration_s);
 	return form;
 }
 
-static int sts_call(const char *url, const struct web_field *headers, const char *form,
+static int sts_call(const char *url, const struct http_field *headers, const char *form,
 		    struct arena *arena, struct aws_credentials *out, struct err *err)
 {
-	const struct web_request request = {
+	const struct http_request request = {
 		.url = url,
 		.headers = headers,
-		.form = form,
+		.body = str_of(form),
 		.accept = "text/xml",
 	};
 	const char *xml;
-	int rc = web_text(&request, arena, &xml, err);
+	int rc = http_fetch_text(&request, arena, &xml, err);
 
 	if (rc < 0) {
 		const char *code = sts_element(xml, "Code", arena);
@@ -89,7 +89,7 @@ static int sts_call(const char *url, const struct web_field *headers, const char
 int aws_assume_role(const struct aws_role *role, const char *region, struct arena *arena,
 		    struct aws_credentials *credentials, struct err *err)
 {
-	static const struct web_field headers[] = {
+	static const struct http_field headers[] = {
 		{"content-type", "application/x-www-form-urlencoded"},
 		{0},
 	};
@@ -100,7 +100,7 @@ int aws_assume_role(const struct aws_role *role, const char *region, struct aren
 	if (!host)
 		return err_set(err, E_INVALID, "invalid STS endpoint '%s'", url);
 	host += strlen("://");
-	web_form_add(&form, "ExternalId", role->external_id);
+	http_form_add(&form, "ExternalId", role->external_id);
 
 	const char *path = strchr(host, '/');
 	const struct sigv4_request request = {
@@ -127,7 +127,7 @@ int aws_from_web_identity(const struct aws_role *role, const char *token_path, c
 	int rc = credential_file(token_path, arena, &token, err);
 
 	if (rc == 0) {
-		web_form_add(&form, "WebIdentityToken", token);
+		http_form_add(&form, "WebIdentityToken", token);
 		rc = sts_call(sts_url(region, arena), NULL, form.text, arena, out, err);
 	}
 	return rc < 0 ? err_add(err, rc, "assuming %s", role->arn) : 0;

@@ -30,8 +30,8 @@ struct bearer_endpoint {
 
 /* Tokens that an issuer gives for an id and a secret (RFC 6749, section 4.4). One serves until it
  * is about to expire. Of the JAAS line, clientId, clientSecret and scope count where there are no
- * configs, and ssl.* options as in web_request.jaas. Gives it in `arena`, which it goes on using;
- * borrows the texts. E_INVALID Source:
+ * configs, and ssl.* options as for credential_stores(). Gives it in `arena`, which it goes on
+ * using; borrows the texts. E_INVALID Source:
  * clients/.../oauthbearer/{DefaultJwtRetriever,ClientCredentialsJwtRetriever}.java */
 MUST_USE int bearer_of_endpoint(struct bearer **out, const struct bearer_endpoint *endpoint,
 				const char *jaas_line, struct arena *arena, struct err *err);

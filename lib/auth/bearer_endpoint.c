@@ -9,7 +9,7 @@ struct endpoint {
 
 static const char *endpoint_encode(const struct endpoint *e, const char *text, struct arena *arena)
 {
-	return e->config.urlencode ? web_form_encode(text, arena) : text;
+	return e->config.urlencode ? http_form_encode(text, arena) : text;
 }
 
 static int endpoint_fetch(void *ctx, struct arena *arena, struct bearer_token *token,
@@ -17,19 +17,22 @@ static int endpoint_fetch(void *ctx, struct arena *arena, struct bearer_token *t
 {
 	const struct endpoint *e = ctx;
 	const struct bearer_endpoint *c = &e->config;
-	struct web_request request = {.url = c->url, .jaas = &e->jaas};
+	struct http_request request = {.url = c->url};
+	int rc = credential_stores(&e->jaas, &request, arena, err);
 
+	if (rc < 0)
+		return rc;
 	if (c->client_id) {
+		const char *form = "grant_type=client_credentials";
+
 		request.user = arena_printf(arena, "%s:%s", endpoint_encode(e, c->client_id, arena),
 					    endpoint_encode(e, c->client_secret, arena));
-		request.form = "grant_type=client_credentials";
 		if (c->scope)
-			request.form = arena_printf(arena, "%s&scope=%s", request.form,
-						    endpoint_encode(e, c->scope, arena));
+			form = arena_printf(arena, "%s&scope=%s", form,
+					    endpoint_encode(e, c->scope, arena));
+		request.body = str_of(form);
 	}
-
-	int rc = bearer_token_request(token, &request, arena, err);
-
+	rc = bearer_token_request(token, &request, arena, err);
 	if (rc == 0 && !token->is_jwt && !c->accepts_opaque)
 		return err_set(err, E_AUTH, "%s: the token is not a JWT", c->url);
 	return rc;

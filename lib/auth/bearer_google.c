@@ -25,7 +25,7 @@ static int google_grant(const char *json, const char *form, struct arena *arena,
 			struct google_access *out, struct err *err)
 {
 	const char *url = credential_member(json, "token_uri", arena);
-	const struct web_request request = {.url = url ? url : TOKEN_URL, .form = form};
+	const struct http_request request = {.url = url ? url : TOKEN_URL, .body = str_of(form)};
 
 	return bearer_token_request(&out->token, &request, arena, err);
 }
@@ -50,8 +50,8 @@ static int google_service_account(const char *json, struct arena *arena, struct 
 	json_decref(claims);
 	if (rc < 0)
 		return rc;
-	web_form_add(&form, "grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer");
-	web_form_add(&form, "assertion", assertion);
+	http_form_add(&form, "grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer");
+	http_form_add(&form, "assertion", assertion);
 	return google_grant(json, form.text, arena, out, err);
 }
 
@@ -63,9 +63,9 @@ static int google_user(const char *json, struct arena *arena, struct google_acce
 	struct text_list form = text_list_of(arena, "&");
 	struct jwt id;
 
-	web_form_add(&form, "grant_type", "refresh_token");
+	http_form_add(&form, "grant_type", "refresh_token");
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		web_form_add(&form, names[i], credential_member(json, names[i], arena));
+		http_form_add(&form, names[i], credential_member(json, names[i], arena));
 
 	int rc = google_grant(json, form.text, arena, out, err);
 
@@ -109,18 +109,18 @@ static int google_impersonate(const char *json, struct arena *arena, struct goog
 	if (!slash)
 		return err_set(err, E_INVALID, "service_account_impersonation_url is required");
 
-	const struct web_field headers[] = {
+	const struct http_field headers[] = {
 		{"Authorization", arena_printf(arena, "Bearer %s", access->token.text)},
-		{"Content-Type", "application/json"},
 		{0},
 	};
-	const struct web_request request = {
+	const struct http_request request = {
 		.url = url,
 		.headers = headers,
-		.form = arena_printf(arena, "{\"scope\":[\"" SCOPE "\"],\"delegates\":%s}",
-				     delegates ? delegates : "[]"),
+		.content_type = "application/json",
+		.body = str_of(arena_printf(arena, "{\"scope\":[\"" SCOPE "\"],\"delegates\":%s}",
+					    delegates ? delegates : "[]")),
 	};
-	int rc = web_text(&request, arena, &body, err);
+	int rc = http_fetch_text(&request, arena, &body, err);
 
 	access->email = arena_strndup(arena, slash + 1, strcspn(slash + 1, ":"));
 	if (rc == E_AUTH)
@@ -155,17 +155,17 @@ static int google_from_file(const char *path, struct arena *arena, struct google
 
 static int google_from_instance(struct arena *arena, struct google_access *out, struct err *err)
 {
-	static const struct web_field headers[] = {{"Metadata-Flavor", "Google"}, {0}};
+	static const struct http_field headers[] = {{"Metadata-Flavor", "Google"}, {0}};
 	const char *host = credential_env("GCE_METADATA_HOST");
 	const char *account = arena_printf(
 		arena, "http://%s/computeMetadata/v1/instance/service-accounts/default",
 		host ? host : METADATA_HOST);
-	struct web_request request = {
+	struct http_request request = {
 		.url = arena_printf(arena, "%s/email", account),
 		.headers = headers,
 		.bypasses_proxy = true,
 	};
-	int rc = web_text(&request, arena, &out->email, err);
+	int rc = http_fetch_text(&request, arena, &out->email, err);
 
 	if (rc < 0)
 		return rc;

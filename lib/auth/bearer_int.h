@@ -4,7 +4,6 @@
 
 #include "auth/bearer.h"
 #include "auth/credential.h"
-#include "auth/web.h"
 
 struct bearer_token {
 	const char *text;
@@ -25,8 +24,8 @@ struct bearer *bearer_cached(bearer_fetch_fn *fetch, void *ctx, struct arena *ar
 MUST_USE int bearer_token_parse(struct bearer_token *token, const char *text, struct arena *arena,
 				struct err *err);
 
-/* Sends a token request and parses the response. The errors of web_ask(). */
-MUST_USE int bearer_token_request(struct bearer_token *token, const struct web_request *request,
+/* Sends a token request and parses the response. The errors of http_fetch(). */
+MUST_USE int bearer_token_request(struct bearer_token *token, const struct http_request *request,
 				  struct arena *arena, struct err *err);
 
 #endif

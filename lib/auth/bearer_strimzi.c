@@ -37,7 +37,7 @@ static int strimzi_secret(const struct jaas *jaas, const char *name, struct aren
 	return 0;
 }
 
-/* The issuer's truststore, under the option names that a web_request takes. */
+/* The issuer's truststore, under the option names that credential_stores() reads. */
 static const struct jaas *strimzi_truststore(const struct jaas *jaas, struct arena *arena)
 {
 	static const char *const names[] = {
@@ -59,7 +59,7 @@ static const struct jaas *strimzi_truststore(const struct jaas *jaas, struct are
 }
 
 /* Sets the request's form and user for the first grant whose options are present. */
-static int strimzi_grant(const struct jaas *jaas, struct arena *arena, struct web_request *request,
+static int strimzi_grant(const struct jaas *jaas, struct arena *arena, struct http_request *request,
 			 struct err *err)
 {
 	const char *id = strimzi_option(jaas, "oauth.client.id", arena);
@@ -80,14 +80,14 @@ static int strimzi_grant(const struct jaas *jaas, struct arena *arena, struct we
 
 	if (refresh_token) {
 		grant = "refresh_token";
-		web_form_add(&form, "refresh_token", refresh_token);
-		web_form_add(&form, "client_id", id);
+		http_form_add(&form, "refresh_token", refresh_token);
+		http_form_add(&form, "client_id", id);
 	} else if (user) {
 		if (!password)
 			return err_set(err, E_INVALID, "oauth.password.grant.password is required");
 		grant = "password";
-		web_form_add(&form, "username", user);
-		web_form_add(&form, "password", password);
+		http_form_add(&form, "username", user);
+		http_form_add(&form, "password", password);
 		if (!secret)
 			secret = ""; /* a public client */
 	} else if (!secret) {
@@ -96,17 +96,17 @@ static int strimzi_grant(const struct jaas *jaas, struct arena *arena, struct we
 		if (!assertion)
 			return err_set(err, E_INVALID,
 				       "oauth.client.secret or another credential is required");
-		web_form_add(&form, "client_id", id);
-		web_form_add(&form, "client_assertion", assertion);
-		web_form_add(&form, "client_assertion_type", type ? type : JWT_ASSERTION);
+		http_form_add(&form, "client_id", id);
+		http_form_add(&form, "client_assertion", assertion);
+		http_form_add(&form, "client_assertion_type", type ? type : JWT_ASSERTION);
 	}
-	web_form_add(&form, "grant_type", grant ? grant : "client_credentials");
-	web_form_add(&form, "scope", strimzi_option(jaas, "oauth.scope", arena));
-	web_form_add(&form, "audience", strimzi_option(jaas, "oauth.audience", arena));
-	request->form = form.text;
+	http_form_add(&form, "grant_type", grant ? grant : "client_credentials");
+	http_form_add(&form, "scope", strimzi_option(jaas, "oauth.scope", arena));
+	http_form_add(&form, "audience", strimzi_option(jaas, "oauth.audience", arena));
+	request->body = str_of(form.text);
 	if (secret)
-		request->user = arena_printf(arena, "%s:%s", web_form_encode(id, arena),
-					     web_form_encode(secret, arena));
+		request->user = arena_printf(arena, "%s:%s", http_form_encode(id, arena),
+					     http_form_encode(secret, arena));
 	return 0;
 }
 
@@ -123,9 +123,8 @@ static int strimzi_fetch(void *jaas, struct arena *arena, struct bearer_token *t
 
 	const char *host_check =
 		strimzi_option(jaas, "oauth.ssl.endpoint.identification.algorithm", arena);
-	struct web_request request = {
+	struct http_request request = {
 		.url = strimzi_option(jaas, "oauth.token.endpoint.uri", arena),
-		.jaas = strimzi_truststore(jaas, arena),
 		.skips_host_check = host_check && !*host_check,
 	};
 
@@ -133,6 +132,8 @@ static int strimzi_fetch(void *jaas, struct arena *arena, struct bearer_token *t
 		return err_set(err, E_INVALID,
 			       "oauth.token.endpoint.uri or oauth.access.token is required");
 	rc = strimzi_grant(jaas, arena, &request, err);
+	if (rc == 0)
+		rc = credential_stores(strimzi_truststore(jaas, arena), &request, arena, err);
 	if (rc < 0)
 		return rc;
 	return bearer_token_request(token, &request, arena, err);

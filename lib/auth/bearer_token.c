@@ -60,11 +60,11 @@ int bearer_token_parse(struct bearer_token *token, const char *text, struct aren
 	return 0;
 }
 
-int bearer_token_request(struct bearer_token *token, const struct web_request *request,
+int bearer_token_request(struct bearer_token *token, const struct http_request *request,
 			 struct arena *arena, struct err *err)
 {
 	const char *body;
-	int rc = web_text(request, arena, &body, err);
+	int rc = http_fetch_text(request, arena, &body, err);
 
 	if (rc == 0) {
 		rc = bearer_token_parse(token, body, arena, err);

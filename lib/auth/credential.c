@@ -7,6 +7,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 /* The default of sasl.login.refresh.window.factor. */
 #define REFRESH_PERCENT 80
@@ -61,6 +62,22 @@ const char *credential_member(const char *json, const char *name, struct arena *
 	}
 	json_decref(object);
 	return *value ? value : NULL;
+}
+
+static const char *store_option(const void *jaas, const char *name)
+{
+	return jaas_option(jaas, str_of(name));
+}
+
+int credential_stores(const struct jaas *jaas, struct http_request *request, struct arena *arena,
+		      struct err *err)
+{
+	if (!jaas || strncasecmp(request->url, "https:", 6) != 0)
+		return 0;
+
+	struct tls_options options = tls_options_of_stores(store_option, jaas);
+
+	return tls_export_pem(&options, arena, &request->stores, err);
 }
 
 int64_t credential_refresh_ms(int64_t expires_ms)

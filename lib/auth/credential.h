@@ -3,8 +3,10 @@
 #ifndef KAVKA_AUTH_CREDENTIAL_H
 #define KAVKA_AUTH_CREDENTIAL_H
 
+#include "auth/jaas.h"
 #include "base/arena.h"
 #include "base/err.h"
+#include "http/client.h"
 
 #include <stdint.h>
 
@@ -23,6 +25,11 @@ MUST_USE int credential_file(const char *path, struct arena *arena, const char *
 /* A member of a JSON object: a string's value, or else its JSON text. NULL if it is absent, null or
  * the empty string, or if `json` is not an object. */
 const char *credential_member(const char *json, const char *name, struct arena *arena);
+
+/* Gives an https request the stores that the ssl.truststore.* and ssl.keystore.* options of `jaas`
+ * name. `jaas` may be NULL. The errors of tls_export_pem(). */
+MUST_USE int credential_stores(const struct jaas *jaas, struct http_request *request,
+			       struct arena *arena, struct err *err);
 
 /* When to replace a credential that was just obtained. Both are wall clock times, and `expires_ms`
  * is 0 if it is unknown. */

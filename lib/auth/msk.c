@@ -66,9 +66,9 @@ static const char *msk_region(const struct aws_chain *chain, const char *host, s
 }
 
 static int msk_presign(struct aws_chain *chain, const char *host, const char *region,
-		       struct arena *arena, const struct web_field **query, struct err *err)
+		       struct arena *arena, const struct http_field **query, struct err *err)
 {
-	static const struct web_field action[] = {{"Action", "kafka-cluster:Connect"}, {0}};
+	static const struct http_field action[] = {{"Action", "kafka-cluster:Connect"}, {0}};
 	struct aws_credentials credentials;
 	int rc = aws_chain_get(chain, &credentials, err);
 
@@ -95,7 +95,7 @@ static int msk_write_payload(const struct sasl_client *s, struct arena *arena, s
 			     struct err *err)
 {
 	const char *region = msk_region(s->aws, s->host, arena, err);
-	const struct web_field *query;
+	const struct http_field *query;
 
 	if (!region)
 		return E_AUTH;
@@ -156,7 +156,7 @@ static int msk_write_token(const struct msk_bearer *msk, struct arena *arena, st
 			   struct err *err)
 {
 	const char *region = msk_region(msk->chain, msk->host, arena, err);
-	const struct web_field *query;
+	const struct http_field *query;
 
 	if (!region)
 		return E_AUTH;
@@ -170,7 +170,7 @@ static int msk_write_token(const struct msk_bearer *msk, struct arena *arena, st
 	/* The user agent is not signed. */
 	const char *url =
 		arena_printf(arena, "https://%s/?%s&User-Agent=%s", host,
-			     sigv4_query_string(query, arena), web_form_encode(USER_AGENT, arena));
+			     sigv4_query_string(query, arena), http_form_encode(USER_AGENT, arena));
 
 	out_text(token, base64url_encode(arena, str_of(url)));
 	return 0;

@@ -7,12 +7,11 @@
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
 #define DIGEST_LEN 32
-#define UNRESERVED "-._~"
 /* Signing adds at most this many query parameters or headers. */
 #define ADDED_FIELDS_MAX 7
 
 struct fields {
-	struct web_field *items;
+	struct http_field *items;
 	size_t count;
 };
 
@@ -26,7 +25,7 @@ struct signer {
 	struct fields query, headers;
 };
 
-static struct fields fields_copy(const struct web_field *from, struct arena *arena)
+static struct fields fields_copy(const struct http_field *from, struct arena *arena)
 {
 	struct fields copy = {0};
 
@@ -41,28 +40,28 @@ static struct fields fields_copy(const struct web_field *from, struct arena *are
 static void fields_add(struct fields *fields, const char *name, const char *value)
 {
 	if (value)
-		fields->items[fields->count++] = (struct web_field){name, value};
+		fields->items[fields->count++] = (struct http_field){name, value};
 }
 
 static int field_order(const void *left, const void *right)
 {
-	const struct web_field *a = left, *b = right;
+	const struct http_field *a = left, *b = right;
 	int order = strcmp(a->name, b->name);
 
 	return order != 0 ? order : strcmp(a->value, b->value);
 }
 
-const char *sigv4_query_string(const struct web_field *query, struct arena *arena)
+const char *sigv4_query_string(const struct http_field *query, struct arena *arena)
 {
 	struct fields encoded = fields_copy(query, arena);
 	struct text_list text = text_list_of(arena, "&");
 
-	for (struct web_field *f = encoded.items; f->name; f++) {
-		f->name = web_percent_encode(f->name, UNRESERVED, arena);
-		f->value = web_percent_encode(f->value, UNRESERVED, arena);
+	for (struct http_field *f = encoded.items; f->name; f++) {
+		f->name = http_percent_encode(f->name, arena);
+		f->value = http_percent_encode(f->value, arena);
 	}
 	qsort(encoded.items, encoded.count, sizeof(*encoded.items), field_order);
-	for (const struct web_field *f = encoded.items; f->name; f++)
+	for (const struct http_field *f = encoded.items; f->name; f++)
 		text_list_add(&text, "%s=%s", f->name, f->value);
 	return text.text;
 }
@@ -107,7 +106,7 @@ static const char *signer_sort_headers(struct signer *s)
 	struct text_list names = text_list_of(s->arena, ";");
 
 	qsort(s->headers.items, s->headers.count, sizeof(*s->headers.items), field_order);
-	for (const struct web_field *f = s->headers.items; f->name; f++)
+	for (const struct http_field *f = s->headers.items; f->name; f++)
 		text_list_add(&names, "%s", f->name);
 	return names.text;
 }
@@ -118,7 +117,7 @@ static const char *signer_string_to_sign(const struct signer *s, const char *hea
 
 	text_list_add(&canonical, "%s\n%s", s->request->method, s->request->path);
 	text_list_add(&canonical, "%s", sigv4_query_string(s->query.items, s->arena));
-	for (const struct web_field *f = s->headers.items; f->name; f++)
+	for (const struct http_field *f = s->headers.items; f->name; f++)
 		text_list_add(&canonical, "%s:%s", f->name, f->value);
 	text_list_add(&canonical, "\n%s\n%s", header_names, sha256_hex(s->request->body, s->arena));
 	return arena_printf(s->arena, ALGORITHM "\n%s\n%s\n%s", s->timestamp, s->scope,
@@ -144,9 +143,9 @@ static const char *signer_signature(const struct signer *s, const char *header_n
 	return digest_hex(key, s->arena);
 }
 
-const struct web_field *sigv4_presign(const struct sigv4_request *request,
-				      const struct aws_credentials *credentials, int lifetime_s,
-				      struct arena *arena)
+const struct http_field *sigv4_presign(const struct sigv4_request *request,
+				       const struct aws_credentials *credentials, int lifetime_s,
+				       struct arena *arena)
 {
 	struct signer s;
 
@@ -165,8 +164,8 @@ const struct web_field *sigv4_presign(const struct sigv4_request *request,
 	return s.query.items;
 }
 
-const struct web_field *sigv4_sign(const struct sigv4_request *request,
-				   const struct aws_credentials *credentials, struct arena *arena)
+const struct http_field *sigv4_sign(const struct sigv4_request *request,
+				    const struct aws_credentials *credentials, struct arena *arena)
 {
 	struct signer s;
 

@@ -4,7 +4,7 @@
 #ifndef KAVKA_AUTH_SIGV4_H
 #define KAVKA_AUTH_SIGV4_H
 
-#include "auth/web.h"
+#include "http/text.h"
 
 struct aws_credentials {
 	const char *access_key_id, *secret_access_key;
@@ -16,24 +16,24 @@ struct sigv4_request {
 	const char *service, *region;
 	int64_t time_ms;
 	const char *method;
-	const char *host;              /* as in the Host header */
-	const char *path;              /* in canonical form: percent-encoded, at least "/" */
-	const struct web_field *query; /* not encoded; may be NULL */
+	const char *host;               /* as in the Host header */
+	const char *path;               /* in canonical form: percent-encoded, at least "/" */
+	const struct http_field *query; /* not encoded; may be NULL */
 	/* Further headers to sign, with unique lower-case names and trimmed values; may be NULL. */
-	const struct web_field *headers;
+	const struct http_field *headers;
 	struct str body;
 };
 
 /* All query parameters of the presigned request, not encoded. The signature is the last one. */
-const struct web_field *sigv4_presign(const struct sigv4_request *request,
-				      const struct aws_credentials *credentials, int lifetime_s,
-				      struct arena *arena);
+const struct http_field *sigv4_presign(const struct sigv4_request *request,
+				       const struct aws_credentials *credentials, int lifetime_s,
+				       struct arena *arena);
 
 /* All headers of the signed request. Authorization is the last one. */
-const struct web_field *sigv4_sign(const struct sigv4_request *request,
-				   const struct aws_credentials *credentials, struct arena *arena);
+const struct http_field *sigv4_sign(const struct sigv4_request *request,
+				    const struct aws_credentials *credentials, struct arena *arena);
 
 /* A query string in the encoding that the signature assumes. */
-const char *sigv4_query_string(const struct web_field *query, struct arena *arena);
+const char *sigv4_query_string(const struct http_field *query, struct arena *arena);
 
 #endif

@@ -2,7 +2,7 @@
 #include "registry/api_int.h"
 
 #include "base/utf8.h"
-#include "net/http_text.h"
+#include "http/text.h"
 
 #include <ctype.h>
 #include <stdarg.h>

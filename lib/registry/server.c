@@ -4,8 +4,8 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
-#include "net/http_guard.h"
-#include "net/http_text.h"
+#include "http/guard.h"
+#include "http/text.h"
 #include "net/whose.h"
 #include "registry/api.h"
 
@@ -54,8 +54,7 @@ static bool request_admit(struct request *r)
 	if (!http_guard_origin(request_header(r, "Origin"), host ? host : ""))
 		return api_fail(&r->call, API_FORBIDDEN, "The request comes from another site");
 	if (s->options.users &&
-	    !http_basic_is_valid(&r->call.arena, request_header(r, "Authorization"),
-				 s->options.users))
+	    !http_guard_basic(&r->call.arena, request_header(r, "Authorization"), s->options.users))
 		return api_fail(&r->call, API_UNAUTHORIZED, "Unauthorized");
 	if (length && strtoull(length, NULL, 10) > BODY_BYTES_MAX)
 		return api_fail(&r->call, API_BODY_TOO_LARGE, "The request is larger than %d MiB",

@@ -2,7 +2,7 @@
 #ifndef KAVKA_SCHEMA_CONFIG_H
 #define KAVKA_SCHEMA_CONFIG_H
 
-#include "schema/http.h"
+#include "http/session.h"
 #include "schema/serde.h"
 
 #define REGISTRY_TIMEOUT_MS 10000

@@ -27,7 +27,7 @@ struct answer {
 };
 
 struct schemas {
-	struct http *http;
+	struct http_session *http;
 	struct map answers;
 };
 
@@ -61,11 +61,23 @@ bool schema_id_parse(const char *text, int32_t *id)
 	return true;
 }
 
+static const struct http_service registry_service = {
+	.name = "schema registry",
+	.short_name = "registry",
+	.example_url = "http://host:8081",
+	.option = "--registry",
+	.accept = "application/vnd.schemaregistry.v1+json, application/json",
+	.content_type = "application/vnd.schemaregistry.v1+json",
+};
+
 int schemas_new(struct schemas **out, const struct http_config *config, struct err *err)
 {
 	struct schemas *r = xcalloc(1, sizeof(*r));
-	int rc = http_new(&r->http, config, err);
+	struct http_config registry = *config;
+	int rc;
 
+	registry.service = &registry_service;
+	rc = http_session_new(&r->http, &registry, err);
 	if (rc < 0) {
 		free(r);
 		return rc;
@@ -105,11 +117,11 @@ void schemas_free(struct schemas *r)
 	MAP_FOREACH (&r->answers, a, struct answer, node)
 		answer_free(r, a);
 	map_fini(&r->answers);
-	http_free(r->http);
+	http_session_free(r->http);
 	free(r);
 }
 
-struct http *schemas_http(struct schemas *r)
+struct http_session *schemas_http(struct schemas *r)
 {
 	return r->http;
 }
@@ -211,7 +223,7 @@ static int schemas_get(struct schemas *r, char *key, const char *path, int32_t i
 		free(key);
 		return answer_give(a, out, err);
 	}
-	rc = http_ask(r->http, "GET", path, NULL, &json, &why);
+	rc = http_session_call(r->http, "GET", path, NULL, &json, &why);
 	if (rc < 0 && !answer_lasts(rc)) {
 		free(key);
 		return err_set(err, rc, "%s", why.text);
@@ -357,7 +369,7 @@ static int register_post(struct schemas *r, const char *subject, const char *res
 	http_escape(&path, subject);
 	out_text(&path, rest);
 	out_byte(&path, '\0');
-	rc = http_ask(r->http, "POST", (const char *)path.data, body, out, err);
+	rc = http_session_call(r->http, "POST", (const char *)path.data, body, out, err);
 	out_fini(&path);
 	if (rc < 0 || json_is_integer(json_object_get(*out, "id")))
 		return rc;
@@ -585,7 +597,8 @@ const char *schemas_subject_of(struct schemas *r, const struct schema *schema)
 	if (!a->found_subject) {
 		snprintf(path, sizeof(path), "/schemas/ids/%d/versions", schema->id);
 		a->found_subject = "";
-		if (schema->id >= 0 && http_ask(r->http, "GET", path, NULL, &json, NULL) == 0) {
+		if (schema->id >= 0 &&
+		    http_session_call(r->http, "GET", path, NULL, &json, NULL) == 0) {
 			const json_t *first = json_array_get(json, 0);
 
 			json_object_set_new(a->json, "kavka.versions", json);

@@ -6,13 +6,13 @@
  *	rc = schemas_avro(r, schema, &avro, &err);
  *	schemas_free(r);
  *
- * What is given lives as long as the `struct schemas`. Functions return 0 or what http_ask() does;
+ * What is given lives as long as the `struct schemas`. Errors are those of http_session_call();
  * E_INVALID: the schema cannot be used. */
 #ifndef KAVKA_SCHEMA_SCHEMAS_H
 #define KAVKA_SCHEMA_SCHEMAS_H
 
 #include "schema/avro.h"
-#include "schema/http.h"
+#include "http/session.h"
 #include "schema/protobuf_schema.h"
 
 #define SCHEMAS_REFERENCES_MAX 200 /* of one schema, those of its references included */
@@ -44,7 +44,7 @@ void schemas_free(struct schemas *r); /* NULL is fine */
 void schemas_forget_failures(struct schemas *r);
 
 /* For requests that concern no schema. */
-struct http *schemas_http(struct schemas *r);
+struct http_session *schemas_http(struct schemas *r);
 
 /* Each context of a registry has its own ids. It takes the one in which `subject` has this id, else
  * the default one. `subject` may be NULL. */

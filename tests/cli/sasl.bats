@@ -217,7 +217,7 @@ start_broker()
 	oauth_file "sasl.oauthbearer.token.endpoint.url=$url/token" $id.id=kafka $id.secret=wrong
 	run --separate-stderr "${ask[@]}"
 	expect 4
-	err_has "no token: $url/token: refuses this user and password (HTTP 401)"
+	err_has "no token: $url/token: authentication failed (HTTP 401)"
 	oauth_file "sasl.oauthbearer.token.endpoint.url=file://$PWD/token"
 	run --separate-stderr "${ask[@]}"
 	expect 0

@@ -1,6 +1,5 @@
 #include "connect/convert/confluent.h"
 
-#include "base/curl.h"
 #include "schema/config.h"
 #include "schema/protobuf.h"
 
@@ -473,7 +472,7 @@ static int confluent_create(void **self, const struct plugin_context *context,
 	http.retry_count = connect_config_int(config, "max.retries");
 	http.retry_ms = confluent_retry_ms(config);
 	/* During a lookup, a missing library would pass for a missing schema. */
-	if (rc == 0 && !curl_load(err))
+	if (rc == 0 && http_client_load(err) < 0)
 		rc = err_add(err, E_UNSUPPORTED, "the schema registry");
 	if (rc == 0)
 		rc = schemas_new(&c->schemas, &http, err);

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "net/background.h"
-#include "schema/http.h"
+#include "http/session.h"
 
 /* Short, since a request holds up the background thread, and repeating it is harmless. */
 #define ERRAND_TIMEOUT_MS 15000
@@ -20,8 +20,8 @@ const struct http_service herder_http_service = {
 	.name = "Connect worker",
 	.short_name = "worker",
 	.example_url = "http://host:8083",
-	.accept = "Accept: application/json",
-	.content_type = "Content-Type: application/json",
+	.accept = "application/json",
+	.content_type = "application/json",
 };
 
 struct errand {
@@ -40,8 +40,8 @@ struct delivery {
 	struct background_job job;
 	struct errand *errand;
 	struct arena arena;
-	struct http *http;
-	const char *headers[3];
+	struct http_session *http;
+	struct http_field headers[3];
 	struct http_exchange exchange;
 	struct err err;
 };
@@ -111,7 +111,7 @@ static void delivery_run(struct background_job *job)
 {
 	struct delivery *delivery = CONTAINER_OF(job, struct delivery, job);
 
-	if (http_send(delivery->http, &delivery->exchange, &delivery->err) < 0)
+	if (http_session_send(delivery->http, &delivery->exchange, &delivery->err) < 0)
 		delivery->exchange.status = 0;
 }
 
@@ -119,8 +119,8 @@ static void delivery_free(struct background_job *job)
 {
 	struct delivery *delivery = CONTAINER_OF(job, struct delivery, job);
 
-	http_free(delivery->http);
-	out_fini(&delivery->exchange.answer);
+	http_session_free(delivery->http);
+	out_fini(&delivery->exchange.response);
 	arena_fini(&delivery->arena);
 	free(delivery);
 }
@@ -140,7 +140,7 @@ static void delivery_done(struct background_job *job)
 	}
 
 	json_t *body =
-		json_loadb((const char *)exchange->answer.data, exchange->answer.len, 0, NULL);
+		json_loadb((const char *)exchange->response.data, exchange->response.len, 0, NULL);
 	const char *message = json_string_value(json_object_get(body, "message"));
 
 	if (exchange->status != 0)
@@ -187,9 +187,9 @@ static void errand_deliver(struct errand *errand, const char *url, const json_t 
 		.headers = delivery->headers,
 	};
 	free(text);
-	out_init(&delivery->exchange.answer, HTTP_BODY_BYTES_MAX);
+	out_init(&delivery->exchange.response, HTTP_BODY_BYTES_MAX);
 	signature_headers(herder, delivery->exchange.body, arena, delivery->headers);
-	if (http_new(&delivery->http, &config, &delivery->err) < 0) {
+	if (http_session_new(&delivery->http, &config, &delivery->err) < 0) {
 		errand_fail(errand, 500, delivery->err.text);
 		delivery_free(&delivery->job);
 		return;

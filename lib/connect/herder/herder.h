@@ -15,7 +15,7 @@
 
 #include "base/buf.h"
 #include "base/props.h"
-#include "schema/http.h"
+#include "http/session.h"
 
 #include <jansson.h>
 
@@ -27,7 +27,7 @@
 
 struct herder;
 
-/* For requests to other workers, with schema/http.h. */
+/* For requests to other workers, with http/session.h. */
 extern const struct http_service herder_http_service;
 
 /* All pointers are borrowed until herder_free(). */

@@ -158,9 +158,9 @@ MUST_USE int signature_check_config(const struct worker_config *config, struct e
 /* The record of a new session key, if one is due. */
 MUST_USE bool signature_rotate_key(const struct herder *herder, struct arena *arena,
 				   struct topic_log_entry *out);
-/* The two header lines for a request, or NULLs without a session key. */
+/* The two headers for a request, which are empty without a session key. */
 void signature_headers(const struct herder *herder, struct str body, struct arena *arena,
-		       const char *lines[2]);
+		       struct http_field headers[2]);
 
 /* ---- Calls ----------------------------------------------------------------------------------- */
 

@@ -112,20 +112,20 @@ static struct slice signature_of(const struct session_key *key, enum algorithm a
 }
 
 void signature_headers(const struct herder *herder, struct str body, struct arena *arena,
-		       const char *lines[2])
+		       struct http_field headers[2])
 {
 	const char *name = connect_config_text(herder->config->cluster, SIGNATURE_ALGORITHM);
 	const struct session_key *key = &herder->configs.session_key;
 
-	lines[0] = lines[1] = NULL;
+	headers[0] = headers[1] = (struct http_field){0};
 	if (!key->secret.data)
 		return;
 
 	struct slice mac = signature_of(key, algorithm_find(name), body, arena);
 
-	lines[0] = arena_printf(arena, HERDER_SIGNATURE_HEADER ": %s",
-				base64_encode(arena, mac.data, mac.len, NULL));
-	lines[1] = arena_printf(arena, HERDER_ALGORITHM_HEADER ": %s", name);
+	headers[0] = (struct http_field){HERDER_SIGNATURE_HEADER,
+					 base64_encode(arena, mac.data, mac.len, NULL)};
+	headers[1] = (struct http_field){HERDER_ALGORITHM_HEADER, arena_strdup(arena, name)};
 }
 
 static bool signature_matches(struct herder_call *call)

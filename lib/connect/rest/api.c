@@ -5,8 +5,7 @@
 #include "base/version.h"
 #include "connect/plugin.h"
 #include "connect/rest/create_request.h"
-#include "net/http_text.h"
-#include "schema/http.h"
+#include "http/session.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -325,35 +324,31 @@ static void call_forward(struct rest_call *call, const char *url)
 					   .stores = call->stores,
 					   .timeout_ms = FORWARD_TIMEOUT_MS,
 					   .is_interrupted = call->is_interrupted};
-	const char *headers[ARRAY_LEN(passed) + 1] = {0};
+	struct http_field headers[ARRAY_LEN(passed) + 1] = {0};
 	struct http_exchange x = {.method = call->route->method,
 				  .body = call->body.len > 0 ? call->body : STR_NULL,
 				  .headers = headers};
-	struct http *http = NULL;
+	struct http_session *http = NULL;
 	struct err err = {0};
 
-	for (size_t i = 0, count = 0; i < ARRAY_LEN(passed); i++) {
-		const char *value = call->header(call->ctx, passed[i]);
-
-		if (value)
-			headers[count++] = arena_printf(&call->arena, "%s: %s", passed[i], value);
-	}
+	for (size_t i = 0; i < ARRAY_LEN(passed); i++)
+		headers[i] = (struct http_field){passed[i], call->header(call->ctx, passed[i])};
 	x.path = arena_printf(&call->arena, "%s?forward=%s%s%s",
 			      call_path(call, call->route->pattern),
 			      call->parameter(call->ctx, "forward", 0) ? "false" : "true",
 			      call->request.includes_tasks ? "&includeTasks=true" : "",
 			      call->request.is_only_failed ? "&onlyFailed=true" : "");
-	out_init(&x.answer, HTTP_BODY_BYTES_MAX);
-	if (http_new(&http, &config, &err) < 0 || http_send(http, &x, &err) < 0) {
+	out_init(&x.response, HTTP_BODY_BYTES_MAX);
+	if (http_session_new(&http, &config, &err) < 0 || http_session_send(http, &x, &err) < 0) {
 		rest_call_fail(call, 500, "IO Error trying to forward REST request: %s", err.text);
 	} else {
 		call->status = (int)x.status;
-		if (x.answer.len > 0)
-			call->text = arena_strndup(&call->arena, (const char *)x.answer.data,
-						   x.answer.len);
+		if (x.response.len > 0)
+			call->text = arena_strndup(&call->arena, (const char *)x.response.data,
+						   x.response.len);
 	}
-	out_fini(&x.answer);
-	http_free(http);
+	out_fini(&x.response);
+	http_session_free(http);
 }
 
 /* Takes the names and gives the response for an `expand` that selects nothing. */

@@ -5,9 +5,9 @@
 #include "base/say.h"
 #include "connect/rest/api.h"
 #include "connect/rest/settings.h"
-#include "net/http_guard.h"
+#include "http/guard.h"
 #include "net/http_port.h"
-#include "net/http_text.h"
+#include "http/text.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -143,7 +143,7 @@ static bool request_is_authenticated(struct request *r)
 	return s->users.count == 0 ||
 	       (r->call.is_internal && request_header(r, HERDER_SIGNATURE_HEADER) &&
 		request_header(r, HERDER_ALGORITHM_HEADER)) ||
-	       http_basic_is_valid(&r->call.arena, request_header(r, "Authorization"), &s->users);
+	       http_guard_basic(&r->call.arena, request_header(r, "Authorization"), &s->users);
 }
 
 /* The task configs that a worker sends repeat the connector's config for each task. */

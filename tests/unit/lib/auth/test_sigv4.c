@@ -12,7 +12,7 @@
 static const struct aws_credentials long_term = {"AKIAKAVKA", "jackdaw/secret+1", NULL, 0};
 static const struct aws_credentials temporary = {"ASIAKAVKA", "jackdaw/secret+2", "a+b/c ~*==", 0};
 
-static const char *last_value(const struct web_field *fields)
+static const char *last_value(const struct http_field *fields)
 {
 	while (fields[1].name)
 		fields++;
@@ -28,7 +28,7 @@ static void presigned_query_matches_the_msk_signer(void **state UNUSED)
 		.method = "GET",
 		.host = "kafka.eu-west-1.amazonaws.com",
 		.path = "/",
-		.query = (const struct web_field[]){{"Action", "kafka-cluster:Connect"}, {0}},
+		.query = (const struct http_field[]){{"Action", "kafka-cluster:Connect"}, {0}},
 	};
 	struct arena arena;
 
@@ -49,8 +49,8 @@ static void authorization_header_matches_botocore(void **state UNUSED)
 		.method = "POST",
 		.host = "sts.eu-west-1.amazonaws.com",
 		.path = "/",
-		.query = (const struct web_field[]){{"a-b", "\xc3\xa9"}, {"a", ""}, {0}},
-		.headers = (const struct web_field[]){{"content-type", "text/plain"}, {0}},
+		.query = (const struct http_field[]){{"a-b", "\xc3\xa9"}, {"a", ""}, {0}},
+		.headers = (const struct http_field[]){{"content-type", "text/plain"}, {0}},
 		.body = STR_LIT("Action=AssumeRole"),
 	};
 	struct arena arena;

@@ -202,8 +202,8 @@ static void wrong_usage(void **state)
 		 "--value-schema: no type 'rekord'"},
 		{{.value_format = "json-schema", .value_schema = "{"}, "is no JSON"},
 		{{.value_format = "avro", .strategy = "Name"}, "is none of TopicName"},
-		{{.value_format = "avro", .url = "ftp://a"}, "is no address"},
-		{{.value_format = "avro", .url = "htps://ann:pw@a"}, "'htps://ann:[hidden]@a' is"},
+		{{.value_format = "avro", .url = "ftp://a"}, "invalid schema registry URL"},
+		{{.value_format = "avro", .url = "htps://ann:pw@a"}, "'htps://ann:[hidden]@a'"},
 		{{.value_format = "avro", .url = " , "}, "is empty"},
 	};
 	struct serde *s;
@@ -301,7 +301,7 @@ static void nobody_there(void **state)
 	args.timeout_ms = 100;
 	s = serde_of(args);
 	assert_int_equal(encode(s, "t", "{\"name\":\"\"}", &bytes), E_TIMEOUT);
-	assert_said("no answer within 100 ms");
+	assert_said("no response within 100 ms");
 	kill(server, SIGCONT);
 	serde_free(s);
 }
@@ -555,7 +555,8 @@ static void deleted_references(void **state)
 					  "{\"type\":\"array\",\"items\":\"d.P\"}", to_point,
 					  &schema, &err),
 			 0);
-	assert_int_equal(http_ask(schemas_http(r), "DELETE", "/subjects/gone", NULL, &answer, &err),
+	assert_int_equal(http_session_call(schemas_http(r), "DELETE", "/subjects/gone", NULL,
+					   &answer, &err),
 			 0);
 	json_decref(answer);
 	assert_int_equal(schemas_by_subject(r, "gone", "1", &schema, &err), E_NOT_FOUND);

@@ -1,10 +1,9 @@
 /* TLS must carry frames and files as plain connections do, and refuse peers it has no reason to
  * trust. Keys and certificates are made here, as PEM and as PKCS12. */
-#include "auth/web.h"
+#include "auth/credential.h"
 #include "net/conn.h"
 #include "tls/tls.h"
 
-#include "base/curl.h"
 #include "base/mem.h"
 
 #include <errno.h>
@@ -205,9 +204,8 @@ static int make_all(void **state)
 
 static int remove_all(void **state)
 {
-	const char *paths[] = {ca_pem,     server_pem, client_pem, other_pem,
-			       server_p12, trust_p12,  server_jks, trust_jks,
-			       rc2_p12,    sha1_pem};
+	const char *paths[] = {ca_pem,    server_pem, client_pem, other_pem, server_p12,
+			       trust_p12, server_jks, trust_jks,  rc2_p12,   sha1_pem};
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(paths); i++)
@@ -304,10 +302,12 @@ static void pair_start(struct pair *p, const struct tls_options *client,
 	assert_int_equal(connect(fd, (struct sockaddr *)&in, sizeof(in)), 0);
 	assert_int_equal(fcntl(fd, F_SETFL, O_NONBLOCK), 0);
 	assert_int_equal(conn_connect(&p->client.conn, uv_default_loop(), &side_ops, fd,
-				      p->client_ctx, name, NULL), 0);
+				      p->client_ctx, name, NULL),
+			 0);
 	fd = accept4(p->fd, NULL, NULL, SOCK_NONBLOCK);
-	assert_int_equal(conn_accept(&p->server.conn, uv_default_loop(), &side_ops, fd,
-				     p->server_ctx, NULL), 0);
+	assert_int_equal(
+		conn_accept(&p->server.conn, uv_default_loop(), &side_ops, fd, p->server_ctx, NULL),
+		0);
 	/* With TLS on one side only, that one waits for the other's first bytes. */
 	while (!(p->client.is_open && (p->server.is_open || !client)) && !p->client.is_closed &&
 	       !p->server.is_closed)
@@ -331,15 +331,17 @@ static void pair_end(struct pair *p)
 
 static struct tls_options pem_server(void)
 {
-	return (struct tls_options){.is_server = true, .keystore_type = "PEM",
-				    .keystore_location = server_pem, .truststore_type = "PEM",
+	return (struct tls_options){.is_server = true,
+				    .keystore_type = "PEM",
+				    .keystore_location = server_pem,
+				    .truststore_type = "PEM",
 				    .truststore_location = ca_pem};
 }
 
 static struct tls_options pem_client(void)
 {
-	return (struct tls_options){.truststore_type = "PEM", .truststore_location = ca_pem,
-				    .verify_host = true};
+	return (struct tls_options){
+		.truststore_type = "PEM", .truststore_location = ca_pem, .verify_host = true};
 }
 
 struct sending {
@@ -529,10 +531,10 @@ static void write_named(char path[64])
 	X509_NAME *name = X509_NAME_new();
 
 	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
-		assert_int_equal(X509_NAME_add_entry_by_txt(
-					 name, parts[i].type, MBSTRING_UTF8,
-					 (const unsigned char *)parts[i].value, -1, -1,
-					 parts[i].set), 1);
+		assert_int_equal(X509_NAME_add_entry_by_txt(name, parts[i].type, MBSTRING_UTF8,
+							    (const unsigned char *)parts[i].value,
+							    -1, -1, parts[i].set),
+				 1);
 	X509_set_subject_name(cert, name);
 	X509_set_issuer_name(cert, name);
 	X509_sign(cert, key, EVP_sha256());
@@ -601,7 +603,7 @@ static void combinations_that_kafka_refuses_are_refused(void **state)
 		o[i] = pem_server();
 	o[0].keystore_password = "x";
 	o[1].keystore_key = server_key_text;
-	o[2].keystore_location = ca_pem;	/* no key in it */
+	o[2].keystore_location = ca_pem; /* no key in it */
 	o[3].keystore_location = "/nonexistent.pem";
 	o[4].keystore_type = "PKCS12";
 	o[4].keystore_location = server_p12;
@@ -731,8 +733,8 @@ static void inspected(const char *trust, const char *name, struct arena *arena,
 		      struct tls_peer *out)
 {
 	struct tls_options server = pem_server();
-	struct tls_options client = {.truststore_type = "PEM", .truststore_location = trust,
-				     .verify_host = true};
+	struct tls_options client = {
+		.truststore_type = "PEM", .truststore_location = trust, .verify_host = true};
 	struct tls_context *contexts[2] = {context(&client), context(&server)};
 	struct tls_session *s[2];
 	int rc[2] = {-EAGAIN, -EAGAIN}, fds[2];
@@ -1055,6 +1057,8 @@ static int https_ask(struct jaas_option *options, size_t count)
 	struct out body;
 	pthread_t thread;
 	char url[64];
+	struct http_request request = {.url = url};
+	struct arena scratch = {0};
 	int rc;
 
 	server_options.client_auth = TLS_CLIENT_AUTH_REQUIRED;
@@ -1065,7 +1069,9 @@ static int https_ask(struct jaas_option *options, size_t count)
 	snprintf(url, sizeof(url), "https://127.0.0.1:%d/", ntohs(in.sin_port));
 	assert_int_equal(pthread_create(&thread, NULL, https_serve, &server), 0);
 	out_init(&body, 16);
-	rc = web_ask(&(struct web_request){.url = url, .jaas = &jaas}, &body, NULL);
+	assert_int_equal(credential_stores(&jaas, &request, &scratch, NULL), 0);
+	rc = http_fetch(&request, &body, NULL);
+	arena_fini(&scratch);
 	out_fini(&body);
 	shutdown(server.fd, SHUT_RDWR);
 	pthread_join(thread, NULL);
@@ -1091,30 +1097,6 @@ static void https_takes_every_kind_of_store(void **state)
 	assert_int_equal(https_ask(options, ARRAY_LEN(options)), 0);
 	options[0].value = trust_jks; /* of another CA */
 	assert_int_equal(https_ask(options, ARRAY_LEN(options)), E_UNREACHABLE);
-}
-
-/* The handle is the count of the system's sources of CAs that were switched off. */
-static CURLcode count_cleared_defaults(CURL *cleared, CURLoption option, ...)
-{
-	va_list args;
-
-	va_start(args, option);
-	if ((option == CURLOPT_CAPATH || option == CURLOPT_CAINFO) && !va_arg(args, const char *))
-		++*(int *)cleared;
-	va_end(args);
-	return CURLE_OK;
-}
-
-static void a_truststore_replaces_the_cas_of_the_system(void **state)
-{
-	const struct curl_library lib = {.curl_easy_setopt = count_cleared_defaults};
-	int cleared = 0;
-
-	(void)state;
-	web_set_stores(&lib, &cleared, &(struct tls_pem){0});
-	assert_int_equal(cleared, 0);
-	web_set_stores(&lib, &cleared, &(struct tls_pem){.trusted = ca_text});
-	assert_int_equal(cleared, 2);
 }
 
 int main(void)
@@ -1144,7 +1126,6 @@ int main(void)
 		cmocka_unit_test(a_keystore_sends_its_chain),
 		cmocka_unit_test(a_new_certificate_is_compared_with_the_old_one),
 		cmocka_unit_test(https_takes_every_kind_of_store),
-		cmocka_unit_test(a_truststore_replaces_the_cas_of_the_system),
 	};
 
 	return cmocka_run_group_tests(tests, make_all, remove_all);

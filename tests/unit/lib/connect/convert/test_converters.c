@@ -643,8 +643,9 @@ static void schemas_with_rules_are_refused(void **state)
 		struct str bytes;
 		json_t *response;
 
-		assert_int_equal(http_ask(schemas_http(schemas), "POST",
-					  "/subjects/orders-value/versions", body, &response, NULL),
+		assert_int_equal(http_session_call(schemas_http(schemas), "POST",
+						   "/subjects/orders-value/versions", body,
+						   &response, NULL),
 				 0);
 		json_decref(body);
 		json_decref(response);

@@ -1,8 +1,9 @@
-/* libcurl through the lazy door (lazy.h): nearly no run needs it. */
-#ifndef KAVKA_BASE_CURL_H
-#define KAVKA_BASE_CURL_H
+/* The functions of libcurl, which is loaded on demand (base/lazy.h). */
+#ifndef KAVKA_HTTP_CLIENT_INT_H
+#define KAVKA_HTTP_CLIENT_INT_H
 
 #include "base/lazy.h"
+#include "http/client.h"
 
 #define CURL_DISABLE_TYPECHECK
 #include <curl/curl.h>
@@ -23,7 +24,8 @@ struct curl_library {
 	CURL_FUNCTIONS(LAZY_FIELD)
 };
 
-/* Gives the functions, ready for use, or NULL with E_NOT_FOUND. Any thread. */
-const struct curl_library *curl_load(struct err *err);
+/* Takes the library as a parameter so that a test can observe the options. */
+void http_client_set_stores(const struct curl_library *library, CURL *curl,
+			    const struct tls_pem *stores);
 
 #endif

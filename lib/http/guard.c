@@ -1,6 +1,7 @@
-#include "net/http_guard.h"
+#include "http/guard.h"
 
 #include "base/buf.h"
+#include "wire/base64.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -48,6 +49,8 @@ bool http_guard_origin(const char *origin, const char *host)
 {
 	if (!origin)
 		return true;
+	if (!host)
+		return false;
 	if (strncmp(origin, "http://", 7) == 0)
 		return strcasecmp(origin + 7, host) == 0;
 	/* Behind a proxy that speaks TLS. */
@@ -64,4 +67,22 @@ bool http_guard_token(const char *given, const char *token)
 	for (size_t i = 0; i < len; i++)
 		difference |= (unsigned char)given[i] ^ (unsigned char)token[i];
 	return difference == 0;
+}
+
+bool http_guard_basic(struct arena *arena, const char *header, const struct props *users)
+{
+	const char *expected;
+	struct slice pair;
+	char *name, *colon;
+
+	if (!header || strncasecmp(header, "Basic ", 6) != 0 ||
+	    base64_decode(arena, str_of(header + 6), &pair) < 0)
+		return false;
+	name = arena_strndup(arena, (const char *)pair.data, pair.len);
+	colon = strchr(name, ':');
+	if (!colon || strlen(name) != pair.len)
+		return false;
+	*colon = '\0';
+	expected = props_get(users, name);
+	return expected && http_guard_token(colon + 1, expected);
 }

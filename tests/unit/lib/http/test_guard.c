@@ -1,7 +1,7 @@
 /* If these fail: pages of other sites can use the cluster, or one's own page cannot. */
 #include "unit/support.h"
 
-#include "net/http_guard.h"
+#include "http/guard.h"
 
 #include "base/mem.h"
 
@@ -57,6 +57,7 @@ static void test_pages_of_the_server(void **state)
 	assert_false(http_guard_origin("http://example.org", "localhost:8080"));
 	assert_false(http_guard_origin("http://localhost:8080.example.org", "localhost:8080"));
 	assert_false(http_guard_origin("null", "localhost:8080"));
+	assert_false(http_guard_origin("http://", NULL));
 	assert_false(http_guard_origin("", "localhost:8080"));
 }
 
@@ -71,6 +72,23 @@ static void test_only_the_whole_token_admits(void **state)
 	assert_false(http_guard_token(NULL, "0123abcd"));
 }
 
+static void test_basic_credentials(void **state)
+{
+	struct arena arena = {0};
+	struct props users;
+
+	(void)state;
+	props_init(&users);
+	props_set(&users, "ann", "se:cret");
+	assert_true(http_guard_basic(&arena, "basic YW5uOnNlOmNyZXQ=", &users));
+	assert_false(http_guard_basic(&arena, "Basic YW5uOnNl", &users));         /* ann:se */
+	assert_false(http_guard_basic(&arena, "Basic YW5uOnNlOmNyZXQA", &users)); /* and a NUL */
+	assert_false(http_guard_basic(&arena, "Basic Ym9iOg==", &users));         /* bob: */
+	assert_false(http_guard_basic(&arena, NULL, &users));
+	props_fini(&users);
+	arena_fini(&arena);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -78,6 +96,7 @@ int main(void)
 		cmocka_unit_test(test_name_that_was_told),
 		cmocka_unit_test(test_pages_of_the_server),
 		cmocka_unit_test(test_only_the_whole_token_admits),
+		cmocka_unit_test(test_basic_credentials),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,269 @@
+#include "http/client_int.h"
+
+#include "base/mem.h"
+#include "base/text_file.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#define PROTOCOLS "http,https"
+#define REDIRECTS_MAX 5L
+#define FETCH_TIMEOUT_MS 30000
+#define FETCH_CONNECT_TIMEOUT_MS 10000
+
+static pthread_mutex_t load_lock = PTHREAD_MUTEX_INITIALIZER;
+static struct curl_library lib; /* constant once it is loaded */
+
+int http_client_load(struct err *err)
+{
+	static const char *const names[] = {CURL_FUNCTIONS(LAZY_NAME)};
+	int rc = 0;
+
+	pthread_mutex_lock(&load_lock);
+	if (!lib.curl_easy_init) {
+		rc = lazy_load("libcurl.so.4", "libcurl4", names, ARRAY_LEN(names), &lib, err);
+		if (rc == 0)
+			lib.curl_global_init(CURL_GLOBAL_DEFAULT);
+	}
+	pthread_mutex_unlock(&load_lock);
+	return rc;
+}
+
+/* ---- A request as libcurl's options ------------------------------------------------------- */
+
+static void set_pem(const struct curl_library *library, CURL *curl, CURLoption option,
+		    const char *text)
+{
+	struct curl_blob blob = {(void *)text, strlen(text), CURL_BLOB_COPY};
+
+	library->curl_easy_setopt(curl, option, &blob);
+}
+
+void http_client_set_stores(const struct curl_library *library, CURL *curl,
+			    const struct tls_pem *stores)
+{
+	if (stores->trusted) {
+		library->curl_easy_setopt(curl, CURLOPT_CAINFO, NULL);
+		library->curl_easy_setopt(curl, CURLOPT_CAPATH, NULL);
+		set_pem(library, curl, CURLOPT_CAINFO_BLOB, stores->trusted);
+	}
+	if (stores->key) {
+		set_pem(library, curl, CURLOPT_SSLCERT_BLOB, stores->chain);
+		set_pem(library, curl, CURLOPT_SSLKEY_BLOB, stores->key);
+	}
+}
+
+static void set_security(CURL *curl, const struct http_request *r)
+{
+	http_client_set_stores(&lib, curl, &r->stores);
+	if (r->skips_host_check)
+		lib.curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);
+	if (r->user) {
+		lib.curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BASIC);
+		lib.curl_easy_setopt(curl, CURLOPT_USERPWD, r->user);
+	} else if (r->token) {
+		lib.curl_easy_setopt(curl, CURLOPT_HTTPAUTH, (long)CURLAUTH_BEARER);
+		lib.curl_easy_setopt(curl, CURLOPT_XOAUTH2_BEARER, r->token);
+	}
+}
+
+static void set_target(CURL *curl, const struct http_request *r)
+{
+	lib.curl_easy_setopt(curl, CURLOPT_URL, r->url);
+	lib.curl_easy_setopt(curl, CURLOPT_PROTOCOLS_STR, PROTOCOLS);
+	lib.curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, (long)r->keeps_dot_segments);
+	if (r->bypasses_proxy)
+		lib.curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
+	if (r->follows_redirects) {
+		lib.curl_easy_setopt(curl, CURLOPT_FOLLOWLOCATION, 1L);
+		lib.curl_easy_setopt(curl, CURLOPT_REDIR_PROTOCOLS_STR, PROTOCOLS);
+		lib.curl_easy_setopt(curl, CURLOPT_MAXREDIRS, REDIRECTS_MAX);
+		lib.curl_easy_setopt(curl, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL);
+	}
+}
+
+static int transfer_progressed(void *ctx, curl_off_t down_total UNUSED, curl_off_t down UNUSED,
+			       curl_off_t up_total UNUSED, curl_off_t up UNUSED)
+{
+	const struct http_request *r = ctx;
+
+	return r->is_interrupted();
+}
+
+static void set_deadlines(CURL *curl, const struct http_request *r)
+{
+	lib.curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+	lib.curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, (long)r->timeout_ms);
+	lib.curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, (long)r->connect_timeout_ms);
+	if (r->is_interrupted) {
+		lib.curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+		lib.curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, transfer_progressed);
+		lib.curl_easy_setopt(curl, CURLOPT_XFERINFODATA, r);
+	}
+}
+
+static void headers_add(struct curl_slist **list, const char *name, const char *value)
+{
+	if (!value)
+		return;
+
+	/* A line break would start another header. */
+	char *line = xasprintf("%s: %.*s", name, (int)strcspn(value, "\r\n"), value);
+
+	*list = lib.curl_slist_append(*list, line);
+	free(line);
+}
+
+/* Gives the list of headers, which must outlive the transfer. */
+static struct curl_slist *set_message(CURL *curl, const struct http_request *r)
+{
+	struct curl_slist *headers = NULL;
+
+	headers_add(&headers, "Accept", r->accept ? r->accept : "application/json");
+	headers_add(&headers, "Content-Type", r->content_type);
+	for (const struct http_field *f = r->headers; f && f->name; f++)
+		headers_add(&headers, f->name, f->value);
+	lib.curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers);
+	lib.curl_easy_setopt(curl, CURLOPT_USERAGENT, "kavka/" KAVKA_VERSION);
+	lib.curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, r->method);
+	if (!str_is_null(r->body)) {
+		lib.curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE, (long)r->body.len);
+		lib.curl_easy_setopt(curl, CURLOPT_POSTFIELDS, r->body.data);
+	}
+	return headers;
+}
+
+/* ---- Sending ------------------------------------------------------------------------------ */
+
+static size_t transfer_received(char *data, size_t size, size_t count, void *ctx)
+{
+	struct out *body = ctx;
+
+	out_bytes(body, data, size * count);
+	return body->failed ? 0 : size * count;
+}
+
+static enum http_failure failure_of(CURLcode code)
+{
+	switch (code) {
+	case CURLE_URL_MALFORMAT: return HTTP_FAILURE_URL;
+	case CURLE_COULDNT_RESOLVE_HOST: return HTTP_FAILURE_RESOLVE;
+	case CURLE_COULDNT_CONNECT: return HTTP_FAILURE_CONNECT;
+	case CURLE_OPERATION_TIMEDOUT: return HTTP_FAILURE_TIMEOUT;
+	case CURLE_SSL_CONNECT_ERROR: return HTTP_FAILURE_HANDSHAKE;
+	case CURLE_PEER_FAILED_VERIFICATION: return HTTP_FAILURE_SERVER_CERTIFICATE;
+	case CURLE_SSL_CERTPROBLEM: return HTTP_FAILURE_CLIENT_CERTIFICATE;
+	case CURLE_GOT_NOTHING: return HTTP_FAILURE_CLOSED;
+	default: return HTTP_FAILURE_OTHER;
+	}
+}
+
+int http_client_send(struct http_client *client, const struct http_request *request,
+		     struct out *body, struct http_result *result, struct err *err)
+{
+	char why[CURL_ERROR_SIZE] = "";
+	int rc = http_client_load(err);
+
+	*result = (struct http_result){0};
+	if (rc < 0)
+		return rc;
+	if (!client->curl)
+		client->curl = lib.curl_easy_init();
+	if (!client->curl)
+		return err_set(err, E_UNSUPPORTED, "cannot initialize libcurl");
+
+	CURL *curl = client->curl;
+	struct curl_slist *headers = set_message(curl, request);
+
+	set_target(curl, request);
+	set_security(curl, request);
+	set_deadlines(curl, request);
+	lib.curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, why);
+	lib.curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, transfer_received);
+	lib.curl_easy_setopt(curl, CURLOPT_WRITEDATA, body);
+
+	CURLcode code = lib.curl_easy_perform(curl);
+
+	if (code == CURLE_OK)
+		lib.curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &result->status);
+	/* The handle forgets the credentials and all that it borrowed, but not its connections. */
+	lib.curl_easy_reset(curl);
+	lib.curl_slist_free_all(headers);
+
+	if (code == CURLE_OK)
+		return 0;
+	if (code == CURLE_WRITE_ERROR)
+		return err_set(err, E_TOO_LARGE, "the response is larger than %zu bytes",
+			       body->max);
+	if (code == CURLE_ABORTED_BY_CALLBACK)
+		return err_set(err, E_INTERRUPTED, "interrupted");
+	result->failure = failure_of(code);
+	return err_set(err, E_UNREACHABLE, "%s", why[0] ? why : lib.curl_easy_strerror(code));
+}
+
+void http_client_fini(struct http_client *client)
+{
+	if (client->curl)
+		lib.curl_easy_cleanup(client->curl);
+	client->curl = NULL;
+}
+
+/* ---- Single requests ---------------------------------------------------------------------- */
+
+static int fetch_file(const char *path, struct out *body, struct err *err)
+{
+	size_t len;
+	char *text;
+	int rc = text_file_read(path, body->max, &text, &len);
+
+	if (rc < 0)
+		return err_sys(err, rc, "%s", path);
+	out_bytes(body, text, len);
+	explicit_bzero(text, len);
+	free(text);
+	return 0;
+}
+
+int http_fetch(const struct http_request *request, struct out *body, struct err *err)
+{
+	const char *url = request->url;
+	struct http_request limited = *request;
+	struct http_client client = {0};
+	struct http_result result;
+
+	if (strncasecmp(url, "file://", 7) == 0)
+		return fetch_file(url + 7, body, err);
+	if (strncasecmp(url, "file:/", 6) == 0)
+		return fetch_file(url + 5, body, err);
+	limited.timeout_ms = FETCH_TIMEOUT_MS;
+	limited.connect_timeout_ms = FETCH_CONNECT_TIMEOUT_MS;
+
+	int rc = http_client_send(&client, &limited, body, &result, err);
+
+	http_client_fini(&client);
+	if (rc < 0)
+		return err_add(err, rc, "%s", url);
+	if (result.status == 200)
+		return 0;
+	if (result.status != 401 && result.status != 403)
+		return err_set(err, E_INVALID, "%s: HTTP %ld", url, result.status);
+	if (request->user)
+		return err_set(err, E_AUTH, "%s: authentication failed (HTTP %ld)", url,
+			       result.status);
+	return err_set(err, E_AUTH, "%s: access denied (HTTP %ld)", url, result.status);
+}
+
+int http_fetch_text(const struct http_request *request, struct arena *arena, const char **body,
+		    struct err *err)
+{
+	struct out text;
+
+	out_init(&text, HTTP_TEXT_BYTES_MAX);
+
+	int rc = http_fetch(request, &text, err);
+
+	*body = text.len ? arena_strndup(arena, (const char *)text.data, text.len) : "";
+	out_fini(&text);
+	return rc;
+}

@@ -1,0 +1,416 @@
+#include "http/session.h"
+
+#include "base/clock.h"
+#include "base/mem.h"
+#include "output/redact.h"
+
+#include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <time.h>
+
+#define ROUNDS 2             /* through all addresses, unless the session is patient */
+#define BACKOFF_MS 200       /* between rounds, times their number */
+#define BACKOFF_MS_MAX 800   /* however many rounds have failed */
+#define INTERRUPT_POLL_MS 50 /* between calls of is_interrupted() during a backoff */
+#define FAIL_FAST_MS 3000    /* after an outage, calls repeat its error without a request */
+
+struct http_session {
+	struct http_client client;
+	struct arena arena; /* the config */
+	struct http_config config;
+	const char **urls;
+	size_t url_count, url_next; /* tried first */
+	bool has_connected;         /* the last request may have arrived */
+	int64_t outage_ms;          /* when the last call found all addresses unreachable, or 0 */
+	struct err last_error;
+};
+
+/* ---- Setting up --------------------------------------------------------------------------- */
+
+static const char *session_copy(struct http_session *s, const char *text)
+{
+	return text && *text ? arena_strdup(&s->arena, text) : NULL;
+}
+
+/* Moves the credentials out of a URL, which is printed in messages. */
+static const char *url_take_user(struct http_session *s, const char *url)
+{
+	const char *host = strstr(url, "://") + 3;
+	const char *at = memrchr(host, '@', strcspn(host, "/?#"));
+
+	if (!at)
+		return url;
+	if (!s->config.user)
+		s->config.user =
+			http_percent_decode(&s->arena, (struct str){host, (size_t)(at - host)});
+	return arena_printf(&s->arena, "%.*s%s", (int)(host - url), url, at + 1);
+}
+
+/* Gives the URL with its scheme, and without blanks and trailing slashes. NULL: it is invalid. */
+static const char *url_normalize(struct http_session *s, const char *text, size_t len)
+{
+	const char *url;
+
+	while (len > 0 && isspace((unsigned char)*text)) {
+		text++;
+		len--;
+	}
+	while (len > 0 && (isspace((unsigned char)text[len - 1]) || text[len - 1] == '/'))
+		len--;
+	url = arena_strndup(&s->arena, text, len);
+	if (!strstr(url, "://"))
+		url = arena_printf(&s->arena, "http://%s", url);
+	if (strncasecmp(url, "http://", 7) != 0 && strncasecmp(url, "https://", 8) != 0)
+		return NULL;
+	url = url_take_user(s, url);
+	return strstr(url, "://")[3] ? url : NULL;
+}
+
+static int session_parse_urls(struct http_session *s, const char *list, struct err *err)
+{
+	const struct http_service *service = s->config.service;
+	size_t cap = 1;
+
+	for (const char *p = list; *p; p++)
+		cap += *p == ',';
+	s->urls = arena_array(&s->arena, cap, sizeof(*s->urls));
+	for (size_t len; *list; list += len + (list[len] == ',')) {
+		len = strcspn(list, ",");
+		if (strspn(list, " \t") >= len)
+			continue;
+
+		const char *url = url_normalize(s, list, len);
+
+		if (!url)
+			return err_set(err, E_USAGE, "invalid %s URL '%s' (example: %s)",
+				       service->name,
+				       redact_urls(&s->arena, arena_strndup(&s->arena, list, len)),
+				       service->example_url);
+		s->urls[s->url_count++] = url;
+	}
+	if (s->url_count == 0)
+		return err_set(err, E_USAGE, "the %s URL is empty", service->name);
+	return 0;
+}
+
+int http_session_new(struct http_session **out, const struct http_config *config, struct err *err)
+{
+	struct http_session *s = xcalloc(1, sizeof(*s));
+	int rc;
+
+	arena_init(&s->arena);
+	s->config = *config;
+	s->config.urls = NULL;
+	s->config.user = session_copy(s, config->user);
+	s->config.token = session_copy(s, config->token);
+	s->config.stores = (struct tls_pem){.trusted = session_copy(s, config->stores.trusted),
+					    .chain = session_copy(s, config->stores.chain),
+					    .key = session_copy(s, config->stores.key)};
+	rc = session_parse_urls(s, config->urls ? config->urls : "", err);
+	if (rc < 0) {
+		http_session_free(s);
+		return rc;
+	}
+	*out = s;
+	return 0;
+}
+
+void http_session_free(struct http_session *s)
+{
+	if (!s)
+		return;
+	http_client_fini(&s->client);
+	arena_fini(&s->arena);
+	free(s);
+}
+
+int http_stores_read(tls_setting setting, const void *ctx, const char *ca, const char *cert,
+		     const char *key, struct arena *arena, struct tls_pem *out, struct err *err)
+{
+	struct tls_options options = tls_options_of_stores(setting, ctx);
+
+	if (ca) {
+		options.truststore_location = ca;
+		options.truststore_certificates = NULL;
+	}
+	if (cert) {
+		options.keystore_location = cert;
+		options.key_location = key;
+		options.keystore_key = options.keystore_certificate_chain = NULL;
+	}
+	return tls_export_pem(&options, arena, out, err);
+}
+
+/* ---- Errors ------------------------------------------------------------------------------- */
+
+/* Describes why `url` did not respond, with the option that may fix it. */
+static int session_explain(struct http_session *s, const char *url, enum http_failure failure,
+			   const char *why, struct err *err)
+{
+	const char *option = s->config.service->option;
+
+	switch (failure) {
+	case HTTP_FAILURE_URL:
+		/* A password with an unencoded '/', '?' or '#' is still in the URL. */
+		url = redact_urls(&s->arena, url);
+		break;
+	case HTTP_FAILURE_RESOLVE:
+		return err_set(err, E_UNREACHABLE, "%s: cannot resolve the host name", url);
+	case HTTP_FAILURE_CONNECT:
+		return err_set(err, E_UNREACHABLE, "%s: connection refused (is the %s running?)",
+			       url, s->config.service->short_name);
+	case HTTP_FAILURE_TIMEOUT:
+		return err_set(err, E_TIMEOUT, "%s: no response within %lld ms", url,
+			       (long long)s->config.timeout_ms);
+	case HTTP_FAILURE_HANDSHAKE:
+		if (!option)
+			break;
+		return err_set(err, E_UNREACHABLE,
+			       "%s: TLS handshake failed: %s (does the server use https, or "
+			       "require %s-cert?)",
+			       url, why, option);
+	case HTTP_FAILURE_SERVER_CERTIFICATE:
+		if (s->config.stores.trusted || !option)
+			return err_set(err, E_AUTH, "%s: the certificate is not trusted: %s", url,
+				       why);
+		return err_set(err, E_AUTH,
+			       "%s: the certificate is not trusted: %s (give its CA certificate "
+			       "with %s-ca FILE)",
+			       url, why, option);
+	case HTTP_FAILURE_CLIENT_CERTIFICATE:
+		if (!option)
+			break;
+		return err_set(err, E_USAGE, "%s: %s-cert, %s-key: %s", url, option, option, why);
+	case HTTP_FAILURE_CLOSED:
+		return err_set(err, E_UNREACHABLE,
+			       "%s: connection closed without a response (is that a broker, or a "
+			       "port that requires https?)",
+			       url);
+	case HTTP_FAILURE_OTHER: break;
+	}
+	return err_set(err, E_UNREACHABLE, "%s: %s", url, why);
+}
+
+/* Status 401 or 403. `message` is the service's, or NULL. */
+static int response_denied(const struct http_session *s, const struct http_exchange *x,
+			   const char *message, struct err *err)
+{
+	const char *colon = message ? ": " : "", *detail = message ? message : "";
+
+	if (x->status == 403)
+		return err_set(err, E_AUTH, "%s: not authorized to %s %s (HTTP 403%s%s)", x->url,
+			       x->method, x->path, colon, detail);
+	if (s->config.user || s->config.token)
+		return err_set(err, E_AUTH, "%s: authentication failed (HTTP 401%s%s)", x->url,
+			       colon, detail);
+	return err_set(err, E_AUTH,
+		       "%s: authentication required: give %s-user NAME:PASSWORD (HTTP 401%s%s)",
+		       x->url, s->config.service->option, colon, detail);
+}
+
+static int response_unexpected(const struct http_session *s, const struct http_exchange *x,
+			       struct err *err)
+{
+	const char *kind = "not in the expected JSON format";
+	size_t at = 0;
+
+	while (at < x->response.len && isspace(x->response.data[at]))
+		at++;
+	if (at == x->response.len)
+		kind = "empty";
+	else if (x->response.data[at] == '<')
+		kind = "HTML";
+	return err_set(err, E_MALFORMED,
+		       "%s: the response is %s (HTTP %ld for %s): is this the address of a %s?",
+		       x->url, kind, x->status, x->path, s->config.service->name);
+}
+
+int http_session_parse(const struct http_session *s, const struct http_exchange *x, json_t **out,
+		       struct err *err)
+{
+	json_t *json = NULL;
+	int rc;
+
+	if (x->response.len > 0)
+		json = json_loadb((const char *)x->response.data, x->response.len,
+				  JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+	if (x->status / 100 == 2 && json) {
+		*out = json;
+		return 0;
+	}
+
+	/* The service's own errors look like {"error_code":40401,"message":"..."}. */
+	const json_t *code = json_object_get(json, "error_code");
+	const char *message = code ? json_string_value(json_object_get(json, "message")) : NULL;
+
+	if (x->status == 401 || x->status == 403)
+		rc = response_denied(s, x, message, err);
+	else if (!message)
+		rc = response_unexpected(s, x, err);
+	else
+		rc = err_set(err, x->status == 404 ? E_NOT_FOUND : E_INVALID, "%s: %s (%d)", x->url,
+			     message, (int)json_integer_value(code));
+	json_decref(json);
+	return rc;
+}
+
+/* ---- Requests ----------------------------------------------------------------------------- */
+
+/* A missing library is reported once, and not as the failure of each address. */
+static int session_load(const struct http_session *s, struct err *err)
+{
+	int rc = http_client_load(err);
+
+	return rc < 0 ? err_add(err, rc, "the %s", s->config.service->name) : 0;
+}
+
+/* Sends the request once, to the current address. */
+static int session_attempt(struct http_session *s, struct http_exchange *x, struct err *err)
+{
+	const struct http_config *c = &s->config;
+	char *url = xasprintf("%s%s", s->urls[s->url_next], x->path);
+	const struct http_request request = {
+		.method = x->method,
+		.url = url,
+		.headers = x->headers,
+		.accept = c->service->accept,
+		.content_type = c->service->content_type,
+		.body = x->body,
+		.user = c->user,
+		.token = c->token,
+		.stores = c->stores,
+		.bypasses_proxy = c->is_direct,
+		.follows_redirects = !c->is_direct,
+		.keeps_dot_segments = c->is_direct,
+		.timeout_ms = c->timeout_ms,
+		.connect_timeout_ms =
+			c->is_patient ? c->timeout_ms : MIN(c->timeout_ms, HTTP_CONNECT_MS),
+		.is_interrupted = c->is_interrupted,
+	};
+	struct http_result result;
+	struct err why = {0};
+
+	out_reset(&x->response);
+
+	int rc = http_client_send(&s->client, &request, &x->response, &result, &why);
+
+	free(url);
+	x->url = s->urls[s->url_next];
+	x->status = result.status;
+	s->has_connected =
+		result.failure != HTTP_FAILURE_CONNECT && result.failure != HTTP_FAILURE_RESOLVE;
+	if (rc == E_UNREACHABLE)
+		return session_explain(s, x->url, result.failure, why.text, err);
+	return rc < 0 ? err_set(err, rc, "%s: %s", x->url, why.text) : 0;
+}
+
+static void session_fail_over(struct http_session *s)
+{
+	s->url_next = (s->url_next + 1) % s->url_count;
+}
+
+int http_session_send(struct http_session *s, struct http_exchange *x, struct err *err)
+{
+	int rc = session_load(s, err);
+
+	if (rc < 0)
+		return rc;
+	for (size_t i = 0; i < s->url_count; i++) {
+		rc = session_attempt(s, x, err);
+		if (s->has_connected)
+			break;
+		session_fail_over(s);
+	}
+	return rc;
+}
+
+/* Tries each address until one is available. Otherwise the message lists the failures of all, and
+ * the code is that of the last: E_AGAIN if it is up but unavailable. */
+static int session_round(struct http_session *s, struct http_exchange *x, json_t **out,
+			 struct err *err)
+{
+	struct out failures;
+	int rc = 0;
+
+	out_init(&failures, ERR_TEXT_MAX);
+	for (size_t i = 0; i < s->url_count; i++) {
+		struct err why = {0};
+
+		rc = session_attempt(s, x, &why);
+		if (rc == 0 && x->status < 500 && x->status != 408 && x->status != 429) {
+			out_fini(&failures);
+			return http_session_parse(s, x, out, err);
+		}
+		if (rc == E_INTERRUPTED) {
+			out_fini(&failures);
+			return err_set(err, rc, "%s", why.text);
+		}
+		if (rc == 0)
+			rc = err_set(&why, E_AGAIN, "%s: unavailable (HTTP %ld)", x->url,
+				     x->status);
+		out_printf(&failures, "%s%s", failures.len > 0 ? "; " : "", why.text);
+		session_fail_over(s);
+	}
+	err_set(err, rc, "%.*s", (int)failures.len, (const char *)failures.data);
+	out_fini(&failures);
+	return rc;
+}
+
+static bool session_should_retry(const struct http_config *c, int rc, int64_t round,
+				 int64_t start_ms)
+{
+	if (!c->is_patient)
+		return rc == E_AGAIN && round < ROUNDS;
+	if (rc != E_AGAIN && rc != E_UNREACHABLE && rc != E_TIMEOUT)
+		return false;
+	return round <= c->retry_count || clock_mono_ms() - start_ms < c->retry_ms;
+}
+
+static int session_retry(struct http_session *s, struct http_exchange *x, json_t **out,
+			 struct err *err)
+{
+	const struct http_config *c = &s->config;
+	int64_t start_ms = clock_mono_ms();
+
+	for (int64_t round = 1;; round++) {
+		int64_t backoff_ms = MIN(round * BACKOFF_MS, BACKOFF_MS_MAX);
+		int rc = session_round(s, x, out, err);
+
+		if (!session_should_retry(c, rc, round, start_ms))
+			return rc == E_AGAIN ? E_UNREACHABLE : rc;
+		for (; backoff_ms > 0; backoff_ms -= INTERRUPT_POLL_MS) {
+			nanosleep(&(struct timespec){.tv_nsec = INTERRUPT_POLL_MS * 1000000L},
+				  NULL);
+			if (c->is_interrupted && c->is_interrupted())
+				return err_set(err, E_INTERRUPTED, "%s: interrupted", x->url);
+		}
+	}
+}
+
+int http_session_call(struct http_session *s, const char *method, const char *path,
+		      const json_t *body, json_t **out, struct err *err)
+{
+	struct http_exchange x = {.method = method, .path = path};
+	const char *name = s->config.service->name;
+	char *text;
+	int rc;
+
+	*out = NULL;
+	if (!s->config.is_patient && s->outage_ms && clock_mono_ms() - s->outage_ms < FAIL_FAST_MS)
+		return err_set(err, s->last_error.code, "%s %s", name, s->last_error.text);
+	rc = session_load(s, err);
+	if (rc < 0)
+		return rc;
+
+	text = body ? json_dumps(body, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;
+	x.body = str_of(text);
+	out_init(&x.response, HTTP_BODY_BYTES_MAX);
+	rc = session_retry(s, &x, out, &s->last_error);
+	out_fini(&x.response);
+	free(text);
+
+	s->last_error.code = rc;
+	s->outage_ms = rc == E_UNREACHABLE || rc == E_TIMEOUT ? clock_mono_ms() : 0;
+	return rc < 0 ? err_set(err, rc, "%s %s", name, s->last_error.text) : 0;
+}

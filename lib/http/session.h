@@ -1,0 +1,83 @@
+/* A session with the JSON API of a schema registry or of Kafka Connect, which report errors in the
+ * same form. The service may have several addresses: one that is unreachable or unavailable (5xx)
+ * fails over to the next, and the one that responded last is tried first.
+ *
+ *	rc = http_session_new(&session, &config, &err);
+ *	rc = http_session_call(session, "GET", "/subjects", NULL, &json, &err);
+ *	http_session_free(session);
+ *
+ * Calls block. A session belongs to one thread at a time. */
+#ifndef KAVKA_HTTP_SESSION_H
+#define KAVKA_HTTP_SESSION_H
+
+#include "http/client.h"
+
+#include <jansson.h>
+
+#define HTTP_BODY_BYTES_MAX (16 * 1024 * 1024) /* of a response */
+#define HTTP_CONNECT_MS 5000                   /* at most, to one address */
+
+/* A kind of server, for requests and messages. */
+struct http_service {
+	const char *name, *short_name; /* "schema registry", "registry" */
+	const char *example_url;
+	/* The option of its URL, which with -user, -ca, -cert and -key names the others. NULL:
+	 * there are none, and only http_session_send() is used. */
+	const char *option;
+	const char *accept, *content_type;
+};
+
+struct http_config {
+	const struct http_service *service;
+	bool is_direct;               /* no proxy, no redirect, no path normalization */
+	const char *urls;             /* comma-separated; "http://" is optional */
+	const char *user;             /* NAME:PASSWORD; NULL: as in the URL */
+	const char *token;            /* bearer; NULL: none */
+	struct tls_pem stores;        /* for https */
+	int64_t timeout_ms;           /* of one attempt; 0: no limit */
+	bool (*is_interrupted)(void); /* NULL: a request is never aborted */
+	/* For a daemon, which may lose records with a request: during an outage,
+	 * http_session_call() retries until both `retry_count` and `retry_ms` are reached, and
+	 * HTTP_CONNECT_MS does not apply. Other sessions fail fast for a while after an outage. */
+	bool is_patient;
+	int64_t retry_count, retry_ms;
+};
+
+struct http_session;
+
+/* Borrows only the service. E_USAGE: there is no URL, or an invalid one. */
+MUST_USE int http_session_new(struct http_session **out, const struct http_config *config,
+			      struct err *err);
+void http_session_free(struct http_session *s); /* NULL is fine */
+
+/* Sends an idempotent request, which may arrive twice: registering a schema is one, deleting
+ * "latest" is not. `path` is percent-encoded, and `body` may be NULL. Gives the JSON of a 2xx
+ * response. E_UNREACHABLE, E_TIMEOUT, E_AUTH (401, 403), E_NOT_FOUND (the service's own 404),
+ * E_INVALID (its other errors), E_MALFORMED (the response is not the service's). The message names
+ * the address. */
+MUST_USE int http_session_call(struct http_session *s, const char *method, const char *path,
+			       const json_t *body, json_t **out, struct err *err);
+
+struct http_exchange {
+	const char *method, *path;
+	struct str body;                  /* null: none */
+	const struct http_field *headers; /* as in struct http_request */
+	struct out response;              /* initialized by the caller */
+	long status;
+	const char *url; /* that responded; valid until http_session_free() */
+};
+
+/* For requests that need not be idempotent: fails over only while no address has accepted a
+ * connection. 0 with any status; E_UNREACHABLE, E_TIMEOUT, E_TOO_LARGE, E_INTERRUPTED. */
+MUST_USE int http_session_send(struct http_session *s, struct http_exchange *x, struct err *err);
+/* Gives the JSON of the response to http_session_send(), or fails as http_session_call(). */
+MUST_USE int http_session_parse(const struct http_session *s, const struct http_exchange *x,
+				json_t **out, struct err *err);
+
+/* Reads the stores that `setting` names by their ssl.* keys. Each of the PEM files, which may be
+ * NULL, replaces its store. Errors of tls_export_pem(). */
+MUST_USE int http_stores_read(tls_setting setting, const void *ctx, const char *ca,
+			      const char *cert, const char *key, struct arena *arena,
+			      struct tls_pem *out, struct err *err);
+
+#endif
