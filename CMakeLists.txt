@@ -1,7 +1,7 @@
 # kavka: Apache Kafka rebuilt in C as one multi-call binary. Read top to bottom:
 # options, libraries, lib, broker, kavka, installation, tests.
 cmake_minimum_required(VERSION 3.25)
-project(kavka VERSION 0.1.0 LANGUAGES C
+project(kavka VERSION 0.4.0 LANGUAGES C
 	DESCRIPTION "Apache Kafka's tools and broker as one small binary")
 
 # ---- Options ---------------------------------------------------------------------------------
@@ -141,6 +141,10 @@ target_link_libraries(kavka_cmd PUBLIC kavka_backup kavka_connect kavka_lab kavk
 embed_files(kavka_cmd completion_templates completions)
 embed_files(kavka_cmd lesson_files cmd/lab/lessons)
 embed_files(kavka_cmd web_page cmd/web/page)
+add_custom_target(commit BYPRODUCTS ${CMAKE_BINARY_DIR}/generated/commit.h
+	COMMAND ${CMAKE_COMMAND} -DOUTPUT=${CMAKE_BINARY_DIR}/generated/commit.h
+		-P ${CMAKE_SOURCE_DIR}/cmake/commit.cmake VERBATIM)
+add_dependencies(kavka_cmd commit)
 add_executable(kavka cmd/main.c)
 target_link_libraries(kavka PRIVATE kavka_cmd)
 target_link_options(kavka PRIVATE -static-libgcc)

@@ -10,6 +10,7 @@
 #include "base/say.h"
 #include "base/version.h"
 #include "client/client.h"
+#include "commit.h"
 #include "output/print.h"
 
 #include <errno.h>
@@ -334,7 +335,8 @@ int frame_main(const struct command *const *table, int argc, char **argv)
 	name = argc > 1 ? argv[1] : "help";
 	if (strcmp(name, "--version") == 0 || strcmp(name, "-V") == 0 ||
 	    strcmp(name, "version") == 0) {
-		print_text("kavka %s (speaks Kafka %s)\n", KAVKA_VERSION, KAFKA_VERSION);
+		print_text("kavka %s (speaks Kafka %s) commit %s\n", KAVKA_VERSION, KAFKA_VERSION,
+			   KAVKA_COMMIT);
 		return print_flush() < 0 ? EXIT_FAILED : EXIT_OK;
 	}
 	if (strcmp(name, "-h") == 0 && argc == 2) {

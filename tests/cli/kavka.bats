@@ -131,7 +131,7 @@ assert t["topic"] == sys.argv[2] and [p["partition"] for p in t["partitions"]] =
 	out_has "Usage: kavka storage format"
 	fails 2 "kavka help: there is no command 'tpoics'; did you mean topics? (see kavka help help)" help tpoics
 	run -0 kavka --version
-	[[ "$output" =~ ^kavka\ [0-9.]+\ \(speaks\ Kafka\ [0-9.]+\)$ ]]
+	[[ "$output" =~ ^kavka\ [0-9.]+\ \(speaks\ Kafka\ [0-9.]+\)\ commit\ ([0-9a-f]{8}|unknown)$ ]]
 }
 
 # The command with a terminal before it, and nobody who types.
