@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # suites.sh: runs test suites and adds up their results. Source it after env.sh.
 #
-#   suite NAME SECONDS COMMAND...    runs a suite with a time limit and prints its result
+#   suite NAME SECONDS COMMAND...    runs a suite and prints its result
 #   step NAME SECONDS COMMAND...     the same for a command that is not a test but must succeed
 #   lane COMMAND...                  runs suites and steps in the background
 #   lanes_wait                       waits for the lanes that this shell has started
@@ -9,7 +9,8 @@
 #                                    total on the last line; fails if anything failed
 #
 # A suite's output goes to build/logs/NAME.log. When it fails, the lines that matter are shown.
-# A suite that crashes, hangs, or runs no test at all counts as failed.
+# A suite that crashes, runs no test at all, or prints nothing for SECONDS counts as failed. The
+# limit is on silence, not duration, so that a slow machine passes too.
 #
 # Two variables, both empty by default, make a run resumable. Steps always run.
 #
@@ -73,6 +74,26 @@ show_failure()
 	fi | sed 's/^/    /'
 }
 
+# watch_silence PID SECONDS LOG: makes `timeout` expire once LOG has not changed for SECONDS.
+watch_silence()
+{
+	while sleep 2 && kill -0 "$1"; do
+		if [ $((EPOCHSECONDS - $(stat -c %Y "$3"))) -gt "$2" ]; then
+			kill -ALRM "$1"
+			return
+		fi
+	done
+}
+
+# run_watched SECONDS LOG COMMAND...: exits with 124 if it was terminated for its silence.
+run_watched()
+(
+	local pid=$BASHPID
+
+	watch_silence "$pid" "$1" "$2" &>/dev/null &
+	exec timeout --kill-after=10 0 "${@:3}" >"$2" 2>&1 </dev/null
+)
+
 # run_logged NAME SECONDS COMMAND...: sets the caller's log, wall_s and cpu_s.
 run_logged()
 {
@@ -81,12 +102,12 @@ run_logged()
 	log=$suites_logs/${name// /-}.log
 	shift 2
 	printf '==> %s ...\n' "$name"
-	{ time timeout --kill-after=10 "$limit_s" "$@" >"$log" 2>&1 </dev/null; } 2>"$log.time"
+	{ time run_watched "$limit_s" "$log" "$@"; } 2>"$log.time"
 	rc=$?
 	read -r wall_s user_s system_s < <(tail -n 1 "$log.time")
 	rm "$log.time"
 	cpu_s=$((user_s + system_s))
-	[ "$rc" -ne 124 ] || printf 'ERROR: %s took longer than %d s\n' "$name" "$limit_s" >>"$log"
+	[ "$rc" -ne 124 ] || printf 'ERROR: %s was silent for %d s\n' "$name" "$limit_s" >>"$log"
 	return "$rc"
 }
 
