@@ -45,30 +45,6 @@ int journal_backoff(struct journal *s, unsigned attempt, struct err *err)
 	return err_set(err, E_INTERRUPTED, "the registry is shutting down");
 }
 
-int journal_open(struct journal *s, struct client *client, const char *topic, struct err *err)
-{
-	struct position start = {str_of(topic), .offset = OFFSET_BEGINNING, .leader_epoch = -1};
-	/* Whole batches, whatever max.poll.records says: no producer id guards an offset inside. */
-	struct consumer_options options = {.records_max = SIZE_MAX};
-	int rc = openssl_load(err);
-
-	*s = (struct journal){.client = client, .topic = str_of(topic)};
-	state_init(&s->state);
-	if (rc == 0)
-		rc = journal_topic_prepare(s, err);
-	if (rc == 0)
-		rc = consumer_new(&s->consumer, client, &options, err);
-	if (rc == 0)
-		rc = consumer_assign(s->consumer, &start, 1, err);
-	return rc < 0 ? rc : journal_sync(s, err);
-}
-
-void journal_close(struct journal *s)
-{
-	consumer_free(s->consumer);
-	state_fini(&s->state);
-}
-
 /* ---- Reading ------------------------------------------------------------------------------ */
 
 static void journal_apply(struct journal *s, const struct record *r)
@@ -103,71 +79,86 @@ static int journal_check_identity(struct journal *s, int64_t next_offset, struct
 	return s->fatal.code;
 }
 
-/* Applies the next batch, if one arrives within the timeout. */
-static int journal_poll(struct journal *s, int64_t timeout_ms, struct err *err)
+/* A replay never splits a batch, which matters: no producer id guards an offset inside one. */
+static int journal_apply_batch(void *ctx, const struct record *records, size_t count,
+			       struct err *err)
 {
-	struct consumer_batch batch = {0};
-	int rc = consumer_poll(s->consumer, timeout_ms, &batch, err);
-	int64_t position;
+	struct journal *s = ctx;
+	int rc = journal_check_identity(s, records[0].offset, err);
 
-	s->is_interrupted |= rc == E_INTERRUPTED;
 	if (rc < 0)
 		return rc;
-	if (rc == 0)
-		batch.count = 0;
-	rc = journal_check_identity(s, batch.count ? batch.records[0].offset : s->end_offset, err);
-	for (size_t i = 0; rc == 0 && i < batch.count; i++)
-		journal_apply(s, &batch.records[i]);
-	position = consumer_position(s->consumer, s->topic, 0);
-	s->end_offset = MAX(s->end_offset, position);
+	for (size_t i = 0; i < count; i++)
+		journal_apply(s, &records[i]);
+	s->end_offset = records[count - 1].offset + 1;
+	return 0;
+}
+
+/* Follows each use of the replay, whose result is `rc`. */
+static int journal_end_read(struct journal *s, int rc, struct err *err)
+{
+	/* The position also passes offsets without records. */
+	s->end_offset = MAX(s->end_offset, replay_position(&s->replay, 0));
+	s->is_interrupted |= rc == E_INTERRUPTED;
+	if (journal_check_identity(s, s->end_offset, err) < 0)
+		return s->fatal.code;
 	return rc;
+}
+
+int journal_open(struct journal *s, struct client *client, const char *topic, struct err *err)
+{
+	const struct replay_options options = {.topic = str_of(topic),
+					       .partition_count = 1,
+					       .apply = journal_apply_batch,
+					       .ctx = s};
+	int rc = openssl_load(err);
+
+	*s = (struct journal){.client = client, .topic = options.topic};
+	state_init(&s->state);
+	if (rc == 0)
+		rc = journal_topic_prepare(s, err);
+	if (rc == 0)
+		rc = replay_open(&s->replay, client, &options, err);
+	return rc < 0 ? rc : journal_sync(s, err);
+}
+
+void journal_close(struct journal *s)
+{
+	replay_close(&s->replay);
+	state_fini(&s->state);
 }
 
 void journal_follow(struct journal *s)
 {
 	struct err ignored = {0};
-	int64_t offset;
 
-	do
-		offset = s->end_offset;
-	while (journal_poll(s, 0, &ignored) == 0 && s->end_offset > offset);
+	journal_end_read(s, replay_drain(&s->replay, &ignored), &ignored);
 }
 
-/* The timeout applies to each stretch without progress, so that a topic of any size loads. */
-static int journal_read_until(struct journal *s, int64_t end_offset, struct err *err)
+static int journal_catch_up(struct journal *s, struct err *err)
 {
-	int64_t deadline_ms = journal_deadline_ms(s);
-	int rc = journal_check_identity(s, s->end_offset, err);
+	int64_t stall_ms =
+		client_config_int(client_config_of(s->client), CC_DEFAULT_API_TIMEOUT_MS);
 
-	while (rc == 0 && s->end_offset < end_offset) {
-		int64_t left_ms = deadline_ms - clock_mono_ms(), offset = s->end_offset;
+	if (s->is_interrupted)
+		return err_set(err, E_INTERRUPTED, "the registry is shutting down");
 
-		if (left_ms <= 0)
-			return err_set(err, E_TIMEOUT, "timed out reading %.*s", STR(s->topic));
-		rc = journal_poll(s, left_ms, err);
-		if (s->end_offset > offset)
-			deadline_ms = journal_deadline_ms(s);
-	}
-	return rc;
+	int rc = journal_end_read(s, replay_catch_up(&s->replay, stall_ms, err), err);
+
+	if (rc < 0)
+		return rc;
+	if (s->replay.ends[0].offset < s->read_end_offset)
+		return err_set(err, E_OFFSET_RANGE, "%.*s ends before what was read from it",
+			       STR(s->topic));
+	s->read_end_offset = s->replay.ends[0].offset;
+	return 0;
 }
 
 int journal_sync(struct journal *s, struct err *err)
 {
-	struct position end = {s->topic, .offset = OFFSET_END, .leader_epoch = -1};
-	int rc = s->is_interrupted ? err_set(err, E_INTERRUPTED, "the registry is shutting down")
-				   : admin_offsets(s->client, &end, 1, false, NULL, err);
+	int rc = journal_catch_up(s, err);
 
-	if (rc == 0 && end.error)
-		rc = admin_error(err, end.error, STR_NULL, "reading %.*s", STR(s->topic));
-	if (rc == 0)
-		rc = journal_read_until(s, end.offset, err);
-	if (rc == 0 && end.offset < s->read_end_offset)
-		rc = err_set(err, E_OFFSET_RANGE, "%.*s ends before what was read from it",
-			     STR(s->topic));
-	if (rc == 0)
-		s->read_end_offset = end.offset;
 	s->is_failing = rc < 0;
-	s->is_interrupted |= rc == E_INTERRUPTED;
 	return rc;
 }
 

@@ -21,7 +21,7 @@
 #ifndef KAVKA_REGISTRY_JOURNAL_H
 #define KAVKA_REGISTRY_JOURNAL_H
 
-#include "client/consumer.h"
+#include "client/replay.h"
 #include "registry/state.h"
 
 struct journal {
@@ -31,7 +31,7 @@ struct journal {
 	struct err fatal;    /* code 0: none; else `state` no longer matches the topic */
 
 	struct client *client;
-	struct consumer *consumer;
+	struct replay replay;
 	struct str topic;
 	struct uuid topic_id;
 	int64_t end_offset;      /* of what has been applied */

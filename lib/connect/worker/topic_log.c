@@ -4,20 +4,17 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "client/admin.h"
+#include "client/replay.h"
 #include "connect/worker/config.h"
 
-/* A poll does not return when only a position has become known. */
-#define POSITION_CHECK_MS 100
+#define RETRY_BACKOFF_MS 100
 
 struct topic_log {
 	struct topic_log_options options;
 	struct str topic;
 	bool is_transactional;
 
-	struct consumer *consumer;
-	struct position *ends; /* one for each partition */
-	size_t partition_count;
-	uint64_t applied_bytes; /* the consumer's fetch_bytes when it last had nothing left */
+	struct replay replay;
 
 	struct producer *producer; /* NULL while a transactional log is not claimed */
 	bool has_loss;
@@ -57,21 +54,33 @@ static int log_await_metadata(const struct topic_log *log, struct client *client
 	return topic->partition_count;
 }
 
+static struct str str_of_slice(struct slice slice)
+{
+	return (struct str){(const char *)slice.data, slice.len};
+}
+
+static int log_apply(void *ctx, const struct record *records, size_t count, struct err *err UNUSED)
+{
+	const struct topic_log *log = ctx;
+
+	for (size_t i = 0; i < count; i++) {
+		const struct topic_log_entry entry = {str_of_slice(records[i].key),
+						      str_of_slice(records[i].value)};
+
+		log->options.apply(log->options.ctx, &entry, records[i].offset);
+	}
+	return 0;
+}
+
 static int log_start_reading(struct topic_log *log, struct err *err)
 {
+	struct replay_options options = {.topic = log->topic, .apply = log_apply, .ctx = log};
 	int rc = log_await_metadata(log, log->options.reader, err);
 
 	if (rc < 0)
 		return rc;
-	log->partition_count = (size_t)rc;
-	log->ends = xcalloc(log->partition_count, sizeof(*log->ends));
-	for (size_t i = 0; i < log->partition_count; i++)
-		log->ends[i] = (struct position){.topic = log->topic,
-						 .partition = (int32_t)i,
-						 .offset = OFFSET_BEGINNING,
-						 .leader_epoch = -1};
-	rc = consumer_new(&log->consumer, log->options.reader, NULL, err);
-	return rc < 0 ? rc : consumer_assign(log->consumer, log->ends, log->partition_count, err);
+	options.partition_count = (size_t)rc;
+	return replay_open(&log->replay, log->options.reader, &options, err);
 }
 
 static void log_delivered(void *ctx, const struct producer_report *report)
@@ -136,93 +145,26 @@ void topic_log_close(struct topic_log *log)
 {
 	if (!log)
 		return;
-	consumer_free(log->consumer);
+	replay_close(&log->replay);
 	producer_free(log->producer);
 	if (log->options.reader)
 		client_unwant_topic(log->options.reader, log->topic);
 	if (log->options.writer)
 		client_unwant_topic(log->options.writer, log->topic);
 	free((void *)log->topic.data);
-	free(log->ends);
 	free(log);
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
-static struct str str_of_slice(struct slice slice)
-{
-	return (struct str){(const char *)slice.data, slice.len};
-}
-
-/* 1 if it has made progress, else 0. */
-static int log_poll(struct topic_log *log, int64_t timeout_ms, struct err *err)
-{
-	uint64_t fetch_bytes = consumer_stats(log->consumer)->fetch_bytes;
-	struct consumer_batch batch;
-	int64_t before = 0, after = 0;
-
-	for (size_t i = 0; i < log->partition_count; i++)
-		before += consumer_position(log->consumer, log->topic, (int32_t)i);
-
-	int rc = consumer_poll(log->consumer, timeout_ms, &batch, err);
-
-	for (size_t i = 0; rc > 0 && i < batch.count; i++) {
-		const struct record *record = &batch.records[i];
-		const struct topic_log_entry entry = {str_of_slice(record->key),
-						      str_of_slice(record->value)};
-
-		log->options.apply(log->options.ctx, &entry, record->offset);
-	}
-	if (rc != 0)
-		return rc;
-	/* A poll also returns nothing after it has passed a transaction marker. */
-	for (size_t i = 0; i < log->partition_count; i++)
-		after += consumer_position(log->consumer, log->topic, (int32_t)i);
-	if (after != before)
-		return 1;
-	log->applied_bytes = fetch_bytes;
-	return 0;
-}
-
 bool topic_log_is_readable(const struct topic_log *log)
 {
-	return consumer_stats(log->consumer)->fetch_bytes != log->applied_bytes;
+	return replay_is_readable(&log->replay);
 }
 
 int topic_log_read(struct topic_log *log, struct err *err)
 {
-	int rc;
-
-	do
-		rc = log_poll(log, 0, err);
-	while (rc > 0);
-	return rc;
-}
-
-/* High watermarks, not last stable offsets: an open transaction must not hide what was committed
- * behind it. */
-static int log_find_ends(struct topic_log *log, struct err *err)
-{
-	for (size_t i = 0; i < log->partition_count; i++)
-		log->ends[i].offset = OFFSET_END;
-
-	int rc = admin_offsets(log->options.reader, log->ends, log->partition_count, false, NULL,
-			       err);
-
-	for (size_t i = 0; rc == 0 && i < log->partition_count; i++)
-		if (log->ends[i].error)
-			rc = admin_error(err, log->ends[i].error, STR_NULL, "the end of %s-%zu",
-					 log->topic.data, i);
-	return rc;
-}
-
-static bool log_is_at_ends(const struct topic_log *log)
-{
-	for (size_t i = 0; i < log->partition_count; i++)
-		if (log->ends[i].offset > 0 &&
-		    consumer_position(log->consumer, log->topic, (int32_t)i) < log->ends[i].offset)
-			return false;
-	return true;
+	return replay_drain(&log->replay, err);
 }
 
 /* Ends the waits of a client at a deadline, whatever their own timeouts are. */
@@ -265,20 +207,17 @@ int topic_log_read_to_end(struct topic_log *log, int64_t timeout_ms, struct err 
 {
 	struct log_deadline deadline;
 	struct err why = {0};
-	bool has_ends = false;
-	int rc = 0;
+	int rc;
 
 	deadline_start(&deadline, log->options.reader, timeout_ms);
-	while (rc >= 0 && !(has_ends && log_is_at_ends(log))) {
-		rc = has_ends ? log_poll(log, POSITION_CHECK_MS, &why) : log_find_ends(log, &why);
-		has_ends |= rc >= 0;
-		if (worker_error_is_transient(rc, &why)) {
-			say_warn("Reading topic '%s': %s; retrying", log->topic.data,
-				 err_message(&why));
-			rc = client_sleep(deadline.client, POSITION_CHECK_MS);
-		}
-	}
-	rc = deadline_stop(&deadline, MIN(rc, 0));
+	do {
+		rc = replay_catch_up(&log->replay, -1, &why);
+		if (!worker_error_is_transient(rc, &why))
+			break;
+		say_warn("Reading topic '%s': %s; retrying", log->topic.data, err_message(&why));
+		rc = client_sleep(deadline.client, RETRY_BACKOFF_MS);
+	} while (rc == 0);
+	rc = deadline_stop(&deadline, rc);
 	if (rc == E_TIMEOUT || rc == E_INTERRUPTED)
 		return err_sys(err, rc, "reading topic '%s' to its end", log->topic.data);
 	if (rc < 0 && err)
