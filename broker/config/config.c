@@ -94,7 +94,7 @@ void config_layer_set(struct config *c, int layer, struct str name, struct str t
 	const char *copy = NULL;
 
 	if (!str_is_null(text)) {
-		text = def ? config_value_normal(def, text, &c->arena) : text;
+		text = def ? config_def_normalize(def, text, &c->arena) : text;
 		copy = arena_strndup(&c->arena, text.data, text.len);
 	}
 	if (def && str_is(name, def->name))
@@ -135,20 +135,20 @@ static void config_value_of(struct config *c, int key, const char *text, enum co
 {
 	size_t count;
 	const struct config_def *def = &config_defs(CONFIG_RESOURCE_BROKER, &count)[key];
-	struct config_def loose = *def;
+	struct config_value *value = &c->values[key];
 	struct err err;
+	int rc = 0;
 
-	if (text) {
-		/* Defaults need not be valid ("controller.quorum.voters" may not be empty if set).
-		 */
-		if (source == CONFIG_SOURCE_DEFAULT)
-			loose.valid = (struct config_valid){.kind = CONFIG_VALID_ANY};
-		if (config_value_parse(&c->values[key], &loose, str_of(text), &c->arena, &err) < 0)
-			check_failed(err.text, __FILE__, __LINE__, def->name);
-	} else {
-		c->values[key] = (struct config_value){0};
-	}
-	c->values[key].source = source;
+	/* Defaults need not be valid ("controller.quorum.voters" may not be empty if set). */
+	if (!text)
+		memset(value, 0, sizeof(*value));
+	else if (source == CONFIG_SOURCE_DEFAULT)
+		rc = config_def_parse_type(value, def, str_of(text), &c->arena, &err);
+	else
+		rc = config_def_parse(value, def, str_of(text), &c->arena, &err);
+	if (rc < 0)
+		check_failed(err.text, __FILE__, __LINE__, def->name);
+	c->sources[key] = source;
 }
 
 /* The text of the first member of a family that is set in `texts`, in the head's unit. */
@@ -451,7 +451,7 @@ bool config_is_null(const struct config *c, enum config_key key)
 enum config_source config_source_of(const struct config *c, enum config_key key)
 {
 	assert(key < CONFIG_COUNT);
-	return c->values[key].source;
+	return c->sources[key];
 }
 
 const char *config_text(const struct config *c, const char *name)

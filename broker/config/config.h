@@ -22,6 +22,7 @@
 
 #include "base/arena.h"
 #include "base/buf.h"
+#include "base/config_def.h"
 #include "base/err.h"
 #include "wire/config_resource.h"
 
@@ -29,7 +30,11 @@
 
 /* ---- The table ---- */
 
-enum config_importance { CONFIG_HIGH, CONFIG_MEDIUM, CONFIG_LOW };
+/* A row is a `struct config_def` (base/config_def.h), with these values in the owner's fields:
+ *
+ *	scope		enum config_scope, of a broker config
+ *	synonyms	of a topic or group config: the broker configs that give its default, of
+ *			which the first one that is set wins; ends with -1 */
 
 /* When a broker config may change. */
 enum config_scope {
@@ -38,47 +43,10 @@ enum config_scope {
 	CONFIG_CLUSTER_WIDE,	/* dynamically, for one broker or as the cluster's default */
 };
 
-enum config_flag {
-	CONFIG_INTERNAL = 1,	/* not described unless set */
-	CONFIG_INERT = 2,	/* accepted, but has no effect in kavka */
-	CONFIG_REQUIRED = 4,	/* no default */
-	CONFIG_DYNAMIC_ONLY = 8, /* not legal in a properties file */
-	CONFIG_AT_START = 16,	/* Kafka takes it at run time, too; here a restart is needed */
-};
-
-enum config_valid_kind {
-	CONFIG_VALID_ANY,
-	CONFIG_VALID_RANGE,		/* integers, min .. max */
-	CONFIG_VALID_RANGE_OR,		/* the same, or `other` */
-	CONFIG_VALID_DOUBLE,		/* min_double .. max_double */
-	CONFIG_VALID_ONE_OF,		/* words of `choices`, "a|b|c"; for a list: each element */
-	CONFIG_VALID_ONE_OF_ANY_CASE,
-	CONFIG_VALID_NOT_EMPTY,		/* string */
-	CONFIG_VALID_NOT_NULL,		/* string */
-	CONFIG_VALID_HOST_PORTS,	/* list; checked where it is used, config_listeners.c */
-	CONFIG_VALID_THROTTLED_REPLICAS, /* "*" or partition:broker,... */
-	CONFIG_VALID_OFFSET_RESET,	/* latest, earliest, by_duration:PnDTnHnMn.nS */
-};
-
-struct config_valid {
-	enum config_valid_kind kind;
-	int64_t min, max, other;
-	double min_double, max_double;
-	const char *choices;
-};
-
-struct config_def {
-	const char *name;
-	enum config_type type;
-	const char *default_text;	/* NULL: null (or CONFIG_REQUIRED) */
-	struct config_valid valid;
-	enum config_importance importance;
-	enum config_scope scope;	/* broker configs */
-	unsigned flags;			/* enum config_flag */
-	const char *doc;		/* one sentence */
-	/* Topic and group configs: the broker configs that give the default, first set one wins;
-	 * ends with -1. Broker configs: the family, head first, if it has one. */
-	const int *synonyms;
+/* In addition to enum config_flag. */
+enum config_broker_flag {
+	CONFIG_DYNAMIC_ONLY = CONFIG_OWNER_FLAG,	/* not legal in a properties file */
+	CONFIG_AT_START = CONFIG_OWNER_FLAG << 1,	/* dynamic in Kafka, but needs a restart */
 };
 
 /* Broker configs: CONFIG_LOG_SEGMENT_BYTES for "log.segment.bytes". */
@@ -117,11 +85,6 @@ const struct config_def *config_defs(enum config_resource resource, size_t *coun
 const struct config_def *config_def_find(enum config_resource resource, struct str name);
 /* Whether a broker reads this name although no row defines it: super.users, listener.name.*. */
 bool config_has_known_prefix(const char *name);
-bool config_def_is_sensitive(const struct config_def *def);
-/* The valid values in words, as Kafka prints them: "[1048576,...]", "" if any. */
-const char *config_valid_text(const struct config_def *def, struct arena *arena);
-/* "int", "boolean", ... */
-const char *config_type_name(enum config_type type);
 
 /* ---- Checking and changing values (AlterConfigs, CreateTopics) ---- */
 

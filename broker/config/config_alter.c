@@ -13,8 +13,8 @@ static const char *of_list(const struct config_def *def, struct str text, struct
 	struct config_def loose = *def;
 
 	/* What is there, and what is taken away, need not be valid: the result is checked later. */
-	loose.valid = (struct config_valid){.kind = CONFIG_VALID_ANY};
-	return config_value_parse(out, &loose, text, arena, err) < 0 ? NULL : out->text;
+	loose.valid = (struct config_valid){.kind = CONFIG_VALID_ANY, .is_distinct = true};
+	return config_def_parse(out, &loose, text, arena, err) < 0 ? NULL : out->text;
 }
 
 /* `value` added to `current` without what is there, or taken from it. */
@@ -125,7 +125,7 @@ static int new_value(struct arena *arena, enum config_resource resource,
 		rc = edit_list(arena, def, old, change->value, append, out, err);
 	}
 	if (rc == 0 && def)
-		*out = config_value_normal(def, *out, arena);
+		*out = config_def_normalize(def, *out, arena);
 	return rc;
 }
 

@@ -43,7 +43,7 @@ static int check_one(const struct config_def *def, struct str text, struct arena
 		     struct err *err)
 {
 	struct config_value value;
-	int rc = config_value_parse(&value, def, text, arena, err);
+	int rc = config_def_parse(&value, def, text, arena, err);
 
 	if (rc < 0)
 		return rc;

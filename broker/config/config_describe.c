@@ -96,7 +96,7 @@ static struct config_description describe_row(const struct config *c, struct are
 	if (def->synonyms && config_str(c, (enum config_key)def->synonyms[0]))
 		value = str_of(config_str(c, (enum config_key)def->synonyms[0]));
 	if (override) {
-		value = config_value_normal(def, override->value, arena);
+		value = config_def_normalize(def, override->value, arena);
 		synonym_add(&d, def->name, NULL, override_source(resource))->value =
 			str_dup(arena, value);
 	}
@@ -274,7 +274,7 @@ size_t config_describe_cluster(const struct config *c, struct arena *arena,
 		struct str name = str_dup(arena, entries[i].name), value = entries[i].value;
 
 		if (def)
-			value = config_value_normal(def, value, arena);
+			value = config_def_normalize(def, value, arena);
 		all[i] = describe_extra(arena, name.data, str_dup(arena, value).data,
 					CONFIG_SOURCE_DYNAMIC_DEFAULT_BROKER);
 		all[i].read_only = !def || def->scope == CONFIG_READ_ONLY;

@@ -176,7 +176,7 @@ static int check_one(const struct config *c, const struct config_def *def, struc
 		     struct arena *arena, struct err *err)
 {
 	struct config_value value;
-	int rc = config_value_parse(&value, def, text, arena, err);
+	int rc = config_def_parse(&value, def, text, arena, err);
 
 	if (rc < 0)
 		return rc;

@@ -7,27 +7,9 @@
 
 #include <stdatomic.h>
 
-/* One parsed value. */
-struct config_value {
-	const char *text;	/* as given, trimmed; NULL: null */
-	enum config_source source;
-	union {
-		int64_t i64;
-		double number;
-		bool boolean;
-		struct {
-			const char *const *items;
-			size_t count;
-		} list;
-	};
-};
-
-/* Parses `text` as the row says and checks it; lists go to `arena`. E_INVALID with Kafka's text. */
-MUST_USE int config_value_parse(struct config_value *out, const struct config_def *def,
-				struct str text, struct arena *arena, struct err *err);
-
-/* The value as Kafka prints it: "true", "1000", "delete,compact"; as it is if it is not valid. */
-struct str config_value_normal(const struct config_def *def, struct str text, struct arena *arena);
+/* config_validators.c: for the table's column of valid values. */
+extern const struct config_validator config_gzip_level, config_host_ports, config_not_null;
+extern const struct config_validator config_offset_reset, config_throttled_replicas;
 
 /* What one layer sets: known names by key, others by name. Texts are in the config's arena, each
  * in its normal form. */
@@ -48,6 +30,7 @@ struct config {
 	struct arena arena;
 	struct config_layer layers[CONFIG_LAYERS];
 	struct config_value values[CONFIG_COUNT];
+	enum config_source sources[CONFIG_COUNT];
 	bool has_file;
 	struct listener *listeners, *advertised, *advertised_controllers;
 	size_t listener_count, advertised_count, advertised_controller_count;

@@ -133,7 +133,7 @@ static const char *config_load_setting(const void *ctx, const char *name)
 static int config_check_prop(const struct config_def *def, const char *name, const char *value,
 			     struct arena *arena, struct err *err)
 {
-	const char *valid = config_valid_text(def, arena);
+	const char *valid = config_def_valid_text(def, arena);
 	int rc = config_check(CONFIG_RESOURCE_BROKER, str_of(name), str_of(value), err);
 
 	if (rc < 0 && *valid && err)

@@ -4,25 +4,23 @@
 */
 #include "config_int.h"
 
-#include <float.h>
 #include <pthread.h>
-#include <stdio.h>
 #include <stdlib.h>
 
-#define ANY {.kind = CONFIG_VALID_ANY}
-#define AT_LEAST(low) {.kind = CONFIG_VALID_RANGE, .min = (low), .max = INT64_MAX}
-#define RANGE(low, high) {.kind = CONFIG_VALID_RANGE, .min = (low), .max = (high)}
-#define RANGE_OR(low, high, also) \
-	{.kind = CONFIG_VALID_RANGE_OR, .min = (low), .max = (high), .other = (also)}
-#define DOUBLE_RANGE(low, high) \
-	{.kind = CONFIG_VALID_DOUBLE, .min_double = (low), .max_double = (high)}
-#define ONE_OF(words) {.kind = CONFIG_VALID_ONE_OF, .choices = (words)}
-#define ONE_OF_ANY_CASE(words) {.kind = CONFIG_VALID_ONE_OF_ANY_CASE, .choices = (words)}
-#define NOT_EMPTY {.kind = CONFIG_VALID_NOT_EMPTY}
-#define NOT_NULL {.kind = CONFIG_VALID_NOT_NULL}
-#define HOST_PORTS {.kind = CONFIG_VALID_HOST_PORTS}
-#define THROTTLED_REPLICAS {.kind = CONFIG_VALID_THROTTLED_REPLICAS}
-#define OFFSET_RESET {.kind = CONFIG_VALID_OFFSET_RESET}
+/* Words of the column of valid values. Lists are sets, apart from those of throttled replicas. */
+#define ANY {.kind = CONFIG_VALID_ANY, .is_distinct = true}
+#define AT_LEAST CONFIG_AT_LEAST
+#define RANGE CONFIG_RANGE
+#define DOUBLE_RANGE CONFIG_DOUBLE_RANGE
+#define ONE_OF(words) {.kind = CONFIG_VALID_ONE_OF, .choices = (words), .is_distinct = true}
+#define ONE_OF_ANY_CASE CONFIG_ONE_OF_ANY_CASE
+#define NOT_EMPTY CONFIG_NOT_EMPTY
+#define NOT_NULL {.kind = CONFIG_VALID_CUSTOM, .custom = &config_not_null}
+#define GZIP_LEVEL {.kind = CONFIG_VALID_CUSTOM, .custom = &config_gzip_level}
+#define HOST_PORTS {.kind = CONFIG_VALID_CUSTOM, .custom = &config_host_ports, .is_distinct = true}
+#define THROTTLED_REPLICAS {.kind = CONFIG_VALID_CUSTOM, .custom = &config_throttled_replicas}
+#define OFFSET_RESET {.kind = CONFIG_VALID_CUSTOM, .custom = &config_offset_reset}
+
 #define NONE NULL
 #define BY(...) ((const int[]){__VA_ARGS__, -1})
 
@@ -144,73 +142,4 @@ const struct config_def *config_def_find(enum config_resource resource, struct s
 		def = config_def_named(resource, (struct str){name.data + pos, name.len - pos});
 	}
 	return def;
-}
-
-bool config_def_is_sensitive(const struct config_def *def)
-{
-	return !def || def->type == CONFIG_TYPE_PASSWORD || def->type == CONFIG_TYPE_UNKNOWN;
-}
-
-const char *config_type_name(enum config_type type)
-{
-	static const char *const names[] = {"unknown", "boolean", "string", "int",   "short",
-					    "long",    "double",  "list",   "class", "password"};
-
-	return (size_t)type < ARRAY_LEN(names) ? names[type] : names[0];
-}
-
-/* "a|b" as "[a, b]". */
-static const char *config_choices_text(const char *choices, struct arena *arena)
-{
-	struct out o;
-	const char *text;
-
-	out_init(&o, 64 * 1024);
-	out_byte(&o, '[');
-	for (const char *p = choices; *p; p++) {
-		if (*p == '|')
-			out_text(&o, ", ");
-		else
-			out_byte(&o, (uint8_t)*p);
-	}
-	out_byte(&o, ']');
-	text = arena_strndup(arena, (const char *)o.data, o.len);
-	out_fini(&o);
-	return text;
-}
-
-const char *config_valid_text(const struct config_def *def, struct arena *arena)
-{
-	const struct config_valid *valid = &def->valid;
-	const char *text;
-
-	switch (valid->kind) {
-	case CONFIG_VALID_ANY: return "";
-	case CONFIG_VALID_RANGE:
-	case CONFIG_VALID_RANGE_OR:
-		if (valid->max == INT64_MAX)
-			text = arena_printf(arena, "[%lld,...]", (long long)valid->min);
-		else
-			text = arena_printf(arena, "[%lld,...,%lld]", (long long)valid->min,
-					    (long long)valid->max);
-		if (valid->kind == CONFIG_VALID_RANGE_OR)
-			text = arena_printf(arena, "%s or %lld", text, (long long)valid->other);
-		return text;
-	case CONFIG_VALID_DOUBLE:
-		if (valid->max_double == DBL_MAX)
-			return arena_printf(arena, "[%g,...]", valid->min_double);
-		return arena_printf(arena, "[%g,...,%g]", valid->min_double, valid->max_double);
-	case CONFIG_VALID_ONE_OF: return config_choices_text(valid->choices, arena);
-	case CONFIG_VALID_ONE_OF_ANY_CASE:
-		return arena_printf(arena, "(case insensitive) %s",
-				    config_choices_text(valid->choices, arena));
-	case CONFIG_VALID_NOT_EMPTY: return "non-empty string";
-	case CONFIG_VALID_NOT_NULL: return "non-null string";
-	case CONFIG_VALID_HOST_PORTS: return "non-empty list";
-	case CONFIG_VALID_THROTTLED_REPLICAS:
-		return "[partitionId]:[brokerId],[partitionId]:[brokerId],...";
-	case CONFIG_VALID_OFFSET_RESET:
-		return "[latest, earliest, by_duration:PnDTnHnMn.nS]";
-	}
-	return "";
 }

@@ -50,21 +50,19 @@ static struct config_value effective_value(const struct config *c, enum config_r
 {
 	size_t def_count;
 	const struct config_def *def = &config_defs(resource, &def_count)[key];
-	struct config_def loose = *def;
 	struct str text = effective_text(c, overrides, count, def);
 	struct config_value value = {0};
 	struct err err;
 
 	if (str_is_null(text))
 		return value;
-	if (config_value_parse(&value, def, text, arena, &err) == 0)
+	if (config_def_parse(&value, def, text, arena, &err) == 0)
 		return value;
 	if (!str_is_null(override_of(overrides, count, def->name)))
 		say_error("config ignored: %s", err.text);
 	/* The broker's own range may be wider than the topic's: its value holds as it is. */
-	loose.valid = (struct config_valid){.kind = CONFIG_VALID_ANY};
 	if (!default_of(c, def) ||
-	    config_value_parse(&value, &loose, str_of(default_of(c, def)), arena, &err) < 0)
+	    config_def_parse_type(&value, def, str_of(default_of(c, def)), arena, &err) < 0)
 		return (struct config_value){0};
 	return value;
 }

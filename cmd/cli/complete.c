@@ -178,7 +178,7 @@ static void complete_configs(struct completion *c)
 static void complete_client_configs(struct completion *c)
 {
 	for (int i = 0; i < CC_COUNT; i++)
-		if (client_config_rows[i].effect == EFFECT_FULL)
+		if (!(client_config_rows[i].flags & CONFIG_INERT))
 			complete_key(c, client_config_rows[i].name, client_config_rows[i].doc);
 }
 

@@ -256,7 +256,7 @@ static void check_client_key(const struct run *run, const char *key,
 	else if (misplaced && misplaced->needs != REGISTRY)
 		say_warn("%s has no effect here: give it with --%s-property", key,
 			 is_producer ? "reader" : "formatter");
-	else if (index >= 0 && !(client_config_rows[index].roles & (role | CLIENT_ADMIN)))
+	else if (index >= 0 && !client_config_applies(index, role))
 		say_warn("%s has no effect: it is a config of the %s", key,
 			 is_producer ? "consumer" : "producer");
 	else if (index == CC_COMPRESSION_TYPE && run->is_apache)

@@ -154,24 +154,11 @@ void man_write_pages(struct out *out)
 
 static void man_config(struct out *out, const struct config_def *def, struct arena *a)
 {
-	const char *valid = config_valid_text(def, a);
-
 	out_printf(out, ".It Ic %s\n", def->name);
-	man_text(out, def->doc);
-	out_text(out, "\nType: ");
-	man_text(out, config_type_name(def->type));
-	if (def->flags & CONFIG_REQUIRED) {
-		out_text(out, "; required");
-	} else {
-		out_text(out, "; default: ");
-		man_text(out, !def->default_text ? "null"
-			 : *def->default_text ? def->default_text : "empty");
-	}
-	if (valid && *valid) {
-		out_text(out, "; valid: ");
-		man_text(out, valid);
-	}
-	out_text(out, ".\n");
+	man_sentences(out, def->doc);
+	out_byte(out, '\n');
+	man_text(out, config_def_summary(def, a));
+	out_byte(out, '\n');
 	if (def->flags & CONFIG_INERT)
 		out_text(out, "It is accepted, but has no effect.\n");
 }

@@ -47,11 +47,22 @@ static const struct opt show_opts[] = {
 };
 
 #define OPT_SERVER \
-	{"bootstrap-server", OPT_STRING, AT(bootstrap_server), .arg = "servers", .brief = 'b', \
-	 .help = "A comma-separated list of bootstrap brokers (host:port)."}, \
-	{"from", OPT_STRING, AT(from), .arg = "config file", .complete = COMPLETE_FILE, \
-	 .help = "Import the configs of this properties file into the profile."}, \
-	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only."}
+	{ \
+		"bootstrap-server", \
+		OPT_STRING, \
+		AT(bootstrap_server), \
+		.arg = "servers", \
+		.brief = 'b', \
+		.help = "A comma-separated list of bootstrap brokers (host:port)."}, \
+		{"from", \
+		 OPT_STRING, \
+		 AT(from), \
+		 .arg = "config file", \
+		 .complete = COMPLETE_FILE, \
+		 .help = "Import the configs of this properties file into the profile."}, \
+	{ \
+		"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only." \
+	}
 
 static const struct opt add_opts[] = {
 	OPT_SERVER,
@@ -71,16 +82,25 @@ static const struct opt import_opts[] = {
 };
 
 static const struct command profile_import_command = {
-	.name = "import", .words = "tool [file]", .complete_words = COMPLETE_FILE,
+	.name = "import",
+	.words = "tool [file]",
+	.complete_words = COMPLETE_FILE,
 	.summary = "import from kcat, librdkafka, java, rpk, kaf or kafkactl",
-	.opts = import_opts, .args_size = sizeof(struct profile_args), .run = profile_import,
+	.opts = import_opts,
+	.args_size = sizeof(struct profile_args),
+	.run = profile_import,
 };
 
 #define PROFILE_SUB(id, text, usage, rows, others) \
 	static const struct command profile_##id##_command = { \
-		.name = #id, .also = others, .summary = text, .words = usage, \
-		.complete_words = COMPLETE_PROFILE, .opts = rows, \
-		.args_size = sizeof(struct profile_args), .run = profile_##id, \
+		.name = #id, \
+		.also = others, \
+		.summary = text, \
+		.words = usage, \
+		.complete_words = COMPLETE_PROFILE, \
+		.opts = rows, \
+		.args_size = sizeof(struct profile_args), \
+		.run = profile_##id, \
 	}
 
 PROFILE_SUB(list, "list all profiles", NULL, output_opts, "ls");
@@ -93,8 +113,8 @@ PROFILE_SUB(current, "print the name of the current profile", NULL, quiet_opts, 
 PROFILE_SUB(remove, "remove profiles", "name ...", quiet_opts, "delete rm");
 
 static const struct command *const profile_subs[] = {
-	&profile_list_command, &profile_show_command,	 &profile_add_command,
-	&profile_set_command,  &profile_use_command,	 &profile_current_command,
+	&profile_list_command,   &profile_show_command,   &profile_add_command,
+	&profile_set_command,    &profile_use_command,    &profile_current_command,
 	&profile_remove_command, &profile_import_command, NULL,
 };
 
@@ -108,8 +128,11 @@ static const struct example profile_examples[] = {
 };
 
 const struct command cmd_profile = {
-	.name = "profile", .summary = "manage named connection profiles for clusters",
-	.opts = profile_opts, .args_size = sizeof(struct profile_args), .subs = profile_subs,
+	.name = "profile",
+	.summary = "manage named connection profiles for clusters",
+	.opts = profile_opts,
+	.args_size = sizeof(struct profile_args),
+	.subs = profile_subs,
 	.section = SECTION_GENERAL,
 	.examples = profile_examples,
 };
@@ -157,9 +180,9 @@ static bool key_is_secret(const char *key)
 {
 	int index = client_config_find(key);
 
-	return index >= 0 ? client_config_rows[index].type == CLIENT_CONFIG_PASSWORD
+	return index >= 0 ? client_config_rows[index].type == CONFIG_TYPE_PASSWORD
 			  : strstr(key, "password") || strstr(key, "basic.auth.user.info") ||
-			     strstr(key, "secret") || strstr(key, "token");
+				    strstr(key, "secret") || strstr(key, "token");
 }
 
 /* A mistyped key would be without effect, and nobody would notice. */

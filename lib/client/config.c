@@ -4,13 +4,13 @@
 #include "auth/jaas.h"
 #include "auth/sasl.h"
 #include "base/buf.h"
+#include "base/java_string.h"
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/providers.h"
 #include "base/say.h"
 #include "client/librdkafka.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -20,15 +20,22 @@
 #define R_C CLIENT_CONSUMER
 #define R_PC (R_P | R_C)
 #define R_ALL (R_A | R_P | R_C)
-#define INT_ANY INT64_MIN
+#define ANY CONFIG_ANY
+#define AT_LEAST CONFIG_AT_LEAST
+#define RANGE CONFIG_RANGE
+#define ONE_OF CONFIG_ONE_OF_ANY_CASE
+#define WARNS CONFIG_OWNER_FLAG
+#define EFFECT_FULL 0
+#define EFFECT_SILENT CONFIG_INERT
+#define EFFECT_WARN (CONFIG_INERT | WARNS)
 /* Java's configs write "no limit" as Long.MAX_VALUE, which would overflow when it is added to a
  * time. This is 8,900 years, or 256 TiB. */
 #define INT_EFFECTIVE_MAX (INT64_C(1) << 48)
 
-const struct client_config_row client_config_rows[CC_COUNT] = {
-#define X(id, key, type, role, preset, min, max, choice, effect, text) \
-	[CC_##id] = {key,    CLIENT_CONFIG_##type, role, preset, min, max, \
-		     choice, EFFECT_##effect,      text},
+const struct config_def client_config_rows[CC_COUNT] = {
+#define X(id, name, type, roles, default_text, valid, effect, text) \
+	[CC_##id] = {name, CONFIG_TYPE_##type, default_text, valid, .flags = EFFECT_##effect, \
+		     .doc = text, .scope = roles},
 #include "client/config.def"
 #undef X
 };
@@ -78,74 +85,52 @@ int client_config_find(const char *name)
 
 /* ---- Setting --------------------------------------------------------------------------------- */
 
-/* A whole number as Java reads it: decimal, with blanks around it. */
-static bool config_parse_int(const char *text, int64_t *out)
+/* The client words its own errors, which name everything that would be valid. */
+static int config_reject(const struct config_def *row, const char *value, struct err *err)
 {
-	char *end;
+	const struct config_valid *valid = &row->valid;
 
-	errno = 0;
-	*out = strtoll(text, &end, 10);
-	while (*end == ' ' || *end == '\t')
-		end++;
-	return errno == 0 && end != text && *end == '\0';
-}
-
-static bool config_has_choice(const char *choices, const char *value)
-{
-	size_t len = strlen(value);
-
-	for (const char *at = choices; at; at = strchr(at, '|') ? strchr(at, '|') + 1 : NULL) {
-		size_t word = strcspn(at, "|");
-
-		if (word == len && strncasecmp(at, value, len) == 0)
-			return true;
-	}
-	return false;
-}
-
-static int config_bad_int(const struct client_config_row *row, const char *value, struct err *err)
-{
-	if (row->min == INT_ANY)
-		return err_set(err, E_INVALID, "%s=%s: not a whole number", row->name, value);
-	if (row->max == INT64_MAX || row->max == INT32_MAX)
+	if (valid->kind == CONFIG_VALID_ONE_OF_ANY_CASE)
+		return err_set(err, E_INVALID, "%s=%s: must be one of %s", row->name, value,
+			       valid->choices);
+	if (valid->kind == CONFIG_VALID_RANGE && valid->max == INT64_MAX)
 		return err_set(err, E_INVALID, "%s=%s: must be a number of at least %lld",
-			       row->name, value, (long long)row->min);
-	return err_set(err, E_INVALID, "%s=%s: must be a number from %lld to %lld", row->name,
-		       value, (long long)row->min, (long long)row->max);
+			       row->name, value, (long long)valid->min);
+	if (valid->kind == CONFIG_VALID_RANGE)
+		return err_set(err, E_INVALID, "%s=%s: must be a number from %lld to %lld",
+			       row->name, value, (long long)valid->min, (long long)valid->max);
+	if (row->type == CONFIG_TYPE_BOOLEAN)
+		return err_set(err, E_INVALID, "%s=%s: must be true or false", row->name, value);
+	if (row->type == CONFIG_TYPE_DOUBLE)
+		return err_set(err, E_INVALID, "%s=%s: not a number", row->name, value);
+	return err_set(err, E_INVALID, "%s=%s: not a whole number", row->name, value);
 }
 
-static int config_validate(const struct client_config_row *row, const char *value, struct err *err)
+static int config_validate(const struct config_def *row, const char *value, struct err *err)
 {
-	int64_t number;
-	char *end;
+	struct config_value parsed;
+	struct arena arena;
+	int rc;
 
-	switch (row->type) {
-	case CLIENT_CONFIG_BOOL:
-		if (strcasecmp(value, "true") != 0 && strcasecmp(value, "false") != 0)
-			return err_set(err, E_INVALID, "%s=%s: must be true or false", row->name,
-				       value);
-		return 0;
-	case CLIENT_CONFIG_INT:
-		if (!config_parse_int(value, &number) ||
-		    (row->min != INT_ANY && number < row->min) || number > row->max)
-			return config_bad_int(row, value, err);
-		return 0;
-	case CLIENT_CONFIG_DOUBLE:
-		(void)strtod(value, &end);
-		if (end == value || *end)
-			return err_set(err, E_INVALID, "%s=%s: not a number", row->name, value);
-		return 0;
-	case CLIENT_CONFIG_CHOICE:
-		if (!config_has_choice(row->choices, value))
-			return err_set(err, E_INVALID, "%s=%s: must be one of %s", row->name, value,
-				       row->choices);
-		return 0;
-	case CLIENT_CONFIG_STRING:
-	case CLIENT_CONFIG_LIST:
-	case CLIENT_CONFIG_CLASS:
-	case CLIENT_CONFIG_PASSWORD: return 0;
-	}
-	return 0;
+	arena_init(&arena);
+	rc = config_def_parse(&parsed, row, str_of(value), &arena, NULL);
+	arena_fini(&arena);
+	return rc < 0 ? config_reject(row, value, err) : 0;
+}
+
+/* Gives a copy, trimmed as it was for validation. Free text loses only blanks, because a secret may
+ * end with a line break. */
+static char *config_trimmed(const struct config_def *row, const char *value)
+{
+	struct str text = str_of(value + strspn(value, " \t"));
+	bool is_text = row->type == CONFIG_TYPE_STRING || row->type == CONFIG_TYPE_PASSWORD ||
+		       row->type == CONFIG_TYPE_CLASS || row->type == CONFIG_TYPE_LIST;
+
+	while (text.len > 0 && strchr(" \t", text.data[text.len - 1]))
+		text.len--;
+	if (!is_text || row->valid.kind != CONFIG_VALID_ANY)
+		text = java_trim(text);
+	return xstrndup(text.data, text.len);
 }
 
 bool client_config_accepts(const char *key, const char *value)
@@ -189,10 +174,9 @@ static bool config_is_foreign(const char *key)
 int client_config_set(struct client_config *cfg, const char *key, const char *value,
 		      struct err *err)
 {
-	const struct client_config_row *row;
+	const struct config_def *row;
 	int index = client_config_find(key);
 	char *trimmed;
-	size_t len;
 	int rc;
 
 	if (index < 0) {
@@ -201,20 +185,15 @@ int client_config_set(struct client_config *cfg, const char *key, const char *va
 		return 0;
 	}
 	row = &client_config_rows[index];
-	if (!(row->roles & cfg->role) && !(row->roles & R_A))
+	if (!client_config_applies(index, cfg->role))
 		return 0;
-	while (*value == ' ' || *value == '\t')
-		value++;
-	len = strlen(value);
-	while (len > 0 && (value[len - 1] == ' ' || value[len - 1] == '\t'))
-		len--;
-	trimmed = xstrndup(value, len);
+	trimmed = config_trimmed(row, value);
 	rc = config_validate(row, trimmed, err);
 	if (rc < 0) {
 		free(trimmed);
 		return rc;
 	}
-	if (row->effect == EFFECT_WARN)
+	if (row->flags & WARNS)
 		say_warn("%s has no effect in kavka", row->name);
 	free(cfg->values[index]);
 	cfg->values[index] = trimmed;
@@ -279,19 +258,22 @@ void client_config_mark_default(struct client_config *cfg, enum client_config_ke
 
 const char *client_config_str(const struct client_config *cfg, enum client_config_key key)
 {
-	const char *value = cfg->values[key] ? cfg->values[key] : client_config_rows[key].preset;
+	const char *fallback = client_config_rows[key].default_text;
 
-	return value && (*value || cfg->values[key]) ? value : NULL;
+	if (cfg->values[key])
+		return cfg->values[key];
+	return fallback && *fallback ? fallback : NULL;
 }
 
 int64_t client_config_int(const struct client_config *cfg, enum client_config_key key)
 {
 	const char *value = client_config_str(cfg, key);
-	int64_t number = 0;
+	enum config_type type = client_config_rows[key].type;
+	int64_t number;
 
-	assert(client_config_rows[key].type == CLIENT_CONFIG_INT);
-	if (value)
-		(void)config_parse_int(value, &number);
+	assert(type == CONFIG_TYPE_INT || type == CONFIG_TYPE_LONG);
+	if (!java_parse_long(str_of(value), &number))
+		return 0;
 	return MIN(number, INT_EFFECTIVE_MAX);
 }
 
@@ -299,7 +281,7 @@ bool client_config_bool(const struct client_config *cfg, enum client_config_key 
 {
 	const char *value = client_config_str(cfg, key);
 
-	assert(client_config_rows[key].type == CLIENT_CONFIG_BOOL);
+	assert(client_config_rows[key].type == CONFIG_TYPE_BOOLEAN);
 	return value && strcasecmp(value, "true") == 0;
 }
 

@@ -1,5 +1,5 @@
 /* Configs of clients by Kafka's own names: one table (config.def) gives types, defaults, ranges
- * and docs.
+ * and docs, as rows of base/config_def.h.
  *
  *	struct client_config *cfg = client_config_new(CLIENT_PRODUCER);
  *	rc = client_config_load(cfg, &props, &err);		// the file of --command-config
@@ -13,6 +13,7 @@
 #ifndef KAVKA_CLIENT_CONFIG_H
 #define KAVKA_CLIENT_CONFIG_H
 
+#include "base/config_def.h"
 #include "base/err.h"
 #include "base/props.h"
 
@@ -24,23 +25,6 @@ enum client_role {
 	CLIENT_CONSUMER = 4,
 };
 
-enum client_config_type {
-	CLIENT_CONFIG_BOOL,
-	CLIENT_CONFIG_INT, /* all integers; ranges in the table */
-	CLIENT_CONFIG_DOUBLE,
-	CLIENT_CONFIG_STRING,
-	CLIENT_CONFIG_CHOICE,   /* one of the words of the range, any case */
-	CLIENT_CONFIG_LIST,     /* with commas */
-	CLIENT_CONFIG_CLASS,    /* a Java class name; kavka knows the standard ones */
-	CLIENT_CONFIG_PASSWORD, /* never printed */
-};
-
-enum client_config_effect {
-	EFFECT_FULL,
-	EFFECT_SILENT, /* has no meaning here, and nobody misses it */
-	EFFECT_WARN,   /* has none: say so once when it is set */
-};
-
 /* The keys: CC_BOOTSTRAP_SERVERS, ... */
 enum client_config_key {
 #define X(id, ...) CC_##id,
@@ -49,17 +33,15 @@ enum client_config_key {
 	CC_COUNT
 };
 
-struct client_config_row {
-	const char *name;
-	enum client_config_type type;
-	unsigned roles;
-	const char *preset; /* default as text; NULL: null */
-	int64_t min, max;
-	const char *choices; /* CLIENT_CONFIG_CHOICE: "all|-1|0|1" */
-	enum client_config_effect effect;
-	const char *doc;
-};
-extern const struct client_config_row client_config_rows[CC_COUNT];
+/* The scope of a row is the set of roles whose Java client has the key. CONFIG_INERT marks the keys
+ * that have no effect here. */
+extern const struct config_def client_config_rows[CC_COUNT];
+
+/* Whether a client of this role uses the key. Every client uses the keys of the admin client. */
+static inline bool client_config_applies(enum client_config_key key, enum client_role role)
+{
+	return client_config_rows[key].scope & (role | CLIENT_ADMIN);
+}
 
 struct client_config;
 

@@ -103,7 +103,7 @@ static const char *value_translate(const char *key, const char *value, struct ar
 
 	if (index < 0)
 		return value;
-	if (client_config_rows[index].type == CLIENT_CONFIG_BOOL || index == CC_SSL_VERIFICATION) {
+	if (client_config_rows[index].type == CONFIG_TYPE_BOOLEAN || index == CC_SSL_VERIFICATION) {
 		if (strcmp(value, "1") == 0 || strcasecmp(value, "t") == 0)
 			return "true";
 		if (strcmp(value, "0") == 0 || strcasecmp(value, "f") == 0)

@@ -1,55 +1,26 @@
 /* The configs of workers, connectors, converters, transforms and predicates.
  *
- * Each has one table of keys, which gives parsing, defaults, validation and the REST API's
- * description of the plugin. A table ends with a row without a name.
+ * Each has one table of keys (base/config_def.h), which gives parsing, defaults, validation, the
+ * REST API's description of a plugin, and its manual. A table ends with a row without a name.
+ *
+ * CONFIG_UNSUPPORTED marks a key of the original plugin that changes the data, and of which only
+ * the default is implemented. A `*` in the name of such a row matches any text.
  *
  *	rc = connect_config_parse(&config, file_source_keys, props, "", &arena, &err);
  *	batch_size = connect_config_int(config, "batch.size");
  *
- * A parsed config is immutable. Source: clients, ConfigDef.java. */
+ * A parsed config is immutable. */
 #ifndef KAVKA_CONNECT_CONFIG_H
 #define KAVKA_CONNECT_CONFIG_H
 
-#include "base/buf.h"
+#include "base/config_def.h"
+#include "base/java_string.h"
 #include "base/props.h"
 
 /* Ends the refusal of a class or an option that is not implemented. */
 #define CONNECT_APACHE_HINT "to use it, run Apache's Kafka Connect against kavka's broker"
 
 struct connect_config;
-
-enum connect_key_type {
-	CONNECT_STRING,
-	CONNECT_BOOLEAN,
-	CONNECT_SHORT,
-	CONNECT_INT,
-	CONNECT_LONG,
-	CONNECT_LIST,
-	CONNECT_CLASS,
-	CONNECT_PASSWORD, /* never appears in a message */
-};
-
-enum connect_importance {
-	CONNECT_MEDIUM,
-	CONNECT_HIGH,
-	CONNECT_LOW,
-};
-
-struct connect_key {
-	const char *name;
-	enum connect_key_type type;
-	const char *preset; /* the default, as text; NULL: null */
-	bool is_required;
-	bool is_nonempty; /* of a string, or of a list and its items */
-	bool has_range;   /* of a number */
-	int64_t min, max;
-	const char *choices; /* "none|all", in any case, also for list items; NULL: anything */
-	/* The original has this key, it changes the data, and only its default is implemented: any
-	 * other value is refused by name. A `*` in the name of such a row matches any text. */
-	bool is_unsupported;
-	enum connect_importance importance;
-	const char *doc;
-};
 
 /* What is wrong with a config, by key. */
 struct connect_problem {
@@ -75,11 +46,11 @@ MUST_USE int connect_problems_error(const struct connect_problems *problems, str
 
 /* Reads the properties that begin with `prefix` into a config in problems->arena, which borrows
  * only `keys`. NULL if it has added a problem. Keys outside of the table are kept, not checked. */
-const struct connect_config *connect_config_check(const struct connect_key *keys,
+const struct connect_config *connect_config_check(const struct config_def *keys,
 						  const struct props *props, const char *prefix,
 						  struct connect_problems *problems);
 /* The same for a caller that needs only the first problem: E_INVALID. */
-MUST_USE int connect_config_parse(const struct connect_config **out, const struct connect_key *keys,
+MUST_USE int connect_config_parse(const struct connect_config **out, const struct config_def *keys,
 				  const struct props *props, const char *prefix,
 				  struct arena *arena, struct err *err);
 
@@ -98,9 +69,7 @@ size_t connect_config_list(const struct connect_config *config, const char *name
 void connect_config_export(const struct connect_config *config, const char *prefix,
 			   struct props *out);
 
-/* Long.parseLong(): an optional sign and decimal digits, without blanks. */
-MUST_USE bool connect_parse_long(struct str text, int64_t *out);
-/* String.trim(). */
-struct str connect_trim(struct str text);
+#define connect_parse_long java_parse_long
+#define connect_trim java_trim
 
 #endif

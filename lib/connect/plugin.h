@@ -61,7 +61,7 @@ struct plugin {
 	const char *class_name; /* "org.apache.kafka.connect.transforms.Cast$Key" */
 	unsigned kinds;         /* of enum plugin_kind */
 	enum record_part part;  /* of a transform with $Key and $Value variants */
-	const struct connect_key *keys;
+	const struct config_def *keys;
 	/* Checks what the table cannot express, without I/O. Problems are named by the keys of the
 	 * table. Instances are created only from configs that pass. May be NULL. */
 	void (*validate)(const struct connect_config *config, struct connect_problems *problems);

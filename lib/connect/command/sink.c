@@ -22,9 +22,9 @@ struct sink_batch {
 	bool is_flushed;
 };
 
-static const struct connect_key sink_keys[] = {
+static const struct config_def sink_keys[] = {
 	COMMAND_TASK_KEYS,
-	{"flush.timeout.ms", CONNECT_INT, "120000", .has_range = true, .min = 1, .max = INT32_MAX,
+	{"flush.timeout.ms", CONFIG_TYPE_INT, "120000", .valid = CONFIG_AT_LEAST(1),
 	 .doc = "How long the command may take to acknowledge a batch before the task fails."},
 	{0},
 };

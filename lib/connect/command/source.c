@@ -25,9 +25,9 @@ struct command_source {
 	struct out committed;
 };
 
-static const struct connect_key source_keys[] = {
+static const struct config_def source_keys[] = {
 	COMMAND_TASK_KEYS,
-	{"topic", CONNECT_STRING, .importance = CONNECT_HIGH,
+	{"topic", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH,
 	 .doc = "The topic of records that name none."},
 	{0},
 };

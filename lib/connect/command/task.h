@@ -10,11 +10,11 @@
 
 /* clang-format off */
 #define COMMAND_TASK_KEYS \
-	{"command", CONNECT_STRING, .is_required = true, .is_nonempty = true, \
-	 .importance = CONNECT_HIGH, \
+	{"command", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY, \
+	 .importance = CONFIG_HIGH, \
 	 .doc = "The NAME of a kavka.command.NAME in the worker's file. It receives the " \
 		"properties that begin with 'settings.' on its standard input."}, \
-	{"schemas.enable", CONNECT_BOOLEAN, "false", \
+	{"schemas.enable", CONFIG_TYPE_BOOLEAN, "false", \
 	 .doc = "Whether keys and values are JSON objects with a schema and a payload."}
 /* clang-format on */
 

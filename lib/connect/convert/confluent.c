@@ -39,84 +39,84 @@ struct confluent {
 	struct map writers, readers;
 };
 
-#define UNSUPPORTED(name, type, preset) \
-	{ \
-		name, type, preset, .is_unsupported = true, .importance = CONNECT_LOW, \
-				    .doc = "Not supported." \
-	}
-#define FLAG(name, preset, text) \
-	{ \
-		name, CONNECT_BOOLEAN, preset, .doc = (text) \
-	}
-
 /* clang-format off */
+#define UNSUPPORTED(name, type, preset) \
+	{name, type, preset, .flags = CONFIG_UNSUPPORTED, .importance = CONFIG_LOW, \
+	 .doc = "Not supported."}
+#define FLAG(name, preset, text) {name, CONFIG_TYPE_BOOLEAN, preset, .doc = (text)}
+
 #define CONFLUENT_KEYS \
-	{"schema.registry.url", CONNECT_LIST, .is_required = true, .is_nonempty = true, \
-	 .importance = CONNECT_HIGH, .doc = "The URLs of the schema registry's servers."}, \
+	{"schema.registry.url", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, \
+	 .valid = CONFIG_NOT_EMPTY, \
+	 .importance = CONFIG_HIGH, .doc = "The URLs of the schema registry's servers."}, \
 	FLAG("auto.register.schemas", "true", "Register a schema that the subject lacks."), \
 	FLAG("use.latest.version", "false", \
 	     "Without auto.register.schemas, write with the subject's latest schema."), \
-	{"use.schema.id", CONNECT_INT, "-1", \
+	{"use.schema.id", CONFIG_TYPE_INT, "-1", \
 	 .doc = "Without auto.register.schemas, write with the schema of this id."}, \
-	{"key.subject.name.strategy", CONNECT_CLASS, TOPIC_STRATEGY, .choices = STRATEGIES, \
+	{"key.subject.name.strategy", CONFIG_TYPE_CLASS, TOPIC_STRATEGY, \
+	 .valid = CONFIG_ENUM(STRATEGIES), \
 	 .doc = "How the subject of keys is named."}, \
-	{"value.subject.name.strategy", CONNECT_CLASS, TOPIC_STRATEGY, .choices = STRATEGIES, \
+	{"value.subject.name.strategy", CONFIG_TYPE_CLASS, TOPIC_STRATEGY, \
+	 .valid = CONFIG_ENUM(STRATEGIES), \
 	 .doc = "How the subject of values is named."}, \
-	{"basic.auth.credentials.source", CONNECT_STRING, "URL", .choices = "URL|USER_INFO", \
+	{"basic.auth.credentials.source", CONFIG_TYPE_STRING, "URL", \
+	 .valid = CONFIG_ENUM("URL|USER_INFO"), \
 	 .doc = "Where the credentials for basic authentication are."}, \
-	{"basic.auth.user.info", CONNECT_PASSWORD, .doc = "The credentials, as USER:PASSWORD."}, \
-	{"bearer.auth.token", CONNECT_PASSWORD, .doc = "A static bearer token."}, \
-	{"http.read.timeout.ms", CONNECT_INT, "60000", .has_range = true, .max = INT32_MAX, \
+	{"basic.auth.user.info", CONFIG_TYPE_PASSWORD, \
+	 .doc = "The credentials, as USER:PASSWORD."}, \
+	{"bearer.auth.token", CONFIG_TYPE_PASSWORD, .doc = "A static bearer token."}, \
+	{"http.read.timeout.ms", CONFIG_TYPE_INT, "60000", .valid = CONFIG_AT_LEAST(0), \
 	 .doc = "How long to wait for one response; 0 for no limit."}, \
-	{"max.retries", CONNECT_INT, "3", .has_range = true, .max = INT32_MAX, \
+	{"max.retries", CONFIG_TYPE_INT, "3", .valid = CONFIG_AT_LEAST(0), \
 	 .doc = "A request is retried at least this often, and for the sum of as many waits."}, \
-	{"retries.wait.ms", CONNECT_INT, "1000", .has_range = true, .max = INT32_MAX, \
+	{"retries.wait.ms", CONFIG_TYPE_INT, "1000", .valid = CONFIG_AT_LEAST(0), \
 	 .doc = "The first of these waits. Each later one is twice as long."}, \
-	{"retries.max.wait.ms", CONNECT_INT, "20000", .has_range = true, .max = INT32_MAX, \
+	{"retries.max.wait.ms", CONFIG_TYPE_INT, "20000", .valid = CONFIG_AT_LEAST(0), \
 	 .doc = "The longest of these waits."}, \
 	FLAG("scrub.invalid.names", "false", "Replace characters that names must not have."), \
 	FLAG("ignore.default.for.nullables", "false", \
 	     "Write null, not the default, for an optional field that is null."), \
-	UNSUPPORTED("bearer.auth.credentials.source", CONNECT_STRING, "STATIC_TOKEN"), \
-	UNSUPPORTED("context.name.strategy", CONNECT_CLASS, \
+	UNSUPPORTED("bearer.auth.credentials.source", CONFIG_TYPE_STRING, "STATIC_TOKEN"), \
+	UNSUPPORTED("context.name.strategy", CONFIG_TYPE_CLASS, \
 		    "io.confluent.kafka.serializers.context.NullContextNameStrategy"), \
-	UNSUPPORTED("generalized.sum.type.support", CONNECT_BOOLEAN, "false"), \
-	UNSUPPORTED("key.schema.id.serializer", CONNECT_CLASS, \
+	UNSUPPORTED("generalized.sum.type.support", CONFIG_TYPE_BOOLEAN, "false"), \
+	UNSUPPORTED("key.schema.id.serializer", CONFIG_TYPE_CLASS, \
 		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"), \
-	UNSUPPORTED("value.schema.id.serializer", CONNECT_CLASS, \
+	UNSUPPORTED("value.schema.id.serializer", CONFIG_TYPE_CLASS, \
 		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"), \
-	UNSUPPORTED("latest.cache.ttl.sec", CONNECT_INT, "-1"), \
-	UNSUPPORTED("proxy.host", CONNECT_STRING, ""), \
-	UNSUPPORTED("request.header.*", CONNECT_PASSWORD, NULL), \
-	UNSUPPORTED("rule.executors*", CONNECT_PASSWORD, NULL), \
-	UNSUPPORTED("schema.backup.enabled", CONNECT_BOOLEAN, "false"), \
-	UNSUPPORTED("use.latest.with.metadata", CONNECT_STRING, NULL), \
-	UNSUPPORTED("use.schema.guid", CONNECT_STRING, NULL), \
-	UNSUPPORTED("validation.rules.execution", CONNECT_STRING, "DISABLED")
+	UNSUPPORTED("latest.cache.ttl.sec", CONFIG_TYPE_INT, "-1"), \
+	UNSUPPORTED("proxy.host", CONFIG_TYPE_STRING, ""), \
+	UNSUPPORTED("request.header.*", CONFIG_TYPE_PASSWORD, NULL), \
+	UNSUPPORTED("rule.executors*", CONFIG_TYPE_PASSWORD, NULL), \
+	UNSUPPORTED("schema.backup.enabled", CONFIG_TYPE_BOOLEAN, "false"), \
+	UNSUPPORTED("use.latest.with.metadata", CONFIG_TYPE_STRING, NULL), \
+	UNSUPPORTED("use.schema.guid", CONFIG_TYPE_STRING, NULL), \
+	UNSUPPORTED("validation.rules.execution", CONFIG_TYPE_STRING, "DISABLED")
 /* clang-format on */
 
-static const struct connect_key avro_keys[] = {
+static const struct config_def avro_keys[] = {
 	CONFLUENT_KEYS,
 	FLAG("connect.meta.data", "true", "Keep Connect's metadata in the Avro schema."),
 	FLAG("enhanced.avro.schema.support", "false",
 	     "Write enums as enums, and name union members by their full names."),
-	UNSUPPORTED("allow.optional.map.keys", CONNECT_BOOLEAN, "false"),
-	UNSUPPORTED("discard.type.doc.default", CONNECT_BOOLEAN, "false"),
-	UNSUPPORTED("flatten.singleton.unions", CONNECT_BOOLEAN, "true"),
+	UNSUPPORTED("allow.optional.map.keys", CONFIG_TYPE_BOOLEAN, "false"),
+	UNSUPPORTED("discard.type.doc.default", CONFIG_TYPE_BOOLEAN, "false"),
+	UNSUPPORTED("flatten.singleton.unions", CONFIG_TYPE_BOOLEAN, "true"),
 	{0},
 };
 
-static const struct connect_key protobuf_keys[] = {
+static const struct config_def protobuf_keys[] = {
 	CONFLUENT_KEYS,
 	FLAG("enhanced.protobuf.schema.support", "false", "Name schemas by their full names."),
 	FLAG("generate.index.for.unions", "true", "Append its index to the name of a oneof."),
 	FLAG("optional.for.nullables", "false", "Declare optional fields as `optional`."),
 	FLAG("wrapper.for.nullables", "false", "Use wrapper messages for optional primitives."),
-	UNSUPPORTED("flatten.unions", CONNECT_BOOLEAN, "false"),
-	UNSUPPORTED("generate.struct.for.nulls", CONNECT_BOOLEAN, "false"),
-	UNSUPPORTED("int.for.enums", CONNECT_BOOLEAN, "false"),
-	UNSUPPORTED("optional.for.proto2", CONNECT_BOOLEAN, "true"),
-	UNSUPPORTED("wrapper.for.raw.primitives", CONNECT_BOOLEAN, "true"),
+	UNSUPPORTED("flatten.unions", CONFIG_TYPE_BOOLEAN, "false"),
+	UNSUPPORTED("generate.struct.for.nulls", CONFIG_TYPE_BOOLEAN, "false"),
+	UNSUPPORTED("int.for.enums", CONFIG_TYPE_BOOLEAN, "false"),
+	UNSUPPORTED("optional.for.proto2", CONFIG_TYPE_BOOLEAN, "true"),
+	UNSUPPORTED("wrapper.for.raw.primitives", CONFIG_TYPE_BOOLEAN, "true"),
 	{0},
 };
 

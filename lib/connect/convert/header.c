@@ -352,7 +352,7 @@ static void header_free(void *self)
 const struct plugin plugin_simple_header_converter = {
 	.class_name = "org.apache.kafka.connect.storage.SimpleHeaderConverter",
 	.kinds = PLUGIN_HEADER_CONVERTER,
-	.keys = (const struct connect_key[]){{0}},
+	.keys = (const struct config_def[]){{0}},
 	.create = header_create,
 	.free = header_free,
 	.converter = &(const struct converter){header_encode, header_decode},

@@ -32,17 +32,17 @@ struct json_converter {
 	} cache;
 };
 
-static const struct connect_key json_keys[] = {
-	{"schemas.enable", CONNECT_BOOLEAN, "true", .importance = CONNECT_HIGH,
+static const struct config_def json_keys[] = {
+	{"schemas.enable", CONFIG_TYPE_BOOLEAN, "true", .importance = CONFIG_HIGH,
 	 .doc = "Include the schema in each serialized key or value."},
-	{"schemas.cache.size", CONNECT_INT, "1000", .importance = CONNECT_HIGH,
+	{"schemas.cache.size", CONFIG_TYPE_INT, "1000", .importance = CONFIG_HIGH,
 	 .doc = "The maximum number of schemas that a converter caches."},
-	{"schema.content", CONNECT_STRING, .importance = CONNECT_HIGH,
+	{"schema.content", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH,
 	 .doc = "With schemas.enable, the schema of all records that a sink reads, which are then "
 		"plain JSON."},
-	{"decimal.format", CONNECT_STRING, "BASE64", .choices = "BASE64|NUMERIC",
-	 .importance = CONNECT_LOW, .doc = "How decimals are written. Both formats are read."},
-	{"replace.null.with.default", CONNECT_BOOLEAN, "true", .importance = CONNECT_LOW,
+	{"decimal.format", CONFIG_TYPE_STRING, "BASE64", .valid = CONFIG_ENUM("BASE64|NUMERIC"),
+	 .importance = CONFIG_LOW, .doc = "How decimals are written. Both formats are read."},
+	{"replace.null.with.default", CONFIG_TYPE_BOOLEAN, "true", .importance = CONFIG_LOW,
 	 .doc = "Replace a null value with the default of its schema."},
 	{0},
 };

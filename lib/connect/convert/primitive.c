@@ -73,7 +73,7 @@ static int primitive_decode(void *self, UNUSED struct str topic, struct str byte
 }
 
 static const struct converter primitive_converter = {primitive_encode, primitive_decode};
-static const struct connect_key primitive_keys[] = {{0}};
+static const struct config_def primitive_keys[] = {{0}};
 
 #define PRIMITIVE_CONVERTER(id, name, type, len) \
 	static int id##_create(void **self, const struct plugin_context *context, \

@@ -20,9 +20,9 @@ struct string_converter {
 	bool is_jis_roman;        /* iconv decodes a backslash as YEN_SIGN */
 };
 
-static const struct connect_key string_keys[] = {
-	{ENCODING_KEY, CONNECT_STRING, "UTF-8", .is_nonempty = true, .importance = CONNECT_HIGH,
-	 .doc = "The character set of the encoded strings."},
+static const struct config_def string_keys[] = {
+	{ENCODING_KEY, CONFIG_TYPE_STRING, "UTF-8", .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH, .doc = "The character set of the encoded strings."},
 	{0},
 };
 

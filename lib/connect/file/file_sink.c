@@ -25,8 +25,8 @@ struct file_sink {
 	struct out lines;
 };
 
-static const struct connect_key file_sink_keys[] = {
-	{"file", CONNECT_STRING, .importance = CONNECT_HIGH,
+static const struct config_def file_sink_keys[] = {
+	{"file", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH,
 	 .doc = "The file to append to; the standard output if it is not set."},
 	{0},
 };

@@ -38,12 +38,12 @@ struct file_source {
 	struct out repaired;
 };
 
-static const struct connect_key file_source_keys[] = {
-	{"file", CONNECT_STRING, .importance = CONNECT_HIGH,
+static const struct config_def file_source_keys[] = {
+	{"file", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH,
 	 .doc = "The file to read; the standard input if it is not set."},
-	{"topic", CONNECT_STRING, .is_required = true, .is_nonempty = true,
-	 .importance = CONNECT_HIGH, .doc = "The topic to write to."},
-	{"batch.size", CONNECT_INT, .preset = "2000", .importance = CONNECT_LOW,
+	{"topic", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH, .doc = "The topic to write to."},
+	{"batch.size", CONFIG_TYPE_INT, "2000", .importance = CONFIG_LOW,
 	 .doc = "The maximum number of lines in one poll."},
 	{0},
 };

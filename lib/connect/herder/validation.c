@@ -10,18 +10,6 @@
 /* Properties are searched linearly, on the thread that also sends the heartbeats. */
 #define CONFIG_KEYS_MAX 4096
 
-static const char *const type_names[] = {
-	[CONNECT_STRING] = "STRING", [CONNECT_BOOLEAN] = "BOOLEAN",   [CONNECT_SHORT] = "SHORT",
-	[CONNECT_INT] = "INT",       [CONNECT_LONG] = "LONG",         [CONNECT_LIST] = "LIST",
-	[CONNECT_CLASS] = "CLASS",   [CONNECT_PASSWORD] = "PASSWORD",
-};
-
-static const char *const importance_names[] = {
-	[CONNECT_MEDIUM] = "MEDIUM",
-	[CONNECT_HIGH] = "HIGH",
-	[CONNECT_LOW] = "LOW",
-};
-
 bool validation_read_config(struct herder_call *call)
 {
 	const char *key;
@@ -113,12 +101,13 @@ bool validation_has_passed(struct herder_call *call)
 /* ConfigKeyInfo */
 static json_t *key_body(const struct connector_key *key)
 {
-	const struct connect_key *row = key->definition;
+	const struct config_def *row = key->definition;
 
 	return json_pack("{s:o, s:s, s:b, s:s?, s:s, s:s, s:o, s:i, s:s, s:o, s:[]}", "name",
-			 herder_json_text(key->name), "type", type_names[row->type], "required",
-			 row->is_required, "default_value", row->preset, "importance",
-			 importance_names[row->importance], "documentation",
+			 herder_json_text(key->name), "type", config_type_constant(row->type),
+			 "required", row->flags & CONFIG_REQUIRED, "default_value",
+			 row->default_text, "importance",
+			 config_importance_constant(row->importance), "documentation",
 			 row->doc ? row->doc : "", "group", herder_json_text(key->group),
 			 "order_in_group", key->order, "width", key->group ? "MEDIUM" : "NONE",
 			 "display_name", herder_json_text(key->display_name), "dependents");
@@ -132,8 +121,8 @@ static json_t *value_body(const char *name, const struct connector_key *key, con
 	json_t *recommended = json_array();
 
 	if (key && !value)
-		value = key->definition->preset;
-	if (value && key->definition->type == CONNECT_PASSWORD)
+		value = key->definition->default_text;
+	if (value && key->definition->type == CONFIG_TYPE_PASSWORD)
 		value = "[hidden]";
 	for (const struct plugin *const *plugin = plugins; key && *plugin; plugin++)
 		if ((*plugin)->kinds & key->kinds)
@@ -251,7 +240,7 @@ void validation_describe_plugin(struct herder_call *call)
 
 	json_t *body = json_array();
 
-	for (const struct connect_key *row = plugin->keys; row && row->name; row++) {
+	for (const struct config_def *row = plugin->keys; row && row->name; row++) {
 		const struct connector_key key = {.name = row->name,
 						  .definition = row,
 						  .display_name = row->name,

@@ -11,13 +11,13 @@ struct checkpoint_planner {
 	struct mirror_filter topic_filter, group_filter;
 };
 
-static const struct connect_key checkpoint_keys[] = {
+static const struct config_def checkpoint_keys[] = {
 	MIRROR_FLOW_KEYS,
 	MIRROR_TOPIC_KEYS,
-	{"groups", CONNECT_LIST, ".*", .importance = CONNECT_HIGH,
+	{"groups", CONFIG_TYPE_LIST, ".*", .importance = CONFIG_HIGH,
 	 .doc = "The groups to replicate, as names or regular expressions."},
-	{"groups.exclude", CONNECT_LIST, "console-consumer-.*, connect-.*, __.*",
-	 .importance = CONNECT_HIGH,
+	{"groups.exclude", CONFIG_TYPE_LIST, "console-consumer-.*, connect-.*, __.*",
+	 .importance = CONFIG_HIGH,
 	 .doc = "The groups to leave out, even if `groups` matches them."},
 	MIRROR_CLASS_KEY("group.filter.class", MIRROR_PACKAGE "DefaultGroupFilter"),
 	MIRROR_JOB_KEYS("refresh.groups", "true", "600", "look for new groups"),

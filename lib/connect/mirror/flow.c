@@ -302,8 +302,8 @@ int mirror_check_offset(const json_t *partition, const json_t *offset, const cha
 int mirror_assigned(struct mirror_flow *flow, const char *key, const char *const **items,
 		    size_t *count, struct err *err)
 {
-	const struct connect_key keys[] = {
-		{key, CONNECT_LIST, .is_required = true, .is_nonempty = true},
+	const struct config_def keys[] = {
+		{key, CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY},
 		{0},
 	};
 	const struct connect_config *config;

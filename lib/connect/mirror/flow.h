@@ -25,49 +25,51 @@
 /* Rows for the tables of keys. */
 /* clang-format off */
 #define MIRROR_FLOW_KEYS \
-	{"enabled", CONNECT_BOOLEAN, "true", .importance = CONNECT_LOW, \
+	{"enabled", CONFIG_TYPE_BOOLEAN, "true", .importance = CONFIG_LOW, \
 	 .doc = "Whether to replicate from the source to the target."}, \
-	{"source.cluster.alias", CONNECT_STRING, .is_required = true, .importance = CONNECT_HIGH, \
+	{"source.cluster.alias", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, \
+	 .importance = CONFIG_HIGH, \
 	 .doc = "The alias of the source cluster."}, \
-	{"target.cluster.alias", CONNECT_STRING, "target", .importance = CONNECT_HIGH, \
+	{"target.cluster.alias", CONFIG_TYPE_STRING, "target", .importance = CONFIG_HIGH, \
 	 .doc = "The alias of the target cluster."}, \
-	{"admin.timeout.ms", CONNECT_LONG, "60000", .has_range = true, .min = 1, .max = INT32_MAX, \
-	 .importance = CONNECT_LOW, .doc = "The timeout of administrative requests."}, \
-	{"replication.policy.class", CONNECT_CLASS, MIRROR_PACKAGE "DefaultReplicationPolicy", \
-	 .choices = MIRROR_PACKAGE "DefaultReplicationPolicy|" \
-		    MIRROR_PACKAGE "IdentityReplicationPolicy", \
-	 .importance = CONNECT_LOW, .doc = "How remote topics are named."}, \
-	{"replication.policy.separator", CONNECT_STRING, ".", .importance = CONNECT_LOW, \
+	{"admin.timeout.ms", CONFIG_TYPE_LONG, "60000", .valid = CONFIG_RANGE(1, INT32_MAX), \
+	 .importance = CONFIG_LOW, .doc = "The timeout of administrative requests."}, \
+	{"replication.policy.class", CONFIG_TYPE_CLASS, MIRROR_PACKAGE "DefaultReplicationPolicy", \
+	 .valid = CONFIG_ENUM(MIRROR_PACKAGE "DefaultReplicationPolicy|" \
+		    MIRROR_PACKAGE "IdentityReplicationPolicy"), \
+	 .importance = CONFIG_LOW, .doc = "How remote topics are named."}, \
+	{"replication.policy.separator", CONFIG_TYPE_STRING, ".", .importance = CONFIG_LOW, \
 	 .doc = "Separates the alias from the name of a topic."}, \
-	{"replication.policy.internal.topic.separator.enabled", CONNECT_BOOLEAN, "true", \
-	 .importance = CONNECT_LOW, .doc = "Whether internal topics use that separator too."}, \
+	{"replication.policy.internal.topic.separator.enabled", CONFIG_TYPE_BOOLEAN, "true", \
+	 .importance = CONFIG_LOW, .doc = "Whether internal topics use that separator too."}, \
 	MIRROR_CLASS_KEY("forwarding.admin.class", "org.apache.kafka.clients.admin.ForwardingAdmin")
 
 #define MIRROR_TOPIC_KEYS \
-	{"topics", CONNECT_LIST, ".*", .importance = CONNECT_HIGH, \
+	{"topics", CONFIG_TYPE_LIST, ".*", .importance = CONFIG_HIGH, \
 	 .doc = "The topics to replicate, as names or regular expressions."}, \
-	{"topics.exclude", CONNECT_LIST, MIRROR_TOPICS_EXCLUDED, .importance = CONNECT_HIGH, \
+	{"topics.exclude", CONFIG_TYPE_LIST, MIRROR_TOPICS_EXCLUDED, .importance = CONFIG_HIGH, \
 	 .doc = "The topics to leave out, even if `topics` matches them."}, \
 	MIRROR_CLASS_KEY("topic.filter.class", MIRROR_PACKAGE "DefaultTopicFilter"), \
-	{"offset-syncs.topic.location", CONNECT_STRING, "source", .choices = "source|target", \
-	 .importance = CONNECT_LOW, .doc = "The cluster that has the offset-syncs topic."}, \
-	{"emit.offset-syncs.enabled", CONNECT_BOOLEAN, "true", .importance = CONNECT_LOW, \
+	{"offset-syncs.topic.location", CONFIG_TYPE_STRING, "source", \
+	 .valid = CONFIG_ENUM("source|target"), \
+	 .importance = CONFIG_LOW, .doc = "The cluster that has the offset-syncs topic."}, \
+	{"emit.offset-syncs.enabled", CONFIG_TYPE_BOOLEAN, "true", .importance = CONFIG_LOW, \
 	 .doc = "Whether to write offset syncs, which checkpoints need."}, \
-	{"consumer.poll.timeout.ms", CONNECT_LONG, "1000", .importance = CONNECT_LOW, \
+	{"consumer.poll.timeout.ms", CONFIG_TYPE_LONG, "1000", .importance = CONFIG_LOW, \
 	 .doc = "Has no effect: records are handled when they arrive."}
 
 #define MIRROR_CLASS_KEY(name, preset) \
-	{name, CONNECT_CLASS, preset, .is_unsupported = true, .importance = CONNECT_LOW, \
+	{name, CONFIG_TYPE_CLASS, preset, .flags = CONFIG_UNSUPPORTED, .importance = CONFIG_LOW, \
 	 .doc = "Only the default class is implemented."}
 
 #define MIRROR_REPLICAS_KEY(name, preset, topics) \
-	{name, CONNECT_SHORT, preset, .importance = CONNECT_LOW, \
+	{name, CONFIG_TYPE_SHORT, preset, .importance = CONFIG_LOW, \
 	 .doc = "The replication factor of " topics "; -1 is the cluster's default."}
 
 #define MIRROR_JOB_KEYS(job, enabled, seconds, action) \
-	{job ".enabled", CONNECT_BOOLEAN, enabled, .importance = CONNECT_LOW, \
+	{job ".enabled", CONFIG_TYPE_BOOLEAN, enabled, .importance = CONFIG_LOW, \
 	 .doc = "Whether to " action "."}, \
-	{job ".interval.seconds", CONNECT_LONG, seconds, .importance = CONNECT_LOW, \
+	{job ".interval.seconds", CONFIG_TYPE_LONG, seconds, .importance = CONFIG_LOW, \
 	 .doc = "How often to " action "."}
 /* clang-format on */
 

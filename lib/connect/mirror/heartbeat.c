@@ -19,7 +19,7 @@ struct heartbeat_task {
 	struct out key, value;
 };
 
-static const struct connect_key heartbeat_keys[] = {
+static const struct config_def heartbeat_keys[] = {
 	MIRROR_FLOW_KEYS,
 	MIRROR_JOB_KEYS("emit.heartbeats", "true", "1", "emit heartbeats"),
 	MIRROR_REPLICAS_KEY("heartbeats.topic.replication.factor", "3", "the heartbeats topic"),

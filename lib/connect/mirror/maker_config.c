@@ -11,9 +11,9 @@
 
 #define BYTE_ARRAY_CONVERTER "org.apache.kafka.connect.converters.ByteArrayConverter"
 
-static const struct connect_key maker_keys[] = {
-	{"clusters", CONNECT_LIST, .is_required = true, .is_nonempty = true},
-	{"dedicated.mode.enable.internal.rest", CONNECT_BOOLEAN, .preset = "false"},
+static const struct config_def maker_keys[] = {
+	{"clusters", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY},
+	{"dedicated.mode.enable.internal.rest", CONFIG_TYPE_BOOLEAN, .default_text = "false"},
 	{0},
 };
 
@@ -100,7 +100,7 @@ static bool is_connector_key(const char *key)
 	if (strcmp(key, "use.defaults.from") == 0)
 		return false;
 	for (size_t i = 0; i < ARRAY_LEN(maker_plugins); i++)
-		for (const struct connect_key *row = maker_plugins[i]->keys; row->name; row++)
+		for (const struct config_def *row = maker_plugins[i]->keys; row->name; row++)
 			if (strcmp(key, row->name) == 0)
 				return true;
 	return false;
@@ -307,7 +307,7 @@ static bool key_has_effect(const char *key, const char *const *clusters, size_t 
 				       arena_printf(arena, "%s->%s.", clusters[i], clusters[j])))
 				return true;
 	}
-	for (const struct connect_key *row = maker_keys; row->name; row++)
+	for (const struct config_def *row = maker_keys; row->name; row++)
 		if (strcmp(key, row->name) == 0)
 			return true;
 	return is_connector_key(key) || mirror_is_connection_key(key) ||

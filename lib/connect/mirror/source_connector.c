@@ -6,28 +6,28 @@
 
 #include <stdlib.h>
 
-static const struct connect_key source_keys[] = {
+static const struct config_def source_keys[] = {
 	MIRROR_FLOW_KEYS,
 	MIRROR_TOPIC_KEYS,
-	{"config.properties.exclude", CONNECT_LIST,
+	{"config.properties.exclude", CONFIG_TYPE_LIST,
 	 "follower.replication.throttled.replicas, leader.replication.throttled.replicas, "
 	 "message.timestamp.difference.max.ms, log.message.timestamp.before.max.ms, "
 	 "log.message.timestamp.after.max.ms, message.timestamp.type, "
 	 "unclean.leader.election.enable, min.insync.replicas",
-	 .importance = CONNECT_HIGH,
+	 .importance = CONFIG_HIGH,
 	 .doc = "The topic configs that are not copied, as names or regular expressions."},
 	MIRROR_CLASS_KEY("config.property.filter.class",
 			 MIRROR_PACKAGE "DefaultConfigPropertyFilter"),
-	{"use.defaults.from", CONNECT_STRING, "target", .choices = "target|source",
+	{"use.defaults.from", CONFIG_TYPE_STRING, "target", .valid = CONFIG_ENUM("target|source"),
 	 .doc = "The cluster whose defaults apply to remote topics."},
 	MIRROR_JOB_KEYS("refresh.topics", "true", "600", "look for new topics and partitions"),
 	MIRROR_JOB_KEYS("sync.topic.configs", "true", "600", "copy topic configs"),
 	MIRROR_JOB_KEYS("sync.topic.acls", "true", "600", "copy topic ACLs"),
 	MIRROR_REPLICAS_KEY("replication.factor", "2", "new remote topics"),
 	MIRROR_REPLICAS_KEY("offset-syncs.topic.replication.factor", "3", "the offset-syncs topic"),
-	{"offset.lag.max", CONNECT_LONG, "100", .importance = CONNECT_LOW,
+	{"offset.lag.max", CONFIG_TYPE_LONG, "100", .importance = CONFIG_LOW,
 	 .doc = "The number of records between two offset syncs of a partition."},
-	{"heartbeats.replication.enabled", CONNECT_BOOLEAN, "true", .importance = CONNECT_LOW,
+	{"heartbeats.replication.enabled", CONFIG_TYPE_BOOLEAN, "true", .importance = CONFIG_LOW,
 	 .doc = "Whether heartbeats are replicated even if `topics` does not match them."},
 	{0},
 };

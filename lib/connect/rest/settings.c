@@ -14,23 +14,24 @@
 #define BASIC_AUTH_EXTENSION "BasicAuthSecurityRestExtension"
 #define BASIC_AUTH_MODULE BASIC_AUTH_PACKAGE "PropertyFileLoginModule"
 
-static const struct connect_key rest_keys[] = {
-	{"listeners", CONNECT_LIST, .preset = LISTENER_DEFAULT, .is_nonempty = true},
-	{"admin.listeners", .type = CONNECT_LIST},
-	{"rest.advertised.host.name", CONNECT_STRING, .preset = ""},
-	{"rest.advertised.port", CONNECT_INT, .has_range = true, .min = 1, .max = UINT16_MAX},
-	{"rest.advertised.listener", CONNECT_STRING, .choices = "http|https"},
-	{"rest.extension.classes", CONNECT_LIST, .preset = ""},
-	{"access.control.allow.origin", CONNECT_LIST, .preset = ""},
-	{"access.control.allow.methods", CONNECT_LIST, .preset = ""},
-	{"response.http.headers.config", CONNECT_STRING, .preset = ""},
+static const struct config_def rest_keys[] = {
+	{"listeners", CONFIG_TYPE_LIST, LISTENER_DEFAULT, .valid = CONFIG_NOT_EMPTY},
+	{"admin.listeners", .type = CONFIG_TYPE_LIST},
+	{"rest.advertised.host.name", CONFIG_TYPE_STRING, .default_text = ""},
+	{"rest.advertised.port", CONFIG_TYPE_INT, .valid = CONFIG_RANGE(1, UINT16_MAX)},
+	{"rest.advertised.listener", CONFIG_TYPE_STRING, .valid = CONFIG_ENUM("http|https")},
+	{"rest.extension.classes", CONFIG_TYPE_LIST, .default_text = ""},
+	{"access.control.allow.origin", CONFIG_TYPE_LIST, .default_text = ""},
+	{"access.control.allow.methods", CONFIG_TYPE_LIST, .default_text = ""},
+	{"response.http.headers.config", CONFIG_TYPE_STRING, .default_text = ""},
 	{0},
 };
 
-static const struct connect_key https_keys[] = {
-	{"ssl.client.auth", CONNECT_STRING, .preset = "none", .choices = "none|requested|required"},
-	{"ssl.enabled.protocols", CONNECT_LIST, .preset = "TLSv1.2,TLSv1.3"},
-	{"ssl.cipher.suites", CONNECT_STRING, .preset = ""},
+static const struct config_def https_keys[] = {
+	{"ssl.client.auth", CONFIG_TYPE_STRING, "none",
+	 .valid = CONFIG_ENUM("none|requested|required")},
+	{"ssl.enabled.protocols", CONFIG_TYPE_LIST, .default_text = "TLSv1.2,TLSv1.3"},
+	{"ssl.cipher.suites", CONFIG_TYPE_STRING, .default_text = ""},
 	{0},
 };
 

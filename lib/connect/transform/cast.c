@@ -15,12 +15,9 @@ struct cast {
 	enum data_type *types; /* by rule */
 };
 
-static const struct connect_key cast_keys[] = {
-	{.name = "spec",
-	 .type = CONNECT_LIST,
-	 .is_required = true,
-	 .is_nonempty = true,
-	 .importance = CONNECT_HIGH,
+static const struct config_def cast_keys[] = {
+	{"spec", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH,
 	 .doc = "A list of field:type, or a single type for the entire key or value. The types are "
 		"int8, int16, int32, int64, float32, float64, boolean and string."},
 	TRANSFORM_DEFAULTS_KEY,

@@ -38,24 +38,22 @@ static const struct family transform_family = {"transforms", "Transforms", "Tran
 static const struct family predicate_family = {"predicates", "Predicates", "Predicate",
 					       PLUGIN_PREDICATE};
 
-static const struct connect_key alias_keys[] = {
-	{.name = "transforms", .type = CONNECT_LIST},
-	{.name = "predicates", .type = CONNECT_LIST},
+static const struct config_def alias_keys[] = {
+	{"transforms", .type = CONFIG_TYPE_LIST},
+	{"predicates", .type = CONFIG_TYPE_LIST},
 	{0},
 };
 
-static const struct connect_key type_keys[] = {
-	{.name = "type", .type = CONNECT_CLASS, .is_required = true, .importance = CONNECT_HIGH},
-	{.name = "plugin.version", .importance = CONNECT_HIGH},
+static const struct config_def type_keys[] = {
+	{"type", CONFIG_TYPE_CLASS, .flags = CONFIG_REQUIRED, .importance = CONFIG_HIGH},
+	{"plugin.version", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH},
 	{0},
 };
 
-static const struct connect_key condition_keys[] = {
-	{.name = "predicate",
+static const struct config_def condition_keys[] = {
+	{"predicate", CONFIG_TYPE_STRING,
 	 .doc = "The alias of a predicate used to determine whether to apply this transformation."},
-	{.name = "negate",
-	 .type = CONNECT_BOOLEAN,
-	 .preset = "false",
+	{"negate", CONFIG_TYPE_BOOLEAN, "false",
 	 .doc = "Whether the configured predicate should be negated."},
 	{0},
 };
@@ -181,7 +179,7 @@ struct key_list {
 	size_t count, cap;
 };
 
-static void key_list_add(struct key_list *list, const struct connect_key *keys, const char *prefix,
+static void key_list_add(struct key_list *list, const struct config_def *keys, const char *prefix,
 			 const char *group, size_t group_start)
 {
 	for (; keys && keys->name; keys++) {

@@ -18,9 +18,9 @@ struct transform_chain;
 
 /* A key that an alias adds to the connector's config, as the REST API's validation lists it. */
 struct transform_key {
-	struct connect_key key; /* with its full name: "transforms.route.regex" */
-	const char *group;      /* "Transforms: route" */
-	int order;              /* within the group, from 0 */
+	struct config_def key; /* with its full name: "transforms.route.regex" */
+	const char *group;     /* "Transforms: route" */
+	int order;             /* within the group, from 0 */
 	const char *display_name;
 	unsigned kinds; /* of a `type` key: the plugins to recommend; else 0 */
 };

@@ -2,13 +2,13 @@
 #include "connect/transform/transform_int.h"
 
 #define SYNTAX "field.syntax.version"
+/* clang-format off */
 #define SYNTAX_KEY \
-	{ \
-		.name = SYNTAX, .preset = "V1", .choices = "V1|V2", .importance = CONNECT_HIGH, \
-		.doc = "V1: names refer to top-level fields. V2: dots separate nested fields, " \
-		       "and " \
-		       "backticks enclose a name that contains dots." \
-	}
+	{SYNTAX, CONFIG_TYPE_STRING, "V1", .valid = CONFIG_ENUM("V1|V2"), \
+	 .importance = CONFIG_HIGH, \
+	 .doc = "V1: names refer to top-level fields. V2: dots separate nested fields, and " \
+		"backticks enclose a name that contains dots."}
+/* clang-format on */
 
 struct extractor {
 	struct transform base;
@@ -16,20 +16,16 @@ struct extractor {
 	struct name_list *paths; /* the steps of each */
 };
 
-static const struct connect_key extract_keys[] = {
-	{.name = "field", .is_required = true, .doc = "The field to extract."},
+static const struct config_def extract_keys[] = {
+	{"field", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .doc = "The field to extract."},
 	TRANSFORM_DEFAULTS_KEY,
 	SYNTAX_KEY,
 	{0},
 };
 
-static const struct connect_key to_key_keys[] = {
-	{.name = "fields",
-	 .type = CONNECT_LIST,
-	 .is_required = true,
-	 .is_nonempty = true,
-	 .importance = CONNECT_HIGH,
-	 .doc = "The fields of the value that form the key."},
+static const struct config_def to_key_keys[] = {
+	{"fields", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH, .doc = "The fields of the value that form the key."},
 	TRANSFORM_DEFAULTS_KEY,
 	SYNTAX_KEY,
 	{0},

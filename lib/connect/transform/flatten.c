@@ -18,8 +18,8 @@ struct walk {
 	size_t bytes;
 };
 
-static const struct connect_key flatten_keys[] = {
-	{.name = "delimiter", .preset = ".", .doc = "The text between the joined field names."},
+static const struct config_def flatten_keys[] = {
+	{"delimiter", CONFIG_TYPE_STRING, ".", .doc = "The text between the joined field names."},
 	{0},
 };
 

@@ -19,45 +19,27 @@ struct header_from {
 	bool is_move;
 };
 
-static const struct connect_key insert_keys[] = {
-	{.name = "header",
-	 .is_required = true,
-	 .importance = CONNECT_HIGH,
+static const struct config_def insert_keys[] = {
+	{"header", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .importance = CONFIG_HIGH,
 	 .doc = "The name of the header."},
-	{.name = "value.literal",
-	 .is_required = true,
-	 .importance = CONNECT_HIGH,
+	{"value.literal", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .importance = CONFIG_HIGH,
 	 .doc = "The value of the header. Its type is inferred from the text."},
 	{0},
 };
 
-static const struct connect_key drop_keys[] = {
-	{.name = "headers",
-	 .type = CONNECT_LIST,
-	 .is_required = true,
-	 .is_nonempty = true,
-	 .importance = CONNECT_HIGH,
-	 .doc = "The names of the headers to remove."},
+static const struct config_def drop_keys[] = {
+	{"headers", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH, .doc = "The names of the headers to remove."},
 	{0},
 };
 
-static const struct connect_key from_keys[] = {
-	{.name = "fields",
-	 .type = CONNECT_LIST,
-	 .is_required = true,
-	 .is_nonempty = true,
-	 .importance = CONNECT_HIGH,
-	 .doc = "The fields to copy or move to headers."},
-	{.name = "headers",
-	 .type = CONNECT_LIST,
-	 .is_required = true,
-	 .is_nonempty = true,
-	 .importance = CONNECT_HIGH,
-	 .doc = "The names of the headers, in the order of the fields."},
-	{.name = "operation",
-	 .is_required = true,
-	 .choices = "move|copy",
-	 .importance = CONNECT_HIGH,
+static const struct config_def from_keys[] = {
+	{"fields", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH, .doc = "The fields to copy or move to headers."},
+	{"headers", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH, .doc = "The names of the headers, in the order of the fields."},
+	{"operation", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED,
+	 .valid = CONFIG_ENUM("move|copy"), .importance = CONFIG_HIGH,
 	 .doc = "move removes the fields from the key or value; copy keeps them."},
 	TRANSFORM_DEFAULTS_KEY,
 	{0},

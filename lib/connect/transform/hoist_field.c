@@ -6,9 +6,8 @@ struct hoist_field {
 	struct str name;
 };
 
-static const struct connect_key hoist_keys[] = {
-	{.name = "field",
-	 .is_required = true,
+static const struct config_def hoist_keys[] = {
+	{"field", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED,
 	 .doc = "The name of the only field of the resulting struct or map."},
 	{0},
 };

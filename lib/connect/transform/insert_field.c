@@ -20,13 +20,15 @@ struct insert_field {
 	struct str static_value;
 };
 
-static const struct connect_key insert_keys[] = {
-	{.name = "topic.field", .doc = "The field for the topic." SUFFIX_DOC},
-	{.name = "partition.field", .doc = "The field for the partition." SUFFIX_DOC},
-	{.name = "offset.field", .doc = "The field for the offset, in sinks only." SUFFIX_DOC},
-	{.name = "timestamp.field", .doc = "The field for the record's timestamp." SUFFIX_DOC},
-	{.name = "static.field", .doc = "The field for static.value." SUFFIX_DOC},
-	{.name = "static.value", .doc = "The string in static.field."},
+static const struct config_def insert_keys[] = {
+	{"topic.field", CONFIG_TYPE_STRING, .doc = "The field for the topic." SUFFIX_DOC},
+	{"partition.field", CONFIG_TYPE_STRING, .doc = "The field for the partition." SUFFIX_DOC},
+	{"offset.field", CONFIG_TYPE_STRING,
+	 .doc = "The field for the offset, in sinks only." SUFFIX_DOC},
+	{"timestamp.field", CONFIG_TYPE_STRING,
+	 .doc = "The field for the record's timestamp." SUFFIX_DOC},
+	{"static.field", CONFIG_TYPE_STRING, .doc = "The field for static.value." SUFFIX_DOC},
+	{"static.value", CONFIG_TYPE_STRING, .doc = "The string in static.field."},
 	TRANSFORM_DEFAULTS_KEY,
 	{0},
 };

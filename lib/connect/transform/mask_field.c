@@ -8,16 +8,10 @@ struct mask_field {
 	struct str replacement; /* null: the zero of each type */
 };
 
-static const struct connect_key mask_keys[] = {
-	{.name = "fields",
-	 .type = CONNECT_LIST,
-	 .is_required = true,
-	 .is_nonempty = true,
-	 .importance = CONNECT_HIGH,
-	 .doc = "The names of the fields to mask."},
-	{.name = "replacement",
-	 .is_nonempty = true,
-	 .importance = CONNECT_LOW,
+static const struct config_def mask_keys[] = {
+	{"fields", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH, .doc = "The names of the fields to mask."},
+	{"replacement", CONFIG_TYPE_STRING, .valid = CONFIG_NOT_EMPTY, .importance = CONFIG_LOW,
 	 .doc = "The value for masked strings and numbers, instead of an empty string or 0."},
 	TRANSFORM_DEFAULTS_KEY,
 	{0},

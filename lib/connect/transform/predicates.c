@@ -5,18 +5,17 @@
 
 #define PREDICATE_PACKAGE TRANSFORM_PACKAGE "predicates."
 
-static const struct connect_key no_keys[] = {{0}};
+static const struct config_def no_keys[] = {{0}};
 
-static const struct connect_key topic_keys[] = {
-	{.name = "pattern",
-	 .is_required = true,
-	 .is_nonempty = true,
+static const struct config_def topic_keys[] = {
+	{"pattern", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
 	 .doc = "The regular expression that the entire topic name must match."},
 	{0},
 };
 
-static const struct connect_key header_keys[] = {
-	{.name = "name", .is_required = true, .is_nonempty = true, .doc = "The header name."},
+static const struct config_def header_keys[] = {
+	{"name", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .doc = "The header name."},
 	{0},
 };
 

@@ -7,16 +7,11 @@ struct replace_field {
 	struct name_list old_names, new_names;
 };
 
-static const struct connect_key replace_keys[] = {
-	{.name = "exclude",
-	 .type = CONNECT_LIST,
-	 .preset = "",
+static const struct config_def replace_keys[] = {
+	{"exclude", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields to remove. Takes precedence over include."},
-	{.name = "include",
-	 .type = CONNECT_LIST,
-	 .preset = "",
-	 .doc = "If not empty, the only fields to keep."},
-	{.name = "renames", .type = CONNECT_LIST, .preset = "", .doc = "A list of old:new names."},
+	{"include", CONFIG_TYPE_LIST, "", .doc = "If not empty, the only fields to keep."},
+	{"renames", CONFIG_TYPE_LIST, "", .doc = "A list of old:new names."},
 	TRANSFORM_DEFAULTS_KEY,
 	{0},
 };

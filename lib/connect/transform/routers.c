@@ -18,26 +18,19 @@ struct timestamp_router {
 	const char *topic_format, *timestamp_format;
 };
 
-static const struct connect_key regex_keys[] = {
-	{.name = "regex",
-	 .is_required = true,
-	 .importance = CONNECT_HIGH,
+static const struct config_def regex_keys[] = {
+	{"regex", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .importance = CONFIG_HIGH,
 	 .doc = "The regular expression that the entire topic name must match."},
-	{.name = "replacement",
-	 .is_required = true,
-	 .importance = CONNECT_HIGH,
+	{"replacement", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .importance = CONFIG_HIGH,
 	 .doc = "The new topic name, in which $1 and ${name} refer to groups."},
 	{0},
 };
 
-static const struct connect_key timestamp_keys[] = {
-	{.name = "topic.format",
-	 .preset = TOPIC_PLACEHOLDER "-" TIMESTAMP_PLACEHOLDER,
-	 .importance = CONNECT_HIGH,
+static const struct config_def timestamp_keys[] = {
+	{"topic.format", CONFIG_TYPE_STRING, TOPIC_PLACEHOLDER "-" TIMESTAMP_PLACEHOLDER,
+	 .importance = CONFIG_HIGH,
 	 .doc = "The new topic name, with the placeholders ${topic} and ${timestamp}."},
-	{.name = "timestamp.format",
-	 .preset = "yyyyMMdd",
-	 .importance = CONNECT_HIGH,
+	{"timestamp.format", CONFIG_TYPE_STRING, "yyyyMMdd", .importance = CONFIG_HIGH,
 	 .doc = "The SimpleDateFormat pattern for the record's timestamp, in UTC."},
 	{0},
 };

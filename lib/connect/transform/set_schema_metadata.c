@@ -8,11 +8,10 @@ struct set_metadata {
 	int32_t version;
 };
 
-static const struct connect_key metadata_keys[] = {
-	{.name = "schema.name", .importance = CONNECT_HIGH, .doc = "The schema name to set."},
-	{.name = "schema.version",
-	 .type = CONNECT_INT,
-	 .importance = CONNECT_HIGH,
+static const struct config_def metadata_keys[] = {
+	{"schema.name", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH,
+	 .doc = "The schema name to set."},
+	{"schema.version", CONFIG_TYPE_INT, .importance = CONFIG_HIGH,
 	 .doc = "The schema version to set."},
 	TRANSFORM_DEFAULTS_KEY,
 	{0},

@@ -28,23 +28,17 @@ struct timestamp_converter {
 	int64_t created_ms;
 };
 
-static const struct connect_key timestamp_keys[] = {
-	{.name = "field",
-	 .preset = "",
-	 .importance = CONNECT_HIGH,
+static const struct config_def timestamp_keys[] = {
+	{"field", CONFIG_TYPE_STRING, "", .importance = CONFIG_HIGH,
 	 .doc = "The field with the timestamp, or empty if the entire value is one."},
-	{.name = "target.type",
-	 .is_required = true,
-	 .choices = "string|unix|Date|Time|Timestamp",
-	 .importance = CONNECT_HIGH,
+	{"target.type", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED,
+	 .valid = CONFIG_ENUM("string|unix|Date|Time|Timestamp"), .importance = CONFIG_HIGH,
 	 .doc = "The representation to convert to: string, unix, Date, Time or Timestamp."},
-	{.name = "format",
-	 .preset = "",
+	{"format", CONFIG_TYPE_STRING, "",
 	 .doc = "The SimpleDateFormat pattern of strings, in the input or the output."},
-	{.name = "unix.precision",
-	 .preset = "milliseconds",
-	 .choices = "nanoseconds|microseconds|milliseconds|seconds",
-	 .importance = CONNECT_LOW,
+	{"unix.precision", CONFIG_TYPE_STRING, "milliseconds",
+	 .valid = CONFIG_ENUM("nanoseconds|microseconds|milliseconds|seconds"),
+	 .importance = CONFIG_LOW,
 	 .doc = "The unit of Unix times, in the input or the output. Fractions of a millisecond "
 		"are lost."},
 	TRANSFORM_DEFAULTS_KEY,

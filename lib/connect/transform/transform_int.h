@@ -18,11 +18,11 @@
 #define TRANSFORM_EXCERPT(s) (int)MIN((s).len, 100), (s).data
 
 #define TRANSFORM_DEFAULTS "replace.null.with.default"
+/* clang-format off */
 #define TRANSFORM_DEFAULTS_KEY \
-	{ \
-		.name = TRANSFORM_DEFAULTS, .type = CONNECT_BOOLEAN, .preset = "true", \
-		.doc = "Whether a null field is replaced with the default value of its schema." \
-	}
+	{TRANSFORM_DEFAULTS, CONFIG_TYPE_BOOLEAN, "true", \
+	 .doc = "Whether a null field is replaced with the default value of its schema."}
+/* clang-format on */
 
 #define TRANSFORM_PLUGIN(id, name, ...) \
 	const struct plugin plugin_##id = {.class_name = TRANSFORM_PACKAGE name, \

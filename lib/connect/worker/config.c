@@ -8,59 +8,61 @@
 
 #define POLICY_PACKAGE "org.apache.kafka.connect.connector.policy."
 #define POLICY_SUFFIX "ConnectorClientConfigOverridePolicy"
-#define AT_LEAST(n) .has_range = true, .min = (n), .max = INT32_MAX
 /* Java's configs write "no limit" as Long.MAX_VALUE, which would overflow a deadline. */
 #define DURATION_MS_MAX (INT64_C(1) << 48)
 
-static const struct connect_key common_keys[] = {
-	{"bootstrap.servers", CONNECT_LIST, .is_required = true, .is_nonempty = true},
-	{"key.converter", CONNECT_CLASS, .is_required = true},
-	{"value.converter", CONNECT_CLASS, .is_required = true},
-	{"header.converter", CONNECT_CLASS,
-	 .preset = "org.apache.kafka.connect.storage.SimpleHeaderConverter"},
-	{"task.shutdown.graceful.timeout.ms", CONNECT_LONG, .preset = "5000"},
-	{"offset.flush.interval.ms", CONNECT_LONG, .preset = "60000"},
-	{"offset.flush.timeout.ms", CONNECT_LONG, .preset = "5000"},
-	{"connector.client.config.override.policy", CONNECT_STRING, .preset = "All"},
-	{"connector.client.config.override.allowlist", CONNECT_LIST, .preset = ""},
-	{"topic.creation.enable", CONNECT_BOOLEAN, .preset = "true"},
-	{"topic.tracking.enable", CONNECT_BOOLEAN, .preset = "true"},
-	{"topic.tracking.allow.reset", CONNECT_BOOLEAN, .preset = "true"},
+static const struct config_def common_keys[] = {
+	{"bootstrap.servers", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED,
+	 .valid = CONFIG_NOT_EMPTY},
+	{"key.converter", CONFIG_TYPE_CLASS, .flags = CONFIG_REQUIRED},
+	{"value.converter", CONFIG_TYPE_CLASS, .flags = CONFIG_REQUIRED},
+	{"header.converter", CONFIG_TYPE_CLASS,
+	 .default_text = "org.apache.kafka.connect.storage.SimpleHeaderConverter"},
+	{"task.shutdown.graceful.timeout.ms", CONFIG_TYPE_LONG, .default_text = "5000"},
+	{"offset.flush.interval.ms", CONFIG_TYPE_LONG, .default_text = "60000"},
+	{"offset.flush.timeout.ms", CONFIG_TYPE_LONG, .default_text = "5000"},
+	{"connector.client.config.override.policy", CONFIG_TYPE_STRING, .default_text = "All"},
+	{"connector.client.config.override.allowlist", CONFIG_TYPE_LIST, .default_text = ""},
+	{"topic.creation.enable", CONFIG_TYPE_BOOLEAN, .default_text = "true"},
+	{"topic.tracking.enable", CONFIG_TYPE_BOOLEAN, .default_text = "true"},
+	{"topic.tracking.allow.reset", CONFIG_TYPE_BOOLEAN, .default_text = "true"},
 	{0},
 };
 
-static const struct connect_key standalone_keys[] = {
-	{"offset.storage.file.filename", CONNECT_STRING, .is_required = true, .is_nonempty = true},
+static const struct config_def standalone_keys[] = {
+	{"offset.storage.file.filename", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED,
+	 .valid = CONFIG_NOT_EMPTY},
 	{0},
 };
 
-static const struct connect_key cluster_keys[] = {
-	{"group.id", CONNECT_STRING, .is_required = true, .is_nonempty = true},
-	{"session.timeout.ms", CONNECT_INT, .preset = "10000", AT_LEAST(1)},
-	{"rebalance.timeout.ms", CONNECT_INT, .preset = "60000", AT_LEAST(1)},
-	{"heartbeat.interval.ms", CONNECT_INT, .preset = "3000", AT_LEAST(1)},
-	{"worker.sync.timeout.ms", CONNECT_INT, .preset = "3000", AT_LEAST(0)},
-	{"worker.unsync.backoff.ms", CONNECT_INT, .preset = "300000", AT_LEAST(0)},
-	{"scheduled.rebalance.max.delay.ms", CONNECT_INT, .preset = "300000", AT_LEAST(0)},
-	{"connect.protocol", CONNECT_STRING, .preset = "sessioned",
-	 .choices = "eager|compatible|sessioned"},
-	{"exactly.once.source.support", CONNECT_STRING, .preset = "disabled",
-	 .choices = "disabled|preparing|enabled"},
-	{"internal.topics.automatic.creation.enable", CONNECT_BOOLEAN, .preset = "true"},
-	{"inter.worker.key.ttl.ms", CONNECT_INT, .preset = "3600000", AT_LEAST(0)},
-	{"inter.worker.key.size", CONNECT_INT, AT_LEAST(1)},
-	{"inter.worker.key.generation.algorithm", CONNECT_STRING, .preset = "HmacSHA256"},
-	{"inter.worker.signature.algorithm", CONNECT_STRING, .preset = "HmacSHA256"},
-	{"inter.worker.verification.algorithms", CONNECT_LIST, .preset = "HmacSHA256",
-	 .is_nonempty = true},
+static const struct config_def cluster_keys[] = {
+	{"group.id", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY},
+	{"session.timeout.ms", CONFIG_TYPE_INT, "10000", .valid = CONFIG_AT_LEAST(1)},
+	{"rebalance.timeout.ms", CONFIG_TYPE_INT, "60000", .valid = CONFIG_AT_LEAST(1)},
+	{"heartbeat.interval.ms", CONFIG_TYPE_INT, "3000", .valid = CONFIG_AT_LEAST(1)},
+	{"worker.sync.timeout.ms", CONFIG_TYPE_INT, "3000", .valid = CONFIG_AT_LEAST(0)},
+	{"worker.unsync.backoff.ms", CONFIG_TYPE_INT, "300000", .valid = CONFIG_AT_LEAST(0)},
+	{"scheduled.rebalance.max.delay.ms", CONFIG_TYPE_INT, "300000",
+	 .valid = CONFIG_AT_LEAST(0)},
+	{"connect.protocol", CONFIG_TYPE_STRING, "sessioned",
+	 .valid = CONFIG_ENUM("eager|compatible|sessioned")},
+	{"exactly.once.source.support", CONFIG_TYPE_STRING, "disabled",
+	 .valid = CONFIG_ENUM("disabled|preparing|enabled")},
+	{"internal.topics.automatic.creation.enable", CONFIG_TYPE_BOOLEAN, .default_text = "true"},
+	{"inter.worker.key.ttl.ms", CONFIG_TYPE_INT, "3600000", .valid = CONFIG_AT_LEAST(0)},
+	{"inter.worker.key.size", CONFIG_TYPE_INT, .valid = CONFIG_AT_LEAST(1)},
+	{"inter.worker.key.generation.algorithm", CONFIG_TYPE_STRING, .default_text = "HmacSHA256"},
+	{"inter.worker.signature.algorithm", CONFIG_TYPE_STRING, .default_text = "HmacSHA256"},
+	{"inter.worker.verification.algorithms", CONFIG_TYPE_LIST, "HmacSHA256",
+	 .valid = CONFIG_NOT_EMPTY},
 	{0},
 };
 
 /* Below the prefix of an internal topic. All other keys there are topic configs. */
-static const struct connect_key storage_keys[] = {
-	{"topic", CONNECT_STRING, .is_required = true, .is_nonempty = true},
-	{"partitions", .type = CONNECT_INT},
-	{"replication.factor", CONNECT_SHORT, .preset = "3"},
+static const struct config_def storage_keys[] = {
+	{"topic", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY},
+	{"partitions", .type = CONFIG_TYPE_INT},
+	{"replication.factor", CONFIG_TYPE_SHORT, .default_text = "3"},
 	{0},
 };
 
@@ -250,8 +252,8 @@ static bool config_is_for_client(const char *name, enum client_role role)
 {
 	int key = client_config_find(name);
 
-	return key >= 0 && (client_config_rows[key].roles & (role | CLIENT_ADMIN)) &&
-	       client_config_rows[key].effect == EFFECT_FULL && key != CC_GROUP_ID &&
+	return key >= 0 && client_config_applies(key, role) &&
+	       !(client_config_rows[key].flags & CONFIG_INERT) && key != CC_GROUP_ID &&
 	       key != CC_TRANSACTIONAL_ID;
 }
 

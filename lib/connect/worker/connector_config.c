@@ -427,7 +427,7 @@ static void config_check_sink_converters(const struct connector_config *config,
 	}
 }
 
-static const struct connect_key *config_kind_keys(const struct connector_config *config)
+static const struct config_def *config_kind_keys(const struct connector_config *config)
 {
 	return config->plugin->kinds & PLUGIN_SOURCE ? connector_source_keys : connector_sink_keys;
 }
@@ -466,7 +466,7 @@ static void config_add_key(struct connector_config *config, struct connector_key
 }
 
 static void config_add_framework_keys(struct connector_config *config,
-				      const struct connect_key *keys, struct arena *arena)
+				      const struct config_def *keys, struct arena *arena)
 {
 	for (; keys->name; keys++)
 		config_add_key(config, connector_key_describe(keys), arena);
@@ -475,7 +475,7 @@ static void config_add_framework_keys(struct connector_config *config,
 static void config_add_plugin_keys(struct connector_config *config, const struct plugin *plugin,
 				   const char *prefix, struct arena *arena)
 {
-	for (const struct connect_key *key = plugin->keys; key && key->name; key++)
+	for (const struct config_def *key = plugin->keys; key && key->name; key++)
 		if (!strchr(key->name, '*'))
 			config_add_key(
 				config,

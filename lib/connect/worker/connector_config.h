@@ -19,7 +19,7 @@
 /* A key that applies to a given config, for the REST API's validation. */
 struct connector_key {
 	const char *name; /* with its prefix: "transforms.mask.fields" */
-	const struct connect_key *definition;
+	const struct config_def *definition;
 	const char *group; /* "Common", "Transforms: mask"; NULL for the connector's own keys */
 	const char *display_name;
 	unsigned kinds; /* of a key that names a plugin: those to recommend; else 0 */

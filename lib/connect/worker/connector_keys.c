@@ -5,82 +5,83 @@
 #define EXACTLY_ONCE "Exactly Once Support"
 #define VERSION_DOC "Accepted without effect: every plugin is built in, in one version."
 
-const struct connect_key connector_common_keys[] = {
-	{"name", CONNECT_STRING, .is_required = true, .is_nonempty = true,
-	 .importance = CONNECT_HIGH, .doc = "The connector's name, unique within the cluster."},
-	{"connector.class", CONNECT_STRING, .is_required = true, .importance = CONNECT_HIGH,
+const struct config_def connector_common_keys[] = {
+	{"name", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_HIGH, .doc = "The connector's name, unique within the cluster."},
+	{"connector.class", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .importance = CONFIG_HIGH,
 	 .doc = "The connector's class, by its full name or an alias such as FileStreamSink."},
-	{"connector.plugin.version", CONNECT_STRING, .doc = VERSION_DOC},
-	{"tasks.max", CONNECT_INT, .preset = "1", .has_range = true, .min = 1, .max = INT32_MAX,
-	 .importance = CONNECT_HIGH, .doc = "The maximum number of tasks."},
-	{"tasks.max.enforce", CONNECT_BOOLEAN, .preset = "true", .importance = CONNECT_LOW,
+	{"connector.plugin.version", CONFIG_TYPE_STRING, .doc = VERSION_DOC},
+	{"tasks.max", CONFIG_TYPE_INT, "1", .valid = CONFIG_AT_LEAST(1), .importance = CONFIG_HIGH,
+	 .doc = "The maximum number of tasks."},
+	{"tasks.max.enforce", CONFIG_TYPE_BOOLEAN, "true", .importance = CONFIG_LOW,
 	 .doc = "Whether a connector fails if it plans more tasks than tasks.max."},
-	{"key.converter", CONNECT_CLASS, .importance = CONNECT_LOW,
+	{"key.converter", CONFIG_TYPE_CLASS, .importance = CONFIG_LOW,
 	 .doc = "The converter for keys, instead of the worker's."},
-	{"key.converter.plugin.version", CONNECT_STRING, .importance = CONNECT_LOW,
+	{"key.converter.plugin.version", CONFIG_TYPE_STRING, .importance = CONFIG_LOW,
 	 .doc = VERSION_DOC},
-	{"value.converter", CONNECT_CLASS, .importance = CONNECT_LOW,
+	{"value.converter", CONFIG_TYPE_CLASS, .importance = CONFIG_LOW,
 	 .doc = "The converter for values, instead of the worker's."},
-	{"value.converter.plugin.version", CONNECT_STRING, .importance = CONNECT_LOW,
+	{"value.converter.plugin.version", CONFIG_TYPE_STRING, .importance = CONFIG_LOW,
 	 .doc = VERSION_DOC},
-	{"header.converter", CONNECT_CLASS, .importance = CONNECT_LOW,
+	{"header.converter", CONFIG_TYPE_CLASS, .importance = CONFIG_LOW,
 	 .doc = "The converter for header values, instead of the worker's."},
-	{"header.converter.plugin.version", CONNECT_STRING, .importance = CONNECT_LOW,
+	{"header.converter.plugin.version", CONFIG_TYPE_STRING, .importance = CONFIG_LOW,
 	 .doc = VERSION_DOC},
-	{"transforms", CONNECT_LIST, .preset = "", .importance = CONNECT_LOW,
+	{"transforms", CONFIG_TYPE_LIST, "", .importance = CONFIG_LOW,
 	 .doc = "Aliases of the transforms to apply to each record, in order."},
-	{"predicates", CONNECT_LIST, .preset = "", .importance = CONNECT_LOW,
+	{"predicates", CONFIG_TYPE_LIST, "", .importance = CONFIG_LOW,
 	 .doc = "Aliases of the predicates that transforms refer to."},
-	{"config.action.reload", CONNECT_STRING, .preset = "restart", .choices = "none|restart",
-	 .importance = CONNECT_LOW,
+	{"config.action.reload", CONFIG_TYPE_STRING, "restart",
+	 .valid = CONFIG_ENUM("none|restart"), .importance = CONFIG_LOW,
 	 .doc = "Accepted without effect: values of the built-in config providers do not expire."},
 	{0},
 };
 
-const struct connect_key connector_error_keys[] = {
-	{"errors.retry.timeout", CONNECT_LONG, .preset = "0",
+const struct config_def connector_error_keys[] = {
+	{"errors.retry.timeout", CONFIG_TYPE_LONG, "0",
 	 .doc = "For how many milliseconds a transient failure of a converter is retried; -1 is "
 		"without end."},
-	{"errors.retry.delay.max.ms", CONNECT_LONG, .preset = "60000",
+	{"errors.retry.delay.max.ms", CONFIG_TYPE_LONG, "60000",
 	 .doc = "The maximum delay between retries."},
-	{"errors.tolerance", CONNECT_STRING, .preset = "none", .choices = "none|all",
+	{"errors.tolerance", CONFIG_TYPE_STRING, "none", .valid = CONFIG_ENUM("none|all"),
 	 .doc = "Whether a record that cannot be processed fails the task (none) or is skipped "
 		"(all)."},
-	{"errors.log.enable", CONNECT_BOOLEAN, .preset = "false",
+	{"errors.log.enable", CONFIG_TYPE_BOOLEAN, "false",
 	 .doc = "Whether to log each record that cannot be processed."},
-	{"errors.log.include.messages", CONNECT_BOOLEAN, .preset = "false",
+	{"errors.log.include.messages", CONFIG_TYPE_BOOLEAN, "false",
 	 .doc = "Whether that log line includes a source record's content or a sink record's "
 		"position."},
 	{0},
 };
 
-const struct connect_key connector_source_keys[] = {
-	{"topic.creation.groups", CONNECT_LIST, .preset = "", .importance = CONNECT_LOW,
+const struct config_def connector_source_keys[] = {
+	{"topic.creation.groups", CONFIG_TYPE_LIST, "", .importance = CONFIG_LOW,
 	 .doc = "Groups of settings for the topics that the connector creates."},
-	{"exactly.once.support", CONNECT_STRING, .preset = "requested",
-	 .choices = "requested|required",
+	{"exactly.once.support", CONFIG_TYPE_STRING, "requested",
+	 .valid = CONFIG_ENUM("requested|required"),
 	 .doc = "With required, the config is refused unless exactly-once delivery holds for it."},
-	{"transaction.boundary", CONNECT_STRING, .preset = "poll",
-	 .choices = "poll|interval|connector",
+	{"transaction.boundary", CONFIG_TYPE_STRING, "poll",
+	 .valid = CONFIG_ENUM("poll|interval|connector"),
 	 .doc = "With exactly-once, whether a transaction ends after each poll or at an interval."},
-	{"transaction.boundary.interval.ms", CONNECT_LONG, .has_range = true, .min = 0,
-	 .max = INT64_MAX, .importance = CONNECT_LOW,
+	{"transaction.boundary.interval.ms", CONFIG_TYPE_LONG, .valid = CONFIG_AT_LEAST(0),
+	 .importance = CONFIG_LOW,
 	 .doc = "That interval; the worker's offset.flush.interval.ms by default."},
-	{"offsets.storage.topic", CONNECT_STRING, .is_nonempty = true, .importance = CONNECT_LOW,
+	{"offsets.storage.topic", CONFIG_TYPE_STRING, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_LOW,
 	 .doc = "A separate topic for this connector's offsets, in distributed mode."},
 	{0},
 };
 
-const struct connect_key connector_sink_keys[] = {
-	{"topics", CONNECT_LIST, .preset = "", .importance = CONNECT_HIGH,
+const struct config_def connector_sink_keys[] = {
+	{"topics", CONFIG_TYPE_LIST, "", .importance = CONFIG_HIGH,
 	 .doc = "The topics to consume."},
-	{"topics.regex", CONNECT_STRING, .preset = "", .importance = CONNECT_HIGH,
+	{"topics.regex", CONFIG_TYPE_STRING, "", .importance = CONFIG_HIGH,
 	 .doc = "A regular expression for the topics to consume, instead of a list."},
-	{"errors.deadletterqueue.topic.name", CONNECT_STRING, .preset = "",
+	{"errors.deadletterqueue.topic.name", CONFIG_TYPE_STRING, "",
 	 .doc = "The topic that receives the records which cannot be processed."},
-	{"errors.deadletterqueue.topic.replication.factor", CONNECT_SHORT, .preset = "3",
+	{"errors.deadletterqueue.topic.replication.factor", CONFIG_TYPE_SHORT, "3",
 	 .doc = "The replication factor to create that topic with."},
-	{"errors.deadletterqueue.context.headers.enable", CONNECT_BOOLEAN, .preset = "false",
+	{"errors.deadletterqueue.context.headers.enable", CONFIG_TYPE_BOOLEAN, "false",
 	 .doc = "Whether those records get __connect.errors.* headers that describe the failure."},
 	{0},
 };
@@ -124,7 +125,7 @@ static const struct {
 	 0},
 };
 
-struct connector_key connector_key_describe(const struct connect_key *definition)
+struct connector_key connector_key_describe(const struct config_def *definition)
 {
 	size_t i = 0;
 

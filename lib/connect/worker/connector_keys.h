@@ -5,10 +5,10 @@
 
 #include "connect/worker/connector_config.h"
 
-extern const struct connect_key connector_common_keys[], connector_error_keys[];
-extern const struct connect_key connector_source_keys[], connector_sink_keys[];
+extern const struct config_def connector_common_keys[], connector_error_keys[];
+extern const struct config_def connector_source_keys[], connector_sink_keys[];
 
 /* For a row of one of these tables. */
-struct connector_key connector_key_describe(const struct connect_key *definition);
+struct connector_key connector_key_describe(const struct config_def *definition);
 
 #endif

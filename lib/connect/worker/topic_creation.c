@@ -6,19 +6,19 @@
 #define PREFIX "topic.creation."
 #define DEFAULT_GROUP "default"
 
-static const struct connect_key default_keys[] = {
-	{"include", .type = CONNECT_LIST},
-	{"exclude", .type = CONNECT_LIST},
-	{"replication.factor", CONNECT_SHORT, .is_required = true},
-	{"partitions", CONNECT_INT, .is_required = true},
+static const struct config_def default_keys[] = {
+	{"include", .type = CONFIG_TYPE_LIST},
+	{"exclude", .type = CONFIG_TYPE_LIST},
+	{"replication.factor", CONFIG_TYPE_SHORT, .flags = CONFIG_REQUIRED},
+	{"partitions", CONFIG_TYPE_INT, .flags = CONFIG_REQUIRED},
 	{0},
 };
 
-static const struct connect_key group_keys[] = {
-	{"include", .type = CONNECT_LIST},
-	{"exclude", .type = CONNECT_LIST},
-	{"replication.factor", .type = CONNECT_SHORT},
-	{"partitions", .type = CONNECT_INT},
+static const struct config_def group_keys[] = {
+	{"include", .type = CONFIG_TYPE_LIST},
+	{"exclude", .type = CONFIG_TYPE_LIST},
+	{"replication.factor", .type = CONFIG_TYPE_SHORT},
+	{"partitions", .type = CONFIG_TYPE_INT},
 	{0},
 };
 
@@ -57,7 +57,7 @@ static bool group_lists(const struct connect_config *group, const char *name, co
 static bool group_read(const struct connector_config *config, const char *name,
 		       struct topic_spec *spec, struct connect_problems *problems)
 {
-	const struct connect_key *keys =
+	const struct config_def *keys =
 		strcmp(name, DEFAULT_GROUP) == 0 ? default_keys : group_keys;
 	const char *prefix = arena_printf(problems->arena, PREFIX "%s.", name);
 	const struct connect_config *group =

@@ -11,7 +11,7 @@
 
 #define CLEANUP_POLICY "cleanup.policy"
 
-static bool keys_have(const struct connect_key *keys, const char *name)
+static bool keys_have(const struct config_def *keys, const char *name)
 {
 	for (; keys->name; keys++)
 		if (strcmp(keys->name, name) == 0)
@@ -35,7 +35,7 @@ static int32_t spec_read_count(const struct connect_config *config, const char *
 }
 
 void topic_spec_read(struct topic_spec *spec, const struct connect_config *config,
-		     const struct connect_key *keys, struct connect_problems *problems)
+		     const struct config_def *keys, struct connect_problems *problems)
 {
 	struct arena *arena = problems->arena;
 	struct props given;

@@ -21,7 +21,7 @@ struct topic_spec {
 /* Takes `partitions` and `replication.factor` from `config` where they are not null, and as topic
  * configs all its properties that are not in its table, `keys`. */
 void topic_spec_read(struct topic_spec *spec, const struct connect_config *config,
-		     const struct connect_key *keys, struct connect_problems *problems);
+		     const struct config_def *keys, struct connect_problems *problems);
 
 /* Creates the topic unless it exists, and verifies an existing internal one. Waits; a client of
  * any role will do. 1: created. 0: it existed. E_NOT_FOUND with `must_exist`, E_INVALID if it is

@@ -47,8 +47,11 @@ static bool trust_is_tuning(const char *name)
 
 	if (key < 0)
 		return false;
-	return key == CC_CLIENT_ID || client_config_rows[key].type == CLIENT_CONFIG_INT ||
-	       !(client_config_rows[key].roles & CLIENT_ADMIN);
+
+	enum config_type type = client_config_rows[key].type;
+
+	return key == CC_CLIENT_ID || type == CONFIG_TYPE_INT || type == CONFIG_TYPE_LONG ||
+	       !client_config_applies(key, CLIENT_ADMIN);
 }
 
 bool trust_client(const struct props *worker, const struct props *client)

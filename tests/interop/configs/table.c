@@ -26,7 +26,8 @@ static const char *default_from(const struct config_def *def)
 
 static void print_table(const char *title, enum config_resource resource, struct arena *arena)
 {
-	static const char *const importances[] = {"high", "medium", "low"};
+	static const char *const importances[] = {
+		[CONFIG_HIGH] = "high", [CONFIG_MEDIUM] = "medium", [CONFIG_LOW] = "low"};
 	size_t count;
 	const struct config_def *defs = config_defs(resource, &count);
 	bool is_broker = resource == CONFIG_RESOURCE_BROKER;
@@ -38,7 +39,7 @@ static void print_table(const char *title, enum config_resource resource, struct
 		printf("%s\t%s\t%s\tdefault=%s\tvalid=%s\t%s\t%s\t%s\n", title, def->name,
 		       config_type_name(def->type),
 		       def->flags & CONFIG_REQUIRED ? "(required)" : initial,
-		       config_valid_text(def, arena), importances[def->importance],
+		       config_def_valid_text(def, arena), importances[def->importance],
 		       is_broker ? scope_name(def->scope) : default_from(def),
 		       def->flags & CONFIG_INTERNAL ? "internal" : "-");
 	}

@@ -4,101 +4,107 @@
 
 /* clang-format off */
 #define COMMON_KEYS \
-	{"connection.url", CONNECT_STRING, .is_required = true, .importance = CONNECT_HIGH, \
+	{"connection.url", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, \
+	 .importance = CONFIG_HIGH, \
 	 .doc = "The JDBC URL of the database: jdbc:postgresql://HOST:PORT/DATABASE."}, \
-	{"connection.password", CONNECT_PASSWORD, .importance = CONNECT_HIGH, \
+	{"connection.password", CONFIG_TYPE_PASSWORD, .importance = CONFIG_HIGH, \
 	 .doc = "The password of the database user."}, \
-	{"insert.mode", CONNECT_STRING, "insert", .choices = "insert|upsert|update", \
-	 .importance = CONNECT_HIGH, .doc = "The statement that writes a record."}, \
-	{"delete.enabled", CONNECT_BOOLEAN, "false", \
+	{"insert.mode", CONFIG_TYPE_STRING, "insert", \
+	 .valid = CONFIG_ENUM("insert|upsert|update"), \
+	 .importance = CONFIG_HIGH, .doc = "The statement that writes a record."}, \
+	{"delete.enabled", CONFIG_TYPE_BOOLEAN, "false", \
 	 .doc = "Whether tombstones and delete events delete rows."}, \
-	{"unavailable.value.placeholder", CONNECT_STRING, "__debezium_unavailable_value", \
-	 .is_nonempty = true, .importance = CONNECT_LOW, \
+	{"unavailable.value.placeholder", CONFIG_TYPE_STRING, "__debezium_unavailable_value", \
+	 .valid = CONFIG_NOT_EMPTY, .importance = CONFIG_LOW, \
 	 .doc = "What the source writes for an unchanged TOAST value. It never replaces a value."}
 #define UNSUPPORTED(name, type, preset) \
-	{name, type, preset, .is_unsupported = true, .importance = CONNECT_LOW, \
+	{name, type, preset, .flags = CONFIG_UNSUPPORTED, .importance = CONFIG_LOW, \
 	 .doc = "Only the default is implemented."}
 #define RETRY_KEYS(retries, delay) \
-	{retries, CONNECT_INT, .has_range = true, .max = INT32_MAX, \
+	{retries, CONFIG_TYPE_INT, .valid = CONFIG_AT_LEAST(0), \
 	 .doc = "How often a transient failure is retried. By default there is no limit."}, \
-	{delay, CONNECT_LONG, "0", .has_range = true, .max = INT32_MAX, \
+	{delay, CONFIG_TYPE_LONG, "0", .valid = CONFIG_RANGE(0, INT32_MAX), \
 	 .doc = "A delay before each retry, in addition to the worker's backoff."}
 /* clang-format on */
 
-const struct connect_key jdbc_debezium_keys[] = {
+const struct config_def jdbc_debezium_keys[] = {
 	COMMON_KEYS,
-	{"connection.username", CONNECT_STRING, .importance = CONNECT_HIGH,
+	{"connection.username", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH,
 	 .doc = "The database user."},
-	{"primary.key.mode", CONNECT_STRING, "none",
-	 .choices = "none|kafka|record_key|record_value|record_header", .importance = CONNECT_HIGH,
-	 .doc = "Where the primary key comes from."},
-	{"primary.key.fields", CONNECT_LIST, "",
+	{"primary.key.mode", CONFIG_TYPE_STRING, "none",
+	 .valid = CONFIG_ENUM("none|kafka|record_key|record_value|record_header"),
+	 .importance = CONFIG_HIGH, .doc = "Where the primary key comes from."},
+	{"primary.key.fields", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields that form the primary key. By default, all of them."},
-	{"truncate.enabled", CONNECT_BOOLEAN, "false",
+	{"truncate.enabled", CONFIG_TYPE_BOOLEAN, "false",
 	 .doc = "Whether truncate events truncate the table."},
-	{"schema.evolution", CONNECT_STRING, "none", .choices = "none|basic|validate-only",
+	{"schema.evolution", CONFIG_TYPE_STRING, "none",
+	 .valid = CONFIG_ENUM("none|basic|validate-only"),
 	 .doc = "With basic, missing tables and columns are created."},
-	{"collection.name.format", CONNECT_STRING, "${topic}", .is_nonempty = true,
+	{"collection.name.format", CONFIG_TYPE_STRING, "${topic}", .valid = CONFIG_NOT_EMPTY,
 	 .doc = "The table name, with ${topic} and ${source.FIELD}."},
-	{"table.name.format", CONNECT_STRING, .is_nonempty = true, .importance = CONNECT_LOW,
-	 .doc = "The deprecated name of collection.name.format."},
-	{"quote.identifiers", CONNECT_BOOLEAN, "false",
+	{"table.name.format", CONFIG_TYPE_STRING, .valid = CONFIG_NOT_EMPTY,
+	 .importance = CONFIG_LOW, .doc = "The deprecated name of collection.name.format."},
+	{"quote.identifiers", CONFIG_TYPE_BOOLEAN, "false",
 	 .doc = "Whether table and column names keep their case."},
-	{"field.include.list", CONNECT_LIST, "",
+	{"field.include.list", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields to write, as FIELD or TOPIC:FIELD. By default, all of them."},
-	{"field.exclude.list", CONNECT_LIST, "",
+	{"field.exclude.list", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields to leave out, as FIELD or TOPIC:FIELD."},
 	RETRY_KEYS("flush.max.retries", "flush.retry.delay.ms"),
-	UNSUPPORTED("use.time.zone", CONNECT_STRING, "UTC"),
-	UNSUPPORTED("database.time_zone", CONNECT_STRING, "UTC"),
-	UNSUPPORTED("collection.table.format", CONNECT_STRING, "${table}"),
-	UNSUPPORTED("collection.naming.strategy", CONNECT_STRING,
+	UNSUPPORTED("use.time.zone", CONFIG_TYPE_STRING, "UTC"),
+	UNSUPPORTED("database.time_zone", CONFIG_TYPE_STRING, "UTC"),
+	UNSUPPORTED("collection.table.format", CONFIG_TYPE_STRING, "${table}"),
+	UNSUPPORTED("collection.naming.strategy", CONFIG_TYPE_STRING,
 		    "io.debezium.sink.naming.DefaultCollectionNamingStrategy"),
-	UNSUPPORTED("table.naming.strategy", CONNECT_STRING,
+	UNSUPPORTED("table.naming.strategy", CONFIG_TYPE_STRING,
 		    "io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy"),
-	UNSUPPORTED("column.naming.strategy", CONNECT_STRING,
+	UNSUPPORTED("column.naming.strategy", CONFIG_TYPE_STRING,
 		    "io.debezium.connector.jdbc.naming.DefaultColumnNamingStrategy"),
-	UNSUPPORTED("hibernate.connection.*", CONNECT_PASSWORD, NULL),
-	UNSUPPORTED("hibernate.default_*", CONNECT_STRING, NULL),
+	UNSUPPORTED("hibernate.connection.*", CONFIG_TYPE_PASSWORD, NULL),
+	UNSUPPORTED("hibernate.default_*", CONFIG_TYPE_STRING, NULL),
 	{0},
 };
 
-const struct connect_key jdbc_confluent_keys[] = {
+const struct config_def jdbc_confluent_keys[] = {
 	COMMON_KEYS,
-	{"connection.user", CONNECT_STRING, .importance = CONNECT_HIGH,
+	{"connection.user", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH,
 	 .doc = "The database user."},
-	{"pk.mode", CONNECT_STRING, "none", .choices = "none|kafka|record_key|record_value",
-	 .importance = CONNECT_HIGH, .doc = "Where the primary key comes from."},
-	{"pk.fields", CONNECT_LIST, "",
+	{"pk.mode", CONFIG_TYPE_STRING, "none",
+	 .valid = CONFIG_ENUM("none|kafka|record_key|record_value"), .importance = CONFIG_HIGH,
+	 .doc = "Where the primary key comes from."},
+	{"pk.fields", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields that form the primary key. By default, all of them."},
-	{"auto.create", CONNECT_BOOLEAN, "false", .doc = "Whether missing tables are created."},
-	{"auto.evolve", CONNECT_BOOLEAN, "false", .doc = "Whether missing columns are added."},
-	{"table.name.format", CONNECT_STRING, "${topic}", .is_nonempty = true,
+	{"auto.create", CONFIG_TYPE_BOOLEAN, "false", .doc = "Whether missing tables are created."},
+	{"auto.evolve", CONFIG_TYPE_BOOLEAN, "false", .doc = "Whether missing columns are added."},
+	{"table.name.format", CONFIG_TYPE_STRING, "${topic}", .valid = CONFIG_NOT_EMPTY,
 	 .doc = "The table name, with ${topic}."},
-	{"quote.sql.identifiers", CONNECT_STRING, "always", .choices = "always|never",
+	{"quote.sql.identifiers", CONFIG_TYPE_STRING, "always",
+	 .valid = CONFIG_ENUM("always|never"),
 	 .doc = "With never, table and column names are converted to lower case."},
-	{"fields.whitelist", CONNECT_LIST, "",
+	{"fields.whitelist", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields of the value to write. By default, all of them."},
-	{"string.output.value.column.name", CONNECT_STRING, "record_value", .is_nonempty = true,
-	 .importance = CONNECT_LOW, .doc = "The column for a value that is a string."},
-	{"replace.null.with.default", CONNECT_BOOLEAN, "true", .importance = CONNECT_LOW,
+	{"string.output.value.column.name", CONFIG_TYPE_STRING, "record_value",
+	 .valid = CONFIG_NOT_EMPTY, .importance = CONFIG_LOW,
+	 .doc = "The column for a value that is a string."},
+	{"replace.null.with.default", CONFIG_TYPE_BOOLEAN, "true", .importance = CONFIG_LOW,
 	 .doc = "Whether the default of a field replaces null."},
-	{"dialect.name", CONNECT_STRING, "", .importance = CONNECT_LOW,
+	{"dialect.name", CONFIG_TYPE_STRING, "", .importance = CONFIG_LOW,
 	 .doc = "Empty, or PostgreSqlDatabaseDialect."},
 	RETRY_KEYS("max.retries", "retry.backoff.ms"),
-	UNSUPPORTED("db.timezone", CONNECT_STRING, "UTC"),
-	UNSUPPORTED("timestamp.fields.list", CONNECT_LIST, ""),
-	UNSUPPORTED("trim.sensitive.log", CONNECT_BOOLEAN, "false"),
-	UNSUPPORTED("jdbc.credentials.provider.class", CONNECT_STRING,
+	UNSUPPORTED("db.timezone", CONFIG_TYPE_STRING, "UTC"),
+	UNSUPPORTED("timestamp.fields.list", CONFIG_TYPE_LIST, ""),
+	UNSUPPORTED("trim.sensitive.log", CONFIG_TYPE_BOOLEAN, "false"),
+	UNSUPPORTED("jdbc.credentials.provider.class", CONFIG_TYPE_STRING,
 		    "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
 	/* The original passes these to the driver. Ignoring them could disable TLS. */
-	UNSUPPORTED("connection.ssl*", CONNECT_PASSWORD, NULL),
-	UNSUPPORTED("connection.channelBinding", CONNECT_STRING, NULL),
-	UNSUPPORTED("connection.gssEncMode", CONNECT_STRING, NULL),
-	UNSUPPORTED("connection.requireAuth", CONNECT_STRING, NULL),
-	UNSUPPORTED("connection.targetServerType", CONNECT_STRING, NULL),
-	UNSUPPORTED("connection.currentSchema", CONNECT_STRING, NULL),
-	UNSUPPORTED("connection.options", CONNECT_STRING, NULL),
+	UNSUPPORTED("connection.ssl*", CONFIG_TYPE_PASSWORD, NULL),
+	UNSUPPORTED("connection.channelBinding", CONFIG_TYPE_STRING, NULL),
+	UNSUPPORTED("connection.gssEncMode", CONFIG_TYPE_STRING, NULL),
+	UNSUPPORTED("connection.requireAuth", CONFIG_TYPE_STRING, NULL),
+	UNSUPPORTED("connection.targetServerType", CONFIG_TYPE_STRING, NULL),
+	UNSUPPORTED("connection.currentSchema", CONFIG_TYPE_STRING, NULL),
+	UNSUPPORTED("connection.options", CONFIG_TYPE_STRING, NULL),
 	{0},
 };
 

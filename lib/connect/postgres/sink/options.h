@@ -59,7 +59,7 @@ struct jdbc_options {
 	const char *key_mode_name, *key_fields_name, *create_hint, *evolve_hint;
 };
 
-extern const struct connect_key jdbc_debezium_keys[], jdbc_confluent_keys[];
+extern const struct config_def jdbc_debezium_keys[], jdbc_confluent_keys[];
 
 /* The options are in problems->arena and borrow `config`. They are valid if no problem is added. */
 void jdbc_options_read(struct jdbc_options *out, enum jdbc_flavor flavor,

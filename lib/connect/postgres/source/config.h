@@ -71,7 +71,7 @@ struct cdc_config {
 	uint8_t *placeholder;   /* if it was given in hexadecimal */
 };
 
-extern const struct connect_key cdc_keys[];
+extern const struct config_def cdc_keys[];
 
 /* Adds what is wrong to `problems`; cdc_config_fini() follows in any case. */
 void cdc_config_init(struct cdc_config *config, const struct connect_config *keys,

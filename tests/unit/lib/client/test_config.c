@@ -207,24 +207,15 @@ static void the_table_is_sound(void **state)
 {
 	(void)state;
 	for (int i = 0; i < CC_COUNT; i++) {
-		const struct client_config_row *row = &client_config_rows[i];
+		const struct config_def *row = &client_config_rows[i];
 
 		assert_non_null(row->name);
 		assert_true(row->doc && row->doc[strlen(row->doc) - 1] == '.');
 		assert_int_equal(client_config_find(row->name), i);
-		if (row->type == CLIENT_CONFIG_INT)
-			assert_true(row->min < row->max);
-		if (row->type == CLIENT_CONFIG_CHOICE)
-			assert_non_null(row->choices);
-		if (row->preset && *row->preset) {
-			struct client_config *cfg = client_config_new(CLIENT_PRODUCER);
-
-			/* Every default is a valid value. */
-			if (row->roles & CLIENT_PRODUCER && row->effect != EFFECT_WARN)
-				assert_int_equal(
-					client_config_set(cfg, row->name, row->preset, NULL), 0);
-			client_config_free(cfg);
-		}
+		if (row->valid.kind == CONFIG_VALID_RANGE)
+			assert_true(row->valid.min < row->valid.max);
+		if (row->default_text)
+			assert_true(client_config_accepts(row->name, row->default_text));
 	}
 }
 

@@ -4,19 +4,20 @@
 
 #include "connect/plugin.h"
 
-static const struct connect_key keys[] = {
-	{.name = "name", .is_required = true, .is_nonempty = true},
-	{.name = "on", .type = CONNECT_BOOLEAN, .preset = "true"},
-	{.name = "short", .type = CONNECT_SHORT},
-	{.name = "long", .type = CONNECT_LONG, .preset = "7"},
-	{.name = "count", .type = CONNECT_INT, .has_range = true, .min = 1, .max = 9},
-	{.name = "mode", .preset = "none", .choices = "none|all"},
-	{.name = "list", .type = CONNECT_LIST},
-	{.name = "ops", .type = CONNECT_LIST, .choices = "c|u", .is_nonempty = true},
-	{.name = "secret", .type = CONNECT_PASSWORD, .is_unsupported = true},
-	{.name = "legacy", .type = CONNECT_BOOLEAN, .preset = "false", .is_unsupported = true},
-	{.name = "mask.*.chars", .is_unsupported = true},
-	{.name = "mask.0.chars"},
+static const struct config_def keys[] = {
+	{"name", CONFIG_TYPE_STRING, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY},
+	{"on", CONFIG_TYPE_BOOLEAN, .default_text = "true"},
+	{"short", .type = CONFIG_TYPE_SHORT},
+	{"long", CONFIG_TYPE_LONG, .default_text = "7"},
+	{"count", CONFIG_TYPE_INT, .valid = CONFIG_RANGE(1, 9)},
+	{"mode", CONFIG_TYPE_STRING, "none", .valid = CONFIG_ENUM("none|all")},
+	{"list", .type = CONFIG_TYPE_LIST},
+	{"ops", CONFIG_TYPE_LIST, .valid = CONFIG_ENUM("c|u")},
+	{"fields", CONFIG_TYPE_LIST, .valid = CONFIG_NOT_EMPTY},
+	{"secret", CONFIG_TYPE_PASSWORD, .flags = CONFIG_UNSUPPORTED},
+	{"legacy", CONFIG_TYPE_BOOLEAN, "false", .flags = CONFIG_UNSUPPORTED},
+	{"mask.*.chars", CONFIG_TYPE_STRING, .flags = CONFIG_UNSUPPORTED},
+	{"mask.0.chars", .type = CONFIG_TYPE_STRING},
 	{0},
 };
 
@@ -80,7 +81,7 @@ static void problems_have_apaches_messages(UNUSED void **state)
 		{"p.count=10", "Value must be no more than 9"},
 		{"p.mode=non", "String must be one of: none, all"},
 		{"p.ops=c,d", "String must be one of: c, u"},
-		{"p.ops=c,", "Configuration 'p.ops' values must not be empty."},
+		{"p.fields=c,", "Configuration 'p.fields' values must not be empty."},
 		{"p.secret=hunter2", "Invalid value [hidden] for configuration p.secret"},
 		{"p.legacy=true", "p.legacy: kavka implements only the default, false"},
 		{"p.mask.12.chars=a", "p.mask.12.chars: kavka does not implement this option"},

@@ -44,7 +44,7 @@ static int fixture_teardown(void **state)
 	return 0;
 }
 
-static const struct connect_config *config_of(struct fixture *f, const struct connect_key *keys,
+static const struct connect_config *config_of(struct fixture *f, const struct config_def *keys,
 					      const char *text)
 {
 	const struct connect_config *config;

@@ -69,8 +69,9 @@ static int scripted_poll(void *self, int64_t timeout_ms, struct err *err)
 const struct plugin plugin_file_source = {
 	.class_name = "test.Scripted",
 	.kinds = PLUGIN_SOURCE,
-	.keys = (const struct connect_key[]){{"script", .choices = "checkpoint|emit|block|fail"},
-					     {0}},
+	.keys = (const struct config_def[]){{"script", CONFIG_TYPE_STRING,
+					     .valid = CONFIG_ENUM("checkpoint|emit|block|fail")},
+					    {0}},
 	.connector = &(const struct connector){.task_class = "test.ScriptedTask",
 					       .start = scripted_start,
 					       .stop = scripted_stop,

@@ -1,0 +1,31 @@
+#include "base/java_string.h"
+
+struct str java_trim(struct str text)
+{
+	while (text.len > 0 && (uint8_t)text.data[0] <= ' ') {
+		text.data++;
+		text.len--;
+	}
+	while (text.len > 0 && (uint8_t)text.data[text.len - 1] <= ' ')
+		text.len--;
+	return text;
+}
+
+bool java_parse_long(struct str text, int64_t *out)
+{
+	bool is_negative = text.len > 0 && text.data[0] == '-';
+	size_t pos = is_negative || (text.len > 0 && text.data[0] == '+');
+	int64_t value = 0;
+
+	if (pos == text.len)
+		return false;
+	for (; pos < text.len; pos++) {
+		int digit = text.data[pos] - '0';
+
+		if (digit < 0 || digit > 9 || __builtin_mul_overflow(value, 10, &value) ||
+		    __builtin_add_overflow(value, is_negative ? -digit : digit, &value))
+			return false;
+	}
+	*out = value;
+	return true;
+}
