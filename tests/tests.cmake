@@ -25,6 +25,7 @@ foreach(folder base wire client output schema format spec monitor transfer lab r
 	connect http)
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_${folder})
 endforeach()
+target_link_options(unit_lib_base_test_subprocess PRIVATE LINKER:--wrap=syscall,--wrap=prctl)
 target_sources(unit_lib_backup_test_store PRIVATE tests/sim/disk.c)
 # These also connect to a peer that uses OpenSSL directly.
 foreach(folder tls auth net)
