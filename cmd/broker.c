@@ -5,6 +5,7 @@
 
 #include "base/props.h"
 #include "base/say.h"
+#include "base/subprocess.h"
 #include "output/print.h"
 #include "server/server.h"
 
@@ -14,7 +15,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 static int broker_run(struct run *run, void *args);
@@ -165,9 +165,7 @@ static atomic_bool registry_has_failed;
 /* The broker stops if its registry fails, so that a supervisor notices. */
 static void *broker_watch_registry(void *ctx UNUSED)
 {
-	int status;
-
-	if (waitpid(registry_pid, &status, 0) > 0 && status != 0) {
+	if (subprocess_wait(registry_pid, NULL) > 0) {
 		registry_has_failed = true;
 		kill(getpid(), SIGTERM);
 	}

@@ -5,6 +5,7 @@
 
 #include "base/buf.h"
 #include "base/mem.h"
+#include "base/subprocess.h"
 #include "output/print.h"
 
 #include <limits.h>
@@ -353,18 +354,26 @@ static void help_cut(struct out *out, const char *text, size_t len)
 /* By the program that people have for it; without any, as it is. */
 static void help_page(const struct out *text)
 {
-	FILE *pager;
+	static const char script[] =
+		"if [ -n \"$PAGER\" ]; then eval \"$PAGER\"; "
+		"elif command -v less >/dev/null; then less -FRX; else cat; fi";
+	const struct subprocess_options options = {
+		.path = "/bin/sh",
+		.argv = (const char *[]){"sh", "-c", script, NULL},
+		.stdio = {SUBPROCESS_PIPE, STDOUT_FILENO, STDERR_FILENO},
+		.inherits_fds = true,
+	};
+	struct subprocess pager;
 
 	print_flush();
-	pager = popen("if [ -n \"$PAGER\" ]; then eval \"$PAGER\"; "
-		      "elif command -v less >/dev/null; then less -FRX; else cat; fi",
-		      "w");
-	if (!pager) {
+	if (subprocess_start(&pager, &options, NULL) < 0) {
 		print_bytes(text->data, text->len);
 		return;
 	}
-	fwrite(text->data, 1, text->len, pager);
-	pclose(pager);
+	/* Fails if the user quits the pager early. */
+	dprintf(pager.pipes[STDIN_FILENO], "%.*s", (int)text->len, (const char *)text->data);
+	close(pager.pipes[STDIN_FILENO]);
+	subprocess_wait(pager.pid, NULL);
 }
 
 void help_print(const char *name, const struct command *c, enum help_length length)

@@ -9,18 +9,20 @@
 #include "cmd/copy/copy_int.h"
 
 #include "base/mem.h"
+#include "base/subprocess.h"
 #include "format/line_reader.h"
 #include "output/print.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 struct pipe_run {
-	uv_process_t process;
+	pid_t pid;
+	uv_signal_t sigchld; /* closed when the command is reaped */
 	uv_poll_t to;
 	uv_pipe_t from;
 	int read_fd, write_fd; /* of the input pipe; while `read_fd` is open there is no SIGPIPE */
@@ -28,8 +30,7 @@ struct pipe_run {
 	struct out output;
 	char chunk[64 * 1024];
 	unsigned open_count; /* handles that libuv still has */
-	int64_t status;
-	int signal;
+	int status, signal;
 	bool has_read_all;
 };
 
@@ -56,13 +57,13 @@ static void handle_closed(uv_handle_t *handle)
 		input_close(p);
 }
 
-static void process_ended(uv_process_t *process, int64_t status, int signal)
+static void command_reap(uv_signal_t *sigchld, int number UNUSED)
 {
-	struct pipe_run *p = process->data;
+	struct pipe_run *p = sigchld->data;
 
-	p->status = status;
-	p->signal = signal;
-	uv_close((uv_handle_t *)process, handle_closed);
+	p->status = subprocess_try_wait(p->pid, &p->signal);
+	if (p->status != E_AGAIN)
+		uv_close((uv_handle_t *)sigchld, handle_closed);
 }
 
 static void input_close(struct pipe_run *p)
@@ -137,43 +138,40 @@ static bool pipe_is_done(void *ctx)
 /* Does not wait for the command's children: they end when they write to the closed pipe. */
 static void command_abandon(struct pipe_run *p)
 {
-	if (!uv_is_closing((uv_handle_t *)&p->process))
-		uv_process_kill(&p->process, SIGKILL);
+	if (!uv_is_closing((uv_handle_t *)&p->sigchld))
+		kill(p->pid, SIGKILL);
 	if (!uv_is_closing((uv_handle_t *)&p->from))
 		uv_close((uv_handle_t *)&p->from, handle_closed);
 }
 
 static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 {
-	char *argv[] = {(char *)"sh", (char *)"-c", (char *)(uintptr_t)c->options.pipe, NULL};
 	uv_loop_t *loop = client_loop(c->source.client);
 	int rc = input_open(p, loop);
 	bool is_abandoned = false;
-	uv_stdio_container_t stdio[] = {
-		{.flags = UV_INHERIT_FD, .data.fd = p->read_fd},
-		{.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE,
-		 .data.stream = (uv_stream_t *)&p->from},
-		{.flags = UV_INHERIT_FD, .data.fd = STDERR_FILENO},
+	const struct subprocess_options options = {
+		.path = "/bin/sh",
+		.argv = (const char *[]){"sh", "-c", c->options.pipe, NULL},
+		.stdio = {p->read_fd, SUBPROCESS_PIPE, STDERR_FILENO},
+		.inherits_fds = true,
 	};
-	const uv_process_options_t options = {
-		.file = "/bin/sh",
-		.args = argv,
-		.stdio = stdio,
-		.stdio_count = 3,
-		.exit_cb = process_ended,
-	};
+	struct subprocess command;
 
 	if (rc < 0)
 		return err_set(err, rc, "--pipe: %s", uv_strerror(rc));
 	p->unwritten = (struct str){(const char *)c->input.data, c->input.len};
 	uv_pipe_init(loop, &p->from, 0);
-	p->process.data = p->to.data = p->from.data = p;
+	uv_signal_init(loop, &p->sigchld);
+	p->sigchld.data = p->to.data = p->from.data = p;
 	p->open_count = 3;
-	rc = uv_spawn(loop, &p->process, &options);
+	uv_signal_start(&p->sigchld, command_reap, SIGCHLD);
+	rc = subprocess_start(&command, &options, err);
 	if (rc < 0) {
-		uv_close((uv_handle_t *)&p->process, handle_closed);
+		uv_close((uv_handle_t *)&p->sigchld, handle_closed);
 		uv_close((uv_handle_t *)&p->from, handle_closed);
 	} else {
+		p->pid = command.pid;
+		uv_pipe_open(&p->from, command.pipes[STDOUT_FILENO]);
 		uv_read_start((uv_stream_t *)&p->from, output_room, output_read);
 		uv_poll_start(&p->to, UV_WRITABLE, input_write);
 	}
@@ -187,7 +185,7 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 	close(p->read_fd);
 	if (is_abandoned)
 		return E_INTERRUPTED;
-	return rc < 0 ? err_set(err, rc, "--pipe: %s", uv_strerror(rc)) : 0;
+	return rc < 0 ? err_add(err, rc, "--pipe") : 0;
 }
 
 /* ---- What it printed ------------------------------------------------------------------------- */
@@ -250,11 +248,11 @@ int piping_run(struct copying *c, struct err *err)
 	out_init(&p->output, SIZE_MAX / 2);
 	rc = command_run(c, p, err);
 	if (rc == 0 && p->signal)
-		rc = err_set(err, E_INVALID, "--pipe: the command was ended by signal %d",
+		rc = err_set(err, E_INVALID, "--pipe: the command was killed by signal %d",
 			     p->signal);
 	else if (rc == 0 && p->status != 0)
 		rc = err_set(err, E_INVALID, "--pipe: the command failed with exit status %d",
-			     (int)p->status);
+			     p->status);
 	else if (rc == 0 && !p->has_read_all)
 		rc = err_set(err, E_INVALID,
 			     "--pipe: the command exited without reading all of its input "

@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "base/props.h"
 #include "base/say.h"
+#include "base/subprocess.h"
 #include "net/whose.h"
 
 #include <errno.h>
@@ -457,8 +458,10 @@ static void agent_live(const struct lab *lab, int ready_fd)
 {
 	struct agent *a = xcalloc(1, sizeof(*a));
 	struct err err = {0};
-	int rc = agent_open(a, lab, &err);
+	int rc;
 
+	say_setup(&(struct say_options){.level = SAY_INFO});
+	rc = agent_open(a, lab, &err);
 	if (rc < 0) {
 		const char *text = err_message(&err);
 
@@ -475,20 +478,20 @@ static void agent_live(const struct lab *lab, int ready_fd)
 	_exit(EXIT_OK);
 }
 
-/* In the child: leaves the terminal, keeps only the log and `ready_fd`. */
-static void agent_detach(int log_fd, int *ready_fd)
+static int agent_fork(const struct lab *lab, int log_fd, int ready_fd, struct err *err)
 {
-	int null = open("/dev/null", O_RDONLY);
+	const struct subprocess_options options = {
+		.stdio = {SUBPROCESS_NULL, log_fd, log_fd},
+		.extra_fd = ready_fd,
+		.dir = "/",
+		.group = SUBPROCESS_NEW_SESSION,
+	};
+	struct subprocess agent;
+	int rc = subprocess_fork(&agent, &options, err);
 
-	setsid();
-	if (null < 0 || dup2(null, STDIN_FILENO) < 0 || dup2(log_fd, STDOUT_FILENO) < 0 ||
-	    dup2(log_fd, STDERR_FILENO) < 0)
-		_exit(EXIT_FAILED);
-	if (*ready_fd != STDERR_FILENO + 1)
-		*ready_fd = dup2(*ready_fd, STDERR_FILENO + 1);
-	close_range(STDERR_FILENO + 2, ~0u, 0);
-	(void)!chdir("/");
-	say_setup(&(struct say_options){.level = SAY_INFO});
+	if (rc == 0 && agent.pid == 0)
+		agent_live(lab, SUBPROCESS_EXTRA_FD);
+	return rc;
 }
 
 int agent_launch(const struct lab *lab, struct err *err)
@@ -498,17 +501,11 @@ int agent_launch(const struct lab *lab, struct err *err)
 	char text[ERR_TEXT_MAX];
 	size_t len = 0;
 	ssize_t n;
+	int rc;
 
 	if (log_fd < 0 || pipe2(pipe_fds, O_CLOEXEC) < 0)
 		return err_sys(err, -errno, "%s", log);
-	switch (fork()) {
-	case -1: return err_sys(err, -errno, "fork");
-	case 0:
-		agent_detach(log_fd, &pipe_fds[1]);
-		agent_live(lab, pipe_fds[1]);
-		break;
-	default: break;
-	}
+	rc = agent_fork(lab, log_fd, pipe_fds[1], err);
 	close(pipe_fds[1]);
 	close(log_fd);
 	while (len < sizeof(text) - 1) {
@@ -519,5 +516,5 @@ int agent_launch(const struct lab *lab, struct err *err)
 	}
 	close(pipe_fds[0]);
 	text[len] = '\0';
-	return len > 0 ? err_set(err, E_INVALID, "the lab's agent cannot start: %s", text) : 0;
+	return len > 0 ? err_set(err, E_INVALID, "the lab's agent cannot start: %s", text) : rc;
 }

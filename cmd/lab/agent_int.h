@@ -18,6 +18,7 @@
 #include "cmd/lab/traffic_int.h"
 
 #include "base/list.h"
+#include "base/subprocess.h"
 #include "net/proxy.h"
 
 #include <sys/un.h>
@@ -45,8 +46,10 @@ struct agent {
 
 /* ---- agent_node.c: the nodes as processes ---- */
 
-/* After fork(): sends the child's output to `log_fd` and ties its life to the agent's. */
-void agent_child_setup(pid_t agent, int log_fd);
+/* Starts the program that `options` names, with its output at `log_fd` and its life tied to the
+ * agent's. */
+MUST_USE int agent_child_start(struct subprocess_options options, int log_fd, pid_t *pid,
+			       struct err *err);
 MUST_USE int agent_node_start(struct agent *a, int id, struct err *err);
 /* E_INVALID: it has no process, or is in the wrong state. */
 MUST_USE int agent_node_signal(struct agent *a, int id, const char *verb, struct err *err);

@@ -9,8 +9,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define SAY_PLACE "lab/agent"
@@ -26,69 +24,59 @@ static void node_move(struct agent *a, int id, enum node_state to)
 
 /* ---- Starting ----------------------------------------------------------------------------- */
 
-/* What a node runs: everything is made before the fork. */
-struct node_program {
-	const char *path, *properties;
-	const char *apache_logs; /* NULL: kavka's own broker */
-	const char *kafka_opts;
-	int log_fd;
-	pid_t agent;
-};
-
-/* Apache's scripts become the JVM in the end: the process stays the same. */
-static void node_exec(const struct node_program *p)
+int agent_child_start(struct subprocess_options options, int log_fd, pid_t *pid, struct err *err)
 {
-	setenv("KAFKA_OPTS", p->kafka_opts, 1);
-	if (p->apache_logs) {
-		setenv("KAFKA_HEAP_OPTS", "-Xms128M -Xmx256M", 0);
-		/* Unless this is set, the scripts open a JMX port on every address. */
-		if (!getenv("JMX_PORT"))
-			setenv("KAFKA_JMX_OPTS", " ", 0);
-		setenv("LOG_DIR", p->apache_logs, 1);
-		execl(p->path, p->path, p->properties, (char *)NULL);
-	} else {
-		execl(p->path, "kavka", "broker", p->properties, (char *)NULL);
-	}
-	dprintf(STDERR_FILENO, "cannot start %s: %s\n", p->path, strerror(errno));
-	_exit(127);
-}
+	struct subprocess child;
+	int rc;
 
-void agent_child_setup(pid_t agent, int log_fd)
-{
-	int null = open("/dev/null", O_RDONLY);
-	sigset_t none;
-
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
-	signal(SIGPIPE, SIG_DFL);
-	if (null < 0 || dup2(null, STDIN_FILENO) < 0 || dup2(log_fd, STDOUT_FILENO) < 0 ||
-	    dup2(log_fd, STDERR_FILENO) < 0)
-		_exit(127);
+	options.stdio[STDIN_FILENO] = SUBPROCESS_NULL;
+	options.stdio[STDOUT_FILENO] = options.stdio[STDERR_FILENO] = log_fd;
+	options.group = SUBPROCESS_NEW_GROUP;
 	/* Without the agent the nodes could neither reach each other nor be told to stop. */
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != agent)
-		_exit(127);
-	setpgid(0, 0);
-	close_range(STDERR_FILENO + 1, ~0u, 0);
+	options.parent_death_signal = SIGKILL;
+	rc = subprocess_start(&child, &options, err);
+	*pid = child.pid;
+	return rc;
 }
 
-static void node_program(struct agent *a, const struct lab_node *node, struct node_program *out)
+static int node_spawn(struct agent *a, const struct lab_node *node, pid_t *pid, struct err *err)
 {
+	const char *properties = lab_node_path(&a->lab, node->id, "server.properties");
+	const char *log = lab_node_path(&a->lab, node->id, "log");
 	const char *user_opts = getenv("KAFKA_OPTS");
+	const char *own_argv[] = {"kavka", "broker", properties, NULL};
+	const char *apache_argv[] = {NULL, properties, NULL};
+	const char *env[5] = {NULL};
+	struct subprocess_options options = {.argv = own_argv, .env = env};
+	unsigned count = 0;
+	int log_fd, rc;
 
-	*out = (struct node_program){.path = "/proc/self/exe",
-				     .properties =
-					     lab_node_path(&a->lab, node->id, "server.properties"),
-				     .agent = getpid()};
 	/* Every local user can reach a lab and alter its configs, and a config provider would read
 	 * the owner's files for them. The owner's own options come last, so they override this. */
-	out->kafka_opts = arena_printf(&a->scratch,
-				       "-Dorg.apache.kafka.automatic.config.providers=none %s",
-				       user_opts ? user_opts : "");
+	env[count++] = arena_printf(
+		&a->scratch, "KAFKA_OPTS=-Dorg.apache.kafka.automatic.config.providers=none %s",
+		user_opts ? user_opts : "");
 	if (node->apache) {
-		out->path = arena_printf(&a->scratch, "%s/" APACHE_START, node->apache);
-		out->apache_logs = lab_node_path(&a->lab, node->id, "logs");
+		/* Apache's scripts become the JVM in the end: the process stays the same. */
+		apache_argv[0] = arena_printf(&a->scratch, "%s/" APACHE_START, node->apache);
+		options.path = apache_argv[0];
+		options.argv = apache_argv;
+		env[count++] = arena_printf(&a->scratch, "LOG_DIR=%s",
+					    lab_node_path(&a->lab, node->id, "logs"));
+		if (!getenv("KAFKA_HEAP_OPTS"))
+			env[count++] = "KAFKA_HEAP_OPTS=-Xms128M -Xmx256M";
+		/* Unless this is set, the scripts open a JMX port on every address. */
+		if (!getenv("JMX_PORT") && !getenv("KAFKA_JMX_OPTS"))
+			env[count++] = "KAFKA_JMX_OPTS= ";
 	}
+	assert(count < ARRAY_LEN(env));
+
+	log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
+	if (log_fd < 0)
+		return err_sys(err, -errno, "%s", log);
+	rc = agent_child_start(options, log_fd, pid, err);
+	close(log_fd);
+	return rc;
 }
 
 static void node_unlisten(struct agent *a, int id)
@@ -131,32 +119,18 @@ int agent_node_start(struct agent *a, int id, struct err *err)
 {
 	const struct lab_node *node = lab_node(&a->lab, id);
 	struct node_status *n = &a->nodes[id];
-	struct node_program program;
-	const char *log;
-	pid_t pid;
 	int rc;
 
 	if (n->pid > 0)
 		return err_set(err, E_INVALID, "node %d runs already", id);
-	node_program(a, node, &program);
-	log = lab_node_path(&a->lab, id, "log");
 	rc = node_doors(a, node, err);
 	if (rc < 0)
 		return rc;
-	program.log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666);
-	pid = program.log_fd < 0 ? -1 : fork();
-	rc = -errno;
-	if (pid == 0) {
-		agent_child_setup(program.agent, program.log_fd);
-		node_exec(&program);
-	}
-	if (program.log_fd >= 0)
-		close(program.log_fd);
-	if (pid < 0) {
+	rc = node_spawn(a, node, &n->pid, err);
+	if (rc < 0) {
 		node_unlisten(a, id);
-		return err_sys(err, rc, "starting node %d, %s", id, log);
+		return err_add(err, rc, "starting node %d", id);
 	}
-	n->pid = pid;
 	n->code = 0;
 	a->is_stopped_by_us[id] = a->is_killed_by_us[id] = false;
 	node_move(a, id, NODE_RUNNING);
@@ -198,12 +172,12 @@ int agent_node_signal(struct agent *a, int id, const char *verb, struct err *err
 	return 0;
 }
 
-static void node_ended(struct agent *a, int id, int status)
+static void node_ended(struct agent *a, int id, int status, int signal_number)
 {
 	struct node_status *n = &a->nodes[id];
 
 	n->pid = 0;
-	n->code = WIFSIGNALED(status) ? -WTERMSIG(status) : WEXITSTATUS(status);
+	n->code = signal_number ? -signal_number : status;
 	node_unlisten(a, id);
 	/* A JVM tells by its status that it heard the signal. */
 	if (a->is_killed_by_us[id])
@@ -217,10 +191,13 @@ static void node_ended(struct agent *a, int id, int status)
 void agent_node_reap(struct agent *a)
 {
 	for (unsigned i = 0; i < a->lab.node_count; i++) {
-		int id = a->lab.nodes[i].id, status;
+		int id = a->lab.nodes[i].id, status, signal_number;
 
-		if (a->nodes[id].pid > 0 && waitpid(a->nodes[id].pid, &status, WNOHANG) > 0)
-			node_ended(a, id, status);
+		if (a->nodes[id].pid <= 0)
+			continue;
+		status = subprocess_try_wait(a->nodes[id].pid, &signal_number);
+		if (status >= 0)
+			node_ended(a, id, status, signal_number);
 	}
 }
 

@@ -11,12 +11,12 @@
 #include "cmd/lab/secure.h"
 
 #include "base/clock.h"
+#include "base/memory_file.h"
 #include "base/rng.h"
 
 #include <errno.h>
 #include <fcntl.h>
 #include <glob.h>
-#include <grp.h>
 #include <inttypes.h>
 #include <pwd.h>
 #include <signal.h>
@@ -24,9 +24,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/prctl.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define POSTGRES_VARIABLE "KAVKA_POSTGRES_BIN"
@@ -34,8 +32,7 @@
 /* PostgreSQL refuses to run as root, and the user that replaces root cannot traverse the lab's
  * directory. It therefore gets its data directory as an open descriptor. */
 #define POSTGRES_USER "nobody"
-#define DATA_FD 3
-#define DATA_PATH "/proc/self/fd/3"
+#define DATA_PATH "/proc/self/fd/3" /* SUBPROCESS_EXTRA_FD */
 /* The socket's directory as clients see it. Its full path may be too long for a socket. */
 #define SOCKET_DIR "/proc/self/cwd/data"
 #define SOCKET_PORT "5432"
@@ -45,14 +42,14 @@
 #define START_TIMEOUT_MS 120000
 #define START_POLL_US 50000
 #define CONFIG_BYTES_MAX (1 << 20)
+#define LOG_FLAGS (O_WRONLY | O_CREAT | O_APPEND)
 
 struct setup {
 	const struct lab *lab;
 	struct arena *a;
 	const char *bin; /* PostgreSQL's programs */
 	const char *postgres_password, *worker_password;
-	uid_t uid; /* of PostgreSQL */
-	gid_t gid;
+	struct subprocess_user user; /* of PostgreSQL, if we are root */
 };
 
 /* ---- Files -------------------------------------------------------------------------------- */
@@ -97,21 +94,26 @@ static int setup_write(const struct setup *s, const char *name, const char *text
 
 /* ---- Processes ---------------------------------------------------------------------------- */
 
-/* Returns 0 in the child, whose output goes to `log`. It has no controlling terminal: Ctrl-C does
- * not reach it, and a server that runs as another user cannot open ours. */
-static pid_t setup_fork(const struct setup *s, const char *log)
+/* Returns the descriptor, or -errno. */
+static int setup_open(const struct setup *s, const char *name, int flags, struct err *err)
 {
-	pid_t pid = fork();
-	int fd;
+	const char *path = lesson_connect_path(s->lab, name);
+	int fd = open(path, flags | O_CLOEXEC, 0600);
 
-	if (pid != 0)
-		return pid < 0 ? -errno : pid;
-	setsid();
-	fd = open(lesson_connect_path(s->lab, log), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC,
-		  0600);
-	if (fd < 0 || dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
-		_exit(EXIT_FAILED);
-	return 0;
+	if (fd < 0)
+		return err_sys(err, -errno, "%s", path);
+	return fd;
+}
+
+/* A server has no controlling terminal: Ctrl-C does not reach it, and one that runs as another user
+ * cannot open ours. */
+static struct subprocess_options server_options(int log_fd, int stop_signal)
+{
+	return (struct subprocess_options){
+		.stdio = {SUBPROCESS_NULL, log_fd, log_fd},
+		.group = SUBPROCESS_NEW_SESSION,
+		.parent_death_signal = stop_signal,
+	};
 }
 
 /* The directory is about to be deleted, so the message quotes the log. */
@@ -146,7 +148,7 @@ static bool setup_await(const struct setup *s, pid_t *pid, const char *probe)
 		usleep(START_POLL_US);
 		if (lesson_run_collect(&line, s->a, &output, NULL) == 0 && output.exit == EXIT_OK)
 			return true;
-		if (waitpid(*pid, NULL, WNOHANG) > 0)
+		if (subprocess_try_wait(*pid, NULL) >= 0)
 			*pid = 0;
 	}
 	return false;
@@ -154,35 +156,55 @@ static bool setup_await(const struct setup *s, pid_t *pid, const char *probe)
 
 /* ---- PostgreSQL --------------------------------------------------------------------------- */
 
-/* Runs one of its programs on the data directory. */
-static pid_t postgres_spawn(const struct setup *s, const char **argv, const char *input)
+/* Starts one of its programs on the data directory. */
+static int postgres_spawn(const struct setup *s, const char **argv, int input_fd, pid_t *pid,
+			  struct err *err)
 {
-	pid_t parent = getpid(), pid = setup_fork(s, "postgres.log");
-	int input_fd, data_fd;
+	int log_fd = setup_open(s, "postgres.log", LOG_FLAGS, err);
+	int data_fd = setup_open(s, "data", O_RDONLY | O_DIRECTORY, err);
+	/* SIGQUIT is an immediate shutdown. */
+	struct subprocess_options options = server_options(log_fd, SIGQUIT);
+	struct subprocess child = {0};
+	int rc = MIN(log_fd, data_fd);
 
-	if (pid != 0)
-		return pid;
-	input_fd = open(input, O_RDONLY);
-	if (input_fd < 0 || dup2(input_fd, STDIN_FILENO) < 0)
-		_exit(EXIT_FAILED);
-	close_range(STDERR_FILENO + 1, ~0U, 0);
-	data_fd = open(lesson_connect_path(s->lab, "data"), O_RDONLY | O_DIRECTORY);
-	argv[0] = arena_printf(s->a, "%s/%s", s->bin, argv[0]);
-	/* A change of user clears the parent-death signal. SIGQUIT is an immediate shutdown. */
-	if (data_fd == DATA_FD && chdir("/") == 0 &&
-	    (geteuid() != 0 ||
-	     (setgroups(0, NULL) == 0 && setgid(s->gid) == 0 && setuid(s->uid) == 0)) &&
-	    prctl(PR_SET_PDEATHSIG, SIGQUIT) == 0 && getppid() == parent)
-		execve(argv[0], (char **)argv, (char *[]){"PGDATA=" DATA_PATH, "LC_ALL=C", NULL});
-	perror(argv[0]);
-	_exit(EXIT_FAILED);
+	options.path = argv[0] = arena_printf(s->a, "%s/%s", s->bin, argv[0]);
+	options.argv = argv;
+	options.unset_prefix = "";
+	options.env = (const char *[]){"PGDATA=" DATA_PATH, "LC_ALL=C", NULL};
+	options.stdio[STDIN_FILENO] = input_fd;
+	options.extra_fd = data_fd;
+	options.dir = "/";
+	if (geteuid() == 0)
+		options.user = &s->user;
+	if (rc >= 0)
+		rc = subprocess_start(&child, &options, err);
+	if (log_fd >= 0)
+		close(log_fd);
+	if (data_fd >= 0)
+		close(data_fd);
+	*pid = child.pid;
+	return rc;
 }
 
-static bool postgres_run(const struct setup *s, const char **argv, const char *input)
+static int postgres_run(const struct setup *s, const char **argv, int input_fd, struct err *err)
 {
-	pid_t pid = postgres_spawn(s, argv, input);
+	pid_t pid;
+	int rc = postgres_spawn(s, argv, input_fd, &pid, err);
 
-	return pid > 0 && lesson_run_wait(pid) == EXIT_OK;
+	if (rc == 0 && subprocess_wait(pid, NULL) != EXIT_OK)
+		rc = setup_failure(s, "PostgreSQL", "postgres.log", err);
+	return rc;
+}
+
+static int postgres_run_sql(const struct setup *s, const char *sql, struct err *err)
+{
+	const char *argv[] = {"postgres",           "--single",  "-F",
+			      "--exit_on_error=on", "template1", NULL};
+	int fd = memory_file(sql, strlen(sql)), rc = postgres_run(s, argv, fd, err);
+
+	if (fd >= 0)
+		close(fd);
+	return rc;
 }
 
 static int postgres_make_dir(struct setup *s, struct err *err)
@@ -199,9 +221,8 @@ static int postgres_make_dir(struct setup *s, struct err *err)
 		return err_set(err, E_NOT_FOUND,
 			       "PostgreSQL does not run as root, and there is no user %s",
 			       POSTGRES_USER);
-	s->uid = user->pw_uid;
-	s->gid = user->pw_gid;
-	return chown(path, s->uid, s->gid) < 0 ? err_sys(err, -errno, "%s", path) : 0;
+	s->user = (struct subprocess_user){user->pw_uid, user->pw_gid};
+	return chown(path, s->user.uid, s->user.gid) < 0 ? err_sys(err, -errno, "%s", path) : 0;
 }
 
 /* The superuser has no password, so nobody can log in as it. The functions that create a logical
@@ -216,8 +237,6 @@ static int postgres_start(struct setup *s, pid_t *pid, struct err *err)
 			      "--encoding=UTF8",
 			      "--username=postgres",
 			      NULL};
-	const char *create[] = {"postgres",           "--single",  "-F",
-				"--exit_on_error=on", "template1", NULL};
 	const char *serve[] = {"postgres",
 			       "-F",
 			       arena_printf(s->a, "--port=%s", SOCKET_PORT),
@@ -249,17 +268,16 @@ static int postgres_start(struct setup *s, pid_t *pid, struct err *err)
 	int rc = postgres_make_dir(s, err);
 
 	if (rc == 0)
-		rc = setup_write(s, "create.sql", sql, err);
-	if (rc == 0)
 		rc = setup_write(s, LESSON_SERVICE_FILE, service, err);
-	if (rc < 0)
-		return rc;
-	if (postgres_run(s, init, "/dev/null") &&
-	    postgres_run(s, create, lesson_connect_path(s->lab, "create.sql")))
-		*pid = postgres_spawn(s, serve, "/dev/null");
-	if (!setup_await(s, pid, "psql -c 'SELECT 1'"))
-		return setup_failure(s, "PostgreSQL", "postgres.log", err);
-	return 0;
+	if (rc == 0)
+		rc = postgres_run(s, init, SUBPROCESS_NULL, err);
+	if (rc == 0)
+		rc = postgres_run_sql(s, sql, err);
+	if (rc == 0)
+		rc = postgres_spawn(s, serve, SUBPROCESS_NULL, pid, err);
+	if (rc == 0 && !setup_await(s, pid, "psql -c 'SELECT 1'"))
+		rc = setup_failure(s, "PostgreSQL", "postgres.log", err);
+	return rc;
 }
 
 /* ---- The worker --------------------------------------------------------------------------- */
@@ -361,17 +379,19 @@ static int worker_start(const struct setup *s, const char *prefix, pid_t *pid, s
 		.dir = lesson_connect_path(s->lab, ""),
 		.variable = "KAFKA_OPTS=-Djava.security.auth.login.config=jaas.conf",
 	};
-	pid_t parent = getpid();
-	int rc = worker_write_files(s, prefix, err);
+	struct subprocess worker;
+	int rc = worker_write_files(s, prefix, err), log_fd;
 
 	if (rc < 0)
 		return rc;
-	*pid = setup_fork(s, "worker.log");
-	if (*pid == 0) {
-		if (prctl(PR_SET_PDEATHSIG, SIGTERM) == 0 && getppid() == parent)
-			lesson_run_become(&line, open("/dev/null", O_RDONLY | O_CLOEXEC));
-		_exit(EXIT_FAILED);
-	}
+	log_fd = setup_open(s, "worker.log", LOG_FLAGS, err);
+	if (log_fd < 0)
+		return log_fd;
+	rc = lesson_run_start(&line, server_options(log_fd, SIGTERM), &worker, err);
+	close(log_fd);
+	if (rc < 0)
+		return rc;
+	*pid = worker.pid;
 	if (!setup_await(s, pid, "kavka connectors list"))
 		return setup_failure(s, "the Connect worker", "worker.log", err);
 	return 0;
@@ -434,9 +454,9 @@ void lesson_connect_stop(struct lesson_connect *c, const struct lab *lab)
 {
 	/* Gracefully, so that the sink leaves its group. */
 	if (c->worker_pid > 0 && kill(c->worker_pid, SIGTERM) == 0)
-		lesson_run_wait(c->worker_pid);
+		subprocess_wait(c->worker_pid, NULL);
 	if (c->postgres_pid > 0 && kill(c->postgres_pid, SIGQUIT) == 0)
-		lesson_run_wait(c->postgres_pid);
+		subprocess_wait(c->postgres_pid, NULL);
 	if (c->has_dir)
 		(void)!lab_remove_connect(lab, NULL);
 	if (c->lock_fd >= 0)

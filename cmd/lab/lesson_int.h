@@ -15,6 +15,8 @@
 
 #include "cmd/lab/lab_int.h"
 
+#include "base/subprocess.h"
+
 #include "base/embedded.h"
 #include "base/props.h"
 
@@ -137,11 +139,11 @@ const char *lesson_client_config(const struct lab *lab, bool is_teachers);
 
 /* ---- lesson_run.c ---- */
 
-/* In a child: becomes the command. Without input of its own it reads `input_fd`. */
-_Noreturn void lesson_run_become(const struct lesson_line *line, int input_fd);
-/* A child's exit status, or 128 + signal; -errno. */
-int lesson_run_wait(pid_t pid);
-/* Runs it with our terminal as its own. Its exit status, or 128 + signal; -errno. */
+/* Starts it. `options` has the descriptors, process group and lifetime, and `line` adds the
+ * program, its environment and directory, and its input if it has any. */
+MUST_USE int lesson_run_start(const struct lesson_line *line, struct subprocess_options options,
+			      struct subprocess *out, struct err *err);
+/* Runs it with our terminal as its own. Its exit status, or 128 + signal. */
 int lesson_run_here(const struct lesson_line *line);
 
 struct lesson_output {

@@ -5,17 +5,15 @@
 #include "cmd/lab/lesson_int.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <unistd.h>
 
 #define URL_PREFIX "http://" LAB_HOST ":"
 
-static _Noreturn void registry_become(const struct lab *lab, pid_t parent, int output_fd)
+static int registry_spawn(const struct lab *lab, struct subprocess *out, struct err *err)
 {
 	struct arena *a = lab->arena;
 	const char *argv[] = {
@@ -28,15 +26,15 @@ static _Noreturn void registry_become(const struct lab *lab, pid_t parent, int o
 		arena_printf(a, "--command-config=%s", lab_path(lab, CLASS_CLIENT ".properties")),
 		NULL,
 	};
+	const struct subprocess_options options = {
+		.stdio = {SUBPROCESS_NULL, SUBPROCESS_PIPE, SUBPROCESS_STDOUT},
+		/* Ctrl-C is for the lesson's commands. */
+		.group = SUBPROCESS_NEW_GROUP,
+		/* All that it has acknowledged is in the topic. */
+		.parent_death_signal = SIGKILL,
+	};
 
-	/* Ctrl-C is for the lesson's commands. All that it has acknowledged is in the topic. */
-	setpgid(0, 0);
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() == parent && dup2(output_fd, STDOUT_FILENO) >= 0 &&
-	    dup2(output_fd, STDERR_FILENO) >= 0)
-		lesson_run_become(&(struct lesson_line){.argv = argv},
-				  open("/dev/null", O_RDONLY | O_CLOEXEC));
-	_exit(EXIT_FAILED);
+	return lesson_run_start(&(struct lesson_line){.argv = argv}, options, out, err);
 }
 
 /* It prints its URL when it serves. If it exits instead, its last line is the reason. */
@@ -55,21 +53,17 @@ static int registry_await(struct lab *lab, FILE *output, struct err *err)
 
 int lesson_registry_start(struct lab *lab, struct err *err)
 {
-	pid_t parent = getpid(), pid;
+	struct subprocess registry;
+	int rc = registry_spawn(lab, &registry, err);
 	FILE *output;
-	int fds[2], rc;
 
-	if (pipe2(fds, O_CLOEXEC) < 0)
-		return err_sys(err, -errno, "starting the schema registry");
-	pid = fork();
-	if (pid == 0)
-		registry_become(lab, parent, fds[1]);
-	output = pid < 0 ? NULL : fdopen(fds[0], "r");
-	rc = output ? 0 : -errno;
-	close(fds[1]);
+	if (rc < 0)
+		return err_add(err, rc, "starting the schema registry");
+	output = fdopen(registry.pipes[STDOUT_FILENO], "r");
 	if (!output) {
-		close(fds[0]);
-		return err_sys(err, rc, "starting the schema registry");
+		rc = err_sys(err, -errno, "starting the schema registry");
+		close(registry.pipes[STDOUT_FILENO]);
+		return rc;
 	}
 	rc = registry_await(lab, output, err);
 	/* Its later warnings are dropped: its clients report the same errors. */

@@ -10,14 +10,11 @@
 #include "output/print.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define TEXT_COLUMNS 76
@@ -147,7 +144,7 @@ static void beside_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 		out_reset(&b->line);
 	}
 	if (n < 0) {
-		waitpid(b->pid, NULL, 0);
+		subprocess_wait(b->pid, NULL);
 		b->pid = 0;
 		out_fini(&b->line);
 		uv_close((uv_handle_t *)stream, NULL);
@@ -157,38 +154,27 @@ static void beside_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 	prompt_show(b->talk->prompt);
 }
 
-/* Starts a child whose output we read; 0 in the child, whose stdout and stderr that is then. */
-static pid_t child_start(struct talk *t, uv_pipe_t *output, void *data, uv_read_cb read)
-{
-	int fds[2];
-	pid_t pid;
+/* For a child whose output we read. Ctrl-C at the prompt is not for it, and it ends with us. */
+static const struct subprocess_options in_background = {
+	.stdio = {SUBPROCESS_NULL, SUBPROCESS_PIPE, SUBPROCESS_STDOUT},
+	.group = SUBPROCESS_NEW_GROUP,
+	.parent_death_signal = SIGTERM,
+};
 
-	if (pipe2(fds, O_CLOEXEC) < 0)
-		return -errno;
-	pid = fork();
-	if (pid == 0) {
-		/* Ctrl-C at the prompt is not for it, and it goes with us. */
-		setpgid(0, 0);
-		prctl(PR_SET_PDEATHSIG, SIGTERM);
-		dup2(fds[1], STDOUT_FILENO);
-		dup2(fds[1], STDERR_FILENO);
-		return 0;
-	}
-	close(fds[1]);
-	if (pid < 0) {
-		close(fds[0]);
-		return -errno;
-	}
+static void output_watch(struct talk *t, const struct subprocess *child, uv_pipe_t *output,
+			 void *data, uv_read_cb read)
+{
 	uv_pipe_init(&t->loop, output, 0);
 	output->data = data;
-	uv_pipe_open(output, fds[0]);
+	uv_pipe_open(output, child->pipes[STDOUT_FILENO]);
 	uv_read_start((uv_stream_t *)output, buffer_alloc, read);
-	return pid;
 }
 
 static void beside_start(struct talk *t, const struct lesson_line *line)
 {
 	struct beside *b = t->beside;
+	struct subprocess child;
+	struct err err = {0};
 
 	while (b < t->beside + BESIDE_MAX && b->pid > 0)
 		b++;
@@ -196,10 +182,13 @@ static void beside_start(struct talk *t, const struct lesson_line *line)
 		print_text("%d commands go on already: end one with kill %%1\n", BESIDE_MAX);
 		return;
 	}
+	if (lesson_run_start(line, in_background, &child, &err) < 0) {
+		say_text(err_message(&err), TONE_YELLOW);
+		return;
+	}
 	b->talk = t;
-	b->pid = child_start(t, &b->output, b, beside_read);
-	if (b->pid == 0)
-		lesson_run_become(line, open("/dev/null", O_RDONLY | O_CLOEXEC));
+	b->pid = child.pid;
+	output_watch(t, &child, &b->output, b, beside_read);
 	out_init(&b->line, 1 << 20);
 	print_text("[%d] goes on beside you (kill %%%d ends it)\n", (int)(b - t->beside) + 1,
 		   (int)(b - t->beside) + 1);
@@ -260,7 +249,7 @@ static void watch_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 
 	t->is_done |= n > 0 && *buffer->base == WATCH_SEEN && t->watched == t->step;
 	if (n < 0) {
-		waitpid(t->watcher, NULL, 0);
+		subprocess_wait(t->watcher, NULL);
 		t->watcher = 0;
 		uv_close((uv_handle_t *)stream, NULL);
 	}
@@ -270,14 +259,21 @@ static void watch_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buffer)
 static void watch_start(uv_timer_t *timer)
 {
 	struct talk *t = timer->data;
+	struct subprocess_options options = in_background;
+	struct subprocess child;
 	struct lesson_verdict v;
 
 	if (t->is_done || t->watcher > 0)
 		return;
 	t->watched = t->step;
-	t->watcher = child_start(t, &t->seen, t, watch_read);
-	if (t->watcher != 0)
+	options.inherits_fds = true; /* libuv keeps using some of its own */
+	if (subprocess_fork(&child, &options, NULL) < 0)
 		return;
+	if (child.pid > 0) {
+		t->watcher = child.pid;
+		output_watch(t, &child, &t->seen, t, watch_read);
+		return;
+	}
 	lesson_check(t->step, t->lab, NULL, &t->scratch, &v);
 	if (v.is_ok || v.is_unanswered)
 		(void)!write(STDOUT_FILENO, (const char[]){WATCH_SEEN}, 1);

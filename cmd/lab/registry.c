@@ -7,7 +7,6 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <signal.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define START_TIMEOUT_MS 60000
@@ -41,7 +40,7 @@ int agent_registry(struct agent *a, const char *verb, struct err *err)
 		.bootstrap_servers = lab_bootstrap(lab),
 		.command_config = lab->is_secure ? lab_path(lab, "secure/admin.properties") : NULL};
 
-	if (a->registry_pid > 0 && waitpid(a->registry_pid, NULL, WNOHANG) > 0)
+	if (a->registry_pid > 0 && subprocess_try_wait(a->registry_pid, NULL) >= 0)
 		a->registry_pid = 0;
 	if (a->registry_pid > 0)
 		return 0;
@@ -58,7 +57,7 @@ int agent_registry(struct agent *a, const char *verb, struct err *err)
 void agent_registry_stop(struct agent *a)
 {
 	if (a->registry_pid > 0 && kill(a->registry_pid, SIGKILL) == 0)
-		waitpid(a->registry_pid, NULL, 0);
+		subprocess_wait(a->registry_pid, NULL);
 	a->registry_pid = 0;
 }
 

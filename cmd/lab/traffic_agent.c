@@ -4,12 +4,10 @@
 
 #include "base/say.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #define SAY_PLACE "lab/agent"
@@ -37,17 +35,12 @@ static void make_room(struct traffic *t, const char *name)
 
 static int client_spawn(const struct lab *lab, struct traffic_client *c, struct err *err)
 {
-	pid_t agent = getpid(), pid = fork();
+	const char *argv[] = {"kavka", "lab", "traffic", "run", c->name, "--dir", lab->dir, NULL};
+	int rc = agent_child_start((struct subprocess_options){.argv = argv}, STDERR_FILENO,
+				   &c->pid, err);
 
-	if (pid < 0)
-		return err_sys(err, -errno, "starting %s", c->name);
-	if (pid == 0) {
-		agent_child_setup(agent, STDERR_FILENO);
-		execl("/proc/self/exe", "kavka", "lab", "traffic", "run", c->name, "--dir",
-		      lab->dir, (char *)NULL);
-		_exit(127);
-	}
-	c->pid = pid;
+	if (rc < 0)
+		return err_add(err, rc, "starting %s", c->name);
 	c->state = NODE_RUNNING;
 	c->record_count = -1;
 	say_info("%s %s: running", traffic_kind(c), c->name);
@@ -130,25 +123,31 @@ int agent_traffic_request(struct agent *a, char *rest, struct out *response, str
 	return rc;
 }
 
-static void client_reap(struct traffic_client *c, int wait_flags)
+static void client_exited(struct traffic_client *c, int status)
 {
-	int status;
-
-	if (c->pid == 0 || waitpid(c->pid, &status, wait_flags) <= 0)
-		return;
 	c->pid = 0;
-	if (WIFSIGNALED(status))
-		c->state = WTERMSIG(status) == SIGKILL ? NODE_KILLED : NODE_DIED;
+	if (status == EXIT_OK)
+		c->state = NODE_STOPPED;
+	else if (status == 128 + SIGKILL)
+		c->state = NODE_KILLED;
 	else
-		c->state = WEXITSTATUS(status) == EXIT_OK ? NODE_STOPPED : NODE_DIED;
+		c->state = NODE_DIED;
 	snprintf(c->partitions, sizeof(c->partitions), TRAFFIC_NONE);
 	say_info("%s %s: %s", traffic_kind(c), c->name, node_state_names[c->state]);
 }
 
 void agent_traffic_reap(struct agent *a)
 {
-	for (unsigned i = 0; i < a->traffic.count; i++)
-		client_reap(&a->traffic.clients[i], WNOHANG);
+	for (unsigned i = 0; i < a->traffic.count; i++) {
+		struct traffic_client *c = &a->traffic.clients[i];
+		int status;
+
+		if (c->pid == 0)
+			continue;
+		status = subprocess_try_wait(c->pid, NULL);
+		if (status >= 0)
+			client_exited(c, status);
+	}
 }
 
 void agent_traffic_end(struct agent *a)
@@ -156,8 +155,9 @@ void agent_traffic_end(struct agent *a)
 	for (unsigned i = 0; i < a->traffic.count; i++) {
 		struct traffic_client *c = &a->traffic.clients[i];
 
-		if (c->pid > 0)
-			kill(c->pid, SIGKILL);
-		client_reap(c, 0);
+		if (c->pid == 0)
+			continue;
+		kill(c->pid, SIGKILL);
+		client_exited(c, subprocess_wait(c->pid, NULL));
 	}
 }

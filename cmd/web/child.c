@@ -1,6 +1,7 @@
 #include "cmd/web/child.h"
 
 #include "base/memory_file.h"
+#include "base/subprocess.h"
 
 #include <errno.h>
 #include <signal.h>
@@ -19,20 +20,27 @@ static void child_closed(uv_handle_t *handle)
 	c->done(c);
 }
 
-static void child_exited(uv_process_t *process, int64_t status, int signal)
+static void child_exited(struct child *c, int exit_code)
 {
-	struct child *c = process->data;
-
-	c->exit_code = signal ? 128 + signal : (int)status;
-	uv_close((uv_handle_t *)process, child_closed);
+	c->exit_code = exit_code;
+	uv_close((uv_handle_t *)&c->sigchld, child_closed);
 	uv_close((uv_handle_t *)&c->wanted, child_closed);
+}
+
+static void child_reap(uv_signal_t *sigchld, int number UNUSED)
+{
+	struct child *c = sigchld->data;
+	int status = subprocess_try_wait(c->pid, NULL);
+
+	if (status != E_AGAIN)
+		child_exited(c, status);
 }
 
 void child_kill(struct child *c, enum child_end why)
 {
 	c->end = why;
-	if (!uv_is_closing((uv_handle_t *)&c->process)) {
-		uv_process_kill(&c->process, SIGKILL);
+	if (!uv_is_closing((uv_handle_t *)&c->sigchld)) {
+		kill(c->pid, SIGKILL);
 		return;
 	}
 	/* It has ended, but its output has not. */
@@ -81,23 +89,15 @@ void child_start(struct child *c, const char *const *argv, struct str input, int
 		 int socket)
 {
 	int fd = memory_file(input.data, input.len), rc;
-	uv_stdio_container_t stdio[] = {
-		{.flags = UV_INHERIT_FD, .data.fd = fd},
-		{.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE,
-		 .data.stream = (uv_stream_t *)&c->pipes[0]},
-		{.flags = UV_CREATE_PIPE | UV_WRITABLE_PIPE,
-		 .data.stream = (uv_stream_t *)&c->pipes[1]},
-		{.flags = UV_INHERIT_FD, .data.fd = config_fd},
+	const struct subprocess_options options = {
+		.argv = argv,
+		.stdio = {fd, SUBPROCESS_PIPE, SUBPROCESS_PIPE},
+		.extra_fd = config_fd,
 	};
-	const uv_process_options_t options = {
-		.file = "/proc/self/exe",
-		.args = (char **)(uintptr_t)argv,
-		.stdio = stdio,
-		.stdio_count = config_fd < 0 ? 3 : 4,
-		.exit_cb = child_exited,
-	};
+	struct subprocess process;
+	struct err err = {0};
 
-	c->process.data = c->wanted.data = c;
+	c->sigchld.data = c->wanted.data = c;
 	c->open_count = 4;
 	uv_poll_init(client_loop(c->client), &c->wanted, socket);
 	if (!c->outlives_socket)
@@ -109,18 +109,23 @@ void child_start(struct child *c, const char *const *argv, struct str input, int
 	}
 	c->limit.fire = child_limit;
 	client_timer_start(c->client, &c->limit, CHILD_MS_MAX);
-	rc = uv_spawn(client_loop(c->client), &c->process, &options);
+	uv_signal_init(client_loop(c->client), &c->sigchld);
+	uv_signal_start(&c->sigchld, child_reap, SIGCHLD);
+	rc = subprocess_start(&process, &options, &err);
+	c->pid = process.pid;
 	if (fd >= 0)
 		close(fd);
 	if (rc < 0) {
-		out_printf(&c->texts[1], "cannot start: %s\n", uv_strerror(rc));
-		child_exited(&c->process, 127, 0);
+		out_printf(&c->texts[1], "%s\n", err_message(&err));
+		child_exited(c, 127);
 	}
 	for (int i = 0; i < 2; i++) {
-		if (rc < 0)
+		if (rc < 0) {
 			uv_close((uv_handle_t *)&c->pipes[i], child_closed);
-		else
+		} else {
+			uv_pipe_open(&c->pipes[i], process.pipes[STDOUT_FILENO + i]);
 			uv_read_start((uv_stream_t *)&c->pipes[i], child_room, child_read);
+		}
 	}
 }
 

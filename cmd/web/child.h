@@ -20,7 +20,8 @@ enum child_end {
 
 struct child {
 	struct client *client;
-	uv_process_t process;
+	pid_t pid;
+	uv_signal_t sigchld; /* closed when it is reaped */
 	uv_pipe_t pipes[2];
 	struct out texts[2]; /* what it wrote to stdout and stderr */
 	uv_poll_t wanted;    /* the connection of who wants it */

@@ -8,12 +8,9 @@
 #include "base/mem.h"
 #include "base/rng.h"
 #include "base/say.h"
+#include "base/subprocess.h"
 
-#include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -53,19 +50,20 @@ static int64_t tickets_end_ms(const struct kerberos_login *login)
 
 static bool tickets_renew(const struct kerberos_login *login)
 {
-	char *args[] = {"kinit", "-R", login->ticket_cache ? "-c" : NULL,
-			(char *)login->ticket_cache, NULL};
-	posix_spawn_file_actions_t actions;
-	int status = -1;
-	pid_t pid;
+	const struct subprocess_options options = {
+		.path = login->kinit_cmd,
+		.argv = (const char *[]){"kinit", "-R", login->ticket_cache ? "-c" : NULL,
+					 login->ticket_cache, NULL},
+		.stdio = {SUBPROCESS_NULL, STDOUT_FILENO, STDERR_FILENO},
+	};
+	struct subprocess kinit;
+	struct err err = {0};
 
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_addopen(&actions, 0, "/dev/null", O_RDONLY, 0);
-	if (posix_spawnp(&pid, login->kinit_cmd, &actions, NULL, args, environ) == 0)
-		while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-			continue;
-	posix_spawn_file_actions_destroy(&actions);
-	return status == 0;
+	if (subprocess_start(&kinit, &options, &err) < 0) {
+		say_warn("Kerberos ticket renewal failed: %s", err_message(&err));
+		return false;
+	}
+	return subprocess_wait(kinit.pid, NULL) == 0;
 }
 
 /* Until a renewal, when the tickets last for `left_ms`: at once if they would end before. */

@@ -1,40 +1,12 @@
 #include "auth/program.h"
 
 #include "base/clock.h"
+#include "base/subprocess.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
-
-static int program_spawn(const char *command, int output_fd, pid_t *pid)
-{
-	char *args[] = {"sh", "-c", (char *)command, NULL};
-	posix_spawn_file_actions_t actions;
-	posix_spawnattr_t attributes;
-	sigset_t signals;
-
-	posix_spawn_file_actions_init(&actions);
-	posix_spawn_file_actions_adddup2(&actions, output_fd, STDOUT_FILENO);
-	posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
-
-	/* Blocked and ignored signals would be inherited. */
-	posix_spawnattr_init(&attributes);
-	sigemptyset(&signals);
-	posix_spawnattr_setsigmask(&attributes, &signals);
-	sigaddset(&signals, SIGPIPE);
-	posix_spawnattr_setsigdefault(&attributes, &signals);
-	posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
-
-	int rc = -posix_spawn(pid, "/bin/sh", &actions, &attributes, args, environ);
-
-	posix_spawnattr_destroy(&attributes);
-	posix_spawn_file_actions_destroy(&actions);
-	return rc;
-}
 
 static int program_read(int fd, char text[PROGRAM_OUTPUT_BYTES_MAX])
 {
@@ -66,32 +38,29 @@ static int program_read(int fd, char text[PROGRAM_OUTPUT_BYTES_MAX])
 int program_output(const char *command, struct arena *arena, const char **output, struct err *err)
 {
 	char *text = arena_alloc(arena, PROGRAM_OUTPUT_BYTES_MAX);
-	int ends[2], status = 0;
-	pid_t pid;
+	const struct subprocess_options options = {
+		.path = "/bin/sh",
+		.argv = (const char *[]){"sh", "-c", command, NULL},
+		.stdio = {SUBPROCESS_NULL, SUBPROCESS_PIPE, STDERR_FILENO},
+		.inherits_fds = true,
+	};
+	struct subprocess child;
+	int rc = subprocess_start(&child, &options, err), status, signal_number;
 
-	if (pipe2(ends, O_CLOEXEC) < 0)
-		return err_sys(err, -errno, "creating a pipe");
-
-	int rc = program_spawn(command, ends[1], &pid);
-
-	close(ends[1]);
-	if (rc < 0) {
-		close(ends[0]);
-		return err_sys(err, rc, "/bin/sh");
-	}
-	rc = program_read(ends[0], text);
-	close(ends[0]);
 	if (rc < 0)
-		kill(pid, SIGKILL);
-	while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		continue;
+		return rc;
+	rc = program_read(child.pipes[STDOUT_FILENO], text);
+	close(child.pipes[STDOUT_FILENO]);
+	if (rc < 0)
+		kill(child.pid, SIGKILL);
+	status = subprocess_wait(child.pid, &signal_number);
 
 	if (rc < 0)
 		return err_sys(err, rc, "reading the output");
-	if (WIFSIGNALED(status))
-		return err_set(err, E_AGAIN, "killed by signal %d", WTERMSIG(status));
-	if (WEXITSTATUS(status) != 0)
-		return err_set(err, E_AGAIN, "exit status %d", WEXITSTATUS(status));
+	if (signal_number)
+		return err_set(err, E_AGAIN, "killed by signal %d", signal_number);
+	if (status != 0)
+		return err_set(err, E_AGAIN, "exit status %d", status);
 	*output = text;
 	return 0;
 }

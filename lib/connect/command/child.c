@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "base/subprocess.h"
 #include "format/line_reader.h"
 
 #include <errno.h>
@@ -11,13 +12,11 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/epoll.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define SAY_PLACE "connect/command"
 
-#define STDIO_COUNT 3
 #define LOG_LINE_BYTES_MAX 500
 /* How long a stopping child has to react to the end of its input, and then to SIGTERM. */
 #define EOF_GRACE_MS 1000
@@ -50,7 +49,7 @@ static void log_read(struct task_child *c)
 {
 	struct str line;
 
-	if (c->log.at_end || line_reader_fill(&c->log, NULL) < 0)
+	if (!c->log_poll.loop || c->log.at_end || line_reader_fill(&c->log, NULL) < 0)
 		return;
 	for (;;) {
 		int rc = line_reader_next(&c->log, &line, NULL);
@@ -74,67 +73,48 @@ static void log_readable(uv_poll_t *poll, int status UNUSED, int events UNUSED)
 	log_read(CONTAINER_OF(poll, struct task_child, log_poll));
 }
 
-/* Runs between fork() and exec() in a threaded process: only async-signal-safe calls. */
-static NORETURN void child_exec(pid_t worker, int stdio[STDIO_COUNT], const char *script)
+static int child_spawn(struct task_child *c, const char *script, struct err *err)
 {
-	sigset_t none;
+	const struct subprocess_options options = {
+		.path = "/bin/sh",
+		.argv = (const char *[]){"sh", "-c", script, NULL},
+		.stdio = {SUBPROCESS_PIPE, SUBPROCESS_PIPE, SUBPROCESS_PIPE},
+		.group = SUBPROCESS_NEW_GROUP,
+		.parent_death_signal = SIGKILL,
+	};
+	struct subprocess shell;
+	int rc = subprocess_start(&shell, &options, err);
 
-	setpgid(0, 0);
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	if (getppid() != worker)
-		_exit(127);
-	/* If the worker runs without a standard descriptor, a pipe may have taken its number. */
-	for (int i = 0; i < STDIO_COUNT; i++)
-		stdio[i] = fcntl(stdio[i], F_DUPFD, STDIO_COUNT);
-	for (int i = 0; i < STDIO_COUNT; i++)
-		if (stdio[i] < 0 || dup2(stdio[i], i) < 0)
-			_exit(127);
-	if (close_range(STDIO_COUNT, ~0U, 0) < 0)
-		for (long fd = sysconf(_SC_OPEN_MAX) - 1; fd >= STDIO_COUNT; fd--)
-			close((int)fd);
-	for (int number = 1; number < NSIG; number++)
-		signal(number, SIG_DFL);
-	sigemptyset(&none);
-	sigprocmask(SIG_SETMASK, &none, NULL);
-	execl("/bin/sh", "sh", "-c", script, (char *)NULL);
-	_exit(127);
-}
-
-static int child_fork(struct task_child *c, int stdio[STDIO_COUNT], const char *script)
-{
-	pid_t worker = getpid();
-	sigset_t all, previous;
-	int rc = 0;
-
-	/* The worker's signal handlers must not run in the child. */
-	sigfillset(&all);
-	pthread_sigmask(SIG_SETMASK, &all, &previous);
-	c->pid = fork();
-	if (c->pid == 0)
-		child_exec(worker, stdio, script);
-	if (c->pid < 0)
-		rc = -errno;
-	else
-		setpgid(c->pid, c->pid);
-	pthread_sigmask(SIG_SETMASK, &previous, NULL);
+	c->pid = shell.pid;
+	c->input_fd = shell.pipes[STDIN_FILENO];
+	c->output.fd = shell.pipes[STDOUT_FILENO];
+	c->log.fd = shell.pipes[STDERR_FILENO];
 	return rc;
 }
 
-/* Opens the pipe that becomes descriptor `number` of the child. */
-static int child_pipe(struct task_child *c, int number, int *ours, int *theirs)
+static int pipe_watch(struct task_child *c, int fd, uint32_t events)
 {
-	bool is_input = number == STDIN_FILENO;
-	struct epoll_event event = {.events = EPOLLET | (is_input ? EPOLLOUT : EPOLLIN)};
-	int fds[2];
+	struct epoll_event event = {.events = EPOLLET | events};
 
-	if (pipe2(fds, O_CLOEXEC) < 0)
+	if (fcntl(fd, F_SETFL, O_NONBLOCK) < 0 ||
+	    epoll_ctl(c->epoll_fd, EPOLL_CTL_ADD, fd, &event) < 0)
 		return -errno;
-	*ours = fds[is_input];
-	*theirs = fds[!is_input];
-	if (fcntl(*ours, F_SETFL, O_NONBLOCK) < 0)
-		return -errno;
-	if (number != STDERR_FILENO && epoll_ctl(c->epoll_fd, EPOLL_CTL_ADD, *ours, &event) < 0)
-		return -errno;
+	return 0;
+}
+
+static int child_watch(struct task_child *c, uv_loop_t *loop, struct err *err)
+{
+	/* This also makes the descriptor non-blocking. */
+	int rc = uv_poll_init(loop, &c->log_poll, c->log.fd);
+
+	if (rc == 0) {
+		uv_poll_start(&c->log_poll, UV_READABLE, log_readable);
+		rc = pipe_watch(c, c->input_fd, EPOLLOUT);
+	}
+	if (rc == 0)
+		rc = pipe_watch(c, c->output.fd, EPOLLIN);
+	if (rc < 0)
+		return err_sys(err, rc, "cannot watch the process's pipes");
 	return 0;
 }
 
@@ -162,8 +142,6 @@ int task_child_start(struct task_child **out, const struct task_context *context
 		     const char *script, struct err *err)
 {
 	struct task_child *c = xcalloc(1, sizeof(*c));
-	int *ours[STDIO_COUNT] = {&c->input_fd, &c->output.fd, &c->log.fd};
-	int theirs[STDIO_COUNT] = {-1, -1, -1};
 	int rc;
 
 	c->task = context->task;
@@ -177,20 +155,15 @@ int task_child_start(struct task_child **out, const struct task_context *context
 	c->log.line_bytes_max = LINE_BLOCK_BYTES / 2;
 
 	c->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-	rc = c->epoll_fd < 0 ? -errno : 0;
-	for (int i = 0; i < STDIO_COUNT && rc == 0; i++)
-		rc = child_pipe(c, i, ours[i], &theirs[i]);
+	if (c->epoll_fd < 0)
+		rc = err_sys(err, -errno, "cannot start a process");
+	else
+		rc = child_spawn(c, script, err);
 	if (rc == 0)
-		rc = uv_poll_init(context->loop, &c->log_poll, c->log.fd);
-	if (rc == 0) {
-		uv_poll_start(&c->log_poll, UV_READABLE, log_readable);
-		rc = child_fork(c, theirs, script);
-	}
-	for (int i = 0; i < STDIO_COUNT; i++)
-		descriptor_close(&theirs[i]);
+		rc = child_watch(c, context->loop, err);
 	if (rc < 0) {
 		task_child_stop(c);
-		return err_sys(err, rc, "cannot start a process");
+		return rc;
 	}
 	*out = c;
 	return 0;
@@ -198,10 +171,11 @@ int task_child_start(struct task_child **out, const struct task_context *context
 
 static bool child_has_exited(struct task_child *c)
 {
-	/* ECHILD: the worker was started with SIGCHLD ignored, which discards the status. */
-	if (c->exit.si_pid == 0 &&
-	    waitid(P_PID, (id_t)c->pid, &c->exit, WEXITED | WNOHANG | WNOWAIT) < 0)
-		c->exit.si_pid = c->pid;
+	if (c->exit.si_pid == 0) {
+		int rc = waitid(P_PID, (id_t)c->pid, &c->exit, WEXITED | WNOHANG | WNOWAIT);
+
+		assert(rc == 0);
+	}
 	return c->exit.si_pid != 0;
 }
 
@@ -235,8 +209,7 @@ void task_child_stop(struct task_child *c)
 		child_await_exit(c, SIGTERM_GRACE_MS);
 		kill(-c->pid, SIGKILL);
 		kill(c->pid, SIGKILL); /* it may have left its group */
-		while (waitpid(c->pid, NULL, 0) < 0 && errno == EINTR)
-			continue;
+		subprocess_wait(c->pid, NULL);
 		log_read(c);
 	}
 	if (c->log_poll.loop)
@@ -277,8 +250,6 @@ static int child_exit_result(struct task_child *c, struct err *err)
 	if (c->exit.si_code == CLD_EXITED)
 		return err_set(err, E_CLOSED, "exited with status %d%s%s", c->exit.si_status,
 			       separator, c->last_log_line);
-	if (c->exit.si_code == 0)
-		return err_set(err, E_CLOSED, "exited%s%s", separator, c->last_log_line);
 	return err_set(err, E_CLOSED, "killed by signal %d%s%s", c->exit.si_status, separator,
 		       c->last_log_line);
 }
