@@ -106,6 +106,10 @@ add_executable(acl_cases EXCLUDE_FROM_ALL tests/interop/acls/cases.c)
 target_include_directories(acl_cases PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 target_link_libraries(acl_cases PRIVATE kavka_broker_security)
 
+# Regular expressions as a filter, for tests/interop/re2/run.
+add_executable(re2_filter EXCLUDE_FROM_ALL tests/interop/re2/filter.c)
+target_link_libraries(re2_filter PRIVATE kavka_base)
+
 # The client's check of its ACLs, against a running broker.
 add_executable(rights_check tests/interop/rights/check.c)
 target_link_libraries(rights_check PRIVATE kavka_client)

@@ -2,9 +2,9 @@
  * kafka-share-groups, kafka-streams-groups); kafka-groups is in groups_all.c. */
 #include "cmd/cli/kafka_error.h"
 #include "cmd/groups/groups_int.h"
-#include "cmd/groups/groups_regex.h"
 
 #include "base/mem.h"
+#include "base/re2_regex.h"
 #include "client/admin.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -145,7 +145,7 @@ const struct command cmd_groups = {
 
 static int run_validate_regex(const struct groups_args *args, enum output_format format)
 {
-	const char *fault = regex_fault(args->validate_regex);
+	const char *fault = re2_regex_check(str_of(args->validate_regex));
 	struct json_out j = {0};
 
 	if (format == OUTPUT_JSON) {

@@ -28,6 +28,7 @@
 
 static const char BAD_ESCAPE[] = "invalid escape sequence";
 static const char BAD_RANGE[] = "invalid character class range";
+static const char NESTED_REPEAT[] = "invalid nested repetition operator";
 static const char TOO_DEEP[] = "expression nests too deeply";
 static const char TOO_LARGE[] = "expression too large";
 
@@ -80,6 +81,7 @@ struct parser {
 	struct arena *arena;
 	const char *at, *end;
 	unsigned flags;
+	bool is_strict; /* without the extensions */
 	size_t node_count;
 	bool lacks_posix_end; /* no ":]" follows */
 	struct map names;     /* of groups; in `arena` */
@@ -128,6 +130,13 @@ static void parse_fail(struct parser *p, const char *why)
 	if (!p->why)
 		p->why = why;
 	p->at = p->end;
+}
+
+/* Notes syntax that RE2/J rejects with `why`. */
+static void parse_extension(struct parser *p, const char *why)
+{
+	if (p->is_strict)
+		parse_fail(p, why);
 }
 
 static bool looking_at(const struct parser *p, const char *text)
@@ -279,6 +288,30 @@ static bool parse_posix_class(struct parser *p, struct char_set *s)
 	return true;
 }
 
+/* RE2/J knows the general categories and the scripts of Unicode 6.0, in this spelling only. */
+static bool property_is_in_re2j(struct str name)
+{
+	static const char names[] =
+		"Any C Cc Cf Co Cs L Ll Lm Lo Lt Lu M Mc Me Mn N Nd Nl No P Pc Pd Pe Pf Pi Po Ps S "
+		"Sc Sk Sm So Z Zl Zp Zs Arabic Armenian Avestan Balinese Bamum Batak Bengali "
+		"Bopomofo Brahmi Braille Buginese Buhid Canadian_Aboriginal Carian Cham Cherokee "
+		"Common Coptic Cuneiform Cypriot Cyrillic Deseret Devanagari Egyptian_Hieroglyphs "
+		"Ethiopic Georgian Glagolitic Gothic Greek Gujarati Gurmukhi Han Hangul Hanunoo "
+		"Hebrew Hiragana Imperial_Aramaic Inherited Inscriptional_Pahlavi "
+		"Inscriptional_Parthian Javanese Kaithi Kannada Katakana Kayah_Li Kharoshthi Khmer "
+		"Lao Latin Lepcha Limbu Linear_B Lisu Lycian Lydian Malayalam Mandaic Meetei_Mayek "
+		"Mongolian Myanmar New_Tai_Lue Nko Ogham Ol_Chiki Old_Italic Old_Persian "
+		"Old_South_Arabian Old_Turkic Oriya Osmanya Phags_Pa Phoenician Rejang Runic "
+		"Samaritan Saurashtra Shavian Sinhala Sundanese Syloti_Nagri Syriac Tagalog "
+		"Tagbanwa Tai_Le Tai_Tham Tai_Viet Tamil Telugu Thaana Thai Tibetan Tifinagh "
+		"Ugaritic Unknown Vai Yi ";
+
+	for (const char *at = names; *at; at += strcspn(at, " ") + 1)
+		if (str_eq(name, (struct str){at, strcspn(at, " ")}))
+			return true;
+	return false;
+}
+
 /* After "\p" or "\P". PCRE2 has the tables of Unicode's categories and scripts. */
 static void parse_unicode_class(struct parser *p, struct char_set *s, bool is_negated)
 {
@@ -305,6 +338,8 @@ static void parse_unicode_class(struct parser *p, struct char_set *s, bool is_ne
 		parse_fail(p, BAD_RANGE);
 		return;
 	}
+	if (!property_is_in_re2j(name))
+		parse_extension(p, BAD_RANGE);
 	for (uint32_t c = 0; c < ASCII_COUNT; c++)
 		if (java_regex_matches(property, (struct str){&(char){(char)c}, 1}))
 			set_add_folded(&named, c, c, p->flags);
@@ -343,6 +378,12 @@ static void parse_class(struct parser *p, struct char_set *out)
 		if (item > first && take(p, "]")) {
 			set_merge(out, &s, is_negated);
 			return;
+		}
+		/* RE2/J reads this as a POSIX class whose brackets share one colon. */
+		if (looking_at(p, "[:]")) {
+			parse_extension(p, BAD_RANGE);
+			if (p->why)
+				break;
 		}
 		if (take(p, "[:") && parse_posix_class(p, &s))
 			continue;
@@ -412,12 +453,22 @@ static bool take_repeat(struct parser *p, int *min, int *max)
 	return true;
 }
 
+static bool looking_at_repeat(struct parser *p)
+{
+	const char *from = p->at;
+	int min, max;
+	bool is_repeat = take_repeat(p, &min, &max);
+
+	if (!p->why)
+		p->at = from;
+	return is_repeat;
+}
+
 /* Applies a repetition to the last item of the sequence. False: there is none to parse. */
 static bool parse_repeat(struct parser *p, struct node *sequence)
 {
 	struct node *item = sequence->last_child;
 	struct node repeat = {.kind = NODE_REPEAT, .last_child = item};
-	int min, max;
 
 	if (!take_repeat(p, &repeat.min, &repeat.max))
 		return false;
@@ -426,8 +477,8 @@ static bool parse_repeat(struct parser *p, struct node *sequence)
 		return true;
 	}
 	take(p, "?");
-	if (take_repeat(p, &min, &max))
-		parse_fail(p, "invalid nested repetition operator");
+	if (looking_at_repeat(p))
+		parse_fail(p, NESTED_REPEAT);
 	sequence->last_child = item->previous;
 	node_append(sequence, node_new(p, repeat));
 	return true;
@@ -475,10 +526,9 @@ static bool parse_flags(struct parser *p)
 /* After "(". */
 static void parse_group(struct parser *p, struct node *sequence, int depth)
 {
-	bool is_lookbehind = looking_at(p, "?<=") || looking_at(p, "?<!");
 	unsigned outer_flags = p->flags;
 
-	if (!is_lookbehind && (take(p, "?P<") || take(p, "?<")))
+	if (take(p, "?P<") || take(p, "?<"))
 		parse_capture_name(p);
 	else if (take(p, "?") && !parse_flags(p))
 		return;
@@ -537,6 +587,9 @@ static struct node *parse_atom(struct parser *p)
 	}
 	atom.source = (struct str){from, (size_t)(p->at - from)};
 	atom.folds_case = p->flags & FOLD_CASE;
+	/* RE2/J takes a literal brace for a repetition when another one follows. */
+	if (*from == '{' && looking_at_repeat(p))
+		parse_extension(p, NESTED_REPEAT);
 	return node_new(p, atom);
 }
 
@@ -560,6 +613,34 @@ static struct node *parse_choice(struct parser *p, int depth)
 				node_append(sequence, parse_atom(p));
 	} while (take(p, "|"));
 	return choice;
+}
+
+static struct node *parse(struct parser *p, struct str pattern)
+{
+	struct node *tree;
+
+	p->at = pattern.data ? str_dup(p->arena, pattern).data : "";
+	p->end = p->at + pattern.len;
+	if (pattern.len > NODES_MAX)
+		parse_fail(p, TOO_LARGE);
+	map_init(&p->names);
+	tree = parse_choice(p, 0);
+	map_fini(&p->names);
+	/* These are RE2/J's words for an unmatched ')'. */
+	if (p->at < p->end)
+		parse_fail(p, "regexp/syntax: internal error");
+	return tree;
+}
+
+const char *re2_regex_check(struct str pattern)
+{
+	struct arena arena;
+	struct parser p = {.arena = &arena, .is_strict = true};
+
+	arena_init(&arena);
+	parse(&p, pattern);
+	arena_fini(&arena);
+	return p.why;
 }
 
 /* ---- Compiling ------------------------------------------------------------------------------- */
@@ -639,15 +720,7 @@ struct re2_regex *re2_regex_new(struct str pattern, const char **why)
 	struct node *tree;
 
 	arena_init(&re->arena);
-	p.at = pattern.data ? str_dup(&re->arena, pattern).data : "";
-	p.end = p.at + pattern.len;
-	if (pattern.len > NODES_MAX)
-		parse_fail(&p, TOO_LARGE);
-	map_init(&p.names);
-	tree = parse_choice(&p, 0);
-	map_fini(&p.names);
-	if (p.at < p.end)
-		parse_fail(&p, "unexpected )");
+	tree = parse(&p, pattern);
 	if (!p.why)
 		re->start =
 			compile(re, tree, state_add(re, (struct state){.kind = STATE_ACCEPT}), 0);

@@ -19,6 +19,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 	bool is_match, is_match_again;
 
 	assert(!re != !why);
+	/* The extensions only add to what RE2/J accepts. */
+	if (!re2_regex_check(pattern))
+		assert(re || strcmp(why, "expression too large") == 0);
 	if (!re)
 		return 0;
 	if (end)

@@ -11,7 +11,7 @@
 isolate=${support_dir:?}/isolate
 idle=(chrt --idle 0)
 # Targets outside `all` that suites run. Built first, so that two suites never build at once.
-suite_programs=(chaos config_table acl_cases avro_codec protobuf_codec)
+suite_programs=(chaos config_table acl_cases avro_codec protobuf_codec re2_filter)
 
 is_full()
 {
@@ -196,6 +196,7 @@ apache_lane()
 	! is_full || isolated "MirrorMaker, Apache to kavka and back" 200 \
 		tests/interop/connect/mirror-maker/run
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
+	isolated "regular expressions, kavka and RE2/J" 300 tests/interop/re2/run
 }
 
 idle_lane()

@@ -1,8 +1,12 @@
 /* ConsumerGroupHeartbeat: members of the consumer protocol join, go on, and leave. */
 #include "group/share/group.h"
 
+#include "base/re2_regex.h"
+#include "base/say.h"
 #include "config/assignors.h"
 #include "wire/codec.h"
+
+#define SAY_PLACE "broker/group"
 
 static struct roster_request request_of(struct consumer_heartbeat_call *h)
 {
@@ -113,11 +117,15 @@ static enum kafka_error check_pattern(struct consumer_heartbeat_call *h, const s
 	    (group_uses(g, &consumer_ops) && consumer_pattern(consumer_group(g), pattern)))
 		return KERR_NONE;
 	why = topic_pattern_error(pattern);
-	if (!why)
-		return KERR_NONE;
-	return REFUSE(h, KERR_INVALID_REGULAR_EXPRESSION,
-		      "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.",
-		      STR(pattern), why);
+	if (why)
+		return REFUSE(h, KERR_INVALID_REGULAR_EXPRESSION,
+			      "SubscribedTopicRegex `%.*s` is not a valid regular expression: %s.",
+			      STR(pattern), why);
+	why = re2_regex_check(pattern);
+	if (why)
+		say_warn("group %.*s: Apache Kafka would reject the subscription regex `%.*s`: %s",
+			 STR(h->request->group_id), STR(pattern), why);
+	return KERR_NONE;
 }
 
 /* What a member has said until now, and says now: fields that are null are as they were. */

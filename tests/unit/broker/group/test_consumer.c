@@ -696,11 +696,12 @@ static void patterns_are_those_of_re2(void **state)
 		{"t\\d{1,2}?", NULL, 3},
 		{"t{,2}0", NULL, 0}, /* stands for itself */
 		{"\\x{74}{1}\\pN", NULL, 3},
+		{"\\p{Alpha}0", NULL, 1}, /* not RE2/J's, but groups have stored it */
 		{"a(", "missing closing )", 0},
 		{"[a", "missing closing ]", 0},
 		{"[b-a]", "invalid character class range", 0},
 		{"(?=t)", "invalid or unsupported Perl syntax", 0},
-		{"(?<!t)", "invalid or unsupported Perl syntax", 0},
+		{"(?<!t)", "invalid named capture", 0},
 		{"(?#c)t", "invalid or unsupported Perl syntax", 0},
 		{"(t)\\1", "invalid escape sequence", 0},
 		{"\\Z", "invalid escape sequence", 0},

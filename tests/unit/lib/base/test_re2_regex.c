@@ -63,13 +63,82 @@ static void syntax_is_re2s(void **state UNUSED)
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
 		if (!matches(cases[i][0], cases[i][1]) || matches(cases[i][0], cases[i][2]))
 			fail_msg("%s", cases[i][0]);
-	assert_refused(STR_LIT("a)"), "unexpected )");
-	assert_refused(STR_LIT("(?P<>a)"), "invalid named capture");
-	assert_refused(STR_LIT("(?P<n>a)(?<n>b)"), "duplicate capture group name");
-	assert_refused(STR_LIT("(?i-)a"), "invalid or unsupported Perl syntax");
-	assert_refused(STR_LIT("\\x{110000}"), "invalid escape sequence");
-	assert_refused(STR_LIT("\\p{Nosuch}"), "invalid character class range");
-	assert_refused(STR_LIT("[a-"), "missing closing ]");
+}
+
+/* tests/interop/re2/run compares many more with RE2/J itself. */
+static void patterns_are_valid_as_in_re2j(void **state UNUSED)
+{
+	static const char *const valid[] = {
+		"",      "a",          "a.*",      "^a|b$",        "(a|b)+c?",     "a{2}",
+		"a{2,}", "a{2,5}?",    "a{",       "a{x}",         "a{,3}",        "[a-z]",
+		"[]a]",  "[^]a]",      "[a-]",     "[[:alpha:]_]", "[[:^digit:]]", "[\\d.]",
+		"[\\]]", "(?i)abc",    "(?i:abc)", "(?-s:a)",      "(?P<name>a)",  "(?<name>a)",
+		"\\.",   "\\d+\\s",    "\\Aa\\z",  "\\bword\\b",   "\\x41",        "\\x{1F600}",
+		"\\pL",  "\\p{Greek}", "\\012",    "\\Qa.b[\\E",   "\\Qa.b",       "a*?",
+		"^*",    "()",         "x|",       "\\-",          "\xc3\xa9+",    "[\\x41-Z]",
+	};
+	static const char *const invalid[][2] = {
+		{"a(", "missing closing )"},
+		{"(?", "invalid or unsupported Perl syntax"},
+		{"a)", "regexp/syntax: internal error"},
+		{"[", "missing closing ]"},
+		{"[a", "missing closing ]"},
+		{"[]", "missing closing ]"},
+		{"[b-a]", "invalid character class range"},
+		{"[a-\\d]", "invalid escape sequence"},
+		{"[[:nosuch:]]", "invalid character class range"},
+		{"\\p{Greek", "invalid character class range"},
+		{"*", "missing argument to repetition operator"},
+		{"a|+", "missing argument to repetition operator"},
+		{"(?i)*", "missing argument to repetition operator"},
+		{"a**", "invalid nested repetition operator"},
+		{"a{2}{3}", "invalid nested repetition operator"},
+		{"a{2,1}", "invalid repeat count"},
+		{"a{1001}", "invalid repeat count"},
+		{"(?=a)", "invalid or unsupported Perl syntax"},
+		{"(?<=a)", "invalid named capture"},
+		{"(?!a)", "invalid or unsupported Perl syntax"},
+		{"(?P<n", "invalid named capture"},
+		{"(?P<a b>c)", "invalid named capture"},
+		{"a\\", "trailing backslash at end of expression"},
+		{"(a)\\1", "invalid escape sequence"},
+		{"\\8", "invalid escape sequence"},
+		{"\\y", "invalid escape sequence"},
+		{"\\x4", "invalid escape sequence"},
+		{"\\x{110000}", "invalid escape sequence"},
+		{"\\p{Foo}", "invalid character class range"},
+		{"[a-", "missing closing ]"},
+		{"(?i-)a", "invalid or unsupported Perl syntax"},
+		{"(?P<>a)", "invalid named capture"},
+		{"(?P<n>a)(?<n>b)", "duplicate capture group name"},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(valid); i++) {
+		if (re2_regex_check(str_of(valid[i])))
+			fail_msg("%s", valid[i]);
+		(void)matches(valid[i], "");
+	}
+	for (size_t i = 0; i < ARRAY_LEN(invalid); i++) {
+		assert_string_equal(re2_regex_check(str_of(invalid[i][0])), invalid[i][1]);
+		assert_refused(str_of(invalid[i][0]), invalid[i][1]);
+	}
+}
+
+/* Groups have stored such patterns. */
+static void extensions_match_but_fail_the_check(void **state UNUSED)
+{
+	static const char *const cases[][3] = {
+		/* pattern, matches, RE2/J's error */
+		{"\\p{Alpha}+", "ab", "invalid character class range"},
+		{"\\p{latin}", "a", "invalid character class range"},
+		{"[[:]", ":", "invalid character class range"},
+		{"a{+", "a{{", "invalid nested repetition operator"},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		assert_true(matches(cases[i][0], cases[i][1]));
+		assert_string_equal(re2_regex_check(str_of(cases[i][0])), cases[i][2]);
+	}
 }
 
 /* A backtracking matcher would not finish. */
@@ -169,6 +238,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(syntax_is_re2s),
+		cmocka_unit_test(patterns_are_valid_as_in_re2j),
+		cmocka_unit_test(extensions_match_but_fail_the_check),
 		cmocka_unit_test(ambiguous_patterns_take_linear_time),
 		cmocka_unit_test(size_and_depth_are_bounded),
 		cmocka_unit_test(random_patterns_match_as_in_pcre2),
