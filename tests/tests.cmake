@@ -22,7 +22,7 @@ function(kavka_tests pattern)
 endfunction()
 
 foreach(folder base wire client output schema format spec monitor transfer lab registry backup
-	connect http)
+	connect http json)
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_${folder})
 endforeach()
 target_link_options(unit_lib_base_test_subprocess PRIVATE LINKER:--wrap=syscall,--wrap=prctl)

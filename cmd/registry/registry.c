@@ -2,6 +2,7 @@
 #include "cmd/cli/connect.h"
 #include "cmd/registry/registry_int.h"
 
+#include "json/write.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -331,7 +332,7 @@ static void show_text(const struct schema *schema)
 
 	out_init(&text, SIZE_MAX / 2);
 	if (schema->kind != SCHEMA_PROTOBUF &&
-	    json_text_indent(&text, str_of(schema->text), NULL) == 0)
+	    json_write_indented(&text, str_of(schema->text), NULL) == 0)
 		print_json_text((struct str){(const char *)text.data, text.len});
 	else
 		print_data(str_of(schema->text));

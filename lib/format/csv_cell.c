@@ -1,6 +1,6 @@
 #include "format/csv_cell.h"
 
-#include "format/json_scan.h"
+#include "json/scan.h"
 
 /* The largest integer below which every integer is a double. */
 #define EXACT_MAX ((int64_t)1 << 53)
@@ -17,7 +17,7 @@ bool csv_is_number(struct str text)
 {
 	struct json_value value;
 
-	return csv_parse(text, &value) && value.kind == JSON_NUMBER;
+	return csv_parse(text, &value) && json_type_is_number(value.type);
 }
 
 enum csv_type csv_infer(struct str text)
@@ -31,9 +31,9 @@ enum csv_type csv_infer(struct str text)
 			return CSV_BOOLEAN;
 	if (!csv_parse(text, &value))
 		return CSV_STRING;
-	if (value.kind == JSON_OBJECT || value.kind == JSON_ARRAY)
+	if (json_type_is_container(value.type))
 		return CSV_JSON;
-	if (value.kind != JSON_NUMBER)
+	if (!json_type_is_number(value.type))
 		return CSV_STRING;
 	if (json_int(&value, &integer))
 		return integer <= EXACT_MAX && integer >= -EXACT_MAX ? CSV_NUMBER : CSV_STRING;

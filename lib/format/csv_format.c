@@ -5,7 +5,8 @@
 #include "base/utf8.h"
 #include "format/csv_cell.h"
 #include "format/csv_reader.h"
-#include "format/json_scan.h"
+#include "json/scan.h"
+#include "json/write.h"
 #include "output/escape.h"
 #include "output/print.h"
 
@@ -156,12 +157,12 @@ static int csv_format_fields(struct csv_format *c, struct str text, struct err *
 	int rc;
 
 	if (json_value(&scan, &value, NULL) < 0 || json_finish(&scan, NULL) < 0)
-		value = (struct json_value){.kind = JSON_STRING, .raw = text};
-	if (value.kind != JSON_OBJECT && c->options.columns &&
+		value = (struct json_value){.type = JSON_STRING, .raw = text};
+	if (value.type != JSON_OBJECT && c->options.columns &&
 	    !csv_format_find(c, STR_LIT("value")))
 		return err_set(err, E_MALFORMED,
 			       "the value is not a JSON object, and --columns lacks 'value'");
-	if (value.kind != JSON_OBJECT)
+	if (value.type != JSON_OBJECT)
 		return csv_format_set(c, STR_LIT("value"), value, err);
 	scan = json_scan_of(text);
 	rc = json_open(&scan, '{', err);
@@ -179,7 +180,7 @@ static int csv_format_fields(struct csv_format *c, struct str text, struct err *
 /* A field with the name of the key's column shares it, if the two agree. */
 static int csv_format_key(struct csv_format *c, struct str key, struct err *err)
 {
-	struct json_value *field = &c->key->cell, cell = {.kind = JSON_NULL_VALUE};
+	struct json_value *field = &c->key->cell, cell = JSON_VALUE_ABSENT;
 	struct json_scan scan;
 	struct str text;
 	int rc = 0;
@@ -188,7 +189,7 @@ static int csv_format_key(struct csv_format *c, struct str key, struct err *err)
 		scan = json_scan_of(key);
 		if (!(c->options.is_key_json || csv_is_number(key)) ||
 		    json_value(&scan, &cell, NULL) < 0)
-			cell = (struct json_value){.kind = JSON_STRING, .raw = key};
+			cell = (struct json_value){.type = JSON_STRING, .raw = key};
 	}
 	if (!c->key->has_cell) {
 		*field = cell;
@@ -198,8 +199,7 @@ static int csv_format_key(struct csv_format *c, struct str key, struct err *err)
 	text = field->raw;
 	if (!cell.has_escapes)
 		rc = csv_format_text(c, field->raw, field->has_escapes, &text, err);
-	if (rc == 0 &&
-	    (str_is_null(key) ? field->kind != JSON_NULL_VALUE : !str_eq(text, cell.raw)))
+	if (rc == 0 && (str_is_null(key) ? field->type != JSON_NULL : !str_eq(text, cell.raw)))
 		return err_set(err, E_MALFORMED,
 			       "the key differs from the field '%s' (choose another --key-column)",
 			       c->key->name.data);
@@ -255,11 +255,11 @@ static int csv_format_row(struct csv_format *c, struct err *err)
 		if (i > 0)
 			out_byte(&c->row, (uint8_t)c->delimiter);
 		c->columns[i]->was_found |= c->columns[i]->has_cell;
-		if (!c->columns[i]->has_cell || cell->kind == JSON_NULL_VALUE)
+		if (!c->columns[i]->has_cell || cell->type == JSON_NULL)
 			continue;
-		if (cell->kind != JSON_STRING) {
+		if (cell->type != JSON_STRING) {
 			out_reset(&c->text);
-			json_compact(&c->text, cell->raw);
+			json_write_scanned(&c->text, cell->raw);
 			csv_format_cell(c, out_str(&c->text), false);
 		} else if (csv_format_text(c, cell->raw, cell->has_escapes, &text, err) == 0) {
 			csv_format_string(c, text);

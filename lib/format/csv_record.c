@@ -2,7 +2,7 @@
 
 #include "base/map.h"
 #include "base/utf8.h"
-#include "schema/json_text.h"
+#include "json/write.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -163,7 +163,7 @@ static int csv_read_header(struct csv_records *r, const struct csv_row *row, str
 			map_put(&names, &c->node, c->name.data, c->name.len);
 		c->field = csv_schema_field(&r->options.schema, c->name);
 		out_reset(&r->value);
-		json_text_string(&r->value, c->name);
+		json_write_string(&r->value, c->name);
 		out_byte(&r->value, ':');
 		c->member = str_dup(&r->arena, (struct str){(char *)r->value.data, r->value.len});
 	}
@@ -333,8 +333,8 @@ static int csv_write_cell(struct csv_records *r, const struct csv_row *row, size
 	const char *wanted = NULL;
 
 	if (type == CSV_STRING)
-		json_text_string(out, csv_unguard(cell->text));
-	else if (type == CSV_JSON && json_text_compact(out, text, NULL) < 0)
+		json_write_string(out, csv_unguard(cell->text));
+	else if (type == CSV_JSON && json_write_compact(out, text, NULL) < 0)
 		wanted = "JSON";
 	else if (type == CSV_BOOLEAN && !csv_write_boolean(out, text))
 		wanted = "true or false";

@@ -1,7 +1,7 @@
 #include "format/csv_schema.h"
 
+#include "json/tree.h"
 #include "schema/avro.h"
-#include "schema/json_text.h"
 #include "schema/protobuf_schema.h"
 
 /* An empty cell is null where the schema allows that. Otherwise it is the empty string, or for

@@ -1,7 +1,8 @@
 #include "format/jq_value.h"
 
 #include "base/mem.h"
-#include "schema/json_text.h"
+#include "json/tree.h"
+#include "json/write.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -128,7 +129,7 @@ jv jq_value_parse(struct jq_values *v, struct str text)
 	const struct json_node *root;
 
 	if (str_is_null(text) ||
-	    json_text_parse(&v->arena, text, JSON_SYNTAX_STRICT, &root, NULL) < 0)
+	    json_tree_parse(&v->arena, text, JSON_SYNTAX_STRICT, &root, NULL) < 0)
 		return jq_value_of_text(text);
 	return jq_parse_node(v, root);
 }
@@ -209,7 +210,7 @@ static void jq_write_string(const struct jq_values *v, struct str text, struct o
 	bool needs_escape = true;
 
 	if (v->escaped.count == 0 || !map_get(&v->escaped, text.data, text.len)) {
-		json_text_string(out, text);
+		json_write_string(out, text);
 		return;
 	}
 	out_byte(out, '"');
@@ -222,7 +223,7 @@ static void jq_write_string(const struct jq_values *v, struct str text, struct o
 			out_printf(out, "\\u%04X", c);
 			needs_escape = false;
 		} else {
-			json_text_latin1(out, c);
+			json_write_latin1(out, c);
 		}
 	}
 	out_byte(out, '"');
@@ -234,7 +235,7 @@ static int jq_write_json(struct jq_values *v, jv value, unsigned depth, struct o
 {
 	int rc = 0, count = 0;
 
-	if (depth > JSON_TEXT_DEPTH_MAX) {
+	if (depth > JSON_DEPTH_MAX) {
 		libjq.jv_free(value);
 		return err_set(err, E_MALFORMED, "the result is nested too deeply");
 	}

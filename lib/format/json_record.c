@@ -5,7 +5,8 @@
 #include "base/near.h"
 #include "base/units.h"
 #include "format/digits_record.h"
-#include "format/json_scan.h"
+#include "json/scan.h"
+#include "json/write.h"
 #include "wire/base64.h"
 
 #include <stdio.h>
@@ -30,7 +31,7 @@ void json_reader_fini(struct json_reader *r)
 /* What an "Encoding" names; null: nothing. */
 static struct str json_encoding(const struct json_value *v)
 {
-	return v->kind == JSON_NULL_VALUE ? STR_NULL : v->raw;
+	return v->type == JSON_NULL ? STR_NULL : v->raw;
 }
 
 /* The text of any value: that of a string, or compact JSON. */
@@ -40,15 +41,15 @@ static int json_text(struct json_reader *r, const struct json_value *v, struct s
 	int rc = 0;
 
 	*out = v->raw;
-	if (v->kind == JSON_STRING && !v->has_escapes)
+	if (v->type == JSON_STRING && !v->has_escapes)
 		return 0;
-	if (v->kind != JSON_STRING && v->kind < JSON_ARRAY)
+	if (v->type != JSON_STRING && !json_type_is_container(v->type))
 		return 0;
 	out_reset(&r->text);
-	if (v->kind == JSON_STRING)
+	if (v->type == JSON_STRING)
 		rc = json_unescape(&r->text, v->raw, err);
 	else
-		json_compact(&r->text, v->raw);
+		json_write_scanned(&r->text, v->raw);
 	*out = (struct str){
 		arena_memdup(&r->scratch, r->text.data ? (char *)r->text.data : "", r->text.len),
 		r->text.len};
@@ -63,7 +64,7 @@ static int json_bytes(struct json_reader *r, const char *name, const struct json
 	int rc;
 
 	*out = SLICE_NULL;
-	if (v->kind == JSON_NULL_VALUE)
+	if (v->type == JSON_NULL)
 		return 0;
 	rc = json_text(r, v, &text, err);
 	if (rc < 0)
@@ -91,10 +92,10 @@ static int json_bytes(struct json_reader *r, const char *name, const struct json
 static int json_part(struct json_reader *r, const char *name, const struct json_value *v,
 		     struct str encoding, bool as_json, struct slice *out, struct err *err)
 {
-	if (!as_json || !str_is_null(encoding) || v->kind == JSON_NULL_VALUE)
+	if (!as_json || !str_is_null(encoding) || v->type == JSON_NULL)
 		return json_bytes(r, name, v, encoding, out, err);
 	*out = (struct slice){.data = (const uint8_t *)v->raw.data, .len = v->raw.len};
-	if (v->kind == JSON_STRING) {
+	if (v->type == JSON_STRING) {
 		out->data--;
 		out->len += 2;
 	}
@@ -117,7 +118,7 @@ static struct record_header *header_new(struct json_reader *r, struct line_recor
 static int header_object(struct json_reader *r, struct json_scan *s, struct record_header *h,
 			 struct err *err)
 {
-	struct json_value key = {0}, value = {0};
+	struct json_value key = JSON_VALUE_ABSENT, value = JSON_VALUE_ABSENT;
 	struct str name, encoding = STR_NULL, key_encoding = STR_NULL;
 	struct slice bytes = SLICE_NULL;
 	int rc = json_open(s, '{', err);
@@ -140,7 +141,7 @@ static int header_object(struct json_reader *r, struct json_scan *s, struct reco
 				     "not \"%.*s\"",
 				     STR(name));
 	}
-	if (rc == 0 && key.kind != JSON_STRING)
+	if (rc == 0 && key.type != JSON_STRING)
 		rc = err_set(err, E_MALFORMED, "a header needs a \"key\" in text");
 	if (rc == 0)
 		rc = json_bytes(r, "key", &key, key_encoding, &bytes, err);
@@ -165,7 +166,7 @@ static int headers_list(struct json_reader *r, struct json_scan *s, struct line_
 		if (flat) {
 			rc = json_bytes(r, "headers", &v, STR_NULL, &flat->value, err);
 			flat = NULL;
-		} else if (v.kind == JSON_STRING) {
+		} else if (v.type == JSON_STRING) {
 			flat = header_new(r, out);
 			rc = json_text(r, &v, &flat->key, err);
 		} else {
@@ -187,7 +188,7 @@ static int headers_object(struct json_reader *r, struct json_scan *s, struct lin
 
 	while (rc == 0 && json_member(s, &name, &rc, err)) {
 		struct record_header *h = header_new(r, out);
-		struct json_value v, key = {.kind = JSON_STRING, .raw = name, .has_escapes = true};
+		struct json_value v, key = {.type = JSON_STRING, .raw = name, .has_escapes = true};
 
 		rc = json_value(s, &v, err);
 		if (rc == 0)
@@ -205,11 +206,11 @@ static int json_headers(struct json_reader *r, const struct json_value *v, struc
 	int rc = 0;
 
 	out->header_count = 0;
-	if (v->kind == JSON_OBJECT)
+	if (v->type == JSON_OBJECT)
 		rc = headers_object(r, &s, out, err);
-	else if (v->kind == JSON_ARRAY)
+	else if (v->type == JSON_ARRAY)
 		rc = headers_list(r, &s, out, err);
-	else if (v->kind != JSON_NULL_VALUE)
+	else if (v->type != JSON_NULL)
 		rc = err_set(err, E_MALFORMED, "a list or an object is wanted");
 	return rc < 0 ? err_add(err, rc, "\"headers\"") : 0;
 }
@@ -288,11 +289,11 @@ static int json_timestamp(struct json_reader *r, const struct json_value *v, int
 	int rc = 0;
 
 	/* Any number that a record can have; -1 is Kafka's "no timestamp". */
-	if (v->kind == JSON_NULL_VALUE || json_int(v, out))
+	if (v->type == JSON_NULL || json_int(v, out))
 		return 0;
-	if (v->kind == JSON_STRING)
+	if (v->type == JSON_STRING)
 		rc = json_text(r, v, &text, err);
-	if (v->kind != JSON_STRING || rc < 0 ||
+	if (v->type != JSON_STRING || rc < 0 ||
 	    time_parse(arena_strndup(&r->scratch, text.data, text.len), clock_wall_ms(), out,
 		       NULL) < 0 ||
 	    *out < 0)
@@ -307,7 +308,7 @@ static int json_partition(const struct json_value *v, int32_t *out, struct err *
 {
 	int64_t number;
 
-	if (v->kind == JSON_NULL_VALUE)
+	if (v->type == JSON_NULL)
 		return 0;
 	if (!json_int(v, &number) || number < -1 || number > INT32_MAX)
 		return err_set(err, E_MALFORMED, "\"partition\" is a number from 0, not %.*s",
@@ -323,6 +324,8 @@ static int json_fields(struct json_scan *s, struct json_value fields[FIELD_COUNT
 	struct str name;
 	int rc = json_open(s, '{', err);
 
+	for (size_t i = 0; i < FIELD_COUNT; i++)
+		fields[i] = JSON_VALUE_ABSENT;
 	while (rc == 0 && json_member(s, &name, &rc, err)) {
 		enum field field;
 		struct json_value v;
@@ -344,7 +347,7 @@ int json_reader_parse(struct json_reader *r, struct str line, struct line_record
 		      struct err *err)
 {
 	struct json_scan s = json_scan_of(line);
-	struct json_value f[FIELD_COUNT] = {0};
+	struct json_value f[FIELD_COUNT];
 	struct str encoding;
 	unsigned given = 0;
 	int rc;
@@ -356,7 +359,7 @@ int json_reader_parse(struct json_reader *r, struct str line, struct line_record
 	if (rc == 0 && !(given & 1u << FIELD_VALUE))
 		rc = err_set(err, E_MALFORMED,
 			     "no \"value\" (write \"value\":null for a tombstone)");
-	if (rc == 0 && f[FIELD_TOPIC].kind == JSON_STRING)
+	if (rc == 0 && f[FIELD_TOPIC].type == JSON_STRING)
 		rc = json_text(r, &f[FIELD_TOPIC], &out->topic, err);
 	if (rc == 0)
 		rc = json_partition(&f[FIELD_PARTITION], &out->partition, err);

@@ -1,6 +1,7 @@
 #include "output/json_out.h"
 
 #include "base/utf8.h"
+#include "json/write.h"
 #include "output/number_text.h"
 #include "output/print.h"
 
@@ -8,62 +9,17 @@
 #include <stdio.h>
 #include <string.h>
 
-/* How many bytes from `p` on stand for themselves inside a string. Eight are looked at at once: a
- * high bit is set in `special` if any is an escape, DEL, or not of ASCII. */
-static size_t json_plain_len(const uint8_t *p, size_t len)
-{
-	const uint64_t each = 0x0101010101010101, high = 0x80 * each;
-	size_t i = 0;
-
-	for (uint64_t eight; len - i >= sizeof(eight); i += sizeof(eight)) {
-		uint64_t special;
-
-		memcpy(&eight, p + i, sizeof(eight));
-		special = eight | (eight + each) | (eight - 0x20 * each) |
-			  ((eight ^ '"' * each) - each) | ((eight ^ '\\' * each) - each);
-		if (special & high)
-			break;
-	}
-	while (i < len && p[i] >= 0x20 && p[i] < 0x7f && p[i] != '"' && p[i] != '\\')
-		i++;
-	return i;
-}
-
-static void json_out_escaped(uint8_t c)
-{
-	static const char letters[0x20] = {
-		['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f', ['\r'] = 'r'};
-
-	if (c >= 0x20 || letters[c]) {
-		print_byte('\\');
-		print_byte(c >= 0x20 ? (char)c : letters[c]);
-	} else {
-		print_text("\\u%04x", c);
-	}
-}
-
-/* Bytes that are not UTF-8 become U+FFFD. */
 static void json_out_quoted(struct str s)
 {
-	const uint8_t *p = (const uint8_t *)s.data;
-
 	print_byte('"');
-	for (size_t i = 0, len; i < s.len; i += MAX(len, (size_t)1)) {
-		size_t from = i;
+	while (s.len > 0) {
+		size_t len = json_verbatim_len(s, JSON_DIALECT_TERMINAL);
 
-		for (;; i += len) {
-			i += json_plain_len(p + i, s.len - i);
-			len = i < s.len && p[i] >= 0x7f ? utf8_char_len(p + i, s.len - i, NULL) : 0;
-			if (len == 0 || utf8_is_control(p + i, len))
-				break;
-		}
-		print_bytes(p + from, i - from);
-		if (i == s.len)
+		print_bytes(s.data, len);
+		if (len == s.len)
 			break;
-		if (p[i] < 0x7f)
-			json_out_escaped(p[i]);
-		else
-			print_json_text((struct str){s.data + i, MAX(len, (size_t)1)});
+		s = (struct str){s.data + len, s.len - len};
+		print_took(json_escape(&s, JSON_DIALECT_TERMINAL, print_room(JSON_ESCAPE_MAX)));
 	}
 	print_byte('"');
 }

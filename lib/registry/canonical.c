@@ -1,5 +1,6 @@
 #include "registry/canonical.h"
 
+#include "json/write.h"
 #include "schema/plain.h"
 #include "schema/protobuf_lexer.h"
 
@@ -47,7 +48,7 @@ static void write_separator(struct writer *w)
 static void write_key(struct writer *w, struct str key)
 {
 	write_separator(w);
-	json_text_string(&w->out, key);
+	json_write_string(&w->out, key);
 	out_byte(&w->out, ':');
 }
 
@@ -96,7 +97,7 @@ static void write_json(struct writer *w, const struct json_node *json)
 		}
 		out_byte(&w->out, ']');
 		break;
-	case JSON_STRING: json_text_string(&w->out, json->text); break;
+	case JSON_STRING: json_write_string(&w->out, json->text); break;
 	case JSON_TRUE: out_text(&w->out, "true"); break;
 	case JSON_FALSE: out_text(&w->out, "false"); break;
 	case JSON_NULL: out_text(&w->out, "null"); break;
@@ -117,7 +118,7 @@ static void write_avro_name(struct writer *w, const char *name, const char *spac
 	if (dot && *space && str_is((struct str){name, (size_t)(dot - name)}, space) &&
 	    !is_among(str_of(dot + 1), keywords))
 		name = dot + 1;
-	json_text_string(&w->out, str_of(name));
+	json_write_string(&w->out, str_of(name));
 }
 
 static void write_avro_field(struct writer *w, const struct json_node *field, const char *space)
@@ -175,10 +176,10 @@ static void write_avro_named(struct writer *w, const struct json_node *json, con
 	if (w->definitions)
 		definition_add(w, json, space, name);
 	write_key(w, STR_LIT("name"));
-	json_text_string(&w->out, str_of(name));
+	json_write_string(&w->out, str_of(name));
 	if (strcmp(space, outer_space) != 0) {
 		write_key(w, STR_LIT("namespace"));
-		json_text_string(&w->out, str_of(space));
+		json_write_string(&w->out, str_of(space));
 	}
 	write_member(w, json, "doc");
 	if (is_record && json_node_is(fields, JSON_ARRAY)) {
@@ -278,7 +279,7 @@ static int write_text(struct writer *w, enum schema_kind kind, const char *text)
 		return write_tokens(w, text);
 	while (trimmed.len > 0 && (uint8_t)text[trimmed.len - 1] <= ' ')
 		trimmed.len--;
-	rc = json_text_parse(w->arena, trimmed, JSON_SYNTAX_COMMENTS, &json, NULL);
+	rc = json_tree_parse(w->arena, trimmed, JSON_SYNTAX_COMMENTS, &json, NULL);
 	if (rc == 0 && kind == SCHEMA_AVRO)
 		write_avro(w, json, "");
 	else if (rc == 0)

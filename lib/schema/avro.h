@@ -32,10 +32,10 @@
 #include "base/buf.h"
 #include "base/err.h"
 #include "base/map.h"
-#include "schema/json_text.h"
+#include "json/tree.h"
 
-#define AVRO_DEPTH_MAX JSON_TEXT_DEPTH_MAX /* of values in a value; a union counts as a level */
-#define AVRO_VALUES_FREE (1024 * 1024)     /* values that may take no byte at all, in one datum */
+#define AVRO_DEPTH_MAX 1024            /* of values in a value; a union counts as a level */
+#define AVRO_VALUES_FREE (1024 * 1024) /* values that may take no byte at all, in one datum */
 /* Of a definition's full name, whose namespace is copied into every name within it: memory. */
 #define AVRO_NAME_BYTES_MAX 1024
 /* Of a parsed schema with its references, whose names can be 250 times as large as its text. */

@@ -1,5 +1,6 @@
 /* Avro binary into JSON, in one walk along the schema: nothing is built in between. */
 #include "base/mem.h"
+#include "json/write.h"
 #include "output/number_text.h"
 #include "schema/avro.h"
 #include "schema/avro_number.h"
@@ -141,7 +142,7 @@ static int read_string(struct reader *r, const struct avro_type *t)
 		rc = read_bytes(r, t, len, &s);
 	if (rc < 0)
 		return rc;
-	json_text_string(r->json, s);
+	json_write_string(r->json, s);
 	return 0;
 }
 
@@ -162,7 +163,7 @@ static int blob_print(struct reader *r, const struct avro_type *t, struct str by
 			out_printf(json, "\\u%04X", c);
 			needs_escape = false;
 		} else {
-			json_text_latin1(json, c);
+			json_write_latin1(json, c);
 		}
 	}
 	out_byte(json, '"');
@@ -190,7 +191,7 @@ static int read_enum(struct reader *r, const struct avro_type *t)
 	if (index < 0 || (uint64_t)index >= t->count)
 		return err_set(r->err, E_MALFORMED, "has symbol %" PRId64 " of %s, which has %zu",
 			       index, t->name, t->count);
-	json_text_string(r->json, str_of(t->symbols[index]));
+	json_write_string(r->json, str_of(t->symbols[index]));
 	return 0;
 }
 
@@ -204,7 +205,7 @@ static int read_record(struct reader *r, const struct avro_type *t)
 
 		if (i > 0)
 			out_byte(r->json, ',');
-		json_text_string(r->json, t->fields[i].name);
+		json_write_string(r->json, t->fields[i].name);
 		out_byte(r->json, ':');
 		rc = read_value(r, t->fields[i].type);
 		if (rc < 0)
@@ -230,7 +231,7 @@ static bool union_is_ambiguous(const struct avro_type *t, size_t index, struct s
 static void branch_open(struct out *json, const struct avro_type *branch)
 {
 	out_byte(json, '{');
-	json_text_string(json, str_of(branch->name));
+	json_write_string(json, str_of(branch->name));
 	out_byte(json, ':');
 }
 

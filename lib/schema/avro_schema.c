@@ -66,7 +66,7 @@ int avro_schema_add_unresolved(struct avro_schema *s, struct str text, struct er
 	/* Java trims what follows the schema, which covers control characters such as Ctrl-Z. */
 	while (text.len > 0 && (uint8_t)text.data[text.len - 1] <= ' ')
 		text.len--;
-	if (json_text_parse(&s->arena, text, JSON_SYNTAX_COMMENTS, &json, &why) < 0)
+	if (json_tree_parse(&s->arena, text, JSON_SYNTAX_COMMENTS, &json, &why) < 0)
 		return err_set(err, E_INVALID, "%s", why.text);
 	return type_parse((struct place){s, ""}, json, &s->root, err);
 }

@@ -7,6 +7,7 @@
 #include "base/say.h"
 #include "base/near.h"
 #include "base/utf8.h"
+#include "json/write.h"
 #include "schema/avro.h"
 #include "schema/avro_number.h"
 
@@ -70,7 +71,7 @@ static const char *write_printable(struct writer *w, struct str text)
 	const char *copy;
 
 	out_init(&quoted, SIZE_MAX / 2);
-	json_text_string(&quoted, text);
+	json_write_string(&quoted, text);
 	copy = arena_strndup(&w->arena, (const char *)quoted.data + 1, quoted.len - 2);
 	out_fini(&quoted);
 	return copy;
@@ -640,7 +641,7 @@ static int writer_start(struct writer *w, struct str text, const struct json_nod
 	w->defaults_left = (uint64_t)AVRO_VALUES_FREE + DEFAULTS_PER_BYTE_MAX * (uint64_t)text.len;
 	arena_init(&w->arena);
 	map_init(&w->trials);
-	return json_text_parse(&w->arena, text, JSON_SYNTAX_STRICT, json, w->err);
+	return json_tree_parse(&w->arena, text, JSON_SYNTAX_STRICT, json, w->err);
 }
 
 static void writer_fini(struct writer *w)

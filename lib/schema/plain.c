@@ -1,7 +1,8 @@
 #include "schema/plain.h"
 
+#include "json/scan.h"
+#include "json/write.h"
 #include "output/number_text.h"
-#include "schema/json_text.h"
 #include "wire/base64.h"
 
 #include <ctype.h>
@@ -114,7 +115,7 @@ int plain_read(enum plain_format format, struct slice s, struct out *text, bool 
 			       formats[format].word, size);
 	switch (format) {
 	case PLAIN_JSON:
-		return json_text_compact(text, (struct str){(const char *)s.data, s.len}, err);
+		return json_write_compact(text, (struct str){(const char *)s.data, s.len}, err);
 	case PLAIN_HEX: plain_hex(text, s); return 0;
 	case PLAIN_BASE64: plain_base64(text, s); return 0;
 	case PLAIN_SHORT: out_printf(text, "%d", (int16_t)be16(s.data)); return 0;
@@ -232,16 +233,12 @@ static int write_scalar(enum plain_format format, struct str s, struct out *byte
 
 int plain_write(enum plain_format format, struct str text, struct out *bytes, struct err *err)
 {
-	int rc;
-
 	switch (format) {
 	case PLAIN_STRING: out_bytes(bytes, text.data, text.len); return 0;
 	case PLAIN_JSON:
 		/* Checked, and sent as it was typed. */
-		rc = json_text_compact(bytes, text, err);
-		out_reset(bytes);
 		out_bytes(bytes, text.data, text.len);
-		return rc;
+		return json_check(text, err);
 	case PLAIN_HEX: return plain_unhex(text, bytes, err);
 	case PLAIN_BASE64: return plain_unbase64(text, bytes, err);
 	default: return write_scalar(format, text, bytes, err);

@@ -240,7 +240,7 @@ int protobuf_compare_fields(const struct protobuf_schema *schema,
 	out_init(&text, SIZE_MAX / 2);
 	rc = protobuf_read(schema, PROTOBUF_DETAILS, NULL, indexes, data, &text, err);
 	if (rc == 0)
-		rc = json_text_parse(&c.arena, (struct str){(const char *)text.data, text.len},
+		rc = json_tree_parse(&c.arena, (struct str){(const char *)text.data, text.len},
 				     JSON_SYNTAX_STRICT, &details, err);
 	stored = json_node_get(details, "fields");
 	if (rc == 0 && (!stored || fields->type != JSON_OBJECT ||

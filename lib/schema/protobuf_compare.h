@@ -9,7 +9,7 @@
 #ifndef KAVKA_SCHEMA_PROTOBUF_COMPARE_H
 #define KAVKA_SCHEMA_PROTOBUF_COMPARE_H
 
-#include "schema/json_text.h"
+#include "json/tree.h"
 #include "schema/protobuf.h"
 
 /* Checks that `fields` shows the message in `data`. E_MALFORMED with the field that differs. */

@@ -1,8 +1,8 @@
 /* Protobuf into JSON. */
 #include "base/mem.h"
 #include "base/utf8.h"
+#include "json/write.h"
 #include "output/number_text.h"
-#include "schema/json_text.h"
 #include "schema/plain.h"
 #include "schema/protobuf.h"
 #include "schema/protobuf_known.h"
@@ -186,7 +186,7 @@ static void unknown_write(struct printer *p, const struct wire_field *f, unsigne
 	if (f->type != WIRE_LEN && f->type != WIRE_GROUP) {
 		out_printf(p->json, "%" PRId64, (int64_t)f->value);
 	} else if (f->type == WIRE_LEN && bytes_are_text(f->bytes)) {
-		json_text_string(p->json, slice_str(f->bytes));
+		json_write_string(p->json, slice_str(f->bytes));
 	} else if (message_is_good(f->bytes, depth + 1)) {
 		message_write(p, NULL, f, 1, depth + 1);
 	} else {
@@ -213,7 +213,7 @@ static void enum_write(struct printer *p, const struct protobuf_named *type, int
 	if (p->style == PROTOBUF_MAPPING && strcmp(type->name, PROTOBUF_NULL_VALUE) == 0)
 		out_text(p->json, "null");
 	else if (value)
-		json_text_string(p->json, str_of(value->name));
+		json_write_string(p->json, str_of(value->name));
 	else
 		out_printf(p->json, "%d", number);
 }
@@ -316,7 +316,7 @@ static void known_write(struct printer *p, const struct protobuf_field *field,
 			const struct wire_field *f, unsigned depth)
 {
 	if (field->type == PROTOBUF_STRING) {
-		json_text_string(p->json, slice_str(f->bytes));
+		json_write_string(p->json, slice_str(f->bytes));
 	} else if (field->type == PROTOBUF_BYTES) {
 		out_byte(p->json, '"');
 		plain_base64(p->json, f->bytes);
@@ -485,7 +485,7 @@ static void field_write(struct printer *p, const struct protobuf_field *field, c
 {
 	comma_write(p->json);
 	if (field && values_fit(p, field, f, count, depth)) {
-		json_text_string(p->json, str_of(name));
+		json_write_string(p->json, str_of(name));
 		out_byte(p->json, ':');
 		values_write(p, field, f, count, depth);
 		return;
@@ -518,7 +518,7 @@ static size_t strangers_write(struct printer *p, const struct content *c, size_t
 static void unset_write(struct printer *p, const char *name)
 {
 	comma_write(p->json);
-	json_text_string(p->json, str_of(name));
+	json_write_string(p->json, str_of(name));
 	out_text(p->json, ":null");
 }
 
@@ -559,7 +559,7 @@ static void typed_write(struct printer *p, struct str name, const struct protobu
 	struct content c;
 
 	out_text(p->json, "{\"@type\":");
-	json_text_string(p->json, name);
+	json_write_string(p->json, name);
 	if (!type || !message_is_good(bytes, depth)) {
 		out_text(p->json, ",\"base64\":\"");
 		plain_base64(p->json, bytes);
@@ -619,7 +619,7 @@ static bool time_write(struct printer *p, enum protobuf_form form, const struct 
 	out_init(&text, SIZE_MAX / 2);
 	is_good = protobuf_time_write(form, t, &text);
 	if (is_good)
-		json_text_string(p->json, (struct str){(const char *)text.data, text.len});
+		json_write_string(p->json, (struct str){(const char *)text.data, text.len});
 	out_fini(&text);
 	return is_good;
 }
@@ -639,7 +639,7 @@ static bool mask_write(struct printer *p, const struct content *c)
 			out_byte(&text, ',');
 		protobuf_path_write(slice_str(c->fields[i].bytes), &text);
 	}
-	json_text_string(p->json, (struct str){(const char *)text.data, text.len});
+	json_write_string(p->json, (struct str){(const char *)text.data, text.len});
 	out_fini(&text);
 	return true;
 }
@@ -725,10 +725,10 @@ static void details_write(struct printer *p, const struct protobuf_named *type, 
 			  const struct protobuf_indexes *indexes, struct slice bytes)
 {
 	out_text(p->json, "{\"message\":");
-	json_text_string(p->json, str_of(type ? type->name : ""));
+	json_write_string(p->json, str_of(type ? type->name : ""));
 	if (subject) {
 		out_text(p->json, ",\"subject\":");
-		json_text_string(p->json, str_of(subject));
+		json_write_string(p->json, str_of(subject));
 	}
 	if (message_is_good(bytes, 0)) {
 		out_text(p->json, ",\"fields\":");

@@ -208,7 +208,7 @@ int protobuf_write(const struct protobuf_schema *schema, enum protobuf_style sty
 	int rc;
 
 	arena_init(&w.arena);
-	rc = json_text_parse(&w.arena, text, JSON_SYNTAX_STRICT, &json, err);
+	rc = json_tree_parse(&w.arena, text, JSON_SYNTAX_STRICT, &json, err);
 	if (rc == 0 && style == PROTOBUF_DETAILS && is_details(schema, message, json))
 		rc = write_data(&w, message, json);
 	else if (rc == 0)
@@ -227,7 +227,7 @@ int protobuf_message_of(const struct protobuf_schema *schema, enum protobuf_styl
 	const struct protobuf_named *type = NULL;
 	const struct json_node *json;
 	const char *name;
-	int rc = json_text_parse(arena, text, JSON_SYNTAX_STRICT, &json, err);
+	int rc = json_tree_parse(arena, text, JSON_SYNTAX_STRICT, &json, err);
 
 	if (rc < 0)
 		return rc;

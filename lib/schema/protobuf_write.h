@@ -4,7 +4,7 @@
 #define KAVKA_SCHEMA_PROTOBUF_WRITE_H
 
 #include "base/buf.h"
-#include "schema/json_text.h"
+#include "json/tree.h"
 #include "schema/protobuf_schema.h"
 
 #define PROTOBUF_TYPE_KEY "@type"

@@ -4,8 +4,9 @@
 #include "base/mem.h"
 #include "base/near.h"
 #include "base/say.h"
+#include "json/tree.h"
+#include "json/write.h"
 #include "schema/config.h"
-#include "schema/json_text.h"
 #include "schema/plain.h"
 #include "schema/protobuf.h"
 #include "schema/schemas.h"
@@ -95,7 +96,6 @@ static int schema_check(enum schema_kind kind, const char *text, bool has_refere
 			struct err *err)
 {
 	struct avro_schema *avro;
-	struct out json;
 	int rc = 0;
 
 	if (kind == SCHEMA_AVRO) {
@@ -104,9 +104,7 @@ static int schema_check(enum schema_kind kind, const char *text, bool has_refere
 				    : avro_schema_add(avro, str_of(text), err);
 		avro_schema_free(avro);
 	} else if (kind == SCHEMA_JSON) {
-		out_init(&json, SERDE_BYTES_MAX);
-		rc = json_text_compact(&json, str_of(text), err);
-		out_fini(&json);
+		rc = json_check(str_of(text), err);
 	} else if (kind == SCHEMA_PROTOBUF) {
 		struct protobuf_schema *protobuf = protobuf_schema_new();
 
@@ -220,8 +218,7 @@ static int part_strategy(struct part *p, const char *word, struct err *err)
 }
 
 static int serde_init(struct serde *s, const struct registry_args *args,
-		      const struct registry_env *env, const struct props *props,
-		      struct err *err)
+		      const struct registry_env *env, const struct props *props, struct err *err)
 {
 	struct part *key = &s->parts[SERDE_KEY], *value = &s->parts[SERDE_VALUE];
 	struct http_config config;
@@ -243,8 +240,8 @@ static int serde_init(struct serde *s, const struct registry_args *args,
 	return rc < 0 ? rc : schemas_new(&s->schemas, &config, err);
 }
 
-int serde_new(struct serde **out, const struct registry_args *args,
-	      const struct registry_env *env, const struct props *props, struct err *err)
+int serde_new(struct serde **out, const struct registry_args *args, const struct registry_env *env,
+	      const struct props *props, struct err *err)
 {
 	struct serde *s = xcalloc(1, sizeof(*s));
 	int rc;
@@ -330,7 +327,7 @@ static void part_parse(struct serde *s, struct part *p)
 		p->avro = avro_schema_new();
 		rc = avro_schema_add_unresolved(p->avro, str_of(p->schema_text), NULL);
 	} else if (p->kind == SCHEMA_JSON && !p->json) {
-		rc = json_text_parse(&s->arena, str_of(p->schema_text), JSON_SYNTAX_STRICT,
+		rc = json_tree_parse(&s->arena, str_of(p->schema_text), JSON_SYNTAX_STRICT,
 				     &p->json, NULL);
 	} else if (p->kind == SCHEMA_PROTOBUF && !p->protobuf) {
 		p->protobuf = protobuf_schema_new();
@@ -533,7 +530,7 @@ static int part_root(struct serde *s, struct part *p, struct str topic, struct s
 		if (rc == 0)
 			rc = message_find(protobuf, p->message, &out->protobuf, err);
 	} else {
-		rc = json_text_parse(&s->arena, str_of(schema->text), JSON_SYNTAX_STRICT,
+		rc = json_tree_parse(&s->arena, str_of(schema->text), JSON_SYNTAX_STRICT,
 				     &out->json, err);
 	}
 	return rc < 0 ? err_add(err, rc, "schema %d", schema->id) : 0;
@@ -583,9 +580,8 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 		return avro_write(avro, s->decimals, text, &p->bytes, err);
 	if (protobuf)
 		return protobuf_write(protobuf, p->style, p->message, text, &p->bytes, err);
-	out_reset(&p->text);
 	out_bytes(&p->bytes, text.data, text.len);
-	return json_text_compact(&p->text, text, err);
+	return json_check(text, err);
 }
 
 int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct str text,
@@ -655,8 +651,8 @@ static int protobuf_decode(struct serde *s, struct part *p, const struct schema 
 		return rc;
 	if (p->style == PROTOBUF_DETAILS)
 		subject = schemas_subject_of(s->schemas, schema);
-	return protobuf_read(protobuf, is_row ? PROTOBUF_ROW : style, subject, &indexes,
-			     *payload, &p->text, err);
+	return protobuf_read(protobuf, is_row ? PROTOBUF_ROW : style, subject, &indexes, *payload,
+			     &p->text, err);
 }
 
 /* *place is behind the id; *payload may be the same. */
@@ -673,7 +669,7 @@ static int payload_decode(struct serde *s, struct part *p, const struct schema *
 		return rc < 0 ? rc : avro_read(avro, style, *payload, &p->text, err);
 	case SCHEMA_PROTOBUF: return protobuf_decode(s, p, schema, place, payload, err);
 	default:
-		return json_text_compact(
+		return json_write_compact(
 			&p->text, (struct str){(const char *)payload->data, payload->len}, err);
 	}
 }

@@ -1,7 +1,6 @@
 /* JSON into the tree. jansson would lose the line numbers and the digits of large numbers. */
+#include "json/scan.h"
 #include "spec/tree.h"
-
-#include "format/json_scan.h"
 
 struct json_parser {
 	struct tree_builder *builder;
@@ -15,24 +14,19 @@ struct json_parser {
 /* Skips white space, updates the line, and returns the next character or '\0' at the end. */
 static char json_parser_peek(struct json_parser *p)
 {
-	struct json_scan *s = &p->scan;
+	char c = json_peek(&p->scan);
 
-	while (s->pos < s->end && *s->pos && strchr(" \t\r\n", *s->pos))
-		s->pos++;
-	p->line += tree_count_lines(p->counted, s->pos);
-	p->counted = s->pos;
-	return s->pos < s->end ? *s->pos : '\0';
+	p->line += tree_count_lines(p->counted, p->scan.pos);
+	p->counted = p->scan.pos;
+	return c;
 }
 
-/* The scanner counts columns from the start of the text, so the line replaces them. */
+/* The position is given as for YAML. An unpaired surrogate is not a problem of the scanner. */
 static int json_parser_fail(struct json_parser *p)
 {
-	const char *text = p->why.text, *colon = strstr(text, ": ");
-
-	if (colon && strncmp(text, "column ", strlen("column ")) == 0)
-		text = colon + 2;
 	json_parser_peek(p);
-	return tree_fail(p->builder, p->line, "invalid JSON: %s", text);
+	return tree_fail(p->builder, p->line, "invalid JSON: %s",
+			 p->scan.problem ? p->scan.problem : p->why.text);
 }
 
 /* `out` borrows from the parser until the next call. */
@@ -52,10 +46,10 @@ static int json_parser_scalar(struct json_parser *p, const struct tree **out)
 
 	if (json_value(&p->scan, &value, &p->why) < 0)
 		return json_parser_fail(p);
-	if (value.kind == JSON_STRING && json_parser_unescape(p, value.raw, &value.raw) < 0)
+	if (value.type == JSON_STRING && json_parser_unescape(p, value.raw, &value.raw) < 0)
 		return E_MALFORMED;
-	*out = tree_new(p->builder, value.kind == JSON_NULL_VALUE ? TREE_NULL : TREE_SCALAR,
-			p->line, value.raw);
+	*out = tree_new(p->builder, value.type == JSON_NULL ? TREE_NULL : TREE_SCALAR, p->line,
+			value.raw);
 	return 0;
 }
 

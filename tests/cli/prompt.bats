@@ -209,7 +209,7 @@ screen_like()
 	sees $'>{"value":1,"key":2}\n>'
 	text 'oops'
 	keys Enter
-	sees_like '*kavka producer: line 2: column 1: a JSON object is wanted*>'
+	sees_like '*kavka producer: line 2: invalid JSON at column 1: expected*>'
 	keys C-d
 	sees_like '*\[exit 0\]'
 	run -0 got "$T" -o -1 -f '%k %s\n'

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "format/csv_record.h"
-#include "format/json_scan.h"
+#include "json/scan.h"
 
 #define ROW_BYTES_MAX 1000
 
@@ -16,7 +16,7 @@ static void check_record(const struct line_record *r, struct out *all)
 	struct json_value value;
 
 	assert(json_value(&scan, &value, NULL) == 0);
-	assert(value.kind == JSON_OBJECT);
+	assert(value.type == JSON_OBJECT);
 	assert(json_finish(&scan, NULL) == 0);
 	out_bytes(all, r->value.data, r->value.len);
 }

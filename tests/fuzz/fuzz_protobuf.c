@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/check.h"
-#include "schema/json_text.h"
+#include "json/write.h"
 #include "schema/protobuf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
@@ -57,7 +57,7 @@ static void check(const struct protobuf_schema *schema, enum protobuf_style styl
 		int rc;
 
 		/* It is JSON, and as short as it can be. */
-		assert(json_text_compact(&compact, text, &err) == 0);
+		assert(json_write_compact(&compact, text, &err) == 0);
 		assert(compact.len == json.len && memcmp(compact.data, json.data, json.len) == 0);
 		rc = protobuf_write(schema, style, NULL, text, &written, &err);
 		assert(rc == 0 || style == PROTOBUF_MAPPING);

@@ -3,7 +3,7 @@
 #include "base/mem.h"
 #include "base/text_list.h"
 #include "connect/plugin.h"
-#include "format/json_scan.h"
+#include "json/scan.h"
 
 #include <inttypes.h>
 
@@ -180,7 +180,7 @@ static int members_split(struct command_codec *c, struct str object, const char 
 	int rc = json_open(&scan, '{', err);
 
 	for (size_t i = 0; names[i]; i++)
-		members[i] = (struct json_value){.kind = JSON_NULL_VALUE};
+		members[i] = JSON_VALUE_ABSENT;
 	if (rc < 0)
 		return err_set(err, rc, "expected a JSON object");
 	while (rc == 0 && json_member(&scan, &name, &rc, err)) {
@@ -199,16 +199,16 @@ static int members_split(struct command_codec *c, struct str object, const char 
 
 static struct str member_json(const struct json_value *member)
 {
-	if (member->kind == JSON_STRING)
+	if (member->type == JSON_STRING)
 		return (struct str){member->raw.data - 1, member->raw.len + 2};
-	return member->kind == JSON_NULL_VALUE ? STR_NULL : member->raw;
+	return member->type == JSON_NULL ? STR_NULL : member->raw;
 }
 
 static int value_parse(struct command_codec *c, const struct codec_converter *converter,
 		       const struct json_value *member, struct data_value *out, struct err *err)
 {
 	*out = (struct data_value){0};
-	if (member->kind == JSON_NULL_VALUE)
+	if (member->type == JSON_NULL)
 		return 0;
 	return c->json->converter->decode(converter->self, STR_LIT(""), member_json(member),
 					  &c->scratch, out, err);
@@ -220,7 +220,7 @@ static int text_parse(struct command_codec *c, const struct json_value *member, 
 	struct data_value value;
 	int rc;
 
-	if (member->kind != JSON_STRING)
+	if (member->type != JSON_STRING)
 		return err_set(err, E_MALFORMED, "\"%s\" must be a string", name);
 	rc = value_parse(c, &c->plain, member, &value, err);
 	*out = value.bytes;
@@ -232,7 +232,7 @@ static int number_parse(const struct json_value *member, const char *name, int64
 			int64_t *out, struct err *err)
 {
 	*out = -1;
-	if (member->kind != JSON_NULL_VALUE && (!json_int(member, out) || *out < 0 || *out > max))
+	if (member->type != JSON_NULL && (!json_int(member, out) || *out < 0 || *out > max))
 		return err_set(err, E_MALFORMED, "\"%s\" must be an integer from 0 to %" PRId64,
 			       name, max);
 	return 0;
@@ -273,13 +273,13 @@ static int record_parse(struct command_codec *c, const struct json_value *member
 	if (rc == 0)
 		rc = number_parse(&members[TIMESTAMP], "timestamp", INT64_MAX, &record->timestamp,
 				  err);
-	if (rc == 0 && members[TOPIC].kind != JSON_NULL_VALUE)
+	if (rc == 0 && members[TOPIC].type != JSON_NULL)
 		rc = text_parse(c, &members[TOPIC], "topic", &record->topic, err);
 	if (rc == 0)
 		rc = value_parse(c, &c->data, &members[KEY], &record->key, err);
 	if (rc == 0)
 		rc = value_parse(c, &c->data, &members[VALUE], &record->value, err);
-	if (rc == 0 && members[HEADERS].kind != JSON_NULL_VALUE)
+	if (rc == 0 && members[HEADERS].type != JSON_NULL)
 		rc = headers_parse(c, member_json(&members[HEADERS]), record, err);
 	return rc;
 }
@@ -315,13 +315,13 @@ int command_parse_sink_line(struct command_codec *c, struct str line, struct com
 	rc = members_split(c, line, sink_members, members, err);
 	if (rc < 0)
 		return rc;
-	if ((members[FLUSH].kind == JSON_NULL_VALUE) == (members[REJECT].kind == JSON_NULL_VALUE))
+	if ((members[FLUSH].type == JSON_NULL) == (members[REJECT].type == JSON_NULL))
 		return err_set(err, E_MALFORMED, "expected either \"flush\" or \"reject\"");
-	which = members[FLUSH].kind == JSON_NULL_VALUE ? REJECT : FLUSH;
+	which = members[FLUSH].type == JSON_NULL ? REJECT : FLUSH;
 	*out = (struct command_sink_line){.is_reject = which == REJECT,
 					  .reason = STR_LIT("no reason given")};
 	rc = number_parse(&members[which], sink_members[which], INT64_MAX, &out->number, err);
-	if (rc == 0 && members[REASON].kind != JSON_NULL_VALUE)
+	if (rc == 0 && members[REASON].type != JSON_NULL)
 		rc = text_parse(c, &members[REASON], "reason", &out->reason, err);
 	return rc;
 }

@@ -1,7 +1,6 @@
 /* The Avro schema of a Connect schema, spelled as Java's Avro spells Confluent's. */
 #include "connect/convert/avro.h"
-
-#include "schema/json_text.h"
+#include "json/write.h"
 
 #define OPTIONAL_FIELD(name, type) \
 	"{\"name\":\"" name "\",\"type\":[\"null\"," type "],\"default\":null}"
@@ -77,7 +76,7 @@ static void write_attribute(struct describer *d, const char *key, struct str tex
 	if (str_is_null(text))
 		return;
 	out_printf(d->out, ",\"%s\":", key);
-	json_text_string(d->out, text);
+	json_write_string(d->out, text);
 }
 
 /* A union's default is that of its first member. */
@@ -102,8 +101,8 @@ static void write_default(struct describer *d, const struct data_value *value)
 		if (i > 0)
 			out_byte(d->out, value->type == DATA_MAP && is_object && i % 2 ? ':' : ',');
 		if (schema && schema->type == DATA_STRUCT) {
-			json_text_string(d->out, confluent_scrub(d->call, schema->fields[i].name,
-								 false, ""));
+			json_write_string(d->out, confluent_scrub(d->call, schema->fields[i].name,
+								  false, ""));
 			out_byte(d->out, ':');
 		}
 		out_text(d->out, has_pairs && i % 2 == 0 ? "[" : "");
@@ -121,9 +120,9 @@ static void write_parameters(struct describer *d, const struct data_schema *sche
 		if (str_is(schema->parameters[i].key, AVRO_DATA_FIELD_DEFAULT))
 			continue;
 		out_text(d->out, count++ == 0 ? ",\"connect.parameters\":{" : ",");
-		json_text_string(d->out, schema->parameters[i].key);
+		json_write_string(d->out, schema->parameters[i].key);
 		out_byte(d->out, ':');
-		json_text_string(d->out, schema->parameters[i].value);
+		json_write_string(d->out, schema->parameters[i].value);
 	}
 	out_text(d->out, count > 0 ? "}" : "");
 }
@@ -160,9 +159,9 @@ static void write_metadata(struct describer *d, const struct data_schema *schema
 		if (!convert_has_prefix(key, STR_LIT("avro")))
 			continue;
 		out_byte(d->out, ',');
-		json_text_string(d->out, key);
+		json_write_string(d->out, key);
 		out_byte(d->out, ':');
-		json_text_string(d->out, schema->parameters[i].value);
+		json_write_string(d->out, schema->parameters[i].value);
 	}
 }
 
@@ -207,7 +206,7 @@ static int write_reference(struct describer *d, struct str space, struct str nam
 				       "the type named %.*s needs a namespace, because %s hides it",
 				       STR(name), other);
 	}
-	json_text_string(d->out, is_local && !name_is_primitive(name) ? name : full_name);
+	json_write_string(d->out, is_local && !name_is_primitive(name) ? name : full_name);
 	return 0;
 }
 
@@ -259,7 +258,7 @@ static int describe_field(struct describer *d, struct str name, const struct dat
 	if (confluent_check_name(d->call, name) < 0)
 		return E_MALFORMED;
 	out_text(d->out, "{\"name\":");
-	json_text_string(d->out, name);
+	json_write_string(d->out, name);
 	out_text(d->out, ",\"type\":");
 	if (describe_type(d, schema) < 0)
 		return convert_in_field(d->call->err, E_MALFORMED, name);
@@ -334,7 +333,7 @@ static int describe_enum(struct describer *d, const struct data_schema *schema, 
 
 		if (convert_skip(&symbol, STR_LIT(AVRO_DATA_ENUM "."))) {
 			out_text(d->out, count++ > 0 ? "," : "");
-			json_text_string(d->out, symbol);
+			json_write_string(d->out, symbol);
 		}
 	}
 	out_byte(d->out, ']');

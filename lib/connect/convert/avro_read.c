@@ -272,7 +272,7 @@ int confluent_avro_read(const struct confluent_call *call, const void *plan, str
 	if (rc == 0)
 		rc = convert_check_json(convert_text_of(&text), call->err);
 	if (rc == 0)
-		rc = json_text_parse(call->arena, convert_text_of(&text), JSON_SYNTAX_STRICT, &json,
+		rc = json_tree_parse(call->arena, convert_text_of(&text), JSON_SYNTAX_STRICT, &json,
 				     call->err);
 	out_fini(&text);
 	return rc < 0 ? rc : read_value(&r, p->avro->root, p->schema, json, out);

@@ -4,6 +4,7 @@
 
 #include "connect/data/calendar.h"
 #include "connect/data/decimal.h"
+#include "json/write.h"
 
 #include <math.h>
 #include <strings.h>
@@ -24,11 +25,11 @@ void avro_data_write_scalar(const struct data_value *value, struct out *json)
 	bool is_real = value->type == DATA_FLOAT32 || value->type == DATA_FLOAT64;
 
 	if (value->type == DATA_STRING) {
-		json_text_string(json, value->bytes);
+		json_write_string(json, value->bytes);
 	} else if (value->type == DATA_BYTES) {
 		out_byte(json, '"');
 		for (size_t i = 0; i < value->bytes.len; i++)
-			json_text_latin1(json, (uint8_t)value->bytes.data[i]);
+			json_write_latin1(json, (uint8_t)value->bytes.data[i]);
 		out_byte(json, '"');
 	} else {
 		const char *quote = is_real && !isfinite(value->real) ? "\"" : "";
@@ -44,7 +45,7 @@ void avro_data_write_scalar(const struct data_value *value, struct out *json)
 static void write_key(struct avro_writer *w, size_t index, struct str key)
 {
 	out_byte(&w->json, index == 0 ? '{' : ',');
-	json_text_string(&w->json, key);
+	json_write_string(&w->json, key);
 	out_byte(&w->json, ':');
 }
 
@@ -176,9 +177,9 @@ static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 	bytes = decimal.unscaled;
 	out_byte(&w->json, '"');
 	for (size_t i = bytes.len; i > 0 && i < t->count && !w->json.failed; i++)
-		json_text_latin1(&w->json, (uint8_t)bytes.data[0] >= 0x80 ? 0xff : 0);
+		json_write_latin1(&w->json, (uint8_t)bytes.data[0] >= 0x80 ? 0xff : 0);
 	for (size_t i = 0; i < bytes.len; i++)
-		json_text_latin1(&w->json, (uint8_t)bytes.data[i]);
+		json_write_latin1(&w->json, (uint8_t)bytes.data[i]);
 	out_byte(&w->json, '"');
 	return 0;
 }

@@ -145,7 +145,7 @@ static int json_parse(struct arena *arena, struct str text, const struct json_no
 				       ? "binary: was it written with a schema registry?"
 				       : "UTF-16 or binary");
 	if (!json_is_blank(text) &&
-	    json_text_parse(arena, text, JSON_SYNTAX_LEADING_ZEROS, out, err) < 0)
+	    json_tree_parse(arena, text, JSON_SYNTAX_LEADING_ZEROS, out, err) < 0)
 		return err_add(
 			err, E_MALFORMED,
 			"Converting byte[] to Kafka Connect data failed due to serialization "
@@ -193,7 +193,7 @@ static bool json_open_compact(struct json_converter *c, struct data_json_reader 
 	}
 	return convert_skip(&text, ENVELOPE_MIDDLE) && text.len > 0 &&
 	       text.data[--text.len] == '}' &&
-	       json_text_parse(r->arena, text, JSON_SYNTAX_LEADING_ZEROS, payload, NULL) == 0;
+	       json_tree_parse(r->arena, text, JSON_SYNTAX_LEADING_ZEROS, payload, NULL) == 0;
 }
 
 static int json_open_envelope(struct json_converter *c, struct data_json_reader *r, struct str text,

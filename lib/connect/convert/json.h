@@ -4,7 +4,7 @@
 #define KAVKA_CONNECT_CONVERT_JSON_H
 
 #include "connect/convert/convert.h"
-#include "schema/json_text.h"
+#include "json/tree.h"
 
 struct data_json_writer {
 	struct out *out;

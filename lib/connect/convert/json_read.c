@@ -10,11 +10,6 @@
 
 #include <math.h>
 
-static bool json_is_numeric(const struct json_node *json)
-{
-	return json->type == JSON_INTEGER || json->type == JSON_REAL;
-}
-
 static int read_mismatch(struct data_json_reader *r, enum data_type type,
 			 const struct json_node *json)
 {
@@ -25,7 +20,7 @@ static int read_mismatch(struct data_json_reader *r, enum data_type type,
 static int read_integer(struct data_json_reader *r, const struct json_node *json,
 			struct data_value *out)
 {
-	if (!json_is_numeric(json))
+	if (!json_type_is_number(json->type))
 		return read_mismatch(r, out->type, json);
 	if ((!connect_parse_long(json->text, &out->integer) &&
 	     avro_number_long(json->text, &out->integer) < 0) ||
@@ -43,7 +38,7 @@ static int read_integer(struct data_json_reader *r, const struct json_node *json
 static int read_real(struct data_json_reader *r, const struct json_node *json,
 		     struct data_value *out)
 {
-	if (!json_is_numeric(json) && !str_is(json->text, "NaN") &&
+	if (!json_type_is_number(json->type) && !str_is(json->text, "NaN") &&
 	    !str_is(json->text, "Infinity") && !str_is(json->text, "-Infinity"))
 		return read_mismatch(r, out->type, json);
 	out->real =
@@ -81,7 +76,7 @@ static int read_bytes(struct data_json_reader *r, const struct json_node *json,
 	struct slice bytes;
 	int rc;
 
-	if (is_decimal && json_is_numeric(json)) {
+	if (is_decimal && json_type_is_number(json->type)) {
 		if (data_decimal_parse(r->arena, json->text, &decimal, r->err) < 0 ||
 		    convert_rescale(r->arena, &decimal, out->schema->scale, &r->value_count,
 				    r->err) < 0)

@@ -1,11 +1,9 @@
 #include "connect/convert/json.h"
 
-#include "base/utf8.h"
 #include "connect/data/decimal.h"
+#include "json/write.h"
 
 #include <math.h>
-
-#define BYTES_OF(c) (UINT64_C(0x0101010101010101) * (c))
 
 static int write_value(const struct data_json_writer *w, const struct data_schema *schema,
 		       const struct data_value *value);
@@ -31,61 +29,9 @@ static inline void put(struct out *out, struct str text)
 	out->len += text.len;
 }
 
-/* The number of leading bytes that are ASCII and need no escape. */
-static size_t plain_len(const uint8_t *p, size_t len)
-{
-	size_t i = 0;
-
-	/* In ASCII, a subtraction sets the high bit of a byte only if some byte is too small. */
-	for (uint64_t word; len - i >= sizeof(word); i += sizeof(word)) {
-		memcpy(&word, p + i, sizeof(word));
-		if ((word | (word - BYTES_OF(' ')) | ((word ^ BYTES_OF('"')) - BYTES_OF(1)) |
-		     ((word ^ BYTES_OF('\\')) - BYTES_OF(1))) &
-		    BYTES_OF(0x80))
-			break;
-	}
-	while (i < len && p[i] >= ' ' && p[i] < 0x80 && p[i] != '"' && p[i] != '\\')
-		i++;
-	return i;
-}
-
-/* Returns the number of bytes that it has read. */
-static size_t write_special(struct out *out, const uint8_t *p, size_t left)
-{
-	size_t bad, len = utf8_char_len(p, left, &bad);
-
-	if (len == 0) {
-		put(out, STR_LIT("\xef\xbf\xbd"));
-		return bad;
-	}
-	if (len == 1) {
-		json_text_latin1(out, p[0]);
-	} else if (len < 4) {
-		put(out, (struct str){(const char *)p, len});
-	} else {
-		uint32_t code = (p[0] & 0x07U) << 18 | (p[1] & 0x3fU) << 12 | (p[2] & 0x3fU) << 6 |
-				(p[3] & 0x3fU);
-
-		out_printf(out, "\\u%04X\\u%04X", 0xd800 | (code - 0x10000) >> 10,
-			   0xdc00 | (code & 0x3ff));
-	}
-	return len;
-}
-
 void data_json_write_string(struct out *out, struct str text)
 {
-	const uint8_t *p = (const uint8_t *)text.data;
-
-	put(out, STR_LIT("\""));
-	for (size_t i = 0; i < text.len;) {
-		size_t len = plain_len(p + i, text.len - i);
-
-		put(out, (struct str){text.data + i, len});
-		i += len;
-		if (i < text.len)
-			i += write_special(out, p + i, text.len - i);
-	}
-	put(out, STR_LIT("\""));
+	json_write_dialect(out, text, JSON_DIALECT_JACKSON_BYTES);
 }
 
 static int write_struct(const struct data_json_writer *w, const struct data_schema *schema,

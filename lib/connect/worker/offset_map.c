@@ -1,6 +1,7 @@
 #include "connect/worker/offset_map.h"
 
 #include "base/mem.h"
+#include "json/write.h"
 
 #define DUMP_FLAGS (JSON_COMPACT | JSON_ENCODE_ANY)
 
@@ -58,17 +59,15 @@ struct str offset_text(const json_t *json, struct arena *arena)
 	len = json_dumpb(json, text, len, DUMP_FLAGS);
 	out_init(&out, SIZE_MAX);
 	/* Keys are compared as bytes, and Jackson escapes the characters above U+FFFF. */
-	for (const uint8_t *p = (const uint8_t *)text; p < (const uint8_t *)text + len;) {
-		if (*p < 0xf0) {
-			out_byte(&out, *p++);
-			continue;
-		}
-		uint32_t code = (p[0] & 0x07U) << 18 | (p[1] & 0x3fU) << 12 | (p[2] & 0x3fU) << 6 |
-				(p[3] & 0x3fU);
+	for (struct str rest = {text, len}; rest.len > 0;) {
+		char pair[JSON_ESCAPE_MAX];
 
-		out_printf(&out, "\\u%04X\\u%04X", 0xd800 | (code - 0x10000) >> 10,
-			   0xdc00 | (code & 0x3ff));
-		p += 4;
+		if ((uint8_t)rest.data[0] >= 0xf0) {
+			out_bytes(&out, pair, json_escape(&rest, JSON_DIALECT_JACKSON_BYTES, pair));
+		} else {
+			out_byte(&out, (uint8_t)*rest.data++);
+			rest.len--;
+		}
 	}
 	if (out.len > len)
 		text = arena_strndup(arena, (const char *)out.data, out.len);

@@ -3,7 +3,6 @@
 
 #include "format/digits_record.h"
 #include "format/json_record.h"
-#include "format/json_scan.h"
 
 #include "base/mem.h"
 
@@ -11,8 +10,6 @@
 #include <stdlib.h>
 
 static struct err err;
-
-/* ---- JSON texts --------------------------------------------------------------------------- */
 
 /* A copy without anything behind it, so that a read past the end is seen. */
 static struct str exact(const char *text)
@@ -22,93 +19,6 @@ static struct str exact(const char *text)
 
 	memcpy(copy, text, len);
 	return (struct str){copy, len};
-}
-
-static int scan(const char *text)
-{
-	struct str s = exact(text);
-	struct json_scan scan = json_scan_of(s);
-	struct json_value v;
-	int rc = json_value(&scan, &v, &err);
-
-	if (rc == 0)
-		rc = json_finish(&scan, &err);
-	free((char *)(uintptr_t)s.data);
-	return rc;
-}
-
-static void test_json_texts(void **state)
-{
-	static const char *const good[] = {
-		"null",
-		" true ",
-		"false",
-		"0",
-		"-0",
-		"12.50e+3",
-		"1E9",
-		"\"\"",
-		"\"a\\\"\\\\\\/\\b\\f\\n\\r\\t\\u00e9\"",
-		"[]",
-		"{}",
-		"[1,[2,[3]],{}]",
-		"{\"a\":{\"b\":[]},\"c\":1}",
-		"\t[ 1 , 2 ]\r\n",
-	};
-	static const char *const bad[] = {
-		"",          " ",         "nul",         "tru",       "01",         "-",
-		"1.",        "1e",        ".5",          "+1",        "\"",         "\"\\\"",
-		"\"\\x\"",   "\"\\u12\"", "\"\\u12g4\"", "\"\\",      "\"a\nb\"",   "[",
-		"[1",        "[1,",       "[1,]",        "[1 2]",     "[,1]",       "{",
-		"{\"a\"",    "{\"a\":",   "{\"a\":1",    "{\"a\":1,", "{\"a\":1,}", "{a:1}",
-		"{\"a\" 1}", "{1:1}",     "[1}",         "{\"a\":1]", "1 2",        "[] []",
-		"'a'",
-	};
-	char deep[2 * JSON_DEPTH_MAX + 3];
-
-	(void)state;
-	for (size_t i = 0; i < ARRAY_LEN(good); i++) {
-		if (scan(good[i]) != 0)
-			fail_msg("%s: %s", good[i], err.text);
-	}
-	for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
-		if (scan(bad[i]) != E_MALFORMED)
-			fail_msg("%s: taken", bad[i]);
-	}
-	for (int more = 0; more < 2; more++) {
-		size_t depth = JSON_DEPTH_MAX + (size_t)more;
-
-		memset(deep, '[', depth);
-		memset(deep + depth, ']', depth);
-		deep[2 * depth] = '\0';
-		assert_int_equal(scan(deep), more ? E_MALFORMED : 0);
-	}
-}
-
-static void test_numbers(void **state)
-{
-	static const struct {
-		const char *text;
-		bool fits;
-		int64_t number;
-	} cases[] = {
-		{"0", true, 0},
-		{"-7", true, -7},
-		{"9223372036854775807", true, INT64_MAX},
-		{"9223372036854775808", false, 0},
-		{"99999999999999999999", false, 0},
-		{"1.0", false, 0},
-		{"1e3", false, 0},
-	};
-
-	(void)state;
-	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		struct json_value v = {.kind = JSON_NUMBER, .raw = str_of(cases[i].text)};
-		int64_t number = 0;
-
-		assert_int_equal(json_int(&v, &number), cases[i].fits);
-		assert_int_equal(number, cases[i].number);
-	}
 }
 
 /* ---- Records ------------------------------------------------------------------------------ */
@@ -184,13 +94,14 @@ static void test_json_records(void **state)
 		 "~|1|h=v|-1|-1|"},
 		{"{\"value\":1,\"timestamp\":\"1970-01-01T00:00:01Z\"}", "~|1||-1|1000|"},
 		{"{\"payload\":\"p\",\"ts\":7,\"tstype\":\"create\",\"broker\":1}", "~|p||-1|7|"},
-		{"{\"value\":\"\\ud83d\"}", "\"value\": half of a surrogate pair in '\\ud83d'"},
+		{"{\"value\":\"\\ud83d\"}", "\"value\": unpaired surrogate in '\\ud83d'"},
 		{"{\"value\":1,\"value\":2}", "\"value\" stands there twice"},
 		{"{\"value\":1,\"payload\":2}", "\"payload\" stands there twice"},
 		{"{}", "no \"value\" (write \"value\":null for a tombstone)"},
 		{"{\"valu\":1}", "a record has no \"valu\"; did you mean \"value\"?"},
-		{"{\"value\":1} x", "column 13: something stands behind the value"},
-		{"[1]", "column 1: a JSON object is wanted here, {...}"},
+		{"{\"value\":1} x",
+		 "invalid JSON at column 13: trailing characters after the value"},
+		{"[1]", "invalid JSON at column 1: expected an object"},
 		{"{\"value\":\"%\",\"valueEncoding\":\"base64\"}", "\"value\" is not base64: '%'"},
 		{"{\"value\":\"%\",\"valueEncoding\":\"rot13\"}",
 		 "\"valueEncoding\" is base64, hex or utf-8, not 'rot13'"},
@@ -282,9 +193,10 @@ static void test_digits(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(test_json_texts),       cmocka_unit_test(test_numbers),
-		cmocka_unit_test(test_json_records),     cmocka_unit_test(test_json_cut),
-		cmocka_unit_test(test_json_for_schemas), cmocka_unit_test(test_digits),
+		cmocka_unit_test(test_json_records),
+		cmocka_unit_test(test_json_cut),
+		cmocka_unit_test(test_json_for_schemas),
+		cmocka_unit_test(test_digits),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

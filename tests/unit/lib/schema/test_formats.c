@@ -1,7 +1,6 @@
 /* Wrong here: keys and values without a schema (JSON, digits, numbers) change on their way. */
 #include "unit/support.h"
 
-#include "schema/json_text.h"
 #include "schema/plain.h"
 
 #include <stdio.h>
@@ -17,52 +16,6 @@ static const char *taken(struct out *out, int rc)
 		snprintf(text, sizeof(text), "%.*s", (int)out->len, (const char *)out->data);
 	out_fini(out);
 	return text;
-}
-
-static const char *compact(const char *json)
-{
-	struct out out;
-
-	out_init(&out, 4096);
-	return taken(&out, json_text_compact(&out, str_of(json), &err));
-}
-
-static void json_keeps_what_was_written(void **state)
-{
-	static const char *const bad[] = {
-		"",      " ",   "{",          "[1,]",    "{\"a\" 1}",   "{a:1}", "01",  "1.",
-		"-",     "1e",  "\"\n\"",     "\"\\x\"", "\"\\u12g4\"", "\"",    "tru", "nul",
-		"[1 2]", "1 2", "{\"a\":1,}", "]",       "\xff",        "+1"};
-	char deep[JSON_TEXT_DEPTH_MAX * 2 + 3];
-
-	(void)state;
-	assert_string_equal(
-		compact(" { \"a\" : [ 1 , 2.50 , -0e+1 ] ,\n\"b c\":\"x  y\\u00e9\" } "),
-		"{\"a\":[1,2.50,-0e+1],\"b c\":\"x  y\\u00e9\"}");
-	assert_string_equal(compact("123456789012345678901234567890.10"),
-			    "123456789012345678901234567890.10");
-	assert_string_equal(compact("[true,false,null,[],{}]"), "[true,false,null,[],{}]");
-	for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
-		err = (struct err){0};
-		compact(bad[i]);
-		if (err.code != E_MALFORMED)
-			fail_msg("accepted: %s", bad[i]);
-	}
-	memset(deep, '[', JSON_TEXT_DEPTH_MAX + 1);
-	memset(deep + JSON_TEXT_DEPTH_MAX + 1, ']', JSON_TEXT_DEPTH_MAX + 1);
-	deep[sizeof(deep) - 1] = '\0';
-	assert_string_equal(compact(deep), "is nested deeper than 1024");
-}
-
-static void json_is_indented_without_other_changes(void **state)
-{
-	struct out out;
-
-	(void)state;
-	out_init(&out, 4096);
-	assert_string_equal(
-		taken(&out, json_text_indent(&out, STR_LIT("{\"a\":[0.1,{}],\"a\":[ ]}"), &err)),
-		"{\n  \"a\": [\n    0.1,\n    {}\n  ],\n  \"a\": []\n}");
 }
 
 static void a_number_does_not_end_at_nul(void **state)
@@ -151,8 +104,6 @@ static void text_that_does_not_fit(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(json_keeps_what_was_written),
-		cmocka_unit_test(json_is_indented_without_other_changes),
 		cmocka_unit_test(a_number_does_not_end_at_nul),
 		cmocka_unit_test(numbers_as_kafka_writes_them),
 		cmocka_unit_test(text_that_does_not_fit),

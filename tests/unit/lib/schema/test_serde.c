@@ -200,7 +200,7 @@ static void wrong_usage(void **state)
 		{{.value_format = "registry", .value_schema = "\"int\""}, "say what it is"},
 		{{.value_format = "avro", .value_schema = "{\"type\":\"rekord\"}"},
 		 "--value-schema: no type 'rekord'"},
-		{{.value_format = "json-schema", .value_schema = "{"}, "is no JSON"},
+		{{.value_format = "json-schema", .value_schema = "{"}, "invalid JSON"},
 		{{.value_format = "avro", .strategy = "Name"}, "is none of TopicName"},
 		{{.value_format = "avro", .url = "ftp://a"}, "invalid schema registry URL"},
 		{{.value_format = "avro", .url = "htps://ann:pw@a"}, "'htps://ann:[hidden]@a'"},
@@ -555,9 +555,9 @@ static void deleted_references(void **state)
 					  "{\"type\":\"array\",\"items\":\"d.P\"}", to_point,
 					  &schema, &err),
 			 0);
-	assert_int_equal(http_session_call(schemas_http(r), "DELETE", "/subjects/gone", NULL,
-					   &answer, &err),
-			 0);
+	assert_int_equal(
+		http_session_call(schemas_http(r), "DELETE", "/subjects/gone", NULL, &answer, &err),
+		0);
 	json_decref(answer);
 	assert_int_equal(schemas_by_subject(r, "gone", "1", &schema, &err), E_NOT_FOUND);
 	err = (struct err){0};

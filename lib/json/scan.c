@@ -1,0 +1,426 @@
+#include "json/scan.h"
+
+#include "base/utf8.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#define UNIT_ESCAPE_LEN 6 /* \uXXXX */
+
+struct json_scan json_scan_of(struct str text)
+{
+	return (struct json_scan){
+		.start = text.data, .pos = text.data, .end = text.data + text.len};
+}
+
+int json_scan_fail(struct json_scan *s, const char *problem, struct err *err)
+{
+	const char *line_start = s->start;
+	size_t line = 1, column;
+
+	if (s->pos == s->end) {
+		s->problem = "unexpected end of input";
+		return err_set(err, E_MALFORMED, "invalid JSON: %s", s->problem);
+	}
+	s->problem = problem;
+	if (!err)
+		return E_MALFORMED;
+	for (const char *p = s->start; p < s->pos; p++) {
+		if (*p == '\n') {
+			line++;
+			line_start = p + 1;
+		}
+	}
+	column = (size_t)(s->pos - line_start) + 1;
+	if (line == 1)
+		return err_set(err, E_MALFORMED, "invalid JSON at column %zu: %s", column, problem);
+	return err_set(err, E_MALFORMED, "invalid JSON at line %zu, column %zu: %s", line, column,
+		       problem);
+}
+
+static bool scan_is(const struct json_scan *s, char c)
+{
+	return s->pos < s->end && *s->pos == c;
+}
+
+static bool scan_word(struct json_scan *s, struct str word)
+{
+	if ((size_t)(s->end - s->pos) < word.len || memcmp(s->pos, word.data, word.len) != 0)
+		return false;
+	s->pos += word.len;
+	return true;
+}
+
+/* Skips one comment. An unterminated one is left for the caller to reject. */
+static bool scan_comment(struct json_scan *s)
+{
+	const char *start = s->pos, *close;
+
+	if (scan_word(s, STR_LIT("//"))) {
+		while (s->pos < s->end && *s->pos != '\n' && *s->pos != '\r')
+			s->pos++;
+		return true;
+	}
+	if (!scan_word(s, STR_LIT("/*")))
+		return false;
+	close = memmem(s->pos, (size_t)(s->end - s->pos), "*/", 2);
+	s->pos = close ? close + 2 : start;
+	return close;
+}
+
+static char scan_space(struct json_scan *s)
+{
+	do {
+		while (s->pos < s->end && json_is_space(*s->pos))
+			s->pos++;
+	} while (s->syntax == JSON_SYNTAX_COMMENTS && scan_comment(s));
+	return s->pos < s->end ? *s->pos : '\0';
+}
+
+char json_peek(struct json_scan *s)
+{
+	/* Records rarely have white space or comments. */
+	if (s->pos<s->end && * s->pos> ' ' && *s->pos != '/')
+		return *s->pos;
+	return scan_space(s);
+}
+
+/* ---- Scalars ------------------------------------------------------------------------------ */
+
+static int hex_digit(char c)
+{
+	if (c >= '0' && c <= '9')
+		return c - '0';
+	c |= 0x20;
+	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+/* After the backslash. */
+static int scan_escape(struct json_scan *s, struct err *err)
+{
+	if (s->pos == s->end || !*s->pos || !strchr("\"\\/bfnrtu", *s->pos))
+		return json_scan_fail(s, "unknown escape sequence", err);
+	if (*s->pos++ != 'u')
+		return 0;
+	for (int i = 0; i < 4; i++, s->pos++) {
+		if (s->pos == s->end || hex_digit(*s->pos) < 0)
+			return json_scan_fail(s, "\\u needs four hexadecimal digits", err);
+	}
+	return 0;
+}
+
+/* At the opening quote. */
+static int scan_string(struct json_scan *s, struct json_value *out, struct err *err)
+{
+	static const bool is_special[256] = {[0 ... ' ' - 1] = true, ['"'] = true, ['\\'] = true};
+	const char *from = s->pos + 1, *p = from, *end = s->end;
+
+	*out = (struct json_value){.type = JSON_STRING};
+	for (;;) {
+		while (p < end && !is_special[(uint8_t)*p])
+			p++;
+		s->pos = p;
+		if (scan_is(s, '"'))
+			break;
+		if (!scan_is(s, '\\'))
+			return json_scan_fail(s, "unescaped control character in a string", err);
+		s->pos++;
+		if (scan_escape(s, err) < 0)
+			return E_MALFORMED;
+		out->has_escapes = true;
+		p = s->pos;
+	}
+	out->raw = (struct str){from, (size_t)(p - from)};
+	s->pos++;
+	return 0;
+}
+
+/* False if there is none. */
+static bool scan_digits(struct json_scan *s)
+{
+	const char *from = s->pos, *p = from;
+
+	while (p < s->end && *p >= '0' && *p <= '9')
+		p++;
+	s->pos = p;
+	return p > from;
+}
+
+static int scan_number(struct json_scan *s, json_type *type, struct err *err)
+{
+	*type = JSON_INTEGER;
+	if (scan_is(s, '-'))
+		s->pos++;
+	if (scan_is(s, '0') && s->syntax != JSON_SYNTAX_LEADING_ZEROS)
+		s->pos++;
+	else if (!scan_digits(s))
+		return json_scan_fail(s, "expected a digit", err);
+	if (scan_is(s, '.')) {
+		*type = JSON_REAL;
+		s->pos++;
+		if (!scan_digits(s))
+			return json_scan_fail(s, "expected a digit after the decimal point", err);
+	}
+	if (scan_is(s, 'e') || scan_is(s, 'E')) {
+		*type = JSON_REAL;
+		s->pos++;
+		if (scan_is(s, '+') || scan_is(s, '-'))
+			s->pos++;
+		if (!scan_digits(s))
+			return json_scan_fail(s, "expected a digit in the exponent", err);
+	}
+	return 0;
+}
+
+/* `first` is what json_peek() has returned. */
+static int scan_scalar(struct json_scan *s, char first, struct json_value *out, struct err *err)
+{
+	const char *from = s->pos;
+	int rc = 0;
+
+	if (first == '"')
+		return scan_string(s, out, err);
+	*out = JSON_VALUE_ABSENT;
+	if (first == '-' || (first >= '0' && first <= '9'))
+		rc = scan_number(s, &out->type, err);
+	else if (scan_word(s, STR_LIT("true")))
+		out->type = JSON_TRUE;
+	else if (scan_word(s, STR_LIT("false")))
+		out->type = JSON_FALSE;
+	else if (!scan_word(s, STR_LIT("null")))
+		rc = json_scan_fail(s, "expected a value", err);
+	out->raw = (struct str){from, (size_t)(s->pos - from)};
+	return rc;
+}
+
+/* ---- Objects and arrays ------------------------------------------------------------------- */
+
+int json_open(struct json_scan *s, char bracket, struct err *err)
+{
+	if (json_peek(s) != bracket)
+		return json_scan_fail(
+			s, bracket == '{' ? "expected an object" : "expected an array", err);
+	s->pos++;
+	s->needs_comma = false;
+	return 0;
+}
+
+/* Consumes the comma before another value, or the closing bracket (false). */
+static bool scan_more(struct json_scan *s, char close, int *rc, struct err *err)
+{
+	bool needs_comma = s->needs_comma;
+	char c = json_peek(s);
+
+	/* After a closing bracket, this is the state of the enclosing container. */
+	s->needs_comma = true;
+	if (c == close) {
+		s->pos++;
+		return false;
+	}
+	if (!needs_comma)
+		return true;
+	if (c != ',') {
+		*rc = json_scan_fail(
+			s, close == '}' ? "expected ',' or '}'" : "expected ',' or ']'", err);
+		return false;
+	}
+	s->pos++;
+	return true;
+}
+
+bool json_member(struct json_scan *s, struct str *name, int *rc, struct err *err)
+{
+	struct json_value key = {0};
+
+	if (!scan_more(s, '}', rc, err))
+		return false;
+	if (json_peek(s) == '"')
+		*rc = scan_string(s, &key, err);
+	else
+		*rc = json_scan_fail(s, "expected a key in double quotes", err);
+	if (*rc == 0 && json_peek(s) != ':')
+		*rc = json_scan_fail(s, "expected ':'", err);
+	if (*rc < 0)
+		return false;
+	s->pos++;
+	*name = key.raw;
+	return true;
+}
+
+bool json_element(struct json_scan *s, int *rc, struct err *err)
+{
+	return scan_more(s, ']', rc, err);
+}
+
+/* At the opening bracket. Keeps a stack of its own instead of recursing. */
+static int scan_container(struct json_scan *s, struct err *err)
+{
+	bool is_object[JSON_DEPTH_MAX];
+	unsigned depth = 0;
+	int rc = 0;
+
+	do {
+		char first = json_peek(s);
+		struct json_value scalar;
+		struct str name;
+
+		if (first != '{' && first != '[') {
+			rc = scan_scalar(s, first, &scalar, err);
+		} else if (depth < JSON_DEPTH_MAX) {
+			is_object[depth++] = first == '{';
+			rc = json_open(s, first, err);
+		} else {
+			rc = json_scan_fail(s, "nested too deeply", err);
+		}
+		/* Leaves each container that ends here. */
+		for (; rc == 0 && depth > 0; depth--) {
+			if (is_object[depth - 1] ? json_member(s, &name, &rc, err)
+						 : json_element(s, &rc, err))
+				break;
+		}
+	} while (rc == 0 && depth > 0);
+	return rc;
+}
+
+int json_value(struct json_scan *s, struct json_value *out, struct err *err)
+{
+	char first = json_peek(s);
+	const char *from = s->pos;
+	int rc;
+
+	if (first != '{' && first != '[')
+		return scan_scalar(s, first, out, err);
+	rc = scan_container(s, err);
+	*out = (struct json_value){.type = first == '{' ? JSON_OBJECT : JSON_ARRAY,
+				   .raw = {from, (size_t)(s->pos - from)}};
+	return rc;
+}
+
+int json_finish(struct json_scan *s, struct err *err)
+{
+	json_peek(s);
+	if (s->pos != s->end)
+		return json_scan_fail(s, "trailing characters after the value", err);
+	return 0;
+}
+
+int json_check_encoding(struct json_scan *s, struct err *err)
+{
+	size_t len = (size_t)(s->end - s->start);
+	size_t valid_len = utf8_valid_len((struct str){s->start, len});
+
+	if (valid_len == len)
+		return 0;
+	s->pos = s->start + valid_len;
+	return json_scan_fail(s, "not UTF-8", err);
+}
+
+int json_check(struct str text, struct err *err)
+{
+	struct json_scan s = json_scan_of(text);
+	struct json_value value;
+
+	if (json_check_encoding(&s, err) < 0 || json_value(&s, &value, err) < 0)
+		return E_MALFORMED;
+	return json_finish(&s, err);
+}
+
+/* ---- Scanned values ----------------------------------------------------------------------- */
+
+/* The UTF-16 code unit of the \u escape at `p`. */
+static uint32_t escape_unit(const char *p)
+{
+	uint32_t unit = 0;
+
+	for (int i = 2; i < UNIT_ESCAPE_LEN; i++)
+		unit = unit << 4 | (uint32_t)hex_digit(p[i]);
+	return unit;
+}
+
+/* Consumes the \u escape at *pos, or two if they are a surrogate pair. */
+static uint32_t escape_code_point(const char **pos, const char *end)
+{
+	uint32_t high = escape_unit(*pos), low;
+
+	*pos += UNIT_ESCAPE_LEN;
+	if ((high & 0xfc00) != 0xd800 || *pos == end || (*pos)[0] != '\\' || (*pos)[1] != 'u')
+		return high;
+	low = escape_unit(*pos);
+	if ((low & 0xfc00) != 0xdc00)
+		return high;
+	*pos += UNIT_ESCAPE_LEN;
+	return 0x10000 + ((high & 0x3ff) << 10) + (low & 0x3ff);
+}
+
+/* Stores a code point as UTF-8 and returns the length. */
+static size_t code_point_put(char *to, uint32_t code)
+{
+	static const uint8_t leads[] = {0, 0, 0xc0, 0xe0, 0xf0};
+	size_t len = 1 + (size_t)(code >= 0x80) + (code >= 0x800) + (code >= 0x10000);
+
+	for (size_t i = len - 1; i > 0; i--, code >>= 6)
+		to[i] = (char)(0x80 | (code & 0x3f));
+	to[0] = (char)(leads[len] | code);
+	return len;
+}
+
+struct json_decoded json_decode_string(char *to, struct str raw)
+{
+	static const char unescaped[128] = {
+		['"'] = '"',  ['\\'] = '\\', ['/'] = '/',  ['b'] = '\b',
+		['f'] = '\f', ['n'] = '\n',  ['r'] = '\r', ['t'] = '\t'};
+	const char *pos = raw.data, *end = raw.data + raw.len;
+	struct json_decoded decoded = {0};
+
+	while (pos < end) {
+		if (*pos != '\\') {
+			const char *escape = memchr(pos, '\\', (size_t)(end - pos));
+			size_t len = (size_t)((escape ? escape : end) - pos);
+
+			memcpy(to + decoded.len, pos, len);
+			decoded.len += len;
+			pos += len;
+		} else if (pos[1] == 'u') {
+			uint32_t code = escape_code_point(&pos, end);
+
+			decoded.has_unpaired_surrogate |= code >= 0xd800 && code <= 0xdfff;
+			decoded.has_escaped_alnum |= code < 0x80 && isalnum((int)code);
+			decoded.len += code_point_put(to + decoded.len, code);
+		} else {
+			to[decoded.len++] = unescaped[(uint8_t)pos[1]];
+			pos += 2;
+		}
+	}
+	return decoded;
+}
+
+int json_unescape(struct out *out, struct str raw, struct err *err)
+{
+	char *room = raw.len > 0 ? (char *)out_reserve(out, raw.len) : NULL;
+	struct json_decoded decoded;
+
+	if (!room)
+		return 0;
+	decoded = json_decode_string(room, raw);
+	if (decoded.has_unpaired_surrogate)
+		return err_set(err, E_MALFORMED, "unpaired surrogate in '%.*s'", STR(raw));
+	out->len += decoded.len;
+	return 0;
+}
+
+bool json_int(const struct json_value *v, int64_t *out)
+{
+	int64_t magnitude = 0;
+	bool is_negative;
+
+	if (v->type != JSON_INTEGER)
+		return false;
+	is_negative = v->raw.data[0] == '-';
+	for (size_t i = is_negative; i < v->raw.len; i++) {
+		if (__builtin_mul_overflow(magnitude, 10, &magnitude) ||
+		    __builtin_add_overflow(magnitude, v->raw.data[i] - '0', &magnitude))
+			return false;
+	}
+	*out = is_negative ? -magnitude : magnitude;
+	return true;
+}

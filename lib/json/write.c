@@ -1,0 +1,234 @@
+#include "json/write.h"
+
+#include "base/utf8.h"
+#include "json/scan.h"
+
+#include <endian.h>
+#include <string.h>
+
+#define EACH_BYTE(c) (UINT64_C(0x0101010101010101) * (c))
+#define DELETE 0x7f
+#define REPLACEMENT_CHARACTER 0xfffd
+
+/* out_bytes(), inlined where the buffer has room. Most tokens are a few bytes long. */
+static inline void put(struct out *out, const char *data, size_t len)
+{
+	if (len >= out->cap - out->len) {
+		out_bytes(out, data, len);
+		return;
+	}
+	memcpy(out->data + out->len, data, len);
+	out->len += len;
+}
+
+/* ---- Strings ------------------------------------------------------------------------------ */
+
+/* The number of leading bytes that are printable ASCII, and neither a quote nor a backslash. */
+static inline size_t ascii_len(const uint8_t *p, size_t len)
+{
+	size_t i = 0;
+
+	/* Eight bytes at a time. The addition sets the high bit of DEL, and a subtraction that of a
+	 * byte that is too small. A carry can only mark bytes after the first special one. */
+	for (uint64_t word; len - i >= sizeof(word); i += sizeof(word)) {
+		uint64_t special;
+
+		memcpy(&word, p + i, sizeof(word));
+		word = le64toh(word);
+		special = word | (word + EACH_BYTE(1)) | (word - EACH_BYTE(' ')) |
+			  ((word ^ EACH_BYTE('"')) - EACH_BYTE(1)) |
+			  ((word ^ EACH_BYTE('\\')) - EACH_BYTE(1));
+		special &= EACH_BYTE(0x80);
+		if (special)
+			return i + (size_t)__builtin_ctzll(special) / 8;
+	}
+	while (i < len && p[i] >= ' ' && p[i] < DELETE && p[i] != '"' && p[i] != '\\')
+		i++;
+	return i;
+}
+
+/* The number of leading bytes in characters from DEL upwards that need no escape. */
+static size_t non_ascii_len(const uint8_t *p, size_t len, enum json_dialect dialect)
+{
+	size_t i = 0;
+
+	while (i < len && p[i] >= DELETE) {
+		size_t char_len = utf8_char_len(p + i, len - i, NULL);
+
+		if (char_len == 0 || (dialect == JSON_DIALECT_JACKSON_BYTES && char_len == 4) ||
+		    (dialect == JSON_DIALECT_TERMINAL && utf8_is_control(p + i, char_len)))
+			break;
+		i += char_len;
+	}
+	return i;
+}
+
+size_t json_verbatim_len(struct str text, enum json_dialect dialect)
+{
+	const uint8_t *p = (const uint8_t *)text.data;
+	size_t i = ascii_len(p, text.len);
+
+	while (i < text.len && p[i] >= DELETE) {
+		size_t len = non_ascii_len(p + i, text.len - i, dialect);
+
+		if (len == 0)
+			break;
+		i += len;
+		i += ascii_len(p + i, text.len - i);
+	}
+	return i;
+}
+
+/* Stores the \u escape of a UTF-16 code unit, and returns its length. */
+static size_t escape_unit(char *to, uint32_t unit, enum json_dialect dialect)
+{
+	const char *digits =
+		dialect == JSON_DIALECT_TERMINAL ? "0123456789abcdef" : "0123456789ABCDEF";
+	size_t len = 0;
+
+	to[len++] = '\\';
+	to[len++] = 'u';
+	for (int shift = 12; shift >= 0; shift -= 4)
+		to[len++] = digits[unit >> shift & 0xf];
+	return len;
+}
+
+static void text_skip(struct str *text, size_t len)
+{
+	text->data += len;
+	text->len -= len;
+}
+
+/* json_escape() for what has no escape of two characters. */
+static size_t escape_code_point(struct str *text, enum json_dialect dialect, char *to)
+{
+	const uint8_t *p = (const uint8_t *)text->data;
+	size_t invalid_len, len = utf8_char_len(p, text->len, &invalid_len);
+	uint32_t code = p[0];
+
+	if (len == 0 && dialect == JSON_DIALECT_TERMINAL) {
+		text_skip(text, 1);
+		return escape_unit(to, REPLACEMENT_CHARACTER, dialect);
+	}
+	if (len == 0) {
+		static const uint8_t replacement[] = {0xef, 0xbf, 0xbd};
+
+		text_skip(text, invalid_len);
+		memcpy(to, replacement, sizeof(replacement));
+		return sizeof(replacement);
+	}
+	text_skip(text, len);
+	if (len > 1)
+		code &= 0x7fU >> len;
+	for (size_t i = 1; i < len; i++)
+		code = code << 6 | (p[i] & 0x3fU);
+	if (code < 0x10000)
+		return escape_unit(to, code, dialect);
+	len = escape_unit(to, 0xd800 | (code - 0x10000) >> 10, dialect);
+	return len + escape_unit(to + len, 0xdc00 | (code & 0x3ff), dialect);
+}
+
+size_t json_escape(struct str *text, enum json_dialect dialect, char to[JSON_ESCAPE_MAX])
+{
+	static const char letters[256] = {['\b'] = 'b', ['\t'] = 't', ['\n'] = 'n', ['\f'] = 'f',
+					  ['\r'] = 'r', ['"'] = '"',  ['\\'] = '\\'};
+	char letter = letters[(uint8_t)text->data[0]];
+
+	if (!letter)
+		return escape_code_point(text, dialect, to);
+	text_skip(text, 1);
+	to[0] = '\\';
+	to[1] = letter;
+	return 2;
+}
+
+void json_write_dialect(struct out *out, struct str text, enum json_dialect dialect)
+{
+	put(out, "\"", 1);
+	while (text.len > 0) {
+		size_t len = json_verbatim_len(text, dialect);
+		char escape[JSON_ESCAPE_MAX];
+
+		put(out, text.data, len);
+		if (len == text.len)
+			break;
+		text_skip(&text, len);
+		put(out, escape, json_escape(&text, dialect, escape));
+	}
+	put(out, "\"", 1);
+}
+
+void json_write_latin1(struct out *out, uint8_t c)
+{
+	char byte = (char)c, escape[JSON_ESCAPE_MAX];
+
+	if (c >= 0x80)
+		put(out, (const char[]){(char)(0xc0 | c >> 6), (char)(0x80 | (c & 0x3f))}, 2);
+	else if (c >= ' ' && c != '"' && c != '\\')
+		put(out, &byte, 1);
+	else
+		put(out, escape,
+		    json_escape(&(struct str){&byte, 1}, JSON_DIALECT_JACKSON, escape));
+}
+
+/* ---- Texts -------------------------------------------------------------------------------- */
+
+/* From the opening quote of a valid string to after its closing quote. */
+static const char *string_end(const char *p)
+{
+	for (p++; *p != '"'; p++) {
+		if (*p == '\\')
+			p++;
+	}
+	return p + 1;
+}
+
+void json_write_scanned(struct out *out, struct str text)
+{
+	const char *p = text.data, *end = text.data + text.len;
+
+	while (p < end) {
+		const char *from = p;
+
+		while (p < end && !json_is_space(*p))
+			p = *p == '"' ? string_end(p) : p + 1;
+		put(out, from, (size_t)(p - from));
+		while (p < end && json_is_space(*p))
+			p++;
+	}
+}
+
+int json_write_compact(struct out *out, struct str text, struct err *err)
+{
+	int rc = json_check(text, err);
+
+	if (rc == 0)
+		json_write_scanned(out, text);
+	return rc;
+}
+
+int json_write_indented(struct out *out, struct str text, struct err *err)
+{
+	char previous = '\0';
+	int rc = json_check(text, err), depth = 0;
+
+	if (rc < 0)
+		return rc;
+	for (const char *p = text.data, *next; p < text.data + text.len; p = next) {
+		bool closes = *p == '}' || *p == ']';
+		bool follows_open = previous == '{' || previous == '[';
+
+		next = *p == '"' ? string_end(p) : p + 1;
+		if (json_is_space(*p))
+			continue;
+		depth += follows_open - closes;
+		/* An empty array or object stays on its line. */
+		if (previous == ',' || follows_open != closes)
+			out_printf(out, "\n%*s", 2 * depth, "");
+		else if (previous == ':')
+			put(out, " ", 1);
+		put(out, p, (size_t)(next - p));
+		previous = *p;
+	}
+	return 0;
+}
