@@ -166,6 +166,7 @@ static void remove_broker_min_isr(struct change *ch)
 		r.resource_type = CONFIG_RESOURCE_BROKER;
 		r.resource_name = name;
 		r.name = STR_LIT("min.insync.replicas");
+		r.value = STR_NULL;
 		if (is_broker && image_config_value(c, r.name).data)
 			change_add(ch, &config_record_desc, 0, &r);
 		c = next;

@@ -550,6 +550,18 @@ static void test_features_are_raised_together(void **state)
 				 levels[i].level);
 }
 
+static void test_elr_removes_a_brokers_min_isr(void **state)
+{
+	const struct str name = STR_LIT("min.insync.replicas");
+
+	(void)state;
+	assert_int_equal(set_feature("eligible.leader.replicas.version", 0, 2), 0);
+	assert_int_equal(alter(4, "1", name.data, 0, "1")->responses[0].error_code, 0);
+	assert_int_equal(set_feature("eligible.leader.replicas.version", 1, 1), 0);
+	assert_true(str_is_null(image_config_value(
+		image_config(w.image, CONFIG_RESOURCE_BROKER, STR_LIT("1")), name)));
+}
+
 static void test_quotas(void **state)
 {
 	struct alter_client_quotas_request *q = WIRE_NEW(&w.arena, alter_client_quotas_request);
@@ -769,6 +781,7 @@ int main(void)
 		TEST(test_configs),
 		TEST(test_features),
 		TEST_AT(test_features_are_raised_together, "3.4"),
+		TEST(test_elr_removes_a_brokers_min_isr),
 		TEST(test_quotas),
 		TEST(test_duplicate_quota_entity),
 		TEST(test_credentials),
