@@ -21,7 +21,9 @@
 #define CLEAN_FILE ".kafka_cleanshutdown"
 #define CLEAN_FILE_BYTES_MAX 4096
 /* Room for a start, its checkpoints and the deletions that follow. */
-#define BALLAST_BYTES ((int64_t)2 * 1024 * 1024)
+#define START_ROOM_BYTES ((int64_t)2 * 1024 * 1024)
+/* A start on a full disk takes half of it. */
+#define BALLAST_BYTES (2 * START_ROOM_BYTES)
 
 static const char *const checkpoint_files[LOG_DIR_CHECKPOINTS] = {
 	[LOG_DIR_RECOVERY_POINT] = "recovery-point-offset-checkpoint",
@@ -212,22 +214,35 @@ void log_dir_allocate_ballast(const struct log_dir *dir)
 {
 	int64_t free_bytes = log_dir_free_bytes(dir);
 
-	if (free_bytes != INT64_MAX && free_bytes >= 8 * BALLAST_BYTES)
+	if (free_bytes != INT64_MAX && free_bytes >= 4 * BALLAST_BYTES)
 		(void)dir->env->ops->allocate(dir->env, dir->lock_fd, 0, BALLAST_BYTES);
+}
+
+/* Half remains for the next start, unless this one needs it. Whatever is freed may be gone by then:
+ * another program keeps writing, or the shutdown writes indexes and snapshots. */
+static void log_dir_free_ballast(const struct log_dir *dir, int64_t needed_bytes)
+{
+	struct env *env = dir->env;
+	int64_t half_bytes;
+
+	if (env->ops->truncate(env, dir->lock_fd, 0) < 0)
+		return;
+	/* A journaling file system reuses the blocks only after a commit. */
+	(void)env->ops->fsync(env, dir->lock_fd);
+	half_bytes = MIN(log_dir_free_bytes(dir) / 2, BALLAST_BYTES);
+	if (half_bytes >= needed_bytes)
+		(void)env->ops->allocate(env, dir->lock_fd, 0, half_bytes);
 }
 
 int log_dir_make_room(struct log_dir *dir, int64_t bytes, struct err *err)
 {
-	struct env *env = dir->env;
 	int64_t free_bytes;
 
-	if (log_dir_free_bytes(dir) < BALLAST_BYTES)
+	if (log_dir_free_bytes(dir) < START_ROOM_BYTES)
 		(void)!log_dir_sweep(dir, 0, INT_MAX, NULL);
-	if (log_dir_free_bytes(dir) < BALLAST_BYTES) {
+	if (log_dir_free_bytes(dir) < START_ROOM_BYTES) {
 		say_warn("%s: the disk is full: delete records or topics", dir->path);
-		/* A journaling file system reuses the blocks only after a commit. */
-		if (env->ops->truncate(env, dir->lock_fd, 0) == 0)
-			(void)env->ops->fsync(env, dir->lock_fd);
+		log_dir_free_ballast(dir, bytes);
 	}
 	free_bytes = log_dir_free_bytes(dir);
 	if (free_bytes >= bytes)

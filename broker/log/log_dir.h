@@ -77,7 +77,7 @@ bool log_dir_is_failure(int rc);
  * nothing if it is allocated already, or if the disk is nearly full. Any thread. */
 void log_dir_allocate_ballast(const struct log_dir *dir);
 /* Before a start: on a nearly full disk, removes deleted partitions without their delay, then frees
- * the ballast. -ENOSPC: fewer than `bytes` are free even so. */
+ * half of the ballast. -ENOSPC: fewer than `bytes` are free even so. */
 MUST_USE int log_dir_make_room(struct log_dir *dir, int64_t bytes, struct err *err);
 /* Releases the lock; NULL is fine. */
 void log_dir_close(struct log_dir *dir);

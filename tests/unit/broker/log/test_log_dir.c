@@ -291,6 +291,56 @@ static void test_a_start_on_a_full_disk(void **state UNUSED)
 	fixture_fini(&f);
 }
 
+/* A disk on which only the lock file's blocks are accounted for. */
+static int64_t disk_free_bytes, ballast_bytes;
+
+static int ballast_space(struct env *env UNUSED, int fd UNUSED, int64_t *free, int64_t *total)
+{
+	*total = 100 << 20;
+	*free = disk_free_bytes;
+	return 0;
+}
+
+static int ballast_allocate(struct env *env UNUSED, int fd UNUSED, int64_t pos, int64_t len)
+{
+	int64_t added_bytes = MAX(pos + len - ballast_bytes, 0);
+
+	assert_true(added_bytes <= disk_free_bytes);
+	disk_free_bytes -= added_bytes;
+	ballast_bytes += added_bytes;
+	return 0;
+}
+
+static int ballast_truncate(struct env *env UNUSED, int fd UNUSED, int64_t size_bytes UNUSED)
+{
+	disk_free_bytes += ballast_bytes;
+	ballast_bytes = 0;
+	return 0;
+}
+
+static void test_the_ballast_lasts_for_several_starts(void **state UNUSED)
+{
+	const int64_t needed_bytes = 64 << 10;
+	struct fixture f;
+	struct log_dir *dir;
+
+	fixture_init(&f);
+	f.ops.space = ballast_space;
+	f.ops.allocate = ballast_allocate;
+	f.ops.truncate = ballast_truncate;
+	assert_int_equal(log_dir_open(&dir, &f.env, f.root, NULL), 0);
+	disk_free_bytes = 50 << 20;
+	log_dir_allocate_ballast(dir);
+	for (int start = 0; start < 7; start++) {
+		disk_free_bytes = 0;
+		assert_int_equal(log_dir_make_room(dir, needed_bytes, NULL), 0);
+		log_dir_allocate_ballast(dir);
+		assert_true(disk_free_bytes >= MAX((2 << 20) >> start, needed_bytes));
+	}
+	log_dir_close(dir);
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -300,6 +350,7 @@ int main(void)
 		cmocka_unit_test(test_a_clean_shutdown_is_one_of_all_directories),
 		cmocka_unit_test(test_names),
 		cmocka_unit_test(test_a_start_on_a_full_disk),
+		cmocka_unit_test(test_the_ballast_lasts_for_several_starts),
 		cmocka_unit_test(test_partitions_come_and_go),
 	};
 
