@@ -259,6 +259,13 @@ static int mechanism_read(struct sasl_listener *l, struct sasl_mechanism *m,
 			       "PLAIN has no users: set listener.name.%s.plain.sasl.jaas.config to "
 			       "'" PLAIN_MODULE " required user_NAME=\"PASSWORD\";'",
 			       listener);
+	if (strcmp(m->name, "GSSAPI") == 0 && !jaas &&
+	    config_source_of(config, CONFIG_SASL_ENABLED_MECHANISMS) == CONFIG_SOURCE_DEFAULT)
+		return err_set(
+			err, E_INVALID,
+			"GSSAPI has no key: set sasl.enabled.mechanisms to PLAIN or another "
+			"mechanism, or listener.name.%s.gssapi.sasl.jaas.config for Kerberos",
+			listener);
 	if (strcmp(m->name, "GSSAPI") == 0 && !jaas)
 		return err_set(err, E_INVALID,
 			       "GSSAPI has no key: set listener.name.%s.gssapi.sasl.jaas.config to "

@@ -364,6 +364,8 @@ static void bad_configs_say_what_to_set(void **state)
 	} bad[] = {
 		{{"sasl.enabled.mechanisms=NTLM"}, "NTLM is not supported"},
 		{{"sasl.enabled.mechanisms=GSSAPI"}, "GSSAPI has no key"},
+		{{"listener.name.sasl_plaintext.plain.sasl.jaas.config=" MODULE " required;"},
+		 "set sasl.enabled.mechanisms"},
 		{{"sasl.enabled.mechanisms=GSSAPI",
 		  "listener.name.sasl_plaintext.gssapi.sasl.jaas.config=" KERBEROS_MODULE
 		  " required useTicketCache=true;"},
