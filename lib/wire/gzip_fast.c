@@ -1,9 +1,13 @@
-/* Checks the header of a deflate block, then has libdeflate or zlib inflate the stream.
+/* Checks the header of a deflate block, then has libdeflate, zlib-ng or zlib inflate the stream.
  * Source: RFC 1951 (3.2.7), RFC 1952; libdeflate's deflate_decompress.c */
 #include "wire/gzip_fast.h"
 
+#include "base/lazy.h"
+#include "base/mem.h"
+
 #include <endian.h>
 #include <limits.h>
+#include <pthread.h>
 #include <zlib.h>
 
 #define GZIP_HEADER_BYTES 10
@@ -148,18 +152,44 @@ static bool inflate_libdeflate(struct libdeflate_decompressor **state, struct sl
 	       read_len == body.len;
 }
 
+/* zlib, or zlib-ng where it is installed: it has the same checks and is about twice as fast. Its
+ * zng_stream is no larger than z_stream, and differs only in the checksum and what follows it. */
+struct zlib_functions {
+	int (*init)(z_stream *z, int window_bits);
+	int (*inflate)(z_stream *z, int flush);
+	int (*end)(z_stream *z);
+};
+
+static int zlib_init(z_stream *z, int window_bits)
+{
+	return inflateInit2(z, window_bits);
+}
+
+static struct zlib_functions zlib = {zlib_init, inflate, inflateEnd};
+
+static void zlib_prefer_ng(void)
+{
+	static const char *const names[] = {"zng_inflateInit2", "zng_inflate", "zng_inflateEnd"};
+	struct zlib_functions ng;
+
+	if (lazy_load("libz-ng.so.2", "libz-ng2", names, ARRAY_LEN(names), &ng, NULL) == 0)
+		zlib = ng;
+}
+
 /* A raw stream in a single call: zlib computes no checksum and keeps no window. */
 static bool inflate_zlib(struct slice body, uint8_t *room, uint32_t size)
 {
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	z_stream z = {.next_in = (Bytef *)(uintptr_t)body.data, .avail_in = (uInt)body.len};
 	int rc;
 
+	pthread_once(&once, zlib_prefer_ng);
 	z.next_out = room;
 	z.avail_out = size;
-	if (body.len > UINT_MAX || inflateInit2(&z, -MAX_WBITS) != Z_OK)
+	if (body.len > UINT_MAX || zlib.init(&z, -MAX_WBITS) != Z_OK)
 		return false;
-	rc = inflate(&z, Z_FINISH);
-	inflateEnd(&z);
+	rc = zlib.inflate(&z, Z_FINISH);
+	zlib.end(&z);
 	return rc == Z_STREAM_END && z.avail_in == 0 && z.avail_out == 0;
 }
 

@@ -4,7 +4,8 @@
  * libdeflate accepts some block headers that zlib refuses, so a broker that trusted it would store
  * batches that no consumer can read. It also cannot stop between blocks to have their headers
  * checked. Therefore it only gets the usual form of a batch of up to about 100 KB: a single block
- * with complete dynamic codes. zlib inflates the others, and libdeflate computes the CRC of all. */
+ * with complete dynamic codes. zlib inflates the others, or zlib-ng if it is installed, and
+ * libdeflate computes the CRC of all. */
 #ifndef KAVKA_WIRE_GZIP_FAST_H
 #define KAVKA_WIRE_GZIP_FAST_H
 

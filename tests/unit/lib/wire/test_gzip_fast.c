@@ -1,7 +1,7 @@
 /* If these fail, the broker stores gzip batches that consumers cannot read, or refuses good ones.
  * Every stream is also read by zlib, and both must agree. Streams are written here bit by bit, so
  * that a defect in their codes comes with a correct checksum. GZIP_ROUNDS overrides the number of
- * random streams. */
+ * random streams. With libz-ng.so.2 in LD_LIBRARY_PATH, the tests compare zlib-ng with zlib. */
 #include "wire/gzip_fast.h"
 
 #include "base/err.h"
