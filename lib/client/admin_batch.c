@@ -3,8 +3,6 @@
 #include "base/mem.h"
 #include "client/client_int.h"
 
-/* Covers a controller election, or two retransmitted SYNs. */
-#define PATIENCE_MS 5000
 #define CHECK_INTERVAL_MS 250
 
 struct batch_call {
@@ -54,16 +52,14 @@ struct call *admin_batch_add(struct admin_batch *b, struct call call)
 	return added;
 }
 
-/* The client's first connection shows how long one takes on this link and with this login. */
 int64_t admin_batch_patience_ms(const struct admin_batch *b)
 {
 	struct client *c = b->client;
 	int64_t timeout_ms = client_config_int(c->cfg, CC_DEFAULT_API_TIMEOUT_MS);
-	int64_t ready_ms = c->first_ready_ms > 0 ? c->first_ready_ms : client_now(c);
 
 	if (!b->fails_fast)
 		return timeout_ms;
-	return MIN(PATIENCE_MS + 2 * MAX(ready_ms - c->trying_ms, (int64_t)0), timeout_ms);
+	return MIN(client_patience_ms(c), timeout_ms);
 }
 
 static void batch_abandon(struct call *call)
@@ -92,6 +88,11 @@ static bool batch_is_being_served(const struct admin_batch *b)
 		const struct call *call = b->calls[i];
 
 		if (call->state != CALL_SENT)
+			continue;
+
+		const struct node *node = call->attempt.peer->owner;
+
+		if (node->is_stalled)
 			continue;
 		if (call->target.kind == TARGET_CONTROLLER)
 			forwarding = call->attempt.peer;

@@ -8,8 +8,8 @@
  *	admin_batch_fini(&batch);
  *
  * A batch that fails fast is for reading during an outage. Once the reachable brokers have
- * responded, it waits only a few seconds for brokers that complete no connection, and for the
- * controller; their calls fail with E_TIMEOUT. A broker that is connected and merely slow has the
+ * responded, it waits only a few seconds for brokers that complete no connection or have frozen,
+ * and for the controller; their calls fail with E_TIMEOUT. A broker that is merely slow has the
  * usual timeout, and so has every call if the user has set default.api.timeout.ms.
  *
  * A broker responds in order, so add calls for the controller last. */

@@ -227,6 +227,8 @@ static struct node *pick_from(struct node *n, struct node *best, int *rank)
 		r = p->fail_count ? RANK_NOT_FAILING - (int)MIN(p->fail_count, 99u) : 1000;
 	if (r >= RANK_NOT_FAILING && n->elsewhere_count > 0)
 		r = 999 - (int)MIN(n->elsewhere_count, 899u);
+	if (n->is_stalled)
+		r = MIN(r, 0);
 	if (r > *rank) {
 		*rank = r;
 		return n;
@@ -371,6 +373,7 @@ static void call_before_send(struct peer_request *rq, int16_t version)
 	if (call->no_response)
 		return;
 	timer_start(&c->timers, &call->wake, call_attempt_ms(call));
+	stall_watch(call);
 }
 
 /* A consumer sets up its connections to a broker in parallel: Fetch follows ListOffsets, and
@@ -673,6 +676,7 @@ static void call_attempt_done(struct peer_request *rq, int rc, const struct err 
 		return;
 	}
 	call_detach(call);
+	((struct node *)rq->peer->owner)->is_stalled = false;
 	if (call_throttle_ms(call) > 0)
 		peer_throttle(rq->peer, call_throttle_ms(call));
 	if (!call->no_retry)

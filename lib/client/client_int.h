@@ -1,6 +1,6 @@
 /* Inside of the client: client.c (life, loop, timers), call.c (requests and their retries), node.c
  * (brokers and the connections to them), reach.c (who can be reached), meta.c (metadata), coord.c
- * (coordinators).
+ * (coordinators), stall.c (frozen brokers).
  *
  * A node is a broker as metadata names it, or an address of bootstrap.servers. It has up to three
  * connections (net/peer.h): a broker answers the requests of one connection in order, so a fetch
@@ -37,6 +37,8 @@ struct node {
 	/* Calls for any broker that it answered with "not here". One of Apache's holds on to a
 	 * controller that lost its place as long as they are connected. */
 	unsigned elsewhere_count;
+	bool is_stalled; /* found frozen, and silent since: see stall.c */
+	struct stall_probe *probe;
 };
 
 struct coordinator {
@@ -108,7 +110,7 @@ struct client {
 	size_t broker_count;
 	struct list_node waiting;	/* struct call */
 	struct list_node failed;	/* struct call, to be told from the loop */
-	struct timer fail_timer, route_timer, sweep_timer;
+	struct timer fail_timer, route_timer, sweep_timer, stall_timer;
 	int64_t trying_ms;		/* since when none was reached; 0: not trying */
 	int64_t first_ready_ms;		/* when the first connection was ready; 0: none yet */
 	int64_t unreachable_ms;
@@ -172,6 +174,13 @@ void reach_failed(struct client *c, struct node *n, const struct err *err);
 bool reach_advertised_failed(struct client *c, struct err *err);
 /* Address and reason of every place that was tried, "a:1: refused; b:2: timed out". */
 int client_unreachable(struct client *c, struct err *err);
+
+/* stall.c */
+/* The call has been sent. If it is a read that stays unanswered, its broker is probed. */
+void stall_watch(const struct call *call);
+void stall_stop_probe(struct node *n);
+/* How long a new connection, or an election, may take before it counts as an outage. */
+int64_t client_patience_ms(struct client *c);
 
 /* meta.c */
 void meta_init(struct client *c);

@@ -33,6 +33,7 @@ struct node *node_new(struct client *c, int32_t id, struct str host, int32_t por
 
 void node_free(struct node *n)
 {
+	stall_stop_probe(n);
 	for (int i = 0; i < LANE_COUNT; i++)
 		peer_free(n->peers[i]);
 	free(n->host);

@@ -3,6 +3,7 @@
 #include "unit/support.h"
 
 #include "client/admin_group.h"
+#include "client/client_int.h"
 #include "unit/lib/client/mock.h"
 
 #define GROUPS_PER_BROKER 150
@@ -165,11 +166,46 @@ static void failing_fast_waits_for_a_coordinator_that_is_only_slow(void **state 
 	struct timer timer = {.fire = release_response};
 
 	f.mock.scripts[API_DESCRIBE_GROUPS] = (struct mock_script){MOCK_HOLD, .count = 1};
-	client_timer_start(f.client, &timer, 6000);
+	client_timer_start(f.client, &timer, 8000);
 	assert_int_equal(admin_groups_read(f.client, &query, &view, 1, &f.arena, NULL), 0);
 	client_timer_stop(f.client, &timer);
 	assert_null(view.error);
 	assert_int_equal(f.mock.asked[API_DESCRIBE_GROUPS], 2);
+}
+
+static void freeze(int32_t node_id, int16_t api_key)
+{
+	const struct mock_script silent = {MOCK_SILENT, .count = 1000, .node = node_id};
+
+	f.mock.scripts[api_key] = f.mock.scripts[API_API_VERSIONS] = silent;
+}
+
+static void failing_fast_gives_up_on_a_broker_that_freezes_after_connecting(void **state UNUSED)
+{
+	struct group_listing all = read_all();
+
+	freeze(2, API_LIST_GROUPS);
+	assert_int_equal(admin_groups_list(f.client, true, &f.arena, &all, NULL), 0);
+	assert_int_equal(all.count, GROUPS_PER_BROKER);
+	assert_int_equal(all.failure_count, 1);
+	assert_non_null(strstr(all.failures[0].text, "nor on a new connection"));
+}
+
+/* Its network threads may still complete the setup of a connection. */
+static void a_stalled_broker_is_not_chosen_again(void **state UNUSED)
+{
+	(void)read_all();
+	for (int32_t id = 1; id <= 2; id++) {
+		struct call call = admin_groups_list_call(id);
+
+		meta_node(f.client, id)->is_stalled = true;
+		call.target = TO_ANY;
+		assert_int_equal(client_call_all(f.client, &call, 1, NULL), 0);
+		assert_int_not_equal(call.node_id, id);
+		call_fini(&call);
+		(void)read_all();
+		assert_false(meta_node(f.client, id)->is_stalled);
+	}
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
@@ -184,6 +220,8 @@ int main(void)
 		TEST(a_dead_group_does_not_exist),
 		TEST(a_wanted_partition_without_a_commit_is_reported),
 		TEST(failing_fast_waits_for_a_coordinator_that_is_only_slow),
+		TEST(failing_fast_gives_up_on_a_broker_that_freezes_after_connecting),
+		TEST(a_stalled_broker_is_not_chosen_again),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
