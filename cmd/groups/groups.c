@@ -227,7 +227,9 @@ static int groups_open(const struct groups *g, struct connection *c, struct err 
 	snprintf(timeout, sizeof(timeout), "%lld",
 		 is_short ? WATCH_TIMEOUT_MS : (long long)args->timeout_ms);
 	rc = client_config_set(config, "default.api.timeout.ms", timeout, err);
-	if (rc == 0)
+	if (!is_short && !opt_given(run, "timeout"))
+		client_config_mark_default(config, CC_DEFAULT_API_TIMEOUT_MS);
+	else if (rc == 0)
 		rc = client_config_set(config, "request.timeout.ms", timeout, err);
 	if (rc < 0) {
 		client_config_free(config);

@@ -9,7 +9,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* Calls that admin_call_each() starts together. Their timeouts run while they are queued. */
+/* Calls that admin_call_each() starts together, unless the round trip is worth a longer queue. */
 #define ADMIN_BATCH_MAX 128
 
 int admin_error(struct err *err, int kafka_error, struct str message, const char *fmt, ...)
@@ -45,16 +45,27 @@ int admin_response(const struct call *call, struct arena *arena, void **out, str
 			       out, err);
 }
 
+/* Timeouts run while a call waits behind the others, and one that the user has set is not extended
+ * by their progress. */
+static size_t admin_batch_size(struct client *c)
+{
+	if (client_round_trip_ms(c) < PEER_DISTANT_MS ||
+	    client_config_is_set(c->cfg, CC_DEFAULT_API_TIMEOUT_MS))
+		return ADMIN_BATCH_MAX;
+	return CLIENT_IN_FLIGHT_MAX;
+}
+
 int admin_call_each(struct client *c, const struct admin_each *each, struct err *err)
 {
-	struct call *calls = xcalloc(MIN(each->count, (size_t)ADMIN_BATCH_MAX) + 1, sizeof(*calls));
-	size_t indexes[ADMIN_BATCH_MAX];
+	size_t batch_size = MIN(each->count, admin_batch_size(c));
+	struct call *calls = xcalloc(batch_size + 1, sizeof(*calls));
+	size_t *indexes = xcalloc(batch_size + 1, sizeof(*indexes));
 	int rc = 0;
 
 	for (size_t next = 0; rc == 0 && next < each->count;) {
 		size_t count = 0;
 
-		for (; next < each->count && count < ADMIN_BATCH_MAX; next++)
+		for (; next < each->count && count < batch_size; next++)
 			if (each->make(each->ctx, next, &calls[count]))
 				indexes[count++] = next;
 		rc = client_call_all(c, calls, count, err);
@@ -64,6 +75,7 @@ int admin_call_each(struct client *c, const struct admin_each *each, struct err 
 			call_fini(&calls[i]);
 		}
 	}
+	free(indexes);
 	free(calls);
 	return rc;
 }

@@ -15,7 +15,7 @@
 #include "wire/header.h"
 
 /* Requests of one connection that wait for answers, but for a producer's (its own config). */
-#define CLIENT_IN_FLIGHT_MAX 100
+#define CLIENT_IN_FLIGHT_MAX 4096
 /* How often idle connections and old metadata are looked for. */
 #define CLIENT_SWEEP_MS 10000
 /* After so long without an answer that counts, people are told what is waited for. */
