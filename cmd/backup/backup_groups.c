@@ -3,13 +3,8 @@
 #include "cmd/backup/backup_int.h"
 
 #include "base/mem.h"
-#include "transfer/group_list.h"
+#include "client/admin_group.h"
 #include "transfer/retry.h"
-
-/* Names that differ only in such a last character have consecutive hashes, so they reach every
- * partition of an offsets topic that has at most 75. The default is 50. */
-#define PROBE_FIRST '0'
-#define PROBE_LAST 'z'
 
 struct groups {
 	struct transfer_group *items;
@@ -103,8 +98,8 @@ static int groups_probe(struct job *job, struct str *names, size_t name_count, s
 }
 
 /* Without Describe on the offsets topic, a listing silently lacks the groups of an offline
- * partition. So the saved groups are requested by name, and so are variants of a known name, which
- * its prefixed or wildcard ACL allows. With no known group, a request might create the topic. */
+ * partition, and the listing's own check needs a prefixed or wildcard ACL. So the saved groups are
+ * also requested by name. */
 static int groups_await_hidden(const struct saving *s, struct err *err)
 {
 	struct arena *arena = &s->job->run->arena;
@@ -120,24 +115,11 @@ static int groups_await_hidden(const struct saving *s, struct err *err)
 	*err = (struct err){0};
 
 	struct groups saved = groups_load_saved(s);
-	struct group_list listed = {0};
-
-	if (saved.count == 0) {
-		rc = group_list_add(&listed, s->job->connection.client, arena, err);
-		if (rc < 0 || listed.count == 0)
-			return rc;
-	}
-
-	struct str known = saved.count > 0 ? saved.items[0].name : listed.items[0].name;
-	struct str *names =
-		arena_array(arena, saved.count + PROBE_LAST - PROBE_FIRST + 1, sizeof(*names));
-	size_t count = 0;
+	struct str *names = arena_array(arena, saved.count + 1, sizeof(*names));
 
 	for (size_t i = 0; i < saved.count; i++)
-		names[count++] = saved.items[i].name;
-	for (int c = PROBE_FIRST; c <= PROBE_LAST; c++)
-		names[count++] = str_of(arena_printf(arena, "%.*s-kavka-probe-%c", STR(known), c));
-	return groups_probe(s->job, names, count, err);
+		names[i] = saved.items[i].name;
+	return saved.count > 0 ? groups_probe(s->job, names, saved.count, err) : 0;
 }
 
 int backup_groups_read(struct job *job, const struct store *store, const struct spec *spec,

@@ -65,6 +65,23 @@ static bool list_warn_offline(const struct groups *g)
 	return count > 0;
 }
 
+/* The same for a user who may not describe the topic. `listed` is NULL if no group is, and then a
+ * lookup might create the topic. */
+static bool list_probe_offline(const struct groups *g, const struct group_view *listed)
+{
+	struct err why = {0};
+	int rc = listed ? admin_groups_check_coordinators(g->client, listed->id, &why) : E_KAFKA;
+
+	if (rc == E_KAFKA) {
+		output_note(g->run, "without Describe on %s, groups whose coordinator is offline "
+			    "would be missed", OFFSETS_TOPIC);
+		return false;
+	}
+	if (rc < 0)
+		print_error("%s: groups may be missing: %s\n", g->run->name, err_message(&why));
+	return rc < 0;
+}
+
 int groups_list_checked(struct groups *g, unsigned types, struct group_view **out, size_t *count,
 			struct err *err)
 {
@@ -75,7 +92,15 @@ int groups_list_checked(struct groups *g, unsigned types, struct group_view **ou
 		return groups_list(g, types, out, count, err);
 	client_want_topic(g->client, STR_LIT(OFFSETS_TOPIC), false);
 	rc = groups_list(g, types, out, count, err);
-	if (list_warn_offline(g) && changes_groups && !g->run->is_apache)
+
+	bool is_incomplete = list_warn_offline(g);
+	bool is_hidden = client_topic(g->client, STR_LIT(OFFSETS_TOPIC))->error ==
+			 KERR_TOPIC_AUTHORIZATION_FAILED;
+
+	/* Brokers log each probe that they deny, which is too much for a mere listing. */
+	if (rc == 0 && is_hidden && changes_groups)
+		is_incomplete = list_probe_offline(g, *count > 0 ? *out : NULL);
+	if (is_incomplete && changes_groups && !g->run->is_apache)
 		g->is_partial = true;
 	client_unwant_topic(g->client, STR_LIT(OFFSETS_TOPIC));
 	return rc;

@@ -88,8 +88,25 @@ struct groups_reading {
 	size_t count;
 };
 
-/* E_TIMEOUT while a partition of OFFSETS_TOPIC has no leader. Without the right to describe the
- * topic, that is not known. */
+/* For a principal that may not describe OFFSETS_TOPIC. One that has only literal group ACLs cannot
+ * tell. */
+static int reading_probe_coordinators(const struct groups_reading *r, struct client *client,
+				      struct err *err)
+{
+	struct err why = {0};
+
+	if (r->listed.count == 0)
+		return 0;
+
+	int rc = admin_groups_check_coordinators(client, r->listed.items[0].name, &why);
+
+	if (rc == 0 || rc == E_KAFKA)
+		return 0;
+	*err = why;
+	return rc;
+}
+
+/* E_TIMEOUT while a partition of OFFSETS_TOPIC has no leader. */
 static int reading_check_coordinators(struct groups_reading *r, struct client *client,
 				      struct err *err)
 {
@@ -98,6 +115,8 @@ static int reading_check_coordinators(struct groups_reading *r, struct client *c
 
 	if (rc < 0 || m->topics_count == 0)
 		return rc;
+	if (m->topics->error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
+		return reading_probe_coordinators(r, client, err);
 	for (int32_t i = 0; i < m->topics->partitions_count; i++)
 		if (m->topics->partitions[i].leader_id < 0)
 			return err_set(err, E_TIMEOUT,

@@ -33,3 +33,11 @@ scenario()
 @test "groups: a partition without a leader is not waited for" {
 	scenario offline_partition
 }
+
+@test "groups: an offline coordinator is noticed without Describe on __consumer_offsets" {
+	scenario offline_partition_of_a_hidden_topic
+}
+
+@test "groups: thousands of commits and deletions share a round trip" {
+	scenario round_trips_of_many_groups
+}

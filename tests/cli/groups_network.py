@@ -17,7 +17,9 @@ NAMES = [f"g{i}" for i in range(60)]
 GROUPS = " ".join(f"--group {name}" for name in NAMES)
 PARTIAL = 7
 # A frozen broker stays in the metadata.
-CONFIGS = ["broker.session.timeout.ms=600000", "offsets.topic.replication.factor=1"]
+CONFIGS = ["broker.session.timeout.ms=600000", "offsets.topic.replication.factor=1",
+           "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+           "allow.everyone.if.no.acl.found=true"]
 
 
 def objects(done):
@@ -50,6 +52,14 @@ class Groups(unittest.TestCase):
             self.link.reset_round_trips()
             self.run_all([f"groups {command} {GROUPS}"])
             self.assertLess(self.link.round_trips, len(NAMES), command)
+
+    def test_round_trips_of_many_groups(self):
+        groups = " ".join(f"--group many{i}" for i in range(2000))
+        self.link.rtt_ms = 100
+        for command in ("reset --topic t --to-earliest --execute", "delete"):
+            self.link.reset_round_trips()
+            self.run_all([f"groups {command} {groups}"])
+            self.assertLess(self.link.round_trips, 20, command)
 
     def test_distant(self):
         self.link.rtt_ms = 600
@@ -85,6 +95,18 @@ class Groups(unittest.TestCase):
         for command in "reset --topic t:0 --to-latest --execute", "delete":
             done = self.cluster.near(f"groups {command} --all-groups", status=PARTIAL)
             self.assertIn("groups may be missing", done.stderr)
+
+    def test_offline_partition_of_a_hidden_topic(self):
+        reset = "groups reset --all-groups --topic t:0 --to-latest --execute"
+        self.cluster.near("acls add --topic __consumer_offsets --allow-principal User:other "
+                          "--operation read")
+        while "__consumer_offsets" in self.cluster.near("topics --list").stdout:
+            pass
+        self.assertEqual(self.cluster.near(reset).stderr, "")
+        self.cluster.brokers[3].terminate()
+        self.cluster.brokers[3].wait()
+        self.cluster.near("wait --ready")
+        self.assertIn("groups may be missing", self.cluster.near(reset, status=PARTIAL).stderr)
 
 
 if __name__ == "__main__":
