@@ -338,6 +338,25 @@ int task_await_start(struct worker_task *task)
 
 /* ---- Clients --------------------------------------------------------------------------------- */
 
+static int task_check_route(struct worker_task *task, const struct props *props, struct err *err)
+{
+	const struct prop *route;
+	enum trust_exposure exposure = trust_exposure(&task->worker->props, props, &route);
+
+	if (exposure == TRUST_EXPOSES_TOKEN_FILE)
+		return err_set(err, E_INVALID,
+			       "%s would send the worker's token file to another host (to allow "
+			       "that, set " TRUST_ALLOWED_PREFIX "%s in the worker's file)",
+			       route->key, route->key);
+	if (exposure == TRUST_EXPOSES_LOGIN)
+		task_warn(task,
+			  "%s sends the worker's login to another host (set " TRUST_ALLOWED_PREFIX
+			  "%s in the worker's file to confirm it, or "
+			  "connector.client.config.override.policy to forbid it)",
+			  route->key, route->key);
+	return 0;
+}
+
 int task_open_client(struct worker_task *task, enum client_role role, const struct props *props,
 		     bool is_patient, struct client **out, struct err *err)
 {
@@ -345,8 +364,10 @@ int task_open_client(struct worker_task *task, enum client_role role, const stru
 		return err_set(err, E_INTERRUPTED, "the task is stopping");
 
 	bool is_trusted = trust_client(&task->worker->props, props);
-	int rc = worker_client_new(out, role, props, is_trusted, &task->loop, err);
+	int rc = task_check_route(task, props, err);
 
+	if (rc == 0)
+		rc = worker_client_new(out, role, props, is_trusted, &task->loop, err);
 	if (rc < 0)
 		return rc;
 	task->clients = grow_array(task->clients, task->client_count, &task->client_cap,

@@ -3,6 +3,7 @@
 #include "client/config.h"
 
 #include <string.h>
+#include <strings.h>
 
 bool trust_is_allowed(const struct props *worker, const char *key, const char *value)
 {
@@ -61,4 +62,50 @@ bool trust_client(const struct props *worker, const struct props *client)
 		    !trust_is_allowed(worker, p->key, p->value))
 			return false;
 	return true;
+}
+
+/* The setting, if any, by which a connector sends the client to a host of its own choice. */
+static const struct prop *trust_foreign_route(const struct props *worker,
+					      const struct props *client)
+{
+	for (const struct prop *p = client->items; p < client->items + client->count; p++) {
+		int key = client_config_find(p->key);
+		bool is_route = key == CC_BOOTSTRAP_SERVERS || key == CC_BOOTSTRAP_CONTROLLERS ||
+				key == CC_ADDRESS_MAP || key == CC_SOCKS5_PROXY;
+
+		if (is_route && *p->value && !trust_is_own(worker, p->key, p->value) &&
+		    !trust_is_allowed(worker, p->key, p->value))
+			return p;
+	}
+	return NULL;
+}
+
+/* The client's value of the key if it is the worker's, or else NULL. */
+static const char *trust_inherited(const struct props *worker, const struct props *client,
+				   enum client_config_key key)
+{
+	const char *name = client_config_rows[key].name, *value = props_get(client, name);
+
+	return value && trust_is_own(worker, name, value) ? value : NULL;
+}
+
+/* As client_config_set() does, this ignores leading blanks and case. */
+static bool value_starts_with(const char *value, const char *prefix)
+{
+	return value && strncasecmp(value + strspn(value, " \t"), prefix, strlen(prefix)) == 0;
+}
+
+enum trust_exposure trust_exposure(const struct props *worker, const struct props *client,
+				   const struct prop **route)
+{
+	const char *token_url = trust_inherited(worker, client, CC_OAUTH_TOKEN_URL);
+
+	*route = trust_foreign_route(worker, client);
+	if (!*route)
+		return TRUST_EXPOSES_NOTHING;
+	if (value_starts_with(token_url, "file:"))
+		return TRUST_EXPOSES_TOKEN_FILE;
+	if (token_url || trust_inherited(worker, client, CC_SASL_JAAS_CONFIG))
+		return TRUST_EXPOSES_LOGIN;
+	return TRUST_EXPOSES_NOTHING;
 }

@@ -17,4 +17,15 @@ bool trust_is_allowed(const struct props *worker, const char *key, const char *v
  * client settings, or is allowed. */
 bool trust_client(const struct props *worker, const struct props *client);
 
+/* What a client would disclose to a host that a connector has chosen. */
+enum trust_exposure {
+	TRUST_EXPOSES_NOTHING,
+	TRUST_EXPOSES_LOGIN,      /* the worker's password, or a token issued for it */
+	TRUST_EXPOSES_TOKEN_FILE, /* such as a service account's, which is valid beyond Kafka */
+};
+
+/* Unless it returns TRUST_EXPOSES_NOTHING, `*route` is the setting that selects the host. */
+enum trust_exposure trust_exposure(const struct props *worker, const struct props *client,
+				   const struct prop **route);
+
 #endif
