@@ -1,6 +1,7 @@
 /* The console producer's options: rules, reader properties, producer configs. */
 #include "cmd/cli/confluent.h"
 #include "cmd/cli/notice.h"
+#include "cmd/cli/output.h"
 #include "cmd/producer/producer_int.h"
 
 #include "output/print.h"
@@ -235,6 +236,10 @@ static int config_options(const struct run *run, const struct producer_args *arg
 		if (!given)
 			client_config_mark_default(config, options[i].key);
 	}
+	/* Released scripts rely on this meaning, but every other command suggests another. */
+	if (rc == 0 && !run->is_apache && opt_given(run, "timeout"))
+		output_note(run, "--timeout sets linger.ms here; --max-block-ms and "
+				 "delivery.timeout.ms limit the wait for brokers");
 	if (rc == 0 && opt_given(run, "max-partition-memory-bytes"))
 		rc = config_number(config, CC_BATCH_SIZE, args->max_partition_memory_bytes, err);
 	if (rc == 0 &&

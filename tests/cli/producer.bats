@@ -242,6 +242,16 @@ keyed()
 	err_has "Please provide valid host:port like host1:9091,host2:9092"
 }
 
+@test "producer: under its own name, explains that --timeout is the linger time" {
+	improvement
+	run --separate-stderr "$KAVKA_BIN" producer "$T" -b "$BROKER" --timeout 5s <<<x
+	expect 0
+	err_has "--timeout sets linger.ms"
+	run --separate-stderr kafka-console-producer --bootstrap-server "$BROKER" --topic "$T" \
+		--timeout 5 <<<x
+	[[ $stderr != *linger* ]]
+}
+
 @test "producer: SIGTERM ends it, exit 143; what it read was sent" {
 	mkfifo input
 	kafka-console-producer --bootstrap-server "$BROKER" --topic "$T" --timeout 100 <input 3>&- &
