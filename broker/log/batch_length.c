@@ -18,7 +18,7 @@ static bool length_is_usual(const struct log *log, size_t size_bytes)
 		size_bytes <= budget_size() / USUAL_BUDGET_FRACTION);
 }
 
-static int batch_verify(struct log_pool *pool, struct file_range range, struct file_range *uncached)
+static int batch_verify(struct log *log, struct file_range range, struct file_range *uncached)
 {
 	uint8_t piece[PIECE_BYTES];
 	struct batch b = {0};
@@ -26,8 +26,8 @@ static int batch_verify(struct log_pool *pool, struct file_range range, struct f
 
 	for (size_t done = 0; done < range.len; done += sizeof(piece)) {
 		size_t len = MIN(range.len - done, sizeof(piece));
-		ssize_t n = pool_read(pool, range.file, piece, len, range.pos + (int64_t)done,
-				      uncached);
+		ssize_t n =
+			log_pread(log, range.file, piece, len, range.pos + (int64_t)done, uncached);
 
 		if (n == E_UNCACHED)
 			uncached->len = range.len - done;
@@ -42,5 +42,5 @@ static int batch_verify(struct log_pool *pool, struct file_range range, struct f
 
 int batch_length_check(struct log *log, struct file_range batch, struct file_range *uncached)
 {
-	return length_is_usual(log, batch.len) ? 0 : batch_verify(log->pool, batch, uncached);
+	return length_is_usual(log, batch.len) ? 0 : batch_verify(log, batch, uncached);
 }

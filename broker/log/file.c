@@ -186,6 +186,25 @@ ssize_t pool_read(struct log_pool *pool, struct file_ref *file, void *data, size
 	return n;
 }
 
+ssize_t log_pread(struct log *log, struct file_ref *file, void *data, size_t len, int64_t pos,
+		  struct file_range *uncached)
+{
+	ssize_t n = pool_read(log->pool, file, data, len, pos, uncached);
+	size_t done = 0;
+
+	if (n != -EIO || log->options)
+		return n;
+	do {
+		int64_t at = pos + (int64_t)done;
+
+		n = env_read(log_env(log), file->fd, (uint8_t *)data + done,
+			     MIN(len - done, (size_t)(LOG_BLOCK_BYTES - at % LOG_BLOCK_BYTES)), at);
+		done += (size_t)MAX(n, 0);
+	} while (n > 0 && done < len);
+	log->has_read_error |= n == -EIO;
+	return n < 0 && n != -EIO ? n : (ssize_t)done;
+}
+
 /* `file` is open: it is the one used last. */
 static void file_used(struct log_pool *pool, struct log_file *file)
 {

@@ -22,7 +22,7 @@ static int read_batch(struct segment *s, int64_t pos, size_t size_bytes, struct 
 	if (rc < 0)
 		return rc;
 	bytes = pool_scratch(pool, size_bytes);
-	n = pool_read(pool, s->file.ref, bytes, size_bytes, pos, uncached);
+	n = log_pread(s->log, s->file.ref, bytes, size_bytes, pos, uncached);
 	if (n < 0)
 		return (int)n;
 	if ((size_t)n < size_bytes || batch_parse_any(out, bytes, size_bytes) < 0)

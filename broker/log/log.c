@@ -61,6 +61,17 @@ int log_fsync(struct env *env, int fd)
 	return log_is_shortage(rc) ? -EIO : rc;
 }
 
+static bool log_parent_is_intact(const struct log *log)
+{
+	struct env *env = log_env(log);
+	char *path = xasprintf("%.*smeta.properties", (int)(log->name - log->path), log->path);
+	struct env_stat st;
+	int rc = env->ops->stat(env, path, &st);
+
+	free(path);
+	return rc == 0;
+}
+
 int log_fail(struct log *log, int rc, struct err *err, const char *fmt, ...)
 {
 	char what[256];
@@ -75,6 +86,11 @@ int log_fail(struct log *log, int rc, struct err *err, const char *fmt, ...)
 	err_sys(&mine, rc, "%s: %s", log->path, what);
 	if (!log->is_open)
 		return err_set(err, rc, "%s", mine.text);
+	/* The disk is fine if only this log has lost files. Opening it again finds out which. */
+	if (rc == -ENOENT && log_parent_is_intact(log)) {
+		log_keep_removed_segments(log);
+		rc = E_NOT_FOUND;
+	}
 	if (!log->is_offline || (log_dir_is_failure(rc) && !log->has_disk_failed)) {
 		log->is_offline = true;
 		log->has_disk_failed = log_dir_is_failure(rc);
@@ -561,7 +577,7 @@ int log_open(struct log **out, struct log_pool *pool, const char *path,
 		rc = create_first(log, MAX(options->log_start_offset, (int64_t)0), err);
 	if (rc == 0)
 		rc = refuse_remote(log, err);
-	if (rc == 0 && options->is_replicated)
+	if (rc == 0)
 		rc = log_find_lost_segments(log, err);
 	if (rc == 0)
 		rc = open_offsets(log, recover_from, err);

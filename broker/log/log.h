@@ -145,8 +145,7 @@ struct log_options {
 	 * made, and E_INVALID as well. */
 	bool is_new;
 	bool is_tiered;			/* remote.storage.enable */
-	/* Other replicas may have what this one has lost: missing and emptied segments count as
-	 * damage. */
+	/* Other replicas may have what this one has lost: missing segments count as damage. */
 	bool is_replicated;
 	bool is_incomplete;		/* log_set_incomplete() before any other file is written */
 	/* The owner flushes after each roll: recovery takes the closed segments for flushed. */

@@ -13,6 +13,8 @@
 #define LOG_SCAN_BYTES (256 * 1024)
 /* One read of a walk over batch headers behind an index entry: two index intervals. */
 #define LOG_HEADERS_BYTES 8192
+/* The unit in which a file becomes unreadable. */
+#define LOG_BLOCK_BYTES 4096
 
 /* ---- Files (file.c) -------------------------------------------------------------------------- */
 
@@ -63,6 +65,13 @@ void log_take_config(struct log *log, const struct log_config *config);
 struct file_ref *pool_file_new(struct env *env, int fd);
 /* env_read. `uncached`, here and in all functions below that have it: as said in log.h. */
 MUST_USE ssize_t pool_read(struct log_pool *pool, struct file_ref *file, void *data, size_t len,
+			   int64_t pos, struct file_range *uncached);
+
+/* pool_read() of a .log file. Except in log_open(), a read ends before an unreadable block as it
+ * does at the end of a file, so that this counts as damage rather than as a failed disk. A disk
+ * that has failed also refuses the write that records the damage. Recovery still gets the error:
+ * it would truncate the log there. */
+MUST_USE ssize_t log_pread(struct log *log, struct file_ref *file, void *data, size_t len,
 			   int64_t pos, struct file_range *uncached);
 
 /* ---- Indexes (index.c) ----------------------------------------------------------------------- */
@@ -405,6 +414,7 @@ struct log {
 	void *ctx;
 	bool is_open, is_offline, is_closed;
 	bool has_disk_failed;		/* that is why it is offline */
+	bool has_read_error;		/* log_pread() has met an unreadable block */
 	bool is_incomplete;		/* LOG_INCOMPLETE_FILE exists */
 	bool has_new_files;		/* the directory wants an fsync */
 	bool is_new_name;		/* and so does the one above it */
@@ -499,6 +509,9 @@ MUST_USE int log_doom_file(struct log *log, const char *path);
 #define LOG_INCOMPLETE_FILE "incomplete.deleted"
 /* Before recovery: notes emptied segments as damaged, and creates placeholders for missing ones. */
 MUST_USE int log_find_lost_segments(struct log *log, struct err *err);
+/* Before a log that has lost files is opened again: creates an empty, damaged file for each closed
+ * segment whose .log is gone. In a compacted log nothing else would show the loss. Best effort. */
+void log_keep_removed_segments(struct log *log);
 /* An empty, damaged segment before an existing one, for offsets whose files are missing. Reads skip
  * it, as only the other replicas can tell whether there should be records. */
 MUST_USE int log_placeholder_create(struct log *log, int64_t base_offset);

@@ -55,6 +55,29 @@ int log_store_damage(struct log *log, struct err *err)
 	return rc < 0 ? log_error(log, rc, err, "recording damage") : 0;
 }
 
+void log_keep_removed_segments(struct log *log)
+{
+	struct env *env = log_env(log);
+
+	for (size_t i = 0; i + 1 < log->segment_count; i++) {
+		struct segment *s = log->segments[i];
+		char path[LOG_PATH_MAX];
+		struct env_stat st;
+		int fd;
+
+		segment_path(s, SEGMENT_LOG, path);
+		if (s->size_bytes == 0 || env->ops->stat(env, path, &st) != -ENOENT)
+			continue;
+		segment_note_damage(s, 0);
+		s->has_damage_file = false; /* it may be gone too */
+		if (segment_store_damage(s) < 0)
+			continue;
+		fd = env->ops->open(env, path, ENV_WRITE | ENV_CREATE);
+		if (fd >= 0)
+			env->ops->close(env, fd);
+	}
+}
+
 int64_t log_missing_end_offset(const struct log *log, int64_t offset, int64_t last_offset)
 {
 	for (size_t i = (size_t)log_segment_index(log, offset);
@@ -162,6 +185,10 @@ static int check_segment_end(struct segment *s, int64_t end_offset)
 	    (log->config->cleanup_compact || s->base_offset < log->options->cleaner_offset))
 		return 0;
 	rc = segment_find(s, end_offset - 1, &pos, &b, NULL);
+	if (rc == -EIO) { /* a bad sector must not keep the broker from starting */
+		segment_note_damage(s, 0);
+		return 0;
+	}
 	if (rc != 0 && rc != E_CORRUPT)
 		return MIN(rc, 0);
 	if (rc == 0 && !s->precedes_orphan && segment_was_compacted(s, end_offset))
@@ -185,13 +212,13 @@ static int check_closed_segment(struct log *log, size_t index)
 		return 0;
 	if (s->size_bytes == 0)
 		return check_empty_segment(s, end_offset);
-	return check_segment_end(s, end_offset);
+	return log->options->is_replicated ? check_segment_end(s, end_offset) : 0;
 }
 
 int log_find_lost_segments(struct log *log, struct err *err)
 {
 	bool has_orphans = false;
-	int rc = restore_start(log);
+	int rc = log->options->is_replicated ? restore_start(log) : 0;
 
 	for (size_t i = 0; rc == 0 && i + 1 < log->segment_count; i++) {
 		has_orphans |= log->segments[i]->precedes_orphan;

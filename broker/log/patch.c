@@ -654,7 +654,7 @@ static int patch_survey(struct patch *patch)
 
 	if (s->size_bytes == 0) {
 		patch_set_holes(patch, &(struct damage){0, 0, s->base_offset, v->end_offset}, 1);
-	} else if (s->is_surveyed) {
+	} else if (s->is_surveyed && !patch->log->has_read_error) { /* which may be transient */
 		patch_set_holes(patch, s->damages, s->damage_count);
 	} else if (v->pos < s->size_bytes) {
 		if (patch_can_read(patch, v->pos))

@@ -207,7 +207,7 @@ static int read_range(struct log *log, struct file_range *range, bool verify_crc
 	if (!log->is_offline && range->file == log_active(log)->file.ref)
 		len = MIN(len, (size_t)(log_active(log)->size_bytes - range->pos));
 	buf = copy_new(len);
-	n = pool_read(log->pool, range->file, buf->data, len, range->pos, uncached);
+	n = log_pread(log, range->file, buf->data, len, range->pos, uncached);
 	if (n >= 0) {
 		*out = slice_of(buf, 0, MIN((size_t)n, range->len));
 		range->len = note_next(log, range, out, (size_t)n, verify_crc);

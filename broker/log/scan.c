@@ -25,7 +25,8 @@ void batch_scan_end(struct batch_scan *scan)
 
 int batch_scan_next(struct batch_scan *scan, struct batch *out)
 {
-	struct log_pool *pool = scan->segment->log->pool;
+	struct log *log = scan->segment->log;
+	struct log_pool *pool = log->pool;
 	size_t need = BATCH_PREFIX_BYTES;
 
 	if (scan->pos == scan->end_pos)
@@ -47,19 +48,17 @@ int batch_scan_next(struct batch_scan *scan, struct batch *out)
 			need = out->size_bytes;
 		if ((int64_t)need > scan->end_pos - scan->pos)
 			return E_SHORT;
-		rc = batch_length_check(scan->segment->log,
-					(struct file_range){scan->file, scan->pos, need}, NULL);
+		rc = batch_length_check(log, (struct file_range){scan->file, scan->pos, need},
+					NULL);
 		if (rc < 0)
 			return rc;
 		want = (size_t)MIN((int64_t)MAX(need, (size_t)LOG_SCAN_BYTES),
 				   scan->end_pos - scan->pos);
 		scan->window_pos = -1;
 		scan->window_len = 0;
-		n = pool_read(pool, scan->file, pool_scratch(pool, want), want, scan->pos, NULL);
+		n = log_pread(log, scan->file, pool_scratch(pool, want), want, scan->pos, NULL);
 		if (n < 0)
 			return (int)n;
-		if ((size_t)n < want)
-			scan->end_pos = scan->pos + n;
 		scan->window_pos = scan->pos;
 		scan->window_len = (size_t)n;
 		if ((size_t)n < need)
@@ -84,12 +83,21 @@ static int scan_try_at(struct batch_scan *scan, int64_t pos, int64_t offset, int
 	       batch_next_offset(&b) <= end_offset && batch_any_crc_ok(&b);
 }
 
+/* Where the search for a header resumes after a read of `len` bytes at `pos`. */
+static int64_t scan_search_next(int64_t pos, ssize_t len)
+{
+	if (len >= BATCH_HEADER_BYTES)
+		return pos + len - BATCH_HEADER_BYTES + 1;
+	/* The block at which the read ended is unreadable or gone. */
+	return ((pos + len) / LOG_BLOCK_BYTES + 1) * LOG_BLOCK_BYTES;
+}
+
 int batch_scan_skip_damage(struct batch_scan *scan, int64_t pos, int64_t offset, int64_t end_offset,
 			   int64_t *base_offset)
 {
-	struct log_pool *pool = scan->segment->log->pool;
+	struct log *log = scan->segment->log;
 	uint8_t window[LOG_HEADERS_BYTES];
-	ssize_t n = pool_read(pool, scan->file, window, BATCH_HEADER_BYTES, pos, NULL);
+	ssize_t n = log_pread(log, scan->file, window, BATCH_HEADER_BYTES, pos, NULL);
 	struct batch b;
 	int rc = (int)MIN(n, 0);
 
@@ -97,9 +105,9 @@ int batch_scan_skip_damage(struct batch_scan *scan, int64_t pos, int64_t offset,
 	if (rc == 0 && batch_parse_header_any(&b, window, (size_t)n) == 0)
 		rc = scan_try_at(scan, pos + (int64_t)b.size_bytes, offset, end_offset,
 				 base_offset);
-	for (pos++; rc == 0; pos += n - BATCH_HEADER_BYTES + 1) {
-		n = pool_read(pool, scan->file, window, sizeof(window), pos, NULL);
-		if (n < BATCH_HEADER_BYTES) {
+	for (pos++; rc == 0; pos = scan_search_next(pos, n)) {
+		n = log_pread(log, scan->file, window, sizeof(window), pos, NULL);
+		if (n < 0 || pos + BATCH_HEADER_BYTES > scan->end_pos) {
 			scan->pos = scan->end_pos;
 			return (int)MIN(n, 0);
 		}

@@ -106,7 +106,7 @@ static int header_walk_fill(struct header_walk *w)
 		return fd;
 	w->serial = 0;
 	pool->headers_serial++;
-	n = pool_read(pool, s->file.ref, pool->headers, want, w->pos, w->uncached);
+	n = log_pread(s->log, s->file.ref, pool->headers, want, w->pos, w->uncached);
 	if (n < 0)
 		return (int)n;
 	w->window_pos = w->pos;

@@ -15,6 +15,7 @@ struct file_ref *file_ref_new(int fd)
 	struct file_ref *f = xmalloc(sizeof(*f));
 
 	atomic_init(&f->ref_count, 1);
+	atomic_init(&f->has_read_error, 0);
 	f->fd = fd;
 	f->release = file_release;
 	return f;

@@ -10,6 +10,7 @@
 
 struct file_ref {
 	atomic_uint ref_count;	/* any thread, atomic */
+	atomic_bool has_read_error;	/* any thread: a range of it could not be sent */
 	int fd;			/* fixed after file_ref_new; a handle of the env that opened it */
 	void (*release)(struct file_ref *f);	/* closes fd and frees f; any thread */
 };

@@ -117,6 +117,8 @@ static ssize_t out_plain(struct conn_impl *ci)
 	pos = p->range.pos + (off_t)f->piece_pos;
 	n = sendfile(ci->fd, p->range.file->fd, &pos,
 		     MIN(p->range.len - f->piece_pos, (size_t)CONN_TURN_BYTES));
+	if (n == 0 || (n < 0 && errno == EIO))
+		atomic_store(&p->range.file->has_read_error, true);
 	if (n == 0)
 		return E_SHORT;		/* the file is shorter than what was promised */
 	return n < 0 ? -errno : n;
@@ -142,6 +144,8 @@ static ssize_t out_record(struct conn_impl *ci, uint8_t *record)
 					  p->range.pos + (off_t)pos);
 			else if (part > 0)
 				memcpy(record + len, p->bytes.data + pos, part);
+			if (n <= 0 && part > 0)
+				atomic_store(&p->range.file->has_read_error, true);
 			if (n < 0)
 				return -errno;
 			if (n == 0 && part > 0)

@@ -32,12 +32,9 @@ static int64_t follower_fetch(struct node *n, int64_t offset)
 	return result;
 }
 
-static void test_records_for_a_stuck_follower_are_verified(void **state)
+static struct partition *with_two_batches(struct node *n)
 {
-	struct node *n = *state;
 	struct partition *p;
-	int64_t size_bytes;
-	int fd;
 
 	world_topic(&n->world, "shared", SHARED);
 	world_partition(&n->world, SHARED, 0, 1, 2);
@@ -51,8 +48,21 @@ static void test_records_for_a_stuck_follower_are_verified(void **state)
 		partition_append(p, batch, APPEND_CLIENT, 1, &n->world.arena, &result);
 		slice_unref(&batch);
 	}
-	size_bytes = log_size_bytes(p->log);
-	fd = open(arena_printf(&n->world.arena, "%s/%020d.log", log_path(p->log), 0), O_WRONLY);
+	return p;
+}
+
+static const char *segment_path_of(struct node *n, const struct partition *p)
+{
+	return arena_printf(&n->world.arena, "%s/%020d.log", log_path(p->log), 0);
+}
+
+static void test_records_for_a_stuck_follower_are_verified(void **state)
+{
+	struct node *n = *state;
+	struct partition *p = with_two_batches(n);
+	int64_t size_bytes = log_size_bytes(p->log);
+	int fd = open(segment_path_of(n, p), O_WRONLY);
+
 	assert_int_equal(pwrite(fd, "x", 1, size_bytes - 10), 1);
 	close(fd);
 
@@ -65,10 +75,28 @@ static void test_records_for_a_stuck_follower_are_verified(void **state)
 	assert_int_equal(log_damaged_offset(p->log), 0);
 }
 
+/* Or else every fetch would end with a closed connection. */
+static void test_a_file_that_could_not_be_sent_is_verified(void **state)
+{
+	struct node *n = *state;
+	struct partition *p = with_two_batches(n);
+	struct log_read_result read;
+
+	assert_int_equal(log_read(p->log, 1, 1, true, 2, NULL, &read, NULL), 0);
+	assert_int_equal(truncate(segment_path_of(n, p), log_size_bytes(p->log) - 10), 0);
+	atomic_store(&read.records.file->has_read_error, true);
+	file_unref(read.records.file);
+
+	assert_int_equal(follower_fetch(n, 1), -KERR_CORRUPT_MESSAGE);
+	assert_int_equal(log_damaged_offset(p->log), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test_setup_teardown(test_records_for_a_stuck_follower_are_verified,
+						setup, teardown),
+		cmocka_unit_test_setup_teardown(test_a_file_that_could_not_be_sent_is_verified,
 						setup, teardown),
 	};
 

@@ -14,6 +14,7 @@
 
 #include <fcntl.h>
 #include <glob.h>
+#include <sys/stat.h>
 
 #define NODE_COUNT 3
 #define PRODUCER_ID 7
@@ -23,6 +24,7 @@
 static struct world nodes[NODE_COUNT];
 static struct world *const self = nodes;
 static struct shard shard;
+static ino_t bad_inode; /* of the file that has an unreadable block */
 
 /* ---- The network ----------------------------------------------------------------------------- */
 
@@ -47,9 +49,11 @@ void channel_free(struct channel *c)
 
 void channel_send(struct channel *c, struct channel_request *rq)
 {
+	rq->channel = c;
+	if (((const struct fetch_request *)rq->body)->replica_id != REPLICA_DEBUG)
+		return; /* a follower's fetch stays unanswered */
 	assert_null(pending);
 	pending = rq;
-	rq->channel = c;
 	requested = *((const struct fetch_request *)rq->body)->topics->partitions;
 	request_count++;
 }
@@ -57,7 +61,8 @@ void channel_send(struct channel *c, struct channel_request *rq)
 void channel_cancel(struct channel_request *rq)
 {
 	rq->channel = NULL;
-	pending = NULL;
+	if (rq == pending)
+		pending = NULL;
 }
 
 static struct fetch_response_partition_data fetch(struct world *w, int64_t offset, size_t bytes_max)
@@ -146,6 +151,7 @@ static int setup(void **state UNUSED)
 	timers_init(&shard.timers, now_ms, NULL);
 	request_count = 0;
 	peers_report_extent = true;
+	bad_inode = 0;
 	for (struct world *w = nodes; w < nodes + NODE_COUNT; w++) {
 		world_init(w, 1, NULL, 0);
 		controlled_topic(w, NODE_COUNT);
@@ -630,6 +636,92 @@ static void test_truncation_at_each_step(void **state)
 	}
 }
 
+enum { BAD_POS = 8192, BAD_END_POS = 12288, LONG_COUNT = 300 };
+
+static ssize_t bad_block_pread(struct env *env, int fd, void *data, size_t len, int64_t pos)
+{
+	struct stat st;
+
+	assert_int_equal(fstat(fd, &st), 0);
+	if (st.st_ino == bad_inode && pos < BAD_END_POS && pos + (int64_t)len > BAD_POS)
+		return -EIO;
+	return env_posix_ops.pread(env, fd, data, len, pos);
+}
+
+/* Returns what read_log() gives while the log is intact. */
+static const char *start_with_bad_block(void)
+{
+	static char layout[LONG_COUNT + 3];
+	struct stat st;
+
+	memset(layout, 'r', LONG_COUNT);
+	snprintf(layout + LONG_COUNT, 3, "|r");
+	write_logs(layout);
+	assert_int_equal(stat(path_of(self, 0, ".log"), &st), 0);
+	bad_inode = st.st_ino;
+	world_ops.pread = bad_block_pread;
+	start_all();
+	assert_int_equal(fetch(self, 0, 1 << 20).records.len, BAD_POS);
+	assert_int_equal(fetch(self, BAD_POS / BATCH_BYTES, 1).error_code, KERR_CORRUPT_MESSAGE);
+	snprintf(layout + LONG_COUNT, 3, "r");
+	return layout;
+}
+
+static void test_an_unreadable_block_is_repaired(void **state UNUSED)
+{
+	const char *intact = start_with_bad_block();
+
+	replica_set_tick(self->set);
+	restart(true);
+	assert_false(attempt().is_damaged);
+	assert_int_equal(self->dir_failed_count, 0);
+	assert_string_equal(read_log(), intact);
+}
+
+static void test_a_block_that_is_readable_again_is_not_lost(void **state UNUSED)
+{
+	const char *intact = start_with_bad_block();
+
+	for (int i = 1; i < NODE_COUNT; i++)
+		assert_int_equal(truncate(path_of(&nodes[i], 0, ".log"), BAD_POS), 0);
+	assert_int_equal(attempt().lost->offset, BAD_POS / BATCH_BYTES);
+	bad_inode = 0;
+	expect_repair(intact);
+}
+
+/* The log is compacted, so the next start could not tell that the segment is missing. */
+static void test_a_segment_that_is_removed_while_the_broker_runs(void **state UNUSED)
+{
+	write_logs("r|rr|r");
+	world_topic_config(self, "t", "cleanup.policy", "compact");
+	start_all();
+	remove_files(self, 1, ".*");
+	assert_int_equal(fetch(self, 1, 1).error_code, KERR_KAFKA_STORAGE_ERROR);
+	pass_seconds(self, 2);
+	assert_int_equal(self->dir_failed_count, 0);
+	expect_repair("rrrr");
+}
+
+static void test_an_emptied_segment_of_the_only_replica_is_lost(void **state UNUSED)
+{
+	int32_t id = WORLD_NODE;
+	struct partition_change_record r;
+
+	write_logs("r|rr|r");
+	WIRE_INIT(partition_change_record, &r);
+	r.topic_id = TOPIC_ID;
+	r.replicas = r.isr = &id;
+	r.directories = &DIRECTORY_UNASSIGNED;
+	r.replicas_count = r.isr_count = r.directories_count = 1;
+	r.partition_id = 0;
+	world_replay(self, PARTITION_CHANGE_RECORD, &r);
+	assert_int_equal(truncate(path_of(self, 1, ".log"), 0), 0);
+	world_start(self);
+	assert_string_equal(read_log(), "r!!r");
+	assert_true(repair_skip(replica(self), expect_loss(1, 3)));
+	expect_repair("r--r");
+}
+
 static int changes_left;
 
 static int failing_rename(struct env *env, const char *from, const char *to)
@@ -702,6 +794,10 @@ int main(void)
 		TEST(test_a_tombstone_that_the_peers_expired_blocks_the_repair),
 		TEST(test_a_tombstone_that_we_have_applied_is_not_needed),
 		TEST(test_a_peers_skipped_offsets_are_not_taken_for_compaction),
+		TEST(test_an_unreadable_block_is_repaired),
+		TEST(test_a_block_that_is_readable_again_is_not_lost),
+		TEST(test_a_segment_that_is_removed_while_the_broker_runs),
+		TEST(test_an_emptied_segment_of_the_only_replica_is_lost),
 		TEST(test_truncation_at_each_step),
 		TEST(test_a_crash_at_each_change_to_the_disk),
 	};
