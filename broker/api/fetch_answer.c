@@ -160,10 +160,13 @@ static void fill_partition(struct fetch *f, const struct fetch_read *read,
 	out->records = (struct slice){.data = (const uint8_t *)"", .len = 0};
 	out->high_watermark = -1;
 	fill_aborted_transactions(f, result, out);
-	/* Where the unreadable offsets end: see replica/repair.h. */
-	if (f->replica_id == REPLICA_DEBUG &&
-	    (result->error == KERR_CORRUPT_MESSAGE || result->error == KERR_OFFSET_NOT_AVAILABLE))
-		out->log_start_offset = result->log_start_offset;
+	/* What a repair needs to know: see replica/repair.h. */
+	if (result->error == KERR_CORRUPT_MESSAGE || result->error == KERR_OFFSET_NOT_AVAILABLE) {
+		if (f->replica_id == REPLICA_DEBUG)
+			out->log_start_offset = result->log_start_offset;
+		else if (f->replica_id >= 0)
+			out->high_watermark = result->high_watermark;
+	}
 	if (result->error != KERR_NONE) {
 		if (version < 16 || read->leader.epoch < 0)
 			return;

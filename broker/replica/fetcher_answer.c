@@ -200,6 +200,12 @@ static void follow_answered(struct partition *p, const struct fetch_response_par
 			 p->index, p->leader_id, p->leader_epoch);
 		p->follow->state = FOLLOW_FAILED;
 		return;
+	case KERR_CORRUPT_MESSAGE:
+	case KERR_OFFSET_NOT_AVAILABLE: /* the leader's repair can read only what is committed */
+		if (in->high_watermark > log_high_watermark(p->log) &&
+		    log_set_high_watermark(p->log, in->high_watermark))
+			partition_wake(p);
+		break;
 	default: break;
 	}
 	follow_retry(p, kafka_error_name(in->error_code));

@@ -42,6 +42,7 @@ struct round {
 	bool is_gap_trusted;       /* a healthy replica has one */
 	bool has_unknown_extent;   /* a peer lacks `offset`, and perhaps any number after it */
 	int32_t awaited_id;        /* a peer that may have the offset; -1: none */
+	bool is_probing;           /* the peer is asked for the next offset: see peer_lacks() */
 };
 
 /* The search for the first offset of the hole that any peer has. */
@@ -82,6 +83,7 @@ static void attempt_start(struct partition *p);
 static void attempt_free(struct repair_attempt *a);
 static void attempt_schedule(struct repair_attempt *a, int rc, const struct err *err);
 static void round_continue(struct repair_attempt *a);
+static void round_fetch(struct repair_attempt *a, struct peer *peer);
 
 static void range_list_add(struct range_list *list, struct offset_range range)
 {
@@ -314,19 +316,28 @@ static void peer_connect(const struct partition *p, struct peer *peer)
 	});
 }
 
-/* Whether a response without usable records shows that the peer does not have the offset. It may be
- * withholding records that it does not know to be committed. */
-static bool peer_lacks(const struct partition *p, const struct peer *peer, int64_t offset,
+/* Whether a response without usable records shows that the peer does not have the offset.
+ *
+ * An empty response comes from a peer whose log ends there, but also from one that is withholding
+ * records that it does not know to be committed, as after a restart. Only for the former is the
+ * next offset out of range. Records that were never committed are not waited for. */
+static bool peer_lacks(const struct repair_attempt *a, const struct peer *peer,
 		       const struct fetch_response_partition_data *in)
 {
+	const struct partition *p = a->partition;
+	int64_t offset = a->round.offset;
+
+	if (in->error_code == KERR_OFFSET_OUT_OF_RANGE)
+		return true;
+	if (a->round.is_probing)
+		return false;
 	if (in->error_code != KERR_NONE)
 		return in->error_code == KERR_CORRUPT_MESSAGE ||
-		       in->error_code == KERR_OFFSET_NOT_AVAILABLE ||
-		       in->error_code == KERR_OFFSET_OUT_OF_RANGE;
+		       in->error_code == KERR_OFFSET_NOT_AVAILABLE;
 	if (in->records.len > 0)
 		return true;
-	return offset >= in->high_watermark && p->leader_id != NO_LEADER &&
-	       !isr_is_member(&p->isr, peer->id);
+	return offset >= MAX(in->high_watermark, log_high_watermark(p->log)) &&
+	       p->leader_id != NO_LEADER && !isr_is_member(&p->isr, peer->id);
 }
 
 static void round_take(struct repair_attempt *a, struct peer *peer,
@@ -337,7 +348,7 @@ static void round_take(struct repair_attempt *a, struct peer *peer,
 	struct err err = {0};
 	int64_t offset = -1;
 
-	if (in->error_code == KERR_NONE && in->records.len > 0)
+	if (in->error_code == KERR_NONE && in->records.len > 0 && !round->is_probing)
 		offset = patch_source_offset(a->patch, in->records);
 	if (offset >= 0 && offset <= round->offset) {
 		attempt_schedule(a, search_hit(a, offset, in, &err), &err);
@@ -349,15 +360,18 @@ static void round_take(struct repair_attempt *a, struct peer *peer,
 		round->is_gap_trusted |= !replica_has_withdrawn(
 			image_partition(image_topic_by_id(p->set->image, p->topic_id), p->index),
 			peer->id);
-	} else if (!peer_lacks(p, peer, round->offset, in)) {
+	} else if (peer_lacks(a, peer, in)) {
+		round->has_unknown_extent |= in->log_start_offset <= round->offset;
+		round->absent_end_offset =
+			MIN(round->absent_end_offset, MAX(in->log_start_offset, round->offset + 1));
+	} else if (in->error_code == KERR_NONE && !round->is_probing) {
+		round->is_probing = true;
+		round_fetch(a, peer);
+		return;
+	} else {
 		if (in->error_code != KERR_NONE)
 			peer_fail(p, peer, kafka_error_name(in->error_code));
 		round->awaited_id = peer->id;
-	} else if (in->log_start_offset > round->offset) {
-		round->absent_end_offset = MIN(round->absent_end_offset, in->log_start_offset);
-	} else {
-		round->absent_end_offset = round->offset + 1;
-		round->has_unknown_extent = true;
 	}
 	round->peer_index++;
 	round_continue(a);
@@ -407,7 +421,7 @@ static void round_fetch(struct repair_attempt *a, struct peer *peer)
 	attempt_reserve(a);
 	WIRE_INIT(fetch_request_partition, &partition);
 	partition.partition = p->index;
-	partition.fetch_offset = a->round.offset;
+	partition.fetch_offset = a->round.offset + a->round.is_probing;
 	/* While searching, the first batch is enough; it is always returned whole. */
 	partition.partition_max_bytes =
 		a->round.offset == patch_hole(a->patch).offset ? (int32_t)a->reserved_bytes : 1;
@@ -436,6 +450,7 @@ static void round_continue(struct repair_attempt *a)
 {
 	struct err err = {0};
 
+	a->round.is_probing = false;
 	for (; a->round.peer_index < a->peer_count; a->round.peer_index++) {
 		struct peer *peer = &a->peers[a->round.peer_index];
 

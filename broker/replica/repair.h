@@ -12,7 +12,8 @@
  *
  * A replica responds with CORRUPT_MESSAGE at its own damage, and with OFFSET_NOT_AVAILABLE at a
  * missing segment. If it knows where those offsets end, it sends that as the log start offset,
- * which is otherwise -1 with an error.
+ * which is otherwise -1 with an error. To a follower it sends its high watermark with these errors,
+ * so that the follower can serve all that it has.
  *
  * Shard: the partition's. A shard repairs one partition at a time. */
 #ifndef KAVKA_BROKER_REPLICA_REPAIR_H

@@ -393,6 +393,21 @@ static void test_damaged_records_come_again(void **state)
 	assert_int_equal(partition_log_end_offset(p), 5);
 }
 
+/* The leader's repair may need our records. */
+static void test_the_high_watermark_comes_with_the_leaders_damage(void **state)
+{
+	struct partition *p = orders(*state, 1);
+	struct channel *c = channel_to(LEADER_2);
+	struct reply r;
+
+	reply_records(c, batch_at(0, 0, 5), 0);
+	r = reply_new(7);
+	r.partition->error_code = KERR_CORRUPT_MESSAGE;
+	r.partition->high_watermark = 9;
+	reply_send(&r, c);
+	assert_int_equal(partition_high_watermark(p), 5);
+}
+
 static void test_a_lasting_error_is_logged(void **state)
 {
 	struct world *w = *state;
@@ -1096,6 +1111,7 @@ int main(void)
 		T(test_waits_for_metadata_of_newer_records),
 		T(test_an_answer_to_another_question),
 		T(test_damaged_records_come_again),
+		T(test_the_high_watermark_comes_with_the_leaders_damage),
 		T(test_a_lasting_error_is_logged),
 		T(test_a_future_log_keeps_no_diverged_records),
 		T(test_a_future_log_is_truncated_with_the_log),

@@ -383,6 +383,29 @@ static void test_an_unregistered_broker_is_not_awaited(void **state UNUSED)
 	expect_loss(1, 2);
 }
 
+/* It has restarted, and has not heard from the leader yet. */
+static void test_a_peer_with_a_stale_high_watermark_is_awaited(void **state UNUSED)
+{
+	int32_t id = WORLD_NODE;
+	struct partition_change_record r;
+
+	write_log(self, "r|rr|r");
+	write_log(&nodes[1], "r");
+	write_log(&nodes[2], "r|rr|r");
+	WIRE_INIT(partition_change_record, &r);
+	r.topic_id = TOPIC_ID;
+	r.partition_id = 0;
+	r.isr = &id;
+	r.isr_count = 1;
+	world_replay(self, PARTITION_CHANGE_RECORD, &r);
+	remove_files(self, 1, ".*");
+	start_all();
+	log_set_high_watermark(replica(&nodes[2])->log, 1);
+	assert_int_equal(attempt().awaited_id, 3);
+	log_set_high_watermark(replica(&nodes[2])->log, 4);
+	expect_repair("rrrr");
+}
+
 static void test_a_diverged_replica_is_no_source(void **state UNUSED)
 {
 	write_log(self, "rrr|r");
@@ -777,6 +800,7 @@ int main(void)
 		TEST(test_any_flipped_byte_is_repaired),
 		TEST(test_nothing_is_lost_while_a_replica_is_down),
 		TEST(test_an_unregistered_broker_is_not_awaited),
+		TEST(test_a_peer_with_a_stale_high_watermark_is_awaited),
 		TEST(test_a_diverged_replica_is_no_source),
 		TEST(test_lost_offsets_are_skipped_only_on_request),
 		TEST(test_the_end_of_a_long_loss_is_found),
