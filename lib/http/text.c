@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #define URI_UNRESERVED "-._~"
 
@@ -74,4 +75,24 @@ void http_form_add(struct text_list *form, const char *name, const char *value)
 {
 	if (value)
 		text_list_add(form, "%s=%s", name, http_form_encode(value, form->arena));
+}
+
+/* "deflate, gzip;q=0.5", but not "gzip;q=0" (RFC 9110, 12.5.3). */
+bool http_accepts_gzip(const char *codings)
+{
+	const char *at = codings ? strcasestr(codings, "gzip") : NULL;
+
+	if (!at)
+		return false;
+	at += strlen("gzip");
+	at += strspn(at, " \t;");
+	return strncasecmp(at, "q=", 2) != 0 || strtod(at + 2, NULL) > 0;
+}
+
+bool http_type_is_json(const char *type)
+{
+	static const char json[] = "application/json";
+
+	return type && strcspn(type, "; \t") == strlen(json) &&
+	       strncasecmp(type, json, strlen(json)) == 0;
 }

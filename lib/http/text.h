@@ -23,4 +23,9 @@ char *http_form_encode(const char *text, struct arena *arena);
 /* Adds NAME=VALUE to a list whose separator is "&", unless `value` is NULL. */
 void http_form_add(struct text_list *form, const char *name, const char *value);
 
+/* Whether an Accept-Encoding header (NULL: not sent) admits gzip. */
+bool http_accepts_gzip(const char *codings);
+/* Whether a Content-Type header (NULL: not sent) is application/json, with any parameters. */
+bool http_type_is_json(const char *type);
+
 #endif

@@ -30,11 +30,24 @@ static void a_form_omits_absent_values(void **state)
 	arena_fini(&arena);
 }
 
+static void header_values_are_matched_whole(void **state)
+{
+	(void)state;
+	assert_true(http_accepts_gzip("deflate, GZIP;q=0.5"));
+	assert_false(http_accepts_gzip("gzip; q=0"));
+	assert_false(http_accepts_gzip(NULL));
+	assert_true(http_type_is_json("Application/JSON; charset=utf-8"));
+	assert_false(http_type_is_json("application/json-seq"));
+	assert_false(http_type_is_json("text/plain; application/json"));
+	assert_false(http_type_is_json(NULL));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(percent_encoding_round_trips),
 		cmocka_unit_test(a_form_omits_absent_values),
+		cmocka_unit_test(header_values_are_matched_whole),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

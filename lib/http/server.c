@@ -1,0 +1,191 @@
+/* The listener: its socket, and libmicrohttpd's daemon. */
+#include "http/server_int.h"
+
+#include "base/mem.h"
+
+#include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#define IDLE_TIMEOUT_S 30
+#define TLS_PRIORITIES "NORMAL:-VERS-TLS1.0:-VERS-TLS1.1"
+
+static int address_resolve(const char *listen, struct addrinfo **out, struct err *err)
+{
+	struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE};
+	const char *colon = strrchr(listen, ':'), *port = colon ? colon + 1 : listen;
+	size_t len = colon ? (size_t)(colon - listen) : 0;
+	char *host;
+	int rc;
+
+	if (!*port)
+		return err_set(err, E_USAGE, "expected [HOST:]PORT, such as 8080");
+	/* getaddrinfo() would keep the low 16 bits. */
+	if (strtoul(port, NULL, 10) > UINT16_MAX)
+		return err_set(err, E_USAGE, "a port is at most %d", UINT16_MAX);
+	if (len > 1 && listen[0] == '[' && listen[len - 1] == ']')
+		host = xstrndup(listen + 1, len - 2);
+	else
+		host = xstrndup(listen, len);
+	/* localhost may also resolve to ::1, which not every machine has. */
+	rc = getaddrinfo(host[0] && strcmp(host, "localhost") != 0 ? host : "127.0.0.1", port,
+			 &hints, out);
+	free(host);
+	return rc ? err_set(err, E_USAGE, "%s", gai_strerror(rc)) : 0;
+}
+
+static bool address_is_loopback(const struct sockaddr *address)
+{
+	if (address->sa_family == AF_INET6)
+		return IN6_IS_ADDR_LOOPBACK(&((const struct sockaddr_in6 *)address)->sin6_addr);
+	return ntohl(((const struct sockaddr_in *)address)->sin_addr.s_addr) >> IN_CLASSA_NSHIFT ==
+	       IN_LOOPBACKNET;
+}
+
+/* Gives the listening socket, or -errno, which libmicrohttpd would not report. */
+static int address_listen(const struct addrinfo *at)
+{
+	int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = 1, rc;
+
+	if (fd < 0)
+		return -errno;
+	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) == 0 &&
+	    bind(fd, at->ai_addr, at->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
+		return fd;
+	rc = -errno;
+	close(fd);
+	return rc;
+}
+
+/* In place of libmicrohttpd's percent-decoding. */
+static size_t keep_escapes(void *ctx UNUSED, struct MHD_Connection *connection UNUSED, char *text)
+{
+	return strlen(text);
+}
+
+static int server_start(struct http_server *s, const struct addrinfo *at, struct err *err)
+{
+	static const unsigned threading_flags[] = {
+		[HTTP_POLLED] = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME,
+		[HTTP_ONE_THREAD] = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_AUTO,
+		[HTTP_THREAD_PER_CONNECTION] =
+			MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC,
+	};
+	const struct http_server_options *o = &s->options;
+	struct MHD_OptionItem plain[] = {{MHD_OPTION_END, 0, NULL}};
+	struct MHD_OptionItem tls[] = {
+		{MHD_OPTION_HTTPS_MEM_CERT, 0, (void *)o->stores.chain},
+		{MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)o->stores.key},
+		{MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)o->tls_priorities},
+		{MHD_OPTION_END, 0, NULL},
+	};
+	bool has_tls = o->stores.chain || o->stores.key;
+	unsigned flags = threading_flags[o->threading];
+	int fd = address_listen(at);
+
+	if (fd < 0)
+		return err_set(err, fd, "%s", err_text(fd));
+	if (at->ai_family == AF_INET6)
+		flags |= MHD_USE_IPv6;
+	if (has_tls)
+		flags |= MHD_USE_TLS;
+	s->is_public = !address_is_loopback(at->ai_addr);
+
+	struct MHD_OptionItem items[] = {
+		{MHD_OPTION_LISTEN_SOCKET, fd, NULL},
+		{MHD_OPTION_CONNECTION_LIMIT, o->connections_max, NULL},
+		{MHD_OPTION_PER_IP_CONNECTION_LIMIT, o->address_connections_max, NULL},
+		{MHD_OPTION_CONNECTION_TIMEOUT, o->idle_timeout_s, NULL},
+		{MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)http_call_complete, s},
+		{MHD_OPTION_UNESCAPE_CALLBACK, (intptr_t)keep_escapes, NULL},
+		{MHD_OPTION_ARRAY, 0, has_tls ? tls : plain},
+		{MHD_OPTION_END, 0, NULL},
+	};
+
+	/* The daemon takes the socket, even if it fails to start. */
+	s->daemon = s->lib.MHD_start_daemon(flags, 0, NULL, NULL, http_call_advance, s,
+					    MHD_OPTION_ARRAY, items, MHD_OPTION_END);
+	if (s->daemon)
+		return 0;
+	if (has_tls)
+		return err_set(err, E_INVALID,
+			       "the TLS certificate and key must be unencrypted PEM, and match");
+	return err_set(err, E_CLOSED, "cannot start libmicrohttpd");
+}
+
+int http_server_open(struct http_server **out, const struct http_server_options *options,
+		     struct err *err)
+{
+	static const char *const names[] = {MICROHTTPD_FUNCTIONS(LAZY_NAME)};
+	struct http_server *s;
+	struct addrinfo *address;
+	int rc = address_resolve(options->listen, &address, err);
+
+	assert(options->connections_max > 0);
+	assert(options->reject || options->body_bytes_max == 0);
+	if (rc < 0)
+		return rc;
+	s = xcalloc(1, sizeof(*s));
+	s->options = *options;
+	if (!s->options.idle_timeout_s)
+		s->options.idle_timeout_s = IDLE_TIMEOUT_S;
+	if (!s->options.tls_priorities)
+		s->options.tls_priorities = TLS_PRIORITIES;
+	rc = lazy_load("libmicrohttpd.so.12", "libmicrohttpd12", names, ARRAY_LEN(names), &s->lib,
+		       err);
+	if (rc == 0)
+		rc = server_start(s, address, err);
+	freeaddrinfo(address);
+	if (rc < 0) {
+		free(s);
+		return rc;
+	}
+	*out = s;
+	return 0;
+}
+
+void http_server_close(struct http_server *s)
+{
+	if (!s)
+		return;
+	s->lib.MHD_stop_daemon(s->daemon);
+	free(s);
+}
+
+uint16_t http_server_port(const struct http_server *s)
+{
+	return s->lib.MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_BIND_PORT)->port;
+}
+
+bool http_server_is_public(const struct http_server *s)
+{
+	return s->is_public;
+}
+
+int http_server_fd(const struct http_server *s)
+{
+	return s->lib.MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+}
+
+static unsigned server_connection_count(const struct http_server *s)
+{
+	return s->lib.MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS)
+		->num_connections;
+}
+
+int64_t http_server_run(struct http_server *s)
+{
+	unsigned count = server_connection_count(s);
+	MHD_UNSIGNED_LONG_LONG timeout_ms;
+
+	s->lib.MHD_run(s->daemon);
+	/* At its connection limit, libmicrohttpd stops watching the listening socket. It resumes
+	 * in the run after the one that closed a connection, but does not request that run. */
+	if (server_connection_count(s) < count)
+		return 0;
+	if (s->lib.MHD_get_timeout(s->daemon, &timeout_ms) != MHD_YES)
+		return -1;
+	return (int64_t)timeout_ms;
+}

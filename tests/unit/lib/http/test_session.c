@@ -1,0 +1,176 @@
+/* If these fail: a request loses a header or gains one, goes where it was not sent, or misses a
+ * service's second address. The peer is kavka's own server. */
+#include "unit/support.h"
+
+#include "base/mem.h"
+#include "http/server.h"
+#include "http/session.h"
+
+static const struct http_service service = {
+	.name = "service", .short_name = "service", .option = "--service", .content_type = "a/b"};
+
+static struct http_server *server;
+static struct arena arena;
+static const char *url;
+static struct err err;
+
+static const char *header_or_dash(const struct http_call *call, const char *name)
+{
+	const char *value = http_call_header(call, name);
+
+	return value ? value : "-";
+}
+
+/* A path that begins with /NNN gets that status. Any other gets the request, as a JSON string. */
+static void echo(struct http_call *call)
+{
+	unsigned status = (unsigned)strtoul(call->path + 1, NULL, 10);
+	const char *text = "{\"error_code\":7,\"message\":\"no\"}";
+
+	if (status == 0)
+		text = arena_printf(&call->arena, "\"%s %s %s %s %s %.*s\"", call->method,
+				    call->path, header_or_dash(call, "Authorization"),
+				    header_or_dash(call, "X-A"), header_or_dash(call, "X-B"),
+				    STR(call->body));
+	http_call_respond(call, status ? status : 200, str_of(text));
+	http_call_add_header(call, "Location", "/moved");
+}
+
+static void reject(struct http_call *call, unsigned status, const char *message)
+{
+	http_call_respond(call, status, str_of(message));
+}
+
+static int start(void **state UNUSED)
+{
+	const struct http_server_options options = {.listen = "0",
+						    .threading = HTTP_THREAD_PER_CONNECTION,
+						    .connections_max = 16,
+						    .body_bytes_max = 1024,
+						    .reject = reject,
+						    .handle = echo};
+
+	setenv("no_proxy", "*", 1);
+	if (http_server_open(&server, &options, NULL) < 0)
+		return -1;
+	url = arena_printf(&arena, "http://127.0.0.1:%u", http_server_port(server));
+	return 0;
+}
+
+static int stop(void **state UNUSED)
+{
+	http_server_close(server);
+	arena_fini(&arena);
+	return 0;
+}
+
+static const char *url_of(const char *path)
+{
+	return arena_printf(&arena, "%s%s", url, path);
+}
+
+static void a_header_value_cannot_start_another_header(void **state UNUSED)
+{
+	const struct http_field headers[] = {{"X-None", NULL}, {"X-A", "1\r\nX-B: 2"}, {0}};
+	const struct http_request request = {
+		.url = url_of("/a"), .headers = headers, .body = STR_LIT("x=y")};
+	const char *body;
+
+	assert_int_equal(http_fetch_text(&request, &arena, &body, NULL), 0);
+	assert_string_equal(body, "\"POST /a - 1 - x=y\"");
+}
+
+static void a_client_forgets_the_previous_request(void **state UNUSED)
+{
+	const struct http_request put = {
+		.method = "PUT", .url = url_of("/a"), .token = "t", .body = STR_LIT("b")};
+	struct http_client client = {0};
+	struct http_result result;
+	struct out body;
+
+	out_init(&body, 1024);
+	assert_int_equal(http_client_send(&client, &put, &body, &result, NULL), 0);
+	assert_int_equal(
+		http_client_send(&client, &(struct http_request){.url = url}, &body, &result, NULL),
+		0);
+	out_byte(&body, '\0');
+	assert_string_equal(body.data, "\"PUT /a Bearer t - - b\"\"GET / - - - \"");
+	http_client_fini(&client);
+	out_fini(&body);
+}
+
+static void fetch_requires_status_200_and_a_body_that_fits(void **state UNUSED)
+{
+	struct out small;
+	const char *body;
+
+	assert_int_equal(
+		http_fetch_text(&(struct http_request){.url = url_of("/403")}, &arena, &body, NULL),
+		E_AUTH);
+	assert_non_null(strstr(body, "error_code"));
+	assert_int_equal(
+		http_fetch_text(&(struct http_request){.url = url_of("/307")}, &arena, &body, NULL),
+		E_INVALID);
+	out_init(&small, 4);
+	assert_int_equal(http_fetch(&(struct http_request){.url = url}, &small, NULL), E_TOO_LARGE);
+	out_fini(&small);
+}
+
+/* Gives the echo of a GET request, or the error's message. */
+static const char *call(struct http_config config, const char *path, int expected_rc)
+{
+	struct http_session *session;
+	const char *text = err.text;
+	json_t *json;
+
+	config.service = &service;
+	assert_int_equal(http_session_new(&session, &config, NULL), 0);
+	assert_int_equal(http_session_call(session, "GET", path, NULL, &json, &err), expected_rc);
+	if (json)
+		text = arena_strdup(&arena, json_string_value(json));
+	json_decref(json);
+	http_session_free(session);
+	return text;
+}
+
+static void an_unavailable_address_fails_over(void **state UNUSED)
+{
+	struct http_config config = {.urls = arena_printf(&arena, "%s/503, ,%s/", url, url)};
+
+	assert_string_equal(call(config, "/a", 0), "GET /a - - - ");
+	assert_non_null(strstr(call(config, "/404", E_NOT_FOUND), ": no (7)"));
+	assert_non_null(strstr(call(config, "/503", E_UNREACHABLE), "unavailable (HTTP 503); "));
+}
+
+static void a_direct_session_goes_only_where_it_is_sent(void **state UNUSED)
+{
+	struct http_config config = {.urls = url};
+
+	assert_string_equal(call(config, "/307", 0), "GET /moved - - - ");
+	config.is_direct = true;
+	call(config, "/307", E_INVALID);
+	assert_string_equal(call(config, "/a/..", 0), "GET /a/.. - - - ");
+}
+
+static void credentials_leave_the_url(void **state UNUSED)
+{
+	struct http_config config = {
+		.urls = arena_printf(&arena, "ann:se%%3Acret@%s", url + strlen("http://"))};
+
+	assert_string_equal(call(config, "/a", 0), "GET /a Basic YW5uOnNlOmNyZXQ= - - ");
+	assert_null(strstr(call(config, "/401", E_AUTH), "cret"));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_header_value_cannot_start_another_header),
+		cmocka_unit_test(a_client_forgets_the_previous_request),
+		cmocka_unit_test(fetch_requires_status_200_and_a_body_that_fits),
+		cmocka_unit_test(an_unavailable_address_fails_over),
+		cmocka_unit_test(a_direct_session_goes_only_where_it_is_sent),
+		cmocka_unit_test(credentials_leave_the_url),
+	};
+
+	return cmocka_run_group_tests(tests, start, stop);
+}
