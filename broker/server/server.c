@@ -456,7 +456,8 @@ static int server_start(struct server *server, const struct server_options *opti
 					   err);
 	/* Liveness probes must be answered during recovery. */
 	if (rc == 0 && options->metrics_listen)
-		rc = http_start(&server->http, server, options->metrics_listen, err);
+		rc = metrics_server_start(&server->metrics_server, server, options->metrics_listen,
+					  err);
 	if (rc == 0)
 		rc = server_open_dirs(server, options->config_file, err);
 	if (rc == 0)

@@ -16,7 +16,7 @@
 #include "server/server_conn.h"
 #include "server/shard_int.h"
 
-struct http;
+struct metrics_server;
 
 #define SERVER_LISTENERS_MAX 16
 #define SERVER_DIRS_MAX 32 /* the bits of server.dirs_offline */
@@ -49,7 +49,7 @@ struct server {
 	int64_t started_ms;
 	size_t request_memory_max; /* of one request; 0: no limit */
 	int64_t conn_memory_max;   /* for connections, apart from their requests */
-	struct http *http;  /* NULL: no HTTP port */
+	struct metrics_server *metrics_server; /* NULL: no HTTP port */
 
 	/* any thread, atomic */
 	_Atomic int state;             /* enum server_state; shard 0 changes it */
@@ -194,11 +194,10 @@ int checkpoints_write_all(struct server *server, bool *ok);
 
 struct scraper *server_scraper_new(struct server *server);
 
-/* ---- http.c ------------------------------------------------------------------------------------
- */
+/* ---- metrics_server.c ----------------------------------------------------------------------- */
 
-MUST_USE int http_start(struct http **out, struct server *server, const char *listen,
-			struct err *err);
-void http_stop(struct http *h); /* NULL is fine */
+MUST_USE int metrics_server_start(struct metrics_server **out, struct server *server,
+				  const char *listen, struct err *err);
+void metrics_server_stop(struct metrics_server *m); /* NULL is fine */
 
 #endif

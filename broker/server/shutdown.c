@@ -219,7 +219,7 @@ void server_stop(struct server *server)
 	bool is_quiet;
 
 	memset(ok, true, server->dir_count);
-	http_stop(server->http);
+	metrics_server_stop(server->metrics_server);
 	shard_run(&server->shards[0], stop_listening, NULL);
 	shard_run(&server->shards[0], stop_control, NULL);
 	uv_sem_wait(&server->control_stopped);
@@ -243,7 +243,7 @@ void server_stop(struct server *server)
 
 void server_abandon(struct server *server)
 {
-	http_stop(server->http);
+	metrics_server_stop(server->metrics_server);
 	for (unsigned i = server->broker.shard_count; i-- > 0;) {
 		struct server_shard *s = &server->shards[i];
 
