@@ -130,7 +130,7 @@ static int serve(struct run *run, const struct serve_args *args,
 				   ? arena_strndup(&run->arena, args->listen,
 						   (size_t)(colon - args->listen))
 				   : "localhost",
-			   server->port.number, args->topic);
+			   http_server_port(server->http), args->topic);
 		(void)!print_flush();
 		rc = registry_server_run(server, err);
 		registry_server_close(server);

@@ -2,6 +2,7 @@
 #include "registry/api_int.h"
 
 #include "base/utf8.h"
+#include "http/route.h"
 #include "http/text.h"
 
 #include <ctype.h>
@@ -24,45 +25,44 @@ static json_t *api_contexts(struct api_call *call UNUSED)
 	return json_pack("[s]", ".");
 }
 
-/* In a pattern, S is the subject and X the other operand. */
 static const struct route {
-	const char *method, *pattern;
+	struct http_route http;
 	api_handler *handler;
 } routes[] = {
-	{"GET", "", api_root},
-	{"POST", "", api_root},
-	{"GET", "/contexts", api_contexts},
-	{"GET", "/schemas", api_schemas},
-	{"GET", "/schemas/types", api_types},
-	{"GET", "/schemas/ids/X", api_schema},
-	{"GET", "/schemas/ids/X/schema", api_schema_text},
-	{"GET", "/schemas/ids/X/subjects", api_schema_subjects},
-	{"GET", "/schemas/ids/X/versions", api_schema_versions},
-	{"GET", "/schemas/guids/X", api_guid},
-	{"GET", "/schemas/guids/X/ids", api_guid_ids},
-	{"GET", "/subjects", api_subjects},
-	{"POST", "/subjects/S", api_lookup},
-	{"DELETE", "/subjects/S", api_delete_subject},
-	{"GET", "/subjects/S/versions", api_versions},
-	{"POST", "/subjects/S/versions", api_register},
-	{"GET", "/subjects/S/versions/X", api_version},
-	{"DELETE", "/subjects/S/versions/X", api_delete_version},
-	{"GET", "/subjects/S/versions/X/schema", api_version_text},
-	{"GET", "/subjects/S/versions/X/referencedby", api_referenced_by},
-	{"POST", "/compatibility/subjects/S/versions", api_check},
-	{"POST", "/compatibility/subjects/S/versions/X", api_check},
-	{"GET", "/config", api_config_get},
-	{"PUT", "/config", api_config_put},
-	{"DELETE", "/config", api_config_delete},
-	{"GET", "/config/S", api_config_get},
-	{"PUT", "/config/S", api_config_put},
-	{"DELETE", "/config/S", api_config_delete},
-	{"GET", "/mode", api_mode_get},
-	{"PUT", "/mode", api_mode_put},
-	{"DELETE", "/mode", api_mode_delete},
-	{"GET", "/mode/S", api_mode_get},
-	{"PUT", "/mode/S", api_mode_put},
-	{"DELETE", "/mode/S", api_mode_delete},
+	{{"GET", "/"}, api_root},
+	{{"POST", "/"}, api_root},
+	{{"GET", "/contexts"}, api_contexts},
+	{{"GET", "/schemas"}, api_schemas},
+	{{"GET", "/schemas/types"}, api_types},
+	{{"GET", "/schemas/ids/{id}"}, api_schema},
+	{{"GET", "/schemas/ids/{id}/schema"}, api_schema_text},
+	{{"GET", "/schemas/ids/{id}/subjects"}, api_schema_subjects},
+	{{"GET", "/schemas/ids/{id}/versions"}, api_schema_versions},
+	{{"GET", "/schemas/guids/{guid}"}, api_guid},
+	{{"GET", "/schemas/guids/{guid}/ids"}, api_guid_ids},
+	{{"GET", "/subjects"}, api_subjects},
+	{{"POST", "/subjects/{subject}"}, api_lookup},
+	{{"DELETE", "/subjects/{subject}"}, api_delete_subject},
+	{{"GET", "/subjects/{subject}/versions"}, api_versions},
+	{{"POST", "/subjects/{subject}/versions"}, api_register},
+	{{"GET", "/subjects/{subject}/versions/{version}"}, api_version},
+	{{"DELETE", "/subjects/{subject}/versions/{version}"}, api_delete_version},
+	{{"GET", "/subjects/{subject}/versions/{version}/schema"}, api_version_text},
+	{{"GET", "/subjects/{subject}/versions/{version}/referencedby"}, api_referenced_by},
+	{{"POST", "/compatibility/subjects/{subject}/versions"}, api_check},
+	{{"POST", "/compatibility/subjects/{subject}/versions/{version}"}, api_check},
+	{{"GET", "/config"}, api_config_get},
+	{{"PUT", "/config"}, api_config_put},
+	{{"DELETE", "/config"}, api_config_delete},
+	{{"GET", "/config/{subject}"}, api_config_get},
+	{{"PUT", "/config/{subject}"}, api_config_put},
+	{{"DELETE", "/config/{subject}"}, api_config_delete},
+	{{"GET", "/mode"}, api_mode_get},
+	{{"PUT", "/mode"}, api_mode_put},
+	{{"DELETE", "/mode"}, api_mode_delete},
+	{{"GET", "/mode/{subject}"}, api_mode_get},
+	{{"PUT", "/mode/{subject}"}, api_mode_put},
+	{{"DELETE", "/mode/{subject}"}, api_mode_delete},
 };
 
 /* ---- Results ------------------------------------------------------------------------------ */
@@ -188,43 +188,35 @@ bool api_flag(struct api_call *call, const char *name)
 	return value && strcasecmp(value, "true") == 0;
 }
 
-static bool route_matches(struct api_call *call, const char *pattern)
+static void route_bind(struct api_call *call, const struct route *route)
 {
-	const char *path = call->path;
+	static const char *const operands[] = {"version", "id", "guid"};
+	struct str value = http_route_parameter(&route->http, call->path, "subject");
 
 	call->subject = GLOBAL_SUBJECT;
+	if (!str_is_null(value))
+		call->subject = http_percent_decode(&call->arena, value);
 	call->operand = NULL;
-	for (; *pattern; pattern++) {
-		size_t len = strcspn(path, "/");
-
-		if (isupper((uint8_t)*pattern) && len > 0) {
-			*(*pattern == 'S' ? &call->subject : &call->operand) =
-				http_percent_decode(&call->arena, (struct str){path, len});
-			path += len;
-		} else if (*path++ != *pattern) {
-			return false;
-		}
+	for (size_t i = 0; i < ARRAY_LEN(operands); i++) {
+		value = http_route_parameter(&route->http, call->path, operands[i]);
+		if (!str_is_null(value))
+			call->operand = http_percent_decode(&call->arena, value);
 	}
-	return !*path || strcmp(path, "/") == 0;
 }
 
 static const struct route *route_find(struct api_call *call)
 {
-	bool has_path = false;
+	struct http_match match = http_route_find(&(struct http_routes){HTTP_ROWS(routes)},
+						  call->method, call->path, &call->arena);
 
-	for (size_t i = 0; i < ARRAY_LEN(routes); i++) {
-		if (!route_matches(call, routes[i].pattern))
-			continue;
-		if (strcmp(call->method, routes[i].method) == 0)
-			return &routes[i];
-		has_path = true;
-	}
-	if (has_path)
+	if (match.row)
+		route_bind(call, match.row);
+	else if (match.allowed_methods)
 		api_fail(call, API_BAD_METHOD, "HTTP 405 Method Not Allowed");
 	else
 		api_fail(call, API_NO_ROUTE,
 			 "HTTP 404 Not Found: this registry does not implement %s", call->path);
-	return NULL;
+	return match.row;
 }
 
 /* Older registries accepted any name, so one that is in the topic is valid. */
@@ -253,7 +245,7 @@ static bool request_check(struct api_call *call, const struct route *route)
 				"This registry does not support contexts: '%s'",
 				subject ? scope : call->subject);
 	if (!subject_is_valid(call->state, subject) ||
-	    (is_global && strstr(route->pattern, "/subjects/S")))
+	    (is_global && strstr(route->http.pattern, "/subjects/{subject}")))
 		return api_fail(call, API_INVALID_SUBJECT,
 				"The specified subject '%s' is not valid.", call->subject);
 	call->subject = subject;

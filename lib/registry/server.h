@@ -9,7 +9,7 @@
 #define KAVKA_REGISTRY_SERVER_H
 
 #include "base/props.h"
-#include "net/http_port.h"
+#include "http/server.h"
 #include "registry/journal.h"
 
 /* All is borrowed until the server is closed. */
@@ -21,15 +21,14 @@ struct registry_server_options {
 };
 
 struct registry_server {
-	struct http_port port;
+	struct http_server *http;
 	struct registry_server_options options;
 	struct journal *journal;
 	uv_poll_t poll;
 	bool is_readable;
-	size_t body_bytes; /* of all requests in progress */
 };
 
-/* `s` must stay until the client is freed. E_USAGE, or an error of http_port_open(). */
+/* `s` must stay until the client is freed. E_USAGE, or an error of http_server_open(). */
 MUST_USE int registry_server_open(struct registry_server *s,
 				  const struct registry_server_options *options,
 				  struct journal *journal, struct err *err);

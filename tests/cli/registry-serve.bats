@@ -187,6 +187,8 @@ serve_compacted()
 	fails 42209 POST /subjects/s/versions @large
 	cat large large large >larger
 	fails 413 POST /subjects/s/versions @larger
+	jq -cn '[range(140000) | {}]' >values
+	fails 413 POST /subjects/s/versions @values
 	[ -z "$(records)" ]
 }
 
