@@ -1,13 +1,12 @@
 #include "connect/rest/api.h"
 
-#include "base/text_list.h"
 #include "base/utf8.h"
 #include "base/version.h"
 #include "connect/plugin.h"
 #include "connect/rest/create_request.h"
+#include "http/route.h"
 #include "http/session.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,47 +19,52 @@
 #define FORWARD_TIMEOUT_MS (HERDER_CALL_TIMEOUT_MS + 5000)
 
 struct rest_route {
-	const char *method;
-	const char *pattern; /* N stands for a name, T for a task */
+	struct http_route http;
 	enum herder_op op;
 	enum rest_scope scope;
-	bool has_body;
+	enum { NO_BODY, JSON_BODY } body;
 };
 
 static const struct rest_route routes[] = {
-	{"GET", "", HERDER_ROOT, .scope = REST_PUBLIC},
-	{"GET", "health", HERDER_HEALTH, .scope = REST_PUBLIC},
-	{"GET", "connectors", HERDER_LIST, .scope = REST_PUBLIC},
-	{"POST", "connectors", HERDER_CREATE, .scope = REST_PUBLIC, .has_body = true},
-	{"GET", "connectors/N", HERDER_INFO, .scope = REST_PUBLIC},
-	{"DELETE", "connectors/N", HERDER_DELETE, .scope = REST_PUBLIC},
-	{"GET", "connectors/N/config", HERDER_CONFIG, .scope = REST_PUBLIC},
-	{"PUT", "connectors/N/config", HERDER_PUT_CONFIG, .scope = REST_PUBLIC, .has_body = true},
-	{"PATCH", "connectors/N/config", HERDER_PATCH_CONFIG, .scope = REST_PUBLIC,
-	 .has_body = true},
-	{"GET", "connectors/N/status", HERDER_STATUS, .scope = REST_PUBLIC},
-	{"POST", "connectors/N/restart", HERDER_RESTART, .scope = REST_PUBLIC},
-	{"PUT", "connectors/N/pause", HERDER_PAUSE, .scope = REST_PUBLIC},
-	{"PUT", "connectors/N/resume", HERDER_RESUME, .scope = REST_PUBLIC},
-	{"PUT", "connectors/N/stop", HERDER_STOP, .scope = REST_PUBLIC},
-	{"GET", "connectors/N/tasks", HERDER_TASKS, .scope = REST_PUBLIC},
-	{"GET", "connectors/N/tasks/T/status", HERDER_TASK_STATUS, .scope = REST_PUBLIC},
-	{"POST", "connectors/N/tasks/T/restart", HERDER_TASK_RESTART, .scope = REST_PUBLIC},
-	{"GET", "connectors/N/topics", HERDER_TOPICS, .scope = REST_PUBLIC},
-	{"PUT", "connectors/N/topics/reset", HERDER_RESET_TOPICS, .scope = REST_PUBLIC},
-	{"GET", "connectors/N/offsets", HERDER_OFFSETS, .scope = REST_PUBLIC},
-	{"PATCH", "connectors/N/offsets", HERDER_ALTER_OFFSETS, .scope = REST_PUBLIC,
-	 .has_body = true},
-	{"DELETE", "connectors/N/offsets", HERDER_RESET_OFFSETS, .scope = REST_PUBLIC},
-	{"GET", "connector-plugins", LIST_PLUGINS, .scope = REST_PUBLIC},
-	{"GET", "connector-plugins/N/config", HERDER_PLUGIN_CONFIG, .scope = REST_PUBLIC},
-	{"PUT", "connector-plugins/N/config/validate", HERDER_VALIDATE, .scope = REST_PUBLIC,
-	 .has_body = true},
-	{"GET", "admin/loggers", HERDER_LOGGERS, .scope = REST_ADMIN},
-	{"GET", "admin/loggers/N", HERDER_LOGGER, .scope = REST_ADMIN},
-	{"PUT", "admin/loggers/N", HERDER_SET_LOGGER, .scope = REST_ADMIN, .has_body = true},
-	{"POST", "connectors/N/tasks", HERDER_PUT_TASKS, .scope = REST_INTERNAL, .has_body = true},
-	{"PUT", "connectors/N/fence", HERDER_FENCE, .scope = REST_INTERNAL},
+	{{"GET", "/"}, HERDER_ROOT, REST_PUBLIC, NO_BODY},
+	{{"GET", "/health"}, HERDER_HEALTH, REST_PUBLIC, NO_BODY},
+	{{"GET", "/connectors"}, HERDER_LIST, REST_PUBLIC, NO_BODY},
+	{{"POST", "/connectors"}, HERDER_CREATE, REST_PUBLIC, JSON_BODY},
+	{{"GET", "/connectors/{name}"}, HERDER_INFO, REST_PUBLIC, NO_BODY},
+	{{"DELETE", "/connectors/{name}"}, HERDER_DELETE, REST_PUBLIC, NO_BODY},
+	{{"GET", "/connectors/{name}/config"}, HERDER_CONFIG, REST_PUBLIC, NO_BODY},
+	{{"PUT", "/connectors/{name}/config"}, HERDER_PUT_CONFIG, REST_PUBLIC, JSON_BODY},
+	{{"PATCH", "/connectors/{name}/config"}, HERDER_PATCH_CONFIG, REST_PUBLIC, JSON_BODY},
+	{{"GET", "/connectors/{name}/status"}, HERDER_STATUS, REST_PUBLIC, NO_BODY},
+	{{"POST", "/connectors/{name}/restart"}, HERDER_RESTART, REST_PUBLIC, NO_BODY},
+	{{"PUT", "/connectors/{name}/pause"}, HERDER_PAUSE, REST_PUBLIC, NO_BODY},
+	{{"PUT", "/connectors/{name}/resume"}, HERDER_RESUME, REST_PUBLIC, NO_BODY},
+	{{"PUT", "/connectors/{name}/stop"}, HERDER_STOP, REST_PUBLIC, NO_BODY},
+	{{"GET", "/connectors/{name}/tasks"}, HERDER_TASKS, REST_PUBLIC, NO_BODY},
+	{{"GET", "/connectors/{name}/tasks/{task}/status"},
+	 HERDER_TASK_STATUS,
+	 REST_PUBLIC,
+	 NO_BODY},
+	{{"POST", "/connectors/{name}/tasks/{task}/restart"},
+	 HERDER_TASK_RESTART,
+	 REST_PUBLIC,
+	 NO_BODY},
+	{{"GET", "/connectors/{name}/topics"}, HERDER_TOPICS, REST_PUBLIC, NO_BODY},
+	{{"PUT", "/connectors/{name}/topics/reset"}, HERDER_RESET_TOPICS, REST_PUBLIC, NO_BODY},
+	{{"GET", "/connectors/{name}/offsets"}, HERDER_OFFSETS, REST_PUBLIC, NO_BODY},
+	{{"PATCH", "/connectors/{name}/offsets"}, HERDER_ALTER_OFFSETS, REST_PUBLIC, JSON_BODY},
+	{{"DELETE", "/connectors/{name}/offsets"}, HERDER_RESET_OFFSETS, REST_PUBLIC, NO_BODY},
+	{{"GET", "/connector-plugins"}, LIST_PLUGINS, REST_PUBLIC, NO_BODY},
+	{{"GET", "/connector-plugins/{name}/config"}, HERDER_PLUGIN_CONFIG, REST_PUBLIC, NO_BODY},
+	{{"PUT", "/connector-plugins/{name}/config/validate"},
+	 HERDER_VALIDATE,
+	 REST_PUBLIC,
+	 JSON_BODY},
+	{{"GET", "/admin/loggers"}, HERDER_LOGGERS, REST_ADMIN, NO_BODY},
+	{{"GET", "/admin/loggers/{name}"}, HERDER_LOGGER, REST_ADMIN, NO_BODY},
+	{{"PUT", "/admin/loggers/{name}"}, HERDER_SET_LOGGER, REST_ADMIN, JSON_BODY},
+	{{"POST", "/connectors/{name}/tasks"}, HERDER_PUT_TASKS, REST_INTERNAL, JSON_BODY},
+	{{"PUT", "/connectors/{name}/fence"}, HERDER_FENCE, REST_INTERNAL, NO_BODY},
 };
 
 /* ---- Responses ---------------------------------------------------------------------------- */
@@ -71,7 +75,7 @@ static void call_respond(struct rest_call *call, int status, const json_t *body)
 	char *text = body ? json_dumps(body, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;
 
 	call->status = status;
-	call->text = text ? arena_strdup(&call->arena, text) : NULL;
+	call->text = text ? arena_strdup(&call->http->arena, text) : NULL;
 	free(text);
 }
 
@@ -101,59 +105,51 @@ bool rest_call_fail(struct rest_call *call, int status, const char *fmt, ...)
 	return false;
 }
 
-void rest_call_fini(struct rest_call *call)
-{
-	arena_fini(&call->arena);
-}
-
 /* ---- Routes ------------------------------------------------------------------------------- */
 
-static bool route_matches(struct rest_call *call, const char *pattern)
+/* True also if the route has no task. */
+static bool route_parse_task(const struct rest_route *route, const char *path, int32_t *out)
 {
-	const char *path = call->path;
+	struct str text = http_route_parameter(&route->http, path, "task");
+	int64_t task = 0;
 
-	call->request = (struct herder_request){0};
-	for (; *pattern; pattern++) {
-		struct str segment = {path, strcspn(path, "/")};
-		int64_t task;
+	if (!str_is_null(text) &&
+	    (!connect_parse_long(text, &task) || task < INT32_MIN || task > INT32_MAX))
+		return false;
+	*out = (int32_t)task;
+	return true;
+}
 
-		if (*pattern == 'N' && segment.len > 0) {
-			call->request.name = http_percent_decode(&call->arena, segment);
-			path += segment.len;
-		} else if (*pattern == 'T' && connect_parse_long(segment, &task) &&
-			   task >= INT32_MIN && task <= INT32_MAX) {
-			call->request.task = (int32_t)task;
-			path += segment.len;
-		} else if (isupper((uint8_t)*pattern) || *path++ != *pattern) {
-			return false;
-		}
-	}
-	return !*path || strcmp(path, "/") == 0;
+static bool route_applies(const void *row, void *ctx)
+{
+	const struct rest_route *route = row;
+	struct rest_call *call = ctx;
+
+	return (route->scope & call->scopes) &&
+	       route_parse_task(route, call->path, &call->request.task);
 }
 
 void rest_call_route(struct rest_call *call)
 {
-	const char *method = strcmp(call->method, "HEAD") == 0 ? "GET" : call->method;
-	struct text_list allowed = text_list_of(&call->arena, ",");
+	const struct http_routes table = {HTTP_ROWS(routes), .applies = route_applies, .ctx = call};
+	struct arena *arena = &call->http->arena;
+	struct http_match match = http_route_find(&table, call->http->method, call->path, arena);
 
-	for (const struct rest_route *r = routes; r < routes + ARRAY_LEN(routes); r++) {
-		if (!(r->scope & call->scopes) || !route_matches(call, r->pattern))
-			continue;
-		if (strcmp(method, r->method) == 0) {
-			call->route = r;
-			call->is_internal = r->scope == REST_INTERNAL;
-			call->request.op = r->op;
-			return;
-		}
-		text_list_add(&allowed, "%s", r->method);
-	}
-	if (allowed.count > 0) {
-		text_list_add(&allowed, "OPTIONS");
-		call->allowed_methods = allowed.text;
-	}
+	if (match.allowed_methods)
+		call->allowed_methods = arena_printf(arena, "%s, OPTIONS", match.allowed_methods);
+	call->route = match.row;
+	if (!call->route)
+		return;
+
+	struct str name = http_route_parameter(&call->route->http, call->path, "name");
+
+	call->is_internal = call->route->scope == REST_INTERNAL;
+	call->request.op = call->route->op;
+	if (!str_is_null(name))
+		call->request.name = http_percent_decode(arena, name);
 }
 
-/* The path of a route for this call, encoded anew: the client's may contain a '#'. */
+/* The path of a route for this call, encoded again: the client's may contain a '#'. */
 static const char *call_path(struct rest_call *call, const char *pattern)
 {
 	struct out path;
@@ -161,15 +157,18 @@ static const char *call_path(struct rest_call *call, const char *pattern)
 
 	out_init(&path, SIZE_MAX / 2);
 	out_printf(&path, "/%s", call->path_prefix);
-	for (; *pattern; pattern++) {
-		if (*pattern == 'N')
+	for (const char *at = pattern + 1; *at; at++) {
+		if (*at != '{') {
+			out_byte(&path, (uint8_t)*at);
+			continue;
+		}
+		if (strncmp(at, "{name}", strlen("{name}")) == 0)
 			http_escape(&path, call->request.name);
-		else if (*pattern == 'T')
-			out_printf(&path, "%d", call->request.task);
 		else
-			out_byte(&path, (uint8_t)*pattern);
+			out_printf(&path, "%d", call->request.task);
+		at += strcspn(at, "}");
 	}
-	text = arena_strndup(&call->arena, (const char *)path.data, path.len);
+	text = arena_strndup(&call->http->arena, (const char *)path.data, path.len);
 	out_fini(&path);
 	return text;
 }
@@ -180,29 +179,22 @@ static const char *call_path(struct rest_call *call, const char *pattern)
 static bool call_parameter_is(const struct rest_call *call, const char *name, const char *wanted)
 {
 	for (unsigned i = 0;; i++) {
-		const char *value = call->parameter(call->ctx, name, i);
+		const char *value = http_call_parameter_at(call->http, name, i);
 
 		if (!value || strcasecmp(value, wanted) == 0)
 			return value;
 	}
 }
 
-static bool type_is_json(const char *type)
-{
-	size_t len = strcspn(type, "; \t");
-
-	return len == strlen("application/json") && strncasecmp(type, "application/json", len) == 0;
-}
-
 /* Gives the body, or NULL after a response. */
 static json_t *call_parse_body(struct rest_call *call)
 {
-	const char *type = call->header(call->ctx, "Content-Type");
-	struct str text = call->body.len > 0 ? call->body : STR_LIT("");
+	const char *type = http_call_header(call->http, "Content-Type");
+	struct str text = call->http->body.len > 0 ? call->http->body : STR_LIT("");
 	json_error_t why;
 	json_t *body;
 
-	if (type && !type_is_json(type)) {
+	if (type && !http_type_is_json(type)) {
 		rest_call_fail(call, 415, "HTTP 415 Unsupported Media Type");
 		return NULL;
 	}
@@ -217,7 +209,7 @@ static json_t *call_parse_body(struct rest_call *call)
 		body = create_json_parse(text, &why);
 	if (!body)
 		rest_call_fail(call, 400, "The request body is not valid JSON: %s",
-			       json_error_describe(&why, &call->arena));
+			       json_error_describe(&why, &call->http->arena));
 	return body;
 }
 
@@ -266,9 +258,9 @@ static bool call_prepare(struct rest_call *call, json_t *body)
 	struct err err = {0};
 
 	request->body = body;
-	request->raw_body = call->body;
-	request->signature = call->header(call->ctx, HERDER_SIGNATURE_HEADER);
-	request->signature_algorithm = call->header(call->ctx, HERDER_ALGORITHM_HEADER);
+	request->raw_body = call->http->body;
+	request->signature = http_call_header(call->http, HERDER_SIGNATURE_HEADER);
+	request->signature_algorithm = http_call_header(call->http, HERDER_ALGORITHM_HEADER);
 	request->expands_status = call_parameter_is(call, "expand", "status");
 	request->expands_info = call_parameter_is(call, "expand", "info");
 	request->includes_tasks = call_parameter_is(call, "includeTasks", "true");
@@ -282,7 +274,7 @@ static bool call_prepare(struct rest_call *call, json_t *body)
 		return call_check_offsets(call, body);
 	if (request->op != HERDER_CREATE)
 		return true;
-	if (create_request_parse(&create, body, &call->arena, &err) < 0)
+	if (create_request_parse(&create, body, &call->http->arena, &err) < 0)
 		return rest_call_fail(call, 400, "%s", err.text);
 	request->name = create.name;
 	request->body = create.config;
@@ -292,7 +284,7 @@ static bool call_prepare(struct rest_call *call, json_t *body)
 
 static void call_list_plugins(struct rest_call *call)
 {
-	bool is_all = call->parameter(call->ctx, "connectorsOnly", 0) &&
+	bool is_all = http_call_parameter_at(call->http, "connectorsOnly", 0) &&
 		      !call_parameter_is(call, "connectorsOnly", "true");
 	json_t *list = json_array();
 
@@ -325,17 +317,18 @@ static void call_forward(struct rest_call *call, const char *url)
 					   .timeout_ms = FORWARD_TIMEOUT_MS,
 					   .is_interrupted = call->is_interrupted};
 	struct http_field headers[ARRAY_LEN(passed) + 1] = {0};
-	struct http_exchange x = {.method = call->route->method,
-				  .body = call->body.len > 0 ? call->body : STR_NULL,
+	struct http_exchange x = {.method = call->route->http.method,
+				  .body = call->http->body.len > 0 ? call->http->body : STR_NULL,
 				  .headers = headers};
 	struct http_session *http = NULL;
 	struct err err = {0};
 
 	for (size_t i = 0; i < ARRAY_LEN(passed); i++)
-		headers[i] = (struct http_field){passed[i], call->header(call->ctx, passed[i])};
-	x.path = arena_printf(&call->arena, "%s?forward=%s%s%s",
-			      call_path(call, call->route->pattern),
-			      call->parameter(call->ctx, "forward", 0) ? "false" : "true",
+		headers[i] =
+			(struct http_field){passed[i], http_call_header(call->http, passed[i])};
+	x.path = arena_printf(&call->http->arena, "%s?forward=%s%s%s",
+			      call_path(call, call->route->http.pattern),
+			      http_call_parameter_at(call->http, "forward", 0) ? "false" : "true",
 			      call->request.includes_tasks ? "&includeTasks=true" : "",
 			      call->request.is_only_failed ? "&onlyFailed=true" : "");
 	out_init(&x.response, HTTP_BODY_BYTES_MAX);
@@ -344,8 +337,8 @@ static void call_forward(struct rest_call *call, const char *url)
 	} else {
 		call->status = (int)x.status;
 		if (x.response.len > 0)
-			call->text = arena_strndup(&call->arena, (const char *)x.response.data,
-						   x.response.len);
+			call->text = arena_strndup(&call->http->arena,
+						   (const char *)x.response.data, x.response.len);
 	}
 	out_fini(&x.response);
 	http_session_free(http);
@@ -365,13 +358,13 @@ static json_t *names_expand(json_t *names)
 
 static void call_herder(struct rest_call *call)
 {
-	bool may_forward = !call->parameter(call->ctx, "forward", 0) ||
+	bool may_forward = !http_call_parameter_at(call->http, "forward", 0) ||
 			   call_parameter_is(call, "forward", "true");
 	struct herder_reply reply;
 
 	herder_call(call->herder, &call->request, &reply);
 	if (call->request.op == HERDER_LIST && json_is_array(reply.body) &&
-	    call->parameter(call->ctx, "expand", 0))
+	    http_call_parameter_at(call->http, "expand", 0))
 		reply.body = names_expand(reply.body);
 	if (reply.forward_url && may_forward)
 		call_forward(call, reply.forward_url);
@@ -381,7 +374,7 @@ static void call_herder(struct rest_call *call)
 		call_respond(call, reply.status, reply.body);
 	herder_reply_fini(&reply);
 	if (call->status == 201)
-		call->location = call_path(call, "connectors/N");
+		call->location = call_path(call, "/connectors/{name}");
 }
 
 void rest_call_run(struct rest_call *call)
@@ -390,7 +383,7 @@ void rest_call_run(struct rest_call *call)
 
 	if (!call->route && !call->allowed_methods) {
 		rest_call_fail(call, 404, "HTTP 404 Not Found");
-	} else if (!call->route && strcmp(call->method, "OPTIONS") == 0) {
+	} else if (!call->route && strcmp(call->http->method, "OPTIONS") == 0) {
 		call->status = 200;
 	} else if (!call->route) {
 		rest_call_fail(call, 405, "HTTP 405 Method Not Allowed");
@@ -402,7 +395,7 @@ void rest_call_run(struct rest_call *call)
 	} else if (!call->herder) {
 		rest_call_fail(call, 503, STARTING_MESSAGE);
 	} else {
-		body = call->route->has_body ? call_parse_body(call) : NULL;
+		body = call->route->body == JSON_BODY ? call_parse_body(call) : NULL;
 		if (!call->status && call_prepare(call, body))
 			call_herder(call);
 		json_decref(body);

@@ -2,13 +2,13 @@
  *
  *	rest_call_route(&call);		// by method and path
  *	rest_call_run(&call);		// once the body is there
- *	rest_call_fini(&call);
  *
  * Source: runtime/rest/resources, HerderRequestHandler.java. */
 #ifndef KAVKA_CONNECT_REST_API_H
 #define KAVKA_CONNECT_REST_API_H
 
 #include "connect/herder/herder.h"
+#include "http/server.h"
 
 /* Which listeners serve a route. */
 enum rest_scope {
@@ -21,19 +21,12 @@ struct rest_route;
 
 /* Zeroed, apart from the request. */
 struct rest_call {
-	struct arena arena;
-
-	/* The request. */
-	const char *method;
+	/* The request. Everything is allocated in its arena. */
+	struct http_call *http;
 	const char *path_prefix; /* as in herder_options, but not NULL */
-	const char *path;        /* behind "/" and the prefix; percent-encoded */
+	const char *path;        /* without the prefix; percent-encoded */
 	unsigned scopes;         /* of the listener */
-	struct str body;
-	const char *(*header)(void *ctx, const char *name);
-	/* The value of a query parameter's occurrence `index`, percent-encoded; NULL: none. */
-	const char *(*parameter)(void *ctx, const char *name, unsigned index);
-	void *ctx;
-	struct herder *herder; /* NULL: the worker is starting */
+	struct herder *herder;   /* NULL: the worker is starting */
 	/* For forwarding. */
 	struct tls_pem stores;
 	bool (*is_interrupted)(void);
@@ -56,6 +49,5 @@ void rest_call_route(struct rest_call *call);
 void rest_call_run(struct rest_call *call);
 /* Sets an error as the response. Returns false. */
 bool rest_call_fail(struct rest_call *call, int status, const char *fmt, ...) PRINTF_LIKE(3, 4);
-void rest_call_fini(struct rest_call *call);
 
 #endif

@@ -6,8 +6,6 @@
 #include "connect/rest/api.h"
 #include "connect/rest/settings.h"
 #include "http/guard.h"
-#include "net/http_port.h"
-#include "http/text.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -18,11 +16,9 @@
 #define IDLE_TIMEOUT_S 120  /* longer than any request waits */
 #define BODY_BYTES_MAX (4 << 20)
 #define INTERNAL_BODY_BYTES_MAX (32 << 20)
-#define BODIES_COST_MAX (64 << 20)
-#define VALUE_COST 256 /* what jansson allocates for an empty object, or for a member */
 
 struct endpoint {
-	struct http_port port;
+	struct http_server *http;
 	const struct rest_listener *listener;
 	struct rest_server *server;
 };
@@ -43,52 +39,14 @@ struct rest_server {
 
 	/* Any thread, atomic. */
 	_Atomic(struct mount *) mounts;
-	atomic_size_t body_cost; /* of all requests in progress */
 };
 
+/* The state of a struct http_call. */
 struct request {
 	const struct endpoint *endpoint;
-	struct MHD_Connection *connection;
 	struct rest_call call;
-	struct out body;
-	size_t body_cost;
-	bool is_in_string, is_escaped; /* at the end of the body so far */
-	const char *allowed_origin;    /* of a page of another site that is admitted */
+	const char *allowed_origin; /* of a page of another site that is admitted */
 };
-
-static const char *request_header(void *ctx, const char *name)
-{
-	const struct request *r = ctx;
-
-	return r->endpoint->port.lib.MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND,
-								 name);
-}
-
-struct parameter_search {
-	const char *name, *value;
-	unsigned skip_count;
-};
-
-static enum MHD_Result parameter_visit(void *ctx, enum MHD_ValueKind kind UNUSED, const char *name,
-				       const char *value)
-{
-	struct parameter_search *search = ctx;
-
-	if (strcmp(name, search->name) != 0 || search->skip_count-- > 0)
-		return MHD_YES;
-	search->value = value ? value : "";
-	return MHD_NO;
-}
-
-static const char *request_parameter(void *ctx, const char *name, unsigned index)
-{
-	const struct request *r = ctx;
-	struct parameter_search search = {.name = name, .skip_count = index};
-
-	r->endpoint->port.lib.MHD_get_connection_values(r->connection, MHD_GET_ARGUMENT_KIND,
-							parameter_visit, &search);
-	return search.value;
-}
 
 /* ---- Access ------------------------------------------------------------------------------- */
 
@@ -110,27 +68,29 @@ static bool request_check_site(struct request *r)
 {
 	const struct endpoint *e = r->endpoint;
 	const struct rest_settings *s = &e->server->settings;
-	const char *host = request_header(r, "Host"), *origin = request_header(r, "Origin");
+	const struct http_call *http = r->call.http;
+	const char *host = http_call_header(http, "Host");
+	const char *origin = http_call_header(http, "Origin");
 	bool is_known_host = s->users.count > 0 || http_guard_host(host, e->listener->host) ||
 			     (s->advertised_host && http_guard_host(host, s->advertised_host));
 
-	if (!is_known_host && !e->port.is_open)
-		return rest_call_fail(&r->call, MHD_HTTP_FORBIDDEN,
+	if (!is_known_host && !http_server_is_public(http->server))
+		return rest_call_fail(&r->call, 403,
 				      "The Host header must be localhost, an IP address or "
 				      "rest.advertised.host.name");
-	if (!origin || (is_known_host && http_guard_origin(origin, host ? host : "")))
+	if (!origin || (is_known_host && http_guard_origin(origin, host)))
 		return true;
 	if (!s->allowed_origins || !java_regex_matches(s->allowed_origins, str_of(origin)))
-		return rest_call_fail(&r->call, MHD_HTTP_FORBIDDEN,
+		return rest_call_fail(&r->call, 403,
 				      "The origin is not in access.control.allow.origin");
 	r->allowed_origin = origin;
-	if (strcmp(r->call.method, "OPTIONS") == 0) {
+	if (strcmp(http->method, "OPTIONS") == 0) {
 		/* A preflight request has no credentials. */
-		r->call.status = MHD_HTTP_OK;
+		r->call.status = 200;
 		return false;
 	}
-	if (!list_contains(s->allowed_methods, r->call.method))
-		return rest_call_fail(&r->call, MHD_HTTP_FORBIDDEN,
+	if (!list_contains(s->allowed_methods, http->method))
+		return rest_call_fail(&r->call, 403,
 				      "The method is not in access.control.allow.methods");
 	return true;
 }
@@ -138,58 +98,27 @@ static bool request_check_site(struct request *r)
 /* Workers have no password for each other: the herder verifies their signatures. */
 static bool request_is_authenticated(struct request *r)
 {
-	const struct rest_settings *s = &r->endpoint->server->settings;
+	const struct props *users = &r->endpoint->server->settings.users;
+	struct http_call *http = r->call.http;
 
-	return s->users.count == 0 ||
-	       (r->call.is_internal && request_header(r, HERDER_SIGNATURE_HEADER) &&
-		request_header(r, HERDER_ALGORITHM_HEADER)) ||
-	       http_guard_basic(&r->call.arena, request_header(r, "Authorization"), &s->users);
-}
-
-/* The task configs that a worker sends repeat the connector's config for each task. */
-static size_t request_bytes_max(const struct request *r)
-{
-	return r->call.is_internal ? INTERNAL_BODY_BYTES_MAX : BODY_BYTES_MAX;
-}
-
-static bool request_refuse_size(struct request *r)
-{
-	return rest_call_fail(&r->call, 413, "The request is larger than %zu MiB",
-			      request_bytes_max(r) >> 20);
-}
-
-/* Decides by the headers, before the body is read. */
-static bool request_admit(struct request *r)
-{
-	const char *length = request_header(r, "Content-Length");
-
-	if (!request_check_site(r))
-		return false;
-	if (!request_is_authenticated(r))
-		return rest_call_fail(&r->call, MHD_HTTP_UNAUTHORIZED,
-				      "User cannot access the resource.");
-	return !length || strtoull(length, NULL, 10) <= request_bytes_max(r) ||
-	       request_refuse_size(r);
+	return users->count == 0 ||
+	       (r->call.is_internal && http_call_header(http, HERDER_SIGNATURE_HEADER) &&
+		http_call_header(http, HERDER_ALGORITHM_HEADER)) ||
+	       http_guard_basic(&http->arena, http_call_header(http, "Authorization"), users);
 }
 
 /* ---- Requests ----------------------------------------------------------------------------- */
 
-static struct request *request_new(const struct endpoint *e, struct MHD_Connection *connection,
-				   const char *method, const char *url)
+static void request_init(struct request *r, struct http_call *http)
 {
+	const struct endpoint *e = http->ctx;
 	const struct rest_server *server = e->server;
-	struct request *r = xcalloc(1, sizeof(*r));
 	struct rest_call *call = &r->call;
 
 	r->endpoint = e;
-	r->connection = connection;
-	out_init(&r->body, INTERNAL_BODY_BYTES_MAX);
-	*call = (struct rest_call){.method = method,
+	*call = (struct rest_call){.http = http,
 				   .path_prefix = "",
-				   .path = url + (*url == '/'),
-				   .header = request_header,
-				   .parameter = request_parameter,
-				   .ctx = r,
+				   .path = http->path,
 				   .stores = server->settings.stores,
 				   .is_interrupted = server->is_interrupted};
 	if (e->listener->serves_api)
@@ -197,139 +126,87 @@ static struct request *request_new(const struct endpoint *e, struct MHD_Connecti
 	if (e->listener->serves_admin && !server->is_internal)
 		call->scopes |= REST_ADMIN;
 	for (const struct mount *m = server->mounts; m && !call->herder; m = m->next) {
-		if (strncmp(call->path, m->path_prefix, strlen(m->path_prefix)) == 0) {
+		size_t len = strlen(m->path_prefix);
+
+		/* The slash that ends a prefix begins the remaining path. */
+		if (http->path[0] == '/' && strncmp(http->path + 1, m->path_prefix, len) == 0) {
 			call->herder = m->herder;
 			call->path_prefix = m->path_prefix;
-			call->path += strlen(m->path_prefix);
+			call->path = http->path + len;
 		}
 	}
 	rest_call_route(call);
-	return r;
 }
 
-/* Estimates the memory of the body's next piece once it is parsed: up to 80 times its size.
- * Internal requests are parsed before their signature is verified, so anybody can send one. */
-static size_t request_scan(struct request *r, const char *data, size_t len)
+static void request_add_cors_headers(const struct request *r)
 {
-	size_t count = 0;
+	const struct rest_settings *s = &r->endpoint->server->settings;
+	struct http_call *http = r->call.http;
 
-	for (size_t i = 0; i < len; i++) {
-		char c = data[i];
-
-		r->is_in_string ^= c == '"' && !r->is_escaped;
-		r->is_escaped = c == '\\' && !r->is_escaped;
-		count += !r->is_in_string && (c == '{' || c == '[' || c == ',');
-	}
-	return len + count * VALUE_COST;
-}
-
-/* After a refusal the rest of the body is discarded: a response cannot be sent before its end. */
-static void request_receive(struct request *r, const char *data, size_t len)
-{
-	struct rest_server *server = r->endpoint->server;
-	size_t cost = request_scan(r, data, len);
-
-	if (r->call.status)
-		return;
-	if (r->body.len + len > request_bytes_max(r)) {
-		request_refuse_size(r);
-	} else if (r->body_cost + cost > BODIES_COST_MAX) {
-		rest_call_fail(&r->call, 413, "The request has too many JSON values");
-	} else if (server->body_cost + cost > BODIES_COST_MAX) {
-		rest_call_fail(&r->call, MHD_HTTP_SERVICE_UNAVAILABLE,
-			       "Too many large requests are in progress");
-	} else {
-		out_bytes(&r->body, data, len);
-		r->body_cost += cost;
-		server->body_cost += cost;
+	if (s->allowed_origins)
+		http_call_add_header(http, "Vary", "Origin");
+	http_call_add_header(http, "Access-Control-Allow-Origin", r->allowed_origin);
+	if (r->allowed_origin && strcmp(http->method, "OPTIONS") == 0) {
+		http_call_add_header(http, "Access-Control-Allow-Methods", s->allowed_methods);
+		http_call_add_header(http, "Access-Control-Allow-Headers",
+				     "Content-Type,Authorization");
 	}
 }
 
-static void request_add_headers(struct request *r, struct MHD_Response *response)
+static void request_respond(const struct request *r)
 {
 	const struct endpoint *e = r->endpoint;
 	const struct rest_settings *s = &e->server->settings;
-	struct rest_call *call = &r->call;
-	const char *host = request_header(r, "Host"), *location = call->location;
-	bool is_preflight = r->allowed_origin && strcmp(call->method, "OPTIONS") == 0;
-
-	if (location && host)
-		location = arena_printf(&call->arena, "%s://%s%s",
-					e->listener->is_https ? "https" : "http", host, location);
-	const struct rest_header headers[] = {
-		{"Content-Type", call->text ? "application/json" : NULL},
-		{"Location", location},
-		{"Allow", call->allowed_methods},
-		{"WWW-Authenticate",
-		 call->status == MHD_HTTP_UNAUTHORIZED ? "Basic realm=\"Kafka Connect\"" : NULL},
-		{"Vary", s->allowed_origins ? "Origin" : NULL},
-		{"Access-Control-Allow-Origin", r->allowed_origin},
-		{"Access-Control-Allow-Methods", is_preflight ? s->allowed_methods : NULL},
-		{"Access-Control-Allow-Headers",
-		 is_preflight ? "Content-Type,Authorization" : NULL},
-	};
-
-	for (size_t i = 0; i < ARRAY_LEN(headers); i++)
-		if (headers[i].value)
-			e->port.lib.MHD_add_response_header(response, headers[i].name,
-							    headers[i].value);
-	for (size_t i = 0; i < s->header_count; i++)
-		e->port.lib.MHD_add_response_header(response, s->headers[i].name,
-						    s->headers[i].value);
-}
-
-static enum MHD_Result request_respond(struct request *r, const char *url)
-{
-	const struct http_port *port = &r->endpoint->port;
 	const struct rest_call *call = &r->call;
-	const char *text = call->text ? call->text : "";
-	struct MHD_Response *response = port->lib.MHD_create_response_from_buffer(
-		strlen(text), (void *)text, MHD_RESPMEM_MUST_COPY);
-	enum MHD_Result result;
+	struct http_call *http = call->http;
+	const char *host = http_call_header(http, "Host"), *location = call->location;
 
-	say_line(strcmp(call->method, "GET") == 0 ? SAY_DEBUG : SAY_INFO, SAY_PLACE, "%s %s: %d",
-		 call->method, url, call->status);
-	if (!response)
-		return MHD_NO;
-	request_add_headers(r, response);
-	result = port->lib.MHD_queue_response(r->connection, (unsigned)call->status, response);
-	port->lib.MHD_destroy_response(response);
-	return result;
+	say_line(strcmp(http->method, "GET") == 0 ? SAY_DEBUG : SAY_INFO, SAY_PLACE, "%s %s: %d",
+		 http->method, http->path, call->status);
+	http_call_respond(http, (unsigned)call->status, str_of(call->text));
+	if (call->text)
+		http_call_add_header(http, "Content-Type", "application/json");
+	if (location && host)
+		location = arena_printf(&http->arena, "%s://%s%s",
+					e->listener->is_https ? "https" : "http", host, location);
+	http_call_add_header(http, "Location", location);
+	http_call_add_header(http, "Allow", call->allowed_methods);
+	if (call->status == 401)
+		http_call_add_header(http, "WWW-Authenticate", "Basic realm=\"Kafka Connect\"");
+	request_add_cors_headers(r);
+	for (size_t i = 0; i < s->header_count; i++)
+		http_call_add_header(http, s->headers[i].name, s->headers[i].value);
 }
 
-static enum MHD_Result endpoint_handle(void *ctx, struct MHD_Connection *connection,
-				       const char *url, const char *method,
-				       const char *version UNUSED, const char *data, size_t *len,
-				       void **state)
+static void request_reject(struct http_call *http, unsigned status, const char *message)
 {
-	struct request *r = *state;
+	struct request *r = http->state;
 
-	if (!r) {
-		r = *state = request_new(ctx, connection, method, url);
-		return request_admit(r) ? MHD_YES : request_respond(r, url);
-	}
-	if (*len > 0) {
-		request_receive(r, data, *len);
-		*len = 0;
-		return MHD_YES;
-	}
-	r->call.body = (struct str){(const char *)r->body.data, r->body.len};
-	if (!r->call.status)
-		rest_call_run(&r->call);
-	return request_respond(r, url);
+	rest_call_fail(&r->call, (int)status, "%s", message);
+	request_respond(r);
 }
 
-static void endpoint_completed(void *ctx UNUSED, struct MHD_Connection *connection UNUSED,
-			       void **state, enum MHD_RequestTerminationCode code UNUSED)
+static void request_admit(struct http_call *http)
 {
-	struct request *r = *state;
+	struct request *r = http->state;
 
-	if (!r)
-		return;
-	r->endpoint->server->body_cost -= r->body_cost;
-	rest_call_fini(&r->call);
-	out_fini(&r->body);
-	free(r);
+	request_init(r, http);
+	/* The task configs that a worker sends repeat the connector's config for each task. They
+	 * are parsed before their signature is verified, so anybody can send that much. */
+	if (r->call.is_internal)
+		http->body_bytes_max = INTERNAL_BODY_BYTES_MAX;
+	if (!request_check_site(r))
+		request_respond(r);
+	else if (!request_is_authenticated(r))
+		request_reject(http, 401, "User cannot access the resource.");
+}
+
+static void request_handle(struct http_call *http)
+{
+	struct request *r = http->state;
+
+	rest_call_run(&r->call);
+	request_respond(r);
 }
 
 /* ---- The server --------------------------------------------------------------------------- */
@@ -337,23 +214,22 @@ static void endpoint_completed(void *ctx UNUSED, struct MHD_Connection *connecti
 static int endpoint_listen(struct endpoint *e, const char *host, struct err *err)
 {
 	const struct rest_listener *l = e->listener;
-	struct MHD_OptionItem more[] = {
-		{MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)endpoint_completed, NULL},
-		{MHD_OPTION_UNESCAPE_CALLBACK, (intptr_t)http_port_keep_escapes, NULL},
-		{MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, NULL},
-		{MHD_OPTION_CONNECTION_TIMEOUT, IDLE_TIMEOUT_S, NULL},
-		{l->is_https ? MHD_OPTION_HTTPS_MEM_CERT : MHD_OPTION_END, 0,
-		 (void *)l->stores.chain},
-		{MHD_OPTION_HTTPS_MEM_KEY, 0, (void *)l->stores.key},
-		{MHD_OPTION_HTTPS_PRIORITIES, 0, (void *)l->tls_priorities},
-		{MHD_OPTION_END, 0, NULL},
+	const struct http_server_options options = {
+		.listen = arena_printf(&e->server->settings.arena, "%s:%u", host, l->port),
+		.threading = HTTP_THREAD_PER_CONNECTION,
+		.stores = l->stores,
+		.tls_priorities = l->tls_priorities,
+		.connections_max = CONNECTIONS_MAX,
+		.idle_timeout_s = IDLE_TIMEOUT_S,
+		.body_bytes_max = BODY_BYTES_MAX,
+		.admit = request_admit,
+		.reject = request_reject,
+		.handle = request_handle,
+		.ctx = e,
+		.state_size = sizeof(struct request),
 	};
 
-	return http_port_open(&e->port,
-			      arena_printf(&e->server->settings.arena, "%s:%u", host, l->port),
-			      MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION |
-				      MHD_USE_ITC | (l->is_https ? MHD_USE_TLS : 0),
-			      endpoint_handle, e, more, err);
+	return http_server_open(&e->http, &options, err);
 }
 
 static int endpoint_open(struct endpoint *e, struct err *err)
@@ -366,9 +242,9 @@ static int endpoint_open(struct endpoint *e, struct err *err)
 		rc = endpoint_listen(e, "0.0.0.0", err);
 	if (rc < 0)
 		return err_add(err, rc == E_USAGE ? E_INVALID : rc, "listener %s", l->url);
-	if (e->port.is_open && l->serves_api && !server->is_internal &&
+	if (http_server_is_public(e->http) && l->serves_api && !server->is_internal &&
 	    server->settings.users.count == 0)
-		say_warn("%s has no authentication: whoever reaches it can read and write this "
+		say_warn("%s has no authentication: any client can read and write this "
 			 "user's files",
 			 l->url);
 	return 0;
@@ -402,8 +278,9 @@ static void server_advertise(struct rest_server *server)
 		host = own_address(&s->arena);
 	if (strchr(host, ':') && *host != '[')
 		host = arena_printf(&s->arena, "[%s]", host);
-	server->worker_id = arena_printf(&s->arena, "%s:%u", host,
-					 s->advertised_port ? s->advertised_port : e->port.number);
+	server->worker_id =
+		arena_printf(&s->arena, "%s:%u", host,
+			     s->advertised_port ? s->advertised_port : http_server_port(e->http));
 	server->url = arena_printf(&s->arena, "%s://%s/", e->listener->is_https ? "https" : "http",
 				   server->worker_id);
 	say_info("REST server listening at %s, advertising URL %s", e->listener->url, server->url);
@@ -452,7 +329,7 @@ void rest_server_close(struct rest_server *server)
 	if (!server)
 		return;
 	for (size_t i = 0; i < server->settings.listener_count; i++)
-		http_port_close(&server->endpoints[i].port);
+		http_server_close(server->endpoints[i].http);
 	rest_settings_fini(&server->settings);
 	free(server);
 }

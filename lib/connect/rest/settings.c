@@ -254,7 +254,7 @@ static int settings_read_headers(struct rest_settings *s, const char *rules, str
 				       "'add NAME: VALUE' or 'set NAME: VALUE'",
 				       rule);
 		name = connect_trim((struct str){rule + 4, (size_t)(colon - rule - 4)});
-		s->headers[s->header_count++] = (struct rest_header){
+		s->headers[s->header_count++] = (struct http_field){
 			str_dup(&s->arena, name).data,
 			str_dup(&s->arena, connect_trim(str_of(colon + 1))).data};
 		rules += is_quoted + len;

@@ -5,6 +5,7 @@
 
 #include "base/java_regex.h"
 #include "base/props.h"
+#include "http/text.h"
 #include "tls/tls.h"
 
 struct rest_listener {
@@ -14,10 +15,6 @@ struct rest_listener {
 	bool is_https, serves_api, serves_admin;
 	struct tls_pem stores;
 	const char *tls_priorities; /* of GnuTLS */
-};
-
-struct rest_header {
-	const char *name, *value;
 };
 
 struct rest_settings {
@@ -32,7 +29,7 @@ struct rest_settings {
 	struct props users;          /* name=password; empty: no authentication */
 	pcre2_code *allowed_origins; /* NULL: none */
 	const char *allowed_methods; /* separated by commas */
-	struct rest_header *headers; /* for every response */
+	struct http_field *headers;  /* for every response */
 	size_t header_count;
 };
 
