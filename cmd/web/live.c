@@ -10,7 +10,6 @@
 
 #include <stdlib.h>
 
-#define LIVE_BLOCK_BYTES (16 * 1024)
 /* A broker that stands still must not keep back for long what the others tell: where a sample takes
  * no longer than this, the next one waits no longer for anybody. */
 #define LIVE_NODE_MS 1000
@@ -24,10 +23,9 @@
 struct viewer {
 	struct list_node link;
 	struct live *live;
-	struct MHD_Connection *connection;
+	struct http_call *call;
 	struct live_format format;
 	bool has_header;      /* of the gzip stream */
-	bool is_waiting;      /* suspended: it has been told everything */
 	struct slice message; /* being sent, up to `sent` */
 	size_t sent;
 	uint64_t events_told, sample_told; /* sample_told 0: none yet */
@@ -54,11 +52,8 @@ static void live_wake(struct live *l)
 {
 	struct viewer *v;
 
-	LIST_FOREACH (&l->viewers, v, struct viewer, link) {
-		if (v->is_waiting)
-			l->port->lib.MHD_resume_connection(v->connection);
-		v->is_waiting = false;
-	}
+	LIST_FOREACH (&l->viewers, v, struct viewer, link)
+		http_call_resume(v->call);
 	l->wake(l->ctx);
 }
 
@@ -179,25 +174,22 @@ static struct slice viewer_next(struct viewer *v)
 	return slice_ref(sse_bytes(sample, v->format.is_compressed));
 }
 
-/* libmicrohttpd asks when the connection takes more: a slow one misses samples. */
-static ssize_t viewer_read(void *ctx, uint64_t pos UNUSED, char *buf, size_t max)
+/* Called when the connection can take more: a slow one misses samples. */
+static ssize_t viewer_read(void *ctx, char *buf, size_t max)
 {
 	struct viewer *v = ctx;
 	size_t len;
 
 	if (v->live->is_over)
-		return MHD_CONTENT_READER_END_OF_STREAM;
+		return HTTP_STREAM_END;
 	if (v->sent == v->message.len) {
 		slice_unref(&v->message);
 		v->message = viewer_next(v);
 		v->sent = 0;
 	}
 	len = MIN(v->message.len - v->sent, max);
-	if (len == 0) {
-		v->is_waiting = true;
-		v->live->port->lib.MHD_suspend_connection(v->connection);
+	if (len == 0)
 		return 0;
-	}
 	memcpy(buf, v->message.data + v->sent, len);
 	v->sent += len;
 	return (ssize_t)len;
@@ -216,21 +208,19 @@ static void viewer_gone(void *ctx)
 	free(v);
 }
 
-struct MHD_Response *live_response(struct live *l, struct MHD_Connection *connection,
-				   struct live_format format)
+void live_respond(struct live *l, struct http_call *call, struct live_format format)
 {
 	struct viewer *v = xcalloc(1, sizeof(*v));
 	uint64_t total = l->model.events.total;
 
 	v->live = l;
-	v->connection = connection;
+	v->call = call;
 	v->format = format;
 	v->events_told = total - MIN(total, (uint64_t)LIVE_EVENTS_BEFORE);
 	if (list_empty(&l->viewers) && !l->sampler.is_running)
 		live_schedule(l, LIVE_INTERVAL_MS);
 	list_push_back(&l->viewers, &v->link);
-	return l->port->lib.MHD_create_response_from_callback(MHD_SIZE_UNKNOWN, LIVE_BLOCK_BYTES,
-							      viewer_read, v, viewer_gone);
+	http_call_respond_stream(call, (struct http_stream){viewer_read, viewer_gone, v});
 }
 
 /* ------------------------------------------------------------------------------------------- */

@@ -10,14 +10,13 @@
 #include "cmd/web/sse.h"
 #include "cmd/web/state.h"
 
+#include "http/server.h"
 #include "monitor/sampler.h"
-#include "net/http_port.h"
 
 #define LIVE_INTERVAL_MS 500
 
 struct live {
 	struct client *client;
-	const struct http_port *port;
 	const char *servers; /* the bootstrap servers, which identify a lab */
 	/* Called when a connection was resumed. */
 	void (*wake)(void *ctx);
@@ -48,8 +47,7 @@ struct live_format {
 	bool is_compressed; /* gzip */
 };
 
-/* The endless answer for one more page; NULL: no memory. */
-struct MHD_Response *live_response(struct live *l, struct MHD_Connection *connection,
-				   struct live_format format);
+/* Responds to `call` with the event stream. */
+void live_respond(struct live *l, struct http_call *call, struct live_format format);
 
 #endif

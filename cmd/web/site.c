@@ -1,4 +1,4 @@
-/* Requests and answers by HTTP. */
+/* The routes of `kavka web`, and who may use them. */
 #include "cmd/web/child.h"
 #include "cmd/web/web_int.h"
 
@@ -7,8 +7,10 @@
 #include "base/rng.h"
 #include "base/text_file.h"
 #include "base/version.h"
-#include "lab/lab.h"
 #include "http/guard.h"
+#include "http/route.h"
+#include "http/text.h"
+#include "lab/lab.h"
 #include "net/whose.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -17,7 +19,6 @@
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 #include <unistd.h>
 
 #define BODY_BYTES_MAX (4 * 1024 * 1024)
@@ -28,52 +29,46 @@
 #define CONNECTIONS_MAX 512
 /* One machine cannot lock the others out, and a class behind one NAT router still fits. */
 #define ADDRESS_CONNECTIONS_MAX 256
+_Static_assert(CONNECTIONS_MAX *VIEWER_BODY_BYTES_MAX + BODY_BYTES_MAX <= HTTP_BODY_MEMORY_MAX,
+	       "viewers cannot use up the memory for the owner's request");
 /* What the kernel buffers for a stalled viewer, who has to read it before catching up. */
 #define STREAM_BUFFER_BYTES (64 * 1024)
 #define JSON_TYPE "application/json"
+#define NOT_FOUND_MESSAGE "not found"
 #define PAGE_VARIABLE "KAVKA_WEB_PAGE"
 #define PAGE_BYTES_MAX (16 * 1024 * 1024)
 
 extern const struct embedded_file web_page[];
 
-/* One request, from its headers until the answer has left. */
+/* The state of a struct http_call. */
 struct request {
 	struct web *web;
-	struct MHD_Connection *connection;
-	struct arena arena;
-	struct out body;
+	struct http_call *call;
+	const struct http_route *route;
+	struct out json; /* the response, while it is printed */
 	struct order order;
-	const char *allow; /* the Allow header of status 405 */
-	/* While a child runs, the connection is suspended. */
+	/* While a child runs, the call is suspended. */
 	struct child child;
-	bool has_child, is_done;
+	bool has_child;
 	struct list_node link;
 };
-
-static int request_socket(const struct request *r)
-{
-	return r->web->port.lib
-		.MHD_get_connection_info(r->connection, MHD_CONNECTION_INFO_CONNECTION_FD)
-		->connect_fd;
-}
 
 /* Commands run with the credentials and files of the user who started the server. The token is not
  * a cookie, which browsers would also send to other users' ports of the same host. */
 static bool request_is_authorized(const struct request *r)
 {
-	const char *token = r->web->port.lib.MHD_lookup_connection_value(
-		r->connection, MHD_GET_ARGUMENT_KIND, "token");
+	const char *token = http_call_parameter(r->call, "token");
 
 	return http_guard_token(token, r->web->token) ||
-	       (!r->web->args->require_token && whose_peer_is_user(request_socket(r), geteuid()));
+	       (!r->web->args->require_token &&
+		whose_peer_is_user(http_call_socket(r->call), geteuid()));
 }
 
-/* ---- Answers ------------------------------------------------------------------------------ */
+/* ---- Responses ---------------------------------------------------------------------------- */
 
-static enum MHD_Result answer_send(struct request *r, unsigned status,
-				   struct MHD_Response *response, const char *type)
+static void answer_add_headers(struct request *r, const char *type)
 {
-	static const char *const headers[][2] = {
+	static const struct http_field headers[] = {
 		{"Content-Security-Policy", "default-src 'self'; frame-ancestors 'none'; "
 					    "base-uri 'none'; form-action 'none'"},
 		{"X-Content-Type-Options", "nosniff"},
@@ -81,62 +76,37 @@ static enum MHD_Result answer_send(struct request *r, unsigned status,
 		{"Referrer-Policy", "no-referrer"},
 		{"Cache-Control", "no-store"},
 	};
-	const struct http_port *port = &r->web->port;
-	enum MHD_Result result;
 
-	if (!response)
-		return MHD_NO;
 	for (unsigned i = 0; i < ARRAY_LEN(headers); i++)
-		port->lib.MHD_add_response_header(response, headers[i][0], headers[i][1]);
-	port->lib.MHD_add_response_header(response, "Content-Type", type);
-	if (r->allow)
-		port->lib.MHD_add_response_header(response, "Allow", r->allow);
-	result = port->lib.MHD_queue_response(r->connection, status, response);
-	port->lib.MHD_destroy_response(response);
-	return result;
+		http_call_add_header(r->call, headers[i].name, headers[i].value);
+	http_call_add_header(r->call, "Content-Type", type);
 }
 
-static enum MHD_Result answer_bytes(struct request *r, unsigned status, const char *type,
-				    const void *data, size_t len)
-{
-	return answer_send(r, status,
-			   r->web->port.lib.MHD_create_response_from_buffer(
-				   len, (void *)(uintptr_t)data, MHD_RESPMEM_MUST_COPY),
-			   type);
-}
-
-/* What is printed between these two is the answer, in JSON. */
+/* What is printed between these two is the response, in JSON. */
 static struct json_out answer_begin(struct request *r)
 {
 	struct json_out j = {0};
 
-	out_reset(&r->body);
-	r->body.max = SIZE_MAX / 2;
-	print_capture(&r->body, NULL);
+	out_init(&r->json, SIZE_MAX / 2);
+	print_capture(&r->json, NULL);
 	json_out_open(&j, NULL, '{');
 	return j;
 }
 
-static enum MHD_Result answer_end(struct request *r, struct json_out *j, unsigned status)
+static void answer_end(struct request *r, struct json_out *j, unsigned status)
 {
 	json_out_close(j, '}');
 	print_capture(NULL, NULL);
-	return answer_bytes(r, status, JSON_TYPE, r->body.data, r->body.len);
+	http_call_respond_take(r->call, status, r->json.data, r->json.len);
+	answer_add_headers(r, JSON_TYPE);
 }
 
-static enum MHD_Result answer_error(struct request *r, unsigned status, const char *text)
+static void answer_error(struct request *r, unsigned status, const char *text)
 {
 	struct json_out j = answer_begin(r);
 
 	json_out_text(&j, "error", text);
-	return answer_end(r, &j, status);
-}
-
-static enum MHD_Result answer_wrong_method(struct request *r, const char *allow)
-{
-	r->allow = allow;
-	return answer_error(r, MHD_HTTP_METHOD_NOT_ALLOWED,
-			    arena_printf(&r->arena, "%s only", allow));
+	answer_end(r, &j, status);
 }
 
 /* ---- The page ----------------------------------------------------------------------------- */
@@ -160,26 +130,29 @@ static const char *page_type(const char *path)
 	return "application/octet-stream";
 }
 
-static enum MHD_Result answer_page(struct request *r, const char *url)
+static void answer_page(struct request *r)
 {
-	const char *path = strcmp(url, "/") == 0 ? "index.html" : url + (*url == '/');
+	struct arena *arena = &r->call->arena;
+	struct str name = http_route_parameter(r->route, r->call->path, "file");
+	const char *path = str_is_null(name) ? "index.html" : http_percent_decode(arena, name);
 	const char *dir = getenv(PAGE_VARIABLE);
 	const struct embedded_file *file = web_page;
-	enum MHD_Result result;
 	size_t len;
 	char *text;
 
 	while (file->path && strcmp(file->path, path) != 0)
 		file++;
-	if (!file->path)
-		return answer_error(r, MHD_HTTP_NOT_FOUND, "there is no such page");
-	/* For those who write the page: it is read anew each time. */
-	if (!dir || text_file_read(arena_printf(&r->arena, "%s/%s", dir, path), PAGE_BYTES_MAX,
-				   &text, &len) < 0)
-		return answer_bytes(r, MHD_HTTP_OK, page_type(path), file->data, file->size);
-	result = answer_bytes(r, MHD_HTTP_OK, page_type(path), text, len);
-	free(text);
-	return result;
+	if (!file->path) {
+		answer_error(r, 404, NOT_FOUND_MESSAGE);
+		return;
+	}
+	/* For the page's developers, it is read from a directory for each request. */
+	if (dir && text_file_read(arena_printf(arena, "%s/%s", dir, path), PAGE_BYTES_MAX, &text,
+				  &len) == 0)
+		http_call_respond_take(r->call, 200, text, len);
+	else
+		http_call_respond(r->call, 200, (struct str){(const char *)file->data, file->size});
+	answer_add_headers(r, page_type(path));
 }
 
 /* ---- /api/about --------------------------------------------------------------------------- */
@@ -188,22 +161,22 @@ static enum MHD_Result answer_page(struct request *r, const char *url)
  * been added. */
 static struct order_place request_place(struct request *r)
 {
-	const char **options = arena_array(&r->arena, 3, sizeof(*options)), *brokers;
-	const char *lab = found_lab(&r->arena, r->web->servers, &brokers);
+	const char **options = arena_array(&r->call->arena, 3, sizeof(*options)), *brokers;
+	const char *lab = found_lab(&r->call->arena, r->web->servers, &brokers);
 	const char **shown = r->web->shown_options;
 
 	options[0] = "--command-config=" CHILD_CONFIG_PATH;
 	if (lab)
-		options[1] = arena_printf(&r->arena, "--bootstrap-server=%s", brokers);
+		options[1] = arena_printf(&r->call->arena, "--bootstrap-server=%s", brokers);
 	/* The owner's options may name a file. */
 	if (!request_is_authorized(r)) {
-		shown = arena_array(&r->arena, 2, sizeof(*shown));
-		shown[0] = arena_printf(&r->arena, "--bootstrap-server=%s", r->web->servers);
+		shown = arena_array(&r->call->arena, 2, sizeof(*shown));
+		shown[0] = arena_printf(&r->call->arena, "--bootstrap-server=%s", r->web->servers);
 	}
 	return (struct order_place){.passed = options, .shown = shown, .lab = lab};
 }
 
-static enum MHD_Result answer_about(struct request *r)
+static void answer_about(struct request *r)
 {
 	const char *lab = request_place(r).lab;
 	struct json_out j = answer_begin(r);
@@ -215,7 +188,7 @@ static enum MHD_Result answer_about(struct request *r)
 	json_out_bool(&j, "changes", w->args->allow_changes || lab);
 	json_out_text(&j, "lab", lab);
 	json_out_bool(&j, "owner", request_is_authorized(r));
-	return answer_end(r, &j, MHD_HTTP_OK);
+	answer_end(r, &j, 200);
 }
 
 /* ---- /api/run ----------------------------------------------------------------------------- */
@@ -243,29 +216,33 @@ static void answer_output(struct json_out *j, const struct out *output)
 	json_out_close(j, ']');
 }
 
-static enum MHD_Result answer_line(struct request *r)
+static void answer_line(struct request *r)
 {
 	struct json_out j = answer_begin(r);
 
 	json_out_text(&j, "line", r->order.line);
-	return answer_end(r, &j, MHD_HTTP_OK);
+	answer_end(r, &j, 200);
 }
 
-static enum MHD_Result answer_ran(struct request *r)
+static void answer_ran(struct request *r)
 {
 	const struct child *c = &r->child;
 	struct json_out j;
 
-	if (c->end == CHILD_TOO_SLOW)
-		return answer_error(r, MHD_HTTP_GATEWAY_TIMEOUT, "the command took too long");
-	if (c->end == CHILD_TOO_LARGE)
-		return answer_error(r, MHD_HTTP_CONTENT_TOO_LARGE, "the command prints too much");
+	if (c->end == CHILD_TOO_SLOW) {
+		answer_error(r, 504, "the command timed out");
+		return;
+	}
+	if (c->end == CHILD_TOO_LARGE) {
+		answer_error(r, 413, "the command's output is too large");
+		return;
+	}
 	j = answer_begin(r);
 	json_out_text(&j, "line", r->order.line);
 	json_out_int(&j, "exit", c->exit_code);
 	answer_output(&j, &c->texts[0]);
 	json_out_str(&j, "error", (struct str){(char *)c->texts[1].data, c->texts[1].len});
-	return answer_end(r, &j, MHD_HTTP_OK);
+	answer_end(r, &j, 200);
 }
 
 static void request_wake(void *ctx)
@@ -279,177 +256,155 @@ static void request_ran(struct child *c)
 {
 	struct request *r = c->owner;
 
-	r->is_done = true;
 	r->web->child_count--;
 	list_remove(&r->link);
-	r->web->port.lib.MHD_resume_connection(r->connection);
+	answer_ran(r);
+	http_call_resume(r->call);
 	request_wake(r->web);
 }
 
-static enum MHD_Result request_run(struct request *r)
+static void request_start_child(struct request *r)
 {
-	struct order_place place = request_place(r);
 	struct web *w = r->web;
-	struct err err = {0};
 
-	if (r->body.failed)
-		return answer_error(r, MHD_HTTP_CONTENT_TOO_LARGE, "the request is too large");
-	if (order_parse(&r->order, (struct str){(char *)r->body.data, r->body.len}, &place,
-			&r->arena, &err) < 0)
-		return answer_error(r, MHD_HTTP_BAD_REQUEST, err_message(&err));
-	if (r->order.is_dry)
-		return answer_line(r);
-	if (!request_is_authorized(r))
-		return answer_error(r, MHD_HTTP_FORBIDDEN,
-				    "other users and machines need the token to run commands: open "
-				    "the address with ?token= that kavka web printed");
-	/* A lab's permission does not extend to a Connect cluster, which is not part of it. */
-	if (!w->args->allow_changes && (r->order.row->kind == ORDER_SERVICE_CHANGES ||
-					(r->order.row->kind == ORDER_CHANGES && !place.lab)))
-		return answer_error(r, MHD_HTTP_FORBIDDEN,
-				    "this changes the cluster: kavka web --allow-changes lets it");
-	if (w->child_count >= w->child_max)
-		return answer_error(r, MHD_HTTP_SERVICE_UNAVAILABLE,
-				    "too many commands run already");
 	r->has_child = true;
 	w->child_count++;
 	list_push_back(&w->requests, &r->link);
-	w->port.lib.MHD_suspend_connection(r->connection);
+	http_call_suspend(r->call);
 	r->child = (struct child){.client = w->client, .done = request_ran, .owner = r};
 	/* Lab commands take several steps, and a reload must not leave a broker half added. */
 	r->child.outlives_socket = r->order.row->kind == ORDER_LAB;
 	/* Lab commands need no settings, and start processes that would inherit them. */
 	child_start(&r->child, r->order.argv, r->order.input,
-		    r->order.row->kind == ORDER_LAB ? -1 : w->config_fd, request_socket(r));
-	return MHD_YES;
+		    r->order.row->kind == ORDER_LAB ? -1 : w->config_fd, http_call_socket(r->call));
+}
+
+/* A lab's permission does not extend to a Connect cluster, which is not part of it. */
+static bool order_needs_permission(const struct order *order, const struct order_place *place)
+{
+	return order->row->kind == ORDER_SERVICE_CHANGES ||
+	       (order->row->kind == ORDER_CHANGES && !place->lab);
+}
+
+static void answer_run(struct request *r)
+{
+	struct order_place place = request_place(r);
+	const struct web *w = r->web;
+	struct err err = {0};
+
+	if (!http_type_is_json(http_call_header(r->call, "Content-Type")))
+		answer_error(r, 415, "expected Content-Type: " JSON_TYPE);
+	else if (order_parse(&r->order, r->call->body, &place, &r->call->arena, &err) < 0)
+		answer_error(r, 400, err_message(&err));
+	else if (r->order.is_dry)
+		answer_line(r);
+	else if (!request_is_authorized(r))
+		answer_error(r, 403,
+			     "other users and machines need the token to run commands: open "
+			     "the address with ?token= that kavka web printed");
+	else if (!w->args->allow_changes && order_needs_permission(&r->order, &place))
+		answer_error(r, 403, "changing the cluster requires kavka web --allow-changes");
+	else if (w->child_count >= w->child_max)
+		answer_error(r, 503, "too many commands are running");
+	else
+		request_start_child(r);
+}
+
+/* ---- /api/live, /api/changes -------------------------------------------------------------- */
+
+static void answer_stream(struct request *r, struct live_format format)
+{
+	int bytes = STREAM_BUFFER_BYTES;
+
+	setsockopt(http_call_socket(r->call), SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
+	live_respond(&r->web->live, r->call, format);
+	if (format.is_compressed)
+		http_call_add_header(r->call, "Content-Encoding", "gzip");
+	answer_add_headers(r, "text/event-stream");
+}
+
+static void answer_live(struct request *r)
+{
+	answer_stream(r, (struct live_format){0});
+}
+
+static void answer_changes(struct request *r)
+{
+	bool is_compressed = http_accepts_gzip(http_call_header(r->call, "Accept-Encoding"));
+
+	answer_stream(r, (struct live_format){.has_changes = true, .is_compressed = is_compressed});
 }
 
 /* ---- Requests ----------------------------------------------------------------------------- */
 
-static const char *request_header(const struct request *r, const char *name)
+static const struct route {
+	struct http_route http;
+	void (*answer)(struct request *r);
+} routes[] = {
+	{{"GET", "/"}, answer_page},
+	{{"GET", "/{file}"}, answer_page},
+	{{"GET", "/api/about"}, answer_about},
+	{{"GET", "/api/live"}, answer_live},
+	{{"GET", "/api/changes"}, answer_changes},
+	{{"POST", "/api/run"}, answer_run},
+};
+
+static void request_admit(struct http_call *call)
 {
-	return r->web->port.lib.MHD_lookup_connection_value(r->connection, MHD_HEADER_KIND, name);
-}
+	struct request *r = call->state;
+	const char *host = http_call_header(call, "Host");
 
-/* "deflate, gzip;q=0.5", but not "gzip;q=0" (RFC 9110, 12.5.3). */
-static bool accepts_gzip(const char *codings)
-{
-	const char *at = codings ? strcasestr(codings, "gzip") : NULL;
-
-	if (!at)
-		return false;
-	at += strlen("gzip");
-	at += strspn(at, " \t;");
-	return strncasecmp(at, "q=", 2) != 0 || strtod(at + 2, NULL) > 0;
-}
-
-static enum MHD_Result answer_stream(struct request *r, bool has_changes)
-{
-	struct live_format format = {
-		.has_changes = has_changes,
-		.is_compressed = has_changes && accepts_gzip(request_header(r, "Accept-Encoding")),
-	};
-	struct MHD_Response *response = live_response(&r->web->live, r->connection, format);
-	int bytes = STREAM_BUFFER_BYTES;
-
-	setsockopt(request_socket(r), SOL_SOCKET, SO_SNDBUF, &bytes, sizeof(bytes));
-	if (response && format.is_compressed)
-		r->web->port.lib.MHD_add_response_header(response, "Content-Encoding", "gzip");
-	return answer_send(r, MHD_HTTP_OK, response, "text/event-stream");
-}
-
-static enum MHD_Result request_answer(struct request *r, const char *url, const char *method)
-{
-	const char *host = request_header(r, "Host"), *type = request_header(r, "Content-Type");
-
-	if (r->is_done)
-		return answer_ran(r);
+	r->web = call->ctx;
+	r->call = call;
 	if (!http_guard_host(host, r->web->args->listen))
-		return answer_error(r, MHD_HTTP_FORBIDDEN,
-				    "the server is not known by this name: kavka web --listen "
-				    "NAME:PORT tells it");
-	if (!http_guard_origin(request_header(r, "Origin"), host))
-		return answer_error(r, MHD_HTTP_FORBIDDEN, "the request comes from another site");
-	if (strcmp(url, "/api/run") == 0) {
-		if (strcmp(method, "POST") != 0)
-			return answer_wrong_method(r, "POST");
-		if (!type || strcspn(type, "; ") != strlen(JSON_TYPE) ||
-		    strncasecmp(type, JSON_TYPE, strlen(JSON_TYPE)) != 0)
-			return answer_error(r, MHD_HTTP_UNSUPPORTED_MEDIA_TYPE,
-					    "want Content-Type: " JSON_TYPE);
-		return request_run(r);
-	}
-	if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0)
-		return answer_wrong_method(r, "GET, HEAD");
-	if (strcmp(url, "/api/about") == 0)
-		return answer_about(r);
-	if (strcmp(url, "/api/live") == 0)
-		return answer_stream(r, false);
-	if (strcmp(url, "/api/changes") == 0)
-		return answer_stream(r, true);
-	return answer_page(r, url);
+		answer_error(r, 403,
+			     "unknown name in the Host header: allow it with kavka web --listen "
+			     "NAME:PORT");
+	else if (!http_guard_origin(http_call_header(call, "Origin"), host))
+		answer_error(r, 403, "the request comes from another site");
+	else if (call->has_body && !request_is_authorized(r))
+		call->body_bytes_max = VIEWER_BODY_BYTES_MAX;
 }
 
-/* The first call has the headers only, then come those with parts of the body, and one at its
- * end. */
-static enum MHD_Result site_answer(void *ctx, struct MHD_Connection *connection, const char *url,
-				   const char *method, const char *version UNUSED,
-				   const char *upload, size_t *upload_size, void **state)
+static void request_reject(struct http_call *call, unsigned status, const char *message)
 {
-	struct request *r = *state;
-
-	if (!r) {
-		r = *state = xcalloc(1, sizeof(*r));
-		r->web = ctx;
-		r->connection = connection;
-		arena_init(&r->arena);
-		out_init(&r->body, BODY_BYTES_MAX);
-		return MHD_YES;
-	}
-	if (*upload_size > 0) {
-		if (r->body.len == 0 && !r->body.failed && !request_is_authorized(r))
-			r->body.max = VIEWER_BODY_BYTES_MAX;
-		out_bytes(&r->body, upload, *upload_size);
-		*upload_size = 0;
-		return MHD_YES;
-	}
-	return request_answer(r, url, method);
+	answer_error(call->state, status, message);
 }
 
-static void site_answered(void *ctx UNUSED, struct MHD_Connection *connection UNUSED, void **state,
-			  enum MHD_RequestTerminationCode code UNUSED)
+static void request_handle(struct http_call *call)
 {
-	struct request *r = *state;
+	struct http_match match = http_route_find(&(struct http_routes){HTTP_ROWS(routes)},
+						  call->method, call->path, &call->arena);
+	const struct route *route = match.row;
+	struct request *r = call->state;
 
-	if (!r)
-		return;
+	if (route) {
+		r->route = &route->http;
+		route->answer(r);
+	} else if (match.allowed_methods) {
+		answer_error(r, 405, arena_printf(&call->arena, "%s only", match.allowed_methods));
+		http_call_add_header(call, "Allow", match.allowed_methods);
+	} else {
+		answer_error(r, 404, NOT_FOUND_MESSAGE);
+	}
+}
+
+static void request_finish(struct http_call *call)
+{
+	struct request *r = call->state;
+
 	if (r->has_child)
 		child_fini(&r->child);
-	arena_fini(&r->arena);
-	out_fini(&r->body);
-	free(r);
 }
 
 /* ---- The server --------------------------------------------------------------------------- */
 
-static unsigned site_connection_count(const struct web *w)
-{
-	return w->port.lib.MHD_get_daemon_info(w->port.daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS)
-		->num_connections;
-}
-
 static void site_turn(struct web *w)
 {
-	unsigned count = site_connection_count(w);
-	MHD_UNSIGNED_LONG_LONG ms;
+	int64_t timeout_ms = http_server_run(w->http);
 
-	w->port.lib.MHD_run(w->port.daemon);
-	/* At its connection limit, libmicrohttpd stops watching the listening socket. It resumes
-	 * in the run after the one that closed a connection, but does not ask for that run. */
-	if (site_connection_count(w) < count)
-		client_timer_start(w->client, &w->turn, 0);
-	else if (w->port.lib.MHD_get_timeout(w->port.daemon, &ms) == MHD_YES)
-		client_timer_start(w->client, &w->turn, (int64_t)ms);
+	if (timeout_ms >= 0)
+		client_timer_start(w->client, &w->turn, timeout_ms);
 	else
 		client_timer_stop(w->client, &w->turn);
 }
@@ -474,36 +429,37 @@ static const char *site_token(struct arena *a)
 
 int site_start(struct web *w, struct err *err)
 {
-	struct MHD_OptionItem options[] = {
-		{MHD_OPTION_NOTIFY_COMPLETED, (intptr_t)site_answered, w},
-		{MHD_OPTION_CONNECTION_LIMIT, CONNECTIONS_MAX, NULL},
-		{MHD_OPTION_PER_IP_CONNECTION_LIMIT, ADDRESS_CONNECTIONS_MAX, NULL},
-		{MHD_OPTION_END, 0, NULL},
+	const struct http_server_options options = {
+		.listen = w->args->listen,
+		.threading = HTTP_POLLED,
+		.connections_max = CONNECTIONS_MAX,
+		.address_connections_max = ADDRESS_CONNECTIONS_MAX,
+		.body_bytes_max = BODY_BYTES_MAX,
+		.drains_rejected = true,
+		.admit = request_admit,
+		.reject = request_reject,
+		.handle = request_handle,
+		.finish = request_finish,
+		.ctx = w,
+		.state_size = sizeof(struct request),
 	};
-	int rc = http_port_open(&w->port, w->args->listen, MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME,
-				site_answer, w, options, err);
+	int rc = http_server_open(&w->http, &options, err);
 
 	if (rc == -EADDRINUSE)
 		return err_set(err, rc,
-			       "--listen %s: another process has this port; say another one, or "
-			       "0 for any that is free",
+			       "--listen %s: address already in use (port 0 selects a free port)",
 			       w->args->listen);
 	if (rc < 0)
 		return err_add(err, rc, "--listen %s", w->args->listen);
 	w->token = site_token(w->arena);
 	list_init(&w->requests);
 	w->child_max = CHILDREN_MAX;
-	w->live = (struct live){.client = w->client,
-				.port = &w->port,
-				.servers = w->servers,
-				.wake = request_wake,
-				.ctx = w};
+	w->live = (struct live){
+		.client = w->client, .servers = w->servers, .wake = request_wake, .ctx = w};
 	live_init(&w->live);
 	w->turn.fire = site_due;
 	w->poll.data = w;
-	uv_poll_init(client_loop(w->client), &w->poll,
-		     w->port.lib.MHD_get_daemon_info(w->port.daemon, MHD_DAEMON_INFO_EPOLL_FD)
-			     ->epoll_fd);
+	uv_poll_init(client_loop(w->client), &w->poll, http_server_fd(w->http));
 	uv_poll_start(&w->poll, UV_READABLE, site_polled);
 	return 0;
 }
@@ -525,6 +481,6 @@ void site_stop(struct web *w)
 	live_stop(&w->live);
 	uv_close((uv_handle_t *)&w->poll, NULL);
 	client_timer_stop(w->client, &w->turn);
-	http_port_close(&w->port);
+	http_server_close(w->http);
 	live_fini(&w->live);
 }

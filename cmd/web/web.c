@@ -56,13 +56,13 @@ static void web_tell(const struct run *run, const struct web *w)
 	const char *listen = w->args->listen, *colon = strrchr(listen, ':');
 	int host_len = colon ? (int)(colon - listen) : 0;
 	const char *url = arena_printf(w->arena, "http://%.*s:%u/", host_len ? host_len : INT_MAX,
-				       host_len ? listen : "localhost", w->port.number);
+				       host_len ? listen : "localhost", http_server_port(w->http));
 
 	print_text("%s shows the cluster at %s (Ctrl-C ends it)\n", url, w->servers);
 	print_text("To run commands, %s need %s?token=%s\n",
 		   w->args->require_token ? "you" : "other users and machines", url, w->token);
 	print_flush();
-	if (w->port.is_open)
+	if (http_server_is_public(w->http))
 		output_note(run,
 			    "whoever reaches this address sees brokers, topics and groups; with "
 			    "the token, which is sent unencrypted, they can read what you can "

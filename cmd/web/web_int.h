@@ -8,8 +8,8 @@
  *	child.h		the commands that run
  *	page/		the page, which is part of the program
  *
- * All of it runs on the client's loop, in one thread: libmicrohttpd gives one descriptor to wait
- * for, and site_turn() has it go on. A request that has to wait is suspended meanwhile. */
+ * All of it runs on the client's loop, in one thread: site_turn() polls the HTTP server. A request
+ * that has to wait is suspended meanwhile. */
 #ifndef KAVKA_CMD_WEB_INT_H
 #define KAVKA_CMD_WEB_INT_H
 
@@ -18,7 +18,7 @@
 #include "cmd/web/order.h"
 
 #include "base/buf.h"
-#include "net/http_port.h"
+#include "http/server.h"
 
 struct web_args {
 	struct cluster_args cluster;
@@ -36,7 +36,7 @@ struct web {
 	struct live live;
 
 	/* site.c */
-	struct http_port port;
+	struct http_server *http;
 	const char *token; /* admits other users and machines */
 	uv_poll_t poll;
 	struct timer turn;

@@ -79,7 +79,7 @@ looks()
 	answers 404 /../web
 	run --separate-stderr "$KAVKA_BIN" web -b "$BROKER" --listen "${url##*:}"
 	expect 1
-	err_has "--listen ${url##*:}: another process has this port"
+	err_has "--listen ${url##*:}: address already in use"
 	kill -TERM "$pid"
 	wait "$pid" || [ $? -eq 143 ]
 }
@@ -113,6 +113,8 @@ looks()
 	has ".line == \"kavka topics create --topic $T --bootstrap-server=$BROKER\""
 	head -c 5000000 /dev/zero | tr '\0' ' ' >large
 	runs @large 413
+	jq -cn '[range(140000) | {}]' >values
+	runs @values 413
 	run topics --list
 	[[ "$output" != *"$T"* ]]
 }
