@@ -186,8 +186,8 @@ struct run {
 	bool is_quiet;
 	int64_t timeout_ms;   /* of the common --timeout; 0: not given */
 	bool is_verb_implied; /* no action was given, so the parser chose `list` */
-	bool is_advised;   /* the error says what to write instead */
-	bool is_bad_value; /* the error is in a value, not in an option's name */
+	bool is_advised;      /* the error says what to write instead */
+	bool is_bad_value;    /* the error is in a value, not in an option's name */
 };
 
 /* All commands, NULL-terminated; set by frame_main. */
@@ -302,6 +302,7 @@ void man_write_options(struct out *out, const struct command *command);
 void man_write_commands(struct out *out);
 void man_write_pages(struct out *out);
 void man_write_configs(struct out *out);
+void man_write_connect(struct out *out);
 void man_write_metrics(struct out *out);
 /* Prints a page, its lines of text no longer than mandoc(1) wants them. */
 void man_print(const struct out *page);

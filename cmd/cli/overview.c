@@ -58,7 +58,7 @@ void help_write_overview(struct out *out)
 	for (unsigned i = 0; commands[i]; i++)
 		width = MAX(width, (unsigned)strlen(commands[i]->name));
 	out_text(out, "kavka: Apache Kafka's tools and broker in one program\n\n"
-		 "Usage: kavka <command> [options]\n");
+		      "Usage: kavka <command> [options]\n");
 	for (enum section s = SECTION_NONE + 1; s < SECTION_COUNT; s++) {
 		out_printf(out, "\n%s:\n", section_titles[s]);
 		for (unsigned i = 0; commands[i]; i++)
@@ -66,9 +66,9 @@ void help_write_overview(struct out *out)
 				overview_row(out, commands[i], (int)width);
 	}
 	out_text(out, "\nkavka help <command> shows a command's options, `man kavka-<command>` "
-		 "its manual.\nThe bootstrap servers come from -b (--bootstrap-server), then\n"
-		 "$KAVKA_BOOTSTRAP_SERVERS, then the current profile (kavka profile), then\n"
-		 "localhost:9092.\n");
+		      "its manual.\nThe bootstrap servers come from -b (--bootstrap-server), then\n"
+		      "$KAVKA_BOOTSTRAP_SERVERS, then the current profile (kavka profile), then\n"
+		      "localhost:9092.\n");
 }
 
 void help_print_short_overview(void)
@@ -238,6 +238,28 @@ static void help_print_links(void)
 		print_text("%s\n%s.sh\n", old_name_links[i], old_name_links[i]);
 }
 
+/* The pages of section 5. Each has one of these marks. */
+static int help_make_formats(const struct run *run, const char *template)
+{
+	struct out texts[3];
+	const struct fill fills[] = {
+		{"@CONFIGS@\n", &texts[0]},
+		{"@METRICS@\n", &texts[1]},
+		{"@CONNECT@\n", &texts[2]},
+	};
+	int code;
+
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		out_init(&texts[i], 1 << 20);
+	man_write_configs(&texts[0]);
+	man_write_metrics(&texts[1]);
+	man_write_connect(&texts[2]);
+	code = help_fill(run, template, fills, ARRAY_LEN(fills), true);
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		out_fini(&texts[i]);
+	return code;
+}
+
 static int help_make(struct run *run, const struct help_args *args, struct out *text,
 		     struct out *pages)
 {
@@ -258,10 +280,7 @@ static int help_make(struct run *run, const struct help_args *args, struct out *
 		man_write_commands(text);
 		man_write_pages(pages);
 	} else if (args->man_configs) {
-		fills[0].mark = "@CONFIGS@\n";
-		fills[1].mark = "@METRICS@\n"; /* in a page of its own */
-		man_write_configs(text);
-		man_write_metrics(pages);
+		return help_make_formats(run, args->template);
 	} else {
 		fills[0].mark = "@OPTIONS@\n";
 		man_write_options(text, c);
@@ -291,8 +310,11 @@ static int help_run(struct run *run, void *data)
 }
 
 const struct command cmd_help = {
-	.name = "help", .summary = "list the commands, or show the options of one",
-	.words = "[command [subcommand]]", .opts = help_opts, .args_size = sizeof(struct help_args),
+	.name = "help",
+	.summary = "list the commands, or show the options of one",
+	.words = "[command [subcommand]]",
+	.opts = help_opts,
+	.args_size = sizeof(struct help_args),
 	.run = help_run,
 	.section = SECTION_GENERAL,
 };

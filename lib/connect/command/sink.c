@@ -25,7 +25,8 @@ struct sink_batch {
 static const struct config_def sink_keys[] = {
 	COMMAND_TASK_KEYS,
 	{"flush.timeout.ms", CONFIG_TYPE_INT, "120000", .valid = CONFIG_AT_LEAST(1),
-	 .doc = "How long the command may take to acknowledge a batch before the task fails."},
+	 .doc = "How long the command may take to acknowledge a batch before the task fails. Keep "
+		"it below the consumer's max.poll.interval.ms."},
 	{0},
 };
 

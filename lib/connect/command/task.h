@@ -15,7 +15,8 @@
 	 .doc = "The NAME of a kavka.command.NAME in the worker's file. It receives the " \
 		"properties that begin with 'settings.' on its standard input."}, \
 	{"schemas.enable", CONFIG_TYPE_BOOLEAN, "false", \
-	 .doc = "Whether keys and values are JSON objects with a schema and a payload."}
+	 .doc = "Whether keys and values are JSON objects with a schema and a payload, as in " \
+		"JsonConverter. A source needs this for bytes, Avro and Protobuf."}
 /* clang-format on */
 
 struct command_task {

@@ -40,20 +40,25 @@ struct confluent {
 };
 
 /* clang-format off */
-#define UNSUPPORTED(name, type, preset) \
-	{name, type, preset, .flags = CONFIG_UNSUPPORTED, .importance = CONFIG_LOW, \
-	 .doc = "Not supported."}
-#define FLAG(name, preset, text) {name, CONFIG_TYPE_BOOLEAN, preset, .doc = (text)}
+#define UNSUPPORTED(name, type, default_text, text) \
+	{name, type, default_text, .flags = CONFIG_UNSUPPORTED, .importance = CONFIG_LOW, \
+	 .doc = (text)}
+#define FLAG(name, default_text, text) {name, CONFIG_TYPE_BOOLEAN, default_text, .doc = (text)}
 
 #define CONFLUENT_KEYS \
 	{"schema.registry.url", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, \
 	 .valid = CONFIG_NOT_EMPTY, \
 	 .importance = CONFIG_HIGH, .doc = "The URLs of the schema registry's servers."}, \
-	FLAG("auto.register.schemas", "true", "Register a schema that the subject lacks."), \
+	FLAG("auto.register.schemas", "true", \
+		"Register a schema that the subject lacks. If false, the derived schema must be " \
+		"registered already, unless use.schema.id or use.latest.version selects " \
+		"another."), \
 	FLAG("use.latest.version", "false", \
-	     "Without auto.register.schemas, write with the subject's latest schema."), \
+		"Without auto.register.schemas, write with the subject's latest schema. A sink " \
+		"refuses true."), \
 	{"use.schema.id", CONFIG_TYPE_INT, "-1", \
-	 .doc = "Without auto.register.schemas, write with the schema of this id."}, \
+	 .doc = "Without auto.register.schemas, write with the schema of this id. A sink " \
+		"ignores it."}, \
 	{"key.subject.name.strategy", CONFIG_TYPE_CLASS, TOPIC_STRATEGY, \
 	 .valid = CONFIG_ENUM(STRATEGIES), \
 	 .doc = "How the subject of keys is named."}, \
@@ -62,61 +67,92 @@ struct confluent {
 	 .doc = "How the subject of values is named."}, \
 	{"basic.auth.credentials.source", CONFIG_TYPE_STRING, "URL", \
 	 .valid = CONFIG_ENUM("URL|USER_INFO"), \
-	 .doc = "Where the credentials for basic authentication are."}, \
+	 .doc = "Whether the credentials for basic authentication are in the URL or in " \
+		"basic.auth.user.info."}, \
 	{"basic.auth.user.info", CONFIG_TYPE_PASSWORD, \
 	 .doc = "The credentials, as USER:PASSWORD."}, \
 	{"bearer.auth.token", CONFIG_TYPE_PASSWORD, .doc = "A static bearer token."}, \
 	{"http.read.timeout.ms", CONFIG_TYPE_INT, "60000", .valid = CONFIG_AT_LEAST(0), \
-	 .doc = "How long to wait for one response; 0 for no limit."}, \
+	 .doc = "How long to wait for one response, including the time to connect; 0 for no " \
+		"limit."}, \
 	{"max.retries", CONFIG_TYPE_INT, "3", .valid = CONFIG_AT_LEAST(0), \
-	 .doc = "A request is retried at least this often, and for the sum of as many waits."}, \
+	 .doc = "A request to the registry is retried at least this often, and for the sum of " \
+		"as many waits."}, \
 	{"retries.wait.ms", CONFIG_TYPE_INT, "1000", .valid = CONFIG_AT_LEAST(0), \
-	 .doc = "The first of these waits. Each later one is twice as long."}, \
+	 .doc = "The wait that the first of max.retries stands for. Each later one is twice as " \
+		"long."}, \
 	{"retries.max.wait.ms", CONFIG_TYPE_INT, "20000", .valid = CONFIG_AT_LEAST(0), \
-	 .doc = "The longest of these waits."}, \
-	FLAG("scrub.invalid.names", "false", "Replace characters that names must not have."), \
+	 .doc = "The upper limit of the waits that start at retries.wait.ms."}, \
+	FLAG("scrub.invalid.names", "false", \
+		"Replace characters that Avro or Protobuf forbids in names."), \
 	FLAG("ignore.default.for.nullables", "false", \
 	     "Write null, not the default, for an optional field that is null."), \
-	UNSUPPORTED("bearer.auth.credentials.source", CONFIG_TYPE_STRING, "STATIC_TOKEN"), \
+	UNSUPPORTED("bearer.auth.credentials.source", CONFIG_TYPE_STRING, "STATIC_TOKEN", \
+		"Where the bearer token comes from."), \
 	UNSUPPORTED("context.name.strategy", CONFIG_TYPE_CLASS, \
-		    "io.confluent.kafka.serializers.context.NullContextNameStrategy"), \
-	UNSUPPORTED("generalized.sum.type.support", CONFIG_TYPE_BOOLEAN, "false"), \
+		    "io.confluent.kafka.serializers.context.NullContextNameStrategy", \
+		"The Java class that selects the registry's context."), \
+	UNSUPPORTED("generalized.sum.type.support", CONFIG_TYPE_BOOLEAN, "false", \
+		"Whether unions and enums have the same form in all formats."), \
 	UNSUPPORTED("key.schema.id.serializer", CONFIG_TYPE_CLASS, \
-		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"), \
+		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer", \
+		"Where a key's schema id is written: before it, or in a header."), \
 	UNSUPPORTED("value.schema.id.serializer", CONFIG_TYPE_CLASS, \
-		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer"), \
-	UNSUPPORTED("latest.cache.ttl.sec", CONFIG_TYPE_INT, "-1"), \
-	UNSUPPORTED("proxy.host", CONFIG_TYPE_STRING, ""), \
-	UNSUPPORTED("request.header.*", CONFIG_TYPE_PASSWORD, NULL), \
-	UNSUPPORTED("rule.executors*", CONFIG_TYPE_PASSWORD, NULL), \
-	UNSUPPORTED("schema.backup.enabled", CONFIG_TYPE_BOOLEAN, "false"), \
-	UNSUPPORTED("use.latest.with.metadata", CONFIG_TYPE_STRING, NULL), \
-	UNSUPPORTED("use.schema.guid", CONFIG_TYPE_STRING, NULL), \
-	UNSUPPORTED("validation.rules.execution", CONFIG_TYPE_STRING, "DISABLED")
+		    "io.confluent.kafka.serializers.schema.id.PrefixSchemaIdSerializer", \
+		"Where a value's schema id is written: before it, or in a header."), \
+	UNSUPPORTED("latest.cache.ttl.sec", CONFIG_TYPE_INT, "-1", \
+		"How long a subject's latest schema is cached; -1 means forever."), \
+	UNSUPPORTED("proxy.host", CONFIG_TYPE_STRING, "", \
+		"An HTTP proxy for requests to the registry."), \
+	UNSUPPORTED("request.header.*", CONFIG_TYPE_PASSWORD, NULL, \
+		"Additional headers for requests to the registry."), \
+	UNSUPPORTED("rule.executors*", CONFIG_TYPE_PASSWORD, NULL, \
+		"The Java classes that run data contract rules."), \
+	UNSUPPORTED("schema.backup.enabled", CONFIG_TYPE_BOOLEAN, "false", \
+		"Whether records carry their original schema, for backups."), \
+	UNSUPPORTED("use.latest.with.metadata", CONFIG_TYPE_STRING, NULL, \
+		"Write with the latest schema that has this metadata."), \
+	UNSUPPORTED("use.schema.guid", CONFIG_TYPE_STRING, NULL, \
+		"Write with the schema of this GUID."), \
+	UNSUPPORTED("validation.rules.execution", CONFIG_TYPE_STRING, "DISABLED", \
+		"When the validation rules of a schema are run.")
 /* clang-format on */
 
 static const struct config_def avro_keys[] = {
 	CONFLUENT_KEYS,
-	FLAG("connect.meta.data", "true", "Keep Connect's metadata in the Avro schema."),
+	FLAG("connect.meta.data", "true",
+	     "Keep names, parameters, and the types int8 and int16 in connect.* attributes of the "
+	     "Avro schema."),
 	FLAG("enhanced.avro.schema.support", "false",
 	     "Write enums as enums, and name union members by their full names."),
-	UNSUPPORTED("allow.optional.map.keys", CONFIG_TYPE_BOOLEAN, "false"),
-	UNSUPPORTED("discard.type.doc.default", CONFIG_TYPE_BOOLEAN, "false"),
-	UNSUPPORTED("flatten.singleton.unions", CONFIG_TYPE_BOOLEAN, "true"),
+	UNSUPPORTED("allow.optional.map.keys", CONFIG_TYPE_BOOLEAN, "false",
+		    "Whether a map with optional string keys becomes an Avro map."),
+	UNSUPPORTED("discard.type.doc.default", CONFIG_TYPE_BOOLEAN, "false",
+		    "Whether to omit the documentation and defaults of types."),
+	UNSUPPORTED("flatten.singleton.unions", CONFIG_TYPE_BOOLEAN, "true",
+		    "Whether a union with one branch is read as that branch."),
 	{0},
 };
 
 static const struct config_def protobuf_keys[] = {
 	CONFLUENT_KEYS,
 	FLAG("enhanced.protobuf.schema.support", "false", "Name schemas by their full names."),
-	FLAG("generate.index.for.unions", "true", "Append its index to the name of a oneof."),
-	FLAG("optional.for.nullables", "false", "Declare optional fields as `optional`."),
+	FLAG("generate.index.for.unions", "true",
+	     "Append its index to the name of a oneof: kind becomes the field kind_0."),
+	FLAG("optional.for.nullables", "false",
+	     "Declare optional fields as optional. Without this or wrapper.for.nullables, a null "
+	     "number or string is read back as 0 or an empty string."),
 	FLAG("wrapper.for.nullables", "false", "Use wrapper messages for optional primitives."),
-	UNSUPPORTED("flatten.unions", CONFIG_TYPE_BOOLEAN, "false"),
-	UNSUPPORTED("generate.struct.for.nulls", CONFIG_TYPE_BOOLEAN, "false"),
-	UNSUPPORTED("int.for.enums", CONFIG_TYPE_BOOLEAN, "false"),
-	UNSUPPORTED("optional.for.proto2", CONFIG_TYPE_BOOLEAN, "true"),
-	UNSUPPORTED("wrapper.for.raw.primitives", CONFIG_TYPE_BOOLEAN, "true"),
+	UNSUPPORTED("flatten.unions", CONFIG_TYPE_BOOLEAN, "false",
+		    "Whether the members of a oneof become fields of its message."),
+	UNSUPPORTED("generate.struct.for.nulls", CONFIG_TYPE_BOOLEAN, "false",
+		    "Whether an absent message is read as a struct instead of null."),
+	UNSUPPORTED("int.for.enums", CONFIG_TYPE_BOOLEAN, "false",
+		    "Whether enums are read as integers."),
+	UNSUPPORTED("optional.for.proto2", CONFIG_TYPE_BOOLEAN, "true",
+		    "Whether the optional fields of proto2 are read as optional."),
+	UNSUPPORTED("wrapper.for.raw.primitives", CONFIG_TYPE_BOOLEAN, "true",
+		    "Whether a top-level wrapper message is read as its primitive."),
 	{0},
 };
 

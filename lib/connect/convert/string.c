@@ -22,7 +22,10 @@ struct string_converter {
 
 static const struct config_def string_keys[] = {
 	{ENCODING_KEY, CONFIG_TYPE_STRING, "UTF-8", .valid = CONFIG_NOT_EMPTY,
-	 .importance = CONFIG_HIGH, .doc = "The character set of the encoded strings."},
+	 .importance = CONFIG_HIGH,
+	 .doc = "The character set of the encoded strings. It is iconv's, which can differ from "
+		"Java's in a few characters, such as EBCDIC's line ends. UTF-16 is refused: use "
+		"UTF-16BE or UTF-16LE."},
 	{0},
 };
 

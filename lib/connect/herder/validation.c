@@ -98,17 +98,25 @@ bool validation_has_passed(struct herder_call *call)
 
 /* ---- Descriptions ---------------------------------------------------------------------------- */
 
+/* The API has no member for an option that is not implemented. */
+static json_t *key_documentation(const struct config_def *row)
+{
+	if (row->flags & CONFIG_UNSUPPORTED)
+		return json_sprintf("%s Only the default is implemented.", row->doc);
+	return json_string(row->doc ? row->doc : "");
+}
+
 /* ConfigKeyInfo */
 static json_t *key_body(const struct connector_key *key)
 {
 	const struct config_def *row = key->definition;
 
-	return json_pack("{s:o, s:s, s:b, s:s?, s:s, s:s, s:o, s:i, s:s, s:o, s:[]}", "name",
+	return json_pack("{s:o, s:s, s:b, s:s?, s:s, s:o, s:o, s:i, s:s, s:o, s:[]}", "name",
 			 herder_json_text(key->name), "type", config_type_constant(row->type),
 			 "required", row->flags & CONFIG_REQUIRED, "default_value",
 			 row->default_text, "importance",
 			 config_importance_constant(row->importance), "documentation",
-			 row->doc ? row->doc : "", "group", herder_json_text(key->group),
+			 key_documentation(row), "group", herder_json_text(key->group),
 			 "order_in_group", key->order, "width", key->group ? "MEDIUM" : "NONE",
 			 "display_name", herder_json_text(key->display_name), "dependents");
 }

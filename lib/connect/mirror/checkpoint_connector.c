@@ -18,12 +18,14 @@ static const struct config_def checkpoint_keys[] = {
 	 .doc = "The groups to replicate, as names or regular expressions."},
 	{"groups.exclude", CONFIG_TYPE_LIST, "console-consumer-.*, connect-.*, __.*",
 	 .importance = CONFIG_HIGH,
-	 .doc = "The groups to leave out, even if `groups` matches them."},
-	MIRROR_CLASS_KEY("group.filter.class", MIRROR_PACKAGE "DefaultGroupFilter"),
+	 .doc = "The groups to leave out, even if the option groups matches them."},
+	MIRROR_CLASS_KEY("group.filter.class", MIRROR_PACKAGE "DefaultGroupFilter",
+			 "selects groups"),
 	MIRROR_JOB_KEYS("refresh.groups", "true", "600", "look for new groups"),
 	MIRROR_JOB_KEYS("emit.checkpoints", "true", "60", "emit checkpoints"),
-	MIRROR_JOB_KEYS("sync.group.offsets", "false", "60",
-			"commit translated offsets on the target"),
+	MIRROR_JOB_KEYS(
+		"sync.group.offsets", "false", "60",
+		"commit translated offsets on the target, for groups without members there"),
 	MIRROR_REPLICAS_KEY("checkpoints.topic.replication.factor", "3", "the checkpoints topic"),
 	{0},
 };

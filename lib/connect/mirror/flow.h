@@ -37,30 +37,37 @@
 	{"replication.policy.class", CONFIG_TYPE_CLASS, MIRROR_PACKAGE "DefaultReplicationPolicy", \
 	 .valid = CONFIG_ENUM(MIRROR_PACKAGE "DefaultReplicationPolicy|" \
 		    MIRROR_PACKAGE "IdentityReplicationPolicy"), \
-	 .importance = CONFIG_LOW, .doc = "How remote topics are named."}, \
+	 .importance = CONFIG_LOW, \
+	 .doc = "How remote topics are named: with the source's alias as a prefix, or with the " \
+		"identity policy as on the source."}, \
 	{"replication.policy.separator", CONFIG_TYPE_STRING, ".", .importance = CONFIG_LOW, \
 	 .doc = "Separates the alias from the name of a topic."}, \
 	{"replication.policy.internal.topic.separator.enabled", CONFIG_TYPE_BOOLEAN, "true", \
 	 .importance = CONFIG_LOW, .doc = "Whether internal topics use that separator too."}, \
-	MIRROR_CLASS_KEY("forwarding.admin.class", "org.apache.kafka.clients.admin.ForwardingAdmin")
+	MIRROR_CLASS_KEY("forwarding.admin.class", \
+		"org.apache.kafka.clients.admin.ForwardingAdmin", \
+		"sends administrative requests")
 
 #define MIRROR_TOPIC_KEYS \
 	{"topics", CONFIG_TYPE_LIST, ".*", .importance = CONFIG_HIGH, \
 	 .doc = "The topics to replicate, as names or regular expressions."}, \
 	{"topics.exclude", CONFIG_TYPE_LIST, MIRROR_TOPICS_EXCLUDED, .importance = CONFIG_HIGH, \
-	 .doc = "The topics to leave out, even if `topics` matches them."}, \
-	MIRROR_CLASS_KEY("topic.filter.class", MIRROR_PACKAGE "DefaultTopicFilter"), \
+	 .doc = "The topics to leave out, even if the option topics matches them."}, \
+	MIRROR_CLASS_KEY("topic.filter.class", MIRROR_PACKAGE "DefaultTopicFilter", \
+		"selects topics"), \
 	{"offset-syncs.topic.location", CONFIG_TYPE_STRING, "source", \
 	 .valid = CONFIG_ENUM("source|target"), \
-	 .importance = CONFIG_LOW, .doc = "The cluster that has the offset-syncs topic."}, \
+	 .importance = CONFIG_LOW, \
+	 .doc = "The cluster that has the offset-syncs topic. With target, no write access to " \
+		"the source is needed."}, \
 	{"emit.offset-syncs.enabled", CONFIG_TYPE_BOOLEAN, "true", .importance = CONFIG_LOW, \
-	 .doc = "Whether to write offset syncs, which checkpoints need."}, \
+	 .doc = "Whether to write offset syncs. False also turns checkpoints off."}, \
 	{"consumer.poll.timeout.ms", CONFIG_TYPE_LONG, "1000", .importance = CONFIG_LOW, \
 	 .doc = "Has no effect: records are handled when they arrive."}
 
-#define MIRROR_CLASS_KEY(name, preset) \
+#define MIRROR_CLASS_KEY(name, preset, job) \
 	{name, CONFIG_TYPE_CLASS, preset, .flags = CONFIG_UNSUPPORTED, .importance = CONFIG_LOW, \
-	 .doc = "Only the default class is implemented."}
+	 .doc = "The Java class that " job "."}
 
 #define MIRROR_REPLICAS_KEY(name, preset, topics) \
 	{name, CONFIG_TYPE_SHORT, preset, .importance = CONFIG_LOW, \

@@ -17,7 +17,7 @@ static const struct config_def source_keys[] = {
 	 .importance = CONFIG_HIGH,
 	 .doc = "The topic configs that are not copied, as names or regular expressions."},
 	MIRROR_CLASS_KEY("config.property.filter.class",
-			 MIRROR_PACKAGE "DefaultConfigPropertyFilter"),
+			 MIRROR_PACKAGE "DefaultConfigPropertyFilter", "selects topic configs"),
 	{"use.defaults.from", CONFIG_TYPE_STRING, "target", .valid = CONFIG_ENUM("target|source"),
 	 .doc = "The cluster whose defaults apply to remote topics."},
 	MIRROR_JOB_KEYS("refresh.topics", "true", "600", "look for new topics and partitions"),

@@ -18,8 +18,9 @@ struct cast {
 static const struct config_def cast_keys[] = {
 	{"spec", CONFIG_TYPE_LIST, .flags = CONFIG_REQUIRED, .valid = CONFIG_NOT_EMPTY,
 	 .importance = CONFIG_HIGH,
-	 .doc = "A list of field:type, or a single type for the entire key or value. The types are "
-		"int8, int16, int32, int64, float32, float64, boolean and string."},
+	 .doc = "A list of FIELD:TYPE, such as id:int64,price:string, or a single type for the "
+		"entire key or value. The types are int8, int16, int32, int64, float32, float64, "
+		"boolean and string."},
 	TRANSFORM_DEFAULTS_KEY,
 	{0},
 };

@@ -65,9 +65,11 @@ static const struct config_def unwrap_keys[] = {
 	{"drop.fields.header.name", CONFIG_TYPE_STRING, .importance = CONFIG_LOW,
 	 .doc = "The header that lists the fields to remove from the row."},
 	{"drop.fields.from.key", CONFIG_TYPE_BOOLEAN, "false", .importance = CONFIG_LOW,
-	 .doc = "Whether those fields are removed from the key too."},
+	 .doc = "Whether the fields that drop.fields.header.name lists are removed from the key "
+		"too."},
 	{"drop.fields.keep.schema.compatible", CONFIG_TYPE_BOOLEAN, "true",
-	 .importance = CONFIG_LOW, .doc = "Whether only optional fields are removed."},
+	 .importance = CONFIG_LOW,
+	 .doc = "Whether drop.fields.header.name removes only optional fields."},
 	TRANSFORM_DEFAULTS_KEY,
 	{"delete.handling.mode", CONFIG_TYPE_STRING, "drop",
 	 .valid = CONFIG_ENUM("drop|rewrite|none"), .importance = CONFIG_LOW,

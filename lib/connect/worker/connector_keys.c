@@ -39,8 +39,8 @@ const struct config_def connector_common_keys[] = {
 
 const struct config_def connector_error_keys[] = {
 	{"errors.retry.timeout", CONFIG_TYPE_LONG, "0",
-	 .doc = "For how many milliseconds a transient failure of a converter is retried; -1 is "
-		"without end."},
+	 .doc = "For how many milliseconds a transient failure of a converter is retried; -1 means "
+		"no limit."},
 	{"errors.retry.delay.max.ms", CONFIG_TYPE_LONG, "60000",
 	 .doc = "The maximum delay between retries."},
 	{"errors.tolerance", CONFIG_TYPE_STRING, "none", .valid = CONFIG_ENUM("none|all"),
@@ -49,7 +49,7 @@ const struct config_def connector_error_keys[] = {
 	{"errors.log.enable", CONFIG_TYPE_BOOLEAN, "false",
 	 .doc = "Whether to log each record that cannot be processed."},
 	{"errors.log.include.messages", CONFIG_TYPE_BOOLEAN, "false",
-	 .doc = "Whether that log line includes a source record's content or a sink record's "
+	 .doc = "Whether errors.log.enable also logs a source record's content or a sink record's "
 		"position."},
 	{0},
 };
@@ -62,10 +62,12 @@ const struct config_def connector_source_keys[] = {
 	 .doc = "With required, the config is refused unless exactly-once delivery holds for it."},
 	{"transaction.boundary", CONFIG_TYPE_STRING, "poll",
 	 .valid = CONFIG_ENUM("poll|interval|connector"),
-	 .doc = "With exactly-once, whether a transaction ends after each poll or at an interval."},
+	 .doc = "With exactly-once, whether a transaction ends after each poll or at an interval. "
+		"No built-in connector supports the value connector."},
 	{"transaction.boundary.interval.ms", CONFIG_TYPE_LONG, .valid = CONFIG_AT_LEAST(0),
 	 .importance = CONFIG_LOW,
-	 .doc = "That interval; the worker's offset.flush.interval.ms by default."},
+	 .doc = "The length of a transaction with transaction.boundary=interval; by default, the "
+		"worker's offset.flush.interval.ms."},
 	{"offsets.storage.topic", CONFIG_TYPE_STRING, .valid = CONFIG_NOT_EMPTY,
 	 .importance = CONFIG_LOW,
 	 .doc = "A separate topic for this connector's offsets, in distributed mode."},
@@ -80,9 +82,10 @@ const struct config_def connector_sink_keys[] = {
 	{"errors.deadletterqueue.topic.name", CONFIG_TYPE_STRING, "",
 	 .doc = "The topic that receives the records which cannot be processed."},
 	{"errors.deadletterqueue.topic.replication.factor", CONFIG_TYPE_SHORT, "3",
-	 .doc = "The replication factor to create that topic with."},
+	 .doc = "The replication factor with which the dead letter queue is created."},
 	{"errors.deadletterqueue.context.headers.enable", CONFIG_TYPE_BOOLEAN, "false",
-	 .doc = "Whether those records get __connect.errors.* headers that describe the failure."},
+	 .doc = "Whether records in the dead letter queue get __connect.errors.* headers that "
+		"describe the failure."},
 	{0},
 };
 

@@ -11,15 +11,19 @@
 	 .doc = "The password of the database user."}, \
 	{"insert.mode", CONFIG_TYPE_STRING, "insert", \
 	 .valid = CONFIG_ENUM("insert|upsert|update"), \
-	 .importance = CONFIG_HIGH, .doc = "The statement that writes a record."}, \
+	 .importance = CONFIG_HIGH, \
+	 .doc = "The statement that writes a record. Upserts and updates need a primary key " \
+		"mode."}, \
 	{"delete.enabled", CONFIG_TYPE_BOOLEAN, "false", \
-	 .doc = "Whether tombstones and delete events delete rows."}, \
+	 .doc = "Whether tombstones and delete events delete rows. When off, Debezium's class " \
+		"skips tombstones, and Confluent's rejects them."}, \
 	{"unavailable.value.placeholder", CONFIG_TYPE_STRING, "__debezium_unavailable_value", \
 	 .valid = CONFIG_NOT_EMPTY, .importance = CONFIG_LOW, \
-	 .doc = "What the source writes for an unchanged TOAST value. It never replaces a value."}
-#define UNSUPPORTED(name, type, preset) \
-	{name, type, preset, .flags = CONFIG_UNSUPPORTED, .importance = CONFIG_LOW, \
-	 .doc = "Only the default is implemented."}
+	 .doc = "What the source writes for an unchanged TOAST value; it must equal the " \
+		"source's option. It never replaces a value. Only kavka has this option."}
+#define UNSUPPORTED(name, type, default_text, text) \
+	{name, type, default_text, .flags = CONFIG_UNSUPPORTED, .importance = CONFIG_LOW, \
+	 .doc = (text)}
 #define RETRY_KEYS(retries, delay) \
 	{retries, CONFIG_TYPE_INT, .valid = CONFIG_AT_LEAST(0), \
 	 .doc = "How often a transient failure is retried. By default there is no limit."}, \
@@ -33,36 +37,52 @@ const struct config_def jdbc_debezium_keys[] = {
 	 .doc = "The database user."},
 	{"primary.key.mode", CONFIG_TYPE_STRING, "none",
 	 .valid = CONFIG_ENUM("none|kafka|record_key|record_value|record_header"),
-	 .importance = CONFIG_HIGH, .doc = "Where the primary key comes from."},
+	 .importance = CONFIG_HIGH,
+	 .doc = "Where the primary key comes from; kafka is the record's topic, partition and "
+		"offset."},
 	{"primary.key.fields", CONFIG_TYPE_LIST, "",
-	 .doc = "The fields that form the primary key. By default, all of them."},
+	 .doc = "The fields that form the primary key; by default, all of them. For a key that is "
+		"not a struct, the name of its column."},
 	{"truncate.enabled", CONFIG_TYPE_BOOLEAN, "false",
-	 .doc = "Whether truncate events truncate the table."},
+	 .doc = "Whether truncate events truncate the table. A truncate is ordered only with the "
+		"records of its own partition."},
 	{"schema.evolution", CONFIG_TYPE_STRING, "none",
 	 .valid = CONFIG_ENUM("none|basic|validate-only"),
-	 .doc = "With basic, missing tables and columns are created."},
+	 .doc = "With basic, missing tables are created, and missing columns are added if they are "
+		"optional or have a default."},
 	{"collection.name.format", CONFIG_TYPE_STRING, "${topic}", .valid = CONFIG_NOT_EMPTY,
-	 .doc = "The table name, with ${topic} and ${source.FIELD}."},
+	 .doc = "The table as [SCHEMA.]TABLE, with the placeholders ${topic} and ${source.FIELD}. "
+		"Dots in the topic become underscores."},
 	{"table.name.format", CONFIG_TYPE_STRING, .valid = CONFIG_NOT_EMPTY,
 	 .importance = CONFIG_LOW, .doc = "The deprecated name of collection.name.format."},
 	{"quote.identifiers", CONFIG_TYPE_BOOLEAN, "false",
-	 .doc = "Whether table and column names keep their case."},
+	 .doc = "Whether table and column names keep their case, instead of being converted to "
+		"lower case. They are quoted either way."},
 	{"field.include.list", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields to write, as FIELD or TOPIC:FIELD. By default, all of them."},
 	{"field.exclude.list", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields to leave out, as FIELD or TOPIC:FIELD."},
 	RETRY_KEYS("flush.max.retries", "flush.retry.delay.ms"),
-	UNSUPPORTED("use.time.zone", CONFIG_TYPE_STRING, "UTC"),
-	UNSUPPORTED("database.time_zone", CONFIG_TYPE_STRING, "UTC"),
-	UNSUPPORTED("collection.table.format", CONFIG_TYPE_STRING, "${table}"),
+	UNSUPPORTED("use.time.zone", CONFIG_TYPE_STRING, "UTC",
+		    "The time zone in which temporal values are written."),
+	UNSUPPORTED("database.time_zone", CONFIG_TYPE_STRING, "UTC",
+		    "The deprecated name of use.time.zone."),
+	UNSUPPORTED("collection.table.format", CONFIG_TYPE_STRING, "${table}",
+		    "A further format for table names. Use collection.name.format instead."),
 	UNSUPPORTED("collection.naming.strategy", CONFIG_TYPE_STRING,
-		    "io.debezium.sink.naming.DefaultCollectionNamingStrategy"),
+		    "io.debezium.sink.naming.DefaultCollectionNamingStrategy",
+		    "The Java class that names tables."),
 	UNSUPPORTED("table.naming.strategy", CONFIG_TYPE_STRING,
-		    "io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy"),
+		    "io.debezium.connector.jdbc.naming.DefaultTableNamingStrategy",
+		    "The deprecated name of collection.naming.strategy."),
 	UNSUPPORTED("column.naming.strategy", CONFIG_TYPE_STRING,
-		    "io.debezium.connector.jdbc.naming.DefaultColumnNamingStrategy"),
-	UNSUPPORTED("hibernate.connection.*", CONFIG_TYPE_PASSWORD, NULL),
-	UNSUPPORTED("hibernate.default_*", CONFIG_TYPE_STRING, NULL),
+		    "io.debezium.connector.jdbc.naming.DefaultColumnNamingStrategy",
+		    "The Java class that names columns."),
+	UNSUPPORTED("hibernate.connection.*", CONFIG_TYPE_PASSWORD, NULL,
+		    "Options that Hibernate passes to the JDBC driver."),
+	UNSUPPORTED(
+		"hibernate.default_*", CONFIG_TYPE_STRING, NULL,
+		"Hibernate's default schema and catalog. Put currentSchema in the URL instead."),
 	{0},
 };
 
@@ -72,16 +92,20 @@ const struct config_def jdbc_confluent_keys[] = {
 	 .doc = "The database user."},
 	{"pk.mode", CONFIG_TYPE_STRING, "none",
 	 .valid = CONFIG_ENUM("none|kafka|record_key|record_value"), .importance = CONFIG_HIGH,
-	 .doc = "Where the primary key comes from."},
+	 .doc = "Where the primary key comes from; kafka is the record's topic, partition and "
+		"offset."},
 	{"pk.fields", CONFIG_TYPE_LIST, "",
-	 .doc = "The fields that form the primary key. By default, all of them."},
+	 .doc = "The fields that form the primary key; by default, all of them. For a key that is "
+		"not a struct, the name of its column."},
 	{"auto.create", CONFIG_TYPE_BOOLEAN, "false", .doc = "Whether missing tables are created."},
-	{"auto.evolve", CONFIG_TYPE_BOOLEAN, "false", .doc = "Whether missing columns are added."},
+	{"auto.evolve", CONFIG_TYPE_BOOLEAN, "false",
+	 .doc = "Whether missing columns are added, if they are optional or have a default."},
 	{"table.name.format", CONFIG_TYPE_STRING, "${topic}", .valid = CONFIG_NOT_EMPTY,
-	 .doc = "The table name, with ${topic}."},
+	 .doc = "The table as [SCHEMA.]TABLE, with the placeholders ${topic} and ${source.FIELD}."},
 	{"quote.sql.identifiers", CONFIG_TYPE_STRING, "always",
 	 .valid = CONFIG_ENUM("always|never"),
-	 .doc = "With never, table and column names are converted to lower case."},
+	 .doc = "With never, table and column names are converted to lower case. They are quoted "
+		"either way."},
 	{"fields.whitelist", CONFIG_TYPE_LIST, "",
 	 .doc = "The fields of the value to write. By default, all of them."},
 	{"string.output.value.column.name", CONFIG_TYPE_STRING, "record_value",
@@ -92,19 +116,30 @@ const struct config_def jdbc_confluent_keys[] = {
 	{"dialect.name", CONFIG_TYPE_STRING, "", .importance = CONFIG_LOW,
 	 .doc = "Empty, or PostgreSqlDatabaseDialect."},
 	RETRY_KEYS("max.retries", "retry.backoff.ms"),
-	UNSUPPORTED("db.timezone", CONFIG_TYPE_STRING, "UTC"),
-	UNSUPPORTED("timestamp.fields.list", CONFIG_TYPE_LIST, ""),
-	UNSUPPORTED("trim.sensitive.log", CONFIG_TYPE_BOOLEAN, "false"),
+	UNSUPPORTED("db.timezone", CONFIG_TYPE_STRING, "UTC",
+		    "The time zone in which temporal values are written."),
+	UNSUPPORTED("timestamp.fields.list", CONFIG_TYPE_LIST, "",
+		    "The fields that are converted to timestamps."),
+	UNSUPPORTED("trim.sensitive.log", CONFIG_TYPE_BOOLEAN, "false",
+		    "Whether to remove record data from the database's error messages."),
 	UNSUPPORTED("jdbc.credentials.provider.class", CONFIG_TYPE_STRING,
-		    "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider"),
+		    "io.confluent.connect.jdbc.util.DefaultJdbcCredentialsProvider",
+		    "The Java class that supplies the credentials."),
 	/* The original passes these to the driver. Ignoring them could disable TLS. */
-	UNSUPPORTED("connection.ssl*", CONFIG_TYPE_PASSWORD, NULL),
-	UNSUPPORTED("connection.channelBinding", CONFIG_TYPE_STRING, NULL),
-	UNSUPPORTED("connection.gssEncMode", CONFIG_TYPE_STRING, NULL),
-	UNSUPPORTED("connection.requireAuth", CONFIG_TYPE_STRING, NULL),
-	UNSUPPORTED("connection.targetServerType", CONFIG_TYPE_STRING, NULL),
-	UNSUPPORTED("connection.currentSchema", CONFIG_TYPE_STRING, NULL),
-	UNSUPPORTED("connection.options", CONFIG_TYPE_STRING, NULL),
+	UNSUPPORTED("connection.ssl*", CONFIG_TYPE_PASSWORD, NULL,
+		    "The JDBC driver's TLS options. Put them in the URL instead."),
+	UNSUPPORTED("connection.channelBinding", CONFIG_TYPE_STRING, NULL,
+		    "Whether SCRAM uses channel binding. Put it in the URL instead."),
+	UNSUPPORTED("connection.gssEncMode", CONFIG_TYPE_STRING, NULL,
+		    "Whether to use GSSAPI encryption. Put it in the URL instead."),
+	UNSUPPORTED("connection.requireAuth", CONFIG_TYPE_STRING, NULL,
+		    "The authentication methods that the server may request."),
+	UNSUPPORTED("connection.targetServerType", CONFIG_TYPE_STRING, NULL,
+		    "Whether to connect only to a primary. Put it in the URL instead."),
+	UNSUPPORTED("connection.currentSchema", CONFIG_TYPE_STRING, NULL,
+		    "The search path. Put it in the URL instead."),
+	UNSUPPORTED("connection.options", CONFIG_TYPE_STRING, NULL,
+		    "Command-line options for the server's session. Put them in the URL instead."),
 	{0},
 };
 

@@ -142,6 +142,16 @@ static void every_plugin_has_valid_defaults(UNUSED void **state)
 	props_fini(&empty);
 }
 
+/* The manual and the REST API print them. */
+static void every_option_has_a_description(UNUSED void **state)
+{
+	for (const struct plugin *const *p = plugins; *p; p++)
+		for (const struct config_def *key = (*p)->keys; key && key->name; key++)
+			if (key->type == CONFIG_TYPE_UNKNOWN || !key->doc ||
+			    key->doc[strlen(key->doc) - 1] != '.')
+				fail_msg("%s: %s", (*p)->class_name, key->name);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -150,6 +160,7 @@ int main(void)
 		cmocka_unit_test(all_problems_are_collected),
 		cmocka_unit_test(plugins_are_found_by_alias),
 		cmocka_unit_test(every_plugin_has_valid_defaults),
+		cmocka_unit_test(every_option_has_a_description),
 	};
 
 	arena_init(&arena);
