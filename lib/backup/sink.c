@@ -179,8 +179,8 @@ static struct record_digest sink_digest_first(struct backup_sink *s, const struc
 		r.timestamp, crc32c_more(crc32c(r.key.data, r.key.len), r.value.data, r.value.len)};
 }
 
-/* Recognizes a restore in place without its progress: a transaction begins with the first stored
- * record, which the cluster has deleted. */
+/* Recognizes a restore in place whose progress is hidden or deleted: a transaction begins with the
+ * first stored record, which the cluster has deleted. */
 static bool sink_is_repetition(struct backup_sink *s, struct backup_partition *p,
 			       const struct batch *batch)
 {
@@ -209,7 +209,7 @@ static int sink_write(void *ctx, struct transfer_part *part, const struct batch 
 	struct sink_topic *t = part->topic->owner;
 	int rc = s->needs_checkpoint ? sink_checkpoint(s, err) : 0;
 
-	if (rc == 0 && part->is_load_unknown && sink_is_repetition(s, part->owner, batch)) {
+	if (rc == 0 && sink_is_repetition(s, part->owner, batch)) {
 		t->has_repetition = part->topic->is_truncated = true;
 		return err_set(err, E_AGAIN, "%s was restored in place", t->stored->name.data);
 	}

@@ -255,8 +255,6 @@ int state_find_loads(struct transfer *t, struct err *err)
 	rc = m->topics[0].error_code ? E_KAFKA : loads_scan(t, m->topics[0].topic_id, err);
 	if (rc == 0 || rc == E_INTERRUPTED)
 		return rc;
-	for (size_t i = 0; i < t->part_count; i++)
-		t->parts[i]->pub.is_load_unknown = true;
 	*err = (struct err){0};
 	return 0;
 }

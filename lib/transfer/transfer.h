@@ -80,9 +80,8 @@ struct transfer_part {
 	/* With a writer: the offset at which the last restore or migration into the source
 	 * partition began to write records; -1: none has. */
 	int64_t loaded_offset;
-	bool is_load_unknown; /* TRANSFER_STATE_TOPIC cannot be read */
-	bool is_skipped;      /* it has failed, alone or with its topic; its offsets mean nothing */
-	void *owner;          /* the store's; NULL at first, and kept from session to session */
+	bool is_skipped; /* it has failed, alone or with its topic; its offsets mean nothing */
+	void *owner;     /* the store's; NULL at first, and kept from session to session */
 };
 
 /* Topics and partitions keep their addresses until transfer_free(). A topic that was deleted and

@@ -233,6 +233,16 @@ delete_topic()
 	[ "$(values "old.$T")" = "1 2 3 4 5 6" ]
 }
 
+@test "backup: recognizes a restore in place after its progress was deleted" {
+	backup
+	trim latest
+	restore
+	delete_topic __kavka_transfer
+	backup
+	err_has "was restored"
+	[ "$(k cat b | xargs)" = "1 2 3 4" ]
+}
+
 @test "restore: points to the older generation of a topic that came back empty" {
 	backup
 	delete_topic "$T"
