@@ -7,7 +7,8 @@
  *	this source's		all that was written	resumes
  *	this source's		no records		see sink_refill()
  *	this source's		only later records	resumes, and its topic `is_trimmed`
- *	this source's		a shorter log		is refused */
+ *	this source's		a shorter log		is refused
+ *	predates a restore	records			is refused */
 #include "transfer/transfer_int.h"
 
 #include "base/mem.h"
@@ -378,6 +379,14 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 			       "%.*s-%d on the target has lost its records from offset %" PRId64
 			       " on; delete the topic there to start over",
 			       STR(topic->pub.target_name), part->pub.index, target->next_offset);
+
+	/* The records that have returned to the source would follow their own copies. */
+	if (part->pub.loaded_offset >= target->state.next_offset && !target_is_empty(target))
+		return err_set(
+			err, E_EXISTS,
+			"%.*s-%d was restored on the source since it was migrated, so records "
+			"would be repeated; delete the topic on the target to start over",
+			STR(topic->pub.name), part->pub.index);
 
 	/* Earlier records can be written in order only if the target holds no later ones. */
 	lacks_records = target_has_deleted(part) || target_has_missed(t, part);

@@ -141,6 +141,10 @@ static int cluster_list(struct transfer *t, struct arena *scratch, struct choice
 		const struct planned_topic topic = plan.topics[i];
 		struct str target_name = cluster_select(t, &topic, scratch);
 
+		if (str_is(topic.name, TRANSFER_STATE_TOPIC)) {
+			t->source_has_state = true;
+			t->source_state_id = topic.id;
+		}
 		if (str_is_null(target_name))
 			continue;
 		if (topic.error)
@@ -300,6 +304,7 @@ int source_plan(struct transfer *t, struct err *err)
 	int rc;
 
 	arena_init(&scratch);
+	t->source_has_state = false;
 	rc = t->options.from ? cluster_list(t, &scratch, &choices, &count, err)
 			     : store_list(t, &scratch, &choices, &count, err);
 	if (count > 0)

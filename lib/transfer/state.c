@@ -21,6 +21,7 @@ struct scan {
 		     struct str origin, struct err *err);
 	void (*visit_placement)(void *ctx, const struct placement *);
 	void *ctx;
+	bool is_of_source; /* it reads the source cluster's state topic */
 	bool is_taken_over;
 };
 
@@ -121,21 +122,21 @@ static int scan_record(struct scan *scan, const struct record *r, struct err *er
 		return 0;
 	part = part_of(topic->pub.parts[state.partition]);
 	/* Until compaction removes them, the chunks from before a restart are still there. */
-	if (state.chunk.number < part->target.state.first_number)
+	if (!scan->is_of_source && state.chunk.number < part->target.state.first_number)
 		return 0;
 	return scan->visit(scan->ctx, part, &state, origin, err);
 }
 
-static struct client *scan_client(const struct transfer *t)
+static struct client *scan_client(const struct scan *scan)
 {
-	return t->options.to ? t->options.to : t->options.from;
+	return scan->is_of_source ? scan->transfer->options.from : scan->transfer->options.to;
 }
 
 static int scan_span(struct scan *scan, struct span *span, struct err *err)
 {
 	struct reader reader;
 	struct relay relay;
-	int rc = reader_init(&reader, scan_client(scan->transfer), err);
+	int rc = reader_init(&reader, scan_client(scan), err);
 
 	relay_init(&relay);
 	if (rc == 0)
@@ -175,7 +176,7 @@ static int scan_from(struct scan *scan, int64_t offset, struct err *err)
 
 	if (!t->sink.has_state_topic)
 		return 0;
-	rc = reader_list_offsets(scan_client(t), OFFSET_END, true, &end, 1, err);
+	rc = reader_list_offsets(scan_client(scan), OFFSET_END, true, &end, 1, err);
 	/* Our last commit may not be visible yet: its marker follows, or another transaction. */
 	span.end_offset = MAX(end.offset, t->sink.state_end_offset);
 	/* A claim takes two offsets, with its marker. */
@@ -218,17 +219,22 @@ static int load_visit(void *ctx UNUSED, struct part *part, const struct offset_s
 
 	/* Only the first chunk of a mapping has this base. */
 	if (state->chunk.base.source == 0 && offset_walk_next(&walk, &run))
-		part->pub.loaded_offset = run.first.target;
+		part->pub.loaded_offset = MAX(part->pub.loaded_offset, run.first.target);
 	return 0;
 }
 
 /* Scans as if the source's topics were the targets, which they have been for those runs. */
-static int loads_scan(struct transfer *t, struct uuid state_id, struct err *err)
+static int loads_scan(struct transfer *t, struct err *err)
 {
+	struct scan scan = {.transfer = t, .visit = load_visit, .is_of_source = true};
+	struct position end = {.topic = STR_LIT(TRANSFER_STATE_TOPIC)};
+	struct span span = {.topic = end.topic, .topic_id = t->source_state_id, .leader_epoch = -1};
 	struct sink *s = &t->sink;
+	int rc = reader_list_offsets(t->options.from, OFFSET_END, true, &end, 1, err);
 
-	s->has_state_topic = true;
-	s->state_id = state_id;
+	if (rc < 0 || end.offset == 0)
+		return rc;
+	span.end_offset = end.offset;
 	map_fini(&s->by_identity);
 	map_init(&s->by_identity);
 	for (size_t i = 0; i < t->topic_count; i++) {
@@ -238,23 +244,18 @@ static int loads_scan(struct transfer *t, struct uuid state_id, struct err *err)
 
 		map_put(&s->by_identity, &topic->by_identity, key.data, key.len);
 	}
-	return state_scan(t, load_visit, NULL, err);
+	return scan_span(&scan, &span, err);
 }
 
 int state_find_loads(struct transfer *t, struct err *err)
 {
-	const struct str name = STR_LIT(TRANSFER_STATE_TOPIC);
-	struct metadata_response *m;
-	int rc = admin_metadata(t->options.from, &name, 1, &t->session_arena, &m, err);
-
 	for (size_t i = 0; i < t->part_count; i++)
 		t->parts[i]->pub.loaded_offset = -1;
-	if (rc < 0 || m->topics_count != 1 ||
-	    m->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-		return rc;
-	rc = m->topics[0].error_code ? E_KAFKA : loads_scan(t, m->topics[0].topic_id, err);
-	if (rc == 0 || rc == E_INTERRUPTED)
-		return rc;
+	if (!t->source_has_state)
+		return 0;
+	if (loads_scan(t, err) == E_INTERRUPTED)
+		return E_INTERRUPTED;
+	/* A run requires no access to that topic on its source. */
 	*err = (struct err){0};
 	return 0;
 }

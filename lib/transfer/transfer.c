@@ -489,7 +489,9 @@ static int session_open(struct transfer *t, struct err *err)
 	session_forget(t);
 	rc = source_plan(t, err);
 	if (rc == 0)
-		rc = store ? state_find_loads(t, err) : sink_open(t, err);
+		rc = state_find_loads(t, err);
+	if (rc == 0 && !store)
+		rc = sink_open(t, err);
 	for (size_t i = 0; store && rc == 0 && i < t->topic_count; i++) {
 		rc = store->resume(store->ctx, t->topics[i], err);
 		if (rc == E_EXISTS || rc == E_INVALID)

@@ -77,8 +77,8 @@ struct transfer_part {
 	int64_t copied_count; /* records that this run has committed */
 	/* With a writer: the offsets from `end_offset` on that an open transaction holds back. */
 	int64_t held_count;
-	/* With a writer: the offset at which the last restore or migration into the source
-	 * partition began to write records; -1: none has. */
+	/* With options.from: the offset at which the last restore or migration into the source
+	 * partition began to write records; -1: none is known. */
 	int64_t loaded_offset;
 	bool is_skipped; /* it has failed, alone or with its topic; its offsets mean nothing */
 	void *owner;     /* the store's; NULL at first, and kept from session to session */

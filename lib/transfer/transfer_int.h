@@ -124,6 +124,8 @@ struct transfer {
 	struct map by_target;
 	struct str *wanted_sources, *wanted_targets; /* the clients keep their metadata */
 	size_t wanted_source_count, wanted_target_count;
+	bool source_has_state; /* the source cluster lists a state topic, with this id */
+	struct uuid source_state_id;
 	struct reader reader;
 	size_t store_index; /* the partition that a store is read at */
 	struct transfer_part **dirty;
@@ -239,7 +241,7 @@ MUST_USE int state_scan_placements(struct transfer *t,
 				   struct err *err);
 /* Only that error, without reading all of the topic. */
 MUST_USE int state_check_claim(struct transfer *t, struct err *err);
-/* With a writer: sets `loaded_offset` of the partitions, from the source cluster's state topic. */
+/* Before sink_open(): sets `loaded_offset` of the partitions from the source's state topic. */
 MUST_USE int state_find_loads(struct transfer *t, struct err *err);
 /* These write into the open transaction. */
 MUST_USE int state_claim(struct transfer *t, struct err *err);

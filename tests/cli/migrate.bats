@@ -1000,3 +1000,24 @@ migrate_throttled()
 	from acls --remove --force "${deny[@]}"
 	[ $((after - before)) -lt 35000 ]
 }
+
+@test "migrate: does not repeat the records of a source that was restored in place" {
+	from topics create "$T" -p 1 --wait
+	seq 4 | from producer "$T"
+	migrate
+	from backup b --topic "$T"
+	from delete-records -t "$T" --before latest
+	from restore b
+	for mode in --quiet --verify; do
+		run migrate "$mode"
+		[ "$status" -eq 1 ]
+		[[ "$output" == *"$T-0 was restored on the source"* ]]
+	done
+	is_same
+
+	to topics delete "$T" --yes
+	migrate
+	seq 5 6 | from producer "$T"
+	migrate
+	is_same
+}
