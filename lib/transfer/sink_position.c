@@ -117,6 +117,8 @@ static int sink_recall(void *ctx, struct part *part, const struct offset_state *
 
 	if (str_eq(origin, part->pub.topic->origin))
 		target->other_origin = STR_NULL;
+	else if (t->options.appends)
+		return 0;
 	else if (!str_eq(origin, target->other_origin))
 		target->other_origin = str_dup(&t->session_arena, origin);
 	if (t->options.reader)

@@ -5,6 +5,10 @@
  * run has taken over. Each session therefore commits a claim first, and a run that finds another
  * one behind its own gives up instead of fencing back.
  *
+ * A run that appends shares its targets with other sources, and must not replace their progress:
+ * they would repeat their records. So the target in the keys of its chunks is followed by '/' and
+ * the origin, and runs of other origins ignore these chunks.
+ *
  * A placement has the key 'G', the partition (int32), the target as in the key of a chunk, '/' and
  * the group; its value is the offset (int64). */
 #include "transfer/transfer_int.h"
@@ -92,6 +96,23 @@ static void scan_placement(const struct scan *scan, const struct record *r)
 			      });
 }
 
+/* The topic of a chunk's key, or NULL if the scan ignores the chunk. */
+static const struct topic *scan_chunk_topic(const struct scan *scan, struct str target)
+{
+	const char *slash = memchr(target.data, '/', target.len);
+
+	if (!slash)
+		return scan_topic(scan, target);
+
+	const struct str identity = {target.data, (size_t)(slash - target.data)};
+	const struct str origin = {slash + 1, target.len - identity.len - 1};
+	const struct topic *topic = scan_topic(scan, identity);
+
+	if (topic && !scan->is_of_source && !str_eq(origin, topic->pub.origin))
+		return NULL;
+	return topic;
+}
+
 static int scan_record(struct scan *scan, const struct record *r, struct err *err)
 {
 	struct sink *s = &scan->transfer->sink;
@@ -108,7 +129,7 @@ static int scan_record(struct scan *scan, const struct record *r, struct err *er
 		scan_placement(scan, r);
 	if (!scan->visit || str_is_null(target) || !r->value.data)
 		return 0;
-	topic = scan_topic(scan, target);
+	topic = scan_chunk_topic(scan, target);
 	if (!topic)
 		return 0;
 	rc = offset_state_parse(&state, &origin, r->key, r->value);
@@ -305,6 +326,17 @@ int state_place(struct transfer *t, const struct placement *placement, struct er
 	return state_send(s, err);
 }
 
+static void state_put_chunk_key(struct transfer *t, const struct part *part, int64_t number)
+{
+	const struct topic *topic = topic_of(part->pub.topic);
+
+	offset_state_key(&t->sink.key, topic->identity, part->pub.index, number);
+	if (!t->options.appends)
+		return;
+	out_byte(&t->sink.key, '/');
+	out_bytes(&t->sink.key, topic->pub.origin.data, topic->pub.origin.len);
+}
+
 static int state_write(struct transfer *t, struct part *part, bool is_sealed, struct err *err)
 {
 	const struct topic *topic = topic_of(part->pub.topic);
@@ -313,7 +345,7 @@ static int state_write(struct transfer *t, struct part *part, bool is_sealed, st
 	state->is_sealed = is_sealed;
 	state->next_offset = MAX(part->pub.next_offset, state->chunk.end.source);
 	state->leader_epoch = part->pub.leader_epoch;
-	offset_state_key(&t->sink.key, topic->identity, part->pub.index, state->chunk.number);
+	state_put_chunk_key(t, part, state->chunk.number);
 	offset_state_value(&t->sink.value, state, topic->pub.origin);
 	return state_send(&t->sink, err);
 }
@@ -332,8 +364,7 @@ int state_save(struct transfer *t, struct part *part, struct err *err)
 	int rc = 0;
 
 	while (rc == 0 && target->state.first_number < target->needed_number) {
-		offset_state_key(&t->sink.key, topic_of(part->pub.topic)->identity, part->pub.index,
-				 target->state.first_number++);
+		state_put_chunk_key(t, part, target->state.first_number++);
 		target->state.floor = target->needed_floor;
 		rc = state_send(&t->sink, err);
 	}

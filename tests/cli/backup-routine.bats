@@ -272,6 +272,18 @@ delete_topic()
 	[ "$(values "$T")" = "3 4 5 1 2" ]
 }
 
+@test "restore: --append remembers each source of a topic" {
+	new_topic "$T-more"
+	seq 7 8 | k producer "$T-more" --quiet
+	backup
+	restore --topic "$T" --as "all.$T"
+	for source in "$T-more" "$T" "$T-more"; do
+		restore --topic "$source" --as "all.$T" --append
+		expect 0
+		[ "$(values "all.$T")" = "1 2 3 4 7 8" ]
+	done
+}
+
 @test "restore: --append writes beside a producer, but not into a compacted topic" {
 	add 5 3000
 	backup
