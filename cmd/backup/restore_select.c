@@ -126,8 +126,8 @@ int restore_find_originals(struct restore *r, struct err *err)
 
 		if (!t || !str_eq(r->rows[t - r->source.topics].target, t->name))
 			continue;
-		t->listing.is_target =
-			t->stored->gone_ms < 0 && uuid_eq(t->stored->id, m->topics[i].topic_id);
+		t->listing.is_target = uuid_eq(t->stored->id, m->topics[i].topic_id) &&
+				       backup_source_is_continued(&r->store, t->stored);
 	}
 	return 0;
 }

@@ -101,3 +101,44 @@ void backup_source_fini(struct backup_source *s)
 {
 	backup_reader_fini(&s->reader);
 }
+
+/* Two logs that agree in a batch agree in all before it, so the last one of `p` decides. */
+static bool partition_is_continued(struct backup_reader *reader, const struct backup_partition *p,
+				   const struct backup_partition *newer)
+{
+	struct batch batch, last = {0};
+	struct err ignored = {0};
+
+	if (p->segment_count == 0 || newer->segment_count == 0)
+		return newer->next_offset >= p->next_offset;
+
+	int64_t offset = p->segments[p->segment_count - 1].base_offset;
+
+	while (backup_reader_read(reader, p, offset, &batch, &ignored) > 0) {
+		last = batch;
+		offset = batch_next_offset(&batch);
+	}
+	if (offset <= MAX(newer->segments[0].base_offset, newer->expired_offset))
+		return true;
+	return backup_reader_read(reader, newer, offset - 1, &batch, &ignored) > 0 &&
+	       batch_next_offset(&batch) == offset && batch.max_timestamp == last.max_timestamp;
+}
+
+bool backup_source_is_continued(const struct store *store, const struct backup_topic *t)
+{
+	const struct backup_topic *newest = manifest_topic(&store->manifest, t->name);
+	struct backup_reader reader;
+	bool is_continued = true;
+
+	if (newest == t)
+		return t->gone_ms < 0;
+	if (uuid_is_zero(t->id) || !uuid_eq(t->id, newest->id) ||
+	    newest->partition_count < t->partition_count)
+		return false;
+	backup_reader_init(&reader, store);
+	for (size_t i = 0; is_continued && i < t->partition_count; i++)
+		is_continued =
+			partition_is_continued(&reader, t->partitions[i], newest->partitions[i]);
+	backup_reader_fini(&reader);
+	return is_continued;
+}

@@ -33,6 +33,10 @@ void backup_source_init(struct backup_source *s, const struct store *store,
 			const struct source_query *query, struct arena *arena);
 void backup_source_fini(struct backup_source *s);
 
+/* Whether the log of the topic's newest generation continues that of `t`, so that an offset means
+ * the same record in both. A restore in place leaves it so, and a truncation does not. */
+bool backup_source_is_continued(const struct store *store, const struct backup_topic *t);
+
 /* NULL: it is not selected. */
 struct source_topic *backup_source_find(const struct backup_source *s, struct str name);
 

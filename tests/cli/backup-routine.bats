@@ -270,6 +270,9 @@ delete_topic()
 	[ "$(k cat b | xargs)" = "3 4 5 1 2" ]
 	restore --topic "$T" --append
 	[ "$(values "$T")" = "3 4 5 1 2" ]
+	restore --topic "$T" --append --generation 1
+	expect 0
+	[ "$(values "$T")" = "3 4 5 1 2" ]
 }
 
 @test "restore: --append remembers each source of a topic" {
