@@ -400,6 +400,7 @@ static void restore_report(struct restore *r)
 	int64_t record_count = 0;
 
 	report_outcomes(job);
+	restore_check_passed_over(r);
 	for (size_t i = 0; i < r->source.topic_count; i++) {
 		const struct transfer_topic *t = restore_transfer_topic(r, i);
 

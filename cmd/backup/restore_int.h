@@ -51,6 +51,9 @@ MUST_USE int restore_drop_denied(struct restore *r, struct err *err);
 MUST_USE int restore_find_originals(struct restore *r, struct err *err);
 /* Warns if an older generation has records. */
 void restore_note_generations(struct restore *r, struct report_row *row);
+/* Once the transfer has planned: the restore is partial if it has no records for a topic of
+ * --topic, or none at all, while deleted topics or older generations are passed over. */
+void restore_check_passed_over(struct restore *r);
 
 /* The engine's view of source.topics[index], once it has planned. */
 const struct transfer_topic *restore_transfer_topic(const struct restore *r, size_t index);

@@ -147,7 +147,35 @@ void restore_note_generations(struct restore *r, struct report_row *row)
 		    job->run->name, older->name.data, row->topic->generation, older->generation,
 		    job_count_text(job, manifest_count_topic(older).record_count, "record"),
 		    job_time_text(job, older->run->time_ms));
-	/* Typically it was deleted by mistake, and a client created it again before the backup. */
-	if (job->args->topic && manifest_count_topic(row->topic).record_count == 0)
-		job->is_partial = true;
+}
+
+/* Whether the selected generation has records for its target, restored by now or not. */
+static bool generation_has_records(const struct restore *r, size_t index)
+{
+	const struct transfer_topic *t = restore_transfer_topic(r, index);
+
+	/* An append to the original ends at its log start offset. */
+	for (int32_t i = 0; i < t->part_count; i++)
+		if (r->rows[index].topic->partitions[i]->record_count > 0 &&
+		    t->parts[i]->first_offset < t->parts[i]->end_offset)
+			return true;
+	return false;
+}
+
+/* Typically a topic was deleted by mistake, and a backup ran before anybody noticed. */
+void restore_check_passed_over(struct restore *r)
+{
+	bool has_records = false, passes_over = r->source.deleted_count > 0;
+
+	for (size_t i = 0; i < r->source.topic_count; i++) {
+		if (generation_has_records(r, i)) {
+			has_records = true;
+		} else if (r->rows[i].older_generation > 0) {
+			passes_over = true;
+			r->job.is_partial |= r->job.args->topic != NULL;
+		}
+	}
+	if (passes_over && !has_records)
+		job_warn(&r->job, "the records to restore are in deleted topics or older "
+				  "generations; select them with --topic or --generation");
 }

@@ -257,6 +257,26 @@ delete_topic()
 	[ "$(values "$T")" = "1 2 3 4" ]
 }
 
+@test "restore: does not succeed with nothing while the records are passed over" {
+	k backup b --topic "$T"
+	delete_topic "$T"
+	new_topic "$T-empty"
+	backup
+	restore --quiet
+	expect 7
+	err_has "the records to restore are in deleted topics"
+
+	# Its producers have created the topic again.
+	new_topic "$T"
+	add 5 6
+	backup
+	restore --topic "$T" --append
+	expect 7
+	restore --topic "$T" --append --generation 1
+	expect 0
+	[ "$(values "$T")" = "5 6 1 2 3 4" ]
+}
+
 @test "restore: --append adds what the original topic has deleted, once" {
 	backup
 	trim 2
