@@ -457,6 +457,11 @@ static void backup_expire(struct backup *b)
 	int64_t previous_ms = previous ? previous->time_ms : now_ms;
 	int64_t deadline_ms = INT64_MAX;
 
+	/* A cluster that has lost its disks may come back with its id, and without topics. */
+	if (b->spec.topic_count == 0 && m->topic_count > 0) {
+		job_warn(&b->job, "nothing expires while the cluster has no topic to back up");
+		return;
+	}
 	if (b->retention_ms > 0)
 		deadline_ms = MIN(now_ms, previous_ms) - b->retention_ms;
 	b->expired = arena_array(&b->job.run->arena, m->topic_count, sizeof(*b->expired));

@@ -199,6 +199,16 @@ delete_topic()
 	[ "$(k cat b | xargs)" = 5 ]
 }
 
+@test "backup: --retention does not empty the backup of a cluster that has lost all topics" {
+	backup
+	delete_topic "$T"
+	run --separate-stderr k backup b --exclude-topic "(?!$T).*" --retention 0s
+	expect 7
+	err_has "nothing expires"
+	restore --topic "$T"
+	[ "$(values "$T")" = "1 2 3 4" ]
+}
+
 @test "restore: reports records that expired from the backup since the last restore" {
 	backup
 	restore --as "old.$T"
