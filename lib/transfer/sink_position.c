@@ -19,13 +19,15 @@
 #include <inttypes.h>
 #include <string.h>
 
-static int sink_foreign(const struct part *part, struct err *err)
+static int sink_foreign(const struct transfer *t, const struct part *part, struct err *err)
 {
-	return err_set(
-		err, E_EXISTS,
-		"%.*s-%d on the target has records that do not come from this source; delete "
-		"the topic there, or leave it out",
-		STR(part->pub.topic->target_name), part->pub.index);
+	/* The target of a restore may be the live original. */
+	const char *advice = t->options.reader ? "use --append or --as" : "delete the topic there";
+
+	return err_set(err, E_EXISTS,
+		       "%.*s-%d on the target has records that do not come from this source; %s, "
+		       "or leave it out",
+		       STR(part->pub.topic->target_name), part->pub.index, advice);
 }
 
 static bool sink_lists_part(const struct part *part)
@@ -361,7 +363,7 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 		part->pub.end_offset = MIN(part->pub.end_offset, target->start_offset);
 	if (!target->has_state) {
 		sink_start_over(t, target);
-		return target->is_foreign ? sink_foreign(part, err) : 0;
+		return target->is_foreign ? sink_foreign(t, part, err) : 0;
 	}
 	if (!sink_has_part(part))
 		return err_set(err, E_AGAIN, "the target's metadata of topic '%.*s' is stale",
@@ -443,7 +445,7 @@ int sink_inspect(struct transfer *t, struct arena *arena, struct err *err)
 int sink_check_writable(const struct transfer *t, const struct part *part, struct err *err)
 {
 	if (part->target.is_foreign)
-		return sink_foreign(part, err);
+		return sink_foreign(t, part, err);
 	/* A transaction that includes an offline partition cannot end, not even by an abort. */
 	if (t->options.failed &&
 	    planner_is_offline(t->options.to, part->pub.topic->target_name, part->pub.index))

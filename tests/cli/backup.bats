@@ -538,7 +538,7 @@ grants()
 	echo theirs | to producer "$T-used" --quiet
 	restore --as "$T-used"
 	expect 1
-	err_has "has records that do not come from this source"
+	err_has "has records that do not come from this source; use --append or --as"
 	[ "$(values "$T-used")" = theirs ]
 
 	to topics create "$T" -p 1 --config message.timestamp.type=LogAppendTime --wait
