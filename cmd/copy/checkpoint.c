@@ -32,6 +32,7 @@
 #include "client/offsets.h"
 #include "transfer/continuity.h"
 #include "transfer/group_list.h"
+#include "transfer/transfer.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -371,8 +372,10 @@ int checkpoint_choose_group(struct copying *c, struct err *err)
 	if (moves && spare_owner == OWNER_NONE)
 		copying_note(c, "group %.*s has the progress of another copy: using group %.*s",
 			     STR(c->group), STR(spare));
-	if (moves)
+	if (moves) {
+		c->yielded_group = c->group;
 		c->group = spare;
+	}
 	c->owns_group = moves || owner != OWNER_NONE;
 	return 0;
 }
@@ -453,6 +456,51 @@ static int part_check_emptied(struct copying *c, const struct copy_part *part,
 	return 0;
 }
 
+/* An offset for another target makes its partition start over. But if this target was restored or
+ * migrated from that one, it has the records up to some time, which only the user knows. */
+static int part_check_restored(struct copying *c, const struct copy_part *part,
+			       const struct position *at, struct err *err)
+{
+	struct copy_topic *t = part->topic;
+	int rc;
+
+	if (!is_stamp(at->metadata) || !t->target->had_records || t->target->is_emptied ||
+	    part->must_seek || t->is_lineage_checked)
+		return 0;
+
+	const struct stamp old = stamp_parse(at->metadata);
+
+	if (!str_eq(old.source, t->origin))
+		return 0;
+	rc = transfer_is_copy_of(c->target.client, t->target->name, t->target->id, old.target, err);
+	t->is_lineage_checked = rc == 0;
+	if (rc <= 0)
+		return rc;
+	err_set(err, E_EXISTS,
+		"%.*s was restored or migrated, so starting over would repeat its records; copy "
+		"%.*s alone with --group %.*s and --offset, such as @TIME of the backup",
+		STR(t->target->name), STR(t->name), STR(c->group));
+	/* The error ends the session, and the next one goes on with any other topics. */
+	outcome_skip_topic(c, t, err);
+	return E_EXISTS;
+}
+
+/* The default group has the offsets of a target that was migrated from another cluster. */
+static int group_check_yielded(struct copying *c, struct arena *arena, struct err *err)
+{
+	struct position *at;
+	size_t count;
+	int rc = group_offsets(c, c->yielded_group, arena, &at, &count, err);
+
+	for (size_t i = 0; rc == 0 && i < count; i++) {
+		const struct copy_part *part = plan_part(c, at[i].topic, at[i].partition);
+
+		if (part)
+			rc = part_check_restored(c, part, &at[i], err);
+	}
+	return rc;
+}
+
 int checkpoint_recall(struct copying *c, struct err *err)
 {
 	struct position *at;
@@ -474,9 +522,14 @@ int checkpoint_recall(struct copying *c, struct err *err)
 			     translated_layout(c, part->topic, &at[i]));
 		if (layout > (int)part->topic->layout)
 			part->topic->layout = (enum copy_layout)layout;
+		part->topic->is_lineage_checked |= layout >= 0;
 		if (layout >= 0)
 			rc = part_check_emptied(c, part, &at[i], err);
+		else
+			rc = part_check_restored(c, part, &at[i], err);
 	}
+	if (rc == 0 && !str_is_null(c->yielded_group))
+		rc = group_check_yielded(c, &arena, err);
 	for (size_t i = 0; rc == 0 && i < c->plan_count; i++)
 		c->plan[i]->target->is_emptied = false;
 	arena_fini(&arena);

@@ -84,9 +84,10 @@ struct copy_topic {
 	enum copy_layout layout;
 	struct copy_part *parts;
 	int32_t part_count;
-	bool is_planned;  /* in this session */
-	bool is_model;    /* this run has derived the configs of a shared target from it */
-	bool is_compared; /* its configs with those of the target */
+	bool is_planned;         /* in this session */
+	bool is_model;           /* this run has derived the configs of a shared target from it */
+	bool is_compared;        /* its configs with those of the target */
+	bool is_lineage_checked; /* see part_check_restored() */
 	bool is_restart_noted, is_adoption_noted, is_gap_noted, is_growth_noted, is_seek_noted;
 	int64_t copied_count;
 
@@ -107,8 +108,9 @@ struct copying {
 	struct grep *pattern; /* NULL: options.from is a name */
 	struct str name;      /* that name */
 	struct str group;
-	bool owns_group;      /* no copy into another cluster uses it */
-	bool is_same_cluster; /* by the cluster ids */
+	struct str yielded_group; /* the default one, if another target cluster has it; else null */
+	bool owns_group;          /* no copy into another cluster uses it */
+	bool is_same_cluster;     /* by the cluster ids */
 	struct map topics, targets;
 	struct copy_topic **known; /* all of `topics`, in the order of their discovery */
 	size_t known_count, known_cap;
@@ -200,7 +202,8 @@ void checkpoint_init(struct copying *c);
 /* After plan_make(): changes to another group if the default one is another target cluster's. */
 MUST_USE int checkpoint_choose_group(struct copying *c, struct err *err);
 /* After checkpoint_choose_group(): raises the topics' layouts to those of their offsets, and
- * reports the targets that have lost what these offsets count as copied. */
+ * reports the targets that have lost what these offsets count as copied. Fails a topic that would
+ * start over into a restored or migrated target. */
 MUST_USE int checkpoint_recall(struct copying *c, struct err *err);
 void checkpoint_stamp(struct copying *c, struct copy_topic *t);
 /* Instead of a session: counts as copied the offsets that a run would read. */

@@ -11,6 +11,7 @@
 #include "transfer/continuity.h"
 #include "format/filter.h"
 #include "format/range.h"
+#include "transfer/transfer.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -94,7 +95,9 @@ struct copy_part *plan_part(const struct copying *c, struct str topic, int32_t i
 
 static bool plan_matches(const struct copying *c, struct str name, bool is_internal)
 {
-	return c->pattern ? !is_internal && grep_finds(c->pattern, name) : str_eq(name, c->name);
+	if (!c->pattern)
+		return str_eq(name, c->name);
+	return !is_internal && !str_is(name, TRANSFER_STATE_TOPIC) && grep_finds(c->pattern, name);
 }
 
 /* A pattern may match the copy's own targets, which would be copied on and on. */

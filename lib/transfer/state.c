@@ -96,25 +96,31 @@ static void scan_placement(const struct scan *scan, const struct record *r)
 			      });
 }
 
-/* The topic of a chunk's key, or NULL if the scan ignores the chunk. */
-static const struct topic *scan_chunk_topic(const struct scan *scan, struct str target)
+/* The target in the key of a chunk, without the origin that an append adds. */
+static struct str target_identity(struct str target)
 {
 	const char *slash = memchr(target.data, '/', target.len);
 
-	if (!slash)
-		return scan_topic(scan, target);
-
-	const struct str identity = {target.data, (size_t)(slash - target.data)};
-	const struct str origin = {slash + 1, target.len - identity.len - 1};
-	const struct topic *topic = scan_topic(scan, identity);
-
-	if (topic && !scan->is_of_source && !str_eq(origin, topic->pub.origin))
-		return NULL;
-	return topic;
+	return slash ? (struct str){target.data, (size_t)(slash - target.data)} : target;
 }
 
-static int scan_record(struct scan *scan, const struct record *r, struct err *err)
+/* The topic of a chunk's target, or NULL if the scan ignores the chunk. */
+static const struct topic *scan_chunk_topic(const struct scan *scan, struct str target)
 {
+	const struct str identity = target_identity(target);
+	const struct topic *topic = scan_topic(scan, identity);
+
+	if (!topic || identity.len == target.len || scan->is_of_source)
+		return topic;
+
+	const struct str origin = {target.data + identity.len + 1, target.len - identity.len - 1};
+
+	return str_eq(origin, topic->pub.origin) ? topic : NULL;
+}
+
+static int scan_record(void *ctx, const struct record *r, struct err *err)
+{
+	struct scan *scan = ctx;
 	struct sink *s = &scan->transfer->sink;
 	struct str target = offset_state_target(r->key), origin;
 	const struct topic *topic;
@@ -148,16 +154,14 @@ static int scan_record(struct scan *scan, const struct record *r, struct err *er
 	return scan->visit(scan->ctx, part, &state, origin, err);
 }
 
-static struct client *scan_client(const struct scan *scan)
-{
-	return scan->is_of_source ? scan->transfer->options.from : scan->transfer->options.to;
-}
+typedef int state_record_fn(void *ctx, const struct record *r, struct err *err);
 
-static int scan_span(struct scan *scan, struct span *span, struct err *err)
+static int state_read(struct client *client, struct span *span, state_record_fn *take, void *ctx,
+		      struct err *err)
 {
 	struct reader reader;
 	struct relay relay;
-	int rc = reader_init(&reader, scan_client(scan), err);
+	int rc = reader_init(&reader, client, err);
 
 	relay_init(&relay);
 	if (rc == 0)
@@ -177,7 +181,7 @@ static int scan_span(struct scan *scan, struct span *span, struct err *err)
 			rc = relay_next(&it, &record, err);
 			if (rc <= 0)
 				break;
-			rc = record.offset < span->offset ? scan_record(scan, &record, err) : 0;
+			rc = record.offset < span->offset ? take(ctx, &record, err) : 0;
 		}
 	}
 	relay_fini(&relay);
@@ -197,12 +201,12 @@ static int scan_from(struct scan *scan, int64_t offset, struct err *err)
 
 	if (!t->sink.has_state_topic)
 		return 0;
-	rc = reader_list_offsets(scan_client(scan), OFFSET_END, true, &end, 1, err);
+	rc = reader_list_offsets(t->options.to, OFFSET_END, true, &end, 1, err);
 	/* Our last commit may not be visible yet: its marker follows, or another transaction. */
 	span.end_offset = MAX(end.offset, t->sink.state_end_offset);
 	/* A claim takes two offsets, with its marker. */
 	if (rc == 0 && span.end_offset - offset >= (scan->visit ? 1 : 2))
-		rc = scan_span(scan, &span, err);
+		rc = state_read(t->options.to, &span, scan_record, scan, err);
 	if (rc == 0 && scan->is_taken_over && t->sink.has_claimed)
 		return err_set(err, E_EXISTS, "another run has taken over (transactional id %s)",
 			       t->options.transactional_id);
@@ -232,6 +236,22 @@ int state_check_claim(struct transfer *t, struct err *err)
 	return scan_from(&(struct scan){.transfer = t}, t->sink.state_end_offset, err);
 }
 
+/* Reads a state topic for which a run needs no access. 0, whether or not that succeeds, or
+ * E_INTERRUPTED. */
+static int state_peek(struct client *client, struct uuid id, state_record_fn *take, void *ctx,
+		      struct err *err)
+{
+	struct position end = {.topic = STR_LIT(TRANSFER_STATE_TOPIC)};
+	struct span span = {.topic = end.topic, .topic_id = id, .leader_epoch = -1};
+	struct err why = {0};
+	int rc = reader_list_offsets(client, OFFSET_END, true, &end, 1, &why);
+
+	span.end_offset = end.offset;
+	if (rc == 0 && span.end_offset > 0)
+		rc = state_read(client, &span, take, ctx, &why);
+	return rc == E_INTERRUPTED ? err_set(err, rc, "%s", err_text(rc)) : 0;
+}
+
 static int load_visit(void *ctx UNUSED, struct part *part, const struct offset_state *state,
 		      struct str origin UNUSED, struct err *err UNUSED)
 {
@@ -245,17 +265,15 @@ static int load_visit(void *ctx UNUSED, struct part *part, const struct offset_s
 }
 
 /* Scans as if the source's topics were the targets, which they have been for those runs. */
-static int loads_scan(struct transfer *t, struct err *err)
+int state_find_loads(struct transfer *t, struct err *err)
 {
 	struct scan scan = {.transfer = t, .visit = load_visit, .is_of_source = true};
-	struct position end = {.topic = STR_LIT(TRANSFER_STATE_TOPIC)};
-	struct span span = {.topic = end.topic, .topic_id = t->source_state_id, .leader_epoch = -1};
 	struct sink *s = &t->sink;
-	int rc = reader_list_offsets(t->options.from, OFFSET_END, true, &end, 1, err);
 
-	if (rc < 0 || end.offset == 0)
-		return rc;
-	span.end_offset = end.offset;
+	for (size_t i = 0; i < t->part_count; i++)
+		t->parts[i]->pub.loaded_offset = -1;
+	if (!t->source_has_state)
+		return 0;
 	map_fini(&s->by_identity);
 	map_init(&s->by_identity);
 	for (size_t i = 0; i < t->topic_count; i++) {
@@ -265,20 +283,46 @@ static int loads_scan(struct transfer *t, struct err *err)
 
 		map_put(&s->by_identity, &topic->by_identity, key.data, key.len);
 	}
-	return scan_span(&scan, &span, err);
+	return state_peek(t->options.from, t->source_state_id, scan_record, &scan, err);
 }
 
-int state_find_loads(struct transfer *t, struct err *err)
+struct lineage {
+	struct str identity, origin;
+	bool is_found;
+};
+
+static int lineage_take(void *ctx, const struct record *r, struct err *err UNUSED)
 {
-	for (size_t i = 0; i < t->part_count; i++)
-		t->parts[i]->pub.loaded_offset = -1;
-	if (!t->source_has_state)
+	struct lineage *lineage = ctx;
+	struct str target = offset_state_target(r->key), origin;
+	struct offset_state state;
+
+	if (str_is_null(target) || !r->value.data ||
+	    !str_eq(target_identity(target), lineage->identity) ||
+	    offset_state_parse(&state, &origin, r->key, r->value) < 0)
 		return 0;
-	if (loads_scan(t, err) == E_INTERRUPTED)
-		return E_INTERRUPTED;
-	/* A run requires no access to that topic on its source. */
-	*err = (struct err){0};
+	/* A later generation in a backup has a suffix. */
+	origin.len = MIN(origin.len, lineage->origin.len);
+	lineage->is_found |= state.chunk.end.source > 0 && str_eq(origin, lineage->origin);
 	return 0;
+}
+
+int transfer_is_copy_of(struct client *client, struct str name, struct uuid id, struct str origin,
+			struct err *err)
+{
+	const struct str state_name = STR_LIT(TRANSFER_STATE_TOPIC);
+	struct lineage lineage = {.origin = origin};
+	struct arena arena;
+	struct plan plan;
+	int rc;
+
+	arena_init(&arena);
+	lineage.identity = topic_identity(&arena, NULL, name, id);
+	rc = planner_list(client, &state_name, &arena, &plan, err);
+	if (rc == 0 && plan.count == 1 && !plan.topics[0].error)
+		rc = state_peek(client, plan.topics[0].id, lineage_take, &lineage, err);
+	arena_fini(&arena);
+	return rc < 0 ? rc : lineage.is_found;
 }
 
 /* ---- Writing --------------------------------------------------------------------------------- */

@@ -215,6 +215,11 @@ struct transfer_options {
 MUST_USE int transfer_need_rights(struct rights *rights, struct client *to,
 				  const char *transactional_id, struct err *err);
 
+/* 1 if a restore or a migration has written records of `origin` into this topic of the cluster. 0
+ * if none has, or TRANSFER_STATE_TOPIC cannot be read. Or an error. Waits. */
+MUST_USE int transfer_is_copy_of(struct client *client, struct str name, struct uuid id,
+				 struct str origin, struct err *err);
+
 /* Nothing is sent yet. */
 struct transfer *transfer_new(const struct transfer_options *options);
 void transfer_free(struct transfer *t); /* NULL is fine; before the clients are freed */

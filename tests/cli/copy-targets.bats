@@ -660,3 +660,42 @@ has_two_members()
 	k copy "$T" "$T-to" --jq '.[0]'
 	has "$T-to" 1
 }
+
+@test "copy: does not start over into a target that was restored from a backup" {
+	k topics create "$T" "$T-b" -p 1 --wait
+	seq 3 | put "$T"
+	k copy "$T.*" 'to.%t'
+	k backup b --topic "to.$T"
+	seq 4 5 | put "$T"
+	k copy "$T.*" 'to.%t'
+	k topics delete "to.$T" --yes
+	wait_for 60 is_gone "to.$T"
+	k restore b
+	echo 9 | put "$T-b"
+
+	run k copy "$T.*" 'to.%t'
+	[ "$status" -eq 7 ]
+	[[ "$output" == *"to.$T was restored"* ]]
+	has "to.$T" "1 2 3"
+	has "to.$T-b" 9
+	k copy "$T" "to.$T" --group "kavka-copy.$T._.to._t" --offset 3
+	k copy "$T.*" 'to.%t'
+	has "to.$T" "1 2 3 4 5"
+
+	run k copy "$T|__kavka.*" 'all.%t' --dry-run
+	[[ "$output" != *__kavka_transfer* ]]
+}
+
+@test "copy: does not start over into a target that was migrated" {
+	k topics create "$T" -p 1 --wait
+	seq 3 | put "$T"
+	k copy "$T" "$T-to"
+	k migrate --to "$OTHER" --topic "$T-to"
+	seq 4 5 | put "$T"
+
+	run -1 k copy "$T" "$T-to" --to "$OTHER"
+	[[ "$output" == *"$T-to was restored or migrated"* ]]
+	k copy "$T" "$T-to" --to "$OTHER" --offset 3
+	k copy "$T" "$T-to" --to "$OTHER"
+	AT=$OTHER has "$T-to" "1 2 3 4 5"
+}
