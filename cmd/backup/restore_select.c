@@ -126,8 +126,14 @@ int restore_find_originals(struct restore *r, struct err *err)
 
 		if (!t || !str_eq(r->rows[t - r->source.topics].target, t->name))
 			continue;
-		t->listing.is_target = uuid_eq(t->stored->id, m->topics[i].topic_id) &&
-				       backup_source_is_continued(&r->store, t->stored);
+		if (!uuid_eq(t->stored->id, m->topics[i].topic_id))
+			continue;
+		t->listing.is_target = backup_source_is_continued(&r->store, t->stored);
+		if (r->args->append && !t->listing.is_target && !uuid_is_zero(t->stored->id))
+			return err_set(err, E_INVALID,
+				       "--append: %s was truncated and may still have some of "
+				       "these records; restore them with --as instead",
+				       t->name.data);
 	}
 	return 0;
 }

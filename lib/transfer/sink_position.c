@@ -359,8 +359,14 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 
 	if (t->options.is_for_groups)
 		return sink_position_groups(t, part, err);
-	if (t->options.appends && topic->listing->is_target)
+	if (t->options.appends && topic->listing->is_target) {
+		if (target->next_offset < part->pub.end_offset)
+			return err_set(err, E_OFFSET_RANGE,
+				       "%.*s-%d was truncated to offset %" PRId64
+				       "; restore its records with --as instead",
+				       STR(topic->pub.name), part->pub.index, target->next_offset);
 		part->pub.end_offset = MIN(part->pub.end_offset, target->start_offset);
+	}
 	if (!target->has_state) {
 		sink_start_over(t, target);
 		return target->is_foreign ? sink_foreign(t, part, err) : 0;

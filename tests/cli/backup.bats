@@ -428,6 +428,9 @@ has_records_or_ended()
 	"$support_dir/broker" kill "$PWD/own"
 	cp -a "$T-0" "$T-short-0" own/data
 	"$support_dir/broker" restart "$PWD/own"
+	run --separate-stderr k restore b -b "$BROKER" --topic "$T" --append
+	expect 1
+	err_has "$T-0 was truncated to offset 2"
 	add 5 9
 	backup
 	expect 0
@@ -436,6 +439,9 @@ has_records_or_ended()
 	[ "$(k cat b | xargs)" = "1 2 5 6 7 8 9" ]
 	[ "$(k cat b/records/1 -t "$T" | xargs)" = "1 2 3 4" ]
 	k backup b --verify
+	run --separate-stderr k restore b -b "$BROKER" --topic "$T" --append --generation 1
+	expect 1
+	err_has "$T was truncated and may still have some"
 }
 
 @test "backup: reports records that expired between two runs" {
