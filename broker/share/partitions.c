@@ -667,6 +667,8 @@ size_t share_partition_bytes(struct share_partition *sp, size_t max)
 	partition_read(p, &options, &arena, &result);
 	arena_fini(&arena);
 	file_unref(result.records.file);
+	if (result.records.len > 0 && options.offset < log_active_base_offset(p->log))
+		return MAX(result.records.len, max);
 	return result.records.len;
 }
 

@@ -67,7 +67,8 @@ void share_partition_take(struct share_partition *sp, struct share_take *take);
 
 /* False while its state is not read, or all the records that may be locked are. */
 bool share_partition_can_take(const struct share_partition *sp);
-/* Bytes that takes would read now: up to `max`, or the first batch if that is larger. */
+/* Bytes that takes would read now: up to `max`, or the first batch if that is larger. Records
+ * in a closed segment count as `max`: a read ends with its segment, so waiting adds nothing. */
 size_t share_partition_bytes(struct share_partition *sp, size_t max);
 
 /* Told once when there may be more to take, or when the share partition is gone: join it again. The

@@ -1186,6 +1186,22 @@ static void limits_of_zero_do_not_wait(void **state UNUSED)
 	assert_in_range(s.took_ms, 0, WAIT_MS / 2);
 }
 
+static void closed_segment_does_not_wait_for_min_bytes(void **state UNUSED)
+{
+	struct session s;
+
+	start_from_earliest(&s);
+	s.request.min_bytes = 1000000;
+	produce(0, 1);
+	assert_int_equal(log_roll(node_partition(&node, JOBS, 0)->log, NULL), 0);
+	assert_string_equal(fetch(&s), "0:0-0");
+	assert_in_range(s.took_ms, 0, WAIT_MS / 2);
+
+	produce(0, 1);
+	assert_string_equal(fetch(&s), "0:1-1");
+	assert_true(s.took_ms >= WAIT_MS);
+}
+
 static void lock_limit_splits_a_batch_only_in_record_limit_mode(void **state UNUSED)
 {
 	struct session s;
@@ -1329,6 +1345,7 @@ int main(void)
 		TEST(acknowledgement_after_a_reload_finds_an_invalid_state),
 		TEST(members_are_limited_and_begin_at_epoch_2),
 		TEST(limits_of_zero_do_not_wait),
+		TEST(closed_segment_does_not_wait_for_min_bytes),
 		TEST(lock_limit_splits_a_batch_only_in_record_limit_mode),
 		TEST(single_record_comes_at_once_from_any_shard),
 		TEST(gaps_of_a_compacted_log_are_skipped),
