@@ -22,8 +22,7 @@
  *
  * A datum that is bytes as a whole has no length in front, as Confluent's serializers have it.
  *
- * Binary comes from anywhere: every length and count is checked against what is left before
- * anything is allocated, and depth and number of values are bounded.
+ * avro_read() is one visitor of the decoder, avro_decode.h.
  * Source: Apache Avro 1.12 specification; Schema.java, ParseContext.java, io/JsonDecoder.java. */
 #ifndef KAVKA_SCHEMA_AVRO_H
 #define KAVKA_SCHEMA_AVRO_H

@@ -1,5 +1,6 @@
 /* The names by which Confluent's AvroData.java keeps Connect's model in Avro schemas, and the
- * reverse. Values pass through lib/schema's codec in Avro's JSON encoding. */
+ * reverse. Values are read by a visitor of lib/schema's decoder, and written by its encoder, which
+ * takes Avro's JSON encoding. */
 #ifndef KAVKA_CONNECT_CONVERT_AVRO_H
 #define KAVKA_CONNECT_CONVERT_AVRO_H
 
@@ -21,6 +22,16 @@
 #define AVRO_DATA_FIXED_SIZE "connect.fixed.size"
 #define AVRO_DATA_PRECISION_DEFAULT 64
 
+/* From confluent_avro_plan(), for confluent_avro_read(). */
+struct avro_plan {
+	const struct avro_schema *avro;
+	const struct data_schema *schema; /* NULL: schemaless */
+};
+
+/* The type of values of `t`, without regard to connect.type. */
+enum data_type avro_data_type_of(const struct avro_type *t);
+/* Completes a value of type DATA_BYTES. E_MALFORMED: it is a decimal without bytes. */
+MUST_USE int avro_data_set_bytes(struct data_value *value, struct str bytes, struct err *err);
 /* Appends a value that is no container, as Avro's JSON has it. */
 void avro_data_write_scalar(const struct data_value *value, struct out *json);
 /* The name of a primitive's Avro type, or "array" or "map". */

@@ -88,6 +88,9 @@ MUST_USE int confluent_check_range(const struct confluent_call *call, enum data_
 /* A field of a struct, with its default in place of null unless the options say otherwise. */
 struct data_value confluent_field(const struct confluent_call *call, const struct data_value *value,
 				  size_t position);
+/* Makes *out a struct whose fields are all null, and returns them. */
+struct data_value *confluent_null_struct(const struct confluent_call *call,
+					 const struct data_schema *schema, struct data_value *out);
 /* Appends a parameter in amortized constant time, and borrows both strings. The draft's parameters
  * must all come from this function. */
 void confluent_add_parameter(const struct confluent_call *call, struct data_schema *draft,

@@ -74,6 +74,17 @@ int confluent_check_range(const struct confluent_call *call, enum data_type type
 		       (long long)n);
 }
 
+struct data_value *confluent_null_struct(const struct confluent_call *call,
+					 const struct data_schema *schema, struct data_value *out)
+{
+	struct data_value *items = arena_array(call->arena, schema->field_count, sizeof(*items));
+
+	for (size_t i = 0; i < schema->field_count; i++)
+		items[i].schema = schema->fields[i].schema;
+	*out = data_value_struct(schema, items);
+	return items;
+}
+
 struct data_value confluent_field(const struct confluent_call *call, const struct data_value *value,
 				  size_t position)
 {

@@ -1,6 +1,7 @@
 #include "connect/convert/convert.h"
 
 #include "base/utf8.h"
+#include "connect/data/calendar.h"
 #include "schema/avro.h"
 
 /* One default can repeat another many times. */
@@ -49,6 +50,16 @@ int convert_check_type(const struct data_schema *schema, const struct data_value
 			       data_type_name(schema->type), data_type_name(value->type));
 	if (value->type == DATA_STRUCT && !fields_match(schema, value->schema))
 		return err_set(err, E_MALFORMED, "Mismatching schema.");
+	return 0;
+}
+
+int convert_check_time(const struct data_value *value, struct err *err)
+{
+	if (data_value_logical(value) == DATA_TIME &&
+	    (value->integer < 0 || value->integer > DATA_DAY_MS))
+		return err_set(err, E_MALFORMED,
+			       "Time values must use number of milliseconds greater than 0 and "
+			       "less than 86400000");
 	return 0;
 }
 

@@ -45,6 +45,8 @@ struct str convert_utf8(struct arena *arena, struct str bytes);
 /* Checks a value, which is not null, against the schema that its container gives it. */
 MUST_USE int convert_check_type(const struct data_schema *schema, const struct data_value *value,
 				struct err *err);
+/* E_MALFORMED if an integer is a Time, and not within a day. */
+MUST_USE int convert_check_time(const struct data_value *value, struct err *err);
 /* Prefixes an error with the name of the field that has it, and returns `code`. */
 int convert_in_field(struct err *err, int code, struct str name);
 /* E_MALFORMED for more than DATA_DEPTH_MAX levels. */

@@ -3,7 +3,6 @@
 #include "connect/convert/json.h"
 
 #include "base/big_integer.h"
-#include "connect/data/calendar.h"
 #include "connect/data/decimal.h"
 #include "schema/avro_number.h"
 #include "wire/base64.h"
@@ -27,12 +26,7 @@ static int read_integer(struct data_json_reader *r, const struct json_node *json
 	    !data_type_holds(out->type, out->integer))
 		return err_set(r->err, E_MALFORMED, "Invalid value for %s: %.40s",
 			       data_type_name(out->type), json->text.data);
-	if (data_value_logical(out) == DATA_TIME &&
-	    (out->integer < 0 || out->integer > DATA_DAY_MS))
-		return err_set(r->err, E_MALFORMED,
-			       "Time values must use number of milliseconds greater than 0 and "
-			       "less than 86400000");
-	return 0;
+	return convert_check_time(out, r->err);
 }
 
 static int read_real(struct data_json_reader *r, const struct json_node *json,

@@ -309,24 +309,12 @@ static int read_field(struct protobuf_reader *r, const struct field_plan *f,
 	return read_element(r, f, f->schema, &wire, out);
 }
 
-/* A struct of nulls. */
-static struct data_value *struct_new(struct protobuf_reader *r, const struct data_schema *schema,
-				     struct data_value *out)
-{
-	struct data_value *items = arena_array(r->call->arena, schema->field_count, sizeof(*items));
-
-	for (size_t i = 0; i < schema->field_count; i++)
-		items[i].schema = schema->fields[i].schema;
-	*out = data_value_struct(schema, items);
-	return items;
-}
-
 static int read_message(struct protobuf_reader *r, const struct message_plan *plan,
 			struct slice bytes, struct data_value *out)
 {
 	const struct protobuf_named *type = plan->type;
 	struct occurrences *lists = arena_array(r->call->arena, type->count, sizeof(*lists));
-	struct data_value *items = struct_new(r, plan->schema, out);
+	struct data_value *items = confluent_null_struct(r->call, plan->schema, out);
 
 	if (convert_count_values(&r->value_count, type->count, r->call->err) < 0 ||
 	    read_occurrences(r, type, bytes, lists) < 0)
@@ -339,7 +327,7 @@ static int read_message(struct protobuf_reader *r, const struct message_plan *pl
 			continue;
 		item = &items[f->position];
 		if (f->field->oneof)
-			item = struct_new(r, item->schema, item) + f->member;
+			item = confluent_null_struct(r->call, item->schema, item) + f->member;
 		if (read_field(r, f, &lists[i], item) < 0)
 			return convert_in_field(r->call->err, E_MALFORMED, str_of(f->field->name));
 	}

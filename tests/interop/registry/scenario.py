@@ -626,10 +626,10 @@ def _():
         (b"plain", "begins with 0x70"),
         (b"\0\0\0", "ends within the schema id"),
         (b"\0\x7f\0\0\0x", "schema 2130706432"),
-        (good[:-3], "19 are left"),
+        (good[:-3], "bytes left: 19"),
         (good[:5], "ends at byte 0"),
-        (good[:5] + b"\xfe\xff\xff\xff\xff\x7f", "wants"),
-        (good + b"x", "goes on for 1 bytes"),
+        (good[:5] + b"\xfe\xff\xff\xff\xff\x7f", "invalid length"),
+        (good + b"x", "trailing data"),
     ]
     produce(name, [(None, value) for value, _ in cases])
     for offset, (_, words) in enumerate(cases):

@@ -111,10 +111,10 @@ static void numbers_that_do_not_fit(void **state)
 	assert_string_equal(write_hex("\"int\"", "\"1\""), "wants int, has a string");
 	assert_string_equal(write_hex("\"double\"", "5"), "0000000000001440");
 	assert_string_equal(read_hex("\"int\"", "8080808010"),
-			    "has 2147483648 where an int should be");
+			    "2147483648 is out of range for an int");
 	assert_string_equal(read_hex("\"long\"", "80808080808080808080"),
-			    "has a number of more than 64 bits at byte 0");
-	assert_string_equal(read_hex("\"boolean\"", "02"), "has byte 2 where a boolean should be");
+			    "the varint at byte 0 exceeds 64 bits");
+	assert_string_equal(read_hex("\"boolean\"", "02"), "invalid boolean 2 at byte 0");
 }
 
 static void complex_types(void **state)
@@ -134,7 +134,8 @@ static void complex_types(void **state)
 		    "00");
 	assert_both(suit, "\"B\"", "02");
 	assert_string_equal(write_hex(suit, "\"C\""), "'C' is no symbol of S; did you mean A?");
-	assert_string_equal(read_hex(suit, "04"), "has symbol 2 of S, which has 2");
+	assert_string_equal(read_hex(suit, "04"),
+			    "index 2 is out of range for S, which has 2 symbols");
 }
 
 #define USER \
@@ -180,7 +181,8 @@ static void unions(void **state)
 	assert_string_equal(write_hex("[\"null\",\"int\"]", "true"), "wants int, has true");
 	assert_string_equal(write_hex("[\"boolean\",\"int\"]", "{}"),
 			    "has an object, which fits no branch of the union");
-	assert_string_equal(read_hex("[\"null\",\"int\"]", "04"), "has branch 2 of a union of 2");
+	assert_string_equal(read_hex("[\"null\",\"int\"]", "04"),
+			    "index 2 is out of range for union, which has 2 branches");
 	/* An object may look like a named branch and be a map. */
 	assert_string_equal(
 		write_hex("[\"int\",{\"type\":\"map\",\"values\":\"string\"}]", "{\"int\":\"x\"}"),
@@ -201,10 +203,10 @@ static void references(void **state)
 			 0);
 	assert_string_equal(avro_schema_name(s), "a.R");
 	out_init(&json, 100);
-	assert_int_equal(
-		avro_read(s, AVRO_STYLE_STANDARD,
-			  (struct slice){.data = (const uint8_t *)"x", .len = 1}, &json, &err),
-		0);
+	assert_int_equal(avro_read(s, AVRO_STYLE_STANDARD,
+				   (struct slice){.data = (const uint8_t *)"x", .len = 1}, &json,
+				   &err),
+			 0);
 	assert_memory_equal(json.data, "{\"f\":\"x\"}", json.len);
 	out_fini(&json);
 	avro_schema_free(s);
@@ -279,19 +281,21 @@ static void cut_and_giant(void **state)
 		read_hex(USER, part);
 		assert_int_equal(err.code, E_MALFORMED);
 	}
-	assert_string_equal(read_hex("\"string\"", "feffffffffffffffff0161"),
-			    "wants 9223372036854775807 bytes for string at byte 10, 1 are left");
+	assert_string_equal(
+		read_hex("\"string\"", "feffffffffffffffff0161"),
+		"invalid length 9223372036854775807 of string at byte 10 (bytes left: 1)");
 	assert_string_equal(read_hex("[\"bytes\"]", "0001"),
-			    "wants -1 bytes for bytes at byte 2, 0 are left");
+			    "invalid length -1 of bytes at byte 2 (bytes left: 0)");
 	assert_string_equal(
 		read_hex("{\"type\":\"array\",\"items\":\"null\"}", "feffffffffffffffff01"),
-		"has more values than bytes");
+		"too many values for the size of the data");
 	assert_string_equal(read_hex("{\"type\":\"record\",\"name\":\"R\",\"fields\":["
 				     "{\"name\":\"r\",\"type\":\"R\"}]}",
 				     "") +
-				    strlen(err.text) - strlen("is nested deeper than 1024"),
-			    "is nested deeper than 1024");
-	assert_string_equal(read_hex("\"null\"", "00"), "goes on for 1 bytes behind its end");
+				    strlen(err.text) - strlen("nested deeper than 1024 levels"),
+			    "nested deeper than 1024 levels");
+	assert_string_equal(read_hex("\"null\"", "00"),
+			    "trailing data: the value ends at byte 0 of 1");
 }
 
 static void schemas_that_java_accepts(void **state)
@@ -367,7 +371,7 @@ static void lossy_values_are_refused(void **state)
 			    "9223372036854775808 is too large for long");
 	assert_string_equal(write_hex("\"double\"", "1e309"), "1e309 is too large for double");
 	assert_string_equal(read_hex("\"long\"", "80808080808080808002"),
-			    "has a number of more than 64 bits at byte 0");
+			    "the varint at byte 0 exceeds 64 bits");
 }
 
 static void decimals(void **state)
@@ -503,9 +507,10 @@ static void nesting_as_deep_as_jackson_allows(void **state)
 	out_init(&bytes, 4096);
 	out_init(&json, 4096);
 	assert_int_equal(avro_write(s, AVRO_DECIMALS_CHECKED, str_of(text), &bytes, &err), 0);
-	assert_int_equal(
-		avro_read(s, AVRO_STYLE_STANDARD,
-			  (struct slice){.data = bytes.data, .len = bytes.len}, &json, &err), 0);
+	assert_int_equal(avro_read(s, AVRO_STYLE_STANDARD,
+				   (struct slice){.data = bytes.data, .len = bytes.len}, &json,
+				   &err),
+			 0);
 	assert_true(str_is((struct str){(const char *)json.data, json.len}, text));
 	out_fini(&bytes);
 	out_fini(&json);

@@ -543,6 +543,28 @@ static void avro_parameters_and_defaults_are_matched_by_name(void **state)
 	assert_int_equal(value.schema->default_value->items[count].integer, 7);
 }
 
+static void avro_arrays_span_blocks_whose_counts_are_not_trusted(void **state)
+{
+	struct bench *b = *state;
+	struct data_value value;
+
+	registry_start(b);
+	assert_int_equal(instance_init(b, &b->reader, "AvroConverter"), 0);
+	assert_int_equal(instance_init(b, &b->writer, "StringConverter"), 0);
+	subject(b, arena_strdup(&b->arena, "list AVRO {\"type\":\"array\",\"items\":\"int\"}"));
+	/* [1], then [2] with its size in bytes, then 2000 times 3. */
+	assert_int_equal(decode(b,
+				unescape(b, arena_printf(&b->arena, "%s%s%s",
+							 "%00%00%00%00%01%02%02%01%02%04%A0%1F",
+							 series(b, "%06", 2000), "%00")),
+				&value),
+			 0);
+	assert_int_equal(value.count, 2002);
+	for (size_t i = 0; i < value.count; i++)
+		assert_int_equal(value.items[i].integer, MIN(i + 1, (size_t)3));
+	assert_refused(b, "%00%00%00%00%01%FE%FF%FF%FF%FF%FF%FF%FF%FF%01%02", "truncated int");
+}
+
 static void protobuf_fields_are_not_matched_by_json_name(void **state)
 {
 	struct bench *b = *state;
@@ -772,6 +794,7 @@ int main(void)
 		TEST(registered_schemas_cannot_expand_quadratically),
 		TEST(ignored_avro_attributes_count_for_each_use),
 		TEST(avro_parameters_and_defaults_are_matched_by_name),
+		TEST(avro_arrays_span_blocks_whose_counts_are_not_trusted),
 		TEST(protobuf_fields_are_not_matched_by_json_name),
 		TEST(protobuf_enums_can_be_large_and_have_aliases),
 		TEST(only_proto2_strings_may_be_invalid_utf8),
