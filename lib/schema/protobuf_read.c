@@ -1,16 +1,14 @@
-/* Protobuf into JSON. */
-#include "base/mem.h"
+/* The visitor that prints Protobuf as JSON. */
 #include "base/utf8.h"
 #include "json/write.h"
 #include "output/number_text.h"
 #include "schema/plain.h"
 #include "schema/protobuf.h"
+#include "schema/protobuf_decode.h"
 #include "schema/protobuf_known.h"
-#include "schema/protobuf_wire.h"
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <stdlib.h>
 #include <string.h>
 
 struct printer {
@@ -34,123 +32,6 @@ static void comma_write(struct out *json)
 {
 	if (!json->failed && !strchr("{[", json->data[json->len - 1]))
 		out_byte(json, ',');
-}
-
-/* ---- The fields of a message -------------------------------------------------------------- */
-
-/* The fields of a message by number, those of one number in their order. */
-struct content {
-	struct wire_field *fields;
-	size_t count;
-};
-
-static int field_compare(const void *a, const void *b)
-{
-	const struct wire_field *x = a, *y = b;
-
-	if (x->number != y->number)
-		return x->number < y->number ? -1 : 1;
-	return x->order < y->order ? -1 : x->order > y->order;
-}
-
-/* Turns an item of a MessageSet into the field that it stands for. */
-static void message_set_item_unwrap(struct wire_field *item)
-{
-	const uint8_t *pos = item->bytes.data, *end;
-	struct wire_field id, message;
-
-	if (item->number != MESSAGE_SET_ITEM || item->type != WIRE_GROUP)
-		return;
-	end = pos + item->bytes.len;
-	if (!wire_field(&pos, end, &id) || !wire_field(&pos, end, &message) || pos != end)
-		return;
-	if (id.number == MESSAGE_SET_MESSAGE) {
-		struct wire_field first = id;
-
-		id = message;
-		message = first;
-	}
-	if (id.number != MESSAGE_SET_TYPE_ID || id.value == 0 || id.value > INT32_MAX ||
-	    message.number != MESSAGE_SET_MESSAGE || message.type != WIRE_LEN)
-		return;
-	*item = message;
-	item->number = (uint32_t)id.value;
-}
-
-/* Setting a member of a oneof clears the others: keeps only the last run of one member. */
-static void content_resolve_oneofs(struct content *c, const struct protobuf_named *type)
-{
-	struct {
-		uint32_t number; /* of the member that is set */
-		bool is_cleared; /* what comes earlier */
-	} *oneofs = xcalloc(type->oneof_count, sizeof(*oneofs));
-	size_t kept = c->count;
-
-	for (size_t i = c->count; i-- > 0;) {
-		const struct wire_field *f = &c->fields[i];
-		const struct protobuf_field *field = protobuf_field_find(type, f->number);
-
-		if (field && field->oneof && f->type == protobuf_wire_of(field->type)) {
-			uint32_t index = field->oneof - 1;
-
-			if (!oneofs[index].number)
-				oneofs[index].number = f->number;
-			oneofs[index].is_cleared |= oneofs[index].number != f->number;
-			if (oneofs[index].is_cleared)
-				continue;
-		}
-		c->fields[--kept] = *f;
-	}
-	c->count -= kept;
-	memmove(c->fields, c->fields + kept, c->count * sizeof(*c->fields));
-	free(oneofs);
-}
-
-/* Several occurrences of a message are merged, which is to read one after the other. The caller
- * frees `fields`. */
-static struct content content_read(const struct protobuf_named *type,
-				   const struct wire_field *parts, size_t count)
-{
-	struct content c = {0};
-	size_t cap = 0;
-
-	for (size_t i = 0; i < count; i++) {
-		const uint8_t *pos = parts[i].bytes.data, *end = pos + parts[i].bytes.len;
-		struct wire_field f;
-
-		while (pos < end && wire_field(&pos, end, &f)) {
-			if (type && type->is_message_set)
-				message_set_item_unwrap(&f);
-			f.order = c.count;
-			c.fields = grow_array(c.fields, c.count, &cap, sizeof(*c.fields));
-			c.fields[c.count++] = f;
-		}
-	}
-	if (c.count > 1 && type && type->oneof_count > 0)
-		content_resolve_oneofs(&c, type);
-	if (c.count > 1)
-		qsort(c.fields, c.count, sizeof(*c.fields), field_compare);
-	return c;
-}
-
-/* Behind the fields with this number, from `first` on. */
-static size_t content_skip(const struct content *c, size_t first, uint32_t number)
-{
-	while (first < c->count && c->fields[first].number == number)
-		first++;
-	return first;
-}
-
-/* The values of the field with this number; NULL, 0: it is not there. */
-static const struct wire_field *content_find(const struct content *c, uint32_t number,
-					     size_t *count)
-{
-	size_t first = 0;
-
-	while (first < c->count && c->fields[first].number < number)
-		first++;
-	*count = content_skip(c, first, number) - first;
-	return *count > 0 ? &c->fields[first] : NULL;
 }
 
 /* ---- Values whose type is not known ------------------------------------------------------- */
@@ -223,6 +104,7 @@ static void enum_write(struct printer *p, const struct protobuf_named *type, int
 static void number_write(struct printer *p, const struct protobuf_field *field, uint64_t v)
 {
 	const char *quote = p->style == PROTOBUF_MAPPING ? "\"" : "";
+	int64_t n = protobuf_integer(field->type, v);
 	char text[NUMBER_TEXT_MAX];
 	struct out *json = p->json;
 
@@ -230,69 +112,16 @@ static void number_write(struct printer *p, const struct protobuf_field *field, 
 	case PROTOBUF_DOUBLE: real_write(number_text_double(v, text), json); break;
 	case PROTOBUF_FLOAT: real_write(number_text_float((uint32_t)v, text), json); break;
 	case PROTOBUF_BOOL: out_text(json, v ? "true" : "false"); break;
-	case PROTOBUF_ENUM: enum_write(p, field->named, (int32_t)v); break;
-	case PROTOBUF_UINT32:
-	case PROTOBUF_FIXED32: out_printf(json, "%u", (uint32_t)v); break;
-	case PROTOBUF_SINT32: out_printf(json, "%" PRId64, wire_unzigzag((uint32_t)v)); break;
+	case PROTOBUF_ENUM: enum_write(p, field->named, (int32_t)n); break;
 	case PROTOBUF_UINT64:
 	case PROTOBUF_FIXED64:
 		quote = v > INT64_MAX ? "\"" : quote;
 		out_printf(json, "%s%" PRIu64 "%s", quote, v, quote);
 		break;
 	case PROTOBUF_SINT64:
-		out_printf(json, "%s%" PRId64 "%s", quote, wire_unzigzag(v), quote);
-		break;
 	case PROTOBUF_INT64:
-	case PROTOBUF_SFIXED64:
-		out_printf(json, "%s%" PRId64 "%s", quote, (int64_t)v, quote);
-		break;
-	default: out_printf(json, "%d", (int32_t)v); break;
-	}
-}
-
-/* A scalar field that is repeated may be packed: its values stand one after the other. */
-static bool field_is_packed(const struct protobuf_field *field, const struct wire_field *f)
-{
-	return field->is_repeated && f->type == WIRE_LEN && protobuf_is_packable(field->type);
-}
-
-/* The next value, and behind it. False: it is not whole. */
-static bool packed_next(const struct protobuf_field *field, const uint8_t **pos, const uint8_t *end,
-			uint64_t *v)
-{
-	enum wire_type type = protobuf_wire_of(field->type);
-	size_t size = type == WIRE_64 ? 8 : 4;
-
-	if (type == WIRE_VARINT)
-		return wire_varint(pos, end, v);
-	if ((size_t)(end - *pos) < size)
-		return false;
-	*v = wire_fixed(*pos, size);
-	*pos += size;
-	return true;
-}
-
-static bool packed_is_good(const struct protobuf_field *field, struct slice bytes)
-{
-	const uint8_t *pos = bytes.data, *end = pos + bytes.len;
-	uint64_t v;
-
-	while (pos < end)
-		if (!packed_next(field, &pos, end, &v))
-			return false;
-	return true;
-}
-
-/* With commas between. */
-static void packed_write(struct printer *p, const struct protobuf_field *field, struct slice bytes)
-{
-	const uint8_t *pos = bytes.data, *end = pos + bytes.len;
-	uint64_t v;
-
-	while (pos < end && packed_next(field, &pos, end, &v)) {
-		number_write(p, field, v);
-		if (pos < end)
-			out_byte(p->json, ',');
+	case PROTOBUF_SFIXED64: out_printf(json, "%s%" PRId64 "%s", quote, n, quote); break;
+	default: out_printf(json, "%" PRId64, n); break;
 	}
 }
 
@@ -300,16 +129,15 @@ static void packed_write(struct printer *p, const struct protobuf_field *field, 
 static bool field_fits(const struct printer *p, const struct protobuf_field *field,
 		       const struct wire_field *f, unsigned depth)
 {
-	if (!field || field->type == PROTOBUF_UNKNOWN)
+	size_t value_count;
+
+	if (field->type == PROTOBUF_UNKNOWN || !protobuf_occurrence_fits(field, f))
 		return false;
 	if (p->style == PROTOBUF_DETAILS && field->named && field->named->is_built_in)
 		return false;
 	if (protobuf_field_is_message(field))
-		return f->type == protobuf_wire_of(field->type) &&
-		       message_is_good(f->bytes, depth + 1);
-	if (field_is_packed(field, f))
-		return packed_is_good(field, f->bytes);
-	return f->type == protobuf_wire_of(field->type);
+		return message_is_good(f->bytes, depth + 1);
+	return !field->is_repeated || protobuf_values_count(field, f, 1, &value_count);
 }
 
 static void known_write(struct printer *p, const struct protobuf_field *field,
@@ -323,8 +151,6 @@ static void known_write(struct printer *p, const struct protobuf_field *field,
 		out_byte(p->json, '"');
 	} else if (protobuf_field_is_message(field)) {
 		message_write(p, field->named, f, 1, depth + 1);
-	} else if (field_is_packed(field, f)) {
-		packed_write(p, field, f->bytes);
 	} else {
 		number_write(p, field, f->value);
 	}
@@ -361,15 +187,14 @@ struct entry {
 	struct map_node node;
 	struct str name; /* a JSON string */
 	struct str key;  /* a string as it is in the record, else `name` */
-	struct content content;
 };
 
 /* Key or value of an entry. What is missing is its default in the mapping. */
 static void entry_part_write(struct printer *p, const struct protobuf_field *field,
-			     const struct content *c, const char *missing, unsigned depth)
+			     const struct protobuf_content *c, const char *missing, unsigned depth)
 {
 	size_t count;
-	const struct wire_field *f = content_find(c, field->number, &count);
+	const struct wire_field *f = protobuf_content_find(c, field->number, &count);
 
 	if (count == 0 && (p->style == PROTOBUF_DETAILS || field->type == PROTOBUF_UNKNOWN))
 		out_text(p->json, missing);
@@ -382,12 +207,13 @@ static void entry_part_write(struct printer *p, const struct protobuf_field *fie
 /* False: the key cannot be the name of a member. Many JSON parsers refuse NUL there, but a
  * Struct must stay an object: an array would be read back as a ListValue. */
 static bool entry_read_key(const struct printer *p, struct arena *arena,
-			   const struct protobuf_named *type, struct entry *e)
+			   const struct protobuf_named *type, const struct protobuf_content *c,
+			   struct entry *e)
 {
 	const struct protobuf_field *field = &type->fields[ENTRY_KEY];
 	bool is_struct = p->style == PROTOBUF_MAPPING && type->outer->form == PROTOBUF_ONLY;
 	size_t count;
-	const struct wire_field *f = content_find(&e->content, field->number, &count);
+	const struct wire_field *f = protobuf_content_find(c, field->number, &count);
 	struct printer name = *p;
 	struct out text;
 
@@ -395,7 +221,7 @@ static bool entry_read_key(const struct printer *p, struct arena *arena,
 		return false;
 	out_init(&text, SIZE_MAX / 2);
 	name.json = &text;
-	entry_part_write(&name, field, &e->content, "\"\"", 0);
+	entry_part_write(&name, field, c, "\"\"", 0);
 	e->name = str_of(arena_printf(arena, text.data[0] == '"' ? "%.*s" : "\"%.*s\"",
 				      (int)text.len, (const char *)text.data));
 	out_fini(&text);
@@ -407,10 +233,10 @@ static bool entry_read_key(const struct printer *p, struct arena *arena,
 
 /* In the mapping, a value of another type must not look like one of the map's. */
 static bool entry_value_fits(const struct printer *p, const struct protobuf_field *field,
-			     const struct entry *e, unsigned depth)
+			     const struct protobuf_content *c, unsigned depth)
 {
 	size_t count;
-	const struct wire_field *f = content_find(&e->content, field->number, &count);
+	const struct wire_field *f = protobuf_content_find(c, field->number, &count);
 
 	return p->style == PROTOBUF_DETAILS || field->type == PROTOBUF_UNKNOWN ||
 	       values_fit(p, field, f, count, depth);
@@ -422,6 +248,7 @@ static bool map_write(struct printer *p, const struct protobuf_named *type,
 		      const struct wire_field *f, size_t count, unsigned depth)
 {
 	bool is_object = true;
+	struct protobuf_content c;
 	struct entry *entries;
 	struct arena arena;
 	struct map last;
@@ -432,9 +259,10 @@ static bool map_write(struct printer *p, const struct protobuf_named *type,
 	for (size_t i = count; is_object && i-- > 0;) {
 		struct entry *e = &entries[i];
 
-		e->content = content_read(type, &f[i], 1);
-		is_object = entry_read_key(p, &arena, type, e) &&
-			    entry_value_fits(p, &type->fields[ENTRY_VALUE], e, depth);
+		protobuf_content_inspect(&c, type, &f[i], 1);
+		is_object = entry_read_key(p, &arena, type, &c, e) &&
+			    entry_value_fits(p, &type->fields[ENTRY_VALUE], &c, depth);
+		protobuf_content_fini(&c);
 		if (is_object && !map_get(&last, e->key.data, e->key.len))
 			map_put(&last, &e->node, e->key.data, e->key.len);
 	}
@@ -446,12 +274,12 @@ static bool map_write(struct printer *p, const struct protobuf_named *type,
 			comma_write(p->json);
 			out_bytes(p->json, e->name.data, e->name.len);
 			out_byte(p->json, ':');
-			entry_part_write(p, &type->fields[ENTRY_VALUE], &e->content, "null", depth);
+			protobuf_content_inspect(&c, type, &f[e - entries], 1);
+			entry_part_write(p, &type->fields[ENTRY_VALUE], &c, "null", depth);
+			protobuf_content_fini(&c);
 		}
 		out_byte(p->json, '}');
 	}
-	for (size_t i = 0; i < count; i++)
-		free(entries[i].content.fields);
 	map_fini(&last);
 	arena_fini(&arena);
 	return is_object;
@@ -463,6 +291,8 @@ static bool map_write(struct printer *p, const struct protobuf_named *type,
 static void values_write(struct printer *p, const struct protobuf_field *field,
 			 const struct wire_field *f, size_t count, unsigned depth)
 {
+	struct protobuf_values values;
+
 	if (!field->is_repeated) {
 		single_write(p, field, f, count, depth);
 		return;
@@ -470,11 +300,10 @@ static void values_write(struct printer *p, const struct protobuf_field *field,
 	if (protobuf_field_is_map(field) && map_write(p, field->named, f, count, depth + 1))
 		return;
 	out_byte(p->json, '[');
-	for (size_t i = 0; i < count; i++) {
-		if (field_is_packed(field, &f[i]) && f[i].bytes.len == 0)
-			continue;
+	values = protobuf_values_of(field, f, count);
+	for (f = protobuf_values_next(&values); f; f = protobuf_values_next(&values)) {
 		comma_write(p->json);
-		known_write(p, field, &f[i], depth);
+		known_write(p, field, f, depth);
 	}
 	out_byte(p->json, ']');
 }
@@ -502,18 +331,12 @@ static void field_write(struct printer *p, const struct protobuf_field *field, c
 
 /* ---- Messages ----------------------------------------------------------------------------- */
 
-/* Fields below `end`, of which the schema has none; gives the place behind them. */
-static size_t strangers_write(struct printer *p, const struct content *c, size_t first,
-			      uint32_t end, unsigned depth)
-{
-	while (first < c->count && c->fields[first].number < end) {
-		size_t next = content_skip(c, first, c->fields[first].number);
-
-		field_write(p, NULL, NULL, &c->fields[first], next - first, depth);
-		first = next;
-	}
-	return first;
-}
+/* The context of the visitor: an object whose members are being written. */
+struct object {
+	struct printer *printer;
+	bool is_typed; /* it has "@type" already, which may also be the json_name of a field */
+	unsigned depth;
+};
 
 static void unset_write(struct printer *p, const char *name)
 {
@@ -522,32 +345,39 @@ static void unset_write(struct printer *p, const char *name)
 	out_text(p->json, ":null");
 }
 
-/* All members of an object. The fields of the schema are in the same order. `is_typed`: the object
- * has "@type" already, which may also be the json_name of a field. */
-static void fields_write(struct printer *p, const struct protobuf_named *type,
-			 const struct content *c, bool is_typed, unsigned depth)
+static int visit_field(void *context, const struct protobuf_field *field,
+		       const struct wire_field *occurrences, size_t count)
 {
-	size_t first = 0;
+	const struct object *o = context;
+	struct printer *p = o->printer;
+	const char *name = field->json_name;
+	bool shows_default = p->style == PROTOBUF_MAPPING && !field->has_presence &&
+			     !field->is_extension && field->type != PROTOBUF_UNKNOWN;
 
-	for (size_t i = 0; type && i < type->count; i++) {
-		const struct protobuf_field *field = &type->fields[i];
-		const char *name = field->json_name;
-		size_t next;
+	if (p->keeps_names || (o->is_typed && strcmp(name, "@type") == 0))
+		name = field->name;
+	if (count > 0 || shows_default)
+		field_write(p, field, name, occurrences, count, o->depth);
+	else if (p->is_row && o->depth == 0)
+		unset_write(p, name);
+	return 0;
+}
 
-		if (p->keeps_names || (is_typed && strcmp(name, "@type") == 0))
-			name = field->name;
-		first = strangers_write(p, c, first, field->number, depth);
-		next = content_skip(c, first, field->number);
-		if (next > first)
-			field_write(p, field, name, &c->fields[first], next - first, depth);
-		else if (p->style == PROTOBUF_MAPPING && !field->has_presence &&
-			 !field->is_extension && field->type != PROTOBUF_UNKNOWN)
-			field_write(p, field, name, NULL, 0, depth);
-		else if (p->is_row && depth == 0)
-			unset_write(p, name);
-		first = next;
-	}
-	strangers_write(p, c, first, UINT32_MAX, depth);
+static int visit_unknown(void *context, const struct wire_field *occurrences, size_t count)
+{
+	const struct object *o = context;
+
+	field_write(o->printer, NULL, NULL, occurrences, count, o->depth);
+	return 0;
+}
+
+/* All members of an object. */
+static void fields_write(struct printer *p, const struct protobuf_content *c, bool is_typed,
+			 unsigned depth)
+{
+	static const struct protobuf_visitor visitor = {visit_field, visit_unknown};
+
+	protobuf_content_visit(c, &visitor, &(struct object){p, is_typed, depth});
 }
 
 /* {"@type":"NAME", and the message; what JSON spells otherwise than by fields is its "value". Of a
@@ -556,7 +386,7 @@ static void typed_write(struct printer *p, struct str name, const struct protobu
 			struct slice bytes, unsigned depth)
 {
 	struct wire_field whole = {.bytes = bytes};
-	struct content c;
+	struct protobuf_content c;
 
 	out_text(p->json, "{\"@type\":");
 	json_write_string(p->json, name);
@@ -565,9 +395,9 @@ static void typed_write(struct printer *p, struct str name, const struct protobu
 		plain_base64(p->json, bytes);
 		out_byte(p->json, '"');
 	} else if (type->form == PROTOBUF_FIELDS) {
-		c = content_read(type, &whole, 1);
-		fields_write(p, type, &c, true, depth);
-		free(c.fields);
+		protobuf_content_inspect(&c, type, &whole, 1);
+		fields_write(p, &c, true, depth);
+		protobuf_content_fini(&c);
 	} else {
 		out_text(p->json, ",\"value\":");
 		message_write(p, type, &whole, 1, depth);
@@ -579,10 +409,10 @@ static void typed_write(struct printer *p, struct str name, const struct protobu
 
 /* Each gives false if the content does not fit; then it is shown by its fields. */
 
-static bool any_write(struct printer *p, const struct content *c, unsigned depth)
+static bool any_write(struct printer *p, const struct protobuf_content *c, unsigned depth)
 {
 	size_t count;
-	const struct wire_field *url = content_find(c, 1, &count);
+	const struct wire_field *url = protobuf_content_find(c, 1, &count);
 	const struct wire_field *value;
 	struct str name;
 
@@ -593,7 +423,7 @@ static bool any_write(struct printer *p, const struct content *c, unsigned depth
 	if (!url || url[count - 1].type != WIRE_LEN)
 		return false;
 	name = slice_str(url[count - 1].bytes);
-	value = content_find(c, 2, &count);
+	value = protobuf_content_find(c, 2, &count);
 	if (value && value[count - 1].type != WIRE_LEN)
 		return false;
 	typed_write(p, name, protobuf_schema_any(p->schema, name),
@@ -602,7 +432,7 @@ static bool any_write(struct printer *p, const struct content *c, unsigned depth
 	return true;
 }
 
-static bool time_write(struct printer *p, enum protobuf_form form, const struct content *c)
+static bool time_write(struct printer *p, enum protobuf_form form, const struct protobuf_content *c)
 {
 	struct protobuf_time t = {0};
 	struct out text;
@@ -624,7 +454,7 @@ static bool time_write(struct printer *p, enum protobuf_form form, const struct 
 	return is_good;
 }
 
-static bool mask_write(struct printer *p, const struct content *c)
+static bool mask_write(struct printer *p, const struct protobuf_content *c)
 {
 	struct out text;
 
@@ -646,7 +476,7 @@ static bool mask_write(struct printer *p, const struct content *c)
 
 /* The value of the field that came last, or of the only one there can be. */
 static bool bare_write(struct printer *p, const struct protobuf_named *type,
-		       const struct content *c, unsigned depth)
+		       const struct protobuf_content *c, unsigned depth)
 {
 	const struct protobuf_field *field = &type->fields[0];
 	const struct wire_field *values;
@@ -663,7 +493,7 @@ static bool bare_write(struct printer *p, const struct protobuf_named *type,
 	}
 	if (!field)
 		return false;
-	values = content_find(c, field->number, &count);
+	values = protobuf_content_find(c, field->number, &count);
 	if (!values_fit(p, field, values, count, depth))
 		return false;
 	values_write(p, field, values, count, depth);
@@ -671,7 +501,7 @@ static bool bare_write(struct printer *p, const struct protobuf_named *type,
 }
 
 static bool form_write(struct printer *p, const struct protobuf_named *type,
-		       const struct content *c, unsigned depth)
+		       const struct protobuf_content *c, unsigned depth)
 {
 	switch (type->form) {
 	case PROTOBUF_ONLY:
@@ -689,14 +519,15 @@ static bool form_write(struct printer *p, const struct protobuf_named *type,
 static void message_write(struct printer *p, const struct protobuf_named *type,
 			  const struct wire_field *parts, size_t count, unsigned depth)
 {
-	struct content c = content_read(type, parts, count);
+	struct protobuf_content c;
 
+	protobuf_content_inspect(&c, type, parts, count);
 	if (!type || p->style == PROTOBUF_DETAILS || !form_write(p, type, &c, depth)) {
 		out_byte(p->json, '{');
-		fields_write(p, type, &c, false, depth);
+		fields_write(p, &c, false, depth);
 		out_byte(p->json, '}');
 	}
-	free(c.fields);
+	protobuf_content_fini(&c);
 }
 
 /* ---- Records ------------------------------------------------------------------------------ */
@@ -714,7 +545,7 @@ int protobuf_indexes_read(struct slice *bytes, struct protobuf_indexes *out, str
 		out->at[i] = (int32_t)(v >> 1);
 	}
 	if (!is_good)
-		return err_set(err, E_MALFORMED, "has no good message indexes behind its id");
+		return err_set(err, E_MALFORMED, "invalid message indexes after the schema id");
 	/* None at all stands for [0]. */
 	out->count += out->count == 0;
 	*bytes = (struct slice){.data = pos, .len = (size_t)(end - pos)};
@@ -762,8 +593,8 @@ int protobuf_read(const struct protobuf_schema *schema, enum protobuf_style styl
 		return 0;
 	}
 	if (!message_is_good(bytes, 0))
-		return err_set(err, E_MALFORMED, "is no message%s%s", type ? " " : "",
-			       type ? type->name : "");
+		return err_set(err, E_MALFORMED, "the bytes are not a valid %s",
+			       type ? type->name : "Protobuf message");
 	if (is_typed && type && type != protobuf_schema_find(schema, (const int32_t[]){0}, 1))
 		typed_write(&p, str_of(type->name), type, bytes, 0);
 	else

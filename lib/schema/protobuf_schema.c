@@ -601,6 +601,9 @@ const struct protobuf_field *protobuf_field_find(const struct protobuf_named *me
 
 	if (message->count == 0)
 		return NULL;
+	/* Most messages number their fields from 1 without gaps. */
+	if (number - 1 < message->count && message->fields[number - 1].number == number)
+		return &message->fields[number - 1];
 	return bsearch(&key, message->fields, message->count, sizeof(key), field_order_by_number);
 }
 

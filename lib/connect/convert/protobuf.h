@@ -1,7 +1,7 @@
 /* The names by which Confluent's ProtobufData.java keeps Protobuf's model in Connect schemas.
  *
- * Values are read and written with lib/schema's wire functions. Its JSON mapping is of no use here,
- * because it gives Duration, Any and others forms that Connect's structs do not have. */
+ * Values are read by a visitor of lib/schema's decoder, and written with its wire functions. Its
+ * JSON mapping gives Duration, Any and others forms that Connect's structs do not have. */
 #ifndef KAVKA_CONNECT_CONVERT_PROTOBUF_H
 #define KAVKA_CONNECT_CONVERT_PROTOBUF_H
 

@@ -1,12 +1,10 @@
-/* The Connect schema of a message, and values from its bytes. As in Google's parsers, the last
- * occurrence of a scalar or of a oneof's member counts, messages are merged, and fields that the
- * schema lacks are skipped. */
+/* The Connect schema of a message, and the visitor that makes Connect's values of its bytes. */
 #include "connect/convert/protobuf.h"
 
 #include "base/utf8.h"
 #include "connect/data/calendar.h"
 #include "connect/data/decimal.h"
-#include "schema/protobuf_wire.h"
+#include "schema/protobuf_decode.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -36,91 +34,21 @@ struct protobuf_reader {
 	struct confluent_types types;
 };
 
-struct occurrence {
-	struct wire_field wire;
-	struct occurrence *next;
-};
-
-/* Of one field in one message. */
-struct occurrences {
-	struct occurrence *first, *last;
-	size_t count; /* of values, packed ones included */
+/* The context of the visitor: a struct whose fields are being read. */
+struct message_reader {
+	struct protobuf_reader *reader;
+	const struct message_plan *plan;
+	struct data_value *items;
 };
 
 /* ---- Values ---------------------------------------------------------------------------------- */
 
 static int read_message(struct protobuf_reader *r, const struct message_plan *plan,
-			struct slice bytes, struct data_value *out);
+			const struct wire_field *parts, size_t count, struct data_value *out);
 
 static int read_invalid(struct protobuf_reader *r, const char *type_name)
 {
 	return err_set(r->call->err, E_MALFORMED, "the bytes are not a valid %s", type_name);
-}
-
-static bool packed_next(enum wire_type wire, struct slice *rest, uint64_t *out)
-{
-	const uint8_t *pos = rest->data;
-	size_t size = wire == WIRE_32 ? 4 : 8;
-
-	if (wire == WIRE_VARINT ? !wire_varint(&pos, pos + rest->len, out) : rest->len < size)
-		return false;
-	if (wire != WIRE_VARINT) {
-		*out = wire_fixed(pos, size);
-		pos += size;
-	}
-	*rest = (struct slice){.data = pos, .len = rest->len - (size_t)(pos - rest->data)};
-	return true;
-}
-
-/* Sorts the occurrences in `bytes` by field. */
-static int read_occurrences(struct protobuf_reader *r, const struct protobuf_named *type,
-			    struct slice bytes, struct occurrences *fields)
-{
-	size_t *chosen = arena_array(r->call->arena, type->oneof_count + 1, sizeof(*chosen));
-	const uint8_t *pos = bytes.data, *end = bytes.len > 0 ? pos + bytes.len : pos;
-
-	while (pos != end) {
-		struct occurrence found = {0}, *copy;
-		const struct protobuf_field *field;
-		struct occurrences *list;
-		enum wire_type wire;
-		size_t count = 1;
-
-		if (!wire_field(&pos, end, &found.wire))
-			return read_invalid(r, type->name);
-		field = protobuf_field_find(type, found.wire.number);
-		if (!field)
-			continue;
-		wire = protobuf_wire_of(field->type);
-		if (found.wire.type != wire) {
-			struct slice rest = found.wire.bytes;
-
-			if (found.wire.type != WIRE_LEN || !field->is_repeated ||
-			    !protobuf_is_packable(field->type))
-				continue;
-			for (count = 0; rest.len > 0; count++) {
-				if (!packed_next(wire, &rest, &found.wire.value))
-					return read_invalid(r, type->name);
-			}
-		}
-		/* The message counts a singular field once; each further occurrence is kept too. */
-		list = &fields[field - type->fields];
-		if ((field->is_repeated || field->oneof || list->last) &&
-		    convert_count_values(&r->value_count, MAX(count, 1), r->call->err) < 0)
-			return E_MALFORMED;
-		if (field->oneof) {
-			size_t *previous = &chosen[field->oneof]; /* from 1 */
-
-			if (*previous && &fields[*previous - 1] != list)
-				fields[*previous - 1] = (struct occurrences){0};
-			*previous = (size_t)(list - fields) + 1;
-		}
-		copy = arena_memdup(r->call->arena, &found, sizeof(found));
-		*(list->last ? &list->last->next : &list->first) = copy;
-		list->last = copy;
-		list->count += count;
-	}
-	return 0;
 }
 
 static struct str enum_symbol(struct protobuf_reader *r, const struct protobuf_named *type,
@@ -154,12 +82,7 @@ static struct data_value read_scalar(struct protobuf_reader *r, const struct pro
 		return data_value_real(schema,
 				       (double)(union convert_real){.u32 = (uint32_t)bits}.f32);
 	case PROTOBUF_DOUBLE: return data_value_real(schema, (union convert_real){.u64 = bits}.f64);
-	case PROTOBUF_INT32:
-	case PROTOBUF_SFIXED32: return data_value_integer(schema, (int32_t)bits);
-	case PROTOBUF_UINT32: return data_value_integer(schema, (uint32_t)bits);
-	case PROTOBUF_SINT32: return data_value_integer(schema, wire_unzigzag((uint32_t)bits));
-	case PROTOBUF_SINT64: return data_value_integer(schema, wire_unzigzag(bits));
-	default: return data_value_integer(schema, (int64_t)bits);
+	default: return data_value_integer(schema, protobuf_integer(field->type, bits));
 	}
 }
 
@@ -219,16 +142,20 @@ static int read_unwrapped(struct protobuf_reader *r, const struct message_plan *
 	return is_valid ? 0 : read_invalid(r, plan->type->name);
 }
 
+/* A message from its `count` parts, or a scalar from the last of them. None is the default. */
 static int read_element(struct protobuf_reader *r, const struct field_plan *f,
-			const struct data_schema *schema, const struct wire_field *wire,
-			struct data_value *out)
+			const struct data_schema *schema, const struct wire_field *parts,
+			size_t count, struct data_value *out)
 {
+	static const struct wire_field zero;
+	const struct wire_field *last = count > 0 ? &parts[count - 1] : &zero;
+
 	if (!f->message && f->field->needs_utf8 &&
-	    !utf8_is_valid((struct str){(const char *)wire->bytes.data, wire->bytes.len}))
+	    !utf8_is_valid((struct str){(const char *)last->bytes.data, last->bytes.len}))
 		return read_invalid(r, "UTF-8 string");
 	if (!f->message)
-		*out = read_scalar(r, f->field, schema, wire);
-	else if (read_message(r, f->message, wire->bytes, out) < 0 ||
+		*out = read_scalar(r, f->field, schema, last);
+	else if (read_message(r, f->message, parts, count, out) < 0 ||
 		 (schema->type != DATA_STRUCT && read_unwrapped(r, f->message, schema, out) < 0))
 		return E_MALFORMED;
 	out->schema = schema;
@@ -239,99 +166,121 @@ static int read_element(struct protobuf_reader *r, const struct field_plan *f,
 
 /* An entry's missing key or value is the zero of its type, unless the schema allows null. */
 static int read_entry(struct protobuf_reader *r, const struct message_plan *plan,
-		      struct slice bytes, struct data_value items[2])
+		      const struct wire_field *wire, struct data_value items[2])
 {
 	struct data_value entry;
 
-	if (read_message(r, plan, bytes, &entry) < 0)
+	if (read_message(r, plan, wire, 1, &entry) < 0)
 		return E_MALFORMED;
 	for (size_t i = 0; i < 2; i++) {
 		const struct field_plan *f = &plan->fields[i];
 
 		items[i] = entry.items[f->position];
 		if (items[i].type == DATA_NULL && plan->type->is_map_entry &&
-		    read_element(r, f, f->schema, &(struct wire_field){0}, &items[i]) < 0)
+		    read_element(r, f, f->schema, NULL, 0, &items[i]) < 0)
 			return E_MALFORMED;
 	}
 	return 0;
 }
 
 static int read_repeated(struct protobuf_reader *r, const struct field_plan *f,
-			 const struct occurrences *list, struct data_value *out)
+			 const struct wire_field *occurrences, size_t count, struct data_value *out)
 {
-	enum wire_type wire = protobuf_wire_of(f->field->type);
+	struct protobuf_values values = protobuf_values_of(f->field, occurrences, count);
 	bool is_map = f->schema->type == DATA_MAP;
-	size_t count = list->count * (is_map ? 2 : 1);
-	struct data_value *items = arena_array(r->call->arena, count, sizeof(*items));
-	struct data_value *item = items;
-	int rc = 0;
+	size_t step = is_map ? 2 : 1, value_count;
+	struct data_value *items;
 
-	for (const struct occurrence *o = list->first; rc == 0 && o; o = o->next) {
-		struct slice rest = o->wire.bytes;
-		struct wire_field packed = {0};
+	if (!protobuf_values_count(f->field, occurrences, count, &value_count))
+		return read_invalid(r, "packed field");
+	/* The message has counted each occurrence as one value. */
+	if (value_count > count &&
+	    convert_count_values(&r->value_count, value_count - count, r->call->err) < 0)
+		return E_MALFORMED;
+	items = arena_array(r->call->arena, step * value_count, sizeof(*items));
+	for (size_t i = 0; i < value_count; i++) {
+		const struct wire_field *wire = protobuf_values_next(&values);
+		int rc = is_map ? read_entry(r, f->message, wire, &items[step * i])
+				: read_element(r, f, f->schema->value, wire, 1, &items[i]);
 
-		if (is_map) {
-			rc = read_entry(r, f->message, o->wire.bytes, item);
-			item += 2;
-		} else if (o->wire.type == wire) {
-			rc = read_element(r, f, f->schema->value, &o->wire, item++);
-		}
-		while (rc == 0 && o->wire.type != wire && packed_next(wire, &rest, &packed.value))
-			rc = read_element(r, f, f->schema->value, &packed, item++);
+		if (rc < 0)
+			return rc;
 	}
-	if (rc == 0)
-		*out = is_map ? data_value_hash_map(f->schema, items, count)
-			      : data_value_array(f->schema, items, count);
-	return rc;
+	*out = is_map ? data_value_hash_map(f->schema, items, step * value_count)
+		      : data_value_array(f->schema, items, value_count);
+	return 0;
+}
+
+/* The parts of a message as one. Unlike merging them, this accepts a field that spans two. */
+static struct wire_field parts_join(struct arena *arena, const struct wire_field *parts,
+				    size_t count)
+{
+	struct wire_field joined = {0};
+	uint8_t *to;
+
+	for (size_t i = 0; i < count; i++)
+		joined.bytes.len += parts[i].bytes.len;
+	joined.bytes.data = to = arena_alloc(arena, joined.bytes.len);
+	for (size_t i = 0; i < count; i++)
+		to = mempcpy(to, parts[i].bytes.data, parts[i].bytes.len);
+	return joined;
 }
 
 static int read_field(struct protobuf_reader *r, const struct field_plan *f,
-		      const struct occurrences *list, struct data_value *out)
+		      const struct wire_field *occurrences, size_t count, struct data_value *out)
 {
-	struct wire_field wire = list->last ? list->last->wire : (struct wire_field){0};
-
 	if (f->field->is_repeated)
-		return read_repeated(r, f, list, out);
-	if (!list->last && f->field->is_required)
+		return read_repeated(r, f, occurrences, count, out);
+	if (count == 0 && f->field->is_required)
 		return err_set(r->call->err, E_MALFORMED, "the required field is missing");
-	if (!list->last && f->schema->is_optional && (f->message || f->field->has_presence))
+	if (count == 0 && f->schema->is_optional && (f->message || f->field->has_presence))
 		return 0;
-	if (f->message && list->count > 1) {
-		uint8_t *merged;
+	if (f->message && count > 1) {
+		struct wire_field joined = parts_join(r->call->arena, occurrences, count);
 
-		wire.bytes.len = 0;
-		for (const struct occurrence *o = list->first; o; o = o->next)
-			wire.bytes.len += o->wire.bytes.len;
-		wire.bytes.data = merged = arena_alloc(r->call->arena, wire.bytes.len);
-		for (const struct occurrence *o = list->first; o; o = o->next)
-			merged = mempcpy(merged, o->wire.bytes.data, o->wire.bytes.len);
+		return read_element(r, f, f->schema, &joined, 1, out);
 	}
-	return read_element(r, f, f->schema, &wire, out);
+	return read_element(r, f, f->schema, occurrences, count, out);
 }
 
-static int read_message(struct protobuf_reader *r, const struct message_plan *plan,
-			struct slice bytes, struct data_value *out)
+static int visit_field(void *context, const struct protobuf_field *field,
+		       const struct wire_field *occurrences, size_t count)
 {
-	const struct protobuf_named *type = plan->type;
-	struct occurrences *lists = arena_array(r->call->arena, type->count, sizeof(*lists));
-	struct data_value *items = confluent_null_struct(r->call, plan->schema, out);
+	const struct message_reader *m = context;
+	const struct confluent_call *call = m->reader->call;
+	const struct field_plan *f = &m->plan->fields[field - m->plan->type->fields];
+	struct data_value *item;
 
-	if (convert_count_values(&r->value_count, type->count, r->call->err) < 0 ||
-	    read_occurrences(r, type, bytes, lists) < 0)
-		return E_MALFORMED;
-	for (size_t i = 0; i < type->count; i++) {
-		const struct field_plan *f = &plan->fields[i];
-		struct data_value *item;
-
-		if (!f->field || (f->field->oneof && !lists[i].last))
-			continue;
-		item = &items[f->position];
-		if (f->field->oneof)
-			item = confluent_null_struct(r->call, item->schema, item) + f->member;
-		if (read_field(r, f, &lists[i], item) < 0)
-			return convert_in_field(r->call->err, E_MALFORMED, str_of(f->field->name));
-	}
+	if (field->is_extension || (field->oneof && count == 0))
+		return 0;
+	item = &m->items[f->position];
+	if (field->oneof)
+		item = confluent_null_struct(call, item->schema, item) + f->member;
+	if (read_field(m->reader, f, occurrences, count, item) < 0)
+		return convert_in_field(call->err, E_MALFORMED, str_of(field->name));
 	return 0;
+}
+
+/* The plan bounds the depth, since it has no recursive types. */
+static int read_message(struct protobuf_reader *r, const struct message_plan *plan,
+			const struct wire_field *parts, size_t count, struct data_value *out)
+{
+	static const struct protobuf_visitor visitor = {.field = visit_field};
+	struct message_reader m = {r, plan, confluent_null_struct(r->call, plan->schema, out)};
+	struct protobuf_content content;
+	int rc = protobuf_content_parse(&content, plan->type, parts, count,
+					CONVERT_VALUES_MAX - r->value_count);
+
+	/* After E_TOO_LARGE, it is the count that reports the limit. */
+	if (rc == E_MALFORMED)
+		rc = read_invalid(r, plan->type->name);
+	else
+		rc = convert_count_values(&r->value_count, MAX(plan->type->count, content.count),
+					  r->call->err);
+	if (rc == 0)
+		rc = protobuf_content_visit(&content, &visitor, &m);
+	protobuf_content_fini(&content);
+	return rc;
 }
 
 int confluent_protobuf_read(const struct confluent_call *call, const void *plan, struct slice bytes,
@@ -341,7 +290,7 @@ int confluent_protobuf_read(const struct confluent_call *call, const void *plan,
 	const struct field_plan f = {.message = root->message};
 
 	return read_element(&(struct protobuf_reader){.call = call}, &f, root->schema,
-			    &(struct wire_field){.bytes = bytes}, out);
+			    &(struct wire_field){.bytes = bytes}, 1, out);
 }
 
 /* ---- Schemas --------------------------------------------------------------------------------- */

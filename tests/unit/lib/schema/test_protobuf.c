@@ -188,7 +188,7 @@ static void groups_and_delimited_fields(void **state)
 
 	(void)state;
 	assert_both(group, "{\"item\":[{\"a\":5},{}]}", "000b10050c0b0c");
-	assert_string_equal(read_hex(group, "000b100514"), "is no message M");
+	assert_string_equal(read_hex(group, "000b100514"), "the bytes are not a valid M");
 	assert_string_equal(read_hex("message M {}", "000b10050c"), "{\"1\":{\"2\":5}}");
 	assert_both("edition = '2023'; option features.message_encoding = DELIMITED; "
 		    "message M { N a = 1; map<bool, N> b = 2; } message N {}",
@@ -258,9 +258,9 @@ static void message_of_several(void **state)
 			    "the schema has no message google.protobuf.Any");
 	assert_both(known, "{\"@type\":\"google.protobuf.Duration\",\"value\":\"1s\"}", "02020801");
 	assert_string_equal(write_hex("", NULL, "{}"), "the schema has no message ");
-	assert_string_equal(read_hex("", ""), "has no good message indexes behind its id");
-	assert_string_equal(read_hex("", "9003"), "has no good message indexes behind its id");
-	assert_string_equal(read_hex("", "01"), "has no good message indexes behind its id");
+	assert_string_equal(read_hex("", ""), "invalid message indexes after the schema id");
+	assert_string_equal(read_hex("", "9003"), "invalid message indexes after the schema id");
+	assert_string_equal(read_hex("", "01"), "invalid message indexes after the schema id");
 }
 
 /* ---- Fields ------------------------------------------------------------------------------- */
@@ -435,7 +435,7 @@ static void unknown_fields(void **state)
 	assert_string_equal(read_hex("message A { repeated int32 b = 2; }", "00120201961002"),
 			    "{\"2\":[{\"base64\":\"AZY=\"},2]}");
 	assert_string_equal(read_hex("message A {}", "00"), "{}");
-	assert_string_equal(read_hex("message A {}", "00ff"), "is no message A");
+	assert_string_equal(read_hex("message A {}", "00ff"), "the bytes are not a valid A");
 }
 
 /* ---- Types that nobody registers ---------------------------------------------------------- */
@@ -583,8 +583,8 @@ static void details_of_unknown_fields(void **state)
 			    "{\"1\":150,\"2\":[\"hi\",\"\"],\"3\":{\"1\":1},"
 			    "\"4\":{\"base64\":\"//8=\"},\"5\":1}");
 	assert_string_equal(details_hex("message A {}", "00"), "{}");
-	assert_string_equal(details_hex("", "ff"), "has no good message indexes behind its id");
-	assert_string_equal(details_hex("", "9003"), "has no good message indexes behind its id");
+	assert_string_equal(details_hex("", "ff"), "invalid message indexes after the schema id");
+	assert_string_equal(details_hex("", "9003"), "invalid message indexes after the schema id");
 	/* What does not fit the schema stands under its number. */
 	assert_string_equal(
 		details_hex("message A { string s = 1; Other o = 2; }", "00080512020801"),
