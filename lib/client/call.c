@@ -287,9 +287,13 @@ static struct node *call_node_by_id(struct call *call, int32_t id, struct err *e
 {
 	struct node *n = meta_node(call->client, id);
 
-	if (n || call_wants_metadata(call))
+	if (n) {
+		/* A rebootstrap forgets the node, and then only newer metadata counts. */
+		call->refreshed = false;
 		return n;
-	*rc = err_set(err, E_NOT_FOUND, "there is no broker %d in the cluster", id);
+	}
+	if (!call_wants_metadata(call))
+		*rc = err_set(err, E_NOT_FOUND, "there is no broker %d in the cluster", id);
 	return NULL;
 }
 

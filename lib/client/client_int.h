@@ -119,6 +119,8 @@ struct client {
 	bool is_slow_told;
 	bool had_quarter, had_advertised_quarter; /* the last bit of time for a connection */
 	bool is_routed;			/* a broker was reached where it says that it is */
+	bool has_ready_broker;          /* and it has completed a connection's setup there */
+	unsigned misrouted_count;       /* connections that led to another cluster before that */
 	bool advertised_failed;         /* that was given up once */
 	struct timer advertised_timer;
 	struct meta meta;
@@ -170,6 +172,9 @@ void reach_refused(struct client *c, const struct err *err);
 /* A connection to a broker that was never reached failed, while others are reached: tells it
  * once. */
 void reach_failed(struct client *c, struct node *n, const struct err *err);
+/* An advertised address has led to another cluster or broker. True if bootstrapping again will not
+ * help: then the calls that wait for a broker have failed. */
+bool reach_misrouted(struct client *c);
 /* Is nothing of what brokers advertise reachable? Then *err says so. */
 bool reach_advertised_failed(struct client *c, struct err *err);
 /* Address and reason of every place that was tried, "a:1: refused; b:2: timed out". */

@@ -189,6 +189,7 @@ static void node_ready(struct peer *p)
 	struct node *n = p->owner;
 
 	n->is_late = false;
+	reach_connected(n->client, n);
 	reach_ready(n->client);
 	call_route_all(n->client);
 }
@@ -207,7 +208,7 @@ static void node_failed(struct peer *p)
 	else if (n->id >= 0 && !c->is_freeing)
 		client_refresh(c);
 	call_route_all(c);
-	if (err.kafka_error == KERR_REBOOTSTRAP_REQUIRED)
+	if (err.kafka_error == KERR_REBOOTSTRAP_REQUIRED && !reach_misrouted(c))
 		meta_forget_nodes(c);
 }
 

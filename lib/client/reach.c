@@ -8,7 +8,8 @@
  *   socket.connection.setup.timeout.ms and request.timeout.ms allow.
  * - One address is late: the next one is tried beside it, and whoever answers first is asked.
  * - bootstrap.servers answer, but nothing that they advertise does: the brokers' listeners are set
- *   up for other clients. Calls to these brokers fail after unreachable_ms, and say so.
+ *   up for other clients. Calls to these brokers fail after unreachable_ms, and say so. If the
+ *   addresses lead to another cluster, they fail after one more bootstrap.
  *
  * Once a broker was reached, calls go on until their own deadlines: brokers come back. */
 #define SAY_PLACE "client"
@@ -56,9 +57,19 @@ void reach_begin_node(struct client *c, const struct node *n)
 	client_timer_start(c, &c->advertised_timer, c->unreachable_ms);
 }
 
+/* The first time that an address leads elsewhere, the metadata may have been stale. */
+static bool reach_is_misrouted(const struct client *c)
+{
+	return !c->has_ready_broker && c->unreachable_ms > 0 && c->misrouted_count > 1;
+}
+
 void reach_connected(struct client *c, struct node *n)
 {
 	if (n->id < 0)
+		return;
+	for (int i = 0; i < LANE_COUNT; i++)
+		c->has_ready_broker |= n->peers[i] && n->peers[i]->state == PEER_READY;
+	if (reach_is_misrouted(c))
 		return;
 	n->was_reached = true;
 	c->is_routed = true;
@@ -317,6 +328,27 @@ void reach_failed(struct client *c, struct node *n, const struct err *err)
 		 "advertised.listeners); trying on", n->id, err->text);
 }
 
+static void reach_give_up_advertised(struct client *c, const struct err *err)
+{
+	call_fail_routed(c, E_UNREACHABLE, err);
+	/* Reported by a consumer's poll, a producer's send and client_refresh_wait(). */
+	c->meta.err = *err;
+}
+
+bool reach_misrouted(struct client *c)
+{
+	struct err err = {0};
+
+	c->misrouted_count++;
+	if (!reach_is_misrouted(c))
+		return false;
+	c->is_routed = false;
+	c->advertised_failed = true;
+	reach_advertised_text(c, &err);
+	reach_give_up_advertised(c, &err);
+	return true;
+}
+
 static void reach_advertised(struct timer *t)
 {
 	struct client *c = CONTAINER_OF(t, struct client, advertised_timer);
@@ -343,7 +375,5 @@ static void reach_advertised(struct timer *t)
 	reach_advertised_text(c, &err);
 	LIST_FOREACH(&c->node_list, n, struct node, list_node)
 		node_fail(n, &err);
-	call_fail_routed(c, E_UNREACHABLE, &err);
-	/* Reported by a consumer's poll, a producer's send and client_refresh_wait(). */
-	c->meta.err = err;
+	reach_give_up_advertised(c, &err);
 }

@@ -136,7 +136,7 @@ static void setup_versions_done(struct peer *p, struct peer_setup *s)
 	if (r->error_code == KERR_UNSUPPORTED_VERSION) {
 		setup_versions_lower(p, s->request.version_max, r);
 	} else if (r->error_code == KERR_REBOOTSTRAP_REQUIRED) {
-		err_set(&err, E_CLOSED, "%s: this broker belongs to another cluster by now",
+		err_set(&err, E_CLOSED, "%s: the address leads to another cluster or broker",
 			p->name);
 		err.kafka_error = r->error_code;
 		peer_fail(p, &err);

@@ -87,6 +87,8 @@ doctor_accepts()
 	# As with brokers that do not check the cluster id themselves.
 	run "$KAVKA_BIN" doctor --timeout 30000 -b "$SHADOWED" --command-property metadata.cluster.check.enable=false
 	out_has "leads to another cluster ("
+	run ! "$KAVKA_BIN" producer "$T" -b "$SHADOWED" <<<x
+	out_has "the address leads to another cluster or broker (check advertised.listeners"
 	round_trip -b "$SHADOWED" --command-property "kavka.address.map=$OTHER=$SHADOWED"
 	doctor_accepts -b "$SHADOWED" --command-property "kavka.address.map=$OTHER=$SHADOWED"
 }

@@ -143,10 +143,11 @@ static int16_t mock_max(struct mock *m, const struct api *api)
 	return m->versions_max[api->key] == -2 ? api_max_stable(api) : m->versions_max[api->key];
 }
 
-static void *mock_versions(struct mock *m, struct arena *a, int16_t version)
+static void *mock_versions(struct mock *m, struct arena *a, int16_t version, int error)
 {
 	struct api_versions_response *r = WIRE_NEW(a, api_versions_response);
 
+	r->error_code = (int16_t)error;
 	r->api_keys = WIRE_ARRAY(a, api_versions_response_api_version, wire_api_count);
 	if (version > mock_max(m, api_by_key(API_API_VERSIONS)))
 		r->error_code = KERR_UNSUPPORTED_VERSION;
@@ -718,7 +719,7 @@ static void *mock_body(struct mock *m, struct mock_conn *mc, struct arena *a, co
 
 	switch (api->key) {
 	case API_API_VERSIONS:
-		return mock_versions(m, a, version);
+		return mock_versions(m, a, version, error);
 	case API_METADATA:
 		return mock_metadata(m, a, body, error);
 	case API_PRODUCE:

@@ -677,6 +677,44 @@ static void a_refresh_continues_after_a_rebootstrap(void **state)
 	mock_fini(&m);
 }
 
+/* The bootstrap server has another name than the broker, so its connection is not reused. */
+static int call_misrouted_broker(int misrouted_count, struct err *err)
+{
+	struct client_config *cfg = client_config_new(CLIENT_ADMIN);
+	struct client_options options = {0};
+	struct client *c;
+	struct arena a;
+	struct mock m;
+	void *r;
+	int rc;
+
+	mock_init(&m, 1, 1);
+	m.scripts[API_API_VERSIONS] = (struct mock_script){
+		MOCK_ERROR, KERR_REBOOTSTRAP_REQUIRED, .count = misrouted_count, .skip = 1};
+	options.loop = &m.loop;
+	arena_init(&a);
+	assert_int_equal(client_config_set(cfg, "bootstrap.servers",
+					   arena_printf(&a, "localhost:%u", m.nodes[0].port), NULL),
+			 0);
+	assert_int_equal(client_new(&c, cfg, &options, err), 0);
+	rc = call(c, TO_NODE(1), API_METADATA, WIRE_NEW(&a, metadata_request), &a, &r, NULL, err);
+	client_free(c);
+	client_config_free(cfg);
+	mock_fini(&m);
+	arena_fini(&a);
+	return rc;
+}
+
+static void an_advertised_address_of_another_cluster_is_named(void **state)
+{
+	struct err err = {0};
+
+	(void)state;
+	assert_int_equal(call_misrouted_broker(1, &err), 0);
+	assert_int_equal(call_misrouted_broker(1000, &err), E_UNREACHABLE);
+	assert_non_null(strstr(err.text, "leads to another cluster"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -700,6 +738,7 @@ int main(void)
 		cmocka_unit_test(a_call_finds_its_leader_while_another_topic_is_being_created),
 		cmocka_unit_test(a_refresh_reports_a_failure_that_follows_a_partial_response),
 		cmocka_unit_test(a_refresh_continues_after_a_rebootstrap),
+		cmocka_unit_test(an_advertised_address_of_another_cluster_is_named),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
