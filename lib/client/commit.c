@@ -77,14 +77,14 @@ static void commit_record(struct consumer *k, const struct position *positions, 
 
 void commit_start_timer(struct consumer *k)
 {
-	if (k->auto_commit && !timer_is_pending(&k->commit_timer))
-		client_timer_start(k->client, &k->commit_timer,
+	if (k->settings.auto_commit && !timer_is_pending(&k->commit.timer))
+		client_timer_start(k->client, &k->commit.timer,
 				   client_config_int(k->client->cfg, CC_AUTO_COMMIT_INTERVAL_MS));
 }
 
 void commit_timer_fire(struct timer *t)
 {
-	struct consumer *k = CONTAINER_OF(t, struct consumer, commit_timer);
+	struct consumer *k = CONTAINER_OF(t, struct consumer, commit.timer);
 
 	(void)commit_all(k);
 	commit_start_timer(k);
@@ -95,42 +95,42 @@ bool commit_all(struct consumer *k)
 	struct kpart *part;
 	size_t count = 0;
 
-	if (k->in_commit || str_is_null(k->member.group))
+	if (k->commit.state != COMMIT_IDLE || str_is_null(k->member.group))
 		return false;
 	if (k->mode != CONSUME_ASSIGNED && k->member.generation < 0)
 		return false;
-	arena_reset(&k->commit_arena);
-	k->commit_positions =
-		arena_array(&k->commit_arena, k->parts.count + 1, sizeof(*k->commit_positions));
+	arena_reset(&k->commit.arena);
+	k->commit.positions =
+		arena_array(&k->commit.arena, k->parts.count + 1, sizeof(*k->commit.positions));
 	LIST_FOREACH(&k->part_list, part, struct kpart, link)
 	{
 		int64_t position = consumer_done_position(k, part);
 
 		if (!part_has_position(part) || position == part->committed || position < 0)
 			continue;
-		k->commit_positions[count++] = (struct position){
-			.topic = str_dup(&k->commit_arena, part->topic),
+		k->commit.positions[count++] = (struct position){
+			.topic = str_dup(&k->commit.arena, part->topic),
 			.partition = part->index,
 			.offset = position,
 			.leader_epoch = part->position_epoch,
 		};
 	}
-	k->commit_count = count;
+	k->commit.count = count;
 	if (count == 0)
 		return false;
-	k->commit_topic_ids = commit_topic_ids(k, &k->commit_arena, k->commit_positions, count);
-	k->commit_call = (struct call){
+	k->commit.topic_ids = commit_topic_ids(k, &k->commit.arena, k->commit.positions, count);
+	k->commit.call = (struct call){
 		.target = TO_GROUP(k->member.group),
 		.api_key = API_OFFSET_COMMIT,
 		.version_min = 2,
-		.version_max = k->commit_topic_ids ? COMMIT_VERSION_IDS : COMMIT_VERSION_IDS - 1,
+		.version_max = k->commit.topic_ids ? COMMIT_VERSION_IDS : COMMIT_VERSION_IDS - 1,
 		.prepare = commit_prepare,
 		.done = commit_done,
 		.owner = k,
 	};
-	k->commit_reset_count = k->reset_count;
-	k->in_commit = true;
-	client_request(k->client, &k->commit_call);
+	k->commit.reset_count = k->reset_count;
+	k->commit.state = COMMIT_IN_FLIGHT;
+	client_request(k->client, &k->commit.call);
 	return true;
 }
 
@@ -138,23 +138,24 @@ static void commit_prepare(struct call *call, int16_t version)
 {
 	struct consumer *k = call->owner;
 
-	call->request = commit_request(k, &k->commit_arena, version, k->commit_topic_ids,
-				       k->commit_positions, k->commit_count);
+	call->request = commit_request(k, &k->commit.arena, version, k->commit.topic_ids,
+				       k->commit.positions, k->commit.count);
 }
 
 static void commit_done(struct call *call)
 {
 	struct consumer *k = call->owner;
 	const struct offset_commit_response *r = call->response;
+	bool is_outdated = k->commit.state == COMMIT_OUTDATED;
 	int code = 0;
 
-	k->in_commit = false;
+	k->commit.state = COMMIT_IDLE;
 	for (int32_t i = 0; call->rc == 0 && i < r->topics_count; i++)
 		for (int32_t j = 0; j < r->topics[i].partitions_count; j++)
 			if (r->topics[i].partitions[j].error_code)
 				code = r->topics[i].partitions[j].error_code;
 	if (call->rc == 0 && !code)
-		commit_record(k, k->commit_positions, k->commit_count, k->commit_reset_count);
+		commit_record(k, k->commit.positions, k->commit.count, k->commit.reset_count);
 	if (call->rc < 0)
 		say_warn("committing offsets of group %.*s: %s", STR(k->member.group),
 			 call->err.text);
@@ -164,20 +165,21 @@ static void commit_done(struct call *call)
 	call_fini(call);
 	if (code)
 		member_error(k, code);
-	member_committed(k);
+	if (!is_outdated || !commit_all(k))
+		member_committed(k);
 }
 
 void commit_cancel(struct consumer *k)
 {
-	if (k->in_commit)
-		client_cancel(&k->commit_call);
-	k->in_commit = k->member.commits_again = false;
+	if (k->commit.state != COMMIT_IDLE)
+		client_cancel(&k->commit.call);
+	k->commit.state = COMMIT_IDLE;
 }
 
 void commit_fini(struct consumer *k)
 {
 	commit_cancel(k);
-	arena_fini(&k->commit_arena);
+	arena_fini(&k->commit.arena);
 }
 
 /* ---- On demand ------------------------------------------------------------------------------- */
@@ -283,7 +285,7 @@ int consumer_commit_positions(struct consumer *k, const struct position *positio
 		.done = wait_done,
 		.owner = &w,
 	};
-	if (k->is_closing)
+	if (k->phase == CONSUMER_CLOSING)
 		w.call.timeout_ms = CONSUMER_CLOSE_MS;
 	client_request(k->client, &w.call);
 	rc = client_wait(k->client, wait_is_done, &w, -1);

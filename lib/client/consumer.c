@@ -40,53 +40,55 @@ static int consumer_configure_share(struct consumer *k, struct err *err)
 		if (client_config_is_set(cfg, others[i]))
 			return err_set(err, E_INVALID, "%s cannot be set when using a share group.",
 				       client_config_rows[others[i]].name);
-	k->auto_commit = false;
-	k->is_explicit =
+	k->settings.auto_commit = false;
+	k->settings.is_explicit =
 		strcasecmp(client_config_str(cfg, CC_SHARE_ACKNOWLEDGEMENT_MODE), "explicit") == 0;
-	k->is_record_limit =
+	k->settings.is_record_limit =
 		strcasecmp(client_config_str(cfg, CC_SHARE_ACQUIRE_MODE), "record_limit") == 0;
-	if (!k->records_max)
-		k->records_max = (size_t)client_config_int(cfg, CC_MAX_POLL_RECORDS);
+	if (!k->settings.records_max)
+		k->settings.records_max = (size_t)client_config_int(cfg, CC_MAX_POLL_RECORDS);
 	return 0;
 }
 
 static int consumer_configure(struct consumer *k, struct err *err)
 {
 	const struct client_config *cfg = k->client->cfg;
+	struct consumer_settings *s = &k->settings;
 	const char *reset = client_config_str(cfg, CC_AUTO_OFFSET_RESET);
 
-	k->min_bytes = (int32_t)client_config_int(cfg, CC_FETCH_MIN_BYTES);
-	k->max_bytes = (int32_t)client_config_int(cfg, CC_FETCH_MAX_BYTES);
-	k->max_wait_ms = (int32_t)client_config_int(cfg, CC_FETCH_MAX_WAIT_MS);
-	k->partition_bytes = (int32_t)client_config_int(cfg, CC_MAX_PARTITION_FETCH_BYTES);
-	k->is_committed_only =
+	s->min_bytes = (int32_t)client_config_int(cfg, CC_FETCH_MIN_BYTES);
+	s->max_bytes = (int32_t)client_config_int(cfg, CC_FETCH_MAX_BYTES);
+	s->max_wait_ms = (int32_t)client_config_int(cfg, CC_FETCH_MAX_WAIT_MS);
+	s->partition_bytes = (int32_t)client_config_int(cfg, CC_MAX_PARTITION_FETCH_BYTES);
+	s->is_committed_only =
 		strcasecmp(client_config_str(cfg, CC_ISOLATION_LEVEL), "read_committed") == 0;
-	k->check_crcs = client_config_bool(cfg, CC_CHECK_CRCS);
-	k->auto_commit = client_config_bool(cfg, CC_ENABLE_AUTO_COMMIT);
-	k->allow_create = client_config_bool(cfg, CC_ALLOW_AUTO_CREATE_TOPICS);
-	k->exclude_internal = client_config_bool(cfg, CC_EXCLUDE_INTERNAL_TOPICS);
-	k->rack = client_config_str(cfg, CC_CLIENT_RACK);
-	k->records_max = k->options.records_max;
-	if (!k->records_max && client_config_is_set(cfg, CC_MAX_POLL_RECORDS))
-		k->records_max = (size_t)client_config_int(cfg, CC_MAX_POLL_RECORDS);
+	s->check_crcs = client_config_bool(cfg, CC_CHECK_CRCS);
+	s->auto_commit = client_config_bool(cfg, CC_ENABLE_AUTO_COMMIT);
+	s->allow_create = client_config_bool(cfg, CC_ALLOW_AUTO_CREATE_TOPICS);
+	s->exclude_internal = client_config_bool(cfg, CC_EXCLUDE_INTERNAL_TOPICS);
+	s->rack = client_config_str(cfg, CC_CLIENT_RACK);
+	s->records_max = k->options.records_max;
+	if (!s->records_max && client_config_is_set(cfg, CC_MAX_POLL_RECORDS))
+		s->records_max = (size_t)client_config_int(cfg, CC_MAX_POLL_RECORDS);
 	if (k->options.is_share)
 		return consumer_configure_share(k, err);
 	if (k->options.whole_batches) {
-		k->is_committed_only = k->check_crcs = true;
-		k->auto_commit = k->allow_create = false;
+		s->is_committed_only = s->check_crcs = true;
+		s->auto_commit = s->allow_create = false;
 		reset = "earliest";
 	}
-	k->reset_timestamp = OFFSET_END;
-	if (strcasecmp(reset, "earliest") == 0)
-		k->reset_timestamp = OFFSET_BEGINNING;
-	else if (strcasecmp(reset, "none") == 0)
-		k->reset_is_none = true;
-	else if (strncasecmp(reset, "by_duration:", 12) == 0) {
-		if (java_duration_parse(reset + 12, &k->reset_duration_ms, NULL) < 0 ||
-		    k->reset_duration_ms < 0)
+	if (strcasecmp(reset, "earliest") == 0) {
+		s->reset = RESET_EARLIEST;
+	} else if (strcasecmp(reset, "none") == 0) {
+		s->reset = RESET_NONE;
+	} else if (strncasecmp(reset, "by_duration:", 12) == 0) {
+		if (java_duration_parse(reset + 12, &s->reset_duration_ms, NULL) < 0 ||
+		    s->reset_duration_ms < 0)
 			return err_set(err, E_INVALID,
 				       "auto.offset.reset=%s: expected by_duration:PnDTnHnMn.nS",
 				       reset);
+		if (s->reset_duration_ms > 0)
+			s->reset = RESET_BY_DURATION;
 	}
 	return 0;
 }
@@ -108,10 +110,10 @@ int consumer_new(struct consumer **out, struct client *client,
 	list_init(&k->revoked_parts);
 	list_init(&k->fetched);
 	list_init(&k->offset_calls);
-	arena_init(&k->commit_arena);
+	arena_init(&k->commit.arena);
 	k->compressor = compressor_new();
 	k->pump_timer.fire = consumer_pump_fire;
-	k->commit_timer.fire = commit_timer_fire;
+	k->commit.timer.fire = commit_timer_fire;
 	k->watcher.metadata_changed = consumer_metadata;
 	member_init(k);
 	client_watch(client, &k->watcher);
@@ -164,18 +166,18 @@ int consumer_close(struct consumer *k, struct err *err)
 	bool is_member = k->mode == CONSUME_TOPICS || k->mode == CONSUME_PATTERN;
 	int rc = 0;
 
-	if (k->is_closing)
+	if (k->phase == CONSUMER_CLOSING)
 		return 0;
-	k->is_closing = true;
-	client_timer_stop(k->client, &k->commit_timer);
+	k->phase = CONSUMER_CLOSING;
+	client_timer_stop(k->client, &k->commit.timer);
 	if (k->options.is_share) {
 		rc = share_close(k, err);
-	} else if (k->auto_commit && consumer_fatal_error(k)) {
+	} else if (k->settings.auto_commit && consumer_fatal_error(k)) {
 		/* The last commit is impossible, and no poll has reported why. */
 		rc = k->err.code;
 		if (err)
 			*err = k->err;
-	} else if (k->auto_commit && (!is_member || k->member.generation >= 0)) {
+	} else if (k->settings.auto_commit && (!is_member || k->member.generation >= 0)) {
 		rc = consumer_commit(k, err);
 	}
 	if (is_member && !str_is_null(k->member.group)) {
@@ -207,7 +209,7 @@ void consumer_free(struct consumer *k)
 		return;
 	client_unwatch(&k->watcher);
 	client_timer_stop(k->client, &k->pump_timer);
-	client_timer_stop(k->client, &k->commit_timer);
+	client_timer_stop(k->client, &k->commit.timer);
 	member_fini(k);
 	commit_fini(k);
 	position_fini(k);
@@ -263,7 +265,7 @@ struct kpart *consumer_part_add(struct consumer *k, struct str topic, int32_t in
 	map_put(&k->parts, &part->map_node, part->key, part->key_len);
 	list_push_back(&k->part_list, &part->link);
 	list_init(&part->fetched);
-	client_want_topic(k->client, part->topic, k->allow_create);
+	client_want_topic(k->client, part->topic, k->settings.allow_create);
 	part->metadata = client_topic(k->client, part->topic);
 	part->topic_id = part->metadata->id;
 	return part;
@@ -332,7 +334,7 @@ static bool consumer_set_topics(struct consumer *k, const struct str *topics, si
 	}
 	for (size_t i = 0; i < unique; i++) {
 		sorted[i].data = xstrndup(sorted[i].data, sorted[i].len);
-		client_want_topic(k->client, sorted[i], k->allow_create);
+		client_want_topic(k->client, sorted[i], k->settings.allow_create);
 	}
 	topics_drop(k);
 	k->topics = sorted;
@@ -391,7 +393,8 @@ static bool pattern_topic(void *ctx, const struct client_topic *t)
 /* Gives the known topics that match in *out (free()), and returns their number. */
 static size_t pattern_topics(const struct consumer *k, const pcre2_code *pattern, struct str **out)
 {
-	struct pattern_match pm = {.pattern = pattern, .exclude_internal = k->exclude_internal};
+	struct pattern_match pm = {.pattern = pattern,
+				   .exclude_internal = k->settings.exclude_internal};
 
 	pm.data = pcre2_match_data_create_from_pattern(pattern, NULL);
 	client_each_topic(k->client, pattern_topic, &pm);
@@ -502,7 +505,7 @@ int consumer_assign(struct consumer *k, const struct position *positions, size_t
 
 void consumer_pump(struct consumer *k)
 {
-	if (!k->is_closing)
+	if (k->phase != CONSUMER_CLOSING)
 		client_timer_start(k->client, &k->pump_timer, 0);
 }
 
@@ -512,7 +515,7 @@ static void consumer_pump_now(struct consumer *k)
 
 	client_timer_stop(k->client, &k->pump_timer);
 	k->is_fetch_due = false;
-	if (k->is_closing)
+	if (k->phase == CONSUMER_CLOSING)
 		return;
 	if (k->options.is_share) {
 		share_pump(k, now, &wake_ms);
@@ -587,7 +590,7 @@ static bool poll_hands_out(struct consumer *k)
 
 	if (k->options.delays_rebalance && !m->is_modern && m->state != MEMBER_STABLE)
 		return false;
-	return !k->err.code && m->state != MEMBER_COMMITTING && member_check_session(k);
+	return !k->err.code && !member_awaits_commit(m) && member_check_session(k);
 }
 
 static bool poll_is_over(void *ctx)
@@ -609,7 +612,8 @@ static bool poll_is_over(void *ctx)
 
 static bool part_has_reached_end(const struct consumer *k, const struct kpart *part)
 {
-	int64_t end = k->is_committed_only ? part->last_stable_offset : part->high_watermark;
+	int64_t end =
+		k->settings.is_committed_only ? part->last_stable_offset : part->high_watermark;
 
 	return end >= 0 && part->position >= end;
 }
@@ -664,6 +668,7 @@ int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consumer_batch 
 	int64_t until = client_now(k->client) + timeout_ms;
 	int rc;
 
+	assert(k->phase == CONSUMER_ACTIVE);
 	poll_release(k);
 	member_poll(k);
 	poll_pump(k);
@@ -701,10 +706,10 @@ int consumer_poll(struct consumer *k, int64_t timeout_ms, struct consumer_batch 
 		consumer_pump_now(k);
 		if (k->options.before_wait)
 			k->options.before_wait(k->options.ctx);
-		k->in_poll = true;
+		k->phase = CONSUMER_WAITING;
 		rc = client_wait(k->client, poll_is_over, k,
 				 timeout_ms < 0 ? -1 : MAX(until - client_now(k->client), 0));
-		k->in_poll = false;
+		k->phase = CONSUMER_ACTIVE;
 		k->looped_ms = client_now(k->client);
 		member_poll(k);
 		if (rc == E_TIMEOUT && !k->err.code) {

@@ -170,6 +170,7 @@ enum member_state {
 	MEMBER_NONE,		/* no group, or not subscribed */
 	MEMBER_START,		/* will join: waits for topics, for a commit, or for the backoff */
 	MEMBER_COMMITTING,	/* before it gives up its partitions */
+	MEMBER_DELAYED,		/* likewise, but by the caller: see options.delays_rebalance */
 	MEMBER_JOINING,
 	MEMBER_ASSIGNING,	/* leader: waits for metadata of the members' topics */
 	MEMBER_SYNCING,
@@ -206,8 +207,6 @@ struct member {
 	int32_t generation;
 	unsigned lost_count; /* calls of member_lost() */
 	bool is_leader, skips_assignment, needs_rejoin;
-	bool commits_again; /* see member_commit() */
-	bool is_delayed;    /* by options.delays_rebalance */
 	enum assignor assignors[ASSIGNOR_COUNT];
 	size_t assignor_count;
 	enum assignor assignor;		/* chosen by the group */
@@ -236,21 +235,59 @@ struct member {
 	uint64_t joined_subscription;
 };
 
+/* Whether a rebalance waits for the last commit of partitions that it may revoke. */
+static inline bool member_awaits_commit(const struct member *m)
+{
+	return m->state == MEMBER_COMMITTING || m->state == MEMBER_DELAYED;
+}
+
+/* Where the caller is. */
+enum consumer_phase {
+	CONSUMER_ACTIVE,  /* at work on records: max.poll.interval.ms runs */
+	CONSUMER_WAITING, /* in a poll that has nothing to hand out */
+	CONSUMER_CLOSING, /* in or after consumer_close(): nothing new is started */
+};
+
+/* auto.offset.reset */
+enum offset_reset { RESET_LATEST, RESET_EARLIEST, RESET_BY_DURATION, RESET_NONE };
+
+/* The configs that the consumer consults as it runs. Fixed by consumer_new(). */
+struct consumer_settings {
+	int32_t min_bytes, max_bytes, max_wait_ms, partition_bytes;
+	size_t records_max;
+	const char *rack;
+	enum offset_reset reset;
+	int64_t reset_duration_ms; /* RESET_BY_DURATION */
+	bool is_committed_only, check_crcs, auto_commit, allow_create, exclude_internal;
+	bool is_explicit, is_record_limit; /* share.acknowledgement.mode, share.acquire.mode */
+};
+
+enum commit_state {
+	COMMIT_IDLE,
+	COMMIT_IN_FLIGHT,
+	COMMIT_OUTDATED, /* in flight since before a rebalance, which needs another one after it */
+};
+
+/* The automatic commit (commit.c). There is at most one at a time. */
+struct auto_commit {
+	enum commit_state state;
+	struct timer timer; /* auto.commit.interval.ms */
+	struct call call;
+	struct arena arena; /* of the request, `positions` and `topic_ids` */
+	struct position *positions;
+	size_t count;
+	struct uuid *topic_ids;
+	uint64_t reset_count; /* the consumer's, at the start */
+};
+
 enum consumer_mode { CONSUME_NONE, CONSUME_ASSIGNED, CONSUME_TOPICS, CONSUME_PATTERN };
 
 struct consumer {
 	struct client *client;
 	struct consumer_options options;
 	struct consumer_stats stats;
-	/* config */
-	int32_t min_bytes, max_bytes, max_wait_ms, partition_bytes;
-	bool is_committed_only, check_crcs, auto_commit, allow_create, exclude_internal;
-	bool is_explicit, is_record_limit; /* share.acknowledgement.mode, share.acquire.mode */
-	bool reset_is_none;
-	int64_t reset_timestamp;	/* or OFFSET_BEGINNING, OFFSET_END */
-	int64_t reset_duration_ms;	/* > 0: by_duration */
-	size_t records_max;
-	const char *rack;
+	struct consumer_settings settings;
+	enum consumer_phase phase;
 
 	enum consumer_mode mode;
 	struct str *topics;		/* sorted; owned */
@@ -265,18 +302,16 @@ struct consumer {
 	size_t fetched_bytes;
 	struct map fetchers;
 	struct list_node offset_calls;
-	struct timer pump_timer, commit_timer;
+	struct timer pump_timer;
 	struct client_watcher watcher;
-	bool in_poll, is_closing, is_pumping, is_woken;
+	bool is_woken;			/* by consumer_wake(), until a poll returns for it */
 	bool is_fetch_due;		/* a fetcher became idle, or an idle one has work */
 	int64_t looped_ms; /* when the loop ran last */
 
 	/* what is being handed out */
 	struct fetched *current;
 	struct record_iter iter;
-	bool has_passed_gap;		/* since decode_whole() began */
 	bool in_batch;			/* iter has records left */
-	bool batch_is_skipped;
 	struct record *records;
 	size_t records_cap;
 	struct kpart *handed;		/* whose position moved last */
@@ -291,14 +326,8 @@ struct consumer {
 
 	struct err err;			/* to be told by the next poll */
 	struct member member;
-	struct call commit_call;	/* automatic commits */
-	struct arena commit_arena;
-	bool in_commit;
-	struct position *commit_positions;
-	struct uuid *commit_topic_ids;
-	size_t commit_count;
-	uint64_t commit_reset_count; /* when that commit began */
-	uint64_t reset_count;        /* of the positions of all partitions */
+	struct auto_commit commit;
+	uint64_t reset_count; /* of the positions of all partitions */
 };
 
 /* consumer.c */

@@ -156,7 +156,7 @@ static int decode_take(struct consumer *k, struct fetched *f, struct batch *b, c
 	}
 	f->data = data;
 	f->len = len;
-	return (k->check_crcs && !batch_crc_ok(b)) || batch_check(b) < 0 ? E_CORRUPT : 0;
+	return (k->settings.check_crcs && !batch_crc_ok(b)) || batch_check(b) < 0 ? E_CORRUPT : 0;
 }
 
 /* The batch that was taken last cannot be opened. */
@@ -169,8 +169,10 @@ static int decode_refuse(struct consumer *k, struct fetched *f, const struct bat
 }
 
 /* Opens the next batch that has something to hand out. 1; 0: no more here; < 0. */
-static int decode_open(struct consumer *k, struct fetched *f, bool only_plain, struct err *err)
+static int decode_open(struct consumer *k, struct fetched *f, struct consumer_batch *out,
+		       struct err *err)
 {
+	bool only_plain = out->count > 0;
 	struct kpart *part = f->part;
 	struct batch b;
 	int rc;
@@ -195,12 +197,14 @@ static int decode_open(struct consumer *k, struct fetched *f, bool only_plain, s
 		rc = decode_take(k, f, &b, data, len);
 		if (rc < 0)
 			return decode_refuse(k, f, &b, rc, err);
-		k->has_passed_gap |= b.base_offset > MAX(part->position, f->log_start_offset);
-		if (k->is_committed_only && batch_has_producer_id(&b))
+		if (k->options.whole_batches &&
+		    b.base_offset > MAX(part->position, f->log_start_offset))
+			out->is_compacted = true;
+		if (k->settings.is_committed_only && batch_has_producer_id(&b))
 			aborted_begin(f, batch_last_offset(&b));
 		if (batch_is_control(&b)) {
 			decode_control(k, f, &b);
-		} else if (!k->is_committed_only || !batch_is_transactional(&b) ||
+		} else if (!k->settings.is_committed_only || !batch_is_transactional(&b) ||
 			   !aborted_has(f, b.producer_id)) {
 			if (k->options.whole_batches) {
 				k->iter.batch = b;
@@ -262,18 +266,16 @@ static int decode_whole(struct consumer *k, struct fetched *f, struct consumer_b
 	int rc;
 
 	out->position = part->position;
-	k->has_passed_gap = false;
-	rc = decode_open(k, f, false, err);
+	rc = decode_open(k, f, out, err);
 	if (rc < 0)
 		return rc;
 	if (rc > 0) {
 		out->whole = k->iter.batch;
 		part->position = batch_next_offset(&out->whole);
 		part->position_epoch = out->whole.partition_leader_epoch;
-		k->has_passed_gap |=
+		out->is_compacted |=
 			out->whole.record_count < part->position - out->whole.base_offset;
 	}
-	out->is_compacted = k->has_passed_gap;
 	out->next_offset = part->position;
 	out->leader_epoch = part->position_epoch;
 	return part->position != out->position;
@@ -284,7 +286,7 @@ static int decode_current(struct consumer *k, struct consumer_batch *out, struct
 {
 	struct fetched *f = k->current;
 	struct kpart *part = f->part;
-	size_t max = k->records_max ? k->records_max : SIZE_MAX;
+	size_t max = k->settings.records_max ? k->settings.records_max : SIZE_MAX;
 	int rc;
 
 	*out = (struct consumer_batch){
@@ -298,7 +300,7 @@ static int decode_current(struct consumer *k, struct consumer_batch *out, struct
 		return decode_whole(k, f, out, err);
 	for (;;) {
 		if (!k->in_batch) {
-			rc = decode_open(k, f, out->count > 0, err);
+			rc = decode_open(k, f, out, err);
 			if (rc < 0 && out->count > 0)
 				break;		/* told by the next poll */
 			if (rc < 0)

@@ -47,7 +47,7 @@ static void epoch_truncated(struct consumer *k, struct kpart *part, int64_t end_
 	int64_t position = MIN(part->position, end_offset);
 	struct err err = {0};
 
-	if (k->reset_is_none) {
+	if (k->settings.reset == RESET_NONE) {
 		part->state = PART_STUCK;
 		err_set(&err, E_KAFKA,
 			"%.*s-%d: records from offset %lld on were cut off, and "

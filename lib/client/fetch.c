@@ -101,7 +101,7 @@ static bool part_is_full(const struct consumer *k, const struct kpart *part)
 {
 	return k->options.buffer_bytes == 0 &&
 	       (part->fetched_count >= PART_FETCHED_MAX ||
-		(k->fetched_bytes >= (size_t)k->max_bytes && part->fetched_count > 0));
+		(k->fetched_bytes >= (size_t)k->settings.max_bytes && part->fetched_count > 0));
 }
 
 static bool part_is_fetchable(struct consumer *k, const struct kpart *part, int64_t now,
@@ -138,7 +138,7 @@ static void fetcher_send(struct consumer *k, struct fetcher *f)
 		.api_key = API_FETCH,
 		.version_min = 4,
 		.timeout_ms = -1,
-		.attempt_ms = k->max_wait_ms +
+		.attempt_ms = k->settings.max_wait_ms +
 			      client_config_int(k->client->cfg, CC_REQUEST_TIMEOUT_MS),
 		.is_fetch = true,
 		.no_retry = true,
@@ -200,7 +200,8 @@ int32_t fetcher_max_bytes(const struct fetcher *f)
 	const struct consumer *k = f->consumer;
 	const struct client_broker *brokers;
 	size_t count = MIN(client_brokers(k->client, &brokers), k->parts.count);
-	size_t bytes = MIN(f->window.bytes + (size_t)k->min_bytes, (size_t)k->max_bytes);
+	size_t bytes =
+		MIN(f->window.bytes + (size_t)k->settings.min_bytes, (size_t)k->settings.max_bytes);
 
 	if (k->options.buffer_bytes > 0)
 		bytes = MIN(bytes, k->options.buffer_bytes / 2 / MAX(count, (size_t)1));
@@ -213,11 +214,11 @@ static int32_t fetcher_partition_bytes(const struct fetcher *f, int32_t max_byte
 	int32_t share = max_bytes / (int32_t)k->parts.count;
 
 	if (k->options.buffer_bytes > 0)
-		return MAX(k->partition_bytes, share);
+		return MAX(k->settings.partition_bytes, share);
 	if (peer_is_distant(f->call.attempt.peer) &&
 	    !client_config_is_set(k->client->cfg, CC_MAX_PARTITION_FETCH_BYTES))
-		return MAX(k->partition_bytes, MIN(share, FETCH_DISTANT_PARTITION_BYTES));
-	return k->partition_bytes;
+		return MAX(k->settings.partition_bytes, MIN(share, FETCH_DISTANT_PARTITION_BYTES));
+	return k->settings.partition_bytes;
 }
 
 /* The unused rest of the arrays of partitions that the topics of a request share. Consecutive
@@ -297,14 +298,14 @@ static void fetch_prepare(struct call *call, int16_t version)
 	f->is_session_stale = false;
 	f->has_session_api = version >= 7;
 	req = WIRE_NEW(&f->arena, fetch_request);
-	req->max_wait_ms = k->max_wait_ms;
-	req->min_bytes = k->min_bytes;
+	req->max_wait_ms = k->settings.max_wait_ms;
+	req->min_bytes = k->settings.min_bytes;
 	req->max_bytes = fetcher_max_bytes(f);
-	req->isolation_level = k->is_committed_only;
+	req->isolation_level = k->settings.is_committed_only;
 	req->session_id = f->session_id;
 	req->session_epoch = f->has_session_api ? f->session_epoch : -1;
-	if (version >= 11 && k->rack)
-		req->rack_id = str_of(k->rack);
+	if (version >= 11 && k->settings.rack)
+		req->rack_id = str_of(k->settings.rack);
 	/* Initialized as they are used: an incremental request needs few of them. */
 	req->topics = arena_alloc(&f->arena, count * sizeof(*req->topics));
 	req->forgotten_topics_data =
@@ -386,8 +387,9 @@ static void part_data(struct consumer *k, struct kpart *part, const struct call 
 		      const struct fetch_response_partition_data *d)
 {
 	struct fetched *f;
-	int64_t end = k->is_committed_only && d->last_stable_offset >= 0 ? d->last_stable_offset
-									  : d->high_watermark;
+	int64_t end = k->settings.is_committed_only && d->last_stable_offset >= 0
+			      ? d->last_stable_offset
+			      : d->high_watermark;
 
 	part->fail_count = 0;
 	part->high_watermark = d->high_watermark;
@@ -420,7 +422,7 @@ static void part_data(struct consumer *k, struct kpart *part, const struct call 
 	f->high_watermark = d->high_watermark;
 	f->last_stable_offset = d->last_stable_offset;
 	f->log_start_offset = d->log_start_offset;
-	if (k->is_committed_only && d->aborted_transactions_count > 0) {
+	if (k->settings.is_committed_only && d->aborted_transactions_count > 0) {
 		f->aborted_count = (size_t)d->aborted_transactions_count;
 		f->aborted = xmemdup(d->aborted_transactions,
 				     f->aborted_count * sizeof(*f->aborted));

@@ -33,8 +33,8 @@ static bool member_is_cooperative(const struct consumer *k)
 static void member_move(struct consumer *k, enum member_state state)
 {
 	static const char *const names[] = {
-		"none", "start", "committing", "joining", "assigning",
-		"syncing", "stable", "left", "fatal",
+		"none", "start", "committing", "delayed", "joining",
+		"assigning", "syncing", "stable", "left", "fatal",
 	};
 
 	if (k->member.state != state)
@@ -184,7 +184,7 @@ static void member_warn_uncommitted(struct consumer *k, bool (*pick)(struct kpar
 	struct kpart *part;
 	size_t count = 0;
 
-	if (!k->auto_commit || k->is_closing)
+	if (!k->settings.auto_commit || k->phase == CONSUMER_CLOSING)
 		return;
 	LIST_FOREACH (&k->part_list, part, struct kpart, link)
 		count += pick(part) && part->was_handed_out && part_has_position(part) &&
@@ -295,7 +295,7 @@ static void member_take(struct consumer *k, const struct consumer_protocol_assig
 /* Also while the caller delays a rebalance: it must learn if the group goes on without it. */
 static bool member_is_beating(const struct member *m)
 {
-	return m->state == MEMBER_STABLE || (m->state == MEMBER_COMMITTING && m->is_delayed);
+	return m->state == MEMBER_STABLE || m->state == MEMBER_DELAYED;
 }
 
 static void heartbeat_schedule(struct consumer *k)
@@ -310,7 +310,7 @@ static void member_rejoin(struct consumer *k)
 {
 	struct member *m = &k->member;
 
-	if (m->state == MEMBER_FATAL || m->state == MEMBER_NONE || k->is_closing)
+	if (m->state == MEMBER_FATAL || m->state == MEMBER_NONE || k->phase == CONSUMER_CLOSING)
 		return;
 	client_timer_stop(k->client, &m->timer);
 	m->needs_rejoin = false;
@@ -327,20 +327,24 @@ static void member_rejoin(struct consumer *k)
 bool member_commit(struct consumer *k)
 {
 	member_settle(k);
-	k->member.is_delayed =
-		k->options.delays_rebalance && k->options.delays_rebalance(k->options.ctx);
-	if (k->member.is_delayed)
+	if (k->options.delays_rebalance && k->options.delays_rebalance(k->options.ctx)) {
+		member_move(k, MEMBER_DELAYED);
 		return true;
-	/* A commit that is under way may not have the last positions. */
-	k->member.commits_again = k->auto_commit && k->in_commit;
-	return k->auto_commit && (k->in_commit || commit_all(k));
+	}
+	if (!k->settings.auto_commit)
+		return false;
+	if (k->commit.state == COMMIT_IDLE)
+		return commit_all(k);
+	/* The commit in flight may not have the last positions. */
+	k->commit.state = COMMIT_OUTDATED;
+	return true;
 }
 
 void consumer_allow_rebalance(struct consumer *k)
 {
-	if (!k->member.is_delayed)
+	if (k->member.state != MEMBER_DELAYED)
 		return;
-	k->member.is_delayed = false;
+	member_move(k, MEMBER_COMMITTING);
 	member_committed(k);
 }
 
@@ -348,11 +352,6 @@ void member_committed(struct consumer *k)
 {
 	struct member *m = &k->member;
 
-	if (m->commits_again) {
-		m->commits_again = false;
-		if (commit_all(k))
-			return;
-	}
 	if (m->is_modern) {
 		modern_committed(k);
 		return;
@@ -434,7 +433,7 @@ void member_error(struct consumer *k, int code)
 {
 	struct member *m = &k->member;
 
-	if (m->state == MEMBER_COMMITTING || m->state == MEMBER_NONE || k->is_closing)
+	if (member_awaits_commit(m) || m->state == MEMBER_NONE || k->phase == CONSUMER_CLOSING)
 		return;
 	if (m->is_modern) {
 		modern_commit_error(k, code);
@@ -804,7 +803,7 @@ static void heartbeat_done(struct call *call)
 	call_fini(call);
 	if (!member_is_beating(m))
 		return;
-	if (m->state == MEMBER_COMMITTING && code == KERR_REBALANCE_IN_PROGRESS)
+	if (m->state == MEMBER_DELAYED && code == KERR_REBALANCE_IN_PROGRESS)
 		code = KERR_NONE;
 	if (rc == E_AUTH) {
 		member_fatal(k, rc, 0, &err);
@@ -848,7 +847,7 @@ void consumer_check_poll_interval(struct consumer *k)
 	struct err err = {0};
 
 	/* consumer_close() leaves by itself, after its last commit. */
-	if (!member_is_beating(m) || k->in_poll || k->is_closing ||
+	if (!member_is_beating(m) || k->phase != CONSUMER_ACTIVE ||
 	    client_now(k->client) - m->last_poll_ms <= max_ms)
 		return;
 	say_warn("group %.*s: polled too rarely (max.poll.interval.ms), leaving", STR(m->group));
@@ -943,6 +942,7 @@ int member_leave(struct consumer *k, struct err *err)
 	struct member *m = &k->member;
 	bool is_dynamic = *m->id && m->state != MEMBER_FATAL && m->state != MEMBER_NONE &&
 			  (m->is_modern ? m->generation > 0 : !m->instance_id);
+	bool is_closing = k->phase == CONSUMER_CLOSING;
 	int rc = 0;
 
 	client_timer_stop(k->client, &m->timer);
@@ -953,8 +953,8 @@ int member_leave(struct consumer *k, struct err *err)
 	m->in_call = m->in_heartbeat = false;
 	member_resign(k);	/* first: leave_send() runs the loop, which may deliver metadata */
 	if (is_dynamic)
-		rc = leave_send(k, k->is_closing, err);
-	if (k->is_closing) {
+		rc = leave_send(k, is_closing, err);
+	if (is_closing) {
 		member_tell(k, k->options.revoked, pick_all, true);
 	} else {
 		member_lost(k);
@@ -962,6 +962,6 @@ int member_leave(struct consumer *k, struct err *err)
 			member_set_id(m, STR_LIT(""));
 	}
 	m->generation = -1;
-	member_move(k, k->is_closing ? MEMBER_NONE : MEMBER_LEFT);
+	member_move(k, is_closing ? MEMBER_NONE : MEMBER_LEFT);
 	return rc;
 }

@@ -93,7 +93,7 @@ static void modern_prepare_share(struct call *call, int16_t version)
 	req->member_epoch = MAX(m->generation, 0);
 	req->subscribed_topic_names_count = -1;
 	if (modern_begin_attempt(m)) {
-		req->rack_id = str_of(k->rack);
+		req->rack_id = str_of(k->settings.rack);
 		req->subscribed_topic_names = modern_topics(k, &m->heartbeat_arena);
 		req->subscribed_topic_names_count = (int32_t)k->topic_count;
 	}
@@ -118,7 +118,7 @@ static void modern_prepare(struct call *call, int16_t version)
 	if (is_full) {
 		req->rebalance_timeout_ms =
 			(int32_t)client_config_int(k->client->cfg, CC_MAX_POLL_INTERVAL_MS);
-		req->rack_id = str_of(k->rack);
+		req->rack_id = str_of(k->settings.rack);
 		req->server_assignor =
 			str_of(client_config_str(k->client->cfg, CC_GROUP_REMOTE_ASSIGNOR));
 		req->subscribed_topic_names = modern_topics(k, &m->heartbeat_arena);
@@ -134,7 +134,7 @@ void modern_heartbeat(struct consumer *k)
 {
 	struct member *m = &k->member;
 
-	if (m->in_heartbeat || k->is_closing || m->state == MEMBER_FATAL)
+	if (m->in_heartbeat || k->phase == CONSUMER_CLOSING || m->state == MEMBER_FATAL)
 		return;
 	client_timer_stop(k->client, &m->timer);
 	if (m->generation <= 0) {
@@ -298,7 +298,7 @@ static void modern_done(struct call *call)
 	m->generation = r->member_epoch;
 	m->modern.interval_ms = r->heartbeat_interval_ms;
 	member_renew_session(k, call->sent_ms);
-	if (m->state != MEMBER_COMMITTING)
+	if (!member_awaits_commit(m))
 		m->state = MEMBER_STABLE;
 	if (r->assignment)
 		modern_keep_target(k, r->assignment);
@@ -448,7 +448,7 @@ void modern_metadata(struct consumer *k)
 /* A commit was refused: the next heartbeat brings what is true. */
 void modern_commit_error(struct consumer *k, int code)
 {
-	if (k->member.state != MEMBER_STABLE || k->is_closing)
+	if (k->member.state != MEMBER_STABLE || k->phase == CONSUMER_CLOSING)
 		return;
 	if (code == KERR_UNKNOWN_MEMBER_ID || code == KERR_FENCED_MEMBER_EPOCH)
 		modern_rejoin(k);

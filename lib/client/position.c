@@ -140,7 +140,7 @@ void position_reset(struct consumer *k, struct kpart *part)
 	part->is_checking = false;
 	commit_invalidate(k, part);
 	decode_drop(k, part);
-	if (k->reset_is_none) {
+	if (k->settings.reset == RESET_NONE) {
 		part->state = PART_STUCK;
 		err_set(&err, E_KAFKA, "%.*s-%d: there is no offset to begin at, and "
 				       "auto.offset.reset is none",
@@ -150,9 +150,12 @@ void position_reset(struct consumer *k, struct kpart *part)
 		return;
 	}
 	part->state = PART_RESET;
-	part->reset_timestamp = k->reset_duration_ms > 0
-					? MAX(clock_wall_ms() - k->reset_duration_ms, (int64_t)0)
-					: k->reset_timestamp;
+	if (k->settings.reset == RESET_BY_DURATION)
+		part->reset_timestamp = MAX(clock_wall_ms() - k->settings.reset_duration_ms, 0);
+	else if (k->settings.reset == RESET_EARLIEST)
+		part->reset_timestamp = OFFSET_BEGINNING;
+	else
+		part->reset_timestamp = OFFSET_END;
 }
 
 /* Every record of the new topic was written after the consumer began, so none is skipped.
@@ -174,7 +177,7 @@ static void position_restart(struct consumer *k, struct kpart *part, struct uuid
 	}
 	say_warn("%.*s-%d: the topic was deleted and created again", STR(part->topic), part->index);
 	consumer_part_seek(k, part, OFFSET_BEGINNING);
-	if (k->reset_is_none)
+	if (k->settings.reset == RESET_NONE)
 		position_reset(k, part);
 }
 
@@ -220,7 +223,7 @@ static void list_prepare(struct call *call, int16_t version)
 
 	(void)version;
 	call->request = offsets_list(k->client, &oc->arena, offset_call_positions(oc),
-				     oc->part_count, k->is_committed_only);
+				     oc->part_count, k->settings.is_committed_only);
 }
 
 static void list_part_done(struct consumer *k, struct kpart *part,

@@ -80,7 +80,7 @@ static void ack_tell(struct consumer *k, const struct acknowledgement *list, siz
 	for (size_t i = 0; i < count; i++)
 		if (list[i].type == ACKNOWLEDGE_ACCEPT || list[i].type == ACKNOWLEDGE_REJECT)
 			lost += list[i].last_offset - list[i].first_offset + 1;
-	if (code && lost > 0 && k->is_closing)
+	if (code && lost > 0 && k->phase == CONSUMER_CLOSING)
 		k->close_ack_error = code;
 	if (k->options.acknowledged)
 		k->options.acknowledged(k->options.ctx, topic, list, count, code);
@@ -110,7 +110,7 @@ static bool ack_may_retry(const struct fetcher *f, int code)
 	const struct consumer *k = f->consumer;
 
 	return kafka_error_is_retriable(code) && !kafka_error_wants_metadata(code) &&
-	       !k->is_closing && client_now(k->client) < f->lock_end_ms;
+	       k->phase != CONSUMER_CLOSING && client_now(k->client) < f->lock_end_ms;
 }
 
 /* What was sent is answered: for each partition by `codes`, or (NULL) for all by `code`. */
@@ -170,7 +170,7 @@ void share_release(struct fetched *f)
 
 void share_acknowledge(struct consumer *k)
 {
-	bool is_released = k->is_explicit || k->is_closing;
+	bool is_released = k->settings.is_explicit || k->phase == CONSUMER_CLOSING;
 
 	for (size_t i = 0; i < k->delivery_count; i++) {
 		enum acknowledge_type type = k->deliveries[i].acknowledge;
@@ -266,7 +266,7 @@ static void session_close(struct fetcher *f)
 static void session_continue(struct fetcher *f)
 {
 	call_fini(&f->call);
-	if (f->consumer->is_closing)
+	if (f->consumer->phase == CONSUMER_CLOSING)
 		session_close(f);
 	else
 		consumer_pump(f->consumer);
@@ -455,7 +455,8 @@ static bool fetch_can_acknowledge(struct fetcher *f, int64_t now)
 	size_t wanted_count = 0;
 	struct kpart *part;
 
-	if (k->is_record_limit || k->min_bytes > 1 || f->fail_count > 0 || k->options.acknowledged)
+	if (k->settings.is_record_limit || k->settings.min_bytes > 1 || f->fail_count > 0 ||
+	    k->options.acknowledged)
 		return false;
 	for (size_t i = 0; i < f->ack_count; i++)
 		if (f->acks[i].type == ACKNOWLEDGE_RELEASE)
@@ -527,11 +528,11 @@ static void fetch_prepare(struct call *call, int16_t version)
 	req->group_id = k->member.group;
 	req->member_id = str_of(k->member.id);
 	req->share_session_epoch = f->session_epoch;
-	req->max_wait_ms = f->ack_count > 0 ? 0 : k->max_wait_ms;
-	req->min_bytes = k->min_bytes;
+	req->max_wait_ms = f->ack_count > 0 ? 0 : k->settings.max_wait_ms;
+	req->min_bytes = k->settings.min_bytes;
 	req->max_bytes = fetcher_max_bytes(f);
-	req->max_records = req->batch_size = (int32_t)k->records_max;
-	req->share_acquire_mode = k->is_record_limit;
+	req->max_records = req->batch_size = (int32_t)k->settings.records_max;
+	req->share_acquire_mode = k->settings.is_record_limit;
 	call->request = req;
 	f->asked_ms = client_now(k->client);
 }
@@ -602,7 +603,7 @@ static void fetch_done(struct call *call)
 		/* The latest time at which the locks can have begun. A record that is skipped while
 		 * it is still ours uses up a delivery attempt. */
 		int64_t locked_ms = MIN(client_now(f->consumer->client),
-					f->asked_ms + f->consumer->max_wait_ms);
+					f->asked_ms + f->consumer->settings.max_wait_ms);
 
 		fetch_acks_answered(f, r);
 		f->lock_end_ms = locked_ms + r->acquisition_lock_timeout_ms;
@@ -637,8 +638,8 @@ static void share_send(struct fetcher *f, int16_t api_key)
 		.target = TO_NODE(f->node_id),
 		.api_key = api_key,
 		.timeout_ms = -1,
-		.attempt_ms =
-			k->max_wait_ms + client_config_int(k->client->cfg, CC_REQUEST_TIMEOUT_MS),
+		.attempt_ms = k->settings.max_wait_ms +
+			      client_config_int(k->client->cfg, CC_REQUEST_TIMEOUT_MS),
 		.is_fetch = true, /* both: the session belongs to one connection */
 		.no_retry = true,
 		.prepare = is_fetch ? fetch_prepare : acknowledge_prepare,
@@ -673,7 +674,7 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 	 * poll again. */
 	if (has_records || k->is_woken)
 		return;
-	if (k->is_record_limit && !share_is_idle(k))
+	if (k->settings.is_record_limit && !share_is_idle(k))
 		return;
 	LIST_FOREACH (&k->part_list, part, struct kpart, link) {
 		int32_t node_id = node_of_part(k, part, now);
@@ -689,7 +690,7 @@ void share_pump(struct consumer *k, int64_t now, int64_t *wake_ms)
 			*wake_ms = MIN(*wake_ms, MAX(f->not_before_ms, part->not_before_ms));
 		else
 			share_send(f, API_SHARE_FETCH);
-		if (!k->is_record_limit || !f->in_flight)
+		if (!k->settings.is_record_limit || !f->in_flight)
 			continue;
 		/* One leader at a time: together they would acquire more than that. The next
 		 * fetch begins with the next partition. */

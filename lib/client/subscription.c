@@ -85,8 +85,8 @@ struct slice subscription_encode(struct consumer *k, enum assignor assignor, str
 	s.topics_count = (int32_t)k->topic_count;
 	s.owned_partitions_count = owned_topics(k, arena, &s.owned_partitions);
 	s.generation_id = k->member.generation;
-	if (k->rack)
-		s.rack_id = str_of(k->rack);
+	if (k->settings.rack)
+		s.rack_id = str_of(k->settings.rack);
 	if (assignor == ASSIGNOR_STICKY || assignor == ASSIGNOR_COOPERATIVE_STICKY)
 		s.user_data = sticky_data(&s, assignor, k->member.generation, arena);
 	/* Eager members have given up what they had; the sticky data keeps it. */

@@ -808,7 +808,7 @@ static void revoke_in_a_batch(struct fixture *f)
 	put(f, 0, 1);
 	put(f, 1, 3);
 	expect(f, 0, "0");
-	f->k->records_max = 2;
+	f->k->settings.records_max = 2;
 	b = expect(f, 1, "0 1");
 	f->s.target_count = 1;
 	assert_int_equal(client_wait(f->c, has_one_part, f->k, 30000), 0);
