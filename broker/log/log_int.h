@@ -423,6 +423,7 @@ struct log {
 	int64_t start_offset, end_offset, recovery_point, high_watermark;
 	int64_t reported_point;		/* what the checkpoint file may say of recovery_point */
 	int64_t cleaner_offset;
+	int64_t cleaned_before_repair_offset;	/* cleaner_offset, until a patch lowered it */
 	int64_t size_bytes;
 	struct epochs epochs;
 	struct producers producers;

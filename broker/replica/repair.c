@@ -31,6 +31,11 @@ struct peer {
 	int32_t id;
 	struct channel *channel; /* NULL: not needed yet */
 	bool has_failed;         /* it is not consulted again in this attempt */
+	/* for the current segment */
+	bool has_supplied;
+	bool is_excluded;        /* it has failed the comparison, */
+	bool is_unsafe;          /* and not for want of a response with records */
+	int64_t compared_offset; /* see patch_compare(); 0: not begun */
 };
 
 /* One offset, requested from each peer in turn. */
@@ -42,6 +47,7 @@ struct round {
 	bool is_gap_trusted;       /* a healthy replica has one */
 	bool has_unknown_extent;   /* a peer lacks `offset`, and perhaps any number after it */
 	int32_t awaited_id;        /* a peer that may have the offset; -1: none */
+	bool is_comparing;         /* the response is for patch_compare() */
 	bool is_probing;           /* the peer is asked for the next offset: see peer_lacks() */
 };
 
@@ -179,6 +185,22 @@ static void attempt_leave_segment(struct repair_attempt *a)
 	a->patch = NULL;
 	a->is_writing = a->has_loss = false;
 	a->search = (struct search){0};
+	for (struct peer *peer = a->peers; peer < a->peers + a->peer_count; peer++) {
+		peer->has_supplied = peer->is_excluded = peer->is_unsafe = false;
+		peer->compared_offset = 0;
+	}
+}
+
+static void attempt_segment_unsafe(struct repair_attempt *a)
+{
+	const struct partition *p = a->partition;
+
+	a->awaited_id = p->set->options.node_id;
+	if (p->repair->awaited_id != a->awaited_id)
+		say_error("%.*s-%d: not repairing segment %" PRId64
+			  ": deleted keys could return (see kavka help repair)",
+			  STR(p->topic), p->index, patch_base_offset(a->patch));
+	attempt_leave_segment(a);
 }
 
 /* No replica has the hole's offsets below `end_offset`, of which there may be none. */
@@ -243,6 +265,8 @@ static int search_missed(struct repair_attempt *a, struct err *err)
 	} else if (is_compacted_away) {
 		rc = search_end(a, round->offset, err);
 		patch_copy_gap(a->patch, round->gap_end_offset);
+	} else if (round->awaited_id == a->partition->set->options.node_id) {
+		attempt_segment_unsafe(a);
 	} else if (round->awaited_id >= 0) {
 		a->awaited_id = round->awaited_id;
 		attempt_leave_segment(a);
@@ -351,6 +375,7 @@ static void round_take(struct repair_attempt *a, struct peer *peer,
 	if (in->error_code == KERR_NONE && in->records.len > 0 && !round->is_probing)
 		offset = patch_source_offset(a->patch, in->records);
 	if (offset >= 0 && offset <= round->offset) {
+		peer->has_supplied = true;
 		attempt_schedule(a, search_hit(a, offset, in, &err), &err);
 		return;
 	}
@@ -377,6 +402,57 @@ static void round_take(struct repair_attempt *a, struct peer *peer,
 	round_continue(a);
 }
 
+/* ---- Comparing a compacted log with its sources ---------------------------------------------- */
+
+static void comparison_continue(struct repair_attempt *a)
+{
+	unsigned source_count = 0;
+	struct offset_range range;
+
+	for (unsigned i = 0; i < a->peer_count; i++)
+		source_count += a->peers[i].has_supplied;
+	range = patch_surplus_range(a->patch, source_count);
+	/* A segment with lost offsets is not written. */
+	for (unsigned i = 0; i < a->peer_count && !a->has_loss; i++) {
+		struct peer *peer = &a->peers[i];
+		int64_t offset = MAX(peer->compared_offset, range.offset);
+
+		if (!peer->has_supplied || offset >= range.end_offset)
+			continue;
+		/* It is compared before its records are copied: it may be compacted in between. */
+		if (a->is_writing && peer->compared_offset == 0) {
+			attempt_leave_segment(a);
+			attempt_schedule(a, 0, NULL);
+			return;
+		}
+		a->round = (struct round){.offset = offset, .peer_index = i, .is_comparing = true};
+		round_fetch(a, peer);
+		return;
+	}
+	patch_accept_surplus(a->patch);
+	attempt_schedule(a, 0, NULL);
+}
+
+/* If the peer fails the comparison, the segment starts over without it. */
+static void comparison_take(struct repair_attempt *a, struct peer *peer, struct slice records)
+{
+	int64_t base_offset = patch_base_offset(a->patch);
+
+	peer->compared_offset = patch_compare(a->patch, a->round.offset, records);
+	if (peer->compared_offset < 0) {
+		peer->is_excluded = true;
+		peer->is_unsafe = records.len > 0;
+		for (unsigned i = 0; i < a->peer_count; i++)
+			a->peers[i].has_supplied = false;
+		a->is_writing = false;
+		patch_free(a->patch);
+		a->patch = patch_new(a->partition->log, base_offset);
+	}
+	attempt_schedule(a, 0, NULL);
+}
+
+/* ---- Fetching -------------------------------------------------------------------------------- */
+
 static void round_fetch_done(struct channel_request *request, int rc, const struct err *err)
 {
 	struct repair_attempt *a = CONTAINER_OF(request, struct repair_attempt, request);
@@ -390,14 +466,20 @@ static void round_fetch_done(struct channel_request *request, int rc, const stru
 	} else if (rc < 0 || response->responses_count != 1 ||
 		   response->responses->partitions_count != 1) {
 		peer_fail(a->partition, peer, rc < 0 ? err_message(err) : "empty response");
-		round_continue(a);
+		if (a->round.is_comparing)
+			comparison_take(a, peer, SLICE_NULL);
+		else
+			round_continue(a);
 	} else {
 		if (a->partition->is_follower_throttled)
 			throttle_pay(
 				&set->throttles->follower, (int64_t)request->frame.len,
 				config_i64(set->config, CONFIG_FOLLOWER_REPLICATION_THROTTLED_RATE),
 				env_mono_us(set->options.env));
-		round_take(a, peer, response->responses->partitions);
+		if (a->round.is_comparing)
+			comparison_take(a, peer, response->responses->partitions->records);
+		else
+			round_take(a, peer, response->responses->partitions);
 	}
 	replica_set_leave(set);
 }
@@ -423,8 +505,9 @@ static void round_fetch(struct repair_attempt *a, struct peer *peer)
 	partition.partition = p->index;
 	partition.fetch_offset = a->round.offset + a->round.is_probing;
 	/* While searching, the first batch is enough; it is always returned whole. */
-	partition.partition_max_bytes =
-		a->round.offset == patch_hole(a->patch).offset ? (int32_t)a->reserved_bytes : 1;
+	partition.partition_max_bytes = 1;
+	if (a->round.is_comparing || a->round.offset == patch_hole(a->patch).offset)
+		partition.partition_max_bytes = (int32_t)a->reserved_bytes;
 	WIRE_INIT(fetch_request_topic, &topic);
 	topic.topic_id = p->topic_id;
 	topic.partitions = &partition;
@@ -456,11 +539,14 @@ static void round_continue(struct repair_attempt *a)
 
 		if (!peer->channel && !peer->has_failed)
 			peer_connect(a->partition, peer);
-		if (!peer->has_failed) {
+		if (!peer->has_failed && !peer->is_excluded) {
 			round_fetch(a, peer);
 			return;
 		}
-		a->round.awaited_id = peer->id;
+		if (!peer->is_unsafe)
+			a->round.awaited_id = peer->id;
+		else if (a->round.awaited_id < 0)
+			a->round.awaited_id = a->partition->set->options.node_id;
 	}
 	attempt_schedule(a, search_missed(a, &err), &err);
 }
@@ -531,18 +617,6 @@ static void attempt_segment_done(struct repair_attempt *a)
 		options->reopened(options->ctx, p);
 }
 
-static void attempt_segment_unsafe(struct repair_attempt *a)
-{
-	const struct partition *p = a->partition;
-
-	a->awaited_id = p->set->options.node_id;
-	if (p->repair->awaited_id != a->awaited_id)
-		say_error("%.*s-%d: not repairing segment %" PRId64
-			  ": deleted keys could return (see kavka help repair)",
-			  STR(p->topic), p->index, patch_base_offset(a->patch));
-	attempt_leave_segment(a);
-}
-
 static void attempt_step(struct repair_attempt *a)
 {
 	struct log *log = a->partition->log;
@@ -564,6 +638,10 @@ static void attempt_step(struct repair_attempt *a)
 		return;
 	}
 	a->search = (struct search){0};
+	if (rc == PATCH_AT_SURPLUS) {
+		comparison_continue(a);
+		return;
+	}
 	if (rc == PATCH_DONE) {
 		attempt_segment_done(a);
 	} else if (rc == PATCH_UNSAFE) {

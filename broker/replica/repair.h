@@ -10,6 +10,8 @@
  *	none has it			the offset is lost, and the segment stays damaged until
  *					repair_skip(); a mere placeholder is dropped at once
  *
+ * In a compacted log, a source may first have to be compared with this replica (patch_compare()).
+ *
  * A replica responds with CORRUPT_MESSAGE at its own damage, and with OFFSET_NOT_AVAILABLE at a
  * missing segment. If it knows where those offsets end, it sends that as the log start offset,
  * which is otherwise -1 with an error. To a follower it sends its high watermark with these errors,

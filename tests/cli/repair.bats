@@ -153,6 +153,14 @@ files_are_intact()
 	kavka lab stop 2
 	: >"$dir/00000000000000000001.log"
 	kavka lab start 2
+	kavka wait --in-sync
+	[ -s "$dir/00000000000000000001.log" ]
+
+	# As if the others had expired a tombstone there.
+	kavka lab stop 1 2 3
+	: >"$dir/00000000000000000001.log"
+	rm "$dir"/../../../node-[13]/data/t-0/00000000000000000001.*
+	kavka lab start 1 2 3
 	wait_for 60 states blocked
 	run -1 kavka doctor
 	out_has "deleted keys"

@@ -173,19 +173,40 @@ static int teardown(void **state UNUSED)
 	return 0;
 }
 
+static struct slice batch_of(char symbol)
+{
+	struct batch_options options = BATCH_OPTIONS_DEFAULT;
+	struct slice batch, key = {.data = (const uint8_t *)"k0", .len = 2};
+	struct batch_builder builder;
+
+	if (symbol != 'd' && symbol != 'D') {
+		batch = world_batch(1, 10, world_wall_ms(NULL));
+		assert_int_equal(batch.len, BATCH_BYTES);
+		return batch;
+	}
+	batch_builder_init(&builder, &options);
+	if (symbol == 'D')
+		builder.delete_horizon = world_wall_ms(NULL);
+	assert_int_equal(batch_builder_add(&builder, world_wall_ms(NULL), key, SLICE_NULL, NULL, 0),
+			 0);
+	assert_int_equal(batch_builder_finish(&builder, NULL, &batch), 0);
+	batch_builder_fini(&builder);
+	return batch;
+}
+
 /* Writes a log and stops the node. Each character but '|', which rolls, stands for one offset:
- * r a record, x one of a later leader epoch, t one in a transaction, A and C markers, _ a gap. */
+ * r a record, x one of a later leader epoch, t one in a transaction, A and C markers, _ a gap,
+ * d a tombstone, D one that compaction has applied. */
 static void write_log(struct world *w, const char *layout)
 {
 	struct log *log = replica(w)->log;
 	int64_t offset = 0;
 
 	for (const char *c = layout; *c; offset += *c++ != '|') {
-		struct slice batch = world_batch(1, 10, world_wall_ms(NULL));
+		struct slice batch = batch_of(*c);
 		uint8_t *data = (uint8_t *)(uintptr_t)batch.data;
 		struct log_append_info info;
 
-		assert_int_equal(batch.len, BATCH_BYTES);
 		if (*c == 't')
 			batch_set_producer(data, PRODUCER_ID, 0, (int32_t)offset, true);
 		if (*c == 'A' || *c == 'C') {
@@ -580,14 +601,54 @@ static void start_compacted(const char *own, const char *second, const char *thi
 	start_all();
 }
 
-/* Offset 4 may have been the tombstone of offset 2. */
+/* Offset 4 is the tombstone of offset 2. */
 static void test_a_record_that_we_compacted_away_does_not_return(void **state UNUSED)
 {
-	start_compacted("rr_r_|r", "rrrrr|r", "rr_rr|r");
+	start_compacted("rr_r_|r", "rrrrd|r", "rr_rD|r");
+	world_stop(&nodes[2], true);
+	assert_int_equal(attempt().awaited_id, 3);
+	assert_string_equal(read_log(), "r!!r_r");
+	world_start(&nodes[2]);
+	expect_repair("rr_r_r"); /* from the third replica */
+}
+
+static void test_peers_that_have_not_applied_a_tombstone_block_the_repair(void **state UNUSED)
+{
+	start_compacted("rr_r_|r", "rrrrd|r", "rrrrd|r");
 	assert_int_equal(attempt().awaited_id, 1);
 	assert_string_equal(read_log(), "r!!r_r");
-	world_stop(&nodes[1], true);
-	expect_repair("rr_r_r"); /* from the third replica */
+}
+
+static void test_a_record_does_not_return_without_its_commit_marker(void **state UNUSED)
+{
+	start_compacted("rr_r_|r", "rrtrC|r", "rrtrC|r");
+	assert_int_equal(attempt().awaited_id, 1);
+}
+
+static void restart_cleaned_to(int offset)
+{
+	FILE *f;
+
+	world_stop(self, true);
+	f = fopen(arena_printf(&self->arena, "%s/cleaner-offset-checkpoint", self->paths[0]), "w");
+	fprintf(f, "0\n1\nt 0 %d\n", offset);
+	assert_int_equal(fclose(f), 0);
+	world_start(self);
+}
+
+/* The peers have applied the tombstone that we have expired, and we have the other one. */
+static void test_old_segments_of_a_compacted_log_are_repaired(void **state UNUSED)
+{
+	write_log(self, "r|r_r|_r|r_r|dr|r");
+	write_log(&nodes[1], "r|r_r|Dr|r_r|dr|r");
+	write_log(&nodes[2], "r|r_r|Dr|r_r|dr|r");
+	world_topic_config(self, "t", "cleanup.policy", "compact");
+	world_topic_config(self, "t", "delete.retention.ms", "0");
+	assert_int_equal(truncate(path_of(self, 1, ".log"), 0), 0);
+	remove_files(self, 6, ".log");
+	start_all();
+	restart_cleaned_to(9);
+	expect_repair("rr_r_rr_rrrr");
 }
 
 /* Offset 1 may be the tombstone of offset 0. */
@@ -604,14 +665,8 @@ static void test_a_tombstone_that_the_peers_expired_blocks_the_repair(void **sta
 
 static void test_a_tombstone_that_we_have_applied_is_not_needed(void **state UNUSED)
 {
-	FILE *f;
-
 	start_compacted("rrr|r", "__r|r", "__r|r");
-	world_stop(self, true);
-	f = fopen(arena_printf(&self->arena, "%s/cleaner-offset-checkpoint", self->paths[0]), "w");
-	fputs("0\n1\nt 0 3\n", f);
-	assert_int_equal(fclose(f), 0);
-	world_start(self);
+	restart_cleaned_to(3);
 	expect_repair("r_rr");
 }
 
@@ -815,6 +870,9 @@ int main(void)
 		TEST(test_the_index_of_a_missing_segment_keeps_records_aborted),
 		TEST(test_a_formerly_compacted_log_is_readable_without_peers),
 		TEST(test_a_record_that_we_compacted_away_does_not_return),
+		TEST(test_peers_that_have_not_applied_a_tombstone_block_the_repair),
+		TEST(test_a_record_does_not_return_without_its_commit_marker),
+		TEST(test_old_segments_of_a_compacted_log_are_repaired),
 		TEST(test_a_tombstone_that_the_peers_expired_blocks_the_repair),
 		TEST(test_a_tombstone_that_we_have_applied_is_not_needed),
 		TEST(test_a_peers_skipped_offsets_are_not_taken_for_compaction),
