@@ -69,7 +69,4 @@ size_t connect_config_list(const struct connect_config *config, const char *name
 void connect_config_export(const struct connect_config *config, const char *prefix,
 			   struct props *out);
 
-#define connect_parse_long java_parse_long
-#define connect_trim java_trim
-
 #endif

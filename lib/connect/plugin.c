@@ -94,7 +94,7 @@ static int plugin_not_found(struct str name, unsigned kinds, struct err *err)
 
 int plugin_find(const char *name, unsigned kinds, const struct plugin **out, struct err *err)
 {
-	struct str wanted = connect_trim(str_of(name ? name : ""));
+	struct str wanted = java_trim(str_of(name ? name : ""));
 	const struct plugin *aliased = NULL, *rival = NULL;
 
 	for (const struct plugin *const *p = plugins; *p; p++) {

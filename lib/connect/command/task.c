@@ -11,7 +11,7 @@ static int script_find(const struct task_context *context, const char **out, str
 
 	*out = props_get(context->worker, key);
 	free(key);
-	if (*out && connect_trim(str_of(*out)).len > 0)
+	if (*out && java_trim(str_of(*out)).len > 0)
 		return 0;
 	return err_set(err, E_NOT_FOUND,
 		       "the worker defines no command '%.200s': a connector can only name a "

@@ -132,7 +132,7 @@ static void write_metadata(struct describer *d, const struct data_schema *schema
 {
 	int64_t precision = AVRO_DATA_PRECISION_DEFAULT, n;
 
-	if (connect_parse_long(data_schema_parameter(schema, CONFLUENT_PRECISION), &n))
+	if (java_parse_long(data_schema_parameter(schema, CONFLUENT_PRECISION), &n))
 		precision = n;
 	if (schema->logical == DATA_DECIMAL)
 		out_printf(d->out, ",\"scale\":%d,\"precision\":%lld", schema->scale,
@@ -375,7 +375,7 @@ static int describe_base(struct describer *d, const struct data_schema *schema)
 	} else if (schema->type == DATA_STRING && enum_name.data && d->call->options->is_enhanced) {
 		rc = describe_enum(d, schema, enum_name);
 	} else if (schema->type == DATA_BYTES && schema->name.data &&
-		   connect_parse_long(data_schema_parameter(schema, AVRO_DATA_FIXED_SIZE), &size) &&
+		   java_parse_long(data_schema_parameter(schema, AVRO_DATA_FIXED_SIZE), &size) &&
 		   /* All decimals have one name, so only the first can be a fixed. */
 		   !(schema->logical == DATA_DECIMAL &&
 		     map_get(&d->defined, schema->name.data, schema->name.len))) {

@@ -55,7 +55,7 @@ static bool parameter_scale(const struct json_node *json, int32_t *out)
 	const struct json_node *parameters = json_node_get(json, "connect.parameters");
 	int64_t n;
 
-	if (!connect_parse_long(str_of(json_node_name(json_node_get(parameters, "scale"))), &n) ||
+	if (!java_parse_long(str_of(json_node_name(json_node_get(parameters, "scale"))), &n) ||
 	    !data_type_holds(DATA_INT32, n))
 		return false;
 	*out = (int32_t)n;

@@ -303,7 +303,7 @@ static bool parse_value(struct header_parser *p, struct data_value *out)
 	p->pos += len;
 	if (len > 0)
 		return true;
-	token = connect_trim(take_token(p, ":,{}[]\""));
+	token = java_trim(take_token(p, ":,{}[]\""));
 	if (str_is(token, "null"))
 		*out = data_value_null(NULL);
 	else if (str_is(token, "true") || str_is(token, "false"))

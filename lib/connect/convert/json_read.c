@@ -21,7 +21,7 @@ static int read_integer(struct data_json_reader *r, const struct json_node *json
 {
 	if (!json_type_is_number(json->type))
 		return read_mismatch(r, out->type, json);
-	if ((!connect_parse_long(json->text, &out->integer) &&
+	if ((!java_parse_long(json->text, &out->integer) &&
 	     avro_number_long(json->text, &out->integer) < 0) ||
 	    !data_type_holds(out->type, out->integer))
 		return err_set(r->err, E_MALFORMED, "Invalid value for %s: %.40s",
@@ -310,7 +310,7 @@ static int read_metadata(struct data_json_reader *r, const struct json_node *jso
 	draft->name = member_text(r, json, "name");
 	draft->doc = member_text(r, json, "doc");
 	draft->has_version =
-		json_node_is(version, JSON_INTEGER) && connect_parse_long(version->text, &n);
+		json_node_is(version, JSON_INTEGER) && java_parse_long(version->text, &n);
 	draft->version = (int32_t)n;
 	if (!json_node_is(parameters, JSON_OBJECT))
 		return 0;

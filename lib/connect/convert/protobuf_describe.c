@@ -168,7 +168,7 @@ static bool take_tag(struct describer *d, struct message *m, int64_t tag)
 static bool tag_of(const struct message *m, const struct data_schema *schema, int64_t *out)
 {
 	return !m->is_entry &&
-	       connect_parse_long(data_schema_parameter(schema, PROTOBUF_DATA_TAG), out);
+	       java_parse_long(data_schema_parameter(schema, PROTOBUF_DATA_TAG), out);
 }
 
 /* Takes the names and tags that the fields have, so that those made up later avoid them. */
@@ -262,7 +262,7 @@ static int describe_enum(struct describer *d, struct message *m, struct str name
 		int64_t number;
 
 		if (!convert_skip(&symbol, STR_LIT(PROTOBUF_DATA_ENUM ".")) ||
-		    !connect_parse_long(schema->parameters[i].value, &number))
+		    !java_parse_long(schema->parameters[i].value, &number))
 			continue;
 		if (confluent_check_name(d->call, symbol) < 0)
 			return E_MALFORMED;
@@ -321,8 +321,7 @@ static void describe_options(const struct data_schema *schema, struct out *out)
 			   schema->type == DATA_INT8 ? 8 : 16);
 	} else if (schema->logical == DATA_DECIMAL) {
 		out_text(out, start);
-		if (connect_parse_long(data_schema_parameter(schema, CONFLUENT_PRECISION),
-				       &precision))
+		if (java_parse_long(data_schema_parameter(schema, CONFLUENT_PRECISION), &precision))
 			out_printf(out, "{key: \"precision\", value: \"%lld\"}, ",
 				   (long long)precision);
 		out_printf(out, "{key: \"scale\", value: \"%d\"}]}]", schema->scale);

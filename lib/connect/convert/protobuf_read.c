@@ -416,8 +416,8 @@ static void draft_message(struct protobuf_reader *r, const struct field_plan *f,
 		if (logical != DATA_DECIMAL)
 			return;
 		add_number(r, draft, "scale",
-			   connect_parse_long(param_of(f->field, "scale"), &n) ? (int32_t)n : 0);
-		if (connect_parse_long(param_of(f->field, "precision"), &n))
+			   java_parse_long(param_of(f->field, "scale"), &n) ? (int32_t)n : 0);
+		if (java_parse_long(param_of(f->field, "precision"), &n))
 			add_number(r, draft, CONFLUENT_PRECISION, n);
 	} else if (r->call->options->uses_wrappers && protobuf_data_is_wrapper(plan->type)) {
 		draft->type = scalar_type(plan->type->fields[0].type, f->field);

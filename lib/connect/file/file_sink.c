@@ -52,7 +52,7 @@ static bool worker_allows_file(const struct props *worker, const char *path)
 	const char *directory = dirname(arena_strdup(&arena, path));
 
 	for (char *rest = list ? arena_strdup(&arena, list) : NULL; rest && !is_allowed;) {
-		struct str root = connect_trim(str_of(strsep(&rest, ",")));
+		struct str root = java_trim(str_of(strsep(&rest, ",")));
 
 		is_allowed = path_is_within(directory, arena_strndup(&arena, root.data, root.len));
 	}

@@ -44,7 +44,7 @@ bool job_parse_task(const char *text, struct arena *arena, struct job *out)
 	const char *dash = strrchr(text, '-');
 	int64_t task;
 
-	if (!dash || !connect_parse_long(str_of(dash + 1), &task) || task > INT32_MAX)
+	if (!dash || !java_parse_long(str_of(dash + 1), &task) || task > INT32_MAX)
 		return false;
 	*out = (struct job){arena_strndup(arena, text, (size_t)(dash - text)), (int32_t)task};
 	return true;

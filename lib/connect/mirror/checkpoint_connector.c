@@ -61,7 +61,7 @@ int mirror_read_offsets(const struct mirror_flow *flow, struct client *source,
 /* A task config is a list with commas, in which config providers resolve variables. */
 static bool fits_task_config(struct str group)
 {
-	return group.len > 0 && str_eq(connect_trim(group), group) &&
+	return group.len > 0 && str_eq(java_trim(group), group) &&
 	       !memchr(group.data, ',', group.len) && !memchr(group.data, '\0', group.len) &&
 	       !memmem(group.data, group.len, "${", 2);
 }

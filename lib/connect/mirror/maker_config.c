@@ -277,7 +277,7 @@ static int flow_derive(struct maker_flow *flow, const struct props *file,
 
 static bool is_true(const char *value)
 {
-	struct str text = connect_trim(str_of(value));
+	struct str text = java_trim(str_of(value));
 
 	return text.len == 4 && strncasecmp(text.data, "true", 4) == 0;
 }

@@ -171,12 +171,12 @@ static void source_connector_validate(const struct connect_config *config,
 	mirror_client_config(config, MIRROR_SOURCE, CLIENT_CONSUMER, &consumer);
 	isolation = props_get(&consumer, "isolation.level");
 	reset = props_get(&consumer, "auto.offset.reset");
-	if (isolation && !str_is(connect_trim(str_of(isolation)), "read_committed"))
+	if (isolation && !str_is(java_trim(str_of(isolation)), "read_committed"))
 		connect_problems_add(problems, "source.consumer.isolation.level",
 				     "kavka replicates only committed records, and implements only "
 				     "read_committed; " CONNECT_APACHE_HINT);
-	if (reset && !str_is(connect_trim(str_of(reset)), "earliest") &&
-	    !str_is(connect_trim(str_of(reset)), "latest"))
+	if (reset && !str_is(java_trim(str_of(reset)), "earliest") &&
+	    !str_is(java_trim(str_of(reset)), "latest"))
 		connect_problems_add(
 			problems, "source.consumer.auto.offset.reset",
 			"kavka implements only earliest and latest; " CONNECT_APACHE_HINT);

@@ -89,7 +89,7 @@ static int task_add_partition(struct mirror_source *t, size_t index, const char 
 	int64_t number;
 	int rc;
 
-	if (!dash || !connect_parse_long(str_of(dash + 1), &number) || number > INT32_MAX)
+	if (!dash || !java_parse_long(str_of(dash + 1), &number) || number > INT32_MAX)
 		return err_set(err, E_INVALID, MIRROR_PARTITIONS_KEY ": '%s' is not a partition",
 			       name);
 	*at = (struct position){.topic = {name, (size_t)(dash - name)},

@@ -114,7 +114,7 @@ static bool route_parse_task(const struct rest_route *route, const char *path, i
 	int64_t task = 0;
 
 	if (!str_is_null(text) &&
-	    (!connect_parse_long(text, &task) || task < INT32_MIN || task > INT32_MAX))
+	    (!java_parse_long(text, &task) || task < INT32_MIN || task > INT32_MAX))
 		return false;
 	*out = (int32_t)task;
 	return true;

@@ -107,8 +107,7 @@ int create_request_parse(struct create_request *out, json_t *body, struct arena 
 	if (name && !json_is_string(name))
 		return err_set(err, E_INVALID, "The connector's name must be a string");
 	*out = (struct create_request){
-		.name = str_dup(arena, connect_trim(str_of(name ? json_string_value(name) : "")))
-				.data,
+		.name = str_dup(arena, java_trim(str_of(name ? json_string_value(name) : ""))).data,
 		.config = member(body, "config")};
 	if (!out->config)
 		return err_set(err, E_INVALID,

@@ -53,7 +53,7 @@ static int listener_parse(struct rest_listener *l, const char *url, struct arena
 	const char *separator = strstr(url, "://"), *colon = strrchr(url, ':');
 	int64_t port;
 
-	if (!separator || colon == separator || !connect_parse_long(str_of(colon + 1), &port) ||
+	if (!separator || colon == separator || !java_parse_long(str_of(colon + 1), &port) ||
 	    port < 0 || port > UINT16_MAX)
 		return err_set(
 			err, E_INVALID,
@@ -253,10 +253,10 @@ static int settings_read_headers(struct rest_settings *s, const char *rules, str
 				       "response.http.headers.config: '%s' is not "
 				       "'add NAME: VALUE' or 'set NAME: VALUE'",
 				       rule);
-		name = connect_trim((struct str){rule + 4, (size_t)(colon - rule - 4)});
-		s->headers[s->header_count++] = (struct http_field){
-			str_dup(&s->arena, name).data,
-			str_dup(&s->arena, connect_trim(str_of(colon + 1))).data};
+		name = java_trim((struct str){rule + 4, (size_t)(colon - rule - 4)});
+		s->headers[s->header_count++] =
+			(struct http_field){str_dup(&s->arena, name).data,
+					    str_dup(&s->arena, java_trim(str_of(colon + 1))).data};
 		rules += is_quoted + len;
 		rules += *rules == '"';
 	}

@@ -34,9 +34,9 @@ static bool str_is_any_case(struct str text, const char *word)
 static enum data_type spec_parse(const char *item, struct str *name)
 {
 	const char *colon = strchr(item, ':');
-	struct str type_name = connect_trim(str_of(colon ? colon + 1 : item));
+	struct str type_name = java_trim(str_of(colon ? colon + 1 : item));
 
-	*name = colon ? connect_trim((struct str){item, (size_t)(colon - item)}) : STR_NULL;
+	*name = colon ? java_trim((struct str){item, (size_t)(colon - item)}) : STR_NULL;
 	for (enum data_type type = DATA_INT8; type <= DATA_STRING; type++)
 		if (str_is_any_case(type_name, data_type_name(type)))
 			return type;
@@ -83,7 +83,7 @@ static int64_t real_to_integer(double real, enum data_type type)
 /* Double.parseDouble() and Float.parseFloat(). */
 static bool real_parse(struct str text, enum data_type type, struct arena *arena, double *out)
 {
-	text = connect_trim(text);
+	text = java_trim(text);
 
 	char *copy = arena_strndup(arena, text.data, text.len), *end;
 	const char *digits = copy + (*copy == '+' || *copy == '-');
@@ -108,7 +108,7 @@ static int cast_from_string(struct str text, struct data_value *out, struct aren
 	if (out->type == DATA_BOOLEAN)
 		out->boolean = str_is_any_case(text, "true");
 	else if (data_type_is_integer(out->type))
-		is_valid = connect_parse_long(text, &out->integer) &&
+		is_valid = java_parse_long(text, &out->integer) &&
 			   data_type_holds(out->type, out->integer);
 	else
 		is_valid = real_parse(text, out->type, arena, &out->real);

@@ -248,7 +248,7 @@ static int unwrap_route(const struct unwrap *u, const struct data_value *row,
 	if (!topic || topic->schema->type != DATA_STRING)
 		return err_set(err, E_MALFORMED, "route.by.field: the row has no string field %.*s",
 			       STR(u->route_field));
-	if (topic->type != DATA_NULL && connect_trim(topic->bytes).len > 0)
+	if (topic->type != DATA_NULL && java_trim(topic->bytes).len > 0)
 		record->topic = topic->bytes;
 	return 0;
 }

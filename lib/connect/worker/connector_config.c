@@ -83,7 +83,7 @@ static void config_remember_secrets(struct connector_config *config, const char 
 		if (config_resolve_text(config, variable, arena, &value, NULL) < 0 ||
 		    value == variable)
 			continue;
-		value = str_dup(arena, connect_trim(str_of(value))).data;
+		value = str_dup(arena, java_trim(str_of(value))).data;
 		if (strlen(value) < SECRET_LEN_MIN)
 			continue;
 		config->secrets = array_extend(arena, config->secrets, config->secret_count,

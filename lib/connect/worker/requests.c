@@ -200,7 +200,7 @@ static int group_open(struct sink_group *group, struct worker_task *task, struct
 	props_init(&consumer);
 	connector_config_client(&task->config, CLIENT_CONSUMER, "", &consumer);
 	group->task = task;
-	group->id = str_dup(&task->arena, connect_trim(str_of(props_get(&consumer, "group.id"))));
+	group->id = str_dup(&task->arena, java_trim(str_of(props_get(&consumer, "group.id"))));
 	props_fini(&consumer);
 	return task_connector_client(task, CLIENT_ADMIN, "worker-adminclient", NULL, &group->admin,
 				     err);
@@ -279,8 +279,7 @@ static int sink_parse_partition(const json_t *partition, struct arena *arena, st
 	if (json_is_null(index))
 		return err_set(err, E_INVALID,
 			       "Kafka partitions must be valid numbers and may not be null");
-	if (!connect_parse_long(json_text(index, arena), &number) || number < 0 ||
-	    number > INT32_MAX)
+	if (!java_parse_long(json_text(index, arena), &number) || number < 0 || number > INT32_MAX)
 		return err_set(
 			err, E_INVALID,
 			"Failed to parse the following Kafka partition value in the provided "
@@ -309,7 +308,7 @@ static int sink_parse_change(const json_t *change, struct arena *arena, struct p
 			err, E_INVALID,
 			"The offset for a sink connector should either be null or contain the "
 			"key 'kafka_offset'");
-	if (!connect_parse_long(json_text(number, arena), &out->offset) || out->offset < 0)
+	if (!java_parse_long(json_text(number, arena), &out->offset) || out->offset < 0)
 		return err_set(
 			err, E_INVALID,
 			"Failed to parse the following Kafka offset value in the provided "

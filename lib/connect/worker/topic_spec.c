@@ -127,7 +127,7 @@ static int spec_verify_policy(struct client *client, const struct topic_spec *sp
 	const struct transfer_config *policy =
 		topic_configs_find(&configs, STR_LIT(CLEANUP_POLICY));
 
-	if (!policy || str_is(connect_trim(policy->value), "compact"))
+	if (!policy || str_is(java_trim(policy->value), "compact"))
 		return 0;
 	return err_set(err, E_INVALID,
 		       "Topic '%s' supplied via the '%s' property is required to have "

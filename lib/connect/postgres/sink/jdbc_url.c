@@ -100,8 +100,8 @@ static int hosts_parse(struct jdbc_url *url, char *list, struct arena *arena, st
 		char *colon = strchr(bracket ? bracket : host, ':');
 		int64_t port = 5432;
 
-		if (colon && (!connect_parse_long(str_of(colon + 1), &port) || port < 1 ||
-			      port > UINT16_MAX))
+		if (colon &&
+		    (!java_parse_long(str_of(colon + 1), &port) || port < 1 || port > UINT16_MAX))
 			return err_set(err, E_INVALID, "the port must be a number from 1 to 65535");
 		if (colon)
 			*colon = '\0';
@@ -125,8 +125,7 @@ static int parameter_apply(struct jdbc_url *url, const char *name, const char *v
 		return 0;
 	}
 	if (strcmp(name, "connectTimeout") == 0) {
-		if (!connect_parse_long(str_of(value), &seconds) || seconds < 0 ||
-		    seconds > INT32_MAX)
+		if (!java_parse_long(str_of(value), &seconds) || seconds < 0 || seconds > INT32_MAX)
 			return err_set(err, E_INVALID, "connectTimeout is a number of seconds");
 		url->connect_timeout_ms = seconds > 0 ? seconds * 1000 : -1;
 		return 0;

@@ -75,7 +75,7 @@ static int column_find(struct str name, const struct libpq *lib, const PGresult 
 {
 	for (int row = 0; row < lib->PQntuples(catalog); row++)
 		if (str_is(name, lib->PQgetvalue(catalog, row, 0)) &&
-		    connect_parse_long(str_of(lib->PQgetvalue(catalog, row, 1)), type_id))
+		    java_parse_long(str_of(lib->PQgetvalue(catalog, row, 1)), type_id))
 			return row;
 	return -1;
 }

@@ -183,7 +183,7 @@ static int64_t size_parameter(const struct data_schema *schema, const char *key,
 {
 	int64_t size;
 
-	if (!connect_parse_long(data_schema_parameter(schema, key), &size))
+	if (!java_parse_long(data_schema_parameter(schema, key), &size))
 		return 0;
 	return size > 0 && size <= max ? size : 0;
 }

@@ -39,7 +39,7 @@ static struct str take_item(const char **list, char separator)
 			at += strspn(at + 1, "0123456789,");
 	}
 	*list = at + (*at != '\0');
-	return connect_trim((struct str){start, (size_t)(at - start)});
+	return java_trim((struct str){start, (size_t)(at - start)});
 }
 
 /* Debezium's lists have `a{1\,3}` for `a{1,3}`. */
@@ -114,7 +114,7 @@ static void read_length_rules(struct cdc_config *config, enum cdc_rule_kind kind
 		struct str digits = {name, strspn(name, "0123456789")};
 		int64_t length;
 
-		if (!connect_parse_long(digits, &length) ||
+		if (!java_parse_long(digits, &length) ||
 		    length > (kind == CDC_MASK ? MASK_LENGTH_MAX : INT32_MAX) ||
 		    strcmp(name + digits.len, ".chars") != 0)
 			connect_problems_add(problems, key,

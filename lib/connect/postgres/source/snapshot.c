@@ -91,7 +91,7 @@ static const char *table_source(struct cdc_source *source, const struct cdc_list
 	if (!select)
 		return listed->quoted;
 
-	struct str text = connect_trim(str_of(select));
+	struct str text = java_trim(str_of(select));
 
 	text.len -= text.len > 0 && text.data[text.len - 1] == ';';
 	return arena_printf(&source->arena, "(%.*s\n) AS overridden", STR(text));

@@ -277,7 +277,7 @@ static bool plain_convert(UNUSED struct cdc_converter *converter,
 	case DATA_FLOAT32:
 	case DATA_FLOAT64: return cdc_parse_real(text, schema->type, &out->real);
 	default:
-		return connect_parse_long(text, &out->integer) &&
+		return java_parse_long(text, &out->integer) &&
 		       data_type_holds(schema->type, out->integer);
 	}
 }
