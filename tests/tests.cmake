@@ -51,7 +51,7 @@ if(KAVKA_FUZZ)
 		get_filename_component(target ${source} NAME_WE)
 		add_executable(${target} ${source})
 		target_link_options(${target} PRIVATE -fsanitize=fuzzer)
-		target_link_libraries(${target} PRIVATE kavka_connect kavka_spec)
+		target_link_libraries(${target} PRIVATE kavka_backup kavka_connect kavka_registry)
 	endforeach()
 endif()
 

@@ -453,12 +453,15 @@ static void parse_body(struct manifest *m, struct text_rows *r)
 static bool take_trailer(struct arena *a, struct str *text)
 {
 	const char *newline = text->len > 0 ? memrchr(text->data, '\n', text->len - 1) : NULL;
-	size_t len = newline ? (size_t)(newline + 1 - text->data) : 0;
+
+	if (!newline)
+		return false;
+
+	size_t len = (size_t)(newline + 1 - text->data);
 	struct str trailer = {text->data + len, text->len - len};
 
 	text->len = len;
-	return len > 0 &&
-	       str_is(trailer, arena_printf(a, "end %" PRIu32 "\n", crc32c(text->data, len)));
+	return str_is(trailer, arena_printf(a, "end %" PRIu32 "\n", crc32c(text->data, len)));
 }
 
 /* The first and the last line are the same in every version of the format. */
