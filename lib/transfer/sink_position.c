@@ -213,13 +213,16 @@ static int sink_check_origin(const struct transfer *t, const struct part *part, 
 			       "%.*s); delete it there, or leave it out",
 			       STR(topic->target_name), STR(part->target.other_origin),
 			       STR(topic->origin));
-	if (part->target.state.last_timestamp != transfer_last_timestamp(t))
-		return err_set(
-			err, E_EXISTS,
-			"topic '%.*s' on the target was written up to another point in time; "
-			"delete it there, or leave it out",
-			STR(topic->target_name));
-	return 0;
+	if (part->target.state.last_timestamp == transfer_last_timestamp(t))
+		return 0;
+
+	/* The target of an append is in use. */
+	const char *advice = t->options.appends ? "give the same --until, or use --as"
+						: "delete it there, or leave it out";
+
+	return err_set(err, E_EXISTS,
+		       "topic '%.*s' on the target was written up to another point in time; %s",
+		       STR(topic->target_name), advice);
 }
 
 static bool target_is_empty(const struct target_part *target)
@@ -379,7 +382,7 @@ static int sink_position(struct transfer *t, struct part *part, struct err *err)
 
 	/* Another source's progress is in the way only as long as its records are. */
 	if (sink_check_origin(t, part, NULL) < 0) {
-		if (!target_is_empty(target) && !t->options.appends)
+		if (!target_is_empty(target))
 			return sink_check_origin(t, part, err);
 		sink_start_over(t, target);
 		return 0;

@@ -305,6 +305,15 @@ delete_topic()
 	[ "$(values "$T")" = "3 4 5 1 2" ]
 }
 
+@test "restore: --append does not repeat the records of another --until" {
+	backup
+	restore --topic "$T" --as "all.$T" --append --until 2100-01-01
+	restore --topic "$T" --as "all.$T" --append --until 2100-01-02
+	[ "$(values "all.$T")" = "1 2 3 4" ]
+	expect 1
+	err_has "give the same --until"
+}
+
 @test "restore: --append remembers each source of a topic" {
 	new_topic "$T-more"
 	seq 7 8 | k producer "$T-more" --quiet
