@@ -171,7 +171,7 @@ static bool generation_has_records(const struct restore *r, size_t index)
 /* Typically a topic was deleted by mistake, and a backup ran before anybody noticed. */
 void restore_check_passed_over(struct restore *r)
 {
-	bool has_records = false, passes_over = r->source.deleted_count > 0;
+	bool has_records = false, passes_over = r->source.has_deleted_records;
 
 	for (size_t i = 0; i < r->source.topic_count; i++) {
 		if (generation_has_records(r, i)) {

@@ -89,10 +89,13 @@ void backup_source_init(struct backup_source *s, const struct store *store,
 			continue;
 		if (query->generation == 0)
 			t = manifest_topic_at(t, query->until_ms);
-		if (!query->with_deleted && t->gone_ms >= 0 && t->gone_ms < query->until_ms)
-			s->deleted_count++;
-		else
+		if (query->with_deleted || t->gone_ms < 0 || t->gone_ms >= query->until_ms) {
 			source_add(s, t, arena);
+			continue;
+		}
+		s->deleted_count++;
+		for (; t; t = manifest_topic_before(t))
+			s->has_deleted_records |= manifest_count_topic(t).record_count > 0;
 	}
 	qsort(s->topics, s->topic_count, sizeof(*s->topics), str_order);
 }

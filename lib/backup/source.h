@@ -25,7 +25,8 @@ struct backup_source {
 	struct backup_reader reader;
 	struct source_topic *topics; /* by name */
 	size_t topic_count;
-	size_t deleted_count; /* topics that were left out because they are deleted */
+	size_t deleted_count;     /* topics that were left out because they are deleted */
+	bool has_deleted_records; /* some of those have records, in any generation */
 };
 
 /* Borrows the store and allocates from `arena`. `s` must not move. */

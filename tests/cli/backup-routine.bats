@@ -287,6 +287,15 @@ delete_topic()
 	[ "$(values "$T")" = "5 6 1 2 3 4" ]
 }
 
+@test "restore: a deleted topic without records is no reason to fail" {
+	new_topic "$T-idle" "$T-idle-gone"
+	k backup b --topic "$T-idle.*"
+	delete_topic "$T-idle-gone"
+	k backup b --topic "$T-idle.*"
+	restore
+	expect 0
+}
+
 @test "restore: --append adds what the original topic has deleted, once" {
 	backup
 	trim 2
