@@ -47,7 +47,7 @@ MUST_USE int restore_select(struct restore *r, struct err *err);
 void restore_forget_dropped(struct restore *r);
 void restore_forget_unread(struct restore *r);
 MUST_USE int restore_drop_denied(struct restore *r, struct err *err);
-/* Sets `is_target` in the listings, and refuses to append to a truncated original. Waits. */
+/* Sets `is_target` in the listings, and drops the truncated originals of an append. Waits. */
 MUST_USE int restore_find_originals(struct restore *r, struct err *err);
 /* Warns if an older generation has records. */
 void restore_note_generations(struct restore *r, struct report_row *row);

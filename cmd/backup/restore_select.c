@@ -129,12 +129,18 @@ int restore_find_originals(struct restore *r, struct err *err)
 		if (!uuid_eq(t->stored->id, m->topics[i].topic_id))
 			continue;
 		t->listing.is_target = backup_source_is_continued(&r->store, t->stored);
-		if (r->args->append && !t->listing.is_target && !uuid_is_zero(t->stored->id))
-			return err_set(err, E_INVALID,
-				       "--append: %s was truncated and may still have some of "
-				       "these records; restore them with --as instead",
-				       t->name.data);
+		if (!r->args->append || t->listing.is_target || uuid_is_zero(t->stored->id))
+			continue;
+		err_set(err, E_INVALID,
+			"--append: %s was truncated and may still have some of these records; "
+			"restore them with --as instead",
+			t->name.data);
+		if (r->job.dropped.count + 1 == r->source.topic_count)
+			return err->code;
+		selection_drop(&r->job, t->name, err);
+		*err = (struct err){0};
 	}
+	restore_forget_dropped(r);
 	return 0;
 }
 

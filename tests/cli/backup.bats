@@ -442,6 +442,16 @@ has_records_or_ended()
 	run --separate-stderr k restore b -b "$BROKER" --topic "$T" --append --generation 1
 	expect 1
 	err_has "$T was truncated and may still have some"
+
+	# The other topics go on.
+	new_topic "$T-gone" -p 1
+	T=$T-gone add 1 2
+	backup
+	from topics delete "$T-gone" --yes
+	run --separate-stderr k restore b -b "$BROKER" --topic "$T.*" --append --generation 1
+	expect 7
+	err_has "skipping $T: "
+	[[ "$output" == *"Restored 2 records of 1 topic"* ]]
 }
 
 @test "backup: reports records that expired between two runs" {
