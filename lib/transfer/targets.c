@@ -389,11 +389,15 @@ static const char *target_request(struct create_topics_request_creatable_topic *
 		const struct transfer_config *config = &source.items[i];
 
 		if (config_is_carried(topic, config, defaults)) {
+			struct str value = config->value;
+
+			if (config_is_too_small(config, defaults)) {
+				value = str_of(arena_printf(arena, "%d", SEGMENT_BYTES_MIN));
+				text_list_add(&omitted, "%.*s=%.*s (raised to the minimum, %.*s)",
+					      STR(config->name), STR(config->value), STR(value));
+			}
 			out->configs[out->configs_count].name = config->name;
-			out->configs[out->configs_count++].value =
-				config_is_too_small(config, defaults)
-					? str_of(arena_printf(arena, "%d", SEGMENT_BYTES_MIN))
-					: config->value;
+			out->configs[out->configs_count++].value = value;
 		} else if (config_is_missed(config, defaults)) {
 			text_list_add(&omitted, "%.*s=%.*s%s", STR(config->name),
 				      STR(config->value),
