@@ -592,6 +592,7 @@ static int backup_run(struct run *run, void *data)
 	struct err err = {0};
 	int rc = job_init(&b.job, run, &args->job, &err);
 
+	b.job.topics.is_broad = true;
 	if (rc == 0)
 		rc = opt_conflict(run, "verify", "exclude retention dry-run checkpoint-ms", &err);
 	if (rc == 0 && args->retention)

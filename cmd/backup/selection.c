@@ -22,6 +22,11 @@ void selection_resolve(struct job *job, const struct manifest *m, const struct s
 	for (size_t i = 0; i < m->topic_count; i++)
 		names[count++] = m->topics[i]->name;
 	topic_selection_resolve(&job->topics, names, count);
+
+	const char *warning = topic_selection_warning(&job->topics, names, count);
+
+	if (warning)
+		print_error("%s: %s\n", job->run->name, warning);
 }
 
 void selection_drop(struct job *job, struct str name, const struct err *why)

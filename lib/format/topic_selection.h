@@ -14,6 +14,10 @@ struct topic_selection {
 	const char *pattern;     /* the same with its names quoted, for a spec_query */
 	struct filter *included; /* NULL: all topics */
 	struct filter *excluded; /* NULL: none */
+	/* May be set before topic_selection_resolve(): all items of --topic are regular
+	 * expressions. For a backup, in which a surplus topic is harmless and a missing one is not.
+	 */
+	bool is_broad;
 	/* After topic_selection_resolve(): the items of --topic that match no topic. */
 	const char **unmatched;
 	size_t unmatched_count;
@@ -28,5 +32,10 @@ void topic_selection_fini(struct topic_selection *s);
 void topic_selection_resolve(struct topic_selection *s, const struct str *names, size_t count);
 
 bool topic_selection_has(const struct topic_selection *s, struct str name);
+
+/* After topic_selection_resolve(): a warning if only a literal period keeps some of these topics
+ * from being selected, since release 0.3.0 selected them. Else NULL. */
+const char *topic_selection_warning(const struct topic_selection *s, const struct str *names,
+				    size_t count);
 
 #endif

@@ -98,13 +98,18 @@ delete_topic()
 	[ "$(values "$T.old")" = "1 2 3 4" ]
 }
 
-@test "backup, restore: --topic and --exclude-topic take a period in a name literally" {
+@test "backup, restore: a period in a name is literal, except in backup --topic" {
 	new_topic "$T.eu"
 	new_topic "$T-eu"
+	run --separate-stderr k backup b --topic "$T.eu" --json
+	expect 0
+	json .topic "$T-eu $T.eu"
 	backup
 	backup --exclude-topic "$T.eu" --json
 	json .topic "$T $T-eu"
-	restore --topic "$T.eu" --as a.%t --json
+	restore --topic "$T.eu" --as a.%t --json --quiet
+	expect 0
+	err_has "leaving out $T-eu,"
 	json .topic "$T.eu"
 	restore --exclude-topic "$T-eu" --as b.%t --json
 	json .topic "$T $T.eu"

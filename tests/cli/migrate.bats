@@ -1021,3 +1021,13 @@ migrate_throttled()
 	migrate
 	is_same
 }
+
+@test "migrate: warns of a topic that only a literal period leaves out" {
+	from topics create "$T.eu" "$T-eu" -p 1 --wait
+	run -0 from migrate --to "$OTHER" --topic "$T.eu" --quiet
+	[[ "$output" == *"leaving out $T-eu,"* ]]
+	run -0 from migrate --to "$OTHER" --topic "$T.eu" --exclude-topic "$T-eu"
+	[[ "$output" != *"leaving out"* ]]
+	run -0 from migrate --to "$OTHER" --topic "$T\\.eu"
+	[[ "$output" != *"leaving out"* ]]
+}
