@@ -400,8 +400,11 @@ static void member_join(struct consumer *k)
 		m->join_began_ms = client_now(k->client);
 	member_move(k, MEMBER_JOINING);
 	m->in_call = true;
-	/* A new group waits for more members: group.initial.rebalance.delay.ms, 3 s by itself. */
-	client_timer_start(k->client, &m->timer, CLIENT_SILENCE_MS + 1000);
+	/* A new group waits for more members: group.initial.rebalance.delay.ms, 3 s by itself. The
+	 * connection to its coordinator may have to be set up first. */
+	client_timer_start(k->client, &m->timer,
+			   CLIENT_SILENCE_MS + 1000 +
+				   CLIENT_CONNECT_TRIPS * client_round_trip_ms(k->client));
 	client_request(k->client, &m->call);
 }
 

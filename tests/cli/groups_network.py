@@ -63,9 +63,11 @@ class Groups(unittest.TestCase):
 
     def test_distant(self):
         self.link.rtt_ms = 600
-        groups, _ = self.run_all(
+        groups, _, consumer = self.run_all(
             ["groups describe --all-groups --json",
-             "wait --timeout 4m --ready --in-sync --group g0 --caught-up"], "SASL_SSL")
+             "wait --timeout 4m --ready --in-sync --group g0 --caught-up",
+             "consumer t --group g1 --exit"], "SASL_SSL")
+        self.assertNotIn("warning", consumer.stderr)
         self.assertEqual((len(objects(groups)), groups.stderr), (len(NAMES), ""))
 
     def test_frozen_broker(self):
