@@ -64,6 +64,11 @@ static void recovery_init(struct recovery *r, struct log *log)
 		if (log->segments[i]->is_marked)
 			break;
 	}
+	/* A repair flushes the damaged segment, which removes its mark, long before the next
+	 * checkpoint. Truncating at that damage would discard the intact records after it. */
+	for (size_t i = 0; i + 1 < log->segment_count && !log->segments[i]->is_marked; i++)
+		if (log->segments[i]->has_damage_file && !log->segments[i]->is_placeholder)
+			r->recovery_point = MAX(r->recovery_point, log_segment_end(log, i));
 	r->flushed_offset = log->options->was_clean ? INT64_MAX : r->recovery_point;
 	r->known_epochs_offset = log->epochs.count ? r->flushed_offset : 0;
 }

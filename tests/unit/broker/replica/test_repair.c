@@ -9,6 +9,7 @@
 #define WORLD_HAS_CHANNELS
 #include "base/budget.h"
 #include "replica/repair.h"
+#include "replica/withdrawal.h"
 #include "unit/broker/replica/controlled.h"
 #include "wire/codec.h"
 
@@ -348,6 +349,23 @@ static void test_damage_survives_restarts(void **state UNUSED)
 	restart(false);
 	assert_true(is_withdrawn(self));
 	expect_repair("rrrr");
+}
+
+/* The repair has flushed the segment, but no checkpoint says so yet. */
+static void test_a_crash_does_not_truncate_at_known_damage(void **state UNUSED)
+{
+	write_logs("");
+	world_start(self);
+	for (int i = 0; i < 3; i++)
+		world_append(self, replica(self), 1, 1);
+	flip_byte(self, 0, BATCH_BYTES + 70);
+	assert_int_equal(log_read_copy(replica(self)->log, 1, 1, 3, NULL, &(struct slice){0}, NULL),
+			 E_CORRUPT);
+	withdrawal_note_damage(replica(self));
+	assert_true(attempt().is_damaged);
+	restart(false);
+	assert_int_equal(partition_log_end_offset(replica(self)), 3);
+	assert_true(repair_status(replica(self)).is_damaged);
 }
 
 static void test_each_record_needs_only_one_intact_copy(void **state UNUSED)
@@ -851,6 +869,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		TEST(test_damage_survives_restarts),
+		TEST(test_a_crash_does_not_truncate_at_known_damage),
 		TEST(test_each_record_needs_only_one_intact_copy),
 		TEST(test_any_flipped_byte_is_repaired),
 		TEST(test_nothing_is_lost_while_a_replica_is_down),
