@@ -12,7 +12,7 @@
 #define SCRUB_CONFIG "kavka.log.scrub.interval.ms"
 #define SCRUB_INTERVAL_MS "3000"
 
-/* The batch to damage: the replica's oldest one that is intact. */
+/* The batch to damage: the replica's oldest one that is intact and has records. */
 struct victim {
 	struct arena *arena;
 	const char *dir;
@@ -33,7 +33,7 @@ static int victim_consider(void *ctx, const char *name, bool is_dir UNUSED)
 	if (!suffix || strcmp(suffix, ".log") != 0 || segment_file_open(&file, path, NULL) < 0)
 		return 0;
 	while (segment_file_next(&file, &b, NULL) > 0 && (!v->path || b.base_offset < v->offset)) {
-		if (!segment_batch_is_valid(&b))
+		if (!segment_batch_is_valid(&b) || b.record_count == 0)
 			continue;
 		v->path = path;
 		v->offset = b.base_offset;
