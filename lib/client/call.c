@@ -204,8 +204,11 @@ void call_unqueue(struct call *call)
 
 static int64_t call_attempt_ms(const struct call *call)
 {
-	return call->attempt_ms ? call->attempt_ms
-				: client_config_int(call->client->cfg, CC_REQUEST_TIMEOUT_MS);
+	const struct client *c = call->client;
+
+	if (call->attempt_ms)
+		return call->attempt_ms;
+	return MAX(client_config_int(c->cfg, CC_REQUEST_TIMEOUT_MS), c->request_timeout_min_ms);
 }
 
 /* ---- Routing --------------------------------------------------------------------------------- */

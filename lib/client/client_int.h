@@ -114,6 +114,7 @@ struct client {
 	int64_t trying_ms;		/* since when none was reached; 0: not trying */
 	int64_t first_ready_ms;		/* when the first connection was ready; 0: none yet */
 	int64_t unreachable_ms;
+	int64_t request_timeout_min_ms; /* raises request.timeout.ms: see producer_flow.c */
 	bool waits_for_bootstrap;
 	struct timer unreachable_timer, late_timer;
 	bool is_slow_told;

@@ -24,7 +24,8 @@
 /* A tunnel acknowledges a request at once, and may then deliver it as slowly as this: 128 kbit/s.
  */
 #define FLOW_TUNNEL_BYTES_PER_MS 16
-#define FLOW_TUNNEL_MS_MAX 30000
+/* The default request.timeout.ms, up to which a shorter default is extended. */
+#define FLOW_REQUEST_TIMEOUT_MS 30000
 
 static void flow_resize(struct producer *p, bool is_distant)
 {
@@ -72,17 +73,32 @@ void producer_flow_init(struct producer *p)
 	flow_resize(p, false);
 }
 
+/* Without idempotence, the retry of a request that was only late duplicates its records. So the
+ * console producer's default of 1.5 s yields to the library's, as far as delivery.timeout.ms leaves
+ * time for retries. That includes other requests: a timeout fails the whole connection. */
+static void flow_avoid_duplicates(struct producer *p)
+{
+	struct producer_flow *f = &p->flow;
+
+	if (p->is_idempotent || p->acks == 0 || !f->extends_request)
+		return;
+	p->client->request_timeout_min_ms = MIN(p->delivery_ms / 4, FLOW_REQUEST_TIMEOUT_MS);
+	f->request_timeout_ms = MAX(f->request_timeout_ms, p->client->request_timeout_min_ms);
+}
+
 void producer_flow_send(struct producer *p, struct prequest *r)
 {
 	struct producer_flow *f = &p->flow;
 
+	flow_avoid_duplicates(p); /* a broker may have refused idempotence since the start */
 	f->in_flight_bytes += r->bytes;
 	r->pipeline_bytes = f->in_flight_bytes;
 	r->call.attempt_ms = f->request_timeout_ms;
-	if (f->extends_request && f->request_timeout_ms < FLOW_TUNNEL_MS_MAX) {
+	if (f->extends_request && f->request_timeout_ms < FLOW_REQUEST_TIMEOUT_MS) {
 		int64_t tunnel_ms = (int64_t)(r->pipeline_bytes / FLOW_TUNNEL_BYTES_PER_MS);
 
-		r->call.attempt_ms = MIN(f->request_timeout_ms + tunnel_ms, FLOW_TUNNEL_MS_MAX);
+		r->call.attempt_ms =
+			MIN(f->request_timeout_ms + tunnel_ms, FLOW_REQUEST_TIMEOUT_MS);
 	}
 	for (size_t i = 0; !f->extends_delivery && i < r->batch_count; i++)
 		r->call.extend_until_ms =

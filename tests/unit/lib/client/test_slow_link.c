@@ -90,6 +90,18 @@ static void time_out(struct call *call)
 	expire(&call->wake);
 }
 
+/* The call's connection has been silent for so much longer. */
+static void backdate(struct call *call, int64_t ms)
+{
+	struct peer *peer = call->attempt.peer;
+	struct conn *conn = (struct conn *)peer->conn; /* its first member */
+
+	call->sent_ms -= ms;
+	peer->progress_ms -= ms;
+	conn->last_active_ms -= ms;
+	conn->last_received_ms -= ms;
+}
+
 /* Sends a call, and leaves the first byte of its response in the client's socket. */
 static void begin_response(struct call *call)
 {
@@ -329,6 +341,51 @@ static void without_idempotence_nothing_follows_a_batch_of_untried_size(void **s
 	stop();
 }
 
+/* The silence that ends a small request, with the console producer's timeout. */
+static int64_t produce_timeout_ms(const char *pairs, bool is_default)
+{
+	struct prequest request = {0};
+
+	start(CLIENT_PRODUCER, pairs);
+	assert_int_equal(client_config_set(client_cfg, "request.timeout.ms", "1500", NULL), 0);
+	if (is_default)
+		client_config_mark_default(client_cfg, CC_REQUEST_TIMEOUT_MS);
+	producer_flow_init(producer);
+	producer_flow_send(producer, &request);
+	stop();
+	return request.call.attempt_ms;
+}
+
+static void a_short_default_timeout_applies_only_if_a_retry_is_safe(void **state UNUSED)
+{
+	assert_int_equal(produce_timeout_ms("", true), 1500);
+	assert_int_equal(produce_timeout_ms("acks=1", true), 30000);
+	assert_int_equal(produce_timeout_ms("enable.idempotence=false", true), 30000);
+	assert_int_equal(produce_timeout_ms("acks=1 delivery.timeout.ms=40000", true), 10000);
+	assert_int_equal(produce_timeout_ms("acks=1", false), 1500);
+}
+
+static void a_late_response_ahead_of_a_produce_request_causes_no_duplicates(void **state UNUSED)
+{
+	struct call ahead;
+
+	start(CLIENT_PRODUCER, "acks=1 request.timeout.ms=1500");
+	client_config_mark_default(client_cfg, CC_REQUEST_TIMEOUT_MS);
+	producer_flow_init(producer);
+	produce(0);
+	assert_int_equal(producer_flush(producer, WAIT_MS, NULL), 0);
+	script(API_LIST_GROUPS, MOCK_SILENT);
+	script(API_PRODUCE, MOCK_SILENT);
+	send_call(&ahead, 1, API_LIST_GROUPS, NULL);
+	produce(0);
+	RUN_UNTIL(mock.asked[API_PRODUCE] == 2);
+	backdate(&ahead, 2000);
+	expire(&ahead.wake);
+	assert_int_equal(ahead.state, CALL_SENT);
+	client_cancel(&ahead);
+	stop();
+}
+
 /* Whether an old batch of partition 1 expires while its leader acknowledges partition 0. */
 static bool old_batch_expires(const char *pairs, bool was_refused)
 {
@@ -502,6 +559,8 @@ int main(void)
 		cmocka_unit_test(only_idempotent_batches_grow_for_a_distant_broker),
 		cmocka_unit_test(without_idempotence_nothing_follows_a_batch_of_untried_size),
 		cmocka_unit_test(a_batch_stops_lingering_when_the_batch_size_shrinks_below_it),
+		cmocka_unit_test(a_short_default_timeout_applies_only_if_a_retry_is_safe),
+		cmocka_unit_test(a_late_response_ahead_of_a_produce_request_causes_no_duplicates),
 		cmocka_unit_test(the_default_delivery_timeout_counts_from_the_last_progress),
 		cmocka_unit_test(a_default_retry_limit_does_not_end_the_wait_for_a_leader),
 		cmocka_unit_test(a_dropped_join_or_sync_is_repeated_within_the_session),
