@@ -506,6 +506,34 @@ void call_retry(struct call *call, int rc, const struct err *err, bool was_sent)
 	timer_start(&c->timers, &call->wake, client_backoff_ms(c, call->attempt_count));
 }
 
+static void call_time_out(const struct call *call, int64_t silence_ms)
+{
+	struct client *c = call->client;
+	struct err err = {0};
+
+	err_set(&err, E_TIMEOUT, "%s: no answer to %s within %lld ms", call->attempt.peer->name,
+		call->attempt.api->name, (long long)silence_ms);
+	/* What comes later on this connection would be behind it: begin a new one. */
+	peer_fail(call->attempt.peer, &err);
+	/* The others may have worked for a while after this one's last bytes. */
+	node_suspect_all(c, silence_ms / 2);
+}
+
+void call_limit_silence(const struct call *call, int64_t silence_ms)
+{
+	struct peer *p = call->attempt.peer;
+	int64_t since_ms;
+
+	if (call->state == CALL_SENT)
+		since_ms = MAX(peer_progress_ms(p), call->sent_ms);
+	else if (call->state == CALL_QUEUED && p->state == PEER_SETUP && !p->login_step)
+		since_ms = peer_progress_ms(p);
+	else
+		return;
+	if (client_now(call->client) - since_ms >= silence_ms)
+		call_time_out(call, silence_ms);
+}
+
 /* The end of the backoff, or of the time for an answer. */
 static void call_wake(struct timer *timer)
 {
@@ -513,7 +541,6 @@ static void call_wake(struct timer *timer)
 	struct client *c = call->client;
 	int64_t silence_ms = call_attempt_ms(call), now_ms = client_now(c), until_ms;
 	struct peer_request *ahead;
-	struct err err = {0};
 
 	if (call->state == CALL_WAITING) {
 		call_route(call);
@@ -532,12 +559,7 @@ static void call_wake(struct timer *timer)
 		timer_start(&c->timers, &call->wake, until_ms - now_ms);
 		return;
 	}
-	err_set(&err, E_TIMEOUT, "%s: no answer to %s within %lld ms", call->attempt.peer->name,
-		call->attempt.api->name, (long long)silence_ms);
-	/* What comes later on this connection would be behind it: begin a new one. */
-	peer_fail(call->attempt.peer, &err);
-	/* The others may have worked for a while after this one's last bytes. */
-	node_suspect_all(c, silence_ms / 2);
+	call_time_out(call, silence_ms);
 }
 
 static bool call_may_overrun(const struct call *call)

@@ -142,6 +142,9 @@ void call_fail_all(struct client *c, int rc, const struct err *err);	/* those th
 void call_fail_routed(struct client *c, int rc, const struct err *err);
 /* From the queue of a connection to those that wait. */
 void call_unqueue(struct call *call);
+/* Times out the call's connection if the request, or the connection's setup that it waits for, has
+ * been silent for so long. */
+void call_limit_silence(const struct call *call, int64_t silence_ms);
 const char *call_target_text(const struct call *call, char text[256]);
 
 /* release.c: the broker does not have the API, or a version that the request needs. Says in `err`
@@ -203,6 +206,8 @@ void meta_lost(struct client *c, int32_t id);
 /* The node of the call's coordinator, or NULL: the call waits with the lookup, and returns to the
  * client's waiting calls when that ends. */
 struct node *coord_node(struct call *call);
+/* The FindCoordinator call that a waiting call depends on; NULL if there is none. */
+struct call *coord_lookup(const struct call *call);
 void coord_release_all(struct client *c);	/* returns all such calls now */
 /* Caches a coordinator that the caller has found. */
 void coord_set_group(struct client *c, struct str group, int32_t node_id);

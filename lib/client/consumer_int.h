@@ -214,6 +214,7 @@ struct member {
 	bool in_call;
 	struct call heartbeat;
 	bool in_heartbeat;
+	struct timer heartbeat_watchdog;
 	struct arena arena;		/* of the requests */
 	struct arena heartbeat_arena;
 	struct timer timer;		/* heartbeat interval, backoff */
@@ -450,7 +451,8 @@ void member_tell_assigned(struct consumer *k);	/* parts that are new */
 void member_tell_revoked(struct consumer *k);	/* removes parts that are not kept */
 void member_metadata(struct consumer *k);
 void member_poll(struct consumer *k);
-int64_t member_heartbeat_timeout_ms(const struct consumer *k);
+/* Sends member.heartbeat, of which the caller has set the API and the callbacks. */
+void member_send_heartbeat(struct consumer *k);
 /* The coordinator has confirmed the membership, no earlier than `confirmed_ms` of client_now(). */
 void member_renew_session(struct consumer *k, int64_t confirmed_ms);
 /* False once the session may have expired, until the coordinator confirms or denies that. The

@@ -145,6 +145,13 @@ struct node *coord_node(struct call *call)
 	return NULL;
 }
 
+struct call *coord_lookup(const struct call *call)
+{
+	struct coordinator *co = coord_find(call->client, call->target.kind, call->target.key);
+
+	return co && co->is_asking ? &co->call : NULL;
+}
+
 /* What the answer says, whichever version it has. */
 static int coord_answer(const struct call *call, int32_t *node_id, struct str *host, int32_t *port,
 			struct str *message)

@@ -13,6 +13,7 @@
 
 /* How long the leader waits for fresh metadata of the group's topics. */
 #define MEMBER_TOPICS_WAIT_MS 3000
+#define MEMBER_WATCHDOG_INTERVAL_MS 250
 
 static void member_join(struct consumer *k);
 static void member_sync(struct consumer *k, struct sync_group_request_assignment *assignments,
@@ -101,6 +102,7 @@ void member_fini(struct consumer *k)
 
 	group_topics_release(k);
 	client_timer_stop(k->client, &m->timer);
+	client_timer_stop(k->client, &m->heartbeat_watchdog);
 	if (m->in_call)
 		client_cancel(&m->call);
 	if (m->in_heartbeat)
@@ -752,11 +754,45 @@ static int64_t member_session_timeout_ms(const struct consumer *k)
 		   3 * k->member.modern.interval_ms);
 }
 
-int64_t member_heartbeat_timeout_ms(const struct consumer *k)
+/* A heartbeat's retry needs a coordinator lookup and new connections, whose own timeouts add up to
+ * more than a session. So a step that has been silent for half of the session's remainder is
+ * abandoned, which leaves time for further attempts. Once the session is over, the usual timeouts
+ * give a link that is only slow its chance. */
+static void heartbeat_watch(struct timer *timer)
 {
+	struct consumer *k = CONTAINER_OF(timer, struct consumer, member.heartbeat_watchdog);
+	struct member *m = &k->member;
+	struct client *c = k->client;
+	const struct call *call = &m->heartbeat;
+	int64_t remaining_ms = m->session_end_ms - clock_wall_ms();
+
+	if (!m->in_heartbeat || !member_is_beating(m) || remaining_ms <= 0)
+		return;
+	client_timer_start(c, timer, MEMBER_WATCHDOG_INTERVAL_MS);
+	/* Nothing has failed so far, so the link may only be congested. */
+	if (call->state == CALL_SENT && !call->err.code)
+		return;
+	if (call->state == CALL_WAITING)
+		call = coord_lookup(call);
+	if (call)
+		call_limit_silence(call, MAX(remaining_ms / 2, client_patience_ms(c)));
+}
+
+void member_send_heartbeat(struct consumer *k)
+{
+	struct member *m = &k->member;
 	int64_t request_timeout_ms = client_config_int(k->client->cfg, CC_REQUEST_TIMEOUT_MS);
 
-	return classic_heartbeat_timeout_ms(member_session_timeout_ms(k), request_timeout_ms);
+	m->heartbeat.target = TO_GROUP(m->group);
+	m->heartbeat.timeout_ms = -1;
+	m->heartbeat.attempt_ms =
+		classic_heartbeat_timeout_ms(member_session_timeout_ms(k), request_timeout_ms);
+	m->heartbeat.is_group = true;
+	m->heartbeat.owner = k;
+	m->in_heartbeat = true;
+	m->heartbeat_watchdog.fire = heartbeat_watch;
+	client_timer_start(k->client, &m->heartbeat_watchdog, MEMBER_WATCHDOG_INTERVAL_MS);
+	client_request(k->client, &m->heartbeat);
 }
 
 void member_renew_session(struct consumer *k, int64_t confirmed_ms)
@@ -830,17 +866,11 @@ static void member_heartbeat(struct consumer *k)
 	if (m->in_heartbeat)
 		return;
 	m->heartbeat = (struct call){
-		.target = TO_GROUP(m->group),
 		.api_key = API_HEARTBEAT,
-		.timeout_ms = -1,
-		.attempt_ms = member_heartbeat_timeout_ms(k),
-		.is_group = true,
 		.prepare = heartbeat_prepare,
 		.done = heartbeat_done,
-		.owner = k,
 	};
-	m->in_heartbeat = true;
-	client_request(k->client, &m->heartbeat);
+	member_send_heartbeat(k);
 }
 
 void consumer_check_poll_interval(struct consumer *k)

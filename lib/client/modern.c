@@ -143,18 +143,12 @@ void modern_heartbeat(struct consumer *k)
 			m->join_began_ms = client_now(k->client);
 	}
 	m->heartbeat = (struct call){
-		.target = TO_GROUP(m->group),
 		.api_key = k->options.is_share ? API_SHARE_GROUP_HEARTBEAT
 					       : API_CONSUMER_GROUP_HEARTBEAT,
-		.timeout_ms = -1,
-		.attempt_ms = member_heartbeat_timeout_ms(k),
-		.is_group = true,
 		.prepare = k->options.is_share ? modern_prepare_share : modern_prepare,
 		.done = modern_done,
-		.owner = k,
 	};
-	m->in_heartbeat = true;
-	client_request(k->client, &m->heartbeat);
+	member_send_heartbeat(k);
 }
 
 /* What changed is said at once, or behind the heartbeat that is on its way. */

@@ -546,6 +546,75 @@ static void a_cooperative_member_checks_its_session_during_a_rebalance(void **st
 	stop();
 }
 
+/* The heartbeat or its lookup, if that waits for the response to this API. */
+static struct call *heartbeat_step(enum api_key key)
+{
+	struct call *call = &consumer->member.heartbeat;
+
+	if (call->state == CALL_WAITING)
+		call = coord_lookup(call);
+	if (!call)
+		return NULL;
+	if (call->state == CALL_SENT && call->api_key == (int16_t)key)
+		return call;
+	if (call->state == CALL_QUEUED && call->attempt.peer->state == PEER_SETUP &&
+	    key == API_API_VERSIONS)
+		return call;
+	return NULL;
+}
+
+/* A heartbeat times out, and the request `dropped` of its retry is lost too. */
+static void check_second_drop(const char *pairs, enum api_key heartbeat, enum api_key dropped)
+{
+	start(CLIENT_CONSUMER, pairs);
+
+	struct member *member = &consumer->member;
+
+	assert_int_equal(consumer_subscribe(consumer, &STR_LIT("t"), 1, NULL), 0);
+	RUN_UNTIL(member->state == MEMBER_STABLE);
+	script(heartbeat, MOCK_SILENT);
+
+	int count = mock.asked[heartbeat];
+
+	RUN_UNTIL(mock.asked[heartbeat] > count);
+	script(dropped, MOCK_SILENT);
+	time_out(&member->heartbeat);
+	member->heartbeat.attempt_ms = HOUR_MS;
+	RUN_UNTIL(heartbeat_step(dropped));
+
+	struct call *silent = heartbeat_step(dropped);
+	const struct peer *peer = silent->attempt.peer;
+
+	/* The link may only be slow. */
+	client->trying_ms = client->first_ready_ms;
+	backdate(silent, 60000);
+	member->session_end_ms = clock_wall_ms() + HOUR_MS;
+	expire(&member->heartbeat_watchdog);
+	assert_int_not_equal(peer->state, PEER_DOWN);
+
+	/* Shorter timeouts no longer help, and might keep a slow link from ever connecting. */
+	member->session_end_ms = clock_wall_ms() - 1;
+	expire(&member->heartbeat_watchdog);
+	assert_int_not_equal(peer->state, PEER_DOWN);
+
+	member->session_end_ms = clock_wall_ms() + 120000;
+	expire(&member->heartbeat_watchdog);
+	assert_int_equal(peer->state, PEER_DOWN);
+	assert_true(member->in_heartbeat);
+	assert_int_equal(member->lost_count, 0);
+	stop();
+}
+
+static void a_member_reconnects_within_its_session_after_a_second_drop(void **state UNUSED)
+{
+	const char *classic = "group.id=g heartbeat.interval.ms=10";
+	const char *modern = "group.id=g group.protocol=consumer";
+
+	check_second_drop(classic, API_HEARTBEAT, API_HEARTBEAT);
+	check_second_drop(modern, API_CONSUMER_GROUP_HEARTBEAT, API_FIND_COORDINATOR);
+	check_second_drop(modern, API_CONSUMER_GROUP_HEARTBEAT, API_API_VERSIONS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -567,6 +636,7 @@ int main(void)
 		cmocka_unit_test(fetches_start_small_and_grow_up_to_the_configured_limit),
 		cmocka_unit_test(a_member_withholds_records_while_its_session_is_in_doubt),
 		cmocka_unit_test(a_cooperative_member_checks_its_session_during_a_rebalance),
+		cmocka_unit_test(a_member_reconnects_within_its_session_after_a_second_drop),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
