@@ -138,6 +138,9 @@ static int collect(struct collector *k, const struct protobuf_named *type,
 		if (parts[i].bytes.len > 0)
 			rc = collect_part(k, parts[i].bytes);
 	}
+	/* The caller gets the count that exceeds its limit, which resolving oneofs would reduce. */
+	if (rc == E_TOO_LARGE)
+		return rc;
 	if (k->may_clear_oneof)
 		content_resolve_oneofs(c);
 	/* Most serializers write fields in the order of their numbers. */

@@ -91,6 +91,11 @@ static void malformed_and_oversized_messages_are_refused(void **state)
 	assert_int_equal(protobuf_content_parse(&c, type_of(state), &part, 1, 1), E_TOO_LARGE);
 	assert_int_equal(c.count, 2);
 	protobuf_content_fini(&c);
+	/* The count still shows the excess if members of a oneof have cleared each other. */
+	part = part_of(STR_LIT("\x18\x01\x28\x02\x18\x03\x28\x04"));
+	assert_int_equal(protobuf_content_parse(&c, type_of(state), &part, 1, 2), E_TOO_LARGE);
+	assert_int_equal(c.count, 3);
+	protobuf_content_fini(&c);
 	part = part_of(STR_LIT("\x12\x01\x80"));
 	assert_int_equal(protobuf_content_parse(&c, type_of(state), &part, 1, 1), 0);
 	assert_visit(&c, E_INVALID, "r:");
