@@ -80,7 +80,7 @@ static char scan_space(struct json_scan *s)
 char json_peek(struct json_scan *s)
 {
 	/* Records rarely have white space or comments. */
-	if (s->pos<s->end && * s->pos> ' ' && *s->pos != '/')
+	if (s->pos != s->end && *s->pos > ' ' && *s->pos != '/')
 		return *s->pos;
 	return scan_space(s);
 }

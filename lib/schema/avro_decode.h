@@ -2,7 +2,7 @@
  * to a visitor, which renders it: as JSON in avro_read.c, as Connect's data in connect/convert.
  *
  * The visitor drives the descent. Its callback for a record, a union, an array or a map decodes
- *each value inside, exactly once and in order, and chooses the `context` for that value's callback:
+ * each value inside, exactly once and in order, and chooses the `context` for its callback:
  *
  *	static int visit_record(void *context, struct avro_decoder *d, const struct avro_type *t)
  *	{
