@@ -89,7 +89,7 @@ static bool gap_is_false(struct recovery *r, const struct batch *b)
 	struct log *log = r->log;
 	uint8_t next[8];
 
-	if (b->base_offset == log->end_offset || log->end_offset >= r->flushed_offset)
+	if (b->base_offset == log->end_offset)
 		return false;
 	return pool_read(log->pool, r->scan.file, next, sizeof(next), r->scan.pos, NULL) ==
 		       (ssize_t)sizeof(next) &&

@@ -109,10 +109,7 @@ static void test_damage_at_every_byte(void **state UNUSED)
 		change_byte(f.path, "00000000000000000000.log", pos);
 		rc = fixture_try_open_log(&f);
 		assert_int_equal(rc, 0);
-		if (pos - before < 8) {
-			/* A base offset is outside the CRC: a jump ahead cannot be told. */
-			assert_true(log_end_offset(f.log) >= 2);
-		} else if (pos - before >= 12 && pos - before < 16) {
+		if (pos - before >= 12 && pos - before < 16) {
 			assert_int_equal(log_end_offset(f.log), 6); /* leader epoch: outside */
 		} else {
 			assert_int_equal(log_end_offset(f.log), 2);
