@@ -172,6 +172,8 @@ void segment_free(struct segment *s);
 MUST_USE int segment_fd(struct segment *s);
 /* Makes the files of a new segment. */
 MUST_USE int segment_create(struct segment *s);
+/* Creates an empty .log in place of a removed one. It keeps the segment's age, for retention. */
+MUST_USE int segment_recreate(const struct segment *s);
 /* Loads what segment_note goes on from. */
 MUST_USE int segment_prepare(struct segment *s);
 /* Notes a batch that was written at `pos`: indexes, timestamps, size. */

@@ -63,18 +63,14 @@ void log_keep_removed_segments(struct log *log)
 		struct segment *s = log->segments[i];
 		char path[LOG_PATH_MAX];
 		struct env_stat st;
-		int fd;
 
 		segment_path(s, SEGMENT_LOG, path);
 		if (s->size_bytes == 0 || env->ops->stat(env, path, &st) != -ENOENT)
 			continue;
 		segment_note_damage(s, 0);
 		s->has_damage_file = false; /* it may be gone too */
-		if (segment_store_damage(s) < 0)
-			continue;
-		fd = env->ops->open(env, path, ENV_WRITE | ENV_CREATE);
-		if (fd >= 0)
-			env->ops->close(env, fd);
+		if (segment_store_damage(s) == 0)
+			(void)!segment_recreate(s);
 	}
 }
 

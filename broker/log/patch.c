@@ -7,6 +7,7 @@
 #include "log/log_int.h"
 #include "wire/old_batch.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -690,11 +691,11 @@ static int patch_swap(struct patch *patch)
 static int patch_prepare(struct patch *patch)
 {
 	struct log *log = patch->log;
-	/* A file that has been removed is one large hole. */
-	int rc = file_use(log->pool, &patch->old->file, log->path, patch->old->base_offset,
-			  segment_suffix(patch->old, SEGMENT_LOG), ENV_CREATE);
+	int rc = segment_fd(patch->old);
 
-	if (rc == 0)
+	if (rc == -ENOENT) /* a file that has been removed is one large hole */
+		rc = segment_recreate(patch->old);
+	if (rc >= 0)
 		rc = segment_max_timestamp(patch->old, NULL);
 	if (rc == 0 && patch->old == log_active(log))
 		rc = log_roll_to(log, log->end_offset, NULL);

@@ -92,6 +92,21 @@ int segment_create(struct segment *s)
 	return 0;
 }
 
+int segment_recreate(const struct segment *s)
+{
+	struct env *env = log_env(s->log);
+	char path[LOG_PATH_MAX];
+	int fd, rc;
+
+	segment_path(s, SEGMENT_LOG, path);
+	fd = env->ops->open(env, path, ENV_WRITE | ENV_CREATE);
+	if (fd < 0)
+		return fd;
+	rc = env->ops->set_mtime(env, fd, segment_newest_ms(s));
+	env->ops->close(env, fd);
+	return rc;
+}
+
 /* ---- Walking headers ------------------------------------------------------------------------ */
 
 static int header_walk_fill(struct header_walk *w)

@@ -8,6 +8,7 @@
 
 #define WORLD_HAS_CHANNELS
 #include "base/budget.h"
+#include "log/scrub.h"
 #include "replica/repair.h"
 #include "replica/withdrawal.h"
 #include "unit/broker/replica/controlled.h"
@@ -798,6 +799,48 @@ static void test_a_segment_that_is_removed_while_the_broker_runs(void **state UN
 	expect_repair("rrrr");
 }
 
+/* No peer is running, so only retention can end the damage. */
+static void start_with_removed_segment(void)
+{
+	struct timespec written = {.tv_sec = world_wall_ms(NULL) / 1000};
+
+	write_logs("r|rr|r");
+	assert_int_equal(utimensat(AT_FDCWD, path_of(self, 1, ".log"),
+				   (struct timespec[]){written, written}, 0),
+			 0);
+	world_topic_config(self, "t", "cleanup.policy", "compact,delete");
+	world_start(self);
+	remove_files(self, 1, ".*");
+}
+
+static void expect_expiry(void)
+{
+	pass_seconds(self, 2);
+	assert_true(attempt().is_damaged);
+	world_now_ms += log_get_config(replica(self)->log)->retention_ms;
+	assert_int_equal(log_retain(replica(self)->log, NULL, NULL), 0);
+	assert_int_equal(partition_log_start_offset(replica(self)), 4);
+}
+
+static void test_a_removed_segment_keeps_its_age(void **state UNUSED)
+{
+	start_with_removed_segment();
+	assert_int_equal(fetch(self, 1, 1).error_code, KERR_KAFKA_STORAGE_ERROR);
+	expect_expiry();
+}
+
+static void test_a_removed_segment_that_scrubbing_finds_keeps_its_age(void **state UNUSED)
+{
+	struct scrub *scrub;
+
+	start_with_removed_segment();
+	assert_int_equal(scrub_begin(&scrub, replica(self)->log, &(int64_t){1}), 1);
+	scrub_end(scrub, replica(self)->log);
+	withdrawal_note_damage(replica(self));
+	(void)attempt();
+	expect_expiry();
+}
+
 static void test_an_emptied_segment_of_the_only_replica_is_lost(void **state UNUSED)
 {
 	int32_t id = WORLD_NODE;
@@ -898,6 +941,8 @@ int main(void)
 		TEST(test_an_unreadable_block_is_repaired),
 		TEST(test_a_block_that_is_readable_again_is_not_lost),
 		TEST(test_a_segment_that_is_removed_while_the_broker_runs),
+		TEST(test_a_removed_segment_keeps_its_age),
+		TEST(test_a_removed_segment_that_scrubbing_finds_keeps_its_age),
 		TEST(test_an_emptied_segment_of_the_only_replica_is_lost),
 		TEST(test_truncation_at_each_step),
 		TEST(test_a_crash_at_each_change_to_the_disk),
