@@ -182,6 +182,9 @@ static int64_t opened_expected_end(const struct opened *o)
 		return MAX(options->high_watermark, MAX(o->missing_end_offset, 1));
 	if (options->was_clean || uuid_eq(o->p->assigned_dir, DIRECTORY_LOST))
 		return MAX(options->high_watermark, o->missing_end_offset);
+	/* It has lost files while it was open: no loss of power explains a shorter log. */
+	if (o->p->withdrawal && o->p->withdrawal->last_rc == E_NOT_FOUND)
+		return options->high_watermark;
 	/* The checkpoints may predate a truncation, or be those of a deleted topic. Recovery
 	 * infers that from the log's other files, which prove nothing if they are lost too. */
 	if (log && log_get_recovery(log)->was_scanned && !log_get_recovery(log)->lacked_topic_id)

@@ -123,6 +123,26 @@ static void test_a_lost_last_segment_is_remembered(void **state)
 	assert_never_leads(*state);
 }
 
+/* Before metadata.version 3.7 the controller is not told, so the leader epoch goes on. */
+static void test_unflushed_records_that_are_removed_while_the_broker_runs(void **state)
+{
+	struct world *w = *state;
+
+	controlled_topic(w, 3);
+	world_metadata_version(w, METADATA_3_7_IV2 - 1);
+	world_apply(w);
+	assert_int_equal(world_append(w, replica(w), 1, 1).error, KERR_NONE);
+	log_set_high_watermark(replica(w)->log, 1);
+	for_files(w, "t-0", remove_tree);
+	assert_int_equal(log_roll(replica(w)->log, NULL), E_OFFLINE);
+	for (int i = 0; i < 2; i++) {
+		world_now_ms += 1000;
+		replica_set_tick(w->set);
+	}
+	assert_int_equal(partition_log_end_offset(replica(w)), 0);
+	assert_false(partition_is_leader(replica(w)));
+}
+
 static void test_the_only_replica_leads_without_its_directory(void **state)
 {
 	struct world *w = *state;
@@ -369,6 +389,7 @@ int main(void)
 		ONE(test_an_emptied_directory_is_remembered),
 		ONE(test_emptied_files_are_remembered),
 		ONE(test_a_lost_last_segment_is_remembered),
+		ONE(test_unflushed_records_that_are_removed_while_the_broker_runs),
 		ONE(test_the_only_replica_leads_without_its_directory),
 		ONE(test_a_recreated_topic_leads_despite_stale_checkpoints),
 		ONE(test_a_recreated_topic_is_protected_by_its_own_checkpoints),
