@@ -194,15 +194,18 @@ static int broker_start_registry(struct run *run, const struct broker_args *args
 static int broker_check(struct run *run, const struct broker_args *args, struct err *err)
 {
 	if (run->word_count > 1)
-		return err_set(err, E_USAGE, run->is_apache ? "Found non argument parameters: %s"
-							    : "one file is enough: '%s'",
-			       run->words[1]);
+		return err_set(
+			err, E_USAGE,
+			run->is_apache
+				? "Found non argument parameters: %s"
+				: "unexpected argument '%s': only one config file is accepted",
+			run->words[1]);
 	if (strcmp(args->log_format, "text") != 0 && strcmp(args->log_format, "json") != 0)
-		return err_set(err, E_USAGE, "--log-format is text or json, not '%s'",
+		return err_set(err, E_USAGE, "--log-format must be text or json, not '%s'",
 			       args->log_format);
 	for (unsigned i = 0; i < args->overrides.count; i++) {
 		if (!strchr(args->overrides.items[i], '='))
-			return err_set(err, E_USAGE, "--override %s: there is no '='",
+			return err_set(err, E_USAGE, "--override %s: expected key=value",
 				       args->overrides.items[i]);
 	}
 	return 0;

@@ -96,9 +96,9 @@ static int file_item(struct arena *a, const json_t *json, struct position *out, 
 					    : "offset");
 	if (!json_is_string(topic) || !json_is_integer(partition) || !json_is_integer(offset) ||
 	    json_integer_value(partition) < 0 || json_integer_value(partition) > INT32_MAX)
-		return err_set(err, E_INVALID,
-			       "\"topic\" is no text, or \"partition\" or "
-			       "\"offset\" no whole number");
+		return err_set(
+			err, E_INVALID,
+			"\"topic\" must be a string, and \"partition\" and \"offset\" integers");
 	*out = (struct position){.topic = str_of(arena_strdup(a, json_string_value(topic))),
 				 .partition = (int32_t)json_integer_value(partition),
 				 .offset = json_integer_value(offset)};
@@ -205,7 +205,7 @@ static int topics_before(struct client *c, const char *before, struct position *
 			       "--before %s is ambiguous: write min for minutes or d for days",
 			       before);
 	if (time_parse(before, clock_wall_ms(), &time, err) < 0)
-		return err_add(err, E_INVALID, "--before is an offset, latest, or a time");
+		return err_add(err, E_INVALID, "--before must be an offset, latest, or a time");
 	/* A partition without a record of that time is deleted up to its end. That is looked up
 	 * first, so that records which arrive meanwhile stay. */
 	rc = topics_lookup(c, items, count, OFFSET_END, err);
@@ -237,8 +237,8 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 
 		wanted[i] = colon ? strtol(colon + 1, &end, 10) : -1;
 		if (colon && (*end || end == colon + 1 || wanted[i] < 0))
-			return err_set(err, E_INVALID, "--topic %s: want topic or topic:partition",
-				       text);
+			return err_set(err, E_INVALID,
+				       "--topic %s: expected topic or topic:partition", text);
 		names[i] = (struct str){text, colon ? (size_t)(colon - text) : strlen(text)};
 	}
 	rc = admin_metadata(c, names, args->topics.count, a, &metadata, err);
@@ -256,7 +256,7 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 		if (!t || wanted[i] > INT32_MAX ||
 		    (wanted[i] >= 0 &&
 		     !metadata_index_partition(&index, names[i], (int32_t)wanted[i])))
-			return err_set(err, E_NOT_FOUND, "there is no such partition: %s",
+			return err_set(err, E_NOT_FOUND, "partition %s does not exist",
 				       args->topics.items[i]);
 		max += wanted[i] < 0 ? (size_t)t->partitions_count : 1;
 	}

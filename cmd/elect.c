@@ -128,8 +128,9 @@ static int file_items(struct election *e, const json_t *json, struct err *err)
 				       topic ? "partition" : "topic");
 		if (!json_is_string(topic) || !json_is_integer(partition) ||
 		    json_integer_value(partition) < 0 || json_integer_value(partition) > INT32_MAX)
-			return err_set(err, E_INVALID,
-				       "\"topic\" is no text, or \"partition\" no number of one");
+			return err_set(
+				err, E_INVALID,
+				"\"topic\" must be a string, and \"partition\" a partition number");
 		e->items[i].topic = str_of(arena_strdup(&e->run->arena, json_string_value(topic)));
 		e->items[i].partition = (int32_t)json_integer_value(partition);
 	}

@@ -225,7 +225,8 @@ static void topics_report_missing(struct log_dirs *d, struct client *c, bool has
 		const struct metadata_response_topic *t = &metadata->topics[i];
 
 		if (t->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-			print_error("%s: there is no topic '%.*s'\n", d->run->name, STR(t->name));
+			print_error("%s: topic %.*s does not exist\n", d->run->name,
+				    STR(t->name));
 		else if (t->error_code != KERR_NONE)
 			print_error("%s: topic '%.*s': %s\n", d->run->name, STR(t->name),
 				    kafka_error_text(t->error_code));

@@ -196,9 +196,9 @@ static bool is_wanted(struct arena *a, const struct stop_args *args, const struc
 		return true;
 	props_init(&props);
 	if (!broker_configs(a, p, options, &props)) {
-		print_error("process %s runs a broker, but its config file cannot be read: left "
-			    "alone\n",
-			    p->id);
+		print_error(
+			"process %s runs a broker, but its config file cannot be read: skipped\n",
+			p->id);
 	} else if (args->node_id) {
 		node_id = config_or(&props, "node.id", config_or(&props, "broker.id", "1"));
 		is_wanted = strcmp(node_id, args->node_id) == 0;
@@ -242,7 +242,7 @@ static int stop_run(struct run *run, void *data)
 	DIR *dir;
 
 	if (number == 0) {
-		print_error("%s: $SIGNAL is no signal: %s\n", run->name, getenv("SIGNAL"));
+		print_error("%s: invalid $SIGNAL: %s\n", run->name, getenv("SIGNAL"));
 		return EXIT_USAGE;
 	}
 	if (args->node_id && args->process_role)
@@ -262,7 +262,7 @@ static int stop_run(struct run *run, void *data)
 			print_error("%s: process %s: %s\n", run->name, p.id, strerror(errno));
 			failed++;
 		} else if (!run->is_apache) {
-			print_text("process %s is told to end\n", p.id);
+			print_text("signalled process %s\n", p.id);
 		}
 	}
 	if (dir)

@@ -391,7 +391,7 @@ static int tokens_check(struct tokens *c, struct err *err)
 				  "renew-time-period max-life-time-period hmac expiry-time-period",
 				  err);
 	if (rc == 0 && args->hmac && base64_decode(c->arena, str_of(args->hmac), &c->hmac) < 0)
-		rc = err_set(err, E_USAGE, "--hmac: this is no token's secret, which is in base64");
+		rc = err_set(err, E_USAGE, "--hmac: expected a token's HMAC in base64");
 	return rc < 0 ? rc : output_format(&args->output, &c->format, err);
 }
 

@@ -42,8 +42,8 @@ static void letter_encode(struct letter *l)
 	out_init(&out, MESSAGE_BYTES_MAX);
 	if (response_encode(inner->api, inner->version, inner->correlation_id, inner->response,
 			    &out, NULL, &err) < 0) {
-		say_error("response to %s v%d in an envelope cannot be written: %s",
-			  inner->api->name, inner->version, err_message(&err));
+		say_error("cannot encode the %s v%d response in an envelope: %s", inner->api->name,
+			  inner->version, err_message(&err));
 		response->error_code = KERR_UNKNOWN_SERVER_ERROR;
 	} else {
 		response->response_data.len = out.len - FRAME_SIZE_BYTES;

@@ -15,7 +15,8 @@
 /* Whoever guesses passwords shall wait for each answer. */
 static void refuse_login(struct request *r, const char *why)
 {
-	say_info("login of %s to %s has failed: %s", r->client_host, r->listener, why);
+	say_info("authentication of %s on listener %s failed: %s", r->client_host, r->listener,
+		 why);
 	r->delay_ms = sasl_session_failure_delay_ms(r->sasl);
 	r->close_after = true;
 }
@@ -31,7 +32,7 @@ void handle_sasl_handshake(struct request *r)
 		response->error_code =
 			(int16_t)sasl_session_handshake(r->sasl, request->mechanism, r->version);
 	if (response->error_code == KERR_UNSUPPORTED_SASL_MECHANISM)
-		refuse_login(r, "the client wants a mechanism that is not enabled");
+		refuse_login(r, "the requested SASL mechanism is not enabled");
 	if (response->error_code != KERR_ILLEGAL_SASL_STATE) {
 		listener = sasl_session_listener(r->sasl);
 		response->mechanisms =

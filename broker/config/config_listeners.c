@@ -176,8 +176,7 @@ static int listeners_check_pair(const struct listener *a, const struct listener 
 {
 	if (strcmp(a->name, b->name) == 0)
 		return err_set(err, E_INVALID,
-			       "%s: each listener must have a different name, %s is "
-			       "there twice",
+			       "%s: each listener must have a different name, but %s is repeated",
 			       key, a->name);
 	if (same_ports_allowed || a->port != b->port || a->port == 0)
 		return 0;
@@ -264,8 +263,9 @@ static int advertised_derive(struct config *c, struct err *err)
 	}
 	c->advertised_count = kept;
 	if (config_is_broker(c) && kept == 0)
-		return err_set(err, E_INVALID, "a broker needs a listener that is no controller "
-			       "listener: see listeners and controller.listener.names");
+		return err_set(err, E_INVALID,
+			       "a broker needs a listener that is not a controller listener: see "
+			       "listeners and controller.listener.names");
 	return 0;
 }
 
@@ -351,11 +351,10 @@ static int controller_listeners_check(const struct config *c, struct err *err)
 		return 0;
 	for (size_t i = 0; i < c->listener_count; i++)
 		if (!c->listeners[i].is_controller)
-			return err_set(
-				err, E_INVALID,
-				"listeners must only contain controller "
-				"listeners when running only the controller role, %s is none",
-				c->listeners[i].name);
+			return err_set(err, E_INVALID,
+				       "listeners must only contain controller listeners when "
+				       "running only the controller role, %s is not one",
+				       c->listeners[i].name);
 	return 0;
 }
 
@@ -403,8 +402,9 @@ static int quorum_derive(struct config *c, struct err *err)
 		is_voter = is_voter || c->voters[i].id == config_node_id(c);
 		for (size_t j = 0; j < i; j++)
 			if (with_ids && c->voters[j].id == c->voters[i].id)
-				return err_set(err, E_INVALID, "controller.quorum.voters: node %d "
-					       "is there twice", c->voters[i].id);
+				return err_set(err, E_INVALID,
+					       "controller.quorum.voters: duplicate node id %d",
+					       c->voters[i].id);
 	}
 	if (with_ids && config_is_controller(c) && !is_voter)
 		return err_set(err, E_INVALID,

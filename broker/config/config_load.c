@@ -68,7 +68,7 @@ static void config_warn_unknown(struct config_loader *l, const char *place, cons
 	if (config_has_known_prefix(name))
 		return;
 	if (strncmp(name, "zookeeper.", 10) == 0) {
-		text = xasprintf("%s: %s has no effect: there is no ZooKeeper mode any more", place,
+		text = xasprintf("%s: %s has no effect: ZooKeeper mode is not supported", place,
 				 name);
 		config_warn(l, text);
 		free(text);
@@ -114,9 +114,7 @@ static void config_warn_readable(struct config_loader *l, const char *path)
 
 	if (!config_has_secrets(&l->file) || stat(path, &st) < 0 || !(st.st_mode & S_IROTH))
 		return;
-	text = xasprintf("%s has passwords, and every user of this machine can read it "
-			 "(chmod o= %s)",
-			 path, path);
+	text = xasprintf("%s contains passwords and is world-readable (chmod o= %s)", path, path);
 	config_warn(l, text);
 	free(text);
 }
@@ -309,9 +307,10 @@ static int config_refuse_missing(const struct config *c, const struct config_def
 	int rc;
 
 	if (!l->texts[CONFIG_PROCESS_ROLES] && config_layer_text(l, "zookeeper.connect"))
-		return err_set(err, E_INVALID,
-			       "zookeeper.connect: ZooKeeper mode is gone: move the cluster to "
-			       "KRaft with Kafka 3.9 first, or begin a new one with process.roles");
+		return err_set(
+			err, E_INVALID,
+			"zookeeper.connect: ZooKeeper mode is not supported: migrate the cluster "
+			"to KRaft with Kafka 3.9 first, or create a new one with process.roles");
 	out_init(&lines, ERR_TEXT_MAX);
 	for (size_t key = 0; key < count; key++)
 		if ((defs[key].flags & CONFIG_REQUIRED) && !l->texts[key])

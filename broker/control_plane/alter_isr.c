@@ -217,8 +217,8 @@ static void alter_isr_answer(struct alter_isr *a, struct uuid topic_id,
 		return;
 	}
 	if (in->error_code != KERR_NONE)
-		say_info("%.*s-%d: the controller does not take the change of the ISR: %s",
-			 STR(p->topic), p->index, kafka_error_name(in->error_code));
+		say_info("%.*s-%d: the controller rejected the ISR change: %s", STR(p->topic),
+			 p->index, kafka_error_name(in->error_code));
 	partition_isr_answered(p, (enum kafka_error)in->error_code, in->partition_epoch);
 }
 

@@ -91,7 +91,7 @@ static void batch_done(struct controller_op *op)
 		op->error != KERR_NONE ? op->error : (enum kafka_error)response->error_code;
 
 	if (error != KERR_NONE) {
-		say_debug("the controller did not take the directories of %zu replicas: %s",
+		say_debug("the controller rejected the directory assignment of %zu replicas: %s",
 			  batch->count, kafka_error_name(error));
 		batch_retry(batch);
 	}

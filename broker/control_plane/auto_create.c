@@ -135,8 +135,8 @@ static void auto_create_failed(struct auto_create *a, int16_t error, struct str 
 	const struct control *c = a->control;
 
 	if (error != a->error)
-		say_warn("topic %s was asked for and could not be created: %s %.*s", a->name,
-			 kafka_error_name(error), STR(text));
+		say_warn("cannot auto-create topic %s: %s %.*s", a->name, kafka_error_name(error),
+			 STR(text));
 	a->state = AUTO_CREATE_FAILED;
 	a->error = error;
 	a->backoff_us = MIN(MAX(2 * a->backoff_us, BACKOFF_MIN_US), BACKOFF_MAX_US);

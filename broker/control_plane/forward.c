@@ -152,7 +152,7 @@ static void envelope_answer(struct forwarded *f, const struct envelope_response 
 			forwarded_fail(f, KERR_UNSUPPORTED_VERSION, STR_NULL);
 		return;
 	default:
-		say_warn("%s could not be passed on: the controller answers %s", api->name,
+		say_warn("cannot forward %s: the controller returned %s", api->name,
 			 kafka_error_name(response->error_code));
 		forwarded_fail(f, KERR_UNKNOWN_SERVER_ERROR, STR_NULL);
 		return;
@@ -160,7 +160,7 @@ static void envelope_answer(struct forwarded *f, const struct envelope_response 
 	rc = response_decode(api, &f->inner_version, response->response_data, &f->arena,
 			     &correlation_id, &body, &err);
 	if (rc < 0) {
-		say_error("the controller's answer to %s cannot be read: %s", api->name,
+		say_error("cannot decode the controller's %s response: %s", api->name,
 			  err_message(&err));
 		forwarded_fail(f, KERR_UNKNOWN_SERVER_ERROR, STR_NULL);
 		return;
@@ -182,7 +182,7 @@ static void forwarded_done(struct channel_request *rq, int rc, const struct err 
 	} else if (rc == E_UNSUPPORTED) {
 		forwarded_fail(f, KERR_UNSUPPORTED_VERSION, STR_NULL);
 	} else {
-		say_debug("node %d, the controller: %s", c->forward.node_id,
+		say_debug("controller %d: %s", c->forward.node_id,
 			  err ? err_message(err) : err_text(rc));
 		f->op->is_doubtful = true;
 		forwarded_retry(f, FORWARD_RETRY_US);
@@ -242,7 +242,7 @@ static int envelope_make(struct forwarded *f, struct channel *channel, struct en
 	if (channel_versions(channel, api->key, &min, &max)) {
 		f->inner_version = MIN(f->inner_version, max);
 		if (f->inner_version < min || f->inner_version < api->min_version)
-			return err_set(err, E_UNSUPPORTED, "no version of %s in common", api->name);
+			return err_set(err, E_UNSUPPORTED, "no common version of %s", api->name);
 	}
 	out_init(&out, MESSAGE_BYTES_MAX);
 	rc = request_encode(api, f->inner_version, ++f->control->forward.correlation_id,
@@ -306,7 +306,7 @@ static void forwarded_send(struct forwarded *f)
 	if (f->is_enveloped) {
 		WIRE_INIT(envelope_request, &envelope);
 		if (envelope_make(f, channel, &envelope, &err) < 0) {
-			say_warn("%s cannot be passed on: %s", api->name, err_message(&err));
+			say_warn("cannot forward %s: %s", api->name, err_message(&err));
 			forwarded_fail(f, KERR_UNSUPPORTED_VERSION, STR_NULL);
 			return;
 		}

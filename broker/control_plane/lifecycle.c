@@ -111,10 +111,10 @@ static void life_refused(struct control *c, enum kafka_error error)
 
 	/* after a crash the session of the process before lasts a few seconds more */
 	if (error != KERR_DUPLICATE_BROKER_REGISTRATION || l->refusals == 0)
-		say_warn("the controller does not register this broker: %s%s",
+		say_warn("the controller rejected this broker's registration: %s%s",
 			 kafka_error_name(error),
 			 error == KERR_DUPLICATE_BROKER_REGISTRATION
-				 ? " (a broker of this id has been there a moment ago)"
+				 ? " (the session of a broker with this id has not expired yet)"
 				 : "");
 	l->refusals++;
 	l->next_us = env_mono_us(c->env) + RETRY_US;
@@ -235,9 +235,9 @@ static void life_heartbeat_failed(struct control *c, enum kafka_error error)
 
 	if (error != KERR_STALE_BROKER_EPOCH) {
 		if (error != KERR_REQUEST_TIMED_OUT)
-			say_warn("a heartbeat was not accepted: %s", kafka_error_name(error));
+			say_warn("heartbeat rejected: %s", kafka_error_name(error));
 		else if (!l->is_unheard)
-			say_warn("no controller answers the heartbeats of this broker");
+			say_warn("no controller responds to this broker's heartbeats");
 		l->is_unheard = error == KERR_REQUEST_TIMED_OUT;
 		life_hurry(c);
 		return;
@@ -246,7 +246,8 @@ static void life_heartbeat_failed(struct control *c, enum kafka_error error)
 		life_stopped(c);
 		return;
 	}
-	say_warn("the controller does not know this broker (epoch %" PRId64 "): registering again",
+	say_warn("the controller has no registration of this broker (epoch %" PRId64
+		 "): registering again",
 		 l->broker_epoch);
 	l->broker_epoch = -1;
 	l->next_us = 0;
@@ -276,7 +277,7 @@ static void life_heartbeat_done(struct controller_op *op)
 		return;
 	}
 	if (l->state == LIFE_RUNNING && response->is_fenced)
-		say_warn("this broker is fenced: asking to be let in again");
+		say_warn("this broker is fenced: requesting to be unfenced");
 	if ((l->state == LIFE_UNFENCING || l->state == LIFE_RUNNING) && response->is_fenced)
 		life_hurry(c);
 }
@@ -429,8 +430,8 @@ static void life_tick_starting(struct control *c)
 	if (env_mono_us(c->env) < c->life.register_until_us)
 		return;
 	err_set(&err, E_TIMEOUT,
-		"this broker was not registered within "
-		"initial.broker.registration.timeout.ms (does a majority of the controllers run?)");
+		"this broker was not registered within initial.broker.registration.timeout.ms (is "
+		"a majority of the controllers running?)");
 	control_fatal(c, &err);
 }
 

@@ -41,7 +41,7 @@ static void registration_done(struct controller_op *op)
 
 	e->is_busy = false;
 	if (response->error_code)
-		say_warn("the active controller does not register this one: %s %.*s",
+		say_warn("the active controller rejected this controller's registration: %s %.*s",
 			 kafka_error_name(response->error_code), STR(response->error_message));
 	/* also after success: the image that has it may take its time */
 	e->next_us = env_mono_us(c->env) + e->wait_us;

@@ -46,11 +46,11 @@ static void snapshots_done(struct env_work *work)
 	struct control *c = s->control;
 
 	if (c && work->rc == 0) {
-		say_info("snapshot of the metadata up to offset %" PRId64, s->id.end_offset);
+		say_info("wrote a metadata snapshot up to offset %" PRId64, s->id.end_offset);
 		raft_snapshot_written(c->raft, s->id);
 		s->next_clean_us = 0;
 	} else if (work->rc < 0) {
-		say_error("snapshot of the metadata: %s", err_message(&s->err));
+		say_error("metadata snapshot failed: %s", err_message(&s->err));
 	}
 	snapshots_drop(s);
 	if (!c)

@@ -469,7 +469,7 @@ void brokers_fence_stale(struct change *ch)
 
 		if (has_session(ch->c, b) && !session_is_valid(ch->c, id)) {
 			say_info("broker %d is fenced: its %s", id,
-				 track_of(ch->c, id)->contact_us < 0 ? "process has ended"
+				 track_of(ch->c, id)->contact_us < 0 ? "process has exited"
 								     : "session has timed out");
 			broker_fence(ch, id);
 		}

@@ -239,7 +239,7 @@ static void change_append(struct change *ch)
 	if (ch->rc < 0 || ch->batch.record_count == 0)
 		return;
 	if (!controller_is_active(c)) {
-		ch->rc = err_set(&ch->err, E_CLOSED, "node %d does not lead the quorum any more",
+		ch->rc = err_set(&ch->err, E_CLOSED, "node %d is no longer the quorum leader",
 				 c->options.node_id);
 		return;
 	}
@@ -543,7 +543,7 @@ static void controller_resign(struct controller *c)
 {
 	struct pending_image *p;
 
-	say_info("node %d is not the active controller any more", c->options.node_id);
+	say_info("node %d is no longer the active controller", c->options.node_id);
 	c->is_active = false;
 	c->track_count = 0;
 	LIST_FOREACH (&c->pending, p, struct pending_image, link)

@@ -55,7 +55,7 @@ static int load_snapshot(struct controller *c, struct err *err)
 	c->loaded_ms = image_timestamp_ms(image);
 	image_unref(image);
 	c->uncommitted_end = id.end_offset;
-	say_info("the metadata was loaded from the snapshot of offset %" PRId64, id.end_offset);
+	say_info("loaded the metadata snapshot at offset %" PRId64, id.end_offset);
 	return 0;
 }
 

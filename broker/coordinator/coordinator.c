@@ -90,7 +90,7 @@ static int load_piece(struct coordinator_partition *p, struct err *err)
 	int rc = 0;
 
 	if (!replica || !partition_is_leader(replica))
-		return err_set(err, E_OFFLINE, "this broker does not lead it any more");
+		return err_set(err, E_OFFLINE, "this broker is no longer its leader");
 	p->next_offset = MAX(p->next_offset, partition_log_start_offset(replica));
 	options.offset = p->next_offset;
 	if (p->next_offset >= partition_log_end_offset(replica))

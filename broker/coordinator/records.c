@@ -53,9 +53,9 @@ static int replay_record(struct coordinator_partition *p, const struct batch *b,
 	else if (rc == E_UNSUPPORTED)
 		rc = 1;
 	if (rc == 1 && !p->said_unknown) {
-		say_warn("%s-%d: has records of a type that is not supported, which have no effect "
-			 "(the first at offset %lld)",
-			 kind->topic, p->index, (long long)in->offset);
+		say_warn(
+			"%s-%d: ignoring records of an unsupported type (the first at offset %lld)",
+			kind->topic, p->index, (long long)in->offset);
 		p->said_unknown = true;
 	}
 	return MIN(rc, 0);
@@ -241,8 +241,8 @@ static enum kafka_error write_append(struct coordinator_partition *p, struct sli
 			 kafka_error_name(result.error));
 	} else if (coordinator_replay(p, batches.data, batches.len, &err) < 0) {
 		/* The state is not what the log says. */
-		say_error("%s-%d: cannot read what was written: %s", c->kind->topic, p->index,
-			  err.text);
+		say_error("%s-%d: cannot read back the appended records: %s", c->kind->topic,
+			  p->index, err.text);
 		p->state = COORDINATOR_FAILED;
 		result.error = KERR_NOT_COORDINATOR;
 	}

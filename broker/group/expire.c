@@ -124,7 +124,7 @@ static void group_expire(const struct group *g, struct expiry *e)
 		}
 	arena_fini(&arena);
 	if (due)
-		say_info("group %.*s: %zu offsets expire", STR(g->id), due);
+		say_info("group %.*s: expiring %zu offsets", STR(g->id), due);
 	ends = due == g->offsets.count && group_is_empty(g) && g->pending.count == 0 &&
 	       !group_txn_is_pending(g->gp, g->id, STR_NULL, 0);
 	if (ends) {

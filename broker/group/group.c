@@ -376,7 +376,7 @@ static void group_pending_expire(struct timer *timer)
 	struct group_pending *p = CONTAINER_OF(timer, struct group_pending, timer);
 	struct group *g = p->group;
 
-	say_info("group %.*s: member id %s was not used in time", STR(g->id), p->id);
+	say_info("group %.*s: pending member id %s expired", STR(g->id), p->id);
 	group_pending_free(p);
 	group_complete_join_if_ready(g);
 }

@@ -189,7 +189,7 @@ static bool expel(struct roster_member *m, const char *why)
 	say_info("group %.*s: member %.*s %s", STR(g->id), STR(m->id), why);
 	error = roster_remove(m);
 	if (error != KERR_NONE)
-		say_warn("group %.*s: cannot write that a member is removed: %s", STR(g->id),
+		say_warn("group %.*s: cannot persist a member's removal: %s", STR(g->id),
 			 kafka_error_name(error));
 	return error == KERR_NONE;
 }
@@ -198,7 +198,7 @@ static void session_expired(struct timer *timer)
 {
 	struct roster_member *m = CONTAINER_OF(timer, struct roster_member, session_timer);
 
-	if (!FAULT(silent_member_stays) && !expel(m, "was not heard of in time: removed"))
+	if (!FAULT(silent_member_stays) && !expel(m, "removed: its session expired"))
 		roster_session_restart(m);
 }
 

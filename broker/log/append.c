@@ -301,8 +301,8 @@ static int check_fetched(const struct log *log, const uint8_t *data, size_t *len
 			break;
 		if (b.base_offset < next_offset)
 			return err_set(err, E_OFFSET_RANGE,
-				       "%s: fetched offset %lld where %lld or more is next",
-				       log->name, (long long)b.base_offset, (long long)next_offset);
+				       "%s: fetched offset %lld, expected at least %lld", log->name,
+				       (long long)b.base_offset, (long long)next_offset);
 		next_offset = batch_next_offset(&b);
 		if (info->first_offset < 0)
 			info->first_offset = b.base_offset;

@@ -62,7 +62,7 @@ int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
 
 	if (rc < 0)
 		return rc;
-	say_info("%s: starting anew at offset %" PRId64, log->name, offset);
+	say_info("%s: truncating fully, restarting at offset %" PRId64, log->name, offset);
 	truncation_begins(log);
 	rc = remove_snapshots_above(log, -1);
 	if (rc < 0)

@@ -259,7 +259,7 @@ int log_checkpoint(struct log *log, struct err *err)
 	rc = snapshot_write(log, true);
 	if (rc == 0)
 		rc = snapshot_remove(log, log_active(log)->base_offset + 1, log->end_offset);
-	return rc < 0 ? log_error(log, rc, err, "writing the producers' state") : 0;
+	return rc < 0 ? log_error(log, rc, err, "writing the producer state") : 0;
 }
 
 bool log_is_busy(const struct log *log)

@@ -255,7 +255,7 @@ static int handle_orphan(struct log *log, const struct found_list *list, struct 
 			return 0;
 	}
 	found_path(log, f, path);
-	say_warn("%s: removing an index without its log", path);
+	say_warn("%s: removing an orphaned index", path);
 	return found_remove(log, f);
 }
 
@@ -353,7 +353,7 @@ static int recovery_need(struct log *log, int64_t *recover_from)
 		if (rc < 0 && rc != E_CORRUPT)
 			return rc;
 		if (!s->offsets.exists || !s->times.exists || s->is_reindexing || rc == E_CORRUPT) {
-			say_warn("%s: segment %" PRId64 " has no sound index, rebuilding it",
+			say_warn("%s: rebuilding the missing or corrupt index of segment %" PRId64,
 				 log->name, s->base_offset);
 			*recover_from = s->base_offset;
 		}

@@ -379,7 +379,7 @@ static int open_topic_id(struct log *log, bool is_made, struct err *err)
 			 : partition_metadata_read(log_env(log), log->path, &found, err);
 
 	if (!is_made && log->options->is_new && (rc == -ENOENT || rc == E_MALFORMED))
-		return err_set(err, E_INVALID, "%s: is being made for another topic", log->path);
+		return err_set(err, E_INVALID, "%s: is being created for another topic", log->path);
 	/* Until the first flush a loss of power may leave a part of it. */
 	if (rc == -ENOENT || (rc == E_MALFORMED && !uuid_is_zero(log->topic_id))) {
 		if (uuid_is_zero(log->topic_id))
@@ -464,8 +464,9 @@ static int64_t checkpointed_start(struct log *log)
 		is_ours = log->options->was_clean || header_walk_next(&first, &b) != 1 ||
 			  b.partition_leader_epoch < 0;
 	if (!is_ours)
-		say_warn("%s: was never deleted up to offset %" PRId64
-			 ", ignoring its line in log-start-offset-checkpoint", log->name, offset);
+		say_warn("%s: ignoring offset %" PRId64
+			 " in log-start-offset-checkpoint: the log was never deleted up to it",
+			 log->name, offset);
 	return is_ours ? offset : 0;
 }
 
@@ -487,7 +488,8 @@ static int open_offsets(struct log *log, int64_t recover_from, struct err *err)
 	if (rc < 0)
 		return rc;
 	if (log->end_offset < log->start_offset) {
-		say_warn("%s: ends at %" PRId64 ", below its start %" PRId64 ": starting anew",
+		say_warn("%s: log end offset %" PRId64 " is below the log start offset %" PRId64
+			 ": truncating fully",
 			 log->name, log->end_offset, log->start_offset);
 		rc = log_segments_drop(log, 0, log->segment_count, false, err);
 		if (rc == 0)

@@ -52,7 +52,7 @@ static int lock_take(struct log_dir *dir, struct err *err)
 		rc = env->ops->lock ? env->ops->lock(env, rc) : 0;
 	}
 	if (rc == -EAGAIN)
-		rc = err_set(err, rc, "%s: another process uses this log directory (it holds %s)",
+		rc = err_set(err, rc, "%s: the log directory is locked by another process (%s)",
 			     dir->path, path);
 	else if (rc < 0)
 		rc = err_sys(err, rc, "%s", path);
@@ -84,8 +84,8 @@ static int meta_take(struct log_dir *dir, const struct props *p, struct err *err
 	if (version == 1 && !cluster_id)
 		return err_set(err, E_MALFORMED, "%s/" META_FILE ": no cluster.id", dir->path);
 	if (directory_id && uuid_parse(&meta->directory_id, str_of(directory_id)) < 0)
-		return err_set(err, E_MALFORMED, "%s/" META_FILE ": directory.id is no uuid",
-			       dir->path);
+		return err_set(err, E_MALFORMED,
+			       "%s/" META_FILE ": directory.id is not a valid UUID", dir->path);
 	meta->version = (int32_t)version;
 	meta->node_id = (int32_t)node_id;
 	meta->cluster_id = cluster_id ? xstrdup(cluster_id) : NULL;
@@ -180,7 +180,7 @@ int log_dir_open(struct log_dir **out, struct env *env, const char *path, struct
 	if (rc == -ENOENT) {
 		rc = make_dirs(env, dir->path);
 		if (rc == 0)
-			say_info("made log directory %s", dir->path);
+			say_info("created log directory %s", dir->path);
 	} else if (rc == 0 && !st.is_dir) {
 		rc = -ENOTDIR;
 	}
@@ -248,9 +248,9 @@ int log_dir_make_room(struct log_dir *dir, int64_t bytes, struct err *err)
 	if (free_bytes >= bytes)
 		return 0;
 	return err_set(err, -ENOSPC,
-		       "%s: the disk is full: %" PRId64 " KiB more have to be free for a start "
-		       "(of the directories in it, those named *-stray may be removed: they belong "
-		       "to no partition)",
+		       "%s: the disk is full: free %" PRId64
+		       " KiB more to start (subdirectories named *-stray belong to no partition "
+		       "and can be removed)",
 		       dir->path, (bytes - free_bytes + 1023) / 1024);
 }
 
@@ -365,7 +365,7 @@ static int load_checkpoint(struct log_dir *dir, enum log_dir_checkpoint which, s
 	int rc = checkpoint_read(dir->env, path, 3, load_line, &to);
 
 	if (rc == E_MALFORMED || rc == E_TOO_LARGE) {
-		say_warn("%s: cannot be read (%s), taken as empty", path, err_text(rc));
+		say_warn("%s: cannot be read (%s), treating it as empty", path, err_text(rc));
 		map_fini(to.map);
 		rc = 0;
 	}

@@ -139,13 +139,13 @@ static enum kafka_error check_marker(const struct producer *producer, const stru
 		return KERR_NONE;	/* no marker: nothing to hold against it */
 	if (!producer)
 		return KERR_NONE;
-	*text = "the marker's producer epoch is old";
+	*text = "the marker's producer epoch is stale";
 	if (b->producer_epoch < producer->producer_epoch)
 		return KERR_INVALID_PRODUCER_EPOCH;
 	if (transaction_version >= 2 && b->producer_epoch == producer->producer_epoch &&
 	    producer->txn_first_offset >= 0 && b->producer_epoch != INT16_MAX)
 		return KERR_INVALID_PRODUCER_EPOCH;
-	*text = "the marker's coordinator epoch is old";
+	*text = "the marker's coordinator epoch is stale";
 	if (coordinator_epoch < producer->coordinator_epoch)
 		return KERR_TRANSACTION_COORDINATOR_FENCED;
 	*text = NULL;
@@ -158,7 +158,7 @@ static enum kafka_error check_sequence(const struct log *log, const struct produ
 	const struct txn_verification *v = verification_get(&log->producers, b->producer_id);
 	int32_t last;
 
-	*text = "the sequence number does not follow the producer's last one";
+	*text = "out of order sequence number";
 	if (v && b->base_sequence > v->lowest_sequence)
 		return KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
 	if (!producer || producer->producer_epoch == NO_PRODUCER_EPOCH) {
@@ -194,7 +194,7 @@ enum kafka_error producers_check(struct log *log, const struct batch *b,
 		*duplicate = find_duplicate(producer, b);
 	if (*duplicate && !FAULT(retry_refused))
 		return KERR_NONE;
-	*text = "the producer epoch is old";
+	*text = "the producer epoch is stale";
 	if (producer && b->producer_epoch < producer->producer_epoch)
 		return KERR_INVALID_PRODUCER_EPOCH;
 	if (request->verify_txn && batch_is_transactional(b) &&
@@ -208,7 +208,7 @@ enum kafka_error producers_check(struct log *log, const struct batch *b,
 		    v->guard != request->verification_guard)
 			return KERR_INVALID_TXN_STATE;
 	}
-	*text = "records without a transaction while the producer has one open";
+	*text = "non-transactional records from a producer with an open transaction";
 	if (producer && producer->txn_first_offset >= 0 && !batch_is_transactional(b))
 		return KERR_INVALID_TXN_STATE;
 	*text = NULL;

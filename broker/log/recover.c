@@ -239,8 +239,9 @@ static int recover_truncate(struct segment *s, int64_t cut_bytes)
 	struct env *env = log_env(log);
 	int fd = segment_fd(s), rc;
 
-	say_warn("%s: segment %" PRId64 " is damaged at byte %" PRId64 ", cutting off %" PRId64
-		 " bytes", log->name, s->base_offset, s->size_bytes, cut_bytes);
+	say_warn("%s: segment %" PRId64 " is damaged at byte %" PRId64 ", truncating %" PRId64
+		 " bytes",
+		 log->name, s->base_offset, s->size_bytes, cut_bytes);
 	log->recovery.truncated_bytes += cut_bytes;
 	log->size_bytes -= cut_bytes;
 	if (fd < 0)
@@ -326,7 +327,7 @@ static int recover_index(struct recovery *r, size_t index, struct err *err)
 	if (rc == 0)
 		rc = recover_segment(r, s);
 	if (rc == 0 && r->is_cut && later_count) {
-		say_warn("%s: deleting the %u segments behind it", log->name, later_count);
+		say_warn("%s: deleting the %u subsequent segments", log->name, later_count);
 		log->recovery.deleted_segment_count = later_count;
 		rc = log_segments_drop(log, index + 1, later_count, false, err);
 	}
@@ -416,7 +417,7 @@ static int recover_producers_to(struct log *log, int64_t offset, struct err *err
 		if (log->segments[i]->base_offset < offset)
 			rc = replay_segment(p, log->segments[i], offset);
 	p->end_offset = MAX(offset, log->start_offset);
-	return rc < 0 ? log_fail(log, rc, err, "loading the producers' state") : 0;
+	return rc < 0 ? log_fail(log, rc, err, "loading the producer state") : 0;
 }
 
 int log_rebuild_producers(struct log *log, struct err *err)

@@ -189,13 +189,13 @@ static int check_header(struct log *log, const struct log_append *request,
 		return refuse(info, KERR_MESSAGE_TOO_LARGE,
 			      "the batch is larger than max.message.bytes");
 	if (!batch_crc_ok(b))
-		return refuse(info, KERR_CORRUPT_MESSAGE, "the checksum of the batch is wrong");
+		return refuse(info, KERR_CORRUPT_MESSAGE, "the batch fails its CRC check");
 	if (batch_codec(b) >= COMPRESSION_COUNT)
 		return refuse(info, KERR_CORRUPT_MESSAGE, "the batch has an unknown codec");
 	if (b->record_count <= 0 || b->last_offset_delta < 0 ||
 	    (int64_t)b->last_offset_delta + 1 != b->record_count)
 		return refuse(info, KERR_INVALID_RECORD,
-			      "the batch's count of records and its offsets disagree");
+			      "the batch's record count does not match its offsets");
 	if (request->origin == LOG_ORIGIN_CLIENT && batch_is_control(b))
 		return refuse(info, KERR_INVALID_RECORD, "clients may not write control records");
 	if (request->origin == LOG_ORIGIN_CLIENT && batch_has_producer_id(b) &&
@@ -307,7 +307,7 @@ int validate_append(struct log *log, const struct log_append *request,
 	if (rc < 0)
 		return refuse(info, KERR_CORRUPT_MESSAGE, "the batch is malformed");
 	if (left > 0 && info->batch_count == 0)
-		return refuse(info, KERR_CORRUPT_MESSAGE, "the batch is cut short");
+		return refuse(info, KERR_CORRUPT_MESSAGE, "the batch is truncated");
 	if (info->batch_count == 0)
 		return refuse(info, KERR_INVALID_RECORD, "no batch");
 	*len = owned->data ? owned->len : request->len - left;

@@ -58,13 +58,12 @@ static int delta_transaction_record(struct image_delta *d, enum metadata_record_
 {
 	if (type == BEGIN_TRANSACTION_RECORD) {
 		if (d->rollback)
-			return err_set(err, E_CORRUPT,
-				       "a metadata transaction begins in another one");
+			return err_set(err, E_CORRUPT, "nested metadata transaction");
 		d->rollback = delta_freeze(d);
 		return 0;
 	}
 	if (!d->rollback)
-		return err_set(err, E_CORRUPT, "a metadata transaction ends that never began");
+		return err_set(err, E_CORRUPT, "end of a metadata transaction that was not begun");
 	if (type == ABORT_TRANSACTION_RECORD) {
 		image_fini(&d->image);
 		image_copy(&d->image, d->rollback);
@@ -107,7 +106,7 @@ int delta_replay(struct image_delta *d, enum metadata_record_type type, const vo
 	case NO_OP_RECORD:
 	case ZK_MIGRATION_STATE_RECORD: return 0;
 	}
-	return err_set(err, E_CORRUPT, "no metadata record has type %d", (int)type);
+	return err_set(err, E_CORRUPT, "unknown metadata record type %d", (int)type);
 }
 
 int delta_replay_bytes(struct image_delta *d, struct slice value, int64_t offset,

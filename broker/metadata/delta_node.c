@@ -158,7 +158,7 @@ static int broker_change(struct image_delta *d, const struct broker_registration
 	broker_copy(&b, old);
 	if (r->fenced < -1 || r->fenced > 1 || r->in_controlled_shutdown < 0 ||
 	    r->in_controlled_shutdown > 1)
-		return err_set(err, E_CORRUPT, "impossible change of broker %d", r->broker_id);
+		return err_set(err, E_CORRUPT, "invalid change of broker %d", r->broker_id);
 	if (r->fenced)
 		b.fenced = r->fenced > 0;
 	if (r->in_controlled_shutdown)

@@ -116,9 +116,10 @@ static struct image_topic *topic_own(struct image_delta *d, struct uuid id)
 static int topic_add(struct image_delta *d, const struct topic_record *r, struct err *err)
 {
 	if (image_topic_by_name(&d->image, r->name))
-		return err_set(err, E_CORRUPT, "topic '%.*s' exists already", STR(r->name));
+		return err_set(err, E_CORRUPT, "topic '%.*s' already exists", STR(r->name));
 	if (image_topic_by_id(&d->image, r->topic_id))
-		return err_set(err, E_CORRUPT, "the id of topic '%.*s' is taken", STR(r->name));
+		return err_set(err, E_CORRUPT, "the id of topic '%.*s' is already in use",
+			       STR(r->name));
 	topic_put(d, topic_new(d->edit, r->name, r->topic_id));
 	return 0;
 }
@@ -175,7 +176,7 @@ static int partition_add(struct image_delta *d, const struct partition_record *r
 	if (!t)
 		return err_set(err, E_CORRUPT, "partition of a topic that does not exist");
 	if (r->partition_id < 0 || r->partition_id >= PARTITIONS_MAX || r->leader_epoch < 0)
-		return err_set(err, E_CORRUPT, "impossible partition %d of topic '%.*s'",
+		return err_set(err, E_CORRUPT, "invalid partition %d of topic '%.*s'",
 			       r->partition_id, STR(t->name));
 	p = topic_partition(t, r->partition_id);
 	p->leader = r->leader;

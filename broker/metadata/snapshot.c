@@ -144,7 +144,7 @@ int snapshot_writer_open(struct snapshot_writer *w, struct env *env, const char 
 	out_init(&w->scratch, METADATA_BATCH_BYTES_MAX);
 	w->fd = env->ops->open(env, w->part_path, ENV_WRITE | ENV_CREATE | ENV_TRUNCATE);
 	if (w->fd < 0) {
-		rc = err_sys(err, w->fd, "cannot make %s", w->part_path);
+		rc = err_sys(err, w->fd, "cannot create %s", w->part_path);
 		writer_begin_batch(w, false);
 	} else {
 		rc = writer_header(w, header, err);
@@ -322,13 +322,13 @@ static int reader_next(struct snapshot_reader *r, struct err *err)
 		return err_sys(err, (int)got, "cannot read");
 	rc = batch_parse_header(&b, header, (size_t)got);
 	if (rc < 0 || b.size_bytes > (size_t)(r->size - r->pos))
-		return err_set(err, E_CORRUPT, "not a whole batch");
+		return err_set(err, E_CORRUPT, "incomplete batch");
 	data = xmalloc(b.size_bytes);
 	got = env_read(r->env, r->fd, data, b.size_bytes, r->pos);
 	if (got < 0)
 		rc = err_sys(err, (int)got, "cannot read");
 	else if (batch_parse(&b, data, (size_t)got) < 0)
-		rc = err_set(err, E_CORRUPT, "not a whole batch");
+		rc = err_set(err, E_CORRUPT, "incomplete batch");
 	else
 		rc = reader_batch(r, &b, err);
 	r->pos += (int64_t)b.size_bytes;
@@ -361,7 +361,7 @@ int snapshot_read(struct env *env, const char *path, struct arena *arena,
 				err_add(err, rc, "at byte %" PRId64, pos);
 		}
 		if (rc == 0 && !r.has_footer)
-			rc = err_set(err, E_CORRUPT, "the snapshot was never finished");
+			rc = err_set(err, E_CORRUPT, "the snapshot has no footer");
 	}
 	env->ops->close(env, r.fd);
 	return rc < 0 ? err_add(err, rc, "%s", path) : rc;

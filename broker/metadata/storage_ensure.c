@@ -25,8 +25,8 @@ static int ensure_same(const struct storage_ensure_options *o, const char **clus
 			continue;
 		if (meta->version == 0)
 			return err_set(err, E_INVALID,
-				       "%s is a directory of Kafka in ZooKeeper mode: left as it "
-				       "is (migrate its cluster to KRaft with Kafka 3.9 first, or "
+				       "%s belongs to Kafka in ZooKeeper mode and was not modified "
+				       "(migrate its cluster to KRaft with Kafka 3.9 first, or "
 				       "choose another directory)",
 				       o->dirs[i]->path);
 		if (!meta->cluster_id)
@@ -34,13 +34,13 @@ static int ensure_same(const struct storage_ensure_options *o, const char **clus
 				       o->dirs[i]->path);
 		if (meta->node_id >= 0 && meta->node_id != node_id)
 			return err_set(err, E_INVALID,
-				       "%s belongs to node %d, but node.id is %d (mend node.id, or "
-				       "choose another directory)",
+				       "%s belongs to node %d, but node.id is %d (correct node.id, "
+				       "or choose another directory)",
 				       o->dirs[i]->path, meta->node_id, node_id);
 		if (*cluster_id && strcmp(*cluster_id, meta->cluster_id) != 0)
 			return err_set(
 				err, E_INVALID,
-				"the log directories are of different clusters: %s and %s (%s)",
+				"the log directories belong to different clusters: %s and %s (%s)",
 				*cluster_id, meta->cluster_id, o->dirs[i]->path);
 		for (unsigned j = 0; j < i; j++)
 			if (o->dirs[j]->meta.exists && !uuid_is_zero(meta->directory_id) &&
@@ -67,11 +67,11 @@ static int ensure_empty(const struct storage_ensure_options *o, struct err *err)
 		int rc = log_dir_list(o->dirs[i], stop_at_partition, NULL, err);
 
 		if (rc == 1)
-			rc = err_set(err, E_INVALID,
-				     "%s has partitions, but no meta.properties: a new cluster "
-				     "would not serve them (put that file back, or choose another "
-				     "directory)",
-				     o->dirs[i]->path);
+			rc = err_set(
+				err, E_INVALID,
+				"%s has partitions, but no meta.properties: a new cluster would "
+				"not serve them (restore that file, or choose another directory)",
+				o->dirs[i]->path);
 		if (rc < 0)
 			return rc;
 	}
@@ -136,12 +136,12 @@ static int ensure_alone(const struct storage_ensure_options *o, struct err *err)
 	}
 	if (config_is_controller(config) && !quorum_is_static(config)) {
 		more = " --no-initial-controllers";
-		hint = " to join a quorum, or --standalone to begin one";
+		hint = " to join a quorum, or --standalone to create one";
 	}
 	return err_set(err, E_INVALID,
-		       "%s is not formatted, and this node is not a quorum by itself: run "
-		       "kavka storage format --config %s --cluster-id ID%s%s (the same ID on all "
-		       "nodes; kavka storage random-uuid makes one)",
+		       "%s is not formatted, and this node is not a quorum by itself: run kavka "
+		       "storage format --config %s --cluster-id ID%s%s (the same ID on all nodes; "
+		       "kavka storage random-uuid generates one)",
 		       o->dirs[0]->path, file, more, hint);
 }
 

@@ -27,8 +27,7 @@ static int quorum_state_parse(const char *text, size_t len, struct quorum_state 
 	version = json_integer_value(json_object_get(json, "data_version"));
 	if (version < 0 || version > 1) {
 		json_decref(json);
-		return err_set(err, E_MALFORMED, "data_version %lld is not known",
-			       (long long)version);
+		return err_set(err, E_MALFORMED, "unknown data_version %lld", (long long)version);
 	}
 	arena_init(&arena);
 	rc = message_from_json(&quorum_state_data_desc, (int16_t)version, json, &arena, &data, err);

@@ -343,7 +343,7 @@ void raft_on_fetch_snapshot(struct raft *r, struct raft_inbound *in)
 	n = read_piece(r, id, p->position, data, (size_t)n);
 	if (n <= 0) {
 		say_error("cannot read snapshot %" PRId64 "-%d: %s", id.end_offset, id.epoch,
-			  n < 0 ? err_text((int)n) : "it is shorter than it was");
+			  n < 0 ? err_text((int)n) : "the file was truncated");
 		raft_refuse(r, in, KERR_UNKNOWN_SERVER_ERROR, false);
 		return;
 	}

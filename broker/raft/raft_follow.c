@@ -155,13 +155,12 @@ static int follow_divergence(struct raft *r, const struct fetch_response_epoch_e
 	offset = MIN(offset, end);
 	if (offset < r->high_watermark)
 		return err_set(err, E_CORRUPT,
-			       "the leader of epoch %d wants %" PRId64
-			       " records cut off that were agreed: offset %" PRId64
-			       ", high watermark %" PRId64,
+			       "the leader of epoch %d requires truncating %" PRId64
+			       " committed records: offset %" PRId64 ", high watermark %" PRId64,
 			       r->state.leader_epoch, r->high_watermark - offset, offset,
 			       r->high_watermark);
-	say_info("epoch %d: cutting the log from %" PRId64 " back to %" PRId64,
-		 r->state.leader_epoch, end, offset);
+	say_info("epoch %d: truncating the log from %" PRId64 " to %" PRId64, r->state.leader_epoch,
+		 end, offset);
 	return raft_truncate(r, offset, err);
 }
 
@@ -173,7 +172,7 @@ static int follow_records(struct raft *r, const struct fetch_response_partition_
 	if (p->records.len) {
 		rc = raft_append_fetched(r, p->records, err);
 		if (rc == E_CORRUPT || rc == E_OFFSET_RANGE) {
-			say_warn("records of the leader refused: %s", err_message(err));
+			say_warn("rejected the leader's records: %s", err_message(err));
 			raft_link_back_off(r, &r->leader);
 			return 0;
 		}
@@ -283,7 +282,7 @@ static int download_finish(struct raft *r, struct err *err)
 	rc = snapshot_read(env, d->part_path, &arena, &contents, NULL, NULL, err);
 	arena_fini(&arena);
 	if (rc < 0) {
-		say_warn("the leader's snapshot is of no use: %s", err_message(err));
+		say_warn("the leader's snapshot is invalid: %s", err_message(err));
 		raft_download_drop(r);
 		raft_link_back_off(r, &r->leader);
 		return 0;
@@ -333,7 +332,8 @@ int raft_on_fetch_snapshot_response(struct raft *r, struct raft_link *link,
 	if (p->snapshot_id.end_offset != d->id.end_offset || p->snapshot_id.epoch != d->id.epoch ||
 	    p->position != d->position || p->size <= 0 || p->unaligned_records.len == 0 ||
 	    (int64_t)p->unaligned_records.len > p->size - p->position) {
-		say_warn("the leader sends another snapshot than was asked for: beginning again");
+		say_warn("the leader sent a different snapshot than requested: restarting the "
+			 "download");
 		raft_download_drop(r);
 		raft_link_back_off(r, link);
 		return 0;

@@ -273,7 +273,8 @@ int raft_log_open(struct raft *r, struct err *err)
 	r->high_watermark = MIN(r->high_watermark, log_end_offset(r->log));
 	if (log_start_offset(r->log) > 0 && id.end_offset < log_start_offset(r->log))
 		return err_set(err, E_CORRUPT,
-			       "%s: the log starts at %" PRId64 ", but no snapshot reaches it",
+			       "%s: the log starts at %" PRId64
+			       ", but no snapshot covers the offsets before it",
 			       r->dir, log_start_offset(r->log));
 	rc = raft_log_drop_unknown(r, err);
 	if (rc == 0)
@@ -315,7 +316,7 @@ int raft_append_batch(struct raft *r, struct batch_builder *batch, int64_t *last
 	request.arena = &arena;
 	rc = log_append_leader(r->log, &request, &info, err);
 	if (rc == 0 && info.error != KERR_NONE)
-		rc = err_set(err, E_INVALID, "the log refuses a batch: %s",
+		rc = err_set(err, E_INVALID, "the log rejected a batch: %s",
 			     info.error_text ? info.error_text : kafka_error_name(info.error));
 	if (rc == 0) {
 		*last_offset = info.last_offset;
@@ -482,7 +483,7 @@ int raft_append_fetched(struct raft *r, struct slice records, struct err *err)
 	rc = log_append_follower(r->log, (uint8_t *)(uintptr_t)records.data, records.len,
 				 r->state.leader_epoch, &info, err);
 	if (rc == 0 && info.error != KERR_NONE)
-		return err_set(err, E_CORRUPT, "the log refuses a batch: %s",
+		return err_set(err, E_CORRUPT, "the log rejected a batch: %s",
 			       info.error_text ? info.error_text : kafka_error_name(info.error));
 	r->fetched_count += (uint64_t)(log_end_offset(r->log) - end);
 	if (rc == 0 && info.first_offset >= 0)
@@ -537,7 +538,7 @@ int raft_use_fetched_snapshot(struct raft *r, struct snapshot_id id, struct err 
 	r->high_watermark = id.end_offset;
 	log_set_high_watermark(r->log, id.end_offset);
 	raft_snapshots_drop_before(r, id.end_offset);
-	say_info("epoch %d: going on from snapshot %" PRId64 "-%d", r->state.leader_epoch,
+	say_info("epoch %d: resuming from snapshot %" PRId64 "-%d", r->state.leader_epoch,
 		 id.end_offset, id.epoch);
 	return raft_read_quorum(r, err);
 }

@@ -263,7 +263,7 @@ void raft_node_gone(struct raft *r, int32_t node_id)
 	if (r->role != RAFT_FOLLOWER || r->state.leader_id != node_id ||
 	    r->gone_epoch == r->state.leader_epoch || !raft_may_stand(r))
 		return;
-	say_info("epoch %d: node %d does not listen any more", r->state.leader_epoch, node_id);
+	say_info("epoch %d: node %d refuses connections", r->state.leader_epoch, node_id);
 	r->gone_epoch = r->state.leader_epoch;
 	r->has_fetched = false;
 	for (size_t i = 0; i < r->peer_count; i++) {

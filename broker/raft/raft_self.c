@@ -152,7 +152,7 @@ void raft_on_update_response(struct raft *r, const struct update_raft_voter_resp
 	if (m && m->error_code == KERR_REQUEST_TIMED_OUT)
 		ask_again_soon(r);
 	else if (!r->has_told)
-		say_info("epoch %d: the leader does not take this voter's endpoint: %s",
+		say_info("epoch %d: the leader rejected this voter's endpoint: %s",
 			 r->state.leader_epoch, kafka_error_name(m->error_code));
 }
 
@@ -167,7 +167,7 @@ void raft_on_join_response(struct raft *r, enum api_key api, enum kafka_error er
 	if (error == KERR_REQUEST_TIMED_OUT)
 		ask_again_soon(r);
 	else if (error != KERR_NONE)
-		say_info("epoch %d: this node is no voter yet: %s %.*s", r->state.leader_epoch,
+		say_info("epoch %d: this node is not a voter yet: %s %.*s", r->state.leader_epoch,
 			 kafka_error_name(error), STR(text));
 }
 
@@ -209,7 +209,7 @@ static int told_voters(struct raft *r, struct voters_record *out, int16_t versio
 			*to = r->self;
 		} else if (!peer || !peer->told) {
 			return err_set(err, E_AGAIN,
-				       "voter %d has not said yet what it supports",
+				       "voter %d has not reported its supported versions yet",
 				       from->voter_id);
 		} else {
 			*to = *peer->told;
@@ -265,18 +265,18 @@ int raft_upgrade(struct raft *r, int16_t version, bool only_check, struct err *e
 	if (rc < 0)
 		return rc;
 	if (r->role != RAFT_LEADER)
-		return err_set(err, E_CLOSED, "this node does not lead the quorum");
+		return err_set(err, E_CLOSED, "this node is not the quorum leader");
 	if (version == r->kraft_version)
 		return 0;
 	if (version < r->kraft_version)
-		return err_set(err, E_INVALID, "it can be upgraded only, from %d",
-			       r->kraft_version);
+		return err_set(err, E_INVALID, "it cannot be downgraded from %d", r->kraft_version);
 	if (version > KRAFT_VERSION_MAX)
 		return err_set(err, E_INVALID, "this node supports versions 0 to %d",
 			       KRAFT_VERSION_MAX);
 	if (r->change.api || r->high_watermark < 0)
 		return err_set(err, E_AGAIN,
-			       "a change of the voters is under way, or the leader has just begun");
+			       "a voter change is in progress, or the leader has not committed its "
+			       "epoch yet");
 	WIRE_INIT(voters_record, &voters);
 	rc = told_voters(r, &voters, version, err);
 	if (rc == 0 && !only_check)

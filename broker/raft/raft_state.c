@@ -161,7 +161,8 @@ int raft_learn(struct raft *r, int32_t leader_epoch, int32_t leader_id, struct s
 		if (leader_id < 0 || r->role == RAFT_LEADER || r->role == RAFT_RESIGNED)
 			return 0;
 		if (r->state.leader_id >= 0 && r->state.leader_id != leader_id) {
-			say_error("epoch %d: node %d is said to lead, but node %d does",
+			say_error("epoch %d: node %d is reported as the leader, but the leader is "
+				  "node %d",
 				  leader_epoch, leader_id, r->state.leader_id);
 			return 0;
 		}
@@ -188,7 +189,7 @@ static int timer_expired(struct raft *r, struct err *err)
 
 	switch (r->role) {
 	case RAFT_LEADER:
-		say_warn("epoch %d: no majority of the voters fetches any more: resigning",
+		say_warn("epoch %d: no fetches from a majority of the voters: resigning",
 			 state.leader_epoch);
 		return raft_move(r, RAFT_RESIGNED, state, err);
 	case RAFT_RESIGNED:

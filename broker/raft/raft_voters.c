@@ -107,11 +107,12 @@ static enum kafka_error check_begin(const struct raft *r, const struct raft_inbo
 		return KERR_INCONSISTENT_CLUSTER_ID;
 	if (r->role != RAFT_LEADER)
 		return KERR_NOT_LEADER_OR_FOLLOWER;
-	*text = "another change of the voters is under way, or the leader has just begun";
+	*text = "another voter change is in progress, or the leader has not committed its epoch "
+		"yet";
 	if (r->change.api || r->high_watermark < 0 ||
 	    (r->voters_offset >= r->high_watermark && !FAULT(two_changes)))
 		return KERR_REQUEST_TIMED_OUT;
-	*text = "the quorum's kraft.version is 0: its voters are those of the configuration";
+	*text = "kraft.version is 0, so the voters are static (controller.quorum.voters)";
 	if (r->kraft_version < 1 && in->api != API_UPDATE_RAFT_VOTER)
 		return KERR_UNSUPPORTED_VERSION;
 	*text = NULL;
@@ -164,7 +165,7 @@ static void change_probe(struct raft *r)
 	}
 	if (str_is_null(c->probe.host)) {
 		change_end(r, KERR_INVALID_REQUEST,
-			   "the voter has no endpoint for the controllers' listener");
+			   "the voter has no endpoint for the controller listener");
 		return;
 	}
 	m->client_software_name = STR_LIT("kavka");
@@ -183,11 +184,11 @@ void raft_on_add_voter(struct raft *r, struct raft_inbound *in)
 
 	if (error == KERR_NONE && raft_voter_find(r, m->voter_id)) {
 		error = KERR_DUPLICATE_VOTER;
-		text = "the node is a voter already";
+		text = "the node is already a voter";
 	}
 	if (error == KERR_NONE && (m->voter_id < 0 || uuid_is_zero(m->voter_directory_id))) {
 		error = KERR_INVALID_REQUEST;
-		text = "a voter has an id and a directory id";
+		text = "a voter requires an id and a directory id";
 	}
 	if (error != KERR_NONE) {
 		answer(r, in, error, text);
@@ -339,7 +340,7 @@ static const char *check_probe(struct raft *r, const struct api_versions_respons
 	if (c->api == API_UPDATE_RAFT_VOTER &&
 	    (c->voter.kraft_version_feature.min_supported_version != min ||
 	     c->voter.kraft_version_feature.max_supported_version != max))
-		return "the node supports another range of kraft.version than the request says";
+		return "the node's kraft.version range differs from the one in the request";
 	c->voter.kraft_version_feature.min_supported_version = min;
 	c->voter.kraft_version_feature.max_supported_version = max;
 	return NULL;
@@ -363,7 +364,7 @@ int raft_on_probe(struct raft *r, const struct api_versions_response *m, struct 
 	if (c->api == API_ADD_RAFT_VOTER &&
 	    !observer_is_caught_up(r, c->voter.voter_id, c->voter.voter_directory_id)) {
 		change_end(r, KERR_REQUEST_TIMED_OUT,
-			   "the node has not fetched the metadata log up to its end yet");
+			   "the node has not caught up with the metadata log");
 		return 0;
 	}
 	if (r->kraft_version == 0) {
@@ -398,10 +399,11 @@ int raft_step_change(struct raft *r, struct err *err)
 	if (c->api && c->offset >= 0 && r->high_watermark > c->offset)
 		change_end(r, KERR_NONE, NULL);
 	else if (c->api && raft_now_us(r) >= c->deadline_us)
-		change_end(r, KERR_REQUEST_TIMED_OUT, "the change was not agreed in time");
+		change_end(r, KERR_REQUEST_TIMED_OUT,
+			   "timed out waiting for the change to be committed");
 	/* a leader that took itself out leads until the others have agreed */
 	if (r->role == RAFT_LEADER && !r->is_voter && r->voters_offset < r->high_watermark) {
-		say_info("epoch %d: this node is no voter any more: resigning",
+		say_info("epoch %d: this node is no longer a voter: resigning",
 			 r->state.leader_epoch);
 		return leave(r, err);
 	}

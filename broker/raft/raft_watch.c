@@ -50,11 +50,11 @@ void raft_describe_leaderless(const struct raft *r, char *text, size_t size)
 		if (raft_now_us(r) - peer->heard_us < patience_us(r))
 			continue;
 		len += (size_t)snprintf(text + len, size - len, "%s voter %d (%.*s:%d)",
-					missing++ ? "," : "no answer from", peer->link.node_id,
+					missing++ ? "," : "no response from", peer->link.node_id,
 					STR(peer->link.host), peer->link.port);
 	}
 	if (len < size)
-		snprintf(text + len, size - len, "%s%zu of %d voters must run and reach each other",
+		snprintf(text + len, size - len, "%s%zu of %d voters must be running and connected",
 			 missing ? "; " : "", raft_majority(r), r->voters->voters_count);
 }
 
@@ -102,8 +102,8 @@ static void say_missing(const struct raft *r, const struct raft_peer *peer, int6
 	for (size_t i = 0; i < r->peer_count; i++)
 		left += r->peers[i].presence == VOTER_FETCHES;
 	say_warn("voter %d (%.*s:%d) has not fetched the metadata for %" PRId64
-		 " s: is it running? %zu of %d voters are left; without %zu no topic, config or "
-		 "leader can be changed",
+		 " s: is it running? %zu of %d voters remain; with fewer than %zu, no topic, "
+		 "config or leader can be changed",
 		 peer->link.node_id, STR(peer->link.host), peer->link.port, silent_us / 1000000,
 		 left, r->voters->voters_count, raft_majority(r));
 }
@@ -122,7 +122,7 @@ static void watch_voters(struct raft *r, int64_t now_us)
 			continue;
 		peer->presence = presence;
 		if (presence == VOTER_FETCHES)
-			say_info("voter %d fetches the metadata again", peer->link.node_id);
+			say_info("voter %d has resumed fetching", peer->link.node_id);
 		else if (presence == VOTER_REPLACED)
 			say_replaced(peer, back->directory_id);
 		else

@@ -16,7 +16,7 @@
 
 static void follow_fail(struct partition *p, const char *why)
 {
-	say_error("%.*s-%d: not fetched from broker %d until it has another leader epoch: %s",
+	say_error("%.*s-%d: fetching from broker %d is suspended until the next leader epoch: %s",
 		  STR(p->topic), p->index, p->leader_id, why);
 	p->follow->state = FOLLOW_FAILED;
 }
@@ -35,7 +35,7 @@ static void follow_log_failed(struct partition *p, int rc, const struct err *err
 {
 	switch (partition_log_error(p, rc, err)) {
 	case KERR_OFFSET_OUT_OF_RANGE:
-		follow_fail(p, "the leader's offsets do not follow ours");
+		follow_fail(p, "the fetched offsets do not follow the log end offset");
 		break;
 	default: /* damaged on its way, a full disk; a dead disk ends all this anyway */
 		if (p->follow)
@@ -101,7 +101,7 @@ static void follow_diverged(struct partition *p, int32_t leader_epoch, int64_t l
 		to = MIN(own_end_offset, end_offset);
 	if (to < end_offset)
 		say_info("%.*s-%d: diverges from broker %d: its epoch %d ends at %" PRId64
-			 ", ours ends at %" PRId64 "; cut at %" PRId64,
+			 ", ours ends at %" PRId64 "; truncating to %" PRId64,
 			 STR(p->topic), p->index, p->leader_id, leader_epoch, leader_end_offset,
 			 end_offset, to);
 	rc = follow_truncate(p, to, &err);
@@ -226,7 +226,7 @@ static struct partition *follow_of_answer(struct fetcher *f, struct uuid topic_i
 bool fetcher_take_fetch(struct fetcher *f, const struct fetch_response *response)
 {
 	if (response->error_code != KERR_NONE) {
-		say_debug("broker %d ends the fetch session: %s", f->leader_id,
+		say_debug("broker %d closed the fetch session: %s", f->leader_id,
 			  kafka_error_name(response->error_code));
 		fetcher_end_session(f, response->error_code == KERR_FETCH_SESSION_ID_NOT_FOUND);
 		return false;
@@ -267,7 +267,7 @@ static void follow_learns_end(struct partition *p, int64_t leader_end_offset)
 		p->follow->state = FOLLOW_ASKS_START;
 		return;
 	}
-	say_warn("%.*s-%d: the leader's log ends at %" PRId64 ", ours at %" PRId64 ": cut",
+	say_warn("%.*s-%d: the leader's log ends at %" PRId64 ", ours at %" PRId64 ": truncating",
 		 STR(p->topic), p->index, leader_end_offset, end_offset);
 	p->follow->state = FOLLOW_FETCHES;
 	rc = follow_truncate(p, leader_end_offset, &err);

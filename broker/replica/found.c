@@ -114,7 +114,7 @@ static void scan_remove(const struct scan *scan, unsigned dir, const char *name,
 
 static void scan_set_aside(const struct scan *scan, unsigned dir, const char *name)
 {
-	say_warn("%s/%s belongs to no partition of this node: set aside as -stray",
+	say_warn("%s/%s is not assigned to this node: renamed to -stray",
 		 scan->set->dirs[dir].log_dir->path, name);
 	scan_remove(scan, dir, name, log_dir_set_aside);
 }
@@ -202,8 +202,8 @@ static void scan_choose(const struct scan *scan, struct found *found, struct cop
 		scan_remove(scan, copy->dir, copy->future, log_dir_discard);
 		return;
 	}
-	say_error("%s is in two log directories: the one in %s goes up to offset %lld and is the "
-		  "replica, the one in %s up to %lld and is set aside as -stray",
+	say_error("%s is in two log directories: keeping the copy in %s (log end offset %lld), "
+		  "renaming the one in %s (%lld) to -stray",
 		  name, copy_path(scan, &found->copy), (long long)kept_end, copy_path(scan, copy),
 		  (long long)end);
 	scan_remove(scan, copy->dir, copy_name(copy, name), log_dir_set_aside);
@@ -356,10 +356,9 @@ int found_scan(struct replica_set *set, const struct image *image, struct err *s
 		if (shortage->code)
 			return shortage->code;
 		if (scan.stray_count > 0 && set->options.sweeps_dirs)
-			say_warn(
-				"%s: directories that end in -stray: %u. They belong to no "
-				"partition of this node: remove them if nobody needs their records",
-				set->dirs[scan.dir].log_dir->path, scan.stray_count);
+			say_warn("%s: stray directories (*-stray): %u. They are not assigned to "
+				 "this node: remove them if their records are not needed",
+				 set->dirs[scan.dir].log_dir->path, scan.stray_count);
 	}
 	scan_end_moves(&scan);
 	return shortage->code;

@@ -244,8 +244,8 @@ static void opened_log(struct apply *a, struct opened *o, const struct image_par
 	recovery = log_get_recovery(o->log);
 	a->scanned_count += recovery->was_scanned;
 	if (recovery->truncated_bytes > 0)
-		say_warn("%.*s-%d: recovery cut off %lld bytes that were not whole", STR(p->topic),
-			 p->index, (long long)recovery->truncated_bytes);
+		say_warn("%.*s-%d: recovery truncated %lld bytes of incomplete batches",
+			 STR(p->topic), p->index, (long long)recovery->truncated_bytes);
 }
 
 static void opened_free(struct opened *o)

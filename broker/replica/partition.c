@@ -226,8 +226,8 @@ void partition_set_metadata(struct partition *p, const struct image_partition *t
 	if (!is_new_epoch && to->partition_epoch <= p->partition_epoch)
 		return;
 	if (to->replicas.count > REPLICAS_MAX || to->isr.count > REPLICAS_MAX) {
-		say_error("%.*s-%d: %u replicas are more than the %d that are possible",
-			  STR(p->topic), p->index, to->replicas.count, REPLICAS_MAX);
+		say_error("%.*s-%d: %u replicas exceed the maximum of %d", STR(p->topic), p->index,
+			  to->replicas.count, REPLICAS_MAX);
 		partition_set_offline(p);
 		return;
 	}
@@ -336,7 +336,7 @@ enum kafka_error partition_follower_fetched(struct partition *p, int32_t id, boo
 	if (set->options.propose_isr &&
 	    isr_should_expand(&p->isr, f, log_high_watermark(p->log), p->epoch_start_offset)) {
 		isr_expand(&p->isr, id);
-		say_info("%.*s-%d: broker %d has caught up and is to join the ISR", STR(p->topic),
+		say_info("%.*s-%d: broker %d has caught up, expanding the ISR", STR(p->topic),
 			 p->index, id);
 		set->options.propose_isr(set->options.ctx, p);
 	}
@@ -375,10 +375,9 @@ void partition_check_isr(struct partition *p)
 	if (count == 0)
 		return;
 	isr_shrink(&p->isr, lagging, count);
-	say_info(
-		"%.*s-%d: %u replicas lag and are to leave the ISR (broker %d first); its log ends "
-		"at %lld",
-		STR(p->topic), p->index, count, lagging[0], (long long)log_end_offset(p->log));
+	say_info("%.*s-%d: %u replicas lag, shrinking the ISR (first broker %d, log end offset "
+		 "%lld)",
+		 STR(p->topic), p->index, count, lagging[0], (long long)log_end_offset(p->log));
 	set->options.propose_isr(set->options.ctx, p);
 }
 

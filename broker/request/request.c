@@ -44,8 +44,8 @@ bool request_is_too_long(struct request *r, size_t name_count)
 {
 	if (name_count <= REQUEST_NAMES_MAX)
 		return request_is_too_large(r, name_count * NAME_BYTES);
-	say_warn("closing the connection of %s (client id %.*s): a %s request names %zu partitions "
-		 "or the like; at most %d are taken",
+	say_warn("closing the connection of %s (client id %.*s): a %s request names %zu "
+		 "partitions, topics or keys; the maximum is %d",
 		 r->client_host, STR(r->client_id), r->api->name, name_count, REQUEST_NAMES_MAX);
 	r->no_response = r->close_after = true;
 	request_done(r);

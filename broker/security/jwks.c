@@ -52,7 +52,7 @@ static int64_t jwks_run(struct refresh *refresh)
 		j->backoff_ms = j->config.retry_backoff_ms;
 		return j->config.refresh_ms;
 	}
-	say_warn("%s; the keys from before stay", err_message(&err));
+	say_warn("%s; keeping the previous keys", err_message(&err));
 	wait_ms = MIN(j->backoff_ms, j->config.refresh_ms);
 	j->backoff_ms = MIN(2 * j->backoff_ms, j->config.retry_backoff_max_ms);
 	return wait_ms;

@@ -63,7 +63,7 @@ static int64_t token_run(struct refresh *refresh)
 	char *text, *old;
 
 	if (token_fetch(t, &text, &expires_ms, &err) < 0) {
-		say_warn("listener %s: this node cannot log in there: %s", t->listener,
+		say_warn("listener %s: this node cannot authenticate: %s", t->listener,
 			 err_message(&err));
 		t->backoff_ms = MIN(2 * wait_ms,
 				    config_i64(t->config, CONFIG_SASL_LOGIN_RETRY_BACKOFF_MAX_MS));
@@ -89,7 +89,8 @@ static int token_get(struct bearer *bearer, struct out *token, struct err *err)
 	if (is_good)
 		out_text(token, t->text);
 	pthread_mutex_unlock(&t->refresh.lock);
-	return is_good ? 0 : err_set(err, E_AGAIN, "the issuer has not given a token yet");
+	return is_good ? 0
+		       : err_set(err, E_AGAIN, "no token has been obtained from the issuer yet");
 }
 
 static int token_start(struct login_token *t, const struct config *config, const char *listener,

@@ -51,13 +51,13 @@ static int check_times(const json_t *claims, double now_s, double skew_s, struct
 	const json_t *expires = json_object_get(claims, "exp");
 
 	if (!json_is_number(expires) || (issued && !json_is_number(issued)))
-		return err_set(err, E_AUTH, "the token has no times 'exp' and 'iat'");
+		return err_set(err, E_AUTH, "the token lacks the claims 'exp' and 'iat'");
 	if (issued && json_number_value(issued) > now_s + skew_s)
-		return err_set(err, E_AUTH, "the token is from the future");
+		return err_set(err, E_AUTH, "the token's issue time is in the future");
 	if (now_s - skew_s >= json_number_value(expires))
 		return err_set(err, E_AUTH, "the token has expired");
 	if (issued && json_number_value(expires) <= json_number_value(issued))
-		return err_set(err, E_AUTH, "the token ends before it begins");
+		return err_set(err, E_AUTH, "the token expires before its issue time");
 	return 0;
 }
 
@@ -136,7 +136,7 @@ static int check_claims(const struct oauth_rules *rules, const json_t *claims, d
 
 	if (!json_is_number(expires) || !json_is_number(issued) ||
 	    (begins && !json_is_number(begins)) || json_number_value(issued) < 0)
-		return err_set(err, E_AUTH, "the token has no times 'exp' and 'iat'");
+		return err_set(err, E_AUTH, "the token lacks the claims 'exp' and 'iat'");
 	if (now_s - rules->clock_skew_s >= json_number_value(expires))
 		return err_set(err, E_AUTH, "the token has expired");
 	if (begins && now_s + rules->clock_skew_s < json_number_value(begins))
@@ -144,7 +144,7 @@ static int check_claims(const struct oauth_rules *rules, const json_t *claims, d
 	if (!audience_fits(rules, json_object_get(claims, "aud")))
 		return err_set(err, E_AUTH, "the token is for another audience ('aud')");
 	if (rules->issuer && (!issuer || strcmp(issuer, rules->issuer) != 0))
-		return err_set(err, E_AUTH, "the token is of another issuer ('iss')");
+		return err_set(err, E_AUTH, "the token is from another issuer ('iss')");
 	if (!subject || !subject[strspn(subject, " \t")])
 		return err_set(err, E_AUTH, "the token has no '%s'", rules->sub_claim);
 	if (!scope_is_valid(json_object_get(claims, rules->scope_claim)))

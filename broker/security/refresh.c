@@ -58,7 +58,7 @@ int refresh_start(struct refresh *r, int64_t first_ms, struct err *err)
 {
 	r->first_ms = first_ms;
 	r->has_thread = pthread_create(&r->thread, NULL, refresh_run, r) == 0;
-	return r->has_thread ? 0 : err_set(err, -EAGAIN, "no more threads");
+	return r->has_thread ? 0 : err_set(err, -EAGAIN, "cannot create a thread");
 }
 
 void refresh_soon(struct refresh *r)

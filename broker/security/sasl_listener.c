@@ -114,15 +114,15 @@ static int oauth_read_names(const struct oauth_source *from, struct oauth_rules 
 	rules->issuer = oauth_text(from, "sasl.oauthbearer.expected.issuer");
 	if (!rules->audience_count &&
 	    !oauth_allows(from, "sasl.oauthbearer.allow.unverified.audience"))
-		return err_set(err, E_INVALID,
-			       "OAUTHBEARER: set sasl.oauthbearer.expected.audience, or "
-			       "sasl.oauthbearer.allow.unverified.audience=true to take tokens for "
-			       "any");
+		return err_set(
+			err, E_INVALID,
+			"OAUTHBEARER: set sasl.oauthbearer.expected.audience, or "
+			"sasl.oauthbearer.allow.unverified.audience=true to accept any audience");
 	if (!rules->issuer && !oauth_allows(from, "sasl.oauthbearer.allow.unverified.issuer"))
 		return err_set(
 			err, E_INVALID,
 			"OAUTHBEARER: set sasl.oauthbearer.expected.issuer, or "
-			"sasl.oauthbearer.allow.unverified.issuer=true to take tokens of any");
+			"sasl.oauthbearer.allow.unverified.issuer=true to accept any issuer");
 	rules->issuer = rules->issuer ? arena_strdup(from->arena, rules->issuer) : NULL;
 	rules->sub_claim =
 		arena_strdup(from->arena, oauth_text(from, "sasl.oauthbearer.sub.claim.name"));
@@ -150,15 +150,14 @@ static int oauth_read(const struct oauth_source *from, struct oauth_rules *rules
 	int rc;
 
 	if (!needs_keys && !keys.url) {
-		say_warn("listener %s believes any OAUTHBEARER token, as nobody signs them: for "
-			 "development only",
+		say_warn("listener %s accepts unsigned OAUTHBEARER tokens: for development only",
 			 from->listener);
 		return 0;
 	}
 	if (!keys.url)
-		return err_set(err, E_INVALID,
-			       "OAUTHBEARER: set sasl.oauthbearer.jwks.endpoint.url to where the "
-			       "issuer's keys are");
+		return err_set(
+			err, E_INVALID,
+			"OAUTHBEARER: set sasl.oauthbearer.jwks.endpoint.url to the issuer's JWKS");
 	rc = oauth_read_names(from, rules, err);
 	return rc < 0 ? rc : jwks_new(&rules->jwks, &keys, err);
 }
@@ -181,7 +180,7 @@ static int oauth_login(const struct oauth_source *from, const char *jaas, struct
 	if (name && strcmp(name, "OAuthBearerLoginCallbackHandler") != 0 &&
 	    strcmp(name, "OAuthBearerUnsecuredLoginCallbackHandler") != 0)
 		return err_set(err, E_UNSUPPORTED,
-			       "OAUTHBEARER: sasl.login.callback.handler.class: there is no %s",
+			       "OAUTHBEARER: sasl.login.callback.handler.class: unknown class %s",
 			       handler);
 	return endpoint.url ? bearer_of_endpoint(&login->bearer, &endpoint, jaas, from->arena, err)
 			    : 0;
@@ -356,7 +355,7 @@ static int login_read(struct sasl_login *out, const struct config *config, const
 		return rc;
 	if (!jaas)
 		return err_set(err, E_INVALID,
-			       "%s is %s: this node has nothing to log in with (set "
+			       "%s is %s: this node has no credentials for it (set "
 			       "listener.name.%s.%s.sasl.jaas.config, in lower case)",
 			       key, mechanism, listener, mechanism);
 	rc = sasl_login_read(out, mechanism, jaas, arena, err);
@@ -439,7 +438,7 @@ int sasl_listener_login(struct sasl_login *out, const struct config *config, con
 	if (is_to_self && login_as_first_user(out, config, listener, arena))
 		return 0;
 	return err_set(err, E_INVALID,
-		       "this node has nothing to log in with: set %s to one of %s, with a username "
+		       "this node has no credentials for it: set %s to one of %s, with a username "
 		       "and password in its sasl.jaas.config",
 		       key, enabled);
 }

@@ -215,11 +215,12 @@ int sasl_session_admit(struct sasl_session *s, const struct api *api, struct sas
 			return 0;
 		}
 		if (s->expires_ms && now.mono_ms >= s->expires_ms)
-			return err_set(err, E_CLOSED, "its session has ended");
+			return err_set(err, E_CLOSED, "its session has expired");
 		return 0;
 	}
 	if (++s->request_count > SASL_REQUESTS_MAX)
-		return err_set(err, E_CLOSED, "%d requests and not logged in", SASL_REQUESTS_MAX);
+		return err_set(err, E_CLOSED, "%d requests without authentication",
+			       SASL_REQUESTS_MAX);
 	/* SCRAM reads the credentials at its first message, and they may be revoked meanwhile. The
 	 * connection's timer limits only the first login. */
 	if (s->principal && now.mono_ms - s->login_began_ms >= SASL_LOGIN_MS_MAX)
@@ -237,7 +238,7 @@ int sasl_session_admit(struct sasl_session *s, const struct api *api, struct sas
 			       api->name);
 	}
 	return err_set(err, E_CLOSED,
-		       "%s comes before the client has logged in (is its security.protocol right?)",
+		       "unexpected %s before authentication (check the client's security.protocol)",
 		       api->name);
 }
 

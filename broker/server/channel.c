@@ -266,8 +266,7 @@ static void call_expired(struct timer *timer)
 	call->is_late = true;
 	if (call->request.was_sent) {
 		/* Answers come in order: those behind it do not come either. */
-		err_set(&err, E_CLOSED, "%s: no answer to %s in time", p->name,
-			call->request.api->name);
+		err_set(&err, E_CLOSED, "%s: %s timed out", p->name, call->request.api->name);
 		peer_fail(p, &err);
 		return;
 	}

@@ -19,8 +19,8 @@ static void server_conn_login_late(struct timer *timer)
 {
 	struct server_conn *sc = CONTAINER_OF(timer, struct server_conn, login_timer);
 
-	say_info("closing the connection of %s to %s: no login within %d s", sc->client_host,
-		 sc->listener->name, SASL_LOGIN_MS_MAX / 1000);
+	say_info("closing the connection of %s to %s: not authenticated within %d s",
+		 sc->client_host, sc->listener->name, SASL_LOGIN_MS_MAX / 1000);
 	server_conn_close(sc);
 }
 
@@ -73,7 +73,7 @@ void server_conn_connected(struct conn *c)
 	sc->principal = principal_of_subject(sc->tls->rules, subject, &sc->arena);
 	if (!sc->principal) {
 		say_warn("closing the connection of %s to %s: no rule of "
-			 "ssl.principal.mapping.rules fits '%s'",
+			 "ssl.principal.mapping.rules matches '%s'",
 			 sc->client_host, sc->listener->name, subject);
 		server_conn_close(sc);
 	}
@@ -115,7 +115,7 @@ static int request_refuse_state(struct server_request *sr, struct err *err)
 {
 	int16_t *error_code;
 
-	say_info("login of %s has failed: %s", sr->r.client_host, err_message(err));
+	say_info("authentication of %s failed: %s", sr->r.client_host, err_message(err));
 	conn_metrics(sr->conn)->failed_logins++;
 	sr->r.response = message_new(sr->r.api->response, &sr->r.arena);
 	error_code = message_field(sr->r.api->response, sr->r.response, "ErrorCode");

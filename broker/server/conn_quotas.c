@@ -311,7 +311,7 @@ struct admission *conn_quotas_admit(struct conn_quotas *q, struct listener_quota
 	if (*wait_ms > 0) {
 		/* It does not count as one that came. */
 		(void)rate_note(q, host, rate_max, -1);
-		say_debug("%s makes connections too fast: closed in %lld ms", text,
+		say_debug("%s exceeds its connection creation rate: closing in %lld ms", text,
 			  (long long)*wait_ms);
 		return NULL;
 	}

@@ -372,7 +372,7 @@ void server_on_caught_up(void *ctx)
 	if (server->is_caught_up)
 		return; /* no broker: images_begin() */
 	assert(server->latest);
-	say_info("metadata is read up to offset %lld: opening the partitions",
+	say_info("metadata loaded up to offset %lld: opening the partitions",
 		 (long long)image_offset(server->latest));
 	server->is_current = server->is_caught_up = true;
 	images_deliver(server);

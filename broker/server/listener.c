@@ -224,9 +224,8 @@ static void listener_set_look(struct listener_set *set)
 		else
 			uv_poll_stop(&s->poll);
 		if (!has_room && conn_quotas_capacity_left(&set->quotas) > 0)
-			say_warn(
-				"max.connections reached: listener %s waits before it accepts more",
-				s->quota->name);
+			say_warn("max.connections reached: listener %s stops accepting connections",
+				 s->quota->name);
 	}
 	if (rest_ms != INT64_MAX)
 		shard_timer_start(&set->shard->shard, &set->rest_timer, rest_ms);
@@ -292,8 +291,8 @@ static void listener_accept_failed(struct listener_socket *socket, int rc)
 		say_error("accept: %s", err_text(rc));
 		return;
 	}
-	say_error("accept: too many open files: connections and partitions need more than the %u "
-		  "that the process may have (raise ulimit -n)",
+	say_error("accept: too many open files: connections and partitions need more than the "
+		  "limit of %u (raise ulimit -n)",
 		  listener_file_limit());
 	listener_rest(socket, ACCEPT_RETRY_MS);
 }

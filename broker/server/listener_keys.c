@@ -147,8 +147,7 @@ static void renewal_failed(const struct renewal *r)
 		_exit(1);
 	}
 	if (!r->listener->needs_repair) {
-		say_error("listener %s goes on with the keys it has: %s", name,
-			  err_message(&r->err));
+		say_error("listener %s keeps its current keys: %s", name, err_message(&r->err));
 		return;
 	}
 	say_error("listener %s serves only the quorum and changes of ssl.* configs until its "

@@ -145,10 +145,9 @@ static void listeners_warn(const struct server *server)
 			out_printf(&names, "%s%s", names.len ? ", " : "", l->name);
 	}
 	if (names.len)
-		say_warn(
-			"other machines can use this broker without a login, by listener %.*s (see "
-			"AUTHENTICATION in man kavka-server.properties)",
-			(int)names.len, (const char *)names.data);
+		say_warn("listener %.*s accepts remote clients without authentication (see "
+			 "AUTHENTICATION in man kavka-server.properties)",
+			 (int)names.len, (const char *)names.data);
 	out_fini(&names);
 }
 

@@ -34,7 +34,7 @@ static int rules_add(struct principal_rules *r, const char *text, const PCRE2_SI
 	if (at[2] == at[3])
 		return 0; /* nothing between two commas */
 	if (at[4] == PCRE2_UNSET && at[6] == PCRE2_UNSET)
-		return err_set(err, E_INVALID, "ssl.principal.mapping.rules: '%.*s' is no rule",
+		return err_set(err, E_INVALID, "ssl.principal.mapping.rules: invalid rule '%.*s'",
 			       (int)(at[3] - at[2]), text + at[2]);
 	if (at[4] == PCRE2_UNSET) {
 		rule.pattern = java_regex_new((struct str){text + at[6], at[7] - at[6]}, err);

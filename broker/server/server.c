@@ -64,7 +64,8 @@ void server_dir_failed(struct server_shard *s, unsigned dir, const char *why)
 		return;
 	say_error("log directory %s is offline: %s", server->dirs[dir]->path, why);
 	if ((before | 1u << dir) == all) {
-		say_error("no log directory is left: the broker ends (mend the disk, start again)");
+		say_error("all log directories are offline, shutting down: repair the disk and "
+			  "restart the broker");
 		_exit(1);
 	}
 	for (unsigned i = 0; i < server->broker.shard_count; i++) {
@@ -348,7 +349,7 @@ static int server_start_shards(struct server *server, struct err *err)
 
 static void server_on_fatal(void *ctx UNUSED, const struct err *err)
 {
-	say_error("the metadata log failed, the broker ends: %s", err_message(err));
+	say_error("the metadata log failed, shutting down: %s", err_message(err));
 	_exit(1);
 }
 

@@ -66,7 +66,7 @@ static void server_conn_closed(struct conn *c, int rc, const struct err *err)
 		say_warn("closing the connection of %s to %s: %s", sc->client_host,
 			 sc->listener->name, err_message(err));
 	else
-		say_debug("connection of %s ended: %s", sc->client_host,
+		say_debug("connection of %s closed: %s", sc->client_host,
 			  rc ? err_message(err) : "closed by the peer");
 	server_conn_close(sc);
 }

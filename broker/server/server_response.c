@@ -64,7 +64,7 @@ void request_encode_response(struct server_request *sr)
 			     &sr->out, &parts, &err);
 	if (rc < 0) {
 		/* Ours to mend, but the process and the other clients live on. */
-		say_error("response to %s v%d of %s cannot be written: %s", sr->r.api->name,
+		say_error("cannot encode the %s v%d response for %s: %s", sr->r.api->name,
 			  sr->r.version, sr->r.client_host, err_message(&err));
 		sr->r.no_response = sr->r.close_after = true;
 		return;

@@ -118,7 +118,7 @@ static bool stop_requests(struct server *server)
 			shard_run(&server->shards[i], count_work, &work_count);
 	}
 	if (atomic_load(&server->requests_live) > 0)
-		say_warn("%lld requests were still under way at the end",
+		say_warn("%lld requests were still in progress at shutdown",
 			 (long long)atomic_load(&server->requests_live));
 	return work_count == 0 && atomic_load(&server->requests_live) == 0;
 }

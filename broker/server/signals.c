@@ -77,5 +77,6 @@ void stop_wait_until_asked(void)
 {
 	while (!stop_is_asked())
 		uv_sem_wait(&wake);
-	say_info("signal %d: shutting down (once more ends at once)", atomic_load(&stop_signal));
+	say_info("signal %d: shutting down (a second signal exits immediately)",
+		 atomic_load(&stop_signal));
 }

@@ -201,7 +201,7 @@ static enum kafka_error state_initialize(struct share_state_call *s, const struc
 		return KERR_FENCED_STATE_EPOCH;
 	if (is_same_epoch && next.start_offset < 0)
 		return KERR_NONE;
-	say_debug("group %.*s: partition %d begins at %lld in epoch %d", STR(s->group_id),
+	say_debug("group %.*s: partition %d starts at offset %lld in epoch %d", STR(s->group_id),
 		  next.partition, (long long)next.start_offset, next.state_epoch);
 	write_snapshot(w, s->group_id, s->topic_id, k, &next, s->call.arena);
 	return KERR_NONE;

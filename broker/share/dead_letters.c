@@ -54,7 +54,7 @@ static void letters_end(struct dead_letters *l)
 static void letters_give_up(struct dead_letters *l, const char *why)
 {
 	say_error("group %.*s: records of partition %d, offsets %" PRId64 " to %" PRId64
-		  ", which nobody could deal with, are not in a dead letter queue: %s",
+		  ", could not be written to the dead letter queue: %s",
 		  STR(l->group_id), l->partition, l->spans[0].first,
 		  l->spans[l->span_count - 1].last, why);
 	letters_end(l);
@@ -346,7 +346,7 @@ static void letters_answered(struct dead_letters *l, enum kafka_error error)
 		return;
 	}
 	say_debug("group %.*s: records of partition %d, offsets %" PRId64 " to %" PRId64
-		  ", are in the dead letter queue",
+		  ", were written to the dead letter queue",
 		  STR(l->group_id), l->partition, l->spans[0].first,
 		  l->spans[l->span_count - 1].last);
 	letters_end(l);

@@ -476,7 +476,7 @@ static void loaded(struct share_question *q, enum kafka_error error,
 		begin.state_batches_count = 0;
 	in_flight_init(&sp->flight, &begin);
 	flight_configure(sp);
-	say_debug("group %.*s: %.*s-%d goes on from offset %lld", STR(sp->place.group_id),
+	say_debug("group %.*s: %.*s-%d resumes at offset %lld", STR(sp->place.group_id),
 		  STR(p->topic), p->index, (long long)begin.start_offset);
 	if (answer->start_offset >= 0)
 		first_written(q, KERR_NONE, NULL);

@@ -309,8 +309,7 @@ static void abort_timer_fired(struct timer *timer)
 		    t->now.timeout_ms == TXN_TIMEOUT_NEVER ||
 		    t->now.started_ms + t->now.timeout_ms >= now_ms)
 			continue;
-		say_info("transaction %.*s of producer %lld: aborted, it has been open for more "
-			 "than %d ms",
+		say_info("transaction %.*s of producer %lld: aborted after its timeout of %d ms",
 			 STR(t->id), (long long)t->now.producer_id, t->now.timeout_ms);
 		txn_fence(t);
 	}
@@ -335,7 +334,7 @@ static void expiry_timer_fired(struct timer *timer)
 			coordinator_write_record(&w, &transaction_log_key_desc, &key, 0, NULL);
 	}
 	if (coordinator_write_end(&w) != KERR_NONE)
-		say_warn("%s-%d: ids that nobody uses are kept", TRANSACTIONS_TOPIC,
+		say_warn("%s-%d: cannot expire transactional ids", TRANSACTIONS_TOPIC,
 			 tp->base.index);
 }
 

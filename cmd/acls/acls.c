@@ -166,7 +166,7 @@ static int acls_check(const struct run *run, const struct acls_args *args, struc
 		rc = err_set(err, E_USAGE,
 			     run->is_apache ? "Command must include exactly one action: --list, "
 					      "--add, --remove. "
-					    : "say one of --list, --add, --remove");
+					    : "one of --list, --add, --remove is required");
 	if (rc == 0)
 		rc = opt_conflict(run, "list",
 				  "producer consumer allow-host allow-principal deny-host "
@@ -526,7 +526,8 @@ static int remove_ask(const struct wanted *w, struct err *err)
 {
 	print_question(w);
 	if (!isatty(STDIN_FILENO))
-		return err_set(err, E_INVALID, "nobody is there to answer: say --force");
+		return err_set(err, E_INVALID,
+			       "cannot ask for confirmation without input: use --force");
 	print_flush();
 	return confirm_read();
 }

@@ -100,16 +100,16 @@ const struct api *api_find(const char *name, struct err *err)
 	if (end > name && *end == '\0') {
 		api = api_by_key((int)MIN(MAX(key, -1L), (long)INT16_MAX));
 		if (!api)
-			err_set(err, E_USAGE, "there is no request with key %s (see --list)", name);
+			err_set(err, E_USAGE, "unknown API key %s (see --list)", name);
 		return api;
 	}
 	near_init(&near, name);
 	for (size_t i = 0; i < wire_api_count; i++)
 		near_offer(&near, wire_apis[i].name);
 	if (near.best)
-		err_set(err, E_USAGE, "there is no request %s, did you mean %s?", name, near.best);
+		err_set(err, E_USAGE, "unknown request %s; did you mean %s?", name, near.best);
 	else
-		err_set(err, E_USAGE, "there is no request %s (see --list)", name);
+		err_set(err, E_USAGE, "unknown request %s (see --list)", name);
 	return NULL;
 }
 
@@ -173,8 +173,8 @@ static int target_leader(struct run *run, const char *text, struct target *out, 
 
 	if (!colon || colon == text || end == colon + 1 || *end || partition < 0 ||
 	    partition > INT32_MAX)
-		return err_set(err, E_USAGE, "--leader %s: want topic:partition, such as orders:0",
-			       text);
+		return err_set(err, E_USAGE,
+			       "--leader %s: expected topic:partition, such as orders:0", text);
 	*out = TO_LEADER(str_of(arena_strndup(&run->arena, text, (size_t)(colon - text))),
 			 (int32_t)partition);
 	return 0;
@@ -192,9 +192,8 @@ static int api_target(struct run *run, const struct api_args *args, struct targe
 	if (opt_given_count(run, "broker controller coordinator transaction-coordinator leader") >
 	    1)
 		return err_set(err, E_USAGE,
-			       "--broker, --controller, --coordinator, "
-			       "--transaction-coordinator and --leader exclude each "
-			       "other");
+			       "--broker, --controller, --coordinator, --transaction-coordinator "
+			       "and --leader are mutually exclusive");
 	if (args->controller)
 		*out = TO_CONTROLLER;
 	if (args->coordinator)
@@ -211,7 +210,7 @@ static int api_target(struct run *run, const struct api_args *args, struct targe
 	else if (strchr(args->broker, ':'))
 		*server = args->broker;
 	else
-		return err_set(err, E_USAGE, "--broker %s: want a broker's id or host:port",
+		return err_set(err, E_USAGE, "--broker %s: expected a broker id or host:port",
 			       args->broker);
 	return 0;
 }
@@ -264,13 +263,12 @@ static int asking_version(struct asking *k, struct err *err)
 	theirs = find_supported(response, k->api->key);
 	if (!theirs)
 		return err_set(err, E_UNSUPPORTED,
-			       "this broker does not support %s (--version sends it all the same)",
+			       "this broker does not support %s (--version sends it anyway)",
 			       k->api->name);
 	k->version = MIN(theirs->max_version, api_max_stable(k->api));
 	if (k->version < MAX(theirs->min_version, k->api->min_version))
 		return err_set(err, E_UNSUPPORTED,
-			       "this broker supports %s in versions %d to %d, known here are %d to "
-			       "%d",
+			       "this broker supports %s in versions %d to %d, kavka in %d to %d",
 			       k->api->name, theirs->min_version, theirs->max_version,
 			       k->api->min_version, k->api->max_version);
 	return 0;
@@ -398,8 +396,8 @@ static int asking_send(struct asking *k, int *code, struct err *err)
 		*err = call.err;
 		if (rc == E_CLOSED)
 			err_set(err, rc,
-				"the broker closed the connection instead of answering %s "
-				"version %d (its log says why)",
+				"the broker closed the connection without responding to %s version "
+				"%d (see its log)",
 				k->api->name, k->version);
 	}
 	if (rc == 0)
@@ -492,7 +490,8 @@ static const struct api_versions_response *list_supported(struct run *run,
 	client_free(client);
 	client_config_free(config);
 	if (!response)
-		output_note(run, "what the broker supports is not shown: %s", err_message(&err));
+		output_note(run, "cannot list the broker's supported versions: %s",
+			    err_message(&err));
 	return response;
 }
 
@@ -505,8 +504,7 @@ static int api_dispatch(struct run *run, const struct api_args *args, struct err
 
 	if (rc == 0 && opt_given_count(run, "list schema template decode") > 1)
 		rc = err_set(err, E_USAGE,
-			     "--list, --schema, --template and --decode exclude each "
-			     "other");
+			     "--list, --schema, --template and --decode are mutually exclusive");
 	if (rc < 0)
 		return rc;
 	if (args->list) {
@@ -521,9 +519,9 @@ static int api_dispatch(struct run *run, const struct api_args *args, struct err
 	if (args->decode)
 		return api_decode(run, args, api, format, err);
 	if (!api)
-		return err_set(err, E_USAGE,
-			       "which request? (kavka api Metadata '{}'; --list shows "
-			       "all)");
+		return err_set(
+			err, E_USAGE,
+			"a request name is required (kavka api Metadata '{}'; --list shows all)");
 	rc = api_version_of(args, api, api_max_stable(api), &version, err);
 	if (rc < 0)
 		return rc;

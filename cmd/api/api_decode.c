@@ -152,8 +152,7 @@ int api_decode(struct run *run, const struct api_args *args, const struct api *a
 
 	if (args->response && (!api || args->version == VERSION_NOT_GIVEN))
 		return err_set(err, E_USAGE,
-			       "a response does not say what it answers: name the "
-			       "request and its --version");
+			       "decoding a response requires the request's name and --version");
 	if (args->response) {
 		rc = api_version_of(args, api, 0, &version, err);
 		if (rc < 0)

@@ -125,8 +125,9 @@ static int place_parse(struct cat_place *out, const char *text, const char *opti
 	out->kind = text[0] == '-' ? PLACE_BEFORE_END : PLACE_OFFSET;
 	if (*digits >= '0' && *digits <= '9' && *end == '\0' && errno == 0)
 		return 0;
-	return err_set(err, E_USAGE, "--%s: '%s' is no offset, beginning, end, -N or @TIME", option,
-		       text);
+	return err_set(err, E_USAGE,
+		       "--%s: invalid offset '%s': expected an offset, beginning, end, -N or @TIME",
+		       option, text);
 }
 
 /* ---- Directories -------------------------------------------------------------------------------
@@ -311,7 +312,7 @@ static int dirs_collect(struct cat *c, struct cat_dirs *dirs, const char *word, 
 		return err_set(err, E_NOT_FOUND,
 			       c->args->topics.count > 0 || c->args->partition >= 0
 				       ? "%s has no such partition (see kavka dump)"
-				       : "%s is no partition's directory, and has none in it",
+				       : "%s is not a partition directory, and contains none",
 			       word);
 	qsort(dirs->items + before, dirs->count - before, sizeof(*dirs->items), partition_order);
 	return 0;
@@ -342,8 +343,8 @@ static int cat_formatter(struct cat *c, struct props *props, struct err *err)
 	rc = formatter_init(&c->formatter, form ? form : args->formatter, props, err);
 	if (rc < 0)
 		return err_set(err, E_USAGE,
-			       form ? "--output: '%s' is none of its forms"
-				    : "--formatter: there is no class '%s'",
+			       form ? "--output: unknown format '%s'"
+				    : "--formatter: unknown class '%s'",
 			       form ? form : args->formatter);
 	c->formatter.ends_lines = true;
 	if (args->format) {
@@ -373,11 +374,11 @@ static int cat_check(struct cat *c, struct err *err)
 
 	if (c->run->word_count == 0)
 		return err_set(err, E_USAGE,
-			       "say which directory: kavka cat /var/lib/kavka/TOPIC-0");
+			       "a directory is required: kavka cat /var/lib/kavka/TOPIC-0");
 	c->is_committed = strcmp(level, "read_committed") == 0;
 	if (!c->is_committed && strcmp(level, "read_uncommitted") != 0)
 		return err_set(err, E_USAGE,
-			       "--isolation-level is read_uncommitted or read_committed");
+			       "--isolation-level must be read_uncommitted or read_committed");
 	rc = place_parse(&c->from, c->args->offset, "offset", err);
 	return rc < 0 ? rc : place_parse(&c->until, c->args->until, "until", err);
 }

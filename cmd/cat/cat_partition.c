@@ -333,8 +333,8 @@ static int read_next(struct cat_read *r, struct segment_file *f, struct err *err
 		return rc;
 	if (!segment_batch_is_valid(&b))
 		return err_set(err, E_CORRUPT,
-			       "%s: the checksum of the batch at position %" PRId64
-			       " (base offset %" PRId64 ") is wrong",
+			       "%s: the batch at position %" PRId64 " (base offset %" PRId64
+			       ") fails its CRC check",
 			       f->path, f->batch_pos, b.base_offset);
 	rc = is_visible(r, &b) ? read_batch(r, &b, err) : 0;
 	if (rc < 0 && !err->text[0])
@@ -380,7 +380,7 @@ static void read_segment(struct cat_read *r, size_t index)
 		rc = f.pos > pos ? 1 : rc;
 	} while (rc > 0 && !r->is_done);
 	if (rc == 0 && !r->is_done && f.pos < f.end && !(is_active && is_being_written(&f))) {
-		err_set(&err, E_CORRUPT, "%s: %" PRId64 " bytes at its end are no batch", f.path,
+		err_set(&err, E_CORRUPT, "%s: %" PRId64 " trailing bytes are not a batch", f.path,
 			f.end - f.pos);
 		tell(r, &err);
 	}

@@ -178,7 +178,8 @@ static void check_property(const struct prop *prop, unsigned side, unsigned feat
 		}
 	}
 	if (known->flags & BOOLEAN && !is_truth_value(prop->value))
-		say_warn("%s=%s counts as false: write true or false", prop->key, prop->value);
+		say_warn("%s=%s is treated as false: expected true or false", prop->key,
+			 prop->value);
 }
 
 static bool has_schema(const char *format)

@@ -103,8 +103,8 @@ static int frame_unknown(const char *name)
 
 	for (unsigned i = 0; commands[i]; i++)
 		if (verb_find(commands[i], name)) {
-			print_error("kavka: %s what? Did you mean kavka %s %s?\n", name,
-				    commands[i]->name, name);
+			print_error("kavka: %s requires an object. Did you mean kavka %s %s?\n",
+				    name, commands[i]->name, name);
 			return EXIT_USAGE;
 		}
 	near_init(&near, name);
@@ -168,7 +168,7 @@ static int frame_which(const struct run *run)
 
 	out_init(&text, 1 << 20);
 	help_write_subs(&text, run->command);
-	print_error("%s: say which subcommand:\n", run->name);
+	print_error("%s: a subcommand is required:\n", run->name);
 	print_error_bytes(text.data, text.len);
 	out_fini(&text);
 	return EXIT_USAGE;
@@ -319,7 +319,7 @@ int frame_main(const struct command *const *table, int argc, char **argv)
 	frame_handle_as_init();
 	commands = table;
 	say_setup(&(struct say_options){.level = SAY_WARN, .plain = true});
-	signal(SIGPIPE, SIG_IGN);	/* peers and readers that go away are write errors */
+	signal(SIGPIPE, SIG_IGN); /* peers and readers that go away are write errors */
 	name = slash ? slash + 1 : name;
 	command = command_find_alias(name);
 	if (command)
@@ -327,10 +327,8 @@ int frame_main(const struct command *const *table, int argc, char **argv)
 	switch (old_name_find(name, argc > 1 ? argv[1] : NULL, &command)) {
 	case OLD_NAME_COMMAND:
 		return frame_start(command, true, command->alias, argc - 2, argv + 2);
-	case OLD_NAME_TOLD:
-		return EXIT_FAILED;
-	case OLD_NAME_NONE:
-		break;
+	case OLD_NAME_TOLD: return EXIT_FAILED;
+	case OLD_NAME_NONE: break;
 	}
 	name = argc > 1 ? argv[1] : "help";
 	if (strcmp(name, "--version") == 0 || strcmp(name, "-V") == 0 ||

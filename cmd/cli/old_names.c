@@ -13,9 +13,9 @@ static const struct {
 	const char *start, *why;
 } missing[] = {
 	{"connect-", "kavka help connect lists what there is"},
-	{"kafka-jmx", "there is no Java process to ask; kavka broker --metrics serves the numbers"},
+	{"kafka-jmx", "the broker has no JMX; kavka broker --metrics serves its metrics"},
 	{"trogdor", "it tests Apache Kafka itself"},
-	{"kafka-", "kavka help lists what there is"},
+	{"kafka-", "kavka help lists the commands"},
 };
 
 static bool old_is(const char *name, const char *wanted)
@@ -29,8 +29,9 @@ static bool old_is(const char *name, const char *wanted)
 enum old_name old_name_find(const char *name, const char *first, const struct command **command)
 {
 	if (old_is(name, "zookeeper-server-start")) {
-		print_error("%s: Kafka needs no ZooKeeper any more; start the broker alone: "
-			    "kafka-server-start config/server.properties\n", name);
+		print_error("%s: Kafka no longer uses ZooKeeper; start only the broker: "
+			    "kafka-server-start config/server.properties\n",
+			    name);
 		return OLD_NAME_TOLD;
 	}
 	if (!old_is(name, "kafka-run-class")) {
@@ -46,9 +47,9 @@ enum old_name old_name_find(const char *name, const char *first, const struct co
 	if (*command)
 		return OLD_NAME_COMMAND;
 	if (first)
-		print_error("%s: there is no class %s here (kavka help lists what there is)\n",
-			    name, first);
+		print_error("%s: unknown class %s (kavka help lists the commands)\n", name, first);
 	else
-		print_error("%s: say which class, such as kafka.tools.GetOffsetShell\n", name);
+		print_error("%s: a class name is required, such as kafka.tools.GetOffsetShell\n",
+			    name);
 	return OLD_NAME_TOLD;
 }

@@ -18,7 +18,7 @@
 struct parse {
 	struct run *run;
 	const struct command *command;
-	char *args;		/* the command's struct */
+	char *args; /* the command's struct */
 	char **argv;
 	int argc, at;
 	unsigned word_cap;
@@ -228,7 +228,7 @@ static int parse_int(const struct parse *p, const struct opt *o, const char *tex
 		if (is_apache && p->command->dialect == JOPT)
 			return err_set(err, E_USAGE, "Cannot parse argument '%s' of option %s",
 				       text, o->name);
-		return err_set(err, E_USAGE, "--%s: '%s' is not a whole number", o->name, text);
+		return err_set(err, E_USAGE, "--%s: '%s' is not an integer", o->name, text);
 	}
 	if (v < o->min || v > o->max) {
 		if (is_apache && (v > INT32_MAX || v < INT32_MIN))
@@ -248,13 +248,9 @@ static int parse_store(struct parse *p, const struct opt *o, const char *value, 
 	char *field = p->args + o->at;
 
 	switch (o->type) {
-	case OPT_FLAG:
-		memcpy(field, &(bool){true}, sizeof(bool));
-		return 0;
+	case OPT_FLAG: memcpy(field, &(bool){true}, sizeof(bool)); return 0;
 	case OPT_STRING:
-	case OPT_OPTIONAL:
-		memcpy(field, &value, sizeof(value));
-		return 0;
+	case OPT_OPTIONAL: memcpy(field, &value, sizeof(value)); return 0;
 	case OPT_INT: {
 		int64_t number = 0;
 		int rc = parse_int(p, o, value, &number, err);
@@ -281,11 +277,8 @@ static int parse_store(struct parse *p, const struct opt *o, const char *value, 
 		memcpy(field, &list, sizeof(list));
 		return 0;
 	}
-	case OPT_GONE:
-		p->run->is_advised = true;
-		break;
-	case OPT_TYPE_COUNT:
-		break;
+	case OPT_GONE: p->run->is_advised = true; break;
+	case OPT_TYPE_COUNT: break;
 	}
 	return err_set(err, E_USAGE,
 		       p->run->is_apache ? "%s is not a recognized option; %s" : "--%s is gone: %s",
@@ -338,10 +331,11 @@ static int parse_option(struct parse *p, const struct opt *o, const char *value,
 	run->given[o - p->command->opts]++;
 	if (run->given[o - p->command->opts] > 1 && o->type != OPT_FLAG && o->type != OPT_LIST) {
 		run->is_bad_value = true;
-		return run->is_apache
-			? err_set(err, E_USAGE, "Found multiple arguments for option %s, but you "
-				  "asked for only one", o->name)
-			: err_set(err, E_USAGE, "--%s is given twice", o->name);
+		return run->is_apache ? err_set(err, E_USAGE,
+						"Found multiple arguments for option %s, but you "
+						"asked for only one",
+						o->name)
+				      : err_set(err, E_USAGE, "--%s is given twice", o->name);
 	}
 	return parse_store(p, o, value, err);
 }
@@ -385,16 +379,16 @@ static int parse_stray(const struct parse *p, struct err *err)
 	if (run->is_apache || run->word_count == 0 || p->command->words || !p->command->run)
 		return 0;
 	if (command_find(run->words[0]))
-		return err_set(err, E_USAGE, "'%s' belongs to no option; did you mean kavka %s?",
+		return err_set(err, E_USAGE, "unexpected argument '%s'; did you mean kavka %s?",
 			       run->words[0], command_find(run->words[0])->name);
 	near_init(&options, run->words[0]);
 	for (const struct opt *o = p->command->opts; o->name; o++)
 		if (o->type != OPT_GONE && !(o->flags & OPT_OLD))
 			near_offer(&options, o->name);
 	if (options.best)
-		return err_set(err, E_USAGE, "'%s' belongs to no option; did you mean --%s?",
+		return err_set(err, E_USAGE, "unexpected argument '%s'; did you mean --%s?",
 			       run->words[0], options.best);
-	return err_set(err, E_USAGE, "'%s' belongs to no option", run->words[0]);
+	return err_set(err, E_USAGE, "unexpected argument '%s'", run->words[0]);
 }
 
 static void parse_word(struct parse *p, const char *word)
@@ -439,14 +433,15 @@ static int parse_spoken(struct parse *p, const char *word, struct err *err)
 		if (!p->verb) {
 			p->verb = verb_find(c, word);
 			if (p->verb)
-				return parse_option(p, opt_find(c->opts, p->verb->action,
-								strlen(p->verb->action)),
-						    NULL, err);
+				return parse_option(
+					p,
+					opt_find(c->opts, p->verb->action, strlen(p->verb->action)),
+					NULL, err);
 		}
 	}
 	if (p->verb)
-		return parse_option(
-			p, opt_find(c->opts, p->verb->object, strlen(p->verb->object)), word, err);
+		return parse_option(p, opt_find(c->opts, p->verb->object, strlen(p->verb->object)),
+				    word, err);
 	parse_word(p, word);
 	return 0;
 }
@@ -491,7 +486,7 @@ static int parse_needs(const struct parse *p, struct err *err)
 		    opt_given_count(p->run, opts[i].needs) > 0)
 			continue;
 		if (!p->run->is_apache && rc == 0)
-			rc = err_set(err, E_USAGE, "--%s goes only with --%.*s", opts[i].name,
+			rc = err_set(err, E_USAGE, "--%s requires --%.*s", opts[i].name,
 				     (int)strcspn(opts[i].needs, " "), opts[i].needs);
 		if (missing.len > 0)
 			out_text(&missing, ", ");
@@ -500,7 +495,8 @@ static int parse_needs(const struct parse *p, struct err *err)
 	if (p->run->is_apache && missing.len > 0)
 		rc = err_set(err, E_USAGE,
 			     "Option(s) [%.*s] are unavailable given other options on the command "
-			     "line", (int)missing.len, (const char *)missing.data);
+			     "line",
+			     (int)missing.len, (const char *)missing.data);
 	out_fini(&missing);
 	return rc;
 }
@@ -548,8 +544,8 @@ static bool parse_implies_list(const struct parse *p)
 
 int opt_parse(struct run *run, int argc, char **argv, void *args, struct err *err)
 {
-	struct parse p = {.run = run, .command = run->command, .args = args, .argv = argv,
-			  .argc = argc};
+	struct parse p = {
+		.run = run, .command = run->command, .args = args, .argv = argv, .argc = argc};
 	int rc;
 
 	run->given = arena_array(&run->arena, (size_t)opt_count(run->command->opts) + 1,
@@ -627,9 +623,12 @@ int opt_conflict(const struct run *run, const char *name, const char *others, st
 
 		assert(o);
 		if (run->given[o - run->command->opts] > 0)
-			return err_set(err, E_USAGE, run->is_apache
-				       ? "Option \"[%s]\" can't be used with option \"[%s]\""
-				       : "--%s cannot be used with --%s", name, o->name);
+			return err_set(
+				err, E_USAGE,
+				run->is_apache
+					? "Option \"[%s]\" can't be used with option \"[%s]\""
+					: "--%s cannot be used with --%s",
+				name, o->name);
 		others += len;
 		others += strspn(others, " ");
 	}

@@ -11,7 +11,9 @@ static bool quiet;
 int output_format(const struct output_args *args, enum output_format *out, struct err *err)
 {
 	static const char *const names[] = {
-		[OUTPUT_TEXT] = "text", [OUTPUT_JSON] = "json", [OUTPUT_TABLE] = "table",
+		[OUTPUT_TEXT] = "text",
+		[OUTPUT_JSON] = "json",
+		[OUTPUT_TABLE] = "table",
 	};
 
 	*out = args->json ? OUTPUT_JSON : OUTPUT_TEXT;
@@ -26,7 +28,7 @@ int output_format(const struct output_args *args, enum output_format *out, struc
 		*out = i;
 		return 0;
 	}
-	return err_set(err, E_USAGE, "--output: '%s' is no format: text, json or table",
+	return err_set(err, E_USAGE, "--output: '%s' is not one of text, json, table",
 		       args->format);
 }
 

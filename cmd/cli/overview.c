@@ -180,10 +180,9 @@ static int help_unknown(struct run *run, const char *what, const char *name,
 	for (unsigned i = 0; table[i]; i++)
 		near_offer(&near, table[i]->name);
 	if (near.best)
-		err_set(&err, E_USAGE, "there is no %s '%s'; did you mean %s?", what, name,
-			near.best);
+		err_set(&err, E_USAGE, "unknown %s '%s'; did you mean %s?", what, name, near.best);
 	else
-		err_set(&err, E_USAGE, "there is no %s '%s'", what, name);
+		err_set(&err, E_USAGE, "unknown %s '%s'", what, name);
 	return help_usage(run, &err);
 }
 
@@ -270,7 +269,8 @@ static int help_make(struct run *run, const struct help_args *args, struct out *
 	if (args->completion) {
 		if (complete_write(text, args->completion))
 			return help_fill(run, args->template, fills, 1, false);
-		err_set(&err, E_USAGE, "'%s' is no shell: bash, zsh or fish", args->completion);
+		err_set(&err, E_USAGE, "unknown shell '%s': expected bash, zsh or fish",
+			args->completion);
 		return help_usage(run, &err);
 	}
 	if (args->man && !c)

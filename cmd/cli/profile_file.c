@@ -22,9 +22,9 @@
 #define SAY_PLACE "profile"
 
 struct profiles {
-	struct arena arena;	/* lines, names, what was ever read or set */
+	struct arena arena; /* lines, names, what was ever read or set */
 	char *path;
-	const char **lines;	/* without their newlines */
+	const char **lines; /* without their newlines */
 	size_t count, cap;
 	const char **names;
 	size_t name_count, name_cap;
@@ -80,8 +80,7 @@ static void lines_insert(struct profiles *p, size_t at, const char *line)
 
 static void lines_remove(struct profiles *p, size_t at, size_t count)
 {
-	memmove(p->lines + at, p->lines + at + count,
-		(p->count - at - count) * sizeof(*p->lines));
+	memmove(p->lines + at, p->lines + at + count, (p->count - at - count) * sizeof(*p->lines));
 	p->count -= count;
 }
 
@@ -192,7 +191,8 @@ static int profiles_index(struct profiles *p, struct err *err)
 		const char *name = line_section(&p->arena, p->lines[at]);
 
 		if (!name && line_text(p->lines[at])[0] == '[')
-			rc = err_set(err, E_MALFORMED, "%s: line %zu: a title is [NAME]", p->path,
+			rc = err_set(err, E_MALFORMED,
+				     "%s: line %zu: expected a section header, [NAME]", p->path,
 				     at + 1);
 		if (!name || profiles_has(p, name))
 			continue;
@@ -305,10 +305,10 @@ static int profiles_none(const struct profiles *p, const char *name, struct err 
 	for (size_t i = 0; i < p->name_count; i++)
 		near_offer(&near, p->names[i]);
 	if (near.best)
-		return err_set(err, E_NOT_FOUND, "there is no profile '%s'; did you mean %s?", name,
-			       near.best);
+		return err_set(err, E_NOT_FOUND, "profile '%s' does not exist; did you mean %s?",
+			       name, near.best);
 	return err_set(err, E_NOT_FOUND,
-		       "there is no profile '%s' in %s (kavka profile list shows them)", name,
+		       "profile '%s' does not exist in %s (kavka profile list shows them)", name,
 		       p->path);
 }
 
@@ -346,10 +346,11 @@ static int profiles_check_name(const char *name, struct err *err)
 	for (size_t i = 0; i < len; i++)
 		if (!isalnum((unsigned char)name[i]) && !strchr(PROFILE_NAME_PUNCTUATION, name[i]))
 			return err_set(err, E_INVALID,
-				       "'%s' cannot be a profile's name: letters, digits and "
-				       "._-@+ can", name);
+				       "invalid profile name '%s': only letters, digits and ._-@+ "
+				       "are allowed",
+				       name);
 	if (len == 0 || len > PROFILE_NAME_MAX || name[0] == '-')
-		return err_set(err, E_INVALID, "'%s' cannot be a profile's name", name);
+		return err_set(err, E_INVALID, "invalid profile name '%s'", name);
 	return 0;
 }
 
@@ -362,7 +363,7 @@ int profiles_set(struct profiles *p, const char *name, const char *key, const ch
 	if (rc < 0)
 		return rc;
 	if (!*key || *key == '[' || strpbrk(key, "\n\r"))
-		return err_set(err, E_INVALID, "'%s' cannot be a key", key);
+		return err_set(err, E_INVALID, "invalid key '%s'", key);
 	if (!section_find(p, name, &begin, &end)) {
 		if (p->count > 0 && *line_text(p->lines[p->count - 1]))
 			lines_insert(p, p->count, "");
@@ -395,7 +396,7 @@ int profiles_use(struct profiles *p, const char *name, struct err *err)
 		return profiles_none(p, name, err);
 	section_find(p, NULL, &begin, &end);
 	if (name && section_key(p, begin, end, "current") == NO_LINE && end == 0)
-		lines_insert(p, end, "");	/* between it and the first title */
+		lines_insert(p, end, ""); /* between it and the first title */
 	section_set(p, begin, end, "current", name);
 	return profiles_index(p, err);
 }

@@ -124,14 +124,14 @@ int signals_flush(struct signals *s, struct producer *p, struct err *err)
 		return rc;
 	why = producer_trouble(p);
 	if (why->code)
-		return err_set(err, E_TIMEOUT, "given up, %" PRIu64 " not delivered: %s",
+		return err_set(err, E_TIMEOUT, "aborted, %" PRIu64 " not delivered: %s",
 			       producer_pending(p), err_message(why));
-	print_error("kavka: still sending %" PRIu64 "; another signal ends it at once\n",
+	print_error("kavka: still sending %" PRIu64 "; another signal exits immediately\n",
 		    producer_pending(p));
 	rc = producer_flush(p, -1, err);
 	if (rc == E_INTERRUPTED && s->grace.is_over)
 		return err_set(err, E_TIMEOUT,
-			       "given up, %" PRIu64 " not acknowledged after SIGTERM",
+			       "aborted, %" PRIu64 " not acknowledged after SIGTERM",
 			       producer_pending(p));
 	return rc;
 }

@@ -164,7 +164,7 @@ static int subscription_warn_missing(struct configs *c, struct str name, struct 
 	for (size_t i = 0; i < count; i++)
 		if (str_eq(names[i], name))
 			return 0;
-	output_note(c->run, "warning: there is no subscription %.*s", STR(name));
+	output_note(c->run, "warning: subscription '%.*s' does not exist", STR(name));
 	return 0;
 }
 
@@ -267,7 +267,7 @@ static int subscriptions_show(struct configs *c, const struct client_metrics_arg
 	if (rc < 0 || is_there)
 		return rc;
 	if (!c->run->is_apache)
-		return err_set(err, E_NOT_FOUND, "there is no subscription %s", args->name);
+		return err_set(err, E_NOT_FOUND, "subscription '%s' does not exist", args->name);
 	print_text("The client metric resource %s doesn't exist and doesn't have dynamic config.\n",
 		   args->name);
 	return 0;

@@ -137,7 +137,7 @@ static int configs_check(const struct run *run, struct configs_args *args, struc
 			err, E_USAGE,
 			run->is_apache
 				? "Command must include exactly one action: --describe, --alter"
-				: "say one of --describe, --alter");
+				: "one of --describe, --alter is required");
 	if (args->all && args->non_default)
 		return opt_conflict(run, "all", "non-default", err);
 	return opt_conflict(run, "describe", "add-config delete-config", err);

@@ -296,8 +296,8 @@ static int describe_none(const struct configs *c, const struct entity_type *type
 	int singular = entity_singular_len(type);
 
 	if (!c->run->is_apache)
-		return err_set(err, E_NOT_FOUND, "there is no %.*s '%.*s'", singular, type->plural,
-			       STR(name));
+		return err_set(err, E_NOT_FOUND, "%.*s %.*s does not exist", singular,
+			       type->plural, STR(name));
 	print_text("The %.*s '%.*s' doesn't exist and doesn't have dynamic config.\n", singular,
 		   type->plural, STR(name));
 	return 0;

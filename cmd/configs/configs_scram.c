@@ -164,7 +164,8 @@ static int scram_read_password(struct configs *c, const char **out, struct err *
 	free(data);
 	copy[strcspn(copy, "\r\n")] = '\0';
 	*out = c->password = copy;
-	return *copy ? 0 : err_set(err, E_INVALID, "%s: the first line is no password", path);
+	return *copy ? 0
+		     : err_set(err, E_INVALID, "%s: expected a password on the first line", path);
 }
 
 /* "[iterations=N,]password=P" */
@@ -192,9 +193,8 @@ static int scram_parse(struct configs *c, const struct change *change, int8_t me
 			       ? err_set(err, E_INVALID, "Invalid credential property %s=%.*s",
 					 name, STR(change->value))
 			       : err_set(err, E_INVALID,
-					 "%.*s: want [iterations=N,password=P], or [iterations=N] "
-					 "with "
-					 "--password-file",
+					 "%.*s: expected [iterations=N,password=P], or "
+					 "[iterations=N] with --password-file",
 					 STR(change->name));
 	else if (scram_read_password(c, password, err) < 0)
 		return err->code;
@@ -205,9 +205,8 @@ static int scram_parse(struct configs *c, const struct change *change, int8_t me
 			       ITERATIONS_MIN, mechanisms[mechanism]);
 	if (given > ITERATIONS_MAX && !c->run->is_apache)
 		return err_set(err, E_INVALID,
-			       "iterations: %lld is above %d, the most that brokers "
-			       "take",
-			       given, ITERATIONS_MAX);
+			       "iterations: %lld exceeds the brokers' maximum of %d", given,
+			       ITERATIONS_MAX);
 	return 0;
 }
 

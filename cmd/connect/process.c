@@ -35,7 +35,7 @@ int process_start(struct run *run, const struct process_args *args, const char *
 	int rc;
 
 	if (!word_in("text json", args->log_format, strlen(args->log_format)))
-		return err_set(err, E_USAGE, "--log-format is text or json, not '%s'",
+		return err_set(err, E_USAGE, "--log-format must be text or json, not '%s'",
 			       args->log_format);
 	rc = args->daemon ? daemon_start(run, name, err) : 0;
 	if (rc < 0)

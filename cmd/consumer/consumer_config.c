@@ -53,7 +53,7 @@ static int check_until(const struct run *run, struct consumer_args *args, struct
 	struct err why = {0};
 
 	if (opt_given(run, "tail") && opt_given_count(run, "until exit") > 0)
-		return err_set(err, E_USAGE, "--tail goes without --until and --exit");
+		return err_set(err, E_USAGE, "--tail cannot be combined with --until or --exit");
 	if (args->exit_at_end || opt_given(run, "tail"))
 		args->end = (struct place){.kind = PLACE_END};
 	if (!args->until)
@@ -62,10 +62,10 @@ static int check_until(const struct run *run, struct consumer_args *args, struct
 		return err_set(err, E_USAGE, "--until: %s", err_message(&why));
 	if (args->end.kind == PLACE_STORED || args->end.kind == PLACE_BEGINNING ||
 	    args->end.kind == PLACE_STOP_TIME)
-		return err_set(err, E_USAGE,
-			       "--until: '%s' is no end: end, an offset, -N, +N or "
-			       "@TIME",
-			       args->until);
+		return err_set(
+			err, E_USAGE,
+			"--until: invalid offset '%s': expected end, an offset, -N, +N or @TIME",
+			args->until);
 	return 0;
 }
 
@@ -86,9 +86,9 @@ static int check_range(const struct run *run, struct consumer_args *args, struct
 	if (rc < 0)
 		return rc;
 	if (is_tail && (args->from.kind != PLACE_NONE || args->from_beginning || args->group))
-		return err_set(err, E_USAGE,
-			       "--tail goes without --offset, --from-beginning and "
-			       "--group");
+		return err_set(
+			err, E_USAGE,
+			"--tail cannot be combined with --offset, --from-beginning or --group");
 	if (args->follows && args->stop_ms >= 0)
 		return err_set(err, E_USAGE, "--follow cannot be combined with --offset");
 	if (is_tail)
@@ -162,7 +162,7 @@ static int check_apache(const struct run *run, const struct consumer_args *args,
 			run->is_apache
 				? "Exactly one of the following arguments is required: [topic], "
 				  "[include]"
-				: "say --topic or --include");
+				: "--topic or --include is required");
 	if (run->is_apache && args->topic_names.count > 1)
 		return err_set(err, E_USAGE,
 			       "Found multiple arguments for option topic, but you "
@@ -184,9 +184,10 @@ static int check_forms(const struct run *run, const struct consumer_args *args, 
 			       args->output.format);
 	if (args->format && opt_given_count(run, "output json formatter") > 0)
 		return err_set(err, E_USAGE,
-			       "--format goes without --output, --json and --formatter");
+			       "--format cannot be combined with --output, --json or --formatter");
 	if (opt_given(run, "formatter") && opt_given_count(run, "output json") > 0)
-		return err_set(err, E_USAGE, "--formatter goes without --output and --json");
+		return err_set(err, E_USAGE,
+			       "--formatter cannot be combined with --output or --json");
 	return 0;
 }
 
@@ -195,7 +196,8 @@ static int check_share(const struct run *run, struct consumer_args *args, struct
 	args->stop_ms = -1;
 	if (!args->share_topic)
 		return err_set(err, E_USAGE,
-			       run->is_apache ? "--topic is a required argument" : "say --topic");
+			       run->is_apache ? "--topic is a required argument"
+					      : "--topic is required");
 	if (args->is_rejected && args->is_released)
 		return err_set(err, E_USAGE,
 			       "At most one of --reject and --release may be specified.");

@@ -570,12 +570,13 @@ static int consuming_check_idle(struct consuming *k, struct err *err)
 	int rc = consumer_check_reachable(k->consumer, err);
 
 	if (rc < 0)
-		return err_add(err, rc, "no record came for %" PRId64 " ms", k->args->timeout_ms);
+		return err_add(err, rc, "no record received for %" PRId64 " ms",
+			       k->args->timeout_ms);
 	if (k->is_group_drained)
 		return 0;
 	if (!consumer_is_caught_up(k->consumer) || (consumer_is_snapshot(k->args) && !is_surplus))
 		return err_set(err, E_TIMEOUT,
-			       "no record came for %" PRId64 " ms, and the end was not reached",
+			       "no record received for %" PRId64 " ms, and the end was not reached",
 			       k->args->timeout_ms);
 	return 0;
 }

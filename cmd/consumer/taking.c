@@ -46,7 +46,7 @@ static void taking_tell(const struct consuming *k, const char *what, const struc
 int taking_idle(struct consuming *k, struct err *err)
 {
 	k->is_idle = true;
-	return err_set(err, E_TIMEOUT, "no record came for %lld ms",
+	return err_set(err, E_TIMEOUT, "no record received for %lld ms",
 		       (long long)k->args->timeout_ms);
 }
 
@@ -112,10 +112,10 @@ static int topic_check(struct consuming *k, struct str topic, int16_t error, str
 	if (error != KERR_UNKNOWN_TOPIC_OR_PARTITION)
 		return 0;
 	if (range_has_end(&k->range))
-		return err_set(err, E_NOT_FOUND, "topic '%.*s' does not exist", STR(topic));
+		return err_set(err, E_NOT_FOUND, "topic %.*s does not exist", STR(topic));
 	if (client_config_bool(k->connection.config, CC_ALLOW_AUTO_CREATE_TOPICS))
 		output_note(k->run,
-			    "topic '%.*s' does not exist; asking the broker to create it "
+			    "topic %.*s does not exist; asking the broker to create it "
 			    "(--command-property allow.auto.create.topics=false prevents that)",
 			    STR(topic));
 	return 0;
@@ -324,9 +324,7 @@ static void taking_missing(void *ctx, const struct position *at, int64_t first, 
 {
 	struct consuming *k = ctx;
 
-	output_note(k->run,
-		    "%.*s-%d: there is no offset %lld, the records are from %lld to before "
-		    "%lld: beginning with the %s",
+	output_note(k->run, "%.*s-%d: offset %lld is out of range [%lld, %lld): starting at the %s",
 		    STR(at->topic), at->partition, (long long)at->offset, (long long)first,
 		    (long long)end, at->offset < first ? "oldest" : "next one");
 }
@@ -471,7 +469,7 @@ void taking_assigned(void *ctx, const struct position *parts, size_t count)
 {
 	struct consuming *k = ctx;
 
-	taking_tell(k, "the group gives us", parts, count);
+	taking_tell(k, "assigned", parts, count);
 	range_assigned(&k->range, k->connection.client, k->consumer, parts, count);
 }
 
@@ -479,7 +477,7 @@ void taking_revoked(void *ctx, const struct position *parts, size_t count)
 {
 	struct consuming *k = ctx;
 
-	taking_tell(k, "the group takes back", parts, count);
+	taking_tell(k, "revoked", parts, count);
 	for (size_t i = 0; i < count && !k->is_ending; i++)
 		range_revoked(&k->range, k->connection.client, k->consumer, &parts[i]);
 }

@@ -177,7 +177,8 @@ static int copy_options(struct copy *c, struct err *err)
 	struct run *run = c->run;
 
 	if (run->word_count != 2)
-		return err_set(err, E_USAGE, "from which topic to which? kavka copy FROM TO");
+		return err_set(err, E_USAGE,
+			       "a source and a target topic are required: kavka copy FROM TO");
 	*o = (struct copy_options){
 		.from = run->words[0],
 		.to = run->words[1],
@@ -199,10 +200,10 @@ static int copy_options(struct copy *c, struct err *err)
 	if (o->is_one_cluster && (strcmp(o->from, o->to) == 0 || strcmp(o->to, "%t") == 0))
 		return err_set(err, E_USAGE, "'%s' cannot be copied to itself", o->from);
 	if (args->pipe && strstr(o->to, "%t"))
-		return err_set(err, E_USAGE,
-			       "--pipe: all that the command prints goes to one topic");
+		return err_set(err, E_USAGE, "--pipe requires a single target topic");
 	if (args->json && args->format)
-		return err_set(err, E_USAGE, "--format is for a command that reads no JSON");
+		return err_set(err, E_USAGE,
+			       "--format is only for a command whose input is not JSON");
 	selection.jq.is_stored = true;
 	selection.jq.is_interrupted = signals_came;
 	if (selector_new(&o->selector, &selection, err) < 0)

@@ -209,7 +209,7 @@ void copying_each_topic(const struct copying *c,
 						.to = str_of(c->options.to),
 						.group = c->group,
 						.outcome = COPY_FAILED,
-						.error = "no such topic"});
+						.error = "the topic does not exist"});
 }
 
 void copying_note(const struct copying *c, const char *fmt, ...)

@@ -202,7 +202,7 @@ static int send_line(struct copying *c, struct copy_target *to, struct str line,
 	if (rc < 0 && line_is_blank(line))
 		return 0;
 	if (rc < 0)
-		return err_add(err, rc, "--pipe: a line that it printed");
+		return err_add(err, rc, "--pipe: a line of its output");
 	rc = copying_begin(c, err);
 	if (rc < 0)
 		return rc;

@@ -264,7 +264,7 @@ static int plan_sources(struct copying *c, struct err *err)
 		if (plan_topic(c, all.topics[i].name) || !plan_is_target(c, all.topics[i].name))
 			plan_add(c, &all.topics[i]);
 	if (c->plan_count == 0 && !c->options.follows)
-		return err_set(err, E_NOT_FOUND, "there is no topic '%s'", c->options.from);
+		return err_set(err, E_NOT_FOUND, "topic %s does not exist", c->options.from);
 	if (!c->missing)
 		plan_find_missing(c, all.topics, count);
 	plan_drop_skipped(c);

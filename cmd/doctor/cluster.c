@@ -166,13 +166,13 @@ static void check_quorum(struct doctor *d)
 		if (err.code != E_UNSUPPORTED)
 			finding(d, LEVEL_FAIL, "controller", "quorum",
 				"is a majority of the controllers running? See their logs",
-				"no controller answers, so that nothing can be created or changed: "
-				"%s",
+				"no controller responds, so that nothing can be created or "
+				"changed: %s",
 				err_message(&err));
 		else if (d->metadata->controller_id < 0)
 			finding(d, LEVEL_FAIL, "controller", "cluster",
-				"see the logs of brokers and controllers: no topic can be made and "
-				"no leader elected",
+				"see the logs of brokers and controllers: no topic can be created "
+				"and no leader elected",
 				"there is no controller");
 		else
 			finding(d, LEVEL_OK, "controller", "cluster", NULL, "broker %d",
@@ -191,8 +191,8 @@ static void check_quorum(struct doctor *d)
 		int16_t error = r->error_code || !p ? r->error_code : p->error_code;
 
 		finding(d, LEVEL_FAIL, "controller", "quorum",
-			"start the missing voters, or see their logs: most of them must run and "
-			"reach each other",
+			"start the missing voters, or see their logs: a majority must be running "
+			"and connected",
 			"there is no active controller, so that nothing can be created or changed: "
 			"%.*s",
 			STR(r->error_message.len ? r->error_message
@@ -290,10 +290,9 @@ static void check_absent(struct doctor *d, const int32_t *ids, int32_t count)
 {
 	for (int32_t i = 0; i < count; i++)
 		finding(d, LEVEL_WARN, "brokers", arena_printf(&d->run->arena, "broker %d", ids[i]),
-			"start it, or see in its log why the controller does not let it in "
-			"(fenced); "
-			"if it is gone for good, move its replicas to others",
-			"it has replicas, but is not in the cluster now");
+			"start it, or see in its log why it is fenced; if it is permanently gone, "
+			"reassign its replicas",
+			"it has replicas, but is offline");
 }
 
 static int32_t absent_add(const struct doctor *d, const struct metadata_response_partition *p,
@@ -331,12 +330,12 @@ void doctor_partitions(struct doctor *d, const int64_t *min_isr)
 		     "start the brokers that have their replicas (kavka topics --describe "
 		     "--unavailable-partitions shows which)");
 	tally_report(d, &t.impossible, LEVEL_WARN,
-		     "min.insync.replicas is above the replication factor: older brokers refuse "
-		     "acks=all then, newer ones ask for every replica",
+		     "min.insync.replicas is above the replication factor: older brokers reject "
+		     "acks=all, newer ones require every replica",
 		     "lower min.insync.replicas (kavka configs), or add replicas");
 	tally_report(d, &t.under_min, LEVEL_FAIL,
 		     "fewer replicas in sync than min.insync.replicas, so that acks=all is refused",
-		     "bring the missing brokers back");
+		     "restart the missing brokers");
 	tally_report(d, &t.behind, LEVEL_WARN, "replicas are not in sync",
 		     "is a broker down, slow, or catching up?");
 	tally_report(d, &t.offline, LEVEL_WARN, "replicas are offline",
@@ -375,14 +374,13 @@ static void check_internal(struct doctor *d, const char *topic, const char *conf
 			arena_printf(&d->run->arena,
 				     "set %s=%u on the brokers, or start more of them", config,
 				     d->broker_count),
-			"it cannot be made: %s is %" PRId64
-			", but there %s %u broker%s; %s will not "
-			"work",
+			"it cannot be created: %s is %" PRId64
+			", but there %s %u broker%s; %s will not work",
 			config, factor, d->broker_count == 1 ? "is" : "are", d->broker_count,
 			d->broker_count == 1 ? "" : "s", purpose);
 	} else {
 		finding(d, LEVEL_INFO, "internal", topic, NULL,
-			"not there yet: it is made when it is first needed");
+			"does not exist yet: it is created on first use");
 	}
 }
 
@@ -407,8 +405,9 @@ static void check_factors(struct doctor *d)
 	factor = doctor_number(r, keys[0], 1);
 	if (factor > (int64_t)d->broker_count)
 		finding(d, LEVEL_WARN, "configs", keys[0],
-			"give --replication-factor when making topics, or change the config",
-			"it is %" PRId64 ", with %u broker%s: topics cannot be made by default",
+			"use --replication-factor when creating topics, or change the config",
+			"it is %" PRId64
+			", with %u broker%s: topics cannot be created with the default",
 			factor, d->broker_count, d->broker_count == 1 ? "" : "s");
 	check_internal(d, "__consumer_offsets", keys[1], doctor_number(r, keys[1], 0),
 		       "consumer groups", true);
@@ -440,8 +439,8 @@ static void check_dir(struct doctor *d, int32_t broker,
 
 	if (dir->error_code) {
 		finding(d, LEVEL_FAIL, "disk", subject,
-			"see the broker's log for the first I/O error; mend the disk, then restart "
-			"the broker",
+			"see the broker's log for the first I/O error; repair the disk, then "
+			"restart the broker",
 			"offline: %s", kafka_error_name(dir->error_code));
 		return;
 	}
@@ -455,9 +454,8 @@ static void check_dir(struct doctor *d, int32_t broker,
 		: used_percent >= DISK_WARN_PERCENT ? LEVEL_WARN
 						    : LEVEL_OK,
 		"disk", subject,
-		used_percent >= DISK_WARN_PERCENT ? "shorten the retention of large topics, or "
-						    "give it more room: a full disk "
-						    "takes the log directory offline"
+		used_percent >= DISK_WARN_PERCENT ? "shorten the retention of large topics, or add "
+						    "disk space: a full disk stops producers"
 						  : NULL,
 		"%" PRId64 "%% used, %s of %s free", used_percent, bytes_text(d, dir->usable_bytes),
 		bytes_text(d, dir->total_bytes));
@@ -530,7 +528,7 @@ void doctor_cluster(struct doctor *d)
 	finding_section(d, "state of the cluster");
 	if (reachable == 0) {
 		finding(d, LEVEL_INFO, "cluster", "cluster", NULL,
-			"not looked at: no broker can be reached where it says it is");
+			"not checked: no broker is reachable at its advertised address");
 		return;
 	}
 	check_quorum(d);

@@ -90,7 +90,7 @@ static const char *server_parse(struct doctor *d, const char *text, int *port)
 		finding(d, LEVEL_FAIL, "bootstrap", text,
 			"write it as host:port, for instance "
 			"localhost:9092",
-			"this is no address of a server");
+			"invalid server address");
 		return NULL;
 	}
 	if (host[0] == '[' && len > 2 && host[len - 1] == ']')
@@ -126,7 +126,7 @@ static unsigned check_bootstrap(struct doctor *d)
 			"no broker is configured");
 	if (good > 0 && good < count)
 		finding(d, LEVEL_INFO, "bootstrap", list, NULL,
-			"%u of %u servers will do; clients need one", good, count);
+			"%u of %u servers are usable; clients need one", good, count);
 	return good;
 }
 
@@ -168,7 +168,7 @@ static int doctor_check(struct doctor *d, struct err *err)
 	if (rc < 0) {
 		finding(d, LEVEL_FAIL, "config",
 			d->args->cluster.command_config ? d->args->cluster.command_config : "ssl",
-			"mend the ssl.* configs", "%s", err_message(err));
+			"correct the ssl.* configs", "%s", err_message(err));
 		return 0;
 	}
 	rc = client_tunnel(d->config, &d->run->arena, &d->tunnel, err);

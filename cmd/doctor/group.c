@@ -9,8 +9,8 @@ static const char *group_remedy(struct doctor *d, int code, const char *id)
 {
 	switch (code) {
 	case KERR_COORDINATOR_NOT_AVAILABLE:
-		return "the topic __consumer_offsets has no leader for it or cannot be made: see "
-		       "the findings above";
+		return "the topic __consumer_offsets has no leader for it or cannot be created: "
+		       "see the findings above";
 	case KERR_GROUP_AUTHORIZATION_FAILED: return doctor_allow(d, "Read", "--group", id);
 	case KERR_COORDINATOR_LOAD_IN_PROGRESS: return "the coordinator is starting: wait";
 	default: return "see the broker's log";
@@ -23,7 +23,7 @@ static void tell_state(struct doctor *d, const char *id, const struct group_view
 		finding(d, LEVEL_WARN, "group", id,
 			"check group.id; groups without members lose their offsets after "
 			"offsets.retention.minutes",
-			"there is no such group");
+			"the group does not exist");
 	else if (str_is(g->state, "Empty"))
 		finding(d, LEVEL_WARN, "group", id,
 			"start its consumers; if they run, they use "
@@ -34,8 +34,8 @@ static void tell_state(struct doctor *d, const char *id, const struct group_view
 			g->member_count == 1 ? "" : "s");
 	else
 		finding(d, LEVEL_WARN, "group", id,
-			"ask again: if it stays so, members take longer than max.poll.interval.ms "
-			"between polls, or come and go",
+			"check again: if it persists, members exceed max.poll.interval.ms, or keep "
+			"joining and leaving",
 			"it is rebalancing (%.*s, %u member%s)", STR(g->state), g->member_count,
 			g->member_count == 1 ? "" : "s");
 }
@@ -56,7 +56,7 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 		return;
 	}
 	if (count == 0) {
-		finding(d, LEVEL_INFO, "group", id, NULL, "it has committed nothing");
+		finding(d, LEVEL_INFO, "group", id, NULL, "it has no committed offsets");
 		return;
 	}
 	ends = arena_memdup(&d->run->arena, committed, count * sizeof(*ends));
@@ -98,10 +98,9 @@ static void check_lag(struct doctor *d, const char *id, const struct group_view 
 			unknown == 1 ? "" : "s");
 	if (lost)
 		finding(d, LEVEL_WARN, "group", id,
-			"these consumers go by auto.offset.reset: records were deleted before they "
-			"were read, or the topic was made anew",
-			"%zu committed offset%s outside of what the partitions have", lost,
-			lost == 1 ? " is" : "s are");
+			"these consumers fall back to auto.offset.reset: records were deleted "
+			"before they were read, or the topic was re-created",
+			"%zu committed offset%s out of range", lost, lost == 1 ? " is" : "s are");
 	finding(d, lag > 0 && g->member_count == 0 ? LEVEL_WARN : LEVEL_OK, "group", id, NULL,
 		"%" PRId64 " records behind in %zu partition%s%s", lag, counted,
 		counted == 1 ? "" : "s", where);

@@ -35,22 +35,21 @@ static void check_listener(struct doctor *d, struct doctor_broker *b)
 	if (b->is_reachable)
 		finding(d, LEVEL_WARN, "listener", subject,
 			"set advertised.listeners to a name or address of the machine",
-			"it tells clients to connect to %s:%d, which is only right on its own "
-			"machine",
-			b->host, b->port);
+			"it advertises %s:%d, which is reachable only on its own machine", b->host,
+			b->port);
 	else if (is_loopback(b->host))
 		finding(d, LEVEL_FAIL, "listener", subject,
 			"each client (and each container) looks for the broker on its own machine: "
 			"set advertised.listeners to a name or address that clients reach; with "
 			"docker, give it two listeners, one advertised as the service name for "
 			"containers and one as localhost for the host, on different ports",
-			"it tells clients to connect to %s:%d, where it is not", b->host, b->port);
+			"it advertises %s:%d, but is not at that address", b->host, b->port);
 	else
 		finding(d, LEVEL_FAIL, "listener", subject,
 			"set advertised.listeners of this broker to a name and port that clients "
 			"can reach (listeners is only what it binds)",
-			"the bootstrap server answers, but then tells clients to connect to %s:%d, "
-			"which does not work from here",
+			"the bootstrap server responds, but advertises %s:%d, which is unreachable "
+			"from here",
 			b->host, b->port);
 }
 
@@ -73,7 +72,8 @@ static void check_mix(struct doctor *d)
 				continue;
 			finding(d, LEVEL_WARN, "versions",
 				arena_printf(&d->run->arena, "brokers %d and %d", first->id, b->id),
-				"finish the upgrade: clients get what the older one has",
+				"finish the upgrade: clients are limited to the older release's "
+				"API versions",
 				"they run different releases (%s up to %d and %d)",
 				api ? api->name : "an unknown request", first->api_max[key],
 				b->api_max[key]);

@@ -59,19 +59,19 @@ static bool check_dns(struct server *s)
 
 	if (rc == E_NOT_FOUND) {
 		finding(d, LEVEL_FAIL, "dns", s->name,
-			s->broker ? "the broker tells clients this name (advertised.listeners): "
-				    "use one that every client can look up, or add it to DNS or "
+			s->broker ? "the broker advertises this name (advertised.listeners): use "
+				    "one that every client can resolve, or add it to DNS or "
 				    "/etc/hosts here"
-				  : "check the spelling; names of containers are known only inside "
-				    "their network",
-			"the name %s is unknown here", host);
+				  : "check the spelling; container names resolve only inside their "
+				    "network",
+			"unknown host %s", host);
 		return false;
 	}
 	if (rc < 0) {
 		finding(d, LEVEL_FAIL, "dns", s->name,
 			"check the name servers of this machine (/etc/resolv.conf)",
-			"%s cannot be looked up: %s", host,
-			rc == E_TIMEOUT ? "no answer in time" : err_text(rc));
+			"cannot resolve %s: %s", host,
+			rc == E_TIMEOUT ? "timed out" : err_text(rc));
 		return false;
 	}
 	if (!is_number(host))
@@ -90,7 +90,7 @@ static const char *connect_remedy(int rc)
 	case E_TIMEOUT: return "a firewall or security group drops it, or no such machine is up";
 	case -ENETUNREACH:
 	case -EHOSTUNREACH: return "this machine has no route to that network";
-	default: return "check the network between here and there";
+	default: return "check the network path to the broker";
 	}
 }
 
@@ -172,14 +172,14 @@ static bool check_dates(struct server *s, const struct tls_peer *peer)
 			is_good = false;
 		} else if (now_s < c->not_before_s) {
 			finding(d, LEVEL_FAIL, "tls", s->name,
-				"check the clock of this machine and of the one that made the "
+				"check the clock of this machine and of the one that issued the "
 				"certificate",
 				"the certificate %s is valid only from %s on", c->subject,
 				date_text(d, c->not_before_s));
 			is_good = false;
 		} else if (c->not_after_s - now_s < (int64_t)CERT_DAYS_WARN * 86400) {
-			finding(d, LEVEL_WARN, "tls", s->name, "renew it in time",
-				"the certificate %s ends in %lld days, on %s", c->subject,
+			finding(d, LEVEL_WARN, "tls", s->name, "renew it before then",
+				"the certificate %s expires in %lld days, on %s", c->subject,
 				(long long)((c->not_after_s - now_s) / 86400),
 				date_text(d, c->not_after_s));
 		}
@@ -260,9 +260,9 @@ static bool check_tls(struct server *s, struct probe *p)
 			d->protocol);
 	else
 		finding(d, LEVEL_FAIL, "tls", s->name,
-			strstr(err.text, "alert") ? "does the broker want a certificate of the "
-						    "client (ssl.keystore.location), or other "
-						    "protocols (ssl.enabled.protocols)?"
+			strstr(err.text, "alert") ? "does the broker require a client certificate "
+						    "(ssl.keystore.location), or other protocols "
+						    "(ssl.enabled.protocols)?"
 						  : "is this the port of an SSL listener?",
 			"%s", err_message(&err));
 	return false;
@@ -288,18 +288,18 @@ static void tell_what(struct server *s, const struct err *why)
 		finding(d, LEVEL_FAIL, "protocol", s->name,
 			"this is the port of a web server (a REST proxy, a user interface, a "
 			"registry?): use the port of a Kafka listener, 9092 by default",
-			"answers HTTP (%s), not Kafka", banner);
+			"responds with HTTP (%s), not Kafka", banner);
 		break;
 	case SPEAKS_OTHER:
 		finding(d, LEVEL_FAIL, "protocol", s->name, "use the port of a Kafka listener",
-			"something else than Kafka answers: %s", banner);
+			"not a Kafka response: %s", banner);
 		break;
 	case SPEAKS_NOTHING:
 		finding(d, LEVEL_FAIL, "protocol", s->name,
-			"it takes connections and says nothing: a broker that is starting or "
-			"hangs, "
-			"a controller's port, or another program",
-			"no answer to ApiVersions within %lld ms", (long long)d->args->timeout_ms);
+			"it accepts connections but does not respond: a broker that is starting or "
+			"hangs, a controller's port, or another program",
+			"no response to ApiVersions within %lld ms",
+			(long long)d->args->timeout_ms);
 		break;
 	case SPEAKS_CLOSED:
 		finding(d, LEVEL_FAIL, "protocol", s->name,
@@ -367,7 +367,7 @@ static bool check_kafka(struct server *s, struct probe *p)
 			level = arena_printf(&d->run->arena, ", metadata.version %d",
 					     response->finalized_features[i].max_version_level);
 	}
-	finding(d, LEVEL_OK, "protocol", s->name, NULL, "Kafka: %d kinds of requests%s",
+	finding(d, LEVEL_OK, "protocol", s->name, NULL, "Kafka: %d APIs%s",
 		response->api_keys_count, level);
 	if (s->broker)
 		keep_versions(s->broker, response);
@@ -418,7 +418,7 @@ static bool check_no_sasl(struct server *s, struct probe *p)
 				     "sasl.jaas.config"
 				   : "set security.protocol=SASL_PLAINTEXT, sasl.mechanism and "
 				     "sasl.jaas.config",
-			"this listener wants SASL (it offers %s), security.protocol is %s",
+			"this listener requires SASL (it offers %s), security.protocol is %s",
 			mechanisms_text(d, offered), d->protocol);
 	else
 		finding(d, LEVEL_FAIL, "protocol", s->name, "see the broker's log", "Metadata: %s",
@@ -453,8 +453,9 @@ static bool check_ticket(struct server *s)
 			s->host);
 	else
 		finding(d, LEVEL_FAIL, "ticket", s->name,
-			client && sasl_client_remedy(client) ? sasl_client_remedy(client)
-							     : "mend the client's sasl.* configs",
+			client && sasl_client_remedy(client)
+				? sasl_client_remedy(client)
+				: "correct the client's sasl.* configs",
 			"%s", err_message(&err));
 	sasl_client_free(client);
 	return rc == 0;
@@ -472,7 +473,7 @@ static bool check_sasl(struct server *s, struct probe *p)
 				     "listener"
 				   : "set security.protocol=PLAINTEXT, or use the port of a SASL "
 				     "listener",
-			"this listener does not want SASL, security.protocol is %s", d->protocol);
+			"this listener does not use SASL, security.protocol is %s", d->protocol);
 		return false;
 	}
 	if (r->error_code) {

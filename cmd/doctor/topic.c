@@ -15,7 +15,8 @@
 static const char *topic_remedy(struct doctor *d, int code, const char *name)
 {
 	switch (code) {
-	case KERR_UNKNOWN_TOPIC_OR_PARTITION: return "make it: kavka topics --create --topic NAME";
+	case KERR_UNKNOWN_TOPIC_OR_PARTITION:
+		return "create it: kavka topics --create --topic NAME";
 	case KERR_TOPIC_AUTHORIZATION_FAILED: return doctor_allow(d, "Describe", "--topic", name);
 	default: return "see the broker's log";
 	}
@@ -40,7 +41,8 @@ static void check_partition(struct doctor *d, const char *name,
 		finding(d, LEVEL_FAIL, "topic", subject, "see the findings of that broker above",
 			"its leader, broker %d, cannot be reached from here", p->leader_id);
 	else if (p->isr_nodes_count < MIN(min_isr, (int64_t)p->replica_nodes_count))
-		finding(d, LEVEL_FAIL, "topic", subject, "bring the missing replicas back",
+		finding(d, LEVEL_FAIL, "topic", subject,
+			"restart the brokers of the missing replicas",
 			"acks=all is refused: %d in sync (%s of %s), min.insync.replicas is "
 			"%" PRId64,
 			p->isr_nodes_count, isr, replicas, min_isr);
@@ -144,7 +146,7 @@ static int probe_write(struct doctor *d, const struct metadata_response_topic *t
 	if (rc < 0)
 		return rc;
 	if (response->responses_count < 1 || response->responses[0].partition_responses_count < 1)
-		return err_set(err, E_MALFORMED, "an answer without the partition");
+		return err_set(err, E_MALFORMED, "the response lacks the partition");
 	if (response->responses[0].partition_responses[0].error_code)
 		return admin_error(err, response->responses[0].partition_responses[0].error_code,
 				   response->responses[0].partition_responses[0].error_message,
@@ -202,7 +204,7 @@ static int probe_read(struct doctor *d, const struct metadata_response_topic *to
 	if (response->error_code)
 		return admin_error(err, response->error_code, STR_NULL, "reading");
 	if (response->responses_count < 1 || response->responses[0].partitions_count < 1)
-		return err_set(err, E_MALFORMED, "an answer without the partition");
+		return err_set(err, E_MALFORMED, "the response lacks the partition");
 	if (response->responses[0].partitions[0].error_code)
 		return admin_error(err, response->responses[0].partitions[0].error_code, STR_NULL,
 				   "reading");
@@ -274,7 +276,7 @@ void doctor_topic(struct doctor *d, const char *name)
 		finding(d, LEVEL_FAIL, "topic", name, topic_remedy(d, topic->error_code, name),
 			"%s",
 			topic->error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION
-				? "there is no such topic"
+				? "the topic does not exist"
 				: kafka_error_text(topic->error_code));
 		return;
 	}

@@ -68,7 +68,7 @@ static int class_decode(enum decoder_class as, struct slice bytes, struct out *t
 	}
 	/* Apache's decoders read the first bytes, however many there are. */
 	if (bytes.len < size)
-		return err_set(err, E_MALFORMED, "%zu bytes are too few for %sDecoder", bytes.len,
+		return err_set(err, E_MALFORMED, "%zu bytes are too short for %sDecoder", bytes.len,
 			       as == CLASS_INTEGER ? "Integer" : "Long");
 	if (as == CLASS_INTEGER)
 		out_printf(text, "%d", (int32_t)be32(bytes.data));

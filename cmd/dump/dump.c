@@ -210,9 +210,8 @@ int dump_base_offset(const char *path, int64_t *out, struct err *err)
 	*out = strtoll(name, &end, 10);
 	if (len == 0 || end != name + len || errno)
 		return err_set(err, E_INVALID,
-			       "%s: a file of this kind is named by its first "
-			       "offset, '%.*s' is none",
-			       path, (int)len, name);
+			       "%s: the file name must be a base offset, not '%.*s'", path,
+			       (int)len, name);
 	return 0;
 }
 
@@ -409,7 +408,7 @@ static int dump_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = output_format(&args->output, &format, &err);
 	if (rc == 0 && format == OUTPUT_TABLE)
-		rc = err_set(&err, E_USAGE, "--output is text or json here");
+		rc = err_set(&err, E_USAGE, "--output must be text or json");
 	if (rc < 0)
 		return help_usage(run, &err);
 	d.json = format == OUTPUT_JSON;

@@ -392,8 +392,8 @@ static int log_title(struct dump *d, struct err *err)
 		print_text("Snapshot end offset: %lld, epoch: %d\n", offset, epoch);
 	} else {
 		return err_set(err, E_INVALID,
-			       "%s: this is not how snapshots are named "
-			       "(00000000000000000000-0000000000.checkpoint)",
+			       "%s: invalid snapshot name (expected "
+			       "00000000000000000000-0000000000.checkpoint)",
 			       d->path);
 	}
 	return 0;

@@ -282,7 +282,7 @@ int dump_checkpoint(struct dump *d, struct err *err)
 	}
 	free(data);
 	if (rc == 0 && found != expected)
-		rc = err_set(err, E_CORRUPT, "%s: it announces %lld entries and has %lld", d->path,
+		rc = err_set(err, E_CORRUPT, "%s: declares %lld entries, but has %lld", d->path,
 			     expected, found);
 	return rc;
 }

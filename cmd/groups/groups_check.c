@@ -25,8 +25,7 @@ static int check_scope(const struct groups *g, const char *action, struct err *e
 	if (check_has_scope(g))
 		return 0;
 	if (!g->run->is_apache)
-		return err_set(err, E_USAGE, "--%s: of which group? --group GROUP, or --all-groups",
-			       action);
+		return err_set(err, E_USAGE, "--%s requires --group GROUP or --all-groups", action);
 	return err_set(err, E_USAGE,
 		       "Option [%s] takes one of these options: [group], [all-groups]", action);
 }

@@ -30,7 +30,7 @@ static int reset_row_parse(struct arena *a, const struct csv_row *row, const cha
 	out->offset = strtoll(cells[at + 2].text.data, &end, 10);
 	if (partition_end == cells[at + 1].text.data || *partition_end || partition < 0 ||
 	    partition > INT32_MAX || end == cells[at + 2].text.data || *end)
-		return err_set(err, E_USAGE, "%s:%u: partition or offset is no number", path,
+		return err_set(err, E_USAGE, "%s:%u: the partition or offset is not a number", path,
 			       number);
 	out->partition = (int32_t)partition;
 	return 0;

@@ -42,7 +42,7 @@ static int deletion_take(void *ctx, size_t index, const struct call *call, struc
 	if (call->rc < 0)
 		*why = call->err;
 	else if (response->results_count != 1)
-		err_set(why, E_MALFORMED, "DeleteGroups answered without the group");
+		err_set(why, E_MALFORMED, "the DeleteGroups response lacks the group");
 	else if (response->results[0].error_code != KERR_NONE)
 		kafka_error_set(why, response->results[0].error_code,
 				response->results[0].error_message);

@@ -22,8 +22,8 @@ static void describe_none(struct groups *g, struct str id, struct group_listing 
 		all->count = 0;
 	for (size_t i = 0; i < all->count; i++)
 		near_offer(&near, all->groups[i].id.data);
-	err_set(err, E_KAFKA, "there is no group '%.*s'%s%s%s", STR(id),
-		near.best ? "; did you mean " : " (kavka groups --list tells which there are)",
+	err_set(err, E_KAFKA, "group '%.*s' does not exist%s%s%s", STR(id),
+		near.best ? "; did you mean " : " (kavka groups --list lists them)",
 		near.best ? near.best : "", near.best ? "?" : "");
 	err->kafka_error = KERR_GROUP_ID_NOT_FOUND;
 }

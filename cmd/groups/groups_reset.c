@@ -375,7 +375,8 @@ static int reset_to_time(struct groups *g, struct position *items, size_t count,
 				   "latest known offset.\n",
 				   items[i].partition, STR(items[i].topic));
 		else
-			output_note(g->run, "%.*s-%d has no records since then: set to its end",
+			output_note(g->run,
+				    "%.*s-%d has no records after that time: using its end offset",
 				    STR(items[i].topic), items[i].partition);
 		items[i].offset = ends[i].offset;
 	}
@@ -610,7 +611,7 @@ static int reset_from_file(struct groups *g, struct str group, struct reset_plan
 	}
 	if (*count == 0) {
 		if (!g->run->is_apache)
-			return err_set(err, E_NOT_FOUND, "%s has nothing for group %.*s",
+			return err_set(err, E_NOT_FOUND, "%s has no offsets for group %.*s",
 				       g->args->from_file, STR(group));
 		print_text("\nError: No reset plan for group %.*s found\n", STR(group));
 	}
@@ -649,7 +650,7 @@ static int reset_select(struct groups *g, const struct group_view *views, size_t
 
 		/* One group in use does not keep the others from being reset. */
 		if (rc == E_INVALID && count > 1) {
-			print_error("%s: %s; it is left as it is\n", g->run->name,
+			print_error("%s: %s; its offset is unchanged\n", g->run->name,
 				    err_message(err));
 			rc = 0;
 		}

@@ -70,7 +70,7 @@ int streams_internal_topics(struct groups *g, const struct group_view *view, str
 	for (unsigned i = 0; i < given->count; i++) {
 		names[*count] = str_of(given->items[i]);
 		if (!streams_made_topic(g->arena, view->id, names[(*count)++]))
-			return err_set(err, E_INVALID, "%s is no internal topic of group %.*s",
+			return err_set(err, E_INVALID, "%s is not an internal topic of group %.*s",
 				       given->items[i], STR(view->id));
 	}
 	for (unsigned i = 0; g->args->all_internal_topics && i < view->internal_topic_count; i++) {

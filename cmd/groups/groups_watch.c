@@ -295,8 +295,7 @@ static int watch_period(const struct groups *g, int64_t *period_ms, struct err *
 		return 0;
 	seconds = strtod(text, &end);
 	if (end == text || *end || !(seconds * 1000 >= PERIOD_MS_MIN && seconds <= PERIOD_S_MAX))
-		return err_set(err, E_USAGE, "--watch: '%s' is no number of seconds from 0.1",
-			       text);
+		return err_set(err, E_USAGE, "--watch: '%s' must be at least 0.1 seconds", text);
 	*period_ms = (int64_t)(seconds * 1000);
 	return 0;
 }

@@ -222,7 +222,8 @@ static int topics_internal(struct groups *g, const struct metadata_response *m,
 		if (topics_have(&internal, str_of(wanted->items[i])))
 			continue;
 		if (!g->run->is_apache)
-			return err_set(err, E_INVALID, "%s is no internal topic of application %s",
+			return err_set(err, E_INVALID,
+				       "%s is not an internal topic of application %s",
 				       wanted->items[i], g->args->application);
 		return err_set(err, E_INVALID,
 			       "java.lang.IllegalArgumentException: Invalid topic specified in the "
@@ -366,7 +367,7 @@ static int offsets_from_file(struct groups *g, struct position *items, size_t co
 		struct position *p = bsearch(&wanted, items, count, sizeof(*items), position_cmp);
 
 		if (!p)
-			return err_set(err, E_INVALID, "%s: %.*s-%d is in no input topic",
+			return err_set(err, E_INVALID, "%s: %.*s-%d is not in an input topic",
 				       g->args->from_file, STR(rows[i].topic), rows[i].partition);
 		p->offset = rows[i].offset;
 	}

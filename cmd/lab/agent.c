@@ -210,7 +210,7 @@ static int agent_node_line(struct agent *a, char *rest, const char *verb, struct
 	long id = strtol(rest, &end, 10);
 
 	if (id < 1 || id >= LAB_ENDS_MAX || !lab_node(&a->lab, (int)id))
-		return err_set(err, E_INVALID, "there is no node '%s'", rest);
+		return err_set(err, E_INVALID, "node '%s' does not exist", rest);
 	if (strcmp(verb, "start") == 0)
 		return agent_node_start(a, (int)id, err);
 	if (strcmp(verb, "slow") == 0) {
@@ -257,7 +257,7 @@ static void agent_do(struct agent *a, struct asking *q)
 	else if (word_in("start stop kill pause resume slow", verb, strlen(verb)))
 		rc = agent_node_line(a, rest, verb, &err);
 	else
-		rc = err_set(&err, E_INVALID, "'%s' is nothing that can be asked", verb);
+		rc = err_set(&err, E_INVALID, "unknown request '%s'", verb);
 	if (rc < 0)
 		out_printf(&answer, "error %s\n", err_message(&err));
 	else
@@ -355,7 +355,7 @@ static void agent_end(struct agent *a)
 
 static void agent_impatient(uv_timer_t *timer)
 {
-	say_warn("some nodes do not end: killed");
+	say_warn("killed the nodes that did not exit");
 	agent_node_signal_all(timer->data, false, SIGKILL);
 }
 

@@ -104,11 +104,10 @@ static int node_doors(struct agent *a, const struct lab_node *node, struct err *
 		if (rc < 0) {
 			node_unlisten(a, node->id);
 			if (rc == -EADDRINUSE)
-				return err_set(
-					err, rc,
-					"node %d: somebody else has taken port %d (end that, "
-					"or kavka lab reset)",
-					node->id, door->port);
+				return err_set(err, rc,
+					       "node %d: port %d is in use by another process "
+					       "(stop it, or run kavka lab reset)",
+					       node->id, door->port);
 			return rc;
 		}
 	}
@@ -122,7 +121,7 @@ int agent_node_start(struct agent *a, int id, struct err *err)
 	int rc;
 
 	if (n->pid > 0)
-		return err_set(err, E_INVALID, "node %d runs already", id);
+		return err_set(err, E_INVALID, "node %d is already running", id);
 	rc = node_doors(a, node, err);
 	if (rc < 0)
 		return rc;
@@ -144,11 +143,11 @@ int agent_node_signal(struct agent *a, int id, const char *verb, struct err *err
 	struct node_status *n = &a->nodes[id];
 
 	if (n->pid <= 0)
-		return err_set(err, E_INVALID, "node %d does not run: it is %s%s", id,
+		return err_set(err, E_INVALID, "node %d is not running: it is %s%s", id,
 			       node_state_names[n->state],
 			       n->state == NODE_STOPPED || n->state == NODE_KILLED
 				       ? " (kavka lab start)"
-				       : " (kavka lab log tells why)");
+				       : " (see kavka lab log)");
 	if (strcmp(verb, "kill") == 0) {
 		a->is_killed_by_us[id] = true;
 		kill(n->pid, SIGKILL);
@@ -160,7 +159,7 @@ int agent_node_signal(struct agent *a, int id, const char *verb, struct err *err
 		n->state = NODE_RUNNING;
 	} else if (strcmp(verb, "pause") == 0) {
 		if (n->state == NODE_PAUSED)
-			return err_set(err, E_INVALID, "node %d is paused already", id);
+			return err_set(err, E_INVALID, "node %d is already paused", id);
 		kill(n->pid, SIGSTOP);
 		node_move(a, id, NODE_PAUSED);
 	} else {

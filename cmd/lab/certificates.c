@@ -85,7 +85,7 @@ int certificates_write(const struct certificate_files *files, struct err *err)
 		return rc;
 	if (!certificate_make(&authority, "kavka lab", NULL, authority_extensions) ||
 	    !certificate_make(&node, files->node_name, &authority, node_extensions))
-		rc = err_set(err, E_INVALID, "OpenSSL cannot make certificates: %s",
+		rc = err_set(err, E_INVALID, "OpenSSL cannot create certificates: %s",
 			     ERR_reason_error_string(ERR_peek_error()));
 	if (rc == 0)
 		rc = pem_write(files->authority, NULL, authority.x, err);

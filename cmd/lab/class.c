@@ -402,9 +402,9 @@ static int class_open(struct run *run, const struct lab_args *args, struct lab *
 			near_offer(&near, roster.students[k].user);
 		if (near.best)
 			return err_set(err, E_NOT_FOUND,
-				       "there is no student '%s'; did you mean %s?", run->words[i],
-				       near.best);
-		return err_set(err, E_NOT_FOUND, "there is no student '%s'", run->words[i]);
+				       "student '%s' does not exist; did you mean %s?",
+				       run->words[i], near.best);
+		return err_set(err, E_NOT_FOUND, "student '%s' does not exist", run->words[i]);
 	}
 	return 0;
 }

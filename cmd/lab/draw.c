@@ -114,7 +114,7 @@ void draw_partitions(struct run *run, const struct lab *lab, const struct lab_st
 			width = MAX(width, all->topics[t].name.len + strlen("-000"));
 	if (width == 0) {
 		output_note(run, all ? "there are no topics yet (kavka topics create orders)"
-				     : "no broker answers");
+				     : "no broker responds");
 		return;
 	}
 	print_text("%*s", (int)width, "");

@@ -228,7 +228,7 @@ int lab_words(const struct run *run, const struct lab *lab, uint64_t if_none, ui
 			return rc;
 	}
 	if (*out == 0)
-		return err_set(err, E_USAGE, "which node: one of %s, or all?",
+		return err_set(err, E_USAGE, "a node is required: one of %s, or all",
 			       lab_ids(lab->arena, lab_node_mask(lab)));
 	return 0;
 }

@@ -124,9 +124,9 @@ static int lesson_find(struct lesson *out, const struct run *run, const struct l
 	if (strpbrk(word, "./") || access(word, F_OK) == 0)
 		return file_read(out, a, word, lab->student, err);
 	if (near.best)
-		return err_set(err, E_NOT_FOUND, "there is no lesson '%s'; did you mean %s?", word,
+		return err_set(err, E_NOT_FOUND, "unknown lesson '%s'; did you mean %s?", word,
 			       near.best);
-	return err_set(err, E_NOT_FOUND, "there is no lesson '%s' (--list shows them)", word);
+	return err_set(err, E_NOT_FOUND, "unknown lesson '%s' (--list shows them)", word);
 }
 
 /* ---- How far the student is --------------------------------------------------------------- */
@@ -330,7 +330,7 @@ static int run_typed(struct run *run, const struct lab *lab, const char *typed,
 
 	if (rc == 0 && line.is_beside)
 		rc = err_set(&err, E_USAGE,
-			     "this one goes on until you end it: type it in another terminal");
+			     "this command runs until you stop it: type it in another terminal");
 	if (format != OUTPUT_JSON)
 		return rc < 0 ? lab_end(run, rc, &err) : lesson_run_here(&line);
 	if (rc == 0 && line.reads_typed)
@@ -378,20 +378,18 @@ static int lab_suits(const struct lab *lab, const struct lesson *lesson, struct 
 	unsigned brokers = 0;
 
 	if (lesson->user && !lab->is_secure)
-		return err_set(
-			err, E_INVALID,
-			"this lesson is for a lab with --secure, and %s has no users (--name "
-			"school makes another one)",
-			lab->name);
+		return err_set(err, E_INVALID,
+			       "this lesson is for a lab with --secure, and %s has no users "
+			       "(--name school creates another one)",
+			       lab->name);
 	for (unsigned i = 0; i < lab->node_count; i++)
 		brokers += lab->nodes[i].is_broker;
 	if (lesson->broker_count == 0 || brokers == lesson->broker_count)
 		return 0;
-	return err_set(
-		err, E_INVALID,
-		"this lesson is for a lab with --brokers %u, and %s has %u (--name school makes "
-		"another one)",
-		lesson->broker_count, lab->name, brokers);
+	return err_set(err, E_INVALID,
+		       "this lesson is for a lab with --brokers %u, and %s has %u (--name school "
+		       "creates another one)",
+		       lesson->broker_count, lab->name, brokers);
 }
 
 /* The lab is up and as the lesson wants it. */

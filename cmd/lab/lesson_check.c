@@ -112,7 +112,7 @@ static bool want_holds(const struct lesson_want *want, unsigned count)
 
 /* ---- Checks ------------------------------------------------------------------------------- */
 
-/* "kavka topics: there is no topic 'order'" as a sentence. */
+/* "kavka topics: topic order does not exist" as a sentence. */
 static const char *error_sentence(struct arena *a, struct str error)
 {
 	const char *text = arena_strndup(a, error.data, strcspn(error.data, "\n"));
@@ -177,7 +177,7 @@ static void judge_choice(const struct lesson_step *step, const char *answer, str
 	out->is_ok = choice && choice->is_right;
 	say(out, a,
 	    choice ? choice->why
-		   : arena_printf(a, "'%s' is none of the answers: say its number, 1 to %u.",
+		   : arena_printf(a, "'%s' is not one of the answers: type its number, 1 to %u.",
 				  answer, step->choice_count));
 }
 

@@ -133,8 +133,7 @@ static int field_read(struct reader *r, struct field *f, struct err *err)
 		return 0;
 	colon = memchr(line.data, ':', line.len);
 	if (line.data[0] == ' ' || !colon)
-		return fault(r, r->line, err,
-			     "a line begins with the name of a field and a colon, or with blanks");
+		return fault(r, r->line, err, "expected a field name and a colon, or indentation");
 	f->line = r->line;
 	f->name = arena_strndup(r->a, line.data, (size_t)(colon - line.data));
 	colon++;
@@ -172,7 +171,7 @@ static int want_pattern(const struct reader *r, const struct field *f, const cha
 	}
 	pcre2_get_error_message(number, why, sizeof(why));
 	return fault(r, f->line, err,
-		     arena_printf(r->a, "'%s' is no regular expression: %s", pattern, why));
+		     arena_printf(r->a, "invalid regular expression '%s': %s", pattern, why));
 }
 
 static bool eat(const char **at, const char *word)
@@ -203,20 +202,20 @@ static int want_read(struct reader *r, const struct field *f, struct err *err)
 		if (!eat(&at, "no")) {
 			want->count = (unsigned)strtoul(at, &end, 10);
 			if (end == at || *at == '-')
-				return fault(
-					r, f->line, err,
-					"want: how many lines? Such as: at least 2 lines with x");
+				return fault(r, f->line, err,
+					     "want: expected a number of lines, such as: at least "
+					     "2 lines with x");
 			at = end + strspn(end, " ");
 		}
 		want->is_of_kinds = eat(&at, "kind of") || eat(&at, "kinds of");
 		if (!eat(&at, "lines") && !eat(&at, "line"))
 			return fault(r, f->line, err,
-				     "want: behind the number stands 'lines', or 'kinds of line'");
+				     "want: expected 'lines' or 'kinds of line' after the number");
 	}
 	if (!*at)
 		return 0;
 	if (!eat(&at, "with") || !*at)
-		return fault(r, f->line, err, "want: a pattern follows 'with'");
+		return fault(r, f->line, err, "want: expected a pattern after 'with'");
 	want->pattern = at;
 	return want_pattern(r, f, at, err);
 }
@@ -245,7 +244,7 @@ static int read_brokers(struct reader *r, const struct field *f, struct err *err
 	unsigned long count = strtoul(f->head, &end, 10);
 
 	if (end == f->head || *end || count < 1 || count >= LAB_ENDS_MAX)
-		return fault(r, f->line, err, "brokers: how many shall the lab have?");
+		return fault(r, f->line, err, "brokers: expected the number of brokers");
 	r->lesson->broker_count = (unsigned)count;
 	return 0;
 }
@@ -277,8 +276,8 @@ static int check_is_whole(const struct reader *r, struct err *err)
 	if (!check || (r->has_want && check->found && check->otherwise))
 		return 0;
 	return fault(r, check->line, err,
-		     "a check needs the fields want, found (what it says when it holds) and else "
-		     "(what to do when it does not)");
+		     "a check requires the fields want, found (the message on success) and else "
+		     "(the hint on failure)");
 }
 
 static int step_is_whole(const struct reader *r, struct err *err)
@@ -296,10 +295,8 @@ static int step_is_whole(const struct reader *r, struct err *err)
 	if (step->choice_count > 0 && right == 0)
 		return fault(r, step->line, err, "the question of this step has no right answer");
 	if (step->question && step->choice_count == 0 && !judges)
-		return fault(
-			r, step->line, err,
-			"nothing judges the answer: 'right' and 'wrong', or a check behind the "
-			"question");
+		return fault(r, step->line, err,
+			     "a question requires 'right' and 'wrong', or a check after it");
 	return check_is_whole(r, err);
 }
 
@@ -345,7 +342,7 @@ static int read_check(struct reader *r, const struct field *f, struct err *err)
 static int read_of_check(struct reader *r, const struct field *f, struct err *err)
 {
 	if (!r->check)
-		return fault(r, f->line, err, "this field belongs behind a check");
+		return fault(r, f->line, err, "this field must follow a check");
 	if (strcmp(f->name, "found") == 0)
 		r->check->found = field_text(r, f);
 	else if (strcmp(f->name, "else") == 0)
@@ -368,13 +365,13 @@ static int read_choice(struct reader *r, const struct field *f, struct err *err)
 	struct lesson_step *step = r->step;
 
 	if (!step->question)
-		return fault(r, f->line, err, "an answer stands behind its question");
+		return fault(r, f->line, err, "an answer must follow its question");
 	if (step->choice_count == LESSON_CHOICES_MAX)
 		return fault(r, f->line, err, "too many answers");
 	if (!*f->head || !*f->body)
 		return fault(r, f->line, err,
-			     "an answer stands beside the colon; why it is right or wrong follows "
-			     "in indented lines");
+			     "expected the answer after the colon, and its explanation in indented "
+			     "lines");
 	step->choices[step->choice_count++] = (struct lesson_choice){
 		.text = f->head, .why = f->body, .is_right = strcmp(f->name, "right") == 0};
 	return 0;
@@ -403,15 +400,15 @@ static int field_use(struct reader *r, const struct field *f, struct err *err)
 		if (strcmp(fields[i].name, f->name) != 0)
 			continue;
 		if (fields[i].is_of_step && !r->step)
-			return fault(r, f->line, err, "this field belongs into a step");
+			return fault(r, f->line, err, "this field must be inside a step");
 		if (!*f->head && !*f->body)
 			return fault(r, f->line, err, "the field is empty");
 		return fields[i].read(r, f, err);
 	}
 	return fault(r, f->line, err,
-		     near.best ? arena_printf(r->a, "there is no field '%s'; did you mean %s?",
-					      f->name, near.best)
-			       : arena_printf(r->a, "there is no field '%s'", f->name));
+		     near.best ? arena_printf(r->a, "unknown field '%s'; did you mean %s?", f->name,
+					      near.best)
+			       : arena_printf(r->a, "unknown field '%s'", f->name));
 }
 
 /* What would do things to the terminal. */
@@ -422,7 +419,7 @@ static int text_is_plain(const struct reader *r, struct err *err)
 	for (const char *at = r->at; at < r->end; at++) {
 		if ((unsigned char)*at < ' ' && *at != '\n' && *at != '\r')
 			return fault(r, line, err,
-				     *at == '\t' ? "a TAB: indent with blanks"
+				     *at == '\t' ? "indent with spaces, not tabs"
 						 : "a control character");
 		line += *at == '\n';
 	}
@@ -454,7 +451,7 @@ int lesson_parse(struct lesson *out, struct arena *a, const char *path, struct s
 	if (rc == 0)
 		rc = step_is_whole(&r, err);
 	if (rc == 0 && (!out->title || out->step_count == 0))
-		rc = fault(&r, r.line, err, "a lesson has a title, and at least one step");
+		rc = fault(&r, r.line, err, "a lesson requires a title and at least one step");
 	out->prefix = r.prefix;
 	if (rc == 0 && student)
 		lesson_for_student(out, a);

@@ -157,7 +157,8 @@ static int input_format(const char *format, struct out *text, struct err *err)
 
 		if (!is_plain && !printed(at))
 			return err_set(err, E_USAGE,
-				       "printf: '%c' stands only in \\n, \\t, \\\\ and %%%%", *at);
+				       "printf: '%c' is allowed only in \\n, \\t, \\\\ and %%%%",
+				       *at);
 		out_byte(text, (uint8_t)(is_plain ? *at : printed(at)));
 		at += !is_plain;
 	}
@@ -172,7 +173,7 @@ static int input_read(const struct words *w, struct str *input, struct err *err)
 
 	if (!is_echo && (w->count != 2 || strcmp(w->items[0], "printf") != 0))
 		return err_set(err, E_USAGE,
-			       "before '|' stands echo TEXT, or printf 'LINE\\nLINE\\n'");
+			       "only echo TEXT or printf 'LINE\\nLINE\\n' may precede '|'");
 	out_init(&text, 1 << 20);
 	for (unsigned i = 1; i < w->count && is_echo; i++)
 		out_printf(&text, "%s%s", i > 1 ? " " : "", w->items[i]);
@@ -375,7 +376,7 @@ static int command_read(struct lesson_line *out, struct words *w, const struct l
 		return err_set(err, E_USAGE,
 			       "a command begins with kavka, such as: kavka topics list");
 	if (!name)
-		return err_set(err, E_USAGE, "kavka what? (kavka topics list, for example)");
+		return err_set(err, E_USAGE, "kavka needs a command, such as: kavka topics list");
 	command = command_find(name);
 	if (!command)
 		return command_unknown("kavka", name, commands, err);

@@ -179,7 +179,7 @@ static void beside_start(struct talk *t, const struct lesson_line *line)
 	while (b < t->beside + BESIDE_MAX && b->pid > 0)
 		b++;
 	if (b == t->beside + BESIDE_MAX) {
-		print_text("%d commands go on already: end one with kill %%1\n", BESIDE_MAX);
+		print_text("%d commands are already running: stop one with kill %%1\n", BESIDE_MAX);
 		return;
 	}
 	if (lesson_run_start(line, in_background, &child, &err) < 0) {
@@ -190,8 +190,8 @@ static void beside_start(struct talk *t, const struct lesson_line *line)
 	b->pid = child.pid;
 	output_watch(t, &child, &b->output, b, beside_read);
 	out_init(&b->line, 1 << 20);
-	print_text("[%d] goes on beside you (kill %%%d ends it)\n", (int)(b - t->beside) + 1,
-		   (int)(b - t->beside) + 1);
+	print_text("[%d] is running in the background (kill %%%d stops it)\n",
+		   (int)(b - t->beside) + 1, (int)(b - t->beside) + 1);
 }
 
 /* "kill %1" */
@@ -202,7 +202,7 @@ static bool beside_kill(struct talk *t, const char *line)
 	if (sscanf(line, "kill %%%u", &number) != 1)
 		return false;
 	if (number < 1 || number > BESIDE_MAX || t->beside[number - 1].pid <= 0)
-		print_text("there is no [%u]\n", number);
+		print_text("no such job: [%u]\n", number);
 	else
 		kill(t->beside[number - 1].pid, SIGTERM);
 	return true;
@@ -423,12 +423,12 @@ static void step_do(struct talk *t, unsigned index)
 	print_flush();
 	look(t, NULL, &v);
 	if (t->is_done && *v.found)
-		say_text(arena_printf(&t->scratch, "\nThat is so already. %s", v.found),
+		say_text(arena_printf(&t->scratch, "\nThat is already the case. %s", v.found),
 			 TONE_GREEN);
 	if (t->is_done && t->step->question)
 		say_question(t);
 	else
-		print_text(t->is_done ? "(Enter goes on)\n" : "\n");
+		print_text(t->is_done ? "(press Enter to continue)\n" : "\n");
 	while (!is_past && !t->is_over) {
 		bool was_done = t->is_done;
 		const char *line = next_line(t);

@@ -90,8 +90,7 @@ int listed_add(struct run *run, struct lab *lab, struct err *err)
 	taken = listed_taken(lab, p);
 	if (taken)
 		output_note(run,
-			    "there is a profile %s already, which stays as it is: commands need "
-			    "-b %s%s",
+			    "profile %s already exists and is unchanged: commands need -b %s%s",
 			    taken, lab_bootstrap(lab),
 			    lab->is_secure ? arena_printf(lab->arena, " --command-config %s",
 							  lab_path(lab, "secure/admin.properties"))
@@ -109,11 +108,11 @@ void listed_warn(struct run *run, const struct lab *lab)
 	const char *variable = getenv(BOOTSTRAP_VARIABLE), *other = getenv(PROFILE_VARIABLE);
 
 	if (variable && *variable)
-		output_note(run, BOOTSTRAP_VARIABLE " is set: commands ask %s, not the lab",
+		output_note(run, BOOTSTRAP_VARIABLE " is set: commands use %s, not the lab",
 			    variable);
 	else if (other && *other && strcmp(other, lab->name) != 0)
 		output_note(run,
-			    PROFILE_VARIABLE " is set: commands ask the cluster of %s, not the lab",
+			    PROFILE_VARIABLE " is set: commands use the cluster of %s, not the lab",
 			    other);
 }
 

@@ -17,12 +17,11 @@ int lab_partition_run(struct run *run, void *args)
 	if (rc == 0)
 		rc = cuts_parse(&cuts, text, lab_node_mask(&lab), &err);
 	if (rc == 0 && cuts.group_count == 0)
-		rc = err_set(&err, E_USAGE,
-			     "say who is cut off from whom: kavka lab partition 1 2,3");
+		rc = err_set(&err, E_USAGE, "node groups are required: kavka lab partition 1 2,3");
 	if (rc == 0)
 		rc = ask(&lab, NULL, &err, "cut %s", cuts_text(&cuts, &run->arena));
 	if (rc == 0)
-		output_say("the network is cut: %s (kavka lab heal ends it)\n",
+		output_say("the network is partitioned: %s (kavka lab heal restores it)\n",
 			   cuts_text(&cuts, &run->arena));
 	return lab_end(run, rc, &err);
 }
@@ -34,12 +33,13 @@ int lab_heal_run(struct run *run, void *args)
 	int rc = lab_open(&lab, &run->arena, args, &err);
 
 	if (rc == 0 && run->word_count > 0)
-		rc = err_set(&err, E_USAGE, "'%s' is one word too many: all is healed",
+		rc = err_set(&err, E_USAGE,
+			     "unexpected argument '%s': heal applies to the whole network",
 			     run->words[0]);
 	if (rc == 0)
 		rc = ask(&lab, NULL, &err, "heal");
 	if (rc == 0)
-		output_say("the network is whole again, and fast\n");
+		output_say("the network is healed: no partitions or delays\n");
 	return lab_end(run, rc, &err);
 }
 
@@ -53,7 +53,8 @@ int lab_slow_run(struct run *run, void *args)
 	int rc = lab_open(&lab, &run->arena, args, &err);
 
 	if (rc == 0 && run->word_count < 2)
-		rc = err_set(&err, E_USAGE, "say: kavka lab slow 2 200ms");
+		rc = err_set(&err, E_USAGE,
+			     "a node and a delay are required: kavka lab slow 2 200ms");
 	for (unsigned i = 0; rc == 0 && i < last; i++)
 		rc = ends_parse(&nodes, run->words[i], lab_node_mask(&lab), &err);
 	if (rc == 0)
@@ -62,9 +63,10 @@ int lab_slow_run(struct run *run, void *args)
 		if (nodes & END_BIT(id))
 			rc = ask(&lab, NULL, &err, "slow %d %" PRId64, id, delay_ms);
 	if (rc == 0 && delay_ms > 0)
-		output_say("what node %s sends or receives comes %" PRId64 " ms later\n",
+		output_say("the traffic of node %s is delayed by %" PRId64 " ms\n",
 			   lab_ids(&run->arena, nodes), delay_ms);
 	else if (rc == 0)
-		output_say("node %s is as fast as ever\n", lab_ids(&run->arena, nodes));
+		output_say("the traffic of node %s is no longer delayed\n",
+			   lab_ids(&run->arena, nodes));
 	return lab_end(run, rc, &err);
 }

@@ -133,7 +133,7 @@ static int ready_failed(const struct lab *lab, int id, const struct node_status 
 	const char *log = lab_node_path(lab, id, "log");
 
 	if (n->pid <= 0)
-		return err_set(err, E_CLOSED, "node %d ended as it started: see %s", id, log);
+		return err_set(err, E_CLOSED, "node %d exited during startup: see %s", id, log);
 	return err_set(err, E_TIMEOUT,
 		       "node %d runs, but does not see the whole cluster after %d s: see %s", id,
 		       (int)(ready_ms(lab) / 1000), log);

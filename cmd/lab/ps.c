@@ -198,7 +198,8 @@ int lab_ps_run(struct run *run, void *data)
 	if (rc == 0)
 		rc = ask_status(&lab, &status, &err);
 	if (rc == 0 && args->draw && format == OUTPUT_JSON)
-		rc = err_set(&err, E_USAGE, "--draw is for people: kavka topics describe --json");
+		rc = err_set(&err, E_USAGE,
+			     "--draw has no JSON output: use kavka topics describe --json");
 	if (rc == 0 && args->draw && status.is_up) {
 		draw_partitions(run, &lab, &status);
 	} else if (rc == 0) {
@@ -260,6 +261,6 @@ int lab_list_run(struct run *run, void *data)
 	if (l.format != OUTPUT_JSON && l.grid.row_count > 0)
 		grid_print(&l.grid);
 	else if (l.format != OUTPUT_JSON)
-		output_note(run, "there are no labs yet (kavka lab up makes one)");
+		output_note(run, "there are no labs yet (kavka lab up creates one)");
 	return EXIT_OK;
 }

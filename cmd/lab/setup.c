@@ -90,8 +90,8 @@ static int port_first(const struct lab_args *args, unsigned count, int *out, str
 		return ports_are_free(*out, count)
 			       ? 0
 			       : err_set(err, -EADDRINUSE,
-					 "of the %u ports from %d on some are taken (--port says "
-					 "others, --port 0 takes any)",
+					 "some of the %u ports from %d are in use (choose others "
+					 "with --port; --port 0 picks free ones)",
 					 count, *out);
 	for (int i = 0; i < CLIENT_PORT_TRIES; i++) {
 		*out = CLIENT_PORT_FIRST + i * CLIENT_PORT_STEP;
@@ -402,15 +402,14 @@ static int configs_check(const struct lab_args *args, struct err *err)
 		size_t len = strcspn(text, "=");
 
 		if (!text[len] || len == 0)
-			return err_set(err, E_USAGE, "--config %s: want key=value", text);
+			return err_set(err, E_USAGE, "--config %s: expected key=value", text);
 		if (word_in(own, text, strcspn(text, KEY_END)))
 			return err_set(err, E_USAGE, "--config %s: the lab sets %.*s itself", text,
 				       (int)len, text);
 		if (!config_def_find(CONFIG_RESOURCE_BROKER, (struct str){text, len}) &&
 		    !config_has_known_prefix(text))
-			return err_set(err, E_USAGE,
-				       "--config %s: there is no config %.*s of brokers", text,
-				       (int)len, text);
+			return err_set(err, E_USAGE, "--config %s: unknown broker config %.*s",
+				       text, (int)len, text);
 	}
 	return 0;
 }
@@ -468,8 +467,8 @@ static int nodes_make(const struct lab *lab, unsigned first, const char *release
 		const char *dir = lab_node_path(lab, lab->nodes[i].id, "");
 
 		if (access(dir, F_OK) == 0)
-			return err_set(err, E_EXISTS, "%s is there already, of no lab: delete it",
-				       dir);
+			return err_set(err, E_EXISTS,
+				       "%s already exists, but is not a lab: delete it", dir);
 	}
 	for (unsigned i = first; i < lab->node_count && rc == 0; i++)
 		rc = node_make(lab, &lab->nodes[i], voters, release, err);

@@ -70,12 +70,14 @@ static int step_ready(struct run *run, const struct lab *lab, uint64_t nodes, st
 	if (rc < 0)
 		return rc;
 	if (!lab_has_quorum(lab, status.nodes)) {
-		output_note(run, "started, but too few controllers run for the cluster to work");
+		output_note(run, "started, but too few controllers are running for a quorum");
 		return 0;
 	}
 	if (status.cuts.group_count > 0) {
-		output_note(run, "started while the network is cut: %s (kavka lab heal ends it)",
-			    cuts_text(&status.cuts, lab->arena));
+		output_note(
+			run,
+			"started while the network is partitioned: %s (kavka lab heal restores it)",
+			cuts_text(&status.cuts, lab->arena));
 		return 0;
 	}
 	for (unsigned i = 0; i < lab->node_count && rc == 0; i++) {
@@ -150,7 +152,7 @@ int lab_start_run(struct run *run, void *args)
 {
 	static const struct step start = {.verb = "start",
 					  .what = "running",
-					  .nobody = "all nodes run already",
+					  .nobody = "all nodes are already running",
 					  .states = ~WITH_PROCESS,
 					  .has_default = true,
 					  .begins = true};
@@ -216,7 +218,7 @@ static int restart_change(const struct run *run, struct lab *lab, const struct l
 	if (opt_given_count(run, "apache kavka") == 0)
 		return 0;
 	if (opt_given_count(run, "apache kavka") > 1)
-		return err_set(err, E_USAGE, "--apache or --kavka, not both");
+		return err_set(err, E_USAGE, "--apache cannot be combined with --kavka");
 	rc = setup_apache(lab, args, nodes, err);
 	if (rc == 0)
 		rc = lab_save(lab, err);

@@ -246,7 +246,7 @@ static int clients_change(struct invocation *in, unsigned name_count, const char
 			is_all = true;
 		else if (!c)
 			return err_set(err, E_NOT_FOUND,
-				       "there is no client '%s' (kavka lab traffic lists them)",
+				       "client '%s' does not exist (kavka lab traffic lists them)",
 				       in->words[i]);
 		else if (c->pid == 0)
 			return err_set(err, E_INVALID, "%s is not running", c->name);

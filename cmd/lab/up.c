@@ -47,28 +47,28 @@ static int up_check(const struct run *run, const struct lab *lab, const struct l
 	}
 	if ((opt_given(run, "brokers") || run->word_count > 0) && brokers != args->brokers)
 		return err_set(err, E_EXISTS,
-			       "the lab %s has %u brokers already (kavka lab add adds some, kavka "
+			       "the lab %s already has %u brokers (kavka lab add adds some, kavka "
 			       "lab reset deletes it)",
 			       lab->name, brokers);
 	if (opt_given(run, "controllers") && controllers != args->controllers)
 		return err_set(err, E_EXISTS,
-			       "the lab %s has %u controllers of their own already (kavka lab "
-			       "reset deletes it)",
+			       "the lab %s already has %u dedicated controllers (kavka lab reset "
+			       "deletes it)",
 			       lab->name, controllers);
 	if (opt_given_count(run, "config racks port direct apache release-version") > 0)
 		return err_set(err, E_EXISTS,
-			       "the lab %s is there already, as it was made "
-			       "(kavka lab reset deletes it)",
+			       "the lab %s already exists and keeps its settings (kavka lab reset "
+			       "deletes it)",
 			       lab->name);
 	if (args->listen && (!lab->host || strcmp(lab->host, args->listen) != 0))
 		return err_set(err, E_EXISTS,
 			       "the lab %s listens on %s already (--name creates another lab)",
 			       lab->name, lab->host ? lab->host : LAB_HOST);
 	if (args->secure && !lab->is_secure)
-		return err_set(err, E_EXISTS,
-			       "the lab %s is there already, without --secure "
-			       "(kavka lab reset deletes it)",
-			       lab->name);
+		return err_set(
+			err, E_EXISTS,
+			"the lab %s already exists without --secure (kavka lab reset deletes it)",
+			lab->name);
 	return args->students ? setup_check_shared(lab, err) : 0;
 }
 
@@ -134,13 +134,12 @@ static int up_print(struct lab *lab, uint64_t nodes, enum output_format format, 
 	if (rc == 0 && format != OUTPUT_JSON)
 		output_say("the lab %s is up after %.2f s%s%s\n", lab->name,
 			   (double)(clock_mono_ms() - begun_ms) / 1000,
-			   lab->profile ? "; commands ask it by its profile " : "",
+			   lab->profile ? "; commands use its profile " : "",
 			   lab->profile ? lab->profile : "");
 	if (rc == 0 && format != OUTPUT_JSON && lab->is_secure && lab->profile)
-		output_say(
-			"you are admin, who may do everything; --profile %s-alice and %s-bob are "
-			"others (kavka acls --list)\n",
-			lab->name, lab->name);
+		output_say("you are the super user admin; --profile %s-alice and %s-bob are "
+			   "ordinary users (kavka acls --list)\n",
+			   lab->name, lab->name);
 	return rc;
 }
 
@@ -198,10 +197,11 @@ static int up_words(const struct run *run, struct lab_args *args, struct err *er
 		return 0;
 	args->brokers = strtol(run->words[0], &end, 10);
 	if (*end || args->brokers < 1 || args->brokers >= LAB_ENDS_MAX)
-		return err_set(err, E_USAGE, "'%s' is no number of brokers: want 1 to %d",
+		return err_set(err, E_USAGE, "invalid number of brokers '%s': expected 1 to %d",
 			       run->words[0], LAB_ENDS_MAX - 1);
 	if (run->word_count > 1 || opt_given(run, "brokers"))
-		return err_set(err, E_USAGE, "'%s': one number of brokers is enough",
+		return err_set(err, E_USAGE,
+			       "unexpected argument '%s': the number of brokers is already given",
 			       run->words[run->word_count - 1]);
 	return 0;
 }
@@ -286,7 +286,8 @@ int lab_add_run(struct run *run, void *data)
 	int rc = output_format(&args->output, &format, &err);
 
 	if (rc == 0 && run->word_count > 0)
-		rc = err_set(&err, E_USAGE, "'%s' is one word too many (--brokers)", run->words[0]);
+		rc = err_set(&err, E_USAGE, "unexpected argument '%s' (use --brokers)",
+			     run->words[0]);
 	if (rc == 0)
 		rc = lab_locate(&lab, &run->arena, args->name, args->dir, &err);
 	if (rc == 0 && !lab_exists(&lab))

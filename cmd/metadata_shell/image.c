@@ -94,7 +94,7 @@ static int read_file(struct reader *r, const char *path, struct err *err)
 	}
 	/* A log may end in a batch that is being written; a snapshot has an end. */
 	if (rc == 0 && has_suffix(path, SNAPSHOT_SUFFIX) && !r->has_footer)
-		rc = err_set(err, E_CORRUPT, "%s: the snapshot has no end", path);
+		rc = err_set(err, E_CORRUPT, "%s: the snapshot has no footer", path);
 	segment_file_close(&f);
 	return rc;
 }

@@ -105,7 +105,7 @@ static int migrate_exclude(struct migrate *m, const char *list, struct err *err)
 			m->sections &= ~(unsigned)SPEC_QUOTAS;
 		else if (word.len > 0)
 			return err_set(err, E_USAGE,
-				       "--exclude: '%.*s' is none of acls, quotas and groups",
+				       "--exclude: '%.*s' is not one of acls, quotas, groups",
 				       STR(word));
 		list += MAX(word.len, (size_t)1);
 	}

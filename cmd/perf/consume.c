@@ -179,7 +179,7 @@ static int consume_check(struct consuming *c, struct err *err)
 			c->run->is_apache
 				? "Exactly one of the following arguments is required: [messages], "
 				  "[num-records]"
-				: "say how many: --num-records");
+				: "--num-records is required");
 	if (c->is_share && !args->topic)
 		return opt_require(c->run, "topic", err);
 	if (!c->is_share && opt_given_count(c->run, "topic include") != 1)
@@ -188,7 +188,7 @@ static int consume_check(struct consuming *c, struct err *err)
 			c->run->is_apache
 				? "Exactly one of the following arguments is required: [topic], "
 				  "[include]"
-				: "say --topic or --include");
+				: "--topic or --include is required");
 	errno = 0;
 	args->timeout_ms = strtoll(args->timeout ? args->timeout : "10000", &end, 10);
 	if ((*end != '\0' || errno) &&

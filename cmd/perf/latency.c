@@ -330,8 +330,8 @@ static int latency_words(const struct run *run, struct latency_args *args, struc
 		return 0;
 	if (run->word_count < 5 || run->word_count > 6)
 		return err_set(err, E_USAGE,
-			       "say it with options, or: servers topic records acks bytes "
-			       "[properties file]");
+			       "options are required, or the arguments: servers topic records acks "
+			       "bytes [properties file]");
 	print_text("WARNING: Positional argument usage is deprecated and will be removed in Apache "
 		   "Kafka 5.0. Please use named arguments instead: --bootstrap-server, --topic, "
 		   "--num-records, --producer-acks, --record-size, --command-config\n");
@@ -343,8 +343,9 @@ static int latency_words(const struct run *run, struct latency_args *args, struc
 	args->cluster.command_config = run->word_count == 6 ? w[5] : NULL;
 	if (*ends[0] || *ends[1] || args->num_records < 1 || args->num_records > INT32_MAX ||
 	    args->record_size < 0 || args->record_size > INT32_MAX)
-		return err_set(err, E_USAGE, "'%s' records of '%s' bytes: these are no numbers",
-			       w[2], w[4]);
+		return err_set(err, E_USAGE,
+			       "the record count '%s' and the size '%s' must be numbers", w[2],
+			       w[4]);
 	return 0;
 }
 

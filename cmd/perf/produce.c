@@ -150,9 +150,7 @@ static int check_numbers(const struct run *run, const struct produce_args *args,
 			       "The value for --warmup-records must be strictly fewer than the "
 			       "number of records in the test, --num-records.");
 	if (strcmp(args->key_distribution, "none") != 0 && args->record_key_range == 0)
-		return err_set(err, E_USAGE,
-			       "--key-distribution goes only with "
-			       "--record-key-range");
+		return err_set(err, E_USAGE, "--key-distribution requires --record-key-range");
 	return 0;
 }
 

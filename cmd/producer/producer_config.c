@@ -26,10 +26,10 @@ static int check_line_reader(const struct run *run, const char *name, struct err
 	if (strcmp(simple, "LineMessageReader") == 0)
 		return 0;
 	if (!run->is_apache)
-		return err_set(err, E_USAGE,
-			       "--line-reader %s: there is only LineMessageReader "
-			       "(see --input)",
-			       name);
+		return err_set(
+			err, E_USAGE,
+			"--line-reader %s: only LineMessageReader is supported (see --input)",
+			name);
 	if (strncmp(name, "java.", 5) == 0)
 		return err_set(err, E_INVALID,
 			       "java.lang.IllegalArgumentException: The reader must "
@@ -88,12 +88,12 @@ static int check_own(const struct run *run, struct producer_args *args, struct e
 	if (rc == 0)
 		rc = opt_conflict(run, "partition", "partitioner", err);
 	if (rc == 0 && args->key_delimiter && args->input && strcmp(args->input, "text") != 0)
-		rc = err_set(err, E_USAGE,
-			     "--key-delimiter goes with --input text; lines of %s "
-			     "have a place for the key",
-			     args->input);
+		rc = err_set(
+			err, E_USAGE,
+			"--key-delimiter requires --input text; %s lines have their own key field",
+			args->input);
 	if (rc == 0 && args->key_delimiter && !*args->key_delimiter)
-		rc = err_set(err, E_USAGE, "--key-delimiter needs a text");
+		rc = err_set(err, E_USAGE, "--key-delimiter must not be empty");
 	return rc;
 }
 
@@ -275,8 +275,8 @@ static int config_partitioner(const char *name, struct client_config *config, st
 			      : client_config_set(config, "partitioner.ignore.keys",
 						  rows[i].ignore_keys, err);
 	}
-	return name ? err_set(err, E_USAGE, "--partitioner is java, sticky or round-robin, not %s",
-			      name)
+	return name ? err_set(err, E_USAGE,
+			      "--partitioner must be java, sticky or round-robin, not %s", name)
 		    : 0;
 }
 

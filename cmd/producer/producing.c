@@ -41,7 +41,7 @@ static int producing_greet(struct producing *p, struct err *err)
 			    &p->run->arena, &metadata, err);
 	if (rc == 0 && metadata->topics_count > 0 &&
 	    metadata->topics[0].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
-		output_note(p->run, "there is no topic %.*s: the first record creates it",
+		output_note(p->run, "topic %.*s does not exist: the first record creates it",
 			    STR(p->maker.topic));
 	return rc < 0 ? rc : 1;
 }
@@ -140,8 +140,8 @@ static void producing_advise(const struct producing *p, const struct line_record
 			err_message(&why));
 	else if (t && t->partition_count > 0 && r->partition >= t->partition_count)
 		err_set(err, rc,
-			"%s; kavka topics alter %.*s -p %d adds those that are missing, "
-			"--partitioner java has the keys choose",
+			"%s; kavka topics alter %.*s -p %d adds the missing ones, --partitioner "
+			"java partitions by key",
 			err_message(&why), STR(r->topic), r->partition + 1);
 }
 

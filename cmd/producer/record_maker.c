@@ -169,7 +169,8 @@ int record_maker_complete(struct record_maker *m, struct line_record *out, struc
 	if (m->is_dry_run)
 		return 0;
 	if (out->topic.len == 0)
-		return err_set(err, E_MALFORMED, "line %lld: no \"topic\", and no --topic for all",
+		return err_set(err, E_MALFORMED,
+			       "line %lld: no \"topic\", and no --topic as the default",
 			       (long long)m->line_number);
 	if (!m->serde)
 		return 0;

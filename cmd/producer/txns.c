@@ -56,8 +56,8 @@ static bool txns_abort(struct producing *p, struct err *err)
 		*err = why;
 		p->is_told = false;
 	} else if (rc < 0) {
-		output_note(p->run, "no broker could be told: the transaction stays open until "
-				    "transaction.timeout.ms is over");
+		output_note(p->run, "the abort reached no broker: the transaction stays open until "
+				    "transaction.timeout.ms expires");
 	}
 	return true;
 }

@@ -144,7 +144,7 @@ static int profile_words(const struct run *run, unsigned min, unsigned max, stru
 	if (run->word_count < min)
 		return err_set(err, E_USAGE, "say: %s %s", run->name, run->command->words);
 	if (run->word_count > max)
-		return err_set(err, E_USAGE, "'%s' is one word too many", run->words[max]);
+		return err_set(err, E_USAGE, "unexpected argument '%s'", run->words[max]);
 	return 0;
 }
 
@@ -282,8 +282,7 @@ static int add_change(struct run *run, const struct profile_args *args, struct p
 
 	if (profiles_has(p, name))
 		return err_set(err, E_EXISTS,
-			       "there is a profile '%s' already (kavka profile set changes it)",
-			       name);
+			       "profile '%s' already exists (kavka profile set changes it)", name);
 	/* Made also when nothing is said of it. */
 	rc = profiles_set(p, name, "bootstrap.servers", BOOTSTRAP_DEFAULT, err);
 	if (rc == 0)
@@ -509,7 +508,7 @@ static int profile_list(struct run *run, void *data)
 	if (format != OUTPUT_JSON && g.row_count > 0)
 		grid_print(&g);
 	else if (g.row_count == 0)
-		output_note(run, "%s has no profiles yet (kavka profile add makes one)",
+		output_note(run, "%s has no profiles yet (kavka profile add creates one)",
 			    profiles_path(p));
 	profiles_free(p);
 	return EXIT_OK;
@@ -561,7 +560,8 @@ static int profile_show(struct run *run, void *data)
 	if (rc == 0) {
 		name = run->word_count ? run->words[0] : profile_in_effect(p);
 		rc = name ? profiles_read(p, name, &props, &err)
-			  : err_set(&err, E_NOT_FOUND, "no profile is current: say which");
+			  : err_set(&err, E_NOT_FOUND,
+				    "a profile name is required: there is no current profile");
 		if (rc == 0)
 			show_print(&run->arena, name, &props, args->secrets, format);
 	}

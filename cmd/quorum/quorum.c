@@ -131,7 +131,8 @@ int quorum_partition(struct run *run, struct client *c, const struct cluster_arg
 	if (response->error_code != KERR_NONE)
 		return kafka_error_set(err, response->error_code, response->error_message);
 	if (response->topics_count != 1 || response->topics[0].partitions_count != 1)
-		return err_set(err, E_MALFORMED, "the answer is not about one quorum");
+		return err_set(err, E_MALFORMED,
+			       "the response does not describe exactly one quorum");
 	partition = &response->topics[0].partitions[0];
 	if (partition->error_code != KERR_NONE)
 		return kafka_error_set(err, partition->error_code, partition->error_message);
@@ -150,7 +151,7 @@ static int quorum_ask(struct quorum *q, struct client *c, const struct cluster_a
 	for (int32_t i = 0; i < q->partition->current_voters_count; i++)
 		if (q->partition->current_voters[i].replica_id == q->partition->leader_id)
 			q->leader = &q->partition->current_voters[i];
-	return q->leader ? 0 : err_set(err, E_NOT_FOUND, "there is no leader among the voters now");
+	return q->leader ? 0 : err_set(err, E_NOT_FOUND, "the quorum has no leader");
 }
 
 /* ---- Status ------------------------------------------------------------------------------- */

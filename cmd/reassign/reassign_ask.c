@@ -155,7 +155,7 @@ static struct outcome alter_outcome(struct reassign *r, const struct partition_i
 
 	if (!one)
 		return (struct outcome){KERR_UNKNOWN_SERVER_ERROR,
-					"the controller did not answer for it"};
+					"missing from the controller's response"};
 	if (one->error_code == KERR_NONE)
 		return (struct outcome){0};
 	(void)!kafka_error_set(&why, one->error_code, one->error_message);

@@ -73,7 +73,8 @@ static int brokers_read(struct reassign *r, const struct metadata_response *meta
 		return 0;
 	for (int32_t i = 0; i < wanted.count; i++)
 		if (!ids_have(r->live, wanted.items[i]))
-			return err_set(err, E_NOT_FOUND, "there is no broker %d", wanted.items[i]);
+			return err_set(err, E_NOT_FOUND, "broker %d does not exist",
+				       wanted.items[i]);
 	return 0;
 }
 

@@ -56,7 +56,8 @@ static int spread_check_listed(const struct spread *s, struct ids listed, struct
 		int32_t index = survey_find(&s->survey, listed.items[i]);
 
 		if (index < 0)
-			return err_set(err, E_NOT_FOUND, "there is no broker %d", listed.items[i]);
+			return err_set(err, E_NOT_FOUND, "broker %d does not exist",
+				       listed.items[i]);
 		if (s->survey.brokers[index].unusable)
 			return err_set(err,
 				       ids_have(s->r->live, listed.items[i]) ? E_INVALID
@@ -185,7 +186,7 @@ static int spread_check_silent(const struct spread *s, struct err *err)
 
 			if (broker->is_silent && !ids_have(planned->lagging, replicas.items[n]))
 				return err_set(err, E_INVALID,
-					       "broker %d does not answer; lower the replication "
+					       "broker %d does not respond; lower the replication "
 					       "factor when it is back or has been fenced",
 					       broker->id);
 		}

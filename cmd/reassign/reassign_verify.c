@@ -77,7 +77,7 @@ enum dir_state {
 	DIR_ELSEWHERE, /* moves to another one */
 	DIR_STOPPED,
 	DIR_MISSING, /* its broker answers and does not have it */
-	DIR_UNKNOWN, /* its broker does not answer */
+	DIR_UNKNOWN, /* its broker does not respond */
 };
 
 static const char *const dir_words[] = {

@@ -303,7 +303,7 @@ static int waiter_probe(struct waiter *w, struct steps *starts, struct err *err)
 
 		if (ids_without(&w->poll_arena, kept, silent).count < kept.count)
 			step_finish(w, starts->items[i], "failed",
-				    "a broker whose replica it should keep does not answer");
+				    "a broker whose replica it should keep does not respond");
 	}
 	starts->count = 0;
 	return 0;

@@ -11,7 +11,7 @@ struct survey_broker {
 	int32_t id;
 	struct str rack;      /* null: none, or unknown */
 	const char *unusable; /* why it can take no replica, as in "broker 3 is down"; or NULL */
-	bool is_silent;       /* listed as live, but does not answer */
+	bool is_silent;       /* listed as live, but does not respond */
 	int64_t free_bytes;   /* -1: unknown */
 	int64_t replica_count, other_count; /* of the selected topics, and of the others */
 };

@@ -110,7 +110,7 @@ int session_open(struct session *s, struct run *run, void *args, unsigned min, u
 	if (run->word_count < min)
 		return err_set(err, E_USAGE, "say: %s %s", run->name, run->command->words);
 	if (run->word_count > max)
-		return err_set(err, E_USAGE, "'%s' is one word too many", run->words[max]);
+		return err_set(err, E_USAGE, "unexpected argument '%s'", run->words[max]);
 	/* In a URL these name the parent: all versions of a subject, or the global config. */
 	for (unsigned i = 0; i < run->word_count; i++) {
 		const char *word = run->words[i];

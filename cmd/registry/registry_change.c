@@ -30,7 +30,7 @@ static int file_kind(const struct session *s, const char *path, enum schema_kind
 	*kind = schema_kind_of(type);
 	return *kind == SCHEMA_KIND_COUNT
 		       ? err_set(err, E_USAGE,
-				 "--type: '%s' is none of avro, json-schema, protobuf", type)
+				 "--type: '%s' is not one of avro, json-schema, protobuf", type)
 		       : 0;
 }
 
@@ -44,7 +44,7 @@ static int reference_add(json_t *references, const char *text, struct err *err)
 	long number = version ? strtol(version + 1, &end, 10) : 0;
 
 	if (!subject || subject == text || number <= 0 || *end)
-		return err_set(err, E_USAGE, "--reference: '%s' is no NAME:SUBJECT:VERSION", text);
+		return err_set(err, E_USAGE, "--reference: '%s' is not NAME:SUBJECT:VERSION", text);
 	if (!utf8_is_valid(str_of(text)))
 		return err_set(err, E_USAGE, "--reference is not valid UTF-8");
 	item = json_object();
@@ -225,8 +225,8 @@ static int compatibility_set(struct session *s, const char *subject, const char 
 
 	if (!word_is_level(level))
 		return err_set(err, E_USAGE,
-			       "'%s' is no level: NONE, BACKWARD, FORWARD or FULL, "
-			       "the last three also with _TRANSITIVE",
+			       "invalid compatibility level '%s': expected NONE, BACKWARD, FORWARD "
+			       "or FULL, the last three also with _TRANSITIVE",
 			       level);
 	for (; level[len] && len < sizeof(upper) - 1; len++)
 		upper[len] = (char)toupper((unsigned char)level[len]);
@@ -292,7 +292,7 @@ int registry_compatibility(struct run *run, void *args)
 	if (rc == 0 && s.args->global && words == 1)
 		rc = compatibility_set(&s, NULL, run->words[0], &err);
 	else if (rc == 0 && s.args->global && words == 2)
-		rc = err_set(&err, E_USAGE, "--global concerns no subject");
+		rc = err_set(&err, E_USAGE, "--global cannot be combined with a subject");
 	else if (rc == 0 && words == 2)
 		rc = compatibility_set(&s, run->words[0], run->words[1], &err);
 	else if (rc == 0)

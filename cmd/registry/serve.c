@@ -78,7 +78,7 @@ static int serve_options(struct run *run, const struct serve_args *args, struct 
 						.users = args->users ? users : NULL,
 						.allows_anonymous = args->allow_anonymous};
 	if (!word_in("text json", args->log_format, strlen(args->log_format)))
-		return err_set(err, E_USAGE, "--log-format is text or json, not '%s'",
+		return err_set(err, E_USAGE, "--log-format must be text or json, not '%s'",
 			       args->log_format);
 	if (args->users)
 		rc = opt_conflict(run, "users", "allow-anonymous", err);

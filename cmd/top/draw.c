@@ -71,7 +71,7 @@ static void draw_summary(struct screen *s, const struct view *v, int64_t now_ms)
 
 	put_text(s, &x, 0, (struct style){.is_bold = true}, "kavka top");
 	if (!v->model->has_data) {
-		put_text(s, &x, 0, STYLE(TONE_PLAIN), "  asking the cluster ...");
+		put_text(s, &x, 0, STYLE(TONE_PLAIN), "  querying the cluster ...");
 		return;
 	}
 	put_text(s, &x, 0, alarm_style(now->broker_count - now->up_count, TONE_RED),
@@ -131,7 +131,7 @@ static void draw_figures(struct screen *s, const struct view *v, int64_t waits_m
 		put_text(s, &x, 1, (struct style){.tone = TONE_YELLOW, .is_reversed = true},
 			 "  PAUSED ");
 	else if (waits_ms > DRAW_PATIENCE_MS + now->took_us / 1000)
-		put_text(s, &x, 1, STYLE(TONE_YELLOW), "  waiting for answers, %" PRId64 " s",
+		put_text(s, &x, 1, STYLE(TONE_YELLOW), "  waiting for responses, %" PRId64 " s",
 			 waits_ms / 1000);
 	else if (now->quorum_fault.data)
 		put_text(s, &x, 1, STYLE(TONE_RED), "  %.*s", STR(now->quorum_fault));

@@ -120,7 +120,7 @@ int top_stream(struct top *t, int *code, struct err *err)
 	}
 	if (rc == 0 && t->args->topic && st->model.has_data &&
 	    !snapshot_topic(model_now(&st->model), str_of(t->args->topic)))
-		rc = err_set(err, E_NOT_FOUND, "there is no topic %s", t->args->topic);
+		rc = err_set(err, E_NOT_FOUND, "topic %s does not exist", t->args->topic);
 	sampler_fini(&st->sampler);
 	model_fini(&st->model);
 	return rc;

@@ -64,7 +64,7 @@ static int top_interval(const struct top_args *args, int64_t *ms, struct err *er
 	seconds = strtod(args->interval, &end);
 	if (end == args->interval || *end ||
 	    !(seconds * 1000 >= TOP_INTERVAL_MS_MIN && seconds <= TOP_INTERVAL_S_MAX))
-		return err_set(err, E_USAGE, "--interval: '%s' is no number of seconds from 0.1",
+		return err_set(err, E_USAGE, "--interval: '%s' must be at least 0.1 seconds",
 			       args->interval);
 	*ms = (int64_t)(seconds * 1000);
 	return 0;

@@ -149,7 +149,8 @@ static int topics_check(const struct run *run, const struct topics_args *args, s
 			run->is_apache
 				? "Command must include exactly one action: --list, --describe, "
 				  "--create, --alter or --delete"
-				: "say one of --list, --describe, --create, --alter, --delete");
+				: "one of --list, --describe, --create, --alter, --delete is "
+				  "required");
 	if (args->delete_config)
 		print_error(
 			"delete-config option is no longer supported and deprecated since version "

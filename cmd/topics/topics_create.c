@@ -275,8 +275,8 @@ int topics_create(struct topics *t, struct err *err)
 	/* It has refused them all. */
 	if (version < 4 && !has_numbers)
 		return err_set(err, E_UNSUPPORTED,
-			       "give --partitions and --replication-factor: the cluster has no "
-			       "defaults for them (Kafka 2.4 and newer do)");
+			       "--partitions and --replication-factor are required: brokers before "
+			       "Kafka 2.4 have no defaults for them");
 	created.items =
 		arena_array(t->arena, (size_t)response->topics_count + 1, sizeof(*created.items));
 	create_take(t, request, response, &created);

@@ -335,7 +335,7 @@ static int describe_find_id(struct topics *t, struct topic_names *names, struct 
 	int rc;
 
 	if (uuid_parse(&id, str_of(args->topic_id)) < 0)
-		return err_set(err, E_INVALID, "'%s' is no topic id", args->topic_id);
+		return err_set(err, E_INVALID, "invalid topic id '%s'", args->topic_id);
 	rc = admin_metadata(t->client, NULL, 0, &run->arena, &response, err);
 	if (rc < 0)
 		return rc;

@@ -30,11 +30,10 @@ static int match_none(struct topics *t, const char *wanted, bool is_error, struc
 			near_offer(&near, str_dup(t->arena, all->topics[i].name).data);
 	}
 	if (near.best)
-		return err_set(err, E_NOT_FOUND, "there is no topic '%s'; did you mean %s?", wanted,
-			       near.best);
+		return err_set(err, E_NOT_FOUND, "topic %s does not exist; did you mean %s?",
+			       wanted, near.best);
 	return err_set(err, E_NOT_FOUND,
-		       "there is no topic '%s' (kavka topics --list tells which there are)",
-		       wanted);
+		       "topic %s does not exist (kavka topics --list lists them)", wanted);
 }
 
 /* Has the cluster a topic of exactly this name? 1, 0 or an error. */
@@ -262,7 +261,7 @@ int topics_wait(struct topics *t, const struct topic_names *names, bool gone, in
 			return 0;
 		if (clock_mono_ms() >= until)
 			return err_set(err, E_TIMEOUT,
-				       gone ? "%d topics are still there after %d s"
+				       gone ? "%d topics still exist after %d s"
 					    : "%d topics lack leaders after %d s",
 				       open, (int)(limit_ms / 1000));
 		rc = client_sleep(t->client, WAIT_STEP_MS);

@@ -83,7 +83,7 @@ static struct passage *response_begin(struct pair *p, const uint8_t *head, size_
 
 	if (!request) {
 		if (!p->had_tokens)
-			show_note(p->trace, p, "an answer of %zu bytes to no request", frame_len);
+			show_note(p->trace, p, "unexpected response of %zu bytes", frame_len);
 		return NULL;
 	}
 	m = passage_new(true, frame_len);

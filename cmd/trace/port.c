@@ -49,7 +49,7 @@ struct port *port_open(struct trace *t, const char *host, int port, int32_t node
 		}
 	}
 	if (t->port_count >= PORTS_MAX) {
-		err_set(err, E_TOO_LARGE, "more than %d addresses of brokers", PORTS_MAX);
+		err_set(err, E_TOO_LARGE, "more than %d broker addresses", PORTS_MAX);
 		return NULL;
 	}
 	p = arena_zalloc(a, sizeof(*p));

@@ -178,8 +178,7 @@ static void text_facts(const struct passage *m)
 	}
 	if (!m->is_understood)
 		print_text(" %s(%s)%s", tone_on(TONE_YELLOW),
-			   m->api ? "version or form not known here" : "not known here",
-			   tone_off());
+			   m->api ? "unknown version or format" : "unknown", tone_off());
 }
 
 static void text_line(const struct pair *p, const struct passage *m)

@@ -76,8 +76,8 @@ static int parse_listen(struct trace *t, struct err *err)
 	long port = colon ? strtol(colon + 1, &end, 10) : -1;
 
 	if (len == 0 || end == colon + 1 || *end || port < 0 || port > 65535)
-		return err_set(err, E_USAGE, "--listen %s: want host:port, such as 127.0.0.1:19092",
-			       text);
+		return err_set(err, E_USAGE,
+			       "--listen %s: expected host:port, such as 127.0.0.1:19092", text);
 	host = arena_strndup(&t->run->arena, text, len);
 	if (host[0] == '[' && len > 2 && host[len - 1] == ']') {
 		host[len - 1] = '\0';
@@ -88,8 +88,8 @@ static int parse_listen(struct trace *t, struct err *err)
 	t->advertise_host = t->args->advertise ? t->args->advertise : host;
 	if (!t->args->advertise && (strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0))
 		return err_set(err, E_USAGE,
-			       "--listen %s is every address: say with --advertise by "
-			       "which name clients reach it",
+			       "--listen %s is a wildcard address: use --advertise to set the name "
+			       "that clients connect to",
 			       text);
 	return 0;
 }
@@ -114,12 +114,11 @@ static int parse_apis(struct trace *t, struct err *err)
 		near_init(&near, word);
 		for (size_t i = 0; i < wire_api_count; i++)
 			near_offer(&near, wire_apis[i].name);
-		return near.best
-			       ? err_set(err, E_USAGE,
-					 "--api: there is no request %s, did you mean %s?", word,
-					 near.best)
-			       : err_set(err, E_USAGE,
-					 "--api: there is no request %s (kavka api --list)", word);
+		return near.best ? err_set(err, E_USAGE,
+					   "--api: unknown request %s; did you mean %s?", word,
+					   near.best)
+				 : err_set(err, E_USAGE,
+					   "--api: unknown request %s (kavka api --list)", word);
 	}
 	return 0;
 }
@@ -156,11 +155,12 @@ static int trace_config(struct trace *t, struct err *err)
 		if (!*word)
 			continue;
 		if (!strrchr(word, ':'))
-			return err_set(err, E_USAGE, "bootstrap server %s: want host:port", word);
+			return err_set(err, E_USAGE, "bootstrap server %s: expected host:port",
+				       word);
 		has_server = true;
 	}
 	if (!has_server)
-		return err_set(err, E_USAGE, "there is no bootstrap server");
+		return err_set(err, E_USAGE, "a bootstrap server is required");
 	protocol = client_config_str(t->config, CC_SECURITY_PROTOCOL);
 	if (strcasecmp(protocol, "SSL") == 0 || strcasecmp(protocol, "SASL_SSL") == 0)
 		return client_tls_context(t->config, &t->tls, err);

@@ -50,7 +50,7 @@ static int producers_ask(struct transactions *t, struct target target, const par
 		return rc;
 	r = call->response;
 	if (r->topics_count != 1 || r->topics[0].partitions_count != 1)
-		return err_set(err, E_MALFORMED, "the broker's answer is of another partition");
+		return err_set(err, E_MALFORMED, "the response is for another partition");
 	*out = &r->topics[0].partitions[0];
 	return (*out)->error_code ? kafka_error_set(err, (*out)->error_code, (*out)->error_message)
 				  : 0;
@@ -293,7 +293,7 @@ static int search_places(struct search *s, struct err *err)
 			search_partition(s, r->topics[i].name, &r->topics[i].partitions[j]);
 	}
 	if (t->args->partition >= 0 && s->place_count == 0)
-		return err_set(err, E_NOT_FOUND, "there is no such partition: %s-%" PRId64,
+		return err_set(err, E_NOT_FOUND, "partition %s-%" PRId64 " does not exist",
 			       t->args->topic, t->args->partition);
 	qsort(s->places, s->place_count, sizeof(*s->places), place_cmp);
 	return 0;

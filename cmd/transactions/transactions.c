@@ -371,7 +371,7 @@ int transactions_describe_await(struct transactions *t, struct call *call,
 	if (rc < 0)
 		return rc;
 	if (r->transaction_states_count != 1)
-		return err_set(err, E_MALFORMED, "the broker's answer is of another id");
+		return err_set(err, E_MALFORMED, "the response is for another transactional id");
 	*out = &r->transaction_states[0];
 	if ((*out)->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND && t->run->is_apache)
 		return err_set(err, E_NOT_FOUND,
@@ -379,7 +379,7 @@ int transactions_describe_await(struct transactions *t, struct call *call,
 			       "because the ID could not be found",
 			       STR((*out)->transactional_id));
 	if ((*out)->error_code == KERR_TRANSACTIONAL_ID_NOT_FOUND)
-		return err_set(err, E_NOT_FOUND, "there is no such transactional id");
+		return err_set(err, E_NOT_FOUND, "the transactional id does not exist");
 	return (*out)->error_code ? kafka_error_set(err, (*out)->error_code, STR_NULL) : 0;
 }
 

@@ -99,7 +99,7 @@ static int share_pattern(struct sharing *s, struct err *err)
 			type++;
 		if (type == ARRAY_LEN(type_names) || s->pattern_count == PATTERN_MAX)
 			return err_set(err, E_USAGE,
-				       "--ack-pattern: '%.*s' is none of accept release reject",
+				       "--ack-pattern: '%.*s' is not one of accept release reject",
 				       (int)len, at);
 		s->pattern[s->pattern_count++] = (enum acknowledge_type)type;
 		at += len + (at[len] == ',');
@@ -120,7 +120,7 @@ static int share_check(struct sharing *s, struct err *err)
 	if (strcasecmp(mode, "auto") != 0 && strcasecmp(mode, "sync") != 0 &&
 	    strcasecmp(mode, "async") != 0)
 		return err_set(err, E_USAGE,
-			       "--acknowledgement-mode: '%s' is none of auto sync async", mode);
+			       "--acknowledgement-mode: '%s' is not one of auto sync async", mode);
 	return share_pattern(s, err);
 }
 

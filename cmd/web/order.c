@@ -79,7 +79,7 @@ static int order_option(struct making *m, const struct opt *opt, const json_t *v
 	bool needs_value = opt->type != OPT_FLAG && opt->type != OPT_OPTIONAL;
 
 	if (!text && !json_is_boolean(value))
-		return err_set(err, E_INVALID, "option %s: want text, a whole number or true",
+		return err_set(err, E_INVALID, "option %s: expected a string, an integer or true",
 			       name);
 	/* It would take the next option, such as --dry-run, for its value. */
 	if (!text && needs_value)
@@ -117,13 +117,14 @@ static int order_options(struct making *m, json_t *options, struct err *err)
 	int rc = 0;
 
 	if (options && !json_is_object(options))
-		return err_set(err, E_INVALID, "options: want an object");
+		return err_set(err, E_INVALID, "options: expected an object");
 	json_object_foreach(options, name, value)
 	{
 		const struct opt *opt = order_opt(m, name);
 
 		if (!opt)
-			return err_set(err, E_INVALID, "%s: no option %s here", row->command, name);
+			return err_set(err, E_INVALID, "%s: option %s is not allowed here",
+				       row->command, name);
 		if (json_is_array(value))
 			rc = order_repeated(m, opt, value, err);
 		else if (!json_is_null(value))
@@ -187,14 +188,15 @@ static int order_arguments(struct making *m, json_t *arguments, struct err *err)
 
 	if (arguments &&
 	    (!json_is_array(arguments) || (row->kind != ORDER_LAB && !order_is_for_service(row))))
-		return err_set(err, E_INVALID, "%s: no arguments here", m->order->row->command);
+		return err_set(err, E_INVALID, "%s: arguments are not allowed here",
+			       m->order->row->command);
 	json_array_foreach(arguments, i, value)
 	{
 		const char *text = value_text(m->arena, value);
 		int rc;
 
 		if (!text || (*text == '-' && !order_is_for_service(row)))
-			return err_set(err, E_INVALID, "arguments: want words");
+			return err_set(err, E_INVALID, "arguments: expected strings");
 		if (strcmp(m->order->row->command, "lab lesson") == 0 &&
 		    !lesson_is_built_in(m->arena, text))
 			return err_set(err, E_INVALID,
@@ -241,7 +243,7 @@ static int order_where(struct making *m, struct err *err)
 
 	if (m->order->row->kind == ORDER_LAB) {
 		if (!place->lab)
-			return err_set(err, E_INVALID, "the cluster is no lab");
+			return err_set(err, E_INVALID, "the cluster is not a lab");
 		return order_add(m, arena_printf(m->arena, "--name=%s", place->lab), err);
 	}
 	for (const char *const *word = place->passed; *word && rc == 0; word++)
@@ -292,7 +294,7 @@ static int order_make(struct making *m, json_t *json, struct err *err)
 		return err_set(err, E_INVALID, "%s", why.text);
 	row = order_row(command);
 	if (!row)
-		return err_set(err, E_INVALID, "'%s' is no command that a page may run", command);
+		return err_set(err, E_INVALID, "the page may not run the command '%s'", command);
 	m->order->row = row;
 	m->order->is_dry = !runs;
 	m->order->input = str_dup(m->arena, (struct str){input, input_len});

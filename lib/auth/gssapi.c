@@ -68,10 +68,11 @@ static int layer_receive(gss_ctx_id_t context, const void *data, size_t len, con
 	if (GSS_ERROR(major))
 		return kerberos_failed(major, minor, remedy, err);
 	if (plain.length < sizeof(no_layer))
-		rc = err_set(err, E_MALFORMED, "GSSAPI: the choice of a security layer");
+		rc = err_set(err, E_MALFORMED, "GSSAPI: invalid security layer negotiation");
 	else if (!(*(const uint8_t *)plain.value & NO_LAYER))
 		rc = err_set(err, E_UNSUPPORTED,
-			     "GSSAPI: the other side wants a security layer of SASL's; use TLS");
+			     "GSSAPI: the peer requires a SASL security layer, which is not "
+			     "supported; use TLS");
 	gssapi_load(NULL)->gss_release_buffer(&minor, &plain);
 	return rc;
 }
@@ -225,7 +226,8 @@ int gssapi_server_step(struct sasl_server *s, struct str message, struct out *to
 	if (!g->has_offered) {
 		g->has_offered = true;
 		if (message.len > 0)
-			return err_set(err, E_MALFORMED, "GSSAPI: the client says too much");
+			return err_set(err, E_MALFORMED,
+				       "GSSAPI: unexpected message from the client");
 		rc = layer_send(g->context, token, &remedy, err);
 	} else {
 		rc = layer_receive(g->context, message.data, message.len, &remedy, err);

@@ -172,7 +172,7 @@ int jwk_set_parse(struct jwk_set **out, struct str text, struct err *err)
 	keys = json_object_get(json, "keys");
 	if (!json_is_array(keys) || json_array_size(keys) > JWK_KEYS_MAX) {
 		json_decref(json);
-		return err_set(err, E_MALFORMED, "this is no JSON web key set");
+		return err_set(err, E_MALFORMED, "not a JSON Web Key Set");
 	}
 	set = xcalloc(1, sizeof(*set));
 	atomic_init(&set->ref_count, 1);
@@ -262,7 +262,7 @@ int jwk_set_verify(const struct jwk_set *set, const struct jwt *jwt, struct err 
 
 	if (!algorithm || strlen(algorithm) != 5 || !algorithm_digest(algorithm) ||
 	    json_object_get(jwt->header, "crit"))
-		return err_set(err, E_AUTH, "the token is signed in a way that is not taken");
+		return err_set(err, E_AUTH, "the token's signature algorithm is not supported");
 	for (size_t i = 0; i < set->count; i++) {
 		const struct jwk *k = &set->keys[i];
 
@@ -273,6 +273,7 @@ int jwk_set_verify(const struct jwk_set *set, const struct jwt *jwt, struct err 
 			return 0;
 	}
 	if (!is_known)
-		return err_set(err, E_NOT_FOUND, "the issuer has no such key");
-	return err_set(err, E_AUTH, "the token's signature is wrong");
+		return err_set(err, E_NOT_FOUND,
+			       "the token's signing key is not in the issuer's key set");
+	return err_set(err, E_AUTH, "the token's signature is invalid");
 }

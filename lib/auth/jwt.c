@@ -69,12 +69,12 @@ int jwt_parse(struct jwt *out, struct str token, struct arena *arena, struct err
 			rest = (struct str){dot + 1, (size_t)(rest.data + rest.len - dot - 1)};
 	} while (++count < 4 && dot);
 	if (count != 3)
-		return err_set(err, E_MALFORMED, "the token has no three parts");
+		return err_set(err, E_MALFORMED, "the token is not a JWT of three parts");
 	if (part_parse(arena, parts[0], &out->header) < 0 ||
 	    part_parse(arena, parts[1], &out->claims) < 0 ||
 	    base64url_decode(arena, parts[2], &out->signature) < 0) {
 		jwt_fini(out);
-		return err_set(err, E_MALFORMED, "the token is no base64 of JSON");
+		return err_set(err, E_MALFORMED, "the token is not base64-encoded JSON");
 	}
 	out->signed_part = (struct str){token.data, (size_t)(parts[2].data - token.data) - 1};
 	return 0;

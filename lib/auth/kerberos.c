@@ -40,7 +40,7 @@ int kerberos_login_read(struct kerberos_login **out, const struct jaas *jaas, st
 	if (!l->use_keytab && !l->use_ticket_cache)
 		return err_set(err, E_INVALID,
 			       "sasl.jaas.config: set useKeyTab=true and keyTab=\"FILE\", or "
-			       "useTicketCache=true: there is nobody to ask for a password");
+			       "useTicketCache=true: prompting for a password is not supported");
 	*out = l;
 	return 0;
 }
@@ -55,8 +55,8 @@ int kerberos_login_service(struct kerberos_login *login, const char *name, struc
 	login->service = login->service ? login->service : name;
 	if (!login->service)
 		return err_set(err, E_INVALID,
-			       "GSSAPI needs sasl.kerberos.service.name: what brokers are called "
-			       "in Kerberos before '/', such as kafka");
+			       "GSSAPI requires sasl.kerberos.service.name: the primary of the "
+			       "brokers' principal, such as kafka");
 	return 0;
 }
 
@@ -84,16 +84,17 @@ static const struct {
 	krb5_error_code minor;
 	const char *remedy;
 } remedies[] = {
-	{KRB5KDC_ERR_C_PRINCIPAL_UNKNOWN, "is 'principal' of the JAAS line right?"},
+	{KRB5KDC_ERR_C_PRINCIPAL_UNKNOWN, "check 'principal' in the JAAS config"},
 	{KRB5KDC_ERR_S_PRINCIPAL_UNKNOWN,
-	 "is sasl.kerberos.service.name right, and the broker addressed by its name in Kerberos?"},
-	{KRB5KDC_ERR_PREAUTH_FAILED, "the key has changed since the keytab was made: make it anew"},
+	 "check sasl.kerberos.service.name, and use the host name of the broker's principal"},
+	{KRB5KDC_ERR_PREAUTH_FAILED,
+	 "the key has changed since the keytab was created: export it again"},
 	{KRB5KRB_AP_ERR_BAD_INTEGRITY,
-	 "the key has changed since the keytab was made: make it anew"},
-	{KRB5KRB_AP_ERR_SKEW, "set the clocks of this machine, the broker and the KDC"},
-	{KRB5KRB_AP_ERR_TKT_NYV, "set the clocks of this machine, the broker and the KDC"},
-	{KRB5KRB_AP_ERR_TKT_EXPIRED, "kinit gets a new ticket"},
-	{KRB5_KDC_UNREACH, "see [realms] in krb5.conf, and whether the KDC runs"},
+	 "the key has changed since the keytab was created: export it again"},
+	{KRB5KRB_AP_ERR_SKEW, "synchronize the clocks of this machine, the broker and the KDC"},
+	{KRB5KRB_AP_ERR_TKT_NYV, "synchronize the clocks of this machine, the broker and the KDC"},
+	{KRB5KRB_AP_ERR_TKT_EXPIRED, "run kinit to obtain a new ticket"},
+	{KRB5_KDC_UNREACH, "check [realms] in krb5.conf, and that the KDC is running"},
 	{KRB5_REALM_UNKNOWN, "see [realms] in krb5.conf"},
 	{KRB5_CONFIG_NODEFREALM, "set default_realm in krb5.conf"},
 };
@@ -165,7 +166,7 @@ int kerberos_acquire_tickets(const struct kerberos_login *login, gss_cred_id_t *
 	store_add(&store, "ccache", login->ticket_cache);
 	rc = credential_acquire(login->principal, GSS_C_INITIATE, &store, out, remedy, err);
 	if (rc == E_AUTH && !*remedy)
-		*remedy = "kinit gets a ticket, klist shows those that are there";
+		*remedy = "run kinit to obtain a ticket; klist lists the cached ones";
 	return rc;
 }
 
@@ -235,7 +236,7 @@ int kerberos_acquire_keys(const struct kerberos_login *login, gss_cred_id_t *out
 	rc = credential_acquire(is_any ? NULL : login->principal, GSS_C_ACCEPT, &store, out, remedy,
 				err);
 	if (rc == E_AUTH && !*remedy)
-		*remedy = "klist -k shows what a keytab has";
+		*remedy = "klist -k lists a keytab's principals";
 	return rc;
 }
 

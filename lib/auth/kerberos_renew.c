@@ -98,7 +98,7 @@ static void *keeper_run(void *ctx)
 		end_ms = tickets_end_ms(l);
 	}
 	if (had_tickets)
-		say_warn("Kerberos: the tickets of %s cannot be renewed any more: run kinit",
+		say_warn("Kerberos: the tickets of %s can no longer be renewed: run kinit",
 			 l->ticket_cache ? l->ticket_cache : "this user");
 	pthread_mutex_lock(&lock);
 	list_remove(&k->link);

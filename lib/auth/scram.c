@@ -98,7 +98,7 @@ int scram_salted_password(const char *mechanism, const char *password, struct sl
 	const EVP_MD *md = scram_digest(mechanism);
 
 	if (!scram_is(mechanism))
-		return err_set(err, E_UNSUPPORTED, "there is no SCRAM mechanism %s", mechanism);
+		return err_set(err, E_UNSUPPORTED, "unknown SCRAM mechanism %s", mechanism);
 	*len = (size_t)EVP_MD_size(md);
 	if (PKCS5_PBKDF2_HMAC(password, (int)strlen(password), salt.data, (int)salt.len, iterations,
 			      md, (int)*len, out) != 1)
@@ -135,11 +135,12 @@ static int scram_final(struct sasl_client *s, struct arena *arena, struct slice 
 
 	if (!nonce || !salt_text || !count_text ||
 	    strncmp(nonce, s->scram.nonce, strlen(s->scram.nonce)) != 0)
-		return err_set(err, E_MALFORMED, "SCRAM: the server's first message");
+		return err_set(err, E_MALFORMED, "SCRAM: invalid server-first-message");
 	count = strtol(count_text, NULL, 10);
 	if (base64_decode(arena, str_of(salt_text), &salt) < 0 || salt.len == 0 ||
 	    count < ITERATIONS_MIN || count > ITERATIONS_MAX)
-		return err_set(err, E_MALFORMED, "SCRAM: the server's salt or iterations (%s)",
+		return err_set(err, E_MALFORMED,
+			       "SCRAM: invalid salt or iteration count from the server (%s)",
 			       count_text);
 	without_proof = arena_printf(arena, "c=biws,r=%s", nonce);
 	message = arena_printf(arena, "%s,%.*s,%s", s->scram.first_bare, (int)server.len,
@@ -168,13 +169,13 @@ static int scram_verify(struct sasl_client *s, struct arena *arena, struct slice
 	struct slice signature;
 
 	if (error)
-		return err_set(err, E_AUTH, "the broker refused the password: %s", error);
+		return err_set(err, E_AUTH, "the broker rejected the credentials: %s", error);
 	if (!text)
-		return err_set(err, E_MALFORMED, "SCRAM: the server's last message");
+		return err_set(err, E_MALFORMED, "SCRAM: invalid server-final-message");
 	if (base64_decode(arena, str_of(text), &signature) < 0 ||
 	    signature.len != s->scram.digest_len ||
 	    CRYPTO_memcmp(signature.data, s->scram.server_signature, s->scram.digest_len) != 0)
-		return err_set(err, E_AUTH, "the broker does not know the password itself");
+		return err_set(err, E_AUTH, "SCRAM: invalid server signature");
 	s->is_done = true;
 	return 0;
 }

@@ -120,7 +120,7 @@ static int from_file(const struct provider *p, const char **out, struct err *err
 	if (rc < 0)
 		rc = err_add(err, E_INVALID, "%.*s", STR(p->v->text));
 	else if (!value)
-		rc = refuse(p, err, "the file has no such name");
+		rc = refuse(p, err, "the file has no such key");
 	else
 		*out = arena_strdup(p->arena, value);
 	props_fini(&props);
@@ -140,13 +140,13 @@ static int from_directory(const struct provider *p, const char **out, struct err
 	if (!path_is_allowed(p, dir))
 		return refuse(p, err, "the path is not in allowed.paths");
 	if (memchr(p->v->key.data, '/', p->v->key.len))
-		return refuse(p, err, "the name is no file of the directory");
+		return refuse(p, err, "the key is not a file in the directory");
 	fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 || fstat(fd, &st) < 0 || !S_ISREG(st.st_mode) ||
 	    st.st_size > PROPS_FILE_BYTES_MAX) {
 		if (fd >= 0)
 			close(fd);
-		return refuse(p, err, "there is no such file that can be read");
+		return refuse(p, err, "the file does not exist or is not readable");
 	}
 	text = arena_zalloc(p->arena, (size_t)st.st_size + 1);
 	while (n > 0 && len < st.st_size) {
@@ -166,18 +166,19 @@ static int from_environment(const struct provider *p, const char **out, struct e
 	int rc = 0;
 
 	if (p->v->path.len)
-		return refuse(p, err, "a variable of the environment has no path");
+		return refuse(p, err, "an environment variable takes no path");
 	if (allowed) {
 		if (regcomp(&pattern, arena_printf(p->arena, "^(%s)$", allowed),
 			    REG_EXTENDED | REG_NOSUB) != 0)
-			return refuse(p, err, "allowlist.pattern is no regular expression");
+			return refuse(p, err,
+				      "allowlist.pattern is not a valid regular expression");
 		rc = regexec(&pattern, name, 0, NULL, 0);
 		regfree(&pattern);
 	}
 	if (rc != 0)
 		return refuse(p, err, "the name does not match allowlist.pattern");
 	*out = getenv(name);
-	return *out ? 0 : refuse(p, err, "it is not in the environment");
+	return *out ? 0 : refuse(p, err, "the environment variable is not set");
 }
 
 /* ---- Resolving ------------------------------------------------------------------------------- */
@@ -197,7 +198,7 @@ static int look_up(const struct provider *p, const char **out, struct err *err)
 
 	if (!class_name)
 		return err_set(err, E_INVALID,
-			       "%.*s: there is no provider of that name (config.providers, "
+			       "%.*s: unknown config provider (config.providers, "
 			       "config.providers.%.*s.class)",
 			       STR(p->v->text), STR(p->v->name));
 	if (p->allowed_classes && !java_list_has(p->allowed_classes, str_of(class_name)))

@@ -237,7 +237,7 @@ int time_parse(const char *text, int64_t now_ms, int64_t *ms, struct err *err)
 	if (strlen(text) < sizeof(date) && java_time_parse(date, ms, NULL) == 0)
 		return 0;
 	return err_set(err, E_INVALID,
-		       "'%s' is no time that exists: write milliseconds, 2026-08-01, "
+		       "invalid time '%s': expected milliseconds, 2026-08-01, "
 		       "2026-08-01T17:30:00Z, now, or -90s -15m -2h -7d",
 		       text);
 }
@@ -248,7 +248,7 @@ int duration_parse(const char *text, int64_t *ms, struct err *err)
 	    java_duration_parse(text, ms, NULL) == 0)
 		return 0;
 	return err_set(err, E_INVALID,
-		       "'%s' is no duration: write 500ms, 90s, 15m, 2h, 7d or P1DT2H", text);
+		       "invalid duration '%s': expected 500ms, 90s, 15m, 2h, 7d or P1DT2H", text);
 }
 
 int size_parse(const char *text, int64_t *bytes, struct err *err)
@@ -273,5 +273,5 @@ int size_parse(const char *text, int64_t *bytes, struct err *err)
 
 	if (take_amount(text, units, bytes))
 		return 0;
-	return err_set(err, E_INVALID, "'%s' is no size: write 500, 64k, 10MB or 1GB", text);
+	return err_set(err, E_INVALID, "invalid size '%s': expected 500, 64k, 10MB or 1GB", text);
 }

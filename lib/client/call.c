@@ -296,7 +296,7 @@ static struct node *call_node_by_id(struct call *call, int32_t id, struct err *e
 		return n;
 	}
 	if (!call_wants_metadata(call))
-		*rc = err_set(err, E_NOT_FOUND, "there is no broker %d in the cluster", id);
+		*rc = err_set(err, E_NOT_FOUND, "broker %d does not exist", id);
 	return NULL;
 }
 
@@ -311,7 +311,8 @@ static struct node *call_leader(struct call *call, struct err *err, int *rc)
 			client_want_topic(c, call->target.key, false);
 		if (call_wants_metadata(call))
 			return NULL;
-		*rc = err_set(err, E_NOT_FOUND, "topic %.*s does not exist", STR(call->target.key));
+		*rc = err_set(err, E_NOT_FOUND, "topic %.*s does not exist",
+			      STR(call->target.key));
 		return NULL;
 	}
 	if (call->target.partition < 0 || call->target.partition >= t->partition_count) {
@@ -325,7 +326,8 @@ static struct node *call_leader(struct call *call, struct err *err, int *rc)
 			return NULL;
 		}
 		*rc = t->partition_count == 0
-			      ? err_set(err, E_NOT_FOUND, "topic %.*s does not exist", STR(t->name))
+			      ? err_set(err, E_NOT_FOUND, "topic %.*s does not exist",
+					STR(t->name))
 			      : err_set(err, E_NOT_FOUND, "topic %.*s has no partition %d",
 					STR(t->name), call->target.partition);
 		return NULL;
@@ -487,7 +489,7 @@ void call_retry(struct call *call, int rc, const struct err *err, bool was_sent)
 		return;
 	}
 	if (was_sent && call_is_once(call)) {
-		err_add(&call->err, E_CLOSED, "it is not known whether this was done");
+		err_add(&call->err, E_CLOSED, "the outcome is unknown");
 		call_finish(call, E_CLOSED, NULL);
 		return;
 	}
@@ -511,7 +513,7 @@ static void call_time_out(const struct call *call, int64_t silence_ms)
 	struct client *c = call->client;
 	struct err err = {0};
 
-	err_set(&err, E_TIMEOUT, "%s: no answer to %s within %lld ms", call->attempt.peer->name,
+	err_set(&err, E_TIMEOUT, "%s: no response to %s within %lld ms", call->attempt.peer->name,
 		call->attempt.api->name, (long long)silence_ms);
 	/* What comes later on this connection would be behind it: begin a new one. */
 	peer_fail(call->attempt.peer, &err);

@@ -39,7 +39,7 @@ static int client_add_bootstrap(struct client *c, const char *text, struct err *
 		return err_set(err, E_INVALID, "bootstrap.servers: '%s': expected HOST:PORT", text);
 	port = strtol(colon + 1, &end, 10);
 	if (*end || end == colon + 1 || port < 1 || port > 65535)
-		return err_set(err, E_INVALID, "bootstrap.servers: '%s': no valid port", text);
+		return err_set(err, E_INVALID, "bootstrap.servers: '%s': invalid port", text);
 	host_len = (size_t)(colon - host);
 	if (host_len == 0) {
 		host = "localhost";

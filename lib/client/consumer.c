@@ -480,7 +480,8 @@ int consumer_assign(struct consumer *k, const struct position *positions, size_t
 	int rc;
 
 	if (k->mode == CONSUME_TOPICS || k->mode == CONSUME_PATTERN)
-		return err_set(err, E_INVALID, "assigning by hand does not go with a subscription");
+		return err_set(err, E_INVALID,
+			       "manual assignment cannot be combined with a subscription");
 	rc = consumer_begin(k, CONSUME_ASSIGNED, err);
 	if (rc < 0)
 		return rc;

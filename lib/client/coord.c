@@ -183,8 +183,8 @@ static void coord_tell(struct coordinator *co, const struct err *err)
 	bool is_group = coord_kind(co) == TARGET_GROUP;
 
 	co->is_told = true;
-	say_warn("%s; waiting (is %s.replication.factor of the brokers above their number? kavka "
-		 "doctor tells)",
+	say_warn("%s; waiting (is %s.replication.factor greater than the number of brokers? run "
+		 "kavka doctor)",
 		 err_message(err), is_group ? "offsets.topic" : "transaction.state.log");
 }
 
@@ -220,11 +220,11 @@ static void coord_done(struct call *call)
 		call_route_all(c);
 		return;
 	}
-	err_set(&err, E_KAFKA, "looking for the coordinator of %.*s: %s", STR(coord_name(co)),
+	err_set(&err, E_KAFKA, "finding the coordinator of %.*s: %s", STR(coord_name(co)),
 		kafka_error_text(code));
 	if (message.len)
-		err_set(&err, E_KAFKA, "looking for the coordinator of %.*s: %.*s",
-			STR(coord_name(co)), STR(message));
+		err_set(&err, E_KAFKA, "finding the coordinator of %.*s: %.*s", STR(coord_name(co)),
+			STR(message));
 	err.kafka_error = code;
 	call_fini(call);
 	if (!kafka_error_is_retriable(code)) {

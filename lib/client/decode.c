@@ -255,7 +255,8 @@ static int decode_records(struct consumer *k, struct kpart *part, size_t max,
 	part->position_epoch = b->partition_leader_epoch;
 	out->leader_epoch = b->partition_leader_epoch;
 	out->is_log_append_time = batch_is_log_append_time(b);
-	return rc < 0 ? decode_bad(part, b->base_offset, E_CORRUPT, "has a broken record", err) : 0;
+	return rc < 0 ? decode_bad(part, b->base_offset, E_CORRUPT, "has a malformed record", err)
+		      : 0;
 }
 
 /* The next batch as it is, or only the position behind batches that are not handed out. */

@@ -50,8 +50,8 @@ static void epoch_truncated(struct consumer *k, struct kpart *part, int64_t end_
 	if (k->settings.reset == RESET_NONE) {
 		part->state = PART_STUCK;
 		err_set(&err, E_KAFKA,
-			"%.*s-%d: records from offset %lld on were cut off, and "
-			"auto.offset.reset is none",
+			"%.*s-%d: the log was truncated to offset %lld, and auto.offset.reset is "
+			"none",
 			STR(part->topic), part->index, (long long)end_offset);
 		err.kafka_error = KERR_OFFSET_OUT_OF_RANGE;
 		consumer_error(k, E_KAFKA, &err);
@@ -60,8 +60,8 @@ static void epoch_truncated(struct consumer *k, struct kpart *part, int64_t end_
 	if (k->options.truncated)
 		k->options.truncated(k->options.ctx, part->topic, part->index, end_offset);
 	else if (end_offset < part->position)
-		say_warn("%.*s-%d: records from offset %lld on were cut off after a change of the "
-			 "leader: going on there, %lld had been read",
+		say_warn("%.*s-%d: the log was truncated to offset %lld after a leader change: "
+			 "resuming there; the position was %lld",
 			 STR(part->topic), part->index, (long long)end_offset,
 			 (long long)(part->position - end_offset));
 	if (end_offset < part->position)

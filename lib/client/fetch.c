@@ -448,7 +448,8 @@ void fetch_part_failed(struct consumer *k, struct kpart *part, int code, int32_t
 		return;
 	}
 	if (code == KERR_CORRUPT_MESSAGE)
-		err_set(&err, E_KAFKA, "%.*s-%d: the broker finds the batch at offset %lld corrupt",
+		err_set(&err, E_KAFKA,
+			"%.*s-%d: the broker reports the batch at offset %lld as corrupt",
 			STR(part->topic), part->index, (long long)part->fetch_offset);
 	else
 		err_set(&err, E_KAFKA, "%.*s-%d: %s", STR(part->topic), part->index,
@@ -539,7 +540,7 @@ static void fetcher_away(struct fetcher *f)
 	    now - f->away_since_ms < k->client->unreachable_ms)
 		return;
 	f->is_away_told = true;
-	say_warn("broker %d is away: %s; waiting for it", f->node_id, f->call.err.text);
+	say_warn("broker %d is unavailable: %s; retrying", f->node_id, f->call.err.text);
 }
 
 void fetcher_failed(struct fetcher *f)

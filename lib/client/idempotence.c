@@ -85,12 +85,11 @@ static void idempotence_done(struct call *call)
 		return;
 	}
 	if (code && !kafka_error_is_retriable(code)) {
-		err_set(&p->fatal, E_KAFKA, "asking for a producer id: %s%s",
+		err_set(&p->fatal, E_KAFKA, "requesting a producer id: %s%s",
 			kafka_error_text(code),
 			code == KERR_CLUSTER_AUTHORIZATION_FAILED
-				? " (it takes Write on a topic, before Kafka 2.8 "
-				  "IdempotentWrite on the cluster; "
-				  "enable.idempotence=false does without)"
+				? " (requires Write on a topic, or IdempotentWrite on the cluster "
+				  "before Kafka 2.8; or set enable.idempotence=false)"
 				: "");
 		p->fatal.kafka_error = code;
 		produce_pump(p);

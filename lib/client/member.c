@@ -63,8 +63,8 @@ void member_init(struct consumer *k)
 		int a = *word ? assignor_parse(str_of(word)) : -1;
 
 		if (*word && a < 0)
-			say_warn("partition.assignment.strategy: %s is not known (range, "
-				 "roundrobin, sticky, cooperative-sticky are)",
+			say_warn("partition.assignment.strategy: unknown assignor %s (supported: "
+				 "range, roundrobin, sticky, cooperative-sticky)",
 				 word);
 		if (a >= 0 && m->assignor_count < ASSIGNOR_COUNT)
 			m->assignors[m->assignor_count++] = (enum assignor)a;
@@ -883,7 +883,7 @@ void consumer_check_poll_interval(struct consumer *k)
 	if (!member_is_beating(m) || k->phase != CONSUMER_ACTIVE ||
 	    client_now(k->client) - m->last_poll_ms <= max_ms)
 		return;
-	say_warn("group %.*s: polled too rarely (max.poll.interval.ms), leaving", STR(m->group));
+	say_warn("group %.*s: max.poll.interval.ms exceeded, leaving the group", STR(m->group));
 	if (member_leave(k, &err) < 0)
 		say_debug("%s", err.text);
 }
@@ -906,8 +906,8 @@ static void member_timer(struct timer *t)
 		else if (client_coordinator(k->client, TARGET_GROUP, m->group) < 0)
 			client_timer_start(k->client, t, CLIENT_SILENCE_MS);
 		else
-			say_warn("group %.*s waits for its other members to join again; one that "
-				 "went without leaving is waited for until its session ends",
+			say_warn("group %.*s is waiting for its other members to rejoin; one that "
+				 "exited without leaving is awaited until its session expires",
 				 STR(m->group));
 		return;
 	case MEMBER_ASSIGNING:

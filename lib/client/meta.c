@@ -246,7 +246,7 @@ void meta_forget_nodes(struct client *c)
 {
 	if (strcmp(client_config_str(c->cfg, CC_METADATA_RECOVERY_STRATEGY), "none") == 0)
 		return;
-	say_info("beginning again with bootstrap.servers");
+	say_info("rebootstrapping from bootstrap.servers");
 	meta_apply_brokers(c, NULL, 0);
 	free(c->meta.cluster_id);
 	c->meta.cluster_id = NULL;

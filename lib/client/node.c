@@ -54,8 +54,8 @@ void node_retire(struct client *c, struct node *n)
 {
 	struct err err = {0};
 
-	err_set(&err, E_CLOSED, "%s:%d: broker %d is not at this address any more", n->host,
-		n->port, n->id);
+	err_set(&err, E_CLOSED, "%s:%d: broker %d is no longer at this address", n->host, n->port,
+		n->id);
 	node_fail(n, &err);
 	list_remove(&n->list_node);
 	list_push_back(&c->retired_nodes, &n->list_node);

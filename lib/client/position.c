@@ -142,8 +142,8 @@ void position_reset(struct consumer *k, struct kpart *part)
 	decode_drop(k, part);
 	if (k->settings.reset == RESET_NONE) {
 		part->state = PART_STUCK;
-		err_set(&err, E_KAFKA, "%.*s-%d: there is no offset to begin at, and "
-				       "auto.offset.reset is none",
+		err_set(&err, E_KAFKA,
+			"%.*s-%d: no valid offset to start from, and auto.offset.reset is none",
 			STR(part->topic), part->index);
 		err.kafka_error = KERR_OFFSET_OUT_OF_RANGE;
 		consumer_error(k, E_KAFKA, &err);

@@ -53,7 +53,7 @@ int producer_new(struct producer **out, struct client *client,
 	    !strcasestr(partitioner, "UniformStickyPartitioner"))
 		return err_set(err, E_INVALID,
 			       "partitioner.class=%s: only RoundRobinPartitioner, "
-			       "DefaultPartitioner and UniformStickyPartitioner are known",
+			       "DefaultPartitioner and UniformStickyPartitioner are supported",
 			       partitioner);
 	p = xcalloc(1, sizeof(*p));
 	p->client = client;
@@ -422,8 +422,7 @@ int producer_send(struct producer *p, const struct producer_record *r, struct er
 	if (!p->options.takes_any_size &&
 	    (r->key.len + r->value.len + BATCH_HEADER_BYTES > p->request_bytes ||
 	     size > p->memory_bytes))
-		return err_set(err, E_TOO_LARGE,
-			       "a record of %zu bytes is above %s=%zu", size,
+		return err_set(err, E_TOO_LARGE, "a record of %zu bytes exceeds %s=%zu", size,
 			       size > p->memory_bytes ? "buffer.memory" : "max.request.size",
 			       size > p->memory_bytes ? p->memory_bytes : p->request_bytes);
 	if (t->part_count == 0 || t->asked_ms) {
@@ -434,7 +433,7 @@ int producer_send(struct producer *p, const struct producer_record *r, struct er
 	if ((p->pending_count > 0 && p->stats.buffered_bytes + size > p->memory_bytes) ||
 	    (p->stats.buffered_bytes > p->flow.backlog_bytes && producer_flow_is_draining(p))) {
 		produce_pump(p);
-		return err_set(err, E_AGAIN, "no room in buffer.memory");
+		return err_set(err, E_AGAIN, "buffer.memory is exhausted");
 	}
 	partition = partition_choose(p, t, r);
 	if (partition == E_INVALID) {

@@ -128,17 +128,15 @@ static const char *reach_hint(const struct peer *p)
 			return "is the proxy or port forward running?";
 		return "is a broker running there? see kavka help broker";
 	case UV_EAI_NONAME:
-	case UV_EAI_NODATA:
-		return "is the name right?";
+	case UV_EAI_NODATA: return "check the host name";
 	case UV_EAI_AGAIN:
 		return "is the name server reachable?";
 	case -ETIMEDOUT:
 	case -EHOSTUNREACH:
-	case -ENETUNREACH:
-		return "a firewall in between, or the wrong address?";
+	case -ENETUNREACH: return "a firewall, or the wrong address?";
 	case E_TIMEOUT:
 		return peer_is_resolving(p) ? "is the name server reachable?"
-					    : "a firewall in between, or the wrong address?";
+					    : "a firewall, or the wrong address?";
 	default:
 		return NULL;
 	}
@@ -224,7 +222,7 @@ static void reach_tell_slow(struct client *c, const struct peer *p)
 	if (c->is_slow_told)
 		return;
 	c->is_slow_told = true;
-	say_warn("%s: connected, but there is no answer yet; waiting (is it a Kafka broker?)",
+	say_warn("%s: connected, but no response yet; waiting (is it a Kafka broker?)",
 		 peer_address(p, address));
 }
 
@@ -299,8 +297,8 @@ static void reach_advertised_text(struct client *c, struct err *err)
 	LIST_FOREACH(&c->node_list, n, struct node, list_node)
 		reach_add(n, &text, &hint);
 	err_set(err, E_UNREACHABLE,
-		"%s:%d answers, but what the brokers advertise cannot be reached from here: %.*s "
-		"(check advertised.listeners of the brokers); for a tunnel, run kavka doctor",
+		"%s:%d responds, but the advertised listeners are unreachable: %.*s (check "
+		"advertised.listeners of the brokers); for a tunnel, run kavka doctor",
 		b->host, b->port, (int)text.len, text.len ? (char *)text.data : "");
 	out_fini(&text);
 }
@@ -324,8 +322,9 @@ void reach_failed(struct client *c, struct node *n, const struct err *err)
 	if (!c->is_routed || now - n->failing_ms < c->unreachable_ms)
 		return;
 	n->is_told = true;
-	say_warn("broker %d cannot be reached where it says that it is: %s (check its "
-		 "advertised.listeners); trying on", n->id, err->text);
+	say_warn("broker %d is unreachable at its advertised address: %s (check its "
+		 "advertised.listeners); retrying",
+		 n->id, err->text);
 }
 
 static void reach_give_up_advertised(struct client *c, const struct err *err)

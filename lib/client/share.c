@@ -85,7 +85,7 @@ static void ack_tell(struct consumer *k, const struct acknowledgement *list, siz
 	if (k->options.acknowledged)
 		k->options.acknowledged(k->options.ctx, topic, list, count, code);
 	else if (code && lost > 0)
-		say_warn("%.*s-%d: %lld record%s will come again, the broker did not take the "
+		say_warn("%.*s-%d: %lld record%s will be redelivered, the broker rejected the "
 			 "acknowledgement: %s",
 			 STR(topic), list->partition, (long long)lost, lost == 1 ? "" : "s",
 			 kafka_error_text(code));

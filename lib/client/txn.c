@@ -127,7 +127,7 @@ static int txn_ask_epoch(struct producer *p, struct err *err)
 	rc = txn_call(p, &call, err);
 	r = call.response;
 	if (rc == 0 && r->error_code)
-		rc = txn_refused(p, r->error_code, "asking for a producer id of", err);
+		rc = txn_refused(p, r->error_code, "requesting a producer id for", err);
 	else if (rc == 0)
 		txn_take_epoch(p, r->producer_id, r->producer_epoch);
 	call_fini(&call);

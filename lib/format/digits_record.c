@@ -44,7 +44,7 @@ int hex_decode(struct arena *arena, struct str text, struct slice *out, struct e
 		low = i + 1 < text.len ? hex_value(text.data[i + 1]) : -1;
 		if (high < 0 || low < 0)
 			return err_set(err, E_MALFORMED,
-				       "'%.*s' (at digit %zu) is no pair of hexadecimal digits",
+				       "'%.*s' (at digit %zu) is not a pair of hexadecimal digits",
 				       (int)MIN(text.len - i, (size_t)2), text.data + i, i + 1);
 		bytes[len++] = (uint8_t)(high << 4 | low);
 		i += 2;
@@ -128,7 +128,8 @@ static int digits_number(const char *name, struct str text, int64_t max, int64_t
 		unsigned digit = (unsigned)(text.data[i] - '0');
 
 		if (digit > 9 || number > (max - (int64_t)digit) / 10)
-			return err_set(err, E_MALFORMED, "'%.*s' is no %s", STR(text), name);
+			return err_set(err, E_MALFORMED, "'%.*s' is not a valid %s", STR(text),
+				       name);
 		number = number * 10 + digit;
 	}
 	*out = number;

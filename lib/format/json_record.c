@@ -84,8 +84,8 @@ static int json_bytes(struct json_reader *r, const char *name, const struct json
 		rc = hex_decode(&r->scratch, text, out, err);
 		return rc < 0 ? err_add(err, rc, "\"%s\"", name) : 0;
 	}
-	return err_set(err, E_MALFORMED, "\"%sEncoding\" is base64, hex or utf-8, not '%.*s'", name,
-		       STR(encoding));
+	return err_set(err, E_MALFORMED, "\"%sEncoding\" must be base64, hex or utf-8, not '%.*s'",
+		       name, STR(encoding));
 }
 
 /* A key or value of the record; its JSON text where a schema makes bytes of it. */
@@ -142,7 +142,7 @@ static int header_object(struct json_reader *r, struct json_scan *s, struct reco
 				     STR(name));
 	}
 	if (rc == 0 && key.type != JSON_STRING)
-		rc = err_set(err, E_MALFORMED, "a header needs a \"key\" in text");
+		rc = err_set(err, E_MALFORMED, "a header requires a string \"key\"");
 	if (rc == 0)
 		rc = json_bytes(r, "key", &key, key_encoding, &bytes, err);
 	h->key = (struct str){(const char *)bytes.data, bytes.len};
@@ -211,7 +211,7 @@ static int json_headers(struct json_reader *r, const struct json_value *v, struc
 	else if (v->type == JSON_ARRAY)
 		rc = headers_list(r, &s, out, err);
 	else if (v->type != JSON_NULL)
-		rc = err_set(err, E_MALFORMED, "a list or an object is wanted");
+		rc = err_set(err, E_MALFORMED, "expected an array or an object");
 	return rc < 0 ? err_add(err, rc, "\"headers\"") : 0;
 }
 
@@ -273,13 +273,14 @@ static int field_find(struct str name, enum field *out, struct err *err)
 	for (unsigned i = 0; i < ARRAY_LEN(field_names); i++)
 		near_offer(&near, field_names[i].name);
 	if (near.best)
-		return err_set(err, E_MALFORMED, "a record has no \"%s\"; did you mean \"%s\"?",
-			       text, near.best);
-	return err_set(err, E_MALFORMED,
-		       "a record has no \"%s\", but key, value, headers, "
-		       "partition, timestamp, keyEncoding and valueEncoding; without --input json "
-		       "each line is sent as it is",
-		       text);
+		return err_set(err, E_MALFORMED,
+			       "unknown record field \"%s\"; did you mean \"%s\"?", text,
+			       near.best);
+	return err_set(
+		err, E_MALFORMED,
+		"unknown record field \"%s\" (expected key, value, headers, partition, timestamp, "
+		"keyEncoding or valueEncoding); without --input json each line is sent as it is",
+		text);
 }
 
 static int json_timestamp(struct json_reader *r, const struct json_value *v, int64_t *out,
@@ -298,8 +299,8 @@ static int json_timestamp(struct json_reader *r, const struct json_value *v, int
 		       NULL) < 0 ||
 	    *out < 0)
 		return err_set(err, E_MALFORMED,
-			       "\"timestamp\" is milliseconds since 1970, or a "
-			       "date as 2026-08-01T12:00:00Z, not %.*s",
+			       "\"timestamp\" must be milliseconds since 1970, or a date such as "
+			       "2026-08-01T12:00:00Z, not %.*s",
 			       STR(v->raw));
 	return 0;
 }
@@ -311,7 +312,8 @@ static int json_partition(const struct json_value *v, int32_t *out, struct err *
 	if (v->type == JSON_NULL)
 		return 0;
 	if (!json_int(v, &number) || number < -1 || number > INT32_MAX)
-		return err_set(err, E_MALFORMED, "\"partition\" is a number from 0, not %.*s",
+		return err_set(err, E_MALFORMED,
+			       "\"partition\" must be a non-negative integer, not %.*s",
 			       STR(v->raw));
 	*out = (int32_t)number;
 	return 0;
@@ -336,7 +338,7 @@ static int json_fields(struct json_scan *s, struct json_value fields[FIELD_COUNT
 		if (rc < 0 || field == FIELD_PASSED)
 			continue;
 		if (*given & 1u << field)
-			return err_set(err, E_MALFORMED, "\"%.*s\" stands there twice", STR(name));
+			return err_set(err, E_MALFORMED, "duplicate field \"%.*s\"", STR(name));
 		*given |= 1u << field;
 		fields[field] = v;
 	}

@@ -63,8 +63,8 @@ int place_parse(const char *text, int64_t now_ms, struct place *out, struct err 
 		out->kind = *text == '-' ? PLACE_BEFORE_END : PLACE_AFTER_BEGINNING;
 	else
 		return err_set(err, E_INVALID,
-			       "'%s' is no place: beginning, end, stored, an "
-			       "offset, -N (before the end), +N (behind the beginning) or @TIME",
+			       "invalid offset '%s': expected beginning, end, stored, an offset, "
+			       "-N (before the end), +N (after the beginning) or @TIME",
 			       text);
 	return 0;
 }
@@ -96,8 +96,10 @@ int place_parse_partitions(const char *text, int32_t **out, size_t *count, struc
 		    (size_t)(last - first) >= PLACE_PARTITIONS_MAX - *count) {
 			free(*out);
 			*out = NULL;
-			return err_set(err, E_INVALID,
-				       "'%s' is no list of partitions, such as 3 or 0,2-4", text);
+			return err_set(
+				err, E_INVALID,
+				"invalid partition list '%s': expected a list such as 3 or 0,2-4",
+				text);
 		}
 		for (long i = first; i <= last; i++) {
 			*out = grow_array(*out, *count, &cap, sizeof(**out));

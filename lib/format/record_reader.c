@@ -77,7 +77,8 @@ regex:
 	r->splitter->code = pcre2_compile((PCRE2_SPTR)r->headers_separator.data,
 					  r->headers_separator.len, 0, &error, &at, NULL);
 	if (!r->splitter->code)
-		return err_set(err, E_INVALID, "headers.separator '%.*s' is no regular expression",
+		return err_set(err, E_INVALID,
+			       "headers.separator '%.*s' is not a valid regular expression",
 			       STR(r->headers_separator));
 	r->splitter->match = pcre2_match_data_create_from_pattern(r->splitter->code, NULL);
 	return 0;

@@ -83,8 +83,8 @@ struct template *template_new(const char *text, struct err *err)
 			from = t->bytes.len;
 		} else {
 			err_set(err, E_USAGE,
-				"--format: '%%%.1s' is none of %%s %%S %%R %%k %%K "
-				"%%T %%t %%p %%o %%h %%%%",
+				"--format: '%%%.1s' is not one of %%s %%S %%R %%k %%K %%T %%t %%p "
+				"%%o %%h %%%%",
 				text);
 			template_free(t);
 			return NULL;

@@ -75,7 +75,7 @@ static int ask_receive(int fd, struct out *answer, struct err *err)
 			continue;
 		if (n < 0)
 			return errno == EAGAIN
-				       ? err_set(err, E_TIMEOUT, "the agent does not answer")
+				       ? err_set(err, E_TIMEOUT, "the lab's agent does not respond")
 				       : err_sys(err, -errno, "the agent");
 		out_bytes(answer, data, (size_t)n);
 	}
@@ -90,7 +90,7 @@ static int ask_judge(const struct lab *lab, struct out *answer, struct err *err)
 	size_t len = answer->failed ? 0 : answer->len - 1;
 
 	if (len == 0 || text[len - 1] != '\n')
-		return err_set(err, E_CLOSED, "the lab's agent ended (its last words are in %s)",
+		return err_set(err, E_CLOSED, "the lab's agent exited (see %s)",
 			       lab_path(lab, AGENT_LOG));
 	text[len - 1] = '\0';
 	last = strrchr(text, '\n');
@@ -194,7 +194,7 @@ int ask_until_ended(const struct lab *lab, uint64_t nodes, int64_t timeout_ms, s
 			return 0;
 		if (clock_mono_ms() >= until_ms)
 			return err_set(err, E_TIMEOUT,
-				       "node %d has not ended after %lld s (kavka lab kill %d)",
+				       "node %d has not exited after %lld s (kavka lab kill %d)",
 				       left, (long long)timeout_ms / 1000, left);
 		poll(NULL, 0, POLL_MS);
 	}

@@ -39,12 +39,12 @@ static int word_parse(uint64_t *out, const char *word, size_t len, uint64_t node
 	else if (strcmp(copy, "clients") == 0)
 		*out = END_BIT(END_CLIENTS);
 	else if (end == copy || *end)
-		rc = near.best ? err_set(err, E_USAGE, "'%s' is no node; did you mean %s?", copy,
+		rc = near.best ? err_set(err, E_USAGE, "invalid node '%s'; did you mean %s?", copy,
 					 near.best)
-			       : err_set(err, E_USAGE, "'%s' is no node: want a number of %s", copy,
-					 nodes_text(nodes, &a));
+			       : err_set(err, E_USAGE, "invalid node '%s': expected one of %s",
+					 copy, nodes_text(nodes, &a));
 	else if (id < 1 || id >= LAB_ENDS_MAX || !(nodes & END_BIT(id)))
-		rc = err_set(err, E_USAGE, "there is no node %s: there are %s", copy,
+		rc = err_set(err, E_USAGE, "node %s does not exist (nodes: %s)", copy,
 			     nodes_text(nodes, &a));
 	else
 		*out = END_BIT(id);
@@ -74,7 +74,7 @@ static int group_parse(uint64_t *out, const char **at, const char *separators, u
 		if (rc < 0)
 			return rc;
 		if (*out & ends)
-			return err_set(err, E_USAGE, "'%.*s' is there twice", (int)len, p);
+			return err_set(err, E_USAGE, "'%.*s' is listed twice", (int)len, p);
 		*out |= ends;
 		p += len;
 	}
@@ -107,7 +107,8 @@ int cuts_parse(struct cuts *out, const char *text, uint64_t nodes, struct err *e
 	if (out->group_count == 1) {
 		if ((nodes & ~seen) == 0)
 			return err_set(err, E_USAGE,
-				       "that is every node: from whom shall they be cut off?");
+				       "the group contains every node, so there is nothing to "
+				       "isolate it from");
 		out->groups[out->group_count++] = nodes & ~seen;
 	}
 	return 0;
@@ -167,7 +168,7 @@ int ends_parse(uint64_t *out, const char *text, uint64_t nodes, struct err *err)
 			if (rc < 0)
 				return rc;
 			if (ends & END_BIT(END_CLIENTS))
-				return err_set(err, E_USAGE, "clients are not this lab's to stop");
+				return err_set(err, E_USAGE, "the lab cannot stop clients");
 			*out |= ends;
 		}
 		text += len;
@@ -181,7 +182,8 @@ int delay_parse(int64_t *out_ms, const char *text, int64_t max_ms, struct err *e
 	int64_t ms = 0;
 
 	if (strcmp(text, "off") != 0 && duration_parse(text, &ms, NULL) < 0)
-		return err_set(err, E_USAGE, "'%s' is no time: want something like 200ms or 1.5s",
+		return err_set(err, E_USAGE,
+			       "invalid duration '%s': expected a value such as 200ms or 1.5s",
 			       text);
 	if (ms < 0 || ms > max_ms)
 		return err_set(err, E_USAGE, "'%s' is not between 0 and %lld ms", text,

@@ -58,8 +58,10 @@ static int name_check(const char *name, struct err *err)
 
 	if (len == 0 || len > NAME_LEN_MAX || name[0] == '.' ||
 	    name[strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-")])
-		return err_set(err, E_USAGE,
-			       "--name %s: a name has letters, digits, '.', '_' and '-'", name);
+		return err_set(
+			err, E_USAGE,
+			"--name %s: a name may contain only letters, digits, '.', '_' and '-'",
+			name);
 	return 0;
 }
 
@@ -89,7 +91,7 @@ int lab_locate(struct lab *lab, struct arena *arena, const char *name, const cha
 	else if (home)
 		lab->dir = arena_printf(arena, "%s/%s", home, lab->name);
 	else
-		return err_set(err, E_USAGE, "neither HOME nor XDG_STATE_HOME is set: say --dir");
+		return err_set(err, E_USAGE, "neither HOME nor XDG_STATE_HOME is set: use --dir");
 	return 0;
 }
 
@@ -253,7 +255,7 @@ static int door_parse(struct lab_door *door, const char *text, struct err *err)
 		is_well = port_parse(&at, &door->node_port);
 	}
 	if (!is_well || *at)
-		return err_set(err, E_MALFORMED, "'%s' is no port", text);
+		return err_set(err, E_MALFORMED, "invalid port '%s'", text);
 	return 0;
 }
 
@@ -335,9 +337,10 @@ int lab_load(struct lab *lab, struct err *err)
 		near_init(&near, lab->name);
 		lab_every(lab->arena, offer_lab, &near);
 		if (near.best && strcmp(near.best, lab->name) != 0)
-			return err_set(err, E_NOT_FOUND, "there is no lab '%s'; did you mean %s?",
-				       lab->name, near.best);
-		return err_set(err, E_NOT_FOUND, "there is no lab in %s (kavka lab up makes one)",
+			return err_set(err, E_NOT_FOUND,
+				       "lab '%s' does not exist; did you mean %s?", lab->name,
+				       near.best);
+		return err_set(err, E_NOT_FOUND, "there is no lab in %s (kavka lab up creates one)",
 			       lab->dir);
 	}
 	lab->node_count = lab->config_count = 0;

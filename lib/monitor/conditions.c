@@ -93,7 +93,7 @@ static int controller_validates(struct poller *p, const struct view *view, struc
 	request->topics->replication_factor = -1;
 	rc = poller_call(p, &call, &r, err);
 	if (rc < 0)
-		return poller_is_fatal(err) ? rc : err_add(err, rc, "no controller answers");
+		return poller_is_fatal(err) ? rc : err_add(err, rc, "no controller responds");
 	if (r->topics_count != 1)
 		return err_set(err, E_AGAIN, "the controller's response names no topic");
 	code = r->topics->error_code;
@@ -121,7 +121,7 @@ static int quorum_has_leader(struct poller *p, struct err *err)
 	if (rc == E_UNSUPPORTED)
 		return 0;
 	if (rc < 0)
-		return poller_is_fatal(err) ? rc : err_add(err, E_AGAIN, "no controller answers");
+		return poller_is_fatal(err) ? rc : err_add(err, E_AGAIN, "no controller responds");
 	if (r->error_code == KERR_CLUSTER_AUTHORIZATION_FAILED)
 		return poller_denied(p, ACL_CLUSTER, STR_NULL, err);
 	if (r->error_code || r->topics_count != 1 || r->topics->partitions_count != 1 ||

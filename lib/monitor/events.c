@@ -66,8 +66,8 @@ struct comparison {
 static void broker_new(struct comparison *c, const struct top_broker *b)
 {
 	if (b->state != BROKER_GONE)
-		events_add(c->events, c->now->wall_ms, TONE_GREEN, "broker %d is new: %.*s:%d",
-			   b->id, STR(b->host), b->port);
+		events_add(c->events, c->now->wall_ms, TONE_GREEN,
+			   "broker %d joined the cluster: %.*s:%d", b->id, STR(b->host), b->port);
 }
 
 static void broker_changed(struct comparison *c, const struct top_broker *was,
@@ -81,15 +81,15 @@ static void broker_changed(struct comparison *c, const struct top_broker *was,
 	case BROKER_UP:
 		events_add(c->events, at, TONE_GREEN,
 			   was->state == BROKER_GONE ? "broker %d is back"
-						     : "broker %d answers again",
+						     : "broker %d responds again",
 			   b->id);
 		break;
 	case BROKER_SILENT:
 		if (was->state == BROKER_GONE)
 			events_add(c->events, at, TONE_YELLOW,
-				   "broker %d is back, but does not answer", b->id);
+				   "broker %d is back, but does not respond", b->id);
 		else
-			events_add(c->events, at, TONE_RED, "broker %d does not answer%s%.*s",
+			events_add(c->events, at, TONE_RED, "broker %d does not respond%s%.*s",
 				   b->id, b->reason.len ? ": " : "", STR(b->reason));
 		break;
 	case BROKER_GONE:
@@ -121,7 +121,8 @@ static void quorum_compare(struct comparison *c)
 	bool was_whole = !c->before->quorum_fault.data, is_whole = !c->now->quorum_fault.data;
 
 	if (is_whole && !was_whole)
-		events_add(c->events, c->now->wall_ms, TONE_GREEN, "the quorum is whole again");
+		events_add(c->events, c->now->wall_ms, TONE_GREEN,
+			   "all quorum voters are healthy again");
 	else if (was_whole && !is_whole)
 		events_add(c->events, c->now->wall_ms, TONE_RED, "quorum: %.*s",
 			   STR(c->now->quorum_fault));
@@ -386,7 +387,7 @@ static void topics_come_and_go(struct comparison *c)
 				   STR(t->name), t->partition_count,
 				   t->partition_count == 1 ? "" : "s");
 		else if (!uuid_eq(was->id, t->id))
-			events_add(c->events, at, TONE_YELLOW, "topic %.*s deleted and made anew",
+			events_add(c->events, at, TONE_YELLOW, "topic %.*s deleted and re-created",
 				   STR(t->name));
 		else if (was->partition_count != t->partition_count)
 			events_add(c->events, at, TONE_PLAIN, "topic %.*s: %d -> %d partitions",
@@ -453,7 +454,7 @@ static void groups_compare(struct comparison *c)
 		if (was)
 			group_changed(c, was, g);
 		else
-			events_add(c->events, c->now->wall_ms, TONE_GREEN, "group %.*s is new",
+			events_add(c->events, c->now->wall_ms, TONE_GREEN, "group %.*s created",
 				   STR(g->id));
 	}
 	for (int32_t i = 0; i < c->before->group_count; i++)

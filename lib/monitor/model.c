@@ -80,7 +80,7 @@ void model_take(struct top_model *m)
 	if (m->is_unreachable) {
 		figure_duration(took, (now->wall_ms - m->unreachable_ms + 500) / 1000);
 		events_add(&m->events, now->wall_ms, TONE_GREEN,
-			   "the cluster is there again, after %s", took);
+			   "the cluster is reachable again after %s", took);
 	}
 	if (m->has_data)
 		events_compare(&m->events, before, now);

@@ -95,7 +95,7 @@ static int poller_failure(const struct call *call, struct err *err)
 	*err = call->err;
 	if (poller_is_fatal(err) || call->target.kind != TARGET_NODE)
 		return err->code;
-	return err_add(err, E_AGAIN, "broker %d does not answer", call->target.node_id);
+	return err_add(err, E_AGAIN, "broker %d does not respond", call->target.node_id);
 }
 
 int poller_call(struct poller *p, struct call *call, void *response, struct err *err)

@@ -88,7 +88,7 @@ size_t quorum_faults(struct arena *a, const struct describe_quorum_response_part
 					  ? replace_text(a, v)
 					  : arena_printf(a,
 							 "start it, or see its log: %d of %d "
-							 "voters must run",
+							 "voters must be running",
 							 voters / 2 + 1, voters),
 		};
 	}

@@ -252,7 +252,7 @@ static void quorum_answer(struct sampler *s, struct ask *ask)
 		s->lacks_quorum = true;
 	/* An Apache broker does not answer at all while there is no leader. */
 	if (ask->call.rc == E_TIMEOUT)
-		s->into->quorum_fault = STR_LIT("no controller answers");
+		s->into->quorum_fault = STR_LIT("no controller responds");
 	else if (ask->call.rc == 0 && r->error_code == KERR_REQUEST_TIMED_OUT)
 		s->into->quorum_fault = str_dup(&s->into->arena, r->error_message);
 	if (ask->call.rc < 0 || r->error_code || r->topics_count != 1 ||

@@ -176,7 +176,7 @@ static int conn_in_size(struct conn_impl *ci, const uint8_t *head, struct err *e
 	if (isprint(head[0]) && isprint(head[1]) && isprint(head[2]) && isprint(head[3]))
 		return err_set(err, E_MALFORMED, "the peer does not speak Kafka's protocol: it "
 			       "begins with '%.4s'", (const char *)head);
-	return err_set(err, E_TOO_LARGE, "frame of %u bytes, %zu are allowed", size,
+	return err_set(err, E_TOO_LARGE, "a frame of %u bytes exceeds the limit of %zu", size,
 		       ci->conn->frame_bytes_max);
 }
 

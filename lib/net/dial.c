@@ -72,7 +72,7 @@ static const char *dial_lookup_failure(int rc)
 {
 	switch (rc) {
 	case UV_EAI_NONAME: return "unknown host name";
-	case UV_EAI_AGAIN: return "the name cannot be looked up now";
+	case UV_EAI_AGAIN: return "temporary failure in name resolution";
 	case UV_EAI_NODATA: return "the name has no address";
 	default: return uv_strerror(rc);
 	}

@@ -264,11 +264,11 @@ static void peer_connected(struct conn *conn)
 static const char *peer_close_reason(const struct peer *p, int rc, const struct err *err)
 {
 	if (rc == 0 && p->state == PEER_READY && !p->options->was_answered)
-		return "closed by the broker at the first request (does it want SASL?)";
+		return "closed by the broker at the first request (does it require SASL?)";
 	if ((rc == 0 || rc == -ECONNRESET) && p->state == PEER_SETUP && !p->conn->is_handshaking)
 		return p->options->tls ? "closed at the first request (is it a Kafka broker?)"
 				       : "closed at the first request (is it a Kafka broker, and "
-					 "does the listener want TLS?)";
+					 "does the listener require TLS?)";
 	return rc == 0 ? "closed by the broker" : err_message(err);
 }
 
@@ -303,7 +303,7 @@ static void peer_answered(struct conn *conn, struct slice frame)
 	if (!f || response_correlation_id(frame, &id) < 0 || id != f->correlation_id) {
 		slice_unref(&frame);
 		if (p)
-			peer_fail_text(p, E_MALFORMED, "an answer to nothing that was asked");
+			peer_fail_text(p, E_MALFORMED, "unexpected response");
 		return;
 	}
 	p->used_ms = clock_mono_ms();
@@ -479,7 +479,7 @@ static void frame_sent(struct frame_out *frame, int rc)
 	/* No answer will come (acks=0): sent is done. */
 	rq->sent = NULL;
 	if (rc < 0)
-		err_set(&err, rc, "the connection broke before it was sent");
+		err_set(&err, rc, "disconnected before the request was sent");
 	rq->done(rq, rc, &err);
 }
 
@@ -708,13 +708,13 @@ const char *peer_waits_for(const struct peer *p)
 {
 	switch (p->state) {
 	case PEER_CONNECTING:
-		return peer_is_resolving(p) ? "looking up the name takes too long"
-					    : "no connection in time";
+		return peer_is_resolving(p) ? "name resolution timed out" : "connection timed out";
 	case PEER_SETUP:
-		return p->login_step ? "no answer from the KDC in time (see [realms] in krb5.conf)"
-				     : "connected, but no answer in time (is it a Kafka broker?)";
+		return p->login_step ? "timed out waiting for the KDC (see [realms] in krb5.conf)"
+				     : "connected, but timed out waiting for a response (is it a "
+				       "Kafka broker?)";
 	case PEER_DOWN:
 	case PEER_READY: break;
 	}
-	return "no answer yet";
+	return "no response yet";
 }

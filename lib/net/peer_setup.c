@@ -97,7 +97,7 @@ static void setup_versions_lower(struct peer *p, int16_t asked,
 			version = MIN(r->api_keys[i].max_version, (int16_t)(asked - 1));
 	if (asked == 0 || version < 0) {
 		peer_fail_text(p, E_UNSUPPORTED,
-			       "the broker supports no version of ApiVersions that we know");
+			       "no common version of ApiVersions with the broker");
 		return;
 	}
 	p->options->api_versions_version = version;
@@ -291,8 +291,7 @@ static void setup_done(struct peer_request *rq, int rc, const struct err *err)
 	else if (rc == 0)
 		setup_authenticate_done(p, rq->response);
 	else if (rq->is_final)
-		peer_fail_text(p, E_MALFORMED, "the answer is not a Kafka broker's (%s)",
-			       err_message(err));
+		peer_fail_text(p, E_MALFORMED, "not a Kafka response (%s)", err_message(err));
 	/* Else the connection is lost: peer.c knows. */
 	setup_free(s);
 }

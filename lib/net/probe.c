@@ -184,7 +184,7 @@ int probe_tls(struct probe *p, struct tls_context *ctx, const char *name, struct
 	while ((rc = tls_handshake(p->tls, err)) == -EAGAIN) {
 		rc = probe_wait(p, tls_wants_write(p->tls) ? POLLOUT : POLLIN, until_ms);
 		if (rc < 0)
-			return err_set(err, rc, "no answer to the TLS handshake");
+			return err_set(err, rc, "the TLS handshake timed out");
 	}
 	return rc;
 }
@@ -250,10 +250,9 @@ static int probe_receive_all(struct probe *p, uint8_t *data, size_t len, struct 
 
 		if (n == 0 || n == -ECONNRESET)
 			return err_set(err, E_CLOSED,
-				       "the connection was closed instead of an "
-				       "answer");
+				       "the connection was closed without a response");
 		if (n < 0)
-			return err_sys(err, (int)n, "waiting for an answer");
+			return err_sys(err, (int)n, "waiting for a response");
 		data += n;
 		len -= (size_t)n;
 	}
@@ -285,13 +284,13 @@ int probe_call(struct probe *p, int16_t api_key, int16_t version, const void *re
 		return rc;
 	frame.len = be32(size);
 	if (frame.len < 4 || frame.len > PROBE_FRAME_BYTES_MAX)
-		return err_set(err, E_MALFORMED, "the answer is not of Kafka's form");
+		return err_set(err, E_MALFORMED, "not a Kafka response");
 	frame.data = bytes = arena_alloc(arena, frame.len);
 	rc = probe_receive_all(p, bytes, frame.len, err);
 	if (rc == 0)
 		rc = response_decode(api, &version, frame, arena, &id, response, err);
 	if (rc == 0 && id != p->correlation_id)
-		rc = err_set(err, E_MALFORMED, "an answer to something else");
+		rc = err_set(err, E_MALFORMED, "the response has the wrong correlation id");
 	return rc;
 }
 

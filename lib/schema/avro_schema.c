@@ -198,7 +198,7 @@ static int type_union(struct place at, const struct json_node *json, struct avro
 		if (rc < 0)
 			return rc;
 		if (branch->kind == AVRO_UNION)
-			return err_set(err, E_INVALID, "a union stands directly in a union");
+			return err_set(err, E_INVALID, "a union cannot directly contain a union");
 		names[t->count] = branch->name;
 		t->branches[t->count++] = branch;
 	}
@@ -260,8 +260,8 @@ static int type_enum(struct place at, const struct json_node *json, struct avro_
 	for (const struct json_node *item = symbols->first; item; item = item->next) {
 		t->symbols[t->count] = json_node_name(item);
 		if (!t->symbols[t->count])
-			return err_set(err, E_INVALID, "enum %s: symbol %zu is no name", t->name,
-				       t->count);
+			return err_set(err, E_INVALID, "enum %s: symbol %zu is not a valid name",
+				       t->name, t->count);
 		t->count++;
 	}
 	return 0;
@@ -298,7 +298,7 @@ static int type_fixed(const struct json_node *json, struct avro_type *t, struct 
 	int32_t size = attribute_int(json, "size");
 
 	if (size < 0)
-		return err_set(err, E_INVALID, "fixed %s has no good \"size\"", t->name);
+		return err_set(err, E_INVALID, "fixed %s has no valid \"size\"", t->name);
 	t->count = (size_t)size;
 	type_decimal(json, t);
 	return 0;

@@ -56,7 +56,7 @@ static int write_value(struct writer *w, const struct avro_type *t, const struct
 
 static int write_bad(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
-	return err_set(w->err, E_MALFORMED, "wants %s%s, has %s",
+	return err_set(w->err, E_MALFORMED, "expected %s%s, got %s",
 		       t->kind == AVRO_RECORD  ? "record "
 		       : t->kind == AVRO_ENUM  ? "enum "
 		       : t->kind == AVRO_FIXED ? "fixed "
@@ -239,8 +239,8 @@ static int blob_check(struct writer *w, const struct avro_type *t, const struct 
 			       write_printable(w, json->text),
 			       t->precision > 0 ? ", or else the number without quotes" : "");
 	if (t->kind == AVRO_FIXED && bytes.len != t->count)
-		return err_set(w->err, E_MALFORMED, "wants the %zu bytes of %s, has %zu", t->count,
-			       t->name, bytes.len);
+		return err_set(w->err, E_MALFORMED, "expected the %zu bytes of %s, got %zu",
+			       t->count, t->name, bytes.len);
 	if (kind != AVRO_DECIMAL_BINARY)
 		warn_ambiguous_decimal(w, json->text);
 	return 0;
@@ -262,7 +262,7 @@ static int write_blob(struct writer *w, const struct avro_type *t, const struct 
 	for (size_t i = 0; rc == 0 && i < json->text.len; i += 1 + (p[i] >= 0x80)) {
 		if (p[i] > 0xc3)
 			rc = err_set(w->err, E_MALFORMED,
-				     "wants %s: characters from \\u0000 to \\u00ff", t->name);
+				     "expected %s: characters from \\u0000 to \\u00ff", t->name);
 		else
 			bytes[count++] = (char)(p[i] < 0x80 ? p[i] : p[i] << 6 | (p[i + 1] & 0x3f));
 	}
@@ -296,9 +296,9 @@ static int write_enum(struct writer *w, const struct avro_type *t, const struct 
 	for (size_t i = 0; i < t->count; i++)
 		near_offer(&near, t->symbols[i]);
 	if (near.best)
-		return err_set(w->err, E_MALFORMED, "'%s' is no symbol of %s; did you mean %s?",
+		return err_set(w->err, E_MALFORMED, "'%s' is not a symbol of %s; did you mean %s?",
 			       symbol, t->name, near.best);
-	return err_set(w->err, E_MALFORMED, "'%s' is no symbol of %s", symbol, t->name);
+	return err_set(w->err, E_MALFORMED, "'%s' is not a symbol of %s", symbol, t->name);
 }
 
 /* ---- What holds others -------------------------------------------------------------------- */
@@ -557,11 +557,12 @@ static int write_choice(struct writer *w, const struct avro_type *t, const struc
 	const struct avro_type *branch;
 
 	if (choice.branch == NO_BRANCH)
-		return err_set(w->err, E_MALFORMED, "has %s, which fits no branch of the union",
+		return err_set(w->err, E_MALFORMED, "is %s, which matches no branch of the union",
 			       json_node_word(json));
 	branch = t->branches[choice.branch];
 	if (choice.rival != NO_BRANCH)
-		return err_set(w->err, E_MALFORMED, "fits %s and %s: say which, {\"%s\":...}",
+		return err_set(w->err, E_MALFORMED,
+			       "matches both %s and %s: name the branch, {\"%s\":...}",
 			       branch->name, t->branches[choice.rival]->name, branch->name);
 	if (json->type == JSON_INTEGER && union_rounds(w, branch, json))
 		return err_set(w->err, E_MALFORMED,
@@ -618,7 +619,7 @@ static int write_any(struct writer *w, const struct avro_type *t, const struct j
 	case AVRO_UNION: return write_union(w, t, json);
 	case AVRO_KIND_COUNT: break;
 	}
-	return err_set(w->err, E_INVALID, "%s is no type", t->name);
+	return err_set(w->err, E_INVALID, "%s is not a type", t->name);
 }
 
 static int write_value(struct writer *w, const struct avro_type *t, const struct json_node *json)

@@ -104,8 +104,8 @@ int config_read(struct http_config *out, const struct registry_args *args,
 		out->urls = args->default_url;
 	if (!out->urls)
 		return err_set(err, E_USAGE,
-			       "no schema registry is named: give --registry URL or "
-			       "set $" REGISTRY_VARIABLE);
+			       "no schema registry is configured: use --registry URL or set "
+			       "$" REGISTRY_VARIABLE);
 	if (http_stores_read(ssl_setting, &s, args->ca, args->cert, args->key, arena, &out->stores,
 			     err) < 0)
 		return err_add(err, E_USAGE, "schema registry");
@@ -125,7 +125,7 @@ const char *config_read_file(struct arena *arena, const char *path, struct err *
 	if (rc < 0)
 		return NULL;
 	if (memchr(text, '\0', len))
-		err_set(err, E_INVALID, "is no text");
+		err_set(err, E_INVALID, "is not text");
 	else if (!utf8_is_valid((struct str){text, len}))
 		err_set(err, E_INVALID, "is not valid UTF-8 at byte %zu",
 			utf8_valid_len((struct str){text, len}));

@@ -79,8 +79,9 @@ int plain_unhex(struct str text, struct out *bytes, struct err *err)
 		if (isspace((unsigned char)text.data[i]))
 			continue;
 		if (high < 0 || low < 0)
-			return err_set(err, E_MALFORMED,
-				       "wants pairs of hexadecimal digits, stumbles at %zu", i);
+			return err_set(
+				err, E_MALFORMED,
+				"expected pairs of hexadecimal digits, invalid at position %zu", i);
 		out_byte(bytes, (uint8_t)(high << 4 | low));
 		i++;
 	}
@@ -98,7 +99,7 @@ int plain_unbase64(struct str text, struct out *bytes, struct err *err)
 	if (rc == 0)
 		out_bytes(bytes, decoded.data, decoded.len);
 	arena_fini(&scratch);
-	return rc < 0 ? err_set(err, rc, "is no base64") : 0;
+	return rc < 0 ? err_set(err, rc, "is not valid base64") : 0;
 }
 
 /* ---- Bytes into text ---------------------------------------------------------------------- */
@@ -134,7 +135,7 @@ int plain_read(enum plain_format format, struct slice s, struct out *text, bool 
 
 static int plain_bad(enum plain_format format, const char *text, struct err *err)
 {
-	return err_set(err, E_MALFORMED, "'%.40s' is no %s", text, formats[format].word);
+	return err_set(err, E_MALFORMED, "'%.40s' is not a valid %s", text, formats[format].word);
 }
 
 static int write_integer(enum plain_format format, const char *text, struct out *bytes,
@@ -207,7 +208,7 @@ static int write_scalar(enum plain_format format, struct str s, struct out *byte
 	while (s.len > 0 && isspace((unsigned char)s.data[s.len - 1]))
 		s.len--;
 	if (s.len >= sizeof(text))
-		return err_set(err, E_MALFORMED, "%zu characters are no %s", s.len,
+		return err_set(err, E_MALFORMED, "%zu characters are not a valid %s", s.len,
 			       formats[format].word);
 	memcpy(text, s.data ? s.data : "", s.len);
 	text[s.len] = '\0';

@@ -69,7 +69,7 @@ static int indexes_given(const struct json_node *json, struct protobuf_indexes *
 		long long v = e->type == JSON_INTEGER ? strtoll(e->text.data, NULL, 10) : -1;
 
 		if (v < 0 || v > INT32_MAX)
-			return err_set(err, E_MALFORMED, "\"indexes\" are not whole numbers");
+			return err_set(err, E_MALFORMED, "\"indexes\" must be integers");
 		out->at[out->count++] = (int32_t)v;
 	}
 	return 0;

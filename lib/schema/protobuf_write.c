@@ -72,7 +72,7 @@ static void write_length(struct out *out, size_t start)
 static int write_bad(struct writer *w, const struct protobuf_field *field,
 		     const struct json_node *json)
 {
-	return err_set(w->err, E_MALFORMED, "wants %s, has %s",
+	return err_set(w->err, E_MALFORMED, "expected %s, got %s",
 		       field->named ? field->named->name : protobuf_type_word(field->type),
 		       json_node_word(json));
 }
@@ -238,7 +238,7 @@ static int write_enum(struct writer *w, const struct protobuf_field *field,
 		}
 		near_offer(&near, type->values[i].name);
 	}
-	return err_set(w->err, E_MALFORMED, "'%s' is no value of %s%s%s%s", name, type->name,
+	return err_set(w->err, E_MALFORMED, "'%s' is not a value of %s%s%s%s", name, type->name,
 		       near.best ? "; did you mean " : "", near.best ? near.best : "",
 		       near.best ? "?" : "");
 }
@@ -249,7 +249,7 @@ int protobuf_write_base64(const struct json_node *json, struct out *out, struct 
 	int rc;
 
 	if (!json_node_name(json))
-		return err_set(err, E_MALFORMED, "wants base64, has %s", json_node_word(json));
+		return err_set(err, E_MALFORMED, "expected base64, got %s", json_node_word(json));
 	text = xstrdup(json->text.data);
 	for (char *p = text; *p; p++)
 		*p = *p == '-' ? '+' : *p == '_' ? '/' : *p;
@@ -313,7 +313,7 @@ static int write_value(struct writer *w, const struct protobuf_field *field,
 		return rc;
 	case PROTOBUF_UNKNOWN:
 		return err_set(w->err, E_MALFORMED,
-			       "its type %s is in no schema that is referred to",
+			       "its type %s is not defined in any referenced schema",
 			       field->type_name ? field->type_name : "");
 	default: return write_whole(w, field, json);
 	}
@@ -343,7 +343,7 @@ static int write_map(struct writer *w, const struct protobuf_field *field,
 	int rc;
 
 	if (json->type != JSON_OBJECT)
-		return err_set(w->err, E_MALFORMED, "wants an object, has %s",
+		return err_set(w->err, E_MALFORMED, "expected an object, got %s",
 			       json_node_word(json));
 	rc = write_check_keys(w, json);
 	for (const struct json_node *m = json->first; rc == 0 && m; m = m->next) {
@@ -362,7 +362,8 @@ static int write_repeated(struct writer *w, const struct protobuf_field *field,
 	int rc = 0;
 
 	if (!json_node_is(json, JSON_ARRAY))
-		return err_set(w->err, E_MALFORMED, "wants an array, has %s", json_node_word(json));
+		return err_set(w->err, E_MALFORMED, "expected an array, got %s",
+			       json_node_word(json));
 	if (json->count == 0)
 		return 0;
 	if (is_packed)
@@ -468,7 +469,7 @@ static int write_check_oneof(struct writer *w, const struct protobuf_named *type
 
 	for (size_t i = 0; field->oneof && i < index; i++) {
 		if (type->fields[i].oneof == field->oneof && values[i])
-			return err_set(w->err, E_MALFORMED, "%s has %s and %s, but may have one",
+			return err_set(w->err, E_MALFORMED, "%s has both %s and %s of a oneof",
 				       type->name, type->fields[i].json_name, field->json_name);
 	}
 	return 0;
@@ -501,7 +502,7 @@ static int write_fields(struct writer *w, const struct protobuf_named *type,
 	int rc;
 
 	if (!json_node_is(json, JSON_OBJECT))
-		return err_set(w->err, E_MALFORMED, "wants %s, has %s", type->name,
+		return err_set(w->err, E_MALFORMED, "expected %s, got %s", type->name,
 			       json_node_word(json));
 	values = xcalloc(type->count + 1, sizeof(const struct json_node *));
 	rc = write_check_keys(w, json);
@@ -538,13 +539,13 @@ static int write_any(struct writer *w, const struct json_node *json)
 		return 0;
 	if (!url.data)
 		return err_set(w->err, E_MALFORMED,
-			       "wants {\"" PROTOBUF_TYPE_KEY "\":\"type.googleapis.com/...\"}");
+			       "expected {\"" PROTOBUF_TYPE_KEY "\":\"type.googleapis.com/...\"}");
 	write_tag(w->out, 1, WIRE_LEN);
 	write_bytes(w->out, url.data, url.len);
 	type = protobuf_schema_any(w->schema, url);
 	if (!type && !blob)
 		return err_set(w->err, E_MALFORMED,
-			       "no message %s is known to the schema: give its \"base64\"",
+			       "the schema does not define message %s: provide its \"base64\"",
 			       url.data);
 	if (type && protobuf_field_named(type, str_of("base64")))
 		blob = NULL;
@@ -569,7 +570,7 @@ static int write_time(struct writer *w, const struct protobuf_named *type,
 	struct protobuf_time t;
 
 	if (!text || !protobuf_time_read(type->form, text, &t))
-		return err_set(w->err, E_MALFORMED, "wants %s like \"%s\", has %s",
+		return err_set(w->err, E_MALFORMED, "expected %s like \"%s\", got %s",
 			       is_stamp ? "a time" : "a duration",
 			       is_stamp ? "2026-08-01T00:00:00Z" : "1.5s",
 			       text ? text : json_node_word(json));
@@ -590,7 +591,7 @@ static int write_mask(struct writer *w, const struct json_node *json)
 	bool has_more = left.len > 0;
 
 	if (!left.data)
-		return err_set(w->err, E_MALFORMED, "wants \"path,path\", has %s",
+		return err_set(w->err, E_MALFORMED, "expected \"path,path\", got %s",
 			       json_node_word(json));
 	while (has_more) {
 		const char *comma = memchr(left.data, ',', left.len);

@@ -203,10 +203,10 @@ static int answer_read(struct answer *a, json_t *json, struct err *err)
 		a->schema.id = (int32_t)json_integer_value(id);
 	if (!a->schema.text)
 		return err_set(err, E_MALFORMED,
-			       "schema registry: an answer has no \"schema\": is it a registry?");
+			       "schema registry: a response has no \"schema\": is it a registry?");
 	if (a->schema.kind == SCHEMA_KIND_COUNT)
-		return err_set(err, E_INVALID, "schema %d is of type %s, which is not known",
-			       a->schema.id, word);
+		return err_set(err, E_INVALID, "schema %d has the unknown type %s", a->schema.id,
+			       word);
 	return 0;
 }
 
@@ -291,7 +291,7 @@ int schemas_by_frame(struct schemas *r, struct slice *bytes, const char *subject
 	size_t size;
 
 	if (bytes->len == 0)
-		return err_set(err, E_MALFORMED, "is empty: there is no schema id in front");
+		return err_set(err, E_MALFORMED, "is empty, so it has no schema id");
 	if (bytes->data[0] != FRAME_ID && bytes->data[0] != FRAME_GUID)
 		return err_set(err, E_MALFORMED,
 			       "begins with 0x%02x, not with 0 and a schema id: "

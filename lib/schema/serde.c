@@ -85,10 +85,10 @@ static int part_format(struct part *p, const char *word, struct err *err)
 	for (char *w = strtok_r(copy, " ", &save); w; w = strtok_r(NULL, " ", &save))
 		near_offer(&near, w);
 	if (near.best)
-		return err_set(err, E_USAGE, "--%s-format: no format '%s'; did you mean %s?",
+		return err_set(err, E_USAGE, "--%s-format: unknown format '%s'; did you mean %s?",
 			       p->word, word, near.best);
-	return err_set(err, E_USAGE, "--%s-format: no format '%s' (there are: %s)", p->word, word,
-		       words);
+	return err_set(err, E_USAGE, "--%s-format: unknown format '%s' (expected %s)", p->word,
+		       word, words);
 }
 
 /* Could it be a schema at all? What it refers to is the registry's to know. */
@@ -145,7 +145,8 @@ static int part_references(struct part *p, const char *given, struct err *err)
 	return json_is_array(p->references)
 		       ? 0
 		       : err_set(err, E_USAGE,
-				 "%s.refs: wants [{\"name\":...,\"subject\":...,\"version\":...}]",
+				 "%s.refs: expected "
+				 "[{\"name\":...,\"subject\":...,\"version\":...}]",
 				 p->word);
 }
 
@@ -182,7 +183,7 @@ static int part_init(struct serde *s, struct part *p, const char *format, int64_
 	if (p->has_format && !p->is_framed && (id || schema || subject))
 		return err_set(err, E_USAGE, "--%s-format %s has no schema", p->word, format);
 	if (p->schema_id && schema)
-		return err_set(err, E_USAGE, "--%s-schema-id and --%s-schema exclude each other",
+		return err_set(err, E_USAGE, "--%s-schema-id cannot be combined with --%s-schema",
 			       p->word, p->word);
 	if (!schema && p->is_framed && !p->schema_id)
 		schema = part_property(s, props, p, "schema");
@@ -190,8 +191,7 @@ static int part_init(struct serde *s, struct part *p, const char *format, int64_
 		schema = part_property(s, props, p, "schema.file");
 	if (schema && p->kind == SCHEMA_KIND_COUNT)
 		return err_set(err, E_USAGE,
-			       "--%s-schema: say what it is by --%s-format avro, json-schema or "
-			       "protobuf",
+			       "--%s-schema requires --%s-format avro, json-schema or protobuf",
 			       p->word, p->word);
 	if (!p->message)
 		p->message = part_property(s, props, p, "schema.full.name");
@@ -212,9 +212,10 @@ static int part_strategy(struct part *p, const char *word, struct err *err)
 		     strcasecmp(word + strlen(name), "Strategy") == 0))
 			return 0;
 	}
-	return err_set(err, E_USAGE,
-		       "--subject-strategy: '%s' is none of TopicName, RecordName, TopicRecordName",
-		       word);
+	return err_set(
+		err, E_USAGE,
+		"--subject-strategy: '%s' is not one of TopicName, RecordName, TopicRecordName",
+		word);
 }
 
 static int serde_init(struct serde *s, const struct registry_args *args,
@@ -365,8 +366,8 @@ static int part_record_name(struct serde *s, struct part *p, const char *message
 		return E_MALFORMED;
 	if (!name || !*name)
 		return err_set(err, E_INVALID,
-			       "the schema names no record: give --subject-strategy "
-			       "TopicName, or the subject");
+			       "the schema names no record: use --subject-strategy TopicName, or "
+			       "the subject");
 	out_text(out, name);
 	return 0;
 }
@@ -387,8 +388,8 @@ static int part_subject(struct serde *s, struct part *p, struct str topic, const
 		out_text(subject, message);
 	} else if (!p->schema_text) {
 		rc = err_set(err, E_USAGE,
-			     "--subject-strategy %s needs a schema to name the "
-			     "subject after: give --%s-schema, --%s-schema-id or --%s-subject",
+			     "--subject-strategy %s needs a schema to name the subject after: use "
+			     "--%s-schema, --%s-schema-id or --%s-subject",
 			     strategy_words[p->strategy], p->word, p->word, p->word);
 	} else {
 		if (p->strategy == BY_TOPIC_AND_RECORD)

@@ -356,8 +356,8 @@ static int parse_entity(const struct parser *p, const struct tree *item, enum sp
 
 	quota->has[entity] = name || is_default;
 	if (name && is_default)
-		return parse_fail(p, is_default->line, "%s and %s exclude each other", keys->key,
-				  keys->default_key);
+		return parse_fail(p, is_default->line, "%s and %s are mutually exclusive",
+				  keys->key, keys->default_key);
 	if (is_default &&
 	    (is_default->kind != TREE_SCALAR || strcasecmp(is_default->text.data, "true") != 0))
 		return parse_fail(p, is_default->line, "%s can only be true", keys->default_key);

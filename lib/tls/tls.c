@@ -12,8 +12,7 @@
 
 static int context_keys(struct tls_context *ctx, const struct tls_options *o, struct err *err);
 static int context_trust(struct tls_context *ctx, const struct tls_options *o, struct err *err);
-static int context_protocols(struct tls_context *ctx, const struct tls_options *o,
-			     struct err *err);
+static int context_protocols(struct tls_context *ctx, const struct tls_options *o, struct err *err);
 
 int tls_error(struct err *err, int code, const char *what)
 {
@@ -124,13 +123,14 @@ static int context_ciphers(struct tls_context *ctx, const char *suites, bool *ha
 		struct out *o = is_13 ? &tls13 : &tls12;
 
 		if (!own || strcmp(own, "(NONE)") == 0)
-			continue;	/* Java's list may name what OpenSSL does not have */
+			continue; /* Java's list may name what OpenSSL does not have */
 		out_printf(o, "%s%s", o->len ? ":" : "", own);
 	}
 	*has_12 = *has_12 && tls12.len > 0;
 	*has_13 = *has_13 && tls13.len > 0;
 	if (tls13.len + tls12.len == 0)
-		rc = err_set(err, E_INVALID, "ssl.cipher.suites: none of '%s' is known", suites);
+		rc = err_set(err, E_INVALID, "ssl.cipher.suites: none of '%s' is supported",
+			     suites);
 	else if (!*has_12 && !*has_13)
 		rc = err_set(err, E_INVALID,
 			     "ssl.cipher.suites: none of '%s' is for an enabled protocol", suites);
@@ -145,11 +145,10 @@ static int context_ciphers(struct tls_context *ctx, const char *suites, bool *ha
 	return rc;
 }
 
-static int context_protocols(struct tls_context *ctx, const struct tls_options *o,
-			     struct err *err)
+static int context_protocols(struct tls_context *ctx, const struct tls_options *o, struct err *err)
 {
 	const char *enabled = o->enabled_protocols && o->enabled_protocols[0] ? o->enabled_protocols
-									   : "TLSv1.2,TLSv1.3";
+									      : "TLSv1.2,TLSv1.3";
 	bool has_12 = list_has(enabled, "TLSv1.2");
 	bool has_13 = list_has(enabled, "TLSv1.3");
 	int rc = 0;

@@ -104,7 +104,7 @@ static int read_binary(const char *option, const char *path, const struct out *b
 			       "%s: %s is encrypted with a cipher that OpenSSL does not provide "
 			       "(is its legacy provider installed?)",
 			       option, path);
-	return rc < 0 ? err_set(err, rc, "%s: %s is no PKCS12 or JKS file", option, path) : 0;
+	return rc < 0 ? err_set(err, rc, "%s: %s is not a PKCS12 or JKS file", option, path) : 0;
 }
 
 /* ---- PEM ------------------------------------------------------------------------------------- */
@@ -159,7 +159,7 @@ static int pem_read_keys(BIO *key, BIO *chain, const char *password, struct tls_
 				 "ssl.keystore: no private key can be read "
 				 "(PKCS#8 PEM; ssl.key.password if it is encrypted)");
 	if (rc == 0 && !out->cert)
-		rc = err_set(err, E_INVALID, "ssl.keystore: no certificate in it");
+		rc = err_set(err, E_INVALID, "ssl.keystore: no certificate found");
 	return rc;
 }
 
@@ -209,16 +209,17 @@ int tls_keystore_read(const struct tls_options *o, struct tls_store *out, struct
 
 	store_init(out);
 	if (!o->keystore_key != !o->keystore_certificate_chain)
-		return err_set(err, E_INVALID,
-			       "ssl.keystore.key and ssl.keystore.certificate.chain go together");
+		return err_set(
+			err, E_INVALID,
+			"ssl.keystore.key and ssl.keystore.certificate.chain must be set together");
 	if (o->keystore_key && (!may_be_pem || o->keystore_location || o->keystore_password))
 		return err_set(err, E_INVALID,
 			       "ssl.keystore.key needs ssl.keystore.type=PEM and "
 			       "no location or password");
 	if (type_is_pem(o->keystore_type) && o->keystore_password)
 		return err_set(err, E_INVALID,
-			       "ssl.keystore.password is not for PEM "
-			       "(ssl.key.password is the key's)");
+			       "ssl.keystore.password cannot be used with PEM (ssl.key.password "
+			       "decrypts the key)");
 	if (o->keystore_key)
 		return pem_read_keys(tls_pem_bio(o->keystore_key),
 				     tls_pem_bio(o->keystore_certificate_chain), o->key_password,
@@ -285,14 +286,14 @@ int tls_truststore_read(const struct tls_options *o, struct tls_store *out, stru
 			       "ssl.truststore.certificates needs "
 			       "ssl.truststore.type=PEM and no location");
 	if (type_is_pem(o->truststore_type) && o->truststore_password)
-		return err_set(err, E_INVALID, "ssl.truststore.password is not for PEM");
+		return err_set(err, E_INVALID, "ssl.truststore.password cannot be used with PEM");
 	if (!o->truststore_certificates)
 		return o->truststore_location ? truststore_read_file(o, out, err)
 					      : truststore_read_default(out, err);
 	rc = pem_read_certs("ssl.truststore.certificates", tls_pem_bio(o->truststore_certificates),
 			    NULL, out->trusted, err);
 	if (rc == 0 && sk_X509_num(out->trusted) <= 0)
-		rc = err_set(err, E_INVALID, "ssl.truststore: no certificate in it");
+		rc = err_set(err, E_INVALID, "ssl.truststore: no certificate found");
 	return rc;
 }
 

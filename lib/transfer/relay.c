@@ -65,7 +65,7 @@ int relay_next(struct record_iter *it, struct record *out, struct err *err)
 	if (rc < 0 ||
 	    (rc > 0 && (out->offset_delta < 0 || out->offset_delta > it->batch.last_offset_delta)))
 		return err_set(err, E_CORRUPT,
-			       "the batch at offset %" PRId64 " has a broken record",
+			       "the batch at offset %" PRId64 " has a malformed record",
 			       it->batch.base_offset);
 	return rc;
 }

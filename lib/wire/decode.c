@@ -34,7 +34,7 @@ static inline size_t reader_left(const struct reader *r)
 
 static int reader_short(struct reader *r)
 {
-	return reader_fail(r, E_SHORT, "ends too early");
+	return reader_fail(r, E_SHORT, "is truncated");
 }
 
 /* Gives `len` bytes and goes behind them; NULL if there are not as many. */
@@ -66,7 +66,7 @@ static int read_allocate(struct reader *r, size_t count, size_t size, void **out
 
 	if (__builtin_mul_overflow(count, size, &total) || total > r->budget ||
 	    r->budget - total < ALLOC_OVERHEAD)
-		return reader_fail(r, E_TOO_LARGE, "takes too much memory for its bytes");
+		return reader_fail(r, E_TOO_LARGE, "needs too much memory for its encoded size");
 	r->budget -= total + ALLOC_OVERHEAD;
 	*out = arena_zalloc(r->arena, total);
 	return 0;
@@ -416,6 +416,6 @@ int message_decode_within(const struct message_desc *m, int16_t version, struct 
 	if (used)
 		*used = r.pos;
 	else if (r.pos < bytes.len)
-		return reader_fail(&r, E_MALFORMED, "bytes are left over");
+		return reader_fail(&r, E_MALFORMED, "has trailing bytes");
 	return 0;
 }

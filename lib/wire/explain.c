@@ -224,7 +224,7 @@ int explain_request(struct slice frame, explain_fn line, void *ctx, struct err *
 	api = api_by_key((int16_t)be16(frame.data + FRAME_SIZE_BYTES));
 	version = (int16_t)be16(frame.data + FRAME_SIZE_BYTES + 2);
 	if (!api)
-		return err_set(err, E_UNSUPPORTED, "there is no API %d",
+		return err_set(err, E_UNSUPPORTED, "unknown API key %d",
 			       (int16_t)be16(frame.data + FRAME_SIZE_BYTES));
 	return explain_frame(&e, frame, &request_header_desc,
 			     api_request_header_version(api, version), api->request, version, err);

@@ -54,12 +54,12 @@ int request_header_decode(struct slice frame, struct request_header *header,
 	int key, version, rc;
 
 	if (frame.len < 4)
-		return err_set(err, E_SHORT, "request header: ends too early");
+		return err_set(err, E_SHORT, "request header: is truncated");
 	key = (int16_t)be16(frame.data);
 	version = (int16_t)be16(frame.data + 2);
 	*api = api_by_key(key);
 	if (!*api)
-		return err_set(err, E_UNSUPPORTED, "request header: there is no API %d", key);
+		return err_set(err, E_UNSUPPORTED, "request header: unknown API key %d", key);
 	arena_init(&none);
 	rc = message_decode(&request_header_desc, api_request_header_version(*api, version), frame,
 			    used, &none, header, err);

@@ -305,7 +305,7 @@ static int text_from_json(struct json_walk *w, const struct wire_field *f, bool 
 		return rc < 0 ? walk_fail(w, rc, why.text) : 0;
 	}
 	if (!text.data)
-		return walk_fail(w, E_INVALID, "is not a text");
+		return walk_fail(w, E_INVALID, "is not a string");
 	if (f->type == WIRE_STRING)
 		*(struct str *)at = str_dup(w->arena, text);
 	else if (f->type == WIRE_UUID && uuid_parse(at, text) < 0)
@@ -445,13 +445,13 @@ static int member_check(struct json_walk *w, const struct wire_struct *s, const 
 		return walk_fail(w, E_INVALID, text);
 	}
 	if (!near.best) {
-		snprintf(text, sizeof(text), "there is no field '%.*s'", MEMBER_NAME_MAX, key);
+		snprintf(text, sizeof(text), "unknown field '%.*s'", MEMBER_NAME_MAX, key);
 		return walk_fail(w, E_INVALID, text);
 	}
 	snprintf(name, sizeof(name), "%s", near.best);
 	name[0] = (char)tolower((unsigned char)name[0]);
-	snprintf(text, sizeof(text), "there is no field '%.*s', did you mean %s?", MEMBER_NAME_MAX,
-		 key, name);
+	snprintf(text, sizeof(text), "unknown field '%.*s'; did you mean %s?", MEMBER_NAME_MAX, key,
+		 name);
 	return walk_fail(w, E_INVALID, text);
 }
 

@@ -128,7 +128,7 @@ static int get_bytes(const json_t *object, const char *key, struct arena *a, str
 	if (!value || json_is_null(value))
 		return 0;
 	if (!text.data)
-		return err_set(err, E_INVALID, "a record's '%s' is neither text nor null", key);
+		return err_set(err, E_INVALID, "a record's '%s' is neither a string nor null", key);
 	if (!encoding) {
 		text = str_dup(a, text);
 		*out = (struct slice){NULL, (const uint8_t *)text.data, text.len};
@@ -223,7 +223,7 @@ static int add_batch(const json_t *batch, const json_t *records, struct compress
 	options.base_sequence = (int32_t)get_number(batch, "baseSequence", NO_SEQUENCE);
 	options.is_transactional = json_is_true(json_object_get(batch, "isTransactional"));
 	if (codec && compression_parse(str_of(codec), &options.codec) < 0)
-		return err_set(err, E_INVALID, "there is no compression '%.50s'", codec);
+		return err_set(err, E_INVALID, "unknown compression type '%.50s'", codec);
 	if (json_array_size(records) == 0)
 		return err_set(err, E_INVALID, "a batch has no records");
 	batch_builder_init(&bb, &options);

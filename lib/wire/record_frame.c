@@ -93,7 +93,7 @@ int coordinator_key_decode(enum record_family family, struct slice bytes, struct
 	int number;
 
 	if (bytes.len < 2)
-		return err_set(err, E_SHORT, "coordinator key: ends too early");
+		return err_set(err, E_SHORT, "coordinator key: is truncated");
 	number = (int16_t)be16(bytes.data);
 	*type = record_type_by_number(family, number);
 	if (!*type || !(*type)->key)
@@ -116,7 +116,7 @@ int versioned_decode(const struct message_desc *m, struct slice bytes, struct ar
 		     int16_t *version, void **msg, struct err *err)
 {
 	if (bytes.len < 2)
-		return err_set(err, E_SHORT, "%s: ends too early", m->name);
+		return err_set(err, E_SHORT, "%s: is truncated", m->name);
 	*version = (int16_t)be16(bytes.data);
 	*msg = arena_alloc(arena, m->body->size);
 	return message_decode(m, *version, slice_skip(bytes, 2), NULL, arena, *msg, err);

@@ -42,7 +42,7 @@ int segment_file_seek(struct segment_file *f, int64_t pos, int64_t len, struct e
 {
 	if (pos < 0 || pos > f->size_bytes)
 		return err_set(err, E_OFFSET_RANGE,
-			       "position %" PRId64 " is behind the end of %s, which has %" PRId64
+			       "position %" PRId64 " is beyond the end of %s, which has %" PRId64
 			       " bytes",
 			       pos, f->path, f->size_bytes);
 	f->pos = pos;
@@ -77,7 +77,8 @@ static int segment_file_fill(struct segment_file *f, int64_t pos, size_t len, bo
 		if (n < 0)
 			return err_sys(err, -errno, "%s", f->path);
 		if (n == 0)
-			return err_set(err, E_SHORT, "%s was truncated meanwhile", f->path);
+			return err_set(err, E_SHORT, "%s was truncated while it was being read",
+				       f->path);
 		f->len += (size_t)n;
 	}
 	return 0;
@@ -133,8 +134,8 @@ static int segment_file_read(struct segment_file *f, struct batch *out, bool is_
 	}
 	if (rc < 0)
 		return err_set(err, E_CORRUPT,
-			       "%s: what stands at position %" PRId64
-			       " is no record batch (magic %d, %" PRId64 " bytes)",
+			       "%s: no valid record batch at position %" PRId64
+			       " (magic %d, %" PRId64 " bytes)",
 			       f->path, f->pos, out->magic, size);
 	if (is_whole)
 		out->data = segment_file_at(f, f->pos);

@@ -232,7 +232,7 @@ static void member_start(struct group *g)
 	pthread_attr_init(&attr);
 	pthread_attr_setstacksize(&attr, STACK_BYTES);
 	if (pthread_create(&m->thread, &attr, member_live, m) != 0)
-		bench_die("no more threads");
+		bench_die("cannot create a thread");
 	pthread_attr_destroy(&attr);
 	g->member_count++;
 }

@@ -130,7 +130,7 @@ json()
 	err_has "did you mean Metadata?"
 	run --separate-stderr api Metadata --version 12 '{"topcs":null}'
 	expect 2
-	err_has "there is no field 'topcs', did you mean topics?"
+	err_has "unknown field 'topcs'; did you mean topics?"
 	run --separate-stderr api Metadata --version 3 '{"allowAutoTopicCreation":true}'
 	expect 2
 	err_has "is not in this version (4 and above have it)"
@@ -142,7 +142,7 @@ json()
 	err_has "the request is not JSON"
 	run --separate-stderr api Metadata --broker 77
 	expect 5
-	err_has "there is no broker 77 in the cluster"
+	err_has "broker 77 does not exist"
 }
 
 @test "api: whom to ask" {

@@ -301,7 +301,7 @@ lacks_follower_rate()
 	wait_for 60 gets_verdict
 	lab resume 4 --quiet
 	expect 1
-	out_has "broker 4 does not answer"
+	out_has "broker 4 does not respond"
 	seen 'all(.replicaNodes == [4,1])'
 }
 
@@ -317,7 +317,7 @@ lacks_follower_rate()
 	kavka api --broker 1 --version 5 DeleteTopics "{\"topicNames\":[\"$T\"],\"timeoutMs\":60000}"
 	wait_for 60 grep -q "$T-later-0 failed" err || true
 	lab resume 4 --quiet
-	grep -F "$T-later-0 failed: a broker whose replica it should keep does not answer" err
+	grep -F "$T-later-0 failed: a broker whose replica it should keep does not respond" err
 	ends_with 1
 	T=$T-later seen 'all(.replicaNodes == [1,2,4])'
 }

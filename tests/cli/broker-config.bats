@@ -94,7 +94,7 @@ check()
 	[[ "$output" == *"password does not match user_a"* ]]
 	run -1 check "$map=B:SASL_PLAINTEXT,C:PLAINTEXT" \
 		"listener.name.b.plain.sasl.jaas.config=$PLAIN user_a=\"y\";"
-	[[ "$output" == *"nothing to log in with"* ]]
+	[[ "$output" == *"has no credentials for it"* ]]
 	run -1 check "$map=B:PLAINTEXT,C:SASL_PLAINTEXT"
 	[[ "$output" == *sasl.mechanism.controller.protocol* ]]
 }

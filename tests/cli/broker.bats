@@ -99,10 +99,10 @@ start_exposed()
 
 @test "broker: says so when others can use it without a login" {
 	start_broker --data "$PWD/data" --listen "$BROKER"
-	run ! grep 'without a login' err
+	run ! grep 'without authentication' err
 	stopped TERM
 	start_exposed --listen 0.0.0.0:9092 --advertise localhost:9092
-	[ "$(grep -c 'without a login, by listener PLAINTEXT (' err)" -eq 1 ]
+	[ "$(grep -c 'listener PLAINTEXT accepts remote clients without authentication (' err)" -eq 1 ]
 	stopped TERM
 }
 
@@ -583,7 +583,7 @@ is_throttled()
 	PID=$!
 	wait_for 20 grep -qzx kafka-server-start.sh "/proc/$!/cmdline"
 	run -1 --separate-stderr "$KAVKA_BIN" stop --node-id "$id"
-	[[ "$stderr" == *"process $! runs a broker, but its config file cannot be read: left alone"* ]]
+	[[ "$stderr" == *"process $! runs a broker, but its config file cannot be read: skipped"* ]]
 	kill $!
 	bash -c 'sleep 100; exit' less kafka.Kafka 3>&- &
 	PID=$!

@@ -56,7 +56,7 @@ offsets()
 	[ "$(offsets lecture-0 --offset end)" = "" ]
 	run --separate-stderr records lecture-0 --offset soon
 	expect 2
-	err_has "'soon' is no offset, beginning, end, -N or @TIME"
+	err_has "invalid offset 'soon': expected an offset, beginning, end, -N or @TIME"
 }
 
 @test "cat: a time applies to old message formats, and may be before 1970" {
@@ -91,20 +91,20 @@ offsets()
 	mkdir empty
 	run --separate-stderr records empty
 	expect 5
-	err_has "is no partition's directory"
+	err_has "is not a partition directory"
 }
 
 @test "cat: a damaged batch is told and left out" {
 	printf X | dd of="$log" bs=1 seek=150 conv=notrunc status=none
 	run --separate-stderr records lecture-0
 	expect 7
-	err_has "the checksum of the batch at position 104 (base offset 3) is wrong"
+	err_has "the batch at position 104 (base offset 3) fails its CRC check"
 	out $'one\nnull\nzwölf\naborted\ncommitted\n\xff\xfe'
 	head -c 100 /dev/zero >>lecture-0/00000000000000000007.log
 	truncate -s -3 "$log"
 	run --separate-stderr records lecture-0 --offset 6
 	expect 7
-	err_has "72 bytes at its end are no batch"
+	err_has "72 trailing bytes are not a batch"
 	[ "${#stderr_lines[@]}" -eq 1 ]
 	out $'committed\n\xff\xfe'
 }

@@ -183,7 +183,7 @@ own()
 	out "{\"entityType\":\"topic\",\"entityName\":\"$T\",\"set\":[],\"deleted\":[\"retention.ms\"]}"
 	own --describe --topic "nosuch-$T"
 	expect 5
-	err "kavka configs: there is no topic 'nosuch-$T'"
+	err "kavka configs: topic nosuch-$T does not exist"
 	own --alter --topic "$T" --add-config retention.mss=1
 	expect 1
 	err_has "; did you mean retention.ms?"
@@ -228,9 +228,9 @@ own()
 	wait_for 20 is_described \
 		"The client metric resource $name doesn't exist and doesn't have dynamic config." || { show; false; }
 	run -5 --separate-stderr "$KAVKA_BIN" client-metrics describe "$name" -b "$BROKER"
-	err "kavka client-metrics: there is no subscription $name"
+	err "kavka client-metrics: subscription '$name' does not exist"
 	run -0 --separate-stderr "$KAVKA_BIN" client-metrics delete "$name" -b "$BROKER"
-	err "kavka client-metrics: warning: there is no subscription $name"
+	err "kavka client-metrics: warning: subscription '$name' does not exist"
 	client_metrics -0 --delete --name "$name"
 	client_metrics -1 --alter --interval 5
 }

@@ -564,7 +564,7 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 		value.converter.max.retries=1 errors.tolerance=all \
 		"errors.deadletterqueue.topic.name=$T-dlq" errors.deadletterqueue.topic.replication.factor=1 \
 		consumer.override.max.poll.interval.ms=500 consumer.override.heartbeat.interval.ms=100
-	wait_for "$CONNECT_WAIT_S" awk "/connect-$T: polled too rarely/ { n++ } END { exit n < 2 }" \
+	wait_for "$CONNECT_WAIT_S" awk "/connect-$T: max.poll.interval.ms exceeded/ { n++ } END { exit n < 2 }" \
 		"$(worker_dir shared)/log"
 	file_sink
 	await_committed 2
@@ -587,7 +587,7 @@ class.name=org.apache.kafka.connect.json.JsonConverter,exception.class.name="* ]
 overruns_poll_interval()
 {
 	printf '\0\0\0\0\1\2a\n' | k producer --topic "$T"
-	grep -q "connect-$T: polled too rarely" "$(worker_dir "$1")/log"
+	grep -q "connect-$T: max.poll.interval.ms exceeded" "$(worker_dir "$1")/log"
 }
 
 @test "errors: auto.offset.reset=latest does not skip a first batch that was abandoned" {

@@ -56,7 +56,7 @@ start_consumer()
 		[ "$(k consumer "$T"-{a,b,a} --from-beginning -e "$option" | sort | xargs)" = "a b" ]
 	done
 	run --separate-stderr -5 k consumer "$T"-{a,missing} --exit
-	err_has "topic '$T-missing' does not exist"
+	err_has "topic $T-missing does not exist"
 	run --separate-stderr -1 consumer --topic "$T-a" --topic "$T-b"
 	err_has "Found multiple arguments for option topic"
 }

@@ -543,7 +543,7 @@ lose_records()
 	"$support_dir/broker" stop "$dir"
 	has "$T-same" "1 2 3 4"
 	has "$T-longer" "1 2 3 4 5"
-	grep -q "records from offset 0 on were cut off" errors
+	grep -q "the log was truncated to offset 0" errors
 }
 
 @test "copy: it does not wait for an end that was truncated while it ran" {

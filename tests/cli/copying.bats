@@ -298,7 +298,7 @@ stops_amid()
 	err_has "cannot be copied to itself"
 	run --separate-stderr copy "$T" to
 	expect 5
-	err_has "there is no topic '$T'"
+	err_has "topic $T does not exist"
 	run --separate-stderr copy "$T" to --json
 	expect 2
 	run --separate-stderr copy "$T" to --offset tomorrow

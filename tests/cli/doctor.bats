@@ -86,18 +86,18 @@ is_listening()
 	run --separate-stderr doctor "127.0.0.1:$port,nosuch.invalid:9092,kafka"
 	expect 1
 	finds "FAIL  tcp         127.0.0.1:$port: Connection refused" "nothing listens there"
-	finds "FAIL  dns         nosuch.invalid:9092: the name nosuch.invalid is unknown" "check the spelling"
+	finds "FAIL  dns         nosuch.invalid:9092: unknown host nosuch.invalid" "check the spelling"
 	finds "FAIL  bootstrap   kafka" "write it as host:port"
 }
 
 @test "doctor: advertised listeners that clients cannot reach" {
 	run --separate-stderr doctor "$LOST"
 	expect 1
-	finds "FAIL  listener    broker 1: it tells clients to connect to localhost:1" "each client (and each container) looks for the broker on its own machine"
+	finds "FAIL  listener    broker 1: it advertises localhost:1" "each client (and each container) looks for the broker on its own machine"
 	run --separate-stderr doctor "$GONE"
 	expect 1
-	finds "FAIL  dns         nosuch.invalid:9092" "the broker tells clients this name (advertised.listeners)"
-	finds "tells clients to connect to nosuch.invalid:9092" "set advertised.listeners of this broker"
+	finds "FAIL  dns         nosuch.invalid:9092" "the broker advertises this name (advertised.listeners)"
+	finds "advertises nosuch.invalid:9092" "set advertised.listeners of this broker"
 }
 
 @test "doctor: a web server is no broker" {
@@ -108,7 +108,7 @@ is_listening()
 	# Until it is asked in HTTP it says nothing: that takes three times so long.
 	patience=5000 run --separate-stderr doctor "127.0.0.1:$port"
 	expect 1
-	finds "answers HTTP (HTTP/1.0 " "this is the port of a web server"
+	finds "responds with HTTP (HTTP/1.0 " "this is the port of a web server"
 }
 
 @test "doctor: TLS where none is wanted, and the reverse" {
@@ -167,10 +167,10 @@ is_listening()
 	finds "mechanism SCRAM-SHA-256 is not offered, but PLAIN" "set sasl.mechanism to one of them"
 	run --separate-stderr doctor "$SASL"
 	expect 1
-	finds "this listener wants SASL (it offers PLAIN), security.protocol is PLAINTEXT" "set security.protocol=SASL_PLAINTEXT"
+	finds "this listener requires SASL (it offers PLAIN), security.protocol is PLAINTEXT" "set security.protocol=SASL_PLAINTEXT"
 	run --separate-stderr doctor "$BROKER" --command-config right
 	expect 1
-	finds "this listener does not want SASL" "set security.protocol=PLAINTEXT"
+	finds "this listener does not use SASL" "set security.protocol=PLAINTEXT"
 }
 
 @test "doctor: a topic with limits that clients run into, and one that is not there" {
@@ -187,7 +187,7 @@ is_listening()
 	out_has "FAIL  probe       $T.small-0: a record cannot be written"
 	run --separate-stderr doctor "$BROKER" --topic "$T.nosuch"
 	expect 1
-	finds "$T.nosuch: there is no such topic" "make it:"
+	finds "$T.nosuch: the topic does not exist" "create it:"
 }
 
 # A member whose farewell got lost is there until its session ends.
@@ -206,7 +206,7 @@ is_left()
 	finds "WARN  group       $T: it has no members" "start its consumers"
 	[[ "$output" =~ "WARN  group       $T: "[0-9]*" records behind in 1 partition" ]]
 	run --separate-stderr doctor "$BROKER" --group "$T.nosuch"
-	finds "there is no such group" "check group.id"
+	finds "the group does not exist" "check group.id"
 }
 
 @test "doctor: an empty list of bootstrap servers is a problem" {

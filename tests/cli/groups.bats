@@ -165,7 +165,7 @@ is_stable()
 	expect 0
 	own --describe "${names[@]}" --group "$T-150x" --json
 	expect 7
-	err_has "there is no group '$T-150x'"
+	err_has "group '$T-150x' does not exist"
 	run -0 jq -r '[.group, .offsets[0].topic, 0, .offsets[0].currentOffset] | join(",")' <<<"$output"
 	out "$(cat plan.csv)"
 	own --delete "${names[@]}" --group "$T-150x"
@@ -337,9 +337,9 @@ own()
 	own --describe --group nosuch
 	expect 5
 	out ""
-	err "kavka groups: there is no group 'nosuch' (kavka groups --list tells which there are)"
+	err "kavka groups: group 'nosuch' does not exist (kavka groups --list lists them)"
 	own --describe --group "${T}x"
-	err "kavka groups: there is no group '${T}x'; did you mean $T?"
+	err "kavka groups: group '${T}x' does not exist; did you mean $T?"
 	run --separate-stderr groups --delete --group nosuch
 	expect 0
 	own --delete --group nosuch
@@ -348,14 +348,14 @@ own()
 	own --describe --group "$T" --group nosuch
 	expect 7
 	out_has "$T"
-	err_has "kavka groups: there is no group 'nosuch'"
+	err_has "kavka groups: group 'nosuch' does not exist"
 	run --separate-stderr kafka-consumer-groups --validate-regex 'a('
 	expect 0
 	own --validate-regex 'a('
 	expect 1
 	own --describe
 	expect 2
-	err "kavka groups: --describe: of which group? --group GROUP, or --all-groups (see kavka help groups)"
+	err "kavka groups: --describe requires --group GROUP or --all-groups (see kavka help groups)"
 }
 
 @test "groups --describe: an end offset that cannot be read is a failure" {

@@ -42,7 +42,7 @@ fails()
 	fails 2 "kavka topics: unknown option --topic-lecture; did you mean --topic lecture? (see kavka help topics)" \
 		topics --describe --topic-lecture
 	fails 2 "kavka topics: unknown option --lst; did you mean --list? (see kavka help topics)" topics --lst
-	fails 2 "kavka topics: --partitions: 'x' is not a whole number (see kavka help topics)" \
+	fails 2 "kavka topics: --partitions: 'x' is not an integer (see kavka help topics)" \
 		topics --create --topic "$T" --partitions x
 	fails 2 "kavka storage: unknown subcommand 'fromat'; did you mean format? (see kavka help storage)" storage fromat
 }
@@ -50,8 +50,8 @@ fails()
 @test "kavka: exit codes tell unreachable, not found and failed apart" {
 	fails 3 "kavka topics: 127.0.0.1:1: connection refused (is a broker running there? see kavka help broker)" \
 		topics --list --bootstrap-server 127.0.0.1:1
-	fails 5 "kavka topics: there is no topic 'nosuch' (kavka topics --list tells which there are)" topics --describe --topic nosuch
-	fails 5 "kavka groups: there is no group 'nosuch' (kavka groups --list tells which there are)" groups --describe --group nosuch
+	fails 5 "kavka topics: topic nosuch does not exist (kavka topics --list lists them)" topics --describe --topic nosuch
+	fails 5 "kavka groups: group 'nosuch' does not exist (kavka groups --list lists them)" groups --describe --group nosuch
 	fails 1 "kavka topics: unknown topic config 'retention.mss'; did you mean retention.ms?" \
 		topics --create --topic "$T" --config retention.mss=1
 }
@@ -129,7 +129,7 @@ assert t["topic"] == sys.argv[2] and [p["partition"] for p in t["partitions"]] =
 	done
 	run -0 kavka help storage format
 	out_has "Usage: kavka storage format"
-	fails 2 "kavka help: there is no command 'tpoics'; did you mean topics? (see kavka help help)" help tpoics
+	fails 2 "kavka help: unknown command 'tpoics'; did you mean topics? (see kavka help help)" help tpoics
 	run -0 kavka --version
 	[[ "$output" =~ ^kavka\ [0-9.]+\ \(speaks\ Kafka\ [0-9.]+\)\ commit\ ([0-9a-f]{8}|unknown)$ ]]
 }
@@ -150,14 +150,14 @@ at_terminal()
 	run -0 at_terminal "$KAVKA_BIN" consumer "$T" --from-beginning --exit
 	[ "$output" = "kavka consumer: reading partitions 0-2 of $T"$'\nhello\nProcessed a total of 1 messages' ]
 	run -0 at_terminal "$KAVKA_BIN" consumer "$T" --group "$T" --from-beginning --exit
-	[ "${lines[0]}" = "kavka consumer: the group gives us partitions 0-2 of $T" ]
+	[ "${lines[0]}" = "kavka consumer: assigned partitions 0-2 of $T" ]
 	run -0 kavka consumer "$T" --from-beginning --exit
 	[ "$output" = $'hello\nProcessed a total of 1 messages' ]
 	# End of file is typed when the prompt is there; the first line is of `script`, and has a > too.
 	is_prompting() { tail -n +2 typed | grep '>'; }
 	{ wait_for 30 is_prompting && printf '\004'; } |
 		script -fqec "$KAVKA_BIN producer $T-new" typed
-	grep "^kavka producer: there is no topic $T-new: the first record creates it" typed
+	grep "^kavka producer: topic $T-new does not exist: the first record creates it" typed
 }
 
 @test "kavka help at a terminal: examples, then as many options as a screen has room for" {
@@ -174,7 +174,7 @@ at_terminal()
 	[[ "$output" == *"page:"*"--under-min-isr-partitions"*"--version"* ]]
 	run --separate-stderr kavka lab
 	expect 2
-	[[ "$stderr" == "kavka lab: say which subcommand:"*"up "*"reset "* ]]
+	[[ "$stderr" == "kavka lab: a subcommand is required:"*"up "*"reset "* ]]
 }
 
 @test "kavka offsets, configs, delete-records: the rest of a topic's life" {

@@ -107,17 +107,17 @@ refused()
 
 @test "kerberos: who does not come in learns why" {
 	login_file "useTicketCache=true"
-	refused "No Kerberos credentials available (default cache: FILE:$PWD/tickets); kinit gets"
+	refused "No Kerberos credentials available (default cache: FILE:$PWD/tickets); run kinit"
 	SERVICE=nobody key_of alice
-	refused "Server nobody/localhost@KAVKA.TEST not found in Kerberos database; is sasl.kerberos.service"
+	refused "Server nobody/localhost@KAVKA.TEST not found in Kerberos database; check sasl.kerberos.service"
 	cp "$KDC/alice.keytab" "$KDC/mallory.keytab"
 	key_of mallory
 	# The library itself loses a name then.
 	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 \
-		refused "No key table entry found for mallory@KAVKA.TEST; klist -k shows"
+		refused "No key table entry found for mallory@KAVKA.TEST; klist -k lists"
 	sed 's/:[0-9]*$/:1/' "$KRB5_CONFIG" >krb5.conf
 	key_of alice
-	KRB5_CONFIG=$PWD/krb5.conf refused "Cannot contact any KDC for realm 'KAVKA.TEST'; see [realms]"
+	KRB5_CONFIG=$PWD/krb5.conf refused "Cannot contact any KDC for realm 'KAVKA.TEST'; check [realms]"
 	login_file ""
 	ask topics --list
 	[ "$status" -ne 0 ]
@@ -134,7 +134,7 @@ refused()
 		>>client.properties
 	KRB5_CONFIG=$PWD/krb5.conf ask topics --list
 	[ "$status" -ne 0 ]
-	err_has "no answer from the KDC in time (see [realms] in krb5.conf)"
+	err_has "timed out waiting for the KDC (see [realms] in krb5.conf)"
 }
 
 @test "kerberos: doctor finds what stands between a client and its broker" {
@@ -144,7 +144,7 @@ refused()
 	login_file "useTicketCache=true"
 	ask doctor
 	expect 1
-	out_has "-> kinit gets a ticket"
+	out_has "-> run kinit to obtain a ticket"
 	SERVICE=other key_of alice
 	ask doctor
 	expect 1

@@ -20,7 +20,7 @@ setup()
 	# The release is invalid, so the nodes are removed again and none is started.
 	run "$KAVKA_BIN" lab up 1 --port 0 --dir "$BATS_TEST_TMPDIR/mine" --release-version 0.1
 	[ "$(cat "$BATS_TEST_TMPDIR/mine/node-1/notes")" = mine ]
-	[[ $output == *"node-1/ is there already"* ]]
+	[[ $output == *"node-1/ already exists"* ]]
 }
 
 @test "lab: a file with the name of a lab's file is not deleted" {

@@ -165,7 +165,7 @@ says()
 	wait_for 30 says "voter $first" "start it" -- kavka doctor
 	wait_for 30 says "voter $first" -- kavka top --once
 	# Both: they may elect anew.
-	wait_for 30 says "voter $first" "2 of 3 voters are left" -- lab log "$second" "$last"
+	wait_for 30 says "voter $first" "2 of 3 voters remain" -- lab log "$second" "$last"
 	lab kill "$second" --quiet
 	wait_for 30 says "has no leader" "2 of 3 controllers must run" -- lab ps
 	wait_for 30 says "has no leader" "voter $first" "voter $second" -- kavka quorum describe --status
@@ -183,7 +183,7 @@ says()
 	alone=$leader
 	others=$(tr -d " $alone" <<<"1 2 3" | sed 's/./&,/; s/,$//')
 	run -0 lab partition "$alone" "$others"
-	out "the network is cut: $alone | ${others/,/ } (kavka lab heal ends it)"
+	out "the network is partitioned: $alone | ${others/,/ } (kavka lab heal restores it)"
 	is_node "$alone" cutOffFrom "[$others]"
 	wait_for 30 has_leader_but "$alone"
 	wait_for 30 is_node "${others%,*}" sees "[$others]"
@@ -207,7 +207,7 @@ says()
 	local begun took
 
 	run -0 lab slow 2 150ms
-	out "what node 2 sends or receives comes 150 ms later"
+	out "the traffic of node 2 is delayed by 150 ms"
 	begun=$(date +%s%N)
 	kavka api-versions -b "$(address 2)" >/dev/null
 	took=$((($(date +%s%N) - begun) / 1000000))
@@ -222,7 +222,7 @@ says()
 	is_node 3 state '"paused"'
 	wait_for 30 is_node 1 sees '[1,2]'
 	run -1 --separate-stderr lab pause 3
-	err_has "node 3 is paused already"
+	err_has "node 3 is already paused"
 	run -0 lab resume
 	out "node 3 is running again"
 	wait_for 30 is_node 1 sees '[1,2,3]'
@@ -405,7 +405,7 @@ both_see_both()
 		if wait "${pids[i - 1]}"; then
 			up+=("$T-$i")
 		else
-			grep -q "of the 1 ports from $port on some are taken" "up-$i" || { cat "up-$i" >&2; false; }
+			grep -q "some of the 1 ports from $port are in use" "up-$i" || { cat "up-$i" >&2; false; }
 		fi
 	done
 	[ "${#up[@]}" -eq 1 ]
@@ -428,7 +428,7 @@ both_see_both()
 	run -0 --separate-stderr lab stop all --name "$T"
 	err_has "no node is running"
 	run -1 --separate-stderr lab stop 1 --name "$T"
-	err_has "node 1 does not run: it is killed"
+	err_has "node 1 is not running: it is killed"
 	lab reset --name "$T" --quiet
 }
 
@@ -447,24 +447,24 @@ both_see_both()
 	run -2 --separate-stderr kavka lab pauze
 	err "kavka lab: unknown subcommand 'pauze'; did you mean pause? (see kavka help lab)"
 	run -2 --separate-stderr kavka lab stop
-	err_has "which node: one of 1, 2 and 3, or all?"
+	err_has "a node is required: one of 1, 2 and 3, or all"
 	run -2 --separate-stderr kavka lab kill 4
-	err_has "there is no node 4: there are 1, 2, 3"
+	err_has "node 4 does not exist (nodes: 1, 2, 3)"
 	run -2 --separate-stderr kavka lab partition
 	err_has "kavka lab partition 1 2,3"
 	run -2 --separate-stderr kavka lab slow 2 fast
-	err_has "'fast' is no time: want something like 200ms or 1.5s"
+	err_has "invalid duration 'fast': expected a value such as 200ms or 1.5s"
 	run -5 --separate-stderr kavka lab ps --name labb
-	err_has "there is no lab 'labb'; did you mean lab?"
+	err_has "lab 'labb' does not exist; did you mean lab?"
 	run -1 --separate-stderr kavka lab up 5
-	err_has "the lab lab has 3 brokers already (kavka lab add adds some"
+	err_has "the lab lab already has 3 brokers (kavka lab add adds some"
 	run -2 --separate-stderr kavka lab up --name "$T" --config log.retention.hour=1
-	err_has "there is no config log.retention.hour of brokers"
+	err_has "unknown broker config log.retention.hour"
 	run -1 --separate-stderr kavka lab up --name "$T" --release-version 9.9
 	err_has "Unknown metadata.version '9.9'"
 	[ ! -e "$XDG_STATE_HOME/kavka/labs/$T" ]
 	run -2 --separate-stderr kavka lab up three
-	err_has "'three' is no number of brokers: want 1 to 63"
+	err_has "invalid number of brokers 'three': expected 1 to 63"
 	run -2 --separate-stderr kavka lab up --name ../x
-	err_has "a name has letters"
+	err_has "a name may contain only letters"
 }

@@ -326,7 +326,7 @@ leader()
 		topics create tea
 		kavka topics create tea --partitions 2
 	END
-	out_has "There is no topic 'tea'; did you mean teas?"
+	out_has "Topic tea does not exist; did you mean teas?"
 	out_has "did you mean --partitions?"
 	out_has "a command begins with kavka"
 	out_has "The topic tea has 2 partitions."
@@ -341,12 +341,12 @@ leader()
 	[[ "$output" != *"1 of 2"* ]] || { show; false; }
 	out_has "There is no green tea yet."
 	out_has "No: this is a log, and not a cup."
-	out_has "'3' is none of the answers: say its number, 1 to 2."
+	out_has "'3' is not one of the answers: type its number, 1 to 2."
 	out_has "Yes. Reading takes nothing away."
 	out_has "That was the lesson tea.txt."
 	sed -i 's/brokers: 3/brokers: 1/' tea.txt
 	run -1 --separate-stderr kavka lab lesson tea.txt </dev/null
-	err_has "this lesson is for a lab with --brokers 1, and lab has 3 (--name school makes another one)"
+	err_has "this lesson is for a lab with --brokers 1, and lab has 3 (--name school creates another one)"
 	run -7 --separate-stderr kavka lab lesson tea.txt --name school </dev/null 3>&-
 	[ "$(kavka lab ps --name school --json | jq .node)" = 1 ]
 	kavka lab reset --name school --quiet
@@ -361,15 +361,15 @@ faulty()
 }
 
 @test "lesson: faults of a file are told with their lines" {
-	faulty 2 "there is no field 'stp'; did you mean step?" <<<$'title: x\nstp: y'
-	faulty 1 "this field belongs into a step" <<<$'question: x'
-	faulty 3 "a line begins with the name of a field and a colon, or with blanks" <<<$'title: x\n\nSome text'
-	faulty 3 "a lesson has a title, and at least one step" <<<$'# nothing\ntitle: x'
-	faulty 2 "a check needs the fields want, found (what it says when it holds) and else (what to do when it does not)" \
+	faulty 2 "unknown field 'stp'; did you mean step?" <<<$'title: x\nstp: y'
+	faulty 1 "this field must be inside a step" <<<$'question: x'
+	faulty 3 "expected a field name and a colon, or indentation" <<<$'title: x\n\nSome text'
+	faulty 3 "a lesson requires a title and at least one step" <<<$'# nothing\ntitle: x'
+	faulty 2 "a check requires the fields want, found (the message on success) and else (the hint on failure)" \
 		<<<$'step: x\ncheck: kavka topics list\nwant: 1 line'
-	faulty 3 "want: behind the number stands 'lines', or 'kinds of line'" \
+	faulty 3 "want: expected 'lines' or 'kinds of line' after the number" \
 		<<<$'step: x\ncheck: kavka topics list\nwant: 3 topics'
-	faulty 3 "'(' is no regular expression: missing closing parenthesis" \
+	faulty 3 "invalid regular expression '(': missing closing parenthesis" \
 		<<<$'step: x\ncheck: kavka topics list\nwant: 3 lines with ('
 	faulty 1 "the question of this step has no right answer" <<<$'step: x\nquestion: y\nwrong: z\n  No.'
 	faulty 1 "a control character" <<<$'step: \e[2J'
@@ -388,10 +388,10 @@ refused()
 	refused "rm -r x" "a command begins with kavka, such as: kavka topics list"
 	refused "kavka topics list; rm x" "';' $shells"
 	refused 'kavka topics create $(id)' "'\$' $shells"
-	refused "cat x | kavka producer a" "before '|' stands echo TEXT, or printf 'LINE\nLINE\n'"
-	refused "printf '%s' x | kavka producer a" "before '|' stands echo TEXT, or printf 'LINE\nLINE\n'"
-	refused "printf '100%\n' | kavka producer a" "printf: '%' stands only in \n, \t, \\\\ and %%"
-	refused "kavka topics list | sh" "before '|' stands echo TEXT, or printf 'LINE\nLINE\n'"
+	refused "cat x | kavka producer a" "only echo TEXT or printf 'LINE\nLINE\n' may precede '|'"
+	refused "printf '%s' x | kavka producer a" "only echo TEXT or printf 'LINE\nLINE\n' may precede '|'"
+	refused "printf '100%\n' | kavka producer a" "printf: '%' is allowed only in \n, \t, \\\\ and %%"
+	refused "kavka topics list | sh" "only echo TEXT or printf 'LINE\nLINE\n' may precede '|'"
 	refused "echo a | kavka producer a | sh" "one command at a time, please"
 	refused "kavka topics list -b other:9092" "--bootstrap-server $others"
 	refused "kavka producer a --file x" "--file $others"

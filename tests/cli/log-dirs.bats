@@ -66,9 +66,9 @@ last()
 	improvement
 	run -0 --separate-stderr log_dirs --describe --topic-list "no-$T,$T,,$T,no-$T"
 	out_has "$T-0"
-	[ "$stderr" = "kafka-log-dirs: there is no topic 'no-$T'" ]
+	[ "$stderr" = "kafka-log-dirs: topic no-$T does not exist" ]
 	run -0 --separate-stderr "$KAVKA_BIN" log-dirs -b "$BROKER" --topic-list "no-$T" --output table
-	err_has "there is no topic 'no-$T'"
+	err_has "topic no-$T does not exist"
 	run -0 --separate-stderr log_dirs --describe --topic-list ,
 	out_has "$T-0"
 	[ -z "$stderr" ]

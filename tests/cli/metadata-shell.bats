@@ -116,7 +116,7 @@ own()
 	run --separate-stderr own -s cut.checkpoint ls
 	expect 1
 	out ""
-	err "kavka metadata-shell: cut.checkpoint: the snapshot has no end"
+	err "kavka metadata-shell: cut.checkpoint: the snapshot has no footer"
 	cp cluster.checkpoint bad.checkpoint
 	printf '\xff\xff\xff' | dd of=bad.checkpoint bs=1 seek=1500 conv=notrunc status=none
 	run --separate-stderr own -s bad.checkpoint ls

@@ -74,7 +74,7 @@ all_is_there()
 	rm broker/data/{.kafka_cleanshutdown,*-checkpoint}
 	start_old
 	all_is_there
-	! grep "cutting off" broker/log
+	run ! grep "is damaged" broker/log
 }
 
 start_6ca9c02()
@@ -123,7 +123,7 @@ all_of_6ca9c02_is_there()
 	out_has "principal=User:alice, host=*, operation=READ, permissionType=ALLOW"
 	out_has "name=pay, patternType=PREFIXED"
 	out_has "principal=User:bob, host=*, operation=WRITE, permissionType=DENY"
-	! grep "ERROR\|cutting off" broker/log
+	run ! grep "ERROR\|is damaged" broker/log
 }
 
 @test "old data: transactions, all group types and ACLs, after a clean stop" {

@@ -155,7 +155,7 @@ asks()
 	# Apache's names know profiles too.
 	run --separate-stderr kafka-topics --list --profile nosuch
 	expect 1
-	out_has "there is no profile 'nosuch'"
+	out_has "profile 'nosuch' does not exist"
 }
 
 @test "own: profiles are listed, shown, changed, removed; secrets are not shown" {
@@ -199,7 +199,7 @@ asks()
 		# shellcheck disable=SC2086
 		run "$KAVKA_BIN" ${words%% *} -b "$BROKER" ${words#* } <<<x
 		[ "$status" -ne 0 ] || { show; false; }
-		out_has "'$day' is no time that exists"
+		out_has "invalid time '$day'"
 	done
 	run --separate-stderr "$KAVKA_BIN" offsets -b "$BROKER" --topic "$T" --time -1h
 	out "$T:0:0"
@@ -223,7 +223,7 @@ asks()
 	run --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --reader-property parse.keys=true <<<a
 	err_has "unknown property 'parse.keys' is ignored (did you mean 'parse.key'?)"
 	run --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --reader-property parse.key=yes <<<a
-	err_has "parse.key=yes counts as false: write true or false"
+	err_has "parse.key=yes is treated as false: expected true or false"
 	run --separate-stderr "$KAVKA_BIN" producer -b "$BROKER" --topic "$T" --reader-property value.refs=[] <<<a
 	err_has "value.refs has no effect without"
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" --topic "$T" --exit --formatter-property print.keys=true
@@ -287,14 +287,14 @@ peer()
 	# All at once, since most of them wait for seconds. NAME STATUS TEXT ARGS.
 	cases=(
 		"refused|3|127.0.0.1:1: connection refused (is a broker running there? see kavka help broker)|-b 127.0.0.1:1"
-		"full|3|$full: no connection in time (a firewall in between, or the wrong address?)|-b $full"
+		"full|3|$full: connection timed out (a firewall, or the wrong address?)|-b $full"
 		"http|3|$http: the peer does not speak Kafka's protocol but HTTP|-b $http"
 		"ssh|3|$ssh: the peer does not speak Kafka's protocol: it begins with 'SSH-'|-b $ssh"
 		"tls|3|$tls: the peer does not speak Kafka's protocol but TLS (see security.protocol)|-b $tls"
 		"close|3|$close: closed at the first request (is it a Kafka broker|-b $close"
 		"name|3|nosuch.invalid:9092: |-b nosuch.invalid:9092"
 		"plain|3|$BROKER: closed by the peer in the TLS handshake (does it speak TLS?)|-b $BROKER --command-config ssl.properties"
-		"many|3|127.0.0.1:1: connection refused; $full: no connection in time; $http: the peer does not|-b 127.0.0.1:1,$full,$http"
+		"many|3|127.0.0.1:1: connection refused; $full: connection timed out; $http: the peer does not|-b 127.0.0.1:1,$full,$http"
 		"late|0||-b $full,$silent,$BROKER"
 		"slow|0||-b $slow"
 	)
@@ -329,7 +329,7 @@ peer()
 	timeout 60 "$KAVKA_BIN" topics -b "$broker" --create --topic a --wait
 	run --separate-stderr timeout 60 "$KAVKA_BIN" topics -b "$broker" --list --sizes
 	expect 3
-	err "kavka topics: $broker answers, but what the brokers advertise cannot be reached from here: broker 1: 127.0.0.1:1: connection refused (check advertised.listeners of the brokers); for a tunnel, run kavka doctor"
+	err "kavka topics: $broker responds, but the advertised listeners are unreachable: broker 1: 127.0.0.1:1: connection refused (check advertised.listeners of the brokers); for a tunnel, run kavka doctor"
 	run --separate-stderr timeout 60 kafka-consumer-groups --bootstrap-server "$broker" --list
 	[[ "$output$stderr" == *"check advertised.listeners"* ]]
 	"$support_dir/broker" stop "$PWD/away"

@@ -115,7 +115,7 @@ stamp='[0-9]{4}-[0-9]{2}-[0-9]{2} [0-9]{2}:[0-9]{2}:[0-9]{2}:[0-9]{3}'
 	expect 6
 	run --separate-stderr "$KAVKA_BIN" perf produce -b "$BROKER" --topic "$T" --num-records 5 --record-size 2000000
 	expect 1
-	err_has "above max.request.size"
+	err_has "exceeds max.request.size"
 }
 
 @test "perf latency: from the producer to the consumer, and as it was called before Kafka 4.2" {

@@ -312,10 +312,10 @@ whole()
 	err 'kavka producer: line 2: no "value" (write "value":null for a tombstone)'
 	run --separate-stderr own --input json <<<'{"value":1,"kye":2}'
 	expect 1
-	err 'kavka producer: line 1: a record has no "kye"; did you mean "key"?'
+	err 'kavka producer: line 1: unknown record field "kye"; did you mean "key"?'
 	run --separate-stderr own --input hex <<<$'00\n0g'
 	expect 7
-	err "kavka producer: line 2: the value: '0g' (at digit 1) is no pair of hexadecimal digits"
+	err "kavka producer: line 2: the value: '0g' (at digit 1) is not a pair of hexadecimal digits"
 	printf -- '-1:||1:1\n-1:||1:\0\n' | cmp - <(keyed)
 }
 
@@ -337,7 +337,7 @@ whole()
 	[ "$(sort <<<"$output")" = $'1|key||5|value\n2|k|h=v,g=w=x|1700000000000|a\n2|k|h=v,g=w=x|1700000000000|b' ] || { show; false; }
 	run --separate-stderr own -p 3 <<<x
 	expect 1
-	err "kavka producer: line 1: topic $T has no partition 3 (it has 3); kavka topics alter $T -p 4 adds those that are missing, --partitioner java has the keys choose"
+	err "kavka producer: line 1: topic $T has no partition 3 (it has 3); kavka topics alter $T -p 4 adds the missing ones, --partitioner java partitions by key"
 }
 
 @test "producer: files and tombstones" {
@@ -428,5 +428,5 @@ has_lines()
 	wait "$ours" || status=$?
 	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
 	[ "$status" -eq 143 ]
-	grep -q "given up, 1 not delivered: " errors
+	grep -q "aborted, 1 not delivered: " errors
 }

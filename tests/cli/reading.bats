@@ -76,10 +76,10 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	is "9 10" --tail 2
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" -o 99 -e
 	expect 0
-	err_has "$T-0: there is no offset 99, the records are from 0 to before 10: beginning with the next one"
+	err_has "$T-0: offset 99 is out of range [0, 10): starting at the next one"
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" -o +99 -e
 	expect 0
-	err_has "$T-0: there is no offset 99, the records are from 0 to before 10: beginning with the next one"
+	err_has "$T-0: offset 99 is out of range [0, 10): starting at the next one"
 	# Without a committed offset, a group starts at the end.
 	is "" -o stored --group "$T" --partition 0 -e
 }
@@ -154,7 +154,7 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 
 @test "reading: a topic is not created without a note" {
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" --timeout-ms 100
-	err_has "topic '$T' does not exist; asking the broker to create it"
+	err_has "topic $T does not exist; asking the broker to create it"
 }
 
 @test "reading: --timeout-ms does not hide an unreachable cluster" {
@@ -210,7 +210,7 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	out_has "00000000: 7b22 6122 3a5b 315d 7d"
 	run --separate-stderr read_topic -o beginning --output xml
 	expect 2
-	err_has "'xml' is none of text json csv hex base64 hexdump none"
+	err_has "'xml' is not one of text json csv hex base64 hexdump none"
 }
 
 @test "reading: what left through a closed pipe is committed, and nothing more" {
@@ -313,7 +313,7 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	[ "$(cat printed)" = $'first\nsecond' ]
 	run --separate-stderr timeout 60 "$KAVKA_BIN" consumer -b "$BROKER" -t "$T-none" -e
 	expect 5
-	err "kavka consumer: topic '$T-none' does not exist"
+	err "kavka consumer: topic $T-none does not exist"
 }
 
 @test "reading: a broker that goes away and comes back" {
@@ -325,7 +325,7 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	pid=$!
 	wait_for 20 grep -q one printed
 	"$support_dir/broker" kill "$own"
-	wait_for 30 grep -q "broker 1 is away: .*connection refused; waiting for it" errors
+	wait_for 30 grep -q "broker 1 is unavailable: .*connection refused; retrying" errors
 	"$support_dir/broker" restart "$own" >/dev/null
 	BROKER=$at put "$T" <<<two
 	wait_for 30 grep -q two printed
@@ -412,7 +412,7 @@ lacks_coordinator()
 	wait_for 40 "$KAVKA_BIN" topics -b "127.0.0.1:$port" --create --if-not-exists --topic t
 	"$KAVKA_BIN" consumer -b "127.0.0.1:$port" --topic t --group g >printed 2>told 3>&- &
 	ours=$!
-	wait_for 40 grep -q "is offsets.topic.replication.factor of the brokers above their number" told
+	wait_for 40 grep -q "is offsets.topic.replication.factor greater than the number of brokers" told
 	wait_for 60 lacks_coordinator "127.0.0.1:$port"
 	kill "$gone" "$ours"
 	wait "$gone" "$ours" || true
@@ -424,7 +424,7 @@ lacks_coordinator()
 	kill -KILL "$gone"
 	"$KAVKA_BIN" consumer -b "$BROKER" --topic "$T" --group "$T" >printed 2>told 3>&- &
 	ours=$!
-	wait_for 40 grep -q "waits for its other members to join again" told
+	wait_for 40 grep -q "is waiting for its other members to rejoin" told
 	kill "$ours"
 	wait "$ours" || true
 }

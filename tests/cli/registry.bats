@@ -144,7 +144,7 @@ consume()
 @test "registry: without an address it says where one may stand" {
 	run env -u KAVKA_REGISTRY_URL "$KAVKA_BIN" registry list
 	[ "$status" -eq 2 ]
-	[[ "$output" == *"give --registry URL or set \$KAVKA_REGISTRY_URL"* ]]
+	[[ "$output" == *"use --registry URL or set \$KAVKA_REGISTRY_URL"* ]]
 }
 
 @test "avro: lines in, lines out, with defaults and tombstones" {
@@ -359,7 +359,7 @@ proto()
 	[[ "$output" == *"line 2: value: lab.Order has no field amont; did you mean amount?"* ]]
 	run produce --value-format protobuf --value-schema order.proto <<<'{"labels":{"x":5}}'
 	[ "$status" -ne 0 ]
-	[[ "$output" == *"line 1: value: labels: x: wants base64, has a number"* ]]
+	[[ "$output" == *"line 1: value: labels: x: expected base64, got a number"* ]]
 }
 
 @test "a record with schema ids in headers is readable after it is produced again" {
@@ -407,7 +407,7 @@ proto()
 	export XDG_CONFIG_HOME=$BATS_TEST_TMPDIR
 	registry register "$T" user.avsc
 	run ! registry delete "$T" --profile stagign
-	[[ "$output" == *"there is no profile 'stagign'"* ]]
+	[[ "$output" == *"profile 'stagign' does not exist"* ]]
 	run ! registry delete "$T" --profile ""
 	run ! registry delete "$T" --command-config missing.properties
 	[[ "$output" == *missing.properties* ]]

@@ -83,7 +83,7 @@ login_file()
 	err_has "does not offer SASL mechanism SCRAM-SHA-512 (it has: PLAIN SCRAM-SHA-256)"
 	run --separate-stderr "$KAVKA_BIN" topics -b "$BROKER" --list
 	[ "$status" -ne 0 ]
-	err_has "does it want SASL?"
+	err_has "does it require SASL?"
 }
 
 @test "sasl: a new SCRAM user comes in at once, and not any more when it is gone" {
@@ -149,7 +149,7 @@ is_closed()
 	[ -z "$(said '\0\020\0\0')" ]
 	versions=$(printf '\\0\\0\\0\\012\\0\\022\\0\\0\\0\\0\\0\\001\\0\\0%.0s' {1..40})
 	run said "$versions"	# in a shell of its own: who writes to a closed connection dies
-	grep -q 'closing the connection .*: 16 requests and not logged in' "$BATS_FILE_TMPDIR/broker/log"
+	grep -q 'closing the connection .*: 16 requests without authentication' "$BATS_FILE_TMPDIR/broker/log"
 }
 
 @test "sasl: the password is nowhere to be read" {

@@ -283,7 +283,7 @@ own()
 	[ "$(squeezed "^$T ")" = "$T Share share Empty" ] || { show; false; }
 	own --describe --group "${T}x"
 	expect 5
-	err "kavka groups: there is no group '${T}x'; did you mean $T?"
+	err "kavka groups: group '${T}x' does not exist; did you mean $T?"
 }
 
 share_fetch_is_throttled()

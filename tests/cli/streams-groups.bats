@@ -191,7 +191,7 @@ own()
 	out $'"Streams"\n"Empty"\n6\n4'
 	own --reset-offsets --group "$T" --to-earliest --execute --delete-internal-topic "$T-in"
 	expect 1
-	err "kavka groups: $T-in is no internal topic of group $T"
+	err "kavka groups: $T-in is not an internal topic of group $T"
 	own --reset-offsets --group "$T" --topic "$T-in:0" --to-earliest --execute --json
 	out "{\"group\":\"$T\",\"topic\":\"$T-in\",\"partition\":0,\"newOffset\":0,\"executed\":true}"
 	own --delete --group "$T" --delete-all-internal-topics

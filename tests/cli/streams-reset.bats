@@ -210,7 +210,7 @@ own()
 	err "kavka streams-reset: topic nosuch does not exist"
 	own "$T" --internal-topics "$T-in"
 	expect 1
-	err "kavka streams-reset: $T-in is no internal topic of application $T"
+	err "kavka streams-reset: $T-in is not an internal topic of application $T"
 	own --input-topics "$T-in"
 	expect 2
 	err "kavka streams-reset: --application-id is missing (see kavka help streams-reset)"

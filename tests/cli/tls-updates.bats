@@ -195,7 +195,7 @@ unfencings()
 	rm paths
 	"$KAVKA_BIN" configs -b "127.0.0.1:$ADMIN_PORT" --alter --entity-type brokers \
 		--entity-name 1 --add-config log.retention.ms=100000
-	wait_for 60 grep -q 'goes on with the keys it has' err
+	wait_for 60 grep -q 'keeps its current keys' err
 	trusts client
 	stop
 
@@ -328,9 +328,9 @@ node_configure()
 	node_start 2
 	nodes_wait 1 2
 	node_configure 1 --add-config "listener.name.controller.ssl.keystore.location=$PWD/late.pem"
-	wait_for 60 grep -q 'goes on with the keys it has' 1.err
+	wait_for 60 grep -q 'keeps its current keys' 1.err
 	node_kill 2
-	wait_for 60 grep -q "no answer from voter 2" 1.err
+	wait_for 60 grep -q "no response from voter 2" 1.err
 	certificate late /CN=late DNS:a
 	cat server.crt late.crt >both.crt
 	# shellcheck disable=SC2016

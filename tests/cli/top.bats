@@ -155,7 +155,7 @@ is_given_back()
 	"$support_dir/broker" kill "$BATS_FILE_TMPDIR/broker"
 	sees "*0/1 brokers up*cluster unreachable for *connection refused*$BROKER*no answer *cluster unreachable*"
 	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
-	sees "*1/1 brokers up*msgs/s*$BROKER*up *the cluster is there again, after *broker 1 answers again*"
+	sees "*1/1 brokers up*msgs/s*$BROKER*up *the cluster is reachable again after *broker 1 responds again*"
 	# It goes on to work: a new topic is an event.
 	topics --create --topic "$T-new" --partitions 2 >/dev/null
 	sees "*topic $T-new created, 2 partitions*"
@@ -207,7 +207,7 @@ lab()
 	run -0 bash -c "'$KAVKA_BIN' top -b $BROKER --once --interval 0.2 --json | jq '.messagesPerSecond == 0'"
 	out true
 	run -5 --separate-stderr "$KAVKA_BIN" top -b "$BROKER" --once --topic nosuch
-	err "kavka top: there is no topic nosuch"
+	err "kavka top: topic nosuch does not exist"
 	run -2 "$KAVKA_BIN" top -b "$BROKER" --interval soon
 }
 

@@ -189,7 +189,7 @@ oops'
 	wait "$producer_pid" || status=$?
 	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
 	[ "$status" -eq 143 ]
-	grep -q "the transaction stays open until transaction.timeout.ms is over" errors
+	grep -q "the transaction stays open until transaction.timeout.ms expires" errors
 }
 
 ended()
@@ -290,7 +290,7 @@ ended()
 	[ "$(jq -c '[.topic,.partition,.producerId,.startOffset]' <<<"$output")" = '["'"$T"'",0,4711,0]' ] || { show; false; }
 	run --separate-stderr "$KAVKA_BIN" transactions describe nosuch -b "$BROKER"
 	expect 5
-	err "kavka transactions describe: cannot describe nosuch: there is no such transactional id"
+	err "kavka transactions describe: cannot describe nosuch: the transactional id does not exist"
 	run --separate-stderr "$KAVKA_BIN" transactions terminate "$T" -b "$BROKER"
 	expect 0
 }

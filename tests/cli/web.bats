@@ -337,11 +337,11 @@ looks()
 	wait_for 60 grep -q '^event: cluster' live
 	runs '{"command":"lab kill","arguments":[2]}'
 	has '.line == "kavka lab kill 2" and .exit == 0 and .output == ["node 2 is killed"]'
-	wait_for 60 grep -qE '"text":"broker 2 (gone|does not answer)' live
+	wait_for 60 grep -qE '"text":"broker 2 (gone|does not respond)' live
 	runs '{"command":"lab kill","arguments":[1]}'
 	wait_for 60 grep -q '"reachable":false' live
 	runs '{"command":"lab start"}'
-	wait_for 60 grep -q '"text":"the cluster is there again' live
+	wait_for 60 grep -q '"text":"the cluster is reachable again' live
 }
 
 @test "web: commands reach a lab through a broker that was added later" {

@@ -74,8 +74,8 @@ static void group_update_and_rebalance(struct group_member *m, struct join_call 
 static void static_join_written(struct coordinator_wait *wait, enum kafka_error error)
 {
 	struct join_call *j = CONTAINER_OF(wait, struct join_call, call.wait);
-	struct group *g = group_find(
-		CONTAINER_OF(wait->partition, struct group_partition, base), j->request->group_id);
+	struct group *g = group_find(CONTAINER_OF(wait->partition, struct group_partition, base),
+				     j->request->group_id);
 	struct group_member *m = g ? group_member(g, j->response->member_id) : NULL;
 	bool is_leader;
 
@@ -125,13 +125,12 @@ static void group_persist_replacement(struct group *g, struct group_member *m,
 /* A static member comes back under its instance id: a new member id takes the old one's place. */
 static void group_replace_static(struct group *g, struct group_member *old, struct join_call *j)
 {
-	struct group_member *m =
-		member_new(group_new_member_id(g, j, old->instance_id), old->instance_id,
-			   j->client_id, j->client_host);
+	struct group_member *m = member_new(group_new_member_id(g, j, old->instance_id),
+					    old->instance_id, j->client_id, j->client_host);
 	bool was_leader = g->leader_id.data == old->id.data;
 	struct str old_leader = str_dup(j->call.arena, g->leader_id);
 
-	say_info("group %.*s: static member %.*s: %.*s in place of %.*s", STR(g->id),
+	say_info("group %.*s: static member %.*s: %.*s replaces %.*s", STR(g->id),
 		 STR(m->instance_id), STR(m->id), STR(old->id));
 	if (old->join) {
 		struct join_call *parked = old->join;
@@ -148,8 +147,8 @@ static void group_replace_static(struct group *g, struct group_member *old, stru
 	group_take_member(g, old);
 	member_free(old);
 	/* The last one to leave must not make the type of the group. */
-	group_add_member(g, m, g->protocol_type ? str_of(g->protocol_type)
-						: j->request->protocol_type);
+	group_add_member(g, m,
+			 g->protocol_type ? str_of(g->protocol_type) : j->request->protocol_type);
 	if (was_leader)
 		g->leader_id = m->id;
 	group_update_member(m, j);
@@ -176,7 +175,7 @@ static void group_join_new(struct group *g, struct join_call *j)
 		return;
 	}
 	id = group_new_member_id(g, j, is_static ? r->group_instance_id : j->client_id);
-	if (id.len > INT16_MAX) {	/* no message could carry it */
+	if (id.len > INT16_MAX) { /* no message could carry it */
 		group_answer_join(j, KERR_UNKNOWN_SERVER_ERROR, STR_LIT(""));
 		return;
 	}
@@ -225,8 +224,9 @@ static void group_join_existing(struct group *g, struct join_call *j)
 		if (!str_is_null(r->group_instance_id))
 			group_answer_join(j, KERR_UNKNOWN_SERVER_ERROR, r->member_id);
 		else
-			group_admit_member(g, member_new(r->member_id, STR_NULL, j->client_id,
-							 j->client_host), j);
+			group_admit_member(
+				g, member_new(r->member_id, STR_NULL, j->client_id, j->client_host),
+				j);
 		return;
 	}
 	error = group_validate(g, r->member_id, r->group_instance_id);
@@ -276,7 +276,7 @@ void group_join_abandon(struct coordinator *base, struct coordinator_call *call)
 	if (!g)
 		return;
 	/* The request of a new member may have no member id. */
-	LIST_FOREACH(&g->members, m, struct group_member, link)
+	LIST_FOREACH (&g->members, m, struct group_member, link)
 		if (m->join == j)
 			group_park_join(m, stand_in_new());
 }
@@ -307,8 +307,10 @@ void group_join(struct coordinator *base, struct coordinator_call *call)
 	struct group *g;
 
 	if (gc->base.is_stopped || r->group_id.len == 0) {
-		group_answer_join(j, gc->base.is_stopped ? KERR_COORDINATOR_NOT_AVAILABLE
-						    : KERR_INVALID_GROUP_ID, r->member_id);
+		group_answer_join(j,
+				  gc->base.is_stopped ? KERR_COORDINATOR_NOT_AVAILABLE
+						      : KERR_INVALID_GROUP_ID,
+				  r->member_id);
 		return;
 	}
 	if (r->session_timeout_ms < gc->settings.session_timeout_min_ms ||

@@ -31,7 +31,7 @@ static void group_answer_members(struct group *g, struct join_call *j)
 	struct group_member *m;
 
 	r->members = arena_array(j->call.arena, (size_t)g->member_count + 1, sizeof(*r->members));
-	LIST_FOREACH(&g->members, m, struct group_member, link) {
+	LIST_FOREACH (&g->members, m, struct group_member, link) {
 		struct slice metadata = group_member_metadata(m, g->protocol_name);
 
 		r->members[r->members_count++] = (struct join_group_response_member){
@@ -70,7 +70,7 @@ static void group_session_expire(struct timer *timer)
 	/* Who waits for us cannot be blamed for silence; a new member may have gone meanwhile. */
 	if (!m->is_new && (m->join || m->sync))
 		return;
-	say_info("group %.*s: member %.*s was not heard of for %d ms: removed", STR(m->group->id),
+	say_info("group %.*s: member %.*s removed: no heartbeat for %d ms", STR(m->group->id),
 		 STR(m->id), m->session_timeout_ms);
 	group_expel_member(m);
 }
@@ -219,10 +219,11 @@ static void group_drop_absent(struct group *g)
 {
 	struct group_member *m;
 
-	LIST_FOREACH(&g->members, m, struct group_member, link)
+	LIST_FOREACH (&g->members, m, struct group_member, link)
 		if (!m->join && !group_is_static(m)) {
-			say_info("group %.*s: member %.*s did not join again: removed", STR(g->id),
-				 STR(m->id));
+			say_info("group %.*s: member %.*s removed: it did not rejoin within the "
+				 "rebalance timeout",
+				 STR(g->id), STR(m->id));
 			group_drop_member(m);
 		}
 }
@@ -234,7 +235,7 @@ static bool group_elect_leader(struct group *g)
 
 	if (leader->join)
 		return true;
-	LIST_FOREACH(&g->members, m, struct group_member, link)
+	LIST_FOREACH (&g->members, m, struct group_member, link)
 		if (m->join) {
 			g->leader_id = m->id;
 			return true;
@@ -251,9 +252,10 @@ static void group_sync_expire(struct timer *timer)
 
 	if (g->state != GROUP_COMPLETING_REBALANCE && g->state != GROUP_STABLE)
 		return;
-	LIST_FOREACH(&g->members, m, struct group_member, link)
+	LIST_FOREACH (&g->members, m, struct group_member, link)
 		if (m->owes_sync) {
-			say_info("group %.*s: member %.*s did not sync in time: removed",
+			say_info("group %.*s: member %.*s removed: no SyncGroup within the "
+				 "rebalance timeout",
 				 STR(g->id), STR(m->id));
 			group_drop_member(m);
 			dropped = true;
@@ -285,7 +287,7 @@ static void group_becomes_empty(struct group *g)
 	group_write_group(&w, g->id, g);
 	error = coordinator_write_end(&w);
 	if (error != KERR_NONE)
-		say_warn("group %.*s: cannot write that it is empty: %s", STR(g->id),
+		say_warn("group %.*s: cannot persist the empty state: %s", STR(g->id),
 			 kafka_error_name(error));
 }
 
@@ -316,7 +318,7 @@ static void group_complete_join(struct group *g)
 	group_move(g, GROUP_COMPLETING_REBALANCE);
 	say_info("group %.*s: generation %d with %d members", STR(g->id), g->generation,
 		 g->member_count);
-	LIST_FOREACH(&g->members, m, struct group_member, link) {
+	LIST_FOREACH (&g->members, m, struct group_member, link) {
 		struct join_call *j = m->join;
 
 		if (j) {

@@ -108,8 +108,8 @@ enum kafka_error consumer_group_assign(struct group *g)
 	}
 	roster_write_target_epoch(&w, c->base.ops, g->id, c->base.epoch, now_ms);
 	arena_fini(&arena);
-	say_debug("group %.*s: target of epoch %d for %zu members", STR(g->id), c->base.epoch,
-		  member_count);
+	say_debug("group %.*s: target assignment of epoch %d for %zu members", STR(g->id),
+		  c->base.epoch, member_count);
 	return coordinator_write_end(&w);
 }
 

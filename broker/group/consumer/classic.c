@@ -266,7 +266,7 @@ enum kafka_error consumer_take_over(struct group *g, struct consumer_heartbeat_c
 		return REFUSE(h, KERR_GROUP_MAX_SIZE_REACHED,
 			      "The consumer group has reached its maximum capacity of %d members.",
 			      max);
-	say_info("group %.*s: becomes one of the consumer protocol, with %zu members", STR(g->id),
+	say_info("group %.*s: converted to the consumer protocol, with %zu members", STR(g->id),
 		 count);
 	send_members_back(g);
 	error = write_taken(g, members, count);
@@ -345,7 +345,7 @@ bool consumer_give_back(struct group *g, const struct roster_member *leaving,
 
 	if (!may_give_back(g, leaving))
 		return false;
-	say_info("group %.*s: becomes one of the classic protocol", STR(g->id));
+	say_info("group %.*s: converted to the classic protocol", STR(g->id));
 	MAP_FOREACH (&g->roster->members, from, struct consumer_member, base.by_id)
 		if (&from->base != leaving)
 			give_member(g, from);

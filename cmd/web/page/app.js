@@ -76,7 +76,7 @@ function show(event) {
 
 function tell() {
 	setAttribute(server, "class", fault ? "server lost" : "server");
-	setText(lost, fault ? `The cluster does not answer: ${fault}` : "");
+	setText(lost, fault ? `The cluster does not respond: ${fault}` : "");
 	setAttribute(main, "class", fault && "stale");
 	if (view) view.tell?.();
 	else show();

@@ -11,7 +11,7 @@ function pace(perSecond) {
 
 /* ---- Brokers ------------------------------------------------------------------------------ */
 
-const states = { up: "", silent: "does not answer", gone: "is gone" };
+const states = { up: "", silent: "does not respond", gone: "is gone" };
 
 /* What is wrong with a broker, or "". `cuts` are those of a lab, where end 0 is the clients. */
 export function brokerState(broker, cuts) {

@@ -30,8 +30,8 @@ function health() {
 	);
 	const missing =
 		(sentence(cut, "is", "are", "running, but cut off by the network") ||
-			(cluster.cuts.length > 0 ? "The network is cut. " : "")) +
-		sentence(silent, "does", "do", "not answer");
+			(cluster.cuts.length > 0 ? "The network is partitioned. " : "")) +
+		sentence(silent, "does", "do", "not respond");
 
 	if (cluster.brokers.length === 0) return ["", "Nothing is known yet."];
 	if (cluster.quorumLeader === null)

@@ -21,7 +21,7 @@ const actions = [
 		"pause",
 		"Pause",
 		["running"],
-		"It stands still and does not answer, but its connections stay.",
+		"It stands still and does not respond, but its connections stay.",
 	],
 	["resume", "Resume", ["paused"], "It goes on where it stood still."],
 	["start", "Start", ["killed", "stopped", "died"], "It comes back and catches up."],

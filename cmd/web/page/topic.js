@@ -16,7 +16,7 @@ const exactly = (topic) => topic.replace(/[^\w-]/g, "\\$&");
 function partitionsPart({ topic }) {
 	const partitions = table({
 		label: "Partitions",
-		empty: "There is no such topic, or not yet.",
+		empty: "The topic does not exist.",
 		key: (partition) => partition.partition,
 		columns: [
 			["Partition", (p) => p.partition],

@@ -77,7 +77,7 @@ function allTopics() {
 	const internal = el("input", { type: "checkbox", change: tell });
 	const topics = table({
 		label: "Topics",
-		empty: "No such topic.",
+		empty: "No topic matches.",
 		key: (topic) => topic.topic,
 		columns: [
 			["Topic", (topic) => topic.topic, linkTo("topics")],

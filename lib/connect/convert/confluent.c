@@ -286,8 +286,8 @@ static int writer_init(struct confluent *c, const struct confluent_call *call, s
 			     HTTP_BODY_BYTES_MAX);
 	if (rc == 0 && !subject)
 		rc = err_set(call->err, E_MALFORMED,
-			     "%s.subject.name.strategy needs a record, but the %s is none", c->part,
-			     c->part);
+			     "%s.subject.name.strategy needs a record, but the %s is not one",
+			     c->part, c->part);
 	if (rc == 0)
 		rc = registry_result(c,
 				     confluent_select(c, subject, (const char *)text.data,

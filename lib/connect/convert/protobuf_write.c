@@ -57,7 +57,7 @@ static int enum_bits(struct protobuf_writer *w, const struct protobuf_named *typ
 		*out = (uint64_t)(int64_t)found->number;
 		return 0;
 	}
-	return err_set(w->call->err, E_MALFORMED, "'%.*s' is no value of %s", STR(value->bytes),
+	return err_set(w->call->err, E_MALFORMED, "'%.*s' is not a value of %s", STR(value->bytes),
 		       type->name);
 }
 

@@ -649,7 +649,7 @@ def _():
         raise Failure(said)
     said = write(name, ['{"street":"a","number":null}', '{"street":5,"number":null}'],
                  "--value-format", "avro", fails=True)
-    if "street: wants string, has a number" not in said:
+    if "street: expected string, got a number" not in said:
         raise Failure(said)
 
 

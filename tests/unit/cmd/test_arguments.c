@@ -92,7 +92,7 @@ static void test_reset_file(void **state)
 	assert_int_equal(file_of("a,b,c,d,e\n", true, &rows, &count), E_USAGE);
 	assert_int_equal(file_of("t,0,x\n", true, &rows, &count), E_USAGE);
 	assert_int_equal(file_of("t,-1,3\n", true, &rows, &count), E_USAGE);
-	assert_non_null(strstr(err.text, ":1: partition or offset is no number"));
+	assert_non_null(strstr(err.text, ":1: the partition or offset is not a number"));
 	assert_int_equal(file_of("", true, &rows, &count), 0);
 	assert_int_equal(count, 0);
 }

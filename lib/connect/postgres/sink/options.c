@@ -180,7 +180,7 @@ static void debezium_read(struct jdbc_options *o, const struct connect_config *c
 	if (o->included.count > 0 && o->excluded.count > 0)
 		connect_problems_add(
 			problems, "field.exclude.list",
-			"field.include.list and field.exclude.list exclude each other");
+			"field.include.list and field.exclude.list are mutually exclusive");
 }
 
 static void confluent_read(struct jdbc_options *o, const struct connect_config *config,

@@ -174,9 +174,9 @@ static void bad_values(void **state)
 	refused("node.id=1\n",
 		"for instance: controller.listener.names=CONTROLLER, "
 		"process.roles=broker,controller");
-	refused("broker.id=1\nzookeeper.connect=h:2181\n", "ZooKeeper mode is gone");
+	refused("broker.id=1\nzookeeper.connect=h:2181\n", "ZooKeeper mode is not supported");
 	refused(SERVER "ssl.key.password=${env:KAVKA_TEST_C}\n",
-		":6: ssl.key.password: ${env:KAVKA_TEST_C}: there is no provider");
+		":6: ssl.key.password: ${env:KAVKA_TEST_C}: unknown config provider");
 }
 
 #define PROVIDERS \
@@ -243,7 +243,7 @@ static void bad_listeners(void **state)
 		"must be included in the set of voters");
 	refused("node.id=1\nprocess.roles=controller\ncontroller.listener.names=C\n"
 		"listeners=C://h:1\ncontroller.quorum.voters=1@h:1,1@i:1\n",
-		"node 1 is there twice");
+		"duplicate node id 1");
 	refused("node.id=1\nprocess.roles=controller\ncontroller.listener.names=C\n"
 		"listeners=C://h:1\ncontroller.quorum.voters=1@h:1\n"
 		"inter.broker.listener.name=C\n",
@@ -292,16 +292,16 @@ static void passwords_for_everybody(void **state)
 	(void)state;
 	file_mode = 0644;
 	config_unref(load(login, NULL));
-	assert_non_null(strstr(warnings, "has passwords, and every user"));
+	assert_non_null(strstr(warnings, "contains passwords and is world-readable"));
 	config_unref(load(SERVER "config.providers=env\nconfig.providers.env.class=org.apache."
 				 "kafka.common.config.provider.EnvVarConfigProvider\n"
 				 "ssl.keystore.password=${env:PATH}\n",
 			  NULL));
 	config_unref(load(SERVER "listener.name.a.plain.sasl.jaas.config=x required;\n", NULL));
-	assert_null(strstr(warnings, "has passwords"));
+	assert_null(strstr(warnings, "contains passwords"));
 	file_mode = 0640;
 	config_unref(load(login, NULL));
-	assert_null(strstr(warnings, "has passwords"));
+	assert_null(strstr(warnings, "contains passwords"));
 	file_mode = 0600;
 }
 

@@ -280,7 +280,7 @@ static void test_a_start_on_a_full_disk(void **state UNUSED)
 	assert_int_equal(log_dir_open(&dir, &f.env, f.root, NULL), 0);
 	deleted_dir = NULL;
 	assert_int_equal(log_dir_make_room(dir, 1 << 20, &err), -ENOSPC);
-	assert_non_null(strstr(err.text, " 1024 KiB more have to be free"));
+	assert_non_null(strstr(err.text, "free 1024 KiB more to start"));
 	snprintf(path, sizeof(path), "%s/t-0.0123456789abcdef0123456789abcdef-delete", f.root);
 	assert_int_equal(mkdir(path, 0755), 0);
 	deleted_dir = path;

@@ -35,13 +35,13 @@ static const struct {
 	const char *claim, *value; /* replaces that of a valid token; NULL: it is left out */
 	const char *refusal;       /* NULL: alice logs in */
 } cases[] = {
-	{"exp", NULL, "has no times"},
-	{"exp", "\"2000\"", "has no times"},
+	{"exp", NULL, "lacks the claims"},
+	{"exp", "\"2000\"", "lacks the claims"},
 	{"exp", "970", "has expired"},
 	{"exp", "971", NULL},
-	{"iat", NULL, "has no times"},
-	{"iat", "-1", "has no times"},
-	{"nbf", "\"0\"", "has no times"},
+	{"iat", NULL, "lacks the claims"},
+	{"iat", "-1", "lacks the claims"},
+	{"nbf", "\"0\"", "lacks the claims"},
 	{"nbf", "1031", "not valid yet"},
 	{"nbf", "1030", NULL},
 	{"aud", NULL, "another audience"},

@@ -192,7 +192,7 @@ static void controllers_have_their_own_login(void **state UNUSED)
 	assert_string_equal(login.user, "node");
 	assert_int_equal(sasl_listener_login(&login, config, "INNER", false, &arena, &err),
 			 E_INVALID);
-	assert_error("is PLAIN: this node has nothing to log in with");
+	assert_error("is PLAIN: this node has no credentials for it");
 }
 
 static void a_clients_password_is_not_sent_to_other_brokers(void **state UNUSED)

@@ -39,8 +39,13 @@ static int run_nothing(struct run *run, void *args)
 }
 
 static const struct command jopt = {
-	.name = "test", .alias = "kafka-test", .dialect = JOPT, .summary = "test", .opts = rows,
-	.args_size = sizeof(struct test_args), .run = run_nothing,
+	.name = "test",
+	.alias = "kafka-test",
+	.dialect = JOPT,
+	.summary = "test",
+	.opts = rows,
+	.args_size = sizeof(struct test_args),
+	.run = run_nothing,
 };
 
 struct storage_test_args {
@@ -60,8 +65,12 @@ static const struct opt argparse_rows[] = {
 };
 
 static const struct command argparse = {
-	.name = "test", .dialect = ARGPARSE, .summary = "test", .opts = argparse_rows,
-	.args_size = sizeof(struct storage_test_args), .run = run_nothing,
+	.name = "test",
+	.dialect = ARGPARSE,
+	.summary = "test",
+	.opts = argparse_rows,
+	.args_size = sizeof(struct storage_test_args),
+	.run = run_nothing,
 };
 
 #define WORDS(...) ((char *[]){__VA_ARGS__})
@@ -125,8 +134,9 @@ static void test_new_option_keeps_abbreviations(void **state)
 static void test_forms(void **state)
 {
 	(void)state;
-	assert_int_equal(parse(true, "--topic", "a", "-partitions", "3", "-property=x=y",
-			       "--property", "z"), 0);
+	assert_int_equal(
+		parse(true, "--topic", "a", "-partitions", "3", "-property=x=y", "--property", "z"),
+		0);
 	assert_string_equal(args.topic, "a");
 	assert_int_equal(args.partitions, 3);
 	assert_int_equal(args.props.count, 2);
@@ -161,7 +171,9 @@ static void expect(int rc, const char *text)
 static void test_letters(void **state)
 {
 	static char *const forms[][2] = {
-		{"-b", "h:1"}, {"-b=h:1", "--list"}, {"-bh:1", "--list"},
+		{"-b", "h:1"},
+		{"-b=h:1", "--list"},
+		{"-bh:1", "--list"},
 		{"--bootstrap-server", "h:1"},
 	};
 
@@ -187,8 +199,8 @@ static void test_advice(void **state)
 	expect(parse(true, "-topic-lecture"),
 	       "topic-lecture is not a recognized option; did you mean --topic lecture?");
 	assert_true(run.is_advised);
-	expect(parse(false, "list"), "'list' belongs to no option; did you mean --list?");
-	expect(parse(false, "--list", "xyzzy"), "'xyzzy' belongs to no option");
+	expect(parse(false, "list"), "unexpected argument 'list'; did you mean --list?");
+	expect(parse(false, "--list", "xyzzy"), "unexpected argument 'xyzzy'");
 	expect(parse(true, "--nothing-like-it"), "nothing-like-it is not a recognized option");
 	assert_false(run.is_advised);
 }
@@ -243,9 +255,9 @@ static void test_messages_of_our_own(void **state)
 	       "unknown option --partition; did you mean --partitions?");
 	expect(parse(false, "--part", "3"), "unknown option --part; did you mean --partitions?");
 	expect(parse(false, "--partitions", "0"), "--partitions: 0 is not in 1..100");
-	expect(parse(false, "--partitions", "many"), "--partitions: 'many' is not a whole number");
+	expect(parse(false, "--partitions", "many"), "--partitions: 'many' is not an integer");
 	expect(parse(false, "--topic"), "--topic needs a value: --topic topic");
-	expect(parse(false, "--state"), "--state goes only with --list");
+	expect(parse(false, "--state"), "--state requires --list");
 	expect(parse(false, "--zookeeper", "h:2181"),
 	       "--zookeeper is gone: use --bootstrap-server.");
 }
@@ -290,21 +302,22 @@ static void test_argparse(void **state)
 /* A bad table must not ship. */
 static void test_table_check(void **state)
 {
-	static const struct opt twice[] = {{"a", OPT_FLAG, 0, .help = "A."},
-					   {"a", OPT_FLAG, 1, .help = "B."}, OPT_END};
+	static const struct opt twice[] = {
+		{"a", OPT_FLAG, 0, .help = "A."}, {"a", OPT_FLAG, 1, .help = "B."}, OPT_END};
 	static const struct opt no_help[] = {{"a", OPT_FLAG, 0, .help = ""}, OPT_END};
 	static const struct opt no_range[] = {{"a", OPT_INT, 0, .arg = "n", .help = "A."}, OPT_END};
 	static const struct opt no_arg[] = {{"a", OPT_STRING, 0, .help = "A."}, OPT_END};
 	static const struct opt frame[] = {{"help", OPT_FLAG, 0, .help = "A."}, OPT_END};
 	static const struct opt outside[] = {{"a", OPT_FLAG, 400, .help = "A."}, OPT_END};
 	static const struct opt needs[] = {{"a", OPT_FLAG, 0, .needs = "b", .help = "A."}, OPT_END};
-	static const struct opt words[] = {{"a", OPT_STRING, 0, .arg = "x", .help = "A.",
-					    .complete = COMPLETE_WORDS}, OPT_END};
+	static const struct opt words[] = {
+		{"a", OPT_STRING, 0, .arg = "x", .help = "A.", .complete = COMPLETE_WORDS},
+		OPT_END};
 	static const struct opt letter[] = {{"a", OPT_FLAG, 0, .brief = 'a', .help = "A."},
 					    {"b", OPT_FLAG, 1, .brief = 'a', .help = "B."},
 					    OPT_END};
-	const struct opt *bad[] = {twice, no_help, no_range, no_arg, frame, outside, needs, words,
-				   letter};
+	const struct opt *bad[] = {twice,   no_help, no_range, no_arg, frame,
+				   outside, needs,   words,    letter};
 
 	(void)state;
 	assert_int_equal(opt_check(&jopt, &err), 0);

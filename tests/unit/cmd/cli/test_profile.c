@@ -71,7 +71,7 @@ static void test_a_new_file(void **state)
 	assert_int_equal(profiles_set(p, "prod", "sasl.jaas.config", "x \\ y\n\tz = 1;", &err), 0);
 	assert_int_equal(profiles_use(p, "lab", &err), 0);
 	assert_int_equal(profiles_use(p, "lba", &err), E_NOT_FOUND);
-	assert_string_equal(err.text, "there is no profile 'lba'; did you mean lab?");
+	assert_string_equal(err.text, "profile 'lba' does not exist; did you mean lab?");
 	save(p);
 	assert_file("current = lab\n\n[lab]\nbootstrap.servers = a:1,b:2\n\n[prod]\n"
 		    "sasl.jaas.config = x \\\\ y\\n\\tz = 1;\n");
@@ -143,7 +143,7 @@ static void test_what_cannot_be(void **state)
 	(void)state;
 	write_text("[one\n");
 	assert_int_equal(profiles_open(&p, &err), E_MALFORMED);
-	assert_non_null(strstr(err.text, "line 1: a title is [NAME]"));
+	assert_non_null(strstr(err.text, "line 1: expected a section header"));
 	write_text("");
 	p = open_profiles();
 	assert_int_equal(profiles_set(p, "a b", "client.id", "x", &err), E_INVALID);
@@ -158,8 +158,9 @@ static void test_what_cannot_be(void **state)
 static void test_values_survive(void **state)
 {
 	static const char *const values[] = {
-		" leading", "trailing ", "a\\nb", "tab\tnewline\nreturn\r\f", "#no comment", "= :",
-		"ends in \\", "\\u0041 not A", "čeština", "[x]",
+		" leading",    "trailing ", "a\\nb",      "tab\tnewline\nreturn\r\f",
+		"#no comment", "= :",       "ends in \\", "\\u0041 not A",
+		"čeština",     "[x]",
 	};
 
 	(void)state;

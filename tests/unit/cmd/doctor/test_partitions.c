@@ -67,7 +67,7 @@ static void test_partitions(void **state)
 	assert_finds(-1, 3, 0, 2, LEVEL_FAIL, "no leader: orders-0");
 	assert_finds(1, 1, 1, 2, LEVEL_WARN, "min.insync.replicas is above the replication factor");
 	assert_finds(1, 4, 3, 1, LEVEL_WARN,
-		     "broker 4: it has replicas, but is not in the cluster now");
+		     "broker 4: it has replicas, but is offline");
 	/* Not known: nothing is said of it. */
 	assert_finds(1, 3, 3, 0, LEVEL_OK, "in sync");
 }

@@ -267,7 +267,7 @@ static void test_a_nul_does_not_end_a_name(void **state)
 	made_group(s, "", "Stable", 1, 3)->id = STR_LIT("g\0x");
 	model_take(&m);
 	now = model_now(&m);
-	assert_string_equal(events_at(&m.events, 0)->text, "group g\\x00x is new");
+	assert_string_equal(events_at(&m.events, 0)->text, "group g\\x00x created");
 	assert_ptr_not_equal(now->groups[0].history, now->groups[1].history);
 	view_key(&v, KEY_CHAR, STR_LIT("3"));
 	/* It has the highest lag, so it comes first. */

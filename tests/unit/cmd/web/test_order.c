@@ -81,7 +81,7 @@ static void test_an_empty_selection_does_not_select_everything(void **state)
 	assert_run("{\"command\":\"groups reset\",\"options\":{\"topic\":[]}}",
 		   "option topic: the array is empty");
 	assert_run("{\"command\":\"groups reset\",\"options\":{\"topic\":[null]}}",
-		   "option topic: want text, a whole number or true");
+		   "option topic: expected a string, an integer or true");
 	assert_run("{\"command\":\"groups reset\",\"options\":{\"topic\":false}}",
 		   "option topic needs a value");
 	assert_run("{\"command\":\"topics delete\",\"options\":{\"dry-run\":[]}}",
@@ -113,8 +113,8 @@ static void test_commands_of_labs(void **state)
 	assert_run("{\"command\":\"lab slow\",\"arguments\":[2,\"200ms\"]}",
 		   "kavka|lab|slow|2|200ms|--name=mine|kavka lab slow 2 200ms --name mine");
 	assert_run("{\"command\":\"lab kill\",\"arguments\":[\"--dir=/\"]}",
-		   "arguments: want words");
-	assert_string_equal(run_of("{\"command\":\"lab ps\"}", &none), "the cluster is no lab");
+		   "arguments: expected strings");
+	assert_string_equal(run_of("{\"command\":\"lab ps\"}", &none), "the cluster is not a lab");
 }
 
 static void test_a_consumer_creates_no_topic(void **state)
@@ -127,21 +127,21 @@ static void test_a_consumer_creates_no_topic(void **state)
 static void test_what_is_refused(void **state)
 {
 	(void)state;
-	assert_run("{\"command\":\"broker\"}", "'broker' is no command that a page may run");
-	assert_run("{\"command\":\"topics\"}", "'topics' is no command that a page may run");
+	assert_run("{\"command\":\"broker\"}", "the page may not run the command 'broker'");
+	assert_run("{\"command\":\"topics\"}", "the page may not run the command 'topics'");
 	assert_run("{\"command\":\"topics list\",\"options\":{\"command-config\":\"/etc/passwd\"}}",
-		   "topics list: no option command-config here");
+		   "topics list: option command-config is not allowed here");
 	assert_run("{\"command\":\"topics list\",\"options\":{\"\":\"x\"}}",
-		   "topics list: no option  here");
+		   "topics list: option  is not allowed here");
 	assert_run("{\"command\":\"topics list\",\"options\":{\"topic exclude-internal\":\"x\"}}",
-		   "topics list: no option topic exclude-internal here");
+		   "topics list: option topic exclude-internal is not allowed here");
 	assert_run("{\"command\":\"topics list\",\"options\":{\"topic\":{}}}",
-		   "option topic: want text, a whole number or true");
+		   "option topic: expected a string, an integer or true");
 	assert_run("{\"command\":\"topics list\",\"options\":{\"topic\":[[\"x\"]]}}",
-		   "option topic: want text, a whole number or true");
-	assert_run("{\"command\":\"topics list\",\"options\":[]}", "options: want an object");
+		   "option topic: expected a string, an integer or true");
+	assert_run("{\"command\":\"topics list\",\"options\":[]}", "options: expected an object");
 	assert_run("{\"command\":\"topics list\",\"arguments\":[\"x\"]}",
-		   "topics list: no arguments here");
+		   "topics list: arguments are not allowed here");
 	assert_run("{\"command\":\"topics list\",\"shell\":\"x\"}",
 		   "1 object item(s) left unpacked: shell");
 	for (const char *const *body =

@@ -64,7 +64,7 @@ static void each_provider(void **state)
 	setenv("KAVKA_TEST_A", "from env", 1);
 	props_init(&p);
 	resolves(&p, dir, "plain $x ${y} {a:b}", "plain $x ${y} {a:b}");
-	resolves(&p, dir, "${env:KAVKA_TEST_A}", "!there is no provider of that name");
+	resolves(&p, dir, "${env:KAVKA_TEST_A}", "!unknown config provider");
 	props_set(&p, "config.providers", "file, env,dir,own");
 	props_set(&p, "config.providers.file.class", CLASS "FileConfigProvider");
 	props_set(&p, "config.providers.env.class", CLASS "EnvVarConfigProvider");
@@ -74,10 +74,10 @@ static void each_provider(void **state)
 	resolves(&p, dir, "${env:KAVKA_TEST_A}-${env:KAVKA_TEST_A}", "from env-from env");
 	resolves(&p, dir, "${dir:@:word}", "whole\n");
 	resolves(&p, dir, "${file:@/secrets:nested}", "${env:KAVKA_TEST_A}");
-	resolves(&p, dir, "${file:@/secrets:nosuch}", "!the file has no such name");
+	resolves(&p, dir, "${file:@/secrets:nosuch}", "!the file has no such key");
 	resolves(&p, dir, "${file:@/nosuch:key}", "!No such file");
-	resolves(&p, dir, "${dir:@:nosuch}", "!there is no such file");
-	resolves(&p, dir, "${env:KAVKA_TEST_B}", "!it is not in the environment");
+	resolves(&p, dir, "${dir:@:nosuch}", "!the file does not exist");
+	resolves(&p, dir, "${env:KAVKA_TEST_B}", "!the environment variable is not set");
 	resolves(&p, dir, "${own:a:b}", "!the provider com.example.Vault is not supported");
 	props_set(&p, "config.providers.env.param.allowlist.pattern", "KAFKA_.*");
 	resolves(&p, dir, "${env:KAVKA_TEST_A}", "!does not match allowlist.pattern");

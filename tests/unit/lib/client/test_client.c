@@ -192,7 +192,7 @@ static void silent_address_is_given_up(const char *protocol)
 	assert_int_equal(call(c, TO_ANY, API_METADATA, WIRE_NEW(&a, metadata_request), &a, &r, NULL,
 			      &err), E_UNREACHABLE);
 	spent = clock_mono_ms() - began;
-	assert_non_null(strstr(err.text, ": connected, but no answer in time"));
+	assert_non_null(strstr(err.text, ": connected, but timed out"));
 	assert_true(spent >= 600 && spent < 9000);
 	client_free(c);
 	client_config_free(cfg);
@@ -233,7 +233,7 @@ static void unreachable_advertised_addresses_are_named(void **state)
 	assert_int_equal(client_new(&c, cfg, &options, &err), 0);
 	assert_int_equal(call(c, TO_NODE(1), API_LIST_GROUPS, WIRE_NEW(&a, list_groups_request), &a,
 			      &r, NULL, &err), E_UNREACHABLE);
-	assert_non_null(strstr(err.text, "answers, but what the brokers advertise cannot be"));
+	assert_non_null(strstr(err.text, "responds, but the advertised listeners are"));
 	assert_non_null(strstr(err.text, "check advertised.listeners"));
 	/* What any broker can tell still works. */
 	assert_int_equal(call(c, TO_ANY, API_METADATA, WIRE_NEW(&a, metadata_request), &a, &r, NULL,
@@ -343,7 +343,7 @@ static void nodes_controllers_and_leaders_are_found(void **state)
 			      &r, NULL, &err), 0);
 	assert_int_equal(call(c, TO_NODE(9), API_LIST_GROUPS, WIRE_NEW(&a, list_groups_request), &a,
 			      &r, NULL, &err), E_NOT_FOUND);
-	assert_string_equal(err.text, "there is no broker 9 in the cluster");
+	assert_string_equal(err.text, "broker 9 does not exist");
 	assert_int_equal(call(c, TO_LEADER(STR_LIT("t"), 1), API_DESCRIBE_PRODUCERS,
 			      WIRE_NEW(&a, describe_producers_request), &a, &r, NULL, &err), 0);
 	assert_false(list_empty(&m.nodes[2].conns));
@@ -465,7 +465,7 @@ static void broken_connections_are_tried_again_but_nothing_is_created_twice(void
 	assert_int_equal(call(c, TO_CONTROLLER, API_CREATE_TOPICS, q, &a, &r, NULL, &err),
 			 E_CLOSED);
 	assert_int_equal(m.asked[API_CREATE_TOPICS], 1);
-	assert_non_null(strstr(err.text, "it is not known whether this was done"));
+	assert_non_null(strstr(err.text, "the outcome is unknown"));
 	/* A refusal is another thing: it was not done. */
 	m.scripts[API_CREATE_TOPICS] = (struct mock_script){
 		.wrong = MOCK_ERROR, .code = KERR_NOT_CONTROLLER, .count = 2};
@@ -497,7 +497,7 @@ static void no_answer_ends_at_the_deadline_with_the_reason(void **state)
 			      &err), 0);
 	assert_int_equal(call(c, TO_ANY, API_LIST_GROUPS, WIRE_NEW(&a, list_groups_request), &a, &r,
 			      NULL, &err), E_TIMEOUT);
-	assert_non_null(strstr(err.text, "no answer to ListGroups within 50 ms"));
+	assert_non_null(strstr(err.text, "no response to ListGroups within 50 ms"));
 	client_free(c);
 	client_config_free(cfg);
 	mock_fini(&m);

@@ -651,7 +651,7 @@ static void records_that_were_cut_off_are_told_where_no_reset_is_wanted(void **s
 	put_as_leader(&f, 10);
 	assert_int_equal(consumer_poll(f.k, WAIT_MS, &b, &err), E_KAFKA);
 	assert_int_equal(err.kafka_error, KERR_OFFSET_OUT_OF_RANGE);
-	assert_non_null(strstr(err.text, "records from offset 30 on were cut off"));
+	assert_non_null(strstr(err.text, "the log was truncated to offset 30"));
 	teardown(&f);
 }
 
@@ -670,7 +670,8 @@ static void a_batch_that_the_broker_finds_corrupt_is_told(void **state)
 	f.m.scripts[API_FETCH] = (struct mock_script){
 		.wrong = MOCK_ERROR, .code = KERR_CORRUPT_MESSAGE, .count = 1};
 	assert_int_equal(consumer_poll(f.k, WAIT_MS, &b, &err), E_KAFKA);
-	assert_non_null(strstr(err.text, "t-0: the broker finds the batch at offset 10 corrupt"));
+	assert_non_null(
+		strstr(err.text, "t-0: the broker reports the batch at offset 10 as corrupt"));
 	teardown(&f);
 }
 

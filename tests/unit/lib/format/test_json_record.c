@@ -95,27 +95,30 @@ static void test_json_records(void **state)
 		{"{\"value\":1,\"timestamp\":\"1970-01-01T00:00:01Z\"}", "~|1||-1|1000|"},
 		{"{\"payload\":\"p\",\"ts\":7,\"tstype\":\"create\",\"broker\":1}", "~|p||-1|7|"},
 		{"{\"value\":\"\\ud83d\"}", "\"value\": unpaired surrogate in '\\ud83d'"},
-		{"{\"value\":1,\"value\":2}", "\"value\" stands there twice"},
-		{"{\"value\":1,\"payload\":2}", "\"payload\" stands there twice"},
+		{"{\"value\":1,\"value\":2}", "duplicate field \"value\""},
+		{"{\"value\":1,\"payload\":2}", "duplicate field \"payload\""},
 		{"{}", "no \"value\" (write \"value\":null for a tombstone)"},
-		{"{\"valu\":1}", "a record has no \"valu\"; did you mean \"value\"?"},
+		{"{\"valu\":1}", "unknown record field \"valu\"; did you mean \"value\"?"},
 		{"{\"value\":1} x",
 		 "invalid JSON at column 13: trailing characters after the value"},
 		{"[1]", "invalid JSON at column 1: expected an object"},
 		{"{\"value\":\"%\",\"valueEncoding\":\"base64\"}", "\"value\" is not base64: '%'"},
 		{"{\"value\":\"%\",\"valueEncoding\":\"rot13\"}",
-		 "\"valueEncoding\" is base64, hex or utf-8, not 'rot13'"},
-		{"{\"value\":1,\"partition\":-2}", "\"partition\" is a number from 0, not -2"},
+		 "\"valueEncoding\" must be base64, hex or utf-8, not 'rot13'"},
+		{"{\"value\":1,\"partition\":-2}",
+		 "\"partition\" must be a non-negative integer, not -2"},
 		{"{\"value\":1,\"headers\":[\"a\"]}", "\"headers\": header 'a' has no value"},
 		{"{\"value\":1,\"headers\":[{\"value\":1}]}",
-		 "\"headers\": a header needs a \"key\" in text"},
-		{"{\"value\":1,\"headers\":7}", "\"headers\": a list or an object is wanted"},
+		 "\"headers\": a header requires a string \"key\""},
+		{"{\"value\":1,\"headers\":7}", "\"headers\": expected an array or an object"},
 		{"{\"value\":1,\"timestamp\":\"soon\"}",
-		 "\"timestamp\" is milliseconds since 1970, or a date as 2026-08-01T12:00:00Z, not "
+		 "\"timestamp\" must be milliseconds since 1970, or a date such as "
+		 "2026-08-01T12:00:00Z, not "
 		 "soon"},
 		{"{\"value\":1,\"timestamp\":-2}", "~|1||-1|-2|"},
 		{"{\"value\":1,\"timestamp\":\"1960-01-01\"}",
-		 "\"timestamp\" is milliseconds since 1970, or a date as 2026-08-01T12:00:00Z, not "
+		 "\"timestamp\" must be milliseconds since 1970, or a date such as "
+		 "2026-08-01T12:00:00Z, not "
 		 "1960-01-01"},
 	};
 
@@ -173,11 +176,11 @@ static void test_digits(void **state)
 		{false, "\t\t\t-1", "|||-1|-1|"},
 		{false, "-\t-\t:", "~|~|=|-1|-1|"},
 		{true, "aw==\taGk=\taA==:dg==\t5", "k|hi|h=v|-1|5|"},
-		{false, "6", "the value: '6' (at digit 1) is no pair of hexadecimal digits"},
-		{false, "686g", "the value: '6g' (at digit 3) is no pair of hexadecimal digits"},
+		{false, "6", "the value: '6' (at digit 1) is not a pair of hexadecimal digits"},
+		{false, "686g", "the value: '6g' (at digit 3) is not a pair of hexadecimal digits"},
 		{false, "6b\t\t68", "header '68' has no value, NAME:VALUE"},
-		{false, "\t\t\tx", "'x' is no timestamp"},
-		{false, "\t\t\t\t2147483648", "'2147483648' is no partition"},
+		{false, "\t\t\tx", "'x' is not a valid timestamp"},
+		{false, "\t\t\t\t2147483648", "'2147483648' is not a valid partition"},
 		{false, "\t\t\t\t\t", "more than key, value, headers, timestamp and partition"},
 		{true, "%", "the value is not base64: '%'"},
 	};

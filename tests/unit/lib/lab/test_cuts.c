@@ -49,15 +49,15 @@ static void groups_are_read(void **state)
 static void mistakes_are_told(void **state)
 {
 	(void)state;
-	refuses("4", "there is no node 4: there are 1, 2, 3");
-	refuses("0", "there is no node 0");
-	refuses("64", "there is no node 64");
-	refuses("-1 2", "there is no node -1");
-	refuses("99999999999999999999", "there is no node");
-	refuses("x", "'x' is no node");
+	refuses("4", "node 4 does not exist (nodes: 1, 2, 3)");
+	refuses("0", "node 0 does not exist");
+	refuses("64", "node 64 does not exist");
+	refuses("-1 2", "node -1 does not exist");
+	refuses("99999999999999999999", "does not exist");
+	refuses("x", "invalid node 'x'");
 	refuses("client", "did you mean clients?");
 	refuses("1 1,2", "in one group only");
-	refuses("1,1 2", "'1' is there twice");
+	refuses("1,1 2", "'1' is listed twice");
 	refuses("1,2,3", "every node");
 	refuses("all", "every node");
 }

@@ -136,8 +136,8 @@ static void a_broken_file_is_told(void **state)
 	refuses(f, HEAD "nodes=0\n", "nodes: '0'");
 	refuses(f, HEAD "nodes=1,1\nnode.1.roles=broker\nnode.1.client=1\n", "nodes: '1'");
 	refuses(f, HEAD "nodes=1\nnode.1.roles=broker\nnode.1.client=70000\n",
-		"'70000' is no port");
-	refuses(f, HEAD "nodes=1\nnode.1.roles=broker\nnode.1.client=1:\n", "'1:' is no port");
+		"invalid port '70000'");
+	refuses(f, HEAD "nodes=1\nnode.1.roles=broker\nnode.1.client=1:\n", "invalid port '1:'");
 	refuses(f, HEAD "nodes=1\nnode.1.roles=broker\n", "incomplete");
 	refuses(f, HEAD "nodes=1\nnode.1.roles=controller\nnode.1.client=1\n", "incomplete");
 #undef HEAD
@@ -151,7 +151,7 @@ static void one_that_is_not_there_has_a_near_miss(void **state)
 	struct lab lab;
 
 	assert_int_equal(open_lab(&lab, &f->arena, name, &err), E_NOT_FOUND);
-	assert_non_null(strstr(err.text, "kavka lab up makes one"));
+	assert_non_null(strstr(err.text, "kavka lab up creates one"));
 	write_state(f, "");
 	assert_int_equal(open_lab(&lab, &f->arena, name, &err), E_NOT_FOUND);
 	assert_non_null(strstr(err.text, "did you mean one?"));

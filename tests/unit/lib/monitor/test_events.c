@@ -59,7 +59,7 @@ static void test_a_broker_dies_and_comes_back(void **state)
 	moment(BROKER_SILENT, "1:1,2:1,2:0 2:2,1:2,1: 2:2:2:")->brokers[1].reason =
 		STR_LIT("host:9092: connection refused");
 	model_take(&m);
-	assert_string_equal(told(), "broker 2 does not answer: host:9092: connection refused\n");
+	assert_string_equal(told(), "broker 2 does not respond: host:9092: connection refused\n");
 	moment(BROKER_GONE, "1:1,2:1:0 1:2,1:1:0 -:2:2:");
 	model_take(&m);
 	assert_string_equal(told(), "broker 2 gone\n"
@@ -88,7 +88,7 @@ static void test_the_last_sample_is_shown_first_causes_before_effects(void **sta
 	assert_int_equal(events_order(&m.events, ages), 3);
 	assert_string_equal(events_at(&m.events, ages[0])->text, "broker 2 gone");
 	assert_string_equal(events_at(&m.events, ages[1])->text, "t-0: isr 1,2 -> 1");
-	assert_string_equal(events_at(&m.events, ages[2])->text, "broker 2 does not answer");
+	assert_string_equal(events_at(&m.events, ages[2])->text, "broker 2 does not respond");
 }
 
 static void test_many_alike_are_counted(void **state)
@@ -129,7 +129,7 @@ static void test_topics_and_groups_come_and_go(void **state)
 				    "topic t: 1 -> 2 partitions\n"
 				    "topic u created, 1 partition\n"
 				    "group g: 2 -> 1 members, PreparingRebalance\n"
-				    "group h is new\n"
+				    "group h created\n"
 				    "group g: coordinator 1 -> 2\n");
 	s = moment(BROKER_UP, "1:1,2:1,2:0 2:2:2:0");
 	made_group(s, "g", "Stable", 1, 0)->coordinator = 2;
@@ -163,9 +163,9 @@ static void test_the_cluster_goes_and_comes_back(void **state)
 	moment(BROKER_UP, "1:1:1:0")->wall_ms += 4000;
 	model_take(&m);
 	assert_false(m.is_unreachable);
-	assert_string_equal(told(), "the cluster is there again, after 4s\n"
-				    "broker 1 answers again\n"
-				    "broker 2 answers again\n");
+	assert_string_equal(told(), "the cluster is reachable again after 4s\n"
+				    "broker 1 responds again\n"
+				    "broker 2 responds again\n");
 }
 
 static void test_old_events_are_forgotten(void **state)

@@ -213,7 +213,7 @@ static void too_large_and_negative_sizes_end_the_connection(void **state)
 	turns(&s, 3);
 	assert_int_equal(s.closed_count, 1);
 	assert_int_equal(s.closed_rc, E_TOO_LARGE);
-	assert_string_equal(s.closed_err.text, "frame of 1025 bytes, 1024 are allowed");
+	assert_string_equal(s.closed_err.text, "a frame of 1025 bytes exceeds the limit of 1024");
 	side_fini(&s);
 
 	side_init(&s, 1024);

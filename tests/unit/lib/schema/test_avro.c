@@ -96,19 +96,19 @@ static void strings(void **state)
 	assert_both("{\"type\":\"bytes\",\"logicalType\":\"decimal\"}", "\"\"", "");
 	assert_both("[\"null\",\"bytes\"]", "{\"bytes\":\"a\\u0000\xc3\xbf\"}", "02066100ff");
 	assert_string_equal(write_hex("\"bytes\"", "\"\xc5\xbe\""),
-			    "wants bytes: characters from \\u0000 to \\u00ff");
+			    "expected bytes: characters from \\u0000 to \\u00ff");
 	assert_both("{\"type\":\"fixed\",\"name\":\"F\",\"size\":2}", "\"ab\"", "6162");
 	assert_string_equal(write_hex("{\"type\":\"fixed\",\"name\":\"F\",\"size\":2}", "\"a\""),
-			    "wants the 2 bytes of F, has 1");
+			    "expected the 2 bytes of F, got 1");
 }
 
 static void numbers_that_do_not_fit(void **state)
 {
 	(void)state;
 	assert_string_equal(write_hex("\"int\"", "2147483648"), "2147483648 is too large for int");
-	assert_string_equal(write_hex("\"long\"", "1.5"), "wants long, has a fraction");
+	assert_string_equal(write_hex("\"long\"", "1.5"), "expected long, got a fraction");
 	assert_string_equal(write_hex("\"float\"", "1e300"), "1e300 is too large for float");
-	assert_string_equal(write_hex("\"int\"", "\"1\""), "wants int, has a string");
+	assert_string_equal(write_hex("\"int\"", "\"1\""), "expected int, got a string");
 	assert_string_equal(write_hex("\"double\"", "5"), "0000000000001440");
 	assert_string_equal(read_hex("\"int\"", "8080808010"),
 			    "2147483648 is out of range for an int");
@@ -133,7 +133,7 @@ static void complex_types(void **state)
 		    "04026102026204"
 		    "00");
 	assert_both(suit, "\"B\"", "02");
-	assert_string_equal(write_hex(suit, "\"C\""), "'C' is no symbol of S; did you mean A?");
+	assert_string_equal(write_hex(suit, "\"C\""), "'C' is not a symbol of S; did you mean A?");
 	assert_string_equal(read_hex(suit, "04"),
 			    "index 2 is out of range for S, which has 2 symbols");
 }
@@ -162,8 +162,8 @@ static void records(void **state)
 	assert_string_equal(write_hex(USER, "{\"name\":\"A\",\"aeg\":5}"),
 			    "lab.User has no field aeg; did you mean age?");
 	assert_string_equal(write_hex(USER, "{\"name\":\"A\",\"age\":\"x\"}"),
-			    "age: wants int, has a string");
-	assert_string_equal(write_hex(USER, "[]"), "wants record lab.User, has an array");
+			    "age: expected int, got a string");
+	assert_string_equal(write_hex(USER, "[]"), "expected record lab.User, got an array");
 }
 
 static void unions(void **state)
@@ -173,14 +173,14 @@ static void unions(void **state)
 	assert_both("[\"string\",\"null\"]", "{\"string\":\"\"}", "0000");
 	assert_string_equal(write_hex("[\"null\",\"string\"]", "\"a\""), "020261");
 	assert_string_equal(write_hex("[\"bytes\",\"string\"]", "\"a\""),
-			    "fits bytes and string: say which, {\"bytes\":...}");
+			    "matches both bytes and string: name the branch, {\"bytes\":...}");
 	/* A number goes where it is kept whole. */
 	assert_string_equal(write_hex("[\"double\",\"int\",\"long\"]", "2147483648"),
 			    "00000000000000e041");
 	assert_string_equal(write_hex("[\"int\",\"long\"]", "2147483648"), "028080808010");
-	assert_string_equal(write_hex("[\"null\",\"int\"]", "true"), "wants int, has true");
+	assert_string_equal(write_hex("[\"null\",\"int\"]", "true"), "expected int, got true");
 	assert_string_equal(write_hex("[\"boolean\",\"int\"]", "{}"),
-			    "has an object, which fits no branch of the union");
+			    "is an object, which matches no branch of the union");
 	assert_string_equal(read_hex("[\"null\",\"int\"]", "04"),
 			    "index 2 is out of range for union, which has 2 branches");
 	/* An object may look like a named branch and be a map. */
@@ -362,11 +362,11 @@ static void lossy_values_are_refused(void **state)
 	assert_string_equal(write_hex(record, "{\"a\\u0000\":\"x\"}"), "R has no field a\\u0000");
 	assert_string_equal(
 		write_hex("{\"type\":\"enum\",\"name\":\"E\",\"symbols\":[\"A\"]}", "\"A\\u0000\""),
-		"'A\\u0000' is no symbol of E");
+		"'A\\u0000' is not a symbol of E");
 	assert_string_equal(write_hex("\"double\"", "\"NaN\\u0000\""),
-			    "wants double, has a string");
+			    "expected double, got a string");
 	assert_string_equal(write_hex("\"int\"", "1.00000000000000000001"),
-			    "wants int, has a fraction");
+			    "expected int, got a fraction");
 	assert_string_equal(write_hex("\"long\"", "9223372036854775808"),
 			    "9223372036854775808 is too large for long");
 	assert_string_equal(write_hex("\"double\"", "1e309"), "1e309 is too large for double");
@@ -493,7 +493,7 @@ static void nested_unions_take_polynomial_time(void **state)
 		strspn(write_hex(rivals, nested("{\"c\":", "null", ",\"t\":true}", 300)), "0124"),
 		2 * 601);
 	assert_non_null(strstr(write_hex(rivals, nested("{\"c\":", "7", ",\"t\":true}", 300)),
-			       "fits no branch"));
+			       "matches no branch"));
 }
 
 static void nesting_as_deep_as_jackson_allows(void **state)

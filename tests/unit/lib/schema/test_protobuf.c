@@ -358,9 +358,9 @@ static void numbers_are_exact(void **state)
 		{"{\"a\":0e99999999999999999999}", "00090000000000000000"},
 		{"{\"a\":18446744073709551616}", "a: 18446744073709551616 does not fit fixed64"},
 		{"{\"a\":1e64}", "a: 1e64 does not fit fixed64"},
-		{"{\"a\":1e-1}", "a: wants fixed64, has a fraction"},
-		{"{\"a\":\"1e\"}", "a: wants fixed64, has a string"},
-		{"{\"a\":\"1\\u00002\"}", "a: wants fixed64, has a string"},
+		{"{\"a\":1e-1}", "a: expected fixed64, got a fraction"},
+		{"{\"a\":\"1e\"}", "a: expected fixed64, got a string"},
+		{"{\"a\":\"1\\u00002\"}", "a: expected fixed64, got a string"},
 		{"{\"d\":100000000000000000000}", "0011408cb5781daf1544"},
 		{"{\"d\":-0}", "00110000000000000080"},
 		{"{\"d\":\"1e999\"}", "d: 1e999 does not fit double"},
@@ -391,33 +391,33 @@ static void what_does_not_fit(void **state)
 	static const char *const cases[][2] = {
 		{"{\"A\":1}", "p.A has no field A; did you mean a?"},
 		{"{\"e\":{\"x\":{\"sum\":1}}}", "e: x: p.B has no field sum"},
-		{"{\"a\":\"x\"}", "a: wants sint32, has a string"},
-		{"{\"a\":1.5}", "a: wants sint32, has a fraction"},
+		{"{\"a\":\"x\"}", "a: expected sint32, got a string"},
+		{"{\"a\":1.5}", "a: expected sint32, got a fraction"},
 		{"{\"a\":2147483648}", "a: 2147483648 does not fit sint32"},
 		{"{\"f\":-1}", "f: -1 does not fit uint64"},
 		{"{\"l\":\"4294967296\"}", "l: 4294967296 does not fit fixed32"},
-		{"{\"manyB\":1}", "manyB: wants an array, has a number"},
-		{"{\"manyB\":[1,null]}", "manyB: [1]: wants int32, has null"},
-		{"{\"e\":1}", "e: wants an object, has a number"},
-		{"{\"n\":{\"x\":true}}", "n: x: wants int64, has a string"},
-		{"{\"d\":\"BLU\"}", "d: 'BLU' is no value of p.Color; did you mean BLUE?"},
-		{"{\"d\":{}}", "d: wants p.Color, has an object"},
-		{"{\"f\":1,\"g\":true}", "p.A has f and g, but may have one"},
+		{"{\"manyB\":1}", "manyB: expected an array, got a number"},
+		{"{\"manyB\":[1,null]}", "manyB: [1]: expected int32, got null"},
+		{"{\"e\":1}", "e: expected an object, got a number"},
+		{"{\"n\":{\"x\":true}}", "n: x: expected int64, got a string"},
+		{"{\"d\":\"BLU\"}", "d: 'BLU' is not a value of p.Color; did you mean BLUE?"},
+		{"{\"d\":{}}", "d: expected p.Color, got an object"},
+		{"{\"f\":1,\"g\":true}", "p.A has both f and g of a oneof"},
 		{"{\"manyB\":[],\"many_b\":[]}", "p.A has many_b and manyB, which are one field"},
-		{"{\"h\":1}", "h: wants p.A.C, has a number"},
+		{"{\"h\":1}", "h: expected p.A.C, got a number"},
 		{"{\"j\":1e300}", "j: 1e300 does not fit float"},
-		{"{\"c\":\"*\"}", "c: is no base64"},
-		{"{\"g\":1}", "g: wants bool, has a number"},
+		{"{\"c\":\"*\"}", "c: is not valid base64"},
+		{"{\"g\":1}", "g: expected bool, got a number"},
 		{"{\"k\":[\"\\ud800\"]}", "k: [0]: has an unpaired surrogate"},
 		{"{\"n\":{\"1\":true,\"1\":false}}", "n: has the key \"1\" twice"},
-		{"[]", "wants p.A, has an array"},
+		{"[]", "expected p.A, got an array"},
 	};
 
 	(void)state;
 	for (unsigned i = 0; i < ARRAY_LEN(cases); i++)
 		assert_string_equal(write_hex(TYPES, NULL, cases[i][0]), cases[i][1]);
 	assert_string_equal(write_hex("message M { x.Other o = 1; }", NULL, "{\"o\":{}}"),
-			    "o: its type x.Other is in no schema that is referred to");
+			    "o: its type x.Other is not defined in any referenced schema");
 }
 
 /* What the schema does not know, or knows otherwise, stands under its number. */
@@ -510,9 +510,9 @@ static void any(void **state)
 		write_hex(proto, NULL, "{\"x\":{\"@type\":\"t/p.N\",\"base64\":\"\",\"s\":\"a\"}}"),
 		"x: has both \"base64\" and fields");
 	assert_string_equal(write_hex(proto, NULL, "{\"x\":{\"@type\":\"t/Q\"}}"),
-			    "x: no message t/Q is known to the schema: give its \"base64\"");
+			    "x: the schema does not define message t/Q: provide its \"base64\"");
 	assert_string_equal(write_hex(proto, NULL, "{\"x\":{\"s\":1}}"),
-			    "x: wants {\"@type\":\"type.googleapis.com/...\"}");
+			    "x: expected {\"@type\":\"type.googleapis.com/...\"}");
 }
 
 static void times_that_are_none(void **state)
@@ -531,15 +531,15 @@ static void times_that_are_none(void **state)
 			fail_msg("accepted: %s", bad[i]);
 	}
 	assert_string_equal(write_hex(KNOWN("google.protobuf.Duration"), NULL, "{\"x\":\"5\"}"),
-			    "x: wants a duration like \"1.5s\", has 5");
+			    "x: expected a duration like \"1.5s\", got 5");
 	assert_string_equal(write_hex(KNOWN("google.protobuf.Duration"), NULL, "{\"x\":\"1s.5\"}"),
-			    "x: wants a duration like \"1.5s\", has 1s.5");
+			    "x: expected a duration like \"1.5s\", got 1s.5");
 	assert_non_null(strstr(write_hex(KNOWN("google.protobuf.Timestamp"), NULL,
 					 "{\"x\":\"2026-08-01T12:30.5Z\"}"),
-			       "wants a time"));
+			       "expected a time"));
 	assert_non_null(strstr(write_hex(KNOWN("google.protobuf.Timestamp"), NULL,
 					 "{\"x\":\"2026-08-01T12:30-01.5\"}"),
-			       "wants a time"));
+			       "expected a time"));
 	/* Out of range: shown by its fields. */
 	assert_string_equal(
 		read_hex(KNOWN("google.protobuf.Timestamp"), "000a0b10ffffffffffffffffff01"),
@@ -686,7 +686,7 @@ static void data(void **state)
 			    "has the key \"a\" twice");
 	assert_string_equal(
 		write_as(PROTOBUF_DETAILS, PROTO, NULL, "{\"indexes\":[-1],\"data\":\"\"}"),
-		"\"indexes\" are not whole numbers");
+		"\"indexes\" must be integers");
 }
 
 static void edited_fields_are_refused(void **state)

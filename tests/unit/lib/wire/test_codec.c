@@ -243,7 +243,7 @@ static void test_hostile_counts(void **state)
 					BYTES(0x7f, 0xff, 0xff, 0xff, 0, 0), NULL, &f->arena, &req,
 					&f->err),
 			 E_SHORT);
-	assert_string_equal(f->err.text, "MetadataRequest v1: Topics at byte 4: ends too early");
+	assert_string_equal(f->err.text, "MetadataRequest v1: Topics at byte 4: is truncated");
 	assert_int_equal(message_decode(&metadata_request_desc, 12,
 					BYTES(0xff, 0xff, 0xff, 0xff, 0x0f, 0, 0), NULL, &f->arena,
 					&req, &f->err),

@@ -227,11 +227,11 @@ static void test_typed(void **state)
 	assert_true(request.allow_auto_topic_creation);
 	json_decref(json);
 	arena_fini(&arena);
-	typed_fails("{\"topcs\":[]}", "there is no field 'topcs', did you mean topics?");
-	typed_fails("{\"topics\":[{\"nme\":1}]}", "Topics[0]: there is no field 'nme'");
+	typed_fails("{\"topcs\":[]}", "unknown field 'topcs'; did you mean topics?");
+	typed_fails("{\"topics\":[{\"nme\":1}]}", "Topics[0]: unknown field 'nme'");
 	typed_fails("{\"allowAutoTopicCreation\":true}",
 		    "'AllowAutoTopicCreation' is not in this version (4 and above have it)");
-	typed_fails("{\"qqqqqqqqqqqq\":1}", "there is no field 'qqqqqqqqqqqq'");
+	typed_fails("{\"qqqqqqqqqqqq\":1}", "unknown field 'qqqqqqqqqqqq'");
 }
 
 int main(void)

@@ -129,8 +129,8 @@ static void test_what_is_no_batch(void **state)
 		const char *why;
 	} cases[] = {{zeroes, "Found record size 0 smaller than minimum record overhead (14) in "
 			      "file "},
-		     {wrong_magic, "is no record batch (magic 3, 92 bytes)"},
-		     {short_one, "is no record batch (magic 2, 32 bytes)"}};
+		     {wrong_magic, "(magic 3, 92 bytes)"},
+		     {short_one, "(magic 2, 32 bytes)"}};
 
 	(void)state;
 	for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {

@@ -177,7 +177,7 @@ static void worker_file_is_checked(void **state)
 		{"offset.storage.partitions=0", "offset.storage.partitions"},
 		{"status.storage.topic=o", "it is also the offset.storage.topic"},
 		{"heartbeat.interval.ms=10000", "less than session.timeout.ms"},
-		{"client.id=${env:HOME}", "no provider of that name"},
+		{"client.id=${env:HOME}", "unknown config provider"},
 	};
 	struct fixture *f = *state;
 	struct err err = {0};
