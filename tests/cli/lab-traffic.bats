@@ -134,7 +134,7 @@ refused()
 	refused 1 "creating topic .." add consumer --topic ..
 	refused 1 "already running" add consumer ben anna
 	refused 1 "at most 32" add consumer c{1..32}
-	refused 5 "no client 'ben'" kill anna ben
+	refused 5 "client 'ben' does not exist" kill anna ben
 	refused 2 "names and a time" slow anna
 	refused 2 "2h" slow anna 2h
 	refused 2 "reserved for the lab's agent" run anna
