@@ -196,7 +196,7 @@ apache_lane()
 	! is_full || isolated "MirrorMaker, Apache to kavka and back" 200 \
 		tests/interop/connect/mirror-maker/run
 	isolated "ACLs, kavka and Apache" 300 tests/interop/acls/run
-	isolated "regular expressions, kavka and RE2/J" 300 tests/interop/re2/run
+	isolated "regular expressions, kavka and RE2J" 300 tests/interop/re2/run
 }
 
 idle_lane()
