@@ -94,7 +94,7 @@ static void a_client_forgets_the_previous_request(void **state UNUSED)
 		http_client_send(&client, &(struct http_request){.url = url}, &body, &result, NULL),
 		0);
 	out_byte(&body, '\0');
-	assert_string_equal(body.data, "\"PUT /a Bearer t - - b\"\"GET / - - - \"");
+	assert_string_equal((const char *)body.data, "\"PUT /a Bearer t - - b\"\"GET / - - - \"");
 	http_client_fini(&client);
 	out_fini(&body);
 }
