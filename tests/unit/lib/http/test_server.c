@@ -147,7 +147,8 @@ static int begin(const char *text)
 
 static int begin_post(const char *path, size_t len)
 {
-	char *head = xasprintf("POST %s HTTP/1.1\r\nContent-Length: %zu\r\n\r\n", path, len);
+	char *head =
+		xasprintf("POST %s HTTP/1.1\r\nHost: h\r\nContent-Length: %zu\r\n\r\n", path, len);
 	int fd = begin(head);
 
 	free(head);
@@ -184,8 +185,9 @@ static void a_handler_gets_the_request_still_encoded(void **state UNUSED)
 {
 	start(MIB, false);
 
-	int fd = begin("PUT /a%2Fb?a=%31&a=2 HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
-		       "2\r\nab\r\n1\r\nc\r\n0\r\n\r\n");
+	int fd = begin(
+		"PUT /a%2Fb?a=%31&a=2 HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
+		"2\r\nab\r\n1\r\nc\r\n0\r\n\r\n");
 	const char *response = read_until(fd, "PUT /a%2Fb 3.");
 
 	assert_non_null(strstr(response, "X-First: %31\r\n"));
@@ -196,15 +198,19 @@ static void a_handler_gets_the_request_still_encoded(void **state UNUSED)
 static void a_server_without_bodies_discards_them(void **state UNUSED)
 {
 	start(0, false);
-	expect(begin("GET / HTTP/1.1\r\nContent-Length: 2\r\n\r\nab"), " 200 ", "GET / 0.");
+	expect(begin("GET / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\nab"), " 200 ",
+	       "GET / 0.");
 }
 
 static void an_ambiguous_length_reaches_no_callback(void **state UNUSED)
 {
 	start(MIB, true);
-	expect(begin("POST / HTTP/1.1\r\nContent-Length: 0\r\nTransfer-Encoding: chunked\r\n\r\n"),
+	expect(begin("POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 0\r\nTransfer-Encoding: "
+		     "chunked\r\n\r\n"),
 	       " 400 ", "chunked\n");
-	expect(begin("POST / HTTP/1.1\r\nContent-Length : 1\r\n\r\n"), " 400 ", "chunked\n");
+	/* libmicrohttpd 1.0 rejects this one itself, with its own body. */
+	expect(begin("POST / HTTP/1.1\r\nHost: h\r\nContent-Length : 1\r\n\r\n"), " 400 ",
+	       "\r\n\r\n");
 	stop(NULL);
 	assert_int_equal(handled_count + finished_count, 0);
 }
@@ -222,7 +228,7 @@ static void a_rejection_does_not_wait_for_the_body(void **state UNUSED)
 
 static void a_drained_rejection_keeps_the_connection(void **state UNUSED)
 {
-	static const char next[] = "GET / HTTP/1.1\r\n\r\n";
+	static const char next[] = "GET / HTTP/1.1\r\nHost: h\r\n\r\n";
 
 	start(MIB, true);
 
@@ -241,7 +247,8 @@ static void a_chunked_body_is_limited_too(void **state UNUSED)
 
 	start(MIB, false);
 
-	int fd = begin("POST /small HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n401\r\n");
+	int fd = begin(
+		"POST /small HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n401\r\n");
 
 	put_repeated(fd, ' ', 0x401);
 	put(fd, end, strlen(end));
@@ -289,7 +296,7 @@ static void release(int fd, struct http_call *call)
 
 static void bodies_share_one_limit(void **state UNUSED)
 {
-	static const char small[] = "POST / HTTP/1.1\r\nContent-Length: 2\r\n\r\n{}";
+	static const char small[] = "POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 2\r\n\r\n{}";
 	struct http_call *call;
 
 	start(HTTP_BODY_MEMORY_MAX, false);
@@ -320,7 +327,7 @@ static void a_stream_waits_until_it_is_resumed(void **state UNUSED)
 	start(0, false);
 	stream_text = "first";
 
-	int fd = begin("GET /stream HTTP/1.1\r\n\r\n");
+	int fd = begin("GET /stream HTTP/1.1\r\nHost: h\r\n\r\n");
 
 	read_until(fd, "first");
 	stream_text = "second";
