@@ -93,7 +93,7 @@ install(DIRECTORY ${CMAKE_SOURCE_DIR}/docs DESTINATION ${CMAKE_INSTALL_DOCDIR})
 
 # ---- The container image ---------------------------------------------------------------------
 add_custom_target(image
-	COMMAND ${CMAKE_SOURCE_DIR}/cmake/image/make ${CMAKE_BINARY_DIR}/kavka-image.tar
+	COMMAND ${CMAKE_SOURCE_DIR}/packaging/image/make ${CMAKE_BINARY_DIR}/kavka-image.tar
 		${PROJECT_VERSION} $<TARGET_FILE:kavka>
 	DEPENDS kavka VERBATIM)
 
