@@ -116,16 +116,21 @@ static void brokers_compare(struct comparison *c)
 			   c->before->quorum_leader, c->now->quorum_leader);
 }
 
+/* A sample in which the quorum could not be described has no fault, but does not end one. */
 static void quorum_compare(struct comparison *c)
 {
-	bool was_whole = !c->before->quorum_fault.data, is_whole = !c->now->quorum_fault.data;
+	struct top_events *e = c->events;
 
-	if (is_whole && !was_whole)
-		events_add(c->events, c->now->wall_ms, TONE_GREEN,
-			   "all quorum voters are healthy again");
-	else if (was_whole && !is_whole)
-		events_add(c->events, c->now->wall_ms, TONE_RED, "quorum: %.*s",
-			   STR(c->now->quorum_fault));
+	if (c->before->quorum_fault.data)
+		e->has_quorum_fault = true;
+	if (c->now->quorum_fault.data) {
+		if (!c->before->quorum_fault.data)
+			events_add(e, c->now->wall_ms, TONE_RED, "quorum: %.*s",
+				   STR(c->now->quorum_fault));
+	} else if (e->has_quorum_fault && c->now->quorum_count >= 0) {
+		e->has_quorum_fault = false;
+		events_add(e, c->now->wall_ms, TONE_GREEN, "all quorum voters are healthy again");
+	}
 }
 
 /* ---- Partitions --------------------------------------------------------------------------- */
@@ -263,40 +268,40 @@ static void partition_tell(struct comparison *c, const struct top_topic *t,
 static void tally_tell(struct comparison *c, const struct tally *t, enum change change,
 		       const char *kind)
 {
-	char who[32] = "", in_sync[48] = "";
+	char who[32] = "several brokers", in_sync[48] = "";
 	int64_t at = c->now->wall_ms;
 
 	if (t->broker >= 0)
-		snprintf(who, sizeof(who), " %d", t->broker);
+		snprintf(who, sizeof(who), "broker %d", t->broker);
 	switch (change) {
 	case CHANGE_LEADER:
-		events_add(c->events, at, TONE_YELLOW, "%d %s have other leaders%s%s", t->count,
-			   kind, t->broker >= 0 ? " than" : "", who);
+		events_add(c->events, at, TONE_YELLOW, "leadership of %d %s moved away from %s",
+			   t->count, kind, who);
 		break;
 	case CHANGE_OFFLINE:
-		events_add(c->events, at, TONE_RED, "%d %s are offline%s%s", t->count, kind,
-			   t->broker >= 0 ? ", their leader was" : "", who);
+		events_add(c->events, at, TONE_RED, "%d %s are offline, last led by %s", t->count,
+			   kind, who);
 		break;
 	case CHANGE_ONLINE:
-		events_add(c->events, at, TONE_GREEN, "%d %s are online again%s%s", t->count, kind,
-			   t->broker >= 0 ? ", their leader is" : "", who);
+		events_add(c->events, at, TONE_GREEN, "%d %s are online again, led by %s", t->count,
+			   kind, who);
 		break;
 	case CHANGE_SHRINK:
-		events_add(c->events, at, TONE_YELLOW, "%d %s: the isr lost%s", t->count, kind,
-			   t->broker >= 0 ? who : " members");
+		events_add(c->events, at, TONE_YELLOW, "%s left the ISR of %d %s", who, t->count,
+			   kind);
 		break;
 	case CHANGE_GROW:
 		if (t->in_sync_count > 0)
 			snprintf(in_sync, sizeof(in_sync), ", %d back in sync", t->in_sync_count);
-		events_add(c->events, at, TONE_GREEN, "%d %s: the isr gained%s%s", t->count, kind,
-			   t->broker >= 0 ? who : " members", in_sync);
+		events_add(c->events, at, TONE_GREEN, "%s joined the ISR of %d %s%s", who, t->count,
+			   kind, in_sync);
 		break;
 	case CHANGE_REPLICAS:
-		events_add(c->events, at, TONE_PLAIN, "%d %s have other replicas", t->count, kind);
+		events_add(c->events, at, TONE_PLAIN, "the replicas of %d %s changed", t->count,
+			   kind);
 		break;
 	case CHANGE_DAMAGED:
-		events_add(c->events, at, TONE_RED, "%d %s are damaged%s%s", t->count, kind,
-			   t->broker >= 0 ? " on broker" : "", who);
+		events_add(c->events, at, TONE_RED, "%d %s are damaged on %s", t->count, kind, who);
 		break;
 	case CHANGE_INTACT:
 		events_add(c->events, at, TONE_GREEN, "%d %s are no longer damaged", t->count,
@@ -459,7 +464,7 @@ static void groups_compare(struct comparison *c)
 	}
 	for (int32_t i = 0; i < c->before->group_count; i++)
 		if (!snapshot_group(c->now, c->before->groups[i].id))
-			events_add(c->events, c->now->wall_ms, TONE_YELLOW, "group %.*s gone",
+			events_add(c->events, c->now->wall_ms, TONE_YELLOW, "group %.*s deleted",
 				   STR(c->before->groups[i].id));
 }
 

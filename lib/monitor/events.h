@@ -22,6 +22,7 @@ struct top_event {
 struct top_events {
 	struct top_event items[EVENTS_MAX];
 	uint64_t total; /* that there ever were */
+	bool has_quorum_fault; /* until a sample shows the quorum without one */
 };
 
 unsigned events_count(const struct top_events *e);

@@ -101,13 +101,29 @@ static void test_many_alike_are_counted(void **state)
 			    "1:1,2:1:0 1:1,2:1:0 1:1,2:1:0 1:1,2:1:0 1:1,2:1,2:0");
 	model_take(&m);
 	assert_string_equal(told(), "broker 2 gone\n"
-				    "9 partitions have other leaders than 2\n"
-				    "9 partitions: the isr lost 2\n");
+				    "leadership of 9 partitions moved away from broker 2\n"
+				    "broker 2 left the ISR of 9 partitions\n");
 	moment(BROKER_UP, "1:1,2:1,2:0 1:1,2:1,2:0 1:1,2:1,2:0 1:1,2:1,2:0 1:1,2:1,2:0 "
 			  "1:1,2:1,2:0 1:1,2:1,2:0 1:1,2:1,2:0 1:1,2:1,2:0 1:1,2:1,2:0");
 	model_take(&m);
 	assert_string_equal(told(), "broker 2 is back\n"
-				    "9 partitions: the isr gained 2, 9 back in sync\n");
+				    "broker 2 joined the ISR of 9 partitions, 9 back in sync\n");
+}
+
+static void test_an_unknown_quorum_is_not_healthy(void **state)
+{
+	(void)state;
+	moment(BROKER_UP, "1:1:1:0")->quorum_count = 0;
+	model_take(&m);
+	moment(BROKER_UP, "1:1:1:0")->quorum_fault = STR_LIT("no controller responds");
+	model_take(&m);
+	assert_string_equal(told(), "quorum: no controller responds\n");
+	moment(BROKER_UP, "1:1:1:0")->quorum_count = -1;
+	model_take(&m);
+	assert_string_equal(told(), "");
+	moment(BROKER_UP, "1:1:1:0")->quorum_count = 0;
+	model_take(&m);
+	assert_string_equal(told(), "all quorum voters are healthy again\n");
 }
 
 static void test_topics_and_groups_come_and_go(void **state)
@@ -141,7 +157,7 @@ static void test_topics_and_groups_come_and_go(void **state)
 				    "t-0: isr 1 -> 1,2, back in sync\n"
 				    "t-0: replicas 1 -> 1,2\n"
 				    "group g: PreparingRebalance -> Stable\n"
-				    "group h gone\n");
+				    "group h deleted\n");
 }
 
 static void test_the_cluster_goes_and_comes_back(void **state)
@@ -211,7 +227,8 @@ static void test_internal_partitions_share_a_line(void **state)
 	made_topic(s, "__consumer_offsets", "2:1,2:1,2:0 2:1,2:1,2:0")->is_internal = true;
 	model_take(&m);
 	assert_string_equal(told(), "t-0: leader 1 -> 2\n"
-				    "2 internal partitions have other leaders than 1\n");
+				    "leadership of 2 internal partitions moved away from "
+				    "broker 1\n");
 }
 
 static void test_damage_lasts_until_its_broker_reports_none(void **state)
@@ -245,6 +262,7 @@ int main(void)
 		cmocka_unit_test_setup_teardown(
 			test_the_last_sample_is_shown_first_causes_before_effects, begin, end),
 		cmocka_unit_test_setup_teardown(test_many_alike_are_counted, begin, end),
+		cmocka_unit_test_setup_teardown(test_an_unknown_quorum_is_not_healthy, begin, end),
 		cmocka_unit_test_setup_teardown(test_topics_and_groups_come_and_go, begin, end),
 		cmocka_unit_test_setup_teardown(test_the_cluster_goes_and_comes_back, begin, end),
 		cmocka_unit_test_setup_teardown(test_old_events_are_forgotten, begin, end),
