@@ -171,6 +171,9 @@ static int conn_in_size(struct conn_impl *ci, const uint8_t *head, struct err *e
 		ci->frame_size = size;
 		return 0;
 	}
+	if (memcmp(head, "\x16\x03", 2) == 0)
+		return err_set(err, E_MALFORMED,
+			       "TLS handshake on a connection without TLS (see security.protocol)");
 	if (size > INT32_MAX)
 		return err_set(err, E_MALFORMED, "frame of negative size");
 	if (isprint(head[0]) && isprint(head[1]) && isprint(head[2]) && isprint(head[3]))

@@ -242,6 +242,10 @@ static void setup_handshake_done(struct peer *p, const struct sasl_handshake_res
 	struct out text;
 	int rc;
 
+	if (r->error_code && r->mechanisms_count == 0) {
+		peer_fail_text(p, E_AUTH, "the broker does not offer SASL on this listener");
+		return;
+	}
 	if (r->error_code) {
 		out_init(&text, ERR_TEXT_MAX);
 		for (int32_t i = 0; i < r->mechanisms_count; i++)

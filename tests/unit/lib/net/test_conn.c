@@ -205,6 +205,7 @@ static void frames_survive_every_fragment_size(void **state)
 static void too_large_and_negative_sizes_end_the_connection(void **state)
 {
 	static const uint8_t large[] = {0, 0, 4, 1}, negative[] = {0xff, 0xff, 0xff, 0xff};
+	static const uint8_t client_hello[] = {0x16, 3, 1, 2};
 	struct side s;
 
 	(void)state;
@@ -214,6 +215,13 @@ static void too_large_and_negative_sizes_end_the_connection(void **state)
 	assert_int_equal(s.closed_count, 1);
 	assert_int_equal(s.closed_rc, E_TOO_LARGE);
 	assert_string_equal(s.closed_err.text, "a frame of 1025 bytes exceeds the limit of 1024");
+	side_fini(&s);
+
+	side_init(&s, 1024);
+	peer_write(&s, client_hello, 4);
+	turns(&s, 3);
+	assert_int_equal(s.closed_rc, E_MALFORMED);
+	assert_non_null(strstr(s.closed_err.text, "TLS handshake"));
 	side_fini(&s);
 
 	side_init(&s, 1024);
