@@ -76,13 +76,13 @@ struct confluent {
 	 .doc = "How long to wait for one response, including the time to connect; 0 for no " \
 		"limit."}, \
 	{"max.retries", CONFIG_TYPE_INT, "3", .valid = CONFIG_AT_LEAST(0), \
-	 .doc = "A request to the registry is retried at least this often, and for the sum of " \
-		"as many waits."}, \
+	 .doc = "The minimum number of retries of a registry request. Retries go on for the sum " \
+		"of as many backoffs."}, \
 	{"retries.wait.ms", CONFIG_TYPE_INT, "1000", .valid = CONFIG_AT_LEAST(0), \
-	 .doc = "The wait that the first of max.retries stands for. Each later one is twice as " \
-		"long."}, \
+	 .doc = "The first backoff in the sum that max.retries describes; each later one is " \
+		"twice as long."}, \
 	{"retries.max.wait.ms", CONFIG_TYPE_INT, "20000", .valid = CONFIG_AT_LEAST(0), \
-	 .doc = "The upper limit of the waits that start at retries.wait.ms."}, \
+	 .doc = "The maximum of the backoffs that start at retries.wait.ms."}, \
 	FLAG("scrub.invalid.names", "false", \
 		"Replace characters that Avro or Protobuf forbids in names."), \
 	FLAG("ignore.default.for.nullables", "false", \
@@ -115,7 +115,7 @@ struct confluent {
 	UNSUPPORTED("use.schema.guid", CONFIG_TYPE_STRING, NULL, \
 		"Write with the schema of this GUID."), \
 	UNSUPPORTED("validation.rules.execution", CONFIG_TYPE_STRING, "DISABLED", \
-		"When the validation rules of a schema are run.")
+		"Whether inline validation rules run, and before or after the domain rules.")
 /* clang-format on */
 
 static const struct config_def avro_keys[] = {

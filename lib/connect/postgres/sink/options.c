@@ -26,7 +26,7 @@
 	 .doc = (text)}
 #define RETRY_KEYS(retries, delay) \
 	{retries, CONFIG_TYPE_INT, .valid = CONFIG_AT_LEAST(0), \
-	 .doc = "How often a transient failure is retried. By default there is no limit."}, \
+	 .doc = "The maximum number of retries of a transient failure; by default no limit."}, \
 	{delay, CONFIG_TYPE_LONG, "0", .valid = CONFIG_RANGE(0, INT32_MAX), \
 	 .doc = "A delay before each retry, in addition to the worker's backoff."}
 /* clang-format on */
@@ -68,7 +68,8 @@ const struct config_def jdbc_debezium_keys[] = {
 	UNSUPPORTED("database.time_zone", CONFIG_TYPE_STRING, "UTC",
 		    "The deprecated name of use.time.zone."),
 	UNSUPPORTED("collection.table.format", CONFIG_TYPE_STRING, "${table}",
-		    "A further format for table names. Use collection.name.format instead."),
+		    "A table name with ${schema} and ${table}. Use collection.name.format "
+		    "instead."),
 	UNSUPPORTED("collection.naming.strategy", CONFIG_TYPE_STRING,
 		    "io.debezium.sink.naming.DefaultCollectionNamingStrategy",
 		    "The Java class that names tables."),

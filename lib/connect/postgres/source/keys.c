@@ -13,12 +13,12 @@ const struct config_def cdc_keys[] = {
 	{"topic.delimiter", CONFIG_TYPE_STRING, ".",
 	 .doc = "Separates the parts of a topic's name."},
 	{"topic.heartbeat.prefix", CONFIG_TYPE_STRING, "__debezium-heartbeat",
-	 .doc = "The heartbeat topic is this, followed by topic.prefix."},
+	 .doc = "The heartbeat topic is this prefix, topic.delimiter and topic.prefix."},
 	{"topic.heartbeat.name", CONFIG_TYPE_STRING,
 	 .doc = "The full name of the heartbeat topic, instead of one with "
 		"topic.heartbeat.prefix."},
 	{"topic.transaction", CONFIG_TYPE_STRING, "transaction",
-	 .doc = "The topic of transaction metadata is topic.prefix, followed by this."},
+	 .doc = "The transaction topic is topic.prefix, topic.delimiter and this suffix."},
 
 	{"database.hostname", CONFIG_TYPE_STRING, REQUIRED,
 	 .doc = "The host of the PostgreSQL server, or the directory of its Unix socket."},
@@ -59,7 +59,7 @@ const struct config_def cdc_keys[] = {
 	 .doc = "If another process uses the slot, the task fails after this many times "
 		"slot.retry.delay.ms."},
 	{"slot.retry.delay.ms", CONFIG_TYPE_INT, "10000", .valid = CONFIG_AT_LEAST(0),
-	 .doc = "The time that each of slot.max.retries stands for."},
+	 .doc = "Multiplied by slot.max.retries, how long to wait for a slot that is in use."},
 	{"offset.mismatch.strategy", CONFIG_TYPE_STRING, "no_validation",
 	 .valid = CONFIG_ENUM("no_validation|trust_offset|trust_slot|trust_greater_lsn"),
 	 .doc = "With trust_slot or trust_greater_lsn, a slot that is ahead of the stored offset "
@@ -167,7 +167,7 @@ const struct config_def cdc_keys[] = {
 	 .doc = "Whether columns of unmapped types are emitted as the bytes of their text, instead "
 		"of being omitted."},
 	{"unavailable.value.placeholder", CONFIG_TYPE_STRING, "__debezium_unavailable_value",
-	 .doc = "Stands for an unchanged TOAST value; hex:DIGITS for bytes."},
+	 .doc = "The placeholder for an unchanged TOAST value; hex:DIGITS for bytes."},
 	{"event.converting.failure.handling.mode", CONFIG_TYPE_STRING, "warn",
 	 .valid = CONFIG_ENUM("fail|warn|skip"),
 	 .doc = "Whether a value that its schema cannot hold fails the task, or becomes null."},
@@ -198,7 +198,7 @@ const struct config_def cdc_keys[] = {
 	{"snapshot.query.mode", CONFIG_TYPE_STRING, "select_all", REFUSED,
 	 .doc = "How the queries of a snapshot are built."},
 	{"snapshot.tables.order.by.row.count", CONFIG_TYPE_STRING, "disabled", REFUSED,
-	 .doc = "Whether a snapshot reads tables in order of their size."},
+	 .doc = "Whether a snapshot orders the tables by row count."},
 	{"signal.data.collection", CONFIG_TYPE_STRING, REFUSED,
 	 .doc = "The table of signals, which start incremental snapshots."},
 	{"signal.enabled.channels", CONFIG_TYPE_STRING, "source", REFUSED,
