@@ -161,7 +161,7 @@ static int file_read(const struct run *run, struct arena *a, const char *path,
 	if (!json && run->is_apache)
 		return err_set(err, E_INVALID, "The input string is not a valid JSON");
 	if (!json)
-		return err_set(err, E_INVALID, "%s:%d: no JSON: %s", path, why.line, why.text);
+		return err_set(err, E_INVALID, "%s:%d: invalid JSON: %s", path, why.line, why.text);
 	rc = file_items(a, json, out, count, err);
 	json_decref(json);
 	return rc;
@@ -243,6 +243,9 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 	}
 	rc = admin_metadata(c, names, args->topics.count, a, &metadata, err);
 	for (int32_t t = 0; rc == 0 && t < metadata->topics_count; t++) {
+		if (metadata->topics[t].error_code == KERR_UNKNOWN_TOPIC_OR_PARTITION)
+			return err_set(err, E_NOT_FOUND, "topic %.*s does not exist",
+				       STR(metadata->topics[t].name));
 		if (metadata->topics[t].error_code != KERR_NONE)
 			return err_set(err, E_NOT_FOUND, "%.*s: %s", STR(metadata->topics[t].name),
 				       kafka_error_text(metadata->topics[t].error_code));
@@ -253,11 +256,14 @@ static int topics_read(struct run *run, const struct delete_records_args *args, 
 	for (unsigned i = 0; i < args->topics.count; i++) {
 		const struct metadata_response_topic *t = metadata_index_topic(&index, names[i]);
 
-		if (!t || wanted[i] > INT32_MAX ||
+		if (!t)
+			return err_set(err, E_MALFORMED, "the response lacks topic '%.*s'",
+				       STR(names[i]));
+		if (wanted[i] > INT32_MAX ||
 		    (wanted[i] >= 0 &&
 		     !metadata_index_partition(&index, names[i], (int32_t)wanted[i])))
-			return err_set(err, E_NOT_FOUND, "partition %s does not exist",
-				       args->topics.items[i]);
+			return err_set(err, E_NOT_FOUND, "topic %.*s has no partition %ld",
+				       STR(names[i]), wanted[i]);
 		max += wanted[i] < 0 ? (size_t)t->partitions_count : 1;
 	}
 	*out = arena_array(a, max + 1, sizeof(**out));

@@ -164,7 +164,7 @@ static int file_read(struct election *e, const char *path, struct err *err)
 	if (!json && e->run->is_apache)
 		return err_set(err, E_INVALID, "Replica election data is empty");
 	if (!json)
-		return err_set(err, E_INVALID, "%s:%d: no JSON: %s", path, why.line, why.text);
+		return err_set(err, E_INVALID, "%s:%d: invalid JSON: %s", path, why.line, why.text);
 	rc = file_items(e, json, err);
 	json_decref(json);
 	return rc;

@@ -312,7 +312,8 @@ static void config_set_dynamic(struct config *c, int layer, const struct config_
 
 		if ((def && def->scope == CONFIG_READ_ONLY && str_is(name, def->name)) ||
 		    config_is_file_only(name)) {
-			say_error("dynamic config ignored: %.*s changes at a start only",
+			say_error("dynamic config ignored: %.*s cannot be updated without a "
+				  "restart",
 				  STR(name));
 			continue;
 		}

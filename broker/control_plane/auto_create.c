@@ -153,7 +153,7 @@ static void auto_create_done(struct controller_op *op)
 
 	if (response->topics_count != 1) { /* another node's words */
 		auto_create_failed(a, KERR_UNKNOWN_SERVER_ERROR,
-				   STR_LIT("The controller's response does not name it."));
+				   STR_LIT("The controller's response omits it."));
 	} else if (result->error_code && result->error_code != KERR_TOPIC_ALREADY_EXISTS) {
 		auto_create_failed(a, result->error_code, result->error_message);
 	} else {

@@ -504,7 +504,7 @@ void forward_tick(struct control *c)
 
 		if (now_us >= f->op->until_us)
 			forwarded_fail(f, KERR_REQUEST_TIMED_OUT,
-				       STR_LIT("No controller answered in time."));
+				       STR_LIT("No controller responded in time."));
 		else if (!is_here && is_without_leader(c, f->op))
 			forwarded_fail_leaderless(f);
 		else if (is_here && now_us >= f->retry_us)

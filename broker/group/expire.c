@@ -128,7 +128,7 @@ static void group_expire(const struct group *g, struct expiry *e)
 	ends = due == g->offsets.count && group_is_empty(g) && g->pending.count == 0 &&
 	       !group_txn_is_pending(g->gp, g->id, STR_NULL, 0);
 	if (ends) {
-		say_info("group %.*s: expires", STR(g->id));
+		say_info("group %.*s: expired", STR(g->id));
 		group_write_end(&w, g);
 	}
 	/* If it fails, the next check tries again. */

@@ -206,7 +206,7 @@ static void step_expired(struct timer *timer)
 {
 	struct roster_member *m = CONTAINER_OF(timer, struct roster_member, step_timer);
 
-	if (!expel(m, "did not revoke its assignment, or rejoin, in time: removed"))
+	if (!expel(m, "removed: it did not revoke its assignment or rejoin in time"))
 		roster_step_await(m);
 }
 

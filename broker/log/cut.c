@@ -72,7 +72,7 @@ int log_truncate_fully(struct log *log, int64_t offset, struct err *err)
 		return rc;
 	rc = log_segment_create(log, offset);
 	if (rc < 0)
-		return log_fail(log, rc, err, "making a segment");
+		return log_fail(log, rc, err, "creating a segment");
 	log->start_offset = offset;
 	log->recovery_point = offset;
 	log->cleaner_offset = -1;

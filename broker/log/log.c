@@ -258,14 +258,14 @@ int log_roll_to(struct log *log, int64_t base_offset, struct err *err)
 	if (rc == 0 && log->recovery_point < log->end_offset)
 		rc = segment_mark(old);
 	if (rc < 0)
-		return log_error(log, rc, err, "beginning a segment");
+		return log_error(log, rc, err, "rolling a segment");
 	log->producers.end_offset = base_offset;
 	rc = snapshot_write(log, false);
 	if (rc == 0)
 		rc = log_segment_create(log, base_offset);
 	if (rc < 0) {
 		log->producers.end_offset = end_before;
-		return log_error(log, rc, err, "beginning a segment");
+		return log_error(log, rc, err, "rolling a segment");
 	}
 	old->mtime_ms = env_wall_ms(log_env(log));
 	log->end_offset = base_offset;
@@ -415,8 +415,8 @@ static int refuse_remote(struct log *log, struct err *err)
 		return 0;
 	return err_set(err, E_UNSUPPORTED,
 		       "%s: the records below offset %" PRId64 " are in remote storage, which is "
-		       "not supported (move the partition to an Apache Kafka broker, or give them "
-		       "up with remote.storage.enable=false)",
+		       "not supported (move the partition to an Apache Kafka broker, or discard "
+		       "them with remote.storage.enable=false)",
 		       log->path, local_start);
 }
 

@@ -372,7 +372,7 @@ int log_recover(struct log *log, int64_t from_offset, struct err *err)
 	log->epochs.is_unwritten |= r.epochs_changed;
 	if (rc == 0 && r.epochs_changed && log_has_room(log))
 		rc = epochs_store(log);
-	return rc < 0 ? log_fail(log, rc, err, "ending the recovery") : 0;
+	return rc < 0 ? log_fail(log, rc, err, "completing recovery") : 0;
 }
 
 /* ---- The producers' state -------------------------------------------------------------------- */

@@ -192,7 +192,7 @@ static int voter_parse(struct storage_formatter *f, struct voters_record_voter *
 
 	if (!directory)
 		return err_set(err, E_INVALID,
-			       "No @ or directory id found in voter '%s': say "
+			       "No @ or directory id found in voter '%s': expected "
 			       "id@host:port:directoryId",
 			       copy);
 	*at = *directory = '\0';

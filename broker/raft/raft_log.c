@@ -224,7 +224,7 @@ static int raft_log_drop_replaced(struct raft *r, struct snapshot_id id, struct 
 
 	if (rc <= 0)
 		return rc;
-	say_warn("the log ends at offset %" PRId64 " in epoch %d: going on from snapshot %" PRId64
+	say_warn("the log ends at offset %" PRId64 " in epoch %d: resuming from snapshot %" PRId64
 		 "-%d",
 		 log_end_offset(r->log), raft_last_epoch(r), id.end_offset, id.epoch);
 	return log_truncate_fully(r->log, id.end_offset, err);

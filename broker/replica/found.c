@@ -333,8 +333,8 @@ static void scan_end_moves(const struct scan *scan)
 		if (end_offset == END_UNKNOWN)
 			continue;
 		found->missing_end_offset = copy->is_assigned ? 0 : end_offset + 1;
-		say_warn("%s: the log is in no directory that can be read; what had been copied to "
-			 "%s takes its place",
+		say_warn("%s: the log is in no readable directory; its partial copy in %s replaces "
+			 "it",
 			 name, copy_path(scan, copy));
 	}
 }

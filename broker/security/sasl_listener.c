@@ -541,10 +541,10 @@ int sasl_listener_check_change(const struct sasl_listener *l, const char *listen
 		admits_brokers(now, listener, &arena) && !admits_brokers(next, listener, &arena);
 	text = changed_text(listener, "sasl.enabled.mechanisms", now, next, &arena);
 	if (text && drops_mechanism(l, text, &arena))
-		kept = "a mechanism that is removed";
+		kept = "a removed mechanism";
 	text = changed_text(listener, "plain.sasl.jaas.config", now, next, &arena);
 	if (text && plain && drops_password(&plain->jaas, text, &arena))
-		kept = "a password that is removed or replaced";
+		kept = "a removed or replaced password";
 	text = changed_text(listener, "sasl.kerberos.principal.to.local.rules", now, next, &arena);
 	if (text && gssapi && strcmp(text, gssapi->kerberos_rules_text) != 0)
 		kept = "principals by the old Kerberos rules";

@@ -348,7 +348,7 @@ void listener_set_start(struct listener_set *set)
 		/* Accepted sockets inherit it, which lets the next process bind the port. */
 		listener_allow_reuse(s->fd);
 		if (listen(s->fd, s->backlog) < 0) {
-			say_error("listener %s cannot listen on port %d, the broker ends: %s",
+			say_error("listener %s cannot listen on port %d, shutting down: %s",
 				  s->quota->name, s->port, err_text(-errno));
 			_exit(1);
 		}

@@ -142,7 +142,7 @@ static void renewal_failed(const struct renewal *r)
 	    !listener_tls_has_same_trust(r->server->config, r->config, name)) {
 		say_error(
 			"listener %s: its dynamic TLS configs cannot be applied, and those of the "
-			"file trust other clients; the broker ends: %s",
+			"file trust other clients; shutting down: %s",
 			name, err_message(&r->err));
 		_exit(1);
 	}

@@ -36,7 +36,8 @@ static int check_endpoints(const struct config *now, const struct config *next, 
 	new = config_listeners(next, &new_count);
 	if (!are_same(old, old_count, new, new_count))
 		return err_set(err, E_INVALID,
-			       "Listeners change when the broker starts: set them in its file");
+			       "Listeners cannot be updated dynamically: set them in the broker's "
+			       "file");
 	return 0;
 }
 

@@ -84,8 +84,8 @@ static void server_replica_dir_failed(void *ctx, unsigned dir, int rc, const cha
 
 static void server_replica_scan_failed(void *ctx UNUSED, const struct err *err)
 {
-	say_error("cannot scan the log directories, the broker ends: %s (raise the limit on open "
-		  "files or free memory, and start it again)",
+	say_error("cannot scan the log directories, shutting down: %s (raise the limit on open "
+		  "files or free memory, and restart the broker)",
 		  err_message(err));
 	_exit(1);
 }

@@ -157,7 +157,8 @@ static json_t *request_json(const struct run *run, struct err *err)
 		goto done;
 	json = json_loadb((char *)text.data, text.len, JSON_REJECT_DUPLICATES, &why);
 	if (!json)
-		err_set(err, E_USAGE, "the request is not JSON: line %d: %s", why.line, why.text);
+		err_set(err, E_USAGE, "invalid JSON in the request: line %d: %s",
+			why.line, why.text);
 done:
 	out_fini(&text);
 	return json;

@@ -92,7 +92,7 @@ static int apply_load(struct apply *a, struct err *err)
 	if (query.topic_pattern)
 		query.topic_pattern = filter_quote_names(&a->run->arena, query.topic_pattern);
 	if (rc == 0 && files->count == 0)
-		rc = err_set(err, E_USAGE, "name a file, a directory, or - for stdin");
+		rc = err_set(err, E_USAGE, "a file, a directory, or - for stdin is required");
 	if (rc == 0)
 		rc = spec_load(spec, files->items, files->count, err);
 	if (rc == 0)

@@ -54,7 +54,8 @@ int job_init(struct job *job, struct run *run, const struct job_args *args, stru
 	*job = (struct job){.run = run, .args = args, .sections = SPEC_ALL | JOB_GROUPS};
 	map_init(&job->dropped);
 	if (run->word_count != 1 || !*run->words[0])
-		return err_set(err, E_USAGE, "name one directory: %s DIR", run->name);
+		return err_set(err, E_USAGE, "exactly one directory is required: %s DIR",
+			       run->name);
 	job->dir = run->words[0];
 	store_env_init(&job->env, job->dir);
 	rc = topic_selection_init(&job->topics, args->topic, args->exclude_topic, &run->arena, err);

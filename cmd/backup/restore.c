@@ -377,7 +377,7 @@ static int64_t restore_report_groups(struct restore *r)
 		}
 		if (g->outcome == TRANSFER_GROUP_AHEAD)
 			output_note(job->run,
-				    "group %.*s has read further already, and stays there",
+				    "group %.*s is ahead of the backup, and keeps its offsets",
 				    STR(g->name));
 		if (g->is_beyond && r->args->offsets_only)
 			job_warn(job, "group %.*s had read records that the cluster lacks",

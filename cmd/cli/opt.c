@@ -281,7 +281,8 @@ static int parse_store(struct parse *p, const struct opt *o, const char *value, 
 	case OPT_TYPE_COUNT: break;
 	}
 	return err_set(err, E_USAGE,
-		       p->run->is_apache ? "%s is not a recognized option; %s" : "--%s is gone: %s",
+		       p->run->is_apache ? "%s is not a recognized option; %s"
+					 : "--%s was removed: %s",
 		       o->name, o->help);
 }
 
@@ -627,7 +628,7 @@ int opt_conflict(const struct run *run, const char *name, const char *others, st
 				err, E_USAGE,
 				run->is_apache
 					? "Option \"[%s]\" can't be used with option \"[%s]\""
-					: "--%s cannot be used with --%s",
+					: "--%s cannot be combined with --%s",
 				name, o->name);
 		others += len;
 		others += strspn(others, " ");

@@ -23,7 +23,7 @@ int output_format(const struct output_args *args, enum output_format *out, struc
 		if (strcmp(args->format, names[i]) != 0)
 			continue;
 		if (args->json && i != OUTPUT_JSON)
-			return err_set(err, E_USAGE, "--json cannot be used with --output %s",
+			return err_set(err, E_USAGE, "--json cannot be combined with --output %s",
 				       args->format);
 		*out = i;
 		return 0;

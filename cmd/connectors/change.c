@@ -153,7 +153,7 @@ int connectors_create(struct run *run, void *data)
 	if (rc == 0)
 		rc = opt_conflict(run, "replace", "wait", &s.err);
 	if (rc == 0 && run->word_count == 0 && !args->name)
-		rc = err_set(&s.err, E_USAGE, "give a file, or --name and --config");
+		rc = err_set(&s.err, E_USAGE, "a file, or --name and --config, is required");
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		if (run->word_count == 0)
 			requests[i] = (struct create_request){.name = args->name,

@@ -54,7 +54,7 @@ static int session_find_url(struct rest_session *s, struct http_config *config)
 	if (!config->urls)
 		return err_set(
 			&s->err, E_USAGE,
-			"no Connect cluster is named: give --connect URL, or set connect.url "
+			"no Connect cluster is configured: use --connect URL, or set connect.url "
 			"in the profile or $" CONNECT_URL_VARIABLE);
 	return 0;
 }
@@ -73,7 +73,7 @@ int rest_session_open(struct rest_session *s, struct run *run, const struct conn
 	if (rc < 0)
 		return rc;
 	if (run->word_count < words_min)
-		return err_set(&s->err, E_USAGE, "the name of a connector is missing");
+		return err_set(&s->err, E_USAGE, "a connector name is required");
 	if (run->word_count > words_max)
 		return err_set(&s->err, E_USAGE, "unexpected argument '%s'", run->words[words_max]);
 	rc = session_find_url(s, &config);

@@ -145,14 +145,16 @@ static int consumer_formatter(struct consuming *k, struct props *props, struct e
 
 	if (form && strchr(form, '.'))
 		return err_set(err, E_USAGE,
-			       "--output: '%s' is not one of text json csv hex base64 hexdump none",
+			       "--output: '%s' is not one of text, json, csv, hex, base64, "
+			       "hexdump, none",
 			       form);
 	if (form && strcmp(form, "text") == 0)
 		form = NULL;
 	rc = formatter_init(&k->formatter, form ? form : args->formatter, props, err);
 	if (rc < 0 && form)
 		return err_set(err, E_USAGE,
-			       "--output: '%s' is not one of text json csv hex base64 hexdump none",
+			       "--output: '%s' is not one of text, json, csv, hex, base64, "
+			       "hexdump, none",
 			       form);
 	if (rc < 0)
 		return rc;

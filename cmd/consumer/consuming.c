@@ -364,7 +364,7 @@ static void consuming_hint(struct consuming *k)
 		output_note(k->run,
 			    "waiting for new records; %" PRId64 " older one%s: "
 			    "--from-beginning shows them",
-			    before, before == 1 ? " is there" : "s are there");
+			    before, before == 1 ? " exists" : "s exist");
 }
 
 /* May the hint still come, and when? */
@@ -502,7 +502,7 @@ static int consuming_poll(struct consuming *k, struct consumer_batch *batch, str
 	if (rc <= 0)
 		return rc;
 	if (k->is_away && !k->run->is_apache)
-		print_error("%s: the brokers are back\n", k->run->name);
+		print_error("%s: the brokers are reachable again\n", k->run->name);
 	k->is_away = false;
 	return rc;
 }

@@ -194,8 +194,8 @@ static int taking_list(struct consuming *k, const struct str *topics, size_t top
 		for (size_t i = 0; i < args->partition_count; i++) {
 			if (args->partitions[i] >= count && !k->run->is_apache)
 				return err_set(err, E_NOT_FOUND,
-					       "topic '%.*s' has no partition %d: it has 0 to %d",
-					       STR(name), args->partitions[i], count - 1);
+					       "topic %.*s has no partition %d (it has %d)",
+					       STR(name), args->partitions[i], count);
 			part_list_add(list, name, args->partitions[i], OFFSET_COMMITTED);
 		}
 	}
@@ -312,7 +312,7 @@ static int taking_grow(struct consuming *k, struct err *err)
 		while (k->part_counts[t] < count)
 			part_list_add(&parts, topic, k->part_counts[t]++, OFFSET_BEGINNING);
 		if (parts.count > first_new)
-			taking_tell(k, "reading also", parts.items + first_new,
+			taking_tell(k, "also reading", parts.items + first_new,
 				    parts.count - first_new);
 	}
 	rc = consumer_assign(k->consumer, parts.items, parts.count, err);
@@ -326,7 +326,7 @@ static void taking_missing(void *ctx, const struct position *at, int64_t first, 
 
 	output_note(k->run, "%.*s-%d: offset %lld is out of range [%lld, %lld): starting at the %s",
 		    STR(at->topic), at->partition, (long long)at->offset, (long long)first,
-		    (long long)end, at->offset < first ? "oldest" : "next one");
+		    (long long)end, at->offset < first ? "earliest offset" : "latest offset");
 }
 
 static void taking_too_short(void *ctx, const struct position *first, size_t count)

@@ -338,7 +338,8 @@ static int plan_targets(struct copying *c, struct err *err)
 	count = plan_missing(c, missing);
 	for (unsigned lookups = 0; rc == 0 && count > 0; lookups++) {
 		if (lookups == PLAN_LOOKUPS_MAX)
-			return err_set(err, E_TIMEOUT, "topic '%.*s' was created, but is not there",
+			return err_set(err, E_TIMEOUT,
+				       "topic '%.*s' was created, but is not in the metadata",
 				       STR(missing[0]->target->name));
 		if (lookups == 1)
 			rc = targets_create_missing(c, missing, count, err);

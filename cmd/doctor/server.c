@@ -87,7 +87,7 @@ static const char *connect_remedy(int rc)
 		return "nothing listens there: is the broker running, is it the right port, and "
 		       "does its listener bind an address that is reachable from here "
 		       "(listeners=)?";
-	case E_TIMEOUT: return "a firewall or security group drops it, or no such machine is up";
+	case E_TIMEOUT: return "a firewall or security group drops packets, or the host is down";
 	case -ENETUNREACH:
 	case -EHOSTUNREACH: return "this machine has no route to that network";
 	default: return "check the network path to the broker";

@@ -98,9 +98,8 @@ static int check_reset(const struct groups *g, struct err *err)
 			return err_set(err, E_USAGE,
 				       "Option [reset-offsets] takes the option: [execute] or "
 				       "[dry-run]");
-		print_error("%s\n",
-			    is_apache ? DRY_RUN_WARNING
-				      : "kavka groups: a dry run, nothing changes; add --execute");
+		print_error("%s\n", is_apache ? DRY_RUN_WARNING
+					      : "kavka groups: dry run; add --execute to apply it");
 	}
 	if (is_apache && g->types == GROUPS_SHARE)
 		rc = check_reset_share(g->run, args, err);
@@ -173,7 +172,8 @@ static int check_type(const struct groups *g, struct err *err)
 	/* An empty type, as from an unset variable, must not change all groups of every type. */
 	return g->args->type && (*g->args->type || g->args->describe || !g->args->all_groups)
 		       ? 0
-		       : err_set(err, E_USAGE, "--type: which? classic, consumer, share, streams");
+		       : err_set(err, E_USAGE,
+				 "--type requires a value: classic, consumer, share or streams");
 }
 
 int groups_check(const struct groups *g, struct err *err)

@@ -579,7 +579,7 @@ static int reset_select_by_file(struct groups *g, const struct reset_plan *plan,
 		}
 	}
 	if (kept == 0 && (*count > 0 || *code != EXIT_OK))
-		return err_set(err, E_NOT_FOUND, "%s has nothing for any selected group",
+		return err_set(err, E_NOT_FOUND, "%s has no offsets for the selected groups",
 			       g->args->from_file);
 	*count = kept;
 	return 0;

@@ -138,7 +138,7 @@ static void show_table(struct watch *w)
 	strftime(when, sizeof(when), "%Y-%m-%d %H:%M:%S", &parts);
 	print_text("%s  %u group%s  lag %" PRId64 "  every %g s%s\n", when, w->count,
 		   w->count == 1 ? "" : "s", lag, (double)w->period_ms / 1000,
-		   w->on_screen ? "  Ctrl-C ends" : "");
+		   w->on_screen ? "  Ctrl-C quits" : "");
 	if (w->failed.code != 0)
 		print_text("%s%s%s\n", tone_on(TONE_RED), err_message(&w->failed), tone_off());
 	print_byte('\n');

@@ -91,15 +91,13 @@ const struct command cmd_streams_reset = {
 	.verbs = streams_reset_verbs,
 	.dialect = JOPT,
 	.summary = "reset a Kafka Streams application",
-	.intro =
-		"This tool lets an application of Kafka Streams process its input topics anew.\n"
-		"* It sends the application back in its input topics, and deletes the internal "
-		"topics that the application made for itself.\n"
-		"* It deletes no output topics.\n"
-		"* It does not see the local state of the application: call KafkaStreams#cleanUp() "
-		"there, or delete its directory in state.dir. What is computed from old state is "
-		"wrong.\n"
-		"What it does cannot be undone: run it with --dry-run first.\n",
+	.intro = "This tool resets a Kafka Streams application to reprocess its input topics.\n"
+		 "* It resets the offsets of the input topics, and deletes the application's "
+		 "internal topics.\n"
+		 "* It deletes no output topics.\n"
+		 "* It does not reset local state: call KafkaStreams#cleanUp(), or delete the "
+		 "application's directory in state.dir. Stale state gives wrong results.\n"
+		 "A reset cannot be undone: run it with --dry-run first.\n",
 	.intro_bare = "Missing required option(s) [application-id]",
 	.opts = streams_reset_opts,
 	.args_size = sizeof(struct groups_args),

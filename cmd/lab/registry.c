@@ -45,7 +45,7 @@ int agent_registry(struct agent *a, const char *verb, struct err *err)
 	if (a->registry_pid > 0)
 		return 0;
 	if (strcmp(verb, "start") != 0 || a->is_ending)
-		return err_set(err, E_CLOSED, "the schema registry has ended: see %s",
+		return err_set(err, E_CLOSED, "the schema registry has exited: see %s",
 			       lab_path(lab, AGENT_LOG));
 	if (port_accepts(lab->registry_port))
 		return err_set(err, -EADDRINUSE,

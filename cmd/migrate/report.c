@@ -104,7 +104,7 @@ static struct group_counts report_groups(struct migrate *m)
 	names_print(m, &beyond, false, "groups that have read records which are not migrated yet");
 	names_print(m, &shared, false, "share groups, whose state is not migrated");
 	names_print(m, &ahead, m->args->verify,
-		    "groups that are further on the target, and stay there");
+		    "groups that are ahead on the target, and keep their offsets");
 	names_print(m, &stuck, true,
 		    "groups that are behind on the target but have members there, so they are not "
 		    "moved");

@@ -75,7 +75,7 @@ static int check_own(const struct run *run, struct producer_args *args, struct e
 
 	if (rc < 0 && args->input)
 		return err_set(err, E_USAGE,
-			       "--file cannot be used with --input, which describes standard "
+			       "--file cannot be combined with --input, which describes standard "
 			       "input: write --input %s <FILE",
 			       args->input);
 	if (!opt_given(run, "partition"))

@@ -166,7 +166,7 @@ static int producing_refused(struct producing *p, const struct line_record *r, i
 		return producing_refused_txn(p, r, rc, err);
 	if (rc == E_INTERRUPTED)
 		return err_set(
-			err, E_TIMEOUT, "given up after SIGTERM: nothing from %s %lld on was sent",
+			err, E_TIMEOUT, "aborted after SIGTERM: nothing from %s %lld on was sent",
 			p->delivery.files ? "file" : "line", (long long)p->maker.line_number);
 	if (p->run->is_apache)
 		failure_translate(err, r);
@@ -191,7 +191,7 @@ static int producing_too_large(struct producing *p, struct err *err)
 	int64_t number = ++p->maker.line_number;
 
 	err_set(err, E_TOO_LARGE,
-		"more than %zu bytes of input make a record above max.request.size=%lld; "
+		"more than %zu bytes of input form a record that exceeds max.request.size=%lld; "
 		"--command-property max.request.size=BYTES allows more",
 		p->lines.line_bytes_max,
 		(long long)client_config_int(p->connection.config, CC_MAX_REQUEST_SIZE));

@@ -25,7 +25,7 @@ static int maker_format(struct record_maker *m, const char *name, struct err *er
 		}
 	}
 	return name ? err_set(err, E_USAGE,
-			      "--input is text, json, csv, hex, base64 or file, not %s", name)
+			      "--input must be text, json, csv, hex, base64 or file, not %s", name)
 		    : 0;
 }
 
@@ -36,7 +36,7 @@ static int maker_header(struct record_maker *m, const char *text, struct err *er
 	struct record_header *h;
 
 	if (!text[len])
-		return err_set(err, E_USAGE, "--header %s: write --header NAME=VALUE", text);
+		return err_set(err, E_USAGE, "--header %s: expected NAME=VALUE", text);
 	m->headers = grow_array(m->headers, m->fixed_count, &m->header_cap, sizeof(*m->headers));
 	h = &m->headers[m->fixed_count++];
 	h->key = (struct str){text, len};

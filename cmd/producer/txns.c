@@ -100,7 +100,7 @@ int txns_end(struct producing *p, int rc, const struct err *run_err)
 	if (t->is_open && !txns_abort(p, &err)) {
 		t->committed_line = p->maker.line_number + p->maker.extra_line_count;
 		if (is_all_read || (files && t->committed_line == files->count)) {
-			output_note(p->run, "what was read is written");
+			output_note(p->run, "all input that was read is committed");
 			return signals_exit_code(&p->signals, EXIT_OK);
 		}
 	}

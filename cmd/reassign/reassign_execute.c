@@ -296,7 +296,7 @@ int ongoing_check(struct reassign *r, const struct ongoing *current, struct err 
 	r->is_terse = true;
 	return err_set(err, E_INVALID, "%s",
 		       r->run->is_apache ? IS_UNDER_WAY
-					 : "something is being reassigned already (see --list; "
+					 : "a reassignment is already in progress (see --list; "
 					   "--additional adds to it)");
 }
 

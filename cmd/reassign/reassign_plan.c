@@ -24,7 +24,8 @@ static int text_refuse(struct run *run, const char *path, const char *data, size
 	size_t begin = 0, end;
 
 	if (!run->is_apache)
-		return err_set(err, E_INVALID, "%s:%d: no JSON: %s", path, why->line, why->text);
+		return err_set(err, E_INVALID, "%s:%d: invalid JSON: %s", path, why->line,
+			       why->text);
 	if (len == 0)
 		return err_set(err, E_INVALID,
 			       "The input string shouldn't be empty\n at [Source: UNKNOWN; byte "

@@ -261,7 +261,7 @@ static void step_advance(struct waiter *w, struct step *step, const struct ongoi
 			(struct ids){moving->removing_replicas, moving->removing_replicas_count});
 
 		if (step->state == STEP_PENDING || !ids_same_set(target, part->replicas)) {
-			step_finish(w, step, "failed", "somebody else is reassigning it");
+			step_finish(w, step, "failed", "another client is reassigning it");
 			return;
 		}
 		step->state = STEP_MOVING;

@@ -107,7 +107,7 @@ static void draw_unreachable(struct screen *s, const struct view *v, int64_t now
 
 	figure_duration(since, MAX(now_ms - v->model->unreachable_ms, 0) / 1000);
 	screen_fill(s, 0, 1, s->width, style);
-	put_text(s, &x, 1, style, " cluster unreachable for %s, trying again: %s", since,
+	put_text(s, &x, 1, style, " cluster unreachable for %s, retrying: %s", since,
 		 err_message(&v->model->err));
 }
 
@@ -326,7 +326,7 @@ static void draw_table(struct screen *s, struct view *v, unsigned y, unsigned he
 		draw_row(s, v, &l, first + i, y + 1 + (unsigned)i);
 	if (count == 0)
 		put_text(s, &x, y + 1, STYLE(TONE_DIM), "%s",
-			 view_place(v)->filter[0] ? "no such name" : l.table->empty);
+			 view_place(v)->filter[0] ? "no matches" : l.table->empty);
 }
 
 /* ---- Below -------------------------------------------------------------------------------- */
@@ -365,7 +365,7 @@ static void draw_foot(struct screen *s, struct view *v, unsigned y)
 		put_text(s, &x, y, (struct style){.is_bold = true}, "/%s", p->filter);
 		screen_fill(s, x, y, 1, (struct style){.is_reversed = true});
 		x += 2;
-		put_text(s, &x, y, STYLE(TONE_DIM), " Enter keeps it, Esc drops it");
+		put_text(s, &x, y, STYLE(TONE_DIM), " Enter applies, Esc clears");
 		return;
 	}
 	put_text(s, &x, y, STYLE(TONE_DIM), "%s",
@@ -392,9 +392,9 @@ static void draw_help(struct screen *s)
 	}
 	x = 2;
 	put_text(s, &x, y + 1, STYLE(TONE_DIM),
-		 "Rates are differences of end offsets: messages that came in, per second.");
+		 "Rates are messages produced per second, computed from the end offsets.");
 	x = 2;
-	put_text(s, &x, y + 2, STYLE(TONE_DIM), "Any key goes back.");
+	put_text(s, &x, y + 2, STYLE(TONE_DIM), "Press any key to return.");
 }
 
 void draw_view(struct screen *s, struct view *v, int64_t now_ms, int64_t waits_ms)

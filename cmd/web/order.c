@@ -335,7 +335,7 @@ int order_parse(struct order *out, struct str body, const struct order_place *pl
 	int rc;
 
 	if (!json)
-		return err_set(err, E_INVALID, "no JSON: %s", why.text);
+		return err_set(err, E_INVALID, "invalid JSON: %s", why.text);
 	*out = (struct order){.argv = arena_zalloc(a, (ORDER_WORDS_MAX + 1) * sizeof(*out->argv))};
 	out_init(&m.line, SIZE_MAX / 2);
 	rc = order_make(&m, json, err);

@@ -320,7 +320,8 @@ static int config_check_idempotence(struct client_config *cfg, struct err *err)
 	if (!why)
 		return 0;
 	if (is_wanted || client_config_str(cfg, CC_TRANSACTIONAL_ID))
-		return err_set(err, E_INVALID, "enable.idempotence=true does not go with %s", why);
+		return err_set(err, E_INVALID, "enable.idempotence=true cannot be combined with %s",
+			       why);
 	config_put(cfg, CC_ENABLE_IDEMPOTENCE, "false");
 	return 0;
 }

@@ -165,7 +165,7 @@ static int decode_refuse(struct consumer *k, struct fetched *f, const struct bat
 {
 	decode_rewind(k, f);
 	return decode_bad(f->part, b->base_offset, rc,
-			  rc == E_CORRUPT ? "fails its checksum" : "cannot be decompressed", err);
+			  rc == E_CORRUPT ? "fails its CRC check" : "cannot be decompressed", err);
 }
 
 /* Opens the next batch that has something to hand out. 1; 0: no more here; < 0. */

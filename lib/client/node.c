@@ -145,8 +145,8 @@ static void node_suspect(struct node *n, int64_t silence_ms)
 		} else if (client_config_role(c->cfg) == CLIENT_CONSUMER && lane != LANE_GROUP) {
 			/* Only a consumer's requests are all safe to repeat. A JoinGroup is silent
 			 * for as long as the rebalance takes. */
-			err_set(&err, E_TIMEOUT, "%s: silent while another connection timed out",
-				p->name);
+			err_set(&err, E_TIMEOUT,
+				"%s: no response, and another connection timed out", p->name);
 			peer_fail(p, &err);
 		}
 	}

@@ -218,7 +218,7 @@ static void broker_state(const struct top_broker *b, struct cell *out)
 		out->tone = TONE_GREEN;
 		break;
 	case BROKER_SILENT:
-		out->text = STR_LIT("no answer");
+		out->text = STR_LIT("no response");
 		out->tone = TONE_RED;
 		break;
 	case BROKER_GONE:

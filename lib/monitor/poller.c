@@ -81,7 +81,7 @@ static int poller_send(struct poller *p, struct call *calls, size_t count, struc
 	int64_t timeout_ms = poller_call_ms(p);
 
 	if (timeout_ms == 0)
-		return err_set(err, E_TIMEOUT, "the time ran out during the check");
+		return err_set(err, E_TIMEOUT, "timed out during the check");
 	for (size_t i = 0; i < count; i++) {
 		calls[i].timeout_ms = timeout_ms;
 		/* The next check is the retry, with newer metadata. */

@@ -208,7 +208,7 @@ static int explain_frame(struct explain *e, struct slice frame, const struct mes
 	pos += used;
 	if (pos < frame.len)
 		explain_emit(e, pos, frame.data + pos, frame.len - pos, "",
-			     rc < 0 ? "not understood: %zu bytes" : "left over: %zu bytes",
+			     rc < 0 ? "not decoded: %zu bytes" : "trailing data: %zu bytes",
 			     frame.len - pos);
 	return rc;
 }

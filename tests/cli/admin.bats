@@ -73,7 +73,9 @@ plan()
 	run -0 kavka groups reset "$T" --topic "$T" --topic "$T:0,0" --to-latest --export --dry-run
 	out "$T,0,9"
 	run -5 kavka delete-records --topic "$T:0" --topic "$T:1" --before latest
-	out_has "partition $T:1 does not exist"
+	out_has "topic $T has no partition 1"
+	run kavka delete-records --topic nosuch --before 1
+	out_has "topic nosuch does not exist"
 	run -0 kavka delete-records --topic "$T" --topic "$T:0" --before latest --quiet
 	out "partition: $T-0"$'\tlow_watermark: 9'
 }

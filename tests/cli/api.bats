@@ -139,7 +139,7 @@ json()
 	err_has "Metadata has no version 99 (it has 0 to 13)"
 	run --separate-stderr api Metadata '{"topics":['
 	expect 2
-	err_has "the request is not JSON"
+	err_has "invalid JSON in the request"
 	run --separate-stderr api Metadata --broker 77
 	expect 5
 	err_has "broker 77 does not exist"

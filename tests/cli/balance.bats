@@ -160,7 +160,7 @@ $T follower.replication.throttled.replicas 0:2"
 	start_slow --drain 1 --wait
 	wait_for 60 has_config 3 0:2,0:3
 	run -1 reassign --balance
-	out_has "being reassigned already"
+	out_has "a reassignment is already in progress"
 	kill -TERM "$pid"
 	ends_with 143
 	seen 'all(.replicaNodes == [1,2])'

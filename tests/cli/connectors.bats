@@ -200,7 +200,7 @@ use_replay()
 	unset KAVKA_CONNECT_URL
 	"$KAVKA_BIN" profile add far -b kafka.invalid:9092
 	run -2 connectors list --profile far
-	out_has 'no Connect cluster is named'
+	out_has 'no Connect cluster is configured'
 	"$KAVKA_BIN" profile set far "connect.url=$closed,$url" connect.basic.auth.user.info=ann:x
 	connectors list --profile far
 	connectors list --profile far --connect "$url"

@@ -404,7 +404,7 @@ own()
 	own --describe --group "$T" --lag-only --output table
 	[ "${#lines[@]}" -eq 1 ] || { show; false; }
 	own --delete-offsets --group "$T" --topic "$T" --dry-run
-	err_has "--dry-run cannot be used with --delete-offsets"
+	err_has "--dry-run cannot be combined with --delete-offsets"
 	own --delete --group "$T" --dry-run
 	out "Would delete group $T."
 	own --delete --group "$T" --json
@@ -444,7 +444,7 @@ own()
 	improvement
 	own --delete --all-groups --type '' --dry-run
 	expect 2
-	err_has "--type: which?"
+	err_has "--type requires a value"
 }
 
 @test "groups: --all-groups resets the groups of a file, and reports those that do not exist" {

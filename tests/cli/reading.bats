@@ -76,10 +76,10 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	is "9 10" --tail 2
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" -o 99 -e
 	expect 0
-	err_has "$T-0: offset 99 is out of range [0, 10): starting at the next one"
+	err_has "$T-0: offset 99 is out of range [0, 10): starting at the latest offset"
 	run --separate-stderr "$KAVKA_BIN" consumer -b "$BROKER" -t "$T" -o +99 -e
 	expect 0
-	err_has "$T-0: offset 99 is out of range [0, 10): starting at the next one"
+	err_has "$T-0: offset 99 is out of range [0, 10): starting at the latest offset"
 	# Without a committed offset, a group starts at the end.
 	is "" -o stored --group "$T" --partition 0 -e
 }
@@ -112,7 +112,7 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	is "3.2 0.3 1.3 2.3 3.3" --tail 5
 	run --separate-stderr read_topic -p 7 -e
 	expect 5
-	err_has "topic '$T' has no partition 7: it has 0 to 3"
+	err_has "topic $T has no partition 7 (it has 4)"
 }
 
 @test "reading: --tail counts records, not offsets, and stops at --max-messages" {
@@ -210,7 +210,7 @@ is() # is EXPECTED ARGS...: what is printed, blanks between
 	out_has "00000000: 7b22 6122 3a5b 315d 7d"
 	run --separate-stderr read_topic -o beginning --output xml
 	expect 2
-	err_has "'xml' is not one of text json csv hex base64 hexdump none"
+	err_has "'xml' is not one of text, json, csv, hex, base64, hexdump, none"
 }
 
 @test "reading: what left through a closed pipe is committed, and nothing more" {

@@ -153,7 +153,7 @@ is_given_back()
 	opens "'$KAVKA_BIN' top -b $BROKER -i 0.2"
 	sees "*1/1 brokers up*$BROKER*up *"
 	"$support_dir/broker" kill "$BATS_FILE_TMPDIR/broker"
-	sees "*0/1 brokers up*cluster unreachable for *connection refused*$BROKER*no answer *cluster unreachable*"
+	sees "*0/1 brokers up*cluster unreachable for *connection refused*$BROKER*no response *cluster unreachable*"
 	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
 	sees "*1/1 brokers up*msgs/s*$BROKER*up *the cluster is reachable again after *broker 1 responds again*"
 	# It goes on to work: a new topic is an event.

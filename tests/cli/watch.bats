@@ -54,7 +54,7 @@ screen_is()
 
 @test "watch: the lag and its trend, in place; Ctrl-C gives the terminal back" {
 	terminal new-session -d -x 110 -y 12 "echo before; '$KAVKA_BIN' groups -b $BROKER --describe --group $T --watch 0.2; echo \"[exit \$?]\"; exec sleep 600"
-	sees "*1 group  lag 7  every 0.2 s  Ctrl-C ends*GROUP*LAG/S*READ/S*CATCH-UP*  3   10    7 *"
+	sees "*1 group  lag 7  every 0.2 s  Ctrl-C quits*GROUP*LAG/S*READ/S*CATCH-UP*  3   10    7 *"
 	seq 5 | put "$T"
 	sees "*lag 12*  3   15   12 *"
 	# A smaller window cuts lines and says how many are missing.
@@ -73,9 +73,9 @@ screen_is()
 	sees "*lag 7*"
 	"$support_dir/broker" kill "$BATS_FILE_TMPDIR/broker"
 	# Why stands in the line below the first one; what was seen last stays.
-	sees "*Ctrl-C ends"$'\n'"[a-z0-9]*GROUP*  3   10    7 *"
+	sees "*Ctrl-C quits"$'\n'"[a-z0-9]*GROUP*  3   10    7 *"
 	"$support_dir/broker" restart "$BATS_FILE_TMPDIR/broker"
-	sees "*Ctrl-C ends"$'\n\n'"GROUP*  3   10    7 *"
+	sees "*Ctrl-C quits"$'\n\n'"GROUP*  3   10    7 *"
 }
 
 @test "watch: in a pipe blocks of lines, or JSON; ends with its reader" {

@@ -141,11 +141,12 @@ static void dynamic_configs_cannot_pretend_to_revoke_a_login(void **state UNUSED
 		const char *name, *value, *refusal;
 	} changes[] = {
 		{PREFIX "plain.sasl.jaas.config", PLAIN "user_a=x user_b=y user_c=z;", NULL},
-		{PREFIX "plain.sasl.jaas.config", PLAIN "user_a=x;", "a password that is removed"},
+		{PREFIX "plain.sasl.jaas.config", PLAIN "user_a=x;",
+		 "removed or replaced password"},
 		{PREFIX "plain.sasl.jaas.config", PLAIN "user_a=x user_b=z;", "or replaced"},
-		{PREFIX "plain.sasl.jaas.config", PLAIN "user_a=x user_b=y", "a password"},
+		{PREFIX "plain.sasl.jaas.config", PLAIN "user_a=x user_b=y", "a removed"},
 		{PREFIX "sasl.enabled.mechanisms", "SCRAM-SHA-256,PLAIN,SCRAM-SHA-512", NULL},
-		{PREFIX "sasl.enabled.mechanisms", "PLAIN", "a mechanism that is removed"},
+		{PREFIX "sasl.enabled.mechanisms", "PLAIN", "a removed mechanism"},
 		{PREFIX "sasl.enabled.mechanisms", "SCRAM-SHA-256", "must be included"},
 		{PREFIX "sasl.kerberos.principal.to.local.rules", "RULE:[1:$1]", NULL},
 		{"listener.name.other.sasl.enabled.mechanisms", "PLAIN", NULL},

@@ -259,7 +259,7 @@ static void test_messages_of_our_own(void **state)
 	expect(parse(false, "--topic"), "--topic needs a value: --topic topic");
 	expect(parse(false, "--state"), "--state requires --list");
 	expect(parse(false, "--zookeeper", "h:2181"),
-	       "--zookeeper is gone: use --bootstrap-server.");
+	       "--zookeeper was removed: use --bootstrap-server.");
 }
 
 static void test_checks_between_options(void **state)
@@ -274,7 +274,7 @@ static void test_checks_between_options(void **state)
 	assert_int_equal(opt_require(&run, "list", &err), 0);
 	assert_int_equal(parse(false, "--list", "--partitions", "3"), 0);
 	expect(opt_conflict(&run, "partitions", "list", &err),
-	       "--partitions cannot be used with --list");
+	       "--partitions cannot be combined with --list");
 	expect(opt_require(&run, "topic", &err), "--topic is missing");
 }
 

@@ -62,8 +62,8 @@ static void test_what_is_refused(void **state)
 	struct err err;
 
 	(void)state;
-	refused("", "no JSON");
-	refused("x", "plan.json:1: no JSON");
+	refused("", "invalid JSON");
+	refused("x", "plan.json:1: invalid JSON");
 	refused("[1]", "JSON object, received [1]");
 	refused("{}", "cannot be empty");
 	refused("{\"version\":2}", "version field value 2");

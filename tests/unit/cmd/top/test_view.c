@@ -130,7 +130,7 @@ static void test_topics_are_sorted_and_filtered(void **state)
 	keys("i");
 	assert_non_null(strstr(drawn(4, 5), " __inner "));
 	keys("/LPH");
-	assert_string_equal(drawn(15, 1), " /LPH   Enter keeps it, Esc drops it\n");
+	assert_string_equal(drawn(15, 1), " /LPH   Enter applies, Esc clears\n");
 	key(KEY_ENTER);
 	assert_non_null(strstr(drawn(4, 1), " alpha "));
 	assert_int_equal(v.rows.count, 1);
@@ -218,7 +218,7 @@ static void test_pause_interval_help_and_end(void **state)
 	assert_int_equal(view_place(&v)->scope, SCOPE_EVENTS);
 	err_set(&err, E_TIMEOUT, "nobody");
 	model_failed(&m, &err, -5000);
-	assert_string_equal(drawn(1, 1), " cluster unreachable for 5s, trying again: nobody\n");
+	assert_string_equal(drawn(1, 1), " cluster unreachable for 5s, retrying: nobody\n");
 	assert_false(v.is_over);
 	keys("q");
 	assert_true(v.is_over);

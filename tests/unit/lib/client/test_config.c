@@ -144,7 +144,7 @@ static void idempotence_follows_from_other_keys(void **state)
 	assert_int_equal(check(CLIENT_PRODUCER, "acks=0 enable.idempotence=true", NULL, &err),
 			 E_INVALID);
 	assert_string_equal(err.text,
-			    "enable.idempotence=true does not go with acks other than all");
+			    "enable.idempotence=true cannot be combined with acks other than all");
 	assert_int_equal(check(CLIENT_PRODUCER,
 			       "max.in.flight.requests.per.connection=6 enable.idempotence=true",
 			       NULL, &err),

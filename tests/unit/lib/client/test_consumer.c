@@ -310,7 +310,7 @@ static void a_broken_batch_is_told_and_can_be_passed_over(void **state)
 	assign(&f, 0, 0);
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(consumer_poll(f.k, WAIT_MS, &b, &err), E_CORRUPT);
-		assert_string_equal(err.text, "t-0: the batch at offset 0 fails its checksum");
+		assert_string_equal(err.text, "t-0: the batch at offset 0 fails its CRC check");
 	}
 	assert_int_equal(consumer_seek(f.k, STR_LIT("t"), 0, 10), 0);
 	assert_int_equal(read_some(&f, 10, 20, false), 20);

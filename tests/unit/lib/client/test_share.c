@@ -651,7 +651,7 @@ static void a_broken_batch_is_told_and_rejected(void **state)
 	for (int i = 0; rc == 0 && i < 100; i++)
 		rc = consumer_poll(f.k, 100, &b, &err);
 	assert_int_equal(rc, E_CORRUPT);
-	assert_string_equal(err.text, "t-0: the batch at offset 0 fails its checksum");
+	assert_string_equal(err.text, "t-0: the batch at offset 0 fails its CRC check");
 	b = expect(&f, 0, "2 3");
 	assert_int_equal(b.deliveries[0].count, 2);
 	settle(&f, 0, "rraa");
