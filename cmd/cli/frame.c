@@ -289,11 +289,14 @@ static void frame_handle_as_init(void)
 }
 
 /* Shared options may precede the command: `kavka -q --profile lab topics` is
- * `kavka topics -q --profile lab`. */
+ * `kavka topics -q --profile lab`. They stay in front of a `--`. */
 static void frame_options_last(int argc, char **argv)
 {
 	int count = 0;
 
+	for (int i = argc - 1; i > 1; i--)
+		if (strcmp(argv[i], "--") == 0)
+			argc = i;
 	while (count + 1 < argc && argv[count + 1][0] == '-') {
 		const char *option = argv[++count];
 
