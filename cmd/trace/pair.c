@@ -265,12 +265,13 @@ static void pair_free(void *connection)
 	free(p);
 }
 
-static void pair_bytes(void *connection, bool is_response, uint8_t *data, size_t len,
-		       struct out *out)
+static size_t pair_bytes(void *connection, bool is_response, uint8_t *data, size_t len,
+			 struct proxy_output *out)
 {
 	struct pair *p = connection;
 
-	flow_bytes(is_response ? &p->responses : &p->requests, data, len, out);
+	flow_bytes(is_response ? &p->responses : &p->requests, data, len, &out->bytes);
+	return len;
 }
 
 static bool pair_is_full(const void *connection)

@@ -42,7 +42,7 @@ struct proxy {
 	unsigned pair_count, pairs_max, address_pairs_max;
 	unsigned part_count; /* pairs and listeners whose handles the loop still has */
 	bool is_ending;
-	struct out changed;
+	struct proxy_output changed;
 	uint8_t buffer[READ_BYTES];
 };
 
@@ -102,7 +102,7 @@ static void proxy_part_gone(struct proxy *x)
 	assert(x->part_count > 0);
 	x->part_count--;
 	if (x->is_ending && x->part_count == 0) {
-		out_fini(&x->changed);
+		out_fini(&x->changed.bytes);
 		free(x);
 	}
 }
@@ -281,19 +281,12 @@ static bool pair_may_read(const struct pair *p, int i, int64_t delay_ms)
 }
 
 /* Passes bytes on: at once, if they may go at once. < 0 with err: the receiver is gone. */
-static int pair_pass(struct pair *p, int i, uint8_t *data, size_t len, int64_t delay_ms,
+static int pair_send(struct pair *p, int i, const uint8_t *data, size_t len, int64_t delay_ms,
 		     int64_t now_ms, struct err *err)
 {
-	struct proxy *x = p->proxy;
 	struct flow *f = &p->flows[i];
 	ssize_t sent = 0;
 
-	if (x->ops->bytes) {
-		out_reset(&x->changed);
-		x->ops->bytes(p->connection, i == 1, data, len, &x->changed);
-		data = x->changed.data;
-		len = x->changed.len;
-	}
 	if (len > 0 && delay_ms == 0 && f->queued_bytes == 0)
 		sent = side_send(&p->sides[1 - i], data, len, err);
 	if (sent < 0)
@@ -301,6 +294,32 @@ static int pair_pass(struct pair *p, int i, uint8_t *data, size_t len, int64_t d
 	if ((size_t)sent < len)
 		flow_add(f, data + sent, len - (size_t)sent, now_ms + delay_ms);
 	return 0;
+}
+
+/* The same for what ops->bytes makes of them. */
+static int pair_pass(struct pair *p, int i, uint8_t *data, size_t len, int64_t delay_ms,
+		     int64_t now_ms, struct err *err)
+{
+	const struct proxy_ops *ops = p->proxy->ops;
+	struct proxy_output *out = &p->proxy->changed;
+	struct flow *f = &p->flows[i];
+	int rc = 0;
+
+	if (!ops->bytes)
+		return pair_send(p, i, data, len, delay_ms, now_ms, err);
+	for (size_t pos = 0; pos < len && rc == 0 && !f->is_over;) {
+		out_reset(&out->bytes);
+		out->delay_ms = 0;
+		out->ends_stream = false;
+		pos += ops->bytes(p->connection, i == 1, data + pos, len - pos, out);
+		rc = pair_send(p, i, out->bytes.data, out->bytes.len, delay_ms + out->delay_ms,
+			       now_ms, err);
+		if (out->ends_stream) {
+			f->is_over = true;
+			f->last_due_ms = MAX(f->last_due_ms, now_ms + delay_ms + out->delay_ms);
+		}
+	}
+	return rc;
 }
 
 /* Takes what the sender has. < 0 with err: the receiver is gone. */
@@ -678,7 +697,7 @@ void proxy_new(struct proxy **out, uv_loop_t *loop, const struct proxy_ops *ops,
 	x->tls = tls;
 	x->pairs_max = x->address_pairs_max = proxy_capacity();
 	x->part_count = 1; /* ours */
-	out_init(&x->changed, SIZE_MAX / 2);
+	out_init(&x->changed.bytes, SIZE_MAX / 2);
 	list_init(&x->listeners);
 	list_init(&x->pairs);
 	*out = x;

@@ -33,6 +33,13 @@
 
 struct proxy;
 
+/* What proxy_ops.bytes passes on. It is empty at each call. */
+struct proxy_output {
+	struct out bytes;
+	int64_t delay_ms; /* added to the connection's; later bytes wait behind these */
+	bool ends_stream; /* the receiver sees the end of the stream after them */
+};
+
 /* Only `accepted` must be there. */
 struct proxy_ops {
 	/* `peer` has connected to `own`, where `owner` listens. Gives what the other functions get.
@@ -42,9 +49,10 @@ struct proxy_ops {
 	void (*freed)(void *connection);
 	/* How long bytes are on their way, or PROXY_HOLD. */
 	int64_t (*delay_ms)(const void *connection);
-	/* Bytes came, which may be changed in place: `out` gets what is passed on for them. */
-	void (*bytes)(void *connection, bool is_response, uint8_t *data, size_t len,
-		      struct out *out);
+	/* Bytes came, which may be changed in place: `out` gets what is passed on for them. Returns
+	 * how many it has consumed, at least one, and is called again for the rest. */
+	size_t (*bytes)(void *connection, bool is_response, uint8_t *data, size_t len,
+			struct proxy_output *out);
 	/* Is no more read from the client until the server has answered? */
 	bool (*is_full)(const void *connection);
 	/* No server can be reached, or it has ended the connection before the client: in order if
