@@ -103,7 +103,7 @@ kavka_folder(transfer lib/transfer kavka_client)
 kavka_folder(backup lib/backup kavka_spec kavka_transfer)
 kavka_folder(registry lib/registry kavka_client kavka_schema)
 kavka_folder(connect lib/connect kavka_format kavka_transfer)
-kavka_folder(lab lib/lab kavka_base)
+kavka_folder(lab lib/lab kavka_net)
 
 # ---- broker ------------------------------------------------------------------------------------
 kavka_folder(broker_config broker/config kavka_wire library::libpcre2-8)

@@ -45,6 +45,7 @@ struct asking {
 struct path {
 	const struct agent *agent;
 	int from, to;
+	struct interceptor *interceptor; /* at a client listener */
 };
 
 static struct path *path_new(const struct agent *a, int from, const struct node_status *to)
@@ -59,9 +60,29 @@ static struct path *path_new(const struct agent *a, int from, const struct node_
 static void *path_of_client(void *ctx, void *owner, const struct sockaddr *peer,
 			    const struct sockaddr *own)
 {
+	struct agent *a = ctx;
+	struct path *path = path_new(a, END_CLIENTS, owner);
+
 	(void)peer;
 	(void)own;
-	return path_new(ctx, END_CLIENTS, owner);
+	path->interceptor = interceptor_new(&a->faults, path->to);
+	return path;
+}
+
+static void path_free(void *connection)
+{
+	struct path *path = connection;
+
+	interceptor_free(path->interceptor);
+	free(path);
+}
+
+static size_t path_bytes(void *connection, bool is_response, uint8_t *data, size_t len,
+			 struct proxy_output *out)
+{
+	const struct path *path = connection;
+
+	return interceptor_bytes(path->interceptor, is_response, data, len, out);
 }
 
 static void *path_of_node(void *ctx, void *owner, const struct sockaddr *peer,
@@ -94,13 +115,18 @@ static int64_t path_delay(const void *connection)
 
 static void network_open(struct agent *a)
 {
-	static const struct proxy_ops client_ops = {
-		.accepted = path_of_client, .freed = free, .delay_ms = path_delay};
+	static const struct proxy_ops plaintext_ops = {.accepted = path_of_client,
+						       .freed = path_free,
+						       .delay_ms = path_delay,
+						       .bytes = path_bytes};
+	static const struct proxy_ops tls_ops = {
+		.accepted = path_of_client, .freed = path_free, .delay_ms = path_delay};
 	static const struct proxy_ops node_ops = {
-		.accepted = path_of_node, .freed = free, .delay_ms = path_delay};
+		.accepted = path_of_node, .freed = path_free, .delay_ms = path_delay};
+	const struct proxy_ops *client_ops = a->lab.is_secure ? &tls_ops : &plaintext_ops;
 
 	for (int d = 0; d < DOOR_COUNT; d++)
-		proxy_new(&a->proxies[d], &a->loop, d == DOOR_CLIENT ? &client_ops : &node_ops, a,
+		proxy_new(&a->proxies[d], &a->loop, d == DOOR_CLIENT ? client_ops : &node_ops, a,
 			  NULL);
 	if (a->lab.host)
 		proxy_limit_addresses(a->proxies[DOOR_CLIENT]);
@@ -184,6 +210,7 @@ static int agent_cut(struct agent *a, const char *text, struct err *err)
 static int agent_heal(struct agent *a, struct err *err)
 {
 	a->cuts.group_count = 0;
+	a->faults.count = 0;
 	for (int id = 0; id < LAB_ENDS_MAX; id++)
 		a->nodes[id].delay_ms = 0;
 	say_info("healed");
@@ -248,6 +275,8 @@ static void agent_do(struct agent *a, struct asking *q)
 		rc = agent_cut(a, rest, &err);
 	else if (strcmp(verb, "heal") == 0)
 		rc = agent_heal(a, &err);
+	else if (strcmp(verb, "inject") == 0)
+		rc = agent_inject(a, rest, &answer, &err);
 	else if (strcmp(verb, "load") == 0)
 		rc = agent_load(a, &err);
 	else if (strcmp(verb, "registry") == 0)
@@ -348,6 +377,8 @@ static void agent_end(struct agent *a)
 	uv_poll_stop(&a->door);
 	uv_close((uv_handle_t *)&a->door, NULL);
 	uv_close((uv_handle_t *)&a->patience, NULL);
+	if (a->lab.is_temporary)
+		uv_close((uv_handle_t *)&a->lifeline, NULL);
 	for (int d = 0; d < DOOR_COUNT; d++)
 		proxy_free(a->proxies[d]);
 	say_info("down");
@@ -382,8 +413,18 @@ static void agent_down(struct agent *a)
 	agent_registry_stop(a);
 	agent_traffic_end(a);
 	network_changed(a);
-	agent_node_signal_all(a, true, SIGTERM);
+	if (a->lab.is_temporary)
+		agent_node_signal_all(a, false, SIGKILL); /* their data is discarded */
+	else
+		agent_node_signal_all(a, true, SIGTERM);
 	agent_end_more(a);
+}
+
+/* Nothing is ever written to the lifeline, so any event is its end. */
+static void agent_lifeline_ended(uv_poll_t *poll, int status UNUSED, int events UNUSED)
+{
+	uv_poll_stop(poll);
+	agent_down(poll->data);
 }
 
 static void agent_signal(uv_signal_t *handle, int number)
@@ -450,6 +491,12 @@ static int agent_open(struct agent *a, const struct lab *lab, struct err *err)
 	assert(rc == 0);
 	a->door.data = a;
 	uv_poll_start(&a->door, UV_READABLE, agent_asked);
+	if (lab->is_temporary) {
+		rc = uv_poll_init(&a->loop, &a->lifeline, STDIN_FILENO);
+		assert(rc == 0);
+		a->lifeline.data = a;
+		uv_poll_start(&a->lifeline, UV_READABLE, agent_lifeline_ended);
+	}
 	return 0;
 }
 
@@ -472,29 +519,31 @@ static void agent_live(const struct lab *lab, int ready_fd)
 	say_info("the agent of the lab %s, pid %d", lab->name, (int)getpid());
 	uv_run(&a->loop, UV_RUN_DEFAULT);
 	uv_loop_close(&a->loop);
+	if (lab->is_temporary)
+		(void)!lab_remove_temporary(lab, NULL);
 	arena_fini(&a->scratch);
 	arena_fini(&a->kept);
 	free(a);
 	_exit(EXIT_OK);
 }
 
-static int agent_fork(const struct lab *lab, int log_fd, int ready_fd, struct err *err)
+static int agent_fork(const struct lab *lab, int log_fd, int ready_fd, struct subprocess *out,
+		      struct err *err)
 {
 	const struct subprocess_options options = {
-		.stdio = {SUBPROCESS_NULL, log_fd, log_fd},
+		.stdio = {lab->is_temporary ? SUBPROCESS_PIPE : SUBPROCESS_NULL, log_fd, log_fd},
 		.extra_fd = ready_fd,
 		.dir = "/",
 		.group = SUBPROCESS_NEW_SESSION,
 	};
-	struct subprocess agent;
-	int rc = subprocess_fork(&agent, &options, err);
+	int rc = subprocess_fork(out, &options, err);
 
-	if (rc == 0 && agent.pid == 0)
+	if (rc == 0 && out->pid == 0)
 		agent_live(lab, SUBPROCESS_EXTRA_FD);
 	return rc;
 }
 
-int agent_launch(const struct lab *lab, struct err *err)
+int agent_launch(const struct lab *lab, struct subprocess *out, struct err *err)
 {
 	const char *log = lab_path(lab, AGENT_LOG);
 	int log_fd = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0666), pipe_fds[2];
@@ -505,7 +554,7 @@ int agent_launch(const struct lab *lab, struct err *err)
 
 	if (log_fd < 0 || pipe2(pipe_fds, O_CLOEXEC) < 0)
 		return err_sys(err, -errno, "%s", log);
-	rc = agent_fork(lab, log_fd, pipe_fds[1], err);
+	rc = agent_fork(lab, log_fd, pipe_fds[1], out, err);
 	close(pipe_fds[1]);
 	close(log_fd);
 	while (len < sizeof(text) - 1) {

@@ -5,6 +5,7 @@
  *	start|stop|kill|pause|resume N	one node; does not wait until it has happened
  *	cut GROUPS, heal		as cuts_parse() reads them
  *	slow N MS			each message to or from the node comes that much later
+ *	inject [FAULT]			adds a request fault, or lists them; see inject.c
  *	load				nodes were added to lab.properties
  *	registry start|check		starts the schema registry, or fails if it has ended
  *	traffic ...			sample clients; see traffic_int.h
@@ -19,6 +20,7 @@
 
 #include "base/list.h"
 #include "base/subprocess.h"
+#include "lab/interceptor.h"
 #include "net/proxy.h"
 
 #include <sys/un.h>
@@ -30,6 +32,7 @@ struct agent {
 	uv_signal_t signals[3];
 	uv_poll_t door; /* the socket */
 	int door_fd, dir_fd;
+	uv_poll_t lifeline;      /* of a temporary lab: a pipe from `kavka run` */
 	uv_timer_t patience;     /* with nodes that shall end */
 	struct list_node asking; /* connections at the socket */
 	/* One for each kind of listener, so that clients cannot use up the connections that the
@@ -39,6 +42,7 @@ struct agent {
 	bool is_stopped_by_us[LAB_ENDS_MAX];    /* asked to end: stop, or kill */
 	bool is_killed_by_us[LAB_ENDS_MAX];
 	struct cuts cuts;
+	struct request_faults faults;
 	pid_t registry_pid; /* 0: none */
 	struct traffic traffic;
 	bool is_ending;
@@ -58,6 +62,11 @@ void agent_node_reap(struct agent *a);
 /* Is there a process among the nodes? Only the brokers? */
 bool agent_node_any(const struct agent *a, bool of_brokers);
 void agent_node_signal_all(struct agent *a, bool of_brokers, int number);
+
+/* ---- inject.c ---- */
+
+/* `rest` is the request after "inject ". */
+MUST_USE int agent_inject(struct agent *a, const char *rest, struct out *response, struct err *err);
 
 /* ---- registry.c ---- */
 

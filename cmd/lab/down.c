@@ -14,8 +14,10 @@
 /* Whether it was up. */
 static int down_do(struct lab *lab, bool *was_up, struct err *err)
 {
-	int rc = ask(lab, NULL, err, "down");
+	int rc = lab_check_permanent(lab, err);
 
+	if (rc == 0)
+		rc = ask(lab, NULL, err, "down");
 	*was_up = rc == 0;
 	if (rc < 0 && rc != E_NOT_FOUND)
 		return rc;
@@ -70,6 +72,12 @@ static int remove_tree(const char *path, struct err *err)
 	int rc = remove_at(AT_FDCWD, path);
 
 	return rc < 0 ? err_sys(err, rc, "%s", path) : 0;
+}
+
+int lab_remove_temporary(const struct lab *lab, struct err *err)
+{
+	assert(lab->is_temporary);
+	return remove_tree(lab->dir, err);
 }
 
 int lab_remove_node(const struct lab *lab, int id, struct err *err)

@@ -1,7 +1,11 @@
 /* lab: a cluster of several nodes on this machine, to learn from and to break. */
 #include "cmd/lab/lab_int.h"
 
+#include "base/env.h"
+
 #include <stdlib.h>
+
+#define LOG_BYTES_MAX (16 << 20)
 
 #define AT(field) offsetof(struct lab_args, field)
 
@@ -9,8 +13,8 @@
 	{"name", OPT_STRING, AT(name), .arg = "name", .complete = COMPLETE_LAB, \
 	 .help = "The name of the lab, if there are several; defaults to lab."}, \
 	{"dir", OPT_STRING, AT(dir), .arg = "directory", .complete = COMPLETE_FILE, \
-	 .help = "The lab's directory; defaults to one under $XDG_STATE_HOME/kavka/labs or " \
-		 "~/.local/state/kavka/labs."}
+	 .help = "The lab's directory; defaults to $KAVKA_LAB_DIR, then to one under " \
+		 "$XDG_STATE_HOME/kavka/labs or ~/.local/state/kavka/labs."}
 
 #define OPT_QUIET \
 	{"quiet", OPT_FLAG, AT(output.quiet), .help = "Print data and errors only."}
@@ -100,6 +104,21 @@ static const struct opt log_opts[] = {
 	OPT_END,
 };
 
+static const struct opt inject_opts[] = {
+	OPTS_LAB,
+	OPTS_OUTPUT,
+	{"error", OPT_STRING, AT(error), .arg = "name", .complete = COMPLETE_WORDS,
+	 .words = inject_error_names + 1,
+	 .help = "Respond with this error, by name or number, without executing the request."},
+	{"delay", OPT_INT, AT(delay_ms), .arg = "ms", .min = 0, .max = LAB_DELAY_MS_MAX,
+	 .help = "Hold back the response for this time, such as 500ms or 2s."},
+	{"lose-response", OPT_FLAG, AT(lose_response),
+	 .help = "Execute the request, and close the connection instead of responding."},
+	{"count", OPT_INT, AT(count), .arg = "requests", .brief = 'n', .value = "1", .min = 1,
+	 .max = INT32_MAX, .help = "The number of requests that get the fault."},
+	OPT_END,
+};
+
 static const struct opt traffic_opts[] = {
 	OPTS_LAB,
 	OPTS_OUTPUT,
@@ -146,10 +165,13 @@ LAB_SUB(resume, "resume suspended nodes (SIGCONT)", "[node ...]", NODE, quiet_op
 	"unpause continue");
 LAB_SUB(partition, "partition the network between groups of nodes", "group [group ...]", NODE,
 	quiet_opts, "cut split");
-LAB_SUB(heal, "remove all network partitions and delays", NULL, NONE, quiet_opts, NULL);
+LAB_SUB(heal, "remove all network partitions, delays and request faults", NULL, NONE, quiet_opts,
+	NULL);
 LAB_SUB(slow, "add network latency to nodes", "node ... time", NODE, quiet_opts, "delay");
 LAB_SUB(damage, "flip a byte in a replica, to watch its repair", "node ... topic[:partition]", NODE,
 	quiet_opts, "corrupt");
+LAB_SUB(inject, "fail, delay or lose the responses to the next requests", "[request [node ...]]",
+	REQUEST, inject_opts, NULL);
 LAB_SUB(log, "show the log output of nodes", "[node ...]", NODE, log_opts, "logs");
 LAB_SUB(add, "add brokers", NULL, NONE, add_opts, NULL);
 LAB_SUB(down, "stop all nodes and keep their data", NULL, NONE, quiet_opts, NULL);
@@ -189,7 +211,7 @@ static const struct command *const lab_subs[] = {
 	&lab_add_command,   &lab_down_command,   &lab_reset_command,
 	&lab_lesson_command, &lab_list_command,  &lab_traffic_command,
 	&lab_invite_command, &lab_join_command,  &lab_students_command,
-	&lab_damage_command, NULL,
+	&lab_damage_command, &lab_inject_command, NULL,
 };
 
 static const struct opt lab_opts[] = {OPT_END};
@@ -215,6 +237,34 @@ int lab_open(struct lab *lab, struct arena *arena, const struct lab_args *args, 
 	int rc = lab_locate(lab, arena, args->name, args->dir, err);
 
 	return rc < 0 ? rc : lab_load(lab, err);
+}
+
+int lab_check_permanent(const struct lab *lab, struct err *err)
+{
+	if (!lab->is_temporary)
+		return 0;
+	return err_set(err, E_INVALID,
+		       "the lab %s belongs to kavka run (kavka lab stop and start control its "
+		       "nodes; --name selects another lab)",
+		       lab->name);
+}
+
+const char *lab_log_hint(const struct lab *lab, const char *path)
+{
+	const char *line;
+	struct env env;
+	char *text;
+	size_t len;
+
+	env_posix_init(&env);
+	if (!lab->is_temporary || env_read_file(&env, path, LOG_BYTES_MAX, &text, &len) < 0)
+		return arena_printf(lab->arena, "see %s", path);
+	while (len > 0 && text[len - 1] == '\n')
+		text[--len] = '\0';
+	line = strrchr(text, '\n');
+	line = arena_strdup(lab->arena, line ? line + 1 : text);
+	free(text);
+	return line;
 }
 
 int lab_words(const struct run *run, const struct lab *lab, uint64_t if_none, uint64_t *out,

@@ -7,6 +7,8 @@
  *	steps.c		start, stop, kill, restart, pause, resume
  *	network.c	partition, heal, slow
  *	damage.c	damage
+ *	inject.c	inject
+ *	run.c		kavka run: a temporary lab; supervise.h has its lifetime
  *	ps.c		ps, list
  *	draw.c		ps --draw
  *	follow.c	log
@@ -29,6 +31,7 @@
 #include "cmd/cli/output.h"
 
 #include "base/buf.h"
+#include "base/subprocess.h"
 #include "lab/lab.h"
 
 #include <sys/types.h>
@@ -49,6 +52,10 @@ struct lab_args {
 	struct opt_list configs;
 	const char *topic, *group; /* of sample clients */
 	int64_t rate;
+	struct opt_list topics; /* of `kavka run` */
+	const char *error;      /* this and the next three: of `inject` */
+	int64_t count, delay_ms;
+	bool lose_response;
 	const char *answer, *typed, *students, *listen;
 	int64_t brokers, controllers, port, lines, step;
 	bool follow, no_profile, direct, kavka, secure, draw, list, check, registry;
@@ -64,6 +71,22 @@ MUST_USE int lab_open(struct lab *lab, struct arena *arena, const struct lab_arg
 MUST_USE int lab_words(const struct run *run, const struct lab *lab, uint64_t if_none,
 		       uint64_t *out, struct err *err);
 
+/* E_INVALID for a temporary lab, whose lifetime only `kavka run` controls. */
+MUST_USE int lab_check_permanent(const struct lab *lab, struct err *err);
+/* For an error message: "see PATH", or in a temporary lab, whose files are about to be deleted, the
+ * last line of that log. */
+const char *lab_log_hint(const struct lab *lab, const char *path);
+
+/* ---- up.c ---- */
+
+/* Starts those of `nodes` that do not run, and waits for all. */
+MUST_USE int up_start(const struct lab *lab, uint64_t nodes, struct err *err);
+
+/* ---- inject.c ---- */
+
+/* The names of Kafka's error codes, each preceded by a blank. */
+extern const char inject_error_names[];
+
 /* ---- setup.c ---- */
 
 /* Fills in nodes and ports, makes and formats all directories, saves. */
@@ -76,7 +99,7 @@ MUST_USE int setup_apache(struct lab *lab, const struct lab_args *args, uint64_t
 			  struct err *err);
 /* Brokers more, behind those that are there. */
 MUST_USE int setup_more(struct lab *lab, const struct lab_args *args, struct err *err);
-/* A random free port; 0: none. */
+/* A random free port; 0: none. For a temporary lab it stays reserved until this process exits. */
 int setup_any_port(const struct lab *lab);
 /* A free port for the schema registry: 8081, 8181 and so on, or with --port 0 any; 0: none. */
 int setup_registry_port(const struct lab *lab, const struct lab_args *args);
@@ -126,6 +149,9 @@ MUST_USE int probe_until_ready(const struct lab *lab, uint64_t nodes, uint64_t b
  * E_TIMEOUT. */
 MUST_USE int probe_until_in_sync(const struct lab *lab, uint64_t nodes, struct err *err);
 
+/* Waits until every broker has the topic in its metadata. E_TIMEOUT. */
+MUST_USE int probe_until_topic_known(const struct lab *lab, const char *name, struct err *err);
+
 /* ---- draw.c ---- */
 
 /* Prints which broker has which partition. */
@@ -142,13 +168,16 @@ MUST_USE int listed_remove(struct lab *lab, struct err *err);
 
 /* ---- agent.c ---- */
 
-/* Starts the agent in the background and waits until it answers. */
-MUST_USE int agent_launch(const struct lab *lab, struct err *err);
+/* Starts the agent in the background and waits until it answers. That of a temporary lab runs until
+ * out->pipes[STDIN_FILENO] is closed, and then deletes the lab. */
+MUST_USE int agent_launch(const struct lab *lab, struct subprocess *out, struct err *err);
 
 /* ---- down.c ---- */
 
 /* Deletes what belongs to the lab; a directory given by --dir may hold other things. */
 MUST_USE int lab_remove(const struct lab *lab, struct err *err);
+/* Deletes the whole directory of a temporary lab. */
+MUST_USE int lab_remove_temporary(const struct lab *lab, struct err *err);
 MUST_USE int lab_remove_node(const struct lab *lab, int id, struct err *err);
 /* Deletes LAB_CONNECT_DIR if a lesson created it. */
 MUST_USE int lab_remove_connect(const struct lab *lab, struct err *err);
@@ -169,6 +198,7 @@ int lab_partition_run(struct run *run, void *args);
 int lab_heal_run(struct run *run, void *args);
 int lab_slow_run(struct run *run, void *args);
 int lab_damage_run(struct run *run, void *args);
+int lab_inject_run(struct run *run, void *args);
 int lab_ps_run(struct run *run, void *args);
 int lab_list_run(struct run *run, void *args);
 int lab_traffic_run(struct run *run, void *args);

@@ -111,6 +111,12 @@ void probe_node(const struct lab *lab, const struct lab_node *node, int64_t time
 	arena_fini(&a);
 }
 
+/* A single node is ready within milliseconds, so the first pauses are short. */
+static void probe_pause(int attempt_count)
+{
+	poll(NULL, 0, MIN(1 + attempt_count / 4, POLL_MS));
+}
+
 /* Does it serve, and see those that it shall? */
 static bool node_is_ready(const struct lab *lab, const struct lab_node *node, uint64_t brokers)
 {
@@ -130,18 +136,19 @@ static int64_t ready_ms(const struct lab *lab)
 
 static int ready_failed(const struct lab *lab, int id, const struct node_status *n, struct err *err)
 {
-	const char *log = lab_node_path(lab, id, "log");
+	const char *log = lab_log_hint(lab, lab_node_path(lab, id, "log"));
 
 	if (n->pid <= 0)
-		return err_set(err, E_CLOSED, "node %d exited during startup: see %s", id, log);
+		return err_set(err, E_CLOSED, "node %d exited during startup: %s", id, log);
 	return err_set(err, E_TIMEOUT,
-		       "node %d runs, but does not see the whole cluster after %d s: see %s", id,
+		       "node %d runs, but does not see the whole cluster after %d s: %s", id,
 		       (int)(ready_ms(lab) / 1000), log);
 }
 
 int probe_until_ready(const struct lab *lab, uint64_t nodes, uint64_t brokers, struct err *err)
 {
 	int64_t until_ms = clock_mono_ms() + ready_ms(lab);
+	int attempt_count = 0;
 
 	for (unsigned i = 0; i < lab->node_count; i++) {
 		const struct lab_node *node = &lab->nodes[i];
@@ -156,7 +163,7 @@ int probe_until_ready(const struct lab *lab, uint64_t nodes, uint64_t brokers, s
 				return rc;
 			if (status.nodes[node->id].pid <= 0 || clock_mono_ms() >= until_ms)
 				return ready_failed(lab, node->id, &status.nodes[node->id], err);
-			poll(NULL, 0, POLL_MS);
+			probe_pause(attempt_count++);
 		}
 	}
 	return 0;
@@ -178,6 +185,39 @@ struct metadata_response *probe_topics(const struct lab *lab, const struct lab_n
 		response = NULL;
 	probe_close(&p);
 	return response;
+}
+
+static bool node_knows_topic(const struct lab *lab, const struct lab_node *node, const char *name)
+{
+	const struct metadata_response *response;
+	bool is_known = false;
+	struct arena a;
+
+	arena_init(&a);
+	response = probe_topics(lab, node, READY_MS, &a);
+	for (int32_t i = 0; response && i < response->topics_count; i++)
+		is_known |= str_is(response->topics[i].name, name);
+	arena_fini(&a);
+	return is_known;
+}
+
+int probe_until_topic_known(const struct lab *lab, const char *name, struct err *err)
+{
+	int64_t until_ms = clock_mono_ms() + READY_MS;
+	int attempt_count = 0;
+
+	for (unsigned i = 0; i < lab->node_count; i++) {
+		const struct lab_node *node = &lab->nodes[i];
+
+		while (node->is_broker && !node_knows_topic(lab, node, name)) {
+			if (clock_mono_ms() >= until_ms)
+				return err_set(err, E_TIMEOUT,
+					       "node %d does not know topic %s after %d s",
+					       node->id, name, READY_MS / 1000);
+			probe_pause(attempt_count++);
+		}
+	}
+	return 0;
 }
 
 int probe_configure(const struct lab *lab, const struct lab_node *node, const char *key,

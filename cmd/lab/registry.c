@@ -45,8 +45,8 @@ int agent_registry(struct agent *a, const char *verb, struct err *err)
 	if (a->registry_pid > 0)
 		return 0;
 	if (strcmp(verb, "start") != 0 || a->is_ending)
-		return err_set(err, E_CLOSED, "the schema registry has exited: see %s",
-			       lab_path(lab, AGENT_LOG));
+		return err_set(err, E_CLOSED, "the schema registry has exited: %s",
+			       lab_log_hint(lab, lab_path(lab, AGENT_LOG)));
 	if (port_accepts(lab->registry_port))
 		return err_set(err, -EADDRINUSE,
 			       "another program has the schema registry's port %d",
@@ -84,9 +84,8 @@ int lab_registry_up(struct lab *lab, const struct lab_args *args, struct err *er
 	rc = ask(lab, NULL, err, "registry start");
 	while (rc == 0 && !port_accepts(lab->registry_port)) {
 		if (clock_mono_ms() > deadline_ms)
-			return err_set(err, E_TIMEOUT,
-				       "the schema registry has not started: see %s",
-				       lab_path(lab, AGENT_LOG));
+			return err_set(err, E_TIMEOUT, "the schema registry has not started: %s",
+				       lab_log_hint(lab, lab_path(lab, AGENT_LOG)));
 		usleep(START_POLL_US);
 		rc = ask(lab, NULL, err, "registry check");
 	}

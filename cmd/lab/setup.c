@@ -57,11 +57,33 @@ static bool port_is_ours(const struct lab *lab, int port)
 	return false;
 }
 
+/* Has the kernel choose a port, and keeps the socket bound, without listening. The kernel then
+ * gives the port to nobody else, also while its node is down, but the node can bind it with
+ * SO_REUSEADDR. The wildcard address lets it do that on BSD systems too. */
+static int port_reserve(void)
+{
+	struct sockaddr_in addr = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_ANY)};
+	socklen_t len = sizeof(addr);
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1;
+
+	if (fd < 0)
+		return 0;
+	if (bind(fd, (struct sockaddr *)&addr, len) < 0 ||
+	    getsockname(fd, (struct sockaddr *)&addr, &len) < 0 ||
+	    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) < 0) {
+		close(fd);
+		return 0;
+	}
+	return ntohs(addr.sin_port);
+}
+
 int setup_any_port(const struct lab *lab)
 {
 	uint8_t random[2];
 	int port;
 
+	if (lab->is_temporary)
+		return port_reserve();
 	rng_system(random, sizeof(random));
 	port = PORT_LOW + (random[0] << 8 | random[1]) % (PORT_HIGH - PORT_LOW);
 	for (int i = 0; i < PORT_TRIES; i++) {
@@ -119,8 +141,7 @@ static int door_choose(const struct lab *lab, struct lab_door *door, int port, b
 	door->port = port ? port : setup_any_port(lab);
 	door->node_port = is_direct ? door->port : setup_any_port(lab);
 	if (!door->port || !door->node_port)
-		return err_set(err, -EADDRINUSE, "no free ports between %d and %d", PORT_LOW,
-			       PORT_HIGH);
+		return err_set(err, -EADDRINUSE, "no free port or file descriptor is left");
 	return 0;
 }
 
@@ -194,6 +215,7 @@ static const char *const fast_configs[] = {
 	"replica.socket.timeout.ms=2000",
 	"leader.imbalance.check.interval.seconds=5",
 	"group.initial.rebalance.delay.ms=0",
+	"group.streams.initial.rebalance.delay.ms=0",
 	"log.retention.check.interval.ms=1000",
 	"log.cleaner.backoff.ms=1000",
 };
@@ -532,7 +554,9 @@ int setup_more(struct lab *lab, const struct lab_args *args, struct err *err)
 
 		port++;
 		node->rack = rack_at(lab, args->rack, i);
-		rc = node_choose_ports(lab, node, port_is_free(port) ? port : 0, is_direct, err);
+		rc = node_choose_ports(lab, node,
+				       !lab->is_temporary && port_is_free(port) ? port : 0,
+				       is_direct, err);
 	}
 	return rc < 0 ? rc : nodes_make(lab, first, NULL, err);
 }

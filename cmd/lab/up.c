@@ -72,8 +72,7 @@ static int up_check(const struct run *run, const struct lab *lab, const struct l
 	return args->students ? setup_check_shared(lab, err) : 0;
 }
 
-/* Starts those of `nodes` that do not run, and waits for all. */
-static int up_start(const struct lab *lab, uint64_t nodes, struct err *err)
+int up_start(const struct lab *lab, uint64_t nodes, struct err *err)
 {
 	struct lab_status status;
 	uint64_t brokers = 0;
@@ -162,6 +161,7 @@ static int up_check_dir(const struct lab *lab, struct err *err)
 static int up_do(struct run *run, struct lab *lab, const struct lab_args *args, struct err *err)
 {
 	struct lab_status status;
+	struct subprocess agent;
 	bool is_new = !lab_exists(lab);
 	int rc = is_new && args->dir ? up_check_dir(lab, err) : 0;
 
@@ -173,12 +173,14 @@ static int up_do(struct run *run, struct lab *lab, const struct lab_args *args, 
 		lab->node_count = 0;
 		(void)!lab_remove(lab, NULL);
 	}
+	if (rc == 0)
+		rc = lab_check_permanent(lab, err);
 	if (rc == 0 && !is_new)
 		rc = up_check(run, lab, args, err);
 	if (rc == 0)
 		rc = ask_status(lab, &status, err);
 	if (rc == 0 && !status.is_up)
-		rc = agent_launch(lab, err);
+		rc = agent_launch(lab, &agent, err);
 	if (rc == 0)
 		rc = up_start(lab, lab_node_mask(lab), err);
 	if (rc == 0)

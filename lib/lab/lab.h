@@ -24,6 +24,7 @@
 #include <sys/un.h>
 
 #define LAB_NAME_DEFAULT "lab"
+#define LAB_DIR_VARIABLE "KAVKA_LAB_DIR"
 #define LAB_HOST "127.0.0.1"
 #define LAB_PROGRESS_FILE "lessons.properties"
 #define AGENT_SOCKET "agent.sock"
@@ -55,6 +56,7 @@ struct lab {
 	const char **configs; /* "key=value", of --config */
 	unsigned config_count;
 	bool is_secure;
+	bool is_temporary;          /* `kavka run` starts and deletes it */
 	int registry_port;          /* of its schema registry; 0: it has none */
 	const char **scram;         /* while it is made: its users, for storage_format() */
 	const char *profile;        /* that it wrote; NULL: none */
@@ -65,8 +67,8 @@ struct lab {
 	const char *lesson_user; /* who runs a lesson's commands in a secure lab; NULL: admin */
 };
 
-/* Finds the directory of a lab without reading it. `name` and `dir` may be NULL for the defaults.
- * E_USAGE for a bad name. */
+/* Finds the directory of a lab without reading it. `name` and `dir` may be NULL for the defaults;
+ * if both are, $KAVKA_LAB_DIR applies. E_USAGE for a bad name. */
 MUST_USE int lab_locate(struct lab *lab, struct arena *arena, const char *name, const char *dir,
 			struct err *err);
 bool lab_exists(const struct lab *lab);

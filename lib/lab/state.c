@@ -80,12 +80,14 @@ const char *lab_absolute(struct arena *arena, const char *dir)
 int lab_locate(struct lab *lab, struct arena *arena, const char *name, const char *dir,
 	       struct err *err)
 {
-	const char *home = lab_home(arena);
+	const char *home = lab_home(arena), *variable = getenv(LAB_DIR_VARIABLE);
 	int rc = name ? name_check(name, err) : 0;
 
 	*lab = (struct lab){.arena = arena, .name = name ? name : LAB_NAME_DEFAULT};
 	if (rc < 0)
 		return rc;
+	if (!name && !dir && variable && *variable)
+		dir = variable;
 	if (dir)
 		lab->dir = lab_absolute(arena, dir);
 	else if (home)
@@ -298,6 +300,7 @@ static int state_read(struct lab *lab, const struct props *p, struct err *err)
 	value = props_get(p, "profile");
 	lab->profile = value ? arena_strdup(lab->arena, value) : NULL;
 	lab->is_secure = props_get(p, "secure") != NULL;
+	lab->is_temporary = props_get(p, "temporary") != NULL;
 	value = props_get(p, "registry.port");
 	lab->registry_port = value ? (int)strtol(value, NULL, 10) : 0;
 	value = props_get(p, "profile.before");
@@ -413,6 +416,8 @@ int lab_save(const struct lab *lab, struct err *err)
 	}
 	if (lab->is_secure)
 		out_text(&text, "secure=true\n");
+	if (lab->is_temporary)
+		out_text(&text, "temporary=true\n");
 	if (lab->registry_port)
 		out_printf(&text, "registry.port=%d\n", lab->registry_port);
 	if (lab->host)

@@ -1,0 +1,29 @@
+/* How long `kavka run` lives: as long as its command, or without one as long as its standard input,
+ * and never much longer than its parent. Call supervise_catch_signals(), then one of the others. */
+#ifndef KAVKA_CMD_LAB_SUPERVISE_H
+#define KAVKA_CMD_LAB_SUPERVISE_H
+
+#include "base/err.h"
+
+#include <sys/types.h>
+
+struct outcome {
+	int status;        /* as a shell reports it: 128 + signal, 127 if not found */
+	int signal_number; /* that caused the end; 0: none */
+};
+
+/* From now on, the signals that would end the process are queued for the functions below. */
+MUST_USE int supervise_catch_signals(struct err *err);
+
+/* Runs a command with our descriptors and in our process group, so that it can use the terminal,
+ * and waits for it. Signals are forwarded to it. If `parent` exits, it gets SIGTERM, and SIGKILL
+ * five seconds later. If we are killed, so is it. `env` and `unset_prefix` are those of
+ * subprocess_options. -errno if it cannot be started; `out` is set then too. */
+MUST_USE int supervise_command(const char *const *argv, const char *const *env,
+			       const char *unset_prefix, pid_t parent, struct outcome *out,
+			       struct err *err);
+
+/* Discards standard input until it ends, `parent` exits or a signal arrives. */
+void supervise_input(pid_t parent, struct outcome *out);
+
+#endif

@@ -1,0 +1,276 @@
+#!/usr/bin/env bats
+# kavka run and kavka lab inject. If these fail, a test's cluster outlives it, touches the user's
+# own, or does not fail as it was told to.
+
+load common
+
+setup_file()
+{
+	use_tools
+	ln -sf "$KAVKA_BIN" "$BATS_FILE_TMPDIR/kavka"
+	export PATH=$BATS_FILE_TMPDIR:$PATH
+}
+
+setup()
+{
+	improvement
+	cd "$BATS_TEST_TMPDIR" || return
+	mkdir tmp home
+	export TMPDIR=$PWD/tmp HOME=$PWD/home
+	unset XDG_STATE_HOME XDG_DATA_HOME
+}
+
+# Every test ends without a trace of its clusters.
+teardown()
+{
+	[ "$TOOLS" != kavka ] || wait_for 60 is_clean
+}
+
+is_clean()
+{
+	! compgen -G "$TMPDIR/kavka-run-*" && ! pgrep -f "$TMPDIR/kavka-run-"
+}
+
+has_exited()
+{
+	local pid
+
+	for pid; do
+		[[ $(ps -o stat= -p "$pid") != [!Z]* ]] || return
+	done
+}
+
+# within SCRIPT [OPTION...]: runs it in a new cluster.
+within()
+{
+	run --separate-stderr kavka run "${@:2}" -- bash -ec "$1" 3>&-
+}
+
+# A command that records its process id and that of kavka run, and then waits.
+WAITER='echo $$ $PPID >pids.new; mv pids.new pids; exec sleep 600'
+
+await_waiter()
+{
+	wait_for 60 test -e pids
+	read -r command_pid run_pid <pids
+}
+
+@test "run: the command gets a cluster, its arguments, input and descriptors" {
+	run --separate-stderr kavka -q run -t a:3 -t b -- bash -ec '
+		[ "$KAFKA_BOOTSTRAP_SERVERS" = "$KAVKA_BOOTSTRAP_SERVERS" ]
+		kavka producer a
+		kavka consumer a --group g --from-beginning --max-messages 1 --quiet
+		kavka offsets a | wc -l
+		kavka topics list | grep -x b
+		printf "%s\n" "$*"
+		cat <&7' name -n 4 --help <<<hello 7<<<seven
+	expect 0
+	out $'hello\n3\nb\n-n 4 --help\nseven'
+	err ""
+	is_clean
+}
+
+@test "run: the exit status is that of the command" {
+	within 'exit 42'
+	expect 42
+	within 'kill -TERM $$'
+	expect 143
+	run -127 --separate-stderr kavka run -- no-such-command
+	err 'kavka run: cannot run no-such-command: not found in $PATH'
+	run -126 kavka run -- "$PWD/home"
+	is_clean
+}
+
+@test "run: mistakes are reported before the command runs" {
+	run -2 kavka run touch ran -n 4
+	out_has "the command must follow '--'"
+	run -2 kavka run --
+	run -2 kavka run --topic a:b -- touch ran
+	run -2 kavka run --config nonsense=1 -- touch ran
+	run ! kavka run --topic 'a b' -- touch ran
+	out_has "creating topic a b"
+	TMPDIR=$PWD/missing run ! kavka run -- touch ran
+	out_has "cannot create a directory in $PWD/missing"
+	[ ! -e ran ]
+}
+
+@test "run: a broker that does not start is reported with its reason" {
+	run -1 kavka run --config "authorizer.class.name=com.example.Missing" -- true
+	out_has "node 1 exited during startup: "
+	[[ $output != *"see $TMPDIR"* ]]
+}
+
+@test "run: without a command it prints a line and ends with its input" {
+	coproc kavka run --registry --topic a 3>&-
+	pid=$COPROC_PID input=${COPROC[1]}
+	read -r ready <&"${COPROC[0]}"
+	echo ignored >&"$input"
+	kavka topics list -b "$(jq -r .bootstrapServers <<<"$ready")" | grep -x a
+	[ "$(curl -s "$(jq -r .registryUrl <<<"$ready")/subjects")" = "[]" ]
+	kavka lab ps --dir "$(jq -r .directory <<<"$ready")" | grep running
+	exec {input}>&-
+	wait "$pid"
+	is_clean
+}
+
+@test "run: a signal reaches the command, which can still use the cluster" {
+	for signal in TERM INT HUP; do
+		rm -f ready
+		env --default-signal kavka run -t a -- bash -c "
+			trap 'kill \$!; kavka topics list >seen; exit 9' $signal
+			sleep 600 & touch ready; wait" 3>&- &
+		wait_for 60 test -e ready
+		kill "-$signal" $!
+		status=0
+		wait $! || status=$?
+		[ "$status" -eq 9 ]
+		[ "$(cat seen)" = a ]
+	done
+}
+
+@test "run: Ctrl-C reaches the command once, and not the cluster" {
+	cat >count.py <<-'END'
+	import os, signal, subprocess
+	signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT, signal.SIGUSR1})
+	os.kill(os.getppid(), signal.SIGSTOP)  # so that two interrupts cannot merge
+	print("ready", flush=True)
+	signal.sigwait({signal.SIGINT})
+	os.kill(os.getppid(), signal.SIGCONT)
+	subprocess.run(["kavka", "topics", "list"], check=True)
+	os.kill(os.getppid(), signal.SIGUSR1)  # forwarded after any SIGINT
+	signal.sigwait({signal.SIGUSR1})
+	os._exit(9 + len(signal.sigpending() & {signal.SIGINT}))
+	END
+	run python3 -c 'if True:
+		import os, pty, sys
+		pid, terminal = pty.fork()
+		if pid == 0:
+			os.execvp("kavka", ["kavka", "run", "--", sys.executable, "count.py"])
+		os.read(terminal, 100)
+		os.write(terminal, b"\x03")
+		sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))' 3>&-
+	expect 9
+}
+
+@test "run: after SIGKILL, the command and the cluster end" {
+	kavka run --brokers 2 --registry -- sh -c "kavka lab pause 2; $WAITER" 3>&- &
+	await_waiter
+	agent=$(pgrep -P "$run_pid" | grep -vx "$command_pid")
+	mapfile -t children < <(pgrep -P "$agent")
+	[ "${#children[@]}" -eq 3 ]
+	kill -KILL "$run_pid"
+	wait_for 60 has_exited "$command_pid" "$agent" "${children[@]}"
+	is_clean
+}
+
+@test "run: after SIGKILL of its parent, it ends with or without a command" {
+	mkfifo input
+	bash -c 'kavka run <>input >ready & echo $! >idle; kavka run -- sh -c "$0" & wait' \
+		"$WAITER" 3>&- &
+	await_waiter
+	wait_for 60 test -s ready
+	kill -KILL $!
+	wait_for 60 has_exited "$command_pid" "$run_pid" "$(cat idle)"
+	is_clean
+}
+
+@test "run: the directory is deleted although the agent was killed" {
+	within 'kill -KILL "$(pgrep -P $PPID | grep -vx $$)"'
+	expect 0
+	[ -z "$(ls "$TMPDIR")" ]
+}
+
+@test "run: a full stderr stalls nothing" {
+	mkfifo errors
+	exec 8<>errors
+	dd if=/dev/zero of=errors oflag=nonblock bs=1 2>/dev/null || true
+	timeout 60 kavka run -t a -- kavka lab restart --quiet 2>&8
+}
+
+@test "run: the user's lab, profile and registry are left alone" {
+	kavka lab up 1 --port 0 --quiet 3>&-
+	cp -r "$HOME/.config" before
+	KAVKA_PROFILE=lab KAVKA_REGISTRY_URL=http://127.0.0.1:1 within '
+		[ -z "${KAVKA_REGISTRY_URL+set}" ]
+		kavka topics create b --quiet
+		kavka lab add --quiet
+		kavka lab kill all --quiet
+		for verb in up down reset; do
+			kavka lab $verb 2>&1 | grep -c "belongs to kavka run"
+		done' --topic a
+	topics=$(kavka topics list)
+	diff -r "$HOME/.config" before || topics+=" and a changed profile"
+	kavka lab reset --quiet
+	expect 0
+	out $'1\n1\n1'
+	[ -z "$topics" ]
+	[ ! -e "$HOME/.local/share" ]
+}
+
+@test "run: many at once have a cluster each" {
+	run bash -c 'seq 16 | xargs -P 16 -I{} kavka run -t t{} -- kavka topics list | sort -V' 3>&-
+	out "$(seq -f t%g 16)"
+}
+
+@test "run: a killed broker's port stays reserved, and the broker restarts on it" {
+	within '
+		echo one | kavka producer a
+		kavka lab kill 1 --quiet
+		python3 -c "import socket; socket.socket().bind((\"127.0.0.1\", ${KAFKA_BOOTSTRAP_SERVERS#*:}))" \
+			2>&1 | grep -o "already in use"
+		kavka lab start --quiet
+		kavka consumer a --from-beginning --max-messages 1 --quiet' --topic a
+	expect 0
+	out $'already in use\none'
+}
+
+@test "inject: faults apply in order, are listed, and are removed by heal" {
+	within '
+		kavka lab inject CreateTopics --error policy_violation --delay 20ms
+		kavka lab inject createtopics --error 31 --count 3
+		kavka lab inject Fetch 1 --lose-response
+		kavka topics create a 2>&1 | grep -c Injected
+		kavka api CreateTopics "{\"topics\":[{\"name\":\"a\"}]}" --json 2>/dev/null | jq .topics[0].errorCode
+		kavka lab inject --json
+		kavka lab heal --quiet
+		kavka topics create a'
+	expect 0
+	out 'the next CreateTopics request gets POLICY_VIOLATION after 20 ms
+the next 3 CreateTopics requests get CLUSTER_AUTHORIZATION_FAILED
+the next Fetch request gets a lost response
+1
+31
+{"request":"CreateTopics","nodes":[1],"remaining":2,"error":"CLUSTER_AUTHORIZATION_FAILED","delayMs":0,"loseResponse":false}
+{"request":"Fetch","nodes":[1],"remaining":1,"error":null,"delayMs":0,"loseResponse":true}
+Created topic a.'
+}
+
+@test "inject: an idempotent producer gets through errors and lost responses" {
+	within '
+		kavka lab inject Produce --error NOT_LEADER_OR_FOLLOWER --quiet
+		kavka lab inject Produce --lose-response --quiet
+		kavka lab inject Fetch --error NOT_LEADER_OR_FOLLOWER --quiet
+		seq 3 | kavka producer a
+		kavka consumer a --from-beginning --exit --quiet
+		kavka lab inject --json' --topic a
+	expect 0
+	out $'1\n2\n3'
+}
+
+@test "inject: mistakes are usage errors" {
+	within '
+		for words in "Produce" "--delay 1s" "Vote --delay 1s" "Produce 2 --delay 1s" \
+			"Produce --error NOT_CORDINATOR" "Produce --error 7 --lose-response"; do
+			kavka lab inject $words || echo $?
+		done'
+	out $'2\n2\n2\n2\n2\n2'
+	err_has "did you mean NOT_COORDINATOR?"
+}
+
+@test "inject: a lab whose requests the proxy cannot read refuses" {
+	kavka lab up 1 --port 0 --direct --no-profile --quiet 3>&-
+	run --separate-stderr kavka lab inject Produce --delay 1s
+	kavka lab reset --quiet
+	expect 1
+	err_has "cannot read the requests of a lab with --direct"
+}
