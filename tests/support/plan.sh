@@ -99,9 +99,9 @@ apache_suite()
 # kavka's broker with the clients and tools of other projects.
 clients_lane()
 {
-	local short=() frameworks=(connect spring flink)
+	local short=() frameworks=(connect spring flink) examples=()
 
-	is_full || short=(--short) frameworks=(spring)
+	is_full || short=(--short) frameworks=(spring) examples=(pytest bats node)
 	isolated "interop with all clients" 900 \
 		env COUNT="$(pick 5000 100000)" LIMIT_S="$(pick 300 1800)" tests/interop/run kavka
 	isolated "chaos" 400 tests/chaos/run --short
@@ -125,6 +125,7 @@ clients_lane()
 	isolated "admin commands over a network" 400 tests/interop/network/admin.py
 	isolated "schema registry" 300 tests/interop/registry/run
 	isolated "examples in help and docs" 600 tests/examples/run
+	isolated "examples for test frameworks" 300 tests/examples/frameworks "${examples[@]}"
 	isolated "Avro against Java" 300 tests/interop/avro/run
 	! is_full || isolated "Avro compatibility against Java" 300 tests/interop/avro/compatibility
 	isolated "Protobuf, kavka and Google" 300 tests/interop/protobuf/run "${short[@]}"

@@ -1,0 +1,102 @@
+"""The package in packaging/python, and request faults as librdkafka sees them.
+
+Run by tests/examples/frameworks.
+"""
+
+import json
+import os
+import time
+
+import kavka
+import pytest
+from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
+
+pytestmark = pytest.mark.kavka(topics={"orders": 1})
+
+
+def pending(cluster):
+    return [json.loads(line) for line in cluster.run("lab", "inject", "--json").splitlines()]
+
+
+def records(cluster):
+    return cluster.run("consumer", "orders", "--from-beginning", "--exit").split()
+
+
+def produce(cluster, **config):
+    """Sends one record, and returns the error of its delivery."""
+    errors = []
+    producer = Producer({"bootstrap.servers": cluster.bootstrap_servers, **config})
+    producer.produce("orders", b"one", on_delivery=lambda error, _: errors.append(error))
+    assert producer.flush(60) == 0
+    return errors[0]
+
+
+@pytest.mark.kavka(brokers=2, registry=True, config={"num.partitions": 4})
+def test_markers_are_merged(kafka_cluster):
+    assert len(kafka_cluster.bootstrap_servers.split(",")) == 2
+    assert "orders" in kafka_cluster.run("topics", "list").split()
+    assert kafka_cluster.env["SCHEMA_REGISTRY_URL"] == kafka_cluster.registry_url
+    assert kafka_cluster.run("registry", "subjects") == ""
+
+
+def test_close_deletes_the_cluster_while_a_fork_holds_its_pipe():
+    cluster = kavka.Cluster()
+    read_end, write_end = os.pipe()
+    child = os.fork()
+    if child == 0:
+        os.close(write_end)
+        os.read(read_end, 1)
+        os._exit(0)
+    cluster.close()
+    cluster.close()
+    assert not cluster.directory.exists()
+    os.close(write_end)
+    os.close(read_end)
+    os.waitpid(child, 0)
+
+
+def test_failures_have_the_message_of_the_command(kafka_cluster, monkeypatch):
+    with pytest.raises(kavka.KavkaError, match="unknown broker config nonsense"):
+        kavka.Cluster(config={"nonsense": 1})
+    with pytest.raises(kavka.KavkaError, match="did you mean Produce"):
+        kafka_cluster.inject("Produse", delay_ms=1)
+    monkeypatch.setenv("KAVKA_BIN", "/nonexistent/kavka")
+    with pytest.raises(kavka.KavkaError, match="cannot find the executable /nonexistent/kavka"):
+        kavka.Cluster()
+
+
+def test_a_failed_request_is_not_executed(kafka_cluster):
+    kafka_cluster.inject("Produce", error="NOT_ENOUGH_REPLICAS", count=2)
+    kafka_cluster.inject("Produce", error="TOPIC_AUTHORIZATION_FAILED")
+    assert produce(kafka_cluster).code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
+    assert pending(kafka_cluster) == []
+    assert records(kafka_cluster) == []
+
+
+def test_a_lost_response_duplicates_a_record_without_idempotence(kafka_cluster):
+    kafka_cluster.inject("Produce", lose_response=True)
+    assert produce(kafka_cluster) is None
+    assert records(kafka_cluster) == ["one", "one"]
+
+
+def test_a_response_is_delayed(kafka_cluster):
+    kafka_cluster.inject("Produce", delay_ms=300)
+    begin = time.monotonic()
+    assert produce(kafka_cluster) is None
+    assert time.monotonic() - begin >= 0.299
+
+
+def test_a_consumer_sees_fetch_and_commit_errors(kafka_cluster):
+    kafka_cluster.run("producer", "orders", input="one\n")
+    kafka_cluster.inject("FindCoordinator", error="COORDINATOR_NOT_AVAILABLE")
+    kafka_cluster.inject("Fetch", error="TOPIC_AUTHORIZATION_FAILED")
+    kafka_cluster.inject("OffsetCommit", error="OFFSET_METADATA_TOO_LARGE")
+    consumer = Consumer({"bootstrap.servers": kafka_cluster.bootstrap_servers,
+                         "group.id": "billing", "enable.auto.commit": False})
+    consumer.assign([TopicPartition("orders", 0, 0)])
+    assert consumer.poll(60).error().code() == KafkaError.TOPIC_AUTHORIZATION_FAILED
+    assert consumer.poll(60).value() == b"one"
+    with pytest.raises(KafkaException, match="OFFSET_METADATA_TOO_LARGE"):
+        consumer.commit(asynchronous=False)
+    consumer.close()
+    assert pending(kafka_cluster) == []
