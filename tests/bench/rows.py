@@ -13,6 +13,7 @@ import time
 import connect
 import counts
 import jobs
+import one_test
 from brokers import CACHE, JVM_OPTS, SUPPORT, Apache, Broker, Kavka, Limit
 from figures import columns
 from workloads import Workloads
@@ -133,6 +134,12 @@ class Bench:
                     results.setdefault(broker.name, []).append(measure(broker, None))
         self.figures.add("start to ready", columns(results, "ms"), "ms")
         self.figures.add("resident memory, idle", columns(results, "mb"), "MB")
+
+    def one_test(self):
+        """A test with a broker of its own: start, create a topic, produce 100 records, consume them
+        in a group, and clean up. kavka is started by `kavka run`, and Apache's broker with JVM
+        flags for a quick start."""
+        one_test.measure(self)
 
     def cli(self):
         """`topics --list` from exec to exit, each by its own tool; the limit is `true`."""

@@ -1,0 +1,53 @@
+"""The cost of a broker to one integration test. Every broker gets the same clients: kavka's
+commands, so that no JVM starts for a client."""
+
+import os
+import shutil
+import subprocess
+import sys
+import time
+
+from brokers import SUPPORT
+from figures import columns
+
+RECORD_COUNT = 100
+TEST = f"""
+    "$0" topics create orders --partitions 3 --quiet
+    seq {RECORD_COUNT} | "$0" producer orders
+    "$0" consumer orders --group billing --from-beginning --max-messages {RECORD_COUNT} --quiet
+"""
+
+
+def on_kavka(test, directory):
+    directory.mkdir()
+    output = subprocess.check_output([test[-1], "run", "--", *test],
+                                     env={**os.environ, "TMPDIR": str(directory)})
+    directory.rmdir()
+    return output
+
+
+def on_apache(test, directory):
+    """With the script's JVM flags for a quick start, and killed at the end, as kavka is."""
+    script = SUPPORT / "apache-kafka"
+    try:
+        address = subprocess.check_output([script, "start", directory], text=True).split()[-1]
+        return subprocess.check_output(test, env={**os.environ, "KAVKA_BOOTSTRAP_SERVERS": address})
+    finally:
+        subprocess.run([script, "kill", directory], check=True)
+        shutil.rmtree(directory)
+
+
+def measure(bench):
+    test = ["sh", "-ec", TEST, bench.options.build / "kavka"]
+    contenders = {"apache": on_apache, "kavka": on_kavka}
+    results = {name: [] for name in bench.options.kinds}
+    for number in range(bench.options.rounds + 1):
+        for name, rounds in results.items():
+            begin = time.monotonic()
+            output = contenders[name](test, bench.directory / "test-cluster")
+            ms = (time.monotonic() - begin) * 1000
+            if sorted(map(int, output.split())) != list(range(1, RECORD_COUNT + 1)):
+                sys.exit(f"{name}: the consumer did not receive the records")
+            if number > 0:
+                rounds.append({"ms": ms})
+    bench.figures.add("start, topic, produce, consume, clean up", columns(results, "ms"), "ms")
