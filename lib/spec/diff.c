@@ -68,8 +68,13 @@ static struct str diff_trim(struct str text)
 	return text;
 }
 
-/* long double holds every int64_t exactly on the supported architectures. */
-static bool diff_number(struct str text, bool is_integer, long double *out)
+/* Only one of the two is set: a double does not hold every int64_t. */
+struct number {
+	int64_t integer;
+	double real;
+};
+
+static bool diff_number(struct str text, bool is_integer, struct number *out)
 {
 	char copy[64], *end;
 
@@ -77,11 +82,12 @@ static bool diff_number(struct str text, bool is_integer, long double *out)
 		return false;
 	memcpy(copy, text.data, text.len);
 	copy[text.len] = '\0';
+	*out = (struct number){0};
 	errno = 0;
 	if (is_integer) {
-		*out = strtoll(copy, &end, 10);
+		out->integer = strtoll(copy, &end, 10);
 	} else {
-		*out = strtod(copy, &end);
+		out->real = strtod(copy, &end);
 		end += *end && strchr("dDfF", *end); /* Double.parseDouble() takes a suffix */
 	}
 	return errno == 0 && end == copy + text.len;
@@ -126,7 +132,7 @@ bool diff_value_equals(const struct spec_config *present, struct str wanted)
 {
 	struct str value = diff_trim(present->value);
 	bool is_integer = present->type != CONFIG_TYPE_DOUBLE;
-	long double x, y;
+	struct number x, y;
 
 	wanted = diff_trim(wanted);
 	if (str_eq(value, wanted))
@@ -140,7 +146,7 @@ bool diff_value_equals(const struct spec_config *present, struct str wanted)
 	case CONFIG_TYPE_LONG:
 	case CONFIG_TYPE_DOUBLE:
 		return diff_number(value, is_integer, &x) && diff_number(wanted, is_integer, &y) &&
-		       x == y;
+		       x.integer == y.integer && x.real == y.real;
 	case CONFIG_TYPE_LIST: return diff_list_equals(value, wanted);
 	default: return false;
 	}
@@ -212,7 +218,7 @@ static const struct spec_config *diff_upgrade_config(struct diff *d,
 						     const struct spec_config *want)
 {
 	struct arena *arena = &d->plan->arena;
-	long double bytes;
+	struct number bytes;
 
 	if (diff_config_is_obsolete(want->name)) {
 		NOTE(d, want->place, "%s: skipping %.*s, which was removed in Kafka 4.0",
@@ -221,7 +227,7 @@ static const struct spec_config *diff_upgrade_config(struct diff *d,
 	}
 	if (!d->options->adapts ||
 	    !(str_is(want->name, "segment.bytes") || str_is(want->name, "log.segment.bytes")) ||
-	    !diff_number(want->value, true, &bytes) || bytes >= SEGMENT_BYTES_MIN)
+	    !diff_number(want->value, true, &bytes) || bytes.integer >= SEGMENT_BYTES_MIN)
 		return want;
 
 	struct spec_config *raised = arena_memdup(arena, want, sizeof(*want));
