@@ -159,7 +159,7 @@ int connector_run(struct worker_task *task, struct err *err)
 
 		int target = task->target;
 
-		task_set_state(task, states[target]);
+		task_report_state(task, states[target]);
 		rc = target == WORKER_TARGET_STARTED ? planner_plan(&planner, &next_ms, err) : 0;
 		if (rc == 0)
 			rc = task_wait_until(task, planner_has_new_target, &planner, next_ms);

@@ -179,7 +179,7 @@ static int sink_attend(struct sink_task *sink, struct err *err)
 				      consumer_assignment(sink->consumer, partitions, count));
 		free(partitions);
 	}
-	task_set_state(task, sink->is_paused ? WORKER_PAUSED : WORKER_RUNNING);
+	task_report_state(task, sink->is_paused ? WORKER_PAUSED : WORKER_RUNNING);
 	return 0;
 }
 

@@ -557,7 +557,7 @@ static int source_rest(struct source_task *source, struct err *err)
 
 	if (rc < 0)
 		return rc;
-	task_set_state(source->task, WORKER_PAUSED);
+	task_report_state(source->task, WORKER_PAUSED);
 	rc = source_idle(source, err);
 	if (rc < 0)
 		return rc;
@@ -570,7 +570,7 @@ static int source_poll(struct source_task *source, struct err *err)
 	int64_t left_ms = source->commit_interval_ms - (clock_mono_ms() - source->committed_ms);
 	bool will_commit = source_has_uncommitted(source) && source_can_commit(source);
 
-	task_set_state(source->task, WORKER_RUNNING);
+	task_report_state(source->task, WORKER_RUNNING);
 
 	int rc = source->connector->source.poll(
 		source->self, will_commit ? MIN(MAX(left_ms, 0), POLL_MS) : POLL_MS, err);

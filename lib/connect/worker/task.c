@@ -103,7 +103,7 @@ void task_event_free(struct task_event *event)
 	free(event);
 }
 
-void task_set_state(struct worker_task *task, enum worker_state state)
+void task_report_state(struct worker_task *task, enum worker_state state)
 {
 	if (task->state == state)
 		return;
@@ -329,7 +329,7 @@ static bool task_may_start(void *ctx)
 int task_await_start(struct worker_task *task)
 {
 	if (task_is_paused(task))
-		task_set_state(task, WORKER_PAUSED);
+		task_report_state(task, WORKER_PAUSED);
 
 	int rc = task_wait_until(task, task_may_start, task, -1);
 

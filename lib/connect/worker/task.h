@@ -142,7 +142,7 @@ int request_fence(struct worker_task *task, struct err *err);
 /* Copies `event`, and takes what it points to. */
 void task_post(struct worker_task *task, const struct task_event *event);
 /* Reports the state if it has changed. */
-void task_set_state(struct worker_task *task, enum worker_state state);
+void task_report_state(struct worker_task *task, enum worker_state state);
 /* Reports the result of `run`, or a failure that the thread outlives. */
 void task_report(struct worker_task *task, int rc, struct err *err);
 
