@@ -11,7 +11,6 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
-#include <sys/epoll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -26,15 +25,15 @@
 
 struct task_child {
 	struct worker_task *task;
-	char *name; /* of the task, for the log */
+	char *name;         /* of the task, for the log */
+	unsigned ref_count; /* the task, and each poll handle */
 	/* The child is reaped last, so that its id cannot be reused while it gets signals. */
 	pid_t pid;
 	siginfo_t exit; /* si_pid is 0 while it runs */
 	int64_t exit_check_ms;
 
-	/* task_wait() takes one descriptor. This one watches stdin and stdout, edge-triggered. */
-	int epoll_fd;
 	int input_fd;
+	uv_poll_t input_poll; /* active while the task waits for stdout */
 	struct out input;
 	size_t written_len;
 	struct line_reader output;
@@ -92,27 +91,35 @@ static int child_spawn(struct task_child *c, const char *script, struct err *err
 	return rc;
 }
 
-static int pipe_watch(struct task_child *c, int fd, uint32_t events)
+/* Stops when all is written or the child has closed its stdin. */
+static void input_writable(uv_poll_t *poll, int status UNUSED, int events UNUSED)
 {
-	struct epoll_event event = {.events = EPOLLET | events};
+	if (task_child_write(poll->data) || errno != EAGAIN)
+		uv_poll_stop(poll);
+}
 
-	if (fcntl(fd, F_SETFL, O_NONBLOCK) < 0 ||
-	    epoll_ctl(c->epoll_fd, EPOLL_CTL_ADD, fd, &event) < 0)
-		return -errno;
-	return 0;
+/* This also makes the descriptor non-blocking. */
+static int pipe_watch(struct task_child *c, uv_loop_t *loop, uv_poll_t *poll, int fd)
+{
+	int rc = uv_poll_init(loop, poll, fd);
+
+	if (rc == 0) {
+		poll->data = c;
+		c->ref_count++;
+	}
+	return rc;
 }
 
 static int child_watch(struct task_child *c, uv_loop_t *loop, struct err *err)
 {
-	/* This also makes the descriptor non-blocking. */
-	int rc = uv_poll_init(loop, &c->log_poll, c->log.fd);
+	int rc = pipe_watch(c, loop, &c->log_poll, c->log.fd);
 
 	if (rc == 0) {
 		uv_poll_start(&c->log_poll, UV_READABLE, log_readable);
-		rc = pipe_watch(c, c->input_fd, EPOLLOUT);
+		rc = pipe_watch(c, loop, &c->input_poll, c->input_fd);
 	}
-	if (rc == 0)
-		rc = pipe_watch(c, c->output.fd, EPOLLIN);
+	if (rc == 0 && fcntl(c->output.fd, F_SETFL, O_NONBLOCK) < 0)
+		rc = -errno;
 	if (rc < 0)
 		return err_sys(err, rc, "cannot watch the process's pipes");
 	return 0;
@@ -125,9 +132,10 @@ static void descriptor_close(int *fd)
 	*fd = -1;
 }
 
-static void child_free(struct task_child *c)
+static void child_unref(struct task_child *c)
 {
-	descriptor_close(&c->epoll_fd);
+	if (--c->ref_count > 0)
+		return;
 	descriptor_close(&c->input_fd);
 	descriptor_close(&c->output.fd);
 	descriptor_close(&c->log.fd);
@@ -147,6 +155,7 @@ int task_child_start(struct task_child **out, const struct task_context *context
 	c->task = context->task;
 	c->name = xasprintf("%s-%d", context->connector_name, context->index);
 	c->exit_check_ms = EXIT_CHECK_MS_MAX;
+	c->ref_count = 1;
 	c->input_fd = -1;
 	out_init(&c->input, SIZE_MAX / 2);
 	line_reader_init(&c->output, -1);
@@ -154,11 +163,7 @@ int task_child_start(struct task_child **out, const struct task_context *context
 	c->output.line_bytes_max = TASK_CHILD_LINE_BYTES_MAX;
 	c->log.line_bytes_max = LINE_BLOCK_BYTES / 2;
 
-	c->epoll_fd = epoll_create1(EPOLL_CLOEXEC);
-	if (c->epoll_fd < 0)
-		rc = err_sys(err, -errno, "cannot start a process");
-	else
-		rc = child_spawn(c, script, err);
+	rc = child_spawn(c, script, err);
 	if (rc == 0)
 		rc = child_watch(c, context->loop, err);
 	if (rc < 0) {
@@ -192,15 +197,22 @@ static void child_await_exit(struct task_child *c, int64_t timeout_ms)
 	}
 }
 
-static void log_closed(uv_handle_t *handle)
+static void poll_closed(uv_handle_t *handle)
 {
-	child_free(CONTAINER_OF(handle, struct task_child, log_poll));
+	child_unref(handle->data);
+}
+
+static void poll_close(uv_poll_t *poll)
+{
+	if (poll->data)
+		uv_close((uv_handle_t *)poll, poll_closed);
 }
 
 void task_child_stop(struct task_child *c)
 {
 	if (!c)
 		return;
+	poll_close(&c->input_poll);
 	if (c->pid > 0) {
 		descriptor_close(&c->input_fd);
 		descriptor_close(&c->output.fd);
@@ -212,10 +224,8 @@ void task_child_stop(struct task_child *c)
 		subprocess_wait(c->pid, NULL);
 		log_read(c);
 	}
-	if (c->log_poll.loop)
-		uv_close((uv_handle_t *)&c->log_poll, log_closed);
-	else
-		child_free(c);
+	poll_close(&c->log_poll);
+	child_unref(c);
 }
 
 struct out *task_child_input(struct task_child *c)
@@ -254,19 +264,20 @@ static int child_exit_result(struct task_child *c, struct err *err)
 		       c->last_log_line);
 }
 
-/* Waits for news on stdin or stdout, or until it is time to check for an exit. */
+/* Writes to stdin until stdout is readable, or it is time to check for an exit. */
 static int child_wait(struct task_child *c, int64_t deadline_ms)
 {
 	int64_t left_ms = deadline_ms - clock_mono_ms();
-	struct epoll_event events[2];
+	int output_fd = c->output.at_end ? -1 : c->output.fd;
 	int rc;
 
 	if (left_ms <= 0)
 		return E_TIMEOUT;
-	rc = task_wait(c->task, c->epoll_fd, UV_READABLE, MIN(left_ms, c->exit_check_ms));
+	if (c->written_len < c->input.len)
+		uv_poll_start(&c->input_poll, UV_WRITABLE, input_writable);
+	rc = task_wait(c->task, output_fd, UV_READABLE, MIN(left_ms, c->exit_check_ms));
+	uv_poll_stop(&c->input_poll);
 	c->exit_check_ms = MIN(c->exit_check_ms * 2, EXIT_CHECK_MS_MAX);
-	/* Only clears the edges: the caller tries both pipes. */
-	(void)epoll_wait(c->epoll_fd, events, ARRAY_LEN(events), 0);
 	return rc == E_TIMEOUT ? 0 : rc;
 }
 
