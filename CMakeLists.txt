@@ -8,7 +8,8 @@ project(kavka VERSION 0.4.0 LANGUAGES C
 option(KAVKA_COVERAGE "Count lines and branches with gcov" OFF)
 set(KAVKA_SANITIZE "" CACHE STRING "Sanitizer of the build: empty, address (with UBSan) or thread")
 option(KAVKA_FUZZ "Build the fuzz targets (clang with libFuzzer)" OFF)
-option(KAVKA_TESTS "Build the tests" ON)
+option(KAVKA_TESTS "Build the tests, which need Linux" ${LINUX})
+option(KAVKA_PORTABLE "Use only the POSIX fallbacks of lib/base/os" OFF)
 option(KAVKA_FAULTS "Build deliberate faults in, for the simulator to find (lib/base/fault.h)" OFF)
 
 set(CMAKE_C_STANDARD 17)
@@ -66,6 +67,7 @@ endif()
 # ---- Libraries (all Debian packages) ---------------------------------------------------------
 # libuv, zlib and the others: library::libuv, library::zlib.
 include(cmake/libraries.cmake)
+include(cmake/platform.cmake)
 include(cmake/embed.cmake)
 
 # ---- Folders ---------------------------------------------------------------------------------
@@ -81,7 +83,7 @@ function(kavka_folder name folder)
 endfunction()
 
 # ---- lib: what the commands and the broker share ---------------------------------------------
-kavka_folder(base lib/base Threads::Threads library::libpcre2-8)
+kavka_folder(base lib/base library::system library::libpcre2-8)
 kavka_folder(wire lib/wire kavka_base library::zlib library::liblz4 library::libzstd
 	library::libdeflate library::libisal library::snappy library::jansson m)
 include(lib/wire/gen/generate.cmake)
@@ -148,7 +150,7 @@ add_custom_target(commit BYPRODUCTS ${CMAKE_BINARY_DIR}/generated/commit.h
 add_dependencies(kavka_cmd commit)
 add_executable(kavka cmd/main.c)
 target_link_libraries(kavka PRIVATE kavka_cmd)
-target_link_options(kavka PRIVATE -static-libgcc)
+kavka_program(kavka)
 include(cmake/install.cmake)
 
 # ---- Tests -----------------------------------------------------------------------------------

@@ -3,13 +3,13 @@
 #include "cmd/cli/daemon.h"
 #include "cmd/cli/registry_child.h"
 
+#include "base/os/allocator.h"
 #include "base/props.h"
 #include "base/say.h"
 #include "base/subprocess.h"
 #include "output/print.h"
 #include "server/server.h"
 
-#include <malloc.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -125,8 +125,7 @@ static void broker_overrides(struct run *run, const struct broker_args *args,
  * one on. An arena's blocks grow to this size. */
 static void broker_give_memory_back(void)
 {
-	mallopt(M_MMAP_THRESHOLD, ARENA_BLOCK_BYTES_MAX);
-	mallopt(M_TRIM_THRESHOLD, 4 * ARENA_BLOCK_BYTES_MAX);
+	os_allocator_set_thresholds(ARENA_BLOCK_BYTES_MAX, 4 * ARENA_BLOCK_BYTES_MAX);
 }
 
 /* "host:port" of the listener named PLAINTEXT, for a client on this machine. */

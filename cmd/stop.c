@@ -5,20 +5,16 @@
  */
 #include "cmd/cli/command.h"
 
+#include "base/os/process.h"
 #include "base/props.h"
-#include "base/text_file.h"
 #include "output/print.h"
 
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/stat.h>
-
-#define COMMAND_LINE_BYTES_MAX (2 * 1024 * 1024)
 
 static int stop_run(struct run *run, void *args);
 
@@ -63,29 +59,6 @@ const struct command cmd_stop = {
 
 /* ---- Processes ------------------------------------------------------------------------------- */
 
-struct process {
-	const char *id;
-	char **words; /* its command line, ended by NULL */
-};
-
-static void process_read(struct arena *a, const char *id, struct process *p)
-{
-	char *text;
-	size_t len, count = 0;
-
-	*p = (struct process){.id = id, .words = arena_array(a, 1, sizeof(*p->words))};
-	if (text_file_read(arena_printf(a, "/proc/%s/cmdline", id), COMMAND_LINE_BYTES_MAX, &text,
-			   &len) < 0)
-		return; /* it has ended meanwhile */
-	for (size_t i = 0; i < len; i++)
-		count += text[i] == '\0';
-	p->words = arena_array(a, count + 2, sizeof(*p->words));
-	count = 0;
-	for (size_t at = 0; at < len; at += strlen(text + at) + 1)
-		p->words[count++] = arena_strdup(a, text + at);
-	free(text);
-}
-
 static bool is_name(const char *path, const char *name)
 {
 	const char *slash = strrchr(path, '/');
@@ -96,7 +69,7 @@ static bool is_name(const char *path, const char *name)
 }
 
 /* Where the options of the broker begin; NULL: it is none. */
-static char **broker_options(const struct process *p)
+static char **broker_options(const struct os_process *p)
 {
 	char **w = p->words;
 
@@ -124,19 +97,19 @@ static bool takes_value(const char *word)
 }
 
 /* Its config file, as the process itself sees it. False: it was a pipe, or is gone. */
-static bool file_read(struct arena *a, const struct process *p, const char *name,
+static bool file_read(struct arena *a, const struct os_process *p, const char *name,
 		      struct props *props)
 {
-	const char *path =
-		arena_printf(a, "/proc/%s/%s/%s", p->id, *name == '/' ? "root" : "cwd", name);
+	const char *path = os_process_file(a, p->pid, name);
 	struct stat st;
 	struct err err;
 
-	return stat(path, &st) == 0 && S_ISREG(st.st_mode) && props_read(props, path, &err) == 0;
+	return path && stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
+	       props_read(props, path, &err) == 0;
 }
 
 /* The configs that tell which node it is. False: they cannot be known. */
-static bool broker_configs(struct arena *a, const struct process *p, char **options,
+static bool broker_configs(struct arena *a, const struct os_process *p, char **options,
 			   struct props *props)
 {
 	struct err err;
@@ -183,7 +156,7 @@ static bool has_role(const char *roles, const char *role)
 	return false;
 }
 
-static bool is_wanted(struct arena *a, const struct stop_args *args, const struct process *p)
+static bool is_wanted(struct arena *a, const struct stop_args *args, const struct os_process *p)
 {
 	char **options = broker_options(p);
 	const char *node_id;
@@ -197,8 +170,8 @@ static bool is_wanted(struct arena *a, const struct stop_args *args, const struc
 	props_init(&props);
 	if (!broker_configs(a, p, options, &props)) {
 		print_error(
-			"process %s runs a broker, but its config file cannot be read: skipped\n",
-			p->id);
+			"process %d runs a broker, but its config file cannot be read: skipped\n",
+			(int)p->pid);
 	} else if (args->node_id) {
 		node_id = config_or(&props, "node.id", config_or(&props, "broker.id", "1"));
 		is_wanted = strcmp(node_id, args->node_id) == 0;
@@ -238,8 +211,9 @@ static int stop_run(struct run *run, void *data)
 	const struct stop_args *args = data;
 	int number = stop_signal();
 	unsigned found = 0, failed = 0;
-	struct dirent *entry;
-	DIR *dir;
+	struct os_process *processes;
+	struct err err = {0};
+	size_t count;
 
 	if (number == 0) {
 		print_error("%s: invalid $SIGNAL: %s\n", run->name, getenv("SIGNAL"));
@@ -248,25 +222,21 @@ static int stop_run(struct run *run, void *data)
 	if (args->node_id && args->process_role)
 		print_text("When both node-id and process-role are provided, the value for node-id "
 			   "will take precedence\n");
-	dir = opendir("/proc");
-	while (dir && (entry = readdir(dir)) != NULL) {
-		struct process p;
+	if (os_process_list(&run->arena, &processes, &count, &err) < 0)
+		return help_failure(run, &err);
+	for (size_t i = 0; i < count; i++) {
+		int pid = processes[i].pid;
 
-		if (!isdigit((unsigned char)entry->d_name[0]))
-			continue;
-		process_read(&run->arena, arena_strdup(&run->arena, entry->d_name), &p);
-		if (!is_wanted(&run->arena, args, &p))
+		if (!is_wanted(&run->arena, args, &processes[i]))
 			continue;
 		found++;
-		if (kill((pid_t)strtol(p.id, NULL, 10), number) < 0 && errno != ESRCH) {
-			print_error("%s: process %s: %s\n", run->name, p.id, strerror(errno));
+		if (kill(pid, number) < 0 && errno != ESRCH) {
+			print_error("%s: process %d: %s\n", run->name, pid, strerror(errno));
 			failed++;
 		} else if (!run->is_apache) {
-			print_text("signalled process %s\n", p.id);
+			print_text("signalled process %d\n", pid);
 		}
 	}
-	if (dir)
-		closedir(dir);
 	if (found == 0)
 		print_text("No kafka server to stop\n");
 	return found == 0 || failed > 0 ? EXIT_FAILED : EXIT_OK;

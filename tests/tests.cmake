@@ -26,6 +26,9 @@ foreach(folder base wire client output schema format spec monitor transfer lab r
 	kavka_tests(tests/unit/lib/${folder}/test_*.c kavka_${folder})
 endforeach()
 target_link_options(unit_lib_base_test_subprocess PRIVATE LINKER:--wrap=syscall,--wrap=prctl)
+foreach(call access socket accept4 pipe2 memfd_create getentropy fcntl sendfile preadv2)
+	target_link_options(unit_lib_base_test_os PRIVATE LINKER:--wrap=${call})
+endforeach()
 target_sources(unit_lib_backup_test_store PRIVATE tests/sim/disk.c)
 # These also connect to a peer that uses OpenSSL directly.
 foreach(folder tls auth net)

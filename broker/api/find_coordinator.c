@@ -7,6 +7,8 @@
 #include "request/coordinator_request.h"
 #include "wire/codec.h"
 
+#include "base/os/libc.h"
+
 /* "group:topic id:partition" */
 static bool share_key_is_valid(struct str key)
 {

@@ -1,5 +1,6 @@
 #include "config_support.h"
 
+#include "base/os/libc.h"
 #include "config_int.h"
 
 #include <strings.h>

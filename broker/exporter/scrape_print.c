@@ -1,15 +1,16 @@
 #include "exporter/scrape_int.h"
 
 #include "base/clock.h"
+#include "base/os/process.h"
 #include "config/config.h"
 #include "log/log.h"
 #include "metrics/text.h"
 
-#include <dirent.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <uv.h>
 #include <unistd.h>
 
 #define LABELS_BYTES_MAX (1 << 20)
@@ -545,35 +546,6 @@ static void print_quorum(const struct scrape *scrape, const struct scrape *befor
 
 /* ---- The process ---------------------------------------------------------------------------- */
 
-/* A number of a file of /proc/self behind `key`; false: the kernel does not say. */
-static bool proc_number(const char *file, const char *key, double *out)
-{
-	FILE *f = fopen(file, "re");
-	char line[256];
-	bool found = false;
-
-	while (f && !found && fgets(line, sizeof(line), f)) {
-		found = strncmp(line, key, strlen(key)) == 0;
-		if (found)
-			*out = strtod(line + strlen(key), NULL);
-	}
-	if (f)
-		fclose(f);
-	return found;
-}
-
-static unsigned open_file_count(void)
-{
-	DIR *dir = opendir("/proc/self/fd");
-	unsigned count = 0;
-
-	while (dir && readdir(dir))
-		count++;
-	if (dir)
-		closedir(dir);
-	return count > 3 ? count - 3 : 0; /* ".", "..", and the directory itself */
-}
-
 static void print_info(const struct scrape_source *source, struct out *out)
 {
 	struct metric_text text;
@@ -593,26 +565,28 @@ static void print_info(const struct scrape_source *source, struct out *out)
 
 static void print_process(const struct scrape *scrape, struct out *out)
 {
+	struct os_process_usage process = os_process_usage();
 	struct rusage usage;
 	struct rlimit files;
-	double value;
+	size_t resident_bytes;
 
 	metric_alone(out, METRIC_BROKER_STATE, scrape->process.state);
 	metric_alone(out, METRIC_OFFLINE_DIRS, scrape->process.offline_dir_count);
-	if (proc_number("/proc/self/io", "read_bytes: ", &value))
-		metric_alone(out, METRIC_DISK_READ, value);
-	if (proc_number("/proc/self/io", "write_bytes: ", &value))
-		metric_alone(out, METRIC_DISK_WRITE, value);
+	if (process.disk_read_bytes >= 0)
+		metric_alone(out, METRIC_DISK_READ, (double)process.disk_read_bytes);
+	if (process.disk_written_bytes >= 0)
+		metric_alone(out, METRIC_DISK_WRITE, (double)process.disk_written_bytes);
 	if (getrusage(RUSAGE_SELF, &usage) == 0)
 		metric_alone(out, METRIC_CPU,
 			     (double)(usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) +
 				     (double)(usage.ru_utime.tv_usec + usage.ru_stime.tv_usec) /
 					     1e6);
-	metric_alone(out, METRIC_OPEN_FILES, open_file_count());
+	if (process.open_file_count >= 0)
+		metric_alone(out, METRIC_OPEN_FILES, (double)process.open_file_count);
 	if (getrlimit(RLIMIT_NOFILE, &files) == 0)
 		metric_alone(out, METRIC_MAX_FILES, (double)files.rlim_cur);
-	if (proc_number("/proc/self/status", "VmRSS:", &value))
-		metric_alone(out, METRIC_MEMORY, value * 1024);
+	if (uv_resident_set_memory(&resident_bytes) == 0)
+		metric_alone(out, METRIC_MEMORY, (double)resident_bytes);
 	metric_alone(out, METRIC_START_TIME, (double)scrape->source->broker->started_ms / 1000);
 }
 

@@ -2,6 +2,7 @@
 #include "metadata/storage_format_int.h"
 
 #include "base/mem.h"
+#include "base/os/libc.h"
 #include "base/say.h"
 #include "log/log_dir.h"
 

@@ -2,6 +2,7 @@
 #include "metadata/storage_format_int.h"
 
 #include "base/mem.h"
+#include "base/os/libc.h"
 #include "wire/codec.h"
 
 #include <stdio.h>

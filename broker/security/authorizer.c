@@ -1,6 +1,7 @@
 #include "security/authorizer.h"
 
 #include "base/mem.h"
+#include "base/os/libc.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>

@@ -1,39 +1,30 @@
 #include "security/refresh.h"
 
+#include "base/clock.h"
 #include "base/openssl.h"
+#include "base/os/condition.h"
 
 #include <errno.h>
-#include <time.h>
 
 /* Between two runs, whatever others want. */
 #define REST_MS 2000
 
 void refresh_init(struct refresh *r, int64_t (*run)(struct refresh *r))
 {
-	pthread_condattr_t monotonic;
-
 	*r = (struct refresh){.run = run};
 	pthread_mutex_init(&r->lock, NULL);
-	pthread_condattr_init(&monotonic);
-	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-	pthread_cond_init(&r->changed, &monotonic);
-	pthread_condattr_destroy(&monotonic);
+	os_condition_init(&r->changed);
 }
 
 /* Until the time is over, the work is wanted, or it is the end. True: go on. */
 static bool refresh_wait(struct refresh *r, int64_t ms, bool rests)
 {
-	struct timespec until;
+	int64_t deadline_ms = clock_mono_ms() + MIN(ms, INT64_MAX / 2);
 	bool goes_on;
 
-	clock_gettime(CLOCK_MONOTONIC, &until);
-	until.tv_sec += ms / 1000;
-	until.tv_nsec += ms % 1000 * 1000000;
-	until.tv_sec += until.tv_nsec / 1000000000;
-	until.tv_nsec %= 1000000000;
 	pthread_mutex_lock(&r->lock);
 	while ((rests || !r->is_wanted) && !r->is_over &&
-	       pthread_cond_timedwait(&r->changed, &r->lock, &until) == 0)
+	       os_condition_wait(&r->changed, &r->lock, deadline_ms))
 		continue;
 	r->is_wanted = rests && r->is_wanted;
 	goes_on = !r->is_over;

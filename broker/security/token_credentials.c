@@ -3,6 +3,7 @@
 #include "base/map.h"
 #include "base/mem.h"
 #include "base/openssl.h"
+#include "base/os/libc.h"
 #include "base/rng.h"
 #include "metadata/token_hmac.h"
 #include "wire/base64.h"

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/libc.h"
 #include "base/say.h"
 #include "metadata/image.h"
 #include "net/conn.h"

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/socket.h"
 #include "base/say.h"
 
 #include <errno.h>
@@ -88,7 +89,7 @@ static int listener_bind(struct listener_set *set, const struct addrinfo *addres
 		addr.in6.sin6_port = htons((uint16_t)port);
 	else
 		addr.in.sin_port = htons((uint16_t)port);
-	fd = socket(addr.any.sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = os_socket(addr.any.sa_family);
 	if (fd < 0)
 		return -errno;
 	if (receive_buffer_bytes > 0)
@@ -311,8 +312,7 @@ static void listener_readable(uv_poll_t *poll, int status UNUSED, int events UNU
 
 		if (!conn_quotas_has_room(&set->quotas, socket->quota))
 			break;
-		fd = accept4(socket->fd, (struct sockaddr *)&peer, &len,
-			     SOCK_NONBLOCK | SOCK_CLOEXEC);
+		fd = os_socket_accept(socket->fd, (struct sockaddr *)&peer, &len);
 		if (fd < 0) {
 			listener_accept_failed(socket, -errno);
 			break;

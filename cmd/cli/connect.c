@@ -4,13 +4,13 @@
 
 #include "base/mem.h"
 #include "base/near.h"
+#include "base/os/allocator.h"
 #include "base/providers.h"
 #include "client/librdkafka.h"
 #include "schema/config.h"
 
 #include <errno.h>
 #include <inttypes.h>
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -478,9 +478,8 @@ const char *connect_profile_name(const struct cluster_args *args, struct arena *
 /* Records go through the same memory again and again: malloc keeps it. */
 static void connect_keep_memory(void)
 {
-	mallopt(M_MMAP_THRESHOLD, KEPT_BYTES);
-	mallopt(M_TRIM_THRESHOLD, KEPT_BYTES);
-	mallopt(M_TOP_PAD, KEPT_STEP_BYTES);
+	os_allocator_set_thresholds(KEPT_BYTES, KEPT_BYTES);
+	os_allocator_set_padding(KEPT_STEP_BYTES);
 }
 
 int connect_open(struct connection *out, struct client_config *config, const char *name,

@@ -7,6 +7,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/near.h"
+#include "base/os/executable.h"
 #include "base/say.h"
 #include "base/version.h"
 #include "client/client.h"
@@ -318,6 +319,7 @@ int frame_main(const struct command *const *table, int argc, char **argv)
 	const struct command *command;
 	int at = 2;
 
+	os_executable_init(name);
 	open_missing_streams();
 	frame_handle_as_init();
 	commands = table;

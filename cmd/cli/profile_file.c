@@ -6,6 +6,7 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/near.h"
+#include "base/os/file.h"
 #include "base/say.h"
 #include "base/text_file.h"
 
@@ -428,7 +429,7 @@ static int profiles_write(int fd, const struct out *text)
 			return -errno;
 		at += n > 0 ? (size_t)n : 0;
 	}
-	return fsync(fd) < 0 ? -errno : 0;
+	return os_file_sync(fd) < 0 ? -errno : 0;
 }
 
 int profiles_save(struct profiles *p, struct err *err)

@@ -3,6 +3,7 @@
 #define SAY_PLACE "connect/mirror"
 #include "cmd/connect/process.h"
 
+#include "base/os/libc.h"
 #include "base/say.h"
 #include "base/uuid.h"
 #include "connect/mirror/maker_config.h"

@@ -5,28 +5,39 @@
 #include "cmd/cli/signals.h"
 
 #include "base/clock.h"
+#include "base/os/fd.h"
 #include "base/say.h"
 #include "connect/herder/herder.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
+#include <poll.h>
 #include <pthread.h>
-#include <semaphore.h>
 #include <signal.h>
-#include <time.h>
 #include <unistd.h>
 
 static struct {
-	sem_t changed; /* posted after each change below, also by a signal handler */
+	int changed[2]; /* a pipe, written after each change below, also by a signal handler */
 	atomic_uint ready_count;
 	atomic_bool is_signalled, has_failed;
 	pthread_mutex_t lock;
 	struct err failure; /* fixed once has_failed is set */
-} process = {.lock = PTHREAD_MUTEX_INITIALIZER};
+} process = {.changed = {-1, -1}, .lock = PTHREAD_MUTEX_INITIALIZER};
+
+/* If the pipe is full, the reader wakes anyway. */
+static void process_wake(void)
+{
+	int saved_errno = errno;
+
+	(void)!write(process.changed[1], "", 1);
+	errno = saved_errno;
+}
 
 static void process_signalled(int number UNUSED)
 {
 	process.is_signalled = true;
-	sem_post(&process.changed);
+	process_wake();
 }
 
 int process_start(struct run *run, const struct process_args *args, const char *name,
@@ -42,7 +53,8 @@ int process_start(struct run *run, const struct process_args *args, const char *
 		return rc;
 	say_setup(&(struct say_options){.level = SAY_INFO,
 					.json = strcmp(args->log_format, "json") == 0});
-	sem_init(&process.changed, 0, 0);
+	if (os_pipe(process.changed, O_NONBLOCK) < 0)
+		return err_sys(err, -errno, "cannot create a pipe");
 	(void)signal(SIGINT, process_signalled);
 	(void)signal(SIGTERM, process_signalled);
 	/* Under nohup a worker outlives its terminal. */
@@ -62,7 +74,7 @@ void process_notify(void *ctx UNUSED, const struct err *failure)
 		process.has_failed = true;
 	}
 	pthread_mutex_unlock(&process.lock);
-	sem_post(&process.changed);
+	process_wake();
 }
 
 bool process_is_stopping(void)
@@ -73,9 +85,11 @@ bool process_is_stopping(void)
 int process_await_ready(unsigned count, struct err *err)
 {
 	while (!process_is_stopping() && process.ready_count < count) {
-		struct timespec until = {.tv_sec = (clock_wall_ms() + SAY_WINDOW_MS) / 1000};
+		struct pollfd changed = {.fd = process.changed[0], .events = POLLIN};
+		char wakeups[64];
 
-		sem_timedwait(&process.changed, &until);
+		if (poll(&changed, 1, SAY_WINDOW_MS) > 0)
+			(void)!read(changed.fd, wakeups, sizeof(wakeups));
 		say_tick(clock_mono_ms());
 	}
 	if (process.is_signalled)

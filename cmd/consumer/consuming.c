@@ -5,6 +5,7 @@
 #include "cmd/consumer/taking.h"
 
 #include "base/clock.h"
+#include "base/os/fd.h"
 #include "client/admin.h"
 #include "output/notice_log.h"
 #include "output/print.h"
@@ -89,11 +90,11 @@ static void output_watch(struct consuming *k)
 
 	if (fstat(STDOUT_FILENO, &st) < 0 || S_ISREG(st.st_mode))
 		return;
-	fd = open("/proc/self/fd/1", O_WRONLY | O_NONBLOCK | O_NOCTTY | O_CLOEXEC);
+	fd = os_fd_reopen(STDOUT_FILENO, O_WRONLY | O_NONBLOCK | O_NOCTTY);
 	if (fd < 0 && print_to_terminal())
 		return;
 	if (fd < 0)
-		fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0); /* a socket, or another user's */
+		fd = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0); /* a socket, or no /proc */
 	flags = fd < 0 ? 0 : fcntl(fd, F_GETFL);
 	if (fd < 0 || uv_poll_init(client_loop(k->connection.client), &k->output, fd) < 0) {
 		close(fd);

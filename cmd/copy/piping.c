@@ -5,25 +5,29 @@
  * A command that exits before it has read all of its input has failed. It may read more than it
  * processes, as `head` does, so the last byte is held back until the rest is read: a command that
  * stops early does not come back for it. The input pipe holds one page, which makes it writable
- * only when it is empty. */
+ * only when it is empty. Where pipes cannot be resized, a timer checks that. */
 #include "cmd/copy/copy_int.h"
 
 #include "base/mem.h"
+#include "base/os/fd.h"
 #include "base/subprocess.h"
 #include "format/line_reader.h"
 #include "output/print.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#define DRAIN_CHECK_MS 1
+
 struct pipe_run {
+	struct client *client;
 	pid_t pid;
 	uv_signal_t sigchld; /* closed when the command is reaped */
 	uv_poll_t to;
+	struct timer drain_check; /* pending instead of `to` while the last byte is held back */
 	uv_pipe_t from;
 	int read_fd, write_fd; /* of the input pipe; while `read_fd` is open there is no SIGPIPE */
 	struct str unwritten;  /* of the input */
@@ -70,15 +74,29 @@ static void input_close(struct pipe_run *p)
 {
 	if (uv_is_closing((uv_handle_t *)&p->to))
 		return;
+	client_timer_stop(p->client, &p->drain_check);
 	uv_close((uv_handle_t *)&p->to, handle_closed);
 	close(p->write_fd);
+}
+
+static bool input_is_empty(const struct pipe_run *p)
+{
+	int len;
+
+	return ioctl(p->read_fd, FIONREAD, &len) == 0 && len == 0;
 }
 
 static void input_write(uv_poll_t *poll, int status, int events UNUSED)
 {
 	struct pipe_run *p = poll->data;
-	ssize_t len = write(p->write_fd, p->unwritten.data, MAX(p->unwritten.len - 1, (size_t)1));
+	ssize_t len;
 
+	if (status == 0 && p->unwritten.len == 1 && !input_is_empty(p)) {
+		uv_poll_stop(poll);
+		client_timer_start(p->client, &p->drain_check, DRAIN_CHECK_MS);
+		return;
+	}
+	len = write(p->write_fd, p->unwritten.data, MAX(p->unwritten.len - 1, (size_t)1));
 	if (len > 0)
 		p->unwritten =
 			(struct str){p->unwritten.data + len, p->unwritten.len - (size_t)len};
@@ -86,29 +104,28 @@ static void input_write(uv_poll_t *poll, int status, int events UNUSED)
 		input_close(p);
 }
 
+static void input_resume(struct timer *timer)
+{
+	struct pipe_run *p = CONTAINER_OF(timer, struct pipe_run, drain_check);
+
+	uv_poll_start(&p->to, UV_WRITABLE, input_write);
+}
+
 static int input_open(struct pipe_run *p, uv_loop_t *loop)
 {
 	int fds[2], rc;
 
-	if (pipe2(fds, O_CLOEXEC) < 0)
+	if (os_pipe(fds, 0) < 0)
 		return -errno;
 	p->read_fd = fds[0];
 	p->write_fd = fds[1];
-	/* The size is rounded up to a page. */
-	rc = fcntl(p->write_fd, F_SETPIPE_SZ, 1) < 0 ? -errno
-						     : uv_poll_init(loop, &p->to, p->write_fd);
+	os_pipe_resize(p->write_fd, 1);
+	rc = uv_poll_init(loop, &p->to, p->write_fd);
 	if (rc < 0) {
 		close(p->read_fd);
 		close(p->write_fd);
 	}
 	return rc;
-}
-
-static bool input_is_read(const struct pipe_run *p)
-{
-	int len;
-
-	return p->unwritten.len == 0 && ioctl(p->read_fd, FIONREAD, &len) == 0 && len == 0;
 }
 
 static void output_room(uv_handle_t *handle, size_t wanted UNUSED, uv_buf_t *buf)
@@ -159,6 +176,8 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 
 	if (rc < 0)
 		return err_set(err, rc, "--pipe: %s", uv_strerror(rc));
+	p->client = c->source.client;
+	p->drain_check.fire = input_resume;
 	p->unwritten = (struct str){(const char *)c->input.data, c->input.len};
 	uv_pipe_init(loop, &p->from, 0);
 	uv_signal_init(loop, &p->sigchld);
@@ -181,7 +200,7 @@ static int command_run(struct copying *c, struct pipe_run *p, struct err *err)
 			is_abandoned = true;
 		}
 	}
-	p->has_read_all = input_is_read(p);
+	p->has_read_all = p->unwritten.len == 0 && input_is_empty(p);
 	close(p->read_fd);
 	if (is_abandoned)
 		return E_INTERRUPTED;

@@ -3,10 +3,13 @@
 
 #include "base/env.h"
 #include "base/mem.h"
+#include "base/os/fd.h"
+#include "base/os/os.h"
+#include "base/os/socket.h"
+#include "base/os/socket_owner.h"
 #include "base/props.h"
 #include "base/say.h"
 #include "base/subprocess.h"
-#include "net/whose.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -94,8 +97,8 @@ static void *path_of_node(void *ctx, void *owner, const struct sockaddr *peer,
 
 	for (int i = 1; i < LAB_ENDS_MAX; i++)
 		pids[i] = a->nodes[i].pid;
-	id = whose_socket((const struct sockaddr_in *)(const void *)peer,
-			  (const struct sockaddr_in *)(const void *)own, pids, LAB_ENDS_MAX);
+	id = os_socket_owner((const struct sockaddr_in *)(const void *)peer,
+			     (const struct sockaddr_in *)(const void *)own, pids, LAB_ENDS_MAX);
 	return path_new(a, id > 0 ? id : END_CLIENTS, owner);
 }
 
@@ -195,11 +198,21 @@ static void agent_status(struct agent *a, struct out *answer)
 	out_printf(answer, "cut %s\n", cuts_text(&a->cuts, &a->scratch));
 }
 
+/* A fault between nodes needs the source of each connection. */
+static int network_check(struct err *err)
+{
+	if (os_has_proc())
+		return 0;
+	return err_set(err, -ENOTSUP, "network faults need Linux's /proc");
+}
+
 static int agent_cut(struct agent *a, const char *text, struct err *err)
 {
 	struct cuts cuts;
 	int rc = cuts_parse(&cuts, text, lab_node_mask(&a->lab), err);
 
+	if (rc == 0)
+		rc = network_check(err);
 	if (rc < 0)
 		return rc;
 	a->cuts = cuts;
@@ -241,9 +254,11 @@ static int agent_node_line(struct agent *a, char *rest, const char *verb, struct
 	if (strcmp(verb, "start") == 0)
 		return agent_node_start(a, (int)id, err);
 	if (strcmp(verb, "slow") == 0) {
-		int rc = delay_parse(&a->nodes[id].delay_ms, end + strspn(end, " "),
-				     LAB_DELAY_MS_MAX, err);
+		int rc = network_check(err);
 
+		if (rc == 0)
+			rc = delay_parse(&a->nodes[id].delay_ms, end + strspn(end, " "),
+					 LAB_DELAY_MS_MAX, err);
 		return rc < 0 ? rc : network_save(a, err);
 	}
 	return agent_node_signal(a, (int)id, verb, err);
@@ -343,7 +358,7 @@ static void agent_asked(uv_poll_t *poll, int status, int events)
 {
 	struct agent *a = poll->data;
 	struct asking *q;
-	int fd = accept4(a->door_fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC), rc;
+	int fd = os_socket_accept(a->door_fd, NULL, NULL), rc;
 
 	(void)status;
 	(void)events;
@@ -446,15 +461,13 @@ static void agent_signal(uv_signal_t *handle, int number)
 /* The socket. An agent that was killed leaves its file behind, but not its lock. */
 static int agent_listen(struct agent *a, struct err *err)
 {
-	struct sockaddr_un addr;
 	int lock = openat(a->dir_fd, AGENT_LOCK, O_WRONLY | O_CREAT | O_CLOEXEC, 0600), fd;
 
 	if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) < 0)
 		return err_sys(err, -errno, "%s", lab_path(&a->lab, AGENT_LOCK));
-	agent_address(a->dir_fd, &addr);
 	(void)unlinkat(a->dir_fd, AGENT_SOCKET, 0);
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fd < 0 || bind(fd, (struct sockaddr *)&addr, sizeof(addr)) < 0 ||
+	fd = os_socket(AF_UNIX);
+	if (fd < 0 || os_socket_bind_in(fd, a->lab.dir, AGENT_SOCKET) < 0 ||
 	    fchmodat(a->dir_fd, AGENT_SOCKET, S_IRUSR | S_IWUSR, 0) < 0 || listen(fd, 16) < 0)
 		return err_sys(err, -errno, "%s", lab_path(&a->lab, AGENT_SOCKET));
 	a->door_fd = fd;
@@ -471,9 +484,9 @@ static int agent_open(struct agent *a, const struct lab *lab, struct err *err)
 	arena_init(&a->scratch);
 	a->lab.arena = &a->scratch;
 	list_init(&a->asking);
-	a->dir_fd = agent_dir(lab, err);
+	a->dir_fd = open(lab->dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	if (a->dir_fd < 0)
-		return a->dir_fd;
+		return err_sys(err, -errno, "%s", lab->dir);
 	rc = agent_listen(a, err);
 	if (rc < 0)
 		return rc;
@@ -552,7 +565,7 @@ int agent_launch(const struct lab *lab, struct subprocess *out, struct err *err)
 	ssize_t n;
 	int rc;
 
-	if (log_fd < 0 || pipe2(pipe_fds, O_CLOEXEC) < 0)
+	if (log_fd < 0 || os_pipe(pipe_fds, 0) < 0)
 		return err_sys(err, -errno, "%s", log);
 	rc = agent_fork(lab, log_fd, pipe_fds[1], out, err);
 	close(pipe_fds[1]);

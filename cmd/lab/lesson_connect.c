@@ -12,6 +12,8 @@
 
 #include "base/clock.h"
 #include "base/memory_file.h"
+#include "base/os/fd.h"
+#include "base/os/process.h"
 #include "base/rng.h"
 
 #include <errno.h>
@@ -29,12 +31,7 @@
 
 #define POSTGRES_VARIABLE "KAVKA_POSTGRES_BIN"
 #define POSTGRES_DEBIAN "/usr/lib/postgresql/*/bin"
-/* PostgreSQL refuses to run as root, and the user that replaces root cannot traverse the lab's
- * directory. It therefore gets its data directory as an open descriptor. */
 #define POSTGRES_USER "nobody"
-#define DATA_PATH "/proc/self/fd/3" /* SUBPROCESS_EXTRA_FD */
-/* The socket's directory as clients see it. Its full path may be too long for a socket. */
-#define SOCKET_DIR "/proc/self/cwd/data"
 #define SOCKET_PORT "5432"
 
 #define ROLE "student"
@@ -47,7 +44,9 @@
 struct setup {
 	const struct lab *lab;
 	struct arena *a;
-	const char *bin; /* PostgreSQL's programs */
+	const char *bin;        /* PostgreSQL's programs */
+	const char *data_path;  /* the data directory, as PostgreSQL names it */
+	const char *socket_dir; /* the same, as its clients name it */
 	const char *postgres_password, *worker_password;
 	struct subprocess_user user; /* of PostgreSQL, if we are root */
 };
@@ -58,6 +57,12 @@ const char *lesson_connect_path(const struct lab *lab, const char *name)
 {
 	return arena_printf(lab->arena, "%s/" LAB_CONNECT_DIR "/%s",
 			    lab_absolute(lab->arena, lab->dir), name);
+}
+
+/* The major version in a path that matches POSTGRES_DEBIAN. */
+static long postgres_version(const char *path)
+{
+	return strtol(path + strcspn(POSTGRES_DEBIAN, "*"), NULL, 10);
 }
 
 int lesson_connect_find(struct arena *a, const char **bin, struct err *err)
@@ -77,7 +82,7 @@ int lesson_connect_find(struct arena *a, const char **bin, struct err *err)
 		const char *newest = found.gl_pathv[0];
 
 		for (size_t i = 1; i < found.gl_pathc; i++)
-			if (strverscmp(found.gl_pathv[i], newest) > 0)
+			if (postgres_version(found.gl_pathv[i]) > postgres_version(newest))
 				newest = found.gl_pathv[i];
 		*bin = arena_strndup(a, newest, strlen(newest) - strlen("/initdb"));
 	}
@@ -170,7 +175,8 @@ static int postgres_spawn(const struct setup *s, const char **argv, int input_fd
 	options.path = argv[0] = arena_printf(s->a, "%s/%s", s->bin, argv[0]);
 	options.argv = argv;
 	options.unset_prefix = "";
-	options.env = (const char *[]){"PGDATA=" DATA_PATH, "LC_ALL=C", NULL};
+	options.env =
+		(const char *[]){arena_printf(s->a, "PGDATA=%s", s->data_path), "LC_ALL=C", NULL};
 	options.stdio[STDIN_FILENO] = input_fd;
 	options.extra_fd = data_fd;
 	options.dir = "/";
@@ -207,6 +213,25 @@ static int postgres_run_sql(const struct setup *s, const char *sql, struct err *
 	return rc;
 }
 
+/* PostgreSQL refuses to run as root, and the user that replaces root cannot traverse the lab's
+ * directory. It therefore gets its data directory as an open descriptor. Clients go through their
+ * working directory, because the full path may be too long for a socket. Both need /proc. */
+static int postgres_choose_paths(struct setup *s, struct err *err)
+{
+	const char *cwd = os_process_cwd_alias();
+	char path[OS_FD_PATH_BYTES];
+
+	if (cwd) {
+		s->data_path = arena_strdup(s->a, os_fd_path(SUBPROCESS_EXTRA_FD, path));
+		s->socket_dir = arena_printf(s->a, "%s/data", cwd);
+		return 0;
+	}
+	if (geteuid() == 0)
+		return err_set(err, -ENOTSUP, "without Linux's /proc, root cannot run this lesson");
+	s->data_path = s->socket_dir = lesson_connect_path(s->lab, "data");
+	return 0;
+}
+
 static int postgres_make_dir(struct setup *s, struct err *err)
 {
 	const char *path = lesson_connect_path(s->lab, "data");
@@ -241,7 +266,7 @@ static int postgres_start(struct setup *s, pid_t *pid, struct err *err)
 			       "-F",
 			       arena_printf(s->a, "--port=%s", SOCKET_PORT),
 			       "--listen_addresses=",
-			       arena_printf(s->a, "--unix_socket_directories=%s", DATA_PATH),
+			       arena_printf(s->a, "--unix_socket_directories=%s", s->data_path),
 			       "--dynamic_shared_memory_type=mmap",
 			       "--wal_level=logical",
 			       NULL};
@@ -260,11 +285,10 @@ static int postgres_start(struct setup *s, pid_t *pid, struct err *err)
 			     "WHEN TAG IN ('CREATE EXTENSION') EXECUTE FUNCTION refuse()\n"
 			     "CREATE DATABASE " DATABASE " OWNER " ROLE "\n",
 			     s->postgres_password);
-	const char *service =
-		arena_printf(s->a,
-			     "[" LESSON_SERVICE "]\nhost=" SOCKET_DIR "\nport=" SOCKET_PORT "\n"
-			     "dbname=" DATABASE "\nuser=" ROLE "\npassword=%s\n",
-			     s->postgres_password);
+	const char *service = arena_printf(s->a,
+					   "[" LESSON_SERVICE "]\nhost=%s\nport=" SOCKET_PORT "\n"
+					   "dbname=" DATABASE "\nuser=" ROLE "\npassword=%s\n",
+					   s->socket_dir, s->postgres_password);
 	int rc = postgres_make_dir(s, err);
 
 	if (rc == 0)
@@ -344,7 +368,7 @@ static int worker_write_files(const struct setup *s, const char *prefix, struct 
 		 arena_printf(s->a,
 			      "name=source\n"
 			      "connector.class=io.debezium.connector.postgresql.PostgresConnector\n"
-			      "database.hostname=" SOCKET_DIR "\n"
+			      "database.hostname=%s\n"
 			      "database.port=" SOCKET_PORT "\n"
 			      "database.user=" ROLE "\n"
 			      "database.password=%s\n"
@@ -353,7 +377,7 @@ static int worker_write_files(const struct setup *s, const char *prefix, struct 
 			      "publication.autocreate.mode=filtered\n"
 			      "table.include.list=public.customers\n"
 			      "topic.prefix=%s" DATABASE "\n",
-			      s->postgres_password, prefix)},
+			      s->socket_dir, s->postgres_password, prefix)},
 		{LESSON_SINK_FILE,
 		 arena_printf(s->a,
 			      "name=sink\n"
@@ -435,6 +459,8 @@ int lesson_connect_start(struct lesson_connect *c, const struct lab *lab,
 	s.postgres_password = password_new(s.a);
 	s.worker_password = password_new(s.a);
 	rc = lesson_connect_find(s.a, &s.bin, err);
+	if (rc == 0)
+		rc = postgres_choose_paths(&s, err);
 	if (rc == 0)
 		rc = connect_lock(c, lab, err);
 	if (rc == 0)

@@ -1,6 +1,8 @@
 /* --listen: the address at which other machines reach a lab's brokers. */
 #include "cmd/lab/lab_int.h"
 
+#include "base/os/socket.h"
+
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
@@ -12,7 +14,7 @@
 
 static bool address_is_local(const struct sockaddr_in *address)
 {
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int fd = os_socket_blocking(AF_INET);
 	bool is_local =
 		fd >= 0 && bind(fd, (const struct sockaddr *)address, sizeof(*address)) == 0;
 

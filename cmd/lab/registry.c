@@ -3,6 +3,7 @@
 #include "cmd/lab/agent_int.h"
 
 #include "base/clock.h"
+#include "base/os/socket.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -24,7 +25,7 @@ static bool port_accepts(int port)
 	struct sockaddr_in address = {.sin_family = AF_INET,
 				      .sin_port = htons((uint16_t)port),
 				      .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	int fd = os_socket_blocking(AF_INET);
 	bool accepts = fd >= 0 && connect(fd, (struct sockaddr *)&address, sizeof(address)) == 0;
 
 	if (fd >= 0)

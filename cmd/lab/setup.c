@@ -2,6 +2,7 @@
 #include "cmd/lab/secure.h"
 
 #include "base/env.h"
+#include "base/os/socket.h"
 #include "base/props.h"
 #include "base/rng.h"
 #include "base/uuid.h"
@@ -37,7 +38,7 @@ static bool port_is_free(int port)
 	struct sockaddr_in addr = {.sin_family = AF_INET,
 				   .sin_port = htons((uint16_t)port),
 				   .sin_addr.s_addr = htonl(INADDR_ANY)};
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1;
+	int fd = os_socket_blocking(AF_INET), one = 1;
 	bool is_free;
 
 	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
@@ -64,7 +65,7 @@ static int port_reserve(void)
 {
 	struct sockaddr_in addr = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_ANY)};
 	socklen_t len = sizeof(addr);
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1;
+	int fd = os_socket_blocking(AF_INET), one = 1;
 
 	if (fd < 0)
 		return 0;

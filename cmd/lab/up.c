@@ -2,6 +2,7 @@
 #include "cmd/lab/class_int.h"
 
 #include "base/clock.h"
+#include "base/os/executable.h"
 #include "base/say.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -29,7 +30,7 @@ static int up_lock(const struct lab *lab, struct err *err)
 	if (fd < 0 || flock(fd, LOCK_EX) < 0)
 		return err_sys(err, -errno, "%s", path);
 	/* What all labs have in common, whoever's they are and wherever. */
-	fd = open("/proc/self/exe", O_RDONLY | O_CLOEXEC);
+	fd = os_executable_path() ? open(os_executable_path(), O_RDONLY | O_CLOEXEC) : -1;
 	if (fd < 0 || flock(fd, LOCK_EX) < 0)
 		say_debug("labs that start now may choose the same ports: %s", strerror(errno));
 	return 0;

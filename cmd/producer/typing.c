@@ -2,6 +2,7 @@
 #include "cmd/producer/producing.h"
 
 #include "base/mem.h"
+#include "base/os/fd.h"
 #include "client/admin.h"
 #include "output/print.h"
 
@@ -56,8 +57,8 @@ void typing_start(struct producing *p)
 		producing_progress(p, PROGRESS_BYTES, st.st_size);
 		return;
 	}
-	if (S_ISFIFO(st.st_mode) && fcntl(STDIN_FILENO, F_SETPIPE_SZ, STDIN_PIPE_BYTES) < 0)
-		errno = 0; /* a larger pipe is only a favour */
+	if (S_ISFIFO(st.st_mode))
+		os_pipe_resize(STDIN_FILENO, STDIN_PIPE_BYTES);
 	flags = fcntl(STDIN_FILENO, F_GETFL);
 	if (uv_poll_init(client_loop(p->connection.client), &p->input, STDIN_FILENO) < 0)
 		return;

@@ -2,6 +2,7 @@
 #include "cmd/cli/kafka_error.h"
 #include "cmd/quorum/quorum_int.h"
 
+#include "base/os/libc.h"
 #include "base/props.h"
 #include "client/client.h"
 #include "output/json_out.h"

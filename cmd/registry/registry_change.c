@@ -1,6 +1,7 @@
 /* registry: what changes a registry, and whether it would. */
 #include "cmd/registry/registry_int.h"
 
+#include "base/os/libc.h"
 #include "base/utf8.h"
 #include "output/json_out.h"
 #include "output/print.h"

@@ -1,6 +1,7 @@
 /* What a frame is about, by the names of its fields: no API needs code of its own. */
 #include "cmd/trace/trace_int.h"
 
+#include "base/os/libc.h"
 #include "wire/batch.h"
 #include "wire/errors.h"
 

@@ -8,9 +8,6 @@
 #define CHILD_MS_MAX 60000
 #define CHILD_BYTES_MAX (16 * 1024 * 1024)
 
-/* Where it finds its config file. Each open() has its own position. */
-#define CHILD_CONFIG_PATH "/proc/self/fd/3"
-
 enum child_end {
 	CHILD_ENDED,    /* by itself */
 	CHILD_TOO_SLOW, /* these three: it was killed */
@@ -37,7 +34,7 @@ struct child {
 /* Runs kavka with these arguments; the caller has set `client`, `done`, `owner` and
  * `outlives_socket`, and zeroed the rest. `done` comes also if it could not be started. Unless it
  * `outlives_socket`, it is killed when the other end of `socket` goes away. `config_fd` becomes
- * CHILD_CONFIG_PATH; -1: none. */
+ * SUBPROCESS_EXTRA_FD; -1: none. */
 void child_start(struct child *c, const char *const *argv, struct str input, int config_fd,
 		 int socket);
 /* Kills it; before `done`. */

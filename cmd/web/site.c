@@ -4,14 +4,16 @@
 
 #include "base/embedded.h"
 #include "base/mem.h"
+#include "base/os/fd.h"
+#include "base/os/socket_owner.h"
 #include "base/rng.h"
+#include "base/subprocess.h"
 #include "base/text_file.h"
 #include "base/version.h"
 #include "http/guard.h"
 #include "http/route.h"
 #include "http/text.h"
 #include "lab/lab.h"
-#include "net/whose.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -61,7 +63,7 @@ static bool request_is_authorized(const struct request *r)
 
 	return http_guard_token(token, r->web->token) ||
 	       (!r->web->args->require_token &&
-		whose_peer_is_user(http_call_socket(r->call), geteuid()));
+		os_socket_peer_is_user(http_call_socket(r->call), geteuid()));
 }
 
 /* ---- Responses ---------------------------------------------------------------------------- */
@@ -164,8 +166,10 @@ static struct order_place request_place(struct request *r)
 	const char **options = arena_array(&r->call->arena, 3, sizeof(*options)), *brokers;
 	const char *lab = found_lab(&r->call->arena, r->web->servers, &brokers);
 	const char **shown = r->web->shown_options;
+	char path[OS_FD_PATH_BYTES];
 
-	options[0] = "--command-config=" CHILD_CONFIG_PATH;
+	options[0] = arena_printf(&r->call->arena, "--command-config=%s",
+				  os_fd_path(SUBPROCESS_EXTRA_FD, path));
 	if (lab)
 		options[1] = arena_printf(&r->call->arena, "--bootstrap-server=%s", brokers);
 	/* The owner's options may name a file. */

@@ -5,6 +5,7 @@
 
 #include "base/limits.h"
 #include "base/memory_file.h"
+#include "base/os/os.h"
 #include "output/print.h"
 
 #include <errno.h>
@@ -60,7 +61,8 @@ static void web_tell(const struct run *run, const struct web *w)
 
 	print_text("%s shows the cluster at %s (Ctrl-C ends it)\n", url, w->servers);
 	print_text("To run commands, %s need %s?token=%s\n",
-		   w->args->require_token ? "you" : "other users and machines", url, w->token);
+		   w->args->require_token || !os_has_proc() ? "you" : "other users and machines",
+		   url, w->token);
 	print_flush();
 	if (http_server_is_public(w->http))
 		output_note(run,

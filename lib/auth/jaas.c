@@ -1,6 +1,7 @@
 #include "auth/jaas.h"
 
 #include "base/java_property.h"
+#include "base/os/libc.h"
 #include "base/text_file.h"
 
 #include <ctype.h>

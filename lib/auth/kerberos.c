@@ -1,12 +1,13 @@
 #include "auth/kerberos.h"
 
 #include "auth/kerberos_int.h"
+#include "base/os/fd.h"
+#include "base/os/os.h"
 
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 gss_OID_desc kerberos_mechanism = {9, "\x2a\x86\x48\x86\xf7\x12\x01\x02\x02"};
@@ -204,13 +205,15 @@ static const char *replay_cache;
 
 static void replay_cache_create(void)
 {
-	static char name[64];
-	int fd = memfd_create("kerberos-replay-cache", MFD_CLOEXEC);
+	static char name[sizeof("file2:") + OS_FD_PATH_BYTES];
+	char path[OS_FD_PATH_BYTES];
+	/* The library locks the file, so each open() must be independent of the others. */
+	int fd = os_has_proc() ? os_anonymous_file() : -1;
 
 	if (fd < 0)
 		return;
-	snprintf(name, sizeof(name), "file2:/proc/self/fd/%d", fd);
-	if (access(name + strlen("file2:"), R_OK | W_OK) == 0)
+	snprintf(name, sizeof(name), "file2:%s", os_fd_path(fd, path));
+	if (access(path, R_OK | W_OK) == 0)
 		replay_cache = name;
 	else
 		close(fd);

@@ -2,6 +2,7 @@
 
 #include "base/java_regex.h"
 #include "base/mem.h"
+#include "base/os/libc.h"
 
 #include <ctype.h>
 #include <stdlib.h>

@@ -4,6 +4,7 @@
 #include "auth/kerberos.h"
 #include "base/mem.h"
 #include "base/openssl.h"
+#include "base/os/libc.h"
 
 #include <string.h>
 #include <strings.h>

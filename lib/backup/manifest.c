@@ -2,6 +2,7 @@
 
 #include "backup/text_rows.h"
 #include "base/mem.h"
+#include "base/os/libc.h"
 #include "wire/crc32c.h"
 #include "wire/topic_name.h"
 

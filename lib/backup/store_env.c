@@ -2,6 +2,7 @@
 #include "backup/store.h"
 
 #include "base/mem.h"
+#include "base/os/file.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -64,7 +65,7 @@ static ssize_t eager_pwrite(struct env *env, int fd, const void *data, size_t le
 	int64_t start = pos - pos % WRITEBACK_BYTES, end = pos + n - (pos + n) % WRITEBACK_BYTES;
 
 	if (n > 0 && end > start)
-		sync_file_range(fd, start, end - start, SYNC_FILE_RANGE_WRITE);
+		os_file_start_writeback(fd, start, end - start);
 	return n;
 }
 

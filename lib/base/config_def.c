@@ -2,6 +2,7 @@
 
 #include "base/java_string.h"
 #include "base/map.h"
+#include "base/os/libc.h"
 #include "base/text_list.h"
 
 #include <inttypes.h>

@@ -1,6 +1,7 @@
 #include "env.h"
 
 #include "clock.h"
+#include "os/file.h"
 #include "rng.h"
 
 #include <dirent.h>
@@ -10,8 +11,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
-#include <sys/syscall.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 static int result(int rc)
@@ -42,18 +41,12 @@ static void posix_work(struct env *env UNUSED, struct env_work *work)
 
 static int posix_open(struct env *env UNUSED, const char *path, unsigned flags)
 {
-	int mode = O_CLOEXEC | (flags & ENV_WRITE ? O_RDWR : O_RDONLY);
-	int fd;
+	int mode = flags & ENV_WRITE ? O_RDWR : O_RDONLY;
 
 	mode |= flags & ENV_CREATE ? O_CREAT : 0;
 	mode |= flags & ENV_EXCLUSIVE ? O_EXCL : 0;
 	mode |= flags & ENV_TRUNCATE ? O_TRUNC : 0;
-	mode |= flags & ENV_DIRECT ? O_DIRECT : 0;
-	/* Even with relatime, the first read after each append would update the inode. */
-	fd = result(open(path, mode | O_NOATIME, 0644));
-	if (fd == -EPERM) /* the flag is for the file's owner only */
-		fd = result(open(path, mode, 0644));
-	return fd;
+	return result(os_file_open(path, mode, 0644, flags & ENV_DIRECT));
 }
 
 static void posix_close(struct env *env UNUSED, int fd)
@@ -71,72 +64,22 @@ static ssize_t posix_pread(struct env *env UNUSED, int fd, void *data, size_t le
 	return n < 0 ? -errno : n;
 }
 
-/* Where RWF_NOWAIT is not known (tmpfs, old kernels) or not allowed, files are read as ever. */
-static ssize_t posix_pread_cached(struct env *env, int fd, void *data, size_t len, int64_t pos)
+static ssize_t posix_pread_cached(struct env *env UNUSED, int fd, void *data, size_t len,
+				  int64_t pos)
 {
-	struct iovec iov = {.iov_base = data, .iov_len = len};
-	ssize_t n;
+	ssize_t n = os_file_read_cached(fd, data, len, pos);
 
-	do {
-		n = preadv2(fd, &iov, 1, pos, RWF_NOWAIT);
-	} while (n < 0 && errno == EINTR);
-	if (n < 0 && errno != EAGAIN)
-		return posix_pread(env, fd, data, len, pos);
-	return n < 0 ? -EAGAIN : n;
+	return n < 0 ? -errno : n;
 }
 
-/* cachestat(2) of Linux 6.5, which older headers do not name. */
-#define CACHESTAT_NUMBER 451
-
-struct cache_range {
-	uint64_t pos, len;
-};
-
-struct cache_stat {
-	uint64_t cached, dirty, in_writeback, evicted, recently_evicted;
-};
-
-/* Without cachestat, one byte in so many is looked at: what the disk reads ahead at once. */
-#define HOT_SAMPLE_BYTES (128 * 1024)
-
-/* cachestat counts the pages, and a read of the last byte tells whether they have arrived. That
- * read comes second: on a miss the kernel takes it for random access and stops reading ahead. */
-static bool posix_is_cached(struct env *env, int fd, int64_t pos, int64_t len)
+static bool posix_is_cached(struct env *env UNUSED, int fd, int64_t pos, int64_t len)
 {
-	int64_t page_bytes = sysconf(_SC_PAGESIZE);
-	struct cache_range range = {(uint64_t)pos, (uint64_t)len};
-	struct cache_stat stat = {0};
-	uint64_t pages;
-	char byte;
-
-	if (len <= 0)
-		return true;
-	pages = (uint64_t)((pos + len - 1) / page_bytes - pos / page_bytes + 1);
-	/* The count is also 0 if the pages belong to another file, as on overlayfs. */
-	if (syscall(CACHESTAT_NUMBER, fd, &range, &stat, 0) == 0 && stat.cached > 0)
-		return stat.cached >= pages &&
-		       posix_pread_cached(env, fd, &byte, 1, pos + len - 1) >= 0;
-	for (int64_t at = 0; at < len; at += HOT_SAMPLE_BYTES)
-		if (posix_pread_cached(env, fd, &byte, 1, pos + at) < 0)
-			return false;
-	return posix_pread_cached(env, fd, &byte, 1, pos + len - 1) >= 0;
+	return os_file_is_cached(fd, pos, len);
 }
 
-/* Nonblocking reads drive the kernel's sequential readahead, whose large folios cost less than the
- * single pages of POSIX_FADV_WILLNEED. The range is read in pieces, because a read stops at a page
- * in flight. The advice submits whatever is left: older kernels start no I/O for such reads. */
 static void posix_prefetch(struct env *env UNUSED, int fd, int64_t pos, int64_t len)
 {
-	uint8_t scratch[64 * 1024];
-
-	for (int64_t at = 0; at < len; at += (int64_t)sizeof(scratch)) {
-		struct iovec iov = {scratch, MIN((size_t)(len - at), sizeof(scratch))};
-		ssize_t n = preadv2(fd, &iov, 1, pos + at, RWF_NOWAIT);
-
-		if (n == 0 || (n < 0 && errno != EAGAIN))
-			break;
-	}
-	(void)!posix_fadvise(fd, pos, len, POSIX_FADV_WILLNEED);
+	os_file_prefetch(fd, pos, len);
 }
 
 static ssize_t posix_pwrite(struct env *env UNUSED, int fd, const void *data, size_t len,
@@ -162,25 +105,25 @@ static int posix_space(struct env *env UNUSED, int fd, int64_t *free_bytes, int6
 
 	if (rc < 0)
 		return rc;
-	*free_bytes = (int64_t)(fs.f_bavail * fs.f_frsize);
-	*total_bytes = (int64_t)(fs.f_blocks * fs.f_frsize);
+	*free_bytes = (int64_t)fs.f_bavail * (int64_t)fs.f_frsize;
+	*total_bytes = (int64_t)fs.f_blocks * (int64_t)fs.f_frsize;
 	return 0;
 }
 
 static int posix_allocate(struct env *env UNUSED, int fd, int64_t pos, int64_t len)
 {
-	return result(fallocate(fd, FALLOC_FL_KEEP_SIZE, pos, len));
+	return result(os_file_allocate(fd, pos, len));
 }
 
 static int posix_fsync(struct env *env UNUSED, int fd)
 {
-	return result(fdatasync(fd));
+	return result(os_file_sync_data(fd));
 }
 
 static void stat_convert(const struct stat *st, struct env_stat *out)
 {
 	out->size_bytes = st->st_size;
-	out->mtime_ms = (int64_t)st->st_mtim.tv_sec * 1000 + st->st_mtim.tv_nsec / 1000000;
+	out->mtime_ms = os_file_mtime_ms(st);
 	out->is_dir = S_ISDIR(st->st_mode);
 }
 
@@ -240,19 +183,14 @@ static int posix_fsync_dir(struct env *env UNUSED, const char *path)
 
 	if (fd < 0)
 		return -errno;
-	rc = result(fsync(fd));
+	rc = result(os_file_sync(fd));
 	close(fd);
 	return rc;
 }
 
-/* Seen by processes that take the traditional lock (Java does), too. */
 static int posix_lock(struct env *env UNUSED, int fd)
 {
-	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
-
-	if (fcntl(fd, F_OFD_SETLK, &lock) == 0)
-		return 0;
-	return errno == EACCES ? -EAGAIN : -errno;
+	return result(os_file_lock(fd));
 }
 
 static int posix_list(struct env *env UNUSED, const char *path,

@@ -18,7 +18,11 @@ const char *err_text(int code)
 	for (size_t i = 0; i < ARRAY_LEN(err_table); i++)
 		if (err_table[i].code == code)
 			return err_table[i].text;
-	return strerrordesc_np(-code) ? strerrordesc_np(-code) : "unknown error";
+
+	const char *text = strerror(-code);
+
+	/* Only the text for an unknown code is in a buffer that the next call overwrites. */
+	return strstr(text, "Unknown error") ? "unknown error" : text;
 }
 
 const char *err_message(const struct err *err)

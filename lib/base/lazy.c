@@ -1,5 +1,7 @@
 #include "base/lazy.h"
 
+#include "base/os/library.h"
+
 #include <dlfcn.h>
 #include <string.h>
 
@@ -7,8 +9,11 @@ int lazy_load(const char *soname, const char *package, const char *const *names,
 	      void *functions, struct err *err)
 {
 	char *field = functions;
-	void *handle = dlopen(soname, RTLD_NOW);
+	char file_name[OS_LIBRARY_NAME_BYTES];
+	void *handle;
 
+	soname = os_library_name(soname, file_name);
+	handle = dlopen(soname, RTLD_NOW);
 	if (!handle)
 		return err_set(err, E_NOT_FOUND, "needs %s (apt install %s)", soname, package);
 	for (size_t i = 0; i < count; i++, field += sizeof(void *)) {

@@ -1,6 +1,8 @@
 #include "mem.h"
 
-#include <malloc.h>
+#include "base/os/allocator.h"
+#include "base/os/libc.h"
+
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -35,9 +37,7 @@ void *xreallocarray(void *ptr, size_t count, size_t size)
 
 void mem_trim(void)
 {
-#ifdef __GLIBC__
-	malloc_trim(0);
-#endif
+	os_allocator_trim();
 }
 
 char *xstrdup(const char *text)

@@ -1,12 +1,13 @@
 #include "base/memory_file.h"
 
+#include "base/os/fd.h"
+
 #include <errno.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 int memory_file(const void *data, size_t len)
 {
-	int fd = memfd_create("kavka", MFD_CLOEXEC);
+	int fd = os_anonymous_file();
 
 	for (size_t done = 0; fd >= 0 && done < len;) {
 		ssize_t n = write(fd, (const char *)data + done, len - done);

@@ -1,8 +1,13 @@
 #include "rng.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <string.h>
 #include <sys/random.h>
+#include <unistd.h>
+
+/* Of one call of getentropy(). */
+#define ENTROPY_BYTES_MAX ((size_t)256)
 
 /* SplitMix64 spreads the seed over the state. */
 void rng_init(struct rng *r, uint64_t seed)
@@ -56,18 +61,27 @@ void rng_fill(struct rng *r, void *data, size_t len)
 	}
 }
 
+/* For a kernel that lacks the system call behind getentropy(), or a sandbox that rejects it. */
+static void rng_read_device(void *data, size_t len)
+{
+	int fd = open("/dev/urandom", O_RDONLY | O_CLOEXEC);
+	ssize_t n;
+
+	assert(fd >= 0);
+	do
+		n = read(fd, data, len);
+	while (n < 0 && errno == EINTR);
+	assert(n == (ssize_t)len);
+	close(fd);
+}
+
 void rng_system(void *data, size_t len)
 {
-	uint8_t *p = data;
+	for (size_t pos = 0; pos < len; pos += ENTROPY_BYTES_MAX) {
+		uint8_t *piece = (uint8_t *)data + pos;
+		size_t piece_len = MIN(len - pos, ENTROPY_BYTES_MAX);
 
-	while (len) {
-		ssize_t n = getrandom(p, len, 0);
-
-		if (n < 0) {
-			assert(errno == EINTR);
-			continue;
-		}
-		p += n;
-		len -= (size_t)n;
+		if (getentropy(piece, piece_len) < 0)
+			rng_read_device(piece, piece_len);
 	}
 }

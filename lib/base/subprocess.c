@@ -8,6 +8,9 @@
 #include "base/subprocess.h"
 
 #include "base/arena.h"
+#include "base/os/executable.h"
+#include "base/os/fd.h"
+#include "base/os/os_int.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -18,16 +21,13 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <sys/wait.h>
 
-#ifdef __linux__
+#ifdef OS_LINUX
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #endif
 
-#define OWN_EXECUTABLE "/proc/self/exe"
-#define DEFAULT_SEARCH_PATH "/bin:/usr/bin"
 #define FDS_MAX (SUBPROCESS_EXTRA_FD + 1)
 /* How long a watchdog outlives its child at most. */
 #define WATCHDOG_POLL_MS 1000
@@ -67,7 +67,7 @@ static void fds_close(int *fds, size_t count)
 /* Linux 5.9 and later. Older C libraries have no wrapper. */
 static bool close_by_range(UNUSED int first, UNUSED int keep)
 {
-#ifdef SYS_close_range
+#if defined(OS_LINUX) && defined(SYS_close_range)
 	if (keep > first && syscall(SYS_close_range, (long)first, keep - 1L, 0L) < 0)
 		return false;
 	return syscall(SYS_close_range, keep + 1L, (long)INT_MAX, 0L) == 0;
@@ -79,7 +79,7 @@ static bool close_by_range(UNUSED int first, UNUSED int keep)
 /* Any Linux with /proc. opendir() would allocate. */
 static bool close_by_listing(UNUSED int first, UNUSED int keep)
 {
-#ifdef SYS_getdents64
+#ifdef OS_LINUX
 	struct entry {
 		uint64_t inode, offset;
 		uint16_t len;
@@ -118,9 +118,10 @@ static void close_all(int first, int keep)
 {
 	if (close_by_range(first, keep) || close_by_listing(first, keep))
 		return;
-	for (long fd = sysconf(_SC_OPEN_MAX) - 1; fd >= first; fd--)
+	/* Unlike _SC_OPEN_MAX, this is bounded on macOS when the limit is infinite. */
+	for (int fd = getdtablesize() - 1; fd >= first; fd--)
 		if (fd != keep)
-			close((int)fd);
+			close(fd);
 }
 
 /* ---- The parent-death signal ----------------------------------------------------------------- */
@@ -132,7 +133,7 @@ static int lifeline[2] = {-1, -1};
 
 static bool kernel_has_death_signal(void)
 {
-#ifdef PR_GET_PDEATHSIG
+#ifdef OS_LINUX
 	int number;
 
 	return prctl(PR_GET_PDEATHSIG, &number) == 0;
@@ -143,7 +144,7 @@ static bool kernel_has_death_signal(void)
 
 static int kernel_set_death_signal(UNUSED int number)
 {
-#ifdef PR_SET_PDEATHSIG
+#ifdef OS_LINUX
 	return prctl(PR_SET_PDEATHSIG, (unsigned long)number);
 #else
 	errno = ENOSYS;
@@ -158,7 +159,7 @@ static int lifeline_prepare(struct launch *l)
 	int rc = 0;
 
 	pthread_mutex_lock(&lifeline_lock);
-	if (is_needed && lifeline[0] < 0 && pipe2(lifeline, O_CLOEXEC) < 0)
+	if (is_needed && lifeline[0] < 0 && os_pipe(lifeline, 0) < 0)
 		rc = -errno;
 	memcpy(l->lifeline, lifeline, sizeof(lifeline));
 	pthread_mutex_unlock(&lifeline_lock);
@@ -309,7 +310,7 @@ static int stdio_prepare(struct launch *l, struct subprocess *out, int number)
 		l->fds[number] = l->opened[number];
 		break;
 	case SUBPROCESS_PIPE:
-		if (pipe2(ends, O_CLOEXEC) < 0)
+		if (os_pipe(ends, 0) < 0)
 			return -errno;
 		out->pipes[number] = ends[is_input];
 		l->fds[number] = l->opened[number] = ends[!is_input];
@@ -334,7 +335,7 @@ static int launch_prepare(struct launch *l, struct subprocess *out)
 		return rc;
 	if (l->options->extra_fd > STDERR_FILENO)
 		l->fds[l->fd_count++] = l->options->extra_fd;
-	if (pipe2(l->report, O_CLOEXEC) < 0)
+	if (os_pipe(l->report, 0) < 0)
 		return -errno;
 	if (sigaction(SIGCHLD, NULL, &current) == 0 && current.sa_handler == SIG_IGN)
 		signal(SIGCHLD, SIG_DFL);
@@ -408,26 +409,6 @@ static int launch(struct subprocess *out, const struct subprocess_options *optio
 	return rc;
 }
 
-/* As execvp() searches, which is not async-signal-safe. NULL: not found. */
-static const char *program_find(struct arena *arena, const char *name)
-{
-	const char *search_path = getenv("PATH");
-	char *rest;
-
-	if (strchr(name, '/'))
-		return name;
-	rest = arena_strdup(arena, search_path ? search_path : DEFAULT_SEARCH_PATH);
-	while (rest) {
-		const char *dir = strsep(&rest, ":");
-		const char *path = arena_printf(arena, "%s/%s", *dir ? dir : ".", name);
-		struct stat file;
-
-		if (stat(path, &file) == 0 && S_ISREG(file.st_mode) && access(path, X_OK) == 0)
-			return path;
-	}
-	return NULL;
-}
-
 static bool variable_is_inherited(const struct subprocess_options *o, const char *entry)
 {
 	if (o->unset_prefix && strncmp(entry, o->unset_prefix, strlen(o->unset_prefix)) == 0)
@@ -447,26 +428,30 @@ static const char **environment_build(struct arena *arena, const struct subproce
 		our_count++;
 	while (o->env && o->env[added_count])
 		added_count++;
-	env = arena_array(arena, our_count + added_count + 1, sizeof(*env));
+	env = arena_array(arena, our_count + added_count + 2, sizeof(*env));
 	for (size_t i = 0; i < our_count; i++)
 		if (variable_is_inherited(o, environ[i]))
 			env[count++] = environ[i];
 	for (size_t i = 0; i < added_count; i++)
 		env[count++] = o->env[i];
+	if (!o->path)
+		env[count] = os_executable_variable();
 	return env;
 }
 
 int subprocess_start(struct subprocess *out, const struct subprocess_options *options,
 		     struct err *err)
 {
-	const char *name = options->path ? options->path : OWN_EXECUTABLE;
+	const char *name = options->path ? options->path : os_executable_path();
 	const char *path;
 	struct arena arena;
 	int rc;
 
 	*out = (struct subprocess){.pipes = {-1, -1, -1}};
+	if (!name)
+		return err_set(err, -ENOENT, "cannot find kavka's own executable");
 	arena_init(&arena);
-	path = program_find(&arena, name);
+	path = os_executable_find(&arena, name);
 	if (path)
 		rc = launch(out, options, path, environment_build(&arena, options), err);
 	else
@@ -483,6 +468,7 @@ int subprocess_fork(struct subprocess *out, const struct subprocess_options *opt
 	int rc;
 
 	*out = (struct subprocess){.pipes = {-1, -1, -1}};
+	(void)os_executable_path(); /* before the child changes its directory */
 	rc = launch(out, options, NULL, NULL, err);
 	if (rc < 0)
 		return err_add(err, rc, "cannot start a process");

@@ -9,12 +9,18 @@
 #include <iconv.h>
 #include <stdbool.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define READ_BYTES_FIRST 65536
 
+/* A regular file is read by position: outside Linux, /dev/fd/N shares its position with every
+ * process that has the descriptor. */
 static int read_all(int fd, size_t max, char **data, size_t *len)
 {
+	struct stat file;
+	bool is_positional = fd != STDIN_FILENO && fstat(fd, &file) == 0 && S_ISREG(file.st_mode) &&
+			     file.st_size > 0;
 	size_t cap = 0;
 	ssize_t n;
 
@@ -25,7 +31,10 @@ static int read_all(int fd, size_t max, char **data, size_t *len)
 			cap = MIN(MAX(cap * 2, (size_t)READ_BYTES_FIRST), max + 1);
 			*data = xrealloc(*data, cap + 1);
 		}
-		n = read(fd, *data + *len, cap - *len);
+		if (is_positional)
+			n = pread(fd, *data + *len, cap - *len, (off_t)*len);
+		else
+			n = read(fd, *data + *len, cap - *len);
 		if (n < 0)
 			return -errno;
 		*len += (size_t)n;

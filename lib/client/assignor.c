@@ -1,6 +1,7 @@
 #include "client/assignor.h"
 
 #include "base/check.h"
+#include "base/os/libc.h"
 
 #include <stdlib.h>
 #include <string.h>

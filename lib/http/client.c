@@ -1,6 +1,7 @@
 #include "http/client_int.h"
 
 #include "base/mem.h"
+#include "base/os/libc.h"
 #include "base/text_file.h"
 
 #include <pthread.h>

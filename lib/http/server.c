@@ -2,6 +2,9 @@
 #include "http/server_int.h"
 
 #include "base/mem.h"
+#include "base/os/os.h"
+#include "base/os/socket.h"
+#include "base/os/watcher.h"
 
 #include <errno.h>
 #include <netdb.h>
@@ -47,7 +50,7 @@ static bool address_is_loopback(const struct sockaddr *address)
 /* Gives the listening socket, or -errno, which libmicrohttpd would not report. */
 static int address_listen(const struct addrinfo *at)
 {
-	int fd = socket(at->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), on = 1, rc;
+	int fd = os_socket(at->ai_family), on = 1, rc;
 
 	if (fd < 0)
 		return -errno;
@@ -68,7 +71,7 @@ static size_t keep_escapes(void *ctx UNUSED, struct MHD_Connection *connection U
 static int server_start(struct http_server *s, const struct addrinfo *at, struct err *err)
 {
 	static const unsigned threading_flags[] = {
-		[HTTP_POLLED] = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME,
+		[HTTP_POLLED] = MHD_ALLOW_SUSPEND_RESUME,
 		[HTTP_ONE_THREAD] = MHD_USE_INTERNAL_POLLING_THREAD | MHD_USE_AUTO,
 		[HTTP_THREAD_PER_CONNECTION] =
 			MHD_USE_POLL_INTERNAL_THREAD | MHD_USE_THREAD_PER_CONNECTION | MHD_USE_ITC,
@@ -91,6 +94,9 @@ static int server_start(struct http_server *s, const struct addrinfo *at, struct
 		flags |= MHD_USE_IPv6;
 	if (has_tls)
 		flags |= MHD_USE_TLS;
+	if (o->threading == HTTP_POLLED && !s->watcher)
+		flags |= MHD_USE_EPOLL;
+	s->listen_fd = fd;
 	s->is_public = !address_is_loopback(at->ai_addr);
 
 	struct MHD_OptionItem items[] = {
@@ -115,6 +121,27 @@ static int server_start(struct http_server *s, const struct addrinfo *at, struct
 	return err_set(err, E_CLOSED, "cannot start libmicrohttpd");
 }
 
+static unsigned server_connection_count(const struct http_server *s)
+{
+	return s->lib.MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS)
+		->num_connections;
+}
+
+/* Without epoll, the descriptors that libmicrohttpd waits for are collected after each run. */
+static void server_watch(struct http_server *s)
+{
+	struct os_watch_set set = {0};
+
+	if (!s->watcher)
+		return;
+	s->lib.MHD_get_fdset2(s->daemon, &set.readable, &set.writable, &(fd_set){0}, NULL,
+			      FD_SETSIZE);
+	/* The listening socket stays readable while no connection can be accepted. */
+	if (server_connection_count(s) >= s->options.connections_max && s->listen_fd < FD_SETSIZE)
+		FD_CLR(s->listen_fd, &set.readable);
+	os_watcher_arm(s->watcher, &set);
+}
+
 int http_server_open(struct http_server **out, const struct http_server_options *options,
 		     struct err *err)
 {
@@ -135,13 +162,17 @@ int http_server_open(struct http_server **out, const struct http_server_options 
 		s->options.tls_priorities = TLS_PRIORITIES;
 	rc = lazy_load("libmicrohttpd.so.12", "libmicrohttpd12", names, ARRAY_LEN(names), &s->lib,
 		       err);
+	if (rc == 0 && options->threading == HTTP_POLLED && !os_is_linux())
+		rc = os_watcher_open(&s->watcher, err);
 	if (rc == 0)
 		rc = server_start(s, address, err);
 	freeaddrinfo(address);
 	if (rc < 0) {
+		os_watcher_close(s->watcher);
 		free(s);
 		return rc;
 	}
+	server_watch(s);
 	*out = s;
 	return 0;
 }
@@ -150,6 +181,7 @@ void http_server_close(struct http_server *s)
 {
 	if (!s)
 		return;
+	os_watcher_close(s->watcher);
 	s->lib.MHD_stop_daemon(s->daemon);
 	free(s);
 }
@@ -166,13 +198,9 @@ bool http_server_is_public(const struct http_server *s)
 
 int http_server_fd(const struct http_server *s)
 {
+	if (s->watcher)
+		return os_watcher_fd(s->watcher);
 	return s->lib.MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
-}
-
-static unsigned server_connection_count(const struct http_server *s)
-{
-	return s->lib.MHD_get_daemon_info(s->daemon, MHD_DAEMON_INFO_CURRENT_CONNECTIONS)
-		->num_connections;
 }
 
 int64_t http_server_run(struct http_server *s)
@@ -181,6 +209,7 @@ int64_t http_server_run(struct http_server *s)
 	MHD_UNSIGNED_LONG_LONG timeout_ms;
 
 	s->lib.MHD_run(s->daemon);
+	server_watch(s);
 	/* At its connection limit, libmicrohttpd stops watching the listening socket. It resumes
 	 * in the run after the one that closed a connection, but does not request that run. */
 	if (server_connection_count(s) < count)

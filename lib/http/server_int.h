@@ -11,6 +11,7 @@
 	X(MHD_start_daemon) \
 	X(MHD_stop_daemon) \
 	X(MHD_run) \
+	X(MHD_get_fdset2) \
 	X(MHD_get_timeout) \
 	X(MHD_get_daemon_info) \
 	X(MHD_get_connection_info) \
@@ -34,6 +35,8 @@ struct http_server {
 
 	/* The owner's thread only. */
 	struct MHD_Daemon *daemon;
+	int listen_fd;              /* owned by the daemon */
+	struct os_watcher *watcher; /* HTTP_POLLED without epoll */
 };
 
 /* libmicrohttpd's callbacks. `ctx` is the server, and `state` holds the call. */

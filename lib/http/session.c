@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/libc.h"
 #include "output/redact.h"
 
 #include <ctype.h>

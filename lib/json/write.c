@@ -1,9 +1,9 @@
 #include "json/write.h"
 
+#include "base/os/libc.h"
 #include "base/utf8.h"
 #include "json/scan.h"
 
-#include <endian.h>
 #include <string.h>
 
 #define EACH_BYTE(c) (UINT64_C(0x0101010101010101) * (c))

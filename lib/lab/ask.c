@@ -3,17 +3,16 @@
 #include "lab/lab.h"
 
 #include "base/clock.h"
+#include "base/os/socket.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <sys/un.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 /* `down` waits for nodes that end. */
@@ -26,33 +25,12 @@ const char *const node_state_names[NODE_STATE_COUNT] = {
 	[NODE_KILLED] = "killed",   [NODE_DIED] = "died",
 };
 
-/* Paths of sockets have 107 bytes, those of labs may have more: so it goes by way of the
- * directory's descriptor. */
-void agent_address(int dir_fd, struct sockaddr_un *out)
-{
-	*out = (struct sockaddr_un){.sun_family = AF_UNIX};
-	snprintf(out->sun_path, sizeof(out->sun_path), "/proc/self/fd/%d/" AGENT_SOCKET, dir_fd);
-}
-
-int agent_dir(const struct lab *lab, struct err *err)
-{
-	int fd = open(lab->dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-
-	return fd < 0 ? err_sys(err, -errno, "%s", lab->dir) : fd;
-}
-
 static int ask_connect(const struct lab *lab, struct err *err)
 {
 	struct timeval limit = {.tv_sec = ANSWER_MS_MAX / 1000};
-	struct sockaddr_un addr;
-	int dir_fd = agent_dir(lab, err), fd, rc;
+	int fd = os_socket_blocking(AF_UNIX);
+	int rc = fd < 0 || os_socket_connect_in(fd, lab->dir, AGENT_SOCKET) < 0 ? -errno : 0;
 
-	if (dir_fd < 0)
-		return dir_fd;
-	agent_address(dir_fd, &addr);
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	rc = fd < 0 || connect(fd, (struct sockaddr *)&addr, sizeof(addr)) < 0 ? -errno : 0;
-	close(dir_fd);
 	if (rc == 0) {
 		(void)setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit));
 		return fd;

@@ -21,7 +21,6 @@
 #include "lab/cuts.h"
 
 #include <sys/types.h>
-#include <sys/un.h>
 
 #define LAB_NAME_DEFAULT "lab"
 #define LAB_DIR_VARIABLE "KAVKA_LAB_DIR"
@@ -136,10 +135,6 @@ MUST_USE int ask_status(const struct lab *lab, struct lab_status *out, struct er
 /* Waits until none of these nodes has a process any more. E_TIMEOUT names the first that has. */
 MUST_USE int ask_until_ended(const struct lab *lab, uint64_t nodes, int64_t timeout_ms,
 			     struct err *err);
-
-/* The lab's directory as a descriptor, by which the socket is reached however long its path. */
-MUST_USE int agent_dir(const struct lab *lab, struct err *err);
-void agent_address(int dir_fd, struct sockaddr_un *out);
 
 /* ---- found.c ---- */
 

@@ -3,6 +3,8 @@
 #include "monitor/rows.h"
 #include "output/print_format.h"
 
+#include "base/os/libc.h"
+
 #include <inttypes.h>
 #include <math.h>
 #include <stdio.h>

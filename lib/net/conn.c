@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/socket.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -424,20 +425,18 @@ bool conn_awaits_loop(const struct conn *c)
 
 	if (ioctl(c->impl->fd, FIONREAD, &bytes) == 0 && bytes > 0)
 		return true;
-	return c->out_bytes > 0 && ioctl(c->impl->fd, TIOCOUTQ, &bytes) == 0 && bytes == 0;
+	return c->out_bytes > 0 && os_socket_is_drained(c->impl->fd);
 }
 
 uint64_t conn_acknowledged_bytes(const struct conn *c, int64_t *when_ms)
 {
-	struct tcp_info info = {0};
-	socklen_t len = sizeof(info);
-	int queued_bytes = 0;
+	struct os_send_queue queue;
 
-	if (ioctl(c->impl->fd, TIOCOUTQ, &queued_bytes) < 0 ||
-	    getsockopt(c->impl->fd, IPPROTO_TCP, TCP_INFO, &info, &len) < 0)
+	if (os_socket_send_queue(c->impl->fd, &queue) < 0)
 		return 0;
-	*when_ms = clock_mono_ms() - info.tcpi_last_ack_recv;
-	return c->bytes_out - MIN(c->bytes_out, (uint64_t)queued_bytes);
+	/* A write to a full queue succeeds only after an acknowledgment. */
+	*when_ms = queue.ack_age_ms < 0 ? c->last_sent_ms : clock_mono_ms() - queue.ack_age_ms;
+	return c->bytes_out - MIN(c->bytes_out, (uint64_t)queue.bytes);
 }
 
 bool conn_is_receiving(const struct conn *c)

@@ -5,11 +5,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/socket.h"
 
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
-#include <sys/sendfile.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -83,13 +81,10 @@ static int out_gather(struct conn_impl *ci, struct iovec *iov, bool *more)
 /* While it is on, TCP keeps back what does not fill a packet. */
 static void out_cork(struct conn_impl *ci, bool is_on)
 {
-	int value = is_on;
-
 	if (ci->is_corked == is_on)
 		return;
 	ci->is_corked = is_on;
-	/* Fails on sockets that are not TCP, which is fine. */
-	(void)setsockopt(ci->fd, IPPROTO_TCP, TCP_CORK, &value, sizeof(value));
+	os_socket_cork(ci->fd, is_on);
 }
 
 /* Bytes written, or -errno. */
@@ -104,7 +99,7 @@ static ssize_t out_plain(struct conn_impl *ci)
 	off_t pos;
 
 	if (count > 0) {
-		struct msghdr msg = {.msg_iov = iov, .msg_iovlen = (size_t)count};
+		struct msghdr msg = {.msg_iov = iov, .msg_iovlen = count};
 
 		if (more)
 			out_cork(ci, true);
@@ -115,8 +110,8 @@ static ssize_t out_plain(struct conn_impl *ci)
 	if (!p->range.file || p->range.len == f->piece_pos)
 		return 0;		/* nothing but empty pieces */
 	pos = p->range.pos + (off_t)f->piece_pos;
-	n = sendfile(ci->fd, p->range.file->fd, &pos,
-		     MIN(p->range.len - f->piece_pos, (size_t)CONN_TURN_BYTES));
+	n = os_socket_send_file(ci->fd, p->range.file->fd, pos,
+				MIN(p->range.len - f->piece_pos, (size_t)CONN_TURN_BYTES));
 	if (n == 0 || (n < 0 && errno == EIO))
 		atomic_store(&p->range.file->has_read_error, true);
 	if (n == 0)

@@ -5,6 +5,7 @@
 #include "net/dial.h"
 
 #include "base/mem.h"
+#include "base/os/socket.h"
 #include "net/conn.h"
 #include "net/socks5.h"
 
@@ -169,7 +170,7 @@ static int attempt_start(struct dial *d, struct dial_candidate *c, struct err *e
 {
 	int family = c->address.any.sa_family;
 	socklen_t len = family == AF_INET ? sizeof(c->address.v4) : sizeof(c->address.v6);
-	int fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	int fd = os_socket(family);
 	struct dial_attempt *a;
 	int rc;
 

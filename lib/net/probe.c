@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/os/socket.h"
 #include "net/conn.h"
 #include "net/socks5.h"
 #include "wire/header.h"
@@ -143,7 +144,7 @@ int probe_connect(struct probe *p, struct probe_addr *addr, int64_t timeout_ms)
 	socklen_t failure_len = sizeof(failure);
 
 	*p = (struct probe){.timeout_ms = timeout_ms};
-	p->fd = socket(addr->addr.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	p->fd = os_socket(addr->addr.ss_family);
 	if (p->fd < 0)
 		return addr->rc = -errno;
 	addr->rc = 0;

@@ -4,6 +4,7 @@
 #include "base/file_limit.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/os/socket.h"
 #include "base/say.h"
 #include "net/conn.h"
 
@@ -482,8 +483,7 @@ static void pair_connect(struct pair *p)
 
 	while (p->next_address) {
 		const struct addrinfo *a = p->next_address;
-		int fd = socket(a->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0),
-		    rc = 0;
+		int fd = os_socket(a->ai_family), rc = 0;
 
 		p->next_address = a->ai_next;
 		if (fd < 0 || (connect(fd, a->ai_addr, a->ai_addrlen) < 0 && errno != EINPROGRESS))
@@ -577,7 +577,7 @@ static void listener_event(uv_poll_t *poll, int status, int events)
 
 	(void)status;
 	(void)events;
-	fd = accept4(l->fd, (struct sockaddr *)&peer, &peer_len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+	fd = os_socket_accept(l->fd, (struct sockaddr *)&peer, &peer_len);
 	if (fd < 0)
 		return;
 	*strrchr(conn_addr_format((struct sockaddr *)&peer, address), ':') = '\0';
@@ -634,7 +634,7 @@ static int listener_socket(const char *host, int port)
 	snprintf(service, sizeof(service), "%d", port);
 	if (getaddrinfo(host, service, &hints, &list) != 0)
 		return -EADDRNOTAVAIL;
-	fd = socket(list->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	fd = os_socket(list->ai_family);
 	if (fd >= 0)
 		(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one));
 	if (fd < 0 || bind(fd, list->ai_addr, list->ai_addrlen) < 0 || listen(fd, BACKLOG) < 0)

@@ -3,9 +3,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/socket_owner.h"
 #include "base/say.h"
 #include "http/guard.h"
-#include "net/whose.h"
 #include "registry/api.h"
 
 #include <strings.h>
@@ -69,7 +69,7 @@ static bool request_may_write(const struct http_call *http)
 
 	return s->options.users || s->options.allows_anonymous ||
 	       strcasecmp(protocol, "PLAINTEXT") == 0 ||
-	       whose_peer_is_user(http_call_socket(http), geteuid());
+	       os_socket_peer_is_user(http_call_socket(http), geteuid());
 }
 
 /* ---- Requests ----------------------------------------------------------------------------- */

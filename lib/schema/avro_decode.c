@@ -1,6 +1,7 @@
 #include "schema/avro_decode.h"
 
-#include <endian.h>
+#include "base/os/libc.h"
+
 #include <inttypes.h>
 #include <string.h>
 

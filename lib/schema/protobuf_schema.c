@@ -5,6 +5,8 @@
 #include "schema/protobuf_schema_int.h"
 #include "schema/protobuf_wire.h"
 
+#include "base/os/libc.h"
+
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>

@@ -4,6 +4,7 @@
 
 #include "base/buf.h"
 #include "base/java_property.h"
+#include "base/os/libc.h"
 
 #include <errno.h>
 #include <stdio.h>

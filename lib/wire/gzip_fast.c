@@ -4,8 +4,8 @@
 
 #include "base/lazy.h"
 #include "base/mem.h"
+#include "base/os/libc.h"
 
-#include <endian.h>
 #include <limits.h>
 #include <pthread.h>
 #include <zlib.h>

@@ -56,6 +56,7 @@ stopped()
 }
 
 @test "broker: starts on a disk without a free block, and delete-records frees it" {
+	needs_linux "preallocation"
 	mkdir disk
 	unshare -rm mount -t tmpfs none disk 2>/dev/null || skip "no mount namespaces here"
 	unshare -rm sh -c 'mount -t tmpfs -o size=24m none disk && touch mounted && exec sleep 600' 3>&- &

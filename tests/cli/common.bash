@@ -59,6 +59,18 @@ improvement()
 	[ "$TOOLS" = kavka ] || skip "a stated improvement over Apache's tool"
 }
 
+# Whether $KAVKA_BIN has only the POSIX fallbacks (docs/platforms.md).
+is_portable()
+{
+	grep -qsx KAVKA_PORTABLE:BOOL=ON "${KAVKA_BIN%/*}/CMakeCache.txt"
+}
+
+# needs_linux WHAT: the test is of something that the fallbacks cannot do.
+needs_linux()
+{
+	! is_portable || skip "the fallbacks have no $1"
+}
+
 # needs_api REQUEST: for setup of tests that are about what not every broker can do.
 needs_api()
 {

@@ -65,11 +65,13 @@ web_start()
 	pid=$!
 	wait_for 30 test -s url
 	url=$(head -1 url | cut -d/ -f1-3)
+	token=$(wait_for 30 grep token= url && sed -n 's/.*?token=//p' url)
 }
 
 web_run()
 {
-	curl -s -m 60 "$url/api/run" -H "Origin: $url" -H 'Content-Type: application/json' -d "$1"
+	curl -s -m 60 "$url/api/run?token=$token" -H "Origin: $url" \
+		-H 'Content-Type: application/json' -d "$1"
 }
 
 @test "web: commands go to the cluster of a config in a pipe, and keep their input" {
@@ -116,7 +118,7 @@ web_run()
 	wait_for 30 pgrep -P "$pid" -f consumer
 	child=$(pgrep -P "$pid")
 	grep -F ann:hunter2 "/proc/$child/fd/3"
-	[[ "$(readlink "/proc/$child/fd/3")" == /memfd:* ]]
+	is_portable || [[ "$(readlink "/proc/$child/fd/3")" == /memfd:* ]]
 	run -1 grep -a hunter2 "/proc/$child/cmdline" "/proc/$child/environ"
 }
 

@@ -179,6 +179,7 @@ says()
 @test "lab partition: the minority sees nobody, the others go on; heal ends it" {
 	local alone others
 
+	needs_linux "network faults"
 	wait_for 30 has_leader_but 0
 	alone=$leader
 	others=$(tr -d " $alone" <<<"1 2 3" | sed 's/./&,/; s/,$//')
@@ -195,6 +196,7 @@ says()
 }
 
 @test "lab partition clients: they reach nobody, the nodes each other" {
+	needs_linux "network faults"
 	lab partition clients --quiet
 	run -6 kavka topics --list --command-config <(printf '%s\n' default.api.timeout.ms=1500 \
 		request.timeout.ms=500 "bootstrap.servers=$(address 1)")
@@ -206,6 +208,7 @@ says()
 @test "lab slow: what a node sends and receives comes later" {
 	local begun took
 
+	needs_linux "network faults"
 	run -0 lab slow 2 150ms
 	out "the traffic of node 2 is delayed by 150 ms"
 	begun=$(date +%s%N)

@@ -154,6 +154,7 @@ ends()
 }
 
 @test "lesson acks" {
+	needs_linux "network faults"
 	lesson=acks
 	act 1
 	act 2

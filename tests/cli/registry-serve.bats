@@ -423,6 +423,7 @@ serve_compacted()
 @test "lab up --secure --registry: another user can read, but not write with the owner's rights" {
 	local -a nobody=(setpriv --reuid 65534 --regid 65534 --clear-groups)
 
+	needs_linux "way to recognize the owner"
 	"${nobody[@]}" true || skip "needs the privilege to run curl as another user"
 	export XDG_CONFIG_HOME=$BATS_TEST_TMPDIR
 	"$KAVKA_BIN" lab up 1 --dir "$BATS_TEST_TMPDIR/lab" --port 0 --secure --registry 3>&-

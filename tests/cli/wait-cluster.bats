@@ -66,6 +66,7 @@ reports()
 @test "wait: the stale metadata of a cut-off broker neither satisfies nor stalls it" {
 	local stale others healthy
 
+	needs_linux "network faults"
 	kavka lab up --port 0 --config kavka.shards=1 --config broker.session.timeout.ms=3000 \
 		--config broker.heartbeat.interval.ms=300
 	stale=$(kavka lab ps --json | jq -s 'map(select(.leader | not))[0].node')

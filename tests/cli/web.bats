@@ -35,6 +35,11 @@ serves()
 	pid=$!
 	wait_for 30 test -s web
 	url=$(head -1 web | cut -d/ -f1-3)
+	# The fallbacks cannot recognize the owner's connections.
+	own_token=
+	if is_portable && [[ $* != *--require-token* ]]; then
+		own_token=$(wait_for 30 grep token= web && sed -n 's/.*?token=/token=/p' web)
+	fi
 }
 
 # answers STATUS curl's arguments, without the server's address in the first one.
@@ -43,6 +48,7 @@ answers()
 	local expected=$1 path=$2
 
 	shift 2
+	[[ -z ${own_token:-} || $path != /api/@(run|about) ]] || path+="?$own_token"
 	run -0 curl -s -m 60 -w '\n%{http_code}' "$url$path" "$@"
 	[ "${lines[-1]}" = "$expected" ] || { show; return 1; }
 	output=${output%$'\n'*}
@@ -125,7 +131,7 @@ looks()
 
 	"${nobody[@]}" true || skip "needs the privilege to run curl as another user"
 	serves -b "$BROKER" --allow-changes
-	token=$(sed -n 's/.*?token=//p' web)
+	token=$(sed -n 's/.*?token=//p' web) own_token=
 	curl()
 	{
 		"${nobody[@]}" curl -q "$@"
@@ -280,7 +286,7 @@ looks()
 	topics --create --topic "$T" >/dev/null
 	serves -b "$BROKER"
 	for _ in {1..8}; do
-		curl -s "$url/api/run" -H 'Content-Type: application/json' -d "$order" 3>&- &
+		curl -s "$url/api/run?$own_token" -H 'Content-Type: application/json' -d "$order" 3>&- &
 		looker=$!
 	done
 	wait_for 60 children 8
@@ -364,7 +370,7 @@ looks()
 	serves
 	exec {lock}>"$XDG_STATE_HOME/kavka/labs/lab/up.lock"
 	flock "$lock"
-	curl -s "$url/api/run" -H 'Content-Type: application/json' -d '{"command":"lab add"}' 3>&- &
+	curl -s "$url/api/run?$own_token" -H 'Content-Type: application/json' -d '{"command":"lab add"}' 3>&- &
 	looker=$!
 	wait_for 60 pgrep -P "$pid"
 	kill "$looker"

@@ -208,7 +208,23 @@ idle_lane()
 	suite "lint" 3000 "${idle[@]}" tests/lint/run
 	suite "fuzz" 3000 "${idle[@]}" tests/fuzz/run "$(pick 2 60)"
 	lanes_wait
-	is_full && compile tsan all && sanitized tsan
+	is_full || return 0
+	step "Zig" 1800 tests/support/peers zig &&
+		suite "compile for other platforms" 3000 "${idle[@]}" tests/platforms/compile
+	compile portable all && portable
+	compile tsan all && sanitized tsan
+}
+
+# The suites of ./check, with only the fallbacks of the platform layer.
+portable()
+{
+	local -x KAVKA_BUILD=$top_dir/build/portable KAVKA_BIN=$top_dir/build/portable/kavka
+
+	isolated "portable unit and wire tests" 600 ctest --preset portable -j "$(nproc)"
+	isolated "portable command tests" 900 "${cli_tests[@]:?}" tests/cli
+	isolated "portable interop" 300 env COUNT=10000 tests/interop/run kavka kcat librdkafka
+	isolated "portable scripted peer" 300 tests/interop/scripted/run "$KAVKA_BIN"
+	isolated "portable crash" 300 tests/interop/crash/run 10
 }
 
 # sanitized PRESET: all unit tests, and the commands and the broker at work. The simulators and most

@@ -1,6 +1,8 @@
 /* The helpers that confluent.h offers to formats. */
 #include "connect/convert/confluent.h"
 
+#include "base/os/libc.h"
+
 #include <ctype.h>
 
 #define EXPANDED_BYTES_MAX ((size_t)64 << 20)

@@ -1,6 +1,7 @@
 /* The Connect schema of a message, and the visitor that makes Connect's values of its bytes. */
 #include "connect/convert/protobuf.h"
 
+#include "base/os/libc.h"
 #include "base/utf8.h"
 #include "connect/data/calendar.h"
 #include "connect/data/decimal.h"

@@ -8,6 +8,9 @@
 #include "base/path_within.h"
 #include "connect/connector.h"
 
+#include "base/os/file.h"
+#include "base/os/libc.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
@@ -161,7 +164,7 @@ static int file_sink_flush(void *self, struct err *err)
 {
 	const struct file_sink *sink = self;
 
-	if (sink->is_regular && fdatasync(sink->fd) < 0)
+	if (sink->is_regular && os_file_sync_data(sink->fd) < 0)
 		return err_sys(err, -errno, "%s", sink->name);
 	return 0;
 }

@@ -1,7 +1,9 @@
 /* Calls: how a request gets from its thread to the herder's, through its steps, and back. */
 #include "connect/herder/herder_int.h"
 
+#include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/condition.h"
 #include "base/utf8.h"
 
 #include <errno.h>
@@ -119,11 +121,10 @@ void herder_call(struct herder *herder, const struct herder_request *request,
 {
 	struct herder_call *call = herder_call_new(herder, request);
 	bool is_health = request->op == HERDER_HEALTH;
-	struct timespec deadline;
-	int rc = 0;
+	int64_t deadline_ms =
+		clock_mono_ms() + (is_health ? HERDER_HEALTH_TIMEOUT_MS : HERDER_CALL_TIMEOUT_MS);
+	bool has_time = true;
 
-	clock_gettime(CLOCK_MONOTONIC, &deadline);
-	deadline.tv_sec += (is_health ? HERDER_HEALTH_TIMEOUT_MS : HERDER_CALL_TIMEOUT_MS) / 1000;
 	pthread_mutex_lock(&herder->lock);
 
 	bool is_sent = !herder->is_stopping && (herder->is_ready || !is_health);
@@ -132,8 +133,8 @@ void herder_call(struct herder *herder, const struct herder_request *request,
 		list_push_back(&herder->incoming, &call->link);
 		uv_async_send(&herder->doorbell);
 	}
-	while (is_sent && !call->is_replied && !herder->is_stopping && rc != ETIMEDOUT)
-		rc = pthread_cond_timedwait(&herder->replied, &herder->lock, &deadline);
+	while (is_sent && !call->is_replied && !herder->is_stopping && has_time)
+		has_time = os_condition_wait(&herder->replied, &herder->lock, deadline_ms);
 	if (call->is_replied) {
 		*reply = call->reply;
 		call->reply = (struct herder_reply){0};

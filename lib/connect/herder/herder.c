@@ -3,6 +3,7 @@
 #include "connect/herder/herder_int.h"
 
 #include "base/mem.h"
+#include "base/os/condition.h"
 #include "base/say.h"
 #include "client/admin.h"
 #include "connect/plugin.h"
@@ -262,7 +263,6 @@ static struct herder *herder_new(const struct herder_options *options, struct wo
 {
 	struct herder *herder = xcalloc(1, sizeof(*herder));
 	const char *client_id = props_get(&config->props, "client.id");
-	pthread_condattr_t attributes;
 
 	herder->options = *options;
 	herder->config = config;
@@ -270,10 +270,7 @@ static struct herder *herder_new(const struct herder_options *options, struct wo
 	herder->client_id = client_id && *client_id ? xstrdup(client_id)
 						    : xasprintf("connect-%s", options->worker_id);
 	pthread_mutex_init(&herder->lock, NULL);
-	pthread_condattr_init(&attributes);
-	pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-	pthread_cond_init(&herder->replied, &attributes);
-	pthread_condattr_destroy(&attributes);
+	os_condition_init(&herder->replied);
 	list_init(&herder->incoming);
 	list_init(&herder->calls);
 	map_init(&herder->runs);

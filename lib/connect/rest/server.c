@@ -2,6 +2,7 @@
 #include "connect/rest/server.h"
 
 #include "base/mem.h"
+#include "base/os/libc.h"
 #include "base/say.h"
 #include "connect/rest/api.h"
 #include "connect/rest/settings.h"

@@ -1,7 +1,7 @@
 /* The geometric types, those of PostGIS, and the vectors of pgvector. */
 #include "connect/postgres/source/types_int.h"
 
-#include <endian.h>
+#include "base/os/libc.h"
 
 #define GEOMETRY(name) "io.debezium.data.geometry." name
 #define WKB_POINT 1

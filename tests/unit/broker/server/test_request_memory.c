@@ -4,6 +4,8 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/cgroup.h"
+#include "base/os/os.h"
 #include "metadata/image.h"
 #include "server/conn_memory.h"
 #include "server/memory_limit.h"
@@ -533,11 +535,13 @@ static void test_the_budget_respects_resource_limits(void **state UNUSED)
 
 static void test_the_lowest_cgroup_limit_counts(void **state UNUSED)
 {
-	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup/v2"),
+	if (!os_is_linux())
+		skip();
+	assert_int_equal(os_cgroup_memory_limit(TESTS_DIR "/unit/broker/server/cgroup/v2"),
 			 256 << 20);
-	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup/v1"),
+	assert_int_equal(os_cgroup_memory_limit(TESTS_DIR "/unit/broker/server/cgroup/v1"),
 			 128 << 20);
-	assert_int_equal(memory_limit_of_cgroup(TESTS_DIR "/unit/broker/server/cgroup"), INT64_MAX);
+	assert_int_equal(os_cgroup_memory_limit(TESTS_DIR "/unit/broker/server/cgroup"), INT64_MAX);
 }
 
 int main(void)

@@ -4,6 +4,7 @@
 
 #include "base/env.h"
 #include "base/err.h"
+#include "base/os/os.h"
 
 #include <fcntl.h>
 #include <sys/fsuid.h>
@@ -40,7 +41,7 @@ static void files_are_opened_without_atime_where_permitted(void **state UNUSED)
 	fd = env.ops->open(&env, path, 0);
 	assert_int_equal(unlink(path), 0);
 	assert_true(fd >= 0);
-	assert_true(fcntl(fd, F_GETFL) & O_NOATIME);
+	assert_int_equal((fcntl(fd, F_GETFL) & O_NOATIME) != 0, os_is_linux());
 	env.ops->close(&env, fd);
 
 	setfsuid(NOBODY_UID); /* root counts as the owner of every file */
@@ -123,7 +124,7 @@ static void only_prefetch_reads_the_rest_of_a_partly_cached_range(void **state)
 	assert_int_equal(posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED), 0);
 	assert_int_equal(env_read(&env, fd, &byte, 1, 0), 1);
 	before = cached_bytes(fd);
-	if (before == 0 || before > FILE_BYTES / 2) {
+	if (!os_is_linux() || before == 0 || before > FILE_BYTES / 2) {
 		env.ops->close(&env, fd);
 		skip(); /* the file system does not show its page cache */
 	}

@@ -5,8 +5,9 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
+#include "base/os/os.h"
+#include "base/os/socket_owner.h"
 #include "net/proxy.h"
-#include "net/whose.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -423,6 +424,8 @@ static void the_process_of_a_connection_is_found(void **state)
 	char byte;
 
 	(void)state;
+	if (!os_has_proc())
+		skip();
 	listening = listen_any(&port);
 	assert_int_equal(pipe(pipe_fds), 0);
 	child = fork();
@@ -437,12 +440,12 @@ static void the_process_of_a_connection_is_found(void **state)
 	fd = accept(listening, (struct sockaddr *)&own, &len);
 	assert_true(fd >= 0);
 	assert_int_equal(getsockname(fd, (struct sockaddr *)&other, &len), 0);
-	assert_int_equal(whose_socket(&own, &other, (pid_t[]){0, getpid(), child}, 3), 2);
-	assert_int_equal(whose_socket(&own, &other, (pid_t[]){getpid()}, 1), -1);
+	assert_int_equal(os_socket_owner(&own, &other, (pid_t[]){0, getpid(), child}, 3), 2);
+	assert_int_equal(os_socket_owner(&own, &other, (pid_t[]){getpid()}, 1), -1);
 	/* The other end of it is ours. */
-	assert_int_equal(whose_socket(&other, &own, (pid_t[]){child, getpid()}, 2), 1);
+	assert_int_equal(os_socket_owner(&other, &own, (pid_t[]){child, getpid()}, 2), 1);
 	own.sin_port = htons(1);
-	assert_int_equal(whose_socket(&own, &other, (pid_t[]){getpid(), child}, 2), -1);
+	assert_int_equal(os_socket_owner(&own, &other, (pid_t[]){getpid(), child}, 2), -1);
 	close(pipe_fds[1]);
 	assert_int_equal(waitpid(child, NULL, 0), child);
 	close(fd);
@@ -455,12 +458,12 @@ static void the_user_of_an_open_connection_is_found(void **state)
 	int fd = accept(listening, NULL, NULL);
 
 	(void)state;
-	assert_true(whose_peer_is_user(fd, geteuid()));
-	assert_false(whose_peer_is_user(fd, geteuid() + 1));
+	assert_int_equal(os_socket_peer_is_user(fd, geteuid()), os_has_proc());
+	assert_false(os_socket_peer_is_user(fd, geteuid() + 1));
 	/* A client that sends its request and closes must not pass for root. */
 	close(client);
-	assert_false(whose_peer_is_user(fd, geteuid()));
-	assert_false(whose_peer_is_user(fd, 0));
+	assert_false(os_socket_peer_is_user(fd, geteuid()));
+	assert_false(os_socket_peer_is_user(fd, 0));
 	close(fd);
 	close(listening);
 }

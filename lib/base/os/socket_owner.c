@@ -1,8 +1,11 @@
-#include "net/whose.h"
+#include "base/os/socket_owner.h"
+
+#include "base/os/os.h"
 
 #include <arpa/inet.h>
 #include <dirent.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -72,8 +75,11 @@ static struct socket_row table_find(bool is_v6, const struct sockaddr *own,
 
 static struct socket_row socket_find(const void *own, const void *other)
 {
-	struct socket_row row = table_find(false, own, other);
+	struct socket_row row = {0};
 
+	if (!os_has_proc())
+		return row;
+	row = table_find(false, own, other);
 	return row.inode != 0 ? row : table_find(true, own, other);
 }
 
@@ -103,8 +109,8 @@ static bool process_has(pid_t pid, uint64_t inode)
 	return is_there;
 }
 
-int whose_socket(const struct sockaddr_in *own, const struct sockaddr_in *other, const pid_t *pids,
-		 unsigned count)
+int os_socket_owner(const struct sockaddr_in *own, const struct sockaddr_in *other,
+		    const pid_t *pids, unsigned count)
 {
 	uint64_t inode = socket_find(own, other).inode;
 
@@ -114,7 +120,7 @@ int whose_socket(const struct sockaddr_in *own, const struct sockaddr_in *other,
 	return -1;
 }
 
-bool whose_peer_is_user(int fd, uid_t uid)
+bool os_socket_peer_is_user(int fd, uid_t uid)
 {
 	struct sockaddr_storage local = {0}, peer = {0};
 	socklen_t local_len = sizeof(local), peer_len = sizeof(peer);
