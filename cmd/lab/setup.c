@@ -280,6 +280,12 @@ static void node_props(const struct lab *lab, const struct lab_node *node, struc
 		  arena_printf(a, "%u", copies));
 	props_set(p, "share.coordinator.state.topic.min.isr", arena_printf(a, "%u", least));
 	props_set(p, "share.coordinator.state.topic.num.partitions", "5");
+	/* Kafka computes at most one assignment a second, which every test would wait for. */
+	if (lab->is_temporary) {
+		props_set(p, "group.consumer.assignment.interval.ms", "0");
+		props_set(p, "group.share.assignment.interval.ms", "0");
+		props_set(p, "group.streams.assignment.interval.ms", "0");
+	}
 	for (unsigned i = 0; i < ARRAY_LEN(fast_configs); i++) {
 		int rc = props_set_pair(p, fast_configs[i], NULL);
 

@@ -81,6 +81,12 @@ await_waiter()
 	is_clean
 }
 
+@test "run: no kind of group waits for its assignment" {
+	within 'kavka configs describe --broker 1 --all |
+		grep -cE "^ *group\.((streams\.)?initial\.rebalance\.delay|[a-z]+\.assignment\.interval)\.ms=0 "'
+	out 5
+}
+
 @test "run: mistakes are reported before the command runs" {
 	run -2 kavka run touch ran -n 4
 	out_has "the command must follow '--'"
