@@ -1,6 +1,7 @@
 #include "cmd/lab/supervise.h"
 
 #include "base/clock.h"
+#include "base/os/fd.h"
 #include "base/subprocess.h"
 
 #include <errno.h>
@@ -41,12 +42,8 @@ int supervise_catch_signals(struct err *err)
 	struct sigaction action = {.sa_sigaction = supervise_enqueue,
 				   .sa_flags = SA_SIGINFO | SA_RESTART | SA_NOCLDSTOP};
 
-	if (pipe(signal_queue) < 0)
+	if (os_pipe(signal_queue, O_NONBLOCK) < 0)
 		return err_sys(err, -errno, "creating a pipe");
-	for (unsigned i = 0; i < ARRAY_LEN(signal_queue); i++) {
-		fcntl(signal_queue[i], F_SETFD, FD_CLOEXEC);
-		fcntl(signal_queue[i], F_SETFL, O_NONBLOCK);
-	}
 	sigemptyset(&action.sa_mask);
 	for (unsigned i = 0; i < ARRAY_LEN(numbers); i++) {
 		struct sigaction current;
