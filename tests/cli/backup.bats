@@ -126,7 +126,7 @@ has_members()
 
 is_gone()
 {
-	! from topics list | grep -qx "$1"
+	lacks_line "$1" from topics list
 }
 
 # Three partitions of small batches, about 500 kB each.
@@ -722,7 +722,7 @@ interrupted_backup()
 lacks_key()
 {
 	echo "$RANDOM$RANDOM:x" | put "$T" -K:
-	! from consumer "$T" --from-beginning --exit --quiet -f '%k\n' | grep -qx "$1"
+	lacks_line "$1" from consumer "$T" --from-beginning --exit --quiet -f '%k\n'
 }
 
 @test "backup: reports tombstones that may have expired between two runs" {

@@ -129,6 +129,15 @@ got()
 	timeout 60 kcat -q -X log_level=3 -b "$BROKER" -C -t "$topic" -o beginning -e "$@"
 }
 
+# lacks_line LINE COMMAND...: COMMAND succeeds and does not print LINE. `! COMMAND | grep` would
+# also pass when COMMAND fails.
+lacks_line()
+{
+	local printed
+
+	printed=$("${@:2}") && ! grep -qxF -- "$1" <<<"$printed"
+}
+
 # nodes_see SERVERS TOPIC FILTER NODE...: the jq FILTER holds for the topic in the metadata of each
 # of these nodes. They learn of a change one by one, and a command may ask any of them.
 nodes_see()

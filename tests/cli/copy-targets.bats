@@ -67,7 +67,7 @@ configs()
 
 is_gone()
 {
-	! k topics --list | grep -qxF "$1"
+	lacks_line "$1" k topics --list
 }
 
 delete()

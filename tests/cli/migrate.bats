@@ -165,7 +165,7 @@ counts()
 
 is_gone()
 {
-	! "$1" topics --list | grep -qxF "$T"
+	lacks_line "$T" "$1" topics --list
 }
 
 delete()

@@ -66,7 +66,7 @@ all_is_there()
 @test "old data: after a clean stop" {
 	start_old
 	all_is_there
-	! grep WARN broker/log
+	run -1 grep WARN broker/log
 }
 
 # Every log is read from its beginning, and nothing says which were compacted.

@@ -112,7 +112,7 @@ consume()
 	[ "$(registry register "$T" user.avsc --json | jq .version)" = 1 ]
 	registry delete "$T"
 	[ "$(registry versions "$T" --deleted --json | jq -c '[.version,.deleted]')" = '[1,true]' ]
-	! registry list | grep -Fx "$T"
+	lacks_line "$T" registry list
 }
 
 @test "registry: deleting the latest version deletes only one if the request is repeated" {

@@ -196,7 +196,7 @@ read_all()
 	done
 	[ "$(grep -l 'preferred replica updated' debug-* | wc -l)" -eq 2 ]
 	racks=(none east west north)
-	! grep -q 'preferred replica updated' "debug-${racks[$leader]}"
+	run -1 grep 'preferred replica updated' "debug-${racks[$leader]}"
 }
 
 @test "replica-verification: a replica with another record is found, exit 1" {

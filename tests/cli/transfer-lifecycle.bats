@@ -18,7 +18,7 @@ migrate()
 
 is_gone()
 {
-	! a topics --list | grep -qxF "$1"
+	lacks_line "$1" a topics --list
 }
 
 delete()
