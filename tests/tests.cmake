@@ -47,6 +47,7 @@ add_test(NAME wire.test_schema
 add_test(NAME support.install-packages
 	COMMAND ${CMAKE_SOURCE_DIR}/tests/support/test-install-packages)
 add_test(NAME support.suites COMMAND ${CMAKE_SOURCE_DIR}/tests/support/test-suites)
+add_test(NAME support.harness COMMAND ${CMAKE_SOURCE_DIR}/tests/support/test_harness.py)
 
 if(KAVKA_FUZZ)
 	file(GLOB fuzz_sources CONFIGURE_DEPENDS tests/fuzz/fuzz_*.c)

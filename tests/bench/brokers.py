@@ -1,17 +1,14 @@
 """The brokers that are measured. Each listens on free ports of 127.0.0.1, and has a directory that
 outlives its stop."""
 
-import contextlib
 import os
-import shlex
-import signal
 import subprocess
 import sys
 import time
-from pathlib import Path
 
-SUPPORT = Path(__file__).resolve().parents[1] / "support"
-CACHE = Path(os.environ.setdefault("KAVKA_CACHE", str(Path.home() / ".cache" / "kavka-tests")))
+import harness
+from harness import SUPPORT
+
 # What kafka-server-start.sh sets, but for a heap that fits a small machine.
 JVM_OPTS = ["-Xmx1g", "-Xms1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
             "-XX:InitiatingHeapOccupancyPercent=35"]
@@ -41,43 +38,10 @@ def wait_for(what, is_done, interval_s=0.05):
 
 
 def free_addresses(count):
-    ports = subprocess.check_output([SUPPORT / "free-ports", str(count)], text=True).split()
-    return [f"127.0.0.1:{port}" for port in ports]
+    return [f"127.0.0.1:{port}" for port in harness.free_ports(count)]
 
 
-def cpu_seconds(pid):
-    """Of all its threads, also those that have ended, to the nanosecond."""
-    return time.clock_gettime(~pid << 3 | 2)
-
-
-class Process:
-    name: str
-    pid: int
-
-    def cpu_seconds(self):
-        return cpu_seconds(self.pid)
-
-    def storage_bytes_read(self):
-        """Not those that the page cache had."""
-        fields = Path(f"/proc/{self.pid}/io").read_text().split()
-        return int(fields[fields.index("read_bytes:") + 1])
-
-    def memory_mb(self, field="VmRSS"):
-        for line in Path(f"/proc/{self.pid}/status").read_text().splitlines():
-            if line.startswith(f"{field}:"):
-                return int(line.split()[1]) / 1024
-        sys.exit(f"{self.name} is gone")
-
-    @contextlib.contextmanager
-    def suspended(self):
-        os.kill(self.pid, signal.SIGSTOP)
-        try:
-            yield
-        finally:
-            os.kill(self.pid, signal.SIGCONT)
-
-
-class Broker(Process):
+class Broker:
     """`start` gives the seconds until it was ready."""
 
     address: str
@@ -129,58 +93,41 @@ class Broker(Process):
                 time.sleep(0.05)
 
 
-class Program(Broker):
+class Program(Broker, harness.Server):
     """A broker that is a child of ours and says on a line that it is ready."""
 
-    def launch(self, command, directory):
+    def timed_launch(self, *command):
         begin = time.monotonic()
-        with open(directory / "log", "a") as log:
-            self.process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=log, text=True)
-        line = self.process.stdout.readline()
-        if not line:
-            sys.exit(f"{shlex.join(map(str, command))} did not start:\n"
-                     + (directory / "log").read_text())
-        self.pid = self.process.pid
+        line = self.launch_until_ready(*command)
         return time.monotonic() - begin, line
-
-    def stop(self):
-        self.process.send_signal(signal.SIGTERM)
-        self.process.wait(STOP_S)
-        self.process.stdout.close()
 
 
 class Kavka(Program):
     name = "kavka"
 
     def __init__(self, build, directory):
+        super().__init__(directory / "kavka")
         self.binary = build / "kavka"
-        self.directory = directory / "kavka"
-        self.directory.mkdir(parents=True)
         self.address, self.controller = free_addresses(2)
 
     def start(self):
-        return self.launch(
-            [self.binary, "broker", "--data", self.directory / "data",
-             "--override", f"log.segment.delete.delay.ms={DELETE_DELAY_MS}",
-             *(word for setting in self.settings for word in ("--override", setting)),
-             "--listen", self.listeners()],
-            self.directory)[0]
+        return self.timed_launch(
+            self.binary, "broker", "--data", self.directory / "data",
+            "--override", f"log.segment.delete.delay.ms={DELETE_DELAY_MS}",
+            *(word for setting in self.settings for word in ("--override", setting)),
+            "--listen", self.listeners())[0]
 
     def list_topics(self):
         return [self.binary, "topics", "--bootstrap-server", self.address, "--list"]
 
 
-class Apache(Broker):
+class Apache(Broker, harness.Broker):
     name = "apache"
 
     def __init__(self, directory):
-        self.directory = directory / "apache"
+        super().__init__(directory / "apache", "apache",
+                         env={**os.environ, "KAFKA_JVM_OPTS": " ".join(JVM_OPTS)})
         self.command = "start"
-
-    def run(self, command, *settings):
-        return subprocess.run([SUPPORT / "apache-kafka", command, self.directory, *settings],
-                              check=True, text=True, stdout=subprocess.PIPE,
-                              env={**os.environ, "KAFKA_JVM_OPTS": " ".join(JVM_OPTS)}).stdout
 
     def start(self):
         begin = time.monotonic()
@@ -189,13 +136,9 @@ class Apache(Broker):
         if self.tls_address:
             settings += [f"listeners={self.listeners()}",
                          f"controller.quorum.voters=1@{self.controller}"]
-        self.address = self.run(self.command, *settings).split()[-1]
+        self.address = self.do(self.command, *settings)
         self.command = "restart"
-        self.pid = int((self.directory / "pid").read_text())
         return time.monotonic() - begin
-
-    def stop(self):
-        self.run("stop")
 
     def list_topics(self):
         return [SUPPORT / "apache-bin" / "kafka-topics", "--bootstrap-server", self.address,
@@ -212,7 +155,7 @@ class Nodes(Broker):
         self.cluster.wait_in_sync(topic)
 
     def cpu_seconds(self):
-        return sum(cpu_seconds(node.process.pid) for node in self.cluster.up())
+        return sum(node.cpu_seconds() for node in self.cluster.up())
 
     def data_directories(self):
         return [node.data for node in self.cluster.up()]
@@ -224,9 +167,8 @@ class Limit(Program):
     name = "limit"
 
     def __init__(self, build, directory):
+        super().__init__(directory / "limit")
         self.binary = build / "bench_limit"
-        self.directory = directory / "limit"
-        self.directory.mkdir(parents=True)
         self.arguments = [self.directory]
 
     def listen_tls(self, pem):
@@ -234,7 +176,7 @@ class Limit(Program):
         self.arguments.append(pem)
 
     def start(self):
-        seconds, line = self.launch([self.binary, *self.arguments], self.directory)
+        seconds, line = self.timed_launch(self.binary, *self.arguments)
         self.address = self.tls_address = line.strip()
         return seconds
 

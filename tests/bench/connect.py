@@ -5,12 +5,10 @@ import contextlib
 import itertools
 import json
 import os
-import subprocess
 import time
-import urllib.error
-import urllib.request
 
-from brokers import CONNECT_JVM_OPTS, SUPPORT, WAIT_S, Process, wait_for
+import harness
+from brokers import CONNECT_JVM_OPTS, WAIT_S, wait_for
 from figures import columns
 from jobs import Cluster, collect, record_count, require, running
 from workloads import values
@@ -26,37 +24,25 @@ ROW = """i, 'user-' || i % 100000, (ARRAY['created', 'paid', 'shipped'])[i % 3 +
          md5(i::text)"""
 
 
-class Worker(Process):
+class Worker(harness.Worker):
     def __init__(self, name, directory, broker):
-        self.name, self.directory, self.broker = name, directory / f"worker-{name}", broker
-
-    def run(self, command, *args):
-        script = "apache-connect" if self.name == "apache" else "connect-worker"
         # The first two undo the script's options for a quick start.
         jvm = ["-XX:TieredStopAtLevel=4", "-XX:-UseSerialGC", *CONNECT_JVM_OPTS]
-        return subprocess.check_output(
-            [SUPPORT / script, command, self.directory, *args], text=True,
-            env={**os.environ, "KAVKA_BIN": str(self.broker.binary), "CONNECT_PEERS": "debezium",
-                 "KAFKA_OPTS": " ".join(jvm)})
+        super().__init__(directory / f"worker-{name}", name, broker.binary,
+                         {**os.environ, "CONNECT_PEERS": "debezium", "KAFKA_OPTS": " ".join(jvm)})
+        self.name, self.broker = name, broker
 
     def start(self):
-        self.url = self.run("start", "standalone", self.broker.address,
-                            f"key.converter={JSON_CONVERTER}", f"value.converter={JSON_CONVERTER}",
-                            "offset.flush.interval.ms=10000").strip()
-        self.pid = int((self.directory / "pid").read_text())
+        super().start("standalone", self.broker.address, f"key.converter={JSON_CONVERTER}",
+                      f"value.converter={JSON_CONVERTER}", "offset.flush.interval.ms=10000")
 
     def stop(self):
-        self.run("kill")
+        self.kill()
 
-    def request(self, method, path, body=None):
-        request = urllib.request.Request(
-            f"{self.url}/connectors/{path}", body and json.dumps(body).encode(),
-            {"Content-Type": "application/json"}, method=method)
-        try:
-            with urllib.request.urlopen(request, timeout=WAIT_S) as response:
-                return json.loads(response.read() or "{}")
-        except urllib.error.HTTPError as error:
-            raise SystemExit(f"{self.name}: {method} {path}: {error.read().decode()}") from None
+    def rest(self, method, path, body=None):
+        response = self.request(method, f"/connectors/{path}", body)
+        require(response.status < 300, f"{self.name}: {method} {path}: {response.text}")
+        return response.json()
 
 
 class Source:
@@ -66,10 +52,10 @@ class Source:
         self.worker, self.broker, self.name, self.topic = worker, worker.broker, name, topic
         self.broker.run("topics", "create", topic, "--wait")
         self.cpu_before = worker.cpu_seconds()
-        worker.request("PUT", f"{name}/config", config)
+        worker.rest("PUT", f"{name}/config", config)
 
     def check_running(self):
-        status = self.worker.request("GET", f"{self.name}/status")
+        status = self.worker.rest("GET", f"{self.name}/status")
         for part in status["connector"], *status["tasks"]:
             require(part["state"] != "FAILED", f"{self.name} failed: {part.get('trace')}")
 
@@ -100,30 +86,23 @@ class Source:
         result["seconds"] = result["ended"] - int(self.record(first_offset, "%T")) / 1000
         result["last"] = json.loads(self.record(end - 1, "%s"))
         self.check_running()
-        self.worker.request("DELETE", self.name)
+        self.worker.rest("DELETE", self.name)
         stored = self.broker.offsets(self.topic)
         require(stored == end, f"{self.topic} has {stored} records instead of {end}")
         self.broker.forget(self.broker.binary, self.topic)
         return result
 
 
-class Postgres:
+class Postgres(harness.Postgres):
     def __init__(self, directory):
-        self.directory = directory / "postgres"
-
-    def run(self, command, *args):
-        return subprocess.check_output([SUPPORT / "postgres", command, self.directory, *args],
-                                       text=True).strip()
+        super().__init__(directory / "postgres")
 
     def start(self):
         # A suspended worker stays connected, and every snapshot begins at the first row.
-        self.port = self.run("start", "wal_sender_timeout=0", "synchronize_seqscans=off")
+        super().start("wal_sender_timeout=0", "synchronize_seqscans=off")
 
     def stop(self):
-        self.run("kill")
-
-    def sql(self, text):
-        return self.run("psql", "--command", text)
+        self.kill()
 
     def create(self, table):
         self.sql(f"CREATE TABLE {table} ({COLUMNS})")
@@ -145,7 +124,7 @@ class Postgres:
     def source(self, worker, name, table, snapshot_mode):
         return Source(worker, name, f"{name}.public.{table}", {
             "connector.class": "io.debezium.connector.postgresql.PostgresConnector",
-            "database.hostname": "127.0.0.1", "database.port": self.port,
+            "database.hostname": "127.0.0.1", "database.port": self.address,
             "database.user": "postgres", "database.password": "postgres",
             "database.dbname": "postgres", "plugin.name": "pgoutput", "topic.prefix": name,
             "slot.name": name, "table.include.list": f"public.{table}",

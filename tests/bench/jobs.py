@@ -39,8 +39,7 @@ class Cluster(Kavka):
 
     def stop(self):
         """Its data is discarded, so nothing needs to be flushed."""
-        self.process.kill()
-        self.process.communicate()
+        self.kill()
 
     def command(self, *args):
         return [self.binary, *map(str, args), "--bootstrap-server", self.address]

@@ -1,10 +1,10 @@
 """Apache's MirrorMaker 2 as a dedicated process, tuned for throughput."""
 
 import os
-import subprocess
 import sys
 
-from brokers import CACHE, CONNECT_JVM_OPTS, STOP_S, SUPPORT, Process, wait_for
+from brokers import CONNECT_JVM_OPTS, wait_for
+from harness import CACHE, SUPPORT, Server, write_properties
 
 CONFIG = {
     "clusters": "source,target",
@@ -30,11 +30,9 @@ CONFIG = {
 }
 
 
-class MirrorMaker(Process):
-    name = "MirrorMaker"
-
+class MirrorMaker(Server):
     def __init__(self, directory, source, target, topic, codec):
-        self.directory = directory / "mirror-maker"
+        super().__init__(directory / "mirror-maker")
         self.target, self.topic, self.remote_topic = target, topic, f"source.{topic}"
         self.config = {**CONFIG, "source.bootstrap.servers": source.address,
                        "target.bootstrap.servers": target.address, "source->target.topics": topic,
@@ -45,28 +43,18 @@ class MirrorMaker(Process):
         jars = CACHE / "java" / "mirror"
         if not jars.exists():
             sys.exit("MirrorMaker is not installed (run tests/support/peers mirror)")
-        self.directory.mkdir()
-        properties, log = self.directory / "mm2.properties", self.directory / "log"
-        properties.write_text("".join(f"{key}={value}\n" for key, value in self.config.items()))
-        with open(log, "w") as out:
-            self.process = subprocess.Popen(
-                ["java", *CONNECT_JVM_OPTS, "-cp", f"{jars}/*",
-                 f"-Dlog4j2.configurationFile={SUPPORT}/apache/tools-log4j2.properties",
-                 "org.apache.kafka.connect.mirror.MirrorMaker", properties],
-                stdout=out, stderr=out)
-        self.pid = self.process.pid
+        properties = self.directory / "mm2.properties"
+        write_properties(properties, self.config)
+        self.launch("java", *CONNECT_JVM_OPTS, "-cp", f"{jars}/*",
+                    f"-Dlog4j2.configurationFile={SUPPORT}/apache/tools-log4j2.properties",
+                    "org.apache.kafka.connect.mirror.MirrorMaker", properties)
 
         def has_created_topic():
-            if self.process.poll() is not None:
-                sys.exit(f"MirrorMaker did not start:\n{log.read_text()}")
+            if self.has_died:
+                sys.exit(f"MirrorMaker did not start:\n{self.output()}")
             return self.remote_topic in self.target.run("topics", "--list").split()
 
-        try:
-            wait_for("MirrorMaker's start", has_created_topic, interval_s=0.5)
-        except BaseException:
-            self.stop()
-            raise
+        wait_for("MirrorMaker's start", has_created_topic, interval_s=0.5)
 
     def stop(self):
-        self.process.kill()
-        self.process.wait(STOP_S)
+        self.kill()

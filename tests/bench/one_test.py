@@ -7,8 +7,8 @@ import subprocess
 import sys
 import time
 
-from brokers import SUPPORT
 from figures import columns
+from harness import SUPPORT
 
 RECORD_COUNT = 100
 TEST = f"""

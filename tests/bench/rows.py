@@ -14,8 +14,9 @@ import connect
 import counts
 import jobs
 import one_test
-from brokers import CACHE, JVM_OPTS, SUPPORT, Apache, Broker, Kavka, Limit
+from brokers import JVM_OPTS, Apache, Broker, Kavka, Limit
 from figures import columns
+from harness import CACHE, SUPPORT
 from workloads import Workloads
 
 COUNTED_REQUESTS = 2000
@@ -379,19 +380,18 @@ class Bench:
     @contextlib.contextmanager
     def three_nodes(self, name, **settings):
         """A cluster of Apache's, and one of kavka's."""
-        os.environ["KAVKA_BIN"] = str(self.options.build / "kavka")
         sys.path.insert(0, str(SUPPORT.parent / "interop" / "mixed"))
         import cluster as mixed
 
-        mixed.JVM[:3] = JVM_OPTS
         clusters = []
         try:
             for kind in self.options.kinds:
-                c = mixed.Cluster(self.directory / f"{name}-{kind}", **settings)
+                c = mixed.Cluster(self.directory / f"{name}-{kind}", jvm=JVM_OPTS,
+                                  binary=self.options.build / "kavka", **settings)
                 c.name = kind
                 clusters.append(c)
                 for number in 1, 2, 3:
-                    c.add(number, side=kind)
+                    c.add(number, kind=kind)
                 c.format()
                 c.start()
             yield clusters
@@ -424,7 +424,7 @@ class Bench:
             first = active if is_active else active % 3 + 1
             c.create(topic, assignment=f"{first}:{first % 3 + 1}:{(first + 1) % 3 + 1}")
             c.wait_in_sync(topic)
-            history = c.dir / topic
+            history = c.directory / topic
             with subprocess.Popen(
                     [self.options.build / client, "producer", "0", c.bootstrap, topic, "1", "500",
                      "classic", "all", history], stderr=subprocess.DEVNULL,

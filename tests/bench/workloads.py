@@ -10,8 +10,9 @@ import subprocess
 import time
 from statistics import median
 
-from brokers import CACHE, DELETE_DELAY_MS, JVM_OPTS, SUPPORT, Limit, Nodes
+from brokers import DELETE_DELAY_MS, JVM_OPTS, Limit, Nodes
 from figures import by_round, columns, storage
+from harness import CACHE, SUPPORT
 from jobs import collect, record_count, require, timed
 
 PARTITIONS = 16

@@ -15,6 +15,7 @@ import checker
 import clients
 import damage
 import faults
+import harness
 import net
 import nodes
 
@@ -64,16 +65,16 @@ class Test:
     def begin(self):
         """Everything runs and works; False if it does not come to that."""
         start = time.monotonic()
-        self.cluster.start_all()
+        self.cluster.start()
         if not self.cluster.create_topic(self.o.partitions, 90):
             self.bad.append(("begin", "no cluster with the topic in sync within 90 s" + "".join(
-                f"; node {n.number} ended: {n.last_words()}" for n in self.cluster.dead())))
+                f"; node {n.id} ended: {n.last_words()}" for n in self.cluster.dead())))
             return False
         for role, count in (("producer", self.o.producers), ("member", self.o.members),
                             ("reader", 1), ("observer", 1)):
             for _ in range(count):
                 self.clients.add(role)
-        if not nodes.wait_for(30, lambda: self.clients.dead() or
+        if not harness.within(30, lambda: self.clients.dead() or
                               self.clients.have_new_acks({})) or self.clients.dead():
             self.bad.append(("begin", "not every partition takes records within 30 s; ended: " +
                              (" ".join(c.name for c in self.clients.dead()) or "no client")))
@@ -87,20 +88,20 @@ class Test:
         while not self.ending.wait(0.2):
             self.clients.watch()
             for node in self.cluster.nodes.values():
-                status = node.has_died()
+                status = node.reap()
                 if status is not None:
-                    self.log.add("node-died", node=node.number, kind=node.kind, status=status,
+                    self.log.add("node-died", node=node.id, kind=node.kind, status=status,
                                  said=node.last_words())
                     time.sleep(0.5)
                     node.start()
 
     def finish(self, compares_replicas=False):
         """Faults are over: does everything come back, and is everything there?"""
-        if not nodes.wait_for(120, self.cluster.is_in_sync, 0.3):
+        if not harness.within(120, self.cluster.is_in_sync, 0.3):
             self.bad.append(("in-sync", f"after 120 s: {self.cluster.ask(nodes.wire.metadata)}"))
         self.log.add("in-sync")
         before = self.clients.progress.read()
-        if not nodes.wait_for(60, lambda: self.clients.have_new_acks(before)):
+        if not harness.within(60, lambda: self.clients.have_new_acks(before)):
             self.bad.append(("available", "a partition takes no records 60 s after the faults: "
                              f"{before} then {self.clients.progress.read()}"))
         self.log.add("available")
@@ -113,12 +114,12 @@ class Test:
             self.clients.stop(role)
         if not self.clients.final():
             self.bad.append(("final", "the last reading did not come to the end"))
-        if compares_replicas and not nodes.wait_for(
+        if compares_replicas and not harness.within(
                 30, lambda: not damage.unequal(self.cluster, self.o.partitions)):
             self.bad.append(("replicas-equal", "the files differ in partitions "
                              f"{damage.unequal(self.cluster, self.o.partitions)}"))
         self.log.add("end")
-        self.cluster.end()
+        self.cluster.close()
 
     def check(self):
         """Prints what was found; (passed, failed)."""
@@ -136,12 +137,12 @@ class Test:
 
 def build_programs(client):
     """The client's program is made if it is not there."""
-    path = os.path.join(nodes.BUILD, clients.PROGRAMS[client])
+    path = os.path.join(harness.BUILD, clients.PROGRAMS[client])
     if not os.access(path, os.X_OK):
-        subprocess.run(["cmake", "--build", nodes.BUILD, "--target", "chaos"],
+        subprocess.run(["cmake", "--build", harness.BUILD, "--target", "chaos"],
                        stdout=subprocess.DEVNULL, check=False)
     if not os.access(path, os.X_OK):
-        sys.exit(f"chaos: {path} is missing (cmake --build {nodes.BUILD} --target chaos; "
+        sys.exit(f"chaos: {path} is missing (cmake --build {harness.BUILD} --target chaos; "
                  "librdkafka-dev for chaos_rdkafka)")
 
 

@@ -6,13 +6,14 @@ import signal
 import subprocess
 import threading
 
+import harness
 import nodes
 
 PROGRAMS = {"own": "chaos_own", "librdkafka": "chaos_rdkafka"}
 # The newest librdkafka, if tests/support/peers has brought it. Debian's 2.0.2 does not tell brokers
 # which leader epoch it knows: asked by it, a leader that was replaced while it was cut off must say
 # that there is no such offset, and its consumers begin anew.
-NEWEST = os.path.join(nodes.CACHE, "librdkafka")
+NEWEST = os.path.join(harness.CACHE, "librdkafka")
 GAVE_UP = 3     # exit status of a producer whose library calls an error fatal
 
 
@@ -91,7 +92,7 @@ class Progress:
 class Clients:
     def __init__(self, directory, bootstrap, library, partitions, rate, protocol, acks, log):
         self.dir, self.bootstrap = directory, bootstrap
-        self.program = os.path.join(nodes.BUILD, PROGRAMS[library])
+        self.program = os.path.join(harness.BUILD, PROGRAMS[library])
         self.partitions, self.rate = partitions, rate
         self.protocol, self.acks = protocol, acks
         self.log = log
@@ -153,7 +154,7 @@ class Clients:
 
     def settle(self, seconds):
         """Waits until the readers have all that was acknowledged; whether they do."""
-        return nodes.wait_for(seconds, self.progress.is_all_read)
+        return harness.within(seconds, self.progress.is_all_read)
 
     def have_new_acks(self, before):
         """Whether every partition has more acknowledged records than `before`."""

@@ -18,7 +18,7 @@ def segments(node, partition):
     """The paths of a replica's .log files, oldest first."""
     return sorted(
         path
-        for disk in (node.dir, node.small)
+        for disk in (node.directory, node.small)
         for path in glob.glob(f"{disk}/data/{TOPIC}-{partition}/*.log")
     )
 

@@ -14,7 +14,7 @@ import time
 
 import damage
 import wire
-from nodes import wait_for
+from harness import within
 
 # kind: (weight, seconds at least, seconds at most, whom it may hit)
 KINDS = {
@@ -190,7 +190,7 @@ class Faults:
         self.begin(fault, nodes)
         for node in self.each(nodes):
             if not node.stop():
-                self.log.add("stop-took-too-long", node=node.number)
+                self.log.add("stop-took-too-long", node=node.id)
         self.wait(fault)
         for node in self.each(nodes):
             node.start()
@@ -201,24 +201,24 @@ class Faults:
         self.begin(fault, nodes)
         for node in self.each(nodes):
             if not node.stop():
-                self.log.add("stop-took-too-long", node=node.number)
+                self.log.add("stop-took-too-long", node=node.id)
             node.kind = "apache" if node.kind == "kavka" else "kavka"
             node.start()
-            self.log.add("swapped", node=node.number, kind=node.kind)
-            if not wait_for(90, lambda: self.is_over.is_set() or self.cluster.is_in_sync()):
-                self.log.add("rolling-not-in-sync", node=node.number)
+            self.log.add("swapped", node=node.id, kind=node.kind)
+            if not within(90, lambda: self.is_over.is_set() or self.cluster.is_in_sync()):
+                self.log.add("rolling-not-in-sync", node=node.id)
 
     def rolling(self, fault, nodes):
         self.begin(fault, nodes)
         for node in self.each(nodes):
             if self.is_over.is_set():
                 break
-            self.log.add("rolling-stop", node=node.number)
+            self.log.add("rolling-stop", node=node.id)
             if not node.stop():
-                self.log.add("stop-took-too-long", node=node.number)
+                self.log.add("stop-took-too-long", node=node.id)
             node.start()
-            if not wait_for(90, lambda: self.is_over.is_set() or self.cluster.is_in_sync()):
-                self.log.add("rolling-not-in-sync", node=node.number)
+            if not within(90, lambda: self.is_over.is_set() or self.cluster.is_in_sync()):
+                self.log.add("rolling-not-in-sync", node=node.id)
         self.log.add("rolled", node=nodes)
 
     def limp(self, fault, nodes):
@@ -280,7 +280,7 @@ class Faults:
     def disk_full(self, fault, nodes):
         """One of two directories is full for a while; it comes back with the node's next start.
         Not of a node that is just starting: that may well refuse to."""
-        if not wait_for(10, lambda: all(self.cluster.ask(wire.metadata, of=[n]) for n in nodes)):
+        if not within(10, lambda: all(self.cluster.ask(wire.metadata, of=[n]) for n in nodes)):
             self.log.add("skip", kind=fault["kind"], node=nodes)
             return
         self.begin(fault, nodes)
@@ -292,7 +292,7 @@ class Faults:
             if fault["pick"] < 0.5:
                 node.kill()
             elif not node.stop():
-                self.log.add("stop-took-too-long", node=node.number)
+                self.log.add("stop-took-too-long", node=node.id)
             node.start()
         self.log.add("started", node=nodes)
 
@@ -305,22 +305,22 @@ class Faults:
     def damage_replicas(self, fault, harm, stops):
         """Damages each replica of one partition, as soon as the one before has been repaired."""
         rng = random.Random(fault["pick"])
-        wait_for(90, self.cluster.is_in_sync)
+        within(90, self.cluster.is_in_sync)
         partition = rng.choice(sorted(self.cluster.leaders()) or [0])
         self.begin(fault, self.cluster.numbers, partition=partition)
         for node in damage.replicas(self.cluster, partition):
             if stops and not node.stop():
-                self.log.add("stop-took-too-long", node=node.number)
+                self.log.add("stop-took-too-long", node=node.id)
             # The newest segment may end in records that a new leader truncates.
             closed = [path for path in damage.segments(node, partition)[:-1] if damage.read(path)]
             before = b"".join(map(damage.read, closed))
             if closed:
                 path = rng.choice(closed)
-                self.log.add("damaged", node=node.number, path=path, part=harm(path, rng))
+                self.log.add("damaged", node=node.id, path=path, part=harm(path, rng))
             node.start()
-            if not wait_for(90, lambda node=node, before=before: self.cluster.is_in_sync() and
-                            damage.contents(node, partition).startswith(before)):
-                self.log.add("not-repaired", node=node.number, partition=partition)
+            if not within(90, lambda node=node, before=before: self.cluster.is_in_sync() and
+                          damage.contents(node, partition).startswith(before)):
+                self.log.add("not-repaired", node=node.id, partition=partition)
                 return
 
     # ---- Clients -------------------------------------------------------------------------------

@@ -4,28 +4,18 @@ import os
 import shutil
 import signal
 import subprocess
-import sys
 import threading
 import time
 
+import harness
 import net
 import wire
+from harness import within
 
-HERE = os.path.dirname(os.path.realpath(__file__))
-ROOT = os.path.dirname(os.path.dirname(HERE))
-SUPPORT = os.path.join(ROOT, "tests", "support")
-CACHE = os.environ.get("KAVKA_CACHE", os.path.expanduser("~/.cache/kavka-tests"))
-BUILD = os.environ.get("KAVKA_BUILD", os.path.join(ROOT, "build", "release"))
-KAVKA = os.environ.get("KAVKA_BIN", os.path.join(BUILD, "kavka"))
-JAVA = ["java", "-Xmx320m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto"]
-CLUSTER_ID = "4L6g3nShT-eMCtK--X86sw"
 TOPIC = "chaos"
 
 # Shorter than Kafka's defaults where a fault is noticed by the clock, so that a run has many.
 SETTINGS = {
-    "controller.listener.names": "CONTROLLER",
-    "inter.broker.listener.name": "PLAINTEXT",
-    "listener.security.protocol.map": "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT",
     "auto.create.topics.enable": "false",
     "default.replication.factor": "3",
     "min.insync.replicas": "2",
@@ -47,128 +37,57 @@ SETTINGS = {
 }
 
 
-def wait_for(seconds, is_true, step=0.1):
-    """Until is_true() gives something; gives that, or what it gave at the end."""
-    deadline = time.monotonic() + seconds
-    while True:
-        value = is_true()
-        if value or time.monotonic() > deadline:
-            return value
-        time.sleep(step)
+class Node(harness.Node):
+    """In its own network namespace, with a second log directory on a small file system. Faults
+    call it from several threads."""
 
-
-class Node:
-    """One process; `wanted` is whether it should be running."""
-
-    def __init__(self, cluster, number):
-        self.cluster, self.number = cluster, number
-        self.kind = cluster.kind
-        if cluster.kind == "mixed":
-            self.kind = ("kavka", "apache")[number % 2]
-        self.host = net.address(number)
-        self.dir = os.path.join(cluster.dir, f"node-{number}")
-        self.small = os.path.join(self.dir, "small")
-        self.config = os.path.join(self.dir, "server.properties")
-        self.process = None
-        self.wanted = False
+    def __init__(self, cluster, node_id, roles, kind):
+        super().__init__(cluster, node_id, roles, kind)
+        self.host = net.address(node_id)
+        self.ports = {"PLAINTEXT": 9092, "CONTROLLER": 9093}
+        self.prefix = cluster.net.inside(node_id)
         self.lock = threading.Lock()
-        self.limping = None
+        self.small = str(self.directory / "small")
+        self.log_dirs.append(f"{self.small}/data")
         os.makedirs(self.small)
-        subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={cluster.disk_mb}m", "none",
-                        self.small], check=True)
-        self.configure()
+        harness.run("mount", "-t", "tmpfs", "-o", f"size={cluster.disk_mb}m", "none", self.small)
 
-    def configure(self):
-        everyone = self.cluster.numbers
-        settings = dict(SETTINGS)
-        if len(everyone) < 3:   # to try a client or a setting
-            settings.update({k: "1" for k in settings if k.endswith(("replication.factor",
-                                                                     "min.isr", "replicas"))})
-        settings.update({
-            "process.roles": "broker,controller",
-            "node.id": self.number,
-            "listeners": f"PLAINTEXT://{self.host}:9092,CONTROLLER://{self.host}:9093",
-            "advertised.listeners":
-                f"PLAINTEXT://{self.host}:9092,CONTROLLER://{self.host}:9093",
-            "log.dirs": ",".join(self.cluster.log_dirs(self)),
-            "metadata.log.dir": self.cluster.log_dirs(self)[0],
-        })
-        if self.cluster.quorum == "static":
-            settings["controller.quorum.voters"] = ",".join(
-                f"{n}@{net.address(n)}:9093" for n in everyone)
-        else:
-            settings["controller.quorum.bootstrap.servers"] = ",".join(
-                f"{net.address(n)}:9093" for n in everyone)
-        settings.update(self.cluster.extra)
-        with open(self.config, "w", encoding="utf-8") as f:
-            f.writelines(f"{k}={v}\n" for k, v in settings.items())
-
-    def format(self):
-        words = ["--cluster-id", self.cluster.id, "--config", self.config]
-        if self.cluster.quorum == "dynamic":
-            # Ids of directories that every node knows beforehand.
-            words += ["--initial-controllers", ",".join(
-                f"{n}@{net.address(n)}:9093:{'A' * 20}{n}A" for n in self.cluster.numbers)]
-        with open(os.path.join(self.dir, "format.log"), "wb") as log:
-            return subprocess.Popen(self.cluster.format_program(self.kind) + words, stdout=log,
-                                    stderr=log)
+    def configs(self):
+        return {"metadata.log.dir": self.log_dirs[0], **super().configs()}
 
     def start(self):
         with self.lock:
-            if self.process and self.process.poll() is None:
-                return
-            with open(os.path.join(self.dir, "log"), "ab") as log:
-                log.write(f"---- {self.kind} starts at {time.monotonic():.3f}\n".encode())
-                log.flush()
-                self.process = subprocess.Popen(
-                    self.cluster.net.inside(self.number) +
-                    self.cluster.program(self.kind, self.config),
-                    stdout=log, stderr=log, stdin=subprocess.DEVNULL, cwd=self.dir)
-            self.wanted = True
+            if not self.is_up:
+                super().start()
 
     def signal(self, number):
         with self.lock:
-            if self.process and self.process.poll() is None:
-                self.process.send_signal(number)
+            super().signal(number)
 
     def kill(self):
         with self.lock:
-            self.wanted = False
-            if self.process:
-                self.process.kill()
-                self.process.wait()
+            super().kill()
 
     def stop(self, seconds=60):
         """SIGTERM; whether it ended in time by itself. If not, it is killed."""
         with self.lock:
-            self.wanted = False
-            if not self.process:
-                return True
-            self.process.terminate()
             try:
-                self.process.wait(seconds)
-                return True
-            except subprocess.TimeoutExpired:
-                self.process.kill()
-                self.process.wait()
+                super().stop(seconds)
+            except harness.Failed:
                 return False
+            return True
 
-    def has_died(self):
-        """Its exit status when it ended by itself, else None."""
+    def reap(self):
+        """Its exit status, once, when it ended by itself; else None."""
         with self.lock:
-            if not self.wanted or not self.process:
+            if not self.has_died:
                 return None
-            status = self.process.poll()
-            if status is not None:
-                self.wanted = False
-            return status
+            self.wanted = False
+            return self.process.returncode
 
     def last_words(self):
         """The end of its log."""
-        with open(os.path.join(self.dir, "log"), "rb") as f:
-            f.seek(max(0, os.path.getsize(f.name) - 4096))
-            lines = f.read().decode(errors="replace").strip().split("\n")
-        return lines[-1][:300]
+        return self.output().strip().rpartition("\n")[2][:300]
 
     def limp(self, until):
         """Lets it run a tenth of the time."""
@@ -192,58 +111,30 @@ class Node:
         os.unlink(os.path.join(self.small, "filler"))
 
 
-class Cluster:
+class Cluster(harness.Cluster):
     """`count` nodes, formatted, not running yet. Several clusters share one `network`."""
+
+    node_class = Node
 
     def __init__(self, directory, kind, count, quorum="static", extra=None, disk_mb=192,
                  network=None, first=1):
-        self.dir, self.kind, self.quorum = directory, kind, quorum
-        self.extra, self.disk_mb = extra or {}, disk_mb
+        settings = dict(SETTINGS)
+        if count < 3:   # to try a client or a setting
+            settings.update({k: "1" for k in settings if k.endswith(("replication.factor",
+                                                                     "min.isr", "replicas"))})
+        super().__init__(directory, settings | (extra or {}), is_static=quorum == "static")
+        self.kind, self.disk_mb = kind, disk_mb
         self.numbers = list(range(first, first + count))
-        self.id = CLUSTER_ID if first == 1 else f"{first:02}{CLUSTER_ID[2:]}"
-        self.check_programs()
         self.net = network or net.Net(self.numbers)
-        self.nodes = {n: Node(self, n) for n in self.numbers}
-        formats = [node.format() for node in self.nodes.values()]
-        if any([f.wait() for f in formats]):
-            with open(os.path.join(self.nodes[first].dir, "format.log"), encoding="utf-8") as f:
-                sys.exit(f"chaos: formatting failed: {f.read()}")
-
-    @property
-    def bootstrap(self):
-        return ",".join(f"{node.host}:9092" for node in self.nodes.values())
-
-    def check_programs(self):
-        if self.kind != "apache" and not os.access(KAVKA, os.X_OK):
-            sys.exit(f"chaos: no binary at {KAVKA} (build it, or set KAVKA_BUILD or KAVKA_BIN)")
-        if self.kind != "kavka" and not os.path.isdir(os.path.join(CACHE, "java", "broker")):
-            sys.exit("chaos: no Apache Kafka here (run tests/support/peers broker)")
-
-    def java(self, main):
-        jars = os.path.join(CACHE, "java", "broker", "*")
-        return JAVA + ["-Dlog4j2.configurationFile=" +
-                       os.path.join(SUPPORT, "apache", "server-log4j2.properties"),
-                       "-cp", jars, main]
-
-    def log_dirs(self, node):
-        """The first one holds the metadata log."""
-        return [f"{node.dir}/data", f"{node.small}/data"]
-
-    def program(self, kind, config):
-        if kind == "kavka":
-            return [KAVKA, "broker", config]
-        return self.java("kafka.Kafka") + [config]
-
-    def format_program(self, kind):
-        if kind == "kavka":
-            return [KAVKA, "storage", "format"]
-        return self.java("kafka.tools.StorageTool") + ["format"]
+        for number in self.numbers:
+            self.add(number, kind=("kavka", "apache")[number % 2] if kind == "mixed" else kind)
+        self.format()
 
     def ask(self, function, *args, of=None, **named):
         """function(host, ...) at the first node that answers; None if none does."""
         for number in of or self.numbers:
             node = self.nodes[number]
-            if not node.process or node.process.poll() is not None:
+            if not node.is_up:
                 continue
             try:
                 answer = function(node.host, *args, **named)
@@ -278,10 +169,6 @@ class Cluster:
                     return False
         return True
 
-    def start_all(self):
-        for node in self.nodes.values():
-            node.start()
-
     def create_topic(self, partitions, seconds):
         """Waits for the cluster, makes the topic; whether all its replicas are in sync."""
         replicas = 3 if len(self.numbers) >= 3 else 1
@@ -296,24 +183,15 @@ class Cluster:
             return brokers == set(self.numbers) or self.dead()
 
         start = time.monotonic()
-        wait_for(seconds, is_whole)
-        return (not self.dead() and wait_for(seconds, made, 0.3) and
-                wait_for(max(seconds - (time.monotonic() - start), 1), self.is_in_sync))
-
-    def dead(self):
-        """The nodes that should run and do not."""
-        return [node for node in self.nodes.values()
-                if node.wanted and node.process and node.process.poll() is not None]
-
-    def end(self):
-        for node in self.nodes.values():
-            node.kill()
+        within(seconds, is_whole)
+        return (not self.dead() and within(seconds, made, 0.3) and
+                within(max(seconds - (time.monotonic() - start), 1), self.is_in_sync))
 
 
 def finish(test, results, directory, clusters):
     """Prints {check: None, or what is wrong} and exits; keeps the directory if a check failed."""
     for cluster in clusters:
-        cluster.end()
+        cluster.close()
     for name, wrong in results.items():
         print(f"not ok {test}: {name}: {wrong}" if wrong else f"ok {test}: {name}")
     failed = sum(map(bool, results.values()))

@@ -17,9 +17,9 @@ NAMES = [f"g{i}" for i in range(60)]
 GROUPS = " ".join(f"--group {name}" for name in NAMES)
 PARTIAL = 7
 # A frozen broker stays in the metadata.
-CONFIGS = ["broker.session.timeout.ms=600000", "offsets.topic.replication.factor=1",
-           "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
-           "allow.everyone.if.no.acl.found=true"]
+CONFIGS = {"broker.session.timeout.ms": 600000, "offsets.topic.replication.factor": 1,
+           "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+           "allow.everyone.if.no.acl.found": "true"}
 
 
 def objects(done):
@@ -72,7 +72,7 @@ class Groups(unittest.TestCase):
 
     def test_frozen_broker(self):
         known = self.groups_without(3)
-        self.cluster.brokers[3].send_signal(signal.SIGSTOP)
+        self.cluster[3].signal(signal.SIGSTOP)
         listed, every, named = self.run_all(
             ["groups list --json", "groups describe --all-groups --json",
              f"groups describe {GROUPS} --json"], status=PARTIAL)
@@ -85,8 +85,7 @@ class Groups(unittest.TestCase):
 
     def test_offline_partition(self):
         known = self.groups_without(3)
-        self.cluster.brokers[3].terminate()
-        self.cluster.brokers[3].wait()
+        self.cluster[3].stop()
         self.cluster.near("wait --ready")
         # Waiting for a leader would outlast the test.
         done, listed = self.run_all([f"groups describe {known[0]} --json --timeout 3600000",
@@ -105,8 +104,7 @@ class Groups(unittest.TestCase):
         while "__consumer_offsets" in self.cluster.near("topics --list").stdout:
             pass
         self.assertEqual(self.cluster.near(reset).stderr, "")
-        self.cluster.brokers[3].terminate()
-        self.cluster.brokers[3].wait()
+        self.cluster[3].stop()
         self.cluster.near("wait --ready")
         self.assertIn("groups may be missing", self.cluster.near(reset, status=PARTIAL).stderr)
 

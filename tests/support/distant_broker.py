@@ -1,28 +1,16 @@
 """A broker that clients can reach both directly and through an emulated link."""
 
 import contextlib
-import os
-import subprocess
 import tempfile
 from pathlib import Path
 
-from slow_link import HOST, SlowLink
+from harness import HOST, KAVKA, Broker, execute, free_ports, run
+from slow_link import SlowLink
 
-SUPPORT = Path(__file__).resolve().parent
-KAVKA = os.environ.get("KAVKA_BIN") or str(SUPPORT.parents[1] / "build" / "debug" / "kavka")
 # Apache Kafka's default socket buffers limit a connection to about this much per round trip.
 # The link has to emulate that, since the broker's own socket sees only loopback.
 APACHE_WINDOW_BYTES = 102400
 JAAS = "sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required"
-
-
-def run(argv, text=""):
-    """Returns the completed process; raises if it fails."""
-    done = subprocess.run(argv, input=text, text=True, capture_output=True, timeout=900)
-    if done.returncode:
-        raise AssertionError(f"{' '.join(map(str, argv))}: exit status {done.returncode}: "
-                             f"{done.stderr[-2000:]}")
-    return done
 
 
 def keyed_lines(count, first=0):
@@ -39,28 +27,26 @@ class DistantBroker(contextlib.ExitStack):
         self.directory = Path(self.enter_context(tempfile.TemporaryDirectory()))
         self.link = self.enter_context(SlowLink())
         self.login = self.directory / "login.properties"
-        near, controller, far, secure = run([SUPPORT / "free-ports", "4"]).stdout.split()
+        near, controller, far, secure = free_ports(4)
         self.near = f"{HOST}:{near}"
-        self.far = f"{HOST}:{self.link.forward(int(far))}"
-        self.secure = f"{HOST}:{self.link.forward(int(secure))}"
-        script = SUPPORT / {"kavka": "kavka-broker", "apache": "apache-kafka"}[kind]
-        data = self.directory / "broker"
-        run([script, "start", data, *settings, *self._create_credentials(),
-             f"listeners=PLAINTEXT://{self.near},CONTROLLER://{HOST}:{controller},"
-             f"FAR://{HOST}:{far},SECURE://{HOST}:{secure}",
-             f"advertised.listeners=PLAINTEXT://{self.near},FAR://{self.far},"
-             f"SECURE://{self.secure}",
-             "listener.security.protocol.map="
-             "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,FAR:PLAINTEXT,SECURE:SASL_SSL",
-             f"controller.quorum.voters=1@{HOST}:{controller}"])
-        self.callback(run, [script, "kill", data])
+        self.far = f"{HOST}:{self.link.forward(far)}"
+        self.secure = f"{HOST}:{self.link.forward(secure)}"
+        broker = Broker(self.directory / "broker", kind).start(
+            *settings, *self._create_credentials(),
+            f"listeners=PLAINTEXT://{self.near},CONTROLLER://{HOST}:{controller},"
+            f"FAR://{HOST}:{far},SECURE://{HOST}:{secure}",
+            f"advertised.listeners=PLAINTEXT://{self.near},FAR://{self.far},SECURE://{self.secure}",
+            "listener.security.protocol.map="
+            "PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,FAR:PLAINTEXT,SECURE:SASL_SSL",
+            f"controller.quorum.voters=1@{HOST}:{controller}")
+        self.callback(broker.kill)
 
     def _create_credentials(self):
         """Writes the client's configs, and returns the broker's."""
         key, certificate = self.directory / "key.pem", self.directory / "certificate.pem"
-        run(["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
-             "-noenc", "-subj", "/CN=broker", "-addext", f"subjectAltName=IP:{HOST}",
-             "-keyout", key, "-out", certificate])
+        run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",
+            "-noenc", "-subj", "/CN=broker", "-addext", f"subjectAltName=IP:{HOST}",
+            "-keyout", key, "-out", certificate)
         key.write_text(key.read_text() + certificate.read_text())
         self.login.write_text("security.protocol=SASL_SSL\nsasl.mechanism=PLAIN\n"
                               f'{JAAS} username="alice" password="secret";\n'
@@ -74,4 +60,5 @@ class DistantBroker(contextlib.ExitStack):
 
     def directly(self, arguments, text=""):
         """Runs a kavka command without the link, and returns its output."""
-        return run([KAVKA, *arguments.split(), "--bootstrap-server", self.near], text).stdout
+        words = [KAVKA, *arguments.split(), "--bootstrap-server", self.near]
+        return execute(*words, stdin=text).stdout

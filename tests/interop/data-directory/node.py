@@ -5,9 +5,9 @@ import re
 import subprocess
 from pathlib import Path
 
-SUPPORT = Path(__file__).resolve().parents[2] / "support"
+from harness import APACHE_TOOLS, KAVKA, Broker
+
 DUMP_S_MAX = 120
-START_S_MAX = 180
 
 # Both sides read the same file; what is not said here has the same default on both.
 SETTINGS = [
@@ -37,42 +37,25 @@ USUAL = re.compile(r"Expected partition .* to exist, but it was missing. Creatin
                    r"Unexpected error handling request .*apiKey=CONTROLLER_REGISTRATION", re.I)
 
 
-class Node:
+class Node(Broker):
     def __init__(self, directory):
-        self.dir = Path(directory)
-        self.data = self.dir / "data"
-        self.side = None
-        self.bootstrap = None
+        super().__init__(directory, kind=None)
+        self.data = self.directory / "data"
         self.starts = 0
 
-    def control(self, command, *more):
-        script = SUPPORT / f"{self.side}-{'kafka' if self.side == 'apache' else 'broker'}"
-        done = subprocess.run([script, command, self.dir, *more], stdout=subprocess.PIPE, text=True,
-                              timeout=START_S_MAX, check=False)
-        if done.returncode:
-            raise RuntimeError(f"{self.side} does not {command}")
-        return done.stdout.strip()
-
-    def start(self, side):
+    def start(self, kind):
         """The first time in a fresh directory, then in the same one at the same address."""
-        self.side = side
+        self.kind = kind
         self.starts += 1
-        if (self.dir / "log").exists():
-            (self.dir / "log").rename(self.dir / f"log.{self.starts}")
-        first = self.starts == 1
-        self.bootstrap = self.control(*(["start", *SETTINGS] if first else ["restart"]))
-
-    def stop(self):
-        self.control("stop")
-
-    def kill(self):
-        self.control("kill")
-
-    def said(self):
-        return (self.dir / "log").read_text(errors="replace")
+        if self.starts == 1:
+            super().start(*SETTINGS)
+        else:
+            self.log.rename(self.directory / f"log.{self.starts}")
+            self.restart()
 
     def complaints(self):
-        return [s for s in self.said().splitlines() if COMPLAINTS.search(s) and not USUAL.search(s)]
+        lines = self.output().splitlines()
+        return [s for s in lines if COMPLAINTS.search(s) and not USUAL.search(s)]
 
     def files(self, suffix, folder="*"):
         return sorted(p for p in self.data.glob(f"{folder}/*{suffix}") if p.is_file())
@@ -86,7 +69,7 @@ class Node:
 
 def dump(files, *options):
     """What kafka-dump-log prints of the files; raises when it fails."""
-    tool = SUPPORT / "apache-bin" / "kafka-dump-log"
+    tool = APACHE_TOOLS / "kafka-dump-log"
     done = subprocess.run([tool, *options, "--files", ",".join(map(str, files))],
                           capture_output=True, text=True, errors="replace", timeout=DUMP_S_MAX,
                           check=False,
@@ -98,7 +81,7 @@ def dump(files, *options):
 
 def dumps_differ(files, *options):
     """Where kavka's own dump of the files is not what Apache's tool prints; "" if nowhere."""
-    done = subprocess.run([os.environ["KAVKA_BIN"], "kafka-dump-log", *options, "--files",
+    done = subprocess.run([KAVKA, "kafka-dump-log", *options, "--files",
                            ",".join(map(str, files))], capture_output=True, text=True,
                           errors="replace", timeout=DUMP_S_MAX, check=False)
     ours, theirs = done.stdout.split("\n"), dump(files, *options).split("\n")

@@ -15,7 +15,10 @@ from confluent_kafka.admin import (AdminClient, AlterConfigOpType, ConfigEntry, 
                                    NewPartitions, NewTopic, ResourceType, ScramCredentialInfo,
                                    ScramMechanism, UserScramCredentialUpsertion)
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+
 import files
+from harness import wait_for
 from load import Load
 from model import (CODECS, WAIT_S, Model, committed, compacted_difference, consumer_of, difference,
                    fill_of, producer_of, read)
@@ -64,7 +67,7 @@ class Story:
         self.load = None
 
     def check(self, what, detail=""):
-        name = f"{self.name}: {self.round}. {self.node.side}: {what}"
+        name = f"{self.name}: {self.round}. {self.node.kind}: {what}"
         print(f"not ok {name}: {detail}" if detail else f"ok {name}", flush=True)
         self.failed += bool(detail)
 
@@ -81,7 +84,7 @@ class Story:
     def producer(self, codec):
         """One for the whole story: it keeps its id and sequences from holder to holder."""
         if codec not in self.producers:
-            self.producers[codec] = producer_of(self.node.bootstrap, codec)
+            self.producers[codec] = producer_of(self.node.address, codec)
         return self.producers[codec]
 
     def create_topics(self):
@@ -91,7 +94,8 @@ class Story:
             future.result(WAIT_S)
             if name in TOPICS:
                 self.model.configs[name] = dict(TOPICS[name][1])
-        wait_until(lambda: set(TOPICS) <= set(self.admin.list_topics(timeout=WAIT_S).topics))
+        wait_for("the topics",
+                 lambda: set(TOPICS) <= set(self.admin.list_topics(timeout=WAIT_S).topics), WAIT_S)
         described = self.admin.describe_topics(TopicCollection(list(TOPICS)))
         for name, future in described.items():
             self.model.ids[name] = str(future.result(WAIT_S).topic_id)
@@ -147,12 +151,12 @@ class Story:
                 want["codecs", p] = (self.round * 100 + g * 10 + p, f"round {self.round}, {g}")
             if g % 3 == self.round % 3:
                 want["segments", 0] = (g, "")
-            consumer = consumer_of(self.node.bootstrap, group)
+            consumer = consumer_of(self.node.address, group)
             consumer.commit(asynchronous=False, offsets=[
                 TopicPartition(t, p, offset, metadata)
                 for (t, p), (offset, metadata) in want.items()])
             consumer.close()
-        gone = consumer_of(self.node.bootstrap, "gone")
+        gone = consumer_of(self.node.address, "gone")
         gone.commit(asynchronous=False, offsets=[TopicPartition("codecs", 0, 1)])
         gone.close()
         self.admin.delete_consumer_groups(["gone"])["gone"].result(WAIT_S)
@@ -161,7 +165,7 @@ class Story:
         """A member finds where the one before stopped, reads to the end, and commits."""
         group = "reads"
         want, got = self.model.groups.get(group, {}), {}
-        consumer = consumer_of(self.node.bootstrap, group, **{"auto.offset.reset": "earliest"})
+        consumer = consumer_of(self.node.address, group, **{"auto.offset.reset": "earliest"})
         consumer.subscribe(["codecs"])
         left = sum(self.model.end("codecs", p) - want.get(("codecs", p), (0, ""))[0]
                    for p in range(3))
@@ -186,7 +190,7 @@ class Story:
         """A member of the consumer protocol keeps its partitions through all changes of hands."""
         if self.member is None:
             # It polls once in each phase, and a phase can take many minutes on a busy machine.
-            self.member = consumer_of(self.node.bootstrap, "stays", **{
+            self.member = consumer_of(self.node.address, "stays", **{
                 "group.protocol": "consumer", "auto.offset.reset": "earliest",
                 "max.poll.interval.ms": 3600000})
             self.member.subscribe(["codecs"], on_lost=lambda _, lost: self.member_lost.append(lost))
@@ -209,7 +213,7 @@ class Story:
 
     def write_transactions(self):
         """Two producers whose transactions overlap, and offsets as part of one."""
-        bootstrap, model = self.node.bootstrap, self.model
+        bootstrap, model = self.node.address, self.model
         names = ["first", "second"]
         both = [producer_of(bootstrap, "lz4", **{"transactional.id": f"txn-{n}"}) for n in names]
         for producer in both:
@@ -263,7 +267,7 @@ class Story:
 
     def read_topic(self, topic):
         partitions = self.model.partitions(topic)
-        got = read(self.node.bootstrap, topic, partitions)
+        got = read(self.node.address, topic, partitions)
         differ = compacted_difference if topic == "compacted" else difference
         for p in partitions:
             begin = self.model.begins.get((topic, p), 0)
@@ -279,11 +283,11 @@ class Story:
     def read_uncommitted(self):
         log = "transactions", 0
         want = {**self.model.written[log], **self.model.aborted[log]}
-        return difference(want, read(self.node.bootstrap, log[0], [0], "read_uncommitted")[0])
+        return difference(want, read(self.node.address, log[0], [0], "read_uncommitted")[0])
 
     def read_groups(self):
         for group, want in self.model.groups.items():
-            consumer = consumer_of(self.node.bootstrap, group)
+            consumer = consumer_of(self.node.address, group)
             found = committed(consumer, [TopicPartition(t, p) for t, p in want])
             consumer.close()
             got = {(t.topic, t.partition): (t.offset, t.metadata or "") for t in found}
@@ -356,7 +360,9 @@ class Story:
         def sizes():
             return [path.stat().st_size for path in self.node.files(".log", "compacted-0")]
 
-        wait_until(lambda: sum(sizes()[:-1]) < 200 * 1000)
+        # The cleaner may delete a file after it was listed.
+        wait_for("the cleaner", lambda: sum(sizes()[:-1]) < 200 * 1000, WAIT_S,
+                 ignore=FileNotFoundError)
 
     def hand_over(self):
         self.load.run(until_acked=3000)
@@ -365,15 +371,15 @@ class Story:
             return
         self.load.run(until_acked=0)
         self.step("stop", self.node.stop)
-        if self.node.side == "kavka":
+        if self.node.kind == "kavka":
             for what, function in files.CHECKS.items():
                 self.step(what, function, self.node, self.model)
 
     def hold(self, side):
         self.node.start(side)
-        self.admin = AdminClient({"bootstrap.servers": self.node.bootstrap, "log_level": 2})
+        self.admin = AdminClient({"bootstrap.servers": self.node.address, "log_level": 2})
         if self.load is None:
-            self.load = Load(self.node.bootstrap)
+            self.load = Load(self.node.address)
         if self.round > 0:
             self.load.run(until_acked=0)
             self.read_all()
@@ -391,19 +397,6 @@ class Story:
         self.member.close()
         self.node.stop()
         self.load.close()
-
-
-def wait_until(condition):
-    deadline = time.monotonic() + WAIT_S
-    while True:
-        try:
-            if condition():
-                return
-        except FileNotFoundError:  # a file that went between listing and looking
-            pass
-        if time.monotonic() > deadline:
-            raise RuntimeError("waited too long")
-        time.sleep(0.05)
 
 
 def main():

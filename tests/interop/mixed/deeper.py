@@ -1,7 +1,6 @@
 """Stories of what seldom happens, and of Apache's commands at work on a mixed cluster."""
 
 import json
-import os
 import signal
 import time
 
@@ -33,7 +32,7 @@ def snapshots(t, directory, controller, *sides):
         t.check(f"Apache's kafka-dump-log reads the snapshots of the {controller} controller",
                 files.dump, sorted(folder.glob("*.checkpoint")), "--cluster-metadata-decoder")
         last.start()
-        t.check(f"a {last.side} broker begins with a snapshot", cluster.wait_brokers)
+        t.check(f"a {last.kind} broker begins with a snapshot", cluster.wait_brokers)
         got = sorted(p.name for p in (last.data / files.METADATA).glob("*-*.checkpoint"))
         if not got:
             raise Failed("it fetched none")
@@ -53,7 +52,7 @@ def snapshots(t, directory, controller, *sides):
         t.check("it knows what was new", wait, "its metadata", lambda: len(
             last.ask("Metadata", {"Topics": None})["topics"]) == 16)
         for n in cluster.nodes.values():
-            if n.side == "kavka":
+            if n.kind == "kavka":
                 t.check(f"Apache's kafka-dump-log reads all metadata of node {n.id}", files.dump,
                         files.metadata_files(n), "--cluster-metadata-decoder")
         t.check("its own snapshots hold the same", same_snapshots, cluster)
@@ -79,7 +78,7 @@ def same_snapshots(cluster):
             if not path.name.startswith("0" * 20):
                 holders.setdefault(path.name, []).append(n)
     # Each dump starts a JVM while the nodes write more snapshots: compare the best three.
-    shared = sorted((len({n.side for n in nodes}), name)
+    shared = sorted((len({n.kind for n in nodes}), name)
                     for name, nodes in holders.items() if len(nodes) > 1)
     if not shared:
         raise Failed("no two nodes have a snapshot of the same offset")
@@ -88,7 +87,7 @@ def same_snapshots(cluster):
         for b, got in others:
             if got != want:
                 odd = [r for r in got if r not in want][:2] + [r for r in want if r not in got][:2]
-                raise Failed(f"snapshots of nodes {a.id} ({a.side}) and {b.id} ({b.side}): {odd}")
+                raise Failed(f"snapshots of nodes {a.id} ({a.kind}) and {b.id} ({b.kind}): {odd}")
     return True
 
 
@@ -103,19 +102,19 @@ def diverged(t, directory, controller, *sides):
         t.check("the cluster is up", cluster.start)
         for dies, lives in pairs:
             topic = f"diverged-{dies.id}"
-            who = f"{dies.side} leader, {lives.side} follower"
+            who = f"{dies.kind} leader, {lives.kind} follower"
             cluster.create(topic, assignment=f"{dies.id}:{lives.id}")
             cluster.wait_in_sync(topic)
             written = Written(cluster, topic, 1)
             written.more(100)
-            os.kill(lives.process.pid, signal.SIGSTOP)
+            lives.signal(signal.SIGSTOP)
             try:
                 # The fetch that is under way takes the first of them along.
                 for first in range(STRAY, STRAY + 50, 10):
                     produce(cluster.clients(dies), topic, 1, first, 10, acks=1)
             finally:
                 dies.kill()
-                os.kill(lives.process.pid, signal.SIGCONT)
+                lives.signal(signal.SIGCONT)
             wait("the follower leads", lambda topic=topic, lives=lives: lives.ask(
                 "DescribeTopicPartitions", {"Topics": [{"Name": topic}]})["topics"][0][
                     "partitions"][0]["leaderId"] == lives.id)
@@ -146,14 +145,14 @@ def disks(t, directory, controller, *sides):
         t.check("both directories are used", spread, nodes)
         t.check("the controller knows each replica's directory", known, cluster)
         for n in nodes:
-            t.check(f"replicas move to the other directory of the {n.side} broker", move, cluster,
+            t.check(f"replicas move to the other directory of the {n.kind} broker", move, cluster,
                     n)
             t.check("the controller knows", known, cluster)
         t.check("records in, records out", written.more_and_read)
         for n in nodes:
             n.stop()
             n.start()
-            t.check(f"the {n.side} broker comes back", cluster.wait_brokers)
+            t.check(f"the {n.kind} broker comes back", cluster.wait_brokers)
             cluster.wait_in_sync("data")
         t.check("replicas hold the same bytes", files.wait_same, cluster, "data")
         t.check("all records are there", written.all_there)
@@ -163,7 +162,7 @@ def disks(t, directory, controller, *sides):
 
 def spread(nodes):
     for n in nodes:
-        if len({files.where(n, f"data-{p}") for p in range(PARTITIONS)}) != len(n.disks):
+        if len({files.where(n, f"data-{p}") for p in range(PARTITIONS)}) != len(n.log_dirs):
             raise Failed(f"all replicas of node {n.id} are in one directory")
 
 
@@ -183,8 +182,8 @@ def known(cluster):
 
 def move(cluster, node):
     """Partitions 0 and 1 change their places."""
-    path = cluster.dir / "move.json"
-    there = {files.directory_id(d): str(d) for d in node.disks}
+    path = cluster.directory / "move.json"
+    there = {files.directory_id(d): str(d) for d in node.log_dirs}
     moves = []
     for p in cluster.partitions("data")[:2]:
         at = files.where(node, f"data-{p['partitionIndex']}")
@@ -250,7 +249,7 @@ def transactional(cluster, name):
 
 
 def lead(cluster, topic, replicas):
-    path = cluster.dir / "lead.json"
+    path = cluster.directory / "lead.json"
     path.write_text(json.dumps({"version": 1, "partitions": [
         {"topic": topic, "partition": 0, "replicas": replicas}]}))
     cluster.kavka("reassign", "--execute", "--reassignment-json-file", path)
@@ -308,7 +307,7 @@ def commands(t, directory, controller, *sides):
 
 def reassign(cluster, ids):
     """Each partition to the other brokers, under a throttle, until --verify says so."""
-    path = cluster.dir / "reassign.json"
+    path = cluster.directory / "reassign.json"
     moves = [{"topic": "data", "partition": p["partitionIndex"],
               "replicas": [r for r in ids if r not in p["replicaNodes"]] + p["replicaNodes"][:1]}
              for p in cluster.partitions("data")]

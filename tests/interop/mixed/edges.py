@@ -24,15 +24,15 @@ def racks(t, directory, controller, *sides):
         written.more()
         for partition, (leader, follower) in enumerate(((2, 3), (3, 2))):
             here, there = cluster[leader], cluster[follower]
-            t.check(f"the {here.side} leader {leader} names the {there.side} follower", wait,
+            t.check(f"the {here.kind} leader {leader} names the {there.kind} follower", wait,
                     "the preferred replica", lambda n=here, p=partition, r=there: preferred(
                         cluster, n, p, r.rack) == r.id)
-            t.check(f"the {there.side} follower serves its rack", read_from, cluster, there,
+            t.check(f"the {there.kind} follower serves its rack", read_from, cluster, there,
                     partition, written.count)
-            t.check(f"the {here.side} leader serves its own", read_from, cluster, here, partition,
+            t.check(f"the {here.kind} leader serves its own", read_from, cluster, here, partition,
                     written.count)
             there.stop()
-            t.check(f"the {here.side} leader serves all when it is alone", read_from, cluster,
+            t.check(f"the {here.kind} leader serves all when it is alone", read_from, cluster,
                     there, partition, written.count, here)
             there.start()
             cluster.wait_brokers()
@@ -98,7 +98,7 @@ def failed_disk(t, directory, controller, *sides):
         written = Written(cluster, "data", PARTITIONS)
         written.more()
         for n in nodes:
-            broken, gone = n.disks[1], n.dir / "gone"
+            broken, gone = n.log_dirs[1], n.directory / "gone"
             held = [p for p in range(PARTITIONS) if (broken / f"data-{p}").is_dir()]
             broken.rename(gone)
             broken.touch()  # nothing can be made below it any more
@@ -110,9 +110,9 @@ def failed_disk(t, directory, controller, *sides):
                     if rows[p]["leaderId"] in (-1, n.id) or n.id in rows[p]["isrNodes"]:
                         raise Failed(f"{rows[p]}")
                 return held
-            t.check(f"others lead when a disk of the {n.side} broker fails", wait, "it is known",
+            t.check(f"others lead when a disk of the {n.kind} broker fails", wait, "it is known",
                     moved)
-            t.check(f"the {n.side} broker is there all the same", cluster.wait_brokers)
+            t.check(f"the {n.kind} broker is there all the same", cluster.wait_brokers)
             rest = {p for p in range(PARTITIONS) if p not in held}
 
             def has_rest(n=n, rest=rest):
@@ -123,7 +123,7 @@ def failed_disk(t, directory, controller, *sides):
             broken.unlink()
             gone.rename(broken)
             n.start()
-            t.check(f"the {n.side} broker with its disk mended", cluster.wait_brokers)
+            t.check(f"the {n.kind} broker with its disk mended", cluster.wait_brokers)
             t.check("it is in sync again", cluster.wait_in_sync, "data")
         t.check("all records are there", written.all_there)
         t.check("replicas hold the same bytes", files.wait_same, cluster, "data")

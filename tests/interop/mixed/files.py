@@ -10,7 +10,7 @@ METADATA = "__cluster_metadata-0"
 
 def log_bytes(node, partition):
     """(first offset, bytes) of a replica's log, segments in order."""
-    files = sorted(f for disk in node.disks for f in (disk / partition).glob("*.log"))
+    files = sorted(f for disk in node.log_dirs for f in (disk / partition).glob("*.log"))
     if not files:
         raise Failed(f"node {node.id} has no log of {partition}")
     return int(files[0].stem), b"".join(f.read_bytes() for f in files)
@@ -23,7 +23,7 @@ def is_same(a, b, partition):
         raise Failed(f"{partition}: begins at {first_a} and {first_b}")
     if bytes_a != bytes_b:
         at = next((i for i, (x, y) in enumerate(zip(bytes_a, bytes_b)) if x != y), None)
-        raise Failed(f"{partition} of nodes {a.id} ({a.side}) and {b.id} ({b.side}): "
+        raise Failed(f"{partition} of nodes {a.id} ({a.kind}) and {b.id} ({b.kind}): "
                      f"{len(bytes_a)} and {len(bytes_b)} bytes, first difference at {at}")
     return True
 
@@ -61,7 +61,7 @@ def directory_id(disk):
 
 def where(node, partition):
     """The directory id of the disk that holds a replica."""
-    found = [directory_id(disk) for disk in node.disks if (disk / partition).is_dir()]
+    found = [directory_id(disk) for disk in node.log_dirs if (disk / partition).is_dir()]
     if len(found) != 1:
         raise Failed(f"node {node.id}: {partition} is on {len(found)} disks")
     return found[0]

@@ -48,7 +48,7 @@ def elect_preferred(cluster, topic):
     """The first replica of each partition leads."""
     def agreed():
         cluster.kavka("elect", "--election-type", "preferred", "--all-topic-partitions",
-                      check=False)
+                      status=None)
         for p in cluster.partitions(topic):
             if p["leaderId"] != p["replicaNodes"][0]:
                 raise Failed(f"{topic}-{p['partitionIndex']} led by {p['leaderId']}")
@@ -102,7 +102,7 @@ class Group:
 def lose(t, cluster, topic, written, node):
     """kill -9 of one broker, and its return."""
     others = {n.id for n in cluster.up() if n.id != node.id}
-    who = f"{node.side} broker"
+    who = f"{node.kind} broker"
     cluster.wait_in_sync(topic)
     node.kill()
     t.check(f"another leads when the {who} is killed", cluster.wait_led, topic, others)
@@ -138,7 +138,7 @@ def admin_through(t, cluster, node):
         first = row(name)["partitions"][0]
         want = [r for r in cluster.brokers(node) if r not in first["replicaNodes"]][:1] + \
             first["replicaNodes"][:1]
-        path = node.dir / "reassign.json"
+        path = node.directory / "reassign.json"
         path.write_text(json.dumps({"version": 1, "partitions": [
             {"topic": name, "partition": 0, "replicas": want}]}))
         command(KAVKA, "reassign", *b, "--execute", "--reassignment-json-file", path)
@@ -149,7 +149,7 @@ def admin_through(t, cluster, node):
             raise Failed(quorum)
         command(KAVKA, "topics", *b, "--delete", "--topic", name)
         wait("it is gone", lambda: row(name)["errorCode"] == 3)
-    t.check(f"administration through the {node.side} broker", run)
+    t.check(f"administration through the {node.kind} broker", run)
 
 
 def brokers(t, directory, controller, *sides, **how):
@@ -174,7 +174,7 @@ def brokers(t, directory, controller, *sides, **how):
             lose(t, cluster, "data", written, n)
         t.check("preferred leaders lead", elect_preferred, cluster, "data")
         for n in cluster.up():
-            t.check(f"the {n.side} broker stops by itself", n.stop)
+            t.check(f"the {n.kind} broker stops by itself", n.stop)
             t.check("its partitions are led by others", cluster.wait_led, "data",
                     {m.id for m in cluster.up()})
             t.check("records meanwhile", written.more)
@@ -203,14 +203,14 @@ def leader_lost(t, cluster, topic, written, voters):
         if q["leaderId"] not in others:
             raise Failed(f"leader {q['leaderId']}")
         return cluster[q["leaderId"]]
-    new = t.check(f"the quorum goes on when its {old.side} leader is killed", wait, "a new leader",
+    new = t.check(f"the quorum goes on when its {old.kind} leader is killed", wait, "a new leader",
                   moved)
-    t.check(f"metadata changes under the {new.side} leader", cluster.create,
+    t.check(f"metadata changes under the {new.kind} leader", cluster.create,
             f"under-{new.id}-{written.count}", 2, 2)
     t.check("records go on", cluster.wait_led, topic, {n.id for n in cluster.up()})
     written.more()
     old.start()
-    t.check(f"the {old.side} node comes back", cluster.wait_brokers)
+    t.check(f"the {old.kind} node comes back", cluster.wait_brokers)
     t.check("the quorum is whole", cluster.wait_quorum, voters)
     cluster.wait_in_sync(topic)
     return new
@@ -221,7 +221,7 @@ def led_by(cluster, side, voters):
     voter that is furthest, of several the first, as its successor: mostly 1 or 2."""
     for _ in range(10):
         leader = cluster.leader()
-        if leader.side == side:
+        if leader.kind == side:
             return leader
         leader.stop()
         wait("another leads", lambda old=leader: cluster.quorum()["leaderId"] not in (-1, old.id))
@@ -248,7 +248,7 @@ def voters(t, directory, *sides, **how):
             t.check(f"a node of {side} comes to lead the quorum", led_by, cluster, side, ids)
             leader_lost(t, cluster, "data", written, ids)
         t.check("the metadata logs are one", same_metadata, cluster)
-        if not cluster.static:
+        if not cluster.is_static:
             leader = cluster.leader()
             leaves = [n for n in cluster.up() if n is not leader]
             membership(t, cluster, leaves[-1], ids)
@@ -271,11 +271,11 @@ def membership(t, cluster, node, ids):
     rest = [v for v in ids if v != node.id]
     entry = next(v for v in cluster.quorum()["currentVoters"] if v["replicaId"] == node.id)
     directory = entry["replicaDirectoryId"]
-    t.check(f"remove-controller: the {node.side} voter", cluster.kavka, "quorum",
+    t.check(f"remove-controller: the {node.kind} voter", cluster.kavka, "quorum",
             "remove-controller", "--controller-id", node.id, "--controller-directory-id", directory)
     t.check("the quorum goes on without it", cluster.wait_quorum, rest)
-    t.check(f"add-controller: the {node.side} voter", command, KAVKA, "quorum",
-            *cluster.at(cluster.bootstrap, node.dir / "server.properties"), "add-controller")
+    t.check(f"add-controller: the {node.kind} voter", command, KAVKA, "quorum",
+            *cluster.at(cluster.bootstrap, node.directory / "server.properties"), "add-controller")
     t.check("the quorum is whole", cluster.wait_quorum, ids)
 
 
@@ -299,7 +299,7 @@ def moved(t, directory, *sides):
         load.wait_progress()
         for side in sides[1:]:
             for n in cluster.nodes.values():
-                old = n.side
+                old = n.kind
                 t.check(f"node {n.id} ({old}) stops", n.stop)
                 load.wait_progress()
                 n.start(side)
@@ -337,7 +337,7 @@ def secured(t, directory, *sides, **how):
             cluster.wait_brokers()
             cluster.wait_in_sync("data")
             cluster.wait_quorum(ids)
-        wait("the voters' listeners", lambda: cluster.static or cluster.voters_listeners() == {
+        wait("the voters' listeners", lambda: cluster.is_static or cluster.voters_listeners() == {
             n: set(LISTENERS[security][1]) for n in ids})
         load.wait_progress()
 
@@ -397,7 +397,7 @@ def tools_agree(t, cluster, topic):
 def dump_all(t, cluster):
     """Apache's kafka-dump-log reads what each kavka node has written, and ours as Apache's does."""
     for n in cluster.nodes.values():
-        if n.side != "kavka":
+        if n.kind != "kavka":
             continue
         paths = files.metadata_files(n)
         t.check(f"kafka-dump-log reads the metadata of node {n.id}", files.dump, paths,

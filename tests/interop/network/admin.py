@@ -19,19 +19,21 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-SUPPORT = Path(__file__).resolve().parents[2] / "support"
-sys.path.insert(0, str(SUPPORT))
-from slow_link import HOST, SlowLink  # noqa: E402
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+from harness import HOST, KAVKA, Cluster, execute
+from slow_link import SlowLink
 
-KAVKA = os.environ["KAVKA_BIN"]
 API_VERSIONS, DESCRIBE_CONFIGS, ALTER_CONFIGS = 18, 32, 33
 CLIENT_APIS = frozenset(range(API_VERSIONS + 1))
 TIMED_OUT, PARTIAL = 6, 7
-
-
-def free_ports(count):
-    output = subprocess.check_output([SUPPORT / "free-ports", str(count)])
-    return [int(port) for port in output.split()]
+CONFIGS = {
+    "offsets.topic.replication.factor": 1,
+    "transaction.state.log.replication.factor": 1,
+    "transaction.state.log.min.isr": 1,
+    "authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+    "super.users": "User:ANONYMOUS",
+    "broker.session.timeout.ms": 600000,
+}
 
 
 class ApiFilter(socketserver.ThreadingTCPServer):
@@ -77,54 +79,22 @@ class ClusterTest(unittest.TestCase):
     def start_cluster(self, broker_count, forward):
         """Node 0 is the controller, and fences no broker during a test. Clients reach a broker at
         the port that `forward` returns for its own."""
-        directory = Path(tempfile.mkdtemp(dir=self.home))
-        cluster_id = subprocess.check_output([KAVKA, "storage", "random-uuid"], text=True).strip()
-        voter, *ports = free_ports(1 + 2 * broker_count)
-        roles = [f"process.roles=controller\nlisteners=CONTROLLER://{HOST}:{voter}"]
-        addresses = []
-        for near, far in zip(ports[::2], ports[1::2], strict=True):
-            addresses.append(f"{HOST}:{forward(far)}")
-            roles.append(f"""
-                process.roles=broker
-                listeners=NEAR://{HOST}:{near},FAR://{HOST}:{far}
-                advertised.listeners=NEAR://{HOST}:{near},FAR://{addresses[-1]}
-                inter.broker.listener.name=NEAR""")
-        self.near, self.far, self.nodes = f"{HOST}:{ports[0]}", addresses[0], []
-        for node_id, role in enumerate(roles):
-            config = directory / f"{node_id}.properties"
-            config.write_text(f"""{role}
-                node.id={node_id}
-                log.dirs={directory}/{node_id}
-                listener.security.protocol.map=NEAR:PLAINTEXT,FAR:PLAINTEXT,CONTROLLER:PLAINTEXT
-                controller.listener.names=CONTROLLER
-                controller.quorum.voters=0@{HOST}:{voter}
-                offsets.topic.replication.factor=1
-                transaction.state.log.replication.factor=1
-                transaction.state.log.min.isr=1
-                authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
-                super.users=User:ANONYMOUS
-                broker.session.timeout.ms=600000\n""")
-            subprocess.check_output([KAVKA, "storage", "format", "-c", config, "-t", cluster_id])
-            node = subprocess.Popen(
-                [KAVKA, "broker", config], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL
-            )
-            self.addCleanup(node.wait)
-            self.addCleanup(node.kill)
-            self.nodes.append(node)
+        cluster = self.enterContext(Cluster(tempfile.mkdtemp(dir=self.home), CONFIGS))
+        cluster.broker_listeners = ["NEAR", "FAR"]
+        cluster.add(0, "controller")
+        for node_id in range(1, broker_count + 1):
+            node = cluster.add(node_id, "broker")
+            node.advertised["FAR"] = forward(node.ports["FAR"])
+        cluster.format()
+        cluster.start()
+        self.nodes = cluster.nodes
+        self.near, self.far = cluster[1].broker, f"{HOST}:{cluster[1].advertised['FAR']}"
         self.kavka(f"wait --brokers {broker_count}", server=self.near)
 
     def kavka(self, line, status=0, server=None, stdin=""):
-        done = subprocess.run(
-            [KAVKA, *line.split(), "-b", server or self.far],
-            input=stdin,
-            env={**os.environ, "HOME": self.home, "XDG_CONFIG_HOME": self.home},
-            capture_output=True,
-            text=True,
-            timeout=120,
-            check=False,
-        )
-        self.assertEqual(done.returncode, status, f"{line}: {done.stderr}")
-        return done
+        words = [KAVKA, *line.split(), "-b", server or self.far]
+        env = {**os.environ, "HOME": self.home, "XDG_CONFIG_HOME": self.home}
+        return execute(*words, stdin=stdin, status=status, seconds=120, env=env)
 
     def create(self, topics, options):
         self.kavka(f"topics create {' '.join(topics)} {options}", server=self.near)
@@ -249,13 +219,13 @@ class Outage(ClusterTest):
             "socket.connection.setup.timeout.max.ms=600000\n"
         )
         for node_id in (0, 2, 3):
-            self.nodes[node_id].send_signal(signal.SIGSTOP)
+            self.nodes[node_id].signal(signal.SIGSTOP)
         export = self.kavka(f"export --only topics --command-config {config}")
         self.assertIn("name: t\n", export.stdout)
 
     def test_describes_print_what_is_known(self):
-        self.nodes[0].send_signal(signal.SIGSTOP)
-        self.nodes[2].send_signal(signal.SIGSTOP)
+        self.nodes[0].signal(signal.SIGSTOP)
+        self.nodes[2].signal(signal.SIGSTOP)
         self.nodes[3].kill()
         topics, configs, log_dirs, offsets, transactions, export = self.describe_all(PARTIAL)
         self.assertRegex(export.stdout, r"(?s)partial: \[brokers\].*name: t\n")

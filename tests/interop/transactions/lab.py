@@ -19,12 +19,15 @@ import sys
 import tempfile
 import threading
 import time
+from pathlib import Path
 
 from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 
+sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
+from harness import KAVKA, within
+
 HERE = os.path.dirname(os.path.realpath(__file__))
-KAVKA = os.environ["KAVKA_BIN"]
 PROGRAMS = os.environ["TRANSACTIONS_DIR"]
 PARTITIONS = 3
 RATE = 300  # inputs a second
@@ -47,15 +50,6 @@ PROGRAM_OF = {
     "franz-go": [f"{PROGRAMS}/franz-go", "work"],
     "streams": [f"{PROGRAMS}/streams", "WordCount"],
 }
-
-
-def wait_for(seconds, condition):
-    deadline = time.monotonic() + seconds
-    while not condition():
-        if time.monotonic() > deadline:
-            return False
-        time.sleep(0.2)
-    return True
 
 
 class Lab:
@@ -225,7 +219,7 @@ def commit_start(bootstrap, group):
         except KafkaException:  # the coordinator may not know the topic yet
             return False
 
-    if not wait_for(60, commit):
+    if not within(60, commit, 0.2):
         raise TimeoutError(f"group {group}: offsets cannot be committed")
     consumer.close()
 
@@ -301,7 +295,7 @@ class Test:
         }
         try:
             for c in clients:
-                begun = wait_for(60, lambda c=c: read(self.bootstrap, c))
+                begun = within(60, lambda c=c: read(self.bootstrap, c), 0.2)
                 if not self.check(begun, f"{c}: works", self.open()):
                     return
             chance = random.Random(self.options.seed)
@@ -310,12 +304,12 @@ class Test:
             self.check(source.stop() == 0, "inputs are written")
             inputs = read(self.bootstrap, SOURCE)
             for c in clients:
-                done = wait_for(120, lambda c=c: self.is_done(c, len(inputs)))
+                done = within(120, lambda c=c: self.is_done(c, len(inputs)), 0.2)
                 self.check(done, f"{c}: reads to the end")
         finally:
             for worker in sum(workers.values(), []):
                 worker.end()
-        over = wait_for(60, lambda: not self.open())
+        over = within(60, lambda: not self.open(), 0.2)
         self.check(over, "no transaction is left open", self.open())
         for c in clients:
             (self.judge_words if c == "streams" else self.judge_copies)(c, inputs)

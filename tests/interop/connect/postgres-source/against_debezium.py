@@ -2,7 +2,8 @@
 
 import os
 
-from servers import HERE, Database, Server, Source, Worker, equal
+from harness import Broker
+from servers import HERE, Database, Source, Worker, equal
 
 COMMON = {"plugin.name": "pgoutput", "schema.include.list": "inventory"}
 VARIANTS = {
@@ -186,14 +187,10 @@ def continue_after_message(database, ours, theirs):
 
 def against_debezium(directory, postgres, ours):
     os.environ["CONNECT_PEERS"] = "debezium"
-    broker = Server("kavka-broker", directory / "other-broker")
-    try:
-        theirs = Worker("apache-connect", directory / "apache", "standalone", broker)
-        try:
-            compare_records(Database(postgres, "compared"), ours, theirs)
-            continue_each_other(Database(postgres, "relay"), ours, theirs)
-            continue_after_message(Database(postgres, "outbox"), ours, theirs)
-        finally:
-            theirs.do("stop")
-    finally:
-        broker.do("stop")
+    with (
+        Broker(directory / "other-broker").start() as broker,
+        Worker(directory / "apache", "standalone", broker, kind="apache") as theirs,
+    ):
+        compare_records(Database(postgres, "compared"), ours, theirs)
+        continue_each_other(Database(postgres, "relay"), ours, theirs)
+        continue_after_message(Database(postgres, "outbox"), ours, theirs)

@@ -3,56 +3,27 @@
 import contextlib
 import json
 import subprocess
-import time
-import urllib.error
-import urllib.request
 from pathlib import Path
 
+import harness
+from harness import SUPPORT, Postgres, run, wait_for
+
 HERE = Path(__file__).resolve().parent
-SUPPORT = HERE.parents[2] / "support"
-DEADLINE_S = 120
 CLASS = "io.debezium.connector.postgresql.PostgresConnector"
 JSON = "org.apache.kafka.connect.json.JsonConverter"
-
-
-def run(*words, stdin=""):
-    done = subprocess.run(
-        list(map(str, words)), input=stdin, capture_output=True, text=True, timeout=900, check=False
-    )
-    assert done.returncode == 0, f"{words}: {done.stderr}"
-    return done.stdout.rstrip("\n")
 
 
 def equal(found, expected):
     assert found == expected, f"found {found!r:.2000}, expected {expected!r:.2000}"
 
 
-def wait_for(what, function):
-    deadline = time.monotonic() + DEADLINE_S
-    while not (value := function()):
-        assert time.monotonic() < deadline, f"timed out waiting for {what}"
-        time.sleep(0.2)
-    return value
-
-
-class Server:
-    """What a script of tests/support runs in a directory."""
-
-    def __init__(self, script, directory, *words):
-        self.script, self.directory = script, directory
-        self.address = self.do("start", *words)
-
-    def do(self, verb, *words, stdin=""):
-        return run(SUPPORT / self.script, verb, self.directory, *words, stdin=stdin)
-
-
 class Database:
     def __init__(self, postgres, name):
         self.postgres, self.name = postgres, name
-        postgres.do("psql", stdin=f"CREATE DATABASE {name}")
+        postgres.sql(f"CREATE DATABASE {name}")
 
     def sql(self, text):
-        return self.postgres.do("psql", self.name, stdin=text)
+        return self.postgres.sql(text, self.name)
 
     def session(self, text):
         """A psql that has run `text`, and runs what communicate() gives it before it ends."""
@@ -72,42 +43,32 @@ class Database:
 def standby_of(database):
     """The database on a streaming standby, which begins with the primary's slots."""
     primary = database.postgres
-    standby = Server("postgres", primary.directory.with_name(database.name))
-    try:
+    with Postgres(primary.directory.with_name(database.name)).start() as standby:
         copy, data = Database(standby, database.name), standby.directory / "data"
-        standby.do("stop")
-        primary.do("stop")
+        standby.stop()
+        primary.stop()
         run("rm", "-r", data)
         run("cp", "-a", primary.directory / "data", data)
         (data / "standby.signal").touch()
-        primary.do("start")
+        primary.start()
         login = f"host=127.0.0.1 port={primary.address} user=postgres password=postgres"
         settings = [f"primary_conninfo={login}", "hot_standby_feedback=on"]
-        standby.do("start", f"port={standby.address}", *settings)
+        standby.start(f"port={standby.address}", *settings)
         yield copy
-    finally:
-        standby.do("stop")
 
 
-class Worker(Server):
-    def __init__(self, script, directory, mode, broker, *settings):
+class Worker(harness.Worker):
+    """Running, with JSON converters."""
+
+    def __init__(self, directory, mode, broker, *settings, kind="kavka"):
+        super().__init__(directory, kind)
         self.broker = broker
         converters = [f"{part}.converter={JSON}" for part in ("key", "value")]
         converters += ["value.converter.replace.null.with.default=false"]
-        super().__init__(script, directory, mode, broker.address, *converters, *settings)
+        self.start(mode, broker.address, *converters, *settings)
 
     def rest(self, method, path, body=None):
-        request = urllib.request.Request(
-            f"{self.address}/connectors/{path}",
-            body and json.dumps(body).encode(),
-            {"Content-Type": "application/json"},
-            method=method,
-        )
-        try:
-            with urllib.request.urlopen(request, timeout=DEADLINE_S) as response:
-                return json.loads(response.read() or "{}")
-        except urllib.error.HTTPError as error:
-            return json.load(error)
+        return self.request(method, f"/connectors/{path}", body).json()
 
 
 class Source:
