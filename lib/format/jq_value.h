@@ -11,7 +11,11 @@
 #include "base/lazy.h"
 #include "base/map.h"
 
+/* jv.h defines this function as static but not inline. Without optimization gcc emits it although
+ * it is unused, and its call into libjq, which is not linked, stays undefined. */
+#define jv_is_valid inline jv_is_valid
 #include <jq.h>
+#undef jv_is_valid
 
 /* clang-format off */
 #define JQ_FUNCTIONS(X) \
