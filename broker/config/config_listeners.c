@@ -425,6 +425,34 @@ static int quorum_derive(struct config *c, struct err *err)
 	return 0;
 }
 
+/* A static voter whose first controller listener has a wildcard host and is not advertised is
+ * reached at its address in controller.quorum.voters. The other nodes use what a leader announces,
+ * and often cannot resolve its host name (KafkaConfig.effectiveAdvertisedControllerListeners). */
+static void advertise_voter_address(struct config *c)
+{
+	size_t count;
+	const char *name = config_list(c, CONFIG_CONTROLLER_LISTENER_NAMES, &count)[0];
+	const struct listener *l = listeners_find(c->listeners, c->listener_count, name);
+	const struct listener *advertised =
+		listeners_find(c->advertised_controllers, c->advertised_controller_count, name);
+
+	if (!l || (l->host[0] && strcmp(l->host, "0.0.0.0") != 0))
+		return;
+	if (advertised && !config_is_null(c, CONFIG_ADVERTISED_LISTENERS))
+		return;
+	for (size_t i = 0; i < c->voter_count; i++) {
+		if (c->voters[i].id != config_node_id(c))
+			continue;
+		/* advertised_derive() left room for one more. */
+		size_t index = advertised ? (size_t)(advertised - c->advertised_controllers)
+					  : c->advertised_controller_count++;
+
+		c->advertised_controllers[index] = *l;
+		c->advertised_controllers[index].host = c->voters[i].host;
+		c->advertised_controllers[index].port = c->voters[i].port;
+	}
+}
+
 int config_derive_listeners(struct config *c, struct err *err)
 {
 	int rc;
@@ -445,6 +473,8 @@ int config_derive_listeners(struct config *c, struct err *err)
 		rc = inter_broker_derive(c, err);
 	if (rc == 0)
 		rc = quorum_derive(c, err);
+	if (rc == 0)
+		advertise_voter_address(c);
 	return rc;
 }
 

@@ -9,6 +9,7 @@
 #include "base/say.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <strings.h>
 #include <sys/stat.h>
 
@@ -27,7 +28,7 @@ static const char *const no_file_defaults[][2] = {
 	{"transaction.state.log.min.isr", "1"},
 	{"transaction.state.log.replication.factor", "1"},
 };
-#define NO_FILE_CONTROLLER "CONTROLLER://localhost:9093"
+#define NO_FILE_CONTROLLER_PORT 9093
 
 /* Names that no row knows but that Kafka's own parts and plugins read: no warning. */
 static const char *const known_prefixes[] = {
@@ -208,13 +209,34 @@ static bool config_no_file_complete(const struct config_layer *l)
 	return found || strcmp(name, "CONTROLLER") != 0 || !strstr(roles, "controller");
 }
 
+static bool config_lists_port(const char *listeners, int port)
+{
+	for (const char *at = strchr(listeners, ':'); at; at = strchr(at + 1, ':')) {
+		char *end;
+
+		if (strtol(at + 1, &end, 10) == port && (*end == '\0' || strchr(", \t", *end)))
+			return true;
+	}
+	return false;
+}
+
+/* The address of the implicit controller listener, which leaves the given listeners their ports. */
+static const char *config_no_file_controller(struct arena *arena, const struct config_layer *l)
+{
+	int port = NO_FILE_CONTROLLER_PORT;
+
+	while (config_lists_port(l->texts[CONFIG_LISTENERS], port))
+		port++;
+	return arena_printf(arena, "localhost:%d", port);
+}
+
 /* This node's own controller listener is the quorum. */
 static const char *config_no_file_quorum(struct arena *arena, const struct config_layer *l)
 {
 	char *prefix = xasprintf("%s://", l->texts[CONFIG_CONTROLLER_LISTENER_NAMES]);
 	const char *at = strcasestr(l->texts[CONFIG_LISTENERS], prefix);
 
-	at = at ? at + strlen(prefix) : "localhost:9093";
+	at = at ? at + strlen(prefix) : config_no_file_controller(arena, l);
 	free(prefix);
 	return arena_printf(arena, "%s%.*s", *at == ':' ? "localhost" : "", (int)strcspn(at, ", "),
 			    at);
@@ -230,7 +252,8 @@ static void config_no_file_add_controller(struct config *c)
 	if (config_no_file_complete(l))
 		return;
 	l->texts[CONFIG_LISTENERS] =
-		arena_printf(&c->arena, "%s," NO_FILE_CONTROLLER, l->texts[CONFIG_LISTENERS]);
+		arena_printf(&c->arena, "%s,CONTROLLER://%s", l->texts[CONFIG_LISTENERS],
+			     config_no_file_controller(&c->arena, l));
 	if (!config_listener_protocol(c, "CONTROLLER", &protocol))
 		l->texts[CONFIG_LISTENER_SECURITY_PROTOCOL_MAP] =
 			arena_printf(&c->arena, "%s,CONTROLLER:PLAINTEXT", map);

@@ -118,6 +118,51 @@ static void no_file_with_listeners(void **state)
 	config_unref(c);
 }
 
+static void no_file_controller_avoids_listener_ports(void **state)
+{
+	const char *overrides[] = {"listeners=SSL://[::1]:9094 ,PLAINTEXT://localhost:9093"};
+	struct config_load_options options = {.overrides = overrides, .override_count = 1};
+	struct config *c = NULL;
+	struct err err = {0};
+	size_t count;
+
+	(void)state;
+	assert_int_equal(config_load(&c, &options, &err), 0);
+	assert_int_equal(config_listener(c, "controller")->port, 9095);
+	assert_int_equal(config_quorum(c, &count)->port, 9095);
+	config_unref(c);
+}
+
+static void wildcard_controller_advertises_its_voter_address(void **state)
+{
+	static const struct {
+		const char *lines, *host;
+		int32_t port;
+	} cases[] = {
+		{"listeners=PLAINTEXT://:1,CONTROLLER://:2", "b", 4},
+		{"listeners=PLAINTEXT://:1,CONTROLLER://0.0.0.0:2\n"
+		 "advertised.listeners=PLAINTEXT://x:1",
+		 "b", 4},
+		{"listeners=PLAINTEXT://:1,CONTROLLER://:2\n"
+		 "advertised.listeners=PLAINTEXT://x:1,CONTROLLER://x:5",
+		 "x", 5},
+		{"listeners=PLAINTEXT://:1,CONTROLLER://y:2", "y", 2},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		char text[512];
+
+		snprintf(text, sizeof(text), SERVER "%s\n", cases[i].lines);
+		struct config *c = load(text, "controller.quorum.voters=6@a:3,7@b:4");
+		const struct listener *l = config_advertised_controller(c, "CONTROLLER");
+
+		assert_string_equal(l->host, cases[i].host);
+		assert_int_equal(l->port, cases[i].port);
+		config_unref(c);
+	}
+}
+
 static void file_and_overrides(void **state)
 {
 	struct config *c = load(SERVER "log.segment.bytes= 2097152 \nlog.dirs=/a, /b\n",
@@ -521,6 +566,8 @@ int main(void)
 		cmocka_unit_test(table),
 		cmocka_unit_test(no_file),
 		cmocka_unit_test(no_file_with_listeners),
+		cmocka_unit_test(no_file_controller_avoids_listener_ports),
+		cmocka_unit_test(wildcard_controller_advertises_its_voter_address),
 		cmocka_unit_test(file_and_overrides),
 		cmocka_unit_test(families),
 		cmocka_unit_test(bad_values),
