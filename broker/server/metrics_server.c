@@ -11,6 +11,8 @@
 #include "http/text.h"
 #include "wire/compress.h"
 
+#include <string.h>
+
 #define SAY_PLACE "broker/http"
 
 #define CONNECTIONS_MAX 64
@@ -109,6 +111,17 @@ static void metrics_server_handle(struct http_call *call)
 	http_call_add_header(call, "Allow", match.allowed_methods);
 }
 
+/* The port is the one that was bound, since `listen` may say 0. */
+static void metrics_server_log_address(const struct metrics_server *m, const char *listen)
+{
+	const char *colon = strrchr(listen, ':');
+	struct str host = STR_LIT("localhost");
+
+	if (colon && colon > listen)
+		host = (struct str){listen, (size_t)(colon - listen)};
+	say_info("metrics on http://%.*s:%u/metrics", STR(host), http_server_port(m->http));
+}
+
 int metrics_server_start(struct metrics_server **out, struct server *server, const char *listen,
 			 struct err *err)
 {
@@ -128,7 +141,7 @@ int metrics_server_start(struct metrics_server **out, struct server *server, con
 		free(m);
 		return err_add(err, rc, "--metrics %s", listen);
 	}
-	say_info("metrics on http://%s%s/metrics", listen[0] == ':' ? "localhost" : "", listen);
+	metrics_server_log_address(m, listen);
 	*out = m;
 	return 0;
 }

@@ -426,6 +426,18 @@ static void server_ready_line(const struct server *server)
 	fflush(stdout);
 }
 
+/* Test fixtures wait for these lines of Apache Kafka. Those that were written for ZooKeeper mode,
+ * which still set zookeeper.connect, expect the second. */
+static void server_log_started(const struct server *server)
+{
+	int32_t id = server->broker.node_id;
+
+	say_info("[KafkaRaftServer nodeId=%d] Kafka Server started (kafka.server.KafkaRaftServer)",
+		 id);
+	if (config_text(server->config, "zookeeper.connect"))
+		say_info("[KafkaServer id=%d] started (kafka.server.KafkaServer)", id);
+}
+
 /* libuv looks at it when there is the first work for its pool. Who set it knows better. */
 static void server_size_pool(const struct config *config)
 {
@@ -521,8 +533,10 @@ int server_run(const struct server_options *options, struct err *err)
 	server.broker.started_ms = clock_wall_ms();
 	memory_limit_apply(&server);
 	rc = server_start(&server, options, err);
-	if (rc == 0 && !stop_is_asked())
+	if (rc == 0 && !stop_is_asked()) {
+		server_log_started(&server);
 		server_ready_line(&server);
+	}
 	if (rc == 0)
 		stop_wait_until_asked();
 	/* Once the control plane runs, clients may be served: an orderly stop then. */

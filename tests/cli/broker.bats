@@ -53,6 +53,7 @@ stopped()
 	start_broker --listen "$BROKER" --data "$PWD/data"
 	[[ "$(cat out)" =~ ^"kavka broker 1 is ready on $BROKER, data in $PWD/data, cluster id "[A-Za-z0-9_-]{22}", started in "[0-9]+" ms"$ ]] || { cat out; false; }
 	grep -q '^node.id=1$' data/meta.properties
+	grep -F '[KafkaRaftServer nodeId=1] Kafka Server started' err
 }
 
 @test "broker: starts on a disk without a free block, and delete-records frees it" {
@@ -353,8 +354,8 @@ lists_no_broker()
 }
 
 @test "broker --metrics: health, readiness and numbers by HTTP" {
-	metrics=$(free_ports 1)
-	start_broker --listen "$BROKER" --data "$PWD/data" --metrics "127.0.0.1:$metrics"
+	start_broker --listen "$BROKER" --data "$PWD/data" --metrics 127.0.0.1:0
+	metrics=$(sed -n 's|.*metrics on http://127.0.0.1:\([0-9]*\)/metrics$|\1|p' err)
 	run -0 curl -sf "http://127.0.0.1:$metrics/healthz"
 	run -0 curl -sf "http://127.0.0.1:$metrics/readyz"
 	put "$T" <<<x
