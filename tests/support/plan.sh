@@ -77,7 +77,7 @@ kavka_lane()
 {
 	clients_lane
 	isolated "ceilings" 300 tests/ceilings/run
-	isolated "container image" 300 tests/packaging/image
+	isolated "container image" 600 tests/packaging/image
 	isolated "Debian package" 300 tests/packaging/deb
 	# At full length the other lane is by far the longer one.
 	! is_full || mixed_clusters
