@@ -1,6 +1,7 @@
 /* The GET requests for subjects, versions and schemas. */
 #include "registry/api_int.h"
-#include "schema/protobuf_serialize.h"
+#include "schema/protobuf_symbols.h"
+#include "wire/base64.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -43,12 +44,25 @@ const struct version *api_find_version(struct api_call *call, bool with_deleted)
 
 static json_t *text_serialized(struct api_call *call, const struct version *v)
 {
+	struct protobuf_symbols symbols;
+	struct protobuf_tree *tree;
 	struct err err = {0};
-	const char *text;
+	struct out bytes;
+	json_t *json;
 
-	if (protobuf_serialize(&call->arena, v->text, &text, &err) < 0)
-		return api_fail(call, API_INVALID_SCHEMA, "Invalid schema: %s", err.text);
-	return json_string(text);
+	if (protobuf_text_is_descriptor(v->text))
+		return json_string(v->text);
+	out_init(&bytes, SIZE_MAX / 2);
+	protobuf_symbols_init(&symbols, &call->arena);
+	if (protobuf_symbols_add(&symbols, v->text, &tree, &err) < 0) {
+		json = api_fail(call, API_INVALID_SCHEMA, "Invalid schema: %s", err.text);
+	} else {
+		protobuf_serialize(tree, &symbols, &bytes);
+		json = json_string(base64_encode(&call->arena, bytes.data, bytes.len, NULL));
+	}
+	protobuf_symbols_fini(&symbols);
+	out_fini(&bytes);
+	return json;
 }
 
 /* A format that is not one of the schema's type is ignored, as clients rely on. */

@@ -1,6 +1,5 @@
 /* The types of a schema: declaration, validation, linking and lookup. */
 #include "base/mem.h"
-#include "schema/plain.h"
 #include "schema/protobuf_known.h"
 #include "schema/protobuf_schema_int.h"
 #include "schema/protobuf_wire.h"
@@ -35,7 +34,7 @@ struct protobuf_schema *protobuf_schema_new(void)
 	return s;
 }
 
-void protobuf_file_fini(struct protobuf_file *file)
+static void protobuf_file_fini(struct protobuf_file *file)
 {
 	for (struct protobuf_named *n = &file->root; n; n = n->next) {
 		map_fini(&n->by_name);
@@ -108,7 +107,7 @@ static const char *name_qualify(const struct protobuf_named *scope, const char *
 
 static int name_check(const struct protobuf_file *file, const char *name, struct err *err)
 {
-	if (protobuf_file_is_too_large(file))
+	if (protobuf_arena_is_too_large(file->arena))
 		return err_set(err, E_INVALID, PROTOBUF_TOO_LARGE);
 	if (strlen(name) > PROTOBUF_NAME_BYTES_MAX)
 		return err_set(err, E_INVALID, "name '%.40s...' is longer than %d bytes", name,
@@ -316,7 +315,8 @@ int protobuf_schema_add(struct protobuf_schema *s, const char *path, const char 
 			struct err *err)
 {
 	struct protobuf_file *file = arena_alloc(&s->arena, sizeof(*file));
-	struct out bytes;
+	struct protobuf_tree *tree;
+	struct arena scratch;
 	int rc;
 
 	*file = (struct protobuf_file){.arena = &s->arena,
@@ -326,13 +326,11 @@ int protobuf_schema_add(struct protobuf_schema *s, const char *path, const char 
 				       .last = &file->root,
 				       .previous = s->file};
 	s->file = file;
-	out_init(&bytes, SIZE_MAX / 2);
-	if (plain_unbase64(str_of(text), &bytes, NULL) == 0 && bytes.len > 0)
-		rc = protobuf_descriptor_read(
-			file, (struct slice){.data = bytes.data, .len = bytes.len}, err);
-	else
-		rc = protobuf_parse(file, text, err);
-	out_fini(&bytes);
+	arena_init(&scratch);
+	rc = protobuf_tree_parse(&scratch, text, &tree, err);
+	if (rc == 0)
+		rc = protobuf_lower(file, tree, err);
+	arena_fini(&scratch);
 	if (rc == 0)
 		rc = name_check(file, file->root.name, err);
 	for (struct protobuf_named *n = file->root.next; rc == 0 && n; n = n->next)

@@ -1,17 +1,9 @@
-/* How the two front ends, protobuf_parse.c and protobuf_descriptor.c, build a file of a schema.
- * They record declarations as written; protobuf_schema.c qualifies, validates and links them. */
+/* How protobuf_lower.c builds a file of a schema from its syntax tree.
+ * It records declarations as written; protobuf_schema.c qualifies, validates and links them. */
 #ifndef KAVKA_SCHEMA_PROTOBUF_SCHEMA_INT_H
 #define KAVKA_SCHEMA_PROTOBUF_SCHEMA_INT_H
 
-#include "schema/protobuf_schema.h"
-
-/* The numbers of google.protobuf.Edition. */
-enum protobuf_edition {
-	EDITION_PROTO2 = 998,
-	EDITION_PROTO3 = 999,
-	EDITION_2023 = 1000,
-	EDITION_2024 = 1001,
-};
+#include "schema/protobuf_tree.h"
 
 struct protobuf_import {
 	const char *path;
@@ -39,20 +31,9 @@ struct protobuf_file {
 	struct protobuf_file *previous;
 };
 
-#define PROTOBUF_TOO_LARGE "the schema needs too much memory"
-
-/* To be checked for each declaration. */
-static inline bool protobuf_file_is_too_large(const struct protobuf_file *file)
-{
-	return file->arena->total_bytes > PROTOBUF_SCHEMA_BYTES_MAX;
-}
-
-/* Each fills in an empty file. E_INVALID. */
-MUST_USE int protobuf_parse(struct protobuf_file *file, const char *text, struct err *err);
-MUST_USE int protobuf_descriptor_read(struct protobuf_file *file, struct slice bytes,
-				      struct err *err);
-/* Frees what a file has outside its arena, also after a failure. */
-void protobuf_file_fini(struct protobuf_file *file);
+/* Fills in an empty file; it borrows nothing from the tree. E_INVALID. */
+MUST_USE int protobuf_lower(struct protobuf_file *file, const struct protobuf_tree *tree,
+			    struct err *err);
 
 enum protobuf_declaration {
 	DECLARE_ENUM,

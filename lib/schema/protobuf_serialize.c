@@ -1,21 +1,38 @@
-#include "schema/protobuf_serialize.h"
-
-#include "schema/plain.h"
+/* Writes a tree as a FileDescriptorProto. */
+#include "schema/protobuf_descriptor.h"
 #include "schema/protobuf_schema_int.h"
+#include "schema/protobuf_symbols.h"
 #include "schema/protobuf_wire.h"
-#include "wire/base64.h"
 
-/* Field numbers of descriptor.proto. */
-enum { NAME = 1 };
-enum { FILE_PACKAGE = 2, FILE_DEPENDENCY, FILE_MESSAGE, FILE_ENUM, FILE_OPTIONS = 8 };
-enum { FILE_PUBLIC_DEPENDENCY = 10, FILE_SYNTAX = 12, FILE_EDITION = 14, FILE_FEATURES = 50 };
-enum { MESSAGE_FIELD = 2, MESSAGE_MESSAGE, MESSAGE_ENUM, MESSAGE_OPTIONS = 7, MESSAGE_ONEOF };
-enum { FIELD_NUMBER = 3, FIELD_LABEL, FIELD_TYPE, FIELD_TYPE_NAME, FIELD_OPTIONS = 8 };
-enum { FIELD_ONEOF = 9, FIELD_JSON_NAME, FIELD_PROTO3_OPTIONAL = 17, FIELD_FEATURES = 21 };
-enum { ENUM_VALUE = 2, ENUM_OPTIONS, VALUE_NUMBER = 2 };
-enum { OPTION_PACKED = 2, OPTION_ALLOW_ALIAS = 2, OPTION_MAP_ENTRY = 7 };
-enum { FEATURE_PRESENCE = 1, FEATURE_REPEATED = 3, FEATURE_MESSAGE = 5 };
-enum { LABEL_OPTIONAL = 1, LABEL_REQUIRED, LABEL_REPEATED };
+#include <ctype.h>
+#include <stdlib.h>
+
+struct serializer {
+	const struct protobuf_tree *tree;
+	struct protobuf_symbols *symbols;
+};
+
+/* The descriptor of a file or a message, while its children are written. */
+struct scope {
+	const char *name;
+	bool is_file;
+	struct out body;
+	/* Parts that must follow the others of their kind: the messages of maps and groups, so that
+	 * declared ones keep their indexes, and the oneofs of proto3's optional fields. */
+	struct out implied;
+	int32_t oneof_count, synthetic_count;
+};
+
+/* Where a field is declared. */
+struct field_place {
+	const char *extendee; /* NULL: it is not an extension */
+	int32_t oneof_index;  /* -1: none */
+};
+
+static void put_scope(const struct serializer *s, struct out *out, const char *outer,
+		      const struct protobuf_node *node);
+
+/* ---- The wire format ---------------------------------------------------------------------- */
 
 static struct out message_new(void)
 {
@@ -41,185 +58,387 @@ static void put_bytes(struct out *out, uint32_t number, const void *data, size_t
 
 static void put_text(struct out *out, uint32_t number, const char *text)
 {
-	if (text && *text)
-		put_bytes(out, number, text, strlen(text));
+	put_bytes(out, number, text, strlen(text));
 }
 
-/* Takes `message`, and omits it if it is empty. */
+/* Takes `message`. */
 static void put_message(struct out *out, uint32_t number, struct out *message)
 {
-	if (message->len > 0)
-		put_bytes(out, number, message->data, message->len);
+	put_bytes(out, number, message->data, message->len);
 	out_fini(message);
 }
 
-static void put_option(struct out *out, uint32_t options_number, uint32_t number, bool value)
+/* ---- Options ------------------------------------------------------------------------------ */
+
+static void put_members(struct out *out, const struct descriptor_option *message,
+			const struct protobuf_node *parent);
+
+/* A value of the wrong type is left out. */
+static void put_value(struct out *out, const struct descriptor_option *field,
+		      const struct protobuf_node *value)
 {
+	if (value->shape == OPTION_LIST) {
+		NODE_FOREACH (item, value)
+			put_value(out, field, item);
+	} else if (field->fields) {
+		struct out members = message_new();
+
+		put_members(&members, field, value);
+		put_message(out, field->number, &members);
+	} else if (field->words) {
+		for (size_t i = 0; value->shape < OPTION_PATH && field->words[i]; i++) {
+			if (str_is(value->value, field->words[i]))
+				put_int(out, field->number, (int64_t)i);
+		}
+	} else if (value->shape == OPTION_STRING) {
+		put_bytes(out, field->number, value->value.data, value->value.len);
+	}
+}
+
+/* The paths `a.x = 1, a.y = 2` set one message. */
+static void put_members(struct out *out, const struct descriptor_option *message,
+			const struct protobuf_node *parent)
+{
+	for (const struct descriptor_option *field = message->fields; field->name; field++) {
+		struct out joined = message_new();
+
+		NODE_FOREACH (option, parent) {
+			if (option->kind != NODE_OPTION ||
+			    descriptor_option_find(message, option) != field)
+				continue;
+			if (field->fields && !field->is_repeated)
+				put_members(&joined, field, option);
+			else
+				put_value(out, field, option);
+		}
+		if (joined.len > 0)
+			put_bytes(out, field->number, joined.data, joined.len);
+		out_fini(&joined);
+	}
+}
+
+static void put_options(struct out *out, const struct protobuf_node *node)
+{
+	const struct descriptor_option *message = descriptor_options_of(node->kind);
 	struct out options = message_new();
 
-	put_int(&options, number, value);
-	put_message(out, options_number, &options);
+	put_members(&options, message, node);
+	if (options.len > 0)
+		put_bytes(out, message->number, options.data, options.len);
+	out_fini(&options);
 }
 
-static void put_features(struct out *out, uint32_t options_number, uint32_t number,
-			 struct protobuf_features f)
+/* Gives the beginning of a declaration's descriptor. */
+static struct out declaration_new(const char *name, const struct protobuf_node *node)
 {
-	struct out options = message_new(), features = message_new();
+	struct out out = message_new();
 
-	if (f.field_presence)
-		put_int(&features, FEATURE_PRESENCE, f.field_presence);
-	if (f.repeated_field_encoding)
-		put_int(&features, FEATURE_REPEATED, f.repeated_field_encoding);
-	if (f.message_encoding)
-		put_int(&features, FEATURE_MESSAGE, f.message_encoding);
-	put_message(&options, number, &features);
-	put_message(out, options_number, &options);
+	put_text(&out, ANY_NAME, name);
+	put_options(&out, node);
+	return out;
 }
 
-/* An optional field of proto3 gets a oneof of its own, counted in *oneof_count. */
-static void put_field(struct out *out, enum protobuf_edition edition,
-		      const struct protobuf_field *f, uint32_t *oneof_count)
-{
-	bool has_editions = edition >= EDITION_2023;
-	bool is_required = !has_editions && f->features.field_presence == PRESENCE_REQUIRED;
-	struct out field = message_new();
+/* ---- Fields ------------------------------------------------------------------------------- */
 
-	put_text(&field, NAME, f->name);
-	put_int(&field, FIELD_NUMBER, f->number);
-	put_int(&field, FIELD_LABEL,
-		f->is_repeated ? LABEL_REPEATED
-		: is_required  ? LABEL_REQUIRED
-			       : LABEL_OPTIONAL);
-	if (!has_editions && f->features.message_encoding == MESSAGE_DELIMITED)
-		put_int(&field, FIELD_TYPE, PROTOBUF_GROUP);
-	else if (!f->type_name)
-		put_int(&field, FIELD_TYPE, f->type);
-	put_text(&field, FIELD_TYPE_NAME, f->type_name);
-	put_text(&field, FIELD_JSON_NAME, f->json_name);
-	if (has_editions)
-		put_features(&field, FIELD_OPTIONS, FIELD_FEATURES, f->features);
-	else if (f->features.repeated_field_encoding)
-		put_option(&field, FIELD_OPTIONS, OPTION_PACKED,
-			   f->features.repeated_field_encoding == REPEATED_PACKED);
-	if (f->oneof) {
-		put_int(&field, FIELD_ONEOF, f->oneof - 1);
-	} else if (edition == EDITION_PROTO3 && f->features.field_presence == PRESENCE_EXPLICIT) {
-		put_int(&field, FIELD_ONEOF, (*oneof_count)++);
+static const char *type_name_of(const struct serializer *s, const char *scope, const char *name)
+{
+	const struct protobuf_symbol *type = protobuf_symbols_type(s->symbols, scope, name);
+
+	return type ? type->name : name;
+}
+
+static void put_type(const struct serializer *s, struct out *out, const char *scope,
+		     const char *name, bool is_group)
+{
+	enum protobuf_type scalar = protobuf_type_of(str_of(name));
+
+	if (scalar != PROTOBUF_UNKNOWN) {
+		put_int(out, FIELD_TYPE, scalar);
+		return;
+	}
+
+	const struct protobuf_symbol *type = protobuf_symbols_type(s->symbols, scope, name);
+
+	if (is_group)
+		put_int(out, FIELD_TYPE, PROTOBUF_GROUP);
+	else if (type)
+		put_int(out, FIELD_TYPE,
+			type->node->kind == NODE_ENUM ? PROTOBUF_ENUM : PROTOBUF_MESSAGE);
+	put_text(out, FIELD_TYPE_NAME, type ? type->name : name);
+}
+
+static uint32_t scope_message_number(const struct scope *scope)
+{
+	return scope->is_file ? FILE_MESSAGE_TYPE : MESSAGE_NESTED_TYPE;
+}
+
+/* Declares the entry message of a map, and makes it the type of `field`. */
+static void put_map_entry(const struct serializer *s, struct scope *scope, struct out *field,
+			  const struct protobuf_node *map)
+{
+	struct arena *arena = s->symbols->arena;
+	const char *name =
+		arena_printf(arena, "%sEntry", protobuf_camel_case(arena, map->name, true));
+	struct protobuf_node entry = {.kind = NODE_MESSAGE, .name = name};
+	struct protobuf_node parts[] = {
+		{.kind = NODE_FIELD, .name = "key", .number = 1, .type = map->key_type},
+		{.kind = NODE_FIELD, .name = "value", .number = 2, .type = map->type},
+		{.kind = NODE_OPTION,
+		 .name = "map_entry",
+		 .shape = OPTION_WORD,
+		 .value = STR_LIT("true")},
+	};
+	struct out body = message_new();
+
+	for (size_t i = 0; i < ARRAY_LEN(parts); i++)
+		protobuf_node_append(&entry, &parts[i]);
+	put_scope(s, &body, scope->name, &entry);
+	put_message(&scope->implied, scope_message_number(scope), &body);
+	put_int(field, FIELD_TYPE, PROTOBUF_MESSAGE);
+	put_text(field, FIELD_TYPE_NAME, arena_printf(arena, "%s.%s", scope->name, name));
+}
+
+/* A descriptor has integers in decimal, and bytes with the escapes of a string literal. */
+static void put_default(struct out *out, const struct protobuf_node *field,
+			const struct protobuf_node *option)
+{
+	struct out text = message_new();
+	const char *digits = option->value.data + (*option->value.data == '-');
+
+	if (option->shape == OPTION_NUMBER && digits[0] == '0' && digits[1] &&
+	    !strchr(digits, '.')) {
+		out_printf(&text, "%.*s%llu", (int)(digits - option->value.data),
+			   option->value.data, strtoull(digits, NULL, 0));
+	} else if (strcmp(field->type, "bytes") == 0) {
+		for (size_t i = 0; i < option->value.len; i++)
+			out_printf(&text, "\\%03o", (uint8_t)option->value.data[i]);
+	} else {
+		out_bytes(&text, option->value.data, option->value.len);
+	}
+	put_message(out, FIELD_DEFAULT_VALUE, &text);
+}
+
+static void put_pseudo_options(struct out *out, const struct protobuf_node *field)
+{
+	const struct protobuf_node *value = protobuf_node_option(field, "default");
+	const struct protobuf_node *json_name = protobuf_node_option(field, "json_name");
+
+	if (value && value->shape < OPTION_PATH)
+		put_default(out, field, value);
+	if (json_name && json_name->shape < OPTION_PATH)
+		put_text(out, FIELD_JSON_NAME, json_name->value.data);
+}
+
+static void put_synthetic_oneof(const struct serializer *s, struct scope *scope, struct out *field,
+				const char *name)
+{
+	struct out oneof = message_new();
+
+	put_text(&oneof, ANY_NAME, arena_printf(s->symbols->arena, "_%s", name));
+	put_message(&scope->implied, MESSAGE_ONEOF_DECL, &oneof);
+	put_int(field, FIELD_ONEOF_INDEX, scope->oneof_count + scope->synthetic_count++);
+}
+
+static void put_field(const struct serializer *s, struct scope *scope, struct field_place place,
+		      const struct protobuf_node *node)
+{
+	char *name = arena_strdup(s->symbols->arena, node->name);
+	enum protobuf_label label = node->key_type ? LABEL_REPEATED : node->label;
+
+	if (node->kind == NODE_GROUP) {
+		struct out body = message_new();
+
+		for (char *p = name; *p; p++)
+			*p = (char)tolower((uint8_t)*p);
+		put_scope(s, &body, scope->name, node->last);
+		put_message(&scope->implied, scope_message_number(scope), &body);
+	}
+
+	struct out field = declaration_new(name, node);
+
+	put_int(&field, FIELD_NUMBER, node->number);
+	put_int(&field, FIELD_LABEL, label == LABEL_NONE ? LABEL_OPTIONAL : label);
+	if (node->key_type)
+		put_map_entry(s, scope, &field, node);
+	else
+		put_type(s, &field, scope->name, node->type,
+			 node->kind == NODE_GROUP || node->is_delimited);
+	put_pseudo_options(&field, node);
+	if (place.oneof_index >= 0) {
+		put_int(&field, FIELD_ONEOF_INDEX, place.oneof_index);
+	} else if (s->tree->edition == EDITION_PROTO3 && label == LABEL_OPTIONAL) {
 		put_int(&field, FIELD_PROTO3_OPTIONAL, true);
+		if (!place.extendee)
+			put_synthetic_oneof(s, scope, &field, name);
 	}
-	put_message(out, MESSAGE_FIELD, &field);
+	if (!place.extendee) {
+		put_message(&scope->body, MESSAGE_FIELD, &field);
+		return;
+	}
+	put_text(&field, FIELD_EXTENDEE, place.extendee);
+	put_message(&scope->body, scope->is_file ? FILE_EXTENSION : MESSAGE_EXTENSION, &field);
 }
 
-static void put_enum(struct out *out, uint32_t number, const struct protobuf_named *type)
+static void put_fields(const struct serializer *s, struct scope *scope, struct field_place place,
+		       const struct protobuf_node *block)
 {
-	struct out body = message_new();
-	struct map_node *nodes = arena_array(type->file->arena, type->count + 1, sizeof(*nodes));
-	struct map numbers;
-
-	map_init(&numbers);
-	put_text(&body, NAME, type->name);
-	for (size_t i = 0; i < type->count; i++) {
-		const struct protobuf_value *v = &type->values[i];
-		struct out value = message_new();
-
-		put_text(&value, NAME, v->name);
-		put_int(&value, VALUE_NUMBER, v->number);
-		put_message(&body, ENUM_VALUE, &value);
-		if (!map_get(&numbers, &v->number, sizeof(v->number)))
-			map_put(&numbers, &nodes[i], &v->number, sizeof(v->number));
+	NODE_FOREACH (field, block) {
+		if (field->kind != NODE_OPTION)
+			put_field(s, scope, place, field);
 	}
-	if (numbers.count < type->count)
-		put_option(&body, ENUM_OPTIONS, OPTION_ALLOW_ALIAS, true);
-	map_fini(&numbers);
-	put_message(out, number, &body);
 }
 
-static struct out message_begin(const struct protobuf_named *type)
+/* ---- Types and files ---------------------------------------------------------------------- */
+
+static void put_ranges(struct out *out, const struct protobuf_node *type,
+		       const struct protobuf_node *ranges)
 {
-	uint32_t oneof_count = type->oneof_count;
-	struct out body = message_new();
+	bool is_enum = type->kind == NODE_ENUM;
 
-	put_text(&body, NAME, type->name);
-	for (size_t i = 0; i < type->count; i++)
-		put_field(&body, type->file->edition, &type->fields[i], &oneof_count);
-	for (uint32_t i = 0; i < oneof_count; i++) {
-		struct out oneof = message_new();
-
-		put_text(&oneof, NAME, arena_printf(type->file->arena, "_oneof_%u", i));
-		put_message(&body, MESSAGE_ONEOF, &oneof);
-	}
-	if (type->is_map_entry)
-		put_option(&body, MESSAGE_OPTIONS, OPTION_MAP_ENTRY, true);
-	return body;
-}
-
-/* Writes the types within `outer`, which follow it in the file's list, and returns the next one.
- * Implied messages come last, so that the others keep their message indexes. */
-static const struct protobuf_named *put_types(struct out *out, const struct protobuf_named *outer)
-{
-	const struct protobuf_named *type = outer->next;
-	struct out implied = message_new();
-
-	while (type && type->outer == outer) {
-		struct out body, *target = type->index < 0 ? &implied : out;
-
-		if (type->is_enum) {
-			put_enum(out, outer->outer ? MESSAGE_ENUM : FILE_ENUM, type);
-			type = type->next;
+	for (const struct protobuf_node *r = ranges->first; r && r->kind == NODE_RANGE;
+	     r = r->next) {
+		if (r->name) {
+			put_text(out, is_enum ? ENUM_RESERVED_NAME : MESSAGE_RESERVED_NAME,
+				 r->name);
 			continue;
 		}
-		body = message_begin(type);
-		type = put_types(&body, type);
-		put_message(target, outer->outer ? MESSAGE_MESSAGE : FILE_MESSAGE, &body);
-	}
-	if (implied.len > 0)
-		out_bytes(out, implied.data, implied.len);
-	out_fini(&implied);
-	return type;
-}
 
-static void put_file(struct out *out, const struct protobuf_file *file)
-{
-	put_text(out, NAME, "default");
-	put_text(out, FILE_PACKAGE, file->root.name);
-	for (size_t i = 0; i < file->import_count; i++) {
-		put_bytes(out, FILE_DEPENDENCY, file->imports[i].path,
-			  strlen(file->imports[i].path));
-		if (file->imports[i].is_public)
-			put_int(out, FILE_PUBLIC_DEPENDENCY, (int64_t)i);
-	}
-	put_types(out, &file->root);
-	if (file->edition == EDITION_PROTO3)
-		put_text(out, FILE_SYNTAX, "proto3");
-	if (file->edition >= EDITION_2023) {
-		put_text(out, FILE_SYNTAX, "editions");
-		put_int(out, FILE_EDITION, file->edition);
-		put_features(out, FILE_OPTIONS, FILE_FEATURES, file->features);
+		struct out range = message_new();
+
+		put_int(&range, RANGE_START, r->number);
+		if (is_enum) {
+			put_int(&range, RANGE_END, r->last_number);
+			put_message(out, ENUM_RESERVED_RANGE, &range);
+			continue;
+		}
+		put_int(&range, RANGE_END, MIN(r->last_number, PROTOBUF_NUMBER_MAX) + 1);
+		put_message(out,
+			    ranges->kind == NODE_RESERVED ? MESSAGE_RESERVED_RANGE
+							  : MESSAGE_EXTENSION_RANGE,
+			    &range);
 	}
 }
 
-int protobuf_serialize(struct arena *arena, const char *text, const char **out, struct err *err)
+static void put_enum(struct scope *scope, const struct protobuf_node *type)
 {
-	struct out bytes = message_new();
-	struct arena scratch;
-	struct protobuf_file file = {.arena = &scratch,
-				     .edition = EDITION_PROTO2,
-				     .root = {.name = "", .file = &file},
-				     .last = &file.root};
-	int rc = 0;
+	struct out body = declaration_new(type->name, type);
 
-	*out = text;
-	arena_init(&scratch);
-	if (plain_unbase64(str_of(text), &bytes, NULL) < 0 || bytes.len == 0) {
-		out_reset(&bytes);
-		rc = protobuf_parse(&file, text, err);
-		if (rc == 0) {
-			put_file(&bytes, &file);
-			*out = base64_encode(arena, bytes.data, bytes.len, NULL);
+	NODE_FOREACH (node, type) {
+		if (node->kind == NODE_RESERVED)
+			put_ranges(&body, type, node);
+		if (node->kind != NODE_ENUM_VALUE)
+			continue;
+
+		struct out value = declaration_new(node->name, node);
+
+		put_int(&value, ENUM_VALUE_NUMBER, node->number);
+		put_message(&body, ENUM_VALUE, &value);
+	}
+	put_message(&scope->body, scope->is_file ? FILE_ENUM_TYPE : MESSAGE_ENUM_TYPE, &body);
+}
+
+static void put_service(const struct serializer *s, struct scope *scope,
+			const struct protobuf_node *service)
+{
+	struct out body = declaration_new(service->name, service);
+
+	NODE_FOREACH (node, service) {
+		if (node->kind != NODE_METHOD)
+			continue;
+
+		const struct protobuf_node *request = node->first, *response = request->next;
+		struct out method = declaration_new(node->name, node);
+
+		put_text(&method, METHOD_INPUT_TYPE, type_name_of(s, scope->name, request->type));
+		put_text(&method, METHOD_OUTPUT_TYPE, type_name_of(s, scope->name, response->type));
+		if (request->is_stream)
+			put_int(&method, METHOD_CLIENT_STREAMING, true);
+		if (response->is_stream)
+			put_int(&method, METHOD_SERVER_STREAMING, true);
+		put_message(&body, SERVICE_METHOD, &method);
+	}
+	put_message(&scope->body, FILE_SERVICE, &body);
+}
+
+static void put_children(const struct serializer *s, struct scope *scope,
+			 const struct protobuf_node *parent)
+{
+	int32_t oneof_index = 0;
+
+	NODE_FOREACH (node, parent) {
+		struct field_place place = {.oneof_index = -1};
+		struct out part;
+
+		switch (node->kind) {
+		case NODE_FIELD:
+		case NODE_GROUP: put_field(s, scope, place, node); break;
+		case NODE_ONEOF:
+			part = declaration_new(node->name, node);
+			put_message(&scope->body, MESSAGE_ONEOF_DECL, &part);
+			place.oneof_index = oneof_index++;
+			put_fields(s, scope, place, node);
+			break;
+		case NODE_EXTEND:
+			place.extendee = type_name_of(s, scope->name, node->name);
+			put_fields(s, scope, place, node);
+			break;
+		case NODE_MESSAGE:
+			part = message_new();
+			put_scope(s, &part, scope->name, node);
+			put_message(&scope->body, scope_message_number(scope), &part);
+			break;
+		case NODE_ENUM: put_enum(scope, node); break;
+		case NODE_RESERVED:
+		case NODE_EXTENSIONS: put_ranges(&scope->body, parent, node); break;
+		case NODE_SERVICE: put_service(s, scope, node); break;
+		default: break;
 		}
 	}
-	protobuf_file_fini(&file);
-	arena_fini(&scratch);
-	out_fini(&bytes);
-	return rc;
+}
+
+/* Appends the fields of the descriptor of a message, or most of those of a file. */
+static void put_scope(const struct serializer *s, struct out *out, const char *outer,
+		      const struct protobuf_node *node)
+{
+	bool is_file = node->kind == NODE_FILE;
+	struct scope scope = {.name = protobuf_scope_enter(s->symbols, outer, node),
+			      .is_file = is_file,
+			      .body = declaration_new(is_file ? "default" : node->name, node),
+			      .implied = message_new()};
+
+	NODE_FOREACH (child, node)
+		scope.oneof_count += child->kind == NODE_ONEOF;
+	put_children(s, &scope, node);
+	out_bytes(out, scope.body.data, scope.body.len);
+	if (scope.implied.len > 0)
+		out_bytes(out, scope.implied.data, scope.implied.len);
+	out_fini(&scope.body);
+	out_fini(&scope.implied);
+}
+
+void protobuf_serialize(const struct protobuf_tree *tree, struct protobuf_symbols *symbols,
+			struct out *out)
+{
+	const struct serializer s = {.tree = tree, .symbols = symbols};
+	int32_t import_count = 0;
+
+	put_scope(&s, out, "", &tree->root);
+	if (*tree->root.name)
+		put_text(out, FILE_PACKAGE, tree->root.name);
+	NODE_FOREACH (import, &tree->root) {
+		if (import->kind != NODE_IMPORT)
+			continue;
+		put_text(out, FILE_DEPENDENCY, import->name);
+		if (str_is(str_of(import->modifier), "public"))
+			put_int(out, FILE_PUBLIC_DEPENDENCY, import_count);
+		if (str_is(str_of(import->modifier), "weak"))
+			put_int(out, FILE_WEAK_DEPENDENCY, import_count);
+		import_count++;
+	}
+	if (tree->edition == EDITION_PROTO3)
+		put_text(out, FILE_SYNTAX, "proto3");
+	if (tree->edition >= EDITION_2023) {
+		put_text(out, FILE_SYNTAX, "editions");
+		put_int(out, FILE_EDITION, tree->edition);
+	}
 }

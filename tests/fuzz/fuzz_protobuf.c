@@ -1,11 +1,13 @@
 /* Foreign bytes as Protobuf behind its schema, and as a schema: must end in JSON or in an error.
  * What is written from the details is the same record; what is written from the JSON mapping, if
- * the schema knows all of it, is shown the same way. */
+ * the schema knows all of it, is shown the same way. A schema is also printed, serialized and
+ * normalized. */
 #include <string.h>
 
 #include "base/check.h"
 #include "json/write.h"
 #include "schema/protobuf.h"
+#include "schema/protobuf_symbols.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len);
 
@@ -78,6 +80,28 @@ static void check(const struct protobuf_schema *schema, enum protobuf_style styl
 	out_fini(&again);
 }
 
+static void check_tree(const char *text, enum protobuf_normal_form form)
+{
+	struct protobuf_symbols symbols;
+	struct protobuf_tree *tree;
+	struct arena arena;
+	struct out bytes;
+
+	arena_init(&arena);
+	out_init(&bytes, SIZE_MAX / 2);
+	protobuf_symbols_init(&symbols, &arena);
+	if (protobuf_symbols_add(&symbols, text, &tree, NULL) == 0) {
+		protobuf_tree_print(tree, &bytes);
+		protobuf_serialize(tree, &symbols, &bytes);
+		if (protobuf_validate(tree, &symbols, NULL) == 0 &&
+		    protobuf_normalize(tree, &symbols, form, NULL) == 0)
+			protobuf_tree_print(tree, &bytes);
+	}
+	protobuf_symbols_fini(&symbols);
+	out_fini(&bytes);
+	arena_fini(&arena);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	const uint8_t *end = memchr(data, '\0', len);
@@ -92,5 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		check(schema, PROTOBUF_MAPPING, bytes, is_foreign);
 	}
 	protobuf_schema_free(schema);
+	if (is_foreign)
+		check_tree((const char *)data, len % (PROTOBUF_COMPARABLE_TO_DESCRIPTOR + 1));
 	return 0;
 }

@@ -3,7 +3,8 @@
 #include "unit/support.h"
 
 #include "schema/protobuf.h"
-#include "schema/protobuf_serialize.h"
+#include "schema/protobuf_symbols.h"
+#include "wire/base64.h"
 
 #include <stdio.h>
 
@@ -147,8 +148,7 @@ static void invalid_schemas_are_refused(void **state)
 		{"option a = 'b;", "line 1, column 12: unterminated string"},
 		{"option a = {b c};", "line 1, column 15: expected ':', found 'c'"},
 		{"message \xc2\xa0", "line 1, column 9: unexpected byte 0xc2"},
-		{"option features.new = X;",
-		 "line 1, column 24: option features.new is not supported here"},
+		{"option features.new = X;", "option features.new is not supported here"},
 		{"edition = '2099';", "line 1, column 17: unsupported edition (supported: proto2, "
 				      "proto3, editions 2023 and 2024)"},
 		{"message A { int32 a = 1; int32 b = 1; }", "A has two fields with number 1"},
@@ -880,17 +880,22 @@ static void serialized_schema_reads_records(void **state)
 {
 	const char *proto = "syntax = \"proto3\"; message M { enum E { A = 0; B = 1; } "
 			    "oneof o { E e = 1; } string s = 2; }";
-	const char *descriptor;
+	struct protobuf_symbols symbols;
+	struct protobuf_tree *tree;
 	struct arena arena;
+	struct out bytes;
 
 	(void)state;
 	arena_init(&arena);
-	assert_int_equal(protobuf_serialize(&arena, proto, &descriptor, &err), 0);
-	assert_string_not_equal(descriptor, proto);
-	assert_string_equal(read_hex(descriptor, "000801120178"), "{\"e\":\"B\",\"s\":\"x\"}");
-	assert_int_equal(
-		protobuf_serialize(&arena, "message M { optional int32 a = 1;", &descriptor, &err),
-		E_INVALID);
+	out_init(&bytes, SIZE_MAX / 2);
+	protobuf_symbols_init(&symbols, &arena);
+	assert_int_equal(protobuf_symbols_add(&symbols, proto, &tree, &err), 0);
+	protobuf_serialize(tree, &symbols, &bytes);
+	assert_string_equal(
+		read_hex(base64_encode(&arena, bytes.data, bytes.len, NULL), "000801120178"),
+		"{\"e\":\"B\",\"s\":\"x\"}");
+	protobuf_symbols_fini(&symbols);
+	out_fini(&bytes);
 	arena_fini(&arena);
 }
 
