@@ -10,6 +10,8 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#define CONTEXT_PATH "/contexts/"
+
 static json_t *api_root(struct api_call *call UNUSED)
 {
 	return json_object();
@@ -20,11 +22,6 @@ static json_t *api_types(struct api_call *call UNUSED)
 	return json_pack("[sss]", "JSON", "PROTOBUF", "AVRO");
 }
 
-static json_t *api_contexts(struct api_call *call UNUSED)
-{
-	return json_pack("[s]", ".");
-}
-
 static const struct route {
 	struct http_route http;
 	api_handler *handler;
@@ -32,6 +29,7 @@ static const struct route {
 	{{"GET", "/"}, api_root},
 	{{"POST", "/"}, api_root},
 	{{"GET", "/contexts"}, api_contexts},
+	{{"DELETE", "/contexts/{context}"}, api_context_delete},
 	{{"GET", "/schemas"}, api_schemas},
 	{{"GET", "/schemas/types"}, api_types},
 	{{"GET", "/schemas/ids/{id}"}, api_schema},
@@ -43,6 +41,7 @@ static const struct route {
 	{{"GET", "/subjects"}, api_subjects},
 	{{"POST", "/subjects/{subject}"}, api_lookup},
 	{{"DELETE", "/subjects/{subject}"}, api_delete_subject},
+	{{"GET", "/subjects/{subject}/metadata"}, api_latest_with_metadata},
 	{{"GET", "/subjects/{subject}/versions"}, api_versions},
 	{{"POST", "/subjects/{subject}/versions"}, api_register},
 	{{"GET", "/subjects/{subject}/versions/{version}"}, api_version},
@@ -91,7 +90,7 @@ json_t *api_fail(struct api_call *call, enum api_error code, const char *fmt, ..
 	return NULL;
 }
 
-static void change_add(struct api_call *call, json_t *key, json_t *value)
+void api_change(struct api_call *call, json_t *key, json_t *value)
 {
 	json_array_append_new(call->changes, json_pack("[oo?]", key, value));
 }
@@ -99,7 +98,7 @@ static void change_add(struct api_call *call, json_t *key, json_t *value)
 /* Compaction compares bytes, so new keys have exactly the members and order of Confluent's. */
 void api_put(struct api_call *call, const char *keytype, const char *subject, json_t *value)
 {
-	change_add(call,
+	api_change(call,
 		   json_pack("{s:s,s:s*,s:i}", "keytype", keytype, "subject",
 			     *subject ? subject : NULL, "magic", 0),
 		   value);
@@ -117,7 +116,7 @@ void api_erase(struct api_call *call, const char *subject, const char *name)
 
 	json_object_foreach(keys_of(call, subject, name), key, id)
 	{
-		change_add(call, json_string(key), NULL);
+		api_change(call, json_string(key), NULL);
 	}
 }
 
@@ -134,8 +133,19 @@ static void rivals_erase(struct api_call *call, const char *id)
 
 		if (!group_version(state_by_subject(call->state, subject),
 				   json_integer_value(json_array_get(rival, 1))))
-			change_add(call, json_string(key), NULL);
+			api_change(call, json_string(key), NULL);
 	}
+}
+
+static void max_ids_put(struct api_call *call)
+{
+	json_t *others = json_copy(call->state->max_ids);
+
+	json_object_del(others, GLOBAL_SUBJECT);
+	api_change(call, json_pack("{s:i,s:s}", "magic", 0, "keytype", "NOOP"),
+		   json_pack("{s:i,s:O*}", "maxId", state_max_id(call->state, STR_LIT("")),
+			     "maxIds", json_object_size(others) > 0 ? others : NULL));
+	json_decref(others);
 }
 
 /* Retires all records of a version. The one with `next_key`, if any, needs no tombstone. */
@@ -148,11 +158,10 @@ static void version_retire(struct api_call *call, const char *subject, int32_t n
 	json_object_foreach(keys, key, id)
 	{
 		if (json_array_size(call->changes) == 0)
-			change_add(call, json_pack("{s:i,s:s}", "magic", 0, "keytype", "NOOP"),
-				   json_pack("{s:i}", "maxId", call->state->max_id));
+			max_ids_put(call);
 		rivals_erase(call, json_string_value(id));
 		if (!next_key || strcmp(key, next_key) != 0)
-			change_add(call, json_string(key), NULL);
+			api_change(call, json_string(key), NULL);
 	}
 }
 
@@ -163,7 +172,7 @@ void api_put_version(struct api_call *call, const char *subject, int32_t number,
 	char *text = json_dumps(key, JSON_COMPACT);
 
 	version_retire(call, subject, number, text);
-	change_add(call, key, value);
+	api_change(call, key, value);
 	free(text);
 }
 
@@ -176,7 +185,7 @@ void api_purge(struct api_call *call, const char *subject, int32_t number)
 
 const char *api_parameter(struct api_call *call, const char *name)
 {
-	const char *value = call->parameter(call->ctx, name);
+	const char *value = call->parameter(call->ctx, name, 0);
 
 	return value && *value ? http_percent_decode(&call->arena, str_of(value)) : NULL;
 }
@@ -188,17 +197,41 @@ bool api_flag(struct api_call *call, const char *name)
 	return value && strcasecmp(value, "true") == 0;
 }
 
-static void route_bind(struct api_call *call, const struct route *route)
+const char *api_path_in_context(const char *path)
+{
+	const char *rest = NULL;
+
+	if (strncmp(path, CONTEXT_PATH, strlen(CONTEXT_PATH)) == 0)
+		rest = strchr(path + strlen(CONTEXT_PATH), '/');
+	return rest && rest[1] ? rest : path;
+}
+
+static bool context_bind(struct api_call *call)
+{
+	struct str name;
+
+	call->context = GLOBAL_SUBJECT;
+	if (strncmp(call->path, CONTEXT_PATH, strlen(CONTEXT_PATH)) != 0)
+		return true;
+	name.data = call->path + strlen(CONTEXT_PATH);
+	name.len = strcspn(name.data, "/");
+	call->context = context_of_name(&call->arena, http_percent_decode(&call->arena, name));
+	return call->context ||
+	       api_fail(call, API_BAD_REQUEST, "A context's name cannot contain a colon");
+}
+
+static void route_bind(struct api_call *call, const struct route *route, const char *path)
 {
 	static const char *const operands[] = {"version", "id", "guid"};
-	struct str value = http_route_parameter(&route->http, call->path, "subject");
+	struct str value = http_route_parameter(&route->http, path, "subject");
 
-	call->subject = GLOBAL_SUBJECT;
+	call->subject = call->context;
 	if (!str_is_null(value))
-		call->subject = http_percent_decode(&call->arena, value);
+		call->subject = subject_qualify(&call->arena, str_of(call->context),
+						http_percent_decode(&call->arena, value));
 	call->operand = NULL;
 	for (size_t i = 0; i < ARRAY_LEN(operands); i++) {
-		value = http_route_parameter(&route->http, call->path, operands[i]);
+		value = http_route_parameter(&route->http, path, operands[i]);
 		if (!str_is_null(value))
 			call->operand = http_percent_decode(&call->arena, value);
 	}
@@ -206,11 +239,14 @@ static void route_bind(struct api_call *call, const struct route *route)
 
 static const struct route *route_find(struct api_call *call)
 {
+	const char *path = api_path_in_context(call->path);
 	struct http_match match = http_route_find(&(struct http_routes){HTTP_ROWS(routes)},
-						  call->method, call->path, &call->arena);
+						  call->method, path, &call->arena);
 
+	if (!context_bind(call))
+		return NULL;
 	if (match.row)
-		route_bind(call, match.row);
+		route_bind(call, match.row, path);
 	else if (match.allowed_methods)
 		api_fail(call, API_BAD_METHOD, "HTTP 405 Method Not Allowed");
 	else
@@ -227,8 +263,9 @@ static bool subject_is_valid(const struct state *state, const char *subject)
 	for (const char *p = subject; *p; p++)
 		if (iscntrl((uint8_t)*p))
 			return false;
-	return utf8_is_valid(str_of(subject)) && strcmp(subject, "__GLOBAL") != 0 &&
-	       strcmp(subject, "__EMPTY") != 0;
+	return utf8_is_valid(str_of(subject)) && !str_is(subject_context(subject), ANY_CONTEXT) &&
+	       strcmp(subject_name(subject), "__GLOBAL") != 0 &&
+	       strcmp(subject_name(subject), "__EMPTY") != 0;
 }
 
 static bool request_check(struct api_call *call, const struct route *route)
@@ -236,19 +273,13 @@ static bool request_check(struct api_call *call, const struct route *route)
 	static const char *const unsupported[] = {
 		"findTags",        "ruleType",  "resourceType",     "lifecycle",
 		"associationType", "recursive", "deletedAsNegative"};
-	const char *scope = api_parameter(call, "subject");
-	const char *subject = subject_unqualified(call->subject);
-	bool is_global = subject && !*subject;
+	bool has_only_settings = !*subject_name(call->subject) ||
+				 str_is(subject_context(call->subject), GLOBAL_CONTEXT);
 
-	if (!subject || (scope && !subject_unqualified(scope)))
-		return api_fail(call, API_INVALID_SUBJECT,
-				"This registry does not support contexts: '%s'",
-				subject ? scope : call->subject);
-	if (!subject_is_valid(call->state, subject) ||
-	    (is_global && strstr(route->http.pattern, "/subjects/{subject}")))
+	if (!subject_is_valid(call->state, call->subject) ||
+	    (has_only_settings && strstr(route->http.pattern, "/subjects/{subject}")))
 		return api_fail(call, API_INVALID_SUBJECT,
 				"The specified subject '%s' is not valid.", call->subject);
-	call->subject = subject;
 	for (size_t i = 0; i < ARRAY_LEN(unsupported); i++) {
 		const char *value = api_parameter(call, unsupported[i]);
 
@@ -306,9 +337,10 @@ void api_call_run(struct api_call *call, const struct state *state)
 	}
 	if (json_is_array(response) && strcmp(call->method, "GET") == 0)
 		response = response_page(call, response);
-	call->status = 200;
-	call->response = response;
-	call->is_text = json_is_string(response);
+	json_decref(call->response);
+	call->status = json_is_null(response) ? 204 : 200;
+	call->response = json_is_null(response) ? json_string("") : response;
+	call->is_text = json_is_string(call->response);
 }
 
 void api_call_fini(struct api_call *call)

@@ -34,6 +34,7 @@ enum api_error {
 	API_REFERENCE_EXISTS = 42206,
 	API_INVALID_SUBJECT = 42208,
 	API_SCHEMA_TOO_LARGE = 42209,
+	API_CONTEXT_NOT_EMPTY = 42211,
 	API_STORE_ERROR = 50001,
 	API_TIMEOUT = 50002,
 };
@@ -41,27 +42,32 @@ enum api_error {
 struct api_call {
 	/* Borrowed. `path` is percent-encoded, as are the values that `parameter` returns. */
 	const char *method, *path;
-	const char *(*parameter)(void *ctx, const char *name); /* of the query; NULL: absent */
+	/* Occurrence `index` in the query; NULL: absent. */
+	const char *(*parameter)(void *ctx, const char *name, unsigned index);
 	void *ctx;
 	struct str body;
+	size_t record_bytes_max; /* of the topic; 0: not known */
 
 	/* The result of the last run. */
 	unsigned status;
 	json_t *response;
 	bool is_text;    /* `response` is a string, to be sent without quotes */
-	json_t *changes; /* for journal_append(); empty unless the status is 200 */
+	json_t *changes; /* for journal_append(); empty after an error */
 
 	/* For the handlers. */
 	struct arena arena;
 	const struct state *state;
 	json_t *request;
-	const char *subject; /* from the path; GLOBAL_SUBJECT if it has none */
+	const char *context; /* of a path that begins with /contexts/NAME, else "" */
+	const char *subject; /* from the path, with its context; that alone if it has none */
 	const char *operand; /* the path's version, id or GUID */
 };
 
 /* The caller zeroes `call` and fills in the first part. */
 void api_call_run(struct api_call *call, const struct state *state);
 void api_call_fini(struct api_call *call);
+/* The path without /contexts/NAME, if more follows that. */
+const char *api_path_in_context(const char *path);
 /* Replaces the result with an error. Returns NULL. */
 json_t *api_fail(struct api_call *call, enum api_error code, const char *fmt, ...)
 	PRINTF_LIKE(3, 4);

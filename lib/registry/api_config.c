@@ -1,17 +1,18 @@
-/* Configs and modes, which are global or belong to a subject. */
+/* Configs and modes, which belong to a subject, to a context or to all contexts. */
 #include "registry/api_int.h"
+#include "base/mem.h"
+#include "registry/metadata.h"
 
 #include <strings.h>
 
-#define GLOBAL_CONTEXT ":.__GLOBAL:" /* where Confluent keeps the defaults of all contexts */
+#define SCOPE_COUNT 3
 
 static const char *const levels[] = {
 	"BACKWARD", "BACKWARD_TRANSITIVE", "FORWARD", "FORWARD_TRANSITIVE",
 	"FULL",     "FULL_TRANSITIVE",     "NONE",    NULL};
 static const char *const modes[] = {"READWRITE", "READONLY", "READONLY_OVERRIDE", "IMPORT", NULL};
-static const char *const unsupported[] = {
-	"alias",           "compatibilityGroup", "compatibilityPolicy", "validateFields",
-	"defaultMetadata", "overrideMetadata",   "defaultRuleSet",      "overrideRuleSet"};
+static const char *const unsupported[] = {"alias", "compatibilityPolicy", "validateFields",
+					  "defaultRuleSet", "overrideRuleSet"};
 
 /* In any letter case; NULL if it is none of them. */
 static const char *word_find(const char *const *words, const json_t *json)
@@ -22,13 +23,19 @@ static const char *word_find(const char *const *words, const json_t *json)
 	return *words;
 }
 
-/* A member of the subject's record, else of the global one. */
+/* The record of the subject, of its context or of all contexts, for `level` from 0 to 2. */
+static json_t *record_at(const json_t *records, const char *subject, unsigned level)
+{
+	struct str scopes[] = {str_of(subject), subject_context(subject), STR_LIT(GLOBAL_CONTEXT)};
+
+	return json_object_getn(records, scopes[level].data, scopes[level].len);
+}
+
+/* A member of the closest record that has it. */
 static json_t *setting_of(const json_t *records, const char *subject, const char *key)
 {
-	const char *scopes[] = {subject, GLOBAL_SUBJECT, GLOBAL_CONTEXT};
-
-	for (size_t i = 0; i < ARRAY_LEN(scopes); i++) {
-		json_t *value = json_object_get(json_object_get(records, scopes[i]), key);
+	for (unsigned level = 0; level < SCOPE_COUNT; level++) {
+		json_t *value = json_object_get(record_at(records, subject, level), key);
 
 		if (value && !json_is_null(value))
 			return value;
@@ -61,6 +68,50 @@ bool api_normalizes(struct api_call *call)
 	       json_is_true(setting_of(call->state->configs, call->subject, "normalize"));
 }
 
+bool api_validates(const struct api_call *call)
+{
+	return !json_is_false(
+		setting_of(call->state->configs, call->subject, "validateNewSchemas"));
+}
+
+const char *api_compatibility_group(const struct api_call *call)
+{
+	return json_string_value(
+		setting_of(call->state->configs, call->subject, "compatibilityGroup"));
+}
+
+/* Gives it, or NULL. Unlike the other settings, it is only taken from the closest record. */
+static json_t *metadata_setting(const struct api_call *call, const char *key)
+{
+	json_t *record = NULL, *metadata;
+
+	for (unsigned level = 0; level < SCOPE_COUNT && !record; level++)
+		record = record_at(call->state->configs, call->subject, level);
+	return metadata_read(json_object_get(record, key), &metadata, NULL) == 0 ? metadata : NULL;
+}
+
+json_t *api_apply_metadata_config(const struct api_call *call, json_t *metadata)
+{
+	json_t *defaults = metadata_setting(call, "defaultMetadata");
+	json_t *overrides = metadata_setting(call, "overrideMetadata");
+	json_t *with_defaults = metadata_merge(defaults, metadata);
+	json_t *result = metadata_merge(with_defaults, overrides);
+
+	json_decref(defaults);
+	json_decref(overrides);
+	json_decref(with_defaults);
+	return result;
+}
+
+bool api_has_metadata_config(const struct api_call *call)
+{
+	json_t *metadata = api_apply_metadata_config(call, NULL);
+	bool has_any = json_object_size(metadata) > 0;
+
+	json_decref(metadata);
+	return has_any;
+}
+
 static bool setting_is_unused(const json_t *value)
 {
 	return !value || json_is_null(value) || json_is_false(value) ||
@@ -83,9 +134,9 @@ static json_t *config_describe(struct api_call *call)
 {
 	json_t *json = record_copy(call, call->state->configs);
 
-	if (api_flag(call, "defaultToGlobal"))
+	for (unsigned level = 1; level < SCOPE_COUNT && api_flag(call, "defaultToGlobal"); level++)
 		json_object_update_missing(json,
-					   json_object_get(call->state->configs, GLOBAL_SUBJECT));
+					   record_at(call->state->configs, call->subject, level));
 	json_object_del(json, "subject");
 	json_object_del(json, "offset");
 	json_object_del(json, "ts");
@@ -93,9 +144,15 @@ static json_t *config_describe(struct api_call *call)
 	return json;
 }
 
+/* These two have settings even without a record. */
+static bool scope_is_global(const struct api_call *call)
+{
+	return !*call->subject || strcmp(call->subject, GLOBAL_CONTEXT) == 0;
+}
+
 json_t *api_config_get(struct api_call *call)
 {
-	if (*call->subject && !json_object_get(call->state->configs, call->subject) &&
+	if (!scope_is_global(call) && !json_object_get(call->state->configs, call->subject) &&
 	    !api_flag(call, "defaultToGlobal"))
 		return api_fail(call, API_NO_SUBJECT_CONFIG,
 				"Subject '%s' does not have subject-level compatibility configured",
@@ -103,48 +160,87 @@ json_t *api_config_get(struct api_call *call)
 	return config_describe(call);
 }
 
-json_t *api_config_put(struct api_call *call)
+static json_t *fail_level(struct api_call *call)
 {
-	json_t *level = json_object_get(call->request, "compatibility"), *record, *value;
-	json_t *normalize = json_object_get(call->request, "normalize");
-	json_t *validate = json_object_get(call->request, "validateFields");
-	bool has_flag = json_is_boolean(normalize) || json_is_false(validate);
-	const char *key;
+	return api_fail(call, API_INVALID_LEVEL,
+			"Invalid compatibility level. Valid values are none, backward, forward, "
+			"full, backward_transitive, forward_transitive, and full_transitive");
+}
 
-	json_object_foreach(call->request, key, value)
-	{
-		if (value != level &&
-		    !(value == normalize && json_is_boolean(value) &&
-		      strcmp(key, "normalize") == 0) &&
-		    !setting_is_unused(value))
-			return api_fail(call, API_NOT_PERMITTED,
-					"This registry does not support the config %s", key);
+/* Adds one member of a request to `update`; null in that removes the setting. */
+static bool config_read_member(struct api_call *call, const char *key, json_t *value,
+			       json_t *update)
+{
+	bool is_flag = strcmp(key, "normalize") == 0 || strcmp(key, "validateNewSchemas") == 0;
+	struct err err = {0};
+	json_t *metadata;
+
+	if (strcmp(key, "compatibility") == 0) {
+		if (word_find(levels, value))
+			json_object_set_new(update, key, json_string(word_find(levels, value)));
+		else if (!setting_is_unused(value))
+			return fail_level(call);
+	} else if ((is_flag && json_is_boolean(value)) ||
+		   /* Stored, so that it overrides what another registry has set globally. */
+		   (strcmp(key, "validateFields") == 0 && json_is_false(value))) {
+		json_object_set(update, key, value);
+	} else if (strcmp(key, "compatibilityGroup") == 0 &&
+		   (json_is_string(value) || json_is_null(value))) {
+		json_object_set(update, key, setting_is_unused(value) ? json_null() : value);
+	} else if (strcmp(key, "defaultMetadata") == 0 || strcmp(key, "overrideMetadata") == 0) {
+		if (metadata_read(value, &metadata, &err) < 0)
+			return api_fail(call, API_BAD_REQUEST, "%s: %s", key, err.text);
+		json_object_set_new(update, key, metadata ? metadata : json_null());
+	} else if (!setting_is_unused(value)) {
+		return api_fail(call, API_NOT_PERMITTED,
+				"This registry does not support the config %s", key);
 	}
-	if (!word_find(levels, level) && (!setting_is_unused(level) || !has_flag))
-		return api_fail(call, API_INVALID_LEVEL,
-				"Invalid compatibility level. Valid values are none, backward, "
-				"forward, full, backward_transitive, forward_transitive, and "
-				"full_transitive");
-	if (!api_check_writable(call))
-		return NULL;
-	record = record_copy(call, call->state->configs);
-	if (word_find(levels, level))
-		json_object_set_new(record, "compatibilityLevel",
-				    json_string(word_find(levels, level)));
-	if (json_is_boolean(normalize))
-		json_object_set(record, "normalize", normalize);
+	return true;
+}
+
+static void config_update(struct api_call *call, json_t *update)
+{
+	json_t *record = record_copy(call, call->state->configs), *value;
+	const char *key;
+	void *next;
+
 	/* A request may still turn off what another registry has set. */
 	for (size_t i = 0; i < ARRAY_LEN(unsupported); i++) {
 		value = json_object_get(call->request, unsupported[i]);
 		if (value && !json_is_null(value))
 			json_object_del(record, unsupported[i]);
 	}
-	/* Stored, so that it overrides the global config. */
-	if (json_is_false(validate))
-		json_object_set(record, "validateFields", validate);
+	json_object_foreach_safe(update, next, key, value)
+	{
+		if (json_is_null(value)) {
+			json_object_del(record, key);
+			json_object_del(update, key);
+		} else {
+			json_object_set(record,
+					strcmp(key, "compatibility") == 0 ? "compatibilityLevel"
+									  : key,
+					value);
+		}
+	}
 	api_put(call, "CONFIG", call->subject, record);
-	return json_pack("{s:s*,s:O*}", "compatibility", word_find(levels, level), "normalize",
-			 json_is_boolean(normalize) ? normalize : NULL);
+}
+
+json_t *api_config_put(struct api_call *call)
+{
+	json_t *update = json_object(), *value;
+	bool is_valid = true;
+	const char *key;
+
+	json_object_foreach(call->request, key, value) is_valid =
+		is_valid && config_read_member(call, key, value, update);
+	if (is_valid && json_object_size(update) == 0)
+		is_valid = fail_level(call);
+	if (!is_valid || !api_check_writable(call)) {
+		json_decref(update);
+		return NULL;
+	}
+	config_update(call, update);
+	return update;
 }
 
 json_t *api_config_delete(struct api_call *call)
@@ -161,10 +257,11 @@ json_t *api_config_delete(struct api_call *call)
 
 const char *api_mode(const struct api_call *call)
 {
-	const char *global =
-		json_string_value(setting_of(call->state->modes, GLOBAL_SUBJECT, "mode"));
+	char *context = xstrndup(call->subject, subject_context(call->subject).len);
+	const char *global = json_string_value(setting_of(call->state->modes, context, "mode"));
 	const char *mode = json_string_value(setting_of(call->state->modes, call->subject, "mode"));
 
+	free(context);
 	if (global && strcmp(global, "READONLY_OVERRIDE") == 0)
 		return global;
 	return mode ? mode : modes[0];
@@ -183,7 +280,7 @@ json_t *api_mode_get(struct api_call *call)
 {
 	json_t *own = json_object_get(json_object_get(call->state->modes, call->subject), "mode");
 
-	if (!*call->subject || api_flag(call, "defaultToGlobal"))
+	if (scope_is_global(call) || api_flag(call, "defaultToGlobal"))
 		return json_pack("{s:s}", "mode", api_mode(call));
 	if (!own)
 		return api_fail(call, API_NO_SUBJECT_MODE,
@@ -202,7 +299,9 @@ static bool import_prepare(struct api_call *call)
 	{
 		const struct group *g;
 
-		if (*call->subject && strcmp(subject, call->subject) != 0)
+		if (strcmp(subject, call->subject) != 0 &&
+		    !str_is(subject_context(subject), call->subject) &&
+		    strcmp(call->subject, GLOBAL_CONTEXT) != 0)
 			continue;
 		g = state_by_subject(call->state, subject);
 		if (group_latest(g, false))

@@ -18,7 +18,6 @@
 #define COMPAT_DEPTH_MAX 1000    /* of pairs within pairs: stack */
 #define COMPAT_MESSAGES_MAX 20
 
-struct avro_document;
 struct compat_pair;
 
 struct compat {
@@ -33,18 +32,18 @@ struct compat {
 	const char *path[COMPAT_DEPTH_MAX];
 	size_t depth, step_count;
 	unsigned trial_depth; /* above 0, failures are not reported */
-	const struct avro_document *avro_reader;
 };
 
 void compat_init(struct compat *c);
 void compat_fini(struct compat *c);
 
+struct avro_schema;
 struct json_schema;
 struct protobuf_schema;
 
 /* Source: SchemaCompatibility.java of Apache Avro 1.12. */
-bool compat_avro(struct compat *c, const struct avro_document *reader,
-		 const struct avro_document *writer);
+bool compat_avro(struct compat *c, const struct avro_schema *reader,
+		 const struct avro_schema *writer);
 /* Source of both: the rules that Confluent's registry applies by default. */
 bool compat_protobuf(struct compat *c, const struct protobuf_schema *reader,
 		     const struct protobuf_schema *writer);

@@ -1,21 +1,10 @@
 /* Avro's schema resolution rules. */
-#include "registry/canonical.h"
-#include "registry/document.h"
+#include "registry/compat.h"
+#include "schema/avro.h"
 
 #include <stdlib.h>
 
 static bool type_reads(struct compat *c, const void *reader, const void *writer);
-
-static const struct avro_definition *reader_definition(const struct compat *c,
-						       const struct avro_type *reader)
-{
-	static const struct json_node empty = {.type = JSON_OBJECT};
-	static const struct avro_definition none = {.space = "", .json = &empty};
-	const struct map_node *node =
-		map_get(&c->avro_reader->definitions, reader->name, strlen(reader->name));
-
-	return node ? CONTAINER_OF(node, struct avro_definition, node) : &none;
-}
 
 static const char *name_unqualified(const char *name)
 {
@@ -25,29 +14,26 @@ static const char *name_unqualified(const char *name)
 }
 
 /* An alias without a dot is in the namespace of its type. */
-static bool alias_is(const char *alias, const char *space, const char *full)
+static bool alias_is(const char *alias, const char *owner, const char *full)
 {
-	const char *name = name_unqualified(full);
+	size_t space_len = (size_t)(name_unqualified(owner) - owner);
 
 	if (strchr(alias, '.'))
 		return strcmp(alias + (alias[0] == '.'), full) == 0;
-	return strcmp(alias, name) == 0 &&
-	       str_is((struct str){full, name == full ? 0 : (size_t)(name - full) - 1}, space);
+	return strncmp(owner, full, space_len) == 0 && strcmp(alias, full + space_len) == 0;
 }
 
 static bool name_reads(struct compat *c, const struct avro_type *r, const struct avro_type *w)
 {
-	const struct avro_definition *definition;
 	const struct json_node *aliases;
 
 	if (strcmp(name_unqualified(r->name), name_unqualified(w->name)) == 0)
 		return true;
-	definition = reader_definition(c, r);
-	aliases = json_node_get(definition->json, "aliases");
-	compat_spend(c, definition->json->count / 16);
+	aliases = json_node_get(r->json, "aliases");
+	compat_spend(c, r->json->count / 16);
 	for (const struct json_node *a = aliases ? aliases->first : NULL; a; a = a->next)
 		if (compat_spend(c, 1) && json_node_name(a) &&
-		    alias_is(a->text.data, definition->space, w->name))
+		    alias_is(a->text.data, r->name, w->name))
 			return true;
 	return compat_fail(c, NULL, "the reader's type %s has no alias for the writer's %s",
 			   r->name, w->name);
@@ -62,7 +48,7 @@ static bool enum_reads(struct compat *c, const struct avro_type *r, const struct
 {
 	const char **symbols;
 
-	if (json_node_name(json_node_get(reader_definition(c, r)->json, "default")))
+	if (json_node_name(json_node_get(r->json, "default")))
 		return true;
 	if (!compat_spend(c, r->count + w->count))
 		return false;
@@ -177,10 +163,8 @@ static bool type_reads(struct compat *c, const void *reader, const void *writer)
 	}
 }
 
-bool compat_avro(struct compat *c, const struct avro_document *reader,
-		 const struct avro_document *writer)
+bool compat_avro(struct compat *c, const struct avro_schema *reader,
+		 const struct avro_schema *writer)
 {
-	c->avro_reader = reader;
-	return compat_check(c, avro_schema_name(reader->schema), type_reads, reader->schema->root,
-			    writer->schema->root);
+	return compat_check(c, avro_schema_name(reader), type_reads, reader->root, writer->root);
 }

@@ -36,6 +36,7 @@ struct journal {
 	struct uuid topic_id;
 	int64_t end_offset;      /* of what has been applied */
 	int64_t read_end_offset; /* the highest that the leader has reported */
+	size_t record_bytes_max; /* max.message.bytes when it was last read; 0: not known */
 	struct uuid write_id;    /* of the current write */
 	int64_t write_offset;    /* where that was seen; -1: not yet */
 };
@@ -57,6 +58,10 @@ void journal_follow(struct journal *s);
  * verbatim. E_AGAIN: another writer came first, and nothing was written. E_TIMEOUT: the outcome is
  * unknown. E_TOO_LARGE, E_KAFKA. */
 MUST_USE int journal_append(struct journal *s, const json_t *changes, struct err *err);
+
+/* The topic's max.message.bytes; 0 if it is not known. It is read again if `wanted_bytes` exceed
+ * it, since it may have been raised for them. */
+size_t journal_record_bytes_max(struct journal *s, size_t wanted_bytes);
 
 /* For journal_open(): creates and checks the topic, and waits until it has a leader. */
 MUST_USE int journal_topic_prepare(struct journal *s, struct err *err);

@@ -6,6 +6,8 @@
 #include "client/admin_configs.h"
 #include "client/topics.h"
 
+#include <stdlib.h>
+
 #define REPLICATION_FACTOR_MAX 3
 
 static int topic_create(struct journal *s, int32_t broker_count, struct err *err)
@@ -22,13 +24,14 @@ static int topic_create(struct journal *s, int32_t broker_count, struct err *err
 	return client_ensure_topic(s->client, &topic, err);
 }
 
-static int topic_check_policy(struct journal *s, struct arena *arena, struct err *err)
+static int topic_check_configs(struct journal *s, struct arena *arena, struct err *err)
 {
+	const struct str keys[] = {STR_LIT("cleanup.policy"), STR_LIT("max.message.bytes")};
 	const struct config_query query = {.type = CONFIG_RESOURCE_TOPIC,
 					   .names = &s->topic,
 					   .count = 1,
-					   .keys = &STR_LIT("cleanup.policy"),
-					   .key_count = 1,
+					   .keys = keys,
+					   .key_count = ARRAY_LEN(keys),
 					   .target = TO_LEADER(s->topic, 0)};
 	struct describe_configs_response_result *result;
 	struct str policy;
@@ -39,7 +42,9 @@ static int topic_check_policy(struct journal *s, struct arena *arena, struct err
 	if (result->error_code)
 		return admin_error(err, result->error_code, result->error_message,
 				   "describing the configs of %.*s", STR(s->topic));
-	policy = admin_configs_value(result, *query.keys);
+	s->record_bytes_max = strtoul(
+		arena_printf(arena, "%.*s", STR(admin_configs_value(result, keys[1]))), NULL, 10);
+	policy = admin_configs_value(result, keys[0]);
 	if (str_is(policy, "compact"))
 		return 0;
 	return err_set(err, E_INVALID,
@@ -68,7 +73,21 @@ static int topic_check(struct journal *s, struct arena *arena, struct err *err)
 			       "the topic %.*s has %d partitions, but a registry needs exactly one",
 			       STR(s->topic), m->topics[0].partitions_count);
 	s->topic_id = m->topics[0].topic_id;
-	return topic_check_policy(s, arena, err);
+	return topic_check_configs(s, arena, err);
+}
+
+size_t journal_record_bytes_max(struct journal *s, size_t wanted_bytes)
+{
+	struct err err = {0};
+	struct arena arena;
+
+	if (wanted_bytes <= s->record_bytes_max)
+		return s->record_bytes_max;
+	s->record_bytes_max = 0;
+	arena_init(&arena);
+	s->is_interrupted |= topic_check_configs(s, &arena, &err) == E_INTERRUPTED;
+	arena_fini(&arena);
+	return s->record_bytes_max;
 }
 
 int journal_topic_prepare(struct journal *s, struct err *err)

@@ -13,6 +13,7 @@
 
 #define CONNECTIONS_MAX 1000 /* within the usual limit of 1024 descriptors */
 #define BODY_BYTES_MAX (4 << 20)
+#define LARGE_BODY_BYTES (64 << 10) /* parsing it takes megabytes */
 #define FOLLOW_INTERVAL_MS 1000
 #define CONTENT_TYPE "application/vnd.schemaregistry.v1+json"
 
@@ -77,9 +78,10 @@ static bool request_may_write(const struct http_call *http)
 /* An id never changes its schema, so consumers are served while the cluster is unavailable. */
 static bool request_run_cached(struct api_call *call, const struct journal *journal)
 {
-	const char *id = strncmp(call->path, "/schemas/ids/", 13) == 0     ? call->path + 13
-			 : strncmp(call->path, "/schemas/guids/", 15) == 0 ? call->path + 15
-									   : NULL;
+	const char *path = api_path_in_context(call->path);
+	const char *id = strncmp(path, "/schemas/ids/", 13) == 0     ? path + 13
+			 : strncmp(path, "/schemas/guids/", 15) == 0 ? path + 15
+								     : NULL;
 
 	if (!id || strchr(id, '/'))
 		return false;
@@ -100,6 +102,7 @@ static void request_run(struct http_call *http, struct journal *journal)
 	if (rc < 0 && request_run_cached(call, journal))
 		return;
 	if (rc == 0) {
+		call->record_bytes_max = journal_record_bytes_max(journal, call->body.len);
 		do {
 			api_call_run(call, &journal->state);
 			if (json_array_size(call->changes) > 0 && !request_may_write(http))
@@ -121,9 +124,11 @@ static void request_run(struct http_call *http, struct journal *journal)
 		 "%s", err_message(&err));
 }
 
-static const char *request_parameter(void *http, const char *name)
+static const char *request_parameter(void *http, const char *name, unsigned index)
 {
-	return http_call_parameter(http, name);
+	if (index == 0)
+		return http_call_parameter(http, name);
+	return http_call_parameter_at(http, name, index);
 }
 
 static void request_handle(struct http_call *http)
@@ -143,7 +148,11 @@ static void request_handle(struct http_call *http)
 
 static void request_finish(struct http_call *http)
 {
+	bool is_large = ((struct api_call *)http->state)->body.len > LARGE_BODY_BYTES;
+
 	api_call_fini(http->state);
+	if (is_large)
+		mem_trim();
 }
 
 /* ---- The server --------------------------------------------------------------------------- */

@@ -2,7 +2,7 @@
 
 #include "base/mem.h"
 #include "base/openssl.h"
-#include "registry/canonical.h"
+#include "registry/metadata.h"
 #include "wire/base64.h"
 
 #define MD5_BYTES 16
@@ -21,50 +21,42 @@ static int32_t number_of(const json_t *object, const char *key)
 	return number >= 0 && number <= INT32_MAX ? (int32_t)number : -1;
 }
 
-const char *subject_unqualified(const char *subject)
+bool version_has_rules(const struct version *v)
 {
-	if (strncmp(subject, ":.:", 3) == 0)
-		subject += 3;
-	return strncmp(subject, ":.", 2) == 0 || strncmp(subject, ":*:", 3) == 0 ? NULL : subject;
+	return json_object_size(json_object_get(v->value, "ruleSet")) > 0;
 }
 
-bool version_has_contract(const struct version *v)
+int32_t state_max_id(const struct state *s, struct str context)
 {
-	return json_object_size(json_object_get(v->value, "metadata")) > 0 ||
-	       json_object_size(json_object_get(v->value, "ruleSet")) > 0;
+	return (int32_t)json_integer_value(json_object_getn(s->max_ids, context.data, context.len));
+}
+
+static void max_id_raise(struct state *s, struct str context, int32_t id)
+{
+	if (id > state_max_id(s, context))
+		json_object_setn_new(s->max_ids, context.data, context.len, json_integer(id));
 }
 
 /* ---- The index: a group's key is a letter for its kind, and the value ------------------------ */
 
 static char *key_of_reference(const char *subject, int32_t number)
 {
-	const char *name = subject_unqualified(subject);
-
-	return xasprintf("r%d %s", number, name ? name : subject);
+	return xasprintf("r%d %s", number, subject);
 }
 
-static char *key_of_schema(enum schema_kind kind, const char *text, const json_t *references,
-			   bool normalize)
+static char *key_of_id(struct str context, int32_t id)
 {
-	uint8_t digest[EVP_MAX_MD_SIZE];
-	unsigned len = 0;
+	return xasprintf("i%d %.*s", id, STR(context));
+}
+
+static char *key_of_digest(struct str context, const struct schema_digest *digest)
+{
 	struct arena arena;
-	struct out form;
 	char *key;
 
 	arena_init(&arena);
-	out_init(&form, SIZE_MAX / 2);
-	for (size_t i = 0; i < json_array_size(references); i++) {
-		const json_t *r = json_array_get(references, i);
-
-		out_printf(&form, "%s%c%s%c%d%c", text_of(r, "name"), 0, text_of(r, "subject"), 0,
-			   number_of(r, "version"), 0);
-	}
-	out_printf(&form, "%d%s", kind, canonical_text(&arena, kind, text, normalize));
-	EVP_Digest(form.data, form.len, digest, &len, EVP_sha256(), NULL);
-	assert(len > 0);
-	key = xasprintf("%c%s", normalize ? 'n' : 'c', base64_encode(&arena, digest, len, NULL));
-	out_fini(&form);
+	key = xasprintf("d%s %.*s", base64_encode(&arena, digest, sizeof(*digest), NULL),
+			STR(context));
 	arena_fini(&arena);
 	return key;
 }
@@ -123,9 +115,9 @@ const struct group *state_by_subject(const struct state *s, const char *subject)
 	return group_find(s, xasprintf("s%s", subject));
 }
 
-const struct group *state_by_id(const struct state *s, int32_t id)
+const struct group *state_by_id(const struct state *s, struct str context, int32_t id)
 {
-	return group_find(s, xasprintf("i%d", id));
+	return group_find(s, key_of_id(context, id));
 }
 
 const struct group *state_by_guid(const struct state *s, const char *guid)
@@ -138,10 +130,10 @@ const struct group *state_by_reference(const struct state *s, const struct versi
 	return group_find(s, key_of_reference(referenced->subject, referenced->number));
 }
 
-const struct group *state_by_schema(const struct state *s, enum schema_kind kind, const char *text,
-				    const json_t *references, bool normalize)
+const struct group *state_by_digest(const struct state *s, struct str context,
+				    const struct schema_digest *digest)
 {
-	return group_find(s, key_of_schema(kind, text, references, normalize));
+	return group_find(s, key_of_digest(context, digest));
 }
 
 static int version_order(const void *number, const void *version)
@@ -171,7 +163,7 @@ const struct version *group_latest(const struct group *g, bool with_deleted)
 
 /* ---- Versions ----------------------------------------------------------------------------- */
 
-/* A GUID is the MD5 of the text and the references, unless the record states it. */
+/* A GUID is the MD5 of the text, the references and the metadata, unless the record states it. */
 static void version_set_guid(struct version *v)
 {
 	struct slice stated = SLICE_NULL;
@@ -190,11 +182,12 @@ static void version_set_guid(struct version *v)
 		put_be32(number, (uint32_t)number_of(r, "version"));
 		out_bytes(&bytes, number, sizeof(number));
 	}
+	metadata_hash_input(v->metadata, &bytes);
 	if (base64_decode(&arena, str_of(text_of(v->value, "md5")), &stated) == 0 &&
 	    stated.len == MD5_BYTES) {
 		memcpy(digest, stated.data, MD5_BYTES);
 		len = MD5_BYTES;
-	} else if (!version_has_contract(v)) {
+	} else if (!version_has_rules(v)) {
 		EVP_Digest(bytes.data, bytes.len, digest, &len, EVP_md5(), NULL);
 	}
 	if (len == MD5_BYTES)
@@ -209,7 +202,7 @@ void version_init(struct version *v, json_t *value)
 
 	*v = (struct version){
 		.value = value,
-		.subject = subject_unqualified(text_of(value, "subject")),
+		.subject = subject_canonical(text_of(value, "subject")),
 		.text = text_of(value, "schema"),
 		.number = number_of(value, "version"),
 		.id = number_of(value, "id"),
@@ -217,26 +210,45 @@ void version_init(struct version *v, json_t *value)
 		.references = json_object_get(value, "references"),
 		.is_deleted = json_is_true(json_object_get(value, "deleted")),
 	};
+	if (metadata_read(json_object_get(value, "metadata"), &v->metadata, NULL) < 0)
+		v->metadata = NULL;
 	version_set_guid(v);
+}
+
+void version_fini(struct version *v)
+{
+	json_decref(v->metadata);
 }
 
 static void version_add(struct state *s, json_t *value)
 {
 	struct version *v = xmalloc(sizeof(*v));
+	const char *canonical;
+	struct str context;
+	struct arena arena;
 
 	version_init(v, json_incref(value));
+	context = subject_context(v->subject);
+	arena_init(&arena);
+	canonical = canonical_text(
+		&arena, &(struct schema_source){.kind = v->kind, .text = v->text}, FORM_CANONICAL);
+	v->is_canonical = strcmp(canonical, v->text) == 0;
+	v->digests[FORM_CANONICAL] = canonical_digest_of_text(canonical);
+	v->has_digest[FORM_CANONICAL] = true;
+	s->text_bytes_max = MAX(s->text_bytes_max, strlen(v->text));
 	json_object_set_new(s->subjects, v->subject, json_null());
 	group_add(s, xasprintf("s%s", v->subject), v);
-	group_add(s, xasprintf("i%d", v->id), v);
-	group_add(s, key_of_schema(v->kind, v->text, v->references, false), v);
-	group_add(s, key_of_schema(v->kind, v->text, v->references, true), v);
+	group_add(s, key_of_id(context, v->id), v);
+	group_add(s, key_of_digest(context, &v->digests[FORM_CANONICAL]), v);
 	if (v->guid[0])
 		group_add(s, xasprintf("g%s", v->guid), v);
 	for (size_t i = 0; i < json_array_size(v->references); i++) {
 		const json_t *r = json_array_get(v->references, i);
+		const char *subject = subject_qualify(&arena, context, text_of(r, "subject"));
 
-		group_add(s, key_of_reference(text_of(r, "subject"), number_of(r, "version")), v);
+		group_add(s, key_of_reference(subject, number_of(r, "version")), v);
 	}
+	arena_fini(&arena);
 }
 
 static void version_remove(struct state *s, struct version *v)
@@ -245,6 +257,7 @@ static void version_remove(struct state *s, struct version *v)
 		group_remove(s, v->groups[i], v);
 	if (state_by_subject(s, v->subject)->count == 0)
 		json_object_del(s->subjects, v->subject);
+	version_fini(v);
 	json_decref(v->value);
 	free(v->groups);
 	free(v);
@@ -260,14 +273,18 @@ static void subject_clear(struct state *s, const char *subject, bool is_total)
 			version_remove(s, g->versions[i]);
 }
 
-static void subjects_clear(struct state *s, bool is_total)
+/* The same for the subjects of a context; for all if it is the default one. */
+static void subjects_clear(struct state *s, const char *context, bool is_total)
 {
 	const char *subject;
 	json_t *unused;
 	void *next;
 
 	json_object_foreach_safe(s->subjects, next, subject, unused)
-		subject_clear(s, subject, is_total);
+	{
+		if (!*context || str_is(subject_context(subject), context))
+			subject_clear(s, subject, is_total);
+	}
 }
 
 /* ---- Records ------------------------------------------------------------------------------ */
@@ -293,7 +310,8 @@ static int apply_schema(struct state *s, const char *subject, const json_t *key,
 {
 	const struct version *old =
 		group_version(state_by_subject(s, subject), number_of(key, "version"));
-	const struct version *owner = group_latest(state_by_id(s, number_of(value, "id")), true);
+	const struct version *owner = group_latest(
+		state_by_id(s, subject_context(subject), number_of(value, "id")), true);
 
 	if (value && !schema_value_is_valid(key, value))
 		return err_set(err, E_MALFORMED, "the schema record is incomplete");
@@ -315,27 +333,52 @@ static void member_set(json_t *object, const char *key, json_t *value)
 		json_object_del(object, key);
 }
 
+static void apply_max_ids(struct state *s, const json_t *value)
+{
+	json_t *others = json_object_get(value, "maxIds"), *unused;
+	const char *context;
+
+	max_id_raise(s, STR_LIT(""), number_of(value, "maxId"));
+	json_object_foreach(others, context, unused)
+		max_id_raise(s, str_of(context), number_of(others, context));
+}
+
+static int apply_context(struct state *s, const json_t *key, struct slice key_bytes,
+			 const json_t *value, struct err *err)
+{
+	const char *name = text_of(key, "context");
+	char *context;
+
+	if (!name || name[0] != '.' || !name[1] || strchr(name, ':'))
+		return err_set(err, E_MALFORMED, "the context's name is not valid");
+	context = xasprintf(":%s:", name);
+	if (value)
+		json_object_set_new(s->contexts, context,
+				    json_stringn((const char *)key_bytes.data, key_bytes.len));
+	else
+		json_object_del(s->contexts, context);
+	free(context);
+	return 0;
+}
+
 static int apply_json(struct state *s, const json_t *key, json_t *value, struct err *err)
 {
 	const char *type = text_of(key, "keytype"), *qualified = text_of(key, "subject");
-	const char *subject = qualified ? subject_unqualified(qualified) : GLOBAL_SUBJECT;
+	const char *subject = qualified ? subject_canonical(qualified) : GLOBAL_SUBJECT;
 
 	if (strcmp(type, "SCHEMA") == 0)
-		s->max_id = MAX(s->max_id, number_of(value, "id"));
+		max_id_raise(s, subject_context(subject), number_of(value, "id"));
 	if (qualified && strlen(qualified) != json_string_length(json_object_get(key, "subject")))
 		return err_set(err, E_MALFORMED, "the subject contains NUL");
 	if (strcmp(type, "CONFIG") == 0 || strcmp(type, "MODE") == 0) {
-		member_set(type[0] == 'C' ? s->configs : s->modes, subject ? subject : qualified,
-			   value);
+		member_set(type[0] == 'C' ? s->configs : s->modes, subject, value);
 	} else if (strcmp(type, "NOOP") == 0) {
-		s->max_id = MAX(s->max_id, number_of(value, "maxId"));
+		apply_max_ids(s, value);
 	} else if (strcmp(type, "ASSOC") == 0) {
 		char *name = json_dumps(key, JSON_SORT_KEYS);
 
 		member_set(s->associated, name, json_object_get(value, "subject"));
 		free(name);
-	} else if (!subject) {
-		return err_set(err, E_UNSUPPORTED, "contexts are not supported");
 	} else if (strcmp(type, "SCHEMA") == 0) {
 		return apply_schema(s, subject, key, value, err);
 	} else if (strcmp(type, "DELETE_SUBJECT") == 0) {
@@ -346,10 +389,10 @@ static int apply_json(struct state *s, const json_t *key, json_t *value, struct 
 				g->versions[i]->number <= number_of(value, "version");
 	} else if (strcmp(type, "CLEAR_SUBJECT") != 0) {
 		return err_set(err, E_UNSUPPORTED, "the key type %s is not supported", type);
-	} else if (value && *subject) {
+	} else if (value && *subject_name(subject)) {
 		subject_clear(s, subject, false);
 	} else if (value) {
-		subjects_clear(s, false);
+		subjects_clear(s, subject, false);
 	}
 	return 0;
 }
@@ -367,13 +410,11 @@ static void keys_update(struct state *s, const json_t *key, struct slice bytes, 
 {
 	const char *text = (const char *)bytes.data;
 	const char *name = text_of(key, "keytype"), *qualified = text_of(key, "subject");
-	const char *subject = qualified ? subject_unqualified(qualified) : GLOBAL_SUBJECT;
-	char number[sizeof("-2147483648")], id[sizeof(number)];
+	const char *subject = qualified ? subject_canonical(qualified) : GLOBAL_SUBJECT;
+	char number[sizeof("-2147483648")], *id;
 	json_t *names, *spellings;
 	const char *old_id;
 
-	if (!subject)
-		return;
 	if (strcmp(name, "SCHEMA") == 0) {
 		snprintf(number, sizeof(number), "%d", number_of(key, "version"));
 		name = number;
@@ -384,7 +425,7 @@ static void keys_update(struct state *s, const json_t *key, struct slice bytes, 
 	spellings = member_object(names, name);
 	old_id = json_string_value(json_object_getn(spellings, text, bytes.len));
 	json_object_deln(json_object_get(s->rivals, old_id), text, bytes.len);
-	snprintf(id, sizeof(id), "%d", number_of(value, "id"));
+	id = xasprintf("%.*s%d", STR(subject_context(subject)), number_of(value, "id"));
 	if (value)
 		json_object_setn_new(spellings, text, bytes.len, json_string(id));
 	else
@@ -396,6 +437,7 @@ static void keys_update(struct state *s, const json_t *key, struct slice bytes, 
 		json_object_del(names, name);
 	if (json_object_size(names) == 0)
 		json_object_del(s->keys, subject);
+	free(id);
 }
 
 static json_t *json_of_slice(struct slice text)
@@ -411,6 +453,8 @@ int state_apply(struct state *s, struct slice key, struct slice value, struct er
 
 	if (!text_of(k, "keytype") || (value.data && !json_is_object(v)))
 		rc = err_set(err, E_MALFORMED, "it is not a record of a schema registry");
+	else if (strcmp(text_of(k, "keytype"), "CONTEXT") == 0)
+		rc = apply_context(s, k, key, v, err);
 	else
 		rc = apply_json(s, k, v, err);
 	if (rc == 0 || rc == E_EXISTS)
@@ -425,6 +469,8 @@ void state_init(struct state *s)
 	*s = (struct state){.subjects = json_object(),
 			    .configs = json_object(),
 			    .modes = json_object(),
+			    .contexts = json_object(),
+			    .max_ids = json_object(),
 			    .associated = json_object(),
 			    .keys = json_object(),
 			    .rivals = json_object()};
@@ -433,11 +479,13 @@ void state_init(struct state *s)
 
 void state_fini(struct state *s)
 {
-	subjects_clear(s, true);
+	subjects_clear(s, GLOBAL_SUBJECT, true);
 	map_fini(&s->groups);
 	json_decref(s->subjects);
 	json_decref(s->configs);
 	json_decref(s->modes);
+	json_decref(s->contexts);
+	json_decref(s->max_ids);
 	json_decref(s->associated);
 	json_decref(s->keys);
 	json_decref(s->rivals);

@@ -88,7 +88,8 @@ struct avro_type {
 struct avro_schema {
 	struct arena arena;
 	struct map names;
-	struct avro_type *root; /* of the text that was added last */
+	struct avro_type *root;       /* of the text that was added last */
+	const struct json_node *json; /* that text */
 };
 
 struct avro_schema *avro_schema_new(void);

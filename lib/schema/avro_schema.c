@@ -68,6 +68,7 @@ int avro_schema_add_unresolved(struct avro_schema *s, struct str text, struct er
 		text.len--;
 	if (json_tree_parse(&s->arena, text, JSON_SYNTAX_COMMENTS, &json, &why) < 0)
 		return err_set(err, E_INVALID, "%s", why.text);
+	s->json = json;
 	return type_parse((struct place){s, ""}, json, &s->root, err);
 }
 

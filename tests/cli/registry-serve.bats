@@ -95,8 +95,8 @@ serve_compacted()
 	is '["c"]' . GET '/subjects?offset=1&limit=1'
 	is '"R"' .name GET /subjects/c/versions/latest/schema
 	is 2 .id POST /subjects/n/versions "$(schema '{"type":"int","b":1,"a":2}')"
-	fails 40403 POST /subjects/n "$(schema '{"type":"int","a":2,"b":1}')"
-	is 2 .id POST '/subjects/n?normalize=true' "$(schema '{"type":"int","a":2,"b":1}')"
+	fails 40403 POST /subjects/n "$(schema '{"type":"int","a":2}')"
+	is 2 .id POST /subjects/n "$(schema '{"type":"int","a":2,"b":1}')"
 	is 3 .id POST /subjects/p/versions "$(schema 'message A {}' 'schemaType:"PROTOBUF"')"
 	is 3 .id POST /subjects/p "$(schema $'// note\nmessage A{\n}' 'schemaType:"PROTOBUF"')"
 	is 4 .id POST /subjects/i/versions "$(schema '"int"')"
@@ -175,21 +175,29 @@ serve_compacted()
 	fails 42201 POST /subjects/s/versions "$(schema '"int"' 'schemaType:"XML"')"
 	fails 42201 POST /subjects/s/versions "$(schema '"int"' 'ruleSet:{domainRules:[{}]}')"
 	fails 42201 POST /subjects/s/versions "$(schema "$(printf '[%.0s' {1..5000})")"
-	fails 42208 POST /subjects/:.other:s/versions "$(schema '"int"')"
+	fails 42208 POST /subjects/:.other:/versions "$(schema '"int"')"
 	fails 42208 POST /subjects/a%00b/versions "$(schema '"int"')"
 	fails 42202 GET /subjects/s/versions/0
 	fails 42203 PUT /config '{"compatibility":"wide"}'
-	fails 42205 PUT /config '{"compatibility":"NONE","compatibilityGroup":"major"}'
+	fails 42205 PUT /config '{"compatibility":"NONE","defaultRuleSet":{"domainRules":[{}]}}'
 	fails 42204 PUT /mode '{"mode":"FORWARD"}'
 	fails 404 GET /exporters
 	fails 405 PUT /subjects
-	printf '{"schema":"{\\"type\\":\\"int\\",\\"doc\\":\\"%02000000d\\"}"}' 0 >large
+	printf '{"schema":"{\\"type\\":\\"int\\",\\"note\\":\\"%02000000d\\"}"}' 0 >large
 	fails 42209 POST /subjects/s/versions @large
 	cat large large large >larger
 	fails 413 POST /subjects/s/versions @larger
 	jq -cn '[range(140000) | {}]' >values
 	fails 413 POST /subjects/s/versions @values
 	[ -z "$(records)" ]
+}
+
+@test "serve: a schema may be as large as the topic's current max.message.bytes" {
+	serve a
+	printf '{"schema":"{\\"type\\":\\"int\\",\\"note\\":\\"%03000000d\\"}"}' 0 >large
+	fails 42209 POST /subjects/s @large
+	"$KAVKA_BIN" configs -b "$BROKER" --alter --topic "$T" --add-config max.message.bytes=4000000
+	wait_for 60 is 1 .id POST /subjects/s/versions @large
 }
 
 @test "serve: a schema cannot make a check take quadratic time or memory" {
@@ -209,7 +217,7 @@ serve_compacted()
 		serve "$name"
 		for n in {1..30}; do
 			printf 'url = %s\ndata = %s\nnext\n' "$url/subjects/s/versions" \
-				"$(printf '{"schema":"{\\"type\\":\\"int\\",\\"doc\\":\\"%s\\"}"}' "$name-$n")"
+				"$(printf '{"schema":"{\\"type\\":\\"int\\",\\"note\\":\\"%s\\"}"}' "$name-$n")"
 		done | sed '$d' >"requests-$name"
 	done
 	for name in 1 2 3; do
@@ -231,20 +239,23 @@ serve_compacted()
 	{"keytype":"SCHEMA","subject":"r","version":1,"magic":1}|{"subject":"r","version":1,"id":6,"metadata":{"properties":{"a":"b"}},"schema":"\"int\"","deleted":false}
 	{"keytype":"SCHEMA","subject":":.c:s","version":1,"magic":1}|{"subject":":.c:s","version":1,"id":9,"schema":"\"int\"","deleted":false}
 	{"keytype":"CONTEXT","tenant":"default","context":".c","magic":0}|{"tenant":"default","context":".c"}
-	{"keytype":"CONFIG","subject":"g","magic":0}|{"subject":"g","compatibilityGroup":"major"}
+	{"keytype":"CONFIG","subject":"g","magic":0}|{"subject":"g","defaultRuleSet":{}}
 	{"keytype":"CONFIG","subject":null,"magic":0}|{"compatibilityLevel":"NONE"}
 	text|text
 	EOT
 	serve a
-	is '["r","s"]' . GET /subjects
+	is '[":.c:s","r","s"]' . GET /subjects
 	is '"b"' .metadata.properties.a GET /schemas/ids/6
-	fails 42205 POST /subjects/r/versions "$(schema '"long"')"
+	is 1 .version GET '/subjects/r/metadata?key=a&value=b&key=a&value=b'
+	fails 40403 GET '/subjects/r/metadata?key=a&value=b&key=c&value=d'
+	is 9 .id POST /contexts/.c/subjects/s "$(schema '"int"')"
+	[ "$(curl -sS -X DELETE -w '%{http_code}' "$url/contexts/.none")" = 204 ]
 	fails 42205 POST /subjects/g/versions "$(schema '"long"')"
-	is 10 .id POST /subjects/s/versions "$(schema '{ }' 'schemaType:"JSON"')"
+	is 7 .id POST /subjects/s/versions "$(schema '{ }' 'schemaType:"JSON"')"
 	is '[1,2]' . DELETE /subjects/s
 	diff <(records | jq -r 'select(.offset > 8) | .key, .value') - <<-'EOT'
 	{"keytype":"SCHEMA","subject":"s","version":2,"magic":1}
-	{"subject":"s","version":2,"id":10,"schemaType":"JSON","schema":"{}","deleted":false}
+	{"subject":"s","version":2,"id":7,"schemaType":"JSON","schema":"{}","deleted":false}
 	{"keytype":"DELETE_SUBJECT","subject":"s","magic":0}
 	{"subject":"s","version":2}
 	EOT
@@ -364,7 +375,7 @@ serve_compacted()
 	PROTO
 	is 1 .id POST /subjects/s/versions "$(schema "$(cat m.proto)" 'schemaType:"PROTOBUF"')"
 	curl -sS "$url/schemas/ids/1/schema?format=serialized" >descriptor
-	is 2 .id POST /subjects/s/versions "$(schema "$(cat descriptor)" 'schemaType:"PROTOBUF"')"
+	is 2 .id POST /subjects/t/versions "$(schema "$(cat descriptor)" 'schemaType:"PROTOBUF"')"
 	for id in 1 2; do
 		printf '%s\n' '{"m":{"k":{"n":0}},"e":"A","r":[1,2]}' '{"@type":"p.M.N","n":-1}' |
 			"$KAVKA_BIN" producer -b "$BROKER" --topic "$T-$id" --registry "$url" \

@@ -117,7 +117,7 @@ static void record_apply(struct state *state, uint8_t selector, struct str membe
 }
 
 /* `flag` is the only one that is set. */
-static const char *parameter_of(void *flag, const char *name)
+static const char *parameter_of(void *flag, const char *name, unsigned index UNUSED)
 {
 	return flag && strcmp(name, flag) == 0 ? "true" : NULL;
 }
@@ -148,6 +148,9 @@ static void requests_run(struct state *state)
 		{"GET", "/schemas/ids/1", NULL},
 		{"GET", "/schemas/ids/1/versions", NULL},
 		{"GET", "/subjects", NULL},
+		{"GET", "/subjects/a/metadata", NULL},
+		{"GET", "/contexts", NULL},
+		{"POST", "/contexts/.c/subjects/a/versions", NULL},
 		{"GET", "/subjects/a/versions/latest", NULL},
 		{"GET", "/subjects/a/versions/1/referencedby", NULL},
 		{"GET", "/config/a", "defaultToGlobal"},

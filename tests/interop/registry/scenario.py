@@ -19,6 +19,7 @@ import time
 import traceback
 from functools import partial
 
+import httpx
 from confluent_kafka import Consumer, Producer, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic
 from confluent_kafka.schema_registry import (
@@ -337,6 +338,7 @@ def _():
     name = topic("avro-names")
     schema = json.dumps({"type": "record", "name": "1st-order", "namespace": "my-shop.2", "fields":
                          [{"name": "net-price", "type": ["null", "int"]}]})
+    httpx.put(f"{REGISTRY}/config/{name}-value", json={"validateNewSchemas": False})
     client.register_schema(f"{name}-value", Schema(schema, "AVRO"))
     write(name, ['{"net-price":5}'], "--value-format", "avro")
     expect(consume(name, 1, "--value-format", "avro"), ['{"net-price":{"int":5}}'], "text")

@@ -17,7 +17,7 @@
 
 #define PICK(rng, array) ((array)[rng_below(rng, ARRAY_LEN(array))])
 
-static const char *const subjects[] = {"a", "b"};
+static const char *const subjects[] = {"a", "b", ":.c:a"};
 static const char *const types[] = {"int", "long", "null"};
 
 struct topic {
@@ -122,7 +122,7 @@ static void foreign_record(struct topic *t, struct rng *rng, struct arena *arena
 
 /* ---- Requests ----------------------------------------------------------------------------- */
 
-static const char *flag_get(void *flag, const char *name)
+static const char *flag_get(void *flag, const char *name, unsigned index UNUSED)
 {
 	return flag && strcmp(flag, name) == 0 ? "true" : NULL;
 }
@@ -191,8 +191,8 @@ static void request_random(struct topic *t, struct rng *rng, struct arena *arena
 /* Gives the text of all that is served. */
 static char *state_dump(const struct state *s)
 {
-	json_t *all = json_pack("{s:i,s:O,s:O}", "max_id", s->max_id, "configs", s->configs,
-				"modes", s->modes);
+	json_t *all = json_pack("{s:O,s:O,s:O,s:O}", "max_ids", s->max_ids, "contexts", s->contexts,
+				"configs", s->configs, "modes", s->modes);
 	char *text;
 
 	for (size_t i = 0; i < ARRAY_LEN(subjects); i++) {

@@ -1,5 +1,4 @@
 /* The compatibility rules of each schema type, the reasons that they give, and their bounds. */
-#include "registry/canonical.h"
 #include "registry/document.h"
 
 #include <setjmp.h>
@@ -16,15 +15,17 @@ struct pair {
 static int parse(enum schema_kind kind, const char *text, struct document **out)
 {
 	char *copy = strdup(text);
+	const struct schema_source source = {.kind = kind, .text = copy};
 	struct err err = {0};
 	int rc;
 
 	for (char *p = strchr(copy, '\''); p; p = strchr(p, '\''))
 		*p = '"';
-	*out = document_new(kind);
-	rc = document_add(*out, NULL, copy, &err);
+	rc = document_parse(out, &source, &err);
+	if (rc == 0)
+		rc = document_validate(*out, &err);
 	free(copy);
-	return rc < 0 ? rc : document_validate(*out, &err);
+	return rc;
 }
 
 static void check_pairs(enum schema_kind kind, const struct pair *pairs, size_t count)
@@ -203,16 +204,6 @@ static void test_long_chain_exhausts_the_budget(void **state UNUSED)
 	out_fini(&text);
 }
 
-static void test_descriptors_are_not_tokenized(void **state UNUSED)
-{
-	struct arena arena;
-
-	arena_init(&arena);
-	assert_string_not_equal(canonical_text(&arena, SCHEMA_PROTOBUF, "Cg//AAAA", false),
-				canonical_text(&arena, SCHEMA_PROTOBUF, "Cg//BBBB", false));
-	arena_fini(&arena);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -220,7 +211,6 @@ int main(void)
 		cmocka_unit_test(test_protobuf),
 		cmocka_unit_test(test_json_schema),
 		cmocka_unit_test(test_invalid),
-		cmocka_unit_test(test_descriptors_are_not_tokenized),
 		cmocka_unit_test(test_long_chain_exhausts_the_budget),
 	};
 
