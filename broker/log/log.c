@@ -88,7 +88,7 @@ int log_fail(struct log *log, int rc, struct err *err, const char *fmt, ...)
 		return err_set(err, rc, "%s", mine.text);
 	/* The disk is fine if only this log has lost files. Opening it again finds out which. */
 	if (rc == -ENOENT && log_parent_is_intact(log)) {
-		log_keep_removed_segments(log);
+		log_note_removed_files(log);
 		rc = E_NOT_FOUND;
 	}
 	if (!log->is_offline || (log_dir_is_failure(rc) && !log->has_disk_failed)) {

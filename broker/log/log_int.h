@@ -512,9 +512,10 @@ MUST_USE int log_doom_file(struct log *log, const char *path);
 #define LOG_INCOMPLETE_FILE "incomplete.deleted"
 /* Before recovery: notes emptied segments as damaged, and creates placeholders for missing ones. */
 MUST_USE int log_find_lost_segments(struct log *log, struct err *err);
-/* Before a log that has lost files is opened again: creates an empty, damaged file for each closed
- * segment whose .log is gone. In a compacted log nothing else would show the loss. Best effort. */
-void log_keep_removed_segments(struct log *log);
+/* Before a log that has lost files is opened again, records the losses that opening could not see:
+ * a closed segment without its .log gets an empty, damaged one (a compacted log has gaps anyway),
+ * and one without its .txnindex is reindexed (most segments have none). Best effort. */
+void log_note_removed_files(struct log *log);
 /* An empty, damaged segment before an existing one, for offsets whose files are missing. Reads skip
  * it, as only the other replicas can tell whether there should be records. */
 MUST_USE int log_placeholder_create(struct log *log, int64_t base_offset);

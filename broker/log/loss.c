@@ -55,22 +55,30 @@ int log_store_damage(struct log *log, struct err *err)
 	return rc < 0 ? log_error(log, rc, err, "recording damage") : 0;
 }
 
-void log_keep_removed_segments(struct log *log)
+static bool file_is_removed(struct segment *s, enum segment_file which)
 {
-	struct env *env = log_env(log);
+	struct env *env = log_env(s->log);
+	char path[LOG_PATH_MAX];
+	struct env_stat st;
 
-	for (size_t i = 0; i + 1 < log->segment_count; i++) {
+	segment_path(s, which, path);
+	return env->ops->stat(env, path, &st) == -ENOENT;
+}
+
+void log_note_removed_files(struct log *log)
+{
+	for (size_t i = 0; i < log->segment_count; i++) {
 		struct segment *s = log->segments[i];
-		char path[LOG_PATH_MAX];
-		struct env_stat st;
 
-		segment_path(s, SEGMENT_LOG, path);
-		if (s->size_bytes == 0 || env->ops->stat(env, path, &st) != -ENOENT)
-			continue;
-		segment_note_damage(s, 0);
-		s->has_damage_file = false; /* it may be gone too */
-		if (segment_store_damage(s) == 0)
-			(void)!segment_recreate(s);
+		if (!file_is_removed(s, SEGMENT_LOG)) {
+			if (s->has_txn_index && file_is_removed(s, SEGMENT_TXNINDEX))
+				(void)!segment_reindex_begin(s);
+		} else if (s->size_bytes > 0 && s != log_active(log)) {
+			segment_note_damage(s, 0);
+			s->has_damage_file = false; /* it may be gone too */
+			if (segment_store_damage(s) == 0)
+				(void)!segment_recreate(s);
+		}
 	}
 }
 

@@ -36,8 +36,8 @@ int txn_index_add(struct segment *s, const struct aborted_txn *txn)
 	put_be64(entry + 10, (uint64_t)txn->first_offset);
 	put_be64(entry + 18, (uint64_t)txn->last_offset);
 	put_be64(entry + 26, (uint64_t)txn->last_stable_offset);
-	rc = txn_index_open(s, ENV_CREATE | (s->has_txn_index ? 0 : ENV_TRUNCATE), &fd,
-			    &size_bytes);
+	/* Creating an index that was removed would hide the loss of its entries. */
+	rc = txn_index_open(s, s->has_txn_index ? 0 : ENV_CREATE | ENV_TRUNCATE, &fd, &size_bytes);
 	if (rc < 0)
 		return rc;
 	s->has_txn_index = true;

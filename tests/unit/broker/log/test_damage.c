@@ -576,32 +576,78 @@ static void test_retention_looks_behind_damage(void **state UNUSED)
 	fixture_fini(&f);
 }
 
-/* Aborted records must not be served as committed. */
-static void test_a_damaged_transaction_index_is_rebuilt(void **state UNUSED)
+/* The number of aborted transactions that a consumer is told from `offset` on, or the error. */
+static int count_aborted(struct fixture *f, int64_t offset)
 {
 	struct log_aborted_txn *txns;
 	struct log_read_result read;
-	struct fixture f;
 	struct arena arena;
 	unsigned count;
+	int rc;
 
 	arena_init(&arena);
+	assert_int_equal(
+		log_read(f->log, offset, 4096, true, log_end_offset(f->log), NULL, &read, NULL), 0);
+	rc = log_aborted_txns(f->log, offset, &read, NULL, &arena, &txns, &count, NULL);
+	if (rc == 0 && count > 0)
+		assert_int_equal(txns[0].first_offset, offset);
+	file_unref(read.records.file);
+	arena_fini(&arena);
+	return rc < 0 ? rc : (int)count;
+}
+
+static void reopen_failed_log(struct fixture *f)
+{
+	assert_int_equal(f->failed_count, 1);
+	fixture_crash(f);
+	f->options.was_clean = false;
+	fixture_open_log(f);
+}
+
+/* Aborted records must not be served as committed. */
+static void test_a_damaged_transaction_index_is_rebuilt(void **state UNUSED)
+{
+	struct fixture f;
+
 	fill(&f);
 	fixture_open_log(&f);
 	flip(&f, FIRST_SEGMENT ".txnindex", 0, 0x40); /* the version */
-	assert_int_equal(log_read(f.log, 0, 4096, true, BATCHES, NULL, &read, NULL), 0);
-	assert_true(log_aborted_txns(f.log, 0, &read, NULL, &arena, &txns, &count, NULL) < 0);
-	assert_int_equal(f.failed_count, 1);
-	file_unref(read.records.file);
-	fixture_crash(&f);
-	f.options.was_clean = false;
+	assert_true(count_aborted(&f, 1) < 0);
+	reopen_failed_log(&f);
+	assert_int_equal(count_aborted(&f, 1), 1);
+	fixture_fini(&f);
+}
+
+static void test_a_removed_transaction_index_is_rebuilt(void **state UNUSED)
+{
+	struct fixture f;
+
+	fill(&f);
 	fixture_open_log(&f);
-	assert_int_equal(log_read(f.log, 0, 4096, true, BATCHES, NULL, &read, NULL), 0);
-	assert_int_equal(log_aborted_txns(f.log, 0, &read, NULL, &arena, &txns, &count, NULL), 0);
-	assert_int_equal(count, 1);
-	assert_int_equal(txns[0].first_offset, 1);
-	file_unref(read.records.file);
-	arena_fini(&arena);
+	/* Without this file, the whole log directory counts as lost. */
+	assert_int_equal(close(creat(path_of(&f, "../meta.properties"), 0644)), 0);
+	assert_int_equal(unlink(path_of(&f, FIRST_SEGMENT ".txnindex")), 0);
+	assert_true(count_aborted(&f, 1) < 0);
+	reopen_failed_log(&f);
+	assert_int_equal(count_aborted(&f, 1), 1);
+	fixture_fini(&f);
+}
+
+static void test_an_abort_does_not_replace_a_removed_transaction_index(void **state UNUSED)
+{
+	const struct log_marker marker = {.producer_id = PRODUCER + 1, .leader_epoch = 1};
+	struct log_append_info info;
+	struct fixture f;
+
+	fixture_init(&f);
+	fixture_open_log(&f);
+	append_ok(&f, (struct batch_spec){.producer_id = PRODUCER, .is_transactional = true});
+	append_ok(&f, (struct batch_spec){.producer_id = PRODUCER + 1, .is_transactional = true});
+	end_txn(&f, PRODUCER, 0, false);
+	assert_int_equal(unlink(path_of(&f, FIRST_SEGMENT ".txnindex")), 0);
+	assert_true(log_append_marker(f.log, &marker, &info, NULL) < 0);
+	reopen_failed_log(&f);
+	assert_int_equal(count_aborted(&f, 0), 2);
 	fixture_fini(&f);
 }
 
@@ -631,6 +677,8 @@ int main(void)
 		cmocka_unit_test(test_every_byte_of_every_file),
 		cmocka_unit_test(test_retention_looks_behind_damage),
 		cmocka_unit_test(test_a_damaged_transaction_index_is_rebuilt),
+		cmocka_unit_test(test_a_removed_transaction_index_is_rebuilt),
+		cmocka_unit_test(test_an_abort_does_not_replace_a_removed_transaction_index),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
