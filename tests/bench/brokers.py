@@ -161,13 +161,13 @@ class Nodes(Broker):
         return [node.data for node in self.cluster.up()]
 
 
-class Limit(Program):
-    """What the machine allows: see limit.c."""
+class Baseline(Program):
+    """The least work that a broker must do: see limit.c."""
 
-    name = "limit"
+    name = "baseline"
 
     def __init__(self, build, directory):
-        super().__init__(directory / "limit")
+        super().__init__(directory / "baseline")
         self.binary = build / "bench_limit"
         self.arguments = [self.directory]
 

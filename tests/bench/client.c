@@ -9,7 +9,7 @@
  * line after WARM_UP records. Each later record carries its scheduled time in a header, from which
  * both sides count its latency, so that a stall is not hidden.
  *
- * `consume` assigns itself the partitions, because the limit has no groups. `share` joins the
+ * `consume` assigns itself the partitions, because the baseline has no groups. `share` joins the
  * share group of group.id. Each prints one JSON line; any error ends it with status 1. */
 #include "client/consumer.h"
 #include "client/producer.h"

@@ -1,14 +1,11 @@
-"""Rows of figures: printed as they come, and kept as JSON and in the tables of a Markdown page."""
+"""Rows of figures: printed as they come, and kept as JSON."""
 
 import json
 import platform
-import re
 import subprocess
 from datetime import date
 from pathlib import Path
 from statistics import median
-
-HEADS = {"apache": "Apache", "kavka": "kavka", "limit": "the limit", "kcat": "kcat"}
 
 
 def text(value):
@@ -64,29 +61,29 @@ class Figures:
 
     def begin(self, name, about):
         self.sections.append({"name": name, "about": about, "storage": self.storage, "rows": []})
-        print(f"\n{name}: {about}\n{'':48}{'Apache':>10}{'kavka':>10}{'limit':>10}"
-              f" {'':11}{'kavka / Apache':24}of limit", flush=True)
+        print(f"\n{name}: {about}\n{'':48}{'Apache':>10}{'kavka':>10}{'baseline':>10}"
+              f" {'':11}{'kavka / Apache':24}of baseline", flush=True)
 
     def add(self, title, results, unit, at=None):
         """`results`: of each broker (or client) by name, its figure in each round. A unit that ends
         in "/s" is a rate, the more the better. `at`: where a curve has this point."""
         ratios = by_round(results.get("kavka", []), results.get("apache", []))
-        of_limit = by_round(results.get("kavka", []), results.get("limit", []))
+        of_baseline = by_round(results.get("kavka", []), results.get("baseline", []))
         row = {
             "title": title, "unit": unit, "at": at,
             "values": {name: median(values) for name, values in results.items() if values},
             "ratio": [median(ratios), min(ratios), max(ratios)] if ratios else None,
-            "of_limit": median(of_limit) if of_limit else None,
+            "of_baseline": median(of_baseline) if of_baseline else None,
         }
-        if of_limit and not unit.endswith("/s"):
-            row["of_limit"] = 1 / row["of_limit"] if row["of_limit"] else None
+        if of_baseline and not unit.endswith("/s"):
+            row["of_baseline"] = 1 / row["of_baseline"] if row["of_baseline"] else None
         self.sections[-1]["rows"].append(row)
         print(self.line(row), flush=True)
 
     @staticmethod
     def line(row):
         values = row["values"]
-        third = values.get("limit", values.get("kcat"))
+        third = values.get("baseline", values.get("kcat"))
         ratio = ""
         if row["ratio"]:
             middle, low, high = map(ratio_text, row["ratio"])
@@ -94,42 +91,14 @@ class Figures:
         unit = row["unit"] + (" (kcat)" if "kcat" in values else "")
         return (f"{row['title']:48}{text(values.get('apache')):>10}{text(values.get('kavka')):>10}"
                 f"{text(third):>10} {unit:11}{ratio:24}"
-                + (f"{row['of_limit']:.0%}" if row["of_limit"] else ""))
+                + (f"{row['of_baseline']:.0%}" if row["of_baseline"] else ""))
 
-    def save(self, directory):
+    def save(self, directory, version):
         """Into figures.json, where sections of other runs stay; gives all of them."""
         path = directory / "figures.json"
         kept = json.loads(path.read_text()) if path.exists() else {}
-        kept |= {section["name"]: {**section, "date": str(date.today()), "machine": machine()}
+        kept |= {section["name"]: {**section, "date": str(date.today()), "version": version,
+                                   "machine": machine()}
                  for section in self.sections}
         path.write_text(json.dumps(kept, indent=1) + "\n")
         return kept
-
-
-def table(section):
-    names = [name for name in HEADS if any(name in row["values"] for row in section["rows"])]
-    has_apache, has_limit = "apache" in names, "limit" in names
-    heads = ["", *(HEADS[name] for name in names), ""] + ["kavka / Apache"] * has_apache
-    heads += ["of the limit"] * has_limit
-    lines = [heads, ["---", *["---:"] * len(names), "---", *["---:"] * (has_apache + has_limit)]]
-    for row in section["rows"]:
-        cells = [row["title"].strip(), *(text(row["values"].get(name)) for name in names),
-                 row["unit"]]
-        if has_apache:
-            cells.append(ratio_text(row["ratio"] and row["ratio"][0]))
-        if has_limit:
-            cells.append(f"{row['of_limit']:.0%}" if row["of_limit"] else "-")
-        lines.append(cells)
-    return "\n".join("| " + " | ".join(cells) + " |" for cells in lines)
-
-
-def write_tables(readme, sections):
-    """Between the two marks of the page."""
-    parts = [f"### {section['name']}\n\n{section['about']}"
-             + (f" Storage: {section['storage']}." if "storage" in section else "")
-             + f"\n\n{table(section)}\n"
-             for section in sections.values()]
-    begin, end = "<!-- figures -->\n", "<!-- end of figures -->"
-    page = readme.read_text()
-    new = begin + "\n" + "\n".join(parts) + "\n" + end
-    readme.write_text(re.sub(f"{begin}.*{end}", lambda _: new, page, flags=re.DOTALL))

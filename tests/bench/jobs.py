@@ -196,7 +196,7 @@ def backup(options, directory, figures):
     for name, title in (("perf", "perf consume, which writes nothing"),
                         ("consumer", "consumer to a file, with fsync"),
                         ("disk", "dd from /dev/zero, with fsync")):
-        figures.add(f"beside {title}", {"kavka": rates["backup"], "limit": rates[name]}, "MB/s")
+        figures.add(f"beside {title}", {"kavka": rates["backup"], "baseline": rates[name]}, "MB/s")
     own = {"kavka": results["backup"]}
     figures.add("CPU time of backup", columns(own, lambda r: r["cpu"] * 1e6 / r["megabytes"]),
                 "us/MB")

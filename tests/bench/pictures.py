@@ -13,15 +13,16 @@ text { font: 13px system-ui, sans-serif; fill: #3c434a; }
 path { fill: none; stroke-width: 2; }
 .apache { stroke: #c2571a; } text.apache { fill: #c2571a; stroke: none; }
 .kavka { stroke: #1769c2; } text.kavka { fill: #1769c2; stroke: none; }
-.limit { stroke: #6b747d; stroke-dasharray: 5 4; } text.limit { fill: #6b747d; stroke: none; }
+.baseline { stroke: #6b747d; stroke-dasharray: 5 4; }
+text.baseline { fill: #6b747d; stroke: none; }
 @media (prefers-color-scheme: dark) {
  text { fill: #c9d1d9; } .grid { stroke: #363d45; }
  .apache { stroke: #f0914e; } text.apache { fill: #f0914e; }
  .kavka { stroke: #62a8f5; } text.kavka { fill: #62a8f5; }
- .limit { stroke: #9aa4ae; } text.limit { fill: #9aa4ae; }
+ .baseline { stroke: #9aa4ae; } text.baseline { fill: #9aa4ae; }
 }
 """
-NAMES = {"apache": "Apache", "kavka": "kavka", "limit": "limit"}
+NAMES = {"apache": "Apache", "kavka": "kavka", "baseline": "baseline"}
 
 # File, title, what the axis below shows, the curve's name in the rows, and which rows.
 PICTURES = [

@@ -14,7 +14,7 @@ import connect
 import counts
 import jobs
 import one_test
-from brokers import JVM_OPTS, Apache, Broker, Kavka, Limit
+from brokers import JVM_OPTS, Apache, Baseline, Broker, Kavka
 from figures import columns
 from harness import CACHE, SUPPORT
 from workloads import Workloads
@@ -51,10 +51,11 @@ class Bench:
         self.started = []
 
     def fresh(self, name):
-        """Both brokers and, last, the limit: not started, in a new directory."""
+        """Both brokers and, last, the baseline: not started, in a new directory."""
         directory = self.directory / name
         apache = [Apache(directory)] if "apache" in self.options.kinds else []
-        return [*apache, Kavka(self.options.build, directory), Limit(self.options.build, directory)]
+        return [*apache, Kavka(self.options.build, directory),
+                Baseline(self.options.build, directory)]
 
     def start_all(self, brokers):
         for broker in brokers:
@@ -143,7 +144,7 @@ class Bench:
         one_test.measure(self)
 
     def cli(self):
-        """`topics --list` from exec to exit, each by its own tool; the limit is `true`."""
+        """`topics --list` from exec to exit, each by its own tool; the baseline is `true`."""
         def measure(broker, _topic):
             begin = time.monotonic()
             subprocess.run(broker.list_topics(), check=True, stdout=subprocess.DEVNULL)
@@ -267,7 +268,7 @@ class Bench:
 
     def java(self):
         """Apache's kafka-producer-perf-test and kafka-consumer-perf-test with their default
-        settings and records of 100 B; the limit knows no consumer groups."""
+        settings and records of 100 B; the baseline knows no consumer groups."""
         records = 1000000
         environment = {**os.environ, "KAFKA_OPTS": "-XX:TieredStopAtLevel=4"}
 
@@ -285,7 +286,7 @@ class Bench:
         def measure(broker, topic):
             result = {"produced": run(broker, "producer", "--topic", topic, "--num-records",
                                       str(records), "--record-size", "100", "--throughput", "-1")}
-            if broker.name != "limit":
+            if broker.name != "baseline":
                 result["consumed"] = run(broker, "consumer", "--topic", topic, "--num-records",
                                          str(records))
             return result
@@ -506,8 +507,8 @@ class Bench:
         jobs.migrate(self.options, self.directory, self.figures)
 
     def backup(self):
-        """`kavka backup` of uncompressed, keyed JSON records of 500 B in six partitions. The limit
-        is the command that the row names, with the same records or as many bytes."""
+        """`kavka backup` of uncompressed, keyed JSON records of 500 B in six partitions. The
+        baseline is the command that the row names, with the same records or as many bytes."""
         jobs.backup(self.options, self.directory, self.figures)
 
     def apply(self):
@@ -550,7 +551,7 @@ class Bench:
 
     def share(self):
         """Keyed JSON records of 500 B in 16 partitions, consumed by one member of a share group.
-        The limit has no groups: its figures are those of the plain consumer."""
+        The baseline has no groups: its figures are those of the plain consumer."""
         self.workloads.share()
 
     def producer_library(self):

@@ -10,7 +10,7 @@ import subprocess
 import time
 from statistics import median
 
-from brokers import DELETE_DELAY_MS, JVM_OPTS, Limit, Nodes
+from brokers import DELETE_DELAY_MS, JVM_OPTS, Baseline, Nodes
 from figures import by_round, columns, storage
 from harness import CACHE, SUPPORT
 from jobs import collect, record_count, require, timed
@@ -151,7 +151,7 @@ class Workloads:
 
     @functools.cached_property
     def brokers(self):
-        """The limit is the last. They are warmed up as those of Bench are."""
+        """The baseline is the last. They are warmed up as those of Bench are."""
         brokers = self.bench.fresh("workloads")
         for broker in brokers[:-1]:
             broker.settings = [*SHARE_SETTINGS]
@@ -165,9 +165,9 @@ class Workloads:
 
     @functools.cached_property
     def tls_brokers(self):
-        limit = Limit(self.options.build, self.directory / "tls")
-        limit.listen_tls(self.pem)
-        return self.brokers[:-1] + self.bench.start_all([limit])
+        baseline = Baseline(self.options.build, self.directory / "tls")
+        baseline.listen_tls(self.pem)
+        return self.brokers[:-1] + self.bench.start_all([baseline])
 
     def add_rate(self, title, results, key, who="broker"):
         """Gives the CPU time per record."""
@@ -195,7 +195,7 @@ class Workloads:
             topic = Topic(self, broker, name, PARTITIONS)
             produced = topic.fill(self.count)
             plain = topic.read(topic.consumer, produced)
-            if broker.name == "limit":
+            if broker.name == "baseline":
                 return {"plain": plain, "shared": plain}
             return {"plain": plain, "shared": topic.read(topic.share_consumer, produced)}
 
@@ -203,7 +203,7 @@ class Workloads:
         plain = self.add_rate("records consumed by a plain consumer", results, "plain")
         shared = self.add_rate("records consumed in a share group", results, "shared")
         self.figures.add("  relative to the plain consumer", {
-            name: by_round(shared[name], plain[name]) for name in shared if name != "limit"},
+            name: by_round(shared[name], plain[name]) for name in shared if name != "baseline"},
             "times")
 
     def producer_library(self, partition_counts):

@@ -1,0 +1,151 @@
+"""The tables of docs/performance.md and README.md: selected figures, in readable units.
+
+A page marks the place of a table with `<!-- figures: NAME -->` and `<!-- end of figures -->`.
+"""
+
+import re
+from dataclasses import dataclass
+
+from figures import ratio_text, text
+
+COLUMNS = {"kavka": "kavka", "apache": "Apache Kafka", "baseline": "baseline", "kcat": "kcat"}
+SECONDS = {"ns each": 1e-9, "us": 1e-6, "us/request": 1e-6, "ms": 1e-3, "s": 1.0}
+BROKER_CPU = "CPU time of the broker"
+
+
+@dataclass(frozen=True)
+class Row:
+    """`title` is the start of a row's title in `section`. With `detail`, the figure is the next
+    row of that title instead."""
+
+    label: str
+    section: str
+    title: str
+    detail: str | None = None
+
+
+START = Row("start to ready, empty directory", "start", "start to ready")
+MEMORY = Row("resident memory, idle", "start", "resident memory")
+COMMAND = Row("`topics --list`, exec to exit", "cli", "topics --list")
+PRODUCE = Row("produce, 100 partitions", "keyed_100", "records produced")
+CONSUME = Row("consume, 100 partitions", "keyed_100", "records consumed")
+PRODUCE_TLS = Row("produce over TLS", "tls", "records produced")
+PRODUCE_LZ4 = Row("produce with lz4 (limited by the client)", "lz4", "records produced")
+SHARE = Row("consume in a share group", "share", "records consumed in a share group")
+REPLICATED = Row("three replicas, `acks=all`, produce and consume", "replicated",
+                 "records produced and consumed")
+TRANSACTION = Row("a transaction of one record", "transactions", "in a transaction of its own")
+
+TABLES = {
+    "headline": [
+        START, MEMORY, COMMAND, PRODUCE, PRODUCE_TLS, PRODUCE_LZ4, CONSUME, SHARE, REPLICATED,
+        TRANSACTION,
+    ],
+    "start": [
+        START, MEMORY, COMMAND,
+        Row("create 10,000 partitions", "partitions", "10000 partitions"),
+        Row("restart with them", "partitions", "10000 partitions", "later start, to ready"),
+        Row("resident memory with them", "partitions", "10000 partitions", "memory, idle"),
+        Row("restart with 500,000 partitions", "slope", "500000", "later start, to ready"),
+        Row("resident memory with them", "slope", "500000", "memory, idle"),
+    ],
+    "throughput": [
+        Row("produce, 1 partition", "keyed_1", "records produced"),
+        PRODUCE,
+        Row("produce, 1,000 partitions", "keyed_1000", "records produced"),
+        PRODUCE_TLS, PRODUCE_LZ4,
+        Row("consume, 1 partition", "keyed_1", "records consumed"),
+        CONSUME,
+        Row("consume over TLS", "tls", "records consumed"),
+        Row("consume from a cold cache", "catch_up", "records consumed"),
+        SHARE, REPLICATED,
+        Row("librdkafka: produce records of 100 B", "librdkafka", "records produced"),
+        Row("librdkafka: consume them", "librdkafka", "records consumed"),
+    ],
+    "cpu": [
+        Row("produce, 100 partitions", "keyed_100", "records produced", BROKER_CPU),
+        Row("produce over TLS", "tls", "records produced", BROKER_CPU),
+        Row("produce with lz4", "lz4", "records produced", BROKER_CPU),
+        Row("produce with zstd", "zstd", "records produced", BROKER_CPU),
+        Row("produce with gzip", "gzip", "records produced", BROKER_CPU),
+        Row("produce with gzip, batches of 16 KiB", "gzip_small", "records produced", BROKER_CPU),
+        Row("consume, 100 partitions", "keyed_100", "records consumed", BROKER_CPU),
+        Row("consume in a share group", "share", SHARE.title, BROKER_CPU),
+        Row("three replicas, at each cluster's maximum rate", "replicated", REPLICATED.title,
+            "CPU time of the three nodes"),
+        Row("three replicas, at the same rate", "replicated", "at half of the lower maximum",
+            "CPU time of the three nodes"),
+    ],
+    "latency": [
+        Row("one node, `acks=1`: acknowledgement, median", "latency", "1000 records/s, ack p50"),
+        Row("the same, p99", "latency", "1000 records/s, ack p99"),
+        Row("the same, to a consumer, p99", "latency", "1000 records/s, end to end p99"),
+        Row("three replicas, `acks=all`: acknowledgement, median", "replicas", "acks=all, ack p50"),
+        Row("the same, p99", "replicas", "acks=all, ack p99"),
+        Row("three replicas under the same heavy load, p99", "replicated",
+            "at half of the lower maximum", "ack p99"),
+        Row("acknowledgement beside a cold reader, p99", "catch_up", "producer's ack p99"),
+        TRANSACTION,
+        Row("`kill -9` of the leader to the next acknowledgement", "failover",
+            "kavka's client, loss of a broker"),
+        Row("the same with librdkafka", "failover", "librdkafka, loss of a broker"),
+    ],
+    "tools": [
+        Row("console producer, lines of 100 B", "console", "lines produced"),
+        Row("console consumer", "console", "lines consumed"),
+        Row("`migrate`, beside MirrorMaker 2", "migrate", "records copied, uncompressed"),
+        Row("its peak memory", "migrate", "records copied, uncompressed", "peak memory"),
+        Row("`backup`", "backup", "beside dd"),
+        Row("`apply`: create 10,000 topics", "apply", "10000 topics: creation"),
+        Row("`apply --dry-run`: check them for drift", "apply", "10000 topics: checked"),
+    ],
+    "connect": [
+        Row("file source", "connect_file", "lines"),
+        Row("PostgreSQL source, snapshot", "connect_snapshot", "rows"),
+        Row("PostgreSQL source, streaming", "connect_stream", "inserts"),
+        Row("peak memory of the worker meanwhile", "connect_stream", "peak memory"),
+    ],
+}
+
+
+def find(row: Row, sections: dict) -> dict:
+    figures = iter(sections[row.section]["rows"])
+    for title in filter(None, (row.title, row.detail)):
+        found = next((f for f in figures if f["title"].strip().startswith(title)), None)
+        if found is None:
+            raise LookupError(f"section {row.section} has no row '{title}'")
+    return found
+
+
+def quantity(value: float | None, unit: str) -> str:
+    if value is None:
+        return ""
+    if unit == "1,000/s":
+        return f"{float(f'{value * 1000:.3g}'):,.0f}/s"
+    if unit not in SECONDS:
+        return f"{text(value)} {unit}"
+    seconds = value * SECONDS[unit]
+    scale, name = next(((s, n) for s, n in ((1, "s"), (1e-3, "ms")) if seconds >= s), (1e-6, "µs"))
+    return f"{text(seconds / scale)} {name}"
+
+
+def table(rows: list[Row], sections: dict, columns: list[str]) -> str:
+    figures = [find(row, sections) for row in rows]
+    columns = [name for name in columns if any(name in f["values"] for f in figures)]
+    lines = [["", COLUMNS["kavka"], COLUMNS["apache"], "ratio", *(COLUMNS[c] for c in columns)],
+             ["---", *["---:"] * (3 + len(columns))]]
+    for row, figure in zip(rows, figures, strict=True):
+        cells = [quantity(figure["values"].get(name), figure["unit"])
+                 for name in ("kavka", "apache", *columns)]
+        cells.insert(2, ratio_text(figure["ratio"][0]) if figure["ratio"] else "")
+        lines.append([row.label, *cells])
+    return "".join("| " + " | ".join(cells) + " |\n" for cells in lines)
+
+
+def with_tables(page: str, sections: dict) -> str:
+    def replace(match: re.Match) -> str:
+        extra = [] if match[2] == "headline" else ["baseline", "kcat"]
+        return f"{match[1]}\n{table(TABLES[match[2]], sections, extra)}\n{match[3]}"
+
+    return re.sub(r"(<!-- figures: (\w+) -->\n).*?(<!-- end of figures -->)", replace, page,
+                  flags=re.DOTALL)
