@@ -232,7 +232,7 @@ portable()
 # keep the broker busy.
 sanitized()
 {
-	local files unit=() reports=$top_dir/build/logs/$1-report
+	local files unit=() short=() reports=$top_dir/build/logs/$1-report
 	local checked=(tests/support/no-reports "$reports" "$isolate")
 	local -x KAVKA_BIN=$top_dir/build/$1/kavka
 	# Some tests start hundreds of processes, and a sanitizer slows down each start.
@@ -241,6 +241,7 @@ sanitized()
 	local -x UBSAN_OPTIONS=$UBSAN_OPTIONS:log_path=$reports
 	local -x TSAN_OPTIONS=halt_on_error=0:exitcode=99:second_deadlock_stack=1:log_path=$reports
 
+	is_full || short=(--short)
 	files=(tests/cli/{broker,topics,groups,producer,consumer,copy,perf,replication,voters}.bats)
 	if [ "$1" = tsan ]; then
 		unit=(--exclude-regex '^sim')
@@ -251,7 +252,8 @@ sanitized()
 		mapfile -t files < <(find tests/cli -name '*.bats' ! -name lesson.bats)
 	else
 		files+=(tests/cli/{acls,client-files,sasl,share-consumer,transactions,tunnels}.bats
-			tests/cli/{backup-routine,repair,transfer-lifecycle}.bats)
+			tests/cli/{backup-routine,migrate,repair,transfer-lifecycle}.bats
+			tests/cli/{connect-converters,connect-rest,registry-serve,web}.bats)
 	fi
 	suite "$1 unit and wire tests" "$(pick 1200 14400)" "${checked[@]}" \
 		ctest --preset "$1" -j "$(nproc)" "${unit[@]}"
@@ -260,6 +262,11 @@ sanitized()
 	suite "$1 cloud logins" "$(pick 300 3600)" "${checked[@]}" tests/interop/cloud/run
 	suite "$1 interop" "$(pick 300 3600)" "${checked[@]}" \
 		env COUNT=2000 tests/interop/run kavka kcat librdkafka
+	suite "$1 PostgreSQL sink" "$(pick 600 3600)" "${checked[@]}" \
+		tests/interop/connect/postgres-sink
+	suite "$1 PostgreSQL source" "$(pick 600 3600)" "${checked[@]}" \
+		tests/interop/connect/postgres-source/run "${short[@]}"
+	suite "$1 schema registry" "$(pick 600 3600)" "${checked[@]}" tests/interop/registry/run
 }
 
 # bare_debian RELEASE COMMAND: a suite. It downloads packages, so it has the machine's network,
