@@ -61,6 +61,12 @@ static json_t *lookup(struct api_call *call, struct candidate *c)
 		return fail_invalid(call, &err);
 	if (!group_latest(state_by_subject(call->state, call->subject), with_deleted))
 		return api_fail_subject(call);
+	c->normalize = true;
+	v = candidate_find(c, with_deleted);
+	if (v)
+		return api_fail(call, API_SCHEMA_NOT_FOUND,
+				"Schema not found; it equals version %d only with normalize=true",
+				v->number);
 	return api_fail(call, API_SCHEMA_NOT_FOUND, "Schema not found");
 }
 

@@ -270,7 +270,9 @@ static void print_field(struct printer *p, const struct avro_field *field, struc
 	print_type(p, field->type, space);
 	print_text_member(p, field->json, "doc");
 	print_default(p, field);
-	if (order && strcasecmp(order, "descending") == 0)
+	if (p->keeps_spelling && !str_is(str_of(order), "ascending"))
+		print_member(p, json_node_get(field->json, "order"));
+	else if (order && strcasecmp(order, "descending") == 0)
 		out_text(p->json.out, ",\"order\":\"descending\"");
 	else if (order && strcasecmp(order, "ignore") == 0)
 		out_text(p->json.out, ",\"order\":\"ignore\"");

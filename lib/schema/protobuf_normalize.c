@@ -397,6 +397,10 @@ static int normalize_node(const struct normalizer *n, const char *scope,
 			protobuf_node_append(parent, node);
 		return 0;
 	}
+	/* Confluent's registry does not print it. */
+	if (node->kind == NODE_IMPORT && n->form != PROTOBUF_NORMALIZED &&
+	    str_is(str_of(node->modifier), "weak"))
+		return 0;
 	if (node->kind == NODE_FIELD)
 		rc = normalize_field(n, scope, node);
 	else if (node->kind == NODE_ARGUMENT)

@@ -204,6 +204,7 @@ static void test_what_serializers_make_of_a_file_is_that_file(void **state)
 {
 	static const char *const pairs[][2] = {
 		{PET, PET_DESCRIPTOR},
+		{"message M {}", "import weak 'unused.proto'; message M {}"},
 		{PET_HEAD "option go_package = 'g'; option java_package = 'j'; message M { "
 			  "reserved 5, 3; message N {} map<string, N> by_name = 1; "
 			  "N n_1 = 2 [(x) = { b: 1.0 a: 2 }]; }",
@@ -256,6 +257,18 @@ static void test_differences_that_matter_are_kept(void **state)
 		assert_int_equal(post(r, "/subjects/s/versions", schemas[i]), i + 1);
 }
 
+static void test_lookup_says_when_it_needs_normalize(void **state)
+{
+	const char *reordered = PET_HEAD "message Pet { string name = 2; int32 id = 1; }";
+	struct registry *r = *state;
+
+	assert_int_equal(post(r, "/subjects/s/versions", PET), 1);
+	assert_int_equal(post(r, "/subjects/s", reordered), API_SCHEMA_NOT_FOUND);
+	assert_non_null(
+		strstr(json_string_value(json_object_get(r->response, "message")), "normalize"));
+	assert_int_equal(post(r, "/subjects/s?normalize=true", reordered), 1);
+}
+
 static void test_served_descriptor_is_the_same_schema(void **state)
 {
 	static const char *const schemas[] = {
@@ -306,6 +319,7 @@ static void test_stored_equal_schemas_keep_their_ids(void **state)
 		FIELD("'type':'long'"),
 		FIELD("'type':{'type':'long','doc':'cents'}"),
 		FIELD("'type':'long','aliases':[]"),
+		FIELD("'type':'long','order':'ASCENDING'"),
 	};
 	struct registry *r = *state;
 
@@ -379,6 +393,7 @@ int main(void)
 		TEST(test_responses_are_confluents),
 		TEST(test_what_serializers_make_of_a_file_is_that_file),
 		TEST(test_differences_that_matter_are_kept),
+		TEST(test_lookup_says_when_it_needs_normalize),
 		TEST(test_served_descriptor_is_the_same_schema),
 		TEST(test_descriptor_with_a_group_stays_one),
 		TEST(test_stored_equal_schemas_keep_their_ids),
