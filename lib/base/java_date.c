@@ -1,5 +1,7 @@
 #include "base/java_date.h"
 
+#include "base/calendar.h"
+
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -90,16 +92,6 @@ int java_date_check(const char *pattern, struct err *err)
 			return err_set(err, E_INVALID, "Illegal pattern character '%c'",
 				       token.letter);
 	return s.is_quoted ? err_set(err, E_INVALID, "Unterminated quote") : 0;
-}
-
-static int64_t floor_div(int64_t a, int64_t b)
-{
-	return a / b - (a % b < 0);
-}
-
-static int64_t floor_mod(int64_t a, int64_t b)
-{
-	return (a % b + b) % b;
 }
 
 /* 0 is Sunday. */

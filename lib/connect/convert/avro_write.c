@@ -2,8 +2,8 @@
  * is not the one derived from the value's; the codec rejects what does not fit it. */
 #include "connect/convert/avro.h"
 
-#include "connect/data/calendar.h"
-#include "connect/data/decimal.h"
+#include "base/calendar.h"
+#include "base/decimal.h"
 #include "json/write.h"
 
 #include <math.h>
@@ -153,7 +153,7 @@ static int check_meaning(struct avro_writer *w, const struct avro_type *t,
 		return 0;
 	logical = avro_data_logical_of(t);
 	if (logical && strcasecmp(logical, avro_data_logical_name(DATA_TIME)) == 0 &&
-	    (value->integer < 0 || value->integer > DATA_DAY_MS))
+	    (value->integer < 0 || value->integer > CALENDAR_DAY_MS))
 		return err_set(w->call->err, E_MALFORMED, "Invalid value for %s: %lld", logical,
 			       (long long)value->integer);
 	return confluent_check_range(w->call, avro_data_int_type(t), value->integer);
@@ -163,7 +163,7 @@ static int check_meaning(struct avro_writer *w, const struct avro_type *t,
 static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 			 const struct data_value *value)
 {
-	struct data_decimal decimal = data_decimal_of(value);
+	struct decimal decimal = data_decimal_of(value);
 	int32_t scale = avro_data_scale_of(t);
 	bool has_parameter = parameter_scale(t->json, &scale);
 	struct str bytes;
@@ -171,8 +171,8 @@ static int write_decimal(struct avro_writer *w, const struct avro_type *t,
 	if (avro_data_logical_of(t) ? scale != avro_data_scale_of(t) : !has_parameter)
 		return err_set(w->call->err, E_MALFORMED, "a decimal does not fit a type %s",
 			       has_parameter ? "with two scales" : "without a scale");
-	if (data_decimal_rescale(w->call->arena, &decimal, scale, DATA_ROUND_UNNECESSARY,
-				 w->call->err) < 0)
+	if (decimal_rescale(w->call->arena, &decimal, scale, DECIMAL_ROUND_UNNECESSARY,
+			    w->call->err) < 0)
 		return E_MALFORMED;
 	bytes = decimal.unscaled;
 	out_byte(&w->json, '"');

@@ -1,7 +1,7 @@
 #include "connect/convert/convert.h"
 
+#include "base/calendar.h"
 #include "base/utf8.h"
-#include "connect/data/calendar.h"
 #include "schema/avro.h"
 
 /* One default can repeat another many times. */
@@ -56,7 +56,7 @@ int convert_check_type(const struct data_schema *schema, const struct data_value
 int convert_check_time(const struct data_value *value, struct err *err)
 {
 	if (data_value_logical(value) == DATA_TIME &&
-	    (value->integer < 0 || value->integer > DATA_DAY_MS))
+	    (value->integer < 0 || value->integer > CALENDAR_DAY_MS))
 		return err_set(err, E_MALFORMED,
 			       "Time values must use number of milliseconds greater than 0 and "
 			       "less than 86400000");
@@ -114,10 +114,10 @@ size_t convert_decimal_weight(struct str unscaled)
 	return word_count * word_count;
 }
 
-int convert_rescale(struct arena *arena, struct data_decimal *decimal, int32_t scale,
+int convert_rescale(struct arena *arena, struct decimal *decimal, int32_t scale,
 		    size_t *value_count, struct err *err)
 {
-	if (data_decimal_rescale(arena, decimal, scale, DATA_ROUND_UNNECESSARY, err) < 0)
+	if (decimal_rescale(arena, decimal, scale, DECIMAL_ROUND_UNNECESSARY, err) < 0)
 		return E_MALFORMED;
 	return convert_count_values(value_count, convert_decimal_weight(decimal->unscaled), err);
 }

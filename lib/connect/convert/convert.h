@@ -2,7 +2,7 @@
 #ifndef KAVKA_CONNECT_CONVERT_CONVERT_H
 #define KAVKA_CONNECT_CONVERT_CONVERT_H
 
-#include "connect/data/decimal.h"
+#include "base/decimal.h"
 #include "connect/plugin.h"
 
 /* Of one encoded key, value or header, and of the text of a schema. */
@@ -62,7 +62,7 @@ MUST_USE int convert_check_json(struct str text, struct err *err);
 size_t convert_decimal_weight(struct str unscaled);
 /* Gives a decimal of a record its schema's scale, without rounding. A few bytes can become
  * thousands of digits, so the result's weight is added to *value_count. */
-MUST_USE int convert_rescale(struct arena *arena, struct data_decimal *decimal, int32_t scale,
+MUST_USE int convert_rescale(struct arena *arena, struct decimal *decimal, int32_t scale,
 			     size_t *value_count, struct err *err);
 /* Interns a draft. E_MALFORMED: two fields have the same name, or a Decimal is invalid. */
 MUST_USE int convert_intern(struct data_schema_pool *pool, const struct data_schema *draft,

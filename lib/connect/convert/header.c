@@ -4,9 +4,9 @@
  * start, so that "10:30" becomes 10. Source: connect/api, Values.java. */
 #include "connect/convert/convert.h"
 
+#include "base/calendar.h"
+#include "base/decimal.h"
 #include "base/mem.h"
-#include "connect/data/calendar.h"
-#include "connect/data/decimal.h"
 
 #include <math.h>
 
@@ -43,15 +43,15 @@ static void write_quoted(struct str text, struct out *out)
 /* The instant decides the form, not the schema. */
 static void write_temporal(int64_t ms, struct out *out)
 {
-	struct data_civil t = data_civil_from_ms(ms);
+	struct calendar_time t = calendar_from_ms(ms);
 
-	if (ms >= 0 && ms < DATA_DAY_MS) {
-		data_time_format(&t, 3, out);
+	if (ms >= 0 && ms < CALENDAR_DAY_MS) {
+		calendar_format_time(&t, 3, out);
 		out_byte(out, 'Z');
-	} else if (ms % DATA_DAY_MS == 0) {
-		data_date_format(&t, out);
+	} else if (ms % CALENDAR_DAY_MS == 0) {
+		calendar_format_date(&t, out);
 	} else {
-		data_timestamp_format(&t, 3, out);
+		calendar_format_timestamp(&t, 3, out);
 	}
 }
 
@@ -84,7 +84,7 @@ static void write_value(const struct data_value *value, bool is_embedded, struct
 	if (data_type_is_container(value->type)) {
 		write_container(value, out);
 	} else if (data_type_is_integer(value->type) && logical != DATA_LOGICAL_NONE) {
-		write_temporal(value->integer * (logical == DATA_DATE ? DATA_DAY_MS : 1), out);
+		write_temporal(value->integer * (logical == DATA_DATE ? CALENDAR_DAY_MS : 1), out);
 	} else if (is_embedded && value->type == DATA_STRING) {
 		write_quoted(value->bytes, out);
 	} else if (is_embedded && value->type == DATA_BYTES && logical != DATA_DECIMAL) {
@@ -110,22 +110,22 @@ static int header_encode(void *self, UNUSED struct str topic, const struct data_
 
 /* ---- Reading --------------------------------------------------------------------------------- */
 
-static bool parse_time(struct str text, struct data_civil *t)
+static bool parse_time(struct str text, struct calendar_time *t)
 {
 	struct str time = {text.data, TIME_LEN - 1};
 
-	return text.len >= TIME_LEN && text.data[TIME_LEN - 1] == 'Z' && data_time_take(&time, t) &&
-	       time.len == 0 && t->hour < 24;
+	return text.len >= TIME_LEN && text.data[TIME_LEN - 1] == 'Z' &&
+	       calendar_take_time(&time, t) && time.len == 0 && t->hour < 24;
 }
 
 /* The length of the timestamp, date or time at the start of `text`; 0 if there is none. */
 static size_t parse_temporal(struct header_parser *p, struct str text, struct data_value *out)
 {
-	struct data_civil t = {.year = 1970, .month = 1, .day = 1};
+	struct calendar_time t = {.year = 1970, .month = 1, .day = 1};
 	enum data_logical logical = DATA_TIME;
 	struct str rest = text;
 
-	if (text.len >= DATE_LEN && text.data[4] == '-' && data_date_take(&rest, &t)) {
+	if (text.len >= DATE_LEN && text.data[4] == '-' && calendar_take_date(&rest, &t)) {
 		logical = rest.len > 0 && rest.data[0] == 'T' ? DATA_TIMESTAMP : DATA_DATE;
 		if (logical == DATA_TIMESTAMP)
 			rest = (struct str){rest.data + 1, rest.len - 1};
@@ -133,22 +133,22 @@ static size_t parse_temporal(struct header_parser *p, struct str text, struct da
 	if (logical != DATA_DATE && !parse_time(rest, &t))
 		return 0;
 	*out = data_value_integer(data_schema_logical(p->pool, logical, 0, false),
-				  logical == DATA_DATE ? data_civil_days(&t) : data_civil_ms(&t));
+				  logical == DATA_DATE ? calendar_days(&t) : calendar_ms(&t));
 	return logical == DATA_DATE ? DATE_LEN : logical == DATA_TIME ? TIME_LEN : TIMESTAMP_LEN;
 }
 
 /* The smallest integer type; else, unless the text is an integer, the first finite float. */
 static bool parse_number(struct header_parser *p, struct str token, struct data_value *out)
 {
-	struct data_decimal decimal;
+	struct decimal decimal;
 	enum data_type type = DATA_INT8;
 	bool is_exact;
 	int64_t n;
 	double real;
 
 	if (token.len == 0 || token.data[0] == '.' ||
-	    data_decimal_parse(p->arena, token, &decimal, NULL) < 0 ||
-	    data_decimal_to_int(decimal, &n, &is_exact, NULL) < 0)
+	    decimal_parse(p->arena, token, &decimal, NULL) < 0 ||
+	    decimal_to_int(decimal, &n, &is_exact, NULL) < 0)
 		return false;
 	if (is_exact) {
 		while (!data_type_holds(type, n))
@@ -157,7 +157,8 @@ static bool parse_number(struct header_parser *p, struct str token, struct data_
 		return true;
 	}
 	for (type = DATA_FLOAT32; decimal.scale != 0 && type <= DATA_FLOAT64; type++) {
-		if (data_decimal_to_real(decimal, type, &real, NULL) == 0 && isfinite(real)) {
+		if (decimal_to_real(decimal, type == DATA_FLOAT32, &real, NULL) == 0 &&
+		    isfinite(real)) {
 			*out = data_value_real(data_schema_primitive(type, false), real);
 			return true;
 		}

@@ -3,7 +3,7 @@
 #include "connect/convert/json.h"
 
 #include "base/big_integer.h"
-#include "connect/data/decimal.h"
+#include "base/decimal.h"
 #include "schema/avro_number.h"
 #include "wire/base64.h"
 
@@ -66,12 +66,12 @@ static int read_bytes(struct data_json_reader *r, const struct json_node *json,
 		      struct data_value *out)
 {
 	bool is_decimal = data_value_logical(out) == DATA_DECIMAL;
-	struct data_decimal decimal;
+	struct decimal decimal;
 	struct slice bytes;
 	int rc;
 
 	if (is_decimal && json_type_is_number(json->type)) {
-		if (data_decimal_parse(r->arena, json->text, &decimal, r->err) < 0 ||
+		if (decimal_parse(r->arena, json->text, &decimal, r->err) < 0 ||
 		    convert_rescale(r->arena, &decimal, out->schema->scale, &r->value_count,
 				    r->err) < 0)
 			return E_MALFORMED;

@@ -1,6 +1,6 @@
 #include "connect/convert/json.h"
 
-#include "connect/data/decimal.h"
+#include "base/decimal.h"
 #include "json/write.h"
 
 #include <math.h>
@@ -152,9 +152,8 @@ static int write_value(const struct data_json_writer *w, const struct data_schem
 	case DATA_STRING: data_json_write_string(w->out, value->bytes); return 0;
 	case DATA_BYTES:
 		if (w->has_numeric_decimals && schema && schema->logical == DATA_DECIMAL)
-			return data_decimal_format(
-				(struct data_decimal){value->bytes, schema->scale},
-				DATA_DECIMAL_JAVA, w->out, w->err);
+			return decimal_format((struct decimal){value->bytes, schema->scale},
+					      DECIMAL_JAVA, w->out, w->err);
 		put(w->out, STR_LIT("\""));
 		data_format_base64(value->bytes, w->out);
 		put(w->out, STR_LIT("\""));

@@ -1,10 +1,10 @@
 /* The Connect schema of a message, and the visitor that makes Connect's values of its bytes. */
 #include "connect/convert/protobuf.h"
 
+#include "base/calendar.h"
+#include "base/decimal.h"
 #include "base/os/libc.h"
 #include "base/utf8.h"
-#include "connect/data/calendar.h"
-#include "connect/data/decimal.h"
 #include "schema/protobuf_decode.h"
 
 #include <ctype.h>
@@ -90,7 +90,7 @@ static struct data_value read_scalar(struct protobuf_reader *r, const struct pro
 static int read_decimal(struct protobuf_reader *r, const struct data_value *parts,
 			struct data_value *out)
 {
-	struct data_decimal decimal = {parts[0].bytes, (int32_t)parts[2].integer};
+	struct decimal decimal = {parts[0].bytes, (int32_t)parts[2].integer};
 
 	if (decimal.unscaled.len == 0)
 		decimal.unscaled = STR_LIT("\0");
@@ -107,7 +107,7 @@ static int read_unwrapped(struct protobuf_reader *r, const struct message_plan *
 			  const struct data_schema *schema, struct data_value *value)
 {
 	const struct data_value *parts = value->items;
-	struct data_civil t;
+	struct calendar_time t;
 	int64_t *n = &value->integer;
 	bool is_valid = true;
 
@@ -120,17 +120,17 @@ static int read_unwrapped(struct protobuf_reader *r, const struct message_plan *
 		break;
 	case DATA_DECIMAL: return read_decimal(r, parts, value);
 	case DATA_DATE:
-		t = (struct data_civil){.year = parts[0].integer,
-					.month = (int)parts[1].integer,
-					.day = (int)parts[2].integer};
-		*n = data_civil_days(&t);
-		t = data_civil_from_seconds(*n * DATA_DAY_SECONDS, 0);
+		t = (struct calendar_time){.year = parts[0].integer,
+					   .month = (int)parts[1].integer,
+					   .day = (int)parts[2].integer};
+		*n = calendar_days(&t);
+		t = calendar_from_seconds(*n * CALENDAR_DAY_SECONDS, 0);
 		is_valid = t.month == parts[1].integer && t.day == parts[2].integer;
 		break;
 	case DATA_TIME:
 		*n = ((parts[0].integer * 60 + parts[1].integer) * 60 + parts[2].integer) * 1000 +
 		     parts[3].integer / PROTOBUF_DATA_NANOS_PER_MS;
-		is_valid = *n >= 0 && *n <= DATA_DAY_MS && (uint64_t)parts[1].integer < 60 &&
+		is_valid = *n >= 0 && *n <= CALENDAR_DAY_MS && (uint64_t)parts[1].integer < 60 &&
 			   (uint64_t)parts[2].integer <= 60 && /* a leap second */
 			   (uint64_t)parts[3].integer / PROTOBUF_DATA_NANOS_PER_MS < 1000;
 		break;

@@ -1,8 +1,8 @@
 /* A Connect value as a message of the registry's schema, whose fields are matched by name. */
 #include "connect/convert/protobuf.h"
 
-#include "connect/data/calendar.h"
-#include "connect/data/decimal.h"
+#include "base/calendar.h"
+#include "base/decimal.h"
 #include "schema/protobuf_wire.h"
 
 #define VARINT_BYTES_MAX 10
@@ -214,17 +214,17 @@ static int write_logical(struct protobuf_writer *w, const struct protobuf_named 
 	struct data_value parts[4];
 	int64_t numbers[ARRAY_LEN(parts)] = {0};
 	size_t count = logical == DATA_TIME ? 4 : logical == DATA_TIMESTAMP ? 2 : 3;
-	struct data_civil t;
+	struct calendar_time t;
 
 	if (logical == DATA_DECIMAL) {
-		int digit_count = data_decimal_precision(data_decimal_of(value), w->call->err);
+		int digit_count = decimal_precision(data_decimal_of(value), w->call->err);
 
 		if (digit_count < 0)
 			return digit_count;
 		numbers[1] = digit_count;
 		numbers[2] = value->schema->scale;
 	} else {
-		t = data_civil_from_ms(value->integer * (logical == DATA_DATE ? DATA_DAY_MS : 1));
+		t = calendar_from_ms(value->integer * (logical == DATA_DATE ? CALENDAR_DAY_MS : 1));
 		if (logical == DATA_DATE)
 			memcpy(numbers, (int64_t[]){t.year, t.month, t.day, 0}, sizeof(numbers));
 		else if (logical == DATA_TIME)
@@ -232,7 +232,7 @@ static int write_logical(struct protobuf_writer *w, const struct protobuf_named 
 			       (int64_t[]){value->integer / 3600000, t.minute, t.second, t.nanos},
 			       sizeof(numbers));
 		else
-			memcpy(numbers, (int64_t[]){data_civil_seconds(&t), t.nanos, 0, 0},
+			memcpy(numbers, (int64_t[]){calendar_seconds(&t), t.nanos, 0, 0},
 			       sizeof(numbers));
 	}
 	for (size_t i = 0; i < count; i++)

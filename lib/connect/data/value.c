@@ -1,9 +1,9 @@
 #include "connect/data/value.h"
 
+#include "base/calendar.h"
+#include "base/decimal.h"
 #include "base/java_hash.h"
 #include "base/mem.h"
-#include "connect/data/calendar.h"
-#include "connect/data/decimal.h"
 #include "output/number_text.h"
 #include "schema/plain.h"
 
@@ -207,7 +207,7 @@ static void format_java_date(int64_t ms, struct out *out)
 {
 	static const char weekdays[] = "SunMonTueWedThuFriSat";
 	static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
-	struct data_civil t = data_civil_from_ms(ms);
+	struct calendar_time t = calendar_from_ms(ms);
 
 	out_printf(out, "%.3s %.3s %02d %02d:%02d:%02d UTC %" PRId64,
 		   weekdays + 3 * (size_t)t.weekday, months + 3 * (size_t)(t.month - 1), t.day,
@@ -261,8 +261,8 @@ void data_value_format(const struct data_value *value, struct out *out)
 		if (logical == DATA_LOGICAL_NONE)
 			data_format_integer(value->integer, out);
 		else
-			format_java_date(value->integer * (logical == DATA_DATE ? DATA_DAY_MS : 1),
-					 out);
+			format_java_date(
+				value->integer * (logical == DATA_DATE ? CALENDAR_DAY_MS : 1), out);
 		break;
 	case DATA_FLOAT32:
 	case DATA_FLOAT64: data_format_real(value->type, value->real, out); break;
@@ -271,8 +271,7 @@ void data_value_format(const struct data_value *value, struct out *out)
 	case DATA_BYTES:
 		if (logical != DATA_DECIMAL)
 			data_format_base64(value->bytes, out);
-		else if (data_decimal_format(data_decimal_of(value), DATA_DECIMAL_JAVA, out, NULL) <
-			 0)
+		else if (decimal_format(data_decimal_of(value), DECIMAL_JAVA, out, NULL) < 0)
 			out->failed = true;
 		break;
 	case DATA_ARRAY:

@@ -6,6 +6,7 @@
 #ifndef KAVKA_CONNECT_DATA_VALUE_H
 #define KAVKA_CONNECT_DATA_VALUE_H
 
+#include "base/decimal.h"
 #include "base/err.h"
 #include "connect/data/schema.h"
 
@@ -125,5 +126,11 @@ void data_value_format(const struct data_value *value, struct out *out);
 void data_format_integer(int64_t n, struct out *out);
 void data_format_real(enum data_type type, double real, struct out *out);
 void data_format_base64(struct str bytes, struct out *out);
+
+/* Of a DATA_DECIMAL value that is not null. */
+static inline struct decimal data_decimal_of(const struct data_value *value)
+{
+	return (struct decimal){value->bytes, value->schema->scale};
+}
 
 #endif

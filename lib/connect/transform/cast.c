@@ -1,9 +1,9 @@
 /* Cast, with the conversions of Java's numbers: integers wrap, and reals saturate. */
 #include "connect/transform/transform_int.h"
 
+#include "base/calendar.h"
+#include "base/decimal.h"
 #include "base/java_date.h"
-#include "connect/data/calendar.h"
-#include "connect/data/decimal.h"
 
 #include <ctype.h>
 #include <math.h>
@@ -124,7 +124,8 @@ static int cast_to_real(const struct data_value *value, struct data_value *out, 
 	bool is_single = out->type == DATA_FLOAT32;
 
 	if (value->type == DATA_BYTES)
-		return data_decimal_to_real(data_decimal_of(value), out->type, &out->real, err);
+		return decimal_to_real(data_decimal_of(value), out->type == DATA_FLOAT32,
+				       &out->real, err);
 	if (value->type == DATA_BOOLEAN)
 		out->real = value->boolean;
 	else if (data_type_is_integer(value->type))
@@ -141,7 +142,7 @@ static int cast_to_integer(const struct data_value *value, struct data_value *ou
 	int rc = 0;
 
 	if (value->type == DATA_BYTES)
-		rc = data_decimal_to_int(data_decimal_of(value), &n, NULL, err);
+		rc = decimal_to_int(data_decimal_of(value), &n, NULL, err);
 	else if (value->type == DATA_BOOLEAN)
 		n = value->boolean;
 	else if (data_type_is_integer(value->type))
@@ -167,13 +168,13 @@ static int cast_to_string(struct transform *t, const struct data_value *value,
 	if (logical == DATA_LOGICAL_NONE || logical == DATA_DECIMAL) {
 		data_value_format(value, &t->text);
 	} else {
-		int64_t ms = value->integer * (logical == DATA_DATE ? DATA_DAY_MS : 1);
+		int64_t ms = value->integer * (logical == DATA_DATE ? CALENDAR_DAY_MS : 1);
 
 		/* Values.dateFormatFor() chooses by the value, not by the schema. */
 		java_date_utc(&t->text,
-			      ms < DATA_DAY_MS        ? "HH:mm:ss.SSS'Z'"
-			      : ms % DATA_DAY_MS == 0 ? "yyyy-MM-dd"
-						      : "yyyy-MM-dd'T'HH:mm:ss.SSS'Z'",
+			      ms < CALENDAR_DAY_MS        ? "HH:mm:ss.SSS'Z'"
+			      : ms % CALENDAR_DAY_MS == 0 ? "yyyy-MM-dd"
+							  : "yyyy-MM-dd'T'HH:mm:ss.SSS'Z'",
 			      ms);
 	}
 	return transform_take_text(t, arena, &out->bytes, err);

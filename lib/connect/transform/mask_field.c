@@ -1,7 +1,7 @@
 /* MaskField. */
 #include "connect/transform/transform_int.h"
 
-#include "connect/data/decimal.h"
+#include "base/decimal.h"
 
 struct mask_field {
 	struct rewriter rewriter;
@@ -20,20 +20,20 @@ static const struct config_def mask_keys[] = {
 static int mask_number(struct str text, struct data_value *value, struct arena *arena,
 		       struct err *err)
 {
-	struct data_decimal number;
-	int rc = data_decimal_parse(arena, text, &number, err);
+	struct decimal number;
+	int rc = decimal_parse(arena, text, &number, err);
 
 	if (rc < 0)
 		return rc;
 	if (value->type == DATA_BYTES) {
-		rc = data_decimal_rescale(arena, &number, value->schema->scale,
-					  DATA_ROUND_UNNECESSARY, err);
+		rc = decimal_rescale(arena, &number, value->schema->scale,
+				     DECIMAL_ROUND_UNNECESSARY, err);
 		value->bytes = number.unscaled;
 		return rc;
 	}
 	if (!data_type_is_integer(value->type))
-		return data_decimal_to_real(number, value->type, &value->real, err);
-	rc = data_decimal_to_int(number, &value->integer, NULL, err);
+		return decimal_to_real(number, value->type == DATA_FLOAT32, &value->real, err);
+	rc = decimal_to_int(number, &value->integer, NULL, err);
 	value->integer = transform_wrap_integer(value->type, value->integer);
 	return rc;
 }

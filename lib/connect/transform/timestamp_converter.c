@@ -1,9 +1,9 @@
 /* TimestampConverter. Every conversion goes through milliseconds since the epoch, in UTC. */
 #include "connect/transform/transform_int.h"
 
+#include "base/calendar.h"
 #include "base/clock.h"
 #include "base/java_date.h"
-#include "connect/data/calendar.h"
 
 #include <inttypes.h>
 
@@ -90,7 +90,7 @@ static int timestamp_read(const struct timestamp_converter *c, const struct data
 	if (rc < 0)
 		return rc;
 	if (value->type != DATA_STRING) {
-		*ms = logical == DATA_DATE ? value->integer * DATA_DAY_MS
+		*ms = logical == DATA_DATE ? value->integer * CALENDAR_DAY_MS
 		      : logical            ? value->integer
 					   : unit_convert(value->integer, c->unit_nanos, MS_NANOS);
 		return 0;
@@ -124,9 +124,9 @@ static int timestamp_value(struct rewriter *r, UNUSED int rule, const struct dat
 		return 0;
 	}
 	if (c->target == AS_DATE)
-		time = data_floor_div(time, DATA_DAY_MS);
+		time = floor_div(time, CALENDAR_DAY_MS);
 	else if (c->target == AS_TIME)
-		time = data_floor_mod(time, DATA_DAY_MS);
+		time = floor_mod(time, CALENDAR_DAY_MS);
 	/* Only a schema marks an integer as a date, so even schemaless data gets one here. */
 	*value = data_value_integer(schema ? schema : c->schemas[true], time);
 	if (!data_type_holds(value->type, time))

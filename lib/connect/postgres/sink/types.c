@@ -1,8 +1,8 @@
 #include "connect/postgres/sink/types.h"
 
+#include "base/calendar.h"
+#include "base/decimal.h"
 #include "base/rfc_uuid.h"
-#include "connect/data/calendar.h"
-#include "connect/data/decimal.h"
 #include "output/number_text.h"
 #include "schema/plain.h"
 
@@ -258,13 +258,13 @@ int jdbc_type_define(const struct data_schema *schema, enum jdbc_flavor flavor, 
 }
 
 /* The server counts years from 1, before and after Christ. */
-static void civil_format(struct data_civil t, bool has_time, const char *zone, struct out *out)
+static void civil_format(struct calendar_time t, bool has_time, const char *zone, struct out *out)
 {
 	out_printf(out, "%04" PRId64 "-%02d-%02d", t.year > 0 ? t.year : 1 - t.year, t.month,
 		   t.day);
 	if (has_time) {
 		out_byte(out, ' ');
-		data_time_format(&t, DATA_FRACTION_SHORTEST, out);
+		calendar_format_time(&t, CALENDAR_FRACTION_SHORTEST, out);
 	}
 	out_text(out, zone);
 	if (t.year <= 0)
@@ -289,12 +289,12 @@ static void temporal_format(const struct jdbc_type *type, int64_t number, struct
 	} else if (is_date ? number == DATE_MINUS_INFINITY : number <= TIMESTAMP_MINUS_INFINITY) {
 		out_text(out, "-infinity");
 	} else if (is_date) {
-		civil_format(data_civil_from_seconds(number * DATA_DAY_SECONDS, 0), false, "", out);
-	} else {
-		int32_t nanos = (int32_t)(data_floor_mod(number, unit) * (NANOS / unit));
-
-		civil_format(data_civil_from_seconds(data_floor_div(number, unit), nanos), true, "",
+		civil_format(calendar_from_seconds(number * CALENDAR_DAY_SECONDS, 0), false, "",
 			     out);
+	} else {
+		int32_t nanos = (int32_t)(floor_mod(number, unit) * (NANOS / unit));
+
+		civil_format(calendar_from_seconds(floor_div(number, unit), nanos), true, "", out);
 	}
 }
 
@@ -302,9 +302,9 @@ static void temporal_format(const struct jdbc_type *type, int64_t number, struct
 static void zoned_timestamp_format(struct str text, struct out *out)
 {
 	struct str rest = text;
-	struct data_civil t = {0};
+	struct calendar_time t = {0};
 
-	if (data_timestamp_take(&rest, &t) && rest.len == 0)
+	if (calendar_take_timestamp(&rest, &t) && rest.len == 0)
 		civil_format(t, true, "+00", out);
 	else
 		out_bytes(out, text.data, text.len);
@@ -342,8 +342,8 @@ static int variable_decimal_format(const struct data_value *value, struct out *o
 	if (!scale || !unscaled)
 		return err_set(err, E_MALFORMED,
 			       "a VariableScaleDecimal needs a scale and a value");
-	return data_decimal_format((struct data_decimal){unscaled->bytes, (int32_t)scale->integer},
-				   DATA_DECIMAL_PLAIN, out, err);
+	return decimal_format((struct decimal){unscaled->bytes, (int32_t)scale->integer},
+			      DECIMAL_PLAIN, out, err);
 }
 
 static int point_format(const struct data_value *value, struct out *out, struct err *err)
@@ -512,8 +512,7 @@ int jdbc_value_format(const struct jdbc_type *type, enum jdbc_target target,
 		form = FORM_PLAIN;
 	switch (form) {
 	case FORM_PLAIN: return plain_format(target, value, out, err);
-	case FORM_DECIMAL:
-		return data_decimal_format(data_decimal_of(value), DATA_DECIMAL_PLAIN, out, err);
+	case FORM_DECIMAL: return decimal_format(data_decimal_of(value), DECIMAL_PLAIN, out, err);
 	case FORM_VARIABLE_DECIMAL: return variable_decimal_format(value, out, err);
 	case FORM_POINT: return point_format(value, out, err);
 	case FORM_BITS: bits_format(value, out); break;

@@ -1,7 +1,7 @@
 /* numeric, money, bit and varbit. */
 #include "connect/postgres/source/types_int.h"
 
-#include "connect/data/decimal.h"
+#include "base/decimal.h"
 
 #include <stdlib.h>
 
@@ -43,13 +43,13 @@ static const struct data_schema *numeric_schema(struct cdc_converter *converter,
 
 /* The value with `scale` digits of fraction, as bytes or a string. */
 static bool decimal_value(struct cdc_converter *converter, const struct data_schema *schema,
-			  struct data_decimal decimal, int32_t scale, struct data_value *out)
+			  struct decimal decimal, int32_t scale, struct data_value *out)
 {
-	int rc = data_decimal_rescale(converter->arena, &decimal, scale, DATA_ROUND_HALF_UP, NULL);
+	int rc = decimal_rescale(converter->arena, &decimal, scale, DECIMAL_ROUND_HALF_UP, NULL);
 
 	*out = data_value_bytes(schema, decimal.unscaled);
 	if (rc == 0 && schema->type == DATA_STRING) {
-		rc = data_decimal_format(decimal, DATA_DECIMAL_PLAIN, &converter->scratch, NULL);
+		rc = decimal_format(decimal, DECIMAL_PLAIN, &converter->scratch, NULL);
 		*out = data_value_string(schema, cdc_scratch_take(converter));
 	}
 	return rc == 0;
@@ -59,14 +59,14 @@ static bool variable_scale_value(struct cdc_converter *converter, const struct d
 				 struct str text, struct data_value *out)
 {
 	struct data_value *fields = arena_alloc(converter->arena, 2 * sizeof(*fields));
-	struct data_decimal decimal;
+	struct decimal decimal;
 
 	if (memchr(text.data, '.', text.len)) {
 		while (text.data[text.len - 1] == '0')
 			text.len--;
 		text.len -= text.data[text.len - 1] == '.';
 	}
-	if (data_decimal_parse(converter->arena, text, &decimal, NULL) < 0)
+	if (decimal_parse(converter->arena, text, &decimal, NULL) < 0)
 		return false;
 	fields[0] = data_value_integer(schema->fields[0].schema, decimal.scale);
 	fields[1] = data_value_bytes(schema->fields[1].schema, decimal.unscaled);
@@ -88,7 +88,7 @@ static bool numeric_convert(struct cdc_converter *converter, const struct cdc_co
 			    const struct data_schema *schema, struct str text,
 			    struct data_value *out)
 {
-	struct data_decimal decimal;
+	struct decimal decimal;
 	int32_t precision, scale;
 	char *end;
 
@@ -108,7 +108,7 @@ static bool numeric_convert(struct cdc_converter *converter, const struct cdc_co
 		return text.len > 0 && strspn(out->bytes.data, "-.0123456789") == text.len;
 	}
 	cdc_type_size(codec, &precision, &scale);
-	return data_decimal_parse(converter->arena, text, &decimal, NULL) == 0 &&
+	return decimal_parse(converter->arena, text, &decimal, NULL) == 0 &&
 	       decimal_value(converter, schema, decimal, scale, out);
 }
 
@@ -130,14 +130,14 @@ static bool money_convert(struct cdc_converter *converter, UNUSED const struct c
 		if (text.data[i] >= '0' && text.data[i] <= '9')
 			amount = amount * 10 + (uint64_t)(text.data[i] - '0');
 
-	struct data_decimal decimal = data_decimal_from_int(
+	struct decimal decimal = decimal_from_int(
 		converter->arena, (int64_t)(is_negative ? 0 - amount : amount), scale);
 
 	if (schema->type != DATA_FLOAT64)
 		return decimal_value(converter, schema, decimal,
 				     schema->logical ? schema->scale : scale, out);
 	*out = data_value_real(schema, 0);
-	return data_decimal_to_real(decimal, DATA_FLOAT64, &out->real, NULL) == 0;
+	return decimal_to_real(decimal, false, &out->real, NULL) == 0;
 }
 
 static const struct data_schema *bits_schema(struct cdc_converter *converter,

@@ -1,7 +1,7 @@
 /* Dates, times, timestamps and intervals. */
 #include "connect/postgres/source/types_int.h"
 
-#include "connect/data/calendar.h"
+#include "base/calendar.h"
 
 #define TIME(name) "io.debezium.time." name
 #define NANOS_PER_SECOND 1000000000
@@ -70,8 +70,9 @@ static int infinity_sign(struct str text)
 }
 
 /* "2026-08-01", then optionally " 17:30:00.5", "+02" and " BC". The zone is subtracted from
- * t->second. data_date_take() does not do, because the era decides which years are leap years. */
-static bool parse_timestamp(struct str text, struct data_civil *t)
+ * t->second. calendar_take_date() does not do, because the era decides which years are leap years.
+ */
+static bool parse_timestamp(struct str text, struct calendar_time *t)
 {
 	bool is_bc = text.len > 3 && memcmp(text.data + text.len - 3, " BC", 3) == 0;
 	int64_t year, month, day;
@@ -81,13 +82,14 @@ static bool parse_timestamp(struct str text, struct data_civil *t)
 	if (!take_digits(&text, 7, &year) || !cdc_skip(&text, "-") ||
 	    !take_digits(&text, 2, &month) || !cdc_skip(&text, "-") || !take_digits(&text, 2, &day))
 		return false;
-	*t = (struct data_civil){.year = is_bc ? 1 - year : year, (int)month, (int)day};
-	if (cdc_skip(&text, " ") && data_time_take(&text, t) && data_zone_take(&text, &zone))
+	*t = (struct calendar_time){.year = is_bc ? 1 - year : year, (int)month, (int)day};
+	if (cdc_skip(&text, " ") && calendar_take_time(&text, t) &&
+	    calendar_take_zone(&text, &zone))
 		t->second -= zone;
 	return text.len == 0;
 }
 
-static int64_t seconds_of_day(const struct data_civil *t)
+static int64_t seconds_of_day(const struct calendar_time *t)
 {
 	return ((int64_t)t->hour * 60 + t->minute) * 60 + t->second;
 }
@@ -130,16 +132,16 @@ static bool date_convert(struct cdc_converter *converter, UNUSED const struct cd
 {
 	int infinity = infinity_sign(text);
 	int64_t days = infinity > 0 ? INFINITY_DAYS : MINUS_INFINITY_DAYS;
-	struct data_civil t;
+	struct calendar_time t;
 
 	if (!infinity) {
 		if (!parse_timestamp(text, &t))
 			return false;
-		days = data_civil_days(&t);
+		days = calendar_days(&t);
 	}
 	if (schema->type == DATA_STRING) {
-		t = data_civil_from_seconds(days * DATA_DAY_SECONDS, 0);
-		data_date_format(&t, &converter->scratch);
+		t = calendar_from_seconds(days * CALENDAR_DAY_SECONDS, 0);
+		calendar_format_date(&t, &converter->scratch);
 		return utc_value(converter, schema, out);
 	}
 	*out = data_value_integer(schema, days);
@@ -161,14 +163,14 @@ static const struct data_schema *time_schema(struct cdc_converter *converter,
 static bool time_convert(struct cdc_converter *converter, const struct cdc_codec *codec,
 			 const struct data_schema *schema, struct str text, struct data_value *out)
 {
-	struct data_civil t = {0};
+	struct calendar_time t = {0};
 
-	if (!data_time_take(&text, &t) || text.len > 0)
+	if (!calendar_take_time(&text, &t) || text.len > 0)
 		return false;
 	if (schema->type != DATA_STRING)
 		return count_value(schema, unit_of(converter, codec), seconds_of_day(&t), t.nanos,
 				   out);
-	data_time_format(&t, DATA_FRACTION_SHORTEST, &converter->scratch);
+	calendar_format_time(&t, CALENDAR_FRACTION_SHORTEST, &converter->scratch);
 	return utc_value(converter, schema, out);
 }
 
@@ -182,15 +184,15 @@ static bool timetz_convert(struct cdc_converter *converter, UNUSED const struct 
 			   const struct data_schema *schema, struct str text,
 			   struct data_value *out)
 {
-	struct data_civil t = {0};
+	struct calendar_time t = {0};
 	int32_t zone;
 
-	if (!data_time_take(&text, &t) || !data_zone_take(&text, &zone) || text.len > 0)
+	if (!calendar_take_time(&text, &t) || !calendar_take_zone(&text, &zone) || text.len > 0)
 		return false;
 	/* 24:00:00 in UTC stays what it is. */
 	if (zone != 0)
-		t = data_civil_from_seconds(seconds_of_day(&t) - zone, t.nanos);
-	data_time_format(&t, DATA_FRACTION_SHORTEST, &converter->scratch);
+		t = calendar_from_seconds(seconds_of_day(&t) - zone, t.nanos);
+	calendar_format_time(&t, CALENDAR_FRACTION_SHORTEST, &converter->scratch);
 	return utc_value(converter, schema, out);
 }
 
@@ -211,24 +213,24 @@ static bool timestamp_convert(struct cdc_converter *converter, const struct cdc_
 {
 	enum unit unit = unit_of(converter, codec);
 	int infinity = infinity_sign(text);
-	struct data_civil t;
+	struct calendar_time t;
 
 	if (infinity && (unit == UNIT_MICROS || unit == UNIT_NANOS)) {
 		*out = data_value_integer(schema, infinity > 0 ? INT64_MAX : INT64_MIN);
 		return true;
 	}
 	if (infinity)
-		t = data_civil_from_ms(infinity > 0 ? INFINITY_MS : MINUS_INFINITY_MS);
+		t = calendar_from_ms(infinity > 0 ? INFINITY_MS : MINUS_INFINITY_MS);
 	else if (!parse_timestamp(text, &t))
 		return false;
 	/* PostgreSQL's last 30 years overflow, and are infinity for Debezium. */
-	if (unit == UNIT_MICROS && data_civil_seconds(&t) >= INT64_MAX / units[unit].per_second) {
+	if (unit == UNIT_MICROS && calendar_seconds(&t) >= INT64_MAX / units[unit].per_second) {
 		*out = data_value_integer(schema, INT64_MAX);
 		return true;
 	}
 	if (unit != UNIT_ISO)
-		return count_value(schema, unit, data_civil_seconds(&t), t.nanos, out);
-	data_timestamp_format(&t, DATA_FRACTION_SHORTEST, &converter->scratch);
+		return count_value(schema, unit, calendar_seconds(&t), t.nanos, out);
+	calendar_format_timestamp(&t, CALENDAR_FRACTION_SHORTEST, &converter->scratch);
 	*out = data_value_string(schema, cdc_scratch_take(converter));
 	return true;
 }
@@ -243,13 +245,13 @@ static bool timestamptz_convert(struct cdc_converter *converter, const struct cd
 				const struct data_schema *schema, struct str text,
 				struct data_value *out)
 {
-	struct data_civil t;
+	struct calendar_time t;
 
 	if (!infinity_sign(text)) {
 		if (!parse_timestamp(text, &t))
 			return false;
-		t = data_civil_from_seconds(data_civil_seconds(&t), t.nanos);
-		data_timestamp_format(&t, precision_of(codec), &converter->scratch);
+		t = calendar_from_seconds(calendar_seconds(&t), t.nanos);
+		calendar_format_timestamp(&t, precision_of(codec), &converter->scratch);
 		text = cdc_scratch_take(converter);
 	}
 	*out = data_value_string(schema, text);
@@ -347,7 +349,7 @@ static bool interval_convert(struct cdc_converter *converter, UNUSED const struc
 	}
 
 	int64_t seconds = (interval.years * 12 + interval.months) * MONTH_SECONDS +
-			  interval.days * DATA_DAY_SECONDS +
+			  interval.days * CALENDAR_DAY_SECONDS +
 			  (interval.hours * 60 + interval.minutes) * 60 + interval.micros / 1000000;
 
 	return count_value(schema, UNIT_MICROS, seconds,

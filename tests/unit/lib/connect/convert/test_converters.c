@@ -3,8 +3,8 @@
 #include "base/clock.h"
 #include "base/text_file.h"
 #include "connect/convert/convert.h"
-#include "connect/data/calendar.h"
-#include "connect/data/decimal.h"
+#include "base/calendar.h"
+#include "base/decimal.h"
 #include "schema/schemas.h"
 #include "unit/support.h"
 
@@ -703,12 +703,12 @@ static void a_header_that_only_begins_like_a_time_is_a_string(void **state)
 	assert_string_equal(convert(b, "10:30Zab.cdeZ"), "10:30Zab.cdeZ");
 }
 
-static void assert_decimal(struct data_decimal decimal, struct str expected)
+static void assert_decimal(struct decimal decimal, struct str expected)
 {
 	struct out text;
 
 	out_init(&text, TABLE_BYTES_MAX);
-	assert_int_equal(data_decimal_format(decimal, DATA_DECIMAL_PLAIN, &text, NULL), 0);
+	assert_int_equal(decimal_format(decimal, DECIMAL_PLAIN, &text, NULL), 0);
 	assert_int_equal(text.len, expected.len);
 	assert_memory_equal(text.data, expected.data, text.len);
 	out_fini(&text);
@@ -719,41 +719,41 @@ static void decimals_are_rescaled_and_limited(void **state)
 	static const struct {
 		const char *text, *expected;
 		int32_t scale;
-		enum data_rounding rounding;
+		enum decimal_rounding rounding;
 	} cases[] = {
-		{"1.5", "1.500", 3, DATA_ROUND_UNNECESSARY},
-		{"1.50", "1.5", 1, DATA_ROUND_UNNECESSARY},
-		{"1.55", NULL, 1, DATA_ROUND_UNNECESSARY},
-		{"-1.59", "-1.5", 1, DATA_ROUND_DOWN},
-		{"-99.95", "-100.0", 1, DATA_ROUND_HALF_UP},
-		{".5", "1", 0, DATA_ROUND_HALF_UP},
-		{"-.05", "0", 0, DATA_ROUND_HALF_UP},
-		{"12e2", "1200", -2, DATA_ROUND_DOWN},
-		{"1e999999999", NULL, 0, DATA_ROUND_DOWN},
+		{"1.5", "1.500", 3, DECIMAL_ROUND_UNNECESSARY},
+		{"1.50", "1.5", 1, DECIMAL_ROUND_UNNECESSARY},
+		{"1.55", NULL, 1, DECIMAL_ROUND_UNNECESSARY},
+		{"-1.59", "-1.5", 1, DECIMAL_ROUND_DOWN},
+		{"-99.95", "-100.0", 1, DECIMAL_ROUND_HALF_UP},
+		{".5", "1", 0, DECIMAL_ROUND_HALF_UP},
+		{"-.05", "0", 0, DECIMAL_ROUND_HALF_UP},
+		{"12e2", "1200", -2, DECIMAL_ROUND_DOWN},
+		{"1e999999999", NULL, 0, DECIMAL_ROUND_DOWN},
 	};
 	struct bench *b = *state;
-	struct str longest = repeated(b, '9', '8', DATA_DECIMAL_DIGITS_MAX / 2);
-	struct data_decimal decimal;
+	struct str longest = repeated(b, '9', '8', DECIMAL_DIGITS_MAX / 2);
+	struct decimal decimal;
 
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		assert_int_equal(
-			data_decimal_parse(&b->arena, str_of(cases[i].text), &decimal, NULL), 0);
-		assert_int_equal(data_decimal_rescale(&b->arena, &decimal, cases[i].scale,
-						      cases[i].rounding, NULL),
+		assert_int_equal(decimal_parse(&b->arena, str_of(cases[i].text), &decimal, NULL),
+				 0);
+		assert_int_equal(decimal_rescale(&b->arena, &decimal, cases[i].scale,
+						 cases[i].rounding, NULL),
 				 cases[i].expected ? 0 : E_MALFORMED);
 		if (cases[i].expected)
 			assert_decimal(decimal, str_of(cases[i].expected));
 	}
-	assert_int_equal(data_decimal_parse(&b->arena, longest, &decimal, NULL), 0);
+	assert_int_equal(decimal_parse(&b->arena, longest, &decimal, NULL), 0);
 	assert_decimal(decimal, longest);
-	longest = repeated(b, '9', '8', DATA_DECIMAL_DIGITS_MAX / 2 + 1);
-	assert_int_equal(data_decimal_parse(&b->arena, longest, &decimal, NULL), E_MALFORMED);
+	longest = repeated(b, '9', '8', DECIMAL_DIGITS_MAX / 2 + 1);
+	assert_int_equal(decimal_parse(&b->arena, longest, &decimal, NULL), E_MALFORMED);
 }
 
 static void calendar_agrees_with_the_c_library(UNUSED void **state)
 {
 	for (time_t seconds = -100000000000; seconds < 300000000000; seconds += 7777777) {
-		struct data_civil t = data_civil_from_seconds(seconds, 120000000), again;
+		struct calendar_time t = calendar_from_seconds(seconds, 120000000), again;
 		struct str text;
 		struct out out;
 		struct tm tm;
@@ -764,13 +764,13 @@ static void calendar_agrees_with_the_c_library(UNUSED void **state)
 		assert_true(t.hour == tm.tm_hour && t.second == tm.tm_sec &&
 			    t.weekday == tm.tm_wday);
 		out_init(&out, TABLE_BYTES_MAX);
-		data_timestamp_format(&t, DATA_FRACTION_SHORTEST, &out);
+		calendar_format_timestamp(&t, CALENDAR_FRACTION_SHORTEST, &out);
 		text = convert_text_of(&out);
-		assert_true(data_timestamp_take(&text, &again) && text.len == 0);
-		assert_int_equal(data_civil_ms(&again), seconds * 1000 + 120);
+		assert_true(calendar_take_timestamp(&text, &again) && text.len == 0);
+		assert_int_equal(calendar_ms(&again), seconds * 1000 + 120);
 		out_fini(&out);
 	}
-	assert_false(data_date_take(&STR_LIT("2100-02-29"), &(struct data_civil){0}));
+	assert_false(calendar_take_date(&STR_LIT("2100-02-29"), &(struct calendar_time){0}));
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, bench_start, bench_stop)

@@ -1,4 +1,4 @@
-#include "connect/data/decimal.h"
+#include "base/decimal.h"
 
 #include "base/big_integer.h"
 
@@ -6,8 +6,9 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 
-#define UNSCALED_BYTES_MAX BIG_INTEGER_BYTES(DATA_DECIMAL_DIGITS_MAX)
+#define UNSCALED_BYTES_MAX BIG_INTEGER_BYTES(DECIMAL_DIGITS_MAX)
 #define PLAIN_EXPONENT_MIN (-6) /* below it, toString() writes an exponent */
 #define EXCERPT(text) (int)MIN((text).len, 40), (text).data ? (text).data : ""
 
@@ -20,8 +21,7 @@ struct digits {
 
 static int decimal_too_long(struct err *err)
 {
-	return err_set(err, E_MALFORMED, "a decimal has more than %d digits",
-		       DATA_DECIMAL_DIGITS_MAX);
+	return err_set(err, E_MALFORMED, "a decimal has more than %d digits", DECIMAL_DIGITS_MAX);
 }
 
 static int digits_read(struct digits *d, struct str unscaled, struct err *err)
@@ -33,16 +33,15 @@ static int digits_read(struct digits *d, struct str unscaled, struct err *err)
 	if (unscaled.len > UNSCALED_BYTES_MAX)
 		return decimal_too_long(err);
 	d->count = big_integer_to_digits(unscaled, d->text);
-	return d->count > DATA_DECIMAL_DIGITS_MAX ? decimal_too_long(err) : 0;
+	return d->count > DECIMAL_DIGITS_MAX ? decimal_too_long(err) : 0;
 }
 
-struct data_decimal data_decimal_from_int(struct arena *arena, int64_t unscaled, int32_t scale)
+struct decimal decimal_from_int(struct arena *arena, int64_t unscaled, int32_t scale)
 {
 	char *bytes = arena_alloc(arena, sizeof(unscaled));
 
 	put_be64(bytes, (uint64_t)unscaled);
-	return (struct data_decimal){big_integer_trim((struct str){bytes, sizeof(unscaled)}),
-				     scale};
+	return (struct decimal){big_integer_trim((struct str){bytes, sizeof(unscaled)}), scale};
 }
 
 static bool take_sign(const char **p, const char *end)
@@ -63,12 +62,11 @@ static bool take_exponent(const char **p, const char *end, int64_t *exponent)
 	return *p > first;
 }
 
-int data_decimal_parse(struct arena *arena, struct str text, struct data_decimal *out,
-		       struct err *err)
+int decimal_parse(struct arena *arena, struct str text, struct decimal *out, struct err *err)
 {
 	const char *p = text.len > 0 ? text.data : "", *end = p + text.len;
 	bool is_negative = take_sign(&p, end), has_point = false, is_valid = false;
-	char digits[DATA_DECIMAL_DIGITS_MAX];
+	char digits[DECIMAL_DIGITS_MAX];
 	int64_t scale = 0, exponent = 0;
 	size_t count = 0;
 
@@ -88,7 +86,7 @@ int data_decimal_parse(struct arena *arena, struct str text, struct data_decimal
 		p++;
 		is_valid = take_exponent(&p, end, &exponent);
 	}
-	if (!is_valid || p < end || !data_type_holds(DATA_INT32, scale - exponent))
+	if (!is_valid || p < end || scale - exponent < INT32_MIN || scale - exponent > INT32_MAX)
 		return err_set(err, E_MALFORMED, "'%.*s' is not a decimal number", EXCERPT(text));
 	out->unscaled = big_integer_from_digits(arena, (struct str){digits, count}, is_negative);
 	out->scale = (int32_t)(scale - exponent);
@@ -101,8 +99,8 @@ static void out_zeros(struct out *out, int64_t count)
 		out_byte(out, '0');
 }
 
-int data_decimal_format(struct data_decimal decimal, enum data_decimal_style style, struct out *out,
-			struct err *err)
+int decimal_format(struct decimal decimal, enum decimal_style style, struct out *out,
+		   struct err *err)
 {
 	struct digits d;
 	int64_t scale = decimal.scale, whole;
@@ -110,16 +108,16 @@ int data_decimal_format(struct data_decimal decimal, enum data_decimal_style sty
 
 	if (rc < 0)
 		return rc;
-	if (style == DATA_DECIMAL_PLAIN && llabs(scale) > DATA_DECIMAL_DIGITS_MAX)
+	if (style == DECIMAL_PLAIN && llabs(scale) > DECIMAL_DIGITS_MAX)
 		return decimal_too_long(err);
 	if (d.count == 0) {
 		d.text[d.count++] = '0';
-		scale = style == DATA_DECIMAL_PLAIN ? MAX(scale, 0) : scale;
+		scale = style == DECIMAL_PLAIN ? MAX(scale, 0) : scale;
 	}
 	whole = (int64_t)d.count - scale; /* digits before the point */
 	if (d.is_negative)
 		out_byte(out, '-');
-	if (style == DATA_DECIMAL_JAVA && (scale < 0 || whole - 1 < PLAIN_EXPONENT_MIN)) {
+	if (style == DECIMAL_JAVA && (scale < 0 || whole - 1 < PLAIN_EXPONENT_MIN)) {
 		out_printf(out, "%c%s%.*sE%+" PRId64, d.text[0], d.count > 1 ? "." : "",
 			   (int)d.count - 1, d.text + 1, whole - 1);
 	} else if (scale <= 0) {
@@ -159,8 +157,8 @@ static void digits_increment(struct digits *d)
 	d->text[0] = '1';
 }
 
-int data_decimal_rescale(struct arena *arena, struct data_decimal *decimal, int32_t scale,
-			 enum data_rounding rounding, struct err *err)
+int decimal_rescale(struct arena *arena, struct decimal *decimal, int32_t scale,
+		    enum decimal_rounding rounding, struct err *err)
 {
 	int64_t excess = (int64_t)decimal->scale - scale;
 	struct digits d;
@@ -176,14 +174,14 @@ int data_decimal_rescale(struct arena *arena, struct data_decimal *decimal, int3
 	if (excess > 0) {
 		bool is_half = excess <= (int64_t)d.count && d.text[d.count - excess] >= '5';
 
-		if (!digits_drop(&d, excess) && rounding == DATA_ROUND_UNNECESSARY)
+		if (!digits_drop(&d, excess) && rounding == DECIMAL_ROUND_UNNECESSARY)
 			return err_set(err, E_MALFORMED,
 				       "a decimal of scale %d would be rounded at scale %d",
 				       decimal->scale, scale);
-		if (is_half && rounding == DATA_ROUND_HALF_UP)
+		if (is_half && rounding == DECIMAL_ROUND_HALF_UP)
 			digits_increment(&d);
 	} else if (d.count > 0) {
-		if ((int64_t)d.count - excess > DATA_DECIMAL_DIGITS_MAX)
+		if ((int64_t)d.count - excess > DECIMAL_DIGITS_MAX)
 			return decimal_too_long(err);
 		memset(d.text + d.count, '0', (size_t)-excess);
 		d.count += (size_t)-excess;
@@ -194,7 +192,7 @@ int data_decimal_rescale(struct arena *arena, struct data_decimal *decimal, int3
 	return 0;
 }
 
-int data_decimal_precision(struct data_decimal decimal, struct err *err)
+int decimal_precision(struct decimal decimal, struct err *err)
 {
 	struct digits d;
 	int rc = digits_read(&d, decimal.unscaled, err);
@@ -202,7 +200,7 @@ int data_decimal_precision(struct data_decimal decimal, struct err *err)
 	return rc < 0 ? rc : (int)MAX(d.count, 1);
 }
 
-int data_decimal_to_int(struct data_decimal decimal, int64_t *out, bool *is_exact, struct err *err)
+int decimal_to_int(struct decimal decimal, int64_t *out, bool *is_exact, struct err *err)
 {
 	/* 10^64 is a multiple of 2^64: more zeros change nothing. */
 	size_t zero_count = (size_t)MIN(MAX(-(int64_t)decimal.scale, 0), 64);
@@ -224,8 +222,7 @@ int data_decimal_to_int(struct data_decimal decimal, int64_t *out, bool *is_exac
 	return 0;
 }
 
-int data_decimal_to_real(struct data_decimal decimal, enum data_type type, double *out,
-			 struct err *err)
+int decimal_to_real(struct decimal decimal, bool is_float, double *out, struct err *err)
 {
 	struct digits d;
 	int rc = digits_read(&d, decimal.unscaled, err);
@@ -233,7 +230,7 @@ int data_decimal_to_real(struct data_decimal decimal, enum data_type type, doubl
 	if (rc < 0)
 		return rc;
 	snprintf(d.text + d.count, sizeof(d.text) - d.count, "e%" PRId64, -(int64_t)decimal.scale);
-	*out = type == DATA_FLOAT32 ? (double)strtof(d.text, NULL) : strtod(d.text, NULL);
+	*out = is_float ? (double)strtof(d.text, NULL) : strtod(d.text, NULL);
 	if (d.is_negative)
 		*out = -*out;
 	return 0;

@@ -1,8 +1,9 @@
-#include "connect/data/calendar.h"
+#include "base/calendar.h"
 
 #include <ctype.h>
 #include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 /* Years are counted from March, so that a leap day is the last of its year. The calendar repeats
  * after an era of 400 years. */
@@ -22,49 +23,49 @@ static int64_t days_before_month(int64_t month_from_march)
 	return (153 * month_from_march + 2) / 5;
 }
 
-struct data_civil data_civil_from_seconds(int64_t seconds, int32_t nanos)
+struct calendar_time calendar_from_seconds(int64_t seconds, int32_t nanos)
 {
-	int64_t days = data_floor_div(seconds, DATA_DAY_SECONDS);
-	int time = (int)data_floor_mod(seconds, DATA_DAY_SECONDS);
-	int64_t day = data_floor_mod(days + EPOCH_DAY, ERA_DAYS);
+	int64_t days = floor_div(seconds, CALENDAR_DAY_SECONDS);
+	int time = (int)floor_mod(seconds, CALENDAR_DAY_SECONDS);
+	int64_t day = floor_mod(days + EPOCH_DAY, ERA_DAYS);
 	int64_t year = (day - day / 1460 + day / 36524 - day / (ERA_DAYS - 1)) / 365;
 	int64_t day_of_year = day - days_before_year(year);
 	int month = (int)(5 * day_of_year + 2) / 153;
 
-	return (struct data_civil){
-		.year = data_floor_div(days + EPOCH_DAY, ERA_DAYS) * 400 + year + (month >= 10),
+	return (struct calendar_time){
+		.year = floor_div(days + EPOCH_DAY, ERA_DAYS) * 400 + year + (month >= 10),
 		.month = (month + 2) % 12 + 1,
 		.day = (int)(day_of_year - days_before_month(month)) + 1,
 		.hour = time / 3600,
 		.minute = time / 60 % 60,
 		.second = time % 60,
 		.nanos = nanos,
-		.weekday = (int)data_floor_mod(days + EPOCH_WEEKDAY, 7),
+		.weekday = (int)floor_mod(days + EPOCH_WEEKDAY, 7),
 	};
 }
 
-struct data_civil data_civil_from_ms(int64_t ms)
+struct calendar_time calendar_from_ms(int64_t ms)
 {
-	return data_civil_from_seconds(data_floor_div(ms, 1000),
-				       (int32_t)data_floor_mod(ms, 1000) * NANOS_PER_MS);
+	return calendar_from_seconds(floor_div(ms, 1000),
+				     (int32_t)floor_mod(ms, 1000) * NANOS_PER_MS);
 }
 
-int64_t data_civil_days(const struct data_civil *t)
+int64_t calendar_days(const struct calendar_time *t)
 {
-	int64_t month = (int64_t)t->month - 3, year = t->year + data_floor_div(month, 12);
+	int64_t month = (int64_t)t->month - 3, year = t->year + floor_div(month, 12);
 
-	return data_floor_div(year, 400) * ERA_DAYS + days_before_year(data_floor_mod(year, 400)) +
-	       days_before_month(data_floor_mod(month, 12)) + t->day - 1 - EPOCH_DAY;
+	return floor_div(year, 400) * ERA_DAYS + days_before_year(floor_mod(year, 400)) +
+	       days_before_month(floor_mod(month, 12)) + t->day - 1 - EPOCH_DAY;
 }
 
-int64_t data_civil_seconds(const struct data_civil *t)
+int64_t calendar_seconds(const struct calendar_time *t)
 {
-	return ((data_civil_days(t) * 24 + t->hour) * 60 + t->minute) * 60 + t->second;
+	return ((calendar_days(t) * 24 + t->hour) * 60 + t->minute) * 60 + t->second;
 }
 
-int64_t data_civil_ms(const struct data_civil *t)
+int64_t calendar_ms(const struct calendar_time *t)
 {
-	return (int64_t)((uint64_t)data_civil_seconds(t) * 1000 +
+	return (int64_t)((uint64_t)calendar_seconds(t) * 1000 +
 			 (uint64_t)(t->nanos / NANOS_PER_MS));
 }
 
@@ -74,7 +75,7 @@ static void put_digits(char *text, int count, int64_t n)
 		text[count] = (char)('0' + n % 10);
 }
 
-void data_date_format(const struct data_civil *t, struct out *out)
+void calendar_format_date(const struct calendar_time *t, struct out *out)
 {
 	char text[] = "yyyy-mm-dd";
 	int64_t year = llabs(t->year);
@@ -87,7 +88,7 @@ void data_date_format(const struct data_civil *t, struct out *out)
 	out_text(out, text);
 }
 
-void data_time_format(const struct data_civil *t, int fraction_digits, struct out *out)
+void calendar_format_time(const struct calendar_time *t, int fraction_digits, struct out *out)
 {
 	char text[] = "hh:mm:ss.nnnnnnnnn", *fraction = text + strlen("hh:mm:ss.");
 
@@ -95,7 +96,7 @@ void data_time_format(const struct data_civil *t, int fraction_digits, struct ou
 	put_digits(text + 3, 2, t->minute);
 	put_digits(text + 6, 2, t->second);
 	put_digits(fraction, NANOS_DIGITS, t->nanos);
-	if (fraction_digits == DATA_FRACTION_SHORTEST) {
+	if (fraction_digits == CALENDAR_FRACTION_SHORTEST) {
 		fraction_digits = NANOS_DIGITS;
 		while (fraction[fraction_digits - 1] == '0')
 			fraction_digits--;
@@ -104,11 +105,11 @@ void data_time_format(const struct data_civil *t, int fraction_digits, struct ou
 	out_text(out, text);
 }
 
-void data_timestamp_format(const struct data_civil *t, int fraction_digits, struct out *out)
+void calendar_format_timestamp(const struct calendar_time *t, int fraction_digits, struct out *out)
 {
-	data_date_format(t, out);
+	calendar_format_date(t, out);
 	out_byte(out, 'T');
-	data_time_format(t, fraction_digits, out);
+	calendar_format_time(t, fraction_digits, out);
 	out_byte(out, 'Z');
 }
 
@@ -144,25 +145,25 @@ static int take_sign(struct str *text)
 	return take_char(text, '-') ? -1 : take_char(text, '+');
 }
 
-bool data_date_take(struct str *text, struct data_civil *t)
+bool calendar_take_date(struct str *text, struct calendar_time *t)
 {
 	struct str rest = *text;
 	int sign = take_sign(&rest), year;
-	struct data_civil next_month;
+	struct calendar_time next_month;
 
 	if (take_digits(&rest, 8, &year) < 4 || !take_char(&rest, '-') ||
 	    !take_pair(&rest, 12, &t->month) || !take_char(&rest, '-') ||
 	    !take_pair(&rest, 31, &t->day) || t->month == 0 || t->day == 0)
 		return false;
 	t->year = sign < 0 ? -year : year;
-	next_month = (struct data_civil){.year = t->year, .month = t->month + 1, .day = 1};
-	if (t->day > 28 && data_civil_days(t) >= data_civil_days(&next_month))
+	next_month = (struct calendar_time){.year = t->year, .month = t->month + 1, .day = 1};
+	if (t->day > 28 && calendar_days(t) >= calendar_days(&next_month))
 		return false;
 	*text = rest;
 	return true;
 }
 
-bool data_time_take(struct str *text, struct data_civil *t)
+bool calendar_take_time(struct str *text, struct calendar_time *t)
 {
 	struct str rest = *text;
 
@@ -188,7 +189,7 @@ bool data_time_take(struct str *text, struct data_civil *t)
 	return true;
 }
 
-bool data_zone_take(struct str *text, int32_t *offset_seconds)
+bool calendar_take_zone(struct str *text, int32_t *offset_seconds)
 {
 	struct str rest = *text;
 	int sign = take_sign(&rest), part;
@@ -212,21 +213,21 @@ bool data_zone_take(struct str *text, int32_t *offset_seconds)
 	return true;
 }
 
-bool data_timestamp_take(struct str *text, struct data_civil *t)
+bool calendar_take_timestamp(struct str *text, struct calendar_time *t)
 {
-	struct data_civil time = {0};
+	struct calendar_time time = {0};
 	struct str rest;
 	int32_t offset_seconds = 0;
 
-	if (!data_date_take(text, &time))
+	if (!calendar_take_date(text, &time))
 		return false;
 	*t = time;
 	rest = *text;
-	if ((take_char(&rest, 'T') || take_char(&rest, ' ')) && data_time_take(&rest, &time)) {
-		data_zone_take(&rest, &offset_seconds);
+	if ((take_char(&rest, 'T') || take_char(&rest, ' ')) && calendar_take_time(&rest, &time)) {
+		calendar_take_zone(&rest, &offset_seconds);
 		*t = time;
 		*text = rest;
 	}
-	*t = data_civil_from_seconds(data_civil_seconds(t) - offset_seconds, t->nanos);
+	*t = calendar_from_seconds(calendar_seconds(t) - offset_seconds, t->nanos);
 	return true;
 }
