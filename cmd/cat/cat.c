@@ -53,6 +53,7 @@ static const struct opt cat_opts[] = {
 	OPTS_CSV_OUTPUT,
 	OPTS_SELECTION,
 	OPTS_FORMATS,
+	OPTS_DECODING,
 	OPTS_REGISTRY,
 	{"formatter", OPT_STRING, AT(formatter), .arg = "class",
 	 .help = "The message formatter class, as in kavka consumer."},
@@ -78,8 +79,8 @@ static const struct opt_group cat_opt_groups[] = {
 	{"Record formatting", "json format output"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
 	{"Deserialization and schemas",
-	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
-	 "registry-timeout-ms value-deserializer key-deserializer"},
+	 "value-format key-format readable raw-on-error registry registry-user registry-ca "
+	 "registry-cert registry-key registry-timeout-ms value-deserializer key-deserializer"},
 	{"Message formatters (as in Apache's tool)", "formatter formatter-property"},
 	{0},
 };
@@ -361,6 +362,7 @@ static int cat_selector(struct cat *c, struct err *err)
 {
 	struct selector_options options = selection_options_of(&c->args->selection);
 
+	options.greps_decoded = c->args->registry.is_readable;
 	options.jq.serde = c->formatter.serde;
 	options.jq.key_as = c->formatter.key_as;
 	options.jq.value_as = c->formatter.value_as;

@@ -51,7 +51,11 @@ static const struct opt consumer_opts[] = {
 	 .help = "With read_committed, skip the records of open and aborted transactions."},
 	OPTS_SELECTION,
 	CONSUMER_OPTS_OUTPUT,
+	{"truncate", OPT_INT, AT(truncate_bytes), .arg = "bytes", .min = 1, .max = INT32_MAX,
+	 .flags = OPT_OWN,
+	 .help = "With --json, print only this many bytes of each key, value and header value."},
 	OPTS_FORMATS,
+	OPTS_DECODING,
 	OPTS_REGISTRY,
 	CONSUMER_OPTS_FORMATTER,
 	{"consumer.config", OPT_STRING, AT(old_config), .arg = "config file",
@@ -85,11 +89,11 @@ static const struct opt_group consumer_opt_groups[] = {
 	 "topic from-beginning offset partition tail follow max-messages until exit "
 	 SELECTION_OPT_NAMES
 	 " group include timeout-ms isolation-level skip-message-on-error"},
-	{"Record formatting", "json format pretty output null"},
+	{"Record formatting", "json format pretty output null truncate"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
 	{"Deserialization and schemas",
-	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
-	 "registry-timeout-ms value-deserializer key-deserializer"},
+	 "value-format key-format readable raw-on-error registry registry-user registry-ca "
+	 "registry-cert registry-key registry-timeout-ms value-deserializer key-deserializer"},
 	{"Message formatters (as in Apache's tool)",
 	 "formatter formatter-property formatter-config enable-systest-events"},
 	{0},
@@ -158,6 +162,9 @@ static int consumer_formatter(struct consuming *k, struct props *props, struct e
 			       form);
 	if (rc < 0)
 		return rc;
+	if (args->truncate_bytes > 0 && k->formatter.kind != FORMAT_JSON)
+		return err_set(err, E_USAGE, "--truncate needs --json");
+	k->formatter.part_bytes_max = (size_t)args->truncate_bytes;
 	k->formatter.ends_lines = !k->run->is_apache;
 	k->formatter.decodes_null = k->run->is_apache;
 	k->formatter.is_pretty = args->is_pretty;
@@ -177,6 +184,7 @@ static int consumer_selector(struct consuming *k, struct err *err)
 {
 	struct selector_options options = selection_options_of(&k->args->selection);
 
+	options.greps_decoded = k->args->registry.is_readable;
 	options.jq.serde = k->serde;
 	options.jq.key_as = k->formatter.key_as;
 	options.jq.value_as = k->formatter.value_as;

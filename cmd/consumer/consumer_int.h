@@ -28,7 +28,7 @@ struct consumer_args {
 	struct opt_list topic_names, offsets;
 	bool from_beginning, exit_at_end, follows;
 	const char *until;
-	int64_t tail, max_messages, timeout_ms;
+	int64_t tail, max_messages, timeout_ms, truncate_bytes;
 	const char *group, *isolation_level;
 	const char *formatter, *format;
 	bool is_pretty, prints_null;

@@ -25,6 +25,7 @@ static const struct opt share_opts[] = {
 	OPTS_SELECTION,
 	CONSUMER_OPTS_OUTPUT,
 	OPTS_FORMATS,
+	OPTS_DECODING,
 	OPTS_REGISTRY,
 	CONSUMER_OPTS_FORMATTER,
 	{"consumer-config", OPT_STRING, AT(old_config), .arg = "config file",
@@ -55,8 +56,8 @@ static const struct opt_group share_consumer_opt_groups[] = {
 	{"Record formatting", "json format pretty output null"},
 	{"CSV output", CSV_OUTPUT_OPT_NAMES},
 	{"Deserialization and schemas",
-	 "value-format key-format registry registry-user registry-ca registry-cert registry-key "
-	 "registry-timeout-ms value-deserializer key-deserializer"},
+	 "value-format key-format readable raw-on-error registry registry-user registry-ca "
+	 "registry-cert registry-key registry-timeout-ms value-deserializer key-deserializer"},
 	{"Message formatters (as in Apache's tool)",
 	 "formatter formatter-property formatter-config enable-systest-events"},
 	{0},

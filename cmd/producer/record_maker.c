@@ -75,6 +75,11 @@ int record_maker_init(struct record_maker *m, const struct producer_args *args, 
 	m->json.value_as_json = field_format_is_json(args->registry.value_format);
 	out_init(&m->repaired, SIZE_MAX / 2);
 	rc = record_reader_init(&m->reader, props, err);
+	if (rc == 0 && (str_is(str_of(args->registry.key_format), SERDE_AUTO) ||
+			str_is(str_of(args->registry.value_format), SERDE_AUTO)))
+		rc = err_set(err, E_USAGE,
+			     "the format " SERDE_AUTO " is only for consuming; registry writes "
+			     "with the subject's latest schema");
 	if (rc == 0)
 		rc = maker_format(m, args->input, err);
 	digits_reader_init(&m->digits, m->format == INPUT_BASE64);

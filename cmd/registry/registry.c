@@ -2,9 +2,11 @@
 #include "cmd/cli/connect.h"
 #include "cmd/registry/registry_int.h"
 
+#include "base/clock.h"
 #include "json/write.h"
 #include "output/json_out.h"
 #include "output/print.h"
+#include "schema/sample.h"
 
 #include <limits.h>
 #include <stdio.h>
@@ -39,6 +41,14 @@
 static const struct opt list_opts[] = {
 	OPTS_WHERE, OPT_DELETED("Include soft-deleted subjects."), OPT_END};
 static const struct opt show_opts[] = {OPTS_WHERE, OPT_END};
+static const struct opt sample_opts[] = {
+	OPTS_WHERE,
+	{"message", OPT_STRING, AT(registry.value_message), .arg = "message",
+	 .help = "The Protobuf message type; defaults to the first in the schema."},
+	{"if-exists", OPT_FLAG, AT(if_exists),
+	 .help = "Print nothing and succeed if the schema does not exist."},
+	OPT_END,
+};
 static const struct opt versions_opts[] = {
 	OPTS_WHERE, OPT_DELETED("Include soft-deleted versions."), OPT_END};
 static const struct opt register_opts[] = {OPTS_WHERE, OPT_TYPE, OPT_END};
@@ -61,6 +71,8 @@ REGISTRY_SUB(versions, "versions", "list the versions of subjects", "subject ...
 	     NULL);
 REGISTRY_SUB(show, "show", "print a schema by id, or by subject and version (latest by default)",
 	     "id | subject [version]", show_opts, "get cat describe");
+REGISTRY_SUB(sample, "sample", "print a sample value of a schema, as the producer reads it",
+	     "id | subject [version]", sample_opts, "example");
 REGISTRY_SUB(register, "register", "register a schema and print its id", "subject file",
 	     register_opts, "create add");
 REGISTRY_SUB(check, "check", "check a schema's compatibility with a subject", "subject file",
@@ -73,7 +85,7 @@ REGISTRY_SUB(delete, "delete", "delete a subject, or one version of it", "subjec
 static const struct command *const registry_subs[] = {
 	&registry_list_command, &registry_versions_command, &registry_show_command,
 	&registry_register_command, &registry_check_command, &registry_compatibility_command,
-	&registry_delete_command, &registry_serve_command, NULL,
+	&registry_delete_command, &registry_sample_command, &registry_serve_command, NULL,
 };
 
 static const struct opt registry_opts[] = {OPT_END};
@@ -298,19 +310,40 @@ int registry_versions(struct run *run, void *args)
 
 /* ---- One schema --------------------------------------------------------------------------- */
 
+/* The schema that the operands name: an id, or a subject and optionally a version. */
+static int session_schema(struct session *s, const struct schema **out, struct err *err)
+{
+	const struct run *run = s->run;
+	const char *word = run->words[0];
+	const char *version = run->word_count > 1 ? run->words[1] : "latest";
+	int32_t id;
+
+	if (run->word_count > 1 || word[strspn(word, "0123456789")] != '\0')
+		return schemas_by_subject(s->schemas, word, version, out, err);
+	if (schema_id_parse(word, &id))
+		return schemas_by_id(s->schemas, id, NULL, out, err);
+	(void)err_set(err, E_NOT_FOUND, "no schema has the id '%s'", word);
+	return E_NOT_FOUND;
+}
+
+static void schema_json_open(struct json_out *j, const struct schema *schema)
+{
+	json_out_open(j, NULL, '{');
+	if (schema->subject) {
+		json_out_text(j, "subject", schema->subject);
+		json_out_int(j, "version", schema->version);
+	}
+	json_out_int(j, "id", schema->id);
+	json_out_text(j, "type", schema_kind_word(schema->kind));
+}
+
 static void show_json(const struct schema *schema)
 {
 	struct json_out j = {0};
 	size_t index;
 	json_t *item;
 
-	json_out_open(&j, NULL, '{');
-	if (schema->subject) {
-		json_out_text(&j, "subject", schema->subject);
-		json_out_int(&j, "version", schema->version);
-	}
-	json_out_int(&j, "id", schema->id);
-	json_out_text(&j, "type", schema_kind_word(schema->kind));
+	schema_json_open(&j, schema);
 	json_out_text(&j, "schema", schema->text);
 	json_out_open(&j, "references", '[');
 	json_array_foreach((json_t *)schema->references, index, item) {
@@ -347,21 +380,71 @@ int registry_show(struct run *run, void *args)
 	const struct schema *schema = NULL;
 	int rc = session_open(&s, run, args, 1, 2, &err);
 
-	if (rc == 0) {
-		const char *word = run->words[0];
-		const char *version = run->word_count > 1 ? run->words[1] : "latest";
-		int32_t id;
-
-		if (run->word_count > 1 || word[strspn(word, "0123456789")] != '\0')
-			rc = schemas_by_subject(s.schemas, word, version, &schema, &err);
-		else if (schema_id_parse(word, &id))
-			rc = schemas_by_id(s.schemas, id, NULL, &schema, &err);
-		else
-			rc = err_set(&err, E_NOT_FOUND, "no schema has the id '%s'", word);
-	}
+	if (rc == 0)
+		rc = session_schema(&s, &schema, &err);
 	if (rc == 0 && s.format == OUTPUT_JSON)
 		show_json(schema);
 	else if (rc == 0)
 		show_text(schema);
+	return session_close(&s, rc, &err);
+}
+
+static int sample_make(struct session *s, const struct schema *schema, struct out *json,
+		       struct err *err)
+{
+	const struct protobuf_schema *protobuf;
+	const struct avro_schema *avro;
+	int rc;
+
+	if (schema->kind == SCHEMA_JSON)
+		return sample_json_schema(schema->text, clock_wall_ms(), json, err);
+	if (schema->kind == SCHEMA_AVRO) {
+		rc = schemas_avro(s->schemas, schema, &avro, err);
+		return rc < 0 ? rc : sample_avro(avro, clock_wall_ms(), json, err);
+	}
+	rc = schemas_protobuf(s->schemas, schema, &protobuf, err);
+	if (rc < 0)
+		return rc;
+	return sample_protobuf(protobuf, s->args->registry.value_message, clock_wall_ms(), json,
+			       err);
+}
+
+static int sample_print(struct session *s, const struct schema *schema, struct err *err)
+{
+	struct json_out j = {0};
+	struct str text;
+	struct out json;
+	int rc;
+
+	out_init(&json, SIZE_MAX / 2);
+	rc = sample_make(s, schema, &json, err);
+	text = (struct str){(const char *)json.data, json.len};
+	if (rc == 0 && s->format == OUTPUT_JSON) {
+		schema_json_open(&j, schema);
+		json_out_raw(&j, "sample", text);
+		json_out_close(&j, '}');
+	} else if (rc == 0) {
+		print_json_text(text);
+	}
+	if (rc == 0)
+		print_byte('\n');
+	out_fini(&json);
+	return rc;
+}
+
+int registry_sample(struct run *run, void *args)
+{
+	struct err err = {0};
+	struct session s;
+	const struct schema *schema = NULL;
+	int rc = session_open(&s, run, args, 1, 2, &err);
+
+	if (rc < 0)
+		return session_close(&s, rc, &err);
+	rc = session_schema(&s, &schema, &err);
+	if (rc == 0)
+		rc = sample_print(&s, schema, &err);
+	else if (rc == E_NOT_FOUND && s.args->if_exists)
+		rc = 0;
 	return session_close(&s, rc, &err);
 }

@@ -18,7 +18,7 @@ struct registry_command_args {
 	struct output_args output;
 	const char *type;
 	struct opt_list references;
-	bool deleted, permanent, global;
+	bool deleted, permanent, global, if_exists;
 };
 
 struct session {
@@ -45,6 +45,7 @@ const char *session_path(struct session *s, const char *before, const char *name
 int registry_list(struct run *run, void *args);
 int registry_versions(struct run *run, void *args);
 int registry_show(struct run *run, void *args);
+int registry_sample(struct run *run, void *args);
 int registry_register(struct run *run, void *args);
 int registry_check(struct run *run, void *args);
 int registry_compatibility(struct run *run, void *args);

@@ -12,8 +12,9 @@ enum csv_type {
 	CSV_BOOLEAN,
 	CSV_JSON,
 	/* Only a schema gives these. */
-	CSV_REAL,  /* a number, NaN or an infinity */
-	CSV_UNION, /* as CSV_AUTO, but an integer of any size is a number */
+	CSV_REAL,     /* a number, NaN or an infinity */
+	CSV_UNION,    /* as CSV_AUTO, but an integer of any size is a number */
+	CSV_TEMPORAL, /* a date or time as text, or else a number */
 };
 
 /* Is it a number in JSON's syntax? That excludes leading zeros and a plus sign. */

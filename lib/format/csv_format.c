@@ -187,7 +187,7 @@ static int csv_format_key(struct csv_format *c, struct str key, struct err *err)
 
 	if (!str_is_null(key)) {
 		scan = json_scan_of(key);
-		if (!(c->options.is_key_json || csv_is_number(key)) ||
+		if (!(c->options.is_key_json || csv_is_number(key)) || json_check(key, NULL) < 0 ||
 		    json_value(&scan, &cell, NULL) < 0)
 			cell = (struct json_value){.type = JSON_STRING, .raw = key};
 	}

@@ -1,5 +1,6 @@
 #include "format/csv_record.h"
 
+#include "base/calendar.h"
 #include "base/map.h"
 #include "base/utf8.h"
 #include "json/write.h"
@@ -300,6 +301,13 @@ static bool csv_is_nonfinite(struct str text)
 	return str_is(text, "NaN") || str_is(text, "Infinity") || str_is(text, "-Infinity");
 }
 
+static bool csv_begins_temporal(struct str text)
+{
+	struct calendar_time t = {0};
+
+	return calendar_take_date(&text, &t) || calendar_take_time(&text, &t);
+}
+
 /* The type of one cell in a column of this type. */
 static enum csv_type csv_cell_type(struct csv_records *r, const struct csv_row *row, size_t index,
 				   enum csv_type type)
@@ -309,6 +317,8 @@ static enum csv_type csv_cell_type(struct csv_records *r, const struct csv_row *
 
 	if (type == CSV_REAL)
 		return csv_is_nonfinite(csv_unguard(cell->text)) ? CSV_STRING : CSV_NUMBER;
+	if (type == CSV_TEMPORAL)
+		return csv_begins_temporal(csv_trim(cell->text)) ? CSV_TEMPORAL : CSV_NUMBER;
 	if (!csv_is_inferred(type))
 		return type;
 	if (type == CSV_UNION && !is_text && csv_is_number(cell->text) &&
@@ -334,6 +344,8 @@ static int csv_write_cell(struct csv_records *r, const struct csv_row *row, size
 
 	if (type == CSV_STRING)
 		json_write_string(out, csv_unguard(cell->text));
+	else if (type == CSV_TEMPORAL)
+		json_write_string(out, text);
 	else if (type == CSV_JSON && json_write_compact(out, text, NULL) < 0)
 		wanted = "JSON";
 	else if (type == CSV_BOOLEAN && !csv_write_boolean(out, text))
@@ -342,6 +354,8 @@ static int csv_write_cell(struct csv_records *r, const struct csv_row *row, size
 		 !csv_write_number(out, is_comma ? csv_swap_separators(text, buffer) : text))
 		wanted = !is_comma && strchr(text.data, ',') ? "a number (see --decimal-comma)"
 							     : "a number";
+	if (wanted && column_type == CSV_TEMPORAL)
+		wanted = "a number, or a date or time as in 2026-08-01 17:30:00";
 	return wanted ? err_set(err, E_MALFORMED, "column '%s': '%.80s' is not %s", c->name.data,
 				cell->text.data, wanted)
 		      : 0;

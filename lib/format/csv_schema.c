@@ -1,7 +1,7 @@
 #include "format/csv_schema.h"
 
 #include "json/tree.h"
-#include "schema/avro.h"
+#include "schema/avro_logical.h"
 #include "schema/protobuf_schema.h"
 
 /* An empty cell is null where the schema allows that. Otherwise it is the empty string, or for
@@ -22,6 +22,10 @@ static enum csv_type csv_avro_type(const struct avro_type *t)
 
 	if (t->state == AVRO_UNDEFINED)
 		return CSV_AUTO;
+	if (avro_temporal_of(t))
+		return CSV_TEMPORAL;
+	if (avro_is_big_decimal(t))
+		return CSV_UNION;
 	return t->precision > 0 ? CSV_NUMBER : types[t->kind];
 }
 
@@ -33,8 +37,10 @@ static struct csv_field csv_avro_field(const struct avro_type *t)
 	struct csv_field field;
 
 	for (size_t i = 0; t->kind == AVRO_UNION && i < t->count; i++) {
+		enum csv_type type = csv_avro_type(t->branches[i]);
+
 		is_nullable |= t->branches[i]->kind == AVRO_NULL;
-		has_integers |= csv_avro_type(t->branches[i]) == CSV_NUMBER;
+		has_integers |= type == CSV_NUMBER || type == CSV_TEMPORAL;
 		if (t->branches[i]->kind != AVRO_NULL)
 			only = other_count++ == 0 ? t->branches[i] : t;
 	}

@@ -120,7 +120,8 @@ int formatter_use_csv(struct formatter *f, const struct csv_format_options *opti
 					 "--output csv")
 			       : 0;
 	formats->is_plain = true;
-	own.is_key_json = field_format_is_json(formats->key_format);
+	own.is_key_json = field_format_is_json(formats->key_format) ||
+			  str_is(str_of(formats->key_format), SERDE_AUTO);
 	f->is_pretty = false;
 	f->csv = csv_format_new(&own, err);
 	return f->csv ? 0 : E_USAGE;

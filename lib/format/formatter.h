@@ -56,6 +56,7 @@ struct formatter {
 	struct template *template; /* FORMAT_TEMPLATE */
 	struct serde *serde;       /* NULL: no format was asked for */
 	bool is_pretty;            /* JSON in many lines */
+	size_t part_bytes_max;     /* FORMAT_JSON: of a key, value or header value; 0: any */
 	const char *exception;     /* Java's class for what formatter_print() failed with */
 };
 

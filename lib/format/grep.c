@@ -114,10 +114,3 @@ int grep_field(struct grep *g, struct slice bytes, int64_t offset, struct err *e
 		       ": %s (simplify the regular expression '%s')",
 		       offset, (const char *)why, g->pattern);
 }
-
-int grep_record(struct grep *value, struct grep *key, const struct record *r, struct err *err)
-{
-	int rc = grep_field(key, r->key, r->offset, err);
-
-	return rc <= 0 ? rc : grep_field(value, r->value, r->offset, err);
-}

@@ -18,11 +18,7 @@ void grep_free(struct grep *g); /* NULL is fine */
  * For short texts, such as names: a search that exceeds PCRE2's limits finds nothing. */
 bool grep_finds(struct grep *g, struct str text);
 /* 1 if it is found in this field of the record at `offset`, else 0; NULL is found in anything.
- * E_TOO_LARGE as below. */
+ * E_TOO_LARGE: the search exceeded PCRE2's limits, so it is not known. */
 MUST_USE int grep_field(struct grep *g, struct slice bytes, int64_t offset, struct err *err);
-/* 1 if `value` is found in the record's value and `key` in its key, else 0; NULL is found in
- * anything. E_TOO_LARGE: the search exceeded PCRE2's limits, so it is not known. */
-MUST_USE int grep_record(struct grep *value, struct grep *key, const struct record *r,
-			 struct err *err);
 
 #endif

@@ -194,6 +194,8 @@ static int jq_program_part(struct jq_program *p, const struct record_view *view,
 		rc = serde_decode(p->options.serde, part, view->topic, r, &text, err);
 	else if (bytes.data)
 		rc = field_text(as, bytes, &p->arena, &text.text, &exception, err);
+	if (text.is_stored)
+		text.is_json = part == SERDE_VALUE;
 	if (rc == 0)
 		*out = text.is_json ? jq_value_parse(&p->values, text.text)
 				    : jq_value_of_text(text.text);

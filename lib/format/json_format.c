@@ -1,5 +1,6 @@
 #include "format/json_format.h"
 
+#include "base/utf8.h"
 #include "output/print.h"
 
 static struct str slice_str(struct slice s)
@@ -7,45 +8,78 @@ static struct str slice_str(struct slice s)
 	return (struct str){(const char *)s.data, s.len};
 }
 
-void json_format_header(struct json_out *j, const struct record_header *header)
+/* The members that describe a key or a value. */
+struct part_names {
+	const char *text, *schema_id, *error, *truncated;
+};
+
+static const struct part_names key_names = {"key", "keySchemaId", "keyError", "keyTruncated"};
+static const struct part_names value_names = {"value", "valueSchemaId", "valueError",
+					      "valueTruncated"};
+
+/* The first `len` bytes, or fewer to end at a character. */
+static struct str text_prefix(struct str text, size_t len)
 {
+	struct str prefix = {text.data, len};
+
+	if (utf8_is_valid(text))
+		prefix.len = utf8_valid_len(prefix);
+	return prefix;
+}
+
+static void json_part(struct json_out *j, const struct part_names *names,
+		      const struct serde_text *part, size_t bytes_max)
+{
+	if (bytes_max > 0 && part->text.len > bytes_max) {
+		json_out_bytes(j, names->text, text_prefix(part->text, bytes_max));
+		json_out_int(j, names->truncated, (int64_t)part->text.len);
+	} else if (part->is_json && !str_is_null(part->text)) {
+		json_out_raw(j, names->text, part->text);
+	} else {
+		json_out_bytes(j, names->text, part->text);
+	}
+	if (part->schema_id >= 0)
+		json_out_int(j, names->schema_id, part->schema_id);
+	if (part->error)
+		json_out_text(j, names->error, part->error);
+}
+
+static struct serde_text stored_text(struct slice bytes)
+{
+	return (struct serde_text){.text = slice_str(bytes), .schema_id = -1};
+}
+
+static void json_header(struct json_out *j, const struct record_header *header, size_t bytes_max)
+{
+	struct serde_text value = stored_text(header->value);
+
 	json_out_open(j, NULL, '{');
 	json_out_bytes(j, "key", header->key);
-	json_out_bytes(j, "value", slice_str(header->value));
+	json_part(j, &value_names, &value, bytes_max);
 	json_out_close(j, '}');
 }
 
-static void json_headers(struct json_out *j, const struct record *r)
+void json_format_header(struct json_out *j, const struct record_header *header)
+{
+	json_header(j, header, 0);
+}
+
+static void json_headers(struct json_out *j, const struct record *r, size_t bytes_max)
 {
 	struct record_header header;
 	const uint8_t *pos = NULL;
 
 	json_out_open(j, "headers", '[');
 	while (record_header_next(r, &pos, &header))
-		json_format_header(j, &header);
+		json_header(j, &header, bytes_max);
 	json_out_close(j, ']');
-}
-
-static void json_part(struct json_out *j, const char *name, const char *id_name, bool is_decoded,
-		      const struct serde_text *text, struct slice bytes)
-{
-	if (!is_decoded) {
-		json_out_bytes(j, name, slice_str(bytes));
-		return;
-	}
-	if (text->is_json && !str_is_null(text->text))
-		json_out_raw(j, name, text->text);
-	else
-		json_out_bytes(j, name, text->text);
-	if (text->schema_id >= 0)
-		json_out_int(j, id_name, text->schema_id);
 }
 
 int json_format(struct formatter *f, const struct record_view *v, struct err *err)
 {
 	struct json_out j = {.is_pretty = f->is_pretty};
 	const struct record *r = v->record;
-	struct serde_text key = {.schema_id = -1}, value = {.schema_id = -1};
+	struct serde_text key = stored_text(r->key), value = stored_text(r->value);
 	bool has_key = serde_has(f->serde, SERDE_KEY), has_value = serde_has(f->serde, SERDE_VALUE);
 	int rc = 0;
 
@@ -53,7 +87,7 @@ int json_format(struct formatter *f, const struct record_view *v, struct err *er
 	if (has_key)
 		rc = serde_decode(f->serde, SERDE_KEY, v->topic, r, &key, err);
 	if (v->value_form != VALUE_STORED)
-		value = (struct serde_text){slice_str(r->value), v->value_form == VALUE_JSON, -1};
+		value.is_json = v->value_form == VALUE_JSON;
 	else if (rc == 0 && has_value)
 		rc = serde_decode(f->serde, SERDE_VALUE, v->topic, r, &value, err);
 	if (rc < 0)
@@ -66,9 +100,9 @@ int json_format(struct formatter *f, const struct record_view *v, struct err *er
 	json_out_text(&j, "timestampType", v->is_log_append_time ? "LogAppendTime" : "CreateTime");
 	if (v->delivery_count > 0)
 		json_out_int(&j, "deliveryCount", v->delivery_count);
-	json_headers(&j, r);
-	json_part(&j, "key", "keySchemaId", has_key, &key, r->key);
-	json_part(&j, "value", "valueSchemaId", has_value, &value, r->value);
+	json_headers(&j, r, f->part_bytes_max);
+	json_part(&j, &key_names, &key, f->part_bytes_max);
+	json_part(&j, &value_names, &value, f->part_bytes_max);
 	json_out_close(&j, '}');
 	print_byte('\n');
 	return 0;

@@ -248,6 +248,8 @@ static const struct {
 	{"deliveryCount", FIELD_PASSED},
 	{"keySchemaId", FIELD_PASSED},
 	{"valueSchemaId", FIELD_PASSED},
+	{"keyError", FIELD_PASSED},
+	{"valueError", FIELD_PASSED},
 	{"payload", FIELD_VALUE},
 	{"ts", FIELD_TIMESTAMP},
 	{"tstype", FIELD_PASSED},

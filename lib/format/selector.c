@@ -14,6 +14,7 @@ struct header_condition {
 
 struct selector {
 	struct grep *value, *key; /* NULL: any */
+	struct serde *serde;      /* decodes what they search; NULL: the stored bytes */
 	struct header_condition *headers;
 	size_t header_count;
 	struct jq_program *jq; /* NULL: none */
@@ -70,6 +71,8 @@ int selector_new(struct selector **out, const struct selector_options *options, 
 	    options->grep_header_count == 0 && !options->jq.expression)
 		return 0;
 	s = xcalloc(1, sizeof(*s));
+	if (options->greps_decoded)
+		s->serde = options->jq.serde;
 	rc = selector_compile(s, options, err);
 	if (rc < 0)
 		selector_free(s);
@@ -112,6 +115,25 @@ static int selector_match_header(const struct header_condition *condition, const
 	return rc;
 }
 
+/* 1, 0 or an error. */
+static int selector_grep(const struct selector *s, struct grep *pattern, enum serde_part part,
+			 const struct record_view *view, struct err *err)
+{
+	const struct record *r = view->record;
+	struct slice bytes = part == SERDE_KEY ? r->key : r->value;
+
+	if (pattern && serde_has(s->serde, part)) {
+		struct serde_text decoded;
+		int rc = serde_decode(s->serde, part, view->topic, r, &decoded, err);
+
+		if (rc < 0)
+			return rc;
+		bytes = (struct slice){.data = (const uint8_t *)decoded.text.data,
+				       .len = decoded.text.len};
+	}
+	return grep_field(pattern, bytes, r->offset, err);
+}
+
 int selector_run(struct selector *s, const struct record_view *view,
 		 const struct record_view **results, struct err *err)
 {
@@ -123,6 +145,8 @@ int selector_run(struct selector *s, const struct record_view *view,
 	for (size_t i = 0; rc > 0 && i < s->header_count; i++)
 		rc = selector_match_header(&s->headers[i], view->record, err);
 	if (rc > 0)
-		rc = grep_record(s->value, s->key, view->record, err);
+		rc = selector_grep(s, s->key, SERDE_KEY, view, err);
+	if (rc > 0)
+		rc = selector_grep(s, s->value, SERDE_VALUE, view, err);
 	return rc > 0 && s->jq ? jq_program_run(s->jq, view, results, err) : rc;
 }

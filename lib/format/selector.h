@@ -21,6 +21,7 @@ struct selector_options {
 	size_t has_header_count;
 	const char *const *grep_headers; /* NAME=REGEX */
 	size_t grep_header_count;
+	bool greps_decoded; /* search what jq.serde decodes, instead of the stored bytes */
 	struct jq_options jq;
 };
 

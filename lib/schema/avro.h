@@ -9,8 +9,8 @@
  * JSON is Avro's JSON encoding, spelled as Java's JsonEncoder does: a value of a union is
  * {"BRANCH":value} or null, bytes and fixed are strings of U+0000..U+00FF, NaN and the infinities
  * are strings. Logical types are shown as their underlying type. The writer also accepts a plain
- * value where it identifies one branch of a union, a number for a decimal, and a field's alias,
- * and it fills in the defaults of missing fields.
+ * value where it identifies one branch of a union, a number for a decimal, a field's alias,
+ * and the text of a date or time (avro_logical.h). It fills in the defaults of missing fields.
  *
  * Schemas and values that Java's Avro accepts are accepted, except where Java would lose data:
  * unknown or repeated fields, unpaired surrogates, bytes above U+00FF, fractions for integers,
@@ -106,11 +106,14 @@ MUST_USE int avro_schema_add_unresolved(struct avro_schema *s, struct str text, 
 /* The name of a record, enum or fixed at the root; NULL for other types. */
 const char *avro_schema_name(const struct avro_schema *s);
 
-/* How the reader shows unions and decimals. The writer takes both styles. In the plain style, a
+/* How the reader shows unions and logical types. The writer takes all styles. In the plain style, a
  * value other than a number still names its branch if the writer could not tell it otherwise. */
 enum avro_style {
 	AVRO_STYLE_STANDARD, /* Avro's JSON encoding: {"string":"x"}, and a decimal's bytes */
 	AVRO_STYLE_PLAIN,    /* "x", and a number for a decimal that has a precision */
+	/* As the plain style, with avro_logical.h's forms. A number names its branch too if the
+	 * writer would choose another, so that every value is read back as it was. */
+	AVRO_STYLE_READABLE,
 };
 
 /* Appends the JSON of one datum that fills `bytes`. E_MALFORMED: the bytes do not fit the schema;

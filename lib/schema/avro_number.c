@@ -1,6 +1,7 @@
 #include "schema/avro_number.h"
 
 #include "base/big_integer.h"
+#include "base/decimal.h"
 
 #include <ctype.h>
 #include <float.h>
@@ -118,21 +119,10 @@ int avro_decimal_encode(const struct avro_type *t, struct str literal, struct ar
 int avro_decimal_decode(const struct avro_type *t, struct str bytes, struct out *json,
 			struct err *err)
 {
-	char digits[BIG_INTEGER_DIGITS(DECIMAL_BYTES_MAX)];
-	size_t count, scale = (size_t)t->scale;
-
-	if (bytes.len == 0 || bytes.len > DECIMAL_BYTES_MAX || scale > AVRO_DECIMAL_DIGITS_MAX)
-		return err_set(err, E_MALFORMED, "cannot show a decimal of %zu bytes and scale %zu",
-			       bytes.len, scale);
-	if (bytes.data[0] & 0x80)
-		out_byte(json, '-');
-	count = big_integer_to_digits(bytes, digits);
-	for (size_t left = MAX(count, scale + 1); left > 0; left--) {
-		if (left == scale)
-			out_byte(json, '.');
-		out_byte(json, left > count ? '0' : (uint8_t)digits[count - left]);
-	}
-	return 0;
+	if (bytes.len == 0 || bytes.len > DECIMAL_BYTES_MAX || t->scale > AVRO_DECIMAL_DIGITS_MAX)
+		return err_set(err, E_MALFORMED, "cannot show a decimal of %zu bytes and scale %d",
+			       bytes.len, t->scale);
+	return decimal_format((struct decimal){bytes, t->scale}, DECIMAL_PLAIN, json, err);
 }
 
 /* Removes up to `max` leading characters that are in `set`; returns how many. */

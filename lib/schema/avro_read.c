@@ -3,6 +3,7 @@
 #include "json/write.h"
 #include "output/number_text.h"
 #include "schema/avro_decode.h"
+#include "schema/avro_logical.h"
 #include "schema/avro_number.h"
 
 #include <ctype.h>
@@ -71,10 +72,24 @@ static void print_blob(struct out *json, const struct avro_type *t, struct str b
 	out_byte(json, '"');
 }
 
+/* False if the type has no readable form, or the value does not fit it. */
+static bool print_readable(struct out *json, const struct avro_type *t, union avro_scalar value)
+{
+	const struct avro_temporal *temporal = avro_temporal_of(t);
+
+	if (temporal)
+		return avro_temporal_format(temporal, value.integer, json);
+	if (t->precision > 0)
+		return avro_decimal_decode(t, value.bytes, json, NULL) == 0;
+	return avro_is_big_decimal(t) && avro_big_decimal_format(value.bytes, json);
+}
+
 static int visit_scalar(void *context, const struct avro_type *t, union avro_scalar value)
 {
 	const struct printer *p = context;
 
+	if (p->style == AVRO_STYLE_READABLE && print_readable(p->json, t, value))
+		return printer_check(p);
 	switch (t->kind) {
 	case AVRO_BOOLEAN: out_text(p->json, value.boolean ? "true" : "false"); break;
 	case AVRO_INT:
@@ -121,8 +136,9 @@ static int visit_record(void *context, struct avro_decoder *d, const struct avro
 	return printer_check(p);
 }
 
-/* Does the plain value `text` leave its branch in doubt? A number stays a number even then. */
-static bool union_is_ambiguous(const struct avro_type *t, size_t index, struct str text)
+/* Does the plain value `text` leave its branch in doubt? */
+static bool union_is_ambiguous(enum avro_style style, const struct avro_type *t, size_t index,
+			       struct str text)
 {
 	const struct avro_type *branch = t->branches[index];
 	bool has_rival =
@@ -130,8 +146,18 @@ static bool union_is_ambiguous(const struct avro_type *t, size_t index, struct s
 	bool may_name_branch =
 		branch->kind == AVRO_MAP || (branch->kind == AVRO_RECORD && branch->count == 1);
 
-	return (text.data[0] == '"' || text.data[0] == '{') && (has_rival || may_name_branch) &&
-	       !avro_union_selects(t, index, text);
+	/* In the plain style, a number stays a number even then. */
+	if (style == AVRO_STYLE_PLAIN && text.data[0] != '"' && text.data[0] != '{')
+		return false;
+	return (has_rival || may_name_branch) && !avro_union_selects(t, index, text);
+}
+
+static bool union_has_map(const struct avro_type *t)
+{
+	for (size_t i = 0; i < t->count; i++)
+		if (t->branches[i]->kind == AVRO_MAP)
+			return true;
+	return false;
 }
 
 static void branch_open(struct out *json, const struct avro_type *branch)
@@ -144,14 +170,20 @@ static int print_plain_branch(struct printer *p, struct avro_decoder *d, const s
 			      size_t index)
 {
 	size_t start = p->json->len;
-	int rc = avro_decode_value(d, t->branches[index], p);
+	struct printer inner = *p;
 	struct str text;
 	char *copy;
+	int rc;
 
+	/* The writer takes {"int":"2026-08-01"} for a map if that fits, so these stay numbers. */
+	if (p->style == AVRO_STYLE_READABLE && avro_temporal_of(t->branches[index]) &&
+	    union_has_map(t))
+		inner.style = AVRO_STYLE_STANDARD;
+	rc = avro_decode_value(d, t->branches[index], &inner);
 	if (rc < 0 || p->json->failed)
 		return rc;
 	text = (struct str){(const char *)p->json->data + start, p->json->len - start};
-	if (!union_is_ambiguous(t, index, text))
+	if (!union_is_ambiguous(p->style, t, index, text))
 		return 0;
 	copy = xstrndup(text.data, text.len);
 	p->json->len = start;
@@ -171,7 +203,7 @@ static int visit_branch(void *context, struct avro_decoder *d, const struct avro
 
 	if (branch->kind == AVRO_NULL)
 		return avro_decode_value(d, branch, p);
-	if (p->style == AVRO_STYLE_PLAIN)
+	if (p->style != AVRO_STYLE_STANDARD)
 		return print_plain_branch(p, d, t, index);
 	branch_open(p->json, branch);
 	rc = avro_decode_value(d, branch, p);

@@ -9,6 +9,7 @@
 #include "base/utf8.h"
 #include "json/write.h"
 #include "schema/avro.h"
+#include "schema/avro_logical.h"
 #include "schema/avro_number.h"
 
 #include <math.h>
@@ -36,6 +37,7 @@ struct writer {
 	bool is_standard;  /* {"BRANCH":value} is never a plain value */
 	bool is_default;   /* the value is from the schema, where unions name no branch */
 	bool is_converted; /* a value was 1.0 for an integer, a number for a decimal or an alias */
+	bool is_readable;  /* a value was in a form of avro_logical.h */
 };
 
 struct choice {
@@ -49,7 +51,7 @@ struct trial {
 	struct map_node node;
 	const void *key[2]; /* union, value */
 	struct choice choice;
-	bool fits, is_converted;
+	bool fits, is_converted, is_readable;
 };
 
 static int write_value(struct writer *w, const struct avro_type *t, const struct json_node *json);
@@ -104,11 +106,31 @@ static void write_long(struct writer *w, int64_t v)
 	write_byte(w, (uint8_t)bits);
 }
 
+/* Only people write the forms of avro_logical.h: not a schema's defaults, and not programs. */
+static bool writer_takes_readable(const struct writer *w)
+{
+	return !w->is_default && !w->is_standard;
+}
+
+static int write_temporal(struct writer *w, const struct avro_temporal *type, struct str text)
+{
+	int64_t v = 0;
+	int rc = avro_temporal_parse(type, text, &v, w->err);
+
+	if (rc < 0)
+		return rc;
+	w->is_readable = true;
+	write_long(w, v);
+	return 0;
+}
+
 static int write_integer(struct writer *w, const struct avro_type *t, const struct json_node *json)
 {
 	int64_t v = 0;
 	int rc = node_is_number(json) ? avro_number_long(json->text, &v) : E_INVALID;
 
+	if (json->type == JSON_STRING && writer_takes_readable(w) && avro_temporal_of(t))
+		return write_temporal(w, avro_temporal_of(t), json->text);
 	if (rc == E_INVALID)
 		return write_bad(w, t, json);
 	if (rc < 0 || (t->kind == AVRO_INT && (v < INT32_MIN || v > INT32_MAX)))
@@ -211,6 +233,20 @@ static int write_decimal(struct writer *w, const struct avro_type *t, const stru
 	return 0;
 }
 
+static int write_big_decimal(struct writer *w, const struct avro_type *t, struct str literal)
+{
+	struct str bytes = STR_NULL;
+	int rc = avro_big_decimal_parse(literal, &w->arena, &bytes, w->err);
+
+	if (rc < 0)
+		return rc;
+	w->is_readable = true;
+	write_blob_length(w, t, bytes.len);
+	if (w->out)
+		out_bytes(w->out, bytes.data, bytes.len);
+	return 0;
+}
+
 static void warn_ambiguous_decimal(struct writer *w, struct str text)
 {
 	static _Thread_local bool has_warned;
@@ -237,7 +273,9 @@ static int blob_check(struct writer *w, const struct avro_type *t, const struct 
 			       "the string \"%.40s\" would be stored as the bytes of a decimal: "
 			       "give --decimal-bytes if it comes from a consumer%s",
 			       write_printable(w, json->text),
-			       t->precision > 0 ? ", or else the number without quotes" : "");
+			       t->precision > 0 || avro_is_big_decimal(t)
+				       ? ", or else the number without quotes"
+				       : "");
 	if (t->kind == AVRO_FIXED && bytes.len != t->count)
 		return err_set(w->err, E_MALFORMED, "expected the %zu bytes of %s, got %zu",
 			       t->count, t->name, bytes.len);
@@ -256,6 +294,8 @@ static int write_blob(struct writer *w, const struct avro_type *t, const struct 
 
 	if (node_is_number(json) && t->precision > 0)
 		return write_decimal(w, t, json);
+	if (node_is_number(json) && writer_takes_readable(w) && avro_is_big_decimal(t))
+		return write_big_decimal(w, t, json->text);
 	if (json->type != JSON_STRING)
 		return write_bad(w, t, json);
 	bytes = xmalloc(json->text.len + 1);
@@ -410,8 +450,16 @@ static int write_many(struct writer *w, const struct avro_type *t, const struct 
 
 /* ---- Unions ------------------------------------------------------------------------------- */
 
-/* How well a plain value fits a branch, from worst to best. */
-enum fit { FIT_NONE, FIT_ROUNDED_FLOAT, FIT_ROUNDED_DOUBLE, FIT_CONVERTED, FIT_EXACT };
+/* How well a plain value fits a branch, from worst to best. A readable form is the last resort, so
+ * "2026-08-01" is a string wherever it can be one. */
+enum fit {
+	FIT_NONE,
+	FIT_READABLE,
+	FIT_ROUNDED_FLOAT,
+	FIT_ROUNDED_DOUBLE,
+	FIT_CONVERTED,
+	FIT_EXACT,
+};
 
 /* The branch that {"BRANCH":value} names: by its full name, or by an unambiguous last part. */
 static size_t union_named(const struct avro_type *t, const struct json_node *json)
@@ -464,18 +512,21 @@ static int union_try(struct writer *w, const struct avro_type *branch, const str
 {
 	struct out *out = w->out;
 	struct err *err = w->err;
-	bool was_converted = w->is_converted;
+	bool was_converted = w->is_converted, was_readable = w->is_readable;
 	int rc;
 
 	w->out = NULL;
 	w->err = NULL;
-	w->is_converted = false;
+	w->is_converted = w->is_readable = false;
 	rc = write_value(w, branch, json);
-	if (rc == 0)
+	if (rc == 0 && w->is_readable)
+		rc = FIT_READABLE;
+	else if (rc == 0)
 		rc = w->is_converted ? FIT_CONVERTED : FIT_EXACT;
 	w->out = out;
 	w->err = err;
 	w->is_converted = was_converted;
+	w->is_readable = was_readable;
 	return rc == E_MALFORMED ? FIT_NONE : rc;
 }
 
@@ -532,7 +583,14 @@ static int union_trial(struct writer *w, const struct avro_type *t, const struct
 	*out = (struct trial){.key = {t, json}, .choice = {named, NO_BRANCH, named != NO_BRANCH}};
 	if (named != NO_BRANCH)
 		fit = union_try(w, t->branches[named], json->first);
-	if (fit == FIT_NONE) {
+	if (fit == FIT_READABLE) {
+		int plain_fit = union_try_plain(w, t, json, &plain);
+
+		if (plain_fit < 0 || (plain_fit > FIT_READABLE && plain.rival == NO_BRANCH)) {
+			fit = plain_fit;
+			out->choice = plain;
+		}
+	} else if (fit == FIT_NONE) {
 		fit = union_try_plain(w, t, json, &plain);
 		if (named == NO_BRANCH || (fit > FIT_NONE && plain.rival == NO_BRANCH))
 			out->choice = plain;
@@ -543,6 +601,7 @@ static int union_trial(struct writer *w, const struct avro_type *t, const struct
 		return fit;
 	out->fits = fit != FIT_NONE;
 	out->is_converted = fit == FIT_CONVERTED;
+	out->is_readable = fit == FIT_READABLE;
 	if (json->type == JSON_OBJECT || json->type == JSON_ARRAY) {
 		struct trial *kept = arena_memdup(&w->arena, out, sizeof(*out));
 
@@ -589,6 +648,7 @@ static int write_union(struct writer *w, const struct avro_type *t, const struct
 		return write_choice(w, t, json, trial.choice);
 	/* A dry run need not descend again. */
 	w->is_converted |= trial.is_converted;
+	w->is_readable |= trial.is_readable;
 	return trial.fits ? 0 : E_MALFORMED;
 }
 

@@ -84,6 +84,15 @@ static int configured_read(struct sources s, bool has_default, struct http_confi
 	return 0;
 }
 
+bool config_names_registry(const struct registry_args *args, const struct registry_env *env,
+			   const struct props *props, struct arena *arena)
+{
+	const char *variable = getenv(REGISTRY_VARIABLE);
+
+	return args->url || args->default_url || (variable && *variable) ||
+	       setting(&(struct sources){env, props, arena}, "schema.registry.url");
+}
+
 int config_read(struct http_config *out, const struct registry_args *args,
 		const struct registry_env *env, const struct props *props, struct arena *arena,
 		struct err *err)

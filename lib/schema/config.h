@@ -20,5 +20,8 @@ bool config_urls_differ(const char *configured, const char *given);
 
 /* A whole file, terminated; NULL with `err`: cannot be read, too large, or has a NUL. */
 const char *config_read_file(struct arena *arena, const char *path, struct err *err);
+/* Would config_read() find a URL? */
+bool config_names_registry(const struct registry_args *args, const struct registry_env *env,
+			   const struct props *props, struct arena *arena);
 
 #endif

@@ -50,6 +50,10 @@ enum protobuf_style {
 	 * Confluent's console consumer prints it; the same with the names of the .proto file. */
 	PROTOBUF_UNTYPED,
 	PROTOBUF_UNTYPED_NAMES,
+	/* Only for protobuf_read(): the mapping and the row with the forms of protobuf_logical.h,
+	 * which the writer always takes. */
+	PROTOBUF_READABLE,
+	PROTOBUF_READABLE_ROW,
 };
 
 /* Which message of its schema a record has: the place of the outermost one first. */

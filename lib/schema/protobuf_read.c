@@ -6,6 +6,7 @@
 #include "schema/protobuf.h"
 #include "schema/protobuf_decode.h"
 #include "schema/protobuf_known.h"
+#include "schema/protobuf_logical.h"
 
 #include <ctype.h>
 #include <inttypes.h>
@@ -17,6 +18,7 @@ struct printer {
 	struct out *json;
 	bool is_row;      /* PROTOBUF_ROW; `style` is then the mapping */
 	bool keeps_names; /* of the .proto file */
+	bool is_readable;
 };
 
 static void message_write(struct printer *p, const struct protobuf_named *type,
@@ -512,7 +514,7 @@ static bool form_write(struct printer *p, const struct protobuf_named *type,
 	case PROTOBUF_ANY: return any_write(p, c, depth);
 	case PROTOBUF_FIELDS: break;
 	}
-	return false;
+	return p->is_readable && protobuf_logical_format(c, p->json);
 }
 
 /* `type` is NULL if it is not known. */
@@ -579,12 +581,14 @@ int protobuf_read(const struct protobuf_schema *schema, enum protobuf_style styl
 {
 	const struct protobuf_named *type =
 		protobuf_schema_find(schema, indexes->at, indexes->count);
-	bool is_typed = style == PROTOBUF_MAPPING || style == PROTOBUF_ROW;
+	bool is_readable = style == PROTOBUF_READABLE || style == PROTOBUF_READABLE_ROW;
+	bool is_typed = style == PROTOBUF_MAPPING || style == PROTOBUF_ROW || is_readable;
 	struct printer p = {
 		.schema = schema,
 		.style = style == PROTOBUF_DETAILS ? style : PROTOBUF_MAPPING,
 		.json = json,
-		.is_row = style == PROTOBUF_ROW,
+		.is_row = style == PROTOBUF_ROW || style == PROTOBUF_READABLE_ROW,
+		.is_readable = is_readable,
 		.keeps_names = style == PROTOBUF_DETAILS || style == PROTOBUF_UNTYPED_NAMES,
 	};
 

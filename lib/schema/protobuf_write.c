@@ -5,6 +5,7 @@
 #include "base/utf8.h"
 #include "schema/plain.h"
 #include "schema/protobuf_known.h"
+#include "schema/protobuf_logical.h"
 #include "schema/protobuf_wire.h"
 
 #include <math.h>
@@ -637,7 +638,10 @@ static int write_form(struct writer *w, const struct protobuf_named *type,
 		if (has_fields)
 			break;
 		return write_time(w, type, json);
-	case PROTOBUF_FIELDS: break;
+	case PROTOBUF_FIELDS:
+		if (number_text(json) && protobuf_logical_of(type) != PROTOBUF_NOT_LOGICAL)
+			return protobuf_logical_parse(type, json->text, w->arena, w->out, w->err);
+		break;
 	}
 	return write_fields(w, type, json, false);
 }

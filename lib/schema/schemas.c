@@ -308,6 +308,14 @@ int schemas_by_frame(struct schemas *r, struct slice *bytes, const char *subject
 	return schemas_by_guid(r, rfc_uuid_format(id, name), out, err);
 }
 
+bool schema_has_frame(struct slice bytes)
+{
+	if (bytes.len > GUID_SIZE && bytes.data[0] == FRAME_GUID)
+		return true;
+	return bytes.len > ID_SIZE && bytes.data[0] == FRAME_ID &&
+	       (int32_t)be32(bytes.data + 1) > 0;
+}
+
 void schema_write_frame(const struct schema *schema, struct out *out)
 {
 	uint8_t frame[1 + ID_SIZE] = {FRAME_ID};

@@ -77,6 +77,9 @@ MUST_USE int schemas_by_guid(struct schemas *r, const char *guid, const struct s
 MUST_USE int schemas_by_frame(struct schemas *r, struct slice *bytes, const char *subject,
 			      char name[SCHEMA_FRAME_NAME_MAX], const struct schema **out,
 			      struct err *err);
+/* Do the bytes begin as those of a serializer? No schema has the id 0, so a small big-endian
+ * number does not. */
+bool schema_has_frame(struct slice bytes);
 /* Appends the magic byte and the id. */
 void schema_write_frame(const struct schema *schema, struct out *out);
 

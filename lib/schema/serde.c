@@ -29,6 +29,7 @@ struct part {
 	const char *word; /* "key", "value" */
 	bool has_format;
 	bool is_framed;        /* a schema stands in front */
+	bool is_auto;          /* is_framed, but it need not */
 	enum schema_kind kind; /* is_framed; SCHEMA_KIND_COUNT: whichever */
 	enum protobuf_style style;
 	enum plain_format plain;
@@ -46,8 +47,10 @@ struct part {
 	char *topic, *current_message; /* whose schema `current` is */
 	const struct schema *current;
 	struct map reported_rules; /* of struct map_node, by name */
+	bool has_reported_error;
 	/* of the last call */
 	struct out text, bytes;
+	struct err error;
 };
 
 struct serde {
@@ -56,8 +59,8 @@ struct serde {
 	enum schema_use schema_use;
 	enum protobuf_style mapping; /* the variant of PROTOBUF_MAPPING that is shown */
 	enum avro_decimals decimals;
-	bool is_plain;
-	struct schemas *schemas; /* NULL: no format needs them */
+	bool is_plain, is_readable, raw_on_error;
+	struct schemas *schemas; /* NULL: no format needs them, or auto has no registry */
 };
 
 /* ---- Setting up --------------------------------------------------------------------------- */
@@ -78,7 +81,9 @@ static int part_format(struct part *p, const char *word, struct err *err)
 	}
 	p->kind = schema_kind_of(word);
 	p->is_framed = p->plain == PLAIN_FORMAT_COUNT;
-	if (!p->is_framed || p->kind != SCHEMA_KIND_COUNT || strcmp(word, "registry") == 0)
+	p->is_auto = strcmp(word, SERDE_AUTO) == 0;
+	if (!p->is_framed || p->is_auto || p->kind != SCHEMA_KIND_COUNT ||
+	    strcmp(word, "registry") == 0)
 		return 0;
 	near_init(&near, word);
 	memcpy(copy, words, sizeof(words));
@@ -237,6 +242,9 @@ static int serde_init(struct serde *s, const struct registry_args *args,
 				   err);
 	if (rc < 0 || (!key->is_framed && !value->is_framed))
 		return rc;
+	if ((key->is_auto || !key->is_framed) && (value->is_auto || !value->is_framed) &&
+	    !config_names_registry(args, env, props, &s->arena))
+		return 0;
 	rc = config_read(&config, args, env, props, &s->arena, err);
 	return rc < 0 ? rc : schemas_new(&s->schemas, &config, err);
 }
@@ -257,7 +265,11 @@ int serde_new(struct serde **out, const struct registry_args *args, const struct
 	if (args->is_confluent)
 		s->mapping = args->keeps_field_names ? PROTOBUF_UNTYPED_NAMES : PROTOBUF_UNTYPED;
 	s->is_plain = args->is_plain;
-	if (s->is_plain)
+	s->is_readable = args->is_readable;
+	s->raw_on_error = args->raw_on_error;
+	if (s->is_readable)
+		s->mapping = PROTOBUF_READABLE;
+	if (s->is_plain || s->is_readable)
 		s->parts[SERDE_KEY].style = s->parts[SERDE_VALUE].style = PROTOBUF_MAPPING;
 	s->parts[SERDE_KEY].word = "key";
 	s->parts[SERDE_KEY].message = args->key_message;
@@ -652,8 +664,9 @@ static int protobuf_decode(struct serde *s, struct part *p, const struct schema 
 		return rc;
 	if (p->style == PROTOBUF_DETAILS)
 		subject = schemas_subject_of(s->schemas, schema);
-	return protobuf_read(protobuf, is_row ? PROTOBUF_ROW : style, subject, &indexes, *payload,
-			     &p->text, err);
+	if (is_row)
+		style = s->is_readable ? PROTOBUF_READABLE_ROW : PROTOBUF_ROW;
+	return protobuf_read(protobuf, style, subject, &indexes, *payload, &p->text, err);
 }
 
 /* *place is behind the id; *payload may be the same. */
@@ -664,6 +677,8 @@ static int payload_decode(struct serde *s, struct part *p, const struct schema *
 	const struct avro_schema *avro;
 	int rc;
 
+	if (s->is_readable)
+		style = AVRO_STYLE_READABLE;
 	switch (schema->kind) {
 	case SCHEMA_AVRO:
 		rc = schemas_avro(s->schemas, schema, &avro, err);
@@ -682,8 +697,12 @@ static int framed_decode(struct serde *s, struct part *p, struct str topic,
 	struct slice header = part_header(p, record), place = header.data ? header : bytes;
 	char name[SCHEMA_FRAME_NAME_MAX] = "";
 	const struct schema *schema;
-	int rc = frame_read(s, p, topic, &place, name, &schema, err);
+	int rc;
 
+	if (!s->schemas)
+		return err_set(err, E_USAGE,
+			       "seems to have a schema id, but no registry is configured");
+	rc = frame_read(s, p, topic, &place, name, &schema, err);
 	if (rc == 0)
 		rc = part_check_kind(p, schema, err);
 	if (rc == 0) {
@@ -697,16 +716,12 @@ static int framed_decode(struct serde *s, struct part *p, struct str topic,
 	return rc < 0 && header.data ? err_add(err, rc, "its header __%s_schema_id", p->word) : rc;
 }
 
-int serde_decode(struct serde *s, enum serde_part part, struct str topic,
-		 const struct record *record, struct serde_text *out, struct err *err)
+static int part_decode(struct serde *s, struct part *p, struct str topic,
+		       const struct record *record, struct slice bytes, struct serde_text *out,
+		       struct err *err)
 {
-	struct part *p = &s->parts[part];
-	struct slice bytes = part == SERDE_KEY ? record->key : record->value;
 	int rc;
 
-	*out = (struct serde_text){.schema_id = -1};
-	if (!bytes.data)
-		return 0;
 	out_reset(&p->text);
 	if (p->is_framed)
 		rc = framed_decode(s, p, topic, record, bytes, out, err);
@@ -714,8 +729,43 @@ int serde_decode(struct serde *s, enum serde_part part, struct str topic,
 		rc = plain_read(p->plain, bytes, &p->text, &out->is_json, err);
 	if (rc == 0 && p->text.failed)
 		rc = err_set(err, E_TOO_LARGE, "is too large to show");
-	if (rc < 0)
-		return err_add(err, rc, "%s", p->word);
-	out->text = (struct str){p->text.data ? (const char *)p->text.data : "", p->text.len};
+	if (rc == 0)
+		out->text =
+			(struct str){p->text.data ? (const char *)p->text.data : "", p->text.len};
+	return rc;
+}
+
+int serde_decode(struct serde *s, enum serde_part part, struct str topic,
+		 const struct record *record, struct serde_text *out, struct err *err)
+{
+	struct part *p = &s->parts[part];
+	struct slice bytes = part == SERDE_KEY ? record->key : record->value;
+	const struct serde_text stored = {
+		.text = {(const char *)bytes.data, bytes.len}, .schema_id = -1, .is_stored = true};
+	int rc;
+
+	*out = (struct serde_text){.schema_id = -1};
+	if (!bytes.data)
+		return 0;
+	if (p->is_auto && !schema_has_frame(bytes) && !part_header(p, record).data) {
+		*out = stored;
+		return 0;
+	}
+	if (!p->is_auto && !s->raw_on_error) {
+		rc = part_decode(s, p, topic, record, bytes, out, err);
+		return rc < 0 ? err_add(err, rc, "%s", p->word) : 0;
+	}
+	p->error = (struct err){0};
+	rc = part_decode(s, p, topic, record, bytes, out, &p->error);
+	if (rc == 0)
+		return 0;
+	if (rc == E_INTERRUPTED)
+		return err_set(err, rc, "%s: %s", p->word, err_message(&p->error));
+	*out = stored;
+	out->error = err_message(&p->error);
+	if (!p->has_reported_error)
+		say_warn("a %s that cannot be decoded is shown as it is stored: %s", p->word,
+			 out->error);
+	p->has_reported_error = true;
 	return 0;
 }

@@ -3,6 +3,7 @@
  *	avro json-schema protobuf	for a schema registry: 0, schema id (4 bytes), payload
  *	protobuf-json			the same as protobuf, shown in its JSON mapping
  *	registry			reading: avro, json-schema or protobuf, as the schema is
+ *	auto				reading: registry where that works, else the stored bytes
  *	string json hex base64		without a schema
  *	short int long float double boolean uuid	as Kafka's serializers of these names
  *
@@ -67,6 +68,8 @@ struct registry_args {
 	const char *strategy;
 	bool decimal_bytes;
 	bool is_plain; /* for CSV: AVRO_STYLE_PLAIN, and Protobuf as protobuf-json */
+	bool is_readable;  /* AVRO_STYLE_READABLE and PROTOBUF_READABLE */
+	bool raw_on_error; /* what cannot be decoded is given as it is stored */
 	/* Confluent's console tools */
 	bool is_confluent;                         /* Protobuf is shown without "@type" */
 	bool keeps_field_names;                    /* and with the names of the .proto file */
@@ -75,9 +78,10 @@ struct registry_args {
 	enum schema_use schema_use;
 };
 
+#define SERDE_AUTO "auto"
 #define SERDE_FORMATS                                                                             \
 	"avro json-schema protobuf protobuf-json registry string json hex base64 short int long " \
-	"float double boolean uuid"
+	"float double boolean uuid " SERDE_AUTO
 
 enum serde_part {
 	SERDE_KEY,
@@ -91,6 +95,8 @@ struct serde_text {
 	struct str text;   /* null for null */
 	bool is_json;      /* a JSON value that may stand inside JSON as it is */
 	int32_t schema_id; /* -1: none, or not known */
+	bool is_stored;    /* it was not decoded: the text is the record's bytes */
+	const char *error; /* is_stored: why; NULL if the bytes do not refer to a schema */
 };
 
 /* Reads options, then `props` (schema.registry.url, basic.auth.user.info, value.schema,
@@ -134,7 +140,8 @@ MUST_USE int serde_root(struct serde *s, enum serde_part part, struct str topic,
 bool serde_header_conflicts(const struct serde *s, enum serde_part part, struct str key);
 
 /* Key or value of a record into text; the same codes. The caller puts "TOPIC-PARTITION@OFFSET" in
- * front of the message. */
+ * front of the message. With the format auto or `raw_on_error`, only E_INTERRUPTED; a warning is
+ * logged for the first key and the first value that fail. */
 MUST_USE int serde_decode(struct serde *s, enum serde_part part, struct str topic,
 			  const struct record *record, struct serde_text *out, struct err *err);
 

@@ -336,6 +336,50 @@ is_empty_group()
 	err_has "column 'p': 'N/A' is not a number"
 }
 
+@test "data: the readable form is searched, and read back from JSON and CSV" {
+	local value='{"p":12.50,"d":"2026-08-01","t":"2026-08-01T17:30:00.000Z","b":-1.250}'
+
+	cat >avro <<-'END'
+	{"type":"record","name":"R","fields":[
+	 {"name":"p","type":{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}},
+	 {"name":"d","type":["null",{"type":"int","logicalType":"date"}]},
+	 {"name":"t","type":{"type":"long","logicalType":"timestamp-millis"}},
+	 {"name":"b","type":{"type":"bytes","logicalType":"big-decimal"}}]}
+	END
+	produce --value-format avro --value-schema avro <<<"$value"
+	both_print "$value" --value-format avro --readable --grep '12\.50'
+	both_print '' --value-format avro --grep 20666
+	both_print $'p,d,t\n12.50,20666,1785605400000' --value-format avro --output csv --columns p,d,t
+	consume --value-format avro --readable --output csv >export.csv
+	produce --value-format avro --input csv <export.csv
+	produce --value-format avro --input csv <<<$'p,d,t,b\n12.5,020666, 2026-08-01 19:30+02,-1.250'
+	[ "$(consume --value-format hex | uniq -c | awk '{print $1}')" = 3 ]
+	run --separate-stderr -1 produce --value-format avro --input csv <<<$'p,d,t,b\n1,1.8.2026,1,1'
+	err_has "column 'd': '1.8.2026' is not a number, or a date"
+	"$KAVKA_BIN" registry sample "$T-value" | produce --value-format registry
+	run -0 "$KAVKA_BIN" registry sample "$T-key" --if-exists
+	out ''
+	run -5 "$KAVKA_BIN" registry sample "$T-key"
+}
+
+@test "data: the format auto decides for each record, and --truncate shortens it" {
+	produce --value-format avro --value-schema '"long"' <<<77
+	produce <<<'{"a":"žluť"}'
+	produce --value-format hex <<<007fffffffff
+	consume --value-format auto --json >records
+	[ "$(jq -c '[.value, .valueEncoding, .valueError != null]' records | paste -sd' ')" = \
+		'[77,null,false] ["{\"a\":\"žluť\"}",null,false] ["AH//////","base64",true]' ]
+	both_print žluť --value-format auto --jq 'objects | .a'
+	KAVKA_REGISTRY_URL='' consume --value-format auto --json -c 1 | grep 'no registry is configured'
+	[ "$(consume --value-format short --raw-on-error --json | jq .valueError | grep -c short)" = 3 ]
+	run -0 consume --json --truncate 7 --grep lu
+	[ "$(jq -c '[.value, .valueTruncated]' <<<"$output")" = '["{\"a\":\"",14]' ]
+	run -1 produce --input json <<<"$output"
+	run -2 consume --truncate 7
+	run ! produce --value-format auto <<<1
+	out_has "only for consuming"
+}
+
 @test "data: every Avro and Protobuf type has the same bytes after export and import" {
 	for format in avro protobuf; do
 		fresh_name
@@ -347,6 +391,9 @@ is_empty_group()
 		run -0 produce --value-format "$format" --input csv --timestamp 2026-01-01 <export.csv
 		out ''
 		consume --output hex | cmp - <(cat original original)
+		consume --value-format auto --readable --json -c "$(wc -l <records)" >export.json
+		produce --value-format registry --input json <export.json
+		consume --output hex | cmp - <(cat original original original)
 	done
 }
 

@@ -17,8 +17,8 @@ static void a_repeated_group_is_found_in_a_long_value(void **state)
 	(void)state;
 	memset(value, 'a', sizeof(value));
 	value[sizeof(value) - 1] = 'z';
-	assert_int_equal(grep_record(g, NULL, &r, NULL), 1);
-	assert_int_equal(grep_record(g, g, &r, NULL), 0); /* the key is null */
+	assert_int_equal(grep_field(g, r.value, r.offset, NULL), 1);
+	assert_int_equal(grep_field(g, r.key, r.offset, NULL), 0); /* the key is null */
 	grep_free(g);
 }
 
@@ -30,7 +30,7 @@ static void a_search_that_exceeds_a_limit_is_an_error(void **state)
 	struct err err = {0};
 
 	(void)state;
-	assert_int_equal(grep_record(g, NULL, &r, &err), E_TOO_LARGE);
+	assert_int_equal(grep_field(g, r.value, r.offset, &err), E_TOO_LARGE);
 	assert_non_null(strstr(err.text, "offset 7: match limit exceeded"));
 	grep_free(g);
 }
