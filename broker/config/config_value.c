@@ -31,8 +31,9 @@ static int config_unknown(enum config_resource resource, struct str name, struct
 		       config_resource_word(resource), STR(name));
 }
 
-/* host:count, separated by commas; a host may be an IPv6 address. */
-static int config_check_ip_overrides(const char *text, struct err *err)
+/* WHAT:count, separated by commas; a host may be an IPv6 address. */
+static int config_check_counts(const struct config_def *def, const char *what, const char *text,
+			       struct err *err)
 {
 	while (*text) {
 		size_t len = strcspn(text, ","), host = len;
@@ -43,9 +44,8 @@ static int config_check_ip_overrides(const char *text, struct err *err)
 		part = java_trim((struct str){text + host, len - host});
 		if (host < 2 || part.len == 0 || part.len > 10 ||
 		    strspn(part.data, "0123456789") < part.len)
-			return err_set(err, E_INVALID,
-				       "max.connections.per.ip.overrides: '%.*s' is not host:count",
-				       (int)len, text);
+			return err_set(err, E_INVALID, "%s: '%.*s' is not %s:count", def->name,
+				       (int)len, text, what);
 		text += len + (text[len] == ',');
 	}
 	return 0;
@@ -71,7 +71,9 @@ static int config_check_alone(const struct config_def *def, struct str name,
 	    value->i64 == 0)
 		return err_set(err, E_INVALID, "Invalid max.connections 0");
 	if (strcmp(def->name, "max.connections.per.ip.overrides") == 0)
-		return config_check_ip_overrides(value->text, err);
+		return config_check_counts(def, "host", value->text, err);
+	if (strcmp(def->name, "kavka.max.partitions.per.prefix") == 0)
+		return config_check_counts(def, "prefix", value->text, err);
 	return 0;
 }
 

@@ -2,10 +2,13 @@
 #include "controller/controller_int.h"
 
 #include "base/fault.h"
+#include "base/java_string.h"
+#include "base/os/libc.h"
 #include "base/say.h"
 #include "wire/errors.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 #define SAY_PLACE "broker/controller"
 #define TOPIC_NAME_MAX 249
@@ -126,6 +129,47 @@ static struct refusal charge(struct controller_op *op, int32_t partitions)
 	if (!op->charge || op->charge(op, partitions))
 		return ACCEPTED;
 	return REFUSED(KERR_THROTTLING_QUOTA_EXCEEDED, "The throttling quota has been exceeded.");
+}
+
+static int64_t prefix_partition_count(const struct image *image, struct str prefix)
+{
+	int64_t count = 0;
+
+	for (const struct image_topic *t = image_topic_from(image, prefix);
+	     t && str_eq((struct str){t->name.data, MIN(t->name.len, prefix.len)}, prefix);
+	     t = image_topic_next(image, t->name))
+		count += t->partition_count;
+	return count;
+}
+
+/* Every prefix of the name in kavka.max.partitions.per.prefix must have room for `added` more. The
+ * coordinators' topics are exempt, since the whole cluster needs them. */
+static struct refusal check_prefix_limits(struct change *ch, struct controller_op *op,
+					  struct str name, int32_t added)
+{
+	const char *at = config_str(ch->c->config, CONFIG_KAVKA_MAX_PARTITIONS_PER_PREFIX);
+
+	for (size_t len; at && *at && !topic_is_internal(name); at += len + (at[len] == ',')) {
+		const char *colon;
+		struct str prefix;
+		long long limit, count;
+
+		len = strcspn(at, ",");
+		colon = memrchr(at, ':', len);
+		if (!colon)
+			continue;
+		prefix = java_trim((struct str){at, (size_t)(colon - at)});
+		if (!str_eq((struct str){name.data, MIN(name.len, prefix.len)}, prefix))
+			continue;
+		limit = strtoll(colon + 1, NULL, 10);
+		count = prefix_partition_count(uncommitted(ch), prefix);
+		if (count + added > limit)
+			return REFUSED(KERR_POLICY_VIOLATION,
+				       "Topics that begin with '%.*s' are limited to %lld "
+				       "partition(s) in total, and already have %lld.",
+				       STR(prefix), limit, count);
+	}
+	return ACCEPTED;
 }
 
 /* A new partition: in sync are the replicas that are there, the first of them leads. */
@@ -317,7 +361,9 @@ static struct refusal topic_write(struct change *ch, struct controller_op *op,
 				"currently fenced or in controlled shutdown.",
 				t->factor);
 		}
-	refusal = charge(op, t->partition_count);
+	refusal = check_prefix_limits(ch, op, t->request->name, t->partition_count);
+	if (!refusal.error)
+		refusal = charge(op, t->partition_count);
 	if (refusal.error)
 		return refusal;
 	WIRE_INIT(topic_record, &topic);
@@ -675,7 +721,9 @@ static struct refusal grow_topic(struct change *ch, struct controller_op *op,
 			"Attempted to add %d additional partition(s), but only %d assignment(s) "
 			"were specified.",
 			added, r->assignments_count);
-	refusal = charge(op, added);
+	refusal = check_prefix_limits(ch, op, r->name, added);
+	if (!refusal.error)
+		refusal = charge(op, added);
 	if (refusal.error)
 		return refusal;
 	if (r->assignments_count >= 0)
