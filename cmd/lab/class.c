@@ -1,4 +1,5 @@
-/* The teacher's side of a class: the roster, enrolment, and the subcommands invite and students. */
+/* The teacher's side of a class: the roster, enrolment, and the subcommands that concern students.
+ */
 #include "cmd/lab/class_int.h"
 #include "cmd/lab/lesson_int.h"
 #include "cmd/lab/secure.h"
@@ -13,8 +14,12 @@
 #include "output/json_out.h"
 #include "output/print.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <unistd.h>
 
 #define ROSTER_FILE "secure/students.properties"
@@ -25,6 +30,7 @@
 #define SCRAM_ITERATIONS 4096
 #define SALT_BYTES 24
 #define UNLISTED_SHOWN_MAX 10
+#define LIMIT_DIGITS_MAX 9
 
 /* For each student on each broker. */
 static const struct {
@@ -48,6 +54,20 @@ struct roster {
 };
 
 /* ---- The roster --------------------------------------------------------------------------- */
+
+/* Serializes the commands that change a class, until this process exits. */
+static int roster_lock(const struct lab *lab, struct err *err)
+{
+	const char *path = lab_path(lab, "secure");
+	int fd;
+
+	if (!lab->is_secure)
+		return 0;
+	fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0 || flock(fd, LOCK_EX) < 0)
+		return err_sys(err, -errno, "%s", path);
+	return 0;
+}
 
 static int roster_load(struct roster *roster, const struct lab *lab, struct err *err)
 {
@@ -110,11 +130,21 @@ static bool user_is_taken(const struct roster *roster, const char *user)
 	return roster_find(roster, user) != NULL;
 }
 
+static const char *password_new(struct arena *a)
+{
+	return uuid_format(uuid_random(), arena_alloc(a, UUID_TEXT_LEN + 1));
+}
+
+static const char *student_prefix(struct arena *a, const struct student *student)
+{
+	return arena_printf(a, "%s" CLASS_SEPARATOR, student->user);
+}
+
 /* Adds a student, unless the roster has one of that name whom the list has not named yet. */
 static int roster_add(struct roster *roster, struct arena *a, const char *name, struct err *err)
 {
-	const char *base = class_names_user(a, name), *user = base;
-	char password[UUID_TEXT_LEN + 1], numbered[64];
+	const char *base = class_user_of(a, name, CLASS_ALL_SCRIPTS), *user = base;
+	char numbered[64];
 
 	for (unsigned i = 0; i < roster->count; i++) {
 		struct student *student = &roster->students[i];
@@ -134,7 +164,7 @@ static int roster_add(struct roster *roster, struct arena *a, const char *name, 
 	}
 	roster->students[roster->count++] = (struct student){
 		.user = arena_strdup(a, user),
-		.password = arena_strdup(a, uuid_format(uuid_random(), password)),
+		.password = password_new(a),
 		.name = name,
 		.is_listed = true,
 	};
@@ -267,7 +297,7 @@ static int enrol_users(struct client *client, struct arena *a, const struct rost
 	for (int32_t i = 0; rc == 0 && i < response->results_count; i++)
 		if (response->results[i].error_code != KERR_NONE)
 			rc = admin_error(err, response->results[i].error_code,
-					 response->results[i].error_message, "creating users");
+					 response->results[i].error_message, "setting passwords");
 	return rc;
 }
 
@@ -346,10 +376,15 @@ static int enrol_files(const struct lab *lab, const struct roster *added, struct
 int class_enrol(struct run *run, const struct lab *lab, const struct class_names *names,
 		unsigned *count, struct err *err)
 {
-	struct roster roster, added;
-	int rc = roster_load(&roster, lab, err);
-	unsigned first = roster.count;
+	struct roster roster = {0}, added;
+	int rc = roster_lock(lab, err);
+	unsigned first;
 
+	if (rc == 0)
+		rc = roster_load(&roster, lab, err);
+	if (rc != 0)
+		return rc;
+	first = roster.count;
 	for (unsigned i = 0; i < names->count && rc == 0; i++)
 		rc = roster_add(&roster, lab->arena, names->items[i], err);
 	if (rc == 0)
@@ -366,30 +401,28 @@ int class_enrol(struct run *run, const struct lab *lab, const struct class_names
 	return rc < 0 ? err_add(err, rc, "enrolling the students") : 0;
 }
 
-/* ---- invite, students --------------------------------------------------------------------- */
+/* ---- Subcommands -------------------------------------------------------------------------- */
 
-/* The students that the words name, or all. */
-static int class_open(struct run *run, const struct lab_args *args, struct lab *lab,
-		      struct roster *chosen, struct err *err)
+/* The students that the operands name from `first_word` on, or all. */
+static int class_choose(struct run *run, unsigned first_word, const struct lab *lab,
+			struct roster *chosen, struct err *err)
 {
 	struct roster roster = {0};
-	int rc = lab_open(lab, &run->arena, args, err);
+	int rc = roster_load(&roster, lab, err);
 
 	*chosen = (struct roster){0};
-	if (rc == 0)
-		rc = roster_load(&roster, lab, err);
 	if (rc < 0)
 		return rc;
 	if (roster.count == 0)
 		return err_set(err, E_NOT_FOUND,
 			       "the lab %s has no students (kavka lab up --students enrols them)",
 			       lab->name);
-	if (run->word_count == 0) {
+	if (run->word_count == first_word) {
 		*chosen = roster;
 		return 0;
 	}
 	chosen->students = arena_array(&run->arena, run->word_count, sizeof(struct student));
-	for (unsigned i = 0; i < run->word_count; i++) {
+	for (unsigned i = first_word; i < run->word_count; i++) {
 		const struct student *student = roster_find(&roster, run->words[i]);
 		struct near near;
 
@@ -409,12 +442,20 @@ static int class_open(struct run *run, const struct lab_args *args, struct lab *
 	return 0;
 }
 
+/* Connects as the administrator, or fails at once if the lab is down. */
+static int class_connect_running(struct connection *out, const struct lab *lab, struct err *err)
+{
+	int rc = ask(lab, NULL, err, "status");
+
+	return rc < 0 ? rc : class_connect(out, lab, ADMIN_TIMEOUT_MS, err);
+}
+
 static void student_json_open(struct json_out *j, struct arena *a, const struct student *student)
 {
 	json_out_open(j, NULL, '{');
 	json_out_text(j, "user", student->user);
 	json_out_text(j, "name", student->name);
-	json_out_text(j, "prefix", arena_printf(a, "%s" CLASS_SEPARATOR, student->user));
+	json_out_text(j, "prefix", student_prefix(a, student));
 }
 
 /* Quoted, because an interactive zsh does not take '#' for a comment. */
@@ -428,26 +469,17 @@ static void invite_heading(const struct student *student)
 	out_fini(&name);
 }
 
-int lab_invite_run(struct run *run, void *data)
+static int invite_print(struct run *run, const struct lab *lab, const struct roster *roster,
+			enum output_format format, struct err *err)
 {
-	const struct lab_args *args = data;
-	struct class_login login = {0};
-	struct roster roster = {0};
-	enum output_format format;
-	struct err err = {0};
-	struct lab lab;
-	int rc = output_format(&args->output, &format, &err);
+	struct class_login login = {.servers = lab_bootstrap(lab)};
+	int rc = secure_authority(lab, &login.authority, err);
 
-	if (rc == 0)
-		rc = class_open(run, args, &lab, &roster, &err);
-	if (rc == 0)
-		rc = secure_authority(&lab, &login.authority, &err);
-	for (unsigned i = 0; i < roster.count && rc == 0; i++) {
-		const struct student *student = &roster.students[i];
+	for (unsigned i = 0; i < roster->count && rc == 0; i++) {
+		const struct student *student = &roster->students[i];
 		struct json_out j = {0};
 		const char *command;
 
-		login.servers = lab_bootstrap(&lab);
 		login.user = student->user;
 		login.password = student->password;
 		command = arena_printf(&run->arena, "kavka lab join %s",
@@ -455,7 +487,7 @@ int lab_invite_run(struct run *run, void *data)
 		if (format != OUTPUT_JSON) {
 			if (i > 0)
 				print_byte('\n');
-			if (roster.count > 1)
+			if (roster->count > 1)
 				invite_heading(student);
 			print_text("%s\n", command);
 			continue;
@@ -466,16 +498,153 @@ int lab_invite_run(struct run *run, void *data)
 		json_out_close(&j, '}');
 		print_byte('\n');
 	}
+	return rc;
+}
+
+int lab_invite_run(struct run *run, void *data)
+{
+	const struct lab_args *args = data;
+	struct roster roster = {0};
+	enum output_format format;
+	struct err err = {0};
+	struct lab lab;
+	int rc = output_format(&args->output, &format, &err);
+
+	if (rc == 0)
+		rc = lab_open(&lab, &run->arena, args, &err);
+	if (rc == 0)
+		rc = class_choose(run, 0, &lab, &roster, &err);
+	if (rc == 0)
+		rc = invite_print(run, &lab, &roster, format, &err);
+	return lab_end(run, rc, &err);
+}
+
+/* The cluster comes first: if it refuses, the old password is still the one on the roster. */
+static int password_reset(const struct lab *lab, struct student *student, struct err *err)
+{
+	const struct roster changed = {student, 1};
+	struct connection connection;
+	struct roster roster;
+	int rc = class_connect_running(&connection, lab, err);
+
+	if (rc < 0)
+		return rc;
+	student->password = password_new(lab->arena);
+	rc = enrol_users(connection.client, lab->arena, &changed, err);
+	connect_close(&connection);
+	if (rc == 0)
+		rc = roster_load(&roster, lab, err);
+	if (rc != 0)
+		return rc;
+	for (unsigned i = 0; i < roster.count; i++)
+		if (strcmp(roster.students[i].user, student->user) == 0)
+			roster.students[i].password = student->password;
+	rc = roster_save(&roster, lab, err);
+	return rc < 0 ? rc : enrol_files(lab, &changed, err);
+}
+
+int lab_password_run(struct run *run, void *data)
+{
+	const struct lab_args *args = data;
+	struct roster chosen = {0};
+	enum output_format format;
+	struct err err = {0};
+	struct lab lab;
+	int rc = output_format(&args->output, &format, &err);
+
+	if (rc == 0 && run->word_count != 1)
+		return lab_end(run, err_set(&err, E_USAGE, "exactly one user is required"), &err);
+	if (rc == 0)
+		rc = lab_open(&lab, &run->arena, args, &err);
+	if (rc == 0)
+		rc = roster_lock(&lab, &err);
+	if (rc == 0)
+		rc = class_choose(run, 0, &lab, &chosen, &err);
+	if (rc == 0 && chosen.count == 1)
+		rc = password_reset(&lab, chosen.students, &err);
+	if (rc == 0)
+		rc = invite_print(run, &lab, &chosen, format, &err);
+	return lab_end(run, rc, &err);
+}
+
+/* *count is "" for no limit. */
+static int limit_parse(const struct run *run, const char **count, struct err *err)
+{
+	const char *word = run->word_count > 0 ? run->words[0] : "";
+	size_t len = strspn(word, "0123456789");
+
+	*count = "";
+	if (strcmp(word, "none") == 0)
+		return 0;
+	if (len == 0 || len > LIMIT_DIGITS_MAX || word[len])
+		return err_set(err, E_USAGE, "a number of partitions, or none, is required");
+	*count = word;
+	return 0;
+}
+
+static int limit_set(const struct lab *lab, const struct roster *chosen, const char *count,
+		     struct err *err)
+{
+	struct connection connection;
+	struct props limits;
+	int rc;
+
+	for (unsigned i = 0; i < lab->node_count; i++)
+		if (lab->nodes[i].apache)
+			return err_set(err, E_UNSUPPORTED,
+				       "node %d runs Apache Kafka, which has no partition limits",
+				       lab->nodes[i].id);
+	rc = class_connect_running(&connection, lab, err);
+	if (rc < 0)
+		return rc;
+	props_init(&limits);
+	rc = class_limits_fetch(connection.client, lab->arena, &limits, err);
+	for (unsigned i = 0; i < chosen->count; i++)
+		props_set(&limits, student_prefix(lab->arena, &chosen->students[i]), count);
+	if (rc == 0)
+		rc = class_limits_store(connection.client, lab->arena, &limits, err);
+	props_fini(&limits);
+	connect_close(&connection);
+	return rc;
+}
+
+int lab_limit_run(struct run *run, void *data)
+{
+	struct roster chosen = {0};
+	struct err err = {0};
+	const char *count;
+	struct lab lab;
+	int rc = limit_parse(run, &count, &err);
+
+	if (rc == 0)
+		rc = lab_open(&lab, &run->arena, data, &err);
+	if (rc == 0)
+		rc = roster_lock(&lab, &err);
+	if (rc == 0)
+		rc = class_choose(run, 1, &lab, &chosen, &err);
+	if (rc == 0)
+		rc = limit_set(&lab, &chosen, count, &err);
+	for (unsigned i = 0; rc == 0 && i < chosen.count; i++) {
+		if (*count)
+			output_say("%s may have %s partitions\n", chosen.students[i].user, count);
+		else
+			output_say("%s has no partition limit\n", chosen.students[i].user);
+	}
 	return lab_end(run, rc, &err);
 }
 
 static void students_json(struct arena *a, const struct student *student,
-			  const struct props *progress, const struct lesson *lessons,
-			  unsigned lesson_count)
+			  const struct props *limits, const struct props *progress,
+			  const struct lesson *lessons, unsigned lesson_count)
 {
+	const char *limit = props_get(limits, student_prefix(a, student));
 	struct json_out j = {0};
 
 	student_json_open(&j, a, student);
+	if (limit)
+		json_out_int(&j, "partitionLimit", strtoll(limit, NULL, 10));
+	else
+		json_out_null(&j, "partitionLimit");
 	json_out_open(&j, "done", '{');
 	for (unsigned i = 0; i < lesson_count; i++)
 		json_out_int(&j, lessons[i].name, lesson_done_in(progress, &lessons[i]));
@@ -484,14 +653,15 @@ static void students_json(struct arena *a, const struct student *student,
 	print_byte('\n');
 }
 
-/* A column for each lesson that somebody has begun. */
-static void students_table(struct arena *a, const struct roster *roster,
+/* A column for the limits if there are any, and for each lesson that somebody has begun. */
+static void students_table(struct arena *a, const struct roster *roster, const struct props *limits,
 			   const struct props *progress, const struct lesson *lessons,
 			   unsigned lesson_count)
 {
-	const char *titles[GRID_COLUMNS_MAX] = {"USER", "NAME"}, *cells[GRID_COLUMNS_MAX];
+	const char *titles[GRID_COLUMNS_MAX] = {"USER", "NAME", ">LIMIT"}, *cells[GRID_COLUMNS_MAX];
 	const struct lesson *shown[GRID_COLUMNS_MAX];
-	unsigned columns = 2;
+	const unsigned first_lesson = limits->count > 0 ? 3 : 2;
+	unsigned columns = first_lesson;
 	struct grid grid;
 
 	for (unsigned l = 0; l < lesson_count && columns < GRID_COLUMNS_MAX; l++) {
@@ -508,7 +678,8 @@ static void students_table(struct arena *a, const struct roster *roster,
 	for (unsigned i = 0; i < roster->count; i++) {
 		cells[0] = roster->students[i].user;
 		cells[1] = roster->students[i].name;
-		for (unsigned c = 2; c < columns; c++) {
+		cells[2] = props_get(limits, student_prefix(a, &roster->students[i]));
+		for (unsigned c = first_lesson; c < columns; c++) {
 			unsigned done = lesson_done_in(&progress[i], shown[c]);
 
 			cells[c] =
@@ -526,7 +697,7 @@ int lab_students_run(struct run *run, void *data)
 	struct connection connection;
 	enum output_format format;
 	struct lesson *lessons;
-	struct props *progress;
+	struct props *progress, limits;
 	struct roster roster;
 	struct err err = {0};
 	unsigned lesson_count;
@@ -534,15 +705,17 @@ int lab_students_run(struct run *run, void *data)
 	int rc = output_format(&args->output, &format, &err);
 
 	if (rc == 0)
-		rc = class_open(run, args, &lab, &roster, &err);
+		rc = lab_open(&lab, a, args, &err);
 	if (rc == 0)
-		rc = ask(&lab, NULL, &err, "status");
+		rc = class_choose(run, 0, &lab, &roster, &err);
 	if (rc == 0)
 		rc = lesson_built_in(&lessons, &lesson_count, a, &err);
 	if (rc == 0)
-		rc = class_connect(&connection, &lab, ADMIN_TIMEOUT_MS, &err);
+		rc = class_connect_running(&connection, &lab, &err);
 	if (rc != 0)
 		return lab_end(run, rc, &err);
+	props_init(&limits);
+	rc = class_limits_fetch(connection.client, a, &limits, &err);
 	progress = arena_array(a, roster.count, sizeof(*progress));
 	for (unsigned i = 0; i < roster.count; i++) {
 		props_init(&progress[i]);
@@ -552,11 +725,13 @@ int lab_students_run(struct run *run, void *data)
 	}
 	connect_close(&connection);
 	if (rc == 0 && format != OUTPUT_JSON)
-		students_table(a, &roster, progress, lessons, lesson_count);
+		students_table(a, &roster, &limits, progress, lessons, lesson_count);
 	for (unsigned i = 0; i < roster.count; i++) {
 		if (rc == 0 && format == OUTPUT_JSON)
-			students_json(a, &roster.students[i], &progress[i], lessons, lesson_count);
+			students_json(a, &roster.students[i], &limits, &progress[i], lessons,
+				      lesson_count);
 		props_fini(&progress[i]);
 	}
+	props_fini(&limits);
 	return lab_end(run, rc, &err);
 }

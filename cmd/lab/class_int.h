@@ -1,7 +1,9 @@
 /* A class: a secured lab that students share from their own machines.
  *
- *	class.c		the teacher's side: enrolment, and the subcommands invite and students
+ *	class.c		the teacher's side: enrolment, and the subcommands that concern students
  *	class_names.c	the students' names, from a count or a spreadsheet
+ *	class_user.c	the user name for a student's name
+ *	class_limit.c	the limits on students' partitions, stored in the cluster
  *	class_login.c	a student's credentials as an invitation and as client configs; join
  *	class_progress.c	a student's progress, stored in the cluster
  *
@@ -38,8 +40,13 @@ struct class_names {
 /* Reads the value of --students: a number, or a CSV file. E_USAGE, E_MALFORMED, -errno. */
 MUST_USE int class_names_read(struct class_names *out, struct arena *a, const char *value,
 			      struct err *err);
-/* The Latin letters and digits of a name, in lower case and without accents; may be "". */
-const char *class_names_user(struct arena *a, const char *name);
+
+/* ---- class_user.c ---- */
+
+enum class_scripts { CLASS_LATIN_SCRIPT, CLASS_ALL_SCRIPTS /* also Greek and Cyrillic */ };
+
+/* The letters and digits of a name up to an '@', transliterated to CLASS_USER_CHARS; may be "". */
+const char *class_user_of(struct arena *a, const char *name, enum class_scripts scripts);
 
 /* ---- class_login.c ---- */
 
@@ -67,6 +74,15 @@ MUST_USE int class_progress_fetch(struct client *client, struct arena *a, const 
 				  struct props *progress, struct err *err);
 MUST_USE int class_progress_commit(struct client *client, struct arena *a, const char *user,
 				   const struct props *progress, struct err *err);
+
+/* ---- class_limit.c ---- */
+
+/* Fills `limits` with PREFIX=PARTITIONS, for each prefix that has a limit. */
+MUST_USE int class_limits_fetch(struct client *client, struct arena *a, struct props *limits,
+				struct err *err);
+/* Replaces all limits, omitting those whose value is "", and waits until the brokers have them. */
+MUST_USE int class_limits_store(struct client *client, struct arena *a, const struct props *limits,
+				struct err *err);
 
 /* ---- class.c ---- */
 

@@ -5,13 +5,11 @@
 #include "base/utf8.h"
 #include "format/csv_reader.h"
 
-#include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define LIST_BYTES_MAX (4 << 20)
 #define NAME_BYTES_MAX 200
-#define USER_LEN_MAX 24
 #define COLUMNS_MAX 64
 /* The header is expected within this many lines. */
 #define HEADER_LINE_MAX 10
@@ -19,34 +17,10 @@
 /* What a column holds. The highest kind that a list has names its students. */
 enum column_kind { COLUMN_OTHER, COLUMN_EMAIL, COLUMN_STUDENT, COLUMN_NAME, COLUMN_LOGIN };
 
-/* The base letters of U+00C0 to U+017F. */
-#define LATIN_FIRST 0xc0
-static const char latin[] = "aaaaaaaceeeeiiiidnooooo ouuuuyts"
-			    "aaaaaaaceeeeiiiidnooooo ouuuuyty"
-			    "aaaaaaccccccccddddeeeeeeeeeegggg"
-			    "gggghhhhiiiiiiiiiiiijjkkklllllll"
-			    "lllnnnnnnnnnoooooooorrrrrrssssss"
-			    "ssttttttuuuuuuuuuuuuwwyyyzzzzzzs";
-
-const char *class_names_user(struct arena *a, const char *name)
-{
-	char *user = arena_zalloc(a, USER_LEN_MAX + 1);
-	size_t len = 0;
-
-	for (const uint8_t *at = (const uint8_t *)name; *at && *at != '@'; at++) {
-		char c = (char)tolower(*at);
-
-		if (*at >= 0xc3 && *at <= 0xc5 && (at[1] & 0xc0) == 0x80)
-			c = latin[((*at & 0x1f) << 6 | (at[1] & 0x3f)) - LATIN_FIRST];
-		if (len < USER_LEN_MAX && strchr(CLASS_USER_CHARS, c))
-			user[len++] = c;
-	}
-	return user;
-}
-
 static enum column_kind title_kind(struct arena *a, const char *text)
 {
-	const char *title = class_names_user(a, text);
+	/* A translation in another script does not hide a title: "Name (Имя)". */
+	const char *title = class_user_of(a, text, CLASS_LATIN_SCRIPT);
 	size_t len = strlen(title);
 
 	if (len == 0 || strchr(text, '@'))

@@ -181,6 +181,10 @@ LAB_SUB(invite, "print the command with which each student joins", "[user ...]",
 	NULL);
 LAB_SUB(join, "join a teacher's lab as a student", "invitation", NONE, join_opts, NULL);
 LAB_SUB(students, "show the students and their progress", "[user ...]", NONE, class_opts, NULL);
+LAB_SUB(password, "reset a student's password and print the new invitation", "user", NONE,
+	class_opts, NULL);
+LAB_SUB(limit, "limit the partitions of students' topics", "count | none [user ...]", NONE,
+	quiet_opts, NULL);
 
 static const struct command lab_traffic_command = {
 	.name = "traffic",
@@ -211,7 +215,8 @@ static const struct command *const lab_subs[] = {
 	&lab_add_command,   &lab_down_command,   &lab_reset_command,
 	&lab_lesson_command, &lab_list_command,  &lab_traffic_command,
 	&lab_invite_command, &lab_join_command,  &lab_students_command,
-	&lab_damage_command, &lab_inject_command, NULL,
+	&lab_damage_command, &lab_inject_command, &lab_password_command,
+	&lab_limit_command, NULL,
 };
 
 static const struct opt lab_opts[] = {OPT_END};

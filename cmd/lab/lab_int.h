@@ -14,7 +14,7 @@
  *	follow.c	log
  *	lesson_int.h	lesson
  *	traffic_int.h	traffic
- *	class_int.h	invite, join, students
+ *	class_int.h	invite, join, students, password, limit
  *	listen.c	the address of a lab that other machines use
  *	listed.c	the lab's profiles, by which other commands find it
  *	secure.h	users, certificates and ACLs
@@ -209,6 +209,8 @@ int lab_log_run(struct run *run, void *args);
 int lab_invite_run(struct run *run, void *args);
 int lab_join_run(struct run *run, void *args);
 int lab_students_run(struct run *run, void *args);
+int lab_password_run(struct run *run, void *args);
+int lab_limit_run(struct run *run, void *args);
 int lab_lesson_run(struct run *run, void *args);
 /* Shell completion: the built-in lessons and their titles. */
 void offered_lessons(struct arena *arena,

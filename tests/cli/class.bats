@@ -291,6 +291,56 @@ enrols()
 	out_has "not on this list, but still enrolled: ann zoedvorak"
 }
 
+@test "class: names are transliterated, and users that an earlier release named stay" {
+	local roster=$BATS_FILE_TMPDIR/teacher/state/kavka/labs/lab/secure/students.properties
+
+	printf '%s\n' 'Ștefan Țurcanu' 'Nguyễn Đức' 'Þóra Weiß' 'Юлія Щур' 'Θάνος' $'Zoe\xcc\x88 Ek' |
+		enrols "stefanturcanu nguyenduc thoraweiss yuliyashchur thanos zoeek"
+	printf 'Name (Имя),Group\nIon Rusu,B\n' | enrols ionrusu
+	# As 0.3.0 enrolled this name.
+	echo 'tefan' | enrols tefan
+	sed -i 's/ tefan$/ Ștefan/' "$roster"
+	echo 'Ștefan' | enrols ''
+	as teacher lab invite tefan | as teacher lab join - --name tefan
+	as teacher profile use lab
+}
+
+@test "class: the teacher limits a student's partitions" {
+	local used
+
+	used=$(as teacher topics describe --json | jq -s '[.[] | select(.topic | startswith("anna.")) |
+		.partitions | length] | add // 0')
+	as teacher lab limit 0
+	as teacher lab limit "$((used + 3))" anna
+	[ "$(as teacher lab students ann anna --json | jq .partitionLimit | xargs)" = "0 $((used + 3))" ]
+	as teacher lab students | grep -q LIMIT
+	as anna topics create anna.two -p 2
+	run ! as anna topics create anna.more -p 2
+	out_has "limited to $((used + 3)) partition(s)"
+	run ! as anna topics create anna.a anna.b -p 1
+	run ! as anna topics alter anna.two --partitions 3
+	out_has "limited to"
+	run ! as ann producer ann.implicit --max-block-ms 1000 <<<x
+	run ! as teacher topics describe ann.implicit
+	denied anna configs alter --broker-defaults --delete-config kavka.max.partitions.per.prefix
+	as teacher lab limit none
+	as anna topics alter anna.two --partitions 9
+	run -2 as teacher lab limit anna
+	run -5 as teacher lab limit 1 nobody
+}
+
+@test "class: a password is reset for one student, and only by the teacher" {
+	as teacher lab invite ann >old
+	as teacher lab invite anna >other
+	run ! as anna lab password ann
+	run -2 as teacher lab password
+	as teacher lab password ann >new
+	as teacher lab invite ann | cmp - new
+	as teacher lab invite anna | cmp - other
+	wait_for 60 as ann lab join "$(cut -d' ' -f4 new)"
+	wait_for 60 eval '! as ann lab join - <old'
+}
+
 @test "class: a lab whose ACLs are switched off takes no students" {
 	local key=allow.everyone.if.no.acl.found
 
