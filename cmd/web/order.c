@@ -17,6 +17,17 @@ const struct order_row order_rows[] = {
 	{0},
 };
 
+/* The last operand of these is a file. A page gives only the names before it, and the file is
+ * always standard input. */
+static const struct file_command {
+	const char *command;
+	size_t name_count;
+} file_commands[] = {
+	{"registry check", 1},
+	{"registry register", 1},
+	{"connectors create", 0},
+};
+
 struct making {
 	struct order *order;
 	const struct order_place *place;
@@ -59,17 +70,21 @@ static const char *value_text(struct arena *a, const json_t *value)
 	return json_is_string(value) ? arena_strdup(a, json_string_value(value)) : NULL;
 }
 
+static const struct opt *order_command_opts(const struct making *m)
+{
+	const struct command *command = command_find(m->order->argv[1]);
+
+	if (command->subs)
+		command = command_find_sub(command, m->order->argv[2]);
+	return command->opts;
+}
+
 /* The row of the command's own table; NULL if a page may not give that option. */
 static const struct opt *order_opt(const struct making *m, const char *name)
 {
-	const struct order_row *row = m->order->row;
-	const struct command *command = command_find(m->order->argv[1]);
-
-	if (!word_in(row->options, name, strlen(name)))
+	if (!word_in(m->order->row->options, name, strlen(name)))
 		return NULL;
-	if (command->subs)
-		command = command_find_sub(command, m->order->argv[2]);
-	return opt_find(command->opts, name, strlen(name));
+	return opt_find(order_command_opts(m), name, strlen(name));
 }
 
 static int order_option(struct making *m, const struct opt *opt, const json_t *value,
@@ -180,6 +195,24 @@ static bool order_needs_separator(const struct order_row *row, json_t *arguments
 	return false;
 }
 
+static int order_file_operand(struct making *m, size_t name_count, struct err *err)
+{
+	const char *command = m->order->row->command;
+
+	for (const struct file_command *f = file_commands;
+	     f < file_commands + ARRAY_LEN(file_commands); f++) {
+		if (strcmp(f->command, command) != 0)
+			continue;
+		if (name_count != f->name_count)
+			return err_set(err, E_INVALID,
+				       "%s: expected %zu argument(s), and the file as input",
+				       command, f->name_count);
+		out_text(&m->line, " -");
+		return order_add(m, "-", err);
+	}
+	return 0;
+}
+
 static int order_arguments(struct making *m, json_t *arguments, struct err *err)
 {
 	const struct order_row *row = m->order->row;
@@ -209,7 +242,7 @@ static int order_arguments(struct making *m, json_t *arguments, struct err *err)
 		if (rc < 0)
 			return rc;
 	}
-	return 0;
+	return order_file_operand(m, json_array_size(arguments), err);
 }
 
 /* "topics list" into its words. */
@@ -227,12 +260,12 @@ static int order_words(struct making *m, const char *words, struct err *err)
 	return rc;
 }
 
+/* Does the command have this "--NAME=VALUE"? */
 static bool order_takes(const struct making *m, const char *option)
 {
-	static const char servers[] = "--bootstrap-server=";
+	const char *name = option + strlen("--");
 
-	return !order_is_for_service(m->order->row) ||
-	       strncmp(option, servers, strlen(servers)) != 0;
+	return opt_find(order_command_opts(m), name, strcspn(name, "=")) != NULL;
 }
 
 /* Which cluster, or which lab. */

@@ -32,7 +32,7 @@ struct order {
 	bool is_dry; /* only the line is wanted */
 };
 
-/* Where it shall happen. */
+/* Where it shall happen. Each command gets those of the options, "--NAME=VALUE", that it has. */
 struct order_place {
 	const char *const *passed; /* options that give a command the cluster, NULL-terminated */
 	const char *const *shown;  /* what somebody would type instead of them */

@@ -13,12 +13,12 @@
 #include "http/guard.h"
 #include "http/route.h"
 #include "http/text.h"
+#include "json/scan.h"
 #include "lab/lab.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
 #include <inttypes.h>
-#include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -163,16 +163,21 @@ static void answer_page(struct request *r)
  * been added. */
 static struct order_place request_place(struct request *r)
 {
-	const char **options = arena_array(&r->call->arena, 3, sizeof(*options)), *brokers;
-	const char *lab = found_lab(&r->call->arena, r->web->servers, &brokers);
+	const struct web_args *args = r->web->args;
+	struct arena *a = &r->call->arena;
+	const char **options = arena_array(a, 5, sizeof(*options)), **next = options, *brokers;
+	const char *lab = found_lab(a, r->web->servers, &brokers);
 	const char **shown = r->web->shown_options;
 	char path[OS_FD_PATH_BYTES];
 
-	options[0] = arena_printf(&r->call->arena, "--command-config=%s",
-				  os_fd_path(SUBPROCESS_EXTRA_FD, path));
+	*next++ = arena_printf(a, "--command-config=%s", os_fd_path(SUBPROCESS_EXTRA_FD, path));
 	if (lab)
-		options[1] = arena_printf(&r->call->arena, "--bootstrap-server=%s", brokers);
-	/* The owner's options may name a file. */
+		*next++ = arena_printf(a, "--bootstrap-server=%s", brokers);
+	if (args->registry)
+		*next++ = arena_printf(a, "--registry=%s", args->registry);
+	if (args->connect)
+		*next = arena_printf(a, "--connect=%s", args->connect);
+	/* The owner's options may name a file, or a service that viewers should not know of. */
 	if (!request_is_authorized(r)) {
 		shown = arena_array(&r->call->arena, 2, sizeof(*shown));
 		shown[0] = arena_printf(&r->call->arena, "--bootstrap-server=%s", r->web->servers);
@@ -190,6 +195,8 @@ static void answer_about(struct request *r)
 	json_out_text(&j, "server", w->servers);
 	json_out_text(&j, "profile", w->profile);
 	json_out_bool(&j, "changes", w->args->allow_changes || lab);
+	json_out_bool(&j, "serviceChanges", w->args->allow_changes);
+	json_out_bool(&j, "registry", w->has_registry);
 	json_out_text(&j, "lab", lab);
 	json_out_bool(&j, "owner", request_is_authorized(r));
 	answer_end(r, &j, 200);
@@ -200,21 +207,17 @@ static void answer_about(struct request *r)
 /* Lines of JSON as they are, others as text. */
 static void answer_output(struct json_out *j, const struct out *output)
 {
-	/* Values of records may hold any byte, and numbers of 64 bits without a sign. */
-	const size_t flags = JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL;
 	const char *at = (const char *)output->data, *end = at + output->len;
 
 	json_out_open(j, "output", '[');
 	while (at < end) {
 		const char *newline = memchr(at, '\n', (size_t)(end - at));
 		struct str line = {at, (size_t)((newline ? newline : end) - at)};
-		json_t *json = json_loadb(line.data, line.len, flags, NULL);
 
-		if (json)
+		if ((*at == '{' || *at == '[') && json_check(line, NULL) == 0)
 			json_out_raw(j, NULL, line);
 		else
 			json_out_str(j, NULL, line);
-		json_decref(json);
 		at = line.data + line.len + 1;
 	}
 	json_out_close(j, ']');
@@ -283,7 +286,7 @@ static void request_start_child(struct request *r)
 		    r->order.row->kind == ORDER_LAB ? -1 : w->config_fd, http_call_socket(r->call));
 }
 
-/* A lab's permission does not extend to a Connect cluster, which is not part of it. */
+/* A lab's permission does not extend to a registry or a Connect cluster, which may be any. */
 static bool order_needs_permission(const struct order *order, const struct order_place *place)
 {
 	return order->row->kind == ORDER_SERVICE_CHANGES ||

@@ -5,8 +5,11 @@
 
 #include "base/limits.h"
 #include "base/memory_file.h"
+#include "base/os/libc.h"
 #include "base/os/os.h"
+#include "base/text_list.h"
 #include "output/print.h"
+#include "schema/config.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -26,6 +29,11 @@ static const struct opt web_opts[] = {
 	 .help = "Allow the web UI to modify the cluster even if it is not a lab."},
 	{"require-token", OPT_FLAG, AT(require_token),
 	 .help = "Require the token from your own connections too, as behind a proxy or tunnel."},
+	{"registry", OPT_STRING, AT(registry), .arg = "URL",
+	 .help = "The schema registry; defaults to the config schema.registry.url, then "
+		 "$" REGISTRY_VARIABLE "."},
+	{"connect", OPT_STRING, AT(connect), .arg = "URL",
+	 .help = "The Kafka Connect cluster; defaults as in kavka connectors."},
 	OPT_END,
 };
 
@@ -38,6 +46,7 @@ static const struct example web_examples[] = {
 
 static const struct opt_group web_opt_groups[] = {
 	{"Web server", "listen allow-changes require-token"},
+	{"Other services", "registry connect"},
 	{0},
 };
 
@@ -96,6 +105,26 @@ static const char *config_servers(const struct client_config *config)
 	return servers ? servers : client_config_str(config, CC_BOOTSTRAP_CONTROLLERS);
 }
 
+/* A list of URLs without their NAME:PASSWORD@, since the page may be on a projector. */
+static const char *urls_without_credentials(struct arena *a, const char *urls)
+{
+	struct text_list list = text_list_of(a, ",");
+
+	if (!urls)
+		return NULL;
+	for (const char *at = urls; *at;) {
+		size_t len = strcspn(at, ",");
+		const char *end = at + len, *scheme = memmem(at, len, "://", strlen("://"));
+		const char *user = scheme ? scheme + strlen("://") : at;
+		const char *mark = memrchr(user, '@', (size_t)(end - user));
+		const char *host = mark ? mark + 1 : user;
+
+		text_list_add(&list, "%.*s%.*s", (int)(user - at), at, (int)(end - host), host);
+		at = end + (*end == ',');
+	}
+	return list.text;
+}
+
 /* The options that select this cluster at a prompt, for the command lines that the page shows. */
 static const char **web_shown_options(const struct web *w)
 {
@@ -107,6 +136,8 @@ static const char **web_shown_options(const struct web *w)
 		{"bootstrap-server", args->bootstrap_server},
 		{"command-config", args->command_config},
 		{"profile", is_default ? NULL : w->profile},
+		{"registry", urls_without_credentials(w->arena, w->args->registry)},
+		{"connect", urls_without_credentials(w->arena, w->args->connect)},
 	};
 	const char **words = arena_array(w->arena, ARRAY_LEN(options) + 1, sizeof(*words));
 	unsigned count = 0;
@@ -116,6 +147,20 @@ static const char **web_shown_options(const struct web *w)
 			words[count++] = arena_printf(w->arena, "--%s=%s", options[i].name,
 						      options[i].value);
 	return words;
+}
+
+static bool web_has_registry(const struct web *w, const struct out *settings)
+{
+	const struct registry_args args = {.url = w->args->registry};
+	struct props props;
+	bool has_registry;
+
+	props_init(&props);
+	has_registry =
+		props_parse(&props, (const char *)settings->data, settings->len, NULL) == 0 &&
+		config_names_registry(&args, NULL, &props, w->arena);
+	props_fini(&props);
+	return has_registry;
 }
 
 /* Reads the settings once, for the page's client and for all commands. */
@@ -131,6 +176,7 @@ static int web_connect(struct web *w, struct connection *connection, struct err 
 	if (rc == 0 && text.failed)
 		rc = err_set(err, E_TOO_LARGE, "the settings are larger than a config file may be");
 	if (rc == 0) {
+		w->has_registry = web_has_registry(w, &text);
 		w->config_fd = memory_file(text.data, text.len);
 		if (w->config_fd < 0)
 			rc = err_sys(err, -errno, "cannot keep the settings for commands");

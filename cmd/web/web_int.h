@@ -22,7 +22,7 @@
 
 struct web_args {
 	struct cluster_args cluster;
-	const char *listen;
+	const char *listen, *registry, *connect;
 	bool allow_changes, require_token;
 };
 
@@ -33,6 +33,7 @@ struct web {
 	const char *servers, *profile; /* profile NULL: none */
 	const char **shown_options;    /* see struct order_place */
 	int config_fd;                 /* the settings of `client`, as a config file in memory */
+	bool has_registry;
 	struct live live;
 
 	/* site.c */

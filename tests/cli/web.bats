@@ -166,6 +166,30 @@ looks()
 	has '.owner'
 }
 
+@test "web: a viewer changes no schema, ACL, connector or student, and sees no service's URL" {
+	local order token
+
+	"$KAVKA_BIN" lab up 1 --students 1 --port 0 --quiet 3>&-
+	serves --require-token --registry http://me:hunter2@localhost:1 --connect me:hunter2@localhost:2
+	token=$(sed -n 's/.*?token=//p' web)
+	for order in '"registry register","arguments":["s"]' '"acls add"' '"acls remove"' \
+		'"connectors create"' '"connectors status"' '"lab students"' \
+		'"lab password","arguments":["student01"]' '"lab limit","arguments":["none"]'; do
+		runs "{\"command\":$order}" 403
+		has '.error | test("token")'
+		runs "{\"command\":$order,\"run\":false}"
+		has '.line | test("hunter2|localhost:[12]") | not'
+	done
+	# A lab's permission does not cover these.
+	for order in '"registry register","arguments":["s"]' '"connectors create"'; do
+		answers 403 "/api/run?token=$token" -H 'Content-Type: application/json' \
+			-d "{\"command\":$order}"
+		answers 200 "/api/run?token=$token" -H 'Content-Type: application/json' \
+			-d "{\"command\":$order,\"run\":false}"
+		has '.line | test("--registry=http://localhost:1$|--connect=localhost:2$")'
+	done
+}
+
 @test "web: one address cannot take all connections, and a full server accepts again" {
 	serves -b "$BROKER"
 	python3 - "${url##*:}" "$pid" <<-'END'

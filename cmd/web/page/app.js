@@ -1,12 +1,15 @@
 /* The frame: which view is shown, and the news that it gets. */
+import { aclsView } from "./acls.js";
 import { brokersView } from "./brokers.js";
+import { classView } from "./class.js";
 import { clusterView } from "./cluster.js";
 import { connectorsView } from "./connectors.js";
 import { el, setAttribute, setText } from "./dom.js";
 import { groupsView } from "./groups.js";
 import { labView } from "./lab.js";
 import { lessonsView } from "./lessons.js";
-import { aclsView, schemasView, transactionsView } from "./lists.js";
+import { transactionsView } from "./lists.js";
+import { schemasView } from "./schemas.js";
 import { about, fault, listen } from "./server.js";
 import { shellBar } from "./shell.js";
 import { topicsView } from "./topics.js";
@@ -24,6 +27,7 @@ const views = [
 	["transactions", "Transactions", transactionsView, "owner"],
 	["lab", "Lab", labView, "lab"],
 	["lessons", "Lessons", lessonsView, "lab"],
+	["class", "Class", classView, "lab"],
 ];
 
 /* Without the token, only the views that run no command. */

@@ -4,30 +4,49 @@ import { count, some } from "./words.js";
 
 const PARTITIONS_SHOWN = 30; /* in all topics, unless one chooses more */
 const CHOICES_SHOWN = 60;
+const HALF_LIFE_MS = 15000; /* of the rate of a topic that has gone quiet */
+const RATE_MIN = 0.05; /* records per second; below it a topic is idle */
 
-/* `chosen`: names that somebody asked for, or null. `before`: what was shown until now. */
-export function pick(topics, chosen, before) {
-	const byName = new Map(topics.map((topic) => [topic.topic, topic]));
+/* Kafka's own topics, and those of the registry, of Connect and of the lessons. */
+const isInternal = ({ topic, internal }) =>
+	internal || /(^|\.)_|(^|[._-])connect[._-](configs?|offsets?|status(es)?)$/.test(topic);
 
-	if (chosen) return chosen.filter((topic) => byName.has(topic));
-	const shown = before.filter((topic) => byName.has(topic));
-	let room = PARTITIONS_SHOWN;
+/* Returns a function of (cluster, names shown until now) that gives the names to show, the most
+ * important first. A topic gives way only to one that is clearly busier, so the picture is calm. */
+export function topicRanking() {
+	let peaks = new Map();
+	let sampledAt = 0;
 
-	for (const topic of shown) room -= byName.get(topic).partitionCount;
-	const others = topics.filter((topic) => !topic.internal && !shown.includes(topic.topic));
+	return ({ topics, groups, timestamp = 0 }, before) => {
+		const decay = 0.5 ** (Math.max(0, timestamp - sampledAt) / HALF_LIFE_MS);
+		const members = groups.flatMap((group) => group.assignments ?? []);
+		const read = new Set(members.flatMap((one) => one.partitions.map(({ topic }) => topic)));
+		const candidates = topics.filter((topic) => !isInternal(topic));
+		const names = [];
+		let room = PARTITIONS_SHOWN;
 
-	others.sort(
-		(a, b) =>
-			(b.messagesPerSecond ?? 0) - (a.messagesPerSecond ?? 0) ||
-			(b.records ?? 0) - (a.records ?? 0),
-	);
-	for (const topic of others) {
-		if (topic.partitionCount <= room || shown.length === 0) {
-			shown.push(topic.topic);
-			room -= topic.partitionCount;
+		sampledAt = timestamp;
+		peaks = new Map(
+			candidates.map(({ topic, messagesPerSecond }) => {
+				const peak = Math.max(messagesPerSecond ?? 0, (peaks.get(topic) ?? 0) * decay);
+
+				return [topic, peak < RATE_MIN ? 0 : peak];
+			}),
+		);
+		const weight = ({ topic }) => (read.has(topic) ? 3 : 1) * (before.includes(topic) ? 2 : 1);
+		const score = (one) => peaks.get(one.topic) * weight(one);
+
+		candidates.sort(
+			(a, b) =>
+				score(b) - score(a) || weight(b) - weight(a) || (b.records ?? 0) - (a.records ?? 0),
+		);
+		for (const { topic, partitionCount } of candidates) {
+			if (partitionCount > room && names.length > 0) continue;
+			names.push(topic);
+			room -= partitionCount;
 		}
-	}
-	return shown;
+		return names;
+	};
 }
 
 /* The list to choose from: { node, update(topics, shown) }. `changed(names)` gets null when the

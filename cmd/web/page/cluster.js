@@ -8,6 +8,8 @@ import { clock, count, list, rate, some } from "./words.js";
 
 /* A controller that is further behind does not follow: several records are written each second. */
 const CONTROLLER_LAG_MAX = 10;
+/* Narrower windows are scrolled; a projector is not. */
+const PROJECTOR_WIDTH_MIN = 1200;
 
 /* Partitions without a leader, or whose leader is down and not replaced yet. */
 function unavailable(dead) {
@@ -123,12 +125,16 @@ export function clusterView({ query }) {
 	const events = happenedList();
 	const trends = charts(["Records/s", "rate"], ["Lag", "lag"]);
 	/* The choice is part of the address, so it can be linked. */
-	const picture = makePicture(chosen, (names) =>
+	const link = (names) =>
 		history.replaceState(
 			null,
 			"",
 			names ? `#cluster?topics=${names.map(encodeURIComponent).join()}` : "#cluster",
-		),
+		);
+	const picture = makePicture(
+		chosen,
+		link,
+		() => innerWidth >= PROJECTOR_WIDTH_MIN && document.documentElement.scrollHeight > innerHeight,
 	);
 
 	shellShow({ command: "topics describe" });

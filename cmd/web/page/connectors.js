@@ -1,8 +1,9 @@
 /* The connectors of a Kafka Connect cluster, their tasks and offsets. */
 import { openDialog } from "./dialog.js";
-import { el, linkTo } from "./dom.js";
+import { address, el, linkTo, setText } from "./dom.js";
 import { listing } from "./listing.js";
 import { listView } from "./lists.js";
+import { run } from "./server.js";
 import { shellShow } from "./shell.js";
 import { count } from "./words.js";
 
@@ -22,7 +23,8 @@ function oneConnector(name) {
 	const tables = el("div");
 	const buttons = actions.map(([button, verb, options, text]) => {
 		const order = () => ({ command: `connectors ${verb}`, arguments: [name], options });
-		const click = () => openDialog({ title: `${button} ${name}?`, text, button, order, done: load });
+		const title = `${button} ${name}?`;
+		const click = () => openDialog({ title, text, button, order, isService: true, done: load });
 
 		return el("button.quiet", { type: "button", click }, button);
 	});
@@ -66,12 +68,55 @@ function oneConnector(name) {
 	};
 }
 
+function createConnector() {
+	const form = openDialog({
+		title: "Create a connector",
+		button: "Create",
+		isService: true,
+		isSecret: true,
+		fields: [
+			{ name: "name", label: "Name", hint: "Optional if the config has one." },
+			{
+				name: "config",
+				label: "Config",
+				required: true,
+				rows: 10,
+				class: "code",
+				spellcheck: "false",
+				placeholder: "connector.class=FileStreamSource\nfile=in.txt\ntopic=lines",
+				hint: "Properties or JSON.",
+			},
+		],
+		/* On standard input, since the config may hold passwords. */
+		order: ({ name, config = "" }) => ({
+			command: "connectors create",
+			options: { name },
+			input: config,
+		}),
+		done({ output: [{ connector }] }) {
+			location.hash = address("connectors", connector);
+		},
+	});
+
+	run({ command: "connectors plugins" }).then(
+		({ output }) =>
+			setText(
+				form.elements.config.nextElementSibling,
+				"Properties or JSON. The worker has these classes: " +
+					output.map((plugin) => plugin.class.split(".").at(-1)).join(", "),
+			),
+		/* Creating the connector reports the same failure. */
+		() => {},
+	);
+}
+
 export function connectorsView({ words }) {
 	if (words.length > 0) return oneConnector(words[0]);
 	return listView({
 		order: { command: "connectors list" },
 		label: "Connectors",
 		empty: "No such connector.",
+		action: ["Create a connector", createConnector],
 		columns: [
 			["Connector", (one) => one.connector, linkTo("connectors")],
 			["Type", (one) => one.type ?? "", String, "minor"],

@@ -1,11 +1,11 @@
 /* A dialog that runs one command, and shows its line while one fills in the fields. */
 import { el, setText } from "./dom.js";
-import { about } from "./server.js";
+import { about, run } from "./server.js";
 import { shellLine, shellRun, showOrder } from "./shell.js";
 
 /* Why the page may not change anything, or nothing. */
-function onlyLooks() {
-	return about.changes
+function onlyLooks(isAllowed) {
+	return isAllowed
 		? null
 		: el(
 				"p.note",
@@ -58,7 +58,7 @@ export function offerFields(form) {
 		const [name, ...wanted] = node.dataset.only.split(" ");
 
 		node.hidden = !wanted.includes(form.elements[name].value);
-		node.querySelector("input").disabled = node.hidden;
+		node.querySelector("input, select").disabled = node.hidden;
 	}
 }
 
@@ -67,16 +67,25 @@ export function values(form) {
 	return Object.fromEntries([...new FormData(form)].filter(([, value]) => value !== ""));
 }
 
-/* Opens one: `order(values)` gives the command, `done(answer, values)` is called when it has run.
+/* Opens one, and returns its form. `order(values)` gives the command, or throws why there is none;
+ * `done(answer, values)` is called when it has run. Closing the dialog terminates its command.
+ *
  * With `preview(answer)` the button first runs the order's `--dry-run`, shows what that gives, and
- * changes something only when it is pressed again. Closing the dialog terminates its command. */
-export function openDialog({ title, text, fields = [], order, button, isHarmful, preview, done }) {
+ * changes something only when it is pressed again. `check(values, signal)` does the same with
+ * commands of its own, and resolves to { node, isRefused }.
+ *
+ * `ready` is a promise that `order` depends on. `isService`: the command changes a registry or a
+ * Connect cluster. `isSecret`: its line may hold a password, and does not outlive the dialog. */
+export function openDialog({ title, text, fields = [], order, button, done, ...more }) {
+	const { preview, check = preview && dryRun, ready, isHarmful, isService, isSecret } = more;
+	const isAllowed = isService ? about.serviceChanges : about.changes;
 	const line = shellLine();
 	const error = el("p.error", { role: "alert" });
 	const planned = el("div.planned", { role: "status" });
-	const go = el("button", { class: isHarmful ? "harmful" : "main", disabled: !about.changes });
+	const go = el("button", { class: isHarmful ? "harmful" : "main", disabled: !isAllowed });
 	const closed = new AbortController();
 	let isRunning = false;
+	let isChecked = false;
 	const form = el(
 		"form",
 		{
@@ -85,20 +94,15 @@ export function openDialog({ title, text, fields = [], order, button, isHarmful,
 				event.preventDefault();
 				if (isRunning) return;
 				const filled = values(form);
-				const wanted = order(filled);
 
 				setText(error, "");
 				isRunning = true;
 				try {
-					if (preview && !planned.hasChildNodes()) await plan(wanted);
-					else {
-						const answer = await shellRun(wanted, closed.signal);
-
-						dialog.close();
-						done?.(answer, filled);
-					}
+					if (ready) await ready;
+					await (check && !isChecked ? plan(filled) : execute(filled));
 				} catch (problem) {
 					setText(error, problem.message);
+					dialog.scrollTop = dialog.scrollHeight;
 				}
 				isRunning = false;
 			},
@@ -108,7 +112,7 @@ export function openDialog({ title, text, fields = [], order, button, isHarmful,
 		fields.map(field),
 		planned,
 		el("div.same", el("span.label", "In a shell"), line.node),
-		onlyLooks(),
+		onlyLooks(isAllowed),
 		error,
 		el(
 			"div.buttons",
@@ -116,37 +120,82 @@ export function openDialog({ title, text, fields = [], order, button, isHarmful,
 			go,
 		),
 	);
+	const dialog = modal(form, () => closed.abort());
+
+	function changed() {
+		offerFields(form);
+		planned.replaceChildren();
+		isChecked = false;
+		setText(go, preview ? "Preview" : check ? "Check" : button);
+		try {
+			showOrder(line, order(values(form)));
+		} catch (problem) {
+			line.order = null;
+			line.show(`# ${problem.message}`);
+		}
+	}
+
+	async function dryRun(filled, signal) {
+		const wanted = order(filled);
+		const { execute, ...options } = wanted.options;
+		const answer = await shellRun({ ...wanted, options: { ...options, "dry-run": true } }, signal);
+
+		return { node: preview(answer) };
+	}
+
+	async function plan(filled) {
+		const { node, isRefused } = await check(filled, closed.signal);
+
+		/* A field was changed meanwhile, so this is not what the button would do. */
+		if (JSON.stringify(values(form)) !== JSON.stringify(filled)) return;
+		planned.replaceChildren(node);
+		dialog.scrollTop = dialog.scrollHeight;
+		isChecked = !isRefused;
+		if (isChecked) setText(go, button);
+	}
+
+	async function execute(filled) {
+		const answer = await (isSecret ? run : shellRun)(order(filled), closed.signal);
+
+		dialog.close();
+		done?.(answer, filled);
+	}
+
+	changed();
+	dialog.showModal();
+	return form;
+}
+
+function modal(form, closed) {
 	const dialog = el(
 		"dialog",
 		{
 			"aria-labelledby": "dialog-title",
 			close() {
-				closed.abort();
+				closed?.();
 				dialog.remove();
 			},
 		},
 		form,
 	);
 
-	function changed() {
-		offerFields(form);
-		planned.replaceChildren();
-		setText(go, preview ? "Preview" : button);
-		showOrder(line, order(values(form)));
-	}
-
-	async function plan(wanted) {
-		const { execute, ...options } = wanted.options;
-		const dryRun = { ...wanted, options: { ...options, "dry-run": true } };
-		const answer = await shellRun(dryRun, closed.signal);
-
-		/* A field was changed meanwhile, so this is not what the button would do. */
-		if (JSON.stringify(order(values(form))) !== JSON.stringify(wanted)) return;
-		planned.replaceChildren(preview(answer));
-		setText(go, button);
-	}
-
 	document.body.append(dialog);
-	changed();
+	return dialog;
+}
+
+/* A dialog that only shows something. */
+export function openNotice(title, ...content) {
+	const dialog = modal(
+		el(
+			"form",
+			el("h2", { id: "dialog-title" }, title),
+			...content,
+			el(
+				"div.buttons",
+				el("button.main", { type: "button", click: () => dialog.close() }, "Close"),
+			),
+		),
+	);
+
 	dialog.showModal();
 }

@@ -3,7 +3,8 @@ import { el, setText } from "./dom.js";
 import { run } from "./server.js";
 import { table } from "./table.js";
 
-/* `rows(output)` gives the rows; the other fields are those of table(). Returns the element. */
+/* `rows(output)` gives the rows; the other fields are those of table(). Returns the element, whose
+ * `change(edit)` replaces the rows by `edit(rows)`. */
 export function listing({ order, rows = (output) => output, ...layout }) {
 	const list = table({ key: (row) => JSON.stringify(row), ...layout });
 	const error = el("p.error", { role: "alert" });
@@ -19,7 +20,10 @@ export function listing({ order, rows = (output) => output, ...layout }) {
 	function draw() {
 		const wanted = search.value.toLowerCase();
 		const matches = (row) =>
-			layout.columns.some(([, value]) => `${value(row)}`.toLowerCase().includes(wanted));
+			layout.columns.some(
+				([, value, , kind]) =>
+					kind !== "actions" && `${value(row)}`.toLowerCase().includes(wanted),
+			);
 
 		list.update(all.filter(matches));
 	}
@@ -37,5 +41,10 @@ export function listing({ order, rows = (output) => output, ...layout }) {
 
 	list.node.hidden = true;
 	load();
-	return el("div", el("div.tools", search, refresh), error, list.node);
+	return Object.assign(el("div", el("div.tools", search, refresh), error, list.node), {
+		change(edit) {
+			all = edit(all);
+			draw();
+		},
+	});
 }

@@ -5,16 +5,19 @@
  * threads begin at the broker instead; when something is chosen, or brokers stand in several rows,
  * only its own are there.
  *
- * Few topics are shown at once. The picture begins with the busiest ones and keeps to them, so
- * that nothing moves but what changes; the rest is counted in each broker. */
+ * Few topics are shown at once: the busiest ones, and where the picture has a window to itself, only
+ * as many as fit into it. The rest is counted in each broker. */
 import { brokerBox, countReplicas, groupBox, readers, roles } from "./boxes.js";
-import { chooser, pick } from "./chooser.js";
+import { chooser, topicRanking } from "./chooser.js";
 import { el, setAttribute, setText, showEach, svg } from "./dom.js";
 import { shellShow } from "./shell.js";
 import { list, partitionName, rate, some } from "./words.js";
 
 const THREADS_SHOWN = 12; /* each from its partition */
 const MEMBERS_SHOWN = 24;
+/* To fit a window, the picture drops topics and members down to these numbers, but no further. */
+const TOPICS_MIN = 3;
+const MEMBERS_MIN = 4;
 
 /* ---- Threads ------------------------------------------------------------------------------ */
 
@@ -71,8 +74,11 @@ function readerStory({ group, member, reads }) {
 	);
 }
 
-/* { node, update(cluster), close() }. `chosen`: names of topics, or null; `changed` is told them. */
-export function makePicture(chosen, changed) {
+/* { node, update(cluster), close() }. `chosen`: names of topics, or null; `changed` is told them.
+ * While `overflows()`, less is shown. */
+export function makePicture(chosen, changed, overflows = () => false) {
+	const rank = topicRanking();
+	let fitted = null; /* { content, topicCount, memberCount } that did not overflow */
 	let cluster = null;
 	let shown = [];
 	let pressed = null;
@@ -205,16 +211,22 @@ export function makePicture(chosen, changed) {
 		);
 	}
 
-	function draw() {
-		shown = pick(cluster.topics, chosen, shown);
+	/* Shows these topics, and of their consumers those of the first topics. */
+	function drawBoxes(names, memberCount) {
+		const place = ({ reads }) => Math.min(...reads.map(({ topic }) => names.indexOf(topic)));
+
+		shown = names;
 		all = readers(cluster, shown);
+		const members = new Set(all.toSorted((a, b) => place(a) - place(b)).slice(0, memberCount));
 		const topicsShown = cluster.topics.filter((topic) => shown.includes(topic.topic));
 		const others = countReplicas(
 			cluster.topics.filter((topic) => !shown.includes(topic.topic)),
 		);
-		const byGroup = Map.groupBy(all.slice(0, MEMBERS_SHOWN), ({ group }) => group.group);
+		const byGroup = Map.groupBy(
+			all.filter((reader) => members.has(reader)),
+			({ group }) => group.group,
+		);
 
-		topics.update(cluster.topics, shown);
 		showEach(
 			brokers,
 			cluster.brokers.map((broker) => ({
@@ -238,13 +250,43 @@ export function makePicture(chosen, changed) {
 			more,
 			all.length === 0
 				? "No consumer group reads these topics now."
-				: all.length > MEMBERS_SHOWN
-					? `and ${some(all.length - MEMBERS_SHOWN, "more consumer")}`
+				: all.length > memberCount
+					? `and ${some(all.length - memberCount, "more consumer")}`
 					: "",
 		);
+	}
+
+	/* Starts from all that is wanted whenever that or the window changes, and otherwise from what
+	 * fitted last. Topics that somebody chose are never dropped. */
+	function drawFitting() {
+		const exists = (name) => cluster.topics.some(({ topic }) => topic === name);
+		const wanted = chosen?.filter(exists) ?? rank(cluster, shown);
+		const content = JSON.stringify([
+			[innerWidth, innerHeight, wanted.length],
+			cluster.brokers.map(({ state }) => state),
+			cluster.groups.map(({ members }) => members),
+			wanted.slice(0, fitted?.topicCount).toSorted(),
+		]);
+
+		if (fitted?.content !== content)
+			fitted = { content, topicCount: wanted.length, memberCount: MEMBERS_SHOWN };
+		for (;;) {
+			drawBoxes(wanted.slice(0, fitted.topicCount), fitted.memberCount);
+			if (!overflows()) return;
+			const memberCount = Math.min(all.length, fitted.memberCount);
+
+			if (!chosen && fitted.topicCount > TOPICS_MIN) fitted.topicCount--;
+			else if (memberCount > MEMBERS_MIN) fitted.memberCount = memberCount - 1;
+			else return;
+		}
+	}
+
+	function draw() {
+		drawFitting();
+		tellStory();
+		topics.update(cluster.topics, shown);
 		if (!brokers.querySelector(".replica[tabindex='0']"))
 			brokers.querySelector(".replica")?.setAttribute("tabindex", 0);
-		tellStory();
 		drawThreads();
 	}
 

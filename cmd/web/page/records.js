@@ -3,12 +3,12 @@
  * What is shown stands in the address: from=newest|live|before|beginning|offset|time, at, partition
  * and filters. Records have an order within their partition only, so going on from page to page is
  * for one partition; of all together there are the newest, or those from some point on. */
-import { address, el, setText, showEach } from "./dom.js";
-import { field, offerFields, openDialog, timeInput, values } from "./dialog.js";
+import { el, setText, showEach } from "./dom.js";
+import { field, offerFields, timeInput, values } from "./dialog.js";
 import { download } from "./download.js";
 import { cluster, parseExactly, run } from "./server.js";
 import { shellRun } from "./shell.js";
-import { count, instant, moment, some } from "./words.js";
+import { bytes, count, instant, moment, some } from "./words.js";
 
 const PAGE = 50;
 const SEARCHED = 1000; /* of the newest records that pass the command's filters */
@@ -16,6 +16,10 @@ const SEARCHED_MAX = 100000;
 const SHOWN_MAX = 400;
 const LIVE_READS_MAX = 4; /* partitions after each sample; a browser opens six connections */
 const TEXT_SHOWN = 300; /* characters of a value before it is opened */
+/* A command may print 16 MiB. If the records exceed that, their keys share this many bytes and so do
+ * their values, which leaves room for JSON's escapes and the other members. */
+const TRUNCATED_BYTES = 1000000;
+const TOO_LARGE = 413;
 
 /* ---- One record --------------------------------------------------------------------------- */
 
@@ -40,13 +44,25 @@ export function readable(text) {
 	}
 }
 
+const isTruncated = (record) =>
+	Boolean(record.keyTruncated || record.valueTruncated) ||
+	record.headers.some((header) => header.valueTruncated);
+
 function content(record, what) {
 	const text = plain(record, what);
-	const encoding = record[`${what}Encoding`];
+	const [encoding, schemaId, error, length] = ["Encoding", "SchemaId", "Error", "Truncated"].map(
+		(name) => record[what + name],
+	);
 
 	return [
 		el("dt", what === "key" ? "Key" : "Value", encoding && ` (${encoding})`),
-		el("dd", text === null ? el("em", "null") : el("pre", readable(text))),
+		el(
+			"dd",
+			error && el("p.error", `Not decoded: ${error}`),
+			text === null ? el("em", "null") : el("pre", readable(text)),
+			length && el("p.rest", `The beginning of ${bytes(length)}.`),
+			schemaId && el("p.rest", `Schema id ${schemaId}`),
+		),
 	];
 }
 
@@ -71,7 +87,8 @@ function details(record) {
 	);
 }
 
-function recordRow(record) {
+/* `complete(record)` resolves to all of a truncated record. */
+function recordRow(record, complete) {
 	const key = plain(record, "key");
 	const value = plain(record, "value");
 	const summary = el(
@@ -79,13 +96,25 @@ function recordRow(record) {
 		el("span.place", `${record.partition}/${record.offset}`),
 		el("time", moment(record.timestamp)),
 		el("span.key", key === null ? "" : key.slice(0, TEXT_SHOWN)),
-		el("span.value", value === null ? el("em", "null") : value.slice(0, TEXT_SHOWN)),
+		el(
+			"span.value",
+			(record.keyError || record.valueError) && el("mark", "not decoded"),
+			record.valueTruncated && el("mark", bytes(record.valueTruncated)),
+			value === null ? el("em", "null") : value.slice(0, TEXT_SHOWN),
+		),
 	);
 	const row = el(
 		"details",
 		{
-			toggle() {
-				if (row.children.length === 1) row.append(details(record));
+			async toggle() {
+				if (row.children.length > 1) return;
+				row.append(details(record));
+				try {
+					if (isTruncated(record))
+						row.lastChild.replaceWith(details(await complete(record)));
+				} catch (problem) {
+					row.append(el("p.error", problem.message));
+				}
 			},
 		},
 		summary,
@@ -97,8 +126,8 @@ function recordRow(record) {
 /* ---- A page of them ----------------------------------------------------------------------- */
 
 const formats = [
-	["", "text or JSON"],
-	["registry", "by schema (Avro, Protobuf, JSON)"],
+	["", "automatic"],
+	["string", "text, as stored"],
 	["hex", "hex"],
 	["int", "number, 4 bytes"],
 	["long", "number, 8 bytes"],
@@ -129,6 +158,8 @@ function asked(query) {
 		["newest", "live"].includes(from) &&
 		Boolean(others.key || others.text || others.header || others.field);
 
+	/* Older links name this format, which the automatic one includes. */
+	if (others.format === "registry") delete others.format;
 	return {
 		from,
 		isSearch,
@@ -137,7 +168,7 @@ function asked(query) {
 	};
 }
 
-function order(topic, { from, at, partition, key, text, header, format, limit }) {
+function order(topic, { from, at, partition, key, text, header, format, keys, limit }) {
 	const which = {
 		newest: () => ({ tail: limit }),
 		live: () => ({ tail: limit }),
@@ -156,9 +187,24 @@ function order(topic, { from, at, partition, key, text, header, format, limit })
 			"grep-key": key,
 			grep: text,
 			"has-header": header,
-			"value-format": format,
+			"key-format": keys ?? "auto",
+			"value-format": format ?? "auto",
+			readable: true,
+			"raw-on-error": Boolean(keys || format),
 		},
 	};
+}
+
+/* The records of an order for at most `limit`, truncated if they are too large to be read whole. */
+async function readRecords(wanted, limit, runner = run) {
+	const truncate = Math.ceil(TRUNCATED_BYTES / limit);
+	const { output } = await runner(wanted).catch((problem) => {
+		if (problem.status !== TOO_LARGE) throw problem;
+		return runner({ ...wanted, options: { ...wanted.options, truncate } });
+	});
+
+	/* A record that is nested too deeply for the server's parser comes as a line of text. */
+	return output.map((one) => (typeof one === "string" ? parseExactly(one) : one));
 }
 
 export function recordsPart({ topic, home, query }) {
@@ -172,7 +218,7 @@ export function recordsPart({ topic, home, query }) {
 	const save = (format, text) =>
 		el(
 			"button.quiet",
-			{ type: "button", disabled: true, click: () => download(topic, format, selected) },
+			{ type: "button", disabled: true, click: () => saveAll(format) },
 			`Download ${text}`,
 		);
 	const downloads = [save("jsonl", "JSON"), save("csv", "CSV")];
@@ -231,6 +277,7 @@ export function recordsPart({ topic, home, query }) {
 		field({ name: "text", label: "Value matches", value: now.text, type: "search" }),
 		field({ name: "header", label: "Header", value: now.header, placeholder: "name=value" }),
 		field({ name: "field", label: "Field", value: now.field, placeholder: "customer.id=7" }),
+		field({ name: "keys", label: "Keys are", value: now.keys, choices: formats }),
 		field({ name: "format", label: "Values are", value: now.format, choices: formats }),
 		el("button.main", "Read"),
 	);
@@ -240,6 +287,27 @@ export function recordsPart({ topic, home, query }) {
 
 		if (next === location.hash) load();
 		else location.hash = next;
+	}
+
+	async function complete(record) {
+		const { partition, offset } = record;
+		const place = { from: "before", partition, at: offset + 1, limit: 1 };
+		const { output } = await run(order(topic, { ...now, ...place }));
+
+		if (output.length === 0) throw new Error(`The record ${partition}/${offset} is gone.`);
+		return output[0];
+	}
+
+	async function saveAll(format) {
+		const all = [];
+
+		try {
+			for (const record of selected)
+				all.push(isTruncated(record) ? await complete(record) : record);
+			download(topic, format, all);
+		} catch (error) {
+			setText(state, error.message);
+		}
 	}
 
 	function link(text, wanted) {
@@ -281,7 +349,7 @@ export function recordsPart({ topic, home, query }) {
 		const ends = endOffsets();
 		const id = sampled()?.topicId;
 
-		found = (await shellRun(order(topic, now))).output;
+		found = await readRecords(order(topic, now), now.limit, shellRun);
 		positions = ends;
 		topicId = id;
 		skipped = 0;
@@ -290,13 +358,14 @@ export function recordsPart({ topic, home, query }) {
 	/* By offset, since --tail selects by timestamp, and a new record may carry an old one. */
 	async function readArrived(ranges) {
 		const read = ({ partition, end, begin }) =>
-			run(order(topic, { ...now, from: "before", partition, at: end, limit: end - begin }));
+			readRecords(
+				order(topic, { ...now, from: "before", partition, at: end, limit: end - begin }),
+				end - begin,
+			);
 		const replies = await Promise.all(ranges.map(read));
 		/* The first read may have gone past the positions; what it has shown is not skipped. */
 		const shown = new Set(found.map(identity));
-		const arrived = replies
-			.flatMap(({ output }) => output)
-			.filter((record) => !shown.has(identity(record)));
+		const arrived = replies.flat().filter((record) => !shown.has(identity(record)));
 
 		for (const { partition, begin, end } of ranges) {
 			const position = positions.get(partition) ?? begin;
@@ -336,18 +405,20 @@ export function recordsPart({ topic, home, query }) {
 
 	function draw() {
 		const isDown = ["newest", "live", "before"].includes(now.from);
+		const unsearched = now.field ? found.filter((record) => record.valueTruncated).length : 0;
 
 		selected = found.filter((record) => !now.field || hasField(record, now.field));
 		showEach(
 			records,
 			(isDown ? selected.toReversed() : selected).slice(0, SHOWN_MAX),
 			identity,
-			(record) => ({ node: recordRow(record) }),
+			(record) => ({ node: recordRow(record, complete) }),
 		);
 		setText(
 			state,
 			(selected.length === 0 ? "No records" : some(selected.length, "record")) +
 				(now.field ? ` among ${count(found.length)} read` : "") +
+				(unsearched > 0 ? `; ${count(unsearched)} too large for the field filter` : "") +
 				(selected.length > SHOWN_MAX ? `; ${SHOWN_MAX} are shown` : "") +
 				(skipped > 0 ? `; skipped about ${count(skipped)} that arrived too fast` : ""),
 		);
@@ -393,58 +464,4 @@ export function recordsPart({ topic, home, query }) {
 			if (now.from === "live" && !isLoading) follow();
 		},
 	};
-}
-
-/* ---- Writing ------------------------------------------------------------------------------ */
-
-export function writeRecord(topic) {
-	openDialog({
-		title: `Write a record to ${topic}`,
-		button: "Write",
-		fields: [
-			{
-				name: "key",
-				label: "Key",
-				hint: "Records with equal keys go to one partition, in order.",
-			},
-			{ name: "value", label: "Value", rows: 4 },
-			{
-				name: "headers",
-				label: "Headers",
-				rows: 2,
-				placeholder: "name=value",
-				hint: "One on each line.",
-			},
-			{
-				name: "partition",
-				label: "Partition",
-				type: "number",
-				min: 0,
-				hint: "Without it the key decides.",
-			},
-		],
-		order: ({ key, value = "", headers = "", partition }) => ({
-			command: "producer",
-			options: { topic, verbose: true },
-			input: `${JSON.stringify({
-				partition: partition && Number(partition),
-				key,
-				value,
-				headers: headers
-					.split("\n")
-					.filter(Boolean)
-					.map((line) => {
-						const [name, ...rest] = line.split("=");
-
-						return { key: name, value: rest.join("=") };
-					}),
-			})}\n`,
-		}),
-		/* Shows it where it is now. */
-		done({ output: [{ partition, offset }] }) {
-			location.hash =
-				`${address("topics", topic, "records")}?` +
-				new URLSearchParams({ partition, from: "offset", at: offset });
-		},
-	});
 }

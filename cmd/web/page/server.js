@@ -50,7 +50,7 @@ async function answer(request) {
 	}
 	const body = parseExactly(await response.text());
 
-	if (!response.ok) throw new Error(body.error);
+	if (!response.ok) throw Object.assign(new Error(body.error), { status: response.status });
 	return body;
 }
 

@@ -32,6 +32,8 @@ export function shellLine(text = "") {
 		node: el("span.line", code, button),
 		show(line) {
 			setText(code, line);
+			/* The command comes after its input, which may be long. */
+			if (line.startsWith("printf")) code.scrollTop = code.scrollHeight;
 			setText(button, "Copy");
 		},
 	};

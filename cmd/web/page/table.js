@@ -5,8 +5,8 @@ import { count } from "./words.js";
 const ROWS_SHOWN = 100;
 
 /* `columns`: [title, value(item), show(value), kind]. `show` gives text or an element, without it
- * the value is shown; `kind` may be "number", and "minor" for what phones leave out. `key(item)`
- * names a row. Gives { node, update(items) }. */
+ * the value is shown; `kind` may be "number", "actions" for buttons, and "minor" for what phones
+ * leave out. `key(item)` names a row. Gives { node, update(items) }. */
 export function table({ label, columns, key, empty }) {
 	let items = [];
 	let sorted = null;
@@ -16,7 +16,7 @@ export function table({ label, columns, key, empty }) {
 		el(
 			"th",
 			{ scope: "col", class: kind },
-			el("button", { type: "button", click: () => sort(i) }, title),
+			kind === "actions" ? title : el("button", { type: "button", click: () => sort(i) }, title),
 		),
 	);
 	const body = el("tbody");

@@ -2,11 +2,12 @@
 import { charts } from "./chart.js";
 import { address, el, setAttribute, setText, showEach } from "./dom.js";
 import { openDialog } from "./dialog.js";
-import { recordsPart, writeRecord } from "./records.js";
+import { recordsPart } from "./records.js";
 import { about, cluster, run } from "./server.js";
 import { shellShow } from "./shell.js";
 import { table } from "./table.js";
 import { bytes, count, list, rate } from "./words.js";
+import { writeRecord } from "./write.js";
 
 /* --topic is a regular expression if no topic has that name: "a.b" would then change "a-b". */
 const exactly = (topic) => topic.replace(/[^\w-]/g, "\\$&");

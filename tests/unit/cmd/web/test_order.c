@@ -4,6 +4,8 @@
 #include "cmd/cli/command.h"
 #include "cmd/web/order.h"
 
+#include <stdio.h>
+
 #define COMMAND(id) extern const struct command cmd_##id;
 #include "cmd/commands.def"
 #undef COMMAND
@@ -124,6 +126,51 @@ static void test_a_consumer_creates_no_topic(void **state)
 			       "|--command-property=allow.auto.create.topics=false|"));
 }
 
+static void test_a_file_is_always_the_input(void **state)
+{
+	(void)state;
+	assert_run("{\"command\":\"registry register\",\"arguments\":[\"-s\"],\"input\":\"1\"}",
+		   "kavka|registry|register|--command-config=settings|--json|--|-s|-|"
+		   "printf '%s\\n' 1 | kavka registry register -- -s -");
+	assert_run("{\"command\":\"registry check\",\"arguments\":[\"s\",\"a.avsc\"]}",
+		   "registry check: expected 1 argument(s), and the file as input");
+	assert_run("{\"command\":\"connectors create\",\"arguments\":[\"a.properties\"]}",
+		   "connectors create: expected 0 argument(s), and the file as input");
+}
+
+static void test_a_command_gets_only_its_own_services(void **state)
+{
+	static const char *const all[] = {"--bootstrap-server=b", "--registry=r", "--connect=c",
+					  NULL};
+	const struct order_place at = {.passed = all, .shown = no_options};
+
+	(void)state;
+	assert_string_equal(run_of("{\"command\":\"registry list\"}", &at),
+			    "kavka|registry|list|--registry=r|--json|kavka registry list");
+	assert_string_equal(run_of("{\"command\":\"connectors list\"}", &at),
+			    "kavka|connectors|list|--connect=c|--json|kavka connectors list");
+	assert_non_null(strstr(run_of("{\"command\":\"producer\"}", &at),
+			       "|--bootstrap-server=b|--registry=r|--input|"));
+}
+
+/* A command without one of these would silently run against the default cluster. */
+static void test_every_command_gets_the_cluster(void **state)
+{
+	static const char *const all[] = {"--command-config=s", "--bootstrap-server=b", NULL};
+	const struct order_place at = {.passed = all, .shown = no_options};
+
+	(void)state;
+	for (const struct order_row *row = order_rows; row->command; row++) {
+		char body[100];
+
+		if (row->kind != ORDER_READS && row->kind != ORDER_CHANGES)
+			continue;
+		snprintf(body, sizeof(body), "{\"command\":\"%s\"}", row->command);
+		assert_non_null(
+			strstr(run_of(body, &at), "|--command-config=s|--bootstrap-server=b|"));
+	}
+}
+
 static void test_what_is_refused(void **state)
 {
 	(void)state;
@@ -177,6 +224,9 @@ int main(void)
 		cmocka_unit_test(test_input_is_part_of_the_line),
 		cmocka_unit_test(test_commands_of_labs),
 		cmocka_unit_test(test_a_consumer_creates_no_topic),
+		cmocka_unit_test(test_a_file_is_always_the_input),
+		cmocka_unit_test(test_a_command_gets_only_its_own_services),
+		cmocka_unit_test(test_every_command_gets_the_cluster),
 		cmocka_unit_test(test_what_is_refused),
 		cmocka_unit_test(test_too_many_words),
 	};

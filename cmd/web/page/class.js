@@ -1,0 +1,149 @@
+/* The students of a lab: their progress in the lessons, their partitions and their passwords. */
+import { openDialog, openNotice } from "./dialog.js";
+import { el, setText } from "./dom.js";
+import { cluster, run } from "./server.js";
+import { shellLine, shellShow } from "./shell.js";
+import { table } from "./table.js";
+import { count } from "./words.js";
+
+const REFRESH_MS = 5000;
+const order = { command: "lab students" };
+
+const button = (text, click) => el("button.quiet", { type: "button", click }, text);
+
+function partitionsOf({ prefix }) {
+	return cluster.topics
+		.filter(({ topic }) => topic.startsWith(prefix))
+		.reduce((sum, topic) => sum + topic.partitionCount, 0);
+}
+
+function resetPassword({ user, name }) {
+	openDialog({
+		title: `Reset the password of ${name}?`,
+		text:
+			"The old invitation stops working. The new one is shown next and contains the " +
+			"password, so keep it off the projector.",
+		button: "Reset",
+		isHarmful: true,
+		order: () => ({ command: "lab password", arguments: [user] }),
+		done: ({ output: [{ command }] }) =>
+			openNotice(
+				`The new invitation of ${name}`,
+				el("p", "Send it privately. The student pastes it into a shell."),
+				el("div.same", shellLine(command).node),
+			),
+	});
+}
+
+/* Without a student, for everybody who is enrolled. */
+function limitPartitions(student, done) {
+	openDialog({
+		title: `Limit the partitions of ${student?.name ?? "each student"}`,
+		text: "The limit counts all topics of a student. Existing partitions are kept.",
+		button: "Set",
+		fields: [
+			{
+				name: "limit",
+				label: "Partitions",
+				type: "number",
+				min: 0,
+				value: student?.partitionLimit,
+				hint: "Empty for no limit.",
+			},
+		],
+		order: ({ limit = "none" }) => ({
+			command: "lab limit",
+			arguments: student ? [limit, student.user] : [limit],
+		}),
+		done,
+	});
+}
+
+function lessonColumn({ lesson, steps }) {
+	const show = (done) =>
+		el(
+			"span.steps-done",
+			el("progress", { max: steps, value: done, "aria-label": `Steps of ${lesson}` }),
+			`${done}/${steps}`,
+		);
+
+	return [lesson, (student) => student.done[lesson], show];
+}
+
+export function classView() {
+	const error = el("p.error", { role: "alert" });
+	const place = el("div");
+	const limitAll = button("Limit partitions", () => limitPartitions(null, load));
+	const timer = setInterval(() => pending === 0 && load(), REFRESH_MS);
+	let lessons = null;
+	let students = [];
+	let list = null;
+	let begun = null; /* the lessons that `list` has columns for */
+	let pending = 0;
+	let loadCount = 0;
+
+	function actions(user) {
+		const student = () => students.find((one) => one.user === user);
+
+		return el(
+			"span",
+			{ role: "group", "aria-label": user },
+			button("Limit", () => limitPartitions(student(), load)),
+			button("Reset password", () => resetPassword(student())),
+		);
+	}
+
+	function draw() {
+		if (students.length === 0) return;
+		const shown = lessons.filter(
+			({ lesson }, i) => i === 0 || students.some(({ done }) => done[lesson] > 0),
+		);
+
+		if (shown.map(({ lesson }) => lesson).join() !== begun) {
+			begun = shown.map(({ lesson }) => lesson).join();
+			list = table({
+				label: "Students",
+				key: (student) => student.user,
+				columns: [
+					["Name", (student) => student.name],
+					["User", (student) => student.user, String, "minor"],
+					...shown.map(lessonColumn),
+					["Partitions", partitionsOf, count, "number"],
+					["Limit", (student) => student.partitionLimit, count, "number"],
+					["Change", (student) => student.user, actions, "actions"],
+				],
+			});
+			place.replaceChildren(list.node);
+		}
+		list.update(students);
+	}
+
+	async function load() {
+		const number = ++loadCount;
+
+		pending++;
+		try {
+			lessons ??= (await run({ command: "lab lesson", options: { list: true } })).output;
+			const { output } = await run(order);
+
+			/* An earlier read may end after the one that follows a change. */
+			if (number === loadCount) students = output;
+			setText(error, "");
+			limitAll.hidden = false;
+			draw();
+		} catch (problem) {
+			setText(error, problem.message);
+		}
+		pending--;
+	}
+
+	limitAll.hidden = true;
+	shellShow(order);
+	load();
+	return {
+		title: "Class",
+		node: el("div.class", el("header.head", el("h1", "Class"), limitAll), error, place),
+		tell: draw,
+		close: () => clearInterval(timer),
+	};
+}

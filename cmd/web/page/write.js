@@ -1,0 +1,149 @@
+/* The dialog that writes a record, with the topic's schemas if it has any. */
+import { openDialog } from "./dialog.js";
+import { address, setText } from "./dom.js";
+import { about, parseExactly, run } from "./server.js";
+
+const PARTS = ["key", "value"];
+
+/* Undefined if the topic is empty, or may be written but not read. */
+async function newestRecord(topic) {
+	const options = { topic, tail: 1, "key-format": "auto", "value-format": "auto", readable: true };
+
+	try {
+		return (await run({ command: "consumer", options })).output[0];
+	} catch {
+		return undefined;
+	}
+}
+
+/* Resolves to what `registry sample` prints, or undefined for text. The subject of the topic comes
+ * first. Where subjects are named after records, only a record tells which schema is in use. */
+async function findSchema(topic, part, record = {}) {
+	const id = record[`${part}SchemaId`];
+	const type = id && record[part]?.["@type"];
+	const options = { "if-exists": true, message: /^[\w.]+$/.test(type ?? "") ? type : null };
+	const sample = async (...names) =>
+		(await run({ command: "registry sample", arguments: names, options })).output[0];
+	let schema;
+
+	if (about.registry) schema = await sample(`${topic}-${part}`, "latest");
+	if (!schema && id) schema = await sample(id);
+	if (!schema && record[`${part}Error`])
+		throw new Error(`the newest ${part}: ${record[`${part}Error`]}`);
+	return schema;
+}
+
+function parsed(part, text) {
+	try {
+		return parseExactly(text);
+	} catch (problem) {
+		throw new Error(`The ${part} has a schema, and must be JSON: ${problem.message}`);
+	}
+}
+
+function headersOf(text) {
+	return text
+		.split("\n")
+		.filter(Boolean)
+		.map((line) => {
+			const [name, ...rest] = line.split("=");
+
+			return { key: name, value: rest.join("=") };
+		});
+}
+
+export function writeRecord(topic) {
+	const schemas = {};
+	let failure = null; /* of the search for them */
+	let isSubmitted = false;
+	const ready = findSchemas();
+	const form = openDialog({
+		title: `Write a record to ${topic}`,
+		button: "Write",
+		fields: [
+			{
+				name: "key",
+				label: "Key",
+				hint: "Records with equal keys go to one partition, in order.",
+			},
+			{ name: "value", label: "Value", rows: 4, hint: " " },
+			{
+				name: "encoding",
+				label: "Write it",
+				choices: [
+					["schema", "with the topic's schema"],
+					["text", "as text, which consumers of a schema cannot read"],
+				],
+			},
+			{
+				name: "headers",
+				label: "Headers",
+				rows: 2,
+				placeholder: "name=value",
+				hint: "One on each line.",
+			},
+			{
+				name: "partition",
+				label: "Partition",
+				type: "number",
+				min: 0,
+				hint: "Without it the key decides.",
+			},
+		],
+		ready,
+		order,
+		/* Shows it where it is now. */
+		done({ output: [{ partition, offset }] }) {
+			location.hash =
+				`${address("topics", topic, "records")}?` +
+				new URLSearchParams({ partition, from: "offset", at: offset });
+		},
+	});
+
+	function order({ key, value = "", encoding, headers = "", partition }) {
+		const record = { partition: partition && Number(partition), key, value };
+		const options = { topic, verbose: true };
+
+		if (failure && encoding === "schema")
+			throw new Error(`The topic's schema is not available: ${failure.message}`);
+		for (const part of PARTS) {
+			if (encoding !== "schema" || !schemas[part] || record[part] === undefined) continue;
+			record[part] = parsed(part, record[part]);
+			options[`${part}-format`] = "registry";
+			if (!schemas[part].subject) options[`${part}-schema-id`] = schemas[part].id;
+		}
+		record.headers = headersOf(headers);
+		return { command: "producer", options, input: `${JSON.stringify(record)}\n` };
+	}
+
+	function offerSample(part, { subject, version, id, type, sample }) {
+		const input = form.elements[part];
+		const source = subject ? `${subject}, version ${version}` : `schema id ${id}`;
+
+		setText(input.nextElementSibling, `JSON for ${source} (${type}).`);
+		input.classList.add("code");
+		if (input.value === "" && !isSubmitted)
+			input.value = JSON.stringify(sample, null, part === "value" ? 2 : 0);
+		if (part === "value") input.rows = 10;
+	}
+
+	async function findSchemas() {
+		try {
+			const record = await newestRecord(topic);
+
+			[schemas.key, schemas.value] = await Promise.all(
+				PARTS.map((part) => findSchema(topic, part, record)),
+			);
+		} catch (problem) {
+			failure = problem;
+		}
+		for (const part of PARTS) if (schemas[part]) offerSample(part, schemas[part]);
+		form.elements.encoding.parentNode.hidden = !(failure || schemas.key || schemas.value);
+		form.dispatchEvent(new Event("input"));
+	}
+
+	form.elements.encoding.parentNode.hidden = true;
+	form.addEventListener("submit", () => {
+		isSubmitted = true;
+	});
+}
