@@ -30,6 +30,7 @@ class History:
         self.acked = []                         # (us, partition, value, offset)
         self.failed = {}                        # (partition, value) -> why
         self.unknown = 0                        # neither acknowledged nor certainly not written
+        self.resent = set()                     # (partition, value) in flight at an epoch bump
         self.final = defaultdict(list)          # partition -> [(offset, value)], as read
         self.ends = {}                          # partition -> end before the final reading
         self.reads = {}                         # reader's name -> [(us, kind, p, offset, value)]
@@ -55,7 +56,7 @@ def load(directory):
 
 def load_one(h, name, role, lines):
     """Lines of one client. The last may be torn: it was killed."""
-    asked, reads = 0, []
+    asked, reads, in_flight = 0, [], set()
     h.ended[name] = False
     for line in lines:
         words = line.rstrip("\n").split(" ", 5)
@@ -67,10 +68,16 @@ def load_one(h, name, role, lines):
             continue
         if kind == "e":
             h.complaints[role, re.sub(r"\d+", "N", " ".join(words[2:]))[:60]] += 1
+            if words[2:] == ["epoch-bump"]:
+                h.resent |= in_flight
             continue
         p = int(words[2])
         if kind in "safi":
             load_send(h, us, kind, p, words)
+            if kind == "s":
+                in_flight.add((p, words[3]))
+            else:
+                in_flight.discard((p, words[3]))
         elif kind == "r":
             offset, value = int(words[3]), words[4]
             if role == "final":
@@ -134,7 +141,7 @@ class Check:
             self.add("inconsistent-offsets", f"partition {p} offset {offset}: {old[0]} says "
                      f"{old[1]}, {value} says {who}")
         at = self.offsets.setdefault((p, value), offset)
-        if at != offset:
+        if at != offset and (p, value) not in self.h.resent:
             self.add("duplicate", f"partition {p}: {value} is at {at} and at {offset} ({who})")
 
     def gather(self):
@@ -184,7 +191,7 @@ class Check:
                              f"{expected} was due")
                 expected = offset + 1
                 number, _, sequence = value.partition(".")
-                if not sequence.isdigit():
+                if not sequence.isdigit() or (p, value) in self.h.resent:
                     continue
                 before = last.get(number, (-1, -1))
                 if int(sequence) < before[0]:

@@ -41,6 +41,16 @@ static void error_told(rd_kafka_t *rk, int code, const char *reason, void *opaqu
 	}
 }
 
+/* The library reports this epoch bump, after which it may duplicate records, only in its log. */
+static void producer_logged(const rd_kafka_t *rk, int level, const char *facility, const char *text)
+{
+	(void)rk;
+	(void)level;
+	(void)facility;
+	if (strstr(text, "epoch bump") && strstr(text, "skipped sequence numbers"))
+		history_complain("epoch-bump");
+}
+
 static rd_kafka_conf_t *conf_new(void)
 {
 	rd_kafka_conf_t *conf = rd_kafka_conf_new();
@@ -141,7 +151,12 @@ static int produce(void)
 	set(conf, "linger.ms", "2");
 	set(conf, "compression.type", codec_of(options.number));
 	rd_kafka_conf_set_dr_msg_cb(conf, record_delivered);
+	set(conf, "debug", "eos");
+	set(conf, "log_level", "7");
+	set(conf, "log.queue", "true");
+	rd_kafka_conf_set_log_cb(conf, producer_logged);
 	client_open(RD_KAFKA_PRODUCER, conf);
+	rd_kafka_set_log_queue(client, NULL); /* in order with the delivery reports */
 	pace_start(&pace, options.rate);
 	while (!is_told_to_end() && !rd_kafka_fatal_error(client, NULL, 0)) {
 		if (pace_is_due(&pace))

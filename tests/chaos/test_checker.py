@@ -206,6 +206,18 @@ class Broken(unittest.TestCase):
                 found, check = anomalies(histories)
                 self.assertLessEqual(wanted, found, check.found)
 
+    def test_an_epoch_bump_excuses_only_records_in_flight(self):
+        def is_duplicate(value):
+            histories = dict(GOOD)
+            for who, old, new in (("producer-1", "1400 s 0 1.2", "1400 s 0 1.2\n1450 e epoch-bump"),
+                                  ("final-6", "2800 r 0 3 1.5",
+                                   f"2800 r 0 3 1.5\n2800 r 0 4 {value}")):
+                histories[who] = replace(histories[who], old, new)
+            return "duplicate" in anomalies(histories)[0]
+
+        self.assertFalse(is_duplicate("1.2"))
+        self.assertTrue(is_duplicate("1.1"))
+
     def test_every_anomaly_has_a_case(self):
         brought = set().union(*(wanted for wanted, _ in CASES.values()))
         self.assertEqual(set(checker.ANOMALIES) - brought, set())
