@@ -49,7 +49,7 @@ static int posix_open(struct env *env UNUSED, const char *path, unsigned flags)
 	return result(os_file_open(path, mode, 0644, flags & ENV_DIRECT));
 }
 
-static void posix_close(struct env *env UNUSED, int fd)
+static void posix_close_file(struct env *env UNUSED, int fd)
 {
 	close(fd);
 }
@@ -230,7 +230,7 @@ const struct env_ops env_posix_ops = {
 	.random = posix_random,
 	.work = posix_work,
 	.open = posix_open,
-	.close = posix_close,
+	.close = posix_close_file,
 	.pread = posix_pread,
 	.pread_cached = posix_pread_cached,
 	.is_cached = posix_is_cached,

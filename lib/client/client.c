@@ -381,19 +381,19 @@ int64_t client_backoff_ms(struct client *c, unsigned attempt)
 
 /* ---- Waiting --------------------------------------------------------------------------------- */
 
-struct wait {
+struct wait_timeout {
 	struct timer timer;
 	bool is_over;
 };
 
 static void wait_fire(struct timer *t)
 {
-	CONTAINER_OF(t, struct wait, timer)->is_over = true;
+	CONTAINER_OF(t, struct wait_timeout, timer)->is_over = true;
 }
 
 int client_wait(struct client *c, bool (*done)(void *ctx), void *ctx, int64_t timeout_ms)
 {
-	struct wait wait = {.timer.fire = wait_fire};
+	struct wait_timeout wait = {.timer.fire = wait_fire};
 	bool was_waiting = c->is_waiting;
 	int rc = 0;
 

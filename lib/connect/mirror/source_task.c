@@ -118,7 +118,7 @@ static void task_recreated(struct reader *reader, const struct span *span)
 		    span->partition);
 }
 
-static int task_assign(struct mirror_source *t, struct err *err)
+static int task_assign_partitions(struct mirror_source *t, struct err *err)
 {
 	const struct reader_options options = {.rewinds = true, .recreated = task_recreated};
 	const struct client_config *config = client_config_of(t->client);
@@ -171,7 +171,7 @@ int mirror_source_start(void **self, const struct task_context *context, struct 
 		rc = mirror_client(&t->flow, MIRROR_SOURCE, CLIENT_CONSUMER, "replication-consumer",
 				   &t->client, err);
 	if (rc == 0)
-		rc = task_assign(t, err);
+		rc = task_assign_partitions(t, err);
 	if (rc == 0)
 		say_info("%s: task %d replicates %zu partitions, %s", t->flow.name, context->index,
 			 t->count, t->is_verbatim ? "batch by batch" : "record by record");
