@@ -41,6 +41,7 @@ command_of()
 @test "class lesson: each student has a schema registry of their own" {
 	local url
 
+	needs_linux "way to recognize the owner"
 	{
 		command_of student01 schemas 1
 		command_of student01 schemas 2

@@ -421,6 +421,7 @@ serve_compacted()
 }
 
 @test "lab up --registry: the profile names it, and it restarts with the lab" {
+	needs_linux "way to recognize the owner"
 	export XDG_CONFIG_HOME=$BATS_TEST_TMPDIR
 	unset KAVKA_BOOTSTRAP_SERVERS KAVKA_REGISTRY_URL
 	"$KAVKA_BIN" lab up 1 --dir "$BATS_TEST_TMPDIR/lab" --port 0 --secure --registry 3>&-
