@@ -28,10 +28,7 @@ static struct {
 /* If the pipe is full, the reader wakes anyway. */
 static void process_wake(void)
 {
-	int saved_errno = errno;
-
 	(void)!write(process.changed[1], "", 1);
-	errno = saved_errno;
 }
 
 static void process_signalled(int number UNUSED)

@@ -279,7 +279,7 @@ static void a_condition_times_out_by_the_monotonic_clock(void **state UNUSED)
 
 static int compare_bytes(const void *a, const void *b, void *sign)
 {
-	return *(int *)sign * memcmp(a, b, 1);
+	return *(int *)sign * (*(const uint8_t *)a - *(const uint8_t *)b);
 }
 
 static void the_replacements_agree_with_the_c_library(void **state UNUSED)
