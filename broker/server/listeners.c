@@ -7,6 +7,9 @@
 #include "server/listener_tls.h"
 
 #include <errno.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <strings.h>
 #include <unistd.h>
 
 #define SAY_PLACE "broker/listener"
@@ -110,16 +113,41 @@ static int listeners_listen(struct server *server, const struct listener *l, int
 	return rc;
 }
 
+/* The host name, with its domain as in Kafka (ListenerInfo.withWildcardHostnamesResolved): pods and
+ * cloud machines often cannot resolve each other's short names. The domain of a loopback entry in
+ * /etc/hosts, such as "localdomain", may be unknown to other machines. */
+static const char *listeners_own_host(struct arena *arena)
+{
+	const struct addrinfo hints = {
+		.ai_family = AF_INET, .ai_socktype = SOCK_STREAM, .ai_flags = AI_CANONNAME};
+	const struct sockaddr_in *address;
+	const char *canonical, *host;
+	struct addrinfo *found;
+	char name[256] = "";
+	size_t len;
+
+	gethostname(name, sizeof(name) - 1);
+	host = arena_strdup(arena, name);
+	if (strchr(name, '.') || getaddrinfo(name, NULL, &hints, &found) != 0)
+		return host;
+	address = (const struct sockaddr_in *)(const void *)found->ai_addr;
+	canonical = found->ai_canonname;
+	len = strlen(name);
+	if (canonical && strncasecmp(canonical, name, len) == 0 && canonical[len] == '.' &&
+	    ntohl(address->sin_addr.s_addr) >> 24 != IN_LOOPBACKNET)
+		host = arena_strdup(arena, canonical);
+	freeaddrinfo(found);
+	return host;
+}
+
 static struct image_endpoint listeners_endpoint(struct server *server, const struct listener *l,
 						int port)
 {
-	char host[256] = "";
+	const char *host = l->host[0] ? l->host : listeners_own_host(&server->arena);
 
-	if (!l->host[0])
-		gethostname(host, sizeof(host) - 1);
 	return (struct image_endpoint){
 		.name = str_dup(&server->arena, str_of(l->name)),
-		.host = str_dup(&server->arena, str_of(l->host[0] ? l->host : host)),
+		.host = str_dup(&server->arena, str_of(host)),
 		.port = (uint16_t)port,
 		.security_protocol = (int16_t)l->protocol,
 	};

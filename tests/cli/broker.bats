@@ -99,6 +99,29 @@ start_exposed()
 	grep -q 'is ready on' out || { cat out err >&2; return 1; }
 }
 
+# advertised_host HOSTS_LINE: what a listener without a host advertises on the machine kafka-0.
+advertised_host()
+{
+	printf '127.0.0.1 localhost\n%s\n' "$1" >hosts
+	# shellcheck disable=SC2016 # the inner shell's
+	unshare -rnmu --pid --fork --kill-child bash -ec '
+		ip link set lo up
+		ip address add 192.0.2.1 dev lo
+		hostname kafka-0
+		mount --bind hosts /etc/hosts
+		"$0" broker --data "$PWD/data" --listen :9092 >out 2>err &
+		"$0" wait -b 127.0.0.1:9092 --quiet
+		"$0" api -b 127.0.0.1:9092 Metadata {} --json | jq -r ".brokers[0].host"' \
+		"$KAVKA_BIN" 3>&-
+}
+
+@test "broker: a listener without a host advertises the fully qualified host name" {
+	unshare -rnmu mount --bind /dev/null /etc/hosts 2>/dev/null || skip "no namespaces here"
+	[ "$(advertised_host '192.0.2.1 kafka-0.kafka.shop.svc kafka-0')" = kafka-0.kafka.shop.svc ]
+	[ "$(advertised_host '192.0.2.1 other.example kafka-0')" = kafka-0 ]
+	[ "$(advertised_host '127.0.1.1 kafka-0.localdomain kafka-0')" = kafka-0 ]
+}
+
 @test "broker: says so when others can use it without a login" {
 	start_broker --data "$PWD/data" --listen "$BROKER"
 	run ! grep 'without authentication' err
