@@ -11,6 +11,17 @@ set(loaded_modules openssl libmicrohttpd readline libcurl krb5-gssapi yaml-0.1 l
 
 find_package(PkgConfig REQUIRED)
 find_package(Threads REQUIRED)
+# Snappy has a pkg-config module only where the distribution adds one, which Homebrew does not.
+pkg_check_modules(snappy_module QUIET snappy)
+find_path(SNAPPY_INCLUDE_DIR snappy-c.h)
+find_library(SNAPPY_LIBRARY snappy)
+if(NOT snappy_module_FOUND AND SNAPPY_INCLUDE_DIR AND SNAPPY_LIBRARY)
+	get_filename_component(dir ${SNAPPY_LIBRARY} DIRECTORY)
+	file(WRITE ${CMAKE_BINARY_DIR}/pkgconfig/snappy.pc
+		"includedir=${SNAPPY_INCLUDE_DIR}\nName: snappy\nDescription: Snappy\nVersion: 1\n"
+		"Cflags: -I${SNAPPY_INCLUDE_DIR}\nLibs: -L${dir} -lsnappy\n")
+	set(ENV{PKG_CONFIG_PATH} "$ENV{PKG_CONFIG_PATH}:${CMAKE_BINARY_DIR}/pkgconfig")
+endif()
 # All in one call, which names every module that is missing.
 pkg_check_modules(all REQUIRED ${linked_modules} ${loaded_modules})
 foreach(module ${linked_modules} ${loaded_modules})
