@@ -33,12 +33,28 @@ static bool port_accepts(int port)
 	return accepts;
 }
 
+/* The internal listeners, so that the registry does not use up the request faults that are meant
+ * for clients. A secure lab has no such faults, and only its nodes may use those listeners. */
+static const char *registry_brokers(const struct lab *lab)
+{
+	const char *text = "";
+
+	if (lab->is_secure)
+		return lab_bootstrap(lab);
+	for (unsigned i = 0; i < lab->node_count; i++)
+		if (lab->nodes[i].is_broker)
+			text = arena_printf(lab->arena, "%s%s" LAB_HOST ":%d", text,
+					    *text ? "," : "",
+					    lab->nodes[i].doors[DOOR_INTERNAL].port);
+	return text;
+}
+
 int agent_registry(struct agent *a, const char *verb, struct err *err)
 {
 	const struct lab *lab = &a->lab;
 	struct registry_child child = {
 		.listen = arena_printf(lab->arena, LAB_HOST ":%d", lab->registry_port),
-		.bootstrap_servers = lab_bootstrap(lab),
+		.bootstrap_servers = registry_brokers(lab),
 		.command_config = lab->is_secure ? lab_path(lab, "secure/admin.properties") : NULL};
 
 	if (a->registry_pid > 0 && subprocess_try_wait(a->registry_pid, NULL) >= 0)

@@ -263,6 +263,17 @@ Created topic a.'
 	out $'1\n2\n3'
 }
 
+@test "inject: the lab's registry does not use up faults" {
+	within '
+		kavka lab inject Produce --error NOT_LEADER_OR_FOLLOWER --quiet
+		kavka lab inject Fetch --error NOT_LEADER_OR_FOLLOWER --quiet
+		curl -fsS -H "Content-Type: application/json" -d "{\"schema\":\"\\\"int\\\"\"}" \
+			-o /dev/null "$SCHEMA_REGISTRY_URL/subjects/a/versions"
+		kavka lab inject --json | jq -r .request' --registry
+	expect 0
+	out $'Produce\nFetch'
+}
+
 @test "inject: mistakes are usage errors" {
 	within '
 		for words in "Produce" "--delay 1s" "Vote --delay 1s" "Produce 2 --delay 1s" \
