@@ -115,6 +115,14 @@ int supervise_command(const char *const *argv, const char *const *env, const cha
 	return 0;
 }
 
+/* A background job that reads its terminal is stopped, again and again if it is continued. */
+static bool supervise_is_in_background(void)
+{
+	pid_t foreground = tcgetpgrp(STDIN_FILENO);
+
+	return foreground > 0 && foreground != getpgrp();
+}
+
 static bool supervise_input_has_ended(void)
 {
 	char discarded[4096];
@@ -125,18 +133,19 @@ static bool supervise_input_has_ended(void)
 
 void supervise_input(pid_t parent, struct outcome *out)
 {
-	struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN},
-			       {.fd = signal_queue[0], .events = POLLIN}};
-
 	while (getppid() == parent) {
-		bool has_input = poll(fds, ARRAY_LEN(fds), PARENT_POLL_MS) > 0 && fds[0].revents;
+		struct pollfd fds[] = {{.fd = signal_queue[0], .events = POLLIN},
+				       {.fd = STDIN_FILENO, .events = POLLIN}};
+		nfds_t count = supervise_is_in_background() ? 1 : 2;
+		bool has_input = poll(fds, count, PARENT_POLL_MS) > 0 && fds[1].revents;
 
 		out->signal_number = supervise_dequeue() & ~FROM_TERMINAL;
 		if (out->signal_number) {
 			out->status = STATUS_SIGNAL_BASE + out->signal_number;
 			return;
 		}
-		if (has_input && supervise_input_has_ended())
+		/* Ctrl-Z and bg may have come during the wait. */
+		if (has_input && !supervise_is_in_background() && supervise_input_has_ended())
 			return;
 	}
 }

@@ -23,7 +23,8 @@ MUST_USE int supervise_command(const char *const *argv, const char *const *env,
 			       const char *unset_prefix, pid_t parent, struct outcome *out,
 			       struct err *err);
 
-/* Discards standard input until it ends, `parent` exits or a signal arrives. */
+/* Discards standard input until it ends, `parent` exits or a signal arrives. A terminal is read
+ * only while we are its foreground job. */
 void supervise_input(pid_t parent, struct outcome *out);
 
 #endif

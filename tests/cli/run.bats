@@ -158,6 +158,27 @@ await_waiter()
 	expect 9
 }
 
+@test "run: as a background job, it leaves the terminal's input alone and ends on SIGTERM" {
+	cat >job.py <<-'END'
+		import os, pty, signal, subprocess, sys
+
+		session, terminal = pty.fork()
+		if session:
+		    os.write(terminal, b"typed ahead\n")
+		    sys.exit(os.waitstatus_to_exitcode(os.waitpid(session, 0)[1]))
+		job = subprocess.Popen(["kavka", "run"], stdout=subprocess.PIPE, preexec_fn=os.setpgrp)
+		ready = job.stdout.readline()
+		subprocess.run(["kavka", "lab", "status", "--dir", ready.split(b'"')[-2]], check=True)
+		job.terminate()
+		status = os.waitpid(job.pid, os.WUNTRACED)[1]
+		if os.WIFSTOPPED(status):
+		    job.kill()
+		    sys.exit(1)
+		sys.exit(os.waitstatus_to_exitcode(status))
+	END
+	run -143 python3 job.py 3>&-
+}
+
 @test "run: after SIGKILL, the command and the cluster end" {
 	kavka run --brokers 2 --registry -- sh -c "kavka lab pause 2; $WAITER" 3>&- &
 	await_waiter
