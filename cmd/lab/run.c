@@ -101,7 +101,8 @@ static int run_make_dir(struct lab *lab, struct arena *arena, struct err *err)
 	char *dir;
 	int rc;
 
-	if (!parent || !*parent)
+	/* A lab's path cannot have a comma, but the workspace of a CI job may. */
+	if (!parent || !*parent || strchr(lab_absolute(arena, parent), ','))
 		parent = "/tmp";
 	dir = arena_printf(arena, "%s/kavka-run-XXXXXX", parent);
 	if (!mkdtemp(dir))

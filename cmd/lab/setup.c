@@ -514,6 +514,10 @@ int setup_lab(struct lab *lab, const struct lab_args *args, struct err *err)
 	int port, rc = configs_check(args, err);
 	char id[UUID_TEXT_LEN + 1];
 
+	/* log.dirs is a list: the nodes would write to the path before the comma. */
+	if (rc == 0 && strchr(lab->dir, ','))
+		rc = err_set(err, E_USAGE, "%s: a lab's directory must not contain a comma",
+			     lab->dir);
 	if (rc == 0 && brokers + controllers >= LAB_ENDS_MAX)
 		rc = err_set(err, E_USAGE, "%u nodes: %d at most", brokers + controllers,
 			     LAB_ENDS_MAX - 1);

@@ -87,6 +87,16 @@ await_waiter()
 	out 5
 }
 
+@test "run: with a comma in TMPDIR, nothing is written to the path before the comma" {
+	mkdir jdk=21 jdk=21,os=linux
+	TMPDIR=$PWD/jdk=21,os=linux within 'echo "$KAVKA_LAB_DIR"' --topic a
+	expect 0
+	[ ! -e "$output" ]
+	run -2 kavka lab up --dir jdk=21,os=linux
+	out_has "must not contain a comma"
+	rmdir jdk=21
+}
+
 @test "run: mistakes are reported before the command runs" {
 	run -2 kavka run touch ran -n 4
 	out_has "the command must follow '--'"
