@@ -291,6 +291,9 @@ static void node_props(const struct lab *lab, const struct lab_node *node, struc
 
 		assert(rc == 0);
 	}
+	/* Test data often has fixed timestamps, which are far older than retention.ms. */
+	if (lab->is_temporary)
+		props_remove(p, "log.retention.check.interval.ms");
 }
 
 static int node_write(const struct lab *lab, const struct lab_node *node, struct err *err)

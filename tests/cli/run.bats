@@ -87,6 +87,11 @@ await_waiter()
 	out 5
 }
 
+@test "run: retention is checked as rarely as in Kafka, because test data has old timestamps" {
+	within 'kavka configs describe --broker 1 --all | grep -o " log.retention.check.interval.ms=[0-9]* "'
+	out " log.retention.check.interval.ms=300000 "
+}
+
 @test "run: with a comma in TMPDIR, nothing is written to the path before the comma" {
 	mkdir jdk=21 jdk=21,os=linux
 	TMPDIR=$PWD/jdk=21,os=linux within 'echo "$KAVKA_LAB_DIR"' --topic a
