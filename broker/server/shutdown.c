@@ -20,6 +20,8 @@
 #include "txn/txn.h"
 #include "txn/verify.h"
 
+#include <unistd.h>
+
 #define SAY_PLACE "broker/server"
 
 /* How long the controlled shutdown may take before the broker leaves anyway. */

@@ -4,6 +4,7 @@
 #include "base/env.h"
 #include "base/mem.h"
 #include "base/os/fd.h"
+#include "base/os/libc.h"
 #include "base/os/os.h"
 #include "base/os/socket.h"
 #include "base/os/socket_owner.h"
@@ -17,7 +18,6 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -7,6 +7,7 @@
 #include "auth/sasl.h"
 #include "base/clock.h"
 #include "base/near.h"
+#include "base/os/libc.h"
 #include "base/rng.h"
 #include "client/acls.h"
 #include "client/admin.h"
@@ -19,7 +20,6 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define ROSTER_FILE "secure/students.properties"

@@ -13,6 +13,7 @@
 #include "base/clock.h"
 #include "base/memory_file.h"
 #include "base/os/fd.h"
+#include "base/os/libc.h"
 #include "base/os/process.h"
 #include "base/rng.h"
 
@@ -25,7 +26,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 

@@ -3,6 +3,7 @@
 
 #include "base/clock.h"
 #include "base/os/executable.h"
+#include "base/os/libc.h"
 #include "base/say.h"
 #include "output/json_out.h"
 #include "output/print.h"
@@ -11,7 +12,6 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/file.h>
 #include <unistd.h>
 
 #define SAY_PLACE "lab"

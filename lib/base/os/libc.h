@@ -19,7 +19,10 @@ void os_qsort_r(void *items, size_t count, size_t size,
 
 #ifdef __linux__
 #include <endian.h>
+#include <sys/file.h>
 #else
+#include <fcntl.h> /* flock(); <sys/file.h> would redefine the macros of base/list.h */
+
 #define memrchr os_memrchr
 #define mempcpy os_mempcpy
 #define strchrnul os_strchrnul
