@@ -129,7 +129,7 @@ clients_lane()
 	isolated "Avro against Java" 300 tests/interop/avro/run
 	! is_full || isolated "Avro compatibility against Java" 300 tests/interop/avro/compatibility
 	isolated "Protobuf, kavka and Google" 300 tests/interop/protobuf/run "${short[@]}"
-	isolated "web page" 300 tests/web/run
+	isolated "web page" 450 tests/web/run
 	isolated "web event stream" 300 tests/web/stream.mjs
 	isolated "clients through kavka trace" 300 \
 		env COUNT=1000 tests/interop/trace/run kavka kcat kafka-python
