@@ -3,7 +3,6 @@
 #include "base/say.h"
 #include "base/text_list.h"
 
-#include <jansson.h>
 #include <stdlib.h>
 
 #define SAY_PLACE "connect/postgres"
@@ -61,17 +60,10 @@ static const char type_sql[] =
 	" FROM chain JOIN pg_type t ON t.oid = type ORDER BY depth";
 enum { TYPE_OID, TYPE_NAME, TYPE_KIND, TYPE_TYPMOD, TYPE_REQUIRED, TYPE_LABELS };
 
-/* Builds a query for whether the row $3 of the table $1 is within the bounds of a partition in $2.
- * No row if all of them have been detached or dropped. */
-static const char bounds_sql[] =
-	"SELECT format('SELECT FROM (SELECT %s) AS one WHERE %s', string_agg("
-	"  format('%L::%s%s AS %I', $3::json ->> attname, format_type(atttypid, atttypmod),"
-	"  ' COLLATE ' || NULLIF(attcollation, 0)::regcollation, attname), ', '), bounds)"
-	" FROM pg_attribute, (SELECT string_agg(pg_get_partition_constraintdef(id), ' OR ')"
-	"  FROM unnest($2::oid[]) id WHERE pg_partition_root(id) = pg_partition_root($1::oid))"
-	"  AS partitions (bounds)"
-	" WHERE attrelid = $1::oid AND attnum > 0 AND strpos(bounds, quote_ident(attname)) > 0"
-	" GROUP BY bounds";
+/* Unlike to_regclass(), it needs no privilege on the schema. */
+static const char successor_sql[] =
+	"SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+	" WHERE nspname = $1 AND relname = $2 AND relkind IN ('r', 'p')";
 
 /* A row of a result. NULL reads as "" and 0. */
 struct result_row {
@@ -211,16 +203,12 @@ static void describe_column(struct result_row row, struct arena *arena, struct c
 	column->order_rank = (int)row_number(row, COLUMN_ORDER);
 }
 
-/* Lists the columns that changes lack. A part of a key would be that of other rows too, so the
- * table has no key if one of them is in it. Returns whether that one is generated, in which case
- * the identity lacks it too.
- *
- * A column that has been added since was in no key at the time, and does not count. It comes after
+/* Lists the columns that changes lack. One that has been added since does not count: it comes after
  * the last column of the changes, and would have been published. */
-static bool describe_absent(struct result_row row, const bool *is_present, struct cdc_table *table)
+static void describe_absent(struct result_row row, const bool *is_present, struct cdc_table *table)
 {
 	int count = row.lib->PQntuples(row.result);
-	bool is_incomplete = false, is_generated = false, is_past_last = false;
+	bool is_past_last = false;
 	const char *last = table->column_count ? table->columns[table->column_count - 1].name : "";
 
 	table->absent_names = arena_array(&table->arena, count + 1, sizeof(*table->absent_names));
@@ -234,17 +222,11 @@ static bool describe_absent(struct result_row row, const bool *is_present, struc
 		if (is_present[row.index] || is_newer)
 			continue;
 		table->absent_names[table->absent_count++] = arena_strdup(&table->arena, name);
-		if (row_number(row, COLUMN_KEY) == 0)
-			continue;
-		say_warn("changes of %s lack the key column %s, which is generated, unpublished "
-			 "or renamed, and may have no key (see message.key.columns)",
-			 table->id, name);
-		is_incomplete = true;
-		is_generated |= *row_text(row, COLUMN_GENERATED) != '\0';
+		if (row_number(row, COLUMN_KEY) > 0)
+			say_warn("changes of %s lack the key column %s, which is generated, "
+				 "unpublished or renamed (see message.key.columns)",
+				 table->id, name);
 	}
-	for (size_t i = 0; is_incomplete && i < table->column_count; i++)
-		table->columns[i].key_rank = 0;
-	return is_generated;
 }
 
 /* With the default identity, pgoutput marks the primary key as it was at the time of the change.
@@ -303,8 +285,29 @@ static void describe_columns(struct result_row row, struct cdc_table *table)
 			}
 		}
 	}
-	if (!describe_absent(row, is_present, table))
-		prefer_identity(table);
+	describe_absent(row, is_present, table);
+	prefer_identity(table);
+}
+
+/* Replaces `columns` by those of the table that has the name now, if there is one. */
+static int query_successor(struct pg *pg, const struct cdc_table *table, PGresult **columns,
+			   struct err *err)
+{
+	const char *names[] = {table->schema, table->name};
+	PGresult *result;
+	int rc = pg_query(pg, successor_sql, names, ARRAY_LEN(names), &result, err);
+
+	if (rc < 0)
+		return rc;
+	if (pg->lib->PQntuples(result) > 0) {
+		const char *oid = pg->lib->PQgetvalue(result, 0, 0);
+
+		pg->lib->PQclear(*columns);
+		*columns = NULL;
+		rc = pg_query(pg, columns_sql, &oid, 1, columns, err);
+	}
+	pg->lib->PQclear(result);
+	return rc;
 }
 
 int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err)
@@ -315,42 +318,12 @@ int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err
 
 	if (rc < 0)
 		return rc;
-	describe_columns((struct result_row){pg->lib, result, 0}, table);
+	if (table->columns && pg->lib->PQntuples(result) == 0)
+		rc = query_successor(pg, table, &result, err);
+	if (rc == 0)
+		describe_columns((struct result_row){pg->lib, result, 0}, table);
 	pg->lib->PQclear(result);
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++)
 		rc = describe_type(pg, &table->arena, &table->columns[i], err);
 	return rc;
-}
-
-int cdc_catalog_is_in_partitions(struct pg *pg, const struct cdc_table *table,
-				 const struct cdc_tuple *row, const char *oids, struct arena *arena,
-				 struct err *err)
-{
-	json_t *values = json_object();
-	PGresult *query, *result = NULL;
-
-	for (size_t i = 0; i < row->count; i++) {
-		struct str text = row->cells[i].text;
-
-		if (text.data)
-			json_object_set_new(values, table->columns[i].name,
-					    json_stringn(text.data, text.len));
-	}
-
-	char *json = json_dumps(values, JSON_COMPACT);
-	const char *params[] = {arena_printf(arena, "%u", table->oid),
-				arena_printf(arena, "{%s}", oids), json};
-	int rc = pg_query(pg, bounds_sql, params, ARRAY_LEN(params), &query, err);
-
-	free(json);
-	json_decref(values);
-	if (rc < 0)
-		return rc;
-	if (pg->lib->PQntuples(query) > 0)
-		rc = pg_query(pg, pg->lib->PQgetvalue(query, 0, 0), NULL, 0, &result, err);
-	if (result)
-		rc = pg->lib->PQntuples(result);
-	pg->lib->PQclear(result);
-	pg->lib->PQclear(query);
-	return rc < 0 ? err_add(err, rc, "finding the partition of a row of %s", table->id) : rc;
 }

@@ -25,13 +25,9 @@ MUST_USE int cdc_catalog_list(struct pg *pg, const struct cdc_config *config, st
 const char *cdc_listing_oids(const struct cdc_listing *listing, struct arena *arena);
 
 /* Completes the table's columns, or reads all of them if it has none. The table may have changed
- * since pgoutput described it: a column that is gone is optional and has no default. */
+ * since pgoutput described it: a column that is gone is optional and has no default, and a
+ * table that is gone is described by the one that has its name now. */
 MUST_USE int cdc_catalog_describe(struct pg *pg, struct cdc_table *table, struct err *err);
-
-/* 1 if a row of the table is within the bounds of one of the partitions "OID,OID", else 0. */
-MUST_USE int cdc_catalog_is_in_partitions(struct pg *pg, const struct cdc_table *table,
-					  const struct cdc_tuple *row, const char *oids,
-					  struct arena *arena, struct err *err);
 
 /* pg_quote_identifier() and pg_quote_literal() into an arena. */
 const char *cdc_quote_identifier(struct arena *arena, const char *name);

@@ -73,7 +73,6 @@ static void take_change(struct input *in, struct arena *arena, struct pgoutput_m
 
 	if (message->type != PGOUTPUT_INSERT && (part == 'K' || part == 'O')) {
 		take_tuple(in, arena, &message->before);
-		message->before.is_partial = part == 'K';
 		if (message->type == PGOUTPUT_DELETE)
 			return;
 		part = take_number(in, 1);

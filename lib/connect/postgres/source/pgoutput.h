@@ -37,7 +37,6 @@ struct cdc_cell {
 struct cdc_tuple {
 	struct cdc_cell *cells; /* NULL: the message has no such tuple */
 	size_t count;
-	bool is_partial; /* columns outside of the replica identity are NULL */
 };
 
 struct pgoutput_column {

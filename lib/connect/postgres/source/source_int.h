@@ -42,7 +42,6 @@ struct cdc_stream {
 	int64_t status_ms, heartbeat_ms; /* when the next one is due */
 	bool has_gap;                    /* the server has skipped a change */
 	bool is_drained;                 /* the last poll received changes until none was left */
-	uint32_t described_oids[2];      /* the last two since the last change */
 
 	/* Of the transaction that is being received. */
 	bool is_in_transaction;

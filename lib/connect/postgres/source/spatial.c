@@ -39,6 +39,9 @@ static const struct data_schema *struct_schema(struct cdc_converter *converter, 
 	struct data_schema draft = cdc_named_schema(DATA_STRUCT, name, fields, count);
 
 	draft.doc = str_of(doc);
+	/* Debezium has all but these two optional, also for a NOT NULL column. */
+	draft.is_optional =
+		strcmp(name, GEOMETRY("Point")) != 0 && strcmp(name, GEOMETRY("Geography")) != 0;
 	/* The second version added the extensions. */
 	draft.version += strcmp(name, GEOMETRY("Geometry")) == 0;
 	return data_schema_intern(converter->pool, &draft);

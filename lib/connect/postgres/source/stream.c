@@ -3,7 +3,6 @@
 
 #include "base/clock.h"
 #include "base/mem.h"
-#include "base/text_list.h"
 
 #define LINGER_MS 1
 #define MESSAGES_VERSION_MIN 140000
@@ -113,20 +112,13 @@ static int on_relation(struct cdc_source *source, const struct pgoutput_message 
 {
 	struct map *tables = &source->stream.tables;
 	struct cdc_table *table = table_find(source, message->relation_oid);
-	const struct cdc_partitions partitions =
-		table ? table->partitions : (struct cdc_partitions){0};
 
 	if (table)
 		map_remove(tables, &table->node);
 	cdc_table_free(table);
 	table = cdc_table_new(message->relation_oid, message->schema, message->name);
 	map_put(tables, &table->node, &table->oid, sizeof(table->oid));
-	source->stream.described_oids[0] = source->stream.described_oids[1];
-	source->stream.described_oids[1] = table->oid;
-	table->partitions = partitions;
 	table->identity = message->identity;
-	for (size_t i = 0; i < message->count && table->identity != 'f'; i++)
-		table->identity_count += message->columns[i].is_identity;
 	if (!cdc_config_captures(&source->config, table->schema, table->id))
 		return 0;
 	table->column_count = message->count;
@@ -139,58 +131,6 @@ static int on_relation(struct cdc_source *source, const struct pgoutput_message 
 							.is_identity = column->is_identity};
 	}
 	return table_describe(source, table, err);
-}
-
-/* Before the first change of a partition that is published as its root, pgoutput describes the root
- * and then the partition, as they were at that time. No change names its partition. */
-static void table_note_partition(struct cdc_source *source, struct cdc_table *table, char op)
-{
-	uint32_t *oids = source->stream.described_oids;
-
-	if (op != 't' && oids[0] && oids[0] == table->oid && oids[1] != table->oid) {
-		struct cdc_table *partition = table_find(source, oids[1]);
-		struct cdc_partitions *all = &table->partitions;
-
-		partition->root_oid = table->oid;
-		all->has_full |= partition->identity == 'f';
-		all->identity_count_max = MAX(all->identity_count_max, partition->identity_count);
-	}
-	oids[0] = oids[1] = 0;
-}
-
-/* 1 if the NULLs of an old row stand for columns outside of the replica identity, else 0. The row
- * has the identity of its partition, but pgoutput marks it by that of the root. */
-static int old_row_is_partial(struct cdc_source *source, const struct cdc_table *table,
-			      const struct cdc_tuple *row, struct err *err)
-{
-	bool lacks_required = false, lacks_key = false;
-	size_t count = 0;
-
-	if (!table->partitions.has_full || row->count != table->column_count)
-		return row->is_partial || table->partitions.identity_count_max > 0;
-	for (size_t i = 0; i < row->count; i++) {
-		bool is_null = !row->cells[i].text.data;
-
-		count += !is_null;
-		lacks_required |= is_null && !table->columns[i].is_optional;
-		lacks_key |= is_null && table->columns[i].key_codec.schema;
-	}
-	if (count == 0 || count > table->partitions.identity_count_max)
-		return 0;
-	if (lacks_required || !lacks_key)
-		return 1;
-
-	/* Either kind of partition could have sent these values, and the key depends on which. */
-	struct text_list oids = text_list_of(&source->arena, ",");
-	const struct cdc_table *partition;
-
-	MAP_FOREACH (&source->stream.tables, partition, struct cdc_table, node)
-		if (partition->root_oid == table->oid && partition->identity_count == count)
-			text_list_add(&oids, "%u", partition->oid);
-	if (oids.count == 0)
-		return 0;
-	return cdc_catalog_is_in_partitions(&source->sql, table, row, oids.text, &source->arena,
-					    err);
 }
 
 /* ---- Events ---------------------------------------------------------------------------------- */
@@ -294,16 +234,12 @@ static int change_convert(struct cdc_source *source, struct cdc_table *table,
 			  const struct pgoutput_message *message, struct cdc_row rows[2],
 			  struct err *err)
 {
-	struct cdc_tuple before = message->before;
-	int rc = old_row_is_partial(source, table, &before, err);
-
-	if (rc < 0)
-		return rc;
-	before.is_partial = rc;
 	for (;;) {
 		source->converter.has_new_label = false;
-		rc = cdc_table_convert(table, &source->config, &source->converter, &before,
-				       &message->after, rows, err);
+
+		int rc = cdc_table_convert(table, &source->config, &source->converter,
+					   &message->before, &message->after, rows, err);
+
 		/* No message announces a new label of an enum. One that has been renamed since is
 		 * never found, so this looks once in a transaction. */
 		if (rc < 0 || !source->converter.has_new_label || source->stream.has_refreshed)
@@ -328,7 +264,6 @@ static int on_change(struct cdc_source *source, const struct pgoutput_message *m
 		return err_set(err, E_CORRUPT,
 			       "pgoutput sent a change at " LSN_FORMAT " without %s",
 			       LSN(message->lsn), table ? "a transaction" : "its table");
-	table_note_partition(source, table, op);
 	/* Debezium does not count these either. */
 	if (!table->columns)
 		return 0;

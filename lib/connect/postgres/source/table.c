@@ -181,7 +181,7 @@ static int column_field(const struct builder *b, struct cdc_column *column, stru
 	if (rc < 0)
 		return err_add(err, rc, "column %s", column_id(b, column));
 	cdc_draft_init(&draft, codec->schema);
-	draft.schema.is_optional = column->is_optional;
+	draft.schema.is_optional |= column->is_optional;
 	if (column->default_sql &&
 	    cdc_convert_default(b->converter, codec, column->default_sql, &preset))
 		draft.schema.default_value = &preset;
@@ -269,32 +269,13 @@ static size_t configured_columns(const struct builder *b, size_t *out)
 	return count;
 }
 
-/* Whether message.key.columns names a column that changes lack. The others are no key. */
-static bool lacks_configured_column(const struct builder *b)
-{
-	for (size_t i = 0; i < b->table->absent_count; i++) {
-		const char *id =
-			arena_printf(b->arena, "%s.%s", b->table->id, b->table->absent_names[i]);
-
-		if (cdc_config_match(b->config, CDC_KEY_COLUMN, id)) {
-			say_warn("changes have no key: they lack %s of message.key.columns, which "
-				 "is generated, unpublished or renamed",
-				 id);
-			return true;
-		}
-	}
-	return false;
-}
-
 static int build_key(const struct builder *b, struct err *err)
 {
 	struct cdc_table *table = b->table;
 	struct data_field *fields = arena_array(b->arena, table->column_count + 1, sizeof(*fields));
 	size_t count = configured_columns(b, table->key_columns);
 
-	if (lacks_configured_column(b))
-		count = 0;
-	else if (count == 0)
+	if (count == 0)
 		count = ranked_columns(table, false, table->key_columns);
 	for (size_t i = 0; i < count; i++) {
 		struct cdc_column *column = &table->columns[table->key_columns[i]];
@@ -308,8 +289,8 @@ static int build_key(const struct builder *b, struct err *err)
 		if (rc < 0)
 			return rc;
 		if (table->identity && !column->is_identity)
-			say_warn("key column %s is not in the replica identity, so deletes may "
-				 "lack it or have no key",
+			say_warn("key column %s is not in the replica identity, so deletes lack "
+				 "its value (set REPLICA IDENTITY FULL)",
 				 column_id(b, column));
 	}
 	table->key_schema = NULL;
@@ -326,7 +307,8 @@ static void warn_of_absent_columns(const struct builder *b)
 		const char *id =
 			arena_printf(b->arena, "%s.%s", b->table->id, b->table->absent_names[i]);
 
-		if (cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, id))
+		if (cdc_config_includes(b->config, CDC_INCLUDE_COLUMN, id) ||
+		    cdc_config_match(b->config, CDC_KEY_COLUMN, id))
 			say_warn("changes lack the column %s, which is generated, unpublished or "
 				 "renamed (see column.exclude.list)",
 				 id);
@@ -356,12 +338,13 @@ int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 /* ---- Rows ------------------------------------------------------------------------------------ */
 
 /* The catalog is newer than a change, which may have NULL in a column that is NOT NULL by now.
+ * Not for an old row, where NULL also stands for a column outside of the replica identity.
  * Returns whether a column has become optional. */
 static bool admit_nulls(struct cdc_table *table, const struct cdc_tuple *tuple)
 {
 	bool has_changed = false;
 
-	for (size_t i = 0; i < tuple->count && !tuple->is_partial; i++) {
+	for (size_t i = 0; i < tuple->count; i++) {
 		struct cdc_column *column = &table->columns[i];
 
 		if (!tuple->cells[i].text.data && !tuple->cells[i].is_unchanged &&
@@ -393,14 +376,10 @@ static int cell_convert(const struct builder *b, struct cdc_column *column,
 
 	const char *why = "a value that its schema cannot represent";
 
-	/* A consumer would take null for the new value. */
 	if (cell->is_unchanged)
-		return err_set(err, E_MALFORMED,
-			       "column %s of type %s has an unchanged TOAST value, and no "
-			       "placeholder (set REPLICA IDENTITY FULL, and exclude the column "
-			       "until the connector has caught up)",
-			       column_id(b, column), column->type.name);
-	if (mode == CDC_FAILURE_FAIL || (!is_converted && !column->is_optional) ||
+		why = "an unchanged TOAST value, for which it has no placeholder (set REPLICA "
+		      "IDENTITY FULL)";
+	if (mode == CDC_FAILURE_FAIL || (!is_converted && !codec->schema->is_optional) ||
 	    codec == &column->key_codec)
 		return err_set(err, E_MALFORMED, "column %s of type %s has %s",
 			       column_id(b, column), column->type.name, why);
@@ -433,21 +412,6 @@ static void value_truncate(struct data_value *value, size_t length_max)
 	}
 }
 
-/* Whether the values that the tuple has for its key include those of a unique index. */
-static bool has_unique_key(const struct cdc_table *table, const struct cdc_tuple *tuple)
-{
-	bool has_index = false;
-
-	for (size_t i = 0; i < tuple->count; i++) {
-		if (table->columns[i].key_rank == 0)
-			continue;
-		if (!table->columns[i].key_codec.schema || !tuple->cells[i].text.data)
-			return false;
-		has_index = true;
-	}
-	return has_index;
-}
-
 static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, struct cdc_row *row,
 		       struct err *err)
 {
@@ -458,15 +422,6 @@ static int row_convert(const struct builder *b, const struct cdc_tuple *tuple, s
 	*row = (struct cdc_row){.value = data_value_null(table->value_schema)};
 	if (!tuple->cells)
 		return 0;
-	/* A key made up of defaults or placeholders could be that of another row. The identity of
-	 * the table says nothing here, because a partition's row has that of the partition. */
-	for (size_t i = 0; i < key_count; i++) {
-		const struct cdc_cell *cell = &tuple->cells[table->key_columns[i]];
-
-		if (cell->is_unchanged ||
-		    (tuple->is_partial && !cell->text.data && !has_unique_key(table, tuple)))
-			key_count = 0;
-	}
 
 	struct data_value *field = arena_alloc(
 		b->arena, (key_count + table->value_schema->field_count + 1) * sizeof(*field));
@@ -513,11 +468,7 @@ int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,
 		if (after->cells[i].is_unchanged && before->cells[i].text.data)
 			after->cells[i] = before->cells[i];
 
-	bool has_changed = admit_nulls(table, before);
-
-	has_changed |= admit_nulls(table, after);
-
-	int rc = has_changed ? cdc_table_build(table, config, converter, err) : 0;
+	int rc = admit_nulls(table, after) ? cdc_table_build(table, config, converter, err) : 0;
 
 	if (rc == 0)
 		rc = row_convert(&b, before, &rows[0], err);

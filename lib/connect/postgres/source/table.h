@@ -32,12 +32,6 @@ struct cdc_column {
 	bool has_warned;
 };
 
-/* The replica identities of the partitions whose changes a table has had in this stream. */
-struct cdc_partitions {
-	bool has_full;
-	size_t identity_count_max;
-};
-
 struct cdc_table {
 	struct map_node node;
 	struct arena arena;
@@ -50,11 +44,6 @@ struct cdc_table {
 	size_t absent_count;
 	uint32_t order_oid; /* of the constraint or index that order_rank refers to */
 
-	/* From pgoutput. */
-	size_t identity_count; /* of the columns of its identity, if that is an index */
-	uint32_t root_oid;     /* of the table that its changes are published as; 0: itself */
-	struct cdc_partitions partitions;
-
 	/* Derived. */
 	struct str topic;
 	const struct data_schema *key_schema; /* NULL: it has no key */
@@ -64,8 +53,7 @@ struct cdc_table {
 	size_t order_count;
 };
 
-/* A row; both values are null if the change has no such row. A row that lacks a key column
- * has a null key, unless it is an old row whose other key columns are unique. */
+/* A row; both values are null if the change has no such row. */
 struct cdc_row {
 	struct data_value key, value;
 };

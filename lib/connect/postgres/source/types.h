@@ -71,8 +71,8 @@ void cdc_type_size(const struct cdc_codec *codec, int32_t *length, int32_t *scal
 /* Whether it is char, varchar, text or the like, for which a mask applies. */
 bool cdc_type_is_character(const struct cdc_codec *codec);
 
-/* Prepares a codec, whose schema is required and has no default. E_NOT_FOUND, without a message:
- * Debezium omits such a column. E_UNSUPPORTED: Debezium maps it, and kavka does not. */
+/* Prepares a codec, whose schema is that of a NOT NULL column without a default. E_NOT_FOUND,
+ * without a message: Debezium omits such a column. E_UNSUPPORTED: only Debezium maps it. */
 MUST_USE int cdc_codec_init(struct cdc_codec *codec, struct cdc_converter *converter,
 			    const struct cdc_type *type, struct err *err);
 

@@ -26,7 +26,7 @@ VARIANTS = {
         "decimal.handling.mode": "double",
         "time.precision.mode": "isostring",
         "binary.handling.mode": "base64-url-safe",
-        "message.key.columns": "inventory.keyless:b,a",
+        "message.key.columns": "inventory.keyless:b,a;inventory.regions:code",
         "column.exclude.list": "inventory.toasted.bin",
         "column.mask.with.3.chars": "inventory.customers.email,inventory.customers.note",
         "column.truncate.to.2.chars": "inventory.customers.first_name,inventory.texts.t",

@@ -24,6 +24,10 @@ UPDATE toasted SET n = 2;
 ALTER TABLE toasted REPLICA IDENTITY FULL;
 UPDATE toasted SET n = 3;
 
+UPDATE regions SET code = 'b';
+UPDATE regions SET id = 2;
+DELETE FROM regions;
+
 UPDATE keyless SET a = 2;
 DELETE FROM keyless;
 UPDATE indexed SET b = 'two';

@@ -102,6 +102,11 @@ INSERT INTO required VALUES ('k', 1, 1, true, 1, 1, 1, 't', 'b', '1',
 CREATE TABLE toasted (id int PRIMARY KEY, n int, t text, bin bytea, ta text[], ia int[], h hstore);
 ALTER TABLE toasted ALTER t SET STORAGE EXTERNAL, ALTER bin SET STORAGE EXTERNAL,
 	ALTER ta SET STORAGE EXTERNAL, ALTER ia SET STORAGE EXTERNAL, ALTER h SET STORAGE EXTERNAL;
+CREATE TABLE regions (id int PRIMARY KEY, code text NOT NULL, border polygon NOT NULL,
+	area circle NOT NULL, edge line NOT NULL, centre point NOT NULL, weights numeric(3)[]);
+ALTER TABLE regions ALTER border SET STORAGE EXTERNAL, ALTER weights SET STORAGE EXTERNAL;
+INSERT INTO regions VALUES (1, 'a', polygon(200, circle '<(1,2),3>'), '<(1,2),3>', '{1,2,3}',
+	'(1,2)', array_fill(1, '{600}'));
 CREATE TABLE keyless (a int, b text);
 ALTER TABLE keyless REPLICA IDENTITY FULL;
 INSERT INTO keyless VALUES (1, 'one');

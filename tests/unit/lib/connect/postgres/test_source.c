@@ -82,12 +82,12 @@ static void test_table_messages(UNUSED void **state)
 	assert_true(m.columns[0].is_identity && m.columns[0].type_oid == 23);
 	assert_int_equal(m.columns[0].typmod, -1);
 	m = decoded(STR_LIT(XLOG_DATA "U\0\0\0\7K\0\2t\0\0\0\1xnN\0\2t\0\0\0\0u"));
-	assert_true(m.before.is_partial && str_is(m.before.cells[0].text, "x"));
+	assert_true(str_is(m.before.cells[0].text, "x"));
 	assert_null(m.before.cells[1].text.data);
 	assert_non_null(m.after.cells[0].text.data);
 	assert_true(m.after.cells[1].is_unchanged);
 	m = decoded(STR_LIT(XLOG_DATA "D\0\0\0\7O\0\0"));
-	assert_true(m.before.cells && !m.before.is_partial && !m.after.cells);
+	assert_true(m.before.cells && !m.after.cells);
 	m = decoded(STR_LIT(XLOG_DATA "T\0\0\0\2\0\0\0\0\7\0\0\0\6"));
 	assert_true(m.count == 2 && m.truncated_oids[1] == 6);
 	assert_int_equal(
@@ -261,6 +261,16 @@ static void test_defaults_and_placeholders(UNUSED void **state)
 	assert_false(cdc_convert_unchanged(&converter, &codec, &value));
 }
 
+static void test_optional_shapes(UNUSED void **state)
+{
+	static const char *const optional[] = {"geometry", "polygon", "box", "circle", "line"};
+
+	for (size_t i = 0; i < ARRAY_LEN(optional); i++)
+		assert_true(codec_of(optional[i], -1).schema->is_optional);
+	assert_false(codec_of("point", -1).schema->is_optional);
+	assert_false(codec_of("geography", -1).schema->is_optional);
+}
+
 /* ---- Positions ------------------------------------------------------------------------------- */
 
 static struct cdc_position loaded(const char *text, int expected_rc)
@@ -349,6 +359,7 @@ int main(void)
 		TEST(test_default_modes),
 		TEST(test_other_modes),
 		TEST(test_defaults_and_placeholders),
+		TEST(test_optional_shapes),
 		TEST(test_offsets_round_trip),
 		TEST(test_position_within_transaction),
 		TEST(test_notices),
