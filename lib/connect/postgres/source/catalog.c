@@ -12,25 +12,15 @@ static const char tables_sql[] =
 	" WHERE relkind IN ('r', 'p') AND relpersistence <> 't'"
 	" AND nspname NOT IN ('pg_catalog', 'information_schema')";
 
-/* `key` is the index of the records' keys. `ordering` is one whose columns every change carries,
- * and that is unique among all rows of a SELECT, which with inheritance none is. Altering the type
- * or collation of a column replaces both its index and its constraint, but REINDEX keeps the
- * latter. PostgreSQL 11 has no column attgenerated, and 14 no prattrs. */
+/* `key` is the index of the records' keys. PostgreSQL 11 has no column attgenerated, and 14 no
+ * prattrs. */
 static const char columns_sql[] =
-	"WITH candidate AS (SELECT (indkey::int2[])[0:indnkeyatts - 1] AS numbers, indisprimary,"
-	"  COALESCE((SELECT oid FROM pg_constraint WHERE conrelid = $1 AND conindid = indexrelid"
-	"   AND contype IN ('p', 'u')), indexrelid) AS id,"
-	"  indisreplident, indimmediate, indexrelid::regclass::text AS name FROM pg_index"
+	"WITH key AS (SELECT (indkey::int2[])[0:indnkeyatts - 1] AS numbers FROM pg_index"
 	"  WHERE indrelid = $1 AND indisunique AND indisvalid AND indexprs IS NULL"
-	"  AND indpred IS NULL),"
-	" key AS (SELECT numbers FROM candidate"
-	"  ORDER BY indisprimary DESC, indisreplident DESC, name COLLATE \"C\" LIMIT 1),"
-	" ordering AS (SELECT id, numbers FROM candidate, pg_class c WHERE c.oid = $1"
-	"  AND (indisprimary OR indisreplident) AND indimmediate"
-	"  AND (relkind = 'p' OR NOT relhassubclass) ORDER BY indisreplident DESC LIMIT 1)"
+	"  AND indpred IS NULL ORDER BY indisprimary DESC, indisreplident DESC,"
+	"  indexrelid::regclass::text COLLATE \"C\" LIMIT 1)"
 	" SELECT attname, atttypid, atttypmod, attnotnull, pg_get_expr(adbin, adrelid),"
 	"  (SELECT array_position(numbers, attnum) FROM key),"
-	"  (SELECT array_position(numbers, attnum) FROM ordering), (SELECT id FROM ordering),"
 	"  to_jsonb(a) ->> 'attgenerated', EXISTS (SELECT FROM pg_publication_rel r"
 	"   WHERE prrelid = $1 AND to_jsonb(r) ->> 'prattrs' IS NOT NULL)"
 	" FROM pg_attribute a LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum"
@@ -42,8 +32,6 @@ enum {
 	COLUMN_REQUIRED,
 	COLUMN_DEFAULT,
 	COLUMN_KEY,
-	COLUMN_ORDER,
-	COLUMN_ORDER_OID,
 	COLUMN_GENERATED,
 	COLUMN_HAS_LIST
 };
@@ -200,7 +188,6 @@ static void describe_column(struct result_row row, struct arena *arena, struct c
 	if (*row_text(row, COLUMN_DEFAULT))
 		column->default_sql = arena_strdup(arena, row_text(row, COLUMN_DEFAULT));
 	column->key_rank = (int)row_number(row, COLUMN_KEY);
-	column->order_rank = (int)row_number(row, COLUMN_ORDER);
 }
 
 /* Lists the columns that changes lack. One that has been added since does not count: it comes after
@@ -259,7 +246,6 @@ static void describe_columns(struct result_row row, struct cdc_table *table)
 	int count = row.lib->PQntuples(row.result), next = 0;
 	bool *is_present = arena_zalloc(&table->arena, count + 1);
 
-	table->order_oid = count > 0 ? row_number(row, COLUMN_ORDER_OID) : 0;
 	if (!table->columns) {
 		table->columns = arena_array(&table->arena, count + 1, sizeof(*table->columns));
 		table->column_count = count;

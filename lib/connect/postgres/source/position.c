@@ -2,13 +2,9 @@
 
 #include <stdlib.h>
 
-/* Debezium ignores these. Connect allows only primitive values, so the cursor is JSON text. */
+/* Debezium ignores these. */
 #define KEY_COMMIT "kavka_last_commit"
 #define KEY_TIMELINE "kavka_timeline"
-#define KEY_CURSOR "kavka_snapshot_cursor"
-#define KEY_ORDER "kavka_snapshot_order"
-#define KEY_OID_MAX "kavka_snapshot_oid_max"
-#define KEY_TABLES "kavka_snapshot_tables"
 
 static const struct {
 	enum pgoutput_type type;
@@ -29,21 +25,6 @@ static int64_t offset_number(const json_t *offset, const char *key, int64_t fall
 static bool offset_is(const json_t *offset, const char *key, const char *text)
 {
 	return str_is(str_of(json_string_value(json_object_get(offset, key))), text);
-}
-
-/* Gives the cursor, or NULL if it is absent or no array of strings. */
-static json_t *offset_cursor(const json_t *offset)
-{
-	const char *text = json_string_value(json_object_get(offset, KEY_CURSOR));
-	json_t *cursor = text ? json_loads(text, 0, NULL) : NULL;
-	bool is_valid = json_array_size(cursor) > 0;
-
-	for (size_t i = 0; i < json_array_size(cursor); i++)
-		is_valid &= json_is_string(json_array_get(cursor, i));
-	if (is_valid)
-		return cursor;
-	json_decref(cursor);
-	return NULL;
 }
 
 static int offset_check(const json_t *offset, struct err *err)
@@ -93,9 +74,6 @@ int cdc_position_load(struct cdc_position *position, const json_t *offset, struc
 		.xid = offset_number(offset, "txId", 0),
 		.time_us = offset_number(offset, "ts_usec", 0),
 		.snapshot = offset_snapshot(offset),
-		.order_hash = offset_number(offset, KEY_ORDER, 0),
-		.passed = {offset_number(offset, KEY_OID_MAX, 0),
-			   offset_number(offset, KEY_TABLES, 0)},
 	};
 	for (size_t i = 0; i < ARRAY_LEN(message_types); i++)
 		if (offset_is(offset, "messageType", message_types[i].name))
@@ -107,13 +85,6 @@ int cdc_position_load(struct cdc_position *position, const json_t *offset, struc
 	/* Without a count, rows that share the LSN are repeated rather than lost. */
 	if (position->type != PGOUTPUT_MESSAGE)
 		position->event.ordinal = offset_number(offset, "lsn_events_processed", 1);
-	if (position->snapshot != CDC_SNAPSHOT_INCOMPLETE || !json_object_get(offset, KEY_CURSOR))
-		return 0;
-	position->cursor = offset_cursor(offset);
-	if (!position->cursor)
-		return err_set(err, E_INVALID,
-			       "the offset's '" KEY_CURSOR
-			       "' is not the text of an array of strings");
 	return 0;
 }
 
@@ -153,18 +124,6 @@ char *cdc_position_dump(const struct cdc_position *position)
 		offset_set(offset, KEY_COMMIT, position->commit_lsn);
 	if (position->timeline)
 		offset_set(offset, KEY_TIMELINE, position->timeline);
-	if (position->cursor) {
-		char *cursor = json_dumps(position->cursor, JSON_COMPACT);
-
-		json_object_set_new(offset, KEY_CURSOR, json_string(cursor));
-		free(cursor);
-	}
-	if (position->cursor && position->order_hash)
-		offset_set(offset, KEY_ORDER, position->order_hash);
-	if (position->cursor && position->passed.oid_max) {
-		offset_set(offset, KEY_OID_MAX, position->passed.oid_max);
-		offset_set(offset, KEY_TABLES, position->passed.hash);
-	}
 
 	char *text = json_dumps(offset, JSON_COMPACT);
 
@@ -174,7 +133,6 @@ char *cdc_position_dump(const struct cdc_position *position)
 
 void cdc_position_fini(struct cdc_position *position)
 {
-	json_decref(position->cursor);
 	*position = (struct cdc_position){0};
 }
 

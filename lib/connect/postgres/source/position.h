@@ -26,12 +26,6 @@ struct cdc_event_id {
 	int64_t ordinal; /* among the changes with that LSN, from 1 */
 };
 
-/* Identifies the tables that a cursor is past, among those that existed when it was set. */
-struct cdc_passed_tables {
-	uint64_t oid_max; /* of any table at that time; 0: unknown */
-	uint32_t hash;    /* of their OIDs, in any order */
-};
-
 /* Zeroed, it is unknown. */
 struct cdc_position {
 	/* Every transaction whose commit record begins before this has been emitted. */
@@ -49,11 +43,6 @@ struct cdc_position {
 	int64_t time_us;
 
 	enum cdc_snapshot_state snapshot;
-	/* Where an incomplete snapshot continues: an array of the table's name and, unless the
-	 * table is complete, the values of the last key. NULL: at its beginning. Owned. */
-	json_t *cursor;
-	uint32_t order_hash;             /* of the table and columns of that key; 0: unknown */
-	struct cdc_passed_tables passed; /* with a cursor */
 };
 
 /* E_INVALID says what is wrong with the offset. */

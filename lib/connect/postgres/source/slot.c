@@ -2,12 +2,12 @@
 #include "connect/postgres/source/source_int.h"
 
 #include "base/clock.h"
-#include "base/uuid.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #define CONNECT_TIMEOUT_MS 30000
+#define TRANSACTIONS_POLL_MS 100
 #define SERVER_VERSION_MIN 110000
 #define STANDBY_VERSION_MIN 160000
 #define FAILOVER_VERSION_MIN 170000
@@ -258,28 +258,20 @@ static int slot_check(struct cdc_source *source, uint64_t confirmed_lsn, const s
 	return 0;
 }
 
-/* Creates the connector's slot, or a temporary one. The snapshot that it exports is valid until the
- * replication connection is used again. */
-static int slot_create(struct cdc_source *source, bool is_temporary, uint64_t *lsn,
-		       const char **snapshot, struct err *err)
+/* The snapshot that the slot exports is valid until the replication connection is used again. */
+static int slot_create(struct cdc_source *source, uint64_t *lsn, const char **snapshot,
+		       struct err *err)
 {
 	struct pg *pg = &source->replication;
-	const struct uuid id = uuid_random();
 	bool fails_over = connect_config_bool(source->config.keys, "slot.failover") &&
 			  !source->is_standby &&
 			  pg->lib->PQserverVersion(pg->conn) >= FAILOVER_VERSION_MIN;
-	const char *sql, *row[3];
+	const char *sql =
+		arena_printf(&source->arena, "CREATE_REPLICATION_SLOT \"%s\" LOGICAL pgoutput %s",
+			     source->config.slot,
+			     fails_over ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT");
+	const char *row[3];
 
-	if (is_temporary)
-		sql = arena_printf(&source->arena,
-				   "CREATE_REPLICATION_SLOT kavka_snapshot_%08x TEMPORARY LOGICAL "
-				   "pgoutput EXPORT_SNAPSHOT",
-				   be32(id.bytes));
-	else
-		sql = arena_printf(
-			&source->arena, "CREATE_REPLICATION_SLOT \"%s\" LOGICAL pgoutput %s",
-			source->config.slot,
-			fails_over ? "(SNAPSHOT 'export', FAILOVER)" : "EXPORT_SNAPSHOT");
 	say_info("%s: creating a replication slot, which waits for open transactions",
 		 source->context->connector_name);
 
@@ -289,7 +281,7 @@ static int slot_create(struct cdc_source *source, bool is_temporary, uint64_t *l
 		return err_add(err, rc, "creating a replication slot");
 	if (!lsn_of(row[1]) || !row[2])
 		return err_set(err, E_CORRUPT, "PostgreSQL did not describe the new slot");
-	source->owns_slot |= !is_temporary;
+	source->owns_slot = true;
 	*lsn = lsn_of(row[1]);
 	*snapshot = row[2];
 	return 0;
@@ -325,9 +317,6 @@ static void position_prepare(struct cdc_source *source, uint64_t start_lsn, bool
 		position->resume_lsn = start_lsn;
 		position->time_us = cdc_now_us();
 		source->has_moved = true;
-		/* The empty name is before every table's. */
-		if (has_snapshot && source->has_cursor)
-			position->cursor = json_pack("[s]", "");
 	}
 	if (has_snapshot)
 		position->snapshot = CDC_SNAPSHOT_INCOMPLETE;
@@ -336,8 +325,6 @@ static void position_prepare(struct cdc_source *source, uint64_t start_lsn, bool
 /* snapshot.mode=initial_only, which needs neither a slot nor a publication. */
 static int connect_without_slot(struct cdc_source *source, struct err *err)
 {
-	const char *lsn = NULL;
-
 	if (!wants_snapshot(source)) {
 		source->phase = CDC_FINISHED;
 		return 0;
@@ -346,53 +333,128 @@ static int connect_without_slot(struct cdc_source *source, struct err *err)
 	int rc = open_sql(source, err);
 
 	if (rc == 0)
-		rc = query_row(source, &source->sql,
-			       "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn()"
-			       " ELSE pg_current_wal_lsn() END",
-			       &lsn, 1, err);
+		rc = cdc_snapshot_open(source, NULL, err);
 	if (rc < 0)
 		return rc;
-	position_prepare(source, lsn_of(lsn), true);
-	rc = cdc_snapshot_open(source, NULL, lsn_of(lsn), err);
+	source->position.resume_lsn = source->snapshot.visibility.lsn;
+	cdc_snapshot_start(source);
+	return 0;
+}
+
+/* Waits until the transactions that have written by now have ended, as creating a slot does. A
+ * commit can be in the WAL long before it is visible, while it waits for a synchronous standby. */
+static int await_transactions(struct cdc_source *source, struct err *err)
+{
+	const char *xid, *has_ended;
+
+	/* There, a commit is visible once it has been replayed. */
+	if (source->is_standby)
+		return 0;
+
+	int rc = query_row(source, &source->sql, "SELECT txid_current()", &xid, 1, err);
+
+	if (rc < 0)
+		return rc;
+
+	const char *sql = arena_printf(
+		&source->arena,
+		"SELECT true WHERE txid_snapshot_xmin(txid_current_snapshot()) > %s", xid);
+
+	for (bool is_first = true;; is_first = false) {
+		rc = query_row(source, &source->sql, sql, &has_ended, 1, err);
+		if (rc < 0 || has_ended)
+			return rc;
+		if (is_first)
+			say_info("%s: waiting for open transactions",
+				 source->context->connector_name);
+		rc = task_wait(source->context->task, -1, 0, TRANSACTIONS_POLL_MS);
+		if (rc != E_TIMEOUT)
+			return rc;
+	}
+}
+
+/* Sets `lsn` past the changes that the slot has retained. They may be older than the publication,
+ * and pgoutput cannot decode those. Nor may a transaction of that time commit after `lsn`. */
+static int skip_retained(struct cdc_source *source, uint64_t *lsn, struct err *err)
+{
+	struct cdc_visibility now;
+	int rc = await_transactions(source, err);
+
+	if (rc == 0)
+		rc = cdc_visibility_read(&source->sql, &source->arena, &now, err);
+	if (rc == 0)
+		*lsn = MAX(*lsn, now.lsn);
+	return rc;
+}
+
+static int snapshot_with_new_slot(struct cdc_source *source, struct err *err)
+{
+	const char *name;
+	uint64_t lsn;
+	int rc = slot_create(source, &lsn, &name, err);
+
+	if (rc < 0)
+		return rc;
+	position_prepare(source, lsn, true);
+	rc = cdc_snapshot_open(source, name, err);
+	pg_close(&source->replication);
 	if (rc == 0)
 		cdc_snapshot_start(source);
 	return rc;
 }
 
-/* `start_lsn` is where changes begin if the position is unknown; 0: at the snapshot. */
-static int connect_for_snapshot(struct cdc_source *source, bool has_slot, uint64_t start_lsn,
-				struct err *err)
+/* `start_lsn` is where changes begin if the position is unknown. */
+static int snapshot_with_old_slot(struct cdc_source *source, uint64_t start_lsn, struct err *err)
 {
-	const char *name;
-	uint64_t lsn;
-	int rc = slot_create(source, has_slot, &lsn, &name, err);
+	const struct cdc_visibility *visibility = &source->snapshot.visibility;
+	const struct cdc_position *position = &source->position;
+	enum cdc_stream_mode mode = position->resume_lsn ? CDC_CATCH_UP : CDC_DISCARD;
+	int rc = mode == CDC_DISCARD ? skip_retained(source, &start_lsn, err) : 0;
 
+	/* The snapshot must see every transaction before the position. */
+	if (rc == 0)
+		rc = await_transactions(source, err);
+	if (rc == 0)
+		rc = cdc_snapshot_open(source, NULL, err);
 	if (rc < 0)
 		return rc;
-	/* slot_check() has seen only how much WAL a standby has received. A position within a
-	 * transaction is past its resume_lsn. */
-	if (lsn < source->position.resume_lsn + source->position.is_in_transaction &&
-	    source->is_standby)
+	/* slot_check() has seen only how much WAL a standby has received. */
+	if (source->is_standby &&
+	    (visibility->lsn < position->resume_lsn ||
+	     (position->is_in_transaction && !cdc_visibility_includes(visibility, position->xid))))
 		return err_set(err, E_AGAIN, "the standby has not replayed the offset " LSN_FORMAT,
-			       LSN(source->position.resume_lsn));
-	position_prepare(source, start_lsn ? start_lsn : lsn, true);
-	rc = cdc_snapshot_open(source, name, lsn, err);
+			       LSN(position->resume_lsn));
+	position_prepare(source, start_lsn, true);
+	if (position->resume_lsn < visibility->lsn)
+		return cdc_stream_start(source, mode, err);
 	pg_close(&source->replication);
+	cdc_snapshot_start(source);
+	return 0;
+}
+
+static int connect_for_stream(struct cdc_source *source, uint64_t confirmed_lsn,
+			      bool is_new_publication, struct err *err)
+{
+	const char *unused;
+	int rc = 0;
+
+	if (!confirmed_lsn)
+		rc = slot_create(source, &confirmed_lsn, &unused, err);
+	else if (is_new_publication && !source->position.resume_lsn)
+		rc = skip_retained(source, &confirmed_lsn, err);
+	/* Policies apply to heartbeat.action.query as to any other client. */
+	if (rc == 0)
+		rc = pg_query(&source->sql, "SET row_security = on", NULL, 0, NULL, err);
 	if (rc < 0)
 		return rc;
-	if (source->position.resume_lsn >= lsn) {
-		cdc_snapshot_start(source);
-		return 0;
-	}
-	rc = cdc_open(&source->replication, source->context, true, err);
-	return rc < 0 ? rc : cdc_stream_start(source, lsn, err);
+	position_prepare(source, confirmed_lsn, false);
+	return cdc_stream_start(source, CDC_FOLLOW, err);
 }
 
 int cdc_connect(struct cdc_source *source, struct err *err)
 {
 	uint64_t confirmed_lsn = 0;
 	struct wal wal = {0};
-	const char *unused;
 
 	arena_reset(&source->arena);
 	if (source->config.snapshot_mode == CDC_INITIAL_ONLY)
@@ -426,19 +488,18 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 	rc = cdc_publication_prepare(source, err);
 	if (rc < 0)
 		return rc;
-	/* pgoutput cannot decode changes that are older than the publication. */
-	if (rc > 0 && confirmed_lsn && source->position.resume_lsn)
+
+	bool is_new_publication = rc > 0;
+
+	if (is_new_publication && source->position.resume_lsn)
 		say_warn("%s: the publication %s is new, so it lacks any change since the offset",
 			 source->context->connector_name, source->config.publication);
-	if (wants_snapshot(source))
-		return connect_for_snapshot(source, confirmed_lsn != 0, rc ? 0 : confirmed_lsn,
-					    err);
-	rc = confirmed_lsn ? 0 : slot_create(source, false, &confirmed_lsn, &unused, err);
-	/* Policies apply to heartbeat.action.query as to any other client. */
-	if (rc == 0)
-		rc = pg_query(&source->sql, "SET row_security = on", NULL, 0, NULL, err);
-	if (rc < 0)
-		return rc;
-	position_prepare(source, confirmed_lsn, false);
-	return cdc_stream_start(source, 0, err);
+	if (!wants_snapshot(source))
+		return connect_for_stream(source, confirmed_lsn, is_new_publication, err);
+	if (!confirmed_lsn)
+		return snapshot_with_new_slot(source, err);
+	/* Catching up would fail at such a change. */
+	if (is_new_publication)
+		source->position.resume_lsn = 0;
+	return snapshot_with_old_slot(source, confirmed_lsn, err);
 }

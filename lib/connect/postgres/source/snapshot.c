@@ -1,9 +1,7 @@
 /* The snapshot: each table through COPY, in one REPEATABLE READ transaction. */
 #include "connect/postgres/source/source_int.h"
 
-#include "base/java_hash.h"
 #include "base/text_list.h"
-#include "client/producer.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -11,10 +9,8 @@
 /* Before it, a partitioned table has no changes of its own. */
 #define PARTITION_ROOT_VERSION_MIN 130000
 
-/* txid_current() would make the creation of other slots wait for the end of the snapshot. */
 static const char begin_sql[] =
-	"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s SET LOCAL lock_timeout = %lld;"
-	" SELECT txid_snapshot_xmax(txid_current_snapshot()), max(oid) FROM pg_class";
+	"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s SET LOCAL lock_timeout = %lld";
 
 /* Finds the tables that were altered between the snapshot and their locks, by comparing the catalog
  * in the snapshot with functions that see its current state. TRUNCATE and some forms of ALTER TABLE
@@ -40,49 +36,6 @@ static const char attached_sql[] =
 static const char tableoid_sql[] = "SELECT has_column_privilege(oid, 'tableoid', 'SELECT')"
 				   " FROM pg_class WHERE oid = $1::regclass AND relkind = 'p'";
 
-static const char *cursor_text(const struct cdc_source *source, size_t index)
-{
-	return json_string_value(json_array_get(source->position.cursor, index));
-}
-
-/* Negative if the table has been read, 0 if the cursor is within it, else positive. */
-static int cursor_compare(const struct cdc_source *source, const char *id)
-{
-	if (!source->position.cursor)
-		return 1;
-
-	int order = strcmp(id, cursor_text(source, 0));
-
-	return order == 0 && json_array_size(source->position.cursor) == 1 ? -1 : order;
-}
-
-/* Identifies a table and the order of its rows. */
-static uint32_t order_hash(struct cdc_source *source, const struct cdc_table *table)
-{
-	struct text_list parts = text_list_of(&source->arena, ",");
-
-	text_list_add(&parts, "%u", table->order_oid);
-	for (size_t i = 0; i < table->order_count; i++)
-		text_list_add(&parts, "%s", table->columns[table->order_columns[i]].name);
-	return (uint32_t)java_hash_code(str_of(parts.text));
-}
-
-/* Sets it to the last row that was emitted, or with NULL to the end of the table. */
-static void cursor_move(struct cdc_source *source, const struct cdc_table *table,
-			const struct cdc_tuple *row)
-{
-	json_t *cursor = json_pack("[s]", table->id);
-
-	for (size_t i = 0; row && i < table->order_count; i++) {
-		struct str text = row->cells[table->order_columns[i]].text;
-
-		json_array_append_new(cursor, json_stringn(text.data, text.len));
-	}
-	json_decref(source->position.cursor);
-	source->position.cursor = cursor;
-	source->position.order_hash = row ? order_hash(source, table) : 0;
-}
-
 /* What a table's rows are selected from. */
 static const char *table_source(struct cdc_source *source, const struct cdc_listed *listed)
 {
@@ -95,52 +48,6 @@ static const char *table_source(struct cdc_source *source, const struct cdc_list
 
 	text.len -= text.len > 0 && text.data[text.len - 1] == ';';
 	return arena_printf(&source->arena, "(%.*s\n) AS overridden", STR(text));
-}
-
-static const char *order_names(struct cdc_source *source, const struct cdc_table *table)
-{
-	struct text_list names = text_list_of(&source->arena, ", ");
-
-	for (size_t i = 0; i < table->order_count; i++)
-		text_list_add(&names, "%s",
-			      cdc_quote_identifier(&source->arena,
-						   table->columns[table->order_columns[i]].name));
-	return names.text;
-}
-
-/* The condition that a row of the cursor's table comes after it, in the order of ORDER BY.
- *
- * The operator ">" of a type such as citext is found only through search_path, or else that of text
- * is taken. Arrays always compare in their elements' own order, but no index can seek by them.
- * COALESCE gives both sides the column's base type. */
-static int after_cursor(struct cdc_source *source, const struct cdc_table *table, const char **out,
-			struct err *err)
-{
-	struct arena *arena = &source->arena;
-	struct text_list names = text_list_of(arena, ", "), values = text_list_of(arena, ", ");
-
-	if (json_array_size(source->position.cursor) != 1 + table->order_count ||
-	    (source->position.order_hash &&
-	     source->position.order_hash != order_hash(source, table)))
-		return err_set(err, E_INVALID,
-			       "%s has been replaced or its key has changed during its snapshot "
-			       "(reset the connector's offsets)",
-			       table->id);
-	for (size_t i = 0; i < table->order_count; i++) {
-		const struct cdc_column *column = &table->columns[table->order_columns[i]];
-		const char *name = cdc_quote_identifier(arena, column->name);
-		const char *value = cdc_quote_literal(arena, str_of(cursor_text(source, 1 + i)));
-
-		if (cdc_type_builtin(column->type_oid)) {
-			text_list_add(&names, "%s", name);
-			text_list_add(&values, "%s", value);
-		} else {
-			text_list_add(&names, "ARRAY[COALESCE(%s, NULL)]", name);
-			text_list_add(&values, "ARRAY[COALESCE(%s, %s)]", value, name);
-		}
-	}
-	*out = arena_printf(arena, "(%s) > (%s)", names.text, values.text);
-	return 0;
 }
 
 /* Returns the number of rows. */
@@ -157,74 +64,6 @@ static int count_rows(struct cdc_source *source, const char *sql, const char *pa
 	return rc;
 }
 
-static int listed_compare(const void *id, const void *listed)
-{
-	return strcmp(id, ((const struct cdc_listed *)listed)->id);
-}
-
-static bool was_read(const struct cdc_snapshot *snapshot, uint32_t oid)
-{
-	for (size_t i = 0; i < snapshot->read_count; i++)
-		if (snapshot->read_oids[i] == oid)
-			return true;
-	return false;
-}
-
-/* Requires a cursor, with which the tables are sorted by name.
- *
- * An unread table also stands for the unread ones that it has replaced. They share a topic, where
- * their inserts must not appear without its deletes. */
-static bool is_listed(const struct cdc_source *source, const struct cdc_table *table)
-{
-	const struct cdc_listing *listing = &source->snapshot.listing;
-
-	if (listing->count == 0)
-		return false;
-
-	const struct cdc_listed *listed =
-		bsearch(table->id, listing->items, listing->count, sizeof(*listed), listed_compare);
-
-	if (!listed)
-		return false;
-	return listed->oid == table->oid ||
-	       (cursor_compare(source, table->id) > 0 && !was_read(&source->snapshot, table->oid));
-}
-
-int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *table,
-			    const struct cdc_tuple *row, struct err *err)
-{
-	struct arena *arena = &source->arena;
-	struct text_list values = text_list_of(arena, ", ");
-	int order = cursor_compare(source, table->id);
-	const char *condition;
-
-	/* It has been read, is exempt from snapshots, or has been renamed or dropped since. */
-	if (!source->position.cursor || !is_listed(source, table))
-		return 1;
-	if (order != 0 || !row->cells)
-		return order <= 0;
-
-	int rc = after_cursor(source, table, &condition, err);
-
-	if (rc < 0)
-		return rc;
-	for (size_t i = 0; i < table->order_count; i++)
-		text_list_add(&values, "%s",
-			      cdc_quote_literal(arena, row->cells[table->order_columns[i]].text));
-
-	/* Only the server knows the order. The union gives the values their columns' types and
-	 * collations. */
-	const char *sql =
-		arena_printf(arena,
-			     "SELECT FROM (SELECT %s FROM %s.%s WHERE false UNION ALL SELECT %s) "
-			     "AS one WHERE %s",
-			     order_names(source, table), cdc_quote_identifier(arena, table->schema),
-			     cdc_quote_identifier(arena, table->name), values.text, condition);
-
-	rc = count_rows(source, sql, NULL, err);
-	return rc < 0 ? rc : rc == 0;
-}
-
 /* ---- The tables ------------------------------------------------------------------------------ */
 
 static int listed_order(const void *a, const void *b)
@@ -233,16 +72,6 @@ static int listed_order(const void *a, const void *b)
 
 	return x->rank != y->rank ? (x->rank > y->rank) - (x->rank < y->rank)
 				  : strcmp(x->id, y->id);
-}
-
-/* Similar tables have evenly spaced OIDs, whose plain sums would collide. */
-static void passed_add(struct cdc_passed_tables *passed, uint32_t oid)
-{
-	uint8_t bytes[sizeof(oid)];
-
-	put_be32(bytes, oid);
-	if (oid <= passed->oid_max)
-		passed->hash += murmur2(bytes, sizeof(bytes));
 }
 
 /* 1 or 0. Reading from a table takes the lock that keeps its definition until the snapshot ends. */
@@ -265,48 +94,8 @@ static int table_has_rows(struct cdc_source *source, const struct cdc_listed *li
 	return rc < 0 ? err_add(err, rc, "snapshot of %s", listed->id) : rc;
 }
 
-/* Fails unless the tables before the cursor are those that were read. A new one may be among them
- * if it is empty: the stream lacks the rows that it got while unpublished or under another name. */
-static int check_passed(struct cdc_source *source, uint64_t oid_max, struct err *err)
-{
-	const struct cdc_listing *listing = &source->snapshot.listing;
-	struct cdc_passed_tables *stored = &source->position.passed;
-	struct cdc_passed_tables old = {.oid_max = stored->oid_max}, all = {.oid_max = oid_max};
-
-	for (size_t i = 0; i < listing->count; i++) {
-		const struct cdc_listed *listed = &listing->items[i];
-
-		if (cursor_compare(source, listed->id) >= 0 ||
-		    !cdc_config_snapshots(&source->config, listed->schema, listed->id))
-			continue;
-
-		bool is_new = stored->oid_max && listed->oid > stored->oid_max;
-		int rc = is_new ? table_has_rows(source, listed, err) : 0;
-
-		if (rc < 0)
-			return rc;
-		if (rc > 0)
-			return err_set(err, E_INVALID,
-				       "the resumed snapshot would omit the new table %s (reset "
-				       "the connector's offsets or, to only stream it, leave it "
-				       "out of snapshot.include.collection.list)",
-				       listed->id);
-		passed_add(&old, listed->oid);
-		passed_add(&all, listed->oid);
-	}
-	if (source->position.cursor && stored->oid_max && old.hash != stored->hash)
-		return err_set(
-			err, E_INVALID,
-			"the snapshot cannot continue at %s: one of the tables before it has "
-			"been renamed, dropped, included or excluded (undo that, or reset "
-			"the connector's offsets)",
-			cursor_text(source, 0));
-	*stored = all;
-	return 0;
-}
-
-/* Those that remain to be read: in the order of table.include.list, or with a cursor by name. */
-static int list_tables(struct cdc_source *source, uint64_t oid_max, struct err *err)
+/* Those to be read, in the order of table.include.list. */
+static int list_tables(struct cdc_source *source, struct err *err)
 {
 	const struct cdc_config *config = &source->config;
 	struct cdc_snapshot *snapshot = &source->snapshot;
@@ -314,24 +103,16 @@ static int list_tables(struct cdc_source *source, uint64_t oid_max, struct err *
 	int rc = cdc_catalog_list(&source->sql, config, &snapshot->arena, listing, err);
 	size_t count = 0;
 
-	if (rc == 0)
-		rc = check_passed(source, oid_max, err);
 	if (rc < 0)
 		return rc;
-	snapshot->read_oids = arena_array(&snapshot->arena, listing->count + 1, sizeof(uint32_t));
 	for (size_t i = 0; i < listing->count; i++) {
 		struct cdc_listed listed = listing->items[i];
-		int order = cursor_compare(source, listed.id);
 		const struct cdc_rule *rule =
 			cdc_config_match(config, CDC_INCLUDE_TABLE, listed.id);
 
-		if (rule && !source->has_cursor)
+		if (rule)
 			listed.rank = (size_t)(rule - config->rules[CDC_INCLUDE_TABLE].items);
-		if (!cdc_config_snapshots(config, listed.schema, listed.id))
-			continue;
-		if (order <= 0)
-			snapshot->read_oids[snapshot->read_count++] = listed.oid;
-		if (order >= 0)
+		if (cdc_config_snapshots(config, listed.schema, listed.id))
 			listing->items[count++] = listed;
 	}
 	listing->count = count;
@@ -356,48 +137,39 @@ static int lock_tables(struct cdc_source *source, struct err *err)
 	return rc > 0 ? err_set(err, E_AGAIN, "a table was altered as the snapshot began") : rc;
 }
 
-int cdc_snapshot_open(struct cdc_source *source, const char *name, uint64_t lsn, struct err *err)
+int cdc_snapshot_open(struct cdc_source *source, const char *name, struct err *err)
 {
 	struct arena *arena = &source->arena;
 	const char *import = name ? arena_printf(arena, "SET TRANSACTION SNAPSHOT %s;",
 						 cdc_quote_literal(arena, str_of(name)))
 				  : "";
 	long long timeout_ms = connect_config_int(source->config.keys, "snapshot.lock.timeout.ms");
+	struct cdc_snapshot *snapshot = &source->snapshot;
 	struct pg *pg = &source->sql;
-	PGresult *result;
-	int rc = pg_query(pg, arena_printf(arena, begin_sql, import, timeout_ms), NULL, 0, &result,
+	int rc = pg_query(pg, arena_printf(arena, begin_sql, import, timeout_ms), NULL, 0, NULL,
 			  err);
 
+	if (rc == 0)
+		rc = cdc_visibility_read(pg, &snapshot->arena, &snapshot->visibility, err);
 	if (rc < 0)
 		return rc;
-	source->snapshot.stamp = (struct cdc_stamp){
-		.time_us = cdc_now_us(),
-		.xid = strtoull(pg->lib->PQgetvalue(result, 0, 0), NULL, 10),
-		.lsn = lsn,
-	};
-
-	uint64_t oid_max = strtoull(pg->lib->PQgetvalue(result, 0, 1), NULL, 10);
-
-	pg->lib->PQclear(result);
-	rc = list_tables(source, oid_max, err);
+	/* txid_current() would make the creation of other slots wait for the snapshot's end. */
+	snapshot->stamp =
+		(struct cdc_stamp){.time_us = cdc_now_us(), .xid = snapshot->visibility.xmax};
+	rc = list_tables(source, err);
 	return rc < 0 ? rc : lock_tables(source, err);
 }
 
 void cdc_snapshot_start(struct cdc_source *source)
 {
-	const struct cdc_stamp *stamp = &source->snapshot.stamp;
-	json_t *cursor = source->position.cursor;
+	struct cdc_stamp *stamp = &source->snapshot.stamp;
 
-	if (source->has_cursor && !cursor)
-		cursor = json_pack("[s]", "");
+	stamp->lsn = source->position.resume_lsn;
 	source->position = (struct cdc_position){.resume_lsn = stamp->lsn,
 						 .timeline = source->position.timeline,
 						 .xid = stamp->xid,
 						 .time_us = stamp->time_us,
-						 .snapshot = CDC_SNAPSHOT_INCOMPLETE,
-						 .cursor = cursor,
-						 .order_hash = source->position.order_hash,
-						 .passed = source->position.passed};
+						 .snapshot = CDC_SNAPSHOT_INCOMPLETE};
 	source->has_moved = true;
 	source->phase = CDC_SNAPSHOTTING;
 	say_info("%s: snapshot of %zu table(s) at " LSN_FORMAT, source->context->connector_name,
@@ -410,7 +182,7 @@ void cdc_snapshot_close(struct cdc_source *source)
 
 	cdc_table_free(snapshot->table);
 	snapshot->table = NULL;
-	snapshot->listing.count = snapshot->read_count = snapshot->index = snapshot->last_index = 0;
+	snapshot->listing.count = snapshot->index = snapshot->last_index = 0;
 	arena_reset(&snapshot->arena);
 }
 
@@ -457,8 +229,7 @@ static int select_list(struct cdc_source *source, const char *override, const ch
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++) {
 		const struct cdc_column *column = &table->columns[i];
 		const char *name = override ? names[i] : column->name;
-		bool is_read = column->value_codec.schema || column->key_codec.schema ||
-			       (source->has_cursor && column->order_rank);
+		bool is_read = column->value_codec.schema || column->key_codec.schema;
 
 		text_list_add(&columns, "%s",
 			      is_read && name ? cdc_quote_identifier(&source->arena, name)
@@ -466,15 +237,6 @@ static int select_list(struct cdc_source *source, const char *override, const ch
 	}
 	*out = columns.text;
 	return rc;
-}
-
-/* Whether the cursor can point into the table that is being read. */
-static bool is_ordered(const struct cdc_source *source)
-{
-	const struct cdc_table *table = source->snapshot.table;
-
-	return source->has_cursor && table->order_count > 0 &&
-	       !props_get(&source->config.overrides, table->id);
 }
 
 /* A table's lock does not keep its schema from being renamed, nor another from taking that name. */
@@ -544,8 +306,6 @@ static int table_open(struct cdc_source *source, struct err *err)
 		rc = cdc_table_build(table, &source->config, &source->converter, err);
 	if (rc == 0)
 		rc = select_list(source, from == listed->quoted ? NULL : from, &columns, err);
-	if (rc == 0 && cursor_compare(source, table->id) == 0)
-		rc = after_cursor(source, table, &condition, err);
 	if (rc == 0 && from == listed->quoted)
 		rc = check_name(source, listed, err);
 	if (rc == 0 && from == listed->quoted)
@@ -557,9 +317,8 @@ static int table_open(struct cdc_source *source, struct err *err)
 		.count = table->column_count};
 
 	const char *sql =
-		arena_printf(&source->arena, "COPY (SELECT %s FROM %s WHERE %s%s%s) TO STDOUT",
-			     columns, from, condition, is_ordered(source) ? " ORDER BY " : "",
-			     is_ordered(source) ? order_names(source, table) : "");
+		arena_printf(&source->arena, "COPY (SELECT %s FROM %s WHERE %s) TO STDOUT", columns,
+			     from, condition);
 
 	return pg_query(&source->sql, sql, NULL, 0, NULL, err);
 }
@@ -570,10 +329,6 @@ static void table_close(struct cdc_source *source)
 
 	say_info("%s: read %lld row(s) of %s", source->context->connector_name,
 		 (long long)snapshot->row_count, snapshot->table->id);
-	if (source->has_cursor)
-		cursor_move(source, snapshot->table, NULL);
-	passed_add(&source->position.passed, snapshot->table->oid);
-	source->is_unresumable = false;
 	cdc_table_free(snapshot->table);
 	snapshot->table = NULL;
 	snapshot->index++;
@@ -582,12 +337,11 @@ static void table_close(struct cdc_source *source)
 static const char *row_marker(const struct cdc_source *source, bool is_last)
 {
 	const struct cdc_snapshot *snapshot = &source->snapshot;
-	bool is_first =
-		snapshot->row_count == 0 && cursor_compare(source, snapshot->table->id) != 0;
+	bool is_first = snapshot->row_count == 0;
 
 	if (is_last && snapshot->index == snapshot->last_index)
 		return "last";
-	if (is_first && snapshot->index == 0 && (!source->has_cursor || !*cursor_text(source, 0)))
+	if (is_first && snapshot->index == 0)
 		return "first";
 	if (is_last)
 		return "last_in_data_collection";
@@ -615,8 +369,6 @@ static int emit_row(struct cdc_source *source, bool is_last, struct err *err)
 	source->events.stamp.snapshot = row_marker(source, is_last);
 	if (rc == 0)
 		rc = cdc_emit_change(&source->events, snapshot->table, 'r', rows, err);
-	/* The cursor is taken from this row, so it must not be stored now. */
-	source->events.has_failed |= rc < 0;
 	source->has_moved = true;
 	snapshot->row_count++;
 	return rc;
@@ -648,8 +400,6 @@ static int read_rows(struct cdc_source *source, int64_t timeout_ms, struct err *
 static void snapshot_finish(struct cdc_source *source)
 {
 	say_info("%s: the snapshot is complete", source->context->connector_name);
-	json_decref(source->position.cursor);
-	source->position.cursor = NULL;
 	source->position.snapshot = CDC_SNAPSHOT_COMPLETE;
 	source->has_moved = true;
 	source->owes_snapshot = false;
@@ -669,11 +419,6 @@ int cdc_snapshot_poll(struct cdc_source *source, int64_t timeout_ms, struct err 
 	if (rc > 0) {
 		table_close(source);
 		rc = 0;
-	} else if (snapshot->table && snapshot->row_count > 0 && !source->events.has_failed) {
-		if (is_ordered(source))
-			cursor_move(source, snapshot->table, &snapshot->row);
-		else
-			source->is_unresumable = source->has_cursor;
 	}
 	if (rc < 0 && rc != E_TIMEOUT)
 		return err_add(err, rc, "snapshot of %s",

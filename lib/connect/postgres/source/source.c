@@ -25,12 +25,6 @@ static int cdc_recover(struct cdc_source *source, int rc, struct err *err)
 	int64_t count_max = connect_config_int(source->config.keys, "errors.max.retries");
 	int64_t wait_ms = MIN(source->waited_ms + RETRY_MIN_MS, source->config.retry_wait_ms);
 
-	/* Only the task's failure aborts the transaction that holds these rows. */
-	if (source->is_unresumable)
-		return err_add(err, E_UNREACHABLE,
-			       "the exactly-once snapshot of %s, which has no usable key, was "
-			       "interrupted (restart the task)",
-			       source->snapshot.table->id);
 	if (count_max >= 0 && source->waited_ms >= count_max * source->config.retry_wait_ms)
 		return err_add(err, E_UNREACHABLE, "errors.max.retries is exhausted");
 	task_warn(source->context->task, "%s; reconnecting in %lld ms", err_message(err),
@@ -73,7 +67,7 @@ static int cdc_poll(void *self, int64_t timeout_ms, struct err *err)
 	if (rc == 0 && was_connected &&
 	    clock_mono_ms() - source->retry_ms >= source->config.retry_wait_ms)
 		source->waited_ms = 0;
-	if (source->has_moved && !source->is_unresumable && !source->events.has_failed) {
+	if (source->has_moved && !source->events.has_failed) {
 		char *offset = cdc_position_dump(&source->position);
 
 		source_checkpoint(source->context->task, str_of(source->partition), str_of(offset));
@@ -133,10 +127,6 @@ int cdc_read_offset(struct cdc_source *source, struct err *err)
 		rc = cdc_position_load(&source->position, offset, err);
 	json_decref(offset);
 	source->stored_lsn = source->position.resume_lsn;
-	if (!source->has_cursor) {
-		json_decref(source->position.cursor);
-		source->position.cursor = NULL;
-	}
 	return rc;
 }
 
@@ -176,9 +166,6 @@ static int cdc_start(void **self, const struct task_context *context, struct err
 	out_init(&source->snapshot.next_line, SIZE_MAX);
 	source->partition = xasprintf("{\"server\":\"%s\"}", source->config.prefix);
 	source->owes_snapshot = source->config.snapshot_mode == CDC_ALWAYS;
-	/* Only the stream shows a row whose key moves across the cursor. */
-	source->has_cursor = context->is_exactly_once && !source->owes_snapshot &&
-			     source->config.snapshot_mode != CDC_INITIAL_ONLY;
 
 	int rc = connect_problems_error(&problems, err);
 
@@ -222,7 +209,7 @@ static void cdc_probe(const struct task_context *context, struct connect_problem
 	struct err err = {0};
 	PGresult *result;
 	struct pg pg;
-	int rc = cdc_open(&pg, context, streams, &err);
+	int rc = cdc_open(&pg, context, false, &err);
 
 	if (rc == 0)
 		rc = pg_query(&pg, "SELECT current_setting('wal_level')", NULL, 0, &result, &err);
@@ -235,6 +222,13 @@ static void cdc_probe(const struct task_context *context, struct connect_problem
 				     "'%s'",
 				     level);
 		pg.lib->PQclear(result);
+	}
+	pg_close(&pg);
+	if (rc == 0 && streams) {
+		rc = cdc_open(&pg, context, true, &err);
+		/* The connector's running task may have the only WAL sender. */
+		if (rc == E_AGAIN)
+			rc = 0;
 	}
 	if (rc < 0)
 		connect_problems_add(problems, "database.hostname",

@@ -5,13 +5,10 @@
  *
  *	connect -> [catch up ->] snapshot -> connect -> stream
  *
- * A new slot exports the snapshot at which its changes begin. If the slot exists, a temporary one
- * exports a snapshot, and the changes up to that are streamed first: an interrupted snapshot may
- * have emitted rows that have been deleted since.
- *
- * With exactly-once, a snapshot reads tables by name and rows by key, and the position has a
- * cursor. Catching up then emits only the changes of rows before the cursor; the others are read in
- * their new state. So neither a row nor a change appears twice.
+ * A new slot exports the snapshot at which its changes begin. If the slot exists, the SQL
+ * connection takes a snapshot, and the stream catches up to it (visibility.h). With an offset, it
+ * emits those changes: an interrupted snapshot, which begins again, may have emitted rows that have
+ * been deleted since. Without one it discards them.
  *
  * The slot is told only positions that Kafka has stored. */
 #ifndef KAVKA_CONNECT_POSTGRES_SOURCE_SOURCE_INT_H
@@ -21,6 +18,7 @@
 #include "connect/postgres/source/catalog.h"
 #include "connect/postgres/source/events.h"
 #include "connect/postgres/source/position.h"
+#include "connect/postgres/source/visibility.h"
 
 #define SAY_PLACE "connect/postgres"
 #define UNDEFINED_TABLE "42P01"
@@ -35,9 +33,15 @@ enum cdc_phase {
 	CDC_FINISHED, /* snapshot.mode=initial_only */
 };
 
+enum cdc_stream_mode {
+	CDC_FOLLOW,
+	CDC_CATCH_UP, /* to the snapshot that is open */
+	CDC_DISCARD,  /* the same without emitting */
+};
+
 struct cdc_stream {
+	enum cdc_stream_mode mode;
 	struct map tables; /* by oid, as pgoutput has described them */
-	uint64_t end_lsn;  /* of catching up; 0: it has no end */
 	uint64_t received_lsn;
 	int64_t status_ms, heartbeat_ms; /* when the next one is due */
 	bool has_gap;                    /* the server has skipped a change */
@@ -58,8 +62,7 @@ struct cdc_stream {
 struct cdc_snapshot {
 	struct arena arena;
 	struct cdc_listing listing;
-	uint32_t *read_oids; /* of the tables up to the cursor's, when it was opened */
-	size_t read_count;
+	struct cdc_visibility visibility;
 	size_t index;      /* of the table that is read, or next */
 	size_t last_index; /* of the last table that has rows */
 	struct cdc_stamp stamp;
@@ -83,10 +86,8 @@ struct cdc_source {
 	bool has_started;    /* until then, the position follows the stored offset */
 	bool has_moved;      /* since the last checkpoint */
 	bool awaits_commit;  /* of the last checkpoint */
-	bool is_unresumable; /* the position cannot say which rows have been emitted */
 	uint64_t stored_lsn; /* the resume_lsn of the offset that Kafka has */
 	bool owes_snapshot;  /* snapshot.mode=always */
-	bool has_cursor;     /* snapshots keep one */
 	bool owns_slot;      /* it has created it, or streamed from it */
 
 	enum cdc_phase phase;
@@ -111,24 +112,21 @@ MUST_USE int cdc_slot_drop(struct cdc_source *source, struct err *err);
 MUST_USE int cdc_publication_prepare(struct cdc_source *source, struct err *err);
 
 /* ---- stream.c ---- */
-/* Streams from the position, up to `end_lsn` unless that is 0. */
-MUST_USE int cdc_stream_start(struct cdc_source *source, uint64_t end_lsn, struct err *err);
+/* Streams from the position. */
+MUST_USE int cdc_stream_start(struct cdc_source *source, enum cdc_stream_mode mode,
+			      struct err *err);
 MUST_USE int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *err);
 /* Sends a status update if one is due. */
 MUST_USE int cdc_stream_report(struct cdc_source *source, struct err *err);
 void cdc_stream_stop(struct cdc_source *source);
 
 /* ---- snapshot.c ---- */
-/* Opens the snapshot's transaction and locks its tables. `name` is that of an exported snapshot,
- * which is at `lsn`; with NULL it takes its own. */
-MUST_USE int cdc_snapshot_open(struct cdc_source *source, const char *name, uint64_t lsn,
-			       struct err *err);
-/* Enters the phase, once all changes before the snapshot have been emitted. */
+/* Opens the snapshot's transaction and locks its tables. `name` is that of an exported snapshot;
+ * with NULL it takes its own. */
+MUST_USE int cdc_snapshot_open(struct cdc_source *source, const char *name, struct err *err);
+/* Enters the phase, once the position is where the snapshot belongs. */
 void cdc_snapshot_start(struct cdc_source *source);
 MUST_USE int cdc_snapshot_poll(struct cdc_source *source, int64_t timeout_ms, struct err *err);
-/* 1 if the snapshot will not read that row, else 0. A tuple without cells stands for any row. */
-MUST_USE int cdc_snapshot_has_passed(struct cdc_source *source, const struct cdc_table *table,
-				     const struct cdc_tuple *row, struct err *err);
 void cdc_snapshot_close(struct cdc_source *source);
 
 /* ---- source.c ---- */

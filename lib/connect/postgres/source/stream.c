@@ -18,7 +18,7 @@ static void on_notice(void *ctx, const char *text)
 		 text);
 }
 
-int cdc_stream_start(struct cdc_source *source, uint64_t end_lsn, struct err *err)
+int cdc_stream_start(struct cdc_source *source, enum cdc_stream_mode mode, struct err *err)
 {
 	struct cdc_stream *stream = &source->stream;
 	struct pg *pg = &source->replication;
@@ -45,8 +45,8 @@ int cdc_stream_start(struct cdc_source *source, uint64_t end_lsn, struct err *er
 	if (rc < 0)
 		return err_add(err, rc, "streaming from the slot %s", source->config.slot);
 	say_info("%s: streaming from " LSN_FORMAT "%s", source->context->connector_name, LSN(lsn),
-		 end_lsn ? " up to the snapshot" : "");
-	stream->end_lsn = end_lsn;
+		 mode == CDC_FOLLOW ? "" : " up to the snapshot");
+	stream->mode = mode;
 	source->owns_slot = true;
 	source->phase = CDC_STREAMING;
 	return 0;
@@ -196,40 +196,6 @@ static void event_leave(struct cdc_source *source, enum pgoutput_type type)
 	source->events.is_muted = false;
 }
 
-/* While catching up, narrows a change to the rows that the snapshot has passed. `op` may become 0.
- */
-static int change_narrow(struct cdc_source *source, const struct cdc_table *table,
-			 const struct pgoutput_message *message, char *op, struct err *err)
-{
-	const struct cdc_tuple *before = &message->before, *after = &message->after;
-	bool has_old_key = before->cells;
-
-	/* The identity of a partition may lack the key of its root. */
-	for (size_t i = 0; has_old_key && i < table->order_count; i++)
-		has_old_key = before->cells[table->order_columns[i]].text.data;
-
-	int had = cdc_snapshot_has_passed(source, table, has_old_key ? before : after, err);
-	int has = had;
-
-	if (had >= 0 && has_old_key && after->cells)
-		has = cdc_snapshot_has_passed(source, table, after, err);
-	if (has < 0)
-		return has;
-	if (had != has)
-		*op = had ? 'd' : 'c';
-	else if (!had)
-		*op = 0;
-	/* No consumer has the value that the placeholder would stand for. */
-	for (size_t i = 0; *op == 'c' && i < after->count; i++)
-		if (!had && after->cells[i].is_unchanged && table->columns[i].value_codec.schema)
-			return err_set(err, E_INVALID,
-				       "the snapshot of %s cannot continue: an unread row with a "
-				       "TOAST value has got an earlier key (reset the connector's "
-				       "offsets)",
-				       table->id);
-	return 0;
-}
-
 static int change_convert(struct cdc_source *source, struct cdc_table *table,
 			  const struct pgoutput_message *message, struct cdc_row rows[2],
 			  struct err *err)
@@ -273,8 +239,6 @@ static int on_change(struct cdc_source *source, const struct pgoutput_message *m
 		op = 0;
 	if (op)
 		rc = change_convert(source, table, message, rows, err);
-	if (rc == 0 && op && stream->end_lsn)
-		rc = change_narrow(source, table, message, &op, err);
 	if (rc == 0)
 		rc = event_enter(source, message, err);
 	if (rc == 0 && op)
@@ -388,16 +352,48 @@ static int on_message(struct cdc_source *source, const struct pgoutput_message *
 	return rc;
 }
 
-/* Whether the message shows that everything before the snapshot has been received. */
-static bool has_caught_up(const struct cdc_stream *stream, const struct pgoutput_message *message)
+static int discard_message(struct cdc_source *source, const struct pgoutput_message *message,
+			   struct err *err)
 {
-	if (!stream->end_lsn || stream->is_in_transaction)
-		return false;
+	if (message->type == PGOUTPUT_KEEPALIVE)
+		return on_keepalive(source, message, err);
 	if (message->type == PGOUTPUT_BEGIN)
-		return message->commit_lsn >= stream->end_lsn;
-	if (message->type == PGOUTPUT_MESSAGE)
-		return message->lsn > stream->end_lsn;
-	return message->type == PGOUTPUT_KEEPALIVE && message->lsn >= stream->end_lsn;
+		source->stream.is_in_transaction = true;
+	if (message->type == PGOUTPUT_COMMIT) {
+		source->stream.is_in_transaction = false;
+		source->position.resume_lsn = message->lsn;
+	}
+	return 0;
+}
+
+/* Whether rows with that visibility belong before the `next` message, which is NULL if it has not
+ * arrived. */
+static bool has_reached(const struct cdc_source *source, const struct cdc_visibility *visibility,
+			const struct pgoutput_message *next)
+{
+	if (source->stream.is_in_transaction)
+		return false;
+	if (next && next->type == PGOUTPUT_BEGIN && !cdc_visibility_includes(visibility, next->xid))
+		return true;
+	return source->position.resume_lsn >= visibility->lsn;
+}
+
+/* Handles a message on the way to the snapshot, and starts the snapshot once it is there. */
+static int catch_up(struct cdc_source *source, const struct pgoutput_message *message,
+		    struct err *err)
+{
+	const struct cdc_visibility *visibility = &source->snapshot.visibility;
+
+	if (!has_reached(source, visibility, message)) {
+		int rc = source->stream.mode == CDC_DISCARD ? discard_message(source, message, err)
+							    : on_message(source, message, err);
+
+		if (rc < 0 || !has_reached(source, visibility, NULL))
+			return rc;
+	}
+	cdc_stream_stop(source);
+	cdc_snapshot_start(source);
+	return 0;
 }
 
 /* As in Debezium, only a missing table or a lost connection interrupts the stream. */
@@ -424,7 +420,7 @@ static int heartbeat(struct cdc_source *source, int64_t *timeout_ms, struct err 
 	int rc = 0;
 
 	/* While catching up, the SQL connection is in the snapshot's transaction. */
-	if (config->heartbeat_interval_ms == 0 || stream->end_lsn)
+	if (config->heartbeat_interval_ms == 0 || stream->mode != CDC_FOLLOW)
 		return 0;
 	if (now_ms >= stream->heartbeat_ms) {
 		const char *query = connect_config_text(config->keys, "heartbeat.action.query");
@@ -477,19 +473,12 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 		bytes += len;
 		arena_reset(&source->arena);
 		rc = pgoutput_decode((struct str){data, len}, &source->arena, &message, err);
-		if (rc == 0 && has_caught_up(&source->stream, &message)) {
-			/* Its first changes would be streamed again after the snapshot. */
-			if (source->position.is_in_transaction && source->is_standby)
-				return err_set(err, E_AGAIN,
-					       "the standby has not replayed the offset's "
-					       "transaction %u",
-					       source->position.xid);
-			cdc_stream_stop(source);
-			cdc_snapshot_start(source);
-			break;
-		}
-		if (rc == 0)
+		if (rc == 0 && source->stream.mode == CDC_FOLLOW)
 			rc = on_message(source, &message, err);
+		else if (rc == 0)
+			rc = catch_up(source, &message, err);
+		if (source->phase != CDC_STREAMING)
+			break;
 	}
 	return rc;
 }

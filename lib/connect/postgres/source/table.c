@@ -241,15 +241,14 @@ static int build_value(const struct builder *b, struct err *err)
 	return struct_schema(b, "Value", draft, &table->value_schema, err);
 }
 
-/* The columns that have a rank, in that order. `is_order` selects order_rank or key_rank. */
-static size_t ranked_columns(const struct cdc_table *table, bool is_order, size_t *out)
+/* The columns of the primary key or unique index, in its order. */
+static size_t ranked_columns(const struct cdc_table *table, size_t *out)
 {
 	size_t count = 0;
 
 	for (int rank = 1; rank <= CDC_INDEX_COLUMNS_MAX; rank++)
 		for (size_t i = 0; i < table->column_count; i++)
-			if (rank ==
-			    (is_order ? table->columns[i].order_rank : table->columns[i].key_rank))
+			if (table->columns[i].key_rank == rank)
 				out[count++] = i;
 	return count;
 }
@@ -276,7 +275,7 @@ static int build_key(const struct builder *b, struct err *err)
 	size_t count = configured_columns(b, table->key_columns);
 
 	if (count == 0)
-		count = ranked_columns(table, false, table->key_columns);
+		count = ranked_columns(table, table->key_columns);
 	for (size_t i = 0; i < count; i++) {
 		struct cdc_column *column = &table->columns[table->key_columns[i]];
 		int rc = column_field(b, column, &column->key_codec, &fields[i], err);
@@ -325,8 +324,6 @@ int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 							   config->delimiter, table->schema,
 							   config->delimiter, table->name));
 	table->key_columns = arena_array(&table->arena, table->column_count + 1, sizeof(size_t));
-	table->order_columns = arena_array(&table->arena, table->column_count + 1, sizeof(size_t));
-	table->order_count = ranked_columns(table, true, table->order_columns);
 	table->envelope_schema = NULL;
 	warn_of_absent_columns(&b);
 

@@ -22,8 +22,7 @@ struct cdc_column {
 	struct cdc_type type;
 	const char *default_sql; /* may be NULL */
 	bool is_optional;
-	int key_rank;   /* in the primary key or a unique index, from 1; 0: not in it */
-	int order_rank; /* the same in the index by which a snapshot can be resumed */
+	int key_rank; /* in the primary key or a unique index, from 1; 0: not in it */
 
 	/* Derived. A codec without a schema is not used. */
 	struct cdc_codec key_codec, value_codec;
@@ -42,15 +41,13 @@ struct cdc_table {
 	size_t column_count;
 	const char **absent_names; /* of the columns that the catalog has and changes lack */
 	size_t absent_count;
-	uint32_t order_oid; /* of the constraint or index that order_rank refers to */
 
 	/* Derived. */
 	struct str topic;
 	const struct data_schema *key_schema; /* NULL: it has no key */
 	const struct data_schema *value_schema;
 	const struct data_schema *envelope_schema; /* events.c fills it in */
-	size_t *key_columns, *order_columns;
-	size_t order_count;
+	size_t *key_columns;
 };
 
 /* A row; both values are null if the change has no such row. */

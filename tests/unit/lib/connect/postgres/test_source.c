@@ -5,6 +5,7 @@
 #include "base/mem.h"
 #include "connect/postgres/source/position.h"
 #include "connect/postgres/source/types.h"
+#include "connect/postgres/source/visibility.h"
 
 #define XLOG_DATA \
 	"w\0\0\0\1\0\0\0\2" \
@@ -296,8 +297,7 @@ static void test_offsets_round_trip(UNUSED void **state)
 		"\"ts_usec\":1}",
 		"{\"last_snapshot_record\":false,\"lsn_proc\":9,\"messageType\":\"COMMIT\","
 		"\"lsn_commit\":9,\"lsn\":9,\"ts_usec\":1,\"snapshot\":\"INITIAL\","
-		"\"snapshot_completed\":false,\"kavka_last_commit\":0,"
-		"\"kavka_snapshot_cursor\":\"[\\\"s.t\\\",\\\"1\\\"]\"}",
+		"\"snapshot_completed\":false,\"kavka_last_commit\":0}",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(offsets); i++) {
@@ -312,7 +312,6 @@ static void test_offsets_round_trip(UNUSED void **state)
 			 CDC_SNAPSHOT_INCOMPLETE);
 	loaded("{}", E_INVALID);
 	loaded("{\"lsn\":5,\"lsn_commit\":\"9\"}", E_INVALID);
-	loaded("{\"lsn\":5,\"snapshot\":true,\"kavka_snapshot_cursor\":\"[1]\"}", E_INVALID);
 }
 
 static void test_position_within_transaction(UNUSED void **state)
@@ -336,6 +335,30 @@ static void test_position_within_transaction(UNUSED void **state)
 	assert_false(cdc_position_covers(&at, 7, cdc_event_next(at.event, &insert)));
 	at = loaded("{\"lsn\":5,\"lsn_commit\":3,\"txId\":7,\"messageType\":\"BEGIN\"}", 0);
 	assert_false(cdc_position_covers(&at, 7, (struct cdc_event_id){5, 1}));
+}
+
+static void test_visibility(UNUSED void **state)
+{
+	struct cdc_visibility visibility = {0};
+
+	/* The ids wrap around between xmin and xmax. */
+	assert_true(cdc_visibility_parse("4294967290:4294967306:4294967290,4294967301", &arena,
+					 &visibility));
+	assert_true(cdc_visibility_includes(&visibility, 4294967289));
+	assert_false(cdc_visibility_includes(&visibility, 4294967290));
+	assert_true(cdc_visibility_includes(&visibility, 4294967291));
+	assert_false(cdc_visibility_includes(&visibility, 5));
+	assert_true(cdc_visibility_includes(&visibility, 9));
+	assert_false(cdc_visibility_includes(&visibility, 10));
+
+	assert_true(cdc_visibility_parse("5:9:", &arena, &visibility));
+	assert_true(cdc_visibility_includes(&visibility, 6));
+	visibility.is_standby = true;
+	assert_true(cdc_visibility_includes(&visibility, 4));
+	assert_false(cdc_visibility_includes(&visibility, 6));
+
+	assert_false(cdc_visibility_parse("5", &arena, &visibility));
+	assert_false(cdc_visibility_parse("5:9:x", &arena, &visibility));
 }
 
 static void test_notices(UNUSED void **state)
@@ -362,6 +385,7 @@ int main(void)
 		TEST(test_optional_shapes),
 		TEST(test_offsets_round_trip),
 		TEST(test_position_within_transaction),
+		TEST(test_visibility),
 		TEST(test_notices),
 	};
 
