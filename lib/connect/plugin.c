@@ -100,7 +100,8 @@ int plugin_find(const char *name, unsigned kinds, const struct plugin **out, str
 	for (const struct plugin *const *p = plugins; *p; p++) {
 		if (!((*p)->kinds & kinds))
 			continue;
-		if (str_is(wanted, (*p)->class_name)) {
+		if (str_is(wanted, (*p)->class_name) ||
+		    ((*p)->former_name && str_is(wanted, (*p)->former_name))) {
 			*out = *p;
 			return 0;
 		}

@@ -58,9 +58,10 @@ struct converter {
 };
 
 struct plugin {
-	const char *class_name; /* "org.apache.kafka.connect.transforms.Cast$Key" */
-	unsigned kinds;         /* of enum plugin_kind */
-	enum record_part part;  /* of a transform with $Key and $Value variants */
+	const char *class_name;  /* "org.apache.kafka.connect.transforms.Cast$Key" */
+	const char *former_name; /* of the class, which older configs have; may be NULL */
+	unsigned kinds;          /* of enum plugin_kind */
+	enum record_part part;   /* of a transform with $Key and $Value variants */
 	const struct config_def *keys;
 	/* Checks what the table cannot express, without I/O. Problems are named by the keys of the
 	 * table. Instances are created only from configs that pass. May be NULL. */

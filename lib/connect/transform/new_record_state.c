@@ -444,6 +444,7 @@ static void unwrap_free(void *self)
 
 const struct plugin plugin_extract_new_record_state = {
 	.class_name = "io.debezium.transforms.ExtractNewRecordState",
+	.former_name = "io.debezium.transforms.UnwrapFromEnvelope",
 	.kinds = PLUGIN_TRANSFORM,
 	.keys = unwrap_keys,
 	.create = unwrap_create,

@@ -26,6 +26,28 @@ static const char *const list_keys[] = {
 	[CDC_PROPAGATE_TYPE] = "datatype.propagate.source.type",
 };
 
+/* Their names in Debezium 1. */
+static const char *const former_list_keys[ARRAY_LEN(list_keys)] = {
+	[CDC_INCLUDE_SCHEMA] = "schema.whitelist", [CDC_EXCLUDE_SCHEMA] = "schema.blacklist",
+	[CDC_INCLUDE_TABLE] = "table.whitelist",   [CDC_EXCLUDE_TABLE] = "table.blacklist",
+	[CDC_INCLUDE_COLUMN] = "column.whitelist", [CDC_EXCLUDE_COLUMN] = "column.blacklist",
+};
+
+/* Debezium 2 introduced topic.prefix, and requires it. */
+static bool is_for_debezium_1(const struct connect_config *keys)
+{
+	const char *prefix = connect_config_text(keys, "topic.prefix");
+
+	return !prefix || !*prefix;
+}
+
+const char *cdc_config_prefix(const struct connect_config *keys)
+{
+	if (is_for_debezium_1(keys))
+		return connect_config_text(keys, "database.server.name");
+	return connect_config_text(keys, "topic.prefix");
+}
+
 /* The next item of a list of regular expressions. Unlike in Debezium, the comma of a quantifier
  * needs no escape, because PCRE2 would take both halves of `a{1,3}` for literal text. */
 static struct str take_item(const char **list, char separator)
@@ -127,11 +149,31 @@ static void read_length_rules(struct cdc_config *config, enum cdc_rule_kind kind
 	props_fini(&given);
 }
 
+static void read_lists(struct cdc_config *config, struct connect_problems *problems)
+{
+	struct props given;
+
+	props_init(&given);
+	connect_config_export(config->keys, "", &given);
+	for (size_t i = 0; i < ARRAY_LEN(list_keys); i++) {
+		const char *list = connect_config_text(config->keys, list_keys[i]);
+		const char *former = NULL;
+
+		if (!list && former_list_keys[i])
+			former = props_get(&given, former_list_keys[i]);
+		/* Later releases ignore it, so such a pipeline has had the other tables too. */
+		if (is_for_debezium_1(config->keys) && former)
+			list = former;
+		else if (former && *former)
+			config->ignored_key = former_list_keys[i];
+		rules_add(&config->rules[i], list_keys[i], "", list, 0, problems);
+	}
+	props_fini(&given);
+}
+
 static void read_rules(struct cdc_config *config, struct connect_problems *problems)
 {
-	for (size_t i = 0; i < ARRAY_LEN(list_keys); i++)
-		rules_add(&config->rules[i], list_keys[i], "",
-			  connect_config_text(config->keys, list_keys[i]), 0, problems);
+	read_lists(config, problems);
 	for (size_t i = CDC_INCLUDE_SCHEMA; i <= CDC_INCLUDE_PREFIX; i += 2)
 		if (config->rules[i].count && config->rules[i + 1].count)
 			connect_problems_add(problems, list_keys[i + 1],
@@ -223,38 +265,16 @@ static bool uses_avro_converter(const struct connect_config *keys)
 	return is_used;
 }
 
-/* The lists of Debezium 1. To ignore them would capture what they exclude. */
-static void check_renamed_keys(const struct cdc_config *config, struct connect_problems *problems)
-{
-	static const char *const names[][2] = {
-		{"schema.whitelist", "schema.include.list"},
-		{"schema.blacklist", "schema.exclude.list"},
-		{"table.whitelist", "table.include.list"},
-		{"table.blacklist", "table.exclude.list"},
-		{"column.whitelist", "column.include.list"},
-		{"column.blacklist", "column.exclude.list"},
-	};
-	struct props given;
-
-	props_init(&given);
-	connect_config_export(config->keys, "", &given);
-	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
-		const char *value = props_get(&given, names[i][0]);
-
-		if (value && *value)
-			connect_problems_add(problems, names[i][1],
-					     "%s is an option of Debezium 1: rename it to %s",
-					     names[i][0], names[i][1]);
-	}
-	props_fini(&given);
-}
-
 static void check_names(const struct cdc_config *config, struct connect_problems *problems)
 {
 	size_t slot_len = strlen(config->slot);
 
-	if (config->prefix[strspn(config->prefix,
-				  LOWER_AND_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._-")])
+	if (!config->prefix || !*config->prefix)
+		connect_problems_add(problems, "topic.prefix",
+				     "Missing required configuration \"topic.prefix\" which has no "
+				     "default value.");
+	else if (config->prefix[strspn(config->prefix,
+				       LOWER_AND_DIGITS "ABCDEFGHIJKLMNOPQRSTUVWXYZ._-")])
 		connect_problems_invalid(problems, config->keys, "topic.prefix",
 					 "only letters, digits, '.', '_' and '-' are allowed");
 	/* With libpq's list of hosts, a task's two connections could reach different servers. */
@@ -276,7 +296,7 @@ void cdc_config_init(struct cdc_config *config, const struct connect_config *key
 
 	*config = (struct cdc_config){
 		.keys = keys,
-		.prefix = connect_config_text(keys, "topic.prefix"),
+		.prefix = cdc_config_prefix(keys),
 		.delimiter = connect_config_text(keys, "topic.delimiter"),
 		.database = connect_config_text(keys, "database.dbname"),
 		.slot = connect_config_text(keys, "slot.name"),
@@ -301,9 +321,10 @@ void cdc_config_init(struct cdc_config *config, const struct connect_config *key
 	};
 	if (config->field_adjustment == CDC_ADJUST_NONE && uses_avro_converter(keys))
 		config->field_adjustment = CDC_ADJUST_AVRO;
+	if (is_for_debezium_1(keys) && !connect_config_is_set(keys, "schema.name.adjustment.mode"))
+		config->schema_adjustment = CDC_ADJUST_AVRO;
 	props_init(&config->overrides);
 	check_names(config, problems);
-	check_renamed_keys(config, problems);
 	read_modes(config, problems);
 	read_skipped_ops(config);
 	read_rules(config, problems);

@@ -67,8 +67,9 @@ struct cdc_config {
 	bool has_tombstones, has_transactions, has_context_headers, skips_unchanged;
 	bool ignores_builtin, confirms, trusts_slot;
 	int64_t heartbeat_interval_ms, status_interval_ms, retry_wait_ms;
-	struct props overrides; /* "schema.table" to the SELECT of its snapshot */
-	uint8_t *placeholder;   /* if it was given in hexadecimal */
+	const char *ignored_key; /* a list of Debezium 1 that does not apply; may be NULL */
+	struct props overrides;  /* "schema.table" to the SELECT of its snapshot */
+	uint8_t *placeholder;    /* if it was given in hexadecimal */
 };
 
 extern const struct config_def cdc_keys[];
@@ -77,6 +78,9 @@ extern const struct config_def cdc_keys[];
 void cdc_config_init(struct cdc_config *config, const struct connect_config *keys,
 		     struct connect_problems *problems);
 void cdc_config_fini(struct cdc_config *config);
+
+/* topic.prefix, or else database.server.name. NULL if neither is set. */
+const char *cdc_config_prefix(const struct connect_config *keys);
 
 /* The first rule of that kind that matches, or NULL. */
 const struct cdc_rule *cdc_config_match(const struct cdc_config *config, enum cdc_rule_kind kind,

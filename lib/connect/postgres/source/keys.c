@@ -7,9 +7,13 @@
 #define ADJUSTMENTS "none", .valid = CONFIG_ENUM("none|avro|avro_unicode")
 
 const struct config_def cdc_keys[] = {
-	{"topic.prefix", CONFIG_TYPE_STRING, REQUIRED,
+	{"topic.prefix", CONFIG_TYPE_STRING, .importance = CONFIG_HIGH,
 	 .doc = "The name of this server in topics, schemas and the offset. A table's topic is "
-		"PREFIX.SCHEMA.TABLE."},
+		"PREFIX.SCHEMA.TABLE. Required, unless database.server.name is set."},
+	{"database.server.name", CONFIG_TYPE_STRING, .importance = CONFIG_LOW,
+	 .doc = "Debezium 1's name for topic.prefix. Without topic.prefix, that release's "
+		"whitelist and blacklist options apply too, and schema.name.adjustment.mode "
+		"defaults to avro."},
 	{"topic.delimiter", CONFIG_TYPE_STRING, ".",
 	 .doc = "Separates the parts of a topic's name."},
 	{"topic.heartbeat.prefix", CONFIG_TYPE_STRING, "__debezium-heartbeat",
@@ -46,8 +50,9 @@ const struct config_def cdc_keys[] = {
 	 .doc = "SQL to run on each connection other than the one for replication."},
 
 	{"plugin.name", CONFIG_TYPE_STRING, "decoderbufs",
-	 .valid = CONFIG_ENUM("decoderbufs|pgoutput"),
-	 .doc = "The logical decoding plugin. kavka uses pgoutput for both values."},
+	 .valid = CONFIG_ENUM("decoderbufs|pgoutput|wal2json|wal2json_streaming|wal2json_rds|"
+			      "wal2json_rds_streaming"),
+	 .doc = "The logical decoding plugin. kavka uses pgoutput for all values."},
 	{"slot.name", CONFIG_TYPE_STRING, "debezium",
 	 .doc = "The replication slot; created if missing."},
 	{"slot.drop.on.stop", CONFIG_TYPE_BOOLEAN, "false",

@@ -156,6 +156,10 @@ static int cdc_start(void **self, const struct task_context *context, struct err
 	source->context = context;
 	arena_init(&source->arena);
 	cdc_config_init(&source->config, context->config, &problems);
+	if (source->config.ignored_key)
+		say_warn("%s: %s has no effect together with topic.prefix, as in Debezium (its "
+			 "successors end in include.list and exclude.list)",
+			 context->connector_name, source->config.ignored_key);
 	source->converter = (struct cdc_converter){&source->config.modes, context->pool,
 						   .arena = &source->arena};
 	out_init(&source->converter.scratch, SIZE_MAX);
@@ -245,7 +249,7 @@ static bool cdc_supports_exactly_once(UNUSED const struct connect_config *config
 static int cdc_check_offset(const struct connect_config *config, const json_t *partition,
 			    const json_t *offset, struct err *err)
 {
-	const char *prefix = connect_config_text(config, "topic.prefix");
+	const char *prefix = cdc_config_prefix(config);
 	struct cdc_position position = {0};
 
 	if (!offset)
