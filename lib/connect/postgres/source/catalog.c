@@ -53,6 +53,20 @@ static const char successor_sql[] =
 	"SELECT c.oid FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
 	" WHERE nspname = $1 AND relname = $2 AND relkind IN ('r', 'p')";
 
+/* Finds the tables that were altered between the snapshot and their locks, by comparing the catalog
+ * in the snapshot with functions that see its current state. TRUNCATE and some forms of ALTER TABLE
+ * write new files, which the snapshot sees as empty. After a rename, a query would read the table
+ * or column that has the name now. */
+static const char altered_sql[] =
+	"WITH RECURSIVE scanned (id) AS (SELECT unnest($1::oid[])"
+	"  UNION SELECT inhrelid FROM pg_inherits JOIN scanned ON inhparent = id)"
+	" SELECT relname FROM pg_class c JOIN scanned ON c.oid = id"
+	" WHERE relfilenode <> 0 AND relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid)"
+	" UNION ALL SELECT relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
+	" JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped"
+	" WHERE c.oid = ANY ($1) AND ARRAY[nspname, relname, attname]::text[] IS DISTINCT FROM"
+	"  (pg_identify_object_as_address(c.tableoid, c.oid, attnum)).object_names LIMIT 1";
+
 /* A row of a result. NULL reads as "" and 0. */
 struct result_row {
 	const struct libpq *lib;
@@ -132,6 +146,19 @@ const char *cdc_listing_oids(const struct cdc_listing *listing, struct arena *ar
 	for (size_t i = 0; i < listing->count; i++)
 		text_list_add(&oids, "%u", listing->items[i].oid);
 	return arena_printf(arena, "{%s}", oids.text);
+}
+
+int cdc_catalog_check_unaltered(struct pg *pg, const char *oids, struct err *err)
+{
+	PGresult *result;
+	int rc = pg_query(pg, altered_sql, &oids, 1, &result, err);
+
+	if (rc < 0)
+		return rc;
+	if (pg->lib->PQntuples(result) > 0)
+		rc = err_set(err, E_AGAIN, "a table was altered as the snapshot began");
+	pg->lib->PQclear(result);
+	return rc;
 }
 
 static int describe_type(struct pg *pg, struct arena *arena, struct cdc_column *column,

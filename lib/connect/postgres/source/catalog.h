@@ -23,6 +23,9 @@ MUST_USE int cdc_catalog_list(struct pg *pg, const struct cdc_config *config, st
 			      struct cdc_listing *out, struct err *err);
 /* Their oids as the text of an array. */
 const char *cdc_listing_oids(const struct cdc_listing *listing, struct arena *arena);
+/* For such an array of tables that the connection's transaction has locked: E_AGAIN if one was
+ * rewritten or renamed between its snapshot and the lock. */
+MUST_USE int cdc_catalog_check_unaltered(struct pg *pg, const char *oids, struct err *err);
 
 /* Completes the table's columns, or reads all of them if it has none. The table may have changed
  * since pgoutput described it: a column that is gone is optional and has no default, and a

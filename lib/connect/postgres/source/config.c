@@ -184,6 +184,35 @@ static void read_rules(struct cdc_config *config, struct connect_problems *probl
 	read_length_rules(config, CDC_MASK, "column.mask.with.", problems);
 }
 
+char *cdc_unquote(char *name)
+{
+	char *to = name;
+
+	for (const char *from = name; *from; from++)
+		if (*from != '"')
+			*to++ = *from;
+	*to = '\0';
+	return name;
+}
+
+static void read_signal_table(struct cdc_config *config, struct connect_problems *problems)
+{
+	const char *key = "signal.data.collection", *name = connect_config_text(config->keys, key);
+
+	if (!name || !*name)
+		return;
+	if (!strchr(name, '.'))
+		connect_problems_invalid(problems, config->keys, key, "expected SCHEMA.TABLE");
+
+	size_t len = strlen(config->database);
+
+	/* Debezium's other connectors have the database before the schema. */
+	if (strncmp(name, config->database, len) == 0 && name[len] == '.' &&
+	    strchr(name + len + 1, '.'))
+		name += len + 1;
+	config->signal_table = cdc_unquote(xstrdup(name));
+}
+
 static void read_overrides(struct cdc_config *config, struct connect_problems *problems)
 {
 	const char *const *tables;
@@ -194,13 +223,9 @@ static void read_overrides(struct cdc_config *config, struct connect_problems *p
 	connect_config_export(config->keys, OVERRIDES ".", &given);
 	for (size_t i = 0; i < count; i++) {
 		const char *select = props_get(&given, tables[i]);
-		char *id = arena_strdup(problems->arena, tables[i]), *to = id;
-
 		/* The list may quote names that need it in SQL. */
-		for (const char *from = id; *from; from++)
-			if (*from != '"')
-				*to++ = *from;
-		*to = '\0';
+		const char *id = cdc_unquote(arena_strdup(problems->arena, tables[i]));
+
 		if (!select)
 			select = props_get(&given, id);
 		if (select)
@@ -315,6 +340,7 @@ void cdc_config_init(struct cdc_config *config, const struct connect_config *key
 				       : connect_config_bool(keys, "flush.lsn.source"),
 		.trusts_slot = strcmp(mismatch, "trust_slot") == 0 ||
 			       strcmp(mismatch, "trust_greater_lsn") == 0,
+		.chunk_row_count = connect_config_int(keys, "incremental.snapshot.chunk.size"),
 		.heartbeat_interval_ms = connect_config_int(keys, "heartbeat.interval.ms"),
 		.status_interval_ms = connect_config_int(keys, "status.update.interval.ms"),
 		.retry_wait_ms = connect_config_int(keys, "retriable.restart.connector.wait.ms"),
@@ -329,6 +355,7 @@ void cdc_config_init(struct cdc_config *config, const struct connect_config *key
 	read_skipped_ops(config);
 	read_rules(config, problems);
 	read_overrides(config, problems);
+	read_signal_table(config, problems);
 }
 
 void cdc_config_fini(struct cdc_config *config)
@@ -340,6 +367,7 @@ void cdc_config_fini(struct cdc_config *config)
 	}
 	props_fini(&config->overrides);
 	free(config->placeholder);
+	free(config->signal_table);
 }
 
 const struct cdc_rule *cdc_config_match(const struct cdc_config *config, enum cdc_rule_kind kind,
@@ -361,8 +389,15 @@ bool cdc_config_includes(const struct cdc_config *config, enum cdc_rule_kind inc
 	return !cdc_config_match(config, include + 1, name);
 }
 
+bool cdc_config_is_signal_table(const struct cdc_config *config, const char *id)
+{
+	return config->signal_table && strcmp(id, config->signal_table) == 0;
+}
+
 bool cdc_config_captures(const struct cdc_config *config, const char *schema, const char *id)
 {
+	if (cdc_config_is_signal_table(config, id))
+		return true;
 	if (config->ignores_builtin && strcasecmp(id + strlen(schema) + 1, "spatial_ref_sys") == 0)
 		return false;
 	return cdc_config_includes(config, CDC_INCLUDE_SCHEMA, schema) &&
@@ -371,6 +406,8 @@ bool cdc_config_captures(const struct cdc_config *config, const char *schema, co
 
 bool cdc_config_snapshots(const struct cdc_config *config, const char *schema, const char *id)
 {
+	if (cdc_config_is_signal_table(config, id))
+		return false;
 	if (config->rules[CDC_SNAPSHOT_TABLE].count == 0 ||
 	    cdc_config_match(config, CDC_SNAPSHOT_TABLE, id))
 		return true;

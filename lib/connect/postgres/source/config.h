@@ -67,6 +67,8 @@ struct cdc_config {
 	bool has_tombstones, has_transactions, has_context_headers, skips_unchanged;
 	bool ignores_builtin, confirms, trusts_slot;
 	int64_t heartbeat_interval_ms, status_interval_ms, retry_wait_ms;
+	char *signal_table; /* "schema.table"; NULL: there are no signals */
+	int64_t chunk_row_count;
 	const char *ignored_key; /* a list of Debezium 1 that does not apply; may be NULL */
 	struct props overrides;  /* "schema.table" to the SELECT of its snapshot */
 	uint8_t *placeholder;    /* if it was given in hexadecimal */
@@ -88,8 +90,12 @@ const struct cdc_rule *cdc_config_match(const struct cdc_config *config, enum cd
 /* Whether a name passes the list `include` and the exclude list that goes with it. */
 bool cdc_config_includes(const struct cdc_config *config, enum cdc_rule_kind include,
 			 const char *name);
-/* `id` is "schema.table". */
+/* `id` is "schema.table". The signal table is always captured, and has no snapshot. */
+bool cdc_config_is_signal_table(const struct cdc_config *config, const char *id);
 bool cdc_config_captures(const struct cdc_config *config, const char *schema, const char *id);
 bool cdc_config_snapshots(const struct cdc_config *config, const char *schema, const char *id);
+
+/* Removes the double quotes from a name in place, and returns it. */
+char *cdc_unquote(char *name);
 
 #endif

@@ -247,6 +247,7 @@ static struct data_value source_value(struct cdc_events *events, const char *sch
 				      const char *table)
 {
 	const struct cdc_stamp *stamp = &events->stamp;
+	bool is_incremental = str_is(str_of(stamp->snapshot), CDC_INCREMENTAL);
 	const struct data_value fields[] = {
 		text(DEBEZIUM_VERSION),
 		text("postgresql"),
@@ -260,7 +261,7 @@ static struct data_value source_value(struct cdc_events *events, const char *sch
 		text(schema),
 		text(table),
 		number_or_null(stamp->xid),
-		number_or_null(stamp->lsn),
+		number_or_null(is_incremental ? 0 : stamp->lsn),
 		data_value_null(NULL),
 		text(stamp->origin),
 		stamp->origin ? number((int64_t)stamp->origin_lsn) : data_value_null(NULL),

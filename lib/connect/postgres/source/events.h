@@ -9,13 +9,14 @@
 #include "connect/postgres/source/table.h"
 
 #define CDC_CONTEXT_HEADER_COUNT 4
+#define CDC_INCREMENTAL "incremental"
 
 /* What an event's `source` says. Zero is null. */
 struct cdc_stamp {
 	int64_t time_us;
 	uint32_t xid;
 	uint64_t lsn, commit_lsn;
-	const char *snapshot; /* "first", "true", ... */
+	const char *snapshot; /* "first", "true", ..., or CDC_INCREMENTAL */
 	const char *origin;
 	uint64_t origin_lsn;
 };

@@ -107,6 +107,11 @@ const struct config_def cdc_keys[] = {
 		"snapshot.select.statement.overrides.SCHEMA.TABLE."},
 	{"snapshot.lock.timeout.ms", CONFIG_TYPE_LONG, "10000", .valid = CONFIG_RANGE(0, INT32_MAX),
 	 .doc = "How long a snapshot waits for a table's lock before it starts again."},
+	{"signal.data.collection", CONFIG_TYPE_STRING,
+	 .doc = "The table, as SCHEMA.TABLE, whose new rows are signals, which start and stop "
+		"incremental snapshots."},
+	{"incremental.snapshot.chunk.size", CONFIG_TYPE_INT, "1024", .valid = CONFIG_AT_LEAST(1),
+	 .doc = "How many rows an incremental snapshot reads, and holds in memory, at a time."},
 
 	{"schema.include.list", CONFIG_TYPE_STRING,
 	 .doc = "Regular expressions: the schemas to capture."},
@@ -204,10 +209,8 @@ const struct config_def cdc_keys[] = {
 	 .doc = "How the queries of a snapshot are built."},
 	{"snapshot.tables.order.by.row.count", CONFIG_TYPE_STRING, "disabled", REFUSED,
 	 .doc = "Whether a snapshot orders the tables by row count."},
-	{"signal.data.collection", CONFIG_TYPE_STRING, REFUSED,
-	 .doc = "The table of signals, which start incremental snapshots."},
 	{"signal.enabled.channels", CONFIG_TYPE_STRING, "source", REFUSED,
-	 .doc = "The channels from which signals are read."},
+	 .doc = "The channels from which signals are read; source is signal.data.collection."},
 	{"notification.enabled.channels", CONFIG_TYPE_STRING, REFUSED,
 	 .doc = "The channels that report the progress of snapshots."},
 	{"guardrail.collections.limit.action", CONFIG_TYPE_STRING, "warn", REFUSED,

@@ -5,6 +5,9 @@
 /* Debezium ignores these. */
 #define KEY_COMMIT "kavka_last_commit"
 #define KEY_TIMELINE "kavka_timeline"
+/* Debezium's cursor consists of serialized Java objects, so each begins the other's table again. */
+#define KEY_CURSOR "kavka_incremental_cursor"
+#define KEY_REQUESTS "incremental_snapshot_collections"
 
 static const struct {
 	enum pgoutput_type type;
@@ -25,6 +28,34 @@ static int64_t offset_number(const json_t *offset, const char *key, int64_t fall
 static bool offset_is(const json_t *offset, const char *key, const char *text)
 {
 	return str_is(str_of(json_string_value(json_object_get(offset, key))), text);
+}
+
+/* Connect allows only primitive values, so others are JSON text. Gives NULL for anything else. */
+static json_t *offset_json(const json_t *offset, const char *key)
+{
+	const char *text = json_string_value(json_object_get(offset, key));
+
+	return text ? json_loads(text, 0, NULL) : NULL;
+}
+
+static int load_requests(struct cdc_position *position, const json_t *offset, struct err *err)
+{
+	json_t *requests = offset_json(offset, KEY_REQUESTS);
+	bool is_valid = json_is_array(requests) || !json_object_get(offset, KEY_REQUESTS);
+
+	for (size_t i = 0; i < json_array_size(requests); i++)
+		is_valid &= json_string_length(json_object_get(json_array_get(requests, i),
+							       CDC_REQUEST_TABLE)) > 0;
+	if (is_valid && json_array_size(requests) > 0) {
+		position->requests = json_incref(requests);
+		position->cursor = offset_json(offset, KEY_CURSOR);
+	}
+	json_decref(requests);
+	if (!is_valid)
+		return err_set(err, E_INVALID,
+			       "the offset's '" KEY_REQUESTS
+			       "' is not the text of an array of tables");
+	return 0;
 }
 
 static int offset_check(const json_t *offset, struct err *err)
@@ -85,12 +116,20 @@ int cdc_position_load(struct cdc_position *position, const json_t *offset, struc
 	/* Without a count, rows that share the LSN are repeated rather than lost. */
 	if (position->type != PGOUTPUT_MESSAGE)
 		position->event.ordinal = offset_number(offset, "lsn_events_processed", 1);
-	return 0;
+	return load_requests(position, offset, err);
 }
 
 static void offset_set(json_t *offset, const char *key, uint64_t number)
 {
 	json_object_set_new(offset, key, json_integer((json_int_t)number));
+}
+
+static void offset_set_json(json_t *offset, const char *key, const json_t *value)
+{
+	char *text = json_dumps(value, JSON_COMPACT);
+
+	json_object_set_new(offset, key, json_string(text));
+	free(text);
 }
 
 /* The members are in the order of Debezium's HashMap. */
@@ -124,6 +163,10 @@ char *cdc_position_dump(const struct cdc_position *position)
 		offset_set(offset, KEY_COMMIT, position->commit_lsn);
 	if (position->timeline)
 		offset_set(offset, KEY_TIMELINE, position->timeline);
+	if (position->requests)
+		offset_set_json(offset, KEY_REQUESTS, position->requests);
+	if (position->cursor)
+		offset_set_json(offset, KEY_CURSOR, position->cursor);
 
 	char *text = json_dumps(offset, JSON_COMPACT);
 
@@ -133,6 +176,8 @@ char *cdc_position_dump(const struct cdc_position *position)
 
 void cdc_position_fini(struct cdc_position *position)
 {
+	json_decref(position->requests);
+	json_decref(position->cursor);
 	*position = (struct cdc_position){0};
 }
 

@@ -26,6 +26,11 @@ struct cdc_event_id {
 	int64_t ordinal; /* among the changes with that LSN, from 1 */
 };
 
+/* The members of a request for an incremental snapshot. The last two may be null or empty. */
+#define CDC_REQUEST_TABLE "incremental_snapshot_collections_id"
+#define CDC_REQUEST_FILTER "incremental_snapshot_collections_additional_condition"
+#define CDC_REQUEST_KEY "incremental_snapshot_collections_surrogate_key"
+
 /* Zeroed, it is unknown. */
 struct cdc_position {
 	/* Every transaction whose commit record begins before this has been emitted. */
@@ -43,6 +48,10 @@ struct cdc_position {
 	int64_t time_us;
 
 	enum cdc_snapshot_state snapshot;
+	/* Both are owned. The incremental snapshots to take, an array that is not empty, or NULL.
+	 */
+	json_t *requests;
+	json_t *cursor; /* how far the first one has come; NULL: it has not begun */
 };
 
 /* E_INVALID says what is wrong with the offset. */

@@ -82,7 +82,7 @@ static int open_sql(struct cdc_source *source, struct err *err)
 {
 	const char *given = connect_config_text(source->config.keys, "database.initial.statements");
 	char *statements = arena_strdup(&source->arena, given ? given : ""), *to = statements;
-	const char *row[2] = {0};
+	const char *row[3] = {0};
 	int rc = cdc_open(&source->sql, source->context, false, err);
 
 	/* Debezium splits them at single semicolons, so one within a statement is doubled. */
@@ -98,11 +98,13 @@ static int open_sql(struct cdc_source *source, struct err *err)
 		rc = pg_query(&source->sql, session_sql, NULL, 0, NULL, err);
 	if (rc == 0)
 		rc = query_row(source, &source->sql,
-			       "SELECT scale(0::money::numeric), pg_is_in_recovery()", row,
-			       ARRAY_LEN(row), err);
+			       "SELECT scale(0::money::numeric), pg_is_in_recovery(),"
+			       " current_setting('row_security')",
+			       row, ARRAY_LEN(row), err);
 	if (row[0])
 		source->converter.server_money_scale = (int32_t)strtol(row[0], NULL, 10);
 	source->is_standby = str_is(str_of(row[1]), "t");
+	source->obeys_policies = str_is(str_of(row[2]), "on");
 	return rc;
 }
 

@@ -12,20 +12,6 @@
 static const char begin_sql[] =
 	"BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; %s SET LOCAL lock_timeout = %lld";
 
-/* Finds the tables that were altered between the snapshot and their locks, by comparing the catalog
- * in the snapshot with functions that see its current state. TRUNCATE and some forms of ALTER TABLE
- * write new files, which the snapshot sees as empty. After a rename, a query would read the table
- * or column that has the name now. */
-static const char altered_sql[] =
-	"WITH RECURSIVE scanned (id) AS (SELECT unnest($1::oid[])"
-	"  UNION SELECT inhrelid FROM pg_inherits JOIN scanned ON inhparent = id)"
-	" SELECT relname FROM pg_class c JOIN scanned ON c.oid = id"
-	" WHERE relfilenode <> 0 AND relfilenode IS DISTINCT FROM pg_relation_filenode(c.oid)"
-	" UNION ALL SELECT relname FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace"
-	" JOIN pg_attribute ON attrelid = c.oid AND attnum > 0 AND NOT attisdropped"
-	" WHERE c.oid = ANY ($1) AND ARRAY[nspname, relname, attname]::text[] IS DISTINCT FROM"
-	"  (pg_identify_object_as_address(c.tableoid, c.oid, attnum)).object_names LIMIT 1";
-
 /* The current partitions that in the snapshot are outside of the table, or do not exist. */
 static const char attached_sql[] =
 	"WITH RECURSIVE tree (id) AS (SELECT '%u'::oid"
@@ -123,18 +109,17 @@ static int list_tables(struct cdc_source *source, struct err *err)
 static int lock_tables(struct cdc_source *source, struct err *err)
 {
 	struct cdc_snapshot *snapshot = &source->snapshot;
-	int rc;
 
 	for (size_t i = 0; i < snapshot->listing.count; i++) {
-		rc = table_has_rows(source, &snapshot->listing.items[i], err);
+		int rc = table_has_rows(source, &snapshot->listing.items[i], err);
+
 		if (rc < 0)
 			return rc;
 		if (rc > 0)
 			snapshot->last_index = i;
 	}
-	rc = count_rows(source, altered_sql, cdc_listing_oids(&snapshot->listing, &source->arena),
-			err);
-	return rc > 0 ? err_set(err, E_AGAIN, "a table was altered as the snapshot began") : rc;
+	return cdc_catalog_check_unaltered(
+		&source->sql, cdc_listing_oids(&snapshot->listing, &source->arena), err);
 }
 
 int cdc_snapshot_open(struct cdc_source *source, const char *name, struct err *err)
@@ -169,7 +154,9 @@ void cdc_snapshot_start(struct cdc_source *source)
 						 .timeline = source->position.timeline,
 						 .xid = stamp->xid,
 						 .time_us = stamp->time_us,
-						 .snapshot = CDC_SNAPSHOT_INCOMPLETE};
+						 .snapshot = CDC_SNAPSHOT_INCOMPLETE,
+						 .requests = source->position.requests,
+						 .cursor = source->position.cursor};
 	source->has_moved = true;
 	source->phase = CDC_SNAPSHOTTING;
 	say_info("%s: snapshot of %zu table(s) at " LSN_FORMAT, source->context->connector_name,
@@ -229,11 +216,11 @@ static int select_list(struct cdc_source *source, const char *override, const ch
 	for (size_t i = 0; rc == 0 && i < table->column_count; i++) {
 		const struct cdc_column *column = &table->columns[i];
 		const char *name = override ? names[i] : column->name;
-		bool is_read = column->value_codec.schema || column->key_codec.schema;
 
 		text_list_add(&columns, "%s",
-			      is_read && name ? cdc_quote_identifier(&source->arena, name)
-					      : "NULL");
+			      cdc_column_is_used(column) && name
+				      ? cdc_quote_identifier(&source->arena, name)
+				      : "NULL");
 	}
 	*out = columns.text;
 	return rc;

@@ -9,6 +9,7 @@ void cdc_disconnect(struct cdc_source *source)
 {
 	cdc_stream_stop(source);
 	cdc_snapshot_close(source);
+	cdc_incremental_close(source);
 	pg_close(&source->sql);
 	source->phase = CDC_CONNECTING;
 }
@@ -166,6 +167,7 @@ static int cdc_start(void **self, const struct task_context *context, struct err
 	cdc_events_init(&source->events, context->task, &source->config, &source->converter);
 	map_init(&source->stream.tables);
 	arena_init(&source->snapshot.arena);
+	arena_init(&source->incremental.arena);
 	out_init(&source->snapshot.line, SIZE_MAX);
 	out_init(&source->snapshot.next_line, SIZE_MAX);
 	source->partition = xasprintf("{\"server\":\"%s\"}", source->config.prefix);
@@ -190,6 +192,7 @@ static void cdc_stop(void *self)
 	out_fini(&source->snapshot.line);
 	out_fini(&source->snapshot.next_line);
 	arena_fini(&source->snapshot.arena);
+	arena_fini(&source->incremental.arena);
 	map_fini(&source->stream.tables);
 	cdc_events_fini(&source->events);
 	out_fini(&source->converter.scratch);

@@ -10,6 +10,8 @@
  * emits those changes: an interrupted snapshot, which begins again, may have emitted rows that have
  * been deleted since. Without one it discards them.
  *
+ * While it streams, signals can request incremental snapshots (signal.c, incremental.c).
+ *
  * The slot is told only positions that Kafka has stored. */
 #ifndef KAVKA_CONNECT_POSTGRES_SOURCE_SOURCE_INT_H
 #define KAVKA_CONNECT_POSTGRES_SOURCE_SOURCE_INT_H
@@ -74,6 +76,22 @@ struct cdc_snapshot {
 	struct cdc_tuple row; /* the last one emitted, in `line` */
 };
 
+/* The incremental snapshot of the first table in the position's requests. */
+struct cdc_incremental {
+	bool is_paused;
+	int64_t retry_ms; /* no chunk is read before it */
+	uint32_t *unseen; /* streamed transactions that are not known to be visible */
+	size_t unseen_count, unseen_cap;
+	struct cdc_table *table; /* NULL: not described yet */
+	const char *version;     /* of its columns in the catalog */
+
+	/* The chunk that waits for the stream. */
+	PGresult *rows;      /* NULL: there is none */
+	json_t *next_cursor; /* NULL: it is the table's last */
+	struct cdc_visibility visibility;
+	struct arena arena;
+};
+
 struct cdc_source {
 	const struct task_context *context;
 	struct cdc_config config;
@@ -92,9 +110,11 @@ struct cdc_source {
 
 	enum cdc_phase phase;
 	struct pg sql, replication;
-	bool is_standby; /* when they were opened */
+	bool is_standby;     /* when they were opened */
+	bool obeys_policies; /* snapshots accept row-level security */
 	struct cdc_stream stream;
 	struct cdc_snapshot snapshot;
+	struct cdc_incremental incremental;
 	int64_t retry_ms;         /* when the last reconnection was, or the next is, due */
 	int64_t waited_ms;        /* for reconnections, since a connection last held */
 	int64_t slot_deadline_ms; /* for a slot that another process holds; 0: none does */
@@ -128,6 +148,24 @@ MUST_USE int cdc_snapshot_open(struct cdc_source *source, const char *name, stru
 void cdc_snapshot_start(struct cdc_source *source);
 MUST_USE int cdc_snapshot_poll(struct cdc_source *source, int64_t timeout_ms, struct err *err);
 void cdc_snapshot_close(struct cdc_source *source);
+
+/* ---- signal.c ---- */
+/* Acts on a new row of the signal table. After an error, nothing has changed. */
+MUST_USE int cdc_signal(struct cdc_source *source, const struct cdc_tuple *row, struct err *err);
+
+/* ---- incremental.c ---- */
+/* For each transaction that the stream begins. */
+void cdc_incremental_note(struct cdc_source *source, uint32_t xid);
+/* Reads a chunk, if one is due. */
+MUST_USE int cdc_incremental_read(struct cdc_source *source, struct err *err);
+/* Shortens the timeout to when the next is due. */
+int64_t cdc_incremental_timeout_ms(const struct cdc_source *source, int64_t timeout_ms);
+/* Emits the chunk that waits. Resets source->arena. */
+MUST_USE int cdc_incremental_emit(struct cdc_source *source, struct err *err);
+/* Removes one of the position's requests. */
+void cdc_incremental_remove(struct cdc_source *source, size_t index);
+/* Discards what depends on the connections. */
+void cdc_incremental_close(struct cdc_source *source);
 
 /* ---- source.c ---- */
 /* Sets the position to the offset that is stored now. */

@@ -233,12 +233,17 @@ static int on_change(struct cdc_source *source, const struct pgoutput_message *m
 	/* Debezium does not count these either. */
 	if (!table->columns)
 		return 0;
-	if (!source->config.has_transactions &&
-	    cdc_position_covers(&source->position, stream->xid,
-				cdc_event_next(stream->event, message)))
+
+	bool is_repeated = cdc_position_covers(&source->position, stream->xid,
+					       cdc_event_next(stream->event, message));
+
+	if (is_repeated && !source->config.has_transactions)
 		op = 0;
 	if (op)
 		rc = change_convert(source, table, message, rows, err);
+	if (rc == 0 && op == 'c' && !is_repeated &&
+	    cdc_config_is_signal_table(&source->config, table->id))
+		rc = cdc_signal(source, &message->after, err);
 	if (rc == 0)
 		rc = event_enter(source, message, err);
 	if (rc == 0 && op)
@@ -396,6 +401,46 @@ static int catch_up(struct cdc_source *source, const struct pgoutput_message *me
 	return 0;
 }
 
+/* Emits the chunk of an incremental snapshot if it belongs before `next`. */
+static int release_chunk(struct cdc_source *source, const struct pgoutput_message *next,
+			 struct err *err)
+{
+	if (!source->incremental.rows ||
+	    !has_reached(source, &source->incremental.visibility, next))
+		return 0;
+	return cdc_incremental_emit(source, err);
+}
+
+static int follow(struct cdc_source *source, const struct pgoutput_message *message,
+		  struct err *err)
+{
+	int rc = 0;
+
+	/* This message has nothing in the arena, which emitting a chunk resets. */
+	if (message->type == PGOUTPUT_BEGIN) {
+		rc = release_chunk(source, message, err);
+		cdc_incremental_note(source, message->xid);
+	}
+	if (rc == 0)
+		rc = on_message(source, message, err);
+	return rc < 0 ? rc : release_chunk(source, NULL, err);
+}
+
+/* Shortens `timeout_ms` to when the next chunk is due. */
+static int read_chunk(struct cdc_source *source, int64_t *timeout_ms, struct err *err)
+{
+	/* The transaction that is being received may still request or stop snapshots. */
+	if (source->stream.mode != CDC_FOLLOW || source->stream.is_in_transaction)
+		return 0;
+
+	int rc = cdc_incremental_read(source, err);
+
+	if (rc == 0)
+		rc = release_chunk(source, NULL, err);
+	*timeout_ms = cdc_incremental_timeout_ms(source, *timeout_ms);
+	return rc;
+}
+
 /* As in Debezium, only a missing table or a lost connection interrupts the stream. */
 static int heartbeat_query(struct cdc_source *source, const char *query, struct err *err)
 {
@@ -455,9 +500,11 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 	if (rc == 0)
 		rc = heartbeat(source, &timeout_ms, err);
 	if (rc == 0)
+		rc = read_chunk(source, &timeout_ms, err);
+	if (rc == 0)
 		rc = stream_linger(source, timeout_ms);
 	for (int i = 0; rc == 0 && i < CDC_POLL_ROWS_MAX && bytes < CDC_POLL_BYTES_MAX; i++) {
-		struct pgoutput_message message;
+		struct pgoutput_message message = {0};
 		char *data;
 		int len = pg_copy_get(&source->replication, i == 0 ? timeout_ms : 0, &data, err);
 
@@ -474,10 +521,13 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 		arena_reset(&source->arena);
 		rc = pgoutput_decode((struct str){data, len}, &source->arena, &message, err);
 		if (rc == 0 && source->stream.mode == CDC_FOLLOW)
-			rc = on_message(source, &message, err);
+			rc = follow(source, &message, err);
 		else if (rc == 0)
 			rc = catch_up(source, &message, err);
 		if (source->phase != CDC_STREAMING)
+			break;
+		/* A steady stream must not keep the next chunk from being read. */
+		if (message.type == PGOUTPUT_COMMIT && cdc_incremental_timeout_ms(source, 1) == 0)
 			break;
 	}
 	return rc;

@@ -241,8 +241,12 @@ static int build_value(const struct builder *b, struct err *err)
 	return struct_schema(b, "Value", draft, &table->value_schema, err);
 }
 
-/* The columns of the primary key or unique index, in its order. */
-static size_t ranked_columns(const struct cdc_table *table, size_t *out)
+bool cdc_column_is_used(const struct cdc_column *column)
+{
+	return column->value_codec.schema || column->key_codec.schema;
+}
+
+size_t cdc_table_index_columns(const struct cdc_table *table, size_t *out)
 {
 	size_t count = 0;
 
@@ -275,7 +279,7 @@ static int build_key(const struct builder *b, struct err *err)
 	size_t count = configured_columns(b, table->key_columns);
 
 	if (count == 0)
-		count = ranked_columns(table, table->key_columns);
+		count = cdc_table_index_columns(table, table->key_columns);
 	for (size_t i = 0; i < count; i++) {
 		struct cdc_column *column = &table->columns[table->key_columns[i]];
 		int rc = column_field(b, column, &column->key_codec, &fields[i], err);
@@ -345,8 +349,7 @@ static bool admit_nulls(struct cdc_table *table, const struct cdc_tuple *tuple)
 		struct cdc_column *column = &table->columns[i];
 
 		if (!tuple->cells[i].text.data && !tuple->cells[i].is_unchanged &&
-		    !column->is_optional &&
-		    (column->value_codec.schema || column->key_codec.schema))
+		    !column->is_optional && cdc_column_is_used(column))
 			has_changed = column->is_optional = true;
 	}
 	return has_changed;

@@ -62,6 +62,11 @@ void cdc_table_free(struct cdc_table *table);
 MUST_USE int cdc_table_build(struct cdc_table *table, const struct cdc_config *config,
 			     struct cdc_converter *converter, struct err *err);
 
+/* Whether it is in the key or the value. The role may be unable to read other columns. */
+bool cdc_column_is_used(const struct cdc_column *column);
+/* Sets the indexes of the columns of the primary key or unique index. Returns how many. */
+size_t cdc_table_index_columns(const struct cdc_table *table, size_t *out);
+
 /* Converts the tuples of a change into converter->arena. Unchanged TOAST values of `after` are
  * taken from `before` if it has them. E_MALFORMED: a value does not fit its schema. */
 MUST_USE int cdc_table_convert(struct cdc_table *table, const struct cdc_config *config,

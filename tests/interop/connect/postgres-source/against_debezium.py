@@ -1,5 +1,6 @@
 """kavka and Debezium capture one database, and continue each other's slots and offsets."""
 
+import json
 import os
 
 from harness import Broker
@@ -114,6 +115,27 @@ def compare_records(database, ours, theirs):
     assert not found, "\n".join([f"{len(found)} differences", *found[:40]])
 
 
+def compare_incremental(database, ours, theirs):
+    database.sql("""
+        CREATE TABLE t (a int, b text, v numeric(5), PRIMARY KEY (b, a));
+        INSERT INTO t SELECT i, i % 3, i FROM generate_series(1, 9) i;
+        CREATE TABLE signals (id varchar(42) PRIMARY KEY, type text NOT NULL, data text);
+        CREATE PUBLICATION dbz_publication FOR ALL TABLES""")
+    sources = [Source(worker, database, "signalled") for worker in (ours, theirs)]
+    sources[1].slot += "_debezium"
+    for source in sources:
+        source.start({"signal.data.collection": "public.signals", "incremental.snapshot.chunk.size": "2"})
+        source.wait_for("streaming", lambda s=source: s.offset().get("snapshot_completed"))
+    condition = {"data-collection": "public.t", "filter": "a <> 5"}
+    data = {"data-collections": ["public.t"], "additional-conditions": [condition]}
+    database.sql(f"INSERT INTO signals VALUES ('a', 'execute-snapshot', '{json.dumps(data)}')")
+    for source in sources:
+        source.wait_for("the rows", lambda s=source: len(s.events("t")) == 9 + 8)
+        source.stop()
+    both = [list(map(comparable, source.records("signalled.public.t"))) for source in sources]
+    equal(list(differences(*both, "signalled.public.t")), [])
+
+
 def hand_over(source, worker):
     """Moves a stopped connector and its offsets to another worker."""
     offsets = source.rest("GET", "/offsets")
@@ -192,5 +214,6 @@ def against_debezium(directory, postgres, ours):
         Worker(directory / "apache", "standalone", broker, kind="apache") as theirs,
     ):
         compare_records(Database(postgres, "compared"), ours, theirs)
+        compare_incremental(Database(postgres, "signalled"), ours, theirs)
         continue_each_other(Database(postgres, "relay"), ours, theirs)
         continue_after_message(Database(postgres, "outbox"), ours, theirs)

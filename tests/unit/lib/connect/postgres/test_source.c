@@ -298,6 +298,9 @@ static void test_offsets_round_trip(UNUSED void **state)
 		"{\"last_snapshot_record\":false,\"lsn_proc\":9,\"messageType\":\"COMMIT\","
 		"\"lsn_commit\":9,\"lsn\":9,\"ts_usec\":1,\"snapshot\":\"INITIAL\","
 		"\"snapshot_completed\":false,\"kavka_last_commit\":0}",
+		"{\"lsn\":5,\"ts_usec\":1,\"incremental_snapshot_collections\":"
+		"\"[{\\\"incremental_snapshot_collections_id\\\":\\\"s.t\\\"}]\","
+		"\"kavka_incremental_cursor\":\"{\\\"last\\\":[\\\"1\\\"]}\"}",
 	};
 
 	for (size_t i = 0; i < ARRAY_LEN(offsets); i++) {
@@ -311,6 +314,7 @@ static void test_offsets_round_trip(UNUSED void **state)
 	assert_int_equal(loaded("{\"lsn\":5,\"snapshot\":true}", 0).snapshot,
 			 CDC_SNAPSHOT_INCOMPLETE);
 	loaded("{}", E_INVALID);
+	loaded("{\"lsn\":5,\"incremental_snapshot_collections\":\"[1]\"}", E_INVALID);
 	loaded("{\"lsn\":5,\"lsn_commit\":\"9\"}", E_INVALID);
 }
 
