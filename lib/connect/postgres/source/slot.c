@@ -434,16 +434,19 @@ static int snapshot_with_old_slot(struct cdc_source *source, uint64_t start_lsn,
 	return 0;
 }
 
-static int connect_for_stream(struct cdc_source *source, uint64_t confirmed_lsn,
+static int connect_for_stream(struct cdc_source *source, uint64_t confirmed_lsn, uint64_t end_lsn,
 			      bool is_new_publication, struct err *err)
 {
 	const char *unused;
 	int rc = 0;
 
-	if (!confirmed_lsn)
+	if (!confirmed_lsn) {
 		rc = slot_create(source, &confirmed_lsn, &unused, err);
-	else if (is_new_publication && !source->position.resume_lsn)
-		rc = skip_retained(source, &confirmed_lsn, err);
+	} else if (!source->position.resume_lsn) {
+		source->retained_lsn = end_lsn;
+		if (is_new_publication)
+			rc = skip_retained(source, &confirmed_lsn, err);
+	}
 	/* Policies apply to heartbeat.action.query as to any other client. */
 	if (rc == 0)
 		rc = pg_query(&source->sql, "SET row_security = on", NULL, 0, NULL, err);
@@ -497,7 +500,8 @@ int cdc_connect(struct cdc_source *source, struct err *err)
 		say_warn("%s: the publication %s is new, so it lacks any change since the offset",
 			 source->context->connector_name, source->config.publication);
 	if (!wants_snapshot(source))
-		return connect_for_stream(source, confirmed_lsn, is_new_publication, err);
+		return connect_for_stream(source, confirmed_lsn, wal.end_lsn, is_new_publication,
+					  err);
 	if (!confirmed_lsn)
 		return snapshot_with_new_slot(source, err);
 	/* Catching up would fail at such a change. */

@@ -105,8 +105,10 @@ struct cdc_source {
 	bool has_moved;      /* since the last checkpoint */
 	bool awaits_commit;  /* of the last checkpoint */
 	uint64_t stored_lsn; /* the resume_lsn of the offset that Kafka has */
-	bool owes_snapshot;  /* snapshot.mode=always */
-	bool owns_slot;      /* it has created it, or streamed from it */
+	/* The end of the changes that the slot had retained before the first offset; 0: none. */
+	uint64_t retained_lsn;
+	bool owes_snapshot; /* snapshot.mode=always */
+	bool owns_slot;     /* it has created it, or streamed from it */
 
 	enum cdc_phase phase;
 	struct pg sql, replication;

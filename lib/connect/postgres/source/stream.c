@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/mem.h"
 
+#define UNDEFINED_OBJECT "42704"
 #define LINGER_MS 1
 #define MESSAGES_VERSION_MIN 140000
 
@@ -492,6 +493,28 @@ static int stream_linger(struct cdc_source *source, int64_t timeout_ms)
 	return task_wait(source->context->task, -1, 0, MIN(timeout_ms, LINGER_MS));
 }
 
+/* A slot that was prepared before its publication has changes that cannot be decoded. A new
+ * connector without a snapshot then begins where it would with a new slot. */
+static int on_missing_publication(struct cdc_source *source, struct err *err)
+{
+	if (source->position.resume_lsn >= source->retained_lsn)
+		return err_set(
+			err, E_NOT_FOUND,
+			"the publication %s did not exist at the time of a change, which "
+			"cannot be streamed with it (if publication.name was changed, change "
+			"it back)",
+			source->config.publication);
+	say_warn("%s: the slot %s is older than the publication %s; skipping its changes up "
+		 "to " LSN_FORMAT,
+		 source->context->connector_name, source->config.slot, source->config.publication,
+		 LSN(source->retained_lsn));
+	source->position.resume_lsn = source->retained_lsn;
+	source->has_moved = true;
+	cdc_disconnect(source);
+	*err = (struct err){0};
+	return 0;
+}
+
 int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *err)
 {
 	int rc = cdc_stream_report(source, err);
@@ -508,12 +531,10 @@ int cdc_stream_poll(struct cdc_source *source, int64_t timeout_ms, struct err *e
 		char *data;
 		int len = pg_copy_get(&source->replication, i == 0 ? timeout_ms : 0, &data, err);
 
-		if (source->stream.has_gap)
-			return err_set(err, E_NOT_FOUND,
-				       "the publication %s did not exist at the time of a change, "
-				       "which cannot be streamed with it (if publication.name "
-				       "was changed, change it back)",
-				       source->config.publication);
+		if (source->stream.has_gap ||
+		    (len == E_INVALID &&
+		     strcmp(source->replication.sqlstate, UNDEFINED_OBJECT) == 0))
+			return on_missing_publication(source, err);
 		source->stream.is_drained = len == E_TIMEOUT && i > 0;
 		if (len <= 0)
 			return len < 0 ? len : err_set(err, E_AGAIN, "PostgreSQL ended the stream");
