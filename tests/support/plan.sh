@@ -96,6 +96,20 @@ apache_suite()
 	isolated "Apache integration tests" 900 tests/interop/apache-suite/run "$@"
 }
 
+# Debian has no package of it.
+newest_postgres()
+{
+	local -x POSTGRES_BIN=$KAVKA_CACHE/postgresql-18/bin
+
+	if ! command -v micromamba >/dev/null; then
+		echo "skipping the suites on PostgreSQL 18: micromamba is not installed"
+		return
+	fi
+	step "PostgreSQL 18" 1800 tests/support/peers postgresql-18 || return
+	isolated "Connect's source on PostgreSQL 18" 400 tests/interop/connect/postgres-source/run
+	isolated "Connect's sink on PostgreSQL 18" 300 tests/interop/connect/postgres-sink
+}
+
 # kavka's broker with the clients and tools of other projects.
 clients_lane()
 {
@@ -117,6 +131,7 @@ clients_lane()
 		tests/interop/connect/postgres-source/run "${short[@]}"
 	! is_full || isolated "Connect's PostgreSQL source against Debezium" 400 \
 		tests/interop/connect/postgres-source/run --debezium
+	! is_full || newest_postgres
 	isolated "transactions" 600 tests/interop/transactions/run "${short[@]}"
 	isolated "frameworks" 400 tests/interop/frameworks/run "${frameworks[@]}"
 	isolated "SASL" 300 tests/interop/sasl/run kavka

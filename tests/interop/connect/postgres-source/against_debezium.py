@@ -62,6 +62,9 @@ def comparable(record):
     # Debezium streams null for the type `name`, and counts messages under an object's address.
     if event.get("op") == "u" and event["source"]["table"] == "texts":
         event["after"]["n"] = None
+    # It has no placeholder for decimals that are mapped to strings or doubles.
+    if "weights" in (row := event.get("after") or {}) and len(row["weights"] or []) < 600:
+        row["weights"] = None
     for collection in event.get("data_collections") or []:
         if "LogicalDecodingMessage" in collection["data_collection"]:
             collection["data_collection"] = "LOGICAL_DECODING_MESSAGE"
@@ -124,7 +127,9 @@ def compare_incremental(database, ours, theirs):
     sources = [Source(worker, database, "signalled") for worker in (ours, theirs)]
     sources[1].slot += "_debezium"
     for source in sources:
-        source.start({"signal.data.collection": "public.signals", "incremental.snapshot.chunk.size": "2"})
+        source.start(
+            {"signal.data.collection": "public.signals", "incremental.snapshot.chunk.size": "2"}
+        )
         source.wait_for("streaming", lambda s=source: s.offset().get("snapshot_completed"))
     condition = {"data-collection": "public.t", "filter": "a <> 5"}
     data = {"data-collections": ["public.t"], "additional-conditions": [condition]}
