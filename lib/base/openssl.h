@@ -60,12 +60,14 @@
 	X(PKCS12_unpack_authsafes) X(PKCS12_unpack_p7data) X(PKCS12_unpack_p7encdata) \
 	X(PKCS12_verify_mac) X(PKCS7_free) X(PKCS8_PRIV_KEY_INFO_free) \
 	X(X509_ATTRIBUTE_get0_object) X(X509_NAME_cmp) X(X509_check_issued) \
-	X(X509_check_private_key) X(X509_up_ref) X(i2d_X509_NAME)
+	X(X509_check_private_key) X(X509_up_ref) X(i2d_X509_NAME) \
+	X(X509_get_default_cert_dir) X(X509_get_default_cert_file)
 #define SSL_FUNCTIONS(X) \
 	X(OPENSSL_cipher_name) X(SSL_CIPHER_get_name) \
 	X(SSL_CTX_ctrl) X(SSL_CTX_free) X(SSL_CTX_get_cert_store) X(SSL_CTX_new) \
 	X(SSL_CTX_set_cipher_list) X(SSL_CTX_set_ciphersuites) \
 	X(SSL_CTX_load_verify_dir) X(SSL_CTX_set_default_verify_paths) X(SSL_CTX_set_options) \
+	X(SSL_CTX_load_verify_file) X(SSL_CTX_set_default_verify_dir) \
 	X(SSL_CTX_set_session_id_context) X(SSL_CTX_set_verify) \
 	X(SSL_CTX_use_cert_and_key) X(SSL_ctrl) \
 	X(SSL_do_handshake) X(SSL_free) X(SSL_get0_param) X(SSL_get1_peer_certificate) \
@@ -208,6 +210,8 @@ const struct openssl *openssl_get(void);
 #define SSL_CTX_set_cipher_list (openssl_get()->SSL_CTX_set_cipher_list)
 #define SSL_CTX_set_ciphersuites (openssl_get()->SSL_CTX_set_ciphersuites)
 #define SSL_CTX_load_verify_dir (openssl_get()->SSL_CTX_load_verify_dir)
+#define SSL_CTX_load_verify_file (openssl_get()->SSL_CTX_load_verify_file)
+#define SSL_CTX_set_default_verify_dir (openssl_get()->SSL_CTX_set_default_verify_dir)
 #define SSL_CTX_set_default_verify_paths (openssl_get()->SSL_CTX_set_default_verify_paths)
 #define SSL_CTX_set_options (openssl_get()->SSL_CTX_set_options)
 #define SSL_CTX_set_session_id_context (openssl_get()->SSL_CTX_set_session_id_context)
@@ -259,6 +263,8 @@ const struct openssl *openssl_get(void);
 #define X509_NAME_cmp (openssl_get()->X509_NAME_cmp)
 #define X509_check_issued (openssl_get()->X509_check_issued)
 #define X509_check_private_key (openssl_get()->X509_check_private_key)
+#define X509_get_default_cert_dir (openssl_get()->X509_get_default_cert_dir)
+#define X509_get_default_cert_file (openssl_get()->X509_get_default_cert_file)
 #define X509_up_ref (openssl_get()->X509_up_ref)
 #define i2d_X509_NAME (openssl_get()->i2d_X509_NAME)
 #define SSL_CTX_add_client_CA (openssl_get()->SSL_CTX_add_client_CA)

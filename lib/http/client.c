@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/os/libc.h"
 #include "base/text_file.h"
+#include "tls/system_ca.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -55,8 +56,22 @@ void http_client_set_stores(const struct curl_library *library, CURL *curl,
 	}
 }
 
+static void set_system_cas(CURL *curl)
+{
+	const char *default_file = NULL, *default_dir = NULL, *file;
+
+	lib.curl_easy_getinfo(curl, CURLINFO_CAINFO, &default_file);
+	lib.curl_easy_getinfo(curl, CURLINFO_CAPATH, &default_dir);
+	file = system_ca_file(default_file, default_dir);
+	if (!file)
+		return;
+	lib.curl_easy_setopt(curl, CURLOPT_CAINFO, file);
+	lib.curl_easy_setopt(curl, CURLOPT_PROXY_CAINFO, file);
+}
+
 static void set_security(CURL *curl, const struct http_request *r)
 {
+	set_system_cas(curl); /* first, because a truststore replaces them */
 	http_client_set_stores(&lib, curl, &r->stores);
 	if (r->skips_host_check)
 		lib.curl_easy_setopt(curl, CURLOPT_SSL_VERIFYHOST, 0L);

@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/mem.h"
 #include "base/openssl.h"
+#include "tls/system_ca.h"
 
 #include <strings.h>
 #include <sys/stat.h>
@@ -210,6 +211,21 @@ static void context_name_authorities(struct tls_context *ctx, STACK_OF(X509) * t
 		SSL_CTX_add_client_CA(ctx->ssl_ctx, sk_X509_value(trusted, i));
 }
 
+static void context_trust_system(struct tls_context *ctx)
+{
+	const char *file =
+		system_ca_file(X509_get_default_cert_file(), X509_get_default_cert_dir());
+
+	if (!file) {
+		SSL_CTX_set_default_verify_paths(ctx->ssl_ctx);
+		return;
+	}
+	/* As with OpenSSL's defaults, an unreadable file adds no certificate and is no error. */
+	if (!SSL_CTX_load_verify_file(ctx->ssl_ctx, file))
+		ERR_clear_error();
+	SSL_CTX_set_default_verify_dir(ctx->ssl_ctx); /* $SSL_CERT_DIR */
+}
+
 static int context_trust(struct tls_context *ctx, const struct tls_options *o, struct err *err)
 {
 	X509_STORE *anchors = SSL_CTX_get_cert_store(ctx->ssl_ctx);
@@ -230,7 +246,7 @@ static int context_trust(struct tls_context *ctx, const struct tls_options *o, s
 		context_name_authorities(ctx, store.trusted);
 	/* Without a truststore: the system's, as Java takes its own. */
 	if (rc == 0 && !o->is_server && sk_X509_num(store.trusted) == 0)
-		SSL_CTX_set_default_verify_paths(ctx->ssl_ctx);
+		context_trust_system(ctx);
 	tls_store_fini(&store);
 	return rc;
 }
