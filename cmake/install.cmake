@@ -6,6 +6,9 @@
 #	cmake --build BUILD -t tools		BUILD/bin-kafka/ with Apache's names, for tests
 include(GNUInstallDirs)
 
+# The command that runs the new binary, also in a cross build.
+set(run_kavka ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:kavka>)
+
 # ---- Links -----------------------------------------------------------------------------------
 set(tools_dir ${CMAKE_BINARY_DIR}/bin-kafka)
 add_custom_target(tools
@@ -23,7 +26,7 @@ file(GLOB man_templates CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/man/*.in)
 set(man_pages)
 foreach(template ${man_templates})
 	get_filename_component(page ${template} NAME_WLE)
-	set(generate $<TARGET_FILE:kavka> help --template ${template})
+	set(generate ${run_kavka} help --template ${template})
 	if(page MATCHES "^kavka-([a-z-]+)\\.1$")
 		list(APPEND generate --man ${CMAKE_MATCH_1})
 	elseif(page MATCHES "\\.5$")
@@ -42,7 +45,7 @@ set(completion_dir ${CMAKE_BINARY_DIR}/completions)
 file(MAKE_DIRECTORY ${completion_dir})
 foreach(shell bash zsh fish)
 	add_custom_command(OUTPUT ${completion_dir}/${shell}
-		COMMAND $<TARGET_FILE:kavka> completion ${shell} > ${completion_dir}/${shell}
+		COMMAND ${run_kavka} completion ${shell} > ${completion_dir}/${shell}
 		DEPENDS kavka VERBATIM)
 endforeach()
 add_custom_target(docs ALL DEPENDS ${man_pages} ${completion_dir}/bash ${completion_dir}/zsh
@@ -62,7 +65,7 @@ install(FILES ${completion_dir}/fish DESTINATION ${fish_dir} RENAME kavka.fish)
 install(FILES ${completion_dir}/zsh DESTINATION ${CMAKE_INSTALL_DATADIR}/zsh/vendor-completions
 	RENAME _kavka)
 install(CODE "
-	set(KAVKA \"$<TARGET_FILE:kavka>\")
+	set(KAVKA \"${run_kavka}\")
 	set(root \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}\")
 	set(BIN_DIR \"\${root}/${CMAKE_INSTALL_BINDIR}\")
 	set(MAN_DIR \"\${root}/${CMAKE_INSTALL_MANDIR}/man1\")
@@ -80,12 +83,13 @@ install(CODE "
 	endif()
 	set(KAVKA_UNIT_BINARY \${CMAKE_INSTALL_PREFIX}/${CMAKE_INSTALL_BINDIR}/kavka)
 	set(KAVKA_UNIT_CONFIG \${etc}/kavka/server.properties)
-	configure_file(${CMAKE_SOURCE_DIR}/cmake/kavka-broker.service.in
+	configure_file(${CMAKE_SOURCE_DIR}/packaging/service/kavka-broker.service.in
 		${CMAKE_BINARY_DIR}/kavka-broker.service @ONLY)
 	file(INSTALL ${CMAKE_BINARY_DIR}/kavka-broker.service
 		DESTINATION \${CMAKE_INSTALL_PREFIX}/lib/systemd/system)
 	if(NOT EXISTS \"\$ENV{DESTDIR}\${etc}/kavka/server.properties\")
-		file(INSTALL ${CMAKE_SOURCE_DIR}/cmake/server.properties DESTINATION \${etc}/kavka)
+		file(INSTALL ${CMAKE_SOURCE_DIR}/packaging/service/server.properties
+			DESTINATION \${etc}/kavka)
 	endif()")
 install(FILES ${CMAKE_SOURCE_DIR}/LICENSE ${CMAKE_SOURCE_DIR}/README.md
 	DESTINATION ${CMAKE_INSTALL_DOCDIR})
@@ -98,35 +102,4 @@ add_custom_target(image
 	DEPENDS kavka VERBATIM)
 
 # ---- The Debian package ----------------------------------------------------------------------
-set(CPACK_GENERATOR DEB)
-set(CPACK_PACKAGE_NAME kavka)
-set(CPACK_PACKAGE_CONTACT "The kavka authors <kavka@localhost>")
-set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "Apache Kafka's tools and broker in one small program")
-set(CPACK_PACKAGE_DESCRIPTION "kavka implements Apache Kafka's protocol. It provides a broker that
-starts in milliseconds, and commands under Apache's names (kafka-topics,
-kafka-console-producer, kafka-console-consumer, kafka-consumer-groups,
-kafka-storage) that work with any Kafka cluster.")
-set(CPACK_PACKAGING_INSTALL_PREFIX /usr)
-set(CPACK_STRIP_FILES ON)
-set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
-set(CPACK_DEBIAN_PACKAGE_SECTION net)
-set(CPACK_DEBIAN_PACKAGE_PRIORITY optional)
-set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
-# OpenSSL is loaded when TLS or SCRAM is asked for, which the tool that finds libraries cannot see.
-set(CPACK_DEBIAN_PACKAGE_DEPENDS "adduser, debconf, libssl3")
-# Loaded when they are needed: see lib/base/lazy.h.
-set(CPACK_DEBIAN_PACKAGE_RECOMMENDS
-	"libmicrohttpd12, libreadline8, libcurl4, libgssapi-krb5-2, libjq1")
-string(APPEND CPACK_DEBIAN_PACKAGE_RECOMMENDS ", libyaml-0-2, libpq5, ca-certificates")
-set(CPACK_DEBIAN_PACKAGE_SUGGESTS bash-completion)
-# Packages that bring commands of the same names.
-set(CPACK_DEBIAN_PACKAGE_CONFLICTS "kafka, confluent-kafka, confluent-server")
-set(CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA)
-foreach(file config templates conffiles postinst prerm postrm)
-	list(APPEND CPACK_DEBIAN_PACKAGE_CONTROL_EXTRA ${CMAKE_SOURCE_DIR}/cmake/deb/${file})
-endforeach()
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
-set(CPACK_PRE_BUILD_SCRIPTS ${CMAKE_SOURCE_DIR}/cmake/deb/stage.cmake)
-set(CPACK_POST_BUILD_SCRIPTS ${CMAKE_SOURCE_DIR}/cmake/deb/size.cmake)
-set(CPACK_COMPONENTS_ALL "")
-include(CPack)
+include(${CMAKE_SOURCE_DIR}/packaging/deb/package.cmake)

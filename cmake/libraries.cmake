@@ -53,7 +53,7 @@ foreach(module ${linked_modules})
 		list(GET archives 0 own)
 		try_compile(${id}_LINKS SOURCE_FROM_CONTENT main.c "int main(void) { return 0; }\n"
 			LINK_OPTIONS LINKER:--whole-archive ${own} LINKER:--no-whole-archive
-			LINK_LIBRARIES ${archives} Threads::Threads m)
+			LINK_LIBRARIES ${archives} Threads::Threads ${CMAKE_DL_LIBS} m)
 	endif()
 	add_library(library::${module} INTERFACE IMPORTED)
 	if(${id}_LINKS)

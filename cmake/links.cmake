@@ -1,7 +1,7 @@
 # Creates the links with Apache's tool names, which `kavka help --links` prints from the command
 # table. A script, because the list exists only after the build.
 #
-#	KAVKA				the binary that is asked
+#	KAVKA				the command that runs the binary
 #	BIN_DIR				gets a link to its kavka for each name
 #	MAN_DIR, BASH_DIR, FISH_DIR	optional: get links to the manual pages and completions
 execute_process(COMMAND ${KAVKA} help --links OUTPUT_VARIABLE rows COMMAND_ERROR_IS_FATAL ANY)
