@@ -226,6 +226,7 @@ idle_lane()
 	is_full || return 0
 	step "Zig" 1800 tests/support/peers zig &&
 		suite "compile for other platforms" 3000 "${idle[@]}" tests/platforms/compile
+	suite "release files" 6000 tests/packaging/release
 	compile portable all && portable
 	compile tsan all && sanitized tsan
 }
