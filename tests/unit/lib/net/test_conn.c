@@ -4,6 +4,7 @@
 
 #include "base/budget.h"
 #include "base/mem.h"
+#include "base/os/os.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -378,6 +379,8 @@ static void a_file_range_leaves_with_the_bytes_around_it(void **state)
 	uint32_t info[40] = {0};
 
 	(void)state;
+	if (!os_is_linux())
+		skip(); /* the fallback cannot cork */
 	unlink(path);
 	assert_int_equal(write(file->fd, bytes, sizeof(bytes)), sizeof(bytes));
 	assert_int_equal(bind(listener, (struct sockaddr *)&address, len), 0);
