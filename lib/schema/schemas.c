@@ -29,6 +29,7 @@ struct answer {
 struct schemas {
 	struct http_session *http;
 	struct map answers;
+	bool is_in_context; /* the URL names one */
 };
 
 static const char *const kind_words[] = {
@@ -83,6 +84,7 @@ int schemas_new(struct schemas **out, const struct http_config *config, struct e
 		return rc;
 	}
 	map_init(&r->answers);
+	r->is_in_context = strstr(config->urls, "/contexts/") != NULL;
 	*out = r;
 	return 0;
 }
@@ -385,6 +387,16 @@ static int register_post(struct schemas *r, const char *subject, const char *res
 	return err_set(err, E_MALFORMED, "schema registry: no \"id\" for a schema of %s", subject);
 }
 
+/* A lookup that fails in the default context is tried in the others. An id from there means another
+ * schema in the default context. */
+static bool lookup_left_context(const struct schemas *r, const char *subject,
+				const json_t *response)
+{
+	const char *found = json_string_value(json_object_get(response, "subject"));
+
+	return !r->is_in_context && subject_context_len(found) > 0 && strcmp(found, subject) != 0;
+}
+
 static int schemas_by_text(struct schemas *r, const char *subject, enum schema_kind kind,
 			   const char *text, const json_t *references, bool may_register,
 			   const struct schema **out, struct err *err)
@@ -407,6 +419,10 @@ static int schemas_by_text(struct schemas *r, const char *subject, enum schema_k
 	}
 	body = register_body(kind, text, references);
 	rc = register_post(r, subject, "", body, &json, err);
+	if (rc == 0 && may_register && lookup_left_context(r, subject, json)) {
+		json_decref(json);
+		rc = E_NOT_FOUND;
+	}
 	if (rc == E_NOT_FOUND && may_register) {
 		if (err)
 			*err = (struct err){0};

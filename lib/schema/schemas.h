@@ -53,7 +53,8 @@ MUST_USE int schemas_by_id(struct schemas *r, int32_t id, const char *subject,
 /* `version`: a number or "latest". */
 MUST_USE int schemas_by_subject(struct schemas *r, const char *subject, const char *version,
 				const struct schema **out, struct err *err);
-/* The id of this text under the subject: looked up, and registered if it is not there. */
+/* The id of this text under the subject: looked up, and registered if the subject's own context
+ * lacks it. */
 MUST_USE int schemas_register(struct schemas *r, const char *subject, enum schema_kind kind,
 			      const char *text, const json_t *references, const struct schema **out,
 			      struct err *err);

@@ -231,6 +231,15 @@ serve_compacted()
 	[ "$(records | wc -l)" -eq 90 ]
 }
 
+@test "serve: kavka's clients register a schema that only another context has" {
+	echo '"int"' >"$BATS_TEST_TMPDIR/int.avsc"
+	serve a
+	is 1 .id POST /subjects/other/versions "$(schema '"string"')"
+	is 1 .id POST /subjects/:.staging:s/versions "$(schema '"int"')"
+	[ "$("$KAVKA_BIN" registry register --registry "$url" s "$BATS_TEST_TMPDIR/int.avsc")" = 2 ]
+	is '[1]' . GET /subjects/s/versions
+}
+
 @test "serve: takes over Confluent's topic, and writes its format" {
 	load_records <<-'EOT'
 	{"keytype":"NOOP","magic":0}|NULL
