@@ -224,10 +224,8 @@ static bool references_are_alike(const struct candidate *c, const struct version
 	return is_equal;
 }
 
-static bool schemas_are_alike(struct candidate *c, const struct version *v, enum likeness likeness)
+static bool texts_are_alike(struct candidate *c, const struct version *v, enum likeness likeness)
 {
-	if (v->kind != c->source.kind || !references_are_alike(c, v, likeness))
-		return false;
 	switch (likeness) {
 	case LIKE_SPELLING:
 		/* Confluent's registry would give the id of the normalized text instead. */
@@ -238,6 +236,22 @@ static bool schemas_are_alike(struct candidate *c, const struct version *v, enum
 	case LIKE_DESCRIPTOR: return forms_are_equal(c, v, FORM_COMPARABLE_TO_DESCRIPTOR);
 	default: return forms_are_equal(c, v, FORM_NORMALIZED);
 	}
+}
+
+/* A descriptor's group is printed as a message field, so the forms of the two are equal. A text may
+ * be Java's reprint of either, but a descriptor states which it has. */
+static bool encodings_differ(const struct candidate *c, const struct version *v)
+{
+	const struct schema_source stored = {.kind = v->kind, .text = v->text};
+
+	return !canonical_is_faithful(&stored) && canonical_is_descriptor(&c->source) &&
+	       canonical_is_faithful(&c->source);
+}
+
+static bool schemas_are_alike(struct candidate *c, const struct version *v, enum likeness likeness)
+{
+	return v->kind == c->source.kind && references_are_alike(c, v, likeness) &&
+	       texts_are_alike(c, v, likeness) && !encodings_differ(c, v);
 }
 
 /* ---- The same metadata -------------------------------------------------------------------- */

@@ -306,6 +306,19 @@ static void test_descriptor_with_a_group_stays_one(void **state)
 	assert_string_equal(member_of(r, "/schemas/ids/2", "schema"), descriptor);
 }
 
+/* Both are `optional .M.G g = 1` as text. */
+static void test_group_that_became_a_message_is_another_schema(void **state)
+{
+	const char *group = "IhkKAU0SDwoBZxgBIAEoCjIELk0uRxoDCgFH";
+	const char *message = "IhkKAU0SDwoBZxgBIAEoCzIELk0uRxoDCgFH";
+	struct registry *r = *state;
+
+	assert_int_equal(post(r, "/subjects/s/versions", group), 1);
+	assert_int_equal(post(r, "/subjects/s?normalize=true", message), API_SCHEMA_NOT_FOUND);
+	assert_int_equal(post(r, "/subjects/s/versions", message), API_INCOMPATIBLE);
+	assert_int_equal(post(r, "/subjects/t/versions", message), 2);
+}
+
 /* The texts are as kavka 0.3 stored them. */
 static void test_stored_equal_schemas_keep_their_ids(void **state)
 {
@@ -396,6 +409,7 @@ int main(void)
 		TEST(test_lookup_says_when_it_needs_normalize),
 		TEST(test_served_descriptor_is_the_same_schema),
 		TEST(test_descriptor_with_a_group_stays_one),
+		TEST(test_group_that_became_a_message_is_another_schema),
 		TEST(test_stored_equal_schemas_keep_their_ids),
 		TEST(test_invalid_schemas_are_found_but_not_added),
 		TEST(test_version_with_rules_is_found_but_not_continued),
