@@ -127,6 +127,9 @@ static void print_option_list(struct printer *p, const struct protobuf_node *nod
 {
 	size_t count = 0, index = 0;
 
+	/* Normalized ranges share their options, so the text can be quadratic in the tree. */
+	if (p->out->failed)
+		return;
 	NODE_FOREACH (option, node)
 		count += option->kind == NODE_OPTION;
 	if (count == 0)

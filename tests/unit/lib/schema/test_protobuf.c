@@ -899,6 +899,36 @@ static void serialized_schema_reads_records(void **state)
 	arena_fini(&arena);
 }
 
+/* Normalizing gives each range all the options: 10^10 lines. */
+static void printing_stops_when_the_output_is_full(void **state UNUSED)
+{
+	struct protobuf_symbols symbols;
+	struct protobuf_tree *tree;
+	struct out proto, printed;
+	struct arena arena;
+
+	out_init(&proto, SIZE_MAX / 2);
+	out_text(&proto, "message M { extensions 1");
+	for (int i = 0; i < 100000; i++)
+		out_text(&proto, ",1");
+	out_text(&proto, " [a=1");
+	for (int i = 0; i < 100000; i++)
+		out_text(&proto, ",a=b");
+	out_text(&proto, "]; }");
+	out_byte(&proto, '\0');
+	arena_init(&arena);
+	protobuf_symbols_init(&symbols, &arena);
+	assert_int_equal(protobuf_symbols_add(&symbols, (const char *)proto.data, &tree, &err), 0);
+	assert_int_equal(protobuf_normalize(tree, &symbols, PROTOBUF_NORMALIZED, &err), 0);
+	out_init(&printed, 1000);
+	protobuf_tree_print(tree, &printed);
+	assert_true(printed.failed);
+	out_fini(&printed);
+	protobuf_symbols_fini(&symbols);
+	arena_fini(&arena);
+	out_fini(&proto);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -937,6 +967,7 @@ int main(void)
 		cmocka_unit_test(many_extensions),
 		cmocka_unit_test(memory_is_bounded),
 		cmocka_unit_test(serialized_schema_reads_records),
+		cmocka_unit_test(printing_stops_when_the_output_is_full),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
