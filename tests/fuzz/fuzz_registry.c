@@ -182,6 +182,26 @@ static void requests_run(struct state *state)
 	}
 }
 
+/* A stored schema as a new one, which is validated and normalized. */
+static void version_register(const struct state *state, const struct version *v)
+{
+	json_t *request =
+		json_pack("{s:s,s:O*,s:O*}", "schema", v->text, "schemaType",
+			  json_object_get(v->value, "schemaType"), "metadata", v->metadata);
+	char *body = json_dumps(request, JSON_COMPACT);
+	struct api_call call = {.method = "POST",
+				.path = "/subjects/new/versions",
+				.parameter = parameter_of,
+				.ctx = (void *)"normalize",
+				.body = str_of(body)};
+
+	api_call_run(&call, state);
+	assert(call.response);
+	api_call_fini(&call);
+	free(body);
+	json_decref(request);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 {
 	struct state state;
@@ -197,6 +217,11 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		record_apply(&state, selector, (struct str){(const char *)data + pos, end - pos});
 		pos = end + 1;
 	}
+
+	const struct version *latest = group_latest(state_by_subject(&state, "a"), true);
+
+	if (latest)
+		version_register(&state, latest);
 	requests_run(&state);
 	state_fini(&state);
 	return 0;
