@@ -29,10 +29,10 @@ HERE = Path(__file__).resolve().parent
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "kavka-packaging"
 JOBS = len(os.sched_getaffinity(0))
 
-# conda-forge's libraries look for configuration, plugins and certificates below their prefix. Only
-# root can write to this one, and the system's own files, which are meant for other versions of
-# the libraries, are not in it.
-CONDA_PREFIX = "/etc/kavka"
+# conda-forge's libraries look for configuration, plugins and certificates below their prefix. This
+# one has none: only the .rpm puts files there. The system's own are meant for other versions of the
+# libraries, and in /etc/kavka an administrator's ssl/cert.pem would replace the system's CAs.
+CONDA_PREFIX = "/usr/lib/kavka"
 
 
 @dataclass(frozen=True)

@@ -56,7 +56,7 @@ setup()
 
 teardown()
 {
-	rm -rf "$ROOT"/etc/{ld.so.preload,pki,ssl}
+	rm -rf "$ROOT"/etc/{kavka,ld.so.preload,pki,ssl}
 }
 
 root_make()
@@ -215,6 +215,9 @@ round_trip()
 	echo '{"id":7}' | kavka producer "$T" -b "$PLAIN" --value-format avro "${registry[@]}" \
 		--registry-ca cert.pem
 
+	# An administrator's files beside the broker's config are no CAs, and do not hide the system's.
+	install -D -m 644 cert.pem "$ROOT/etc/kavka/ssl/cert.pem"
+	install -D -m 644 cert.pem "$ROOT/etc/kavka/ssl/cacert.pem"
 	for file in /etc/ssl/certs/ca-certificates.crt /etc/ssl/ca-bundle.pem \
 		/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem; do
 		run ! kavka registry list "${registry[@]}"
