@@ -27,6 +27,7 @@ def make(tree: Path, commands: list[str], version: str, arch: str, folder: Path)
         *files_of(tree / "bin", "kavka/bin"),
         *files_of(tree / "lib", "kavka/lib"),
         *files_of(tree / "share/man", f"{data}/share/man"),
+        *manual_aliases(tree / "share/man", f"{data}/share/man"),
         *files_of(tree / "share/doc/kavka/licenses", f"{info}/licenses"),
         (f"{info}/licenses/LICENSE", (tree / "share/doc/kavka/LICENSE").read_bytes()),
         (f"{LAUNCHER}.py", (HERE / "python_launcher.py").read_bytes()),
@@ -50,6 +51,14 @@ def files_of(folder: Path, prefix: str) -> Iterator[tuple[str, bytes]]:
     for path in sorted(folder.rglob("*")):
         if path.is_file() and not path.is_symlink() and path.suffix != ".pyc":
             yield f"{prefix}/{path.relative_to(folder)}", path.read_bytes()
+
+
+def manual_aliases(folder: Path, prefix: str) -> Iterator[tuple[str, bytes]]:
+    """A wheel cannot hold links, so each becomes a page that includes its target."""
+    for path in sorted(folder.rglob("*")):
+        if path.is_symlink():
+            target = path.resolve().relative_to(folder.resolve())
+            yield f"{prefix}/{path.relative_to(folder)}", lines([f".so {target}"])
 
 
 def metadata(project: dict[str, Any], version: str) -> bytes:

@@ -32,6 +32,7 @@ activated()
 	run -0 activated kavka run --topic orders:3 -- kafka-topics.sh --list
 	[ "$output" = orders ]
 	[ -s "$VENV/share/man/man1/kavka.1" ]
+	grep -x '.so man1/kavka-topics.1' "$VENV/share/man/man1/kafka-topics.1"
 }
 
 @test "wheel: the binary loads the libraries beside it" {
