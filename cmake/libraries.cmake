@@ -24,6 +24,12 @@ if(NOT snappy_module_FOUND AND SNAPPY_INCLUDE_DIR AND SNAPPY_LIBRARY)
 endif()
 # All in one call, which names every module that is missing.
 pkg_check_modules(all REQUIRED ${linked_modules} ${loaded_modules})
+# The libcurl of RHEL 9 and Ubuntu 22.04 is too old, and so is the OpenSSL of RHEL 8.
+if(all_openssl_VERSION VERSION_LESS 3.0 OR all_libcurl_VERSION VERSION_LESS 7.85)
+	message(FATAL_ERROR "kavka needs OpenSSL 3.0 and libcurl 7.85 or newer, but found "
+		"${all_openssl_VERSION} and ${all_libcurl_VERSION}. "
+		"The release archive bundles both: see docs/install.md.")
+endif()
 foreach(module ${linked_modules} ${loaded_modules})
 	include_directories(SYSTEM ${all_${module}_INCLUDEDIR})
 endforeach()
