@@ -331,7 +331,8 @@ bool producer_takes_whole(const struct producer *p, const struct batch *batch)
 		batch->size_bytes <= MIN(p->request_bytes, p->memory_bytes));
 }
 
-static void producer_append_whole(struct producer *p, struct ppart *part, const struct batch *batch)
+static void producer_append_whole(struct producer *p, struct ppart *part, const struct batch *batch,
+				  uint64_t tag)
 {
 	struct pbatch *b = producer_batch(p, part, producer_codec(p, batch), 0);
 
@@ -340,6 +341,12 @@ static void producer_append_whole(struct producer *p, struct ppart *part, const 
 	batch_detach(b->data.buf->data);
 	b->is_finished = true;
 	b->record_count = (uint32_t)batch->record_count;
+	if (p->options.want_tags) {
+		b->tags_cap = b->record_count;
+		b->tags = xcalloc(b->tags_cap, sizeof(*b->tags));
+		for (size_t i = 0; i < b->tags_cap; i++)
+			b->tags[i] = tag;
+	}
 	b->raw_bytes = batch->size_bytes;
 	p->stats.buffered_bytes += b->raw_bytes;
 	p->stats.record_count += b->record_count;
@@ -447,7 +454,7 @@ int producer_send(struct producer *p, const struct producer_record *r, struct er
 		return err_set(err, E_INVALID, "topic %.*s has no partition %d (it has %d)",
 			       STR(t->name), r->partition, t->part_count);
 	if (r->batch && !r->record) {
-		producer_append_whole(p, t->parts[partition], r->batch);
+		producer_append_whole(p, t->parts[partition], r->batch, r->tag);
 		return 0;
 	}
 	rc = producer_append(p, t->parts[partition], r, size, err);

@@ -48,7 +48,7 @@ struct producer_record {
 	/* To forward what a consumer has read, with a verified CRC. `record`, one of `batch`,
 	 * supplies the timestamp and the headers, and is compressed as its batch was unless
 	 * compression.type is set. Without `record`, all of `batch` goes to `partition` as it is:
-	 * see producer_takes_whole(). Neither goes with want_tags. */
+	 * see producer_takes_whole(). Each of its records has `tag`. */
 	const struct batch *batch;
 	const struct record *record;
 	/* The key's hash chooses the partition, whatever partitioner is configured. */

@@ -70,6 +70,9 @@ struct connector {
 	void (*stop)(void *self);
 
 	struct {
+		/* Each checkpoint covers only the records of its own source partition, and follows
+		 * them directly. Then one that is held up does not hold up the others' offsets. */
+		bool has_independent_partitions;
 		/* Emits what is available, a bounded amount, or waits up to `timeout_ms` for it.
 		 * With exactly-once, transactions end only between polls, and only after a poll
 		 * whose last record was followed by source_checkpoint(). */
@@ -77,7 +80,8 @@ struct connector {
 		/* Called every second while paused or flushing for a commit. May be NULL. */
 		int (*idle)(void *self, struct err *err);
 		/* Kafka has acknowledged the records before this checkpoint, and the offset is
-		 * stored: no restart will ask for anything earlier. Between polls. May be NULL. */
+		 * stored: no restart will ask for anything earlier. Between polls, and only for the
+		 * partition's latest checkpoint. May be NULL. */
 		int (*committed)(void *self, struct str partition, struct str offset,
 				 struct err *err);
 		/* For a connector that needs to know where its records are written; may be NULL.

@@ -250,6 +250,11 @@ has_ended_at()
 	[ "$(values b "$A.$T")" = "1 2 3 4 5 6 7" ]
 }
 
+has_source_offset()
+{
+	b consumer --topic "mm2-offsets.$A.internal" --from-beginning -e | grep "\"offset\":$1,"
+}
+
 @test "mirror-maker: an offline partition of the target does not hold up other topics" {
 	lab up 2 --controllers 1 --port 0 --direct --no-profile --config kavka.shards=1 \
 		--config min.insync.replicas=1
@@ -267,6 +272,7 @@ has_ended_at()
 	wait_for 90 grep -q 'offsets wait for' log
 	numbers a 3 4
 	await_copy
+	wait_for 90 has_source_offset 3
 }
 
 @test "mirror-maker: records that were deleted before their replication are reported" {

@@ -172,6 +172,17 @@ properties()
 	[ "$(records "$T")" = $'first\nlast' ]
 }
 
+@test "source: a task that fails stores the offsets of the records acknowledged before" {
+	worker_start w1 standalone "offset.flush.interval.ms=$NEVER"
+	k topics --create --topic "$T" --config max.message.bytes=1000
+	echo first >in
+	file_source
+	await_records "$T" 1
+	printf '%02000d\n' 0 >>in
+	await_state "$T" RUNNING FAILED
+	await_position 6
+}
+
 @test "source: pause holds records back until resume" {
 	echo one >in
 	file_source
@@ -766,6 +777,21 @@ overruns_poll_interval()
 	await_records "$T" 2
 	worker_stop w
 	[ "$(isolation=read_uncommitted records "$T-group-offsets" | wc -l)" = 2 ]
+}
+
+@test "distributed: offsets of a task that stops during an outage are stored after it" {
+	BROKER=$("$support_dir/broker" start "$PWD/broker" group.min.session.timeout.ms=1000)
+	worker_start w1 distributed "offset.flush.interval.ms=$NEVER" offset.flush.timeout.ms=100 \
+		session.timeout.ms=3000 heartbeat.interval.ms=300 scheduled.rebalance.max.delay.ms=0
+	seq 3 >in
+	file_source
+	await_records "$T" 3
+	"$support_dir/broker" stop "$PWD/broker"
+	await_log w1 'offsets are not stored yet'
+	"$support_dir/broker" restart "$PWD/broker"
+	echo 4 >>in
+	await_records "$T" 4
+	cmp in <(records "$T")
 }
 
 @test "an outage of the broker delays tasks, but neither fails them nor loses a line" {

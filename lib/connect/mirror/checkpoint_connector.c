@@ -158,7 +158,9 @@ static const struct connector checkpoint_connector = {
 	.plan = checkpoint_plan,
 	.start = mirror_checkpoint_start,
 	.stop = mirror_checkpoint_stop,
-	.source = {.poll = mirror_checkpoint_poll, .check_offset = checkpoint_check_offset},
+	.source.has_independent_partitions = true,
+	.source.poll = mirror_checkpoint_poll,
+	.source.check_offset = checkpoint_check_offset,
 };
 
 const struct plugin plugin_mirror_checkpoint = {

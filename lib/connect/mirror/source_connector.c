@@ -205,6 +205,7 @@ static const struct connector source_connector = {
 	.plan = source_connector_plan,
 	.start = mirror_source_start,
 	.stop = mirror_source_stop,
+	.source.has_independent_partitions = true,
 	.source.poll = mirror_source_poll,
 	.source.idle = mirror_source_idle,
 	.source.sent = mirror_source_sent,

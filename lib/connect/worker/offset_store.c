@@ -3,6 +3,7 @@
 #include "base/java_property.h"
 #include "base/mem.h"
 #include "connect/worker/offset_file.h"
+#include "connect/worker/offset_topic.h"
 
 static const char *store_worker_topic(const struct offset_store *store)
 {
@@ -46,12 +47,6 @@ void offset_store_init(struct offset_store *store, struct worker_task *task)
 
 void offset_store_fini(struct offset_store *store)
 {
-	struct err err = {0};
-
-	if (store->own_topic && store->worker_log &&
-	    topic_log_flush(store->worker_log, store->task->worker->flush_timeout_ms, &err) < 0)
-		task_warn(store->task, "copying offsets to the worker's topic: %s", err.text);
-	topic_log_close(store->worker_log);
 	offset_map_fini(&store->entries);
 }
 
@@ -87,26 +82,14 @@ int offset_store_prepare(struct offset_store *store, struct err *err)
 		return rc;
 	rc = task_ensure_topic(store->task, admin, &spec, err);
 	task_close_client(store->task, admin);
+	/* store_copy() needs the id of the worker's topic. No key begins with this prefix. */
+	if (rc == 0)
+		rc = offset_topic_read(store->task, STR_LIT("[,"), &store->entries,
+				       &store->worker_topic_id, err);
 	return rc;
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
-
-static int store_worker_client(struct offset_store *store, enum client_role role,
-			       struct client **out, struct err *err)
-{
-	const struct worker_config *worker = store->task->worker;
-	struct props props;
-
-	props_init(&props);
-	worker_config_client(worker, role,
-			     arena_printf(&props.arena, "%s-offsets", worker->group_id), &props);
-
-	int rc = task_open_client(store->task, role, &props, role == CLIENT_PRODUCER, out, err);
-
-	props_fini(&props);
-	return rc;
-}
 
 static void store_apply(void *ctx, const struct topic_log_entry *entry, int64_t offset UNUSED)
 {
@@ -152,12 +135,12 @@ int offset_store_load(struct offset_store *store, struct err *err)
 		return 0;
 	if (task->offset_file) {
 		offset_file_read(task->offset_file, store->prefix, &store->entries);
-	} else if (store->uses_worker_store) {
-		rc = store_worker_client(store, CLIENT_CONSUMER, &reader, err);
-		if (rc == 0)
-			rc = store_replay(store, reader, store_worker_topic(store), err);
+	} else {
+		/* Also if the connector's topic is the worker's, as with exactly-once by default. */
+		rc = offset_topic_read(task, store->prefix, &store->entries,
+				       &store->worker_topic_id, err);
 	}
-	if (rc == 0 && store->own_topic) {
+	if (rc == 0 && store->own_topic && store->uses_worker_store) {
 		rc = task_connector_client(task, CLIENT_CONSUMER, "consumer", forced, &reader, err);
 		if (rc == 0)
 			rc = store_replay(store, reader, store->own_topic, err);
@@ -199,34 +182,12 @@ json_t *offset_store_list(const struct offset_store *store)
 
 /* ---- Writing --------------------------------------------------------------------------------- */
 
-static int store_open_worker_log(struct offset_store *store, struct err *err)
-{
-	struct topic_log_options options = {.topic = store_worker_topic(store)};
-
-	if (store->worker_log)
-		return 0;
-
-	int rc = store_worker_client(store, CLIENT_PRODUCER, &options.writer, err);
-
-	if (rc < 0)
-		return rc;
-	rc = topic_log_open(&store->worker_log, &options, err);
-	if (rc < 0)
-		task_close_client(store->task, options.writer);
-	else
-		store->worker_topic_id = client_topic(options.writer, str_of(options.topic))->id;
-	return rc;
-}
-
 static int store_write_worker(struct offset_store *store, const struct topic_log_entry *entries,
 			      size_t count, int64_t timeout_ms, struct err *err)
 {
 	if (store->task->offset_file)
 		return offset_file_write(store->task->offset_file, entries, count, err);
-
-	int rc = store_open_worker_log(store, err);
-
-	return rc < 0 ? rc : topic_log_write(store->worker_log, entries, count, timeout_ms, err);
+	return offset_topic_write(store->task, entries, count, timeout_ms, err);
 }
 
 /* Other addresses may lead to the worker's topic, too. A copy there could arrive after a newer
@@ -238,27 +199,26 @@ static bool store_is_worker_topic(const struct offset_store *store)
 	return own && !uuid_is_zero(own->id) && uuid_eq(own->id, store->worker_topic_id);
 }
 
-/* Queues the tombstones, or else the other entries, for the worker's topic. */
+/* Copies the tombstones to the worker's topic and waits for them, or queues the other entries. */
 static int store_copy(struct offset_store *store, const struct topic_log_entry *entries,
-		      size_t count, bool wants_tombstones, struct err *err)
+		      size_t count, bool wants_tombstones, int64_t timeout_ms, struct err *err)
 {
-	int copied = 0;
+	if (!store->uses_worker_store || store_is_worker_topic(store))
+		return 0;
 
-	for (size_t i = 0; i < count && store->uses_worker_store; i++) {
-		if (str_is_null(entries[i].value) != wants_tombstones)
-			continue;
+	struct topic_log_entry *copies = xcalloc(count + 1, sizeof(*copies));
+	size_t copy_count = 0;
+	int rc = 0;
 
-		int rc = store_open_worker_log(store, err);
-
-		if (rc == 0 && store_is_worker_topic(store))
-			return 0;
-		if (rc == 0)
-			rc = topic_log_send(store->worker_log, &entries[i], err);
-		if (rc < 0)
-			return rc;
-		copied = 1;
-	}
-	return copied;
+	for (size_t i = 0; i < count; i++)
+		if (str_is_null(entries[i].value) == wants_tombstones)
+			copies[copy_count++] = entries[i];
+	if (copy_count > 0 && wants_tombstones)
+		rc = offset_topic_write(store->task, copies, copy_count, timeout_ms, err);
+	else if (copy_count > 0)
+		offset_topic_send(store->task, copies, copy_count);
+	free(copies);
+	return rc;
 }
 
 static int store_write_own(struct offset_store *store, struct producer *producer,
@@ -266,11 +226,8 @@ static int store_write_own(struct offset_store *store, struct producer *producer
 			   struct err *err)
 {
 	/* Tombstones go first, or the worker's copy could bring a removed offset back. */
-	int rc = store_copy(store, entries, count, true, err);
-	struct err why = {0};
+	int rc = store_copy(store, entries, count, true, timeout_ms, err);
 
-	if (rc > 0)
-		rc = topic_log_flush(store->worker_log, timeout_ms, err);
 	for (size_t i = 0; rc == 0 && i < count; i++) {
 		const struct producer_record record =
 			topic_log_record(store->own_topic, &entries[i]);
@@ -284,9 +241,7 @@ static int store_write_own(struct offset_store *store, struct producer *producer
 	} else if (rc == 0) {
 		rc = producer_flush(producer, timeout_ms, err);
 	}
-	if (rc == 0 && store_copy(store, entries, count, false, &why) < 0)
-		task_warn(store->task, "copying offsets to the worker's topic: %s", why.text);
-	return rc;
+	return rc < 0 ? rc : store_copy(store, entries, count, false, timeout_ms, err);
 }
 
 int offset_store_write(struct offset_store *store, struct producer *producer,

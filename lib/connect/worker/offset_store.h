@@ -19,8 +19,7 @@ struct offset_store {
 	bool uses_worker_store;
 	bool is_loaded;
 	struct map entries;
-	struct topic_log *worker_log; /* for writing; opened on demand */
-	struct uuid worker_topic_id;  /* once that is open */
+	struct uuid worker_topic_id; /* zero until the worker's topic has been read */
 };
 
 void offset_store_init(struct offset_store *store, struct worker_task *task);

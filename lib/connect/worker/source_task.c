@@ -9,16 +9,10 @@
 #define POLL_MS 1000
 /* The producer may have its metadata from a broker that lacks a new partition. */
 #define NEW_PARTITION_WAIT_MS 5000
+/* A commit that does not wait for its records must not make the task spin. */
+#define COMMIT_INTERVAL_MS_MIN 10
 #define LOGGED_RECORD_BYTES_MAX 1024
 #define RUNTIME_CLASS "org.apache.kafka.connect.runtime.WorkerSourceTask"
-
-struct source_partition {
-	struct map_node node;
-	struct list_node link; /* in `pending` */
-	struct str text, key;
-	struct out offset;
-	bool is_removed; /* instead of `offset` */
-};
 
 /* ---- Records --------------------------------------------------------------------------------- */
 
@@ -47,17 +41,30 @@ static int source_refused(struct source_task *source, struct str topic, uint32_t
 	return rc;
 }
 
+static void source_acknowledge(const struct producer_report *report)
+{
+	for (uint32_t first = 0, end = 0; first < report->record_count; first = end) {
+		while (end < report->record_count && report->tags[end] == report->tags[first])
+			end++;
+		ledger_acknowledge(report->tags[first], end - first);
+	}
+}
+
 static void source_delivered(void *ctx, const struct producer_report *report)
 {
 	struct source_task *source = ctx;
+	int rc = report->rc;
 
 	if (source->self && source->connector->source.delivered)
 		source->connector->source.delivered(source->self, report);
 	/* offset_store_write() learns of its own failures. */
-	if (report->rc < 0 && report->rc != E_INTERRUPTED && !source->failure.code &&
-	    !str_eq(report->topic, str_of(source->store.own_topic)))
-		(void)source_refused(source, report->topic, report->record_count, report->err,
-				     &source->failure);
+	if (str_eq(report->topic, str_of(source->store.own_topic)))
+		return;
+	if (rc < 0 && rc != E_INTERRUPTED && !source->failure.code)
+		rc = source_refused(source, report->topic, report->record_count, report->err,
+				    &source->failure);
+	if (rc == 0 && report->tags)
+		source_acknowledge(report);
 }
 
 static int source_check(const struct source_task *source, struct err *err)
@@ -88,8 +95,19 @@ static int source_meet_topic(struct source_task *source, struct task_topic *topi
 static int source_offer(struct source_task *source, const struct producer_record *record,
 			struct err *err)
 {
-	int rc = producer_send(source->producer, record, err);
+	struct producer_record tagged = *record;
+	uint32_t count = 1;
 
+	if (record->batch && !record->record)
+		count = (uint32_t)record->batch->record_count;
+	/* A transaction needs no tracking: its offsets are committed only with its records. */
+	if (!source->task->context.is_exactly_once)
+		tagged.tag = ledger_submit(&source->ledger, count);
+
+	int rc = producer_send(source->producer, &tagged, err);
+
+	if (rc < 0 && !source->task->context.is_exactly_once)
+		ledger_acknowledge(tagged.tag, count);
 	if (rc == 0 && source->connector->source.sent)
 		source->connector->source.sent(source->self, record);
 	return rc;
@@ -269,54 +287,38 @@ void source_refresh_offsets(struct worker_task *task)
 }
 
 /* NULL if the text is not valid. */
-static struct source_partition *source_partition(struct source_task *source, struct str text)
+static struct ledger_partition *source_partition(struct source_task *source, struct str text)
 {
-	struct map_node *node = map_get(&source->partitions, text.data, text.len);
+	struct ledger_partition *partition = ledger_find(&source->ledger, text);
 	struct arena scratch;
 
-	if (node)
-		return CONTAINER_OF(node, struct source_partition, node);
+	if (partition)
+		return partition;
 	arena_init(&scratch);
 
 	struct str key = source_key(source, text, &scratch);
-	struct source_partition *partition = NULL;
 
-	if (!str_is_null(key)) {
-		partition = xcalloc(1, sizeof(*partition));
-		partition->text = (struct str){xmemdup(text.data, text.len), text.len};
-		partition->key = (struct str){xmemdup(key.data, key.len), key.len};
-		out_init(&partition->offset, SIZE_MAX);
-		map_put(&source->partitions, &partition->node, partition->text.data, text.len);
-	}
+	if (!str_is_null(key))
+		partition = ledger_add(&source->ledger, text, key);
 	arena_fini(&scratch);
 	return partition;
-}
-
-static void source_drop_partition(struct source_task *source, struct source_partition *partition)
-{
-	list_remove(&partition->link);
-	map_remove(&source->partitions, &partition->node);
-	out_fini(&partition->offset);
-	free((void *)partition->text.data);
-	free((void *)partition->key.data);
-	free(partition);
 }
 
 void source_checkpoint(struct worker_task *task, struct str text, struct str offset)
 {
 	struct source_task *source = task->source;
-	struct source_partition *partition = source_partition(source, text);
+
+	/* It may cover records that the producer has not taken. */
+	if (source->failure.code || task->is_overdue)
+		return;
+
+	struct ledger_partition *partition = source_partition(source, text);
 
 	if (!partition) {
 		(void)partition_error(text, &source->failure);
 		return;
 	}
-	out_reset(&partition->offset);
-	out_bytes(&partition->offset, offset.data, offset.len);
-	partition->is_removed = offset.len == 0;
-	/* In the order of the checkpoints: two texts may be the same partition. */
-	list_remove(&partition->link);
-	list_push_back(&source->pending, &partition->link);
+	ledger_checkpoint(&source->ledger, partition, offset);
 	source->is_past_checkpoint = false;
 }
 
@@ -325,19 +327,12 @@ void source_request_commit(struct worker_task *task)
 	task->source->is_commit_requested = true;
 }
 
-static struct str partition_offset(const struct source_partition *partition)
-{
-	if (partition->is_removed)
-		return STR_NULL;
-	return (struct str){(const char *)partition->offset.data, partition->offset.len};
-}
-
-/* The pending offsets are stored. committed() may add others. */
+/* The ready offsets are stored. committed() may add others. */
 static int source_notify(struct source_task *source, struct err *err)
 {
 	int (*committed)(void *self, struct str partition, struct str offset, struct err *err) =
 		source->connector->source.committed;
-	struct source_partition *partition;
+	struct ledger_partition *partition;
 	struct arena arena;
 	size_t count = 0;
 	int rc = 0;
@@ -345,13 +340,14 @@ static int source_notify(struct source_task *source, struct err *err)
 	arena_init(&arena);
 
 	struct topic_log_entry *stored =
-		arena_array(&arena, source->partitions.count, sizeof(*stored));
+		arena_array(&arena, source->ledger.partitions.count, sizeof(*stored));
 
-	LIST_FOREACH (&source->pending, partition, struct source_partition, link) {
-		stored[count++] =
-			(struct topic_log_entry){str_dup(&arena, partition->text),
-						 str_dup(&arena, partition_offset(partition))};
-		source_drop_partition(source, partition);
+	LIST_FOREACH (&source->ledger.ready, partition, struct ledger_partition, link) {
+		if (partition->span_count == 0)
+			stored[count++] =
+				(struct topic_log_entry){str_dup(&arena, partition->text),
+							 str_dup(&arena, partition->offset)};
+		ledger_mark_stored(&source->ledger, partition);
 	}
 	for (size_t i = 0; rc == 0 && i < count && committed && !source->has_failed; i++)
 		rc = committed(source->self, stored[i].key, stored[i].value, err);
@@ -361,15 +357,20 @@ static int source_notify(struct source_task *source, struct err *err)
 
 static int source_store(struct source_task *source, struct err *err)
 {
-	struct topic_log_entry *entries = xcalloc(source->partitions.count + 1, sizeof(*entries));
-	const struct source_partition *partition;
+	struct topic_log_entry *entries =
+		xcalloc(source->ledger.partitions.count + 1, sizeof(*entries));
+	const struct ledger_partition *partition;
 	size_t count = 0;
 
-	LIST_FOREACH (&source->pending, partition, struct source_partition, link)
-		entries[count++] =
-			(struct topic_log_entry){partition->key, partition_offset(partition)};
+	LIST_FOREACH (&source->ledger.ready, partition, struct ledger_partition, link)
+		entries[count++] = (struct topic_log_entry){partition->key, partition->offset};
 
-	int rc = offset_store_write(&source->store, source->producer, entries, count,
+	struct producer *producer = source->offset_producer;
+
+	if (!producer)
+		producer = source->producer;
+
+	int rc = offset_store_write(&source->store, producer, entries, count,
 				    source->task->worker->flush_timeout_ms, err);
 
 	free(entries);
@@ -418,8 +419,7 @@ static int source_flush(struct source_task *source, struct err *err)
 			return source_check(source, err);
 		if (rc == E_INTERRUPTED || (task->is_stopping && !task->is_patient))
 			return err_set(err, E_INTERRUPTED, "records are not acknowledged yet");
-		if (left == before && !task->is_patient && !task_is_paused(task) &&
-		    source_is_stalled(source)) {
+		if (left == before && !task->is_patient && source_is_stalled(source)) {
 			source_warn_unacknowledged(source);
 			return 1;
 		}
@@ -441,32 +441,24 @@ static bool source_can_commit(const struct source_task *source)
 
 static bool source_has_uncommitted(const struct source_task *source)
 {
-	return !list_empty(&source->pending) ||
+	return source->ledger.partitions.count > 0 ||
 	       (source->has_records && source->task->context.is_exactly_once);
 }
 
-static int source_commit(struct source_task *source, struct err *err)
+/* Stores the checkpoints that are ready. With exactly-once, that commits the transaction. */
+static int source_commit_ready(struct source_task *source, struct err *err)
 {
 	bool is_exactly_once = source->task->context.is_exactly_once;
-	bool was_requested = source->is_commit_requested;
+	int64_t waited_ms = ledger_collect(&source->ledger, clock_mono_ms());
 	struct err why = {0};
 
-	source->is_commit_requested = false;
-	source->committed_ms = clock_mono_ms();
-	if (!source_has_uncommitted(source))
+	if (waited_ms > source->task->worker->flush_timeout_ms)
+		source_warn_unacknowledged(source);
+	if (!is_exactly_once && list_empty(&source->ledger.ready))
 		return 0;
 
-	/* A transaction's commit flushes by itself, together with the offsets. */
-	int rc = is_exactly_once ? source_check(source, err) : source_flush(source, err);
+	int rc = source_store(source, &why);
 
-	if (rc < 0)
-		return rc;
-	if (rc > 0) {
-		source->is_commit_requested = was_requested;
-		source->committed_ms = clock_mono_ms();
-		return 0;
-	}
-	rc = source_store(source, &why);
 	if (rc == 0) {
 		source->has_records = false;
 		return source_notify(source, err);
@@ -480,6 +472,33 @@ static int source_commit(struct source_task *source, struct err *err)
 	return err_set(err, rc, "%s: %s",
 		       is_exactly_once ? "committing a transaction" : "storing offsets",
 		       err_message(&why));
+}
+
+static int source_commit(struct source_task *source, struct err *err)
+{
+	bool was_requested = source->is_commit_requested;
+	bool needs_latest = was_requested || source->connector->source.committed ||
+			    task_is_paused(source->task);
+
+	source->is_commit_requested = false;
+	source->committed_ms = clock_mono_ms();
+	if (!source_has_uncommitted(source))
+		return 0;
+
+	int rc = source_check(source, err);
+
+	/* A transaction's commit flushes by itself, together with the offsets. */
+	if (rc == 0 && needs_latest && !source->task->context.is_exactly_once)
+		rc = source_flush(source, err);
+	if (rc < 0)
+		return rc;
+	if (rc > 0)
+		source->is_commit_requested |= was_requested;
+	rc = source_commit_ready(source, err);
+	/* Counted from here, or a store that is slow would leave no time for records. */
+	if (!source->task->context.is_exactly_once)
+		source->committed_ms = clock_mono_ms();
+	return rc;
 }
 
 /* ---- The task's life ------------------------------------------------------------------------- */
@@ -510,8 +529,10 @@ static void source_configure(struct source_task *source)
 		source->connector->source.supports_exactly_once;
 
 	source->commit_interval_ms = task->worker->flush_interval_ms;
-	if (!task->context.is_exactly_once)
+	if (!task->context.is_exactly_once) {
+		source->commit_interval_ms = MAX(source->commit_interval_ms, COMMIT_INTERVAL_MS_MIN);
 		return;
+	}
 	source->commits_at_checkpoints = supports && supports(task->context.config);
 	if (strcmp(connect_config_text(kind, "transaction.boundary"), "poll") == 0)
 		source->commit_interval_ms = 0;
@@ -526,6 +547,7 @@ static int source_open(struct source_task *source, struct err *err)
 	int rc = pipeline_init(&source->pipeline, task, err);
 	const struct producer_options options = {.delivered = source_delivered,
 						 .ctx = source,
+						 .want_tags = !task->context.is_exactly_once,
 						 .stops_at_failure = !source->pipeline.is_tolerant,
 						 .isolates_invalid = source_skips_refused(source)};
 
@@ -536,6 +558,9 @@ static int source_open(struct source_task *source, struct err *err)
 		rc = offset_store_client(task, task->index, &source->store.own_client, err);
 	if (rc == 0)
 		rc = producer_new(&source->producer, source->store.own_client, &options, err);
+	if (rc == 0 && source->store.own_topic && !task->context.is_exactly_once)
+		rc = producer_new(&source->offset_producer, source->store.own_client,
+				  &(struct producer_options){0}, err);
 	if (rc == 0 && topic_creation_is_enabled(&task->config))
 		rc = task_connector_client(task, CLIENT_ADMIN, "adminclient", NULL, &source->admin,
 					   err);
@@ -603,37 +628,45 @@ static int source_loop(struct source_task *source, struct err *err)
 	return rc;
 }
 
-/* `rc` is how the loop has ended. A checkpoint holds even if the connector has failed after it. */
-static void source_finish(struct source_task *source, int rc)
+/* Waits for the last records, and stores the offsets of those that are acknowledged in time. */
+static void source_finish(struct source_task *source)
+{
+	struct worker_task *task = source->task;
+	struct err why = {0}, err = {0};
+
+	/* The connector's own topic cannot be written once the wait has made the task overdue. */
+	if (source->store.own_topic && producer_pending(source->producer) > 0)
+		(void)source_commit_ready(source, NULL);
+	if (source_flush(source, &why) < 0 && !source->failure.code)
+		task_warn(task, "the last records will be sent again: %s", why.text);
+	if (source_commit_ready(source, &err) < 0)
+		task_warn(task, "the last offsets may not be stored: %s", err.text);
+}
+
+static void source_finish_transaction(struct source_task *source)
 {
 	struct worker_task *task = source->task;
 	struct err err = {0};
+	int rc = E_INTERRUPTED;
 
-	source->has_failed = rc < 0 && rc != E_INTERRUPTED;
-	if (source->failure.code || task->is_overdue)
-		rc = E_INTERRUPTED;
-	else if (!task->context.is_exactly_once)
-		rc = source_flush(source, &err) < 0 ? err.code : source_commit(source, &err);
-	else
-		rc = source->has_failed || !source_can_commit(source) ? E_INTERRUPTED
-								      : source_commit(source, &err);
+	if (!source->failure.code && !task->is_overdue && !source->has_failed &&
+	    source_can_commit(source))
+		rc = source_commit(source, &err);
 	if (err.code)
 		task_warn(task, "the last offsets are not stored: %s", err.text);
 	/* Otherwise readers would wait for the transaction's timeout, or for a successor. */
-	if (rc < 0 && task->context.is_exactly_once && !task->is_overdue &&
-	    producer_abort(source->producer, &err) < 0 && !source->has_failed)
+	if (rc < 0 && !task->is_overdue && producer_abort(source->producer, &err) < 0 &&
+	    !source->has_failed)
 		task_warn(task, "%s", err_message(&err));
 }
 
 int source_task_run(struct worker_task *task, struct err *err)
 {
 	struct source_task source = {.task = task, .connector = task->config.plugin->connector};
-	struct source_partition *partition;
 
 	task->source = &source;
 	arena_init(&source.record_arena);
-	map_init(&source.partitions);
-	list_init(&source.pending);
+	ledger_init(&source.ledger, source.connector->source.has_independent_partitions);
 	offset_store_init(&source.store, task);
 
 	int rc = source_open(&source, err);
@@ -642,16 +675,19 @@ int source_task_run(struct worker_task *task, struct err *err)
 	if (has_started)
 		rc = source_loop(&source, err);
 	task_begin_closing(task);
-	if (has_started)
-		source_finish(&source, rc);
+	/* A checkpoint holds even if the connector has failed after it. */
+	source.has_failed = rc < 0 && rc != E_INTERRUPTED;
+	if (has_started && task->context.is_exactly_once)
+		source_finish_transaction(&source);
+	else if (has_started)
+		source_finish(&source);
 	/* Its last reports may still concern the connector. */
 	producer_free(source.producer);
+	producer_free(source.offset_producer);
 	source.producer = NULL;
 	if (source.self)
 		source.connector->stop(source.self);
-	LIST_FOREACH (&source.pending, partition, struct source_partition, link)
-		source_drop_partition(&source, partition);
-	map_fini(&source.partitions);
+	ledger_fini(&source.ledger);
 	offset_store_fini(&source.store);
 	pipeline_fini(&source.pipeline);
 	arena_fini(&source.record_arena);

@@ -1,14 +1,14 @@
 /* The runtime of a source task.
  *
- * Checkpoints only replace the pending offset of their partition. To commit, the task stops
- * polling until the producer has delivered everything, and then stores the pending offsets. That
- * costs one round trip per commit, and nothing per record. If records wait for an unavailable
- * partition, the commit is postponed, so that the others get records while the producer has room.
+ * A commit stores the checkpoints whose records Kafka has acknowledged (ledger.h), also when the
+ * task fails or stops. It first waits for the rest if the task pauses or stops, or if the connector
+ * depends on its latest checkpoint, but not for records that are stuck at an unavailable partition.
  * With exactly-once, records and offsets are one transaction instead, and a transaction is open at
  * all times. Source: AbstractWorkerSourceTask.java and its subclasses. */
 #ifndef KAVKA_CONNECT_WORKER_SOURCE_TASK_H
 #define KAVKA_CONNECT_WORKER_SOURCE_TASK_H
 
+#include "connect/worker/ledger.h"
 #include "connect/worker/offset_store.h"
 #include "connect/worker/pipeline.h"
 
@@ -20,13 +20,15 @@ struct source_task {
 	struct arena record_arena;
 
 	struct producer *producer;
+	/* For the connector's own offsets topic without exactly-once, so that records which are
+	 * stuck or have failed do not take the offsets with them. */
+	struct producer *offset_producer;
 	struct client *admin; /* with topic.creation.* */
 	/* Code 0, or why the task cannot go on: a lost record, or a checkpoint that is not JSON. */
 	struct err failure;
 
 	struct offset_store store;
-	struct map partitions;       /* struct source_partition */
-	struct list_node pending;    /* those with an offset to store */
+	struct ledger ledger;
 	bool has_records;            /* since the last commit */
 	bool is_past_checkpoint;     /* a record has followed the last checkpoint */
 	bool commits_at_checkpoints; /* exactly-once, and the connector supports it */

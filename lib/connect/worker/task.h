@@ -17,6 +17,7 @@
 #define TASK_RETRY_MAX_MS 5000
 
 struct offset_file;
+struct offset_topic;
 
 enum task_event_kind {
 	TASK_EVENT_STATUS,
@@ -66,7 +67,8 @@ struct worker_task {
 	/* Fixed before the thread starts. */
 	struct task_mailbox *mailbox;
 	const struct worker_config *worker;
-	struct offset_file *offset_file; /* of a standalone worker */
+	struct offset_file *offset_file;   /* of a standalone worker */
+	struct offset_topic *offset_topic; /* of a distributed one */
 	char *name;
 	int index;
 	char *label; /* for messages: "task orders-0" */

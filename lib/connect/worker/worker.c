@@ -8,7 +8,7 @@
 #include "base/mem.h"
 #include "base/say.h"
 #include "connect/worker/offset_file.h"
-#include "connect/worker/task.h"
+#include "connect/worker/offset_topic.h"
 
 /* Requests that have a thread at one time; others wait. */
 #define REQUESTS_RUNNING_MAX 32
@@ -16,6 +16,7 @@
 struct worker {
 	struct worker_options options;
 	struct offset_file *offset_file;
+	struct offset_topic *offset_topic;
 	struct task_mailbox mailbox;
 	uv_async_t wake;
 	uv_timer_t timer;
@@ -34,7 +35,8 @@ int worker_new(struct worker **out, const struct worker_options *options, struct
 {
 	struct worker *worker = xcalloc(1, sizeof(*worker));
 	const char *path = options->config->offsets_path;
-	int rc = path ? offset_file_open(&worker->offset_file, path, err) : 0;
+	int rc = path ? offset_file_open(&worker->offset_file, path, err)
+		      : offset_topic_start(&worker->offset_topic, options->config, err);
 
 	if (rc == 0) {
 		rc = uv_async_init(options->loop, &worker->wake, worker_receive);
@@ -43,6 +45,8 @@ int worker_new(struct worker **out, const struct worker_options *options, struct
 	}
 	if (rc < 0) {
 		offset_file_close(worker->offset_file);
+		if (worker->offset_topic && offset_topic_stop(worker->offset_topic))
+			offset_topic_free(worker->offset_topic);
 		free(worker);
 		return rc;
 	}
@@ -116,6 +120,7 @@ static struct worker_task *worker_new_task(struct worker *worker, const char *co
 	task->mailbox = &worker->mailbox;
 	task->worker = worker->options.config;
 	task->offset_file = worker->offset_file;
+	task->offset_topic = worker->offset_topic;
 	return task;
 }
 
@@ -453,12 +458,15 @@ bool worker_free(struct worker *worker)
 	while (worker->open_handle_count > 0)
 		uv_run(worker->options.loop, UV_RUN_NOWAIT);
 	worker_receive(&worker->wake);
-	/* Threads that remain still use the mailbox, the config and the offset file. */
+	if (worker->offset_topic && !offset_topic_stop(worker->offset_topic))
+		return false;
+	/* Threads that remain still use the mailbox, the config and the offsets. */
 	if (worker_has_threads(worker))
 		return false;
 	pthread_mutex_destroy(&worker->mailbox.mutex);
 	map_fini(&worker->tasks);
 	offset_file_close(worker->offset_file);
+	offset_topic_free(worker->offset_topic);
 	worker_config_unref(worker->options.config);
 	free(worker);
 	return true;
