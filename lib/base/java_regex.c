@@ -1,17 +1,35 @@
 #include "base/java_regex.h"
 
+#include "base/java_pattern.h"
 #include "base/mem.h"
 
 #include <ctype.h>
 #include <stdlib.h>
+
+pcre2_code *java_regex_compile(struct str pattern, uint32_t options, int *error, size_t *error_pos)
+{
+	pcre2_code *code = NULL;
+	struct out translated;
+
+	options |= PCRE2_UTF;
+	out_init(&translated, SIZE_MAX);
+	if (pattern.len > 0 && java_pattern_translate(pattern, &translated))
+		code = pcre2_compile(translated.data, translated.len, options, error, error_pos,
+				     NULL);
+	out_fini(&translated);
+	if (code)
+		return code;
+	/* What only PCRE2 accepts stays valid, and an error's position is in the user's text. */
+	return pcre2_compile((PCRE2_SPTR)(pattern.data ? pattern.data : ""), pattern.len, options,
+			     error, error_pos, NULL);
+}
 
 pcre2_code *java_regex_new(struct str pattern, struct err *err)
 {
 	PCRE2_UCHAR why[256];
 	PCRE2_SIZE at;
 	int error;
-	pcre2_code *code = pcre2_compile((PCRE2_SPTR)(pattern.data ? pattern.data : ""),
-					 pattern.len, PCRE2_UTF, &error, &at, NULL);
+	pcre2_code *code = java_regex_compile(pattern, 0, &error, &at);
 
 	if (!code) {
 		pcre2_get_error_message(error, why, sizeof(why));

@@ -11,6 +11,8 @@
 
 /* Gives the pattern; NULL: E_INVALID, "'PATTERN': why". Freed by pcre2_code_free(). */
 pcre2_code *java_regex_new(struct str pattern, struct err *err);
+/* The same with the options and the errors of pcre2_compile(). */
+pcre2_code *java_regex_compile(struct str pattern, uint32_t options, int *error, size_t *error_pos);
 /* Does it fit all of the text? */
 bool java_regex_matches(const pcre2_code *pattern, struct str text);
 /* replaceFirst(), or replaceAll(): appends the text with the places that fit replaced. */

@@ -2,6 +2,7 @@
 #include "client/consumer_int.h"
 
 #include "base/clock.h"
+#include "base/java_regex.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "base/units.h"
@@ -424,8 +425,7 @@ static pcre2_code *pattern_compile(const char *pattern, struct err *err)
 	PCRE2_SIZE at;
 	int error;
 	pcre2_code *code =
-		pcre2_compile((PCRE2_SPTR)pattern, PCRE2_ZERO_TERMINATED,
-			      PCRE2_ANCHORED | PCRE2_ENDANCHORED | PCRE2_UTF, &error, &at, NULL);
+		java_regex_compile(str_of(pattern), PCRE2_ANCHORED | PCRE2_ENDANCHORED, &error, &at);
 
 	if (!code) {
 		pcre2_get_error_message(error, text, sizeof(text));
