@@ -488,6 +488,17 @@ has_source_offset()
 	[[ "$(values b "$A.$T")" == new* ]]
 }
 
+@test "mirror-maker: an invalid unused flow and an obsolete key are warnings" {
+	a topics create "$T" -p 1
+	numbers a 1 2
+	configure "$B->$A.enabled=false # one way" "$B->$A.emit.heartbeats.enabled=true" \
+		topics.blacklist=x
+	start
+	await_copy
+	grep "$B->$A: .* this flow does not run" log
+	grep 'topics.blacklist is obsolete and has no effect; use topics.exclude' log
+}
+
 @test "mirror-maker: mistakes are named, with Apache's exit codes" {
 	run -255 connect-mirror-maker
 	run -255 connect-mirror-maker missing.properties

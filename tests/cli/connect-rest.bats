@@ -267,6 +267,12 @@ make_certificate()
 	responds 200 '[]' GET /connectors '' -H 'Host: worker.example:8083'
 }
 
+@test "REST: an advertised host with a loopback listener, and rest.port, cause warnings" {
+	worker_start w1 standalone rest.advertised.host.name=connect.invalid rest.port=1
+	grep 'connect.invalid is advertised, but the REST API is on loopback' "$(worker_dir w1)/log"
+	grep 'rest.port is obsolete and has no effect; use listeners' "$(worker_dir w1)/log"
+}
+
 @test "REST: admin.listeners moves or removes the admin routes" {
 	local admin
 

@@ -7,6 +7,7 @@
 #include "base/say.h"
 #include "client/admin.h"
 #include "connect/plugin.h"
+#include "connect/worker/obsolete_keys.h"
 
 static atomic_bool threads_are_left; /* by any herder of the process */
 
@@ -316,6 +317,9 @@ int herder_start(struct herder **out, const struct herder_options *options, stru
 
 	struct herder *herder = herder_new(options, config);
 
+	/* MirrorMaker checks its file itself. */
+	for (size_t i = 0; i < options->props->count && !options->connectors; i++)
+		(void)obsolete_key_warn("the worker's config", options->props->items[i].key);
 	if (config->is_distributed)
 		rc = signature_check_config(config, err);
 	if (rc == 0)

@@ -5,6 +5,7 @@
 #include "base/say.h"
 #include "connect/mirror/flow.h"
 #include "connect/worker/connector_config.h"
+#include "connect/worker/obsolete_keys.h"
 #include "connect/worker/trust.h"
 
 #include <strings.h>
@@ -296,6 +297,24 @@ static bool flow_is_needed(const struct props *file, const char *source, const c
 	return (enabled && is_true(enabled)) || !heartbeats || is_true(heartbeats);
 }
 
+/* Also with a remark behind the value, which makes it invalid. */
+static bool flow_is_meant_to_replicate(const struct props *file, const struct maker_flow *flow,
+				       struct arena *arena)
+{
+	const char *enabled =
+		props_get(file, arena_printf(arena, "%s->%s.enabled", flow->source, flow->target));
+
+	if (!enabled)
+		enabled = props_get(file, "enabled");
+	return enabled && strncasecmp(enabled, "true", 4) == 0;
+}
+
+static void flow_fini(struct maker_flow *flow)
+{
+	props_fini(&flow->worker);
+	json_decref(flow->connectors);
+}
+
 static bool key_has_effect(const char *key, const char *const *clusters, size_t count,
 			   struct arena *arena)
 {
@@ -326,7 +345,8 @@ static int check_clusters(const struct props *file, const char *const *clusters,
 			return err_set(err, E_INVALID, "%s is missing", key);
 	}
 	for (const struct prop *p = file->items; p < file->items + file->count; p++)
-		if (!key_has_effect(p->key, clusters, count, arena))
+		if (!obsolete_key_warn(arena_printf(arena, "line %u", p->line), p->key) &&
+		    !key_has_effect(p->key, clusters, count, arena))
 			say_warn("line %u: %s has no effect without the prefix of one of the "
 				 "clusters (%s.) or of a flow (%s->%s.)",
 				 p->line, p->key, clusters[0], clusters[0], clusters[count - 1]);
@@ -359,6 +379,8 @@ int maker_config_init(struct maker_config *config, const struct props *file,
 	struct arena *arena = &config->arena;
 	const struct connect_config *parsed;
 	const char *const *clusters;
+	struct err skipped = {0};
+	bool replicates = false;
 	size_t count;
 	int rc;
 
@@ -387,10 +409,23 @@ int maker_config_init(struct maker_config *config, const struct props *file,
 		config->flow_count++;
 		flow->source = source;
 		flow->target = target;
-		rc = flow_derive(flow, file, &config->resolved, err);
-		if (rc < 0)
-			return err_add(err, rc, "%s->%s", source, target);
+
+		bool is_meant = flow_is_meant_to_replicate(&config->resolved, flow, arena);
+		struct err why = {0};
+
+		replicates |= is_meant;
+		if (flow_derive(flow, file, &config->resolved, &why) == 0)
+			continue;
+		if (is_meant)
+			return err_set(err, why.code, "%s->%s: %s", source, target, why.text);
+		/* It would only emit heartbeats, which is no reason to stop the other flows. */
+		(void)err_set(&skipped, why.code, "%s->%s: %s", source, target, why.text);
+		say_warn("%s; this flow does not run", skipped.text);
+		flow_fini(flow);
+		config->flow_count--;
 	}
+	if (skipped.code && !replicates)
+		return err_set(err, skipped.code, "%s", skipped.text);
 	if (rc == 0 && config->flow_count == 0)
 		return err_set(err, E_INVALID, "No source->target replication flows");
 	return rc;
@@ -398,10 +433,8 @@ int maker_config_init(struct maker_config *config, const struct props *file,
 
 void maker_config_fini(struct maker_config *config)
 {
-	for (size_t i = 0; i < config->flow_count; i++) {
-		props_fini(&config->flows[i].worker);
-		json_decref(config->flows[i].connectors);
-	}
+	for (size_t i = 0; i < config->flow_count; i++)
+		flow_fini(&config->flows[i]);
 	props_fini(&config->resolved);
 	arena_fini(&config->arena);
 }

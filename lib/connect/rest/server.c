@@ -269,12 +269,21 @@ static const char *own_address(struct arena *arena)
 	return arena_strdup(arena, rc == 0 ? address : name);
 }
 
+static bool host_is_loopback(const char *host)
+{
+	return strcmp(host, "localhost") == 0 || strncmp(host, "127.", 4) == 0 ||
+	       strcmp(host, "::1") == 0 || strcmp(host, "[::1]") == 0;
+}
+
 static void server_advertise(struct rest_server *server)
 {
 	struct rest_settings *s = &server->settings;
 	const struct endpoint *e = &server->endpoints[s->advertised_index];
 	const char *host = s->advertised_host ? s->advertised_host : e->listener->host;
 
+	if (s->advertised_host && !host_is_loopback(host) && !http_server_is_public(e->http))
+		say_warn("%s is advertised, but the REST API is on loopback only: set listeners",
+			 host);
 	if (!*host || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "[::]") == 0)
 		host = own_address(&s->arena);
 	if (strchr(host, ':') && *host != '[')

@@ -145,8 +145,8 @@ static int settings_read_listeners(struct rest_settings *s, const struct props *
 }
 
 /* The first listener with the advertised protocol, which is http if there is such a listener. */
-static int settings_read_advertised(struct rest_settings *s, const struct props *props,
-				    const struct connect_config *config, struct err *err)
+static int settings_read_advertised(struct rest_settings *s, const struct connect_config *config,
+				    struct err *err)
 {
 	const char *protocol = connect_config_text(config, "rest.advertised.listener");
 	const char *host = connect_config_text(config, "rest.advertised.host.name");
@@ -154,9 +154,6 @@ static int settings_read_advertised(struct rest_settings *s, const struct props 
 
 	s->advertised_host = *host ? host : NULL;
 	s->advertised_port = (uint16_t)connect_config_int(config, "rest.advertised.port");
-	if (*host && !props_get(props, "listeners"))
-		say_warn("%s is advertised, but the REST API is on loopback only: set listeners",
-			 host);
 	for (size_t i = 0; i < s->listener_count && s->listeners[i].serves_api; i++) {
 		if (s->listeners[i].is_https == is_https) {
 			s->advertised_index = i;
@@ -281,7 +278,7 @@ int rest_settings_init(struct rest_settings *s, const struct props *props, struc
 	if (rc == 0)
 		rc = settings_read_listeners(s, &resolved, config, err);
 	if (rc == 0)
-		rc = settings_read_advertised(s, &resolved, config, err);
+		rc = settings_read_advertised(s, config, err);
 	if (rc == 0)
 		rc = settings_read_cors(s, config, err);
 	if (rc == 0)

@@ -1,6 +1,7 @@
 /* The thread of a connector: follows its target state, and plans its tasks while it runs.
  * Source: WorkerConnector.java, Worker.connectorTaskConfigs(). */
 #include "base/mem.h"
+#include "connect/worker/obsolete_keys.h"
 #include "connect/worker/task.h"
 
 #define PLAN_RETRY_MAX_MS 60000
@@ -146,6 +147,8 @@ int connector_run(struct worker_task *task, struct err *err)
 	struct planner planner = {.task = task};
 	int rc = 0;
 
+	for (size_t i = 0; i < task->connector_props.count; i++)
+		(void)obsolete_key_warn(task->label, task->connector_props.items[i].key);
 	out_init(&planner.reported, SIZE_MAX);
 	while (rc == 0 || rc == E_TIMEOUT) {
 		int64_t next_ms = -1;
