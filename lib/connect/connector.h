@@ -47,6 +47,9 @@ struct task_plan {
 	/* Set by plan(): when to call it again; 0: only after a change of the config. */
 	int64_t refresh_ms;
 	bool is_unchanged; /* set by plan(): the tasks stay as they are */
+	/* Set by a plan() that will try again, but has no tasks for this reason. Unless it has had
+	 * some before, the connector is FAILED until it plans. */
+	struct err obstacle;
 	/* For a plan() with several periodic jobs: zero when the connector starts or resumes, then
 	 * as the call before has left them. */
 	int64_t due_ms[4];

@@ -445,6 +445,23 @@ has_source_offset()
 	wait_for 90 prints "1 2 3 4 5 6 6" values b "$A.$T"
 }
 
+@test "MirrorSourceConnector: it is FAILED while it cannot create any remote topic" {
+	a topics create "$T" -p 1
+	numbers a 1 2
+	BROKER=$OTHER worker_start w1 standalone
+	connector_put "$T" "connector.class=$MIRROR.MirrorSourceConnector" "topics=$T" \
+		"source.cluster.alias=$A" "source.cluster.bootstrap.servers=$BROKER" \
+		"target.cluster.bootstrap.servers=$OTHER" replication.factor=3 \
+		refresh.topics.interval.seconds=1 emit.offset-syncs.enabled=false \
+		heartbeats.replication.enabled=false \
+		{key,value}.converter=org.apache.kafka.connect.converters.ByteArrayConverter
+	await_state "$T" FAILED
+	rest GET "/connectors/$T/status" | jq -r .connector.trace | grep -i 'replication.factor'
+	b topics create "$A.$T" -p 1
+	await_state "$T" RUNNING RUNNING
+	await_copy
+}
+
 @test "mirror-maker: the last checkpoints are committed on the target while the source is down" {
 	BROKER=$("$support_dir/broker" start "$PWD/source")
 	a topics create "$T" -p 1

@@ -238,6 +238,9 @@ int mirror_run_jobs(const struct mirror_flow *flow, struct task_plan *plan,
 				return rc;
 			if (rc < 0)
 				mirror_warn(flow, "%s: %s", jobs[i].action, err_message(err));
+			if (rc < 0 && i == 0 && plan->count == 0)
+				(void)err_set(&plan->obstacle, rc, "%s: %s", jobs[i].action,
+					      err_message(err));
 			/* A broker that refuses optional work is not asked more often for it. */
 			if (rc < 0 && (delay_ms < 0 || i == 0 || rc != E_KAFKA))
 				delay_ms = delay_ms < 0 ? JOB_RETRY_MS

@@ -17,6 +17,7 @@ struct planner {
 	unsigned target_changes;
 	struct out reported; /* the last plan since the target has changed */
 	unsigned failure_count;
+	bool has_had_tasks, is_blocked; /* see task_plan.obstacle */
 	struct task_plan last; /* only its `due_ms` */
 };
 
@@ -87,6 +88,19 @@ static bool planner_remember(struct planner *planner, const struct task_plan *pl
 	return is_new;
 }
 
+static void planner_follow_obstacle(struct planner *planner, struct task_plan *plan)
+{
+	planner->has_had_tasks |= plan->count > 0;
+	if (plan->obstacle.code && !planner->has_had_tasks) {
+		if (!planner->is_blocked)
+			task_report(planner->task, plan->obstacle.code, &plan->obstacle);
+		planner->is_blocked = true;
+	} else if (planner->is_blocked && !plan->is_unchanged) {
+		planner->is_blocked = false;
+		task_report_state(planner->task, WORKER_RUNNING);
+	}
+}
+
 /* Sets *next_ms to when to plan again, or -1. */
 static int planner_plan(struct planner *planner, int64_t *next_ms, struct err *err)
 {
@@ -96,6 +110,8 @@ static int planner_plan(struct planner *planner, int64_t *next_ms, struct err *e
 
 	int rc = plan_make(planner->task, &plan.tasks, err);
 
+	if (rc == 0)
+		planner_follow_obstacle(planner, &plan.tasks);
 	planner->last = plan.tasks;
 	*next_ms = plan.tasks.refresh_ms > 0 ? plan.tasks.refresh_ms : -1;
 	if (rc == 0 && !plan.tasks.is_unchanged && planner_remember(planner, &plan.tasks)) {
@@ -158,11 +174,13 @@ int connector_run(struct worker_task *task, struct err *err)
 			planner.target_changes = task->target_changes;
 			out_reset(&planner.reported);
 			planner.last = (struct task_plan){0};
+			planner.is_blocked = false;
 		}
 
 		int target = task->target;
 
-		task_report_state(task, states[target]);
+		if (!planner.is_blocked)
+			task_report_state(task, states[target]);
 		rc = target == WORKER_TARGET_STARTED ? planner_plan(&planner, &next_ms, err) : 0;
 		if (rc == 0)
 			rc = task_wait_until(task, planner_has_new_target, &planner, next_ms);
