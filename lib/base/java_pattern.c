@@ -147,7 +147,8 @@ static void translate_members(struct str *rest, bool is_first, struct out *out)
 		} else {
 			struct str after = {rest->data + 1, rest->len - 1};
 
-			if (next == '^' || (next == '-' && (follows_class || is_class_escape(after))))
+			if (next == '^' ||
+			    (next == '-' && (follows_class || is_class_escape(after))))
 				out_byte(out, '\\');
 			copy(rest, 1, out);
 		}

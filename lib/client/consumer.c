@@ -7,8 +7,6 @@
 #include "base/say.h"
 #include "base/units.h"
 
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
 #include <strings.h>
 
 /* A caller that always finds records shall not keep the loop from running for longer. */

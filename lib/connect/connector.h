@@ -27,6 +27,12 @@ struct producer_report;
 struct relay;
 struct worker_task;
 
+enum task_metric {
+#define METRIC(id, type, name, help) TASK_METRIC_##id,
+#include "connect/metrics.def"
+#undef METRIC
+};
+
 /* What a task or a connector's plan() is given. Valid until stop(), or until plan() returns. */
 struct task_context {
 	struct worker_task *task;
@@ -124,6 +130,13 @@ MUST_USE int task_client(struct worker_task *task, enum client_role role, const 
 
 /* Logs a warning with the task's label and without secrets. */
 void task_warn(struct worker_task *task, const char *fmt, ...) PRINTF_LIKE(2, 3);
+
+/* Publish a row of metrics.def at /metrics. Each takes a lock: call them per batch, not per record.
+ * A gauge is left out while it is negative. */
+void task_set_gauge(struct worker_task *task, enum task_metric metric, int64_t value);
+void task_set_partition_gauge(struct worker_task *task, enum task_metric metric, struct str topic,
+			      int32_t partition, int64_t value);
+void task_add_to_counter(struct worker_task *task, enum task_metric metric, int64_t count);
 
 /* The stored offset of a partition, which the caller decrefs; NULL if there is none. */
 MUST_USE int source_offset(struct worker_task *task, struct str partition, json_t **out,

@@ -460,6 +460,7 @@ has_source_offset()
 	b topics create "$A.$T" -p 1
 	await_state "$T" RUNNING RUNNING
 	await_copy
+	await_metric "kavka_connect_mirror_lag_records{connector=\"$T\",task=\"0\",topic=\"$T\",partition=\"0\"} 0"
 }
 
 @test "mirror-maker: the last checkpoints are committed on the target while the source is down" {

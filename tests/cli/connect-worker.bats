@@ -474,6 +474,20 @@ blocked_in_rebalance()
 	worker_stop w
 }
 
+@test "metrics: states and record counts, with escaped names" {
+	local task="connector=\"$T\",task=\"0\""
+
+	seq 3 >in
+	file_source
+	connector_put "$T%22" connector.class=FileStreamSink "file=$PWD/out" "topics=$T"
+	await_metric "kafka_connect_source_task_source_record_write_total{$task} 3"
+	await_metric "kafka_connect_source_task_source_record_active_count{$task} 0"
+	await_metric "kafka_connect_sink_task_sink_record_send_total{connector=\"$T\\\"\",task=\"0\"} 3"
+	has_metric "kafka_connect_connector_task_status{$task,status=\"running\"} 1"
+	has_metric "kafka_connect_connector_task_status{$task,status=\"failed\"} 0"
+	rest GET /metrics '' -i | grep -i '^content-type: text/plain'
+}
+
 @test "tasks are not limited by the soft limit on open files" {
 	ulimit -Sn 64
 	worker_start w standalone

@@ -125,6 +125,17 @@ await_state()
 		"[.connector.state, .tasks[].state] | join(\" \") == \"${*:2}\""
 }
 
+has_metric()
+{
+	rest GET /metrics | grep -xF "$1"
+}
+
+# await_metric SAMPLE: waits until /metrics has this line.
+await_metric()
+{
+	wait_for "$CONNECT_WAIT_S" has_metric "$1" || { rest GET /metrics; return 1; }
+}
+
 has_lines()
 {
 	[ "$(wc -l <"$1")" -ge "$2" ]

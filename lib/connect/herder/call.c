@@ -22,6 +22,7 @@ static const struct {
 } operations[HERDER_OP_COUNT] = {
 	[HERDER_ROOT] = {query_root, .is_immediate = true},
 	[HERDER_HEALTH] = {.step = query_health},
+	[HERDER_METRICS] = {query_metrics, .is_immediate = true},
 	[HERDER_LIST] = {query_list, .is_immediate = true},
 	[HERDER_CREATE] = {.step = change_config},
 	[HERDER_INFO] = {query_info, .is_immediate = true},

@@ -66,6 +66,7 @@ void herder_free(struct herder *herder);
 enum herder_op {
 	HERDER_ROOT,          /* GET / */
 	HERDER_HEALTH,        /* GET /health; its failures have a body, too */
+	HERDER_METRICS,       /* GET /metrics; the body is a string, in Prometheus' text format */
 	HERDER_LIST,          /* GET /connectors?expand= */
 	HERDER_CREATE,        /* POST /connectors; `body` is the config, with "name" */
 	HERDER_INFO,          /* GET /connectors/{name} */

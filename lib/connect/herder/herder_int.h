@@ -233,7 +233,7 @@ void errand_cancel_all(struct herder *herder);
 
 /* query.c */
 herder_step query_root, query_health, query_list, query_info, query_config, query_status,
-	query_tasks, query_task_status, query_topics, query_offsets;
+	query_tasks, query_task_status, query_topics, query_offsets, query_metrics;
 /* Replies with the result of a request to the worker. */
 herder_step query_reply_result;
 json_t *query_info_body(const struct connector_state *connector);

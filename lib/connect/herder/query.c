@@ -82,6 +82,24 @@ void query_root(struct herder_call *call)
 				    herder_json_text(call->herder->cluster_id)));
 }
 
+void query_metrics(struct herder_call *call)
+{
+	const struct herder *herder = call->herder;
+	struct out text;
+
+	out_init(&text, SIZE_MAX / 2);
+	out_printf(&text,
+		   "# HELP kafka_connect_worker_rebalance_rebalancing 1 while the worker has no "
+		   "stable assignment.\n"
+		   "# TYPE kafka_connect_worker_rebalance_rebalancing gauge\n"
+		   "kafka_connect_worker_rebalance_rebalancing %d\n",
+		   !membership_is_stable(herder));
+	if (herder->worker)
+		worker_write_metrics(herder->worker, &text);
+	herder_call_reply(call, 200, json_stringn((const char *)text.data, text.len));
+	out_fini(&text);
+}
+
 void query_health(struct herder_call *call)
 {
 	if (herder_call_await_stable(call))

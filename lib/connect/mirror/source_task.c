@@ -5,6 +5,7 @@
  * offset of a partition is the last one that was handed over, with its leader epoch and the id of
  * its topic, which Apache's task ignores. Source: MirrorSourceTask.java. */
 #define SAY_PLACE "connect/mirror"
+#include "base/clock.h"
 #include "base/mem.h"
 #include "base/say.h"
 #include "client/partition_index.h"
@@ -268,6 +269,18 @@ static void task_checkpoint(const struct mirror_source *t, const struct reading 
 	source_checkpoint(t->flow.context->task, t->current->key, str_of(text));
 }
 
+static void task_publish_lag(const struct mirror_source *t, const struct reading *r)
+{
+	struct worker_task *task = t->flow.context->task;
+	const struct span *span = r->span;
+
+	task_set_partition_gauge(task, TASK_METRIC_MIRROR_LAG, span->topic, span->partition,
+				 MAX(r->last_stable_offset - r->end_offset, 0));
+	if (r->batch.data && r->batch.max_timestamp >= 0)
+		task_set_partition_gauge(task, TASK_METRIC_MIRROR_AGE, span->topic, span->partition,
+					 MAX(clock_wall_ms() - r->batch.max_timestamp, 0));
+}
+
 static int task_replicate(struct mirror_source *t, struct reading *r, struct err *err)
 {
 	const struct relay_bounds bounds = {r->first_offset + r->deleted_count, INT64_MAX,
@@ -280,6 +293,7 @@ static int task_replicate(struct mirror_source *t, struct reading *r, struct err
 
 	t->current = r->span->owner;
 	task_report_jump(t, r);
+	task_publish_lag(t, r);
 	rc = r->batch.data ? relay_select(&t->relay, &r->batch, &bounds, err) : 0;
 	if (rc <= 0)
 		return rc;

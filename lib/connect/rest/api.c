@@ -28,6 +28,7 @@ struct rest_route {
 static const struct rest_route routes[] = {
 	{{"GET", "/"}, HERDER_ROOT, REST_PUBLIC, NO_BODY},
 	{{"GET", "/health"}, HERDER_HEALTH, REST_PUBLIC, NO_BODY},
+	{{"GET", "/metrics"}, HERDER_METRICS, REST_PUBLIC | REST_INTERNAL, NO_BODY},
 	{{"GET", "/connectors"}, HERDER_LIST, REST_PUBLIC, NO_BODY},
 	{{"POST", "/connectors"}, HERDER_CREATE, REST_PUBLIC, JSON_BODY},
 	{{"GET", "/connectors/{name}"}, HERDER_INFO, REST_PUBLIC, NO_BODY},
@@ -77,6 +78,13 @@ static void call_respond(struct rest_call *call, int status, const json_t *body)
 	call->status = status;
 	call->text = text ? arena_strdup(&call->http->arena, text) : NULL;
 	free(text);
+}
+
+static void call_respond_metrics(struct rest_call *call, const json_t *text)
+{
+	call->status = 200;
+	call->text = arena_strdup(&call->http->arena, json_string_value(text));
+	call->content_type = "text/plain; version=0.0.4; charset=utf-8";
 }
 
 static void call_respond_error(struct rest_call *call, int status, const char *message)
@@ -370,6 +378,8 @@ static void call_herder(struct rest_call *call)
 		call_forward(call, reply.forward_url);
 	else if (reply.message && !reply.body)
 		call_respond_error(call, reply.status, reply.message);
+	else if (call->request.op == HERDER_METRICS && reply.body)
+		call_respond_metrics(call, reply.body);
 	else
 		call_respond(call, reply.status, reply.body);
 	herder_reply_fini(&reply);

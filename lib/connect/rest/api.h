@@ -38,9 +38,10 @@ struct rest_call {
 	struct herder_request request;
 
 	/* The response. */
-	int status;           /* 0: none yet */
-	const char *text;     /* JSON; NULL: no body */
-	const char *location; /* the path of a created connector */
+	int status;               /* 0: none yet */
+	const char *text;         /* NULL: no body */
+	const char *content_type; /* NULL: JSON */
+	const char *location;     /* the path of a created connector */
 };
 
 /* Does not respond, so that authentication comes before 404. */

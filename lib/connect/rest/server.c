@@ -166,7 +166,8 @@ static void request_respond(const struct request *r)
 		 http->method, http->path, call->status);
 	http_call_respond(http, (unsigned)call->status, str_of(call->text));
 	if (call->text)
-		http_call_add_header(http, "Content-Type", "application/json");
+		http_call_add_header(http, "Content-Type",
+				     call->content_type ? call->content_type : "application/json");
 	if (location && host)
 		location = arena_printf(&http->arena, "%s://%s%s",
 					e->listener->is_https ? "https" : "http", host, location);

@@ -18,7 +18,7 @@ struct planner {
 	struct out reported; /* the last plan since the target has changed */
 	unsigned failure_count;
 	bool has_had_tasks, is_blocked; /* see task_plan.obstacle */
-	struct task_plan last; /* only its `due_ms` */
+	struct task_plan last;          /* only its `due_ms` */
 };
 
 struct props *task_plan_add(struct task_plan *tasks)

@@ -136,7 +136,8 @@ int offset_store_load(struct offset_store *store, struct err *err)
 	if (task->offset_file) {
 		offset_file_read(task->offset_file, store->prefix, &store->entries);
 	} else {
-		/* Also if the connector's topic is the worker's, as with exactly-once by default. */
+		/* Also if the connector's topic is the worker's, as with exactly-once by default.
+		 */
 		rc = offset_topic_read(task, store->prefix, &store->entries,
 				       &store->worker_topic_id, err);
 	}

@@ -280,8 +280,10 @@ int pipeline_tolerate(struct pipeline *pipeline, const struct record_failure *fa
 			  connector_config_redact(&task->config, message, &arena));
 		arena_fini(&arena);
 	}
-	if (pipeline->is_tolerant)
+	if (pipeline->is_tolerant) {
+		task_add_to_counter(pipeline->task, TASK_METRIC_SKIPPED, 1);
 		return 0;
+	}
 	return err_set(err, E_MALFORMED, "Tolerance exceeded in error handler: %s: %s: %s", where,
 		       failure->stage, message);
 }

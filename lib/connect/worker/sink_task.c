@@ -271,6 +271,8 @@ static int sink_put(struct sink_task *sink, const struct data_record *records, s
 	for (unsigned attempt = 1; count > 0 && !sink->is_revoked; attempt++) {
 		int rc = sink->connector->sink.put(sink->self, records, count, err);
 
+		if (rc == 0)
+			task_add_to_counter(sink->task, TASK_METRIC_SINK_SENT, (int64_t)count);
 		if (rc != E_AGAIN) {
 			/* Without flush(), the earlier calls are durable and can be committed. */
 			sink->is_broken |= rc < 0 && sink->connector->sink.flush;

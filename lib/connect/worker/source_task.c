@@ -60,11 +60,19 @@ static void source_delivered(void *ctx, const struct producer_report *report)
 	/* offset_store_write() learns of its own failures. */
 	if (str_eq(report->topic, str_of(source->store.own_topic)))
 		return;
+	if (rc == 0)
+		task_add_to_counter(source->task, TASK_METRIC_SOURCE_WRITTEN, report->record_count);
 	if (rc < 0 && rc != E_INTERRUPTED && !source->failure.code)
 		rc = source_refused(source, report->topic, report->record_count, report->err,
 				    &source->failure);
 	if (rc == 0 && report->tags)
 		source_acknowledge(report);
+}
+
+static void source_publish_active(struct source_task *source)
+{
+	task_set_gauge(source->task, TASK_METRIC_SOURCE_ACTIVE,
+		       (int64_t)producer_pending(source->producer));
 }
 
 static int source_check(const struct source_task *source, struct err *err)
@@ -138,6 +146,7 @@ static int source_send_slowly(struct source_task *source, const struct producer_
 			warned_ms = clock_mono_ms();
 			task_warn(source->task, "waiting to send: %s", why.text);
 		}
+		source_publish_active(source);
 		producer_poll(source->producer, POLL_MS);
 	}
 }
@@ -530,7 +539,8 @@ static void source_configure(struct source_task *source)
 
 	source->commit_interval_ms = task->worker->flush_interval_ms;
 	if (!task->context.is_exactly_once) {
-		source->commit_interval_ms = MAX(source->commit_interval_ms, COMMIT_INTERVAL_MS_MIN);
+		source->commit_interval_ms =
+			MAX(source->commit_interval_ms, COMMIT_INTERVAL_MS_MIN);
 		return;
 	}
 	source->commits_at_checkpoints = supports && supports(task->context.config);
@@ -622,6 +632,7 @@ static int source_loop(struct source_task *source, struct err *err)
 			rc = source_rest(source, err);
 		else
 			rc = source_poll(source, err);
+		source_publish_active(source);
 		if (rc == 0)
 			rc = source_check(source, err);
 	}

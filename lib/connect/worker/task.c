@@ -39,6 +39,10 @@ struct worker_task *task_new(const char *name, int index, const struct props *co
 	props_copy(&task->task_props, task_props);
 	atomic_init(&task->topic_generation, 1);
 	out_init(&task->key, SIZE_MAX);
+	pthread_mutex_init(&task->series_mutex, NULL);
+	map_init(&task->series);
+	arena_init(&task->series_arena);
+	out_init(&task->series_key, SIZE_MAX);
 	map_init(&task->topics);
 	arena_init(&task->arena);
 	task->problems.arena = &task->arena;
@@ -55,6 +59,10 @@ void task_free(struct worker_task *task)
 	props_fini(&task->connector_props);
 	props_fini(&task->task_props);
 	out_fini(&task->key);
+	pthread_mutex_destroy(&task->series_mutex);
+	map_fini(&task->series);
+	arena_fini(&task->series_arena);
+	out_fini(&task->series_key);
 	map_fini(&task->topics);
 	arena_fini(&task->arena);
 	free(task->clients);

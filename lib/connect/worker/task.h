@@ -85,12 +85,19 @@ struct worker_task {
 	char *refusal;     /* before is_confirmed */
 	bool is_listening; /* under the mailbox's mutex: `wake` is open */
 
+	/* Written by the task's thread and read by the herder's, under the mutex. */
+	pthread_mutex_t series_mutex;
+	struct map series; /* of metrics */
+	struct arena series_arena;
+	struct out series_key;
+
 	/* The herder's thread only. */
+	enum worker_state reported_state;
 	struct map_node node;
 	struct list_node link;
 	struct out key;
 	pthread_t thread;
-	bool is_launched, has_thread, has_claimed, has_failed, has_ended;
+	bool is_launched, has_thread, has_claimed, has_ended;
 	int64_t deadline_ms;
 
 	/* The task's thread only. */

@@ -7,6 +7,7 @@
 #include "base/file_limit.h"
 #include "base/mem.h"
 #include "base/say.h"
+#include "connect/worker/metrics.h"
 #include "connect/worker/offset_file.h"
 #include "connect/worker/offset_topic.h"
 
@@ -245,6 +246,11 @@ bool worker_has(const struct worker *worker, const char *connector, int index)
 	return worker_find(worker, connector, index) != NULL;
 }
 
+void worker_write_metrics(const struct worker *worker, struct out *out)
+{
+	worker_metrics_write(&worker->tasks, out);
+}
+
 bool worker_is_settled(const struct worker *worker)
 {
 	return list_empty(&worker->stopping);
@@ -337,7 +343,7 @@ static void worker_cancel_request(struct worker *worker, struct worker_task *req
 static void worker_report_stopped(struct worker *worker, struct worker_task *task)
 {
 	list_remove(&task->link);
-	if (!task->has_failed)
+	if (task->reported_state != WORKER_FAILED)
 		worker->options.status(worker->options.ctx, task->name, task->index,
 				       WORKER_UNASSIGNED, NULL);
 	worker_try_launch(worker, worker_find(worker, task->name, task->index));
@@ -395,7 +401,7 @@ static void worker_handle(struct worker *worker, const struct task_event *event)
 		return;
 	switch (event->kind) {
 	case TASK_EVENT_STATUS:
-		task->has_failed = event->state == WORKER_FAILED;
+		task->reported_state = event->state;
 		options->status(options->ctx, task->name, task->index, event->state, event->text);
 		break;
 	case TASK_EVENT_PLANNED:

@@ -83,6 +83,8 @@ void worker_forget_topics(struct worker *worker, const char *connector);
 
 /* Started, and not told to stop since. */
 bool worker_has(const struct worker *worker, const char *connector, int task);
+/* Appends the metrics of its connectors and tasks, in Prometheus' text format. */
+void worker_write_metrics(const struct worker *worker, struct out *out);
 /* Whether all that was told to stop has ended or been abandoned, and that has been reported. */
 bool worker_is_settled(const struct worker *worker);
 /* Whether any thread is still running, abandoned ones included. */
