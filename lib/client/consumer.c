@@ -422,8 +422,8 @@ static pcre2_code *pattern_compile(const char *pattern, struct err *err)
 	PCRE2_UCHAR text[256];
 	PCRE2_SIZE at;
 	int error;
-	pcre2_code *code =
-		java_regex_compile(str_of(pattern), PCRE2_ANCHORED | PCRE2_ENDANCHORED, &error, &at);
+	pcre2_code *code = java_regex_compile(str_of(pattern), PCRE2_ANCHORED | PCRE2_ENDANCHORED,
+					      &error, &at);
 
 	if (!code) {
 		pcre2_get_error_message(error, text, sizeof(text));

@@ -54,7 +54,7 @@ struct task_plan {
 	int64_t refresh_ms;
 	bool is_unchanged; /* set by plan(): the tasks stay as they are */
 	/* Set by a plan() that will try again, but has no tasks for this reason. Unless it has had
-	 * some before, the connector is FAILED until it plans. */
+	 * some before, the connector is FAILED from the third attempt until it plans. */
 	struct err obstacle;
 	/* For a plan() with several periodic jobs: zero when the connector starts or resumes, then
 	 * as the call before has left them. */

@@ -19,6 +19,7 @@ struct pass {
 	struct source_planner *planner;
 	size_t next;
 	size_t refused_count;
+	struct err refusal; /* the last one */
 	struct arena arena; /* of the chunk */
 	struct mirrored_topic *topics[TARGETS_CHUNK_MAX];
 	struct topic_configs configs[TARGETS_CHUNK_MAX]; /* of the sources */
@@ -33,6 +34,7 @@ static void pass_refused(struct pass *pass, int error, struct str message, const
 	(void)admin_error(&err, error, message, "%s %.*s", action, STR(topic));
 	mirror_warn(&pass->planner->flow, "%s", err.text);
 	pass->refused_count++;
+	pass->refusal = err;
 }
 
 /* Takes the next topics that are missing on the target, or that exist, with their configs. */
@@ -90,7 +92,8 @@ static int pass_result(const struct pass *pass, int rc, struct err *err)
 {
 	if (rc < 0 || pass->refused_count == 0)
 		return rc;
-	return err_set(err, E_KAFKA, "%zu of the changes failed", pass->refused_count);
+	return err_set(err, E_KAFKA, "%zu of the changes failed: %s", pass->refused_count,
+		       pass->refusal.text);
 }
 
 /* ---- Configs --------------------------------------------------------------------------------- */

@@ -5,6 +5,8 @@
 #include "connect/worker/task.h"
 
 #define PLAN_RETRY_MAX_MS 60000
+/* Fewer may be a cluster that is still starting, which must not fail the request to create. */
+#define OBSTACLES_TO_FAIL 3
 
 struct plan {
 	struct task_plan tasks;
@@ -16,7 +18,7 @@ struct planner {
 	struct worker_task *task;
 	unsigned target_changes;
 	struct out reported; /* the last plan since the target has changed */
-	unsigned failure_count;
+	unsigned failure_count, obstacle_count;
 	bool has_had_tasks, is_blocked; /* see task_plan.obstacle */
 	struct task_plan last;          /* only its `due_ms` */
 };
@@ -92,12 +94,15 @@ static void planner_follow_obstacle(struct planner *planner, struct task_plan *p
 {
 	planner->has_had_tasks |= plan->count > 0;
 	if (plan->obstacle.code && !planner->has_had_tasks) {
-		if (!planner->is_blocked)
-			task_report(planner->task, plan->obstacle.code, &plan->obstacle);
+		if (++planner->obstacle_count != OBSTACLES_TO_FAIL)
+			return;
+		task_report(planner->task, plan->obstacle.code, &plan->obstacle);
 		planner->is_blocked = true;
-	} else if (planner->is_blocked && !plan->is_unchanged) {
+	} else if (!plan->is_unchanged) {
+		if (planner->is_blocked)
+			task_report_state(planner->task, WORKER_RUNNING);
 		planner->is_blocked = false;
-		task_report_state(planner->task, WORKER_RUNNING);
+		planner->obstacle_count = 0;
 	}
 }
 
@@ -175,6 +180,7 @@ int connector_run(struct worker_task *task, struct err *err)
 			out_reset(&planner.reported);
 			planner.last = (struct task_plan){0};
 			planner.is_blocked = false;
+			planner.obstacle_count = 0;
 		}
 
 		int target = task->target;
