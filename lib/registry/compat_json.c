@@ -3,7 +3,7 @@
  * the branches of a oneOf are taken to be disjoint unless they come from an anyOf, and format,
  * contains, propertyNames and conditionals are not compared. */
 #include "registry/compat.h"
-#include "registry/json_schema.h"
+#include "schema/json_schema.h"
 
 #include <math.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 #include "registry/document.h"
 
 #include "base/mem.h"
-#include "registry/json_schema.h"
+#include "schema/json_schema.h"
 #include "schema/protobuf_symbols.h"
 
 /* `name` is NULL for the schema itself, which comes last. */

@@ -1,4 +1,4 @@
-#include "registry/json_schema.h"
+#include "schema/json_schema.h"
 
 #include "base/buf.h"
 #include "base/map.h"

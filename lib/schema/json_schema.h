@@ -3,8 +3,8 @@
  * A schema with several kinds, such as "type" beside "enum" or "$ref", is the intersection of them;
  * a list of types is a union. A "$ref" is resolved within the schema and its references, by name or
  * "$id", and never over the network. */
-#ifndef KAVKA_REGISTRY_JSON_SCHEMA_H
-#define KAVKA_REGISTRY_JSON_SCHEMA_H
+#ifndef KAVKA_SCHEMA_JSON_SCHEMA_H
+#define KAVKA_SCHEMA_JSON_SCHEMA_H
 
 #include "base/err.h"
 
