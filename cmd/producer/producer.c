@@ -181,7 +181,7 @@ static const struct opt_group producer_opt_groups[] = {
 	{"Test data", "generate count rate seed"},
 	{"Serialization and schemas",
 	 "value-format key-format value-schema key-schema value-schema-id key-schema-id "
-	 "value-subject key-subject subject-strategy registry registry-user registry-ca "
+	 "value-subject key-subject subject-strategy validate registry registry-user registry-ca "
 	 "registry-cert registry-key registry-timeout-ms"},
 	{"Delivery",
 	 "request-required-acks compression-codec partitioner sync verbose batch-size timeout "

@@ -24,6 +24,7 @@ struct json_schema {
 	struct map nodes;  /* by the address of their JSON */
 	struct node *pending;
 	const struct shape *root;
+	json_t *document; /* of `root` */
 };
 
 /* Each type with the keywords that imply it where "type" is absent. */
@@ -69,6 +70,11 @@ void json_schema_free(struct json_schema *s)
 const struct shape *json_schema_root(const struct json_schema *s)
 {
 	return s->root;
+}
+
+json_t *json_schema_document(const struct json_schema *s)
+{
+	return s->document;
 }
 
 const struct shape *json_schema_shape(const struct json_schema *s, const json_t *subschema)
@@ -143,10 +149,11 @@ static json_t *pointer_follow(struct arena *arena, json_t *json, const char *poi
 }
 
 /* Replaces *resource with the one that contains the result. NULL: not found. */
-static json_t *reference_resolve(struct json_schema *s, const char *ref, json_t **resource)
+static json_t *reference_resolve(const struct json_schema *s, struct arena *arena, const char *ref,
+				 json_t **resource)
 {
 	size_t len = strcspn(ref, "#");
-	const char *uri = arena_strndup(&s->arena, ref, len);
+	const char *uri = len > 0 ? arena_strndup(arena, ref, len) : "";
 
 	if (len > 0) {
 		*resource = json_object_get(s->resources, uri);
@@ -156,8 +163,35 @@ static json_t *reference_resolve(struct json_schema *s, const char *ref, json_t 
 	if (!ref[len] || !ref[len + 1])
 		return *resource;
 	if (ref[len + 1] == '/')
-		return pointer_follow(&s->arena, *resource, ref + len + 1);
+		return pointer_follow(arena, *resource, ref + len + 1);
 	return json_object_get(s->resources, ref + len);
+}
+
+json_t *json_schema_follow(const struct json_schema *s, struct arena *arena, json_t *subschema,
+			   json_t **resource)
+{
+	const char *ref = json_string_value(json_object_get(subschema, "$ref"));
+	json_t *own = subschema, *target;
+
+	if (!ref)
+		return NULL;
+	/* Before draft 2019-09, an "$id" beside "$ref" has no effect. */
+	target = reference_resolve(s, arena, ref, resource);
+	if (!target && json_is_string(json_object_get(subschema, "$id")))
+		target = reference_resolve(s, arena, ref, &own);
+	if (!*resource)
+		*resource = target;
+	return target;
+}
+
+json_t *json_schema_resource(json_t *subschema, json_t *enclosing)
+{
+	const char *id = json_string_value(json_object_get(subschema, "$id"));
+
+	if (id && *id && !strchr(id, '#') && !json_is_string(json_object_get(subschema, "$ref")) &&
+	    (json_object_get(subschema, "$defs") || json_object_get(subschema, "definitions")))
+		return subschema;
+	return enclosing;
 }
 
 /* ---- Shapes ------------------------------------------------------------------------------- */
@@ -309,7 +343,6 @@ static int node_children(struct json_schema *s, const struct node *node, struct 
 static int node_expand(struct json_schema *s, struct node *node, struct err *err)
 {
 	const char *ref = json_string_value(json_object_get(node->json, "$ref"));
-	const char *id = json_string_value(json_object_get(node->json, "$id"));
 	const struct shape *parts[PARTS_MAX];
 	struct shape all = {.kind = SHAPE_ALL_OF, .parts = parts, .schema = s};
 	int rc;
@@ -321,22 +354,16 @@ static int node_expand(struct json_schema *s, struct node *node, struct err *err
 	if (!json_is_object(node->json))
 		return err_set(err, E_INVALID, "a schema must be an object or a boolean");
 	if (ref) {
-		/* Before draft 2019-09, an "$id" beside "$ref" has no effect. */
-		json_t *resource = node->resource, *own = node->json;
-		json_t *target = reference_resolve(s, ref, &resource);
+		json_t *resource = node->resource;
+		json_t *target = json_schema_follow(s, &s->arena, node->json, &resource);
 
-		if (!target && id)
-			target = reference_resolve(s, ref, &own);
 		if (!target)
 			return err_set(err, E_INVALID,
 				       "\"$ref\": '%s' is not in the schema or its references",
 				       ref);
-		parts[all.part_count++] = shape_of(s, target, resource ? resource : target);
-	} else if (id && *id && !strchr(id, '#') &&
-		   (json_object_get(node->json, "$defs") ||
-		    json_object_get(node->json, "definitions"))) {
-		node->resource = node->json;
+		parts[all.part_count++] = shape_of(s, target, resource);
 	}
+	node->resource = json_schema_resource(node->json, node->resource);
 	rc = node_types(s, node->json, &all, err);
 	if (rc == 0)
 		rc = node_values(s, node->json, &all, err);
@@ -365,6 +392,7 @@ int json_schema_add(struct json_schema *s, const char *name, const char *text, s
 		resource_add(s, name, json);
 		return 0;
 	}
+	s->document = json;
 	s->root = shape_of(s, json, json);
 	while (s->pending && rc == 0) {
 		struct node *node = s->pending;

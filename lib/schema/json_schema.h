@@ -6,6 +6,7 @@
 #ifndef KAVKA_SCHEMA_JSON_SCHEMA_H
 #define KAVKA_SCHEMA_JSON_SCHEMA_H
 
+#include "base/arena.h"
 #include "base/err.h"
 
 #include <jansson.h>
@@ -37,5 +38,15 @@ MUST_USE int json_schema_add(struct json_schema *s, const char *name, const char
 const struct shape *json_schema_root(const struct json_schema *s);
 /* The shape of a subschema of a SHAPE_TYPE. NULL, an absent one, accepts everything. */
 const struct shape *json_schema_shape(const struct json_schema *s, const json_t *subschema);
+
+/* For a walk over the JSON itself, in which all numbers are reals. A resource is the schema that
+ * "#" refers to, at first the document. */
+json_t *json_schema_document(const struct json_schema *s);
+/* The resource of a subschema's keywords, given that of its parent. */
+json_t *json_schema_resource(json_t *subschema, json_t *enclosing);
+/* The target of the subschema's "$ref"; NULL if there is none. Replaces the enclosing *resource
+ * with that of the target. `arena` is for scratch space. */
+json_t *json_schema_follow(const struct json_schema *s, struct arena *arena, json_t *subschema,
+			   json_t **resource);
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "base/rfc_uuid.h"
 #include "base/utf8.h"
+#include "schema/json_schema.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -23,6 +24,7 @@ struct answer {
 	json_t *json;   /* what `schema` borrows from */
 	struct avro_schema *avro;
 	struct protobuf_schema *protobuf;
+	struct json_schema *json_schema;
 	const char *found_subject;
 };
 
@@ -94,6 +96,7 @@ static void answer_free(struct schemas *r, struct answer *a)
 	map_remove(&r->answers, &a->node);
 	avro_schema_free(a->avro);
 	protobuf_schema_free(a->protobuf);
+	json_schema_free(a->json_schema);
 	json_decref(a->json);
 	free(a->subject);
 	free(a->key);
@@ -487,6 +490,7 @@ struct referring {
 	struct schemas *schemas;
 	struct avro_schema *avro;
 	struct protobuf_schema *protobuf;
+	struct json_schema *json_schema;
 	json_t *seen; /* object: the names of the references so far */
 };
 
@@ -496,6 +500,8 @@ static int refer_add(struct referring *w, const char *name, const struct schema 
 {
 	if (w->avro)
 		return avro_schema_add(w->avro, str_of(schema->text), err);
+	if (w->json_schema)
+		return json_schema_add(w->json_schema, name, schema->text, err);
 	return protobuf_schema_add(w->protobuf, name, schema->text, err);
 }
 
@@ -607,6 +613,26 @@ int schemas_protobuf(struct schemas *r, const struct schema *schema,
 		a->protobuf = w.protobuf;
 	}
 	*out = a->protobuf;
+	return 0;
+}
+
+int schemas_json(struct schemas *r, const struct schema *schema, const struct json_schema **out,
+		 struct err *err)
+{
+	struct answer *a = CONTAINER_OF(schema, struct answer, schema);
+	struct referring w = {.schemas = r};
+	int rc;
+
+	if (!a->json_schema) {
+		w.json_schema = json_schema_new();
+		rc = refer(&w, schema, err);
+		if (rc < 0) {
+			json_schema_free(w.json_schema);
+			return rc;
+		}
+		a->json_schema = w.json_schema;
+	}
+	*out = a->json_schema;
 	return 0;
 }
 

@@ -36,6 +36,7 @@ struct schema {
 	const char *write_rule, *read_rule;
 };
 
+struct json_schema;
 struct schemas;
 
 MUST_USE int schemas_new(struct schemas **out, const struct http_config *config, struct err *err);
@@ -89,6 +90,8 @@ MUST_USE int schemas_avro(struct schemas *r, const struct schema *schema,
 			  const struct avro_schema **out, struct err *err);
 MUST_USE int schemas_protobuf(struct schemas *r, const struct schema *schema,
 			      const struct protobuf_schema **out, struct err *err);
+MUST_USE int schemas_json(struct schemas *r, const struct schema *schema,
+			  const struct json_schema **out, struct err *err);
 /* One subject that has the schema, for people; NULL if the registry cannot tell. */
 const char *schemas_subject_of(struct schemas *r, const struct schema *schema);
 

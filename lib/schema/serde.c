@@ -7,6 +7,7 @@
 #include "json/tree.h"
 #include "json/write.h"
 #include "schema/config.h"
+#include "schema/json_validate.h"
 #include "schema/plain.h"
 #include "schema/protobuf.h"
 #include "schema/schemas.h"
@@ -59,7 +60,7 @@ struct serde {
 	enum schema_use schema_use;
 	enum protobuf_style mapping; /* the variant of PROTOBUF_MAPPING that is shown */
 	enum avro_decimals decimals;
-	bool is_plain, is_readable, raw_on_error;
+	bool is_plain, is_readable, raw_on_error, validates;
 	struct schemas *schemas; /* NULL: no format needs them, or auto has no registry */
 };
 
@@ -267,6 +268,7 @@ int serde_new(struct serde **out, const struct registry_args *args, const struct
 	s->is_plain = args->is_plain;
 	s->is_readable = args->is_readable;
 	s->raw_on_error = args->raw_on_error;
+	s->validates = args->validates;
 	if (s->is_readable)
 		s->mapping = PROTOBUF_READABLE;
 	if (s->is_plain || s->is_readable)
@@ -577,6 +579,7 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 	const struct schema *schema;
 	const struct avro_schema *avro = NULL;
 	const struct protobuf_schema *protobuf = NULL;
+	const struct json_schema *json_schema = NULL;
 	int rc = part_schema_for(s, p, topic, text, &schema, err);
 
 	if (rc < 0)
@@ -585,6 +588,8 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 		rc = schemas_avro(s->schemas, schema, &avro, err);
 	else if (schema->kind == SCHEMA_PROTOBUF)
 		rc = schemas_protobuf(s->schemas, schema, &protobuf, err);
+	else if (s->validates)
+		rc = schemas_json(s->schemas, schema, &json_schema, err);
 	if (rc < 0)
 		return err_add(err, rc, "schema %d", schema->id);
 	part_report_rule(s, p, schema->write_rule, "nothing is encrypted, transformed or checked");
@@ -594,7 +599,10 @@ static int framed_encode(struct serde *s, struct part *p, struct str topic, stru
 	if (protobuf)
 		return protobuf_write(protobuf, p->style, p->message, text, &p->bytes, err);
 	out_bytes(&p->bytes, text.data, text.len);
-	return json_check(text, err);
+	rc = json_check(text, err);
+	if (rc == 0 && json_schema)
+		rc = json_validate(json_schema, text, err);
+	return rc;
 }
 
 int serde_encode(struct serde *s, enum serde_part part, struct str topic, struct str text,

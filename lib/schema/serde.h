@@ -67,6 +67,7 @@ struct registry_args {
 	const char *key_subject, *value_subject;
 	const char *strategy;
 	bool decimal_bytes;
+	bool validates; /* against a JSON Schema; the other formats always do */
 	bool is_plain; /* for CSV: AVRO_STYLE_PLAIN, and Protobuf as protobuf-json */
 	bool is_readable;  /* AVRO_STYLE_READABLE and PROTOBUF_READABLE */
 	bool raw_on_error; /* what cannot be decoded is given as it is stored */

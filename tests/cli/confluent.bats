@@ -96,5 +96,7 @@ schema_id() { "$KAVKA_BIN" registry show --registry "$REGISTRY" "$1" --json | jq
 @test "confluent: JSON Schema records are copied, with a warning that they are not validated" {
 	run --separate-stderr -0 produce json-schema 'value.schema={"type":"object"}' <<<'{"a": 1}'
 	err_has "not validated"
+	run --separate-stderr -1 produce json-schema 'value.schema={"type":"object"}' --validate <<<'[]'
+	err_has 'value: does not satisfy "type"'
 	[ "$(consume json-schema)" = '{"a":1}' ]
 }

@@ -110,6 +110,7 @@ export function writeRecord(topic) {
 			if (encoding !== "schema" || !schemas[part] || record[part] === undefined) continue;
 			record[part] = parsed(part, record[part]);
 			options[`${part}-format`] = "registry";
+			if (schemas[part].type === "JSON") options.validate = true;
 			if (!schemas[part].subject) options[`${part}-schema-id`] = schemas[part].id;
 		}
 		record.headers = headersOf(headers);

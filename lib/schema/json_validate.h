@@ -1,0 +1,16 @@
+/* Validation of a value against a JSON Schema (drafts 4 to 2020-12).
+ *
+ * "format" is an annotation, as the specification has it by default. "unevaluatedProperties",
+ * "unevaluatedItems", dynamic references and patterns that PCRE2 cannot compile accept everything.
+ * Numbers are compared as doubles. */
+#ifndef KAVKA_SCHEMA_JSON_VALIDATE_H
+#define KAVKA_SCHEMA_JSON_VALIDATE_H
+
+#include "base/buf.h"
+#include "schema/json_schema.h"
+
+/* E_MALFORMED: the message names the first part of the value that does not fit, and the keyword.
+ * E_TOO_LARGE: the limit on depth or work was reached, so it is not known. */
+MUST_USE int json_validate(const struct json_schema *schema, struct str text, struct err *err);
+
+#endif

@@ -1,0 +1,102 @@
+/* If these fail: a value that consumers refuse is written, a valid one is refused, or a schema
+ * makes validation run forever. */
+#include "unit/support.h"
+
+#include "schema/json_validate.h"
+
+#include <string.h>
+
+static struct err err;
+
+/* The texts of this file have ' for ". */
+static const char *quoted(struct arena *arena, const char *text)
+{
+	char *copy = arena_strdup(arena, text);
+
+	for (char *at = strchr(copy, '\''); at; at = strchr(at, '\''))
+		*at = '"';
+	return copy;
+}
+
+static int validate(const char *schema, const char *value)
+{
+	static const char money[] = "{'$ref':'#/$defs/M','$defs':{'M':{'minimum':0}}}";
+	struct json_schema *s = json_schema_new();
+	struct arena arena;
+	int rc;
+
+	arena_init(&arena);
+	err = (struct err){0};
+	assert_int_equal(json_schema_add(s, "money.json", quoted(&arena, money), &err), 0);
+	assert_int_equal(json_schema_add(s, NULL, quoted(&arena, schema), &err), 0);
+	rc = json_validate(s, str_of(quoted(&arena, value)), &err);
+	json_schema_free(s);
+	arena_fini(&arena);
+	return rc;
+}
+
+static void each_keyword_accepts_and_refuses(UNUSED void **state)
+{
+	static const struct {
+		const char *schema, *valid, *invalid;
+	} cases[] = {
+		{"{'type':['integer','null']}", "1.0", "1.5"},
+		{"{'enum':[1,'a']}", "1.0", "true"},
+		{"{'const':null}", "null", "0"},
+		{"{'maximum':2}", "'not a number'", "3"},
+		{"{'exclusiveMaximum':2}", "1.9", "2"},
+		{"{'minimum':2,'exclusiveMinimum':true}", "3", "2"},
+		{"{'multipleOf':0.01}", "19.99", "19.995"},
+		{"{'maxLength':2}", "'žť'", "'abc'"},
+		{"{'pattern':'b+$'}", "'abb'", "'ba'"},
+		{"{'items':[{'type':'string'}],'additionalItems':false}", "['a']", "['a',1]"},
+		{"{'prefixItems':[true],'items':{'type':'string'}}", "[1,'a']", "[1,2]"},
+		{"{'minItems':1}", "[0]", "[]"},
+		{"{'uniqueItems':true}", "[[1],[2]]", "[[1],0,[1]]"},
+		{"{'contains':{'const':1}}", "[0,1]", "[0]"},
+		{"{'required':['a']}", "{'a':null}", "{'b':1}"},
+		{"{'patternProperties':{'^x':true},'additionalProperties':false}", "{'xa':1}",
+		 "{'a':1}"},
+		{"{'propertyNames':{'maxLength':1}}", "{'a':1}", "{'ab':1}"},
+		{"{'dependencies':{'a':['b']}}", "{'b':1}", "{'a':1}"},
+		{"{'dependentSchemas':{'a':{'maxProperties':1}}}", "{'a':1}", "{'a':1,'b':1}"},
+		{"{'allOf':[{'minimum':1},{'maximum':2}]}", "2", "3"},
+		{"{'anyOf':[{'type':'null'},{'minimum':1}]}", "null", "0"},
+		{"{'oneOf':[{'minimum':1},{'maximum':2}]}", "3", "2"},
+		{"{'not':{'type':'null'}}", "0", "null"},
+		{"{'if':{'minimum':5},'then':{'const':7},'else':true}", "4", "6"},
+		{"{'items':{'$ref':'#'},'type':'array'}", "[[[]]]", "[[1]]"},
+		{"{'$ref':'money.json','maximum':1}", "0", "2"},
+		{"{'$schema':'http://json-schema.org/draft-07/schema#','$ref':'money.json',"
+		 "'maximum':1}",
+		 "2", "-1"},
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+		if (validate(cases[i].schema, cases[i].valid) != 0 ||
+		    validate(cases[i].schema, cases[i].invalid) != E_MALFORMED)
+			fail_msg("%s: %s", cases[i].schema, err_message(&err));
+}
+
+static void the_message_names_the_place_and_the_keyword(UNUSED void **state)
+{
+	assert_int_equal(validate("{'properties':{'a':{'items':{'minimum':0.1}}}}", "{'a':[1,0]}"),
+			 E_MALFORMED);
+	assert_string_equal(err_message(&err), "a: item 1: does not satisfy \"minimum\": 0.1");
+}
+
+static void a_cycle_of_references_ends(UNUSED void **state)
+{
+	assert_int_equal(validate("{'anyOf':[{'$ref':'#'},{'$ref':'#'}]}", "1"), E_TOO_LARGE);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(each_keyword_accepts_and_refuses),
+		cmocka_unit_test(the_message_names_the_place_and_the_keyword),
+		cmocka_unit_test(a_cycle_of_references_ends),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
