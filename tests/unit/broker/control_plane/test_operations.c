@@ -226,6 +226,65 @@ static void run_charged(enum api_key api, int16_t version, const void *r, void *
 	world_run_until(&w, &call.done);
 }
 
+#define PREFIX_LIMITS "kavka.max.partitions.per.prefix"
+
+/* The server applies dynamic configs, and this world has none. */
+static int setup_prefix_limits(void **state)
+{
+	(void)state;
+	world_init(&w, NULL, (const char *[]){PREFIX_LIMITS "=bob.:0, ann.:5,_:0", NULL});
+	world_ready(&w);
+	return 0;
+}
+
+/* The limit counts the earlier topics of a request, and holds on each path that adds partitions. */
+static void test_partitions_per_prefix(void **state)
+{
+	struct create_topics_request *create = WIRE_NEW(&w.arena, create_topics_request);
+	struct create_topics_response *created = WIRE_NEW(&w.arena, create_topics_response);
+	struct create_partitions_request *grow = WIRE_NEW(&w.arena, create_partitions_request);
+	struct create_partitions_response *grown = WIRE_NEW(&w.arena, create_partitions_response);
+	const char *names[] = {"ann.a", "ann.b", "ann.c", "anna.a"};
+	struct call call;
+
+	(void)state;
+	create->topics_count = ARRAY_LEN(names);
+	create->topics = WIRE_ARRAY(&w.arena, create_topics_request_creatable_topic, 4);
+	grow->topics_count = 2;
+	grow->topics = WIRE_ARRAY(&w.arena, create_partitions_request_topic, 2);
+	for (int i = 0; i < create->topics_count; i++) {
+		create->topics[i].name = str_of(names[i]);
+		create->topics[i].num_partitions = 2;
+		create->topics[i].replication_factor = 1;
+	}
+	for (int i = 0; i < grow->topics_count; i++) {
+		grow->topics[i].name = str_of(names[i]);
+		grow->topics[i].count = 3;
+		grow->topics[i].assignments_count = -1;
+	}
+	for (int round = 0; round < 2; round++) {
+		create->validate_only = round == 0;
+		call_run(&w, &call, API_CREATE_TOPICS, 7, create, created);
+		for (int i = 0; i < create->topics_count; i++)
+			assert_int_equal(created->topics[i].error_code,
+					 i == 2 ? KERR_POLICY_VIOLATION : 0);
+	}
+	for (int round = 0; round < 2; round++) {
+		grow->validate_only = round == 0;
+		grown = WIRE_NEW(&w.arena, create_partitions_response);
+		call_run(&w, &call, API_CREATE_PARTITIONS, 3, grow, grown);
+		assert_int_equal(grown->results[0].error_code, 0);
+		assert_int_equal(grown->results[1].error_code, KERR_POLICY_VIOLATION);
+	}
+	assert_int_equal(create_manual("ann.d", (int32_t[]){1}, 1), KERR_POLICY_VIOLATION);
+	assert_int_equal(create_manual("bob.a", (int32_t[]){1}, 1), KERR_POLICY_VIOLATION);
+	assert_int_equal(create_manual("__consumer_offsets", (int32_t[]){1}, 1), 0);
+	assert_int_not_equal(alter(CONFIG_RESOURCE_BROKER, "", PREFIX_LIMITS, 0, "ann.")
+				     ->responses[0]
+				     .error_code,
+			     0);
+}
+
 /* Each topic is charged for its partitions; what is too much is not done. */
 static void test_quota_of_changes(void **state)
 {
@@ -770,6 +829,8 @@ int main(void)
 		TEST(test_stopped_broker_gets_replicas),
 		TEST(test_create_topics_refusals),
 		TEST(test_quota_of_changes),
+		cmocka_unit_test_setup_teardown(test_partitions_per_prefix, setup_prefix_limits,
+						teardown),
 		TEST(test_many_names),
 		TEST(test_many_replicas),
 		TEST(test_many_texts),
