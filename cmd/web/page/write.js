@@ -54,7 +54,7 @@ function headersOf(text) {
 
 export function writeRecord(topic) {
 	const schemas = {};
-	let failure = null; /* of the search for them */
+	const failures = {}; /* of the search for them */
 	let isSubmitted = false;
 	const ready = findSchemas();
 	const form = openDialog({
@@ -104,10 +104,11 @@ export function writeRecord(topic) {
 		const record = { partition: partition && Number(partition), key, value };
 		const options = { topic, verbose: true };
 
-		if (failure && encoding === "schema")
-			throw new Error(`The topic's schema is not available: ${failure.message}`);
 		for (const part of PARTS) {
-			if (encoding !== "schema" || !schemas[part] || record[part] === undefined) continue;
+			if (encoding !== "schema" || record[part] === undefined) continue;
+			if (failures[part])
+				throw new Error(`The ${part}'s schema is not available: ${failures[part].message}`);
+			if (!schemas[part]) continue;
 			record[part] = parsed(part, record[part]);
 			options[`${part}-format`] = "registry";
 			if (schemas[part].type === "JSON") options.validate = true;
@@ -129,17 +130,22 @@ export function writeRecord(topic) {
 	}
 
 	async function findSchemas() {
-		try {
-			const record = await newestRecord(topic);
+		const record = await newestRecord(topic);
 
-			[schemas.key, schemas.value] = await Promise.all(
-				PARTS.map((part) => findSchema(topic, part, record)),
-			);
-		} catch (problem) {
-			failure = problem;
-		}
+		/* Each by itself: an 8-byte number as the key can look like an unknown schema id. */
+		await Promise.all(
+			PARTS.map(async (part) => {
+				try {
+					schemas[part] = await findSchema(topic, part, record);
+				} catch (problem) {
+					failures[part] = problem;
+				}
+			}),
+		);
 		for (const part of PARTS) if (schemas[part]) offerSample(part, schemas[part]);
-		form.elements.encoding.parentNode.hidden = !(failure || schemas.key || schemas.value);
+		form.elements.encoding.parentNode.hidden = !PARTS.some(
+			(part) => schemas[part] || failures[part],
+		);
 		form.dispatchEvent(new Event("input"));
 	}
 
