@@ -130,7 +130,8 @@ static int check_number(const json_t *schema, double number, struct err *err)
 	return check_range(schema, "minimum", "maximum", number, err);
 }
 
-/* 1 if it is found anywhere in the text, 0 if not, -1 if that is not known. */
+/* 1 if it is found anywhere in the text, 0 if not, E_INVALID if it does not compile, E_TOO_LARGE
+ * if the match reaches one of PCRE2's limits. */
 static int pattern_find(const char *pattern, struct str text)
 {
 	pcre2_code *code = java_regex_new(str_of(pattern), NULL);
@@ -138,23 +139,26 @@ static int pattern_find(const char *pattern, struct str text)
 	int rc;
 
 	if (!code)
-		return -1;
+		return E_INVALID;
 	match = pcre2_match_data_create(1, NULL);
 	rc = pcre2_match(code, (PCRE2_SPTR)text.data, text.len, 0, 0, match, NULL);
 	pcre2_match_data_free(match);
 	pcre2_code_free(code);
 	if (rc == PCRE2_ERROR_NOMATCH)
 		return 0;
-	return rc < 0 ? -1 : 1;
+	return rc < 0 ? E_TOO_LARGE : 1;
 }
 
 static int check_string(const json_t *schema, const json_t *value, struct err *err)
 {
 	const char *pattern = json_string_value(json_object_get(schema, "pattern"));
 	struct str text = {json_string_value(value), json_string_length(value)};
+	int found = pattern ? pattern_find(pattern, text) : 1;
 	size_t char_count = 0;
 
-	if (pattern && pattern_find(pattern, text) == 0)
+	if (found == E_TOO_LARGE)
+		return found;
+	if (found == 0)
 		return violation(schema, "pattern", err);
 	for (size_t i = 0; i < text.len; i++)
 		char_count += ((uint8_t)text.data[i] & 0xc0) != 0x80;
@@ -196,6 +200,24 @@ static int check_contains(struct validator *v, const json_t *schema, const json_
 	return check_range(schema, "minContains", "maxContains", count, err);
 }
 
+/* All numbers are reals, so equal values have the same text once their keys are sorted. */
+static bool has_duplicates(const json_t *array)
+{
+	json_t *texts = json_object();
+	size_t distinct_count;
+
+	for (size_t i = 0; i < json_array_size(array); i++) {
+		char *text = json_dumps(json_array_get(array, i),
+					JSON_COMPACT | JSON_ENCODE_ANY | JSON_SORT_KEYS);
+
+		json_object_set_new(texts, text, json_null());
+		free(text);
+	}
+	distinct_count = json_object_size(texts);
+	json_decref(texts);
+	return distinct_count < json_array_size(array);
+}
+
 static int check_array(struct validator *v, const json_t *schema, const json_t *array,
 		       struct err *err)
 {
@@ -204,15 +226,12 @@ static int check_array(struct validator *v, const json_t *schema, const json_t *
 	int rc;
 
 	for (size_t i = 0; i < count; i++) {
-		json_t *item = json_array_get(array, i);
-
-		rc = check(v, item_schema(schema, i), item, err);
+		rc = check(v, item_schema(schema, i), json_array_get(array, i), err);
 		if (rc < 0)
 			return err_add(err, rc, "item %zu", i);
-		for (size_t k = 0; is_set && k < i; k++, v->step_count++)
-			if (json_equal(item, json_array_get(array, k)))
-				return violation(schema, "uniqueItems", err);
 	}
+	if (is_set && has_duplicates(array))
+		return violation(schema, "uniqueItems", err);
 	rc = check_range(schema, "minItems", "maxItems", (double)count, err);
 	return rc < 0 ? rc : check_contains(v, schema, array, err);
 }
@@ -266,7 +285,9 @@ static int check_property(struct validator *v, const json_t *schema, const char 
 		int found = pattern_find(json_object_iter_key(at), str_of(name));
 
 		is_additional &= found == 0;
-		if (found > 0)
+		if (found == E_TOO_LARGE)
+			rc = found;
+		else if (found > 0)
 			rc = check(v, json_object_iter_value(at), value, err);
 	}
 	if (rc == 0 && is_additional)
@@ -367,6 +388,7 @@ static int check(struct validator *v, json_t *schema, json_t *value, struct err 
 		return 0;
 	v->depth++;
 	target = json_schema_follow(v->schema, &v->arena, schema, &target_resource);
+	arena_reset(&v->arena);
 	if (target) {
 		v->resource = target_resource;
 		rc = check(v, target, value, err);

@@ -53,6 +53,7 @@ static void each_keyword_accepts_and_refuses(UNUSED void **state)
 		{"{'prefixItems':[true],'items':{'type':'string'}}", "[1,'a']", "[1,2]"},
 		{"{'minItems':1}", "[0]", "[]"},
 		{"{'uniqueItems':true}", "[[1],[2]]", "[[1],0,[1]]"},
+		{"{'uniqueItems':true}", "[1,'1']", "[{'a':1,'b':2},{'b':2,'a':1.0}]"},
 		{"{'contains':{'const':1}}", "[0,1]", "[0]"},
 		{"{'required':['a']}", "{'a':null}", "{'b':1}"},
 		{"{'patternProperties':{'^x':true},'additionalProperties':false}", "{'xa':1}",
@@ -90,12 +91,37 @@ static void a_cycle_of_references_ends(UNUSED void **state)
 	assert_int_equal(validate("{'anyOf':[{'$ref':'#'},{'$ref':'#'}]}", "1"), E_TOO_LARGE);
 }
 
+static void a_large_set_is_valid(UNUSED void **state)
+{
+	struct out set;
+
+	out_init(&set, SIZE_MAX / 2);
+	out_text(&set, "[null");
+	for (int i = 0; i < 5000; i++)
+		out_printf(&set, ",%d", i);
+	out_bytes(&set, "]", sizeof("]"));
+	assert_int_equal(validate("{'uniqueItems':true}", (const char *)set.data), 0);
+	out_fini(&set);
+}
+
+/* Neither text matches, and each such text would take the time of PCRE2's limit. */
+static void a_pattern_that_reaches_its_limit_ends_the_validation(UNUSED void **state)
+{
+	assert_int_equal(validate("{'pattern':'^(a+)+$'}", "'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!'"),
+			 E_TOO_LARGE);
+	assert_int_equal(validate("{'patternProperties':{'^(a+)+$':true}}",
+				  "{'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!':1}"),
+			 E_TOO_LARGE);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(each_keyword_accepts_and_refuses),
 		cmocka_unit_test(the_message_names_the_place_and_the_keyword),
 		cmocka_unit_test(a_cycle_of_references_ends),
+		cmocka_unit_test(a_large_set_is_valid),
+		cmocka_unit_test(a_pattern_that_reaches_its_limit_ends_the_validation),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
