@@ -83,6 +83,8 @@ MUST_USE int class_limits_fetch(struct client *client, struct arena *a, struct p
 /* Replaces all limits, omitting those whose value is "", and waits until the brokers have them. */
 MUST_USE int class_limits_store(struct client *client, struct arena *a, const struct props *limits,
 				struct err *err);
+/* Warns, if there are or may be limits, that Apache Kafka does not enforce them. */
+void class_limits_warn(const struct run *run, const struct lab *lab);
 
 /* ---- class.c ---- */
 

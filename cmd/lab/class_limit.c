@@ -12,6 +12,7 @@
 
 #define LIMITS_KEY "kavka.max.partitions.per.prefix"
 #define AWAIT_MS 30000
+#define WARN_TIMEOUT_MS 5000 /* a restart must not wait long for a cluster that is down */
 #define POLL_MS 20
 #define OPERATION_SET 0
 
@@ -48,6 +49,27 @@ int class_limits_fetch(struct client *client, struct arena *a, struct props *lim
 		props_set(limits, item + strspn(item, " "), colon + 1);
 	}
 	return 0;
+}
+
+void class_limits_warn(const struct run *run, const struct lab *lab)
+{
+	struct connection connection;
+	struct err err = {0};
+	struct props limits;
+	int rc;
+
+	if (!lab->is_secure)
+		return;
+	props_init(&limits);
+	rc = class_connect(&connection, lab, WARN_TIMEOUT_MS, &err);
+	if (rc == 0) {
+		rc = class_limits_fetch(connection.client, lab->arena, &limits, &err);
+		connect_close(&connection);
+	}
+	if (rc < 0 || limits.count > 0)
+		output_note(run, "partition limits set with 'lab limit' are not enforced while "
+				 "Apache Kafka is the active controller");
+	props_fini(&limits);
 }
 
 /* The next change starts from what any broker describes, so all must be up to date. */

@@ -1,4 +1,5 @@
 /* start, stop, kill, restart, pause, resume: what happens to nodes. */
+#include "cmd/lab/class_int.h"
 #include "cmd/lab/lab_int.h"
 
 #include <string.h>
@@ -220,6 +221,8 @@ static int restart_change(const struct run *run, struct lab *lab, const struct l
 	if (opt_given_count(run, "apache kavka") > 1)
 		return err_set(err, E_USAGE, "--apache cannot be combined with --kavka");
 	rc = setup_apache(lab, args, nodes, err);
+	if (rc == 0 && args->apache)
+		class_limits_warn(run, lab);
 	if (rc == 0)
 		rc = lab_save(lab, err);
 	return rc < 0 ? rc : ask(lab, NULL, err, "load");

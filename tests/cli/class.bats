@@ -329,6 +329,18 @@ enrols()
 	run -5 as teacher lab limit 1 nobody
 }
 
+@test "class: a switch to Apache Kafka warns that it does not enforce partition limits" {
+	mkdir bin
+	# shellcheck disable=SC2016 # for the script
+	printf '#!/bin/sh\nexec "%s" broker "$1"\n' "$KAVKA_BIN" >bin/kafka-server-start.sh
+	chmod +x bin/kafka-server-start.sh
+	as teacher lab limit 5 ann
+	run -0 as teacher lab restart 1 --apache "$PWD"
+	out_has "partition limits set with 'lab limit' are not enforced"
+	as teacher lab restart 1 --kavka
+	as teacher lab limit none
+}
+
 @test "class: a password is reset for one student, and only by the teacher" {
 	as teacher lab invite ann >old
 	as teacher lab invite anna >other
