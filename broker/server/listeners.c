@@ -140,11 +140,17 @@ static const char *listeners_own_host(struct arena *arena)
 	return host;
 }
 
+/* *own_host is NULL until a listener needs it: each lookup can take the resolver's timeout. */
 static struct image_endpoint listeners_endpoint(struct server *server, const struct listener *l,
-						int port)
+						int port, const char **own_host)
 {
-	const char *host = l->host[0] ? l->host : listeners_own_host(&server->arena);
+	const char *host = l->host;
 
+	if (!*host) {
+		if (!*own_host)
+			*own_host = listeners_own_host(&server->arena);
+		host = *own_host;
+	}
 	return (struct image_endpoint){
 		.name = str_dup(&server->arena, str_of(l->name)),
 		.host = str_dup(&server->arena, str_of(host)),
@@ -181,7 +187,7 @@ static void listeners_warn(const struct server *server)
 
 /* Where other nodes find this controller: each comes by the listener that it names first itself. */
 static void listeners_tell_controllers(struct server *server, const struct listener *listeners,
-				       const int *ports)
+				       const int *ports, const char **own_host)
 {
 	size_t count;
 	const char *const *names =
@@ -195,7 +201,8 @@ static void listeners_tell_controllers(struct server *server, const struct liste
 		told = config_advertised_controller(server->config, l->name);
 		server->controller_endpoints[server->controller_endpoint_count++] =
 			listeners_endpoint(server, told,
-					   told->port ? told->port : ports[l - listeners]);
+					   told->port ? told->port : ports[l - listeners],
+					   own_host);
 	}
 }
 
@@ -235,6 +242,7 @@ int listeners_bind(struct server *server, struct err *err)
 	const struct listener *listeners = config_listeners(server->config, &count);
 	const struct listener *advertised = config_advertised(server->config, &advertised_count);
 	int ports[SERVER_LISTENERS_MAX];
+	const char *own_host = NULL;
 	int rc;
 
 	server->broker.check_listeners = listeners_check;
@@ -248,7 +256,7 @@ int listeners_bind(struct server *server, struct err *err)
 			return rc;
 	}
 	listeners_share_memory(server);
-	listeners_tell_controllers(server, listeners, ports);
+	listeners_tell_controllers(server, listeners, ports, &own_host);
 	for (size_t a = 0; a < advertised_count; a++) {
 		int port = advertised[a].port;
 
@@ -256,7 +264,7 @@ int listeners_bind(struct server *server, struct err *err)
 			if (strcmp(listeners[i].name, advertised[a].name) == 0)
 				port = ports[i];
 		server->endpoints[server->endpoint_count++] =
-			listeners_endpoint(server, &advertised[a], port);
+			listeners_endpoint(server, &advertised[a], port, &own_host);
 	}
 	listeners_warn(server);
 	return 0;
