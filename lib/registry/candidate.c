@@ -3,6 +3,7 @@
 #include "registry/api_int.h"
 #include "registry/metadata.h"
 #include "registry/references.h"
+#include "schema/protobuf_symbols.h"
 
 /* A canonical form can be shorter than its estimate, by attributes that it drops. */
 #define LEN_ESTIMATE_SLACK 2
@@ -92,6 +93,21 @@ static int candidate_check_len(const struct candidate *c, struct err *err)
 	return 0;
 }
 
+/* Even a lookup resolves names, so this cannot wait for the validation of a new schema. */
+static int candidate_check_package(const struct candidate *c, struct err *err)
+{
+	struct schema_digest digest;
+	struct err why = {0};
+
+	if (c->source.kind != SCHEMA_PROTOBUF || candidate_is_import(c) ||
+	    protobuf_validate_package(c->source.text, &why) == 0)
+		return 0;
+	digest = canonical_digest(&c->source, FORM_CANONICAL);
+	if (state_by_digest(c->call->state, subject_context(c->call->subject), &digest)->count > 0)
+		return 0;
+	return err_set(err, E_INVALID, "%s", why.text);
+}
+
 static void candidate_print(struct candidate *c)
 {
 	struct arena *arena = &c->call->arena;
@@ -150,6 +166,8 @@ int candidate_init(struct candidate *c, struct api_call *call, enum candidate_pu
 		rc = candidate_read_source(c, latest, err);
 	if (rc == 0)
 		rc = candidate_check_len(c, err);
+	if (rc == 0)
+		rc = candidate_check_package(c, err);
 	if (rc < 0)
 		return rc;
 	candidate_print(c);

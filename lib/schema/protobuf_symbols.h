@@ -50,6 +50,9 @@ MUST_USE int protobuf_symbols_resolve(struct protobuf_symbols *s, const char *sc
 
 /* ---- protobuf_validate.c ---- */
 
+/* E_INVALID if the file's package exceeds protoc's limits. Resolving a name takes time in the
+ * product of the package's depth and length, so this comes first. A syntax error passes. */
+MUST_USE int protobuf_validate_package(const char *text, struct err *err);
 /* Checks what Confluent's registry and Java clients require beyond the grammar of
  * protobuf_parse.c: labels that fit the syntax, names, and that all types are defined. E_INVALID.
  */

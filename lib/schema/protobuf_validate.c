@@ -3,6 +3,10 @@
 
 #include <ctype.h>
 
+/* As in protoc's DescriptorBuilder. */
+#define PACKAGE_BYTES_MAX 511
+#define PACKAGE_COMPONENTS_MAX 101
+
 struct validator {
 	const struct protobuf_tree *tree;
 	struct protobuf_symbols *symbols;
@@ -58,6 +62,25 @@ static int validate_children(const struct validator *v, const char *scope,
 		if (rc < 0)
 			return rc;
 	}
+	return 0;
+}
+
+int protobuf_validate_package(const char *text, struct err *err)
+{
+	size_t len = 0, component_count = 1;
+	struct protobuf_tree *tree;
+	struct arena arena;
+
+	arena_init(&arena);
+	if (protobuf_tree_parse(&arena, text, &tree, NULL) == 0) {
+		for (; tree->root.name[len]; len++)
+			component_count += tree->root.name[len] == '.';
+	}
+	arena_fini(&arena);
+	if (len > PACKAGE_BYTES_MAX || component_count > PACKAGE_COMPONENTS_MAX)
+		return err_set(err, E_INVALID,
+			       "the package name has more than %d bytes or %d components",
+			       PACKAGE_BYTES_MAX, PACKAGE_COMPONENTS_MAX);
 	return 0;
 }
 

@@ -373,6 +373,31 @@ static void test_invalid_schemas_are_found_but_not_added(void **state)
 	assert_int_equal(post(r, "/subjects/t/versions", schemas[0]), 1);
 }
 
+static const char *in_package(struct registry *r, const char *component, int count)
+{
+	const char *package = component;
+
+	for (int i = 1; i < count; i++)
+		package = arena_printf(&r->arena, "%s.%s", package, component);
+	return arena_printf(&r->arena, "package %s; message M {}", package);
+}
+
+static void test_package_beyond_protocs_limits_is_refused_unless_stored(void **state)
+{
+	struct registry *r = *state;
+	const char *deep = in_package(r, "a", 102);
+
+	assert_int_equal(post(r, "/subjects/a/versions", in_package(r, "a", 101)), 1);
+	assert_int_equal(post(r, "/subjects/b/versions", in_package(r, "abcdefg", 64)), 2);
+	assert_int_equal(post(r, "/subjects/s/versions", in_package(r, "abcdefg", 65)),
+			 API_INVALID_SCHEMA);
+	assert_int_equal(post(r, "/subjects/s/versions", deep), API_INVALID_SCHEMA);
+	assert_int_equal(post(r, "/subjects/a?normalize=true", deep), API_INVALID_SCHEMA);
+	store(r, 3, deep, "{}");
+	assert_int_equal(post(r, "/subjects/s", deep), 3);
+	assert_int_equal(post(r, "/subjects/s/versions", deep), 3);
+}
+
 static void test_version_with_rules_is_found_but_not_continued(void **state)
 {
 	struct registry *r = *state;
@@ -412,6 +437,7 @@ int main(void)
 		TEST(test_group_that_became_a_message_is_another_schema),
 		TEST(test_stored_equal_schemas_keep_their_ids),
 		TEST(test_invalid_schemas_are_found_but_not_added),
+		TEST(test_package_beyond_protocs_limits_is_refused_unless_stored),
 		TEST(test_version_with_rules_is_found_but_not_continued),
 		TEST(test_schema_beyond_the_topics_limit_is_not_parsed),
 	};
