@@ -391,14 +391,16 @@ has_source_offset()
 }
 
 @test "mirror-maker: with exactly-once, a killed process leaves no duplicates" {
+	CONNECT=http://127.0.0.1:$(free_ports 1)
 	a topics create "$T" -p 2
 	numbers a 1 1000
 	configure "$B.exactly.once.source.support=enabled" "$B.session.timeout.ms=3000" \
 		"$B.offset.flush.interval.ms=60000" \
 		"replication.policy.class=$MIRROR.IdentityReplicationPolicy" \
-		dedicated.mode.enable.internal.rest=true "listeners=http://127.0.0.1:$(free_ports 1)"
+		dedicated.mode.enable.internal.rest=true "listeners=$CONNECT"
 	start
 	wait_for 90 has_ended_at b "$T" 1000
+	rest GET "/$A/$B/metrics" | grep '^kavka_connect_mirror_lag_records{'
 	kill -KILL "$maker"
 	wait "$maker" || true
 	numbers a 1001 1100

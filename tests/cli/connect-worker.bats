@@ -808,6 +808,71 @@ overruns_poll_interval()
 	cmp in <(records "$T")
 }
 
+@test "distributed: offsets that an outage has delayed do not replace newer ones" {
+	local key
+
+	BROKER=$("$support_dir/broker" start "$PWD/broker" group.min.session.timeout.ms=1000)
+	worker_start w1 distributed "offset.flush.interval.ms=$NEVER" offset.flush.timeout.ms=100 \
+		session.timeout.ms=3000 heartbeat.interval.ms=300 scheduled.rebalance.max.delay.ms=0
+	seq 3 >in
+	file_source
+	await_records "$T" 3
+	"$support_dir/broker" stop "$PWD/broker"
+	await_log w1 'offsets are not stored yet'
+	kill -STOP "$(cat "$(worker_dir w1)/pid")"
+	"$support_dir/broker" restart "$PWD/broker"
+	# Another worker has taken over, and has sent the fourth line.
+	seq 4 5 >>in
+	key="[\"$T\",{\"filename\":\"$PWD/in\"}]"
+	echo "$key|"'{"position":8}' | k producer --topic connect-offsets \
+		--reader-property parse.key=true --reader-property 'key.separator=|'
+	kill -CONT "$(cat "$(worker_dir w1)/pid")"
+	await_records "$T" 4
+	[ "$(records "$T")" = $'1\n2\n3\n5' ]
+}
+
+is_listed() { k topics --list | grep -xF "$1"; }
+
+@test "distributed: a restarted task stores offsets as soon as the worker is authorized again" {
+	local deny=(--deny-principal User:ANONYMOUS --operation All --topic "$T-group-offsets")
+
+	BROKER=$("$support_dir/broker" start "$PWD/broker" allow.everyone.if.no.acl.found=true \
+		authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer)
+	worker_start w1 distributed "group.id=$T-group" offset.flush.interval.ms=100
+	echo one >in
+	file_source
+	await_position 4
+	worker_stop w1
+	worker_restart w1
+	await_state "$T" RUNNING RUNNING
+	rest GET "/connectors/$T/offsets"
+	k acls --add "${deny[@]}"
+	wait_for "$CONNECT_WAIT_S" eval "! is_listed $T-group-offsets"
+	echo two >>in
+	await_state "$T" RUNNING FAILED
+	k acls --remove --force "${deny[@]}"
+	wait_for "$CONNECT_WAIT_S" is_listed "$T-group-offsets"
+	rest_settled POST "/connectors/$T/tasks/0/restart"
+	await_position 8
+}
+
+@test "distributed: an offsets topic that is created again, with fewer partitions, starts empty" {
+	local offsets=$T-group-offsets
+
+	worker_start w1 distributed "group.id=$T-group" offset.flush.interval.ms=100 \
+		offset.storage.partitions=25
+	echo one >in
+	file_source
+	await_position 4
+	stop_connector
+	k topics --delete --topic "$offsets"
+	rest_settled PUT "/connectors/$T/resume"
+	await_log w1 "topic $offsets: "
+	k topics --create --topic "$offsets" --partitions 1 --config cleanup.policy=compact
+	await_records "$T" 2
+	await_position 4
+}
+
 @test "an outage of the broker delays tasks, but neither fails them nor loses a line" {
 	local mode modes=(disabled enabled)
 

@@ -1,5 +1,9 @@
 /* Writes are sent from callbacks of the loop, so they go on while a read waits, for example for an
- * open transaction. Reads are served by the thread's main loop, all that are queued at a time. */
+ * open transaction. Reads are served by the thread's main loop, all that are queued at a time.
+ *
+ * If a task ends before its last write is acknowledged, the task may move to another worker while
+ * this one is disconnected. All writes are then taken back from the producer and held until the
+ * topic has been read to its end, and offsets that others have replaced meanwhile are dropped. */
 #define SAY_PLACE "connect/worker"
 #include "connect/worker/offset_topic.h"
 
@@ -26,6 +30,8 @@ struct offset_request {
 	struct topic_log_entry *entries;
 	size_t count, sent_count, reported_count;
 	uint64_t number; /* the count of writes before it */
+	/* While it is held and nobody waits for it: for each entry, the value that it replaces. */
+	struct str *replaced;
 
 	/* Under the mutex. The task frees a request that is done, else the thread does. */
 	struct worker_task *task; /* NULL: nobody waits */
@@ -41,7 +47,7 @@ struct offset_topic {
 	/* Any thread, under the mutex. */
 	pthread_mutex_t mutex;
 	struct list_node incoming;
-	bool is_stopping;
+	bool is_stopping, is_hold_requested;
 	uv_async_t wake;
 
 	/* Its own thread. */
@@ -49,7 +55,11 @@ struct offset_topic {
 	uv_timer_t send_timer;
 	bool is_ending, has_closed_loop;
 	struct client *reader, *writer;
-	struct producer *producer;
+	struct client_watcher writer_watcher;
+	int32_t writer_partition_count;
+	struct producer *producer; /* NULL until a write needs it */
+	bool has_failed_write;     /* with this producer */
+	bool is_holding;
 	struct list_node reads, writes;
 	uint64_t write_count;
 	struct topic_log *log; /* NULL until it is open, and after an error */
@@ -113,6 +123,26 @@ static void topic_delivered(void *ctx, const struct producer_report *report)
 	uv_timer_start(&topic->send_timer, topic_send, 0, 0);
 }
 
+static void topic_drop_producer(struct offset_topic *topic)
+{
+	producer_free(topic->producer);
+	topic->producer = NULL;
+	topic->has_failed_write = false;
+}
+
+static int topic_ensure_producer(struct offset_topic *topic, struct err *err)
+{
+	const struct producer_options options = {.delivered = topic_delivered,
+						 .ctx = topic,
+						 .want_tags = true,
+						 .no_auto_create = true};
+
+	/* A producer remembers a failed login or authorization after its cause is gone. */
+	if (topic->has_failed_write && producer_pending(topic->producer) == 0)
+		topic_drop_producer(topic);
+	return topic->producer ? 0 : producer_new(&topic->producer, topic->writer, &options, err);
+}
+
 /* Returns false if the producer cannot take the rest yet. */
 static bool topic_send_write(struct offset_topic *topic, struct offset_request *write)
 {
@@ -123,8 +153,10 @@ static bool topic_send_write(struct offset_topic *topic, struct offset_request *
 
 		record.tag = (uintptr_t)write;
 
-		int rc = producer_send(topic->producer, &record, &why);
+		int rc = topic_ensure_producer(topic, &why);
 
+		if (rc == 0)
+			rc = producer_send(topic->producer, &record, &why);
 		if (worker_error_is_transient(rc, &why))
 			return false;
 		if (rc < 0)
@@ -141,14 +173,74 @@ static void topic_send(uv_timer_t *timer)
 	struct offset_request *write;
 
 	LIST_FOREACH (&topic->writes, write, struct offset_request, link) {
+		if (topic->is_holding)
+			break;
 		if (!topic_send_write(topic, write)) {
 			uv_timer_start(timer, topic_send, SEND_RETRY_MS, 0);
 			break;
 		}
-		if (write->reported_count == write->sent_count)
-			topic_finish(topic, write);
+		if (write->reported_count < write->sent_count)
+			continue;
+		if (write->err.code && topic->producer)
+			topic->has_failed_write = true;
+		topic_finish(topic, write);
 	}
 	uv_stop(&topic->loop); /* older releases of libuv would go on to wait for an event */
+}
+
+/* Any thread. */
+static void topic_request_hold(struct offset_topic *topic)
+{
+	pthread_mutex_lock(&topic->mutex);
+	topic->is_hold_requested = true;
+	if (!topic->is_stopping)
+		uv_async_send(&topic->wake);
+	pthread_mutex_unlock(&topic->mutex);
+}
+
+/* A topic that is created again may lack the partitions that queued records would wait for. */
+static void topic_metadata_changed(struct client_watcher *watcher)
+{
+	struct offset_topic *topic = CONTAINER_OF(watcher, struct offset_topic, writer_watcher);
+	const struct client_topic *known = client_topic(topic->writer, topic->name);
+
+	if (!known || known->partition_count == 0)
+		return;
+	if (known->partition_count < topic->writer_partition_count)
+		topic_request_hold(topic);
+	topic->writer_partition_count = known->partition_count;
+}
+
+/* Under the mutex. */
+static void topic_hold_writes(struct offset_topic *topic)
+{
+	struct offset_request *write;
+
+	topic_drop_producer(topic);
+	LIST_FOREACH (&topic->writes, write, struct offset_request, link) {
+		topic->is_holding = true;
+		write->sent_count = write->reported_count = 0;
+		write->err = (struct err){0};
+		if (write->task || write->replaced)
+			continue;
+		write->replaced = arena_array(&write->arena, write->count, sizeof(struct str));
+		for (size_t i = 0; i < write->count; i++)
+			write->replaced[i] =
+				str_dup(&write->arena,
+					offset_map_get(&topic->entries, write->entries[i].key));
+	}
+}
+
+static void topic_drop_superseded(const struct offset_topic *topic, struct offset_request *write)
+{
+	size_t kept_count = 0;
+
+	for (size_t i = 0; i < write->count; i++)
+		if (str_eq(offset_map_get(&topic->entries, write->entries[i].key),
+			   write->replaced[i]))
+			write->entries[kept_count++] = write->entries[i];
+	write->count = kept_count;
+	write->replaced = NULL;
 }
 
 /* ---- Reading --------------------------------------------------------------------------------- */
@@ -232,6 +324,41 @@ static void topic_select(const struct offset_topic *topic, struct offset_request
 			offset_map_apply(&read->found, &entry->stored);
 }
 
+/* topic_catch_up(), for as long as an outage lasts. An error closes the log. */
+static int topic_read_to_end(struct offset_topic *topic, struct err *err)
+{
+	int rc = topic_catch_up(topic, err);
+
+	while (worker_error_is_transient(rc, err) && !topic->is_ending) {
+		say_warn("Reading topic '%s': %s; retrying", topic->name.data, err_message(err));
+		*err = (struct err){0};
+		rc = client_sleep(topic->reader, READ_RETRY_MS);
+		if (rc == 0)
+			rc = topic_catch_up(topic, err);
+	}
+	if (rc < 0)
+		topic_close_log(topic);
+	if (rc < 0 && topic->is_ending)
+		(void)err_set(err, E_INTERRUPTED, SHUTDOWN_MESSAGE);
+	return rc;
+}
+
+static void topic_release_writes(struct offset_topic *topic)
+{
+	struct offset_request *write;
+	struct err err = {0};
+	int rc = topic_read_to_end(topic, &err);
+
+	LIST_FOREACH (&topic->writes, write, struct offset_request, link) {
+		if (write->replaced && rc < 0)
+			write->err = err;
+		else if (write->replaced)
+			topic_drop_superseded(topic, write);
+	}
+	topic->is_holding = false;
+	uv_timer_start(&topic->send_timer, topic_send, 0, 0);
+}
+
 static void topic_serve_reads(struct offset_topic *topic)
 {
 	struct offset_request *read;
@@ -243,19 +370,8 @@ static void topic_serve_reads(struct offset_topic *topic)
 	while (topic_has_reads(topic))
 		list_push_back(&batch, list_pop_front(&topic->reads));
 
-	int rc = topic_catch_up(topic, &err);
+	int rc = topic_read_to_end(topic, &err);
 
-	while (worker_error_is_transient(rc, &err) && !topic->is_ending) {
-		say_warn("Reading topic '%s': %s; retrying", topic->name.data, err_message(&err));
-		err = (struct err){0};
-		rc = client_sleep(topic->reader, READ_RETRY_MS);
-		if (rc == 0)
-			rc = topic_catch_up(topic, &err);
-	}
-	if (rc < 0)
-		topic_close_log(topic);
-	if (rc < 0 && topic->is_ending)
-		(void)err_set(&err, E_INTERRUPTED, SHUTDOWN_MESSAGE);
 	LIST_FOREACH (&batch, read, struct offset_request, link) {
 		if (rc < 0)
 			read->err = err;
@@ -295,6 +411,9 @@ static void topic_woken(uv_async_t *wake)
 			list_push_back(&topic->reads, &request->link);
 		}
 	}
+	if (topic->is_hold_requested)
+		topic_hold_writes(topic);
+	topic->is_hold_requested = false;
 	topic->is_ending = topic->is_stopping;
 	pthread_mutex_unlock(&topic->mutex);
 	topic_send(&topic->send_timer);
@@ -306,13 +425,15 @@ static bool topic_has_work(void *ctx)
 {
 	const struct offset_topic *topic = ctx;
 
-	return topic->is_ending || topic_has_reads(topic) ||
+	return topic->is_ending || topic->is_holding || topic_has_reads(topic) ||
 	       (topic->log && topic_log_is_readable(topic->log));
 }
 
 static bool topic_is_flushed(void *ctx)
 {
-	return list_empty(&((struct offset_topic *)ctx)->writes);
+	const struct offset_topic *topic = ctx;
+
+	return topic->is_holding || list_empty(&topic->writes);
 }
 
 static void topic_cancel(struct offset_topic *topic, struct list_node *requests)
@@ -327,7 +448,8 @@ static void topic_cancel(struct offset_topic *topic, struct list_node *requests)
 
 static void topic_close_loop(struct offset_topic *topic)
 {
-	producer_free(topic->producer);
+	client_unwatch(&topic->writer_watcher);
+	topic_drop_producer(topic);
 	topic_cancel(topic, &topic->writes);
 	topic_cancel(topic, &topic->reads);
 	uv_close((uv_handle_t *)&topic->wake, NULL);
@@ -346,7 +468,9 @@ static void *topic_main(void *arg)
 	struct offset_topic *topic = arg;
 
 	while (!topic->is_ending) {
-		if (topic_has_reads(topic))
+		if (topic->is_holding)
+			topic_release_writes(topic);
+		else if (topic_has_reads(topic))
 			topic_serve_reads(topic);
 		else if (topic->log)
 			topic_follow(topic);
@@ -381,18 +505,14 @@ static int topic_new_client(struct offset_topic *topic, enum client_role role, s
 
 static int topic_launch(struct offset_topic *topic, struct err *err)
 {
-	const struct producer_options options = {.delivered = topic_delivered,
-						 .ctx = topic,
-						 .want_tags = true,
-						 .no_auto_create = true};
 	int rc = topic_new_client(topic, CLIENT_CONSUMER, &topic->reader, err);
 
 	if (rc == 0)
 		rc = topic_new_client(topic, CLIENT_PRODUCER, &topic->writer, err);
-	if (rc == 0)
-		rc = producer_new(&topic->producer, topic->writer, &options, err);
 	if (rc < 0)
 		return rc;
+	topic->writer_watcher.metadata_changed = topic_metadata_changed;
+	client_watch(topic->writer, &topic->writer_watcher);
 	rc = -pthread_create(&topic->thread, NULL, topic_main, topic);
 	return rc < 0 ? err_sys(err, rc, "starting a thread") : 0;
 }
@@ -546,6 +666,8 @@ int offset_topic_write(struct worker_task *task, const struct topic_log_entry *e
 	task->is_patient = was_patient;
 	if (rc == 0)
 		request_free(write);
+	else if (was_patient)
+		topic_request_hold(task->offset_topic); /* the task is closing */
 	return rc;
 }
 

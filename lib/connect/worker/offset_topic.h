@@ -2,7 +2,8 @@
  * writes to it for all tasks.
  *
  * A write outlives its task. If Kafka is unavailable while a task stops, the last offsets are still
- * delivered, and a read waits for the writes before it, so a successor on this worker sees them.
+ * delivered, unless another worker has replaced or removed the stored ones by then. A read waits
+ * for the writes before it, so a successor on this worker sees them.
  * A read also catches up with the high watermarks, as read_committed: a task that has fenced its
  * predecessors sees all their committed offsets and none that were aborted.
  * Source: KafkaOffsetBackingStore.java. */
