@@ -159,6 +159,7 @@ void cdc_snapshot_start(struct cdc_source *source)
 						 .cursor = source->position.cursor};
 	source->has_moved = true;
 	source->phase = CDC_SNAPSHOTTING;
+	source_request_commit(source->context->task);
 	say_info("%s: snapshot of %zu table(s) at " LSN_FORMAT, source->context->connector_name,
 		 source->snapshot.listing.count, LSN(stamp->lsn));
 }

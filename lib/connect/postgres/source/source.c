@@ -37,18 +37,24 @@ static int cdc_recover(struct cdc_source *source, int rc, struct err *err)
 	return 0;
 }
 
+/* Without an offset, a restart would discard the deletes of rows that a snapshot has emitted. */
+static bool awaits_first_offset(const struct cdc_source *source)
+{
+	return source->phase == CDC_SNAPSHOTTING && !source->stored_lsn;
+}
+
 static int cdc_step(struct cdc_source *source, int64_t timeout_ms, struct err *err)
 {
 	int64_t wait_ms = source->retry_ms - clock_mono_ms();
 
 	if (source->phase == CDC_STREAMING)
 		return cdc_stream_poll(source, timeout_ms, err);
-	if (source->phase == CDC_SNAPSHOTTING)
-		return cdc_snapshot_poll(source, timeout_ms, err);
-	if (cdc_is_removing_offset(source)) {
+	if (cdc_is_removing_offset(source) || awaits_first_offset(source)) {
 		source_request_commit(source->context->task); /* the last attempt has failed */
 		return task_wait(source->context->task, -1, 0, timeout_ms);
 	}
+	if (source->phase == CDC_SNAPSHOTTING)
+		return cdc_snapshot_poll(source, timeout_ms, err);
 	if (source->phase == CDC_CONNECTING && wait_ms <= 0)
 		return cdc_connect(source, err);
 	return task_wait(source->context->task, -1, 0,

@@ -8,7 +8,7 @@
  * A new slot exports the snapshot at which its changes begin. If the slot exists, the SQL
  * connection takes a snapshot, and the stream catches up to it (visibility.h). With an offset, it
  * emits those changes: an interrupted snapshot, which begins again, may have emitted rows that have
- * been deleted since. Without one it discards them.
+ * been deleted since. Without one it discards them, so no row is emitted before one is stored.
  *
  * While it streams, signals can request incremental snapshots (signal.c, incremental.c).
  *
