@@ -6,7 +6,7 @@
  * and leaves out the rows that change in between.
  *
  * A transaction can be streamed before it is visible. A chunk that lacks it would undo its changes,
- * so none is read until all streamed transactions are visible.
+ * so none is read until all streamed transactions are visible, also those of earlier connections.
  *
  * As in Debezium, a table is read up to the greatest key that it had at the start, and one that
  * cannot be read is skipped with a warning. */
@@ -30,6 +30,11 @@ static const char begin_sql[] = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY
 static const char version_sql[] =
 	"SELECT string_agg(attrelid || '.' || xmin::text, ',' ORDER BY attnum) FROM pg_attribute"
 	" WHERE attrelid = to_regclass($1)";
+
+/* Only a synchronous standby delays a commit for as long as reconnecting takes. A snapshot lists
+ * the running transactions only up to the last that has ended, so this ends a new one. */
+static const char delays_sql[] =
+	"SELECT txid_current() WHERE current_setting('synchronous_standby_names') <> ''";
 
 /* The parts of a chunk's queries. */
 struct chunk_sql {
@@ -103,16 +108,42 @@ void cdc_incremental_close(struct cdc_source *source)
 
 /* ---- Streamed transactions ------------------------------------------------------------------- */
 
+static bool tracks_transactions(const struct cdc_source *source)
+{
+	/* A standby streams only what it has replayed, which is visible. */
+	return !source->is_standby && (source->config.signal_table || source->position.requests);
+}
+
 void cdc_incremental_note(struct cdc_source *source, uint32_t xid)
 {
 	struct cdc_incremental *incremental = &source->incremental;
 
-	/* A standby streams only what it has replayed, which is visible. */
-	if (source->is_standby || (!source->config.signal_table && !source->position.requests))
+	if (!tracks_transactions(source))
 		return;
 	incremental->unseen = grow_array(incremental->unseen, incremental->unseen_count,
 					 &incremental->unseen_cap, sizeof(*incremental->unseen));
 	incremental->unseen[incremental->unseen_count++] = xid;
+}
+
+int cdc_incremental_open(struct cdc_source *source, struct err *err)
+{
+	struct cdc_visibility now = {0};
+	struct pg *pg = &source->sql;
+	PGresult *result;
+
+	if (!tracks_transactions(source))
+		return 0;
+
+	int rc = pg_query(pg, delays_sql, NULL, 0, &result, err);
+
+	if (rc < 0)
+		return rc;
+	if (pg->lib->PQntuples(result) > 0)
+		rc = cdc_visibility_read(pg, &source->arena, &now, err);
+	pg->lib->PQclear(result);
+	for (size_t i = 0; rc == 0 && i < now.running_count; i++)
+		cdc_incremental_note(source, now.running[i]);
+	return rc;
 }
 
 /* Reads what is visible, and forgets the streamed transactions that are. */
@@ -146,7 +177,8 @@ static int await_unseen(struct cdc_source *source, struct err *err)
 		if (rc < 0 || source->incremental.unseen_count == 0)
 			return rc;
 		if (clock_mono_ms() >= deadline_ms)
-			return err_set(err, E_AGAIN, "a streamed transaction is not visible yet");
+			return err_set(err, E_AGAIN, "transaction %u is not visible yet",
+				       source->incremental.unseen[0]);
 		rc = task_wait(source->context->task, -1, 0, UNSEEN_POLL_MS);
 		if (rc != E_TIMEOUT)
 			return rc;

@@ -450,6 +450,8 @@ static int connect_for_stream(struct cdc_source *source, uint64_t confirmed_lsn,
 	/* Policies apply to heartbeat.action.query as to any other client. */
 	if (rc == 0)
 		rc = pg_query(&source->sql, "SET row_security = on", NULL, 0, NULL, err);
+	if (rc == 0)
+		rc = cdc_incremental_open(source, err);
 	if (rc < 0)
 		return rc;
 	position_prepare(source, confirmed_lsn, false);

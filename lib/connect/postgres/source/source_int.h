@@ -156,6 +156,8 @@ void cdc_snapshot_close(struct cdc_source *source);
 MUST_USE int cdc_signal(struct cdc_source *source, const struct cdc_tuple *row, struct err *err);
 
 /* ---- incremental.c ---- */
+/* Before the stream starts: notes the transactions that an earlier stream may have had. */
+MUST_USE int cdc_incremental_open(struct cdc_source *source, struct err *err);
 /* For each transaction that the stream begins. */
 void cdc_incremental_note(struct cdc_source *source, uint32_t xid);
 /* Reads a chunk, if one is due. */
