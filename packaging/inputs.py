@@ -69,11 +69,12 @@ class Inputs:
 
         tools = [pin for pin in self.pins if pin.role == "toolchain"]
         others = [pin for pin in self.pins if pin not in tools]
-        self.toolchain = cached(f"{arch}-toolchain", tools, partial(toolchain_install, tools))
+        self.toolchain = cached(f"{arch}-toolchain", tools, partial(toolchain_unpack, tools))
         self.sysroot = self.toolchain / self.triplet / "sysroot"
 
         pins = [pin for pin in others if pin.origin == "conda"]
-        conda = cached(f"{arch}-conda", (pins, CONDA_PREFIX), partial(libraries_install, pins))
+        conda = cached(f"{arch}-conda", (pins, CONDA_PREFIX),
+                       partial(conda_unpack, pins, CONDA_PREFIX))
         self.add(pins, conda, "lib")
 
         pins = [pin for pin in others if pin.origin == "debian"]
@@ -132,35 +133,72 @@ def cached(name: str, key: object, make: Callable[[Path], None]) -> Path:
     return root
 
 
+def download(mirror: Callable[[], str], path: str, sha256: str) -> Path:
+    """Downloads with apt's settings, such as its proxy. apt verifies the checksum."""
+    target = CACHE / "downloads" / path
+    if not target.exists() or sha256_of(target) != sha256:
+        target.parent.mkdir(parents=True, exist_ok=True)
+        target.unlink(missing_ok=True)
+        run("/usr/lib/apt/apt-helper", "download-file", f"{mirror()}/{path}", target,
+            f"SHA256:{sha256}")
+    return target
+
+
 # ---- conda-forge ---------------------------------------------------------------------------------
-def conda_install(pins: list[Pin], root: Path, *options: str) -> None:
-    """Installs exactly these files, whose checksums micromamba verifies."""
-    if not shutil.which("micromamba"):
-        sys.exit("micromamba is required, to install the compiler and libraries of conda-forge")
-    settings = json.loads(run("micromamba", "config", "list", "channel_alias", "--all", "--json"))
-    channel = f"{settings['channel_alias'].rstrip('/')}/conda-forge"
-    env = os.environ | {"CONDA_PKGS_DIRS": str(CACHE / "downloads/conda"),
-                        "MAMBA_REGISTER_ENVS": "false"}
-    with tempfile.NamedTemporaryFile("w", suffix=".txt") as explicit:
-        print("@EXPLICIT", *(f"{channel}/{pin.path}#sha256:{pin.sha256}" for pin in pins),
-              sep="\n", file=explicit, flush=True)
-        run("micromamba", "create", "--yes", "--skip-run-link-scripts", "--prefix", root,
-            "--file", explicit.name, *options, env=env)
+def conda_mirror() -> str:
+    return os.environ.get("CONDA_FORGE_MIRROR") or "https://conda.anaconda.org/conda-forge"
 
 
-def toolchain_install(pins: list[Pin], root: Path) -> None:
-    conda_install(pins, root)
+def conda_extract(package: Path, root: Path) -> None:
+    """A .conda is a ZIP file of tar archives; the older format is a single tar archive."""
+    with tempfile.TemporaryDirectory() as temporary:
+        archives = [package]
+        if package.suffix == ".conda":
+            shutil.unpack_archive(package, temporary, "zip")
+            archives = sorted(Path(temporary).glob("*.tar.zst"))
+        for archive in archives:
+            run("tar", "--extract", "--no-same-owner", "--file", archive, "--directory", root)
+
+
+def conda_relocate(root: Path, prefix: str) -> None:
+    """Replaces the placeholder for the prefix in the files that root/info/paths.json names."""
+    for entry in json.loads((root / "info/paths.json").read_text())["paths"]:
+        file = root / entry["_path"]
+        if "prefix_placeholder" not in entry or file.is_symlink():
+            continue
+        old, new = entry["prefix_placeholder"].encode(), prefix.encode()
+        content = file.read_bytes()
+        if entry.get("file_mode") == "binary":
+            if len(new) > len(old):
+                sys.exit(f"the path {prefix} is too long for {file}")
+            # Each C string is padded to its former length, so that no offset changes.
+            for string in re.findall(re.escape(old) + rb"[^\0]*\0", content):
+                padded = string.replace(old, new).ljust(len(string), b"\0")
+                content = content.replace(string, padded, 1)
+        else:
+            content = content.replace(old, new)
+        mode = file.stat().st_mode
+        file.unlink()  # it may be read-only
+        file.write_bytes(content)
+        file.chmod(mode)
+
+
+def conda_unpack(pins: list[Pin], prefix: str, root: Path) -> None:
+    """Unpacks packages into `root`, to be used from `prefix`. Their scripts are not run."""
+    (root / "licenses").mkdir(parents=True)
+    for pin in pins:
+        conda_extract(download(conda_mirror, pin.path, pin.sha256), root)
+        conda_relocate(root, prefix)
+        if pin.role != "toolchain":
+            (root / "info/licenses").rename(root / "licenses" / pin.name)
+        shutil.rmtree(root / "info")
+
+
+def toolchain_unpack(pins: list[Pin], root: Path) -> None:
+    conda_unpack(pins, str(root), root)
     # It differs from GCC's built-in specs by adding this directory to every run path.
     for specs in root.glob("lib/gcc/*/*/specs"):
         specs.unlink()
-
-
-def libraries_install(pins: list[Pin], root: Path) -> None:
-    conda_install(pins, root, "--relocate-prefix", CONDA_PREFIX)
-    for path in root.glob("conda-meta/*.json"):
-        record = json.loads(path.read_text())
-        shutil.copytree(Path(record["extracted_package_dir"], "info/licenses"),
-                        root / "licenses" / record["name"])
 
 
 # ---- Debian --------------------------------------------------------------------------------------
@@ -173,17 +211,6 @@ def debian_mirror() -> str:
     return mirrors.split()[0].rstrip("/")
 
 
-def debian_download(path: str, sha256: str) -> Path:
-    """Downloads with apt's settings, such as its proxy. apt verifies the checksum."""
-    target = CACHE / "downloads/debian" / os.path.basename(path)
-    if not target.exists() or sha256_of(target) != sha256:
-        target.parent.mkdir(parents=True, exist_ok=True)
-        target.unlink(missing_ok=True)
-        run("/usr/lib/apt/apt-helper", "download-file", f"{debian_mirror()}/{path}", target,
-            f"SHA256:{sha256}")
-    return target
-
-
 def debian_licence_copy(notice: Path, target: Path) -> None:
     """Copies a package's copyright file, and the common licences that it only refers to."""
     target.mkdir(parents=True)
@@ -194,7 +221,7 @@ def debian_licence_copy(notice: Path, target: Path) -> None:
 
 def debian_unpack(pins: list[Pin], root: Path) -> None:
     for pin in pins:
-        run("dpkg-deb", "--extract", debian_download(pin.path, pin.sha256), root)
+        run("dpkg-deb", "--extract", download(debian_mirror, pin.path, pin.sha256), root)
     for pin in pins:
         if pin.role != "headers":
             debian_licence_copy(root / "usr/share/doc" / pin.name / "copyright",
