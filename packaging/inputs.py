@@ -1,7 +1,8 @@
 """Downloads and unpacks what a release is built from.
 
 locks/ARCH pins every input by file name, which includes the version, and by SHA-256. The name
-tells the origin: conda-forge (.conda, .tar.bz2) or Debian (.deb). The section tells the role:
+tells the origin: conda-forge (.conda, .tar.bz2), a Debian package (.deb), or a Debian source
+package (.dsc), which is cross-compiled here. The section tells the role:
 
     toolchain   GCC and glibc 2.28
     headers     for compiling only. They are Debian 12's, the oldest that kavka supports, so that
@@ -16,6 +17,7 @@ import hashlib
 import json
 import os
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -34,6 +36,29 @@ JOBS = len(os.sched_getaffinity(0))
 # libraries, and in /etc/kavka an administrator's ssl/cert.pem would replace the system's CAs.
 CONDA_PREFIX = "/usr/lib/kavka"
 
+# Source package -> its options for ./configure, and the arguments of each run of make.
+RECIPES = {
+    "gnutls28": (
+        "--disable-maintainer-mode --disable-dependency-tracking --disable-rpath --disable-cxx "
+        "--disable-doc --disable-guile --disable-libdane --disable-nls --disable-tests "
+        "--disable-tools --with-included-unistring --without-brotli --without-idn "
+        "--without-p11-kit --without-tpm --without-tpm2 --without-zlib --without-zstd",
+        # WARN_CFLAGS has -fanalyzer, which takes most of the compile time. A patch of Debian's
+        # adds a source file to gl/Makefile.am, but not to the generated Makefile.in.
+        ["-C gl WARN_CFLAGS= 'libgnu_la_OBJECTS=$(am_libgnu_la_OBJECTS) gl_linkedhash_list.lo'",
+         "-C lib WARN_CFLAGS=", "-C lib install"],
+    ),
+    "libmicrohttpd": (
+        "--disable-dependency-tracking --disable-static --disable-curl --disable-doc "
+        "--disable-examples --enable-epoll --enable-https",
+        ["-C src/microhttpd", "-C src/microhttpd install"],
+    ),
+    "postgresql-15": (
+        "--disable-rpath --with-gssapi --with-ssl=openssl --without-readline --without-zlib",
+        ["-C src/interfaces/libpq all-shared-lib", "-C src/interfaces/libpq install-lib-shared"],
+    ),
+}
+
 
 @dataclass(frozen=True)
 class Pin:
@@ -47,7 +72,7 @@ class Pin:
 
     @property
     def origin(self) -> str:
-        return {".deb": "debian"}.get(Path(self.path).suffix, "conda")
+        return {".deb": "debian", ".dsc": "source"}.get(Path(self.path).suffix, "conda")
 
     @property
     def name(self) -> str:
@@ -64,6 +89,7 @@ class Inputs:
         self.triplet = f"{arch}-conda-linux-gnu"
         self.pins = read_lock(HERE / "locks" / arch)
         self.library_dirs: list[Path] = []
+        self.include_dirs: list[Path] = []
         # Package -> the directory with its licence files.
         self.licences: dict[Pin, Path] = {}
 
@@ -75,14 +101,23 @@ class Inputs:
         pins = [pin for pin in others if pin.origin == "conda"]
         conda = cached(f"{arch}-conda", (pins, CONDA_PREFIX),
                        partial(conda_unpack, pins, CONDA_PREFIX))
-        self.add(pins, conda, "lib")
+        self.add(pins, conda, ["lib"], ["include"])
 
         pins = [pin for pin in others if pin.origin == "debian"]
         self.debian = cached(f"{arch}-debian", pins, partial(debian_unpack, pins))
-        self.add(pins, self.debian, f"usr/lib/{arch}-linux-gnu")
+        self.add(pins, self.debian, [f"usr/lib/{arch}-linux-gnu"],
+                 ["usr/include", f"usr/include/{arch}-linux-gnu"])
 
-    def add(self, pins: list[Pin], root: Path, library_dir: str) -> None:
-        self.library_dirs.append(root / library_dir)
+        for pin in others:
+            if pin.origin == "source":
+                # It is compiled with, and against, what precedes it in the lock file.
+                key = (self.pins[:self.pins.index(pin) + 1], RECIPES[pin.name])
+                built = cached(f"{arch}-{pin.name}", key, partial(self.source_build, pin))
+                self.add([pin], built, ["usr/lib"], ["usr/include"])
+
+    def add(self, pins: list[Pin], root: Path, libraries: list[str], headers: list[str]) -> None:
+        self.library_dirs += [root / folder for folder in libraries]
+        self.include_dirs += [root / folder for folder in headers]
         self.licences |= {pin: root / "licenses" / pin.name for pin in pins}
 
     def tool(self, name: str) -> Path:
@@ -95,6 +130,30 @@ class Inputs:
         kept = {name: value for name, value in os.environ.items() if name not in ignored}
         return kept | {"PATH": f"{self.toolchain}/bin:{kept['PATH']}",
                        "PKG_CONFIG_LIBDIR": str(self.debian / "pkgconfig")}
+
+    def source_build(self, pin: Pin, root: Path) -> None:
+        options, makes = RECIPES[pin.name]
+        description = download(debian_mirror, pin.path, pin.sha256)
+        for sha256, name in re.findall(r"^ (\w{64}) \d+ (\S+)$", description.read_text(), re.M):
+            download(debian_mirror, f"{os.path.dirname(pin.path)}/{name}", sha256)
+        env = self.environment() | {
+            "CFLAGS": "-O2 -std=gnu17 -fstack-protector-strong",
+            "CPPFLAGS": " ".join(f"-I{folder}" for folder in self.include_dirs),
+            "LDFLAGS": " ".join(["-s", "-Wl,-z,relro,-z,now"] + [
+                f"-L{folder} -Wl,-rpath-link,{folder}" for folder in self.library_dirs]),
+        }
+        with tempfile.TemporaryDirectory() as temporary:
+            source = Path(temporary, "source")
+            run("dpkg-source", "--extract", description, source)
+            run("./configure", f"--host={self.triplet}", "--prefix=/usr", "--sysconfdir=/etc",
+                *options.split(), cwd=source, env=env)
+            for arguments in makes:
+                run("make", f"-j{JOBS}", f"DESTDIR={root}", *shlex.split(arguments),
+                    cwd=source, env=env)
+            debian_licence_copy(source / "debian/copyright", root / "licenses" / pin.name)
+        # libtool would turn these into run paths of the next library.
+        for archive in root.rglob("*.la"):
+            archive.unlink()
 
 
 def run(*command: str | Path, cwd: Path | None = None, env: dict[str, str] | None = None) -> str:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bats
 # The release archive for $ARCH, used without root in a root file system that has glibc 2.28 and
-# nothing else: no other library, no shell and no CA certificates.
-# Run packaging/build first, and this under support/isolate.
+# nothing else: no other library, no shell and no CA certificates. An archive for another
+# architecture runs under qemu-user. Run packaging/build first, and this under support/isolate.
 
 bats_require_minimum_version 1.5.0
 
@@ -69,6 +69,7 @@ root_make()
 	for name in ld-linux* lib{c,dl,m,nss_files,pthread,resolv,rt}; do
 		cp -L "$glibc"/${name}.so.[0-9] "$ROOT/lib64"
 	done
+	is_native || cp "$(command -v "qemu-$ARCH-static")" "$ROOT/qemu"
 	echo '127.0.0.1 localhost' >"$ROOT/etc/hosts"
 	echo "student:x:$USER_ID:$USER_ID::/home/student:" >"$ROOT/etc/passwd"
 	mount -t proc proc "$ROOT/proc"
@@ -89,12 +90,20 @@ certificates_make()
 	openssl pkcs12 -export -legacy -inkey key.pem -in cert.pem -passout pass:secret -out server.p12
 }
 
+is_native()
+{
+	[ "$ARCH" = "$(uname -m)" ]
+}
+
 # become PROGRAM ARGUMENT...: replaces the shell with the student's program, with $VARIABLES set.
 become()
 {
+	local emulator=()
+
+	is_native || emulator=(/qemu)
 	# shellcheck disable=SC2086 # several variables
 	exec env -i HOME=/home/student ${VARIABLES-} "$(command -v unshare)" --root "$ROOT" \
-		--wd /home/student --setuid "$USER_ID" --setgid "$USER_ID" "$@" 3>&-
+		--wd /home/student --setuid "$USER_ID" --setgid "$USER_ID" "${emulator[@]}" "$@" 3>&-
 }
 
 # Through a link outside the archive's directory.
@@ -131,6 +140,7 @@ round_trip()
 }
 
 @test "archive: the README's lab" {
+	is_native || skip "qemu-user does not emulate the programs that its guest executes"
 	kavka lab up
 	kavka topics create orders --partitions 3 --replication-factor 3
 	echo hello | kavka producer orders

@@ -41,6 +41,16 @@ activated()
 	grep 'calling init: .*/site-packages/kavka/.*/libcurl' loaded.*
 }
 
+@test "wheel: that for aarch64 has its archive's binary, which starts under qemu-user" {
+	local build=$BATS_TEST_DIRNAME/../../build
+
+	"$VENV/bin/pip" install --no-index --target site --platform manylinux_2_28_aarch64 \
+		--only-binary :all: "$build"/dist/kavka-*_aarch64.whl
+	tar -xzOf "$build"/dist/kavka-*-linux-aarch64.tar.gz --wildcards '*/bin/kavka' |
+		cmp - site/kavka/bin/kavka
+	qemu-aarch64-static -L "$build/packaging/aarch64/sysroot" site/kavka/bin/kavka --version
+}
+
 @test "wheel: 100 tests with a broker each leave no process or file behind" {
 	cat >test_orders.py <<-'EOF'
 		import pytest
