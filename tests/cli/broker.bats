@@ -104,7 +104,7 @@ advertised_host()
 {
 	printf '127.0.0.1 localhost\n%s\n' "$1" >hosts
 	# shellcheck disable=SC2016 # the inner shell's
-	unshare -rnmu --pid --fork --kill-child bash -ec '
+	unshare -rnmu --pid --fork --mount-proc --kill-child bash -ec '
 		ip link set lo up
 		ip address add 192.0.2.1 dev lo
 		hostname kafka-0
@@ -116,7 +116,8 @@ advertised_host()
 }
 
 @test "broker: a listener without a host advertises the fully qualified host name" {
-	unshare -rnmu mount --bind /dev/null /etc/hosts 2>/dev/null || skip "no namespaces here"
+	unshare -rnmu --pid --fork --mount-proc mount --bind /dev/null /etc/hosts 2>/dev/null ||
+		skip "no namespaces here"
 	[ "$(advertised_host '192.0.2.1 kafka-0.kafka.shop.svc kafka-0')" = kafka-0.kafka.shop.svc ]
 	[ "$(advertised_host '192.0.2.1 other.example kafka-0')" = kafka-0 ]
 	[ "$(advertised_host '127.0.1.1 kafka-0.localdomain kafka-0')" = kafka-0 ]

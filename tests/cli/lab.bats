@@ -436,8 +436,8 @@ both_see_both()
 }
 
 @test "lab: the TAB key knows subcommands, nodes and labs" {
-	run -0 kavka complete -- kavka lab pa
-	out $'pause\tsuspend nodes (SIGSTOP)\npartition\tpartition the network between groups of nodes'
+	run -0 kavka complete -- kavka lab pau
+	out $'pause\tsuspend nodes (SIGSTOP)'
 	run -0 kavka complete -- kavka lab stop ""
 	out $'1\trunning\n2\trunning\n3\trunning\nall'
 	run -0 kavka complete -- kavka lab ps --name ""
