@@ -5,7 +5,48 @@
 
 DIR has ROLE-NUMBER.history of each client (history.h says what stands there), and `faults`, what
 was done when. Prints `ok NAME` or `not ok NAME: the first evidence` for each anomaly that is looked
-for, figures behind `#`, and `N passed, M failed`. docs/testing/chaos.md lists the anomalies.
+for, figures behind `#`, and `N passed, M failed`. The anomalies are:
+
+    lost-write, unseen      an acknowledged record is missing from the final read: below its end;
+                            at its end
+    duplicate               one value at two offsets
+    inconsistent-offsets    two values at one offset, acknowledgements included
+    aborted-read            a record was read whose send definitely failed
+    unknown-value           a record was read that was never sent, or is corrupt
+    hole, reordered         the log lacks an offset; a producer's records are out of order
+    nonmonotonic-send       a later record was acknowledged at a lower offset
+    nonmonotonic-poll, poll-skip
+                            a consumer went back or skipped records while it owned the partition
+    committed-back          a member started before the committed offset
+    committed-lost          the group's final offset is behind a commit
+    group-skip, group-unread
+                            a member started beyond all commits; no member read a record
+
+The driver adds:
+
+    unfinished, in-sync, available
+                            not everything was read; not all replicas recovered; a partition
+                            accepts no writes
+    not-repaired            a damaged replica did not regain its bytes
+    replicas-equal          the files of two replicas differ at the end
+    node-died, client-died, stop-took-too-long, ...
+                            a process exited unexpectedly, or not when asked
+
+These are not anomalies. A send with an unknown outcome (a timeout, a killed client) may be stored
+or not, but never twice. A producer whose library fails fatally is replaced and counted: librdkafka
+treats an out-of-order sequence as fatal even where the broker is right. Stale offsets from a
+deposed, isolated coordinator are counted; Apache Kafka returns them too.
+
+Two anomalies come from librdkafka. Debian's 2.0.2 fetches without leader epochs, so a deposed
+leader can only report an offset out of range, and the consumer resets (nonmonotonic-poll). The test
+therefore prefers the newest one, from `tests/support/peers librdkafka`. Also, librdkafka bumps the
+producer epoch for all partitions when one reports an out-of-order sequence. Records already written
+to another partition are then stored again under the new epoch, on Apache Kafka too. Any retriable
+error with a second batch in flight can cause this, so `duplicate` and `reordered` are accepted for
+the records that were in flight at such a bump.
+
+To see the checker detect loss, use `run --acks 1 --faults kill,cut-off,pause --every 8`: in 45
+seconds, either broker loses a hundred records or more.
 """
 
 import glob

@@ -1,4 +1,16 @@
-"""The workload: client processes, each with a history of its own (history.h)."""
+"""The workload: client processes, each with a history of its own (history.h).
+
+The topic has 6 partitions, replication factor 3 and min.insync.replicas=2. Three idempotent
+producers (acks=all, a codec each) write to every partition ten times per second. Two group members
+consume and commit every 200 ms, a consumer follows all partitions, and an observer polls the
+group's offsets. After the last fault, the cluster must recover within two minutes and every
+partition must accept records. The producers then finish, and the topic is read again from the
+beginning.
+
+Timeouts are shorter than Kafka's defaults, so that a run has many faults: broker session 3 s,
+replica lag 4 s, group session 6 s. `--set KEY=VALUE` changes any config, and `--protocol consumer`
+selects KIP-848 groups.
+"""
 
 import glob
 import os

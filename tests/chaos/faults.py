@@ -4,6 +4,22 @@ plan() decides everything beforehand that can be: when, which fault, for how lon
 choose its victims by; the same seed makes the same plan. Who leads at that moment is asked when a
 fault begins. Each runs in a thread of its own and undoes what it did. What happened goes to one
 file, `faults`, a JSON object a line with the machine's monotonic microseconds, and to stdout.
+
+    kill, kill-all     SIGKILL of a partition leader, the quorum leader or any node; of all nodes
+    pause, limp        SIGSTOP for a while; for nine tenths of the time
+    stop, rolling      SIGTERM of one node; a rolling restart
+    swap               a node of a mixed cluster restarts as the other implementation
+    cut-off, cut-from, cut-to
+                       a node (two of five) is isolated in both directions, outbound or inbound;
+                       clients still reach it
+    cut-pair, cut-ring two nodes cannot reach each other; each node sees a different majority
+    slow-net           20 to 220 ms of delay in both directions
+    disk-full          one of two log directories is full for a while, then the node restarts
+    flip, remove       each replica of a partition in turn has a bit flipped; loses a segment or
+                       its directory while stopped. Only if --faults names them, because Apache
+                       Kafka does not repair replicas.
+    member-kill, member-stop, member-pause, producer-kill
+                       signals to clients
 """
 
 import json

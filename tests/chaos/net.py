@@ -8,6 +8,8 @@ relay at the bridge that holds each for a while.
 
 All of it lives in namespaces that enter() makes for this process, with its own process ids and
 mounts: when it ends, however it ends, the kernel takes away nodes, clients, links and mounts.
+
+The relay exists because not every kernel has `tc netem`.
 """
 
 import heapq

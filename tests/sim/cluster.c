@@ -4,7 +4,29 @@
  * What must hold after every step: an epoch of a partition has one leader, whose high watermark
  * never goes back; a reader is given every record once and in order; nobody is told two things of
  * one offset. In the end, when all faults stop: within the limit every node is up, every replica in
- * sync and equal, everything that was acknowledged was read. */
+ * sync and equal, everything that was acknowledged was read.
+ *
+ * Also, the leader is in the ISR, the ISR is a subset of the replicas, and without a power loss
+ * every in-sync replica has all committed records. Committed offsets persist and never decrease,
+ * a member that heartbeats within its session timeout is never evicted, and an operator's
+ * acknowledged changes hold. In the end a dead broker is fenced within 30 seconds, and within
+ * three minutes the group is stable and caught up. A deposed group coordinator that has not
+ * learned of its successor responds from its old state, as Apache Kafka's does; the clients
+ * disregard those offsets and heartbeats.
+ *
+ * Seeds vary in combined or separate controllers, one or two shards, and eligible leader
+ * replicas (on, off or toggled). Some use metadata version 3.6, which does not record a
+ * replica's directory. Each of these applies in half of the seeds: the quorum is dynamic,
+ * segments roll every few records, new partitions open one at a time, nodes have two log
+ * directories, log directories contain lost+found. In a third, single brokers receive no
+ * metadata for one to five seconds, and transaction verifications are delayed by up to a second.
+ * With two directories and the power model "one", a node may also lose power at the end of a
+ * clean shutdown that marked only its first directory as clean.
+ *
+ * After a power loss, a sector outside the metadata log that was being written may be garbage
+ * from its first changed byte on. Kafka's checksum excludes a batch's offset and leader epoch,
+ * so recovery compares them with the preceding batch and the metadata. A single flipped bit
+ * could turn the epoch into another valid one undetectably, so single bits are not flipped. */
 #include "sim/clients.h"
 
 #include "base/map.h"

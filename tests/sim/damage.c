@@ -3,7 +3,11 @@
  * equal, with every record that they had before.
  *
  * Nothing consumes the topic, and the checks read its files directly, so the brokers have to find
- * the damage themselves. */
+ * the damage themselves.
+ *
+ * It ends every fifth seed of sim_cluster. A round flips a bit in one replica or in all, empties
+ * or shortens a segment, or removes a file, a segment or the directory. In a third of the rounds
+ * the node crashes during its repair. Each round has two minutes. */
 #include "sim/clients.h"
 
 #include "replica/withdrawal.h"

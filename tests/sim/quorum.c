@@ -3,7 +3,19 @@
  *
  * What must hold after every step: an epoch has one leader; what one node calls agreed is the same
  * on all nodes, for ever; a node's high watermark never goes back while it runs. In the end, when
- * all faults stop: there is a leader, it takes records, and every voter and observer gets them. */
+ * all faults stop: there is a leader, it takes records, and every voter and observer gets them.
+ *
+ * Also, committed records are intact, the log has no gaps, and no node spins on its timer. The
+ * end must be reached within two minutes, with all nodes agreeing on the voters.
+ *
+ * A quorum has one to five voters and up to two observers, and is static or dynamic, with or
+ * without pre-vote. Messages are lost, duplicated, delayed and reordered. The network is
+ * partitioned, also in one direction. Nodes lose power one at a time, all at once, and right
+ * after a vote. Writes and fsyncs fail. Leaders append and resign, nodes write snapshots and
+ * delete old log segments, and an operator adds and removes voters.
+ *
+ * Voters are not changed without pre-vote. A removed node that has not learned of its removal
+ * raises the observers' epoch above the leader's, and nothing in the protocol lowers it again. */
 #include "sim/quorum.h"
 
 #include "base/mem.h"

@@ -1,6 +1,11 @@
 /* Scripted sequences that the random workload practically never produces. Each runs while nothing
  * fails, and advances the simulation itself, so that it reads from top to bottom. Requests are
- * retried: a scenario fails if it has not ended within its time limit. */
+ * retried: a scenario fails if it has not ended within its time limit.
+ *
+ * Before the workload, in every tenth seed, a transactional producer is the first client of the
+ * cluster: AddOffsetsToTxn must succeed, although __consumer_offsets does not exist. After the
+ * workload, in the seeds with lagging metadata, a transaction coordinator is deposed, has its
+ * marker fenced, and is elected again, all within one lag: the transaction must complete. */
 #include "sim/clients.h"
 
 #define TRANSACTIONAL_ID "scenario"

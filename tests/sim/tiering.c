@@ -3,7 +3,9 @@
  * each record is a batch, it is stored exactly once if its number is its offset.
  *
  * In the end, each replica in turn must serve all records from offset 0. Then come DeleteRecords,
- * the deletion of the topic, and an unclean election in a second topic. */
+ * the deletion of the topic, and an unclean election in a second topic.
+ *
+ * No object may outlive its upload's failure or its topic. */
 #include "sim/clients.h"
 
 #include "remote/remote.h"

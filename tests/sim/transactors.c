@@ -5,7 +5,11 @@
  *
  * A reader of what is committed sees each number that was committed in both partitions, once and in
  * order, and none of a transaction that was not. Where nobody was told how a transaction ended,
- * both partitions have it or none. */
+ * both partitions have it or none.
+ *
+ * One producer uses the old protocol, and two use transaction version 2, also where the feature
+ * is off; they also abort during verification. No transaction may stay open, a producer id
+ * changes only when its epochs are exhausted, and epoch 32767 is never granted. */
 #include "sim/transfers.h"
 
 #include "base/say.h"

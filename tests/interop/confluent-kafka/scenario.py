@@ -1,4 +1,4 @@
-"""The interop scenario (docs/testing/interop.md) with confluent-kafka."""
+"""The interop scenario (tests/interop/run) with confluent-kafka."""
 
 import os
 import sys

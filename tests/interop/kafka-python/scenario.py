@@ -1,4 +1,4 @@
-"""The interop scenario (docs/testing/interop.md) with kafka-python, 2.0.2 to the newest."""
+"""The interop scenario (tests/interop/run) with kafka-python, 2.0.2 to the newest."""
 
 import os
 import sys

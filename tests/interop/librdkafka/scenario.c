@@ -1,4 +1,4 @@
-/* The interop scenario (docs/testing/interop.md) with librdkafka's C API.
+/* The interop scenario (tests/interop/run) with librdkafka's C API.
  * Built by tests/interop/run; also run against a newer librdkafka through LD_LIBRARY_PATH. */
 #include <inttypes.h>
 #include <stdarg.h>

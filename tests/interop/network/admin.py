@@ -2,6 +2,9 @@
 """Admin commands from afar, during an outage, and against a service that lacks admin APIs.
 
 KAVKA_BIN=build/debug/kavka tests/interop/network/admin.py [unittest's arguments]
+
+They must take no round trip per topic or partition, and print partial results during the outage.
+The service is a proxy that hides the APIs.
 """
 
 import contextlib
