@@ -1,8 +1,8 @@
 /* Test data, described in one of two notations:
  *
- * - A template: text with placeholders such as {{seq}}, {{int 1 100}} and {{uuid}}. docs/data.md
- *   lists them. The texts depend only on the template and the seed, on every machine, except where
- *   the template refers to the current time.
+ * - A template: text with placeholders such as {{seq}}, {{int 1 100}} and {{uuid}}, which
+ *   kavka-producer(1) lists. The texts depend only on the template and the seed, on every machine,
+ *   except where the template refers to the current time.
  * - An Avro schema with "arg.properties", as docs/connect/datagen.md describes them. The texts are
  *   JSON for avro_write(), with the values that Confluent's Avro Random Generator 0.4 gives for the
  *   same seed. */
