@@ -1,4 +1,8 @@
-/* The Avro schema of a Connect schema, spelled as Java's Avro spells Confluent's. */
+/* The Avro schema of a Connect schema, spelled as Java's Avro spells Confluent's.
+ *
+ * It refuses different types with the same full name, a type that is named like a primitive, and
+ * a second use of `Value` within the namespace of an `a.Value`. All unnamed maps whose keys are
+ * not required strings count as MapEntry. */
 #include "connect/convert/avro.h"
 #include "json/write.h"
 

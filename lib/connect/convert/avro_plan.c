@@ -1,4 +1,7 @@
-/* The Connect schema of an Avro schema, with the defaults that it has in JSON. */
+/* The Connect schema of an Avro schema, with the defaults that it has in JSON.
+ *
+ * Unlike in Java, the connect.default of a record, enum or fixed that several fields use applies
+ * only to the first. */
 #include "connect/convert/avro.h"
 
 #include "base/big_integer.h"

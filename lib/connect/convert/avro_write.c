@@ -1,5 +1,12 @@
 /* A Connect value as Avro's JSON. The registry's schema leads, because with use.latest.version it
- * is not the one derived from the value's; the codec rejects what does not fit it. */
+ * is not the one derived from the value's; the codec rejects what does not fit it.
+ *
+ * With a selected schema, a plain integer has no logical type and no connect.name. It is an
+ * error if the short name of an integer's schema differs from that of the target's connect.name,
+ * or if a decimal's scale disagrees with the connect.parameters of the type or field. The branch
+ * of a union is the one with the full name of the value's schema or union member, else its short
+ * name, else its type, else a type that it converts to; a tie is an error. Unlike in Java, an
+ * int32 is promoted to a long in a union too. */
 #include "connect/convert/avro.h"
 
 #include "base/calendar.h"

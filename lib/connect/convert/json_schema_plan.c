@@ -3,6 +3,9 @@
  * The original sees a schema as its library has loaded it: keywords of several kinds in one object,
  * such as "type" beside "enum", are an allOf of one schema for each kind, and a list of types is an
  * anyOf. Those inner schemas have no title, default or connect.* keywords.
+ *
+ * Unlike in Java, a default that does not fit its type is ignored, and a second $ref to an
+ * object gives the same schema as the first, without the parameter io.confluent.connect.json.Id.
  * Source: JsonSchemaData.java; everit's SchemaExtractor.java. */
 #include "connect/convert/json_schema.h"
 

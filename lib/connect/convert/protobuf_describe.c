@@ -1,5 +1,10 @@
 /* The proto3 file of a Connect schema. Each struct, map and enum is declared within the message
- * that uses it. */
+ * that uses it.
+ *
+ * Nested types that have the same short name or are named like a keyword are numbered (Value,
+ * Value2). An array's struct `...Entry` of `key` and `value` gets the suffix `Message`, so that
+ * it is not read back as a map. Fields that were read from Protobuf keep their tags, and others
+ * get the lowest free ones. */
 #include "connect/convert/protobuf.h"
 
 #include <ctype.h>

@@ -1,4 +1,8 @@
-/* The Connect schema of a message, and the visitor that makes Connect's values of its bytes. */
+/* The Connect schema of a message, and the visitor that makes Connect's values of its bytes.
+ *
+ * Unlike Java, this accepts a google.type.Date without a year (as year 0), a TimeOfDay with a
+ * leap second (as the next minute), and a Timestamp outside the years 1 to 9999 or with nanos
+ * out of range. */
 #include "connect/convert/protobuf.h"
 
 #include "base/calendar.h"

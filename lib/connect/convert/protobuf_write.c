@@ -1,4 +1,8 @@
-/* A Connect value as a message of the registry's schema, whose fields are matched by name. */
+/* A Connect value as a message of the registry's schema, whose fields are matched by name.
+ *
+ * With a selected schema, a struct's message is the one with its full name, else its short name,
+ * else the first; a nested message counts only if the struct's name has no package. A tie is an
+ * error. */
 #include "connect/convert/protobuf.h"
 
 #include "base/calendar.h"

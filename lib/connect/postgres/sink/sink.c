@@ -9,7 +9,11 @@
  * changed since it was matched. So the batch is prepared anew and written again with a
  * savepoint for each record, which finds the bad ones in linear time and keeps the others.
  *
- * A transient failure closes the connection, and the worker repeats the put(). */
+ * A transient failure closes the connection, and the worker repeats the put().
+ *
+ * To work behind a pooler in transaction mode, each transaction runs DEALLOCATE ALL, sets its
+ * own time zone and schema, and prepares its own statements. Each batch checks its column types
+ * under a lock; a change to an unrelated type is one transient failure. */
 #include "base/map.h"
 #include "base/mem.h"
 #include "connect/connector.h"
