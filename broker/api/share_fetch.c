@@ -13,6 +13,11 @@
  *
  * If records are not in the page cache, another thread reads them first. While the memory for
  * copies is exhausted, nothing is taken, and the shard tries again after max.wait.ms.
+ *
+ * Only the lookup of the session runs on the shard that holds all sessions: forwarding whole
+ * requests, as Fetch does, would put all share traffic on one thread. On a partition's shard,
+ * share_partition_acknowledge() applies acknowledgements once the share coordinator has written
+ * them (share_state_ask()), after dead_letters_send() has copied undeliverable records.
  * Source: SharePartitionManager.java, DelayedShareFetch.java, KafkaApis.scala; KIP-932 */
 #include "api/handlers.h"
 #include "base/budget.h"

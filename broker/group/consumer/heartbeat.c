@@ -1,4 +1,18 @@
-/* ConsumerGroupHeartbeat: members of the consumer protocol join, go on, and leave. */
+/* ConsumerGroupHeartbeat: members of the consumer protocol join, go on, and leave.
+ *
+ * A member reports its subscription and its partitions in heartbeats. On the coordinator's shard:
+ *
+ *	group_consumer_heartbeat   validates the request; a join creates or converts the group
+ *	roster_admit               checks the member's epoch, or that a new member fits
+ *	consumer_update            records the member's changes, and bumps the group epoch if they
+ *	                           affect the assignment
+ *	consumer_group_assign      computes the target assignment for that epoch
+ *	consumer_progress          moves the member one step towards its target: revoke, wait or
+ *	                           acquire
+ *	heartbeat_written          responds once all of this is committed
+ *
+ * Members of a streams group do the same with tasks, which streams_plan() derives from the
+ * topology and the existing topics. */
 #include "group/share/group.h"
 
 #include "base/re2_regex.h"
