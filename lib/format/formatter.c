@@ -4,8 +4,9 @@
 #include "format/internal_format.h"
 #include "format/json_format.h"
 #include "format/line_format.h"
-#include "format/pretty.h"
 #include "format/template.h"
+#include "json/scan.h"
+#include "json/write.h"
 #include "output/notice_log.h"
 #include "output/print.h"
 
@@ -159,12 +160,16 @@ static int formatter_field(struct formatter *f, enum deserializer as, struct sli
 
 static struct str formatter_pretty(struct formatter *f, struct str text)
 {
+	struct json_scan scan;
 	struct out many;
 
 	if (!f->is_pretty || str_is_null(text))
 		return text;
+	scan = json_scan_of(text);
+	if (json_peek(&scan) != '{' && json_peek(&scan) != '[')
+		return text;
 	out_init(&many, SIZE_MAX / 2);
-	if (pretty_write(&many, text))
+	if (json_write_indented(&many, text, NULL) == 0)
 		text = (struct str){arena_memdup(&f->scratch, many.data, many.len), many.len};
 	out_fini(&many);
 	return text;

@@ -5,11 +5,11 @@
 
 #include "format/formatter.h"
 #include "format/grep.h"
-#include "format/pretty.h"
 #include "format/tail.h"
 #include "format/template.h"
 #include "output/print.h"
 
+#include <stdio.h>
 #include <string.h>
 
 static struct err err;
@@ -145,19 +145,23 @@ static void test_pretty(void **state)
 		{"[}", NULL},
 		{"{}{}", NULL},
 		{"[\"", NULL},
+		{" 1 ", NULL},
+		{"[INFO server started]", NULL},
+		{"{'name': 'John Smith'}", NULL},
 	};
 
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-		struct out out;
+		char line[64];
 
-		out_init(&out, 1 << 20);
-		assert_int_equal(pretty_write(&out, str_of(cases[i].text)),
-				 cases[i].expected != NULL);
-		out_byte(&out, 0);
-		if (cases[i].expected)
-			assert_string_equal((char *)out.data, cases[i].expected);
-		out_fini(&out);
+		record.value = (struct slice){.data = (const uint8_t *)cases[i].text,
+					      .len = strlen(cases[i].text)};
+		snprintf(line, sizeof(line), "%s\n",
+			 cases[i].expected ? cases[i].expected : cases[i].text);
+		capture_start();
+		assert_int_equal(print_as(NULL, true), 0);
+		assert_printed(line);
+		capture_stop();
 	}
 }
 
