@@ -6,6 +6,7 @@
 #include "schema/protobuf_logical.h"
 
 #include <jansson.h>
+#include <math.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -414,7 +415,10 @@ static void schema_put(struct sampler *s, json_t *root, json_t *schema)
 	}
 	type = schema_type(schema);
 	items = json_object_get(schema, "items");
-	if (schema_given(schema)) {
+	if (strcmp(type, "integer") == 0 && json_is_real(schema_given(schema))) {
+		/* A minimum of 0.5 gives 1. Adding zero turns -0 into 0. */
+		out_printf(s->out, "%.0f", ceil(json_real_value(schema_given(schema))) + 0.0);
+	} else if (schema_given(schema)) {
 		char *text = json_dumps(schema_given(schema), JSON_COMPACT | JSON_ENCODE_ANY);
 
 		out_text(s->out, text);
@@ -442,8 +446,12 @@ int sample_json_schema(const char *text, int64_t now_ms, struct out *json, struc
 {
 	struct sampler s = {.out = json, .now_s = now_ms / 1000};
 	json_error_t why;
-	json_t *root = json_loads(text, JSON_DECODE_ANY, &why);
+	json_t *root = json_loads(text, JSON_DECODE_ANY | JSON_ALLOW_NUL, &why);
 
+	/* The bounds of 64-bit types often exceed jansson's integers. */
+	if (!root && json_error_code(&why) == json_error_numeric_overflow)
+		root = json_loads(text, JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL,
+				  &why);
 	if (!root)
 		return err_set(err, E_INVALID, "the schema is not valid JSON: %s", why.text);
 	schema_put(&s, root, root);

@@ -269,6 +269,17 @@ static void json_schema_sample(UNUSED void **state)
 			    quoted("{'id':1,'at':'2026-08-01','items':[{'e':'a'}],'other':null}"));
 }
 
+static void json_schema_sample_with_large_bounds(UNUSED void **state)
+{
+	const char *schema =
+		"{'properties':{'id':{'type':'integer','minimum':0,'maximum':18446744073709551615},"
+		"'name':{'type':'string','pattern':'^[^\\u0000]*$'}}}";
+	struct out json = out_new();
+	int rc = sample_json_schema(quoted(schema), NOW_MS, &json, &err);
+
+	assert_string_equal(result(&json, rc), quoted("{'id':0,'name':''}"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -279,6 +290,7 @@ int main(void)
 		cmocka_unit_test(protobuf_values_are_shown_and_read_back),
 		cmocka_unit_test(protobuf_sample),
 		cmocka_unit_test(json_schema_sample),
+		cmocka_unit_test(json_schema_sample_with_large_bounds),
 	};
 	int failed;
 
