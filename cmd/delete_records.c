@@ -9,6 +9,7 @@
 #include "base/units.h"
 #include "client/admin.h"
 #include "client/partition_index.h"
+#include "json/load.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -156,7 +157,7 @@ static int file_read(const struct run *run, struct arena *a, const char *path,
 	if (rc < 0)
 		return run->is_apache ? err_set(err, rc, "Unable to read file %s", path)
 				      : err_sys(err, rc, "%s", path);
-	json = json_loadb(data, len, 0, &why);
+	json = json_load_str((struct str){data, len}, 0, &why);
 	free(data);
 	if (!json && run->is_apache)
 		return err_set(err, E_INVALID, "The input string is not a valid JSON");

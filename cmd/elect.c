@@ -6,6 +6,7 @@
 #include "base/text_file.h"
 #include "base/text_list.h"
 #include "client/client.h"
+#include "json/load.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -159,7 +160,7 @@ static int file_read(struct election *e, const char *path, struct err *err)
 			       ? err_set(err, rc, "java.io.IOException: Unable to read file %s",
 					 path)
 			       : err_sys(err, rc, "%s", path);
-	json = json_loadb(data, len, 0, &why);
+	json = json_load_str((struct str){data, len}, 0, &why);
 	free(data);
 	if (!json && e->run->is_apache)
 		return err_set(err, E_INVALID, "Replica election data is empty");

@@ -3,6 +3,7 @@
 
 #include "base/text_file.h"
 #include "connect/rest/create_request.h"
+#include "json/load.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -48,9 +49,12 @@ static int offsets_show(struct rest_session *s, const char *name)
  * without "offset" is refused: the worker would delete that partition's offset. */
 static int offsets_parse(struct rest_session *s, const char *text, json_t *entries)
 {
+	const char *end = text + strlen(text);
+
 	for (text += strspn(text, " \t\r\n"); *text; text += strspn(text, " \t\r\n")) {
 		json_error_t why;
-		json_t *value = json_loads(text, JSON_DISABLE_EOF_CHECK, &why);
+		json_t *value = json_load_str((struct str){text, (size_t)(end - text)},
+					      JSON_DISABLE_EOF_CHECK, &why);
 
 		if (!value)
 			return err_set(&s->err, E_MALFORMED, "invalid JSON: %s",

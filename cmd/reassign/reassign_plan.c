@@ -1,6 +1,7 @@
 /* The files: which partitions go where, and which topics. */
 #include "cmd/reassign/reassign_int.h"
 
+#include "json/load.h"
 #include "output/json_out.h"
 #include "output/print.h"
 
@@ -226,7 +227,7 @@ int plan_parse(struct run *run, const char *path, const char *data, size_t len, 
 {
 	const json_t *list;
 	json_error_t why;
-	json_t *json = json_loadb(data, len, JSON_DECODE_ANY, &why);
+	json_t *json = json_load_str((struct str){data, len}, JSON_DECODE_ANY, &why);
 	int rc;
 
 	*out = (struct plan){0};
@@ -371,7 +372,7 @@ int plan_topics(struct run *run, const char *path, const char *data, size_t len,
 {
 	const json_t *list;
 	json_error_t why;
-	json_t *json = json_loadb(data, len, JSON_DECODE_ANY, &why);
+	json_t *json = json_load_str((struct str){data, len}, JSON_DECODE_ANY, &why);
 	int rc;
 
 	*count = 0;

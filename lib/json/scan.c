@@ -1,4 +1,4 @@
-#include "json/scan.h"
+#include "json/scan_int.h"
 
 #include "base/utf8.h"
 
@@ -13,15 +13,42 @@ struct json_scan json_scan_of(struct str text)
 		.start = text.data, .pos = text.data, .end = text.data + text.len};
 }
 
+static bool scan_begins(const struct json_scan *s, struct str word)
+{
+	return (size_t)(s->end - s->pos) >= word.len && memcmp(s->pos, word.data, word.len) == 0;
+}
+
+const char *json_scan_mistake(const struct json_scan *s)
+{
+	const char *before = s->pos;
+
+	while (before > s->start && json_is_space(before[-1]))
+		before--;
+	if (before > s->start && before[-1] == ',' &&
+	    (scan_begins(s, STR_LIT("}")) || scan_begins(s, STR_LIT("]"))))
+		return "trailing comma";
+	if (scan_begins(s, STR_LIT("//")) || scan_begins(s, STR_LIT("/*")))
+		return s->syntax == JSON_SYNTAX_COMMENTS ? "unterminated comment"
+							 : "comments are not allowed";
+	if (scan_begins(s, STR_LIT("\xef\xbb\xbf")))
+		return "unexpected byte order mark";
+	if (s->pos == s->start &&
+	    (scan_begins(s, STR_LIT("\xff\xfe")) || scan_begins(s, STR_LIT("\xfe\xff"))))
+		return "UTF-16 instead of UTF-8";
+	return NULL;
+}
+
 int json_scan_fail(struct json_scan *s, const char *problem, struct err *err)
 {
-	const char *line_start = s->start;
+	const char *line_start = s->start, *mistake = json_scan_mistake(s);
 	size_t line = 1, column;
 
 	if (s->pos == s->end) {
 		s->problem = "unexpected end of input";
 		return err_set(err, E_MALFORMED, "invalid JSON: %s", s->problem);
 	}
+	if (mistake)
+		problem = mistake;
 	s->problem = problem;
 	if (!err)
 		return E_MALFORMED;
@@ -45,7 +72,7 @@ static bool scan_is(const struct json_scan *s, char c)
 
 static bool scan_word(struct json_scan *s, struct str word)
 {
-	if ((size_t)(s->end - s->pos) < word.len || memcmp(s->pos, word.data, word.len) != 0)
+	if (!scan_begins(s, word))
 		return false;
 	s->pos += word.len;
 	return true;

@@ -3,6 +3,7 @@
 #include "base/buf.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "json/load.h"
 
 #include <ctype.h>
 
@@ -379,8 +380,8 @@ static int node_expand(struct json_schema *s, struct node *node, struct err *err
 int json_schema_add(struct json_schema *s, const char *name, const char *text, struct err *err)
 {
 	json_error_t why;
-	json_t *json =
-		json_loads(text, JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &why);
+	json_t *json = json_load_str(
+		str_of(text), JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL, &why);
 	int rc = 0;
 
 	if (!json)

@@ -6,6 +6,7 @@
 #include "connect/rest/create_request.h"
 #include "http/route.h"
 #include "http/session.h"
+#include "json/load.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -212,7 +213,7 @@ static json_t *call_parse_body(struct rest_call *call)
 	if (call->is_internal)
 		body = json_loadb(text.data, text.len, JSON_ALLOW_NUL, &why);
 	else if (call->request.op == HERDER_ALTER_OFFSETS)
-		body = json_loadb(text.data, text.len, 0, &why);
+		body = json_load_str(text, 0, &why);
 	else
 		body = create_json_parse(text, &why);
 	if (!body)

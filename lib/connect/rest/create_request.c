@@ -5,6 +5,7 @@
 #include "base/text_list.h"
 #include "base/utf8.h"
 #include "connect/config.h"
+#include "json/load.h"
 
 #include <stdlib.h>
 #include <strings.h>
@@ -26,7 +27,7 @@ const char *json_error_describe(const json_error_t *error, struct arena *arena)
 json_t *create_json_parse(struct str text, json_error_t *error)
 {
 	/* Errors have their positions in the original text. */
-	json_t *json = json_loadb(text.data, text.len, JSON_DECODE_INT_AS_REAL, error);
+	json_t *json = json_load_str(text, JSON_DECODE_INT_AS_REAL, error);
 	bool is_in_string = false, is_escaped = false, is_in_scalar = false;
 	struct out quoted;
 

@@ -2,6 +2,7 @@
 #include "unit/support.h"
 
 #include "base/mem.h"
+#include "json/load.h"
 #include "json/tree.h"
 
 #include <stdlib.h>
@@ -75,6 +76,33 @@ static void an_error_has_its_position(void **state)
 			    "invalid JSON at line 3, column 2: expected a value");
 	assert_string_equal(problem_of("\"a\xff\""), "invalid JSON at column 3: not UTF-8");
 	assert_string_equal(problem_of("[1"), "invalid JSON: unexpected end of input");
+}
+
+static void common_mistakes_are_named(void **state)
+{
+	static const struct {
+		const char *text, *mistake;
+	} cases[] = {
+		{"{\"a\":1,}", "trailing comma"},
+		{"{\"a\":[1,\r\n ]}", "trailing comma"},
+		{"{\"a\":1 // one\n}", "comments are not allowed"},
+		{"{} /**/", "comments are not allowed"},
+		{"\xef\xbb\xbf{}", "unexpected byte order mark"},
+		{"\xff\xfe{", "UTF-16 instead of UTF-8"},
+	};
+	json_error_t error;
+
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		assert_non_null(strstr(problem_of(cases[i].text), cases[i].mistake));
+		assert_null(json_load_str(str_of(cases[i].text), 0, &error));
+		assert_string_equal(error.text, cases[i].mistake);
+	}
+	/* The first error counts, and the content of a string is no mistake. */
+	assert_null(json_load_str(STR_LIT("[1e999,2,]"), 0, &error));
+	assert_non_null(strstr(error.text, "overflow"));
+	assert_null(json_load_str(STR_LIT("[\"a,]\n"), 0, &error));
+	assert_non_null(strstr(error.text, "newline"));
 }
 
 static void nesting_is_limited(void **state)
@@ -195,6 +223,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(the_grammar_is_that_of_rfc_8259),
 		cmocka_unit_test(an_error_has_its_position),
+		cmocka_unit_test(common_mistakes_are_named),
 		cmocka_unit_test(nesting_is_limited),
 		cmocka_unit_test(integers_are_exact),
 		cmocka_unit_test(unpaired_surrogates_are_reported),
