@@ -4,17 +4,17 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/near.h"
+#include "base/text_file.h"
+#include "json/load.h"
 #include "output/hex_dump.h"
 #include "output/print.h"
 #include "wire/errors.h"
 #include "wire/header.h"
 #include "wire/json.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 /* A request typed or piped in. */
 #define REQUEST_TEXT_BYTES_MAX (256 * 1024 * 1024)
@@ -123,44 +123,28 @@ int api_version_of(const struct api_args *args, const struct api *api, int16_t p
 		       api->min_version, api->max_version);
 }
 
-static int read_stdin(struct out *text, struct err *err)
-{
-	for (;;) {
-		uint8_t *room = out_reserve(text, 65536);
-		ssize_t n;
-
-		if (!room)
-			return err_set(err, E_TOO_LARGE, "the request is too large");
-		n = read(STDIN_FILENO, room, 65536);
-		if (n < 0 && errno == EINTR)
-			continue;
-		if (n < 0)
-			return err_sys(err, -errno, "stdin");
-		if (n == 0)
-			return 0;
-		text->len += (size_t)n;
-	}
-}
-
 /* The request as JSON: the argument, stdin, or an empty object. Gives a value, or NULL. */
 static json_t *request_json(const struct run *run, struct err *err)
 {
-	const char *word = run->word_count > 1 ? run->words[1] : "{}";
+	struct str text = str_of(run->word_count > 1 ? run->words[1] : "{}");
+	char *input = NULL;
 	json_error_t why;
-	struct out text;
-	json_t *json = NULL;
+	json_t *json;
 
-	out_init(&text, REQUEST_TEXT_BYTES_MAX);
-	if (strcmp(word, "-") != 0)
-		out_text(&text, word);
-	else if (read_stdin(&text, err) < 0)
-		goto done;
-	json = json_loadb((char *)text.data, text.len, JSON_REJECT_DUPLICATES, &why);
+	if (str_is(text, "-")) {
+		int rc = text_file_read("-", REQUEST_TEXT_BYTES_MAX, &input, &text.len);
+
+		if (rc < 0) {
+			err_sys(err, rc, "stdin");
+			return NULL;
+		}
+		text.data = input;
+	}
+	json = json_load_str(text, JSON_REJECT_DUPLICATES, &why);
 	if (!json)
 		err_set(err, E_USAGE, "invalid JSON in the request: line %d: %s",
 			why.line, why.text);
-done:
-	out_fini(&text);
+	free(input);
 	return json;
 }
 

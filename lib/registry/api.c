@@ -4,6 +4,7 @@
 #include "base/utf8.h"
 #include "http/route.h"
 #include "http/text.h"
+#include "json/load.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -293,11 +294,14 @@ static bool request_check(struct api_call *call, const struct route *route)
 
 static bool request_parse(struct api_call *call)
 {
+	struct str text = call->body;
 	json_error_t why;
 
 	if (strcmp(call->method, "POST") != 0 && strcmp(call->method, "PUT") != 0)
 		return true;
-	call->request = json_loadb(call->body.data ? call->body.data : "", call->body.len, 0, &why);
+	if (text.len >= 3 && memcmp(text.data, "\xef\xbb\xbf", 3) == 0)
+		text = (struct str){text.data + 3, text.len - 3};
+	call->request = json_load_str(text, 0, &why);
 	if (!json_is_object(call->request))
 		return api_fail(call, API_BAD_REQUEST, "The request body is not a JSON object: %s",
 				call->request ? "it is an array" : why.text);

@@ -42,6 +42,11 @@ json()
 	expect 0
 	[ "${#lines[@]}" = 1 ]
 	[ "$(json '.topics[0].topicId | length')" = 22 ]
+	# As PowerShell and Notepad save it.
+	run --separate-stderr api metadata - < <(printf '\xef\xbb\xbf{}\r\n')
+	expect 0
+	run --separate-stderr api metadata - < <(printf '\xff\xfe{\0}\0')
+	expect 0
 	# By key, without a request: every field has its default.
 	run --separate-stderr api 18 --version 0
 	expect 0

@@ -97,6 +97,7 @@ serve_compacted()
 	is 2 .id POST /subjects/n/versions "$(schema '{"type":"int","b":1,"a":2}')"
 	fails 40403 POST /subjects/n "$(schema '{"type":"int","a":2}')"
 	is 2 .id POST /subjects/n "$(schema '{"type":"int","a":2,"b":1}')"
+	is 2 .id POST /subjects/n $'\xef\xbb\xbf'"$(schema '{"type":"int","a":2,"b":1}')"
 	is 3 .id POST /subjects/p/versions "$(schema 'message A {}' 'schemaType:"PROTOBUF"')"
 	is 3 .id POST /subjects/p "$(schema $'// note\nmessage A{\n}' 'schemaType:"PROTOBUF"')"
 	is 4 .id POST /subjects/i/versions "$(schema '"int"')"
