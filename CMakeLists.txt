@@ -25,7 +25,10 @@ if(CMAKE_C_COMPILER_ID STREQUAL "GNU")
 	string(APPEND CMAKE_C_FLAGS_DEBUG " -Wno-maybe-uninitialized")
 endif()
 if(CMAKE_BUILD_TYPE STREQUAL "Release")
-	set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
+	# No compiler cache can hold that link, which is half of the build.
+	if(NOT CMAKE_C_FLAGS MATCHES "-fno-lto")
+		set(CMAKE_INTERPROCEDURAL_OPTIMIZATION ON)
+	endif()
 else()
 	add_compile_definitions(KAVKA_SLOW_CHECKS)
 	# Of the developers only: a user's compiler may be newer than theirs.
@@ -43,7 +46,8 @@ endif()
 if(KAVKA_SANITIZE STREQUAL "address")
 	add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all -Og -g1
 		-fno-omit-frame-pointer)
-	add_link_options(-fsanitize=address,undefined)
+	# Relocating UBSan's source locations would take half of a short command's time.
+	add_link_options(-fsanitize=address,undefined -no-pie)
 elseif(KAVKA_SANITIZE STREQUAL "thread")
 	add_compile_options(-fsanitize=thread -g1 -fno-omit-frame-pointer)
 	add_link_options(-fsanitize=thread)

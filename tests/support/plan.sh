@@ -278,6 +278,7 @@ sanitized()
 		# Lessons run commands that have tests of their own.
 		mapfile -t files < <(find tests/cli -name '*.bats' ! -name lesson.bats)
 	else
+		unit=(--exclude-regex '^sim\.(cluster|share)$') # sim.tiered is the same program
 		files+=(tests/cli/{acls,client-files,sasl,share-consumer,transactions,tunnels}.bats
 			tests/cli/{backup-routine,migrate,repair,transfer-lifecycle}.bats
 			tests/cli/{connect-converters,connect-rest,registry-serve,web}.bats)
@@ -303,5 +304,5 @@ sanitized()
 bare_debian()
 {
 	suite "start and check in Debian $1" 3600 tests/support/bare-debian "$1" \
-		"export CFLAGS=-Werror; $2"
+		"export CFLAGS='$(pick '-Werror -fno-lto' -Werror)'; $2"
 }
