@@ -43,6 +43,72 @@ struct block {
 	struct err err;
 };
 
+/* ---- Buffers --------------------------------------------------------------------------------- */
+
+static void copy_free(struct buf *copy)
+{
+	budget_release(BUDGET_COPIES, copy->size);
+	free(copy);
+}
+
+static void copy_charge(struct buf *copy)
+{
+	budget_charge(BUDGET_COPIES, copy->size);
+	copy->release = copy_free;
+}
+
+/* Ends the cache's reference. NULL is fine. */
+static void buffer_drop(struct buf *buffer)
+{
+	if (buffer && atomic_load(&buffer->ref_count) > 1)
+		copy_charge(buffer); /* a response still has it */
+	buf_unref(buffer);
+}
+
+/* Takes a reference. NULL is fine. */
+static void buffer_recycle(struct cache *cache, struct buf *buffer)
+{
+	size_t i = 0;
+
+	while (i < RECYCLED_COUNT && cache->recycled[i])
+		i++;
+	if (i < RECYCLED_COUNT && buffer && buffer->size == (size_t)BLOCK_BYTES &&
+	    budget_try_cache(buffer->size))
+		cache->recycled[i] = buffer;
+	else
+		buffer_drop(buffer);
+}
+
+static struct buf *recycled_remove(struct cache *cache, size_t index)
+{
+	struct buf *buffer = cache->recycled[index];
+
+	if (buffer)
+		budget_release(BUDGET_CACHES, buffer->size);
+	cache->recycled[index] = NULL;
+	return buffer;
+}
+
+/* Gives one of BLOCK_BYTES, or NULL. */
+static struct buf *buffer_reuse(struct cache *cache)
+{
+	for (size_t i = 0; i < RECYCLED_COUNT; i++) {
+		if (cache->recycled[i] && atomic_load(&cache->recycled[i]->ref_count) == 1) {
+			cache->has_reused = true;
+			return recycled_remove(cache, i);
+		}
+	}
+	return NULL;
+}
+
+static void recycled_clear(struct cache *cache)
+{
+	for (size_t i = 0; i < RECYCLED_COUNT; i++)
+		buffer_drop(recycled_remove(cache, i));
+}
+
+/* ---- Blocks ---------------------------------------------------------------------------------- */
+
 static size_t block_len(const struct remote_segment *segment, int32_t number)
 {
 	return number < 0 ? 0
@@ -59,32 +125,16 @@ static void block_charge(struct block *b, size_t bytes)
 	b->charged_bytes = bytes;
 }
 
-static void copy_free(struct buf *copy)
-{
-	budget_release(BUDGET_COPIES, copy->size);
-	free(copy);
-}
-
-static void copy_charge(struct buf *copy)
-{
-	budget_charge(BUDGET_COPIES, copy->size);
-	copy->release = copy_free;
-}
-
 static void block_free(struct block *b)
 {
 	struct cache *cache = &b->rp->remote->cache;
 
 	assert(!b->is_loading);
 	block_charge(b, 0);
-	if (b->data && atomic_load(&b->data->ref_count) > 1)
-		copy_charge(b->data); /* a response still has it */
-	else if (b->data && b->data->size == (size_t)BLOCK_BYTES && !cache->reusable)
-		cache->reusable = buf_ref(b->data);
+	buffer_recycle(cache, b->data);
 	map_remove(&cache->blocks, &b->node);
 	list_remove(&b->link);
 	b->rp->block_count--;
-	buf_unref(b->data);
 	free(b);
 }
 
@@ -162,8 +212,9 @@ void cache_tick(struct remote *remote)
 		if (!b->is_loading && b->expires_ms <= now_ms)
 			block_free(b);
 	(void)cache_make_room(remote, SPARE_BYTES);
-	buf_unref(remote->cache.reusable);
-	remote->cache.reusable = NULL;
+	if (!remote->cache.has_reused)
+		recycled_clear(&remote->cache);
+	remote->cache.has_reused = false;
 }
 
 /* ---- Loading --------------------------------------------------------------------------------- */
@@ -234,10 +285,8 @@ static struct block *block_load(struct remote_partition *rp, const struct remote
 	b->rp = rp;
 	b->is_loading = true;
 	b->segment = remote_segment_copy(segment);
-	if (len == (size_t)BLOCK_BYTES) {
-		b->data = remote->cache.reusable;
-		remote->cache.reusable = NULL;
-	}
+	if (len == (size_t)BLOCK_BYTES)
+		b->data = buffer_reuse(&remote->cache);
 	b->work = (struct env_work){.run = load_run, .done = load_done};
 	map_put(&remote->cache.blocks, &b->node, &b->key, sizeof(b->key));
 	list_push_back(&remote->cache.lru, &b->link);
@@ -332,16 +381,20 @@ struct slice cache_slice(struct remote_partition *rp, const struct remote_segmen
 			 int64_t pos, size_t len)
 {
 	const struct block *b = block_find(rp, segment, (int32_t)(pos / BLOCK_BYTES));
+	struct cache *cache = &rp->remote->cache;
 	size_t skipped = (size_t)(pos % BLOCK_BYTES);
-	struct buf *copy;
+	struct buf *copy = NULL;
 
 	assert(block_is_ready(b));
 	len = cache_copy(rp, segment, pos, len, NULL);
 	/* A small slice would keep too much alive. */
 	if (skipped + len <= b->data->size && len >= b->data->size / 4)
 		return slice_of(buf_ref(b->data), skipped, len);
-	copy = buf_new(len);
-	copy_charge(copy);
+	if (len >= (size_t)BLOCK_BYTES / 4 && len <= (size_t)BLOCK_BYTES)
+		copy = buffer_reuse(cache);
+	if (!copy)
+		copy = buf_new(len);
+	buffer_recycle(cache, buf_ref(copy));
 	return slice_of(copy, 0, cache_copy(rp, segment, pos, len, copy->data));
 }
 
@@ -397,6 +450,6 @@ void cache_fini(struct cache *cache)
 
 	LIST_FOREACH (&cache->lru, b, struct block, link)
 		block_free(b);
-	buf_unref(cache->reusable);
+	recycled_clear(cache);
 	map_fini(&cache->blocks);
 }

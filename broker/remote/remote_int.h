@@ -15,13 +15,16 @@
 /* Remote segments are read and cached in blocks of this size. */
 #define BLOCK_BYTES ((int64_t)2 << 20)
 #define CURSOR_COUNT 8
+#define RECYCLED_COUNT 8
 
 struct cache {
 	struct map blocks;
 	struct list_node lru; /* least recently used first */
 	size_t bytes;
-	/* Of an evicted block, until the next tick: new pages cost more than their download. */
-	struct buf *reusable;
+	/* Buffers of BLOCK_BYTES, or NULL: new pages cost more than their download. One is free
+	 * once no response refers to it. */
+	struct buf *recycled[RECYCLED_COUNT];
+	bool has_reused; /* since the last tick */
 };
 
 struct metadata_topic {
