@@ -120,10 +120,14 @@ class SlowLink:
                                      self._deliver(connection, DOWN, down, client_out))
         del self._connections[connection]
 
+    def _packet_bytes(self):
+        """How much is delayed as one piece: on a fast link, a millisecond's worth."""
+        return max(4096, self.kbit // 8) if self.kbit or self.window else 1 << 20
+
     async def _receive(self, connection, direction, reader, queue):
         while True:
             try:
-                data = await reader.read(4096 if self.kbit or self.window else 1 << 20)
+                data = await reader.read(self._packet_bytes())
             except OSError:
                 data = b""
             if direction == UP:
