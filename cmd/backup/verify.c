@@ -49,29 +49,17 @@ static size_t verify_partition(struct verifying *v, const struct store *store,
 	return damaged_count;
 }
 
-/* A restore then reads the segments in the same order again. */
-static void verify_announce(const struct store *store, const struct backup_topic *t)
-{
-	for (size_t i = 0; i < t->partition_count; i++) {
-		const struct backup_partition *p = t->partitions[i];
-
-		for (size_t j = 0; j < p->segment_count; j++) {
-			char *path = store_segment_path(store, p, p->segments[j].base_offset);
-
-			bucket_announce_read(store->env, path);
-			free(path);
-		}
-	}
-}
-
 size_t verify_segments(struct job *job, const struct store *store, struct report_row *rows,
 		       size_t count)
 {
 	struct verifying v = {.job = job};
 	size_t damaged_count = 0;
 
-	for (size_t i = 0; i < count && bucket_is(store->env); i++)
-		verify_announce(store, rows[i].topic);
+	/* A restore then reads the segments in the same order again. */
+	for (size_t i = 0; i < count; i++) {
+		for (size_t j = 0; j < rows[i].topic->partition_count; j++)
+			store_announce_read(store, rows[i].topic->partitions[j]);
+	}
 	progress_start(&job->progress, "verifying", PROGRESS_BYTES,
 		       verify_totals(rows, count).size_bytes);
 	for (struct report_row *row = rows; row < rows + count; row++) {

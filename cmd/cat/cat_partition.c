@@ -37,8 +37,7 @@ static int segments_list_stored(struct cat_read *r, struct err *err)
 	const struct backup_partition *stored = r->p->stored;
 
 	for (size_t i = 0; i < stored->segment_count; i++) {
-		char *path =
-			store_segment_path(r->p->store, stored, stored->segments[i].base_offset);
+		char *path = store_segment_path(r->p->store, stored, &stored->segments[i]);
 
 		segments_add(r, arena_strdup(&r->c->run->arena, path));
 		free(path);

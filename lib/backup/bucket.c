@@ -249,15 +249,19 @@ static int bucket_guard(void *ctx, size_t len UNUSED)
 }
 
 /* The lease is checked after the version was read and while the content is sent. So even a late
- * request cannot replace what a successor has written. */
+ * request cannot replace what a successor has written. A segment, which has a `node`, must still
+ * have the size that this run knows. */
 static int bucket_put(struct bucket *b, const char *key, const struct object_piece *piece,
-		      bool may_exist)
+		      const struct node *node)
 {
 	const struct object_watch guard = {bucket_guard, b};
 	struct object_info old = {0};
 	struct err err = {0};
+	bool may_exist = !node || node->exists;
 	int rc = may_exist ? object_stat(b->store, key, &old, &guard, &err) : E_NOT_FOUND;
 
+	if (rc == 0 && node && old.size_bytes != node->object.size_bytes)
+		rc = E_EXISTS;
 	if (rc == E_NOT_FOUND)
 		old.version = (struct object_version){0};
 	if (rc == 0 || rc == E_NOT_FOUND)
@@ -269,7 +273,7 @@ int bucket_write_file(struct env *env, const char *path, struct str text)
 {
 	const struct object_piece piece = {.data = text.data, .len = (int64_t)text.len};
 
-	return bucket_put(env->impl, bucket_key(env->impl, path), &piece, true);
+	return bucket_put(env->impl, bucket_key(env->impl, path), &piece, NULL);
 }
 
 static int bucket_unlink(struct env *env, const char *path)
@@ -507,7 +511,7 @@ static int bucket_fsync(struct env *env, int fd)
 	const struct object_piece piece = {.fd = f->temporary_fd, .len = f->size_bytes};
 
 	if (rc == 0)
-		rc = bucket_put(env->impl, f->key, &piece, f->node->exists);
+		rc = bucket_put(env->impl, f->key, &piece, f->node);
 	if (rc == 0) {
 		f->node->exists = true;
 		f->node->object.size_bytes = f->size_bytes;

@@ -7,7 +7,6 @@
 #include <inttypes.h>
 
 #define DIGITS "0123456789"
-#define OFFSET_DIGITS 20
 
 /* ---- The manifest ---------------------------------------------------------------------------- */
 
@@ -110,10 +109,10 @@ static int sweep_segment(void *ctx, const char *name, bool is_dir)
 {
 	const struct sweep *sweep = ctx;
 	struct env *env = sweep->store->env;
+	struct backup_segment segment;
 
-	if (is_dir || strspn(name, DIGITS) != OFFSET_DIGITS ||
-	    strcmp(name + OFFSET_DIGITS, ".log") != 0 ||
-	    strtoll(name, NULL, 10) >= sweep->kept_offset)
+	if (is_dir || !store_parse_segment_name(name, &segment) ||
+	    segment.base_offset >= sweep->kept_offset)
 		return 0;
 
 	char *path = xasprintf("%s/%s", sweep->dir, name);

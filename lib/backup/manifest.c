@@ -303,6 +303,8 @@ static void write_partition(struct out *out, const struct backup_partition *p)
 		out_printf(out, "segment %" PRId64, p->segments[i].base_offset);
 		write_checksum(out, p->segments[i].file);
 		out_byte(out, '\n');
+		if (p->segments[i].tag)
+			out_printf(out, "tag %" PRIu64 "\n", p->segments[i].tag);
 		if (p->segments[i].gone_ms >= 0)
 			out_printf(out, "gone %" PRId64 "\n", p->segments[i].gone_ms);
 	}
@@ -318,8 +320,10 @@ static int lowest_version(const struct manifest *m)
 		for (size_t j = 0; j < t->partition_count; j++) {
 			const struct backup_partition *p = t->partitions[j];
 
-			if (p->segment_count > 0 && p->segments[0].gone_ms >= 0)
-				return 2;
+			for (size_t k = 0; k < p->segment_count; k++) {
+				if (p->segments[k].gone_ms >= 0 || p->segments[k].tag)
+					return 2;
+			}
 		}
 	}
 	return 1;
@@ -439,6 +443,9 @@ static void parse_body(struct manifest *m, struct text_rows *r)
 			t->shares_expired_id = true;
 		} else if (text_rows_is(r, "expired") && p) {
 			p->expired_offset = text_rows_int(r, 1, p->next_offset);
+		} else if (text_rows_is(r, "tag") && p && p->segment_count > 0) {
+			p->segments[p->segment_count - 1].tag =
+				(uint64_t)text_rows_int(r, 1, BACKUP_TAG_MAX);
 		} else if (text_rows_is(r, "gone") && p && p->segment_count > 0) {
 			p->segments[p->segment_count - 1].gone_ms = text_rows_int(r, 0, NUMBER_MAX);
 		} else {

@@ -11,7 +11,7 @@
 #include "base/map.h"
 #include "base/uuid.h"
 
-/* Version 2 adds the rows that expiry needs. A manifest without them is written as version 1. */
+/* Version 2 adds the rows for expiry and tags. A manifest without them is written as version 1. */
 #define BACKUP_FORMAT_VERSION 2
 /* Of the manifest and of a run's files: room for several million partitions or group offsets. */
 #define BACKUP_TEXT_BYTES_MAX ((size_t)1 << 30)
@@ -35,8 +35,11 @@ struct backup_run {
 	struct backup_checksum files[BACKUP_RUN_FILE_COUNT];
 };
 
+#define BACKUP_TAG_MAX (((uint64_t)1 << 60) - 1)
+
 struct backup_segment {
 	int64_t base_offset;
+	uint64_t tag; /* makes its name unique in a bucket (writer.h); 0: none */
 	struct backup_checksum file;
 	int64_t gone_ms; /* when a run found it below the log start offset (expiry.h), or -1 */
 };
@@ -64,7 +67,9 @@ struct backup_partition {
 	/* The sink's, of the first stored record. */
 	struct record_digest first;
 	bool is_first_read;
-	int fd; /* the writer's, of the last segment; -1: closed and synced */
+	/* The writer's, of the last segment. */
+	int fd;         /* -1: closed and synced */
+	bool is_sealed; /* it has bytes of an unfinished run, and cannot be continued */
 };
 
 /* One generation of a topic. A topic that was recreated, truncated or restored in place continues

@@ -22,7 +22,7 @@ static int reader_open(struct backup_reader *r, const struct backup_partition *p
 	int rc;
 
 	backup_reader_fini(r);
-	r->path = store_segment_path(r->store, p, p->segments[index].base_offset);
+	r->path = store_segment_path(r->store, p, &p->segments[index]);
 	rc = segment_file_open_in(&r->file, r->store->env, r->path, err);
 	if (rc < 0)
 		return rc;

@@ -9,14 +9,20 @@
 
 #define READ_BYTES ((int64_t)1 << 20)
 
-static bool has_entry(struct env *env, const char *dir, const char *name)
+/* -1: there is no such entry. */
+static int64_t entry_size(struct env *env, const char *dir, const char *name)
 {
 	char *path = xasprintf("%s/%s", dir, name);
 	struct env_stat st;
-	bool is_there = env->ops->stat(env, path, &st) == 0;
+	int rc = env->ops->stat(env, path, &st);
 
 	free(path);
-	return is_there;
+	return rc == 0 ? st.size_bytes : -1;
+}
+
+static bool has_entry(struct env *env, const char *dir, const char *name)
+{
+	return entry_size(env, dir, name) >= 0;
 }
 
 bool store_exists(struct env *env, const char *dir)
@@ -36,6 +42,10 @@ static int store_load(const struct store *s, const char *name, struct manifest *
 	int rc = env_read_file(s->env, path, BACKUP_TEXT_BYTES_MAX, &data, &len);
 
 	manifest_init(m);
+	if (rc == 0 && len == 0 && strcmp(name, STORE_CHECKPOINT) == 0) {
+		free(data);
+		rc = -ENOENT;
+	}
 	if (rc < 0) {
 		err_sys(err, rc, "%s", path);
 	} else {
@@ -55,7 +65,7 @@ static int store_load(const struct store *s, const char *name, struct manifest *
  * missing only while a checkpoint says that there is a later run. */
 static int store_load_manifest(struct store *s, struct err *err)
 {
-	bool has_checkpoint = has_entry(s->env, s->dir, STORE_CHECKPOINT);
+	bool has_checkpoint = entry_size(s->env, s->dir, STORE_CHECKPOINT) > 0;
 	struct err why = {0}, copy_why = {0};
 	struct manifest copy;
 	int rc = store_load(s, STORE_MANIFEST, &s->manifest, &why);
@@ -157,14 +167,48 @@ char *store_partition_path(const struct store *s, const struct backup_partition 
 			 p->topic->name.data, p->index);
 }
 
-char *store_segment_path(const struct store *s, const struct backup_partition *p,
-			 int64_t base_offset)
+static char *segment_name(const struct backup_segment *segment)
 {
-	char *dir = store_partition_path(s, p);
-	char *path = xasprintf("%s/%020" PRId64 ".log", dir, base_offset);
+	if (!segment->tag)
+		return xasprintf("%020" PRId64 ".log", segment->base_offset);
+	return xasprintf("%020" PRId64 ".%" PRIu64 ".log", segment->base_offset, segment->tag);
+}
 
+char *store_segment_path(const struct store *s, const struct backup_partition *p,
+			 const struct backup_segment *segment)
+{
+	char *dir = store_partition_path(s, p), *name = segment_name(segment);
+	char *path = xasprintf("%s/%s", dir, name);
+
+	free(name);
 	free(dir);
 	return path;
+}
+
+bool store_parse_segment_name(const char *name, struct backup_segment *out)
+{
+	char *rest;
+
+	*out = (struct backup_segment){.base_offset = strtoll(name, &rest, 10)};
+	if (*rest != '.' || out->base_offset < 0)
+		return false;
+	out->tag = strtoull(rest + 1, NULL, 10);
+
+	char *canonical = segment_name(out);
+	bool is_segment = strcmp(name, canonical) == 0;
+
+	free(canonical);
+	return is_segment;
+}
+
+void store_announce_read(const struct store *s, const struct backup_partition *p)
+{
+	for (size_t i = 0; i < p->segment_count && bucket_is(s->env); i++) {
+		char *path = store_segment_path(s, p, &p->segments[i]);
+
+		bucket_announce_read(s->env, path);
+		free(path);
+	}
 }
 
 /* ---- Verifying ------------------------------------------------------------------------------- */
@@ -286,11 +330,12 @@ int store_verify_segment(const struct store *s, const struct backup_partition *p
 			 void *ctx, store_progress_fn *progress, struct err *err)
 {
 	struct backup_checksum file = p->segments[index].file;
-	char *path = store_segment_path(s, p, p->segments[index].base_offset);
+	char *path = store_segment_path(s, p, &p->segments[index]);
 	int64_t size_bytes = 0;
 	int rc = store_check_size(s, path, file, &size_bytes, err);
 
-	if (rc == 0 && size_bytes > file.size_bytes && !has_later_run(s))
+	/* A segment with a tag keeps the bytes of an unfinished run. */
+	if (rc == 0 && size_bytes > file.size_bytes && !p->segments[index].tag && !has_later_run(s))
 		rc = wrong_size(path, size_bytes, file, err);
 	if (rc == 0)
 		rc = verify_crc(s->env, path, file, ctx, progress, err);

@@ -2,9 +2,9 @@
  * backup/bucket.h, it is a prefix in an S3 bucket.
  *
  *	manifest			the last complete backup
- *	manifest.partial		the checkpoint of a later run that has not finished
+ *	manifest.partial		the checkpoint of an unfinished later run, or empty
  *	runs/N.json, runs/N.state	the cluster's definition and group offsets in run N
- *	records/G/TOPIC-P/BASE.log	the segments of generation G of a topic
+ *	records/G/TOPIC-P/BASE.log	the segments of generation G of a topic, or BASE.TAG.log
  *
  * All topics depend on the manifest and on the files of a run, so each has a copy, NAME.copy.
  *
@@ -46,7 +46,11 @@ void store_close(struct store *s);
 char *store_run_path(const struct store *s, int64_t number, enum backup_run_file file);
 char *store_partition_path(const struct store *s, const struct backup_partition *p);
 char *store_segment_path(const struct store *s, const struct backup_partition *p,
-			 int64_t base_offset);
+			 const struct backup_segment *segment);
+/* Whether it is the name of a segment, whose base offset and tag it gives. */
+bool store_parse_segment_name(const char *name, struct backup_segment *out);
+/* Tells a bucket that the partition's segments will be read next, after those announced so far. */
+void store_announce_read(const struct store *s, const struct backup_partition *p);
 
 /* Reads a run's file into `arena` and verifies it; if that fails, its copy. */
 MUST_USE int store_read_run(const struct store *s, const struct backup_run *run,

@@ -3,6 +3,7 @@
 #include "backup/bucket.h"
 #include "backup/sync.h"
 #include "base/mem.h"
+#include "base/rng.h"
 #include "wire/crc32c.h"
 
 #include <errno.h>
@@ -38,7 +39,7 @@ static int path_result(char *path, int rc, struct err *err)
 static int segment_error(const struct store *s, const struct backup_partition *p, int rc,
 			 struct err *err)
 {
-	return path_result(store_segment_path(s, p, last_segment(p)->base_offset), rc, err);
+	return path_result(store_segment_path(s, p, last_segment(p)), rc, err);
 }
 
 /* ---- Opening --------------------------------------------------------------------------------- */
@@ -120,16 +121,17 @@ static int remove_later_segment(void *ctx, const char *name, bool is_dir)
 {
 	struct tidying *t = ctx;
 	const struct backup_segment *last = last_segment(t->partition);
-	int64_t base_offset = strtoll(name, NULL, 10);
+	struct backup_segment found;
 
-	if (is_dir || (last && base_offset <= last->base_offset))
+	if (is_dir || !store_parse_segment_name(name, &found) ||
+	    (last && found.base_offset <= last->base_offset))
 		return 0;
-	return remove_if_named(t, store_segment_path(t->store, t->partition, base_offset), name);
+	return remove_if_named(t, store_segment_path(t->store, t->partition, &found), name);
 }
 
 /* Refuses a partition that has lost data. With `tidies`, discards what an interrupted run wrote
  * after its last checkpoint. */
-static int recover_partition(const struct store *s, const struct backup_partition *p, bool tidies,
+static int recover_partition(const struct store *s, struct backup_partition *p, bool tidies,
 			     struct err *err)
 {
 	struct tidying tidying = {.store = s, .partition = p};
@@ -140,12 +142,13 @@ static int recover_partition(const struct store *s, const struct backup_partitio
 		struct backup_checksum file = p->segments[i].file;
 		int64_t size_bytes = 0;
 
-		path = store_segment_path(s, p, p->segments[i].base_offset);
+		path = store_segment_path(s, p, &p->segments[i]);
 		if (store_check_size(s, path, file, &size_bytes, err) < 0) {
 			free(path);
 			return err->code;
 		}
-		if (tidies && size_bytes > file.size_bytes)
+		p->is_sealed = size_bytes > file.size_bytes && p->segments[i].tag;
+		if (tidies && size_bytes > file.size_bytes && !p->is_sealed)
 			rc = cut_file(s->env, path, file.size_bytes);
 		rc = path_result(path, rc, err);
 		if (rc < 0)
@@ -183,6 +186,10 @@ static int writer_load(struct backup_writer *w, struct env *env, const char *dir
 				    .lock_fd = -1};
 	manifest_init(&w->store.manifest);
 	out_init(&w->buffer, SIZE_MAX / 2);
+	if (bucket_is(env)) {
+		rng_system(&w->tag, sizeof(w->tag));
+		w->tag = w->tag % BACKUP_TAG_MAX + 1;
+	}
 	if (rc == 0 && writes)
 		rc = writer_lock(w, env, dir, err);
 	if (rc == 0)
@@ -291,8 +298,10 @@ static bool needs_roll(const struct backup_writer *w, const struct backup_partit
 	/* A segment that kept growing could never expire. */
 	if (!last || last->gone_ms >= 0 || (w->expires && last->base_offset < p->log_start_offset))
 		return true;
+	if (p->is_sealed)
+		return true;
 	if (bucket_is(w->store.env) && p->fd < 0 &&
-	    last->file.size_bytes >= BUCKET_REOPEN_BYTES_MAX)
+	    (!last->tag || last->file.size_bytes >= BUCKET_REOPEN_BYTES_MAX))
 		return true;
 	/* Kafka's indexes hold offsets relative to the segment's base offset, in 32 bits. */
 	return batch_last_offset(b) - last->base_offset > INT32_MAX ||
@@ -319,12 +328,13 @@ static int writer_prepare(struct backup_writer *w, struct backup_partition *p,
 	if (rc < 0)
 		return rc;
 	if (rolls) {
-		manifest_add_segment(p, MAX(b->base_offset, p->next_offset));
+		manifest_add_segment(p, MAX(b->base_offset, p->next_offset))->tag = w->tag;
+		p->is_sealed = false;
 		w->rolled = grow_array(w->rolled, w->rolled_count, &w->rolled_cap,
 				       sizeof(struct backup_partition *));
 		w->rolled[w->rolled_count++] = p;
 	}
-	path = store_segment_path(&w->store, p, last_segment(p)->base_offset);
+	path = store_segment_path(&w->store, p, last_segment(p));
 	rc = env->ops->open(env, path, ENV_WRITE | (rolls ? ENV_CREATE | ENV_TRUNCATE : 0));
 	if (rc >= 0) {
 		p->fd = rc;
@@ -473,9 +483,11 @@ int backup_writer_begin(struct backup_writer *w, const struct str files[BACKUP_R
 static int remove_superseded_run(void *ctx, const char *name, bool is_dir)
 {
 	struct tidying *t = ctx;
+	const struct manifest *m = &t->store->manifest;
 	int64_t number = strtoll(name, NULL, 10);
 
-	if (is_dir || manifest_run(&t->store->manifest, number))
+	/* A later run will write a higher number again. */
+	if (is_dir || manifest_run(m, number) || number > manifest_last_run(m)->number)
 		return 0;
 	for (int i = 0; i < BACKUP_RUN_FILE_COUNT; i++) {
 		char *path = store_run_path(t->store, number, i);
@@ -497,7 +509,10 @@ int backup_writer_commit(struct backup_writer *w, struct err *err)
 		return rc;
 	/* The backup is complete. Whatever cannot be removed now is ignored by readers. */
 	path = xasprintf("%s/" STORE_CHECKPOINT, w->store.dir);
-	env->ops->unlink(env, path);
+	if (bucket_is(env))
+		replace_file(env, path, STR_LIT(""));
+	else
+		env->ops->unlink(env, path);
 	free(path);
 	path = xasprintf("%s/runs", w->store.dir);
 	env->ops->list(env, path, remove_superseded_run, &tidying);

@@ -8,6 +8,11 @@
  *	commit		the same for the manifest; then removes what it supersedes
  *	close		in any case
  *
+ * A request to a bucket may arrive long after its run has ended. Its only condition is a hash of
+ * the content, and a DELETE has none. So in a bucket no deleted name is written again, and no
+ * segment returns to an earlier content: a new segment's name has its run's random tag, a segment
+ * with a tag only grows, one without never does, and the checkpoint is emptied instead of removed.
+ *
  * After an error it can only be closed: a failed fsync cannot be retried. One thread. */
 #ifndef KAVKA_BACKUP_WRITER_H
 #define KAVKA_BACKUP_WRITER_H
@@ -26,6 +31,7 @@ struct backup_writer {
 	int64_t segment_bytes;
 	size_t sync_thread_count;
 
+	uint64_t tag; /* of new segments */
 	int lock_fd;
 	struct backup_partition *open[WRITER_OPEN_FILES_MAX];
 	size_t open_count;

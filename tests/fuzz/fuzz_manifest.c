@@ -101,6 +101,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t len)
 		"segment 0 100 7\n",
 		"expired 5\n",
 		"gone 3000\n",
+		"tag 8\n",
 		"shared-id\n",
 		"run ",
 		"topic ",

@@ -57,6 +57,8 @@ static void test_malformed_manifests_are_refused(void **state UNUSED)
 		HEAD TOPIC("t") PARTITION "segment 0 -1 2\n",
 		HEAD TOPIC("t") PARTITION "segment 0 99999999999999999999 2\n",
 		HEAD TOPIC("t") PARTITION "segment 4 1 2\nsegment 4 1 2\n",
+		HEAD TOPIC("t") PARTITION "tag 1\n",
+		HEAD TOPIC("t") PARTITION "segment 0 1 2\ntag 0\n",
 	};
 
 	assert_int_equal(parse(HEAD TOPIC("t") PARTITION "segment 0 1 2\nsegment 4 1 2\n"), 0);
